@@ -396,7 +396,7 @@ checkpoint_tests() {
 	done
 	more "restored: counter.static" test_restored counter.static
 	add "restored: a tree" test_restored tree zombies,groups,stopped,orphan=1,threads,many=6
-	$brief || add "restored: a tree that shares" test_restored shares pipes,sockets,events,offset,memory
+	$brief || add "restored: a tree that shares" test_restored shares pipes,sockets,events,offset,memory,proc
 	$brief || add "restored: seccomp filters" test_restored_filters
 	more "restored: terminals" test_restored shares terminals
 	$brief || add "restored, and moved" test_restored_moves

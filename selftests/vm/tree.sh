@@ -366,7 +366,7 @@ tree_tests() {
 	add "tree: pipes and sockets" test_shares pipes,sockets,events
 	add "tree: descriptors in flight" travels rights queued,nested,relay
 	add "tree: one table of descriptors, one directory" travels tables family,stopped,lock
-	add "tree: an offset and memory" test_shares offset,memory
+	add "tree: an offset, memory, files of /proc" test_shares offset,memory,proc
 	add "tree: memory and semaphores of System V" test_sysv
 	add "tree: memory and semaphores with names" test_shm_names
 	add "tree: terminals" test_shares terminals

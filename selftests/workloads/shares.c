@@ -14,6 +14,7 @@
  *             what is not shared
  *   sysv      memory and semaphores of System V, which have to be the capsule's own (run --ipc)
  *   names     memory and semaphores in /dev/shm, which has to be the capsule's own, too
+ *   proc      files below /proc/PID: of a child and of its thread, read in part
  *   terminals pseudo terminals: of a session with a job, full of output, and with something
  *             in them both ways that nobody touches
  */
@@ -1010,6 +1011,76 @@ static void terminals(int number)
 	SURE(poll(&p, 1, 0) == 0);
 }
 
+/* ---- proc ---- */
+
+static int thread_tid;
+
+static void *named_thread(void *unused)
+{
+	SURE(!prctl(PR_SET_NAME, "threadbare"));
+	__atomic_store_n(&thread_tid, gettid(), __ATOMIC_SEQ_CST);
+	for (;;)
+		pause();
+	return unused;
+}
+
+static int name_open(pid_t pid, pid_t tid)
+{
+	char path[64], begin[6];
+	int fd;
+
+	snprintf(path, sizeof(path), "/proc/%d/task/%d/comm", pid, tid);
+	fd = open(path, O_RDONLY);
+	SURE(fd >= 0);
+	read_all(fd, begin, sizeof(begin));
+	return fd;
+}
+
+static void goes_on_with(int fd, const char *rest)
+{
+	char text[16] = "";
+
+	SURE(read(fd, text, sizeof(text) - 1) >= 0 && !strcmp(text, rest));
+}
+
+static void proc_child(int to_parent)
+{
+	int maps = open("/proc/self/maps", O_RDONLY), dir = open("/proc/self", O_RDONLY | O_DIRECTORY);
+	int thread, twin;
+	pthread_t id;
+	char byte;
+
+	SURE(maps >= 0 && dir >= 0 && !pthread_create(&id, NULL, named_thread, NULL));
+	SOON(__atomic_load_n(&thread_tid, __ATOMIC_SEQ_CST));
+	thread = name_open(getpid(), thread_tid);
+	twin = fcntl(thread, F_DUPFD_CLOEXEC, 0);
+	SURE(write(to_parent, &thread_tid, sizeof(thread_tid)) == sizeof(thread_tid));
+	read_all(to_parent, &byte, 1);
+	goes_on_with(twin, "bare\n");
+	goes_on_with(thread, "");
+	SURE(fcntl(twin, F_GETFD) == FD_CLOEXEC && !fcntl(thread, F_GETFD) && !(fcntl(twin, F_GETFL) & O_NONBLOCK));
+	SURE(read(maps, &byte, 1) == 1 && !faccessat(dir, "stat", R_OK, 0));
+}
+
+static void proc(int number)
+{
+	int pair[2], tid, thread;
+	pid_t child;
+
+	(void)number;
+	SURE(!socketpair(AF_UNIX, SOCK_STREAM, 0, pair));
+	child = member();
+	if (!child) {
+		proc_child(pair[1]);
+		_exit(0);
+	}
+	read_all(pair[0], &tid, sizeof(tid));
+	thread = name_open(child, tid);
+	mode_idle();
+	goes_on_with(thread, "bare\n");
+	SURE(write(pair[0], "", 1) == 1 && status_of(child) == 0);
+}
+
 static const struct mode modes[] = {
 	{ "pipes", pipes },
 	{ "sockets", sockets },
@@ -1019,6 +1090,7 @@ static const struct mode modes[] = {
 	{ "sysv", sysv },
 	{ "names", names },
 	{ "terminals", terminals },
+	{ "proc", proc },
 	{}
 };
 

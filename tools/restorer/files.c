@@ -35,7 +35,7 @@ struct file_obj {
 	__s32 other;		/* ours: the other end of a pipe or pair, see memfd_take(); -1: none */
 	__s32 mode;		/* MEMFD: when all have opened it; -1: none */
 	__s32 at;		/* the program's first, -1: none */
-	__u32 peer;		/* pipes and pairs; seals of a memfd; whose pidfd it is */
+	__u32 peer;		/* pipes and pairs; seals of a memfd; whose pidfd it is; PATH: see proc_rec() */
 	__u8 kind;
 	__u8 other_free;	/* no FILE has claimed @other */
 	__u8 removed;		/* SEGMENT, the id of which is @peer: by the last who has it */
@@ -67,6 +67,13 @@ struct shut {
 	struct shut *next;
 	__u32 id;
 	int how;
+};
+
+/** struct proc_fd - a descriptor of the program for a file below /proc/PID; @held: by something else so far */
+struct proc_fd {
+	struct proc_fd *next;
+	struct ctm_rec_fd rec;
+	bool held;
 };
 
 /** struct rights - FILEs that are to be in flight; @n is 0 once they are */
@@ -128,6 +135,12 @@ static struct file_obj *obj_of(struct restore *r, __u32 id)
 	return f;
 }
 
+/* Return: the record of a file below /proc/PID, which is kept in the hole; NULL: it is another file */
+static const struct ctm_rec_file *proc_rec(const struct restore *r, const struct file_obj *f)
+{
+	return f->kind == CTM_FILE_PATH && f->peer ? (void *)(r->land.hole + f->peer) : NULL;
+}
+
 static struct file_obj *obj_new(struct restore *r, __u32 id)
 {
 	struct file_obj *f;
@@ -179,18 +192,22 @@ static long open_host(struct restore *r, const char *path, unsigned int flags)
 	return SYS(openat2, r->host, path, &how, sizeof(how));
 }
 
+static unsigned int open_flags(const struct ctm_rec_file *rec)
+{
+	if (rec->oflags & O_PATH)	/* it may be of a link itself */
+		return (rec->oflags & (O_PATH | O_DIRECTORY | O_NOFOLLOW)) | O_CLOEXEC;
+	/* non-blocking: whatever it has become here, opening it must end */
+	return (rec->oflags & ~FLAGS_NOT_OPEN) | O_NOCTTY | O_CLOEXEC | O_NONBLOCK;
+}
+
 static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 {
-	/* non-blocking: whatever it has become here, opening it must end */
-	unsigned int flags = (rec->oflags & ~FLAGS_NOT_OPEN) | O_NOCTTY | O_CLOEXEC | O_NONBLOCK;
+	unsigned int flags = open_flags(rec);
 	bool from_host = rec->kind == CTM_FILE_MAPPED && r->host >= 0;
 	long fd = from_host ? -1 : open_exe(r, rec);
 
 	if (fd >= 0)
 		return fd;
-	if (rec->oflags & O_PATH)	/* it may be of a link itself */
-		flags = (rec->oflags & (O_PATH | O_DIRECTORY | O_NOFOLLOW)) | O_CLOEXEC;
-
 	creds_bare(r);
 	if (from_host)
 		fd = open_host(r, rec->path, flags);
@@ -600,19 +617,23 @@ static void dir_end(struct restore *r, int fd, const char *path)
 		;
 }
 
+static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_file *rec)
+{
+	restore_must(r, SYS(fcntl, fd, F_SETFL, rec->oflags & FLAGS_SET & ~FASYNC),
+		     "file %u %s: flags", rec->id, rec->path);
+	if (rec->kind == CTM_FILE_PATH && rec->u[0])
+		dir_end(r, fd, rec->path);
+	else if (rec->pos && (rec->kind == CTM_FILE_PATH || rec->kind == CTM_FILE_MEMFD))
+		restore_must(r, SYS(lseek, fd, rec->pos, 0), "file %u %s: position", rec->id, rec->path);
+}
+
 static void obj_settings(struct restore *r, const struct file_obj *f, const struct ctm_rec_file *rec)
 {
 	/* at home the file is the original, elsewhere the module knows its flags */
-	if (rec->kind == CTM_FILE_HOME || rec->kind == CTM_FILE_MAPPED ||
+	if (rec->kind == CTM_FILE_HOME || rec->kind == CTM_FILE_MAPPED || proc_rec(r, f) ||
 	    rec->kind == CTM_FILE_SEGMENT || rec->kind == CTM_FILE_PIDFD || rec->oflags & O_PATH)
 		return;
-	restore_must(r, SYS(fcntl, f->fd, F_SETFL, rec->oflags & FLAGS_SET & ~FASYNC),
-		     "file %u %s: flags", rec->id, rec->path);
-	if (rec->kind == CTM_FILE_PATH && rec->u[0])
-		dir_end(r, f->fd, rec->path);
-	else if (rec->pos && (rec->kind == CTM_FILE_PATH || rec->kind == CTM_FILE_MEMFD))
-		restore_must(r, SYS(lseek, f->fd, rec->pos, 0), "file %u %s: position", rec->id,
-			     rec->path);
+	flags_and_position(r, f->fd, rec);
 	if (rec->sig)
 		restore_must(r, SYS(fcntl, f->fd, F_SETSIG, rec->sig), "file %u: signal", rec->id);
 	if (rec->owner || rec->oflags & FASYNC) {
@@ -650,13 +671,79 @@ static void segment_take(struct restore *r, struct file_obj *f, const struct ctm
 	f->removed = !!(rec->u[2] & SHM_DEST);
 }
 
+/*
+ * A file below /proc/PID is there when its process or thread is, and opened as early as that: one of the leader
+ * as all others, one of another member by each who has it, one of a thread in the end.  Where reading stood is
+ * looked for in the end, too, when the file tells of the program and not of us.
+ */
+static bool is_proc(const struct ctm_rec_file *rec)
+{
+	return rec->kind == CTM_FILE_PATH && rec->path_len > 6 && !memcmp(rec->path, "/proc/", 6) &&
+	       rec->path[6] >= '1' && rec->path[6] <= '9';
+}
+
+static void proc_try(struct restore *r, struct file_obj *f)
+{
+	const struct ctm_rec_file *rec = proc_rec(r, f);
+	long fd;
+
+	creds_bare(r);
+	fd = sys_open(rec->path, open_flags(rec));
+	creds_again(r);
+	if (fd >= 0)
+		f->fd = temp_move(r, fd);
+}
+
+static void proc_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
+{
+	struct ctm_rec_file *kept = restore_alloc(r, sizeof(*rec) + rec->path_len + 1);
+
+	memcpy(kept, rec, sizeof(*rec) + rec->path_len);
+	kept->isize = kept->mtime_ns = kept->u[1] = 0;		/* a checkpoint's: these are new with the process */
+	f->kind = CTM_FILE_PATH;
+	f->peer = (__u64)kept - r->land.hole;
+	r->proc_files = true;
+	proc_try(r, f);
+}
+
+/* Return: it cannot be opened yet */
+static bool proc_note(struct restore *r, struct file_obj *f, const struct ctm_rec_fd *rec)
+{
+	struct proc_fd *p = restore_alloc(r, sizeof(*p));
+
+	if (f->fd < 0 && f->at < 0)
+		proc_try(r, f);
+	*p = (struct proc_fd){ r->proc_fds, *rec, f->fd < 0 };
+	r->proc_fds = p;
+	return p->held;
+}
+
+void files_proc(struct restore *r)
+{
+	for (const struct proc_fd *p = r->proc_fds; p; p = p->next) {
+		struct file_obj *f = obj_of(r, p->rec.id);
+		const struct ctm_rec_file *rec = proc_rec(r, f);
+
+		if (p->held) {
+			long fd = f->fd < 0 ? open_path(r, rec) : f->fd;
+
+			restore_must(r, SYS(dup3, fd, p->rec.fd, p->rec.cloexec ? O_CLOEXEC : 0), "fd %u", p->rec.fd);
+			if (f->fd < 0)
+				SYS(close, fd);
+			f->fd = p->rec.fd;
+		}
+		if (!(rec->oflags & O_PATH))
+			flags_and_position(r, p->rec.fd, rec);
+	}
+}
+
 void files_take(struct restore *r, const struct ctm_rec_file *rec)
 {
 	struct file_obj *f = obj_new(r, rec->id);
 
 	if (rec->path_len >= CTM_PATH_MAX)
 		restore_fail(r, EBADMSG, "file %u: its path", rec->id);
-	f->peer = rec->peer;
+	f->peer = rec->kind == CTM_FILE_PATH ? 0 : rec->peer;
 	if (rec->kind == CTM_FILE_PIPE_R || rec->kind == CTM_FILE_PIPE_W)
 		pipe_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_SOCKPAIR)
@@ -667,6 +754,8 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec)
 		segment_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_PIDFD)
 		pidfd_take(r, f, rec);
+	else if (is_proc(rec))
+		proc_take(r, f, rec);
 	else
 		f->fd = temp_move(r, obj_make(r, rec));
 	f->kind = rec->kind;
@@ -806,11 +895,13 @@ void files_data(struct restore *r, const struct ctm_rec_filedata *rec)
 void files_fd(struct restore *r, const struct ctm_rec_fd *rec)
 {
 	struct file_obj *f = obj_of(r, rec->id);
+	bool held;
 
 	if (rec->fd > 0x7ffffff || f->kind == CTM_FILE_MAPPED || !restore_fills_table(r))
 		restore_fail(r, EBADMSG, "fd %u", rec->fd);
+	held = proc_rec(r, f) && proc_note(r, f, rec);
 	temp_evict(r, rec->fd);
-	restore_must(r, SYS(dup3, f->fd, rec->fd, rec->cloexec ? O_CLOEXEC : 0), "fd %u", rec->fd);
+	restore_must(r, SYS(dup3, held ? r->dev : f->fd, rec->fd, rec->cloexec ? O_CLOEXEC : 0), "fd %u", rec->fd);
 	if (f->at < 0)
 		f->at = rec->fd;
 }

@@ -523,6 +523,9 @@ static __attribute__((noreturn)) void restore_build(struct restore *r)
 	threads_start(r);
 	mm_vdso(r);
 	threads_await(r);
+	if (r->tree && r->proc_files)
+		tree_whole(r);
+	files_proc(r);
 	usage_finish(r);
 	mm_modes(r);
 	task_finish(r);

@@ -108,6 +108,8 @@ struct restore {
 	struct timerfd_arm *timerfds;
 	struct file_owner *owners;
 	struct shut *shuts;
+	struct proc_fd *proc_fds;
+	bool proc_files;	/* somebody in the tree has a file below /proc/PID */
 	struct rights *rights;	/* for what is written into a socket next */
 	struct pty_obj *ptys;	/* the latest first */
 
@@ -208,6 +210,7 @@ void files_fd(struct restore *r, const struct ctm_rec_fd *rec);
 void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec);
 int files_map(struct restore *r, __u32 id);	/* a descriptor of a FILE that can be mapped */
 void files_pidfds(struct restore *r);		/* all members are there */
+void files_proc(struct restore *r);		/* all threads of all members are there */
 void files_own(struct restore *r);		/* who is told of what happens to them; ends that are shut */
 void files_seal(struct restore *r);		/* memfds that may not be written: after their contents */
 void files_finish(struct restore *r);		/* only the program's descriptors, and dev, are left */
@@ -265,6 +268,8 @@ void tree_make(struct restore *r);
 void tree_next(struct restore *r, const struct ctm_rec_next *rec);
 /** tree_table() - until our table of descriptors is the program's; r->dev may be another then */
 void tree_table(struct restore *r);
+/** tree_whole() - until all members have their memory and their threads */
+void tree_whole(struct restore *r);
 bool tree_last(const struct restore *r);	/* is no member behind us? */
 
 /* threads.c */

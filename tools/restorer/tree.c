@@ -19,7 +19,7 @@
 #include <linux/prctl.h>
 
 struct tree_sync {
-	__u32 made, joined;	/* entries that have got there */
+	__u32 made, joined, whole;	/* entries that have got there */
 	__u32 turn;		/* the entry that may read */
 	__u32 dev[CTM_TGROUPS_MAX];	/* of who has filled a table: his r->dev, plus 1 */
 };
@@ -74,13 +74,17 @@ static void await(__u32 *word, __u32 value)
 		SYS(futex, word, FUTEX_WAIT, now, 0, 0, 0);
 }
 
-/* until all entries are here */
-static void meet(struct restore *r, __u32 *word)
+static void arrive(struct restore *r, __u32 *word)
 {
 	if (__atomic_add_fetch(word, 1, __ATOMIC_SEQ_CST) == r->tree->members)
 		wake(word);
-	else
-		await(word, r->tree->members);
+}
+
+/* until all entries are here */
+static void meet(struct restore *r, __u32 *word)
+{
+	arrive(r, word);
+	await(word, r->tree->members);
 }
 
 static void sync_make(struct restore *r)
@@ -190,8 +194,10 @@ static void member_start(void *arg)
 {
 	struct restore *r = arg;
 
-	if (!become(r))
+	if (!become(r)) {
+		arrive(r, &r->sync->whole);
 		end_as(r, entry(r, r->me)->status);
+	}
 	if (r->threads > r->land.threads)
 		restore_fail(r, EBADMSG, "process %u: %u threads", r->pid, r->threads);
 	await(&r->sync->turn, r->me);
@@ -233,6 +239,11 @@ void tree_table(struct restore *r)
 	while (!__atomic_load_n(dev, __ATOMIC_SEQ_CST))
 		SYS(futex, dev, FUTEX_WAIT, 0, 0, 0, 0);
 	r->dev = *dev - 1;
+}
+
+void tree_whole(struct restore *r)
+{
+	meet(r, &r->sync->whole);
 }
 
 bool tree_last(const struct restore *r)
