@@ -77,6 +77,7 @@ struct ctm_capture {
 	size_t idents_len;
 	unsigned int nidents;
 	const unsigned long *ident_bits;
+	bool may_retry;			/* if it is refused with @unasked, there will be another attempt */
 	unsigned int unasked;		/* needed so many that were opened after the list was made */
 	/* where the restorer is told to live: ctm_capture_hole() */
 	u64 hole, hole_len;

@@ -1278,6 +1278,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	j->more = !late && !(self && READ_ONCE(p->flags) & CTM_ADOPT_IPC);
 	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
 	j->cap.self = self;
+	j->cap.may_retry = j->more;
 	err = choose_target(p, node, &j->target, out->reason);
 	if (err)
 		goto out_put;

@@ -333,6 +333,16 @@ static bool ask_ident(struct ctm_files *t, struct ctm_open *o)
 }
 
 /*
+ * A file on a file system of the network that the destination did not have was most likely made, renamed
+ * or written after it was asked.  At home it would be slow for good, and miss what is done to its name abroad.
+ */
+static void ask_again(struct ctm_files *t, struct ctm_open *o)
+{
+	t->c->unasked++;
+	refuse(o, "a file that the destination has not seen yet");
+}
+
+/*
  * --home-fs: a path leads to the same file wherever it goes.  But what is open at home stays
  * there, for that outlives the connection to home; only a program that is being loaded has to be
  * mapped.  Return: false when it is none of home's files
@@ -404,6 +414,8 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 		o->kind = CTM_FILE_PATH;
 	else if (alone && read_only(o->file) && !asked && is_elf(o->file))
 		refuse(o, "a program that is just being loaded");	/* the next attempt asks */
+	else if (alone && t->c && t->c->may_retry && ctm_fs_shared(sb))
+		ask_again(t, o);
 	else
 		ctm_stay_home(t, o, "a file");
 }

@@ -347,5 +347,9 @@ const struct ctm_file_ident *ctm_ident_have(struct ctm_capture *c, const struct 
 	if (!IS_ERR(name))
 		id = find(c, name);
 	kvfree(buf);
+	if (id && c->may_retry && id->flags & CTM_IDENT_SHARED_FS && id->ino != d_inode(path->dentry)->i_ino) {
+		c->unasked++;		/* the name was another file's then */
+		return NULL;
+	}
 	return id;
 }

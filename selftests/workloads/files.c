@@ -2,7 +2,7 @@
 /*
  * files.c - files by path, on a file system that all nodes share
  *
- *   files STOP DIRECTORY
+ *   files STOP DIRECTORY [fresh]
  *
  * Offsets, append, shared open files, flags, places; and after the moves: create, rename,
  * unlink, open anew.
@@ -114,6 +114,25 @@ static void paths(void)
 	VERIFY(!mkdir(in_dir("sub"), 0700) && !rmdir(in_dir("sub")));
 }
 
+/* When it is frozen it has a file open that was not there a moment ago, and renames it afterwards. */
+static void fresh_files(void)
+{
+	char name[32];
+	struct stat st;
+	int fd;
+
+	work_ready();
+	for (unsigned int n = 0; working(); n++) {
+		snprintf(name, sizeof(name), "fresh.%u", n);
+		fd = open(in_dir(name), O_CREAT | O_EXCL | O_RDWR, 0640);
+		VERIFY(fd >= 0 && write(fd, "fresh", 5) == 5);
+		pause_ms(20);
+		VERIFY(!rename(in_dir(name), in_dir("renamed")));
+		VERIFY(!fstat(fd, &st) && st.st_size == 5);
+		close(fd);
+	}
+}
+
 /* O_PATH: places, of which nothing is open; a link itself is one, too. */
 static int place, file_place, link_place;
 
@@ -185,6 +204,10 @@ int main(int argc, char **argv)
 	MUST(argc > 2);
 	snprintf(dir, sizeof(dir), "%s", argv[2]);
 	mkdir(dir, 0777);
+	if (argc > 3) {
+		fresh_files();
+		return work_end();
+	}
 	w = open(in_dir("data"), O_CREAT | O_TRUNC | O_WRONLY, 0644);
 	r = open(in_dir("data"), O_RDONLY);
 	log = open(in_dir("log"), O_CREAT | O_TRUNC | O_WRONLY | O_APPEND | O_CLOEXEC, 0644);
