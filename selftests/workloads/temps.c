@@ -20,6 +20,7 @@ static struct temps {
 	int plain;		/* O_TMPFILE */
 	int removed, again;	/* two openings of one */
 	int added;		/* write only, O_APPEND */
+	int reader;		/* of that, from the start if it will stay at home; else 0 */
 	uint64_t lines;		/* in @added */
 	uint64_t *map;		/* of @plain, the second page */
 } temps[SETS];
@@ -131,15 +132,20 @@ static void work(struct temps *t)
 	}
 }
 
+static int open_reader(const struct temps *t)
+{
+	char name[32];
+
+	snprintf(name, sizeof(name), "/proc/self/fd/%d", t->added);
+	return open(name, O_RDONLY);
+}
+
 static void check_added(const struct temps *t)
 {
 	uint64_t i, got = 0;
 	struct stat st;
-	char name[32];
-	int fd;
+	int fd = t->reader ?: open_reader(t);
 
-	snprintf(name, sizeof(name), "/proc/self/fd/%d", t->added);
-	fd = open(name, O_RDONLY);
 	VERIFY(fd >= 0 && !fstat(fd, &st) && st.st_size == (off_t)t->lines * 8);
 	for (i = 0; i < t->lines; i++)
 		if (read(fd, &got, 8) != 8 || got != i) {
@@ -186,6 +192,7 @@ int main(int argc, char **argv)
 	work_begin(argc, argv);
 	snprintf(more, sizeof(more), "%s.more", argv[1]);
 	make(&temps[0]);
+	temps[0].reader = open_reader(&temps[0]);
 	work_ready();
 	for (;;) {
 		bool last = !working();
