@@ -511,12 +511,28 @@ static inline bool ctm_task_amx(struct task_struct *t)
  *
  *   resource/sysv.c      what stands behind struct kern_ipc_perm   ipc/shm.c, ipc/sem.c, ipc/msg.c
  *   resource/seccomp.c   struct seccomp_filter                     kernel/seccomp.c
+ *   resource/inotify.c   the beginning of inotify_inode_mark       fs/notify/inotify/inotify.h
  *   resource/sockpair.c  struct unix_skb_parms                     net/unix/af_unix.h
  *
  * Our copies were compared with these files from 6.1 to 7.2; compare them again before this grows.
  * Where they may differ nothing of them is touched, and who has such state is refused.
  */
 #define CTM_LAYOUTS_KNOWN	(!IS_ENABLED(CONFIG_RANDSTRUCT) && LINUX_VERSION_CODE < KERNEL_VERSION(7, 3, 0))
+
+/*
+ * ---- resource/inotify.c ------------------------------------------------------
+ */
+#include <linux/fsnotify_backend.h>
+
+/* "fsnotify: pass object pointer and type to fsnotify mark helpers" (6.10) */
+static inline struct inode *ctm_mark_inode(const struct fsnotify_mark *mark)
+{
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 10, 0)
+	return mark->connector->obj;
+#else
+	return container_of(mark->connector->obj, struct inode, i_fsnotify_marks);
+#endif
+}
 
 /*
  * ---- tick.c ------------------------------------------------------------------

@@ -405,9 +405,10 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 		return !f->path_len && f->size && sysv_ok(f->u[0], f->u[1], f->u[2] & ~SHM_DEST, f->u[3], f->u[4]);
 	case CTM_FILE_SIGNALFD:
 	case CTM_FILE_EPOLL:
-	case CTM_FILE_INOTIFY:
 	case CTM_FILE_TTY:
 		return !f->path_len;
+	case CTM_FILE_INOTIFY:
+		return !f->path_len && f->u[0] <= 0x7fffffff;
 	case CTM_FILE_PIDFD:
 		return !f->path_len && f->u[0] <= CTM_TID_MAX;
 	case CTM_FILE_PTM:
@@ -462,6 +463,19 @@ static int check_rights(struct ctm_image_state *st, const void *data, u32 len, c
 	for (i = 0; i < r->n; i++)
 		if (!file_known(st, r->id[i]))
 			return bad(why, "rights: unknown file");
+	return 0;
+}
+
+static int check_watch(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_watch *w = data;
+
+	if (w->path_len >= CTM_PATH_MAX || len != sizeof(*w) + w->path_len)
+		return bad(why, "watch: path and length differ");
+	if (!file_known(st, w->id))
+		return bad(why, "watch: unknown file");
+	if (w->wd < 1 || w->mask & ~CTM_WATCH_MASK || !path_ok(w->path, w->path_len))
+		return bad(why, "watch: value out of range");
 	return 0;
 }
 
@@ -915,6 +929,8 @@ static const struct {
 			       sizeof(struct ctm_rec_filedata) },
 	[CTM_REC_RIGHTS]   = { check_rights, ST_FILES, ST_FILES, false, false,
 			       sizeof(struct ctm_rec_rights) },
+	[CTM_REC_WATCH]	   = { check_watch, ST_FILES, ST_FILES, false, false,
+			       sizeof(struct ctm_rec_watch) },
 	[CTM_REC_SEMAPHORES] = { check_semaphores, ST_FILES, ST_MM, false, false,
 			       sizeof(struct ctm_rec_semaphores) },
 	[CTM_REC_FD]	   = { check_fd, ST_FDS, ST_FILES, false, true,

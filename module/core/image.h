@@ -9,7 +9,7 @@
  * A stream is a sequence of records: struct ctm_rec, then `len` bytes of
  * payload, and for CTM_REC_PAGES then count * 4096 bytes of raw pages.  It
  * decodes without dialogue: every record refers only to ids that came before.
- * Order: HEAD, TREE?, CREDS, TASK, RLIMITS, MM, PTY*, { FILE, RIGHTS, FILEDATA, SEMAPHORES }*, FD*, EPOLL*,
+ * Order: HEAD, TREE?, CREDS, TASK, RLIMITS, MM, PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SEMAPHORES }*, FD*, EPOLL*,
  * TTY?, VMA*, SIGHAND, POSIX_TIMER*, ITIMERS, USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
  * FILTER*, CONFINED*, { PAGES, FILEDATA }*, PENDING*, then for each other member of a TREE { NEXT, TASK,
  * RLIMITS, MM, FD*, EPOLL*, VMA*, ... PENDING* }, then APPLIED*, RESULT?, WAITS?, END.
@@ -89,6 +89,7 @@ enum ctm_rec_type {
 	CTM_REC_FILTER		= 28,	/* of seccomp(2) */
 	CTM_REC_CONFINED	= 29,	/* which of these a thread has */
 	CTM_REC_RIGHTS		= 30,	/* descriptors in flight */
+	CTM_REC_WATCH		= 31,	/* of an inotify FILE */
 	CTM_REC_ABORT		= 0x7fff, /* anywhere: no more will come; struct ctm_rec_abort */
 };
 
@@ -290,7 +291,7 @@ struct ctm_rec_mm {
  *                   attached, u[3] uid, u[4] gid; contents as FILEDATA
  * @CTM_FILE_PTM:    the master end of PTY record number `peer`: there is but one
  * @CTM_FILE_PTS:    an opening of its slave end
- * @CTM_FILE_INOTIFY: one that watches nothing
+ * @CTM_FILE_INOTIFY: u[0] the number of its next watch, or 0; those that it has as WATCH records
  * @CTM_FILE_PIDFD:  u[0] pid of a member, or 1, or 0: of one that is gone. Each member gets its own
  */
 enum ctm_file_kind {
@@ -350,6 +351,16 @@ struct ctm_rec_filedata {
 struct ctm_rec_rights {
 	__u32 n;
 	__u32 id[];
+};
+
+#define CTM_WATCH_MASK	0x84000fffu	/* IN_ONESHOT, IN_EXCL_UNLINK, IN_ALL_EVENTS */
+/** struct ctm_rec_watch - inotify @id watches @path, under the number @wd (1 and more), for @mask */
+struct ctm_rec_watch {
+	__u32 id;
+	__s32 wd;
+	__u32 mask;
+	__u32 path_len;		/* path, without NUL, follows */
+	char path[];
 };
 
 #define CTM_SEMAPHORES_MAX	32000u	/* SEMMSL */

@@ -1067,6 +1067,9 @@ static int fill_kind(struct ctm_capture *c, struct ctm_open *o, struct ctm_rec_f
 	case CTM_FILE_SOCKPAIR:
 		ctm_sock_fill(o, r);
 		return 0;
+	case CTM_FILE_INOTIFY:
+		ctm_inotify_fill(o, r);
+		return 0;
 	case CTM_FILE_SEGMENT:
 		ctm_segment_fill(o, r);
 		return 0;
@@ -1190,7 +1193,10 @@ static int put_files(struct ctm_capture *c, struct ctm_files *t)
 	return err;
 }
 
-/* what a pipe holds, told of its write end while there is one, or of its first opening, and an end of a pair */
+/*
+ * What a pipe holds, told of its write end while there is one, or of its first opening, and an end of a pair.
+ * Watches, too: now they do not hear of the files being opened.
+ */
 static int put_channels(struct ctm_capture *c, struct ctm_files *t)
 {
 	unsigned int i;
@@ -1204,6 +1210,8 @@ static int put_channels(struct ctm_capture *c, struct ctm_files *t)
 			err = ctm_pipe_data(c, o);
 		else if (o->kind == CTM_FILE_SOCKPAIR)
 			err = ctm_sock_data(c, o);
+		else if (o->kind == CTM_FILE_INOTIFY)
+			err = ctm_inotify_watches(c, o);
 	}
 	return err;
 }

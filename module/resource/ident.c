@@ -67,6 +67,22 @@ char *ctm_path(const struct path *path, char *buf)
 	return d_path(path, buf, CTM_PATH_MAX);
 }
 
+struct file *ctm_open_as(struct task_struct *t, const char *name, int flags)
+{
+	struct path root = {};
+	struct file *f;
+
+	task_lock(t);
+	if (t->fs)
+		get_fs_root(t->fs, &root);
+	task_unlock(t);
+	if (!root.mnt)
+		return ERR_PTR(-ESRCH);
+	f = file_open_root(&root, name, flags, 0);
+	path_put(&root);
+	return f;
+}
+
 /* ---- what a file is ---- */
 
 static s64 ns_of(struct timespec64 t)

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rebuilt.c - eventfd, timerfd, signalfd, epoll, pidfd and inotify
+ * rebuilt.c - eventfd, timerfd, signalfd, epoll and pidfd
  *
  * Their state is private to the kernel; what /proc/PID/fdinfo prints of it is
  * not, and the method that prints it is called here into a buffer of our own.
  */
 #include <linux/fs.h>
-#include <linux/fs_struct.h>
 #include <linux/magic.h>
 #include <linux/poll.h>
 #include <linux/seq_file.h>
@@ -116,17 +115,8 @@ static u32 anon_kind(const char *name)
 /* a file of the capsule's own /proc; ERR_PTR */
 static struct file *proc_open(struct task_struct *leader)
 {
-	struct path root = {};
-	struct file *f;
+	struct file *f = ctm_open_as(leader, "proc/version", O_RDONLY);
 
-	task_lock(leader);
-	if (leader->fs)
-		get_fs_root(leader->fs, &root);
-	task_unlock(leader);
-	if (!root.mnt)
-		return ERR_PTR(-ESRCH);
-	f = file_open_root(&root, "proc/version", O_RDONLY, 0);
-	path_put(&root);
 	if (!IS_ERR(f) && file_inode(f)->i_sb->s_magic != PROC_SUPER_MAGIC) {
 		fput(f);
 		return ERR_PTR(-ENOENT);
@@ -172,20 +162,6 @@ static void classify_pidfd(struct ctm_files *t, struct ctm_open *o)
 	}
 }
 
-/*
- * What it watches is where it was made, and so are the events: it stays there and is read from afar.  One
- * that watches nothing yet goes along, for only a real one can be given something to watch.
- */
-static void classify_inotify(struct ctm_files *t, struct ctm_open *o)
-{
-	char *info = fdinfo(o->file);
-
-	if (IS_ERR(info) || value_of(info, "inotify") || vfs_poll(o->file, NULL) & EPOLLIN || ctm_open_outside(t, o))
-		ctm_stay_home(t, o, "an inotify that watches files");
-	if (!IS_ERR(info))
-		kvfree(info);
-}
-
 bool ctm_anon_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	unsigned long magic = file_inode(o->file)->i_sb->s_magic;
@@ -198,7 +174,7 @@ bool ctm_anon_classify(struct ctm_files *t, struct ctm_open *o)
 	if (!o->kind)
 		strscpy(o->refused, name, sizeof(o->refused));
 	else if (o->kind == CTM_FILE_INOTIFY)
-		classify_inotify(t, o);
+		ctm_inotify_classify(t, o);
 	else if (ctm_open_outside(t, o) && o->kind == CTM_FILE_EVENTFD)
 		ctm_stay_home(t, o, "an eventfd shared with another process");
 	else if (ctm_open_outside(t, o))

@@ -215,7 +215,7 @@ int ctm_capture_fds(struct ctm_capture *c);	/* FD, EPOLL */
 void *ctm_filedata_buf(struct ctm_capture *c);
 int ctm_put_filedata(struct ctm_capture *c, u32 id, u64 off, u32 len);
 
-/* ---- rebuilt.c, pipe.c, sockpair.c, shmem.c, removed.c, pty.c: kinds that are rebuilt ---- */
+/* ---- rebuilt.c, inotify.c, pipe.c, sockpair.c, shmem.c, removed.c, pty.c: kinds that are rebuilt ---- */
 /** the classifiers return false when it is none of theirs */
 bool ctm_anon_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o);
@@ -250,6 +250,11 @@ int ctm_pipe_data(struct ctm_capture *c, const struct ctm_open *o);
 int ctm_sock_data(struct ctm_capture *c, const struct ctm_open *o);	/* contents of an end */
 int ctm_shmem_data(struct ctm_capture *c, const struct ctm_open *o);
 int ctm_epoll_entries(struct ctm_capture *c, const struct ctm_open *o);
+/** ctm_inotify_classify() - it stays at home or is refused; else it is made anew, with ctm_inotify_watches() */
+void ctm_inotify_classify(struct ctm_files *t, struct ctm_open *o);
+void ctm_inotify_fill(const struct ctm_open *o, struct ctm_rec_file *r);
+/** ctm_inotify_watches() - WATCH records; the process stands still.  Return: -EAGAIN while events wait in it */
+int ctm_inotify_watches(struct ctm_capture *c, const struct ctm_open *o);
 /** ctm_ptys_put() - PTY records, before all FILEs; the ends get their number */
 int ctm_ptys_put(struct ctm_capture *c, struct ctm_files *t);
 /** ctm_tty_of() - of which terminal is @f an end?  NULL: of none, or of no pty */
@@ -312,6 +317,8 @@ static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool check
 const struct super_block *ctm_home_tree(struct ctm_process *p, struct task_struct *leader);
 /** ctm_path() - its path as the process sees it: into @buf of CTM_PATH_MAX, ERR_PTR */
 char *ctm_path(const struct path *path, char *buf);
+/** ctm_open_as() - open @name from the root directory of @t, with the caller's rights.  May sleep; ERR_PTR */
+struct file *ctm_open_as(struct task_struct *t, const char *name, int flags);
 
 /* ---- sig.c ---- */
 /** ctm_lock_sighand() - siglock of @t, or NULL when it is gone; pair with ctm_unlock_sighand() */

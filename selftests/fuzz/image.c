@@ -262,6 +262,15 @@ static const char *rights(struct seen *s, const void *data, u32 len)
 	return NULL;
 }
 
+static const char *watch(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_watch *w = data;
+
+	PROMISED(!s->member && w->id && w->id <= s->files && w->wd > 0);
+	PROMISED(sizeof(*w) + (u64)w->path_len == len && is_path(w->path, w->path_len));
+	return NULL;
+}
+
 static const char *semaphores(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_rec_semaphores *e = data;
@@ -526,6 +535,9 @@ static const struct kind {
 		FIELD(ctm_rec_filedata, off, NUMBER, 0) } },
 	{ CTM_REC_RIGHTS, 8, 0, sizeof(struct ctm_rec_rights), rights, {
 		FIELD(ctm_rec_rights, n, COUNT, 4) } },
+	{ CTM_REC_WATCH, 8, 0, sizeof(struct ctm_rec_watch), watch, {
+		FIELD(ctm_rec_watch, id, ID, 0), FIELD(ctm_rec_watch, wd, NUMBER, 0),
+		FIELD(ctm_rec_watch, path_len, COUNT, 1) } },
 	{ CTM_REC_SEMAPHORES, 8, 0, sizeof(struct ctm_rec_semaphores), semaphores, {
 		FIELD(ctm_rec_semaphores, id, NUMBER, 0), FIELD(ctm_rec_semaphores, n, COUNT, 2) } },
 	{ CTM_REC_FD, 9, 0, sizeof(struct ctm_rec_fd), fd, {

@@ -235,6 +235,14 @@ static void files(void)
 	RI(n, 2 + (1u << 30));
 	RI(id[0], 0);
 	RI(id[1], 17);
+#define WA(expr, val) SET(struct ctm_rec_watch, CTM_REC_WATCH, 0, expr, val)
+	WA(id, 17);
+	WA(wd, 0);
+	WA(wd, -1);
+	WA(mask, 0x20000000);
+	WA(path_len, 3);
+	WA(path[0], 'x');
+	WA(path[2], 0);
 #define SE(expr, val) SET(struct ctm_rec_semaphores, CTM_REC_SEMAPHORES, 0, expr, val)
 	SE(id, -1);
 	SE(mode, 02600);
@@ -475,14 +483,14 @@ static bool may_miss(u16 type)
 	       type == CTM_REC_VMA || type == CTM_REC_POSIX_TIMER || type == CTM_REC_FILEDATA ||
 	       type == CTM_REC_PENDING || type == CTM_REC_APPLIED || type == CTM_REC_USAGE ||
 	       type == CTM_REC_SEMAPHORES || type == CTM_REC_CONFINED || type == CTM_REC_RIGHTS ||
-	       type == CTM_REC_RESULT || type == CTM_REC_WAITS || type == CTM_REC_PAGES;
+	       type == CTM_REC_RESULT || type == CTM_REC_WAITS || type == CTM_REC_WATCH || type == CTM_REC_PAGES;
 }
 
 static bool may_repeat(u16 type)
 {
 	return type == CTM_REC_FD || type == CTM_REC_EPOLL || type == CTM_REC_FILEDATA || type == CTM_REC_SEMAPHORES ||
 	       type == CTM_REC_PENDING || type == CTM_REC_APPLIED || type == CTM_REC_RIGHTS ||
-	       type == CTM_REC_PAGES;
+	       type == CTM_REC_WATCH || type == CTM_REC_PAGES;
 }
 
 /* @order: indices of good's records */

@@ -151,6 +151,14 @@ static inline void sample_rights(struct sample *s)
 	sample_data(s, 11, 1);
 }
 
+static inline void sample_watch(struct sample *s)
+{
+	struct ctm_rec_watch *w = sample_add(s, CTM_REC_WATCH, sizeof(*w) + 4);
+
+	*w = (struct ctm_rec_watch){ .id = 1, .wd = 3, .mask = CTM_WATCH_MASK, .path_len = 4 };
+	memcpy(w->path, "/tmp", 4);
+}
+
 static inline void sample_files(struct sample *s)
 {
 	static const u32 fds[] = { 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 14, 15, 16 };
@@ -196,6 +204,7 @@ static inline void sample_files(struct sample *s)
 	f->u[1] = CTM_MEMFD_FILE;
 	f->size = 1ull << 40;
 	sample_rights(s);
+	sample_watch(s);
 	sample_semaphores(s);
 	for (i = 0; i < ARRAY_SIZE(fds); i++) {
 		struct ctm_rec_fd *d = sample_add(s, CTM_REC_FD, sizeof(*d));

@@ -11,6 +11,7 @@
 #include <asm/errno.h>
 #include <asm/socket.h>
 #include <linux/eventpoll.h>
+#include <linux/inotify.h>
 #include <linux/memfd.h>
 #include <linux/openat2.h>
 #include <linux/timerfd.h>
@@ -35,7 +36,7 @@ struct file_obj {
 	__s32 other;		/* ours: the other end of a pipe or pair, see memfd_take(); -1: none */
 	__s32 mode;		/* MEMFD: when all have opened it; -1: none */
 	__s32 at;		/* the program's first, -1: none */
-	__u32 peer;		/* pipes and pairs; seals of a memfd; whose pidfd it is; PATH: see proc_rec() */
+	__u32 peer;		/* pipes and pairs; seals of a memfd; whose pidfd it is; the next watch; see proc_rec() */
 	__u8 kind;
 	__u8 other_free;	/* no FILE has claimed @other */
 	__u8 removed;		/* SEGMENT, the id of which is @peer: by the last who has it */
@@ -579,6 +580,35 @@ void files_pidfds(struct restore *r)
 	}
 }
 
+static void watch_number(struct restore *r, const struct file_obj *f, __u32 wd)
+{
+	if (wd)
+		restore_must(r, SYS(ioctl, f->fd, INOTIFY_IOC_SETNEXTWD, wd), "inotify: watch number %u", wd);
+}
+
+static void inotify_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
+{
+	f->fd = temp_move(r, restore_must(r, SYS(inotify_init1, 0), "inotify"));
+	f->peer = rec->u[0];
+	watch_number(r, f, f->peer);
+}
+
+void files_watch(struct restore *r, const struct ctm_rec_watch *rec)
+{
+	const struct file_obj *f = obj_of(r, rec->id);
+	long wd;
+
+	if (f->kind != CTM_FILE_INOTIFY)
+		restore_fail(r, EBADMSG, "file %u: not an inotify", rec->id);
+	watch_number(r, f, rec->wd);
+	creds_bare(r);
+	wd = SYS(inotify_add_watch, f->fd, rec->path, rec->mask | IN_DONT_FOLLOW | IN_MASK_CREATE);
+	creds_again(r);
+	if (restore_must(r, wd, "inotify: watch of %s", rec->path) != rec->wd)
+		restore_fail(r, EBADMSG, "inotify: watch number %d twice", rec->wd);
+	watch_number(r, f, f->peer);
+}
+
 static long obj_make(struct restore *r, const struct ctm_rec_file *rec)
 {
 	switch (rec->kind) {
@@ -595,8 +625,6 @@ static long obj_make(struct restore *r, const struct ctm_rec_file *rec)
 		return restore_must(r, SYS(signalfd4, -1, &rec->u[0], 8, 0), "signalfd");
 	case CTM_FILE_EPOLL:
 		return restore_must(r, SYS(epoll_create1, 0), "epoll");
-	case CTM_FILE_INOTIFY:
-		return restore_must(r, SYS(inotify_init1, 0), "inotify");
 	case CTM_FILE_TTY:
 		if (r->master < 0)
 			restore_fail(r, EBADMSG, "terminal: the process was announced without one");
@@ -754,6 +782,8 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec)
 		segment_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_PIDFD)
 		pidfd_take(r, f, rec);
+	else if (rec->kind == CTM_FILE_INOTIFY)
+		inotify_take(r, f, rec);
 	else if (is_proc(rec))
 		proc_take(r, f, rec);
 	else

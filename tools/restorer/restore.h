@@ -207,6 +207,7 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec);
 void files_rights(struct restore *r, const struct ctm_rec_rights *rec);
 void files_data(struct restore *r, const struct ctm_rec_filedata *rec);
 void files_fd(struct restore *r, const struct ctm_rec_fd *rec);
+void files_watch(struct restore *r, const struct ctm_rec_watch *rec);
 void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec);
 int files_map(struct restore *r, __u32 id);	/* a descriptor of a FILE that can be mapped */
 void files_pidfds(struct restore *r);		/* all members are there */
