@@ -139,8 +139,10 @@ static inline struct fown_struct *file_f_owner(const struct file *file)
 #define flc_flags	fl_flags
 #define flc_file	fl_file
 #define ctm_lock_core(fl)	(fl)
+#define ctm_lock_of(core)	(core)
 #else
 #define ctm_lock_core(fl)	(&(fl)->c)
+#define ctm_lock_of(core)	container_of(core, struct file_lock, c)
 #endif
 
 /* 0ede61d8589c "file: convert to SLAB_TYPESAFE_BY_RCU" (6.7) changed get_file_rcu():

@@ -505,6 +505,16 @@ static int check_fd(struct ctm_image_state *st, const void *data, u32 len, const
 	return 0;
 }
 
+static int check_lock(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_lock *l = data;
+
+	if (l->fd > 0x7fffffff || l->kind > CTM_LOCK_FLOCK || l->write > 1 ||
+	    (l->start | l->len | (l->start + l->len)) >> 63)
+		return bad(why, "lock: value out of range");
+	return 0;
+}
+
 static int check_epoll(struct ctm_image_state *st, const void *data, u32 len, const char **why)
 {
 	const struct ctm_rec_epoll *e = data;
@@ -935,6 +945,8 @@ static const struct {
 			       sizeof(struct ctm_rec_semaphores) },
 	[CTM_REC_FD]	   = { check_fd, ST_FDS, ST_FILES, false, true,
 			       sizeof(struct ctm_rec_fd) },
+	[CTM_REC_LOCK]	   = { check_lock, ST_EPOLL, ST_FDS, false, true,
+			       sizeof(struct ctm_rec_lock) },
 	[CTM_REC_EPOLL]	   = { check_epoll, ST_EPOLL, ST_FDS, false, true,
 			       sizeof(struct ctm_rec_epoll) },
 	[CTM_REC_TTY]	   = { check_tty, ST_TTY, ST_MM, true, false,

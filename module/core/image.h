@@ -10,9 +10,9 @@
  * payload, and for CTM_REC_PAGES then count * 4096 bytes of raw pages.  It
  * decodes without dialogue: every record refers only to ids that came before.
  * Order: HEAD, TREE?, CREDS, TASK, RLIMITS, MM, PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SEMAPHORES }*, FD*, EPOLL*,
- * TTY?, VMA*, SIGHAND, POSIX_TIMER*, ITIMERS, USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
+ * LOCK*, TTY?, VMA*, SIGHAND, POSIX_TIMER*, ITIMERS, USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
  * FILTER*, CONFINED*, { PAGES, FILEDATA }*, PENDING*, then for each other member of a TREE { NEXT, TASK,
- * RLIMITS, MM, FD*, EPOLL*, VMA*, ... PENDING* }, then APPLIED*, RESULT?, WAITS?, END.
+ * RLIMITS, MM, FD*, EPOLL*, LOCK*, VMA*, ... PENDING* }, then APPLIED*, RESULT?, WAITS?, END.
  *
  * What the members of a tree share (credentials, open files) stands once, before the first
  * that has it.
@@ -90,6 +90,7 @@ enum ctm_rec_type {
 	CTM_REC_CONFINED	= 29,	/* which of these a thread has */
 	CTM_REC_RIGHTS		= 30,	/* descriptors in flight */
 	CTM_REC_WATCH		= 31,	/* of an inotify FILE */
+	CTM_REC_LOCK		= 32,	/* of a file, after the FDs */
 	CTM_REC_ABORT		= 0x7fff, /* anywhere: no more will come; struct ctm_rec_abort */
 };
 
@@ -361,6 +362,20 @@ struct ctm_rec_watch {
 	__u32 mask;
 	__u32 path_len;		/* path, without NUL, follows */
 	char path[];
+};
+
+enum ctm_lock_kind {
+	CTM_LOCK_POSIX		= 0,	/* F_SETLK */
+	CTM_LOCK_OFD		= 1,	/* F_OFD_SETLK */
+	CTM_LOCK_FLOCK		= 2,	/* flock(2) */
+};
+
+/** struct ctm_rec_lock - a lock that is taken by way of @fd, without waiting; @len 0: all from @start on */
+struct ctm_rec_lock {
+	__u32 fd;
+	__u16 kind;		/* enum ctm_lock_kind */
+	__u16 write;		/* 1: exclusive, 0: shared */
+	__u64 start, len;
 };
 
 #define CTM_SEMAPHORES_MAX	32000u	/* SEMMSL */

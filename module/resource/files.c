@@ -509,7 +509,7 @@ static void refuse_shared(struct ctm_files *t, struct ctm_open *o)
 
 /*
  * A lock is good against others at home, so the file stays there whatever the destination
- * has.  Return: false when it is not locked.
+ * has.  Return: false when it is not locked, or cannot stay: see judge_locks().
  */
 static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 {
@@ -519,19 +519,28 @@ static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 		return false;
 	if (held & CTM_HELD_LEASE)
 		refuse(o, "holds a file lease");
-	else if (t->checkpoint || t->fork)
+	else if (t->fork)
 		refuse(o, "holds a file lock");
+	else if (t->checkpoint)
+		o->relock = "holds a lock on what cannot be opened again";
 	else if (!t->at_home)
-		refuse(o, "holds a lock on a file that was opened away from home");
+		o->relock = "holds a lock on a file that was opened away from home";
 	else if (!S_ISREG(file_inode(o->file)->i_mode) || ctm_is_shmem(o->file) ||
 		 ctm_is_named_shm(t->own_shm, o->file))
-		refuse(o, "holds a lock on what is not a file on a disk");
+		o->relock = "holds a lock on what is not a file on a disk";
 	else if (held & CTM_HELD_POSIX && o->file->f_op->lock)
 		refuse(o, "holds a file lock (fcntl) that a server knows of");
 	else
 		o->kind = CTM_FILE_HOME;
-	o->locked = !o->refused[0];
-	return true;
+	o->locked = !o->refused[0] && !o->relock;
+	return !o->relock;
+}
+
+/* Of a file that others can open a lock would be theirs for a moment; a checkpoint has to live with that. */
+static void judge_locks(struct ctm_files *t, struct ctm_open *o)
+{
+	if (o->relock && !(o->fds && (o->kind == CTM_FILE_MEMFD || (t->checkpoint && o->kind == CTM_FILE_PATH))))
+		refuse(o, o->relock);
 }
 
 static bool is_open_twice(const struct ctm_files *t, const struct ctm_open *o)
@@ -860,6 +869,7 @@ int ctm_files_classify(struct ctm_files *t)
 		classify_one(t, &t->o[i]);
 		judge_owner(&t->o[i]);
 		judge_flight(&t->o[i]);
+		judge_locks(t, &t->o[i]);
 		judge_memory(t, &t->o[i]);
 		refuse_shared(t, &t->o[i]);
 		t->o[i].unsure = t->unsure;
@@ -1232,6 +1242,9 @@ static int put_fds(struct ctm_capture *c, struct ctm_files *t)
 	for (i = 0; !err && i < t->n; i++)
 		if (t->o[i].kind == CTM_FILE_EPOLL && t->o[i].holder == ctm_present(c))
 			err = ctm_epoll_entries(c, &t->o[i]);
+	for (i = 0; !err && i < t->nfds; i++)
+		if (t->fd[i].of == ctm_present(c) && t->o[t->fd[i].open].relock)
+			err = ctm_put_locks(c, &t->o[t->fd[i].open], &t->fd[i]);
 	return err;
 }
 

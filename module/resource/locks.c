@@ -3,14 +3,18 @@
  * locks.c - locks on files: who of the members has one, and on what
  *
  * The lists hang off the inode, under flc_lock.  A file that is locked stays at home, where
- * it goes on being locked (rfile_lock.c).
+ * it goes on being locked (rfile_lock.c).  Where none can, and nobody could tell, the locks are in the
+ * image and are taken anew: of a file that only members reach, and in a checkpoint.
  */
 #include <linux/fdtable.h>
 #include <linux/fs.h>
+#include <linux/slab.h>
 
 #include "../compat/compat.h"
 #include "../rfile.h"
 #include "resource.h"
+
+#define LOCKS_MAX	4096u		/* by way of one descriptor */
 
 static bool owned(struct list_head *list, const void *owner)
 {
@@ -82,5 +86,58 @@ int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t)
 		if (!err && holds_posix(t, READ_ONCE(m->leader->files)))
 			err = ctm_rfile_locker(c->p, m->e.pid, task_tgid(m->leader));
 	}
+	return err;
+}
+
+/* ---- locks that are taken anew ---- */
+
+/** struct lock_list - those of @file; @n may be more than there is room for */
+struct lock_list {
+	const struct file *file;
+	unsigned int n;
+	struct ctm_rec_lock lock[LOCKS_MAX];
+};
+
+static void collect(struct lock_list *to, struct list_head *list, const void *owner, enum ctm_lock_kind kind)
+{
+	struct file_lock_core *l;
+
+	list_for_each_entry(l, list, flc_list) {
+		const struct file_lock *fl = ctm_lock_of(l);
+
+		if (l->flc_owner != owner || l->flc_file != to->file || to->n++ >= LOCKS_MAX)
+			continue;
+		to->lock[to->n - 1] = (struct ctm_rec_lock){
+			.kind = kind, .write = l->flc_type == F_WRLCK, .start = fl->fl_start,
+			.len = fl->fl_end == OFFSET_MAX ? 0 : fl->fl_end - fl->fl_start + 1,
+		};
+	}
+}
+
+int ctm_put_locks(struct ctm_capture *c, const struct ctm_open *o, const struct ctm_fdent *e)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(o->file));
+	struct lock_list *all = kvmalloc(sizeof(*all), GFP_KERNEL);
+	unsigned int i;
+	int err = 0;
+
+	if (!all)
+		return -ENOMEM;
+	all->file = o->file;
+	all->n = 0;
+	spin_lock(&ctx->flc_lock);
+	collect(all, &ctx->flc_posix, e->of->files, CTM_LOCK_POSIX);
+	if (o->holder == e->of && o->fd == e->fd) {	/* those of the open file: once */
+		collect(all, &ctx->flc_posix, o->file, CTM_LOCK_OFD);
+		collect(all, &ctx->flc_flock, o->file, CTM_LOCK_FLOCK);
+	}
+	spin_unlock(&ctx->flc_lock);
+	if (all->n > LOCKS_MAX)
+		err = ctm_fail(c, -EOPNOTSUPP, "fd %d: holds more than %u file locks", e->fd, LOCKS_MAX);
+	for (i = 0; !err && i < all->n; i++) {
+		all->lock[i].fd = e->fd;
+		err = ctm_put(c, CTM_REC_LOCK, &all->lock[i], sizeof(all->lock[i]));
+	}
+	kvfree(all);
 	return err;
 }

@@ -140,6 +140,7 @@ struct ctm_open {
 	bool home_path;			/* PATH: home's, and it has to be the same inode */
 	bool mapped;			/* entry for areas only, apart from the descriptors' */
 	bool locked;			/* and so it stays */
+	const char *relock;		/* its locks are taken anew; constant text: the refusal, if they cannot be */
 	bool in_memory;			/* HOME: mapped from there, shared */
 	bool removed;			/* MEMFD: a file that has no name any more (removed.c) */
 	const char *shm_name;		/* MEMFD: its name in /dev/shm (named_shm.c), which stays while the members stand still */
@@ -288,6 +289,8 @@ int ctm_capture_semaphores(struct ctm_capture *c);
 void ctm_explain_sysv(struct ctm_explain_ctx *x);
 
 /* ---- locks.c ---- */
+/** ctm_put_locks() - LOCK records of descriptor @e, whose open file @o has ->relock; the process stands still */
+int ctm_put_locks(struct ctm_capture *c, const struct ctm_open *o, const struct ctm_fdent *e);
 /**
  * ctm_file_locked() - what holds a member (@fork: and its child would) on @f?
  * Return: CTM_HELD_*

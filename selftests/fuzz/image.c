@@ -299,6 +299,14 @@ static const char *epoll(struct seen *s, const void *data, u32 len)
 	return NULL;
 }
 
+static const char *lock(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_lock *l = data;
+
+	PROMISED(s->files && (s32)l->fd >= 0 && l->kind <= 2 && (s64)l->start >= 0 && (s64)l->len >= 0);
+	return NULL;
+}
+
 static const char *tty(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_tty_state *t = data;
@@ -543,6 +551,9 @@ static const struct kind {
 	{ CTM_REC_FD, 9, 0, sizeof(struct ctm_rec_fd), fd, {
 		FIELD(ctm_rec_fd, fd, NUMBER, 0), FIELD(ctm_rec_fd, id, ID, 0),
 		FIELD(ctm_rec_fd, cloexec, NUMBER, 0) } },
+	{ CTM_REC_LOCK, 10, 0, sizeof(struct ctm_rec_lock), lock, {
+		FIELD(ctm_rec_lock, kind, NUMBER, 0), FIELD(ctm_rec_lock, start, NUMBER, 0),
+		FIELD(ctm_rec_lock, len, NUMBER, 0) } },
 	{ CTM_REC_EPOLL, 10, 0, sizeof(struct ctm_rec_epoll), epoll, {
 		FIELD(ctm_rec_epoll, id, ID, 0), FIELD(ctm_rec_epoll, fd, NUMBER, 0) } },
 	{ CTM_REC_TTY, 11, ONCE, sizeof(struct ctm_tty_state), tty, {

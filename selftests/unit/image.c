@@ -291,6 +291,12 @@ static void files(void)
 	SET(struct ctm_rec_fd, CTM_REC_FD, 0, pad, 1);
 	SET(struct ctm_rec_epoll, CTM_REC_EPOLL, 0, id, 17);
 	SET(struct ctm_rec_epoll, CTM_REC_EPOLL, 0, fd, -1);
+#define LO(expr, val) SET(struct ctm_rec_lock, CTM_REC_LOCK, 0, expr, val)
+	LO(fd, -1);
+	LO(kind, 3);
+	LO(write, 2);
+	LO(start, (1ull << 63) - 1);
+	LO(len, -1);
 	SET(struct ctm_tty_state, CTM_REC_TTY, 0, in_len, 4);
 	SET(struct ctm_tty_state, CTM_REC_TTY, 0, in_len, 0xffffffff);
 	SET(struct ctm_tty_state, CTM_REC_TTY, 0, fg_pgrp, -1);
@@ -483,14 +489,15 @@ static bool may_miss(u16 type)
 	       type == CTM_REC_VMA || type == CTM_REC_POSIX_TIMER || type == CTM_REC_FILEDATA ||
 	       type == CTM_REC_PENDING || type == CTM_REC_APPLIED || type == CTM_REC_USAGE ||
 	       type == CTM_REC_SEMAPHORES || type == CTM_REC_CONFINED || type == CTM_REC_RIGHTS ||
-	       type == CTM_REC_RESULT || type == CTM_REC_WAITS || type == CTM_REC_WATCH || type == CTM_REC_PAGES;
+	       type == CTM_REC_RESULT || type == CTM_REC_WAITS || type == CTM_REC_WATCH || type == CTM_REC_LOCK ||
+	       type == CTM_REC_PAGES;
 }
 
 static bool may_repeat(u16 type)
 {
 	return type == CTM_REC_FD || type == CTM_REC_EPOLL || type == CTM_REC_FILEDATA || type == CTM_REC_SEMAPHORES ||
 	       type == CTM_REC_PENDING || type == CTM_REC_APPLIED || type == CTM_REC_RIGHTS ||
-	       type == CTM_REC_WATCH || type == CTM_REC_PAGES;
+	       type == CTM_REC_WATCH || type == CTM_REC_LOCK || type == CTM_REC_PAGES;
 }
 
 /* @order: indices of good's records */

@@ -213,6 +213,7 @@ static inline void sample_files(struct sample *s)
 		d->id = fds[i];
 	}
 	((struct ctm_rec_epoll *)sample_add(s, CTM_REC_EPOLL, sizeof(struct ctm_rec_epoll)))->id = 8;
+	((struct ctm_rec_lock *)sample_add(s, CTM_REC_LOCK, sizeof(struct ctm_rec_lock)))->len = 10;
 	((struct ctm_tty_state *)sample_add(s, CTM_REC_TTY,
 					    sizeof(struct ctm_tty_state) + 3))->in_len = 3;
 }

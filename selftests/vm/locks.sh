@@ -34,6 +34,14 @@ test_locks() {
 
 test_locks_home() { test_locks n1; }
 
+# A checkpoint has them, and is not restored while somebody else has one.
+test_locks_kept() {
+	lock_dir && start locks "$dir" && as n1 "$ctl" suspend "$GPID" && keep && put_down || return
+	as n1 flock "$dir/flock" "$ctl" restore -d "$IMAGE" 2>"$work/said"
+	[ $? = 125 ] && grep "somebody else has locked" "$work/said" || { cat "$work/said"; return 1; }
+	bring_back n1 && fails as n1 flock -n "$dir/flock" true && sleep 1 && stop
+}
+
 # Its end, wherever that comes, is that of its locks.
 test_locks_killed() {
 	local status
@@ -136,6 +144,7 @@ test_sqlite() {
 }
 
 locks_tests() {
+	add "restored: locks" test_locks_kept
 	add "locks on files" test_locks
 	more "locks on files, and home" test_locks_home
 	more "locks of one that is killed abroad" test_locks_killed

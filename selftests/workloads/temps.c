@@ -8,6 +8,7 @@
  */
 #include "workload.h"
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 
@@ -115,6 +116,7 @@ static void check_set(const struct temps *t)
 	check(t->plain, 0640);
 	check(t->removed, 0400);
 	VERIFY(pread(t->again, &byte, 1, 5) == 1 && byte == 5 * 13 + 1);
+	VERIFY(!t->map || (flock(t->again, LOCK_SH | LOCK_NB) && errno == EWOULDBLOCK));
 	VERIFY(lseek(t->again, 0, SEEK_CUR) == 77 && write(t->again, "", 1) == -1);
 	VERIFY((fcntl(t->added, F_GETFL) & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND));
 }
@@ -162,6 +164,7 @@ static void make_more(void)
 	make(t);
 	t->map = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED, t->plain, LIST - 4096);
 	MUST(t->map != MAP_FAILED);
+	MUST(!flock(t->removed, LOCK_EX));
 	printf("more\n");
 	fflush(stdout);
 }

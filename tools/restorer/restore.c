@@ -279,6 +279,7 @@ static unsigned int rec_stage(struct restore *r, unsigned int type)
 	case CTM_REC_FILE:	return 6;
 	case CTM_REC_FD:	return 7;
 	case CTM_REC_EPOLL:
+	case CTM_REC_LOCK:
 	case CTM_REC_TTY:	return 8;
 	case CTM_REC_VMA:	return 9;
 	case CTM_REC_SIGHAND:	return 10;
@@ -315,6 +316,7 @@ static size_t rec_min(unsigned int type)
 	case CTM_REC_FILEDATA:	return sizeof(struct ctm_rec_filedata);
 	case CTM_REC_SEMAPHORES: return sizeof(struct ctm_rec_semaphores);
 	case CTM_REC_FD:	return sizeof(struct ctm_rec_fd);
+	case CTM_REC_LOCK:	return sizeof(struct ctm_rec_lock);
 	case CTM_REC_EPOLL:	return sizeof(struct ctm_rec_epoll);
 	case CTM_REC_TTY:	return sizeof(struct ctm_tty_state);
 	case CTM_REC_VMA:	return sizeof(struct ctm_rec_vma);
@@ -494,6 +496,7 @@ static bool rec_do(struct restore *r)
 	case CTM_REC_SEMAPHORES: sysv_semaphores(r, p);	break;
 	case CTM_REC_FD:	files_fd(r, p);		break;
 	case CTM_REC_EPOLL:	files_epoll(r, p);	break;
+	case CTM_REC_LOCK:	locks_take(r, p);	break;
 	case CTM_REC_TTY:	tty_take(r, p);		break;
 	case CTM_REC_VMA:	mm_vma(r, p);		break;
 	case CTM_REC_SIGHAND:	sig_actions(r, p);	break;
@@ -531,6 +534,7 @@ static __attribute__((noreturn)) void restore_build(struct restore *r)
 	if (r->tree && r->proc_files)
 		tree_whole(r);
 	files_proc(r);
+	locks_finish(r);
 	usage_finish(r);
 	mm_modes(r);
 	task_finish(r);

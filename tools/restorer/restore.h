@@ -108,6 +108,7 @@ struct restore {
 	struct timerfd_arm *timerfds;
 	struct file_owner *owners;
 	struct shut *shuts;
+	struct lock *locks;
 	struct proc_fd *proc_fds;
 	bool proc_files;	/* somebody in the tree has a file below /proc/PID */
 	struct rights *rights;	/* for what is written into a socket next */
@@ -219,6 +220,10 @@ void files_arm(struct restore *r);		/* timerfds */
 
 /** files_segment() - the System V id behind a FILE, -1: it is something else */
 int files_segment(struct restore *r, __u32 id);
+
+/* locks.c */
+void locks_take(struct restore *r, const struct ctm_rec_lock *rec);
+void locks_finish(struct restore *r);		/* after files_finish() */
 
 /* sysv.c */
 void sysv_segment(struct restore *r, const struct ctm_rec_file *rec);

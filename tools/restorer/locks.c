@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * locks.c - locks of files that are taken anew
+ *
+ * When no descriptor is left that was only ours: to close one ends the POSIX locks of its file.
+ */
+#include "restore.h"
+#include <asm/errno.h>
+
+struct lock {
+	struct lock *next;
+	struct ctm_rec_lock rec;
+};
+
+void locks_take(struct restore *r, const struct ctm_rec_lock *rec)
+{
+	struct lock *l = restore_alloc(r, sizeof(*l));
+
+	*l = (struct lock){ r->locks, *rec };
+	r->locks = l;
+}
+
+static long lock_set(const struct ctm_rec_lock *l)
+{
+	struct flock range = { .l_type = l->write ? F_WRLCK : F_RDLCK, .l_start = l->start, .l_len = l->len };
+
+	if (l->kind == CTM_LOCK_FLOCK)
+		return SYS(flock, l->fd, (l->write ? LOCK_EX : LOCK_SH) | LOCK_NB);
+	return SYS(fcntl, l->fd, l->kind == CTM_LOCK_OFD ? F_OFD_SETLK : F_SETLK, &range);
+}
+
+void locks_finish(struct restore *r)
+{
+	for (const struct lock *l = r->locks; l; l = l->next) {
+		long ret = lock_set(&l->rec);
+
+		if (ret == -EAGAIN || ret == -EACCES)
+			restore_fail(r, EBUSY, "fd %u: somebody else has locked its file", l->rec.fd);
+		restore_must(r, ret, "fd %u: lock", l->rec.fd);
+	}
+}
