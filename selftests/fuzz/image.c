@@ -25,7 +25,8 @@
 /** struct seen - of the records that were accepted so far */
 struct seen {
 	u64 records, pages;
-	u32 rank, once;			/* of the last one; a bit each of those that came */
+	u32 rank;			/* of the last one */
+	u64 once;			/* a bit each of those that came */
 	u32 files, threads, filters, applied;
 	u64 used;			/* ns, by the present member */
 	u32 ptys, next_pty;
@@ -614,7 +615,7 @@ static const struct kind {
 		FIELD(ctm_rec_abort, error, NUMBER, 0) } },
 };
 
-_Static_assert(ARRAY_SIZE(kinds) <= 32, "a bit each in seen.once");
+_Static_assert(ARRAY_SIZE(kinds) <= 64, "a bit each in seen.once");
 
 static const struct kind *kind_of(u16 type)
 {
@@ -628,7 +629,7 @@ static const struct kind *kind_of(u16 type)
 
 static const char *order(struct seen *s, const struct kind *k)
 {
-	u32 bit = 1u << (k - kinds), i;
+	u64 bit = 1ull << (k - kinds), i;
 	u32 rank = k->flags & LATE && s->rank >= R_THREADS ? R_LATE : k->rank;
 
 	if (k->type == CTM_REC_ABORT)
@@ -639,11 +640,11 @@ static const char *order(struct seen *s, const struct kind *k)
 	s->once |= bit;
 	if (k->type == CTM_REC_NEXT || k->type == CTM_REC_END)
 		for (i = 0; i < ARRAY_SIZE(kinds); i++)
-			PROMISED(!(kinds[i].flags & NEEDED) || s->once & 1u << i ||
+			PROMISED(!(kinds[i].flags & NEEDED) || s->once & 1ull << i ||
 				 kinds[i].type == CTM_REC_END);
 	for (i = 0; k->type == CTM_REC_NEXT && i < ARRAY_SIZE(kinds); i++)
 		if (!(kinds[i].flags & OF_ALL))
-			s->once &= ~(1u << i);
+			s->once &= ~(1ull << i);
 	if (k->type == CTM_REC_NEXT)
 		s->rank = R_CREDS;
 	return NULL;
