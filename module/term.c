@@ -18,8 +18,6 @@
 
 static int stream_init(struct ctm_stream *s, u32 size)
 {
-	mutex_init(&s->rd);
-	mutex_init(&s->wr);
 	s->size = size;
 	s->buf = kvmalloc(size, GFP_KERNEL_ACCOUNT);
 	return s->buf ? 0 : -ENOMEM;
@@ -426,6 +424,11 @@ int ctm_term_create(struct ctm_process *p)
 	t->home = ctm_process_is_home(p);
 	spin_lock_init(&t->lock);
 	mutex_init(&t->conn_lock);
+	/* each in a line of its own, and so of a class of its own to lockdep: they are taken in this order */
+	mutex_init(&t->in.rd);
+	mutex_init(&t->in.wr);
+	mutex_init(&t->out.rd);
+	mutex_init(&t->out.wr);
 	init_waitqueue_head(&t->wait);
 	INIT_DELAYED_WORK(&t->home_lost, ctm_term_home_lost);
 	if (stream_init(&t->in, CTM_TERM_WINDOW) ||
