@@ -122,7 +122,7 @@ static void child_main(void)
 	int fd;
 
 	close(ask_child[1]);
-	MUST(!range(posix_fd, F_SETLK, F_WRLCK, 1000, 100));
+	MUST(!range(posix_fd, F_SETLKW, F_WRLCK, 1000, 100));
 	MUST(write(child_says[1], "c", 1) == 1);
 	while (read(ask_child[0], at, sizeof(at)) == sizeof(at)) {
 		struct flock l;
@@ -144,14 +144,15 @@ static struct flock child_sees(int fd, off_t at)
 	return l;
 }
 
+/* it waits: until they are held, the rival has each for a moment now and then */
 static void take_all(void)
 {
 	char c;
 
-	MUST(!range(posix_fd, F_SETLK, F_WRLCK, 100, 100));
+	MUST(!range(posix_fd, F_SETLKW, F_WRLCK, 100, 100));
 	MUST(!range(posix_fd, F_SETLK, F_UNLCK, 140, 10));
-	MUST(!range(posix_fd, F_SETLK, F_RDLCK, 300, 100));
-	MUST(!range(ofd_fd, F_OFD_SETLK, F_WRLCK, 0, 10));
+	MUST(!range(posix_fd, F_SETLKW, F_RDLCK, 300, 100));
+	MUST(!range(ofd_fd, F_OFD_SETLKW, F_WRLCK, 0, 10));
 	MUST(!flock(flock_fd, LOCK_EX));
 	MUST(!pipe(ask_child) && !pipe(child_says));
 	child = fork();
