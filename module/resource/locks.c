@@ -91,14 +91,14 @@ int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t)
 
 /* ---- locks that are taken anew ---- */
 
-/** struct lock_list - those of @file; @n may be more than there is room for */
-struct lock_list {
+/** struct held_locks - those of @file; @n may be more than there is room for */
+struct held_locks {
 	const struct file *file;
 	unsigned int n;
 	struct ctm_rec_lock lock[LOCKS_MAX];
 };
 
-static void collect(struct lock_list *to, struct list_head *list, const void *owner, enum ctm_lock_kind kind)
+static void collect(struct held_locks *to, struct list_head *list, const void *owner, enum ctm_lock_kind kind)
 {
 	struct file_lock_core *l;
 
@@ -117,7 +117,7 @@ static void collect(struct lock_list *to, struct list_head *list, const void *ow
 int ctm_put_locks(struct ctm_capture *c, const struct ctm_open *o, const struct ctm_fdent *e)
 {
 	struct file_lock_context *ctx = locks_inode_context(file_inode(o->file));
-	struct lock_list *all = kvmalloc(sizeof(*all), GFP_KERNEL);
+	struct held_locks *all = kvmalloc(sizeof(*all), GFP_KERNEL);
 	unsigned int i;
 	int err = 0;
 
