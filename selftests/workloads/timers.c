@@ -88,6 +88,9 @@ static void *reads_timerfd(void *arg)
 		}
 		total += n;
 	}
+	/* to look whether it is to stop may have taken many periods */
+	VERIFY(read(fd, &n, sizeof(n)) == sizeof(n));
+	total += n;
 	passed = (clock_ns(CLOCK_MONOTONIC) - begin) / (PERIOD_MS * MS);
 	/* one may be under way; a move may shift the phase by its own downtime, once each */
 	if (total > passed + 1)
@@ -235,6 +238,19 @@ static void check_left(const char *what, int64_t left, uint64_t begin)
 		     (long long)(want / (int64_t)MS));
 }
 
+/* Until it is to stop.  However long it stands still, that is one period: SIGALRM does not queue. */
+static uint64_t periods_awake(void)
+{
+	uint64_t sum = 0, last = clock_ns(CLOCK_MONOTONIC), now;
+
+	for (; working(); last = now) {
+		pause_ms(10);
+		now = clock_ns(CLOCK_MONOTONIC);
+		sum += now - last < PERIOD_MS * MS ? now - last : PERIOD_MS * MS;
+	}
+	return sum / (PERIOD_MS * MS);
+}
+
 int main(int argc, char **argv)
 {
 	void *(*const bodies[])(void *) = { sleeps, sleeps_until, reads_timerfd, reads_many,
@@ -249,7 +265,7 @@ int main(int argc, char **argv)
 	struct sigevent quiet = { .sigev_notify = SIGEV_NONE };
 	timer_t ticking, deleted, distant;
 	pthread_t threads[6];
-	uint64_t begin, periods;
+	uint64_t begin, periods, awake;
 	sigset_t set;
 	int far_fd, i;
 
@@ -279,15 +295,14 @@ int main(int argc, char **argv)
 	MUST(!timer_settime(ticking, 0, &periodic, NULL));
 	MUST(!setitimer(ITIMER_REAL, &it, NULL));
 	work_ready();
-	while (working())
-		pause_ms(10);
+	awake = periods_awake();
 
 	memset(&it, 0, sizeof(it));
 	setitimer(ITIMER_REAL, &it, NULL);
 	memset(&periodic, 0, sizeof(periodic));
 	VERIFY(!timer_settime(ticking, 0, &periodic, NULL));
 	periods = (clock_ns(CLOCK_MONOTONIC) - begin) / (PERIOD_MS * MS);
-	if (itimer_ticks > periods + 2 || itimer_ticks * 4 < periods)
+	if (itimer_ticks > periods + 2 || itimer_ticks * 4 < awake)
 		fail("itimer: %u ticks in %llu periods", itimer_ticks, (unsigned long long)periods);
 	if (posix_ticks + posix_overruns > periods + 2 ||
 	    (posix_ticks + posix_overruns) * 4 < periods * 3)
