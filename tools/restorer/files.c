@@ -975,8 +975,26 @@ static void mode_set(struct restore *r, const struct file_obj *f)
 		restore_must(r, ret, "file %u: mode", (unsigned int)(f - r->files) + 1);
 }
 
+/** struct fd_run - descriptors in a row that are to be closed: each member has those of all, by the thousand */
+struct fd_run {
+	int first, n;
+};
+
+/* @fd -1: no more */
+static void close_in_runs(struct restore *r, struct fd_run *run, int fd)
+{
+	if (fd == run->first + run->n) {
+		run->n++;
+		return;
+	}
+	if (run->n)
+		restore_must(r, SYS(close_range, run->first, run->first + run->n - 1, 0), "fd: close");
+	*run = (struct fd_run){ fd, 1 };
+}
+
 void files_finish(struct restore *r)
 {
+	struct fd_run run = {};
 	int dev;
 
 	if (!restore_fills_table(r))
@@ -991,11 +1009,12 @@ void files_finish(struct restore *r)
 			mode_set(r, f);
 		if (f->removed && tree_last(r))
 			sysv_remove(r, f->peer);
-		if (f->other_free)
-			SYS(close, f->other);
 		if (f->fd >= 0)
-			SYS(close, f->fd);
+			close_in_runs(r, &run, f->fd);
+		if (f->other_free)
+			close_in_runs(r, &run, f->other);
 	}
+	close_in_runs(r, &run, -1);
 	if (r->master >= 0)
 		SYS(close, r->master);
 	if (r->slave >= 0)

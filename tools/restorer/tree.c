@@ -20,7 +20,7 @@
 
 struct tree_sync {
 	__u32 made, joined, whole;	/* entries that have got there */
-	__u32 turn;		/* the entry that may read */
+	__u32 turn[CTM_TGROUPS_MAX];	/* 1: that entry may read.  A word each, or all would wake for each turn */
 	__u32 dev[CTM_TGROUPS_MAX];	/* of who has filled a table: his r->dev, plus 1 */
 };
 
@@ -200,7 +200,7 @@ static void member_start(void *arg)
 	}
 	if (r->threads > r->land.threads)
 		restore_fail(r, EBADMSG, "process %u: %u threads", r->pid, r->threads);
-	await(&r->sync->turn, r->me);
+	await(&r->sync->turn[r->me], 1);
 	ptys_finish(r);
 	files_pidfds(r);
 	restore_member(r);
@@ -224,8 +224,8 @@ void tree_next(struct restore *r, const struct ctm_rec_next *rec)
 	if (!r->tree || i == r->tree->members || entry(r, i)->pid != rec->pid ||
 	    entry(r, i)->nthreads != rec->nthreads)
 		restore_fail(r, EBADMSG, "image: process %u out of turn", rec->pid);
-	__atomic_store_n(&r->sync->turn, i, __ATOMIC_SEQ_CST);
-	wake(&r->sync->turn);
+	__atomic_store_n(&r->sync->turn[i], 1, __ATOMIC_SEQ_CST);
+	wake(&r->sync->turn[i]);
 }
 
 void tree_table(struct restore *r)
