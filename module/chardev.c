@@ -519,6 +519,8 @@ static bool flags_known(const struct call *c, __u32 flags)
 	case CTM_IOC_PUT:
 	case CTM_IOC_DROP:
 		return !(flags & ~(CTM_BLOCKS_PIN | CTM_BLOCKS_FAMILY | CTM_BLOCKS_ALL));
+	case CTM_IOC_CHECKPOINT:
+		return !(flags & ~CTM_CHECKPOINT_FILE);
 	case CTM_IOC_RESTORE:
 		return !(flags & ~(CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW));
 	case CTM_IOC_ADOPT:

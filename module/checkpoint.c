@@ -3,14 +3,18 @@
  * checkpoint.c - the image of a process, for a program to keep
  *
  * Captured as for a move, into memory, while the process is frozen; then that goes on, and
- * the caller reads the image from its file.  Unlike a move's it holds nothing that is
+ * the caller reads the image from its file.  Or straight into a file of the caller's, which spares two
+ * copies and the room; then he reads the checksums.  Unlike a move's it holds nothing that is
  * at home: see classify_kept() in resource/files.c.
  */
 #include <linux/cred.h>
+#include <linux/file.h>
 #include <linux/mm.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
 #include <linux/uio.h>
+#include <linux/vmalloc.h>
+#include <linux/xxhash.h>
 
 #include "capture.h"
 #include "compat/compat.h"
@@ -18,6 +22,7 @@
 #include "handoff_io.h"
 #include "keeper.h"
 #include "reaper.h"
+#include "resource/resource.h"
 #include "saved.h"
 #include "term.h"
 
@@ -37,9 +42,15 @@ struct making {
 	unsigned long *bits;
 	void *tty;
 	char *why;			/* CTM_REASON_MAX */
+	/* CTM_CHECKPOINT_FILE: @image has the sums */
+	struct file *file;
+	loff_t begin, pos;
+	bool unwritten;			/* the error is the file's */
+	struct ctm_image_state *check;
+	struct ctm_checkpoint_sum sum;	/* of the last record */
 };
 
-/* ---- the sink ---- */
+/* ---- into memory ---- */
 
 static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 {
@@ -68,6 +79,97 @@ static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 	if (err == -ENOSPC)
 		strscpy(m->why, "this node has no room for the image", CTM_REASON_MAX);
 	return err;
+}
+
+/* ---- into a file ---- */
+
+static int write_all(struct making *m, const void *data, size_t len)
+{
+	ssize_t n;
+
+	for (; len; data += n, len -= n) {
+		n = fatal_signal_pending(current) ? -EINTR : kernel_write(m->file, data, len, &m->pos);
+		if (n <= 0) {
+			m->unwritten = true;
+			return n == -ERESTARTSYS ? -EINTR : n ?: -EIO;	/* not made again: a part is written */
+		}
+	}
+	return 0;
+}
+
+static int keep_sum(struct making *m)
+{
+	int err = ctm_stored_append(m->image, &m->sum, sizeof(m->sum));
+
+	if (err)
+		strscpy(m->why, "this node has no room for the checksums", CTM_REASON_MAX);
+	return err;
+}
+
+static int file_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
+{
+	struct making *m = container_of(s, struct making, sink);
+	const char *why;
+	int err = ctm_image_check(m->check, rec, len, &why);
+
+	if (err) {
+		snprintf(m->why, CTM_REASON_MAX, "bad image: record of type %u: %s", rec->type, why);
+		return err;
+	}
+	m->sum = (struct ctm_checkpoint_sum){ .length = len, .sum = xxh64(rec, len, 0) };
+	err = write_all(m, rec, len);
+	return err || rec->type == CTM_REC_PAGES ? err : keep_sum(m);
+}
+
+/* All of the last record's, mapped in a row: of a bio_vec the 9p client makes a request for each page. */
+static int file_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
+{
+	struct making *m = container_of(s, struct making, sink);
+	struct page **pages = kmalloc_array(nr, sizeof(*pages), GFP_KERNEL);
+	unsigned int i;
+	void *row;
+	int err;
+
+	if (!pages)
+		return -ENOMEM;
+	for (i = 0; i < nr; i++)
+		pages[i] = bv[i].bv_page;
+	row = vmap(pages, nr, VM_MAP, PAGE_KERNEL_RO);
+	kfree(pages);
+	if (!row)
+		return -ENOMEM;
+	m->sum.pages = nr;
+	m->sum.pages_sum = xxh64(row, nr * PAGE_SIZE, 0);
+	err = write_all(m, row, nr * PAGE_SIZE);
+	vunmap(row);
+	return err ?: keep_sum(m);
+}
+
+/* The process is frozen and p->journey held meanwhile: no user may be the one who decides for how long. */
+static bool may_wait_for(const struct file *f)
+{
+	const struct super_block *sb = file_inode(f)->i_sb;
+
+	return S_ISREG(file_inode(f)->i_mode) && f->f_op->write_iter && !(f->f_flags & (O_DIRECT | O_APPEND)) &&
+	       (ctm_fs_local(sb) || ctm_fs_shared(sb)) && !ctm_fs_users(sb);
+}
+
+/* what it has taken the caller puts, after an error too */
+static int choose_sink(struct making *m, const struct ctm_checkpoint *arg)
+{
+	if (!(arg->flags & CTM_CHECKPOINT_FILE)) {
+		m->sink = (struct ctm_sink){ .record = sink_record, .pages = sink_pages };
+		return arg->fd ? -EINVAL : 0;
+	}
+	m->file = fget(arg->fd);
+	if (!m->file || !(m->file->f_mode & FMODE_WRITE))
+		return -EBADF;
+	if (!IS_ENABLED(CONFIG_XXHASH) || !may_wait_for(m->file))
+		return -EXDEV;
+	m->sink = (struct ctm_sink){ .record = file_record, .pages = file_pages };
+	m->pos = m->begin = READ_ONCE(m->file->f_pos);
+	m->check = kvzalloc(sizeof(*m->check), GFP_KERNEL_ACCOUNT);
+	return m->check ? 0 : -ENOMEM;
 }
 
 /* ---- making it ---- */
@@ -195,8 +297,6 @@ static int make(struct making *m)
 	c->checkpoint = true;
 	c->sink = &m->sink;
 	c->why = m->why;
-	m->sink.record = sink_record;
-	m->sink.pages = sink_pages;
 	c->buf = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
 	m->image = ctm_stored_new(current_uid());
 	err = c->buf ? PTR_ERR_OR_ZERO(m->image) : -ENOMEM;
@@ -232,7 +332,7 @@ static void tell(struct making *m, struct ctm_checkpoint *arg)
 	memcpy(arg->abi, &abi, sizeof(abi));
 	arg->abi_len = sizeof(abi);
 	arg->gpid = m->p->gpid;
-	arg->bytes = ctm_stored_len(m->image);
+	arg->bytes = m->file ? m->pos - m->begin : ctm_stored_len(m->image);
 	arg->records = m->cap.records;
 	arg->pages = m->cap.pages;
 	arg->epoch = info.epoch;
@@ -334,7 +434,12 @@ struct ctm_saved *ctm_checkpoint(struct ctm_checkpoint *arg)
 		return s;
 	arg->reason[0] = 0;
 	ctm_caller_current(&m.by);
-	err = checkpoint(&m, arg);
+	err = choose_sink(&m, arg) ?: checkpoint(&m, arg);
+	if (m.unwritten)
+		arg->reason[0] = 0;
+	if (m.file)
+		fput(m.file);
+	kvfree(m.check);
 	s->image = m.image;
 	if (!err)
 		return s;

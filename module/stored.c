@@ -119,7 +119,7 @@ no:
 	return false;
 }
 
-static int append(struct ctm_stored *s, const void *data, size_t len)
+int ctm_stored_append(struct ctm_stored *s, const void *data, size_t len)
 {
 	loff_t pos = s->len;
 	ssize_t n;
@@ -147,7 +147,7 @@ int ctm_stored_record(struct ctm_stored *s, const struct ctm_rec *rec, u32 len, 
 	}
 	if (rec->type == CTM_REC_PAGES)
 		s->due = (u64)pages->count * CTM_PAGE;
-	return append(s, rec, len);
+	return ctm_stored_append(s, rec, len);
 }
 
 int ctm_stored_bytes(struct ctm_stored *s, const void *data, size_t len)
@@ -155,7 +155,7 @@ int ctm_stored_bytes(struct ctm_stored *s, const void *data, size_t len)
 	if (len > s->due)
 		return -EBADMSG;
 	s->due -= len;
-	return append(s, data, len);
+	return ctm_stored_append(s, data, len);
 }
 
 u64 ctm_stored_len(const struct ctm_stored *s)

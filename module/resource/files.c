@@ -265,12 +265,9 @@ static bool read_only(const struct file *f)
 	return (f->f_flags & O_ACCMODE) == O_RDONLY;
 }
 
-/* A file system that a user serves may never answer, and nobody could kill who waits for it here. */
 static bool is_users(const struct file *f)
 {
-	const struct super_block *sb = file_inode(f)->i_sb;
-
-	return sb->s_magic == FUSE_SUPER_MAGIC || sb->s_user_ns != &init_user_ns;
+	return ctm_fs_users(file_inode(f)->i_sb);
 }
 
 /*

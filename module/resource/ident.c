@@ -44,6 +44,11 @@ bool ctm_fs_local(const struct super_block *sb)
 				      sb->s_magic == OVERLAYFS_SUPER_MAGIC);
 }
 
+bool ctm_fs_users(const struct super_block *sb)
+{
+	return sb->s_magic == FUSE_SUPER_MAGIC || sb->s_user_ns != &init_user_ns;
+}
+
 const struct super_block *ctm_home_tree(struct ctm_process *p, struct task_struct *leader)
 {
 	const struct super_block *sb = NULL;

@@ -306,6 +306,8 @@ int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t);
 /* ---- ident.c ---- */
 bool ctm_fs_shared(const struct super_block *sb);
 bool ctm_fs_local(const struct super_block *sb);	/* this node's own, for certain, and answered by its kernel */
+/** ctm_fs_users() - does a user serve it?  It may never answer, and nobody could kill who waits for it here */
+bool ctm_fs_users(const struct super_block *sb);
 /** ctm_ident_have() - what the list says of @path, if the destination has that file, else NULL */
 const struct ctm_file_ident *ctm_ident_have(struct ctm_capture *c, const struct path *path);
 /** ctm_homefs() - will paths be home's (--home-fs) where it goes? */

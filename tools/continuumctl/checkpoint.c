@@ -118,6 +118,14 @@ static int copy_record(struct image_writer *w, int device, char *buffer)
 	return error ? error : image_write_pages(w, buffer, (size_t)count * CTM_PAGE);
 }
 
+static int copy_sum(struct image_writer *w, int device)
+{
+	struct ctm_checkpoint_sum sum;
+	int error = read_whole(device, &sum, sizeof(sum));
+
+	return error ? error : image_written(w, &sum);
+}
+
 static void fill_head(struct image_head *head, const struct ctm_checkpoint *c, int device)
 {
 	struct ctm_info info;
@@ -156,7 +164,7 @@ static int copy_image(int device, struct image_place *place, const struct ctm_ch
 		return -ENOMEM;
 	image_write_begin(&w, place);
 	for (uint64_t i = 0; i < c->records && !error; i++)
-		error = copy_record(&w, device, buffer);
+		error = c->flags & CTM_CHECKPOINT_FILE ? copy_sum(&w, device) : copy_record(&w, device, buffer);
 	fill_head(&head, c, device);
 	if (!error && w.at != c->bytes)
 		error = -EBADMSG;
@@ -172,7 +180,22 @@ static const char *place_cause(const struct image_place *place, int error)
 	return place->why[0] ? place->why : strerror(-error);
 }
 
-static int save_file(int device, const struct ctm_checkpoint *c, const char *path)
+/* straight into @fd, behind the room for its head; or, where that cannot be, into the module's memory */
+static int make_for_file(int device, uint64_t gpid, int fd, struct ctm_checkpoint *c)
+{
+	int error = -EXDEV;
+
+	if (lseek(fd, sizeof(struct image_head), SEEK_SET) > 0)
+		error = continuum_checkpoint_to(device, gpid, fd, c);
+	return error == -EXDEV ? continuum_checkpoint(device, gpid, c) : error;
+}
+
+static bool is_of_file(int error, const struct ctm_checkpoint *c)
+{
+	return !c->reason[0] && (error == -ENOSPC || error == -EDQUOT || error == -EFBIG || error == -EIO);
+}
+
+static int save_file(int device, uint64_t gpid, const char *name, const char *path, struct ctm_checkpoint *c)
 {
 	const char *why = irreplaceable(path);
 	struct image_file file;
@@ -184,7 +207,12 @@ static int save_file(int device, const struct ctm_checkpoint *c, const char *pat
 	if (fd < 0)
 		return fail(fd, "%s: %s", path, strerror(-fd));
 	image_file_init(&file, fd);
-	error = file_finish(fd, path, copy_image(device, &file.place, c));
+	error = make_for_file(device, gpid, fd, c);
+	if (error && !is_of_file(error, c)) {
+		file_finish(fd, path, error);
+		return fail(error, "%s: %s", name, process_cause(error, c->reason));
+	}
+	error = file_finish(fd, path, error ? error : copy_image(device, &file.place, c));
 	return error ? fail(error, "%s: %s", path, place_cause(&file.place, error)) : DONE;
 }
 
@@ -300,11 +328,12 @@ int command_checkpoint(int argc, char **argv)
 	device = open_device();
 	if (device < 0)
 		return exit_status_of(device) == DENIED ? DENIED : FAILED;
-	error = continuum_checkpoint(device, gpid, &c);
-	if (error)
+	if (path)
+		status = save_file(device, gpid, name, path, &c);
+	else if ((error = continuum_checkpoint(device, gpid, &c)))
 		status = fail(error, "%s: %s", name, process_cause(error, c.reason));
 	else
-		status = path ? save_file(device, &c, path) : save_blocks(device, &c, name);
+		status = save_blocks(device, &c, name);
 	close(device);
 	if (!status)
 		say_saved(&c, name, path);

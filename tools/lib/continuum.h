@@ -82,6 +82,8 @@ int continuum_recover(int fd, uint64_t gpid, char *reason);	/* reason: also on s
  * @result: receives what is known of it, and reason
  */
 int continuum_checkpoint(int fd, uint64_t gpid, struct ctm_checkpoint *result);
+/** continuum_checkpoint_to() - the same, written to @file: see CTM_CHECKPOINT_FILE */
+int continuum_checkpoint_to(int fd, uint64_t gpid, int file, struct ctm_checkpoint *result);
 /**
  * continuum_restore() - one of the two calls of CTM_IOC_RESTORE
  * @r: all but its size is set; receives gpid and reason

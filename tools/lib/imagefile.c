@@ -157,6 +157,12 @@ int image_write_pages(struct image_writer *w, const void *pages, size_t length)
 	return append(w, pages, length);
 }
 
+int image_written(struct image_writer *w, const struct ctm_checkpoint_sum *sum)
+{
+	w->at += sum->length + (uint64_t)sum->pages * CTM_PAGE;
+	return add_entry(w, &(struct image_entry){ sum->length, sum->pages, sum->sum, sum->pages_sum });
+}
+
 int image_write_end(struct image_writer *w, struct image_head *head)
 {
 	uint64_t bytes = w->at;

@@ -106,12 +106,14 @@ struct image_writer {
 /**
  * image_write_begin() - into what is empty; its first bytes, the head, are written last
  *
- * The next three return 0 or -errno.
+ * The next four return 0 or -errno.
  */
 void image_write_begin(struct image_writer *w, struct image_place *place);
 int image_write_record(struct image_writer *w, const struct ctm_rec *rec);
 /** image_write_pages() - those of the last record, all of them */
 int image_write_pages(struct image_writer *w, const void *pages, size_t length);
+/** image_written() - instead of these two: the module has put the next record and its pages there */
+int image_written(struct image_writer *w, const struct ctm_checkpoint_sum *sum);
 /** image_write_end() - @head: what is known of the process; the rest of it is filled in */
 int image_write_end(struct image_writer *w, struct image_head *head);
 void image_write_free(struct image_writer *w);

@@ -184,6 +184,14 @@ int continuum_checkpoint(int fd, uint64_t gpid, struct ctm_checkpoint *result)
 	return call(fd, CTM_IOC_CHECKPOINT, result);
 }
 
+int continuum_checkpoint_to(int fd, uint64_t gpid, int file, struct ctm_checkpoint *result)
+{
+	*result = (struct ctm_checkpoint){
+		.size = sizeof(*result), .flags = CTM_CHECKPOINT_FILE, .gpid = gpid, .fd = file,
+	};
+	return call(fd, CTM_IOC_CHECKPOINT, result);
+}
+
 int continuum_restore(int fd, struct ctm_restore *r)
 {
 	r->size = sizeof(*r);

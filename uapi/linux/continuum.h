@@ -633,18 +633,33 @@ struct ctm_locate {
 };
 
 #define CTM_CHECKPOINT_ABI	128
+#define CTM_CHECKPOINT_FILE	(1u << 0)
+
+/**
+ * struct ctm_checkpoint_sum - of one record that CTM_CHECKPOINT_FILE has written
+ * @length:    its bytes, with its header
+ * @pages:     of 4096 bytes, behind it
+ * @sum:       XXH64, seed 0, of the record
+ * @pages_sum: the same of the pages; 0 without any
+ */
+struct ctm_checkpoint_sum {
+	__u32 length;
+	__u32 pages;
+	__u64 sum;
+	__u64 pages_sum;
+};
 
 /**
  * struct ctm_checkpoint - CTM_IOC_CHECKPOINT: the image of a process, to be kept
  * @size:    sizeof(struct ctm_checkpoint)
- * @flags:   must be 0
+ * @flags:   0 or CTM_CHECKPOINT_FILE
  * @gpid:    the process, which runs on this node
  * @bytes, @records, @pages: out: of the image; @pages are a part of the bytes
  * @epoch, @uid, @gid, @threads, @comm, @home_name: out: of the process
  * @ttl:     out: what useful work gives it back
  * @lease_ms: out: 0: no lease
  * @abi, @abi_len: out: what a node must have to run it; for RESTORE
- * @pad:     0
+ * @fd:      with CTM_CHECKPOINT_FILE a regular file that is open for writing; else 0
  * @reason:  text on an error
  *
  * By the owner of all that it has forked, who may read the memory of it (dumpable), or
@@ -652,6 +667,11 @@ struct ctm_locate {
  * frozen, its image made in memory, and runs on, all before this returns; then read(2) on the
  * file gives the image, a sequence of records (core/image.h), up to an end of file. Killable;
  * blocks for as long as a freeze (up to 10 s; a terminal, 20 more) and a copy take.
+ *
+ * CTM_CHECKPOINT_FILE: the image is not made in memory but written to @fd, from its position on,
+ * which stays, and not synced; read(2) gives a struct ctm_checkpoint_sum for each record.  Errors
+ * of write(2) come without @reason.  EXDEV, before anything is done: that file is none for which a
+ * frozen process can wait (FUSE, O_DIRECT, O_APPEND, a pipe, ...), or the kernel has no XXH64.
  *
  * What is open: files are named by path, their content is not in the image; what the process
  * has for itself (pipes, eventfd, memfd, files that were removed, ...) is.  A standard stream (0, 1, 2) that is a pipe,
@@ -675,7 +695,7 @@ struct ctm_checkpoint {
 	__u32 ttl;
 	__u32 lease_ms;
 	__u32 abi_len;
-	__u32 pad;
+	__s32 fd;
 	__u8 abi[CTM_CHECKPOINT_ABI];
 	char comm[CTM_COMM_MAX];
 	char home_name[CTM_NAME_MAX];
