@@ -255,7 +255,7 @@ test_blocks_crash() {
 	local seed=$1 last=${2:-n$((2 + $1 % 2))} n pids="" status=0 total before
 	local writers="n1 n2 n3" WATCH=n1
 
-	writers=${writers//$last/}
+	read -r writers <<<"${writers//$last/}"
 	[ "$last" != n1 ] || WATCH=n2
 	before=$(all_blocks blocks)	# what another test left
 	for n in $writers; do
