@@ -4,7 +4,7 @@
  *
  * Captured as for a move, into memory, while the process is frozen; then that goes on, and
  * the caller reads the image from its file.  Or straight into a file of the caller's, which spares two
- * copies and the room; then he reads the checksums.  Unlike a move's it holds nothing that is
+ * copies; then he reads the checksums.  Unlike a move's it holds nothing that is
  * at home: see classify_kept() in resource/files.c.
  */
 #include <linux/cred.h>
@@ -87,6 +87,11 @@ static int write_all(struct making *m, const void *data, size_t len)
 {
 	ssize_t n;
 
+	/* a restore has all of it in memory: nobody is to rely on one that is too large for that */
+	if (m->pos - m->begin + len > ctm_stored_share(m->image)) {
+		strscpy(m->why, "this node would have no room to restore the image", CTM_REASON_MAX);
+		return -ENOSPC;
+	}
 	for (; len; data += n, len -= n) {
 		n = fatal_signal_pending(current) ? -EINTR : kernel_write(m->file, data, len, &m->pos);
 		if (n <= 0) {

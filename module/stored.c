@@ -96,6 +96,11 @@ void ctm_stored_put(struct ctm_stored *s)
 		kref_put(&s->ref, stored_free);
 }
 
+u64 ctm_stored_share(const struct ctm_stored *s)
+{
+	return uid_eq(s->owner, GLOBAL_ROOT_UID) ? s->most : s->most / 2;
+}
+
 /* Return: is there room for that?  Then it is given back when the image is freed */
 static bool take_room(struct ctm_stored *s, size_t len)
 {
@@ -108,7 +113,7 @@ static bool take_room(struct ctm_stored *s, size_t len)
 	list_for_each_entry(o, &images, all)
 		if (uid_eq(o->owner, s->owner))
 			own += o->len;
-	if (uid_eq(s->owner, GLOBAL_ROOT_UID) || own <= s->most / 2) {
+	if (own <= ctm_stored_share(s)) {
 		s->len += len;
 		spin_unlock(&images_lock);
 		return true;

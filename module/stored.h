@@ -35,6 +35,8 @@ int ctm_stored_append(struct ctm_stored *s, const void *data, size_t len);
 /** ctm_stored_len() - bytes that there are; ctm_stored_pages() - of those, pages */
 u64 ctm_stored_len(const struct ctm_stored *s);
 u64 ctm_stored_pages(const struct ctm_stored *s);
+/** ctm_stored_share() - bytes that all images of its owner may have together */
+u64 ctm_stored_share(const struct ctm_stored *s);
 /** ctm_stored_whole() - has END come, and are all pages there? */
 bool ctm_stored_whole(const struct ctm_stored *s);
 
