@@ -9,10 +9,10 @@
  * A stream is a sequence of records: struct ctm_rec, then `len` bytes of
  * payload, and for CTM_REC_PAGES then count * 4096 bytes of raw pages.  It
  * decodes without dialogue: every record refers only to ids that came before.
- * Order: HEAD, TREE?, CREDS, TASK, RLIMITS, MM, PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SEMAPHORES }*, FD*, EPOLL*,
- * LOCK*, TTY?, VMA*, SIGHAND, POSIX_TIMER*, ITIMERS, USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
+ * Order: HEAD, TREE?, CREDS, TASK, RLIMITS, MM, PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SEMAPHORES }*, FD*,
+ * { EPOLL, LOCK }*, TTY?, VMA*, SIGHAND, POSIX_TIMER*, ITIMERS, USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
  * FILTER*, CONFINED*, { PAGES, FILEDATA }*, PENDING*, then for each other member of a TREE { NEXT, TASK,
- * RLIMITS, MM, FD*, EPOLL*, LOCK*, VMA*, ... PENDING* }, then APPLIED*, RESULT?, WAITS?, END.
+ * RLIMITS, MM, FD*, { EPOLL, LOCK }*, VMA*, ... PENDING* }, then APPLIED*, RESULT?, WAITS?, END.
  *
  * What the members of a tree share (credentials, open files) stands once, before the first
  * that has it.

@@ -589,7 +589,8 @@ static void each_swapped(void)
 		u16 a = sample_record(&good, i)->type, b = sample_record(&good, i + 1)->type;
 
 		if (a == b || a == CTM_REC_FILEDATA || b == CTM_REC_FILEDATA || b == CTM_REC_END ||
-		    (a == CTM_REC_FILE && b == CTM_REC_SEMAPHORES))
+		    ((a == CTM_REC_FILE || a == CTM_REC_WATCH) && b == CTM_REC_SEMAPHORES) ||
+		    (a == CTM_REC_EPOLL && b == CTM_REC_LOCK))
 			continue;
 		for (j = 0; j < good.n; j++)
 			order[j] = j == i ? i + 1 : j == i + 1 ? i : j;
