@@ -137,6 +137,8 @@ int ctm_explain_process(struct ctm_explain_ctx *x)
 	ctm_explain_sysv(x);
 	ctm_explain_files(x, &tree);
 	explain_budget(x);
+	/* members that run come, go and load programs while they are looked at */
+	x->unsure |= x->blockers && tree.n > 1 && !x->frozen;
 	ctm_tgroups_put(&tree);
 	x->leader = x->top = top;
 	return 0;

@@ -29,7 +29,7 @@
 static void check_sharing(struct ctm_explain_ctx *x)
 {
 	struct task_struct *g, *t, *l = x->leader;
-	bool mm = false, files = false, fs = false, sighand = false, apart = false, vfork = false;
+	bool mm = false, files = false, fs = false, sighand = false, apart = false;
 
 	rcu_read_lock();
 	for_each_process_thread(g, t) {
@@ -40,7 +40,6 @@ static void check_sharing(struct ctm_explain_ctx *x)
 				 READ_ONCE(t->fs) != READ_ONCE(l->fs);
 			continue;
 		}
-		vfork |= READ_ONCE(t->mm) == READ_ONCE(l->mm) && (t->vfork_done || l->vfork_done);
 		mm |= READ_ONCE(t->mm) == READ_ONCE(l->mm);
 		sighand |= rcu_access_pointer(t->sighand) == rcu_access_pointer(l->sighand);
 		if (task_dfl_cgroup(t) == x->p->cgrp)
@@ -49,8 +48,8 @@ static void check_sharing(struct ctm_explain_ctx *x)
 		fs |= READ_ONCE(t->fs) == READ_ONCE(l->fs);
 	}
 	rcu_read_unlock();
-	/* it is waited for, but not for ever */
-	x->unsure |= vfork;
+	/* the child of vfork(2) wakes its parent before it lets go of the memory; a thread may just have ended */
+	x->unsure |= mm || apart;
 	if (mm)
 		ctm_stop(x, "shares its memory with another process: cannot move");
 	if (files)

@@ -48,6 +48,13 @@ test_tree_often() {
 	stop
 }
 
+# Members that are just being born, loading a program or ending are no reason to refuse.
+test_tree_explained() {
+	start tree churn || return
+	as n1 sh -c 'for i in $(seq 60); do "$0" explain "$1" n2; done' "$ctl" "$GPID" >"$work/said" 2>&1
+	! grep '^stop: \|^continuumctl: ' "$work/said" && stop
+}
+
 test_shares() { travels shares "$1"; }
 
 # Memory and semaphores of System V, in a namespace of their own.
@@ -363,6 +370,7 @@ tree_tests() {
 	add "tree: groups and sessions" test_tree groups
 	add "tree: stopped, orphans, exec and fork later" test_tree stopped,orphan=1,later,reaper
 	add "tree: forks all the time" test_tree churn
+	more "tree: explained while it forks" test_tree_explained
 	add "tree: pipes and sockets" test_shares pipes,sockets,events
 	add "tree: descriptors in flight" travels rights queued,nested,relay
 	add "tree: one table of descriptors, one directory" travels tables family,stopped,lock
