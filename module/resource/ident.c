@@ -51,19 +51,13 @@ bool ctm_fs_users(const struct super_block *sb)
 
 const struct super_block *ctm_home_tree(struct ctm_process *p, struct task_struct *leader)
 {
-	const struct super_block *sb = NULL;
+	const struct super_block *sb;
 	struct path root;
 
-	if (!(READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS) || ctm_process_is_home(p))
+	if (!(READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS) || ctm_process_is_home(p) || !ctm_root_of(leader, &root))
 		return NULL;
-	task_lock(leader);
-	if (leader->fs) {
-		get_fs_root(leader->fs, &root);
-		sb = root.dentry->d_sb;
-	}
-	task_unlock(leader);
-	if (sb)
-		path_put(&root);
+	sb = root.dentry->d_sb;
+	path_put(&root);
 	return sb;
 }
 
@@ -74,14 +68,10 @@ char *ctm_path(const struct path *path, char *buf)
 
 struct file *ctm_open_as(struct task_struct *t, const char *name, int flags)
 {
-	struct path root = {};
+	struct path root;
 	struct file *f;
 
-	task_lock(t);
-	if (t->fs)
-		get_fs_root(t->fs, &root);
-	task_unlock(t);
-	if (!root.mnt)
+	if (!ctm_root_of(t, &root))
 		return ERR_PTR(-ESRCH);
 	f = file_open_root(&root, name, flags, 0);
 	path_put(&root);

@@ -28,16 +28,12 @@
 /* Return: 0, and /dev/shm as the members see it; or -errno: it is the node's, or there is none */
 static int own_directory(struct ctm_process *p, struct task_struct *leader, struct path *dir)
 {
-	struct path root = { };
+	struct path root;
 	int err;
 
 	if (!(READ_ONCE(p->flags) & CTM_ADOPT_IPC))
 		return -ENOENT;
-	task_lock(leader);
-	if (leader->fs)
-		get_fs_root(leader->fs, &root);
-	task_unlock(leader);
-	if (!root.mnt)
+	if (!ctm_root_of(leader, &root))
 		return -ESRCH;
 	err = vfs_path_lookup(root.dentry, root.mnt, "dev/shm", LOOKUP_FOLLOW | LOOKUP_DIRECTORY, dir);
 	path_put(&root);

@@ -27,7 +27,7 @@ static bool ns_of(struct task_struct *t, struct nsproxy *ns)
 	return there;
 }
 
-static bool root_of(struct task_struct *t, struct path *root)
+bool ctm_root_of(struct task_struct *t, struct path *root)
 {
 	bool there;
 
@@ -43,9 +43,9 @@ static void check_root(struct ctm_explain_ctx *x, struct task_struct *keeper)
 {
 	struct path a, b;
 
-	if (!root_of(x->leader, &a))
+	if (!ctm_root_of(x->leader, &a))
 		return;
-	if (root_of(keeper, &b)) {
+	if (ctm_root_of(keeper, &b)) {
 		if (!path_equal(&a, &b))
 			ctm_stop(x, "has another root directory (chroot): cannot move");
 		path_put(&b);

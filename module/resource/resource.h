@@ -322,6 +322,8 @@ static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool check
 const struct super_block *ctm_home_tree(struct ctm_process *p, struct task_struct *leader);
 /** ctm_path() - its path as the process sees it: into @buf of CTM_PATH_MAX, ERR_PTR */
 char *ctm_path(const struct path *path, char *buf);
+/** ctm_root_of() - the root directory of @t, for path_put().  Return: false: it has ended */
+bool ctm_root_of(struct task_struct *t, struct path *root);
 /** ctm_open_as() - open @name from the root directory of @t, with the caller's rights.  May sleep; ERR_PTR */
 struct file *ctm_open_as(struct task_struct *t, const char *name, int flags);
 
