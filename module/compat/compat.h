@@ -514,7 +514,7 @@ static inline bool ctm_task_amx(struct task_struct *t)
  *   resource/sysv.c      what stands behind struct kern_ipc_perm   ipc/shm.c, ipc/sem.c, ipc/msg.c
  *   resource/seccomp.c   struct seccomp_filter                     kernel/seccomp.c
  *   resource/inotify.c   the beginning of inotify_inode_mark       fs/notify/inotify/inotify.h
- *   resource/sockpair.c  struct unix_skb_parms                     net/unix/af_unix.h
+ *   resource/unix.c      struct unix_skb_parms                     net/unix/af_unix.h
  *
  * Our copies were compared with these files from 6.1 to 7.2; compare them again before this grows.
  * Where they may differ nothing of them is touched, and who has such state is refused.

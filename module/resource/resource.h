@@ -216,7 +216,7 @@ int ctm_capture_fds(struct ctm_capture *c);	/* FD, EPOLL */
 void *ctm_filedata_buf(struct ctm_capture *c);
 int ctm_put_filedata(struct ctm_capture *c, u32 id, u64 off, u32 len);
 
-/* ---- rebuilt.c, inotify.c, pipe.c, sockpair.c, shmem.c, removed.c, pty.c: kinds that are rebuilt ---- */
+/* ---- rebuilt.c, inotify.c, pipe.c, unix.c, shmem.c, removed.c, pty.c: kinds that are rebuilt ---- */
 /** the classifiers return false when it is none of theirs */
 bool ctm_anon_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sockpair.c - unnamed unix socket pairs inside the process; other sockets stay at home (rsock.c)
+ * unix.c - unnamed unix socket pairs inside the process; other sockets stay at home (rsock.c)
  *
  * What waits in an end is read by recvmsg(MSG_PEEK) through the socket's own
  * offset for peeking, which only we use then.  Descriptors that are in flight the
