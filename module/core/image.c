@@ -378,6 +378,22 @@ static bool memfd_ok(const struct ctm_image_state *st, const struct ctm_rec_file
 	return f->path_len <= MEMFD_NAME_MAX && no_nul(f->path, f->path_len) && f->u[0] <= 0x3f && f->u[1] <= 1;
 }
 
+static bool socket_ok(const struct ctm_rec_file *f)
+{
+	bool datagrams = f->u[0] == 2;
+
+	if ((f->u[0] != 1 && !datagrams && f->u[0] != 5) || f->u[1] > 0x7fffffff || f->u[2] > 0xffffffff ||
+	    f->u[3] > 0xffffffff || f->u[4] > 3)
+		return false;
+	if (f->path_len > CTM_SOCKET_NAME_MAX || (f->path_len && f->path[0] && !path_ok(f->path, f->path_len)))
+		return false;
+	if (f->size && (datagrams || !f->path_len))
+		return false;
+	if (f->kind == CTM_FILE_SOCKPAIR)
+		return f->peer && f->size <= 1 && !(datagrams && f->path_len);
+	return f->size <= 0x80000000 && f->peer <= (datagrams ? CTM_FILES_MAX : 0);
+}
+
 /* What @kind asks of the fields that mean something to it. */
 static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_file *f)
 {
@@ -394,9 +410,8 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 		return f->peer && f->size <= (1u << 30) && f->u[0] <= 1 && f->u[1] < 0xffffffff && f->u[2] <= 1 &&
 		       (!f->path_len || (f->u[0] && path_ok(f->path, f->path_len)));
 	case CTM_FILE_SOCKPAIR:
-		return !f->path_len && f->peer && (f->u[0] == 1 || f->u[0] == 2 || f->u[0] == 5) &&
-		       f->u[1] <= 0x7fffffff && f->u[2] <= 0xffffffff && f->u[3] <= 0xffffffff &&
-		       f->u[4] <= 3;
+	case CTM_FILE_SOCKET:
+		return socket_ok(f);
 	case CTM_FILE_EVENTFD:
 		return !f->path_len && f->u[0] != (u64)-1 && f->u[1] <= 1;
 	case CTM_FILE_TIMERFD:
@@ -427,7 +442,7 @@ static int check_file(struct ctm_image_state *st, const void *data, u32 len, con
 		return bad(why, "file: path and length differ");
 	if (f->id != st->files + 1 || f->id > CTM_FILES_MAX)
 		return bad(why, "file: id out of order");
-	if (!f->kind || f->kind > CTM_FILE_INOTIFY || (f->kind == CTM_FILE_SEGMENT && !st->ipc))
+	if (!f->kind || f->kind > CTM_FILE_SOCKET || (f->kind == CTM_FILE_SEGMENT && !st->ipc))
 		return bad(why, "file: unknown kind");
 	if (f->oflags & ~OFLAGS_KNOWN)
 		return bad(why, "file: unknown open flags");
@@ -444,7 +459,7 @@ static int check_filedata(struct ctm_image_state *st, const void *data, u32 len,
 {
 	const struct ctm_rec_filedata *f = data;
 
-	if (!f->len || f->len > FILEDATA_MAX || len != sizeof(*f) + f->len)
+	if (f->len > FILEDATA_MAX || len != sizeof(*f) + f->len)
 		return bad(why, "filedata: bytes and length differ");
 	if (!file_known(st, f->id))
 		return bad(why, "filedata: unknown file");

@@ -281,11 +281,16 @@ struct ctm_rec_mm {
  *                   (CTM_MEMFD_NAMED; HEAD has CTM_ADOPT_IPC): path = that, in /dev/shm, u[2], u[3] as before
  *                   u[4]: of a memfd in hugetlb pages log2 of their size, else 0
  * @CTM_FILE_TTY:    the capsule's pty slave: open /dev/tty-like, same pty
- * @CTM_FILE_SOCKPAIR: end of an unnamed unix socket pair `peer`; u[0] type, u[1]
+ * @CTM_FILE_SOCKPAIR: end of a unix socket pair `peer`; u[0] type, u[1]
  *                   SO_SNDBUF as the kernel shows it (0: as it comes); u[2] SO_RCVTIMEO,
  *                   u[3] SO_SNDTIMEO in us (0: none); u[4] shut down: 1 for reading, 2 for
  *                   writing; what can be read from it as FILEDATA, of messages one each.
- *                   If no FILE is the other end, that was closed
+ *                   If no FILE is the other end, that was closed.  Of a connection: path and mode
+ *                   as its listener's (SOCKET), and size = 1 at the end that was accepted
+ * @CTM_FILE_SOCKET: a unix socket that is no such end; u[] as before.  path = its name, if any, which is
+ *                   abstract if it begins with NUL; mode of that file, 0: it was removed.  size: it listens,
+ *                   with one less for its backlog.  Datagrams: `peer` is the SOCKET that it is connected to,
+ *                   `off` of its FILEDATA the one that has sent that, or 0
  * @CTM_FILE_MAPPED: opened by path only for VMA records, no FD
  * @CTM_FILE_SEGMENT: System V shared memory (HEAD has CTM_ADOPT_IPC): no open file, no FD; size;
  *                   u[0] id, u[1] key, u[2] mode, with 01000 (SHM_DEST): removed when nobody has it
@@ -313,8 +318,10 @@ enum ctm_file_kind {
 	CTM_FILE_PTS		= 15,
 	CTM_FILE_PIDFD		= 16,
 	CTM_FILE_INOTIFY	= 17,
+	CTM_FILE_SOCKET		= 18,
 };
 
+#define CTM_SOCKET_NAME_MAX	108u	/* UNIX_PATH_MAX */
 #define CTM_MEMFD_FILE		2	/* u[1] */
 #define CTM_MEMFD_NAMED		3
 
@@ -342,7 +349,7 @@ struct ctm_rec_file {
 /** struct ctm_rec_filedata - content for file @id at @off (pipes: in order) */
 struct ctm_rec_filedata {
 	__u32 id;
-	__u32 len;		/* at most 128 KiB; bytes follow */
+	__u32 len;		/* at most 128 KiB, 0 of an empty message; bytes follow */
 	__u64 off;
 	__u8 data[];
 };

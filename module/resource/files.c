@@ -1072,6 +1072,7 @@ static int fill_kind(struct ctm_capture *c, struct ctm_open *o, struct ctm_rec_f
 		ctm_pipe_fill(o, r);
 		return 0;
 	case CTM_FILE_SOCKPAIR:
+	case CTM_FILE_SOCKET:
 		ctm_sock_fill(o, r);
 		return 0;
 	case CTM_FILE_INOTIFY:
@@ -1142,8 +1143,10 @@ static int put_file(struct ctm_capture *c, struct ctm_open *o, char *scratch)
 	err = fill_kind(c, o, r, &name);
 	if (err)
 		return err;
-	r->path_len = name ? strlen(name) : 0;
-	memcpy(r->path, name ? name : "", r->path_len);
+	if (name) {
+		r->path_len = strlen(name);
+		memcpy(r->path, name, r->path_len);
+	}
 	err = ctm_put_buf(c, CTM_REC_FILE, sizeof(*r) + r->path_len);
 	if (!err && (o->segment || (o->kind == CTM_FILE_MEMFD && o->peer == o->id)))
 		err = ctm_shmem_data(c, o);
@@ -1215,7 +1218,7 @@ static int put_channels(struct ctm_capture *c, struct ctm_files *t)
 		if (o->again ? o->peer == o->id : o->kind == CTM_FILE_PIPE_W ||
 		    (o->kind == CTM_FILE_PIPE_R && !file_inode(o->file)->i_pipe->writers))
 			err = ctm_pipe_data(c, o);
-		else if (o->kind == CTM_FILE_SOCKPAIR)
+		else if (o->kind == CTM_FILE_SOCKPAIR || o->kind == CTM_FILE_SOCKET)
 			err = ctm_sock_data(c, o);
 		else if (o->kind == CTM_FILE_INOTIFY)
 			err = ctm_inotify_watches(c, o);

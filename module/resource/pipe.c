@@ -131,9 +131,12 @@ void ctm_capture_left(struct ctm_capture *c)
 	cred = get_task_cred(t->tree->m[0].leader);	/* it may remove what it could remove itself */
 	own = override_creds(cred);
 	/* what other nodes have, too, is the name that the process uses there */
-	for (i = 0; i < t->n; i++)
-		if (t->o[i].named && ctm_fs_local(t->o[i].file->f_path.dentry->d_sb))
-			remove_name(&t->o[i].file->f_path);
+	for (i = 0; i < t->n; i++) {
+		const struct path *name = t->o[i].named ? &t->o[i].file->f_path : ctm_sock_file(&t->o[i]);
+
+		if (name && ctm_fs_local(name->dentry->d_sb))
+			remove_name(name);
+	}
 	revert_creds(own);
 	put_cred(cred);
 }

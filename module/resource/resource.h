@@ -146,6 +146,7 @@ struct ctm_open {
 	const char *shm_name;		/* MEMFD: its name in /dev/shm (named_shm.c), which stays while the members stand still */
 	bool again;			/* PIPE: opened more often than pipe(2) does */
 	bool named;			/* PIPE: and there is a name for it */
+	const struct ctm_open *name_of;	/* SOCKPAIR, SOCKET: the end that has a name, or NULL */
 	bool carries;			/* a socket in which descriptors are in flight */
 	bool at_end;			/* PATH: a directory that has been read */
 	bool unsure;			/* somebody seemed to hold it or its other end */
@@ -242,9 +243,11 @@ bool ctm_shmem_same(const struct file *a, const struct file *b);	/* are these tw
 /** the fillers complete a FILE record that has the common part */
 int ctm_anon_fill(struct ctm_capture *c, const struct ctm_open *o, struct ctm_rec_file *r);
 void ctm_pipe_fill(const struct ctm_open *o, struct ctm_rec_file *r);
-void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r);
+void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r);	/* its path, too */
 int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char **name);
 void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r);
+/** ctm_sock_file() - the file that is the name of @o, a socket that is rebuilt, as long as @o is held; or NULL */
+const struct path *ctm_sock_file(const struct ctm_open *o);
 /** ctm_same_channel() - are they two ends of one pipe or socket pair? */
 bool ctm_same_channel(const struct ctm_open *a, const struct ctm_open *b);
 int ctm_pipe_data(struct ctm_capture *c, const struct ctm_open *o);

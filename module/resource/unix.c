@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * unix.c - unnamed unix socket pairs inside the process; other sockets stay at home (rsock.c)
+ * unix.c - unix sockets inside the process; other sockets stay at home (rsock.c)
  *
- * What waits in an end is read by recvmsg(MSG_PEEK) through the socket's own
- * offset for peeking, which only we use then.  Descriptors that are in flight the
- * kernel hands to none but a process, so for these alone we look into the queue: under
- * iolock, without which nothing is taken out of it, and its own lock.
+ * Pairs without a name are always rebuilt.  What has a name stays at home, where others may look
+ * for it.  If it cannot, for it was made elsewhere or is for a checkpoint, the name goes along, as
+ * that of a pipe does (pipe.c).
+ *
+ * What waits in a stream is read by recvmsg(MSG_PEEK) through the socket's own offset for peeking,
+ * which only we use then.  That tells of an empty message only once, and descriptors that are in
+ * flight the kernel hands to none but a process.  For these we look into the queue, under its lock;
+ * for descriptors under iolock, too, without which nothing is taken out of it.
  */
 #include <linux/fs.h>
 #include <linux/net.h>
 #include <net/af_unix.h>
 #include <net/scm.h>
 #include <net/sock.h>
+#include <net/tcp_states.h>
 
 #include "../compat/compat.h"
 #include "../rfile.h"
@@ -87,27 +92,32 @@ static bool fill_rights(struct ctm_files *t, const struct scm_fp_list *fp, struc
 	return true;
 }
 
-/*
- * RIGHTS, if there are any, of what was sent in one piece and begins @pos bytes into the queue.
- * Return: bytes of that piece, 0 behind the last, or -errno
- */
-static int put_rights(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, u64 pos)
+/* What was sent in one piece, and has @nr others before it; or NULL.  Context: the queue's lock */
+static const struct sk_buff *piece_of(struct sock *sk, unsigned int nr)
+{
+	struct sk_buff *skb;
+
+	skb_queue_walk(&sk->sk_receive_queue, skb)
+		if (!nr--)
+			return skb;
+	return NULL;
+}
+
+/* RIGHTS of piece @nr, if there are any.  Return: bytes of that piece, 0 behind the last, or -errno */
+static int put_rights(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
 {
 	struct ctm_rec_rights *r = c->buf + sizeof(struct ctm_rec);
 	bool known = take_iolock(sk);
-	struct sk_buff *skb;
+	const struct sk_buff *skb;
 	int len = 0;
 
 	r->n = 0;
 	if (known) {
 		spin_lock(&sk->sk_receive_queue.lock);
-		skb_queue_walk(&sk->sk_receive_queue, skb) {
-			if (!pos) {
-				len = skb->len - parms_of(skb)->consumed;
-				known = fill_rights(&ctm_state(c)->files, parms_of(skb)->fp, r);
-				break;
-			}
-			pos -= skb->len - parms_of(skb)->consumed;
+		skb = piece_of(sk, nr);
+		if (skb) {
+			len = skb->len - parms_of(skb)->consumed;
+			known = fill_rights(&ctm_state(c)->files, parms_of(skb)->fp, r);
 		}
 		spin_unlock(&sk->sk_receive_queue.lock);
 		mutex_unlock(&unix_sk(sk)->iolock);
@@ -118,7 +128,54 @@ static int put_rights(struct ctm_capture *c, const struct ctm_open *o, struct so
 	return (r->n ? ctm_put_buf(c, CTM_REC_RIGHTS, struct_size(r, id, r->n)) : 0) ?: len;
 }
 
-/* ---- pairs ---- */
+/* ---- names ---- */
+
+/* It is set once, behind ->path; that stays while the socket is open, this while it exists. */
+static const struct unix_address *address_of(struct sock *sk)
+{
+	return smp_load_acquire(&unix_sk(sk)->addr);
+}
+
+const struct path *ctm_sock_file(const struct ctm_open *o)
+{
+	const struct path *path = o->name_of ? &unix_sk(ctm_sock_of(o->name_of->file))->path : NULL;
+
+	return path && path->dentry && !d_unlinked(path->dentry) ? path : NULL;
+}
+
+/* Return: why bind(2) would not give it that name elsewhere, or NULL */
+static const char *name_stays(const struct ctm_open *o)
+{
+	struct sock *sk = ctm_sock_of(o->name_of->file);
+	const char *name = address_of(sk)->name->sun_path, *now;
+	const struct path *path = &unix_sk(sk)->path;
+	char buf[UNIX_PATH_MAX + 1];
+
+	if (!name[0])
+		return NULL;
+	if (name[0] != '/')
+		return "a unix socket with a relative name";
+	/* the destination would have to remove the name before the move is decided */
+	if (!ctm_fs_local(path->dentry->d_sb))
+		return "a unix socket with a name on a shared file system";
+	if (d_unlinked(path->dentry))
+		return sk->sk_type == SOCK_DGRAM ? "a unix socket for datagrams whose name was removed" : NULL;
+	now = d_path(path, buf, sizeof(buf));
+	return IS_ERR(now) || strncmp(now, name, UNIX_PATH_MAX) ? "a unix socket whose name is not its path" : NULL;
+}
+
+static void fill_name(const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	const struct unix_address *a = address_of(ctm_sock_of(o->name_of->file));
+	const struct path *file = ctm_sock_file(o);
+	const char *name = a->name->sun_path;
+
+	r->path_len = name[0] ? strnlen(name, UNIX_PATH_MAX) : a->len - offsetof(struct sockaddr_un, sun_path);
+	memcpy(r->path, name, r->path_len);
+	r->mode = file ? d_inode(file->dentry)->i_mode : 0;
+}
+
+/* ---- which are rebuilt ---- */
 
 static struct ctm_open *find_sock(struct ctm_files *t, const struct sock *sk)
 {
@@ -149,7 +206,7 @@ static struct sock *peer_of(struct sock *sk)
  */
 static bool plain(struct sock *sk)
 {
-	return !unix_sk(sk)->addr && !ctm_sock_passes(sk) && READ_ONCE(sk->sk_peek_off) < 0 &&
+	return !ctm_sock_passes(sk) && READ_ONCE(sk->sk_peek_off) < 0 &&
 	       READ_ONCE(sk->sk_rcvlowat) == 1 && !rcu_access_pointer(sk->sk_filter) &&
 	       !sock_flag(sk, SOCK_RCVTSTAMP);
 }
@@ -157,29 +214,71 @@ static bool plain(struct sock *sk)
 /* its other end was closed: what is in it is all that it will ever have */
 static bool is_left_alone(struct sock *sk, struct sock *peer)
 {
-	return sk->sk_type != SOCK_DGRAM && sock_flag(peer, SOCK_DEAD) && !unix_sk(peer)->addr &&
-	       !READ_ONCE(sk->sk_err) && plain(sk);
+	return sk->sk_type != SOCK_DGRAM && sock_flag(peer, SOCK_DEAD) && !address_of(peer) &&
+	       !READ_ONCE(sk->sk_err);
 }
 
-static bool is_pair(struct ctm_files *t, struct ctm_open *o, struct sock *sk)
+static bool is_inside(struct ctm_files *t, const struct ctm_open *o)
 {
-	struct sock *peer = peer_of(sk), *back;
-	struct ctm_open *other;
-	bool ret = false;
+	return o && plain(ctm_sock_of(o->file)) && !ctm_open_outside(t, o);
+}
 
-	if (!peer)
+static bool names_go(const struct ctm_files *t)
+{
+	return !t->fork && (!t->at_home || t->checkpoint);
+}
+
+/* by socketpair(2); or by connect(2) and accept(2), which gives one end the listener's name */
+static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer)
+{
+	const struct ctm_open *other = find_sock(t, peer);
+	bool ours = address_of(sk), theirs = address_of(peer);
+
+	if ((ours || theirs) && (ours == theirs || sk->sk_type == SOCK_DGRAM || !names_go(t)))
 		return false;
-	other = find_sock(t, peer);
-	back = peer_of(peer);
-	if (other && other != o && back == sk && plain(sk) && plain(peer) &&
-	    !ctm_open_outside(t, o) && !ctm_open_outside(t, other))
-		ret = true;
-	else if (!t->fork && is_left_alone(sk, peer))
-		ret = !ctm_open_outside(t, o);
-	if (back)
-		sock_put(back);
-	sock_put(peer);
+	if (other ? other == o || READ_ONCE(unix_sk(peer)->peer) != sk || !is_inside(t, other) :
+		    t->fork || !is_left_alone(sk, peer))
+		return false;
+	o->kind = CTM_FILE_SOCKPAIR;
+	o->name_of = ours ? o : theirs ? other : NULL;
+	return true;
+}
+
+/* one that listens, is new, or is for datagrams, which it may send to a member's name */
+static bool classify_single(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer)
+{
+	const struct ctm_open *to = peer ? find_sock(t, peer) : NULL;
+
+	if (!names_go(t) || (peer && (sk->sk_type != SOCK_DGRAM || !address_of(peer) || !is_inside(t, to))))
+		return false;
+	o->kind = CTM_FILE_SOCKET;
+	o->name_of = address_of(sk) ? o : NULL;
+	o->peer = to ? to->id : 0;
+	return true;
+}
+
+static bool classify_unix(struct ctm_files *t, struct ctm_open *o, struct sock *sk)
+{
+	struct sock *peer = peer_of(sk);
+	bool ret = is_inside(t, o) && ((peer && classify_pair(t, o, sk, peer)) || classify_single(t, o, sk, peer));
+
+	if (peer)
+		sock_put(peer);
+	t->unsure |= names_go(t);	/* members may just be connecting */
 	return ret;
+}
+
+/* Return: why what waits in a SOCKET cannot be put there again, or NULL */
+static const char *queue_stays(struct sock *sk)
+{
+	unsigned int n = skb_queue_len_lockless(&sk->sk_receive_queue);
+
+	if (sk->sk_type != SOCK_DGRAM)
+		return n ? "a unix socket with connections that it has not accepted yet" : NULL;
+	if (n && !address_of(sk))
+		return "a unix socket with datagrams in it that has neither name nor other end";
+	return n > READ_ONCE(sk->sk_max_ack_backlog) + 1 ?
+	       "a unix socket with more datagrams in it than net.unix.max_dgram_qlen" : NULL;
 }
 
 bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
@@ -187,17 +286,18 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 	struct sock *sk = ctm_sock_of(o->file);
 	const char *why = sk ? ctm_sock_stays(sk) : "a socket";
 
-	if (sk && sk->sk_family == AF_UNIX && is_pair(t, o, sk))
-		o->kind = CTM_FILE_SOCKPAIR;
+	if (sk && sk->sk_family == AF_UNIX && classify_unix(t, o, sk))
+		why = (o->name_of ? name_stays(o) : NULL) ?: o->kind == CTM_FILE_SOCKET ? queue_stays(sk) : NULL;
 	else if (o->carries)
-		strscpy(o->refused, "a unix socket with descriptors in it that is no pair within the process",
-			sizeof(o->refused));
-	else if (why)
-		strscpy(o->refused, why, sizeof(o->refused));
-	else
+		why = "a unix socket with descriptors in it that is no pair within the process";
+	else if (!why)
 		return false;
+	if (why)
+		strscpy(o->refused, why, sizeof(o->refused));
 	return true;
 }
+
+/* ---- records ---- */
 
 /* 0: it waits for ever */
 static u64 timeout_us(long jiffies)
@@ -215,71 +315,97 @@ void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 	r->u[2] = timeout_us(READ_ONCE(sk->sk_rcvtimeo));
 	r->u[3] = timeout_us(READ_ONCE(sk->sk_sndtimeo));
 	r->u[4] = sk->sk_shutdown & SHUTDOWN_MASK;
+	if (o->kind == CTM_FILE_SOCKPAIR)
+		r->size = o->name_of == o;
+	else if (sk->sk_state == TCP_LISTEN)
+		r->size = READ_ONCE(sk->sk_max_ack_backlog) + 1ull;
+	if (o->name_of)
+		fill_name(o, r);
 }
 
-/* the next bytes or message behind those that were peeked at; 0: no more */
-static int peek(struct ctm_capture *c, const struct ctm_open *o, void *to, size_t room)
+/* the next bytes behind those that were peeked at; 0: no more */
+static int peek(struct ctm_capture *c, const struct ctm_open *o, size_t room)
 {
-	struct kvec v = { .iov_base = to, .iov_len = room };
+	struct kvec v = { .iov_base = ctm_filedata_buf(c), .iov_len = room };
 	struct msghdr msg = {};
 	int n = kernel_recvmsg(sock_from_file(o->file), &msg, &v, 1, room, MSG_PEEK | MSG_DONTWAIT);
 
 	if (n == -EAGAIN)
 		return 0;
-	if (n < 0)
-		return ctm_fail(c, n, "fd %d: its socket cannot be read", o->fd);
-	if (msg.msg_flags & MSG_TRUNC)
-		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with a message of more than %zu bytes in it: cannot move",
-				o->fd, room);
-	return n;
+	return n < 0 ? ctm_fail(c, n, "fd %d: its socket cannot be read", o->fd) : n;
 }
 
-/* The next bytes, from @pos on; descriptors come with just those that they were sent with.  Return: as peek() */
-static int next_piece(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, u64 pos)
+/* Descriptors come with just those bytes that they were sent with.  Return: as peek() */
+static int next_piece(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
 {
-	int len = o->carries ? put_rights(c, o, sk, pos) : CTM_FILEDATA_MAX;
+	int len = o->carries ? put_rights(c, o, sk, nr) : CTM_FILEDATA_MAX;
 
-	if (len > (int)CTM_FILEDATA_MAX && sk->sk_type == SOCK_STREAM)
+	if (len > (int)CTM_FILEDATA_MAX)
 		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with descriptors and a piece of %d bytes in it: cannot move",
 				o->fd, len);
-	return len <= 0 ? len : peek(c, o, ctm_filedata_buf(c), min_t(int, len, CTM_FILEDATA_MAX));
+	return len <= 0 ? len : peek(c, o, len);
 }
 
-static int put_queue(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk)
+static int put_stream(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk)
 {
-	unsigned int messages = 0;
-	u64 pos = 0;
-	int n, err;
-
-	while ((n = next_piece(c, o, sk, pos)) > 0) {
-		err = ctm_put_filedata(c, o->id, pos, n);
-		if (err)
-			return err;
-		pos += n;
-		messages++;
-	}
-	if (!n && sk->sk_type != SOCK_STREAM && messages != skb_queue_len_lockless(&sk->sk_receive_queue))
-		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with an empty message in it: cannot move", o->fd);
-	return n;
-}
-
-/*
- * What can be read from an end, as FILEDATA; messages stay messages.  Nobody else
- * uses the pair: both ends are the process's alone, which is frozen or calls this
- * itself.
- */
-int ctm_sock_data(struct ctm_capture *c, const struct ctm_open *o)
-{
-	struct sock *sk = sock_from_file(o->file)->sk;
-	int err;
+	unsigned int nr = 0;
+	int n, err = 0;
+	u64 pos;
 
 #if IS_ENABLED(CONFIG_AF_UNIX_OOB)
 	if (READ_ONCE(unix_sk(sk)->oob_skb))
 		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with out-of-band data in it: cannot move", o->fd);
 #endif
 	WRITE_ONCE(sk->sk_peek_off, 0);
-	err = put_queue(c, o, sk);
+	for (pos = 0; !err && (n = next_piece(c, o, sk, nr++)) > 0; pos += n)
+		err = ctm_put_filedata(c, o->id, pos, n);
 	WRITE_ONCE(sk->sk_peek_off, -1);	/* as plain() has found it */
+	return err ?: n;
+}
+
+static int put_message(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
+{
+	int len = o->carries ? put_rights(c, o, sk, nr) : 0;
+	const struct ctm_open *from = NULL;
+	const struct sk_buff *skb;
+	const char *why = NULL;
+
+	if (len < 0)
+		return len;
+	spin_lock(&sk->sk_receive_queue.lock);
+	skb = piece_of(sk, nr);
+	len = skb ? skb->len : 0;
+	if (len > CTM_FILEDATA_MAX) {
+		why = "of more than 128 KiB";
+	} else if (!skb || skb_copy_bits(skb, 0, ctm_filedata_buf(c), len)) {
+		why = "that cannot be read";
+	} else if (o->kind == CTM_FILE_SOCKET && address_of(skb->sk)) {	/* a message holds its sender */
+		from = find_sock(&ctm_state(c)->files, skb->sk);
+		if (!from || from->kind != CTM_FILE_SOCKET)
+			why = "from a name that no member has";
+	}
+	spin_unlock(&sk->sk_receive_queue.lock);
+	if (why)
+		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with a message %s in it: cannot move", o->fd, why);
+	return ctm_put_filedata(c, o->id, from ? from->id : 0, len);
+}
+
+/*
+ * What can be read from it, as FILEDATA; messages stay messages.  Nobody reads meanwhile: it is the
+ * process's alone, which is frozen or calls this itself.  What a stranger sends to a name from now on stays behind.
+ */
+int ctm_sock_data(struct ctm_capture *c, const struct ctm_open *o)
+{
+	struct sock *sk = sock_from_file(o->file)->sk;
+	unsigned int nr, n = skb_queue_len_lockless(&sk->sk_receive_queue);
+	int err = 0;
+
+	if (o->kind == CTM_FILE_SOCKET && sk->sk_type != SOCK_DGRAM)
+		return 0;
+	if (sk->sk_type == SOCK_STREAM)
+		return put_stream(c, o, sk);
+	for (nr = 0; !err && nr < n; nr++)
+		err = put_message(c, o, sk, nr);
 	return err;
 }
 

@@ -232,9 +232,12 @@ static const char *file(struct seen *s, const void *data, u32 len)
 	PROMISED(!s->member);
 	PROMISED(f->id == s->files + 1 && f->id <= CTM_FILES_MAX);
 	PROMISED(sizeof(*f) + (u64)f->path_len == len);
-	PROMISED(f->kind >= CTM_FILE_PATH && f->kind <= CTM_FILE_INOTIFY);
+	PROMISED(f->kind >= CTM_FILE_PATH && f->kind <= CTM_FILE_SOCKET);
 	PROMISED(f->kind != CTM_FILE_SEGMENT || (s->head.flags & CTM_ADOPT_IPC && f->size && !(f->u[2] >> 10)));
-	PROMISED(strnlen(f->path, f->path_len) == f->path_len);
+	if (f->kind == CTM_FILE_SOCKPAIR || f->kind == CTM_FILE_SOCKET)
+		PROMISED(f->path_len <= 108 && (!f->path_len || !f->path[0] || is_path(f->path, f->path_len)));
+	else
+		PROMISED(strnlen(f->path, f->path_len) == f->path_len);
 	PROMISED((f->kind != CTM_FILE_PATH && f->kind != CTM_FILE_MAPPED) || is_path(f->path, f->path_len));
 	PROMISED(!(f->oflags & (0100 | 0200 | 01000)));		/* O_CREAT, O_EXCL, O_TRUNC */
 	PROMISED((f->kind != CTM_FILE_PTM && f->kind != CTM_FILE_PTS) || (f->peer >= 1 && f->peer <= s->ptys));
@@ -248,8 +251,8 @@ static const char *filedata(struct seen *s, const void *data, u32 len)
 
 	PROMISED(f->id && f->id <= s->files);
 	PROMISED(!s->member || s->threads);
-	PROMISED(f->len && f->len <= 128u * 1024 && sizeof(*f) + (u64)f->len == len);
-	PROMISED((s64)(f->off + f->len) > 0);
+	PROMISED(f->len <= 128u * 1024 && sizeof(*f) + (u64)f->len == len);
+	PROMISED((s64)(f->off + f->len) >= 0);
 	return NULL;
 }
 

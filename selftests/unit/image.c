@@ -192,7 +192,7 @@ static void files(void)
 	F(10, u[2], 1ull << 32);
 	F(11, id, 0xffffffff);
 	F(0, kind, 0);
-	F(0, kind, CTM_FILE_INOTIFY + 1);
+	F(0, kind, CTM_FILE_SOCKET + 1);
 	F(0, oflags, 0100);		/* O_CREAT */
 	F(0, oflags, 01000);		/* O_TRUNC */
 	F(0, oflags, 020200000);	/* O_TMPFILE */
@@ -223,6 +223,12 @@ static void files(void)
 	F(8, path[2], 0);
 	F(10, peer, 0);
 	F(10, u[0], 3);
+	F(10, u[0], 2);			/* datagrams are not accepted */
+	F(10, size, 2);
+	F(10, path[0], 't');
+	F(10, path[2], 0);
+	F(10, kind, CTM_FILE_SOCKET);	/* a stream, and connected */
+	OK(struct ctm_rec_file, CTM_REC_FILE, 10, path[0], 0);
 	F(10, u[1], 1ull << 31);
 	F(12, size, 0);
 	F(12, u[0], 1ull << 31);

@@ -189,7 +189,7 @@ static inline void sample_files(struct sample *s)
 	f = sample_file(s, 9, CTM_FILE_MEMFD, "a name");
 	f->size = 8192;
 	sample_file(s, 10, CTM_FILE_TTY, "");
-	f = sample_file(s, 11, CTM_FILE_SOCKPAIR, "");
+	f = sample_file(s, 11, CTM_FILE_SOCKPAIR, "/tmp/door");
 	f->peer = 2;
 	f->u[0] = 1;
 	sample_file(s, 12, CTM_FILE_MAPPED, "/lib/libc.so.6");

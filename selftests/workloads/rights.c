@@ -4,7 +4,7 @@
  *
  *   rights STOP MODE,...
  *
- *   queued   in sockets of all three types, between plain messages, for the whole time
+ *   queued   in sockets of all three types, between plain and empty messages, for the whole time
  *   nested   a socket that is itself in flight, and whose other end is closed, has many
  *   relay    two processes pass a pipe and the program's own file to and fro
  */
@@ -61,6 +61,10 @@ static void queued(int unused)
 		give(pair[i][0], i ? "before" : "long before", NULL, 0);
 		give(pair[i][0], "two", (int []){ ends[i][0], dup(kept) }, 2);
 		give(pair[i][0], "one", (int []){ eventfd(7 + i, 0) }, 1);
+		if (i) {
+			give(pair[i][0], "", NULL, 0);
+			give(pair[i][0], "", (int []){ dup(kept) }, 1);
+		}
 		give(pair[i][0], "behind", NULL, 0);
 	}
 	take(pair[0][1], "long ", NULL, 0);
@@ -72,6 +76,10 @@ static void queued(int unused)
 		SURE(write(fds[1], "x", 1) == 1 && lseek(kept, 0, SEEK_CUR) == i + 1);	/* one open file still */
 		take(pair[i][1], "one", fds, 1);
 		SURE(!eventfd_read(fds[0], &count) && count == 7u + i);
+		if (i) {
+			take(pair[i][1], "", NULL, 0);
+			take(pair[i][1], "", fds, 1);
+		}
 		take(pair[i][1], "behind", NULL, 0);
 		SURE(recv(pair[i][1], got, 1, MSG_DONTWAIT) < 0 && errno == EAGAIN);
 	}

@@ -42,7 +42,7 @@ static const char *kind_text(const struct ctm_rec_file *f)
 		[CTM_FILE_SOCKPAIR] = "socketpair", [CTM_FILE_MAPPED] = "mapped",
 		[CTM_FILE_SEGMENT] = "segment",
 		[CTM_FILE_PTM] = "terminal-master", [CTM_FILE_PTS] = "terminal-slave",
-		[CTM_FILE_PIDFD] = "pidfd", [CTM_FILE_INOTIFY] = "inotify",
+		[CTM_FILE_PIDFD] = "pidfd", [CTM_FILE_INOTIFY] = "inotify", [CTM_FILE_SOCKET] = "socket",
 	};
 
 	return f->kind < COUNT(texts) && texts[f->kind] ? texts[f->kind] : "unknown";

@@ -19,7 +19,7 @@ flags += -fno-strict-aliasing -Wa,--noexecstack
 ldflags := -nostdlib -static -T $(here)keeper.lds -Wl,--defsym=BASE=$(base),--build-id=none
 
 parts := start str pty keeper zygote run land homefs mind \
-	 restore creds task mm files ptys sig timers usage locks seccomp sysv tree threads
+	 restore creds task mm files ptys sig timers usage locks seccomp sysv unix tree threads
 objects := $(parts:%=$(obj)/%.o)
 headers := $(wildcard $(here)*.h) $(top)/uapi/linux/continuum.h $(top)/module/core/image.h \
 	   $(top)/module/core/env.h

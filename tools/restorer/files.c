@@ -22,8 +22,6 @@
 #define EPOLL_MODES		(EPOLLONESHOT | EPOLLET | EPOLLWAKEUP)
 #define SNDBUF_MOST		(1 << 30)	/* the kernel lowers it to what it allows */
 #define NS			1000000000ull
-#define S_IFMT			0170000
-#define S_IFIFO			0010000
 /* of home's files the bits above say which file system it is: continuumd/ninep.c */
 #define INO_HERE		((1ull << 48) - 1)
 /* what fcntl can set, and what open must not get */
@@ -40,6 +38,7 @@ struct file_obj {
 	__u8 kind;
 	__u8 other_free;	/* no FILE has claimed @other */
 	__u8 removed;		/* SEGMENT, the id of which is @peer: by the last who has it */
+	__u8 reachable;		/* SOCKET: its name leads to it */
 	__u8 nonblock;		/* pidfds */
 	__u8 again;		/* pipes: @other is for both reading and writing */
 	__u8 memfd;		/* MEMFD: it is one, and no file */
@@ -63,11 +62,10 @@ struct file_owner {
 	__u32 oflags;
 };
 
-/** struct shut - an end of a socket pair that was shut down; @how as shutdown(2) has it */
-struct shut {
-	struct shut *next;
-	__u32 id;
-	int how;
+/** struct sock_later - done when all sockets have their contents: connected @to a FILE, @shut down; 0: not */
+struct sock_later {
+	struct sock_later *next;
+	__u32 id, to, shut;
 };
 
 /** struct proc_fd - a descriptor of the program for a file below /proc/PID; @held: by something else so far */
@@ -389,6 +387,28 @@ static void timeout_set(struct restore *r, int fd, int option, __u64 us)
 			     "socket pair: timeout");
 }
 
+static void sock_settings(struct restore *r, const struct file_obj *f, const struct ctm_rec_file *rec, __u32 to)
+{
+	if (rec->u[1])
+		sndbuf_set(r, f->fd, rec->u[1]);
+	timeout_set(r, f->fd, SO_RCVTIMEO_NEW, rec->u[2]);
+	timeout_set(r, f->fd, SO_SNDTIMEO_NEW, rec->u[3]);
+	if (to || rec->u[4]) {
+		struct sock_later *s = restore_alloc(r, sizeof(*s));
+
+		*s = (struct sock_later){ r->socks, rec->id, to, rec->u[4] };
+		r->socks = s;
+	}
+}
+
+static int listener_for(struct restore *r, const struct ctm_rec_file *rec)
+{
+	for (unsigned int i = 0; i < r->nfiles; i++)
+		if (r->files[i].reachable && unix_listens_for(r, r->files[i].fd, rec))
+			return r->files[i].fd;
+	return -1;
+}
+
 static void pair_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
 	struct file_obj *first = obj_peer(r, f, rec->peer, CTM_FILE_SOCKPAIR, CTM_FILE_SOCKPAIR);
@@ -399,18 +419,38 @@ static void pair_take(struct restore *r, struct file_obj *f, const struct ctm_re
 	if (first) {
 		end_claim(f, first);
 	} else {
-		restore_must(r, SYS(socketpair, AF_UNIX, rec->u[0], 0, fds), "socket pair");
-		ends_make(r, f, fds, 0);
+		if (rec->path_len)
+			unix_connection(r, rec, listener_for(r, rec), fds);
+		else
+			restore_must(r, SYS(socketpair, AF_UNIX, rec->u[0], 0, fds), "socket pair");
+		ends_make(r, f, fds, !!rec->size);
 	}
-	if (rec->u[1])
-		sndbuf_set(r, f->fd, rec->u[1]);
-	timeout_set(r, f->fd, SO_RCVTIMEO_NEW, rec->u[2]);
-	timeout_set(r, f->fd, SO_SNDTIMEO_NEW, rec->u[3]);
-	if (rec->u[4]) {		/* when all that it holds has been written */
-		struct shut *s = restore_alloc(r, sizeof(*s));
+	sock_settings(r, f, rec, 0);
+}
 
-		*s = (struct shut){ r->shuts, rec->id, rec->u[4] - 1 };
-		r->shuts = s;
+static void socket_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
+{
+	f->fd = temp_move(r, unix_socket(r, rec));
+	f->reachable = rec->path_len && (!rec->path[0] || rec->mode);
+	sock_settings(r, f, rec, rec->peer);
+}
+
+static int socket_named(struct restore *r, __u64 id)
+{
+	if (id > r->nfiles || !obj_of(r, id)->reachable)
+		restore_fail(r, EBADMSG, "file %llu: no socket with a name", id);
+	return obj_of(r, id)->fd;
+}
+
+void files_sockets(struct restore *r)
+{
+	for (const struct sock_later *s = r->socks; s; s = s->next) {
+		int fd = obj_of(r, s->id)->fd;
+
+		if (s->to)
+			unix_connect(r, fd, socket_named(r, s->to));
+		if (s->shut)
+			restore_must(r, SYS(shutdown, fd, s->shut - 1), "unix socket: shutdown");
 	}
 }
 
@@ -688,8 +728,6 @@ void files_own(struct restore *r)
 {
 	for (struct file_owner *o = r->owners; o; o = o->next)
 		own(r, o);
-	for (struct shut *s = r->shuts; s; s = s->next)
-		restore_must(r, SYS(shutdown, obj_of(r, s->id)->fd, s->how), "socket pair: shutdown");
 }
 
 static void segment_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
@@ -776,6 +814,8 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec)
 		pipe_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_SOCKPAIR)
 		pair_take(r, f, rec);
+	else if (rec->kind == CTM_FILE_SOCKET)
+		socket_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_MEMFD)
 		memfd_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_SEGMENT)
@@ -811,7 +851,7 @@ int files_map(struct restore *r, __u32 id)
 
 /* ---- contents ---------------------------------------------------------------- */
 
-/* into a pipe or socket, which has room for it: if it had not, waiting would not help.  @how: O_* */
+/* into a pipe, which has room for it: if it had not, waiting would not help.  @how: O_* */
 static void data_write(struct restore *r, int fd, const struct ctm_rec_filedata *rec, unsigned int how)
 {
 	long flags = restore_must(r, SYS(fcntl, fd, F_GETFL), "file %u: contents", rec->id);
@@ -834,25 +874,32 @@ void files_rights(struct restore *r, const struct ctm_rec_rights *rec)
 	memcpy(r->rights->id, rec->id, rec->n * sizeof(rec->id[0]));
 }
 
-/* Without our capabilities: how many a user may have in flight is bounded. */
-static void rights_send(struct restore *r, int fd, const struct ctm_rec_filedata *rec)
+/* In one piece, and without our capabilities: how many descriptors a user may have in flight is bounded. */
+static void piece_send(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
 {
+	unsigned int n = r->rights ? r->rights->n : 0;
 	struct {
 		struct sys_cmsghdr head;
 		int fd[CTM_RIGHTS_MAX];
-	} control = { .head = { sizeof(control.head) + r->rights->n * sizeof(int), SOL_SOCKET, SCM_RIGHTS } };
+	} control = { .head = { sizeof(control.head) + n * sizeof(int), SOL_SOCKET, SCM_RIGHTS } };
 	struct sys_iovec data = { (void *)rec->data, rec->len };
-	struct sys_msghdr msg = { .iov = &data, .iovlen = 1, .control = &control, .controllen = control.head.len };
+	struct sys_msghdr msg = {
+		.name = to ? &to->addr : NULL, .namelen = to ? to->len : 0, .iov = &data, .iovlen = 1,
+		.control = &control, .controllen = n ? control.head.len : 0,
+	};
+	long sent;
 
-	for (unsigned int i = 0; i < r->rights->n; i++) {
+	for (unsigned int i = 0; i < n; i++) {
 		const struct file_obj *f = obj_of(r, r->rights->id[i]);
 
 		control.fd[i] = f->kind == CTM_FILE_MAPPED ? -1 : f->fd;
 	}
-	r->rights->n = 0;
+	if (n)
+		r->rights->n = 0;
 	creds_bare(r);
-	if (restore_must(r, SYS(sendmsg, fd, &msg, MSG_DONTWAIT | MSG_NOSIGNAL), "descriptors in flight") != rec->len)
-		restore_fail(r, ENOBUFS, "descriptors in flight");
+	sent = SYS(sendmsg, fd, &msg, MSG_DONTWAIT | MSG_NOSIGNAL);
+	restore_must(r, sent >= 0 && sent != rec->len ? -ENOBUFS : sent, "unix socket: %s",
+		     n ? "descriptors in flight" : "contents");
 	creds_again(r);
 }
 
@@ -860,16 +907,25 @@ static void rights_send(struct restore *r, int fd, const struct ctm_rec_filedata
  * Room in a socket is counted in what the kernel's buffers take, and the program
  * filled them in other portions: as much as may be had, while they are filled.
  */
-static void pair_write(struct restore *r, int fd, const struct ctm_rec_filedata *rec)
+static void sock_write(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
 {
 	int bytes = sndbuf_get(r, fd);
 
 	sndbuf_set(r, fd, SNDBUF_MOST);
-	if (r->rights && r->rights->n)
-		rights_send(r, fd, rec);
-	else
-		data_write(r, fd, rec, 0);
+	piece_send(r, fd, to, rec);
 	sndbuf_set(r, fd, bytes);
+}
+
+static void datagram_write(struct restore *r, const struct ctm_rec_filedata *rec)
+{
+	int from = rec->off ? socket_named(r, rec->off) :
+			      restore_must(r, SYS(socket, AF_UNIX, SOCK_DGRAM, 0), "unix socket");
+	struct unix_name to;
+
+	unix_name_of(r, socket_named(r, rec->id), &to);
+	sock_write(r, from, &to, rec);
+	if (!rec->off)
+		SYS(close, from);
 }
 
 /* hugetlbfs has no write(2) */
@@ -907,7 +963,10 @@ void files_data(struct restore *r, const struct ctm_rec_filedata *rec)
 		data_write(r, f->other, rec, f->packets ? O_DIRECT : 0);
 		break;
 	case CTM_FILE_SOCKPAIR:
-		pair_write(r, f->other, rec);
+		sock_write(r, f->other, NULL, rec);
+		break;
+	case CTM_FILE_SOCKET:
+		datagram_write(r, rec);
 		break;
 	case CTM_FILE_MEMFD:
 		memfd_write(r, f, rec);

@@ -452,6 +452,7 @@ static void stage_enter(struct restore *r, unsigned int stage)
 	}
 	if (r->stage <= 6 && stage > 6 && !r->me) {	/* all open files are there */
 		mm_exe_close(r);
+		files_sockets(r);
 		files_seal(r);		/* once: members begin with what is in memory here */
 		if (r->tree)
 			tree_make(r);

@@ -107,7 +107,7 @@ struct restore {
 	int temp_fd;		/* next place to try for a descriptor that is not the program's */
 	struct timerfd_arm *timerfds;
 	struct file_owner *owners;
-	struct shut *shuts;
+	struct sock_later *socks;
 	struct lock *locks;
 	struct proc_fd *proc_fds;
 	bool proc_files;	/* somebody in the tree has a file below /proc/PID */
@@ -213,7 +213,8 @@ void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec);
 int files_map(struct restore *r, __u32 id);	/* a descriptor of a FILE that can be mapped */
 void files_pidfds(struct restore *r);		/* all members are there */
 void files_proc(struct restore *r);		/* all threads of all members are there */
-void files_own(struct restore *r);		/* who is told of what happens to them; ends that are shut */
+void files_own(struct restore *r);		/* who is told of what happens to them */
+void files_sockets(struct restore *r);		/* they have their contents: connected, shut down */
 void files_seal(struct restore *r);		/* memfds that may not be written: after their contents */
 void files_finish(struct restore *r);		/* only the program's descriptors, and dev, are left */
 void files_arm(struct restore *r);		/* timerfds */
@@ -231,6 +232,18 @@ void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec);
 void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec);
 void sysv_remove(struct restore *r, __u32 id);	/* as soon as nobody has it attached */
 void sysv_semaphores(struct restore *r, const struct ctm_rec_semaphores *rec);
+
+/* unix.c */
+struct unix_name {
+	struct { __u16 family; char path[CTM_SOCKET_NAME_MAX + 1]; } addr;
+	int len;		/* of @addr */
+};
+void unix_name_of(struct restore *r, int fd, struct unix_name *name);
+bool unix_listens_for(struct restore *r, int fd, const struct ctm_rec_file *rec);
+int unix_socket(struct restore *r, const struct ctm_rec_file *rec);		/* a SOCKET, bound and listening */
+/** unix_connection() - @fds: who has connected, who was accepted.  @listener: -1: there is none yet, or any more */
+void unix_connection(struct restore *r, const struct ctm_rec_file *rec, int listener, int fds[2]);
+void unix_connect(struct restore *r, int fd, int to);
 
 /* ptys.c */
 void ptys_take(struct restore *r, const struct ctm_rec_pty *rec);

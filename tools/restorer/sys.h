@@ -69,6 +69,11 @@ struct sys_cmsghdr {
 #define SOL_SOCKET		1
 #define SCM_RIGHTS		1
 #define AF_UNIX			1
+#define SOCK_DGRAM		2
+
+#define S_IFMT			0170000
+#define S_IFSOCK		0140000
+#define S_IFIFO			0010000
 
 #define WNOHANG			1
 #define WUNTRACED		2

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * unix.c - unix sockets that have names
+ *
+ * All is done with the program's own rights.  A name is there for anybody on this node as soon as it
+ * is bound: so nothing here waits for a socket, and who was accepted is looked at.
+ */
+#include "restore.h"
+#include <asm/errno.h>
+#include <asm/socket.h>
+
+#define BIND_TRIES	50	/* an abstract name is held until the copy that has just left this node is gone */
+#define BIND_PAUSE_US	20000
+
+static long must(struct restore *r, long ret, const struct unix_name *name)
+{
+	const char *path = name->addr.path;
+
+	return restore_must(r, ret, "unix socket %s%s", path[0] ? "" : "@", path + !path[0]);
+}
+
+static void name_from(struct restore *r, const struct ctm_rec_file *rec, struct unix_name *name)
+{
+	if (rec->path_len > CTM_SOCKET_NAME_MAX)
+		restore_fail(r, EBADMSG, "file %u: its name", rec->id);
+	*name = (struct unix_name){ .addr.family = AF_UNIX, .len = sizeof(name->addr.family) + rec->path_len };
+	memcpy(name->addr.path, rec->path, rec->path_len);
+}
+
+void unix_name_of(struct restore *r, int fd, struct unix_name *name)
+{
+	*name = (struct unix_name){ .len = sizeof(name->addr) };
+	restore_must(r, SYS(getsockname, fd, &name->addr, &name->len), "unix socket: its name");
+	if (name->addr.path[0])
+		name->len--;		/* the NUL */
+}
+
+static int option(int fd, int which)
+{
+	int value = 0, len = sizeof(value);
+
+	SYS(getsockopt, fd, SOL_SOCKET, which, &value, &len);
+	return value;
+}
+
+static int socket_new(struct restore *r, int type)
+{
+	return restore_must(r, SYS(socket, AF_UNIX, type | O_NONBLOCK, 0), "unix socket");
+}
+
+/* Is it the file of a socket that the same user has left?  To ask with datagrams disturbs no server. */
+static bool is_stale(struct restore *r, const struct unix_name *name)
+{
+	int probe = socket_new(r, SOCK_DGRAM);
+	long ret = SYS(connect, probe, &name->addr, name->len);
+	struct stat st;
+
+	SYS(close, probe);
+	return ret == -ECONNREFUSED && !SYS(lstat, name->addr.path, &st) && (st.st_mode & S_IFMT) == S_IFSOCK &&
+	       st.st_uid == SYS(setfsuid, -1);
+}
+
+static void name_take(struct restore *r, int fd, const struct unix_name *name, __u32 mode)
+{
+	long ret, before = SYS(umask, mode ? ~mode & 0777 : 0077);
+	int tries = BIND_TRIES;
+
+	if (name->addr.path[0] && is_stale(r, name))
+		SYS(unlink, name->addr.path);
+	while ((ret = SYS(bind, fd, &name->addr, name->len)) == -EADDRINUSE && !name->addr.path[0] && --tries)
+		sys_nap(BIND_PAUSE_US);
+	must(r, ret, name);
+	SYS(umask, before);
+}
+
+/* as the program has left it */
+static void name_settle(struct restore *r, const struct unix_name *name, __u32 mode)
+{
+	if (name->addr.path[0] && !mode)
+		must(r, SYS(unlink, name->addr.path), name);
+}
+
+int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
+{
+	int fd = socket_new(r, rec->u[0]);
+	struct unix_name name;
+
+	if (!rec->path_len)
+		return fd;
+	name_from(r, rec, &name);
+	creds_bare(r);
+	name_take(r, fd, &name, rec->mode);
+	if (rec->size)
+		must(r, SYS(listen, fd, rec->size - 1), &name);
+	name_settle(r, &name, rec->mode);
+	creds_again(r);
+	return fd;
+}
+
+bool unix_listens_for(struct restore *r, int fd, const struct ctm_rec_file *rec)
+{
+	struct unix_name has, wanted;
+
+	unix_name_of(r, fd, &has);
+	name_from(r, rec, &wanted);
+	return has.len == wanted.len && !memcmp(&has.addr, &wanted.addr, has.len) &&
+	       option(fd, SO_ACCEPTCONN) && option(fd, SO_TYPE) == (int)rec->u[0];
+}
+
+void unix_connection(struct restore *r, const struct ctm_rec_file *rec, int listener, int fds[2])
+{
+	struct sys_pollfd door = { .fd = listener, .events = POLLIN };
+	struct unix_name name;
+
+	name_from(r, rec, &name);
+	creds_bare(r);
+	if (listener < 0) {
+		door.fd = socket_new(r, rec->u[0]);
+		name_take(r, door.fd, &name, rec->mode);
+		must(r, SYS(listen, door.fd, 1), &name);
+	}
+	fds[0] = socket_new(r, rec->u[0]);
+	must(r, SYS(connect, fds[0], &name.addr, name.len), &name);
+	fds[1] = must(r, SYS(poll, &door, 1, 0) == 1 ? SYS(accept, door.fd, 0, 0) : -EADDRINUSE, &name);
+	if (option(fds[1], SO_PEERCRED) != SYS(getpid))		/* struct ucred begins with the pid */
+		must(r, -EADDRINUSE, &name);
+	if (listener < 0) {
+		SYS(close, door.fd);
+		name_settle(r, &name, rec->mode);
+	}
+	creds_again(r);
+}
+
+void unix_connect(struct restore *r, int fd, int to)
+{
+	struct unix_name name;
+
+	unix_name_of(r, to, &name);
+	creds_bare(r);
+	must(r, SYS(connect, fd, &name.addr, name.len), &name);
+	creds_again(r);
+}
