@@ -204,8 +204,7 @@ int ctm_put_spare(struct ctm_capture *c, enum ctm_rec_type type, const void *dat
 
 /* ---- the image ---- */
 
-/* a blocker that may be gone in a moment gets that moment */
-static int explain_frozen(struct ctm_capture *c, struct ctm_explain_ctx *x)
+int ctm_explain_frozen(struct ctm_explain_ctx *x)
 {
 	const struct ctm_explain_ctx again = *x;
 	unsigned int tries = UNSURE_TRIES;
@@ -213,10 +212,8 @@ static int explain_frozen(struct ctm_capture *c, struct ctm_explain_ctx *x)
 
 	for (;;) {
 		err = ctm_explain_process(x);
-		if (err || !x->blockers)
+		if (err || !x->blockers || !x->unsure || !--tries)
 			return err;
-		if (!x->unsure || !--tries)
-			return ctm_fail(c, -EOPNOTSUPP, "%s", x->first);
 		usleep_range(1000, 3000);
 		*x = again;
 	}
@@ -239,7 +236,7 @@ static int check_again(struct ctm_capture *c)
 	}
 	x.room = CTM_REASON_MAX;	/* only the first finding is wanted */
 	x.buf = c->buf;
-	return explain_frozen(c, &x);
+	return ctm_explain_frozen(&x) ?: x.blockers ? ctm_fail(c, -EOPNOTSUPP, "%s", x.first) : 0;
 }
 
 /* threads that the process may start between the announcement and the freeze */

@@ -166,6 +166,8 @@ __printf(2, 3) void ctm_stop(struct ctm_explain_ctx *x, const char *fmt, ...);
 __printf(3, 4) void ctm_note(struct ctm_explain_ctx *x, const char *kind, const char *fmt, ...);
 /** ctm_explain_process() - all findings.  Return: 0 or -errno; findings are in @x */
 int ctm_explain_process(struct ctm_explain_ctx *x);
+/** ctm_explain_frozen() - the same while it stands still: a blocker that may be gone in a moment gets that moment */
+int ctm_explain_frozen(struct ctm_explain_ctx *x);
 
 /* freeze.c */
 /**

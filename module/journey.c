@@ -961,7 +961,7 @@ static int explain_exactly(struct ctm_explain_ctx *x)
 	if (err || !x->unsure || x->frozen || !x->p->here || ctm_freeze(x->p, FREEZE_MS, why))
 		return err;
 	again.frozen = true;
-	err = ctm_explain_process(&again);
+	err = ctm_explain_frozen(&again);
 	ctm_thaw(x->p);
 	*x = again;
 	return err;

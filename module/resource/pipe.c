@@ -85,7 +85,7 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 	fifo = inode->i_sb->s_magic != PIPEFS_MAGIC;
 	if (readers != ends_inside(t, inode, FMODE_READ, FMODE_READ) ||
 	    writers != ends_inside(t, inode, FMODE_WRITE, FMODE_WRITE)) {
-		t->unsure |= fifo;	/* a member may just have opened it */
+		t->unsure = true;	/* a member may just have opened an end, or closed it */
 		return false;
 	}
 	o->named = fifo && !ctm_is_removed(&o->file->f_path);
