@@ -140,6 +140,8 @@ test_pin() {
 	return $status
 }
 
+some_abroad() { [[ $(spread) == *' '[1-9]* ]]; }
+
 # Memory runs short on n1: one of those that have it leaves before the kernel kills.
 relieve() {
 	local i killed
@@ -158,15 +160,15 @@ time.sleep(600)')") || return
 	for ((i = 0; i < 240; i++)); do
 		killed=$(on n1 dmesg | grep -c 'Out of memory\|oom-kill')
 		[ "$killed" = 0 ] || { echo "the OOM killer was faster"; ctl n1 status; return 1; }
-		if [ "$(spread | cut -d ' ' -f 1)" -lt 5 ] && [ "$(word n1 mode)" = normal ]; then
+		if some_abroad && [ "$(word n1 mode)" = normal ]; then
 			break
 		fi
 		sleep 0.5
 	done
-	[ "$(spread | cut -d ' ' -f 1)" -lt 5 ] || { echo "nobody left"; ctl n1 status; ctl n1 peers; return 1; }
+	some_abroad || { echo "nobody left"; ctl n1 status; ctl n1 peers; return 1; }
 	for i in "${GPIDS[@]}"; do
 		GPID=$i
-		[ "$(state)" = running ] || { echo "$i is $(state)"; return 1; }
+		becomes 90 running state || return	# they grow on, and the next may be on its way
 	done
 }
 
