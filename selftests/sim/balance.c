@@ -11,8 +11,12 @@
  *   offline  the best schedule: LPT (the longest job first, which takes all lengths to be
  *            known) where all jobs are there at once, else a bound that none can beat;
  *   sharing  what perfect sharing makes of it: all jobs of the cluster get the same share of
- *            all its CPUs, at no cost.  Nobody who does not know which jobs are long can
- *            do much better, and where jobs crowd, that is far from offline.
+ *            all its CPUs, at no cost.
+ * Beside it, where all jobs are there at once, and against offline, too:
+ *   queue    one queue for the cluster, each job alone on a CPU until it ends, at no cost.  Where the
+ *            job that has run longest may be expected to run longest still, nobody who does not know
+ *            the lengths does better (R. R. Weber: Scheduling Jobs with Stochastic Processing Requirements
+ *            on Parallel Machines to Minimize Makespan or Flowtime, J. Appl. Prob. 19, 1982).
  *
  * SEED=n repeats one; -b: fewer worlds.
  */
@@ -347,14 +351,15 @@ static int by_size(const void *a, const void *b)
 	return x > y ? -1 : x < y;
 }
 
-/* the longest first, each to the CPU that is free first: all lengths are known */
-static double lpt(const struct world *w, u32 cpus)
+/* each to the CPU that is free first; for @longest_first all lengths have to be known */
+static double list_schedule(const struct world *w, u32 cpus, bool longest_first)
 {
 	double *size = calloc(w->njobs, sizeof(*size)), *busy = calloc(cpus, sizeof(*busy)), most = 0;
 
 	for (u32 j = 0; j < w->njobs; j++)
 		size[j] = w->jobs[j].size;
-	qsort(size, w->njobs, sizeof(*size), by_size);
+	if (longest_first)
+		qsort(size, w->njobs, sizeof(*size), by_size);
 	for (u32 j = 0; j < w->njobs; j++) {
 		u32 least = 0;
 
@@ -452,7 +457,7 @@ static double sharing(const struct world *w, u64 start, u32 cpus)
 }
 
 struct outcome {
-	double makespan, offline, sharing;	/* s */
+	double makespan, offline, sharing, queue;	/* s */
 	double moves;				/* a job */
 	u32 ping_pong, refused;
 	bool finished;
@@ -469,8 +474,10 @@ static void run_mix(const struct mix *m, u64 seed, struct outcome *out)
 	make_jobs(&w, m);
 	out->offline = lower_bound(&w, start, cpus) / 1000;
 	out->sharing = sharing(&w, start, cpus) / 1000;
-	if (m->spread == 0)
-		out->offline = lpt(&w, cpus) / 1000;
+	if (m->spread == 0) {
+		out->offline = list_schedule(&w, cpus, true) / 1000;
+		out->queue = list_schedule(&w, cpus, false) / 1000;
+	}
 	while (w.done < w.njobs && w.now - start < (u64)(20 * out->offline * SEC))
 		step(&w);
 	out->makespan = (double)(w.now - start) / SEC;
@@ -511,7 +518,8 @@ static void add(struct sum *s, double x, u64 seed)
 
 static void one_mix(const struct mix *m, u64 seed)
 {
-	struct sum off = { 0 }, share = { 0 }, moves = { 0 };
+	struct sum off = { 0 }, share = { 0 }, queue = { 0 }, moves = { 0 };
+	char queued[16] = "-";
 	u32 refused = 0;
 
 	for (u32 k = 0; k < worlds; k++) {
@@ -524,12 +532,15 @@ static void one_mix(const struct mix *m, u64 seed)
 				  (unsigned long long)seed + k, m->name);
 		add(&off, o.makespan / o.offline, seed + k);
 		add(&share, o.makespan / o.sharing, seed + k);
+		add(&queue, o.queue / o.offline, seed + k);
 		add(&moves, o.moves, seed + k);
 		refused += o.refused;
 	}
-	ktap_note("%-23s %4u %4u   %5.3f %5.3f %5llu   %5.3f %5.3f   %4.2f %4.2f   %.2f", m->name,
+	if (m->spread == 0)
+		snprintf(queued, sizeof(queued), "%.3f", queue.mean);
+	ktap_note("%-23s %4u %4u   %5.3f %5.3f %5llu   %5.3f %5.3f   %4.2f %4.2f   %-7.2f   %s", m->name,
 		  m->nodes * m->cpus, m->jobs, off.mean, off.worst, (unsigned long long)off.seed,
-		  share.mean, share.worst, moves.mean, moves.worst, (double)refused / worlds / m->jobs);
+		  share.mean, share.worst, moves.mean, moves.worst, (double)refused / worlds / m->jobs, queued);
 	if (m->crowded)
 		CHECK(share.mean <= 1.15);
 	else
@@ -543,10 +554,10 @@ static void makespan(void)
 
 	ktap_note("%u worlds each, seeds from %llu; makespan divided by that of ...", worlds,
 		  (unsigned long long)seed);
-	ktap_note("%-23s %4s %4s   %-17s   %-11s   %-9s   %s", "", "", "", "offline", "sharing",
-		  "moves", "refused");
-	ktap_note("%-23s %4s %4s   %5s %5s %5s   %5s %5s   %4s %4s   %s", "mix", "CPUs", "jobs", "mean",
-		  "worst", "seed", "mean", "worst", "mean", "most", "a job");
+	ktap_note("%-23s %4s %4s   %-17s   %-11s   %-9s   %s   %s", "", "", "", "offline", "sharing",
+		  "moves", "refused", "a queue");
+	ktap_note("%-23s %4s %4s   %5s %5s %5s   %5s %5s   %4s %4s   %-7s   %s", "mix", "CPUs", "jobs", "mean",
+		  "worst", "seed", "mean", "worst", "mean", "most", "a job", "by offline");
 	for (u32 i = 0; i < ARRAY_SIZE(mixes); i++)
 		one_mix(&mixes[i], seed);
 }
