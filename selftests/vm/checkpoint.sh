@@ -388,6 +388,14 @@ test_restored_filters() {
 	refused n1 "seccomp filter without no_new_privs" "$bad" && bring_back n1 && stop
 }
 
+# More than a user's eighth of the node's memory: it could not be restored.
+test_checkpoint_too_large() {
+	start ballast "$(on n1 awk '/^MemTotal/ { print int($2 / 1024 / 7) }' /proc/meminfo)" || return
+	fails as n1 "$ctl" checkpoint "$GPID" /tmp/too-large 2>"$work/said" && grep "no room" "$work/said" ||
+		{ cat "$work/said"; return 1; }
+	! on n1 ls -A /tmp | grep too-large && stop
+}
+
 checkpoint_tests() {
 	local p
 
@@ -411,6 +419,7 @@ checkpoint_tests() {
 	more "restored with its log" test_restored_log
 	$brief || add "checkpoint refuses" test_checkpoint_refuses
 	$brief || add "checkpoint: the disk is full" test_checkpoint_disk_full
+	more "checkpoint that is too large" test_checkpoint_too_large
 	$brief || add "restore refuses a spoilt image" test_image_spoilt
 	add "restore refuses a hostile image" test_image_hostile
 	$brief || add "restore refuses another user's" test_restored_user
