@@ -136,11 +136,17 @@ static const struct unix_address *address_of(struct sock *sk)
 	return smp_load_acquire(&unix_sk(sk)->addr);
 }
 
-const struct path *ctm_sock_file(const struct ctm_open *o)
+static const struct path *file_of_name(const struct ctm_open *o)
 {
 	const struct path *path = o->name_of ? &unix_sk(ctm_sock_of(o->name_of->file))->path : NULL;
 
 	return path && path->dentry && !d_unlinked(path->dentry) ? path : NULL;
+}
+
+/* not of a connection, whose listener may be somebody else's */
+const struct path *ctm_sock_file(const struct ctm_open *o)
+{
+	return o->kind == CTM_FILE_SOCKET ? file_of_name(o) : NULL;
 }
 
 /* Return: why bind(2) would not give it that name elsewhere, or NULL */
@@ -167,7 +173,7 @@ static const char *name_stays(const struct ctm_open *o)
 static void fill_name(const struct ctm_open *o, struct ctm_rec_file *r)
 {
 	const struct unix_address *a = address_of(ctm_sock_of(o->name_of->file));
-	const struct path *file = ctm_sock_file(o);
+	const struct path *file = file_of_name(o);
 	const char *name = a->name->sun_path;
 
 	r->path_len = name[0] ? strnlen(name, UNIX_PATH_MAX) : a->len - offsetof(struct sockaddr_un, sun_path);
