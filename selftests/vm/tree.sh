@@ -370,7 +370,7 @@ tree_tests() {
 	add "tree: groups and sessions" test_tree groups
 	add "tree: stopped, orphans, exec and fork later" test_tree stopped,orphan=1,later,reaper
 	add "tree: forks all the time" test_tree churn
-	more "tree: explained while it forks" test_tree_explained
+	$brief || add "tree: explained while it forks" test_tree_explained
 	add "tree: pipes and sockets" test_shares pipes,sockets,events
 	add "tree: descriptors in flight" travels rights queued,nested,relay
 	add "tree: one table of descriptors, one directory" travels tables family,stopped,lock
