@@ -163,6 +163,7 @@ const char *text_errno(int err)
 	case ENOTTY:	return "Inappropriate ioctl for device";
 	case ETXTBSY:	return "Text file busy";
 	case ENOSPC:	return "No space left on device";
+	case EROFS:	return "Read-only file system";
 	case EPIPE:	return "Broken pipe";
 	case ENAMETOOLONG: return "File name too long";
 	case ENOSYS:	return "Function not implemented";
@@ -170,7 +171,10 @@ const char *text_errno(int err)
 	case EBADMSG:	return "Bad message";
 	case EOVERFLOW:	return "Value too large for defined data type";
 	case EOPNOTSUPP: return "Operation not supported";
+	case EADDRINUSE: return "Address already in use";
 	case ENETDOWN:	return "Network is down";
+	case ENOBUFS:	return "No buffer space available";
+	case ECONNREFUSED: return "Connection refused";
 	case ESTALE:	return "Stale file handle";
 	case EDQUOT:	return "Disk quota exceeded";
 	default:	return "error";
