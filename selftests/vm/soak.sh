@@ -139,18 +139,21 @@ test_endures() {
 
 # ---- what is in flight ----
 
-# Memory that is neither available nor a program's, in kB, every so often, until
+# Memory that is available or a program's, and the latter alone, in kB, every so often, until
 # FILE.end exists.  A move takes from one and gives to the other; what the kernel
 # holds of the image besides shows here.
 watch_memory() {
 	on "$1" sh -c 'rm -f "$0.end"; while [ ! -e "$0.end" ]; do
-		awk "/^(MemAvailable|AnonPages):/ { n += \$2 } END { print n }" /proc/meminfo
+		awk "/^(MemAvailable|AnonPages):/ { n += \$2; anon = \$2 } END { print n, anon }" /proc/meminfo
 		sleep 0.1; done >"$0"' "$2"
 }
 
-# held FILE: how many MiB less there were than at the beginning, at most
+# held FILE: how many MiB less there were than at the beginning, at most.  Not while the copy that has left is
+# taken apart: the kernel counts its pages as no program's first, and frees up to 40 MiB of them at once later.
 held() {
-	on n1 awk 'NR <= 5 { first += $1 / 5 } !least || $1 < least { least = $1 }
+	on n1 awk 'NR <= 5 { first += $1 / 5; anon += $2 / 5 }
+		NR > 5 && $2 < anon - 4096 { next }
+		!least || $1 < least { least = $1 }
 		END { if (NR < 20) exit 1; printf "%d\n", (first - least) / 1024 }' "$1"
 }
 
