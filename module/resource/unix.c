@@ -235,9 +235,9 @@ static bool names_go(const struct ctm_files *t)
 }
 
 /* by socketpair(2); or by connect(2) and accept(2), which gives one end the listener's name */
-static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer)
+static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer,
+			  const struct ctm_open *other)
 {
-	const struct ctm_open *other = find_sock(t, peer);
 	bool ours = address_of(sk), theirs = address_of(peer);
 
 	if ((ours || theirs) && (ours == theirs || sk->sk_type == SOCK_DGRAM || !names_go(t)))
@@ -251,10 +251,9 @@ static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *
 }
 
 /* one that listens, is new, or is for datagrams, which it may send to a member's name */
-static bool classify_single(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer)
+static bool classify_single(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer,
+			    const struct ctm_open *to)
 {
-	const struct ctm_open *to = peer ? find_sock(t, peer) : NULL;
-
 	if (!names_go(t) || (peer && (sk->sk_type != SOCK_DGRAM || !address_of(peer) || !is_inside(t, to))))
 		return false;
 	o->kind = CTM_FILE_SOCKET;
@@ -266,7 +265,9 @@ static bool classify_single(struct ctm_files *t, struct ctm_open *o, struct sock
 static bool classify_unix(struct ctm_files *t, struct ctm_open *o, struct sock *sk)
 {
 	struct sock *peer = peer_of(sk);
-	bool ret = is_inside(t, o) && ((peer && classify_pair(t, o, sk, peer)) || classify_single(t, o, sk, peer));
+	const struct ctm_open *other = peer ? find_sock(t, peer) : NULL;
+	bool ret = is_inside(t, o) &&
+		   ((peer && classify_pair(t, o, sk, peer, other)) || classify_single(t, o, sk, peer, other));
 
 	if (peer)
 		sock_put(peer);
