@@ -94,6 +94,7 @@ union arg {
 	struct ctm_land_file land_file;
 	struct ctm_land_fail land_fail;
 	struct ctm_land_usage land_usage;
+	struct ctm_land_name land_name;
 	struct ctm_event event;
 	struct ctm_deputy deputy;
 	struct ctm_checkpoint checkpoint;
@@ -286,6 +287,11 @@ static int call_land_fail(struct ctm_file *cf, void *arg)
 static int call_land_usage(struct ctm_file *cf, void *arg)
 {
 	return role_of(cf) == ROLE_LANDING ? ctm_landing_usage(cf->landing, arg) : -EINVAL;
+}
+
+static int call_land_name(struct ctm_file *cf, void *arg)
+{
+	return role_of(cf) == ROLE_LANDING ? ctm_landing_name(cf->landing, arg) : -EINVAL;
 }
 
 static int call_event(struct ctm_file *cf, void *arg)
@@ -484,6 +490,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND_FILE,	ctm_land_file,	fd,		call_land_file),
 	CALL(CTM_IOC_LAND_FAIL,	ctm_land_fail,	reason,		call_land_fail),
 	CALL(CTM_IOC_LAND_USAGE, ctm_land_usage, step,		call_land_usage),
+	CALL(CTM_IOC_LAND_NAME,	ctm_land_name,	pad,		call_land_name),
 	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event),
 	CALL(CTM_IOC_TELL,	ctm_event,	cpu_ns,		call_tell),
 	CALL(CTM_IOC_DEPUTY,	ctm_deputy,	gpid,		call_deputy),

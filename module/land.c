@@ -38,6 +38,7 @@
 #include "netlink.h"
 #include "net/ktls.h"
 #include "reaper.h"
+#include "resource/rendezvous.h"
 #include "rfile.h"
 #include "signals.h"
 #include "stored.h"
@@ -78,6 +79,7 @@ struct ctm_landing {
 	u64 fork;			/* it waits for a child of that order alone; 0: for whomever */
 	struct ctm_capsule capsule;
 	struct pid *keeper_pid;
+	struct ctm_rendezvous names;	/* that restorers have made; settled with the verdict */
 
 	struct ctm_todo todo;		/* its lock covers m and the fields up to the blank line */
 	struct ctm_ho_dest m;
@@ -147,6 +149,7 @@ static void landing_free(struct kref *ref)
 		put_pid(g->tgid);
 		kfree(g);
 	}
+	ctm_rendezvous_settle(&l->names, false);
 	ctm_capsule_close(&l->capsule);
 	put_pid(l->keeper_pid);
 	put_pid(l->leader);
@@ -225,6 +228,7 @@ static struct ctm_landing *landing_new(int cgroup_fd, u64 fork)
 	INIT_LIST_HEAD(&l->list);
 	INIT_LIST_HEAD(&l->groups);
 	ctm_todo_init(&l->todo);
+	ctm_rendezvous_init(&l->names);
 	init_waitqueue_head(&l->wait);
 	init_waitqueue_head(&l->read);
 	mutex_init(&l->turn);
@@ -1058,6 +1062,11 @@ int ctm_landing_file(struct ctm_landing *l, struct ctm_land_file *arg)
 	return 0;
 }
 
+int ctm_landing_name(struct ctm_landing *l, const struct ctm_land_name *arg)
+{
+	return arg->pad ? -EINVAL : ctm_rendezvous_add(&l->names, arg->fd);
+}
+
 int ctm_landing_homefs(struct ctm_landing *l, struct ctm_homefs *arg)
 {
 	int fd;
@@ -1757,6 +1766,7 @@ static void set_verdict(struct ctm_landing *l, enum verdict v)
 		smp_store_release(&l->verdict, v);
 	mutex_unlock(&l->todo.lock);
 	wake_up_all(&l->wait);
+	ctm_rendezvous_settle(&l->names, READ_ONCE(l->verdict) == GO);
 }
 
 /* nobody has said why: the machine gave up by itself */

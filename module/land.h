@@ -31,6 +31,8 @@ int ctm_landing_record(struct ctm_landing *l, struct ctm_record *arg);
 /** ctm_landing_read() - raw pages after a PAGES record, straight into user memory */
 ssize_t ctm_landing_read(struct ctm_landing *l, struct iov_iter *to);
 int ctm_landing_file(struct ctm_landing *l, struct ctm_land_file *arg);
+/** ctm_landing_name() - CTM_IOC_LAND_NAME */
+int ctm_landing_name(struct ctm_landing *l, const struct ctm_land_name *arg);
 /** ctm_landing_homefs() - CTM_IOC_HOMEFS of the keeper */
 int ctm_landing_homefs(struct ctm_landing *l, struct ctm_homefs *arg);
 int ctm_landing_fail(struct ctm_landing *l, struct ctm_land_fail *arg);

@@ -31,6 +31,7 @@
 #include "../compat/compat.h"
 #include "../rfile.h"
 #include "../rsock.h"
+#include "rendezvous.h"
 #include "resource.h"
 
 /* entries, before those of areas that are one are put together */
@@ -238,6 +239,24 @@ void ctm_files_put(struct ctm_files *t)
 	files_clear(t);
 	ctm_segments_put(t);
 	ctm_names_put(t);
+}
+
+void ctm_capture_left(struct ctm_capture *c)
+{
+	struct ctm_files *t = c->priv ? &ctm_state(c)->files : NULL;
+	const struct cred *cred;
+	unsigned int i;
+
+	if (!t || t->homefs)
+		return;
+	cred = get_task_cred(t->tree->m[0].leader);	/* it may remove what it could remove itself */
+	for (i = 0; i < t->n; i++) {
+		const struct path *name = t->o[i].named ? &t->o[i].file->f_path : ctm_sock_file(&t->o[i]);
+
+		if (name)
+			ctm_rendezvous_remove(name, cred);
+	}
+	put_cred(cred);
 }
 
 struct ctm_fdent *ctm_files_by_fd(struct ctm_files *t, const struct ctm_tgroup *of, int fd)

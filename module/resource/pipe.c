@@ -14,7 +14,6 @@
 #include <linux/fs.h>
 #include <linux/highmem.h>
 #include <linux/magic.h>
-#include <linux/mount.h>
 #include <linux/pipe_fs_i.h>
 
 #include "../compat/compat.h"
@@ -101,44 +100,6 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 	o->again = fifo || readers > 1 || writers > 1 || (o->file->f_mode & BOTH) == BOTH;
 	o->kind = o->file->f_mode & FMODE_WRITE ? CTM_FILE_PIPE_W : CTM_FILE_PIPE_R;
 	return true;
-}
-
-static void remove_name(const struct path *path)
-{
-	struct dentry *parent = dget_parent(path->dentry);
-	struct inode *dir = d_inode(parent);
-
-	dget(path->dentry);		/* else the open file would lose its inode */
-	if (!mnt_want_write(path->mnt)) {
-		inode_lock_nested(dir, I_MUTEX_PARENT);
-		if (path->dentry->d_parent == parent && !d_unhashed(path->dentry))
-			vfs_unlink(ctm_mnt_idmap(path->mnt), dir, path->dentry, NULL);
-		inode_unlock(dir);
-		mnt_drop_write(path->mnt);
-	}
-	dput(path->dentry);
-	dput(parent);
-}
-
-void ctm_capture_left(struct ctm_capture *c)
-{
-	struct ctm_files *t = c->priv ? &ctm_state(c)->files : NULL;
-	const struct cred *cred, *own;
-	unsigned int i;
-
-	if (!t || t->homefs)
-		return;
-	cred = get_task_cred(t->tree->m[0].leader);	/* it may remove what it could remove itself */
-	own = override_creds(cred);
-	/* what other nodes have, too, is the name that the process uses there */
-	for (i = 0; i < t->n; i++) {
-		const struct path *name = t->o[i].named ? &t->o[i].file->f_path : ctm_sock_file(&t->o[i]);
-
-		if (name && ctm_fs_local(name->dentry->d_sb))
-			remove_name(name);
-	}
-	revert_creds(own);
-	put_cred(cred);
 }
 
 /* What splice(2) moved there from a socket may take more than a page a buffer, but not for whom it is written. */

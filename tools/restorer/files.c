@@ -274,6 +274,16 @@ static void pipe_size(struct restore *r, int fd, __u64 bytes)
 		restore_must(r, SYS(fcntl, fd, F_SETPIPE_SZ, bytes), "pipe of %llu bytes", bytes);
 }
 
+void files_name_made(struct restore *r, const char *path)
+{
+	struct ctm_land_name arg = { .size = sizeof(arg), .fd = sys_open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC) };
+
+	if (arg.fd < 0)
+		SYS(unlink, path);
+	restore_must(r, arg.fd < 0 ? arg.fd : SYS(ioctl, r->dev, CTM_IOC_LAND_NAME, &arg), "the name %s", path);
+	SYS(close, arg.fd);
+}
+
 /*
  * A named pipe, for both reading and writing: a new one, or one that was left there, and that nobody
  * uses: the module has looked. On a file system that
@@ -287,7 +297,9 @@ static long fifo_open(struct restore *r, const struct ctm_rec_file *rec)
 
 	if (made == -ENOENT)
 		return made;
-	if (made != -EEXIST)
+	if (!made)
+		files_name_made(r, rec->path);
+	else if (made != -EEXIST)
 		restore_must(r, made, "named pipe %s", rec->path);
 	place = restore_must(r, sys_open(rec->path, O_PATH | O_NOFOLLOW | O_CLOEXEC), "named pipe %s", rec->path);
 	restore_must(r, SYS(fstat, place, &st), "named pipe %s", rec->path);

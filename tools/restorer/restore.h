@@ -211,6 +211,7 @@ void files_fd(struct restore *r, const struct ctm_rec_fd *rec);
 void files_watch(struct restore *r, const struct ctm_rec_watch *rec);
 void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec);
 int files_map(struct restore *r, __u32 id);	/* a descriptor of a FILE that can be mapped */
+void files_name_made(struct restore *r, const char *path);	/* a pipe or socket: it goes if the landing fails */
 void files_pidfds(struct restore *r);		/* all members are there */
 void files_proc(struct restore *r);		/* all threads of all members are there */
 void files_own(struct restore *r);		/* who is told of what happens to them */

@@ -70,6 +70,8 @@ static void name_take(struct restore *r, int fd, const struct unix_name *name, _
 	while ((ret = SYS(bind, fd, &name->addr, name->len)) == -EADDRINUSE && !name->addr.path[0] && --tries)
 		sys_nap(BIND_PAUSE_US);
 	must(r, ret, name);
+	if (name->addr.path[0])
+		files_name_made(r, name->addr.path);
 	SYS(umask, before);
 }
 

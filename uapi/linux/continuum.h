@@ -948,6 +948,26 @@ struct ctm_land_usage {
 	__u32 step;
 };
 
+/**
+ * struct ctm_land_name - CTM_IOC_LAND_NAME: the caller has made a named pipe or bound a unix socket (restorer)
+ * @size:  sizeof(struct ctm_land_name)
+ * @flags: must be 0
+ * @fd:    that file, opened with O_PATH; it may be closed afterwards
+ * @pad:   must be 0
+ *
+ * If the landing is given up, the file is removed, with the rights that the caller has now; but not from
+ * a file system that other nodes may have, too.
+ *
+ * Errors: EBADF; EINVAL: another kind of file.  With these it is removed at once: ECONNABORTED: the
+ * landing is over; EMFILE: more than an image has files; ENOMEM.
+ */
+struct ctm_land_name {
+	__u32 size;
+	__u32 flags;
+	__s32 fd;
+	__u32 pad;
+};
+
 /*
  * The trapdoor: mmap(2) of a landing's file; CAP_SYS_ADMIN
  *
@@ -1211,5 +1231,6 @@ struct ctm_homefs {
 #define CTM_IOC_DISMISS		CTM_IOC(0x49)
 #define CTM_IOC_LAND_USAGE	CTM_IOC(0x4a)
 #define CTM_IOC_HOMEFS		CTM_IOC(0x4b)
+#define CTM_IOC_LAND_NAME	CTM_IOC(0x4c)
 
 #endif /* _UAPI_LINUX_CONTINUUM_H */
