@@ -246,6 +246,8 @@ void ctm_pipe_fill(const struct ctm_open *o, struct ctm_rec_file *r);
 void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r);	/* its path, too */
 int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char **name);
 void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r);
+/** ctm_sock_awaits() - is @f a unix socket of this node that is reached by its name? */
+bool ctm_sock_awaits(struct file *f);
 /** ctm_sock_file() - the file that @o is bound to, if it is a SOCKET; good while @o is held.  Or NULL */
 const struct path *ctm_sock_file(const struct ctm_open *o);
 /** ctm_same_channel() - are they two ends of one pipe or socket pair? */

@@ -4,7 +4,8 @@
  *
  * Pairs without a name are always rebuilt.  What has a name stays at home, where others may look
  * for it.  If it cannot, for it was made elsewhere or is for a checkpoint, the name goes along, as
- * that of a pipe does (pipe.c).
+ * that of a pipe does (pipe.c); and so it does with run --own-sockets.  Who is going to connect only
+ * the user knows.
  *
  * What waits in a stream is read by recvmsg(MSG_PEEK) through the socket's own offset for peeking,
  * which only we use then.  That tells of an empty message only once, and descriptors that are in
@@ -149,6 +150,14 @@ const struct path *ctm_sock_file(const struct ctm_open *o)
 	return o->kind == CTM_FILE_SOCKET ? file_of_name(o) : NULL;
 }
 
+bool ctm_sock_awaits(struct file *f)
+{
+	struct sock *sk = ctm_sock_of(f);
+
+	return sk && sk->sk_family == AF_UNIX && !ctm_rfile_handle(f) && address_of(sk) &&
+	       (sk->sk_type == SOCK_DGRAM || READ_ONCE(sk->sk_state) == TCP_LISTEN);
+}
+
 /* Return: why bind(2) would not give it that name elsewhere, or NULL */
 static const char *name_stays(const struct ctm_open *o)
 {
@@ -229,9 +238,12 @@ static bool is_inside(struct ctm_files *t, const struct ctm_open *o)
 	return o && plain(ctm_sock_of(o->file)) && !ctm_open_outside(t, o);
 }
 
+/* With home's files the destination would find, and remove, the very name that is in use. */
 static bool names_go(const struct ctm_files *t)
 {
-	return !t->fork && (!t->at_home || t->checkpoint);
+	bool own = READ_ONCE(t->p->flags) & CTM_ADOPT_SOCKETS && !t->homefs;
+
+	return !t->fork && (!t->at_home || t->checkpoint || own);
 }
 
 /* by socketpair(2); or by connect(2) and accept(2), which gives one end the listener's name */

@@ -105,7 +105,7 @@ static const struct command commands[] = {
 	  "\n"
 	  "The load of each node, and processes as lines that go from node to node.  Moves\n"
 	  "and signals that this node is not told of show within a second, or not.\n", command_report, SHOWS },
-	{ "run", "[--to NODE] [--pin] [--ttl N] [--lease T] [--linger] [--ipc] [--home-fs]\n                           [-d [-j]] [--] COMMAND...",
+	{ "run", "[--to NODE] [--pin] [--ttl N] [--lease T] [--linger] [--ipc] [--home-fs]\n                           [--own-sockets] [-d [-j]] [--] COMMAND...",
 	  "start a process",
 	  "  --to NODE     move it there at once (a node, any)\n"
 	  "  --pin         the cluster does not move it by itself\n"
@@ -114,6 +114,8 @@ static const struct command commands[] = {
 	  "  --linger      what the command leaves behind lives on after it\n"
 	  "  --ipc         it has System V shared memory and semaphores, and a /dev/shm, of its\n"
 	  "                own, which move\n"
+	  "  --own-sockets unix sockets that it binds are for itself, and move; else they\n"
+	  "                stay here, for the programs of this node\n"
 	  "  --home-fs     paths are those of this node, wherever it is moved\n"
 	  "  -d, --detach  do not wait: print the GPID; input is /dev/null, output that\n"
 	  "                would go to the terminal or a pipe goes to \"logs\"\n"

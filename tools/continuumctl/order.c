@@ -198,7 +198,8 @@ int order_make(struct order *order, const struct wish *wish, const struct tty *t
 		return result;
 	start->size = sizeof(*start);
 	start->flags = (wish->pin ? CTM_ADOPT_PIN : 0) | (wish->linger ? CTM_ADOPT_LINGER : 0) |
-		       (wish->ipc ? CTM_ADOPT_IPC : 0) | (wish->homefs ? CTM_ADOPT_HOMEFS : 0);
+		       (wish->ipc ? CTM_ADOPT_IPC : 0) | (wish->homefs ? CTM_ADOPT_HOMEFS : 0) |
+		       (wish->sockets ? CTM_ADOPT_SOCKETS : 0);
 	start->ttl = wish->ttl;
 	start->lease_ms = wish->lease_ms;
 	add_limits(start);

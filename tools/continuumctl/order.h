@@ -15,7 +15,7 @@ struct tty;
 /** struct wish - the options of run */
 struct wish {
 	const char *to;		/* node to move to at once, or NULL */
-	bool pin, linger, ipc, homefs, detach, json;
+	bool pin, linger, ipc, sockets, homefs, detach, json;
 	uint32_t ttl, lease_ms;	/* 0: the default */
 	const int *fds;		/* three that become 0, 1 and 2, and no other; NULL: all that are inherited */
 };

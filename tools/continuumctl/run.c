@@ -68,6 +68,7 @@ static int parse(int argc, char **argv, struct wish *wish)
 		{ "lease", required_argument, NULL, 'L' },
 		{ "linger", no_argument, NULL, 'g' },
 		{ "ipc", no_argument, NULL, 'i' },
+		{ "own-sockets", no_argument, NULL, 's' },
 		{ "home-fs", no_argument, NULL, 'f' },
 		{ "detach", no_argument, NULL, 'd' },
 		{ 0 }
@@ -83,6 +84,8 @@ static int parse(int argc, char **argv, struct wish *wish)
 			wish->linger = true;
 		else if (option == 'i')
 			wish->ipc = true;
+		else if (option == 's')
+			wish->sockets = true;
 		else if (option == 'f')
 			wish->homefs = true;
 		else if (option == 'd')
@@ -96,6 +99,8 @@ static int parse(int argc, char **argv, struct wish *wish)
 	}
 	if (option < 0)
 		return USAGE;
+	if (wish->sockets && wish->homefs)
+		return usage_error("--own-sockets and --home-fs do not go together: with the latter, names stay at home");
 	if (wish->json && !wish->detach)
 		return usage_error("-j is for -d: else the output is the command's");
 	return optind < argc ? DONE : usage_error("no command");

@@ -758,7 +758,8 @@ struct ctm_restore {
  * @flags: CTM_ADOPT_TTY: the leader has a pty which this keeper owns;
  *         CTM_ADOPT_PIN: never moved by the cluster; CTM_ADOPT_LINGER;
  *         CTM_ADOPT_IPC: keeper and leader are in an IPC namespace of their own;
- *         CTM_ADOPT_HOMEFS: away from home it sees home's files (struct ctm_homefs)
+ *         CTM_ADOPT_HOMEFS: away from home it sees home's files (struct ctm_homefs);
+ *         CTM_ADOPT_SOCKETS: unix sockets that it binds at home move with it (ignored with HOMEFS)
  * @pid:   the leader, in the keeper's PID namespace; a child of the caller that
  *         waits before its exec
  * @cgroup_fd: open directory of the capsule's cgroup (v2): the leader is in it,
@@ -786,8 +787,9 @@ struct ctm_adopt {
 #define CTM_ADOPT_LINGER	(1u << 2)
 #define CTM_ADOPT_IPC		(1u << 3)
 #define CTM_ADOPT_HOMEFS	(1u << 4)
+#define CTM_ADOPT_SOCKETS	(1u << 5)
 #define CTM_ADOPT_FLAGS		(CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | CTM_ADOPT_IPC | \
-				 CTM_ADOPT_HOMEFS)
+				 CTM_ADOPT_HOMEFS | CTM_ADOPT_SOCKETS)
 
 /**
  * struct ctm_land - CTM_IOC_LAND: wait for a process to land here (keeper)
