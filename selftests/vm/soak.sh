@@ -150,11 +150,13 @@ watch_memory() {
 
 # held FILE: how many MiB less there were than at the beginning, at most.  Not while the copy that has left is
 # taken apart: the kernel counts its pages as no program's first, and frees up to 40 MiB of them at once later.
+# What is missing at the end counts again.
 held() {
 	on n1 awk 'NR <= 5 { first += $1 / 5; anon += $2 / 5 }
+		{ last = $1 }
 		NR > 5 && $2 < anon - 4096 { next }
 		!least || $1 < least { least = $1 }
-		END { if (NR < 20) exit 1; printf "%d\n", (first - least) / 1024 }' "$1"
+		END { if (NR < 20) exit 1; if (last < least) least = last; printf "%d\n", (first - least) / 1024 }' "$1"
 }
 
 # Nodes hold no copy of a process that moves: no more than 16 MiB are on their way.
