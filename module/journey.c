@@ -620,6 +620,7 @@ static void do_destroy_copy(struct journey *j)
 	ctm_capture_left(&j->cap);
 	ctm_capture_done(&j->cap);
 	ctm_disown_locks(p);
+	WRITE_ONCE(j->after.ending, true);
 	if (j->self)
 		j->killed = true;
 	else if (ctm_kill_copy(p, KILL_MS))

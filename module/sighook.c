@@ -82,19 +82,34 @@ static bool from_inside(const struct ctm_sigwatch_group *g)
 	return ns != &init_pid_ns && task_active_pid_ns(current) == ns;
 }
 
+/* Members stand still: all that they send is news of their end, as to a parent, a child or a job. */
+static bool from_member(const struct ctm_sigwatch *w)
+{
+	unsigned int i;
+
+	if (!in_task() || !(current->flags & PF_EXITING))
+		return false;
+	for (i = 0; i < w->ngroups; i++)
+		if (w->group[i].leader->signal == current->signal)
+			return true;
+	return false;
+}
+
 /*
  * Is it the process's, and not only its copy's?  What a process ignores is queued
  * nowhere.  When the copy dies the kernel drops everything; what others sent is the
  * process's all the same, but not what the kernel and the keeper have to say about
  * that end: SIGHUP of the terminal, SIGKILL of the namespace.  Nor is an out-of-memory
- * kill.
+ * kill.  Members are killed one after the other, so the last may hear of the end of the first.
  */
-static bool of_process(const struct ctm_sigwatch_group *g, struct task_struct *t, int sig,
-		       const kernel_siginfo_t *info, int result)
+static bool of_process(const struct ctm_sigwatch *w, const struct ctm_sigwatch_group *g,
+		       struct task_struct *t, int sig, const kernel_siginfo_t *info, int result)
 {
 	bool dropped = result == TRACE_SIGNAL_IGNORED && t->signal->flags & SIGNAL_GROUP_EXIT;
 
-	if (ctm_pending_of_timer(sig, info))
+	if (ctm_pending_of_timer(sig, info) || from_member(w))
+		return false;
+	if (READ_ONCE(w->ending) && (by_kernel(info) || from_inside(g)))
 		return false;
 	if (dropped || sig == SIGKILL)
 		return (dropped || result == TRACE_SIGNAL_DELIVERED) && !by_kernel(info) &&
@@ -138,7 +153,7 @@ static void note(struct ctm_sigwatch *w, const struct ctm_sigwatch_group *g, str
 {
 	u32 tid = group ? g->mark : task_pid_nr_ns(t, task_active_pid_ns(g->leader));
 
-	if (!g->on || !of_process(g, t, sig, info, result) || (!group && !tid))
+	if (!g->on || !of_process(w, g, t, sig, info, result) || (!group && !tid))
 		return;
 	spin_lock(&w->lock);
 	if (!known(w, tid, sig))

@@ -33,6 +33,7 @@ struct ctm_sigwatch_group {
  * @group: constant while it is added; see ctm_capture_watch()
  * @v:   in order, room for @room; the owner's
  * @bare: numbers of those for which there was no room; @lost: how many these were
+ * @ending: set by the owner before he kills the first of the groups
  */
 struct ctm_sigwatch {
 	struct list_head list;
@@ -42,6 +43,7 @@ struct ctm_sigwatch {
 	struct ctm_rec_pending *v;
 	unsigned int n, room, lost;
 	sigset_t bare;
+	bool ending;
 };
 
 /** ctm_sigwatch_init() - of zeroed memory */

@@ -11,6 +11,9 @@
 
 test_tree() { travels tree "$1"; }
 
+# Nobody hears of the end of the copy that was left behind.
+test_tree_heirs() { USER=root travels tree heirs; }
+
 # Programs that move alone, as children of a shell: each of them has its own state.
 test_tree_crowd() {
 	local p
@@ -369,6 +372,7 @@ tree_tests() {
 	add "tree: zombies" test_tree zombies
 	add "tree: groups and sessions" test_tree groups
 	add "tree: stopped, orphans, exec and fork later" test_tree stopped,orphan=1,later,reaper
+	add "tree: the old copy ends unheard" test_tree_heirs
 	add "tree: forks all the time" test_tree churn
 	$brief || add "tree: explained while it forks" test_tree_explained
 	add "tree: pipes and sockets" test_shares pipes,sockets,events

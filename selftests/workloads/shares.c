@@ -869,7 +869,7 @@ static void answers(void)
 	gathered();
 	while ((n = read(0, line, sizeof(line))) > 0) {
 		SURE(line[n - 1] == '\n');
-		SURE(dprintf(1, "%zd\n", n - 1) > 0);
+		SURE(dprintf(0, "%zd\n", n - 1) > 0);
 	}
 	SURE(n == 0 && interrupts == 1 && tcgetpgrp(0) == getpid());
 }
@@ -882,7 +882,7 @@ static void session(const struct terminal *t)
 
 	SURE(setsid() == own);
 	fd = slave_open(t, 0);
-	SURE(dup2(fd, 0) == 0 && dup2(fd, 1) == 1 && !close(fd) && !close(t->master));
+	SURE(dup2(fd, 0) == 0 && !close(fd) && !close(t->master));	/* failures are told on 1 */
 	signal(SIGTTOU, SIG_IGN);
 	job = member();
 	if (!job) {

@@ -10,6 +10,7 @@
  *   later     children that exec, and that are made, after the moves
  *   orphan    children of ended members; NUMBER: whose they are then
  *   reaper    orphans of one that wants them; a signal when the parent ends
+ *   heirs     children that would hear of the end of their parent, in several ways
  *   churn     members that fork, vfork and make threads all the time
  *   threads   members with threads, timers of both kinds
  *   punctual  timers of a child, whose parent has NUMBER MiB that are sent before it
@@ -947,6 +948,57 @@ static void leaves(int number)
 	_exit(3);
 }
 
+/* ---- heirs ---- */
+
+static void heir(void)
+{
+	sigset_t set;
+
+	sigfillset(&set);
+	SURE(!sigprocmask(SIG_BLOCK, &set, NULL) && !prctl(PR_SET_PDEATHSIG, SIGUSR2));
+	gathered();
+	while (working())
+		pause_ms(50);
+	SURE(!sigpending(&set) && !sigismember(&set, SIGHUP) && sigisemptyset(&set));
+}
+
+/*
+ * The copy that a move leaves behind dies one member after the other.  This one leads a session on a terminal,
+ * and with root's priority it has ended before its child is killed.
+ */
+static void testator(void)
+{
+	struct sched_param urgent = { .sched_priority = 1 };
+	int master = posix_openpt(O_RDWR | O_NOCTTY);
+	pid_t child;
+
+	SURE(master >= 0 && !unlockpt(master) && setsid() > 0 && open(ptsname(master), O_RDWR) >= 0);
+	child = member();
+	if (!child) {
+		heir();
+		_exit(0);
+	}
+	SURE(!sched_setscheduler(0, SCHED_FIFO, &urgent) || errno == EPERM);
+	gathered();
+	SURE(status_of(child) == 0);
+}
+
+static void heirs(int number)
+{
+	pid_t pid;
+
+	(void)number;
+	gather_begin();
+	pid = member();
+	if (!pid) {
+		testator();
+		_exit(0);
+	}
+	gather(2);
+	mode_ready();
+	SURE(status_of(pid) == 0);
+}
+
 static const struct mode modes[] = {
 	{ "zombies", zombies },
 	{ "groups", groups },
@@ -954,6 +1006,7 @@ static const struct mode modes[] = {
 	{ "later", later },
 	{ "orphan", orphan },
 	{ "reaper", reaper },
+	{ "heirs", heirs },
 	{ "churn", churn },
 	{ "threads", threads },
 	{ "punctual", punctual },
