@@ -151,6 +151,28 @@ static bool status_ok(u32 status)
 	return status == 64 || (status < 64 && !(HARMLESS >> status & 1));
 }
 
+static bool via_ok(const struct ctm_rec_tree *t, u32 i)
+{
+	const struct ctm_tgroup_entry *e = &t->member[i];
+
+	return e->via < i && t->member[e->via].kind != CTM_TGROUP_LIVE && !t->member[e->via].via &&
+	       e->kind != CTM_TGROUP_GHOST && !e->shares;
+}
+
+/* a session is inherited, from before or after the parent's setsid(2), or one's own */
+static bool session_ok(const struct ctm_rec_tree *t, u32 i, const struct ctm_tgroup_entry *parent)
+{
+	const struct ctm_tgroup_entry *e = &t->member[i];
+
+	if (e->via)
+		return e->sid == t->member[e->via].sid;
+	if (e->sid == e->pid)
+		return true;
+	if (parent && parent->sid == parent->pid && e->sid != parent->sid)
+		parent = entry_before(t, i, parent->ppid);
+	return e->sid == (parent ? parent->sid : 1);
+}
+
 static const char *entry_bad(const struct ctm_rec_tree *t, u32 i, u32 leader)
 {
 	const struct ctm_tgroup_entry *e = &t->member[i], *parent = NULL;
@@ -165,9 +187,11 @@ static const char *entry_bad(const struct ctm_rec_tree *t, u32 i, u32 leader)
 	}
 	if (!e->kind || e->kind > CTM_TGROUP_GHOST || (e->kind != CTM_TGROUP_LIVE && e->ppid == 1))
 		return "tree: kind";
-	if (e->sid != e->pid && e->sid != (parent ? parent->sid : 1))
+	if (e->via && !via_ok(t, i))
+		return "tree: whose orphan";
+	if (!session_ok(t, i, parent))
 		return "tree: session";
-	if (e->kind == CTM_TGROUP_GHOST && (e->pgid != e->pid || e->sid == e->pid))
+	if (e->kind == CTM_TGROUP_GHOST && e->pgid != e->pid)
 		return "tree: ghost";
 	if (e->kind == CTM_TGROUP_LIVE ? !e->nthreads || e->nthreads > CTM_THREADS_MAX : e->nthreads)
 		return "tree: number of threads";

@@ -146,8 +146,9 @@ struct ctm_rec_head {
  * enum ctm_tgroup_kind - what stands behind an entry of a TREE
  * @CTM_TGROUP_LIVE:   a process, the records of which follow in the order of the entries
  * @CTM_TGROUP_ZOMBIE: one that has ended, and for which its parent has not waited yet
- * @CTM_TGROUP_GHOST:  none: the number of a process group that has outlived its leader.
- *                     It is a child of a member of the session for as long as it takes to join
+ * @CTM_TGROUP_GHOST:  none: the number of a process group or session that has outlived its leader, or a
+ *                     spare one, for the parent that orphans have lost.  It is there for as long as
+ *                     it takes to make these, and to join it
  */
 enum ctm_tgroup_kind {
 	CTM_TGROUP_LIVE		= 1,
@@ -164,12 +165,15 @@ enum ctm_tgroup_kind {
  * @pid:  all numbers are of the PID namespace
  * @ppid: that of an entry before it that lives; of the leader, and of what was orphaned, 1: the keeper
  * @pgid: 1, or that of an entry that is in it; own, of a GHOST and of who leads a session
- * @sid:  that of its parent, or its own pid; the keeper's (1) for the leader
+ * @sid:  its own pid; or that of @via, if it has one; or that of its parent (the keeper's is 1); or, if the
+ *        parent leads a session, that of the parent's parent
+ * @via:  0, or of an orphan from another session than its parent's: the index of an entry before it that
+ *        does not live and has no @via, whose child it is made, to be adopted when that one ends.  Not of a GHOST
  * @status: ZOMBIE: as wait4(2) tells it, of a signal by default deadly; its flag of a core
  *        file is not kept
  * @exit_signal: to its parent when it ends
- * @shares: LIVE: CTM_SHARES_*, what it has in common with its parent.  The FDs and EPOLLs of one
- *        table of descriptors come with the last entry that has it
+ * @shares: LIVE, without @via: CTM_SHARES_*, what it has in common with its parent.  The FDs and EPOLLs
+ *        of one table of descriptors come with the last entry that has it
  * @nthreads: LIVE: its threads; else 0
  */
 struct ctm_rec_tree {
@@ -177,7 +181,8 @@ struct ctm_rec_tree {
 	__u32 threads;
 	struct ctm_tgroup_entry {
 		__u32 pid, ppid, pgid, sid;
-		__u32 kind;		/* enum ctm_tgroup_kind */
+		__u16 kind;		/* enum ctm_tgroup_kind */
+		__u16 via;
 		__u32 status;
 		__u16 exit_signal;
 		__u16 shares;

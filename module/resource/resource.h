@@ -64,7 +64,9 @@ int ctm_capture_vmas(struct ctm_capture *c);
 struct ctm_tgroup {
 	struct task_struct *leader;	/* its main thread, or another: ctm_thread_of(); referenced; NULL: a ghost */
 	struct task_struct *ended;	/* its main thread, if that has ended before the others */
-	struct ctm_tgroup_entry e;
+	struct ctm_tgroup_entry e;	/* but for e.via, which is a place in the list that is sent */
+	u32 via;			/* pid of the entry that stands in for the parent that it has lost, or 0 */
+	u32 heir;			/* pid of who adopts its orphans when the tree is made again */
 	const void *files, *fs;		/* those of @leader, to compare only; NULL: it has ended */
 	const char *refused;		/* constant text */
 	/* while it is captured, of one that lives */

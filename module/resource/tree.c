@@ -110,28 +110,34 @@ static void place(struct ctm_tgroups *tree, unsigned int to, unsigned int from)
 	swap(tree->m[to], tree->m[from]);
 }
 
-/* parents before children; those of the keeper when nobody else is left */
+/* whose child it is made */
+static u32 maker_of(const struct ctm_tgroup *m)
+{
+	return m->via ?: m->e.ppid;
+}
+
+/* makers before children; those of the keeper when nobody else is left */
 static void sort_tree(struct ctm_tgroups *tree)
 {
 	unsigned int at, i, placed = 1;
 
 	for (at = 0; placed < tree->n; at++) {
 		if (at == placed) {
-			for (i = placed; i < tree->n && tree->m[i].e.ppid != KEEPER; i++)
+			for (i = placed; i < tree->n && maker_of(&tree->m[i]) != KEEPER; i++)
 				;
 			if (i == tree->n)
 				break;
 			place(tree, placed++, i);
 		}
 		for (i = placed; i < tree->n; i++)
-			if (tree->m[i].e.ppid == tree->m[at].e.pid)
+			if (maker_of(&tree->m[i]) == tree->m[at].e.pid)
 				place(tree, placed++, i);
 	}
 	/* whoever has no parent here got one while we looked */
 	tree->unsettled |= placed < tree->n;
 }
 
-static struct ctm_tgroup *find(struct ctm_tgroups *tree, u32 pid)
+static struct ctm_tgroup *find(const struct ctm_tgroups *tree, u32 pid)
 {
 	unsigned int i;
 
@@ -141,55 +147,137 @@ static struct ctm_tgroup *find(struct ctm_tgroups *tree, u32 pid)
 	return NULL;
 }
 
-/* one that is in session @sid, for a ghost to be its child */
-static struct ctm_tgroup *in_session(struct ctm_tgroups *tree, u32 sid)
+/* ---- sessions and groups ---- */
+
+/* the first of that kind in session @sid */
+static struct ctm_tgroup *in_session(struct ctm_tgroups *tree, u32 sid, enum ctm_tgroup_kind kind)
 {
 	unsigned int i;
 
 	for (i = 0; i < tree->n; i++)
-		if (tree->m[i].e.sid == sid && tree->m[i].e.kind == CTM_TGROUP_LIVE)
+		if (tree->m[i].e.sid == sid && tree->m[i].e.kind == kind)
 			return &tree->m[i];
 	return NULL;
 }
 
-static int add_ghost(struct ctm_tgroups *tree, struct ctm_tgroup *m)
+/* Return: NULL when there is no room */
+static struct ctm_tgroup *add_ghost(struct ctm_tgroups *tree, u32 pid, u32 sid, u32 ppid)
 {
-	struct ctm_tgroup *parent = in_session(tree, m->e.sid);
-
 	if (tree->n == tree->room)
+		return NULL;
+	tree->m[tree->n] = (struct ctm_tgroup){
+		.e = {
+			.pid = pid, .pgid = pid, .sid = sid, .ppid = ppid,
+			.kind = CTM_TGROUP_GHOST, .exit_signal = SIGCHLD,
+		},
+	};
+	return &tree->m[tree->n++];
+}
+
+/* the least number of no thread, group, session or ghost */
+static u32 spare_pid(const struct ctm_tgroups *tree)
+{
+	struct pid_namespace *ns;
+	u32 pid = KEEPER + 1;
+
+	rcu_read_lock();
+	ns = task_active_pid_ns(tree->m[0].leader);
+	while ((ns && find_pid_ns(pid, ns)) || find(tree, pid))
+		pid++;
+	rcu_read_unlock();
+	return pid;
+}
+
+/* Does fork(2) give it its session, if need be before the parent's setsid(2)? */
+static bool inherits_session(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
+{
+	const struct ctm_tgroup *parent = find(tree, m->e.ppid);
+
+	if (parent && parent->e.sid == parent->e.pid && m->e.sid != parent->e.sid)
+		parent = find(tree, parent->e.ppid);
+	return m->e.sid == (parent ? parent->e.sid : KEEPER);
+}
+
+#define FOREIGN_SESSION "is in a session that none of its ancestors could have given it"
+
+/*
+ * Who has neither its own session nor its parent's is an orphan, as a daemon is that has forked twice, and
+ * becomes one again: the child of somebody of that session who then ends.  That is its leader if it has
+ * ended, else a ghost that the leader makes.
+ */
+static int settle_session(struct ctm_tgroups *tree, struct ctm_tgroup *m)
+{
+	struct ctm_tgroup *via;
+	u32 sid = m->e.sid;
+
+	if (!m->e.pgid || !sid) {
+		m->refused = "is in a process group from outside";
+		return 0;
+	}
+	if (sid == m->e.pid || inherits_session(tree, m))
+		return 0;
+	if (sid == KEEPER) {
+		m->refused = FOREIGN_SESSION;
+		return 0;
+	}
+	via = find(tree, sid);
+	if (!via)
+		via = add_ghost(tree, sid, sid, m->e.ppid == KEEPER ? tree->m[0].e.pid : m->e.ppid);
+	else if (via->e.kind == CTM_TGROUP_LIVE)
+		via = in_session(tree, sid, CTM_TGROUP_GHOST) ?: add_ghost(tree, spare_pid(tree), sid, sid);
+	if (!via)
 		return -ENOSPC;
+	m->via = via->e.pid;
+	return 0;
+}
+
+static bool adopts(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
+{
+	unsigned int i;
+
+	for (i = 0; i < tree->n; i++)
+		if (tree->m[i].via && tree->m[i].e.ppid == m->e.pid)
+			return true;
+	return false;
+}
+
+/* Whoever adopts is a subreaper meanwhile, and gets all orphans below it: these have to be the right ones. */
+static void settle_adoptions(struct ctm_tgroups *tree)
+{
+	const struct ctm_tgroup *maker;
+	struct ctm_tgroup *m;
+
+	sort_tree(tree);
+	for (m = tree->m; m < tree->m + tree->n; m++) {
+		maker = find(tree, maker_of(m));
+		m->heir = !maker ? KEEPER : adopts(tree, maker) ? maker->e.pid : maker->heir;
+		if (m->via && m->heir != m->e.ppid)
+			m->refused = FOREIGN_SESSION;
+	}
+}
+
+/* a group that has outlived its leader gets a ghost for one */
+static int settle_group(struct ctm_tgroups *tree, struct ctm_tgroup *m)
+{
+	const struct ctm_tgroup *group, *parent;
+
+	if (m->refused || m->e.pgid == KEEPER)
+		return 0;
+	group = find(tree, m->e.pgid);
+	if (group) {
+		if (group->e.pgid != m->e.pgid || group->e.sid != m->e.sid)
+			m->refused = "is in a process group that its leader has left";
+		return 0;
+	}
+	parent = in_session(tree, m->e.sid, CTM_TGROUP_LIVE);
 	if (!parent) {
 		m->refused = "is in a process group of which nobody is left";
 		return 0;
 	}
-	tree->m[tree->n++] = (struct ctm_tgroup){
-		.e = {
-			.pid = m->e.pgid, .pgid = m->e.pgid, .sid = m->e.sid, .ppid = parent->e.pid,
-			.kind = CTM_TGROUP_GHOST, .exit_signal = SIGCHLD,
-		},
-	};
-	return 0;
+	return add_ghost(tree, m->e.pgid, m->e.sid, parent->e.pid) ? 0 : -ENOSPC;
 }
 
-/* groups and sessions: what could not be made again is refused */
-static int settle(struct ctm_tgroups *tree, struct ctm_tgroup *m)
-{
-	const struct ctm_tgroup *parent = find(tree, m->e.ppid), *group;
-	u32 before = parent ? parent->e.sid : KEEPER;
-
-	if (!m->e.pgid || !m->e.sid)
-		m->refused = "is in a process group from outside";
-	else if (m->e.sid != m->e.pid && m->e.sid != before)
-		m->refused = "is in a session of which its parent is not";
-	if (m->refused || m->e.pgid == KEEPER)
-		return 0;
-	group = find(tree, m->e.pgid);
-	if (!group)
-		return add_ghost(tree, m);
-	if (group->e.pgid != m->e.pgid || group->e.sid != m->e.sid)
-		m->refused = "is in a process group that its leader has left";
-	return 0;
-}
+/* ---- what they share ---- */
 
 static u16 in_common(const struct ctm_tgroup *a, const struct ctm_tgroup *b)
 {
@@ -203,7 +291,7 @@ static void settle_sharing(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 	const struct ctm_tgroup *parent = find(tree, m->e.ppid), *other;
 	u16 any = 0;
 
-	m->e.shares = parent ? in_common(m, parent) : 0;
+	m->e.shares = parent && !m->via ? in_common(m, parent) : 0;
 	for (other = tree->m; other < m; other++)
 		any |= in_common(m, other);
 	if (any & ~m->e.shares & CTM_SHARES_FILES)
@@ -214,11 +302,31 @@ static void settle_sharing(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 
 /* ---- for others ---- */
 
+/* Orders them, adds ghosts, and marks what could not be made again.  Return: 0 or -ENOSPC */
+static int settle(struct ctm_tgroups *tree)
+{
+	unsigned int i, n;
+	bool orphans = false;
+	int err = 0;
+
+	sort_tree(tree);
+	for (i = 0, n = tree->n; !err && i < n; i++) {
+		err = settle_session(tree, &tree->m[i]);
+		orphans |= tree->m[i].via;
+	}
+	if (!err && orphans)
+		settle_adoptions(tree);
+	for (i = 0, n = tree->n; !err && i < n; i++) {
+		settle_sharing(tree, &tree->m[i]);
+		err = settle_group(tree, &tree->m[i]);
+	}
+	return err;
+}
+
 /* Return: -ENOSPC when @room is too little */
 static int get_some(struct ctm_tgroups *tree, struct ctm_process *p, struct task_struct *leader,
 		    unsigned int room)
 {
-	unsigned int i, n;
 	int err;
 
 	memset(tree, 0, sizeof(*tree));
@@ -226,13 +334,7 @@ static int get_some(struct ctm_tgroups *tree, struct ctm_process *p, struct task
 	tree->m = kvcalloc(room, sizeof(*tree->m), GFP_KERNEL);
 	if (!tree->m)
 		return -ENOMEM;
-	err = collect(tree, p, leader);
-	if (!err)
-		sort_tree(tree);
-	for (i = 0, n = tree->n; !err && i < n; i++) {
-		settle_sharing(tree, &tree->m[i]);
-		err = settle(tree, &tree->m[i]);
-	}
+	err = collect(tree, p, leader) ?: settle(tree);
 	if (err)
 		ctm_tgroups_put(tree);
 	return err;
@@ -373,6 +475,7 @@ int ctm_capture_tree(struct ctm_capture *c)
 	r->threads = 0;
 	for (i = 0; i < tree->n; i++) {
 		r->member[i] = tree->m[i].e;
+		r->member[i].via = tree->m[i].via ? find(tree, tree->m[i].via) - tree->m : 0;
 		r->member[i].nthreads = ctm_tgroup_threads(&tree->m[i]);
 		r->threads += r->member[i].nthreads;
 	}

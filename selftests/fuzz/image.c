@@ -102,14 +102,22 @@ static const char *entry(const struct ctm_rec_tree *t, u32 i)
 {
 	const struct ctm_tgroup_entry *e = &t->member[i], *parent = entry_of(t, e->ppid, i);
 	const struct ctm_tgroup_entry *group = entry_of(t, e->pgid, t->members);
+	const struct ctm_tgroup_entry *above = parent ? entry_of(t, parent->ppid, i) : NULL;
 	bool lives = e->kind == CTM_TGROUP_LIVE;
 
 	PROMISED(e->kind >= CTM_TGROUP_LIVE && e->kind <= CTM_TGROUP_GHOST);
 	PROMISED(e->pid > 1 && e->pid <= CTM_TID_MAX && !entry_of(t, e->pid, i));
 	PROMISED(parent ? parent->kind == CTM_TGROUP_LIVE : e->ppid == 1 && lives);
-	PROMISED(e->sid == e->pid || e->sid == (parent ? parent->sid : 1));
+	if (e->via) {
+		PROMISED(e->via < i && e->kind != CTM_TGROUP_GHOST && !e->shares);
+		PROMISED(t->member[e->via].kind != CTM_TGROUP_LIVE && !t->member[e->via].via);
+		PROMISED(e->sid == t->member[e->via].sid && e->sid != e->pid);
+	} else {
+		PROMISED(e->sid == e->pid || e->sid == (parent ? parent->sid : 1) ||
+			 (parent && parent->sid == parent->pid && e->sid == (above ? above->sid : 1)));
+	}
 	PROMISED(group ? group->pgid == group->pid && group->sid == e->sid : e->pgid == 1 && e->sid == 1);
-	PROMISED(e->sid != e->pid || (e->pgid == e->pid && e->kind != CTM_TGROUP_GHOST));
+	PROMISED(e->sid != e->pid || e->pgid == e->pid);
 	PROMISED(e->kind != CTM_TGROUP_GHOST || e->pgid == e->pid);
 	PROMISED(lives ? e->nthreads && e->nthreads <= CTM_THREADS_MAX : !e->nthreads);
 	PROMISED(e->exit_signal <= 64);
@@ -1062,7 +1070,7 @@ static void change_entry(struct stream *s, struct rng *r, unsigned int i)
 		return;
 	e = &t->member[k];
 	copy = *e;
-	switch (rng_below(r, 13)) {
+	switch (rng_below(r, 14)) {
 	case 0: e->pid = rng_percent(r, 50) ? relative(r, t, n) : number(r, e->pid); break;
 	case 1: case 2: e->ppid = relative(r, t, n); break;
 	case 3: e->pgid = relative(r, t, n); break;
@@ -1073,6 +1081,7 @@ static void change_entry(struct stream *s, struct rng *r, unsigned int i)
 	case 8: e->nthreads = count(r, e->nthreads); break;
 	case 9: e->nthreads++; t->threads++; break;
 	case 10: case 11: adopt(r, e, &t->member[rng_below(r, k + 1)]); break;
+	case 12: e->via = rng_percent(r, 90) ? rng_below(r, n) : number(r, e->via); break;
 	default:
 		*e = t->member[rng_below(r, n)];
 		if (rng_percent(r, 50))

@@ -776,7 +776,7 @@ static void tree_entries(void)
 	WRONG(GRANDCHILD, sid, 2);
 	WRONG(GRANDCHILD, sid, 41);
 	WRONG(ORPHAN, sid, 43);
-	WRONG(GHOST, sid, 46);			/* a number leads no session */
+	WRONG(GHOST, sid, 46);			/* the orphan would be in a group of another session */
 	ENTRIES(passes, "the grandchild has no session of its own", AT(GRANDCHILD, sid, 1));
 	ENTRIES(passes, "nor a group", AT(GRANDCHILD, sid, 1), AT(GRANDCHILD, pgid, 2));
 	WRONG(CHILD, pgid, 0);
@@ -793,6 +793,29 @@ static void tree_entries(void)
 	ENTRIES(refused, "who leads a session cannot join a group", AT(ZOMBIE, ppid, 41),
 		AT(GRANDCHILD, pgid, 46), AT(GHOST, ppid, 43), AT(GHOST, sid, 43), AT(ORPHAN, pgid, 1));
 	ENTRIES(refused, "a ghost in a group", AT(GHOST, pgid, 2), AT(ORPHAN, pgid, 2));
+}
+
+/* the zombie leads a session, in which the orphan is its child until it ends */
+#define DAEMON	AT(ZOMBIE, sid, 42), AT(ZOMBIE, pgid, 42), AT(ORPHAN, sid, 42), AT(ORPHAN, pgid, 42), \
+		AT(ORPHAN, via, SAMPLE_ZOMBIE)
+
+static void tree_sessions(void)
+{
+	fresh_tree();
+	ENTRIES(passes, "a daemon", DAEMON);
+	ENTRIES(passes, "by way of a ghost", DAEMON, AT(ZOMBIE, kind, CTM_TGROUP_GHOST), AT(ZOMBIE, status, 0));
+	ENTRIES(passes, "that a member adopts", DAEMON, AT(ORPHAN, ppid, 2));
+	ENTRIES(refused, "but shares nothing with", DAEMON, AT(ORPHAN, ppid, 2), AT(ORPHAN, shares, CTM_SHARES_FS));
+	ENTRIES(refused, "made by nobody of its session", DAEMON, AT(ORPHAN, via, 0));
+	ENTRIES(refused, "made by one of another", DAEMON, AT(ORPHAN, sid, 1), AT(ORPHAN, pgid, 1));
+	WRONG(ORPHAN, via, SAMPLE_CHILD);	/* who does not end */
+	WRONG(ORPHAN, via, SAMPLE_ORPHAN);
+	WRONG(ORPHAN, via, SAMPLE_GHOST);	/* who comes later */
+	WRONG(ORPHAN, via, 0xffff);
+	WRONG(GHOST, via, SAMPLE_ZOMBIE);
+	ENTRIES(passes, "a child from before its parent's setsid", AT(ORPHAN, ppid, 43));
+	ENTRIES(refused, "and its grandparent's", AT(ORPHAN, ppid, 43), AT(CHILD, sid, 41), AT(CHILD, pgid, 41),
+		AT(GHOST, ppid, 2));
 }
 
 static void tree_values(void)
@@ -1285,6 +1308,7 @@ static const struct ktap_test tests[] = {
 	{ "image: cut at any byte", cut_anywhere },
 	{ "image: too many origins of signals", too_many_origins },
 	{ "image: whose child everybody is, in which group and session", tree_entries },
+	{ "image: sessions of a tree", tree_sessions },
 	{ "image: values of a tree", tree_values },
 	{ "image: order of a tree", tree_order },
 	{ "image: sizes of trees", tree_sizes },

@@ -370,12 +370,12 @@ enum { SAMPLE_LEADER, SAMPLE_CHILD, SAMPLE_ZOMBIE, SAMPLE_GRANDCHILD, SAMPLE_ORP
 
 /* the grandchild has a session; the orphan's group is that of nobody any more */
 static const struct ctm_tgroup_entry sample_entries[SAMPLE_MEMBERS] = {
-	[SAMPLE_LEADER]	    = { 2, 1, 2, 1, CTM_TGROUP_LIVE, 0, 17, 0, 2 },
-	[SAMPLE_CHILD]	    = { 41, 2, 2, 1, CTM_TGROUP_LIVE, 0, 17, 0, 1 },
-	[SAMPLE_ZOMBIE]	    = { 42, 2, 2, 1, CTM_TGROUP_ZOMBIE, 3 << 8, 17, 0, 0 },
-	[SAMPLE_GRANDCHILD] = { 43, 41, 43, 43, CTM_TGROUP_LIVE, 0, 0, 0, 2 },
-	[SAMPLE_ORPHAN]	    = { 45, 1, 46, 1, CTM_TGROUP_LIVE, 0, 17, 0, 1 },
-	[SAMPLE_GHOST]	    = { 46, 41, 46, 1, CTM_TGROUP_GHOST, 0, 17, 0, 0 },
+	[SAMPLE_LEADER]	    = { 2, 1, 2, 1, CTM_TGROUP_LIVE, 0, 0, 17, 0, 2 },
+	[SAMPLE_CHILD]	    = { 41, 2, 2, 1, CTM_TGROUP_LIVE, 0, 0, 17, 0, 1 },
+	[SAMPLE_ZOMBIE]	    = { 42, 2, 2, 1, CTM_TGROUP_ZOMBIE, 0, 3 << 8, 17, 0, 0 },
+	[SAMPLE_GRANDCHILD] = { 43, 41, 43, 43, CTM_TGROUP_LIVE, 0, 0, 0, 0, 2 },
+	[SAMPLE_ORPHAN]	    = { 45, 1, 46, 1, CTM_TGROUP_LIVE, 0, 0, 17, 0, 1 },
+	[SAMPLE_GHOST]	    = { 46, 41, 46, 1, CTM_TGROUP_GHOST, 0, 0, 17, 0, 0 },
 };
 
 /* of the files of the leader it has two; its areas begin below those of the one before it */

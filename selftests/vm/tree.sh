@@ -371,6 +371,7 @@ tree_tests() {
 	more "tree: more programs of all kinds" test_tree_crowd threads files memory counter
 	add "tree: zombies" test_tree zombies
 	add "tree: groups and sessions" test_tree groups
+	add "tree: daemons" test_tree daemons
 	add "tree: stopped, orphans, exec and fork later" test_tree stopped,orphan=1,later,reaper
 	add "tree: the old copy ends unheard" test_tree_heirs
 	add "tree: forks all the time" test_tree churn

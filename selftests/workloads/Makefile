@@ -10,7 +10,7 @@ CFLAGS := -std=gnu11 -O2 -g -Wall -Wextra -Wno-unused-result
 CPPFLAGS := -D_GNU_SOURCE -I$(top)/uapi
 
 moved := counter fp threads signals timers calls files pipes sparse memory state steady crew temps tokens dirs bound
-modes := tree:zombies tree:groups tree:stopped,orphan,later,reaper tree:heirs tree:churn tree:threads tree:many=40 tree:ballast=1 \
+modes := tree:zombies tree:groups tree:daemons tree:stopped,orphan,later,reaper tree:heirs tree:churn tree:threads tree:many=40 tree:ballast=1 \
 	shares:pipes shares:sockets shares:events shares:offset,memory,proc sandbox:threads,shared,deadly \
 	rights:queued,nested,relay tables:family,stopped,lock
 programs := $(moved) tree shares bad_input ballast blocks dfork forks home huge late locks mapped odd refuse rights rtcount sandbox self socks tables watches worked

@@ -77,15 +77,23 @@ static void do_traced(void)
 		cannot("ptrace");
 }
 
-/* Its leader ends, and the odd one is an orphan. */
+/* Return: in a child of the caller, who has left it behind in its session and ends when it does */
+static void left_behind(void)
+{
+	pid_t parent = getpid(), child = member();
+
+	if (child) {
+		SURE(setsid() == parent);
+		_exit(!!status_of(child));
+	}
+	SOON(getsid(parent) == parent);
+}
+
+/* Both its parent and its grandparent have begun sessions since it was born. */
 static void do_session(void)
 {
-	pid_t pid = getpid();
-
-	SURE(setsid() == pid);
-	if (member())
-		_exit(0);
-	SOON(getppid() != pid);
+	left_behind();
+	left_behind();
 }
 
 static const struct kind {

@@ -10,6 +10,7 @@
  *   later     children that exec, and that are made, after the moves
  *   orphan    children of ended members; NUMBER: whose they are then
  *   reaper    orphans of one that wants them; a signal when the parent ends
+ *   daemons   members that are in another session than their parents
  *   heirs     children that would hear of the end of their parent, in several ways
  *   churn     members that fork, vfork and make threads all the time
  *   threads   members with threads, timers of both kinds
@@ -593,6 +594,134 @@ static void reaper(int number)
 	SURE(errno == ECHILD && sum == 12 + 13);
 }
 
+/* ---- daemons ---- */
+
+static int unchanged[2];	/* a pipe: a byte of each that is at the end what it was */
+
+/* It keeps its parent, group and session. */
+static void stays(void)
+{
+	pid_t parent = getppid(), group = getpgrp(), session = getsid(0);
+
+	gathered();
+	while (working()) {
+		SURE(getppid() == parent || !working());
+		SURE(getpgrp() == group && getsid(0) == session);
+		pause_ms(20);
+	}
+	SURE(getpgrp() == group && getsid(0) == session && write(unchanged[1], "", 1) == 1);
+}
+
+/* An orphan in our session, in a group that has lost its leader if @apart.  Return: its parent, who ends */
+static pid_t orphan_made(bool apart, void (*life)(void))
+{
+	pid_t middle = member();
+
+	if (middle)
+		return middle;
+	middle = getpid();
+	SURE(!apart || !setpgid(0, 0));
+	if (!member()) {
+		SOON(getppid() != middle);
+		life();
+	}
+	_exit(0);
+}
+
+/* A child that leads a session with an orphan in it, and then ends, or @lives. */
+static pid_t session_made(bool lives, bool apart, void (*life)(void))
+{
+	pid_t pid = member();
+
+	if (pid)
+		return pid;
+	SURE(setsid() == getpid() && !status_of(orphan_made(apart, life)));
+	if (lives)
+		stays();
+	_exit(0);
+}
+
+static void ends_at_once(void)
+{
+	_exit(21);
+}
+
+/* It adopts: one of a session that is gone, one of a session that lives, and a zombie. */
+static void daemons_reaper(void)
+{
+	int status, wants = 0, sum = 0, n = 0;
+	siginfo_t info;
+
+	block(SIGCHLD);
+	SURE(!prctl(PR_SET_CHILD_SUBREAPER, 1));
+	SURE(!status_of(session_made(false, false, stays)) && !status_of(session_made(false, false, ends_at_once)));
+	session_made(true, true, stays);
+	SURE(!waitid(P_ALL, 0, &info, WEXITED | WNOWAIT) && info.si_status == 21);
+	while (came(SIGCHLD, &info, 0))
+		;
+	gathered();
+	while (working())
+		SURE(!came(SIGCHLD, &info, 20) || !working());
+	SURE(!prctl(PR_GET_CHILD_SUBREAPER, &wants) && wants);
+	for (; wait(&status) > 0; n++)
+		sum += WEXITSTATUS(status);
+	SURE(n == 4 && sum == 21);
+}
+
+/* It leaves its child behind in the session from which it comes. */
+static void daemons_parent(void)
+{
+	pid_t self = getpid(), child = member();
+
+	if (!child) {
+		SOON(getsid(self) == self);
+		SURE(getsid(0) != self);
+		stays();
+		_exit(0);
+	}
+	SURE(setsid() == self);
+	stays();
+	SURE(!status_of(child));
+}
+
+static pid_t member_that(void (*life)(void))
+{
+	pid_t pid = member();
+
+	if (!pid) {
+		life();
+		_exit(0);
+	}
+	return pid;
+}
+
+static void daemons(int number)
+{
+	enum { STAY = 10 };
+	pid_t gone, lives, zombie, reaper, parent;
+	char bytes[STAY];
+	siginfo_t info;
+	int wants = 1;
+
+	(void)number;
+	gather_begin();
+	SURE(!pipe(unchanged));
+	gone = session_made(false, false, stays);
+	SURE(!status_of(gone) && !status_of(session_made(false, true, stays)));
+	zombie = session_made(false, false, stays);
+	SURE(!waitid(P_PID, zombie, &info, WEXITED | WNOWAIT));
+	lives = session_made(true, false, stays);
+	reaper = member_that(daemons_reaper);
+	parent = member_that(daemons_parent);
+	close(unchanged[1]);
+	gather(STAY + 1);
+	mode_idle();
+	read_all(unchanged[0], bytes, STAY);
+	SURE(kill(gone, 0) && errno == ESRCH && !prctl(PR_GET_CHILD_SUBREAPER, &wants) && !wants);
+	SURE(!status_of(zombie) && !status_of(lives) && !status_of(reaper) && !status_of(parent));
+	SURE(waitpid(-1, NULL, WNOHANG) == -1 && errno == ECHILD);
+}
+
 /* ---- churn ---- */
 
 static void forks_on(void)
@@ -1006,6 +1135,7 @@ static const struct mode modes[] = {
 	{ "later", later },
 	{ "orphan", orphan },
 	{ "reaper", reaper },
+	{ "daemons", daemons },
 	{ "heirs", heirs },
 	{ "churn", churn },
 	{ "threads", threads },

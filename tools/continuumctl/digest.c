@@ -160,7 +160,7 @@ static int fate_text(struct json_object *member, char *text, size_t size)
 	uint64_t threads = number_of(member, "threads");
 
 	if (!strcmp(text_of(member, "kind"), "ghost"))
-		return snprintf(text, size, "the number of a group");
+		return snprintf(text, size, "the number of a group, session or lost parent");
 	if (!strcmp(text_of(member, "kind"), "zombie"))
 		return status & 0x7f ? snprintf(text, size, "ended by signal %u", status & 0x7f) :
 		       snprintf(text, size, "ended with %u", status >> 8);

@@ -190,7 +190,7 @@ void task_limits(struct restore *r);	/* and two more in /proc: as the zygote has
 void task_dump_filter(struct restore *r, int value);
 void task_take(struct restore *r, const struct ctm_rec_task *rec);
 void task_settle(struct restore *r);	/* with the process's credentials: cwd, umask */
-void task_finish(struct restore *r);	/* limits, personality */
+void task_finish(struct restore *r);	/* limits, personality, whether it wants orphans */
 
 /* mm.c */
 #define NO_HUGE_PAGES	"huge pages (are enough of them free? sysctl vm.nr_hugepages)"

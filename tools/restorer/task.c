@@ -89,8 +89,6 @@ void task_settle(struct restore *r)
 		restore_must(r, SYS(chdir, path), "working directory %s", path);
 	creds_again(r);
 	SYS(umask, r->task->umask & 0777);
-	restore_must(r, sys_prctl(PR_SET_CHILD_SUBREAPER, !!r->task->child_subreaper, 0, 0, 0),
-		     "child subreaper");
 }
 
 void task_finish(struct restore *r)
@@ -100,6 +98,9 @@ void task_finish(struct restore *r)
 	if (!r->rlimits || !r->itimers || !r->have_sighand)
 		restore_fail(r, EBADMSG, "image: a record is missing");
 	restore_must(r, SYS(personality, r->task->personality), "personality");
+	/* not before the tree is made, whose orphans it would get */
+	restore_must(r, sys_prctl(PR_SET_CHILD_SUBREAPER, !!r->task->child_subreaper, 0, 0, 0),
+		     "child subreaper");
 	for (i = 0; i < 16; i++)
 		limit_set(r, i);
 }

@@ -7,6 +7,9 @@
  * copy of the restorer and of all that it knows.  They meet twice, so that process groups can
  * be joined; then each waits for its turn to read its records, in the order of the TREE.
  *
+ * An orphan that is in another session than its parent is cloned by one of that session, who ends;
+ * the parent is a subreaper until then.  A tree that has such meets a third time.
+ *
  * Of those that have one table of descriptors (CLONE_FILES) the last fills it, for the others need ours
  * in it as they are; these wait for that before they go on to their threads.
  *
@@ -19,7 +22,7 @@
 #include <linux/prctl.h>
 
 struct tree_sync {
-	__u32 made, joined, whole;	/* entries that have got there */
+	__u32 made, joined, adopted, whole;	/* entries that have got there */
 	__u32 turn[CTM_TGROUPS_MAX];	/* 1: that entry may read.  A word each, or all would wake for each turn */
 	__u32 dev[CTM_TGROUPS_MAX];	/* of who has filled a table: his r->dev, plus 1 */
 };
@@ -29,9 +32,21 @@ static const struct ctm_tgroup_entry *entry(const struct restore *r, unsigned in
 	return &r->tree->member[i];
 }
 
-static bool is_own_child(const struct restore *r, unsigned int i)
+/* do we clone it?  The leader does for the keeper */
+static bool is_ours_to_make(const struct restore *r, unsigned int i)
 {
-	return i > r->me && entry(r, i)->ppid == r->pid;
+	const struct ctm_tgroup_entry *e = entry(r, i);
+
+	return e->via ? e->via == r->me : e->ppid == r->pid || (e->ppid == 1 && !r->me);
+}
+
+/* is there an orphan that @parent adopts, or with 0: that anybody does? */
+static bool any_adopted(const struct restore *r, __u32 parent)
+{
+	for (unsigned int i = 1; i < r->tree->members; i++)
+		if (entry(r, i)->via && (!parent || entry(r, i)->ppid == parent))
+			return true;
+	return false;
 }
 
 /* the first entry with the table of descriptors that entry @i has; parents come before children */
@@ -101,9 +116,10 @@ static void sync_make(struct restore *r)
 static void member_start(void *arg);
 
 /* on a stack that is empty again, for the tree may be deep */
-static void member_clone(struct restore *r, unsigned int i, bool orphan)
+static void member_clone(struct restore *r, unsigned int i)
 {
 	const struct ctm_tgroup_entry *e = entry(r, i);
+	bool orphan = e->ppid == 1 && !e->via;		/* the keeper is the leader's parent, too */
 	__s32 pid = e->pid;
 	struct clone_args args = {
 		.flags = (orphan ? CLONE_PARENT : 0) | (e->shares & CTM_SHARES_FILES ? CLONE_FILES : 0) |
@@ -119,17 +135,17 @@ static void member_clone(struct restore *r, unsigned int i, bool orphan)
 	stack_jump(r->stack, member_start, r);
 }
 
-/* also those whose parent is the keeper: that is the leader's, too */
-static void children_clone(struct restore *r)
+/* is it in the session that we have left, or has it left that itself? */
+static bool is_early(const struct restore *r, const struct ctm_tgroup_entry *e)
 {
-	unsigned int i;
+	return (e->ppid == 1 && !e->via) || (e->sid != entry(r, r->me)->sid && e->sid != e->pid);
+}
 
-	for (i = 1; !r->me && i < r->tree->members; i++)
-		if (entry(r, i)->ppid == 1)
-			member_clone(r, i, true);
-	for (i = 1; i < r->tree->members; i++)
-		if (is_own_child(r, i))
-			member_clone(r, i, false);
+static void children_clone(struct restore *r, bool early)
+{
+	for (unsigned int i = r->me + 1; i < r->tree->members; i++)
+		if (is_ours_to_make(r, i) && is_early(r, entry(r, i)) == early)
+			member_clone(r, i);
 }
 
 /* as @status says, without a core file: the keeper lets none be written */
@@ -146,14 +162,14 @@ static __attribute__((noreturn)) void end_as(struct restore *r, __u32 status)
 }
 
 /* Those that are to be zombies are; that they ended is no news to anybody. */
-static void children_await(struct restore *r)
+static void children_await(struct restore *r, bool adopted)
 {
 	__u64 news = 0, now[2] = { 0, 0 };
 
-	for (unsigned int i = 1; i < r->tree->members; i++) {
+	for (unsigned int i = r->me + 1; i < r->tree->members; i++) {
 		const struct ctm_tgroup_entry *e = entry(r, i);
 
-		if (e->kind == CTM_TGROUP_LIVE || !is_own_child(r, i))
+		if (e->kind == CTM_TGROUP_LIVE || e->ppid != r->pid || !!e->via != adopted)
 			continue;
 		if (e->exit_signal)
 			news |= 1ull << (e->exit_signal - 1);
@@ -165,6 +181,15 @@ static void children_await(struct restore *r)
 		;
 }
 
+/* Those that made orphans have ended when all have awaited their children. */
+static void adoptions_await(struct restore *r)
+{
+	meet(r, &r->sync->adopted);
+	if (SYS(getppid) != entry(r, r->me)->ppid)
+		restore_fail(r, EBADMSG, "process %u: not adopted by its parent", r->pid);
+	children_await(r, true);
+}
+
 /* Return: it is one that goes on, and all others are there */
 static bool become(struct restore *r)
 {
@@ -173,21 +198,27 @@ static bool become(struct restore *r)
 	r->pid = e->pid;
 	r->threads = e->nthreads;
 	r->table = table_last(r);
+	if (any_adopted(r, r->pid))	/* until task_finish() */
+		restore_must(r, sys_prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0), "child subreaper");
+	children_clone(r, true);
 	if (e->sid == e->pid) {
 		restore_must(r, SYS(setsid), "session %u", e->sid);
 		ptys_control(r);
 	} else if (e->pgid == e->pid) {
 		restore_must(r, SYS(setpgid, 0, 0), "process group %u", e->pgid);
 	}
-	children_clone(r);
+	children_clone(r, false);
 	meet(r, &r->sync->made);
 	if (e->pgid != e->pid)
 		restore_must(r, SYS(setpgid, 0, e->pgid), "process group %u", e->pgid);
 	meet(r, &r->sync->joined);
 	ptys_foreground(r);
-	if (e->kind == CTM_TGROUP_LIVE)
-		children_await(r);
-	return e->kind == CTM_TGROUP_LIVE;
+	if (e->kind != CTM_TGROUP_LIVE)
+		return false;
+	children_await(r, false);
+	if (any_adopted(r, 0))
+		adoptions_await(r);
+	return true;
 }
 
 static void member_start(void *arg)
@@ -195,6 +226,7 @@ static void member_start(void *arg)
 	struct restore *r = arg;
 
 	if (!become(r)) {
+		arrive(r, &r->sync->adopted);
 		arrive(r, &r->sync->whole);
 		end_as(r, entry(r, r->me)->status);
 	}

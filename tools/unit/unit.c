@@ -968,7 +968,7 @@ static void test_image_of_tree(void)
 	expect(is_member(&d, SAMPLE_ZOMBIE, "42      parent 2, group 2, session 1: ended with 3"));
 	expect(is_member(&d, SAMPLE_GRANDCHILD,
 			 "43      parent 41, group 43, session 43: 2 threads, /bin/prg"));
-	expect(is_member(&d, SAMPLE_GHOST, "46      parent 41, group 46, session 1: the number of a group"));
+	expect(is_member(&d, SAMPLE_GHOST, "46      parent 41, group 46, session 1: the number of a group, session or lost parent"));
 	expect(is_json(json_object_array_get_idx(d.members, SAMPLE_GRANDCHILD),
 		       "{\"pid\":43,\"ppid\":41,\"pgid\":43,\"sid\":43,\"kind\":\"live\",\"status\":0,"
 		       "\"threads\":2,\"exe\":\"/bin/prg\",\"areas\":2," TWO_FDS "}"));
