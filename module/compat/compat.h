@@ -369,6 +369,20 @@ static inline bool ctm_sock_passes(const struct sock *sk)
 #endif
 }
 
+#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 13, 0)
+#include <linux/security.h>
+
+/* "lsm: add the lsm_prop data structure", "lsm: use lsm_prop in security_current_getsecid" */
+struct lsm_prop {
+	u32 secid;
+};
+
+static inline void security_task_getlsmprop_obj(struct task_struct *p, struct lsm_prop *prop)
+{
+	security_task_getsecid_obj(p, &prop->secid);
+}
+#endif
+
 /*
  * ---- rfile*.c, deputy.c, term*.c ---------------------------------------------
  */

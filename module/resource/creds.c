@@ -6,6 +6,7 @@
  */
 #include <linux/cred.h>
 #include <linux/fs_struct.h>
+#include <linux/key.h>
 #include <linux/mount.h>
 #include <linux/sched.h>
 #include <linux/sched/task.h>
@@ -107,6 +108,60 @@ static void explain_sandbox(struct ctm_explain_ctx *x)
 		ctm_stop(x, "is in a sandbox (Landlock): cannot move");
 }
 
+static bool same_profile(struct task_struct *a, struct task_struct *b)
+{
+	struct lsm_prop prop[2];
+
+	memset(prop, 0, sizeof(prop));
+	security_task_getlsmprop_obj(a, &prop[0]);
+	security_task_getlsmprop_obj(b, &prop[1]);
+	return !memcmp(&prop[0], &prop[1], sizeof(prop[0]));
+}
+
+#ifdef CONFIG_KEYS
+/* a user's keyrings are the node's, as its files are */
+static bool holds_keys(const struct key *ring)
+{
+	return ring && !test_bit(KEY_FLAG_UID_KEYRING, &ring->flags) && READ_ONCE(ring->keys.nr_leaves_on_tree);
+}
+
+static bool has_own_keys(const struct cred *cred, const struct cred *keeper, bool fork)
+{
+	if (!fork && (holds_keys(cred->thread_keyring) || holds_keys(cred->process_keyring)))
+		return true;
+	return cred->session_keyring != keeper->session_keyring && holds_keys(cred->session_keyring);
+}
+#else
+static bool has_own_keys(const struct cred *cred, const struct cred *keeper, bool fork)
+{
+	return false;
+}
+#endif
+
+/*
+ * Where it lands it gets the keeper's profile and keyrings.  With a profile of its own a move would
+ * set it free, and keys it would miss.
+ */
+static void explain_beside_keeper(struct ctm_explain_ctx *x)
+{
+	struct task_struct *keeper, *t;
+	bool confined = false, keys = false;
+
+	rcu_read_lock();
+	keeper = ctm_keeper_rcu(x->top);
+	for_each_thread(x->leader, t) {
+		if (!keeper || t->flags & PF_EXITING || (x->fork && t != x->leader))
+			continue;
+		confined = confined || !same_profile(t, keeper);
+		keys = keys || has_own_keys(__task_cred(t), __task_cred(keeper), x->fork);
+	}
+	rcu_read_unlock();
+	if (confined)
+		ctm_stop(x, "is confined by a profile of its own (AppArmor, SELinux): cannot move");
+	if (keys)
+		ctm_stop(x, "has keys in a keyring of its own (keyctl): cannot move");
+}
+
 /* whoever has become somebody else than the leader would need credentials of his own */
 static void explain_member(struct ctm_explain_ctx *x, const struct cred *cred)
 {
@@ -131,6 +186,7 @@ void ctm_explain_creds(struct ctm_explain_ctx *x)
 	if (x->leader != x->top)
 		explain_member(x, cred);
 	explain_sandbox(x);
+	explain_beside_keeper(x);
 	put_cred(cred);
 }
 

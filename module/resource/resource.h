@@ -107,6 +107,8 @@ struct ctm_tgroup *ctm_tgroups_table(const struct ctm_tgroups *tree, struct ctm_
  * Return: as ctm_areas_get()
  */
 int ctm_tgroups_areas(struct ctm_tgroups *tree, bool still);
+/** ctm_keeper_rcu() - PID 1 of @t, which has what the node gives to all; NULL: one has ended.  Under RCU */
+struct task_struct *ctm_keeper_rcu(struct task_struct *t);
 void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree);
 int ctm_capture_tree(struct ctm_capture *c);
 int ctm_capture_next(struct ctm_capture *c);

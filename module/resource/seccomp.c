@@ -11,7 +11,6 @@
  * it has none any more.
  */
 #include <linux/filter.h>
-#include <linux/pid_namespace.h>
 #include <linux/seccomp.h>
 
 #include "../compat/compat.h"
@@ -43,12 +42,10 @@ static const struct filter *latest(const struct task_struct *t)
 static int own_filters(struct task_struct *t)
 {
 	int n = atomic_read(&t->seccomp.filter_count);
-	struct pid_namespace *ns;
 	struct task_struct *keeper;
 
 	rcu_read_lock();
-	ns = n ? task_active_pid_ns(t) : NULL;
-	keeper = ns ? pid_task(find_pid_ns(1, ns), PIDTYPE_PID) : NULL;
+	keeper = n ? ctm_keeper_rcu(t) : NULL;
 	if (keeper)
 		n -= atomic_read(&keeper->seccomp.filter_count);
 	rcu_read_unlock();

@@ -399,6 +399,13 @@ struct ctm_tgroup *ctm_tgroups_table(const struct ctm_tgroups *tree, struct ctm_
 	return last;
 }
 
+struct task_struct *ctm_keeper_rcu(struct task_struct *t)
+{
+	struct pid_namespace *ns = task_active_pid_ns(t);
+
+	return ns ? pid_task(find_pid_ns(KEEPER, ns), PIDTYPE_PID) : NULL;
+}
+
 int ctm_tgroups_areas(struct ctm_tgroups *tree, bool still)
 {
 	struct ctm_tgroup *m;

@@ -13,6 +13,7 @@
 #include <linux/bpf.h>
 #include <linux/filter.h>
 #include <linux/io_uring.h>
+#include <linux/keyctl.h>
 #include <linux/perf_event.h>
 #include <linux/seccomp.h>
 #include <linux/userfaultfd.h>
@@ -29,6 +30,7 @@
 #include <sys/sem.h>
 #include <sys/shm.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
@@ -179,6 +181,24 @@ static void do_landlock(void)
 	MUST(!syscall(446 /* landlock_restrict_self */, fd, 0) && !close(fd));
 }
 
+/* A new namespace of AppArmor has a profile, though no policy is loaded. */
+static void do_apparmor(void)
+{
+	static const char change[] = "changeprofile :refuse:unconfined";
+	int fd;
+
+	if (mkdir("/sys/kernel/security/apparmor/policy/namespaces/refuse", 0755) && errno != EEXIST)
+		cannot("AppArmor");
+	fd = open("/proc/self/attr/apparmor/current", O_WRONLY);
+	MUST(fd >= 0 && write(fd, change, strlen(change)) > 0 && !close(fd));
+}
+
+static void do_keys(void)
+{
+	if (syscall(SYS_add_key, "user", "refuse", "secret", 6, KEY_SPEC_PROCESS_KEYRING) < 0)
+		cannot("add_key");
+}
+
 static void do_ldt(void)
 {
 	struct user_desc d = { .entry_number = 0, .base_addr = 0, .limit = 0xfffff,
@@ -326,6 +346,8 @@ static const struct {
 	{ "dispatch", do_dispatch, "system calls itself" },
 	{ "seccomp", do_seccomp, "seccomp filter that asks a supervisor" },
 	{ "landlock", do_landlock, "Landlock" },
+	{ "apparmor", do_apparmor, "AppArmor" },
+	{ "keys", do_keys, "keyring of its own" },
 	{ "ldt", do_ldt, "modify_ldt" },
 	{ "shm", do_shm, "SYSV|SysV|System V" },
 	{ "sem", do_sem, "semaphores of the node" },

@@ -275,6 +275,7 @@ static void mount_system(void)
 	try_mount("cgroup2", "/sys/fs/cgroup", safe | MS_NOEXEC, NULL);
 	try_mount("bpf", "/sys/fs/bpf", safe | MS_NOEXEC, "mode=700");
 	try_mount("debugfs", "/sys/kernel/debug", safe | MS_NOEXEC, NULL);
+	try_mount("securityfs", "/sys/kernel/security", safe | MS_NOEXEC, NULL);
 	try_mount("tracefs", "/sys/kernel/tracing", safe | MS_NOEXEC, NULL);
 	if (!readable("/root"))
 		try_mount("tmpfs", "/root", safe, "mode=0700");
