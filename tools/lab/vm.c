@@ -137,7 +137,8 @@ static void device_args(struct args *a, const struct node *n, int agent_fd, int 
 {
 	arg(a, "-chardev");
 	arg(a, "socket,id=agent,fd=%d", agent_fd);
-	arg2(a, "-device", "virtio-serial-pci");
+	/* each port has two descriptors, all of which QEMU polls whenever anything happens; 31 by default */
+	arg2(a, "-device", "virtio-serial-pci,max_ports=2");
 	arg2(a, "-device", "virtserialport,chardev=agent,name=lab.agent");
 	arg(a, "-netdev");
 	arg(a, "stream,id=net,server=off,addr.type=fd,addr.str=%d", net_fd);
