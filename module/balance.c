@@ -259,7 +259,7 @@ static bool take_cpu(struct ctm_process *p, void *arg)
 	return true;
 }
 
-/* from the work that measures the load */
+/* from the thread that measures the load */
 static void on_sample(const struct ctm_load *now)
 {
 	u64 ns = ktime_get_ns(), span = ns - last_sample;

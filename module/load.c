@@ -2,8 +2,8 @@
 /*
  * load.c - how busy this node is
  *
- * A work of its own measures every CTM_LOAD_MS.  The last sample is covered by
- * sample_lock; what the measurement itself remembers belongs to that work.
+ * A thread of its own measures every CTM_LOAD_MS.  The last sample is covered by
+ * sample_lock; what the measurement itself remembers belongs to that thread.
  *
  * How many tasks want a CPU is told by the kernel in /proc/loadavg only: what counts
  * them is not exported, and to look at all tasks ten times a second is too dear.
@@ -12,16 +12,16 @@
  * counted by themselves.
  */
 #include <linux/cpumask.h>
-#include <linux/delay.h>
 #include <linux/fs.h>
+#include <linux/hrtimer.h>
 #include <linux/kernel_stat.h>
+#include <linux/kthread.h>
 #include <linux/math64.h>
 #include <linux/mm.h>
 #include <linux/mutex.h>
 #include <linux/random.h>
 #include <linux/spinlock.h>
 #include <linux/tick.h>
-#include <linux/workqueue.h>
 #include "load.h"
 #include "net/peers.h"
 #include "process.h"
@@ -29,6 +29,7 @@
 #define PERCENT		1000u
 #define FULL		(90u * PERCENT)
 #define OTHERS_WEIGHT	16u		/* samples that the average of the others goes over */
+#define JITTER_US	4096u
 
 static DEFINE_SPINLOCK(sample_lock);
 static struct ctm_load sample;
@@ -36,11 +37,8 @@ static struct ctm_load sample;
 static DEFINE_MUTEX(listener_lock);
 static void (*listener)(const struct ctm_load *now);
 
-static void measure(struct work_struct *work);
-static DECLARE_DELAYED_WORK(measure_work, measure);
-static struct workqueue_struct *load_wq;
-static unsigned long next_sample;	/* jiffies; the work's */
-static struct file *loadavg;		/* the work's; NULL: not to be had */
+static struct task_struct *measurer;
+static struct file *loadavg;		/* the measurer's; NULL: not to be had */
 
 u64 ctm_load_busy_ns(void)
 {
@@ -158,27 +156,36 @@ static void take_sample(void)
 	spin_unlock(&sample_lock);
 }
 
-static void measure(struct work_struct *work)
+/*
+ * Until @due and a little longer, to no particular tick: with one wakes whatever else has waited for it,
+ * and would count as runnable.
+ */
+static void sleep_past(ktime_t due)
 {
+	ktime_t until = ktime_add_us(due, get_random_u32() % JITTER_US);
+
+	set_current_state(TASK_IDLE);
+	schedule_hrtimeout(&until, HRTIMER_MODE_ABS);
+}
+
+static int measure(void *unused)
+{
+	ktime_t due = ktime_get();
 	struct ctm_load now;
 
-	/*
-	 * A timer woke us, and in the same moment whatever else waited for that tick:
-	 * look a little later, at no particular one.
-	 */
-	usleep_range(500, 500 + get_random_u32() % 4096);
-	take_sample();
-	ctm_load_get(&now);
-	mutex_lock(&listener_lock);
-	if (listener)
-		listener(&now);
-	mutex_unlock(&listener_lock);
-
-	/* every 100 ms, not 100 ms after the last; but what was missed stays missed */
-	next_sample += msecs_to_jiffies(CTM_LOAD_MS);
-	if (time_before_eq(next_sample, jiffies))
-		next_sample = jiffies + 1;
-	queue_delayed_work(load_wq, &measure_work, next_sample - jiffies);
+	for (;;) {
+		/* every 100 ms, not 100 ms after the last; but what was missed stays missed */
+		due = max(ktime_add_ms(due, CTM_LOAD_MS), ktime_add_us(ktime_get(), JITTER_US));
+		sleep_past(due);
+		if (kthread_should_stop())
+			return 0;
+		take_sample();
+		ctm_load_get(&now);
+		mutex_lock(&listener_lock);
+		if (listener)
+			listener(&now);
+		mutex_unlock(&listener_lock);
+	}
 }
 
 void ctm_load_get(struct ctm_load *out)
@@ -197,19 +204,19 @@ void ctm_load_on_sample(void (*fn)(const struct ctm_load *now))
 
 int ctm_load_init(void)
 {
-	load_wq = alloc_ordered_workqueue("ctm_load", 0);
-	if (!load_wq)
-		return -ENOMEM;
+	struct task_struct *t = kthread_create(measure, NULL, "ctm_load");
+
+	if (IS_ERR(t))
+		return PTR_ERR(t);
 	take_sample();			/* nobody is to find an empty one */
-	next_sample = jiffies;
-	queue_delayed_work(load_wq, &measure_work, msecs_to_jiffies(CTM_LOAD_MS));
+	measurer = t;
+	wake_up_process(t);
 	return 0;
 }
 
 void ctm_load_exit(void)
 {
-	cancel_delayed_work_sync(&measure_work);
-	destroy_workqueue(load_wq);
+	kthread_stop(measurer);
 	if (loadavg)
 		filp_close(loadavg, NULL);
 }
