@@ -213,6 +213,20 @@ test_checkpoint_disk_full() {
 	stop
 }
 
+# Onto a file system that a user has mounted the module does not write itself: the image comes by way of its memory.
+test_checkpoint_on_users() {
+	local told=$SHARED/mounted.$count holder
+
+	as n1 unshare -Urm sh -c 'mount -t tmpfs none /var/tmp && echo $$ >"$0" &&
+		while [ -e "$0" ]; do sleep 0.5; done' "$told" &
+	holder=$!
+	says "$told" . && start counter && IMAGE=/proc/$(<"$(here "$told")")/root/var/tmp/image &&
+		as n1 "$ctl" checkpoint "$GPID" "$IMAGE" && put_down && bring_back n1 && stop
+	local status=$?
+	rm -f "$(here "$told")"
+	wait $holder && return $status
+}
+
 # spoil FILE PYTHON: f is its content, a bytearray
 spoil() {
 	python3 -c 'import struct, sys
@@ -419,6 +433,7 @@ checkpoint_tests() {
 	more "restored with its log" test_restored_log
 	$brief || add "checkpoint refuses" test_checkpoint_refuses
 	$brief || add "checkpoint: the disk is full" test_checkpoint_disk_full
+	$brief || add "checkpoint on a user's file system" test_checkpoint_on_users
 	more "checkpoint that is too large" test_checkpoint_too_large
 	$brief || add "restore refuses a spoilt image" test_image_spoilt
 	add "restore refuses a hostile image" test_image_hostile
