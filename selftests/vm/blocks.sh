@@ -188,7 +188,7 @@ test_blocks_list() {
 		random_file n1 block3 1 && three=$NAME || return
 	as n1 "$ctl" put --copies 8 /tmp/block1 >/dev/null 2>&1 && USER=daemon as n2 sh -c 'exec "$0" put --copies 1 -' "$ctl" >/dev/null || return
 	GPID=$(as n1 "$ctl" run -d -- sh -c '"$0" put --family --copies 8 /tmp/block2 /tmp/block3 >"$1.put"
-		while [ ! -e "$1" ]; do :; done' "$ctl" "$SHARED/list.$count") || return
+		while [ ! -e "$1" ]; do sleep 0.5; done' "$ctl" "$SHARED/list.$count") || return
 	says "$SHARED/list.$count.put" "$three" && USER=root as n2 "$ctl" pin --copies 8 "$two" || return
 	want=$(printf '%s\n' "$one 70000 $all - $nobody" "$two 5000 $all $GPID 0" "$three 1 $all $GPID -" | sort)
 	lists "what nobody may read, on n1" "$want" listed n1 nobody && lists "the same on n2" "$want" listed n2 nobody &&
@@ -237,7 +237,7 @@ test_blocks_family() {
 
 	random_file n1 block1 70000 && one=$NAME && random_file n1 block2 5000 && two=$NAME || return
 	GPID=$(as n1 "$ctl" run -d -- sh -c '"$0" put --family /tmp/block1 /tmp/block2 >"$1.put"
-		while [ ! -e "$1" ]; do :; done' "$ctl" "$SHARED/family.$count") || return
+		while [ ! -e "$1" ]; do sleep 0.5; done' "$ctl" "$SHARED/family.$count") || return
 	says "$SHARED/family.$count.put" "$two" || return
 	# elsewhere, too, it may read them, and so may its user
 	move n2 && same "${NODES[-1]}" "$one" /tmp/block1 && as n1 "$ctl" pin "$two" || return

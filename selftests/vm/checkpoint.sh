@@ -131,13 +131,8 @@ on_terminal() {
 
 # Its terminal comes back on another one; without one it does not.
 test_restored_terminal() {
-	local i
-
-	on_terminal "$ctl" run -- "$bin/counter" "$SHARED/tty.$count.stop" >"$work/tty.first" &
-	for ((i = 0; i < 300 * SLOW; i++)); do
-		! grep -q ^ready "$work/tty.first" || break
-		sleep 0.1
-	done
+	on_terminal "$ctl" run -- "$bin/counter" "$SHARED/tty.$count.stop" >"$(here "$SHARED/tty.$count.first")" &
+	says "$SHARED/tty.$count.first" ready || return		# behind the echo of the end of its input
 	GPID=$(ctl n1 ps | awk '/counter/ { print $1 }')
 	keep && put_down || return
 	wait
@@ -145,7 +140,7 @@ test_restored_terminal() {
 	(sleep 4; touch "$(here "$SHARED/tty.$count.stop")") &
 	on_terminal "$ctl" restore "$IMAGE" >"$work/tty.second" || { cat "$work/tty.second"; return 1; }
 	grep -q '^PASS' "$work/tty.second" && return
-	cat "$work/tty.first" "$work/tty.second"
+	cat "$(here "$SHARED/tty.$count.first")" "$work/tty.second"
 	return 1
 }
 

@@ -20,7 +20,7 @@ test_homefs() {
 	on n1 sh -c 'umask 022 && mkdir -m 777 "$0" && mkdir "$0/roots" && cd "$0" && touch secret && chmod 600 secret &&
 		printf "#!/bin/sh\nread -r line <kept.\$1; echo \"\$line \$(id -u)\"\n" >tool && chmod 755 tool &&
 		touch victim.1 victim.2 victim.3 && mkdir -m 777 many.1 many.2 many.3 && touch many.1/one &&
-		cd many.2 && seq -f "%0100g" 900 | xargs touch' "$dir" || return
+		cd many.2 && seq -f "%0255g" 400 | xargs touch' "$dir" || return
 	GPID=$(as n1 "$ctl" run -d --home-fs -- sh -c 'exec python3 "$1" "$0" >"$0/said" 2>&1' \
 		"$dir" "$top/selftests/vm/homefs.py") || return
 	move n2 && homefs_step 1 && move "${NODES[-1]}" && homefs_step 2 && move n1 && homefs_step 3 || return

@@ -158,8 +158,8 @@ test_map() {
 test_wordcount_crash() {
 	local last=${NODES[-1]} runner status=0
 
-	text_file text 60000000 || return
-	(counts --workers 60 -v; echo "status $?") >"$work/counted" 2>&1 &
+	text_file text 30000000 || return
+	(counts --chunk 512K --workers 60 -v; echo "status $?") >"$work/counted" 2>&1 &
 	runner=$!
 	until_members 20 || status=1
 	lab crash "$last"
