@@ -232,6 +232,8 @@ static void choose(const struct ctm_po_load *self)
 		departure = (struct ctm_departure){
 			.target = v.peers[m.peer].id,
 			.cluster = m.cause != CTM_PO_DRAIN,
+			/* a drain has no time for a second attempt, and the valve is to need no third */
+			.frozen = m.cause == CTM_PO_DRAIN || leaving->cooling.failed,
 			.ended = ended,
 		};
 		started = false;

@@ -1369,7 +1369,8 @@ int ctm_depart(struct ctm_process *p, const struct ctm_departure *d)
 		return PTR_ERR(j);
 	j->cluster = d->cluster;
 	/* one attempt: with children, who come and go, it begins as the last one does elsewhere */
-	j->late = !list_empty(&j->leader->children);
+	j->late = d->frozen || !list_empty(&j->leader->children);
+	j->cap.may_retry = !j->late;	/* by the caller, frozen */
 	err = ctm_peer_by_id(d->target, &j->target);
 	if (!err)
 		err = enter(j);

@@ -21,6 +21,8 @@ int ctm_explain(struct ctm_explain *arg);
  * struct ctm_departure - a move that no caller waits for
  * @cluster: the cluster decided it, not an operator: it takes one of the TTL, and the
  *           destination may have enough
+ * @frozen:  it stands still from before the OFFER on: a longer downtime, but nothing that it does
+ *           meanwhile can spoil the attempt.  Without it, a file that it opens meanwhile does
  * @ended:   called once, in a worker, when the outcome is known or it is in limbo
  *           (@err -EINPROGRESS); @refused: the destination said no.  @why: text, on an
  *           error.  It may sleep
@@ -28,6 +30,7 @@ int ctm_explain(struct ctm_explain *arg);
 struct ctm_departure {
 	u32 target;
 	bool cluster;
+	bool frozen;
 	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);
 };
 /**

@@ -351,6 +351,32 @@ test_reload_under_load() {
 	alive_again "$last"
 }
 
+# ---- files that are opened on the way ----
+
+# restless COMMAND...: sends away one that opens file after file, which all nodes have: none of them stays at home.
+restless() {
+	local stem=$SHARED/restless.$count status=0
+
+	GPID=$(as n1 "$ctl" run -d -- bash -c 'while read -r host </proc/sys/kernel/hostname && [ $host = n1 ]; do
+			eval "exec $((10 + ++i % 20))>>$0.$i"
+			((i != 20)) || echo ready >"$0.ready"
+		done; echo "$host" >"$0.left"; exec sleep 900' "$stem") || return
+	says "$stem.ready" ready && "$@" && says "$stem.left" . && as n1 "$ctl" explain "$GPID" >"$work/said" &&
+		! grep '^home: fd [12][0-9] ' "$work/said" || status=1
+	as n1 "$ctl" kill -s KILL "$GPID" && return $status
+}
+
+drained() {
+	local status=0
+
+	LIMIT=120 ctl n1 drain || status=$?
+	ctl n1 drain off && return $status
+}
+
+crowded_out() {
+	GPIDS=("$(as n1 "$ctl" run -d --pin -- sh -c 'while :; do :; done')") && says "$stem.left" . && end_all
+}
+
 balance_tests() {
 	$brief || add "settings of the valve" test_settings
 	add "ticks from ftrace and from timers" test_ticks
@@ -360,6 +386,8 @@ balance_tests() {
 	$brief || add "balance: memory pressure" test_memory_pressure
 	$brief || add "drain" test_drain
 	$brief || add "drain of one that nobody takes" test_drain_refused
+	$brief || add "drain of one that opens file after file" restless drained
+	$brief || add "balance: one that opens file after file" restless valve_open crowded_out
 	$brief || add "drain at the daemon's end" test_stop_drains
 	$brief || add "module reloaded under load" test_reload_under_load
 }
