@@ -902,7 +902,9 @@ static const char *verdict(bool checkpoint)
 
 static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, char *buf)
 {
-	char *path = ctm_path(file_user_path(o->file), buf);
+	/* what it is called at home is not known here */
+	const char *path = ctm_rfile_handle(o->file) ? "an open file of its home" :
+						       ctm_path(file_user_path(o->file), buf);
 
 	if (IS_ERR(path))
 		path = "?";
