@@ -412,7 +412,7 @@ checkpoint_tests() {
 		some "$p" threads threads signals timers files pipes memory && add "restored: $p" test_restored "$p"
 	done
 	more "restored: counter.static" test_restored counter.static
-	add "restored: a tree" test_restored tree zombies,groups,stopped,orphan=1,threads,many=6
+	add "restored: a tree" test_restored tree zombies,groups,daemons,stopped,orphan=1,threads,many=6
 	$brief || add "restored: a tree that shares" test_restored shares pipes,sockets,events,offset,memory,proc
 	$brief || add "restored: seccomp filters" test_restored_filters
 	more "restored: terminals" test_restored shares terminals
