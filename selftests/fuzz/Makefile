@@ -29,9 +29,15 @@ $(out)/seeds: seeds.c $(sources) $(headers)
 	@mkdir -p $(out)
 	$(CC) $(CPPFLAGS) $(warn) -o $@ seeds.c $(sources)
 
-$(out)/%: %.c plain.c $(sources) $(headers)
-	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) $(warn) $(sanitize) -o $@ $< plain.c $(sources)
+# what all fuzzers have
+objects := $(addprefix $(out)/obj/,$(notdir $(sources:.c=.o)))
+
+$(objects): $(out)/obj/%.o: $(core)/%.c $(headers)
+	@mkdir -p $(@D)
+	$(CC) $(CPPFLAGS) $(warn) $(sanitize) -c -o $@ $<
+
+$(out)/%: %.c plain.c $(objects) $(headers)
+	$(CC) $(CPPFLAGS) $(warn) $(sanitize) -o $@ $< plain.c $(objects)
 
 $(out)/cut: cut.c $(top)/tools/lib/imagefile.c $(core)/image.c $(headers)
 	@mkdir -p $(out)
