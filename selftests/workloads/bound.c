@@ -146,8 +146,7 @@ int main(int argc, char **argv)
 	close(gone.at.fd);
 	printf(argc > 2 ? "more\n" : "ready\n");
 	fflush(stdout);
-	while (working())
-		pause_ms(20);
+	work_idle();
 
 	for (int i = 0; i < 4; i++) {
 		connections_verify(&servers[i]);

@@ -289,8 +289,7 @@ static int main_left(void)
 		semctl(sem, 0, IPC_RMID);
 	printf("done\n");
 	fflush(stdout);
-	while (working())
-		pause_ms(20);
+	work_idle();
 	return work_end();
 }
 

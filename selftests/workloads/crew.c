@@ -300,8 +300,7 @@ int main(int argc, char **argv)
 	}
 	pthread_barrier_wait(&all);
 	work_ready();
-	while (working())
-		pause_ms(10);
+	work_idle();
 	__atomic_store_n(&over, true, __ATOMIC_RELEASE);
 	pthread_barrier_wait(&all);
 	for (i = 0; i < MEMBERS; i++) {

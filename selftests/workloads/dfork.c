@@ -285,8 +285,7 @@ static void unheard(uint32_t count)
 		fail("made %d: %s", err, call.reason);
 	printf("forked\n");
 	fflush(stdout);
-	while (working())
-		pause_ms(100);
+	work_idle();
 	err = wait_child(0, 0, &w);
 	if (!err || err == -ECHILD)
 		fail("the first wait: %s", strerror(-err));

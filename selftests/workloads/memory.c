@@ -257,8 +257,7 @@ int main(int argc, char **argv)
 	for (i = 0; i < AREAS; i++)
 		area_flags(*areas[i].p + areas[i].off, areas[i].before);
 	work_ready();
-	while (working())
-		pause_ms(20);
+	work_idle();
 	for (i = 0; i < AREAS; i++) {
 		area_flags(*areas[i].p + areas[i].off, now);
 		if (strcmp(now, areas[i].before))

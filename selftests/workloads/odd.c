@@ -130,8 +130,7 @@ static void odd_one(const struct kind *kind)
 		gathered();
 	if (kind->fn != do_session)
 		SURE(getppid() == parent);
-	while (working())
-		pause_ms(20);
+	work_idle();
 }
 
 /* One that shares memory has a stack of its own, and must not fail. */
@@ -181,8 +180,7 @@ static void even_one(const struct kind *kind)
 	} else {
 		gathered();
 	}
-	while (working())
-		pause_ms(20);
+	work_idle();
 	if (!(kind->shared & (CLONE_FILES | CLONE_FS)))
 		SURE(status_of(odd) == 0);
 }
@@ -211,8 +209,7 @@ int main(int argc, char **argv)
 	}
 	gather(2);
 	work_ready();
-	while (working())
-		pause_ms(20);
+	work_idle();
 	SURE(status_of(even) == 0);
 	return work_end();
 }

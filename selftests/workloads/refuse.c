@@ -388,7 +388,7 @@ int main(int argc, char **argv)
 	kinds[i].fn();
 	work_ready();
 	for (; working(); turns++)
-		pause_ms(10);
+		pause_ms(100);
 	VERIFY(turns > 0);
 	return work_end();
 }

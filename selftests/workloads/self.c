@@ -49,7 +49,6 @@ int main(int argc, char **argv)
 	for (i = 2; i < argc; i++)
 		move(fd, argv[i]);
 	VERIFY(ioctl(fd, CTM_IOC_MIGRATE, &m) == -1 && m.reason[0]);
-	while (working())
-		pause_ms(20);
+	work_idle();
 	return work_end();
 }

@@ -178,8 +178,7 @@ static pid_t child(void)
 	MUST(pid >= 0);
 	if (pid)
 		return pid;
-	while (working())
-		pause_ms(50);
+	work_idle();
 	for (i = 0; i < sets; i++)
 		check_set(&temps[i]);
 	_exit(work_failures != 0);

@@ -205,8 +205,7 @@ static int work(void)
 	}
 	pthread_barrier_wait(&start);
 	work_ready();
-	while (working())
-		pause_ms(10);
+	work_idle();
 	__atomic_store_n(&done, true, __ATOMIC_RELEASE);
 	pthread_mutex_lock(&lock);
 	pthread_cond_broadcast(&turn_changed);

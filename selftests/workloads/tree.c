@@ -420,8 +420,7 @@ static void later(int number)
 	SURE(!waitid(P_PID, zombie, &info, WEXITED | WNOWAIT));
 	gather(1);
 	mode_ready();
-	while (working())
-		pause_ms(20);
+	work_idle();
 	fresh = member();
 	if (!fresh) {
 		SURE(getpid() != other && getpid() != zombie);
@@ -586,8 +585,7 @@ static void reaper(int number)
 	SURE(status_of(before) == 0);
 	gather(3);
 	mode_ready();
-	while (working())
-		pause_ms(20);
+	work_idle();
 	SURE(!kill(parent, SIGUSR1) && status_of(parent) == 0);
 	while (wait(&status) > 0)
 		sum += WEXITSTATUS(status);
@@ -880,8 +878,7 @@ static void ring_run(int index)
 	timers_set(index);
 	SOON(ring.turn > 10 && alarms && ticks);
 	gathered();
-	while (working())
-		pause_ms(20);
+	work_idle();
 	i = ring.turn;
 	SOON(ring.turn > i + 10);
 	timers_check(index);
@@ -912,8 +909,7 @@ static void threads(int number)
 	}
 	gather(MEMBERS);
 	mode_ready();
-	while (working())
-		pause_ms(20);
+	work_idle();
 	for (i = 0; i < MEMBERS; i++)
 		SURE(status_of(pid[i]) == 0);
 }
@@ -950,8 +946,7 @@ static int node(int i, int n, const int *gate, pid_t parent)
 	} else {
 		gather(n - 1);
 		mode_ready();
-		while (working())
-			pause_ms(20);
+		work_idle();
 		close(gate[1]);
 	}
 	while (child--) {
@@ -1014,8 +1009,7 @@ static int held(int mib)
 	}
 	gather(MEMBERS);
 	mode_ready();
-	while (working())
-		pause_ms(20);
+	work_idle();
 	for (i = 0; i < MEMBERS; i++) {
 		status = status_of(pid[i]);
 		if (i == 1 && WIFSIGNALED(status))
@@ -1072,8 +1066,7 @@ static void leaves(int number)
 	}
 	gather(MEMBERS);
 	mode_ready();
-	while (working())
-		pause_ms(20);
+	work_idle();
 	_exit(3);
 }
 
@@ -1086,8 +1079,7 @@ static void heir(void)
 	sigfillset(&set);
 	SURE(!sigprocmask(SIG_BLOCK, &set, NULL) && !prctl(PR_SET_PDEATHSIG, SIGUSR2));
 	gathered();
-	while (working())
-		pause_ms(50);
+	work_idle();
 	SURE(!sigpending(&set) && !sigismember(&set, SIGHUP) && sigisemptyset(&set));
 }
 

@@ -136,8 +136,7 @@ __attribute__((unused))
 static void mode_idle(void)
 {
 	mode_ready();
-	while (working())
-		pause_ms(20);
+	work_idle();
 }
 
 /* ---- modes ---- */

@@ -50,8 +50,7 @@ int main(int argc, char **argv)
 	skip_number();
 	printf("more\n");
 	fflush(stdout);
-	while (working())
-		pause_ms(20);
+	work_idle();
 
 	VERIFY(hears(0, 0, NULL));
 	VERIFY(!mkdir("sub dir/new", 0700) && !rmdir("sub dir/new") && hears(2, IN_CREATE | IN_ISDIR, "new"));

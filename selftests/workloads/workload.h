@@ -108,6 +108,14 @@ static bool working(void)
 	return access(work_stop, F_OK) != 0;
 }
 
+/* Until it is to stop.  Each look at a shared file takes an emulated node a millisecond or two. */
+__attribute__((unused))
+static void work_idle(void)
+{
+	while (working())
+		pause_ms(100);
+}
+
 __attribute__((unused))
 static int work_end(void)
 {
