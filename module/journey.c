@@ -267,12 +267,17 @@ static int serve_consent(u32 from, const void *req, size_t len, void *resp, size
 static int ask_home(struct journey *j, u32 target)
 {
 	struct consent_call c = { .gpid = j->p->gpid, .epoch = j->p->epoch, .target = target };
+	u32 home = CTM_GPID_NODE(c.gpid);
 	size_t none = 0;
+	int err;
 
 	if (ctm_process_is_home(j->p))
 		return consent_of_home(j->p, target, ctm_node_id());
-	return ctm_call(CTM_GPID_NODE(c.gpid), CTM_CALL_CONSENT, &c, sizeof(c), NULL, &none,
-			CONSENT_MS);
+	err = ctm_call(home, CTM_CALL_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
+	/* home may be the one who is behind: word of a recovery gets there when it can.  An old copy's it refuses */
+	if (err == -ESTALE && !ctm_process_tell_home(j->p))
+		err = ctm_call(home, CTM_CALL_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
+	return err;
 }
 
 static void do_ask_home(struct journey *j)
