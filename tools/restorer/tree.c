@@ -135,7 +135,7 @@ static void member_clone(struct restore *r, unsigned int i)
 	stack_jump(r->stack, member_start, r);
 }
 
-/* is it in the session that we have left, or has it left that itself? */
+/* is it cloned before our setsid(2): one of the keeper, or a child that we have left in our old session? */
 static bool is_early(const struct restore *r, const struct ctm_tgroup_entry *e)
 {
 	return (e->ppid == 1 && !e->via) || (e->sid != entry(r, r->me)->sid && e->sid != e->pid);
