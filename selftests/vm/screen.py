@@ -147,10 +147,9 @@ class Htop:
         screen.shows("F1Help")
 
     def sized(self, screen, rows):
-        end = time.monotonic() + SLOW
-        while "F1Help" not in screen.text().split("\n")[rows - 1]:
-            assert time.monotonic() < end, screen.text()
-            time.sleep(.2)
+        # The keys alone say nothing: tmux puts them on the last line of a window that shrinks,
+        # and drops the meters.  Only htop, having seen the size, draws these again.
+        screen.shows(r"\A(?=(?s:.*)Mem\[)(.*\n){%d}F1Help" % (rows - 1))
 
     def quit(self, screen):
         screen.keys("F10")
