@@ -6,7 +6,7 @@ top := ../..
 core := $(top)/module/core
 out := $(top)/build/selftests/unit
 
-CFLAGS := -std=gnu11 -O2 -g -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers \
+CFLAGS := -std=gnu11 -O1 -g -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers \
 	-fsanitize=address,undefined -fno-sanitize-recover=all
 CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 
@@ -15,24 +15,28 @@ tool-tests := words inc imagefile imageblocks chunked
 tests := call image handoff frame replay wire rwire sim policy signal ttl member place
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
 
-call-core := call.c
-image-core := image.c
-handoff-core := handoff.c image.c
-frame-core := handoff.c image.c
-replay-core := replay.c
-signal-core := signal.c
-ttl-core := ttl.c
+call-core := call.o
+image-core := image.o
+handoff-core := handoff.o image.o
+frame-core := handoff.o image.o
+replay-core := replay.o
+signal-core := signal.o
+ttl-core := ttl.o
 wire-core :=
-member-core := member.c
+member-core := member.o
 rwire-core :=
-sim-core := handoff.c image.c
-policy-core := policy.c
-place-core := place.c
+sim-core := handoff.o image.o
+policy-core := policy.o
+place-core := place.o
 
 .SECONDEXPANSION:
-$(out)/%: %.c $$(addprefix $(core)/,$$(%-core)) $(wildcard *.h ../*.h $(core)/*.h)
+$(out)/%: %.c $$(addprefix $(out)/core/,$$(%-core)) $(wildcard *.h ../*.h $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $(filter %.c,$^)
+	$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $(filter %.c %.o,$^)
+
+$(addprefix $(out)/core/,$(notdir $(patsubst %.c,%.o,$(wildcard $(core)/*.c)))): $(out)/core/%.o: $(core)/%.c $(wildcard $(core)/*.h)
+	@mkdir -p $(@D)
+	$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
 
 $(out)/words.o: $(top)/tools/wordcount/words.asm
 	@mkdir -p $(out)
@@ -41,16 +45,16 @@ $(out)/words.o: $(top)/tools/wordcount/words.asm
 $(out)/words: words.c $(top)/tools/wordcount/words.c $(out)/words.o $(top)/tools/wordcount/words.h random.h ../ktap.h
 	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
-image-file := $(addprefix $(top)/tools/lib/,imagefile.c) $(core)/image.c
+image-file := $(addprefix $(top)/tools/lib/,imagefile.c) $(out)/core/image.o
 $(out)/imagefile: imagefile.c $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../*.h $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c,$^)
+	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
 # core/signal.h is not <signal.h>
 image-blocks := $(addprefix $(top)/tools/lib/,imageblocks.c blocks.c blake2s.c)
 $(out)/imageblocks: imageblocks.c $(image-blocks) $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../*.h $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) $(filter-out -I$(core),$(CPPFLAGS)) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c,$^)
+	$(CC) $(filter-out -I$(core),$(CPPFLAGS)) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
 $(out)/inc.o: inc.asm $(top)/tools/lib/continuum.inc
 	@mkdir -p $(out)
@@ -88,8 +92,8 @@ list:
 sim: $(out)/sim-fast
 	$(out)/sim-fast -n $(or $(HANDOFFS),1000000)
 
-$(out)/sim-fast: sim.c $(addprefix $(core)/,$(sim-core)) $(wildcard *.h ../*.h $(core)/*.h)
+$(out)/sim-fast: sim.c $(addprefix $(core)/,$(sim-core:.o=.c)) $(wildcard *.h ../*.h $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) $(filter-out -fsanitize=% -fno-sanitize%,$(CFLAGS)) -o $@ $(filter %.c,$^)
+	$(CC) $(CPPFLAGS) $(filter-out -fsanitize=% -fno-sanitize%,$(CFLAGS)) -O2 -o $@ $(filter %.c,$^)
 
 .PHONY: all run clean list sim
