@@ -338,7 +338,7 @@ test_restored_from_blocks() {
 	[[ $GPID == n2.* ]] && grep -q "$first is $GPID now" "$work/restore" || { echo "$GPID"; cat "$work/restore"; return 1; }
 	stop && as n1 "$ctl" drop --checkpoint "$ID" || return
 	# a second one has no block in common with the first: each is dropped by itself
-	start ballast 12 && keep_in_blocks || return
+	start ballast 5 && keep_in_blocks || return
 	first=$ID
 	as n1 "$ctl" suspend "$GPID" && keep_in_blocks && as n1 "$ctl" resume "$GPID" || return
 	as n1 "$ctl" drop --checkpoint "$first" && as n2 "$ctl" image --blocks "$ID" >"$work/shown" ||

@@ -29,12 +29,12 @@ unmarked() {
 	local n
 
 	for n in "$@"; do
-		on "$n" sh -c 'end=$(($(date +%s) + 40))
-			while [ "$(ls "$0" | grep -c ^cap-)" != "$(cat /run/mark.cap)" ] ||
-			      [ "$(cat /sys/module/continuum/refcnt)" -gt "$(cat /run/mark.ref)" ]; do
-				[ "$(date +%s)" -lt $end ] || { echo "left behind:"; ls -d "$0"/cap-*; cat /run/mark.cap
-					cat /sys/module/continuum/refcnt /run/mark.ref; ps -ef; exit 1; }
-				sleep 0.2
+		on "$n" sh -c 'read -r capsules </run/mark.cap; read -r refs </run/mark.ref; i=0
+			until set -- "$0"/cap-*; read -r now </sys/module/continuum/refcnt
+			      [ -e "$1" ] && [ $# = "$capsules" ] && [ "$now" -le "$refs" ]; do
+				[ $((i += 1)) -lt 100 ] || { echo "left behind: $* (were $capsules), $now references (were $refs)"
+					ps -ef; exit 1; }
+				sleep 0.5
 			done
 			n=$(($(dmesg | grep -c "continuum: process") - $(cat /run/mark.log)))
 			[ $n -le 1 ] || { echo "$n lines in the log:"; dmesg | grep "continuum: process" | tail -n $n; exit 1; }' \

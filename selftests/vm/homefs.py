@@ -5,6 +5,7 @@
 # whatever node it is then; done.N says that all was as it should be.
 
 import fcntl
+import importlib
 import mmap
 import os
 import subprocess
@@ -41,6 +42,8 @@ def step(n):
     # what only home has is executed, and is who we are
     ran = subprocess.run(["./tool", n], stdout=subprocess.PIPE, check=True).stdout.decode()
     assert ran == f"{text} {os.getuid()}\n", ran
+    # and a library is loaded that the program did not have before
+    assert importlib.import_module("_json")
     # a removed file is there as long as it is open
     with open("gone", "w+") as f:
         os.remove("gone")
@@ -63,6 +66,7 @@ def step(n):
 
 
 os.chdir(sys.argv[1])
+print("ready", flush=True)
 log = None
 for n in "123":
     while not os.path.exists("go." + n):

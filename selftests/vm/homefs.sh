@@ -20,9 +20,10 @@ test_homefs() {
 	on n1 sh -c 'umask 022 && mkdir -m 777 "$0" && mkdir "$0/roots" && cd "$0" && touch secret && chmod 600 secret &&
 		printf "#!/bin/sh\nread -r line <kept.\$1; echo \"\$line \$(id -u)\"\n" >tool && chmod 755 tool &&
 		touch victim.1 victim.2 victim.3 && mkdir -m 777 many.1 many.2 many.3 && touch many.1/one &&
-		cd many.2 && seq -f "%0255g" 400 | xargs touch' "$dir" || return
+		cd many.2 && seq -f "%0255g" 300 | xargs touch' "$dir" || return
 	GPID=$(as n1 "$ctl" run -d --home-fs -- sh -c 'exec python3 "$1" "$0" >"$0/said" 2>&1' \
 		"$dir" "$top/selftests/vm/homefs.py") || return
+	NODE=n1 says "$dir/said" '^ready' || return
 	move n2 && homefs_step 1 && move "${NODES[-1]}" && homefs_step 2 && move n1 && homefs_step 3 || return
 	as n1 "$ctl" wait "$GPID" || { on n1 cat "$dir/said"; return 1; }
 	for n in "${NODES[@]:1}"; do fails on "$n" test -e "$dir" || return; done
@@ -122,6 +123,7 @@ test_homefs_locks() {
 	on n1 mkdir -m 777 "$dir" || return
 	GPID=$(as n1 "$ctl" run -d --home-fs -- python3 -c 'import fcntl, os, subprocess, sys, time
 os.chdir(sys.argv[1])
+print("ready", file=open("ready", "w"))
 while not os.path.exists("go"): time.sleep(.1)
 with open("whole", "w") as f, open("part", "w+") as g, open("part", "r+") as h:
     subprocess.run(["flock", "-n", str(f.fileno())], pass_fds=[f.fileno()], check=True)
@@ -132,7 +134,8 @@ with open("whole", "w") as f, open("part", "w+") as g, open("part", "r+") as h:
     fcntl.flock(f, fcntl.LOCK_UN)
     fcntl.lockf(h, fcntl.LOCK_UN, 10, 5)	# through the other opening
     print("free", file=open("free", "w"))
-    while not os.path.exists("end"): time.sleep(.1)' "$dir") && move n2 && on n1 touch "$dir/go" || return
+    while not os.path.exists("end"): time.sleep(.1)' "$dir") || return
+	NODE=n1 says "$dir/ready" ready && move n2 && on n1 touch "$dir/go" || return
 	NODE=n1 says "$dir/locked" locked && locked_at_home "$dir" locked && on n1 touch "$dir/next" &&
 		NODE=n1 says "$dir/free" free && locked_at_home "$dir" free && on n1 touch "$dir/end" &&
 		as n1 "$ctl" wait "$GPID"

@@ -5,7 +5,7 @@
 #   . lib.sh; lab_begin KERNEL NODES; try NAME COMMAND...; lab_end
 #
 # The lab is $LAB. Programs run as USER (nobody) unless a test says otherwise, and
-# see the directory $DIR, which all nodes share. A test is a command that returns
+# see the directory $SHARED, which all nodes share. A test is a command that returns
 # 0; what it prints is shown if it does not. SLOW multiplies every time that is
 # waited for (1; four times that on the debug kernel). 4 from it means: skipped, and the last
 # line says why. TIMES=FILE notes how many seconds each test took.
@@ -55,9 +55,9 @@ lab_begin() {
 	# nothing moves by itself but where a test wants it
 	LAB_CONF="valve = no" lab up -n "$2" -k "$KERNEL" -m "${LAB_MIB:-$mib}" --cpus "${LAB_CPUS:-1}" \
 		--build "$BUILD" --cached >"$work/up" 2>&1 || return 1
-	SHARED=/shared/test
+	# programs look there all the time whether they are to stop; in a directory below that takes four times as long
+	SHARED=/shared
 	shared_here=${XDG_RUNTIME_DIR:-/tmp}/continuum-lab-$UID/$LAB/shared
-	on n1 mkdir -m 1777 "$SHARED"
 }
 
 # addresses fixed|random NODE...: of programs that start there from now on.  The emulator translates a

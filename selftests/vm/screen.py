@@ -214,7 +214,7 @@ def stops(screen, node):
 
 def main():
     kind = {"vim": Vim, "vim-": VimPipe, "less": Less, "less-": Pipe, "htop": Htop}[program]
-    with tempfile.TemporaryDirectory(dir="/shared/test") as directory:
+    with tempfile.TemporaryDirectory(dir="/shared") as directory:
         with open(directory + "/lines", "w") as f:
             f.write("".join("the line %d\n" % i for i in range(1, 20001)))
         screen = Screen(directory)

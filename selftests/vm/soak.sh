@@ -140,12 +140,18 @@ test_endures() {
 # ---- what is in flight ----
 
 # Memory that is available or a program's, and the latter alone, in kB, every so often, until
-# FILE.end exists.  A move takes from one and gives to the other; what the kernel
-# holds of the image besides shows here.
+# FILE.end exists; FILE.watched says that it has begun.  A move takes from one and gives to the other; what the
+# kernel holds of the image besides shows here.
 watch_memory() {
-	on "$1" sh -c 'rm -f "$0.end"; while [ ! -e "$0.end" ]; do
-		awk "/^(MemAvailable|AnonPages):/ { n += \$2; anon = \$2 } END { print n, anon }" /proc/meminfo
-		sleep 0.1; done >"$0"' "$2"
+	on "$1" python3 -S -c 'import os, sys, time
+seen = []
+while not os.path.exists(sys.argv[1] + ".end"):
+    with open("/proc/meminfo", "rb") as f: words = f.read().split()
+    free, anon = (int(words[words.index(name) + 1]) for name in (b"MemAvailable:", b"AnonPages:"))
+    seen.append("%d %d\n" % (free + anon, anon))
+    if len(seen) == 10: open(sys.argv[1] + ".watched", "w").close()
+    time.sleep(.1)
+with open(sys.argv[1], "w") as f: f.writelines(seen)' "$2"
 }
 
 # held FILE: how many MiB less there were than at the beginning, at most.  Not while the copy that has left is
@@ -162,22 +168,22 @@ held() {
 # Nodes hold no copy of a process that moves: no more than 16 MiB are on their way.
 test_in_flight() {
 	local mib=${BIG_MIB:-$([ -n "${SOAK:-}" ] && echo 192 || echo 64)} n nodes=(n1 "${NODES[-1]}") status=0 held
+	local seen=$SHARED/meminfo.$count
 
 	start ballast "$mib" || return
 	lab net "${nodes[1]}" delay 5ms || return
 	for n in "${nodes[@]}"; do
 		on "$n" sh -c 'sync; echo 3 >/proc/sys/vm/drop_caches'
-		LIMIT=400 watch_memory "$n" "$SHARED/memory.$n" &
+		LIMIT=400 watch_memory "$n" "$seen.$n" &
 	done
-	sleep 2
-	LIMIT=300 move "${nodes[1]}" || status=$?
+	appears "$seen.n1.watched" && appears "$seen.${nodes[1]}.watched" && LIMIT=300 move "${nodes[1]}" || status=$?
 	sleep 1
-	for n in "${nodes[@]}"; do on "$n" touch "$SHARED/memory.$n.end"; done
+	for n in "${nodes[@]}"; do touch "$(here "$seen.$n.end")"; done
 	wait
 	lab net "${nodes[1]}" heal
 	[ $status = 0 ] || return
 	for n in "${nodes[@]}"; do
-		held=$(held "$SHARED/memory.$n") || { echo "$n: too few samples"; return 1; }
+		held=$(held "$seen.$n") || { echo "$n: too few samples"; return 1; }
 		note "$n held at most $held MiB of $mib beside the process"
 		((held <= 16)) || { echo "$n held $held MiB of the image"; status=1; }
 	done

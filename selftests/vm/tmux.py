@@ -4,6 +4,7 @@ import os, re, subprocess, time
 
 SLOW = float(os.environ.get("SLOW", "60"))     # seconds that a change may take
 QUIET = 1.0                                    # ... after which nothing more is expected
+PAUSE = 1 / 3                                  # between two looks, each of which takes an emulated CPU 0.1 s
 
 
 def command(*words, **more):
@@ -31,9 +32,8 @@ class Screen:
 
     def now(self):
         """The lines, with their colours, and where the cursor is; not the first @changing."""
-        cursor = self.tmux("display", "-p", "#{alternate_on} #{cursor_flag}" +
-                           ("" if self.changing else " #{cursor_y},#{cursor_x}"))
-        return self.tmux("capture-pane", "-p", "-e", "-S", str(self.changing)) + cursor
+        cursor = "#{alternate_on} #{cursor_flag}" + ("" if self.changing else " #{cursor_y},#{cursor_x}")
+        return self.tmux("capture-pane", "-p", "-e", "-S", str(self.changing), ";", "display", "-p", cursor)
 
     def text(self):
         return self.tmux("capture-pane", "-p")
@@ -52,13 +52,13 @@ class Screen:
         end = time.monotonic() + SLOW
         while not re.search(pattern, self.text(), re.M):
             assert time.monotonic() < end, "no %r on the screen:\n%s" % (pattern, self.text())
-            time.sleep(.1)
+            time.sleep(PAUSE)
 
     def lacks(self, pattern):
         end = time.monotonic() + SLOW
         while re.search(pattern, self.text(), re.M):
             assert time.monotonic() < end, "still %r on the screen:\n%s" % (pattern, self.text())
-            time.sleep(.1)
+            time.sleep(PAUSE)
 
     def job(self):
         """The pid of what the shell runs."""
@@ -72,7 +72,7 @@ class Screen:
         last, since = self.now(), time.monotonic()
         while time.monotonic() - since < QUIET:
             assert time.monotonic() < end, "the screen does not come to rest:\n" + self.text()
-            time.sleep(.2)
+            time.sleep(PAUSE)
             seen = self.now()
             if seen != last:
                 last, since = seen, time.monotonic()

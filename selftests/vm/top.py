@@ -68,7 +68,7 @@ def killed(screen, sig, status):
 
 
 def main():
-    with tempfile.TemporaryDirectory(dir="/shared/test") as directory:
+    with tempfile.TemporaryDirectory(dir="/shared") as directory:
         screen = Screen(directory)
         try:
             watch(screen)
