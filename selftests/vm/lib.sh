@@ -425,12 +425,12 @@ wakes() {
 	for _ in 1 2 3; do on "$1" pkill -RTMIN -x late; sleep 0.3; done
 }
 
-# travels PROGRAM [ARGUMENT...]: started, moved over all nodes and home, verified.
+# travels PROGRAM [ARGUMENT...]: started, moved over all nodes (or $stations of the others) and home, verified.
 travels() {
 	local n
 
 	start "$@" || return
-	for n in "${NODES[@]:1}" n1; do
+	for n in "${NODES[@]:1:${stations:-64}}" n1; do
 		move "$n" || { cat "$(here "$OUT")"; ctl n1 ps; return 1; }
 		! grep '^FAIL' "$(here "$OUT")" || return 1
 	done
