@@ -17,6 +17,7 @@
 #include "journey.h"
 #include "keeper.h"
 #include "land.h"
+#include "landlock.h"
 #include "load.h"
 #include "net/transport.h"
 #include "netlink.h"
@@ -56,6 +57,7 @@ static const struct part parts[] = {
 	{ "store",	ctm_store_init,		ctm_store_exit },
 	{ "rfile",	ctm_rfile_init,		ctm_rfile_exit },
 	{ "sockhook",	ctm_sockhook_init,	ctm_sockhook_exit },
+	{ "landlock",	ctm_landlock_init,	ctm_landlock_exit },
 	{ "term",	ctm_term_init,		ctm_term_exit },
 	{ "homefs",	ctm_homefs_init,	ctm_homefs_exit },
 	{ "keeper",	ctm_keeper_init,	ctm_keeper_exit },

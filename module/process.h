@@ -83,6 +83,8 @@ struct ctm_process {
 	bool arriving;			/* landed, and the source has not confirmed RELEASED */
 	u32 attempt;			/* handoffs tried in this epoch */
 	struct journey *under_way;	/* journey.c: the handoff away; it holds itself */
+	bool landlock_used;		/* landlock.c, without lock: by somebody with no_new_privs, ... */
+	bool landlock_used_by_admin;	/* ... by somebody who did not need that */
 	bool exit_told;			/* the keeper told EXITED */
 	u64 lease_due;			/* reaper.c: of charged_ns; without lock */
 	unsigned long reaping;		/* CTM_REAPING: @reap is queued or runs, and has a reference */

@@ -56,7 +56,7 @@ static bool threads_agree(struct task_struct *leader, const struct cred *cred)
 
 /*
  * A sandbox of Landlock hangs off the credentials, where that module alone finds it; but whoever is
- * in one may change no mount, and its check of that changes nothing.
+ * in one for files may change no mount, and its check of that changes nothing.
  */
 static bool in_sandbox(const struct cred *cred)
 {
@@ -89,6 +89,24 @@ static unsigned int creds_of(struct task_struct *leader, unsigned int from, cons
 	return n;
 }
 
+/*
+ * Of other sandboxes only this is known: that one was made in the capsule (landlock.c), and that who is in it
+ * has no_new_privs, which nobody gets rid of, unless an administrator made it.
+ */
+static bool perhaps_in_sandbox(const struct ctm_explain_ctx *x)
+{
+	struct task_struct *t;
+	bool any = READ_ONCE(x->p->landlock_used_by_admin);
+
+	if (any || !READ_ONCE(x->p->landlock_used))
+		return any;
+	rcu_read_lock();
+	for_each_thread(x->leader, t)
+		any = any || (!(t->flags & PF_EXITING) && task_no_new_privs(t));
+	rcu_read_unlock();
+	return any;
+}
+
 /* each thread may have made one for itself */
 static void explain_sandbox(struct ctm_explain_ctx *x)
 {
@@ -106,6 +124,8 @@ static void explain_sandbox(struct ctm_explain_ctx *x)
 	} while (n && !any);
 	if (any)
 		ctm_stop(x, "is in a sandbox (Landlock): cannot move");
+	else if (perhaps_in_sandbox(x))
+		ctm_stop(x, "may be in the sandbox (Landlock) that it or a relative has made: cannot move");
 }
 
 static bool same_profile(struct task_struct *a, struct task_struct *b)

@@ -170,15 +170,25 @@ static void do_seccomp(void)
 		cannot("seccomp");
 }
 
-static void do_landlock(void)
+static void landlock(uint64_t files, uint64_t network)
 {
-	uint64_t handled = 1;		/* LANDLOCK_ACCESS_FS_EXECUTE */
-	int fd = syscall(444 /* landlock_create_ruleset */, &handled, sizeof(handled), 0);
+	uint64_t handled[] = { files, network };
+	int fd = syscall(444 /* landlock_create_ruleset */, handled, sizeof(handled), 0);
 
 	if (fd < 0)
-		cannot("Landlock");
+		cannot(files ? "Landlock" : "Landlock for the network");
 	MUST(!prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0));
 	MUST(!syscall(446 /* landlock_restrict_self */, fd, 0) && !close(fd));
+}
+
+static void do_landlock(void)
+{
+	landlock(1 /* LANDLOCK_ACCESS_FS_EXECUTE */, 0);
+}
+
+static void do_landlock_net(void)
+{
+	landlock(0, 2 /* LANDLOCK_ACCESS_NET_CONNECT_TCP */);
 }
 
 /* A new namespace of AppArmor has a profile, though no policy is loaded. */
@@ -345,7 +355,8 @@ static const struct {
 	{ "mqueue", do_mqueue, "message queue" },
 	{ "dispatch", do_dispatch, "system calls itself" },
 	{ "seccomp", do_seccomp, "seccomp filter that asks a supervisor" },
-	{ "landlock", do_landlock, "Landlock" },
+	{ "landlock", do_landlock, "is in a sandbox .Landlock" },
+	{ "landlock_net", do_landlock_net, "may be in the sandbox .Landlock" },
 	{ "apparmor", do_apparmor, "AppArmor" },
 	{ "keys", do_keys, "keyring of its own" },
 	{ "ldt", do_ldt, "modify_ldt" },
