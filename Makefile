@@ -11,7 +11,7 @@ RELEASES ?= bookworm trixie
 VERSION := $(shell sed -n 's/^PACKAGE_VERSION="\(.*\)"/\1/p' dkms.conf)
 build-module := tools/kernels/module
 
-.PHONY: all module modules-all tools setup demo check check-all check-unit check-build \
+.PHONY: all module modules-all tools setup demo check check-more check-all check-unit check-build \
 	check-vm check-debug check-faults check-programs fuzz matrix model soak sim bench install \
 	install-headers dkms dkms-source deb check-deb clean help
 
@@ -40,7 +40,11 @@ check: setup
 	$(MAKE) tools
 	selftests/run check
 
-# With what differs little from other tests, or takes long for what it finds; all of it on each kernel.
+# What check leaves out for its time: what differs little from its tests, or takes long for what it finds.
+check-more: setup
+	selftests/run more
+
+# Both, and all of it on each kernel.
 check-all: setup
 	$(MAKE) tools
 	FULL=1 SEEDS=10 VM_LIMIT=10800 selftests/run check
@@ -162,7 +166,8 @@ help:
 	@echo '     check-debug     some of these on a kernel with KASAN, lockdep, kmemleak, ...'
 	@echo '     check-faults    crashes and cut cables at every message of a handoff'
 	@echo '     check-programs  some sixty programs of Debian, moved all the time'
-	@echo 'make check-all     the same, with all that is like something else, on each kernel (hours)'
+	@echo 'make check-more    what check leaves out for its time: variants, and slow ones'
+	@echo 'make check-all     both, and all of it on each kernel (hours)'
 	@echo 'make soak          200 moves under load on the first kernel, 20 on the others'
 	@echo 'make fuzz          ten million images that somebody has made wrong, and more (minutes)'
 	@echo 'make matrix        which state travels how: the table of docs/what-moves.md (half an hour)'

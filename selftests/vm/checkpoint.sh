@@ -413,7 +413,7 @@ checkpoint_tests() {
 	done
 	more "restored: counter.static" test_restored counter.static
 	add "restored: a tree" test_restored tree zombies,groups,daemons,stopped,orphan=1,threads,many=6
-	$brief || add "restored: a tree that shares" test_restored shares pipes,sockets,events,offset,memory,proc
+	more "restored: a tree that shares" test_restored shares pipes,sockets,events,offset,memory,proc
 	$brief || add "restored: seccomp filters" test_restored_filters
 	more "restored: terminals" test_restored shares terminals
 	$brief || add "restored, and moved" test_restored_moves
@@ -424,7 +424,7 @@ checkpoint_tests() {
 	$brief || add "restored with its terminal" test_restored_terminal
 	$brief || add "restored from blocks" test_restored_from_blocks
 	more "restore from blocks that are not there" test_blocks_missing
-	$brief || add "checkpoint in blocks that stops half way" test_blocks_half 1
+	more "checkpoint in blocks that stops half way" test_blocks_half 1
 	more "restored with its log" test_restored_log
 	$brief || add "checkpoint refuses" test_checkpoint_refuses
 	$brief || add "checkpoint: the disk is full" test_checkpoint_disk_full

@@ -244,10 +244,10 @@ fork_tests() {
 	$brief || add "fork bomb in the cluster" test_fork_budget
 	$brief || add "fork bomb, here and there" test_fork_mixed
 	$brief || add "families end together" test_fork_family_ends
-	$brief || add "many children" test_fork_many
+	more "many children" test_fork_many
 	$brief || add "children are lost with their host" test_fork_host_lost
 	$brief || add "a node crashes during a fork" test_fork_host_crashes
 	$brief || add "killed while it forks" test_fork_killed
 	more "the forking node crashes" test_fork_caller_crashes
-	$brief || add "home is cut off during a fork" test_fork_home_cut
+	more "home is cut off during a fork" test_fork_home_cut
 }

@@ -142,8 +142,8 @@ with open("whole", "w") as f, open("part", "w+") as g, open("part", "r+") as h:
 }
 
 homefs_tests() {
-	$brief || add "home's files and locks" test_homefs_locks
+	more "home's files and locks" test_homefs_locks
 	add "home's files abroad" test_homefs
 	$brief || add "home's files and what cannot move" test_homefs_refusals
-	$brief || add "home's files when home is lost" test_homefs_lost
+	more "home's files when home is lost" test_homefs_lost
 }

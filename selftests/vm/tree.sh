@@ -367,7 +367,7 @@ tree_tests() {
 	add "tree: a named pipe that only it has" test_lone_pipe
 	add "tree: make -j4" test_tree_make
 	more "tree: pipes and files at home" test_tree_home
-	$brief || add "tree: programs of all kinds" scattered test_tree_crowd state fp signals pipes
+	more "tree: programs of all kinds" scattered test_tree_crowd state fp signals pipes
 	more "tree: more programs of all kinds" test_tree_crowd threads files memory counter
 	add "tree: zombies" test_tree zombies
 	add "tree: groups and sessions" test_tree groups
@@ -375,7 +375,7 @@ tree_tests() {
 	add "tree: stopped, orphans, exec and fork later" test_tree stopped,orphan=1,later,reaper
 	add "tree: the old copy ends unheard" test_tree_heirs
 	add "tree: forks all the time" test_tree churn
-	$brief || add "tree: explained while it forks" test_tree_explained
+	more "tree: explained while it forks" test_tree_explained
 	add "tree: pipes and sockets" test_shares pipes,sockets,events
 	add "tree: descriptors in flight" travels rights queued,nested,relay
 	add "tree: one table of descriptors, one directory" travels tables family,stopped,lock
@@ -386,15 +386,15 @@ tree_tests() {
 	$brief || add "tree: threads and timers" test_tree threads
 	$brief || add "tree: no timer comes early" test_tree punctual=2
 	more "tree: forty processes" test_tree many=40
-	$brief || add "tree: moved often" test_tree_often
+	more "tree: moved often" test_tree_often
 	add "tree: jobs on a terminal" test_tree_jobs
 	more "tree: jobs within script" test_tree_jobs script
-	$brief || add "tree: panes of tmux" test_tree_jobs tmux
+	more "tree: panes of tmux" test_tree_jobs tmux
 	more "tree: leaves children" test_tree_leaves
 	more "tree: killed" test_tree_killed
-	$brief || add "tree: destination crashes" test_tree_destination_crashes
+	more "tree: destination crashes" test_tree_destination_crashes
 	more "tree: a member is killed" test_tree_member_killed
-	$brief || add "tree: the copy of a member dies" test_tree_copy_dies
+	more "tree: the copy of a member dies" test_tree_copy_dies
 	$brief || add "tree: killed in a landing" test_tree_killed_in_landing
 	while read -r kind words; do
 		! $brief || [ "$kind" = session ] || continue
