@@ -15,12 +15,13 @@ homefs_step() {
 
 # The directory is one of n1 alone, on a file system of its own.
 test_homefs() {
-	local n dir=/var/tmp/homefs.$count
+	local n dir=/var/tmp/homefs.$count names=300	# more than one answer of the server holds
 
+	! $repetition || names=20
 	on n1 sh -c 'umask 022 && mkdir -m 777 "$0" && mkdir "$0/roots" && cd "$0" && touch secret && chmod 600 secret &&
 		printf "#!/bin/sh\nread -r line <kept.\$1; echo \"\$line \$(id -u)\"\n" >tool && chmod 755 tool &&
 		touch victim.1 victim.2 victim.3 && mkdir -m 777 many.1 many.2 many.3 && touch many.1/one &&
-		cd many.2 && seq -f "%0255g" 300 | xargs touch' "$dir" || return
+		cd many.2 && seq -f "%0255g" "$1" | xargs touch' "$dir" $names || return
 	GPID=$(as n1 "$ctl" run -d --home-fs -- sh -c 'exec python3 "$1" "$0" >"$0/said" 2>&1' \
 		"$dir" "$top/selftests/vm/homefs.py") || return
 	NODE=n1 says "$dir/said" '^ready' || return

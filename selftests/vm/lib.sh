@@ -27,10 +27,14 @@ lab() {
 	"$top/tools/lab/lab" -L "$LAB" "$@"
 }
 
+# What "lab exec" comes to.  It is used some thousand times, and to read that script takes longer than all the rest.
+lab_dir=${XDG_RUNTIME_DIR:-/tmp}/continuum-lab-$UID/$LAB
+lab_exec=("$top/build/lab/labc" "$lab_dir" exec)
+
 # on NODE COMMAND...: as root; as NODE COMMAND...: as $USER. Never for ever. Addresses
 # are fixed, for speed; for what continuumd starts see addresses().
-on() { local n=$1; shift; timeout "${LIMIT:-$((300 * SLOW))}" "$top/tools/lab/lab" -L "$LAB" exec -F "$n" -- "$@" </dev/null; }
-as() { local n=$1; shift; timeout "${LIMIT:-$((300 * SLOW))}" "$top/tools/lab/lab" -L "$LAB" exec -F -u "$USER" "$n" -- "$@" </dev/null; }
+on() { local n=$1; shift; timeout "${LIMIT:-$((300 * SLOW))}" "${lab_exec[@]}" -F "$n" -- "$@" </dev/null; }
+as() { local n=$1; shift; timeout "${LIMIT:-$((300 * SLOW))}" "${lab_exec[@]}" -F -u "$USER" "$n" -- "$@" </dev/null; }
 ctl() { local n=$1; shift; on "$n" "$ctl" "$@"; }
 
 # ---- the lab ----
@@ -57,7 +61,7 @@ lab_begin() {
 		--build "$BUILD" --cached >"$work/up" 2>&1 || return 1
 	# programs look there all the time whether they are to stop; in a directory below that takes four times as long
 	SHARED=/shared
-	shared_here=${XDG_RUNTIME_DIR:-/tmp}/continuum-lab-$UID/$LAB/shared
+	shared_here=$lab_dir/shared
 }
 
 # addresses fixed|random NODE...: of programs that start there from now on.  The emulator translates a
@@ -100,7 +104,7 @@ look() {
 	local n asked=()
 
 	for n in "${NODES[@]}"; do
-		{ grep -aE "$complaints" "$shared_here/../console.$n"; on "$n" true && echo up; } >"$work/look.$n" 2>/dev/null &
+		{ grep -aE "$complaints" "$lab_dir/console.$n"; on "$n" true && echo up; } >"$work/look.$n" 2>/dev/null &
 		asked+=($!)
 	done
 	wait "${asked[@]}"
@@ -185,7 +189,7 @@ ours() {
 	local n
 
 	for n in "${NODES[@]}"; do
-		! grep -aE -A60 "$stalled" "$shared_here/../console.$n" | grep -q '\[continuum\]' || return 0
+		! grep -aE -A60 "$stalled" "$lab_dir/console.$n" | grep -q '\[continuum\]' || return 0
 	done
 	return 1
 }

@@ -65,5 +65,5 @@ test_operating() {
 }
 
 operating_tests() {
-	$brief || add "the operator's guide" test_operating
+	more "the operator's guide" test_operating
 }
