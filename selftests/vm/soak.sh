@@ -149,7 +149,7 @@ while not os.path.exists(sys.argv[1] + ".end"):
     with open("/proc/meminfo", "rb") as f: words = f.read().split()
     free, anon = (int(words[words.index(name) + 1]) for name in (b"MemAvailable:", b"AnonPages:"))
     seen.append("%d %d\n" % (free + anon, anon))
-    if len(seen) == 10: open(sys.argv[1] + ".watched", "w").close()
+    if len(seen) == 15: open(sys.argv[1] + ".watched", "w").close()
     time.sleep(.1)
 with open(sys.argv[1], "w") as f: f.writelines(seen)' "$2"
 }

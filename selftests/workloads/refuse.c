@@ -175,6 +175,8 @@ static void landlock(uint64_t files, uint64_t network)
 	uint64_t handled[] = { files, network };
 	int fd = syscall(444 /* landlock_create_ruleset */, handled, sizeof(handled), 0);
 
+	if (fd < 0 && errno == E2BIG)	/* before 6.7 */
+		errno = EOPNOTSUPP;
 	if (fd < 0)
 		cannot(files ? "Landlock" : "Landlock for the network");
 	MUST(!prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0));
