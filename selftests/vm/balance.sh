@@ -157,7 +157,7 @@ for _ in range(85):
 time.sleep(600)')") || return
 		sleep 1
 	done
-	for ((i = 0; i < 80; i++)); do
+	for ((i = 0; i < 60; i++)); do
 		killed=$(on n1 dmesg | grep -c 'Out of memory\|oom-kill')
 		[ "$killed" = 0 ] || { echo "the OOM killer was faster"; ctl n1 status; return 1; }
 		if some_abroad && [ "$(word n1 mode)" = normal ]; then

@@ -32,7 +32,7 @@ unmarked() {
 		on "$n" sh -c 'read -r capsules </run/mark.cap; read -r refs </run/mark.ref; i=0
 			until set -- "$0"/cap-*; read -r now </sys/module/continuum/refcnt
 			      [ -e "$1" ] && [ $# = "$capsules" ] && [ "$now" -le "$refs" ]; do
-				[ $((i += 1)) -lt 100 ] || { echo "left behind: $* (were $capsules), $now references (were $refs)"
+				[ $((i += 1)) -lt 80 ] || { echo "left behind: $* (were $capsules), $now references (were $refs)"
 					ps -ef; exit 1; }
 				sleep 0.5
 			done
