@@ -659,7 +659,10 @@ static struct shmid_ds segment(int id)
 	return ds;
 }
 
-/* by turns, each of which the other has to grant; @gone: of the segment, at different places */
+/*
+ * By turns, each of which the other has to grant.  Who ends leaves the number of its turns, and by that
+ * the other one knows that no more will be granted.  @gone, @view: the segment, at different places
+ */
 static void counts_on(int set, int who, volatile uint64_t *gone, const uint64_t *view)
 {
 	uint64_t turns = 0, last = 0;
@@ -668,6 +671,7 @@ static void counts_on(int set, int who, volatile uint64_t *gone, const uint64_t 
 	while (on) {
 		on = working();
 		add_to(set, who, -1);
+		on = on && !gone[1 + !who];
 		SURE(view[0] == gone[0] && gone[0] >= last);
 		last = ++gone[0];
 		turns++;
@@ -760,6 +764,7 @@ static void adds_on(sem_t *mine, sem_t *other, volatile uint64_t *count, int who
 		on = working();
 		while (sem_wait(mine))
 			SURE(errno == EINTR);
+		on = on && !count[1 + !who];
 		count[0]++;
 		turns++;
 		if (!on)
@@ -908,20 +913,30 @@ static void line_say(int master, unsigned int n)
 	SURE(write(master, line, line_len(n) + 1) == (ssize_t)line_len(n) + 1);
 }
 
+/* As stream_read(), but 0 when the slave is closed; its last bytes may still come after that. */
+static size_t drain(int master, uint32_t at, size_t len)
+{
+	ssize_t n = stream_read(master, at, len);
+
+	SURE(n > 0 || (n < 0 && errno == EIO));
+	return n > 0 ? n : 0;
+}
+
 /* Some lines are always on their way there, and some answers back. */
 static void questions(int master, int pours, uint32_t *poured)
 {
 	FILE *in = fdopen(dup(master), "r");
 	unsigned int asked = 0, answered = 0;
 	char answer[32];
+	bool on;
 
 	SURE(in);
-	while (working() || answered < asked) {
-		while (working() && asked < answered + 4)
+	while ((on = working()) || answered < asked) {
+		while (on && asked < answered + 4)
 			line_say(master, asked++);
 		SURE(fgets(answer, sizeof(answer), in) && (size_t)atoi(answer) == line_len(answered));
 		answered++;
-		*poured += stream_read(pours, *poured, 1 + *poured % 701);
+		*poured += drain(pours, *poured, 1 + *poured % 701);
 		pause_ms(5);
 	}
 	fclose(in);
@@ -999,10 +1014,10 @@ static void terminals(int number)
 	SURE(read(job.master, &byte, 1) < 0 && errno == EIO);		/* nobody has it any more */
 	p = (struct pollfd){ .fd = count[0], .events = POLLIN };
 	while (!poll(&p, 1, 0))		/* it may wait for us */
-		poured += stream_read(full.master, poured, 5000);
+		poured += drain(full.master, poured, 5000);
 	read_all(count[0], &want, sizeof(want));
 	while (poured < want)
-		poured += stream_read(full.master, poured, want - poured);
+		poured += drain(full.master, poured, want - poured);
 	SURE(status_of(pourer) == 0);
 	quiet_hear(&quiet, slave);
 	SURE(!ptsname_r(quiet.master, name, sizeof(name)) && !strcmp(name, quiet.name));
