@@ -71,16 +71,26 @@ static void *sleeps_until(void *arg)
 	return arg;
 }
 
+/*
+ * A thread may be held up between a call and its look at the clock.  So a timer has run for no longer than
+ * from before it was set to after it was read, and no shorter than from after the one to before the other.
+ */
+static uint64_t periods_since(uint64_t then)
+{
+	return (clock_ns(CLOCK_MONOTONIC) - then) / (PERIOD_MS * MS);
+}
+
 /* Expirations of a periodic timerfd add up to the time that passed. */
 static void *reads_timerfd(void *arg)
 {
 	struct itimerspec it = { { 0, PERIOD_MS * MS }, { 0, PERIOD_MS * MS } };
-	uint64_t begin, passed, total = 0, n;
+	uint64_t begin, armed, least, passed, total = 0, n;
 	int fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
 
 	MUST(fd >= 0);
 	begin = clock_ns(CLOCK_MONOTONIC);
 	MUST(!timerfd_settime(fd, 0, &it, NULL));
+	armed = clock_ns(CLOCK_MONOTONIC);
 	while (working()) {
 		if (read(fd, &n, sizeof(n)) != sizeof(n)) {
 			fail("read of a timerfd: %s", strerror(errno));
@@ -89,16 +99,17 @@ static void *reads_timerfd(void *arg)
 		total += n;
 	}
 	/* to look whether it is to stop may have taken many periods */
+	least = periods_since(armed);
 	VERIFY(read(fd, &n, sizeof(n)) == sizeof(n));
 	total += n;
-	passed = (clock_ns(CLOCK_MONOTONIC) - begin) / (PERIOD_MS * MS);
+	passed = periods_since(begin);
 	/* one may be under way; a move may shift the phase by its own downtime, once each */
 	if (total > passed + 1)
 		fail("timerfd: %llu expirations in %llu periods", (unsigned long long)total,
 		     (unsigned long long)passed);
-	if (total * 4 < passed * 3)
+	if (total * 4 < least * 3)
 		fail("timerfd: only %llu expirations in %llu periods", (unsigned long long)total,
-		     (unsigned long long)passed);
+		     (unsigned long long)least);
 	close(fd);
 	return arg;
 }
@@ -195,19 +206,30 @@ static void *burns(void *arg)
 
 static bool kept;	/* in a checkpoint: CLOCK_REALTIME is the only one that goes on meanwhile */
 
+/* How far @clock is ahead of CLOCK_MONOTONIC; read again if the thread was held up meanwhile. */
+static int64_t lead_of(clockid_t clock)
+{
+	uint64_t before, other;
+
+	do {
+		before = clock_ns(CLOCK_MONOTONIC);
+		other = clock_ns(clock);
+	} while (clock_ns(CLOCK_MONOTONIC) > before + 20 * MS);
+	return other - before;
+}
+
 /* CLOCK_MONOTONIC, BOOTTIME and REALTIME walk side by side. */
 static void *compares_clocks(void *arg)
 {
-	uint64_t mono0 = clock_ns(CLOCK_MONOTONIC), boot0 = clock_ns(CLOCK_BOOTTIME);
-	uint64_t real0 = clock_ns(CLOCK_REALTIME), last = mono0, now;
-	int64_t off;
+	int64_t boot0 = lead_of(CLOCK_BOOTTIME), real0 = lead_of(CLOCK_REALTIME), off;
+	uint64_t last = clock_ns(CLOCK_MONOTONIC), now;
 
 	while (working()) {
 		now = clock_ns(CLOCK_MONOTONIC);
 		if (now < last)
 			fail("CLOCK_MONOTONIC ran back by %llu ns", (unsigned long long)(last - now));
 		last = now;
-		off = (int64_t)(clock_ns(CLOCK_BOOTTIME) - boot0) - (int64_t)(now - mono0);
+		off = lead_of(CLOCK_BOOTTIME) - boot0;
 		if (off < -100 * (int64_t)MS || off > 1000 * (int64_t)MS)
 			fail("CLOCK_BOOTTIME is off by %lld us", (long long)off / 1000);
 		pause_ms(2);
@@ -215,8 +237,7 @@ static void *compares_clocks(void *arg)
 	if (kept)
 		return arg;
 	/* nodes of the lab have one clock behind them; real ones have NTP */
-	off = (int64_t)(clock_ns(CLOCK_REALTIME) - real0) -
-	      (int64_t)(clock_ns(CLOCK_MONOTONIC) - mono0);
+	off = lead_of(CLOCK_REALTIME) - real0;
 	if (off < -3 * (int64_t)SEC || off > 3 * (int64_t)SEC)
 		fail("CLOCK_REALTIME is off by %lld ms", (long long)off / (int64_t)MS);
 	return arg;
@@ -265,7 +286,7 @@ int main(int argc, char **argv)
 	struct sigevent quiet = { .sigev_notify = SIGEV_NONE };
 	timer_t ticking, deleted, distant;
 	pthread_t threads[6];
-	uint64_t begin, periods, awake;
+	uint64_t begin, armed, least, periods, awake;
 	sigset_t set;
 	int far_fd, i;
 
@@ -294,18 +315,20 @@ int main(int argc, char **argv)
 	MUST(!timerfd_settime(far_fd, 0, &far, NULL));
 	MUST(!timer_settime(ticking, 0, &periodic, NULL));
 	MUST(!setitimer(ITIMER_REAL, &it, NULL));
+	armed = clock_ns(CLOCK_MONOTONIC);
 	work_ready();
 	awake = periods_awake();
+	least = periods_since(armed);
 
 	memset(&it, 0, sizeof(it));
 	setitimer(ITIMER_REAL, &it, NULL);
 	memset(&periodic, 0, sizeof(periodic));
 	VERIFY(!timer_settime(ticking, 0, &periodic, NULL));
-	periods = (clock_ns(CLOCK_MONOTONIC) - begin) / (PERIOD_MS * MS);
+	periods = periods_since(begin);
 	if (itimer_ticks > periods + 2 || itimer_ticks * 4 < awake)
 		fail("itimer: %u ticks in %llu periods", itimer_ticks, (unsigned long long)periods);
 	if (posix_ticks + posix_overruns > periods + 2 ||
-	    (posix_ticks + posix_overruns) * 4 < periods * 3)
+	    (posix_ticks + posix_overruns) * 4 < least * 3)
 		fail("posix timer: %u ticks and %llu overruns in %llu periods", posix_ticks,
 		     (unsigned long long)posix_overruns, (unsigned long long)periods);
 	VERIFY(!timer_gettime(distant, &left));
