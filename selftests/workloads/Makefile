@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 #
 # The programs that are moved, each linked dynamically and statically (NAME and
-# NAME.static). "make native" runs them unmoved, where they must pass, too.
+# NAME.static). "make native" runs them unmoved, where they must pass, too;
+# "make races" does that RUNS times each, held up at random: for whoever changes one.
 
 top := ../..
 out := $(top)/build/selftests/workloads
@@ -11,8 +12,9 @@ CPPFLAGS := -D_GNU_SOURCE -I$(top)/uapi
 
 moved := counter fp threads signals timers calls files pipes sparse memory state steady crew temps tokens dirs bound
 modes := tree:zombies tree:groups tree:daemons tree:stopped,orphan,later,reaper tree:heirs tree:churn tree:threads tree:many=40 tree:ballast=1 \
-	shares:pipes shares:sockets shares:events shares:offset,memory,proc sandbox:threads,shared,deadly \
+	shares:pipes shares:sockets shares:events shares:offset,memory,proc \
 	rights:queued,nested,relay tables:family,stopped,lock
+RUNS := 20
 programs := $(moved) tree shares bad_input ballast blocks dfork forks home huge late locks mapped odd refuse rights rtcount sandbox self socks tables watches worked
 static := $(addsuffix .static,$(moved) home dfork socks)
 
@@ -26,6 +28,10 @@ $(out)/%.static: %.c workload.h tree.h ../unit/random.h
 	@mkdir -p $(out)
 	$(CC) $(CPPFLAGS) $(CFLAGS) -static -o $@ $< -lpthread -lm
 
+$(out)/delay.so: delay.c
+	@mkdir -p $(out)
+	$(CC) $(CPPFLAGS) $(CFLAGS) -shared -fPIC -o $@ $<
+
 $(out)/refuse32: refuse32.asm
 	@mkdir -p $(out)
 	nasm -f elf32 -o $@.o $<
@@ -35,9 +41,14 @@ examples:
 	$(MAKE) -C $(top)/examples
 
 native: all
-	@./native $(addprefix $(out)/,$(moved) $(addsuffix .static,$(moved)) $(modes))
+	@./native $(addprefix $(out)/,$(moved) $(addsuffix .static,$(moved)) $(modes) sandbox:threads,shared,deadly)
+
+# the deadly filter allows no pause
+races: all $(out)/delay.so
+	@./native -d $(RUNS) $(addprefix $(out)/,$(moved) $(modes) sandbox:threads,shared \
+		shares:sysv shares:names shares:terminals tree:punctual=2)
 
 clean:
 	rm -rf $(out)
 
-.PHONY: all examples native clean
+.PHONY: all examples native races clean
