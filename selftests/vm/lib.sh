@@ -395,16 +395,19 @@ stop() {
 	return 1
 }
 
-# Each thread of $GPID: what it waits for, what signals it has, its timers.
+# Each thread of each member of $GPID: what it waits for, what signals it has, its timers.
 where_it_hangs() {
 	local node
 
 	node=$(host)
-	on "$node" sh -c 'cd "/proc/$0" || exit
-		grep -H . timers
-		for t in task/*; do
-			grep -E "^(Name|State|SigPnd|ShdPnd|SigBlk):" "$t/status" | xargs echo "$t:"
-			cat "$t/syscall" "$t/stack"
+	on "$node" sh -c 'cd /proc && members=$(cat "/sys/fs/cgroup$(sed -n "s/^0:://p" "$0/cgroup")/cgroup.procs") || exit
+		for p in $members; do
+			grep -H . "$p/timers"
+			for t in "$p"/task/*; do
+				grep -E "^(Name|State|SigPnd|ShdPnd|SigBlk):" "$t/status" | xargs echo "$t:"
+				cat "$t/syscall"
+				sed "s/^[^ ]* //; s/+.*//" "$t/stack" | xargs
+			done
 		done' "$(field pid "$node")" 2>&1 | sed "s/^/$node: /"
 }
 
