@@ -12,7 +12,7 @@ VERSION := $(shell sed -n 's/^PACKAGE_VERSION="\(.*\)"/\1/p' dkms.conf)
 build-module := tools/kernels/module
 
 .PHONY: all module modules-all tools setup demo check check-more check-all check-unit check-build \
-	check-vm check-debug check-faults check-programs fuzz matrix model soak sim bench install \
+	check-vm check-debug check-faults check-programs fuzz matrix races model soak sim bench install \
 	install-headers dkms dkms-source deb check-deb clean help
 
 all: module tools
@@ -91,6 +91,10 @@ matrix: setup
 	$(MAKE) tools
 	$(MAKE) -s -C selftests/workloads
 	selftests/workloads/matrix -w bookworm trixie sid
+
+# The programs that tests move, unmoved and held up at random: what fails then is their own fault. RUNS=n
+races: setup
+	$(MAKE) -s -C selftests/workloads races
 
 model: setup
 	$(MAKE) -C selftests/model run
@@ -171,6 +175,7 @@ help:
 	@echo 'make soak          200 moves under load on the first kernel, 20 on the others'
 	@echo 'make fuzz          ten million images that somebody has made wrong, and more (minutes)'
 	@echo 'make matrix        which state travels how: the table of docs/what-moves.md (half an hour)'
+	@echo 'make races         the programs that tests move, unmoved and held up at random (minutes)'
 	@echo 'make model         the handoff, verified by Spin'
 	@echo 'make sim           clusters of up to 4,096 nodes, and a million handoffs, in'
 	@echo '                   virtual time (minutes)'
