@@ -5,16 +5,16 @@
 # For each its text, its JSON where there is one, a wrong argument, and what an
 # ordinary user may.
 
-# events_begin FILE [OPTION...]: as $USER on n1, into a file that the nodes share
+# events_begin FILE [OPTION...]: as $USER on $NODE (n1), into a file that the nodes share
 events_begin() {
 	local out=$1 i
 	shift
 
-	as n1 sh -c 'echo $$ >"$0.pid"; exec "$@" >"$0" 2>&1' "$out" "$ctl" events "$@" &
+	as "${NODE:-n1}" sh -c 'echo $$ >"$0.pid"; exec "$@" >"$0" 2>&1' "$out" "$ctl" events "$@" &
 	events_pid=$!
 	for ((i = 0; i < 50 * SLOW; i++)); do
 		# it has joined a group of generic netlink (16)
-		! on n1 sh -c 'awk -v pid="$(cat "$0.pid")" '\''$2 == 16 && $3 == pid && $4 != "00000000" { n++ }
+		! on "${NODE:-n1}" sh -c 'awk -v pid="$(cat "$0.pid")" '\''$2 == 16 && $3 == pid && $4 != "00000000" { n++ }
 			END { exit !n }'\'' /proc/net/netlink' "$out" || return 0
 		sleep 0.2
 	done
@@ -129,17 +129,14 @@ test_events_ends() {
 # When the module goes, it says so and fails: there will never be another event.  Others hear that
 # this node has left, if they want to hear of nodes.
 test_events_unloaded() {
-	local last=${NODES[-1]} out=$SHARED/groups.$count status=0 listener others
+	local last=${NODES[-1]} out=$SHARED/groups.$count status=0 others
 
 	as n1 "$top/selftests/vm/groups.py" "$out" $((60 * SLOW)) >"$work/groups" &
 	others=$!
 	says "$out" listening && on n1 "$ctl" run true || return
-	on "$last" sh -c 'exec "$0" events 2>&1' "$ctl" >"$work/said" &
-	listener=$!
-	sleep 2
-	ctl "$last" down || return
-	wait $listener || status=$?
-	[ $status = 1 ] && grep -q 'unloaded' "$work/said" || { echo "exit status $status: $(cat "$work/said")"; return 1; }
+	NODE=$last events_begin "$out.events" && ctl "$last" down || return
+	wait "$events_pid" || status=$?
+	[ $status = 1 ] && says "$out.events" unloaded 1 || { echo "exit status $status"; return 1; }
 	wait $others || { cat "$work/groups"; return 1; }
 	goes_up "$last" && alive_again "$last"
 }
