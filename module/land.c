@@ -1955,6 +1955,7 @@ static void do_release(struct ctm_landing *l)
 		ctm_term_lost_pos(p);
 	ctm_signals_hold(p);		/* a SIGCONT would be lost before who was stopped is so again */
 	ctm_process_host(p, l->leader, &l->capsule, k);
+	ctm_term_moved(p);		/* before the keeper writes: the last host would be told of bytes not its own */
 	ctm_process_brought(p);
 	ctm_reaper_landed(p);
 	take_tables(l);
@@ -2046,7 +2047,6 @@ static void do_tell_home(struct ctm_landing *l)
 	int err;
 
 	if (ctm_process_is_home(p)) {
-		ctm_term_moved(p);
 		ctm_deputy_post(p, CTM_EV_MOVED, ctm_node_id());
 		return;
 	}

@@ -11,7 +11,7 @@
  *             writes until TTY_KEEP, so that the positions stand still
  *   source    ctm_term_flush(), ctm_term_get_pos()
  *   landing   ctm_term_create(), ctm_term_set_pos() before p->here
- *   home      p->host set: ctm_term_moved()
+ *   home      p->host set: ctm_term_moved(); if that is home, before its keeper writes
  */
 #ifndef CTM_TERM_H
 #define CTM_TERM_H
