@@ -211,7 +211,7 @@ static int fetch(struct ctm_conn *c)
 	return err;
 }
 
-int ctm_greet(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why)
+static int greet_once(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why)
 {
 	struct ctm_conn *c = ctm_conn_greet(addr, want, CTM_CHANNEL_CALL, true, GREET_MS, why);
 	int err;
@@ -227,6 +227,14 @@ int ctm_greet(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *
 	}
 	ctm_conn_keep(c);
 	return 0;
+}
+
+int ctm_greet(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why)
+{
+	int err = greet_once(addr, want, table, id, why);
+
+	/* a peer that hears just then that we had left, or died, resets all our connections: this one, too */
+	return table && err == -ECONNRESET ? greet_once(addr, want, table, id, why) : err;
 }
 
 static void target_done(struct target *t, int err, u32 id)
