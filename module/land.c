@@ -20,6 +20,7 @@
 #include <linux/pid_namespace.h>
 #include <linux/poll.h>
 #include <linux/ptrace.h>
+#include <linux/rseq.h>
 #include <linux/sched/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
@@ -51,6 +52,7 @@
 #define POLL_MS		200
 #define ROOM_SPARE	(16ul << 20)	/* memory that a landing must leave free */
 #define GO_MS		10000
+#define RSEQ_MIN_LEN	32	/* every kernel accepts an rseq area of this length, and none less */
 #define ABORT_DRAIN_MS	3000
 #define REC_USUAL	16384	/* most records are shorter, and what is allocated may have to be cleared */
 
@@ -64,13 +66,14 @@ struct landed_group {
 	bool stop_told;			/* ... which its parent knows */
 	bool quiet;			/* not told for the moment that a child has stopped */
 	struct pid *tgid;		/* once a thread of it was in the last wait */
-	unsigned int here, gone;	/* threads in the last wait, and those that left it after GO */
-	bool queueing;			/* its main thread still queues the signals of the COMMIT */
+	bool dumpable;			/* the program is; its restorer never is */
+	bool queueing;			/* its main thread still queues the COMMIT's signals; todo.lock */
 	unsigned int queued;		/* how many of them it was given; that thread's alone */
 	const void *files;		/* its table of descriptors, to compare only */
-	struct landed_group *table;	/* from COMMIT on: the first group with that table, which has ... */
-	atomic_t queuers;		/* ... the number of those that are queueing, and need our descriptor ... */
-	bool closed;			/* ... and, under todo.lock, whether somebody has closed that */
+	struct landed_group *table;	/* from COMMIT on: the first group with that table */
+	struct mutex remove_lock;	/* that of @table covers the two flags below */
+	bool closed;			/* of @table: the restorer's descriptor is closed */
+	bool unmapped;			/* the restorer is gone from this process */
 };
 
 struct ctm_landing {
@@ -87,6 +90,7 @@ struct ctm_landing {
 	unsigned int waiting;		/* threads in the last wait */
 	unsigned int gone;		/* threads that left it after GO */
 	bool killed;			/* one of them was: it will not leave */
+	unsigned int queuers;		/* groups that are queueing */
 	struct list_head groups;
 	bool end_read;
 	bool built;
@@ -112,6 +116,7 @@ struct ctm_landing {
 	struct ctm_ho_begin begin;
 	struct ctm_rec_head head;
 	u32 threads;			/* of all processes; 0: HEAD has not come, nobody can be waited for */
+	u64 caps;			/* permitted capabilities of the program, as validated */
 	u32 building;			/* pid of the one whose records come */
 	bool stopped;			/* those that stop have: the others may go */
 	struct ctm_image_state check;	/* the restorer's (one reader) */
@@ -539,6 +544,7 @@ static int bound_creds(struct ctm_landing *l, const struct ctm_rec_creds *c)
 		fail(l, EPERM, "processes of root may not land here (allow_root)");
 		return -EPERM;
 	}
+	l->caps = c->cap_permitted;
 	return 0;
 }
 
@@ -710,6 +716,8 @@ static int take_task(struct ctm_landing *l)
 	g->pid = l->building;
 	g->stops = t->stopped;
 	g->stop_told = t->stop_told;
+	g->dumpable = t->dumpable == 1;
+	mutex_init(&g->remove_lock);
 	mutex_lock(&l->todo.lock);
 	list_add_tail(&g->list, &l->groups);
 	mutex_unlock(&l->todo.lock);
@@ -722,17 +730,22 @@ static struct landed_group *building(struct ctm_landing *l)
 	return list_last_entry(&l->groups, struct landed_group, list);
 }
 
-/* the process whose records come */
-static bool builder_lives(const struct ctm_landing *l)
+static bool member_lives(const struct ctm_landing *l, u32 pid)
 {
 	struct task_struct *t;
 	bool ret;
 
 	rcu_read_lock();
-	t = pid_task(find_pid_ns(READ_ONCE(l->building), ns_of_pid(l->keeper_pid)), PIDTYPE_TGID);
+	t = pid_task(find_pid_ns(pid, ns_of_pid(l->keeper_pid)), PIDTYPE_TGID);
 	ret = t && !(t->flags & PF_EXITING) && !fatal_signal_pending(t);
 	rcu_read_unlock();
 	return ret;
+}
+
+/* the process whose records come */
+static bool builder_lives(const struct ctm_landing *l)
+{
+	return member_lives(l, READ_ONCE(l->building));
 }
 
 /* nobody would read on */
@@ -1142,6 +1155,74 @@ int ctm_landing_mmap(struct ctm_landing *l, struct vm_area_struct *vma)
 
 /* ---- the last wait ---- */
 
+/*
+ * The restore invariant: while any thread of a restore holds a capability that the program does
+ * not have, or is exempt from seccomp, no code of the image runs, and the kernel follows no
+ * pointer of the image.  The last wait enforces it in three steps:
+ *
+ * 1. validate_thread() admits a thread only if it has dropped the restorer's capabilities and
+ *    has nothing registered that the image or its owner can steer.  The restore is PREPARED when
+ *    all threads of all members have been admitted.
+ * 2. await_go() holds every thread until no thread will return to the restorer again.
+ * 3. go() removes the restorer and ends the seccomp exemption.  Only then does it install the
+ *    program's pointers, registers and signal mask, and make the process dumpable.
+ */
+
+static bool in_hole(const struct ctm_landing *l, const void __user *p)
+{
+	return (unsigned long)p - l->head.hole < l->head.hole_len;
+}
+
+/* Return: how the current thread violates the restore invariant, or NULL */
+static const char *validate_thread(const struct ctm_landing *l)
+{
+	const void __user *rseq = ctm_task_rseq(current);
+	sigset_t open;
+
+	if (ctm_cap_u64(current_cred()->cap_permitted) & ~l->caps)
+		return "the restorer has not dropped its capabilities";
+	if (ctm_task_dumpable(current, current->mm))
+		return "the restorer is dumpable";
+	if ((rseq && !in_hole(l, rseq)) || ctm_task_robust_list(current) || current->clear_child_tid)
+		return "the restorer has registered a pointer of the program";
+	siginitsetinv(&open, sigmask(SIGKILL) | sigmask(SIGSTOP));
+	sigandnsets(&open, &open, &current->blocked);
+	return sigisemptyset(&open) ? NULL : "the restorer has unblocked a signal";
+}
+
+/**
+ * struct last_wait - what one thread brings to the last wait
+ * @arg: the argument of the call
+ * @rseq: the start of the restorer's rseq area, as the kernel has filled it in
+ */
+struct last_wait {
+	struct ctm_last_wait arg;
+	struct rseq rseq;
+};
+
+/*
+ * The restorer has registered an rseq area of its own with the program's length and signature.
+ * The kernel writes the fields only when they change, so the program's area takes them over.
+ * A fault here is the program's own: the kernel answers it with SIGSEGV at the next update.
+ */
+static void install_rseq(struct last_wait *w)
+{
+	struct rseq __user *area = u64_to_user_ptr(w->arg.rseq);
+
+	if (!ctm_task_rseq(current))
+		return;
+	ctm_task_rseq(current) = area;
+	if (get_user(w->rseq.rseq_cs, &area->rseq_cs) || copy_to_user(area, &w->rseq, RSEQ_MIN_LEN))
+		pr_debug("continuum: cannot write the rseq area of thread %d\n", current->pid);
+}
+
+static void install_pointers(struct last_wait *w)
+{
+	install_rseq(w);
+	ctm_task_robust_list(current) = u64_to_user_ptr(w->arg.robust_list);
+	current->clear_child_tid = u64_to_user_ptr(w->arg.clear_child_tid);
+}
+
 #define USER_FLAGS	(X86_EFLAGS_CF | X86_EFLAGS_PF | X86_EFLAGS_AF | X86_EFLAGS_ZF | \
 			 X86_EFLAGS_SF | X86_EFLAGS_TF | X86_EFLAGS_DF | X86_EFLAGS_OF | \
 			 X86_EFLAGS_RF | X86_EFLAGS_AC | X86_EFLAGS_ID | X86_EFLAGS_NT)
@@ -1319,6 +1400,29 @@ static u32 mark_of(const struct ctm_landing *l, const struct landed_group *g)
 	return g->pid == le32_to_cpu(l->begin.leader) ? 0 : CTM_PENDING_GROUP | g->pid;
 }
 
+static void end_queueing(struct ctm_landing *l, struct landed_group *g)
+{
+	lockdep_assert_held(&l->todo.lock);
+	if (!g->queueing)
+		return;
+	g->queueing = false;
+	WRITE_ONCE(l->queuers, l->queuers - 1);
+	if (!l->queuers)
+		wake_up_all(&l->wait);
+}
+
+/* A member that was killed while it queued signals must not hold up the others. */
+static void drop_dead_queuers(struct ctm_landing *l)
+{
+	struct landed_group *g;
+
+	mutex_lock(&l->todo.lock);
+	list_for_each_entry(g, &l->groups, list)
+		if (g->queueing && !member_lives(l, g->pid))
+			end_queueing(l, g);
+	mutex_unlock(&l->todo.lock);
+}
+
 /*
  * The next signal to the whole process for its main thread to queue, 0: no more.  Only
  * the process itself may say who sent a signal; of what it could not queue at
@@ -1343,19 +1447,39 @@ static int next_shared(struct ctm_landing *l, struct landed_group *g)
 	}
 	if (g->stops)
 		kill_pid(g->tgid, SIGSTOP, 1);
-	if (g->queueing && atomic_dec_and_test(&g->table->queuers))
-		wake_up_all(&l->wait);
-	g->queueing = false;
+	mutex_lock(&l->todo.lock);
+	end_queueing(l, g);
+	mutex_unlock(&l->todo.lock);
 	return 0;
 }
 
-static loff_t go(struct ctm_landing *l, struct landed_group *g, struct file *file,
-		 struct ctm_land_thread *t)
+/* The first thread to leave does this for its process, so the program never sees the restorer. */
+static void remove_restorer(struct ctm_landing *l, struct landed_group *g, struct file *file)
 {
-	bool last, closes, all;
+	mutex_lock(&g->table->remove_lock);
+	if (!g->table->closed) {
+		close_own(file);
+	}
+	g->table->closed = true;
+	if (!g->unmapped) {
+		vm_munmap(l->head.hole, l->head.hole_len);
+		if (g->dumpable)
+			ctm_make_dumpable();
+	}
+	g->unmapped = true;
+	mutex_unlock(&g->table->remove_lock);
+}
+
+static loff_t go(struct ctm_landing *l, struct landed_group *g, struct file *file,
+		 struct last_wait *w)
+{
+	struct ctm_land_thread *t = &w->arg.thread;
+	bool all;
 
 	if (current->seccomp.mode)
 		set_syscall_work(SECCOMP);
+	remove_restorer(l, g, file);
+	install_pointers(w);
 	queue_own(l);
 	/* where that is not its memory, it is nobody's loss but its own */
 	if (l->order && l->order->index_at &&
@@ -1370,17 +1494,9 @@ static loff_t go(struct ctm_landing *l, struct landed_group *g, struct file *fil
 	if ((s64)t->regs.orig_ax >= 0 || g->stops)
 		set_thread_flag(TIF_SIGPENDING);
 
-	/* no thread returns into the restorer, so it may go while others are here */
 	mutex_lock(&l->todo.lock);
-	last = ++g->gone == g->here;
-	closes = last && !g->table->closed;
-	g->table->closed |= last;
 	all = ++l->gone == l->threads;
 	mutex_unlock(&l->todo.lock);
-	if (last)
-		vm_munmap(l->head.hole, l->head.hole_len);
-	if (closes)
-		close_own(file);
 	if (all) {
 		trace_handoff_phase(&l->m.id, CTM_PHASE_RUNNING);
 		wake_up_all(&l->wait);
@@ -1415,7 +1531,6 @@ static struct landed_group *arrive(struct ctm_landing *l)
 		if (!l->leader && !mark_of(l, g))
 			l->leader = get_pid(g->tgid);
 		g->files = current->files;
-		g->here++;
 		if (!l->waiting++)
 			trace_handoff_phase(&l->m.id, CTM_PHASE_WAITING);
 		built = l->waiting == l->threads && l->leader && l->end_read && !l->built;
@@ -1438,10 +1553,16 @@ static bool is_first(struct ctm_landing *l)
 /* what the leader could do without must be known before it counts as here */
 static bool settled(struct ctm_landing *l)
 {
+	const char *violation = validate_thread(l);
 	char why[CTM_REASON_MAX];
-	/* the files of a child stay where its parent's are: nobody has to be asked */
-	int err = is_first(l) && !l->order ? ctm_rfiles_settle(l->p) : 0;
+	int err;
 
+	if (violation) {
+		fail(l, EPERM, violation);
+		return false;
+	}
+	/* the files of a child stay where its parent's are: nobody has to be asked */
+	err = is_first(l) && !l->order ? ctm_rfiles_settle(l->p) : 0;
 	if (!err)
 		return true;
 	snprintf(why, sizeof(why), "a file that stays at home: %s", ctm_error_words(err));
@@ -1449,10 +1570,10 @@ static bool settled(struct ctm_landing *l)
 	return false;
 }
 
-/* Threads go when the signals of the COMMIT are where any of them may take them. */
+/* No thread leaves while a main thread still returns to the restorer to queue signals. */
 static bool may_leave(struct ctm_landing *l, struct landed_group *g)
 {
-	return (g->stops || READ_ONCE(l->stopped)) && atomic_read(&g->table->queuers) <= 0;
+	return (g->stops || READ_ONCE(l->stopped)) && !READ_ONCE(l->queuers);
 }
 
 /* Return: 0: it may go; a signal that it is to queue first; -ECONNABORTED; -ERESTARTSYS: it was killed */
@@ -1466,19 +1587,42 @@ static int await_go(struct ctm_landing *l, struct landed_group *g)
 	if (READ_ONCE(l->verdict) == ABORTED)
 		return -ECONNABORTED;
 	ret = thread_group_leader(current) ? next_shared(l, g) : 0;
-	return ret ?: wait_event_killable(l->wait, may_leave(l, g));
+	while (!ret) {
+		long left = wait_event_killable_timeout(l->wait, may_leave(l, g), HZ);
+
+		if (left)
+			return min(left, 0L);
+		drop_dead_queuers(l);
+	}
+	return ret;
+}
+
+static int read_last_wait(struct last_wait *w, const void __user *arg)
+{
+	const struct ctm_land_thread *t = &w->arg.thread;
+	const void __user *own = ctm_task_rseq(current);
+
+	if (copy_from_user(&w->arg, arg, sizeof(w->arg)))
+		return -EFAULT;
+	if (!regs_good(&t->regs) || t->restart > CTM_RESTART_CALL || !own != !w->arg.rseq)
+		return -EINVAL;
+	if (!own)
+		return 0;
+	/* The kernel checks the range of an rseq area only when the area is registered. */
+	if (w->arg.rseq % RSEQ_MIN_LEN || w->arg.rseq >= TASK_SIZE_MAX ||
+	    ctm_task_rseq_len(current) > TASK_SIZE_MAX - w->arg.rseq)
+		return -EINVAL;
+	return copy_from_user(&w->rseq, own, RSEQ_MIN_LEN) ? -EFAULT : 0;
 }
 
 loff_t ctm_landing_seek(struct ctm_landing *l, struct file *file, loff_t arg)
 {
 	struct landed_group *g = NULL;
-	struct ctm_land_thread t;
-	loff_t ret;
+	struct last_wait w;
+	loff_t ret = read_last_wait(&w, u64_to_user_ptr((u64)arg));
 
-	if (copy_from_user(&t, u64_to_user_ptr((u64)arg), sizeof(t)))
-		return -EFAULT;
-	if (!regs_good(&t.regs) || t.restart > CTM_RESTART_CALL)
-		return -EINVAL;
+	if (ret)
+		return ret;
 	get_file(file);			/* go() closes the caller's descriptor */
 	if (READ_ONCE(l->verdict) == UNDECIDED && settled(l)) {
 		g = arrive(l);
@@ -1493,10 +1637,8 @@ loff_t ctm_landing_seek(struct ctm_landing *l, struct file *file, loff_t arg)
 		WRITE_ONCE(l->killed, true);
 		wake_up_all(&l->wait);
 	}
-	if (ret < 0)
-		ctm_task_robust_list(current) = NULL;	/* it lives on elsewhere, and has its locks */
-	else if (!ret)
-		ret = go(l, g, file, &t);
+	if (!ret)
+		ret = go(l, g, file, &w);
 	fput(file);
 	return ret;
 }
@@ -1816,7 +1958,7 @@ static void take_pending(struct ctm_landing *l)
 			if (v[i].signo == SIGSTOP && v[i].tid == mark_of(l, g) && !g->stops)
 				g->stops = SIGSTOP;
 		g->queueing = n || g->stops;
-		atomic_add(g->queueing, &g->table->queuers);
+		l->queuers += g->queueing;
 	}
 }
 
@@ -1911,16 +2053,10 @@ static void take_tables(struct ctm_landing *l)
 	}
 }
 
-/* One that was killed while it queued signals does not keep those who shared its table. */
 static void await_gone(struct ctm_landing *l)
 {
-	struct landed_group *g;
-
 	wait_event_timeout(l->wait, READ_ONCE(l->gone) == l->threads || READ_ONCE(l->killed),
 			   msecs_to_jiffies(GO_MS));
-	list_for_each_entry(g, &l->groups, list)
-		atomic_set(&g->queuers, 0);
-	wake_up_all(&l->wait);
 }
 
 /* COMMIT: from here on it runs here */

@@ -208,10 +208,22 @@ static inline unsigned int ctm_task_dumpable(struct task_struct *t, struct mm_st
 	rcu_read_unlock();
 	return d;
 }
+
+/* prctl(PR_SET_DUMPABLE, 1) for a current task that is not dumpable; no setter is exported */
+static inline void ctm_make_dumpable(void)
+{
+	WRITE_ONCE(rcu_dereference_protected(current->exec_state, true)->dumpable, TASK_DUMPABLE_OWNER);
+}
 #else
 static inline unsigned int ctm_task_dumpable(struct task_struct *t, struct mm_struct *mm)
 {
 	return get_dumpable(mm);
+}
+
+static inline void ctm_make_dumpable(void)
+{
+	/* SUID_DUMP_USER is bit 0 of mm->flags, whether that is a long or a bitmap. */
+	set_bit(0, (unsigned long *)&current->mm->flags);
 }
 #endif
 

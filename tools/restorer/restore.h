@@ -48,8 +48,10 @@ struct slot {
 	__u32 xstate_len;	/* 0: none came */
 	struct ctm_rec_confined confined;
 	__u32 filter;		/* the latest that it has by now */
+	struct ctm_last_wait wait;
+	char rseq[128] __attribute__((aligned(128)));	/* stands in for the program's rseq area */
 };
-#define SLOT_FRAME	1024	/* offsets into the slot */
+#define SLOT_FRAME	1536	/* offsets into the slot */
 #define SLOT_XSTATE	2048
 #define SLOT_XSTATE_MAX	(12u * 1024)
 _Static_assert(sizeof(struct slot) <= SLOT_FRAME, "slot");

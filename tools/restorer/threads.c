@@ -4,8 +4,9 @@
  *
  * Records fill a slot each; when memory is whole the main thread clones the others,
  * and each ends by itself: its own state, credentials, then rt_sigreturn into
- * the last wait.  The main thread goes last, when threads_done says that no other
- * changes credentials any more (such a change makes the process undumpable).
+ * the last wait.  The main thread goes last, when threads_done says that all others exist.
+ *
+ * No thread registers a pointer of the program with the kernel: see struct ctm_last_wait.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -16,7 +17,6 @@
 #include <linux/prctl.h>
 
 #define IOPRIO_WHO_PROCESS	1
-#define ROBUST_LIST_HEAD	24	/* sizeof(struct robust_list_head) */
 #define USER_CS			0x33
 #define USER_DS			0x2b
 #define XFEATURE_DYNAMIC	(1ull << 18)	/* AMX tiles: need a permission of their own */
@@ -122,6 +122,11 @@ static void *frame_make(struct slot *s)
 	struct _fpx_sw_bytes *sw = (void *)(x + 464);
 	struct sigcontext *sc = &uc->uc_mcontext;
 
+	_Static_assert(SLOT_FRAME + sizeof(*uc) <= SLOT_XSTATE, "the frame overlaps the state");
+	s->wait = (struct ctm_last_wait){
+		.thread = s->rec.wait, .rseq = s->rec.rseq, .robust_list = s->rec.robust_list,
+		.clear_child_tid = s->rec.clear_child_tid,
+	};
 	memset(sw, 0, sizeof(*sw));
 	sw->magic1 = FP_XSTATE_MAGIC1;
 	sw->extended_size = s->xstate_len + FP_XSTATE_MAGIC2_SIZE;
@@ -143,7 +148,7 @@ static void *frame_make(struct slot *s)
 	sc->rsp = (__u64)s + CTM_HOLE_PER_THREAD - 16;
 	sc->rax = __NR_lseek;
 	sc->rdi = s->r->dev;
-	sc->rsi = (__u64)&s->rec.wait;
+	sc->rsi = (__u64)&s->wait;
 	sc->rdx = CTM_SEEK_WAIT;
 	return uc;
 }
@@ -210,8 +215,9 @@ static void altstack_set(struct restore *r, const struct ctm_rec_thread *t)
 }
 
 /* everything but credentials; after it, nothing touches the thread's own memory */
-static void thread_settle(struct restore *r, const struct ctm_rec_thread *t)
+static void thread_settle(struct restore *r, struct slot *s)
 {
+	const struct ctm_rec_thread *t = &s->rec;
 	char comm[17] = { 0 };
 
 	memcpy(comm, t->comm, 16);
@@ -221,12 +227,8 @@ static void thread_settle(struct restore *r, const struct ctm_rec_thread *t)
 	if (t->timerslack_ns)
 		restore_must(r, sys_prctl(PR_SET_TIMERSLACK, t->timerslack_ns, 0, 0, 0),
 			     "thread %u: timer slack", t->tid);
-	SYS(set_tid_address, t->clear_child_tid);
-	if (t->robust_list)
-		restore_must(r, SYS(set_robust_list, t->robust_list, ROBUST_LIST_HEAD),
-			     "thread %u: robust list", t->tid);
 	if (t->rseq)
-		restore_must(r, SYS(rseq, t->rseq, t->rseq_len, 0, t->rseq_sig),
+		restore_must(r, SYS(rseq, s->rseq, t->rseq_len, 0, t->rseq_sig),
 			     "thread %u: rseq", t->tid);
 	altstack_set(r, t);
 	restore_must(r, SYS(arch_prctl, ARCH_SET_GS, t->wait.regs.gs_base), "thread %u: gs", t->tid);
@@ -255,7 +257,7 @@ static void thread_run(void *arg)
 	seccomp_suspend(r);
 	thread_confine(r, s);
 	restore_must(r, SYS(personality, r->task->personality), "personality");
-	thread_settle(r, &s->rec);
+	thread_settle(r, s);
 	sig_pending_own(r, s->rec.tid);
 	thread_drop(r, s);
 	__atomic_add_fetch(&r->threads_done, 1, __ATOMIC_SEQ_CST);
@@ -326,11 +328,10 @@ void threads_finish(struct restore *r)
 {
 	struct slot *s = slot_of(r, 0);
 
-	thread_settle(r, &s->rec);
+	thread_settle(r, s);
 	sig_pending_own(r, s->rec.tid);
 	timers_arm(r);
 	files_arm(r);
 	thread_drop(r, s);
-	restore_must(r, sys_prctl(PR_SET_DUMPABLE, r->task->dumpable == 1, 0, 0, 0), "dumpable");
 	thread_sigreturn(frame_make(s));
 }

@@ -980,15 +980,20 @@ struct ctm_land_name {
  */
 
 /*
- * The last wait: lseek(fd, (off_t)&struct ctm_land_thread, CTM_SEEK_WAIT)
+ * The last wait: lseek(fd, (off_t)&struct ctm_last_wait, CTM_SEEK_WAIT)
  *
  * Every restored thread ends in this call, all signals blocked, its extended
  * state already loaded.  When all threads of all processes of the image are in it and
  * CTM_REC_END was read, the landing is PREPARED.  At COMMIT the kernel sets the
  * thread's registers and signal mask from the structure, and the call returns
- * the recorded ax into the program.  The last thread of a process to leave unmaps the hole
- * and closes the file descriptor.  Processes that were stopped go first, and stop; then the
+ * the recorded ax into the program.  Before the first thread of a process leaves, the kernel
+ * unmaps the hole, closes the file descriptor, and makes the process dumpable if the image says
+ * so.  Processes that were stopped go first, and stop; then the
  * others do.  On an abort the call returns -ECONNABORTED and the thread must exit.
+ *
+ * The restore fails with EPERM if the caller has a capability that the image does not name, is
+ * dumpable, has an unblocked signal, a robust list or a clear_child_tid address, or has an rseq
+ * area outside the hole.
  *
  * Before it, to the main thread of each process, the call may return a signal number, once
  * for each signal to the whole of that process that came with the COMMIT: the thread queues
@@ -1047,6 +1052,24 @@ struct ctm_land_thread {
 	__u32 pad;
 };
 #define CTM_LAND_WAITMASK	(1u << 0)
+
+/**
+ * struct ctm_last_wait - the argument of the last wait
+ * @thread: registers and signal mask
+ * @rseq: address of the program's rseq area, or 0.  The caller has registered an area in the hole
+ *        with the same length and signature; this one replaces it
+ * @robust_list: as for set_robust_list(2), or 0
+ * @clear_child_tid: as for set_tid_address(2), or 0
+ *
+ * The kernel follows these pointers on its own, and rseq makes it jump.  So the restorer does not
+ * register them.  The kernel installs them when the thread returns into the program.
+ */
+struct ctm_last_wait {
+	struct ctm_land_thread thread;
+	__u64 rseq;
+	__u64 robust_list;
+	__u64 clear_child_tid;
+};
 
 /*
  * Keeper: after ADOPT, or after the COMMIT of a landing, the keeper polls its file:
