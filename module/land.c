@@ -1459,6 +1459,7 @@ static void remove_restorer(struct ctm_landing *l, struct landed_group *g, struc
 	mutex_lock(&g->table->remove_lock);
 	if (!g->table->closed) {
 		close_own(file);
+		ctm_rfile_claim_locks(g->table->pid);
 	}
 	g->table->closed = true;
 	if (!g->unmapped) {

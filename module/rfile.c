@@ -318,6 +318,16 @@ void ctm_rfiles_here(struct ctm_process *p)
 	ctm_rhost_put(host);
 }
 
+bool ctm_rfile_owns_locks(struct ctm_process *p, const void *table, u32 pid)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? host_of(rf, false) : NULL;
+	bool ret = !host || ctm_rhost_numbers(host, table, pid);
+
+	ctm_rhost_put(host);
+	return ret;
+}
+
 void ctm_rfiles_flush(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);

@@ -65,6 +65,22 @@ void ctm_rfiles_flush(struct ctm_process *p);
  */
 void ctm_rfiles_arrived(struct ctm_process *p, u32 pid, struct pid *tgid);
 /**
+ * ctm_rfile_claim_locks() - give the current descriptor table the POSIX locks that home holds
+ * @pid: the first member that has the table
+ *
+ * Context: the last wait, before any task uses the table.  May sleep; cannot fail.
+ */
+void ctm_rfile_claim_locks(u32 pid);
+/**
+ * ctm_rfile_owns_locks() - check that a descriptor table would get its locks after a migration
+ * @p: the frozen process
+ * @table: the table
+ * @pid: the first member that has the table
+ *
+ * Return: false if home holds the table's POSIX locks under another number than @pid.
+ */
+bool ctm_rfile_owns_locks(struct ctm_process *p, const void *table, u32 pid);
+/**
  * ctm_rfiles_inherit() - at home: a child that is being forked has its parent's files, too
  * Under the same handles, as of now; may be called again.  Return: 0, -ENOMEM
  */

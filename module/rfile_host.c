@@ -393,10 +393,8 @@ static void cache_attr(struct inode *inode, const struct ctm_rw_attr *a)
 	inode->i_mode = (inode->i_mode & S_IFMT) | (mode & S_IALLUGO);
 	inode->i_uid = make_kuid(&init_user_ns, le32_to_cpu(a->uid));
 	inode->i_gid = make_kgid(&init_user_ns, le32_to_cpu(a->gid));
-	if (le32_to_cpu(a->mask) & CTM_RW_LOCKED) {
+	if (le32_to_cpu(a->mask) & CTM_RW_LOCKED)
 		WRITE_ONCE(n->locks, true);
-		WRITE_ONCE(n->host->locks, true);
-	}
 	set_size(inode, le64_to_cpu(a->size));
 }
 

@@ -718,6 +718,9 @@ struct ctm_rhost *ctm_rhost_new(struct ctm_process *p)
 	host->gpid = p->gpid;
 	spin_lock_init(&host->lock);
 	mutex_init(&host->send);
+	mutex_init(&host->owner_lock);
+	xa_init(&host->owners);
+	xa_init(&host->numbers);
 	INIT_LIST_HEAD(&host->ops);
 	INIT_LIST_HEAD(&host->nodes);
 	INIT_LIST_HEAD(&host->asked);

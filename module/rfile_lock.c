@@ -6,8 +6,8 @@
  * not away:
  *
  *   flock(2), F_OFD_SETLK   the open file, which home keeps
- *   F_SETLK                 a number that stands for a process, made of rf->lock_id and
- *                           its pid in the capsule.  To the kernel an owner is a pointer that it
+ *   F_SETLK                 a number that stands for a descriptor table, made of rf->lock_id and
+ *                           a pid in the capsule.  To the kernel an owner is a pointer that it
  *                           compares, and never follows; these are no addresses.
  *
  * POSIX locks of a process that leaves home, or comes back, change their owner where
@@ -67,36 +67,111 @@ bool ctm_hlock_any(struct file *f)
 	return ctx && !list_empty_careful(&ctx->flc_posix);
 }
 
-struct change {
+static bool has_lock(struct file_lock_context *ctx, const void *owner)
+{
+	struct file_lock_core *l;
+
+	list_for_each_entry(l, &ctx->flc_posix, flc_list)
+		if (l->flc_owner == owner)
+			return true;
+	return false;
+}
+
+/* Return: @f if @table has it open, else another file of its inode that @table has, else NULL */
+static struct file *find_in_table(struct files_struct *table, struct file *f)
+{
+	struct file *other = NULL, *each;
+	unsigned int fd;
+
+	lockdep_assert_held(&table->file_lock);
+	for (fd = 0; fd < files_fdtable(table)->max_fds; fd++) {
+		each = files_lookup_fd_locked(table, fd);
+		if (each == f)
+			return f;
+		if (each && file_inode(each) == file_inode(f) && !(each->f_mode & FMODE_PATH))
+			other = each;
+	}
+	return other;
+}
+
+/* Return: @f if it is in @rf's table, else another file of its inode that is, else NULL */
+static struct file *find_at_home(struct ctm_rfiles *rf, struct file *f)
+{
+	struct file *other = NULL;
+	struct ctm_hfile *hf;
+
+	lockdep_assert_held(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link) {
+		if (hf->file == f)
+			return f;
+		if (file_inode(hf->file) == file_inode(f))
+			other = hf->file;
+	}
+	return other;
+}
+
+/**
+ * struct transfer - a change of owner for POSIX locks
+ * @from: the present owner
+ * @to: the new owner
+ * @table: @to if that is a descriptor table; NULL if it is a numbered owner
+ * @pid: what F_GETLK reports from now on
+ */
+struct transfer {
 	const void *from;
 	void *to;
-	pid_t pid;			/* who holds it, when somebody asks */
+	struct files_struct *table;
+	pid_t pid;
 };
 
-static void change_owner(const struct file *f, const struct change *c)
+/*
+ * A lock has no reference to its file, and only a close by its owner removes it.  So a lock may
+ * go only to an owner that has a file of the inode open, and must then point to such a file.
+ * A table that has none has closed the file, which ends its locks: they stay with the numbered
+ * owner, and ctm_hlock_drop() removes them.
+ *
+ * fs/locks.c expects the locks of one owner to be adjacent in the list.  So all locks of an owner
+ * on an inode move together, and only to an owner that has none there.
+ */
+static void transfer_inode(struct ctm_rfiles *rf, struct inode *inode, const struct transfer *t)
 {
-	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	struct file_lock_context *ctx = locks_inode_context(inode);
+	struct file *old = NULL, *new = NULL;
 	struct file_lock_core *l;
 
 	if (!ctx)
 		return;
 	spin_lock(&ctx->flc_lock);
-	list_for_each_entry(l, &ctx->flc_posix, flc_list)
-		if (l->flc_owner == c->from) {
-			/* who looks for a deadlock on another file reads it without this lock */
-			WRITE_ONCE(l->flc_owner, c->to);
-			l->flc_pid = c->pid;
+	if (has_lock(ctx, t->to))
+		goto out;
+	list_for_each_entry(l, &ctx->flc_posix, flc_list) {
+		if (l->flc_owner != t->from)
+			continue;
+		if (l->flc_file != old) {
+			old = l->flc_file;
+			new = t->table ? find_in_table(t->table, old) : find_at_home(rf, old);
 		}
+		if (!new)
+			break;
+		/* Deadlock detection on another file reads the owner without this lock. */
+		WRITE_ONCE(l->flc_owner, t->to);
+		l->flc_file = new;
+		l->flc_pid = t->pid;
+	}
+out:
 	spin_unlock(&ctx->flc_lock);
 }
 
-static void change_owners(struct ctm_rfiles *rf, const struct change *c)
+/* The two locks keep files from being closed meanwhile; a later close finds the new owner. */
+static void transfer_locks(struct ctm_rfiles *rf, struct files_struct *table, const struct transfer *t)
 {
 	struct ctm_hfile *hf;
 
-	spin_lock(&rf->lock);		/* no file leaves the table, and is dropped, half way */
+	spin_lock(&rf->lock);
+	spin_lock(&table->file_lock);
 	list_for_each_entry(hf, &rf->files, link)
-		change_owner(hf->file, c);
+		transfer_inode(rf, file_inode(hf->file), t);
+	spin_unlock(&table->file_lock);
 	spin_unlock(&rf->lock);
 }
 
@@ -162,27 +237,27 @@ static struct task_struct *thread_of(struct pid *tgid)
 }
 
 /*
- * From a process to its owner here, or back.  Under task_lock: of one that is being killed the table
- * is gone (then this does nothing), or is closed later, and its locks with it.
+ * Transfer the locks of a process to its numbered owner, or back.  task_lock() pins the table.  If
+ * the process is being killed, its table is either gone already or is closed after the transfer.
  */
 static void hand_over(struct ctm_rfiles *rf, const struct ctm_locker *m, bool leave)
 {
-	struct task_struct *t = thread_of(m->tgid);
-	void *here = owner_of(rf, m->pid);
-	struct change c = { .from = here, .pid = pid_nr(m->tgid) };
+	struct task_struct *task = thread_of(m->tgid);
+	void *number = owner_of(rf, m->pid);
+	struct transfer t;
 
-	if (!t)
+	if (!task)
 		return;
+	task_lock(task);
 	if (leave)
-		c.pid = READ_ONCE(ctm_home_server(rf)->deputy_tgid);
-	task_lock(t);
-	c.to = leave ? here : t->files;
-	if (leave)
-		c.from = t->files;
-	if (t->files)
-		change_owners(rf, &c);
-	task_unlock(t);
-	put_task_struct(t);
+		t = (struct transfer){ task->files, number, NULL,
+				       READ_ONCE(ctm_home_server(rf)->deputy_tgid) };
+	else
+		t = (struct transfer){ number, task->files, task->files, pid_nr(m->tgid) };
+	if (task->files)
+		transfer_locks(rf, task->files, &t);
+	task_unlock(task);
+	put_task_struct(task);
 }
 
 static void forget_lockers(struct ctm_rfiles *rf)
@@ -363,8 +438,102 @@ enum ctm_hexec ctm_hlock_exec(struct ctm_hop *op)
 
 /* ---- on the host ---- */
 
-/* the present process, as its home knows it; of those that share @table (CLONE_FILES) the eldest */
-static u32 self(const struct ctm_rhost *host, fl_owner_t table)
+/**
+ * struct lock_owner - a descriptor table that may have POSIX locks at home
+ * @number: by which home knows the table; no other table has it
+ * @files: the remote files through which the table may have locks, by address; never empty
+ *
+ * The kernel flushes a file when the table closes it, which takes it out of @files.  So this
+ * structure never outlives its table.  ctm_rhost.owner_lock covers it.
+ */
+struct lock_owner {
+	u32 number;
+	struct xarray files;
+};
+
+static unsigned long key_of(const void *p)
+{
+	return (unsigned long)p / sizeof(long);
+}
+
+/* Return: @table's number; for a table without one @wanted if that is free, else the highest free */
+static u32 number_for(struct ctm_rhost *host, fl_owner_t table, u32 wanted)
+{
+	const struct lock_owner *o = xa_load(&host->owners, key_of(table));
+	u32 next = BIT(CTM_RW_OWNER_BITS);
+
+	lockdep_assert_held(&host->owner_lock);
+	if (o)
+		return o->number;
+	while (xa_load(&host->numbers, wanted))
+		wanted = --next;
+	return wanted;
+}
+
+static void free_if_unused(struct ctm_rhost *host, fl_owner_t table, struct lock_owner *o)
+{
+	if (!xa_empty(&o->files))
+		return;
+	xa_erase(&host->owners, key_of(table));
+	xa_erase(&host->numbers, o->number);
+	kfree(o);
+}
+
+/* Note that the current table may lock through @f.  Return: the table's number, or -ENOLCK */
+static int add_claim(const struct file *f, u32 wanted, gfp_t gfp)
+{
+	struct ctm_rhost *host = ctm_rnode_of(f)->host;
+	fl_owner_t table = current->files;
+	struct lock_owner *o;
+	int ret = -ENOLCK;
+
+	mutex_lock(&host->owner_lock);
+	o = xa_load(&host->owners, key_of(table));
+	if (!o) {
+		o = kmalloc(sizeof(*o), gfp);
+		if (!o)
+			goto out;
+		o->number = number_for(host, table, wanted);
+		xa_init(&o->files);
+	}
+	if (!xa_is_err(xa_store(&host->owners, key_of(table), o, gfp)) &&
+	    !xa_is_err(xa_store(&host->numbers, o->number, o, gfp)) &&
+	    !xa_is_err(xa_store(&o->files, key_of(f), o, gfp)))
+		ret = o->number;
+	free_if_unused(host, table, o);
+out:
+	mutex_unlock(&host->owner_lock);
+	return ret;
+}
+
+/* @table has closed @f.  Return: the table's number, or 0 if it has no locks */
+static u32 end_claim(const struct file *f, fl_owner_t table)
+{
+	struct ctm_rhost *host = ctm_rnode_of(f)->host;
+	struct lock_owner *o;
+	u32 number = 0;
+
+	mutex_lock(&host->owner_lock);
+	o = xa_load(&host->owners, key_of(table));
+	if (o) {
+		number = o->number;
+		xa_erase(&o->files, key_of(f));
+		free_if_unused(host, table, o);
+	}
+	mutex_unlock(&host->owner_lock);
+	return number;
+}
+
+static int is_file(const void *want, struct file *f, unsigned int fd)
+{
+	return f == want;
+}
+
+/*
+ * The number that the current table should get: the pid of the first member that has it.  Members
+ * find their locks under that number after a migration; ctm_rfile_owns_locks() checks the guess.
+ */
+static u32 first_sharer(const struct ctm_rhost *host)
 {
 	unsigned int level = READ_ONCE(host->pid_level);
 	struct task_struct *t = current, *parent;
@@ -372,12 +541,57 @@ static u32 self(const struct ctm_rhost *host, fl_owner_t table)
 	u32 nr;
 
 	rcu_read_lock();
-	while (table && (parent = rcu_dereference(t->real_parent)) != t && READ_ONCE(parent->files) == table)
+	while ((parent = rcu_dereference(t->real_parent)) != t && READ_ONCE(parent->files) == current->files)
 		t = parent;
 	tgid = task_tgid(t);
 	nr = tgid && tgid->level >= level ? tgid->numbers[level].nr : 0;
 	rcu_read_unlock();
 	return nr;
+}
+
+/* Return: the number under which the current table operates on @f, or -ENOLCK */
+static int current_number(const struct file *f, bool locking)
+{
+	struct ctm_rhost *host = ctm_rnode_of(f)->host;
+	u32 number = first_sharer(host);
+
+	if (!number)
+		return -ENOLCK;
+	if (locking)
+		return add_claim(f, number, GFP_KERNEL_ACCOUNT);
+	mutex_lock(&host->owner_lock);
+	number = number_for(host, current->files, number);
+	mutex_unlock(&host->owner_lock);
+	return number;
+}
+
+static int is_locked_at_home(const void *unused, struct file *f, unsigned int fd)
+{
+	return f->f_op->flush == ctm_rfile_flush && READ_ONCE(ctm_rnode_of(f)->locks) ? fd + 1 : 0;
+}
+
+void ctm_rfile_claim_locks(u32 pid)
+{
+	struct file *f;
+	int next = 0;
+
+	while ((next = iterate_fd(current->files, next, is_locked_at_home, NULL))) {
+		f = fget(next - 1);
+		add_claim(f, pid, GFP_KERNEL_ACCOUNT | __GFP_NOFAIL);
+		fput(f);
+	}
+}
+
+bool ctm_rhost_numbers(struct ctm_rhost *host, const void *table, u32 pid)
+{
+	const struct lock_owner *o;
+	bool ret;
+
+	mutex_lock(&host->owner_lock);
+	o = xa_load(&host->owners, key_of(table));
+	ret = !o || o->number == pid;
+	mutex_unlock(&host->owner_lock);
+	return ret;
 }
 
 static struct ctm_rop *new_op(struct file *f, const struct ctm_rw_lock *w, bool get)
@@ -471,27 +685,31 @@ static int ask(struct file *f, struct ctm_rw_lock *w, struct file_lock *fl)
 int ctm_rfile_lock(struct file *f, int cmd, struct file_lock *fl)
 {
 	struct file_lock_core *l = ctm_lock_core(fl);
-	struct ctm_rhost *host = ctm_rnode_of(f)->host;
 	bool ofd = l->flc_flags & FL_OFDLCK;
 	struct ctm_rw_lock w = {
 		.kind = cpu_to_le16(ofd ? CTM_RW_LOCK_OFD : CTM_RW_LOCK_POSIX),
 		.cmd = cpu_to_le16(cmd == F_GETLK ? CTM_RW_LOCK_GET :
 				   cmd == F_SETLKW ? CTM_RW_LOCK_WAIT : CTM_RW_LOCK_SET),
 		.type = cpu_to_le16(l->flc_type),
-		.owner = cpu_to_le32(ofd ? 0 : self(host, l->flc_owner)),
 	};
+	bool locking = !ofd && cmd != F_GETLK && l->flc_type != F_UNLCK;
+	int ret;
 
 	if (cmd != F_GETLK && cmd != F_SETLK && cmd != F_SETLKW)
 		return -EINVAL;
-	if (!ofd && !w.owner)
-		return -ENOLCK;
-	if (!ofd && cmd != F_GETLK && l->flc_type != F_UNLCK) {
-		/* before it has any: it may be killed while it asks */
+	/* The claim comes before the lock, because the caller may be killed while it waits. */
+	ret = ofd ? 0 : current_number(f, locking);
+	if (ret < 0)
+		return ret;
+	w.owner = cpu_to_le32(ret);
+	if (locking)
 		WRITE_ONCE(ctm_rnode_of(f)->locks, true);
-		WRITE_ONCE(host->locks, true);
-	}
 	put_range(&w, f, fl);
-	return ask(f, &w, fl);
+	ret = ask(f, &w, fl);
+	/* Another thread may have closed the file before there was a claim to end. */
+	if (locking && !iterate_fd(current->files, 0, is_file, f))
+		ctm_rfile_flush(f, current->files);
+	return ret;
 }
 
 int ctm_rfile_flock(struct file *f, int cmd, struct file_lock *fl)
@@ -519,12 +737,12 @@ int ctm_rfile_flush(struct file *f, fl_owner_t id)
 		.kind = cpu_to_le16(CTM_RW_LOCK_POSIX),
 		.cmd = cpu_to_le16(CTM_RW_LOCK_SET),
 		.type = cpu_to_le16(F_UNLCK),
-		.owner = cpu_to_le32(self(host, id)),
+		.owner = cpu_to_le32(end_claim(f, id)),
 		.end = cpu_to_le64(OFFSET_MAX),
 	};
 	struct ctm_rop *op;
 
-	if (!READ_ONCE(host->locks) || !READ_ONCE(host->live) || READ_ONCE(host->stop) || !w.owner)
+	if (!w.owner || !READ_ONCE(host->live) || READ_ONCE(host->stop))
 		return 0;
 	/* a regular file may be locked by way of another descriptor; of the rest nobody locks many */
 	if (!S_ISREG(file_inode(f)->i_mode) && !READ_ONCE(n->locks))

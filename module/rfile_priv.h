@@ -255,11 +255,14 @@ struct ctm_rhost {
 	bool thread;			/* the link thread runs */
 	bool watching;			/* somebody polls: keep the connection */
 	bool expected;			/* it lands: make the connection before it is needed */
-	bool locks;			/* a process of it may have POSIX locks at home; only ever set */
 	bool silent;			/* a process that ended has waited for home in vain; no lock */
 	unsigned int pid_level;		/* of the capsule's pids; set by each who opens here, to the same */
 	wait_queue_head_t wake;		/* the link thread's */
 	struct work_struct kick;	/* send what killed threads left */
+
+	struct mutex owner_lock;	/* covers the next two */
+	struct xarray owners;		/* tables with POSIX locks at home, by address */
+	struct xarray numbers;		/* the same, by the number that home knows */
 
 	struct mutex send;		/* one sender; covers: */
 	struct ctm_conn *conn;
@@ -326,6 +329,7 @@ void ctm_rop_post(struct ctm_rhost *host, struct ctm_rop *op);
 int ctm_rfile_lock(struct file *f, int cmd, struct file_lock *fl);
 int ctm_rfile_flock(struct file *f, int cmd, struct file_lock *fl);
 int ctm_rfile_flush(struct file *f, fl_owner_t id);
+bool ctm_rhost_numbers(struct ctm_rhost *host, const void *table, u32 pid);
 
 /* f_pos and size of a remote file as the kernel sees them, see rfile_host.c */
 #define CTM_RFILE_POS_HERE	(1ll << 62)

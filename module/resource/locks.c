@@ -74,13 +74,29 @@ static bool holds_posix(const struct ctm_files *t, const void *owner)
 	return ret;
 }
 
+/* The destination gives a table the locks that home holds under the pid of its first member. */
+static int validate_remote_owners(struct ctm_capture *c, const struct ctm_tgroups *tree)
+{
+	struct ctm_tgroup *m;
+
+	ctm_each_tgroup(m, tree) {
+		if (!(m->e.shares & CTM_SHARES_FILES) && !ctm_rfile_owns_locks(c->p, m->files, m->e.pid))
+			return ctm_fail(c, -EOPNOTSUPP,
+					"process %u has POSIX locks from a descriptor table that another process shared: cannot move until it closes the locked files",
+					m->e.pid);
+	}
+	return 0;
+}
+
 int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t)
 {
 	struct ctm_tgroup *m;
 	int err = 0;
 
-	if (!t->at_home || t->fork || t->checkpoint)
+	if (t->fork || t->checkpoint)
 		return 0;
+	if (!t->at_home)
+		return validate_remote_owners(c, t->tree);
 	ctm_rfile_locker(c->p, 0, NULL);	/* those of an attempt that was aborted */
 	ctm_each_tgroup(m, t->tree) {
 		if (!err && holds_posix(t, READ_ONCE(m->leader->files)))
