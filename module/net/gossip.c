@@ -19,7 +19,7 @@
 #include <linux/workqueue.h>
 #include "core/member.h"
 #include "net/gossip.h"
-#include "net/peers_priv.h"
+#include "net/peers_internal.h"
 
 /* After a change that all hear of, this much for each node before it is greeted. */
 #define LEARN_SPREAD	(HZ / 8)

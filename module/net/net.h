@@ -12,8 +12,8 @@
 #include <linux/in6.h>
 #include <linux/socket.h>
 #include <linux/srcu.h>
+#include "base/node.h"
 #include "core/wire.h"
-#include "node.h"
 #include "net/transport.h"
 
 struct socket;

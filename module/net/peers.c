@@ -20,10 +20,10 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 #include <linux/workqueue.h>
-#include "abi.h"
-#include "netlink.h"
+#include "api/netlink.h"
+#include "base/abi.h"
 #include "net/gossip.h"
-#include "net/peers_priv.h"
+#include "net/peers_internal.h"
 
 #define BEAT		HZ
 #define LOOK_BEATS	30u		/* every so many beats one peer's table is read again */

@@ -10,7 +10,7 @@
 #include <crypto/algapi.h>
 #include <linux/jiffies.h>
 #include <linux/slab.h>
-#include "net/peers_priv.h"
+#include "net/peers_internal.h"
 
 /* Datagrams of one peer in a second.  The protocols send some tens. */
 #define RATE_MAX	1000u

@@ -29,10 +29,10 @@
 #include <net/net_namespace.h>
 #include <net/sock.h>
 #include <net/tls.h>
+#include "base/trace.h"
 #include "compat/compat.h"
 #include "net/net.h"
-#include "trace.h"
-#include "words.h"
+#include "process/format.h"
 
 #define HELLO_MS	5000u	/* for a whole hello that comes in */
 #define HALF_OPEN_MAX	64u	/* hellos under way; then the oldest gives way */

@@ -1,0 +1,375 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * rebuilt.c - eventfd, timerfd, signalfd, epoll and pidfd
+ *
+ * Their state is private to the kernel; what /proc/PID/fdinfo prints of it is
+ * not, and the method that prints it is called here into a buffer of our own.
+ */
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <linux/poll.h>
+#include <linux/seq_file.h>
+#include <linux/slab.h>
+#include <linux/timekeeping.h>
+#include <linux/timerfd.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+#include "process/clock.h"
+
+#define FDINFO_MIN	(8u << 10)
+#define FDINFO_MAX	(8u << 20)
+
+/* ---- what fdinfo says ---- */
+
+static bool print_into(struct file *f, struct file *proc, char *buf, size_t room)
+{
+	struct seq_file m = { .buf = buf, .size = room - 1, .file = proc };
+
+	mutex_init(&m.lock);
+	f->f_op->show_fdinfo(&m, f);
+	if (seq_has_overflowed(&m))
+		return false;
+	buf[m.count] = 0;
+	return true;
+}
+
+/* @proc: a file of the /proc whose numbers are wanted, if there are pids in it.  kvfree it; ERR_PTR */
+static char *fdinfo_in(struct file *f, struct file *proc)
+{
+	size_t room;
+	char *buf;
+
+	if (!f->f_op->show_fdinfo)
+		return ERR_PTR(-EOPNOTSUPP);
+	for (room = FDINFO_MIN; room <= FDINFO_MAX; room *= 4) {
+		buf = kvmalloc(room, GFP_KERNEL);
+		if (!buf)
+			return ERR_PTR(-ENOMEM);
+		if (print_into(f, proc, buf, room))
+			return buf;
+		kvfree(buf);
+	}
+	return ERR_PTR(-E2BIG);
+}
+
+static char *fdinfo(struct file *f)
+{
+	return fdinfo_in(f, NULL);
+}
+
+/* the text behind a key at the beginning of a line, or NULL */
+static const char *value_of(const char *info, const char *key)
+{
+	size_t len = strlen(key);
+	const char *at;
+
+	for (at = info; at; at = strchr(at, '\n')) {
+		at += *at == '\n';
+		if (!strncmp(at, key, len))
+			return at + len;
+	}
+	return NULL;
+}
+
+/* ---- classes ---- */
+
+/* as in the link /proc/PID/fd/N: [eventfd], inotify, bpf-map, ... without brackets */
+static void anon_name(const struct file *f, char *buf, size_t room)
+{
+	const char *name = f->f_path.dentry->d_name.name;
+	size_t len;
+
+	if (file_inode(f)->i_sb->s_magic == PID_FS_MAGIC)
+		name = "pidfd";
+	if (*name == '[')
+		name++;
+	strscpy(buf, name, room);
+	len = strlen(buf);
+	if (len && buf[len - 1] == ']')
+		buf[len - 1] = 0;
+}
+
+static u32 anon_kind(const char *name)
+{
+	if (!strcmp(name, "eventfd"))
+		return CTM_FILE_EVENTFD;
+	if (!strcmp(name, "timerfd"))
+		return CTM_FILE_TIMERFD;
+	if (!strcmp(name, "signalfd"))
+		return CTM_FILE_SIGNALFD;
+	if (!strcmp(name, "eventpoll"))
+		return CTM_FILE_EPOLL;
+	if (!strcmp(name, "inotify"))
+		return CTM_FILE_INOTIFY;
+	if (!strcmp(name, "pidfd"))
+		return CTM_FILE_PIDFD;
+	return 0;
+}
+
+/* ---- whose pidfd ---- */
+
+#define OUTSIDE	0
+#define GONE	-1
+
+/* a file of the capsule's own /proc; ERR_PTR */
+static struct file *proc_open(struct task_struct *leader)
+{
+	struct file *f = ctm_open_as(leader, "proc/version", O_RDONLY);
+
+	if (!IS_ERR(f) && file_inode(f)->i_sb->s_magic != PROC_SUPER_MAGIC) {
+		fput(f);
+		return ERR_PTR(-ENOENT);
+	}
+	return f;
+}
+
+/* Return: its number in the capsule, OUTSIDE or GONE */
+static int pidfd_number(struct file *f, struct task_struct *leader)
+{
+	struct file *proc = proc_open(leader);
+	int nr = OUTSIDE;
+	const char *value;
+	char *info;
+
+	if (IS_ERR(proc))
+		return OUTSIDE;
+	info = fdinfo_in(f, proc);
+	fput(proc);
+	if (IS_ERR(info))
+		return OUTSIDE;
+	value = value_of(info, "Pid:");
+	if (!value || sscanf(value, " %d", &nr) != 1)
+		nr = OUTSIDE;
+	kvfree(info);
+	return nr;
+}
+
+static void classify_pidfd(struct ctm_files *t, struct ctm_open *o)
+{
+	int nr = pidfd_number(o->file, t->tree->m[0].leader);
+	unsigned int i;
+
+	if (o->file->f_flags & O_EXCL) {	/* PIDFD_THREAD */
+		strscpy(o->refused, "pidfd of a thread", sizeof(o->refused));
+		return;
+	}
+	for (i = 0; i < t->tree->n && t->tree->m[i].e.pid != (u32)nr; i++)
+		;
+	if (i == t->tree->n && nr != GONE && nr != 1) {		/* 1: the keeper */
+		strscpy(o->refused, "pidfd of a process outside", sizeof(o->refused));
+		t->unsure |= nr != OUTSIDE;	/* it may have come or gone just now */
+	}
+}
+
+bool ctm_anon_classify(struct ctm_files *t, struct ctm_open *o)
+{
+	unsigned long magic = file_inode(o->file)->i_sb->s_magic;
+	char name[48];
+
+	if (magic != ANON_INODE_FS_MAGIC && magic != PID_FS_MAGIC)
+		return false;
+	anon_name(o->file, name, sizeof(name));
+	o->kind = anon_kind(name);
+	if (!o->kind)
+		strscpy(o->refused, name, sizeof(o->refused));
+	else if (o->kind == CTM_FILE_INOTIFY)
+		ctm_inotify_classify(t, o);
+	else if (ctm_open_outside(t, o) && o->kind == CTM_FILE_EVENTFD)
+		ctm_stay_home(t, o, "an eventfd shared with another process");
+	else if (ctm_open_outside(t, o))
+		snprintf(o->refused, sizeof(o->refused), "%s shared with another process", name);
+	else if (o->kind == CTM_FILE_PIDFD)
+		classify_pidfd(t, o);
+	return true;
+}
+
+/* ---- state ---- */
+
+static int fill_eventfd(struct ctm_rec_file *r, const struct file *f, const char *info)
+{
+	const char *count = value_of(info, "eventfd-count:");
+	const char *sem = value_of(info, "eventfd-semaphore:");
+	unsigned long long n;
+	int shown = 0;
+
+	if (!count || sscanf(count, " %llx", &n) != 1)
+		return -EIO;
+	if (sem && sscanf(sem, " %d", &shown) != 1)
+		return -EIO;
+	r->u[0] = n;
+	r->u[1] = ctm_eventfd_semaphore(f, shown);
+	return 0;
+}
+
+static u64 now_of(struct task_struct *t, int clock)
+{
+	s64 mono, boot;
+
+	ctm_clock_offsets(t, &mono, &boot);
+	switch (clock) {
+	case CLOCK_MONOTONIC:
+		return ktime_get_ns() + mono;
+	case CLOCK_BOOTTIME:
+	case CLOCK_BOOTTIME_ALARM:
+		return ktime_get_boottime_ns() + boot;
+	default:
+		return ktime_get_real_ns();
+	}
+}
+
+static int parse_timerfd(struct ctm_rec_file *r, const char *info)
+{
+	const char *clockid = value_of(info, "clockid:"), *ticks = value_of(info, "ticks:");
+	const char *flags = value_of(info, "settime flags:");
+	const char *value = value_of(info, "it_value:"), *intv = value_of(info, "it_interval:");
+	unsigned long long n, vs, vn, is, in;
+	unsigned int how;
+	int clock;
+
+	if (!clockid || !ticks || !flags || !value || !intv ||
+	    sscanf(clockid, " %d", &clock) != 1 || sscanf(ticks, " %llu", &n) != 1 ||
+	    sscanf(flags, " %o", &how) != 1 || sscanf(value, " (%llu, %llu)", &vs, &vn) != 2 ||
+	    sscanf(intv, " (%llu, %llu)", &is, &in) != 2)
+		return -EIO;
+	r->u[0] = clock;
+	r->u[1] = is * NSEC_PER_SEC + in;
+	r->u[2] = vs * NSEC_PER_SEC + vn;
+	r->u[3] = n;
+	r->u[4] = how;
+	return 0;
+}
+
+/* Nothing left, and it has not fired: not set, or due while its interrupt is still on
+ * its way, also while it is looked at.  A frozen program cannot set it.
+ */
+static int settle_timerfd(struct ctm_rec_file *r, struct file *f)
+{
+	char *info;
+	int err;
+
+	if (ctm_timerfd_active(f, r->u[0])) {
+		r->u[2] = 1;
+		return 0;
+	}
+	info = fdinfo(f);
+	if (IS_ERR(info))
+		return PTR_ERR(info);
+	err = parse_timerfd(r, info);
+	kvfree(info);
+	return err;
+}
+
+static int fill_timerfd(struct ctm_capture *c, struct ctm_rec_file *r, struct file *f, const char *info)
+{
+	int err = parse_timerfd(r, info);
+
+	if (!err && !r->u[2] && !r->u[3])
+		err = settle_timerfd(r, f);
+	if (!err && r->u[4] & TFD_TIMER_ABSTIME && r->u[2])
+		r->u[2] += now_of(c->leader, r->u[0]);
+	else if (!err)
+		r->u[2] = ctm_from_head(c, r->u[2]);
+	return err;
+}
+
+static int fill_signalfd(struct ctm_rec_file *r, const char *info)
+{
+	const char *mask = value_of(info, "sigmask:");
+	unsigned long long m;
+
+	if (!mask || sscanf(mask, " %llx", &m) != 1)
+		return -EIO;
+	r->u[0] = m;
+	return 0;
+}
+
+int ctm_anon_fill(struct ctm_capture *c, const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	char *info;
+	int err;
+
+	if (o->kind == CTM_FILE_EPOLL)
+		return 0;
+	if (o->kind == CTM_FILE_PIDFD) {
+		r->u[0] = max(pidfd_number(o->file, ctm_state(c)->tree.m[0].leader), 0);
+		return 0;
+	}
+	info = fdinfo(o->file);
+	if (IS_ERR(info))
+		return ctm_fail(c, PTR_ERR(info), "fd %d: its state cannot be read", o->fd);
+	if (o->kind == CTM_FILE_EVENTFD)
+		err = fill_eventfd(r, o->file, info);
+	else if (o->kind == CTM_FILE_TIMERFD)
+		err = fill_timerfd(c, r, o->file, info);
+	else
+		err = fill_signalfd(r, info);
+	kvfree(info);
+	return err ? ctm_fail(c, err, "fd %d: its state is not understood", o->fd) : 0;
+}
+
+/* ---- epoll ---- */
+
+/* one that has told once (EPOLLONESHOT), and waits to be armed again */
+static bool has_fired(unsigned int events)
+{
+	const unsigned int once = (__force unsigned int)EPOLLONESHOT;
+
+	return events & once && !(events & ~(once | (__force unsigned int)(EPOLLET | EPOLLWAKEUP)));
+}
+
+/* of eventfd, timerfd and their kind there is one inode: does an epoll look at this one? */
+static bool is_watched(struct file *f)
+{
+	bool ret;
+
+	spin_lock(&f->f_lock);
+	ret = f->f_ep && !hlist_empty(f->f_ep);
+	spin_unlock(&f->f_lock);
+	return ret;
+}
+
+static int epoll_entry(struct ctm_capture *c, const struct ctm_open *o, const char *line, bool fired)
+{
+	struct ctm_rec_epoll r = { .id = o->id };
+	unsigned long long data, ino;
+	struct ctm_files *files = &ctm_state(c)->files;
+	struct ctm_fdent *watched;
+	unsigned int events;
+	long long pos;
+	int fd;
+
+	if (sscanf(line, " %d events: %x data: %llx pos:%lli ino:%llx",
+		   &fd, &events, &data, &pos, &ino) != 5)
+		return ctm_fail(c, -EIO, "fd %d: its state is not understood", o->fd);
+	if (has_fired(events) != fired)
+		return 0;
+	watched = ctm_files_by_fd(files, ctm_present(c), fd);
+	/* twice: one is of a file that was closed here, and another has open still */
+	if (!watched || file_inode(files->o[watched->open].file)->i_ino != ino || watched->watched_by == o ||
+	    !is_watched(files->o[watched->open].file))
+		return ctm_fail(c, -EOPNOTSUPP, "fd %d: epoll watches a file that was fd %d and is no more: cannot move",
+				o->fd, fd);
+	watched->watched_by = o;
+	r.fd = fd;
+	r.events = events;
+	r.data = data;
+	return ctm_put(c, CTM_REC_EPOLL, &r, sizeof(r));
+}
+
+int ctm_epoll_entries(struct ctm_capture *c, const struct ctm_open *o)
+{
+	char *info = fdinfo(o->file);
+	const char *line;
+	int err = 0;
+
+	if (IS_ERR(info))
+		return ctm_fail(c, PTR_ERR(info), "fd %d: its state cannot be read", o->fd);
+	/* those first: the restorer has them tell once, when nobody else would */
+	for (line = info; !err && (line = value_of(line, "tfd:")); )
+		err = epoll_entry(c, o, line, true);
+	for (line = info; !err && (line = value_of(line, "tfd:")); )
+		err = epoll_entry(c, o, line, false);
+	kvfree(info);
+	return err;
+}

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * rendezvous.c - named pipes and unix sockets are not left where their process is not
+ */
+#include <linux/cred.h>
+#include <linux/dcache.h>
+#include <linux/file.h>
+#include <linux/fs.h>
+#include <linux/mount.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "dump/bound_names.h"
+#include "dump/internal.h"
+
+/** struct made - a file, and with what rights it was made */
+struct made {
+	struct list_head list;
+	struct path path;
+	const struct cred *by;
+};
+
+void ctm_rendezvous_remove(const struct path *path, const struct cred *as)
+{
+	struct dentry *dentry = path->dentry, *parent;
+	const struct cred *own;
+	struct inode *dir;
+
+	if (!ctm_fs_local(dentry->d_sb) || mnt_want_write(path->mnt))
+		return;
+	own = override_creds(as);
+	parent = dget_parent(dentry);
+	dir = d_inode(parent);
+	dget(dentry);			/* else an open file would lose its inode */
+	inode_lock_nested(dir, I_MUTEX_PARENT);
+	if (dentry->d_parent == parent && !d_unhashed(dentry))
+		vfs_unlink(ctm_mnt_idmap(path->mnt), dir, dentry, NULL);
+	inode_unlock(dir);
+	dput(dentry);
+	dput(parent);
+	revert_creds(own);
+	mnt_drop_write(path->mnt);
+}
+
+void ctm_rendezvous_init(struct ctm_rendezvous *r)
+{
+	*r = (struct ctm_rendezvous){};
+	spin_lock_init(&r->lock);
+	INIT_LIST_HEAD(&r->made);
+}
+
+static void made_free(struct made *m)
+{
+	path_put(&m->path);
+	put_cred(m->by);
+	kfree(m);
+}
+
+/* The restorer goes on with the records that it has read, while the landing may be given up. */
+static int remember(struct ctm_rendezvous *r, const struct path *path)
+{
+	struct made *m = kmalloc(sizeof(*m), GFP_KERNEL_ACCOUNT);
+	int err = 0;
+
+	if (!m)
+		return -ENOMEM;
+	m->path = *path;
+	path_get(&m->path);
+	m->by = get_current_cred();
+	spin_lock(&r->lock);
+	if (r->settled) {
+		err = -ECONNABORTED;
+	} else if (r->count == CTM_FILES_MAX) {
+		err = -EMFILE;
+	} else {
+		list_add(&m->list, &r->made);
+		r->count++;
+	}
+	spin_unlock(&r->lock);
+	if (err)
+		made_free(m);
+	return err;
+}
+
+int ctm_rendezvous_add(struct ctm_rendezvous *r, int fd)
+{
+	struct file *f = fget_raw(fd);
+	int err = -EINVAL;
+
+	if (!f)
+		return -EBADF;
+	if (S_ISFIFO(file_inode(f)->i_mode) || S_ISSOCK(file_inode(f)->i_mode)) {
+		err = ctm_fs_local(f->f_path.dentry->d_sb) ? remember(r, &f->f_path) : 0;
+		if (err)
+			ctm_rendezvous_remove(&f->f_path, current_cred());
+	}
+	fput(f);
+	return err;
+}
+
+void ctm_rendezvous_settle(struct ctm_rendezvous *r, bool keep)
+{
+	struct made *m, *next;
+	LIST_HEAD(all);
+
+	spin_lock(&r->lock);
+	r->settled = true;
+	list_splice_init(&r->made, &all);
+	spin_unlock(&r->lock);
+	list_for_each_entry_safe(m, next, &all, list) {
+		if (!keep)
+			ctm_rendezvous_remove(&m->path, m->by);
+		made_free(m);
+	}
+}

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * creds.c - credentials: those of the leader, which all threads and all members must share
+ *
+ * A task's credentials are replaced, never changed: a reference keeps them.
+ */
+#include <linux/cred.h>
+#include <linux/fs_struct.h>
+#include <linux/key.h>
+#include <linux/mount.h>
+#include <linux/sched.h>
+#include <linux/sched/task.h>
+#include <linux/security.h>
+#include <linux/user_namespace.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+
+static bool same(const struct cred *a, const struct cred *b)
+{
+	if (a == b)
+		return true;
+	if (a->group_info != b->group_info &&
+	    (a->group_info->ngroups != b->group_info->ngroups ||
+	     memcmp(a->group_info->gid, b->group_info->gid,
+		    a->group_info->ngroups * sizeof(kgid_t))))
+		return false;
+	return uid_eq(a->uid, b->uid) && uid_eq(a->euid, b->euid) &&
+	       uid_eq(a->suid, b->suid) && uid_eq(a->fsuid, b->fsuid) &&
+	       gid_eq(a->gid, b->gid) && gid_eq(a->egid, b->egid) &&
+	       gid_eq(a->sgid, b->sgid) && gid_eq(a->fsgid, b->fsgid) &&
+	       a->securebits == b->securebits &&
+	       ctm_cap_u64(a->cap_inheritable) == ctm_cap_u64(b->cap_inheritable) &&
+	       ctm_cap_u64(a->cap_permitted) == ctm_cap_u64(b->cap_permitted) &&
+	       ctm_cap_u64(a->cap_effective) == ctm_cap_u64(b->cap_effective) &&
+	       ctm_cap_u64(a->cap_bset) == ctm_cap_u64(b->cap_bset) &&
+	       ctm_cap_u64(a->cap_ambient) == ctm_cap_u64(b->cap_ambient);
+}
+
+/* RCU keeps the threads; their credentials are compared with @cred */
+static bool threads_agree(struct task_struct *leader, const struct cred *cred)
+{
+	struct task_struct *t;
+	bool ret = true;
+
+	rcu_read_lock();
+	for_each_thread(leader, t) {
+		if (!(t->flags & PF_EXITING) && !same(__task_cred(t), cred)) {
+			ret = false;
+			break;
+		}
+	}
+	rcu_read_unlock();
+	return ret;
+}
+
+/*
+ * A sandbox of Landlock hangs off the credentials, where that module alone finds it; but whoever is
+ * in one for files may change no mount, and its check of that changes nothing.
+ */
+static bool in_sandbox(const struct cred *cred)
+{
+	const struct cred *own = override_creds(cred);
+	int err = security_sb_remount(init_task.fs->root.mnt->mnt_sb, NULL);
+
+	revert_creds(own);
+	return err;
+}
+
+#define CREDS_AT_ONCE	32
+
+/* those of threads from number @from on, referenced.  Return: how many */
+static unsigned int creds_of(struct task_struct *leader, unsigned int from, const struct cred **v)
+{
+	struct task_struct *t;
+	unsigned int n = 0;
+
+	rcu_read_lock();
+	for_each_thread(leader, t) {
+		if (from) {
+			from--;
+			continue;
+		}
+		if (n == CREDS_AT_ONCE)
+			break;
+		v[n++] = get_cred_rcu(__task_cred(t));
+	}
+	rcu_read_unlock();
+	return n;
+}
+
+/*
+ * Of other sandboxes only this is known: that one was made in the capsule (landlock.c), and that who is in it
+ * has no_new_privs, which nobody gets rid of, unless an administrator made it.
+ */
+static bool perhaps_in_sandbox(const struct ctm_explain_ctx *x)
+{
+	struct task_struct *t;
+	bool any = READ_ONCE(x->p->landlock_used_by_admin);
+
+	if (any || !READ_ONCE(x->p->landlock_used))
+		return any;
+	rcu_read_lock();
+	for_each_thread(x->leader, t)
+		any = any || (!(t->flags & PF_EXITING) && task_no_new_privs(t));
+	rcu_read_unlock();
+	return any;
+}
+
+/* each thread may have made one for itself */
+static void explain_sandbox(struct ctm_explain_ctx *x)
+{
+	const struct cred *v[CREDS_AT_ONCE];
+	unsigned int i, n, from = 0;
+	bool any = false;
+
+	do {
+		n = creds_of(x->leader, from, v);
+		for (i = 0; i < n; i++) {
+			any = any || (v[i] && in_sandbox(v[i]));
+			put_cred(v[i]);
+		}
+		from += n;
+	} while (n && !any);
+	if (any)
+		ctm_stop(x, "is in a sandbox (Landlock): cannot move");
+	else if (perhaps_in_sandbox(x))
+		ctm_stop(x, "may be in the sandbox (Landlock) that it or a relative has made: cannot move");
+}
+
+static bool same_profile(struct task_struct *a, struct task_struct *b)
+{
+	struct lsm_prop prop[2];
+
+	memset(prop, 0, sizeof(prop));
+	security_task_getlsmprop_obj(a, &prop[0]);
+	security_task_getlsmprop_obj(b, &prop[1]);
+	return !memcmp(&prop[0], &prop[1], sizeof(prop[0]));
+}
+
+#ifdef CONFIG_KEYS
+/* a user's keyrings are the node's, as its files are */
+static bool holds_keys(const struct key *ring)
+{
+	return ring && !test_bit(KEY_FLAG_UID_KEYRING, &ring->flags) && READ_ONCE(ring->keys.nr_leaves_on_tree);
+}
+
+static bool has_own_keys(const struct cred *cred, const struct cred *keeper, bool fork)
+{
+	if (!fork && (holds_keys(cred->thread_keyring) || holds_keys(cred->process_keyring)))
+		return true;
+	return cred->session_keyring != keeper->session_keyring && holds_keys(cred->session_keyring);
+}
+#else
+static bool has_own_keys(const struct cred *cred, const struct cred *keeper, bool fork)
+{
+	return false;
+}
+#endif
+
+/*
+ * Where it lands it gets the keeper's profile and keyrings.  With a profile of its own a move would
+ * set it free, and keys it would miss.
+ */
+static void explain_beside_keeper(struct ctm_explain_ctx *x)
+{
+	struct task_struct *keeper, *t;
+	bool confined = false, keys = false;
+
+	rcu_read_lock();
+	keeper = ctm_keeper_rcu(x->top);
+	for_each_thread(x->leader, t) {
+		if (!keeper || t->flags & PF_EXITING || (x->fork && t != x->leader))
+			continue;
+		confined = confined || !same_profile(t, keeper);
+		keys = keys || has_own_keys(__task_cred(t), __task_cred(keeper), x->fork);
+	}
+	rcu_read_unlock();
+	if (confined)
+		ctm_stop(x, "is confined by a profile of its own (AppArmor, SELinux): cannot move");
+	if (keys)
+		ctm_stop(x, "has keys in a keyring of its own (keyctl): cannot move");
+}
+
+/* whoever has become somebody else than the leader would need credentials of his own */
+static void explain_member(struct ctm_explain_ctx *x, const struct cred *cred)
+{
+	const struct cred *top = get_task_cred(x->top);
+
+	if (!same(cred, top))
+		ctm_stop(x, "has other credentials than the first process: cannot move");
+	put_cred(top);
+}
+
+void ctm_explain_creds(struct ctm_explain_ctx *x)
+{
+	const struct cred *cred = get_task_cred(x->leader);
+
+	if (cred->user_ns != &init_user_ns)
+		ctm_stop(x, "is in a user namespace: cannot move");
+	if (cred->group_info->ngroups > CTM_GROUPS_MAX)
+		ctm_stop(x, "is in %d groups: at most %u can move", cred->group_info->ngroups,
+			 CTM_GROUPS_MAX);
+	if (!x->fork && !threads_agree(x->leader, cred))
+		ctm_stop(x, "its threads have different credentials: cannot move");
+	if (x->leader != x->top)
+		explain_member(x, cred);
+	explain_sandbox(x);
+	explain_beside_keeper(x);
+	put_cred(cred);
+}
+
+static u32 uid_of(kuid_t uid)
+{
+	return from_kuid(&init_user_ns, uid);
+}
+
+static u32 gid_of(kgid_t gid)
+{
+	return from_kgid(&init_user_ns, gid);
+}
+
+/* else seccomp.c tells of each */
+static bool all_no_new_privs(const struct ctm_capture *c)
+{
+	unsigned int i;
+
+	for (i = 0; i < c->ntasks; i++)
+		if (!task_no_new_privs(c->tasks[i]))
+			return false;
+	return true;
+}
+
+int ctm_capture_creds(struct ctm_capture *c)
+{
+	struct ctm_rec_creds *r = c->buf + sizeof(struct ctm_rec);
+	const struct cred *cred = get_task_cred(c->leader);
+	u32 i, n = min_t(u32, cred->group_info->ngroups, CTM_GROUPS_MAX);
+
+	*r = (struct ctm_rec_creds) {
+		.ruid = uid_of(cred->uid), .euid = uid_of(cred->euid),
+		.suid = uid_of(cred->suid), .fsuid = uid_of(cred->fsuid),
+		.rgid = gid_of(cred->gid), .egid = gid_of(cred->egid),
+		.sgid = gid_of(cred->sgid), .fsgid = gid_of(cred->fsgid),
+		.cap_inheritable = ctm_cap_u64(cred->cap_inheritable),
+		.cap_permitted = ctm_cap_u64(cred->cap_permitted),
+		.cap_effective = ctm_cap_u64(cred->cap_effective),
+		.cap_bset = ctm_cap_u64(cred->cap_bset),
+		.cap_ambient = ctm_cap_u64(cred->cap_ambient),
+		.securebits = cred->securebits,
+		.no_new_privs = all_no_new_privs(c),
+		.ngroups = n,
+	};
+	for (i = 0; i < n; i++)
+		r->groups[i] = gid_of(cred->group_info->gid[i]);
+	put_cred(cred);
+	return ctm_put_buf(c, CTM_REC_CREDS, struct_size(r, groups, n));
+}

@@ -1,0 +1,569 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * capture.c - drive the files of resource/ over a process
+ *
+ * Explaining asks each of them what would stop a move; capturing does so again,
+ * because the process ran on in between, and then lets each write its records in
+ * the order of core/image.h: of one process of the capsule after the other, but for
+ * the open files, which come with the first.
+ */
+#include <linux/delay.h>
+#include <linux/pid_namespace.h>
+#include <linux/sched/mm.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+#include "lifecycle/ttl.h"
+#include "process/clock.h"
+#include "signal/deliver.h"
+
+/* how often somebody who seems to share a file is looked at, 1 ms apart at least */
+#define UNSURE_TRIES	20
+#define WHOSE_MAX	64
+
+/* ---- findings ---- */
+
+/* "process 1234 (sh): ", of a member; nothing of the leader */
+static void name_member(const struct ctm_explain_ctx *x, char *buf, size_t room)
+{
+	buf[0] = 0;
+	if (x->top && x->leader != x->top)
+		snprintf(buf, room, "process %d (%.16s): ", task_tgid_nr(x->leader), x->leader->comm);
+}
+
+static __printf(3, 0)
+void add_line(struct ctm_explain_ctx *x, const char *kind, const char *fmt, va_list args)
+{
+	size_t start = min(x->len, x->room), at = start;
+	char whose[WHOSE_MAX];
+	va_list again;
+	int n;
+
+	name_member(x, whose, sizeof(whose));
+	va_copy(again, args);
+	n = snprintf(x->buf + at, x->room - at, "%s: ", kind);
+	x->len += n;
+	at = min(x->len, x->room);
+	if (whose[0])
+		x->len += snprintf(x->buf + at, x->room - at, "%s", whose);
+	at = min(x->len, x->room);
+	n = vsnprintf(x->buf + at, x->room - at, fmt, again);
+	va_end(again);
+	x->len += n;
+	if (start < x->room)
+		strreplace(x->buf + start, '\n', '?');	/* in names: it would begin a finding */
+	if (x->len < x->room)
+		x->buf[x->len] = '\n';
+	x->len++;
+}
+
+void ctm_stop(struct ctm_explain_ctx *x, const char *fmt, ...)
+{
+	va_list args;
+	size_t n;
+
+	va_start(args, fmt);
+	if (!x->blockers++) {
+		va_list first;
+
+		va_copy(first, args);
+		name_member(x, x->first, WHOSE_MAX);
+		n = strlen(x->first);
+		vsnprintf(x->first + n, sizeof(x->first) - n, fmt, first);
+		va_end(first);
+	}
+	add_line(x, "stop", fmt, args);
+	va_end(args);
+}
+
+void ctm_note(struct ctm_explain_ctx *x, const char *kind, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	add_line(x, kind, fmt, args);
+	va_end(args);
+}
+
+static void explain_budget(struct ctm_explain_ctx *x)
+{
+	u64 hits = x->frozen ? 0 : ctm_reaper_budget_hits(x->p);
+
+	if (hits)
+		ctm_note(x, "note", "its budget of processes is used up: %llu forks failed (EAGAIN)", hits);
+}
+
+static void explain_member(struct ctm_explain_ctx *x)
+{
+	if (x->leader->flags & PF_EXITING || x->leader->exit_state)
+		return;			/* ctm_explain_tree() has said so */
+	ctm_explain_task(x);
+	ctm_explain_creds(x);
+	ctm_explain_ns(x);
+	if (!x->fork)
+		ctm_explain_timers(x);
+	ctm_explain_mm(x);
+}
+
+int ctm_explain_process(struct ctm_explain_ctx *x)
+{
+	struct task_struct *top = x->leader;
+	struct ctm_tgroups tree;
+	struct ctm_tgroup *m;
+	int err;
+
+	x->top = top;
+	if (x->leader->flags & PF_EXITING || x->leader->exit_state) {
+		ctm_stop(x, "its main thread has ended");
+		return 0;
+	}
+	/* whose other members and threads stay where they are */
+	err = x->fork ? ctm_tgroups_one(&tree, x->leader) : ctm_tgroups_get(&tree, x->p, x->leader);
+	if (err == -E2BIG)
+		ctm_stop(x, "has more than %u processes: cannot move", CTM_TGROUPS_MAX);
+	else if (err == -ESRCH)
+		ctm_stop(x, "it is ending");
+	if (err)
+		return err == -ENOMEM ? err : 0;
+	x->leader = x->top = tree.m->leader;	/* another thread may stand for it now */
+	if (!x->fork)
+		ctm_explain_tree(x, &tree);
+	ctm_each_tgroup(m, &tree) {
+		x->leader = m->leader;
+		explain_member(x);
+	}
+	x->leader = x->top;
+	ctm_explain_sysv(x);
+	ctm_explain_files(x, &tree);
+	explain_budget(x);
+	/* members that run come, go and load programs while they are looked at */
+	x->unsure |= x->blockers && tree.n > 1 && !x->frozen;
+	ctm_tgroups_put(&tree);
+	x->leader = x->top = top;
+	return 0;
+}
+
+/* ---- records ---- */
+
+int ctm_fail(struct ctm_capture *c, int err, const char *fmt, ...)
+{
+	const struct ctm_capture_state *s = c->priv;
+	va_list args;
+	int n = 0;
+
+	if (c->why[0])
+		return err;
+	if (s && s->now && s->now != s->tree.m)
+		n = snprintf(c->why, WHOSE_MAX, "process %d (%.16s): ", task_tgid_nr(s->now->leader),
+			     s->now->leader->comm);
+	va_start(args, fmt);
+	vsnprintf(c->why + n, CTM_REASON_MAX - n, fmt, args);
+	va_end(args);
+	return err;
+}
+
+static int put_record(struct ctm_capture *c, enum ctm_rec_type type, u16 flags, u32 len)
+{
+	struct ctm_rec *rec = c->buf;
+	int err;
+
+	if (WARN_ON_ONCE(len > CTM_REC_MAX - sizeof(*rec)))
+		return -EMSGSIZE;
+	rec->type = type;
+	rec->flags = flags;
+	rec->len = len;
+	err = c->sink->record(c->sink, rec, sizeof(*rec) + len);
+	if (!err)
+		c->records++;
+	return err;
+}
+
+int ctm_put_buf(struct ctm_capture *c, enum ctm_rec_type type, u32 len)
+{
+	return put_record(c, type, CTM_REC_F_MUST, len);
+}
+
+static int put_copy(struct ctm_capture *c, enum ctm_rec_type type, u16 flags, const void *data, u32 len)
+{
+	if (WARN_ON_ONCE(len > CTM_REC_MAX - sizeof(struct ctm_rec)))
+		return -EMSGSIZE;
+	memcpy(c->buf + sizeof(struct ctm_rec), data, len);
+	return put_record(c, type, flags, len);
+}
+
+int ctm_put(struct ctm_capture *c, enum ctm_rec_type type, const void *data, u32 len)
+{
+	return put_copy(c, type, CTM_REC_F_MUST, data, len);
+}
+
+int ctm_put_spare(struct ctm_capture *c, enum ctm_rec_type type, const void *data, u32 len)
+{
+	return put_copy(c, type, 0, data, len);
+}
+
+/* ---- the image ---- */
+
+int ctm_explain_frozen(struct ctm_explain_ctx *x)
+{
+	const struct ctm_explain_ctx again = *x;
+	unsigned int tries = UNSURE_TRIES;
+	int err;
+
+	for (;;) {
+		err = ctm_explain_process(x);
+		if (err || !x->blockers || !x->unsure || !--tries)
+			return err;
+		usleep_range(1000, 3000);
+		*x = again;
+	}
+}
+
+/* what ran on since it was explained is looked at again, now that it stands still */
+static int check_again(struct ctm_capture *c)
+{
+	struct ctm_explain_ctx x = {
+		.p = c->p, .leader = c->leader, .at_home = ctm_process_is_home(c->p), .frozen = true,
+		.fork = c->fork, .checkpoint = c->checkpoint,
+	};
+	unsigned int i;
+	const char *bad;
+
+	for (i = 0; i < c->ntasks; i++) {
+		bad = c->self ? NULL : ctm_unsettled(c->tasks[i]);
+		if (bad)
+			return ctm_fail(c, -EAGAIN, "thread %.16s %s: try again", c->tasks[i]->comm, bad);
+	}
+	x.room = CTM_REASON_MAX;	/* only the first finding is wanted */
+	x.buf = c->buf;
+	return ctm_explain_frozen(&x) ?: x.blockers ? ctm_fail(c, -EOPNOTSUPP, "%s", x.first) : 0;
+}
+
+/* threads that the process may start between the announcement and the freeze */
+static unsigned int spare_threads(unsigned int threads)
+{
+	return min(threads / 4 + 4, CTM_THREADS_MAX - min(threads, CTM_THREADS_MAX));
+}
+
+int ctm_capture_hole(struct ctm_capture *c)
+{
+	unsigned int threads = 1;
+	struct ctm_tgroups tree;
+	struct ctm_tgroup *m;
+	int err = c->fork ? ctm_tgroups_one(&tree, c->leader) : ctm_tgroups_get(&tree, c->p, c->leader);
+
+	if (err)
+		return ctm_fail(c, err, "its processes cannot be listed: error %d", err);
+	if (!c->fork)
+		ctm_each_tgroup(m, &tree)
+			threads = max_t(unsigned int, threads, get_nr_threads(m->leader));
+	threads = min(threads, CTM_THREADS_MAX);
+	c->hole_len = CTM_HOLE_BYTES + (threads + spare_threads(threads)) * CTM_HOLE_PER_THREAD;
+	err = ctm_tgroups_areas(&tree, false);
+	if (err)
+		ctm_fail(c, err, "its memory map cannot be read: error %d", err);
+	else
+		err = ctm_tgroups_hole(&tree, c->hole_len, &c->hole);
+	ctm_tgroups_put(&tree);
+	return err ? ctm_fail(c, err, "its address space has no room for the restorer") : 0;
+}
+
+/* ---- who is captured ---- */
+
+/* the threads of @m, its main one first, into @s->tasks; the process stands still */
+static int hold_member(struct ctm_capture *c, struct ctm_capture_state *s, struct ctm_tgroup *m)
+{
+	unsigned int i;
+
+	m->tasks = s->tasks + s->ntasks;
+	for (i = 0; i < c->ntasks; i++) {
+		struct task_struct *t = c->tasks[i];
+
+		if (t->signal != m->leader->signal)
+			continue;
+		get_task_struct(t);
+		m->tasks[m->ntasks++] = t;
+		if (t == m->leader)
+			swap(m->tasks[0], m->tasks[m->ntasks - 1]);
+	}
+	s->ntasks += m->ntasks;
+	return m->ntasks && m->tasks[0] == m->leader ? 0 : -EAGAIN;
+}
+
+/* nobody forks now, but who was dying goes on to do so */
+static int get_tree(struct ctm_capture *c, struct ctm_tgroups *tree)
+{
+	unsigned int tries = UNSURE_TRIES;
+	int err;
+
+	if (c->fork)
+		return ctm_tgroups_one(tree, c->leader);
+	for (;;) {
+		err = ctm_tgroups_get(tree, c->p, c->leader);
+		if (err || !tree->unsettled || !--tries)
+			return err;
+		ctm_tgroups_put(tree);
+		usleep_range(1000, 3000);
+	}
+}
+
+static int hold_members(struct ctm_capture *c, struct ctm_capture_state *s)
+{
+	struct ctm_tgroup *m;
+	int err = get_tree(c, &s->tree);
+
+	if (err)
+		return err;
+	s->now = s->tree.m;
+	if (c->self && s->tree.n > 1)
+		return ctm_fail(c, -EOPNOTSUPP, "has child processes: it cannot move itself (continuumctl migrate can)");
+	s->tasks = kvcalloc(c->ntasks, sizeof(*s->tasks), GFP_KERNEL);
+	if (!s->tasks)
+		return -ENOMEM;
+	ctm_each_tgroup(m, &s->tree) {
+		err = hold_member(c, s, m);
+		if (err)
+			break;
+	}
+	if (err || s->ntasks != c->ntasks || s->tree.unsettled)
+		return ctm_fail(c, -EAGAIN, "a process of it is just ending: try again");
+	rcu_read_lock();
+	s->ns = task_active_pid_ns(c->leader);
+	rcu_read_unlock();
+	return s->ns ? 0 : -ESRCH;
+}
+
+/* from here on it is @m whose records are written */
+static void turn_to(struct ctm_capture *c, struct ctm_tgroup *m)
+{
+	ctm_state(c)->now = m;
+	c->leader = m->leader;
+}
+
+static int check_hole(struct ctm_capture *c, struct ctm_tgroup *m)
+{
+	if (ctm_hole_ok(c->hole, c->hole_len, ctm_tgroup_threads(m)) &&
+	    ctm_areas_free(&m->areas, c->hole, c->hole_len))
+		return 0;
+	c->outgrown = true;
+	return ctm_fail(c, -EAGAIN, "it has grown since its place was prepared: try again");
+}
+
+static int gather_member(struct ctm_capture *c, struct ctm_tgroup *m)
+{
+	int err = check_hole(c, m);
+
+	if (err)
+		return err;
+	m->mark = ctm_pending_mark_new(m);
+	if (!IS_ERR(m->mark))
+		return 0;
+	err = PTR_ERR(m->mark);
+	m->mark = NULL;
+	return err;
+}
+
+static int gather(struct ctm_capture *c, struct ctm_capture_state *s)
+{
+	struct ctm_tgroup *m;
+	int err = ctm_tgroups_areas(&s->tree, true);
+
+	if (err)
+		return err;
+	if (c->fork)
+		ctm_areas_fork(&s->tree.m[0].areas);
+	s->files.fork = c->fork;
+	s->files.checkpoint = c->checkpoint;
+	s->files.p = c->p;
+	s->files.at_home = ctm_process_is_home(c->p);
+	s->files.c = c;
+	s->files.frozen = true;
+	err = ctm_files_get(&s->files, &s->tree);
+	if (err)
+		return err;
+	ctm_each_tgroup(m, &s->tree) {
+		err = gather_member(c, m);
+		if (err)
+			break;
+	}
+	return err;
+}
+
+/* ---- its records ---- */
+
+static int put_head(struct ctm_capture *c, struct ctm_capture_state *s)
+{
+	struct ctm_rec_head h = {
+		.magic = CTM_IMAGE_MAGIC, .version = CTM_IMAGE_VERSION,
+		.flags = c->p->flags & ~((c->fork ? CTM_ADOPT_TTY : 0) |
+					 (c->checkpoint ? CTM_ADOPT_HOMEFS : 0)),
+		.gpid = c->p->gpid, .epoch = c->p->epoch,
+		.threads = ctm_tgroup_threads(s->now), .hole = c->hole, .hole_len = c->hole_len,
+	};
+	s64 mono, boot;
+	void *xstate;
+	u32 len;
+	int err = ctm_xstate_get(c->leader, &xstate, &len);
+
+	if (err)
+		return ctm_fail(c, err, "its extended registers cannot be read");
+	h.xfeatures = ctm_xstate_features(xstate, len);
+	h.xstate_size = len;
+	kvfree(xstate);
+	/* a child is of one thread, whichever that was */
+	h.leader = c->fork ? task_pid_nr_ns(c->leader, s->ns) : task_tgid_nr_ns(c->leader, s->ns);
+	h.uid = from_kuid(&init_user_ns, task_uid(c->leader));
+	ctm_clock_offsets(c->leader, &mono, &boot);
+	s->head_ns = ktime_get_ns();
+	h.mono_ns = s->head_ns + mono;
+	h.boot_ns = ktime_get_boottime_ns() + boot;
+	memcpy(h.vdso_id, ctm_abi_self()->vdso_id, sizeof(h.vdso_id));
+	return ctm_put(c, CTM_REC_HEAD, &h, sizeof(h));
+}
+
+static int put_tty(struct ctm_capture *c)
+{
+	return c->tty ? ctm_put(c, CTM_REC_TTY, c->tty, c->tty_len) : 0;
+}
+
+/* which signals those are that are applied or pending: later ones come with the COMMIT */
+static int put_applied(struct ctm_capture *c)
+{
+	struct ctm_rec_applied *a = c->buf + sizeof(struct ctm_rec);
+	/* none of a checkpoint's: whoever restores it is sent others */
+	unsigned int n = c->checkpoint ? 0 : ctm_signals_save(c->p, a, true);
+
+	return n ? put_record(c, CTM_REC_APPLIED, 0, n * sizeof(*a)) : 0;
+}
+
+static int put_result(struct ctm_capture *c)
+{
+	struct ctm_rec_result *r = c->buf + sizeof(struct ctm_rec);
+
+	memset(r, 0, sizeof(*r));
+	spin_lock(&c->p->lock);
+	r->len = c->p->result_len;
+	memcpy(r->data, c->p->result, r->len);
+	spin_unlock(&c->p->lock);
+	return r->len ? put_record(c, CTM_REC_RESULT, 0, sizeof(*r)) : 0;
+}
+
+static int put_waits(struct ctm_capture *c)
+{
+	struct ctm_rec_waits w = { .took = c->p->took };
+
+	return w.took ? ctm_put(c, CTM_REC_WAITS, &w, sizeof(w)) : 0;
+}
+
+static int put_end(struct ctm_capture *c)
+{
+	struct ctm_rec_end end = { .records = c->records, .pages = c->pages };
+
+	return ctm_put(c, CTM_REC_END, &end, sizeof(end));
+}
+
+typedef int (*step_fn)(struct ctm_capture *c);
+
+static int put_steps(struct ctm_capture *c, const step_fn *step, unsigned int n)
+{
+	int err = 0;
+
+	while (!err && n--)
+		err = (*step++)(c);
+	return err;
+}
+
+/* no timers, no signals that wait, no result, no children: those are its parent's */
+static int put_fork(struct ctm_capture *c)
+{
+	static const step_fn steps[] = {
+		ctm_capture_creds, ctm_capture_task, ctm_capture_rlimits, ctm_capture_mm,
+		ctm_capture_files, ctm_capture_fds, ctm_capture_vmas, ctm_capture_sighand,
+		ctm_capture_timers, ctm_capture_threads, ctm_capture_seccomp, ctm_capture_pages, put_end,
+	};
+
+	return put_steps(c, steps, ARRAY_SIZE(steps));
+}
+
+static int put_all(struct ctm_capture *c)
+{
+	static const step_fn first[] = { ctm_capture_tree, ctm_capture_creds };
+	static const step_fn task[] = { ctm_capture_task, ctm_capture_rlimits, ctm_capture_mm };
+	static const step_fn files[] = {
+		ctm_capture_files, ctm_capture_semaphores, ctm_capture_fds, put_tty,
+	};
+	static const step_fn other_files[] = { ctm_capture_fds };
+	static const step_fn memory[] = {
+		ctm_capture_vmas, ctm_capture_sighand, ctm_timers_take, ctm_capture_timers,
+		ctm_capture_usage, ctm_capture_threads, ctm_capture_seccomp, ctm_capture_pages,
+		ctm_capture_pending,
+	};
+	static const step_fn last[] = { put_applied, put_result, put_waits, put_end };
+	struct ctm_capture_state *s = ctm_state(c);
+	struct ctm_tgroup *m;
+	int err = put_steps(c, first, ARRAY_SIZE(first));
+
+	for (m = s->tree.m; !err && m; m = ctm_tgroups_next(&s->tree, m)) {
+		turn_to(c, m);
+		if (m != s->tree.m)
+			err = ctm_capture_next(c);
+		if (!err)
+			err = put_steps(c, task, ARRAY_SIZE(task));
+		if (!err && m == s->tree.m)
+			err = put_steps(c, files, ARRAY_SIZE(files));
+		else if (!err)
+			err = put_steps(c, other_files, ARRAY_SIZE(other_files));
+		if (!err)
+			err = put_steps(c, memory, ARRAY_SIZE(memory));
+	}
+	turn_to(c, s->tree.m);
+	return err ?: put_steps(c, last, ARRAY_SIZE(last));
+}
+
+static bool is_ending(struct task_struct *t)
+{
+	return t->flags & PF_EXITING || t->exit_state || fatal_signal_pending(t);
+}
+
+int ctm_capture_process(struct ctm_capture *c)
+{
+	struct ctm_capture_state *s;
+	int err;
+
+	if (WARN_ON_ONCE(c->priv || !c->buf || !c->why))
+		return -EINVAL;
+	c->priv = s = kzalloc(sizeof(*s), GFP_KERNEL);
+	if (!s)
+		return -ENOMEM;
+	xa_init(&s->sent);
+	c->records = 0;
+	c->pages = 0;
+	err = check_again(c);
+	if (!err)
+		err = hold_members(c, s);
+	if (!err)
+		err = gather(c, s);
+	if (!err)
+		err = put_head(c, s);
+	if (!err)
+		err = c->fork ? put_fork(c) : put_all(c);
+	if (err == -ESRCH && s->tree.n > 1 && !is_ending(c->leader))
+		return ctm_fail(c, -EAGAIN, "a process of it is just ending: try again");
+	if (err == -ESRCH)
+		ctm_fail(c, err, "it is ending");
+	return err;
+}
+
+void ctm_capture_done(struct ctm_capture *c)
+{
+	struct ctm_capture_state *s = c->priv;
+
+	if (!s)
+		return;
+	c->priv = NULL;
+	ctm_files_put(&s->files);
+	ctm_tgroups_put(&s->tree);
+	ctm_tasks_put(s->tasks, s->ntasks);
+	xa_destroy(&s->sent);
+	kfree(s);
+}

@@ -1,0 +1,366 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * ident.c - files that the destination might have too
+ *
+ * The source lists the files of all members in its OFFER; the destination sets
+ * a bit for each that it has.  On a file system that both share a file is the
+ * same by inode; elsewhere an executable, a library or a file that is only read
+ * is as good when size and time of modification agree.
+ */
+#include <linux/fs.h>
+#include <linux/fs_struct.h>
+#include <linux/magic.h>
+#include <linux/mm.h>
+#include <linux/mount.h>
+#include <linux/namei.h>
+#include <linux/sched/task.h>
+#include <linux/slab.h>
+#include <linux/stat.h>
+#include <linux/statfs.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+
+/* file systems of the network whose super blocks several machines share */
+bool ctm_fs_shared(const struct super_block *sb)
+{
+	switch (sb->s_magic) {
+	case V9FS_MAGIC: case NFS_SUPER_MAGIC: case AFS_SUPER_MAGIC: case CODA_SUPER_MAGIC:
+	case CEPH_SUPER_MAGIC: case OCFS2_SUPER_MAGIC:
+	case 0xff534d42:	/* cifs */
+	case 0xfe534d42:	/* smb2 */
+	case 0x0bd00bd0:	/* lustre */
+	case 0x01161970:	/* gfs2 */
+	case 0x19830326:	/* beegfs */
+	case 0x47504653:	/* gpfs */
+		return true;
+	}
+	return false;
+}
+
+bool ctm_fs_local(const struct super_block *sb)
+{
+	return !ctm_fs_shared(sb) && (sb->s_type->fs_flags & FS_REQUIRES_DEV || sb->s_magic == TMPFS_MAGIC ||
+				      sb->s_magic == OVERLAYFS_SUPER_MAGIC);
+}
+
+bool ctm_fs_users(const struct super_block *sb)
+{
+	return sb->s_magic == FUSE_SUPER_MAGIC || sb->s_user_ns != &init_user_ns;
+}
+
+const struct super_block *ctm_home_tree(struct ctm_process *p, struct task_struct *leader)
+{
+	const struct super_block *sb;
+	struct path root;
+
+	if (!(READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS) || ctm_process_is_home(p) || !ctm_root_of(leader, &root))
+		return NULL;
+	sb = root.dentry->d_sb;
+	path_put(&root);
+	return sb;
+}
+
+char *ctm_path(const struct path *path, char *buf)
+{
+	return d_path(path, buf, CTM_PATH_MAX);
+}
+
+struct file *ctm_open_as(struct task_struct *t, const char *name, int flags)
+{
+	struct path root;
+	struct file *f;
+
+	if (!ctm_root_of(t, &root))
+		return ERR_PTR(-ESRCH);
+	f = file_open_root(&root, name, flags, 0);
+	path_put(&root);
+	return f;
+}
+
+/* ---- what a file is ---- */
+
+static s64 ns_of(struct timespec64 t)
+{
+	return timespec64_to_ns(&t);
+}
+
+static int identify(const struct path *path, struct ctm_file_ident *id)
+{
+	struct kstatfs fs = {};
+	struct kstat st;
+	int err = vfs_getattr(path, &st, STATX_BASIC_STATS, AT_STATX_SYNC_AS_STAT);
+
+	if (err)
+		return err;
+	err = vfs_statfs(path, &fs);
+	if (err && !S_ISLNK(st.mode))	/* of a link not every server knows where it is */
+		return err;
+	id->ino = st.ino;
+	id->isize = st.size;
+	id->mtime_ns = ns_of(st.mtime);
+	id->mode = st.mode;
+	id->uid = from_kuid_munged(&init_user_ns, st.uid);
+	id->fstype = path->dentry->d_sb->s_magic;
+	id->fsid = (u64)(u32)fs.f_fsid.val[1] << 32 | (u32)fs.f_fsid.val[0];
+	if (S_ISDIR(st.mode))
+		id->flags = CTM_IDENT_DIR;
+	else if (ctm_fs_shared(path->dentry->d_sb))
+		id->flags = CTM_IDENT_SHARED_FS;
+	else
+		id->flags = CTM_IDENT_CONTENT;
+	return 0;
+}
+
+/* ---- the list ---- */
+
+struct list {
+	void *buf;
+	size_t room, len;
+	unsigned int n;
+	char *path;			/* CTM_PATH_MAX of scratch */
+	bool homefs;			/* directories are home's, and need not be there */
+	const struct super_block *home_tree;
+};
+
+static size_t ident_size(u32 path_len)
+{
+	return ALIGN(sizeof(struct ctm_file_ident) + path_len, 8);
+}
+
+/* every member is checked against what is there: the list may be an enemy's */
+static const struct ctm_file_ident *ident_next(const void *buf, size_t len, size_t *at)
+{
+	const struct ctm_file_ident *id = buf + *at;
+
+	if (len - *at < sizeof(*id) || id->path_len >= CTM_PATH_MAX ||
+	    len - *at < ident_size(id->path_len))
+		return NULL;
+	*at += ident_size(id->path_len);
+	return id;
+}
+
+static bool same_path(const struct ctm_file_ident *id, const char *path, u32 len)
+{
+	return id->path_len == len && !memcmp(id->path, path, len);
+}
+
+static bool listed(const struct list *l, const char *path, u32 len)
+{
+	const struct ctm_file_ident *id;
+	size_t at = 0;
+
+	while (at < l->len && (id = ident_next(l->buf, l->len, &at)))
+		if (same_path(id, path, len))
+			return true;
+	return false;
+}
+
+/* a file that has no place in the list is taken for one that the destination lacks */
+static void list_path(struct list *l, const struct path *path, u32 flags)
+{
+	struct ctm_file_ident *id = l->buf + l->len;
+	char *name;
+	u32 len;
+
+	if (ctm_is_removed(path))
+		return;
+	name = ctm_path(path, l->path);
+	if (IS_ERR(name))
+		return;
+	len = strlen(name);
+	if (l->room - l->len < ident_size(len) || listed(l, name, len))
+		return;
+	memset(id, 0, ident_size(len));
+	if (identify(path, id))
+		return;
+	/* of the host's own file tree it is asked */
+	if (path->dentry->d_sb == l->home_tree && id->flags & CTM_IDENT_SHARED_FS)
+		id->flags = CTM_IDENT_CONTENT;
+	id->flags |= flags;
+	id->path_len = len;
+	memcpy(id->path, name, len);
+	l->len += ident_size(len);
+	l->n++;
+}
+
+static void list_cwd(struct list *l, struct task_struct *t)
+{
+	struct path pwd;
+	bool there;
+
+	task_lock(t);
+	there = t->fs;
+	if (there)
+		get_fs_pwd(t->fs, &pwd);
+	task_unlock(t);
+	if (!there)
+		return;
+	list_path(l, &pwd, l->homefs ? 0 : CTM_IDENT_CWD);
+	path_put(&pwd);
+}
+
+static void list_areas(struct list *l, struct task_struct *t)
+{
+	struct file *exe, *last = NULL;
+	struct ctm_areas as;
+	unsigned int i;
+
+	if (ctm_areas_get(&as, t))
+		return;
+	exe = ctm_mm_exe_file(as.mm);
+	if (exe) {
+		list_path(l, file_user_path(exe), 0);
+		fput(exe);
+	}
+	for (i = 0; i < as.n; i++) {
+		if (!as.a[i].file || as.a[i].file == last || as.a[i].refused ||
+		    ctm_is_shmem(as.a[i].file))
+			continue;
+		last = as.a[i].file;
+		list_path(l, file_user_path(last), 0);
+	}
+	ctm_areas_put(&as);
+}
+
+/* working directories first: they must have a place */
+static void list_all(struct list *l, struct ctm_tgroups *tree, bool frozen)
+{
+	struct ctm_files files = { .paths = true, .frozen = frozen };
+	struct ctm_tgroup *m;
+	unsigned int i;
+
+	ctm_each_tgroup(m, tree)
+		list_cwd(l, m->leader);
+	ctm_each_tgroup(m, tree)
+		list_areas(l, m->leader);
+	if (!ctm_files_get(&files, tree))
+		for (i = 0; i < files.n; i++)
+			if (ctm_by_path(files.o[i].file))
+				list_path(l, file_user_path(files.o[i].file), 0);
+	ctm_files_put(&files);
+}
+
+ssize_t ctm_idents_collect(const struct ctm_capture *c, void *buf, size_t room, unsigned int *count)
+{
+	struct list l = {
+		.buf = buf, .room = room,
+		.homefs = ctm_homefs(c->p, c->fork, c->checkpoint),
+		.home_tree = ctm_home_tree(c->p, c->leader),
+	};
+	struct ctm_tgroups tree;
+	int err = c->fork ? ctm_tgroups_one(&tree, c->leader) : ctm_tgroups_get(&tree, c->p, c->leader);
+
+	*count = 0;
+	if (err)
+		return err;
+	l.path = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
+	if (l.path)
+		list_all(&l, &tree, READ_ONCE(c->p->freezers));
+	kvfree(l.path);
+	ctm_tgroups_put(&tree);
+	*count = l.n;
+	return l.path ? l.len : -ENOMEM;
+}
+
+/* ---- at the destination ---- */
+
+static bool matches(const struct ctm_file_ident *want, const struct ctm_file_ident *have)
+{
+	if ((want->mode ^ have->mode) & S_IFMT)
+		return false;
+	if (want->flags & CTM_IDENT_DIR)
+		return true;
+	if (want->flags & CTM_IDENT_SHARED_FS) {
+		if (have->ino != want->ino || have->fstype != want->fstype || have->fsid != want->fsid)
+			return false;
+		if (want->fsid)
+			return true;
+		/* a file system that does not tell which one it is: look closer */
+	}
+	/* anybody can make a file of that size and time where there is none, and would have his code run */
+	return have->isize == want->isize && have->mtime_ns == want->mtime_ns &&
+	       (!have->uid || have->uid == want->uid);
+}
+
+static bool is_here(const struct ctm_file_ident *want, char *name)
+{
+	struct ctm_file_ident have = {};
+	struct path path;
+	bool ret;
+
+	memcpy(name, want->path, want->path_len);
+	name[want->path_len] = 0;
+	if (name[0] != '/' || strlen(name) != want->path_len || kern_path(name, 0, &path))
+		return false;
+	ret = !identify(&path, &have) && matches(want, &have);
+	path_put(&path);
+	return ret;
+}
+
+int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned long *bits, char *why)
+{
+	const struct ctm_file_ident *id;
+	char *name = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
+	size_t at = 0;
+	unsigned int i;
+	int err = 0;
+
+	if (!name)
+		return -ENOMEM;
+	for (i = 0; i < count; i++) {
+		id = ident_next(buf, len, &at);
+		if (!id) {
+			err = -EBADMSG;
+			break;
+		}
+		if (is_here(id, name))
+			__set_bit(i, bits);
+		else if (id->flags & CTM_IDENT_CWD && !why[0])
+			snprintf(why, CTM_REASON_MAX, "directory %.200s (its working directory) is not there", name);
+		cond_resched();
+	}
+	kvfree(name);
+	return err ? err : at == len ? 0 : -EBADMSG;
+}
+
+/* ---- back at the source ---- */
+
+static const struct ctm_file_ident *find(struct ctm_capture *c, const char *name)
+{
+	const struct ctm_file_ident *id;
+	u32 len = strlen(name);
+	size_t at = 0;
+	unsigned int i;
+
+	for (i = 0; i < c->nidents; i++) {
+		id = ident_next(c->idents, c->idents_len, &at);
+		if (!id)
+			break;
+		if (same_path(id, name, len))
+			return test_bit(i, c->ident_bits) ? id : NULL;
+	}
+	c->unasked++;
+	return NULL;
+}
+
+const struct ctm_file_ident *ctm_ident_have(struct ctm_capture *c, const struct path *path)
+{
+	const struct ctm_file_ident *id = NULL;
+	char *buf, *name;
+
+	if (!c || !c->nidents || ctm_is_removed(path))
+		return NULL;
+	buf = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
+	if (!buf)
+		return NULL;
+	name = ctm_path(path, buf);
+	if (!IS_ERR(name))
+		id = find(c, name);
+	kvfree(buf);
+	if (id && c->may_retry && id->flags & CTM_IDENT_SHARED_FS && id->ino != d_inode(path->dentry)->i_ino) {
+		c->unasked++;		/* the name was another file's then */
+		return NULL;
+	}
+	return id;
+}

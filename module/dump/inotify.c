@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * inotify.c - what an inotify watches
+ *
+ * One that watches files at home stays there, where things happen to them, and is read from afar.  Away from
+ * home, and in a checkpoint, nothing can stay: its watches are made anew, by path and with their numbers.
+ *
+ * A watch holds an inode and no path.  The name is the one that the kernel still remembers of that, below a
+ * mount of its file system that the process sees.
+ */
+#include <linux/file.h>
+#include <linux/fsnotify_backend.h>
+#include <linux/inotify.h>
+#include <linux/mount.h>
+#include <linux/poll.h>
+#include <linux/string_helpers.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+
+#define MOUNTINFO_MAX	(1u << 20)	/* mounts behind so many bytes are not looked at */
+
+/** struct walk - through the watches of one inotify */
+struct walk {
+	struct ctm_capture *c;
+	struct fsnotify_group *group;
+	struct file *mount;		/* the root of that which had the last one; NULL: none yet */
+	char path[CTM_PATH_MAX];
+	char mountinfo[MOUNTINFO_MAX];
+};
+
+static struct fsnotify_group *group_of(const struct ctm_open *o)
+{
+	return o->file->private_data;
+}
+
+static bool has_events(const struct ctm_open *o)
+{
+	return vfs_poll(o->file, NULL) & EPOLLIN;
+}
+
+static bool has_watches(const struct ctm_open *o)
+{
+	return !list_empty(&group_of(o)->marks_list);
+}
+
+/* One that watches nothing yet leaves home, too, for only a real one can be given something to watch. */
+void ctm_inotify_classify(struct ctm_files *t, struct ctm_open *o)
+{
+	if (ctm_open_outside(t, o))
+		ctm_stay_home(t, o, "an inotify shared with another process");
+	else if ((has_watches(o) || has_events(o)) && ((t->at_home && !t->checkpoint) || !CTM_LAYOUTS_KNOWN))
+		ctm_stay_home(t, o, "an inotify that watches files");
+}
+
+void ctm_inotify_fill(const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	r->u[0] = min_t(u32, idr_get_cursor(&group_of(o)->inotify_data.idr), INT_MAX);
+}
+
+/*
+ * The first watch from number *@wd on, or NULL.  The caller has the group's lock, without which none is taken
+ * from its inode.  A struct inotify_inode_mark begins with its mark: see CTM_LAYOUTS_KNOWN.
+ */
+static struct fsnotify_mark *next_mark(struct fsnotify_group *group, int *wd)
+{
+	struct fsnotify_mark *mark;
+
+	spin_lock(&group->inotify_data.idr_lock);
+	mark = idr_get_next(&group->inotify_data.idr, wd);
+	if (mark && !(READ_ONCE(mark->flags) & FSNOTIFY_MARK_FLAG_ATTACHED))
+		mark = ERR_PTR(-EAGAIN);	/* it is just going, which will be an event */
+	spin_unlock(&group->inotify_data.idr_lock);
+	return mark;
+}
+
+/* Return: 1: @r has number and mask of the watch behind that which it had, and @dev its file system; 0; -EAGAIN */
+static int next_watch(struct walk *w, struct ctm_rec_watch *r, dev_t *dev)
+{
+	struct fsnotify_mark *mark;
+
+	if (r->wd == INT_MAX)
+		return 0;
+	r->wd++;
+	fsnotify_group_lock(w->group);
+	mark = next_mark(w->group, &r->wd);
+	if (!IS_ERR_OR_NULL(mark)) {
+		*dev = ctm_mark_inode(mark)->i_sb->s_dev;
+		r->mask = (mark->mask & IN_ALL_EVENTS) |
+			  (mark->flags & FSNOTIFY_MARK_FLAG_EXCL_UNLINK ? IN_EXCL_UNLINK : 0) |
+			  (mark->flags & FSNOTIFY_MARK_FLAG_IN_ONESHOT ? IN_ONESHOT : 0);
+	}
+	fsnotify_group_unlock(w->group);
+	return IS_ERR(mark) ? PTR_ERR(mark) : !!mark;
+}
+
+/* The path of watch @wd by way of w->mount, or NULL.  A dentry is held only while its mount is: umount minds. */
+static const char *path_below(struct walk *w, int wd)
+{
+	struct path path = { .mnt = w->mount->f_path.mnt };
+	struct fsnotify_mark *mark;
+	const char *name = NULL;
+	int found = wd;
+
+	fsnotify_group_lock(w->group);
+	mark = next_mark(w->group, &found);
+	if (!IS_ERR_OR_NULL(mark) && found == wd && ctm_mark_inode(mark)->i_sb == path.mnt->mnt_sb)
+		path.dentry = d_find_alias(ctm_mark_inode(mark));
+	fsnotify_group_unlock(w->group);
+	if (path.dentry && is_subdir(path.dentry, path.mnt->mnt_root) && !ctm_is_removed(&path))
+		name = ctm_path(&path, w->path);
+	dput(path.dentry);
+	return IS_ERR(name) ? NULL : name;
+}
+
+/* Return: w->mount is now the one that @line of proc_pid_mountinfo(5) tells of, for that is of @dev */
+static bool take_mount(struct walk *w, const char *line, dev_t dev)
+{
+	unsigned int major, minor;
+	struct file *root;
+
+	BUILD_BUG_ON(sizeof(w->path) <= 4095);
+	if (sscanf(line, "%*u %*u %u:%u %*s %4095s", &major, &minor, w->path) != 3 || MKDEV(major, minor) != dev)
+		return false;
+	string_unescape_inplace(w->path, UNESCAPE_OCTAL);
+	root = ctm_open_as(w->c->leader, w->path, O_PATH);
+	if (IS_ERR(root))
+		return false;
+	if (w->mount)
+		fput(w->mount);
+	w->mount = root;
+	return true;
+}
+
+static const char *path_of(struct walk *w, int wd, dev_t dev)
+{
+	const char *line = w->mountinfo, *name = w->mount ? path_below(w, wd) : NULL, *end;
+
+	for (; !name && (end = strchr(line, '\n')); line = end + 1)
+		if (take_mount(w, line, dev))
+			name = path_below(w, wd);
+	return name;
+}
+
+static int read_mounts(struct walk *w)
+{
+	struct file *f;
+	loff_t pos = 0;
+	ssize_t n;
+
+	snprintf(w->path, sizeof(w->path), "proc/%d/mountinfo", task_pid_nr_ns(w->c->leader, ctm_state(w->c)->ns));
+	f = ctm_open_as(w->c->leader, w->path, O_RDONLY);
+	if (IS_ERR(f))
+		return PTR_ERR(f);
+	do
+		n = kernel_read(f, w->mountinfo + pos, sizeof(w->mountinfo) - 1 - pos, &pos);
+	while (n > 0);
+	fput(f);
+	w->mountinfo[pos] = 0;
+	return n;
+}
+
+static int put_each(struct walk *w, const struct ctm_open *o)
+{
+	struct ctm_rec_watch watch = { .id = o->id }, *r = w->c->buf + sizeof(struct ctm_rec);
+	const char *name;
+	dev_t dev = 0;
+	int err;
+
+	while ((err = next_watch(w, &watch, &dev)) > 0) {
+		name = path_of(w, watch.wd, dev);
+		if (!name)
+			return ctm_fail(w->c, -EOPNOTSUPP, "fd %d: inotify watches a file whose name is gone, or not known any more: cannot move",
+					o->fd);
+		*r = watch;
+		r->path_len = strlen(name);
+		memcpy(r->path, name, r->path_len);
+		err = ctm_put_buf(w->c, CTM_REC_WATCH, struct_size(r, path, r->path_len));
+		if (err)
+			return err;
+		cond_resched();
+	}
+	return err ? ctm_fail(w->c, err, "fd %d: what inotify watches is just going", o->fd) : 0;
+}
+
+static int put_watches(struct ctm_capture *c, const struct ctm_open *o)
+{
+	struct walk *w = kvmalloc(sizeof(*w), GFP_KERNEL);
+	int err;
+
+	if (!w)
+		return -ENOMEM;
+	w->c = c;
+	w->group = group_of(o);
+	w->mount = NULL;
+	err = read_mounts(w);
+	err = err ? ctm_fail(c, err, "its mounts cannot be read: error %d", err) : put_each(w, o);
+	if (w->mount)
+		fput(w->mount);
+	kvfree(w);
+	return err;
+}
+
+/* No call puts an event into an inotify: by the next attempt the program may have read them. */
+int ctm_inotify_watches(struct ctm_capture *c, const struct ctm_open *o)
+{
+	int err = has_watches(o) ? put_watches(c, o) : 0;
+
+	if (!err && has_events(o))
+		err = ctm_fail(c, -EAGAIN, "fd %d: inotify has events that the program has not read yet", o->fd);
+	return err;
+}

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * locks.c - locks on files: who of the members has one, and on what
+ *
+ * The lists hang off the inode, under flc_lock.  A file that is locked stays at home, where
+ * it goes on being locked (rfile_lock.c).  Where none can, and nobody could tell, the locks are in the
+ * image and are taken anew: of a file that only members reach, and in a checkpoint.
+ */
+#include <linux/fdtable.h>
+#include <linux/fs.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+#include "remote/file.h"
+
+#define LOCKS_MAX	4096u		/* by way of one descriptor */
+
+static bool owned(struct list_head *list, const void *owner)
+{
+	struct file_lock_core *l;
+
+	list_for_each_entry(l, list, flc_list)
+		if (owner && l->flc_owner == owner)
+			return true;
+	return false;
+}
+
+/* a table of descriptors is what owns the locks of fcntl(F_SETLK); it is only compared */
+static bool owned_by_member(struct list_head *list, const struct ctm_tgroups *tree)
+{
+	struct ctm_tgroup *m;
+
+	ctm_each_tgroup(m, tree)
+		if (owned(list, READ_ONCE(m->leader->files)))
+			return true;
+	return false;
+}
+
+unsigned int ctm_file_locked(struct file *f, const struct ctm_tgroups *tree, bool fork)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	unsigned int held = 0;
+
+	if (!ctx)
+		return 0;
+	spin_lock(&ctx->flc_lock);
+	if (!fork && owned_by_member(&ctx->flc_posix, tree))
+		held |= CTM_HELD_POSIX;		/* which are not a child's */
+	if (owned(&ctx->flc_posix, f))
+		held |= CTM_HELD_FILE;
+	if (owned(&ctx->flc_flock, f))
+		held |= CTM_HELD_FLOCK;
+	if (owned(&ctx->flc_lease, f))
+		held |= CTM_HELD_LEASE;
+	spin_unlock(&ctx->flc_lock);
+	return held;
+}
+
+static bool holds_posix(const struct ctm_files *t, const void *owner)
+{
+	struct file_lock_context *ctx;
+	unsigned int i;
+	bool ret = false;
+
+	for (i = 0; !ret && i < t->n; i++) {
+		ctx = t->o[i].locked ? locks_inode_context(file_inode(t->o[i].file)) : NULL;
+		if (!ctx)
+			continue;
+		spin_lock(&ctx->flc_lock);
+		ret = owned(&ctx->flc_posix, owner);
+		spin_unlock(&ctx->flc_lock);
+	}
+	return ret;
+}
+
+/* The destination gives a table the locks that home holds under the pid of its first member. */
+static int validate_remote_owners(struct ctm_capture *c, const struct ctm_tgroups *tree)
+{
+	struct ctm_tgroup *m;
+
+	ctm_each_tgroup(m, tree) {
+		if (!(m->e.shares & CTM_SHARES_FILES) && !ctm_rfile_owns_locks(c->p, m->files, m->e.pid))
+			return ctm_fail(c, -EOPNOTSUPP,
+					"process %u has POSIX locks from a descriptor table that another process shared: cannot move until it closes the locked files",
+					m->e.pid);
+	}
+	return 0;
+}
+
+int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t)
+{
+	struct ctm_tgroup *m;
+	int err = 0;
+
+	if (t->fork || t->checkpoint)
+		return 0;
+	if (!t->at_home)
+		return validate_remote_owners(c, t->tree);
+	ctm_rfile_locker(c->p, 0, NULL);	/* those of an attempt that was aborted */
+	ctm_each_tgroup(m, t->tree) {
+		if (!err && holds_posix(t, READ_ONCE(m->leader->files)))
+			err = ctm_rfile_locker(c->p, m->e.pid, task_tgid(m->leader));
+	}
+	return err;
+}
+
+/* ---- locks that are taken anew ---- */
+
+/** struct held_locks - those of @file; @n may be more than there is room for */
+struct held_locks {
+	const struct file *file;
+	unsigned int n;
+	struct ctm_rec_lock lock[LOCKS_MAX];
+};
+
+static void collect(struct held_locks *to, struct list_head *list, const void *owner, enum ctm_lock_kind kind)
+{
+	struct file_lock_core *l;
+
+	list_for_each_entry(l, list, flc_list) {
+		const struct file_lock *fl = ctm_lock_of(l);
+
+		if (l->flc_owner != owner || l->flc_file != to->file || to->n++ >= LOCKS_MAX)
+			continue;
+		to->lock[to->n - 1] = (struct ctm_rec_lock){
+			.kind = kind, .write = l->flc_type == F_WRLCK, .start = fl->fl_start,
+			.len = fl->fl_end == OFFSET_MAX ? 0 : fl->fl_end - fl->fl_start + 1,
+		};
+	}
+}
+
+int ctm_put_locks(struct ctm_capture *c, const struct ctm_open *o, const struct ctm_fdent *e)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(o->file));
+	struct held_locks *all = kvmalloc(sizeof(*all), GFP_KERNEL);
+	unsigned int i;
+	int err = 0;
+
+	if (!all)
+		return -ENOMEM;
+	all->file = o->file;
+	all->n = 0;
+	spin_lock(&ctx->flc_lock);
+	collect(all, &ctx->flc_posix, e->of->files, CTM_LOCK_POSIX);
+	if (o->holder == e->of && o->fd == e->fd) {	/* those of the open file: once */
+		collect(all, &ctx->flc_posix, o->file, CTM_LOCK_OFD);
+		collect(all, &ctx->flc_flock, o->file, CTM_LOCK_FLOCK);
+	}
+	spin_unlock(&ctx->flc_lock);
+	if (all->n > LOCKS_MAX)
+		err = ctm_fail(c, -EOPNOTSUPP, "fd %d: holds more than %u file locks", e->fd, LOCKS_MAX);
+	for (i = 0; !err && i < all->n; i++) {
+		all->lock[i].fd = e->fd;
+		err = ctm_put(c, CTM_REC_LOCK, &all->lock[i], sizeof(all->lock[i]));
+	}
+	kvfree(all);
+	return err;
+}

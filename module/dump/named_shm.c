@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * named_shm.c - memory with a name (shm_open, sem_open) of a process that has its own (run --ipc)
+ *
+ * The keeper has mounted a tmpfs on /dev/shm of which the members alone know.  Like System V's, what is
+ * there moves whether anybody has it open or not.  Elsewhere in the capsule such a file is a memfd
+ * with a name: all who have it open are openings of the one that is found by that.
+ *
+ * A member that runs can add and remove names while they are read: they are looked at again when it
+ * stands still.
+ */
+#include <linux/cred.h>
+#include <linux/dcache.h>
+#include <linux/fs.h>
+#include <linux/fs_struct.h>
+#include <linux/magic.h>
+#include <linux/mm.h>
+#include <linux/mount.h>
+#include <linux/namei.h>
+#include <linux/sched/task.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+
+#define NAMES_MAX	1024u
+#define NAMES_BYTES	(NAMES_MAX * 64)
+
+/* Return: 0, and /dev/shm as the members see it; or -errno: it is the node's, or there is none */
+static int own_directory(struct ctm_process *p, struct task_struct *leader, struct path *dir)
+{
+	struct path root;
+	int err;
+
+	if (!(READ_ONCE(p->flags) & CTM_ADOPT_IPC))
+		return -ENOENT;
+	if (!ctm_root_of(leader, &root))
+		return -ESRCH;
+	err = vfs_path_lookup(root.dentry, root.mnt, "dev/shm", LOOKUP_FOLLOW | LOOKUP_DIRECTORY, dir);
+	path_put(&root);
+	if (!err && (dir->dentry->d_sb->s_magic != TMPFS_MAGIC || dir->dentry != dir->mnt->mnt_root)) {
+		path_put(dir);
+		err = -ENOENT;
+	}
+	return err;
+}
+
+const struct super_block *ctm_own_shm(struct ctm_process *p, struct task_struct *leader)
+{
+	const struct super_block *sb;
+	struct path dir;
+
+	if (own_directory(p, leader, &dir))
+		return NULL;
+	sb = dir.dentry->d_sb;
+	path_put(&dir);
+	return sb;
+}
+
+/** struct names - one after the other in @buf, each with its NUL */
+struct names {
+	struct dir_context ctx;
+	char *buf;
+	unsigned int len, n;
+	bool full;
+};
+
+static bool keep(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino, unsigned int type)
+{
+	struct names *to = container_of(ctx, struct names, ctx);
+
+	if (name[0] == '.' && (len == 1 || (len == 2 && name[1] == '.')))
+		return true;
+	to->full = to->n == NAMES_MAX || len >= NAMES_BYTES - to->len;
+	if (to->full)
+		return false;
+	memcpy(to->buf + to->len, name, len);
+	to->buf[to->len + len] = 0;
+	to->len += len + 1;
+	to->n++;
+	return true;
+}
+
+static int list_names(const struct path *dir, struct names *to)
+{
+	struct file *f = dentry_open(dir, O_RDONLY | O_DIRECTORY, current_cred());
+	int err;
+
+	if (IS_ERR(f))
+		return PTR_ERR(f);
+	err = iterate_dir(f, &to->ctx);
+	fput(f);
+	return err ?: to->full ? -EMFILE : 0;
+}
+
+void ctm_names_put(struct ctm_files *t)
+{
+	while (t->nnames)
+		path_put(&t->name[--t->nnames]);
+	kvfree(t->name);
+	t->name = NULL;
+}
+
+static int find_names(struct ctm_files *t, const struct path *dir, const struct names *names)
+{
+	const char *at;
+	int err = 0;
+
+	if (!names->n)
+		return 0;
+	t->name = kvcalloc(names->n, sizeof(*t->name), GFP_KERNEL);
+	if (!t->name)
+		return -ENOMEM;
+	for (at = names->buf; !err && at < names->buf + names->len; at += strlen(at) + 1) {
+		err = vfs_path_lookup(dir->dentry, dir->mnt, at, 0, &t->name[t->nnames]);
+		if (!err)
+			t->nnames++;
+		else if (err == -ENOENT)	/* it has just been removed */
+			err = 0;
+	}
+	return err;
+}
+
+int ctm_names_get(struct ctm_files *t)
+{
+	struct names names = { .ctx.actor = keep };
+	struct path dir;
+	int err;
+
+	ctm_names_put(t);
+	t->own_shm = NULL;
+	if (own_directory(t->p, t->tree->m[0].leader, &dir))
+		return 0;
+	t->own_shm = dir.dentry->d_sb;
+	names.buf = kvmalloc(NAMES_BYTES, GFP_KERNEL);
+	err = names.buf ? list_names(&dir, &names) : -ENOMEM;
+	if (!err)
+		err = find_names(t, &dir, &names);
+	kvfree(names.buf);
+	path_put(&dir);
+	return err;
+}
+
+struct file *ctm_name_open(const struct path *name)
+{
+	return dentry_open(name, (d_is_reg(name->dentry) ? O_RDONLY : O_PATH) | O_LARGEFILE, current_cred());
+}
+
+bool ctm_is_named_shm(const struct super_block *own_shm, const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+
+	return own_shm && inode->i_sb == own_shm && S_ISREG(inode->i_mode) && inode->i_nlink;
+}
+
+static const struct path *name_of(const struct ctm_files *t, const struct inode *inode)
+{
+	unsigned int i;
+
+	for (i = 0; i < t->nnames; i++)
+		if (d_inode(t->name[i].dentry) == inode)
+			return &t->name[i];
+	return NULL;
+}
+
+/* as with System V's: who may not read it must not get it by way of an image */
+static bool is_theirs(const struct ctm_files *t, const struct inode *inode)
+{
+	const struct cred *cred = get_task_cred(t->tree->m[0].leader);
+	bool ret = uid_eq(cred->fsuid, inode->i_uid) || uid_eq(cred->fsuid, GLOBAL_ROOT_UID);
+
+	put_cred(cred);
+	return ret;
+}
+
+const char *ctm_name_refused(const struct ctm_files *t, const struct path *name)
+{
+	struct inode *inode = d_inode(name->dentry);
+
+	if (!S_ISREG(inode->i_mode))
+		return "something in /dev/shm that is no memory";
+	if (!is_theirs(t, inode))
+		return "memory in /dev/shm that another user has made";
+	if (inode->i_nlink > 1)		/* or sem_open() is at it */
+		return "memory in /dev/shm that has two names";
+	if (ctm_shmem_outside(t, inode))
+		return "memory in /dev/shm that somebody outside has, too";
+	return NULL;
+}
+
+bool ctm_named_shm_classify(struct ctm_files *t, struct ctm_open *o)
+{
+	const struct path *name;
+	const char *why;
+
+	if (!t->own_shm || file_inode(o->file)->i_sb != t->own_shm)
+		return false;
+	name = name_of(t, file_inode(o->file));
+	if (!name && !ctm_is_named_shm(t->own_shm, o->file))
+		return false;		/* removed, or the directory itself */
+	if (!name)
+		why = "memory in /dev/shm that has just got its name";
+	else if (ctm_open_outside(t, o))
+		why = "memory in /dev/shm that somebody outside has, too";
+	else if (o->fds && o->file->f_mode & FMODE_PATH)
+		why = "memory in /dev/shm that is open as a place (O_PATH)";
+	else
+		why = ctm_name_refused(t, name);
+	if (why) {
+		t->unsure = true;	/* who runs may just be at it */
+		strscpy(o->refused, why, sizeof(o->refused));
+	} else {
+		o->kind = CTM_FILE_MEMFD;
+		o->shm_name = name->dentry->d_name.name;
+	}
+	return true;
+}
+
+void ctm_named_shm_fill(const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	const struct inode *inode = file_inode(o->file);
+
+	r->size = i_size_read(inode);
+	r->mode = inode->i_mode;
+	r->u[1] = CTM_MEMFD_NAMED;
+	r->u[2] = from_kuid(&init_user_ns, inode->i_uid);
+	r->u[3] = from_kgid(&init_user_ns, inode->i_gid);
+}

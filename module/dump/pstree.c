@@ -1,0 +1,498 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * tree.c - the processes of a capsule, and whose child each is
+ *
+ * They are those of the leader's PID namespace, but for the keeper.  The list is read under
+ * RCU: while the capsule is frozen nobody forks, but who was dying already goes on to do so
+ * (`unsettled`), and before that it is a guess.
+ */
+#include <linux/cgroup.h>
+#include <linux/pid.h>
+#include <linux/pid_namespace.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task.h>
+#include <linux/slab.h>
+
+#include "dump/internal.h"
+
+#define KEEPER		1u
+#define ROOM_AT_FIRST	2u	/* most are alone; times 8, and so on */
+
+/* ---- collecting ---- */
+
+/* as wait4(2) would tell it */
+static u32 status_of(const struct task_struct *t)
+{
+	int code = t->signal->flags & SIGNAL_GROUP_EXIT ? t->signal->group_exit_code : t->exit_code;
+
+	return code & 0xff ? code & 0x7f : code & 0xffff;
+}
+
+static u32 parent_of(const struct task_struct *t, struct pid_namespace *ns)
+{
+	return task_tgid_nr_ns(rcu_dereference(t->real_parent), ns);
+}
+
+/* @t leads a thread group.  Return: false when there is nothing to keep of it */
+static bool fill(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct ctm_process *p,
+		 struct task_struct *t, struct pid_namespace *ns)
+{
+	bool ended = READ_ONCE(t->exit_state);
+
+	*m = (struct ctm_tgroup){
+		.e = {
+			.pid = task_pid_nr_ns(t, ns), .ppid = parent_of(t, ns),
+			.pgid = task_pgrp_nr_ns(t, ns), .sid = task_session_nr_ns(t, ns),
+			.kind = ended ? CTM_TGROUP_ZOMBIE : CTM_TGROUP_LIVE,
+			.exit_signal = max(t->exit_signal, 0),
+		},
+	};
+	m->leader = t;
+	if (ended && !thread_group_empty(t)) {
+		m->e.kind = CTM_TGROUP_LIVE;
+		m->leader = ctm_thread_of(t);
+		if (m->leader == t)	/* they are ending, too */
+			tree->unsettled = true;
+		else
+			m->ended = get_task_struct(t);
+	} else if (ended && (m->e.ppid == KEEPER || t->exit_state == EXIT_DEAD)) {
+		return false;		/* it is being reaped */
+	} else if (ended) {
+		m->e.status = status_of(t);
+	} else if (t->flags & PF_EXITING) {
+		tree->unsettled = true;
+	} else if (task_dfl_cgroup(t) != p->cgrp) {
+		m->refused = "has left the control group of its capsule";
+#ifdef CLONE_AUTOREAP
+	} else if (t->signal->autoreap) {
+		m->refused = "is one that nobody waits for (CLONE_AUTOREAP)";
+#endif
+	}
+	get_task_struct(m->leader);
+	m->files = READ_ONCE(m->leader->files);
+	m->fs = READ_ONCE(m->leader->fs);
+	return true;
+}
+
+static int collect(struct ctm_tgroups *tree, struct ctm_process *p, struct task_struct *leader)
+{
+	struct pid_namespace *ns;
+	struct task_struct *t;
+	struct pid *pid;
+	int nr, err = 0;
+
+	rcu_read_lock();
+	ns = task_active_pid_ns(leader);
+	leader = leader->group_leader;
+	if (!ns || !fill(tree, &tree->m[tree->n++], p, leader, ns)) {
+		tree->n = 0;
+		rcu_read_unlock();
+		return -ESRCH;
+	}
+	idr_for_each_entry(&ns->idr, pid, nr) {
+		t = pid_task(pid, PIDTYPE_TGID);
+		if (!t || nr == KEEPER || t == leader)
+			continue;
+		if (tree->n == tree->room) {
+			err = -ENOSPC;
+			break;
+		}
+		tree->n += fill(tree, &tree->m[tree->n], p, t, ns);
+	}
+	rcu_read_unlock();
+	return err;
+}
+
+/* ---- order ---- */
+
+static void place(struct ctm_tgroups *tree, unsigned int to, unsigned int from)
+{
+	swap(tree->m[to], tree->m[from]);
+}
+
+/* whose child it is made */
+static u32 maker_of(const struct ctm_tgroup *m)
+{
+	return m->via ?: m->e.ppid;
+}
+
+/* makers before children; those of the keeper when nobody else is left */
+static void sort_tree(struct ctm_tgroups *tree)
+{
+	unsigned int at, i, placed = 1;
+
+	for (at = 0; placed < tree->n; at++) {
+		if (at == placed) {
+			for (i = placed; i < tree->n && maker_of(&tree->m[i]) != KEEPER; i++)
+				;
+			if (i == tree->n)
+				break;
+			place(tree, placed++, i);
+		}
+		for (i = placed; i < tree->n; i++)
+			if (maker_of(&tree->m[i]) == tree->m[at].e.pid)
+				place(tree, placed++, i);
+	}
+	/* whoever has no parent here got one while we looked */
+	tree->unsettled |= placed < tree->n;
+}
+
+static struct ctm_tgroup *find(const struct ctm_tgroups *tree, u32 pid)
+{
+	unsigned int i;
+
+	for (i = 0; i < tree->n; i++)
+		if (tree->m[i].e.pid == pid)
+			return &tree->m[i];
+	return NULL;
+}
+
+/* ---- sessions and groups ---- */
+
+/* the first of that kind in session @sid */
+static struct ctm_tgroup *in_session(struct ctm_tgroups *tree, u32 sid, enum ctm_tgroup_kind kind)
+{
+	unsigned int i;
+
+	for (i = 0; i < tree->n; i++)
+		if (tree->m[i].e.sid == sid && tree->m[i].e.kind == kind)
+			return &tree->m[i];
+	return NULL;
+}
+
+/* Return: NULL when there is no room */
+static struct ctm_tgroup *add_ghost(struct ctm_tgroups *tree, u32 pid, u32 sid, u32 ppid)
+{
+	if (tree->n == tree->room)
+		return NULL;
+	tree->m[tree->n] = (struct ctm_tgroup){
+		.e = {
+			.pid = pid, .pgid = pid, .sid = sid, .ppid = ppid,
+			.kind = CTM_TGROUP_GHOST, .exit_signal = SIGCHLD,
+		},
+	};
+	return &tree->m[tree->n++];
+}
+
+/* the least number of no thread, group, session or ghost */
+static u32 spare_pid(const struct ctm_tgroups *tree)
+{
+	struct pid_namespace *ns;
+	u32 pid = KEEPER + 1;
+
+	rcu_read_lock();
+	ns = task_active_pid_ns(tree->m[0].leader);
+	while ((ns && find_pid_ns(pid, ns)) || find(tree, pid))
+		pid++;
+	rcu_read_unlock();
+	return pid;
+}
+
+/* Does fork(2) give it its session, if need be before the parent's setsid(2)? */
+static bool inherits_session(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
+{
+	const struct ctm_tgroup *parent = find(tree, m->e.ppid);
+
+	if (parent && parent->e.sid == parent->e.pid && m->e.sid != parent->e.sid)
+		parent = find(tree, parent->e.ppid);
+	return m->e.sid == (parent ? parent->e.sid : KEEPER);
+}
+
+#define FOREIGN_SESSION "is in a session that none of its ancestors could have given it"
+
+/*
+ * Who has neither its own session nor its parent's is an orphan, as a daemon is that has forked twice, and
+ * becomes one again: the child of somebody of that session who then ends.  That is its leader if it has
+ * ended, else a ghost that the leader makes.
+ */
+static int settle_session(struct ctm_tgroups *tree, struct ctm_tgroup *m)
+{
+	struct ctm_tgroup *via;
+	u32 sid = m->e.sid;
+
+	if (!m->e.pgid || !sid) {
+		m->refused = "is in a process group from outside";
+		return 0;
+	}
+	if (sid == m->e.pid || inherits_session(tree, m))
+		return 0;
+	if (sid == KEEPER) {
+		m->refused = FOREIGN_SESSION;
+		return 0;
+	}
+	via = find(tree, sid);
+	if (!via)
+		via = add_ghost(tree, sid, sid, m->e.ppid == KEEPER ? tree->m[0].e.pid : m->e.ppid);
+	else if (via->e.kind == CTM_TGROUP_LIVE)
+		via = in_session(tree, sid, CTM_TGROUP_GHOST) ?: add_ghost(tree, spare_pid(tree), sid, sid);
+	if (!via)
+		return -ENOSPC;
+	m->via = via->e.pid;
+	return 0;
+}
+
+static bool adopts(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
+{
+	unsigned int i;
+
+	for (i = 0; i < tree->n; i++)
+		if (tree->m[i].via && tree->m[i].e.ppid == m->e.pid)
+			return true;
+	return false;
+}
+
+/* Whoever adopts is a subreaper meanwhile, and gets all orphans below it: these have to be the right ones. */
+static void settle_adoptions(struct ctm_tgroups *tree)
+{
+	const struct ctm_tgroup *maker;
+	struct ctm_tgroup *m;
+
+	sort_tree(tree);
+	for (m = tree->m; m < tree->m + tree->n; m++) {
+		maker = find(tree, maker_of(m));
+		m->heir = !maker ? KEEPER : adopts(tree, maker) ? maker->e.pid : maker->heir;
+		if (m->via && m->heir != m->e.ppid)
+			m->refused = FOREIGN_SESSION;
+	}
+}
+
+/* a group that has outlived its leader gets a ghost for one */
+static int settle_group(struct ctm_tgroups *tree, struct ctm_tgroup *m)
+{
+	const struct ctm_tgroup *group, *parent;
+
+	if (m->refused || m->e.pgid == KEEPER)
+		return 0;
+	group = find(tree, m->e.pgid);
+	if (group) {
+		if (group->e.pgid != m->e.pgid || group->e.sid != m->e.sid)
+			m->refused = "is in a process group that its leader has left";
+		return 0;
+	}
+	parent = in_session(tree, m->e.sid, CTM_TGROUP_LIVE);
+	if (!parent) {
+		m->refused = "is in a process group of which nobody is left";
+		return 0;
+	}
+	return add_ghost(tree, m->e.pgid, m->e.sid, parent->e.pid) ? 0 : -ENOSPC;
+}
+
+/* ---- what they share ---- */
+
+static u16 in_common(const struct ctm_tgroup *a, const struct ctm_tgroup *b)
+{
+	return (a->files && a->files == b->files ? CTM_SHARES_FILES : 0) |
+	       (a->fs && a->fs == b->fs ? CTM_SHARES_FS : 0);
+}
+
+/* clone(2) shares with the parent, and nothing else does */
+static void settle_sharing(struct ctm_tgroups *tree, struct ctm_tgroup *m)
+{
+	const struct ctm_tgroup *parent = find(tree, m->e.ppid), *other;
+	u16 any = 0;
+
+	m->e.shares = parent && !m->via ? in_common(m, parent) : 0;
+	for (other = tree->m; other < m; other++)
+		any |= in_common(m, other);
+	if (any & ~m->e.shares & CTM_SHARES_FILES)
+		m->refused = "shares its table of descriptors with another process, but not with its parent";
+	else if (any & ~m->e.shares)
+		m->refused = "shares its working directory with another process, but not with its parent";
+}
+
+/* ---- for others ---- */
+
+/* Orders them, adds ghosts, and marks what could not be made again.  Return: 0 or -ENOSPC */
+static int settle(struct ctm_tgroups *tree)
+{
+	unsigned int i, n;
+	bool orphans = false;
+	int err = 0;
+
+	sort_tree(tree);
+	for (i = 0, n = tree->n; !err && i < n; i++) {
+		err = settle_session(tree, &tree->m[i]);
+		orphans |= tree->m[i].via;
+	}
+	if (!err && orphans)
+		settle_adoptions(tree);
+	for (i = 0, n = tree->n; !err && i < n; i++) {
+		settle_sharing(tree, &tree->m[i]);
+		err = settle_group(tree, &tree->m[i]);
+	}
+	return err;
+}
+
+/* Return: -ENOSPC when @room is too little */
+static int get_some(struct ctm_tgroups *tree, struct ctm_process *p, struct task_struct *leader,
+		    unsigned int room)
+{
+	int err;
+
+	memset(tree, 0, sizeof(*tree));
+	tree->room = room;
+	tree->m = kvcalloc(room, sizeof(*tree->m), GFP_KERNEL);
+	if (!tree->m)
+		return -ENOMEM;
+	err = collect(tree, p, leader) ?: settle(tree);
+	if (err)
+		ctm_tgroups_put(tree);
+	return err;
+}
+
+int ctm_tgroups_get(struct ctm_tgroups *tree, struct ctm_process *p, struct task_struct *leader)
+{
+	unsigned int room = ROOM_AT_FIRST;
+	int err;
+
+	do {
+		err = get_some(tree, p, leader, room);
+		room *= 8;
+	} while (err == -ENOSPC && room <= CTM_TGROUPS_MAX);
+	return err == -ENOSPC ? -E2BIG : err;
+}
+
+int ctm_tgroups_one(struct ctm_tgroups *tree, struct task_struct *leader)
+{
+	memset(tree, 0, sizeof(*tree));
+	tree->m = kvzalloc(sizeof(*tree->m), GFP_KERNEL);
+	if (!tree->m)
+		return -ENOMEM;
+	tree->n = tree->room = 1;
+	get_task_struct(leader);
+	tree->m[0].leader = leader;
+	tree->m[0].e.kind = CTM_TGROUP_LIVE;
+	return 0;
+}
+
+void ctm_tgroups_put(struct ctm_tgroups *tree)
+{
+	while (tree->n) {
+		struct ctm_tgroup *m = &tree->m[--tree->n];
+
+		ctm_pending_mark_free(m->mark);
+		kvfree(m->timers);
+		ctm_areas_put(&m->areas);
+		if (m->leader)
+			put_task_struct(m->leader);
+		if (m->ended)
+			put_task_struct(m->ended);
+	}
+	kvfree(tree->m);
+	tree->m = NULL;
+}
+
+struct ctm_tgroup *ctm_tgroups_next(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
+{
+	for (m = m ? m + 1 : tree->m; m < tree->m + tree->n; m++)
+		if (m->e.kind == CTM_TGROUP_LIVE)
+			return (struct ctm_tgroup *)m;
+	return NULL;
+}
+
+struct ctm_tgroup *ctm_tgroups_table(const struct ctm_tgroups *tree, struct ctm_tgroup *m)
+{
+	struct ctm_tgroup *last = &tree->m[tree->n - 1];
+
+	while (last > m && !(in_common(m, last) & CTM_SHARES_FILES))
+		last--;
+	return last;
+}
+
+struct task_struct *ctm_keeper_rcu(struct task_struct *t)
+{
+	struct pid_namespace *ns = task_active_pid_ns(t);
+
+	return ns ? pid_task(find_pid_ns(KEEPER, ns), PIDTYPE_PID) : NULL;
+}
+
+int ctm_tgroups_areas(struct ctm_tgroups *tree, bool still)
+{
+	struct ctm_tgroup *m;
+	int err;
+
+	ctm_each_tgroup(m, tree) {
+		err = ctm_areas_get(&m->areas, m->leader);
+		if (err && (err != -ESRCH || still || m == tree->m))
+			return err;
+	}
+	return 0;
+}
+
+/* ---- what stops it ---- */
+
+/* somebody in its control group who is none of its processes */
+static void explain_strangers(struct ctm_explain_ctx *x)
+{
+	struct pid_namespace *ns;
+	struct task_struct *t;
+	char comm[TASK_COMM_LEN] = "";
+	pid_t pid = 0;
+
+	rcu_read_lock();
+	ns = task_active_pid_ns(x->top);
+	for_each_process(t) {
+		if (!ns || t->exit_state || task_dfl_cgroup(t) != x->p->cgrp || task_pid_nr_ns(t, ns))
+			continue;
+		pid = task_pid_nr(t);
+		strscpy(comm, t->comm, sizeof(comm));
+		break;
+	}
+	rcu_read_unlock();
+	if (pid)
+		ctm_stop(x, "pid %d (%s) lives in its control group without being of it: cannot move", pid, comm);
+}
+
+void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
+{
+	unsigned int i, threads = 0;
+	struct ctm_tgroup *m;
+
+	explain_strangers(x);
+	x->unsure |= tree->unsettled;
+	if (tree->unsettled && x->frozen)
+		ctm_stop(x, "a process of it is just ending: try again");
+	ctm_each_tgroup(m, tree) {
+		x->leader = m->leader;
+		threads += get_nr_threads(m->leader);
+	}
+	/* zombies, too */
+	for (i = 0; i < tree->n; i++) {
+		x->leader = tree->m[i].leader ?: x->top;
+		if (tree->m[i].refused)
+			ctm_stop(x, "%s: cannot move", tree->m[i].refused);
+	}
+	x->leader = x->top;
+	if (tree->n > 1 && threads > CTM_THREADS_MAX)
+		ctm_stop(x, "has %u threads in all: at most %u can move", threads, CTM_THREADS_MAX);
+}
+
+/* ---- records ---- */
+
+int ctm_capture_tree(struct ctm_capture *c)
+{
+	const struct ctm_tgroups *tree = &ctm_state(c)->tree;
+	struct ctm_rec_tree *r = c->buf + sizeof(struct ctm_rec);
+	unsigned int i;
+
+	if (tree->n < 2)
+		return 0;
+	BUILD_BUG_ON(struct_size(r, member, CTM_TGROUPS_MAX) > CTM_REC_MAX - sizeof(struct ctm_rec));
+	r->members = tree->n;
+	r->threads = 0;
+	for (i = 0; i < tree->n; i++) {
+		r->member[i] = tree->m[i].e;
+		r->member[i].via = tree->m[i].via ? find(tree, tree->m[i].via) - tree->m : 0;
+		r->member[i].nthreads = ctm_tgroup_threads(&tree->m[i]);
+		r->threads += r->member[i].nthreads;
+	}
+	return ctm_put_buf(c, CTM_REC_TREE, struct_size(r, member, tree->n));
+}
+
+int ctm_capture_next(struct ctm_capture *c)
+{
+	const struct ctm_tgroup *m = ctm_present(c);
+	struct ctm_rec_next r = { .pid = m->e.pid, .nthreads = ctm_tgroup_threads(m) };
+
+	return ctm_put(c, CTM_REC_NEXT, &r, sizeof(r));
+}

@@ -1,0 +1,411 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pty.c - pseudo terminals of which both ends are inside the process
+ *
+ * What waits in an end lies in two places: in the buffer of the line discipline, which is that
+ * one's own affair, and before it in the buffer of the port.  The first is read as a user reads
+ * it, raw, and given back at once; the second is copied where it lies.  The port is
+ * held meanwhile, so that nothing passes from the one to the other, and the discipline has room
+ * for what it had: there is nothing that could fail, or that an abort would have to undo.
+ *
+ * Nobody else uses the terminal: all who have it stand still.
+ */
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <linux/major.h>
+#include <linux/pid_namespace.h>
+#include <linux/poll.h>
+#include <linux/tty.h>
+#include <linux/tty_driver.h>
+#include <linux/tty_flip.h>
+#include <linux/tty_ldisc.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+
+#define BYTES_MAX	(64u << 10)	/* each way; the kernel keeps some 20 KiB */
+#define PTMX		MKDEV(TTYAUX_MAJOR, 2)
+
+struct tty_struct *ctm_tty_of(const struct file *f)
+{
+	dev_t dev = file_inode(f)->i_rdev;
+	bool tty = (MAJOR(dev) >= UNIX98_PTY_SLAVE_MAJOR &&
+		    MAJOR(dev) < UNIX98_PTY_SLAVE_MAJOR + UNIX98_PTY_MAJOR_COUNT) ||
+		   dev == MKDEV(TTYAUX_MAJOR, 0) || dev == PTMX;	/* /dev/tty, /dev/ptmx */
+
+	return S_ISCHR(file_inode(f)->i_mode) && tty && f->private_data ?
+		((struct tty_file_private *)f->private_data)->tty : NULL;
+}
+
+static bool is_master(const struct tty_struct *tty)
+{
+	return tty->driver->type == TTY_DRIVER_TYPE_PTY && tty->driver->subtype == PTY_TYPE_MASTER;
+}
+
+/* ---- whose it is ---- */
+
+/* open files of @tty in our table, -1: somebody else has one of them, too */
+static int ends_inside(struct ctm_files *t, const struct tty_struct *tty)
+{
+	unsigned int i;
+	int n = 0;
+
+	for (i = 0; i < t->n; i++) {
+		if (t->o[i].mapped || ctm_tty_of(t->o[i].file) != tty)
+			continue;
+		if (ctm_open_outside(t, &t->o[i]))
+			return -1;
+		n++;
+	}
+	return n;
+}
+
+/* who leads the session of which @slave is the terminal of control; 0: none, -1: nobody here */
+static int session_of(const struct ctm_files *t, struct tty_struct *slave)
+{
+	struct pid_namespace *ns;
+	unsigned int i;
+	int nr = 0;
+
+	rcu_read_lock();
+	ns = task_active_pid_ns(t->tree->m[0].leader);
+	spin_lock_irq(&slave->ctrl.lock);
+	if (slave->ctrl.session)
+		nr = (ns ? pid_nr_ns(slave->ctrl.session, ns) : 0) ?: -1;
+	spin_unlock_irq(&slave->ctrl.lock);
+	rcu_read_unlock();
+	for (i = 0; nr > 0 && i < t->tree->n; i++)
+		if (t->tree->m[i].e.pid == (u32)nr && t->tree->m[i].e.sid == (u32)nr)
+			return nr;
+	return nr ? -1 : 0;
+}
+
+/* a slave's count has one for the master */
+static bool is_inside(struct ctm_files *t, struct tty_struct *master)
+{
+	int slaves = ends_inside(t, master->link);
+	bool ret = ends_inside(t, master) == 1 && slaves >= 0 && slaves == master->link->count - 1 &&
+		   session_of(t, master->link) >= 0;
+
+	t->unsure |= !ret;		/* they may just be opening it */
+	return ret;
+}
+
+bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o)
+{
+	struct tty_struct *tty = ctm_tty_of(o->file);
+	bool master = tty && is_master(tty);
+
+	if (!tty || tty->driver->type != TTY_DRIVER_TYPE_PTY || !tty->link)
+		return false;
+	if (is_inside(t, master ? tty : tty->link)) {
+		o->kind = master ? CTM_FILE_PTM : CTM_FILE_PTS;
+		return true;
+	}
+	if (master)
+		strscpy(o->refused, "a terminal (ptmx) that somebody outside has, too", sizeof(o->refused));
+	return master;
+}
+
+/* ---- what waits in it ---- */
+
+/*
+ * The kernel's worker passes nothing on while somebody has priority.  tty_buffer_lock_exclusive()
+ * would do that, too, but who holds its lock must not read.
+ */
+static void port_hold(struct tty_port *port)
+{
+	atomic_inc(&port->buf.priority);
+	smp_mb__after_atomic();
+	flush_work(&port->buf.work);
+}
+
+/* and it goes on if there is something */
+static void port_release(struct tty_port *port)
+{
+	tty_buffer_lock_exclusive(port);
+	atomic_dec(&port->buf.priority);
+	tty_buffer_unlock_exclusive(port);
+}
+
+/* all that the line discipline has, which is something; it must not have to wait for more */
+static size_t discipline_take(struct tty_struct *tty, struct tty_ldisc *ld, struct file *f, u8 *to)
+{
+	void *cookie = NULL;
+	size_t have = 0;
+	ssize_t n;
+
+	do {
+		n = ld->ops->read(tty, f, to + have, CTM_PTY_COOKED - have, &cookie, have);
+		if (n > 0)
+			have += n;
+	} while (cookie);
+	return have;
+}
+
+/* what has not come to it yet.  Return: bytes, -E2BIG */
+static int port_copy(struct tty_port *port, u8 *to, size_t room)
+{
+	struct tty_buffer *b;
+	size_t n, have = 0;
+
+	for (b = port->buf.head; b; b = b->next) {
+		n = b->commit - b->read;
+		if (n > room - have)
+			return -E2BIG;
+		memcpy(to + have, char_buf_ptr(b, b->read), n);
+		have += n;
+	}
+	return have;
+}
+
+/* One at a time: the two are of one kind to lockdep.  NULL: none, or not the usual one */
+static struct tty_ldisc *discipline_get(struct tty_struct *tty)
+{
+	struct tty_ldisc *ld = tty_ldisc_ref_wait(tty);
+
+	if (ld && ld->ops->num != N_TTY) {
+		tty_ldisc_deref(ld);
+		ld = NULL;
+	}
+	return ld;
+}
+
+/* @f: any open file of the pair; who reads through it is not asked for his job */
+static bool has_some(struct tty_struct *tty, struct tty_ldisc *ld, struct file *f)
+{
+	flush_work(&tty->port->buf.work);
+	return ld->ops->poll(tty, f, NULL) & EPOLLIN;
+}
+
+/* what the master can read.  Return: bytes, -E2BIG, -EOPNOTSUPP */
+static int output_copy(struct tty_struct *master, struct file *f, u8 *to)
+{
+	struct tty_ldisc *ld = discipline_get(master);
+	size_t have = 0;
+	int n = 0;
+
+	if (!ld)
+		return -EOPNOTSUPP;
+	if (has_some(master, ld, f)) {
+		port_hold(master->port);
+		have = discipline_take(master, ld, f, to);
+		tty_ldisc_receive_buf(ld, to, NULL, have);
+		n = port_copy(master->port, to + have, BYTES_MAX - have);
+		port_release(master->port);
+	}
+	tty_ldisc_deref(ld);
+	return n < 0 ? n : have + n;
+}
+
+/* Settings under which bytes go through as they are.  IXON stays: without it, output that was stopped would go on. */
+static struct ktermios settings_raw(const struct ktermios *own)
+{
+	struct ktermios raw = *own;
+
+	raw.c_iflag &= ~(IGNBRK | BRKINT | PARMRK | ISTRIP | INLCR | IGNCR | ICRNL | IUCLC | IXANY | IXOFF);
+	raw.c_lflag &= ~(ISIG | ICANON | IEXTEN | EXTPROC | ECHO | ECHOE | ECHOK | ECHONL | ECHOCTL |
+			 ECHOPRT | ECHOKE);
+	memset(raw.c_cc, 0, sizeof(raw.c_cc));
+	raw.c_cc[VMIN] = 1;
+	return raw;
+}
+
+/* the same, but for lines; the end of a file, which is kept as a NUL, is typed as @eof */
+static struct ktermios settings_quiet(const struct ktermios *own, u8 eof)
+{
+	struct ktermios quiet = settings_raw(own);
+
+	quiet.c_lflag |= own->c_lflag & (ICANON | IEXTEN | EXTPROC);
+	quiet.c_cc[VEOL] = own->c_cc[VEOL];
+	quiet.c_cc[VEOL2] = own->c_cc[VEOL2];
+	quiet.c_cc[VEOF] = eof;
+	return quiet;
+}
+
+/* one that is not among them; 0: there is none */
+static u8 unused_byte(const u8 *bytes, size_t len)
+{
+	int c;
+
+	for (c = 255; c > 0 && memchr(bytes, c, len); c--)
+		;
+	return c;
+}
+
+static void discipline_give(struct tty_struct *slave, struct tty_ldisc *ld, const struct ktermios *own,
+			    const u8 *bytes, size_t len)
+{
+	bool lines = own->c_lflag & ICANON;
+	u8 eof = lines ? unused_byte(bytes, len) : 0, c;
+	struct ktermios quiet = settings_quiet(own, eof);
+	size_t i;
+
+	tty_set_termios(slave, &quiet);
+	for (i = 0; i < len; i++) {
+		c = bytes[i] || !lines ? bytes[i] : eof;
+		tty_ldisc_receive_buf(ld, &c, NULL, 1);
+	}
+}
+
+/* what the slave can read, and what is typed of its next line.  Return: as output_copy() */
+static int input_copy(struct tty_struct *slave, struct file *f, u8 *to, u32 *cooked)
+{
+	struct ktermios own = slave->termios, raw = settings_raw(&own);
+	struct tty_ldisc *ld = discipline_get(slave);
+	bool some;
+	int n;
+
+	if (!ld)
+		return -EOPNOTSUPP;
+	flush_work(&slave->port->buf.work);	/* under its own settings */
+	tty_set_termios(slave, &raw);
+	some = has_some(slave, ld, f);
+	port_hold(slave->port);
+	*cooked = some ? discipline_take(slave, ld, f, to) : 0;
+	if (some)
+		discipline_give(slave, ld, &own, to, *cooked);
+	tty_set_termios(slave, &own);
+	n = port_copy(slave->port, to + *cooked, BYTES_MAX - *cooked);
+	port_release(slave->port);
+	tty_ldisc_deref(ld);
+	return n < 0 ? n : *cooked + n;
+}
+
+/* ---- records ---- */
+
+static u32 flags_of(const struct tty_struct *master)
+{
+	const struct tty_struct *slave = master->link;
+
+	return (test_bit(TTY_PTY_LOCK, &master->flags) ? CTM_PTY_LOCKED : 0) |
+	       (master->ctrl.packet ? CTM_PTY_PACKET : 0) |
+	       (test_bit(TTY_EXCLUSIVE, &slave->flags) ? CTM_PTY_EXCL : 0) |
+	       (slave->count == 1 && !test_bit(TTY_OTHER_CLOSED, &master->flags) ? CTM_PTY_FRESH : 0) |
+	       (slave->flow.tco_stopped ? CTM_PTY_HELD : slave->flow.stopped ? CTM_PTY_STOPPED : 0);
+}
+
+static void fill_settings(struct ctm_capture *c, struct tty_struct *master, struct ctm_rec_pty *r)
+{
+	struct tty_struct *slave = master->link;
+
+	memset(r, 0, sizeof(*r));
+	r->index = master->index;
+	r->flags = flags_of(master);
+	r->session = session_of(&ctm_state(c)->files, slave);
+	r->xpixel = slave->winsize.ws_xpixel;
+	r->ypixel = slave->winsize.ws_ypixel;
+	r->tty.rows = slave->winsize.ws_row;
+	r->tty.cols = slave->winsize.ws_col;
+	BUILD_BUG_ON(sizeof(struct termios2) > sizeof(r->tty.termios));
+	memcpy(r->tty.termios, &slave->termios, sizeof(struct termios2));
+	spin_lock_irq(&slave->ctrl.lock);
+	if (r->session && slave->ctrl.pgrp)
+		r->tty.fg_pgrp = pid_nr_ns(slave->ctrl.pgrp, ctm_state(c)->ns);
+	spin_unlock_irq(&slave->ctrl.lock);
+}
+
+/* what no system call at the destination would bring about again */
+static const char *unusual(const struct tty_struct *master)
+{
+	if (master->ctrl.packet && master->link->ctrl.pktstatus)
+		return "in packet mode, the master of which has not heard the news";
+	if (master->flow.stopped || master->termios.c_cc[VMIN] != 1)
+		return "the master of which has settings of its own";
+	return master->index >= CTM_PTYS_MAX ? "with a number that is too high" : NULL;
+}
+
+static int fill_bytes(struct tty_struct *master, struct file *f, struct ctm_rec_pty *r)
+{
+	int n = input_copy(master->link, f, r->tty.in, &r->cooked);
+
+	if (n < 0)
+		return n;
+	r->tty.in_len = n;
+	n = output_copy(master, f, r->tty.in + r->tty.in_len);
+	if (n > 0)
+		r->out_len = n;
+	return min(n, 0);
+}
+
+static void packet_set(struct tty_struct *master, bool packet)
+{
+	spin_lock_irq(&master->ctrl.lock);
+	master->ctrl.packet = packet;
+	spin_unlock_irq(&master->ctrl.lock);
+}
+
+static int fill_one(struct ctm_capture *c, const struct ctm_open *o, struct tty_struct *master,
+		    struct ctm_rec_pty *r)
+{
+	const char *why = unusual(master);
+	int err = 0;
+
+	BUILD_BUG_ON(sizeof(*r) + 2 * BYTES_MAX > CTM_REC_MAX - sizeof(struct ctm_rec));
+	if (!why) {
+		fill_settings(c, master, r);
+		packet_set(master, false);	/* or the bytes would come in packets */
+		err = fill_bytes(master, o->file, r);
+		packet_set(master, r->flags & CTM_PTY_PACKET);
+		if (err)
+			why = err == -E2BIG ? "with too much in it" : "with a line discipline of its own";
+		else if (r->flags & CTM_PTY_FRESH && ctm_pty_len(r))
+			why = "that was typed into before anybody opened it";
+	}
+	if (!why)
+		return 0;
+	ctm_state(c)->now = o->holder;		/* nothing is captured after it */
+	return ctm_fail(c, -EOPNOTSUPP, "fd %d: a terminal %s: cannot move", o->fd, why);
+}
+
+/* the slave's node has them, if one of its ends was not opened as /dev/tty */
+static u32 mode_of(const struct ctm_files *t, const struct tty_struct *slave)
+{
+	unsigned int i;
+
+	for (i = 0; i < t->n; i++)
+		if (ctm_tty_of(t->o[i].file) == slave &&
+		    file_inode(t->o[i].file)->i_sb->s_magic == DEVPTS_SUPER_MAGIC)
+			return file_inode(t->o[i].file)->i_mode & 0777;
+	return 0;
+}
+
+/* the master with the lowest number of those that have not had their turn */
+static struct ctm_open *next_master(struct ctm_files *t)
+{
+	struct ctm_open *next = NULL;
+	unsigned int i;
+
+	for (i = 0; i < t->n; i++) {
+		struct ctm_open *o = &t->o[i];
+
+		if (o->kind == CTM_FILE_PTM && !o->peer &&
+		    (!next || ctm_tty_of(o->file)->index < ctm_tty_of(next->file)->index))
+			next = o;
+	}
+	return next;
+}
+
+int ctm_ptys_put(struct ctm_capture *c, struct ctm_files *t)
+{
+	struct ctm_rec_pty *r = c->buf + sizeof(struct ctm_rec);
+	struct ctm_open *o;
+	unsigned int i;
+	u32 number = 0;
+	int err = 0;
+
+	while (!err && (o = next_master(t))) {
+		struct tty_struct *master = ctm_tty_of(o->file);
+
+		o->peer = ++number;
+		for (i = 0; i < t->n; i++)
+			if (t->o[i].kind == CTM_FILE_PTS && ctm_tty_of(t->o[i].file) == master->link)
+				t->o[i].peer = number;
+		err = fill_one(c, o, master, r);
+		if (err)
+			break;
+		r->mode = mode_of(t, master->link);
+		err = ctm_put_buf(c, CTM_REC_PTY, sizeof(*r) + ctm_pty_len(r));
+	}
+	return err;
+}

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * shmem.c - memfds and shared anonymous memory
+ *
+ * Both are files of the kernel's own mounts, of tmpfs or hugetlbfs, which nobody can look up by
+ * name: each open file of one holds a count of its dentry, so that the counts
+ * tell whether anybody outside the process has it (ctm_shmem_outside()).  So it is with memory that had a name
+ * in /dev/shm, or another tmpfs, and has none any more: what sem_open() and sem_unlink()
+ * leave, say, by which the processes of a Python program wait for each other.
+ */
+#include <linux/fs.h>
+#include <linux/hugetlb.h>
+#include <linux/magic.h>
+#include <linux/mm.h>
+#include <linux/shmem_fs.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+
+/* as a file that was removed it could stay at home, but for memory that is far too slow */
+static bool had_name(const struct inode *inode)
+{
+	return S_ISREG(inode->i_mode) && !inode->i_nlink && mapping_writably_mapped(inode->i_mapping);
+}
+
+u32 ctm_huge_shift(const struct file *f)
+{
+	const struct super_block *sb = file_inode(f)->i_sb;
+
+	return sb->s_magic == HUGETLBFS_MAGIC ? sb->s_blocksize_bits : 0;
+}
+
+bool ctm_is_shmem(const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+
+	if (ctm_huge_shift(f))
+		return inode->i_sb->s_flags & SB_KERNMOUNT;
+	return inode->i_sb->s_magic == TMPFS_MAGIC &&
+	       (inode->i_sb->s_flags & SB_KERNMOUNT || had_name(inode));
+}
+
+static const char *name_of(const struct file *f)
+{
+	return f->f_path.dentry->d_name.name;
+}
+
+static bool is_memfd(const struct file *f)
+{
+	return !strncmp(name_of(f), "memfd:", 6);
+}
+
+bool ctm_is_anon_shmem(const struct file *f)
+{
+	return !strcmp(name_of(f), ctm_huge_shift(f) ? "anon_hugepage" : "dev/zero");
+}
+
+static unsigned int seals_of(const struct file *f)
+{
+#ifdef CONFIG_HUGETLBFS
+	if (ctm_huge_shift(f))
+		return HUGETLBFS_I(file_inode(f))->seals;
+#endif
+	return SHMEM_I(file_inode(f))->seals;
+}
+
+bool ctm_shmem_same(const struct file *a, const struct file *b)
+{
+	return file_inode(a) == file_inode(b);
+}
+
+/* how often the process has it open; @r gets one that can be read, if there is one */
+static unsigned int openings(const struct ctm_files *t, const struct file *f, struct file **r)
+{
+	unsigned int i, n = 0;
+
+	*r = NULL;
+	for (i = 0; i < t->n; i++) {
+		if (!ctm_shmem_same(t->o[i].file, f))
+			continue;
+		n++;
+		if (t->o[i].file->f_mode & FMODE_READ)
+			*r = t->o[i].file;
+	}
+	return n;
+}
+
+/*
+ * sem_open() makes its file under another name than it gets in the end, so the dentries of two who have
+ * it may differ.  A name that is there holds its dentry, too.
+ */
+bool ctm_shmem_outside(const struct ctm_files *t, struct inode *inode)
+{
+	unsigned int i, held = 0, have = 0;
+	struct dentry *alias;
+
+	for (i = 0; i < t->n; i++)
+		have += file_inode(t->o[i].file) == inode;
+	for (i = 0; i < t->nnames; i++)
+		have += d_inode(t->name[i].dentry) == inode;
+	spin_lock(&inode->i_lock);
+	for_each_alias(alias, inode)
+		held += d_count(alias) - !d_unhashed(alias);
+	spin_unlock(&inode->i_lock);
+	return held > have;
+}
+
+bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o)
+{
+	struct file *f = o->file, *readable;
+
+	if (!ctm_is_shmem(f))
+		return false;
+	if (!strncmp(name_of(f), "SYSV", 4))
+		strscpy(o->refused, "System V shared memory of the node (run --ipc gives it its own)",
+			sizeof(o->refused));
+	else if (!is_memfd(f) && !ctm_is_anon_shmem(f) && !had_name(file_inode(f)))
+		snprintf(o->refused, sizeof(o->refused), "shared memory %.32s (of a driver)", name_of(f));
+	else if (ctm_open_outside(t, o))
+		snprintf(o->refused, sizeof(o->refused), "%s shared with another process",
+			 is_memfd(f) ? "a memfd" : "memory");
+	else if (ctm_shmem_outside(t, file_inode(f)))
+		strscpy(o->refused, "a memfd that another process has, too", sizeof(o->refused));
+	else if (!openings(t, f, &readable) || !readable || f->f_mode & FMODE_PATH)
+		strscpy(o->refused, "a memfd that cannot be read", sizeof(o->refused));
+	else
+		o->kind = CTM_FILE_MEMFD;
+	return true;
+}
+
+int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char **name)
+{
+	struct inode *inode = file_inode(o->file);
+
+	r->size = i_size_read(inode);
+	r->mode = inode->i_mode;
+	r->u[0] = seals_of(o->file);
+	r->u[1] = !is_memfd(o->file);
+	r->u[4] = ctm_huge_shift(o->file);
+	*name = is_memfd(o->file) ? name_of(o->file) + 6 : "shared";
+	return 0;
+}
+
+static int put_range(struct ctm_capture *c, const struct ctm_open *o, struct file *f, loff_t at,
+		     loff_t end)
+{
+	ssize_t n;
+	int err = 0;
+
+	while (!err && at < end) {
+		cond_resched();
+		n = kernel_read(f, ctm_filedata_buf(c), min_t(loff_t, end - at, CTM_FILEDATA_MAX), &at);
+		if (n <= 0)
+			return ctm_fail(c, n ? n : -EIO, "shared memory %s cannot be read", name_of(f));
+		/* not every file system tells where there are holes */
+		if (memchr_inv(ctm_filedata_buf(c), 0, n))
+			err = ctm_put_filedata(c, o->id, at - n, n);
+	}
+	return err;
+}
+
+/* Seeking moves the file's own position: the process does not run, and it is put back. */
+static int put_data(struct ctm_capture *c, const struct ctm_open *o, struct file *f)
+{
+	loff_t pos = f->f_pos, size = i_size_read(file_inode(o->file)), at = 0, end;
+	int err = 0;
+
+	while (!err && at < size) {
+		at = vfs_llseek(f, at, SEEK_DATA);
+		if (at < 0)
+			break;		/* -ENXIO: only a hole is left */
+		end = vfs_llseek(f, at, SEEK_HOLE);
+		if (end < 0)
+			end = size;
+		err = put_range(c, o, f, at, end);
+		at = end;
+	}
+	f->f_pos = pos;
+	if (!err && at < 0 && at != -ENXIO)
+		err = ctm_fail(c, at, "shared memory %s cannot be read", name_of(f));
+	return err;
+}
+
+int ctm_shmem_data(struct ctm_capture *c, const struct ctm_open *o)
+{
+	struct file *f, *own = NULL;
+	int err;
+
+	openings(&ctm_state(c)->files, o->file, &f);
+	if (!f || (o->removed && f->f_flags & O_DIRECT)) {	/* it can only write it, or wants our buffers aligned */
+		own = dentry_open(file_user_path(o->file), O_RDONLY | O_LARGEFILE, current_cred());
+		if (IS_ERR(own))
+			return ctm_fail(c, PTR_ERR(own), "fd %d (%pD): cannot be read", o->fd, o->file);
+		f = own;
+	}
+	err = put_data(c, o, f);
+	if (own)
+		fput(own);
+	return err;
+}

@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * task.c - what a thread group, and each of its threads, is besides its parts
+ *
+ * The group's state is in its signal_struct, which lives as long as a referenced
+ * task of it.
+ */
+#include <linux/cgroup.h>
+#include <linux/fs_struct.h>
+#include <linux/iocontext.h>
+#include <linux/mm.h>
+#include <linux/prctl.h>
+#include <linux/ptrace.h>
+#include <linux/sched/deadline.h>
+#include <linux/sched/mm.h>
+#include <linux/sched/prio.h>
+#include <linux/sched/rt.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task.h>
+#include <linux/sem.h>
+#include <linux/slab.h>
+#include <asm/processor.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+
+/* ---- what stops it ---- */
+
+static void check_sharing(struct ctm_explain_ctx *x)
+{
+	struct task_struct *g, *t, *l = x->leader;
+	bool mm = false, files = false, fs = false, sighand = false, apart = false;
+
+	rcu_read_lock();
+	for_each_process_thread(g, t) {
+		if (t->flags & (PF_EXITING | PF_KTHREAD))
+			continue;
+		if (t->signal == l->signal) {
+			apart |= READ_ONCE(t->files) != READ_ONCE(l->files) ||
+				 READ_ONCE(t->fs) != READ_ONCE(l->fs);
+			continue;
+		}
+		mm |= READ_ONCE(t->mm) == READ_ONCE(l->mm);
+		sighand |= rcu_access_pointer(t->sighand) == rcu_access_pointer(l->sighand);
+		if (task_dfl_cgroup(t) == x->p->cgrp)
+			continue;	/* a member: tree.c */
+		files |= READ_ONCE(t->files) == READ_ONCE(l->files);
+		fs |= READ_ONCE(t->fs) == READ_ONCE(l->fs);
+	}
+	rcu_read_unlock();
+	/* the child of vfork(2) wakes its parent before it lets go of the memory; a thread may just have ended */
+	x->unsure |= mm || apart;
+	if (mm)
+		ctm_stop(x, "shares its memory with another process: cannot move");
+	if (files)
+		ctm_stop(x, "shares its table of descriptors with a process outside: cannot move");
+	if (fs)
+		ctm_stop(x, "shares its working directory with a process outside: cannot move");
+	if (sighand)
+		ctm_stop(x, "shares its signal handlers with another process: cannot move");
+	if (apart)
+		ctm_stop(x, "its threads have different descriptors or directories: cannot move");
+}
+
+#ifdef CONFIG_SYSVIPC
+/*
+ * Every program with threads has a list (CLONE_SYSVSEM); what matters is whether
+ * anything is in it.  The structure is ipc/sem.c's own, the same in all kernels;
+ * one that differs would look as if something were.
+ */
+struct undo_list {
+	refcount_t refcnt;
+	spinlock_t lock;
+	struct list_head list_proc;
+};
+
+static bool has_undo(struct task_struct *t)
+{
+	struct undo_list *l = (struct undo_list *)READ_ONCE(t->sysvsem.undo_list);
+
+	return l && !list_empty(&l->list_proc);
+}
+#endif
+
+static const char *thread_stop(struct task_struct *t)
+{
+	if (t->ptrace)
+		return "is being traced (debugger, strace)";
+	if (t->flags & PF_IO_WORKER)
+		return "is a worker of io_uring";
+#ifdef CONFIG_SYSVIPC
+	if (has_undo(t))
+		return "has SysV semaphores to undo";
+#endif
+	if (t->policy == SCHED_DEADLINE)
+		return "runs under SCHED_DEADLINE";
+	return ctm_seccomp_stop(t);
+}
+
+/* all online CPUs is what an unbound thread has, too */
+static bool is_bound(struct task_struct *t)
+{
+	return !cpumask_subset(cpu_online_mask, &t->cpus_mask);
+}
+
+static void check_threads(struct ctm_explain_ctx *x)
+{
+	struct task_struct *t;
+	const char *why = NULL;
+	unsigned int n = 0, bound = 0;
+	char comm[TASK_COMM_LEN] = "";
+
+	rcu_read_lock();
+	for_each_thread(x->leader, t) {
+		if (t->flags & PF_EXITING || (x->fork && t != x->leader))
+			continue;
+		n++;
+		bound += is_bound(t);
+		if (!why)
+			why = thread_stop(t);
+		if (why && !comm[0])
+			strscpy(comm, t->comm, sizeof(comm));
+		ctm_explain_regs(x, t);
+	}
+	rcu_read_unlock();
+	if (why)
+		ctm_stop(x, "thread %s %s: cannot move", comm, why);
+	if (bound)
+		ctm_note(x, "note", "%u thread%s bound to some CPUs: on a node that has not all of these, to none",
+			 bound, bound == 1 ? " is" : "s are");
+	if (n > CTM_THREADS_MAX)
+		ctm_stop(x, "has %u threads: at most %u can move", n, CTM_THREADS_MAX);
+}
+
+static void check_cwd(struct ctm_explain_ctx *x)
+{
+	struct path pwd = { };
+
+	task_lock(x->leader);
+	if (x->leader->fs)
+		get_fs_pwd(x->leader->fs, &pwd);
+	task_unlock(x->leader);
+	if (pwd.dentry && d_unlinked(pwd.dentry))
+		ctm_stop(x, "its working directory was removed: cannot move");
+	path_put(&pwd);
+}
+
+void ctm_explain_task(struct ctm_explain_ctx *x)
+{
+	check_cwd(x);
+	if (!x->fork)
+		check_sharing(x);
+	check_threads(x);
+}
+
+/* ---- records ---- */
+
+static u32 stop_signal(struct signal_struct *sig)
+{
+	if (!(sig->flags & SIGNAL_STOP_STOPPED))
+		return 0;
+	/* the code is gone once the parent has waited for it */
+	return sig->group_exit_code & 0x7f ? : SIGSTOP;
+}
+
+/* the path of the executable, if the process will have that file: else none */
+static u32 put_exe(struct ctm_capture *c, char *buf, char *scratch)
+{
+	struct file *exe = ctm_mm_exe_file(ctm_present(c)->areas.mm);
+	char *path;
+	u32 len = 0;
+
+	if (!exe)
+		return 0;
+	if (ctm_homefs(c->p, c->fork, c->checkpoint) ? !d_unlinked(exe->f_path.dentry) :
+	    ctm_ident_have(c, file_user_path(exe)) != NULL) {
+		path = ctm_path(file_user_path(exe), scratch);
+		if (!IS_ERR(path)) {
+			len = strlen(path);
+			memcpy(buf, path, len);
+		}
+	}
+	fput(exe);
+	return len;
+}
+
+static int put_cwd(struct ctm_capture *c, char *buf, char *scratch, u32 *umask)
+{
+	struct path pwd;
+	char *path;
+	int len;
+
+	task_lock(c->leader);
+	if (!c->leader->fs) {
+		task_unlock(c->leader);
+		return -ESRCH;
+	}
+	*umask = c->leader->fs->umask;
+	get_fs_pwd(c->leader->fs, &pwd);
+	task_unlock(c->leader);
+	path = ctm_path(&pwd, scratch);
+	if (IS_ERR(path) || d_unlinked(pwd.dentry)) {
+		path_put(&pwd);
+		return ctm_fail(c, -EOPNOTSUPP, "its working directory was removed: cannot move");
+	}
+	len = strlen(path);
+	memcpy(buf, path, len);
+	path_put(&pwd);
+	return len;
+}
+
+int ctm_capture_task(struct ctm_capture *c)
+{
+	struct ctm_rec_task *r = c->buf + sizeof(struct ctm_rec);
+	struct signal_struct *sig = c->leader->signal;
+	char *scratch = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
+	u32 umask = 0;
+	int len;
+
+	if (!scratch)
+		return -ENOMEM;
+	len = put_cwd(c, r->paths, scratch, &umask);
+	if (len < 0) {
+		kvfree(scratch);
+		return len;
+	}
+	r->cwd_len = len;
+	r->exe_len = put_exe(c, r->paths + len, scratch);
+	kvfree(scratch);
+	rcu_read_lock();
+	/* a child is alone in its namespace: its parent's group has no other member there */
+	r->pgid = pid_nr_ns(c->fork ? task_pid(c->leader) : task_pgrp(c->leader), ctm_state(c)->ns);
+	rcu_read_unlock();
+	r->umask = umask;
+	r->personality = c->leader->personality;
+	r->oom_score_adj = sig->oom_score_adj;
+	r->dumpable = ctm_task_dumpable(c->leader, ctm_present(c)->areas.mm);
+	r->child_subreaper = sig->is_child_subreaper;
+	r->stopped = c->fork ? 0 : stop_signal(sig);
+	ctm_present(c)->stopped = r->stopped;
+	r->stop_told = r->stopped && !sig->group_exit_code;
+	return ctm_put_buf(c, CTM_REC_TASK, sizeof(*r) + r->cwd_len + r->exe_len);
+}
+
+int ctm_capture_rlimits(struct ctm_capture *c)
+{
+	struct ctm_rec_rlimits r;
+	unsigned int i;
+
+	BUILD_BUG_ON(ARRAY_SIZE(r.lim) != RLIM_NLIMITS);
+	task_lock(c->leader);
+	for (i = 0; i < RLIM_NLIMITS; i++) {
+		r.lim[i].cur = c->leader->signal->rlim[i].rlim_cur;
+		r.lim[i].max = c->leader->signal->rlim[i].rlim_max;
+	}
+	task_unlock(c->leader);
+	return ctm_put(c, CTM_REC_RLIMITS, &r, sizeof(r));
+}
+
+static u32 ioprio_of(struct task_struct *t)
+{
+	u32 ioprio = 0;
+
+	task_lock(t);
+	if (t->io_context)
+		ioprio = t->io_context->ioprio;
+	task_unlock(t);
+	return ioprio;
+}
+
+static void fill_cpus(struct task_struct *t, u64 *cpus)
+{
+	unsigned int cpu, n = min(nr_cpu_ids, CTM_CPUS_MAX);
+
+	if (!is_bound(t))
+		return;
+	for (cpu = 0; cpu < n; cpu++)
+		if (cpumask_test_cpu(cpu, &t->cpus_mask))
+			cpus[cpu / 64] |= 1ull << cpu % 64;
+}
+
+/* what it has asked for itself, or has got with a seccomp filter */
+static u32 speculation_of(struct task_struct *t)
+{
+	u32 store = 0, branch = 0;
+
+	if (task_spec_ssb_force_disable(t))
+		store = PR_SPEC_FORCE_DISABLE;
+	else if (task_spec_ssb_noexec(t))
+		store = PR_SPEC_DISABLE_NOEXEC;
+	else if (task_spec_ssb_disable(t))
+		store = PR_SPEC_DISABLE;
+	if (task_spec_ib_force_disable(t))
+		branch = PR_SPEC_FORCE_DISABLE;
+	else if (task_spec_ib_disable(t))
+		branch = PR_SPEC_DISABLE;
+	return store | branch << CTM_SPECULATION_BITS;
+}
+
+/** ctm_thread_fill() - all of a THREAD record but its registers and mask */
+void ctm_thread_fill(struct ctm_capture *c, struct task_struct *t, struct ctm_rec_thread *r)
+{
+	r->tid = task_pid_nr_ns(t, ctm_state(c)->ns);
+#ifdef CONFIG_RSEQ
+	r->rseq = (unsigned long)ctm_task_rseq(t);
+	r->rseq_sig = ctm_task_rseq_sig(t);
+	r->rseq_len = r->rseq ? ctm_task_rseq_len(t) : 0;
+#endif
+	r->altstack_sp = t->sas_ss_sp;
+	r->altstack_size = t->sas_ss_size;
+	/* an exec takes the stack away, and leaves its flags */
+	r->altstack_flags = t->sas_ss_size ? t->sas_ss_flags : SS_DISABLE;
+	r->robust_list = (unsigned long)ctm_task_robust_list(t);
+	r->clear_child_tid = (unsigned long)t->clear_child_tid;
+	r->timerslack_ns = t->timer_slack_ns;
+	r->policy = t->policy | (t->sched_reset_on_fork ? CTM_SCHED_RESET_ON_FORK : 0);
+	r->nice = task_nice(t);
+	r->rt_priority = t->rt_priority;
+	r->ioprio = ioprio_of(t);
+	r->pdeath_signal = t->pdeath_signal;
+	r->speculation = speculation_of(t);
+	get_task_comm(r->comm, t);
+	fill_cpus(t, r->cpus);
+}

@@ -1,0 +1,445 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * unix.c - unix sockets inside the process; other sockets stay at home (rsock.c)
+ *
+ * Pairs without a name are always rebuilt.  What has a name stays at home, where others may look
+ * for it.  If it cannot, for it was made elsewhere or is for a checkpoint, the name goes along, as
+ * that of a pipe does (pipe.c); and so it does with run --own-sockets.  Who is going to connect only
+ * the user knows.
+ *
+ * What waits in a stream is read by recvmsg(MSG_PEEK) through the socket's own offset for peeking,
+ * which only we use then.  That tells of an empty message only once, and descriptors that are in
+ * flight the kernel hands to none but a process.  For these we look into the queue, under its lock;
+ * for descriptors under iolock, too, without which nothing is taken out of it.
+ */
+#include <linux/fs.h>
+#include <linux/net.h>
+#include <net/af_unix.h>
+#include <net/scm.h>
+#include <net/sock.h>
+#include <net/tcp_states.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+#include "remote/file.h"
+#include "remote/sock.h"
+
+/* ---- descriptors in flight ---- */
+
+/* struct unix_skb_parms: see CTM_LAYOUTS_KNOWN */
+struct parms {
+	struct pid *pid;
+	kuid_t uid;
+	kgid_t gid;
+	struct scm_fp_list *fp;
+#ifdef CONFIG_SECURITY_NETWORK
+	u32 secid;
+#endif
+	u32 consumed;
+};
+
+static const struct parms *parms_of(const struct sk_buff *skb)
+{
+	return (const struct parms *)skb->cb;
+}
+
+/* what stands in for a socket at home has its family, and nothing else of it */
+bool ctm_sock_carries(struct file *f)
+{
+	struct sock *sk = ctm_sock_of(f);
+
+	return sk && sk->sk_family == AF_UNIX && !ctm_rfile_handle(f) &&
+	       atomic_read(&unix_sk(sk)->scm_stat.nr_fds);
+}
+
+/* Never waits: who receives may keep iolock for as long as a page fault of his takes. */
+static bool take_iolock(struct sock *sk)
+{
+	return CTM_LAYOUTS_KNOWN && mutex_trylock(&unix_sk(sk)->iolock);
+}
+
+int ctm_sock_collect(struct ctm_files *t, struct ctm_open *o)
+{
+	struct sock *sk = ctm_sock_of(o->file);
+	struct sk_buff *skb;
+	int i, err = 0;
+
+	o->carries = ctm_sock_carries(o->file);
+	if (!o->carries || !take_iolock(sk))
+		return 0;
+	spin_lock(&sk->sk_receive_queue.lock);
+	skb_queue_walk(&sk->sk_receive_queue, skb) {
+		const struct scm_fp_list *fp = parms_of(skb)->fp;
+
+		for (i = 0; !err && fp && i < fp->count; i++)
+			err = ctm_files_flying(t, fp->fp[i]);
+	}
+	spin_unlock(&sk->sk_receive_queue.lock);
+	mutex_unlock(&unix_sk(sk)->iolock);
+	return err;
+}
+
+/* Return: false when one of them was not there when they were collected */
+static bool fill_rights(struct ctm_files *t, const struct scm_fp_list *fp, struct ctm_rec_rights *r)
+{
+	BUILD_BUG_ON(SCM_MAX_FD != CTM_RIGHTS_MAX);
+	for (r->n = 0; fp && r->n < fp->count; r->n++) {
+		const struct ctm_open *o = ctm_files_find(t, fp->fp[r->n]);
+
+		if (!o)
+			return false;
+		r->id[r->n] = o->id;
+	}
+	return true;
+}
+
+/* What was sent in one piece, and has @nr others before it; or NULL.  Context: the queue's lock */
+static const struct sk_buff *piece_of(struct sock *sk, unsigned int nr)
+{
+	struct sk_buff *skb;
+
+	skb_queue_walk(&sk->sk_receive_queue, skb)
+		if (!nr--)
+			return skb;
+	return NULL;
+}
+
+/* RIGHTS of piece @nr, if there are any.  Return: bytes of that piece, 0 behind the last, or -errno */
+static int put_rights(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
+{
+	struct ctm_rec_rights *r = c->buf + sizeof(struct ctm_rec);
+	bool known = take_iolock(sk);
+	const struct sk_buff *skb;
+	int len = 0;
+
+	r->n = 0;
+	if (known) {
+		spin_lock(&sk->sk_receive_queue.lock);
+		skb = piece_of(sk, nr);
+		if (skb) {
+			len = skb->len - parms_of(skb)->consumed;
+			known = fill_rights(&ctm_state(c)->files, parms_of(skb)->fp, r);
+		}
+		spin_unlock(&sk->sk_receive_queue.lock);
+		mutex_unlock(&unix_sk(sk)->iolock);
+	}
+	if (!known)
+		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with descriptors in it that cannot be read: cannot move",
+				o->fd);
+	return (r->n ? ctm_put_buf(c, CTM_REC_RIGHTS, struct_size(r, id, r->n)) : 0) ?: len;
+}
+
+/* ---- names ---- */
+
+/* It is set once, behind ->path; that stays while the socket is open, this while it exists. */
+static const struct unix_address *address_of(struct sock *sk)
+{
+	return smp_load_acquire(&unix_sk(sk)->addr);
+}
+
+static const struct path *file_of_name(const struct ctm_open *o)
+{
+	const struct path *path = o->name_of ? &unix_sk(ctm_sock_of(o->name_of->file))->path : NULL;
+
+	return path && path->dentry && !d_unlinked(path->dentry) ? path : NULL;
+}
+
+/* not of a connection, whose listener may be somebody else's */
+const struct path *ctm_sock_file(const struct ctm_open *o)
+{
+	return o->kind == CTM_FILE_SOCKET ? file_of_name(o) : NULL;
+}
+
+bool ctm_sock_awaits(struct file *f)
+{
+	struct sock *sk = ctm_sock_of(f);
+
+	return sk && sk->sk_family == AF_UNIX && !ctm_rfile_handle(f) && address_of(sk) &&
+	       (sk->sk_type == SOCK_DGRAM || READ_ONCE(sk->sk_state) == TCP_LISTEN);
+}
+
+/* Return: why bind(2) would not give it that name elsewhere, or NULL */
+static const char *name_stays(const struct ctm_open *o)
+{
+	struct sock *sk = ctm_sock_of(o->name_of->file);
+	const char *name = address_of(sk)->name->sun_path, *now;
+	const struct path *path = &unix_sk(sk)->path;
+	char buf[UNIX_PATH_MAX + 1];
+
+	if (!name[0])
+		return NULL;
+	if (name[0] != '/')
+		return "a unix socket with a relative name";
+	/* the destination would have to remove the name before the move is decided */
+	if (!ctm_fs_local(path->dentry->d_sb))
+		return "a unix socket with a name on a shared file system";
+	if (d_unlinked(path->dentry))
+		return sk->sk_type == SOCK_DGRAM ? "a unix socket for datagrams whose name was removed" : NULL;
+	now = d_path(path, buf, sizeof(buf));
+	return IS_ERR(now) || strncmp(now, name, UNIX_PATH_MAX) ? "a unix socket whose name is not its path" : NULL;
+}
+
+static void fill_name(const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	const struct unix_address *a = address_of(ctm_sock_of(o->name_of->file));
+	const struct path *file = file_of_name(o);
+	const char *name = a->name->sun_path;
+
+	r->path_len = name[0] ? strnlen(name, UNIX_PATH_MAX) : a->len - offsetof(struct sockaddr_un, sun_path);
+	memcpy(r->path, name, r->path_len);
+	r->mode = file ? d_inode(file->dentry)->i_mode : 0;
+}
+
+/* ---- which are rebuilt ---- */
+
+static struct ctm_open *find_sock(struct ctm_files *t, const struct sock *sk)
+{
+	unsigned int i;
+
+	for (i = 0; i < t->n; i++)
+		if (ctm_sock_of(t->o[i].file) == sk)
+			return &t->o[i];
+	return NULL;
+}
+
+/* the other end, with a reference, or NULL */
+static struct sock *peer_of(struct sock *sk)
+{
+	struct sock *peer;
+
+	unix_state_lock(sk);
+	peer = unix_sk(sk)->peer;
+	if (peer)
+		sock_hold(peer);
+	unix_state_unlock(sk);
+	return peer;
+}
+
+/*
+ * Bytes in it do not matter: a running process has some there at any moment.
+ * Nor does what cannot be known before the process stands still.
+ */
+static bool plain(struct sock *sk)
+{
+	return !ctm_sock_passes(sk) && READ_ONCE(sk->sk_peek_off) < 0 &&
+	       READ_ONCE(sk->sk_rcvlowat) == 1 && !rcu_access_pointer(sk->sk_filter) &&
+	       !sock_flag(sk, SOCK_RCVTSTAMP);
+}
+
+/* its other end was closed: what is in it is all that it will ever have */
+static bool is_left_alone(struct sock *sk, struct sock *peer)
+{
+	return sk->sk_type != SOCK_DGRAM && sock_flag(peer, SOCK_DEAD) && !address_of(peer) &&
+	       !READ_ONCE(sk->sk_err);
+}
+
+static bool is_inside(struct ctm_files *t, const struct ctm_open *o)
+{
+	return o && plain(ctm_sock_of(o->file)) && !ctm_open_outside(t, o);
+}
+
+/* With home's files the destination would find, and remove, the very name that is in use. */
+static bool names_go(const struct ctm_files *t)
+{
+	bool own = READ_ONCE(t->p->flags) & CTM_ADOPT_SOCKETS && !t->homefs;
+
+	return !t->fork && (!t->at_home || t->checkpoint || own);
+}
+
+/* by socketpair(2); or by connect(2) and accept(2), which gives one end the listener's name */
+static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer,
+			  const struct ctm_open *other)
+{
+	bool ours = address_of(sk), theirs = address_of(peer);
+
+	if ((ours || theirs) && (ours == theirs || sk->sk_type == SOCK_DGRAM || !names_go(t)))
+		return false;
+	if (other ? other == o || READ_ONCE(unix_sk(peer)->peer) != sk || !is_inside(t, other) :
+		    t->fork || !is_left_alone(sk, peer))
+		return false;
+	o->kind = CTM_FILE_SOCKPAIR;
+	o->name_of = ours ? o : theirs ? other : NULL;
+	return true;
+}
+
+/* one that listens, is new, or is for datagrams, which it may send to a member's name */
+static bool classify_single(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer,
+			    const struct ctm_open *to)
+{
+	if (!names_go(t) || (peer && (sk->sk_type != SOCK_DGRAM || !address_of(peer) || !is_inside(t, to))))
+		return false;
+	o->kind = CTM_FILE_SOCKET;
+	o->name_of = address_of(sk) ? o : NULL;
+	o->peer = to ? to->id : 0;
+	return true;
+}
+
+static bool classify_unix(struct ctm_files *t, struct ctm_open *o, struct sock *sk)
+{
+	struct sock *peer = peer_of(sk);
+	const struct ctm_open *other = peer ? find_sock(t, peer) : NULL;
+	bool ret = is_inside(t, o) &&
+		   ((peer && classify_pair(t, o, sk, peer, other)) || classify_single(t, o, sk, peer, other));
+
+	if (peer)
+		sock_put(peer);
+	t->unsure |= names_go(t);	/* members may just be connecting */
+	return ret;
+}
+
+/* Return: why what waits in a SOCKET cannot be put there again, or NULL */
+static const char *queue_stays(struct sock *sk)
+{
+	unsigned int n = skb_queue_len_lockless(&sk->sk_receive_queue);
+
+	if (sk->sk_type != SOCK_DGRAM)
+		return n ? "a unix socket with connections that it has not accepted yet" : NULL;
+	if (n && !address_of(sk))
+		return "a unix socket with datagrams in it that has neither name nor other end";
+	return n > READ_ONCE(sk->sk_max_ack_backlog) + 1 ?
+	       "a unix socket with more datagrams in it than net.unix.max_dgram_qlen" : NULL;
+}
+
+bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
+{
+	struct sock *sk = ctm_sock_of(o->file);
+	const char *why = sk ? ctm_sock_stays(sk) : "a socket";
+
+	if (sk && sk->sk_family == AF_UNIX && classify_unix(t, o, sk))
+		why = (o->name_of ? name_stays(o) : NULL) ?: o->kind == CTM_FILE_SOCKET ? queue_stays(sk) : NULL;
+	else if (o->carries)
+		why = "a unix socket with descriptors in it that is no pair within the process";
+	else if (!why)
+		return false;
+	if (why)
+		strscpy(o->refused, why, sizeof(o->refused));
+	return true;
+}
+
+/* ---- records ---- */
+
+/* 0: it waits for ever */
+static u64 timeout_us(long jiffies)
+{
+	return jiffies == MAX_SCHEDULE_TIMEOUT ? 0 : min_t(u64, max(jiffies_to_usecs(jiffies), 1u), U32_MAX);
+}
+
+void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	const struct sock *sk = sock_from_file(o->file)->sk;
+
+	r->peer = o->peer;
+	r->u[0] = sk->sk_type;
+	r->u[1] = READ_ONCE(sk->sk_sndbuf);
+	r->u[2] = timeout_us(READ_ONCE(sk->sk_rcvtimeo));
+	r->u[3] = timeout_us(READ_ONCE(sk->sk_sndtimeo));
+	r->u[4] = sk->sk_shutdown & SHUTDOWN_MASK;
+	if (o->kind == CTM_FILE_SOCKPAIR)
+		r->size = o->name_of == o;
+	else if (sk->sk_state == TCP_LISTEN)
+		r->size = READ_ONCE(sk->sk_max_ack_backlog) + 1ull;
+	if (o->name_of)
+		fill_name(o, r);
+}
+
+/* the next bytes behind those that were peeked at; 0: no more */
+static int peek(struct ctm_capture *c, const struct ctm_open *o, size_t room)
+{
+	struct kvec v = { .iov_base = ctm_filedata_buf(c), .iov_len = room };
+	struct msghdr msg = {};
+	int n = kernel_recvmsg(sock_from_file(o->file), &msg, &v, 1, room, MSG_PEEK | MSG_DONTWAIT);
+
+	if (n == -EAGAIN)
+		return 0;
+	return n < 0 ? ctm_fail(c, n, "fd %d: its socket cannot be read", o->fd) : n;
+}
+
+/* Descriptors come with just those bytes that they were sent with.  Return: as peek() */
+static int next_piece(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
+{
+	int len = o->carries ? put_rights(c, o, sk, nr) : CTM_FILEDATA_MAX;
+
+	if (len > (int)CTM_FILEDATA_MAX)
+		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with descriptors and a piece of %d bytes in it: cannot move",
+				o->fd, len);
+	return len <= 0 ? len : peek(c, o, len);
+}
+
+static int put_stream(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk)
+{
+	unsigned int nr = 0;
+	int n, err = 0;
+	u64 pos;
+
+#if IS_ENABLED(CONFIG_AF_UNIX_OOB)
+	if (READ_ONCE(unix_sk(sk)->oob_skb))
+		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with out-of-band data in it: cannot move", o->fd);
+#endif
+	WRITE_ONCE(sk->sk_peek_off, 0);
+	for (pos = 0; !err && (n = next_piece(c, o, sk, nr++)) > 0; pos += n)
+		err = ctm_put_filedata(c, o->id, pos, n);
+	WRITE_ONCE(sk->sk_peek_off, -1);	/* as plain() has found it */
+	return err ?: n;
+}
+
+static int put_message(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
+{
+	int len = o->carries ? put_rights(c, o, sk, nr) : 0;
+	const struct ctm_open *from = NULL;
+	const struct sk_buff *skb;
+	const char *why = NULL;
+
+	if (len < 0)
+		return len;
+	spin_lock(&sk->sk_receive_queue.lock);
+	skb = piece_of(sk, nr);
+	len = skb ? skb->len : 0;
+	if (len > CTM_FILEDATA_MAX) {
+		why = "of more than 128 KiB";
+	} else if (!skb || skb_copy_bits(skb, 0, ctm_filedata_buf(c), len)) {
+		why = "that cannot be read";
+	} else if (o->kind == CTM_FILE_SOCKET && address_of(skb->sk)) {	/* a message holds its sender */
+		from = find_sock(&ctm_state(c)->files, skb->sk);
+		if (!from || from->kind != CTM_FILE_SOCKET)
+			why = "from a name that no member has";
+	}
+	spin_unlock(&sk->sk_receive_queue.lock);
+	if (why)
+		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with a message %s in it: cannot move", o->fd, why);
+	return ctm_put_filedata(c, o->id, from ? from->id : 0, len);
+}
+
+/*
+ * What can be read from it, as FILEDATA; messages stay messages.  Nobody reads meanwhile: it is the
+ * process's alone, which is frozen or calls this itself.  What a stranger sends to a name from now on stays behind.
+ */
+int ctm_sock_data(struct ctm_capture *c, const struct ctm_open *o)
+{
+	struct sock *sk = sock_from_file(o->file)->sk;
+	unsigned int nr, n = skb_queue_len_lockless(&sk->sk_receive_queue);
+	int err = 0;
+
+	if (o->kind == CTM_FILE_SOCKET && sk->sk_type != SOCK_DGRAM)
+		return 0;
+	if (sk->sk_type == SOCK_STREAM)
+		return put_stream(c, o, sk);
+	for (nr = 0; !err && nr < n; nr++)
+		err = put_message(c, o, sk, nr);
+	return err;
+}
+
+bool ctm_same_channel(const struct ctm_open *a, const struct ctm_open *b)
+{
+	struct sock *peer;
+	bool ret;
+
+	if (b->kind == CTM_FILE_PIPE_R || b->kind == CTM_FILE_PIPE_W)
+		return a->kind != CTM_FILE_SOCKPAIR && file_inode(a->file) == file_inode(b->file);
+	if (a->kind != CTM_FILE_SOCKPAIR || b->kind != CTM_FILE_SOCKPAIR)
+		return false;
+	peer = peer_of(sock_from_file(a->file)->sk);
+	ret = peer && peer == sock_from_file(b->file)->sk;
+	if (peer)
+		sock_put(peer);
+	return ret;
+}

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * tree.c - what a process consists of: its leader and what that has forked
+ *
+ * Its host is asked, which looks through the PID namespace of the capsule for thread
+ * group leaders in the capsule's cgroup; the keeper is in another one.  Nothing is held
+ * still for that: tasks come and go while it looks.
+ */
+#include <linux/idr.h>
+#include <linux/pid_namespace.h>
+#include <linux/rcupdate.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task.h>
+#include <linux/slab.h>
+#include <linux/uaccess.h>
+
+#include "compat/compat.h"
+#include "lifecycle/members.h"
+#include "process/route.h"
+
+struct tree_answer {
+	__u32 count;			/* also of those that do not fit in */
+	__u32 pad;
+	struct ctm_tree_process list[];
+};
+
+static_assert(sizeof(struct ctm_tree_process) == 56);
+static_assert(sizeof(struct tree_answer) + CTM_TREE_MAX * sizeof(struct ctm_tree_process) <= CTM_CALL_MAX);
+
+/* ---- at the host ---- */
+
+/* The leader may be dead, and its threads live on with the memory. */
+static u64 rss_of(struct task_struct *leader)
+{
+	struct task_struct *t;
+	u64 rss = 0;
+
+	for_each_thread(leader, t) {
+		rss = ctm_task_rss(t);
+		if (rss)
+			break;
+	}
+	return rss;
+}
+
+/* Context: RCU read-side section, in which @t was found by its pid @nr of @ns */
+static void describe(struct ctm_tree_process *m, struct task_struct *t, struct ctm_process *p,
+		     struct pid_namespace *ns, int nr)
+{
+	struct task_struct *parent = rcu_dereference(t->real_parent);
+
+	memset(m, 0, sizeof(*m));
+	m->cpu_ns = ctm_group_cpu(t);
+	m->rss = rss_of(t);
+	m->pid = nr;
+	m->ppid = ctm_process_under(parent) == p ? task_tgid_nr_ns(parent, ns) : 0;
+	m->host_pid = task_tgid_nr(t);
+	m->threads = get_nr_threads(t);
+	m->state = task_state_to_char(t);
+	get_task_comm(m->comm, t);
+}
+
+/* Return: 0, -ESRCH */
+static int tree_here(struct ctm_process *p, struct tree_answer *out)
+{
+	struct pid *leader, *pid;
+	struct pid_namespace *ns;
+	struct task_struct *t;
+	int nr;
+
+	spin_lock(&p->lock);
+	leader = p->here ? get_pid(p->leader) : NULL;	/* it holds its namespace */
+	spin_unlock(&p->lock);
+	if (!leader)
+		return -ESRCH;
+	ns = ns_of_pid(leader);
+	rcu_read_lock();
+	idr_for_each_entry(&ns->idr, pid, nr) {
+		t = pid_task(pid, PIDTYPE_TGID);
+		if (!t || !pid_alive(t) || ctm_process_under(t) != p)
+			continue;
+		if (out->count < CTM_TREE_MAX)
+			describe(&out->list[out->count], t, p, ns, nr);
+		out->count++;
+	}
+	rcu_read_unlock();
+	put_pid(leader);
+	return 0;
+}
+
+static size_t answer_len(u32 count)
+{
+	return sizeof(struct tree_answer) + min(count, CTM_TREE_MAX) * sizeof(struct ctm_tree_process);
+}
+
+static int serve_tree(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	struct tree_answer *out = resp;
+	struct ctm_process *p;
+	int err;
+
+	if (len != sizeof(struct ctm_route) || *resp_len < answer_len(CTM_TREE_MAX))
+		return -EBADMSG;
+	err = ctm_route_pass(CTM_CALL_TREE, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
+	if (err != 1)
+		return err;
+	memset(out, 0, sizeof(*out));
+	err = tree_here(p, out);
+	*resp_len = answer_len(out->count);
+	ctm_process_put(p);
+	return err;
+}
+
+/* ---- where it is asked ---- */
+
+/* What another node says is not believed. */
+static bool answer_ok(struct tree_answer *a, size_t len)
+{
+	u32 i;
+
+	if (len < sizeof(*a) || len != answer_len(a->count))
+		return false;
+	for (i = 0; i < min(a->count, CTM_TREE_MAX); i++) {
+		struct ctm_tree_process *m = &a->list[i];
+
+		if (!m->state || m->state > 127 || !strchr(CTM_TREE_STATES, m->state))
+			m->state = '?';
+		m->pad = 0;
+		m->comm[CTM_COMM_MAX - 1] = 0;
+	}
+	return true;
+}
+
+int ctm_tree(struct ctm_tree *arg)
+{
+	struct ctm_route r = { .gpid = arg->gpid };
+	struct tree_answer *a;
+	size_t len = CTM_CALL_MAX, n;
+	int err;
+
+	if (arg->room > CTM_TREE_MAX)
+		return -EINVAL;
+	a = kvzalloc(len, GFP_KERNEL_ACCOUNT);
+	if (!a)
+		return -ENOMEM;
+	err = ctm_route(CTM_CALL_TREE, &r, sizeof(r), a, &len, CTM_ROUTE_MS);
+	if (err)
+		goto out;
+	err = -EPROTO;
+	if (!answer_ok(a, len))
+		goto out;
+	n = min3(a->count, arg->room, CTM_TREE_MAX);
+	err = copy_to_user(u64_to_user_ptr(arg->list), a->list, n * sizeof(a->list[0])) ? -EFAULT : 0;
+	arg->count = a->count;
+out:
+	kvfree(a);
+	return err;
+}
+
+int ctm_tree_init(void)
+{
+	ctm_call_handler(CTM_CALL_TREE, serve_tree);
+	return 0;
+}
+
+void ctm_tree_exit(void)
+{
+	ctm_call_handler(CTM_CALL_TREE, NULL);
+}

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * crowd.c - a large cluster for listings, said through /sys/module/continuum/parameters/crowd
+ *
+ *   PEERS PROCESSES     once a module, while the node is up
+ *
+ * makes as many peers, which are in the table of peers and in no view, so nobody asks
+ * whether they are alive; and as many processes of this node, which are in its registry
+ * and run on these peers in turn.  A peer answers a listing with those that it hosts, as
+ * if it had been asked; all else that is sent to it fails.  They go with the module.
+ *
+ * `crowd` is written once, before `made` says so, and freed when nobody can list any more.
+ */
+#include <linux/math64.h>
+#include <linux/mm.h>
+#include <linux/module.h>
+#include <linux/moduleparam.h>
+#include <linux/slab.h>
+#include <net/ipv6.h>
+
+#include "base/abi.h"
+#include "base/node.h"
+#include "net/net.h"
+#include "net/peers_internal.h"
+#include "process/mock.h"
+#include "process/registry.h"
+
+#define FIRST_ID	0xc0000001u	/* ids of theirs are one after the other */
+#define BOOT		0xc0ffee01ull
+#define PEERS_MAX	4000u
+#define PROCESSES_MAX	60000u
+#define TIMES_NS	7654321ull
+
+static struct {
+	unsigned int peers, processes;
+	u64 gpids[];			/* of processes; number i runs on peer i % peers */
+} *crowd;
+static bool made;			/* release: crowd is whole */
+static DEFINE_MUTEX(lock);		/* one is made at a time */
+
+static void peer_name(unsigned int i, char name[CTM_NAME_MAX])
+{
+	snprintf(name, CTM_NAME_MAX, "crowd%u", i + 1);
+}
+
+static int make_peer(unsigned int i)
+{
+	struct ctm_hello h = {
+		.id = FIRST_ID + i, .boot = BOOT,
+		.addr.port = 9,
+		.card.flags = cpu_to_le32(CTM_WIRE_CARD_ACCEPTING),
+		.card.processes = cpu_to_le32(crowd->processes / crowd->peers),
+		.card.free_mib = cpu_to_le32(1024 + 7 * i),
+		.card.load = cpu_to_le32(37 * i % 30000), .card.pressure = cpu_to_le32(3701 * i % 300000),
+		.card.cpu = cpu_to_le32(1709 * i % 100000), .card.mem = cpu_to_le32(997 * i % 100000),
+		.card.runnable = cpu_to_le32(131 * i % 4000),
+	};
+
+	memcpy(h.machine, &h.id, sizeof(h.id));
+	ipv6_addr_set_v4mapped(htonl(0x7f010000u + i), &h.addr.ip);
+	peer_name(i, h.card.name);
+	ctm_abi_to_wire(&h.card.abi, ctm_abi_self());
+	return ctm_peer_enter_crowd(&h);
+}
+
+static int make_process(unsigned int i)
+{
+	struct ctm_process *p = ctm_process_new(0, 0);
+
+	if (IS_ERR(p))
+		return PTR_ERR(p);
+	crowd->gpids[i] = p->gpid;
+	spin_lock(&p->lock);
+	p->host = FIRST_ID + i % crowd->peers;
+	p->host_boot = BOOT;
+	p->hops = i % 9;
+	p->uid = i % 4 ? 1000 : 0;
+	snprintf(p->comm, sizeof(p->comm), "worker-%u", i);
+	spin_unlock(&p->lock);
+	ctm_process_put(p);
+	return 0;
+}
+
+static int make(unsigned int peers, unsigned int processes)
+{
+	unsigned int i;
+	int err = 0;
+
+	if (crowd)
+		return -EBUSY;
+	crowd = kvzalloc(struct_size(crowd, gpids, processes), GFP_KERNEL);
+	if (!crowd)
+		return -ENOMEM;
+	crowd->peers = peers;
+	crowd->processes = processes;
+	for (i = 0; i < peers && !err; i++)
+		err = make_peer(i);
+	for (i = 0; i < processes && !err; i++)
+		err = make_process(i);
+	if (err)
+		return err;
+	smp_store_release(&made, true);
+	pr_info("continuum: crowd: %u peers, %u processes that do not exist\n", peers, processes);
+	return 0;
+}
+
+/* As its host would tell it: CPU time has gone on since the last time. */
+static void fill(struct ctm_info *out, unsigned int i)
+{
+	unsigned int peer = i % crowd->peers;
+
+	memset(out, 0, sizeof(*out));
+	out->size = sizeof(*out);
+	out->gpid = crowd->gpids[i];
+	out->family = out->gpid;
+	out->home = CTM_GPID_NODE(out->gpid);
+	out->host = FIRST_ID + peer;
+	out->state = CTM_STATE_RUNNING;
+	out->pid = 1000 + i;
+	out->uid = i % 4 ? 1000 : 0;
+	out->hops = i % 9;
+	out->ttl = 32 - i % 9;
+	out->cpu_ns = i * TIMES_NS + div_u64(ktime_get_ns(), 1 + i % 16);
+	out->rss = (u64)(1 + i % 4096) << 16;
+	snprintf(out->comm, sizeof(out->comm), "worker-%u", i);
+	ctm_peer_name(out->home, out->home_name);
+	peer_name(peer, out->host_name);
+}
+
+bool ctm_crowd_list(u32 node, u64 after, struct ctm_info *out, unsigned int max, unsigned int *n)
+{
+	unsigned int i;
+
+	if (!smp_load_acquire(&made) || node < FIRST_ID || node - FIRST_ID >= crowd->peers)
+		return false;
+	*n = 0;
+	for (i = node - FIRST_ID; i < crowd->processes && *n < max; i += crowd->peers)
+		if (crowd->gpids[i] > after)
+			fill(&out[(*n)++], i);
+	return true;
+}
+
+void ctm_crowd_exit(void)
+{
+	kvfree(crowd);
+}
+
+static int set(const char *value, const struct kernel_param *kp)
+{
+	unsigned int peers, processes;
+	int err;
+
+	if (sscanf(value, "%u %u", &peers, &processes) != 2 || !peers || peers > PEERS_MAX ||
+	    processes > PROCESSES_MAX)
+		return -EINVAL;
+	mutex_lock(&lock);
+	err = make(peers, processes);
+	mutex_unlock(&lock);
+	return err;
+}
+
+static const struct kernel_param_ops ops = { .set = set };
+module_param_cb(crowd, &ops, NULL, 0200);
+MODULE_PARM_DESC(crowd, "peers and processes that do not exist, see module/process/mock.c");

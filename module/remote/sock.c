@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * rsock.c - what home and host of a remote socket know of it
+ *
+ * Options of SOL_SOCKET are kept in struct sock by the kernel itself, before and
+ * after it asks a protocol: so the host has them in a struct sock that does
+ * nothing else, and tells home what has changed (rsock_host.c).
+ */
+#include <linux/in.h>
+#include <linux/socket.h>
+#include <net/af_unix.h>
+
+#include "compat/compat.h"
+#include "remote/sock.h"
+
+static const char *inet_stays(const struct sock *sk)
+{
+	if (sk->sk_type == SOCK_STREAM && sk->sk_protocol != IPPROTO_TCP)
+		return "a network stream that is not TCP";
+	if (sk->sk_type != SOCK_STREAM && sk->sk_type != SOCK_DGRAM)
+		return "a raw network socket";
+	if (sock_flag(sk, SOCK_ZEROCOPY))
+		return "a network socket that sends without copies (SO_ZEROCOPY)";
+	return NULL;
+}
+
+const char *ctm_sock_stays(const struct sock *sk)
+{
+	switch (sk->sk_family) {
+	case AF_INET:
+	case AF_INET6:
+		return inet_stays(sk);
+	case AF_UNIX:
+		if (ctm_sock_passes(sk))
+			return "a unix socket that asks for credentials";
+		return READ_ONCE(sk->sk_peek_off) < 0 ? NULL : "a unix socket with an offset for peeking";
+	case AF_NETLINK:
+		return "a netlink socket";
+	case AF_PACKET:
+		return "a packet socket";
+	case AF_ALG:
+		return "a socket of the crypto interface";
+	default:
+		return "a socket";
+	}
+}
+
+static const int options[] = {
+	SO_REUSEADDR, SO_REUSEPORT, SO_KEEPALIVE, SO_BROADCAST, SO_OOBINLINE,
+	SO_SNDBUF, SO_RCVBUF, SO_PRIORITY, SO_RCVLOWAT, SO_LINGER,
+};
+static_assert(ARRAY_SIZE(options) == CTM_RW_SOCK_OPTS);
+
+int ctm_sock_option(unsigned int i)
+{
+	return options[i];
+}
+
+int ctm_sock_opt(const struct sock *sk, unsigned int i)
+{
+	switch (options[i]) {
+	case SO_REUSEADDR:
+		return sk->sk_reuse;
+	case SO_REUSEPORT:
+		return sk->sk_reuseport;
+	case SO_KEEPALIVE:
+		return sock_flag(sk, SOCK_KEEPOPEN);
+	case SO_BROADCAST:
+		return sock_flag(sk, SOCK_BROADCAST);
+	case SO_OOBINLINE:
+		return sock_flag(sk, SOCK_URGINLINE);
+	case SO_SNDBUF:
+		return READ_ONCE(sk->sk_sndbuf);
+	case SO_RCVBUF:
+		return READ_ONCE(sk->sk_rcvbuf);
+	case SO_PRIORITY:
+		return READ_ONCE(sk->sk_priority);
+	case SO_RCVLOWAT:
+		return READ_ONCE(sk->sk_rcvlowat);
+	default:
+		return sock_flag(sk, SOCK_LINGER) ?
+		       min_t(unsigned long, READ_ONCE(sk->sk_lingertime) / HZ, INT_MAX) : -1;
+	}
+}
+
+void ctm_sock_set_opt(struct sock *sk, unsigned int i, int value)
+{
+	switch (options[i]) {
+	case SO_REUSEADDR:
+		sk->sk_reuse = !!value;
+		break;
+	case SO_REUSEPORT:
+		sk->sk_reuseport = !!value;
+		break;
+	case SO_KEEPALIVE:
+		sock_valbool_flag(sk, SOCK_KEEPOPEN, value);
+		break;
+	case SO_BROADCAST:
+		sock_valbool_flag(sk, SOCK_BROADCAST, value);
+		break;
+	case SO_OOBINLINE:
+		sock_valbool_flag(sk, SOCK_URGINLINE, value);
+		break;
+	case SO_SNDBUF:
+		WRITE_ONCE(sk->sk_sndbuf, max_t(int, value, SOCK_MIN_SNDBUF));
+		break;
+	case SO_RCVBUF:
+		WRITE_ONCE(sk->sk_rcvbuf, max_t(int, value, SOCK_MIN_RCVBUF));
+		break;
+	case SO_PRIORITY:
+		WRITE_ONCE(sk->sk_priority, value);
+		break;
+	case SO_RCVLOWAT:
+		WRITE_ONCE(sk->sk_rcvlowat, max(value, 1));
+		break;
+	default:
+		sock_valbool_flag(sk, SOCK_LINGER, value >= 0);
+		WRITE_ONCE(sk->sk_lingertime, value < 0 ? 0 : min_t(unsigned long, value, INT_MAX / HZ) * HZ);
+	}
+}

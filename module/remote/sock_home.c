@@ -1,0 +1,411 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * rsock_home.c - at home: one call, made on a socket
+ *
+ * As in rfile_exec.c: in a thread of the deputy, with its credentials.  A call that may wait
+ * is made with MSG_DONTWAIT all the same, and its operation parked until the socket is woken:
+ * what a socket in a wrong state answers, it answers at once.  What a RECV has taken is in the operation,
+ * whose result is kept until the host has it: no byte, message or connection is lost on
+ * the way.
+ *
+ * Descriptors and credentials are not passed: they would be the deputy's.  A message
+ * that comes with some is received without, and says so (MSG_CTRUNC).
+ */
+#include <linux/file.h>
+#include <linux/in.h>
+#include <linux/in6.h>
+#include <linux/net.h>
+#include <linux/poll.h>
+#include <linux/socket.h>
+#include <linux/tcp.h>
+#include <linux/uaccess.h>
+#include <net/sock.h>
+#include <net/tcp_states.h>
+
+#include "compat/compat.h"
+#include "remote/sock.h"
+
+/* what a program may ask for; the others are the kernel's own, or need its memory */
+#define SEND_FLAGS	(MSG_OOB | MSG_DONTROUTE | MSG_EOR | MSG_CONFIRM | MSG_MORE | MSG_NOSIGNAL)
+#define RECV_FLAGS	(MSG_OOB | MSG_PEEK | MSG_TRUNC | MSG_ERRQUEUE)
+
+#define WANT_IN		(EPOLLIN | EPOLLRDNORM | EPOLLRDBAND | EPOLLHUP)
+#define WANT_OUT	(EPOLLOUT | EPOLLWRNORM | EPOLLWRBAND | EPOLLHUP)
+
+__poll_t ctm_hsock_want(const struct ctm_hop *op)
+{
+	switch (op->op) {
+	case CTM_RW_SOCK_RECV:
+		return op->a & (MSG_DONTWAIT | MSG_ERRQUEUE | MSG_OOB) ? 0 : WANT_IN;
+	case CTM_RW_SOCK_ACCEPT:
+		return op->a & MSG_DONTWAIT ? 0 : WANT_IN;
+	case CTM_RW_SOCK_SEND:
+	case CTM_RW_SOCK_CONNECT:
+		return op->a & MSG_DONTWAIT ? 0 : WANT_OUT;
+	default:
+		return 0;
+	}
+}
+
+void ctm_hsock_info(const struct sock *sk, struct ctm_rw_sock *info)
+{
+	unsigned int i;
+	long rcv = READ_ONCE(sk->sk_rcvtimeo), snd = READ_ONCE(sk->sk_sndtimeo);
+
+	memset(info, 0, sizeof(*info));
+	info->family = cpu_to_le16(sk->sk_family);
+	info->type = cpu_to_le16(sk->sk_type);
+	info->protocol = cpu_to_le16(sk->sk_protocol);
+	info->listens = READ_ONCE(sk->sk_state) == TCP_LISTEN;
+	info->error = READ_ONCE(sk->sk_err);
+	for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
+		info->opts[i] = cpu_to_le32(ctm_sock_opt(sk, i));
+	if (rcv != MAX_SCHEDULE_TIMEOUT)
+		info->rcvtimeo_ms = cpu_to_le64(max(jiffies_to_msecs(rcv), 1u));
+	if (snd != MAX_SCHEDULE_TIMEOUT)
+		info->sndtimeo_ms = cpu_to_le64(max(jiffies_to_msecs(snd), 1u));
+}
+
+/* ---- sending and receiving ---- */
+
+static bool is_inet(const struct socket *sock)
+{
+	return sock->sk->sk_family == AF_INET || sock->sk->sk_family == AF_INET6;
+}
+
+static bool is_stream(const struct socket *sock)
+{
+	return sock->type == SOCK_STREAM;
+}
+
+/* what is over after a part of it: the next call hears why, as it would have here */
+static enum ctm_hexec done(struct ctm_hop *op, s64 ret)
+{
+	struct sock *sk = op->done && ret < 0 && ret != -EPIPE && ret != -EAGAIN ? ctm_sock_of(op->hf->file) : NULL;
+
+	if (sk)
+		cmpxchg(&sk->sk_err, 0, -(int)ret);
+	op->ret = op->done ? op->done : ret;
+	return CTM_HEXEC_DONE;
+}
+
+static int send_once(struct ctm_hop *op, struct socket *sock)
+{
+	u32 name = (u32)op->b, control = op->b >> 32;
+	u8 *at = op->data + ctm_rw_part(name), *bytes = at + ctm_rw_part(control);
+	struct sockaddr_storage to = {};
+	struct msghdr msg = { .msg_flags = (op->a & SEND_FLAGS) | MSG_DONTWAIT };
+	struct kvec kv = {
+		.iov_base = bytes + op->done,
+		.iov_len = op->len - (bytes - op->data) - op->done,
+	};
+
+	if (name) {
+		memcpy(&to, op->data, name);
+		msg.msg_name = &to;
+		msg.msg_namelen = name;
+	}
+	if (control) {
+		if (!is_inet(sock))
+			return -EOPNOTSUPP;
+		msg.msg_control = at;
+		msg.msg_controllen = control;
+	}
+	return kernel_sendmsg(sock, &msg, &kv, 1, kv.iov_len);
+}
+
+/* A stream takes all, in pieces for which it has room; anything else is one message. */
+static enum ctm_hexec do_send(struct ctm_hop *op, struct socket *sock)
+{
+	u32 len = op->len - ctm_rw_part((u32)op->b) - ctm_rw_part(op->b >> 32);
+	bool may_wait = ctm_hop_want(op);
+	int n;
+
+	do {
+		n = send_once(op, sock);
+		if (n == -EAGAIN && may_wait && ctm_hop_ready(op)) {
+			n = send_once(op, sock);
+			/* it says that it has room, and has too little, or who is to get it has */
+			op->by_clock = n == -EAGAIN;
+		}
+		if (n == -EAGAIN && may_wait)
+			return CTM_HEXEC_WAIT;
+		if (ctm_interrupted(n))
+			return CTM_HEXEC_SIGNAL;
+		if (n < 0)
+			return done(op, n);
+		op->done += n;
+	} while (is_stream(sock) && may_wait && op->done < len);
+	return done(op, 0);
+}
+
+/* what came beside the bytes, told in front of them */
+static void put_beside(struct ctm_hop *op, const struct msghdr *msg, u32 name_room, u32 control_room)
+{
+	struct ctm_rw_recv *r = (void *)op->data;
+
+	r->flags = cpu_to_le32(msg->msg_flags & CTM_RSOCK_TOLD);
+	r->name = cpu_to_le32(msg->msg_name ? min_t(u32, msg->msg_namelen, name_room) : 0);
+	r->control = cpu_to_le32(control_room - min_t(u32, msg->msg_controllen, control_room));
+}
+
+static int recv_once(struct ctm_hop *op, struct socket *sock, u8 *bytes, u32 room)
+{
+	u32 name = (u32)op->b, control = op->b >> 32;
+	u8 *at = op->data + sizeof(struct ctm_rw_recv);
+	struct sockaddr_storage from = {};
+	struct msghdr msg = { .msg_name = name ? &from : NULL };
+	struct kvec kv = { .iov_base = bytes, .iov_len = room };
+	int n;
+
+	if (control && is_inet(sock)) {
+		msg.msg_control = at + ctm_rw_part(name);
+		msg.msg_controllen = control;
+	} else {
+		control = 0;
+	}
+	n = kernel_recvmsg(sock, &msg, &kv, 1, room, (op->a & RECV_FLAGS) | MSG_DONTWAIT);
+	if (n < 0)
+		return n;
+	put_beside(op, &msg, name, control);
+	memcpy(at, &from, min_t(u32, name, sizeof(from)));
+	return n;
+}
+
+static enum ctm_hexec do_recv(struct ctm_hop *op, struct socket *sock)
+{
+	u8 *bytes = op->data + sizeof(struct ctm_rw_recv) + ctm_rw_part((u32)op->b) +
+		    ctm_rw_part(op->b >> 32);
+	u32 room = op->room - (bytes - op->data);
+	bool may_wait = ctm_hop_want(op);
+	bool all = may_wait && op->a & MSG_WAITALL && is_stream(sock) && !(op->a & MSG_PEEK);
+	int n;
+
+	do {
+		n = recv_once(op, sock, bytes + op->done, room - op->done);
+		/* datagrams: it is readable for ever then, and would answer this to who waits */
+		if (n == -EAGAIN && may_wait && READ_ONCE(sock->sk->sk_shutdown) & RCV_SHUTDOWN)
+			n = 0;
+		if (n == -EAGAIN && may_wait)
+			return CTM_HEXEC_WAIT;
+		if (ctm_interrupted(n))
+			return CTM_HEXEC_SIGNAL;
+		if (n < 0)
+			return done(op, n);
+		op->done += min_t(u32, n, room - op->done);
+		op->out = bytes - op->data + op->done;
+	} while (all && n && op->done < room);
+	op->ret = all ? op->done : n;
+	return CTM_HEXEC_DONE;
+}
+
+/* ---- connections ---- */
+
+static int connect_now(struct ctm_hop *op, struct socket *sock)
+{
+	struct sockaddr_storage to = {};
+
+	memcpy(&to, op->data, op->len);
+	return kernel_connect(sock, (struct sockaddr_unsized *)&to, op->len, O_NONBLOCK);
+}
+
+/*
+ * A network socket's second call says what became of the first.  That of a unix socket is made
+ * or not, and nobody tells when who listens has room for it.
+ */
+static enum ctm_hexec do_connect(struct ctm_hop *op, struct socket *sock)
+{
+	bool may_wait = ctm_hop_want(op);
+
+	op->ret = connect_now(op, sock);
+	op->by_clock = may_wait && !is_inet(sock) && op->ret == -EAGAIN;
+	if (op->by_clock || (may_wait && (op->ret == -EINPROGRESS || op->ret == -EALREADY)))
+		return CTM_HEXEC_WAIT;
+	return ctm_interrupted(op->ret) ? CTM_HEXEC_SIGNAL : CTM_HEXEC_DONE;
+}
+
+/* Return: the handle of the new socket, or -errno */
+static s64 export(struct ctm_hop *op, struct socket *new)
+{
+	struct file *f;
+	u64 handle;
+	int err;
+
+	ctm_hsock_info(new->sk, (void *)op->data);
+	f = sock_alloc_file(new, 0, NULL);	/* which has the socket, also when it fails */
+	if (IS_ERR(f))
+		return PTR_ERR(f);
+	err = ctm_home_export(op->rf, f, &handle);
+	fput(f);
+	if (err)
+		return err;
+	op->out = sizeof(struct ctm_rw_sock);
+	return handle;
+}
+
+static enum ctm_hexec accept_next(struct ctm_hop *op, struct socket *sock)
+{
+	struct socket *new;
+
+	op->ret = kernel_accept(sock, &new, O_NONBLOCK);
+	if (op->ret == -EAGAIN && ctm_hop_want(op)) {
+		if (!(READ_ONCE(sock->sk->sk_shutdown) & RCV_SHUTDOWN))
+			return CTM_HEXEC_WAIT;
+		op->ret = -EINVAL;	/* as who waits in accept(2) is told */
+	}
+	if (!op->ret)
+		op->ret = export(op, new);
+	return ctm_interrupted(op->ret) ? CTM_HEXEC_SIGNAL : CTM_HEXEC_DONE;
+}
+
+/* Return: as export() */
+static s64 create(struct ctm_hop *op)
+{
+	u32 family = (u32)op->a, type = op->a >> 32;
+	struct socket *new;
+	int err;
+
+	if ((family != AF_INET && family != AF_INET6) || (type != SOCK_STREAM && type != SOCK_DGRAM) ||
+	    op->b > IPPROTO_MAX)
+		return -EINVAL;
+	err = sock_create(family, type, op->b, &new);
+	if (err)
+		return err;
+	if (ctm_sock_stays(new->sk)) {
+		sock_release(new);
+		return -EPROTONOSUPPORT;
+	}
+	return export(op, new);
+}
+
+static s64 do_bind(struct ctm_hop *op, struct socket *sock)
+{
+	struct sockaddr_storage to = {};
+
+	memcpy(&to, op->data, op->len);
+	return kernel_bind(sock, (struct sockaddr_unsized *)&to, op->len);
+}
+
+static s64 do_name(struct ctm_hop *op, struct socket *sock)
+{
+	struct sockaddr_storage name = {};
+	int len = op->a ? kernel_getpeername(sock, (struct sockaddr *)&name) :
+			  kernel_getsockname(sock, (struct sockaddr *)&name);
+
+	if (len < 0)
+		return len;
+	op->out = min_t(u32, len, CTM_RW_NAME_MAX);
+	memcpy(op->data, &name, op->out);
+	return op->out;
+}
+
+/* ---- options ---- */
+
+/*
+ * Those whose values are plain data: no descriptors, no addresses, no keys.  Of SOL_SOCKET
+ * what rsock.c has, the timeouts, and what only home can do.
+ */
+static bool may_set(u64 level, u64 name)
+{
+	unsigned int i;
+
+	switch (level) {
+	case SOL_SOCKET:
+		for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
+			if (name == ctm_sock_option(i))
+				return true;
+		return name == SO_RCVTIMEO_NEW || name == SO_SNDTIMEO_NEW || name == SO_BINDTODEVICE ||
+		       name == SO_TIMESTAMP_OLD || name == SO_TIMESTAMP_NEW ||
+		       name == SO_TIMESTAMPNS_OLD || name == SO_TIMESTAMPNS_NEW;
+	case SOL_TCP:
+		return name < TCP_TX_DELAY && name != TCP_ULP && name != TCP_ZEROCOPY_RECEIVE &&
+		       name != TCP_MD5SIG && name != TCP_MD5SIG_EXT && name != TCP_FASTOPEN_KEY;
+	case SOL_IP:
+		return name < 64;	/* from there on it is netfilter's */
+	case SOL_IPV6:
+		return name < 64 || name == IPV6_RECVTCLASS || name == IPV6_TCLASS ||
+		       (name > 69 && name < 80);
+	case SOL_UDP:
+		return name < 128;
+	default:
+		return false;
+	}
+}
+
+static s64 do_set(struct ctm_hop *op, struct socket *sock)
+{
+	u8 none[8] = {};
+	sockptr_t value = KERNEL_SOCKPTR(op->len ? op->data : none);
+
+	if (!may_set(op->a, op->b))
+		return -ENOPROTOOPT;
+	if (op->a == SOL_SOCKET)
+		return sock_setsockopt(sock, SOL_SOCKET, op->b, value, op->len);
+	if (!sock->ops->setsockopt)
+		return -EOPNOTSUPP;
+	return sock->ops->setsockopt(sock, op->a, op->b, value, op->len);
+}
+
+/* through the deputy's own memory: not every protocol knows another kind */
+static s64 do_get(struct ctm_hop *op, struct socket *sock, const struct ctm_hscratch *sc)
+{
+	int __user *ulen = sc->buf;
+	char __user *value = sc->buf + 8;
+	int len = op->len;
+	s64 ret;
+
+	if (op->a == SOL_SOCKET || !may_set(op->a, op->b))
+		return -ENOPROTOOPT;
+	if (sc->len < 8 + CTM_RW_SOCKOPT_MAX || put_user(len, ulen) || copy_to_user(value, op->data, op->len))
+		return -EFAULT;
+	ret = ctm_sock_getsockopt(sock, op->a, op->b, value, ulen);
+	if (ret)
+		return ret;
+	if (get_user(len, ulen) || len < 0)
+		return -EFAULT;
+	len = min_t(u32, len, op->room);
+	if (copy_from_user(op->data, value, len))
+		return -EFAULT;
+	op->out = len;
+	return len;
+}
+
+/* ---- any call ---- */
+
+enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
+{
+	struct socket *sock = op->hf ? sock_from_file(op->hf->file) : NULL;
+
+	if (op->op == CTM_RW_SOCK_CREATE)
+		return done(op, create(op));
+	if (!sock || !sock->sk)
+		return done(op, -ENOTSOCK);
+	switch (op->op) {
+	case CTM_RW_SOCK_SEND:
+		return do_send(op, sock);
+	case CTM_RW_SOCK_RECV:
+		return do_recv(op, sock);
+	case CTM_RW_SOCK_CONNECT:
+		return do_connect(op, sock);
+	case CTM_RW_SOCK_ACCEPT:
+		return accept_next(op, sock);
+	case CTM_RW_SOCK_BIND:
+		return done(op, do_bind(op, sock));
+	case CTM_RW_SOCK_LISTEN:
+		return done(op, kernel_listen(sock, min_t(u64, op->a, 4096)));
+	case CTM_RW_SOCK_SHUTDOWN:
+		return done(op, op->a > SHUT_RDWR ? -EINVAL : kernel_sock_shutdown(sock, op->a));
+	case CTM_RW_SOCK_NAME:
+		return done(op, do_name(op, sock));
+	case CTM_RW_SOCK_SET:
+		return done(op, do_set(op, sock));
+	case CTM_RW_SOCK_GET:
+		return done(op, do_get(op, sock, sc));
+	case CTM_RW_SOCK_ERROR:
+		if (op->a)
+			cmpxchg(&sock->sk->sk_err, (int)op->a, 0);
+		return done(op, READ_ONCE(sock->sk->sk_err));
+	default:
+		return done(op, -ENOSYS);
+	}
+}

@@ -1,0 +1,747 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * rsock_host.c - on the host: sockets whose calls are made at home
+ *
+ * To the kernel, and to the program, it is a socket: recvmsg, accept, getsockopt and so
+ * on refuse anything else. Its proto_ops send operations to home. Its struct sock carries no
+ * data, is in no table of any protocol, and is there because the socket layer looks into it
+ * before it asks the protocol: for options of SOL_SOCKET, for the pending error, for
+ * timeouts. It is as large as the largest that code may take it for by family and protocol.
+ *
+ * What setsockopt(SOL_SOCKET) changes in it is told home with the next call (sync()).
+ * Timeouts are waited for here. An error of home's is fetched when poll shows that there is one,
+ * and stands here, too, for getsockopt(SO_ERROR) asks nobody. Home forgets it when the program has
+ * heard of it, which may be after a move.
+ *
+ * Locks: none of ours but those of operations; lock_sock() covers options alone.
+ */
+#include <linux/file.h>
+#include <linux/ipv6.h>
+#include <linux/module.h>
+#include <linux/net.h>
+#include <linux/poll.h>
+#include <linux/sockios.h>
+#include <asm/ioctls.h>
+#include <linux/tcp.h>
+#include <linux/uaccess.h>
+#include <linux/udp.h>
+#include <linux/uio.h>
+#include <net/af_unix.h>
+#include <net/net_namespace.h>
+#include <net/sock.h>
+#include <net/tcp_states.h>
+
+#include "compat/compat.h"
+#include "remote/sock.h"
+
+#define CONTROL_ROOM	1024u	/* control messages of one RECV */
+
+/** struct rsock - a socket here; sk_user_data is its node */
+struct rsock {
+	union {
+		struct sock sk;
+		struct tcp6_sock tcp;
+		struct udp6_sock udp;
+		struct unix_sock un;
+	};
+	/* as home has them; lock_sock() */
+	int opts[CTM_RW_SOCK_OPTS];
+	long rcvtimeo, sndtimeo;
+	int error;			/* atomic */
+};
+
+static struct proto rsock_proto = {
+	.name		= "CONTINUUM",
+	.owner		= THIS_MODULE,
+	.obj_size	= sizeof(struct rsock),
+};
+
+static const struct proto_ops rsock_ops;
+
+static struct ctm_rnode *node_of(const struct sock *sk)
+{
+	return sk->sk_user_data;
+}
+
+struct ctm_rnode *ctm_rsock_node(struct file *f)
+{
+	struct socket *sock = sock_from_file(f);
+
+	return sock && sock->ops == &rsock_ops && sock->sk ? node_of(sock->sk) : NULL;
+}
+
+static unsigned int oflags_of(const struct socket *sock)
+{
+	return sock->file ? sock->file->f_flags : 0;
+}
+
+static struct ctm_rop *new_op(enum ctm_rw_op_code code, struct socket *sock, u32 len, u32 room)
+{
+	return ctm_rop_new(code, node_of(sock->sk)->handle, oflags_of(sock), len, room);
+}
+
+/* calls, without waiting for anybody but home, and puts the reference */
+static int call(struct socket *sock, struct ctm_rop *op)
+{
+	s64 ret = op ? ctm_rop_call(node_of(sock->sk)->host, op, false) : -ENOMEM;
+
+	ctm_rop_put(op);
+	return ret;
+}
+
+/* @wait: for the answer, which is 0 without */
+static int call_or_post(struct socket *sock, struct ctm_rop *op, bool wait)
+{
+	if (wait || !op)
+		return call(sock, op);
+	ctm_rop_post(node_of(sock->sk)->host, op);
+	return 0;
+}
+
+static struct ctm_rop *new_op_a(enum ctm_rw_op_code code, struct socket *sock, u64 a)
+{
+	struct ctm_rop *op = new_op(code, sock, 0, 0);
+
+	if (op)
+		op->w.a = cpu_to_le64(a);
+	return op;
+}
+
+static int call_a(struct socket *sock, enum ctm_rw_op_code code, u64 a)
+{
+	return call(sock, new_op_a(code, sock, a));
+}
+
+/* ---- options of SOL_SOCKET ---- */
+
+static int set_home(struct socket *sock, int level, int name, const void *value, u32 len, bool wait)
+{
+	struct ctm_rop *op = new_op(CTM_RW_SOCK_SET, sock, len, 0);
+
+	if (op) {
+		op->w.a = cpu_to_le64(level);
+		op->w.b = cpu_to_le64(name);
+		if (len)
+			memcpy(op->data, value, len);
+	}
+	return call_or_post(sock, op, wait);
+}
+
+static void tell_opt(struct socket *sock, int name, int value, bool wait)
+{
+	struct linger l = { .l_onoff = value >= 0, .l_linger = max(value, 0) };
+
+	if (name == SO_LINGER) {
+		set_home(sock, SOL_SOCKET, name, &l, sizeof(l), wait);
+		return;
+	}
+	if (name == SO_SNDBUF || name == SO_RCVBUF)
+		value /= 2;		/* the kernel doubles it */
+	set_home(sock, SOL_SOCKET, name, &value, sizeof(value), wait);
+}
+
+static void tell_timeout(struct socket *sock, int name, long timeo, bool wait)
+{
+	struct __kernel_sock_timeval tv = {};
+	u64 us = timeo == MAX_SCHEDULE_TIMEOUT ? 0 : jiffies_to_usecs(timeo);
+
+	tv.tv_sec = us / USEC_PER_SEC;
+	tv.tv_usec = us % USEC_PER_SEC;
+	set_home(sock, SOL_SOCKET, name, &tv, sizeof(tv), wait);
+}
+
+/* what the program has changed and heard since the last call; home refuses nothing that was allowed here */
+static bool tell_changes(struct socket *sock, bool wait)
+{
+	struct rsock *r = container_of(sock->sk, struct rsock, sk);
+	bool changed[CTM_RW_SOCK_OPTS] = {}, any = false, rcv, snd, heard;
+	unsigned int i;
+	int err;
+
+	heard = READ_ONCE(r->error) && !READ_ONCE(r->sk.sk_err);
+	if (heard) {
+		err = xchg(&r->error, 0);
+		call_or_post(sock, new_op_a(CTM_RW_SOCK_ERROR, sock, err), wait);
+	}
+	for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
+		any |= READ_ONCE(r->opts[i]) != ctm_sock_opt(&r->sk, i);
+	rcv = READ_ONCE(r->rcvtimeo) != READ_ONCE(r->sk.sk_rcvtimeo);
+	snd = READ_ONCE(r->sndtimeo) != READ_ONCE(r->sk.sk_sndtimeo);
+	if (likely(!any && !rcv && !snd))
+		return heard;
+	lock_sock(&r->sk);
+	for (i = 0; i < CTM_RW_SOCK_OPTS; i++) {
+		changed[i] = r->opts[i] != ctm_sock_opt(&r->sk, i);
+		WRITE_ONCE(r->opts[i], ctm_sock_opt(&r->sk, i));
+	}
+	WRITE_ONCE(r->rcvtimeo, r->sk.sk_rcvtimeo);
+	WRITE_ONCE(r->sndtimeo, r->sk.sk_sndtimeo);
+	release_sock(&r->sk);
+	for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
+		if (changed[i])
+			tell_opt(sock, ctm_sock_option(i), ctm_sock_opt(&r->sk, i), wait);
+	if (rcv)
+		tell_timeout(sock, SO_RCVTIMEO_NEW, READ_ONCE(r->rcvtimeo), wait);
+	if (snd)
+		tell_timeout(sock, SO_SNDTIMEO_NEW, READ_ONCE(r->sndtimeo), wait);
+	return true;
+}
+
+static void sync(struct socket *sock)
+{
+	tell_changes(sock, true);
+}
+
+bool ctm_rsock_leaves(struct file *f)
+{
+	return ctm_rsock_node(f) && tell_changes(sock_from_file(f), false);
+}
+
+/* ---- life ---- */
+
+static bool known_kind(const struct ctm_rw_sock *info)
+{
+	u16 family = le16_to_cpu(info->family), type = le16_to_cpu(info->type);
+
+	return (family == AF_INET || family == AF_INET6 || family == AF_UNIX) &&
+	       (type == SOCK_STREAM || type == SOCK_DGRAM || (type == SOCK_SEQPACKET && family == AF_UNIX));
+}
+
+static long timeout_of(__le64 ms)
+{
+	return ms ? max(msecs_to_jiffies(min_t(u64, le64_to_cpu(ms), INT_MAX)), 1ul) : MAX_SCHEDULE_TIMEOUT;
+}
+
+/* makes @sock the one of @handle; the socket's owner sees to its file */
+static int graft(struct socket *sock, struct ctm_rhost *host, u64 handle, const struct ctm_rw_sock *info)
+{
+	struct ctm_rnode *n;
+	struct rsock *r;
+	struct sock *sk;
+	unsigned int i;
+
+	if (!known_kind(info))
+		return -EIO;
+	n = ctm_rnode_new(host, handle);
+	if (!n)
+		return -ENOMEM;
+	n->stream = true;
+	/* as one of the kernel's own: nobody who watches the sockets of programs is shown this */
+	sk = sk_alloc(&init_net, le16_to_cpu(info->family), GFP_KERNEL, &rsock_proto, 1);
+	if (!sk) {
+		ctm_rnode_free(n);
+		return -ENOMEM;
+	}
+	r = container_of(sk, struct rsock, sk);
+	sock_init_data(sock, sk);
+	sk->sk_protocol = le16_to_cpu(info->protocol);
+	sk->sk_user_data = n;
+	sk->sk_state = info->listens ? TCP_LISTEN : TCP_CLOSE;
+	WRITE_ONCE(sk->sk_rcvtimeo, timeout_of(info->rcvtimeo_ms));
+	WRITE_ONCE(sk->sk_sndtimeo, timeout_of(info->sndtimeo_ms));
+	r->rcvtimeo = sk->sk_rcvtimeo;
+	r->sndtimeo = sk->sk_sndtimeo;
+	r->error = info->error;
+	WRITE_ONCE(sk->sk_err, info->error);
+	for (i = 0; i < CTM_RW_SOCK_OPTS; i++) {
+		ctm_sock_set_opt(sk, i, (int)le32_to_cpu(info->opts[i]));
+		r->opts[i] = ctm_sock_opt(sk, i);
+	}
+	ctm_sock_take_options(sock);
+	sock->state = SS_CONNECTED;	/* nobody looks but who would refuse: home knows */
+	ctm_rnode_add(n);
+	return 0;
+}
+
+/* the socket that home has made for @op, which returned @ret.  If that fails here, it is nobody's */
+static int take_new(struct socket *sock, struct ctm_rhost *host, struct ctm_rop *op, s64 ret)
+{
+	int err;
+
+	if (ret < 0)
+		return ret;
+	err = ret && op->got == sizeof(struct ctm_rw_sock) ? graft(sock, host, ret, op->data) : -EIO;
+	if (err)
+		ctm_rop_disown(host, op);
+	return err;
+}
+
+static int rsock_release(struct socket *sock)
+{
+	struct sock *sk = sock->sk;
+	struct ctm_rnode *n;
+
+	if (!sk)
+		return 0;
+	n = node_of(sk);
+	if (READ_ONCE(n->host->live))
+		sync(sock);		/* SO_LINGER decides how it is closed */
+	ctm_rnode_close(n, 0);
+	sk->sk_user_data = NULL;
+	sock_orphan(sk);
+	sock->sk = NULL;
+	sock_put(sk);
+	ctm_rnode_free(n);
+	return 0;
+}
+
+static int ask(struct ctm_rhost *host, u64 handle, struct ctm_rw_sock *info)
+{
+	struct ctm_rop *op = ctm_rop_new(CTM_RW_SOCK_INFO, handle, 0, 0, sizeof(*info));
+	s64 ret;
+
+	if (!op)
+		return -ENOMEM;
+	ret = ctm_rop_call(host, op, true);
+	if (!ret && op->got != sizeof(*info))
+		ret = -EIO;
+	if (!ret)
+		memcpy(info, op->data, sizeof(*info));
+	ctm_rop_put(op);
+	return ret;
+}
+
+struct file *ctm_rsock_open(struct ctm_rhost *host, u64 handle, unsigned int oflags)
+{
+	struct ctm_rw_sock info;
+	struct socket *sock;
+	int err = ask(host, handle, &info);
+
+	if (err)
+		return ERR_PTR(err);
+	sock = sock_alloc();
+	if (!sock)
+		return ERR_PTR(-ENFILE);
+	sock->type = le16_to_cpu(info.type);
+	err = graft(sock, host, handle, &info);
+	if (err) {
+		sock_release(sock);
+		return ERR_PTR(err);
+	}
+	__module_get(THIS_MODULE);	/* put when the socket is released; the caller holds one */
+	sock->ops = &rsock_ops;
+	return sock_alloc_file(sock, oflags & O_NONBLOCK, NULL);	/* releases it when it fails */
+}
+
+int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol, struct socket **res)
+{
+	struct ctm_rop *op = ctm_rop_new(CTM_RW_SOCK_CREATE, 0, 0, 0, sizeof(struct ctm_rw_sock));
+	struct socket *sock = sock_alloc();
+	int ret = -ENOMEM;
+
+	if (!op || !sock)
+		goto out;
+	op->w.a = cpu_to_le64(CTM_RW_PARTS(family, type));
+	op->w.b = cpu_to_le64(protocol);
+	sock->type = type;
+	ret = take_new(sock, host, op, ctm_rop_call(host, op, true));
+out:
+	ctm_rop_put(op);
+	if (ret) {
+		if (sock)
+			sock_release(sock);
+		return ret;
+	}
+	__module_get(THIS_MODULE);
+	sock->ops = &rsock_ops;
+	*res = sock;
+	return 0;
+}
+
+/* ---- connections ---- */
+
+static int with_name(struct socket *sock, enum ctm_rw_op_code code, const void *name, int len, int flags)
+{
+	struct ctm_rop *op;
+	s64 ret;
+
+	if (len < 2 || len > (int)CTM_RW_NAME_MAX)
+		return -EINVAL;
+	sync(sock);
+	op = new_op(code, sock, len, 0);
+	if (!op)
+		return -ENOMEM;
+	memcpy(op->data, name, len);
+	op->w.a = cpu_to_le64(flags & O_NONBLOCK ? MSG_DONTWAIT : 0);
+	ret = ctm_rop_call_for(node_of(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
+	if (ret == -EAGAIN && op->flags & CTM_RW_CANCELLED)
+		ret = -EINPROGRESS;
+	/* a second connect(2) goes on with the first, so that a move need not be noticed */
+	if (ret == -EINTR && op->flags & CTM_RW_CANCELLED)
+		ret = -ERESTARTSYS;
+	ctm_rop_put(op);
+	return ret;
+}
+
+static int rsock_bind(struct socket *sock, struct sockaddr_unsized *name, int len)
+{
+	return with_name(sock, CTM_RW_SOCK_BIND, name, len, 0);
+}
+
+static int rsock_connect(struct socket *sock, struct sockaddr_unsized *name, int len, int flags)
+{
+	int err = sock_error(sock->sk);
+
+	return err ?: with_name(sock, CTM_RW_SOCK_CONNECT, name, len, flags);
+}
+
+static int rsock_listen(struct socket *sock, int backlog)
+{
+	int err;
+
+	sync(sock);
+	err = call_a(sock, CTM_RW_SOCK_LISTEN, max(backlog, 0));
+	if (!err)
+		sock->sk->sk_state = TCP_LISTEN;
+	return err;
+}
+
+static int rsock_shutdown(struct socket *sock, int how)
+{
+	sync(sock);
+	return call_a(sock, CTM_RW_SOCK_SHUTDOWN, how);
+}
+
+static int accept_flags(struct socket *sock, struct socket *new, int flags)
+{
+	struct ctm_rnode *n = node_of(sock->sk);
+	struct ctm_rop *op;
+	int ret;
+
+	sync(sock);
+	op = new_op(CTM_RW_SOCK_ACCEPT, sock, 0, sizeof(struct ctm_rw_sock));
+	if (!op)
+		return -ENOMEM;
+	op->w.a = cpu_to_le64(flags & O_NONBLOCK ? MSG_DONTWAIT : 0);
+	ret = take_new(new, n->host, op, ctm_rop_call_for(n->host, op, sock_rcvtimeo(sock->sk, false)));
+	ctm_rop_put(op);
+	return ret;
+}
+
+#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 10, 0)
+/* 92ef0fd55ac8 "net: change proto and proto_ops accept type" */
+static int rsock_accept(struct socket *sock, struct socket *new, int flags, bool kern)
+{
+	return accept_flags(sock, new, flags);
+}
+#else
+static int rsock_accept(struct socket *sock, struct socket *new, struct proto_accept_arg *arg)
+{
+	return accept_flags(sock, new, arg->flags);
+}
+#endif
+
+static int rsock_getname(struct socket *sock, struct sockaddr *name, int peer)
+{
+	struct ctm_rop *op = new_op(CTM_RW_SOCK_NAME, sock, 0, CTM_RW_NAME_MAX);
+	s64 ret;
+
+	if (!op)
+		return -ENOMEM;
+	op->w.a = cpu_to_le64(!!peer);
+	ret = ctm_rop_call(node_of(sock->sk)->host, op, false);
+	if (ret > (s64)op->got)
+		ret = -EIO;
+	if (ret > 0)
+		memcpy(name, op->data, ret);	/* which is a struct sockaddr_storage */
+	ctm_rop_put(op);
+	return ret;
+}
+
+/* ---- sending and receiving ---- */
+
+static struct ctm_rop *send_op(struct socket *sock, struct msghdr *msg, u32 len)
+{
+	u32 name = msg->msg_name ? msg->msg_namelen : 0, control = msg->msg_controllen;
+	u32 front = ctm_rw_part(name) + ctm_rw_part(control);
+	struct ctm_rop *op = new_op(CTM_RW_SOCK_SEND, sock, front + len, 0);
+
+	if (!op)
+		return ERR_PTR(-ENOMEM);
+	op->w.b = cpu_to_le64(CTM_RW_PARTS(name, control));
+	if (name)
+		memcpy(op->data, msg->msg_name, name);
+	if (control)
+		memcpy(op->data + ctm_rw_part(name), msg->msg_control, control);
+	if (copy_from_iter(op->data + front, len, &msg->msg_iter) == len)
+		return op;
+	ctm_rop_put(op);
+	return ERR_PTR(-EFAULT);
+}
+
+/* what has gone well counts; an error of the socket's behind it is for the next call */
+static int partly(struct socket *sock, size_t done, int ret)
+{
+	bool own = ret == -ECONNRESET || ret == -ETIMEDOUT || ret == -EHOSTUNREACH || ret == -ENETUNREACH;
+
+	if (done && own)
+		cmpxchg(&sock->sk->sk_err, 0, -ret);
+	return done ? done : ret;
+}
+
+static int send_once(struct socket *sock, struct msghdr *msg, u32 len)
+{
+	u32 flags = msg->msg_flags & ~MSG_ZEROCOPY;
+	struct ctm_rop *op = send_op(sock, msg, len);
+	s64 ret;
+
+	if (IS_ERR(op))
+		return PTR_ERR(op);
+	op->w.a = cpu_to_le64(flags);
+	ret = ctm_rop_call_for(node_of(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
+	ctm_rop_put(op);
+	return ret > (s64)len ? -EIO : ret;
+}
+
+/* A stream goes in pieces, anything else at once, or not at all. */
+static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
+{
+	u32 front = ctm_rw_part(msg->msg_name ? msg->msg_namelen : 0) + ctm_rw_part(msg->msg_controllen);
+	u32 room = CTM_RW_DATA_MAX - CTM_RW_NAME_MAX - CTM_RW_CONTROL_MAX;
+	size_t done = 0;
+	int ret = sock_error(sock->sk);
+
+	if (ret)
+		return ret;
+	if (msg->msg_namelen > (int)CTM_RW_NAME_MAX || msg->msg_namelen < 0)
+		return -EINVAL;
+	if (msg->msg_controllen > CTM_RW_CONTROL_MAX || front > CTM_RW_NAME_MAX + CTM_RW_CONTROL_MAX)
+		return -ENOBUFS;
+	if (msg->msg_flags & MSG_ZEROCOPY && sock_flag(sock->sk, SOCK_ZEROCOPY))
+		return -ENOBUFS;	/* "send it as usual" */
+	if (sock->type != SOCK_STREAM && len > room)
+		return -EMSGSIZE;
+	sync(sock);
+	do {
+		u32 piece = min_t(size_t, len - done, room);
+
+		ret = send_once(sock, msg, piece);
+		if (ret < 0)
+			break;
+		done += ret;
+		if (ret < piece)
+			break;
+	} while (done < len);
+	return partly(sock, done, ret);
+}
+
+/* as the protocol at home would have put them; they are home's word, so lengths are looked at */
+static void put_control(struct msghdr *msg, u8 *at, u32 len)
+{
+	while (len >= sizeof(struct cmsghdr)) {
+		struct cmsghdr *c = (void *)at;
+		size_t n = c->cmsg_len;
+
+		if (n < sizeof(*c) || n > len)
+			return;
+		put_cmsg(msg, c->cmsg_level, c->cmsg_type, n - sizeof(*c), CMSG_DATA(c));
+		n = min_t(size_t, CMSG_ALIGN(n), len);
+		at += n;
+		len -= n;
+	}
+}
+
+struct recv {
+	u32 name, control, front;	/* room for these, and what both and the head take */
+};
+
+static int take(struct socket *sock, struct msghdr *msg, struct ctm_rop *op, const struct recv *v, s64 ret)
+{
+	struct ctm_rw_recv *r = op->data;
+	u8 *at = op->data + sizeof(*r);
+	u32 name, n = op->got - v->front;
+
+	if (op->got < v->front || ret < n)
+		return -EIO;
+	msg->msg_flags |= le32_to_cpu(r->flags) & CTM_RSOCK_TOLD;
+	name = min(le32_to_cpu(r->name), v->name);
+	if (name) {
+		memcpy(msg->msg_name, at, name);
+		msg->msg_namelen = name;
+	}
+	put_control(msg, at + ctm_rw_part(v->name), min(le32_to_cpu(r->control), v->control));
+	return copy_to_iter(op->data + v->front, n, &msg->msg_iter) == n ? ret : -EFAULT;
+}
+
+static int recv_once(struct socket *sock, struct msghdr *msg, u32 len, int flags)
+{
+	struct recv v = {
+		.name = msg->msg_name ? CTM_RW_NAME_MAX : 0,
+		.control = min_t(size_t, msg->msg_controllen, CONTROL_ROOM) & ~7u,
+	};
+	struct ctm_rop *op;
+	s64 ret;
+
+	v.front = sizeof(struct ctm_rw_recv) + v.name + v.control;
+	op = new_op(CTM_RW_SOCK_RECV, sock, 0, v.front + len);
+	if (!op)
+		return -ENOMEM;
+	op->w.a = cpu_to_le64(flags);
+	op->w.b = cpu_to_le64(CTM_RW_PARTS(v.name, v.control));
+	ret = ctm_rop_call_for(node_of(sock->sk)->host, op, sock_rcvtimeo(sock->sk, false));
+	if (ret >= 0)
+		ret = take(sock, msg, op, &v, ret);
+	ctm_rop_put(op);
+	return ret;
+}
+
+static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, int flags)
+{
+	u32 room = CTM_RW_DATA_MAX - sizeof(struct ctm_rw_recv) - CTM_RW_NAME_MAX - CONTROL_ROOM;
+	bool all = flags & MSG_WAITALL && sock->type == SOCK_STREAM && !(flags & MSG_PEEK);
+	size_t done = 0;
+	int ret = flags & MSG_ERRQUEUE ? 0 : sock_error(sock->sk);
+
+	if (ret)
+		return ret;
+	sync(sock);
+	do {
+		u32 piece = min_t(size_t, len - done, room);
+		/* what is taken cannot be put back: is there a place for it? */
+		size_t bad = fault_in_iov_iter_writeable(&msg->msg_iter, piece);
+
+		if (bad == piece && piece)
+			return done ? done : -EFAULT;
+		if (sock->type == SOCK_STREAM)
+			piece -= bad;
+		ret = recv_once(sock, msg, piece, flags);
+		if (ret <= 0)
+			break;
+		done += ret;
+		if (ret < piece)
+			break;
+	} while (all && done < len);
+	return partly(sock, done, ret);
+}
+
+/* ---- the rest ---- */
+
+static void fetch_error(struct socket *sock)
+{
+	struct rsock *r = container_of(sock->sk, struct rsock, sk);
+	int err = call_a(sock, CTM_RW_SOCK_ERROR, 0);
+
+	if (err > 0 && err <= MAX_ERRNO) {
+		WRITE_ONCE(r->error, err);
+		WRITE_ONCE(r->sk.sk_err, err);
+	}
+}
+
+static __poll_t rsock_poll(struct file *f, struct socket *sock, struct poll_table_struct *pt)
+{
+	struct ctm_rnode *n = node_of(sock->sk);
+	__poll_t mask;
+
+	if (READ_ONCE(n->host->live))
+		sync(sock);
+	mask = ctm_rnode_poll(n, f, pt);
+	if (!READ_ONCE(n->host->live))
+		return mask;
+	if (mask & EPOLLERR && !READ_ONCE(sock->sk->sk_err))
+		fetch_error(sock);
+	return READ_ONCE(sock->sk->sk_err) ? mask | EPOLLERR : mask;
+}
+
+static int rsock_ioctl(struct socket *sock, unsigned int cmd, unsigned long arg)
+{
+	struct ctm_rop *op;
+	s64 ret;
+
+	if (cmd != SIOCINQ && cmd != SIOCOUTQ && cmd != SIOCATMARK)
+		return -ENOIOCTLCMD;
+	op = new_op(CTM_RW_IOCTL, sock, 0, sizeof(int));
+	if (!op)
+		return -ENOMEM;
+	op->w.a = cpu_to_le64(cmd);
+	ret = ctm_rop_call(node_of(sock->sk)->host, op, false);
+	if (ret >= 0 && (op->got != sizeof(int) || copy_to_user((void __user *)arg, op->data, sizeof(int))))
+		ret = -EFAULT;
+	ctm_rop_put(op);
+	return ret;
+}
+
+/* in our struct sock, and told home with the next call; all else is home's to do, or to refuse */
+static bool is_kept_here(int name)
+{
+	unsigned int i;
+
+	for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
+		if (name == ctm_sock_option(i))
+			return true;
+	return name == SO_RCVTIMEO_OLD || name == SO_RCVTIMEO_NEW || name == SO_SNDTIMEO_OLD ||
+	       name == SO_SNDTIMEO_NEW || name == SO_SNDBUFFORCE || name == SO_RCVBUFFORCE;
+}
+
+static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t value, unsigned int len)
+{
+	u8 small[64], *v = small;
+	int ret = -EFAULT;
+
+	if (level == SOL_SOCKET && is_kept_here(name))
+		return sock_setsockopt(sock, level, name, value, len);
+	if (len > CTM_RW_SOCKOPT_MAX)
+		return -EINVAL;
+	if (len > sizeof(small)) {
+		v = kmalloc(len, GFP_KERNEL_ACCOUNT);
+		if (!v)
+			return -ENOMEM;
+	}
+	sync(sock);
+	if (!copy_from_sockptr(v, value, len))
+		ret = set_home(sock, level, name, v, len, true);
+	if (v != small)
+		kfree(v);
+	return ret;
+}
+
+static int rsock_getsockopt(struct socket *sock, int level, int name, char __user *value, int __user *ulen)
+{
+	struct ctm_rop *op;
+	int len;
+	s64 ret;
+
+	if (get_user(len, ulen))
+		return -EFAULT;
+	if (len < 0)
+		return -EINVAL;
+	len = min_t(u32, len, CTM_RW_SOCKOPT_MAX);
+	op = new_op(CTM_RW_SOCK_GET, sock, len, len);
+	if (!op)
+		return -ENOMEM;
+	op->w.a = cpu_to_le64(level);
+	op->w.b = cpu_to_le64(name);
+	ret = -EFAULT;
+	if (len && copy_from_user(op->data, value, len))
+		goto out;
+	ret = ctm_rop_call(node_of(sock->sk)->host, op, false);
+	if (ret >= 0)
+		ret = put_user(min_t(u32, op->got, len), ulen) ||
+		      copy_to_user(value, op->data, min_t(u32, op->got, len)) ? -EFAULT : 0;
+out:
+	ctm_rop_put(op);
+	return ret;
+}
+
+static const struct proto_ops rsock_ops = {
+	.family		= PF_UNSPEC,
+	.owner		= THIS_MODULE,
+	.release	= rsock_release,
+	.bind		= rsock_bind,
+	.connect	= rsock_connect,
+	.socketpair	= sock_no_socketpair,
+	.accept		= rsock_accept,
+	.getname	= rsock_getname,
+	.poll		= rsock_poll,
+	.ioctl		= rsock_ioctl,
+	.listen		= rsock_listen,
+	.shutdown	= rsock_shutdown,
+	.setsockopt	= rsock_setsockopt,
+	.getsockopt	= rsock_getsockopt,
+	.sendmsg	= rsock_sendmsg,
+	.recvmsg	= rsock_recvmsg,
+	.mmap		= sock_no_mmap,
+#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 5, 0)
+	/* dc97391e6610 "sock: Remove ->sendpage*() in favour of sendmsg(MSG_SPLICE_PAGES)" */
+	.sendpage	= sock_no_sendpage,
+#endif
+};
