@@ -79,6 +79,10 @@ $(O)/obj/%.o: $(here)%.c $(here)Makefile
 	@mkdir -p $(@D)
 	$(CC) $(flags) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
+$(O)/obj/unit/%.o: $(top)/selftests/tools/%.c $(here)Makefile
+	@mkdir -p $(@D)
+	$(CC) $(flags) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+
 $(O)/obj/core/%.o: $(top)/module/core/%.c $(here)Makefile
 	@mkdir -p $(@D)
 	$(CC) $(flags) -Wno-unused-parameter -Wno-missing-field-initializers $(CPPFLAGS) $(CFLAGS) \
@@ -124,9 +128,9 @@ check-unit: $(O)/unit
 	$(O)/unit
 
 check: check-unit $(O)/continuumctl
-	$(here)unit/completion $(O)/continuumctl
-	$(here)unit/manuals $(O)/continuumctl
-	$(here)unit/dashboard $(O)/unit
+	$(top)/selftests/tools/completion $(O)/continuumctl
+	$(top)/selftests/tools/manuals $(O)/continuumctl
+	$(top)/selftests/tools/dashboard $(O)/unit
 
 install: all
 	install -D -m 755 $(O)/continuumctl $(DESTDIR)$(PREFIX)/bin/continuumctl

@@ -2,7 +2,7 @@
 /*
  * unit.c - tests of the tools' pure parts; KTAP on standard output
  *
- * "unit metrics COUNTER..." prints all metrics instead, for tools/unit/dashboard.
+ * "unit metrics COUNTER..." prints all metrics instead, for selftests/tools/dashboard.
  */
 #include <errno.h>
 #include <linux/genetlink.h>
@@ -13,24 +13,24 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "../continuumctl/digest.h"
-#include "../continuumctl/event.h"
-#include "../continuumctl/metrics.h"
-#include "../continuumctl/nearest.h"
-#include "../continuumctl/report.h"
-#include "../continuumctl/signals.h"
-#include "../continuumctl/top.h"
-#include "../continuumctl/tree.h"
-#include "../continuumctl/tty.h"
-#include "../continuumd/config.h"
-#include "../continuumd/discover.h"
-#include "../continuumd/machine.h"
-#include "../continuumd/order.h"
-#include "../lib/base64.h"
-#include "../lib/blake2s.h"
-#include "../lib/cluster.h"
-#include "../lib/continuum.h"
-#include "../../selftests/unit/sample.h"
+#include "../../tools/continuumctl/digest.h"
+#include "../../tools/continuumctl/event.h"
+#include "../../tools/continuumctl/metrics.h"
+#include "../../tools/continuumctl/nearest.h"
+#include "../../tools/continuumctl/report.h"
+#include "../../tools/continuumctl/signals.h"
+#include "../../tools/continuumctl/top.h"
+#include "../../tools/continuumctl/tree.h"
+#include "../../tools/continuumctl/tty.h"
+#include "../../tools/continuumd/config.h"
+#include "../../tools/continuumd/discover.h"
+#include "../../tools/continuumd/machine.h"
+#include "../../tools/continuumd/order.h"
+#include "../../tools/lib/base64.h"
+#include "../../tools/lib/blake2s.h"
+#include "../../tools/lib/cluster.h"
+#include "../../tools/lib/continuum.h"
+#include "../unit/sample.h"
 
 static unsigned int failures;	/* in the test under way */
 
@@ -1105,7 +1105,7 @@ static void test_report(void)
 	report_free(&report);
 }
 
-/* All metrics that there are, with these counters: what tools/unit/dashboard looks for. */
+/* All metrics that there are, with these counters: what selftests/tools/dashboard looks for. */
 static int print_metrics(char **counters)
 {
 	struct node node = { .up = true, .name = "alpha", .id = 1, .mode = "normal" };
