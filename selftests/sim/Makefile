@@ -24,7 +24,7 @@ signal-core := signal.c
 member-core := member.c
 
 .SECONDEXPANSION:
-$(out)/%: %.c sim.c $$(addprefix $(core)/,$$(%-core)) $(wildcard *.h ../*.h ../unit/*.h $(core)/*.h)
+$(out)/%: %.c sim.c $$(addprefix $(core)/,$$(%-core)) $(wildcard *.h ../lib/*.h ../unit/*.h $(core)/*.h)
 	@mkdir -p $(out)
 	$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $(filter %.c,$^) -lm
 

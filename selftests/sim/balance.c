@@ -25,7 +25,7 @@
 #include <stdlib.h>
 
 #include "../../module/core/policy.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "../unit/random.h"
 
 #define MS		1000000ull

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "../../module/core/member.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "sim.h"
 
 #define PERIOD		CTM_MB_SEC

@@ -2,7 +2,7 @@
 /*
  * network.c - does the simulated world do what sim.h says?
  */
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "sim.h"
 
 #define NODES	8u

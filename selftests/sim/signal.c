@@ -18,7 +18,7 @@
 #include <math.h>
 #include <stdio.h>
 #include "../../module/core/signal.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "sim.h"
 
 #define SLOTS		8u

@@ -30,7 +30,7 @@ policy-core := policy.o
 place-core := place.o
 
 .SECONDEXPANSION:
-$(out)/%: %.c $$(addprefix $(out)/core/,$$(%-core)) $(wildcard *.h ../*.h $(core)/*.h)
+$(out)/%: %.c $$(addprefix $(out)/core/,$$(%-core)) $(wildcard *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
 	$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
@@ -42,17 +42,17 @@ $(out)/words.o: $(top)/tools/wordcount/words.asm
 	@mkdir -p $(out)
 	nasm -f elf64 -g -F dwarf -o $@ $<
 
-$(out)/words: words.c $(top)/tools/wordcount/words.c $(out)/words.o $(top)/tools/wordcount/words.h random.h ../ktap.h
+$(out)/words: words.c $(top)/tools/wordcount/words.c $(out)/words.o $(top)/tools/wordcount/words.h random.h ../lib/ktap.h
 	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
 image-file := $(addprefix $(top)/tools/lib/,imagefile.c) $(out)/core/image.o
-$(out)/imagefile: imagefile.c $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../*.h $(core)/*.h)
+$(out)/imagefile: imagefile.c $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
 	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
 # core/signal.h is not <signal.h>
 image-blocks := $(addprefix $(top)/tools/lib/,imageblocks.c blocks.c blake2s.c)
-$(out)/imageblocks: imageblocks.c $(image-blocks) $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../*.h $(core)/*.h)
+$(out)/imageblocks: imageblocks.c $(image-blocks) $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
 	$(CC) $(filter-out -I$(core),$(CPPFLAGS)) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
@@ -61,7 +61,7 @@ $(out)/inc.o: inc.asm $(top)/tools/lib/continuum.inc
 	nasm -f elf64 -g -F dwarf -I $(top)/tools/lib/ -o $@ $<
 
 # its routines are called with whatever, so without prototypes
-$(out)/inc: inc.c $(out)/inc.o $(top)/uapi/linux/continuum.h ../ktap.h
+$(out)/inc: inc.c $(out)/inc.o $(top)/uapi/linux/continuum.h ../lib/ktap.h
 	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -Wno-strict-prototypes -o $@ $(filter %.c %.o,$^)
 
 # wordcount and map on a cluster that is made up; forks are slow with the address sanitizer
@@ -92,7 +92,7 @@ list:
 sim: $(out)/sim-fast
 	$(out)/sim-fast -n $(or $(HANDOFFS),1000000)
 
-$(out)/sim-fast: sim.c $(addprefix $(core)/,$(sim-core:.o=.c)) $(wildcard *.h ../*.h $(core)/*.h)
+$(out)/sim-fast: sim.c $(addprefix $(core)/,$(sim-core:.o=.c)) $(wildcard *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
 	$(CC) $(CPPFLAGS) $(filter-out -fsanitize=% -fno-sanitize%,$(CFLAGS)) -O2 -o $@ $(filter %.c,$^)
 

@@ -4,7 +4,7 @@
  */
 #include <sys/syscall.h>
 #include "../../module/core/call.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 
 static void numbers(void)
 {

@@ -3,7 +3,7 @@
  * frame.c - does ctm_ho_frame_check() pass what is right, and refuse all else?
  */
 #include "../../module/core/handoff.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 #include "frames.h"
 

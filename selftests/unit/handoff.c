@@ -6,7 +6,7 @@
  * tables in core/handoff.c.  What they do not name must change nothing.
  */
 #include "../../module/core/handoff.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 
 static const struct ctm_ho_id the_id = {
 	.gpid = CTM_GPID(3, 17), .epoch = 5, .attempt = 2, .src_boot = 100, .dst_boot = 200,

@@ -4,7 +4,7 @@
  *
  * Each case takes a right image and makes one thing wrong.
  */
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 #include "sample.h"
 

@@ -12,7 +12,7 @@
 
 #include "../../tools/lib/blake2s.h"
 #include "../../tools/lib/imageblocks.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 #include "sample.h"
 

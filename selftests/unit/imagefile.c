@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "../../tools/lib/imagefile.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 #include "sample.h"
 

@@ -13,7 +13,7 @@
 
 #include <linux/continuum.h>
 
-#include "../ktap.h"
+#include "../lib/ktap.h"
 
 struct entry {
 	uint64_t value;

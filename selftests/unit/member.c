@@ -3,7 +3,7 @@
  * member.c - core/member, rule by rule; what many nodes make of them is in ../sim
  */
 #include "../../module/core/member.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 
 #define MS	1000000ull

@@ -4,7 +4,7 @@
  */
 #include "../../module/core/bwire.h"
 #include "../../module/core/place.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 
 #define NODES	16u

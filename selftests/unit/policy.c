@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "../../module/core/policy.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 
 #define SEC	1000000000ull

@@ -3,7 +3,7 @@
  * replay.c - the replay window against a list of all that was seen
  */
 #include "../../module/core/replay.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 
 static void in_order(void)

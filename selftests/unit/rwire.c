@@ -3,7 +3,7 @@
  * rwire.c - the judgement of frames of remote files and of the terminal
  */
 #include "../../module/core/rwire.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 
 static int head(u16 kind, u32 len)
 {

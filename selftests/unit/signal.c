@@ -3,7 +3,7 @@
  * signal.c - signals on their way: frames, retries, rumours, what was applied
  */
 #include "../../module/core/signal.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 
 #define MS	CTM_SIG_MS

@@ -21,7 +21,7 @@
  *   sim -n HANDOFFS  as many worlds as it takes for so many handoffs
  */
 #include "../../module/core/handoff.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 
 #define MS		1000000ull

@@ -3,7 +3,7 @@
  * ttl.c - time to live and leases
  */
 #include "../../module/core/ttl.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 
 #define MS	1000000ull

@@ -3,7 +3,7 @@
  * wire.c - the first look at a frame, and the judgement of names
  */
 #include "../../module/core/wire.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 
 static void right_heads(void)

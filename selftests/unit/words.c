@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "../../tools/wordcount/words.h"
-#include "../ktap.h"
+#include "../lib/ktap.h"
 #include "random.h"
 
 #define ROOM	70000u

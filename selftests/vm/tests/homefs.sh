@@ -23,7 +23,7 @@ test_homefs() {
 		touch victim.1 victim.2 victim.3 && mkdir -m 777 many.1 many.2 many.3 && touch many.1/one &&
 		cd many.2 && seq -f "%0255g" "$1" | xargs touch' "$dir" $names || return
 	GPID=$(as n1 "$ctl" run -d --home-fs -- sh -c 'exec python3 "$1" "$0" >"$0/said" 2>&1' \
-		"$dir" "$top/selftests/vm/homefs.py") || return
+		"$dir" "$top/selftests/vm/guest/homefs.py") || return
 	NODE=n1 says "$dir/said" '^ready' || return
 	move n2 && homefs_step 1 && move "${NODES[-1]}" && homefs_step 2 && move n1 && homefs_step 3 || return
 	as n1 "$ctl" wait "$GPID" || { on n1 cat "$dir/said"; return 1; }

@@ -251,7 +251,7 @@ test_tree_make() {
 # ---- on a terminal ----
 
 test_tree_jobs() {
-	LIMIT=$((300 * SLOW)) as n1 env SLOW=$((60 * SLOW)) HOME=/tmp IN="${1:-}" python3 "$top/selftests/vm/jobs.py" "$ctl" \
+	LIMIT=$((300 * SLOW)) as n1 env SLOW=$((60 * SLOW)) HOME=/tmp IN="${1:-}" python3 "$top/selftests/vm/guest/jobs.py" "$ctl" \
 		"${NODES[@]:1}" n1 n2 n1
 }
 

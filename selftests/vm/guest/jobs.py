@@ -10,7 +10,7 @@ Exit status: 0, or 1 with the cause on standard output.
 """
 import json, os, re, signal, subprocess, sys, time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tools"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tools"))
 import terminal
 from terminal import PROMPT, Shell, equal
 

@@ -3,7 +3,7 @@
 """What a node does with frames from an enemy.
 
     tools/lab/lab up -n 1
-    tools/lab/lab exec n1 -- python3 selftests/vm/net_hostile.py
+    tools/lab/lab exec n1 -- python3 selftests/vm/guest/net_hostile.py
 
 Runs as root on a node that is up. It speaks the wire format (module/core/wire.h)
 to that node's own address: first as a stranger, who does not have the cluster
@@ -24,7 +24,7 @@ import subprocess
 import sys
 import time
 
-WIRE = pathlib.Path(__file__).resolve().parents[2] / "module/core/wire.h"
+WIRE = pathlib.Path(__file__).resolve().parents[3] / "module/core/wire.h"
 MAGIC, VERSION = 0x314D5443, int(re.search(r"CTM_WIRE_VERSION\s+(\d+)", WIRE.read_text())[1])
 HELLO, ANSWER, PROOF, WELCOME, DGRAM = range(1, 6)
 OK, BAD_KEY, CLUSTER, SELF, SAME_ID, SAME_NAME, CHANNEL = 0, 1, 3, 4, 5, 6, 11
@@ -34,7 +34,7 @@ MEMBER = 8          # datagram
 PING, PUSH = 1, 5   # kinds of it
 LEAVING = 2         # flag of a card
 
-BUILT = pathlib.Path(__file__).resolve().parents[2] / "build/tools/continuumctl"
+BUILT = pathlib.Path(__file__).resolve().parents[3] / "build/tools/continuumctl"
 CTL = str(BUILT) if BUILT.exists() else shutil.which("continuumctl") or "continuumctl"
 
 HEAD = struct.Struct("<IHHII")

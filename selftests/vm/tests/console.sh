@@ -131,7 +131,7 @@ test_events_ends() {
 test_events_unloaded() {
 	local last=${NODES[-1]} out=$SHARED/groups.$count status=0 others
 
-	as n1 "$top/selftests/vm/groups.py" "$out" $((60 * SLOW)) >"$work/groups" &
+	as n1 "$top/selftests/vm/guest/groups.py" "$out" $((60 * SLOW)) >"$work/groups" &
 	others=$!
 	says "$out" listening && on n1 "$ctl" run true || return
 	NODE=$last events_begin "$out.events" && ctl "$last" down || return
@@ -319,7 +319,7 @@ test_trace_text() {
 # Looked at on a terminal, as an ordinary user.
 test_top() {
 	start counter || return
-	LIMIT=$((240 * SLOW)) as n1 env SLOW=$((60 * SLOW)) python3 "$top/selftests/vm/top.py" "$ctl" "$GPID" n2 || return
+	LIMIT=$((240 * SLOW)) as n1 env SLOW=$((60 * SLOW)) python3 "$top/selftests/vm/guest/top.py" "$ctl" "$GPID" n2 || return
 	move n1 && stop || return
 	says_status 2 top too && says_status 1 top && grep -q 'needs a terminal' "$work/said"
 }
@@ -617,7 +617,7 @@ test_manners() {
 	# the kernel's own judgement, whatever a program may send
 	for c in "" "unshare -Ur"; do
 		# shellcheck disable=SC2086
-		USER=daemon as n1 $c "$top/selftests/vm/permissions.py" >>"$work/said" || echo "permissions.py: status $?" >>"$work/said"
+		USER=daemon as n1 $c "$top/selftests/vm/guest/permissions.py" >>"$work/said" || echo "permissions.py: status $?" >>"$work/said"
 	done
 	[ ! -s "$work/said" ] || { cat "$work/said"; return 1; }
 	ctl n1 drop "$block" && stop

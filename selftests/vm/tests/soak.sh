@@ -43,7 +43,7 @@ figures() {
 	local n
 
 	for n in "${NODES[@]}"; do
-		on "$n" sh "$top/selftests/vm/figures" | sed "s/^/$n /"
+		on "$n" sh "$top/selftests/vm/guest/figures" | sed "s/^/$n /"
 	done >"$1"
 }
 

@@ -202,7 +202,7 @@ test_blocks_list() {
 		"$top/tools/lab/lab" -L "$LAB" exec -F -u nobody n1 -- "$ctl" blocks -l || return
 	says_status 2 blocks --list n1 && says_status 2 blocks --node n1 && says_status 2 blocks --list --node &&
 		says_status 3 blocks --list --node n99 || return
-	on n1 python3 "$top/selftests/vm/borrowed_socket.py" "$nobody" || return
+	on n1 python3 "$top/selftests/vm/guest/borrowed_socket.py" "$nobody" || return
 	on n1 touch "$SHARED/list.$count"
 	as n1 "$ctl" wait "$GPID" && becomes 20 "$two - 0" pinned_one "$two" || return
 	# more users than a block may have owners put it at once: some are refused, and it is listed

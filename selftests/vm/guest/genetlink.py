@@ -6,7 +6,7 @@ import struct
 
 import yaml
 
-SPEC = yaml.safe_load((pathlib.Path(__file__).resolve().parents[2] / "uapi/continuum.yaml").read_text())
+SPEC = yaml.safe_load((pathlib.Path(__file__).resolve().parents[3] / "uapi/continuum.yaml").read_text())
 GENERIC, CTRL, GETFAMILY = 16, 16, 3		# NETLINK_GENERIC, GENL_ID_CTRL, CTRL_CMD_GETFAMILY
 FAMILY_ID, FAMILY_NAME, GROUPS, GROUP_NAME, GROUP_ID = 1, 2, 7, 1, 2
 

@@ -105,7 +105,7 @@ assert c.recv(1) == b""' "$n" || return
 # Idioms of programs with threads: signals, shutdown to wake a receiver, a port that is free again.
 test_idioms() {
 	OUT=$SHARED/idioms.$count STOP=$SHARED/idioms.$count.stop
-	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec "$1" "$2" >"$0" 2>&1' "$OUT" "$top/selftests/vm/idioms.py" "$STOP") || return
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec "$1" "$2" >"$0" 2>&1' "$OUT" "$top/selftests/vm/guest/idioms.py" "$STOP") || return
 	says "$OUT" ready && move n2 && touch "$(here "$STOP.go")" && says "$OUT" '^done' 180 && move n1 && stop
 }
 
