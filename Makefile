@@ -6,14 +6,14 @@
 KVER ?= running
 PREFIX ?= /usr
 DESTDIR ?=
-RELEASES ?= bookworm trixie
+# The parts that check-full runs: tags or names from selftests/suites.
+PARTS ?= full
 
 VERSION := $(shell sed -n 's/^PACKAGE_VERSION="\(.*\)"/\1/p' dkms.conf)
 build-module := tools/kernels/module
 
-.PHONY: all module modules-all tools setup demo check check-more check-all check-unit check-build \
-	check-vm check-debug check-faults check-programs fuzz matrix races model soak sim bench install \
-	install-headers dkms dkms-source deb check-deb clean help
+.PHONY: all module modules-all tools setup demo check check-full check-debug fuzz sim bench \
+	install install-headers dkms dkms-source deb clean help
 
 all: module tools
 
@@ -36,72 +36,20 @@ demo: setup
 	$(MAKE) tools
 	tools/demo/demo
 
+# selftests/suites is the table of what these three targets run.
 check: setup
-	$(MAKE) tools
 	selftests/run check
 
-# What check leaves out for its time: what differs little from its tests, or takes long for what it finds.
-check-more: setup
-	selftests/run more
+check-full: setup
+	$(if $(filter full deb,$(PARTS)),tools/setup deb)
+	selftests/run -r $(PARTS)
 
-# Both, and all of it on each kernel.
-check-all: setup
-	$(MAKE) tools
-	FULL=1 SEEDS=10 VM_LIMIT=10800 selftests/run check
-
-check-unit: setup
-	selftests/run unit
-
-check-build: setup
-	selftests/build/run
-
-# The packages, and two nodes of a Debian userland with systemd on which they are
-# installed, upgraded and removed; needs root. RELEASES="bookworm trixie"
-check-deb: setup
-	tools/setup deb
-	selftests/deb/run $(RELEASES)
-
-check-vm: setup
-	$(MAKE) tools
-	selftests/run vm
-
-# On a kernel that complains about what others let pass; slow, so what moves, what
-# is refused and what fails, each once. TESTS=PATTERN for less or more.
 check-debug: setup
-	$(MAKE) tools
 	selftests/run debug
 
-# A handoff in which something goes wrong at each message, on the first of KERNELS (bookworm).
-check-faults: setup
-	$(MAKE) tools
-	selftests/run faults
-
-# Some sixty programs of Debian, each moved for as long as it runs. TESTS=PATTERN for less;
-# selftests/vm/programs.list has the packages.
-check-programs: setup
-	$(MAKE) tools
-	selftests/run programs
-
-# Ten million images that somebody has made wrong, and the rest of what comes from others. SEED=n
+# Ten million mutated images, then the other parsers of untrusted input. SEED=n repeats a run.
 fuzz: setup
 	$(MAKE) -s -C selftests/fuzz run
-
-# The table of docs/what-moves.md, measured anew on all three kernels (half an hour).
-matrix: setup
-	$(MAKE) tools
-	$(MAKE) -s -C selftests/workloads
-	selftests/workloads/matrix -w bookworm trixie sid
-
-# The programs that tests move, unmoved and held up at random: what fails then is their own fault. RUNS=n
-races: setup
-	$(MAKE) -s -C selftests/workloads races
-
-model: setup
-	$(MAKE) -C selftests/model run
-
-soak: setup
-	$(MAKE) tools
-	selftests/run soak
 
 # Clusters of thousands of nodes, and one million handoffs under random faults.
 sim: setup
@@ -162,21 +110,20 @@ help:
 	@echo 'make tools         continuumd, continuumctl, restorer, keeper'
 	@echo 'make setup         install by apt what all this needs'
 	@echo 'make demo          a cluster in virtual machines, and what it can do'
-	@echo 'make check         the tests; parts of it:'
-	@echo '     check-unit      the pure core, in user space'
-	@echo '     check-build     warnings, sparse, objtool, exported symbols, dkms'
-	@echo '     check-deb       the packages, installed on Debian userlands (root; minutes)'
-	@echo '     check-vm        on clusters of virtual machines'
-	@echo '     check-debug     some of these on a kernel with KASAN, lockdep, kmemleak, ...'
-	@echo '     check-faults    crashes and cut cables at every message of a handoff'
-	@echo '     check-programs  some sixty programs of Debian, moved all the time'
-	@echo 'make check-more    what check leaves out for its time: variants, and slow ones'
-	@echo 'make check-all     both, and all of it on each kernel (hours)'
-	@echo 'make soak          200 moves under load on the first kernel, 20 on the others'
-	@echo 'make fuzz          ten million images that somebody has made wrong, and more (minutes)'
-	@echo 'make matrix        which state travels how: the table of docs/what-moves.md (half an hour)'
-	@echo 'make races         the programs that tests move, unmoved and held up at random (minutes)'
-	@echo 'make model         the handoff, verified by Spin'
+	@echo 'make check         unit tests, builds for three kernels, a test of each capability'
+	@echo 'make check-full    all other tests (hours); a second run skips what has passed.'
+	@echo '                   PARTS="..." selects parts; selftests/run -l full lists them:'
+	@echo '     host            DKMS, the Spin model, simulators, fuzzers, unmigrated workloads'
+	@echo '     lab             the virtual machines themselves'
+	@echo '     bookworm, trixie, sid   every cluster test on Linux 6.1, 6.12, 7.2'
+	@echo '     faults          crashes and link failures at every message of a handoff'
+	@echo '     programs        about sixty Debian programs, migrated continuously'
+	@echo '     races           the workloads, unmigrated, with random delays'
+	@echo '     matrix          every kind of state through every kind of migration'
+	@echo '     deb             the packages, installed on Debian systems (needs root)'
+	@echo '     soak            200 migrations under load on 6.1, 20 on the other kernels'
+	@echo 'make check-debug   cluster tests on a kernel with KASAN, lockdep and kmemleak'
+	@echo 'make fuzz          ten million mutated images, and the other parsers (minutes)'
 	@echo 'make sim           clusters of up to 4,096 nodes, and a million handoffs, in'
 	@echo '                   virtual time (minutes)'
 	@echo 'make bench         measurements'

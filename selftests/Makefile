@@ -1,8 +1,54 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# As in the kernel's tools/testing/selftests: make -C selftests run_tests
+# The kselftest interface. It installs no packages; "make setup" at the top does that.
+#
+#   make -C selftests                           build the test programs
+#   make -C selftests run_tests [TARGETS=...]   run suites and print KTAP
+#
+# TARGETS lists tags or names from the table in "suites". The default is what "make check" runs.
+
+top := $(abspath ..)
+TARGETS ?= check
+programs := unit workloads sim fuzz model
+
+all: $(programs) tools-unit vm
 
 run_tests:
-	$(MAKE) -C .. check
+	@./run -k $(TARGETS)
 
-.PHONY: run_tests
+clean:
+	rm -rf $(top)/build/selftests
+
+# The targets below are what the NEEDS column of the table refers to.
+
+$(programs):
+	$(MAKE) -C $@
+
+tools:
+	$(MAKE) -C $(top)/tools
+
+tools-unit: tools
+	$(MAKE) -C $(top)/tools $(top)/build/tools/unit
+
+# The examples, which the workloads include, link the library of the tools.
+workloads: tools
+
+vm: tools workloads
+	$(MAKE) -C $(top)/tools/lab
+
+# The same directory and compiler flags as in build/run, so the module is compiled only once.
+module-%:
+	$(top)/tools/kernels/module -d check $* W=1
+
+faults-%:
+	$(top)/tools/kernels/module -d faults $* CTM_FAULTS=y
+
+module-debug: kernel-debug
+	$(top)/tools/kernels/module debug
+
+faults-debug: kernel-debug
+
+kernel-debug:
+	$(top)/tools/kernels/kernel image debug
+
+.PHONY: all run_tests clean $(programs) tools tools-unit vm module-debug kernel-debug

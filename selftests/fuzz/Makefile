@@ -4,6 +4,7 @@
 #
 #   make run      RUNS images, then SECONDS of everything else
 #   make check-T  the target T, for SECONDS; KTAP
+#   make brief    every target, about 80 seconds in all; KTAP
 #   make cut      what make_seeds wants
 #
 # SEED=n repeats a run, AT=n one execution of it (plain.c). An input that goes wrong is left in
@@ -61,10 +62,12 @@ run: all $(out)/corpus
 check-%: $(out)/% $(out)/corpus
 	@$(call fuzz,$*,-t $(SECONDS))
 
-list:
-	@echo $(targets)
+# Images get most of the time, because their format is by far the largest. FUZZ=n: n seconds each.
+brief: all $(out)/corpus
+	@status=0; $(foreach t,$(targets),\
+		$(call fuzz,$(t),-t $(or $(FUZZ),$(if $(filter image,$(t)),60,4))) || status=1;) exit $$status
 
 clean:
 	rm -rf $(out)
 
-.PHONY: all cut run list clean
+.PHONY: all cut run brief clean

@@ -3,7 +3,7 @@
 # Programs of the simulator: PROGRAM [-b] prints KTAP, and tables in its comments.
 #
 #   make run     the whole of all programs (minutes)
-#   make brief   what "make check" runs (seconds); PROGRAM -b
+#   make brief   what "make check-full" runs (seconds); PROGRAM -b
 #
 # A program is NAME.c, with the files of core/ that NAME-core names; sim.c is linked
 # to all. SEED=n repeats a run.
@@ -34,10 +34,7 @@ run: all
 brief: all
 	@status=0; for p in $(programs); do $(out)/$$p -b || status=1; done; exit $$status
 
-list:
-	@echo $(programs)
-
 clean:
 	rm -rf $(out)
 
-.PHONY: all run brief list clean
+.PHONY: all run brief clean

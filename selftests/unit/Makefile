@@ -80,13 +80,10 @@ $(out)/chunked: $(out)/fake-wordcount $(out)/fake-map chunked.py
 	chmod 755 $@
 
 run: all
-	@for t in $(tests) $(tool-tests); do $(out)/$$t || exit; done
+	@status=0; for t in $(tests) $(tool-tests); do $(out)/$$t || status=1; done; exit $$status
 
 clean:
 	rm -rf $(out)
-
-list:
-	@echo $(tests) $(tool-tests)
 
 # More than "run" tries, and without the sanitizers: HANDOFFS=n, SEED=n.
 sim: $(out)/sim-fast
@@ -96,4 +93,4 @@ $(out)/sim-fast: sim.c $(addprefix $(core)/,$(sim-core:.o=.c)) $(wildcard *.h ..
 	@mkdir -p $(out)
 	$(CC) $(CPPFLAGS) $(filter-out -fsanitize=% -fno-sanitize%,$(CFLAGS)) -O2 -o $@ $(filter %.c,$^)
 
-.PHONY: all run clean list sim
+.PHONY: all run clean sim

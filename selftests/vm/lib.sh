@@ -1,16 +1,22 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# lib.sh - what the tests on virtual machines need, to be sourced by bash
+# Helpers for the tests that run on a cluster of virtual machines. To be sourced by bash.
 #
-#   . lib.sh; lab_begin KERNEL NODES; try NAME COMMAND...; lab_end
+#   . lib.sh; parse_options "$@"; add TAGS NAME COMMAND...; ...; run_tests
 #
-# The lab is $LAB. Programs run as USER (nobody) unless a test says otherwise, and
-# see the directory $SHARED, which all nodes share. A test is a command that returns
-# 0; what it prints is shown if it does not. SLOW multiplies every time that is
-# waited for (1; four times that on the debug kernel). 4 from it means: skipped, and the last
-# line says why. TIMES=FILE notes how many seconds each test took.
+# A test is a command that returns 0 if it passes. Its output is shown if it fails. Status 4 means
+# skipped, and the last line of its output says why. A test runs once and is never repeated.
+# Programs run as $USER (nobody) and see the directory $SHARED, which all nodes share. $count is
+# the number of the running test, which makes file names unique.
+#
+#   LAB=NAME      the name of the lab
+#   BUILD=NAME    load the module from build/VERSION/NAME (module)
+#   SLOW=N        multiply every timeout by N (the debug kernel multiplies it by 4 again)
+#   TIMES=FILE    append the duration of each test to FILE
+#   PASSED=FILE   record the tests that pass in FILE, and do not run those that it lists
 
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)
+. "$top/selftests/lib/ktap.sh"
 bin=$top/build/selftests/workloads
 ctl=$top/build/tools/continuumctl
 : "${LAB:=check-$$}"
@@ -18,7 +24,7 @@ USER=nobody
 : "${BUILD:=module}"		# which build of the module
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-count=0 failed=0 skipped=0
+count=0
 NODES=()
 : "${SLOW:=1}"
 
@@ -172,20 +178,21 @@ drop_blocks() {
 print(*(b[\"name\"] for b in json.load(sys.stdin)))" | xargs -r -n 200 "$0" drop --all' "$ctl" >/dev/null 2>&1
 }
 
-# A node whose processor did not get on for so long that its kernel says so: an emulated one does
-# that when the computer has no time for it, and the test says nothing then. After look.
+# Did a kernel report a stalled CPU during this test? An emulated CPU stalls when the host is
+# overloaded. Call after look.
 stalled='watchdog: BUG: soft lockup|rcu: INFO: .*(detected stalls|self-detected stall)'
-stood_still() {
+cpu_stalled() {
 	local n
 
 	for n in "${NODES[@]}"; do
-		[ "$(grep -cE "$stalled" "$work/look.$n")" -le "$(grep -cE "^$n: .*($stalled)" "$work/logs")" ] || return 0
+		(($(grep -cE "$stalled" "$work/look.$n") <= $(grep -cE "^$n: .*($stalled)" "$work/logs"))) ||
+			return 0
 	done
 	return 1
 }
 
-# ... unless our code is where one stood
-ours() {
+# Does the backtrace of a stall contain the module?
+stalled_in_module() {
 	local n
 
 	for n in "${NODES[@]}"; do
@@ -194,89 +201,152 @@ ours() {
 	return 1
 }
 
-# held_for_dead SECONDS: since then a node has taken another for dead.  On this computer one can be silent
-# for as long as that takes, between two looks of its own clock.
-held_for_dead() {
+# declared_dead SECONDS: has a node declared another one dead within the last SECONDS?
+declared_dead() {
 	local n
 
 	for n in "${NODES[@]}"; do
 		! on "$n" sh -c 'read -r up rest </proc/uptime
-			dmesg | awk -v from=$((${up%.*} - $0)) "/continuum: node .* is dead/ && substr(\$0, 2) + 0 >= from { f = 1 }
+			dmesg | awk -v from=$((${up%.*} - $0)) "
+				/continuum: node .* is dead/ && substr(\$0, 2) + 0 >= from { f = 1 }
 				END { exit !f }"' "$1" || return 0
 	done
 	return 1
 }
 
-# Of a program that hangs: it waits for an answer of the lab's file system, uninterruptibly, as 6.12 does in
-# netfs_unbuffered_write_iter_locked(). where_it_hangs shows that, and the test is made again, too.
-waits_for_9p='netfs_|p9_client_rpc'
+# diagnose_stall STATUS SECONDS: add a note if there are signs that the lab caused a failure.
+# The note does not change the result. Call after look and before log_clean.
+diagnose_stall() {
+	if cpu_stalled && ! stalled_in_module; then
+		note "a CPU of a node stalled outside the module: the host may be overloaded"
+	fi
+	[ "$1" != 0 ] && [ "$1" != 4 ] || return 0
+	if [ ! -e "$work/disturbed" ] && declared_dead "$2"; then
+		note "a node was declared dead although it was not cut off: the host may be overloaded"
+	fi
+	# where_it_hangs shows this. Linux 6.12 can hang in netfs_unbuffered_write_iter_locked().
+	if grep -qE 'netfs_|p9_client_rpc' "$work/log"; then
+		note "a task was waiting for the lab's 9P file system"
+	fi
+}
 
-# attempt COMMAND...: sets status, and stalls
-attempt() {
-	local at=$SECONDS excused=true
+# try NAME COMMAND...: run one test and report it. The test also fails if a node goes down, if a
+# kernel logs a warning, or if a process is left running.
+try() {
+	local name=$1 begin=$SECONDS status=0
+	shift
 
-	status=0 stalls=false
+	count=$((ktap_count + 1))
 	rm -f "$work/disturbed"
 	("$@") >"$work/log" 2>&1 </dev/null || status=$?
 	look
-	! stood_still || { ours && excused=false; } || stalls=true
-	[ $status = 0 ] || [ -e "$work/disturbed" ] || ! held_for_dead $((SECONDS - at)) || stalls=true
-	! grep -qE "$waits_for_9p" "$work/log" || stalls=true
-	nodes_up >>"$work/log" 2>&1 || status=1 excused=false
+	diagnose_stall $status $((SECONDS - begin))
+	nodes_up >>"$work/log" 2>&1 || status=1
 	log_clean >>"$work/log" || status=1
 	[ $status != 0 ] || left_running >>"$work/log" 2>&1 || status=1
-	# nothing of these comes from a computer that is slow
-	! grep -qE 'KASAN|UBSAN|Oops|general protection|refcount_t|list_.* corruption' "$work/log" || excused=false
-	$excused || stalls=false
-}
 
-# try NAME COMMAND...
-try() {
-	local name=$1 begin=$SECONDS status stalls number
-	shift
-
-	count=$((count + 1))
-	attempt "$@"
-	if $stalls && [ $status != 0 ]; then	# what a kernel does by itself it does again
-		sed 's/^/# first: /' "$work/log"
-		sweep
-		number=$count count=$count.again
-		attempt "$@"
-		count=$number
-		note "a node, or its file system, had stood still: made again"
-	fi
-	case $status in
-	0) echo "ok $count $name" ;;
-	4) skipped=$((skipped + 1)); echo "ok $count $name # SKIP $(tail -n 1 "$work/log")" ;;
-	*)
-		failed=$((failed + 1))
-		sed 's/^/# /' "$work/log"
-		echo "not ok $count $name"
-		sweep
-		;;
-	esac
-	[ ! -s "$work/notes" ] || sed 's/^/# /' "$work/notes"
+	ktap_note <"$work/notes"
 	: >"$work/notes"
-	((SECONDS - begin < 30)) || echo "# $name took $((SECONDS - begin)) s"
-	[ -z "${TIMES:-}" ] || printf '%s\t%s\t%s\n' "$((SECONDS - begin))" "$KERNEL" "$name" >>"$TIMES"
+	ktap_result $status "$name" "$work/log"
+	[ $status = 0 ] || [ $status = 4 ] || sweep
+	[ -z "${TIMES:-}" ] ||
+		printf '%s\t%s\t%s\n' "$((SECONDS - begin))" "${KERNEL:-}" "$name" >>"$TIMES"
+	return $status
 }
 
 # note WORDS...: shown with the test's result, whatever that is.
 note() { echo "$*" >>"$work/notes"; }
 : >"$work/notes"
 
-# Of $tests those stay that PART=FROM-TO names, in per cent.
-take_part() {
-	local part=${PART:-0-100}
-	local from=$((${#tests[@]} * ${part%-*} / 100)) to=$((${#tests[@]} * ${part#*-} / 100))
+# ---- the table of tests ----
 
-	tests=("${tests[@]:from:to - from}")
+tests=()		# the selected tests, each as quoted words: NAME COMMAND...
+closing=()		# tests that end every run, in the same form
+shard_load=()		# the weight that each shard has been given so far
+tag='' shard=1 shards=1 list=false area=''
+
+usage() { sed -n '4,/^$/s/^# \{0,1\}//p' "$0" >&2; exit 2; }
+
+# parse_options [-t TAG] [-s I/N] [-l] KERNEL [PATTERN]
+parse_options() {
+	local option OPTIND=1
+
+	while getopts t:s:l option; do
+		case $option in
+		t) tag=$OPTARG ;;
+		s) [[ $OPTARG =~ ^([1-9][0-9]*)/([1-9][0-9]*)$ ]] || usage
+		   shard=${BASH_REMATCH[1]} shards=${BASH_REMATCH[2]} ;;
+		l) list=true ;;
+		*) usage ;;
+		esac
+	done
+	shift $((OPTIND - 1))
+	(($# == 1 || $# == 2)) && ((shard <= shards)) || usage
+	kernel=$1 pattern=${2:-${TESTS:-.}}
+
+	# A resumed run keeps its seed, so that a failed test meets the same input again.
+	[ -n "${SEED:-}" ] || [ ! -s "${PASSED:-/nonexistent}.seed" ] || SEED=$(<"$PASSED.seed")
+	SEED=${SEED:-$RANDOM}
+	[ -z "${PASSED:-}" ] || echo "$SEED" >"$PASSED.seed"
 }
 
-tries_end() {
-	echo "# Totals: pass:$((count - failed - skipped)) fail:$failed skip:$skipped"
-	((!failed)) || return 1
-	((skipped < count)) || return 4
+# add TAGS NAME COMMAND...: declare a test. TAGS is a comma-separated list, or "-" for none.
+# Each test goes to the shard with the least work so far; a slow test counts as five others.
+add() {
+	local tags=,$1,$area, weight=1 least=1 i
+	shift
+
+	[[ $1 =~ $pattern && ( -z $tag || $tags == *,"$tag",* ) ]] || return 0
+	[[ $tags != *,slow,* ]] || weight=5
+	for ((i = 2; i <= shards; i++)); do
+		((${shard_load[i]:-0} >= ${shard_load[least]:-0})) || least=$i
+	done
+	shard_load[least]=$((${shard_load[least]:-0} + weight))
+	((least == shard)) || return 0
+	for ((i = 0; i < ${REPEAT:-1}; i++)); do tests+=("$(printf '%q ' "$@")"); done
+}
+
+# add_closing NAME COMMAND...: declare a check that runs last, whatever tests are selected.
+add_closing() { closing+=("$(printf '%q ' "$@")"); }
+
+print_name() { printf '%s\t%s\n' "$kernel" "$1"; }
+
+# try_unless_passed NAME COMMAND...
+try_unless_passed() {
+	if [ -z "${PASSED:-}" ]; then
+		try "$@"
+	elif grep -qsxF -- "$1" "$PASSED"; then
+		ktap_pass "$1 # passed earlier"
+	else
+		try "$@" && echo "$1" >>"$PASSED"
+	fi
+}
+
+# boot_cluster NODES: start the lab and report that as the first test. Exits if it fails.
+boot_cluster() {
+	if ! lab_begin "$kernel" "$1"; then
+		ktap_result 1 "cluster $kernel" "$work/up"
+		exit 1
+	fi
+	ktap_note "$(sed -n 's/^lab [^:]*: //p' "$work/up")${SEED:+, SEED=$SEED}"
+	ktap_pass "cluster $kernel"
+}
+
+# run_tests NODES [SETUP...]: list the selected tests, or boot a cluster, call SETUP and run them.
+run_tests() {
+	local entry
+
+	if $list; then
+		for entry in "${tests[@]}" "${closing[@]}"; do eval "print_name $entry"; done
+		return 0
+	fi
+	((${#tests[@]})) || ktap_skip_all "no test matches"
+	ktap_begin $((1 + ${#tests[@]} + ${#closing[@]}))
+	boot_cluster "$1"
+	"${@:2}"
+	for entry in "${tests[@]}"; do eval "try_unless_passed $entry"; done
+	for entry in "${closing[@]}"; do eval "try $entry"; done
+	ktap_end
 }
 
 # fails COMMAND...: it has to fail, and not by a timeout or a signal.

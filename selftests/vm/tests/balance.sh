@@ -378,16 +378,17 @@ crowded_out() {
 }
 
 balance_tests() {
-	$brief || add "settings of the valve" test_settings
-	add "ticks from ftrace and from timers" test_ticks
-	add "ticks without ftrace" test_tick_fallback
-	$brief || add "balance: work spreads out" test_spread
-	$brief || add "balance: pinned" test_pin
-	$brief || add "balance: memory pressure" test_memory_pressure
-	$brief || add "drain" test_drain
-	$brief || add "drain of one that nobody takes" test_drain_refused
-	$brief || add "drain of one that opens file after file" restless drained
-	$brief || add "balance: one that opens file after file" restless valve_open crowded_out
-	$brief || add "drain at the daemon's end" test_stop_drains
-	$brief || add "module reloaded under load" test_reload_under_load
+	add -                "settings of the valve" test_settings
+	add gate,smoke,debug "ticks from ftrace and from timers" test_ticks
+	add debug            "ticks without ftrace" test_tick_fallback
+	add slow             "balance: work spreads out" test_spread
+	add -                "balance: pinned" test_pin
+	add slow             "balance: memory pressure" test_memory_pressure
+	add slow             "drain" test_drain
+	add -                "drain of one that nobody takes" test_drain_refused
+	add gate             "drain of one that opens file after file" restless drained
+	add gate             "balance: one that opens file after file" \
+		restless valve_open crowded_out
+	add -                "drain at the daemon's end" test_stop_drains
+	add slow             "module reloaded under load" test_reload_under_load
 }

@@ -317,17 +317,17 @@ test_blocks_corrupt() {
 blocks_tests() {
 	local i
 
-	add "blocks put and got" test_blocks
-	$brief || add "blocks in batches" test_blocks_batch
-	$brief || add "blocks and bad input" test_blocks_bad
-	$brief || add "blocks have quotas" test_blocks_quota
-	$brief || add "blocks are listed" test_blocks_list
-	more "blocks are listed, thousands" test_blocks_list_long
-	$brief || add "blocks go with their family" test_blocks_family
-	$brief || add "blocks outlive a node" test_blocks_crash "$SEED"
-	more "blocks outlive a node, again" test_blocks_crash $((SEED + 1))
-	for ((i = 0; i < ${SEEDS:-0}; i++)); do
-		add "blocks outlive n$((1 + i % 3)), seed $((SEED + 5000 * i + i))" \
+	add gate,debug       "blocks put and got" test_blocks
+	add -                "blocks in batches" test_blocks_batch
+	add -                "blocks and bad input" test_blocks_bad
+	add -                "blocks have quotas" test_blocks_quota
+	add -                "blocks are listed" test_blocks_list
+	add slow             "blocks are listed, thousands" test_blocks_list_long
+	add -                "blocks go with their family" test_blocks_family
+	add slow             "blocks outlive a node" test_blocks_crash "$SEED"
+	add slow             "blocks outlive a node, again" test_blocks_crash $((SEED + 1))
+	for ((i = 0; i < ${SEEDS:-10}; i++)); do
+		add slow "blocks outlive n$((1 + i % 3)), seed $((SEED + 5000 * i + i))" \
 			test_blocks_crash $((SEED + 5000 * i + i)) n$((1 + i % 3))
 	done
 }

@@ -406,33 +406,41 @@ test_checkpoint_too_large() {
 }
 
 checkpoint_tests() {
-	local p
-
-	for p in "${moved[@]}"; do
-		some "$p" threads threads signals timers files pipes memory && add "restored: $p" test_restored "$p"
-	done
-	more "restored: counter.static" test_restored counter.static
-	add "restored: a tree" test_restored tree zombies,groups,daemons,stopped,orphan=1,threads,many=6
-	more "restored: a tree that shares" test_restored shares pipes,sockets,events,offset,memory,proc
-	$brief || add "restored: seccomp filters" test_restored_filters
-	more "restored: terminals" test_restored shares terminals
-	$brief || add "restored, and moved" test_restored_moves
-	$brief || add "restored beside the first" test_restored_beside
-	add "restored on another node" test_restored_elsewhere
-	$brief || add "checkpoint of a guest" test_checkpoint_of_guest
-	more "restored with other pipes" test_restored_pipes
-	$brief || add "restored with its terminal" test_restored_terminal
-	$brief || add "restored from blocks" test_restored_from_blocks
-	more "restore from blocks that are not there" test_blocks_missing
-	more "checkpoint in blocks that stops half way" test_blocks_half 1
-	more "restored with its log" test_restored_log
-	$brief || add "checkpoint refuses" test_checkpoint_refuses
-	$brief || add "checkpoint: the disk is full" test_checkpoint_disk_full
-	$brief || add "checkpoint on a user's file system" test_checkpoint_on_users
-	more "checkpoint that is too large" test_checkpoint_too_large
-	$brief || add "restore refuses a spoilt image" test_image_spoilt
-	add "restore refuses a hostile image" test_image_hostile
-	$brief || add "restore refuses another user's" test_restored_user
-	more "restore refuses another program" test_restored_other_program
-	$brief || add "image shows it" test_image_shown
+	add -                "restored: counter" test_restored counter
+	add -                "restored: fp" test_restored fp
+	add gate,debug       "restored: threads" test_restored threads
+	add -                "restored: signals" test_restored signals
+	add -                "restored: timers" test_restored timers
+	add -                "restored: calls" test_restored calls
+	add -                "restored: files" test_restored files
+	add -                "restored: pipes" test_restored pipes
+	add -                "restored: sparse" test_restored sparse
+	add -                "restored: memory" test_restored memory
+	add -                "restored: state" test_restored state
+	add -                "restored: counter.static" test_restored counter.static
+	add debug            "restored: a tree" \
+		test_restored tree zombies,groups,daemons,stopped,orphan=1,threads,many=6
+	add -                "restored: a tree that shares" \
+		test_restored shares pipes,sockets,events,offset,memory,proc
+	add -                "restored: seccomp filters" test_restored_filters
+	add -                "restored: terminals" test_restored shares terminals
+	add -                "restored, and moved" test_restored_moves
+	add -                "restored beside the first" test_restored_beside
+	add debug            "restored on another node" test_restored_elsewhere
+	add -                "checkpoint of a guest" test_checkpoint_of_guest
+	add -                "restored with other pipes" test_restored_pipes
+	add -                "restored with its terminal" test_restored_terminal
+	add -                "restored from blocks" test_restored_from_blocks
+	add -                "restore from blocks that are not there" test_blocks_missing
+	add -                "checkpoint in blocks that stops half way" test_blocks_half 1
+	add -                "restored with its log" test_restored_log
+	add -                "checkpoint refuses" test_checkpoint_refuses
+	add -                "checkpoint: the disk is full" test_checkpoint_disk_full
+	add -                "checkpoint on a user's file system" test_checkpoint_on_users
+	add -                "checkpoint that is too large" test_checkpoint_too_large
+	add -                "restore refuses a spoilt image" test_image_spoilt
+	add gate,debug       "restore refuses a hostile image" test_image_hostile
+	add -                "restore refuses another user's" test_restored_user
+	add -                "restore refuses another program" test_restored_other_program
+	add -                "image shows it" test_image_shown
 }

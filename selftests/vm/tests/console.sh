@@ -624,25 +624,25 @@ test_manners() {
 }
 
 console_tests() {
-	$brief || add "a node goes, and comes again" test_node
-	$brief || add "tools of another version" test_other_version
-	$brief || add "a process's ttl and lease are set" test_set_process
-	$brief || add "every command's manners" test_manners
-	$brief || add "explain" test_explain
-	$brief || add "check" test_check
-	$brief || add "events" test_events
-	$brief || add "events are JSON" test_events_json
-	$brief || add "events for a slow reader" test_events_missed
-	more "events since" test_events_since
-	more "events end" test_events_ends
-	$brief || add "events end with the module" test_events_unloaded
-	$brief || add "metrics" test_metrics
-	$brief || add "report" test_report
-	$brief || add "ps --tree" test_ps_tree
-	more "ps --tree of one that moves" test_tree_moved
-	$brief || add "a process with a hostile name" test_hostile_name
-	$brief || add "JSON schemas" test_schemas
-	add "trace agrees with migrate" test_trace
-	$brief || add "trace" test_trace_text
-	$brief || add "top" test_top
+	add slow             "a node goes, and comes again" test_node
+	add slow             "tools of another version" test_other_version
+	add -                "a process's ttl and lease are set" test_set_process
+	add slow             "every command's manners" test_manners
+	add -                "explain" test_explain
+	add -                "check" test_check
+	add gate             "events" test_events
+	add -                "events are JSON" test_events_json
+	add -                "events for a slow reader" test_events_missed
+	add -                "events since" test_events_since
+	add -                "events end" test_events_ends
+	add -                "events end with the module" test_events_unloaded
+	add -                "metrics" test_metrics
+	add -                "report" test_report
+	add -                "ps --tree" test_ps_tree
+	add -                "ps --tree of one that moves" test_tree_moved
+	add -                "a process with a hostile name" test_hostile_name
+	add slow             "JSON schemas" test_schemas
+	add debug            "trace agrees with migrate" test_trace
+	add -                "trace" test_trace_text
+	add -                "top" test_top
 }

@@ -42,10 +42,10 @@ test_healing() {
 }
 
 examples_tests() {
-	add "ping-pong" test_pingpong pingpong
-	more "ping-pong in C" test_pingpong pingpong-c
-	$brief || add "census" test_census census
-	more "census in C" test_census census-c
-	$brief || add "a counter heals" test_healing healing
-	more "a counter heals in C" test_healing healing-c
+	add debug            "ping-pong" test_pingpong pingpong
+	add -                "ping-pong in C" test_pingpong pingpong-c
+	add -                "census" test_census census
+	add -                "census in C" test_census census-c
+	add slow             "a counter heals" test_healing healing
+	add slow             "a counter heals in C" test_healing healing-c
 }

@@ -296,3 +296,78 @@ test_lesser_cpu() {
 	lab crash n2
 	lab boot n2 && alive_again n2 && return $status
 }
+
+# ---- the network and the destination ----
+
+test_no_such_node() {
+	start counter || return
+	fails as n1 "$ctl" migrate "$GPID" n99 || return
+	fails as n1 "$ctl" migrate n1.999999 n2 || return
+	stop
+}
+
+test_cut_off() {
+	local last=${NODES[-1]}
+
+	start counter || return
+	lab net "$last" cut
+	fails as n1 "$ctl" migrate "$GPID" "$last"
+	local status=$?
+	lab net "$last" heal
+	[ $status = 0 ] || return
+	[ "$(host) $(state)" = "n1 running" ] || { echo "it is $(host) $(state)"; return 1; }
+	alive_again "$last" && move "$last" && move n1 && stop
+}
+
+# The destination loses its power in the middle: the process runs on, here.
+test_destination_crashes() {
+	local last=${NODES[-1]}
+
+	start ballast 12 && slowly "$last" crash_in_landing "$last"
+	local status=$?
+	lab boot "$last" >/dev/null 2>&1 || { echo "$last does not boot again"; return 1; }
+	[ $status = 0 ] && still_here "$last" && alive_again "$last" && stop
+}
+
+crash_in_landing() {
+	local mover i
+
+	as n1 "$ctl" migrate "$GPID" "$1" >"$work/said" 2>&1 &
+	mover=$!
+	in_landing "$1" : || { echo "it did not come to a landing"; lab crash "$1"; return 1; }
+	lab crash "$1"
+	! wait $mover || { echo "it moved: $(cat "$work/said")"; return 1; }
+	for ((i = 0; i < 40 * SLOW; i++)); do
+		[ "$(state)" = moving ] || return 0
+		sleep 1
+	done
+	echo "it is moving still"
+	return 1
+}
+
+# Loss and delay do not matter to what arrives.
+test_bad_network() {
+	lab net n2 loss 5% && lab net n2 delay 5ms || return
+	start threads && move n2 && move n1 && move n2
+	local status=$?
+	lab net n2 heal
+	[ $status = 0 ] || return $status
+	stop
+}
+
+failures_tests() {
+	add -                "no such node" test_no_such_node
+	add debug            "node cut off" test_cut_off
+	add -                "bad network" test_bad_network
+	add gate,debug       "restorer dies" test_restorer_dies
+	add -                "keeper dies in a landing" test_keeper_dies
+	add -                "zygote dies" test_zygote_dies
+	add -                "zygote stops" test_zygote_stops
+	add slow             "restorer stops" test_restorer_stops
+	add slow             "cut off in the image" test_cut_in_image
+	add -                "home is full" test_home_is_full
+	add -                "no room for numbers" test_state_is_full
+	add -                "continuumd dies at home" test_daemon_dies_at_home
+	add -                "continuumd dies elsewhere" test_daemon_dies_elsewhere
+	add gate,debug,slow  "destination crashes" test_destination_crashes
+}

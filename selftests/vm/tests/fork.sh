@@ -233,21 +233,21 @@ test_fork_many() {
 }
 
 fork_tests() {
-	add "fork onto nodes" test_fork_each
-	add "fork with threads" test_fork_threads
-	add "children fork" test_fork_nest
-	$brief || add "fork and bad input" test_fork_errors
-	$brief || add "fork refuses what cannot be shared" test_fork_refuses
-	more "fork outside of the cluster" test_fork_alone
-	$brief || add "children print at home" test_fork_prints
-	add "fork away from home" test_fork_away
-	$brief || add "fork bomb in the cluster" test_fork_budget
-	$brief || add "fork bomb, here and there" test_fork_mixed
-	$brief || add "families end together" test_fork_family_ends
-	more "many children" test_fork_many
-	$brief || add "children are lost with their host" test_fork_host_lost
-	$brief || add "a node crashes during a fork" test_fork_host_crashes
-	$brief || add "killed while it forks" test_fork_killed
-	more "the forking node crashes" test_fork_caller_crashes
-	more "home is cut off during a fork" test_fork_home_cut
+	add gate,smoke,debug "fork onto nodes" test_fork_each
+	add debug            "fork with threads" test_fork_threads
+	add debug            "children fork" test_fork_nest
+	add -                "fork and bad input" test_fork_errors
+	add -                "fork refuses what cannot be shared" test_fork_refuses
+	add -                "fork outside of the cluster" test_fork_alone
+	add -                "children print at home" test_fork_prints
+	add debug            "fork away from home" test_fork_away
+	add -                "fork bomb in the cluster" test_fork_budget
+	add -                "fork bomb, here and there" test_fork_mixed
+	add -                "families end together" test_fork_family_ends
+	add slow             "many children" test_fork_many
+	add slow             "children are lost with their host" test_fork_host_lost
+	add slow             "a node crashes during a fork" test_fork_host_crashes
+	add slow             "killed while it forks" test_fork_killed
+	add slow             "the forking node crashes" test_fork_caller_crashes
+	add slow             "home is cut off during a fork" test_fork_home_cut
 }

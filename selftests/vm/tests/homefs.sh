@@ -17,7 +17,6 @@ homefs_step() {
 test_homefs() {
 	local n dir=/var/tmp/homefs.$count names=300	# more than one answer of the server holds
 
-	! $repetition || names=20
 	on n1 sh -c 'umask 022 && mkdir -m 777 "$0" && mkdir "$0/roots" && cd "$0" && touch secret && chmod 600 secret &&
 		printf "#!/bin/sh\nread -r line <kept.\$1; echo \"\$line \$(id -u)\"\n" >tool && chmod 755 tool &&
 		touch victim.1 victim.2 victim.3 && mkdir -m 777 many.1 many.2 many.3 && touch many.1/one &&
@@ -143,8 +142,8 @@ with open("whole", "w") as f, open("part", "w+") as g, open("part", "r+") as h:
 }
 
 homefs_tests() {
-	more "home's files and locks" test_homefs_locks
-	add "home's files abroad" test_homefs
-	$brief || add "home's files and what cannot move" test_homefs_refusals
-	more "home's files when home is lost" test_homefs_lost
+	add -                "home's files and locks" test_homefs_locks
+	add gate,debug,slow  "home's files abroad" test_homefs
+	add -                "home's files and what cannot move" test_homefs_refusals
+	add slow             "home's files when home is lost" test_homefs_lost
 }

@@ -144,14 +144,14 @@ test_sqlite() {
 }
 
 locks_tests() {
-	add "restored: locks" test_locks_kept
-	add "locks on files" test_locks
-	more "locks on files, and home" test_locks_home
-	more "locks of one that is killed abroad" test_locks_killed
-	more "locks and a move that is aborted" test_locks_aborted
-	more "locks and a host that is lost" test_locks_host_lost
-	more "flock moves" test_flock
-	$brief || add "flock waits, and moves" test_flock_waits
-	$brief || add "sqlite in a transaction" test_sqlite
-	more "sqlite in a transaction, and home" test_sqlite n1
+	add debug            "restored: locks" test_locks_kept
+	add gate,debug       "locks on files" test_locks
+	add -                "locks on files, and home" test_locks_home
+	add -                "locks of one that is killed abroad" test_locks_killed
+	add -                "locks and a move that is aborted" test_locks_aborted
+	add slow             "locks and a host that is lost" test_locks_host_lost
+	add -                "flock moves" test_flock
+	add -                "flock waits, and moves" test_flock_waits
+	add -                "sqlite in a transaction" test_sqlite
+	add -                "sqlite in a transaction, and home" test_sqlite n1
 }

@@ -65,5 +65,5 @@ test_operating() {
 }
 
 operating_tests() {
-	more "the operator's guide" test_operating
+	add slow             "the operator's guide" test_operating
 }

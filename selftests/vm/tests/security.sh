@@ -42,7 +42,10 @@ test_lock_outlives_taker() {
 }
 
 security_tests() {
-	add "security: rseq does not steer the restorer" test_rseq_in_restorer
-	add "security: a lock is closed by a sibling that shares the table" test_lock_closed_by_sibling
-	add "security: a lock outlives the process that took it" test_lock_outlives_taker
+	add gate,debug       "security: rseq does not steer the restorer" \
+		test_rseq_in_restorer
+	add gate,debug       "security: a lock is closed by a sibling that shares the table" \
+		test_lock_closed_by_sibling
+	add gate,debug       "security: a lock outlives the process that took it" \
+		test_lock_outlives_taker
 }

@@ -189,3 +189,9 @@ test_in_flight() {
 	done
 	stop && return $status
 }
+
+soak_tests() {
+	add soak,slow        "one thread endures moves under load" test_endures steady
+	add soak,slow        "eight threads endure moves under load" test_endures crew
+	add soak,slow        "16 MiB in flight" test_in_flight
+}

@@ -165,12 +165,12 @@ print(n, "closed")') || return
 }
 
 sockets_tests() {
-	add "sockets stay at home" test_sockets socks
-	more "sockets stay at home static" test_sockets socks.static n1
-	$brief || add "a web server" test_web_server
-	$brief || add "sockets made on the way" test_new_sockets
-	$brief || add "sockets and threads" test_idioms
-	$brief || add "looked at while it closes files" test_looked_at
-	$brief || add "sockets and a network that fails" test_sockets_cut
-	more "sockets of who is killed" test_sockets_killed
+	add gate,smoke,debug "sockets stay at home" test_sockets socks
+	add -                "sockets stay at home static" test_sockets socks.static n1
+	add -                "a web server" test_web_server
+	add -                "sockets made on the way" test_new_sockets
+	add -                "sockets and threads" test_idioms
+	add -                "looked at while it closes files" test_looked_at
+	add -                "sockets and a network that fails" test_sockets_cut
+	add -                "sockets of who is killed" test_sockets_killed
 }

@@ -360,44 +360,49 @@ test_tree_odd() {
 }
 
 tree_tests() {
-	local kind words
+	local kind words tags
 
-	add "tree: a shell and its children" scattered test_tree_sh
-	$brief || add "tree: bash with pipelines and jobs" test_tree_bash
-	add "tree: a named pipe that only it has" test_lone_pipe
-	add "tree: make -j4" test_tree_make
-	more "tree: pipes and files at home" test_tree_home
-	more "tree: programs of all kinds" scattered test_tree_crowd state fp signals pipes
-	more "tree: more programs of all kinds" test_tree_crowd threads files memory counter
-	add "tree: zombies" test_tree zombies
-	add "tree: groups and sessions" test_tree groups
-	add "tree: daemons" test_tree daemons
-	add "tree: stopped, orphans, exec and fork later" test_tree stopped,orphan=1,later,reaper
-	add "tree: the old copy ends unheard" test_tree_heirs
-	add "tree: forks all the time" test_tree churn
-	more "tree: explained while it forks" test_tree_explained
-	add "tree: pipes and sockets" test_shares pipes,sockets,events
-	add "tree: descriptors in flight" travels rights queued,nested,relay
-	add "tree: one table of descriptors, one directory" travels tables family,stopped,lock
-	add "tree: an offset, memory, files of /proc" test_shares offset,memory,proc
-	add "tree: memory and semaphores of System V" test_sysv
-	add "tree: memory and semaphores with names" test_shm_names
-	add "tree: terminals" test_shares terminals
-	$brief || add "tree: threads and timers" test_tree threads
-	$brief || add "tree: no timer comes early" test_tree punctual=2
-	more "tree: forty processes" test_tree many=40
-	more "tree: moved often" test_tree_often
-	add "tree: jobs on a terminal" test_tree_jobs
-	more "tree: jobs within script" test_tree_jobs script
-	more "tree: panes of tmux" test_tree_jobs tmux
-	more "tree: leaves children" test_tree_leaves
-	more "tree: killed" test_tree_killed
-	more "tree: destination crashes" test_tree_destination_crashes
-	more "tree: a member is killed" test_tree_member_killed
-	more "tree: the copy of a member dies" test_tree_copy_dies
-	$brief || add "tree: killed in a landing" test_tree_killed_in_landing
+	add debug            "tree: a shell and its children" scattered test_tree_sh
+	add -                "tree: bash with pipelines and jobs" test_tree_bash
+	add debug            "tree: a named pipe that only it has" test_lone_pipe
+	add debug            "tree: make -j4" test_tree_make
+	add -                "tree: pipes and files at home" test_tree_home
+	add -                "tree: programs of all kinds" \
+		scattered test_tree_crowd state fp signals pipes
+	add -                "tree: more programs of all kinds" \
+		test_tree_crowd threads files memory counter
+	add debug            "tree: zombies" test_tree zombies
+	add gate,debug       "tree: groups and sessions" test_tree groups
+	add debug            "tree: daemons" test_tree daemons
+	add debug            "tree: stopped, orphans, exec and fork later" \
+		test_tree stopped,orphan=1,later,reaper
+	add debug            "tree: the old copy ends unheard" test_tree_heirs
+	add debug            "tree: forks all the time" test_tree churn
+	add -                "tree: explained while it forks" test_tree_explained
+	add gate,smoke,debug "tree: pipes and sockets" test_shares pipes,sockets,events
+	add debug            "tree: descriptors in flight" travels rights queued,nested,relay
+	add debug            "tree: one table of descriptors, one directory" \
+		travels tables family,stopped,lock
+	add debug            "tree: an offset, memory, files of /proc" \
+		test_shares offset,memory,proc
+	add debug            "tree: memory and semaphores of System V" test_sysv
+	add debug            "tree: memory and semaphores with names" test_shm_names
+	add debug            "tree: terminals" test_shares terminals
+	add -                "tree: threads and timers" test_tree threads
+	add -                "tree: no timer comes early" test_tree punctual=2
+	add -                "tree: forty processes" test_tree many=40
+	add -                "tree: moved often" test_tree_often
+	add debug            "tree: jobs on a terminal" test_tree_jobs
+	add -                "tree: jobs within script" test_tree_jobs script
+	add -                "tree: panes of tmux" test_tree_jobs tmux
+	add -                "tree: leaves children" test_tree_leaves
+	add -                "tree: killed" test_tree_killed
+	add slow             "tree: destination crashes" test_tree_destination_crashes
+	add -                "tree: a member is killed" test_tree_member_killed
+	add -                "tree: the copy of a member dies" test_tree_copy_dies
+	add -                "tree: killed in a landing" test_tree_killed_in_landing
 	while read -r kind words; do
-		! $brief || [ "$kind" = session ] || continue
-		add "tree: refused $kind" test_tree_odd "$kind" "$words"
+		[ "$kind" = session ] && tags=debug || tags=-
+		add $tags "tree: refused $kind" test_tree_odd "$kind" "$words"
 	done < <("$bin/odd" - kinds)
 }

@@ -171,12 +171,12 @@ test_wordcount_crash() {
 }
 
 wordcount_tests() {
-	add "words counted" test_wordcount
-	$brief || add "words counted with bad input" test_wordcount_bad
-	more "words of a file that changes" test_wordcount_changes
-	more "map interrupted" test_wordcount_interrupted
-	$brief || add "map" test_map
-	$brief || add "map whose workers are killed" test_map_killed
-	more "map whose worker hangs" test_map_hangs
-	$brief || add "words counted while a node dies" test_wordcount_crash
+	add gate,debug,slow  "words counted" test_wordcount
+	add -                "words counted with bad input" test_wordcount_bad
+	add -                "words of a file that changes" test_wordcount_changes
+	add -                "map interrupted" test_wordcount_interrupted
+	add -                "map" test_map
+	add -                "map whose workers are killed" test_map_killed
+	add -                "map whose worker hangs" test_map_hangs
+	add slow             "words counted while a node dies" test_wordcount_crash
 }

@@ -1,0 +1,285 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# File descriptors that stay on the home node, and named files that migrate with a process.
+
+ports() { on "$1" ss -Htn state established | awk '{ print $3, $4 }' | sort; }
+
+# renewed NODE: with a low limit of records, connections are replaced one by one.
+renewed() {
+	local n before
+
+	before=$(ports "$1")
+	for n in "${NODES[@]}"; do on "$n" sh -c 'echo 150 >/sys/module/continuum/parameters/tls_records'; done
+	sleep 4
+	for n in "${NODES[@]}"; do on "$n" sh -c 'echo 16777216 >/sys/module/continuum/parameters/tls_records'; done
+	[ "$before" != "$(ports "$1")" ] || { echo "the same connections on $1: $before"; return 1; }
+}
+
+# tail -f hears of what is written at home, wherever it is: what it watches is there, and inotify with it.
+test_watches() {
+	local n dir=/dev/shm/watched.$count out=$SHARED/watched.$count
+
+	on n1 sh -c 'mkdir "$0" && echo first >"$0/log" && chmod -R a+rX "$0"' "$dir" || return
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec tail -n +1 -f "$0/log" >"$1" 2>&1' "$dir" "$out") || return
+	says "$out" first && on n1 sh -c 'ls -l "/proc/$0/fd" | grep -q inotify' "$(field pid)" ||
+		{ echo "tail does not watch"; return 1; }
+	for n in n2 "${NODES[-1]}" n1; do
+		on n1 sh -c 'echo "before $0" >>"$1/log"' "$n" "$dir" && move "$n" && says "$out" "before $n" &&
+			on n1 sh -c 'echo "after $0" >>"$1/log"' "$n" "$dir" && says "$out" "after $n" || return
+	done
+	as n1 "$ctl" kill "$GPID"
+	as n1 "$ctl" wait "$GPID"
+	[ $? = 143 ]
+}
+
+# Watches that were added abroad go along, home too, and into a checkpoint.
+test_watches_anew() {
+	local dir=/dev/shm/watches.$count n
+
+	for n in n2 n1; do
+		as "$n" sh -c 'mkdir -p "$0/sub dir" && { [ "$1" = n1 ] || : >"$0/file"; }' "$dir" "$n" || return
+	done
+	start watches "$dir" && move n2 && touch "$(here "$STOP.more")" && says "$OUT" '^more' || return
+	fails as n1 "$ctl" migrate "$GPID" n1 2>"$work/said" && grep "watch of $dir/file" "$work/said" ||
+		{ cat "$work/said"; return 1; }
+	as n1 touch "$dir/file" && move n1 && keep && put_down && bring_back n1 && stop
+}
+
+# only_left NODE STEM.SUFFIX: that file was in a landing's way, which has left no other STEM.*; it is removed
+only_left() {
+	as "$1" sh -c 'rm "$0" && for i in $(seq 50); do ls "${0%%.*}".* >/dev/null 2>&1 || exit 0; sleep 0.1; done
+		echo left behind: "${0%%.*}".*; exit 1' "$2"
+}
+
+# Unix sockets that are bound abroad take their names along, but not from somebody who has one; a checkpoint
+# finds those of the process that was killed.
+test_bound() {
+	local name
+
+	start bound later && move n2 && touch "$(here "$STOP.more")" && says "$OUT" '^more' || return
+	name=$(on n2 sh -c 'ls -v /tmp/bound.*' | tail -n 1)
+	as n1 touch "$name" && fails as n1 "$ctl" migrate "$GPID" n1 2>"$work/said" &&
+		grep "unix socket $name: Address already in use" "$work/said" || { cat "$work/said"; return 1; }
+	only_left n1 "$name" || return
+	[ "${NODES[-1]}" = n2 ] || { move "${NODES[-1]}" && move n2; } || return
+	move n1 && keep && put_down || return
+	as n2 touch "$name" && refused n2 'Address already in use' "$IMAGE" && only_left n2 "$name" || return
+	bring_back n1 && stop
+}
+
+# What it has bound at home stays there, as explain says, unless it is the program's own.
+test_own_sockets() {
+	local run_options=()
+
+	start bound && as n1 "$ctl" explain "$GPID" n2 | grep '^home: .*--own-sockets' && stop || return
+	run_options=(--own-sockets)
+	start bound && move n2 && stop && fails as n1 "$ctl" run --own-sockets --home-fs true
+}
+
+# An eventfd of two programs, of which one moves.
+test_eventfd_shared() {
+	as n1 env GO="$SHARED/eventfd.$count" python3 -c 'import itertools, os, subprocess, sys, time
+there, back = os.eventfd(0), os.eventfd(0)
+p = subprocess.Popen([sys.argv[1], "run", "python3", "-c", "import os, sys\nt, b = map(int, sys.argv[1:])\nopen(os.environ[\"GO\"], \"w\").close()\ni, n = 0, 7\nwhile n == 7:\n    i, n = i + 1, os.eventfd_read(t)\n    os.eventfd_write(b, n + i)", str(there), str(back)], pass_fds=(there, back))
+for i in itertools.count(1):
+    time.sleep(.02)
+    n = 8 if i > 198 and os.path.exists(os.environ["GO"] + ".end") else 7
+    os.eventfd_write(there, n)
+    got = os.eventfd_read(back)
+    assert got == n + i, (i, got)
+    if n == 8: break
+sys.exit(p.wait())' "$ctl" >"$work/said" 2>&1 &
+	local i program=$!
+
+	appears "$SHARED/eventfd.$count" || { cat "$work/said"; return 1; }
+	GPID=$(ctl n1 ps | awk '$NF ~ /^python3/ { print $1 }')
+	local status=0
+	for i in n2 "${NODES[-1]}"; do move "$i" || { status=1; break; }; done
+	touch "$(here "$SHARED/eventfd.$count.end")"
+	wait $program && [ $status = 0 ] || { cat "$work/said"; return 1; }
+}
+
+# Memory that somebody outside has, too, is named, and the program runs on.
+test_memory_shared() {
+	local said
+
+	as n1 env GO="$SHARED/memory.$count" python3 -c 'import mmap, os, subprocess, sys
+fd = os.memfd_create("ours", 0)
+os.ftruncate(fd, 4096)
+m = mmap.mmap(fd, 4096)
+p = subprocess.Popen([sys.argv[1], "run", "python3", "-c", "import mmap, os, sys, time\nm = mmap.mmap(int(sys.argv[1]), 4096)\nopen(os.environ[\"GO\"], \"w\").close()\nwhile m[0] != 7: time.sleep(.1)", str(fd)], pass_fds=(fd,))
+while not os.path.exists(os.environ["GO"] + ".end"): pass
+m[0] = 7
+sys.exit(p.wait())' "$ctl" >"$work/said" 2>&1 &
+	local program=$!
+
+	appears "$SHARED/memory.$count" || { cat "$work/said"; return 1; }
+	GPID=$(ctl n1 ps | awk '$NF ~ /^python3/ { print $1 }')
+	said=$(as n1 "$ctl" explain "$GPID" n2; as n1 "$ctl" migrate "$GPID" n2 2>&1) && { echo "it moved: $said"; return 1; }
+	touch "$(here "$SHARED/memory.$count.end")"
+	wait $program || { cat "$work/said"; return 1; }
+	[ "$(grep -c 'another process' <<<"$said")" -ge 2 ] || { echo "$said"; return 1; }
+}
+
+# Whoever waits for it on a terminal is killed: the program abroad is told as by a terminal, and what it
+# had at home is gone.
+test_deputy_dies() {
+	local dir=/tmp/deputy.$count out=$SHARED/deputy.$count
+
+	on n1 sh -c 'mkdir -m 777 "$0"; date >"$0/file"; chmod 666 "$0/file"' "$dir" || return
+	as n1 env SHELL=/bin/sh script -qc "$ctl run python3 -c 'import os, signal, sys, time
+f = open(\"$dir/file\", \"r+b\", 0)
+heard = []
+signal.signal(signal.SIGHUP, lambda *a: heard.append(1))
+open(\"$out.up\", \"w\").close()
+while not heard: time.sleep(.1)
+try: f.write(b\"x\"); said = \"written\"
+except OSError as e: said = e.strerror
+print(said, file=open(\"$out\", \"w\"))'" /dev/null >/dev/null 2>&1 &
+	appears "$out.up" || return
+	GPID=$(ctl n1 ps | awk '$NF ~ /^python3/ { print $1 }')
+	move n2 && on n1 sh -c 'kill -9 $(pgrep -f "^$0 run python3")' "$ctl" || return
+	says "$out" 'Input/output error'
+}
+
+# Temporary files that were made at home stay there; those that were made abroad go along, and into a checkpoint.
+test_temporary() {
+	start temps && move n2 && touch "$(here "$STOP.more")" && says "$OUT" '^more' && move "${NODES[-1]}" &&
+		sleep 0.5 && move n2 && sleep 0.5 && move n1 && sleep 0.5 && stop
+}
+
+test_temporary_kept() {
+	start temps && touch "$(here "$STOP.more")" && says "$OUT" '^more' && sleep 0.5 && as n1 "$ctl" suspend "$GPID" &&
+		keep && put_down && bring_back n1 && sleep 0.5 && stop
+}
+
+# A named pipe goes along by which a program talks to those that it starts, as make does: nothing of it
+# stays on the nodes that it has left.
+test_named_pipe() {
+	local n name
+
+	start tokens && move n2 && touch "$(here "$STOP.more")" && says "$OUT" '^more' || return
+	name=$(on n2 sh -c 'ls /tmp/tokens.*.1')
+	as n1 touch "$name" && fails as n1 "$ctl" migrate "$GPID" n1 && only_left n1 "$name" || return
+	for n in "${NODES[-1]}" n2 n1 n2; do
+		[ "$(host)" = "$n" ] || move "$n" || return
+		sleep 0.5
+		[ "$(on "$n" sh -c 'ls /tmp/tokens.* | wc -l')" = 2 ] || { on "$n" ls -l /tmp; return 1; }
+		[ "$n" = n1 ] || ! on n1 sh -c 'ls /tmp/tokens.*' 2>/dev/null || { echo "left behind"; return 1; }
+	done
+	stop && ! on n2 sh -c 'ls /tmp/tokens.*' 2>/dev/null
+}
+
+# A directory that is another one on each node: where reading stands means nothing there, but at its ends.
+test_directories() {
+	local n status=0
+
+	on n1 sh -c 'cd /tmp && touch read.1 read.2 read.3' && on n2 sh -c 'cd /tmp && touch $(seq -f "read.%g" 100)' &&
+		start dirs || return
+	as n1 "$ctl" migrate "$GPID" n2 >"$work/said" 2>&1 && { echo "it moved, with a part read"; return 1; }
+	grep -q 'read in part' "$work/said" || { cat "$work/said"; return 1; }
+	touch "$(here "$STOP.more")" && says "$OUT" '^more' && move n2 && stop || status=1
+	for n in n1 n2; do on "$n" sh -c 'rm -f /tmp/read.*'; done
+	return $status
+}
+
+# Shared memory in files of home's own disk: what is changed abroad comes there, soon, with a move,
+# and when the process ends.
+test_home_memory() {
+	local file=/tmp/mapped.$count first now last n
+
+	first_number() { on n1 od -An -tu8 -N8 "$1" | tr -d ' '; }
+	start mapped "$file" && move n2 || return
+	on n1 "$ctl" explain "$GPID" | grep -q "^home: .*memory in" || { on n1 "$ctl" explain "$GPID"; return 1; }
+	first=$(first_number "$file.closed")
+	for ((n = 0; n < 20 * SLOW; n++)); do
+		now=$(first_number "$file.closed")
+		[ "$now" = "$first" ] || break
+		sleep 0.5
+	done
+	[ "$now" -gt "$first" ] || { echo "$first, and $now later: nothing comes home"; return 1; }
+	move "${NODES[-1]}" && move n1 && move n2 && stop || return
+	last=$(sed -n 's/^last //p' "$(here "$OUT")")
+	now="$(first_number "$file") $(first_number "$file.closed")"
+	[ "$now" = "$last $last" ] || { echo "it ended with $last, home has $now"; return 1; }
+	on n1 rm -f "$file" "$file.closed"
+}
+test_home_renewed() { renew=true; test_home home; }
+renew=false
+
+test_home() {
+	local dir=/tmp/home.$count stop=$SHARED/home.$count.stop gpid= i
+
+	on n1 mkdir -m 777 "$dir" || return
+	# cwd and STOP are paths, which are looked up on the host: shared ones
+	as n1 sh -c 'cd / && seq 0 1000000 | "$2" run -- "$0" "$3" "$1/file" 2>"$1/err" |
+		cat >"$1/copy"; cat "$1/err"' "$bin/$1" "$dir" "$ctl" "$stop" >"$work/home" 2>&1 &
+	for ((i = 0; i < 100 * SLOW; i++)); do
+		gpid=$(ctl n1 ps | awk '$NF ~ /^home/ { print $1 }')
+		[ -z "$gpid" ] || break
+		sleep 0.2
+	done
+	GPID=$gpid
+	says "$dir/err" '^ready|FAIL' || { wait; return 1; }
+	for i in "${NODES[@]:1}" n1 n2; do
+		move "$i" || { on n1 touch "$stop"; wait; cat "$work/home"; return 1; }
+		sleep 0.5
+		! $renew || [ "$i" = n1 ] || renewed "$i" || { on n1 touch "$stop"; wait; return 1; }
+	done
+	on n1 touch "$stop"
+	wait
+	grep -q '^PASS' "$work/home" || { cat "$work/home"; return 1; }
+	# the copy is 0, 1, 2, ...: as many lines as it says it has written
+	on n1 sh -c 'n=$(wc -l <"$0/copy"); seq 0 $((n - 1)) | cmp - "$0/copy" &&
+		[ "$n" = "$(sed -n "s/^PASS \([0-9]*\).*/\1/p" "$0/err")" ]' "$dir"
+}
+
+# Somebody at home answers each time after another while, and is heard at once.
+test_talk() {
+	local talk=$SHARED/talk.$count status talker
+
+	as n1 python3 -c 'import os, random, subprocess, sys, time
+p = subprocess.Popen([sys.argv[1], "run", "--", "python3", "-c", sys.argv[2], sys.argv[3]],
+                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+while os.read(p.stdout.fileno(), 1):
+    time.sleep(random.uniform(0, .006))
+    os.write(p.stdin.fileno(), b"y")
+sys.exit(p.wait())' "$ctl" 'import os, select, sys
+p = select.poll()
+p.register(0, select.POLLIN)
+n = late = 0
+while not os.path.exists(sys.argv[1]):
+    os.write(1, b"x")
+    late += not p.poll(5000)
+    os.read(0, 1)
+    n += 1
+    if n == 10: print("ready", file=open(sys.argv[1] + ".out", "w"))
+print(n, "answers,", late, "not heard of", file=open(sys.argv[1] + ".out", "w"))
+sys.exit(late > 0)' "$talk" &
+	talker=$!
+	says "$talk.out" ready && GPID=$(ctl n1 ps | awk '$NF ~ /^python3/ { print $1 }') && move n2 && sleep 6
+	status=$?
+	on n1 touch "$talk"
+	wait $talker || status=1
+	note "$(cat "$(here "$talk.out")")"
+	return $status
+}
+
+files_tests() {
+	add gate,smoke,debug "home pipes and files" test_home home
+	add debug            "memory in files at home" test_home_memory
+	add debug            "temporary files" test_temporary
+	add debug            "a named pipe within the program" test_named_pipe
+	add debug            "unix sockets with names" test_bound
+	add debug            "unix sockets of its own" test_own_sockets
+	add -                "directories that are read" test_directories
+	add -                "restored: temporary files" test_temporary_kept
+	add debug            "watches of inotify are made anew" test_watches_anew
+	add -                "tail -f hears of its home" test_watches
+	add -                "an eventfd shared with somebody at home" test_eventfd_shared
+	add -                "refused memory shared with another" test_memory_shared
+	add -                "who waits for it is killed" test_deputy_dies
+	add -                "home over connections that are renewed" test_home_renewed
+	add -                "talk with somebody at home" test_talk
+	add -                "home pipes and files static" test_home home.static
+}
