@@ -22,7 +22,7 @@ CPPFLAGS := -I$(top)/uapi -I$(top)/module
 warn := -std=gnu11 -O2 -g -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers
 sanitize := -fsanitize=address,undefined -fno-sanitize-recover=all
 sources = $(core)/image.c $(core)/handoff.c $(core)/member.c
-headers := $(wildcard *.h ../unit/*.h $(core)/*.h)
+headers := $(wildcard *.h ../lib/*.h ../unit/*.h $(core)/*.h)
 
 all: $(addprefix $(out)/,$(targets)) $(out)/seeds
 

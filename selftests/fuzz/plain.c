@@ -21,6 +21,7 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
+#include "../lib/ktap.h"
 #include "fuzz.h"
 
 #define SEEDS_MAX	256
@@ -153,8 +154,9 @@ static void keep(void)
 		fwrite(input, 1, input_len, f);
 		fclose(f);
 	}
-	printf("# SEED=%llu AT=%llu repeats it; its input is in %s\nnot ok 1 %s\n",
-	       (unsigned long long)seed, (unsigned long long)at, path, target);
+	ktap_note("SEED=%llu AT=%llu repeats it; its input is in %s",
+		  (unsigned long long)seed, (unsigned long long)at, path);
+	ktap_result(1, target, 0);
 	fflush(stdout);
 }
 
@@ -226,8 +228,7 @@ int main(int argc, char **argv)
 	__sanitizer_set_death_callback(keep);
 	signal(SIGABRT, on_abort);
 	seed = rng_seed(time(NULL));
-	printf("KTAP version 1\n1..1\n");
-	fflush(stdout);
+	ktap_begin(1);
 	fuzz_begin();
 	if (only) {
 		at = strtoull(only, NULL, 0);
@@ -235,6 +236,6 @@ int main(int argc, char **argv)
 	} else {
 		run(executions, seconds);
 	}
-	printf("ok 1 %s\n", target);
+	ktap_result(1, target, 1);
 	return 0;
 }

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "../../tools/lab/switch.h"
+#include "../lib/ktap.h"
 
 #define PORTS 3
 #define FRAME 1000
@@ -304,11 +305,11 @@ int main(void)
 	loop_init();
 	switch_init(&sw, PORTS);
 	on_tick(&tick);
-	printf("KTAP version 1\n1..%u\n", n);
+	ktap_begin(n);
 	for (unsigned int i = 0; i < n; i++) {
 		bool good = tests[i].run();
 
-		printf("%s %u %s\n", good ? "ok" : "not ok", i + 1, tests[i].name);
+		ktap_result(i + 1, tests[i].name, good);
 		failed += !good;
 	}
 	return failed > 0;

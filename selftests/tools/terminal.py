@@ -6,7 +6,11 @@ To be run on a node; PROGRAM is "continuumctl run" unless given.  Each test type
 interactive bash on a terminal; one that fails is made again without PROGRAM, to see whether the
 test itself is right here.  KTAP on standard output.
 """
-import fcntl, os, pty, re, select, signal, struct, sys, tempfile, termios, time
+import fcntl, os, pathlib, pty, re, select, signal, struct, sys, tempfile, termios, time
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import ktap  # noqa: E402
 
 SLOW = float(os.environ.get("SLOW", "20"))     # seconds that an answer may take
 PROMPT = "READY$ "
@@ -330,22 +334,18 @@ def main():
     only = os.environ.get("ONLY", "").split()
     tests = [(n[5:], f) for n, f in sorted(globals().items(), key=lambda x: getattr(x[1], "__code__", main.__code__).co_firstlineno)
              if n.startswith("test_") and (not only or n[5:] in only)]
-    failed = 0
-    print("KTAP version 1\n1..%d" % len(tests))
-    for number, (name, function) in enumerate(tests, 1):
+    report = ktap.Report(len(tests))
+    for name, function in tests:
         with tempfile.TemporaryDirectory() as directory:
             error = run_test(name, function, program, directory)
         if error and program and not os.environ.get("ONLY_RUN"):
             with tempfile.TemporaryDirectory() as directory:
                 own = run_test(name, function, "", directory)
             if own:
-                print("ok %d %s # SKIP the test itself fails here: %s" % (number, name, own), flush=True)
+                report.skip(name, "the test itself fails here: " + own)
                 continue
-        failed += bool(error)
-        if error:
-            print("# " + error)
-        print("%s %d %s" % ("not ok" if error else "ok", number, name), flush=True)
-    return 1 if failed else 0
+        report.result(name, [error] if error else [])
+    return report.status()
 
 
 if __name__ == "__main__":

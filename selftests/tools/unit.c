@@ -30,16 +30,8 @@
 #include "../../tools/lib/blake2s.h"
 #include "../../tools/lib/cluster.h"
 #include "../../tools/lib/continuum.h"
+#include "../lib/ktap.h"
 #include "../unit/sample.h"
-
-static unsigned int failures;	/* in the test under way */
-
-#define expect(condition) do {							\
-	if (!(condition)) {							\
-		printf("# %s:%d: %s\n", __FILE__, __LINE__, #condition);	\
-		failures++;							\
-	}									\
-} while (0)
 
 static bool splits(const char *text, const char *node, uint32_t sequence)
 {
@@ -60,18 +52,18 @@ static bool splits_not(const char *text)
 
 static void test_gpid(void)
 {
-	expect(splits("alpha.17", "alpha", 17));
-	expect(splits("a.example.org.4294967295", "a.example.org", UINT32_MAX));
-	expect(splits("#1a2b3c4d.1", "#1a2b3c4d", 1));
-	expect(splits_not("alpha"));
-	expect(splits_not("alpha."));
-	expect(splits_not(".17"));
-	expect(splits_not("alpha.0"));
-	expect(splits_not("alpha.+1"));
-	expect(splits_not("alpha. 1"));
-	expect(splits_not("alpha.17x"));
-	expect(splits_not("alpha.4294967296"));
-	expect(splits_not("xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx.1"));
+	CHECK(splits("alpha.17", "alpha", 17));
+	CHECK(splits("a.example.org.4294967295", "a.example.org", UINT32_MAX));
+	CHECK(splits("#1a2b3c4d.1", "#1a2b3c4d", 1));
+	CHECK(splits_not("alpha"));
+	CHECK(splits_not("alpha."));
+	CHECK(splits_not(".17"));
+	CHECK(splits_not("alpha.0"));
+	CHECK(splits_not("alpha.+1"));
+	CHECK(splits_not("alpha. 1"));
+	CHECK(splits_not("alpha.17x"));
+	CHECK(splits_not("alpha.4294967296"));
+	CHECK(splits_not("xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx.1"));
 }
 
 static void test_base64(void)
@@ -82,14 +74,14 @@ static void test_base64(void)
 	for (size_t i = 0; i < sizeof(key); i++)
 		key[i] = (unsigned char)(i * 37 + 200);
 	base64_encode(key, sizeof(key), text);
-	expect(strlen(text) == 44 && text[43] == '=');
-	expect(!base64_decode(text, back, sizeof(back)) && !memcmp(key, back, sizeof(key)));
+	CHECK(strlen(text) == 44 && text[43] == '=');
+	CHECK(!base64_decode(text, back, sizeof(back)) && !memcmp(key, back, sizeof(key)));
 	text[42]++;				/* bits beyond the last byte */
-	expect(base64_decode(text, back, sizeof(back)) == -EINVAL);
+	CHECK(base64_decode(text, back, sizeof(back)) == -EINVAL);
 	base64_encode((const unsigned char *)"foob", 4, text);
-	expect(!strcmp(text, "Zm9vYg=="));
-	expect(base64_decode("Zm9v", back, 4) == -EINVAL);
-	expect(base64_decode("Zm=v", back, 3) == -EINVAL);
+	CHECK(!strcmp(text, "Zm9vYg=="));
+	CHECK(base64_decode("Zm9v", back, 4) == -EINVAL);
+	CHECK(base64_decode("Zm=v", back, 3) == -EINVAL);
 }
 
 static int read_text(const char *text, struct config *config, char *error)
@@ -110,39 +102,39 @@ static void test_config(void)
 	static struct config c;
 	char error[256];
 
-	expect(!read_text("name = n1\n# nothing\n\nseeds = 10.0.0.2, n3:99 # two\n"
-			  "port=7200\nallow_root = yes\nencrypt = off\nspare_landers = 5", &c, error));
-	expect(!strcmp(c.name, "n1") && c.port == 7200 && c.allow_root && !c.encrypt);
-	expect(c.accept && c.spare_landers == 5 && !strcmp(c.cluster, "continuum"));
-	expect(c.seed_count == 2 && !strcmp(c.seeds[0], "10.0.0.2") && !strcmp(c.seeds[1], "n3:99"));
-	expect(read_text("name = n1\n\nport = 0\n", &c, error) == -EINVAL && strstr(error, ":3: port"));
-	expect(read_text("nmae = n1\n", &c, error) == -EINVAL && strstr(error, ":1: unknown key"));
-	expect(read_text("name = a/b\n", &c, error) == -EINVAL);
-	expect(read_text("name n1\n", &c, error) == -EINVAL);
-	expect(read_text("keeper = keeper\n", &c, error) == -EINVAL);
-	expect(!read_text("t_high = 150.5\nt_low=20\nvalve = no\nwatchdog_contention = off\n"
-			  "drain_seconds = 0\n", &c, error));
-	expect(c.t_high == 150500 && c.t_low == 20000 && !c.valve && c.watchdog &&
-	       !c.watchdog_contention && !c.drain_seconds);
-	expect(read_text("t_high = 301\n", &c, error) == -EINVAL);
-	expect(read_text("t_low = -1\n", &c, error) == -EINVAL);
-	expect(read_text("t_low = 1e\n", &c, error) == -EINVAL);
-	expect(read_text("drain_seconds = 100000\n", &c, error) == -EINVAL);
-	expect(!config_read("/nonexistent/continuum.conf", &c, error, sizeof(error)));
+	CHECK(!read_text("name = n1\n# nothing\n\nseeds = 10.0.0.2, n3:99 # two\n"
+			 "port=7200\nallow_root = yes\nencrypt = off\nspare_landers = 5", &c, error));
+	CHECK(!strcmp(c.name, "n1") && c.port == 7200 && c.allow_root && !c.encrypt);
+	CHECK(c.accept && c.spare_landers == 5 && !strcmp(c.cluster, "continuum"));
+	CHECK(c.seed_count == 2 && !strcmp(c.seeds[0], "10.0.0.2") && !strcmp(c.seeds[1], "n3:99"));
+	CHECK(read_text("name = n1\n\nport = 0\n", &c, error) == -EINVAL && strstr(error, ":3: port"));
+	CHECK(read_text("nmae = n1\n", &c, error) == -EINVAL && strstr(error, ":1: unknown key"));
+	CHECK(read_text("name = a/b\n", &c, error) == -EINVAL);
+	CHECK(read_text("name n1\n", &c, error) == -EINVAL);
+	CHECK(read_text("keeper = keeper\n", &c, error) == -EINVAL);
+	CHECK(!read_text("t_high = 150.5\nt_low=20\nvalve = no\nwatchdog_contention = off\n"
+			 "drain_seconds = 0\n", &c, error));
+	CHECK(c.t_high == 150500 && c.t_low == 20000 && !c.valve && c.watchdog &&
+	      !c.watchdog_contention && !c.drain_seconds);
+	CHECK(read_text("t_high = 301\n", &c, error) == -EINVAL);
+	CHECK(read_text("t_low = -1\n", &c, error) == -EINVAL);
+	CHECK(read_text("t_low = 1e\n", &c, error) == -EINVAL);
+	CHECK(read_text("drain_seconds = 100000\n", &c, error) == -EINVAL);
+	CHECK(!config_read("/nonexistent/continuum.conf", &c, error, sizeof(error)));
 }
 
 static void test_machine(void)
 {
 	unsigned char a[16], b[16];
 
-	expect(!machine_parse("0123456789abcdef0123456789abcdef\n", a));
-	expect(!machine_parse("0123456789abcdef0123456789abcdee\n", b));
-	expect(memcmp(a, b, 16) && machine_node_id(a) != machine_node_id(b) && machine_node_id(a));
-	expect(machine_parse("0123456789abcdef0123456789abcde", a) == -EINVAL);
-	expect(machine_parse("0123456789abcdef0123456789abcdeff", a) == -EINVAL);
-	expect(machine_parse("uninitialized\n", a) == -EINVAL);
+	CHECK(!machine_parse("0123456789abcdef0123456789abcdef\n", a));
+	CHECK(!machine_parse("0123456789abcdef0123456789abcdee\n", b));
+	CHECK(memcmp(a, b, 16) && machine_node_id(a) != machine_node_id(b) && machine_node_id(a));
+	CHECK(machine_parse("0123456789abcdef0123456789abcde", a) == -EINVAL);
+	CHECK(machine_parse("0123456789abcdef0123456789abcdeff", a) == -EINVAL);
+	CHECK(machine_parse("uninitialized\n", a) == -EINVAL);
 	memset(a, 0, sizeof(a));
-	expect(machine_node_id(a) == 1);
+	CHECK(machine_node_id(a) == 1);
 }
 
 /* A good one, with two arguments and one variable. */
@@ -166,7 +158,7 @@ static struct keeper_start *make_start(size_t *length)
 	struct keeper_start *s = make_start(&length);			\
 									\
 	change;								\
-	expect(order_check(s, length) == (expected));			\
+	CHECK(order_check(s, length) == (expected));			\
 	free(s);							\
 } while (0)
 
@@ -192,13 +184,13 @@ static void test_order(void)
 
 static void test_signals(void)
 {
-	expect(signal_parse("TERM") == SIGTERM && signal_parse("sigkill") == SIGKILL);
-	expect(signal_parse("9") == 9 && signal_parse("0") == 0 && signal_parse("64") == 64);
-	expect(signal_parse("65") == -1 && signal_parse("9x") == -1 && signal_parse("") == -1);
-	expect(signal_parse("RTMIN") == SIGRTMIN && signal_parse("SIGRTMIN+3") == SIGRTMIN + 3);
-	expect(signal_parse("RTMAX-1") == SIGRTMAX - 1 && signal_parse("RTMAX+1") == -1);
-	expect(signal_parse("RTMINx") == -1 && signal_parse("NOSUCH") == -1);
-	expect(signal_parse("IOT") == SIGABRT && signal_parse("-1") == -1);
+	CHECK(signal_parse("TERM") == SIGTERM && signal_parse("sigkill") == SIGKILL);
+	CHECK(signal_parse("9") == 9 && signal_parse("0") == 0 && signal_parse("64") == 64);
+	CHECK(signal_parse("65") == -1 && signal_parse("9x") == -1 && signal_parse("") == -1);
+	CHECK(signal_parse("RTMIN") == SIGRTMIN && signal_parse("SIGRTMIN+3") == SIGRTMIN + 3);
+	CHECK(signal_parse("RTMAX-1") == SIGRTMAX - 1 && signal_parse("RTMAX+1") == -1);
+	CHECK(signal_parse("RTMINx") == -1 && signal_parse("NOSUCH") == -1);
+	CHECK(signal_parse("IOT") == SIGABRT && signal_parse("-1") == -1);
 }
 
 static bool filters(struct tty *tty, const char *from, const char *to)
@@ -213,13 +205,13 @@ static void test_filter(void)
 {
 	struct tty tty = { .own_newlines = true };
 
-	expect(filters(&tty, "a\r\nb\r\n", "a\nb\n"));
-	expect(filters(&tty, "a\r\r\n", "a\r\n"));
-	expect(filters(&tty, "a\r", "a") && filters(&tty, "\nb", "\nb"));
-	expect(filters(&tty, "a\r", "a") && filters(&tty, "b", "\rb"));
-	expect(filters(&tty, "50%\r51%", "50%\r51%"));
+	CHECK(filters(&tty, "a\r\nb\r\n", "a\nb\n"));
+	CHECK(filters(&tty, "a\r\r\n", "a\r\n"));
+	CHECK(filters(&tty, "a\r", "a") && filters(&tty, "\nb", "\nb"));
+	CHECK(filters(&tty, "a\r", "a") && filters(&tty, "b", "\rb"));
+	CHECK(filters(&tty, "50%\r51%", "50%\r51%"));
 	tty.own_newlines = false;
-	expect(filters(&tty, "a\r\n\r", "a\r\n\r"));
+	CHECK(filters(&tty, "a\r\n\r", "a\r\n\r"));
 }
 
 static bool prints(const char *text, const char *expected)
@@ -234,15 +226,15 @@ static void test_address(void)
 {
 	struct address address;
 
-	expect(prints("10.1.2.3", "10.1.2.3:7117"));
-	expect(prints("10.1.2.3:80", "10.1.2.3:80"));
-	expect(prints("::1", "[::1]:7117"));
-	expect(prints("[fe80::2]:99", "[fe80::2]:99"));
-	expect(address_parse("10.1.2.3:", &address) == -EINVAL);
-	expect(address_parse("10.1.2.3:0", &address) == -EINVAL);
-	expect(address_parse("10.1.2.3:65536", &address) == -EINVAL);
-	expect(address_parse("[::1", &address) == -EINVAL);
-	expect(address_parse("", &address) == -EINVAL);
+	CHECK(prints("10.1.2.3", "10.1.2.3:7117"));
+	CHECK(prints("10.1.2.3:80", "10.1.2.3:80"));
+	CHECK(prints("::1", "[::1]:7117"));
+	CHECK(prints("[fe80::2]:99", "[fe80::2]:99"));
+	CHECK(address_parse("10.1.2.3:", &address) == -EINVAL);
+	CHECK(address_parse("10.1.2.3:0", &address) == -EINVAL);
+	CHECK(address_parse("10.1.2.3:65536", &address) == -EINVAL);
+	CHECK(address_parse("[::1", &address) == -EINVAL);
+	CHECK(address_parse("", &address) == -EINVAL);
 }
 
 static void test_blake2s(void)
@@ -265,9 +257,9 @@ static void test_blake2s(void)
 	memcpy(key, data, sizeof(key));
 	for (unsigned int i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
 		blake2s(out, key, sizeof(key), data, known[i].length);
-		expect(!memcmp(out, known[i].keyed, 8));
+		CHECK(!memcmp(out, known[i].keyed, 8));
 		blake2s(out, NULL, 0, data, known[i].length);
-		expect(!memcmp(out, known[i].plain, 8));
+		CHECK(!memcmp(out, known[i].plain, 8));
 	}
 }
 
@@ -279,21 +271,21 @@ static void test_announcement(void)
 	unsigned char *bytes = (unsigned char *)&b;
 
 	announcement_make(&a, &config, 5, key);
-	expect(announcement_check(&a, sizeof(a), &config, key, &got));
-	expect(!announcement_check(&a, sizeof(a), &config, wrong, &got));
-	expect(!announcement_check(&a, sizeof(a), &other, key, &got));
-	expect(!announcement_check(&a, sizeof(a) - 1, &config, key, &got));
-	expect(!announcement_check(&a, 0, &config, key, &got));
+	CHECK(announcement_check(&a, sizeof(a), &config, key, &got));
+	CHECK(!announcement_check(&a, sizeof(a), &config, wrong, &got));
+	CHECK(!announcement_check(&a, sizeof(a), &other, key, &got));
+	CHECK(!announcement_check(&a, sizeof(a) - 1, &config, key, &got));
+	CHECK(!announcement_check(&a, 0, &config, key, &got));
 	for (size_t i = 0; i < 8 * sizeof(a); i++) {
 		b = a;
 		bytes[i / 8] ^= (unsigned char)(1 << i % 8);
-		expect(!announcement_check(&b, sizeof(b), &config, key, &got));
+		CHECK(!announcement_check(&b, sizeof(b), &config, key, &got));
 	}
 	announcement_make(&a, &config, 0, key);
-	expect(!announcement_check(&a, sizeof(a), &config, key, &got));
+	CHECK(!announcement_check(&a, sizeof(a), &config, key, &got));
 	config.port = 0;
 	announcement_make(&a, &config, 5, key);
-	expect(!announcement_check(&a, sizeof(a), &config, key, &got));
+	CHECK(!announcement_check(&a, sizeof(a), &config, key, &got));
 }
 
 static const char *meant(const char *word)
@@ -308,15 +300,15 @@ static const char *meant(const char *word)
 
 static void test_nearest(void)
 {
-	expect(words_apart("", "") == 0 && words_apart("", "abc") == 3 && words_apart("abc", "") == 3);
-	expect(words_apart("kitten", "sitting") == 3 && words_apart("sitting", "kitten") == 3);
-	expect(words_apart("status", "stauts") == 1 && words_apart("ab", "ba") == 1);
-	expect(words_apart("ca", "abc") == 3);		/* no letter is edited twice */
-	expect(words_apart("a word that is much longer than all of the table", "ps") == 48);
-	expect(!strcmp(meant("stauts"), "status") && !strcmp(meant("migrat"), "migrate"));
-	expect(!strcmp(meant("mig"), "migrate") && !strcmp(meant("tpo"), "top"));
-	expect(!strcmp(meant("pers"), "peers") && !strcmp(meant("Ps"), "ps"));
-	expect(!*meant("xy") && !*meant("frobnicate") && !*meant("") && !*meant("m"));
+	CHECK(words_apart("", "") == 0 && words_apart("", "abc") == 3 && words_apart("abc", "") == 3);
+	CHECK(words_apart("kitten", "sitting") == 3 && words_apart("sitting", "kitten") == 3);
+	CHECK(words_apart("status", "stauts") == 1 && words_apart("ab", "ba") == 1);
+	CHECK(words_apart("ca", "abc") == 3);		/* no letter is edited twice */
+	CHECK(words_apart("a word that is much longer than all of the table", "ps") == 48);
+	CHECK(!strcmp(meant("stauts"), "status") && !strcmp(meant("migrat"), "migrate"));
+	CHECK(!strcmp(meant("mig"), "migrate") && !strcmp(meant("tpo"), "top"));
+	CHECK(!strcmp(meant("pers"), "peers") && !strcmp(meant("Ps"), "ps"));
+	CHECK(!*meant("xy") && !*meant("frobnicate") && !*meant("") && !*meant("m"));
 }
 
 static bool details(uint32_t type, uint32_t node, const char *name, const char *text, const char *wanted)
@@ -333,16 +325,16 @@ static void test_event(void)
 {
 	char text[16];
 
-	expect(!strcmp(event_kind(CTM_NL_EV_PROCESS_MOVED, text), "moved"));
-	expect(!strcmp(event_kind(CTM_NL_EV_PEER_DEAD, text), "dead"));
-	expect(!strcmp(event_kind(4000000000, text), "type 4000000000"));
-	expect(details(CTM_NL_EV_PROCESS_MOVED, 7, "beta", "moved", "to beta"));
-	expect(details(CTM_NL_EV_PROCESS_FAILED, 7, "beta", "no room", "to beta: no room"));
-	expect(details(CTM_NL_EV_PROCESS_FAILED, 0, "", "no such node", "no such node"));
-	expect(details(CTM_NL_EV_PROCESS_ENDED, 0x1a2b, "", "ended", "on #00001a2b"));
-	expect(details(CTM_NL_EV_PEER_DEAD, 7, "beta", "", ""));
-	expect(details(EVENT_MISSED, 0, "", "lost", "lost"));
-	expect(details(99, 7, "beta", "news", "news"));
+	CHECK(!strcmp(event_kind(CTM_NL_EV_PROCESS_MOVED, text), "moved"));
+	CHECK(!strcmp(event_kind(CTM_NL_EV_PEER_DEAD, text), "dead"));
+	CHECK(!strcmp(event_kind(4000000000, text), "type 4000000000"));
+	CHECK(details(CTM_NL_EV_PROCESS_MOVED, 7, "beta", "moved", "to beta"));
+	CHECK(details(CTM_NL_EV_PROCESS_FAILED, 7, "beta", "no room", "to beta: no room"));
+	CHECK(details(CTM_NL_EV_PROCESS_FAILED, 0, "", "no such node", "no such node"));
+	CHECK(details(CTM_NL_EV_PROCESS_ENDED, 0x1a2b, "", "ended", "on #00001a2b"));
+	CHECK(details(CTM_NL_EV_PEER_DEAD, 7, "beta", "", ""));
+	CHECK(details(EVENT_MISSED, 0, "", "lost", "lost"));
+	CHECK(details(99, 7, "beta", "news", "news"));
 }
 
 /* As text; to be freed. */
@@ -456,45 +448,45 @@ static void test_metrics(void)
 	};
 	char *text = metrics_text(&metrics);
 
-	expect(is_exposition(text));
-	expect(has_line(text, "continuum_up 1"));
-	expect(has_line(text, "continuum_handoff_out_total 7") && has_line(text, "continuum_tomorrow_total 2"));
-	expect(!strstr(text, "of tomorrow"));
-	expect(has_line(text, "continuum_handoff_downtime_seconds_total 1.050000") &&
-	       !strstr(text, "downtime_us"));
-	expect(has_line(text, "continuum_blocks_held 12") &&
-	       has_line(text, "continuum_blocks_used_bytes 2097152") &&
-	       has_line(text, "continuum_blocks_under_replicated 3") &&
-	       has_line(text, "continuum_blocks_copied_total 5"));
-	expect(has_line(text, "continuum_ticks_total 1099511627776"));
-	expect(has_line(text, "continuum_cpu_busy_ratio 0.70250"));
-	expect(has_line(text, "continuum_memory_used_ratio 0.05375"));
-	expect(has_line(text, "continuum_memory_available_bytes 536870912"));
-	expect(has_line(text, "continuum_mode{mode=\"normal\"} 1") &&
-	       has_line(text, "continuum_mode{mode=\"draining\"} 0"));
-	expect(has_line(text, "continuum_peers{state=\"dead\"} 1") &&
-	       has_line(text, "continuum_peer_up{peer=\"beta\"} 1") &&
-	       has_line(text, "continuum_peer_up{peer=\"#abcdef01\"} 0"));
-	expect(has_line(text, "continuum_peer_last_heard_seconds{peer=\"beta\"} 1.234"));
-	expect(has_line(text, "continuum_processes{state=\"running\"} 1"));
-	expect(!strstr(text, "gpid="));
+	CHECK(is_exposition(text));
+	CHECK(has_line(text, "continuum_up 1"));
+	CHECK(has_line(text, "continuum_handoff_out_total 7") && has_line(text, "continuum_tomorrow_total 2"));
+	CHECK(!strstr(text, "of tomorrow"));
+	CHECK(has_line(text, "continuum_handoff_downtime_seconds_total 1.050000") &&
+	      !strstr(text, "downtime_us"));
+	CHECK(has_line(text, "continuum_blocks_held 12") &&
+	      has_line(text, "continuum_blocks_used_bytes 2097152") &&
+	      has_line(text, "continuum_blocks_under_replicated 3") &&
+	      has_line(text, "continuum_blocks_copied_total 5"));
+	CHECK(has_line(text, "continuum_ticks_total 1099511627776"));
+	CHECK(has_line(text, "continuum_cpu_busy_ratio 0.70250"));
+	CHECK(has_line(text, "continuum_memory_used_ratio 0.05375"));
+	CHECK(has_line(text, "continuum_memory_available_bytes 536870912"));
+	CHECK(has_line(text, "continuum_mode{mode=\"normal\"} 1") &&
+	      has_line(text, "continuum_mode{mode=\"draining\"} 0"));
+	CHECK(has_line(text, "continuum_peers{state=\"dead\"} 1") &&
+	      has_line(text, "continuum_peer_up{peer=\"beta\"} 1") &&
+	      has_line(text, "continuum_peer_up{peer=\"#abcdef01\"} 0"));
+	CHECK(has_line(text, "continuum_peer_last_heard_seconds{peer=\"beta\"} 1.234"));
+	CHECK(has_line(text, "continuum_processes{state=\"running\"} 1"));
+	CHECK(!strstr(text, "gpid="));
 	free(text);
 
 	metrics.each_process = true;
 	text = metrics_text(&metrics);
-	expect(is_exposition(text));
-	expect(has_line(text, "continuum_process_cpu_seconds_total{gpid=\"alpha.17\",uid=\"1000\","
+	CHECK(is_exposition(text));
+	CHECK(has_line(text, "continuum_process_cpu_seconds_total{gpid=\"alpha.17\",uid=\"1000\","
 			"comm=\"a\\\"b\\\\c\\nd?\"} 1.500000000"));
-	expect(!strstr(text, "alpha.18") && !strstr(text, "#00000001.18"));
+	CHECK(!strstr(text, "alpha.18") && !strstr(text, "#00000001.18"));
 	free(text);
 
 	node.up = false;
 	text = metrics_text(&metrics);
-	expect(is_exposition(text) && has_line(text, "continuum_up 0") && !strstr(text, "peer"));
+	CHECK(is_exposition(text) && has_line(text, "continuum_up 0") && !strstr(text, "peer"));
 	free(text);
 	metrics.node = NULL;
 	text = metrics_text(&metrics);
-	expect(is_exposition(text) && has_line(text, "continuum_up 0") && !strstr(text, "_total"));
+	CHECK(is_exposition(text) && has_line(text, "continuum_up 0") && !strstr(text, "_total"));
 	free(text);
 }
 
@@ -546,7 +538,7 @@ static void next_sample(struct top *top, size_t peers, size_t processes, uint32_
 	struct node node = make_node((uint32_t)peers + 1);
 	struct list p = make_peers(peers), q = make_processes(processes, host, 100000000ull * second);
 
-	expect(!top_sample(top, &node, &p, &q, 1000000000ull * second, 1800000000 + second));
+	CHECK(!top_sample(top, &node, &p, &q, 1000000000ull * second, 1800000000 + second));
 	free(p.items);
 	free(q.items);
 }
@@ -568,7 +560,7 @@ static char *picture(struct top *top, int rows, int cols)
 
 			if (ch < 0x20 || ch > 0x7e || canvas.cells[row * cols + col].tone >= TONES) {
 				printf("# %dx%d: character %x\n", rows, cols, (unsigned int)ch);
-				failures++;
+				ktap_failures++;
 			}
 			*to++ = (char)ch;
 		}
@@ -589,7 +581,7 @@ static void expect_picture(struct top *top, int rows, int cols, const char *want
 		printf("# %dx%d:\n", rows, cols);
 		for (char *line = text, *end; (end = strchr(line, '\n')); line = end + 1)
 			printf("# |%.*s\n", (int)(end - line), line);
-		failures++;
+		ktap_failures++;
 	}
 	free(text);
 }
@@ -689,12 +681,12 @@ static void test_top_narrow(void)
 	snprintf(((struct peer *)peers.items)[1].name, CTM_NAME_MAX, "compute-18.rack-3");
 	((struct peer *)peers.items)[0].state = CTM_NL_PEER_SUSPECT;
 	((struct peer *)peers.items)[1].state = CTM_NL_PEER_ALIVE;
-	expect(!top_sample(&top, &node, &peers, &none, 1000000000, 1800000000));
+	CHECK(!top_sample(&top, &node, &peers, &none, 1000000000, 1800000000));
 	text = picture(&top, 24, 20);
-	expect(strstr(text, "\ncompute-17.rack~   ?\n") && strstr(text, "\ncompute-18.rack~  30\n"));
+	CHECK(strstr(text, "\ncompute-17.rack~   ?\n") && strstr(text, "\ncompute-18.rack~  30\n"));
 	free(text);
 	text = picture(&top, 24, 80);
-	expect(strstr(text, "\ncompute-17.rack~ suspect, heard ") && strstr(text, "\ncompute-18.rack~ [|"));
+	CHECK(strstr(text, "\ncompute-17.rack~ suspect, heard ") && strstr(text, "\ncompute-18.rack~ [|"));
 	free(text);
 	free(peers.items);
 	top_free(&top);
@@ -723,28 +715,28 @@ static void test_top_keys(void)
 
 	next_sample(&top, 2, 3, 1, 1);
 	next_sample(&top, 2, 3, 1, 2);
-	expect(!strcmp(order_of(&top, text), "1 2 3"));		/* by CPU: the first has most */
-	expect(top.processes[0].permille == 300 && top.processes[2].permille == 100);
-	expect(top_key(&top, 'r') && !strcmp(order_of(&top, text), "3 2 1"));
-	expect(top_key(&top, 'g') && !strcmp(order_of(&top, text), "1 2 3"));
-	expect(top_key(&top, 'r') && !strcmp(order_of(&top, text), "3 2 1"));
-	expect(top_key(&top, 'm') && !strcmp(order_of(&top, text), "1 2 3"));
-	expect(top_key(&top, TOP_DOWN) && !strcmp(order_of(&top, text), "1 2 3"));	/* all fit */
-	expect(top_key(&top, 0) && top_key(&top, 'x') && !top_key(&top, 'q'));
+	CHECK(!strcmp(order_of(&top, text), "1 2 3"));		/* by CPU: the first has most */
+	CHECK(top.processes[0].permille == 300 && top.processes[2].permille == 100);
+	CHECK(top_key(&top, 'r') && !strcmp(order_of(&top, text), "3 2 1"));
+	CHECK(top_key(&top, 'g') && !strcmp(order_of(&top, text), "1 2 3"));
+	CHECK(top_key(&top, 'r') && !strcmp(order_of(&top, text), "3 2 1"));
+	CHECK(top_key(&top, 'm') && !strcmp(order_of(&top, text), "1 2 3"));
+	CHECK(top_key(&top, TOP_DOWN) && !strcmp(order_of(&top, text), "1 2 3"));	/* all fit */
+	CHECK(top_key(&top, 0) && top_key(&top, 'x') && !top_key(&top, 'q'));
 	top_free(&top);
 
 	top = (struct top){ .sort = SORT_GPID };
 	next_sample(&top, 2, 100, 1, 1);
 	free(picture(&top, 24, 80));
-	expect(top_key(&top, TOP_DOWN) && top.first == 1);
-	expect(top_key(&top, TOP_PAGE_DOWN) && top.first == 1 + (size_t)top.page);
-	expect(top_key(&top, TOP_END) && top.first == 100 - (size_t)top.page);
-	expect(top_key(&top, TOP_PAGE_DOWN) && top.first == 100 - (size_t)top.page);
-	expect(top_key(&top, TOP_UP) && top.first == 99 - (size_t)top.page);
-	expect(top_key(&top, TOP_HOME) && !top.first);
+	CHECK(top_key(&top, TOP_DOWN) && top.first == 1);
+	CHECK(top_key(&top, TOP_PAGE_DOWN) && top.first == 1 + (size_t)top.page);
+	CHECK(top_key(&top, TOP_END) && top.first == 100 - (size_t)top.page);
+	CHECK(top_key(&top, TOP_PAGE_DOWN) && top.first == 100 - (size_t)top.page);
+	CHECK(top_key(&top, TOP_UP) && top.first == 99 - (size_t)top.page);
+	CHECK(top_key(&top, TOP_HOME) && !top.first);
 	top_key(&top, TOP_END);
 	next_sample(&top, 2, 2, 1, 2);				/* most have ended */
-	expect(!strcmp(order_of(&top, text), "1 2") && !top.first);
+	CHECK(!strcmp(order_of(&top, text), "1 2") && !top.first);
 	top_free(&top);
 }
 
@@ -765,17 +757,17 @@ static void test_top_events(void)
 	struct top top = { 0 };
 
 	next_sample(&top, 1, 2, 1, 1);
-	expect(!top.events);					/* what was there before is no news */
+	CHECK(!top.events);					/* what was there before is no news */
 	next_sample(&top, 2, 3, 1, 2);
-	expect(top.events == 2 && has_event(&top, CTM_NL_EV_PEER_SUSPECT, "beta2", "") &&
-	       has_event(&top, CTM_NL_EV_PROCESS_STARTED, "alpha.3", "on alpha  simulate\x1b[2J"));
+	CHECK(top.events == 2 && has_event(&top, CTM_NL_EV_PEER_SUSPECT, "beta2", "") &&
+	      has_event(&top, CTM_NL_EV_PROCESS_STARTED, "alpha.3", "on alpha  simulate\x1b[2J"));
 	next_sample(&top, 2, 2, 2, 3);
-	expect(top.events == 5 && has_event(&top, CTM_NL_EV_PROCESS_MOVED, "alpha.1", "alpha -> beta1"));
-	expect(has_event(&top, CTM_NL_EV_PROCESS_ENDED, "alpha.3", "on alpha  simulate\x1b[2J"));
+	CHECK(top.events == 5 && has_event(&top, CTM_NL_EV_PROCESS_MOVED, "alpha.1", "alpha -> beta1"));
+	CHECK(has_event(&top, CTM_NL_EV_PROCESS_ENDED, "alpha.3", "on alpha  simulate\x1b[2J"));
 	top_take_event(&top, &moved);				/* the dump has shown it */
-	expect(top.events == 5);
+	CHECK(top.events == 5);
 	top_take_event(&top, &failed);
-	expect(top.events == 6 && has_event(&top, CTM_NL_EV_PROCESS_FAILED, "alpha.2", "to beta1: no room"));
+	CHECK(top.events == 6 && has_event(&top, CTM_NL_EV_PROCESS_FAILED, "alpha.2", "to beta1: no room"));
 	for (unsigned int i = 0; i < 3 * TOP_EVENTS; i++)
 		top_take_event(&top, &failed);
 	free(picture(&top, 24, 80));
@@ -795,12 +787,12 @@ static void test_clean(void)
 {
 	static const char good[] = "gr\xc3\xb6\xc3\x9f\x65 \xe2\x82\xac \xf0\x9f\x8e\x84";
 
-	expect(cleans("", "") && cleans("sh -c~", "sh -c~"));
-	expect(cleans(good, good));
-	expect(cleans("\x1b[2J\r\n\x7f", "?[2J???"));
-	expect(cleans("a\xc2\x9b", "a??"));			/* a control character of 8 bits */
-	expect(cleans("cut \xe2\x82", "cut ??") && cleans("\xffz\xbf", "?z?"));
-	expect(cleans("\xc0\xaf", "??") && cleans("\xed\xa0\x80", "???") && cleans("\xf4\x90\x80\x80", "????"));
+	CHECK(cleans("", "") && cleans("sh -c~", "sh -c~"));
+	CHECK(cleans(good, good));
+	CHECK(cleans("\x1b[2J\r\n\x7f", "?[2J???"));
+	CHECK(cleans("a\xc2\x9b", "a??"));			/* a control character of 8 bits */
+	CHECK(cleans("cut \xe2\x82", "cut ??") && cleans("\xffz\xbf", "?z?"));
+	CHECK(cleans("\xc0\xaf", "??") && cleans("\xed\xa0\x80", "???") && cleans("\xf4\x90\x80\x80", "????"));
 }
 
 /* What the kernel sends of a process that calls itself "\n\x1b[2J\xff". */
@@ -814,9 +806,9 @@ static void test_hostile_event(void)
 	mnl_attr_put_u32(message, CTM_EVENT_A_TYPE, CTM_NL_EV_PROCESS_FAILED);
 	mnl_attr_put_strz(message, CTM_EVENT_A_TEXT, "process 7 (\n\x1b[2J\xff): cannot move");
 	cluster_event(message, &event);
-	expect(!strcmp(event.text, "process 7 (??[2J?): cannot move"));
+	CHECK(!strcmp(event.text, "process 7 (??[2J?): cannot move"));
 	text_clean_lines(lines);
-	expect(!strcmp(lines, "stop: a?[2J\nnote: ?\n"));
+	CHECK(!strcmp(lines, "stop: a?[2J\nnote: ?\n"));
 }
 
 /* ---- peers ---- */
@@ -858,11 +850,11 @@ static void test_peers_fit(void)
 	for (int i = 0; i < 3; i++) {
 		if (!fgets(line, sizeof(line), file))
 			line[0] = '\0';
-		expect(*line && strcspn(line, "\n") <= 80);
+		CHECK(*line && strcspn(line, "\n") <= 80);
 		if (i == 1)
-			expect(!strncmp(line, "worker-1 192.168.10.11 ", 23));
+			CHECK(!strncmp(line, "worker-1 192.168.10.11 ", 23));
 		if (i == 2)
-			expect(!strncmp(line, "worker-2 192.168.10.12:7118 suspect ", 36));
+			CHECK(!strncmp(line, "worker-2 192.168.10.12:7118 suspect ", 36));
 	}
 	fclose(file);
 }
@@ -900,23 +892,23 @@ static void test_tree(void)
 	static const uint32_t circle[][2] = { { 2, 3 }, { 3, 2 }, { 4, 4 }, { 4, 4 }, { 0, 0 } };
 	char *lines = calloc(1, CTM_TREE_MAX * (4 * CTM_TREE_MAX + 32));
 
-	expect(!strcmp(drawn(plain, 6), " \\_ 2\n |   \\_ 3\n |   |   \\_ 5\n |   |   \\_ 6\n"
-		       " |   \\_ 4\n \\_ 9\n"));
+	CHECK(!strcmp(drawn(plain, 6), " \\_ 2\n |   \\_ 3\n |   |   \\_ 5\n |   |   \\_ 6\n"
+		      " |   \\_ 4\n \\_ 9\n"));
 	/* nonsense is drawn, too: each once */
-	expect(!strcmp(drawn(circle, 5), " \\_ 0\n \\_ 2\n     \\_ 3\n \\_ 4\n     \\_ 4\n"));
-	expect(!strcmp(drawn(circle, 0), ""));
+	CHECK(!strcmp(drawn(circle, 5), " \\_ 0\n \\_ 2\n     \\_ 3\n \\_ 4\n     \\_ 4\n"));
+	CHECK(!strcmp(drawn(circle, 0), ""));
 	family.listed = 1;
 	family.count = 5;
 	lines[0] = '\0';
 	tree_draw(&family, add_line, lines);
-	expect(!strcmp(lines, " \\_ 2\n \\_ (and 4 more)\n"));
+	CHECK(!strcmp(lines, " \\_ 2\n \\_ (and 4 more)\n"));
 	/* as deep as can be */
 	for (uint32_t i = 0; i < CTM_TREE_MAX; i++)
 		family.list[i] = (struct ctm_tree_process){ .pid = i + 1, .ppid = i, .comm = "c" };
 	family.count = family.listed = CTM_TREE_MAX;
 	lines[0] = '\0';
 	tree_draw(&family, add_line, lines);
-	expect(strlen(strrchr(lines, '\\')) == 5 && strlen(lines) > 2 * CTM_TREE_MAX * CTM_TREE_MAX);
+	CHECK(strlen(strrchr(lines, '\\')) == 5 && strlen(lines) > 2 * CTM_TREE_MAX * CTM_TREE_MAX);
 	free(lines);
 }
 
@@ -962,23 +954,23 @@ static void test_image_of_tree(void)
 	struct digest d;
 
 	digest_sample(&d, sample_tree);
-	expect(json_object_array_length(d.members) == SAMPLE_MEMBERS);
-	expect(is_member(&d, SAMPLE_LEADER, "2       parent 1, group 2, session 1: 2 threads, /bin/prg"));
-	expect(is_member(&d, SAMPLE_CHILD, "41      parent 2, group 2, session 1: 1 thread, /bin/prg"));
-	expect(is_member(&d, SAMPLE_ZOMBIE, "42      parent 2, group 2, session 1: ended with 3"));
-	expect(is_member(&d, SAMPLE_GRANDCHILD,
-			 "43      parent 41, group 43, session 43: 2 threads, /bin/prg"));
-	expect(is_member(&d, SAMPLE_GHOST, "46      parent 41, group 46, session 1: the number of a group, session or lost parent"));
-	expect(is_json(json_object_array_get_idx(d.members, SAMPLE_GRANDCHILD),
-		       "{\"pid\":43,\"ppid\":41,\"pgid\":43,\"sid\":43,\"kind\":\"live\",\"status\":0,"
-		       "\"threads\":2,\"exe\":\"/bin/prg\",\"areas\":2," TWO_FDS "}"));
-	expect(is_json(json_object_array_get_idx(d.members, SAMPLE_ZOMBIE),
-		       "{\"pid\":42,\"ppid\":2,\"pgid\":2,\"sid\":1,\"kind\":\"zombie\",\"status\":768,"
-		       "\"threads\":0,\"exe\":\"\",\"areas\":0,\"fds\":[]}"));
+	CHECK(json_object_array_length(d.members) == SAMPLE_MEMBERS);
+	CHECK(is_member(&d, SAMPLE_LEADER, "2       parent 1, group 2, session 1: 2 threads, /bin/prg"));
+	CHECK(is_member(&d, SAMPLE_CHILD, "41      parent 2, group 2, session 1: 1 thread, /bin/prg"));
+	CHECK(is_member(&d, SAMPLE_ZOMBIE, "42      parent 2, group 2, session 1: ended with 3"));
+	CHECK(is_member(&d, SAMPLE_GRANDCHILD,
+			"43      parent 41, group 43, session 43: 2 threads, /bin/prg"));
+	CHECK(is_member(&d, SAMPLE_GHOST, "46      parent 41, group 46, session 1: the number of a group, session or lost parent"));
+	CHECK(is_json(json_object_array_get_idx(d.members, SAMPLE_GRANDCHILD),
+		      "{\"pid\":43,\"ppid\":41,\"pgid\":43,\"sid\":43,\"kind\":\"live\",\"status\":0,"
+		      "\"threads\":2,\"exe\":\"/bin/prg\",\"areas\":2," TWO_FDS "}"));
+	CHECK(is_json(json_object_array_get_idx(d.members, SAMPLE_ZOMBIE),
+		      "{\"pid\":42,\"ppid\":2,\"pgid\":2,\"sid\":1,\"kind\":\"zombie\",\"status\":768,"
+		      "\"threads\":0,\"exe\":\"\",\"areas\":0,\"fds\":[]}"));
 	/* of the files those of the leader alone, of the rest all */
 	json_object_object_get_ex(json_object_array_get_idx(d.files, 0), "fds", &fds);
-	expect(is_json(fds, "[0]"));
-	expect(d.areas == 4 + 3 * 2 && d.signals == 4 && d.terminal && !strcmp(d.cwd, "/home"));
+	CHECK(is_json(fds, "[0]"));
+	CHECK(d.areas == 4 + 3 * 2 && d.signals == 4 && d.terminal && !strcmp(d.cwd, "/home"));
 	digest_free(&d);
 }
 
@@ -989,21 +981,21 @@ static void test_image(void)
 	struct digest d;
 
 	digest_sample(&d, sample_build);
-	expect(!json_object_array_length(d.members) && json_object_array_length(d.files) == 16 && d.semaphores == 1);
-	expect(!strcmp(d.exe, "/bin/prg") && d.areas == 4 && d.signals == 1 && d.cpu_ns == 12000000);
+	CHECK(!json_object_array_length(d.members) && json_object_array_length(d.files) == 16 && d.semaphores == 1);
+	CHECK(!strcmp(d.exe, "/bin/prg") && d.areas == 4 && d.signals == 1 && d.cpu_ns == 12000000);
 	/* NEXT of nobody; a name that is for the terminal */
 	n = (void *)(sample_add(&sample, CTM_REC_NEXT, sizeof(*n)));
 	n->pid = 7;
 	digest_record(&d, sample_record(&sample, sample.n - 1));
 	digest_record(&d, sample_find(&sample, CTM_REC_FD, 0));
 	digest_record(&d, sample_find(&sample, CTM_REC_VMA, 0));
-	expect(d.areas == 5 && !d.member);
+	CHECK(d.areas == 5 && !d.member);
 	digest_free(&d);
 	digest_init(&d);
 	task = (void *)(sample_find(&sample, CTM_REC_TASK, 0) + 1);
 	memcpy(task->paths + task->cwd_len, "/\033[2Jx\xff\n", 8);
 	digest_record(&d, sample_find(&sample, CTM_REC_TASK, 0));
-	expect(!strcmp(d.exe, "/?[2Jx??") && !strcmp(d.cwd, "/home"));
+	CHECK(!strcmp(d.exe, "/?[2Jx??") && !strcmp(d.cwd, "/home"));
 	digest_free(&d);
 }
 
@@ -1021,7 +1013,7 @@ static void take_line(struct report *report, const char *event, const char *gpid
 	json_object_object_add(line, "text", json_object_new_string(text));
 	json_object_object_add(line, "pressure", json_object_new_double(40));
 	json_object_object_add(line, "cpu_pct", json_object_new_double(20));
-	expect(!report_take(report, line));
+	CHECK(!report_take(report, line));
 	json_object_put(line);
 }
 
@@ -1065,13 +1057,13 @@ static void test_report(void)
 	take_line(&report, "signal", "a.example.org.1", "b.example.org", noon + day / 2, "USR1");
 	take_line(&report, "missed", "", "", noon + day, "");
 	text = report_text(&report);
-	expect(strstr(text, ">a<title>a.example.org</title>"));
-	expect(strstr(text, ">b.example.org<title>") && strstr(text, ">b.example.com<title>"));
-	expect(times(text, ">a.1 &lt;&amp;?" "?" "?" "?" "?</text>") == 2);	/* the noncharacter is three */
-	expect(strstr(text, "2026-09-22 12:00:00 to 2026-09-23 12:00:00 UTC"));
-	expect(strstr(text, ">Sep 23</text>") && !strstr(text, ">00:00</text>"));
-	expect(times(text, "class=\"signal\"") == 2 && !strstr(text, "Not drawn"));
-	expect(strstr(text, "one sample: pressure 40, CPU 20 %"));
+	CHECK(strstr(text, ">a<title>a.example.org</title>"));
+	CHECK(strstr(text, ">b.example.org<title>") && strstr(text, ">b.example.com<title>"));
+	CHECK(times(text, ">a.1 &lt;&amp;?" "?" "?" "?" "?</text>") == 2);	/* the noncharacter is three */
+	CHECK(strstr(text, "2026-09-22 12:00:00 to 2026-09-23 12:00:00 UTC"));
+	CHECK(strstr(text, ">Sep 23</text>") && !strstr(text, ">00:00</text>"));
+	CHECK(times(text, "class=\"signal\"") == 2 && !strstr(text, "Not drawn"));
+	CHECK(strstr(text, "one sample: pressure 40, CPU 20 %"));
 	free(text);
 	report_free(&report);
 
@@ -1079,15 +1071,15 @@ static void test_report(void)
 	take_line(&report, "at", "a.1", "a", noon, "sh");
 	take_line(&report, "at", "a.2", "b", noon, "sh");
 	take_line(&report, "dead", "", "b", noon + 1000, "");
-	expect(report_follows(&report, "a.1") && !report_follows(&report, "a.3"));
+	CHECK(report_follows(&report, "a.1") && !report_follows(&report, "a.3"));
 	take_line(&report, "gone", "a.1", "a", noon + 2000, "signal");
 	take_line(&report, "ended", "a.1", "a", noon + 3000, "signal 9");
 	take_line(&report, "ended", "a.2", "b", noon + 4000, "host lost");
-	expect(!report_follows(&report, "a.1"));
+	CHECK(!report_follows(&report, "a.1"));
 	text = report_text(&report);
-	expect(strstr(text, "<title>a.1: ended: signal</title></rect>") && !strstr(text, "signal 9"));
-	expect(strstr(text, "<title>a.2: ended: host lost</title></path>"));
-	expect(strstr(text, ">dead</text>") && times(text, "class=\"veil\"") == 1);
+	CHECK(strstr(text, "<title>a.1: ended: signal</title></rect>") && !strstr(text, "signal 9"));
+	CHECK(strstr(text, "<title>a.2: ended: host lost</title></path>"));
+	CHECK(strstr(text, ">dead</text>") && times(text, "class=\"veil\"") == 1);
 	free(text);
 	report_free(&report);
 
@@ -1098,9 +1090,9 @@ static void test_report(void)
 		take_line(&report, "started", gpid, node, noon + i, "");
 	}
 	text = report_text(&report);
-	expect(times(text, "class=\"node\"") == 64);
-	expect(strstr(text, "Not drawn: 58 more processes") && strstr(text, "Not drawn: 6 more nodes"));
-	expect(strstr(text, ">a-very-long-\u2026f-a-node-07<title>a-very-long-name-of-a-node-07</title>"));
+	CHECK(times(text, "class=\"node\"") == 64);
+	CHECK(strstr(text, "Not drawn: 58 more processes") && strstr(text, "Not drawn: 6 more nodes"));
+	CHECK(strstr(text, ">a-very-long-\u2026f-a-node-07<title>a-very-long-name-of-a-node-07</title>"));
 	free(text);
 	report_free(&report);
 }
@@ -1127,10 +1119,7 @@ static int print_metrics(char **counters)
 	return 0;
 }
 
-static const struct {
-	const char *name;
-	void (*run)(void);
-} tests[] = {
+static const struct ktap_test tests[] = {
 	{ "gpid", test_gpid },
 	{ "base64", test_base64 },
 	{ "config", test_config },
@@ -1160,17 +1149,7 @@ static const struct {
 
 int main(int argc, char **argv)
 {
-	const size_t count = sizeof(tests) / sizeof(tests[0]);
-	unsigned int failed = 0;
-
 	if (argc > 1 && !strcmp(argv[1], "metrics"))
 		return print_metrics(argv + 2);
-	printf("KTAP version 1\n1..%zu\n", count);
-	for (size_t i = 0; i < count; i++) {
-		failures = 0;
-		tests[i].run();
-		printf("%s %zu tools: %s\n", failures ? "not ok" : "ok", i + 1, tests[i].name);
-		failed += !!failures;
-	}
-	return failed ? 1 : 0;
+	return ktap_run(tests, sizeof(tests) / sizeof(tests[0]));
 }

@@ -3,6 +3,7 @@
 """chunked.py DIRECTORY [TEST...]: wordcount and map on a cluster that is made up (fake_cluster.c),
 in which workers die, nodes fall silent, blocks get lost and the store is too small. KTAP."""
 import os
+import pathlib
 import random
 import signal
 import struct
@@ -10,6 +11,10 @@ import subprocess
 import sys
 import tempfile
 import time
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import ktap  # noqa: E402
 
 BIN, NAMES = sys.argv[1], sys.argv[2:]
 SEED = int(os.environ.get("SEED") or random.randrange(2**32))
@@ -249,20 +254,14 @@ def test_map_waves():
 
 tests = [v for k, v in list(globals().items()) if k.startswith("test_")
          and (not NAMES or k[5:] in NAMES)]
-print("KTAP version 1")
-print(f"1..{len(tests)}")
-print(f"# SEED={SEED}")
-failed = 0
+report = ktap.Report(len(tests))
+ktap.note(f"SEED={SEED}")
 with tempfile.TemporaryDirectory() as directory:
-    for number, test in enumerate(tests, 1):
-        begin = time.monotonic()
+    for test in tests:
+        problems = []
         try:
             test()
-            outcome = "ok"
         except (AssertionError, subprocess.TimeoutExpired, OSError, KeyError) as e:
-            print(f"# {type(e).__name__}: {e}"[:2000])
-            outcome, failed = "not ok", failed + 1
-        took = time.monotonic() - begin
-        print(f"{outcome} {number} chunked: {test.__name__[5:].replace('_', ' ')}" +
-              (f"\n# {took:.1f} s" if took > 10 else ""), flush=True)
-sys.exit(failed != 0)
+            problems.append(f"{type(e).__name__}: {e}"[:2000])
+        report.result("chunked: " + test.__name__[5:].replace("_", " "), problems)
+sys.exit(report.status())

@@ -2,7 +2,7 @@
 #
 # The programs that are moved, each linked dynamically and statically (NAME and
 # NAME.static). "make native" runs them unmoved, where they must pass, too;
-# "make races" does that RUNS times each, held up at random: for whoever changes one.
+# "make races" here does that RUNS times each, held up at random: for whoever changes one.
 
 top := ../..
 out := $(top)/build/selftests/workloads

@@ -24,6 +24,10 @@ import subprocess
 import sys
 import time
 
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
+import ktap  # noqa: E402
+
 WIRE = pathlib.Path(__file__).resolve().parents[3] / "module/core/wire.h"
 MAGIC, VERSION = 0x314D5443, int(re.search(r"CTM_WIRE_VERSION\s+(\d+)", WIRE.read_text())[1])
 HELLO, ANSWER, PROOF, WELCOME, DGRAM = range(1, 6)
@@ -230,9 +234,8 @@ class Suite:
             time.sleep(0.2)
 
     def run(self):
-        failed = 0
-        print("TAP version 13\n1..%d" % len(self.tests))
-        for number, (name, fn, marks) in enumerate(self.tests, 1):
+        report = ktap.Report(len(self.tests))
+        for name, fn, marks in self.tests:
             before = self.victim.counters()
             try:
                 wrong = fn() or []
@@ -241,11 +244,8 @@ class Suite:
             grown = self.settle(before, marks)
             if not self.matches(grown, marks):
                 wrong = [*wrong, "counters grew by %s, not by %s" % (grown, marks)]
-            for line in wrong:
-                print("#", line)
-            print("%sok %d %s" % ("not " if wrong else "", number, name), flush=True)
-            failed += bool(wrong)
-        return failed
+            report.result(name, wrong)
+        return report.status()
 
 
 def expect(got, wanted, what):
@@ -505,13 +505,12 @@ def main():
     try:
         victim = Victim()
     except OSError as e:
-        print("TAP version 13\n1..0 # SKIP the node is not up: %s" % e)
-        return 4
+        return ktap.skip_all("the node is not up: %s" % e)
     t = Suite(victim)
     stranger(t, victim)
     member(t, victim)
     aftermath(t, victim)
-    return 1 if t.run() else 0
+    return t.run()
 
 
 if __name__ == "__main__":
