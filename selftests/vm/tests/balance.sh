@@ -378,7 +378,7 @@ crowded_out() {
 }
 
 balance_tests() {
-	add -                "settings of the valve" test_settings
+	add gate             "settings of the valve" test_settings
 	add gate,smoke,debug "ticks from ftrace and from timers" test_ticks
 	add debug            "ticks without ftrace" test_tick_fallback
 	add slow             "balance: work spreads out" test_spread
@@ -389,6 +389,6 @@ balance_tests() {
 	add gate             "drain of one that opens file after file" restless drained
 	add gate             "balance: one that opens file after file" \
 		restless valve_open crowded_out
-	add -                "drain at the daemon's end" test_stop_drains
+	add gate             "drain at the daemon's end" test_stop_drains
 	add slow             "module reloaded under load" test_reload_under_load
 }

@@ -408,7 +408,7 @@ test_checkpoint_too_large() {
 checkpoint_tests() {
 	add -                "restored: counter" test_restored counter
 	add -                "restored: fp" test_restored fp
-	add gate,debug       "restored: threads" test_restored threads
+	add gate,smoke,debug "restored: threads" test_restored threads
 	add -                "restored: signals" test_restored signals
 	add -                "restored: timers" test_restored timers
 	add -                "restored: calls" test_restored calls
@@ -418,7 +418,7 @@ checkpoint_tests() {
 	add -                "restored: memory" test_restored memory
 	add -                "restored: state" test_restored state
 	add -                "restored: counter.static" test_restored counter.static
-	add debug            "restored: a tree" \
+	add gate,debug       "restored: a tree" \
 		test_restored tree zombies,groups,daemons,stopped,orphan=1,threads,many=6
 	add -                "restored: a tree that shares" \
 		test_restored shares pipes,sockets,events,offset,memory,proc
@@ -426,7 +426,7 @@ checkpoint_tests() {
 	add -                "restored: terminals" test_restored shares terminals
 	add -                "restored, and moved" test_restored_moves
 	add -                "restored beside the first" test_restored_beside
-	add debug            "restored on another node" test_restored_elsewhere
+	add gate,debug       "restored on another node" test_restored_elsewhere
 	add -                "checkpoint of a guest" test_checkpoint_of_guest
 	add -                "restored with other pipes" test_restored_pipes
 	add -                "restored with its terminal" test_restored_terminal

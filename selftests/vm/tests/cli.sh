@@ -137,8 +137,8 @@ test_screen() {
 cli_tests() {
 	add -                "status fits the screen" test_status
 	add -                "what lingers" test_linger
-	add -                "exit status" test_exit_status
-	add -                "kill from a third node" test_kill
+	add gate             "exit status" test_exit_status
+	add gate             "kill from a third node" test_kill
 	add gate             "others are denied" test_denied
 	add -                "listings are JSON" test_json
 	add gate             "command line" test_command_line

@@ -624,7 +624,7 @@ test_manners() {
 }
 
 console_tests() {
-	add slow             "a node goes, and comes again" test_node
+	add gate             "a node goes, and comes again" test_node
 	add slow             "tools of another version" test_other_version
 	add -                "a process's ttl and lease are set" test_set_process
 	add slow             "every command's manners" test_manners
@@ -636,13 +636,13 @@ console_tests() {
 	add -                "events since" test_events_since
 	add -                "events end" test_events_ends
 	add -                "events end with the module" test_events_unloaded
-	add -                "metrics" test_metrics
+	add gate             "metrics" test_metrics
 	add -                "report" test_report
 	add -                "ps --tree" test_ps_tree
 	add -                "ps --tree of one that moves" test_tree_moved
 	add -                "a process with a hostile name" test_hostile_name
 	add slow             "JSON schemas" test_schemas
-	add debug            "trace agrees with migrate" test_trace
+	add gate,debug       "trace agrees with migrate" test_trace
 	add -                "trace" test_trace_text
 	add -                "top" test_top
 }

@@ -357,7 +357,7 @@ test_bad_network() {
 
 failures_tests() {
 	add -                "no such node" test_no_such_node
-	add debug            "node cut off" test_cut_off
+	add gate,debug       "node cut off" test_cut_off
 	add -                "bad network" test_bad_network
 	add gate,debug       "restorer dies" test_restorer_dies
 	add -                "keeper dies in a landing" test_keeper_dies

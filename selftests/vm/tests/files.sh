@@ -267,14 +267,14 @@ sys.exit(late > 0)' "$talk" &
 
 files_tests() {
 	add gate,smoke,debug "home pipes and files" test_home home
-	add debug            "memory in files at home" test_home_memory
-	add debug            "temporary files" test_temporary
+	add gate,debug       "memory in files at home" test_home_memory
+	add gate,debug       "temporary files" test_temporary
 	add debug            "a named pipe within the program" test_named_pipe
-	add debug            "unix sockets with names" test_bound
+	add gate,smoke,debug "unix sockets with names" test_bound
 	add debug            "unix sockets of its own" test_own_sockets
 	add -                "directories that are read" test_directories
 	add -                "restored: temporary files" test_temporary_kept
-	add debug            "watches of inotify are made anew" test_watches_anew
+	add gate,smoke,debug "watches of inotify are made anew" test_watches_anew
 	add -                "tail -f hears of its home" test_watches
 	add -                "an eventfd shared with somebody at home" test_eventfd_shared
 	add -                "refused memory shared with another" test_memory_shared

@@ -122,17 +122,17 @@ test_late_many() {
 
 migrate_tests() {
 	add gate,smoke,debug "moved counter" test_moved counter
-	add gate,debug       "moved fp" test_moved fp
+	add gate,smoke,debug "moved fp" test_moved fp
 	add gate,smoke,debug "moved threads" test_moved threads
-	add gate,debug       "moved signals" test_moved signals
-	add gate,debug       "moved timers" test_moved timers
+	add gate,smoke,debug "moved signals" test_moved signals
+	add gate,smoke,debug "moved timers" test_moved timers
 	add gate,debug       "moved calls" test_moved calls
-	add gate,debug       "moved files" test_moved files
-	add gate,debug       "moved pipes" test_moved pipes
-	add debug            "moved sparse" test_moved sparse
+	add gate,smoke,debug "moved files" test_moved files
+	add gate,smoke,debug "moved pipes" test_moved pipes
+	add gate,debug       "moved sparse" test_moved sparse
 	add gate,smoke,debug "moved memory" test_moved memory
-	add gate,debug       "moved state" test_moved state
-	add debug            "moved counter static" test_moved counter.static
+	add gate,smoke,debug "moved state" test_moved state
+	add gate,debug       "moved counter static" test_moved counter.static
 	add -                "moved fp static" test_moved fp.static
 	add -                "moved threads static" test_moved threads.static
 	add -                "moved signals static" test_moved signals.static
@@ -149,12 +149,12 @@ migrate_tests() {
 	add debug            "moved huge pages" test_huge
 	add gate,smoke,debug "moved seccomp filters" test_moved sandbox threads,shared,deadly
 	add -                "seccomp filter of a node" test_filter_of_node
-	add debug            "moved counter in the vDSO" test_moved counter vdso
+	add gate,debug       "moved counter in the vDSO" test_moved counter vdso
 	add -                "moved counter deep in its stack" test_moved counter deep
 	add -                "moved fp without AVX" test_moved fp sse
 	add -                "moved ten times" test_many_moves
 	add -                "moved as root" test_root_moves
-	add debug            "moves itself" test_moves_itself
+	add gate,debug       "moves itself" test_moves_itself
 	add gate,debug       "suspend and resume" test_suspend
 	add debug            "signals on the way" test_late
 	add -                "many signals on the way" test_late_many

@@ -276,7 +276,7 @@ signals_tests() {
 	add -                "signals for many" test_signals_groups
 	add gate             "lease of one that spins" test_lease_spinning
 	add gate             "time to live" test_ttl
-	add -                "fork bomb" test_fork_bomb
+	add gate             "fork bomb" test_fork_bomb
 	add -                "lease of one that works" test_lease_working
 	add -                "time to live of one that works" test_ttl_worked
 	add slow             "signals unconfirmed" test_signals_unconfirmed

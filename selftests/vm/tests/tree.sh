@@ -365,13 +365,13 @@ tree_tests() {
 	add debug            "tree: a shell and its children" scattered test_tree_sh
 	add -                "tree: bash with pipelines and jobs" test_tree_bash
 	add debug            "tree: a named pipe that only it has" test_lone_pipe
-	add debug            "tree: make -j4" test_tree_make
+	add debug,slow       "tree: make -j4" test_tree_make
 	add -                "tree: pipes and files at home" test_tree_home
 	add -                "tree: programs of all kinds" \
 		scattered test_tree_crowd state fp signals pipes
 	add -                "tree: more programs of all kinds" \
 		test_tree_crowd threads files memory counter
-	add debug            "tree: zombies" test_tree zombies
+	add gate,debug       "tree: zombies" test_tree zombies
 	add gate,debug       "tree: groups and sessions" test_tree groups
 	add debug            "tree: daemons" test_tree daemons
 	add debug            "tree: stopped, orphans, exec and fork later" \
@@ -387,14 +387,14 @@ tree_tests() {
 		test_shares offset,memory,proc
 	add debug            "tree: memory and semaphores of System V" test_sysv
 	add debug            "tree: memory and semaphores with names" test_shm_names
-	add debug            "tree: terminals" test_shares terminals
+	add gate,debug       "tree: terminals" test_shares terminals
 	add -                "tree: threads and timers" test_tree threads
 	add -                "tree: no timer comes early" test_tree punctual=2
 	add -                "tree: forty processes" test_tree many=40
 	add -                "tree: moved often" test_tree_often
-	add debug            "tree: jobs on a terminal" test_tree_jobs
-	add -                "tree: jobs within script" test_tree_jobs script
-	add -                "tree: panes of tmux" test_tree_jobs tmux
+	add debug,slow       "tree: jobs on a terminal" test_tree_jobs
+	add slow             "tree: jobs within script" test_tree_jobs script
+	add slow             "tree: panes of tmux" test_tree_jobs tmux
 	add -                "tree: leaves children" test_tree_leaves
 	add -                "tree: killed" test_tree_killed
 	add slow             "tree: destination crashes" test_tree_destination_crashes

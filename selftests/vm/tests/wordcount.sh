@@ -175,7 +175,7 @@ wordcount_tests() {
 	add -                "words counted with bad input" test_wordcount_bad
 	add -                "words of a file that changes" test_wordcount_changes
 	add -                "map interrupted" test_wordcount_interrupted
-	add -                "map" test_map
+	add slow             "map" test_map
 	add -                "map whose workers are killed" test_map_killed
 	add -                "map whose worker hangs" test_map_hangs
 	add slow             "words counted while a node dies" test_wordcount_crash
