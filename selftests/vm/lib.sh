@@ -357,6 +357,17 @@ fails() {
 	((status > 0 && status < 124)) || { echo "exit status $status: $*"; return 1; }
 }
 
+# poll SECONDS COMMAND...: wait until COMMAND returns 0. Returns 1 after SECONDS.
+poll() {
+	local end=$((SECONDS + $1 * SLOW))
+	shift
+
+	until "$@"; do
+		((SECONDS < end)) || return 1
+		sleep 0.5
+	done
+}
+
 # goes_up NODE [WRAPPER...]: after a down, with the module that the lab has for it.
 goes_up() {
 	LIMIT=300 on "$@" "$ctl" up --module "$top/build/$(on "$1" uname -r)/$BUILD/continuum.ko"

@@ -37,6 +37,7 @@ hops() { ctl n1 ps -j | tr '{' '\n' | sed -n 's/.*"hops": *\([0-9]*\).*/\1/p' | 
 # A number of `status -j` of a node.
 counter() { ctl "$1" status -j | tr ',{}' '\n\n\n' | sed -n "s/^ *\"$2\": *\([0-9.]*\).*/\1/p" | head -n 1; }
 word() { ctl "$1" status -j | tr ',{}' '\n\n\n' | sed -n "s/^ *\"$2\": *\"\(.*\)\".*/\1/p" | head -n 1; }
+counter_exceeds() { (($(counter "$1" "$2") > $3)); }
 
 # hogs N: CPU-bound programs on n1, in GPIDS; each notes that it goes on
 hogs() {
@@ -116,7 +117,8 @@ pin_holds() {
 		as n1 "$ctl" set "$i" pin on || return
 	done
 	everywhere set valve on || return
-	sleep 6
+	becomes 30 ejecting word n1 mode || return
+	sleep 6		# time in which nothing may move
 	[ "$(spread | cut -d ' ' -f 1)" = 3 ] || { echo "pinned, and yet: $(spread)"; return 1; }
 	[ "$(word n1 mode)" = ejecting ] || { echo "n1 is $(word n1 mode), not ejecting"; ctl n1 status; return 1; }
 	as n1 "$ctl" explain "${GPIDS[0]}" | grep -q pinned || { echo "explain does not say so"; return 1; }
@@ -295,8 +297,8 @@ hits_grow() {
 	local first
 
 	first=$(counter n1 tick_hits)
-	sleep 2
-	[ "$(counter n1 tick_hits)" -gt "$first" ] || { echo "$1: no tick hits it"; ctl n1 status -j; return 1; }
+	poll 20 counter_exceeds n1 tick_hits "$first" ||
+		{ echo "$1: no tick hits it"; ctl n1 status -j; return 1; }
 }
 
 test_ticks() {

@@ -144,12 +144,14 @@ test_restored_terminal() {
 	return 1
 }
 
+logged() { as n1 "$ctl" logs "$GPID" | grep -q "$1"; }
+
 # What run -d keeps of its output goes on being kept.
 test_restored_log() {
 	local first
 
 	GPID=$(as n1 "$ctl" run -d -- "$bin/counter" "$SHARED/log.$count.stop") || return
-	sleep 2
+	poll 60 logged '^ready' || { echo "it does not become ready"; return 1; }
 	first=$GPID
 	keep && put_down && bring_back n1 || return
 	touch "$(here "$SHARED/log.$count.stop")"
@@ -295,7 +297,8 @@ test_restored_other_program() {
 	local program=$SHARED/program.$count
 
 	cp "$bin/counter" "$(here "$program")" && chmod 755 "$(here "$program")"
-	GPID=$(as n1 "$ctl" run -d -- "$program" "$SHARED/other.$count.stop") && sleep 2 || return
+	GPID=$(as n1 "$ctl" run -d -- "$program" "$SHARED/other.$count.stop") || return
+	poll 60 logged '^ready' || { echo "it does not become ready"; return 1; }
 	keep && put_down || return
 	touch "$(here "$program")"
 	refused n1 "$program: .*another file here|another file here" "$IMAGE" || return

@@ -66,14 +66,19 @@ test_busy() {
 
 # A clock that jumps is nobody's time.
 test_clock_jumps() {
-	local before jumps
+	local before jumps status
 
 	: >"$work/disturbed"
 	before=$(deaths)
 	start counter && move n2 || return
 	jumps=$(counter n2 clock_jumps)
-	on n2 date -s "+1 day" && sleep 3 && on n2 date -s "-40 days" && sleep 3 || return
+	# After each jump has been noticed, some heartbeats pass with the wrong time.
+	on n2 date -s "+1 day" && poll 30 counter_exceeds n2 clock_jumps "$jumps" && sleep 2 &&
+		on n2 date -s "-40 days" && poll 30 counter_exceeds n2 clock_jumps $((jumps + 1)) &&
+		sleep 2
+	status=$?
 	on n2 date -s "+39 days"
+	[ $status = 0 ] || { echo "n2 did not count both jumps"; return 1; }
 	sees n1 n2 alive 5 && sees n2 n1 alive 5 || return
 	(($(counter n2 clock_jumps) >= jumps + 2)) && on n2 dmesg | grep -q "clock of n2 was set" || { echo "it does not say so"; return 1; }
 	[ "$(deaths)" = "$before" ] || { echo "somebody was held for dead"; return 1; }
