@@ -33,12 +33,14 @@ lab() {
 	"$top/tools/lab/lab" -L "$LAB" "$@"
 }
 
-# What "lab exec" comes to.  It is used some thousand times, and to read that script takes longer than all the rest.
+# The command behind "lab exec". Tests run it thousands of times, and starting the lab script each
+# time would cost more than the commands themselves.
 lab_dir=${XDG_RUNTIME_DIR:-/tmp}/continuum-lab-$UID/$LAB
 lab_exec=("$top/build/lab/labc" "$lab_dir" exec)
 
-# on NODE COMMAND...: as root; as NODE COMMAND...: as $USER. Never for ever. Addresses
-# are fixed, for speed; for what continuumd starts see addresses().
+# on NODE COMMAND...: run COMMAND as root. as NODE COMMAND...: run it as $USER. Both give up after
+# $LIMIT seconds. Address randomization is off, for speed; for the programs that continuumd starts,
+# see addresses().
 on() { local n=$1; shift; timeout "${LIMIT:-$((300 * SLOW))}" "${lab_exec[@]}" -F "$n" -- "$@" </dev/null; }
 as() { local n=$1; shift; timeout "${LIMIT:-$((300 * SLOW))}" "${lab_exec[@]}" -F -u "$USER" "$n" -- "$@" </dev/null; }
 ctl() { local n=$1; shift; on "$n" "$ctl" "$@"; }
@@ -62,16 +64,16 @@ lab_begin() {
 	trap lab_end EXIT
 	trap 'exit 143' TERM HUP
 	trap 'exit 130' INT
-	# nothing moves by itself but where a test wants it
+	# The load balancer is off unless a test turns it on.
 	LAB_CONF="valve = no" lab up -n "$2" -k "$KERNEL" -m "${LAB_MIB:-$mib}" --cpus "${LAB_CPUS:-1}" \
 		--build "$BUILD" --cached >"$work/up" 2>&1 || return 1
-	# programs look there all the time whether they are to stop; in a directory below that takes four times as long
+	# Workloads poll their stop files here. In a subdirectory each lookup takes four times as long.
 	SHARED=/shared
 	shared_here=$lab_dir/shared
 }
 
-# addresses fixed|random NODE...: of programs that start there from now on.  The emulator translates a
-# program anew for each address, which doubles what a script costs.
+# addresses fixed|random NODE...: switch address randomization for programs that start from now on.
+# The emulator translates a program again at each new address, which doubles the cost of a script.
 addresses() {
 	local n how=2
 
@@ -79,7 +81,7 @@ addresses() {
 	for n in "${@:2}"; do on "$n" sh -c 'echo "$0" >/proc/sys/kernel/randomize_va_space' $how; done
 }
 
-# scattered COMMAND...: what it starts on n1 has random addresses, also while $fixed
+# scattered COMMAND...: what COMMAND starts on n1 gets random addresses, even while $fixed is true.
 fixed=false
 scattered() {
 	local status=0
@@ -98,14 +100,14 @@ lab_end() {
 
 # ---- the kernel's log ----
 
-# Lines that no healthy kernel writes, of all nodes.
+# Log lines that a healthy kernel never writes.
 complaints='WARNING:|BUG:|Oops|general protection|[Ll]ockup|detected stall|self-detected|hung_task'
 complaints+='|blocked for more than|refcount_t|Call Trace|sleeping function|scheduling while atomic'
 complaints+='|bad frame from node'
 complaints+='|list_(add|del) corruption|suspected memory leak|still has locks|unexpected.*continuum|KASAN|UBSAN'
 
-# look: looks at all nodes at once; $work/look.NODE has the complaints, as its console shows them
-# from notices on, and ends with "up" if the node answers. To read a log on a node takes it ten times as long.
+# Inspect all nodes in parallel. $work/look.NODE gets the complaints on the node's console, and a
+# last line "up" if the node answers. Reading the log on the node would take ten times as long.
 look() {
 	local n asked=()
 
@@ -116,7 +118,7 @@ look() {
 	wait "${asked[@]}"
 }
 
-# The log is clean, but for what earlier tests have been blamed for. After look.
+# Fail if a kernel has logged a complaint since the previous test. Call after look.
 log_clean() {
 	local now n
 
@@ -129,7 +131,7 @@ log_clean() {
 	return 1
 }
 
-# Nodes that went down without being told to: shown, and started again. After look.
+# Fail if a node went down unexpectedly; show its console and boot it again. Call after look.
 nodes_up() {
 	local n status=0
 
@@ -143,7 +145,7 @@ nodes_up() {
 	return $status
 }
 
-# Programs that a test has left running, which would be in the way of all that follow.
+# Fail if the test has left processes running, which would disturb the following tests.
 left_running() {
 	local i
 
@@ -161,7 +163,7 @@ left_running() {
 
 : >"$work/logs"
 
-# What a failed test has left behind is not to disturb the next.
+# Kill all processes and drop all blocks, so that a failed test does not disturb the next one.
 sweep() {
 	local g
 
@@ -171,8 +173,7 @@ sweep() {
 	drop_blocks
 }
 
-# All blocks there are, whoever has pinned them. Those of a process that still ends may come
-# to an end by themselves meanwhile.
+# Drop all blocks, whatever pins them. The blocks of an exiting process may vanish meanwhile.
 drop_blocks() {
 	on n1 sh -c '"$0" blocks --list -j | python3 -c "import json, sys
 print(*(b[\"name\"] for b in json.load(sys.stdin)))" | xargs -r -n 200 "$0" drop --all' "$ctl" >/dev/null 2>&1
@@ -254,7 +255,7 @@ try() {
 	return $status
 }
 
-# note WORDS...: shown with the test's result, whatever that is.
+# note TEXT...: show TEXT with the result of the test, whether it passes or not.
 note() { echo "$*" >>"$work/notes"; }
 : >"$work/notes"
 
@@ -349,7 +350,7 @@ run_tests() {
 	ktap_end
 }
 
-# fails COMMAND...: it has to fail, and not by a timeout or a signal.
+# fails COMMAND...: COMMAND must fail, but not by a timeout or a signal.
 fails() {
 	local status=0
 
@@ -368,12 +369,12 @@ poll() {
 	done
 }
 
-# goes_up NODE [WRAPPER...]: after a down, with the module that the lab has for it.
+# goes_up NODE [WRAPPER...]: bring a node up again after "down", with the lab's module.
 goes_up() {
 	LIMIT=300 on "$@" "$ctl" up --module "$top/build/$(on "$1" uname -r)/$BUILD/continuum.ko"
 }
 
-# huge_pages N NODE...: so many hugetlb pages they have from now on
+# huge_pages N NODE...: reserve N hugetlb pages on these nodes.
 huge_pages() {
 	local n
 
@@ -382,9 +383,9 @@ huge_pages() {
 
 # ---- processes ----
 
-# start PROGRAM [ARGUMENT...]: detached on n1, as $USER; sets GPID, OUT, STOP, and
-# returns when it is "ready". It opens its output itself, on the shared file system.
-# With TREE=1 in the environment it is the child of a shell that waits for it.
+# start PROGRAM [ARGUMENT...]: run a workload detached on n1 as $USER, and wait until it prints
+# "ready". Sets GPID, OUT (its output, in the shared directory) and STOP (the file that tells it to
+# finish). With TREE=1 it is the child of a shell that waits for it.
 start() { scattered start_program "$@"; }
 start_program() {
 	local name=$1 how='exec "$@"'
@@ -401,12 +402,12 @@ start_program() {
 }
 run_options=()
 
-# here FILE: where this computer has a file of the nodes' shared directory. To look
-# there costs no command on a node.
+# here FILE: print the host's path of a file in the shared directory. Reading it there needs no
+# command on a node.
 here() { echo "$shared_here${1#/shared}"; }
 
-# says FILE PATTERN [SECONDS]: waits until a line of a node's file matches. For long: an
-# emulated node may stand still for half a minute, and who does not wait in vain does not notice.
+# says FILE PATTERN [SECONDS]: wait until a line of a node's file matches. The default timeout is
+# long, because an emulated node can stall for half a minute.
 says() {
 	local end=$((SECONDS + ${3:-90} * SLOW))
 
@@ -424,7 +425,7 @@ says() {
 	return 1
 }
 
-# appears FILE: soon, in the nodes' shared directory
+# appears FILE: wait until FILE exists in the shared directory.
 appears() {
 	local end=$((SECONDS + 90 * SLOW))
 
@@ -434,7 +435,7 @@ appears() {
 	done
 }
 
-# alive_again NODE: n1 sees it so.
+# alive_again NODE: wait until $WATCH (n1) sees NODE as alive.
 alive_again() {
 	local i
 
@@ -446,7 +447,7 @@ alive_again() {
 	return 1
 }
 
-# move NODE: the process $GPID goes there, and is there.
+# move NODE: migrate $GPID to NODE, and check that it is there.
 move() {
 	local said
 
@@ -456,12 +457,12 @@ move() {
 	[ "$(host)" = "$1" ] || { echo "ps does not show it on $1: $(host)"; return 1; }
 }
 
-# A field of the process $GPID, as the node $1 (n1) shows it.
+# field NAME [NODE]: print a field of process $GPID, as NODE (n1) lists it.
 field() { ctl "${2:-n1}" ps -a -j "$GPID" | sed -n "s/.*\"$1\": *\"\{0,1\}\([^\",}]*\).*/\1/p" | head -n 1; }
 host() { field host "$@"; }
 state() { field state "$@"; }
 
-# stop [STATUS]: the program verifies and ends; it has to say PASS.
+# stop [STATUS]: tell the workload to verify its state and exit. It must print PASS.
 stop() {
 	local status=0
 
@@ -476,7 +477,7 @@ stop() {
 	return 1
 }
 
-# Each thread of each member of $GPID: what it waits for, what signals it has, its timers.
+# For each thread of $GPID, print its state, pending signals, system call, stack and timers.
 where_it_hangs() {
 	local node
 
@@ -492,10 +493,10 @@ where_it_hangs() {
 		done' "$(field pid "$node")" 2>&1 | sed "s/^/$node: /"
 }
 
-# ---- signals to late ----
+# ---- signals for the workload "late" ----
 
-# sends NODE US [PID]: queues signals to $GPID, which is on NODE, from now on, in the
-# background; sent: until the process has gone from there, and notes their number.
+# sends NODE MICROSECONDS [PID]: keep queueing signals to $GPID, which runs on NODE, in the
+# background. sent: wait until the process has left that node, and record the number of signals.
 sends() {
 	on "$1" "$bin/late" send "${3:-$(field pid)}" "$2" "${sent_before:-0}" >"$work/sent" &
 	sender=$!
@@ -507,13 +508,14 @@ sent() {
 	on n1 sh -c 'echo "$1" >"$0.sent"' "$STOP" "$sent_before"
 }
 
-# wakes NODE: the process looks whether it is to stop.
+# wakes NODE: make the workload "late" check its stop file.
 wakes() {
 	on n1 touch "$STOP"
 	for _ in 1 2 3; do on "$1" pkill -RTMIN -x late; sleep 0.3; done
 }
 
-# travels PROGRAM [ARGUMENT...]: started, moved over all nodes (or $stations of the others) and home, verified.
+# travels PROGRAM [ARGUMENT...]: start a workload, migrate it to every other node (or to the first
+# $stations of them) and back home, and verify it.
 travels() {
 	local n
 

@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# balance.sh - the cluster moves work by itself; drain; ticks. Sourced by run.
-#
-# LONG=1: watches two minutes for what should not move, not twenty seconds.
+# The load balancer (the "valve"), draining a node, and the scheduler tick hook. With LONG=1, the
+# check that nothing more migrates lasts two minutes instead of twenty seconds.
 
-# everywhere COMMAND...: continuumctl on all nodes
+# everywhere ARGUMENT...: run continuumctl on all nodes.
 everywhere() {
 	local n
 
@@ -13,7 +12,7 @@ everywhere() {
 	done
 }
 
-# valve_open FUNCTION...: the nodes may act by themselves meanwhile
+# valve_open COMMAND...: run COMMAND with the load balancer on.
 valve_open() {
 	local status=0
 
@@ -23,7 +22,7 @@ valve_open() {
 	return $status
 }
 
-# spread: how many processes run on each node, as n1 sees it: "2 2 2"
+# Print how many processes run on each node, as n1 sees it, such as "2 2 2".
 spread() {
 	ctl n1 ps -j | tr '{' '\n' | sed -n 's/.*"state": *"\([a-z]*\)".*"host": *"\([^"]*\)".*/\1 \2/p' |
 		awk -v nodes="${NODES[*]}" '
@@ -31,15 +30,15 @@ spread() {
 			END { c = split(nodes, v, " "); for (i = 1; i <= c; i++) printf "%d%s", n[v[i]], i < c ? " " : "\n" }'
 }
 
-# moves: how often the process that has moved most has
+# Print the hop count of each process, in ascending order.
 hops() { ctl n1 ps -j | tr '{' '\n' | sed -n 's/.*"hops": *\([0-9]*\).*/\1/p' | sort -n; }
 
-# A number of `status -j` of a node.
+# counter NODE KEY, word NODE KEY: print a number or a string from "status -j".
 counter() { ctl "$1" status -j | tr ',{}' '\n\n\n' | sed -n "s/^ *\"$2\": *\([0-9.]*\).*/\1/p" | head -n 1; }
 word() { ctl "$1" status -j | tr ',{}' '\n\n\n' | sed -n "s/^ *\"$2\": *\"\(.*\)\".*/\1/p" | head -n 1; }
 counter_exceeds() { (($(counter "$1" "$2") > $3)); }
 
-# hogs N: CPU-bound programs on n1, in GPIDS; each notes that it goes on
+# hogs N: start N CPU-bound programs on n1. Sets GPIDS.
 hogs() {
 	local i
 
@@ -58,9 +57,9 @@ end_all() {
 	GPIDS=()
 }
 
-# ---- the valve ----
+# ---- the load balancer ----
 
-# even N...: no node has two more than another one should have: 1 to 3 of two each.
+# even N...: each count is between 1 and 3, where 2 would be ideal.
 even() {
 	local n
 
@@ -69,9 +68,8 @@ even() {
 	done
 }
 
-# Twice as many programs as nodes, all started on one: soon two on each, and then rest.
-# To look at an emulated node takes a good part of it, which the valve sees as well: so
-# it is looked at seldom, and with one more or less on a node the valve is right, too.
+# Two programs per node start on n1. They must spread out, and then stay. A query loads an emulated
+# node enough for the balancer to notice, so queries are rare and a difference of one is accepted.
 spread_out() {
 	local n=$((2 * ${#NODES[@]})) want begin now seen="" i before
 
@@ -79,7 +77,7 @@ spread_out() {
 	want=${want% }
 	hogs "$n" || return
 	begin=$SECONDS
-	# ten seconds of a real node's time: an emulated one's handoff takes several
+	# Real nodes need ten seconds. Emulated ones need several for each handoff.
 	while ((SECONDS - begin < ${BALANCE_S:-$((120 * SLOW))})); do
 		now=$(spread)
 		[ "$now" = "$seen" ] || echo "after $((SECONDS - begin)) s: $now"
@@ -90,7 +88,7 @@ spread_out() {
 	# shellcheck disable=SC2086
 	even $seen || { ctl n1 peers; ctl n1 ps; for i in "${NODES[@]}"; do ctl "$i" status; done; return 1; }
 	[ "$(hops | tail -n 1)" -le 2 ] || { echo "moved more than twice:"; ctl n1 ps; return 1; }
-	sleep 5				# what was begun may end
+	sleep 5				# let migrations in progress finish
 	before=$(hops | awk '{ n += $1 } END { print n }')
 	sleep "${LONG:+1}20"
 	now=$(hops | awk '{ n += $1 } END { print n }')
@@ -108,7 +106,7 @@ test_spread() {
 	return $status
 }
 
-# A pinned process stays, whatever happens; unpinned it goes.
+# A pinned process stays on an overloaded node, and leaves once it is unpinned.
 pin_holds() {
 	local i
 
@@ -144,18 +142,18 @@ test_pin() {
 
 some_abroad() { [[ $(spread) == *' '[1-9]* ]]; }
 
-# Memory runs short on n1: one of those that have it leaves before the kernel kills.
+# Memory runs short on n1. A large process must leave before the OOM killer runs.
 relieve() {
 	local i killed
 
-	# filled slowly; all together they are more than the 512 MiB of a node
+	# They grow slowly, and together exceed the node's 512 MiB.
 	for ((i = 0; i < 5; i++)); do
 		GPIDS+=("$(as n1 "$ctl" run -d -- python3 -c '
 import time, sys
 held = []
 for _ in range(85):
     held.append(bytearray(b"x" * (1 << 20)))
-    time.sleep(0.2 if len(held) < 35 else 1.4)	# fast at first: then there is time to leave
+    time.sleep(0.2 if len(held) < 35 else 1.4)	# slow down, to leave time to migrate
 time.sleep(600)')") || return
 		sleep 1
 	done
@@ -170,7 +168,7 @@ time.sleep(600)')") || return
 	some_abroad || { echo "nobody left"; ctl n1 status; ctl n1 peers; return 1; }
 	for i in "${GPIDS[@]}"; do
 		GPID=$i
-		becomes 90 running state || return	# they grow on, and the next may be on its way
+		becomes 90 running state || return	# it may be migrating right now
 	done
 }
 
@@ -178,7 +176,7 @@ test_memory_pressure() {
 	local status=0
 
 	GPIDS=()
-	# emulated machines encrypt at a crawl: no node fills up so slowly
+	# Emulated nodes encrypt too slowly to keep up with the growth.
 	everywhere set encrypt off || return
 	valve_open relieve || status=$?
 	end_all || status=1
@@ -195,7 +193,7 @@ test_drain() {
 	for ((i = 1; i < n; i++)); do
 		GPIDS+=("$(as n1 "$ctl" run -d -- sleep 900)") || return
 	done
-	# one with a pipe that stays here, and one that is pinned
+	# Add one process with a pipe that stays at home, and one that is pinned.
 	as n1 sh -c '"$0" run -- sh -c "echo \$\$; exec sleep 900" | cat >/tmp/drain.pipe' "$ctl" >"$work/pipe" 2>&1 &
 	sleeper=$!
 	GPIDS+=("$(as n1 "$ctl" run -d --pin -- sleep 900)") || return
@@ -211,7 +209,7 @@ test_drain() {
 	grep -q "is left: it is pinned" <<<"$said" || { echo "the pinned one is not named: $said"; return 1; }
 	[ "$(grep -c "moved to n[23]" <<<"$said")" = "$n" ] || { echo "not $n moved: $said"; return 1; }
 	[ "$(word n1 mode)" = draining ] || return
-	fails as n1 "$ctl" migrate "${GPIDS[0]}" n1 || return	# nothing lands meanwhile
+	fails as n1 "$ctl" migrate "${GPIDS[0]}" n1 || return	# a draining node accepts none
 	LIMIT=300 ctl n1 drain -j --force >"$work/json" || { echo "not with --force either"; return 1; }
 	python3 -c 'import json, sys
 o = json.load(open(sys.argv[1]))
@@ -220,7 +218,7 @@ assert o["status"] == 0 and [m["gpid"] for m in o["moved"]] == [sys.argv[2]], o'
 	[ "$(counter n1 processes)" = 0 ] || { ctl n1 status; return 1; }
 	ctl n1 drain off || return
 	[ "$(word n1 mode)" = normal ] || return
-	# none is lost
+	# No process is lost.
 	[ "$(ctl n1 ps -j | grep -o '"state": *"running"' | wc -l)" = $((n + 1)) ] || { ctl n1 ps; return 1; }
 	last=$(ctl n1 ps | awk '$NF == "sleep" || $NF == "sh" { print $1 }')
 	for i in $last; do
@@ -231,7 +229,8 @@ assert o["status"] == 0 and [m["gpid"] for m in o["moved"]] == [sys.argv[2]], o'
 	return 0
 }
 
-# One of root, whom nobody takes, is the first choice: the others leave all the same, and the drain ends.
+# No node accepts the first candidate, a process of root. The others still leave, and the drain
+# ends.
 test_drain_refused() {
 	local n refused status=0 said
 
@@ -249,7 +248,7 @@ test_drain_refused() {
 	end_all
 }
 
-# The daemon's end empties the node first, and the next one takes over.
+# continuumd drains its node when it is stopped, and a new daemon can take over.
 test_stop_drains() {
 	local i
 
@@ -292,7 +291,7 @@ tick_parameter=/sys/module/continuum/parameters/tick
 
 tick_from() { on n1 sh -c 'echo "$1" >"$0"' $tick_parameter "$1"; }
 
-# hits_grow: ticks hit the process that runs
+# hits_grow LABEL: the tick hook samples a running Continuum process.
 hits_grow() {
 	local first
 
@@ -308,7 +307,7 @@ test_ticks() {
 	{
 		[ "$(word n1 tick)" = ftrace ] && hits_grow ftrace &&
 		tick_from hrtimer && [ "$(word n1 tick)" = hrtimer ] && hits_grow hrtimer &&
-		# under load, to and fro
+		# Switch back and forth under load.
 		for i in 1 2 3 4 5 6; do
 			tick_from ftrace && tick_from hrtimer || break
 		done && [ "$(word n1 tick)" = hrtimer ] &&
@@ -318,7 +317,7 @@ test_ticks() {
 	return $status
 }
 
-# Somebody switches ftrace off: the timer takes over, and status says why.
+# When ftrace is switched off, the timer takes over and "status" says why.
 test_tick_fallback() {
 	local i status=1
 
@@ -336,7 +335,7 @@ test_tick_fallback() {
 	return $status
 }
 
-# The module goes and comes while all CPUs are busy, with either source of ticks.
+# The module is unloaded and loaded while the CPU is busy, with each tick source.
 test_reload_under_load() {
 	local m last=${NODES[-1]} ko
 
@@ -353,9 +352,10 @@ test_reload_under_load() {
 	alive_again "$last"
 }
 
-# ---- files that are opened on the way ----
+# ---- processes that keep opening files ----
 
-# restless COMMAND...: sends away one that opens file after file, which all nodes have: none of them stays at home.
+# restless COMMAND...: COMMAND makes a process leave n1 while it keeps opening files that all nodes
+# have. None of these files may stay on the home node.
 restless() {
 	local stem=$SHARED/restless.$count status=0
 

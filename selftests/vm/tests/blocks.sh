@@ -1,20 +1,20 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# blocks.sh - blocks of data that live in the cluster, sourced by run and faults
+# The block store.
 
-# blocks_of NODE KEY: a number of `continuumctl blocks`, as $WATCH (n1) shows it
+# blocks_of NODE KEY: print a number from "continuumctl blocks", as $WATCH (n1) shows it.
 blocks_of() {
 	ctl "${WATCH:-n1}" blocks -j | python3 -c 'import json, sys
 print(next((s[sys.argv[2]] for s in json.load(sys.stdin) if s["name"] == sys.argv[1]), "missing"))' "$1" "$2"
 }
 
-# all_blocks KEY: its sum over the nodes
+# all_blocks KEY: print the sum of that number over all nodes.
 all_blocks() {
 	ctl "${WATCH:-n1}" blocks -j | python3 -c 'import json, sys
 print(sum(s[sys.argv[1]] for s in json.load(sys.stdin)))' "$1"
 }
 
-# becomes SECONDS VALUE COMMAND...: what it says is VALUE, soon
+# becomes SECONDS VALUE COMMAND...: wait until COMMAND prints VALUE.
 becomes() {
 	local end=$((SECONDS + $1 * SLOW)) want=$2 said
 	shift 2
@@ -25,8 +25,8 @@ becomes() {
 	done
 }
 
-# shared_out NODE MIN MAX: all blocks, those that still have to be copied, and whether NODE
-# has a share between these
+# shared_out NODE MIN MAX: print the number of blocks, the number that lack copies, and "share" if
+# NODE holds between MIN and MAX of them.
 shared_out() {
 	local n
 
@@ -36,7 +36,8 @@ shared_out() {
 
 none_left() { becomes 30 0 all_blocks blocks; }
 
-# random_file NODE NAME BYTES: $FILE, in the node's /tmp, for all to read; as a block it is $NAME
+# random_file NODE NAME BYTES: create a readable file in the node's /tmp. Sets FILE to its path and
+# NAME to its block name.
 random_file() {
 	FILE=/tmp/$2
 	NAME=$(on "$1" python3 -c 'import hashlib, os, sys
@@ -45,7 +46,7 @@ open(sys.argv[1], "wb").write(b)
 print(hashlib.blake2s(b).hexdigest())' "$FILE" "$3")
 }
 
-# same NODE NAME FILE: what that node has of the block is the file of n1
+# same NODE NAME FILE: the block, as read on NODE, equals FILE on n1.
 same() {
 	local want got
 
@@ -64,13 +65,13 @@ test_blocks() {
 		same n1 "$NAME" /tmp/block && same n2 "$NAME" /tmp/block && same "${NODES[-1]}" "$NAME" /tmp/block || return
 		[ "$(as n2 "$ctl" locate "$NAME" | sort -u | wc -l)" = 2 ] || { as n2 "$ctl" locate "$NAME"; return 1; }
 		[ "$(all_blocks blocks)" = 2 ] || { ctl n1 blocks; return 1; }
-		# what was put again is the same block, and one drop is enough
+		# Putting the same data again gives the same block, and one drop removes it.
 		[ "$(as n2 "$ctl" put - </dev/null)" ] || return
 		[ "$n" = 0 ] || as n2 "$ctl" drop 69217a3079908094e11121d042354a7c1f55b6482ca1a51e1b250dfd1ed0eef9 || return
 		as n1 "$ctl" put /tmp/block >/dev/null && as n2 "$ctl" drop "$NAME" || return
 		says_status 3 cat "$NAME" && says_status 3 drop "$NAME" && says_status 3 locate "$NAME" || return
 	done
-	# a file in pieces, and back
+	# Split a file into blocks and read it back.
 	random_file n1 block 250000 || return
 	# shellcheck disable=SC2046
 	set -- $(as n1 "$ctl" put --chunk 100K --copies 1 /tmp/block)
@@ -108,14 +109,14 @@ test_blocks_bad() {
 	[ $? = 3 ] || { echo "drop by somebody else: $(cat "$work/said")"; return 1; }
 	USER=daemon as n2 "$ctl" drop --all "$NAME" >"$work/said" 2>&1
 	[ $? = 4 ] || { echo "drop --all by somebody else: $(cat "$work/said")"; return 1; }
-	# root may read, and pin; then it takes two drops
+	# Root may read and pin the block. It then takes two drops to remove it.
 	same n2 "$NAME" /tmp/block && ctl n2 pin "$NAME" && as n1 "$ctl" drop "$NAME" || return
 	as n1 "$ctl" cat "$NAME" >/dev/null 2>&1
 	[ $? = 4 ] || { echo "whoever dropped it may read what root has pinned"; return 1; }
 	ctl n2 drop --all "$NAME" && none_left
 }
 
-# quota NODE_MIB OWNER_MIB: on all nodes
+# quota NODE_MIB OWNER_MIB: set the quotas on all nodes.
 quota() {
 	local n
 
@@ -151,13 +152,13 @@ test_blocks_quota() {
 	[ $status = 0 ] && none_left
 }
 
-# all blocks, and the files on n1 that they were made of
+# Drop all blocks, and remove the files on n1 that they were made from.
 drop_everything() {
 	on n1 sh -c 'rm -f /tmp/block*'
 	drop_blocks
 }
 
-# listed NODE USER [--node NODE]: "NAME LEN NODES FAMILIES USERS", a line a block
+# listed NODE USER [--node NODE]: print "NAME LEN NODES FAMILIES USERS" for each block.
 listed() {
 	local at=$1 user=$2
 	shift 2
@@ -169,7 +170,7 @@ for b in json.load(sys.stdin):
           ",".join(str(o["uid"]) for o in b["owners"] if not o["family"]) or "-")'
 }
 
-# lists WHAT WANTED COMMAND...: says just that
+# lists LABEL TEXT COMMAND...: COMMAND must print exactly TEXT.
 lists() {
 	local what=$1 want=$2 said
 	shift 2
@@ -178,7 +179,7 @@ lists() {
 	[ "$said" = "$want" ] || { printf '%s is\n%s\nand not\n%s\n' "$what" "$said" "$want"; return 1; }
 }
 
-# Whose, how large and where each block is, to all who may read it, and to nobody else.
+# The listing shows owner, size and location of a block only to users who may read it.
 test_blocks_list() {
 	local one two three nobody daemon want n all
 
@@ -193,7 +194,7 @@ test_blocks_list() {
 	want=$(printf '%s\n' "$one 70000 $all - $nobody" "$two 5000 $all $GPID 0" "$three 1 $all $GPID -" | sort)
 	lists "what nobody may read, on n1" "$want" listed n1 nobody && lists "the same on n2" "$want" listed n2 nobody &&
 		lists "what n2 has of it" "${want//$all/n2}" listed n1 nobody --node n2 || return
-	# of the other user root sees the empty block that he has put, and he no other
+	# The user daemon sees only the empty block that it has put. Root sees all blocks.
 	n=69217a3079908094e11121d042354a7c1f55b6482ca1a51e1b250dfd1ed0eef9
 	USER=daemon as n1 "$ctl" locate "$n" >"$work/where" || return
 	lists "what daemon may read" "$n 0 $(cat "$work/where") - $daemon" listed n1 daemon &&
@@ -205,16 +206,16 @@ test_blocks_list() {
 	on n1 python3 "$top/selftests/vm/guest/borrowed_socket.py" "$nobody" || return
 	on n1 touch "$SHARED/list.$count"
 	as n1 "$ctl" wait "$GPID" && becomes 20 "$two - 0" pinned_one "$two" || return
-	# more users than a block may have owners put it at once: some are refused, and it is listed
+	# More users put one block than it may have owners. Some are refused; listing still works.
 	on n1 "$bin/blocks" crowd 80 100000 && ctl n1 blocks --list >"$work/said" || { cat "$work/said"; return 1; }
-	# what a test leaves behind: sweep
+	# The cleanup that follows a failed test removes all of them.
 	drop_everything && lists "the list after a sweep" "" listed n1 root && none_left
 }
 
-# pinned_one NAME: "NAME FAMILIES USERS" of it and all that are a family's
+# pinned_one NAME: print "NAME FAMILIES USERS" for this block and for all blocks of families.
 pinned_one() { listed n1 root | awk -v n="$1" '$1 == n || $4 != "-" { print $1, $4, $5 }'; }
 
-# More blocks than one page has, some of them another's: each is listed, once a node.
+# A listing of several pages shows each block once, and hides those of other users.
 test_blocks_list_long() {
 	local said
 
@@ -225,13 +226,13 @@ test_blocks_list_long() {
 	[ "$said" = "2500 2500 5000" ] || { echo "2500 blocks, twice each: $said"; return 1; }
 	said=$(listed n2 daemon | wc -l)
 	[ "$said" = 1 ] || { echo "one of another user: $said"; return 1; }
-	# a reader that goes away in the middle leaves nothing
+	# A reader that is killed during the listing leaks nothing.
 	on n1 timeout -s KILL 0.2 "$ctl" blocks --list >/dev/null
 	drop_blocks
 	none_left
 }
 
-# They go with the process that put them, but for one that was pinned.
+# Blocks are dropped when the family that put them ends, unless they are pinned.
 test_blocks_family() {
 	local one two
 
@@ -239,7 +240,7 @@ test_blocks_family() {
 	GPID=$(as n1 "$ctl" run -d -- sh -c '"$0" put --family /tmp/block1 /tmp/block2 >"$1.put"
 		while [ ! -e "$1" ]; do sleep 0.5; done' "$ctl" "$SHARED/family.$count") || return
 	says "$SHARED/family.$count.put" "$two" || return
-	# elsewhere, too, it may read them, and so may its user
+	# After a migration its user can still read the blocks, on any node.
 	move n2 && same "${NODES[-1]}" "$one" /tmp/block1 && as n1 "$ctl" pin "$two" || return
 	[ "$(all_blocks blocks) $(all_blocks pinned)" = "4 2" ] || { ctl n1 blocks; return 1; }
 	on n1 touch "$SHARED/family.$count"
@@ -248,16 +249,16 @@ test_blocks_family() {
 	as n1 "$ctl" drop "$two" && none_left
 }
 
-# A node loses its power while blocks are written and read on the others: whatever was
-# acknowledged is there, twice again soon, and a third of it where the node comes back.
-# test_blocks_crash SEED [NODE]
+# test_blocks_crash SEED [NODE]: a node crashes while the others write and read blocks. Every
+# acknowledged block survives and gets its second copy back, and the node takes its share again
+# after it reboots.
 test_blocks_crash() {
 	local seed=$1 last=${2:-n$((2 + $1 % 2))} n pids="" status=0 total before
 	local writers="n1 n2 n3" WATCH=n1
 
 	read -r writers <<<"${writers//$last/}"
 	[ "$last" != n1 ] || WATCH=n2
-	before=$(all_blocks blocks)	# what another test left
+	before=$(all_blocks blocks)	# left by an earlier test
 	for n in $writers; do
 		as "$n" sh -c '"$0" write "$1.$4" "$1.stop" $2 $3 >"$1.$4.out" 2>&1' "$bin/blocks" \
 			"$SHARED/blocks.$count" "$seed" 40000 "$n" &
@@ -283,7 +284,7 @@ test_blocks_crash() {
 	[ $status = 1 ] || becomes 60 $((before + 2 * total)) all_blocks blocks || status=1
 	lab boot "$last" && alive_again "$last" || return
 	[ $status = 0 ] || return 1
-	# it takes its share: two thirds of all, more or less
+	# The rebooted node gets a copy of about two thirds of the blocks.
 	becomes 120 "$((before + 2 * total)) 0 share" shared_out "$last" $((total / 3)) "$total" || return
 	as "$last" "$bin/blocks" verify "$SHARED/blocks.$count.${writers:0:2}" "$1" || return
 	note "$total blocks"
@@ -291,17 +292,17 @@ test_blocks_crash() {
 		"$SHARED/blocks.$count" "$ctl" && none_left
 }
 
-# A module that is told to spoils a copy: nobody gets it, and it is replaced.
+# Fault injection corrupts one copy. No reader sees it, and it is repaired.
 test_blocks_corrupt() {
 	local n i names=()
 
 	on n2 sh -c 'echo "store block=drop" >/sys/module/continuum/parameters/fault' || return
-	# enough blocks for it to get one
+	# Put enough blocks for n2 to get one of them.
 	for i in 1 2 3 4 5; do
 		random_file n1 "block$i" 30000 && as n1 "$ctl" put "$FILE" >/dev/null || return
 		names+=("$NAME")
 	done
-	# whoever asks gets what was put, n2 itself first of all
+	# Every reader gets the original data, starting with n2 itself.
 	for n in n2 n1 n3; do
 		for i in 1 2 3 4 5; do same "$n" "${names[i - 1]}" "/tmp/block$i" || return; done
 	done

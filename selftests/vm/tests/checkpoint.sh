@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# checkpoint.sh - checkpoint, restore and image, sourced by run
+# The commands checkpoint, restore and image.
 
-# keep [NAME]: a checkpoint of $GPID, made where it runs; sets IMAGE
+# keep [NAME]: checkpoint $GPID on its host. Sets IMAGE.
 keep() {
 	local said
 
@@ -11,14 +11,14 @@ keep() {
 	[[ $said =~ ^"$GPID $IMAGE "bytes=[0-9]+\ pages=[0-9]+$ ]] || { echo "checkpoint said: $said"; return 1; }
 }
 
-# put_down: $GPID is killed, and has ended
+# Kill $GPID and wait until it has ended.
 put_down() {
 	as n1 "$ctl" kill -s KILL "$GPID" || return
 	as n1 "$ctl" wait "$GPID" >"$work/wait" 2>&1
 	[ $? = 137 ] || { echo "killed: $(cat "$work/wait")"; return 1; }
 }
 
-# bring_back NODE [OPTION...]: $IMAGE, detached; sets GPID
+# bring_back NODE [OPTION...]: restore $IMAGE, detached. Sets GPID.
 bring_back() {
 	local node=$1
 	shift
@@ -27,7 +27,7 @@ bring_back() {
 		{ echo "restore: exit status $?: $(cat "$work/restore")"; return 1; }
 }
 
-# refused NODE PATTERN OPTION...: restore fails, and says that
+# refused NODE PATTERN OPTION...: restore must fail with a message that matches PATTERN.
 refused() {
 	local node=$1 pattern=$2 status=0
 	shift 2
@@ -38,7 +38,7 @@ refused() {
 	return 1
 }
 
-# It is killed when its checkpoint was made, comes back with its ids, and has lost nothing.
+# A workload is checkpointed, killed and restored. It keeps its ids and all of its state.
 test_restored() {
 	local before was
 
@@ -49,7 +49,7 @@ test_restored() {
 	esac || return
 	was=$GPID before=$(field epoch)
 	sleep 0.5
-	# what it writes to files after its checkpoint is not in that
+	# Suspend workloads that write files: later writes would not match the checkpoint.
 	[[ $* != files* && $* != memory* && $* != *offset* ]] || as n1 "$ctl" suspend "$GPID" || return
 	keep && put_down && sleep 1 && bring_back n1 || return
 	[ "$GPID" = "$was" ] || { echo "$was came back as $GPID"; return 1; }
@@ -58,13 +58,13 @@ test_restored() {
 	stop
 }
 
-# What was restored is a process as any other: it moves, also while it was never at rest.
+# A restored process can migrate and be checkpointed again.
 test_restored_moves() {
 	start threads && keep && put_down && bring_back n1 && move n2 && move n1 || return
 	keep b && put_down && bring_back n1 && move n2 && stop
 }
 
-# It lives: so there is no other of that id, but as a new one, which runs beside it.
+# While the original lives, its image can only be restored with --as-new, under a new id.
 test_restored_beside() {
 	local first out=() status=0
 
@@ -79,7 +79,7 @@ test_restored_beside() {
 	stop
 }
 
-# On another node its number is not free: it says which one it gets.
+# A restore on another node gets a new id, and reports it.
 test_restored_elsewhere() {
 	local first
 
@@ -91,7 +91,7 @@ test_restored_elsewhere() {
 	stop
 }
 
-# A guest's is made on its host, and nowhere else.
+# A process on a remote host can be checkpointed only on that host.
 test_checkpoint_of_guest() {
 	local first
 
@@ -105,7 +105,7 @@ test_checkpoint_of_guest() {
 	stop
 }
 
-# A foreground process of which all streams are pipes comes back with others, and ends with its status.
+# A foreground process whose streams are pipes is restored with new pipes.
 test_restored_pipes() {
 	local dir=$SHARED/pipes.$count gpid status
 
@@ -124,15 +124,15 @@ test_restored_pipes() {
 	return 1
 }
 
-# on_terminal COMMAND...: of n1's, with a terminal
+# on_terminal COMMAND...: run COMMAND on n1 with a terminal.
 on_terminal() {
 	timeout $((120 * SLOW)) "$top/tools/lab/lab" -L "$LAB" exec -t -u "$USER" n1 -- "$@" </dev/null
 }
 
-# Its terminal comes back on another one; without one it does not.
+# A process that had a terminal is restored onto another one, and is refused without one.
 test_restored_terminal() {
 	on_terminal "$ctl" run -- "$bin/counter" "$SHARED/tty.$count.stop" >"$(here "$SHARED/tty.$count.first")" &
-	says "$SHARED/tty.$count.first" ready || return		# behind the echo of the end of its input
+	says "$SHARED/tty.$count.first" ready || return		# it follows the echo of EOF
 	GPID=$(ctl n1 ps | awk '/counter/ { print $1 }')
 	keep && put_down || return
 	wait
@@ -146,7 +146,7 @@ test_restored_terminal() {
 
 logged() { as n1 "$ctl" logs "$GPID" | grep -q "$1"; }
 
-# What run -d keeps of its output goes on being kept.
+# The output of a detached process is still logged after a restore.
 test_restored_log() {
 	local first
 
@@ -158,12 +158,12 @@ test_restored_log() {
 	as n1 "$ctl" wait "$GPID" || return
 	as n1 "$ctl" logs "$GPID" >"$work/log.said"
 	grep -q '^ready' "$work/log.said" && grep -q '^PASS$' "$work/log.said" || { cat "$work/log.said"; return 1; }
-	# on another node it has a log of its own
+	# On another node it gets a new log.
 	bring_back n2 && as n2 "$ctl" wait "$GPID" || return
 	as n2 "$ctl" logs "$GPID" | grep -q '^PASS$' || { echo "no log of $GPID on n2"; return 1; }
 }
 
-# What cannot be kept is named, and the process does not notice.
+# A checkpoint that is refused names the reason, and the process is unaffected.
 test_checkpoint_refuses() {
 	local status=0
 
@@ -182,7 +182,7 @@ open(sys.argv[1], "w").write("ready\n"); time.sleep(600)' "$SHARED/socket.$count
 	as n1 "$ctl" checkpoint "$GPID" "/tmp/no.$count" >"$work/said" 2>&1 && { echo "a socket: done"; return 1; }
 	grep -q 'fd 3: .*no checkpoint can be made' "$work/said" || { cat "$work/said"; return 1; }
 	put_down || return
-	# a program that its user may run and not read: its memory would be in the file
+	# A checkpoint would reveal the memory of a program that its user may run but not read.
 	on n1 install -m 711 /bin/sleep "/tmp/unread.$count" || return
 	GPID=$(as n1 "$ctl" run -d -- sh -c '"$0" 600; exit 1' "/tmp/unread.$count") &&
 		becomes 60 1 on n1 pgrep -cf "^/tmp/unread.$count 600" || return
@@ -195,7 +195,7 @@ open(sys.argv[1], "w").write("ready\n"); time.sleep(600)' "$SHARED/socket.$count
 	put_down
 }
 
-# A disk that fills: nothing is left of the file, and the one that was there is as it was.
+# When the disk fills up, no partial file is left and the previous image is intact.
 test_checkpoint_disk_full() {
 	local status
 
@@ -210,7 +210,8 @@ test_checkpoint_disk_full() {
 	stop
 }
 
-# Onto a file system that a user has mounted the module does not write itself: the image comes by way of its memory.
+# The module does not write directly to a file system that a user has mounted. The image goes
+# through a buffer in memory instead.
 test_checkpoint_on_users() {
 	local told=$SHARED/mounted.$count holder
 
@@ -224,7 +225,7 @@ test_checkpoint_on_users() {
 	wait $holder && return $status
 }
 
-# spoil FILE PYTHON: f is its content, a bytearray
+# spoil FILE CODE: copy $IMAGE to FILE, after the Python CODE has changed its bytes, "f".
 spoil() {
 	python3 -c 'import struct, sys
 f = bytearray(open(sys.argv[1], "rb").read())
@@ -250,7 +251,7 @@ test_image_spoilt() {
 	nothing_left && bring_back n1 && stop
 }
 
-# Whoever can make checksums meets the kernel.
+# Forged images with correct checksums are rejected by the kernel's validation.
 test_image_hostile() {
 	local bad=$SHARED/hostile.$count how
 
@@ -282,7 +283,7 @@ test_image_hostile() {
 	nothing_left && bring_back n1 && stop
 }
 
-# Another user's image, or number, is not for everybody; root may, where root may be.
+# Only the owner and root can restore an image. It runs as its owner in both cases.
 test_restored_user() {
 	start counter && keep && put_down || return
 	chmod 644 "$(here "$IMAGE")"
@@ -292,7 +293,7 @@ test_restored_user() {
 	stop
 }
 
-# A program that was built anew since is another program.
+# A restore is refused if the executable has changed or is gone.
 test_restored_other_program() {
 	local program=$SHARED/program.$count
 
@@ -317,7 +318,7 @@ test_image_shown() {
 	stop
 }
 
-# keep_in_blocks: a checkpoint of $GPID, made where it runs; sets ID, and PIECES of it
+# Checkpoint $GPID into the block store. Sets ID, and PIECES to the names of its blocks.
 keep_in_blocks() {
 	ID=$(as "$(host)" "$ctl" checkpoint "$GPID" --blocks 2>"$work/said") ||
 		{ echo "checkpoint $GPID --blocks: $(cat "$work/said")"; return 1; }
@@ -325,13 +326,13 @@ keep_in_blocks() {
 	mapfile -t PIECES < <(as n1 "$ctl" cat "$ID" | tail -c +65 | od -An -v -tx1 -w32 | tr -d ' ')
 }
 
-# Made on one node, restored on another, from blocks, and dropped on a third.
+# A checkpoint in blocks is made on one node, restored on a second and dropped on a third.
 test_restored_from_blocks() {
 	local first
 
 	start ballast 12 && keep_in_blocks || return
 	first=$GPID
-	# 12 MiB and more in blocks of 4 MiB, and the index, each of them twice
+	# There are at least four blocks of 4 MiB and the index, with two copies each.
 	((${#PIECES[@]} >= 4)) && [ "$(all_blocks blocks)" = $((2 * ${#PIECES[@]} + 2)) ] ||
 		{ echo "${#PIECES[@]} pieces"; ctl n1 blocks; return 1; }
 	as n2 "$ctl" image --blocks "$ID" >"$work/shown" && grep -q "^process  *$GPID (ballast" "$work/shown" ||
@@ -340,7 +341,7 @@ test_restored_from_blocks() {
 		{ echo "restore: $(cat "$work/restore")"; return 1; }
 	[[ $GPID == n2.* ]] && grep -q "$first is $GPID now" "$work/restore" || { echo "$GPID"; cat "$work/restore"; return 1; }
 	stop && as n1 "$ctl" drop --checkpoint "$ID" || return
-	# a second one has no block in common with the first: each is dropped by itself
+	# Two checkpoints share no block, so dropping one leaves the other intact.
 	start ballast 5 && keep_in_blocks || return
 	first=$ID
 	as n1 "$ctl" suspend "$GPID" && keep_in_blocks && as n1 "$ctl" resume "$GPID" || return
@@ -349,7 +350,7 @@ test_restored_from_blocks() {
 	stop && as "${NODES[-1]}" "$ctl" drop --checkpoint "$ID" && none_left
 }
 
-# What is not there, or somebody else's, is named, and nothing is begun.
+# A missing block, or one of another user, is named in the error, and no process is started.
 test_blocks_missing() {
 	local nothing piece status
 
@@ -371,7 +372,7 @@ test_blocks_missing() {
 	as n1 "$ctl" drop --checkpoint "$ID" && none_left
 }
 
-# A quota that is used up half way, and a signal: nothing stays.
+# A checkpoint that hits the quota or is interrupted by a signal leaves no blocks behind.
 test_blocks_half() {
 	local status=0 how
 
@@ -382,7 +383,7 @@ test_blocks_half() {
 	[ $status = 1 ] && grep -q "$GPID: block [2-9]: .*quota of user" "$work/said" ||
 		{ echo "exit status $status: $(cat "$work/said")"; return 1; }
 	none_left || return
-	# if it was faster than the signal, there is one to be dropped
+	# If the checkpoint finished before the signal, drop it.
 	how=$(as n1 sh -c '"$0" checkpoint "$1" --blocks & sleep "$2"; kill -TERM $!; wait $!; echo "$?"' \
 		"$ctl" "$GPID" "$1" 2>"$work/said")
 	note "after $1 s: $(paste -sd " " "$work/said")"
@@ -390,7 +391,8 @@ test_blocks_half() {
 	[ "$(state)" = running ] && none_left && stop
 }
 
-# Filters come back; but nobody gets one that would hold for a program that sets the user id.
+# Seccomp filters are restored, but never without no_new_privs: such a filter would also apply to
+# setuid programs.
 test_restored_filters() {
 	local bad=$SHARED/hostile.$count
 
@@ -400,7 +402,7 @@ test_restored_filters() {
 	refused n1 "seccomp filter without no_new_privs" "$bad" && bring_back n1 && stop
 }
 
-# More than a user's eighth of the node's memory: it could not be restored.
+# An image larger than a user's share, an eighth of memory, is refused: it could not be restored.
 test_checkpoint_too_large() {
 	start ballast "$(on n1 awk '/^MemTotal/ { print int($2 / 1024 / 7) }' /proc/meminfo)" || return
 	fails as n1 "$ctl" checkpoint "$GPID" /tmp/too-large 2>"$work/said" && grep "no room" "$work/said" ||

@@ -15,7 +15,7 @@ test_exit_status() {
 	[ "$(state)" = ended ] || { echo "state: $(state)"; return 1; }
 }
 
-# A signal from a node that is neither its home nor its host.
+# A signal is sent from a node that is neither the home nor the host of the process.
 test_kill() {
 	local status last=${NODES[-1]}
 
@@ -27,8 +27,7 @@ test_kill() {
 	[ $status = 143 ] || { echo "wait: exit status $status, not 143"; return 1; }
 }
 
-# Nobody else's process.
-# What a command leaves behind ends with it, or lives on: without the module, too.
+# Children that outlive the command are killed, unless it was started with --linger.
 test_linger() {
 	local late=$SHARED/linger.$count option status=0
 
@@ -37,7 +36,7 @@ test_linger() {
 		as n1 "$ctl" run $option -- sh -c '(sleep 4; echo late >"$0") & exit 3' "$late$option"
 		[ $? = 3 ] || { echo "run $option: not the command's exit status"; return 1; }
 	done
-	# one that has its terminal still, at which nobody sits
+	# The same for a child that still writes to the abandoned terminal.
 	as n1 env SHELL=/bin/sh script -qc "$ctl run --linger -- sh -c 'trap \"\" HUP; (seq 100000; echo late >$late.tty) & exit 3'" /dev/null \
 		>/dev/null
 	says "$late--linger" late && says "$late.tty" late || status=1
@@ -45,6 +44,7 @@ test_linger() {
 	return $status
 }
 
+# A user cannot act on another user's process.
 test_denied() {
 	local status
 
@@ -58,7 +58,7 @@ test_denied() {
 	move n2 || return
 	USER=daemon as n1 "$ctl" kill "$GPID"
 	[ $? = 4 ] || { echo "kill of a process elsewhere: not denied"; return 1; }
-	# nobody gets rid of what confines him by having another start his program
+	# A caller must not escape no_new_privs by having the daemon start the program.
 	as n1 setpriv --no-new-privs "$ctl" run true >"$work/said" 2>&1
 	[ $? = 125 ] && grep -q no_new_privs "$work/said" || { echo "started with new privileges: $(cat "$work/said")"; return 1; }
 	stop
@@ -74,7 +74,8 @@ test_json() {
 	done
 }
 
-# says_status STATUS COMMAND...: on n1, as root; what it said is in $work/said
+# says_status STATUS ARGUMENT...: run continuumctl on n1 as root and check its exit status. Its
+# output is left in $work/said.
 says_status() {
 	local want=$1 status=0
 	shift
@@ -84,7 +85,7 @@ says_status() {
 	[ "$want" = 0 ] || [ -s "$work/said" ] || { echo "$*: says nothing"; return 1; }
 }
 
-# Exit statuses: 2 wrong usage, 3 not found, and what run makes of a command.
+# Exit statuses: 2 for wrong usage, 3 for not found, and those that "run" passes on.
 test_command_line() {
 	local c
 
@@ -125,7 +126,7 @@ test_terminal() {
 	return $status
 }
 
-# A full-screen program keeps its screen while it moves.
+# A full-screen program keeps its screen contents across migrations.
 test_screen() {
 	LIMIT=$((240 * SLOW)) as n1 env SLOW=$((60 * SLOW)) python3 "$top/selftests/vm/guest/screen.py" "$ctl" "$1" "${NODES[@]:1}" n1 &&
 		return

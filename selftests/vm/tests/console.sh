@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# console.sh - what the operator looks at: events, metrics, top; sourced by run
-#
-# For each its text, its JSON where there is one, a wrong argument, and what an
-# ordinary user may.
+# The operator's commands: events, metrics, report, trace, top, check and others. The tests cover
+# the text output, the JSON output, wrong arguments and the rights of an ordinary user.
 
-# events_begin FILE [OPTION...]: as $USER on $NODE (n1), into a file that the nodes share
+# events_begin FILE [OPTION...]: run "events" as $USER on $NODE (n1), writing to a shared file.
 events_begin() {
 	local out=$1 i
 	shift
@@ -13,7 +11,7 @@ events_begin() {
 	as "${NODE:-n1}" sh -c 'echo $$ >"$0.pid"; exec "$@" >"$0" 2>&1' "$out" "$ctl" events "$@" &
 	events_pid=$!
 	for ((i = 0; i < 50 * SLOW; i++)); do
-		# it has joined a group of generic netlink (16)
+		# Wait until it has joined a multicast group of generic netlink (protocol 16).
 		! on "${NODE:-n1}" sh -c 'awk -v pid="$(cat "$0.pid")" '\''$2 == 16 && $3 == pid && $4 != "00000000" { n++ }
 			END { exit !n }'\'' /proc/net/netlink' "$out" || return 0
 		sleep 0.2
@@ -22,7 +20,7 @@ events_begin() {
 	return 1
 }
 
-# events_end FILE SIGNAL: it has to end, with 0
+# events_end FILE SIGNAL: stop "events" with SIGNAL. It must exit with status 0.
 events_end() {
 	local status=0
 
@@ -31,7 +29,7 @@ events_end() {
 	[ $status = 0 ] || { echo "events: exit status $status at $2: $(cat "$(here "$1")")"; return 1; }
 }
 
-# The life of a process, as an ordinary user sees it; the lines come while it listens.
+# An ordinary user sees a process start, migrate and end, as it happens.
 test_events() {
 	local out=$SHARED/events.$count line='^[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9:]{8}\.[0-9]{3}  '
 
@@ -60,7 +58,7 @@ assert ours[0]["time"].endswith("Z") and 0 <= ours[1]["time_ms"] - ours[0]["time
 END
 }
 
-# A reader that is stopped, with a small buffer: it gets what it missed from the module.
+# A stopped reader overflows its socket buffer, and then fetches the missed events from the module.
 test_events_missed() {
 	local out=$SHARED/events.$count was
 
@@ -82,7 +80,7 @@ assert sum(e["event"] == "started" for e in events) >= 13 and all(e["event"] != 
 END
 }
 
-# numbers FILE: "first last missed" of what events -j wrote
+# numbers FILE: print the first and last sequence number and the "missed" texts of "events -j".
 numbers() {
 	python3 - "$1" <<'END'
 import json, sys
@@ -94,10 +92,10 @@ print(seen[0], seen[-1], *missed)
 END
 }
 
-# since NODE N: what is kept behind N
+# since NODE N: fetch the events after number N, and print their numbers.
 since() { on "$1" sh -c 'timeout 3 "$0" events -j --since "$1"; true' "$ctl" "$2" >"$work/since" && numbers "$work/since"; }
 
-# Where a reader was it goes on; what the module does not keep, it says; and that it is another one.
+# --since resumes after an event. It reports events that were lost, and a reloaded module.
 test_events_since() {
 	local last=${NODES[-1]} first newest stream said
 
@@ -108,7 +106,7 @@ test_events_since() {
 	[ "$(since n1 "$stream:$((newest - 1))")" = "$newest $newest" ] || { cat "$work/since"; return 1; }
 	since n1 "1234:$((newest - 1))" | grep -q '^1 .*loaded anew' || { cat "$work/since"; return 1; }
 	says_status 2 events --since x && says_status 2 events --since 1:2:3 || return
-	# one that keeps 16 only
+	# Reload the module so that it keeps only 16 events.
 	ctl "$last" down || return
 	on "$last" insmod "$top/build/$(on "$last" uname -r)/$BUILD/continuum.ko" events_kept=1 && goes_up "$last" || return
 	alive_again "$last" || return
@@ -117,8 +115,7 @@ test_events_since() {
 	(($(wc -l <"$work/since") == 17))
 }
 
-# A pipe whose reader goes ends it, though nothing happens; a namespace without the
-# module is told so.
+# "events" exits when its pipe is closed, even if idle. It fails in another network namespace.
 test_events_ends() {
 	as n1 timeout $((10 * SLOW)) bash -c '"$0" events | sleep 1' "$ctl" ||
 		{ echo "it does not see that its reader is gone"; return 1; }
@@ -126,8 +123,8 @@ test_events_ends() {
 	grep -q 'network namespace' "$work/said" || { cat "$work/said"; return 1; }
 }
 
-# When the module goes, it says so and fails: there will never be another event.  Others hear that
-# this node has left, if they want to hear of nodes.
+# "events" fails with a message when the module is unloaded. Listeners on other nodes that have
+# subscribed to node events see the node leave.
 test_events_unloaded() {
 	local last=${NODES[-1]} out=$SHARED/groups.$count status=0 others
 
@@ -141,7 +138,7 @@ test_events_unloaded() {
 	goes_up "$last" && alive_again "$last"
 }
 
-# metric NAME: its value on n1
+# metric NAME: print its value from $work/metrics.
 metric() { awk -v name="$1 " 'index($0, name) == 1 { print $NF }' "$work/metrics"; }
 
 test_metrics() {
@@ -160,13 +157,14 @@ test_metrics() {
 	stop || return
 	on n1 "$ctl" metrics -o "$out" && grep -q '^continuum_up 1$' "$(here "$out")" || return
 	[ "$(on n1 sh -c 'stat -c %a "$0"; ls "$0"*' "$out" | xargs)" = "644 $out" ] || return
-	# an ordinary user: in a directory of root's
+	# An ordinary user cannot write into a directory of root.
 	as n1 "$ctl" metrics -o /metrics >"$work/said" 2>&1
 	[ $? = 4 ] && grep -q 'Permission denied' "$work/said" || { cat "$work/said"; return 1; }
 	says_status 2 metrics -o && says_status 2 metrics too much
 }
 
-# A picture of a move and a signal, and the same again from the record and from events -j.
+# The SVG report shows a migration and a signal. It can also be drawn from the recorded samples and
+# from the output of "events -j".
 test_report() {
 	local out=$SHARED/report.$count watcher events=$SHARED/events.$count
 
@@ -201,13 +199,13 @@ END
 	[ $? = 4 ] && grep -q 'Permission denied' "$work/said" || { cat "$work/said"; return 1; }
 }
 
-# fits NAME FILE [lines]: see schema
+# fits NAME FILE [lines]: validate FILE against the JSON schema NAME.
 fits() {
 	"$top/selftests/vm/schema" "$@" || return
 	fitted+=("$1")
 }
 
-# fits_now NAME COMMAND...: what continuumctl says on n1, as an ordinary user
+# fits_now NAME ARGUMENT...: run continuumctl on n1 as $USER and validate its output.
 fits_now() {
 	local name=$1
 	shift
@@ -218,7 +216,7 @@ fits_now() {
 
 json_gpid() { sed -n 's/.*"gpid": *"\([^"]*\)".*/\1/p' "$work/json"; }
 
-# Every output of -j is what its schema in tools/schema says, and each of these is tried.
+# Every -j output matches its schema, and every schema is used.
 test_schemas() {
 	local out=$SHARED/schema.$count block other fitted=()
 
@@ -260,7 +258,7 @@ test_schemas() {
 		{ echo "not every schema was tried"; return 1; }
 }
 
-# What trace says of moves, and migrate: within 5 %.
+# The figures of "trace" and "migrate" agree within 5%.
 trace_agrees() {
 	python3 - "$@" <<'END'
 import json, sys
@@ -283,7 +281,8 @@ assert 0 < h["tick_hit"]["min"] <= h["tick_hit"]["sum"] / h["tick_hit"]["count"]
 END
 }
 
-# To n2 and home, twice, with a signal each time; another process moves, too, and is not seen.
+# The traced process migrates to n2 and back twice, with a signal each time. The migrations of
+# another process must not appear.
 test_trace() {
 	local out=$SHARED/trace.$count i other ours
 
@@ -303,7 +302,7 @@ test_trace() {
 	trace_agrees "$(here "$out")" "$work/moved" "$ours"
 }
 
-# For people; who may not; a kernel without BTF, which here is one whose BTF is out of sight.
+# The text output of "trace", and its errors for an ordinary user and for a kernel without BTF.
 test_trace_text() {
 	local out=$SHARED/trace.$count
 
@@ -316,7 +315,7 @@ test_trace_text() {
 	says_status 2 trace -d never && says_status 2 trace -n 0 && says_status 2 trace 1.2.3 too
 }
 
-# Looked at on a terminal, as an ordinary user.
+# An ordinary user runs "top" on a terminal.
 test_top() {
 	start counter || return
 	LIMIT=$((240 * SLOW)) as n1 env SLOW=$((60 * SLOW)) python3 "$top/selftests/vm/guest/top.py" "$ctl" "$GPID" n2 || return
@@ -324,7 +323,7 @@ test_top() {
 	says_status 2 top too && says_status 1 top && grep -q 'needs a terminal' "$work/said"
 }
 
-# A doctor: what is missing, with what to do, and an exit status.
+# "check" reports each problem with a fix, and its exit status shows failures.
 test_check() {
 	local last=${NODES[-1]} status
 
@@ -344,7 +343,7 @@ test_check() {
 		{ echo "exit status $status:"; cat "$work/said"; return 1; }
 }
 
-# What a move would take, and what the valve thinks of it.
+# "explain" estimates the cost of a migration and shows the load balancer's view.
 test_explain() {
 	local n
 
@@ -360,8 +359,8 @@ test_explain() {
 	stop
 }
 
-# family NODE FILE: a process of $USER on NODE, with a zombie and a child that has one of its own;
-# forked when it is there, for until then it can move.  Sets GPID; all are asleep then.
+# family NODE FILE: start a process that migrates to NODE and then creates a zombie, a child and a
+# grandchild. Sets GPID. All members are asleep on return.
 family() {
 	local i
 
@@ -385,7 +384,7 @@ family() {
 	return 1
 }
 
-# family_fits NODE: the JSON in $work/json is that of the family, and right, as NODE's own /proc says
+# family_fits NODE: the tree in $work/json agrees with /proc on NODE.
 family_fits() {
 	on "$1" sh -c 'for p in "$@"; do
 		echo "$p $(tr "\0" " " <"/proc/$p/cmdline" | cut -d" " -f1) $(awk "/^NSpid/ { print \$NF }" "/proc/$p/status")"
@@ -413,7 +412,7 @@ for m in members:
 END
 }
 
-# What a process consists of, on this node and on another, as any user sees it.
+# Any user can list the members of a process, on its home node and on a remote host.
 test_ps_tree() {
 	local node file=$SHARED/tree.$count waited=0
 
@@ -435,12 +434,12 @@ END
 		says_status 0 ps -a --tree -j "$GPID" && fits ps "$work/said" && grep -q '"members": *\[ *\]' "$work/said" ||
 			{ cat "$work/said"; return 1; }
 	done
-	# root's, seen by another
+	# Another user can list a process of root.
 	GPID=$(on n1 "$ctl" run -d sleep 600) || return
 	as n1 "$ctl" ps --tree -j >"$work/json" && grep -q '"comm": *"sleep", "state"' "$work/json" ||
 		{ cat "$work/json"; return 1; }
 	on n1 "$ctl" kill -s KILL "$GPID" || return
-	# a name that is no text
+	# A name with control characters is sanitized.
 	GPID=$(as n1 "$ctl" run -d python3 -c 'import ctypes, time
 ctypes.CDLL(None).prctl(15, b"\x1b[2J\xff", 0, 0, 0)
 time.sleep(600)') || return
@@ -455,8 +454,8 @@ time.sleep(600)') || return
 		says_status 2 ps --tree nonsense && says_status 3 ps --tree n1.999999
 }
 
-# A process whose name has a line's end, an escape and a byte that is no text, and which cannot move:
-# the name is in what the kernel says of it, and reaches no terminal and no JSON.
+# A process name with a newline, an escape and an invalid byte appears in the kernel's refusal.
+# These bytes must not reach a terminal or JSON output.
 test_hostile_name() {
 	local out=$SHARED/hostile.$count i fitted=() name='thread \?\?\[2J\? has a seccomp filter'
 
@@ -481,7 +480,7 @@ time.sleep(600)') || return
 	on n1 "$ctl" kill -s KILL "$GPID"
 }
 
-# Threads are counted, not listed; who moves keeps its own pid, but not the host's.
+# Threads are counted, not listed. The pid inside the capsule survives a migration.
 test_tree_moved() {
 	start crew && as n1 "$ctl" ps --tree -j "$GPID" >"$work/before" && move n2 &&
 		as n1 "$ctl" ps --tree -j "$GPID" >"$work/after" && fits ps "$work/before" && fits ps "$work/after" || return
@@ -494,7 +493,7 @@ assert b["host_pid"] == after["pid"] and after["host"] == "n2", after
 END
 }
 
-# outcome COMMAND...: what it says with -j, as root on $last, is what it should be and fits the schema
+# outcome STATUS COMMAND...: run COMMAND -j as root on $last; check its status and its schema.
 outcome() {
 	local want=$1 status=0
 	shift
@@ -504,7 +503,7 @@ outcome() {
 		{ echo "$* -j: exit status $status, not $want:"; cat "$work/json" "$work/said"; return 1; }
 }
 
-# The life of a node: it goes down when nothing lives there, leaves, is forgotten, and comes again.
+# A node refuses to go down while it hosts a process. It then leaves, is forgotten and joins again.
 test_node() {
 	local last=${NODES[-1]} fitted=()
 
@@ -524,7 +523,7 @@ test_node() {
 		! ctl "$last" $c >"$work/said" 2>&1 && grep -q 'continuumctl up' "$work/said" ||
 			{ echo "$c without the module: $(cat "$work/said")"; return 1; }
 	done
-	# another key: the one that joins is told
+	# A node that joins with the wrong key is told so.
 	on "$last" sh -c 'cd /etc/continuum && cp -p cluster.key kept.key && "$0" genkey >cluster.key' "$ctl" &&
 		goes_up "$last" || return
 	! ctl "$last" join 10.77.0.1 >"$work/said" 2>&1 && grep -q 'cluster.key' "$work/said" ||
@@ -534,7 +533,7 @@ test_node() {
 		alive_again "$last"
 }
 
-# Tools of another version than the module say so, and what to do, and do nothing else.
+# Tools of a different ABI version than the module say what to do, and do nothing else.
 test_other_version() {
 	local last=${NODES[-1]} out=$SHARED/other.$count built=$work/other c status=0
 
@@ -553,7 +552,7 @@ test_other_version() {
 		{ echo "continuumd: exit status $status: $(cat "$work/said")"; return 1; }
 }
 
-# Hops and time without useful work, changed of a process that runs, and seen; the lease ends it.
+# The TTL and the lease of a running process can be changed, and the new lease ends it.
 test_set_process() {
 	start counter && as n1 "$ctl" set "$GPID" ttl 5 && as n1 "$ctl" ps -j "$GPID" | grep -q '"ttl": *5' || return
 	says_status 2 set "$GPID" ttl 0 && says_status 2 set "$GPID" lease never || return
@@ -561,7 +560,7 @@ test_set_process() {
 	! as n1 "$ctl" wait -j "$GPID" >"$work/json" && grep -q '"end": *"lease"' "$work/json" || { cat "$work/json"; return 1; }
 }
 
-# On a screen of 80 columns, and with what is dangerous said.
+# Listings fit 80 columns, and "status" warns about unsafe settings.
 test_status() {
 	start counter && move n2 && move n1 || return
 	for c in status peers ps "blocks"; do
@@ -574,17 +573,16 @@ test_status() {
 	ctl n1 set encrypt on && grep -q '^warning .*encrypt is off' "$work/said" || { cat "$work/said"; return 1; }
 }
 
-# What an ordinary user may do with the node, and with what is another's: nothing.  PROCESS, BLOCK
-# and FILE are somebody else's.
+# Commands that an ordinary user must be denied. PROCESS, BLOCK and FILE belong to another user.
 refused=(up down "join 10.77.0.2" leave reload drain "set t_high 200" "set PROCESS pin on" trace
 	"migrate PROCESS n2" "kill PROCESS" "explain PROCESS" "suspend PROCESS" "resume PROCESS"
 	"recover PROCESS" "checkpoint PROCESS /tmp/refused" "restore FILE" "image FILE" "logs PROCESS" "put FILE"
 	"cat BLOCK" "get BLOCK" "pin BLOCK" "drop --all BLOCK" "wordcount FILE" "map --command cat FILE"
 	"metrics -o /refused" "report -d 1s -o /refused")
-# These only show, or act on what is the caller's own.
+# Commands that only list, or that act on the caller's own objects.
 free=(status peers ps top events genkey run wait locate blocks check version)
 
-# Of every command: an option that it does not have, and a permission that the caller does not have.
+# Every command rejects an unknown option, and a caller who lacks permission.
 test_manners() {
 	local block out=/manners.$count
 
@@ -608,13 +606,13 @@ test_manners() {
 			[ $status = 2 ] && [[ $said == *"unknown option"*"usage: continuumctl $c"* ]] ||
 				echo "$c --nonsense: exit status $status, not 2: $said"
 		done' "$ctl" "${free[@]}" >>"$work/said" || return
-	# root of a user namespace is nobody here; the program itself takes it for root
+	# Root of a user namespace has no rights here, although continuumctl sees uid 0.
 	# shellcheck disable=SC2016
 	USER=daemon as n1 bash -c 'for c in "join 10.77.0.2" leave reload drain "set t_high 200" "kill $1"; do
 			said=$(unshare -Ur "$0" $c 2>&1); status=$?
 			[ $status = 4 ] || echo "$c in a user namespace: exit status $status, not 4: $said"
 		done' "$ctl" "$GPID" >>"$work/said" || return
-	# the kernel's own judgement, whatever a program may send
+	# The kernel denies the same requests when they bypass continuumctl.
 	for c in "" "unshare -Ur"; do
 		# shellcheck disable=SC2086
 		USER=daemon as n1 $c "$top/selftests/vm/guest/permissions.py" >>"$work/said" || echo "permissions.py: status $?" >>"$work/said"

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# examples.sh - the programs in examples/, in NASM and in C, sourced by run
+# The programs in examples/, in NASM and in C.
 
-# example NAME ARGUMENT...: its output in $work/out
+# example NAME ARGUMENT...: run it, with its output in $work/out.
 example() {
 	local status=0 name=$1
 	shift
@@ -24,7 +24,7 @@ test_census() {
 		echo "${#NODES[@]} of ${#NODES[@]}") | sort) || { cat "$work/out"; return 1; }
 }
 
-# The counter goes on when the node that counts loses its power.
+# The counter continues on another node when its host crashes.
 test_healing() {
 	local runner status=0 last=${NODES[-1]}
 
@@ -35,7 +35,7 @@ test_healing() {
 	lab crash "$last"
 	wait $runner || { echo "$1: exit status $?"; status=1; }
 	cat "$work/out" "$work/err"
-	# while it counted, or just as it was to begin
+	# The node crashed either during the count or just before it began.
 	grep -qE "^(died|cannot begin) on $last, goes on from " "$work/out" && [ "$(tail -n 1 "$work/out")" = "n2 60" ] || status=1
 	lab boot "$last" && alive_again "$last" || return
 	return $status

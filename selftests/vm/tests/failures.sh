@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# failures.sh - what goes wrong before COMMIT, sourced by run
-#
-# Each time: an error that says what was wrong, the process still running where it
-# was, nothing left behind on either side, at most one line about processes in the
-# kernel's log of each node, and the next move goes well.
+# Migrations that fail before COMMIT. In each case the error names the cause, the process keeps
+# running on the source, nothing is left on either node, each kernel logs at most one line about
+# processes, and the next migration succeeds.
 
 groups=/sys/fs/cgroup/continuum
 
-# mark NODE...: what it looks like before, with the two restorers that it keeps ready
-# (there may be fewer soon after a landing, and for a while more after many); unmarked NODE...: and after, soon.
+# mark NODE...: wait until each node has its two standby keepers, and record its resource counts.
+# unmarked NODE...: wait until the counts are back at these values.
 mark() {
 	local n
 
@@ -42,8 +40,8 @@ unmarked() {
 	done
 }
 
-# in_landing NODE WHAT: does it as soon as a process is being built on NODE, where
-# none lives; $leader is its first thread, $keeper its parent.
+# in_landing NODE CODE: run the shell CODE on NODE as soon as a process is being restored there.
+# NODE must host no other process. In CODE, $leader is the first thread and $keeper its parent.
 in_landing() {
 	on "$1" sh -c 'cd "$0" && while :; do
 		for c in cap-*; do
@@ -57,17 +55,18 @@ in_landing() {
 	done' "$groups" "$2"
 }
 
-# still_here WORDS: $work/said has them, and the process runs on n1.
+# still_here PATTERN: $work/said matches PATTERN, and the process runs on n1.
 still_here() {
 	grep -qE "$1" "$work/said" || { echo "nothing like \"$1\": $(cat "$work/said")"; return 1; }
 	[ "$(host) $(state)" = "n1 running" ] || { echo "it is $(host) $(state)"; return 1; }
 }
 
-ballast=(ballast 12)	# what is moved there
+ballast=(ballast 12)	# the workload that failed_move migrates
 
-# failed_move WHAT WORDS [COMMAND...]: a move to n2 during which WHAT is done on n2,
-# then COMMAND here, fails with WORDS. A move makes several attempts: if it was one that had
-# failed already, the next may come before anything is done to it.
+# failed_move CODE PATTERN [COMMAND...]: during a migration to n2, run CODE on n2 and then COMMAND
+# here. The migration must fail with PATTERN. A migration makes several attempts, and CODE may hit
+# one that has already failed. The migration then succeeds undisturbed, and the fault is injected
+# into another one.
 failed_move() {
 	local tries
 
@@ -80,7 +79,7 @@ failed_move() {
 	return 1
 }
 
-# sets moved: what migrate returned
+# Sets "moved" to the exit status of migrate.
 disturbed_move() {
 	local mover status=0 what=$1 words=$2
 	shift 2
@@ -98,7 +97,7 @@ disturbed_move() {
 	still_here "$words" && unmarked n1 n2
 }
 
-# slowly NODE COMMAND...: over a link so slow that an image of 12 MiB takes seconds.
+# slowly NODE COMMAND...: run COMMAND with a link so slow that an image of 12 MiB takes seconds.
 slowly() {
 	local n=$1 status=0
 	shift
@@ -109,7 +108,7 @@ slowly() {
 	return $status
 }
 
-# It is as good as before: moves there and back, and verifies.
+# The process can still migrate, and verifies its state.
 goes_on() { move n2 && move n1 && stop; }
 goes() { move n2 && stop; }
 
@@ -117,7 +116,7 @@ test_restorer_dies() {
 	failed_move 'kill -9 "$leader"' "while it was built|n2" && goes_on
 }
 
-# Without a zygote continuumd starts keepers itself, and their restorers copy their own code.
+# Without a zygote, continuumd starts keepers itself, and each restorer copies its own code.
 test_zygote_dies() {
 	local i own=0
 
@@ -125,7 +124,7 @@ test_zygote_dies() {
 	on n2 pkill -9 -x keeper-zygote || { echo "n2 has none"; return 1; }
 	for i in 1 2 3; do	# a new zygote comes after half a minute
 		move n2 && move n1 || return
-		# of a clone of the zygote it is the code
+		# In a keeper cloned from the zygote, fd 6 is the restorer's code.
 		own=$((own + $(on n2 sh -c 'for p in $(pgrep -x keeper); do readlink "/proc/$p/fd/6"; done' |
 			grep -vc continuum-restorer)))
 	done
@@ -133,7 +132,7 @@ test_zygote_dies() {
 	stop
 }
 
-# One that answers too late has made a keeper that nobody wants: it must not live beside another.
+# A zygote that answers too late has made a surplus keeper. No capsule may end up with two.
 test_zygote_stops() {
 	local last=${NODES[-1]}
 
@@ -150,7 +149,7 @@ test_keeper_dies() {
 	failed_move 'kill -9 "$keeper"' "keeper|restorer.* died|restored thread was killed" && goes
 }
 
-# It stops in the middle of the image, with the connection open.
+# The restorer stops in the middle of the image, with the connection open.
 test_restorer_stops() {
 	failed_move 'kill -STOP "$leader"' "n2" && goes
 }
@@ -161,7 +160,7 @@ test_cut_in_image() {
 
 # ---- no room ----
 
-# What it writes to its home is told ENOSPC, wherever it is; there is no other harm.
+# A remote process that writes to a full disk on its home node gets ENOSPC, and nothing else breaks.
 test_home_is_full() {
 	local dir=/tmp/full.$count go=$SHARED/full.$count.go err=$SHARED/full.$count.err status=0
 
@@ -177,14 +176,14 @@ test_home_is_full() {
 	on n1 umount "$dir"
 }
 
-# No room for the log of a detached process, nor for the number of one.
+# The state directory is full, so no new process id can be reserved. "run" says so.
 test_state_is_full() {
 	local dir=/var/lib/continuum status
 
 	mark n1
 	on n1 sh -c 'mount -t tmpfs -o size=4k,nr_inodes=2 none "$0" && dd if=/dev/zero of="$0/all" bs=4k count=1 status=none' \
 		"$dir" || return
-	# a range of numbers has 64
+	# Ids are reserved in ranges of 64.
 	as n1 sh -c 'for i in $(seq 70); do
 			"$0" run -d -- true >/tmp/said 2>&1; s=$?
 			[ $s = 0 ] || break
@@ -204,7 +203,7 @@ kill_daemon() {
 		while [ -e "/proc/$p" ]; do sleep 0.1; done'
 }
 
-# At home: nothing can be started, and what runs moves all the same.
+# Without the daemon on the home node nothing can start, but running processes still migrate.
 test_daemon_dies_at_home() {
 	local status=0
 
@@ -217,7 +216,8 @@ test_daemon_dies_at_home() {
 	[ $status != 1 ] && as n1 "$ctl" run -- true && move n1 && stop
 }
 
-# Elsewhere: it runs on and can leave; when no lander is left, that is the reason.
+# Without the daemon on its host a process runs on and can leave. Once the standby keepers are used
+# up, that node refuses migrations and says why.
 test_daemon_dies_elsewhere() {
 	local status=0 i
 
@@ -232,9 +232,9 @@ test_daemon_dies_elsewhere() {
 	[ $status = 0 ] && goes
 }
 
-# ---- what the target has not got ----
+# ---- refusals by the destination ----
 
-# refused_by_target WORDS: a migrate to n2 is answered so, before anything is frozen.
+# refused_by_target PATTERN: n2 refuses the migration with PATTERN.
 refused_by_target() {
 	local status=0
 
@@ -247,7 +247,7 @@ test_no_room() {
 	local status=0
 
 	start ballast 48 || return
-	# all but 48 MiB
+	# Leave only 48 MiB available.
 	on n2 sh -c 'mount -t tmpfs -o size=90% none /mnt && n=$(awk "/^MemAvailable/ { print int(\$2 / 1024) - 48 }" /proc/meminfo) &&
 		head -c "${n}M" /dev/zero >/mnt/all' || return
 	refused_by_target "no room: needs [0-9]+ MiB, has" || status=1
@@ -265,7 +265,7 @@ test_root_not_allowed() {
 	[ $status = 0 ] && goes
 }
 
-# More privileged than who started it: that user may not move it.
+# A user cannot migrate a setuid program, even after starting it.
 test_setuid() {
 	local status=0 run=/usr/local/bin/setuid.$count
 
@@ -286,7 +286,7 @@ test_32bit() {
 	on n1 "$ctl" explain "$GPID" n2 | grep '^stop: .*32-bit' && refused_by_target "32-bit" && stop
 }
 
-# n2 comes back with a lesser CPU.  What started there may leave.
+# n2 reboots without AVX2, and must refuse a process from a node that has it.
 test_lesser_cpu() {
 	local status=0
 
@@ -319,7 +319,7 @@ test_cut_off() {
 	alive_again "$last" && move "$last" && move n1 && stop
 }
 
-# The destination loses its power in the middle: the process runs on, here.
+# The destination crashes during the restore. The process keeps running on the source.
 test_destination_crashes() {
 	local last=${NODES[-1]}
 
@@ -345,7 +345,7 @@ crash_in_landing() {
 	return 1
 }
 
-# Loss and delay do not matter to what arrives.
+# Packet loss and delay do not corrupt a migration.
 test_bad_network() {
 	lab net n2 loss 5% && lab net n2 delay 5ms || return
 	start threads && move n2 && move n1 && move n2

@@ -4,7 +4,7 @@
 
 ports() { on "$1" ss -Htn state established | awk '{ print $3, $4 }' | sort; }
 
-# renewed NODE: with a low limit of records, connections are replaced one by one.
+# renewed NODE: with a low limit on TLS records, the node must replace its connections.
 renewed() {
 	local n before
 
@@ -15,7 +15,7 @@ renewed() {
 	[ "$before" != "$(ports "$1")" ] || { echo "the same connections on $1: $before"; return 1; }
 }
 
-# tail -f hears of what is written at home, wherever it is: what it watches is there, and inotify with it.
+# tail -f sees writes on the home node from any host: the file and its inotify watch stay at home.
 test_watches() {
 	local n dir=/dev/shm/watched.$count out=$SHARED/watched.$count
 
@@ -32,7 +32,7 @@ test_watches() {
 	[ $? = 143 ]
 }
 
-# Watches that were added abroad go along, home too, and into a checkpoint.
+# inotify watches that were added on a remote host migrate, also back home and into a checkpoint.
 test_watches_anew() {
 	local dir=/dev/shm/watches.$count n
 
@@ -45,14 +45,15 @@ test_watches_anew() {
 	as n1 touch "$dir/file" && move n1 && keep && put_down && bring_back n1 && stop
 }
 
-# only_left NODE STEM.SUFFIX: that file was in a landing's way, which has left no other STEM.*; it is removed
+# only_left NODE STEM.SUFFIX: remove this file, which made a restore fail, and check that the failed
+# restore left no other STEM.* behind.
 only_left() {
 	as "$1" sh -c 'rm "$0" && for i in $(seq 50); do ls "${0%%.*}".* >/dev/null 2>&1 || exit 0; sleep 0.1; done
 		echo left behind: "${0%%.*}".*; exit 1' "$2"
 }
 
-# Unix sockets that are bound abroad take their names along, but not from somebody who has one; a checkpoint
-# finds those of the process that was killed.
+# Unix sockets that were bound on a remote host migrate with their names, unless a name is taken. A
+# restore from a checkpoint takes over the names that the killed process left.
 test_bound() {
 	local name
 
@@ -67,7 +68,7 @@ test_bound() {
 	bring_back n1 && stop
 }
 
-# What it has bound at home stays there, as explain says, unless it is the program's own.
+# Sockets that were bound on the home node stay there, as "explain" says, except with --own-sockets.
 test_own_sockets() {
 	local run_options=()
 
@@ -76,7 +77,7 @@ test_own_sockets() {
 	start bound && move n2 && stop && fails as n1 "$ctl" run --own-sockets --home-fs true
 }
 
-# An eventfd of two programs, of which one moves.
+# Two programs share an eventfd, and one of them migrates.
 test_eventfd_shared() {
 	as n1 env GO="$SHARED/eventfd.$count" python3 -c 'import itertools, os, subprocess, sys, time
 there, back = os.eventfd(0), os.eventfd(0)
@@ -99,7 +100,7 @@ sys.exit(p.wait())' "$ctl" >"$work/said" 2>&1 &
 	wait $program && [ $status = 0 ] || { cat "$work/said"; return 1; }
 }
 
-# Memory that somebody outside has, too, is named, and the program runs on.
+# Memory that is shared with an outside process is named as the obstacle, and the program runs on.
 test_memory_shared() {
 	local said
 
@@ -121,8 +122,8 @@ sys.exit(p.wait())' "$ctl" >"$work/said" 2>&1 &
 	[ "$(grep -c 'another process' <<<"$said")" -ge 2 ] || { echo "$said"; return 1; }
 }
 
-# Whoever waits for it on a terminal is killed: the program abroad is told as by a terminal, and what it
-# had at home is gone.
+# The deputy, which waits on a terminal, is killed. The remote process gets SIGHUP, and its files on
+# the home node return EIO.
 test_deputy_dies() {
 	local dir=/tmp/deputy.$count out=$SHARED/deputy.$count
 
@@ -142,7 +143,7 @@ print(said, file=open(\"$out\", \"w\"))'" /dev/null >/dev/null 2>&1 &
 	says "$out" 'Input/output error'
 }
 
-# Temporary files that were made at home stay there; those that were made abroad go along, and into a checkpoint.
+# Unlinked files that were created at home stay there. Those created on a remote host migrate.
 test_temporary() {
 	start temps && move n2 && touch "$(here "$STOP.more")" && says "$OUT" '^more' && move "${NODES[-1]}" &&
 		sleep 0.5 && move n2 && sleep 0.5 && move n1 && sleep 0.5 && stop
@@ -153,8 +154,8 @@ test_temporary_kept() {
 		keep && put_down && bring_back n1 && sleep 0.5 && stop
 }
 
-# A named pipe goes along by which a program talks to those that it starts, as make does: nothing of it
-# stays on the nodes that it has left.
+# A FIFO that a program shares only with its children, as make does, migrates. Nothing is left on
+# the source node.
 test_named_pipe() {
 	local n name
 
@@ -170,7 +171,8 @@ test_named_pipe() {
 	stop && ! on n2 sh -c 'ls /tmp/tokens.*' 2>/dev/null
 }
 
-# A directory that is another one on each node: where reading stands means nothing there, but at its ends.
+# A directory that differs between nodes can migrate only at its start or end, because any other
+# offset has no meaning on the destination.
 test_directories() {
 	local n status=0
 
@@ -183,8 +185,8 @@ test_directories() {
 	return $status
 }
 
-# Shared memory in files of home's own disk: what is changed abroad comes there, soon, with a move,
-# and when the process ends.
+# Shared mappings of files on the home node's disk are written back periodically, on migration and
+# at exit.
 test_home_memory() {
 	local file=/tmp/mapped.$count first now last n
 
@@ -211,7 +213,7 @@ test_home() {
 	local dir=/tmp/home.$count stop=$SHARED/home.$count.stop gpid= i
 
 	on n1 mkdir -m 777 "$dir" || return
-	# cwd and STOP are paths, which are looked up on the host: shared ones
+	# The cwd and the stop file are looked up on the host, so they must be shared paths.
 	as n1 sh -c 'cd / && seq 0 1000000 | "$2" run -- "$0" "$3" "$1/file" 2>"$1/err" |
 		cat >"$1/copy"; cat "$1/err"' "$bin/$1" "$dir" "$ctl" "$stop" >"$work/home" 2>&1 &
 	for ((i = 0; i < 100 * SLOW; i++)); do
@@ -229,12 +231,12 @@ test_home() {
 	on n1 touch "$stop"
 	wait
 	grep -q '^PASS' "$work/home" || { cat "$work/home"; return 1; }
-	# the copy is 0, 1, 2, ...: as many lines as it says it has written
+	# The copy must be 0, 1, 2, ..., with as many lines as the workload reports.
 	on n1 sh -c 'n=$(wc -l <"$0/copy"); seq 0 $((n - 1)) | cmp - "$0/copy" &&
 		[ "$n" = "$(sed -n "s/^PASS \([0-9]*\).*/\1/p" "$0/err")" ]' "$dir"
 }
 
-# Somebody at home answers each time after another while, and is heard at once.
+# A process on the home node answers after random delays. The remote poll() must wake up each time.
 test_talk() {
 	local talk=$SHARED/talk.$count status talker
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# fork.sh - processes that fork themselves over the cluster, sourced by run
+# Distributed fork: processes that create children on other nodes.
 
-# ends_well [SECONDS]: the program of the last start verifies by itself, says PASS and ends.
+# ends_well [SECONDS]: the workload finishes by itself and prints PASS.
 ends_well() {
 	local status=0
 
@@ -13,18 +13,18 @@ ends_well() {
 	return 1
 }
 
-# family_of GPID: how many of its family live, as n1 knows; live NODE: processes there
+# family_of GPID: print how many members of this family are alive, as n1 sees it.
 family_of() {
 	ctl n1 ps -j | python3 -c 'import json, sys
 print(sum(p["family"] == sys.argv[1] for p in json.load(sys.stdin)))' "$1"
 }
 
-# capsules NODE: with a process in it
+# capsules NODE: print the number of capsules that contain a process.
 capsules() {
 	on "$1" sh -c 'grep -l "populated 1" /sys/fs/cgroup/continuum/cap-*/process/cgroup.events 2>/dev/null | wc -l'
 }
 
-# Nobody has left anything: no process, no capsule but those that wait.
+# Wait until no process is listed and no capsule is populated on any node.
 nothing_left() {
 	local n
 
@@ -34,7 +34,7 @@ nothing_left() {
 	done
 }
 
-# forks MODE COUNT [NODE...]: the program does that, and ends well
+# forks MODE COUNT [NODE...]: run dfork in this mode. It must pass and leave nothing behind.
 forks() {
 	start "${fork_program:-dfork}" "$@" && ends_well "${fork_limit:-60}" && nothing_left
 }
@@ -53,7 +53,7 @@ test_fork_refuses() {
 	done
 }
 
-# What is no Continuum process cannot fork, and is told why.
+# A process that was not started by Continuum cannot fork this way, and is told why.
 test_fork_alone() {
 	as n1 "$bin/dfork" /nowhere time 1 >"$work/alone"
 	grep -q 'no Continuum process' "$work/alone" && return
@@ -61,7 +61,7 @@ test_fork_alone() {
 	return 1
 }
 
-# Children print to their parent's pipe, and to its terminal, at home.
+# Remote children write to their parent's pipe and terminal on the home node.
 test_fork_prints() {
 	local n=${#NODES[@]} i
 
@@ -75,14 +75,14 @@ test_fork_prints() {
 	nothing_left
 }
 
-# The parent is away from home; its home decides and keeps the records all the same.
+# The parent runs on a remote host. Its home node still authorizes and records the children.
 test_fork_away() {
 	local run_options=()
 
 	start dfork move_each 4 n2 "${NODES[@]}" && ends_well && nothing_left
 }
 
-# A family that has no more room hears why, and others do not notice.
+# A family that exceeds its budget is told why, and other processes are unaffected.
 test_fork_budget() {
 	local neighbour out stop status=0
 
@@ -92,13 +92,13 @@ test_fork_budget() {
 	start dfork bomb && says "$OUT" '^stopped: Resource temporarily unavailable: .*budget' 60 || status=1
 	ctl n1 set family_budget 4096
 	[ $status = 0 ] || return
-	ends_well || return	# the first has said why, and ends: so do all others
+	ends_well || return	# the first process exits, which ends the family
 	becomes 30 0 family_of "$GPID" || return
 	GPID=$neighbour OUT=$out STOP=$stop
 	stop && nothing_left
 }
 
-# Children over the cluster that fork at their nodes, too: there their capsules share one budget.
+# Remote children also fork locally. Their capsules on one node share one budget.
 test_fork_mixed() {
 	local neighbour out stop node n status=0
 
@@ -118,7 +118,7 @@ test_fork_mixed() {
 	[ "$(state)" = running ] && stop && nothing_left
 }
 
-# When the first of a family ends, or is killed, so do all others, wherever they are.
+# When the first process of a family exits or is killed, all others end too, except with --linger.
 test_fork_family_ends() {
 	start dfork sleep 6 && says "$OUT" ^forked 60 || return
 	[ "$(family_of "$GPID")" = 7 ] || { ctl n1 ps; return 1; }
@@ -135,7 +135,7 @@ test_fork_family_ends() {
 	nothing_left
 }
 
-# A node goes, and comes back: its children were lost, and their parent is told.
+# A node reboots. The parent learns that its children there are lost.
 test_fork_host_lost() {
 	local last=${NODES[-1]}
 
@@ -147,7 +147,7 @@ test_fork_host_lost() {
 	nothing_left
 }
 
-# A node goes while children are being made there: each exists and is reported, or does not exist.
+# A node crashes while children are created on it. Each child is either reported or does not exist.
 test_fork_host_crashes() {
 	local last=${NODES[-1]} status=0
 
@@ -158,7 +158,7 @@ test_fork_host_crashes() {
 	ends_well 240 && nothing_left
 }
 
-# The caller is killed while it forks, sooner and later: no child is left, half done or whole.
+# The parent is killed at various points of the fork. No child is left, complete or not.
 test_fork_killed() { slowly n2 killed_in_forks && nothing_left; }
 killed_in_forks() {
 	local after status early=0
@@ -176,7 +176,7 @@ killed_in_forks() {
 	((early))
 }
 
-# who_lives NODE...: as home knows them, and as they have capsules, when both agree
+# who_lives NODE...: print "agreed" if the home node's list matches the capsules on these nodes.
 who_lives() {
 	local n known there
 
@@ -189,7 +189,7 @@ print(sum(p["host"] == sys.argv[1] and p["state"] == "running" for p in json.loa
 	echo agreed
 }
 
-# Away from home, the node of the caller loses its power while it forks: home knows who lives.
+# The parent's remote host crashes during the fork. The home node knows which children are alive.
 test_fork_caller_crashes() {
 	local after last=${NODES[-1]} run_options=(--linger)
 
@@ -205,8 +205,8 @@ test_fork_caller_crashes() {
 }
 crash_after() { sleep "$1"; lab crash "$2"; }
 
-# Home is cut off while children ask it whether they may start: each exists and is
-# reported, or does not exist, once it is back.
+# The home node is cut off while children ask it for permission to start. Once it is back, each
+# child is either reported or does not exist.
 test_fork_home_cut() {
 	local after last=${NODES[-1]} status=0
 
@@ -220,7 +220,7 @@ test_fork_home_cut() {
 
 cut_after() { sleep "$1"; lab net "$2" cut; sleep 12; }
 
-# Many. How long it takes beside fork and exec of the same on one node is noted; see also
+# Create many children, and note the time beside that of fork and exec on one node. See also
 # selftests/bench/forks.
 test_fork_many() {
 	local n=${FORK_MANY:-300} spawned forked

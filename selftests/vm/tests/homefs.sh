@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# homefs.sh - run --home-fs: paths are home's wherever the process is; sourced by run
+# run --home-fs: paths resolve on the home node, wherever the process runs.
 
-# homefs_step N: what it does by path has happened on n1, and is its user's
+# homefs_step N: the path operations of step N have taken effect on n1, with the right owner.
 homefs_step() {
 	on n1 sh -c 'cd "$0" && touch go.$1 && i=0 && while [ ! -e done.$1 ]; do
 			i=$((i + 1)); [ $i -lt "$3" ] && ! grep -s Error said || { cat said; echo "step $1: not done"; exit 1; }
@@ -13,9 +13,9 @@ homefs_step() {
 		"$dir" "$1" "$USER" $((200 * SLOW))
 }
 
-# The directory is one of n1 alone, on a file system of its own.
+# The directory exists only on n1.
 test_homefs() {
-	local n dir=/var/tmp/homefs.$count names=300	# more than one answer of the server holds
+	local n dir=/var/tmp/homefs.$count names=300	# more than fit into one reply
 
 	on n1 sh -c 'umask 022 && mkdir -m 777 "$0" && mkdir "$0/roots" && cd "$0" && touch secret && chmod 600 secret &&
 		printf "#!/bin/sh\nread -r line <kept.\$1; echo \"\$line \$(id -u)\"\n" >tool && chmod 755 tool &&
@@ -30,7 +30,7 @@ test_homefs() {
 	[ "$(on n1 xargs -a "$dir/log")" = "1 2 3" ] || { on n1 cat "$dir/log"; return 1; }
 }
 
-# Home loses its power: paths fail soon, and nothing of it is in the way of who wants to go down.
+# The home node crashes. Path lookups soon fail with EIO, and the host can still be shut down.
 test_homefs_lost() {
 	local last=${NODES[-1]} said=/dev/shm/homefs.$count status
 
@@ -54,7 +54,8 @@ time.sleep(1000)' "$said") || return
 	alive_again "$last" && [ $status = 0 ]
 }
 
-# What it has of home's tree abroad, and cannot have after a move, is named; then it moves all the same.
+# Locks and shared mappings on the home file system prevent a migration and are named as the reason.
+# Once they are released, the process migrates.
 test_homefs_refusals() {
 	local what said dir=/var/tmp/homefs.$count
 	local run_options=(--home-fs)
@@ -102,7 +103,7 @@ sys.exit(gone.read() != b"gone" * 50000)' "$dir") && move n2 || return
 		as n1 "$ctl" wait "$GPID"
 }
 
-# locked_at_home DIRECTORY: can a program at home have neither lock
+# locked_at_home DIRECTORY locked|free: check both locks from a program on the home node.
 locked_at_home() {
 	on n1 python3 -c 'import fcntl, os, sys
 os.chdir(sys.argv[1])
@@ -116,7 +117,7 @@ print("free at home:", got)
 sys.exit(got != (False, False) if sys.argv[2] == "locked" else got != (True, True))' "$1" "$2"
 }
 
-# A lock is kept at home while others abroad end that have the file open, and given back at its end.
+# A lock stays held on the home node when remote children that share the file exit, until unlocked.
 test_homefs_locks() {
 	local dir=/var/tmp/homefs.$count
 

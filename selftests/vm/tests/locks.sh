@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# locks.sh - locks on files that stay at home while who has them moves, sourced by run
+# File locks, which stay on the home node while their owner migrates.
 
-# lock_dir: sets dir, a directory that only n1 has.
+# Create a directory that only n1 has. Sets dir.
 lock_dir() {
 	dir=/tmp/locks.$count
 	on n1 mkdir -m 777 "$dir"
 }
 
-# with_rival: somebody on n1 who wants all that the program is going to lock, $rival_out.
+# Start a process on n1 that competes for all of the workload's locks. Sets rival_out.
 with_rival() {
 	rival_out=$SHARED/rival.$count
 	as n1 sh -c 'setsid "$0" - rival "$1" >"$2" 2>&1 </dev/null &' "$bin/locks" "$dir" "$rival_out" &&
@@ -34,7 +34,7 @@ test_locks() {
 
 test_locks_home() { test_locks n1; }
 
-# A checkpoint has them, and is not restored while somebody else has one.
+# A checkpoint includes the locks. It cannot be restored while another process holds one of them.
 test_locks_kept() {
 	lock_dir && start locks "$dir" && as n1 "$ctl" suspend "$GPID" && keep && put_down || return
 	as n1 flock "$dir/flock" "$ctl" restore -d "$IMAGE" 2>"$work/said"
@@ -42,7 +42,7 @@ test_locks_kept() {
 	bring_back n1 && fails as n1 flock -n "$dir/flock" true && sleep 1 && stop
 }
 
-# Its end, wherever that comes, is that of its locks.
+# Killing the process on a remote host releases its locks.
 test_locks_killed() {
 	local status
 
@@ -55,7 +55,7 @@ test_locks_killed() {
 	[ $status = 137 ] || { echo "wait: exit status $status, not 137"; return 1; }
 }
 
-# A move that fails leaves them with the process, and its pid is what others are told.
+# After an aborted migration the process still owns its locks, and F_GETLK reports its pid.
 test_locks_aborted() {
 	local pid ballast
 
@@ -67,21 +67,21 @@ test_locks_aborted() {
 	! grep FAIL "$(here "$OUT")" "$(here "$rival_out")" && goes_on && rival_content
 }
 
-# The host is lost, and with it the process: when home knows that it lets go of its locks.
+# The host crashes. The home node releases the locks only when it knows that the process is gone.
 test_locks_host_lost() {
 	local last=${NODES[-1]}
 
 	lock_dir && start locks "$dir" && move "$last" || return
 	lab crash "$last"
 	sees n1 "$last" dead 60 || { lab boot "$last"; return 1; }
-	fails as n1 flock -n "$dir/flock" true		# it may only be cut off
+	fails as n1 flock -n "$dir/flock" true		# the host might only be cut off
 	local status=$?
 	lab boot "$last" >/dev/null 2>&1 && alive_again "$last" && [ $status = 0 ] || return
 	LIMIT=$((60 * SLOW)) as n1 "$ctl" wait "$GPID" >"$work/said" 2>&1
 	as n1 "$bin/locks" - try "$dir"
 }
 
-# flock(1) has its file open, and so has the shell that it runs.
+# flock(1) and the shell that it runs share the locked file.
 test_flock() {
 	local go=$SHARED/flock.$count n
 
@@ -99,7 +99,7 @@ test_flock() {
 	as n1 flock -w 5 "$dir/file" true
 }
 
-# flock(1) that is started at home and has to wait for somebody there, while it moves.
+# flock(1) migrates while it waits for a lock that a process on the home node holds.
 test_flock_waits() {
 	local go=$SHARED/flock.$count
 
@@ -117,7 +117,7 @@ test_flock_waits() {
 	says "$go.got" got 15 && as n1 "$ctl" wait "$GPID"
 }
 
-# A transaction is open while it moves: nobody at home sees half of it.
+# sqlite3 migrates with a transaction open. Readers on the home node never see a partial result.
 test_sqlite() {
 	local go=$SHARED/sqlite.$count out=$SHARED/sqlite.$count.out n said
 

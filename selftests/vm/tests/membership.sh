@@ -2,7 +2,7 @@
 #
 # Cluster membership: partitions, busy nodes, clock jumps, duplicate names and discovery.
 
-# sees NODE OTHER STATE [SECONDS]: "alive", or "left|dead"
+# sees NODE OTHER STATE [SECONDS]: wait until NODE lists OTHER in STATE, such as "left|dead".
 sees() {
 	local i
 
@@ -15,7 +15,7 @@ sees() {
 	return 1
 }
 
-# deaths: how often nodes have held another one for dead, by their logs
+# Print how often the nodes have logged another node as dead.
 deaths() {
 	local n
 
@@ -24,7 +24,8 @@ deaths() {
 	done | paste -sd+ | bc
 }
 
-# Two halves, each of which holds the other for dead, and a process on either side.
+# The cluster splits, with a process on each side. Each side declares the other dead, and both
+# processes survive the healing.
 test_halves() {
 	local last=${NODES[-1]} other=${NODES[-2]} near stop_near out_near began
 
@@ -47,14 +48,14 @@ test_halves() {
 	stop
 }
 
-# A node that computes for three seconds and does nothing else is not dead.
+# A node that runs only real-time tasks for three seconds is not declared dead.
 test_busy() {
 	local before i
 
-	: >"$work/disturbed"		# deaths are what it looks for
+	: >"$work/disturbed"		# this test checks for false deaths itself
 	before=$(deaths)
 	for i in 1 2 3; do
-		# the one that ends it needs a higher priority than those it ends
+		# The shell that kills the loops needs a higher priority than they have.
 		on n2 chrt -f 60 sh -c 'pids=; for cpu in $(seq "$(nproc)"); do
 			chrt -f 50 sh -c "while :; do :; done" & pids="$pids $!"; done
 			sleep 3; kill $pids' || return
@@ -64,7 +65,7 @@ test_busy() {
 	[ "$(deaths)" = "$before" ] || { echo "somebody was held for dead"; return 1; }
 }
 
-# A clock that jumps is nobody's time.
+# Setting the wall clock of a node does not affect membership or migration.
 test_clock_jumps() {
 	local before jumps status
 
@@ -85,7 +86,7 @@ test_clock_jumps() {
 	move n1 && stop
 }
 
-# Two nodes with one name: the one that comes later is told so, and nothing else changes.
+# A node that joins with a name already in use is told so, and the cluster is unaffected.
 test_same_name() {
 	local last=${NODES[-1]} status=0
 
@@ -100,7 +101,7 @@ test_same_name() {
 	goes_up "$last" && sees n1 "$last" alive && [ $status = 0 ]
 }
 
-# A node without seeds is found, and finds the others.
+# A node without seeds finds the others by discovery, and they find it.
 test_discovery() {
 	local last=${NODES[-1]} conf=/etc/continuum/continuum.conf status
 

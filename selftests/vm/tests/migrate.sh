@@ -14,7 +14,7 @@ test_moved() {
 	fi
 }
 
-# Ten moves at once: the ids stay, the hops count.
+# After a series of migrations the uid is unchanged and every hop has been counted.
 test_many_moves() {
 	local i n=0 before
 
@@ -31,7 +31,7 @@ test_many_moves() {
 	stop
 }
 
-# Back and forth while signals are sent to it, from everywhere.
+# A process of root migrates with its credentials.
 test_root_moves() {
 	USER=root
 	travels state
@@ -44,7 +44,7 @@ test_moves_itself() {
 	stop
 }
 
-# A node that has no huge pages says so.
+# A destination without huge pages refuses the process and names the sysctl to set.
 test_huge() {
 	local status=0
 
@@ -54,7 +54,8 @@ test_huge() {
 	huge_pages 0 n1 n2 && return $status
 }
 
-# The filter that a node's continuumd runs under holds for who lands there, and only there.
+# A seccomp filter on a node's continuumd applies to processes restored on that node, and does not
+# follow them to other nodes.
 test_filter_of_node() {
 	local status=0 last=${NODES[-1]}
 
@@ -69,7 +70,7 @@ test_suspend() {
 	for _ in 1 2 3 4 5; do
 		as n1 "$ctl" suspend "$GPID" || return
 		[ "$(state)" = suspended ] || { echo "state: $(state)"; return 1; }
-		as n1 "$ctl" suspend "$GPID" || return		# as often as one likes
+		as n1 "$ctl" suspend "$GPID" || return		# suspend is idempotent
 		sleep 0.3
 		as n1 "$ctl" resume "$GPID" || return
 		[ "$(state)" = running ] || { echo "state: $(state)"; return 1; }
@@ -78,8 +79,8 @@ test_suspend() {
 	stop
 }
 
-# Calls of 40 s, disturbed in the second half of theirs: they do not begin anew. Of two
-# programs one is suspended, the other moves as well.
+# System calls with a 40 s timeout are interrupted partway, and must not restart with the full
+# timeout. One workload is only suspended; the other also migrates.
 test_time_left() {
 	local still still_out still_stop
 
@@ -95,7 +96,7 @@ test_time_left() {
 	says "$OUT" "^done" 90 && stop
 }
 
-# Signals that reach it while it is frozen: before its state was read, or after.
+# Signals arrive while the process is frozen, before and after its state is dumped.
 test_late() {
 	local sent_before
 
@@ -106,7 +107,7 @@ test_late() {
 	sent && wakes n2 && stop
 }
 
-# As many as there may be, also while its old copy dies: all of them follow, in order.
+# Signals arrive at a high rate, also while the source copy exits. All are delivered, in order.
 test_late_many() {
 	local sent_before from=n1 to
 

@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# operating.sh - the commands of docs/operating.md, typed as they stand there
-#
-# To be sourced by run.  Only lines of "console" blocks that begin with a prompt are
-# commands: NODE# (root), NODE$ (a user), lab$ (something breaks).  Each has to
-# succeed.  Those of "console systemd" are for selftests/deb/run.  $id is what a command before it has set, on whichever node.
+# Run the commands of docs/operating.md as they are written there. A command is a line in a
+# "console" block that starts with a prompt: NODE# (root), NODE$ (a user) or lab$ (a simulated
+# failure). Each must succeed. The shell variable $id carries over from one command to the next, on
+# any node. The "console systemd" blocks are for selftests/deb/run.
 
 names=(alpha beta gamma)
 
-# the commands, a line each, with the nodes' names here
+# Print the commands, one per line, with the names of the lab's nodes.
 operating_commands() {
 	local i script=()
 
@@ -31,7 +30,7 @@ type_in() {
 	"$who" "${1%?}" env PATH="${ctl%/*}:$PATH" bash -c "$script" "$SHARED/operating" "$2"
 }
 
-# the guide changes the key; a node that is started again has that of the lab
+# The guide changes the cluster key, but a rebooted node has the lab's key, so that is put back.
 keep_key() { on n1 cp -p /etc/continuum/cluster.key "$SHARED/lab.key"; }
 lab_key_again() {
 	everywhere_sh "cd /etc/continuum && mv cluster.key cluster.key.old &&

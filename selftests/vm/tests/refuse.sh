@@ -2,12 +2,12 @@
 #
 # Processes that cannot migrate. The refusal names the reason and the process keeps running.
 
-# The refusal has the words $2, comes before the freeze, and it runs on.
+# test_refused KIND PATTERN: the refusal matches PATTERN, and the process keeps running.
 test_refused() {
 	local status=0 said first
 
 	start refuse "$1" || status=$?
-	if [ "$status" = 4 ]; then		# perhaps root may
+	if [ "$status" = 4 ]; then		# it may need root
 		USER=root status=0
 		start refuse "$1" || status=$?
 	fi
@@ -23,7 +23,7 @@ test_refused() {
 	stop
 }
 
-# A child in a sandbox holds the others only for as long as it lives.
+# A sandboxed child prevents migration only as long as it lives.
 test_sandbox_has_ended() {
 	OUT=$SHARED/sandboxed.$count.out STOP=$SHARED/sandboxed.$count.stop
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >"$0" 2>&1; "$1/refuse" "$2.child" landlock >"$0.child" &&

@@ -1,30 +1,27 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# signals.sh - signals that find their process, and processes that are bounded: to
-# be sourced by run
-#
-# Signals go from any node to a process that is anywhere, and count once. rtcount
-# counts them.
+# Signals across nodes, and the limits on a process: lease, TTL and family budget. A signal from any
+# node must reach the process exactly once, wherever it runs. The workload rtcount counts them.
 
-# counted SIG: how often that came, by $COUNTS, which must be whole.
+# counted SIGNAL: print how often it arrived, according to the finished file $COUNTS.
 counted() { on n1 awk -v s="$1" '$1 == s { n = $2 } END { print n + 0 }' "$COUNTS"; }
 
-# start_rtcount: as start; COUNTS is what it writes.
+# Start rtcount. Sets COUNTS to its output file.
 start_rtcount() {
 	COUNTS=$SHARED/rtcount.$count.counts
 	start rtcount "$COUNTS"
 }
 
-# stop_rtcount: it ends well, and has written all of its counts.
+# Stop rtcount, and check that it has written all of its counts.
 stop_rtcount() { stop && on n1 grep -q '^end$' "$COUNTS"; }
 
-# kill_many NODE SIG TIMES: that many, one after another; none may fail.
+# kill_many NODE SIGNAL TIMES: send the signal that many times. No send may fail.
 kill_many() {
 	as "$1" sh -c 'i=0; while [ $i -lt "$3" ]; do
 		"$0" kill -s "$2" "$1" || exit; i=$((i + 1)); done' "$ctl" "$GPID" "$2" "$3"
 }
 
-# Back and forth while every node signals it: each signal counts exactly once.
+# Every node signals the process while it migrates. Each signal arrives exactly once.
 test_signals_while_moving() {
 	local i n pids=() status=0 each=${1:-12}
 
@@ -47,7 +44,7 @@ test_signals_while_moving() {
 	return $status
 }
 
-# Its home is cut off: the signal goes from node to node.
+# With the home node cut off, a signal still reaches the host.
 test_signals_home_cut_off() {
 	local last=${NODES[-1]} status
 
@@ -61,7 +58,7 @@ test_signals_home_cut_off() {
 	[ "$(counted 50)" = 1 ] || { echo "it came $(counted 50) times"; return 1; }
 }
 
-# Its host is cut off: ten seconds, and no word that it arrived.
+# With the host cut off, "kill" reports after ten seconds that delivery is unconfirmed.
 test_signals_unconfirmed() {
 	local said status begin took
 
@@ -74,7 +71,7 @@ test_signals_unconfirmed() {
 	[ $status = 1 ] && [[ $said == *"$GPID: unconfirmed"* ]] && ((took >= 9 && took <= 30)) ||
 		{ echo "exit status $status after $took s: $said"; return 1; }
 	alive_again n2 || return
-	# late copies do not count: it is still there
+	# A copy of the signal that arrives late is discarded, so the process still runs.
 	sleep 1
 	[ "$(state)" = running ] || { echo "it is $(state)"; return 1; }
 	stop
@@ -94,7 +91,7 @@ test_signals_nobody() {
 	status=$?
 	[ $status = 3 ] && [[ $said == *"no such process: it has ended"* ]] ||
 		{ echo "after its end: exit status $status: $said"; return 1; }
-	# a line for each, and the others get it
+	# Each bad id gets one error line, and the valid one still gets the signal.
 	start counter || return
 	said=$(as n2 "$ctl" kill -s TERM n1.999999 "$GPID" nowhere.5 2>&1)
 	status=$?
@@ -104,7 +101,7 @@ test_signals_nobody() {
 	[ $? = 143 ] || { echo "the one that there is was not killed"; return 1; }
 }
 
-# -u, --all: whose they are; the own one of --all is spared.
+# -u, --family and --all select processes by owner. --all spares those of other users.
 test_signals_groups() {
 	local mine theirs said status
 
@@ -131,7 +128,7 @@ test_signals_groups() {
 	[ $? = 3 ] || { echo "nobody left to kill, but: $said"; return 1; }
 }
 
-# suspend and resume find it as signals do.
+# suspend and resume also reach the host while the home node is cut off.
 test_suspend_home_cut_off() {
 	local last=${NODES[-1]} status
 
@@ -145,9 +142,9 @@ test_suspend_home_cut_off() {
 	alive_again n2 && stop
 }
 
-# ---- bounds ----
+# ---- limits ----
 
-# ended REASON: the process $GPID was destroyed for that, and its record says so.
+# ended REASON: $GPID was killed for this reason, and its exit record says so.
 ended() {
 	local said status
 
@@ -159,7 +156,7 @@ ended() {
 		{ echo "ps -a does not say $1:"; ctl n1 ps -a "$GPID"; return 1; }
 }
 
-# Spins: its lease ends it, also when half of it was used elsewhere.
+# The lease ends a spinning process, even if it migrates in between.
 test_lease_spinning() {
 	local run_options=(--lease 10s)
 
@@ -167,7 +164,7 @@ test_lease_spinning() {
 	ended lease
 }
 
-# Works: its lease is renewed by every line that it writes.
+# Each line of output renews the lease.
 test_lease_working() {
 	local i
 
@@ -185,7 +182,7 @@ test_lease_working() {
 	as n1 "$ctl" wait "$GPID"
 }
 
-# hop NODE TTL: by the cluster; then so many are left.
+# hop NODE TTL: migrate as the load balancer would, and check the remaining TTL.
 hop() {
 	local said
 
@@ -193,7 +190,8 @@ hop() {
 	[ "$(field ttl)" = "$2" ] || { echo "ttl is $(field ttl), not $2"; return 1; }
 }
 
-# It never gets anything done: hops of the cluster are counted, an operator's are not.
+# For a process that does no work, the load balancer's migrations use up the TTL. An operator's
+# migrations do not.
 test_ttl() {
 	local said status
 
@@ -211,7 +209,7 @@ test_ttl() {
 	ended ttl
 }
 
-# What it says itself gives it all of its hops back, and so does some CPU time.
+# The TTL is reset when the process reports work, and when it has used some CPU time.
 test_ttl_worked() {
 	local i
 
@@ -242,7 +240,7 @@ stop_by_term() {
 budget() { on n1 sh -c 'sed -i /family_budget/d /etc/continuum/continuum.conf
 	[ -z "$0" ] || echo "family_budget = $0" >>/etc/continuum/continuum.conf' "$1" && ctl n1 reload; }
 
-# A fork bomb stops itself, is told why, and so are others; a neighbour does not notice.
+# A fork bomb hits its budget, which the log and "explain" report. Another process is unaffected.
 test_fork_bomb() {
 	local neighbour out stop bomb status
 

@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# soak.sh - moved again and again, at random moments, on nodes that are busy
-#
-# To be sourced by run.  What a leak would leave behind is counted on every node
-# before and after, both times with the process at home and the nodes idle; see
-# "figures" for what is looked at, and grown() for what is tolerated.
+# Repeated migrations at random moments on loaded nodes. To find leaks, resources are counted on
+# every node before and after, with the process at home and the nodes idle. guest/figures does the
+# counting, and grown() says what is tolerated.
 
 # ---- load ----
 
-# A bit of everything: computing, memory, system calls, processes.  Nice, because a move
-# is to be disturbed at all moments, not to take half a minute on an emulated CPU.
+# Load the nodes with computation, memory use, system calls and forks. The load is niced, so that it
+# disturbs a migration without making it take half a minute on an emulated CPU.
 stress_begin() {
 	local n
 
@@ -38,7 +36,7 @@ stress_end() {
 
 # ---- leaks ----
 
-# figures FILE: of all nodes, "NODE NAME NUMBER [GRAIN]"
+# figures FILE: write "NODE NAME NUMBER [GRAIN]" lines for all nodes.
 figures() {
 	local n
 
@@ -47,9 +45,8 @@ figures() {
 	done >"$1"
 }
 
-# grown BEFORE AFTER MOVES: what grew more than coincidence can explain, a line each.
-# A leak is something for every move; the rest comes and goes: threads that the
-# program makes, connections that are kept, objects in the caches of CPUs.
+# grown BEFORE AFTER MOVES: print each figure that grew more than noise explains. A leak grows with
+# each migration. Threads, cached connections and per-CPU caches only fluctuate.
 grown() {
 	awk -v moves="$3" -v cpus="${LAB_CPUS:-1}" '
 		function allowed(name) {
@@ -58,13 +55,13 @@ grown() {
 			if (name ~ /^(threads|sockets)$/) return 6
 			if (name == "files") return 64
 			if (name == "dying_cgroups") return 5 + moves / 4
-			# freed lazily, stacks of threads that ended above all: see VmallocUsed
+			# Freed lazily, mostly stacks of exited threads. VmallocUsed covers it.
 			if (name == "slab:vmap_area") return 1e9
 			if (name ~ /^slab:/) return 40 + moves / 2 + was * slack(name) + (1 + cpus) * $4
 			if (name == "SUnreclaim" || name == "PageTables" || name == "KernelStack") return 2048 + 4 * moves
 			if (name == "VmallocUsed" || name == "Percpu") return 1024 + 4 * moves
 		}
-		# small generic ones, and what files and memory of others live in
+		# Small generic caches, and those that the files and memory of other tasks use.
 		function slack(name) {
 			return name ~ /^slab:(kmalloc-(8|16|32|64|96|128|192|256)|dentry|.*inode.*|radix_tree_node|vm_area_struct|maple_node|anon_vma.*|filp|pid|skbuff.*|kernfs.*|lsm.*|buffer_head|cred_jar|ep.*|.*9p.*|p9.*)$/ ? 0.35 : 0.05
 		}
@@ -83,7 +80,8 @@ grown() {
 
 # ---- the moves ----
 
-# move_at_random: from a node that is asked at random to one that is not its host
+# move_at_random [NODE]: ask a random node to migrate the process to NODE, or to a random other
+# node.
 move_at_random() {
 	local there by to said begin=$SECONDS
 
@@ -98,10 +96,10 @@ move_at_random() {
 	at=${1:-$to}
 }
 
-# is there time for one more than $1 moves?  With SOAK there always is.
+# time_left N: is there time for another migration after N? With SOAK there always is.
 time_left() { [ -n "${SOAK:-}" ] || (($1 < 6 || SECONDS < out_of_time)); }
 
-# endures PROGRAM: $SOAK moves (20); the first three warm it all up.
+# test_endures PROGRAM: migrate it $SOAK (20) times. The first three migrations are a warm-up.
 test_endures() {
 	local moves=${SOAK:-20} i at=n1 status=0 out_of_time=$((SECONDS + 30))
 
@@ -111,7 +109,7 @@ test_endures() {
 	for i in "${NODES[@]:1}" n1; do
 		move_at_random "$i" || return
 	done
-	mark "${NODES[@]}"		# a lander that was used is replaced
+	mark "${NODES[@]}"		# wait until the used standby keepers are replaced
 	figures "$work/before"
 	stress_begin || status=$?
 	for ((i = ${#NODES[@]}; status == 0 && i < moves; i++)); do
@@ -126,7 +124,7 @@ test_endures() {
 	note "$1: $(sort -n "$work/moves" | awk '{ d[NR] = $1; if ($2 > t) t = $2; b += $3 }
 		END { printf "%d moves, downtime %d ms (median), %d (most), longest move %d ms, %.1f MiB each",
 			NR, d[int((NR + 1) / 2)] / 1000, d[NR] / 1000, t / 1000, b / NR / 1048576 }')"
-	for i in 1 2 3 4; do		# landers start again, connections close
+	for i in 1 2 3 4; do		# keepers and connections need time to settle
 		figures "$work/after"
 		grown "$work/before" "$work/after" "$moves" >"$work/grown"
 		[ -s "$work/grown" ] || break
@@ -139,9 +137,9 @@ test_endures() {
 
 # ---- what is in flight ----
 
-# Memory that is available or a program's, and the latter alone, in kB, every so often, until
-# FILE.end exists; FILE.watched says that it has begun.  A move takes from one and gives to the other; what the
-# kernel holds of the image besides shows here.
+# watch_memory NODE FILE: sample MemAvailable + AnonPages, and AnonPages alone, in kB, until
+# FILE.end exists. FILE.watched appears once sampling has begun. A migration only shifts memory
+# between the two, so a drop in the sum is image data that the kernel holds.
 watch_memory() {
 	on "$1" python3 -S -c 'import os, sys, time
 seen = []
@@ -154,9 +152,9 @@ while not os.path.exists(sys.argv[1] + ".end"):
 with open(sys.argv[1], "w") as f: f.writelines(seen)' "$2"
 }
 
-# held FILE: how many MiB less there were than at the beginning, at most.  Not while the copy that has left is
-# taken apart: the kernel counts its pages as no program's first, and frees up to 40 MiB of them at once later.
-# What is missing at the end counts again.
+# held FILE: print the largest drop below the first samples, in MiB. Samples taken while the source
+# copy exits are ignored: its pages leave AnonPages first, and are freed later in batches of up to
+# 40 MiB. The last sample always counts.
 held() {
 	on n1 awk 'NR <= 5 { first += $1 / 5; anon += $2 / 5 }
 		{ last = $1 }
@@ -165,7 +163,7 @@ held() {
 		END { if (NR < 20) exit 1; if (last < least) least = last; printf "%d\n", (first - least) / 1024 }' "$1"
 }
 
-# Nodes hold no copy of a process that moves: no more than 16 MiB are on their way.
+# A node does not buffer the whole image: at most 16 MiB are in flight.
 test_in_flight() {
 	local mib=${BIG_MIB:-$([ -n "${SOAK:-}" ] && echo 192 || echo 64)} n nodes=(n1 "${NODES[-1]}") status=0 held
 	local seen=$SHARED/meminfo.$count

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# sockets.sh - sockets that stay at home, sourced by run
+# Sockets, which stay on the home node.
 
-# with_peer PROGRAM: it is started, and its counterpart outside before it
+# with_peer PROGRAM: start its peer outside Continuum, then the workload.
 with_peer() {
 	local dir=/tmp/socks.$count
 
@@ -13,7 +13,7 @@ with_peer() {
 	start "$1" "$dir"
 }
 
-# both have to be content
+# Wait for the peer, which must pass too.
 peer_ends() {
 	wait $peer || { echo "the peer: exit status $?"; cat "$work/peer"; return 1; }
 	note "$(sed -n 1p "$work/peer")"
@@ -35,7 +35,7 @@ test_sockets() {
 	peer_ends && [ $status = 0 ]
 }
 
-# A web server that everybody has: whoever fetches pages outside does not see that it moves.
+# Python's web server migrates while a client fetches pages without errors.
 test_web_server() {
 	local n dir=$SHARED/web.$count status=0 fetch port
 
@@ -70,8 +70,8 @@ print(n, "pages")' "$port" "$SHARED/web.$count.stop" "$dir/page" >"$work/pages" 
 	return $status
 }
 
-# What had no socket before it moved, nor has its child: both make theirs where they are, and are
-# found at home, and move on.
+# A process and its child create sockets on a remote host. The sockets are reachable on the home
+# node, and survive further migrations.
 test_new_sockets() {
 	local n
 
@@ -102,14 +102,14 @@ assert c.recv(1) == b""' "$n" || return
 	move n1 && stop
 }
 
-# Idioms of programs with threads: signals, shutdown to wake a receiver, a port that is free again.
+# Idioms of threaded programs: signals, shutdown() to wake a receiver, and reuse of a port.
 test_idioms() {
 	OUT=$SHARED/idioms.$count STOP=$SHARED/idioms.$count.stop
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec "$1" "$2" >"$0" 2>&1' "$OUT" "$top/selftests/vm/guest/idioms.py" "$STOP") || return
 	says "$OUT" ready && move n2 && touch "$(here "$STOP.go")" && says "$OUT" '^done' 180 && move n1 && stop
 }
 
-# The network fails for a while: calls wait, and nothing is lost.
+# During a network outage socket calls wait, and no data is lost.
 test_sockets_cut() {
 	local peer status=0
 
@@ -120,7 +120,7 @@ test_sockets_cut() {
 	peer_ends && [ $status = 0 ]
 }
 
-# It is killed abroad: what it had at home is closed, and nothing of it is left.
+# Killing the process on a remote host closes its sockets on the home node.
 test_sockets_killed() {
 	local peer before
 
@@ -134,16 +134,16 @@ test_sockets_killed() {
 	becomes 20 1 sockets_as "$before"
 }
 
-# sockets_as N: 1 if n1 has no more TCP sockets than that
+# sockets_as N: print 1 if n1 has at most N TCP sockets.
 sockets_as() { on n1 sh -c '[ "$(ss -Htan state all exclude time-wait | wc -l)" -le "$0" ] && echo 1 || echo 0' "$1"; }
 
-# To look at it holds none of its files: an epoll would tell of one that was closed meanwhile.
+# "explain" must not hold references to files: epoll would then report events for a closed one.
 test_looked_at() {
 	local i out=$SHARED/looked.$count
 
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec python3 -c "$1" "$0.stop" >"$0" 2>&1' "$out" 'import os, select, socket, sys
 e = select.epoll()
-held = [os.pipe() for i in range(150)]	# to look at these takes a while
+held = [os.pipe() for i in range(150)]	# these make the inspection slow
 n = 0
 print("ready", flush=True)
 while not os.path.exists(sys.argv[1]):

@@ -1,20 +1,17 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# tree.sh - processes that have children move with all of them, sourced by run
-#
-# Programs (tree, shares) verify themselves; of scripts the output and the exit
-# status have to be those of a run that nobody moves. Where a move is to come in a
-# certain stage, the script waits there until it has: it touches at.STAGE, and goes
-# on when go.STAGE is there.
+# Migration of process trees. The workloads tree and shares verify themselves. A script must give
+# the same output and exit status as a run that does not migrate. To migrate at a chosen stage, the
+# script creates the file at.STAGE and waits for go.STAGE.
 
 # ---- programs of several processes ----
 
 test_tree() { travels tree "$1"; }
 
-# Nobody hears of the end of the copy that was left behind.
+# The exit of the source copy is not reported to any process.
 test_tree_heirs() { USER=root travels tree heirs; }
 
-# Programs that move alone, as children of a shell: each of them has its own state.
+# Single-process workloads run as children of a shell. Each keeps its own state.
 test_tree_crowd() {
 	local p
 
@@ -39,7 +36,7 @@ test_tree_crowd() {
 	for p; do grep -q "^$p: PASS" "$(here "$OUT")" || { cat "$(here "$OUT")"; return 1; }; done
 }
 
-# Back and forth, as often as that: many processes of all kinds.
+# A tree with many kinds of members migrates back and forth.
 test_tree_often() {
 	local i to=n1
 
@@ -51,7 +48,7 @@ test_tree_often() {
 	stop
 }
 
-# Members that are just being born, loading a program or ending are no reason to refuse.
+# Members that are forking, executing or exiting are no reason to refuse a migration.
 test_tree_explained() {
 	start tree churn || return
 	as n1 sh -c 'for i in $(seq 60); do "$0" explain "$1" n2; done' "$ctl" "$GPID" >"$work/said" 2>&1
@@ -60,14 +57,14 @@ test_tree_explained() {
 
 test_shares() { travels shares "$1"; }
 
-# Memory and semaphores of System V, in a namespace of their own.
+# System V shared memory and semaphores, in a private IPC namespace.
 test_sysv() {
 	local run_options=(--ipc)
 
 	travels shares sysv
 }
 
-# Memory that has names: what others of the node have in /dev/shm is not to be seen, and stays.
+# POSIX shared memory migrates. The node's own files in /dev/shm are hidden and stay untouched.
 test_shm_names() {
 	local run_options=(--ipc)
 
@@ -76,7 +73,7 @@ test_shm_names() {
 	on n1 rm /dev/shm/shares.kept
 }
 
-# What the first process leaves when it ends goes with it, wherever that is.
+# When the first process exits on a remote host, its remaining children are killed.
 test_tree_leaves() {
 	local status=0
 
@@ -97,10 +94,10 @@ test_tree_killed() {
 
 # ---- scripts ----
 
-# gates of bash scripts, which have their directory as $1
+# Shell code that defines the stages of a script, whose directory is $1.
 gates='gate() { : >"$dir/at.$1"; until [ -e "$dir/go.$1" ]; do sleep 0.1; done; }; dir=$1'
 
-# script_dir STAGE...: sets DIR, and DIR/alone, where all stages are open
+# script_dir STAGE...: create $DIR, and $DIR/alone, in which all stages are already open.
 script_dir() {
 	local stage
 
@@ -109,13 +106,13 @@ script_dir() {
 	for stage; do : >"$(here "$DIR")/alone/go.$stage"; done
 }
 
-# script COMMAND...: on n1, its output in $DIR/out and $DIR/err; the last word is its directory
+# script COMMAND...: run it on n1 with $DIR as its last argument, writing $DIR/out and $DIR/err.
 script() {
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec "$@" >"$0/out" 2>"$0/err"' "$DIR" "$@" "$DIR") ||
 		{ echo "run: exit status $?"; return 1; }
 }
 
-# alone COMMAND...: the same unmoved, here; its output and its status
+# alone COMMAND...: run it on this machine, and save its output and exit status for comparison.
 alone() {
 	local status=0
 
@@ -123,7 +120,7 @@ alone() {
 	echo "exit status $status" >>"$work/alone"
 }
 
-# reaches STAGE: the script has come there
+# reaches STAGE: wait until the script has reached STAGE.
 reaches() {
 	local i
 
@@ -137,7 +134,7 @@ reaches() {
 	return 1
 }
 
-# stage NAME NODE: when the script has come there, it moves, and goes on
+# stage NAME NODE: at this stage, migrate the script to NODE and let it continue.
 stage() {
 	reaches "$1" || return
 	move "$2" || { script_said; return 1; }
@@ -146,21 +143,21 @@ stage() {
 
 script_said() { head -n 40 "$(here "$DIR/out")" "$(here "$DIR/err")"; }
 
-# script_ends: as the one that was left alone
+# The script must end with the same output and exit status as the run that did not migrate.
 script_ends() {
 	local status=0
 
 	as n1 "$ctl" wait "$GPID" >"$work/wait" 2>&1 || status=$?
 	{ cat "$(here "$DIR/out")"; echo "exit status $status"; } >"$work/moved.out"
 	[ $status != 124 ] || { where_it_hangs; cat "$work/wait"; }
-	# a file that was made on another node may be of the future
+	# A file that was created on another node may have a time in the future.
 	sed -i '/[Cc]lock skew\|modification time/d' "$(here "$DIR/err")"
 	diff "$work/alone" "$work/moved.out" && diff "$work/alone.err" "$(here "$DIR/err")" && nothing_left && return
 	echo "(unmoved <, moved >)"
 	return 1
 }
 
-# A shell waits for its child: one that ends by itself, and those of a loop.
+# A shell migrates while it waits for a child, and within a loop.
 test_tree_sh() {
 	local words=(sh -c 'sleep 3; echo a; : >"$1/at.loop"; until [ -e "$1/go.loop" ]; do sleep 0.1; done; echo b
 		sleep 1; exit 3' sh)
@@ -194,7 +191,7 @@ test_tree_bash() {
 	stage 1 n2 && stage 2 "${NODES[-1]}" && stage 3 n1 && stage 4 n2 && stage 5 n1 && script_ends
 }
 
-# One that a script opens for itself alone, and abroad: nothing but that holds it when the name is removed.
+# A script creates a FIFO on a remote host and is its only user. The FIFO migrates with its data.
 test_lone_pipe() {
 	local words=(bash -c "$gates"'
 		gate away; rm -f /tmp/lone; mkfifo -m 666 /tmp/lone; exec 3<>/tmp/lone; echo token >&3
@@ -204,8 +201,7 @@ test_lone_pipe() {
 	stage away n2 && stage back n1 && script_ends && ! on n2 ls /tmp/lone 2>/dev/null
 }
 
-# Its output is a pipe, its input another one, and a file is only at home: several
-# processes have these, and take turns to read and to write them.
+# Several processes take turns on two pipes and a file that stay on the home node.
 test_tree_home() {
 	local home=/tmp/tree.$count alone status=0 pid words=(bash -c "$gates"'
 		exec 3>"$2/file"
@@ -231,11 +227,11 @@ test_tree_home() {
 		on n1 cat "$home/file" >"$work/file" && diff "$alone/file" "$work/file" && nothing_left
 }
 
-# make with four jobs, one of which does not end before the moves are over.
+# make runs four jobs, one of which waits until the migrations are over.
 test_tree_make() {
 	local style='' words
 
-	! make --help | grep -q jobserver-style || style=--jobserver-style=pipe		# a named one is its node's
+	! make --help | grep -q jobserver-style || style=--jobserver-style=pipe		# a FIFO would be local to one node
 	words=(sh -c 'cd / && exec make -s -j4 $0 -f "$1/makefile" "dir=$1"' "$style")
 	script_dir hold || return
 	tee "$(here "$DIR")/makefile" >"$(here "$DIR")/alone/makefile" <<-'END'
@@ -257,7 +253,7 @@ test_tree_jobs() {
 
 # ---- what goes wrong ----
 
-# Members end, whatever they are, once: neither left out nor doubled.
+# ballast_ends MEMBER...: stop the workload. Each of these members must end exactly once.
 ballast_ends() {
 	local i
 
@@ -268,7 +264,7 @@ ballast_ends() {
 	nothing_left
 }
 
-# The destination loses its power in the middle: all of them run on, here.
+# The destination crashes during the restore. All members keep running on the source.
 test_tree_destination_crashes() {
 	local last=${NODES[-1]} status
 
@@ -278,7 +274,8 @@ test_tree_destination_crashes() {
 	[ $status = 0 ] && still_here "$last" && alive_again "$last" && move "$last" && ballast_ends 0 1 2
 }
 
-# A member is killed here while it is built there: it has ended by that, wherever they all are then.
+# A member is killed on the source during the restore. It must be dead afterwards, wherever the tree
+# then runs.
 test_tree_member_killed() { start tree victim=4 && slowly n2 kill_in_landing && victim_ends; }
 kill_in_landing() {
 	local mover
@@ -288,7 +285,7 @@ kill_in_landing() {
 	in_landing n2 : || { echo "it did not come to a landing"; return 1; }
 	if on n1 pkill -KILL -x tree-victim; then
 		wait $mover
-	else				# a slow node: it has left before
+	else				# on a slow node, it has already migrated
 		wait $mover
 		on n2 pkill -KILL -x tree-victim || { echo "no victim: $(cat "$work/said")"; return 1; }
 	fi
@@ -306,7 +303,7 @@ victim_ends() {
 	return 1
 }
 
-# While it is built there, the copy of a member dies: the move fails, and all run on, here.
+# A member's copy dies during the restore. The migration fails, and all members keep running.
 test_tree_copy_dies() { start tree ballast=4 && mark n1 n2 && slowly n2 copy_dies && ballast_ends 0 1 2; }
 copy_dies() {
 	local mover status=0
@@ -324,7 +321,7 @@ copy_dies() {
 	still_here n2 && unmarked n1 n2
 }
 
-# All are killed while they are built there: nobody is left, here or there.
+# The whole tree is killed during the restore. Nothing is left on either node.
 test_tree_killed_in_landing() { start tree ballast=4 && slowly n2 killed_in_landing && nothing_left; }
 killed_in_landing() {
 	local mover
@@ -339,12 +336,12 @@ killed_in_landing() {
 	return 0
 }
 
-# A member that cannot be carried is named, before anything is frozen, and all run on.
+# A member that cannot migrate is named in the refusal, and all members keep running.
 test_tree_odd() {
 	local status=0 said
 
 	start odd "$1" || status=$?
-	if [ "$status" = 4 ]; then		# perhaps root may
+	if [ "$status" = 4 ]; then		# it may need root
 		USER=root status=0
 		start odd "$1" || status=$?
 	fi

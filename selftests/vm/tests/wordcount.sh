@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# wordcount.sh - wordcount and map over the cluster, sourced by run
+# The commands wordcount and map.
 
-# text_file NAME BYTES: $FILE on n1, of words
+# text_file NAME BYTES: create a shared file of random words. Sets FILE.
 text_file() {
 	FILE=$SHARED/$1.$count
 	python3 - "$(here "$FILE")" "$2" "$SEED" <<'END'
@@ -25,7 +25,7 @@ binary_file() {
 	head -c "$2" /dev/urandom >"$(here "$FILE")"
 }
 
-# counts [OPTION...]: wordcount says of $FILE what wc says, on n1
+# counts [OPTION...]: wordcount must agree with wc about $FILE.
 counts() {
 	local want got
 
@@ -35,7 +35,7 @@ counts() {
 	[ "$got" = "$((want)) $FILE" ] || { echo "wordcount $* says $got, wc $want $FILE"; cat "$work/err"; return 1; }
 }
 
-# neither processes, see fork.sh, nor blocks
+# No process and no block is left.
 all_gone() { nothing_left && none_left; }
 
 test_wordcount() {
@@ -64,14 +64,14 @@ test_wordcount_bad() {
 		says_status 2 wordcount $c || return
 	done
 	says_status 2 map /etc/passwd && says_status 3 wordcount /nonexistent && says_status 1 wordcount /etc || return
-	# root's, of which nobody may read
+	# An ordinary user cannot count a file that only root may read.
 	on n1 sh -c 'echo secret >/tmp/secret; chmod 600 /tmp/secret' || return
 	as n1 "$ctl" wordcount /tmp/secret 2>"$work/said"
 	[ $? = 4 ] || { cat "$work/said"; return 1; }
 	all_gone
 }
 
-# Somebody writes to it all the time.
+# The file grows while it is read. wordcount must fail and say so.
 test_wordcount_changes() {
 	text_file text 3000000 || return
 	(while [ ! -e "$(here "$FILE").stop" ]; do echo more >>"$(here "$FILE")"; sleep 0.05; done) &
@@ -83,7 +83,7 @@ test_wordcount_changes() {
 	all_gone
 }
 
-# Ctrl-C: its family ends everywhere, its blocks go.
+# SIGINT ends the workers on all nodes and drops their blocks.
 test_wordcount_interrupted() {
 	local status
 
@@ -94,10 +94,10 @@ test_wordcount_interrupted() {
 	all_gone
 }
 
-# members: GPIDs of what lives, but for the first process
+# Print the ids of all live processes but the first.
 members() { ctl n1 ps | awk 'NR > 2 { print $1 }'; }
 
-# until_members N: the family has so many processes
+# until_members N: wait until there are N workers.
 until_members() {
 	local end=$((SECONDS + 120 * SLOW))
 
@@ -107,7 +107,7 @@ until_members() {
 	done
 }
 
-# Workers are killed; what they had to do is done again, and comes out once.
+# Workers are killed. Their jobs run again, and each result appears once.
 test_map_killed() {
 	local runner victim status=0
 
@@ -124,7 +124,7 @@ test_map_killed() {
 	all_gone
 }
 
-# One never answers.
+# One worker never answers, and is replaced after the timeout.
 test_map_hangs() {
 	local runner status=0
 
@@ -154,7 +154,7 @@ test_map() {
 	all_gone
 }
 
-# A node loses its power half way.
+# A node crashes during the count.
 test_wordcount_crash() {
 	local last=${NODES[-1]} runner status=0
 
