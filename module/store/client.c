@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * store_call.c - blocks on behalf of programs: PUT, GET, PIN, DROP, LOCATE
+ * The block store's ioctls: PUT, GET, PIN, DROP and LOCATE.
  *
- * All is done by the calling thread itself, which so can be killed, and frozen (the call is
- * then made again, here or at another host: doing it twice changes nothing).  What makes it fast is that
- * requests are sent for a window of blocks, to all nodes, before the first answer is waited
- * for; whatever does not go well then is done again by itself, node after node.
+ * The calling thread does all the work, so it can be killed or frozen. A frozen call is restarted,
+ * on this host or another; the operations are idempotent. For speed, the thread sends the requests
+ * for a whole window of blocks to all nodes before it waits for the first reply. Blocks that fail
+ * are then retried one at a time, node by node.
  *
- * Requests never wait for answers to be read at the other end, and answers with data are
- * read in the order of the requests: nobody waits in a circle.
+ * The pipeline cannot deadlock: sending a request never has to wait until replies are read, and
+ * replies that carry data are read in request order.
  */
 #include <linux/capability.h>
 #include <linux/jiffies.h>
@@ -21,54 +21,54 @@
 
 #define PUT_WINDOW	8u
 #define GET_WINDOW	32u
-#define WINDOW_LINKS	(PUT_WINDOW * CTM_PLACE_MAX)	/* nodes that a window may need */
+#define WINDOW_LINKS	(PUT_WINDOW * CTM_PLACE_MAX)	/* most nodes that one window needs */
 #define LINKS		(2 * WINDOW_LINKS)
-#define SILENT_WAIT	(40 * HZ)	/* for a silent node to be found dead: see core/member */
+#define SILENT_WAIT	(40 * HZ)	/* time for core/member.c to declare a node dead */
 #define SILENT_MS	500u
 #define HOLDERS_MAX	4096u
 
-/** struct link - a connection of this call; NULL: it failed */
-struct link {
+/* A connection that this ioctl uses. @c is NULL after a failure. */
+struct node_link {
 	u32 node;
 	struct ctm_conn *c;
 };
 
-/** struct item - one block on its way */
-struct item {
+/* The state of one block of the request. */
+struct block_item {
 	struct ctm_block u;
 	struct ctm_span span;
 	int err;
-	struct ctm_short what;			/* with -ENOSPC, ... */
-	u32 node;				/* ... there; or the one that does not answer */
-	bool done;				/* GET */
-	/* PUT: who holds it, and for whom that is news */
+	struct ctm_short what;			/* details of -ENOSPC */
+	u32 node;				/* the node that caused @err */
+	bool done;				/* GET, PIN, DROP: succeeded on some node */
+	/* PUT: the nodes that hold the block, and whether the owner was new on each. */
 	struct ctm_member held[CTM_PLACE_MAX];
 	bool new[CTM_PLACE_MAX];
 	unsigned int held_n;
-	/* requests without an answer yet, in their order */
-	struct { struct link *l; unsigned int member; } asked[CTM_PLACE_MAX];
+	/* Requests that await a reply, in the order sent. */
+	struct { struct node_link *l; unsigned int member; } asked[CTM_PLACE_MAX];
 	unsigned int asked_n;
 };
 
-struct op {
+struct store_op {
 	struct ctm_bw_by by;
-	struct ctm_owner owner;			/* PUT */
+	struct ctm_owner owner;			/* PUT only */
 	u32 copies;
 	struct ctm_member *m;
 	unsigned int n;
-	int stop;				/* killed or frozen: an end of everything */
-	unsigned long end;			/* jiffies: until then silent nodes are waited for; 0: none was */
+	int stop;				/* -errno once the caller is killed or frozen */
+	unsigned long end;			/* jiffies; deadline for unreachable nodes, or 0 */
 	unsigned int links_n;
-	struct link links[LINKS];
+	struct node_link links[LINKS];
 	unsigned int items_n;
-	struct item items[];
+	struct block_item items[];
 };
 
-/* ---- an operation ---- */
+/* ---- state of one ioctl ---- */
 
-static struct op *op_new(unsigned int items)
+static struct store_op *op_new(unsigned int items)
 {
-	struct op *op = kvzalloc(struct_size(op, items, items), GFP_KERNEL_ACCOUNT);
+	struct store_op *op = kvzalloc(struct_size(op, items, items), GFP_KERNEL_ACCOUNT);
 	struct ctm_process *p;
 
 	if (!op)
@@ -81,7 +81,7 @@ static struct op *op_new(unsigned int items)
 	return op;
 }
 
-static int op_members(struct op *op)
+static int refresh_members(struct store_op *op)
 {
 	int n;
 
@@ -96,8 +96,8 @@ static int op_members(struct op *op)
 	return 0;
 }
 
-/* with nothing under way on any of them, but after a stop */
-static void links_put(struct op *op)
+/* Return the connections to the pool. After a stop, requests may be pending, so close them. */
+static void release_links(struct store_op *op)
 {
 	unsigned int i;
 
@@ -110,33 +110,36 @@ static void links_put(struct op *op)
 	op->links_n = 0;
 }
 
-static void op_free(struct op *op)
+static void op_free(struct store_op *op)
 {
-	links_put(op);
+	release_links(op);
 	kvfree(op->m);
 	kvfree(op);
 }
 
-static int note_stop(struct op *op, int err)
+static int note_stop(struct store_op *op, int err)
 {
-	if (err == -EINTR || err == -ERESTARTSYS)	/* a handler runs first, whatever it says */
+	if (err == -EINTR || err == -ERESTARTSYS)	/* restart even without SA_RESTART */
 		op->stop = err == -EINTR ? err : -ERESTARTNOINTR;
 	return err;
 }
 
-/* to @node; one that failed is not tried again before link_again() */
-static struct link *link_to(struct op *op, u32 node, unsigned int timeout_ms, int *err)
+/* Get the connection to @node. A failed node is not retried until forget_failed_links(). */
+static struct node_link *get_link(struct store_op *op, u32 node, unsigned int timeout_ms, int *err)
 {
-	struct link *l;
+	struct node_link *l;
 	unsigned int i;
 
 	*err = -EHOSTUNREACH;
 	for (i = 0; i < op->links_n; i++)
 		if (op->links[i].node == node)
 			return op->links[i].c ? &op->links[i] : NULL;
-	/* not within a window, see windows(): one block is asked for, and nothing is under way */
+	/*
+	 * No request is pending here: run_window() leaves enough free slots for a whole window, so
+	 * only the retry of a single block can fill the table.
+	 */
 	if (op->links_n == LINKS)
-		links_put(op);
+		release_links(op);
 	l = &op->links[op->links_n++];
 	l->node = node;
 	l->c = ctm_conn_borrow(node, CTM_CHANNEL_BLOCK, timeout_ms);
@@ -149,14 +152,14 @@ static struct link *link_to(struct op *op, u32 node, unsigned int timeout_ms, in
 	return l;
 }
 
-static int link_broken(struct op *op, struct link *l, int err)
+static int close_broken_link(struct store_op *op, struct node_link *l, int err)
 {
 	ctm_conn_close(l->c);
 	l->c = NULL;
 	return note_stop(op, err);
 }
 
-static void link_again(struct op *op)
+static void forget_failed_links(struct store_op *op)
 {
 	unsigned int i, k = 0;
 
@@ -166,8 +169,8 @@ static void link_again(struct op *op)
 	op->links_n = k;
 }
 
-/* errors of the way there, after which nothing is known of the block */
-static bool silent(int err)
+/* Is @err a transport error, which says nothing about the block? */
+static bool is_transport_error(int err)
 {
 	switch (err) {
 	case -ENOSPC: case -ENOMEM: case -ENOENT: case -EPERM: case -EUCLEAN: case -EBADMSG:
@@ -177,14 +180,14 @@ static bool silent(int err)
 	return true;
 }
 
-/* the worst one is told: of what says most */
-static void item_fail(struct item *it, int err, u32 node, const struct ctm_short *what)
+/* Record @err unless the block already has a more informative error. */
+static void item_fail(struct block_item *it, int err, u32 node, const struct ctm_short *what)
 {
 	static const int order[] = { -ENOENT, -EUCLEAN, -ENOMEM, -ENOSPC, -EPERM, -EMSGSIZE,
 				     -EBADMSG, -EFAULT };
 	int i, old = -1, new = -1;
 
-	/* whoever does not answer ranks above ENOENT, which is no longer certain then */
+	/* A transport error ranks just above -ENOENT: the unreachable node may hold the block. */
 	for (i = 0; i < ARRAY_SIZE(order); i++) {
 		if (it->err == order[i])
 			old = 2 * i;
@@ -201,8 +204,8 @@ static void item_fail(struct item *it, int err, u32 node, const struct ctm_short
 		it->what = *what;
 }
 
-/* the next of all members by rank; @last < 0: the first.  -1: that was all */
-static int next_by_rank(const struct op *op, const u8 *name, int last)
+/* Return the member ranked after @last (the first if @last < 0), or -1 at the end. */
+static int next_by_rank(const struct store_op *op, const u8 *name, int last)
 {
 	int best = -1;
 	unsigned int k;
@@ -216,9 +219,9 @@ static int next_by_rank(const struct op *op, const u8 *name, int last)
 	return best;
 }
 
-/* ---- what is said of an error ---- */
+/* ---- error messages ---- */
 
-static void say_full(char *why, const struct item *it, const struct op *op)
+static void format_quota_error(char *why, const struct block_item *it, const struct store_op *op)
 {
 	char node[CTM_NAME_MAX];
 	u64 mib = it->what.limit >> 20;
@@ -242,13 +245,13 @@ static void say_full(char *why, const struct item *it, const struct op *op)
 	}
 }
 
-static void say(char *why, const struct item *it, const struct op *op)
+static void format_error(char *why, const struct block_item *it, const struct store_op *op)
 {
 	char node[CTM_NAME_MAX];
 
 	switch (it->err) {
 	case -ENOSPC:
-		say_full(why, it, op);
+		format_quota_error(why, it, op);
 		return;
 	case -ENOENT:
 		strscpy(why, "no such block in the cluster", CTM_REASON_MAX);
@@ -272,21 +275,21 @@ static void say(char *why, const struct item *it, const struct op *op)
 		return;
 	}
 	ctm_peer_name(it->node, node);
-	if (silent(it->err))
+	if (is_transport_error(it->err))
 		snprintf(why, CTM_REASON_MAX, "node %s, which may hold it, does not answer", node);
 	else
 		snprintf(why, CTM_REASON_MAX, "node %s: error %d", node, -it->err);
 }
 
-/* what a caller sees: not what the way there was like */
-static int errno_of(int err)
+/* User space sees every transport error as -EHOSTUNREACH. */
+static int user_errno(int err)
 {
-	return silent(err) && err != -EINVAL && err != -E2BIG ? -EHOSTUNREACH : err;
+	return is_transport_error(err) && err != -EINVAL && err != -E2BIG ? -EHOSTUNREACH : err;
 }
 
-/* ---- the list ---- */
+/* ---- the caller's block list ---- */
 
-static int item_load(struct item *it, const struct ctm_blocks *arg, unsigned int at)
+static int item_load(struct block_item *it, const struct ctm_blocks *arg, unsigned int at)
 {
 	const struct ctm_block __user *list = u64_to_user_ptr(arg->list);
 
@@ -300,14 +303,15 @@ static int item_load(struct item *it, const struct ctm_blocks *arg, unsigned int
 	return 0;
 }
 
-static void item_end(struct item *it, struct ctm_blocks *arg, const struct op *op, int *first)
+static void item_end(struct block_item *it, struct ctm_blocks *arg, const struct store_op *op,
+		     int *first)
 {
-	it->u.error = -errno_of(it->err);
+	it->u.error = -user_errno(it->err);
 	if (!it->err) {
 		arg->done++;
 	} else if (!*first) {
-		*first = errno_of(it->err);
-		say(arg->reason, it, op);
+		*first = user_errno(it->err);
+		format_error(arg->reason, it, op);
 	}
 }
 
@@ -320,7 +324,8 @@ static int items_store(const struct ctm_blocks *arg, unsigned int at, const stru
 
 /* ---- PUT ---- */
 
-static void put_held(struct op *op, struct item *it, unsigned int member, bool new)
+static void put_add_holder(struct store_op *op, struct block_item *it, unsigned int member,
+			   bool new)
 {
 	if (it->held_n == CTM_PLACE_MAX)
 		return;
@@ -328,7 +333,7 @@ static void put_held(struct op *op, struct item *it, unsigned int member, bool n
 	it->held[it->held_n++] = op->m[member];
 }
 
-static int put_here(struct op *op, struct item *it, bool *new, struct ctm_short *what)
+static int put_local(struct store_op *op, struct block_item *it, bool *new, struct ctm_short *what)
 {
 	struct ctm_block_here *b;
 	u8 name[CTM_BLOCK_NAME];
@@ -351,24 +356,24 @@ static int put_here(struct op *op, struct item *it, bool *new, struct ctm_short 
 	return ctm_block_commit(b, false, what);
 }
 
-/* to one member: done, or under way */
-static void put_send(struct op *op, struct item *it, unsigned int member)
+/* Store the block locally (member 0), or send the request without waiting for the reply. */
+static void put_send(struct store_op *op, struct block_item *it, unsigned int member)
 {
 	u32 node = op->m[member].id;
 	struct ctm_short what = {};
 	bool new = false;
-	struct link *l;
+	struct node_link *l;
 	int err;
 
 	if (!member) {
-		err = put_here(op, it, &new, &what);
+		err = put_local(op, it, &new, &what);
 		if (err)
 			item_fail(it, err, node, &what);
 		else
-			put_held(op, it, member, new);
+			put_add_holder(op, it, member, new);
 		return;
 	}
-	l = link_to(op, node, CTM_LINK_PUT_MS, &err);
+	l = get_link(op, node, CTM_LINK_PUT_MS, &err);
 	if (l) {
 		err = ctm_link_put(l->c, it->u.name, &it->span, op->copies, &op->owner, 1, false);
 		if (!err) {
@@ -376,17 +381,17 @@ static void put_send(struct op *op, struct item *it, unsigned int member)
 			it->asked[it->asked_n++].member = member;
 			return;
 		}
-		link_broken(op, l, err);
+		close_broken_link(op, l, err);
 	}
 	item_fail(it, err, node, NULL);
 }
 
-static void put_answers(struct op *op, struct item *it)
+static void put_recv_replies(struct store_op *op, struct block_item *it)
 {
 	unsigned int i;
 
 	for (i = 0; i < it->asked_n && !op->stop; i++) {
-		struct link *l = it->asked[i].l;
+		struct node_link *l = it->asked[i].l;
 		unsigned int member = it->asked[i].member;
 		struct ctm_said said = {};
 		int err = -ECONNRESET;
@@ -396,20 +401,20 @@ static void put_answers(struct op *op, struct item *it)
 				ctm_link_spin(l->c);
 			err = ctm_link_answer(l->c, false, &said);
 			if (err)
-				link_broken(op, l, err);
+				close_broken_link(op, l, err);
 			else
 				err = said.err;
 		}
-		/* a member is the boot it was when it was chosen */
+		/* The copy counts only if the node has not restarted since it was chosen. */
 		if (!err && ctm_conn_peer_boot(l->c) == op->m[member].boot)
-			put_held(op, it, member, said.new);
+			put_add_holder(op, it, member, said.new);
 		else
 			item_fail(it, err ?: -ECONNRESET, op->m[member].id, &said.what);
 	}
 	it->asked_n = 0;
 }
 
-static bool holds(const struct item *it, const struct ctm_member *m)
+static bool is_holder(const struct block_item *it, const struct ctm_member *m)
 {
 	unsigned int i;
 
@@ -419,8 +424,8 @@ static bool holds(const struct item *it, const struct ctm_member *m)
 	return false;
 }
 
-/* those that died since then hold it no more */
-static void put_recount(const struct op *op, struct item *it)
+/* Forget the holders that have died or restarted. */
+static void put_recount(const struct store_op *op, struct block_item *it)
 {
 	unsigned int i, k, n = 0;
 
@@ -434,58 +439,58 @@ static void put_recount(const struct op *op, struct item *it)
 	it->held_n = n;
 }
 
-static bool put_enough(const struct op *op, const struct item *it)
+static bool put_has_enough(const struct store_op *op, const struct block_item *it)
 {
 	return it->held_n >= min(op->copies, op->n);
 }
 
-/* all members by rank, until enough hold it */
-static void put_round(struct op *op, struct item *it)
+/* Try the members in rank order until enough of them hold the block. */
+static void put_try_members(struct store_op *op, struct block_item *it)
 {
 	int k = -1;
 
 	it->err = 0;
-	while (!put_enough(op, it) && !op->stop && it->err != -EFAULT && it->err != -EBADMSG) {
+	while (!put_has_enough(op, it) && !op->stop && it->err != -EFAULT && it->err != -EBADMSG) {
 		k = next_by_rank(op, it->u.name, k);
 		if (k < 0)
 			break;
-		if (holds(it, &op->m[k]))
+		if (is_holder(it, &op->m[k]))
 			continue;
 		put_send(op, it, k);
-		put_answers(op, it);
+		put_recv_replies(op, it);
 	}
 }
 
-static void put_settle(struct op *op, struct item *it)
+static void put_retry(struct store_op *op, struct block_item *it)
 {
 	int err;
 
 	while (!op->stop) {
-		err = op_members(op);
+		err = refresh_members(op);
 		if (err) {
 			it->err = err;
 			return;
 		}
 		put_recount(op, it);
-		if (put_enough(op, it)) {
+		if (put_has_enough(op, it)) {
 			it->err = 0;
 			op->end = 0;
 			return;
 		}
-		put_round(op, it);
-		if (put_enough(op, it))
-			continue;	/* do they hold it still? */
+		put_try_members(op, it);
+		if (put_has_enough(op, it))
+			continue;	/* check that the holders are still members */
 		if (!op->end)
 			op->end = (jiffies + SILENT_WAIT) | 1;
-		if (!silent(it->err) || time_after(jiffies, op->end))
+		if (!is_transport_error(it->err) || time_after(jiffies, op->end))
 			return;
 		note_stop(op, ctm_pause(SILENT_MS));
-		link_again(op);
+		forget_failed_links(op);
 	}
 }
 
-/* what was stored of a block that failed is nobody's */
-static void put_undo(struct op *op, struct item *it)
+/* After a failed put, drop the ownership that it added. */
+static void put_undo(struct store_op *op, struct block_item *it)
 {
 	struct { struct ctm_bw_change c; u8 name[CTM_BLOCK_NAME]; } q = {
 		.c.op = cpu_to_le16(op->owner.kind == CTM_BW_USER ? CTM_BW_DROP : CTM_BW_DROP_FAMILY),
@@ -500,7 +505,7 @@ static void put_undo(struct op *op, struct item *it)
 			ctm_ask_change(it->held[i].id, &q.c, &out);
 }
 
-static void put_begin(struct op *op, struct item *it)
+static void put_begin(struct store_op *op, struct block_item *it)
 {
 	unsigned int top[CTM_PLACE_MAX], n, i;
 
@@ -511,7 +516,7 @@ static void put_begin(struct op *op, struct item *it)
 		put_send(op, it, top[i]);
 }
 
-static void put_name(struct item *it)
+static void put_hash_block(struct block_item *it)
 {
 	if (!it->err && it->u.len > CTM_BLOCK_MAX)
 		it->err = -E2BIG;
@@ -521,12 +526,12 @@ static void put_name(struct item *it)
 	it->err = ctm_span_hash(&it->span, it->u.name);
 }
 
-static void put_end(struct op *op, struct item *it)
+static void put_end(struct store_op *op, struct block_item *it)
 {
-	/* what is wrong with the block itself no other node can help */
+	/* If the request itself is faulty, trying other nodes cannot help. */
 	if (it->err == -EFAULT || it->err == -EBADMSG || it->err == -EINVAL || it->err == -E2BIG)
 		goto undo;
-	put_settle(op, it);
+	put_retry(op, it);
 	it->u.copies = it->held_n;
 	if (!it->err && it->held_n < op->copies)
 		it->u.flags |= CTM_BLOCK_DEGRADED;
@@ -535,36 +540,36 @@ undo:
 		put_undo(op, it);
 }
 
-static void put_window(struct op *op)
+static void put_window(struct store_op *op)
 {
 	unsigned int i;
 
 	for (i = 0; i < op->items_n; i++) {
-		put_name(&op->items[i]);
+		put_hash_block(&op->items[i]);
 		put_begin(op, &op->items[i]);
 	}
 	for (i = 0; i < op->items_n && !op->stop; i++)
-		put_answers(op, &op->items[i]);
-	link_again(op);			/* nothing is under way: one that broke is no node that is gone */
+		put_recv_replies(op, &op->items[i]);
+	forget_failed_links(op);	/* a broken connection does not mean a dead node */
 	for (i = 0; i < op->items_n && !op->stop; i++)
 		put_end(op, &op->items[i]);
 }
 
 /* ---- GET ---- */
 
-static struct ctm_span room(const struct item *it, u32 len)
+static struct ctm_span user_span(const struct block_item *it, u32 len)
 {
 	return (struct ctm_span){ .user = true, .at = it->u.buf, .len = len };
 }
 
-static void get_done(struct item *it, u32 len)
+static void get_done(struct block_item *it, u32 len)
 {
 	it->u.len = len;
 	it->err = 0;
 	it->done = true;
 }
 
-static void get_here(struct op *op, struct item *it)
+static void get_local(struct store_op *op, struct block_item *it)
 {
 	struct ctm_block_here *b = ctm_block_find(it->u.name);
 	u8 name[CTM_BLOCK_NAME];
@@ -579,7 +584,7 @@ static void get_here(struct op *op, struct item *it)
 		err = -EMSGSIZE;
 	}
 	if (!err) {
-		to = room(it, b->data.len);
+		to = user_span(it, b->data.len);
 		err = ctm_span_copy(&to, &b->data, name);
 		if (!err && memcmp(name, b->name, sizeof(name))) {
 			ctm_block_is_bad(b);
@@ -593,10 +598,10 @@ static void get_here(struct op *op, struct item *it)
 	ctm_block_put(b);
 }
 
-/* the data of an answer.  0 or the connection's error */
-static int get_data(struct ctm_conn *c, struct item *it, const struct ctm_said *said)
+/* Receive the data that follows a reply. Returns 0 or the connection's error. */
+static int get_recv_data(struct ctm_conn *c, struct block_item *it, const struct ctm_said *said)
 {
-	struct ctm_span to = room(it, said->len);
+	struct ctm_span to = user_span(it, said->len);
 	u8 name[CTM_BLOCK_NAME];
 	int err, lost;
 
@@ -617,13 +622,13 @@ static int get_data(struct ctm_conn *c, struct item *it, const struct ctm_said *
 	return 0;
 }
 
-static void get_send(struct op *op, struct item *it, unsigned int member)
+static void get_send(struct store_op *op, struct block_item *it, unsigned int member)
 {
 	u32 node = op->m[member].id;
-	struct link *l;
+	struct node_link *l;
 	int err;
 
-	l = link_to(op, node, CTM_LINK_GET_MS, &err);
+	l = get_link(op, node, CTM_LINK_GET_MS, &err);
 	if (l) {
 		err = ctm_link_get(l->c, it->u.name, &op->by);
 		if (!err) {
@@ -632,14 +637,14 @@ static void get_send(struct op *op, struct item *it, unsigned int member)
 			it->asked_n = 1;
 			return;
 		}
-		link_broken(op, l, err);
+		close_broken_link(op, l, err);
 	}
 	item_fail(it, err, node, NULL);
 }
 
-static void get_answer(struct op *op, struct item *it)
+static void get_recv_reply(struct store_op *op, struct block_item *it)
 {
-	struct link *l = it->asked[0].l;
+	struct node_link *l = it->asked[0].l;
 	struct ctm_said said;
 	int err = -ECONNRESET;
 	u32 node;
@@ -653,65 +658,65 @@ static void get_answer(struct op *op, struct item *it)
 			ctm_link_spin(l->c);
 		err = ctm_link_answer(l->c, true, &said);
 		if (!err && !said.err)
-			err = get_data(l->c, it, &said);
+			err = get_recv_data(l->c, it, &said);
 		else if (!err)
 			item_fail(it, said.err, node, NULL);
 		if (err)
-			link_broken(op, l, err);
+			close_broken_link(op, l, err);
 	}
 	if (err)
 		item_fail(it, err, node, NULL);
 }
 
-static bool get_over(const struct op *op, const struct item *it)
+static bool get_is_finished(const struct store_op *op, const struct block_item *it)
 {
 	return it->done || op->stop || it->err == -EFAULT || it->err == -EMSGSIZE || it->err == -EINVAL;
 }
 
-static void get_round(struct op *op, struct item *it)
+static void get_try_members(struct store_op *op, struct block_item *it)
 {
 	int k = -1;
 
-	while (!get_over(op, it)) {
+	while (!get_is_finished(op, it)) {
 		k = next_by_rank(op, it->u.name, k);
 		if (k < 0)
 			break;
 		if (!k)
 			continue;
 		get_send(op, it, k);
-		get_answer(op, it);
+		get_recv_reply(op, it);
 	}
 }
 
-/* Twice: on its way from one node to another it may stand behind the one that looks for it. */
-static void get_settle(struct op *op, struct item *it)
+/* Search twice: during rebalancing, a block can move to a node that was already asked. */
+static void get_retry(struct store_op *op, struct block_item *it)
 {
 	int err;
 
-	get_round(op, it);
-	if (get_over(op, it) || (it->err != -ENOENT && it->err))
+	get_try_members(op, it);
+	if (get_is_finished(op, it) || (it->err != -ENOENT && it->err))
 		return;
-	err = op_members(op);
+	err = refresh_members(op);
 	if (err) {
 		it->err = err;
 		return;
 	}
-	get_here(op, it);
-	get_round(op, it);
+	get_local(op, it);
+	get_try_members(op, it);
 	if (!it->done && !it->err)
 		it->err = -ENOENT;
 }
 
-static void get_begin(struct op *op, struct item *it)
+static void get_begin(struct store_op *op, struct block_item *it)
 {
 	unsigned int top[2], n;
 
 	if (it->err)
 		return;
-	get_here(op, it);
-	if (get_over(op, it))
+	get_local(op, it);
+	if (get_is_finished(op, it))
 		return;
-	/* not here, so it is at the first of the others */
+	/* The block is not here, so ask the highest-ranked other node. */
 	n = ctm_place(it->u.name, op->m, op->n, top, 2);
 	if (n && top[0])
 		get_send(op, it, top[0]);
@@ -719,24 +724,25 @@ static void get_begin(struct op *op, struct item *it)
 		get_send(op, it, top[1]);
 }
 
-static void get_window(struct op *op)
+static void get_window(struct store_op *op)
 {
 	unsigned int i;
 
 	for (i = 0; i < op->items_n && !op->stop; i++)
 		get_begin(op, &op->items[i]);
 	for (i = 0; i < op->items_n && !op->stop; i++)
-		get_answer(op, &op->items[i]);
-	link_again(op);			/* nothing is under way: one that broke is no node that is gone */
+		get_recv_reply(op, &op->items[i]);
+	forget_failed_links(op);	/* a broken connection does not mean a dead node */
 	for (i = 0; i < op->items_n && !op->stop; i++)
-		if (!get_over(op, &op->items[i]))
-			get_settle(op, &op->items[i]);
+		if (!get_is_finished(op, &op->items[i]))
+			get_retry(op, &op->items[i]);
 }
 
 /* ---- windows of PUT and GET ---- */
 
-/* Return: 0, or the error after which there is no next one; a call that is stopped is made again */
-static int one_window(struct op *op, struct ctm_blocks *arg, unsigned int at, void (*fn)(struct op *op))
+/* Returns 0, or an error that ends the whole ioctl. */
+static int run_window(struct store_op *op, struct ctm_blocks *arg, unsigned int at,
+		      void (*fn)(struct store_op *op))
 {
 	unsigned int i;
 	int err = 0;
@@ -744,25 +750,25 @@ static int one_window(struct op *op, struct ctm_blocks *arg, unsigned int at, vo
 	for (i = 0; !err && i < op->items_n; i++)
 		err = item_load(&op->items[i], arg, at + i);
 	if (!err)
-		err = op_members(op);
+		err = refresh_members(op);
 	if (err)
 		return err;
 	if (op->links_n > LINKS - WINDOW_LINKS)
-		links_put(op);
+		release_links(op);
 	atomic_add(op->items_n, &ctm_blocks_moving);
 	fn(op);
 	atomic_sub(op->items_n, &ctm_blocks_moving);
 	if (!op->stop)
-		link_again(op);
+		forget_failed_links(op);
 	return op->stop;
 }
 
 /*
- * What became of them is told at the end: a call that a freeze has stopped is made again, and what it was
- * given is to be there still.
+ * Copy the results out only at the end. An ioctl that a freeze interrupts is restarted, and must
+ * find its input unchanged.
  */
-static int windows(struct op *op, struct ctm_blocks *arg, unsigned int window,
-		   void (*fn)(struct op *op))
+static int run_windows(struct store_op *op, struct ctm_blocks *arg, unsigned int window,
+		       void (*fn)(struct store_op *op))
 {
 	struct ctm_block *said = kvmalloc_array(arg->count, sizeof(*said), GFP_KERNEL_ACCOUNT);
 	unsigned int at, i;
@@ -772,7 +778,7 @@ static int windows(struct op *op, struct ctm_blocks *arg, unsigned int window,
 		return -ENOMEM;
 	for (at = 0; at < arg->count; at += op->items_n) {
 		op->items_n = min(window, arg->count - at);
-		err = one_window(op, arg, at, fn);
+		err = run_window(op, arg, at, fn);
 		if (err)
 			break;
 		for (i = 0; i < op->items_n; i++) {
@@ -786,9 +792,9 @@ static int windows(struct op *op, struct ctm_blocks *arg, unsigned int window,
 	return err ?: first;
 }
 
-static int put(struct ctm_blocks *arg)
+static int put_blocks(struct ctm_blocks *arg)
 {
-	struct op *op;
+	struct store_op *op;
 	int err;
 
 	op = op_new(min(arg->count, PUT_WINDOW));
@@ -807,29 +813,29 @@ static int put(struct ctm_blocks *arg)
 		err = -ESRCH;
 		goto out;
 	}
-	err = windows(op, arg, PUT_WINDOW, put_window);
+	err = run_windows(op, arg, PUT_WINDOW, put_window);
 out:
 	op_free(op);
 	return err;
 }
 
-static int get(struct ctm_blocks *arg)
+static int get_blocks(struct ctm_blocks *arg)
 {
-	struct op *op;
+	struct store_op *op;
 	int err;
 
 	op = op_new(min(arg->count, GET_WINDOW));
 	if (!op)
 		return -ENOMEM;
-	err = windows(op, arg, GET_WINDOW, get_window);
+	err = run_windows(op, arg, GET_WINDOW, get_window);
 	op_free(op);
 	return err;
 }
 
 /* ---- PIN, DROP ---- */
 
-/* @err of node @node, for a block that other nodes may say otherwise of */
-static void changed(struct item *it, int err, u32 node, const struct ctm_bw_changed *c)
+/* Record the result of one node. Other nodes may report a different one for the same block. */
+static void record_change(struct block_item *it, int err, u32 node, const struct ctm_bw_changed *c)
 {
 	struct ctm_short what = {};
 
@@ -841,14 +847,15 @@ static void changed(struct item *it, int err, u32 node, const struct ctm_bw_chan
 		it->done = true;
 }
 
-/* it was done somewhere: that it is nowhere else is no error */
-static void change_end(struct item *it, bool drop)
+/* Once a node has succeeded, ignore -ENOENT from others. PIN also ignores unreachable nodes. */
+static void change_end(struct block_item *it, bool drop)
 {
-	if (it->done && (it->err == -ENOENT || (!drop && silent(it->err))))
+	if (it->done && (it->err == -ENOENT || (!drop && is_transport_error(it->err))))
 		it->err = 0;
 }
 
-static int change_all(struct op *op, struct ctm_blocks *arg, enum ctm_bw_change_op type)
+static int change_on_all_nodes(struct store_op *op, struct ctm_blocks *arg,
+			       enum ctm_bw_change_op type)
 {
 	struct ctm_bw_changed *out;
 	struct ctm_bw_change *c;
@@ -870,8 +877,9 @@ static int change_all(struct op *op, struct ctm_blocks *arg, enum ctm_bw_change_
 		if (op->stop)
 			break;
 		for (i = 0; i < arg->count; i++)
-			changed(&op->items[i], err ?: -(int)le32_to_cpu(out[i].status), op->m[k].id,
-				err ? NULL : &out[i]);
+			record_change(&op->items[i], err ?: -(int)le32_to_cpu(out[i].status),
+				      op->m[k].id,
+				      err ? NULL : &out[i]);
 	}
 	err = op->stop;
 out:
@@ -880,11 +888,11 @@ out:
 	return err;
 }
 
-static int change(struct ctm_blocks *arg, enum ctm_bw_change_op type)
+static int change_blocks(struct ctm_blocks *arg, enum ctm_bw_change_op type)
 {
 	int err, first = 0;
 	unsigned int i;
-	struct op *op;
+	struct store_op *op;
 
 	op = op_new(arg->count);
 	if (!op)
@@ -897,9 +905,9 @@ static int change(struct ctm_blocks *arg, enum ctm_bw_change_op type)
 			err = op->items[i].err;
 	}
 	if (!err)
-		err = op_members(op);
+		err = refresh_members(op);
 	if (!err)
-		err = change_all(op, arg, type);
+		err = change_on_all_nodes(op, arg, type);
 	for (i = 0; i < arg->count && !err; i++) {
 		change_end(&op->items[i], type != CTM_BW_PIN);
 		item_end(&op->items[i], arg, op, &first);
@@ -909,20 +917,21 @@ static int change(struct ctm_blocks *arg, enum ctm_bw_change_op type)
 	return err ?: first;
 }
 
-static int drop(struct ctm_blocks *arg)
+static int drop_blocks(struct ctm_blocks *arg)
 {
 	if (arg->flags & CTM_BLOCKS_ALL) {
 		if (arg->flags & CTM_BLOCKS_FAMILY)
 			return -EINVAL;
 		if (capable(CAP_SYS_ADMIN))
-			return change(arg, CTM_BW_DROP_ALL);
+			return change_blocks(arg, CTM_BW_DROP_ALL);
 		strscpy(arg->reason, "only root may drop blocks of others", CTM_REASON_MAX);
 		return -EPERM;
 	}
-	return change(arg, arg->flags & CTM_BLOCKS_FAMILY ? CTM_BW_DROP_FAMILY : CTM_BW_DROP);
+	return change_blocks(arg,
+			     arg->flags & CTM_BLOCKS_FAMILY ? CTM_BW_DROP_FAMILY : CTM_BW_DROP);
 }
 
-/* ---- the doors ---- */
+/* ---- entry points ---- */
 
 static bool flags_ok(unsigned int nr, __u32 flags)
 {
@@ -950,18 +959,18 @@ int ctm_store_call(unsigned int nr, struct ctm_blocks *arg)
 	ctm_index_sync();
 	switch (nr) {
 	case CTM_IOC_PUT:
-		return put(arg);
+		return put_blocks(arg);
 	case CTM_IOC_GET:
-		return get(arg);
+		return get_blocks(arg);
 	case CTM_IOC_PIN:
-		return change(arg, CTM_BW_PIN);
+		return change_blocks(arg, CTM_BW_PIN);
 	case CTM_IOC_DROP:
-		return drop(arg);
+		return drop_blocks(arg);
 	}
 	return -ENOTTY;
 }
 
-static int put_holder(struct ctm_locate *arg, u32 node)
+static int report_holder(struct ctm_locate *arg, u32 node)
 {
 	struct ctm_holder __user *list = u64_to_user_ptr(arg->holders);
 	struct ctm_holder h = { .node = node };
@@ -979,7 +988,7 @@ int ctm_store_locate(struct ctm_locate *arg)
 		.c.count = cpu_to_le32(1),
 	};
 	struct ctm_bw_changed out;
-	struct op *op;
+	struct store_op *op;
 	int err, k;
 
 	arg->count = 0;
@@ -992,7 +1001,7 @@ int ctm_store_locate(struct ctm_locate *arg)
 	q.c.by = op->by;
 	memcpy(q.name, arg->name, sizeof(q.name));
 	memcpy(op->items[0].u.name, arg->name, sizeof(q.name));
-	err = op_members(op);
+	err = refresh_members(op);
 	for (k = -1; !err && (k = next_by_rank(op, arg->name, k)) >= 0;) {
 		err = note_stop(op, ctm_ask_change(op->m[k].id, &q.c, &out));
 		if (op->stop)
@@ -1005,11 +1014,11 @@ int ctm_store_locate(struct ctm_locate *arg)
 		}
 		arg->len = le32_to_cpu(out.len);
 		arg->copies = le32_to_cpu(out.copies);
-		err = put_holder(arg, op->m[k].id);
+		err = report_holder(arg, op->m[k].id);
 	}
 	if (!err && !arg->count) {
-		say(arg->reason, &op->items[0], op);
-		err = errno_of(op->items[0].err);
+		format_error(arg->reason, &op->items[0], op);
+		err = user_errno(op->items[0].err);
 	}
 	op_free(op);
 	return err;

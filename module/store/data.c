@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * store_data.c - the bytes of blocks
+ * Storage and transfer of block contents.
  *
- * All blocks of a node stand in one file in memory (shmem: its pages can be swapped out).
- * Each block has a run of its pages, whose numbers are never used again, so that there is nothing to
- * allocate from and no inode a block; a block that goes leaves a hole.  The file
- * has no size to speak of: only pages that were written exist.
+ * All blocks on a node share one sparse shmem file, so their pages can be swapped out. Each block
+ * gets a range of page indices that is never reused. The store therefore needs no allocator and no
+ * inode per block. Freeing a block punches a hole.
  *
- * Bytes are moved in pieces of up to 64 KiB: between pages and sockets without a copy on the
- * way out, with the socket's one on the way in; each piece is hashed while it is hot.
+ * Data moves in pieces of up to 64 KiB. Sending does not copy, and receiving copies once, from the
+ * socket. Each piece is hashed while it is still in the CPU cache.
  */
 #include <linux/fs.h>
 #include <linux/highmem.h>
@@ -21,13 +20,13 @@
 #include "store/internal.h"
 
 #define PIECE		(64u << 10)
-#define PIECE_PAGES	(PIECE / PAGE_SIZE + 1)		/* a program's memory may begin within a page */
+#define PIECE_PAGES	(PIECE / PAGE_SIZE + 1)		/* a user buffer may be unaligned */
 
-/* The file, and the next of its pages that nobody had.  One store a module. */
+/* The node's one shmem file, and its first page index that was never used. */
 static struct file *memory;
 static atomic64_t next_page = ATOMIC64_INIT(0);
 
-/** struct piece - some pages, held, and what of them is meant */
+/* Up to PIECE bytes of a span, with its pages referenced or pinned. */
 struct piece {
 	unsigned int n;
 	u32 bytes;
@@ -55,21 +54,21 @@ void ctm_data_free(const struct ctm_span *s)
 		shmem_truncate_range(file_inode(memory), from, from + PAGE_ALIGN(s->len) - 1);
 }
 
-/* rather fail than have somebody killed for the sake of a block */
-static struct page *memory_page(u64 at)
+/* Fail instead of invoking the OOM killer for a block. */
+static struct page *get_store_page(u64 at)
 {
 	struct address_space *m = memory->f_mapping;
 
 	return shmem_read_mapping_page_gfp(m, at, mapping_gfp_mask(m) | __GFP_RETRY_MAYFAIL | __GFP_NOWARN);
 }
 
-static int take_memory(struct piece *p, u64 at, unsigned int n)
+static int get_store_pages(struct piece *p, u64 at, unsigned int n)
 {
 	struct page *page;
 
 	p->pinned = false;
 	for (p->n = 0; p->n < n; p->n++) {
-		page = memory_page(at + p->n);
+		page = get_store_page(at + p->n);
 		if (IS_ERR(page))
 			return PTR_ERR(page);
 		p->page[p->n] = page;
@@ -78,10 +77,10 @@ static int take_memory(struct piece *p, u64 at, unsigned int n)
 }
 
 /*
- * To be read, pages are referenced, as sockets will; to be written they are pinned, so that
- * a fork or the file behind them cannot go wrong.
+ * Pages to be read only get a reference, as in the socket layer. Pages to be written are pinned,
+ * so that the write is safe against fork() and against changes to the backing file.
  */
-static int take_user(struct piece *p, unsigned long addr, unsigned int n, bool write)
+static int get_caller_pages(struct piece *p, unsigned long addr, unsigned int n, bool write)
 {
 	int got;
 
@@ -95,7 +94,7 @@ static int take_user(struct piece *p, unsigned long addr, unsigned int n, bool w
 		return 0;
 	if (fatal_signal_pending(current))
 		return -EINTR;
-	/* addresses that are nobody's: some kernels say -EOVERFLOW */
+	/* Some kernels return -EOVERFLOW for invalid addresses. */
 	return got == -ENOMEM ? got : -EFAULT;
 }
 
@@ -114,7 +113,7 @@ static void piece_put(struct piece *p, bool written)
 	}
 }
 
-/* the piece of @s that begins at @off: at most @max bytes */
+/* Get the pages for at most @max bytes of @s, starting at offset @off. */
 static int piece_get(struct piece *p, const struct ctm_span *s, u32 off, u32 max, bool write)
 {
 	u64 at = s->user ? s->at + off : (s->at << PAGE_SHIFT) + off;
@@ -125,9 +124,9 @@ static int piece_get(struct piece *p, const struct ctm_span *s, u32 off, u32 max
 	p->bytes = min3(max, s->len - off, PIECE);
 	n = DIV_ROUND_UP(first + p->bytes, PAGE_SIZE);
 	if (s->user)
-		err = take_user(p, at & PAGE_MASK, n, write);
+		err = get_caller_pages(p, at & PAGE_MASK, n, write);
 	else
-		err = take_memory(p, at >> PAGE_SHIFT, n);
+		err = get_store_pages(p, at >> PAGE_SHIFT, n);
 	if (err) {
 		piece_put(p, false);
 		return err;
@@ -180,9 +179,8 @@ int ctm_span_hash(const struct ctm_span *s, u8 name[CTM_BLOCK_NAME])
 }
 
 /*
- * The socket refers to the pages until they are acknowledged.  Those of a block never
- * change.  A program's may, against what it was told: then it is the hash which does not
- * match at the other end, and it fails for it.
+ * The socket refers to the pages until the peer acknowledges them. Stored blocks never change. If
+ * a program breaks the rule and changes its buffer, the receiver's hash check fails the put.
  */
 int ctm_span_send(struct ctm_conn *c, const struct ctm_span *s, u8 *name)
 {
@@ -200,7 +198,7 @@ int ctm_span_send(struct ctm_conn *c, const struct ctm_span *s, u8 *name)
 		if (err)
 			break;
 		err = ctm_conn_send_bvec(c, p->bv, p->n, p->bytes, off + p->bytes < s->len);
-		if (name)		/* while it is on its way, and the other end hashes, too */
+		if (name)		/* hash after sending, in parallel with the receiver */
 			piece_hash(&hash, p);
 		piece_put(p, false);
 		if (err)
@@ -244,8 +242,9 @@ int ctm_span_recv(struct ctm_conn *c, const struct ctm_span *s, u8 name[CTM_BLOC
 	return err;
 }
 
-static void page_copy(const struct bio_vec *to, u32 to_off, const struct bio_vec *from, u32 from_off,
-		      u32 len)
+static void copy_bvec_range(const struct bio_vec *to, u32 to_off, const struct bio_vec *from,
+			    u32 from_off,
+			    u32 len)
 {
 	u8 *a = kmap_local_page(to->bv_page), *b = kmap_local_page(from->bv_page);
 
@@ -260,7 +259,7 @@ static void piece_copy(const struct piece *to, const struct piece *from)
 
 	for (done = 0; done < to->bytes; done += len) {
 		len = min(to->bv[i].bv_len - at_i, from->bv[k].bv_len - at_k);
-		page_copy(&to->bv[i], at_i, &from->bv[k], at_k, len);
+		copy_bvec_range(&to->bv[i], at_i, &from->bv[k], at_k, len);
 		at_i += len;
 		at_k += len;
 		if (at_i == to->bv[i].bv_len) {
@@ -274,7 +273,6 @@ static void piece_copy(const struct piece *to, const struct piece *from)
 	}
 }
 
-/* the hash is that of what has come to stand in @to */
 int ctm_span_copy(const struct ctm_span *to, const struct ctm_span *from, u8 name[CTM_BLOCK_NAME])
 {
 	struct blake2s_ctx hash;
@@ -325,7 +323,7 @@ int ctm_span_drain(struct ctm_conn *c, u32 len)
 
 void ctm_span_spoil(const struct ctm_span *s)
 {
-	struct page *page = s->len ? memory_page(s->at) : ERR_PTR(-ENODATA);
+	struct page *page = s->len ? get_store_page(s->at) : ERR_PTR(-ENODATA);
 	u8 *va;
 
 	if (IS_ERR(page))

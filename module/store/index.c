@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * store.c - what this node holds of the cluster's blocks: the index, owners, quotas
+ * The index of the blocks on this node, with their owners and quotas.
  *
- * A block stands in the index, with a reference, as long as somebody owns it.  Readers
- * hold references of their own: its memory goes with the last.  An account is what one family or
- * one user has here; it exists while it owns something.  A block is charged when it
- * is begun, before a byte of it has come.
+ * A block stays in the index as long as it has an owner. The index and each reader hold a
+ * reference, and the last reference frees the contents. An account records what one family or one
+ * user owns on this node, and exists while it owns something. A block is charged in
+ * ctm_block_begin(), before any of its data is received.
  *
- * A tomb remembers for a while that an owner has dropped a block, whether it was here or
- * not: a copy from another node, sent before that one heard of it, may be on its way.
+ * A tombstone records for a while that an owner has dropped a block, whether or not the block was
+ * here. It keeps out a replica that another node sent before it learned of the drop.
  *
- * store_lock: see store_priv.h.
+ * See store/internal.h for store_lock.
  */
 #include <linux/hashtable.h>
 #include <linux/jiffies.h>
@@ -25,8 +25,8 @@
 
 #define TOMBS_MAX	16384u
 #define TOMB_KEPT	(30 * HZ)
-#define LIST_LOOK_MAX	1024u		/* blocks that one page of a listing looks at */
-#define OVERHEAD	1024u		/* what a block costs beside its pages, about */
+#define LIST_LOOK_MAX	1024u		/* blocks examined for one page of a listing */
+#define OVERHEAD	1024u		/* approximate bytes of metadata per block */
 
 static unsigned int blocks_node_mib;
 module_param(blocks_node_mib, uint, 0644);
@@ -35,24 +35,24 @@ static unsigned int blocks_owner_mib;
 module_param(blocks_owner_mib, uint, 0644);
 MODULE_PARM_DESC(blocks_owner_mib, "of these, for each family and each user (0: half)");
 
-/** struct ctm_account - what one owner has here; under store_lock */
+/* The usage of one owner on this node. Protected by store_lock. */
 struct ctm_account {
 	struct hlist_node hash;
 	u32 kind;
-	u64 who;			/* family, or uid */
+	u64 who;			/* family ID or UID */
 	u64 used;
 	struct list_head owns;
 };
 
-/** struct own - an owner of a block; under store_lock */
-struct own {
+/* Links a block to the account of one of its owners. Protected by store_lock. */
+struct ownership {
 	struct list_head by_block, by_account;
 	struct ctm_block_here *b;
 	struct ctm_account *a;
 	u32 uid;
 };
 
-struct tomb {
+struct tombstone {
 	struct hlist_node hash;
 	struct list_head all;
 	u8 name[CTM_BLOCK_NAME];
@@ -68,58 +68,58 @@ static const struct rhashtable_params by_name = {
 	.automatic_shrinking = true,
 };
 
-/* One store a node: file scope. */
+/* A node has one store, so its state has file scope. */
 static DEFINE_MUTEX(store_lock);
 static struct rhashtable table;
-static struct rb_root ordered;		/* the same blocks, by name: for listings; under store_lock */
+static struct rb_root ordered;		/* the same blocks by name, for listings; store_lock */
 static DEFINE_HASHTABLE(accounts, 8);
 static DEFINE_HASHTABLE(tombs, 10);
-static LIST_HEAD(tomb_list);		/* the oldest first */
+static LIST_HEAD(tomb_list);		/* oldest first */
 static unsigned int tombs_n;
-static u64 boot;			/* of the node, when what is here was stored */
+static u64 boot;			/* the node's boot ID when the blocks were stored */
 static u64 memory_bytes;
-/* what is in the index */
+/* Totals of the indexed blocks. */
 static u64 blocks_n, bytes_n, pinned_n;
-static u64 used;			/* and what is on its way there */
+static u64 used;			/* bytes charged, including blocks not yet indexed */
 
 atomic_t ctm_blocks_moving;
 
 /* ---- quotas ---- */
 
-static struct ctm_store_quota told;	/* no lock: each is a number of its own */
+static struct ctm_store_quota quota_override;	/* no lock: the fields are independent */
 
 void ctm_store_quota(struct ctm_store_quota *q)
 {
-	q->node = READ_ONCE(told.node);
-	q->owner = READ_ONCE(told.owner);
+	q->node = READ_ONCE(quota_override.node);
+	q->owner = READ_ONCE(quota_override.owner);
 }
 
 void ctm_store_set_quota(const struct ctm_store_quota *q)
 {
-	WRITE_ONCE(told.node, q->node);
-	WRITE_ONCE(told.owner, q->owner);
+	WRITE_ONCE(quota_override.node, q->node);
+	WRITE_ONCE(quota_override.owner, q->owner);
 }
 
-static u64 charge(u32 len)
+static u64 charged_bytes(u32 len)
 {
 	return PAGE_ALIGN((u64)len) + OVERHEAD;
 }
 
 static u64 node_limit(void)
 {
-	u64 mib = READ_ONCE(told.node) ?: READ_ONCE(blocks_node_mib);
+	u64 mib = READ_ONCE(quota_override.node) ?: READ_ONCE(blocks_node_mib);
 
 	return mib ? mib << 20 : memory_bytes / 4;
 }
 
 static u64 owner_limit(void)
 {
-	u64 mib = READ_ONCE(told.owner) ?: READ_ONCE(blocks_owner_mib);
+	u64 mib = READ_ONCE(quota_override.owner) ?: READ_ONCE(blocks_owner_mib);
 
 	return mib ? mib << 20 : node_limit() / 2;
 }
 
-static int too_much(struct ctm_short *what, enum ctm_bw_quota quota, u64 limit)
+static int quota_exceeded(struct ctm_short *what, enum ctm_bw_quota quota, u64 limit)
 {
 	*what = (struct ctm_short){ .quota = quota, .limit = limit };
 	return -ENOSPC;
@@ -143,7 +143,7 @@ void ctm_owner_put(struct ctm_bw_owner *to, const struct ctm_owner *from)
 	};
 }
 
-static u64 who_of(const struct ctm_owner *o)
+static u64 owner_id(const struct ctm_owner *o)
 {
 	return o->kind == CTM_BW_FAMILY ? o->family : o->uid;
 }
@@ -183,9 +183,9 @@ static void account_put(struct ctm_account *a)
 	kfree(a);
 }
 
-static struct own *own_find(const struct ctm_block_here *b, u32 kind, u64 who)
+static struct ownership *find_ownership(const struct ctm_block_here *b, u32 kind, u64 who)
 {
-	struct own *o;
+	struct ownership *o;
 
 	lockdep_assert_held(&store_lock);
 	list_for_each_entry(o, &b->owners, by_block)
@@ -196,7 +196,7 @@ static struct own *own_find(const struct ctm_block_here *b, u32 kind, u64 who)
 
 static bool is_pinned(const struct ctm_block_here *b)
 {
-	struct own *o;
+	struct ownership *o;
 
 	list_for_each_entry(o, &b->owners, by_block)
 		if (o->a->kind == CTM_BW_USER)
@@ -204,30 +204,32 @@ static bool is_pinned(const struct ctm_block_here *b)
 	return false;
 }
 
-/* an indexed block counts as pinned or not: before and after its owners change */
+/* Update pinned_n. Call with @add false before the owners of @b change, and true afterwards. */
 static void count_pinned(const struct ctm_block_here *b, bool add)
 {
 	if (b->indexed && is_pinned(b))
 		pinned_n += add ? 1 : -1;
 }
 
-/* 1: it owned it before */
-static int own_add(struct ctm_block_here *b, const struct ctm_owner *by, struct ctm_short *what)
+/* Returns 0 if @by was added, 1 if it already was an owner, or -errno. */
+static int add_ownership(struct ctm_block_here *b, const struct ctm_owner *by,
+			 struct ctm_short *what)
 {
 	struct ctm_account *a;
-	struct own *o;
+	struct ownership *o;
 
-	if (own_find(b, by->kind, who_of(by)))
+	if (find_ownership(b, by->kind, owner_id(by)))
 		return 1;
 	if (b->owned >= CTM_BW_OWNERS_MAX)
-		return too_much(what, CTM_BW_OF_BLOCK, CTM_BW_OWNERS_MAX);
-	a = account_get(by->kind, who_of(by));
+		return quota_exceeded(what, CTM_BW_OF_BLOCK, CTM_BW_OWNERS_MAX);
+	a = account_get(by->kind, owner_id(by));
 	if (!a)
 		return -ENOMEM;
-	if (a->used + charge(b->data.len) > owner_limit()) {
+	if (a->used + charged_bytes(b->data.len) > owner_limit()) {
 		account_put(a);
-		return too_much(what, by->kind == CTM_BW_FAMILY ? CTM_BW_OF_FAMILY : CTM_BW_OF_USER,
-				owner_limit());
+		return quota_exceeded(what,
+				      by->kind == CTM_BW_FAMILY ? CTM_BW_OF_FAMILY : CTM_BW_OF_USER,
+				      owner_limit());
 	}
 	o = kzalloc(sizeof(*o), GFP_KERNEL);
 	if (!o) {
@@ -237,7 +239,7 @@ static int own_add(struct ctm_block_here *b, const struct ctm_owner *by, struct 
 	o->b = b;
 	o->a = a;
 	o->uid = by->uid;
-	a->used += charge(b->data.len);
+	a->used += charged_bytes(b->data.len);
 	count_pinned(b, false);
 	list_add_tail(&o->by_block, &b->owners);
 	list_add_tail(&o->by_account, &a->owns);
@@ -246,7 +248,7 @@ static int own_add(struct ctm_block_here *b, const struct ctm_owner *by, struct 
 	return 0;
 }
 
-static void own_del(struct own *o)
+static void del_ownership(struct ownership *o)
 {
 	struct ctm_block_here *b = o->b;
 	struct ctm_account *a = o->a;
@@ -256,14 +258,14 @@ static void own_del(struct own *o)
 	list_del(&o->by_account);
 	b->owned--;
 	count_pinned(b, true);
-	a->used -= charge(b->data.len);
+	a->used -= charged_bytes(b->data.len);
 	account_put(a);
 	kfree(o);
 }
 
-/* ---- tombs ---- */
+/* ---- tombstones ---- */
 
-static u64 tomb_key(const u8 *name)
+static u64 tombstone_key(const u8 *name)
 {
 	u64 key;
 
@@ -271,17 +273,17 @@ static u64 tomb_key(const u8 *name)
 	return key;
 }
 
-static struct tomb *tomb_find(const u8 *name, u32 kind, u64 who)
+static struct tombstone *find_tombstone(const u8 *name, u32 kind, u64 who)
 {
-	struct tomb *t;
+	struct tombstone *t;
 
-	hash_for_each_possible(tombs, t, hash, tomb_key(name))
+	hash_for_each_possible(tombs, t, hash, tombstone_key(name))
 		if (t->kind == kind && t->who == who && !memcmp(t->name, name, CTM_BLOCK_NAME))
 			return t;
 	return NULL;
 }
 
-static void tomb_free(struct tomb *t)
+static void free_tombstone(struct tombstone *t)
 {
 	hash_del(&t->hash);
 	list_del(&t->all);
@@ -289,10 +291,10 @@ static void tomb_free(struct tomb *t)
 	kfree(t);
 }
 
-/* without memory for it, a copy that is under way just now may come back */
-static void tomb_add(const u8 *name, u32 kind, u64 who)
+/* If the allocation fails, a replica that is in flight may bring the block back. */
+static void add_tombstone(const u8 *name, u32 kind, u64 who)
 {
-	struct tomb *t = tomb_find(name, kind, who);
+	struct tombstone *t = find_tombstone(name, kind, who);
 
 	if (t) {
 		list_move_tail(&t->all, &tomb_list);
@@ -303,43 +305,43 @@ static void tomb_add(const u8 *name, u32 kind, u64 who)
 	if (!t)
 		return;
 	if (tombs_n >= TOMBS_MAX)
-		tomb_free(list_first_entry(&tomb_list, struct tomb, all));
+		free_tombstone(list_first_entry(&tomb_list, struct tombstone, all));
 	memcpy(t->name, name, CTM_BLOCK_NAME);
 	t->kind = kind;
 	t->who = who;
 	t->until = jiffies + TOMB_KEPT;
-	hash_add(tombs, &t->hash, tomb_key(name));
+	hash_add(tombs, &t->hash, tombstone_key(name));
 	list_add_tail(&t->all, &tomb_list);
 	tombs_n++;
 }
 
-static void tomb_del(const u8 *name, const struct ctm_owner *o)
+static void del_tombstone(const u8 *name, const struct ctm_owner *o)
 {
-	struct tomb *t = tomb_find(name, o->kind, who_of(o));
+	struct tombstone *t = find_tombstone(name, o->kind, owner_id(o));
 
 	if (t)
-		tomb_free(t);
+		free_tombstone(t);
 }
 
-static void tombs_drop(bool all)
+static void expire_tombstones(bool all)
 {
-	struct tomb *t, *next;
+	struct tombstone *t, *next;
 
 	list_for_each_entry_safe(t, next, &tomb_list, all) {
 		if (!all && time_before(jiffies, t->until))
 			break;
-		tomb_free(t);
+		free_tombstone(t);
 	}
 }
 
 void ctm_tombs_sweep(void)
 {
 	mutex_lock(&store_lock);
-	tombs_drop(false);
+	expire_tombstones(false);
 	mutex_unlock(&store_lock);
 }
 
-/* ---- life of a block ---- */
+/* ---- block lifetime ---- */
 
 static struct ctm_block_here *block_new(const u8 *name, u32 len, u32 copies)
 {
@@ -358,20 +360,20 @@ static struct ctm_block_here *block_new(const u8 *name, u32 len, u32 copies)
 
 static void block_disown(struct ctm_block_here *b)
 {
-	struct own *o, *next;
+	struct ownership *o, *next;
 
 	list_for_each_entry_safe(o, next, &b->owners, by_block)
-		own_del(o);
+		del_ownership(o);
 }
 
-/* of one that was never in the index, the owners go with it */
+/* A block that was never indexed may still have owners. */
 static void block_free(struct kref *ref)
 {
 	struct ctm_block_here *b = container_of(ref, struct ctm_block_here, ref);
 
 	mutex_lock(&store_lock);
 	block_disown(b);
-	used -= charge(b->data.len);
+	used -= charged_bytes(b->data.len);
 	mutex_unlock(&store_lock);
 	ctm_data_free(&b->data);
 	kfree_rcu(b, rcu);
@@ -401,30 +403,30 @@ static struct ctm_block_here *find_locked(const u8 *name)
 	return rhashtable_lookup_fast(&table, name, by_name);
 }
 
-static int compare(const struct rb_node *n, const u8 *name)
+static int compare_name(const struct rb_node *n, const u8 *name)
 {
 	return memcmp(name, rb_entry(n, struct ctm_block_here, ordered)->name, CTM_BLOCK_NAME);
 }
 
-static void order_add(struct ctm_block_here *b)
+static void tree_insert(struct ctm_block_here *b)
 {
 	struct rb_node **at = &ordered.rb_node, *parent = NULL;
 
 	while (*at) {
 		parent = *at;
-		at = compare(parent, b->name) < 0 ? &parent->rb_left : &parent->rb_right;
+		at = compare_name(parent, b->name) < 0 ? &parent->rb_left : &parent->rb_right;
 	}
 	rb_link_node(&b->ordered, parent, at);
 	rb_insert_color(&b->ordered, &ordered);
 }
 
-/* the first that is not below @name */
-static struct rb_node *order_from(const u8 *name)
+/* Find the first block whose name is not less than @name. */
+static struct rb_node *tree_lower_bound(const u8 *name)
 {
 	struct rb_node *n = ordered.rb_node, *found = NULL;
 
 	while (n) {
-		if (compare(n, name) <= 0) {
+		if (compare_name(n, name) <= 0) {
 			found = n;
 			n = n->rb_left;
 		} else {
@@ -434,7 +436,7 @@ static struct rb_node *order_from(const u8 *name)
 	return found;
 }
 
-/* takes a reference for the index */
+/* Takes a reference for the index. */
 static int index_add(struct ctm_block_here *b)
 {
 	int err = rhashtable_lookup_insert_fast(&table, &b->node, by_name);
@@ -443,7 +445,7 @@ static int index_add(struct ctm_block_here *b)
 		return err == -EEXIST ? err : -ENOMEM;
 	kref_get(&b->ref);
 	b->indexed = true;
-	order_add(b);
+	tree_insert(b);
 	if (!blocks_n++)
 		ctm_keep_wake();
 	bytes_n += b->data.len;
@@ -451,7 +453,7 @@ static int index_add(struct ctm_block_here *b)
 	return 0;
 }
 
-/* Return: @b; the caller drops the index's reference, without the lock */
+/* Returns @b. The caller drops the index's reference after releasing store_lock. */
 static struct ctm_block_here *index_del(struct ctm_block_here *b)
 {
 	count_pinned(b, false);
@@ -463,8 +465,8 @@ static struct ctm_block_here *index_del(struct ctm_block_here *b)
 	return b;
 }
 
-/* nobody's any more?  Then out of the index: @gone gets what the caller puts */
-static void index_settle(struct ctm_block_here *b, struct ctm_block_here **gone)
+/* Remove @b from the index if it has no owner left. The caller then puts *@gone. */
+static void unindex_if_unowned(struct ctm_block_here *b, struct ctm_block_here **gone)
 {
 	if (b->indexed && !b->owned)
 		*gone = index_del(b);
@@ -480,11 +482,11 @@ static int add_owners(struct ctm_block_here *b, const struct ctm_owner *owners, 
 
 	*new = false;
 	for (i = 0; i < n; i++) {
-		if (copy && tomb_find(b->name, owners[i].kind, who_of(&owners[i])))
+		if (copy && find_tombstone(b->name, owners[i].kind, owner_id(&owners[i])))
 			continue;
 		if (!copy)
-			tomb_del(b->name, &owners[i]);
-		err = own_add(b, &owners[i], what);
+			del_tombstone(b->name, &owners[i]);
+		err = add_ownership(b, &owners[i], what);
 		if (err < 0)
 			return err;
 		if (!i)
@@ -497,18 +499,18 @@ static struct ctm_block_here *begin_locked(const u8 *name, u32 len, u32 copies)
 {
 	struct ctm_block_here *b = find_locked(name);
 
-	/* equal names, other lengths: somebody lies, and his data will not match */
+	/* The same name with another length is a false claim, and its data will fail the hash. */
 	if (b && !b->bad && b->data.len == len) {
 		kref_get(&b->ref);
 		b->copies = max(b->copies, copies);
 		return b;
 	}
-	if (used + charge(len) > node_limit())
+	if (used + charged_bytes(len) > node_limit())
 		return ERR_PTR(-ENOSPC);
 	b = block_new(name, len, copies);
 	if (!b)
 		return ERR_PTR(-ENOMEM);
-	used += charge(len);
+	used += charged_bytes(len);
 	return b;
 }
 
@@ -525,7 +527,7 @@ struct ctm_block_here *ctm_block_begin(const u8 *name, u32 len, u32 copies,
 		err = add_owners(b, owners, n, copy, what, new);
 	mutex_unlock(&store_lock);
 	if (b == ERR_PTR(-ENOSPC))
-		too_much(what, CTM_BW_OF_NODE, node_limit());
+		quota_exceeded(what, CTM_BW_OF_NODE, node_limit());
 	if (err) {
 		ctm_block_put(b);
 		return ERR_PTR(err);
@@ -533,14 +535,14 @@ struct ctm_block_here *ctm_block_begin(const u8 *name, u32 len, u32 copies,
 	return b;
 }
 
-/* all that @from was owned by, @to is now */
+/* Transfer all owners of @from to @to. */
 static void move_owners(struct ctm_block_here *to, struct ctm_block_here *from)
 {
-	struct own *o, *next;
+	struct ownership *o, *next;
 
 	list_for_each_entry_safe(o, next, &from->owners, by_block) {
-		if (own_find(to, o->a->kind, o->a->who)) {
-			own_del(o);
+		if (find_ownership(to, o->a->kind, o->a->who)) {
+			del_ownership(o);
 			continue;
 		}
 		count_pinned(from, false);
@@ -555,27 +557,27 @@ static void move_owners(struct ctm_block_here *to, struct ctm_block_here *from)
 	to->copies = max(to->copies, from->copies);
 }
 
-static void drop_buried(struct ctm_block_here *b)
+static void drop_tombstoned_owners(struct ctm_block_here *b)
 {
-	struct own *o, *next;
+	struct ownership *o, *next;
 
 	list_for_each_entry_safe(o, next, &b->owners, by_block)
-		if (tomb_find(b->name, o->a->kind, o->a->who))
-			own_del(o);
+		if (find_tombstone(b->name, o->a->kind, o->a->who))
+			del_ownership(o);
 }
 
-/* Each of two has no more owners than it may, and many put the same content at once: together? */
+/* Concurrent puts of the same contents can each obey the owner limit and exceed it together. */
 static bool too_many_owners(const struct ctm_block_here *a, const struct ctm_block_here *b)
 {
 	unsigned int n = a->owned;
-	struct own *o;
+	struct ownership *o;
 
 	list_for_each_entry(o, &b->owners, by_block)
-		n += !own_find(a, o->a->kind, o->a->who);
+		n += !find_ownership(a, o->a->kind, o->a->who);
 	return n > CTM_BW_OWNERS_MAX;
 }
 
-/* @b, in the place of whatever stands there.  @gone: what the caller puts */
+/* Index @b, or merge it into a good copy that is already indexed. The caller puts *@gone. */
 static int commit_locked(struct ctm_block_here *b, struct ctm_short *what, struct ctm_block_here **gone)
 {
 	struct ctm_block_here *there = find_locked(b->name);
@@ -583,7 +585,7 @@ static int commit_locked(struct ctm_block_here *b, struct ctm_short *what, struc
 	if (!b->owned)
 		return -ESTALE;
 	if (there && too_many_owners(there, b))
-		return too_much(what, CTM_BW_OF_BLOCK, CTM_BW_OWNERS_MAX);
+		return quota_exceeded(what, CTM_BW_OF_BLOCK, CTM_BW_OWNERS_MAX);
 	if (there && !there->bad) {
 		move_owners(there, b);
 		return 0;
@@ -603,7 +605,7 @@ int ctm_block_commit(struct ctm_block_here *b, bool copy, struct ctm_short *what
 
 	mutex_lock(&store_lock);
 	if (copy)
-		drop_buried(b);
+		drop_tombstoned_owners(b);
 	err = commit_locked(b, what, &gone);
 	mutex_unlock(&store_lock);
 	ctm_block_put(gone);
@@ -616,10 +618,10 @@ struct ctm_block_here *ctm_block_spare(const u8 *name, u32 len)
 	struct ctm_block_here *b;
 
 	mutex_lock(&store_lock);
-	/* it takes the place of a bad one: over the quota for a moment, by one block */
+	/* This block replaces a corrupt one, so it may briefly exceed the quota. */
 	b = block_new(name, len, 1) ?: ERR_PTR(-ENOMEM);
 	if (!IS_ERR(b))
-		used += charge(len);
+		used += charged_bytes(len);
 	mutex_unlock(&store_lock);
 	return b;
 }
@@ -632,7 +634,7 @@ void ctm_block_replace(struct ctm_block_here *old, struct ctm_block_here *b)
 	if (old->indexed) {
 		move_owners(b, old);
 		gone = index_del(old);
-		/* no memory for the index: the block is lost here, as it was */
+		/* Out of memory: this node loses the block, whose old copy was unusable anyway. */
 		if (index_add(b))
 			block_disown(b);
 		else
@@ -662,7 +664,7 @@ void ctm_block_is_bad(struct ctm_block_here *b)
 static u64 owners_sum(const struct ctm_block_here *b)
 {
 	u64 sum = b->copies;
-	struct own *o;
+	struct ownership *o;
 
 	list_for_each_entry(o, &b->owners, by_block)
 		sum += ctm_bw_owner_sum(o->a->kind, o->a->who);
@@ -683,12 +685,12 @@ bool ctm_block_let_go(struct ctm_block_here *b, const struct ctm_bw_mark *m)
 	return gone;
 }
 
-/* ---- who may, and whose ---- */
+/* ---- permissions and ownership ---- */
 
 static int may_read(struct ctm_block_here *b, const struct ctm_bw_by *by)
 {
 	u32 uid = le32_to_cpu(by->uid);
-	struct own *o;
+	struct ownership *o;
 
 	if (le32_to_cpu(by->flags) & CTM_BW_BY_ADMIN)
 		return 0;
@@ -709,40 +711,40 @@ int ctm_block_may_read(struct ctm_block_here *b, const struct ctm_bw_by *by)
 	return err;
 }
 
-static int drop_one(const u8 *name, struct ctm_block_here *b, u32 kind, u64 who)
+static int drop_owner(const u8 *name, struct ctm_block_here *b, u32 kind, u64 who)
 {
-	struct own *o = b ? own_find(b, kind, who) : NULL;
+	struct ownership *o = b ? find_ownership(b, kind, who) : NULL;
 
-	tomb_add(name, kind, who);
+	add_tombstone(name, kind, who);
 	if (!o)
 		return -ENOENT;
-	own_del(o);
+	del_ownership(o);
 	return 0;
 }
 
-static int drop_all(struct ctm_block_here *b)
+static int drop_all_owners(struct ctm_block_here *b)
 {
-	struct own *o;
+	struct ownership *o;
 
 	if (!b)
 		return -ENOENT;
 	list_for_each_entry(o, &b->owners, by_block)
-		tomb_add(b->name, o->a->kind, o->a->who);
+		add_tombstone(b->name, o->a->kind, o->a->who);
 	block_disown(b);
 	return 0;
 }
 
-static int pin(struct ctm_block_here *b, const struct ctm_bw_by *by, u32 copies,
-	       struct ctm_short *what)
+static int pin_block(struct ctm_block_here *b, const struct ctm_bw_by *by, u32 copies,
+		     struct ctm_short *what)
 {
 	struct ctm_owner o = { .kind = CTM_BW_USER, .uid = le32_to_cpu(by->uid) };
 	int err = may_read(b, by);
 
 	if (err)
 		return err;
-	tomb_del(b->name, &o);
+	del_tombstone(b->name, &o);
 	b->copies = max(b->copies, copies);
-	err = own_add(b, &o, what);
+	err = add_ownership(b, &o, what);
 	return min(err, 0);
 }
 
@@ -753,13 +755,14 @@ static int change_locked(enum ctm_bw_change_op op, const u8 *name, struct ctm_bl
 	case CTM_BW_LOCATE:
 		return b && !b->bad ? may_read(b, by) : -ENOENT;
 	case CTM_BW_PIN:
-		return b ? pin(b, by, copies, what) : -ENOENT;
+		return b ? pin_block(b, by, copies, what) : -ENOENT;
 	case CTM_BW_DROP:
-		return drop_one(name, b, CTM_BW_USER, le32_to_cpu(by->uid));
+		return drop_owner(name, b, CTM_BW_USER, le32_to_cpu(by->uid));
 	case CTM_BW_DROP_FAMILY:
-		return by->family ? drop_one(name, b, CTM_BW_FAMILY, le64_to_cpu(by->family)) : -ENOENT;
+		return by->family ? drop_owner(name, b, CTM_BW_FAMILY,
+					       le64_to_cpu(by->family)) : -ENOENT;
 	case CTM_BW_DROP_ALL:
-		return le32_to_cpu(by->flags) & CTM_BW_BY_ADMIN ? drop_all(b) : -EPERM;
+		return le32_to_cpu(by->flags) & CTM_BW_BY_ADMIN ? drop_all_owners(b) : -EPERM;
 	}
 	return -EINVAL;
 }
@@ -780,7 +783,7 @@ int ctm_block_change(enum ctm_bw_change_op op, const u8 *name, const struct ctm_
 		out->copies = cpu_to_le32(b->copies);
 	}
 	if (b)
-		index_settle(b, &gone);
+		unindex_if_unowned(b, &gone);
 	mutex_unlock(&store_lock);
 	ctm_block_put(gone);
 	out->status = cpu_to_le32(-err);
@@ -799,11 +802,12 @@ int ctm_block_merge(const u8 *name, u32 copies, const struct ctm_owner *owners, 
 
 	mutex_lock(&store_lock);
 	b = find_locked(name);
-	if (b && !b->bad) {		/* a bad copy proves nothing to who would let his go */
+	/* Success lets the sender drop its copy, so ours must be good. */
+	if (b && !b->bad) {
 		b->copies = max(b->copies, copies);
 		err = add_owners(b, owners, n, true, &what, &new);
-		for (i = 0; !err && i < n; i++)		/* has a DROP that is remembered kept one away? */
-			if (!own_find(b, owners[i].kind, who_of(&owners[i])))
+		for (i = 0; !err && i < n; i++)		/* fail if a tombstone kept an owner out */
+			if (!find_ownership(b, owners[i].kind, owner_id(&owners[i])))
 				err = -ESTALE;
 	}
 	mutex_unlock(&store_lock);
@@ -813,7 +817,7 @@ int ctm_block_merge(const u8 *name, u32 copies, const struct ctm_owner *owners, 
 unsigned int ctm_block_owners(struct ctm_block_here *b, struct ctm_owner *out, u32 *copies)
 {
 	unsigned int n = 0;
-	struct own *o;
+	struct ownership *o;
 
 	mutex_lock(&store_lock);
 	list_for_each_entry(o, &b->owners, by_block)
@@ -849,14 +853,14 @@ enum ctm_bw_held ctm_block_held(const struct ctm_bw_mark *m)
 
 /* ---- families ---- */
 
-static int by_value(const void *a, const void *b)
+static int cmp_u64(const void *a, const void *b)
 {
 	u64 x = *(const u64 *)a, y = *(const u64 *)b;
 
 	return x < y ? -1 : x > y;
 }
 
-/* the @max smallest ones: those that do not fit come with the next call */
+/* Keeps the @max smallest IDs. The next call returns the rest. */
 unsigned int ctm_families_here(u64 *out, unsigned int max, u64 after)
 {
 	struct ctm_account *a;
@@ -878,21 +882,21 @@ unsigned int ctm_families_here(u64 *out, unsigned int max, u64 after)
 			out[largest] = a->who;
 	}
 	mutex_unlock(&store_lock);
-	sort(out, n, sizeof(*out), by_value, NULL);
+	sort(out, n, sizeof(*out), cmp_u64, NULL);
 	return n;
 }
 
-/* one block's ownership of @family at a time: memory is given back without the lock */
+/* Drop one block at a time, because its memory must be freed without store_lock. */
 static bool family_drop_one(u64 family)
 {
 	struct ctm_block_here *gone = NULL;
 	struct ctm_account *a;
-	struct own *o = NULL, *each;
+	struct ownership *o = NULL, *each;
 
 	mutex_lock(&store_lock);
 	a = account_find(CTM_BW_FAMILY, family);
 	if (a) {
-		/* those that are still being filled will come, and go with the next look */
+		/* Skip blocks that are still being filled. The next pass drops them. */
 		list_for_each_entry(each, &a->owns, by_account) {
 			if (each->b->indexed) {
 				o = each;
@@ -903,8 +907,8 @@ static bool family_drop_one(u64 family)
 	if (o) {
 		struct ctm_block_here *b = o->b;
 
-		own_del(o);
-		index_settle(b, &gone);
+		del_ownership(o);
+		unindex_if_unowned(b, &gone);
 	}
 	mutex_unlock(&store_lock);
 	ctm_block_put(gone);
@@ -919,10 +923,10 @@ void ctm_family_drop(u64 family)
 
 /* ---- listings ---- */
 
-static size_t list_row(struct ctm_bw_row *r, const struct ctm_block_here *b)
+static size_t fill_list_row(struct ctm_bw_row *r, const struct ctm_block_here *b)
 {
 	unsigned int n = 0;
-	struct own *o;
+	struct ownership *o;
 
 	*r = (struct ctm_bw_row){
 		.len = cpu_to_le32(b->data.len), .flags = cpu_to_le32(b->bad ? CTM_BW_BAD : 0),
@@ -945,7 +949,7 @@ size_t ctm_block_list(const struct ctm_bw_list *q, struct ctm_bw_listed *l, size
 
 	memset(l, 0, sizeof(*l));
 	mutex_lock(&store_lock);
-	for (n = order_from(q->from); n; n = rb_next(n)) {
+	for (n = tree_lower_bound(q->from); n; n = rb_next(n)) {
 		struct ctm_block_here *b = rb_entry(n, struct ctm_block_here, ordered);
 
 		if (looked++ == LIST_LOOK_MAX ||
@@ -956,7 +960,7 @@ size_t ctm_block_list(const struct ctm_bw_list *q, struct ctm_bw_listed *l, size
 		}
 		if (may_read(b, &q->by))
 			continue;
-		at += list_row((void *)l + at, b);
+		at += fill_list_row((void *)l + at, b);
 		count++;
 	}
 	mutex_unlock(&store_lock);
@@ -964,7 +968,7 @@ size_t ctm_block_list(const struct ctm_bw_list *q, struct ctm_bw_listed *l, size
 	return at;
 }
 
-/* ---- all of them ---- */
+/* ---- the whole index ---- */
 
 void ctm_block_walk_begin(struct ctm_block_walk *w)
 {
@@ -981,7 +985,7 @@ unsigned int ctm_block_walk(struct ctm_block_walk *w, struct ctm_block_here **ou
 		b = rhashtable_walk_next(&w->iter);
 		if (!b)
 			break;
-		/* -EAGAIN: the table grew; some may come again */
+		/* -EAGAIN means that the table was resized, so blocks may repeat. */
 		if (!IS_ERR(b) && kref_get_unless_zero(&b->ref))
 			out[n++] = b;
 	}
@@ -1011,7 +1015,7 @@ static void index_clear(void)
 		cond_resched();
 	} while (n);
 	mutex_lock(&store_lock);
-	tombs_drop(true);
+	expire_tombstones(true);
 	mutex_unlock(&store_lock);
 }
 
@@ -1023,7 +1027,7 @@ void ctm_index_sync(void)
 	if (READ_ONCE(boot) == now)
 		return;
 	mutex_lock(&once);
-	now = ctm_node_is_up() ? ctm_node_boot() : 0;	/* it may have come up while we waited */
+	now = ctm_node_is_up() ? ctm_node_boot() : 0;	/* may have changed during the wait */
 	if (boot != now) {
 		index_clear();
 		WRITE_ONCE(boot, now);
@@ -1060,7 +1064,7 @@ int ctm_index_init(void)
 	return rhashtable_init(&table, &by_name);
 }
 
-/* nobody stores or reads any more */
+/* All readers and writers have stopped. */
 void ctm_index_exit(void)
 {
 	index_clear();

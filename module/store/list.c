@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * store_list.c - which blocks there are: of this node for others, and of all for netlink.c
+ * Block listing: the RPC handler, and the iterator that api/netlink.c uses.
  *
- * Each node answers a page at a time, in the order of names, and remembers nothing: the next
- * question says where to go on.  What comes or goes meanwhile is in the list or not, what
- * stays is in it once a node.  Who puts the nodes' answers together is a program, with its own
- * memory.  A lister has no lock: it belongs to one dump.
+ * A node replies with one page at a time, sorted by name, and keeps no state: each request says
+ * where to continue. A block that is added or removed meanwhile may or may not appear. Every other
+ * block appears once for each node that holds it. User space merges the lists of the nodes. An
+ * iterator belongs to one netlink dump and needs no lock.
  */
 #include <linux/mm.h>
 #include <linux/slab.h>
@@ -15,7 +15,7 @@
 
 #define CALL_MS		2000u
 
-/* ---- answering ---- */
+/* ---- server ---- */
 
 static int serve_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
@@ -40,7 +40,7 @@ void ctm_list_exit(void)
 	ctm_call_handler(CTM_CALL_BLOCK_LIST, NULL);
 }
 
-/* ---- asking ---- */
+/* ---- iterator ---- */
 
 struct ctm_lister *ctm_lister_new(u32 node, const u8 *from, bool admin, u32 uid)
 {
@@ -80,8 +80,7 @@ void ctm_lister_free(struct ctm_lister *l)
 	kfree(l);
 }
 
-/* to the next node */
-static void go_on(struct ctm_lister *l)
+static void advance_node(struct ctm_lister *l)
 {
 	l->what = CTM_LIST_END;
 	if (++l->at >= l->n)
@@ -91,11 +90,11 @@ static void go_on(struct ctm_lister *l)
 	memset(l->q.from, 0, sizeof(l->q.from));
 }
 
-/* behind the last row of a page */
+/* Called after the last row of a page. */
 static void next_page(struct ctm_lister *l)
 {
 	if (!(le32_to_cpu(l->page->flags) & CTM_BW_MORE)) {
-		go_on(l);
+		advance_node(l);
 		return;
 	}
 	l->what = CTM_LIST_NODE;
@@ -122,7 +121,7 @@ void ctm_lister_next(struct ctm_lister *l)
 		next_row(l);
 		break;
 	case CTM_LIST_ERROR:
-		go_on(l);
+		advance_node(l);
 		break;
 	case CTM_LIST_ASK:
 	case CTM_LIST_END:

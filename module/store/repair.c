@@ -1,25 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * store_keep.c - the thread that keeps as many copies of each block as there should be
+ * The repair thread, which maintains the wanted number of copies of each block.
  *
- * A round looks at every block here, and asks the nodes to which it belongs (core/place)
- * whether they hold it.  No node knows where all copies are, and none has to:
+ * In each round, the thread takes every local block and asks the nodes that should hold it
+ * (core/place.c) whether they do. No node needs to know where all copies are:
  *
- *   - the highest-ranked node that holds a block copies it to those above and below that should
- *     and do not.  Others wait for it, and look again;
- *   - a copy that does not belong here goes when as many nodes of higher rank as there should be
- *     copies said just now that they hold it, with the same owners.
+ * - The highest-ranked holder copies the block to the nodes that should hold it and do not. Other
+ *   holders wait and check again.
+ * - A node that should not hold the block drops its copy once as many higher-ranked nodes as there
+ *   should be copies have just confirmed that they hold it, with the same owners.
  *
- * So the copies of highest rank are never dropped, however rounds of several nodes overlap:
- * whoever drops one names enough others above itself, and the same holds for each of
- * these.  Ranks are the same wherever they are computed, for the members that a node
- * knows; a node that came back has another one, which shows (same_members()).  Nodes that are cut off count as gone, and get nothing; when
- * they are back, all belong where they did.
+ * The highest-ranked copies are therefore never dropped, however the rounds of different nodes
+ * overlap: a node that drops its copy relies on enough nodes above it, and so does each of those.
+ * All nodes compute the same ranks for the members they know. A restarted node gets a new rank,
+ * which members_unchanged() detects. Unreachable nodes count as gone and receive nothing. When
+ * they return, the placement is the same as before.
  *
- * A round comes a second after a node came or went, a few seconds after one that left
- * something to do, and once a minute.  The thread also lets go the blocks of families
- * that have ended, and replaces bad copies.  All its state is its own but for what is
- * noted; it holds no lock.
+ * A round starts one second after a membership change, a few seconds after a round that left work
+ * undone, and otherwise once a minute. The thread also drops the blocks of families that have
+ * ended, and replaces corrupt copies. Its state is private unless noted, and needs no lock.
  */
 #include <linux/delay.h>
 #include <linux/jiffies.h>
@@ -34,51 +33,51 @@
 #include "process/registry.h"
 #include "store/internal.h"
 
-#define LOOK		(2 * HZ)	/* families, and whether a round is due */
+#define LOOK		(2 * HZ)	/* interval for checking families and the round timer */
 #define LOOK_EMPTY	(30 * HZ)
 #define ROUND_SOON	HZ
-#define ROUND_AGAIN	(4 * HZ)	/* something was left to do */
+#define ROUND_AGAIN	(4 * HZ)	/* after a round that left work undone */
 #define ROUND_IDLE	(60 * HZ)
 #define BATCH		64u
-#define OWED_MS		10u		/* of throttling: less is not worth a sleep */
+#define OWED_MS		10u		/* shortest throttling delay that is worth a sleep */
 #define MEMBERS_MAX	4097u
 
 static unsigned int blocks_repair_mib_s = 64;
 module_param(blocks_repair_mib_s, uint, 0644);
 MODULE_PARM_DESC(blocks_repair_mib_s, "MiB a second that repair and rebalancing send from this node (0: unbounded)");
 
-/* One thread a module. */
+/* There is one repair thread per node. */
 static struct {
 	struct task_struct *thread;
 	wait_queue_head_t wait;
 	atomic_t kicked;
-	bool idle;			/* it went to sleep with nothing here */
-	/* written by the thread, read by anybody */
+	bool idle;			/* the thread went to sleep with an empty index */
+	/* Statistics. Only the thread writes them; readers take no lock. */
 	u64 under, copied, dropped;
 } keep = {
 	.wait = __WAIT_QUEUE_HEAD_INITIALIZER(keep.wait),
 };
 
-/** struct round - one look at all blocks */
-struct round {
-	struct ctm_member *m;		/* this node is the first */
-	struct ctm_member *again;	/* room for a second look at them */
-	bool *full;			/* by member: it has no room, says it */
+/* The state of one pass over all local blocks. */
+struct repair_round {
+	struct ctm_member *m;		/* the members, this node first */
+	struct ctm_member *again;	/* scratch space for members_unchanged() */
+	bool *full;			/* per member: it reported that its store is full */
 	unsigned int n;
-	bool unsettled;			/* look again soon */
+	bool unsettled;			/* another round is needed soon */
 	u64 under;
-	struct list_head todo;		/* blocks to copy, with references */
-	struct batch *batch;
+	struct list_head todo;		/* blocks to copy or replace, with references held */
+	struct repair_batch *batch;
 };
 
-/** struct batch - some blocks, and what the others say of them */
-struct batch {
+/* A batch of blocks, and what the other nodes report about them. */
+struct repair_batch {
 	struct ctm_block_here *b[BATCH];
 	struct ctm_bw_mark mark[BATCH];
-	unsigned int top[BATCH][CTM_PLACE_MAX];	/* members, the highest first */
+	unsigned int top[BATCH][CTM_PLACE_MAX];	/* member indices, highest rank first */
 	unsigned int tops[BATCH];
-	u8 held[BATCH][CTM_PLACE_MAX];	/* enum ctm_bw_held of each of these, or UNKNOWN */
-	/* of the question to one of them */
+	u8 held[BATCH][CTM_PLACE_MAX];	/* per entry of top: enum ctm_bw_held, UNKNOWN or HERE */
+	/* The current query to one member. */
 	u8 at[BATCH][2];
 	u8 answer[BATCH];
 	struct ctm_bw_have ask;
@@ -96,7 +95,7 @@ int ctm_members_all(struct ctm_member **out)
 		return -ENOMEM;
 	if (ctm_node_is_up()) {
 		n = ctm_members(*out, n);
-		/* it may have gone down meanwhile */
+		/* The node may have gone down meanwhile. */
 		if (n && (*out)->id)
 			return n;
 	}
@@ -105,30 +104,30 @@ int ctm_members_all(struct ctm_member **out)
 	return -ENETDOWN;
 }
 
-static bool disturbed(void)
+static bool stopped_or_kicked(void)
 {
 	return kthread_should_stop() || atomic_read(&keep.kicked);
 }
 
-/* so that programs have the network, too; small blocks are waited for together */
-static void throttle(u32 len)
+/* Leave network bandwidth to programs. The delays of small blocks add up to one sleep. */
+static void throttle_repair(u32 len)
 {
-	static u64 owed;		/* us; the keeper's */
+	static u64 owed;		/* microseconds; only the repair thread uses it */
 	unsigned int rate = READ_ONCE(blocks_repair_mib_s);
 
 	owed = rate ? owed + ((u64)len * USEC_PER_SEC >> 20) / rate : 0;
 	if (owed < OWED_MS * USEC_PER_MSEC)
 		return;
-	wait_event_interruptible_timeout(keep.wait, disturbed(), usecs_to_jiffies(owed));
+	wait_event_interruptible_timeout(keep.wait, stopped_or_kicked(), usecs_to_jiffies(owed));
 	owed = 0;
 }
 
-/* ---- asking ---- */
+/* ---- querying other nodes ---- */
 
-/* all blocks of the batch that belong to member @k, of that one */
-static void ask_member(struct round *r, unsigned int n, unsigned int k)
+/* Ask member @k about all blocks of the batch that it should hold. */
+static void query_member(struct repair_round *r, unsigned int n, unsigned int k)
 {
-	struct batch *t = r->batch;
+	struct repair_batch *t = r->batch;
 	unsigned int i, at, asked = 0;
 
 	for (i = 0; i < n; i++)
@@ -148,9 +147,9 @@ static void ask_member(struct round *r, unsigned int n, unsigned int k)
 		t->held[t->at[i][0]][t->at[i][1]] = t->answer[i];
 }
 
-static void ask_all(struct round *r, unsigned int n)
+static void query_members(struct repair_round *r, unsigned int n)
 {
-	struct batch *t = r->batch;
+	struct repair_batch *t = r->batch;
 	unsigned int i, at, k;
 
 	for (i = 0; i < n; i++) {
@@ -160,23 +159,23 @@ static void ask_all(struct round *r, unsigned int n)
 			t->held[i][at] = t->top[i][at] ? UNKNOWN : HERE;
 	}
 	for (k = 1; k < r->n && !kthread_should_stop(); k++)
-		ask_member(r, n, k);
+		query_member(r, n, k);
 }
 
-/* ---- judging ---- */
+/* ---- deciding ---- */
 
-/** struct verdict - of one block, by what those said to whom it belongs */
-struct verdict {
-	unsigned int held;	/* copies, the one here included */
-	unsigned int same;	/* of the others: with the same owners */
+/* Summary of the replies from the nodes that should hold one block. */
+struct replica_summary {
+	unsigned int held;	/* copies, including the local one */
+	unsigned int same;	/* remote copies with the same owners */
 	unsigned int missing, unknown;
-	bool above;		/* one of higher rank holds it */
-	bool mine;		/* it belongs here */
+	bool above;		/* a higher-ranked node holds the block */
+	bool mine;		/* this node should hold the block */
 };
 
-static struct verdict judge(const struct batch *t, unsigned int i)
+static struct replica_summary summarize_replicas(const struct repair_batch *t, unsigned int i)
 {
-	struct verdict v = { .held = 1 };
+	struct replica_summary v = { .held = 1 };
 	unsigned int at;
 
 	for (at = 0; at < t->tops[i]; at++) {
@@ -200,49 +199,49 @@ static struct verdict judge(const struct batch *t, unsigned int i)
 	return v;
 }
 
-static void to_do(struct round *r, struct ctm_block_here *b)
+static void queue_repair(struct repair_round *r, struct ctm_block_here *b)
 {
-	if (!list_empty(&b->todo))	/* the walk came twice */
+	if (!list_empty(&b->todo))	/* the walk returned it twice */
 		return;
 	kref_get(&b->ref);
 	list_add_tail(&b->todo, &r->todo);
 }
 
-static void tell_owners(struct round *r, unsigned int i)
+static void send_owners(struct repair_round *r, unsigned int i)
 {
-	struct batch *t = r->batch;
+	struct repair_batch *t = r->batch;
 	unsigned int at;
 
 	for (at = 0; at < t->tops[i]; at++)
 		if (t->held[i][at] == CTM_BW_DIFFERS) {
 			if (!ctm_tell_merge(r->m[t->top[i][at]].id, t->b[i]))
-				t->held[i][at] = CTM_BW_YES;	/* it has all of ours now */
+				t->held[i][at] = CTM_BW_YES;	/* it has all our owners now */
 			r->unsettled = true;
 		}
 }
 
-/* Are the members still those by which ranks were judged?  One that came back has another rank. */
-static bool same_members(struct round *r)
+/* Is the membership still the one that the ranks came from? A restart changes a node's rank. */
+static bool members_unchanged(struct repair_round *r)
 {
 	return ctm_members(r->again, r->n + 1) == r->n &&
 	       !memcmp(r->again, r->m, r->n * sizeof(*r->m));
 }
 
-static void look(struct round *r, unsigned int i)
+static void check_block(struct repair_round *r, unsigned int i)
 {
-	struct batch *t = r->batch;
+	struct repair_batch *t = r->batch;
 	struct ctm_block_here *b = t->b[i];
-	struct verdict v;
+	struct replica_summary v;
 
 	if (READ_ONCE(b->bad)) {
-		to_do(r, b);
+		queue_repair(r, b);
 		return;
 	}
-	tell_owners(r, i);
-	v = judge(t, i);
-	if (!v.mine && v.same == t->tops[i] && same_members(r)) {
+	send_owners(r, i);
+	v = summarize_replicas(t, i);
+	if (!v.mine && v.same == t->tops[i] && members_unchanged(r)) {
 		trace_block(b->name, CTM_BLOCK_LET_GO, b->data.len, ctm_node_id(), 0);
-		/* else somebody has put it meanwhile, and heard that this node holds it */
+		/* This fails if a put has added an owner meanwhile and relies on this copy. */
 		if (ctm_block_let_go(b, &t->mark[i]))
 			WRITE_ONCE(keep.dropped, keep.dropped + 1);
 		return;
@@ -252,20 +251,20 @@ static void look(struct round *r, unsigned int i)
 	if (!v.missing || v.above)
 		return;
 	r->under++;
-	to_do(r, b);
+	queue_repair(r, b);
 }
 
-static void look_at_all(struct round *r)
+static void check_all_blocks(struct repair_round *r)
 {
-	struct batch *t = r->batch;
+	struct repair_batch *t = r->batch;
 	struct ctm_block_walk w;
 	unsigned int n, i;
 
 	ctm_block_walk_begin(&w);
 	while (!kthread_should_stop() && (n = ctm_block_walk(&w, t->b, BATCH))) {
-		ask_all(r, n);
+		query_members(r, n);
 		for (i = 0; i < n; i++) {
-			look(r, i);
+			check_block(r, i);
 			ctm_block_put(t->b[i]);
 		}
 		cond_resched();
@@ -273,9 +272,9 @@ static void look_at_all(struct round *r)
 	ctm_block_walk_end(&w);
 }
 
-/* ---- doing ---- */
+/* ---- copying ---- */
 
-static int copy_to(struct round *r, unsigned int k, struct ctm_block_here *b)
+static int copy_to_member(struct repair_round *r, unsigned int k, struct ctm_block_here *b)
 {
 	struct ctm_short what = {};
 	int err;
@@ -287,13 +286,13 @@ static int copy_to(struct round *r, unsigned int k, struct ctm_block_here *b)
 		r->full[k] = true;
 	if (!err)
 		WRITE_ONCE(keep.copied, keep.copied + 1);
-	throttle(b->data.len);
+	throttle_repair(b->data.len);
 	return err;
 }
 
-static enum ctm_bw_held held_by(struct round *r, unsigned int k, struct ctm_block_here *b)
+static enum ctm_bw_held query_held(struct repair_round *r, unsigned int k, struct ctm_block_here *b)
 {
-	struct batch *t = r->batch;
+	struct repair_batch *t = r->batch;
 
 	ctm_block_mark(b, &t->asked[0]);
 	t->ask.count = cpu_to_le32(1);
@@ -302,8 +301,8 @@ static enum ctm_bw_held held_by(struct round *r, unsigned int k, struct ctm_bloc
 	return t->answer[0];
 }
 
-/* of those that are not among the first @copies, one after another by rank; @last: the one before */
-static int next_member(const struct round *r, const u8 *name, int last)
+/* Return the member ranked after @last, or -1 at the end. */
+static int next_member(const struct repair_round *r, const u8 *name, int last)
 {
 	int best = -1;
 	unsigned int k;
@@ -318,18 +317,19 @@ static int next_member(const struct round *r, const u8 *name, int last)
 }
 
 /*
- * Copies, from the highest rank on, until there are enough.  Whoever has no room is passed
- * over: then they stand further down than they should, until there is.
+ * Copy @b to members in rank order until there are enough copies. A full node is skipped, so a
+ * lower-ranked node holds the copy until there is room.
  */
-static void copy_block(struct round *r, struct ctm_block_here *b)
+static void copy_block(struct repair_round *r, struct ctm_block_here *b)
 {
 	unsigned int copies = READ_ONCE(b->copies), held = 0, first;
 	int k;
 
 	if (!ctm_place(b->name, r->m, r->n, &first, 1))
 		return;
-	for (k = first; k >= 0 && held < copies && !disturbed(); k = next_member(r, b->name, k)) {
-		if (!k || held_by(r, k, b) != CTM_BW_NO || !copy_to(r, k, b))
+	for (k = first; k >= 0 && held < copies && !stopped_or_kicked();
+	     k = next_member(r, b->name, k)) {
+		if (!k || query_held(r, k, b) != CTM_BW_NO || !copy_to_member(r, k, b))
 			held++;
 	}
 	if (held < min(copies, r->n))
@@ -338,8 +338,8 @@ static void copy_block(struct round *r, struct ctm_block_here *b)
 		r->under--;
 }
 
-/* a good copy from anybody, in the place of a bad one */
-static void mend_block(struct round *r, struct ctm_block_here *b)
+/* Replace a corrupt block with a good copy from any other node. */
+static void replace_bad_block(struct repair_round *r, struct ctm_block_here *b)
 {
 	struct ctm_block_here *good;
 	unsigned int k;
@@ -354,16 +354,16 @@ static void mend_block(struct round *r, struct ctm_block_here *b)
 	r->unsettled = true;
 }
 
-static void do_all(struct round *r)
+static void repair_queued_blocks(struct repair_round *r)
 {
 	struct ctm_block_here *b;
 
 	while ((b = list_first_entry_or_null(&r->todo, struct ctm_block_here, todo))) {
 		list_del_init(&b->todo);
-		if (disturbed())
+		if (stopped_or_kicked())
 			r->unsettled = true;
 		else if (READ_ONCE(b->bad))
-			mend_block(r, b);
+			replace_bad_block(r, b);
 		else
 			copy_block(r, b);
 		WRITE_ONCE(keep.under, r->under);
@@ -371,10 +371,10 @@ static void do_all(struct round *r)
 	}
 }
 
-/* Return: is there something left to do? */
-static bool make_round(void)
+/* Returns true if work is left for another round. */
+static bool run_round(void)
 {
-	struct round r = { .unsettled = false };
+	struct repair_round r = { .unsettled = false };
 	int n;
 
 	n = ctm_members_all(&r.m);
@@ -386,9 +386,9 @@ static bool make_round(void)
 	r.again = kvcalloc(n + 1, sizeof(*r.again), GFP_KERNEL);
 	r.batch = kvzalloc(sizeof(*r.batch), GFP_KERNEL);
 	if (r.full && r.again && r.batch) {
-		look_at_all(&r);
+		check_all_blocks(&r);
 		WRITE_ONCE(keep.under, r.under);
-		do_all(&r);
+		repair_queued_blocks(&r);
 	} else {
 		r.unsettled = true;
 	}
@@ -401,8 +401,8 @@ static bool make_round(void)
 
 /* ---- families ---- */
 
-/* does the whole cluster answer? */
-static bool whole(void)
+/* Is every peer alive, apart from those that have left the cluster? */
+static bool all_peers_alive(void)
 {
 	struct ctm_peer_row *rows;
 	bool ret = true;
@@ -416,8 +416,8 @@ static bool whole(void)
 	return n >= 0 && ret;
 }
 
-/* nobody has it, and nobody is missing: so it is nowhere */
-static bool nowhere(u64 family)
+/* A family is gone if every node is reachable and none reports it as alive. */
+static bool family_is_gone(u64 family)
 {
 	struct { struct ctm_bw_family f; __le64 gpid; } q = {
 		.f.count = cpu_to_le32(1), .gpid = cpu_to_le64(family),
@@ -430,14 +430,14 @@ static bool nowhere(u64 family)
 	n = ctm_members_all(&m);
 	if (n < 0)
 		return false;
-	ret = whole();
+	ret = all_peers_alive();
 	for (k = 0; k < n && ret; k++)
 		ret = !ctm_ask_families(m[k].id, &q.f, &state) && state != CTM_FAMILY_LIVES;
 	kvfree(m);
 	return ret;
 }
 
-/* a home that has left for good answers nobody any more, one that is dead may come back */
+/* A home node that has left will never answer again. A dead one may come back. */
 static bool has_left(u32 home)
 {
 	struct ctm_peer_info info;
@@ -445,8 +445,8 @@ static bool has_left(u32 home)
 	return ctm_peer_by_id(home, &info) || info.state == CTM_PEER_LEFT;
 }
 
-/* @n families of one home */
-static void look_at_families(struct ctm_bw_family *q, const u64 *family, unsigned int n)
+/* Drop the blocks of those families that have ended. All @n have the same home node. */
+static void check_families(struct ctm_bw_family *q, const u64 *family, unsigned int n)
 {
 	u32 home = CTM_GPID_NODE(family[0]);
 	u8 state[BATCH] = {};		/* CTM_FAMILY_UNKNOWN */
@@ -459,11 +459,11 @@ static void look_at_families(struct ctm_bw_family *q, const u64 *family, unsigne
 		return;
 	for (i = 0; i < n; i++)
 		if (state[i] == CTM_FAMILY_ENDED ||
-		    (state[i] == CTM_FAMILY_UNKNOWN && nowhere(family[i])))
+		    (state[i] == CTM_FAMILY_UNKNOWN && family_is_gone(family[i])))
 			ctm_family_drop(family[i]);
 }
 
-static void families(void)
+static void drop_ended_families(void)
 {
 	struct ctm_bw_family *q;
 	unsigned int n, i, same;
@@ -476,7 +476,7 @@ static void families(void)
 			for (same = 1; i + same < n; same++)
 				if (CTM_GPID_NODE(some[i + same]) != CTM_GPID_NODE(some[i]))
 					break;
-			look_at_families(q, some + i, same);
+			check_families(q, some + i, same);
 		}
 		after = some[n - 1];
 	}
@@ -486,7 +486,7 @@ static void families(void)
 
 /* ---- the thread ---- */
 
-static int keeper_thread(void *arg)
+static int repair_thread(void *arg)
 {
 	unsigned long due = jiffies + ROUND_IDLE, again = ROUND_AGAIN;
 
@@ -496,10 +496,11 @@ static int keeper_thread(void *arg)
 
 		if (time_before(due, jiffies + until))
 			until = max_t(long, due - jiffies, 1);
-		/* either the first block is seen below, or who stores it sees this: ctm_keep_wake() */
+		/* Pairs with ctm_keep_wake(): we see the first block, or its writer sees idle. */
 		smp_store_mb(keep.idle, empty);
-		wait_event_interruptible_timeout(keep.wait, disturbed() || (empty && !ctm_index_empty()),
-						 until);
+		wait_event_interruptible_timeout(keep.wait,
+						 stopped_or_kicked() ||
+						 (empty && !ctm_index_empty()), until);
 		if (atomic_xchg(&keep.kicked, 0)) {
 			due = jiffies + ROUND_SOON;
 			again = ROUND_AGAIN;
@@ -512,10 +513,10 @@ static int keeper_thread(void *arg)
 				due = jiffies + ROUND_IDLE;
 			continue;
 		}
-		families();
+		drop_ended_families();
 		if (time_before(jiffies, due))
 			continue;
-		if (!make_round())
+		if (!run_round())
 			again = ROUND_IDLE;
 		due = jiffies + again;
 		again = min_t(unsigned long, 2 * again, ROUND_IDLE);
@@ -531,7 +532,7 @@ void ctm_keep_kick(void)
 
 void ctm_keep_wake(void)
 {
-	smp_mb();		/* after the block was counted: keeper_thread() */
+	smp_mb();		/* order blocks_n before idle; pairs with repair_thread() */
 	if (READ_ONCE(keep.idle))
 		wake_up(&keep.wait);
 }
@@ -550,14 +551,14 @@ void ctm_keep_status(struct ctm_bw_status *s)
 
 int ctm_keep_init(void)
 {
-	keep.thread = kthread_run(keeper_thread, NULL, "ctm_blocks");
+	keep.thread = kthread_run(repair_thread, NULL, "ctm_blocks");
 	if (IS_ERR(keep.thread))
 		return PTR_ERR(keep.thread);
 	ctm_node_on_peer_change(on_peer_change);
 	return 0;
 }
 
-/* the network is gone: it waits for nobody */
+/* The network is already down, so the thread is not waiting for a peer. */
 void ctm_keep_exit(void)
 {
 	kthread_stop(keep.thread);

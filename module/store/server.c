@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * store_link.c - what nodes say to each other of blocks (core/bwire.h), both ends
+ * Both ends of the block protocol between nodes (core/bwire.h).
  *
- * The served end of a stream runs in the connection's own thread (net/tcp.c).  A PUT takes
- * its quota before a byte of it is received, and one that is refused, or is here already, is
- * received all the same, for nobody: so requests can follow each other without waiting.
+ * The server side of a stream runs in the connection's own thread (net/tcp.c). A PUT is charged to
+ * the quotas before its data is received. If the PUT is refused, or the block is already here, the
+ * server still reads and discards the data. Clients can therefore pipeline requests.
  */
 #include <linux/mm.h>
 #include <linux/module.h>
@@ -16,8 +16,8 @@
 #include "process/registry.h"
 #include "store/internal.h"
 
-#define IDLE_MS		120000u		/* longer than the pool of the other end keeps it */
-#define STALL_MS	20000u		/* in the middle of something */
+#define IDLE_MS		120000u		/* longer than the client's pool keeps a connection */
+#define STALL_MS	20000u		/* timeout in the middle of a request */
 #define CALL_MS		2000u
 #define POLL_MAX_US	10000u
 
@@ -30,7 +30,7 @@ void ctm_link_spin(struct ctm_conn *c)
 	ctm_conn_spin(c, min(READ_ONCE(blocks_poll_us), POLL_MAX_US));
 }
 
-/* ---- serving streams ---- */
+/* ---- stream server ---- */
 
 static int send_answer(struct ctm_conn *c, int err, u32 len, bool new, const struct ctm_short *what)
 {
@@ -47,7 +47,7 @@ static int send_answer(struct ctm_conn *c, int err, u32 len, bool new, const str
 	return ctm_conn_send(c, &a, sizeof(a), len > 0);
 }
 
-static int get_owners(struct ctm_conn *c, struct ctm_owner *owners, unsigned int n)
+static int recv_owners(struct ctm_conn *c, struct ctm_owner *owners, unsigned int n)
 {
 	struct ctm_bw_owner o;
 	unsigned int i;
@@ -64,9 +64,13 @@ static int get_owners(struct ctm_conn *c, struct ctm_owner *owners, unsigned int
 	return 0;
 }
 
-/* the data of @b, new here.  0 or the connection's error; *status: what became of it */
-static int fill(struct ctm_conn *c, struct ctm_block_here *b, bool copy, struct ctm_short *what,
-		int *status)
+/*
+ * Receive, verify and commit the new block @b, and consume its reference. Returns 0 or the
+ * connection's error. *@status receives the result for the client.
+ */
+static int recv_block(struct ctm_conn *c, struct ctm_block_here *b, bool copy,
+		      struct ctm_short *what,
+		      int *status)
 {
 	u8 name[CTM_BLOCK_NAME];
 	int err;
@@ -74,7 +78,7 @@ static int fill(struct ctm_conn *c, struct ctm_block_here *b, bool copy, struct 
 	err = ctm_span_recv(c, &b->data, name, status);
 	if (!err && !*status && memcmp(name, b->name, sizeof(name)))
 		*status = -EBADMSG;
-	/* the kernel's own limits of shared memory */
+	/* This -ENOSPC comes from shmem and must not look like a store quota. */
 	if (*status == -ENOSPC)
 		*status = -ENOMEM;
 	if (err || *status) {
@@ -96,7 +100,7 @@ static int serve_put(struct ctm_conn *c, const struct ctm_bw_request *r, struct 
 	struct ctm_block_here *b;
 	int err, status = 0;
 
-	err = get_owners(c, owners, n);
+	err = recv_owners(c, owners, n);
 	if (err)
 		return err;
 	b = ctm_block_begin(r->name, len, le32_to_cpu(r->copies), owners, n, copy, &what, &new);
@@ -107,16 +111,13 @@ static int serve_put(struct ctm_conn *c, const struct ctm_bw_request *r, struct 
 		err = ctm_span_drain(c, len);
 		ctm_block_put(b);
 	} else {
-		err = fill(c, b, copy, &what, &status);
+		err = recv_block(c, b, copy, &what, &status);
 	}
 	trace_block(r->name, CTM_BLOCK_STORED, len, ctm_conn_peer(c), err ?: status);
 	return err ?: send_answer(c, status, 0, new, &what);
 }
 
-/*
- * The end of what is sent is known only when it has been sent: the other end compares it, too.
- * @len: its bytes
- */
+/* Corruption is only detected once the data has been sent, so the client verifies the hash too. */
 static int serve_get(struct ctm_conn *c, const struct ctm_bw_request *r, u32 *len)
 {
 	struct ctm_block_here *b = ctm_block_find(r->name);
@@ -172,11 +173,12 @@ static void serve_blocks(struct ctm_conn *c)
 	kfree(owners);
 }
 
-/* ---- asking, on streams ---- */
+/* ---- stream client ---- */
 
-/* Of a small block the copy costs less than to send the three parts one by one, and to hold its pages. */
-static int put_small(struct ctm_conn *c, const struct ctm_bw_request *r, const struct ctm_owner *owner,
-		     const struct ctm_span *data)
+/* Copying a small block is cheaper than taking its pages and sending three separate parts. */
+static int send_small_put(struct ctm_conn *c, const struct ctm_bw_request *r,
+			  const struct ctm_owner *owner,
+			  const struct ctm_span *data)
 {
 	struct {
 		struct ctm_bw_request r;
@@ -211,7 +213,7 @@ int ctm_link_put(struct ctm_conn *c, const u8 *name, const struct ctm_span *data
 
 	memcpy(r.name, name, sizeof(r.name));
 	if (n == 1 && data->user && data->len <= CTM_LINK_SMALL)
-		return put_small(c, &r, owners, data);
+		return send_small_put(c, &r, owners, data);
 	err = ctm_conn_send(c, &r, sizeof(r), true);
 	for (i = 0; i < n && !err; i++) {
 		ctm_owner_put(&o, &owners[i]);
@@ -246,7 +248,7 @@ int ctm_link_answer(struct ctm_conn *c, bool get, struct ctm_said *said)
 	return 0;
 }
 
-/* the data of an answer into a block that nobody has seen yet */
+/* Receive and verify the data of a reply into @b, which is not yet indexed. */
 static int fetch_data(struct ctm_conn *c, const struct ctm_said *said, struct ctm_block_here *b)
 {
 	u8 name[CTM_BLOCK_NAME];
@@ -312,7 +314,7 @@ int ctm_push(u32 node, struct ctm_block_here *b, struct ctm_short *what)
 	if (!owners)
 		return -ENOMEM;
 	n = ctm_block_owners(b, owners, &copies);
-	err = -ESTALE;			/* dropped meanwhile */
+	err = -ESTALE;			/* the block was dropped meanwhile */
 	if (!n)
 		goto out;
 	c = ctm_conn_borrow(node, CTM_CHANNEL_BLOCK, CTM_LINK_PUT_MS);
@@ -329,7 +331,7 @@ int ctm_push(u32 node, struct ctm_block_here *b, struct ctm_short *what)
 	} else {
 		ctm_conn_keep(c);
 		err = said.err;
-		/* what came there was not what it should be: was it here? */
+		/* The receiver's hash check failed. Find out whether the local copy is corrupt. */
 		if (err == -EBADMSG && !ctm_span_hash(&b->data, name) &&
 		    memcmp(name, b->name, sizeof(name)))
 			ctm_block_is_bad(b);
@@ -341,9 +343,10 @@ out:
 	return err;
 }
 
-/* ---- calls: asking ---- */
+/* ---- RPC clients ---- */
 
-static int ask(u32 node, enum ctm_call_type type, const void *req, size_t len, void *resp, size_t want)
+static int call_exact(u32 node, enum ctm_call_type type, const void *req, size_t len, void *resp,
+		      size_t want)
 {
 	size_t got = want;
 	int err = ctm_call(node, type, req, len, resp, &got, CALL_MS);
@@ -357,21 +360,22 @@ int ctm_ask_have(u32 node, const struct ctm_bw_have *h, u8 *held)
 {
 	u32 n = le32_to_cpu(h->count);
 
-	return ask(node, CTM_CALL_BLOCK_HAVE, h, struct_size(h, mark, n), held, n);
+	return call_exact(node, CTM_CALL_BLOCK_HAVE, h, struct_size(h, mark, n), held, n);
 }
 
 int ctm_ask_change(u32 node, const struct ctm_bw_change *c, struct ctm_bw_changed *out)
 {
 	u32 n = le32_to_cpu(c->count);
 
-	return ask(node, CTM_CALL_BLOCK_CHANGE, c, struct_size(c, name, n), out, n * sizeof(*out));
+	return call_exact(node, CTM_CALL_BLOCK_CHANGE, c, struct_size(c, name, n), out,
+			  n * sizeof(*out));
 }
 
 int ctm_ask_families(u32 node, const struct ctm_bw_family *f, u8 *state)
 {
 	u32 n = le32_to_cpu(f->count);
 
-	return ask(node, CTM_CALL_BLOCK_FAMILY, f, struct_size(f, gpid, n), state, n);
+	return call_exact(node, CTM_CALL_BLOCK_FAMILY, f, struct_size(f, gpid, n), state, n);
 }
 
 int ctm_tell_merge(u32 node, struct ctm_block_here *b)
@@ -395,14 +399,14 @@ int ctm_tell_merge(u32 node, struct ctm_block_here *b)
 	m->copies = cpu_to_le32(copies);
 	for (i = 0; i < n; i++)
 		ctm_owner_put(&m->owner[i], &owners[i]);
-	err = ask(node, CTM_CALL_BLOCK_MERGE, m, struct_size(m, owner, n), NULL, 0);
+	err = call_exact(node, CTM_CALL_BLOCK_MERGE, m, struct_size(m, owner, n), NULL, 0);
 out:
 	kfree(m);
 	kfree(owners);
 	return err;
 }
 
-/* ---- calls: answering ---- */
+/* ---- RPC handlers ---- */
 
 static int serve_have(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
@@ -506,8 +510,9 @@ int ctm_store_rows(struct ctm_store_row **out, bool here)
 		n = min(n, 1);
 	rows = kvcalloc(n, sizeof(*rows), GFP_KERNEL_ACCOUNT);
 	for (i = 0; rows && i < n; i++) {
-		/* who does not answer is missing; peers shows why */
-		if (ask(m[i].id, CTM_CALL_BLOCK_STATUS, NULL, 0, &rows[rows_n].s, sizeof(rows->s)))
+		/* Skip nodes that do not answer. "continuumctl peers" shows why. */
+		if (call_exact(m[i].id, CTM_CALL_BLOCK_STATUS, NULL, 0, &rows[rows_n].s,
+			       sizeof(rows->s)))
 			continue;
 		rows[rows_n].id = m[i].id;
 		ctm_peer_name(m[i].id, rows[rows_n].name);
