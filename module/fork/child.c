@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * fork_land.c - a node that makes children of a fork
+ * Distributed fork: the destination's side.
  *
- * The image comes once and is stored; then some workers let one child after another land
- * from it (land.c).  What is decided about each is home's word (fork_home.c).
+ * The image is received once into an image buffer. A few workers then restore one child after
+ * another from it (migrate/dest.c). The home node decides whether each may run (fork/home.c).
  */
 #include <linux/delay.h>
 #include <linux/mm.h>
@@ -16,14 +16,14 @@
 #include "remote/file.h"
 
 #define IO_MS		30000
-#define BEGIN_MS	600000	/* the forking process is captured first, and others get their images */
+#define BEGIN_MS	600000	/* long: the parent may send images to other nodes first */
 #define LOOK_MS		500
 #define START_RETRY_MS	300
-#define WORKERS		8u	/* children of one fork that land at the same time, at most */
-#define WORKERS_MAX	32	/* and of all */
+#define WORKERS		8u	/* most concurrent restores for one fork */
+#define WORKERS_MAX	32	/* most concurrent restores for all forks */
 #define PIECE		(256u << 10)
 
-struct lander {
+struct restore_worker {
 	struct work_struct work;
 	struct ctm_fork_land *f;
 };
@@ -37,19 +37,19 @@ struct ctm_fork_land {
 	ctm_fork_report report;
 	void *arg;
 	bool stop;
-	atomic_t next;			/* child to begin with */
+	atomic_t next;			/* index of the next child to restore */
 	atomic_t working;
-	wait_queue_head_t wait;		/* for working to be 0 */
-	struct lander lander[WORKERS];
+	wait_queue_head_t wait;		/* woken when working reaches 0 */
+	struct restore_worker lander[WORKERS];
 	u32 n;
 	struct ctm_ho_child child[];
 };
 
-static struct workqueue_struct *landers;
+static struct workqueue_struct *restore_wq;
 
 /* ---- children ---- */
 
-static bool wanted(const struct ctm_land_order *o)
+static bool fork_is_wanted(const struct ctm_land_order *o)
 {
 	const struct ctm_fork_land *f = container_of(o, struct ctm_fork_land, order);
 
@@ -57,8 +57,8 @@ static bool wanted(const struct ctm_land_order *o)
 }
 
 /*
- * A question without an answer may have been answered: so it is asked until there is
- * one, as long as it is the same home that would remember.
+ * The home node may have granted a START whose reply was lost. Retry until it answers, unless it
+ * has restarted and forgotten the child.
  */
 static int may_start(const struct ctm_land_order *o, u64 gpid)
 {
@@ -68,7 +68,7 @@ static int may_start(const struct ctm_land_order *o, u64 gpid)
 
 	if (READ_ONCE(f->stop))
 		return -ECANCELED;
-	/* nothing was asked, so nothing was granted, and others are not kept from landing */
+	/* Nothing was requested yet, so nothing was granted. Fail now and free the worker. */
 	if (!ctm_peer_by_id(CTM_GPID_NODE(gpid), &home) && home.state == CTM_PEER_DEAD)
 		return -EHOSTUNREACH;
 	for (;;) {
@@ -83,31 +83,31 @@ static int may_start(const struct ctm_land_order *o, u64 gpid)
 	}
 }
 
-static void land(struct ctm_fork_land *f, const struct ctm_ho_child *c)
+static void restore_child(struct ctm_fork_land *f, const struct ctm_ho_child *c)
 {
 	char why[CTM_REASON_MAX] = "";
 	u64 gpid = le64_to_cpu(c->gpid);
 	int err = -ECANCELED;
 
-	if (wanted(&f->order))
+	if (fork_is_wanted(&f->order))
 		err = ctm_land_child(&f->order, gpid, le32_to_cpu(c->index), why);
 	f->report(f->arg, gpid, err, why);
 }
 
-static void land_work(struct work_struct *work)
+static void restore_work(struct work_struct *work)
 {
-	struct ctm_fork_land *f = container_of(work, struct lander, work)->f;
+	struct ctm_fork_land *f = container_of(work, struct restore_worker, work)->f;
 	unsigned int i;
 
 	while ((i = atomic_inc_return(&f->next) - 1) < f->n)
-		land(f, &f->child[i]);
+		restore_child(f, &f->child[i]);
 	if (!atomic_dec_and_test(&f->working))
 		return;
 	ctm_land_order_close(&f->order);
 	wake_up_all(&f->wait);
 }
 
-/* On few CPUs more would only take turns; but some wait, for home or for a keeper. */
+/* More workers than CPUs help a little, because some wait for the home node or a keeper. */
 static unsigned int workers_for(u32 children)
 {
 	return min(children, clamp(2 * num_online_cpus() + 1, 3u, WORKERS));
@@ -130,7 +130,7 @@ struct ctm_fork_land *ctm_fork_land_begin(struct ctm_stored *image, const struct
 	f->order = (struct ctm_land_order){
 		.image = image, .offer = &f->offer, .begin = &f->begin, .parent = parent,
 		.source = source, .source_boot = source_boot, .index_at = index_at,
-		.may_start = may_start, .wanted = wanted,
+		.may_start = may_start, .wanted = fork_is_wanted,
 	};
 	f->home_boot = ctm_fork_home_boot(parent);
 	f->files = ctm_rfiles_ask(parent);
@@ -144,8 +144,8 @@ struct ctm_fork_land *ctm_fork_land_begin(struct ctm_stored *image, const struct
 	atomic_set(&f->working, workers);
 	for (i = 0; i < workers; i++) {
 		f->lander[i].f = f;
-		INIT_WORK(&f->lander[i].work, land_work);
-		queue_work(landers, &f->lander[i].work);
+		INIT_WORK(&f->lander[i].work, restore_work);
+		queue_work(restore_wq, &f->lander[i].work);
 	}
 	return f;
 }
@@ -172,29 +172,29 @@ void ctm_fork_land_end(struct ctm_fork_land *f)
 	kvfree(f);
 }
 
-/* ---- a fork of another node ---- */
+/* ---- forks from other nodes ---- */
 
-/** struct guest - a connection of CTM_CHANNEL_FORK, owned by its serve thread */
-struct guest {
+/* The state of one CTM_CHANNEL_FORK connection. Its server thread owns it. */
+struct remote_fork {
 	struct ctm_conn *c;
-	struct ctm_ho_id id;		/* of the parent */
+	struct ctm_ho_id id;		/* identifies the parent */
 	struct ctm_ho_frame *offer, *children, *begin;
 	struct ctm_stored *image;
-	struct mutex send;		/* one reports at a time */
-	bool broken;			/* nobody hears the reports */
+	struct mutex send;		/* serializes reports */
+	bool broken;			/* sending a report has failed */
 };
 
-static const struct ctm_ho_offer *offer_of(const struct guest *g)
+static const struct ctm_ho_offer *offer_of(const struct remote_fork *g)
 {
 	return (const void *)(g->offer + 1);
 }
 
-static const struct ctm_ho_children *children_of(const struct guest *g)
+static const struct ctm_ho_children *children_of(const struct remote_fork *g)
 {
 	return (const void *)(g->children + 1);
 }
 
-static struct ctm_ho_frame *expect(struct guest *g, enum ctm_ho_frame_type type)
+static struct ctm_ho_frame *expect_frame(struct remote_fork *g, enum ctm_ho_frame_type type)
 {
 	struct ctm_ho_frame *f = ctm_ho_recv(g->c);
 	struct ctm_ho_id id;
@@ -208,19 +208,19 @@ static struct ctm_ho_frame *expect(struct guest *g, enum ctm_ho_frame_type type)
 	return NULL;
 }
 
-static int admit(struct guest *g)
+static int admit_fork(struct remote_fork *g)
 {
 	char why[CTM_REASON_MAX] = "";
 	u64 mono_rx, boot_rx;
 	int err = 0;
 
-	g->offer = expect(g, CTM_HO_FRAME_OFFER);
+	g->offer = expect_frame(g, CTM_HO_FRAME_OFFER);
 	if (!g->offer)
 		return -EPROTO;
 	mono_rx = ktime_get_ns();
 	boot_rx = ktime_get_boottime_ns();
 	ctm_ho_frame_id(g->offer, &g->id);
-	g->children = expect(g, CTM_HO_FRAME_CHILDREN);
+	g->children = expect_frame(g, CTM_HO_FRAME_CHILDREN);
 	if (!g->children)
 		return -EPROTO;
 	if (g->id.src_boot != ctm_conn_peer_boot(g->c) || g->id.dst_boot != ctm_node_boot())
@@ -236,7 +236,7 @@ static int admit(struct guest *g)
 	return err;
 }
 
-static int recv_pages(struct guest *g, const struct ctm_rec_pages *r, void *buf)
+static int recv_pages(struct remote_fork *g, const struct ctm_rec_pages *r, void *buf)
 {
 	u64 left = (u64)r->count * CTM_PAGE;
 	int err = 0;
@@ -252,7 +252,7 @@ static int recv_pages(struct guest *g, const struct ctm_rec_pages *r, void *buf)
 	return err;
 }
 
-static int recv_record(struct guest *g, struct ctm_rec *rec, void *pages, const char **why)
+static int recv_record(struct remote_fork *g, struct ctm_rec *rec, void *pages, const char **why)
 {
 	struct ctm_rec_pages head;
 	int err = ctm_conn_recv(g->c, rec, sizeof(*rec));
@@ -270,7 +270,7 @@ static int recv_record(struct guest *g, struct ctm_rec *rec, void *pages, const 
 		return err;
 	if (rec->type == CTM_REC_ABORT)
 		return -ECANCELED;
-	if (rec->type == CTM_REC_TREE) {	/* of its processes only the caller forks */
+	if (rec->type == CTM_REC_TREE) {	/* a fork copies only the calling process */
 		*why = "bad image: several processes";
 		return -EBADMSG;
 	}
@@ -285,7 +285,7 @@ static int recv_record(struct guest *g, struct ctm_rec *rec, void *pages, const 
 	return recv_pages(g, &head, pages);
 }
 
-static int recv_image(struct guest *g)
+static int recv_image(struct remote_fork *g)
 {
 	const char *why = "out of memory";
 	void *rec = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
@@ -308,9 +308,9 @@ static int recv_image(struct guest *g)
 	return err;
 }
 
-static void report(void *arg, u64 gpid, int err, const char *why)
+static void send_report(void *arg, u64 gpid, int err, const char *why)
 {
-	struct guest *g = arg;
+	struct remote_fork *g = arg;
 	struct ctm_ho_id id = g->id;
 
 	id.gpid = gpid;
@@ -322,41 +322,41 @@ static void report(void *arg, u64 gpid, int err, const char *why)
 	mutex_unlock(&g->send);
 }
 
-static void land_all(struct guest *g)
+static void restore_children(struct remote_fork *g)
 {
 	const struct ctm_ho_children *l = children_of(g);
 	struct ctm_fork_land *f;
 
 	f = ctm_fork_land_begin(g->image, offer_of(g), (const void *)(g->begin + 1), g->id.gpid,
 				ctm_conn_peer(g->c), g->id.src_boot, le64_to_cpu(l->index_at), l->child,
-				le32_to_cpu(l->count), report, g);
+				le32_to_cpu(l->count), send_report, g);
 	if (IS_ERR(f)) {
 		ctm_ho_send_text(g->c, CTM_HO_FRAME_ABORT, &g->id, -PTR_ERR(f), "out of memory");
 		return;
 	}
-	/* it says no more, but goes away when it wants no more */
+	/* The parent's node sends nothing more. It closes the connection to cancel. */
 	while (!ctm_fork_land_over(f, LOOK_MS))
 		if (ctm_conn_poll(g->c, 0) || READ_ONCE(g->broken))
 			ctm_fork_land_stop(f);
 	ctm_fork_land_end(f);
 }
 
-static void serve(struct ctm_conn *c)
+static void serve_fork(struct ctm_conn *c)
 {
-	struct guest g = { .c = c };
+	struct remote_fork g = { .c = c };
 
 	mutex_init(&g.send);
 	ctm_conn_set_timeout(c, IO_MS);
-	if (admit(&g) || ctm_conn_read_ahead(c))
+	if (admit_fork(&g) || ctm_conn_read_ahead(c))
 		goto out;
 	ctm_conn_set_timeout(c, BEGIN_MS);
-	g.begin = expect(&g, CTM_HO_FRAME_BEGIN);
+	g.begin = expect_frame(&g, CTM_HO_FRAME_BEGIN);
 	ctm_conn_set_timeout(c, IO_MS);
 	if (!g.begin || recv_image(&g))
 		goto out;
-	/* nothing of it is on its way any more: the process may change its memory */
+	/* READY tells the parent that its pages have arrived and that it may change them again. */
 	if (!ctm_ho_send(c, CTM_HO_FRAME_READY, &g.id, NULL, 0, NULL, 0))
-		land_all(&g);
+		restore_children(&g);
 out:
 	ctm_stored_put(g.image);
 	kvfree(g.begin);
@@ -366,15 +366,15 @@ out:
 
 int ctm_fork_land_init(void)
 {
-	landers = alloc_workqueue("ctm_fork_land", WQ_UNBOUND | WQ_HIGHPRI, WORKERS_MAX);
-	if (!landers)
+	restore_wq = alloc_workqueue("ctm_fork_land", WQ_UNBOUND | WQ_HIGHPRI, WORKERS_MAX);
+	if (!restore_wq)
 		return -ENOMEM;
-	ctm_channel_serve(CTM_CHANNEL_FORK, serve);
+	ctm_channel_serve(CTM_CHANNEL_FORK, serve_fork);
 	return 0;
 }
 
 void ctm_fork_land_exit(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_FORK, NULL);
-	destroy_workqueue(landers);
+	destroy_workqueue(restore_wq);
 }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * fork_home.c - the home of a family: which children exist, who has ended, who is to go
+ * Distributed fork: the home node's side. It decides which children exist, hands exit records to
+ * parents, and destroys the rest of a family when its first process ends.
  *
- * A child is an entry of the registry from its reservation on, `forking` until its host
- * asks to start it.  That question and CLOSE meet under the entry's lock: the first
- * settles it.  So nothing else has to be kept of a fork, and every call may be made again.
+ * A child has a registry entry from the time it is reserved. The entry has ->forking set until the
+ * child's host sends START. START and CLOSE both take the entry's lock, and the first to arrive
+ * decides. A fork needs no other state, and every RPC can be repeated.
  *
- * Exit records of children wait for their parent for an hour, like all; when a family makes
- * more than RECORDS_MAX, the oldest go.
+ * A child's exit record is kept for an hour, like any other. When a family has more than
+ * RECORDS_MAX of them, the oldest are dropped.
  */
 #include <linux/mm.h>
 #include <linux/slab.h>
@@ -19,11 +20,11 @@
 #include "signal/deliver.h"
 
 #define CALL_MS		5000
-#define WAIT_SLICE_MS	20000	/* at home; asked over the network only SIGKILL ends a slice */
-#define ABROAD_SLICE_MS	1000
-#define RECORDS_MAX	16384u	/* exit records of a family's children */
+#define WAIT_SLICE_MS	20000	/* on the home node; only SIGKILL interrupts a remote wait */
+#define REMOTE_SLICE_MS	1000
+#define RECORDS_MAX	16384u	/* exit records per family */
 #define CLEAN_STEP	(HZ)
-#define CLEAN_MS	2000	/* for one member of a family that is over */
+#define CLEAN_MS	2000	/* timeout for destroying one member of an ended family */
 
 static u32 family_budget = CTM_FAMILY_BUDGET;	/* one node a machine: file scope */
 
@@ -37,52 +38,52 @@ void ctm_fork_set_budget(u32 n)
 	WRITE_ONCE(family_budget, n);
 }
 
-/* ---- entries ---- */
+/* ---- registry entries ---- */
 
-static bool is_live_of(struct ctm_process *p, void *arg)
+static bool is_live_member(struct ctm_process *p, void *arg)
 {
 	return p->family == *(u64 *)arg && ctm_process_is_home(p) && !p->ended;
 }
 
-static bool is_record(struct ctm_process *p, void *arg)
+static bool is_exit_record(struct ctm_process *p, void *arg)
 {
 	return p->family == *(u64 *)arg && p->parent && p->ended;
 }
 
-struct tally {
+struct family_tally {
 	u64 family;
 	unsigned int live, records;
 };
 
-static bool count(struct ctm_process *p, void *arg)
+static bool count_member(struct ctm_process *p, void *arg)
 {
-	struct tally *t = arg;
+	struct family_tally *t = arg;
 
-	t->live += is_live_of(p, &t->family);
-	t->records += is_record(p, &t->family);
+	t->live += is_live_member(p, &t->family);
+	t->records += is_exit_record(p, &t->family);
 	return true;
 }
 
-static int by_end(const void *a, const void *b)
+static int cmp_drop_order(const void *a, const void *b)
 {
 	const struct ctm_process *x = *(struct ctm_process **)a, *y = *(struct ctm_process **)b;
 
 	return ctm_process_goes_first(y, x) - ctm_process_goes_first(x, y);
 }
 
-/* of one family; a quarter of them goes, so that this is seldom */
+/* Drop a quarter of the family's exit records at once, so that this runs rarely. */
 static void trim_records(u64 family)
 {
 	struct ctm_process **v;
-	unsigned int i, n = ctm_process_collect(is_record, &family, &v);
+	unsigned int i, n = ctm_process_collect(is_exit_record, &family, &v);
 
-	sort(v, n, sizeof(*v), by_end, NULL);
+	sort(v, n, sizeof(*v), cmp_drop_order, NULL);
 	for (i = 0; i + RECORDS_MAX * 3 / 4 < n; i++)
 		ctm_process_forget(v[i]);
 	ctm_process_collect_put(v, n);
 }
 
-/* it never will exist, unless it does already.  Return: does it? */
+/* Cancel a reserved child unless it has started. Returns true if it has. */
 static bool close_entry(struct ctm_process *p)
 {
 	bool exists;
@@ -99,8 +100,8 @@ static bool close_entry(struct ctm_process *p)
 	return exists;
 }
 
-/* as long as the root's record is here, which is an hour */
-static bool family_over(struct ctm_process *p)
+/* Has the family's first process ended? This is known only for the hour its record is kept. */
+static bool family_has_ended(struct ctm_process *p)
 {
 	struct ctm_process *root = ctm_process_find(p->family);
 	bool over = root && READ_ONCE(root->ended) && !(root->flags & CTM_ADOPT_LINGER);
@@ -131,14 +132,15 @@ static int may_fork(struct ctm_process *p, const struct reserve_call *c, u32 fro
 	return err;
 }
 
-static int reserve(struct ctm_process *parent, const struct reserve_call *c, u32 from, u64 *first)
+static int reserve_children(struct ctm_process *parent, const struct reserve_call *c, u32 from,
+			    u64 *first)
 {
-	struct tally t = { .family = parent->family };
+	struct family_tally t = { .family = parent->family };
 	struct ctm_process *p;
 	u32 i, seq;
 	int err;
 
-	ctm_process_each(count, &t);
+	ctm_process_each(count_member, &t);
 	if (t.records > RECORDS_MAX)
 		trim_records(parent->family);
 	if (t.live + c->count > READ_ONCE(family_budget))
@@ -168,8 +170,8 @@ static bool is_forked_by(struct ctm_process *p, void *arg)
 }
 
 /*
- * A process forks once at a time: what it has reserved before, and nobody has started, is of a call
- * that never heard our answer.
+ * A process runs one fork at a time. Children that it reserved earlier and that never started
+ * belong to a RESERVE whose reply was lost.
  */
 static void close_leftovers(u64 parent)
 {
@@ -181,7 +183,7 @@ static void close_leftovers(u64 parent)
 	ctm_process_collect_put(v, n);
 }
 
-/* two forks of a family at once must not both find the same room in its budget */
+/* Serializes reservations, so that two forks cannot claim the same room in a family's budget. */
 static DEFINE_MUTEX(reserve_lock);
 
 static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
@@ -200,11 +202,11 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 	err = may_fork(parent, c, from);
 	if (!err) {
 		mutex_lock(&reserve_lock);
-		WRITE_ONCE(parent->forked, true);	/* before we look whether it has ended: on_end() */
+		WRITE_ONCE(parent->forked, true);	/* before reading ->ended; see on_end() */
 		close_leftovers(parent->gpid);
-		/* one that is being destroyed must not grow faster than that */
-		err = READ_ONCE(parent->ended) || READ_ONCE(parent->doomed) || family_over(parent) ?
-		      -ESRCH : reserve(parent, c, from, &first);
+		/* A family that is being destroyed must not outgrow the destruction. */
+		err = READ_ONCE(parent->ended) || READ_ONCE(parent->doomed) ||
+		      family_has_ended(parent) ? -ESRCH : reserve_children(parent, c, from, &first);
 		mutex_unlock(&reserve_lock);
 	}
 	ctm_process_put(parent);
@@ -236,7 +238,7 @@ struct start_call {
 	__u64 boot;			/* of the node where it would run */
 };
 
-static int start(struct ctm_process *p, u32 host, u64 boot)
+static int start_child(struct ctm_process *p, u32 host, u64 boot)
 {
 	int err = 0;
 
@@ -269,10 +271,10 @@ static int serve_start(u32 from, const void *req, size_t len, void *resp, size_t
 		ctm_process_put(p);
 		return -ECANCELED;
 	}
-	/* files that the fork has exported since are its own, too */
+	/* The child also inherits the files that were exported after RESERVE. */
 	if (ctm_rfiles_inherit(p))
 		close_entry(p);
-	err = start(p, from, from == ctm_node_id() ? 0 : c->boot);
+	err = start_child(p, from, from == ctm_node_id() ? 0 : c->boot);
 	ctm_process_put(p);
 	return err;
 }
@@ -332,28 +334,28 @@ int ctm_fork_close(u64 parent, u64 first, u32 n, unsigned long *made)
 	return err ?: len == DIV_ROUND_UP(n, 8) ? 0 : -EPROTO;
 }
 
-/* ---- a forking node that is gone ---- */
+/* ---- loss of the parent's node ---- */
 
-struct lost { u32 node; u64 boot; };
+struct lost_node { u32 node; u64 boot; };
 
-/* @boot 0: any of its boots */
-static bool is_left_behind(struct ctm_process *p, void *arg)
+/* Match children reserved by the node under another boot ID. Boot ID 0 matches all of them. */
+static bool is_from_lost_node(struct ctm_process *p, void *arg)
 {
-	struct lost *l = arg;
+	struct lost_node *l = arg;
 
 	return p->forking && p->fork_node == l->node && p->fork_boot != l->boot;
 }
 
-/* What it had begun never will be: should it only have been cut off, it hears so from CLOSE. */
+/* Cancel the lost node's unstarted children. If it was only cut off, CLOSE tells it so. */
 static void on_peer_change(u32 id, enum ctm_peer_state state, u64 boot)
 {
-	struct lost l = { .node = id, .boot = state == CTM_PEER_ALIVE ? boot : 0 };
+	struct lost_node l = { .node = id, .boot = state == CTM_PEER_ALIVE ? boot : 0 };
 	struct ctm_process **v;
 	unsigned int i, n;
 
 	if (state == CTM_PEER_SUSPECT)
 		return;
-	n = ctm_process_collect(is_left_behind, &l, &v);
+	n = ctm_process_collect(is_from_lost_node, &l, &v);
 	for (i = 0; i < n; i++)
 		close_entry(v[i]);
 	ctm_process_collect_put(v, n);
@@ -365,7 +367,7 @@ static void clean_families(struct work_struct *work);
 static DECLARE_DELAYED_WORK(clean_work, clean_families);
 static struct workqueue_struct *clean_wq;
 
-static bool is_orphan(struct ctm_process *p, void *arg)
+static bool is_live_child(struct ctm_process *p, void *arg)
 {
 	return p->parent && !p->ended && ctm_process_is_home(p);
 }
@@ -373,22 +375,27 @@ static bool is_orphan(struct ctm_process *p, void *arg)
 static void clean_families(struct work_struct *work)
 {
 	struct ctm_process **v;
-	unsigned int i, n = ctm_process_collect(is_orphan, NULL, &v), left = 0;
+	unsigned int i, n = ctm_process_collect(is_live_child, NULL, &v), left = 0;
 
 	for (i = 0; i < n; i++) {
 		struct ctm_process *p = v[i];
 		struct ctm_peer_info host;
 
-		/* once is enough: the root's record goes, and its host may be cut off for longer */
-		if (!READ_ONCE(p->doomed) && !family_over(p))
+		/*
+		 * Latch the decision: a host can be unreachable for longer than the root's record
+		 * lasts.
+		 */
+		if (!READ_ONCE(p->doomed) && !family_has_ended(p))
 			continue;
 		WRITE_ONCE(p->doomed, true);
 		if (close_entry(p) && !READ_ONCE(p->ended)) {
-			/* who is gone does not answer, and the others need not wait for that */
+			/*
+			 * Skip hosts that are gone, so that their timeouts do not delay the rest.
+			 */
 			if (!ctm_peer_by_id(READ_ONCE(p->host), &host) &&
 			    (host.state == CTM_PEER_ALIVE || host.state == CTM_PEER_SUSPECT))
 				ctm_signals_destroy(p->gpid, CLEAN_MS);
-			left++;		/* until its host says so */
+			left++;		/* retry until the host reports the exit */
 		}
 	}
 	ctm_process_collect_put(v, n);
@@ -396,7 +403,7 @@ static void clean_families(struct work_struct *work)
 		queue_delayed_work(clean_wq, &clean_work, CLEAN_STEP);
 }
 
-/* a process has ended, at home */
+/* Called on the home node when a process has ended. */
 static void on_end(struct ctm_process *p)
 {
 	struct ctm_process *parent = p->parent ? ctm_process_find(p->parent) : NULL;
@@ -408,7 +415,7 @@ static void on_end(struct ctm_process *p)
 		wake_up_all(&parent->wait);
 		ctm_process_put(parent);
 	}
-	/* killed abroad while it forked, it may never have heard of what it had reserved */
+	/* A process killed on a remote host during a fork may have left reservations behind. */
 	if (READ_ONCE(p->forked)) {
 		mutex_lock(&reserve_lock);
 		close_leftovers(p->gpid);
@@ -427,15 +434,15 @@ struct child_call {
 	__u32 pad;
 };
 
-struct choice {
+struct child_search {
 	const struct child_call *c;
-	struct ctm_process *ended;	/* a reference; the first to have ended */
-	bool any;			/* there is one to wait for */
+	struct ctm_process *ended;	/* the child that ended first, with a reference held */
+	bool any;			/* a matching child exists */
 };
 
-static bool choose(struct ctm_process *p, void *arg)
+static bool match_child(struct ctm_process *p, void *arg)
 {
-	struct choice *o = arg;
+	struct child_search *o = arg;
 
 	if (p->parent != o->c->parent || (o->c->child && p->gpid != o->c->child) || p->forking ||
 	    p->taken)
@@ -443,18 +450,21 @@ static bool choose(struct ctm_process *p, void *arg)
 	o->any = true;
 	if (!p->ended || (o->ended && !time_before(p->ended_at, o->ended->ended_at)))
 		return true;
-	ctm_process_put(o->ended);	/* not its last: the registry has one */
+	ctm_process_put(o->ended);	/* never the last reference: the registry has one */
 	ctm_process_get(p);
 	o->ended = p;
 	return true;
 }
 
-/* one that has ended and was not taken; -EAGAIN, -ECHILD */
-static int look(const struct child_call *c, struct ctm_wait *out)
+/*
+ * Get the exit record of a child that was not yet waited for. Returns 0, -EAGAIN if the matching
+ * children are all running, or -ECHILD if there are none.
+ */
+static int find_ended_child(const struct child_call *c, struct ctm_wait *out)
 {
-	struct choice o = { .c = c };
+	struct child_search o = { .c = c };
 
-	ctm_process_each(choose, &o);
+	ctm_process_each(match_child, &o);
 	if (!o.ended)
 		return o.any ? -EAGAIN : -ECHILD;
 	spin_lock(&o.ended->lock);
@@ -479,11 +489,11 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 	if (!parent)
 		return -ECHILD;
 	seen = READ_ONCE(parent->child_ends);
-	err = look(c, resp);
+	err = find_ended_child(c, resp);
 	if (err == -EAGAIN && c->slice_ms &&
 	    wait_event_interruptible_timeout(parent->wait, READ_ONCE(parent->child_ends) != seen,
 			msecs_to_jiffies(min_t(u32, c->slice_ms, WAIT_SLICE_MS))) > 0)
-		err = look(c, resp);
+		err = find_ended_child(c, resp);
 	if (!err)
 		*resp_len = sizeof(struct ctm_wait);
 	ctm_process_put(parent);
@@ -491,12 +501,13 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 }
 
 /*
- * TAKE - the record of a child for its parent, exactly once
+ * TAKE hands a child's exit record to its parent exactly once.
  *
- * Each TAKE of a parent has a number, which begins with its epoch, so that they rise from host to
- * host; and it says which was the last that was answered, which travels with the parent.
- * Home keeps what it has answered to the last one: that child is taken when a later TAKE says
- * that the answer has come, and if it has not, the child is there as before.
+ * Each TAKE has a sequence number whose high bits are the parent's epoch, so the numbers keep
+ * rising across migrations. A TAKE also carries the number of the last one that was answered,
+ * which migrates with the parent. The home node remembers which child it offered last. That child
+ * counts as taken when a later TAKE confirms that the reply arrived. Otherwise it can be offered
+ * again.
  */
 struct take_call {
 	__u64 parent;
@@ -505,10 +516,10 @@ struct take_call {
 	__u64 took;			/* 0: none */
 };
 
-/* two at once, of which one comes late, must not both change what was offered */
+/* Serializes TAKE, so that a delayed request cannot race with a newer one for ->offered. */
 static DEFINE_MUTEX(take_lock);
 
-static void taken(u64 child)
+static void mark_taken(u64 child)
 {
 	struct ctm_process *p = ctm_process_find(child);
 
@@ -521,7 +532,8 @@ static void taken(u64 child)
 	ctm_process_put(p);
 }
 
-static int offer(struct ctm_process *parent, const struct take_call *t, struct ctm_wait *out)
+static int offer_exit_record(struct ctm_process *parent, const struct take_call *t,
+			     struct ctm_wait *out)
 {
 	struct child_call c = { .parent = t->parent, .child = t->child };
 	int err;
@@ -531,9 +543,9 @@ static int offer(struct ctm_process *parent, const struct take_call *t, struct c
 	if (t->nr == parent->take_nr && parent->offered)
 		c.child = parent->offered;
 	else if (parent->offered && t->took == parent->take_nr)
-		taken(parent->offered);
+		mark_taken(parent->offered);
 	parent->take_nr = t->nr;
-	err = look(&c, out);
+	err = find_ended_child(&c, out);
 	parent->offered = err ? 0 : out->gpid;
 	return err;
 }
@@ -551,7 +563,7 @@ static int serve_take(u32 from, const void *req, size_t len, void *resp, size_t 
 	if (!parent)
 		return -ECHILD;
 	mutex_lock(&take_lock);
-	err = offer(parent, t, resp);
+	err = offer_exit_record(parent, t, resp);
 	mutex_unlock(&take_lock);
 	ctm_process_put(parent);
 	if (!err)
@@ -559,7 +571,7 @@ static int serve_take(u32 from, const void *req, size_t len, void *resp, size_t 
 	return err;
 }
 
-static int take(struct ctm_process *p, u64 child, struct ctm_wait *out)
+static int take_exit_record(struct ctm_process *p, u64 child, struct ctm_wait *out)
 {
 	struct take_call t = { .parent = p->gpid, .child = child };
 	size_t len = sizeof(*out);
@@ -580,12 +592,13 @@ static int take(struct ctm_process *p, u64 child, struct ctm_wait *out)
 	return err;
 }
 
-/* until a child has ended, for some seconds: 0, -EAGAIN, ... */
-static int await(u64 parent, u64 child)
+/* Wait one time slice for a child to end. Returns 0, -EAGAIN on timeout, or another -errno. */
+static int wait_for_child_exit(u64 parent, u64 child)
 {
 	struct child_call c = {
 		.parent = parent, .child = child,
-		.slice_ms = CTM_GPID_NODE(parent) == ctm_node_id() ? WAIT_SLICE_MS : ABROAD_SLICE_MS,
+		.slice_ms = CTM_GPID_NODE(parent) == ctm_node_id() ?
+			    WAIT_SLICE_MS : REMOTE_SLICE_MS,
 	};
 	struct ctm_wait w;
 	size_t len = sizeof(w);
@@ -604,9 +617,9 @@ int ctm_wait_child(struct ctm_wait *arg)
 	if (!p)
 		return -ECHILD;
 	do {
-		err = take(p, arg->gpid, &out);
+		err = take_exit_record(p, arg->gpid, &out);
 		if (err == -EAGAIN && hang)
-			err = await(p->gpid, arg->gpid) ?: -EAGAIN;
+			err = wait_for_child_exit(p->gpid, arg->gpid) ?: -EAGAIN;
 		if (err == -EINTR || (err && signal_pending(current)))
 			err = -ERESTARTSYS;
 	} while (err == -EAGAIN && hang);
@@ -636,7 +649,7 @@ int ctm_result(struct ctm_result *arg)
 	return 0;
 }
 
-/* ---- life of the module ---- */
+/* ---- init and exit ---- */
 
 int ctm_fork_home_init(void)
 {
@@ -653,7 +666,7 @@ int ctm_fork_home_init(void)
 	return 0;
 }
 
-/* ctm_node_on_peer_change() is taken back by process.c, with all others */
+/* The peer change callback is not removed here. Process cleanup removes all of them together. */
 void ctm_fork_home_exit(void)
 {
 	ctm_call_handler(CTM_CALL_FORK_TAKE, NULL);

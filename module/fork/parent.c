@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * fork.c - distributed fork, on the node of the caller
+ * Distributed fork: the parent's side.
  *
- * A struct fork is one call.  First it is shipped: numbers are had from home, each node
- * is asked, and gets the image.  A single-threaded caller does that itself: it stands
- * still by being in this call, and captures itself.  With other threads, a worker does, which
- * holds them still and captures the caller from outside, for a caller that is to be
- * frozen could not wait for the network.  Then a worker hears the reports and closes the fork at
- * home, also if the caller is killed: it holds the last reference.
+ * A struct dist_fork represents one ioctl. The first phase distributes the image: it reserves
+ * GPIDs at the home node, sends an offer to each destination, and then sends the image. A
+ * single-threaded caller does this itself, because it cannot change while it is in the ioctl. For
+ * a multi-threaded caller, a worker freezes the other threads and dumps the caller from outside,
+ * because a caller that is being frozen could not wait for the network. In the second phase, a
+ * worker collects the reports and closes the fork at the home node. It does so even if the caller
+ * is killed, and then holds the last reference.
  *
- * The image is made once for each node, not once for all: what it says of files depends on
- * which of them the node has, and pages are sent from where they are, without a copy.
+ * The process is dumped once for each destination. The file records depend on which files that
+ * node has, and pages are sent in place, without a copy.
  *
- * The caller holds p->journey throughout: nothing moves, freezes or suspends it meanwhile.
+ * The caller holds p->journey throughout, which excludes migration, freezing and suspension.
  */
 #include <linux/delay.h>
 #include <linux/mm.h>
@@ -38,61 +39,61 @@
 
 #define CONNECT_MS	5000
 #define IO_MS		10000
-#define STORE_MS	60000	/* from the end of the image until it is stored there */
+#define STORE_MS	60000	/* for the destination to store the image once it is sent */
 #define FREEZE_MS	10000
-#define ARRIVAL_MS	10000	/* as journey.c */
-#define QUIET_MS	180000	/* without any report of a node: it is left to home's word */
+#define ARRIVAL_MS	10000	/* as in migrate/source.c */
+#define QUIET_MS	180000	/* after this long without a report, the home node decides */
 #define POLL_MS		20
 #define CLOSE_RETRY_MS	500
 #define FORKS_MAX	64
 #define IDENTS_ROOM	(256u << 10)
 
-struct fork;
+struct dist_fork;
 
-/** struct place - a node that shall have children of it */
-struct place {
-	struct fork *f;
+/* A destination: a node that is to run some of the children. */
+struct fork_dest {
+	struct dist_fork *f;
 	struct ctm_peer_info node;
 	bool local;
 	struct ctm_conn *c;
-	int err;			/* it will have no more */
-	char *why;			/* CTM_REASON_MAX, allocated with the first error */
-	u32 instead;			/* named before: index of the place that stands for both */
+	int err;			/* once set, the node gets no more children */
+	char *why;			/* CTM_REASON_MAX bytes, allocated on the first error */
+	u32 instead;			/* index of the first entry that names the same node */
 	u32 n, reported;
 	struct ctm_ho_children *list;
 	struct ctm_ho_begin begin;
 	unsigned long *ident_bits;
 	u64 mono_tx, boot_tx;
-	struct ctm_stored *image;	/* local */
+	struct ctm_stored *image;	/* only for the local node */
 	struct ctm_fork_land *land;
 	struct ctm_sink sink;
-	unsigned long heard;		/* jiffies */
+	unsigned long heard;		/* jiffies at the last report */
 };
 
-struct fork {
+struct dist_fork {
 	struct kref ref;
 	struct ctm_process *p;
 	struct task_struct *caller;
 	u64 index_at;
 	u32 count;
-	struct ctm_fork_child *child;	/* count */
-	u32 *seq;			/* of each child: GPID is first + that */
-	u32 *by_seq;			/* and back */
+	struct ctm_fork_child *child;	/* count entries */
+	u32 *seq;			/* by child index: its GPID minus first */
+	u32 *by_seq;			/* the inverse of seq */
 	u32 reserved;
 	u64 first;
 	u64 home_boot;
-	struct place *place;
+	struct fork_dest *place;
 	u32 nplaces;
-	struct ctm_ho_offer *offer;	/* with the idents behind */
+	struct ctm_ho_offer *offer;	/* followed by the file identities */
 	s64 mono_ns, boot_ns;
 	struct ctm_capture cap;
 	bool cancel;			/* the caller was killed */
-	struct mutex lock;		/* reports: child[], why, ... */
-	u32 why_of;			/* ... the first child that does not exist */
+	struct mutex lock;		/* protects child[], why_of and why during reports */
+	u32 why_of;			/* index of the failed child that why describes */
 	char why[CTM_REASON_MAX];
 	u32 made;
 	bool shipped_by_worker;
-	int ship_err;			/* of ship() */
+	int ship_err;			/* result of distribute_image() */
 	struct completion shipped, done;
 	struct work_struct work;
 };
@@ -102,11 +103,11 @@ static atomic_t forks = ATOMIC_INIT(0);
 
 static void fork_free(struct kref *ref)
 {
-	struct fork *f = container_of(ref, struct fork, ref);
+	struct dist_fork *f = container_of(ref, struct dist_fork, ref);
 	u32 i;
 
 	for (i = 0; i < f->nplaces; i++) {
-		struct place *l = &f->place[i];
+		struct fork_dest *l = &f->place[i];
 
 		ctm_conn_close(l->c);
 		ctm_stored_put(l->image);
@@ -126,15 +127,15 @@ static void fork_free(struct kref *ref)
 	atomic_dec(&forks);
 }
 
-static void fork_put(struct fork *f)
+static void fork_put(struct dist_fork *f)
 {
 	kref_put(&f->ref, fork_free);
 }
 
 /* ---- errors ---- */
 
-/* child @i does not exist; the text of the first of them is the call's */
-static void child_failed(struct fork *f, u32 i, int err, const char *why)
+/* Record that child @i was not created. The ioctl reports the reason for the lowest index. */
+static void child_failed(struct dist_fork *f, u32 i, int err, const char *why)
 {
 	mutex_lock(&f->lock);
 	f->child[i].error = err < 0 ? -err : err;
@@ -145,7 +146,7 @@ static void child_failed(struct fork *f, u32 i, int err, const char *why)
 	mutex_unlock(&f->lock);
 }
 
-static __printf(3, 4) void place_failed(struct place *l, int err, const char *fmt, ...)
+static __printf(3, 4) void dest_failed(struct fork_dest *l, int err, const char *fmt, ...)
 {
 	va_list args;
 
@@ -160,16 +161,16 @@ static __printf(3, 4) void place_failed(struct place *l, int err, const char *fm
 	va_end(args);
 }
 
-static int all_failed(struct fork *f, int err, const char *why)
+static int set_fork_reason(struct dist_fork *f, int err, const char *why)
 {
 	if (!f->why[0])
 		strscpy(f->why, why, sizeof(f->why));
 	return err;
 }
 
-/* ---- which nodes ---- */
+/* ---- choosing destinations ---- */
 
-static int peer_view(struct ctm_po_peer **out)
+static int get_peer_loads(struct ctm_po_peer **out)
 {
 	char why[CTM_REASON_MAX];
 	struct ctm_peer_row *rows;
@@ -198,22 +199,22 @@ static int peer_view(struct ctm_po_peer **out)
 	return n + 1;
 }
 
-static void place_named(struct place *l, const char *name)
+static void resolve_dest(struct fork_dest *l, const char *name)
 {
 	if (ctm_peer_by_name(name, &l->node)) {
-		place_failed(l, -EHOSTUNREACH, "%s: no such node (see continuumctl peers)", name);
+		dest_failed(l, -EHOSTUNREACH, "%s: no such node (see continuumctl peers)", name);
 		return;
 	}
 	l->local = l->node.id == ctm_node_id();
 	if (l->node.state == CTM_PEER_DEAD || l->node.state == CTM_PEER_LEFT)
-		place_failed(l, -EHOSTUNREACH, "%s does not answer", l->node.name);
+		dest_failed(l, -EHOSTUNREACH, "%s does not answer", l->node.name);
 }
 
-static int places_chosen(struct fork *f)
+static int choose_dests(struct dist_fork *f)
 {
 	struct ctm_po_peer *v;
 	u32 *order, i, n;
-	int all = peer_view(&v);
+	int all = get_peer_loads(&v);
 
 	if (all < 0)
 		return all;
@@ -228,10 +229,11 @@ static int places_chosen(struct fork *f)
 		}
 	kvfree(order);
 	kvfree(v);
-	return f->nplaces ? 0 : all_failed(f, -EXDEV, "no node can take a child (see continuumctl peers)");
+	return f->nplaces ? 0 : set_fork_reason(f, -EXDEV,
+						"no node can take a child (see continuumctl peers)");
 }
 
-static int places_named(struct fork *f, const struct ctm_dist_fork *arg)
+static int read_named_dests(struct dist_fork *f, const struct ctm_dist_fork *arg)
 {
 	u32 i, k, n = min(arg->nnodes, f->count);
 	char (*names)[CTM_NAME_MAX] = kvmalloc_array(n, CTM_NAME_MAX, GFP_KERNEL);
@@ -247,9 +249,9 @@ static int places_named(struct fork *f, const struct ctm_dist_fork *arg)
 		err = -EINVAL;
 		if (strnlen(names[i], CTM_NAME_MAX) == CTM_NAME_MAX)
 			goto out;
-		place_named(&f->place[i], names[i]);
+		resolve_dest(&f->place[i], names[i]);
 		f->nplaces++;
-		/* the same node twice would get the image twice */
+		/* Merge duplicates, so that each node gets the image only once. */
 		for (k = 0; k < i; k++)
 			if (f->place[k].node.id == f->place[i].node.id && f->place[k].node.id)
 				break;
@@ -261,20 +263,20 @@ out:
 	return err;
 }
 
-static struct place *place_of(struct fork *f, u32 i, bool named)
+static struct fork_dest *dest_of_child(struct dist_fork *f, u32 i, bool named)
 {
-	struct place *l = &f->place[i % f->nplaces];
+	struct fork_dest *l = &f->place[i % f->nplaces];
 
 	return named ? &f->place[l->instead] : l;
 }
 
-/* every child gets its place, or its error; those with a place a number */
-static int distribute(struct fork *f, bool named)
+/* Give each child a destination and a sequence number, or its destination's error. */
+static int assign_children(struct dist_fork *f, bool named)
 {
 	u32 i;
 
 	for (i = 0; i < f->count; i++) {
-		struct place *l = place_of(f, i, named);
+		struct fork_dest *l = dest_of_child(f, i, named);
 
 		f->child[i].node = l->node.id;
 		if (l->err)
@@ -283,7 +285,7 @@ static int distribute(struct fork *f, bool named)
 			l->n++;
 	}
 	for (i = 0; i < f->nplaces; i++) {
-		struct place *l = &f->place[i];
+		struct fork_dest *l = &f->place[i];
 
 		l->f = f;
 		if (l->n)
@@ -292,7 +294,7 @@ static int distribute(struct fork *f, bool named)
 			return -ENOMEM;
 	}
 	for (i = 0; i < f->count; i++) {
-		struct place *l = place_of(f, i, named);
+		struct fork_dest *l = dest_of_child(f, i, named);
 		u32 at;
 
 		if (l->err)
@@ -306,12 +308,12 @@ static int distribute(struct fork *f, bool named)
 	return f->reserved ? 0 : -f->child[0].error;
 }
 
-static void number(struct fork *f)
+static void assign_gpids(struct dist_fork *f)
 {
 	u32 i, k;
 
 	for (i = 0; i < f->nplaces; i++) {
-		struct place *l = &f->place[i];
+		struct fork_dest *l = &f->place[i];
 
 		for (k = 0; k < l->n; k++)
 			l->list->child[k].gpid =
@@ -321,18 +323,18 @@ static void number(struct fork *f)
 	}
 }
 
-/* ---- asking home ---- */
+/* ---- reserving GPIDs ---- */
 
-static int reserve(struct fork *f)
+static int reserve_gpids(struct dist_fork *f)
 {
 	char home[CTM_NAME_MAX];
 	int err;
 
 	f->home_boot = ctm_fork_home_boot(f->p->gpid);
-	err = READ_ONCE(f->p->barred[0]) ? -EAGAIN :	/* family.c */
+	err = READ_ONCE(f->p->barred[0]) ? -EAGAIN :	/* see lifecycle/budget.c */
 	      ctm_fork_reserve(f->p, f->reserved, &f->first);
 	if (!err) {
-		number(f);
+		assign_gpids(f);
 		return 0;
 	}
 	ctm_peer_name(CTM_GPID_NODE(f->p->gpid), home);
@@ -346,11 +348,11 @@ static int reserve(struct fork *f)
 	return err == -ETIMEDOUT || err == -ECONNRESET ? -EHOSTUNREACH : err;
 }
 
-/* ---- the sinks ---- */
+/* ---- image sinks ---- */
 
 static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 {
-	struct place *l = container_of(s, struct place, sink);
+	struct fork_dest *l = container_of(s, struct fork_dest, sink);
 	const char *why;
 	int err;
 
@@ -362,13 +364,13 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 	}
 	err = ctm_stored_record(l->image, rec, len, &why);
 	if (err == -EBADMSG)
-		place_failed(l, err, "bad image: record of type %u: %s", rec->type, why);
+		dest_failed(l, err, "bad image: record of type %u: %s", rec->type, why);
 	return err;
 }
 
 static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 {
-	struct place *l = container_of(s, struct place, sink);
+	struct fork_dest *l = container_of(s, struct fork_dest, sink);
 	unsigned int i;
 	int err = 0;
 
@@ -379,9 +381,9 @@ static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 	return err;
 }
 
-/* ---- shipping ---- */
+/* ---- distributing the image ---- */
 
-static struct ctm_ho_id place_id(struct place *l)
+static struct ctm_ho_id dest_handoff_id(struct fork_dest *l)
 {
 	return (struct ctm_ho_id){
 		.gpid = l->f->p->gpid, .epoch = l->f->p->epoch, .attempt = 1,
@@ -389,7 +391,7 @@ static struct ctm_ho_id place_id(struct place *l)
 	};
 }
 
-static int make_offer(struct fork *f)
+static int make_offer(struct dist_fork *f)
 {
 	struct ctm_life life;
 	unsigned int n = 0;
@@ -397,17 +399,17 @@ static int make_offer(struct fork *f)
 
 	ctm_reaper_look(f->p, &life);
 	if (life.ttl < 2)
-		return all_failed(f, -ETIME, "its time to live does not allow children");
+		return set_fork_reason(f, -ETIME, "its time to live does not allow children");
 	f->offer = kvzalloc(sizeof(*f->offer) + IDENTS_ROOM, GFP_KERNEL_ACCOUNT);
 	if (!f->offer)
 		return -ENOMEM;
 	len = ctm_idents_collect(&f->cap, f->offer->idents, IDENTS_ROOM, &n);
 	if (len < 0)
-		return all_failed(f, len, "the list of its files could not be made");
+		return set_fork_reason(f, len, "the list of its files could not be made");
 	ctm_offer_fill(f->p, f->caller, f->offer);
 	f->offer->flags = cpu_to_le32(f->p->flags & (CTM_ADOPT_FLAGS & ~CTM_ADOPT_TTY));
 	f->offer->threads = cpu_to_le32(1);
-	f->offer->hops = cpu_to_le32(U32_MAX);	/* the landing is none of its own */
+	f->offer->hops = cpu_to_le32(U32_MAX);	/* the first restore is not a hop */
 	f->offer->cpu_ns = 0;
 	f->offer->ttl = cpu_to_le32(life.ttl - 1);
 	f->offer->ttl_max = f->offer->ttl;
@@ -421,14 +423,14 @@ static int make_offer(struct fork *f)
 	return 0;
 }
 
-static void take_accept(struct place *l, const struct ctm_ho_frame *fr)
+static void handle_accept(struct fork_dest *l, const struct ctm_ho_frame *fr)
 {
 	const struct ctm_ho_accept *a = (const void *)(fr + 1);
-	struct fork *f = l->f;
+	struct dist_fork *f = l->f;
 	u64 mono_rx = ktime_get_ns() + f->mono_ns, boot_rx = ktime_get_boottime_ns() + f->boot_ns;
 
 	if (le32_to_cpu(a->nidents) != f->cap.nidents) {
-		place_failed(l, -EPROTO, "%s answered about other files", l->node.name);
+		dest_failed(l, -EPROTO, "%s answered about other files", l->node.name);
 		return;
 	}
 	memcpy(l->ident_bits, a->bits, (f->cap.nidents + 7) / 8);
@@ -438,41 +440,43 @@ static void take_accept(struct place *l, const struct ctm_ho_frame *fr)
 							       le64_to_cpu(a->boot_tx), boot_rx));
 }
 
-static void hear_accept(struct place *l)
+static void recv_accept(struct fork_dest *l)
 {
 	struct ctm_ho_frame *fr = ctm_ho_recv(l->c);
 	char why[CTM_REASON_MAX];
 	int err;
 
 	if (IS_ERR(fr)) {
-		place_failed(l, PTR_ERR(fr), "%s does not answer: error %ld", l->node.name, PTR_ERR(fr));
+		dest_failed(l, PTR_ERR(fr), "%s does not answer: error %ld", l->node.name,
+			    PTR_ERR(fr));
 		return;
 	}
 	switch (le16_to_cpu(fr->type)) {
 	case CTM_HO_FRAME_ACCEPT:
-		take_accept(l, fr);
+		handle_accept(l, fr);
 		break;
 	case CTM_HO_FRAME_REFUSE:
 		err = ctm_ho_text_get(fr, why);
-		place_failed(l, -err, "%s", why);
+		dest_failed(l, -err, "%s", why);
 		break;
 	default:
-		place_failed(l, -EPROTO, "%s answered with a frame that makes no sense", l->node.name);
+		dest_failed(l, -EPROTO, "%s answered with a frame that makes no sense",
+			    l->node.name);
 	}
 	kvfree(fr);
 }
 
-static void ask_remote(struct place *l)
+static void offer_remote(struct fork_dest *l)
 {
-	struct fork *f = l->f;
-	struct ctm_ho_id id = place_id(l);
+	struct dist_fork *f = l->f;
+	struct ctm_ho_id id = dest_handoff_id(l);
 	char why[CTM_REASON_MAX];
 	int err;
 
 	l->c = ctm_conn_open(l->node.id, CTM_CHANNEL_FORK, CONNECT_MS, why);
 	if (IS_ERR(l->c)) {
 		l->c = NULL;
-		place_failed(l, -EHOSTUNREACH, "%s: %s", l->node.name, why);
+		dest_failed(l, -EHOSTUNREACH, "%s: %s", l->node.name, why);
 		return;
 	}
 	ctm_conn_set_timeout(l->c, IO_MS);
@@ -486,32 +490,33 @@ static void ask_remote(struct place *l)
 		err = ctm_ho_send(l->c, CTM_HO_FRAME_CHILDREN, &id, l->list,
 				  struct_size(l->list, child, l->n), NULL, 0);
 	if (err)
-		place_failed(l, err, "the connection to %s broke: error %d", l->node.name, err);
+		dest_failed(l, err, "the connection to %s broke: error %d", l->node.name, err);
 	else
-		hear_accept(l);
+		recv_accept(l);
 }
 
-static void ask_local(struct place *l)
+static void offer_local(struct fork_dest *l)
 {
 	char why[CTM_REASON_MAX] = "";
 	int err = ctm_land_judge(l->f->offer, l->n, why);
 
 	if (err) {
-		place_failed(l, err, "%s", why);
+		dest_failed(l, err, "%s", why);
 		return;
 	}
 	l->image = ctm_stored_new(task_uid(l->f->caller));
 	if (IS_ERR(l->image)) {
 		err = PTR_ERR(l->image);
 		l->image = NULL;
-		place_failed(l, err, err == -EDQUOT ? "its user has too many images here" : "out of memory");
+		dest_failed(l, err,
+			    err == -EDQUOT ? "its user has too many images here" : "out of memory");
 	}
 	memset(l->ident_bits, 0xff, BITS_TO_LONGS(l->f->cap.nidents + 1) * sizeof(long));
 	l->begin.mono_off_ns = cpu_to_le64(l->f->mono_ns);
 	l->begin.boot_off_ns = cpu_to_le64(l->f->boot_ns);
 }
 
-static void ask(struct place *l)
+static void send_offer(struct fork_dest *l)
 {
 	if (l->err || !l->n)
 		return;
@@ -519,17 +524,17 @@ static void ask(struct place *l)
 	l->sink.pages = sink_pages;
 	l->ident_bits = kvcalloc(BITS_TO_LONGS(l->f->cap.nidents + 1), sizeof(long), GFP_KERNEL_ACCOUNT);
 	if (!l->ident_bits)
-		place_failed(l, -ENOMEM, "out of memory");
+		dest_failed(l, -ENOMEM, "out of memory");
 	else if (l->local)
-		ask_local(l);
+		offer_local(l);
 	else
-		ask_remote(l);
+		offer_remote(l);
 }
 
-static void send_image(struct place *l)
+static void send_image(struct fork_dest *l)
 {
-	struct fork *f = l->f;
-	struct ctm_ho_id id = place_id(l);
+	struct dist_fork *f = l->f;
+	struct ctm_ho_id id = dest_handoff_id(l);
 	char why[CTM_REASON_MAX] = "";
 	int err = 0;
 
@@ -551,13 +556,13 @@ static void send_image(struct place *l)
 		return;
 	if (!why[0])
 		snprintf(why, sizeof(why), "%s: the image could not be sent: error %d", l->node.name, err);
-	place_failed(l, err, "%s", why);
+	dest_failed(l, err, "%s", why);
 	if (!l->local && err != -ECONNABORTED)
 		ctm_ho_send_break(l->c, why);
 }
 
-/* the node has all of it: nothing of the process's memory is on its way any more */
-static void await_stored(struct place *l)
+/* Wait until the node has the whole image. After that, no page of the process is in flight. */
+static void await_stored(struct fork_dest *l)
 {
 	struct ctm_ho_frame *fr;
 	char why[CTM_REASON_MAX];
@@ -569,19 +574,21 @@ static void await_stored(struct place *l)
 	fr = ctm_ho_recv(l->c);
 	ctm_conn_set_timeout(l->c, IO_MS);
 	if (IS_ERR(fr)) {
-		place_failed(l, PTR_ERR(fr), "the connection to %s broke: error %ld", l->node.name, PTR_ERR(fr));
+		dest_failed(l, PTR_ERR(fr), "the connection to %s broke: error %ld", l->node.name,
+			    PTR_ERR(fr));
 		return;
 	}
 	if (le16_to_cpu(fr->type) == CTM_HO_FRAME_ABORT) {
 		err = ctm_ho_text_get(fr, why);
-		place_failed(l, -err, "%s: %s", l->node.name, why);
+		dest_failed(l, -err, "%s: %s", l->node.name, why);
 	} else if (le16_to_cpu(fr->type) != CTM_HO_FRAME_READY) {
-		place_failed(l, -EPROTO, "%s answered with a frame that makes no sense", l->node.name);
+		dest_failed(l, -EPROTO, "%s answered with a frame that makes no sense",
+			    l->node.name);
 	}
 	kvfree(fr);
 }
 
-static int send_images(struct fork *f)
+static int send_images(struct dist_fork *f)
 {
 	char why[CTM_REASON_MAX] = "";
 	u32 i;
@@ -590,7 +597,7 @@ static int send_images(struct fork *f)
 	f->cap.why = why;
 	err = ctm_capture_hole(&f->cap);
 	if (err)
-		return all_failed(f, err, why);
+		return set_fork_reason(f, err, why);
 	for (i = 0; i < f->nplaces; i++)
 		if (!f->place[i].err && f->place[i].n)
 			send_image(&f->place[i]);
@@ -599,23 +606,23 @@ static int send_images(struct fork *f)
 	return 0;
 }
 
-static int ship(struct fork *f)
+static int distribute_image(struct dist_fork *f)
 {
 	char why[CTM_REASON_MAX] = "";
 	u32 i;
 	int err = make_offer(f);
 
 	if (!err)
-		err = reserve(f);
+		err = reserve_gpids(f);
 	if (err)
 		return err;
 	for (i = 0; i < f->nplaces; i++)
-		ask(&f->place[i]);
+		send_offer(&f->place[i]);
 	if (f->cap.self)
 		return send_images(f);
 	err = ctm_freeze_around(f->p, f->caller, FREEZE_MS, why);
 	if (err)
-		return all_failed(f, err, why);
+		return set_fork_reason(f, err, why);
 	err = send_images(f);
 	ctm_thaw_around(f->p);
 	return err;
@@ -623,9 +630,9 @@ static int ship(struct fork *f)
 
 /* ---- reports ---- */
 
-static void took(struct place *l, u64 gpid, int err, const char *why)
+static void record_report(struct fork_dest *l, u64 gpid, int err, const char *why)
 {
-	struct fork *f = l->f;
+	struct dist_fork *f = l->f;
 	u64 k = gpid - f->first;
 
 	if (k >= f->reserved)
@@ -642,10 +649,10 @@ static void took(struct place *l, u64 gpid, int err, const char *why)
 
 static void local_report(void *arg, u64 gpid, int err, const char *why)
 {
-	took(arg, gpid, err, why);
+	record_report(arg, gpid, err, why);
 }
 
-static void hear(struct place *l)
+static void recv_report(struct fork_dest *l)
 {
 	struct ctm_ho_frame *fr = ctm_ho_recv(l->c);
 	char why[CTM_REASON_MAX];
@@ -653,30 +660,30 @@ static void hear(struct place *l)
 	int err;
 
 	if (IS_ERR(fr)) {
-		place_failed(l, -ECONNRESET, "the connection to %s broke: error %ld", l->node.name,
-			     PTR_ERR(fr));
+		dest_failed(l, -ECONNRESET, "the connection to %s broke: error %ld", l->node.name,
+			    PTR_ERR(fr));
 		return;
 	}
 	ctm_ho_frame_id(fr, &id);
 	switch (le16_to_cpu(fr->type)) {
 	case CTM_HO_FRAME_STARTED:
-		took(l, id.gpid, 0, NULL);
+		record_report(l, id.gpid, 0, NULL);
 		break;
 	case CTM_HO_FRAME_ABORT:
 		err = ctm_ho_text_get(fr, why);
 		if (id.gpid == l->f->p->gpid)
-			place_failed(l, -err, "%s: %s", l->node.name, why);
+			dest_failed(l, -err, "%s: %s", l->node.name, why);
 		else
-			took(l, id.gpid, -err, why);
+			record_report(l, id.gpid, -err, why);
 		break;
 	default:
-		place_failed(l, -EPROTO, "%s sent a frame that makes no sense", l->node.name);
+		dest_failed(l, -EPROTO, "%s sent a frame that makes no sense", l->node.name);
 	}
 	kvfree(fr);
 }
 
-/* Return: is there more to come from it? */
-static bool listen(struct place *l, unsigned int ms)
+/* Process the pending reports of @l. Returns true if more are expected. */
+static bool poll_reports(struct fork_dest *l, unsigned int ms)
 {
 	int ready = 1;
 
@@ -688,16 +695,16 @@ static bool listen(struct place *l, unsigned int ms)
 		ready = ctm_conn_poll(l->c, ms);
 		ms = 0;
 		if (ready > 0)
-			hear(l);
+			recv_report(l);
 	}
 	if (ready < 0)
-		place_failed(l, ready, "the connection to %s broke: error %d", l->node.name, ready);
+		dest_failed(l, ready, "the connection to %s broke: error %d", l->node.name, ready);
 	if (time_after(jiffies, l->heard + msecs_to_jiffies(QUIET_MS)))
-		place_failed(l, -ETIMEDOUT, "%s makes no more children", l->node.name);
+		dest_failed(l, -ETIMEDOUT, "%s makes no more children", l->node.name);
 	return !l->err && l->reported < l->n;
 }
 
-static void land_here(struct place *l)
+static void restore_local_children(struct fork_dest *l)
 {
 	if (!l->local || l->err || !l->n)
 		return;
@@ -705,24 +712,24 @@ static void land_here(struct place *l)
 				      ctm_node_boot(), l->f->index_at, l->list->child, l->n,
 				      local_report, l);
 	if (IS_ERR(l->land)) {
-		place_failed(l, PTR_ERR(l->land), "out of memory");
+		dest_failed(l, PTR_ERR(l->land), "out of memory");
 		l->land = NULL;
 	}
 }
 
-static void hear_all(struct fork *f)
+static void collect_reports(struct dist_fork *f)
 {
 	unsigned int more;
 	u32 i;
 
 	for (i = 0; i < f->nplaces; i++)
-		land_here(&f->place[i]);
+		restore_local_children(&f->place[i]);
 	for (i = 0; i < f->nplaces; i++)
 		f->place[i].heard = jiffies;
 	do {
 		more = 0;
 		for (i = 0; i < f->nplaces; i++) {
-			struct place *l = &f->place[i];
+			struct fork_dest *l = &f->place[i];
 
 			if (l->land && (READ_ONCE(f->cancel) || !ctm_node_is_up()))
 				ctm_fork_land_stop(l->land);
@@ -730,7 +737,7 @@ static void hear_all(struct fork *f)
 				ctm_fork_land_end(l->land);
 				l->land = NULL;
 			}
-			more += listen(l, POLL_MS);
+			more += poll_reports(l, POLL_MS);
 		}
 	} while (more && ctm_node_is_up() && !READ_ONCE(f->cancel));
 	for (i = 0; i < f->nplaces; i++)
@@ -741,10 +748,10 @@ static void hear_all(struct fork *f)
 		}
 }
 
-/* ---- the end ---- */
+/* ---- closing the fork ---- */
 
-/* of a child that does not exist, and of which no report says why */
-static void settle(struct fork *f, u32 i, struct place *l)
+/* Give an error to a child that was not created, unless a report already did. */
+static void fail_unreported_child(struct dist_fork *f, u32 i, struct fork_dest *l)
 {
 	f->child[i].gpid = 0;
 	if (f->child[i].error)
@@ -755,8 +762,11 @@ static void settle(struct fork *f, u32 i, struct place *l)
 		child_failed(f, i, -ECANCELED, f->why[0] ? f->why : "the fork was given up");
 }
 
-/* home's word counts; with home gone there is none, and none that would remember one */
-static int close_at_home(struct fork *f, unsigned long *made)
+/*
+ * The home node decides which children exist, so retry until it answers. Give up if it has
+ * restarted, because it has then forgotten the fork, or if this node goes down.
+ */
+static int close_at_home(struct dist_fork *f, unsigned long *made)
 {
 	int err;
 
@@ -768,7 +778,7 @@ static int close_at_home(struct fork *f, unsigned long *made)
 	}
 }
 
-static void close_fork(struct fork *f)
+static void close_fork(struct dist_fork *f)
 {
 	unsigned long *made = kvcalloc(BITS_TO_LONGS(CTM_FORK_MAX), sizeof(long),
 				       GFP_KERNEL | __GFP_NOFAIL);
@@ -779,29 +789,29 @@ static void close_fork(struct fork *f)
 		goto out;
 	known = !close_at_home(f, made);
 	for (i = 0; i < f->nplaces; i++) {
-		struct place *l = &f->place[i];
+		struct fork_dest *l = &f->place[i];
 
 		for (k = 0; k < l->n; k++) {
 			c = le32_to_cpu(l->list->child[k].index);
-			/* one that has run, and was waited for, is no more in home's list */
+			/* The home node may have forgotten a child that ran and was waited for. */
 			if (f->child[c].gpid || (known && test_bit(f->seq[c], made))) {
 				f->child[c].gpid = f->first + f->seq[c];
 				f->child[c].error = 0;
 				f->made++;
 				ctm_count(CTM_CNT_FORKED_OUT);
 			} else {
-				settle(f, c, l);
+				fail_unreported_child(f, c, l);
 			}
 		}
 	}
 	if (ctm_process_is_home(f->p) && READ_ONCE(f->p->here))
-		ctm_rfiles_here(f->p);	/* what its children share is in their tables now */
+		ctm_rfiles_here(f->p);	/* the children hold the shared files now */
 out:
 	kvfree(made);
 }
 
-/* none exists, all for the same cause */
-static void fail_all(struct fork *f, int err)
+/* Give @err to every child that has no error yet. */
+static void fail_all_children(struct dist_fork *f, int err)
 {
 	u32 i;
 
@@ -812,27 +822,28 @@ static void fail_all(struct fork *f, int err)
 
 static void fork_work(struct work_struct *work)
 {
-	struct fork *f = container_of(work, struct fork, work);
+	struct dist_fork *f = container_of(work, struct dist_fork, work);
 	int err;
 
 	if (f->shipped_by_worker) {
-		f->ship_err = ship(f);
+		f->ship_err = distribute_image(f);
 		complete_all(&f->shipped);
 	}
 	err = f->ship_err;
 	if (!err)
-		hear_all(f);
+		collect_reports(f);
 	if (err)
-		fail_all(f, all_failed(f, err, "the fork was given up"));	/* else that is all that is said */
+		/* Fallback reason. */
+		fail_all_children(f, set_fork_reason(f, err, "the fork was given up"));
 	close_fork(f);
 	complete_all(&f->done);
 	fork_put(f);
 }
 
-/* ---- the call ---- */
+/* ---- the ioctl ---- */
 
-/* what would stop it, before anything is done */
-static int preflight(struct fork *f)
+/* Check for anything that prevents the fork, before any work is done. */
+static int check_forkable(struct dist_fork *f)
 {
 	struct ctm_explain_ctx x = {
 		.p = f->p, .leader = f->caller, .at_home = ctm_process_is_home(f->p),
@@ -842,15 +853,15 @@ static int preflight(struct fork *f)
 
 	x.buf = f->cap.buf;
 	err = ctm_explain_process(&x);
-	/* who seems to share a file may be a thread in a call: it is looked at again when it stands */
+	/* A thread in a system call can make a file look shared. The dump rechecks when frozen. */
 	if (!err && x.blockers && !(x.unsure && !f->cap.self))
-		err = all_failed(f, -EOPNOTSUPP, x.first);
+		err = set_fork_reason(f, -EOPNOTSUPP, x.first);
 	return err;
 }
 
-static struct fork *fork_new(struct ctm_process *p, const struct ctm_dist_fork *arg)
+static struct dist_fork *fork_new(struct ctm_process *p, const struct ctm_dist_fork *arg)
 {
-	struct fork *f;
+	struct dist_fork *f;
 
 	if (atomic_inc_return(&forks) > FORKS_MAX) {
 		atomic_dec(&forks);
@@ -888,26 +899,26 @@ static struct fork *fork_new(struct ctm_process *p, const struct ctm_dist_fork *
 	return NULL;
 }
 
-static int prepare(struct fork *f, const struct ctm_dist_fork *arg)
+static int prepare_fork(struct dist_fork *f, const struct ctm_dist_fork *arg)
 {
-	int err = arg->nnodes ? places_named(f, arg) : places_chosen(f);
+	int err = arg->nnodes ? read_named_dests(f, arg) : choose_dests(f);
 
 	if (!err)
-		err = distribute(f, arg->nnodes);
+		err = assign_children(f, arg->nnodes);
 	if (!err)
-		err = preflight(f);
+		err = check_forkable(f);
 	return err;
 }
 
-/* holds p->journey.  Return: 0: it is on its way, or over */
-static int carry_out(struct fork *f)
+/* Run the fork and wait for it. The caller holds p->journey. */
+static int run_fork(struct dist_fork *f)
 {
 	int err = 0;
 
-	kref_get(&f->ref);		/* the work's */
+	kref_get(&f->ref);		/* for the work item */
 	f->shipped_by_worker = !f->cap.self;
 	if (f->cap.self)
-		err = f->ship_err = ship(f);
+		err = f->ship_err = distribute_image(f);
 	if (err && !f->reserved) {
 		fork_put(f);
 		return err;
@@ -924,7 +935,7 @@ static int carry_out(struct fork *f)
 	return err;
 }
 
-static int is_ready(struct ctm_process *p, char *why)
+static int wait_for_arrival(struct ctm_process *p, char *why)
 {
 	if (READ_ONCE(p->arriving) && wait_event_killable_timeout(p->wait, !READ_ONCE(p->arriving),
 								  msecs_to_jiffies(ARRIVAL_MS)) < 0)
@@ -936,9 +947,9 @@ static int is_ready(struct ctm_process *p, char *why)
 	return 0;
 }
 
-static int fork_by(struct ctm_process *p, struct ctm_dist_fork *arg, u64 index_at)
+static int fork_process(struct ctm_process *p, struct ctm_dist_fork *arg, u64 index_at)
 {
-	struct fork *f = fork_new(p, arg);
+	struct dist_fork *f = fork_new(p, arg);
 	int err;
 
 	if (!f) {
@@ -947,18 +958,18 @@ static int fork_by(struct ctm_process *p, struct ctm_dist_fork *arg, u64 index_a
 		return -EAGAIN;
 	}
 	f->index_at = index_at;
-	/* children that nobody could hear of must not come to be */
+	/* Check first that the result array is writable, so that no child goes unreported. */
 	err = copy_to_user(u64_to_user_ptr(arg->children), f->child, f->count * sizeof(*f->child)) ?
-	      -EFAULT : prepare(f, arg);
+	      -EFAULT : prepare_fork(f, arg);
 	if (!err) {
 		err = mutex_lock_killable(&p->journey);
 		if (!err) {
-			err = is_ready(p, f->why) ?: carry_out(f);
+			err = wait_for_arrival(p, f->why) ?: run_fork(f);
 			mutex_unlock(&p->journey);
 		}
 	}
 	if (err)
-		fail_all(f, err);
+		fail_all_children(f, err);
 	if (err != -EINTR && copy_to_user(u64_to_user_ptr(arg->children), f->child,
 					  f->count * sizeof(*f->child)))
 		err = -EFAULT;
@@ -990,9 +1001,10 @@ int ctm_dist_fork(struct ctm_dist_fork *arg, u64 index_at)
 			sizeof(arg->reason));
 		return -ESRCH;
 	}
-	err = -ERESTARTSYS;	/* interruptible: the first one has to freeze who waits here */
+	/* Interruptible: the lock holder must freeze threads that wait here. */
+	err = -ERESTARTSYS;
 	if (!mutex_lock_interruptible(&p->fork_lock)) {
-		err = fork_by(p, arg, index_at);
+		err = fork_process(p, arg, index_at);
 		mutex_unlock(&p->fork_lock);
 	}
 	ctm_process_put(p);
@@ -1023,7 +1035,7 @@ err_workers:
 
 void ctm_fork_exit(void)
 {
-	destroy_workqueue(workers);	/* waits for those under way */
+	destroy_workqueue(workers);	/* waits for running forks */
 	ctm_fork_land_exit();
 	ctm_fork_home_exit();
 }

@@ -1,22 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * fork.h - distributed fork: one image, many children
+ * Distributed fork: one image, many children.
  *
- * The caller's node captures it once for each node that shall have children of it, and
- * sends the image there; that node keeps it and lets the children land from it.  Whether a
- * child exists is decided by the home of its family, in one place (fork_home.c):
+ * The parent's node dumps the parent once for each destination and sends the image there. The
+ * destination keeps the image and restores its children from it. The family's home node alone
+ * decides whether a child exists (fork/home.c):
  *
- *   forking node                home                      a node with children
- *   RESERVE              -->    numbers, budget
- *   OFFER, CHILDREN, image, for each node                 -->
- *                               START: may it run?  <--   a child is whole, and waits
- *                               yes, once            -->  it runs
- *                                                         STARTED, or ABORT with why
- *   CLOSE                -->    what has not been started never will be; the rest exists
+ *   parent's node           home node                     destination
+ *   RESERVE            -->  allocates GPIDs,
+ *                           checks the budget
+ *   OFFER, CHILDREN, image (to each destination)     -->  restores a child
+ *                           decides, once            <--  START: may the child run?
+ *                           yes                      -->  runs the child
+ *                      <--  STARTED, or ABORT with a reason (from the destination)
+ *   CLOSE              -->  cancels the children
+ *                           that have not started
  *
- * So a child exists and is reported, or it does not exist, whatever is lost, doubled or
- * dies: an answer to START may be asked for again, so may CLOSE.  A forking node that dies
- * is closed by home.  If home itself dies, so does what could be said of the children.
+ * A child therefore either exists and is reported, or does not exist, even if messages are lost or
+ * duplicated or nodes die. START and CLOSE are idempotent. If the parent's node dies, the home
+ * node closes the fork. If the home node dies, its records of the children are lost.
  */
 #ifndef CTM_FORK_H
 #define CTM_FORK_H
@@ -24,18 +26,44 @@
 #include "process/registry.h"
 
 /**
- * ctm_dist_fork() - CTM_IOC_DIST_FORK; returns as that, but in a child not at all
- * @index_at: user address of arg->index, where a child finds which it is
+ * ctm_dist_fork() - handle CTM_IOC_DIST_FORK
+ * @arg: the ioctl argument, already copied into the kernel
+ * @index_at: user address of @arg->index, where each child finds its own index
+ *
+ * The children do not return through this function.
+ *
+ * Return: The number of children created, or -errno.
  */
 int ctm_dist_fork(struct ctm_dist_fork *arg, u64 index_at);
-/** ctm_wait_child() - CTM_IOC_WAIT with CTM_WAIT_CHILD */
+
+/**
+ * ctm_wait_child() - handle CTM_IOC_WAIT with CTM_WAIT_CHILD
+ * @arg: the ioctl argument; receives the child's exit record
+ *
+ * Return: 0 or -errno.
+ */
 int ctm_wait_child(struct ctm_wait *arg);
-/** ctm_result() - CTM_IOC_RESULT */
+
+/**
+ * ctm_result() - handle CTM_IOC_RESULT: set the result data of the calling process
+ * @arg: the ioctl argument
+ *
+ * Return: 0, -EINVAL, or -ESRCH if current is not a Continuum process.
+ */
 int ctm_result(struct ctm_result *arg);
 
-#define CTM_FAMILY_BUDGET	4096u	/* unless the node is told otherwise */
-/** ctm_fork_budget(), ctm_fork_set_budget() - processes that a family of this home may have in the cluster */
+#define CTM_FAMILY_BUDGET	4096u	/* default, unless configured */
+/**
+ * ctm_fork_budget() - get the family budget
+ *
+ * Return: The number of processes that a family with this home node may have in the cluster.
+ */
 u32 ctm_fork_budget(void);
+
+/**
+ * ctm_fork_set_budget() - set the family budget
+ * @n: the number of processes
+ */
 void ctm_fork_set_budget(u32 n);
 
 int ctm_fork_init(void);
