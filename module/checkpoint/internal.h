@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/*
- * saved.h - what checkpoint.c and restore.c share
- */
+/* State shared by checkpoint/save.c and checkpoint/restore.c. */
 #ifndef CTM_SAVED_H
 #define CTM_SAVED_H
 
@@ -9,31 +7,55 @@
 #include "core/handoff.h"
 #include "migrate/image_buf.h"
 
-/** struct ctm_saved - @lock covers all of it; the calls of its file take it */
+/**
+ * struct ctm_saved - a checkpoint that user space is reading or writing
+ * @lock: protects all fields; the file operations take it
+ * @image: the image buffer; NULL after a successful restore
+ * @at: the read offset
+ * @written: user space writes this image for a restore; the fields below apply only then
+ * @cred: credentials of the caller of CTM_RESTORE_BEGIN
+ * @admin: that caller had CAP_SYS_ADMIN
+ * @of: GPID of the process that the image must be from
+ * @gpid: GPID that the restored process will get
+ * @abi: ABI of the node that made the image
+ * @due: bytes of page data expected before the next record
+ * @locked: bytes of locked memory that the current member claims
+ * @threads: threads seen so far, in all members
+ * @head: the HEAD record
+ * @uid: real UID from the last CREDS record
+ * @gid: real GID from the last CREDS record
+ * @comm: command name of the leader
+ * @buf: bounce buffer of CTM_REC_MAX bytes
+ * @error: -errno once the image has been rejected
+ * @why: the reason for @error
+ */
 struct ctm_saved {
 	struct mutex lock;
-	struct ctm_stored *image;	/* NULL once it was restored */
-	u64 at;				/* read so far */
+	struct ctm_stored *image;
+	u64 at;
 
-	/* being written */
-	bool written;			/* it is */
-	const struct cred *cred;	/* of who began */
+	bool written;
+	const struct cred *cred;
 	bool admin;
-	u64 of;				/* the process of which it shall be */
-	u64 gpid;			/* what it will be */
-	struct ctm_ho_abi abi;		/* where it was made */
-	u64 due;			/* bytes of pages that come before the next record */
-	u64 locked;			/* bytes that it wants to have in memory always */
-	u32 threads;			/* of all its members, so far */
+	u64 of;
+	u64 gpid;
+	struct ctm_ho_abi abi;
+	u64 due;
+	u64 locked;
+	u32 threads;
 	struct ctm_rec_head head;
 	u32 uid, gid;
 	char comm[CTM_COMM_MAX];
-	void *buf;			/* CTM_REC_MAX */
-	int error;			/* it is no good: why */
+	void *buf;
+	int error;
 	char why[CTM_REASON_MAX];
 };
 
-/** ctm_saved_new() - an empty one; ctm_saved_free() at any time.  ERR_PTR(-ENETDOWN or -ENOMEM) */
+/**
+ * ctm_saved_new() - allocate an empty checkpoint
+ *
+ * Return: The checkpoint, ERR_PTR(-ENETDOWN) or ERR_PTR(-ENOMEM).
+ */
 struct ctm_saved *ctm_saved_new(void);
 
 #endif /* CTM_SAVED_H */

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * restore.c - a process from an image that a program gives us
+ * CTM_IOC_RESTORE: create a process from an image that user space supplies.
  *
- * The image is the work of an enemy: of the user who writes it.  Each record is judged by
- * core/image.c when it comes, and then, unless an administrator gives it, by
- * what this user may have: his own ids, no capability, his limits.  It becomes a process in
- * the way in which a child of DIST_FORK does (land.c), whose home is here.
+ * The image is untrusted input. core/image.c validates each record as it is written. Unless the
+ * caller is an administrator, the record is also checked against the caller's own privileges: the
+ * same IDs, no capabilities, and no higher limits. The process is then restored like a child of a
+ * distributed fork (migrate/dest.c), with this node as its home.
  *
- * It gets its GPID back where that is free: where nobody has a process of that id, or may have.
- * The end of the earlier one is on record until then, and again if nothing comes of it.
+ * The process gets its old GPID back if that is certain to be free. The exit record of the
+ * previous holder is replaced only at the restore, and is put back if the restore fails.
  */
 #include <linux/cred.h>
 #include <linux/file.h>
@@ -35,14 +35,14 @@
 
 #define PIECE		(64u << 10)
 #define EPOCH_MAX	0x7fffffffu
-#define EPOCHS_FORGOTTEN 65536u		/* more than it may have had since, where nobody knows */
-#define PIPE_MAX	(1u << 20)	/* fs.pipe-max-size, as it comes */
+#define EPOCHS_FORGOTTEN 65536u		/* exceeds any epoch advance that is no longer on record */
+#define PIPE_MAX	(1u << 20)	/* the default of fs.pipe-max-size */
 #define ASK_MS		2000
-#define SIGNAL_MS	12000		/* longer than a signal is under way (signals.c) */
+#define SIGNAL_MS	12000		/* longer than a signal is retried (signal/deliver.c) */
 
-/* ---- what the user who writes an image may have ---- */
+/* ---- privilege checks for unprivileged callers ---- */
 
-static const char *bound_ids(const struct cred *own, const struct ctm_rec_creds *c)
+static const char *check_ids(const struct cred *own, const struct ctm_rec_creds *c)
 {
 	u32 uid = from_kuid(&init_user_ns, own->uid), gid = from_kgid(&init_user_ns, own->gid);
 	u32 i, k;
@@ -51,7 +51,7 @@ static const char *bound_ids(const struct cred *own, const struct ctm_rec_creds 
 		return "another user";
 	if (c->rgid != gid || c->egid != gid || c->sgid != gid || c->fsgid != gid)
 		return "another group";
-	/* not fewer, either: some files are kept from a group */
+	/* Dropping a group is refused too, because a file's mode can deny access to a group. */
 	if (c->ngroups != own->group_info->ngroups)
 		return "other groups than the user's";
 	for (i = 0; i < c->ngroups; i++) {
@@ -64,9 +64,9 @@ static const char *bound_ids(const struct cred *own, const struct ctm_rec_creds 
 	return NULL;
 }
 
-static const char *bound_creds(const struct cred *own, const struct ctm_rec_creds *c)
+static const char *check_creds(const struct cred *own, const struct ctm_rec_creds *c)
 {
-	const char *bad = bound_ids(own, c);
+	const char *bad = check_ids(own, c);
 
 	if (bad)
 		return bad;
@@ -78,7 +78,7 @@ static const char *bound_creds(const struct cred *own, const struct ctm_rec_cred
 	return NULL;
 }
 
-static const char *bound_limits(const struct ctm_rec_rlimits *r)
+static const char *check_rlimits(const struct ctm_rec_rlimits *r)
 {
 	unsigned int i;
 
@@ -93,7 +93,7 @@ static bool is_alarm(u64 clock)
 	return clock == CLOCK_REALTIME_ALARM || clock == CLOCK_BOOTTIME_ALARM;
 }
 
-static const char *bound_file(const struct ctm_rec_file *f)
+static const char *check_file(const struct ctm_rec_file *f)
 {
 	if ((f->kind == CTM_FILE_PIPE_R || f->kind == CTM_FILE_PIPE_W) && f->size > PIPE_MAX)
 		return "a pipe that is too large";
@@ -102,14 +102,14 @@ static const char *bound_file(const struct ctm_rec_file *f)
 	return NULL;
 }
 
-static const char *bound_area(struct ctm_saved *s, const struct ctm_rec_vma *v)
+static const char *check_vma(struct ctm_saved *s, const struct ctm_rec_vma *v)
 {
 	if (v->flags & (CTM_VMA_LOCKED | CTM_VMA_LOCKONFAULT))
 		s->locked += v->end - v->start;
 	return s->locked > rlimit(RLIMIT_MEMLOCK) ? "more locked memory than the user may have" : NULL;
 }
 
-static const char *bound_thread(const struct ctm_rec_thread *t)
+static const char *check_thread(const struct ctm_rec_thread *t)
 {
 	bool nicer = t->nice < task_nice(current);
 	u32 policy = t->policy & ~CTM_SCHED_RESET_ON_FORK;
@@ -121,14 +121,14 @@ static const char *bound_thread(const struct ctm_rec_thread *t)
 	return IOPRIO_PRIO_CLASS(t->ioprio) == IOPRIO_CLASS_RT ? "a real-time I/O priority" : NULL;
 }
 
-/* a program that sets the user id would run under a filter that lies to it */
-static const char *bound_confined(const struct ctm_rec_confined *c)
+/* Without no_new_privs, a filter could fake system call results for a set-user-ID program. */
+static const char *check_seccomp(const struct ctm_rec_confined *c)
 {
 	return c->filter && !c->no_new_privs ? "a seccomp filter without no_new_privs" : NULL;
 }
 
-/* Return: what @rec claims that the user may not have, or NULL */
-static const char *bound(struct ctm_saved *s, const struct ctm_rec *rec)
+/* Returns a description of what @rec claims beyond the caller's privileges, or NULL. */
+static const char *check_privileges(struct ctm_saved *s, const struct ctm_rec *rec)
 {
 	const void *p = rec + 1;
 
@@ -136,71 +136,73 @@ static const char *bound(struct ctm_saved *s, const struct ctm_rec *rec)
 	case CTM_REC_TREE:
 		return ((const struct ctm_rec_tree *)p)->threads > rlimit(RLIMIT_NPROC) ?
 			"more processes than the user may have" : NULL;
-	case CTM_REC_NEXT:		/* locked memory is each one's own */
+	case CTM_REC_NEXT:		/* RLIMIT_MEMLOCK applies to each process separately */
 		s->locked = 0;
 		return NULL;
 	case CTM_REC_CREDS:
-		return bound_creds(s->cred, p);
+		return check_creds(s->cred, p);
 	case CTM_REC_TASK:
 		return ((const struct ctm_rec_task *)p)->oom_score_adj <
 			current->signal->oom_score_adj_min ? "to be spared when memory is short" : NULL;
 	case CTM_REC_RLIMITS:
-		return bound_limits(p);
+		return check_rlimits(p);
 	case CTM_REC_FILE:
-		return bound_file(p);
+		return check_file(p);
 	case CTM_REC_FD:
 		return ((const struct ctm_rec_fd *)p)->fd >= rlimit_max(RLIMIT_NOFILE) ?
 			"more descriptors than the user may have" : NULL;
 	case CTM_REC_VMA:
-		return bound_area(s, p);
+		return check_vma(s, p);
 	case CTM_REC_POSIX_TIMER:
 		return is_alarm(((const struct ctm_rec_posix_timer *)p)->clock) ?
 			"a timer that wakes the machine" : NULL;
 	case CTM_REC_THREAD:
-		return bound_thread(p);
+		return check_thread(p);
 	case CTM_REC_CONFINED:
-		return bound_confined(p);
+		return check_seccomp(p);
 	default:
 		return NULL;
 	}
 }
 
-/* ---- records as they come ---- */
+/* ---- receiving records ---- */
 
-static int spoilt(struct ctm_saved *s, int err, const char *fmt, const char *what)
+static int reject_image(struct ctm_saved *s, int err, const char *fmt, const char *what)
 {
 	s->error = err;
 	snprintf(s->why, sizeof(s->why), fmt, what);
 	return err;
 }
 
-static int take_head(struct ctm_saved *s, const struct ctm_rec_head *h)
+static int accept_head(struct ctm_saved *s, const struct ctm_rec_head *h)
 {
 	s->head = *h;
 	if (h->gpid != s->of)
-		return spoilt(s, -EBADMSG, "bad image: it is of another %s than was said", "process");
+		return reject_image(s, -EBADMSG, "bad image: it is of another %s than was said",
+				    "process");
 	if (h->epoch > EPOCH_MAX)
-		return spoilt(s, -EBADMSG, "bad image: %s", "its epoch");
+		return reject_image(s, -EBADMSG, "bad image: %s", "its epoch");
 	if (memcmp(h->vdso_id, ctm_abi_self()->vdso_id, sizeof(h->vdso_id)))
-		return spoilt(s, -EXDEV, "the image is of another kernel build%s", "");
+		return reject_image(s, -EXDEV, "the image is of another kernel build%s", "");
 	if (h->xstate_size != ctm_abi_self()->xstate_size)
-		return spoilt(s, -EXDEV, "the image is of another CPU: %s", "size of its extended state");
+		return reject_image(s, -EXDEV, "the image is of another CPU: %s",
+				    "size of its extended state");
 	return 0;
 }
 
-static int take_record(struct ctm_saved *s, const struct ctm_rec *rec)
+static int accept_record(struct ctm_saved *s, const struct ctm_rec *rec)
 {
 	const void *p = rec + 1;
 	const struct ctm_rec_creds *creds = p;
 	const struct ctm_rec_file *file = p;
 	const struct ctm_rec_thread *thread = p;
-	const char *claim = s->admin ? NULL : bound(s, rec);
+	const char *claim = s->admin ? NULL : check_privileges(s, rec);
 
 	if (claim)
-		return spoilt(s, -EPERM, "the image claims %s", claim);
+		return reject_image(s, -EPERM, "the image claims %s", claim);
 	switch (rec->type) {
 	case CTM_REC_HEAD:
-		return take_head(s, p);
+		return accept_head(s, p);
 	case CTM_REC_CREDS:
 		s->uid = creds->ruid;
 		s->gid = creds->rgid;
@@ -214,7 +216,8 @@ static int take_record(struct ctm_saved *s, const struct ctm_rec *rec)
 	case CTM_REC_FILE:
 		if (file->kind == CTM_FILE_HOME &&
 		    (file->handle < CTM_STREAM(0) || file->handle >= CTM_STREAM(CTM_STREAMS)))
-			return spoilt(s, -EBADMSG, "bad image: a file that is at %s", "its home");
+			return reject_image(s, -EBADMSG, "bad image: a file that is at %s",
+					    "its home");
 		return 0;
 	case CTM_REC_PAGES:
 		s->due = (u64)((const struct ctm_rec_pages *)p)->count * CTM_PAGE;
@@ -233,11 +236,11 @@ static int write_record(struct ctm_saved *s, size_t n)
 		err = ctm_stored_record(s->image, rec, n, &why);
 	if (err == -EBADMSG) {
 		ctm_count(CTM_CNT_BAD_IMAGE);
-		return spoilt(s, err, "bad image: %s", why);
+		return reject_image(s, err, "bad image: %s", why);
 	}
 	if (err)
-		return spoilt(s, err, "there is no room for the image%s", "");
-	return take_record(s, rec);
+		return reject_image(s, err, "there is no room for the image%s", "");
+	return accept_record(s, rec);
 }
 
 static ssize_t write_some(struct ctm_saved *s, struct iov_iter *from)
@@ -252,14 +255,14 @@ static ssize_t write_some(struct ctm_saved *s, struct iov_iter *from)
 	if (s->due)
 		n = min_t(u64, min_t(size_t, n, PIECE), s->due);
 	if (n > CTM_REC_MAX)
-		return spoilt(s, -EBADMSG, "bad image: %s", "longer than any record");
+		return reject_image(s, -EBADMSG, "bad image: %s", "longer than any record");
 	if (!copy_from_iter_full(s->buf, n, from))
 		return -EFAULT;
 	if (!s->due)
 		return write_record(s, n) ?: n;
 	err = ctm_stored_bytes(s->image, s->buf, n);
 	if (err)
-		return spoilt(s, err, "there is no room for the image%s", "");
+		return reject_image(s, err, "there is no room for the image%s", "");
 	s->due -= n;
 	return n;
 }
@@ -277,15 +280,15 @@ ssize_t ctm_saved_write(struct ctm_saved *s, struct iov_iter *from)
 		n = write_some(s, from);
 		done += max_t(ssize_t, n, 0);
 		cond_resched();
-		/* of pages as much as there is; a record comes alone */
+		/* One write takes any amount of page data, but only a single record. */
 	} while (n > 0 && done < left && s->due && !fatal_signal_pending(current));
 	mutex_unlock(&s->lock);
 	return done ?: n;
 }
 
-/* ---- does it live? ---- */
+/* ---- is the original process still alive? ---- */
 
-static int lives(const struct ctm_info *info, char *why)
+static int check_ended(const struct ctm_info *info, char *why)
 {
 	if (info->state == CTM_STATE_ENDED)
 		return 0;
@@ -293,13 +296,13 @@ static int lives(const struct ctm_info *info, char *why)
 	return -EEXIST;
 }
 
-static int unknown(const char *node, char *why)
+static int report_unreachable(const char *node, char *why)
 {
 	snprintf(why, CTM_REASON_MAX, "whether it still lives is not known: %s does not answer", node);
 	return -EHOSTUNREACH;
 }
 
-static int ask_peer(const struct ctm_peer_info *peer, u64 gpid, char *why)
+static int query_peer(const struct ctm_peer_info *peer, u64 gpid, char *why)
 {
 	struct ctm_route r = { .gpid = gpid };
 	struct ctm_info info;
@@ -314,13 +317,13 @@ static int ask_peer(const struct ctm_peer_info *peer, u64 gpid, char *why)
 	if (err == -ESRCH)
 		return 0;
 	if (err || len != sizeof(info))
-		return unknown(peer->name, why);
+		return report_unreachable(peer->name, why);
 	info.host_name[CTM_NAME_MAX - 1] = 0;
-	return lives(&info, why);
+	return check_ended(&info, why);
 }
 
-/* its home does not remember it, or does, and says what it knows */
-static int ask_all(u64 gpid, char *why)
+/* The home node has no record of the process, so ask every peer. */
+static int query_all_peers(u64 gpid, char *why)
 {
 	struct ctm_peer_row *rows;
 	int i, n = ctm_peer_rows(&rows), err = 0;
@@ -328,13 +331,13 @@ static int ask_all(u64 gpid, char *why)
 	if (n < 0)
 		return n;
 	for (i = 0; i < n && !err; i++)
-		err = ask_peer(&rows[i].info, gpid, why);
+		err = query_peer(&rows[i].info, gpid, why);
 	kvfree(rows);
 	return err;
 }
 
-/* Return: 0: no, -EEXIST: yes, -EHOSTUNREACH: that cannot be known */
-static int is_free(u64 gpid, char *why)
+/* Returns 0 if the process is gone, -EEXIST if it is alive, or -EHOSTUNREACH if unknown. */
+static int check_gpid_free(u64 gpid, char *why)
 {
 	struct ctm_info info = { .size = sizeof(info), .gpid = gpid };
 	char home[CTM_NAME_MAX];
@@ -342,15 +345,15 @@ static int is_free(u64 gpid, char *why)
 
 	info.host_name[CTM_NAME_MAX - 1] = 0;
 	if (!err)
-		return lives(&info, why);
+		return check_ended(&info, why);
 	if (err == -ESRCH)
-		return ask_all(gpid, why);
+		return query_all_peers(gpid, why);
 	ctm_peer_name(CTM_GPID_NODE(gpid), home);
-	return unknown(home, why);
+	return report_unreachable(home, why);
 }
 
-/* may it have that id here again, if nobody else has it? */
-static bool is_ours(u64 gpid)
+/* May this node reuse @gpid, given that no live process has it? */
+static bool may_reuse_gpid(u64 gpid)
 {
 	struct ctm_process *p;
 	bool child;
@@ -359,15 +362,15 @@ static bool is_ours(u64 gpid)
 	    ctm_sequence_where(CTM_GPID_SEQ(gpid)) == CTM_SEQUENCE_FUTURE)
 		return false;
 	p = ctm_process_find(gpid);
-	child = p && p->parent;		/* its parent may wait for the record */
+	child = p && p->parent;		/* its parent may still wait for the exit record */
 	ctm_process_put(p);
-	/* whom it had forked must not become somebody else's, and end with him */
+	/* Surviving children must not be attached to the new process and be destroyed with it. */
 	return !child && ctm_process_family(gpid) != CTM_FAMILY_LIVES;
 }
 
-/* ---- beginning ---- */
+/* ---- CTM_RESTORE_BEGIN ---- */
 
-static int judge_abi(const struct ctm_restore *arg, struct ctm_ho_abi *out, char *why)
+static int check_abi(const struct ctm_restore *arg, struct ctm_ho_abi *out, char *why)
 {
 	struct ctm_abi abi;
 
@@ -380,22 +383,25 @@ static int judge_abi(const struct ctm_restore *arg, struct ctm_ho_abi *out, char
 	return ctm_abi_compatible(&abi, ctm_abi_self(), why);
 }
 
-static int choose_id(struct ctm_saved *s, const struct ctm_restore *arg, char *why)
+static int choose_gpid(struct ctm_saved *s, const struct ctm_restore *arg, char *why)
 {
 	bool as_new = arg->flags & CTM_RESTORE_AS_NEW;
-	int err = as_new ? 0 : is_free(arg->gpid, why);
+	int err = as_new ? 0 : check_gpid_free(arg->gpid, why);
 	u32 seq;
 
 	s->of = arg->gpid;
 	s->gpid = arg->gpid;
-	if (err || (!as_new && is_ours(arg->gpid)))
+	if (err || (!as_new && may_reuse_gpid(arg->gpid)))
 		return err;
 	err = ctm_sequence_next(&seq);
 	s->gpid = CTM_GPID(ctm_node_id(), seq);
 	return err;
 }
 
-/* nearly as continuumd judges who starts a process (order.c): the new one has none of what holds the caller */
+/*
+ * The restored process inherits none of the caller's confinement, so a confined caller could
+ * escape through it. continuumd makes a similar check (start_request.c).
+ */
 static bool is_confined(void)
 {
 	bool ret = task_no_new_privs(current) || current_user_ns() != &init_user_ns;
@@ -433,9 +439,9 @@ struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg)
 	if (err == -EDQUOT)
 		strscpy(arg->reason, "its user has too many images here", CTM_REASON_MAX);
 	if (!err)
-		err = judge_abi(arg, &s->abi, arg->reason);
+		err = check_abi(arg, &s->abi, arg->reason);
 	if (!err)
-		err = choose_id(s, arg, arg->reason);
+		err = choose_gpid(s, arg, arg->reason);
 	if (!err) {
 		arg->gpid = s->gpid;
 		return s;
@@ -444,28 +450,28 @@ struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg)
 	return ERR_PTR(err);
 }
 
-/* ---- landing ---- */
+/* ---- the restore ---- */
 
-/** struct restoring - one call */
-struct restoring {
+/* The state of one CTM_IOC_RESTORE. */
+struct restore_ctx {
 	struct ctm_land_order order;
 	struct ctm_ho_offer offer;
 	struct ctm_ho_begin begin;
 	struct file *stream[CTM_STREAMS];
-	struct ctm_process *p, *old;	/* what it shall be, and what is on record of its like */
+	struct ctm_process *p, *old;	/* the new entry, and the exit record it replaces */
 	struct ctm_deputy_file *deputy;
 };
 
-static bool wanted(const struct ctm_land_order *o)
+static bool restore_is_wanted(const struct ctm_land_order *o)
 {
 	return !fatal_signal_pending(current);
 }
 
 static int may_start(const struct ctm_land_order *o, u64 gpid)
 {
-	struct ctm_process *p = container_of(o, struct restoring, order)->p;
+	struct ctm_process *p = container_of(o, struct restore_ctx, order)->p;
 
-	if (!wanted(o))
+	if (!restore_is_wanted(o))
 		return -EINTR;
 	spin_lock(&p->lock);
 	p->forking = false;
@@ -476,7 +482,8 @@ static int may_start(const struct ctm_land_order *o, u64 gpid)
 	return 0;
 }
 
-static void fill(struct restoring *r, const struct ctm_saved *s, const struct ctm_restore *arg)
+static void fill_restore_request(struct restore_ctx *r, const struct ctm_saved *s,
+				 const struct ctm_restore *arg)
 {
 	struct ctm_ho_offer *o = &r->offer;
 
@@ -485,7 +492,7 @@ static void fill(struct restoring *r, const struct ctm_saved *s, const struct ct
 	o->uid = cpu_to_le32(s->uid);
 	o->gid = cpu_to_le32(s->gid);
 	o->threads = cpu_to_le32(s->head.threads);
-	o->hops = cpu_to_le32(U32_MAX);	/* the landing is none of its own */
+	o->hops = cpu_to_le32(U32_MAX);	/* this restore is not a hop */
 	o->ttl = cpu_to_le32(arg->ttl ?: CTM_TTL_DEFAULT);
 	o->ttl_max = o->ttl;
 	o->lease_ms = cpu_to_le32(arg->lease_ms);
@@ -495,22 +502,22 @@ static void fill(struct restoring *r, const struct ctm_saved *s, const struct ct
 	r->begin.leader = cpu_to_le32(s->head.leader);
 	r->begin.hole = cpu_to_le64(s->head.hole);
 	r->begin.hole_len = cpu_to_le64(s->head.hole_len);
-	/* its clocks go on from where they were */
+	/* The process's clocks continue from their values at the checkpoint. */
 	r->begin.mono_off_ns = cpu_to_le64(s->head.mono_ns - ktime_get_ns());
 	r->begin.boot_off_ns = cpu_to_le64(s->head.boot_ns - ktime_get_boottime_ns());
 	r->order = (struct ctm_land_order){
 		.image = s->image, .offer = &r->offer, .begin = &r->begin, .parent = s->of,
 		.source = ctm_node_id(), .source_boot = ctm_node_boot(), .restore = true,
-		.stream = r->stream, .may_start = may_start, .wanted = wanted,
+		.stream = r->stream, .may_start = may_start, .wanted = restore_is_wanted,
 	};
 }
 
 /*
- * A signal that was sent to the first one may come a second time, for as long as its sender
- * tries: it must not be this one's.  What the first one was sent is known where it ended; if
- * that was elsewhere, those times have to pass.
+ * A sender may still be retrying a signal to the previous holder of the GPID, and the new process
+ * must not receive it. If the previous holder ended on this node, inherit its record of applied
+ * signals. Otherwise wait until all retries have timed out.
  */
-static int take_signals(struct restoring *r)
+static int inherit_applied_signals(struct restore_ctx *r)
 {
 	struct ctm_rec_applied *v;
 	unsigned long quiet = r->old->ended_at + msecs_to_jiffies(SIGNAL_MS);
@@ -531,8 +538,8 @@ static int take_signals(struct restoring *r)
 	return err;
 }
 
-/* the record of an earlier one may be replaced by its own user only */
-static int take_place(struct restoring *r, const struct ctm_saved *s, char *why)
+/* Create the registry entry. Only its owner or an administrator may replace an exit record. */
+static int register_process(struct restore_ctx *r, const struct ctm_saved *s, char *why)
 {
 	struct ctm_process *old = s->gpid == s->of ? ctm_process_find(s->gpid) : NULL;
 
@@ -564,18 +571,18 @@ static int take_place(struct restoring *r, const struct ctm_saved *s, char *why)
 	spin_unlock(&r->p->lock);
 	r->deputy = ctm_deputy_bind(r->p);
 	if (!IS_ERR(r->deputy))
-		return old ? take_signals(r) : 0;
+		return old ? inherit_applied_signals(r) : 0;
 	r->deputy = NULL;
 	return -ENOMEM;
 }
 
-/* nothing came of it: all is as it was */
-static void leave_place(struct restoring *r)
+/* Undo register_process() after a failure. */
+static void unregister_process(struct restore_ctx *r)
 {
 	if (r->p) {
 		ctm_process_put_back(r->p, r->old);
 		spin_lock(&r->p->lock);
-		r->p->ended = true;	/* its deputy has nobody to tell */
+		r->p->ended = true;	/* so that unbinding the deputy notifies nobody */
 		spin_unlock(&r->p->lock);
 	}
 	if (r->deputy)
@@ -583,25 +590,26 @@ static void leave_place(struct restoring *r)
 	ctm_process_put(r->p);
 }
 
-static int land(struct restoring *r, struct ctm_saved *s, const struct ctm_restore *arg, char *why)
+static int start_process(struct restore_ctx *r, struct ctm_saved *s, const struct ctm_restore *arg,
+			 char *why)
 {
 	int err;
 
-	fill(r, s, arg);
+	fill_restore_request(r, s, arg);
 	err = ctm_land_judge(&r->offer, 1, why);
 	if (!err && s->gpid != s->of && !(arg->flags & CTM_RESTORE_AS_NEW))
-		err = is_free(s->of, why);	/* once more: it took a while */
+		err = check_gpid_free(s->of, why);	/* again: the writes took time */
 	if (!err)
-		err = take_place(r, s, why);
+		err = register_process(r, s, why);
 	if (!err)
 		err = ctm_land_child(&r->order, s->gpid, 0, why);
 	if (err)
-		leave_place(r);
+		unregister_process(r);
 	ctm_process_put(r->old);
 	return err;
 }
 
-static int get_streams(struct restoring *r, const struct ctm_restore *arg)
+static int get_streams(struct restore_ctx *r, const struct ctm_restore *arg)
 {
 	unsigned int i;
 
@@ -615,7 +623,7 @@ static int get_streams(struct restoring *r, const struct ctm_restore *arg)
 	return 0;
 }
 
-static int restore(struct restoring *r, struct ctm_saved *s, struct ctm_restore *arg)
+static int restore_image(struct restore_ctx *r, struct ctm_saved *s, struct ctm_restore *arg)
 {
 	int err = s->error;
 
@@ -632,7 +640,7 @@ static int restore(struct restoring *r, struct ctm_saved *s, struct ctm_restore 
 		return -ENETDOWN;
 	if (from_kuid(&init_user_ns, current_uid()) != from_kuid(&init_user_ns, s->cred->uid))
 		return -EPERM;
-	/* who builds it may exceed the limit */
+	/* The restorer is exempt from RLIMIT_NPROC, so check the limit here. */
 	if (!s->admin && get_rlimit_value(s->cred->ucounts, UCOUNT_RLIMIT_NPROC) + s->threads >
 			 rlimit(RLIMIT_NPROC)) {
 		strscpy(arg->reason, "with it the user would have too many processes (ulimit -u)",
@@ -640,13 +648,13 @@ static int restore(struct restoring *r, struct ctm_saved *s, struct ctm_restore 
 		return -EAGAIN;
 	}
 	err = get_streams(r, arg);
-	return err ?: land(r, s, arg, arg->reason);
+	return err ?: start_process(r, s, arg, arg->reason);
 }
 
 struct ctm_deputy_file *ctm_restore(struct ctm_saved *s, struct ctm_restore *arg,
 				    struct ctm_process **p)
 {
-	struct restoring *r = kzalloc(sizeof(*r), GFP_KERNEL_ACCOUNT);
+	struct restore_ctx *r = kzalloc(sizeof(*r), GFP_KERNEL_ACCOUNT);
 	struct ctm_deputy_file *deputy;
 	unsigned int i;
 	int err;
@@ -656,7 +664,7 @@ struct ctm_deputy_file *ctm_restore(struct ctm_saved *s, struct ctm_restore *arg
 	err = mutex_lock_killable(&s->lock);
 	if (err)
 		goto out;
-	err = restore(r, s, arg);
+	err = restore_image(r, s, arg);
 	if (!err) {
 		arg->gpid = s->gpid;
 		ctm_stored_put(s->image);

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * checkpoint.c - the image of a process, for a program to keep
+ * CTM_IOC_CHECKPOINT: dump a process into an image that user space keeps.
  *
- * Captured as for a move, into memory, while the process is frozen; then that goes on, and
- * the caller reads the image from its file.  Or straight into a file of the caller's, which spares two
- * copies; then he reads the checksums.  Unlike a move's it holds nothing that is
- * at home: see classify_kept() in resource/files.c.
+ * The process is frozen, dumped as for a migration, and thawed. By default the image goes into an
+ * image buffer, and the caller then reads it from its /dev/continuum file. With
+ * CTM_CHECKPOINT_FILE the image goes straight into a file of the caller, which saves two copies;
+ * the caller then reads only the checksums. Unlike a migration image, a checkpoint refers to
+ * nothing that stays on the home node: see the checkpoint rules in dump/classify.c.
  */
 #include <linux/cred.h>
 #include <linux/file.h>
@@ -30,8 +31,8 @@
 #define TTY_MS		10000
 #define IDENTS_ROOM	(256u << 10)
 
-/** struct making - one call; the caller holds p->journey */
-struct making {
+/* The state of one CTM_IOC_CHECKPOINT. The dump runs with p->journey held. */
+struct checkpoint_ctx {
 	struct ctm_process *p;
 	struct task_struct *leader;
 	struct ctm_caller by;
@@ -41,20 +42,20 @@ struct making {
 	void *idents;
 	unsigned long *bits;
 	void *tty;
-	char *why;			/* CTM_REASON_MAX */
-	/* CTM_CHECKPOINT_FILE: @image has the sums */
+	char *why;			/* CTM_REASON_MAX bytes */
+	/* Only with CTM_CHECKPOINT_FILE, where @image holds the checksums. */
 	struct file *file;
 	loff_t begin, pos;
-	bool unwritten;			/* the error is the file's */
+	bool unwritten;			/* writing to @file failed */
 	struct ctm_image_state *check;
-	struct ctm_checkpoint_sum sum;	/* of the last record */
+	struct ctm_checkpoint_sum sum;	/* checksum of the last record */
 };
 
-/* ---- into memory ---- */
+/* ---- dumping into an image buffer ---- */
 
 static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 {
-	struct making *m = container_of(s, struct making, sink);
+	struct checkpoint_ctx *m = container_of(s, struct checkpoint_ctx, sink);
 	const char *why;
 	int err;
 
@@ -70,7 +71,7 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 
 static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 {
-	struct making *m = container_of(s, struct making, sink);
+	struct checkpoint_ctx *m = container_of(s, struct checkpoint_ctx, sink);
 	unsigned int i;
 	int err = 0;
 
@@ -81,13 +82,13 @@ static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 	return err;
 }
 
-/* ---- into a file ---- */
+/* ---- dumping into a file ---- */
 
-static int write_all(struct making *m, const void *data, size_t len)
+static int write_all(struct checkpoint_ctx *m, const void *data, size_t len)
 {
 	ssize_t n;
 
-	/* a restore has all of it in memory: nobody is to rely on one that is too large for that */
+	/* A restore loads the whole image into memory. Refuse one that could never be restored. */
 	if (m->pos - m->begin + len > ctm_stored_share(m->image)) {
 		strscpy(m->why, "this node would have no room to restore the image", CTM_REASON_MAX);
 		return -ENOSPC;
@@ -96,13 +97,14 @@ static int write_all(struct making *m, const void *data, size_t len)
 		n = fatal_signal_pending(current) ? -EINTR : kernel_write(m->file, data, len, &m->pos);
 		if (n <= 0) {
 			m->unwritten = true;
-			return n == -ERESTARTSYS ? -EINTR : n ?: -EIO;	/* not made again: a part is written */
+			/* No restart, because part of the image is already written.. */
+			return n == -ERESTARTSYS ? -EINTR : n ?: -EIO;
 		}
 	}
 	return 0;
 }
 
-static int keep_sum(struct making *m)
+static int append_checksum(struct checkpoint_ctx *m)
 {
 	int err = ctm_stored_append(m->image, &m->sum, sizeof(m->sum));
 
@@ -113,7 +115,7 @@ static int keep_sum(struct making *m)
 
 static int file_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 {
-	struct making *m = container_of(s, struct making, sink);
+	struct checkpoint_ctx *m = container_of(s, struct checkpoint_ctx, sink);
 	const char *why;
 	int err = ctm_image_check(m->check, rec, len, &why);
 
@@ -123,13 +125,16 @@ static int file_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 	}
 	m->sum = (struct ctm_checkpoint_sum){ .length = len, .sum = xxh64(rec, len, 0) };
 	err = write_all(m, rec, len);
-	return err || rec->type == CTM_REC_PAGES ? err : keep_sum(m);
+	return err || rec->type == CTM_REC_PAGES ? err : append_checksum(m);
 }
 
-/* All of the last record's, mapped in a row: of a bio_vec the 9p client makes a request for each page. */
+/*
+ * Write all pages of the last record. They are mapped contiguously first, because the 9p client
+ * would send one request for each page of a bio_vec.
+ */
 static int file_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 {
-	struct making *m = container_of(s, struct making, sink);
+	struct checkpoint_ctx *m = container_of(s, struct checkpoint_ctx, sink);
 	struct page **pages = kmalloc_array(nr, sizeof(*pages), GFP_KERNEL);
 	unsigned int i;
 	void *row;
@@ -147,11 +152,14 @@ static int file_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 	m->sum.pages_sum = xxh64(row, nr * PAGE_SIZE, 0);
 	err = write_all(m, row, nr * PAGE_SIZE);
 	vunmap(row);
-	return err ?: keep_sum(m);
+	return err ?: append_checksum(m);
 }
 
-/* The process is frozen and p->journey held meanwhile: no user may be the one who decides for how long. */
-static bool may_wait_for(const struct file *f)
+/*
+ * The process stays frozen, with p->journey held, while the image is written. Accept only files
+ * whose write latency an unprivileged user cannot control.
+ */
+static bool is_trusted_file(const struct file *f)
 {
 	const struct super_block *sb = file_inode(f)->i_sb;
 
@@ -159,8 +167,8 @@ static bool may_wait_for(const struct file *f)
 	       (ctm_fs_local(sb) || ctm_fs_shared(sb)) && !ctm_fs_users(sb);
 }
 
-/* what it has taken the caller puts, after an error too */
-static int choose_sink(struct making *m, const struct ctm_checkpoint *arg)
+/* The caller releases m->file and m->check, even after an error. */
+static int choose_sink(struct checkpoint_ctx *m, const struct ctm_checkpoint *arg)
 {
 	if (!(arg->flags & CTM_CHECKPOINT_FILE)) {
 		m->sink = (struct ctm_sink){ .record = sink_record, .pages = sink_pages };
@@ -169,7 +177,7 @@ static int choose_sink(struct making *m, const struct ctm_checkpoint *arg)
 	m->file = fget(arg->fd);
 	if (!m->file || !(m->file->f_mode & FMODE_WRITE))
 		return -EBADF;
-	if (!IS_ENABLED(CONFIG_XXHASH) || !may_wait_for(m->file))
+	if (!IS_ENABLED(CONFIG_XXHASH) || !is_trusted_file(m->file))
 		return -EXDEV;
 	m->sink = (struct ctm_sink){ .record = file_record, .pages = file_pages };
 	m->pos = m->begin = READ_ONCE(m->file->f_pos);
@@ -177,9 +185,9 @@ static int choose_sink(struct making *m, const struct ctm_checkpoint *arg)
 	return m->check ? 0 : -ENOMEM;
 }
 
-/* ---- making it ---- */
+/* ---- the dump ---- */
 
-static int explain(struct making *m)
+static int check_dumpable(struct checkpoint_ctx *m)
 {
 	struct ctm_explain_ctx x = {
 		.p = m->p, .leader = m->leader, .at_home = ctm_process_is_home(m->p),
@@ -187,15 +195,15 @@ static int explain(struct making *m)
 	};
 	int err = ctm_explain_process(&x);
 
-	/* who seems to share a file may be a thread in a call: it is looked at again when it stands */
+	/* A thread in a system call can make a file look shared. The dump rechecks when frozen. */
 	if (err || !x.blockers || x.unsure)
 		return err;
 	strscpy(m->why, x.first, CTM_REASON_MAX);
 	return -EOPNOTSUPP;
 }
 
-/* all of its files count as there: where it is restored they are looked at again */
-static int collect_idents(struct making *m)
+/* Treat all files as present at the destination. The restore checks them again. */
+static int collect_idents(struct checkpoint_ctx *m)
 {
 	struct ctm_capture *c = &m->cap;
 	ssize_t n;
@@ -216,7 +224,7 @@ static int collect_idents(struct making *m)
 	return 0;
 }
 
-static int save_terminal(struct making *m)
+static int save_terminal(struct checkpoint_ctx *m)
 {
 	int err = ctm_keeper_save_tty(m->p, &m->tty, &m->cap.tty_len, TTY_MS);
 
@@ -228,8 +236,8 @@ static int save_terminal(struct making *m)
 	return err;
 }
 
-/* one thread of each member */
-static bool stands_for_member(struct task_struct *t)
+/* True for exactly one thread of each member process. */
+static bool represents_member(struct task_struct *t)
 {
 	bool ret;
 
@@ -239,13 +247,16 @@ static bool stands_for_member(struct task_struct *t)
 	return ret;
 }
 
-/* The image shows the memory of every member, and one that is not dumpable keeps it from its own user. */
-static int may_look(struct making *m, struct task_struct **tasks, unsigned int n)
+/*
+ * The image exposes the memory of every member. A member that is not dumpable hides its memory
+ * even from its own user.
+ */
+static int check_memory_access(struct checkpoint_ctx *m, struct task_struct **tasks, unsigned int n)
 {
 	unsigned int i;
 
 	for (i = 0; i < n; i++) {
-		if (!stands_for_member(tasks[i]) || !ctm_may_look(tasks[i], &m->by))
+		if (!represents_member(tasks[i]) || !ctm_may_look(tasks[i], &m->by))
 			continue;
 		snprintf(m->why, CTM_REASON_MAX, "only root may read the memory of process %d (%.16s)",
 			 task_tgid_nr(tasks[i]), tasks[i]->comm);
@@ -254,7 +265,7 @@ static int may_look(struct making *m, struct task_struct **tasks, unsigned int n
 	return 0;
 }
 
-static int capture(struct making *m)
+static int dump_tasks(struct checkpoint_ctx *m)
 {
 	struct task_struct **tasks;
 	int n = ctm_tasks(m->p, &tasks), err;
@@ -263,7 +274,7 @@ static int capture(struct making *m)
 		return n;
 	m->cap.tasks = tasks;
 	m->cap.ntasks = n;
-	err = may_look(m, tasks, n);
+	err = check_memory_access(m, tasks, n);
 	if (!err)
 		err = ctm_capture_hole(&m->cap);
 	if (!err)
@@ -273,7 +284,7 @@ static int capture(struct making *m)
 	return err;
 }
 
-static int make_frozen(struct making *m)
+static int freeze_and_dump(struct checkpoint_ctx *m)
 {
 	int err = ctm_freeze(m->p, FREEZE_MS, m->why);
 
@@ -285,14 +296,14 @@ static int make_frozen(struct making *m)
 	if (!err && m->p->term)
 		err = save_terminal(m);
 	if (!err)
-		err = capture(m);
+		err = dump_tasks(m);
 	ctm_thaw(m->p);
 	if (m->tty)
 		ctm_keeper_post(m->p, CTM_EV_TTY_KEEP, 0);
 	return err;
 }
 
-static int make(struct making *m)
+static int make_image(struct checkpoint_ctx *m)
 {
 	struct ctm_capture *c = &m->cap;
 	int err;
@@ -310,11 +321,11 @@ static int make(struct making *m)
 	if (err == -EDQUOT)
 		strscpy(m->why, "its user has too many images here", CTM_REASON_MAX);
 	if (!err)
-		err = explain(m);
+		err = check_dumpable(m);
 	if (!err)
 		err = collect_idents(m);
 	if (!err)
-		err = make_frozen(m);
+		err = freeze_and_dump(m);
 	kvfree(m->tty);
 	kvfree(m->bits);
 	kvfree(m->idents);
@@ -322,9 +333,9 @@ static int make(struct making *m)
 	return err;
 }
 
-/* ---- the call ---- */
+/* ---- the ioctl ---- */
 
-static void tell(struct making *m, struct ctm_checkpoint *arg)
+static void fill_result(struct checkpoint_ctx *m, struct ctm_checkpoint *arg)
 {
 	struct ctm_ho_abi abi;
 	struct ctm_life life;
@@ -350,7 +361,7 @@ static void tell(struct making *m, struct ctm_checkpoint *arg)
 	memcpy(arg->home_name, info.home_name, sizeof(arg->home_name));
 }
 
-static int elsewhere(struct ctm_process *p, char *why)
+static int report_host(struct ctm_process *p, char *why)
 {
 	char host[CTM_NAME_MAX];
 
@@ -361,13 +372,13 @@ static int elsewhere(struct ctm_process *p, char *why)
 	return -EREMOTE;
 }
 
-/* holds p->journey */
-static int checkpoint_here(struct making *m, struct ctm_checkpoint *arg)
+/* The caller holds p->journey. */
+static int checkpoint_here(struct checkpoint_ctx *m, struct ctm_checkpoint *arg)
 {
 	int err;
 
 	if (!m->p->here)
-		return elsewhere(m->p, m->why);
+		return report_host(m->p, m->why);
 	if (READ_ONCE(m->p->arriving) || m->p->committed) {
 		strscpy(m->why, "its last journey is not over", CTM_REASON_MAX);
 		return -EBUSY;
@@ -377,15 +388,15 @@ static int checkpoint_here(struct making *m, struct ctm_checkpoint *arg)
 		return -ESRCH;
 	err = ctm_may_act(m->p, &m->by);
 	if (!err)
-		err = make(m);
+		err = make_image(m);
 	if (!err)
-		tell(m, arg);
+		fill_result(m, arg);
 	put_task_struct(m->leader);
 	return err;
 }
 
-/* a process that is not known here may be elsewhere all the same: say where */
-static int look_elsewhere(u64 gpid, char *why)
+/* The process is unknown on this node. If it runs on another one, say which. */
+static int report_unknown(u64 gpid, char *why)
 {
 	struct ctm_info info = { .size = sizeof(info), .gpid = gpid };
 	int err = ctm_info(&info);
@@ -399,7 +410,7 @@ static int look_elsewhere(u64 gpid, char *why)
 	return -EREMOTE;
 }
 
-static bool is_own(struct ctm_process *p)
+static bool is_own_process(struct ctm_process *p)
 {
 	struct ctm_process *own = ctm_process_of_task(current);
 
@@ -407,15 +418,15 @@ static bool is_own(struct ctm_process *p)
 	return own == p;
 }
 
-static int checkpoint(struct making *m, struct ctm_checkpoint *arg)
+static int checkpoint_process(struct checkpoint_ctx *m, struct ctm_checkpoint *arg)
 {
 	int err;
 
 	m->p = ctm_process_find(arg->gpid);
 	if (!m->p)
-		return look_elsewhere(arg->gpid, m->why);
+		return report_unknown(arg->gpid, m->why);
 	err = -EINVAL;
-	if (is_own(m->p)) {
+	if (is_own_process(m->p)) {
 		strscpy(m->why, "a process cannot make its own checkpoint", CTM_REASON_MAX);
 		goto out;
 	}
@@ -431,7 +442,7 @@ out:
 
 struct ctm_saved *ctm_checkpoint(struct ctm_checkpoint *arg)
 {
-	struct making m = { .why = arg->reason };
+	struct checkpoint_ctx m = { .why = arg->reason };
 	struct ctm_saved *s = ctm_saved_new();
 	int err;
 
@@ -439,7 +450,7 @@ struct ctm_saved *ctm_checkpoint(struct ctm_checkpoint *arg)
 		return s;
 	arg->reason[0] = 0;
 	ctm_caller_current(&m.by);
-	err = choose_sink(&m, arg) ?: checkpoint(&m, arg);
+	err = choose_sink(&m, arg) ?: checkpoint_process(&m, arg);
 	if (m.unwritten)
 		arg->reason[0] = 0;
 	if (m.file)
@@ -452,7 +463,7 @@ struct ctm_saved *ctm_checkpoint(struct ctm_checkpoint *arg)
 	return ERR_PTR(err);
 }
 
-/* ---- the file ---- */
+/* ---- the file interface ---- */
 
 struct ctm_saved *ctm_saved_new(void)
 {

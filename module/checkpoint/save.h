@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * checkpoint.h - images that programs hold: made by CHECKPOINT, or given to RESTORE
+ * Checkpoint and restore: images that user space reads after CTM_IOC_CHECKPOINT, or writes for
+ * CTM_IOC_RESTORE.
  *
- * A struct ctm_saved belongs to an open /dev/continuum.  What is in one is the stream of
- * core/image.h, as stored.h keeps it; how a file holds it is the tools' affair.
+ * A struct ctm_saved belongs to one open file of /dev/continuum. It holds the record stream of
+ * core/image.h in an image buffer (migrate/image_buf.h). The tools define the on-disk format.
  */
 #ifndef CTM_CHECKPOINT_H
 #define CTM_CHECKPOINT_H
@@ -14,17 +15,55 @@ struct ctm_deputy_file;
 struct ctm_saved;
 struct iov_iter;
 
-/** ctm_checkpoint() - CTM_IOC_CHECKPOINT.  Return: the image, to be read, or ERR_PTR */
+/**
+ * ctm_checkpoint() - handle CTM_IOC_CHECKPOINT
+ * @arg: the ioctl argument, already copied into the kernel
+ *
+ * Return: The checkpoint, for ctm_saved_read(), or an ERR_PTR().
+ */
 struct ctm_saved *ctm_checkpoint(struct ctm_checkpoint *arg);
-/** ctm_restore_begin() - RESTORE with CTM_RESTORE_BEGIN.  Return: an image to be written, or ERR_PTR */
+
+/**
+ * ctm_restore_begin() - handle CTM_IOC_RESTORE with CTM_RESTORE_BEGIN
+ * @arg: the ioctl argument; receives the GPID that the process will get
+ *
+ * Return: An empty checkpoint, for ctm_saved_write(), or an ERR_PTR().
+ */
 struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg);
-/** ctm_restore() - RESTORE.  Return: the deputy of *@p, which runs, with a reference; or ERR_PTR */
+
+/**
+ * ctm_restore() - handle CTM_IOC_RESTORE: start a process from a complete image
+ * @s: the checkpoint from ctm_restore_begin()
+ * @arg: the ioctl argument
+ * @p: on success, receives the running process with a reference held
+ *
+ * Return: The deputy of the process, or an ERR_PTR().
+ */
 struct ctm_deputy_file *ctm_restore(struct ctm_saved *s, struct ctm_restore *arg,
 				    struct ctm_process **p);
 
-/** read(2) and write(2).  Return: bytes or -errno */
+/**
+ * ctm_saved_read() - implement read(2) after ctm_checkpoint()
+ * @s: the checkpoint
+ * @to: the caller's buffer
+ *
+ * Return: The number of bytes read, or -errno.
+ */
 ssize_t ctm_saved_read(struct ctm_saved *s, struct iov_iter *to);
+
+/**
+ * ctm_saved_write() - implement write(2) after ctm_restore_begin()
+ * @s: the checkpoint
+ * @from: exactly one record, or page data that the last record announced
+ *
+ * Return: The number of bytes written, or -errno.
+ */
 ssize_t ctm_saved_write(struct ctm_saved *s, struct iov_iter *from);
+
+/**
+ * ctm_saved_free() - free a checkpoint in any state
+ * @s: the checkpoint
+ */
 void ctm_saved_free(struct ctm_saved *s);
 
 #endif /* CTM_CHECKPOINT_H */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * stored.c - an image that stays on a node while processes are built from it
+ * Image buffers: images that a node keeps in memory while it restores processes from them.
  *
- * All of them together may take a part of the memory, counted in `stored_bytes`.
+ * All buffers together may use a fixed fraction of RAM. stored_bytes counts their total size.
  */
 #include <linux/fs.h>
 #include <linux/kref.h>
@@ -13,14 +13,14 @@
 #include "compat/compat.h"
 #include "migrate/image_buf.h"
 
-#define STORED_PART	4	/* of all memory */
+#define STORED_PART	4	/* all buffers together may use 1/4 of RAM */
 
 struct ctm_stored {
 	struct kref ref;
 	struct file *file;
 	u64 len;
-	u64 most;			/* that all may have together: constant */
-	u64 due;			/* bytes of pages that are to come */
+	u64 most;			/* byte limit for all buffers together; constant */
+	u64 due;			/* bytes of page data still expected */
 	kuid_t owner;
 	struct list_head all;
 	struct ctm_image_state check;
@@ -28,13 +28,16 @@ struct ctm_stored {
 
 static atomic64_t stored_bytes = ATOMIC64_INIT(0);
 
-/* of each user but root: half of what there is for all.  images_lock covers the list, and their len */
+/*
+ * Each user except root may have IMAGES_MAX buffers, and half of the byte limit. images_lock
+ * protects the list and each buffer's len.
+ */
 #define IMAGES_MAX	128u
 static LIST_HEAD(images);
 static DEFINE_SPINLOCK(images_lock);
 
-/* images_lock is held: each piece of an image walks through all of them */
-static bool has_many(kuid_t owner)
+/* The count is limited because every append walks the list. The caller holds images_lock. */
+static bool at_image_limit(kuid_t owner)
 {
 	const struct ctm_stored *s;
 	unsigned int n = 0;
@@ -62,7 +65,7 @@ struct ctm_stored *ctm_stored_new(kuid_t owner)
 	}
 	s->owner = owner;
 	spin_lock(&images_lock);
-	many = has_many(owner);
+	many = at_image_limit(owner);
 	if (!many)
 		list_add(&s->all, &images);
 	spin_unlock(&images_lock);
@@ -101,8 +104,8 @@ u64 ctm_stored_share(const struct ctm_stored *s)
 	return uid_eq(s->owner, GLOBAL_ROOT_UID) ? s->most : s->most / 2;
 }
 
-/* Return: is there room for that?  Then it is given back when the image is freed */
-static bool take_room(struct ctm_stored *s, size_t len)
+/* Charge @len bytes to the global and per-user limits, until the buffer is freed. */
+static bool charge_bytes(struct ctm_stored *s, size_t len)
 {
 	struct ctm_stored *o;
 	u64 own = len;
@@ -129,7 +132,7 @@ int ctm_stored_append(struct ctm_stored *s, const void *data, size_t len)
 	loff_t pos = s->len;
 	ssize_t n;
 
-	if (!take_room(s, len))
+	if (!charge_bytes(s, len))
 		return -ENOSPC;
 	n = kernel_write(s->file, data, len, &pos);
 	return n == len ? 0 : n < 0 ? n : -EIO;

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * stored.h - an image that stays on a node while processes are built from it
+ * Image buffers: images that a node keeps in memory while it restores processes from them.
  *
- * The stream of core/image.h, in memory that can be swapped out.  Every record is judged
- * when it comes, so who reads need not.  Many may read at once, one writes, before them.
+ * A buffer holds the record stream of core/image.h in swappable memory. Each record is validated
+ * when it is added, so readers need not validate it. One writer fills the buffer first. After
+ * that, any number of readers may use it concurrently.
  */
 #ifndef CTM_STORED_H
 #define CTM_STORED_H
@@ -15,34 +16,98 @@
 struct ctm_stored;
 
 /**
- * ctm_stored_new() - for @owner, whose share of the room it takes, and who may have IMAGES_MAX
- * Return: with one reference, or ERR_PTR(-ENOMEM, -EDQUOT: he has so many)
+ * ctm_stored_new() - create an empty image buffer
+ * @owner: the user whose limits it is charged to
+ *
+ * Return: The buffer with one reference, ERR_PTR(-EDQUOT) if @owner has too many buffers, or
+ * ERR_PTR(-ENOMEM).
  */
 struct ctm_stored *ctm_stored_new(kuid_t owner);
 void ctm_stored_get(struct ctm_stored *s);
-void ctm_stored_put(struct ctm_stored *s);	/* NULL is fine */
+void ctm_stored_put(struct ctm_stored *s);	/* accepts NULL */
 
 /**
- * ctm_stored_record() - the next record, header and payload; for PAGES the pages follow
- * @why: gets a constant text on -EBADMSG.
- * Return: 0, -EBADMSG, -ENOSPC: there is no room for more images, -EIO
+ * ctm_stored_record() - validate and append a record
+ * @s: the buffer
+ * @rec: header and payload; add the data of a PAGES record with ctm_stored_bytes()
+ * @len: the size of @rec in bytes
+ * @why: receives a static string that explains -EBADMSG
+ *
+ * Return: 0, -EBADMSG, -ENOSPC if a size limit is reached, or the error of the write.
  */
 int ctm_stored_record(struct ctm_stored *s, const struct ctm_rec *rec, u32 len, const char **why);
-/** ctm_stored_bytes() - a part of the pages that the last record announced; as above */
+
+/**
+ * ctm_stored_bytes() - append part of the page data that the last record announced
+ * @s: the buffer
+ * @data: the data
+ * @len: its size in bytes
+ *
+ * Return: As for ctm_stored_record().
+ */
 int ctm_stored_bytes(struct ctm_stored *s, const void *data, size_t len);
-/** ctm_stored_append() - bytes that are no image, and never become a whole one.  Return: 0, -ENOSPC, -EIO */
+
+/**
+ * ctm_stored_append() - append raw bytes without validation
+ * @s: the buffer; if it is filled this way, it never counts as a complete image
+ * @data: the data
+ * @len: its size in bytes
+ *
+ * Return: 0, -ENOSPC, or the error of the write.
+ */
 int ctm_stored_append(struct ctm_stored *s, const void *data, size_t len);
-/** ctm_stored_len() - bytes that there are; ctm_stored_pages() - of those, pages */
+
+/**
+ * ctm_stored_len() - get the size of a buffer
+ * @s: the buffer
+ *
+ * Return: The size in bytes.
+ */
 u64 ctm_stored_len(const struct ctm_stored *s);
+
+/**
+ * ctm_stored_pages() - count the memory pages in an image
+ * @s: the buffer
+ *
+ * Return: The number of pages.
+ */
 u64 ctm_stored_pages(const struct ctm_stored *s);
-/** ctm_stored_share() - bytes that all images of its owner may have together */
+
+/**
+ * ctm_stored_share() - get the size limit of a buffer's owner
+ * @s: the buffer
+ *
+ * Return: The bytes that all buffers of that user may have together.
+ */
 u64 ctm_stored_share(const struct ctm_stored *s);
-/** ctm_stored_whole() - has END come, and are all pages there? */
+
+/**
+ * ctm_stored_whole() - test whether an image is complete
+ * @s: the buffer
+ *
+ * Return: True if the END record and all page data have been added.
+ */
 bool ctm_stored_whole(const struct ctm_stored *s);
 
-/** ctm_stored_read() - @len bytes at *@pos, which moves on.  Return: 0 or -errno */
+/**
+ * ctm_stored_read() - read from a buffer into kernel memory
+ * @s: the buffer
+ * @pos: the offset, which advances on success
+ * @buf: the destination
+ * @len: the exact number of bytes to read
+ *
+ * Return: 0 or -errno.
+ */
 int ctm_stored_read(struct ctm_stored *s, u64 *pos, void *buf, size_t len);
-/** ctm_stored_read_iter() - the same, into user memory of current; all of it or -EFAULT */
+
+/**
+ * ctm_stored_read_iter() - read from a buffer into the user memory of current
+ * @s: the buffer
+ * @pos: the offset, which advances on success
+ * @to: the destination, which is filled completely
+ *
+ * Return: 0 or -errno; -EFAULT for a short read.
+ */
 int ctm_stored_read_iter(struct ctm_stored *s, u64 *pos, struct iov_iter *to);
 
 #endif /* CTM_STORED_H */
