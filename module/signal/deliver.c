@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * signals.c - signals that find a process wherever it is, and are applied once
+ * Cluster-wide signal delivery: a signal reaches a process on any host and is applied only once.
  *
- * What is decided is decided in core/signal.c; here are its clock, its network and
- * its processes.  Three kinds of contexts meet:
+ * core/signal.c makes the decisions. This file connects it to the clock, the network and the
+ * processes. A signal is sent directly and, if needed, also spread by gossip. Three contexts take
+ * part:
  *
- *  - a sender (struct parcel, in the caller's own thread until it is confirmed);
- *  - the thread that receives datagrams: copies and acknowledgements of others.  It
- *    applies plain signals itself, which is quick; suspend and its kin go to a worker;
- *  - the worker that passes rumours on, round by round.
+ * - The sender waits in its own thread, with a struct signal_request, for the acknowledgement.
+ * - The datagram thread receives signals and acknowledgements. It applies ordinary signals itself,
+ *   which is quick, and queues suspend, resume and destroy as work.
+ * - A work item relays gossip, one round at a time.
  *
- * signals.lock covers the parcels and the rumours.  What was applied to a process is
- * covered by p->signal_lock, a mutex, in which "was it applied?", applying it and
- * noting that are one step.  Order: p->journey, p->signal_lock, then signals.lock or
- * p->lock.
+ * signals.lock protects the requests and the gossip table. The mutex p->signal_lock protects the
+ * record of signals applied to a process, and makes checking, applying and recording one atomic
+ * step. The lock order is p->journey, p->signal_lock, then signals.lock or p->lock.
  */
 #include <linux/cred.h>
 #include <linux/pid_namespace.h>
@@ -30,51 +30,51 @@
 #include "signal/deliver.h"
 #include "signal/probe.h"
 
-#define HEARD		512u		/* rumours and answers that are remembered */
-#define PARCELS_MAX	512u		/* under way from here; below CTM_SIG_WINDOW */
-#define PARCELS_USER	128u		/* of one user */
-#define ERRANDS_MAX	64
-#define DIRECT_HOPS	3u		/* origin, home, host, and where it went just now */
+#define HEARD		512u		/* gossip messages and answers remembered */
+#define REQUESTS_MAX	512u		/* outstanding from this node; below CTM_SIG_WINDOW */
+#define REQUESTS_USER	128u		/* outstanding per user */
+#define CONTROL_MAX	64
+#define DIRECT_HOPS	3u		/* origin, home, host, and a new host after a migration */
 #define DEFAULT_MS	10000u
-#define FREEZE_MS	8000u		/* its word is to come while the sender still waits */
+#define FREEZE_MS	8000u		/* short enough to answer before the sender gives up */
 
-/** struct parcel - a signal of ours that is under way; on the stack of who sends it */
-struct parcel {
+/* A signal from this node that is not yet acknowledged. The sending thread owns it. */
+struct signal_request {
 	struct list_head list;
 	struct ctm_sig sig;
 	struct ctm_sig_out out;
-	struct ctm_sig_ack ack;		/* the last that came */
+	struct ctm_sig_ack ack;		/* the latest acknowledgement */
 	wait_queue_head_t wait;
 };
 
-/** struct errand - suspend, resume or destroy, which sleep */
-struct errand {
+/* A suspend, resume or destroy. These may sleep, so they run on a workqueue. */
+struct control_work {
 	struct work_struct work;
 	struct ctm_sig sig;
 	u32 from;
 };
 
-/* File scope: one node. */
+/* A machine is one node, so this state has file scope. */
 static struct {
 	spinlock_t lock;
-	struct list_head parcels;	/* by number, the lowest first */
-	unsigned int nparcels;
+	struct list_head requests;	/* sorted by sequence number */
+	unsigned int nrequests;
 	u64 next;
 	struct ctm_sig_relay heard;
 } signals = {
 	.lock = __SPIN_LOCK_UNLOCKED(signals.lock),
-	.parcels = LIST_HEAD_INIT(signals.parcels),
+	.requests = LIST_HEAD_INIT(signals.requests),
 	.next = 1,
 };
 
 static struct workqueue_struct *workers;
 static void next_round(struct work_struct *work);
 static DECLARE_DELAYED_WORK(round_work, next_round);
-static atomic_t errands = ATOMIC_INIT(0);
+static atomic_t control_works = ATOMIC_INIT(0);
 
-/* ---- what a process has got ---- */
+/* ---- applying signals ---- */
 
-/* kill(2)'s rule, by the sender's uids */
+/* The permission check of kill(2), using the sender's UIDs. */
 static int may_signal(struct task_struct *t, const struct ctm_sig *s)
 {
 	kuid_t uid = make_kuid(&init_user_ns, s->uid), euid = make_kuid(&init_user_ns, s->euid);
@@ -92,7 +92,7 @@ static int may_signal(struct task_struct *t, const struct ctm_sig *s)
 	return err;
 }
 
-/* each member is judged: there may be one in the group that has become somebody else (sudo) */
+/* Check each member of the group, because some may have changed user, for example with sudo. */
 static int send_group(struct pid *group, const struct ctm_sig *s, int kernel)
 {
 	struct task_struct *t;
@@ -104,7 +104,7 @@ static int send_group(struct pid *group, const struct ctm_sig *s, int kernel)
 		all &= !may_signal(t, s);
 	} while_each_pid_task(group, PIDTYPE_PGID, t);
 	rcu_read_unlock();
-	if (all)			/* this reaches who is just being forked, too */
+	if (all)			/* this also reaches a child that is being forked */
 		return kill_pgrp(group, s->what, kernel);
 	rcu_read_lock();
 	do_each_pid_task(group, PIDTYPE_PGID, t) {
@@ -118,11 +118,11 @@ static int send_group(struct pid *group, const struct ctm_sig *s, int kernel)
 	return err;
 }
 
-static int send(struct task_struct *leader, const struct ctm_sig *s)
+static int send_plain(struct task_struct *leader, const struct ctm_sig *s)
 {
 	bool group = s->flags & CTM_SIGNAL_GROUP;
 	int sig = s->what;
-	/* a SIGALRM from the kernel is that of a timer, which a journey leaves to the timer */
+	/* A SIGALRM from the kernel would be taken for a timer's and left out of a migration. */
 	int kernel = sig != SIGALRM;
 	struct pid *to;
 	int err;
@@ -131,13 +131,13 @@ static int send(struct task_struct *leader, const struct ctm_sig *s)
 		return 0;
 	to = get_task_pid(leader, group ? PIDTYPE_PGID : PIDTYPE_TGID);
 	if (!to)
-		return -ESRCH;		/* it is being reaped */
+		return -ESRCH;		/* the leader is being reaped */
 	err = group ? send_group(to, s, kernel) : kill_pid(to, sig, kernel);
 	put_pid(to);
 	return err;
 }
 
-/* number @nr in the capsule of @leader, with a reference, or NULL; not the keeper */
+/* Look up PID @nr in the capsule of @leader, excluding the keeper. Returns a reference or NULL. */
 static struct pid *pid_in_capsule(struct task_struct *leader, u32 nr)
 {
 	struct pid_namespace *ns;
@@ -160,12 +160,12 @@ static int send_to_thread(struct pid *pid, int sig, kernel_siginfo_t *info)
 		return -ESRCH;
 	err = send_sig_info(sig, info, t);
 	if (err == -EAGAIN)
-		err = send_sig(sig, t, 1);	/* no room for its siginfo */
+		err = send_sig(sig, t, 1);	/* the queue is full: send it without siginfo */
 	put_task_struct(t);
 	return err;
 }
 
-/* one that reached an old copy: as it was, and to the process or thread it was sent to */
+/* Redeliver a signal that reached an old copy, with its original siginfo and target. */
 static int send_info(struct task_struct *leader, int sig, const struct ctm_sig_info *i)
 {
 	kernel_siginfo_t info;
@@ -183,12 +183,12 @@ static int send_info(struct task_struct *leader, int sig, const struct ctm_sig_i
 	else
 		err = ctm_kill_info(pid, sig, &info);
 	put_pid(pid);
-	/* of a member that has ended, what it was sent is gone with it */
+	/* A signal for a member or thread that has exited is simply dropped. */
 	return i->tid && err == -ESRCH ? 0 : err;
 }
 
-/* p->signal_lock is held, and it is open and here */
-static enum ctm_sig_outcome deliver(struct ctm_process *p, const struct ctm_sig *s)
+/* The caller holds p->signal_lock. The process is on this node and accepts signals. */
+static enum ctm_sig_outcome deliver_signal(struct ctm_process *p, const struct ctm_sig *s)
 {
 	struct task_struct *leader = ctm_process_leader(p);
 	int err = leader ? may_signal(leader, s) : -ESRCH;
@@ -196,7 +196,7 @@ static enum ctm_sig_outcome deliver(struct ctm_process *p, const struct ctm_sig 
 	if (!err && s->has_info)
 		err = send_info(leader, s->what, &s->info);
 	else if (!err)
-		err = send(leader, s);
+		err = send_plain(leader, s);
 	if (leader)
 		put_task_struct(leader);
 	if (!err)
@@ -205,9 +205,9 @@ static enum ctm_sig_outcome deliver(struct ctm_process *p, const struct ctm_sig 
 }
 
 /*
- * Is the process here another one than home means?  A copy whose source has not confirmed the
- * journey may have been given up there, for one that an operator has recovered: unless home,
- * which would know, has sent the signal here, such a copy says nothing.
+ * Could the local copy differ from the one that the home node knows? Until the source confirms a
+ * migration, the source may have abandoned it in favour of a copy that an operator recovered. Such
+ * a copy answers only signals that the home node has routed to it, which carry an @epoch.
  */
 static bool is_stale(struct ctm_process *p, u32 epoch)
 {
@@ -216,9 +216,12 @@ static bool is_stale(struct ctm_process *p, u32 epoch)
 	return epoch ? epoch > READ_ONCE(p->epoch) : READ_ONCE(p->arriving);
 }
 
-/* What becomes of a copy that came to a process here.  OPEN: nothing to be said. */
-static enum ctm_sig_outcome judge(struct ctm_process *p, const struct ctm_sig *s, u64 now,
-				  const char **why)
+/*
+ * Decide what to do with a signal for a local process. Returns CTM_SIG_OUTCOME_MAX if it is to be
+ * applied, CTM_SIG_OPEN if no answer is due, and otherwise the answer.
+ */
+static enum ctm_sig_outcome classify_signal(struct ctm_process *p, const struct ctm_sig *s, u64 now,
+					    const char **why)
 {
 	lockdep_assert_held(&p->signal_lock);
 	if (!READ_ONCE(p->here) || is_stale(p, s->epoch))
@@ -242,19 +245,20 @@ static enum ctm_sig_outcome judge(struct ctm_process *p, const struct ctm_sig *s
 	case CTM_SIG_SETTLED:
 		return CTM_SIG_OPEN;
 	default:
-		return CTM_SIG_OUTCOME_MAX;	/* new */
+		return CTM_SIG_OUTCOME_MAX;	/* not seen before */
 	}
 }
 
-static enum ctm_sig_outcome apply(struct ctm_process *p, const struct ctm_sig *s, const char **why)
+static enum ctm_sig_outcome apply_signal(struct ctm_process *p, const struct ctm_sig *s,
+					 const char **why)
 {
 	u64 now = ktime_get_ns();
 	enum ctm_sig_outcome o;
 
 	mutex_lock(&p->signal_lock);
-	o = judge(p, s, now, why);
+	o = classify_signal(p, s, now, why);
 	if (o == CTM_SIG_OUTCOME_MAX) {
-		o = deliver(p, s);
+		o = deliver_signal(p, s);
 		if (o == CTM_SIG_DELIVERED)
 			ctm_sig_applied_note(p->applied, s, now);
 	}
@@ -262,7 +266,10 @@ static enum ctm_sig_outcome apply(struct ctm_process *p, const struct ctm_sig *s
 	return o;
 }
 
-/* the sender sits where the process does: no number, no network; OPEN: it is moving */
+/*
+ * Fast path for a process on the sender's node, without a sequence number or the network. Returns
+ * CTM_SIG_OPEN if the process is elsewhere or migrating.
+ */
 static enum ctm_sig_outcome apply_local(u64 gpid, const struct ctm_sig *s)
 {
 	struct ctm_process *p = ctm_process_find(gpid);
@@ -272,13 +279,13 @@ static enum ctm_sig_outcome apply_local(u64 gpid, const struct ctm_sig *s)
 		return o;
 	mutex_lock(&p->signal_lock);
 	if (READ_ONCE(p->here) && !p->signals_closed && !is_stale(p, 0))
-		o = deliver(p, s);
+		o = deliver_signal(p, s);
 	mutex_unlock(&p->signal_lock);
 	ctm_process_put(p);
 	return o;
 }
 
-/* ---- it goes with the process ---- */
+/* ---- migrating the record of applied signals ---- */
 
 unsigned int ctm_signals_save(struct ctm_process *p, struct ctm_rec_applied *out, bool all)
 {
@@ -351,7 +358,7 @@ static void send_ack(u32 node, const struct ctm_sig_ack *a)
 	ctm_dgram_send(node, CTM_DGRAM_SIGNAL_ACK, buf, len);
 }
 
-/* to the origin, and, if that cannot be reached from here, by way of who brought it */
+/* Answer the origin, and also the node that relayed the signal, in case the origin is cut off. */
 static void send_answer(u32 origin, u32 from, const struct ctm_sig_ack *a)
 {
 	if (a->hops != CTM_SIG_ACK_STOP)
@@ -360,8 +367,8 @@ static void send_answer(u32 origin, u32 from, const struct ctm_sig_ack *a)
 		send_ack(from, a);
 }
 
-static void answer(const struct ctm_sig *s, u32 from, enum ctm_sig_outcome o, u32 error,
-		   const char *text)
+static void answer_signal(const struct ctm_sig *s, u32 from, enum ctm_sig_outcome o, u32 error,
+			  const char *text)
 {
 	struct ctm_sig_ack a = { .id = s->id, .outcome = o, .error = error };
 
@@ -374,15 +381,15 @@ static void answer(const struct ctm_sig *s, u32 from, enum ctm_sig_outcome o, u3
 	send_answer(s->id.node, from, &a);
 }
 
-/* perhaps of a parcel of ours, which is still waited for */
-static void take_ack(const struct ctm_sig_ack *a)
+/* If @a acknowledges an outstanding request of this node, record it and wake the sender. */
+static void complete_request(const struct ctm_sig_ack *a)
 {
-	struct parcel *p;
+	struct signal_request *p;
 
 	lockdep_assert_held(&signals.lock);
 	if (a->id.node != ctm_node_id() || a->id.boot != ctm_node_boot())
 		return;
-	list_for_each_entry(p, &signals.parcels, list) {
+	list_for_each_entry(p, &signals.requests, list) {
 		if (p->sig.id.seq != a->id.seq)
 			continue;
 		if (!ctm_sig_final(p->out.outcome))
@@ -393,7 +400,7 @@ static void take_ack(const struct ctm_sig_ack *a)
 	}
 }
 
-static void got_ack(u32 from, const void *buf, size_t len)
+static void recv_ack(u32 from, const void *buf, size_t len)
 {
 	struct ctm_sig_ack a;
 	u32 to, todo;
@@ -403,7 +410,7 @@ static void got_ack(u32 from, const void *buf, size_t len)
 		return;
 	}
 	spin_lock(&signals.lock);
-	take_ack(&a);
+	complete_request(&a);
 	todo = ctm_sig_echo(&signals.heard, &a, &to);
 	spin_unlock(&signals.lock);
 	if (a.id.node == ctm_node_id())
@@ -416,7 +423,7 @@ static void got_ack(u32 from, const void *buf, size_t len)
 
 /* ---- suspend, resume, destroy ---- */
 
-static int suspend(struct ctm_process *p, char *why)
+static int suspend_process(struct ctm_process *p, char *why)
 {
 	int err;
 
@@ -431,7 +438,7 @@ static int suspend(struct ctm_process *p, char *why)
 	return 0;
 }
 
-static int resume(struct ctm_process *p)
+static int resume_process(struct ctm_process *p)
 {
 	if (p->state != CTM_STATE_SUSPENDED)
 		return 0;
@@ -442,7 +449,7 @@ static int resume(struct ctm_process *p)
 	return 0;
 }
 
-static int destroy(struct ctm_process *p)
+static int destroy_process(struct ctm_process *p)
 {
 	struct task_struct *leader = ctm_process_leader(p);
 	const struct ctm_sig kill = { .what = SIGKILL };
@@ -453,13 +460,14 @@ static int destroy(struct ctm_process *p)
 	spin_lock(&p->lock);
 	p->end_why = CTM_END_DESTROYED;
 	spin_unlock(&p->lock);
-	err = send(leader, &kill);
+	err = send_plain(leader, &kill);
 	put_task_struct(leader);
 	return err;
 }
 
-/* p->journey is held.  @why: CTM_REASON_MAX */
-static enum ctm_sig_outcome act(struct ctm_process *p, const struct ctm_sig *s, char *why, int *error)
+/* The caller holds p->journey. @why has room for CTM_REASON_MAX bytes. */
+static enum ctm_sig_outcome apply_control(struct ctm_process *p, const struct ctm_sig *s, char *why,
+					  int *error)
 {
 	struct ctm_caller by = { .uid = s->uid, .gid = s->gid, .flags = s->caller };
 	const char *text = NULL;
@@ -470,23 +478,23 @@ static enum ctm_sig_outcome act(struct ctm_process *p, const struct ctm_sig *s, 
 	if (err)
 		return err == -EPERM ? CTM_SIG_DENIED : CTM_SIG_GONE;
 	mutex_lock(&p->signal_lock);
-	o = judge(p, s, ktime_get_ns(), &text);
-	if (o == CTM_SIG_OUTCOME_MAX)	/* whatever comes of it, not a second time */
+	o = classify_signal(p, s, ktime_get_ns(), &text);
+	if (o == CTM_SIG_OUTCOME_MAX)	/* never repeat it, even if it fails */
 		ctm_sig_applied_note(p->applied, s, ktime_get_ns());
 	mutex_unlock(&p->signal_lock);
 	if (text)
 		strscpy(why, text, CTM_REASON_MAX);
 	if (o != CTM_SIG_OUTCOME_MAX)
 		return o;
-	err = s->what == CTM_SIG_SUSPEND ? suspend(p, why) :
-	      s->what == CTM_SIG_RESUME ? resume(p) : destroy(p);
+	err = s->what == CTM_SIG_SUSPEND ? suspend_process(p, why) :
+	      s->what == CTM_SIG_RESUME ? resume_process(p) : destroy_process(p);
 	*error = -err;
 	return !err ? CTM_SIG_DELIVERED : err == -ESRCH ? CTM_SIG_GONE : CTM_SIG_FAILED;
 }
 
-static void run_errand(struct work_struct *work)
+static void run_control_work(struct work_struct *work)
 {
-	struct errand *e = container_of(work, struct errand, work);
+	struct control_work *e = container_of(work, struct control_work, work);
 	struct ctm_process *p = ctm_process_find(e->sig.gpid);
 	enum ctm_sig_outcome o = CTM_SIG_OPEN;
 	char why[CTM_REASON_MAX] = "";
@@ -497,36 +505,36 @@ static void run_errand(struct work_struct *work)
 		strscpy(why, "a journey of it is under way", sizeof(why));
 	} else if (p) {
 		if (p->here)
-			o = act(p, &e->sig, why, &error);
+			o = apply_control(p, &e->sig, why, &error);
 		mutex_unlock(&p->journey);
 	}
 	ctm_process_put(p);
 	if (o != CTM_SIG_OPEN)
-		answer(&e->sig, e->from, o, o == CTM_SIG_FAILED ? error : 0, why);
+		answer_signal(&e->sig, e->from, o, o == CTM_SIG_FAILED ? error : 0, why);
 	kfree(e);
-	atomic_dec(&errands);
+	atomic_dec(&control_works);
 }
 
-/* no room, no memory: the sender tries again */
-static void send_errand(const struct ctm_sig *s, u32 from)
+/* If the queue is full or the allocation fails, drop the request. The sender retries. */
+static void queue_control_work(const struct ctm_sig *s, u32 from)
 {
-	struct errand *e;
+	struct control_work *e;
 
-	if (atomic_inc_return(&errands) > ERRANDS_MAX)
+	if (atomic_inc_return(&control_works) > CONTROL_MAX)
 		goto err;
 	e = kmalloc(sizeof(*e), GFP_KERNEL);
 	if (!e)
 		goto err;
 	e->sig = *s;
 	e->from = from;
-	INIT_WORK(&e->work, run_errand);
+	INIT_WORK(&e->work, run_control_work);
 	queue_work(workers, &e->work);
 	return;
 err:
-	atomic_dec(&errands);
+	atomic_dec(&control_works);
 }
 
-/* ---- a copy has come (or starts here) ---- */
+/* ---- handling a signal, from a peer or from this node ---- */
 
 static void send_copy(u32 node, const struct ctm_sig *s)
 {
@@ -536,8 +544,11 @@ static void send_copy(u32 node, const struct ctm_sig *s)
 	ctm_dgram_send(node, CTM_DGRAM_SIGNAL, buf, len);
 }
 
-/* straight on, to where the process should be by what this node knows; @epoch: home's word, or 0 */
-static void send_on(const struct ctm_sig *s, u32 node, u32 epoch)
+/*
+ * Forward the signal to @node, the host as far as this node knows. @epoch is the process's epoch
+ * if this is its home node, and 0 otherwise.
+ */
+static void forward_signal(const struct ctm_sig *s, u32 node, u32 epoch)
 {
 	struct ctm_sig on = *s;
 
@@ -549,21 +560,21 @@ static void send_on(const struct ctm_sig *s, u32 node, u32 epoch)
 	send_copy(node, &on);
 }
 
-/* what home can say of a process that is not in its registry */
+/* The home node's answer for a GPID that is not in its registry. */
 static enum ctm_sig_outcome unknown_at_home(u64 gpid)
 {
 	switch (ctm_sequence_where(CTM_GPID_SEQ(gpid))) {
 	case CTM_SEQUENCE_FUTURE:
 		return CTM_SIG_NEVER;
 	case CTM_SEQUENCE_PRESENT:
-		return CTM_SIG_GONE;	/* its exit record was kept for an hour */
+		return CTM_SIG_GONE;	/* its exit record expired after an hour */
 	default:
-		return CTM_SIG_OPEN;	/* of an earlier boot: it may live on elsewhere */
+		return CTM_SIG_OPEN;	/* from an earlier boot: it may still run elsewhere */
 	}
 }
 
-/* what a node that has it in its registry, but not here, says: its outcome, or where it is */
-static enum ctm_sig_outcome elsewhere(struct ctm_process *p, u32 *host, u32 *epoch)
+/* For a known process that does not run here, return CTM_SIG_GONE or report its host. */
+static enum ctm_sig_outcome locate_process(struct ctm_process *p, u32 *host, u32 *epoch)
 {
 	enum ctm_sig_outcome o = CTM_SIG_OPEN;
 
@@ -578,7 +589,7 @@ static enum ctm_sig_outcome elsewhere(struct ctm_process *p, u32 *host, u32 *epo
 	return o;
 }
 
-static void arrive(const struct ctm_sig *s, u32 from)
+static void handle_signal(const struct ctm_sig *s, u32 from)
 {
 	struct ctm_process *p = ctm_process_find(s->gpid);
 	enum ctm_sig_outcome o = CTM_SIG_OPEN;
@@ -587,22 +598,22 @@ static void arrive(const struct ctm_sig *s, u32 from)
 
 	if (p && READ_ONCE(p->here)) {
 		if (s->what > _NSIG)
-			send_errand(s, from);
+			queue_control_work(s, from);
 		else
-			o = apply(p, s, &why);
+			o = apply_signal(p, s, &why);
 	} else if (p) {
-		o = elsewhere(p, &host, &epoch);
+		o = locate_process(p, &host, &epoch);
 	} else if (CTM_GPID_NODE(s->gpid) == ctm_node_id()) {
 		o = unknown_at_home(s->gpid);
 	}
 	ctm_process_put(p);
 	if (host)
-		send_on(s, host, epoch);
+		forward_signal(s, host, epoch);
 	if (o != CTM_SIG_OPEN)
-		answer(s, from, o, 0, why);
+		answer_signal(s, from, o, 0, why);
 }
 
-/* was it answered before?  Then it is answered so again, or its rumour stopped */
+/* If the signal was already answered, repeat the answer or stop its gossip, and return true. */
 static bool answered_before(const struct ctm_sig *s, u32 from)
 {
 	enum ctm_sig_outcome o;
@@ -616,8 +627,8 @@ static bool answered_before(const struct ctm_sig *s, u32 from)
 	return o != CTM_SIG_OPEN;
 }
 
-/* a rumour: once, or once more for a later wave */
-static bool hear(const struct ctm_sig *s, u32 from)
+/* Record a gossip message. Returns false for a duplicate, unless it belongs to a later wave. */
+static bool record_gossip(const struct ctm_sig *s, u32 from)
 {
 	enum ctm_sig_news news;
 
@@ -631,7 +642,7 @@ static bool hear(const struct ctm_sig *s, u32 from)
 	return news != CTM_SIG_KNOWN;
 }
 
-static void got_signal(u32 from, const void *buf, size_t len)
+static void recv_signal(u32 from, const void *buf, size_t len)
 {
 	struct ctm_sig s;
 
@@ -643,13 +654,13 @@ static void got_signal(u32 from, const void *buf, size_t len)
 		return;
 	if (answered_before(&s, from))
 		return;
-	if (!s.wave || hear(&s, from))
-		arrive(&s, from);
+	if (!s.wave || record_gossip(&s, from))
+		handle_signal(&s, from);
 }
 
-/* ---- rounds ---- */
+/* ---- gossip rounds ---- */
 
-static void pass_on(const struct ctm_sig *s, u32 from)
+static void relay_gossip(const struct ctm_sig *s, u32 from)
 {
 	u32 to[CTM_SIG_FANOUT], not[] = { from, s->id.node };
 	unsigned int n = ctm_peers_random(to, CTM_SIG_FANOUT, not, ARRAY_SIZE(not));
@@ -674,9 +685,9 @@ static void next_round(struct work_struct *work)
 		spin_unlock(&signals.lock);
 		if (!more)
 			break;
-		pass_on(&s, from);
+		relay_gossip(&s, from);
 	}
-	if (due)	/* not before what hear() may have asked for meanwhile */
+	if (due)	/* Do not postpone a round that record_gossip() has requested meanwhile. */
 		queue_delayed_work(workers, &round_work,
 				   due > now ? nsecs_to_jiffies(due - now) + 1 : 0);
 }
@@ -686,19 +697,22 @@ static void next_round(struct work_struct *work)
 static bool has_room(u32 uid)
 {
 	unsigned int same = 0;
-	struct parcel *p;
+	struct signal_request *p;
 
 	lockdep_assert_held(&signals.lock);
-	list_for_each_entry(p, &signals.parcels, list)
+	list_for_each_entry(p, &signals.requests, list)
 		same += p->sig.uid == uid;
-	if (signals.nparcels >= PARCELS_MAX || (uid && same >= PARCELS_USER))
+	if (signals.nrequests >= REQUESTS_MAX || (uid && same >= REQUESTS_USER))
 		return false;
-	/* every copy tells numbers from the floor up, and a process remembers a window */
-	p = list_first_entry_or_null(&signals.parcels, struct parcel, list);
+	/*
+	 * Every message carries the lowest outstanding sequence number, and a process remembers
+	 * only a window above it.
+	 */
+	p = list_first_entry_or_null(&signals.requests, struct signal_request, list);
 	return !p || signals.next - p->sig.id.seq < CTM_SIG_WINDOW - 1;
 }
 
-static int enter(struct parcel *p)
+static int add_request(struct signal_request *p)
 {
 	int err = -EAGAIN;
 
@@ -707,19 +721,19 @@ static int enter(struct parcel *p)
 		p->sig.id.node = ctm_node_id();
 		p->sig.id.boot = ctm_node_boot();
 		p->sig.id.seq = signals.next++;
-		list_add_tail(&p->list, &signals.parcels);
-		signals.nparcels++;
+		list_add_tail(&p->list, &signals.requests);
+		signals.nrequests++;
 		err = 0;
 	}
 	spin_unlock(&signals.lock);
 	return err;
 }
 
-static void leave(struct parcel *p)
+static void del_request(struct signal_request *p)
 {
 	spin_lock(&signals.lock);
 	list_del(&p->list);
-	signals.nparcels--;
+	signals.nrequests--;
 	spin_unlock(&signals.lock);
 }
 
@@ -729,21 +743,21 @@ static void send_direct(const struct ctm_sig *s)
 	struct ctm_process *p = ctm_process_find(s->gpid);
 
 	if (p || home == me)
-		arrive(s, me);
+		handle_signal(s, me);
 	if (home != me && !(p && READ_ONCE(p->here) && !is_stale(p, 0)))
 		send_copy(home, s);
 	ctm_process_put(p);
 }
 
-/* what is due; false: its time is over */
-static bool advance(struct parcel *p)
+/* Send whatever is due. Returns false once the request has timed out. */
+static bool step_request(struct signal_request *p)
 {
 	struct ctm_sig s;
 	u32 todo;
 
 	spin_lock(&signals.lock);
 	todo = ctm_sig_out_step(&p->out, ktime_get_ns());
-	p->sig.floor = list_first_entry(&signals.parcels, struct parcel, list)->sig.id.seq;
+	p->sig.floor = list_first_entry(&signals.requests, struct signal_request, list)->sig.id.seq;
 	p->sig.left_ms = ctm_sig_left(p->out.until, ktime_get_ns());
 	s = p->sig;
 	spin_unlock(&signals.lock);
@@ -753,18 +767,18 @@ static bool advance(struct parcel *p)
 		send_direct(&s);
 	if (todo & CTM_SIG_DO_SPREAD) {
 		s.wave = p->out.wave;
-		hear(&s, ctm_node_id());
+		record_gossip(&s, ctm_node_id());
 	}
 	return true;
 }
 
-static bool confirmed(const struct parcel *p)
+static bool is_confirmed(const struct signal_request *p)
 {
 	return ctm_sig_final(READ_ONCE(p->out.outcome));
 }
 
-/* until it is confirmed, or its time is over, or the caller gets a signal itself */
-static int carry(struct parcel *p, unsigned int timeout_ms)
+/* Send and retry until the signal is acknowledged, it times out, or the caller is interrupted. */
+static int send_and_wait(struct signal_request *p, unsigned int timeout_ms)
 {
 	u64 now;
 	long ret;
@@ -773,25 +787,25 @@ static int carry(struct parcel *p, unsigned int timeout_ms)
 	INIT_LIST_HEAD(&p->list);
 	init_waitqueue_head(&p->wait);
 	ctm_sig_out_init(&p->out, ktime_get_ns(), timeout_ms);
-	err = enter(p);
+	err = add_request(p);
 	if (err)
 		return err;
-	while (!confirmed(p)) {
-		err = !ctm_node_is_up() ? -ENETDOWN : advance(p) ? 0 : -ETIMEDOUT;
-		if (err || confirmed(p))
+	while (!is_confirmed(p)) {
+		err = !ctm_node_is_up() ? -ENETDOWN : step_request(p) ? 0 : -ETIMEDOUT;
+		if (err || is_confirmed(p))
 			break;
 		now = ktime_get_ns();
 		if (p->out.due <= now)
 			continue;
-		ret = wait_event_interruptible_timeout(p->wait, confirmed(p),
+		ret = wait_event_interruptible_timeout(p->wait, is_confirmed(p),
 						       nsecs_to_jiffies(p->out.due - now) + 1);
 		if (ret < 0) {
-			err = -EINTR;	/* not to be restarted: it may have arrived */
+			err = -EINTR;	/* no restart: it may have been delivered */
 			break;
 		}
 	}
-	leave(p);
-	return confirmed(p) ? 0 : err;
+	del_request(p);
+	return is_confirmed(p) ? 0 : err;
 }
 
 static int outcome_error(enum ctm_sig_outcome o, u32 error)
@@ -808,7 +822,8 @@ static int outcome_error(enum ctm_sig_outcome o, u32 error)
 	}
 }
 
-static void say_unconfirmed(const struct parcel *p, unsigned int timeout_ms, char *reason)
+static void format_unconfirmed(const struct signal_request *p, unsigned int timeout_ms,
+			       char *reason)
 {
 	u32 home = CTM_GPID_NODE(p->sig.gpid);
 	char name[CTM_NAME_MAX];
@@ -826,12 +841,13 @@ static void say_unconfirmed(const struct parcel *p, unsigned int timeout_ms, cha
 		snprintf(reason + n, CTM_REASON_MAX - n, ", and its home %s does not answer", name);
 }
 
-static void explain(const struct parcel *p, int err, unsigned int timeout_ms, char *reason)
+static void format_failure(const struct signal_request *p, int err, unsigned int timeout_ms,
+			   char *reason)
 {
 	const char *text = NULL;
 
-	if (err == -ETIMEDOUT && !confirmed(p)) {
-		say_unconfirmed(p, timeout_ms, reason);
+	if (err == -ETIMEDOUT && !is_confirmed(p)) {
+		format_unconfirmed(p, timeout_ms, reason);
 		return;
 	}
 	switch (p->out.outcome) {
@@ -858,8 +874,8 @@ static void explain(const struct parcel *p, int err, unsigned int timeout_ms, ch
 		strscpy(reason, text, CTM_REASON_MAX);
 }
 
-/* That it was sent from here, for listeners; not more than they want to read of a flood. */
-static void tell_sent(const struct ctm_sig *s, int err)
+/* Emit an event for a signal sent from this node. The rate limit keeps floods from listeners. */
+static void emit_sent_event(const struct ctm_sig *s, int err)
 {
 	static DEFINE_RATELIMIT_STATE(limit, HZ, 20);
 	const char *unconfirmed = err ? ", unconfirmed" : "";
@@ -867,7 +883,7 @@ static void tell_sent(const struct ctm_sig *s, int err)
 
 	if (!s->what || (err && err != -ETIMEDOUT))
 		return;
-	ratelimit_set_flags(&limit, RATELIMIT_MSG_ON_RELEASE);	/* else the log tells of it */
+	ratelimit_set_flags(&limit, RATELIMIT_MSG_ON_RELEASE);	/* do not log suppressions */
 	if (!__ratelimit(&limit))
 		return;
 	if (s->what <= _NSIG)
@@ -878,10 +894,10 @@ static void tell_sent(const struct ctm_sig *s, int err)
 	ctm_event_process(CTM_NL_EV_PROCESS_SIGNALLED, s->gpid, ctm_node_id(), text);
 }
 
-static int send_parcel(struct ctm_sig *s, unsigned int timeout_ms, char *reason)
+static int send_request(struct ctm_sig *s, unsigned int timeout_ms, char *reason)
 {
 	u64 began = ktime_get_ns();
-	struct parcel *p;
+	struct signal_request *p;
 	int err;
 
 	if (!ctm_node_is_up())
@@ -892,18 +908,18 @@ static int send_parcel(struct ctm_sig *s, unsigned int timeout_ms, char *reason)
 	p->sig = *s;
 	if (s->what <= _NSIG)
 		p->out.outcome = apply_local(s->gpid, s);
-	err = confirmed(p) ? 0 : carry(p, timeout_ms);
-	if (confirmed(p))
+	err = is_confirmed(p) ? 0 : send_and_wait(p, timeout_ms);
+	if (is_confirmed(p))
 		err = outcome_error(p->out.outcome, p->ack.error);
 	trace_signal_sent(s->gpid, s->what, err, began);
-	tell_sent(s, err);
+	emit_sent_event(s, err);
 	if (err && reason)
-		explain(p, err, timeout_ms, reason);
+		format_failure(p, err, timeout_ms, reason);
 	kfree(p);
 	return err;
 }
 
-static void sign(struct ctm_sig *s)
+static void set_sender(struct ctm_sig *s)
 {
 	struct ctm_caller by;
 
@@ -922,8 +938,8 @@ int ctm_signal(struct ctm_signal *arg)
 
 	if (arg->sig > _NSIG || !arg->gpid || timeout > CTM_SIG_LIFE_MAX_MS)
 		return -EINVAL;
-	sign(&s);
-	err = send_parcel(&s, timeout, arg->reason);
+	set_sender(&s);
+	err = send_request(&s, timeout, arg->reason);
 	if (err == -ESRCH)
 		ctm_count(CTM_CNT_SIGNALS_NOBODY);
 	return err;
@@ -939,8 +955,8 @@ int ctm_target(unsigned int nr, struct ctm_target *arg)
 
 	if (!arg->gpid)
 		return -EINVAL;
-	sign(&s);
-	return send_parcel(&s, DEFAULT_MS, arg->reason);
+	set_sender(&s);
+	return send_request(&s, DEFAULT_MS, arg->reason);
 }
 
 int ctm_signals_send(u64 gpid, int sig)
@@ -949,7 +965,7 @@ int ctm_signals_send(u64 gpid, int sig)
 		.gpid = gpid, .what = sig, .caller = CTM_CALLER_KILL | CTM_CALLER_ADMIN,
 	};
 
-	return send_parcel(&s, DEFAULT_MS, NULL);
+	return send_request(&s, DEFAULT_MS, NULL);
 }
 
 int ctm_signals_destroy(u64 gpid, unsigned int timeout_ms)
@@ -959,22 +975,22 @@ int ctm_signals_destroy(u64 gpid, unsigned int timeout_ms)
 		.caller = CTM_CALLER_KILL | CTM_CALLER_ADMIN,
 	};
 
-	return send_parcel(&s, timeout_ms, NULL);
+	return send_request(&s, timeout_ms, NULL);
 }
 
 int ctm_signals_forward(u64 gpid, const struct ctm_rec_pending *r, unsigned int timeout_ms)
 {
 	struct ctm_sig s = {
 		.gpid = gpid, .what = r->signo, .caller = CTM_CALLER_KILL | CTM_CALLER_ADMIN,
-		/* who sent a SIGKILL is nobody's business, but whom it was sent */
+		/* SIGKILL needs no siginfo, unless it has to carry the target's ID. */
 		.has_info = r->signo != SIGKILL || r->tid, .info.tid = r->tid,
 	};
 
 	memcpy(s.info.siginfo, r->siginfo, sizeof(s.info.siginfo));
-	return send_parcel(&s, timeout_ms, NULL);
+	return send_request(&s, timeout_ms, NULL);
 }
 
-/* ---- life of the module ---- */
+/* ---- init and exit ---- */
 
 int ctm_signals_init(void)
 {
@@ -987,17 +1003,17 @@ int ctm_signals_init(void)
 		kvfree(signals.heard.slot);
 		return -ENOMEM;
 	}
-	ctm_dgram_handler(CTM_DGRAM_SIGNAL, got_signal);
-	ctm_dgram_handler(CTM_DGRAM_SIGNAL_ACK, got_ack);
+	ctm_dgram_handler(CTM_DGRAM_SIGNAL, recv_signal);
+	ctm_dgram_handler(CTM_DGRAM_SIGNAL_ACK, recv_ack);
 	return 0;
 }
 
-/* Nobody sends any more; the handlers were the only ones who start a round or an errand. */
+/* All senders have finished, so only the datagram handlers can still queue work. */
 void ctm_signals_exit(void)
 {
 	ctm_dgram_handler(CTM_DGRAM_SIGNAL_ACK, NULL);
 	ctm_dgram_handler(CTM_DGRAM_SIGNAL, NULL);
 	cancel_delayed_work_sync(&round_work);
-	destroy_workqueue(workers);	/* runs the errands that wait */
+	destroy_workqueue(workers);	/* runs pending control work */
 	kvfree(signals.heard.slot);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * signals.h - signals that find a process wherever it is, and are applied once
+ * Cluster-wide signal delivery: a signal reaches a process on any host and is applied only once.
  *
- * suspend, resume and destroy travel in the same way.
+ * Suspend, resume and destroy requests use the same mechanism.
  */
 #ifndef CTM_SIGNALS_H
 #define CTM_SIGNALS_H
@@ -11,49 +11,106 @@
 #include "process/registry.h"
 
 /**
- * ctm_signal() - CTM_IOC_SIGNAL, for current
- * Context: process, waits up to arg->timeout_ms, interruptible.
- * Return: 0, -ESRCH, -EPERM, -ETIMEDOUT (unconfirmed), -EINTR (unconfirmed), -EAGAIN
- * (too many of this user are under way), -ENETDOWN; with arg->reason
+ * ctm_signal() - handle CTM_IOC_SIGNAL, with the credentials of current
+ * @arg: the ioctl argument; @arg->reason explains an error
+ *
+ * Context: Process context. Waits interruptibly for up to @arg->timeout_ms.
+ * Return: 0, -EINVAL, -ESRCH, -EPERM, -ENETDOWN, or -EAGAIN if too many signals are outstanding.
+ * After -ETIMEDOUT or -EINTR, the signal may or may not have been delivered.
  */
 int ctm_signal(struct ctm_signal *arg);
-/** ctm_target() - DESTROY, SUSPEND, RESUME, for current; as above */
-int ctm_target(unsigned int nr, struct ctm_target *arg);
-/** ctm_signals_send() - the module itself sends a signal to a process, wherever it is; as above */
-int ctm_signals_send(u64 gpid, int sig);
-/** ctm_signals_destroy() - DESTROY, by the cluster itself; waits up to @timeout_ms.  As above */
-int ctm_signals_destroy(u64 gpid, unsigned int timeout_ms);
+
 /**
- * ctm_signals_forward() - a signal that reached an old copy of @gpid follows the process
- * With its siginfo, and to the thread that it was sent to.  As above
+ * ctm_target() - handle CTM_IOC_DESTROY, CTM_IOC_SUSPEND or CTM_IOC_RESUME
+ * @nr: the ioctl
+ * @arg: its argument
+ *
+ * Return: As for ctm_signal().
+ */
+int ctm_target(unsigned int nr, struct ctm_target *arg);
+
+/**
+ * ctm_signals_send() - send a signal on behalf of the module, without permission checks
+ * @gpid: the process
+ * @sig: the signal number
+ *
+ * Return: As for ctm_signal().
+ */
+int ctm_signals_send(u64 gpid, int sig);
+
+/**
+ * ctm_signals_destroy() - destroy a process on behalf of the module
+ * @gpid: the process
+ * @timeout_ms: how long to wait for the acknowledgement
+ *
+ * Return: As for ctm_signal().
+ */
+int ctm_signals_destroy(u64 gpid, unsigned int timeout_ms);
+
+/**
+ * ctm_signals_forward() - forward a signal that reached an old copy of a process
+ * @gpid: the process
+ * @r: the signal, with its siginfo and target thread, which are preserved
+ * @timeout_ms: how long to wait for the acknowledgement
+ *
+ * Return: As for ctm_signal().
  */
 int ctm_signals_forward(u64 gpid, const struct ctm_rec_pending *r, unsigned int timeout_ms);
 
 /*
- * What was applied to a process goes with it.  The image has what was applied up to
- * the capture, the COMMIT what came since; from then on nothing is applied to the
- * copy here, whatever comes is held until it arrives over there.
+ * The record of applied signals migrates with the process. The image carries the record as of the
+ * dump, and COMMIT carries the later changes. After COMMIT nothing is applied to the source's
+ * copy, and new signals are held back until they can be applied at the destination.
  */
 
-/** ctm_signals_save() - into @out, room for CTM_APPLIED_MAX; @all: else only changes since the last.  Return: number */
-unsigned int ctm_signals_save(struct ctm_process *p, struct ctm_rec_applied *out, bool all);
 /**
- * ctm_signals_close() - the COMMIT is made: apply nothing more to this copy
- * @gather: called when nothing is being applied; a negative return leaves it open
- * Return: what @gather returned
+ * ctm_signals_save() - export the record of applied signals
+ * @p: the process
+ * @out: room for CTM_APPLIED_MAX entries
+ * @all: export everything, not only the changes since the last call
+ *
+ * Return: The number of entries.
+ */
+unsigned int ctm_signals_save(struct ctm_process *p, struct ctm_rec_applied *out, bool all);
+
+/**
+ * ctm_signals_close() - stop applying signals to this copy, while COMMIT is built
+ * @p: the process
+ * @gather: called while no signal is being applied; if it returns < 0, the copy stays open
+ * @arg: passed to @gather
+ *
+ * Return: The result of @gather.
  */
 int ctm_signals_close(struct ctm_process *p, int (*gather)(void *arg), void *arg);
-/** ctm_signals_hold() - it lands: apply nothing before ctm_signals_open() */
-void ctm_signals_hold(struct ctm_process *p);
-/** ctm_signals_open() - the handoff was aborted, or it has landed: go on */
-void ctm_signals_open(struct ctm_process *p);
+
 /**
- * ctm_signals_load() - the process lands here: what was applied to it elsewhere
- * From image and COMMIT, before it is hosted.  Cannot fail after a first time, which
- * may be with @n 0.  Return: 0 or -ENOMEM
+ * ctm_signals_hold() - apply no signals during a restore, until ctm_signals_open()
+ * @p: the process
+ */
+void ctm_signals_hold(struct ctm_process *p);
+
+/**
+ * ctm_signals_open() - apply signals again, after an aborted handoff or a finished restore
+ * @p: the process
+ */
+void ctm_signals_open(struct ctm_process *p);
+
+/**
+ * ctm_signals_load() - import the record of applied signals at the destination
+ * @p: the process, before it is hosted here
+ * @in: entries from the image or from COMMIT
+ * @n: the number of entries; may be 0
+ *
+ * Once a call has succeeded, later calls cannot fail.
+ *
+ * Return: 0 or -ENOMEM.
  */
 int ctm_signals_load(struct ctm_process *p, const struct ctm_rec_applied *in, unsigned int n);
-/** ctm_signals_forget() - it is not here (any more) */
+
+/**
+ * ctm_signals_forget() - free the record of applied signals
+ * @p: a process that does not run on this node, or no longer does
+ */
 void ctm_signals_forget(struct ctm_process *p);
 
 int ctm_signals_init(void);

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sighook.c - at the place where the kernel queues signals
+ * The probe on the signal_generate tracepoint.
  *
- * The probe runs for every signal of the machine, in any context, so what it does
- * when nobody waits for it is a look at two words.
+ * The probe runs for every signal on the machine, in any context. When it has nothing to do, it
+ * only reads two words.
  *
- * A watch holds references to the leaders of its groups, so that the signal_structs by which
- * they are known stay.  The list is RCU's; what was noted is under the lock of the watch, inside
- * the siglock of the group, which the probe's caller holds.
+ * A watch holds references to the leaders of its thread groups, which keeps alive the
+ * signal_structs that identify them. The list of watches is read under RCU. A watch's lock
+ * protects the signals that it has recorded, and nests inside the siglock that the probe's caller
+ * holds.
  */
 #include <linux/cred.h>
 #include <linux/mutex.h>
@@ -22,25 +23,25 @@
 
 #include "signal/probe.h"
 
-#define RT_FIRST	32		/* the kernel's SIGRTMIN; libc's are above */
+#define RT_FIRST	32		/* the kernel's SIGRTMIN; libc's is higher */
 
 static LIST_HEAD(watches);
-static DEFINE_SPINLOCK(watch_lock);	/* changes of the list */
+static DEFINE_SPINLOCK(watch_lock);	/* serializes changes to the list */
 
-/* One at a time: what the probe shall give to the signal that `by` sends. */
-static DEFINE_MUTEX(gift_lock);
+/* The siginfo that the probe attaches to the signal that task `by` is sending. One at a time. */
+static DEFINE_MUTEX(inject_lock);
 static struct {
 	struct task_struct *by;
 	struct pid *to;
 	int sig;
 	kernel_siginfo_t info;
-} gift;
+} inject;
 
 static struct tracepoint *hook;
 
 /* ---- siginfo ---- */
 
-static bool by_kernel(const kernel_siginfo_t *info)
+static bool sent_by_kernel(const kernel_siginfo_t *info)
 {
 	return info == SEND_SIG_NOINFO || info == SEND_SIG_PRIV || info->si_code > 0;
 }
@@ -72,18 +73,24 @@ bool ctm_pending_of_timer(int sig, const kernel_siginfo_t *info)
 	return info->si_code == SI_TIMER || (sig == SIGALRM && info->si_code == SI_KERNEL);
 }
 
-/* ---- watching ---- */
+/* ---- recording signals ---- */
 
-/* by the keeper, who ends what is left in its namespace when it leaves; not on the host itself */
-static bool from_inside(const struct ctm_sigwatch_group *g)
+/*
+ * Is the sender inside the capsule? The keeper kills what is left in its PID namespace when it
+ * exits. This never applies to a process in the initial namespace.
+ */
+static bool sent_from_capsule(const struct ctm_sigwatch_group *g)
 {
 	struct pid_namespace *ns = task_active_pid_ns(g->leader);
 
 	return ns != &init_pid_ns && task_active_pid_ns(current) == ns;
 }
 
-/* Members stand still: all that they send is news of their end, as to a parent, a child or a job. */
-static bool from_member(const struct ctm_sigwatch *w)
+/*
+ * Is the sender an exiting member? Members are frozen, so any signal from one only announces its
+ * exit to a parent, a child or a job.
+ */
+static bool sent_by_member(const struct ctm_sigwatch *w)
 {
 	unsigned int i;
 
@@ -96,35 +103,39 @@ static bool from_member(const struct ctm_sigwatch *w)
 }
 
 /*
- * Is it the process's, and not only its copy's?  What a process ignores is queued
- * nowhere.  When the copy dies the kernel drops everything; what others sent is the
- * process's all the same, but not what the kernel and the keeper have to say about
- * that end: SIGHUP of the terminal, SIGKILL of the namespace.  Nor is an out-of-memory
- * kill.  Members are killed one after the other, so the last may hear of the end of the first.
+ * Is the signal meant for the process, and not just a side effect of killing the old copy?
+ *
+ * A signal that the process ignores is not recorded. Once the copy is dying, the kernel drops all
+ * signals. Those from other senders still belong to the process. Those that the kernel or the
+ * keeper send because of the death do not, such as the terminal's SIGHUP and the namespace's
+ * SIGKILL. Neither does an OOM kill. Members are killed one by one, so a later one may also be
+ * signalled about the exit of an earlier one.
  */
-static bool of_process(const struct ctm_sigwatch *w, const struct ctm_sigwatch_group *g,
-		       struct task_struct *t, int sig, const kernel_siginfo_t *info, int result)
+static bool is_for_process(const struct ctm_sigwatch *w, const struct ctm_sigwatch_group *g,
+			   struct task_struct *t, int sig, const kernel_siginfo_t *info, int result)
 {
 	bool dropped = result == TRACE_SIGNAL_IGNORED && t->signal->flags & SIGNAL_GROUP_EXIT;
 
-	if (ctm_pending_of_timer(sig, info) || from_member(w))
+	if (ctm_pending_of_timer(sig, info) || sent_by_member(w))
 		return false;
-	if (READ_ONCE(w->ending) && (by_kernel(info) || from_inside(g)))
+	if (READ_ONCE(w->ending) && (sent_by_kernel(info) || sent_from_capsule(g)))
 		return false;
 	if (dropped || sig == SIGKILL)
-		return (dropped || result == TRACE_SIGNAL_DELIVERED) && !by_kernel(info) &&
-		       !from_inside(g);
-	/* it does its work when it is sent: on the copy, which stands still */
+		return (dropped || result == TRACE_SIGNAL_DELIVERED) && !sent_by_kernel(info) &&
+		       !sent_from_capsule(g);
+	/* SIGCONT takes effect when it is sent, so it has only acted on the frozen copy. */
 	if (sig == SIGCONT && result == TRACE_SIGNAL_IGNORED)
-		return !by_kernel(info);
-	/* what it seems to be one with may have been handled elsewhere by now */
+		return !sent_by_kernel(info);
+	/*
+	 * The pending signal that it merged with may already have been handled at the destination.
+	 */
 	if (result == TRACE_SIGNAL_ALREADY_PENDING)
-		return !by_kernel(info);
+		return !sent_by_kernel(info);
 	return result == TRACE_SIGNAL_DELIVERED || result == TRACE_SIGNAL_LOSE_INFO;
 }
 
-/* a queue keeps one of these, unless stop and continue take turns */
-static bool known(const struct ctm_sigwatch *w, u32 tid, int sig)
+/* Standard signals are queued once. Stop and continue are exempt, because their order matters. */
+static bool is_duplicate(const struct ctm_sigwatch *w, u32 tid, int sig)
 {
 	unsigned int i;
 
@@ -136,8 +147,9 @@ static bool known(const struct ctm_sigwatch *w, u32 tid, int sig)
 	return false;
 }
 
-static void keep(struct ctm_sigwatch *w, const struct ctm_sigwatch_group *g, u32 tid, int sig,
-		 const kernel_siginfo_t *info)
+static void store_signal(struct ctm_sigwatch *w, const struct ctm_sigwatch_group *g, u32 tid,
+			 int sig,
+			 const kernel_siginfo_t *info)
 {
 	if (w->n < w->room) {
 		ctm_pending_fill(&w->v[w->n++], tid, sig, info);
@@ -148,16 +160,17 @@ static void keep(struct ctm_sigwatch *w, const struct ctm_sigwatch_group *g, u32
 	w->lost++;
 }
 
-static void note(struct ctm_sigwatch *w, const struct ctm_sigwatch_group *g, struct task_struct *t,
-		 int sig, const kernel_siginfo_t *info, bool group, int result)
+static void record_signal(struct ctm_sigwatch *w, const struct ctm_sigwatch_group *g,
+			  struct task_struct *t,
+			  int sig, const kernel_siginfo_t *info, bool group, int result)
 {
 	u32 tid = group ? g->mark : task_pid_nr_ns(t, task_active_pid_ns(g->leader));
 
-	if (!g->on || !of_process(w, g, t, sig, info, result) || (!group && !tid))
+	if (!g->on || !is_for_process(w, g, t, sig, info, result) || (!group && !tid))
 		return;
 	spin_lock(&w->lock);
-	if (!known(w, tid, sig))
-		keep(w, g, tid, sig, info);
+	if (!is_duplicate(w, tid, sig))
+		store_signal(w, g, tid, sig, info);
 	spin_unlock(&w->lock);
 }
 
@@ -194,7 +207,7 @@ void ctm_sigwatch_del(struct ctm_sigwatch *w)
 	w->list.next = NULL;
 }
 
-/* it is unhashed and its sighand taken away in one, under siglock */
+/* The kernel unhashes a task and clears its sighand in one step, under siglock. */
 bool ctm_sigwatch_over(const struct ctm_sigwatch *w)
 {
 	unsigned int i;
@@ -205,10 +218,10 @@ bool ctm_sigwatch_over(const struct ctm_sigwatch *w)
 	return true;
 }
 
-/* ---- giving ---- */
+/* ---- attaching siginfo ---- */
 
-/* kill_pid() has just put it at the end of the queue of the group */
-static void give(struct task_struct *t)
+/* kill_pid() has just appended the signal to the thread group's queue. */
+static void attach_siginfo(struct task_struct *t)
 {
 	struct sigpending *q = &t->signal->shared_pending;
 	struct sigqueue *e;
@@ -216,22 +229,22 @@ static void give(struct task_struct *t)
 	if (list_empty(&q->list))
 		return;
 	e = list_last_entry(&q->list, struct sigqueue, list);
-	if (e->info.si_signo == gift.sig && e->info.si_code == SI_KERNEL)
-		e->info = gift.info;
+	if (e->info.si_signo == inject.sig && e->info.si_code == SI_KERNEL)
+		e->info = inject.info;
 }
 
 int ctm_kill_info(struct pid *pid, int sig, const kernel_siginfo_t *info)
 {
 	int err;
 
-	mutex_lock(&gift_lock);
-	gift.to = pid;
-	gift.sig = sig;
-	gift.info = *info;
-	WRITE_ONCE(gift.by, current);
+	mutex_lock(&inject_lock);
+	inject.to = pid;
+	inject.sig = sig;
+	inject.info = *info;
+	WRITE_ONCE(inject.by, current);
 	err = kill_pid(pid, sig, 1);
-	WRITE_ONCE(gift.by, NULL);
-	mutex_unlock(&gift_lock);
+	WRITE_ONCE(inject.by, NULL);
+	mutex_unlock(&inject_lock);
 	return err;
 }
 
@@ -243,15 +256,15 @@ static void on_signal(void *data, int sig, struct kernel_siginfo *info, struct t
 	struct ctm_sigwatch *w;
 	unsigned int i;
 
-	/* an interrupt may send one while we do: that is another */
-	if (READ_ONCE(gift.by) == current && in_task() && info == SEND_SIG_PRIV && group &&
-	    sig == gift.sig && task_tgid(t) == gift.to && result == TRACE_SIGNAL_DELIVERED)
-		give(t);
+	/* in_task() excludes a signal that an interrupt sends during our kill_pid(). */
+	if (READ_ONCE(inject.by) == current && in_task() && info == SEND_SIG_PRIV && group &&
+	    sig == inject.sig && task_tgid(t) == inject.to && result == TRACE_SIGNAL_DELIVERED)
+		attach_siginfo(t);
 	rcu_read_lock();
 	list_for_each_entry_rcu(w, &watches, list)
 		for (i = 0; i < w->ngroups; i++)
 			if (w->group[i].leader->signal == t->signal)
-				note(w, &w->group[i], t, sig, info, group, result);
+				record_signal(w, &w->group[i], t, sig, info, group, result);
 	rcu_read_unlock();
 }
 
