@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * balance.c - the pressure valve
+ * The load balancer, which commands and messages call the valve.
  *
- * After each sample of the load, core/policy.c is asked whether a process should leave,
- * with what is known of the peers and of the processes here; what it says is done.  One
- * departure is under way at a time:
+ * After each load sample, this file gives core/policy.c the state of the peers and the local
+ * processes, and starts the migration that the policy chooses. It runs one migration at a time, in
+ * two stages:
  *
- *   chosen     `armed` names the process; a tick that hits it starts the departure, for
- *              then it is certainly running.  One that no tick hits (it uses memory, not
- *              the CPU) is started with the next sample
- *   started    journey.c has it, and calls ended()
+ * - Chosen: `armed` points to the process. The next tick that interrupts the process starts the
+ *   migration, because the process is then known to be running. If no tick does (the process uses
+ *   memory but no CPU), the next sample starts it.
+ * - Started: migrate/source.c runs the migration and calls on_migration_end().
  *
- * balance_mutex covers all but `armed`, which ticks look at, in hard interrupts.  It is
- * taken before the registry's lock, and held while peers and processes are looked at,
- * never while one waits for a peer.
+ * balance_mutex protects everything except `armed`, which the tick reads in hard interrupt
+ * context. The mutex nests outside the registry lock. It is held while peers and processes are
+ * examined, but never while waiting for a peer.
  */
 #include <linux/cpumask.h>
 #include <linux/mm.h>
@@ -32,28 +32,28 @@
 #include "sched/load.h"
 #include "sched/tick.h"
 
-#define CPU_WEIGHT	5	/* samples that a process's CPU use is averaged over */
-#define DRAIN_IDLE	50	/* samples without a departure: nothing more can be done */
+#define CPU_WEIGHT	5	/* samples over which a process's CPU use is averaged */
+#define DRAIN_IDLE	50	/* samples without a migration before a drain counts as done */
 
-/* One node a machine: file scope. */
+/* A machine is one node, so this state has file scope. */
 static DEFINE_MUTEX(balance_mutex);
 static struct ctm_policy policy;
-static struct ctm_process *leaving;	/* a reference; NULL: nobody */
+static struct ctm_process *leaving;	/* the chosen process, with a reference, or NULL */
 static struct ctm_departure departure;
 static bool started;
-static unsigned int idle;		/* samples of a drain in which nothing left */
+static unsigned int idle;		/* samples of a drain without a migration */
 static bool drained;
 static u64 last_sample;
 
-static struct ctm_process *armed;	/* = leaving, until it was started; no reference */
-static void start(struct work_struct *work);
-static DECLARE_WORK(start_work, start);
+static struct ctm_process *armed;	/* equals leaving until the start; holds no reference */
+static void start_work_fn(struct work_struct *work);
+static DECLARE_WORK(start_work, start_work_fn);
 
-/* ---- departures ---- */
+/* ---- migrations ---- */
 
-static void ended(struct ctm_process *p, int err, bool refused, const char *why);
+static void on_migration_end(struct ctm_process *p, int err, bool refused, const char *why);
 
-/* the one that was chosen, unless it is on its way already */
+/* Start migrating the chosen process, unless that has already happened. */
 static void start_locked(void)
 {
 	int err;
@@ -71,21 +71,21 @@ static void start_locked(void)
 	}
 }
 
-static void start(struct work_struct *work)
+static void start_work_fn(struct work_struct *work)
 {
 	mutex_lock(&balance_mutex);
 	start_locked();
 	mutex_unlock(&balance_mutex);
 }
 
-/* hard interrupt */
+/* Runs in hard interrupt context. */
 static void on_tick(const struct ctm_tick *tick)
 {
 	if (READ_ONCE(armed) == tick->p && cmpxchg(&armed, tick->p, NULL) == tick->p)
 		queue_work(system_highpri_wq, &start_work);
 }
 
-static void ended(struct ctm_process *p, int err, bool refused, const char *why)
+static void on_migration_end(struct ctm_process *p, int err, bool refused, const char *why)
 {
 	bool cluster;
 
@@ -104,7 +104,7 @@ static void ended(struct ctm_process *p, int err, bool refused, const char *why)
 		ctm_count(refused ? CTM_CNT_VALVE_REFUSED : CTM_CNT_VALVE_FAILED);
 }
 
-/* ---- what the policy looks at ---- */
+/* ---- input for the policy ---- */
 
 static void self_load(const struct ctm_load *l, struct ctm_po_load *out)
 {
@@ -114,15 +114,15 @@ static void self_load(const struct ctm_load *l, struct ctm_po_load *out)
 	};
 }
 
-struct view {
+struct policy_view {
 	struct ctm_po_peer *peers;
 	unsigned int npeers;
 	struct ctm_po_process *procs;
-	struct ctm_process **owners;	/* of procs: references */
+	struct ctm_process **owners;	/* the process of each procs[] entry, referenced */
 	unsigned int nprocs, room;
 };
 
-static void view_free(struct view *v)
+static void view_free(struct policy_view *v)
 {
 	while (v->nprocs)
 		ctm_process_put(v->owners[--v->nprocs]);
@@ -131,7 +131,7 @@ static void view_free(struct view *v)
 	kvfree(v->peers);
 }
 
-static int view_peers(struct view *v)
+static int view_peers(struct policy_view *v)
 {
 	char why[CTM_REASON_MAX];
 	struct ctm_peer_row *rows;
@@ -162,7 +162,7 @@ static int view_peers(struct view *v)
 
 static bool add_process(struct ctm_process *p, void *arg)
 {
-	struct view *v = arg;
+	struct policy_view *v = arg;
 
 	if (v->nprocs == v->room)
 		return false;
@@ -189,7 +189,7 @@ static void fill_process(struct ctm_process *p, struct ctm_po_process *out)
 	*out = (struct ctm_po_process){
 		.gpid = p->gpid,
 		.cpu = p->cpu,
-		/* the node's load is of this moment: an average alone would lag behind it */
+		/* The node's load is instantaneous, and the average alone would lag behind it. */
 		.tasks = max(p->running, READ_ONCE(p->running_now) * 1000),
 		.rss_mib = DIV_ROUND_UP_ULL(rss, 1 << 20),
 		.used_ms = min_t(u64, div_u64(cpu_ns, NSEC_PER_MSEC), U32_MAX),
@@ -200,7 +200,7 @@ static void fill_process(struct ctm_process *p, struct ctm_po_process *out)
 	};
 }
 
-static int view_processes(struct view *v)
+static int view_processes(struct policy_view *v)
 {
 	unsigned int i;
 
@@ -217,11 +217,11 @@ static int view_processes(struct view *v)
 
 /* ---- every 100 ms ---- */
 
-static void choose(const struct ctm_po_load *self)
+static void choose_migration(const struct ctm_po_load *self)
 {
 	bool draining = ctm_po_mode(&policy) == CTM_PO_DRAINING;
 	struct ctm_po_move m;
-	struct view v = {};
+	struct policy_view v = {};
 
 	lockdep_assert_held(&balance_mutex);
 	if (view_peers(&v) || view_processes(&v))
@@ -232,9 +232,12 @@ static void choose(const struct ctm_po_load *self)
 		departure = (struct ctm_departure){
 			.target = v.peers[m.peer].id,
 			.cluster = m.cause != CTM_PO_DRAIN,
-			/* a drain has no time for a second attempt, and the valve is to need no third */
+			/*
+			 * Freeze from the start for a drain, which has no time for a second
+			 * attempt, and after a failure, so that no third attempt is needed.
+			 */
 			.frozen = m.cause == CTM_PO_DRAIN || leaving->cooling.failed,
-			.ended = ended,
+			.ended = on_migration_end,
 		};
 		started = false;
 		drained = false;
@@ -250,7 +253,7 @@ out:
 	view_free(&v);
 }
 
-static bool take_cpu(struct ctm_process *p, void *arg)
+static bool update_cpu_usage(struct ctm_process *p, void *arg)
 {
 	u64 charged = atomic64_read(&p->charged_ns), span = *(u64 *)arg;
 	s64 lately = min_t(u64, div64_u64((charged - p->seen_ns) * 1000, span), S32_MAX);
@@ -261,7 +264,7 @@ static bool take_cpu(struct ctm_process *p, void *arg)
 	return true;
 }
 
-/* from the thread that measures the load */
+/* Called by the load sampling thread. */
 static void on_sample(const struct ctm_load *now)
 {
 	u64 ns = ktime_get_ns(), span = ns - last_sample;
@@ -271,24 +274,24 @@ static void on_sample(const struct ctm_load *now)
 		return;
 	mutex_lock(&balance_mutex);
 	last_sample = ns;
-	ctm_process_each_here(take_cpu, &span);
+	ctm_process_each_here(update_cpu_usage, &span);
 	self_load(now, &self);
 	ctm_po_sample(&policy, &self);
 	start_locked();
 	if (ctm_node_is_up() && !leaving && ctm_po_mode(&policy) != CTM_PO_NORMAL)
-		choose(&self);
+		choose_migration(&self);
 	ctm_node_set_mode(ctm_po_mode(&policy));
 	mutex_unlock(&balance_mutex);
-	ctm_node_refresh();		/* what others hear is never older than this */
+	ctm_node_refresh();		/* keep the status sent to peers as fresh as this sample */
 	ctm_families_look();
 }
 
-/* ---- what others ask ---- */
+/* ---- callbacks and entry points ---- */
 
 static u32 choose_any(struct ctm_process *p)
 {
 	struct ctm_po_process proc;
-	struct view v = {};
+	struct policy_view v = {};
 	u32 id = 0;
 	int i;
 
@@ -303,13 +306,13 @@ static u32 choose_any(struct ctm_process *p)
 	return id;
 }
 
-static u32 tenth(u32 thousandths)
+static u32 first_decimal(u32 thousandths)
 {
 	return thousandths / 100 % 10;
 }
 
-static void advise_valve(const struct ctm_po_load *self, const struct ctm_po_process *proc,
-			 struct ctm_explain_ctx *x, bool open, enum ctm_po_cause cause)
+static void explain_balancer(const struct ctm_po_load *self, const struct ctm_po_process *proc,
+			     struct ctm_explain_ctx *x, bool open, enum ctm_po_cause cause)
 {
 	static const char * const causes[] = {
 		[CTM_PO_PRESSURE] = "its pressure is above t_high", [CTM_PO_WATCHDOG] = "its CPUs are contended",
@@ -320,7 +323,8 @@ static void advise_valve(const struct ctm_po_load *self, const struct ctm_po_pro
 	if (!open) {
 		ctm_note(x, "valve", "%s: nothing leaves %s by itself (pressure %u.%u, t_high %u.%u)",
 			 policy.cfg.valve ? "shut" : "turned off", ctm_node_name(), self->pressure / 1000,
-			 tenth(self->pressure), policy.cfg.t_high / 1000, tenth(policy.cfg.t_high));
+			 first_decimal(self->pressure), policy.cfg.t_high / 1000,
+			 first_decimal(policy.cfg.t_high));
 		return;
 	}
 	why = ctm_po_stays(&policy, ktime_get_ns(), self, proc, cause);
@@ -328,9 +332,10 @@ static void advise_valve(const struct ctm_po_load *self, const struct ctm_po_pro
 		 why ? "; and yet this one stays: " : "; this one may leave", why ?: "");
 }
 
-static void advise_peer(const struct ctm_po_load *self, const struct ctm_po_peer *peer, const char *name,
-			const struct ctm_po_process *proc, struct ctm_explain_ctx *x, bool open,
-			enum ctm_po_cause cause)
+static void explain_peer(const struct ctm_po_load *self, const struct ctm_po_peer *peer,
+			 const char *name,
+			 const struct ctm_po_process *proc, struct ctm_explain_ctx *x, bool open,
+			 enum ctm_po_cause cause)
 {
 	bool measured;
 	u32 ms = ctm_journey_estimate_ms((u64)proc->rss_mib << 20, &measured);
@@ -341,14 +346,14 @@ static void advise_peer(const struct ctm_po_load *self, const struct ctm_po_peer
 		 proc->rss_mib, why ? "; the valve spares it: " : open ? "; the valve may choose it" : "", why ?: "");
 }
 
-static void advise(struct ctm_process *p, struct ctm_explain_ctx *x)
+static void explain_policy(struct ctm_process *p, struct ctm_explain_ctx *x)
 {
 	struct ctm_po_process proc;
 	struct ctm_peer_info info;
 	struct ctm_po_load self;
 	enum ctm_po_cause cause;
 	struct ctm_load now;
-	struct view v = {};
+	struct policy_view v = {};
 	unsigned int i;
 	bool open;
 
@@ -357,18 +362,19 @@ static void advise(struct ctm_process *p, struct ctm_explain_ctx *x)
 	fill_process(p, &proc);
 	mutex_lock(&balance_mutex);
 	open = ctm_po_open(&policy, &cause);
-	advise_valve(&self, &proc, x, open, cause);
+	explain_balancer(&self, &proc, x, open, cause);
 	if (!view_peers(&v))
 		for (i = 0; i < v.npeers; i++)
 			if (!ctm_peer_by_id(v.peers[i].id, &info) && info.state == CTM_PEER_ALIVE)
-				advise_peer(&self, &v.peers[i], info.name, &proc, x, open, cause);
+				explain_peer(&self, &v.peers[i], info.name, &proc, x, open, cause);
 	mutex_unlock(&balance_mutex);
 	view_free(&v);
 }
 
-static const struct ctm_journey_policy journey_policy = { .choose = choose_any, .advise = advise };
+static const struct ctm_journey_policy journey_policy = { .choose = choose_any,
+.advise = explain_policy };
 
-static int admit(u32 from, u64 rss, char *why)
+static int admit_process(u32 from, u64 rss, char *why)
 {
 	struct ctm_po_load self;
 	struct ctm_load now;
@@ -386,14 +392,14 @@ static int admit(u32 from, u64 rss, char *why)
 	return -EXDEV;
 }
 
-static void landed(bool here)
+static void on_restore_end(bool here)
 {
 	mutex_lock(&balance_mutex);
 	ctm_po_landed(&policy, ktime_get_ns(), here);
 	mutex_unlock(&balance_mutex);
 }
 
-static const struct ctm_land_gate gate = { .admit = admit, .landed = landed };
+static const struct ctm_land_gate gate = { .admit = admit_process, .landed = on_restore_end };
 
 void ctm_balance_config(struct ctm_po_config *out)
 {
@@ -431,8 +437,8 @@ int ctm_balance_up(const struct ctm_po_config *cfg, char *why)
 	return 0;
 }
 
-/* what others refused until now says nothing of this drain */
-static bool forgive(struct ctm_process *p, void *arg)
+/* Earlier refusals by peers should not hold up a new drain. */
+static bool clear_refusals(struct ctm_process *p, void *arg)
 {
 	p->cooling.refused = 0;
 	return true;
@@ -443,7 +449,7 @@ void ctm_balance_drain(bool on, bool force)
 	mutex_lock(&balance_mutex);
 	ctm_po_drain(&policy, on, force);
 	if (on)
-		ctm_process_each_here(forgive, NULL);
+		ctm_process_each_here(clear_refusals, NULL);
 	idle = 0;
 	drained = false;
 	mutex_unlock(&balance_mutex);
@@ -459,7 +465,7 @@ void ctm_balance_status(struct ctm_balance_status *out)
 	mutex_unlock(&balance_mutex);
 }
 
-/* ---- life of the module ---- */
+/* ---- init and exit ---- */
 
 int ctm_balance_init(void)
 {
@@ -472,7 +478,7 @@ int ctm_balance_init(void)
 	return 0;
 }
 
-/* The node is down.  A departure under way still ends here, before journey.c is gone. */
+/* The node is down. A running migration still ends in this file, before migrate/source.c exits. */
 void ctm_balance_exit(void)
 {
 	ctm_load_on_sample(NULL);

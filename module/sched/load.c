@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * load.c - how busy this node is
+ * Measurement of this node's load.
  *
- * A thread of its own measures every CTM_LOAD_MS.  The last sample is covered by
- * sample_lock; what the measurement itself remembers belongs to that thread.
+ * A kernel thread takes a sample every CTM_LOAD_MS. sample_lock protects the latest sample. All
+ * other measurement state belongs to the thread.
  *
- * How many tasks want a CPU is told by the kernel in /proc/loadavg only: what counts
- * them is not exported, and to look at all tasks ten times a second is too dear.
- * Read at one instant it is a noisy number (whatever the last timer woke is in it),
- * so that is averaged; tasks of our own processes, which the valve acts on, are
- * counted by themselves.
+ * The number of runnable tasks comes from /proc/loadavg, because the kernel does not export its
+ * counter, and walking all tasks ten times a second costs too much. A single reading is noisy,
+ * since it includes whatever the last timer woke, so it is averaged. Tasks of Continuum processes,
+ * which the load balancer acts on, are counted separately and not averaged.
  */
 #include <linux/cpumask.h>
 #include <linux/fs.h>
@@ -28,7 +27,7 @@
 
 #define PERCENT		1000u
 #define FULL		(90u * PERCENT)
-#define OTHERS_WEIGHT	16u		/* samples that the average of the others goes over */
+#define OTHERS_WEIGHT	16u		/* samples over which other tasks are averaged */
 #define JITTER_US	4096u
 
 static DEFINE_SPINLOCK(sample_lock);
@@ -38,7 +37,7 @@ static DEFINE_MUTEX(listener_lock);
 static void (*listener)(const struct ctm_load *now);
 
 static struct task_struct *measurer;
-static struct file *loadavg;		/* the measurer's; NULL: not to be had */
+static struct file *loadavg;		/* used only by the thread; NULL until it can be opened */
 
 u64 ctm_load_busy_ns(void)
 {
@@ -48,7 +47,7 @@ u64 ctm_load_busy_ns(void)
 
 	for_each_online_cpu(cpu) {
 		kcpustat_cpu_fetch(&k, cpu);
-		/* guest time is part of user and nice already */
+		/* Guest time is already included in user and nice. */
 		for (i = 0; i < NR_STATS; i++)
 			if (i != CPUTIME_IDLE && i != CPUTIME_IOWAIT &&
 			    i != CPUTIME_GUEST && i != CPUTIME_GUEST_NICE)
@@ -57,7 +56,7 @@ u64 ctm_load_busy_ns(void)
 	return busy;
 }
 
-/* CPU time since boot that was idle, all CPUs; U64_MAX: not known in such detail */
+/* Idle time of all CPUs since boot in ns, or U64_MAX if the kernel does not track it precisely. */
 static u64 idle_time(void)
 {
 	u64 idle = 0, us;
@@ -75,9 +74,8 @@ static u64 idle_time(void)
 }
 
 /*
- * What was not idle, against wall time.  The other side, what was busy, is told in whole
- * ticks only, too coarse for 100 ms, and misses those that a virtual machine's host has
- * swallowed; it has to do where nothing measures the idle time.
+ * Compute CPU use as wall time minus idle time. The kernel's busy time is only a fallback: it
+ * counts whole ticks, which is too coarse for 100 ms, and misses ticks that a hypervisor drops.
  */
 static u32 measure_cpu(void)
 {
@@ -95,8 +93,8 @@ static u32 measure_cpu(void)
 	return min_t(u64, div64_u64(ran * 100 * PERCENT, span), 100 * PERCENT);
 }
 
-/* runnable tasks of the machine, this one included; -errno where /proc is not to be had */
-static int kernel_runnable(void)
+/* Count the machine's runnable tasks, including current. Returns -errno without /proc. */
+static int read_nr_running(void)
 {
 	unsigned int n;
 	char buf[64];
@@ -118,20 +116,20 @@ static int kernel_runnable(void)
 }
 
 /*
- * In thousandths per CPU.  @cpu: where the kernel does not say how many there are, the
- * others are taken to want the CPU time that ours cannot have used.
+ * Returns runnable tasks per CPU, in thousandths. Without the kernel's count, other tasks are
+ * estimated from the part of the CPU use @cpu that Continuum processes cannot account for.
  */
 static u32 measure_runnable(u32 cpu)
 {
-	static u64 others;		/* thousandths, of the whole machine */
+	static u64 others;		/* thousandths of a task, for the whole machine */
 	unsigned int cpus = num_online_cpus();
-	int running = kernel_runnable();
+	int running = read_nr_running();
 	u64 own = ctm_process_runnable() * 1000ull, used = div_u64((u64)cpu * cpus, 100), all, more;
 
 	all = running < 0 ? used : max(running - 1, 0) * 1000ull;
 	others += div_u64(all > own ? all - own : 0, OTHERS_WEIGHT);
 	others -= div_u64(others, OTHERS_WEIGHT);
-	/* while there is idle time, nobody waits for long: what is used is what is wanted */
+	/* While CPUs have idle time, no task waits long, so demand equals use. */
 	more = cpu < FULL ? min(others, used) : others;
 	return min_t(u64, div_u64(own + more, cpus), U32_MAX);
 }
@@ -157,8 +155,8 @@ static void take_sample(void)
 }
 
 /*
- * Until @due and a little longer, to no particular tick: with one wakes whatever else has waited for it,
- * and would count as runnable.
+ * Sleep until a random time shortly after @due. Waking on a tick would also wake other tasks that
+ * wait for that tick, and they would count as runnable.
  */
 static void sleep_past(ktime_t due)
 {
@@ -168,13 +166,13 @@ static void sleep_past(ktime_t due)
 	schedule_hrtimeout(&until, HRTIMER_MODE_ABS);
 }
 
-static int measure(void *unused)
+static int load_thread(void *unused)
 {
 	ktime_t due = ktime_get();
 	struct ctm_load now;
 
 	for (;;) {
-		/* every 100 ms, not 100 ms after the last; but what was missed stays missed */
+		/* Keep a fixed period without drift, but do not make up for missed samples. */
 		due = max(ktime_add_ms(due, CTM_LOAD_MS), ktime_add_us(ktime_get(), JITTER_US));
 		sleep_past(due);
 		if (kthread_should_stop())
@@ -204,11 +202,11 @@ void ctm_load_on_sample(void (*fn)(const struct ctm_load *now))
 
 int ctm_load_init(void)
 {
-	struct task_struct *t = kthread_create(measure, NULL, "ctm_load");
+	struct task_struct *t = kthread_create(load_thread, NULL, "ctm_load");
 
 	if (IS_ERR(t))
 		return PTR_ERR(t);
-	take_sample();			/* nobody is to find an empty one */
+	take_sample();			/* so that readers never see an empty sample */
 	measurer = t;
 	wake_up_process(t);
 	return 0;

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/*
- * load.h - how busy this node is, measured every 100 ms
- */
+/* This node's load, sampled every 100 ms. */
 #ifndef CTM_LOAD_H
 #define CTM_LOAD_H
 
@@ -10,14 +8,14 @@
 #define CTM_LOAD_MS	100u
 
 /**
- * struct ctm_load - one sample; all but @free_mib in thousandths
- * @cpu:      CPU %, 0 to 100000, since the sample before
- * @mem:      share of memory not available, %, 0 to 100000
- * @runnable: runnable tasks per CPU: tasks of processes of ours as they are found,
- *            others averaged over a second or two
- * @pressure: cpu + 2 * mem, 0 to 300000
- * @load:     pressure / live nodes: the L of the design
- * @free_mib: memory available
+ * struct ctm_load - one load sample; all fields except @free_mib are in thousandths
+ * @cpu: CPU use since the previous sample, in percent (0 to 100000)
+ * @mem: memory that is not available, in percent (0 to 100000)
+ * @runnable: runnable tasks per CPU; current for Continuum processes, and averaged over a second
+ *     or two for other tasks
+ * @pressure: @cpu + 2 * @mem (0 to 300000)
+ * @load: @pressure divided by the number of live nodes
+ * @free_mib: available memory in MiB
  */
 struct ctm_load {
 	u32 cpu;
@@ -28,16 +26,27 @@ struct ctm_load {
 	u32 free_mib;
 };
 
-/** ctm_load_get() - the last sample.  Context: any */
+/**
+ * ctm_load_get() - get the latest sample
+ * @out: receives it
+ *
+ * Context: Process context. Takes a spinlock and does not sleep.
+ */
 void ctm_load_get(struct ctm_load *out);
 
-/** ctm_load_busy_ns() - CPU time since boot that was not idle, all CPUs.  Context: any */
+/**
+ * ctm_load_busy_ns() - get the non-idle time of all online CPUs since boot
+ *
+ * Context: Any.
+ * Return: The time in nanoseconds.
+ */
 u64 ctm_load_busy_ns(void);
 
 /**
- * ctm_load_on_sample() - @fn is called after each sample
- * One listener.  It may sleep, but the next sample waits for it.  NULL takes it back,
- * and returns when nobody is in it.
+ * ctm_load_on_sample() - set the one callback that runs after each sample
+ * @fn: the callback; NULL removes it and waits for a running call to return
+ *
+ * The callback may sleep, but that delays the next sample.
  */
 void ctm_load_on_sample(void (*fn)(const struct ctm_load *now));
 

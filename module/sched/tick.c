@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * tick.c - the scheduler's tick
+ * The scheduler tick hook.
  *
- * take_tick() is all that runs at a tick.  It is called, in a hard interrupt with
- * interrupts off, either by an ftrace hook on the scheduler's own tick function, which
- * costs nothing on CPUs that are idle and fires nowhere else, or, where ftrace is not
- * there, by a pinned hrtimer of each CPU.  A task is known for a Continuum process's
- * by its cgroup (ctm_process_under()).
+ * handle_tick() is the only code that runs on each tick, in hard interrupt context with interrupts
+ * disabled. Normally an ftrace hook on the scheduler's tick function calls it, which costs nothing
+ * on idle CPUs. Without ftrace, a pinned hrtimer on each CPU calls it. ctm_process_under() maps
+ * the current task to a Continuum process by its cgroup.
  *
- * The hook trusts nothing: if it is not called as it has to be, or falls silent though
- * CPUs are busy (kernel.ftrace_enabled=0), `watch` takes it away, and the timer takes
- * over unless tick=ftrace forbids that.
+ * A watchdog removes the ftrace hook if it is called in the wrong context or too often, or if it
+ * stays silent while CPUs are busy (kernel.ftrace_enabled=0). The timers then take over, unless
+ * the module parameter is tick=ftrace.
  *
- * tick_mutex covers source, mode and why, and serializes attaching and detaching.
+ * tick_mutex protects source, mode and why, and serializes attaching and detaching.
  */
 #include <linux/cpuhotplug.h>
 #include <linux/ftrace.h>
@@ -29,33 +28,33 @@
 #include "sched/tick.h"
 
 #define WATCH		HZ
-#define SILENT_TICKS	(HZ / 4)	/* so much CPU time without one tick: it is silent */
-#define TICKS_MAX	4		/* in the time of one, on each CPU: more make no sense */
-#define IDLE_TICKS	16		/* the timer of an idle CPU is that much slower */
+#define SILENT_TICKS	(HZ / 4)	/* this much CPU time without a tick is a fault */
+#define TICKS_MAX	4		/* more calls per tick period and CPU are a fault */
+#define IDLE_TICKS	16		/* tick periods between timer interrupts on an idle CPU */
 
 enum mode { MODE_AUTO, MODE_FTRACE, MODE_HRTIMER };
 static const char * const mode_names[] = {
 	[MODE_AUTO] = "auto", [MODE_FTRACE] = "ftrace", [MODE_HRTIMER] = "hrtimer",
 };
 
-/* One scheduler a machine: file scope. */
+/* A machine has one scheduler, so this state has file scope. */
 static DEFINE_MUTEX(tick_mutex);
 static enum mode mode;
 static enum ctm_tick_source source;
 static char why[CTM_REASON_MAX];
 static bool running;			/* between init and exit */
-static const char *misused;		/* by the hook: how; no lock */
+static const char *misused;		/* set by the hook, without a lock, on a bad call */
 static ctm_tick_fn slots[CTM_TICK_SLOTS];
 
-struct seen {
+struct tick_counts {
 	u64 ticks;
 	u64 hits;
 };
-static DEFINE_PER_CPU(struct seen, seen);
+static DEFINE_PER_CPU(struct tick_counts, seen);
 
-static void watch(struct work_struct *work);
-static DECLARE_DELAYED_WORK(watch_work, watch);
-static u64 watched_ticks, watched_busy, watched_ns;	/* the work's */
+static void check_hook(struct work_struct *work);
+static DECLARE_DELAYED_WORK(watch_work, check_hook);
+static u64 watched_ticks, watched_busy, watched_ns;	/* used only by watch_work */
 
 /* ---- the tick ---- */
 
@@ -79,15 +78,15 @@ static notrace void charge_tick(struct ctm_process *p, struct task_struct *t)
 	}
 }
 
-/* Hard interrupt, interrupts off: that is an RCU read-side section, too. */
-static notrace void take_tick(void)
+/* Runs in a hard interrupt with interrupts disabled, which is also an RCU read-side section. */
+static notrace void handle_tick(void)
 {
 	u64 began = trace_tick_hook_enabled() ? ktime_get_ns() : 0;
 	struct task_struct *t = current;
 	struct ctm_process *p;
 
 	this_cpu_inc(seen.ticks);
-	if (t->flags & PF_KTHREAD)	/* idle, too */
+	if (t->flags & PF_KTHREAD)	/* includes the idle task */
 		return;
 	p = ctm_process_under(t);
 	if (p)
@@ -103,22 +102,22 @@ void ctm_tick_register(enum ctm_tick_slot slot, ctm_tick_fn fn)
 		synchronize_rcu();
 }
 
-/* ---- from ftrace ---- */
+/* ---- ftrace source ---- */
 
 #ifdef CONFIG_DYNAMIC_FTRACE
 
-/* No flag for protection from recursion or for RCU: nothing here is hooked itself. */
+/* No recursion or RCU protection flags are needed, because nothing called here is hooked. */
 static notrace void on_sched_tick(unsigned long ip, unsigned long parent_ip, struct ftrace_ops *op,
 				  struct ftrace_regs *fregs)
 {
 	if (likely(in_hardirq() && irqs_disabled()))
-		take_tick();
+		handle_tick();
 	else
 		WRITE_ONCE(misused, "its hook was called outside of an interrupt");
 }
 
 static struct ftrace_ops tick_ops = { .func = on_sched_tick };
-static bool filtered;			/* the filter is set once: see ftrace_free() */
+static bool filtered;			/* the filter is set only once; see ftrace_free() */
 
 static int ftrace_attach(void)
 {
@@ -127,20 +126,20 @@ static int ftrace_attach(void)
 
 	if (!filtered) {
 		err = ftrace_set_filter(&tick_ops, function, sizeof(function) - 1, 1);
-		if (err)		/* and without a filter it would hook everything */
+		if (err)		/* without a filter, every function would be hooked */
 			return err;
 		filtered = true;
 	}
 	return register_ftrace_function(&tick_ops);
 }
 
-/* returns when no CPU is in the hook any more */
+/* Returns once no CPU is running the hook. */
 static void ftrace_detach(void)
 {
 	unregister_ftrace_function(&tick_ops);
 }
 
-/* leaves pointers in tick_ops that must not be used again: at module exit only */
+/* Call only at module exit: this leaves dangling pointers in tick_ops. */
 static void ftrace_free(void)
 {
 	if (filtered)
@@ -164,20 +163,20 @@ static void ftrace_free(void)
 
 #endif
 
-/* ---- from timers ---- */
+/* ---- hrtimer source ---- */
 
 static DEFINE_PER_CPU(struct hrtimer, timers);
 static int hotplug_state;
 
 static enum hrtimer_restart on_timer(struct hrtimer *timer)
 {
-	take_tick();
+	handle_tick();
 	hrtimer_forward_now(timer, ns_to_ktime(is_idle_task(current) ? IDLE_TICKS * TICK_NSEC :
 					       TICK_NSEC));
 	return HRTIMER_RESTART;
 }
 
-/* both run on the CPU that came, or is going */
+/* Both hotplug callbacks run on the CPU that is going online or offline. */
 static int timer_start(unsigned int cpu)
 {
 	struct hrtimer *timer = this_cpu_ptr(&timers);
@@ -205,9 +204,9 @@ static void timers_detach(void)
 	cpuhp_remove_state(hotplug_state);
 }
 
-/* ---- choosing ---- */
+/* ---- choosing a source ---- */
 
-static void detach(void)
+static void detach_source(void)
 {
 	lockdep_assert_held(&tick_mutex);
 	if (source == CTM_TICK_FTRACE)
@@ -240,8 +239,8 @@ static int attach_timers(void)
 	return err;
 }
 
-/* 0 or -errno, and why */
-static int attach(void)
+/* Returns 0 or -errno. Sets `why` if the ftrace hook is not in use. */
+static int attach_source(void)
 {
 	int err;
 
@@ -262,7 +261,7 @@ static int attach(void)
 	return -EINVAL;
 }
 
-/* ---- does it work? ---- */
+/* ---- watchdog ---- */
 
 static u64 count_ticks(u64 *hits)
 {
@@ -277,7 +276,10 @@ static u64 count_ticks(u64 *hits)
 	return ticks;
 }
 
-/* what is wrong with the hook, or NULL.  CPU time is accounted at the same ticks */
+/*
+ * Describe what is wrong with the hook, or return NULL. The kernel accounts busy time on the same
+ * ticks, so busy time without hook calls means that the hook is not running.
+ */
 static const char *find_fault(void)
 {
 	u64 hits, ticks = count_ticks(&hits), busy = ctm_load_busy_ns(), now = ktime_get_ns();
@@ -297,14 +299,14 @@ static const char *find_fault(void)
 	return NULL;
 }
 
-static void watch(struct work_struct *work)
+static void check_hook(struct work_struct *work)
 {
 	const char *fault;
 
 	mutex_lock(&tick_mutex);
 	fault = find_fault();
 	if (fault && source == CTM_TICK_FTRACE) {
-		detach();
+		detach_source();
 		if (mode == MODE_AUTO)
 			attach_timers();
 		snprintf(why, sizeof(why), "ftrace: %s", fault);
@@ -334,7 +336,7 @@ const char *ctm_tick_source_name(enum ctm_tick_source s)
 	return names[s];
 }
 
-/* ---- the parameter ---- */
+/* ---- module parameter ---- */
 
 static int mode_set(const char *val, const struct kernel_param *kp)
 {
@@ -347,11 +349,11 @@ static int mode_set(const char *val, const struct kernel_param *kp)
 	old = mode;
 	mode = want;
 	if (running) {
-		detach();
-		err = attach();
+		detach_source();
+		err = attach_source();
 		if (err) {
 			mode = old;
-			attach();
+			attach_source();
 		}
 		pr_info("continuum: tick: from: %s%s%s\n", ctm_tick_source_name(source),
 			why[0] ? ": " : "", why);
@@ -369,14 +371,14 @@ static const struct kernel_param_ops mode_ops = { .set = mode_set, .get = mode_g
 module_param_cb(tick, &mode_ops, NULL, 0644);
 MODULE_PARM_DESC(tick, "where ticks come from: auto (ftrace, else hrtimer), ftrace, hrtimer");
 
-/* ---- life of the module ---- */
+/* ---- init and exit ---- */
 
 int ctm_tick_init(void)
 {
 	int err;
 
 	mutex_lock(&tick_mutex);
-	err = attach();
+	err = attach_source();
 	running = !err;
 	if (err)
 		pr_err("continuum: tick: %s\n", why);
@@ -391,13 +393,13 @@ int ctm_tick_init(void)
 	return 0;
 }
 
-/* the parameter is still there: from here on it changes nothing */
+/* The parameter remains writable in sysfs, but has no effect once `running` is false. */
 void ctm_tick_exit(void)
 {
 	cancel_delayed_work_sync(&watch_work);
 	mutex_lock(&tick_mutex);
 	running = false;
-	detach();
+	detach_source();
 	mutex_unlock(&tick_mutex);
 	ftrace_free();
 }

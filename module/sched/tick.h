@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * tick.h - the scheduler's tick, for those who act when it hits a Continuum process
+ * Callbacks for scheduler ticks that interrupt a Continuum process.
  *
- * On every CPU that is busy something looks, HZ times a second, whether the task that
- * the tick interrupted belongs to a Continuum process, charges that process the time
- * of a tick, and calls who has registered here.
+ * HZ times a second, each busy CPU checks whether the interrupted task belongs to a Continuum
+ * process. If so, it charges one tick to that process and runs the registered callbacks.
  */
 #ifndef CTM_TICK_H
 #define CTM_TICK_H
@@ -12,12 +11,11 @@
 #include "process/registry.h"
 
 /**
- * struct ctm_tick - a tick that hit a Continuum process
- * @p:    the process.  No reference: good until the function returns; who keeps it
- *        takes one with kref_get_unless_zero()
- * @task: current, a task of the process
- * @user: it was in user mode, false: in the kernel
- * @ns:   the time that a tick stands for; @p->charged_ns has it already
+ * struct ctm_tick - a tick that interrupted a Continuum process
+ * @p: the process, valid until the callback returns; use kref_get_unless_zero() to keep it
+ * @task: current, which is a task of the process
+ * @user: the task was in user mode
+ * @ns: the length of a tick, already added to @p->charged_ns
  */
 struct ctm_tick {
 	struct ctm_process *p;
@@ -26,36 +24,56 @@ struct ctm_tick {
 	u32 ns;
 };
 
-/** enum ctm_tick_slot - who may register, in the order in which they are called */
+/**
+ * enum ctm_tick_slot - the tick callbacks, in calling order
+ * @CTM_TICK_LEASE: lease checks (lifecycle/ttl.c)
+ * @CTM_TICK_VALVE: starts the migration that the load balancer chose (migrate/balance.c)
+ * @CTM_TICK_SLOTS: the number of slots
+ */
 enum ctm_tick_slot {
-	CTM_TICK_LEASE,			/* reaper: leases */
-	CTM_TICK_VALVE,			/* balance: the process that is to leave */
+	CTM_TICK_LEASE,
+	CTM_TICK_VALVE,
 	CTM_TICK_SLOTS
 };
 
 /**
- * ctm_tick_register() - from now on @fn is called at every such tick
- * NULL takes it back, and returns when no CPU is in it.  Context: process, sleeps.
+ * typedef ctm_tick_fn - a tick callback
+ * @tick: the tick
  *
- * @fn runs in a hard interrupt, interrupts off, on all CPUs side by side: it reads
- * counters, changes atomics, queues work (queue_work() is fine: no lock of the
- * scheduler is held), and returns.  All that is called at one tick may take
- * 1,500 instructions together.
+ * A callback may read counters, update atomics and queue work. queue_work() is safe because no
+ * scheduler lock is held. All callbacks of one tick have a total budget of 1,500 instructions.
+ *
+ * Context: Hard interrupt, with interrupts disabled, on several CPUs concurrently.
  */
 typedef void (*ctm_tick_fn)(const struct ctm_tick *tick);
+
+/**
+ * ctm_tick_register() - set or remove a tick callback
+ * @slot: the slot
+ * @fn: the callback; NULL removes it and waits until no CPU is running it
+ *
+ * Context: Process context. May sleep.
+ */
 void ctm_tick_register(enum ctm_tick_slot slot, ctm_tick_fn fn);
 
-/** enum ctm_tick_source - what the ticks come from */
+/**
+ * enum ctm_tick_source - where ticks come from
+ * @CTM_TICK_NONE: no source works; &ctm_tick_status.why gives the reason
+ * @CTM_TICK_FTRACE: an ftrace hook on the scheduler's tick function
+ * @CTM_TICK_HRTIMER: the module's own timer on each CPU
+ */
 enum ctm_tick_source {
-	CTM_TICK_NONE,			/* nothing: see why */
-	CTM_TICK_FTRACE,		/* a hook on the scheduler's tick */
-	CTM_TICK_HRTIMER,		/* a timer for each CPU, of our own */
+	CTM_TICK_NONE,
+	CTM_TICK_FTRACE,
+	CTM_TICK_HRTIMER,
 };
 
 /**
- * struct ctm_tick_status - for NODE_GET
- * @why:   why @source is not the first choice; "" when it is
- * @ticks: seen so far, on all CPUs; @hits: of these, on a Continuum process
+ * struct ctm_tick_status - state of the tick hook, for the NODE_GET netlink command
+ * @source: the source in use
+ * @why: why @source is not the preferred one; empty if it is
+ * @ticks: ticks seen so far, on all CPUs
+ * @hits: those of @ticks that interrupted a Continuum process
  */
 struct ctm_tick_status {
 	enum ctm_tick_source source;
