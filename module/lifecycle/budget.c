@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * family.c - bounds what a family has on this node, all its capsules together
+ * The family budget: a limit on the tasks of all capsules of one family on this node.
  *
- * pids.max bounds each capsule, and home how many capsules a family has. Where children
- * that were forked over the cluster fork locally, as many again each, neither is enough:
- * so while the members here have more tasks than the budget, fork fails in all of them
- * (pids.max is 0), and home is asked for no more. They may fork again once a quarter of
- * the budget is free.
+ * pids.max limits each capsule, and the home node limits the number of capsules in a family. These
+ * two limits multiply when the children of a distributed fork also fork locally. So while a family
+ * has more tasks on this node than the budget, pids.max is set to 0 in all its capsules, and its
+ * distributed forks fail too. Forking is allowed again once a quarter of the budget is free.
  *
- * Capsules cannot share one cgroup with one pids.max: they are made, and wait, before it
- * is known who lands in them.
+ * The capsules cannot share one cgroup with a common pids.max, because they are created in
+ * advance, before it is known which process will be restored in them.
  */
 #include <linux/mutex.h>
 #include <linux/sort.h>
@@ -29,15 +28,15 @@ static bool is_here(struct ctm_process *p, void *arg)
 	return READ_ONCE(p->here);
 }
 
-static int by_family(const void *a, const void *b)
+static int cmp_family(const void *a, const void *b)
 {
 	const struct ctm_process *x = *(struct ctm_process *const *)a, *y = *(struct ctm_process *const *)b;
 
 	return (x->family > y->family) - (x->family < y->family);
 }
 
-/* Return: is it barred? */
-static bool look_at(struct ctm_process **v, unsigned int n, unsigned int budget)
+/* Apply the budget to the @n members of one family. Returns true if it is or was barred. */
+static bool enforce_budget(struct ctm_process **v, unsigned int n, unsigned int budget)
 {
 	unsigned int i, tasks = 0;
 	bool was = false, bar;
@@ -46,12 +45,12 @@ static bool look_at(struct ctm_process **v, unsigned int n, unsigned int budget)
 		tasks += READ_ONCE(v[i]->tasks);
 		was |= READ_ONCE(v[i]->barred[0]) != 0;
 	}
-	/* one alone has its pids.max */
+	/* A single capsule is already limited by its own pids.max. */
 	bar = n > 1 && tasks > (was ? budget - budget / 4 : budget);
 	if (!bar && !was)
 		return false;
 	for (i = 0; i < n; i++) {
-		/* on its way elsewhere it cannot fork: the next sample looks again */
+		/* A migrating process cannot fork. The next sample tries again. */
 		if (!mutex_trylock(&v[i]->journey))
 			continue;
 		ctm_process_bar(v[i], bar);
@@ -62,7 +61,7 @@ static bool look_at(struct ctm_process **v, unsigned int n, unsigned int budget)
 
 void ctm_families_look(void)
 {
-	static bool barred;		/* some family is, or was a sample ago */
+	static bool barred;		/* the previous sample found a barred family */
 	unsigned int budget = ctm_fork_budget(), all = 0, n, i, next;
 	struct ctm_process **v;
 
@@ -72,12 +71,12 @@ void ctm_families_look(void)
 	n = ctm_process_collect(is_here, NULL, &v);
 	if (!v)
 		return;
-	sort(v, n, sizeof(*v), by_family, NULL);
+	sort(v, n, sizeof(*v), cmp_family, NULL);
 	barred = false;
 	for (i = 0; i < n; i = next) {
 		for (next = i + 1; next < n && v[next]->family == v[i]->family; next++)
 			;
-		barred |= look_at(v + i, next - i, budget);
+		barred |= enforce_budget(v + i, next - i, budget);
 	}
 	ctm_process_collect_put(v, n);
 }

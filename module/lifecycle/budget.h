@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/*
- * family.h - how many processes a family may have on one node
- */
+/* The family budget: how many processes a family may have on one node. */
 #ifndef CTM_FAMILY_H
 #define CTM_FAMILY_H
 
 /**
- * ctm_families_look() - bars families that have more tasks here than their budget
- * After ctm_process_runnable(), which counts them.  Context: sleeps; one caller at a time.
+ * ctm_families_look() - block fork() in families that exceed their budget on this node
+ *
+ * Call this after ctm_process_runnable(), which counts the tasks.
+ *
+ * Context: May sleep. Calls must not overlap.
  */
 void ctm_families_look(void);
 

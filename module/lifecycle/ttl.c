@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * reaper.c - ends processes whose time to live or lease is over
+ * TTL expiry: destroys processes whose time to live (TTL) or lease has run out.
  *
- * p->life (core/ttl.h) is covered by p->lock.  Looking at a process costs a walk over
- * its tasks, so it is done where something hangs on it: before a hop, and when the
- * ticks say that a part of its lease may have been used.  The tick reads p->lease_due,
- * no more, and queues p->reap; the bit CTM_REAPING is set from then until the work is
- * done, so that the work is never queued twice, and its reference to the process is
- * the only one.
+ * p->lock protects p->life (core/ttl.h). Updating it requires a walk over the process's tasks, so
+ * that happens only when a decision depends on it: before a hop, and when the tick shows that part
+ * of the lease may be used up. The tick handler only compares the CPU time with p->lease_due and
+ * queues p->reap. CTM_REAPING stays set until that work has run, so the work is never queued twice
+ * and holds exactly one reference to the process.
  *
- * A family's processes on one node are bounded by pids.max of its capsules (family.c);
- * that a process has reached it is looked for every few seconds, and told once.
+ * The same work checks whether the process has hit the pids.max of its capsule
+ * (lifecycle/budget.c), and reports the first hit.
  */
 #include <linux/cgroup.h>
 #include <linux/file.h>
@@ -31,18 +30,21 @@
 
 static struct workqueue_struct *workers;
 
-/* ---- looking ---- */
+/* ---- measuring progress ---- */
 
 #ifdef CONFIG_TASK_XACCT
-/* bytes that write(2) and its kin took, of everything in the capsule; what has ended is in its parent's */
-static u64 output_of(struct ctm_process *p)
+/*
+ * Count the bytes that all tasks in the capsule have passed to write(2) and similar calls. The
+ * counts of exited tasks are included in those of their parents.
+ */
+static u64 count_output(struct ctm_process *p)
 {
 	struct task_struct *g, *t;
 	struct cgroup *cgrp;
 	u64 bytes = 0;
 
 	spin_lock(&p->lock);
-	cgrp = p->here ? p->cgrp : NULL;	/* only compared: it may go */
+	cgrp = p->here ? p->cgrp : NULL;	/* may be freed, so only compare the pointer */
 	spin_unlock(&p->lock);
 	if (!cgrp)
 		return 0;
@@ -58,16 +60,16 @@ static u64 output_of(struct ctm_process *p)
 	return bytes;
 }
 #else
-static u64 output_of(struct ctm_process *p)
+static u64 count_output(struct ctm_process *p)
 {
 	return 0;
 }
 #endif
 
-/* Return: false: its lease is over */
-static bool look(struct ctm_process *p)
+/* Update p->life with the current CPU time and output. Returns false if the lease has expired. */
+static bool update_life(struct ctm_process *p)
 {
-	u64 output = output_of(p), cpu = atomic64_read(&p->charged_ns);
+	u64 output = count_output(p), cpu = atomic64_read(&p->charged_ns);
 	bool good;
 
 	spin_lock(&p->lock);
@@ -76,8 +78,8 @@ static bool look(struct ctm_process *p)
 	return good;
 }
 
-/* from here on ticks look at it: when a part of its lease may be used, or a second of CPU time */
-static void watch(struct ctm_process *p)
+/* Schedule the next check: when the lease is due, or after BUDGET_LOOK of CPU time if sooner. */
+static void arm_check(struct ctm_process *p)
 {
 	u64 due, next = atomic64_read(&p->charged_ns) + BUDGET_LOOK;
 
@@ -89,13 +91,13 @@ static void watch(struct ctm_process *p)
 
 void ctm_reaper_look(struct ctm_process *p, struct ctm_life *out)
 {
-	look(p);
+	update_life(p);
 	spin_lock(&p->lock);
 	*out = p->life;
 	spin_unlock(&p->lock);
 }
 
-/* ---- the budget of processes ---- */
+/* ---- the process budget ---- */
 
 u64 ctm_reaper_budget_hits(struct ctm_process *p)
 {
@@ -112,7 +114,7 @@ u64 ctm_reaper_budget_hits(struct ctm_process *p)
 	return hits;
 }
 
-/* it has told the program (EAGAIN); once it tells people, too */
+/* The program has already seen EAGAIN. Tell the operator too, but only once. */
 static void check_budget(struct ctm_process *p)
 {
 	u64 hits = ctm_reaper_budget_hits(p);
@@ -130,7 +132,7 @@ static void check_budget(struct ctm_process *p)
 	ctm_event_process(CTM_NL_EV_PROCESS_BUDGET, p->gpid, ctm_node_id(), BUDGET_TEXT);
 }
 
-/* ---- ending ---- */
+/* ---- expiry ---- */
 
 static const char *end_text(enum ctm_end why)
 {
@@ -138,10 +140,10 @@ static const char *end_text(enum ctm_end why)
 }
 
 /*
- * If a journey is under way its outcome decides: a process that has left takes its
- * bounds with it.
+ * Wait for any migration in progress. If the process leaves this node, its limits go with it and
+ * it is not killed here.
  */
-static void end(struct ctm_process *p, enum ctm_end why)
+static void kill_expired(struct ctm_process *p, enum ctm_end why)
 {
 	char home[CTM_NAME_MAX];
 	bool here;
@@ -170,17 +172,17 @@ void ctm_reaper_work(struct work_struct *work)
 	enum ctm_end why = READ_ONCE(p->end_wanted);
 
 	check_budget(p);
-	if (!why && READ_ONCE(p->life.lease) && !look(p))
+	if (!why && READ_ONCE(p->life.lease) && !update_life(p))
 		why = CTM_END_LEASE;
 	if (why)
-		end(p, why);
-	if (!why || READ_ONCE(p->here))		/* in limbo it was spared */
-		watch(p);
+		kill_expired(p, why);
+	if (!why || READ_ONCE(p->here))		/* a process in limbo was not killed */
+		arm_check(p);
 	clear_bit(CTM_REAPING, &p->reaping);
 	ctm_process_put(p);
 }
 
-/* Hard interrupt */
+/* Runs in hard interrupt context. */
 static void on_tick(const struct ctm_tick *tick)
 {
 	struct ctm_process *p = tick->p;
@@ -196,7 +198,7 @@ static void on_tick(const struct ctm_tick *tick)
 	queue_work(workers, &p->reap);
 }
 
-/* ---- what others tell ---- */
+/* ---- entry points ---- */
 
 void ctm_reaper_adopted(struct ctm_process *p, u32 ttl, u32 lease_ms)
 {
@@ -204,12 +206,12 @@ void ctm_reaper_adopted(struct ctm_process *p, u32 ttl, u32 lease_ms)
 	ctm_life_start(&p->life, ttl, lease_ms * NS_PER_MS);
 	p->end_why = 0;
 	spin_unlock(&p->lock);
-	watch(p);
+	arm_check(p);
 }
 
 void ctm_reaper_landed(struct ctm_process *p)
 {
-	u64 output = output_of(p);	/* what the restorer has written */
+	u64 output = count_output(p);	/* do not count the restorer's output */
 
 	spin_lock(&p->lock);
 	p->life.cpu = 0;
@@ -217,21 +219,21 @@ void ctm_reaper_landed(struct ctm_process *p)
 	p->end_why = 0;
 	p->end_wanted = 0;
 	spin_unlock(&p->lock);
-	watch(p);
+	arm_check(p);
 }
 
 int ctm_reaper_hop(struct ctm_process *p)
 {
 	u32 ttl;
 
-	look(p);
+	update_life(p);
 	spin_lock(&p->lock);
 	ttl = p->life.ttl;
 	spin_unlock(&p->lock);
 	if (ttl)
 		return 0;
 	if (test_and_set_bit(CTM_REAPING, &p->reaping))
-		return -ETIME;		/* looked at this moment: the next hop will do */
+		return -ETIME;		/* a check is running; the next hop tries again */
 	ctm_process_get(p);
 	WRITE_ONCE(p->end_wanted, CTM_END_TTL);
 	queue_work(workers, &p->reap);
@@ -244,7 +246,7 @@ int ctm_worked(struct ctm_worked *arg)
 
 	if (!p)
 		return -ESRCH;
-	look(p);			/* what was used up to now does not count any more */
+	update_life(p);			/* account for past usage before the renewal */
 	spin_lock(&p->lock);
 	ctm_life_worked(&p->life);
 	arg->ttl = p->life.ttl;
@@ -262,14 +264,14 @@ void ctm_reaper_set_ttl(struct ctm_process *p, u32 ttl)
 
 void ctm_reaper_set_lease(struct ctm_process *p, u32 lease_ms)
 {
-	look(p);
+	update_life(p);
 	spin_lock(&p->lock);
 	ctm_life_set_lease(&p->life, lease_ms * NS_PER_MS);
 	spin_unlock(&p->lock);
-	watch(p);
+	arm_check(p);
 }
 
-/* ---- life of the module ---- */
+/* ---- init and exit ---- */
 
 int ctm_reaper_init(void)
 {

@@ -1,33 +1,67 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/*
- * reaper.h - ends processes whose time to live or lease is over
- */
+/* TTL expiry: destroys processes whose time to live (TTL) or lease has run out. */
 #ifndef CTM_REAPER_H
 #define CTM_REAPER_H
 
 #include "process/registry.h"
 
-/** ctm_reaper_adopted() - a new process, hosted here; @ttl, @lease_ms: 0 for the default, for none */
+/**
+ * ctm_reaper_adopted() - start the TTL and lease of a new process on this node
+ * @p: the process
+ * @ttl: its TTL, or 0 for the default
+ * @lease_ms: its lease in milliseconds of CPU time, or 0 for none
+ */
 void ctm_reaper_adopted(struct ctm_process *p, u32 ttl, u32 lease_ms);
-/** ctm_reaper_landed() - it was hosted here with what p->life says; before it runs */
+
+/**
+ * ctm_reaper_landed() - resume TTL and lease tracking after a restore
+ * @p: the process, with p->life filled in; it must not be running yet
+ */
 void ctm_reaper_landed(struct ctm_process *p);
 
 /**
- * ctm_reaper_hop() - the cluster wants to move @p, which runs here
- * Return: 0; -ETIME: its time to live is over.  Then it is being destroyed instead.
+ * ctm_reaper_hop() - check the TTL before a migration that the cluster has decided on
+ * @p: a process that runs on this node
+ *
+ * Return: 0, or -ETIME if the TTL has expired. The process is then destroyed instead.
  */
 int ctm_reaper_hop(struct ctm_process *p);
 
-/** ctm_reaper_look() - what it has left, as of now */
+/**
+ * ctm_reaper_look() - get the current TTL and lease state of a process
+ * @p: the process
+ * @out: receives the state
+ */
 void ctm_reaper_look(struct ctm_process *p, struct ctm_life *out);
 
-/** ctm_reaper_budget_hits() - forks in its capsule that failed for the budget of processes */
+/**
+ * ctm_reaper_budget_hits() - count the forks that the process budget has refused
+ * @p: the process
+ *
+ * Return: The number of failed forks in its capsule.
+ */
 u64 ctm_reaper_budget_hits(struct ctm_process *p);
 
-/** ctm_worked() - CTM_IOC_WORKED: current says that it does useful work.  0 or -ESRCH */
+/**
+ * ctm_worked() - handle CTM_IOC_WORKED, by which a process reports useful work
+ * @arg: the ioctl argument; receives the TTL
+ *
+ * Return: 0, or -ESRCH if current is not a Continuum process.
+ */
 int ctm_worked(struct ctm_worked *arg);
-/** ctm_reaper_set() - an operator's new bounds, for a process here */
+
+/**
+ * ctm_reaper_set_ttl() - change the TTL of a process at an operator's request
+ * @p: a process on this node
+ * @ttl: the new TTL
+ */
 void ctm_reaper_set_ttl(struct ctm_process *p, u32 ttl);
+
+/**
+ * ctm_reaper_set_lease() - change the lease of a process at an operator's request
+ * @p: a process on this node
+ * @lease_ms: the new lease in milliseconds of CPU time
+ */
 void ctm_reaper_set_lease(struct ctm_process *p, u32 lease_ms);
 
 int ctm_reaper_init(void);

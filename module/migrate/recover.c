@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * recover.c - an operator ends a limbo
+ * CTM_IOC_RECOVER: an operator resolves a process that is in limbo.
  *
- * No part of the module knows which nodes hold a copy in limbo: that is what limbo
- * is about.  So all that answer are asked: first for a source's copy, which knows
- * most, then for a landed one, then home, where the process may have no copy left.
- * Nothing is owned here.
+ * By the nature of limbo, no node knows where the copies of the process are. So the ioctl asks
+ * every reachable node, first for a source's copy, which has the most information, and then for a
+ * destination's copy. If there is neither, the home node declares the process lost. This file
+ * keeps no state.
  */
 #include <linux/mm.h>
 #include <linux/slab.h>
@@ -21,13 +21,13 @@
 enum which { AT_SOURCE, AT_DESTINATION, AT_HOME, WHICH_MAX };
 
 struct recover_call {
-	struct ctm_route route;		/* hops: unused */
+	struct ctm_route route;		/* route.hops is unused */
 	__u32 which;			/* enum which */
 	__u32 pad;
 };
 
-/* at home: is there nothing left but to say so? */
-static int give_up(struct ctm_process *p, const struct ctm_caller *by, char *why)
+/* No copy was found, so the home node declares the process lost. */
+static int declare_lost(struct ctm_process *p, const struct ctm_caller *by, char *why)
 {
 	int err;
 
@@ -60,13 +60,13 @@ static int serve_recover(u32 from, const void *req, size_t len, void *resp, size
 	p = ctm_process_find(c->route.gpid);
 	if (!p)
 		return -ENOENT;
-	err = c->which == AT_SOURCE ? ctm_journey_recover(p, by, why) : give_up(p, by, why);
+	err = c->which == AT_SOURCE ? ctm_journey_recover(p, by, why) : declare_lost(p, by, why);
 	ctm_process_put(p);
 	return err;
 }
 
-/* the first node that has what is wanted decides */
-static int ask_all(struct recover_call *c, const u32 *ids, unsigned int n, char *why)
+/* The first node that has the requested kind of copy decides the result. */
+static int recover_on_any_node(struct recover_call *c, const u32 *ids, unsigned int n, char *why)
 {
 	unsigned int i;
 	size_t len;
@@ -101,14 +101,14 @@ int ctm_recover(struct ctm_target *arg)
 	ctm_caller_current(&c.route.by);
 	ids[0] = ctm_node_id();
 	n = 1 + ctm_peers(ids + 1, NODES_MAX);
-	err = ask_all(&c, ids, n, arg->reason);
+	err = recover_on_any_node(&c, ids, n, arg->reason);
 	if (err == -ENOENT) {
 		c.which = AT_DESTINATION;
-		err = ask_all(&c, ids, n, arg->reason);
+		err = recover_on_any_node(&c, ids, n, arg->reason);
 	}
 	if (err == -ENOENT) {
 		c.which = AT_HOME;
-		err = ask_all(&c, &home, 1, arg->reason);
+		err = recover_on_any_node(&c, &home, 1, arg->reason);
 	}
 	kvfree(ids);
 	arg->reason[CTM_REASON_MAX - 1] = 0;

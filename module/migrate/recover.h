@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/*
- * recover.h - an operator ends a limbo
- */
+/* CTM_IOC_RECOVER: an operator resolves a process that is in limbo. */
 #ifndef CTM_RECOVER_H
 #define CTM_RECOVER_H
 
 #include <linux/continuum.h>
 
-/** ctm_recover() - CTM_IOC_RECOVER, on any node; @arg->reason says on success what was done */
+/**
+ * ctm_recover() - handle CTM_IOC_RECOVER, which works on any node
+ * @arg: the ioctl argument; on success, @arg->reason says what was done
+ *
+ * Return: 0 or -errno.
+ */
 int ctm_recover(struct ctm_target *arg);
 
 int ctm_recover_init(void);
