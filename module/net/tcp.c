@@ -24,7 +24,6 @@
 #include <linux/tcp.h>
 #include <linux/wait.h>
 #include <linux/workqueue.h>
-#include <net/busy_poll.h>
 #include <net/ipv6.h>
 #include <net/net_namespace.h>
 #include <net/sock.h>
@@ -597,36 +596,6 @@ int ctm_conn_poll(struct ctm_conn *c, unsigned int timeout_ms)
 	if (ret < 0)
 		return verdict(c, ret);
 	return ret > 0;
-}
-
-/** struct spin - until when a thread looks at the network card */
-struct spin {
-	struct sock *sk;
-	u64 end;
-};
-
-/* what TLS has not read yet stands in the socket's queue, too */
-static bool spin_over(void *arg, unsigned long start)
-{
-	const struct spin *s = arg;
-
-	return !skb_queue_empty_lockless(&s->sk->sk_receive_queue) || s->sk->sk_state != TCP_ESTABLISHED ||
-	       signal_pending(current) || ktime_get_ns() >= s->end;
-}
-
-/*
- * The kernel's busy polling (SO_BUSY_POLL), but for one wait, and also where TLS receives, which does not
- * poll by itself.  What has come through no card that can be polled has no valid id.
- */
-void ctm_conn_spin(struct ctm_conn *c, unsigned int us)
-{
-#ifdef CONFIG_NET_RX_BUSY_POLL
-	struct spin s = { .sk = c->sock->sk, .end = ktime_get_ns() + (u64)us * NSEC_PER_USEC };
-	unsigned int card = READ_ONCE(s.sk->sk_napi_id);
-
-	if (us && card >= MIN_NAPI_ID && !spin_over(&s, 0))
-		napi_busy_loop(card, spin_over, &s, false, BUSY_POLL_BUDGET);
-#endif
 }
 
 /* ---- as a file ---- */

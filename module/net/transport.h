@@ -104,13 +104,6 @@ const void *ctm_conn_ahead(const struct ctm_conn *c, size_t *len);
 int ctm_conn_poll(struct ctm_conn *c, unsigned int timeout_ms);
 
 /**
- * ctm_conn_spin() - before a receive that will not wait for long: look at the network card until something is there
- * For at most @us, and as long as nobody else wants the CPU; saves the interrupt and a wake-up.
- * Not with ctm_conn_read_ahead().
- */
-void ctm_conn_spin(struct ctm_conn *c, unsigned int us);
-
-/**
  * ctm_conn_get() - a reference for who outlives the serve function, which may end before him
  * Once the connection is aborted, all that he does with it fails.
  */

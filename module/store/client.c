@@ -397,8 +397,6 @@ static void put_recv_replies(struct store_op *op, struct block_item *it)
 		int err = -ECONNRESET;
 
 		if (l->c) {
-			if (op->items_n == 1 && it->u.len <= CTM_LINK_SMALL)
-				ctm_link_spin(l->c);
 			err = ctm_link_answer(l->c, false, &said);
 			if (err)
 				close_broken_link(op, l, err);
@@ -654,8 +652,6 @@ static void get_recv_reply(struct store_op *op, struct block_item *it)
 	it->asked_n = 0;
 	node = l->node;
 	if (l->c) {
-		if (op->items_n == 1)
-			ctm_link_spin(l->c);
 		err = ctm_link_answer(l->c, true, &said);
 		if (!err && !said.err)
 			err = get_recv_data(l->c, it, &said);

@@ -439,8 +439,6 @@ int ctm_link_put(struct ctm_conn *c, const u8 *name, const struct ctm_span *data
 		 const struct ctm_owner *owners, unsigned int n, bool copy);
 int ctm_link_get(struct ctm_conn *c, const u8 *name, const struct ctm_bw_by *by);
 int ctm_link_answer(struct ctm_conn *c, bool get, struct ctm_said *said);
-/** ctm_link_spin() - what is waited for comes soon: blocks_poll_us */
-void ctm_link_spin(struct ctm_conn *c);
 
 /**
  * ctm_fetch() - fetch a block from another node and verify it against its name

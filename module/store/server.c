@@ -7,7 +7,6 @@
  * server still reads and discards the data. Clients can therefore pipeline requests.
  */
 #include <linux/mm.h>
-#include <linux/module.h>
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 
@@ -19,16 +18,6 @@
 #define IDLE_MS		120000u		/* longer than the client's pool keeps a connection */
 #define STALL_MS	20000u		/* timeout in the middle of a request */
 #define CALL_MS		2000u
-#define POLL_MAX_US	10000u
-
-static unsigned int blocks_poll_us;
-module_param(blocks_poll_us, uint, 0644);
-MODULE_PARM_DESC(blocks_poll_us, "microseconds, up to 10000, that who waits for a single small block looks at the network card before he sleeps (0: none)");
-
-void ctm_link_spin(struct ctm_conn *c)
-{
-	ctm_conn_spin(c, min(READ_ONCE(blocks_poll_us), POLL_MAX_US));
-}
 
 /* ---- stream server ---- */
 
@@ -118,16 +107,17 @@ static int serve_put(struct ctm_conn *c, const struct ctm_bw_request *r, struct 
 }
 
 /* Corruption is only detected once the data has been sent, so the client verifies the hash too. */
-static int serve_get(struct ctm_conn *c, const struct ctm_bw_request *r, u32 *len)
+static int serve_get(struct ctm_conn *c, const struct ctm_bw_request *r)
 {
 	struct ctm_block_here *b = ctm_block_find(r->name);
 	u8 name[CTM_BLOCK_NAME];
 	int status = -ENOENT, err;
+	u32 len;
 
 	if (b)
 		status = READ_ONCE(b->bad) ? -EUCLEAN : ctm_block_may_read(b, &r->by);
-	*len = status ? 0 : b->data.len;
-	err = send_answer(c, status, *len, false, NULL);
+	len = status ? 0 : b->data.len;
+	err = send_answer(c, status, len, false, NULL);
 	if (!err && !status) {
 		err = ctm_span_send(c, &b->data, name);
 		if (!err && memcmp(name, b->name, sizeof(name)))
@@ -142,17 +132,13 @@ static void serve_blocks(struct ctm_conn *c)
 {
 	struct ctm_bw_request r;
 	struct ctm_owner *owners;
-	bool small = false;
 	int err = 0;
-	u32 len;
 
 	owners = kmalloc_array(CTM_BW_OWNERS_MAX, sizeof(*owners), GFP_KERNEL);
 	if (!owners)
 		return;
 	ctm_index_sync();
 	while (!err) {
-		if (small)		/* the next one, too, and it comes soon */
-			ctm_link_spin(c);
 		ctm_conn_set_timeout(c, IDLE_MS);
 		if (ctm_conn_recv(c, &r, sizeof(r)))
 			break;
@@ -162,13 +148,11 @@ static void serve_blocks(struct ctm_conn *c)
 		}
 		ctm_conn_set_timeout(c, STALL_MS);
 		atomic_inc(&ctm_blocks_moving);
-		len = le32_to_cpu(r.len);
 		if (le16_to_cpu(r.op) == CTM_BW_PUT)
 			err = serve_put(c, &r, owners);
 		else
-			err = serve_get(c, &r, &len);
+			err = serve_get(c, &r);
 		atomic_dec(&ctm_blocks_moving);
-		small = len <= CTM_LINK_SMALL;
 	}
 	kfree(owners);
 }
