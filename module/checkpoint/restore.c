@@ -53,13 +53,13 @@ static const char *check_ids(const struct cred *own, const struct ctm_rec_creds 
 		return "another group";
 	/* Dropping a group is refused too, because a file's mode can deny access to a group. */
 	if (c->ngroups != own->group_info->ngroups)
-		return "other groups than the user's";
+		return "supplementary groups that differ from the user's";
 	for (i = 0; i < c->ngroups; i++) {
 		for (k = 0; k < c->ngroups; k++)
 			if (from_kgid(&init_user_ns, own->group_info->gid[k]) == c->groups[i])
 				break;
 		if (k == c->ngroups)
-			return "other groups than the user's";
+			return "supplementary groups that differ from the user's";
 	}
 	return NULL;
 }
@@ -74,7 +74,7 @@ static const char *check_creds(const struct cred *own, const struct ctm_rec_cred
 	    c->cap_bset & ~ctm_cap_u64(own->cap_bset))
 		return "a capability";
 	if (c->securebits != own->securebits || (task_no_new_privs(current) && !c->no_new_privs))
-		return "other privileges than the user's";
+		return "securebits or no_new_privs that differ from the user's";
 	return NULL;
 }
 
@@ -143,7 +143,8 @@ static const char *check_privileges(struct ctm_saved *s, const struct ctm_rec *r
 		return check_creds(s->cred, p);
 	case CTM_REC_TASK:
 		return ((const struct ctm_rec_task *)p)->oom_score_adj <
-			current->signal->oom_score_adj_min ? "to be spared when memory is short" : NULL;
+			current->signal->oom_score_adj_min ?
+			"an oom_score_adj below the user's minimum" : NULL;
 	case CTM_REC_RLIMITS:
 		return check_rlimits(p);
 	case CTM_REC_FILE:
@@ -178,15 +179,15 @@ static int accept_head(struct ctm_saved *s, const struct ctm_rec_head *h)
 {
 	s->head = *h;
 	if (h->gpid != s->of)
-		return reject_image(s, -EBADMSG, "bad image: it is of another %s than was said",
+		return reject_image(s, -EBADMSG, "bad image: it belongs to another %s",
 				    "process");
 	if (h->epoch > EPOCH_MAX)
-		return reject_image(s, -EBADMSG, "bad image: %s", "its epoch");
+		return reject_image(s, -EBADMSG, "bad image: %s", "its epoch is out of range");
 	if (memcmp(h->vdso_id, ctm_abi_self()->vdso_id, sizeof(h->vdso_id)))
-		return reject_image(s, -EXDEV, "the image is of another kernel build%s", "");
+		return reject_image(s, -EXDEV, "the image is from another kernel build%s", "");
 	if (h->xstate_size != ctm_abi_self()->xstate_size)
-		return reject_image(s, -EXDEV, "the image is of another CPU: %s",
-				    "size of its extended state");
+		return reject_image(s, -EXDEV, "the image is from another CPU: %s",
+				    "the extended state size differs");
 	return 0;
 }
 
@@ -216,8 +217,8 @@ static int accept_record(struct ctm_saved *s, const struct ctm_rec *rec)
 	case CTM_REC_FILE:
 		if (file->kind == CTM_FILE_HOME &&
 		    (file->handle < CTM_STREAM(0) || file->handle >= CTM_STREAM(CTM_STREAMS)))
-			return reject_image(s, -EBADMSG, "bad image: a file that is at %s",
-					    "its home");
+			return reject_image(s, -EBADMSG, "bad image: it refers to a file at %s",
+					    "its home node");
 		return 0;
 	case CTM_REC_PAGES:
 		s->due = (u64)((const struct ctm_rec_pages *)p)->count * CTM_PAGE;
@@ -292,13 +293,14 @@ static int check_ended(const struct ctm_info *info, char *why)
 {
 	if (info->state == CTM_STATE_ENDED)
 		return 0;
-	snprintf(why, CTM_REASON_MAX, "it lives, on %.63s", info->host_name);
+	snprintf(why, CTM_REASON_MAX, "it is still alive on %.63s", info->host_name);
 	return -EEXIST;
 }
 
 static int report_unreachable(const char *node, char *why)
 {
-	snprintf(why, CTM_REASON_MAX, "whether it still lives is not known: %s does not answer", node);
+	snprintf(why, CTM_REASON_MAX, "cannot tell whether it is still alive: %s does not answer",
+		 node);
 	return -EHOSTUNREACH;
 }
 
@@ -419,7 +421,8 @@ struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg)
 
 	arg->reason[0] = 0;
 	if (is_confined()) {
-		strscpy(arg->reason, "who runs with no_new_privs, a seccomp filter or in a user namespace would get rid of it that way",
+		strscpy(arg->reason,
+			"cannot restore: the process would escape the caller's no_new_privs, seccomp filter or user namespace; run it from an unconfined shell",
 			CTM_REASON_MAX);
 		return ERR_PTR(-EACCES);
 	}
@@ -437,7 +440,8 @@ struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg)
 	if (IS_ERR(s->image))
 		s->image = NULL;
 	if (err == -EDQUOT)
-		strscpy(arg->reason, "its user has too many images here", CTM_REASON_MAX);
+		strscpy(arg->reason, "the user has too many images in memory on this node",
+			CTM_REASON_MAX);
 	if (!err)
 		err = check_abi(arg, &s->abi, arg->reason);
 	if (!err)
@@ -553,7 +557,7 @@ static int register_process(struct restore_ctx *r, const struct ctm_saved *s, ch
 	}
 	r->old = old;
 	if (old && !s->admin && old->uid != from_kuid(&init_user_ns, s->cred->uid)) {
-		strscpy(why, "its number was another user's", CTM_REASON_MAX);
+		strscpy(why, "its GPID belonged to another user", CTM_REASON_MAX);
 		return -EPERM;
 	}
 	r->p = ctm_process_replace(s->gpid, old);
@@ -562,7 +566,7 @@ static int register_process(struct restore_ctx *r, const struct ctm_saved *s, ch
 
 		r->p = NULL;
 		if (err == -EEXIST)
-			strscpy(why, "it lives here", CTM_REASON_MAX);
+			strscpy(why, "it is still alive on this node", CTM_REASON_MAX);
 		return err;
 	}
 	spin_lock(&r->p->lock);
@@ -633,7 +637,7 @@ static int restore_image(struct restore_ctx *r, struct ctm_saved *s, struct ctm_
 	if (!s->written || !s->image)
 		return -EINVAL;
 	if (!ctm_stored_whole(s->image)) {
-		strscpy(arg->reason, "bad image: it is not whole", sizeof(arg->reason));
+		strscpy(arg->reason, "bad image: it is incomplete", sizeof(arg->reason));
 		return -EBADMSG;
 	}
 	if (!ctm_node_is_up())
@@ -643,7 +647,7 @@ static int restore_image(struct restore_ctx *r, struct ctm_saved *s, struct ctm_
 	/* The restorer is exempt from RLIMIT_NPROC, so check the limit here. */
 	if (!s->admin && get_rlimit_value(s->cred->ucounts, UCOUNT_RLIMIT_NPROC) + s->threads >
 			 rlimit(RLIMIT_NPROC)) {
-		strscpy(arg->reason, "with it the user would have too many processes (ulimit -u)",
+		strscpy(arg->reason, "the user would have too many processes (ulimit -u)",
 			sizeof(arg->reason));
 		return -EAGAIN;
 	}

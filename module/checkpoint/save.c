@@ -292,7 +292,7 @@ static int freeze_and_dump(struct checkpoint_ctx *m)
 		return err;
 	err = ctm_may_act(m->p, &m->by);
 	if (err)
-		strscpy(m->why, "its owner changed meanwhile", CTM_REASON_MAX);
+		strscpy(m->why, "its owner changed during the checkpoint", CTM_REASON_MAX);
 	if (!err && m->p->term)
 		err = save_terminal(m);
 	if (!err)
@@ -319,7 +319,8 @@ static int make_image(struct checkpoint_ctx *m)
 	if (IS_ERR(m->image))
 		m->image = NULL;
 	if (err == -EDQUOT)
-		strscpy(m->why, "its user has too many images here", CTM_REASON_MAX);
+		strscpy(m->why, "the user has too many images in memory on this node",
+			CTM_REASON_MAX);
 	if (!err)
 		err = check_dumpable(m);
 	if (!err)
@@ -380,7 +381,7 @@ static int checkpoint_here(struct checkpoint_ctx *m, struct ctm_checkpoint *arg)
 	if (!m->p->here)
 		return report_host(m->p, m->why);
 	if (READ_ONCE(m->p->arriving) || m->p->committed) {
-		strscpy(m->why, "its last journey is not over", CTM_REASON_MAX);
+		strscpy(m->why, "its last migration has not finished; try again", CTM_REASON_MAX);
 		return -EBUSY;
 	}
 	m->leader = ctm_process_leader(m->p);

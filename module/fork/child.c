@@ -257,7 +257,7 @@ static int recv_record(struct remote_fork *g, struct ctm_rec *rec, void *pages, 
 	struct ctm_rec_pages head;
 	int err = ctm_conn_recv(g->c, rec, sizeof(*rec));
 
-	*why = "the image did not come";
+	*why = "the image was not received";
 	if (err)
 		return err;
 	if (rec->len > CTM_REC_MAX - sizeof(*rec)) {
@@ -298,7 +298,7 @@ static int recv_image(struct remote_fork *g)
 		g->image = NULL;
 	}
 	if (err == -EDQUOT)
-		why = "its user has too many images there";
+		why = "the user has too many images in memory on that node";
 	while (!err && !ctm_stored_whole(g->image))
 		err = recv_record(g, rec, pages, &why);
 	kvfree(pages);
@@ -316,7 +316,8 @@ static void send_report(void *arg, u64 gpid, int err, const char *why)
 	id.gpid = gpid;
 	mutex_lock(&g->send);
 	if (!g->broken)
-		err = err ? ctm_ho_send_text(g->c, CTM_HO_FRAME_ABORT, &id, -err, why[0] ? why : "gave up") :
+		err = err ? ctm_ho_send_text(g->c, CTM_HO_FRAME_ABORT, &id, -err,
+					     why[0] ? why : "failed") :
 		      ctm_ho_send(g->c, CTM_HO_FRAME_STARTED, &id, NULL, 0, NULL, 0);
 	g->broken |= err;
 	mutex_unlock(&g->send);

@@ -341,9 +341,11 @@ static int reserve_gpids(struct dist_fork *f)
 	if (err == -EAGAIN)
 		snprintf(f->why, sizeof(f->why), "the family has used up its budget of processes (see continuumctl set family_budget)");
 	else if (err == -EUSERS)
-		snprintf(f->why, sizeof(f->why), "%s has too many processes, ended ones included", home);
+		snprintf(f->why, sizeof(f->why), "%s has too many processes and exit records",
+			 home);
 	else
-		snprintf(f->why, sizeof(f->why), "the family's home %s does not agree: error %d", home, err);
+		snprintf(f->why, sizeof(f->why),
+			 "cannot reserve children at the home node %s: error %d", home, err);
 	f->reserved = 0;
 	return err == -ETIMEDOUT || err == -ECONNRESET ? -EHOSTUNREACH : err;
 }
@@ -430,7 +432,8 @@ static void handle_accept(struct fork_dest *l, const struct ctm_ho_frame *fr)
 	u64 mono_rx = ktime_get_ns() + f->mono_ns, boot_rx = ktime_get_boottime_ns() + f->boot_ns;
 
 	if (le32_to_cpu(a->nidents) != f->cap.nidents) {
-		dest_failed(l, -EPROTO, "%s answered about other files", l->node.name);
+		dest_failed(l, -EPROTO, "%s answered for a different number of files",
+			    l->node.name);
 		return;
 	}
 	memcpy(l->ident_bits, a->bits, (f->cap.nidents + 7) / 8);
@@ -460,7 +463,7 @@ static void recv_accept(struct fork_dest *l)
 		dest_failed(l, -err, "%s", why);
 		break;
 	default:
-		dest_failed(l, -EPROTO, "%s answered with a frame that makes no sense",
+		dest_failed(l, -EPROTO, "%s sent an unexpected frame",
 			    l->node.name);
 	}
 	kvfree(fr);
@@ -509,7 +512,8 @@ static void offer_local(struct fork_dest *l)
 		err = PTR_ERR(l->image);
 		l->image = NULL;
 		dest_failed(l, err,
-			    err == -EDQUOT ? "its user has too many images here" : "out of memory");
+			    err == -EDQUOT ?
+			    "the user has too many images in memory on this node" : "out of memory");
 	}
 	memset(l->ident_bits, 0xff, BITS_TO_LONGS(l->f->cap.nidents + 1) * sizeof(long));
 	l->begin.mono_off_ns = cpu_to_le64(l->f->mono_ns);
@@ -582,7 +586,7 @@ static void await_stored(struct fork_dest *l)
 		err = ctm_ho_text_get(fr, why);
 		dest_failed(l, -err, "%s: %s", l->node.name, why);
 	} else if (le16_to_cpu(fr->type) != CTM_HO_FRAME_READY) {
-		dest_failed(l, -EPROTO, "%s answered with a frame that makes no sense",
+		dest_failed(l, -EPROTO, "%s sent an unexpected frame",
 			    l->node.name);
 	}
 	kvfree(fr);
@@ -677,7 +681,7 @@ static void recv_report(struct fork_dest *l)
 			record_report(l, id.gpid, -err, why);
 		break;
 	default:
-		dest_failed(l, -EPROTO, "%s sent a frame that makes no sense", l->node.name);
+		dest_failed(l, -EPROTO, "%s sent an unexpected frame", l->node.name);
 	}
 	kvfree(fr);
 }
@@ -700,7 +704,7 @@ static bool poll_reports(struct fork_dest *l, unsigned int ms)
 	if (ready < 0)
 		dest_failed(l, ready, "the connection to %s broke: error %d", l->node.name, ready);
 	if (time_after(jiffies, l->heard + msecs_to_jiffies(QUIET_MS)))
-		dest_failed(l, -ETIMEDOUT, "%s makes no more children", l->node.name);
+		dest_failed(l, -ETIMEDOUT, "%s stopped reporting on its children", l->node.name);
 	return !l->err && l->reported < l->n;
 }
 
@@ -759,7 +763,7 @@ static void fail_unreported_child(struct dist_fork *f, u32 i, struct fork_dest *
 	if (l && l->err)
 		child_failed(f, i, l->err, l->why);
 	else
-		child_failed(f, i, -ECANCELED, f->why[0] ? f->why : "the fork was given up");
+		child_failed(f, i, -ECANCELED, f->why[0] ? f->why : "the fork was cancelled");
 }
 
 /*
@@ -834,7 +838,7 @@ static void fork_work(struct work_struct *work)
 		collect_reports(f);
 	if (err)
 		/* Fallback reason. */
-		fail_all_children(f, set_fork_reason(f, err, "the fork was given up"));
+		fail_all_children(f, set_fork_reason(f, err, "the fork was cancelled"));
 	close_fork(f);
 	complete_all(&f->done);
 	fork_put(f);
@@ -941,7 +945,7 @@ static int wait_for_arrival(struct ctm_process *p, char *why)
 								  msecs_to_jiffies(ARRIVAL_MS)) < 0)
 		return -EINTR;
 	if (!p->here || READ_ONCE(p->arriving)) {
-		strscpy(why, "its last journey is not over", CTM_REASON_MAX);
+		strscpy(why, "its last migration has not finished; try again", CTM_REASON_MAX);
 		return -EBUSY;
 	}
 	return 0;
@@ -989,7 +993,8 @@ int ctm_dist_fork(struct ctm_dist_fork *arg, u64 index_at)
 	int err;
 
 	if (!arg->count || arg->count > CTM_FORK_MAX || arg->nnodes > CTM_FORK_NODES_MAX) {
-		snprintf(arg->reason, sizeof(arg->reason), "1 to %u children, on up to %u nodes",
+		snprintf(arg->reason, sizeof(arg->reason),
+			 "a fork needs 1 to %u children, on up to %u nodes",
 			 CTM_FORK_MAX, CTM_FORK_NODES_MAX);
 		return -EINVAL;
 	}
@@ -997,7 +1002,8 @@ int ctm_dist_fork(struct ctm_dist_fork *arg, u64 index_at)
 		return -ENETDOWN;
 	p = ctm_process_of_task(current);
 	if (!p) {
-		strscpy(arg->reason, "the caller is no Continuum process (continuumctl run)",
+		strscpy(arg->reason,
+			"the caller is not a Continuum process; start it with continuumctl run",
 			sizeof(arg->reason));
 		return -ESRCH;
 	}

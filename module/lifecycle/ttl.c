@@ -160,7 +160,8 @@ static void kill_expired(struct ctm_process *p, enum ctm_end why)
 			end_text(why));
 		ctm_count(CTM_CNT_REAPED);
 		if (ctm_kill_copy(p, KILL_MS))
-			pr_warn("continuum: process %s.%u: tasks of it do not die\n", home,
+			pr_warn("continuum: process %s.%u: some tasks did not exit after SIGKILL\n",
+				home,
 				CTM_GPID_SEQ(p->gpid));
 	}
 	mutex_unlock(&p->journey);

@@ -321,15 +321,17 @@ static void explain_balancer(const struct ctm_po_load *self, const struct ctm_po
 	const char *why;
 
 	if (!open) {
-		ctm_note(x, "valve", "%s: nothing leaves %s by itself (pressure %u.%u, t_high %u.%u)",
-			 policy.cfg.valve ? "shut" : "turned off", ctm_node_name(), self->pressure / 1000,
+		ctm_note(x, "valve",
+			 "%s: no automatic migration from %s (pressure %u.%u, t_high %u.%u)",
+			 policy.cfg.valve ? "closed" : "turned off", ctm_node_name(),
+			 self->pressure / 1000,
 			 first_decimal(self->pressure), policy.cfg.t_high / 1000,
 			 first_decimal(policy.cfg.t_high));
 		return;
 	}
 	why = ctm_po_stays(&policy, ktime_get_ns(), self, proc, cause);
-	ctm_note(x, "valve", "open, for %s: %s%s%s", ctm_node_name(), causes[cause],
-		 why ? "; and yet this one stays: " : "; this one may leave", why ?: "");
+	ctm_note(x, "valve", "open on %s: %s%s%s", ctm_node_name(), causes[cause],
+		 why ? "; but this process stays: " : "; this process may migrate", why ?: "");
 }
 
 static void explain_peer(const struct ctm_po_load *self, const struct ctm_po_peer *peer,
@@ -343,7 +345,9 @@ static void explain_peer(const struct ctm_po_load *self, const struct ctm_po_pee
 				 peer->usable ? NULL : "it takes nothing from here";
 
 	ctm_note(x, "peer", "%s: %s %u ms for %u MiB%s%s", name, measured ? "about" : "perhaps", ms,
-		 proc->rss_mib, why ? "; the valve spares it: " : open ? "; the valve may choose it" : "", why ?: "");
+		 proc->rss_mib,
+		 why ? "; the valve skips it: " : open ? "; the valve may choose it" : "",
+		 why ?: "");
 }
 
 static void explain_policy(struct ctm_process *p, struct ctm_explain_ctx *x)

@@ -39,7 +39,7 @@ static int declare_lost(struct ctm_process *p, const struct ctm_caller *by, char
 	if (err == -EINVAL)
 		strscpy(why, "it is not in limbo", CTM_REASON_MAX);
 	if (!err)
-		strscpy(why, "no node that answers has a copy of it: host lost", CTM_REASON_MAX);
+		strscpy(why, "no reachable node has a copy of it: host lost", CTM_REASON_MAX);
 	return err;
 }
 
@@ -113,15 +113,17 @@ int ctm_recover(struct ctm_target *arg)
 	kvfree(ids);
 	arg->reason[CTM_REASON_MAX - 1] = 0;
 	if (err == -ENOENT) {
-		strscpy(arg->reason, "no node that answers has it in limbo", sizeof(arg->reason));
+		strscpy(arg->reason, "no reachable node has it in limbo", sizeof(arg->reason));
 		err = -ESRCH;
 	} else if (err == -EPERM) {
 		strscpy(arg->reason, "only its owner or root may do that", sizeof(arg->reason));
 	} else if (err == -EBUSY) {
-		strscpy(arg->reason, "a handoff of it is under way, or asks for its other end: try again in a minute",
+		strscpy(arg->reason,
+			"its handoff is still running or querying the other node; try again in a minute",
 			sizeof(arg->reason));
 	} else if (err == -ETIMEDOUT) {
-		strscpy(arg->reason, "it did not start in time; look again", sizeof(arg->reason));
+		strscpy(arg->reason, "it did not start in time; check its state again",
+			sizeof(arg->reason));
 	}
 	return err;
 }

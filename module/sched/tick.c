@@ -310,7 +310,8 @@ static void check_hook(struct work_struct *work)
 		if (mode == MODE_AUTO)
 			attach_timers();
 		snprintf(why, sizeof(why), "ftrace: %s", fault);
-		pr_warn("continuum: tick: %s; now from: %s\n", why, ctm_tick_source_name(source));
+		pr_warn("continuum: tick: %s; source is now %s\n", why,
+			ctm_tick_source_name(source));
 	}
 	mutex_unlock(&tick_mutex);
 	schedule_delayed_work(&watch_work, WATCH);
@@ -355,7 +356,7 @@ static int mode_set(const char *val, const struct kernel_param *kp)
 			mode = old;
 			attach_source();
 		}
-		pr_info("continuum: tick: from: %s%s%s\n", ctm_tick_source_name(source),
+		pr_info("continuum: tick: source: %s%s%s\n", ctm_tick_source_name(source),
 			why[0] ? ": " : "", why);
 	}
 	mutex_unlock(&tick_mutex);
@@ -369,7 +370,7 @@ static int mode_get(char *buffer, const struct kernel_param *kp)
 
 static const struct kernel_param_ops mode_ops = { .set = mode_set, .get = mode_get };
 module_param_cb(tick, &mode_ops, NULL, 0644);
-MODULE_PARM_DESC(tick, "where ticks come from: auto (ftrace, else hrtimer), ftrace, hrtimer");
+MODULE_PARM_DESC(tick, "Tick source: auto (ftrace, falling back to hrtimer), ftrace or hrtimer");
 
 /* ---- init and exit ---- */
 

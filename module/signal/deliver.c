@@ -227,7 +227,7 @@ static enum ctm_sig_outcome classify_signal(struct ctm_process *p, const struct 
 	if (!READ_ONCE(p->here) || is_stale(p, s->epoch))
 		return CTM_SIG_OPEN;
 	if (p->signals_closed) {
-		*why = "it is moving";
+		*why = "it is migrating";
 		return CTM_SIG_HELD;
 	}
 	if (!p->applied)
@@ -240,7 +240,7 @@ static enum ctm_sig_outcome classify_signal(struct ctm_process *p, const struct 
 	case CTM_SIG_DONE:
 		return CTM_SIG_DELIVERED;
 	case CTM_SIG_CROWDED:
-		*why = "too many nodes signal it";
+		*why = "too many nodes are signalling it";
 		return CTM_SIG_HELD;
 	case CTM_SIG_SETTLED:
 		return CTM_SIG_OPEN;
@@ -502,7 +502,7 @@ static void run_control_work(struct work_struct *work)
 
 	if (p && !mutex_trylock(&p->journey)) {
 		o = CTM_SIG_HELD;
-		strscpy(why, "a journey of it is under way", sizeof(why));
+		strscpy(why, "a migration or another operation on it is in progress", sizeof(why));
 	} else if (p) {
 		if (p->here)
 			o = apply_control(p, &e->sig, why, &error);

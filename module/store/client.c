@@ -229,18 +229,21 @@ static void format_quota_error(char *why, const struct block_item *it, const str
 	ctm_peer_name(it->node, node);
 	switch (it->what.quota) {
 	case CTM_BW_OF_FAMILY:
-		snprintf(why, CTM_REASON_MAX, "node %s: the quota of family #%08x.%u is used up: %llu MiB (blocks_owner_mib); what there is of it: continuumctl blocks --list",
+		snprintf(why, CTM_REASON_MAX,
+			 "node %s: the quota of family #%08x.%u is used up: %llu MiB (blocks_owner_mib); to list the blocks: continuumctl blocks --list",
 			 node, CTM_GPID_NODE(op->owner.family), CTM_GPID_SEQ(op->owner.family), mib);
 		break;
 	case CTM_BW_OF_USER:
-		snprintf(why, CTM_REASON_MAX, "node %s: the quota of user %u is used up: %llu MiB (blocks_owner_mib); what there is of it: continuumctl blocks --list",
+		snprintf(why, CTM_REASON_MAX,
+			 "node %s: the quota of user %u is used up: %llu MiB (blocks_owner_mib); to list the blocks: continuumctl blocks --list",
 			 node, le32_to_cpu(op->by.uid), mib);
 		break;
 	case CTM_BW_OF_BLOCK:
 		snprintf(why, CTM_REASON_MAX, "node %s: the block has %u owners already", node, CTM_BW_OWNERS_MAX);
 		break;
 	default:
-		snprintf(why, CTM_REASON_MAX, "node %s: its quota for blocks is used up: %llu MiB (blocks_node_mib); what there is: continuumctl blocks --list --node %s",
+		snprintf(why, CTM_REASON_MAX,
+			 "node %s: its quota for blocks is used up: %llu MiB (blocks_node_mib); to list the blocks: continuumctl blocks --list --node %s",
 			 node, mib, node);
 	}
 }
@@ -257,13 +260,14 @@ static void format_error(char *why, const struct block_item *it, const struct st
 		strscpy(why, "no such block in the cluster", CTM_REASON_MAX);
 		return;
 	case -EPERM:
-		strscpy(why, "the block belongs to somebody else", CTM_REASON_MAX);
+		strscpy(why, "the block belongs to another user", CTM_REASON_MAX);
 		return;
 	case -E2BIG:
 		snprintf(why, CTM_REASON_MAX, "a block has at most %u bytes", CTM_BLOCK_MAX);
 		return;
 	case -EMSGSIZE:
-		snprintf(why, CTM_REASON_MAX, "the block has %u bytes, more than there is room for", it->u.len);
+		snprintf(why, CTM_REASON_MAX, "the block has %u bytes, more than the buffer holds",
+			 it->u.len);
 		return;
 	case -EBADMSG:
 		strscpy(why, "the content changed while it was stored", CTM_REASON_MAX);
@@ -804,7 +808,8 @@ static int put_blocks(struct ctm_blocks *arg)
 		op->owner.kind = CTM_BW_FAMILY;
 		op->owner.family = le64_to_cpu(op->by.family);
 	} else {
-		strscpy(arg->reason, "the caller is no Continuum process: its blocks have to be pinned",
+		strscpy(arg->reason,
+			"the caller is not a Continuum process, so it must pin its blocks",
 			CTM_REASON_MAX);
 		err = -ESRCH;
 		goto out;

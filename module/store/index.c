@@ -30,10 +30,12 @@
 
 static unsigned int blocks_node_mib;
 module_param(blocks_node_mib, uint, 0644);
-MODULE_PARM_DESC(blocks_node_mib, "MiB of blocks that this node holds, unless it is set (0: a quarter of its memory)");
+MODULE_PARM_DESC(blocks_node_mib,
+		 "Default block quota of this node, in MiB (0: a quarter of its memory)");
 static unsigned int blocks_owner_mib;
 module_param(blocks_owner_mib, uint, 0644);
-MODULE_PARM_DESC(blocks_owner_mib, "of these, for each family and each user (0: half)");
+MODULE_PARM_DESC(blocks_owner_mib,
+		 "Default block quota per family and per user, in MiB (0: half of the node's)");
 
 /* The usage of one owner on this node. Protected by store_lock. */
 struct ctm_account {
@@ -656,7 +658,7 @@ void ctm_block_is_bad(struct ctm_block_here *b)
 	if (was)
 		return;
 	ctm_count(CTM_CNT_BLOCKS_CORRUPT);
-	pr_warn_ratelimited("continuum: block %*phN: the copy here does not match its name, asking for another\n",
+	pr_warn_ratelimited("continuum: block %*phN: the local copy does not match its name, fetching a good one\n",
 			    CTM_BLOCK_NAME, b->name);
 	ctm_keep_kick();
 }

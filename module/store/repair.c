@@ -44,7 +44,8 @@
 
 static unsigned int blocks_repair_mib_s = 64;
 module_param(blocks_repair_mib_s, uint, 0644);
-MODULE_PARM_DESC(blocks_repair_mib_s, "MiB a second that repair and rebalancing send from this node (0: unbounded)");
+MODULE_PARM_DESC(blocks_repair_mib_s,
+		 "Send rate limit for block repair and rebalancing, in MiB/s (0: unlimited)");
 
 /* There is one repair thread per node. */
 static struct {

@@ -70,8 +70,8 @@ test_restored_beside() {
 
 	start counter && keep || return
 	first=$GPID
-	refused n1 "$first: it lives, on n1" "$IMAGE" && refused n2 "$first: it lives, on n1" "$IMAGE" || return
-	move n2 && refused n1 "$first: it lives, on n2" "$IMAGE" || return
+	refused n1 "$first: it is still alive on n1" "$IMAGE" && refused n2 "$first: it is still alive on n1" "$IMAGE" || return
+	move n2 && refused n1 "$first: it is still alive on n2" "$IMAGE" || return
 	bring_back n1 --as-new || return
 	[ "$GPID" != "$first" ] || { echo "the same id"; return 1; }
 	grep -q "$first is $GPID now" "$work/restore" || { cat "$work/restore"; return 1; }
@@ -272,9 +272,9 @@ test_image_hostile() {
 		limit:resource limit above
 		realtime:real-time priority
 		nice:nice value below
-		oom:spared when memory
+		oom:oom_score_adj below
 		locked:locked memory
-		handle:at its home
+		handle:file at its home
 		negative:bad image|record
 		overlap:record .*vma
 		keeper:Permission denied|No such process|Operation not permitted

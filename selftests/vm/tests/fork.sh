@@ -56,7 +56,7 @@ test_fork_refuses() {
 # A process that was not started by Continuum cannot fork this way, and is told why.
 test_fork_alone() {
 	as n1 "$bin/dfork" /nowhere time 1 >"$work/alone"
-	grep -q 'no Continuum process' "$work/alone" && return
+	grep -q 'not a Continuum process' "$work/alone" && return
 	cat "$work/alone"
 	return 1
 }
