@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * deputy.c - the ordinary process that stays at home for a process that is away:
- *            its file, its events, and the threads that it lends
+ * Kernel side of the deputy, the ordinary process that represents a migrated process on its home
+ * node. This file handles the deputy's file, its events and its serving threads.
  *
- * A struct ctm_deputy_file belongs to an open /dev/continuum.  Who may hold a
- * pointer to it: that file, and so every call on it; a thread in SERVE is such a
- * call, hence none is left when the file is released.
- * Events wait in ctm_rfiles, where they can be before there is a deputy.
+ * A struct ctm_deputy_file belongs to an open /dev/continuum. Only that file and calls on it hold
+ * pointers to it. A thread in CTM_IOC_SERVE is such a call, so none is left when the file is
+ * released. Events are queued in struct ctm_rfiles, so they can be posted before a deputy is bound.
  */
 #include <linux/poll.h>
 #include <linux/sched/signal.h>
@@ -34,13 +33,13 @@ static void drop_event(struct ctm_rfiles *rf, unsigned int i)
 	rf->ev_count--;
 }
 
-/* the newest of these replaces the others; of the rest all count, in order */
+/* A new event of these types replaces older ones. All other events are delivered in order. */
 static bool only_last_counts(u32 type)
 {
 	return type == CTM_EV_MOVED || type == CTM_EV_WORKER || type == CTM_EV_WINSIZE;
 }
 
-static void post(struct ctm_rfiles *rf, u32 type, u64 value)
+static void queue_event(struct ctm_rfiles *rf, u32 type, u64 value)
 {
 	unsigned int i, at;
 
@@ -48,7 +47,9 @@ static void post(struct ctm_rfiles *rf, u32 type, u64 value)
 	for (i = 0; only_last_counts(type) && i < rf->ev_count; i++)
 		if (rf->ev[(rf->ev_first + i) % CTM_DEPUTY_EVENTS].type == type)
 			drop_event(rf, i--);
-	/* full of stops and continues: the oldest matters least.  EXITED is the last of all */
+	/*
+	 * The ring can fill up with stops and continues. Drop the oldest; EXITED always comes last.
+	 */
 	if (rf->ev_count == CTM_DEPUTY_EVENTS)
 		drop_event(rf, 0);
 	at = (rf->ev_first + rf->ev_count++) % CTM_DEPUTY_EVENTS;
@@ -66,7 +67,7 @@ void ctm_deputy_post(struct ctm_process *p, u32 type, u64 value)
 		return;
 	spin_lock(&rf->lock);
 	if (!rf->exit_posted)
-		post(rf, type, value);
+		queue_event(rf, type, value);
 	spin_unlock(&rf->lock);
 	wake_up_all(&rf->ev_wait);
 }
@@ -88,7 +89,7 @@ int ctm_deputy_event(struct ctm_deputy_file *d, struct ctm_event *ev)
 	return err;
 }
 
-/* ---- the file ---- */
+/* ---- the deputy's file ---- */
 
 struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p)
 {
@@ -124,7 +125,7 @@ void ctm_deputy_unbind(struct ctm_deputy_file *d)
 	bool ended;
 
 	spin_lock(&d->rf->lock);
-	d->rf->deputy = CTM_DEPUTY_GONE;	/* operations that come now end with -EIO */
+	d->rf->deputy = CTM_DEPUTY_GONE;	/* new operations now fail with -EIO */
 	spin_unlock(&d->rf->lock);
 	ctm_home_fail(d->rf);
 	ctm_deputy_drain(d->rf);
@@ -149,7 +150,9 @@ __poll_t ctm_deputy_poll(struct ctm_deputy_file *d, struct file *f, struct poll_
 	if (d->p->term)
 		mask = ctm_term_deputy_poll(d->p, f, pt);
 	spin_lock(&rf->lock);
-	/* not before EXITED was there to be read: then p->ended, and the terminal's end, came first */
+	/*
+	 * Report a hangup only after EXITED was queued: p->ended and the terminal's end precede it.
+	 */
 	hup = rf->exit_posted && !(mask & EPOLLIN);
 	if (rf->ev_count)
 		mask |= EPOLLPRI;
@@ -171,8 +174,11 @@ ssize_t ctm_deputy_write(struct ctm_deputy_file *d, struct file *f, struct iov_i
 
 /* ---- serving threads ---- */
 
-/* are more threads wanted?  One that was asked for and did not come could not be made: ask again */
-static bool too_few(const struct ctm_rfiles *s)
+/*
+ * Returns true if the deputy should start another thread. If a requested thread has not arrived
+ * within a second, assume that its creation failed and ask again.
+ */
+static bool needs_thread(const struct ctm_rfiles *s)
 {
 	return s->nqueue + s->nready > s->idle && s->servers < CTM_RFILE_WORKERS &&
 	       (!s->asked || time_after(jiffies, s->asked + HZ));
@@ -189,10 +195,10 @@ void ctm_deputy_need(struct ctm_rfiles *rf)
 		list_add_tail(&rf->ready_link, &s->ready);
 		s->nready++;
 	}
-	ask = too_few(s);
+	ask = needs_thread(s);
 	if (ask) {
 		s->asked = jiffies ?: 1;
-		post(s, CTM_EV_WORKER, 0);
+		queue_event(s, CTM_EV_WORKER, 0);
 	}
 	spin_unlock(&s->lock);
 	if (ask)
@@ -200,7 +206,7 @@ void ctm_deputy_need(struct ctm_rfiles *rf)
 	wake_up(&s->work_wait);
 }
 
-/* the next of the family that has operations, with a reference to its process, or NULL */
+/* Returns the next family member with queued operations, its process referenced, or NULL. */
 static struct ctm_rfiles *next_ready(struct ctm_rfiles *s)
 {
 	struct ctm_rfiles *rf;
@@ -215,7 +221,7 @@ static struct ctm_rfiles *next_ready(struct ctm_rfiles *s)
 	return rf;
 }
 
-static bool is_of_family(struct ctm_process *p, void *arg)
+static bool is_family_child(struct ctm_process *p, void *arg)
 {
 	struct ctm_process *root = arg;
 
@@ -232,18 +238,21 @@ void ctm_deputy_drain(struct ctm_rfiles *rf)
 		return;
 	while ((next = next_ready(rf)))
 		ctm_process_put(next->p);
-	n = ctm_process_collect(is_of_family, rf->p, &v);
+	n = ctm_process_collect(is_family_child, rf->p, &v);
 	for (i = 0; i < n; i++)
 		ctm_home_fail(v[i]->rfiles);
 	ctm_process_collect_put(v, n);
 }
 
-static bool closed(struct ctm_rfiles *rf)
+static bool is_closed(struct ctm_rfiles *rf)
 {
 	return READ_ONCE(rf->closed);
 }
 
-/* its own first; of another one, @rf comes with a reference to its process */
+/*
+ * Takes an operation, preferring those of @s, and sets *@rf to its owner. If the owner is another
+ * family member, the caller gets a reference to that process.
+ */
 static struct ctm_hop *take_op(struct ctm_rfiles *s, struct ctm_rfiles **rf)
 {
 	struct ctm_hop *op = ctm_home_take(s);
@@ -259,12 +268,12 @@ static struct ctm_hop *take_op(struct ctm_rfiles *s, struct ctm_rfiles **rf)
 	return op;
 }
 
-static bool work_waits(struct ctm_rfiles *s)
+static bool has_work(struct ctm_rfiles *s)
 {
-	return READ_ONCE(s->nqueue) || READ_ONCE(s->nready) || closed(s);
+	return READ_ONCE(s->nqueue) || READ_ONCE(s->nready) || is_closed(s);
 }
 
-/* the next operation; NULL: the process ended.  -EINTR: a signal */
+/* Waits for an operation. Returns NULL if the process has exited, ERR_PTR(-EINTR) on a signal. */
 static struct ctm_hop *next_op(struct ctm_rfiles *s, struct ctm_rfiles **rf)
 {
 	struct ctm_hop *op;
@@ -274,16 +283,16 @@ static struct ctm_hop *next_op(struct ctm_rfiles *s, struct ctm_rfiles **rf)
 		spin_lock(&s->lock);
 		s->idle++;
 		spin_unlock(&s->lock);
-		err = wait_event_interruptible_exclusive(s->work_wait, work_waits(s));
+		err = wait_event_interruptible_exclusive(s->work_wait, has_work(s));
 		spin_lock(&s->lock);
 		s->idle--;
 		spin_unlock(&s->lock);
 		if (err) {
-			wake_up(&s->work_wait);	/* if the wake was ours, pass it on */
+			wake_up(&s->work_wait);	/* pass on a wakeup meant for this thread */
 			return ERR_PTR(-EINTR);
 		}
 		op = take_op(s, rf);
-	} while (!op && !closed(s));
+	} while (!op && !is_closed(s));
 	return op;
 }
 
@@ -325,12 +334,15 @@ long ctm_deputy_serve_ioctl(struct ctm_deputy_file *d, unsigned long uarg)
 		op = next_op(rf, &of);
 		err = PTR_ERR_OR_ZERO(op);
 		if (!err && op) {
-			/* the thread may be busy for long: others may be needed */
+			/* This operation may take long, so other threads may be needed. */
 			ctm_deputy_need(rf);
 			err = ctm_home_run(of, op, &scratch);
 			if (of != rf)
 				ctm_process_put(of->p);
-			/* files that were closed are so on the way out of the kernel only; we are called again */
+			/*
+			 * A deferred fput() runs only on return to user space. The deputy then
+			 * calls again.
+			 */
 			if (!err && READ_ONCE(current->task_works))
 				err = -EINTR;
 		}

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rfile.c - remote files as the rest of the module sees them
+ * Remote files: the interface to the rest of the module.
  *
- * p->rfiles is made when it is first needed, on either side, and lives as long
- * as the process's structure.  Its home part and its host part never serve the
- * same stay: a process at home uses its files themselves.
+ * p->rfiles is allocated on first use, at home or on a remote host, and lives as long as the struct
+ * ctm_process. A node never uses its home part and its host part together: a process that runs at
+ * home accesses its files directly.
  */
 #include <linux/file.h>
 #include <linux/slab.h>
@@ -35,15 +35,15 @@ int ctm_rw_send(struct ctm_conn *conn, enum ctm_rw_kind kind, u64 id, const void
 	err = ctm_conn_send(conn, &frame, sizeof(frame.head) + len, more || data_len);
 	if (!err && data_len)
 		err = ctm_conn_send(conn, data, data_len, more);
-	/* a part of it may be on its way: the next frame would be taken for the rest */
+	/* After a partial send, the peer would take the next frame for the rest of this one. */
 	if (err)
 		ctm_conn_abort(conn);
 	return err;
 }
 
-/* ---- ioctls: of plain data, and none that names a process ---- */
+/* ---- forwarded ioctls: plain data only, and none that refers to a process ---- */
 
-#define KTERMIOS	36	/* struct termios of the kernel */
+#define KTERMIOS	36	/* size of the kernel's struct termios */
 #define KTERMIOS2	44
 #define KTERMIO		18
 
@@ -115,8 +115,8 @@ struct ctm_rfiles *ctm_rfiles_of(struct ctm_process *p)
 }
 
 /*
- * The last reference to @p is gone, and with it every serve thread (each holds
- * one), deputy and serving thread.  What may be left: files and their work.
+ * Connection threads, the deputy and its serving threads all hold references to @p, so none of them
+ * is left. Only exported files and their work items can remain.
  */
 void ctm_rfiles_free(struct ctm_process *p)
 {
@@ -158,8 +158,11 @@ int ctm_rfiles_inherit(struct ctm_process *p)
 	return err;
 }
 
-/* the host part for this stay, with a reference; a stopped one is of an earlier stay */
-static struct ctm_rhost *host_of(struct ctm_rfiles *rf, bool make)
+/*
+ * Returns the host state with a reference, or NULL. A stopped state dates from an earlier time that
+ * the process ran here, and @make replaces it.
+ */
+static struct ctm_rhost *get_rhost(struct ctm_rfiles *rf, bool make)
 {
 	struct ctm_rhost *new = make ? ctm_rhost_new(rf->p) : NULL, *host, *old = NULL;
 
@@ -178,7 +181,7 @@ static struct ctm_rhost *host_of(struct ctm_rfiles *rf, bool make)
 	return host;
 }
 
-static u32 epoch_of(struct ctm_process *p)
+static u32 read_epoch(struct ctm_process *p)
 {
 	u32 epoch;
 
@@ -191,17 +194,17 @@ static u32 epoch_of(struct ctm_process *p)
 struct ctm_rhost *ctm_rfiles_live(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = ctm_process_is_home(p) ? NULL : ctm_rfiles_of(p);
-	struct ctm_rhost *host = rf ? host_of(rf, true) : NULL;
+	struct ctm_rhost *host = rf ? get_rhost(rf, true) : NULL;
 
 	if (host && !READ_ONCE(host->live))
-		ctm_rhost_live(host, epoch_of(p), true);	/* it was not needed before */
+		ctm_rhost_live(host, read_epoch(p), true);	/* first use */
 	if (host && READ_ONCE(host->live) && !READ_ONCE(host->stop))
 		return host;
 	ctm_rhost_put(host);
 	return NULL;
 }
 
-/* ---- what the children of a fork need not ask ---- */
+/* ---- attributes prefetched for the children of a fork ---- */
 
 #define KNOWN_MAX	(CTM_CALL_MAX / sizeof(struct ctm_rw_known))
 #define ASK_MS		5000
@@ -247,10 +250,10 @@ static struct file *open_file(struct ctm_rfiles *rf, u64 handle, unsigned int of
 	struct file *f;
 
 	if (READ_ONCE(rf->p->forking))
-		ctm_rfiles_inherit(rf->p);	/* if that fails, there is no such file */
+		ctm_rfiles_inherit(rf->p);	/* on failure the lookup below finds nothing */
 	if (ctm_process_is_home(rf->p))
 		return ctm_home_file(rf, handle, oflags) ?: ERR_PTR(-EBADF);
-	host = host_of(rf, true);
+	host = get_rhost(rf, true);
 	if (!host)
 		return ERR_PTR(-ENOMEM);
 	f = ctm_remote_open(host, handle, oflags, fmt, find_known(known, handle));
@@ -261,7 +264,7 @@ static struct file *open_file(struct ctm_rfiles *rf, u64 handle, unsigned int of
 void ctm_rfiles_expect(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = ctm_process_is_home(p) ? NULL : ctm_rfiles_of(p);
-	struct ctm_rhost *host = rf ? host_of(rf, true) : NULL;
+	struct ctm_rhost *host = rf ? get_rhost(rf, true) : NULL;
 
 	if (host)
 		ctm_rhost_expect(host);
@@ -271,7 +274,7 @@ void ctm_rfiles_expect(struct ctm_process *p)
 int ctm_rfiles_settle(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
-	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? host_of(rf, false) : NULL;
+	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? get_rhost(rf, false) : NULL;
 	int err = host ? ctm_remote_settle(host) : 0;
 
 	ctm_rhost_put(host);
@@ -311,17 +314,17 @@ void ctm_rfiles_here(struct ctm_process *p)
 		ctm_home_drop(rf);
 		return;
 	}
-	host = host_of(rf, false);
+	host = get_rhost(rf, false);
 	if (!host)
 		return;
-	ctm_rhost_live(host, epoch_of(p), false);
+	ctm_rhost_live(host, read_epoch(p), false);
 	ctm_rhost_put(host);
 }
 
 bool ctm_rfile_owns_locks(struct ctm_process *p, const void *table, u32 pid)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
-	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? host_of(rf, false) : NULL;
+	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? get_rhost(rf, false) : NULL;
 	bool ret = !host || ctm_rhost_numbers(host, table, pid);
 
 	ctm_rhost_put(host);
@@ -331,7 +334,7 @@ bool ctm_rfile_owns_locks(struct ctm_process *p, const void *table, u32 pid)
 void ctm_rfiles_flush(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
-	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? host_of(rf, false) : NULL;
+	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? get_rhost(rf, false) : NULL;
 
 	if (host)
 		ctm_rhost_drain(host);
@@ -356,9 +359,13 @@ void ctm_rfiles_ended(struct ctm_process *p)
 
 	if (!rf)
 		return;
-	host = host_of(rf, false);
+	host = get_rhost(rf, false);
 	if (host) {
-		if (!READ_ONCE(p->committed))	/* else it goes on elsewhere, and what was changed has left before */
+		/*
+		 * After a commit the process runs elsewhere, and its dirty pages were written
+		 * earlier.
+		 */
+		if (!READ_ONCE(p->committed))
 			ctm_rhost_sync(host);
 		ctm_rhost_stop(host);
 		ctm_rhost_put(host);
@@ -411,7 +418,7 @@ void ctm_rfile_exit(void)
 	unsigned int i, n;
 
 	ctm_home_exit();
-	/* whoever wakes one of their files has the workqueue do the rest */
+	/* Drop the files first: a wakeup on one of them would queue work. */
 	n = ctm_process_collect(has_files, NULL, &v);
 	for (i = 0; i < n; i++)
 		ctm_home_drop(v[i]->rfiles);

@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * rfile.h - remote files: descriptors that stay at home
+ * Remote files: open files that stay on the home node when their process migrates.
  *
- * At home: a table of open files of the process, by handle; the deputy's threads
- * make the calls (CTM_IOC_SERVE).  On the host: inodes of a small pseudo file
- * system of ours, whose operations travel to home over CTM_CHANNEL_RFILE.
+ * The home node keeps a table of the process's open files, indexed by handle. Threads of the deputy
+ * perform the operations on them (CTM_IOC_SERVE). On a remote host the files are inodes of a small
+ * pseudo file system, which forwards each operation to home over CTM_CHANNEL_RFILE.
  *
- * What the carrier of a handoff does with it, in this order:
- *   source    ctm_rfile_export() or ctm_rfile_handle(), and ctm_rfile_locker(), while
- *             capturing; ctm_rfiles_leave(), before the COMMIT can be heard of
- *   landing   ctm_rfiles_expect(), while the process still runs at the source;
- *             ctm_rfile_install(), in the restorer; ctm_rfiles_settle()
- *   source    once COMMITTED, before the copy is destroyed: ctm_rfiles_ended();
- *             without it the copy's death would close the files at home
- *   landing   at COMMIT, p->epoch and p->here set, before the threads run:
- *             ctm_rfiles_arrived(), ctm_rfiles_here()
- *   aborted   source: ctm_rfiles_here(); landing: ctm_rfiles_ended()
+ * A migration uses this interface in the following order:
+ *
+ * - Source, during the dump: ctm_rfile_export() or ctm_rfile_handle(), and ctm_rfile_locker().
+ * - Source, before any other node can learn of the COMMIT: ctm_rfiles_leave().
+ * - Destination: ctm_rfiles_expect() while the process still runs on the source, then
+ *   ctm_rfile_install() from the restorer, then ctm_rfiles_settle().
+ * - Source, after COMMITTED and before its copy is destroyed: ctm_rfiles_ended(). Otherwise the
+ *   exit of that copy would close the files at home.
+ * - Destination, at COMMIT, after p->epoch and p->here are set and before the threads run:
+ *   ctm_rfiles_arrived(), then ctm_rfiles_here().
+ * - After an abort: ctm_rfiles_here() on the source, ctm_rfiles_ended() on the destination.
  */
 #ifndef CTM_RFILE_H
 #define CTM_RFILE_H
@@ -31,37 +32,75 @@ struct iov_iter;
 struct poll_table_struct;
 
 /**
- * ctm_rfile_export() - at home: the handle of @f
- * The same for the same file.  Takes a reference on it, until the process runs
- * at home again or ends.  Context: process, may sleep.
- * Return: 0, -EMFILE (too many), -EOPNOTSUPP (a directory or a socket), -ENOMEM
+ * ctm_rfile_export() - add an open file to the home node's table
+ * @p: process that owns the file
+ * @f: open file
+ * @handle: receives the handle; the same file always gets the same handle
+ *
+ * The table holds a reference to @f until the process runs at home again or exits.
+ *
+ * Context: Home node. May sleep.
+ * Return: 0, -EMFILE if the table is full, -EOPNOTSUPP for a directory, an O_PATH file or an
+ * unsupported socket, -ESRCH if the process has exited, or -ENOMEM.
  */
 int ctm_rfile_export(struct ctm_process *p, struct file *f, u64 *handle);
 /**
- * ctm_rfile_sync() - if @f is a remote file of ours home gets what was changed in memory
- * Waits for a few seconds.  0 or -errno
+ * ctm_rfile_sync() - write the dirty mapped pages of a remote file back to home
+ * @f: any open file; nothing happens unless it is a remote file
+ *
+ * Context: May sleep for a few seconds.
+ * Return: 0 or -errno.
  */
 int ctm_rfile_sync(struct file *f);
-/** ctm_rfile_size() - of any regular file; of one of ours home is asked */
+/**
+ * ctm_rfile_size() - get the size of a regular file
+ * @f: local or remote file
+ *
+ * Return: The size in bytes. For a remote file, home is asked; if that fails, the last known size.
+ */
 u64 ctm_rfile_size(struct file *f);
-/** ctm_rfile_handle() - the handle when @f is one of our remote files, else 0.  Any context */
+/**
+ * ctm_rfile_handle() - get the handle of a remote file or socket
+ * @f: any open file
+ *
+ * Context: Any.
+ * Return: The handle, or 0 if @f is not remote.
+ */
 u64 ctm_rfile_handle(struct file *f);
 /**
- * ctm_rfile_locker() - at home: a process that is captured has POSIX locks on files that stay
- * @pid: in the capsule; @tgid: here.  NULL: nobody has, until the next call.  Return: 0, -ENOMEM
+ * ctm_rfile_locker() - record that a dumped process holds POSIX locks on exported files
+ * @p: capsule that is being dumped
+ * @pid: PID of the lock holder inside the capsule
+ * @tgid: the holder's thread group on this node, or NULL to forget all recorded holders
+ *
+ * Context: Home node. May sleep.
+ * Return: 0 or -ENOMEM.
  */
 int ctm_rfile_locker(struct ctm_process *p, u32 pid, struct pid *tgid);
 /**
- * ctm_rfiles_leave() - what COMMIT says is decided: from now on home holds these locks
- * ctm_rfiles_here() gives them back.  Elsewhere: home hears of what was closed last.
- * Cannot fail, may sleep
+ * ctm_rfiles_leave() - prepare the files for the commit of a migration
+ * @p: process that leaves this node
+ *
+ * At home, the module takes over the POSIX locks of the recorded holders; ctm_rfiles_here() gives
+ * them back. On a remote host, this is ctm_rfiles_flush(), so that home learns of the last closes.
+ *
+ * Context: Source, once the contents of COMMIT are decided. May sleep.
  */
 void ctm_rfiles_leave(struct ctm_process *p);
-/** ctm_rfiles_flush() - it stands still, away from home: home gets what nobody waits for.  Up to a second */
+/**
+ * ctm_rfiles_flush() - wait until home has completed the asynchronous operations
+ * @p: frozen process; nothing happens if this node is its home
+ *
+ * Context: May sleep, with the timeout of ctm_rhost_drain().
+ */
 void ctm_rfiles_flush(struct ctm_process *p);
 /**
- * ctm_rfiles_arrived() - it landed: one of its processes, @pid in the capsule, is @tgid here
- * Before ctm_rfiles_here(), for each: at home it gets its POSIX locks.  Cannot fail, may sleep
+ * ctm_rfiles_arrived() - return its POSIX locks to a process that was restored at home
+ * @p: restored capsule; nothing happens if this node is not its home
+ * @pid: PID of one of its processes inside the capsule
+ * @tgid: that process's thread group on this node
+ *
+ * Context: Call for each process before ctm_rfiles_here(). May sleep.
  */
 void ctm_rfiles_arrived(struct ctm_process *p, u32 pid, struct pid *tgid);
 /**
@@ -81,71 +120,130 @@ void ctm_rfile_claim_locks(u32 pid);
  */
 bool ctm_rfile_owns_locks(struct ctm_process *p, const void *table, u32 pid);
 /**
- * ctm_rfiles_inherit() - at home: a child that is being forked has its parent's files, too
- * Under the same handles, as of now; may be called again.  Return: 0, -ENOMEM
+ * ctm_rfiles_inherit() - copy the parent's exported files to a child that is being forked
+ * @p: the child
+ *
+ * The child gets the files that the parent has now, under the same handles. The call may be
+ * repeated.
+ *
+ * Context: Home node. May sleep.
+ * Return: 0 or -ENOMEM.
  */
 int ctm_rfiles_inherit(struct ctm_process *p);
 /**
- * ctm_rfiles_expect() - a process lands that may have files at home: connect to it
- * Nobody waits for it, and nothing depends on it.  May sleep.
+ * ctm_rfiles_expect() - start connecting to the home of an incoming process
+ * @p: process that is being restored and may have files at home
+ *
+ * This only saves time later. It does not wait for the connection, and failure is harmless.
+ *
+ * Context: May sleep.
  */
 void ctm_rfiles_expect(struct ctm_process *p);
 /**
- * ctm_rfile_install() - in current's table: the original file at home, else a remote one
- * @oflags: O_* of the image (access mode, O_NONBLOCK, O_APPEND).
- * @fmt: S_IFMT bits of the image, or 0
- * @known: what home has said of it already, or NULL
- * Else asks home about the file.  Without @fmt it waits for the answer, up to some
- * seconds; interruptible.
- * Return: fd or -errno (-EBADF: home knows no such handle; -EIO: no home)
+ * ctm_rfile_install() - install an exported file in the current task's descriptor table
+ * @p: process that is being restored
+ * @handle: handle of the file at home
+ * @oflags: O_* flags from the image (access mode, O_NONBLOCK, O_APPEND)
+ * @fmt: S_IFMT bits from the image, or 0 if unknown
+ * @known: attributes from ctm_rfiles_ask(), or NULL
+ *
+ * At home this installs the original file. Elsewhere it creates a remote file and asks home for the
+ * attributes, unless @known has them. Without @fmt it waits for the reply, interruptibly and for up
+ * to several seconds.
+ *
+ * Return: The descriptor, -EBADF if home does not know the handle, -EIO if home is unreachable, or
+ * another -errno.
  */
 int ctm_rfile_install(struct ctm_process *p, u64 handle, unsigned int oflags, umode_t fmt,
 		      const struct ctm_rfiles_known *known);
 /**
- * ctm_rfiles_ask() - what home says of the files of @gpid, for its children here
- * Once for all of them: none has to connect to home before it uses one.  May sleep.
- * Return: NULL: home is here, or has not said it: each child asks for itself.  Freed by kvfree()
+ * ctm_rfiles_ask() - fetch the attributes of a parent's exported files from home
+ * @gpid: parent whose children are about to start on this node
+ *
+ * One RPC serves all the children, so none of them has to connect to home before it uses a file.
+ *
+ * Context: May sleep.
+ * Return: The attributes, to be freed with kvfree(). NULL if this node is home or the request
+ * failed; each child then asks for itself.
  */
 struct ctm_rfiles_known *ctm_rfiles_ask(u64 gpid);
 /**
- * ctm_rfiles_settle() - home knows all files that were installed, and they are what was said
- * Before the process may be committed.  Waits, killable.
- * Return: 0, or as ctm_rfile_install(); -EIO also when one is something else
+ * ctm_rfiles_settle() - wait until home has confirmed all installed files
+ * @p: process that is being restored
+ *
+ * Context: Must succeed before the migration commits. Sleeps, killable.
+ * Return: 0, an error of ctm_rfile_install(), or -EIO if a file's type differs from the image.
  */
 int ctm_rfiles_settle(struct ctm_process *p);
 
 /**
- * ctm_rfiles_here() - the process runs on this node: it landed, or a handoff was aborted
- * At home: exported files are forgotten, for it has its own.  Elsewhere: its
- * remote files come to life under p->epoch.  Idempotent, cannot fail, may sleep.
+ * ctm_rfiles_here() - note that the process runs on this node
+ * @p: process that was restored here, or whose migration was aborted
+ *
+ * At home this drops the exported files, because the process has its own references. On a remote
+ * host it activates the remote files under p->epoch. The call is idempotent.
+ *
+ * Context: May sleep.
  */
 void ctm_rfiles_here(struct ctm_process *p);
 /**
- * ctm_rfiles_ended() - the process left this host, or it ended
- * Remote files of it here answer EIO from now on and tell home nothing; at home
- * and with p->ended: files are dropped, the deputy's threads return.  Cannot
- * fail, may sleep.
+ * ctm_rfiles_ended() - note that the process has left this node or has exited
+ * @p: the process
+ *
+ * From now on its remote files on this node return -EIO and send nothing to home. At home, if
+ * p->ended is set, the exported files are dropped and the deputy's threads return.
+ *
+ * Context: May sleep.
  */
 void ctm_rfiles_ended(struct ctm_process *p);
-void ctm_rfiles_free(struct ctm_process *p);	/* last reference is going */
+/* called when the last reference to @p is dropped */
+void ctm_rfiles_free(struct ctm_process *p);
 
-/** the deputy: DEPUTY binds, SERVE blocks, close unbinds (cannot fail) */
+/*
+ * CTM_IOC_DEPUTY binds an open /dev/continuum to a process, and closing the file unbinds it.
+ * Binding fails with -EBUSY if the process has, or ever had, a deputy.
+ */
 struct ctm_deputy_file;
-struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p);	/* ERR_PTR(-EBUSY): has, or had, one */
+struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p);
 void ctm_deputy_unbind(struct ctm_deputy_file *d);
-/** ctm_deputy_serve_ioctl() - CTM_IOC_SERVE; @uarg: user address of struct ctm_serve */
+/**
+ * ctm_deputy_serve_ioctl() - perform remote file operations in this thread (CTM_IOC_SERVE)
+ * @d: the deputy
+ * @uarg: user address of a struct ctm_serve
+ *
+ * Return: 0 once the process has exited, -EINTR if the thread must return to user space and call
+ * again, or another -errno for an invalid argument.
+ */
 long ctm_deputy_serve_ioctl(struct ctm_deputy_file *d, unsigned long uarg);
-/** events for the deputy; also used by term.c and process.c; @ev->type, @value.  Any context that may sleep */
+/**
+ * ctm_deputy_post() - queue an event for the deputy of a process
+ * @p: the process
+ * @type: CTM_EV_*
+ * @value: value of the event
+ *
+ * Context: Process context, may sleep.
+ */
 void ctm_deputy_post(struct ctm_process *p, u32 type, u64 value);
-int ctm_deputy_event(struct ctm_deputy_file *d, struct ctm_event *ev);	/* -EAGAIN */
+/*
+ * Takes the next event, or returns -EAGAIN. The deputy reads terminal output and writes terminal
+ * input.
+ */
+int ctm_deputy_event(struct ctm_deputy_file *d, struct ctm_event *ev);
 __poll_t ctm_deputy_poll(struct ctm_deputy_file *d, struct file *f, struct poll_table_struct *pt);
-ssize_t ctm_deputy_read(struct ctm_deputy_file *d, struct file *f, struct iov_iter *to);	/* terminal output */
-ssize_t ctm_deputy_write(struct ctm_deputy_file *d, struct file *f, struct iov_iter *from);	/* terminal input */
+ssize_t ctm_deputy_read(struct ctm_deputy_file *d, struct file *f, struct iov_iter *to);
+ssize_t ctm_deputy_write(struct ctm_deputy_file *d, struct file *f, struct iov_iter *from);
 
 int ctm_rfile_init(void);
 void ctm_rfile_exit(void);
 
-/** ctm_home_type() - the S_IFMT under which its host knows @f.  Anonymous files have none, or one that is wrong: they are streams */
+/**
+ * ctm_home_type() - get the file type that a remote host sees for an exported file
+ * @f: open file at home
+ *
+ * Anonymous inodes have no type, or a misleading one, so they are presented as FIFOs.
+ *
+ * Return: S_IFMT bits.
+ */
 static inline umode_t ctm_home_type(const struct file *f)
 {
 	return file_inode(f)->i_sb->s_magic == ANON_INODE_FS_MAGIC ? S_IFIFO : file_inode(f)->i_mode & S_IFMT;

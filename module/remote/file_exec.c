@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rfile_exec.c - at home: one operation, made on an open file
+ * Remote files on the home node: performing one operation on an open file.
  *
- * Runs in a thread of the deputy, with its credentials, as if it had made the
- * call.  Nothing here waits for readiness: a file that may make its caller wait
- * is asked first (ready()), and the operation parked when it would.  What
- * is left is a race with another reader or writer of the same pipe on kernels
- * whose pipes know no IOCB_NOWAIT: then this thread waits, like any process.
+ * This code runs in a thread of the deputy, with the deputy's credentials, as if that thread had
+ * made the system call. It does not wait for readiness: a file that can block is polled first, and
+ * the operation is parked if the file is not ready. One race remains on kernels whose pipes lack
+ * IOCB_NOWAIT. If another reader or writer gets there first, this thread blocks like any process.
  */
 #include <linux/capability.h>
 #include <linux/falloc.h>
@@ -19,7 +18,7 @@
 #include "compat/compat.h"
 #include "remote/sock.h"
 
-/* POSIX: a pipe takes that many bytes whole, when it takes any */
+/* PIPE_BUF: a pipe that is writable accepts this many bytes without blocking. */
 #define PIPE_CHUNK	4096u
 
 #define WANT_IN		(EPOLLIN | EPOLLRDNORM | EPOLLRDBAND | EPOLLHUP | EPOLLERR)
@@ -36,7 +35,7 @@ __poll_t ctm_hop_want(const struct ctm_hop *op)
 	return ctm_hsock_want(op);
 }
 
-/* Of a socket EPOLLERR may stand for more than an error that a call would return. */
+/* For a socket, check sk_err: EPOLLERR is also set when no call would return an error. */
 bool ctm_hfile_ready(struct ctm_hfile *hf, __poll_t want)
 {
 	const struct sock *sk = ctm_sock_of(hf->file);
@@ -46,7 +45,7 @@ bool ctm_hfile_ready(struct ctm_hfile *hf, __poll_t want)
 
 /* ---- flags and attributes ---- */
 
-/* what F_SETFL did on the host, done to the open file that is behind it */
+/* Applies the flags that F_SETFL set on the host to the original file. */
 void ctm_hfile_flags(struct ctm_hfile *hf, unsigned int oflags)
 {
 	struct file *f = hf->file;
@@ -116,7 +115,7 @@ static struct timespec64 get_time(struct ctm_rw_time t)
 	return ts;
 }
 
-/* as truncation by an ordinary process does: the right to run as another goes */
+/* Truncation by an unprivileged process clears the setuid and setgid bits. */
 static unsigned int kill_privileges(const struct inode *inode)
 {
 	umode_t mode = READ_ONCE(inode->i_mode);
@@ -139,8 +138,10 @@ static s64 decode_setattr(struct ctm_hop *op, struct iattr *ia)
 	if (valid & ~CTM_RW_SET_ALL)
 		return -EINVAL;
 	/*
-	 * With a new size the host's kernel sends the mode that it makes of that. Here kill_privileges() sees
-	 * to it: both would be a BUG() in notify_change(), and its ATTR_FORCE is to be good for nothing else.
+	 * With a new size, the host's VFS also sends the mode with the setuid bits cleared. Drop
+	 * everything but the size, because kill_privileges() handles that here. ATTR_MODE together
+	 * with ATTR_KILL_SUID is a BUG() in notify_change(), and ATTR_FORCE must not apply to other
+	 * changes.
 	 */
 	if (valid & CTM_RW_SET_SIZE)
 		valid = CTM_RW_SET_SIZE;
@@ -173,7 +174,7 @@ static s64 decode_setattr(struct ctm_hop *op, struct iattr *ia)
 		if (!(op->hf->file->f_mode & FMODE_WRITE) || !S_ISREG(file_inode(op->hf->file)->i_mode) ||
 		    (s64)le64_to_cpu(s->size) < 0)
 			return -EINVAL;
-		if (IS_APPEND(file_inode(op->hf->file)))	/* as ftruncate(2); below nobody asks */
+		if (IS_APPEND(file_inode(op->hf->file)))	/* as ftruncate(2) does */
 			return -EPERM;
 		ia->ia_valid |= ATTR_SIZE | ATTR_FILE | ATTR_MTIME | ATTR_CTIME |
 				kill_privileges(file_inode(op->hf->file));
@@ -204,7 +205,10 @@ static s64 do_setattr(struct ctm_hop *op)
 
 /* ---- reading and writing ---- */
 
-/* the position to use: the open file's own, locked as a system call would, or none */
+/*
+ * Returns the position to use, or NULL for a stream. For the file's own position it takes
+ * f_pos_lock as a system call would; end_pos() releases it.
+ */
 static loff_t *begin_pos(struct ctm_hop *op, loff_t *pos)
 {
 	struct file *f = op->hf->file;
@@ -233,7 +237,7 @@ static void end_pos(struct ctm_hop *op, loff_t pos, s64 ret)
 		mutex_unlock(&f->f_pos_lock);
 }
 
-/* files that know only user memory (no read_iter, no write_iter) */
+/* Bounces the data through user memory, for files without read_iter or write_iter. */
 static s64 rw_user(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u32 len, loff_t *ppos)
 {
 	const struct file_operations *fop = op->hf->file->f_op;
@@ -271,7 +275,9 @@ static s64 rw_once(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, 
 	return read ? vfs_iter_read(f, &iter, ppos, flags) : vfs_iter_write(f, &iter, ppos, flags);
 }
 
-/* one call with the right position; @nowait: answer -EAGAIN instead of waiting, where the file can */
+/*
+ * Reads or writes once. With @nowait, a file that supports it returns -EAGAIN instead of blocking.
+ */
 static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u32 len, bool nowait)
 {
 	struct file *f = op->hf->file;
@@ -297,7 +303,7 @@ static enum ctm_hexec do_read(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	if (wait && !ctm_hop_ready(op))
 		return CTM_HEXEC_WAIT;
 	op->ret = rw_at(op, sc, op->data, op->room, wait);
-	if (wait && op->ret == -EAGAIN) {	/* somebody else read it */
+	if (wait && op->ret == -EAGAIN) {	/* another reader took the data */
 		if (!ctm_hop_ready(op))
 			return CTM_HEXEC_WAIT;
 		op->ret = rw_at(op, sc, op->data, op->room, false);
@@ -310,8 +316,8 @@ static enum ctm_hexec do_read(struct ctm_hop *op, const struct ctm_hscratch *sc)
 }
 
 /*
- * A blocking write goes on until all is written, in pieces for which the file
- * has room; a non-blocking one, or one to a file that never waits, is one call.
+ * A blocking write continues, in pieces that fit, until everything is written. A non-blocking
+ * write, or a write to a file that never blocks, is a single call.
  */
 static enum ctm_hexec do_write(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
@@ -346,7 +352,7 @@ static enum ctm_hexec do_write(struct ctm_hop *op, const struct ctm_hscratch *sc
 	return CTM_HEXEC_DONE;
 }
 
-/* ---- the rest ---- */
+/* ---- other operations ---- */
 
 static s64 do_lseek(struct ctm_hop *op)
 {
@@ -380,7 +386,10 @@ static s64 do_ioctl(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	unsigned long arg = op->b;
 	s64 ret;
 
-	/* another node says what it wants: judged here, too, for the argument may be an address */
+	/*
+	 * The request is untrusted input. Validate it here too: the argument may be used as an
+	 * address.
+	 */
 	if (!f->f_op->unlocked_ioctl || !p || p->in != op->len || p->out != op->room)
 		return -ENOTTY;
 	if (size) {
@@ -399,7 +408,7 @@ static s64 do_ioctl(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	return ret;
 }
 
-static enum ctm_hexec run(struct ctm_hop *op, const struct ctm_hscratch *sc)
+static enum ctm_hexec dispatch_op(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
 	switch (op->op) {
 	case CTM_RW_READ:
@@ -432,7 +441,7 @@ static enum ctm_hexec run(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	return ctm_interrupted(op->ret) ? CTM_HEXEC_SIGNAL : CTM_HEXEC_DONE;
 }
 
-/* signals that a call raises in its caller: the remote process is the caller */
+/* Dequeues a signal that the operation raised. It belongs to the remote process, not the deputy. */
 static u32 take_signal(void)
 {
 	sigset_t others;
@@ -454,13 +463,13 @@ enum ctm_hexec ctm_hop_exec(struct ctm_hop *op, const struct ctm_hscratch *scrat
 	sigset_t block, old;
 
 	op->by_clock = false;
-	/* who asks for attributes has no open file at hand, and says none of its flags */
+	/* GETATTR and SETATTR come from inode operations, so they carry no file flags. */
 	if (op->hf && op->op != CTM_RW_GETATTR && op->op != CTM_RW_SETATTR)
 		ctm_hfile_flags(op->hf, op->oflags);
-	/* blocked, so that they are kept for take_signal() and do not kill the deputy */
+	/* Block these signals, so that they stay pending for take_signal() and spare the deputy. */
 	siginitset(&block, sigmask(SIGPIPE) | sigmask(SIGXFSZ));
 	sigprocmask(SIG_BLOCK, &block, &old);
-	how = run(op, scratch);
+	how = dispatch_op(op, scratch);
 	op->sig = take_signal();
 	sigprocmask(SIG_SETMASK, &old, NULL);
 	return how;

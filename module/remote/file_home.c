@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rfile_home.c - at home: exported files, operations on them, and the
- *                connections that bring operations from the host
+ * Remote files on the home node: exported files, pending operations and connections from hosts.
  *
- * An operation is made once, however often its OP arrives: it stays in rf->ops
- * with its result until the host acknowledges that.  It is QUEUED until a thread
- * of the deputy takes it (RUNNING), and PARKED on its file while that is not
- * ready; so a read that waits for hours occupies no thread, and its CANCEL has a
- * definite answer.  Operations belong to an epoch; a HELLO of a later one drops
- * them, for the freezer let the process leave only when none was undecided.
+ * An operation is performed once, however often its OP frame arrives. It stays in rf->ops with its
+ * result until the host acknowledges the result. It is QUEUED until a thread of the deputy takes
+ * it, RUNNING in that thread, and PARKED on its file while the file is not ready. A read that waits
+ * for hours therefore occupies no thread, and a CANCEL always has a definite outcome.
  *
- * Operations are freed, and results sent, under rf->send: that order makes an ACK
- * find only what was sent, and keeps a result from being freed while it is sent.
+ * Operations belong to an epoch. A HELLO with a later epoch drops them. That is safe because a
+ * process can be frozen, and so migrate, only when none of its operations is undecided.
+ *
+ * Results are sent and operations are freed under rf->send. An ACK therefore finds only results
+ * that were sent, and no result is freed while it is being sent.
  */
 #include <linux/mm.h>
 #include <linux/module.h>
@@ -21,8 +21,8 @@
 #include "compat/compat.h"
 #include "remote/sock.h"
 
-#define RETRY_MIN_MS	5u	/* what nobody tells of is tried so often, ... */
-#define RETRY_MAX_MS	40u	/* ... then less and less */
+#define RETRY_MIN_MS	5u	/* first interval of timer retries */
+#define RETRY_MAX_MS	40u	/* the interval doubles up to this */
 
 /* ---- exported files ---- */
 
@@ -33,7 +33,7 @@ static void hfile_disarm(struct ctm_hfile *hf)
 
 	lockdep_assert_held(&hf->watch_lock);
 	for (i = 0; i < hf->nwaits; i++) {
-		rcu_read_lock();	/* against POLLFREE, see woken() */
+		rcu_read_lock();	/* protects against POLLFREE; see hfile_wake() */
 		head = smp_load_acquire(&hf->wait[i].head);
 		if (head)
 			remove_wait_queue(head, &hf->wait[i].entry);
@@ -48,14 +48,17 @@ static void hfile_release(struct kref *ref)
 	struct ctm_hfile *hf = container_of(ref, struct ctm_hfile, ref);
 	struct sock *sk = current->flags & PF_KTHREAD ? ctm_sock_of(hf->file) : NULL;
 
-	/* nobody waits for this close, and lingering would hold up whoever makes it.  For 0 s it is a reset */
+	/*
+	 * No task waits for this close, and lingering would block the kernel thread. A linger time
+	 * of 0 is kept, because it requests a reset and does not block.
+	 */
 	if (sk && file_count(hf->file) == 1) {
 		lock_sock(sk);
 		if (sk->sk_lingertime)
 			sock_reset_flag(sk, SOCK_LINGER);
 		release_sock(sk);
 	}
-	/* a kernel thread's fput() closes later: the port must be free for the next call */
+	/* fput() in a kernel thread is deferred, but the next operation may need the port. */
 	if (sk)
 		__fput_sync(hf->file);
 	else
@@ -68,10 +71,11 @@ static void hfile_put(struct ctm_hfile *hf)
 	kref_put(&hf->ref, hfile_release);
 }
 
-static void unpark(struct ctm_rfiles *rf, struct ctm_hfile *hf);
+static void unpark_ops(struct ctm_rfiles *rf, struct ctm_hfile *hf);
 
-/* the last thing that happens to one that left the table; afterwards nothing of it
- * looks at rf any more but the operations that are still RUNNING
+/*
+ * Tears down a file that was removed from the table. Afterwards only operations that are still
+ * RUNNING can reach rf through it.
  */
 static void hfile_drop(struct ctm_hfile *hf)
 {
@@ -83,7 +87,8 @@ static void hfile_drop(struct ctm_hfile *hf)
 		hfile_put(hf);
 	if (cancel_delayed_work_sync(&hf->retry))
 		hfile_put(hf);
-	unpark(hf->rf, hf);		/* what waits for it finds it gone, and lets go of it */
+	/* parked operations see hf->gone and drop their references */
+	unpark_ops(hf->rf, hf);
 	ctm_hlock_drop(hf);
 	hfile_put(hf);
 }
@@ -99,8 +104,8 @@ static void queue_op(struct ctm_rfiles *rf, struct ctm_hop *op, bool first)
 	rf->nqueue++;
 }
 
-/* what waits for this file tries again */
-static void unpark(struct ctm_rfiles *rf, struct ctm_hfile *hf)
+/* Requeues the operations that are parked on @hf. */
+static void unpark_ops(struct ctm_rfiles *rf, struct ctm_hfile *hf)
 {
 	struct ctm_hop *op, *next;
 	bool any = false;
@@ -116,26 +121,26 @@ static void unpark(struct ctm_rfiles *rf, struct ctm_hfile *hf)
 		ctm_deputy_need(rf);
 }
 
-/* somebody else may have let go of a lock, or a socket have more room */
+/* Timer retry: a file lock may have been released, or a socket may have more room. */
 static void retry_work(struct work_struct *work)
 {
 	struct ctm_hfile *hf = container_of(to_delayed_work(work), struct ctm_hfile, retry);
 
-	unpark(hf->rf, hf);
+	unpark_ops(hf->rf, hf);
 	hfile_put(hf);
 }
 
-/* process context: a file was woken; its parked operations try again, the host hears of it */
+/* Runs after a wakeup on the file: requeues parked operations and notifies the host. */
 static void hfile_work(struct work_struct *work)
 {
 	struct ctm_hfile *hf = container_of(work, struct ctm_hfile, work);
 	struct ctm_rfiles *rf = hf->rf;
 	struct ctm_rw_ready ready = { .handle = cpu_to_le64(hf->handle) };
 
-	unpark(rf, hf);
+	unpark_ops(rf, hf);
 	if (READ_ONCE(hf->subscribed)) {
 		mutex_lock(&rf->send);
-		/* asked for with @send held: what is told last is what was seen last */
+		/* Poll under rf->send, so that the last mask sent is the newest. */
 		ready.mask = cpu_to_le32((__force u32)vfs_poll(hf->file, NULL));
 		if (rf->conn)
 			ctm_rw_send(rf->conn, CTM_RW_READY, 0, &ready, sizeof(ready), NULL, 0, false);
@@ -144,8 +149,8 @@ static void hfile_work(struct work_struct *work)
 	hfile_put(hf);
 }
 
-/* atomic context, the file's wait queue locked */
-static int woken(wait_queue_entry_t *entry, unsigned int mode, int sync, void *key)
+/* Wait queue callback. Runs in atomic context with the wait queue locked. */
+static int hfile_wake(wait_queue_entry_t *entry, unsigned int mode, int sync, void *key)
 {
 	struct ctm_hwait *w = container_of(entry, struct ctm_hwait, entry);
 
@@ -156,7 +161,7 @@ static int woken(wait_queue_entry_t *entry, unsigned int mode, int sync, void *k
 	}
 	kref_get(&w->hf->ref);
 	if (!queue_work(ctm_rfile_wq, &w->hf->work))
-		kref_put(&w->hf->ref, hfile_release);	/* never the last: it is still armed */
+		kref_put(&w->hf->ref, hfile_release);	/* not the last: still armed */
 	return 1;
 }
 
@@ -170,11 +175,11 @@ static void add_wait(struct file *file, wait_queue_head_t *head, struct poll_tab
 	w = &hf->wait[hf->nwaits++];
 	w->hf = hf;
 	w->head = head;
-	init_waitqueue_func_entry(&w->entry, woken);
+	init_waitqueue_func_entry(&w->entry, hfile_wake);
 	add_wait_queue(head, &w->entry);
 }
 
-/* from now on woken() is called.  -EIO when the file left the table */
+/* Hooks hfile_wake() into the file's wait queues. Returns -EIO if the file has left the table. */
 static int hfile_arm(struct ctm_hfile *hf)
 {
 	int err = 0;
@@ -191,14 +196,14 @@ static int hfile_arm(struct ctm_hfile *hf)
 	return err;
 }
 
-/* nobody tells when it is worth a try: retry_work() is called after @ms, unless it left the table */
+/* Schedules retry_work() in @ms milliseconds, unless the file has left the table. */
 static void hfile_retry(struct ctm_hfile *hf, unsigned int ms)
 {
 	mutex_lock(&hf->watch_lock);
 	if (!hf->gone) {
 		kref_get(&hf->ref);
 		if (!queue_delayed_work(ctm_rfile_wq, &hf->retry, msecs_to_jiffies(ms)))
-			hfile_put(hf);	/* never the last: the table has one */
+			hfile_put(hf);	/* not the last: the table holds one */
 	}
 	mutex_unlock(&hf->watch_lock);
 }
@@ -222,7 +227,7 @@ static struct ctm_hfile *hfile_new(struct ctm_rfiles *rf, struct file *f)
 	return hf;
 }
 
-static bool socket_stays(struct file *f)
+static bool socket_exportable(struct file *f)
 {
 	const struct sock *sk = ctm_sock_of(f);
 
@@ -235,7 +240,7 @@ int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
 	struct ctm_hfile *hf, *new;
 	int err = 0;
 
-	if (S_ISDIR(mode) || f->f_mode & FMODE_PATH || !socket_stays(f))
+	if (S_ISDIR(mode) || f->f_mode & FMODE_PATH || !socket_exportable(f))
 		return -EOPNOTSUPP;
 	new = hfile_new(rf, f);
 	if (!new)
@@ -268,20 +273,20 @@ int ctm_home_lead(struct ctm_rfiles *rf)
 		return 0;
 	root = ctm_process_find(rf->p->family);
 	if (!root)
-		return 0;		/* it ended an hour ago: then there is no deputy either */
+		return 0;		/* it exited over an hour ago, so it has no deputy either */
 	if (ctm_rfiles_of(root) && !cmpxchg(&rf->root, NULL, root))
 		return 0;
 	ctm_process_put(root);
 	return rf->root ? 0 : -ENOMEM;
 }
 
-struct copied {
+struct file_copy {
 	struct file *file;
 	u64 handle;
 };
 
-/* references to its files; Return: how many */
-static unsigned int copy_files(struct ctm_rfiles *rf, struct copied *v, unsigned int room)
+/* Fills @v with references to the exported files and returns their number. */
+static unsigned int copy_files(struct ctm_rfiles *rf, struct file_copy *v, unsigned int room)
 {
 	struct ctm_hfile *hf;
 	unsigned int n = 0;
@@ -299,7 +304,7 @@ static unsigned int copy_files(struct ctm_rfiles *rf, struct copied *v, unsigned
 
 static struct ctm_hfile *find_hfile(struct ctm_rfiles *rf, u64 handle);
 
-static int inherit_one(struct ctm_rfiles *rf, const struct copied *c)
+static int inherit_one(struct ctm_rfiles *rf, const struct file_copy *c)
 {
 	struct ctm_hfile *hf = find_hfile(rf, c->handle), *new;
 
@@ -312,7 +317,7 @@ static int inherit_one(struct ctm_rfiles *rf, const struct copied *c)
 		return -ENOMEM;
 	new->handle = c->handle;
 	spin_lock(&rf->lock);
-	/* one inherits at a time: see ctm_home_inherit() */
+	/* ctm_home_inherit() holds rf->send, so the handle cannot have been added meanwhile. */
 	if (!rf->closed) {
 		list_add_tail(&new->link, &rf->files);
 		rf->nfiles++;
@@ -327,14 +332,14 @@ static int inherit_one(struct ctm_rfiles *rf, const struct copied *c)
 
 int ctm_home_inherit(struct ctm_rfiles *rf, struct ctm_rfiles *from)
 {
-	struct copied *v = kvmalloc_array(CTM_RFILES_MAX, sizeof(*v), GFP_KERNEL);
+	struct file_copy *v = kvmalloc_array(CTM_RFILES_MAX, sizeof(*v), GFP_KERNEL);
 	unsigned int i, n;
 	int err = 0;
 
 	if (!v)
 		return -ENOMEM;
 	n = copy_files(from, v, CTM_RFILES_MAX);
-	mutex_lock(&rf->send);		/* two look-ups of the child may come at once */
+	mutex_lock(&rf->send);		/* two lookups of the child can run concurrently */
 	for (i = 0; i < n && !err; i++)
 		err = inherit_one(rf, &v[i]);
 	mutex_unlock(&rf->send);
@@ -344,7 +349,7 @@ int ctm_home_inherit(struct ctm_rfiles *rf, struct ctm_rfiles *from)
 	return err;
 }
 
-/* finds with a reference */
+/* Returns the file with a reference, or NULL. */
 static struct ctm_hfile *find_hfile(struct ctm_rfiles *rf, u64 handle)
 {
 	struct ctm_hfile *hf, *found = NULL;
@@ -373,7 +378,7 @@ struct file *ctm_home_file(struct ctm_rfiles *rf, u64 handle, unsigned int oflag
 	return f;
 }
 
-/* the next of those that stand in the order of their handles; with a reference */
+/* Returns the first file with a handle above @after, referenced. The list is sorted by handle. */
 static struct ctm_hfile *next_hfile(struct ctm_rfiles *rf, u64 after)
 {
 	struct ctm_hfile *hf, *found = NULL;
@@ -389,7 +394,7 @@ static struct ctm_hfile *next_hfile(struct ctm_rfiles *rf, u64 after)
 	return found;
 }
 
-/* CTM_CALL_FORK_FILES; a file that is missing in the answer is asked for by each child */
+/* Handles CTM_CALL_FORK_FILES. Each child asks separately for any file that the reply omits. */
 static int serve_files(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	unsigned int n = 0, room = *resp_len / sizeof(struct ctm_rw_known);
@@ -408,7 +413,7 @@ static int serve_files(u32 from, const void *req, size_t len, void *resp, size_t
 	while (rf && n < room && (hf = next_hfile(rf, after))) {
 		after = hf->handle;
 		v[n].handle = cpu_to_le64(after);
-		/* as for CTM_RW_INFO */
+		/* Use cached attributes, as CTM_RW_INFO does. */
 		n += !ctm_sock_of(hf->file) && !ctm_hfile_attr(hf, &v[n].attr, AT_STATX_DONT_SYNC);
 		hfile_put(hf);
 	}
@@ -444,7 +449,7 @@ static void free_op(struct ctm_hop *op)
 	kfree(op);
 }
 
-/* holds rf->lock, or the op is the caller's alone */
+/* Removes @op from rf->ops and moves it to @free, unless it is running. */
 static void forget_op(struct ctm_rfiles *rf, struct ctm_hop *op, struct list_head *free)
 {
 	lockdep_assert_held(&rf->lock);
@@ -452,7 +457,7 @@ static void forget_op(struct ctm_rfiles *rf, struct ctm_hop *op, struct list_hea
 	rf->nops--;
 	rf->nfull -= ctm_rw_is_full(op->len);
 	if (op->state == CTM_HOP_RUNNING) {
-		op->dead = true;	/* its thread frees it */
+		op->dead = true;	/* the serving thread frees it */
 		op->cancelled = true;
 		return;
 	}
@@ -471,7 +476,10 @@ static void free_ops(struct list_head *free)
 		free_op(op);
 }
 
-/* holds rf->send; an error breaks the connection: the host comes again and asks for it */
+/*
+ * The caller holds rf->send. A send error aborts the connection; the host then reconnects and
+ * resends the operation.
+ */
 static void send_result(struct ctm_conn *conn, const struct ctm_hop *op)
 {
 	struct ctm_rw_result r = {
@@ -485,14 +493,14 @@ static void send_result(struct ctm_conn *conn, const struct ctm_hop *op)
 		ctm_rw_send(conn, CTM_RW_RESULT, op->id, &r, sizeof(r), op->data, op->out, false);
 }
 
-/* nobody will hear of the socket that it has made */
+/* Closes the socket that @op created, because the host will never learn its handle. */
 static void undo_op(struct ctm_rfiles *rf, const struct ctm_hop *op)
 {
 	if ((op->op == CTM_RW_SOCK_ACCEPT || op->op == CTM_RW_SOCK_CREATE) && op->ret > 0)
 		close_hfile(rf, op->ret);
 }
 
-/* the operation is decided: keep and send its result */
+/* Marks @op as done, sends its result and keeps the result until it is acknowledged. */
 static void finish_op(struct ctm_rfiles *rf, struct ctm_hop *op)
 {
 	bool dead;
@@ -538,15 +546,15 @@ struct ctm_hop *ctm_home_take(struct ctm_rfiles *rf)
 	return op;
 }
 
-/* for what @op takes: no longer than it has to, for thousands may wait */
-static int get_room(struct ctm_hop *op)
+/* The reply buffer is allocated only while @op runs, because thousands of operations may wait. */
+static int alloc_reply(struct ctm_hop *op)
 {
 	if (!op->data && op->room)
 		op->data = kvzalloc(op->room, GFP_KERNEL_ACCOUNT);
 	return op->data || !op->room ? 0 : -ENOMEM;
 }
 
-static void give_room_back(struct ctm_hop *op)
+static void free_unused_reply(struct ctm_hop *op)
 {
 	if (op->len || op->done)
 		return;
@@ -555,20 +563,20 @@ static void give_room_back(struct ctm_hop *op)
 }
 
 /*
- * Leave @op with its file until that is woken.  From the moment it is in the list
- * it may be woken, cancelled, made by another thread and freed.
+ * Parks @op on its file until a wakeup or the retry timer. As soon as @op is on the list, another
+ * thread may requeue, cancel, perform and free it.
  */
-static void park(struct ctm_rfiles *rf, struct ctm_hop *op)
+static void park_op(struct ctm_rfiles *rf, struct ctm_hop *op)
 {
 	unsigned int ms = op->by_clock ? min(RETRY_MIN_MS << min(op->tries++, 8u), RETRY_MAX_MS) : 0;
 	struct ctm_hfile *hf = op->hf;
 	__poll_t want = ctm_hop_want(op);
 	int err = ms ? 0 : hfile_arm(hf);
 
-	give_room_back(op);
+	free_unused_reply(op);
 	kref_get(&hf->ref);
 	spin_lock(&rf->lock);
-	if (!err && READ_ONCE(hf->gone))	/* else hfile_drop() has still to look into the list */
+	if (!err && READ_ONCE(hf->gone))	/* otherwise hfile_drop() will still see the list */
 		err = -EIO;
 	if (!err && op->cancelled)
 		err = -ECANCELED;
@@ -581,8 +589,8 @@ static void park(struct ctm_rfiles *rf, struct ctm_hop *op)
 		finish_cancelled(rf, op, err);
 	else if (ms)
 		hfile_retry(hf, ms);
-	else if (ctm_hfile_ready(hf, want))	/* became ready before it was in the list */
-		unpark(rf, hf);
+	else if (ctm_hfile_ready(hf, want))	/* it became ready before @op was on the list */
+		unpark_ops(rf, hf);
 	hfile_put(hf);
 }
 
@@ -590,7 +598,7 @@ int ctm_home_run(struct ctm_rfiles *rf, struct ctm_hop *op, const struct ctm_hsc
 {
 	enum ctm_hexec how = CTM_HEXEC_DONE;
 
-	op->ret = get_room(op);
+	op->ret = alloc_reply(op);
 	if (!op->ret)
 		how = ctm_hop_exec(op, scratch);
 	if (how == CTM_HEXEC_SIGNAL && signal_pending(current)) {
@@ -605,17 +613,20 @@ int ctm_home_run(struct ctm_rfiles *rf, struct ctm_hop *op, const struct ctm_hsc
 		finish_cancelled(rf, op, -ECANCELED);
 		return -EINTR;
 	}
-	if (how == CTM_HEXEC_SIGNAL)	/* its own: a file system that gave up */
+	if (how == CTM_HEXEC_SIGNAL)	/* no signal is pending: the file system returned this */
 		op->ret = op->done ? op->done : -EINTR;
 	if (how == CTM_HEXEC_WAIT)
-		park(rf, op);
+		park_op(rf, op);
 	else
 		finish_op(rf, op);
 	return 0;
 }
 
-/* operations that have not begun (@id: that one, 0: all) end with @err; others as soon as they can */
-static void end_waiting(struct ctm_rfiles *rf, u64 id, int err)
+/*
+ * Cancels operation @id, or all operations if @id is 0. Queued and parked ones finish with @err.
+ * Running ones finish as soon as they can.
+ */
+static void cancel_ops(struct ctm_rfiles *rf, u64 id, int err)
 {
 	struct ctm_hop *op, *found;
 
@@ -631,7 +642,7 @@ static void end_waiting(struct ctm_rfiles *rf, u64 id, int err)
 			if (op->state == CTM_HOP_QUEUED)
 				rf->nqueue--;
 			list_del(&op->link);
-			op->state = CTM_HOP_RUNNING;	/* ours to finish */
+			op->state = CTM_HOP_RUNNING;	/* this thread finishes it */
 			found = op;
 			break;
 		}
@@ -643,11 +654,11 @@ static void end_waiting(struct ctm_rfiles *rf, u64 id, int err)
 
 void ctm_home_fail(struct ctm_rfiles *rf)
 {
-	end_waiting(rf, 0, -EIO);
+	cancel_ops(rf, 0, -EIO);
 }
 
-/* holds rf->send */
-static void forget_all(struct ctm_rfiles *rf)
+/* The caller holds rf->send. */
+static void forget_all_ops(struct ctm_rfiles *rf)
 {
 	struct ctm_hop *op, *next;
 	LIST_HEAD(free);
@@ -667,7 +678,7 @@ void ctm_home_drop(struct ctm_rfiles *rf)
 	if (rf->conn)
 		ctm_conn_abort(rf->conn);
 	rf->conn = NULL;
-	forget_all(rf);
+	forget_all_ops(rf);
 	mutex_unlock(&rf->send);
 	do {
 		spin_lock(&rf->lock);
@@ -682,14 +693,14 @@ void ctm_home_drop(struct ctm_rfiles *rf)
 	} while (hf);
 }
 
-/* ---- a connection from a host ---- */
+/* ---- connections from hosts ---- */
 
 /**
- * struct hlink - one connection, owned by its serve thread
- * @conn: the transport's
- * @p:    from HELLO on, a reference
- * @rf:   lives as long as @p
- * @full: the process runs at the other end; without, it may only look
+ * struct hlink - a connection from a host, owned by the thread that serves it
+ * @conn: the connection, owned by the transport
+ * @p: the process; a reference, set by the first HELLO
+ * @rf: the process's state; lives as long as @p
+ * @full: the process runs on the peer; otherwise the peer may only query attributes
  */
 struct hlink {
 	struct ctm_conn *conn;
@@ -712,18 +723,18 @@ static int check_hello(struct hlink *l, const struct ctm_rw_hello *h)
 	if (p->ended)
 		err = -ESRCH;
 	else if (h->flags)
-		;	/* only looks: it does not own the process yet */
+		;	/* CTM_RW_LANDING: the peer only queries and need not own the process */
 	else if (epoch < p->epoch || epoch < READ_ONCE(l->rf->epoch))
 		err = -ESTALE;
-	/* a later epoch: it runs there, and we shall be told */
+	/* A later epoch is accepted: the process runs there and home has yet to be told. */
 	else if (epoch == p->epoch && !p->here && p->host != ctm_conn_peer(l->conn))
 		err = -ESTALE;
 	spin_unlock(&p->lock);
 	return err;
 }
 
-/* this connection is the host's now; holds rf->send */
-static void take_over(struct hlink *l, u32 epoch, u64 below)
+/* Makes this the connection of the process's current host. The caller holds rf->send. */
+static void take_over_conn(struct hlink *l, u32 epoch, u64 below)
 {
 	struct ctm_rfiles *rf = l->rf;
 	struct ctm_hop *op, *next;
@@ -733,12 +744,12 @@ static void take_over(struct hlink *l, u32 epoch, u64 below)
 		ctm_conn_abort(rf->conn);
 	rf->conn = l->conn;
 	if (rf->epoch != epoch)
-		forget_all(rf);
+		forget_all_ops(rf);
 	rf->epoch = epoch;
 	spin_lock(&rf->lock);
 	list_for_each_entry_safe(op, next, &rf->ops, all) {
 		op->old = true;
-		/* also one that waits still: the host held home for dead, and gave it up */
+		/* This includes pending ones, which the host gave up when it declared home dead. */
 		if (op->id < below)
 			forget_op(rf, op, &free);
 	}
@@ -757,7 +768,7 @@ static int on_hello(struct hlink *l, const struct ctm_rw_hello *h)
 			ctm_rfiles_inherit(l->p);
 		l->rf = l->p ? ctm_rfiles_of(l->p) : NULL;
 		if (l->rf && l->p->parent)
-			ctm_home_lead(l->rf);	/* its parent may have had no files here */
+			ctm_home_lead(l->rf);	/* the parent may have had no exported files */
 	}
 	if (l->p && l->p->gpid != le64_to_cpu(h->gpid))
 		return -EBADMSG;
@@ -767,7 +778,7 @@ static int on_hello(struct hlink *l, const struct ctm_rw_hello *h)
 		return ctm_rw_send(l->conn, CTM_RW_WELCOME, 0, &w, sizeof(w), NULL, 0, false) ?: err;
 	mutex_lock(&l->rf->send);
 	if (!err && !h->flags) {
-		take_over(l, le32_to_cpu(h->epoch), le64_to_cpu(h->below));
+		take_over_conn(l, le32_to_cpu(h->epoch), le64_to_cpu(h->below));
 		l->full = true;
 	}
 	sent = ctm_rw_send(l->conn, CTM_RW_WELCOME, 0, &w, sizeof(w), NULL, 0, false);
@@ -788,7 +799,7 @@ static void decode_op(struct ctm_hop *op, const struct ctm_rw_op *w, u64 id)
 	INIT_LIST_HEAD(&op->all);
 }
 
-static bool only_looks(const struct ctm_hop *op)
+static bool is_query(const struct ctm_hop *op)
 {
 	return op->op == CTM_RW_INFO || op->op == CTM_RW_SOCK_INFO;
 }
@@ -810,8 +821,8 @@ static struct ctm_hop *recv_op(struct hlink *l, u64 id, u32 frame)
 		return ERR_PTR(-ENOMEM);
 	decode_op(op, &w, id);
 	op->rf = l->rf;
-	/* what only takes room gets it when it is made: it may wait for long before */
-	bytes = op->len || only_looks(op) ? max(op->len, op->room) : 0;
+	/* Without request data, the buffer is allocated later, in alloc_reply(). */
+	bytes = op->len || is_query(op) ? max(op->len, op->room) : 0;
 	if (bytes)
 		op->data = kvzalloc(bytes, GFP_KERNEL);
 	err = bytes && !op->data ? -ENOMEM : 0;
@@ -825,14 +836,14 @@ static struct ctm_hop *recv_op(struct hlink *l, u64 id, u32 frame)
 	return op;
 }
 
-/* POLL: from now on the host hears of every wake */
-static void subscribe(struct ctm_hop *op)
+/* Handles POLL: from now on every wakeup sends a READY frame to the host. */
+static void subscribe_poll(struct ctm_hop *op)
 {
 	WRITE_ONCE(op->hf->subscribed, true);
 	op->ret = hfile_arm(op->hf);
 }
 
-static void sock_info(struct ctm_hop *op)
+static void get_sock_info(struct ctm_hop *op)
 {
 	const struct sock *sk = ctm_sock_of(op->hf->file);
 
@@ -843,29 +854,32 @@ static void sock_info(struct ctm_hop *op)
 	op->out = op->room;
 }
 
-/* calls that wait for nobody and may be made twice: answered on the spot, not kept */
-static bool at_once(struct hlink *l, struct ctm_hop *op)
+/*
+ * Answers operations that do not block and are safe to repeat, without keeping their results.
+ * Returns true, and frees @op, if it is one of these.
+ */
+static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 {
 	struct ctm_rfiles *rf = l->rf;
 
-	if (op->op != CTM_RW_POLL && op->op != CTM_RW_CLOSE && !only_looks(op))
+	if (op->op != CTM_RW_POLL && op->op != CTM_RW_CLOSE && !is_query(op))
 		return false;
 	op->ret = op->hf ? 0 : -EBADF;
 	if (op->hf && op->op == CTM_RW_POLL)
-		subscribe(op);
+		subscribe_poll(op);
 	if (op->hf && op->op == CTM_RW_CLOSE)
 		close_hfile(rf, op->hf->handle);
 	if (op->hf && op->op == CTM_RW_INFO) {
-		/* no server of a file system is asked: it might keep this thread for ever */
+		/* Use cached attributes: a file server could block this thread forever. */
 		op->ret = ctm_hfile_attr(op->hf, (void *)op->data, AT_STATX_DONT_SYNC);
 		op->out = op->ret ? 0 : op->room;
 	}
 	if (op->hf && op->op == CTM_RW_SOCK_INFO)
-		sock_info(op);
+		get_sock_info(op);
 	mutex_lock(&rf->send);
 	if (op->op == CTM_RW_POLL && !op->ret)
 		op->ret = (__force u32)vfs_poll(op->hf->file, NULL);
-	/* who is full, and was replaced, gets no answers any more */
+	/* A full connection that has been replaced gets no more replies. */
 	if (!l->full || rf->conn == l->conn)
 		send_result(l->conn, op);
 	mutex_unlock(&rf->send);
@@ -885,10 +899,10 @@ static struct ctm_hop *find_op(struct ctm_rfiles *rf, u64 id)
 }
 
 /*
- * On a new connection the host sends first what it still waits for, in the order of ids. Older
- * ones that it passes over are of no use to it: their ACK was lost with the last connection.
+ * On a new connection the host first resends its pending operations, in ID order. An old operation
+ * that it skips is no longer needed: its ACK was lost with the previous connection.
  */
-static void pass_over(struct ctm_rfiles *rf, u64 id, struct list_head *free)
+static void forget_skipped_ops(struct ctm_rfiles *rf, u64 id, struct list_head *free)
 {
 	struct ctm_hop *op, *next;
 
@@ -901,8 +915,8 @@ static void pass_over(struct ctm_rfiles *rf, u64 id, struct list_head *free)
 	}
 }
 
-/* it came before: answer again when it is done; else it will be answered */
-static bool known_op(struct hlink *l, u64 id)
+/* Returns true if operation @id has arrived before. If it is done, its result is sent again. */
+static bool answer_duplicate(struct hlink *l, u64 id)
 {
 	struct ctm_rfiles *rf = l->rf;
 	struct ctm_hop *op;
@@ -912,7 +926,7 @@ static bool known_op(struct hlink *l, u64 id)
 	mutex_lock(&rf->send);
 	spin_lock(&rf->lock);
 	if (rf->conn == l->conn)
-		pass_over(rf, id, &free);
+		forget_skipped_ops(rf, id, &free);
 	op = find_op(rf, id);
 	done = op && op->state == CTM_HOP_DONE;
 	spin_unlock(&rf->lock);
@@ -935,26 +949,26 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 	op = recv_op(l, id, frame);
 	if (IS_ERR(op))
 		return PTR_ERR(op);
-	if (!l->full && !only_looks(op)) {
+	if (!l->full && !is_query(op)) {
 		free_op(op);
 		return -EBADMSG;
 	}
-	if (at_once(l, op))
+	if (answer_inline(l, op))
 		return 0;
 	server = ctm_home_server(rf);
-	if (known_op(l, id)) {
+	if (answer_duplicate(l, id)) {
 		free_op(op);
 		return 0;
 	}
-	mutex_lock(&rf->send);		/* nobody takes the connection over meanwhile */
+	mutex_lock(&rf->send);		/* keeps rf->conn from being replaced */
 	spin_lock(&rf->lock);
 	found = op->hf || op->op == CTM_RW_SOCK_CREATE;
 	gone = READ_ONCE(server->deputy) == CTM_DEPUTY_GONE || READ_ONCE(server->closed) || !found ||
-	       (server == rf && rf->p->parent);		/* its family's first process is forgotten */
+	       (server == rf && rf->p->parent);		/* the family's first process is gone */
 	if (rf->closed || rf->conn != l->conn)
 		err = -ESRCH;
 	else if (rf->nops >= 2 * CTM_RW_OPS_MAX || rf->nfull >= 2 * CTM_RW_FULL_MAX)
-		err = -ENOSPC;		/* the host keeps below that */
+		err = -ENOSPC;		/* a correct host stays below these limits */
 	if (!err) {
 		list_add_tail(&op->all, &rf->ops);
 		rf->nops++;
@@ -1018,7 +1032,7 @@ static int on_frame(struct hlink *l, const struct ctm_rw_head *head)
 	case CTM_RW_CANCEL:
 		if (!l->full || !id)
 			return -EBADMSG;
-		end_waiting(l->rf, id, -ECANCELED);
+		cancel_ops(l->rf, id, -ECANCELED);
 		return 0;
 	case CTM_RW_ACK:
 		return l->full ? on_ack(l, len) : -EBADMSG;
@@ -1028,10 +1042,10 @@ static int on_frame(struct hlink *l, const struct ctm_rw_head *head)
 }
 
 /*
- * In a kernel thread of the transport's.  Ends when the connection does, which
- * ctm_home_drop() and a later connection of the process cause by aborting it.
+ * Runs in a kernel thread of the transport until the connection ends. ctm_home_drop() and a newer
+ * connection for the same process end it by aborting it.
  */
-static void serve(struct ctm_conn *conn)
+static void serve_rfile_conn(struct ctm_conn *conn)
 {
 	struct hlink l = { .conn = conn };
 	struct ctm_rw_head head;
@@ -1050,7 +1064,7 @@ static void serve(struct ctm_conn *conn)
 	if (err == -EBADMSG)
 		pr_notice_ratelimited("continuum: remote files: bad frame from node %08x\n",
 				      ctm_conn_peer(conn));
-	ctm_conn_abort(conn);		/* who is sending on it waits for nobody any more */
+	ctm_conn_abort(conn);		/* unblocks a sender that holds rf->send */
 	if (l.rf) {
 		mutex_lock(&l.rf->send);
 		if (l.rf->conn == conn)
@@ -1063,7 +1077,7 @@ static void serve(struct ctm_conn *conn)
 int ctm_home_init(void)
 {
 	ctm_call_handler(CTM_CALL_FORK_FILES, serve_files);
-	ctm_channel_serve(CTM_CHANNEL_RFILE, serve);
+	ctm_channel_serve(CTM_CHANNEL_RFILE, serve_rfile_conn);
 	return 0;
 }
 

@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rfile_host.c - on the host: the pseudo file system of remote files
+ * Remote files on the host: the pseudo file system.
  *
- * An inode for each handle; it owns a struct ctm_rnode and caches nothing but
- * what the VFS itself looks at (type, mode, owner, size), refreshed by each
- * getattr.
+ * Each handle has an inode, which owns a struct ctm_rnode. The inode caches only what the VFS reads
+ * directly (type, mode, owner and size), and every getattr refreshes that.
  *
- * The position of an open file is home's alone, for others there may share it.
- * Here f_pos always is POS_HERE, so that a call that comes with POS_HERE or more
- * in ki_pos is a read or write at home's position, and any other a pread or
- * pwrite; file_operations make no other difference between them.  (No file is
- * that large: POS_HERE is 4 EiB.)  Without FMODE_ATOMIC_POS nobody locks it.
+ * Only home knows the file position, because other processes there may share it. On the host, f_pos
+ * is always POS_HERE (4 EiB, larger than any file). A call with ki_pos >= POS_HERE is thus a read
+ * or write at home's position, and any other call is a pread or pwrite. file_operations offers no
+ * other way to tell them apart. FMODE_ATOMIC_POS is not set, so the VFS does not lock f_pos.
  *
- * So is the size, which others may change.  Here it stands behind all positions, at
- * CTM_RFILE_END and what home last said: a lock that counts from the end can be told from
- * others and is counted at home, and copy_file_range(2) does not take POS_HERE for the end.
+ * Only home knows the size, too, because other processes may change it. On the host, i_size is
+ * CTM_RFILE_END plus the last size that home reported, which lies beyond all positions. This lets
+ * the lock code recognize a range relative to the end of the file and have home resolve it. It also
+ * keeps copy_file_range(2) from treating POS_HERE as the end of the file.
  */
 #include <linux/file.h>
 #include <linux/magic.h>
@@ -36,7 +35,7 @@
 #define RFILE_MAGIC	0x43544d52	/* "CTMR" */
 #define POS_HERE	CTM_RFILE_POS_HERE
 
-/* one machine, one such file system */
+/* All remote files on this node share one internal mount. */
 static struct vfsmount *rfile_mnt;
 static atomic_t nodes_alive = ATOMIC_INIT(0);
 static DECLARE_WAIT_QUEUE_HEAD(nodes_wait);
@@ -60,8 +59,8 @@ static struct ctm_rop *new_op(enum ctm_rw_op_code code, struct file *f, u32 len,
 	return ctm_rop_new(code, ctm_rnode_of(f)->handle, f->f_flags, len, room);
 }
 
-/* calls, and puts the reference */
-static s64 call(struct ctm_rnode *n, struct ctm_rop *op, bool intr)
+/* Performs @op at home and drops the reference. A NULL @op gives -ENOMEM. */
+static s64 call_and_put(struct ctm_rnode *n, struct ctm_rop *op, bool intr)
 {
 	s64 ret = op ? ctm_rop_call(n->host, op, intr) : -ENOMEM;
 
@@ -77,7 +76,7 @@ static void set_pos(struct ctm_rop *op, const struct kiocb *iocb, size_t done)
 				(u64)iocb->ki_pos + done);
 }
 
-static void advance(struct kiocb *iocb, size_t done)
+static void advance_pos(struct kiocb *iocb, size_t done)
 {
 	if (iocb->ki_pos >= POS_HERE)
 		iocb->ki_pos = POS_HERE;
@@ -114,7 +113,7 @@ static ssize_t rfile_read(struct kiocb *iocb, struct iov_iter *to)
 		return -EINTR;
 	while (iov_iter_count(to)) {
 		len = min_t(size_t, iov_iter_count(to), CTM_RW_DATA_MAX);
-		/* what is taken from a pipe cannot be put back: is there a place for it? */
+		/* Fault the buffer in first: data that was read from a pipe cannot be put back. */
 		len -= fault_in_iov_iter_writeable(to, len);
 		ret = len ? read_once(iocb, to, len, done) : -EFAULT;
 		if (ret <= 0)
@@ -123,11 +122,11 @@ static ssize_t rfile_read(struct kiocb *iocb, struct iov_iter *to)
 		if (n->stream || ret < len)
 			break;
 	}
-	advance(iocb, done);
+	advance_pos(iocb, done);
 	return done ?: ret;
 }
 
-/* RWF_* that come with the call, not with the file */
+/* Returns the RWF_* flags that belong to this call rather than to the open file. */
 static __force u32 call_flags(const struct kiocb *iocb)
 {
 	u32 extra = iocb->ki_flags & ~iocb_flags(iocb->ki_filp);
@@ -142,8 +141,8 @@ static __force u32 call_flags(const struct kiocb *iocb)
 	return out;
 }
 
-/* a call that changes the file, which may be in memory here, too */
-static s64 change(struct inode *inode, struct ctm_rop *op)
+/* Performs an operation that modifies the file, and keeps local mappings coherent with it. */
+static s64 modify_file(struct inode *inode, struct ctm_rop *op)
 {
 	struct ctm_rmap *m = ctm_rnode_change_begin(inode);
 	struct ctm_rnode *n = inode->i_private;
@@ -166,7 +165,7 @@ static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, si
 	got = copy_from_iter(op->data, len, from);
 	op->len = got;
 	op->w.len = cpu_to_le32(got);
-	ret = got ? change(file_inode(iocb->ki_filp), op) : -EFAULT;
+	ret = got ? modify_file(file_inode(iocb->ki_filp), op) : -EFAULT;
 	if (ret > (ssize_t)got)
 		ret = -EIO;
 	if (got > max_t(ssize_t, ret, 0))
@@ -190,7 +189,7 @@ static ssize_t rfile_write(struct kiocb *iocb, struct iov_iter *from)
 		if (ret < len)
 			break;
 	}
-	advance(iocb, done);
+	advance_pos(iocb, done);
 	return done ?: ret;
 }
 
@@ -205,7 +204,7 @@ static loff_t rfile_llseek(struct file *f, loff_t off, int whence)
 		op->w.a = cpu_to_le64(off);
 		op->w.b = cpu_to_le64(whence);
 	}
-	return call(ctm_rnode_of(f), op, false);	/* f_pos stays POS_HERE */
+	return call_and_put(ctm_rnode_of(f), op, false);	/* f_pos stays POS_HERE */
 }
 
 static int rfile_fsync(struct file *f, loff_t start, loff_t end, int datasync)
@@ -221,7 +220,7 @@ static int rfile_fsync(struct file *f, loff_t start, loff_t end, int datasync)
 		op->w.pos = cpu_to_le64(end);
 		op->w.b = cpu_to_le64(!!datasync);
 	}
-	return call(ctm_rnode_of(f), op, false);
+	return call_and_put(ctm_rnode_of(f), op, false);
 }
 
 static long rfile_fallocate(struct file *f, int mode, loff_t off, loff_t len)
@@ -234,7 +233,7 @@ static long rfile_fallocate(struct file *f, int mode, loff_t off, loff_t len)
 	op->w.pos = cpu_to_le64(off);
 	op->w.a = cpu_to_le64(len);
 	op->w.b = cpu_to_le64(mode);
-	ret = change(file_inode(f), op);
+	ret = modify_file(file_inode(f), op);
 	ctm_rop_put(op);
 	return ret;
 }
@@ -242,11 +241,11 @@ static long rfile_fallocate(struct file *f, int mode, loff_t off, loff_t len)
 /* ---- splice and sendfile ---- */
 
 /*
- * From an offset of the caller's choice, or into a pipe of the program, which keeps
- * what it has no use for.  sendfile(2) from the file's own position goes by way of a
- * pipe of the kernel's, and moves the position back when not all could be written:
- * that is home's to do, and not done; of a pipe or terminal it would throw the rest away, as the kernel
- * knows, which lets none of its own be used so.  The program is told to read and write itself.
+ * Splicing works from an explicit offset, and into a user's pipe, which keeps any unused data.
+ * sendfile(2) from the file's own position uses an internal pipe and rewinds the position after a
+ * short write. That rewind is not forwarded to home, and for a pipe or terminal the unwritten data
+ * would be lost (the kernel rejects such local sources too). Return -EINVAL, so that the program
+ * falls back to read and write.
  */
 static ssize_t rfile_splice_read(struct file *f, loff_t *pos, struct pipe_inode_info *pipe,
 				 size_t len, unsigned int flags)
@@ -265,7 +264,7 @@ static long rfile_ioctl(struct file *f, unsigned int cmd, unsigned long arg)
 	struct ctm_rop *op;
 	long ret;
 
-	/* every program that uses stdio asks its files whether they are terminals */
+	/* Answer locally where possible: stdio asks every file whether it is a terminal. */
 	if (!p || S_ISREG(mode) || (S_ISFIFO(mode) && cmd != FIONREAD))
 		return -ENOTTY;
 	op = new_op(CTM_RW_IOCTL, f, p->in, p->out);
@@ -313,8 +312,11 @@ void ctm_rnodes_wake(struct ctm_rhost *host)
 	spin_unlock(&host->lock);
 }
 
-/* home's word for now, and from now on; killable only, for home answers at once */
-static __poll_t ask_home(struct file *f, struct ctm_rnode *n)
+/*
+ * Fetches the poll mask and subscribes to READY frames. The wait is killable but not interruptible,
+ * because home replies immediately.
+ */
+static __poll_t poll_home(struct file *f, struct ctm_rnode *n)
 {
 	struct ctm_rop *op = ctm_rop_new(CTM_RW_POLL, n->handle, f->f_flags, 0, 0);
 	__poll_t mask = 0;
@@ -335,7 +337,10 @@ static __poll_t ask_home(struct file *f, struct ctm_rnode *n)
 	else
 		mask = (__force __poll_t)(u32)ret;
 	spin_lock(&n->host->lock);
-	/* what it told meanwhile may be newer than its answer, and has woken us: then ask again */
+	/*
+	 * A READY frame that arrived meanwhile may be newer than this reply. It has woken the
+	 * poller, so make the next poll ask again.
+	 */
 	n->armed = ret < 0 || n->told != before ? 0 : op->gen;
 	n->mask = mask;
 	spin_unlock(&n->host->lock);
@@ -344,8 +349,8 @@ static __poll_t ask_home(struct file *f, struct ctm_rnode *n)
 }
 
 /*
- * What home told last is good while it says "not ready", for home tells of every
- * wake; "ready" may have been taken by others since, so it is asked for again.
+ * A cached "not ready" is reliable, because home reports every wakeup. A cached "ready" is not,
+ * because another process may have consumed the data, so home is asked again.
  */
 __poll_t ctm_rnode_poll(struct ctm_rnode *n, struct file *f, struct poll_table_struct *pt)
 {
@@ -353,14 +358,18 @@ __poll_t ctm_rnode_poll(struct ctm_rnode *n, struct file *f, struct poll_table_s
 	bool good;
 
 	poll_wait(f, &n->wait, pt);
-	if (!READ_ONCE(n->host->live))	/* landing: ctm_rhost_live() wakes whoever asked, but the restorer */
+	/*
+	 * Home cannot be polled during the restore. ctm_rhost_live() wakes the pollers later; the
+	 * restorer, which requests EPOLLMSG, gets an immediate answer.
+	 */
+	if (!READ_ONCE(n->host->live))
 		return pt ? poll_requested_events(pt) & EPOLLMSG : 0;
 	spin_lock(&n->host->lock);
 	mask = n->mask;
 	good = n->armed && n->armed == READ_ONCE(n->host->gen) && !(mask & want) &&
 	       !n->host->stop && !n->host->dead;
 	spin_unlock(&n->host->lock);
-	return good ? mask : ask_home(f, n);
+	return good ? mask : poll_home(f, n);
 }
 
 static __poll_t rfile_poll(struct file *f, struct poll_table_struct *pt)
@@ -423,8 +432,8 @@ static void fill_stat(struct kstat *st, const struct ctm_rw_attr *a)
 	st->btime = get_time(a->btime);
 }
 
-static int ask_attr(struct ctm_rhost *host, u64 handle, enum ctm_rw_op_code code,
-		    struct ctm_rw_attr *a)
+static int fetch_attr(struct ctm_rhost *host, u64 handle, enum ctm_rw_op_code code,
+		      struct ctm_rw_attr *a)
 {
 	struct ctm_rop *op = ctm_rop_new(code, handle, 0, 0, sizeof(*a));
 	s64 ret;
@@ -440,7 +449,7 @@ static int ask_attr(struct ctm_rhost *host, u64 handle, enum ctm_rw_op_code code
 	return ret;
 }
 
-#define SYNC_TIME	(2 * HZ)	/* while it is frozen */
+#define SYNC_TIME	(2 * HZ)	/* the process is frozen during these waits */
 
 int ctm_rfile_sync(struct file *f)
 {
@@ -464,8 +473,9 @@ static int rfile_getattr(struct ctm_idmap *idmap, const struct path *path, struc
 	struct ctm_rw_attr a;
 	int err;
 
-	/* INFO is for those who may only look, and good for all */
-	err = ask_attr(n->host, n->handle, READ_ONCE(n->host->live) ? CTM_RW_GETATTR : CTM_RW_INFO, &a);
+	/* Until the restore commits, home accepts only INFO. */
+	err = fetch_attr(n->host, n->handle, READ_ONCE(n->host->live) ?
+			 CTM_RW_GETATTR : CTM_RW_INFO, &a);
 	if (err)
 		return err;
 	cache_attr(inode, &a);
@@ -513,18 +523,19 @@ static void encode_setattr(struct ctm_rw_setattr *s, const struct iattr *ia)
 }
 
 /*
- * At home the deputy makes the change, with the rights of who has started the process.  That may have
- * given up some since: so it is judged here, too, by what it is and what the file is now.
+ * The deputy applies the change at home, with the credentials of the user who started the process.
+ * The process may have dropped privileges since, so also check its current credentials against the
+ * file's current attributes.
  */
-static int may_set(struct ctm_idmap *idmap, struct dentry *dentry, struct iattr *ia)
+static int check_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct iattr *ia)
 {
 	struct ctm_rnode *n = d_inode(dentry)->i_private;
 	struct ctm_rw_attr a;
 	int err;
 
-	if (ia->ia_valid & ATTR_SIZE)	/* who has it open for writing may */
+	if (ia->ia_valid & ATTR_SIZE)	/* home checks that the file is open for writing */
 		return 0;
-	err = ask_attr(n->host, n->handle, CTM_RW_GETATTR, &a);
+	err = fetch_attr(n->host, n->handle, CTM_RW_GETATTR, &a);
 	if (err)
 		return err;
 	cache_attr(d_inode(dentry), &a);
@@ -541,11 +552,12 @@ static int rfile_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct 
 
 	if (!op)
 		return -ENOMEM;
-	err = may_set(idmap, dentry, ia);	/* and it may take a bit of the mode away */
+	err = check_setattr(idmap, dentry, ia);	/* may clear S_ISGID in ia->ia_mode */
 	if (!err)
 		encode_setattr(op->data, ia);
 	if (!err)
-		err = ia->ia_valid & ATTR_SIZE ? change(inode, op) : ctm_rop_call(n->host, op, false);
+		err = ia->ia_valid & ATTR_SIZE ?
+			modify_file(inode, op) : ctm_rop_call(n->host, op, false);
 	ctm_rop_put(op);
 	if (err)
 		return err;
@@ -560,14 +572,14 @@ static int rfile_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct 
 	return 0;
 }
 
-/* ---- life ---- */
+/* ---- release and operation tables ---- */
 
 /*
- * The first process of a capsule ends, and with it all others.  Home drops its files with the exit
- * record, before anybody hears of that: to close each as well would only cost, for a
- * process that has never used one a connection.
+ * Returns true if the capsule's first process is exiting, which ends all the others. Home drops the
+ * files when it gets the exit record, before it reports the exit. Closing each file as well would
+ * be wasted work, and would need a connection even if the process never used a file.
  */
-static bool all_end(const struct ctm_rhost *host)
+static bool capsule_exiting(const struct ctm_rhost *host)
 {
 	struct ctm_process *p;
 	bool ret;
@@ -584,7 +596,7 @@ static bool all_end(const struct ctm_rhost *host)
 	return ret;
 }
 
-/* the last descriptor of it here is closed: so home's file may be, unless the process only left */
+/* Home keeps the file open if the process has only migrated away. */
 void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 {
 	struct ctm_rnode *other;
@@ -597,7 +609,8 @@ void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 	list_for_each_entry(other, &n->host->nodes, link)
 		last &= other->handle != n->handle;
 	spin_unlock(&n->host->lock);
-	op = last && !all_end(n->host) ? ctm_rop_new(CTM_RW_CLOSE, n->handle, oflags, 0, 0) : NULL;
+	op = last && !capsule_exiting(n->host) ?
+		ctm_rop_new(CTM_RW_CLOSE, n->handle, oflags, 0, 0) : NULL;
 	if (op)
 		ctm_rop_post(n->host, op);
 }
@@ -626,7 +639,7 @@ static const struct file_operations plain_fops = {
 	.release	= rfile_release,
 };
 
-/* the same, for what may make its caller wait */
+/* For files whose I/O can block: adds poll, omits mmap. */
 static const struct file_operations stream_fops = {
 	.owner		= THIS_MODULE,
 	.read_iter	= rfile_read,
@@ -649,32 +662,32 @@ static const struct inode_operations rfile_iops = {
 	.setattr	= rfile_setattr,
 };
 
-/* ---- files that home was asked about ---- */
+/* ---- deferred attribute requests ---- */
 
-#define ASKED_MAX	64u		/* more of them wait each for its own answer */
+#define ASKED_MAX	64u		/* beyond this, each open waits for its reply */
 
-/** struct asked - one of host->asked */
-struct asked {
+/* An entry in host->asked. */
+struct attr_request {
 	struct list_head link;		/* host->lock */
 	struct inode *inode;		/* a reference */
-	struct ctm_rop *op;		/* the question, a reference */
+	struct ctm_rop *op;		/* the INFO request, a reference */
 };
 
-static void free_asked(struct asked *q)
+static void free_attr_request(struct attr_request *q)
 {
 	iput(q->inode);
 	ctm_rop_put(q->op);
 	kfree(q);
 }
 
-static bool may_ask(struct ctm_rhost *host)
+static bool can_defer_attr(struct ctm_rhost *host)
 {
-	return READ_ONCE(host->nasked) < ASKED_MAX;	/* a rule of thumb: no lock */
+	return READ_ONCE(host->nasked) < ASKED_MAX;	/* approximate, so no lock */
 }
 
-static int ask_ahead(struct ctm_rhost *host, struct inode *inode, u64 handle)
+static int start_attr_request(struct ctm_rhost *host, struct inode *inode, u64 handle)
 {
-	struct asked *q = kzalloc(sizeof(*q), GFP_KERNEL_ACCOUNT);
+	struct attr_request *q = kzalloc(sizeof(*q), GFP_KERNEL_ACCOUNT);
 	int err = -ENOMEM;
 
 	if (!q)
@@ -685,28 +698,28 @@ static int ask_ahead(struct ctm_rhost *host, struct inode *inode, u64 handle)
 	if (q->op)
 		err = ctm_rop_start(host, q->op);
 	if (err) {
-		free_asked(q);
+		free_attr_request(q);
 		return err;
 	}
 	spin_lock(&host->lock);
 	if (host->stop) {
-		err = -EIO;		/* ctm_remote_forget() may have been here */
+		err = -EIO;		/* ctm_remote_forget() may already have run */
 	} else {
 		list_add_tail(&q->link, &host->asked);
 		host->nasked++;
 	}
 	spin_unlock(&host->lock);
 	if (err)
-		free_asked(q);
+		free_attr_request(q);
 	return err;
 }
 
-static struct asked *next_asked(struct ctm_rhost *host)
+static struct attr_request *next_attr_request(struct ctm_rhost *host)
 {
-	struct asked *q;
+	struct attr_request *q;
 
 	spin_lock(&host->lock);
-	q = list_first_entry_or_null(&host->asked, struct asked, link);
+	q = list_first_entry_or_null(&host->asked, struct attr_request, link);
 	if (q) {
 		list_del(&q->link);
 		host->nasked--;
@@ -715,7 +728,7 @@ static struct asked *next_asked(struct ctm_rhost *host)
 	return q;
 }
 
-static int settle(struct asked *q)
+static int finish_attr_request(struct attr_request *q)
 {
 	const struct ctm_rw_attr *a = q->op->data;
 
@@ -732,22 +745,22 @@ static int settle(struct asked *q)
 
 int ctm_remote_settle(struct ctm_rhost *host)
 {
-	struct asked *q;
+	struct attr_request *q;
 	int err = 0;
 
-	while (!err && (q = next_asked(host))) {
-		err = settle(q);
-		free_asked(q);
+	while (!err && (q = next_attr_request(host))) {
+		err = finish_attr_request(q);
+		free_attr_request(q);
 	}
 	return err;
 }
 
 void ctm_remote_forget(struct ctm_rhost *host)
 {
-	struct asked *q;
+	struct attr_request *q;
 
-	while ((q = next_asked(host)))
-		free_asked(q);
+	while ((q = next_attr_request(host)))
+		free_attr_request(q);
 }
 
 struct ctm_rnode *ctm_rnode_new(struct ctm_rhost *host, u64 handle)
@@ -805,20 +818,23 @@ static struct inode *new_remote_inode(struct ctm_rhost *host, u64 handle,
 	return inode;
 }
 
-/* made of what home says of it, or of its format alone until home has said more */
-static struct inode *remote_inode(struct ctm_rhost *host, u64 handle, umode_t fmt,
+/*
+ * Creates the inode from home's attributes, or from @fmt alone if the request for them can be
+ * deferred.
+ */
+static struct inode *create_inode(struct ctm_rhost *host, u64 handle, umode_t fmt,
 				  const struct ctm_rw_attr *known)
 {
 	struct ctm_rw_attr a = { .mode = cpu_to_le32(fmt) };
-	bool ahead = !known && fmt && may_ask(host);
+	bool ahead = !known && fmt && can_defer_attr(host);
 	struct inode *inode;
-	int err = ahead || known ? 0 : ask_attr(host, handle, CTM_RW_INFO, &a);
+	int err = ahead || known ? 0 : fetch_attr(host, handle, CTM_RW_INFO, &a);
 
 	if (err)
 		return ERR_PTR(err);
 	if (known) {
 		a = *known;
-		a.mask &= ~cpu_to_le32(CTM_RW_LOCKED);	/* a child has none of its parent's locks */
+		a.mask &= ~cpu_to_le32(CTM_RW_LOCKED);	/* a child does not inherit locks */
 		if (fmt && (fmt ^ le32_to_cpu(a.mode)) & S_IFMT)
 			return ERR_PTR(-EIO);
 	}
@@ -827,7 +843,7 @@ static struct inode *remote_inode(struct ctm_rhost *host, u64 handle, umode_t fm
 	inode = new_remote_inode(host, handle, &a);
 	if (!inode)
 		return ERR_PTR(-ENOMEM);
-	err = ahead ? ask_ahead(host, inode, handle) : 0;
+	err = ahead ? start_attr_request(host, inode, handle) : 0;
 	if (err) {
 		iput(inode);
 		return ERR_PTR(err);
@@ -844,12 +860,12 @@ struct file *ctm_remote_open(struct ctm_rhost *host, u64 handle, unsigned int of
 
 	if (S_ISSOCK(fmt))
 		return ctm_rsock_open(host, handle, oflags);
-	inode = remote_inode(host, handle, fmt, known);
+	inode = create_inode(host, handle, fmt, known);
 	if (IS_ERR(inode))
 		return ERR_CAST(inode);
 	n = inode->i_private;
 	f = ERR_PTR(-ENOENT);
-	if (try_module_get(THIS_MODULE)) {	/* put with the file's operations */
+	if (try_module_get(THIS_MODULE)) {	/* dropped by fops_put() */
 		f = alloc_file_pseudo(inode, rfile_mnt, "[home]",
 				      oflags & (O_ACCMODE | O_APPEND | O_NONBLOCK | O_LARGEFILE |
 						O_DSYNC | O_SYNC | O_NOATIME),
@@ -862,7 +878,7 @@ struct file *ctm_remote_open(struct ctm_rhost *host, u64 handle, unsigned int of
 		return f;
 	}
 	n->oflags = f->f_flags;
-	f->f_mode |= FMODE_PREAD | FMODE_PWRITE;	/* home knows whether it can */
+	f->f_mode |= FMODE_PREAD | FMODE_PWRITE;	/* home rejects them if unsupported */
 	f->f_pos = POS_HERE;
 	WRITE_ONCE(host->pid_level, task_active_pid_ns(current)->level);
 	ctm_rnode_add(n);
@@ -896,7 +912,7 @@ static int init_fs_context(struct fs_context *fc)
 	return 0;
 }
 
-/* no owner: the mount is the module's own, and must not keep it from leaving */
+/* No .owner: the module's own mount must not prevent unloading. */
 static struct file_system_type rfile_fs = {
 	.name			= "continuum_home",
 	.init_fs_context	= init_fs_context,
@@ -916,8 +932,8 @@ int ctm_remote_init(void)
 }
 
 /*
- * Open files hold the module, but an inode is evicted a moment after its file
- * let go of it.
+ * Open files pin the module, but an inode is evicted shortly after its file has dropped that
+ * reference.
  */
 void ctm_remote_exit(void)
 {

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * rfile_priv.h - what the files of remote files share
+ * Internal interface of remote files.
  *
- *   rfile.c        struct ctm_rfiles: creation, handles, installation, end
- *   rfile_home.c   at home: files, operations, the connections that bring them
- *   rfile_exec.c   at home: one operation, made on an open file
- *   rfile_lock.c   locks on files, at home and on the host
- *   deputy.c       at home: the deputy's file, events, serving threads
- *   rfile_link.c   on the host: operations under way, the connection to home
- *   rfile_host.c   on the host: the pseudo file system
- *   rfile_map.c    on the host: its files in memory
- *   rsock*.c       the same for sockets (rsock.h)
+ *   file.c       struct ctm_rfiles: creation, installing descriptors, teardown
+ *   file_home.c  home: exported files, pending operations, incoming connections
+ *   file_exec.c  home: performing one operation on an open file
+ *   file_lock.c  home and host: file locks
+ *   deputy.c     home: the deputy's file, events and serving threads
+ *   file_link.c  host: operations in flight and the connection to home
+ *   file_host.c  host: the pseudo file system
+ *   file_mmap.c  host: memory mappings
+ *   sock*.c      the same for sockets (see sock.h)
  *
- * Lock order: ctm_rfiles.send, ctm_hfile.watch_lock, ctm_process.lock,
- * ctm_rfiles.lock.  On the host: ctm_rhost.send, ctm_rhost.lock.
+ * Lock order at home: ctm_rfiles.send, ctm_hfile.watch_lock, ctm_process.lock, ctm_rfiles.lock. On
+ * the host: ctm_rhost.send, ctm_rhost.lock.
  */
 #ifndef CTM_RFILE_PRIV_H
 #define CTM_RFILE_PRIV_H
@@ -24,27 +24,60 @@
 #include <linux/list.h>
 #include <linux/poll.h>
 
-#include "compat/compat.h"	/* where file locks are */
+#include "compat/compat.h"	/* for struct file_lock */
 #include "core/rwire.h"
 #include "net/transport.h"
 #include "remote/file.h"
 
-#define CTM_RFILES_MAX		1024u	/* exported files of one process */
+#define CTM_RFILES_MAX		1024u	/* exported files per process */
 #define CTM_RFILE_FLAGS		(O_APPEND | O_NONBLOCK)
-#define CTM_RFILE_WORKERS	64u	/* serving threads that are asked for */
-#define CTM_RFILE_IDLE_MS	1000u	/* a reader looks up from its connection so often */
-#define CTM_RFILE_IO_MS		15000u	/* a frame that began must go on */
+#define CTM_RFILE_WORKERS	64u	/* most serving threads requested from a deputy */
+#define CTM_RFILE_IDLE_MS	1000u	/* poll interval on an idle connection */
+#define CTM_RFILE_IO_MS		15000u	/* I/O timeout in the middle of a frame */
 #define CTM_HFILE_WAITS		4
 #define CTM_DEPUTY_EVENTS	64
 
 enum ctm_deputy_state { CTM_DEPUTY_NONE, CTM_DEPUTY_BOUND, CTM_DEPUTY_GONE };
 
 /**
- * struct ctm_rfiles - p->rfiles: freed with the process
- * @lock covers everything without a note.
+ * struct ctm_rfiles - remote file state of a process (p->rfiles), freed with the process
+ * @p: the process; constant, holds no reference
+ * @lock: protects every field that names no other rule
+ * @deputy: whether a deputy is bound, or was
+ * @ev: ring of events for the deputy
+ * @ev_first: index of the oldest event
+ * @ev_count: number of queued events
+ * @exit_posted: CTM_EV_EXITED has been queued
+ * @ev_wait: the deputy waits here for events
+ * @servers: threads in CTM_IOC_SERVE
+ * @idle: how many of @servers wait for work
+ * @asked: when another thread was requested, in jiffies; 0 once it has arrived
+ * @work_wait: idle serving threads wait here
+ * @ready: family members with queued operations; each entry holds a reference to its process
+ * @nready: length of @ready
+ * @root: for a child of DIST_FORK, the process whose deputy serves it; a reference, set once
+ * @ready_link: entry in the root's @ready, protected by the root's @lock
+ * @closed: the process has exited
+ * @next_handle: highest handle assigned so far
+ * @files: exported files (ctm_hfile.link)
+ * @nfiles: length of @files
+ * @ops: all operations in order of arrival (ctm_hop.all)
+ * @nops: length of @ops
+ * @nfull: how many of @ops carry a payload that counts for ctm_rw_is_full()
+ * @queue: operations that wait for a thread (ctm_hop.link)
+ * @nqueue: length of @queue
+ * @epoch: epoch to which @ops belong
+ * @send: serializes sending; protects @conn and the freeing of operations
+ * @conn: connection from the host that owns @epoch
+ * @lock_id: identifies the process in POSIX lock owners (file_lock.c); set once
+ * @deputy_tgid: PID that is reported as the holder of the process's locks; set once
+ * @lockers: migrating processes that hold POSIX locks; protected by @send
+ * @nlockers: length of @lockers; protected by @send
+ * @locks_left: the module has taken over the locks of @lockers; protected by @send
+ * @host: state on a remote host; a reference, NULL until first needed
  */
 struct ctm_rfiles {
-	struct ctm_process *p;		/* constant, no reference */
+	struct ctm_process *p;
 	spinlock_t lock;
 
 	/* deputy */
@@ -53,101 +86,153 @@ struct ctm_rfiles {
 	unsigned int ev_first, ev_count;
 	bool exit_posted;
 	wait_queue_head_t ev_wait;
-	unsigned int servers, idle;	/* threads in SERVE; of them, waiting */
-	unsigned long asked;		/* jiffies: for one more; 0: it has come */
+	unsigned int servers, idle;
+	unsigned long asked;
 	wait_queue_head_t work_wait;
-	struct list_head ready;		/* of its family: ctm_rfiles.ready_link, with a reference to
-					 * their processes: they have operations to be made */
+	struct list_head ready;
 	unsigned int nready;
 
-	/* of a child of DIST_FORK */
-	struct ctm_process *root;	/* whose deputy makes its calls: a reference, set once */
-	struct list_head ready_link;	/* root's rfiles' lock */
+	/* children of DIST_FORK */
+	struct ctm_process *root;
+	struct list_head ready_link;
 
 	/* home */
-	bool closed;			/* the process ended */
+	bool closed;
 	u64 next_handle;
-	struct list_head files;		/* ctm_hfile.link */
+	struct list_head files;
 	unsigned int nfiles;
-	struct list_head ops;		/* ctm_hop.all, by arrival */
-	unsigned int nops, nfull;	/* nfull: with bytes of the host's */
-	struct list_head queue;		/* ctm_hop.link */
+	struct list_head ops;
+	unsigned int nops, nfull;
+	struct list_head queue;
 	unsigned int nqueue;
-	u32 epoch;			/* whose operations these are */
-	struct mutex send;		/* one sender; covers @conn and the freeing of operations */
-	struct ctm_conn *conn;		/* from the host that owns @epoch */
-	u64 lock_id;			/* rfile_lock.c: of its owners; set once */
-	pid_t deputy_tgid;		/* who holds its locks, when somebody asks; set once */
-	struct ctm_locker *lockers;	/* who leaves, and has POSIX locks; these under @send */
+	u32 epoch;
+	struct mutex send;
+	struct ctm_conn *conn;
+	u64 lock_id;
+	pid_t deputy_tgid;
+	struct ctm_locker *lockers;
 	unsigned int nlockers;
-	bool locks_left;		/* they are the owners' here, not their own */
+	bool locks_left;
 
 	/* host */
-	struct ctm_rhost *host;		/* a reference; NULL before the first install */
+	struct ctm_rhost *host;
 };
 
-/** ctm_rfiles_of() - p->rfiles, made when there is none.  NULL when out of memory */
+/**
+ * ctm_rfiles_of() - get p->rfiles, allocating it on first use
+ * @p: the process
+ *
+ * Return: The state, or NULL if out of memory.
+ */
 struct ctm_rfiles *ctm_rfiles_of(struct ctm_process *p);
 
 /* ---- home ---- */
 
 struct ctm_hwait {
 	wait_queue_entry_t entry;
-	wait_queue_head_t *head;	/* NULL: it went away (POLLFREE) */
+	wait_queue_head_t *head;	/* NULL after POLLFREE */
 	struct ctm_hfile *hf;
 };
 
 /**
- * struct ctm_hfile - an open file that stays at home
- * References: the table, each operation on it, its work while queued.
+ * struct ctm_hfile - an exported file on the home node
+ * @ref: held by the table, by each operation on the file and by each queued work item
+ * @rf: owner of the table
+ * @link: entry in rf->files, protected by rf->lock
+ * @handle: number by which the host refers to the file
+ * @file: the open file
+ * @pollable: reads and writes can block
+ * @oflags: flags last received from the host, protected by file->f_lock
+ * @parked: operations that wait for the file to become ready, protected by rf->lock
+ * @retry: retries operations that have ctm_hop.by_clock set
+ * @watch_lock: protects the fields below
+ * @gone: removed from the table and never armed again; also read under rf->lock
+ * @armed: the entries in @wait are on the file's wait queues
+ * @subscribed: the host wants READY frames
+ * @pt: poll table that fills @wait
+ * @nwaits: entries used in @wait
+ * @wait: wait queue entries
+ * @work: runs after the file has woken one of its wait queues
  */
 struct ctm_hfile {
 	struct kref ref;
 	struct ctm_rfiles *rf;
-	struct list_head link;		/* rf->lock */
+	struct list_head link;
 	u64 handle;
 	struct file *file;
-	bool pollable;			/* reads and writes may wait */
-	unsigned int oflags;		/* as the host last knew them; file->f_lock */
-	struct list_head parked;	/* operations that wait for readiness; rf->lock */
-	struct delayed_work retry;	/* for ctm_hop.by_clock; queued with a reference */
+	bool pollable;
+	unsigned int oflags;
+	struct list_head parked;
+	struct delayed_work retry;
 
-	struct mutex watch_lock;	/* for all below */
-	bool gone;			/* out of the table: never armed again; also read under rf->lock */
+	struct mutex watch_lock;
+	bool gone;
 	bool armed;
-	bool subscribed;		/* the host wants READY frames */
+	bool subscribed;
 	struct poll_table_struct pt;
 	unsigned int nwaits;
 	struct ctm_hwait wait[CTM_HFILE_WAITS];
-	struct work_struct work;	/* it was woken */
+	struct work_struct work;
 };
 
 enum ctm_hop_state { CTM_HOP_QUEUED, CTM_HOP_RUNNING, CTM_HOP_PARKED, CTM_HOP_DONE };
 
-/** struct ctm_hop - an operation at home; rf->lock covers link, all, state and the flags */
+/**
+ * struct ctm_hop - an operation on the home node
+ * @link: entry in rf->queue or hf->parked
+ * @all: entry in rf->ops
+ * @rf: process that requested it
+ * @hf: the file, referenced; NULL for SOCK_CREATE and for an unknown handle
+ * @state: progress of the operation
+ * @cancelled: finish the operation instead of parking it
+ * @dead: removed from rf->ops; the result is no longer wanted
+ * @old: arrived on an earlier connection and has not been resent
+ * @id: ID assigned by the host
+ * @op: enum ctm_rw_op_code
+ * @oflags: CTM_RFILE_FLAGS of the file on the host
+ * @pos: file position
+ * @a: first argument; see enum ctm_rw_op_code
+ * @b: second argument
+ * @len: bytes of request data
+ * @room: most bytes of reply data
+ * @data: kvmalloc'ed buffer for the request data and then the reply data
+ * @done: bytes written, or received from a socket, so far
+ * @by_clock: retry on a timer, because no wakeup will come (a file lock, too little buffer space)
+ * @tries: number of timer retries
+ * @ret: return value
+ * @flags: result flags (CTM_RW_CANCELLED)
+ * @sig: signal that the operation raised, or 0
+ * @out: bytes of reply data
+ *
+ * rf->lock protects @link, @all, @state, @cancelled, @dead and @old.
+ */
 struct ctm_hop {
-	struct list_head link;		/* rf->queue or hf->parked */
-	struct list_head all;		/* rf->ops */
-	struct ctm_rfiles *rf;		/* whose it is */
-	struct ctm_hfile *hf;		/* a reference; NULL for SOCK_CREATE, and for a bad handle */
+	struct list_head link;
+	struct list_head all;
+	struct ctm_rfiles *rf;
+	struct ctm_hfile *hf;
 	enum ctm_hop_state state;
-	bool cancelled;			/* finish it instead of waiting */
-	bool dead;			/* nobody wants the result: out of rf->ops */
-	bool old;			/* came on an earlier connection, and not again */
+	bool cancelled;
+	bool dead;
+	bool old;
 	u64 id;
 	u32 op, oflags;
 	u64 pos, a, b;
 	u32 len, room;
-	u8 *data;			/* kvmalloc'ed: what came, then what goes back */
-	u32 done;			/* bytes written, or of a socket received, so far */
-	bool by_clock;			/* it waits for what nobody tells of: a lock, room that is too small */
-	unsigned int tries;		/* of that kind */
+	u8 *data;
+	u32 done;
+	bool by_clock;
+	unsigned int tries;
 	/* the result */
 	s64 ret;
 	u32 flags, sig, out;
 };
 
-/** struct ctm_hscratch - memory in the serving thread's own address space */
+/**
+ * struct ctm_hscratch - bounce buffer in the serving thread's address space
+ * @buf: user address, or NULL
+ * @len: size in bytes
+ */
 struct ctm_hscratch {
 	void __user *buf;
 	u32 len;
@@ -156,73 +241,158 @@ struct ctm_hscratch {
 enum ctm_hexec { CTM_HEXEC_DONE, CTM_HEXEC_WAIT, CTM_HEXEC_SIGNAL };
 
 /**
- * ctm_hop_exec() - make the call, in the present thread
- * Return: DONE (op->ret and so on are set), WAIT (it would have to wait for the
- * file's readiness, or by_clock; op->done has counted what was written), SIGNAL (a signal of
- * this thread came first; nothing happened, or op->done has it)
+ * ctm_hop_exec() - perform an operation in the current thread
+ * @op: the operation
+ * @scratch: buffer for files that accept only user memory
+ *
+ * Return: CTM_HEXEC_DONE if the result is in @op. CTM_HEXEC_WAIT if the operation must be retried
+ * when the file is ready, or on a timer if op->by_clock is set. CTM_HEXEC_SIGNAL if a signal
+ * interrupted this thread. In the last two cases op->done records any partial progress.
  */
 enum ctm_hexec ctm_hop_exec(struct ctm_hop *op, const struct ctm_hscratch *scratch);
-/** ctm_hop_want() - the poll bits of which @op waits for one; 0: it never waits */
+/**
+ * ctm_hop_want() - get the poll events that an operation waits for
+ * @op: the operation
+ *
+ * Return: A mask of which any bit suffices, or 0 if @op never waits.
+ */
 __poll_t ctm_hop_want(const struct ctm_hop *op);
-/** ctm_hfile_ready() - has the file one of @want, or an error to tell?  May sleep */
+/**
+ * ctm_hfile_ready() - poll an exported file
+ * @hf: the file
+ * @want: poll events
+ *
+ * Context: May sleep.
+ * Return: True if one of @want is set or a socket error is pending.
+ */
 bool ctm_hfile_ready(struct ctm_hfile *hf, __poll_t want);
-/** ctm_hop_ready() - may @op be tried? */
+/* Returns true if @op can be tried now. */
 static inline bool ctm_hop_ready(const struct ctm_hop *op)
 {
 	__poll_t want = ctm_hop_want(op);
 
 	return !want || ctm_hfile_ready(op->hf, want);
 }
-/** ctm_interrupted() - did a signal end the call? */
+/* Returns true if @ret means that a signal interrupted the call. */
 static inline bool ctm_interrupted(s64 ret)
 {
 	return ret == -EINTR || (ret <= -ERESTARTSYS && ret >= -ERESTART_RESTARTBLOCK);
 }
-/** ctm_hfile_attr() - @sync: AT_STATX_*, whether the file system asks its server.  0 or -errno */
+/**
+ * ctm_hfile_attr() - read the attributes of an exported file
+ * @hf: the file
+ * @out: receives the attributes in wire format
+ * @sync: AT_STATX_*; selects whether a network file system asks its server
+ *
+ * Return: 0 or -errno.
+ */
 int ctm_hfile_attr(struct ctm_hfile *hf, struct ctm_rw_attr *out, unsigned int sync);
 void ctm_hfile_flags(struct ctm_hfile *hf, unsigned int oflags);
 
 int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle);
-/** ctm_home_lead() - the deputy of the family's first process makes the calls.  0 or -ENOMEM */
+/**
+ * ctm_home_lead() - let the deputy of the family's first process serve a child
+ * @rf: the child's state
+ *
+ * Return: 0 or -ENOMEM.
+ */
 int ctm_home_lead(struct ctm_rfiles *rf);
-/** ctm_home_inherit() - all files of @from that @rf does not have.  0 or -ENOMEM */
+/**
+ * ctm_home_inherit() - copy the exported files that a child does not have yet
+ * @rf: the child's state
+ * @from: the parent's state
+ *
+ * Return: 0 or -ENOMEM.
+ */
 int ctm_home_inherit(struct ctm_rfiles *rf, struct ctm_rfiles *from);
-/** ctm_home_server() - whose deputy makes the calls of @rf: its own, or its family's */
+/* Returns the state whose deputy serves @rf: that of the family's first process, or @rf itself. */
 static inline struct ctm_rfiles *ctm_home_server(struct ctm_rfiles *rf)
 {
 	struct ctm_process *root = smp_load_acquire(&rf->root);
 
 	return root ? root->rfiles : rf;
 }
-/** ctm_home_file() - the original of @handle, referenced, or NULL */
+/**
+ * ctm_home_file() - look up the original of an exported file
+ * @rf: the process's state
+ * @handle: handle of the file
+ * @oflags: flags to apply to the file; only CTM_RFILE_FLAGS are used
+ *
+ * Return: The file with a reference, or NULL.
+ */
 struct file *ctm_home_file(struct ctm_rfiles *rf, u64 handle, unsigned int oflags);
-/** ctm_home_take() - the next operation to make, or NULL */
+/**
+ * ctm_home_take() - dequeue the next operation and mark it as running
+ * @rf: the process's state
+ *
+ * Return: The operation, or NULL.
+ */
 struct ctm_hop *ctm_home_take(struct ctm_rfiles *rf);
-/** ctm_home_run() - make @op and answer, or park it.  -EINTR: a signal came first, @op is queued again */
+/**
+ * ctm_home_run() - perform an operation, then send its result or park it
+ * @rf: the process's state
+ * @op: operation from ctm_home_take()
+ * @scratch: the serving thread's bounce buffer
+ *
+ * Return: 0, or -EINTR if a signal interrupted the thread. @op is then requeued, unless it was
+ * cancelled.
+ */
 int ctm_home_run(struct ctm_rfiles *rf, struct ctm_hop *op, const struct ctm_hscratch *scratch);
-/** ctm_home_fail() - every operation that has not begun gets -EIO */
+/**
+ * ctm_home_fail() - fail every queued or parked operation with -EIO
+ * @rf: the process's state
+ */
 void ctm_home_fail(struct ctm_rfiles *rf);
-/** ctm_home_drop() - forget all files and operations, cut the connection */
+/**
+ * ctm_home_drop() - drop all exported files and operations, and abort the connection
+ * @rf: the process's state
+ */
 void ctm_home_drop(struct ctm_rfiles *rf);
 int ctm_home_init(void);
 void ctm_home_exit(void);
 
-/* rfile_lock.c, at home */
-/** ctm_hlock_exec() - CTM_RW_LOCK, as ctm_hop_exec(); WAIT: somebody else holds it */
+/* file_lock.c, at home */
+/**
+ * ctm_hlock_exec() - perform a CTM_RW_LOCK operation
+ * @op: the operation
+ *
+ * Return: As ctm_hop_exec(). CTM_HEXEC_WAIT means that another owner holds the lock.
+ */
 enum ctm_hexec ctm_hlock_exec(struct ctm_hop *op);
-/** ctm_hlock_drop() - @hf left the table: the POSIX locks of the process on it are gone */
+/**
+ * ctm_hlock_drop() - release the process's POSIX locks on a file
+ * @hf: file that was removed from the table
+ */
 void ctm_hlock_drop(struct ctm_hfile *hf);
-u64 ctm_hlock_id(void);			/* for rf->lock_id */
-/** ctm_hlock_any() - is there a POSIX lock on it, whoever's? */
+u64 ctm_hlock_id(void);			/* allocates a value for rf->lock_id */
+/**
+ * ctm_hlock_any() - check for POSIX locks
+ * @f: open file
+ *
+ * Return: True if any owner holds a POSIX lock on @f.
+ */
 bool ctm_hlock_any(struct file *f);
-/** ctm_hlock_leave() - POSIX locks of those who leave become those of owners here, or theirs again */
+/**
+ * ctm_hlock_leave() - transfer the POSIX locks of rf->lockers
+ * @rf: the process's state
+ * @leave: true to pass the locks to the module's stand-in owners, false to give them back
+ */
 void ctm_hlock_leave(struct ctm_rfiles *rf, bool leave);
-/** ctm_hlock_forget() - those who left do not come back as what they were */
+/**
+ * ctm_hlock_forget() - clear rf->lockers once those tasks can no longer resume
+ * @rf: the process's state
+ */
 void ctm_hlock_forget(struct ctm_rfiles *rf);
 
-/** ctm_deputy_need() - operations wait: wake a serving thread, or ask for one more */
+/**
+ * ctm_deputy_need() - wake a serving thread, and request another if too few are idle
+ * @rf: state that has queued operations
+ */
 void ctm_deputy_need(struct ctm_rfiles *rf);
-/** ctm_deputy_drain() - nobody makes calls for @rf's family any more: what waits of others ends with -EIO */
+/**
+ * ctm_deputy_drain() - fail the waiting operations of a family's children with -EIO
+ * @rf: state of the family's first process, whose deputy no longer serves
+ */
 void ctm_deputy_drain(struct ctm_rfiles *rf);
 
 /* ---- host ---- */
@@ -230,201 +400,407 @@ void ctm_deputy_drain(struct ctm_rfiles *rf);
 #define CTM_RHOST_ACKS	1024u
 
 /**
- * struct ctm_rhost - remote files of one process on its host
- * References: ctm_rfiles, each inode, the link thread.  @lock covers everything
- * without a note.
+ * struct ctm_rhost - remote file state of one process on a remote host
+ * @ref: held by struct ctm_rfiles, by each struct ctm_rnode and by the link thread
+ * @gpid: the process; constant
+ * @lock: protects every field that names no other rule
+ * @live: the process runs here under @epoch
+ * @stop: the process has left or exited
+ * @dead: home has rejected this host or no longer knows the process
+ * @epoch: epoch that is sent in HELLO
+ * @boot: boot ID of home, once known
+ * @next_id: highest operation ID assigned so far
+ * @ops: operations in flight, by ascending ID (ctm_rop.link)
+ * @nops: length of @ops
+ * @nfull: how many of @ops carry a payload that counts for ctm_rw_is_full()
+ * @room: woken when @nops or @nfull drops
+ * @acks: IDs to acknowledge; home keeps the results of any that do not fit until the next
+ *   connection
+ * @nacks: entries used in @acks
+ * @nodes: open remote files and sockets (ctm_rnode.link)
+ * @asked: attribute requests that ctm_remote_settle() has yet to check
+ * @nasked: length of @asked
+ * @thread: the link thread is running
+ * @watching: a task has polled a file, so the connection must stay up
+ * @expected: the process is being restored, so connect before the first operation
+ * @silent: an exiting process has timed out waiting for home; accessed without a lock
+ * @pid_level: level of the capsule's PID namespace; every open stores the same value
+ * @wake: the link thread waits here
+ * @kick: sends on behalf of callers that were killed or must not wait
+ * @owner_lock: protects @owners and @numbers
+ * @owners: descriptor tables that have POSIX locks at home, indexed by address
+ * @numbers: the same tables, indexed by the number that home knows them by
+ * @send: serializes sending; protects the fields below
+ * @conn: connection to home, or NULL
+ * @gen: generation number of @conn
+ * @behind: earlier operations must be sent first; also set without @send
+ * @hello_full: a HELLO without CTM_RW_LANDING was sent on @conn; also protected by @lock
  */
 struct ctm_rhost {
 	struct kref ref;
-	u64 gpid;			/* constant */
+	u64 gpid;
 	spinlock_t lock;
-	bool live;			/* the process runs here, under @epoch */
-	bool stop;			/* it left or ended */
-	bool dead;			/* home does not know it (any more) */
+	bool live;
+	bool stop;
+	bool dead;
 	u32 epoch;
-	u64 boot;			/* home's, once known */
+	u64 boot;
 	u64 next_id;
-	struct list_head ops;		/* ctm_rop.link, ascending ids */
-	unsigned int nops, nfull;	/* nfull: with bytes */
-	wait_queue_head_t room;		/* for these */
-	u64 acks[CTM_RHOST_ACKS];	/* what finds no place is forgotten with the connection */
+	struct list_head ops;
+	unsigned int nops, nfull;
+	wait_queue_head_t room;
+	u64 acks[CTM_RHOST_ACKS];
 	unsigned int nacks;
-	struct list_head nodes;		/* ctm_rnode.link */
-	struct list_head asked;		/* files that home was asked about, and not yet heard */
+	struct list_head nodes;
+	struct list_head asked;
 	unsigned int nasked;
-	bool thread;			/* the link thread runs */
-	bool watching;			/* somebody polls: keep the connection */
-	bool expected;			/* it lands: make the connection before it is needed */
-	bool silent;			/* a process that ended has waited for home in vain; no lock */
-	unsigned int pid_level;		/* of the capsule's pids; set by each who opens here, to the same */
-	wait_queue_head_t wake;		/* the link thread's */
-	struct work_struct kick;	/* send what killed threads left */
+	bool thread;
+	bool watching;
+	bool expected;
+	bool silent;
+	unsigned int pid_level;
+	wait_queue_head_t wake;
+	struct work_struct kick;
 
-	struct mutex owner_lock;	/* covers the next two */
-	struct xarray owners;		/* tables with POSIX locks at home, by address */
-	struct xarray numbers;		/* the same, by the number that home knows */
+	struct mutex owner_lock;
+	struct xarray owners;
+	struct xarray numbers;
 
-	struct mutex send;		/* one sender; covers: */
+	struct mutex send;
 	struct ctm_conn *conn;
-	u32 gen;			/* of @conn */
-	bool behind;			/* there is more that has to be sent first; set without it, too */
-	bool hello_full;		/* a HELLO without LANDING went out on it; also @lock */
+	u32 gen;
+	bool behind;
+	bool hello_full;
 };
 
-/** struct ctm_rop - an operation under way; references: its caller, host->ops */
+/**
+ * struct ctm_rop - an operation in flight from a remote host
+ * @ref: held by the caller and by host->ops
+ * @link: entry in host->ops, protected by host->lock
+ * @done: completed when the result is known
+ * @id: ID, assigned on submission
+ * @w: the request in wire format
+ * @len: bytes of request data
+ * @room: most bytes of reply data
+ * @data: kvmalloc'ed buffer for the request data and then the reply data
+ * @gen: generation of the connection it was last sent on, protected by host->send
+ * @cancel: home should cancel it, protected by host->lock
+ * @cancel_sent: CANCEL was sent, protected by host->lock
+ * @nowait: the caller does not wait for the result
+ * @left: the caller was killed and has stopped waiting, protected by host->lock
+ * @ret: return value
+ * @flags: result flags (CTM_RW_CANCELLED)
+ * @sig: signal to raise in the caller, or 0
+ * @got: bytes of reply data
+ */
 struct ctm_rop {
 	struct kref ref;
-	struct list_head link;		/* host->lock */
+	struct list_head link;
 	struct completion done;
 	u64 id;
 	struct ctm_rw_op w;
 	u32 len, room;
-	void *data;			/* kvmalloc'ed: what goes, or room for what comes */
-	u32 gen;			/* sent on this connection; host->send */
-	bool cancel, cancel_sent;	/* host->lock */
-	bool nowait;			/* nobody waits for it */
-	bool left;			/* nobody does any more; host->lock */
+	void *data;
+	u32 gen;
+	bool cancel, cancel_sent;
+	bool nowait;
+	bool left;
 	s64 ret;
 	u32 flags, sig, got;
 };
 
 /**
- * ctm_rfiles_live() - of the present task's process @p, which runs here
- * May sleep.  Return: with a reference, or NULL: it is at home, or there is no memory
+ * ctm_rfiles_live() - get the active host state of the current task's process
+ * @p: process of the current task
+ *
+ * Context: May sleep.
+ * Return: The state with a reference. NULL if this node is home, the state is stopped, or memory is
+ * short.
  */
 struct ctm_rhost *ctm_rfiles_live(struct ctm_process *p);
 struct ctm_rhost *ctm_rhost_new(struct ctm_process *p);
 void ctm_rhost_put(struct ctm_rhost *host);
-/** ctm_rhost_expect() - connect to home; without it, who lands first waits for that.  May sleep */
+/**
+ * ctm_rhost_expect() - start connecting to home, so that the restore need not wait for it
+ * @host: the host state
+ *
+ * Context: May sleep.
+ */
 void ctm_rhost_expect(struct ctm_rhost *host);
-/** ctm_rhost_live() - the process runs here.  @keep: also when it has no files yet */
+/**
+ * ctm_rhost_live() - activate the remote files, because the process now runs here
+ * @host: the host state
+ * @epoch: the process's epoch
+ * @keep: keep @host even if it has no files; otherwise an unused @host is stopped
+ */
 void ctm_rhost_live(struct ctm_rhost *host, u32 epoch, bool keep);
-/** ctm_rhost_drain() - it stands still, and leaves: home gets what nobody waited for, or is slow */
+/**
+ * ctm_rhost_drain() - wait until home has completed the operations that have no waiter
+ * @host: state of a frozen process that is about to leave
+ *
+ * Gives up after five seconds.
+ */
 void ctm_rhost_drain(struct ctm_rhost *host);
 void ctm_rhost_stop(struct ctm_rhost *host);
-/** ctm_rop_new() - @len or @room bytes of data.  NULL when out of memory */
+/**
+ * ctm_rop_new() - allocate an operation
+ * @code: what to do
+ * @handle: handle of the file
+ * @oflags: flags of the open file
+ * @len: bytes of request data
+ * @room: most bytes of reply data
+ *
+ * Return: The operation with a zeroed data buffer, or NULL if out of memory.
+ */
 struct ctm_rop *ctm_rop_new(enum ctm_rw_op_code code, u64 handle, unsigned int oflags,
 			    u32 len, u32 room);
 void ctm_rop_put(struct ctm_rop *op);
 /**
- * ctm_rop_call() - send @op to home and wait for its result
- * @intr: a signal (or the freezer) ends the wait: the operation is then undone
- *        before it began, or done
- * Return: what the call at home returned; -ERESTARTSYS, -EINTR (killed), -EIO
+ * ctm_rop_call() - send an operation to home and wait for its result
+ * @host: the host state
+ * @op: the operation
+ * @intr: let a signal or the freezer cancel the operation. Home then either drops it before it has
+ *   any effect, or completes it.
+ *
+ * Return: The result from home, -ERESTARTSYS if cancelled, -EINTR if the caller was killed, or
+ * -EIO.
  */
 s64 ctm_rop_call(struct ctm_rhost *host, struct ctm_rop *op, bool intr);
 /**
- * ctm_rop_call_for() - the same, interruptible, and for @timeout jiffies at most: then -EAGAIN
- * With a timeout a signal gives -EINTR, as with sockets here: such a call is not begun anew.
+ * ctm_rop_call_for() - interruptible ctm_rop_call() with a timeout
+ * @host: the host state
+ * @op: the operation
+ * @timeout: in jiffies, or MAX_SCHEDULE_TIMEOUT
+ *
+ * Return: As ctm_rop_call(), or -EAGAIN on timeout. With a finite timeout a signal gives -EINTR and
+ * the call is not restarted, as with local sockets.
  */
 s64 ctm_rop_call_for(struct ctm_rhost *host, struct ctm_rop *op, long timeout);
-/** ctm_rop_disown() - nobody takes the socket that @op has brought, if it has: home closes it */
+/**
+ * ctm_rop_disown() - have home close the socket that an operation created, if any
+ * @host: the host state
+ * @op: completed operation whose result will not be used
+ */
 void ctm_rop_disown(struct ctm_rhost *host, struct ctm_rop *op);
-/** ctm_rop_start() - send it; op->done says when its result has come.  0 or -errno */
+/**
+ * ctm_rop_start() - send an operation without waiting for its result
+ * @host: the host state
+ * @op: the operation; op->done completes when the result arrives
+ *
+ * Return: 0 or -errno.
+ */
 int ctm_rop_start(struct ctm_rhost *host, struct ctm_rop *op);
-/** ctm_rop_post() - the same without waiting; takes over the caller's reference */
+/**
+ * ctm_rop_post() - queue an operation whose result is not needed
+ * @host: the host state
+ * @op: the operation; the caller's reference is consumed
+ */
 void ctm_rop_post(struct ctm_rhost *host, struct ctm_rop *op);
 
-/* rfile_lock.c, on the host: operations of remote files */
+/* file_lock.c, on the host: file_operations of remote files */
 int ctm_rfile_lock(struct file *f, int cmd, struct file_lock *fl);
 int ctm_rfile_flock(struct file *f, int cmd, struct file_lock *fl);
 int ctm_rfile_flush(struct file *f, fl_owner_t id);
 bool ctm_rhost_numbers(struct ctm_rhost *host, const void *table, u32 pid);
 
-/* f_pos and size of a remote file as the kernel sees them, see rfile_host.c */
+/* Placeholders for f_pos and i_size of a remote file; see file_host.c. */
 #define CTM_RFILE_POS_HERE	(1ll << 62)
 #define CTM_RFILE_END		(3ll << 61)
-#define CTM_RFILE_FAR		(1ll << 60)	/* how near to these it is that counts from them */
+#define CTM_RFILE_FAR		(1ll << 60)	/* offsets this close to one are relative to it */
 
-/** struct ctm_rnode - inode->i_private of a remote file */
+/**
+ * struct ctm_rnode - a remote file (inode->i_private) or socket (sk->sk_user_data)
+ * @host: the host state, referenced
+ * @link: entry in host->nodes, protected by host->lock
+ * @handle: handle of the file at home
+ * @stream: I/O can block indefinitely
+ * @locks: the capsule may hold POSIX locks on this file at home; never cleared
+ * @wait: pollers wait here
+ * @mask: last poll mask from home, protected by host->lock
+ * @told: number of READY frames received, protected by host->lock
+ * @armed: value of host->gen for which home sends READY frames, or 0
+ * @oflags: for a regular file, its flags when it was opened here
+ * @dev: device number at home, 0 until known
+ * @ino: inode number at home, 0 until known
+ * @map: writeback state (file_mmap.c), NULL until the file is first mapped or modified
+ */
 struct ctm_rnode {
-	struct ctm_rhost *host;		/* a reference */
-	struct list_head link;		/* host->nodes, host->lock */
+	struct ctm_rhost *host;
+	struct list_head link;
 	u64 handle;
-	bool stream;			/* it may make its caller wait */
-	bool locks;			/* as the host's, by way of this one */
-	wait_queue_head_t wait;		/* pollers */
-	__poll_t mask;			/* as home last told; host->lock */
-	u32 told;			/* how often it did by itself; host->lock */
-	u32 armed;			/* host->gen for which home tells; 0: does not */
-	unsigned int oflags;		/* regular files: as when it was opened here */
-	u64 dev, ino;			/* at home; 0, 0: not heard yet */
-	struct ctm_rmap *map;		/* rfile_map.c; NULL: it was never mapped */
+	bool stream;
+	bool locks;
+	wait_queue_head_t wait;
+	__poll_t mask;
+	u32 told;
+	u32 armed;
+	unsigned int oflags;
+	u64 dev, ino;
+	struct ctm_rmap *map;
 };
 
 static inline struct ctm_rnode *ctm_rnode_of(const struct file *f)
 {
 	return file_inode(f)->i_private;
 }
-/** ctm_rnode_new() - a node of @handle, of which nobody is told yet.  NULL when out of memory */
+/**
+ * ctm_rnode_new() - allocate a node, without adding it to host->nodes
+ * @host: the host state
+ * @handle: handle of the file at home
+ *
+ * Return: The node, or NULL if out of memory.
+ */
 struct ctm_rnode *ctm_rnode_new(struct ctm_rhost *host, u64 handle);
 void ctm_rnode_free(struct ctm_rnode *n);
-/** ctm_rnode_add() - from now on it is told of masks */
+/**
+ * ctm_rnode_add() - add a node to host->nodes, so that it receives poll masks
+ * @n: the node
+ */
 void ctm_rnode_add(struct ctm_rnode *n);
-/** ctm_rnode_close() - nobody uses it here any more: so home's file may be closed, too */
+/**
+ * ctm_rnode_close() - remove a node, and close the file at home if no other node uses it
+ * @n: node whose last user is gone
+ * @oflags: flags of the open file
+ */
 void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags);
-/** ctm_rnode_poll() - as f_op->poll, of @n which @f is */
+/**
+ * ctm_rnode_poll() - implement poll for a remote file or socket
+ * @n: node of @f
+ * @f: the open file
+ * @pt: poll table
+ *
+ * Return: The poll mask.
+ */
 __poll_t ctm_rnode_poll(struct ctm_rnode *n, struct file *f, struct poll_table_struct *pt);
-/* rfile_map.c: operations of remote files that can be mapped */
+/* file_mmap.c: memory mappings of remote files */
 extern const struct address_space_operations ctm_rfile_aops;
 int ctm_rfile_mmap(struct file *f, struct vm_area_struct *vma);
 /**
- * ctm_rnode_sync() - home gets what was changed in memory; @timeout: jiffies, 0: until it answers
- * Killable.  0 or -errno: then the changes are kept
+ * ctm_rnode_sync() - write dirty mapped pages back to home
+ * @n: the node
+ * @timeout: jiffies for each operation, or 0 to wait until home replies or is lost
+ *
+ * Context: Sleeps, killable.
+ * Return: 0 or -errno. Pages that were not written stay dirty.
  */
 int ctm_rnode_sync(struct ctm_rnode *n, long timeout);
 /**
- * ctm_rnode_change_begin(), ctm_rnode_change_end() - around a call that changes the file at home
- * Between them nothing may be done with a program's memory.  Return: what the second wants, or
- * ERR_PTR(): -EINTR: killed, -ENOMEM
+ * ctm_rnode_change_begin() - prepare for an operation that modifies the file at home
+ * @inode: inode of the remote file
+ *
+ * Writes dirty pages back and blocks new writes through mappings. The caller must not access user
+ * memory until it has called ctm_rnode_change_end(), which invalidates the cached pages.
+ *
+ * Return: The argument for ctm_rnode_change_end(): NULL for a stream, ERR_PTR(-EINTR) if the caller
+ * was killed, or ERR_PTR(-ENOMEM).
  */
 struct ctm_rmap *ctm_rnode_change_begin(struct inode *inode);
 void ctm_rnode_change_end(struct ctm_rmap *m);
-/** ctm_rnode_size() - of the file at home, in bytes; @timeout: as for ctm_rnode_sync() */
+/**
+ * ctm_rnode_size() - ask home for the size of a file
+ * @n: the node
+ * @size: receives the size in bytes
+ * @timeout: as for ctm_rnode_sync()
+ *
+ * Return: 0 or -errno.
+ */
 int ctm_rnode_size(struct ctm_rnode *n, u64 *size, long timeout);
-/** ctm_rnode_unmapped() - the last who has it here closes it; waits for home, also when killed */
+/**
+ * ctm_rnode_unmapped() - write dirty pages back at the last close
+ * @n: the node
+ *
+ * Context: Waits for home even if the caller was killed.
+ */
 void ctm_rnode_unmapped(struct ctm_rnode *n);
 void ctm_rnode_map_free(struct ctm_rnode *n);
-/** ctm_rhost_sync() - the process has ended, and somebody has its files still: as far as a second or two allow */
+/**
+ * ctm_rhost_sync() - write back files that are still open after the process has exited
+ * @host: the host state
+ *
+ * Stops at the first error, and starts no further file after two seconds.
+ */
 void ctm_rhost_sync(struct ctm_rhost *host);
 int ctm_rfile_map_init(void);
 void ctm_rfile_map_exit(void);
 
-/** ctm_rnode_ready() - home told a mask */
+/**
+ * ctm_rnode_ready() - handle a READY frame from home
+ * @host: the host state
+ * @handle: handle of the file
+ * @mask: its new poll mask
+ */
 void ctm_rnode_ready(struct ctm_rhost *host, u64 handle, __poll_t mask);
-/** ctm_rnodes_wake() - let every poller look again */
+/**
+ * ctm_rnodes_wake() - discard the cached poll masks and wake all pollers
+ * @host: the host state
+ */
 void ctm_rnodes_wake(struct ctm_rhost *host);
 /**
- * ctm_remote_open() - a new remote file; asks home
- * @fmt: S_IFMT bits, if known: then ctm_remote_settle() waits for the answer, not this
- * @known: of a child, what home has said of it; NULL: it is asked
- * Return: ERR_PTR
+ * ctm_remote_open() - create a remote file or socket
+ * @host: the host state
+ * @handle: handle of the file at home
+ * @oflags: O_* flags
+ * @fmt: S_IFMT bits, or 0. If they are given, the wait for the attributes may be deferred to
+ *   ctm_remote_settle().
+ * @known: attributes that were fetched for the children of a fork, or NULL to ask home
+ *
+ * Return: The file or an ERR_PTR().
  */
 struct file *ctm_remote_open(struct ctm_rhost *host, u64 handle, unsigned int oflags, umode_t fmt,
 			     const struct ctm_rw_attr *known);
-/** ctm_remote_settle() - home has told of all files that were opened; killable.  0 or -errno */
+/**
+ * ctm_remote_settle() - wait for the attribute requests that ctm_remote_open() deferred
+ * @host: the host state
+ *
+ * Context: Sleeps, killable.
+ * Return: 0 or -errno.
+ */
 int ctm_remote_settle(struct ctm_rhost *host);
-/** ctm_remote_forget() - nobody will settle; @host is stopped */
+/**
+ * ctm_remote_forget() - discard the deferred attribute requests
+ * @host: stopped host state
+ */
 void ctm_remote_forget(struct ctm_rhost *host);
 int ctm_remote_init(void);
 void ctm_remote_exit(void);
 
 /**
- * ctm_rw_send() - one frame; @payload then @data.  Holds the connection's send lock
- * Sender and receiver hear of an error: the connection is aborted.
+ * ctm_rw_send() - send one frame
+ * @conn: connection whose send mutex the caller holds
+ * @kind: frame type
+ * @id: operation ID, or 0
+ * @payload: fixed part of the payload
+ * @len: size of @payload
+ * @data: bytes that follow @payload
+ * @data_len: size of @data
+ * @more: another frame follows immediately
+ *
+ * Return: 0 or -errno. A send error aborts the connection, so that both ends notice it.
  */
 int ctm_rw_send(struct ctm_conn *conn, enum ctm_rw_kind kind, u64 id, const void *payload,
 		u32 len, const void *data, u32 data_len, bool more);
 
-extern struct workqueue_struct *ctm_rfile_wq;	/* wakes of home's files, kicks; rfile.c */
+extern struct workqueue_struct *ctm_rfile_wq;	/* runs ctm_hfile and ctm_rhost work items */
 
-/** struct ctm_plain_ioctl - one that travels: bytes that its argument points to, both ways; 0, 0: a number */
+/**
+ * struct ctm_plain_ioctl - an ioctl that can be forwarded to home
+ * @cmd: ioctl number
+ * @in: bytes that it reads through its argument
+ * @out: bytes that it writes through its argument
+ *
+ * If @in and @out are both 0, the argument is an integer.
+ */
 struct ctm_plain_ioctl {
 	unsigned int cmd;
 	u32 in, out;
 };
 
-/** ctm_plain_ioctl() - NULL: it may not travel */
+/**
+ * ctm_plain_ioctl() - look up an ioctl in the allowlist
+ * @cmd: ioctl number
+ *
+ * Return: Its description, or NULL if it must not be forwarded.
+ */
 const struct ctm_plain_ioctl *ctm_plain_ioctl(unsigned int cmd);
 
 #endif /* CTM_RFILE_PRIV_H */

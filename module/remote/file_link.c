@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rfile_link.c - on the host: operations under way, and the connection to home
+ * Remote files on the host: operations in flight and the connection to home.
  *
- * An operation stays in host->ops, under its id, until home's RESULT has come; on
- * every new connection what is there is sent again, and home sees to it that
- * nothing happens twice.  Callers send for themselves, under host->send; the link
- * thread connects, sends again and receives.  A send can break the connection
- * (the caller may be killed in the midst of it), which costs a new one, no more.
+ * An operation stays in host->ops until its RESULT arrives. Every new connection resends all of
+ * them, and home makes sure that none is performed twice. Callers send their own operations, under
+ * host->send. The link thread connects, triggers the resend and receives. A caller that is killed
+ * in the middle of a send breaks the connection, which only costs a reconnect.
  *
- * The link thread lives from the first operation, or when one is expected, to
- * ctm_rhost_stop(), and holds the module.
+ * The link thread starts with the first operation, or with ctm_rhost_expect(), and runs until
+ * ctm_rhost_stop(). It holds a reference to the module.
  */
 #include <linux/kthread.h>
 #include <linux/mm.h>
@@ -23,7 +22,7 @@
 #define CONNECT_MS	5000u
 #define RETRY_FIRST_MS	100u
 #define RETRY_MAX_MS	2000u
-#define ACK_AT		16u	/* results that home keeps until it hears of them */
+#define ACK_AT		16u	/* send an ACK once this many results are unacknowledged */
 #define DRAIN_MS	5000u
 
 /* ---- operations ---- */
@@ -68,12 +67,15 @@ struct ctm_rop *ctm_rop_new(enum ctm_rw_op_code code, u64 handle, unsigned int o
 	return op;
 }
 
-static bool lost(struct ctm_rhost *host)
+static bool link_lost(struct ctm_rhost *host)
 {
 	return READ_ONCE(host->dead) || READ_ONCE(host->stop);
 }
 
-/* takes it out of host->ops; false: another did.  @left: nobody waits for it any more */
+/*
+ * Removes @op from host->ops. Returns false if it was already removed. Sets *@left if its caller
+ * has stopped waiting.
+ */
 static bool remove_op(struct ctm_rhost *host, struct ctm_rop *op, bool *left)
 {
 	bool was;
@@ -101,7 +103,7 @@ static void finish_op(struct ctm_rhost *host, struct ctm_rop *op)
 	if (left)
 		ctm_rop_disown(host, op);
 	complete_all(&op->done);
-	ctm_rop_put(op);		/* host->ops had it */
+	ctm_rop_put(op);		/* the reference of host->ops */
 }
 
 void ctm_rop_disown(struct ctm_rhost *host, struct ctm_rop *op)
@@ -114,7 +116,7 @@ void ctm_rop_disown(struct ctm_rhost *host, struct ctm_rop *op)
 		ctm_rop_post(host, close);
 }
 
-/* every operation ends with -EIO: home is gone, or the process left */
+/* Fails every operation with -EIO, because home is gone or the process has left. */
 static void fail_all(struct ctm_rhost *host)
 {
 	struct ctm_rop *op;
@@ -134,9 +136,9 @@ static void fail_all(struct ctm_rhost *host)
 	} while (op);
 }
 
-/* ---- sending; all of these hold host->send ---- */
+/* ---- sending; callers hold host->send ---- */
 
-/* the results that have come, so that home forgets them */
+/* Acknowledges the received results, so that home can free them. */
 static int send_acks(struct ctm_rhost *host, bool more)
 {
 	__le64 ids[CTM_RW_ACKS_MAX];
@@ -176,8 +178,8 @@ static int send_hello(struct ctm_rhost *host, struct ctm_conn *conn, bool more)
 	return ctm_rw_send(conn, CTM_RW_HELLO, 0, &h, sizeof(h), NULL, 0, more);
 }
 
-/* its RESULT has not come, over whatever connection */
-static bool is_open(struct ctm_rhost *host, const struct ctm_rop *op)
+/* Returns true if no RESULT for @op has arrived on any connection. */
+static bool op_pending(struct ctm_rhost *host, const struct ctm_rop *op)
 {
 	bool ret;
 
@@ -196,8 +198,8 @@ static int send_op(struct ctm_rhost *host, struct ctm_rop *op)
 		err = send_hello(host, host->conn, true);
 	if (!err)
 		err = send_acks(host, true);
-	/* home has been told that its result is here, and would make it anew */
-	if (!err && !is_open(host, op))
+	/* If the result was just acknowledged, home would perform a resent operation again. */
+	if (!err && !op_pending(host, op))
 		return 0;
 	if (!err)
 		err = ctm_rw_send(host->conn, CTM_RW_OP, op->id, &op->w, sizeof(op->w),
@@ -218,7 +220,7 @@ static int send_cancel(struct ctm_rhost *host, struct ctm_rop *op)
 	return want ? ctm_rw_send(host->conn, CTM_RW_CANCEL, op->id, NULL, 0, NULL, 0, false) : 0;
 }
 
-/* everything that this connection has not seen yet, in the order of the ids */
+/* Sends every operation and CANCEL that this connection has not carried yet, in ID order. */
 static int send_all(struct ctm_rhost *host)
 {
 	struct ctm_rop *op;
@@ -250,7 +252,7 @@ static int send_all(struct ctm_rhost *host)
 	return err;
 }
 
-/* ---- what callers do ---- */
+/* ---- submitting and waiting ---- */
 
 static void kick(struct work_struct *work)
 {
@@ -263,7 +265,7 @@ static void kick(struct work_struct *work)
 	ctm_rhost_put(host);
 }
 
-/* let a worker send: the caller is killed, or must not wait for the network */
+/* Lets a worker send, because the caller was killed or must not wait for the network. */
 static void queue_kick(struct ctm_rhost *host)
 {
 	kref_get(&host->ref);
@@ -271,20 +273,22 @@ static void queue_kick(struct ctm_rhost *host)
 		ctm_rhost_put(host);
 }
 
-static void push(struct ctm_rhost *host, struct ctm_rop *op)
+static void push_op(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	if (fatal_signal_pending(current) || op->nowait) {
-		WRITE_ONCE(host->behind, true);	/* who closes a socket may want its port next */
+		/* Keep the order: a bind may need the port that a posted close frees. */
+		WRITE_ONCE(host->behind, true);
 		queue_kick(host);
 	} else {
 		mutex_lock(&host->send);
 		if (host->conn && READ_ONCE(host->behind))
 			send_all(host);
-		else if (host->conn && is_open(host, op) && (op->gen == host->gen || !send_op(host, op)))
+		else if (host->conn && op_pending(host, op) &&
+			 (op->gen == host->gen || !send_op(host, op)))
 			send_cancel(host, op);
 		mutex_unlock(&host->send);
 	}
-	wake_up(&host->wake);		/* no connection: the link thread makes one */
+	wake_up(&host->wake);		/* the link thread connects if necessary */
 }
 
 static int link_main(void *arg);
@@ -313,8 +317,8 @@ static int start_link(struct ctm_rhost *host)
 	return PTR_ERR(t);
 }
 
-/* gives it an id and a place in host->ops; false: no place, or home is lost */
-static bool try_add(struct ctm_rhost *host, struct ctm_rop *op)
+/* Assigns an ID and adds @op to host->ops. Returns false if the list is full or home is lost. */
+static bool try_add_op(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	bool added;
 
@@ -332,41 +336,43 @@ static bool try_add(struct ctm_rhost *host, struct ctm_rop *op)
 	return added;
 }
 
-/* @intr: a signal may end the wait for room */
-static int submit(struct ctm_rhost *host, struct ctm_rop *op, bool intr)
+/* With @intr, any signal ends the wait for room in host->ops. */
+static int submit_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr)
 {
 	bool added = false;
 	int err;
 
-	/* who lands may look, and must not act: the process may still run elsewhere */
+	/* Allow only queries during the restore: the process may still run on the source. */
 	if (!READ_ONCE(host->live) && op->w.op != cpu_to_le32(CTM_RW_INFO) &&
 	    op->w.op != cpu_to_le32(CTM_RW_SOCK_INFO))
 		return -EIO;
 	err = start_link(host);
 	if (!err && op->nowait)
-		added = try_add(host, op);
+		added = try_add_op(host, op);
 	else if (!err && intr)
-		err = wait_event_interruptible(host->room, (added = try_add(host, op)) || lost(host));
+		err = wait_event_interruptible(host->room, (added = try_add_op(host, op)) ||
+					       link_lost(host));
 	else if (!err)
-		err = wait_event_killable(host->room, (added = try_add(host, op)) || lost(host));
+		err = wait_event_killable(host->room, (added = try_add_op(host, op)) ||
+					  link_lost(host));
 	if (err)
 		return err == -ERESTARTSYS && !intr ? -EINTR : err;
 	if (!added)
 		return -EIO;
-	push(host, op);
+	push_op(host, op);
 	return 0;
 }
 
-static void cancel(struct ctm_rhost *host, struct ctm_rop *op)
+static void cancel_op(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	spin_lock(&host->lock);
 	op->cancel = true;
 	spin_unlock(&host->lock);
-	push(host, op);
+	push_op(host, op);
 }
 
-/* its caller is killed: either he or finish_op() sees to what it brings */
-static void leave_op(struct ctm_rhost *host, struct ctm_rop *op)
+/* The caller was killed. Either this function or finish_op() closes a socket that @op created. */
+static void abandon_op(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	bool over;
 
@@ -379,8 +385,8 @@ static void leave_op(struct ctm_rhost *host, struct ctm_rop *op)
 }
 
 /*
- * A caller that is killed leaves the operation behind: home is told to cancel it,
- * so that nobody there goes on waiting for bytes in its name.
+ * A killed caller leaves the operation behind. Home is told to cancel it, so that it does not keep
+ * waiting for data on the caller's behalf.
  */
 static int wait_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long timeout)
 {
@@ -391,8 +397,11 @@ static int wait_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long t
 		left = wait_for_completion_interruptible_timeout(&op->done, timeout);
 		if (left > 0)
 			return 0;
-		cancel(host, op);
-		/* sending held signals back, so another thread may have it now; the call is over all the same */
+		cancel_op(host, op);
+		/*
+		 * Sending blocks signals, so another thread may have taken the signal by now. The
+		 * system call must still go through signal handling to be restarted.
+		 */
 		if (left < 0)
 			set_thread_flag(TIF_SIGPENDING);
 	}
@@ -400,19 +409,19 @@ static int wait_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long t
 	if (!err)
 		return 0;
 	if (!intr)
-		cancel(host, op);
+		cancel_op(host, op);
 	else
 		queue_kick(host);
-	leave_op(host, op);
+	abandon_op(host, op);
 	return -EINTR;
 }
 
-static s64 call(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long timeout)
+static s64 call_home(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long timeout)
 {
 	s64 ret;
 
 	INIT_LIST_HEAD(&op->link);
-	ret = submit(host, op, intr);
+	ret = submit_op(host, op, intr);
 	if (ret == -ERESTARTSYS && timeout != MAX_SCHEDULE_TIMEOUT)
 		ret = -EINTR;
 	if (!ret)
@@ -431,25 +440,26 @@ static s64 call(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long time
 
 s64 ctm_rop_call(struct ctm_rhost *host, struct ctm_rop *op, bool intr)
 {
-	return call(host, op, intr, MAX_SCHEDULE_TIMEOUT);
+	return call_home(host, op, intr, MAX_SCHEDULE_TIMEOUT);
 }
 
 s64 ctm_rop_call_for(struct ctm_rhost *host, struct ctm_rop *op, long timeout)
 {
-	return call(host, op, true, timeout);
+	return call_home(host, op, true, timeout);
 }
 
 int ctm_rop_start(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	INIT_LIST_HEAD(&op->link);
-	return submit(host, op, false);
+	return submit_op(host, op, false);
 }
 
 void ctm_rop_post(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	INIT_LIST_HEAD(&op->link);
 	op->nowait = true;
-	submit(host, op, false);	/* an error: home is lost, and the matter with it */
+	/* on error, home is lost and the operation no longer matters */
+	submit_op(host, op, false);
 	ctm_rop_put(op);
 }
 
@@ -470,7 +480,10 @@ static struct ctm_rop *find_op(struct ctm_rhost *host, u64 id)
 	return found;
 }
 
-/* true: it is time to tell home, which keeps nothing for who only looks, and hears no ACK of it */
+/*
+ * Queues an acknowledgement and returns true if an ACK is due. On a query-only connection, home
+ * keeps no results and accepts no ACK.
+ */
 static bool add_ack(struct ctm_rhost *host, u64 id)
 {
 	bool full;
@@ -483,7 +496,7 @@ static bool add_ack(struct ctm_rhost *host, u64 id)
 	return full;
 }
 
-static int skip(struct ctm_conn *conn, u32 len)
+static int skip_bytes(struct ctm_conn *conn, u32 len)
 {
 	u8 buf[256];
 	int err = 0;
@@ -507,8 +520,8 @@ static int on_result(struct ctm_rhost *host, struct ctm_conn *conn, u64 id, u32 
 	if (!err)
 		err = ctm_rw_result_check(&r, frame, op ? op->room : CTM_RW_DATA_MAX);
 	if (err || !op) {
-		/* an answer that was sent twice: the first was taken */
-		err = err ?: skip(conn, le32_to_cpu(r.len));
+		/* Without @op this is a duplicate of a result that was already handled. */
+		err = err ?: skip_bytes(conn, le32_to_cpu(r.len));
 		goto out;
 	}
 	op->got = le32_to_cpu(r.len);
@@ -539,7 +552,7 @@ static int on_ready(struct ctm_rhost *host, struct ctm_conn *conn)
 	return err;
 }
 
-/* home has the last word on whether this host may speak for the process */
+/* Home decides whether this host may act for the process. */
 static int on_welcome(struct ctm_rhost *host, struct ctm_conn *conn)
 {
 	struct ctm_rw_welcome w;
@@ -572,7 +585,9 @@ static int on_frame(struct ctm_rhost *host, struct ctm_conn *conn)
 	}
 }
 
-/* home has been found dead, or has left: until then it may only be slow */
+/*
+ * Returns true once home is declared dead or has left the cluster. Until then it may just be slow.
+ */
 static bool home_gone(struct ctm_rhost *host)
 {
 	struct ctm_peer_info info;
@@ -592,13 +607,13 @@ static void receive(struct ctm_rhost *host, struct ctm_conn *conn)
 			err = on_frame(host, conn);
 		else if (!err && home_gone(host))
 			err = -EHOSTUNREACH;
-	} while (!err && !lost(host));
+	} while (!err && !link_lost(host));
 	if (err == -EBADMSG)
 		pr_notice_ratelimited("continuum: remote files: bad frame from node %08x\n",
 				      ctm_conn_peer(conn));
 }
 
-/* a rebooted home has forgotten the process */
+/* Checks the boot ID: after a reboot, home no longer knows the process. */
 static bool same_home(struct ctm_rhost *host, struct ctm_conn *conn)
 {
 	u64 boot = ctm_conn_peer_boot(conn);
@@ -613,9 +628,9 @@ static bool same_home(struct ctm_rhost *host, struct ctm_conn *conn)
 }
 
 /*
- * HELLO and its answer; from then on callers send for themselves, after all that waits.  That is
- * not for this thread to send: home answers some of it at once, and somebody has to listen.
- * Until host->conn is set the connection is this thread's alone.
+ * Exchanges HELLO and WELCOME, then publishes the connection in host->conn. Until then only this
+ * thread uses it. A worker resends the backlog: home answers some operations immediately, so this
+ * thread must be free to receive.
  */
 static int open_session(struct ctm_rhost *host, struct ctm_conn *conn)
 {
@@ -634,7 +649,7 @@ static int open_session(struct ctm_rhost *host, struct ctm_conn *conn)
 	host->conn = conn;
 	host->gen++;
 	WRITE_ONCE(host->behind, true);
-	if (lost(host)) {
+	if (link_lost(host)) {
 		host->conn = NULL;
 		err = -ESHUTDOWN;
 	}
@@ -648,9 +663,9 @@ static void run_session(struct ctm_rhost *host, struct ctm_conn *conn)
 {
 	if (open_session(host, conn))
 		return;
-	ctm_rnodes_wake(host);		/* what was armed on the last connection is not on this */
+	ctm_rnodes_wake(host);		/* pollers must subscribe again on the new connection */
 	receive(host, conn);
-	ctm_conn_abort(conn);		/* who is sending on it waits for nobody any more */
+	ctm_conn_abort(conn);		/* unblocks a sender that holds host->send */
 	mutex_lock(&host->send);
 	host->conn = NULL;
 	mutex_unlock(&host->send);
@@ -662,7 +677,7 @@ static bool wanted(struct ctm_rhost *host)
 	       READ_ONCE(host->expected);
 }
 
-/* the thread must go; another may follow it, see ctm_rhost_live() */
+/* Returns true if the link thread must exit. ctm_rhost_live() can allow a new one to start. */
 static bool over(struct ctm_rhost *host)
 {
 	bool yes;
@@ -683,7 +698,7 @@ static int link_main(void *arg)
 
 	while (!over(host)) {
 		wait_event_idle(host->wake, wanted(host));
-		if (lost(host))
+		if (link_lost(host))
 			continue;
 		conn = ctm_conn_open(CTM_GPID_NODE(host->gpid), CTM_CHANNEL_RFILE, CONNECT_MS, NULL);
 		if (!IS_ERR(conn) && same_home(host, conn)) {
@@ -706,7 +721,7 @@ static int link_main(void *arg)
 	module_put_and_kthread_exit(0);
 }
 
-/* ---- life ---- */
+/* ---- lifetime ---- */
 
 struct ctm_rhost *ctm_rhost_new(struct ctm_process *p)
 {
@@ -754,22 +769,22 @@ void ctm_rhost_live(struct ctm_rhost *host, u32 epoch, bool keep)
 
 	spin_lock(&host->lock);
 	unused = !keep && !host->live && list_empty(&host->nodes);
-	/* a copy that counts again after all (recover): home has refused it under its old epoch */
+	/* After recovery this copy is valid again, although home rejected its old epoch. */
 	if (host->epoch != epoch) {
 		host->dead = false;
-		host->hello_full = false;	/* the next call says HELLO first: home knows the old one */
+		host->hello_full = false;	/* send a HELLO with the new epoch first */
 	}
 	host->live = true;
 	host->epoch = epoch;
 	WRITE_ONCE(host->expected, false);
 	spin_unlock(&host->lock);
 	if (unused)
-		ctm_rhost_stop(host);	/* it landed with no such file; for a socket there is another */
+		ctm_rhost_stop(host);	/* no remote files; socket(2) creates a new state */
 	else
-		ctm_rnodes_wake(host);	/* who polled while it landed was not answered */
+		ctm_rnodes_wake(host);	/* polls during the restore got no answer */
 }
 
-/* others may wait for something at home meanwhile, and for long */
+/* Considers only operations without a waiter. The others can block at home indefinitely. */
 static bool has_posted(struct ctm_rhost *host)
 {
 	struct ctm_rop *op;
@@ -784,10 +799,11 @@ static bool has_posted(struct ctm_rhost *host)
 
 void ctm_rhost_drain(struct ctm_rhost *host)
 {
-	wait_event_timeout(host->room, !has_posted(host) || lost(host), msecs_to_jiffies(DRAIN_MS));
+	wait_event_timeout(host->room, !has_posted(host) || link_lost(host),
+			   msecs_to_jiffies(DRAIN_MS));
 }
 
-/* cannot fail; callers that wait get -EIO from the link thread, or here when there is none */
+/* Waiting callers get -EIO from the link thread, or from here if there is no thread. */
 void ctm_rhost_stop(struct ctm_rhost *host)
 {
 	bool thread;

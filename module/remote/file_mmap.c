@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rfile_map.c - on the host: remote files in memory (mmap)
+ * Remote files on the host: memory mappings.
  *
- * Pages are read from home when they are touched, and kept.  What the program changes in
- * them goes home a second later, and before that with msync(2) and fsync(2), with any call on
- * the open file, when there is much of it, when the last who has the file closes or unmaps it,
- * and before the process moves.  To others it is as over NFS: what they write to the file at home
- * is not seen in pages that are here.  Nobody has it open there when the process leaves, and here
- * it is open once, or it would not be mapped (resource/files.c).
+ * Pages are read from home on first access and then cached. Dirty pages are written back after one
+ * second, or earlier: on msync(2) and fsync(2), before I/O on the open file, when there are too
+ * many of them, on the last close or unmap, and before the process migrates.
  *
- * The size of an inode says nothing (rfile_host.c), so beyond the end of the file there are
- * zeros, which go nowhere, where others get SIGBUS.
+ * Coherence is as weak as on NFS: cached pages do not show what other processes write to the file
+ * at home. The dump accepts a mapped file only if no other process has it open at home and the
+ * capsule has opened it once (dump/classify.c).
  *
- * struct ctm_rmap.lock: for reading while a page becomes one that may be changed, for writing
- * while changes go home and while a call changes the file there: so neither undoes the other.
- * Inside it folio locks.  Who holds it for writing touches no memory of a program's, for whoever
- * waits for it may hold mmap_lock.
+ * i_size is only a placeholder (see file_host.c). An access beyond the end of the file therefore
+ * raises no SIGBUS: it reads zeros, and writes are discarded.
+ *
+ * ctm_rmap.lock is held for reading while a page is made writable. It is held for writing during
+ * writeback and while an operation modifies the file at home, so that neither overwrites the other.
+ * Folio locks nest inside it. A writer must not access user memory, because a task that waits for
+ * the lock may hold mmap_lock.
  */
 #include <linux/mm.h>
 #include <linux/pagemap.h>
@@ -26,25 +27,29 @@
 
 #define SOON		HZ
 #define READ_AHEAD	16u		/* pages */
-#define CHANGED_MAX	4096u		/* pages: then who changes more waits for home */
-#define FULL_MAX	256u		/* pages that are tried on a disk that is full */
+/* dirty pages above which a write fault waits for writeback */
+#define CHANGED_MAX	4096u
+#define FULL_MAX	256u		/* failed writes before writeback gives up on a full disk */
 #define ENDING		(2 * HZ)
 
-/** struct ctm_rmap - of a remote file that has been mapped; lives as long as its inode */
+/* Writeback state of a remote file. It lives as long as the inode. */
 struct ctm_rmap {
-	struct inode *inode;		/* no reference: it has us */
+	struct inode *inode;		/* no reference: the inode owns this structure */
 	struct rw_semaphore lock;
-	unsigned int changed;		/* about so many pages; 0: none */
-	struct delayed_work soon;	/* while it is pending it has a reference to the inode */
+	unsigned int changed;		/* approximate number of dirty pages; 0 if none */
+	struct delayed_work soon;	/* holds a reference to the inode while pending */
 };
 
-/* Not that of rfile_home.c and rfile_link.c: without theirs home would not be heard, nor waited for. */
+/*
+ * Separate from ctm_rfile_wq: writeback waits for home, and reaching home depends on work items in
+ * that queue.
+ */
 static struct workqueue_struct *writers;
 
 /* ---- reading ---- */
 
-/* @len bytes from @pos, zeros where the file has none.  0 or -errno */
-static int fetch(struct ctm_rnode *n, u64 pos, u32 len, struct ctm_rop **out)
+/* Reads @len bytes at @pos into a new operation, zero-filled past the end of the file. */
+static int read_range(struct ctm_rnode *n, u64 pos, u32 len, struct ctm_rop **out)
 {
 	struct ctm_rop *op = ctm_rop_new(CTM_RW_READ, n->handle, n->oflags, 0, len);
 	s64 ret;
@@ -68,7 +73,7 @@ static int map_read_folio(struct file *f, struct folio *folio)
 	struct ctm_rnode *n = folio->mapping->host->i_private;
 	size_t len = folio_size(folio);
 	struct ctm_rop *op;
-	int err = fetch(n, folio_pos(folio), len, &op);
+	int err = read_range(n, folio_pos(folio), len, &op);
 
 	if (!err) {
 		memcpy(folio_address(folio), op->data, len);
@@ -79,7 +84,7 @@ static int map_read_folio(struct file *f, struct folio *folio)
 	return err;
 }
 
-/* whatever fails here is read again, by itself, when it is touched */
+/* A page that fails here is read again by map_read_folio() when it is accessed. */
 static void map_readahead(struct readahead_control *rac)
 {
 	struct ctm_rnode *n = rac->mapping->host->i_private;
@@ -87,13 +92,13 @@ static void map_readahead(struct readahead_control *rac)
 	u64 pos = readahead_pos(rac);
 	struct ctm_rop *op = NULL;
 	struct folio *folio;
-	int err = fetch(n, pos, len, &op);
+	int err = read_range(n, pos, len, &op);
 	u32 got = op ? op->got : 0;
 
 	while ((folio = readahead_folio(rac))) {
 		u64 at = folio_pos(folio) - pos;
 
-		if (!err && at < got) {		/* the others are read one by one: after an error, say */
+		if (!err && at < got) {		/* the rest is left to map_read_folio() */
 			memcpy(folio_address(folio), op->data + at, folio_size(folio));
 			folio_mark_uptodate(folio);
 		}
@@ -102,7 +107,7 @@ static void map_readahead(struct readahead_control *rac)
 	ctm_rop_put(op);
 }
 
-/* also by way of who has pinned a page, and knows nothing of page_mkwrite */
+/* Also reached for pinned pages, which are dirtied without page_mkwrite. */
 static bool map_dirty_folio(struct address_space *mapping, struct folio *folio)
 {
 	struct ctm_rnode *n = mapping->host->i_private;
@@ -119,9 +124,9 @@ const struct address_space_operations ctm_rfile_aops = {
 	.dirty_folio	= map_dirty_folio,
 };
 
-/* ---- writing back; @timeout: jiffies for each call, 0: until home answers or is lost ---- */
+/* ---- writeback; @timeout is in jiffies per operation, 0 for none ---- */
 
-static s64 ask(struct ctm_rnode *n, struct ctm_rop *op, long timeout)
+static s64 call_with_timeout(struct ctm_rnode *n, struct ctm_rop *op, long timeout)
 {
 	return timeout ? ctm_rop_call_for(n->host, op, timeout) : ctm_rop_call(n->host, op, false);
 }
@@ -129,7 +134,7 @@ static s64 ask(struct ctm_rnode *n, struct ctm_rop *op, long timeout)
 int ctm_rnode_size(struct ctm_rnode *n, u64 *size, long timeout)
 {
 	struct ctm_rop *op = ctm_rop_new(CTM_RW_GETATTR, n->handle, 0, 0, sizeof(struct ctm_rw_attr));
-	s64 ret = op ? ask(n, op, timeout) : -ENOMEM;
+	s64 ret = op ? call_with_timeout(n, op, timeout) : -ENOMEM;
 
 	if (!ret && op->got != sizeof(struct ctm_rw_attr))
 		ret = -EIO;
@@ -139,8 +144,8 @@ int ctm_rnode_size(struct ctm_rnode *n, u64 *size, long timeout)
 	return ret;
 }
 
-/* Return: is there a changed page from *@at on?  Then that is where */
-static bool next_changed(struct inode *inode, pgoff_t *at)
+/* Advances *@at to the next dirty page. Returns false if there is none. */
+static bool next_dirty_page(struct inode *inode, pgoff_t *at)
 {
 	struct folio_batch b;
 	bool found = false;
@@ -160,8 +165,8 @@ static bool next_changed(struct inode *inode, pgoff_t *at)
 }
 
 /*
- * A changed page, as it is, into @to: from now on it counts as not changed.  Return: it, or NULL if
- * it is none.  With the reference it stays in memory: home has the old contents still.
+ * Copies a dirty page to @to and marks it clean. Returns the folio, or NULL if it is not dirty. The
+ * reference keeps the page in memory while home still has the old contents.
  */
 static struct folio *take_page(struct inode *inode, pgoff_t at, void *to)
 {
@@ -172,7 +177,7 @@ static struct folio *take_page(struct inode *inode, pgoff_t at, void *to)
 		return NULL;
 	dirty = folio_test_dirty(folio);
 	if (dirty) {
-		/* who writes to it again has to ask again */
+		/* Make the next write fault again. */
 		unmap_mapping_range(inode->i_mapping, (loff_t)at << PAGE_SHIFT, PAGE_SIZE, 0);
 		folio_test_clear_dirty(folio);
 		memcpy(to, folio_address(folio), PAGE_SIZE);
@@ -184,7 +189,7 @@ static struct folio *take_page(struct inode *inode, pgoff_t at, void *to)
 	return NULL;
 }
 
-static void change_again(struct folio *folio)
+static void redirty_page(struct folio *folio)
 {
 	folio_lock(folio);
 	folio_mark_dirty(folio);
@@ -192,8 +197,8 @@ static void change_again(struct folio *folio)
 }
 
 /*
- * Changed pages from *@at on that follow each other; then that is behind those that home has, or
- * behind the first that it does not take.  0 or -errno
+ * Writes a run of consecutive dirty pages that starts at *@at. Advances *@at past the pages that
+ * home accepted, or past the first page if it accepted none. Returns 0 or -errno.
  */
 static int write_run(struct ctm_rnode *n, struct inode *inode, pgoff_t *at, u64 size, long timeout)
 {
@@ -211,27 +216,27 @@ static int write_run(struct ctm_rnode *n, struct inode *inode, pgoff_t *at, u64 
 	op->len = len = min_t(u32, k * PAGE_SIZE, room);
 	op->w.len = cpu_to_le32(len);
 	op->w.pos = cpu_to_le64(pos);
-	ret = k ? ask(n, op, timeout) : 0;
+	ret = k ? call_with_timeout(n, op, timeout) : 0;
 	ctm_rop_put(op);
 	done = ret == len ? k : ret > 0 ? (u32)ret >> PAGE_SHIFT : 0;
 	if (ret >= 0 && ret < len && !done)
 		ret = -ENOSPC;
 	for (i = 0; i < k; i++) {
 		if (i >= done)
-			change_again(f[i]);
+			redirty_page(f[i]);
 		folio_put(f[i]);
 	}
 	*at += done ?: 1;
 	return min_t(s64, ret, 0);
 }
 
-/* there may be room for another page: one that is not in a hole */
-static bool is_full(int err)
+/* After these errors other pages may still succeed, if their blocks are already allocated. */
+static bool is_disk_full(int err)
 {
 	return err == -ENOSPC || err == -EDQUOT || err == -EFBIG;
 }
 
-/* m->lock is held for writing */
+/* The caller holds m->lock for writing. */
 static int write_back(struct ctm_rnode *n, struct ctm_rmap *m, long timeout)
 {
 	unsigned int was = xchg(&m->changed, 0), failed = 0;
@@ -242,19 +247,19 @@ static int write_back(struct ctm_rnode *n, struct ctm_rmap *m, long timeout)
 	if (!was)
 		return 0;
 	err = ctm_rnode_size(n, &size, timeout);
-	while ((!err || (is_full(err) && ++failed < FULL_MAX)) &&
-	       next_changed(m->inode, &at) && (u64)at << PAGE_SHIFT < size) {
+	while ((!err || (is_disk_full(err) && ++failed < FULL_MAX)) &&
+	       next_dirty_page(m->inode, &at) && (u64)at << PAGE_SHIFT < size) {
 		err = write_run(n, m->inode, &at, size, timeout);
 		first = first ?: err;
 	}
-	if (err && !is_full(err))	/* else those that are left have been counted again */
+	if (err && !is_disk_full(err))	/* otherwise redirty_page() has counted the failed pages */
 		WRITE_ONCE(m->changed, was);
 	return first ?: err;
 }
 
 static void write_soon(struct work_struct *work);
 
-static struct ctm_rmap *map_of(struct ctm_rnode *n, struct inode *inode)
+static struct ctm_rmap *get_rmap(struct ctm_rnode *n, struct inode *inode)
 {
 	struct ctm_rmap *m = smp_load_acquire(&n->map), *old;
 
@@ -266,7 +271,7 @@ static struct ctm_rmap *map_of(struct ctm_rnode *n, struct inode *inode)
 	m->inode = inode;
 	init_rwsem(&m->lock);
 	INIT_DELAYED_WORK(&m->soon, write_soon);
-	old = cmpxchg(&n->map, NULL, m);	/* two may map it at once */
+	old = cmpxchg(&n->map, NULL, m);	/* two tasks can map the file concurrently */
 	if (old)
 		kfree(m);
 	return old ?: m;
@@ -277,7 +282,8 @@ int ctm_rnode_sync(struct ctm_rnode *n, long timeout)
 	struct ctm_rmap *m = smp_load_acquire(&n->map);
 	int err;
 
-	if (!m)			/* not: or nothing changed.  It may be on its way */
+	/* Do not test m->changed here: it is 0 while a writeback is still in flight. */
+	if (!m)
 		return 0;
 	if (down_write_killable(&m->lock))
 		return -EINTR;
@@ -289,13 +295,14 @@ int ctm_rnode_sync(struct ctm_rnode *n, long timeout)
 struct ctm_rmap *ctm_rnode_change_begin(struct inode *inode)
 {
 	struct ctm_rnode *n = inode->i_private;
-	struct ctm_rmap *m = n->stream ? NULL : map_of(n, inode);	/* it may be mapped meanwhile */
+	/* Take the lock even if the file is not mapped yet: it can be mapped at any time. */
+	struct ctm_rmap *m = n->stream ? NULL : get_rmap(n, inode);
 
 	if (!m)
 		return n->stream ? NULL : ERR_PTR(-ENOMEM);
 	if (down_write_killable(&m->lock))
 		return ERR_PTR(-EINTR);
-	write_back(n, m, 0);		/* an error is told where it is waited for: by fsync() */
+	write_back(n, m, 0);		/* fsync() retries and reports any error */
 	return m;
 }
 
@@ -312,30 +319,31 @@ static void write_soon(struct work_struct *work)
 	struct ctm_rmap *m = container_of(to_delayed_work(work), struct ctm_rmap, soon);
 	struct inode *inode = m->inode;
 
-	ctm_rnode_sync(inode->i_private, 0);	/* on an error the next who changes it, or closes, tries again */
+	/* After an error, the next write fault or the last close retries. */
+	ctm_rnode_sync(inode->i_private, 0);
 	iput(inode);
 }
 
-/** struct last - write back in a thread of the kernel's: a caller that was killed cannot wait */
-struct last {
+/* The final writeback runs in a worker, because a killed caller cannot wait for home. */
+struct final_writeback {
 	struct work_struct work;
 	struct ctm_rnode *n;
 };
 
 static void write_last(struct work_struct *work)
 {
-	ctm_rnode_sync(container_of(work, struct last, work)->n, 0);
+	ctm_rnode_sync(container_of(work, struct final_writeback, work)->n, 0);
 }
 
 void ctm_rnode_unmapped(struct ctm_rnode *n)
 {
 	struct ctm_rmap *m = smp_load_acquire(&n->map);
-	struct last l = { .n = n };
+	struct final_writeback l = { .n = n };
 
 	if (!m)
 		return;
 	if (cancel_delayed_work_sync(&m->soon))
-		iput(m->inode);		/* not the last: the open file has one */
+		iput(m->inode);		/* not the last: the open file holds one */
 	if (!m->inode->i_mapping->nrpages)
 		return;			/* it was never mapped */
 	INIT_WORK_ONSTACK(&l.work, write_last);
@@ -344,14 +352,15 @@ void ctm_rnode_unmapped(struct ctm_rnode *n)
 	destroy_work_on_stack(&l.work);
 }
 
-/* one that has changes, with a reference, or NULL */
-static struct inode *changed_inode(struct ctm_rhost *host)
+/* Returns an inode with dirty pages, referenced, or NULL. */
+static struct inode *find_dirty_inode(struct ctm_rhost *host)
 {
 	struct inode *found = NULL;
 	struct ctm_rnode *n;
 
 	spin_lock(&host->lock);
-	list_for_each_entry(n, &host->nodes, link) {	/* until it leaves that list, somebody has it open */
+	/* a listed node is open, so its inode is live */
+	list_for_each_entry(n, &host->nodes, link) {
 		struct ctm_rmap *m = smp_load_acquire(&n->map);
 
 		if (m && READ_ONCE(m->changed)) {
@@ -370,7 +379,7 @@ void ctm_rhost_sync(struct ctm_rhost *host)
 	struct inode *inode;
 	int err = 0;
 
-	while (!err && time_before(jiffies, end) && (inode = changed_inode(host))) {
+	while (!err && time_before(jiffies, end) && (inode = find_dirty_inode(host))) {
 		err = ctm_rnode_sync(inode->i_private, ENDING);
 		iput(inode);
 	}
@@ -393,9 +402,9 @@ static vm_fault_t map_mkwrite(struct vm_fault *vmf)
 	if (READ_ONCE(m->changed) > CHANGED_MAX)
 		ctm_rnode_sync(n, 0);
 	if (READ_ONCE(m->changed) > CHANGED_MAX)
-		return VM_FAULT_SIGBUS;		/* home does not take them */
+		return VM_FAULT_SIGBUS;		/* writeback is failing */
 	if (down_read_killable(&m->lock))
-		return VM_FAULT_SIGBUS;		/* it dies */
+		return VM_FAULT_SIGBUS;		/* the task was killed */
 	folio_lock(folio);
 	if (folio->mapping != inode->i_mapping) {
 		folio_unlock(folio);
@@ -403,7 +412,7 @@ static vm_fault_t map_mkwrite(struct vm_fault *vmf)
 		return VM_FAULT_NOPAGE;
 	}
 	folio_mark_dirty(folio);
-	up_read(&m->lock);		/* who takes the page waits for its lock, and unmaps it */
+	up_read(&m->lock);		/* take_page() waits for the folio lock, then unmaps */
 	ihold(inode);
 	if (!queue_delayed_work(writers, &m->soon, SOON))
 		iput(inode);
@@ -416,7 +425,7 @@ static const struct vm_operations_struct map_ops = {
 	.page_mkwrite	= map_mkwrite,
 };
 
-/* is the same file open here by way of another node?  Each has pages of its own */
+/* Returns true if another node refers to the same file. Each node has its own page cache. */
 static bool is_open_twice(struct ctm_rnode *n)
 {
 	struct ctm_rnode *other;
@@ -436,10 +445,10 @@ int ctm_rfile_mmap(struct file *f, struct vm_area_struct *vma)
 
 	if (!S_ISREG(file_inode(f)->i_mode))
 		return -ENODEV;
-	/* in the way of a file system that cannot: programs know how to do without */
+	/* Fail like a file system without mmap; programs have fallbacks for that. */
 	if (vma->vm_flags & VM_MAYSHARE && (is_open_twice(n) || f->f_flags & O_APPEND))
 		return -ENODEV;
-	/* from now on it is seen as it is at home now */
+	/* Drop cached pages, so that the new mapping sees the current contents. */
 	m = ctm_rnode_change_begin(file_inode(f));
 	if (IS_ERR(m))
 		return PTR_ERR(m);

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * homefs.c - home's files for a process that is away: the streams between server and mount
+ * Byte streams between the file server at home and the 9P mount on a remote host.
  *
- * The host connects.  At home the thread that serves the connection gives it to the program that
- * is bound to the process, as a file, says so to the host, and stays until that file is closed or
- * the connection is aborted, which the file outlives: then it only answers EIO.  So does the
- * host's file, which belongs to a mount.  Nothing is sent again: when home is found dead, or this
- * node for home, the mount is dead until the process moves.
+ * The host connects. At home, the thread that serves the connection hands it as a file to the
+ * server that is bound to the process, and sends the host a reply. The thread then stays until that
+ * file is closed or the connection is aborted. The file outlives an aborted connection and returns
+ * -EIO, as does the host's file, which belongs to a mount. Nothing is retransmitted: once either
+ * node declares the other dead, the mount is unusable until the process migrates.
  *
- * 9P's client waits for the server's answer even for a task that was killed.  The server may be
- * stopped, or stand in a file system that does not answer: so each stream of a mount is watched, and
- * broken off when a task of the capsule cannot die.
+ * The 9P client waits for the server's reply even if the calling task was killed. The server may be
+ * stopped, or blocked in an unresponsive file system. A watchdog therefore aborts a mount's stream
+ * when a task of the capsule is unable to exit.
  *
- * servers_lock covers the list of servers, and what waits for each.
+ * servers_lock protects the list of servers and each server's list of waiting streams.
  */
 #include <linux/anon_inodes.h>
 #include <linux/file.h>
@@ -30,50 +30,50 @@
 
 #define CONNECT_MS	5000u
 #define IO_MS		15000u
-#define TAKE_MS		10000u	/* the server makes a process for each */
+#define TAKE_MS		10000u	/* the server forks for each stream */
 #define LOOK_MS		500u
 #define WATCH_MS	10000u
 #define WATCH_LOOKS	3u
-#define LEFT_MS		60000u	/* a host that the process has left may use the stream no longer */
-#define LOST_MS		30000u	/* a call by path lasts no longer, whatever becomes of home */
+#define LEFT_MS		60000u	/* how long a former host may keep its stream */
+#define LOST_MS		30000u	/* bounds a path operation when home is unreachable */
 
 #define VERSION		1u
 
-/* host to home */
-struct hello {
+/* Request from the host to home. */
+struct homefs_hello {
 	__le64 gpid;
 	__le32 version;
 	__le32 uid;
 	__le32 gid;
 	__le32 pad;
 };
-static_assert(sizeof(struct hello) == 24, "wire");
+static_assert(sizeof(struct homefs_hello) == 24, "wire");
 
-/* and back; then the stream is the server's */
-struct answer {
+/* Reply from home. After it, the stream belongs to the server. */
+struct homefs_reply {
 	__le32 error;
 	__le32 pad;
 };
-static_assert(sizeof(struct answer) == 8, "wire");
+static_assert(sizeof(struct homefs_reply) == 8, "wire");
 
-/** struct stream - a connection as a file; at home its serving thread has a reference, too */
+/* A connection presented as a file. At home, the connection's thread also holds a reference. */
 struct stream {
 	struct kref ref;
-	struct ctm_conn *conn;		/* a reference; of one that we opened, all of it */
+	struct ctm_conn *conn;		/* a reference; an outgoing connection is also owned */
 	bool outgoing;
-	struct delayed_work watch;	/* on the host; it alone has the next three */
+	struct delayed_work watch;	/* watchdog on the host; owns the next three fields */
 	struct pid *keeper;
-	struct pid *dying;		/* found at the last look, ... */
-	unsigned int looks;		/* ... and at so many before */
+	struct pid *dying;		/* exiting task found by the last check */
+	unsigned int looks;		/* consecutive earlier checks that found it too */
 	bool taken, closed;		/* at home */
-	wait_queue_head_t wait;		/* for these */
+	wait_queue_head_t wait;		/* woken when @taken or @closed is set */
 	struct list_head waiting;	/* servers_lock */
 };
 
-/** struct ctm_homefs_server - lives as long as the file that was bound */
+/* A file server at home. It lives as long as the file that was bound. */
 struct ctm_homefs_server {
 	struct list_head all;
-	struct list_head waiting;	/* streams that it has not taken */
+	struct list_head waiting;	/* streams that it has not accepted yet */
 	struct ctm_process *p;		/* a reference */
 	u32 uid, gid;
 };
@@ -81,11 +81,11 @@ struct ctm_homefs_server {
 static LIST_HEAD(servers);
 static DEFINE_SPINLOCK(servers_lock);
 
-/* ---- the watch ---- */
+/* ---- watchdog ---- */
 
 /*
- * A task of the capsule that has been killed or ends, and is still there; or the keeper, when it has
- * ended and the mount has not.  A reference, or NULL
+ * Finds a task of the capsule that was killed or is exiting but has not finished. If the keeper is
+ * gone while the mount still exists, the keeper counts as that task. Returns a reference, or NULL.
  */
 static struct pid *find_dying(struct pid *keeper)
 {
@@ -107,7 +107,7 @@ static struct pid *find_dying(struct pid *keeper)
 	return pid;
 }
 
-static void watch(struct work_struct *work)
+static void check_stuck_tasks(struct work_struct *work)
 {
 	struct stream *s = container_of(to_delayed_work(work), struct stream, watch);
 	struct pid *pid = find_dying(s->keeper);
@@ -121,14 +121,14 @@ static void watch(struct work_struct *work)
 		ctm_conn_abort(s->conn);
 }
 
-static void watch_end(struct stream *s)
+static void stop_watchdog(struct stream *s)
 {
 	cancel_delayed_work_sync(&s->watch);
 	put_pid(s->dying);
 	put_pid(s->keeper);
 }
 
-/* ---- the file ---- */
+/* ---- the stream's file ---- */
 
 static struct stream *stream_new(struct ctm_conn *conn, bool outgoing)
 {
@@ -144,7 +144,7 @@ static struct stream *stream_new(struct ctm_conn *conn, bool outgoing)
 	INIT_LIST_HEAD(&s->waiting);
 	if (outgoing) {
 		s->keeper = get_pid(task_tgid(current));
-		INIT_DELAYED_WORK(&s->watch, watch);
+		INIT_DELAYED_WORK(&s->watch, check_stuck_tasks);
 		schedule_delayed_work(&s->watch, msecs_to_jiffies(WATCH_MS));
 	}
 	return s;
@@ -155,7 +155,7 @@ static void stream_free(struct kref *ref)
 	struct stream *s = container_of(ref, struct stream, ref);
 
 	if (s->outgoing) {
-		watch_end(s);
+		stop_watchdog(s);
 		ctm_conn_close(s->conn);
 	} else {
 		ctm_conn_put(s->conn);
@@ -163,14 +163,14 @@ static void stream_free(struct kref *ref)
 	kfree(s);
 }
 
-/* The end is an error: to a client of 9P none of its own would be one. */
-static ssize_t verdict(ssize_t ret)
+/* Maps EOF and connection errors to -EIO. The 9P client would not treat EOF as an error. */
+static ssize_t map_io_result(ssize_t ret)
 {
 	return ret > 0 || ret == -EAGAIN || ret == -ERESTARTSYS || ret == -EFAULT ? ret :
 	       ret == -EINTR ? -ERESTARTSYS : -EIO;
 }
 
-static bool waits(const struct kiocb *iocb)
+static bool may_block(const struct kiocb *iocb)
 {
 	return !(iocb->ki_filp->f_flags & O_NONBLOCK || iocb->ki_flags & IOCB_NOWAIT);
 }
@@ -179,14 +179,15 @@ static ssize_t stream_read(struct kiocb *iocb, struct iov_iter *to)
 {
 	struct stream *s = iocb->ki_filp->private_data;
 
-	return iov_iter_count(to) ? verdict(ctm_conn_read(s->conn, to, waits(iocb))) : 0;
+	return iov_iter_count(to) ? map_io_result(ctm_conn_read(s->conn, to, may_block(iocb))) : 0;
 }
 
 static ssize_t stream_write(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct stream *s = iocb->ki_filp->private_data;
 
-	return iov_iter_count(from) ? verdict(ctm_conn_write(s->conn, from, waits(iocb))) : 0;
+	return iov_iter_count(from) ?
+		map_io_result(ctm_conn_write(s->conn, from, may_block(iocb))) : 0;
 }
 
 static __poll_t stream_poll(struct file *f, struct poll_table_struct *pt)
@@ -214,7 +215,7 @@ static const struct file_operations stream_fops = {
 	.release	= stream_release,
 };
 
-/* Takes over a reference, unless it fails.  Return: fd or -errno */
+/* Returns a descriptor or -errno. On success the file takes over the caller's reference. */
 static int stream_install(struct stream *s)
 {
 	struct file *f;
@@ -231,9 +232,9 @@ static int stream_install(struct stream *s)
 	return fd;
 }
 
-/* ---- home: the program that serves ---- */
+/* ---- home: the file server ---- */
 
-static struct ctm_homefs_server *server_of(u64 gpid)
+static struct ctm_homefs_server *find_server(u64 gpid)
 {
 	struct ctm_homefs_server *s;
 
@@ -244,12 +245,12 @@ static struct ctm_homefs_server *server_of(u64 gpid)
 	return NULL;
 }
 
-static int enter_server(struct ctm_homefs_server *s)
+static int add_server(struct ctm_homefs_server *s)
 {
 	int err = 0;
 
 	spin_lock(&servers_lock);
-	if (server_of(s->p->gpid))
+	if (find_server(s->p->gpid))
 		err = -EBUSY;
 	else
 		list_add_tail(&s->all, &servers);
@@ -278,7 +279,7 @@ struct ctm_homefs_server *ctm_homefs_bind(const struct ctm_homefs *arg)
 	s->p = p;
 	s->uid = arg->uid;
 	s->gid = arg->gid;
-	err = enter_server(s);
+	err = add_server(s);
 	if (!err)
 		return s;
 	kfree(s);
@@ -287,7 +288,7 @@ err_process:
 	return ERR_PTR(err);
 }
 
-/* who waits here to be taken is told by his time, which is over soon */
+/* Streams that are still waiting are not woken; they time out after TAKE_MS. */
 void ctm_homefs_unbind(struct ctm_homefs_server *s)
 {
 	spin_lock(&servers_lock);
@@ -299,7 +300,7 @@ void ctm_homefs_unbind(struct ctm_homefs_server *s)
 	kfree(s);
 }
 
-/* with a reference for its file */
+/* Returns the next waiting stream with a reference for its file, or NULL. */
 static struct stream *take_stream(struct ctm_homefs_server *server)
 {
 	struct stream *s;
@@ -335,10 +336,10 @@ int ctm_homefs_next(struct ctm_homefs_server *server, struct ctm_homefs *arg)
 	return 0;
 }
 
-/* ---- home: the thread of a connection ---- */
+/* ---- home: the connection's thread ---- */
 
-/* it may ask who has the process, or will have it if a move that home has agreed to ends well */
-static int may_ask(struct ctm_process *p, u32 node)
+/* Admits only the current host, and the destination of a migration that home has approved. */
+static int check_peer(struct ctm_process *p, u32 node)
 {
 	int err;
 
@@ -348,38 +349,41 @@ static int may_ask(struct ctm_process *p, u32 node)
 	return err;
 }
 
-static bool still_may(const struct ctm_conn *conn, u64 gpid)
+static bool peer_still_allowed(const struct ctm_conn *conn, u64 gpid)
 {
 	struct ctm_process *p = ctm_process_find(gpid);
-	bool may = p && !may_ask(p, ctm_conn_peer(conn));
+	bool may = p && !check_peer(p, ctm_conn_peer(conn));
 
 	ctm_process_put(p);
 	return may;
 }
 
-/* until its file is closed, the connection broken, or the process long gone from that node */
+/*
+ * Waits until the file is closed, the connection is aborted, or the process has been gone from the
+ * peer for LEFT_MS.
+ */
 static void await_end(struct stream *s, u64 gpid)
 {
 	unsigned long seen = jiffies;
 
 	while (!READ_ONCE(s->closed) && !ctm_conn_aborted(s->conn) &&
 	       time_before(jiffies, seen + msecs_to_jiffies(LEFT_MS))) {
-		if (still_may(s->conn, gpid))
+		if (peer_still_allowed(s->conn, gpid))
 			seen = jiffies;
 		wait_event_idle_timeout(s->wait, READ_ONCE(s->closed), msecs_to_jiffies(LOOK_MS));
 	}
 }
 
-static int queue_stream(struct stream *s, const struct hello *h)
+static int queue_stream(struct stream *s, const struct homefs_hello *h)
 {
 	struct ctm_process *p = ctm_process_find(le64_to_cpu(h->gpid));
 	struct ctm_homefs_server *server;
-	int err = p ? may_ask(p, ctm_conn_peer(s->conn)) : -ESRCH;
+	int err = p ? check_peer(p, ctm_conn_peer(s->conn)) : -ESRCH;
 
 	if (err)
 		goto out;
 	spin_lock(&servers_lock);
-	server = server_of(p->gpid);
+	server = find_server(p->gpid);
 	if (!server)
 		err = -ESRCH;
 	else if (server->uid != le32_to_cpu(h->uid) || server->gid != le32_to_cpu(h->gid))
@@ -394,7 +398,7 @@ out:
 	return err;
 }
 
-static int give(struct stream *s, const struct hello *h)
+static int hand_to_server(struct stream *s, const struct homefs_hello *h)
 {
 	int err = queue_stream(s, h);
 
@@ -407,11 +411,11 @@ static int give(struct stream *s, const struct hello *h)
 	return READ_ONCE(s->taken) ? 0 : -ETIMEDOUT;
 }
 
-static void serve(struct ctm_conn *conn)
+static void serve_homefs_conn(struct ctm_conn *conn)
 {
-	struct answer a = {};
+	struct homefs_reply a = {};
 	struct stream *s;
-	struct hello h;
+	struct homefs_hello h;
 	int err;
 
 	ctm_conn_set_timeout(conn, IO_MS);
@@ -423,7 +427,7 @@ static void serve(struct ctm_conn *conn)
 		return;
 	}
 	ctm_conn_set_timeout(conn, 0);
-	err = le32_to_cpu(h.version) == VERSION ? give(s, &h) : -EPROTO;
+	err = le32_to_cpu(h.version) == VERSION ? hand_to_server(s, &h) : -EPROTO;
 	a.error = cpu_to_le32(-err);
 	if (!ctm_conn_send(conn, &a, sizeof(a), false) && !err)
 		await_end(s, le64_to_cpu(h.gpid));
@@ -432,15 +436,15 @@ static void serve(struct ctm_conn *conn)
 
 /* ---- host ---- */
 
-static int ask_home(struct ctm_conn *conn, u64 gpid, u32 uid, u32 gid)
+static int request_stream(struct ctm_conn *conn, u64 gpid, u32 uid, u32 gid)
 {
-	struct hello h = {
+	struct homefs_hello h = {
 		.gpid = cpu_to_le64(gpid),
 		.version = cpu_to_le32(VERSION),
 		.uid = cpu_to_le32(uid),
 		.gid = cpu_to_le32(gid),
 	};
-	struct answer a;
+	struct homefs_reply a;
 	int err;
 
 	ctm_conn_set_timeout(conn, IO_MS);
@@ -461,7 +465,7 @@ int ctm_homefs_open(struct ctm_process *p, u32 uid, u32 gid)
 
 	if (IS_ERR(conn))
 		return PTR_ERR(conn);
-	fd = ask_home(conn, p->gpid, uid, gid);
+	fd = request_stream(conn, p->gpid, uid, gid);
 	if (fd)
 		goto err_close;
 	s = stream_new(conn, true);
@@ -480,7 +484,7 @@ err_close:
 
 int ctm_homefs_init(void)
 {
-	ctm_channel_serve(CTM_CHANNEL_HOMEFS, serve);
+	ctm_channel_serve(CTM_CHANNEL_HOMEFS, serve_homefs_conn);
 	return 0;
 }
 

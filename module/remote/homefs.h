@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * homefs.h - home's files for a process that is away (run --home-fs)
+ * Access to the home node's file systems from a remote host (run --home-fs).
  *
- * A program at home serves them, with the process's credentials; the keeper at the host mounts
- * them.  What they say to each other (9P2000.L) is none of our business: here are the streams
- * that carry it, each a connection of its own which both sides have as a file.
+ * A server at home exports the files with the process's credentials, and the keeper on the host
+ * mounts them. They speak 9P2000.L, which the module does not interpret. The module only provides
+ * the streams. Each stream is a separate connection that both sides see as a file.
  */
 #ifndef CTM_HOMEFS_H
 #define CTM_HOMEFS_H
@@ -14,19 +14,34 @@
 struct ctm_homefs_server;
 
 /**
- * ctm_homefs_bind() - at home: the caller serves the files of a process
- * Return: ERR_PTR(-EPERM, -ESRCH, -EINVAL: it did not ask for that; -EBUSY: there is one; -ENOMEM)
+ * ctm_homefs_bind() - register the caller as the file server of a process
+ * @arg: the process, and the user and group IDs that hosts must present
+ *
+ * Context: Home node. May sleep.
+ * Return: The server, or an ERR_PTR(): -EPERM without CAP_SYS_ADMIN, -ESRCH for an unknown process,
+ * -EINVAL if this is not its home or it was started without CTM_ADOPT_HOMEFS, -EBUSY if it already
+ * has a server, or -ENOMEM.
  */
 struct ctm_homefs_server *ctm_homefs_bind(const struct ctm_homefs *arg);
 void ctm_homefs_unbind(struct ctm_homefs_server *s);
-/** ctm_homefs_next() - wait for the next host.  Return: 0 with arg->fd, -ESRCH: it has ended; -ERESTARTSYS, ... */
+/**
+ * ctm_homefs_next() - wait for the next stream from a host
+ * @s: the server
+ * @arg: receives the stream's descriptor in arg->fd
+ *
+ * Return: 0, -ESRCH if the process has exited, -ERESTARTSYS, or another -errno.
+ */
 int ctm_homefs_next(struct ctm_homefs_server *s, struct ctm_homefs *arg);
 
 /**
- * ctm_homefs_open() - on a host: a stream to home's server for @p, in current's table
- * @uid, @gid: real ids of the process
- * Context: process, waits for home some seconds.
- * Return: fd or -errno: -ESRCH: nobody serves there; -EPERM: not with these ids
+ * ctm_homefs_open() - open a stream to the file server at home
+ * @p: process on this remote host
+ * @uid: real user ID of the process
+ * @gid: real group ID of the process
+ *
+ * Context: Process context. Waits for home for several seconds.
+ * Return: A descriptor in the current task's table, -ESRCH if there is no server, -EPERM if home
+ * does not expect the process on this node, -EACCES if the IDs do not match, or another -errno.
  */
 int ctm_homefs_open(struct ctm_process *p, u32 uid, u32 gid);
 

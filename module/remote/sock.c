@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rsock.c - what home and host of a remote socket know of it
+ * Remote sockets: the supported types and the mirrored options.
  *
- * Options of SOL_SOCKET are kept in struct sock by the kernel itself, before and
- * after it asks a protocol: so the host has them in a struct sock that does
- * nothing else, and tells home what has changed (rsock_host.c).
+ * The kernel handles SOL_SOCKET options in struct sock without involving the protocol. The host
+ * therefore mirrors them in a proxy struct sock and sends the changes to home (sock_host.c).
  */
 #include <linux/in.h>
 #include <linux/socket.h>
@@ -13,7 +12,7 @@
 #include "compat/compat.h"
 #include "remote/sock.h"
 
-static const char *inet_stays(const struct sock *sk)
+static const char *check_inet_sock(const struct sock *sk)
 {
 	if (sk->sk_type == SOCK_STREAM && sk->sk_protocol != IPPROTO_TCP)
 		return "a network stream that is not TCP";
@@ -29,7 +28,7 @@ const char *ctm_sock_stays(const struct sock *sk)
 	switch (sk->sk_family) {
 	case AF_INET:
 	case AF_INET6:
-		return inet_stays(sk);
+		return check_inet_sock(sk);
 	case AF_UNIX:
 		if (ctm_sock_passes(sk))
 			return "a unix socket that asks for credentials";

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * rsock.h - remote sockets: sockets that stay at home, as remote files do
+ * Remote sockets: sockets that stay on the home node, like remote files.
  *
- *   rsock.c        what both sides know of a socket
- *   rsock_home.c   at home: one call, made on the socket
- *   rsock_host.c   on the host: sockets whose calls travel
- *   sockhook.c     on the host: socket(2) itself
+ *   sock.c        socket types and options, shared by both sides
+ *   sock_home.c   home: performing one operation on a socket
+ *   sock_host.c   host: proxy sockets that forward their operations
+ *   sock_probe.c  host: redirecting socket(2)
  *
- * A socket is an open file at home's end and has a handle there; its calls are
- * operations like others (rfile_link.c, rfile_home.c), with codes of their own.
+ * At home a socket is an exported file with a handle. Its operations use the same machinery as
+ * those of files (file_link.c, file_home.c), with their own operation codes.
  */
 #ifndef CTM_RSOCK_H
 #define CTM_RSOCK_H
@@ -18,7 +18,7 @@
 
 #include "remote/file_internal.h"
 
-/** ctm_sock_of() - the socket that @f is, or NULL.  Any context */
+/* Returns the struct sock behind @f, or NULL if @f is not a socket. Any context. */
 static inline struct sock *ctm_sock_of(struct file *f)
 {
 	struct socket *sock = sock_from_file(f);
@@ -26,39 +26,85 @@ static inline struct sock *ctm_sock_of(struct file *f)
 	return sock ? sock->sk : NULL;
 }
 
-/* MSG_* that a RECV tells of what it has received */
+/* MSG_* flags that a RECV operation can return */
 #define CTM_RSOCK_TOLD	(MSG_OOB | MSG_TRUNC | MSG_CTRUNC | MSG_EOR | MSG_ERRQUEUE)
 
 /**
- * ctm_sock_stays() - can the socket's calls be made from elsewhere?
- * Return: NULL, or what kind it is that cannot
+ * ctm_sock_stays() - check whether a socket can stay at home and be used remotely
+ * @sk: the socket
+ *
+ * Return: NULL if it can, otherwise a description of the socket for an error message.
  */
 const char *ctm_sock_stays(const struct sock *sk);
 
-/** ctm_sock_option() - the name (SO_*) of option @i of struct ctm_rw_sock */
+/**
+ * ctm_sock_option() - get the name of a mirrored option
+ * @i: index into ctm_rw_sock.opts
+ *
+ * Return: The SO_* constant.
+ */
 int ctm_sock_option(unsigned int i);
-/** ctm_sock_opt() - its value; of SO_LINGER seconds, or -1 when it is off */
+/**
+ * ctm_sock_opt() - read a mirrored option
+ * @sk: the socket
+ * @i: index into ctm_rw_sock.opts
+ *
+ * Return: The value. For SO_LINGER it is in seconds, or -1 if lingering is off.
+ */
 int ctm_sock_opt(const struct sock *sk, unsigned int i);
-/** ctm_sock_set_opt() - on the host: as home has it; no more than remembered there */
+/**
+ * ctm_sock_set_opt() - store home's value of a mirrored option in a proxy socket
+ * @sk: proxy socket on the host, where the option has no effect
+ * @i: index into ctm_rw_sock.opts
+ * @value: as returned by ctm_sock_opt()
+ */
 void ctm_sock_set_opt(struct sock *sk, unsigned int i, int value);
 
 /* ---- home ---- */
 
 void ctm_hsock_info(const struct sock *sk, struct ctm_rw_sock *info);
-/** ctm_hsock_exec() - as ctm_hop_exec(), for the CTM_RW_SOCK_* codes */
+/* The parts of ctm_hop_exec() and ctm_hop_want() that handle the CTM_RW_SOCK_* codes. */
 enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc);
-/** ctm_hsock_want() - as ctm_hop_want() */
 __poll_t ctm_hsock_want(const struct ctm_hop *op);
 
 /* ---- host ---- */
 
-/** ctm_rsock_open() - a new remote socket; asks home.  Return: ERR_PTR */
+/**
+ * ctm_rsock_open() - create a proxy for an exported socket
+ * @host: the host state
+ * @handle: handle of the socket at home
+ * @oflags: O_* flags; only O_NONBLOCK is used
+ *
+ * Context: Waits for home, interruptibly.
+ * Return: The file or an ERR_PTR().
+ */
 struct file *ctm_rsock_open(struct ctm_rhost *host, u64 handle, unsigned int oflags);
-/** ctm_rsock_create() - socket(2), made at home.  Interruptible.  0 or -errno */
+/**
+ * ctm_rsock_create() - create a socket at home and a proxy for it here
+ * @host: the host state
+ * @family: as for socket(2)
+ * @type: as for socket(2), without flags
+ * @protocol: as for socket(2)
+ * @res: receives the proxy
+ *
+ * Context: Waits for home, interruptibly.
+ * Return: 0 or -errno.
+ */
 int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol, struct socket **res);
-/** ctm_rsock_leaves() - @f may be a remote socket of a process that stands still: home is told what was changed of it.  Return: is there anything to be told */
+/**
+ * ctm_rsock_leaves() - queue a remote socket's pending option changes before a migration
+ * @f: any open file of a frozen process
+ *
+ * Return: True if anything was queued for home.
+ */
 bool ctm_rsock_leaves(struct file *f);
-/** ctm_rsock_node() - what @f is, when it is a remote socket, else NULL.  Any context */
+/**
+ * ctm_rsock_node() - get the node of a remote socket
+ * @f: any open file
+ *
+ * Context: Any.
+ * Return: The node, or NULL if @f is not a remote socket.
+ */
 struct ctm_rnode *ctm_rsock_node(struct file *f);
 
 #endif /* CTM_RSOCK_H */

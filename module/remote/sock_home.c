@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rsock_home.c - at home: one call, made on a socket
+ * Remote sockets on the home node: performing one operation on a socket.
  *
- * As in rfile_exec.c: in a thread of the deputy, with its credentials.  A call that may wait
- * is made with MSG_DONTWAIT all the same, and its operation parked until the socket is woken:
- * what a socket in a wrong state answers, it answers at once.  What a RECV has taken is in the operation,
- * whose result is kept until the host has it: no byte, message or connection is lost on
- * the way.
+ * As in file_exec.c, this code runs in a thread of the deputy, with the deputy's credentials. A
+ * blocking operation is tried with MSG_DONTWAIT and parked until the socket's next wakeup. Trying
+ * before polling means that a socket in the wrong state returns its error immediately. Received
+ * data is kept with the result until the host acknowledges it, so no byte, message or connection is
+ * lost in transit.
  *
- * Descriptors and credentials are not passed: they would be the deputy's.  A message
- * that comes with some is received without, and says so (MSG_CTRUNC).
+ * Descriptors and credentials are not passed, because they would be the deputy's. A message that
+ * carries them is received without them, with MSG_CTRUNC set.
  */
 #include <linux/file.h>
 #include <linux/in.h>
@@ -25,7 +25,7 @@
 #include "compat/compat.h"
 #include "remote/sock.h"
 
-/* what a program may ask for; the others are the kernel's own, or need its memory */
+/* Flags that a program may pass. The others are internal to the kernel or need its memory. */
 #define SEND_FLAGS	(MSG_OOB | MSG_DONTROUTE | MSG_EOR | MSG_CONFIRM | MSG_MORE | MSG_NOSIGNAL)
 #define RECV_FLAGS	(MSG_OOB | MSG_PEEK | MSG_TRUNC | MSG_ERRQUEUE)
 
@@ -78,8 +78,11 @@ static bool is_stream(const struct socket *sock)
 	return sock->type == SOCK_STREAM;
 }
 
-/* what is over after a part of it: the next call hears why, as it would have here */
-static enum ctm_hexec done(struct ctm_hop *op, s64 ret)
+/*
+ * Completes @op. After a partial transfer it returns the byte count and leaves the error pending
+ * for the next call, as a local socket does.
+ */
+static enum ctm_hexec set_result(struct ctm_hop *op, s64 ret)
 {
 	struct sock *sk = op->done && ret < 0 && ret != -EPIPE && ret != -EAGAIN ? ctm_sock_of(op->hf->file) : NULL;
 
@@ -114,7 +117,7 @@ static int send_once(struct ctm_hop *op, struct socket *sock)
 	return kernel_sendmsg(sock, &msg, &kv, 1, kv.iov_len);
 }
 
-/* A stream takes all, in pieces for which it has room; anything else is one message. */
+/* A blocking stream send continues until all data is sent. Any other send is a single call. */
 static enum ctm_hexec do_send(struct ctm_hop *op, struct socket *sock)
 {
 	u32 len = op->len - ctm_rw_part((u32)op->b) - ctm_rw_part(op->b >> 32);
@@ -125,7 +128,7 @@ static enum ctm_hexec do_send(struct ctm_hop *op, struct socket *sock)
 		n = send_once(op, sock);
 		if (n == -EAGAIN && may_wait && ctm_hop_ready(op)) {
 			n = send_once(op, sock);
-			/* it says that it has room, and has too little, or who is to get it has */
+			/* Writable, but this message does not fit here or at the receiver. */
 			op->by_clock = n == -EAGAIN;
 		}
 		if (n == -EAGAIN && may_wait)
@@ -133,14 +136,15 @@ static enum ctm_hexec do_send(struct ctm_hop *op, struct socket *sock)
 		if (ctm_interrupted(n))
 			return CTM_HEXEC_SIGNAL;
 		if (n < 0)
-			return done(op, n);
+			return set_result(op, n);
 		op->done += n;
 	} while (is_stream(sock) && may_wait && op->done < len);
-	return done(op, 0);
+	return set_result(op, 0);
 }
 
-/* what came beside the bytes, told in front of them */
-static void put_beside(struct ctm_hop *op, const struct msghdr *msg, u32 name_room, u32 control_room)
+/* Fills in the header that precedes the address, control messages and data. */
+static void fill_recv_header(struct ctm_hop *op, const struct msghdr *msg, u32 name_room,
+			     u32 control_room)
 {
 	struct ctm_rw_recv *r = (void *)op->data;
 
@@ -167,7 +171,7 @@ static int recv_once(struct ctm_hop *op, struct socket *sock, u8 *bytes, u32 roo
 	n = kernel_recvmsg(sock, &msg, &kv, 1, room, (op->a & RECV_FLAGS) | MSG_DONTWAIT);
 	if (n < 0)
 		return n;
-	put_beside(op, &msg, name, control);
+	fill_recv_header(op, &msg, name, control);
 	memcpy(at, &from, min_t(u32, name, sizeof(from)));
 	return n;
 }
@@ -183,7 +187,10 @@ static enum ctm_hexec do_recv(struct ctm_hop *op, struct socket *sock)
 
 	do {
 		n = recv_once(op, sock, bytes + op->done, room - op->done);
-		/* datagrams: it is readable for ever then, and would answer this to who waits */
+		/*
+		 * After shutdown a datagram socket polls readable forever, and a blocking receive
+		 * returns 0.
+		 */
 		if (n == -EAGAIN && may_wait && READ_ONCE(sock->sk->sk_shutdown) & RCV_SHUTDOWN)
 			n = 0;
 		if (n == -EAGAIN && may_wait)
@@ -191,7 +198,7 @@ static enum ctm_hexec do_recv(struct ctm_hop *op, struct socket *sock)
 		if (ctm_interrupted(n))
 			return CTM_HEXEC_SIGNAL;
 		if (n < 0)
-			return done(op, n);
+			return set_result(op, n);
 		op->done += min_t(u32, n, room - op->done);
 		op->out = bytes - op->data + op->done;
 	} while (all && n && op->done < room);
@@ -210,8 +217,9 @@ static int connect_now(struct ctm_hop *op, struct socket *sock)
 }
 
 /*
- * A network socket's second call says what became of the first.  That of a unix socket is made
- * or not, and nobody tells when who listens has room for it.
+ * For a network socket, repeating the call returns the outcome of the first. A unix socket connects
+ * at once or not at all, and gets no wakeup when the listener's backlog has room, so it is retried
+ * on a timer.
  */
 static enum ctm_hexec do_connect(struct ctm_hop *op, struct socket *sock)
 {
@@ -224,15 +232,15 @@ static enum ctm_hexec do_connect(struct ctm_hop *op, struct socket *sock)
 	return ctm_interrupted(op->ret) ? CTM_HEXEC_SIGNAL : CTM_HEXEC_DONE;
 }
 
-/* Return: the handle of the new socket, or -errno */
-static s64 export(struct ctm_hop *op, struct socket *new)
+/* Exports a new socket and returns its handle, or -errno. */
+static s64 export_socket(struct ctm_hop *op, struct socket *new)
 {
 	struct file *f;
 	u64 handle;
 	int err;
 
 	ctm_hsock_info(new->sk, (void *)op->data);
-	f = sock_alloc_file(new, 0, NULL);	/* which has the socket, also when it fails */
+	f = sock_alloc_file(new, 0, NULL);	/* consumes the socket even on failure */
 	if (IS_ERR(f))
 		return PTR_ERR(f);
 	err = ctm_home_export(op->rf, f, &handle);
@@ -251,15 +259,15 @@ static enum ctm_hexec accept_next(struct ctm_hop *op, struct socket *sock)
 	if (op->ret == -EAGAIN && ctm_hop_want(op)) {
 		if (!(READ_ONCE(sock->sk->sk_shutdown) & RCV_SHUTDOWN))
 			return CTM_HEXEC_WAIT;
-		op->ret = -EINVAL;	/* as who waits in accept(2) is told */
+		op->ret = -EINVAL;	/* what a blocking accept(2) returns */
 	}
 	if (!op->ret)
-		op->ret = export(op, new);
+		op->ret = export_socket(op, new);
 	return ctm_interrupted(op->ret) ? CTM_HEXEC_SIGNAL : CTM_HEXEC_DONE;
 }
 
-/* Return: as export() */
-static s64 create(struct ctm_hop *op)
+/* Returns the handle of the new socket, or -errno. */
+static s64 create_socket(struct ctm_hop *op)
 {
 	u32 family = (u32)op->a, type = op->a >> 32;
 	struct socket *new;
@@ -275,7 +283,7 @@ static s64 create(struct ctm_hop *op)
 		sock_release(new);
 		return -EPROTONOSUPPORT;
 	}
-	return export(op, new);
+	return export_socket(op, new);
 }
 
 static s64 do_bind(struct ctm_hop *op, struct socket *sock)
@@ -302,10 +310,10 @@ static s64 do_name(struct ctm_hop *op, struct socket *sock)
 /* ---- options ---- */
 
 /*
- * Those whose values are plain data: no descriptors, no addresses, no keys.  Of SOL_SOCKET
- * what rsock.c has, the timeouts, and what only home can do.
+ * Allowlist of options whose values are plain data: no descriptors, pointers or keys. At SOL_SOCKET
+ * these are the mirrored options of sock.c, the timeouts, and those that only home can apply.
  */
-static bool may_set(u64 level, u64 name)
+static bool option_allowed(u64 level, u64 name)
 {
 	unsigned int i;
 
@@ -321,7 +329,7 @@ static bool may_set(u64 level, u64 name)
 		return name < TCP_TX_DELAY && name != TCP_ULP && name != TCP_ZEROCOPY_RECEIVE &&
 		       name != TCP_MD5SIG && name != TCP_MD5SIG_EXT && name != TCP_FASTOPEN_KEY;
 	case SOL_IP:
-		return name < 64;	/* from there on it is netfilter's */
+		return name < 64;	/* netfilter's options start at 64 */
 	case SOL_IPV6:
 		return name < 64 || name == IPV6_RECVTCLASS || name == IPV6_TCLASS ||
 		       (name > 69 && name < 80);
@@ -337,7 +345,7 @@ static s64 do_set(struct ctm_hop *op, struct socket *sock)
 	u8 none[8] = {};
 	sockptr_t value = KERNEL_SOCKPTR(op->len ? op->data : none);
 
-	if (!may_set(op->a, op->b))
+	if (!option_allowed(op->a, op->b))
 		return -ENOPROTOOPT;
 	if (op->a == SOL_SOCKET)
 		return sock_setsockopt(sock, SOL_SOCKET, op->b, value, op->len);
@@ -346,7 +354,7 @@ static s64 do_set(struct ctm_hop *op, struct socket *sock)
 	return sock->ops->setsockopt(sock, op->a, op->b, value, op->len);
 }
 
-/* through the deputy's own memory: not every protocol knows another kind */
+/* Uses the deputy's bounce buffer, because not every protocol accepts kernel pointers. */
 static s64 do_get(struct ctm_hop *op, struct socket *sock, const struct ctm_hscratch *sc)
 {
 	int __user *ulen = sc->buf;
@@ -354,7 +362,7 @@ static s64 do_get(struct ctm_hop *op, struct socket *sock, const struct ctm_hscr
 	int len = op->len;
 	s64 ret;
 
-	if (op->a == SOL_SOCKET || !may_set(op->a, op->b))
+	if (op->a == SOL_SOCKET || !option_allowed(op->a, op->b))
 		return -ENOPROTOOPT;
 	if (sc->len < 8 + CTM_RW_SOCKOPT_MAX || put_user(len, ulen) || copy_to_user(value, op->data, op->len))
 		return -EFAULT;
@@ -370,16 +378,16 @@ static s64 do_get(struct ctm_hop *op, struct socket *sock, const struct ctm_hscr
 	return len;
 }
 
-/* ---- any call ---- */
+/* ---- dispatch ---- */
 
 enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
 	struct socket *sock = op->hf ? sock_from_file(op->hf->file) : NULL;
 
 	if (op->op == CTM_RW_SOCK_CREATE)
-		return done(op, create(op));
+		return set_result(op, create_socket(op));
 	if (!sock || !sock->sk)
-		return done(op, -ENOTSOCK);
+		return set_result(op, -ENOTSOCK);
 	switch (op->op) {
 	case CTM_RW_SOCK_SEND:
 		return do_send(op, sock);
@@ -390,22 +398,23 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	case CTM_RW_SOCK_ACCEPT:
 		return accept_next(op, sock);
 	case CTM_RW_SOCK_BIND:
-		return done(op, do_bind(op, sock));
+		return set_result(op, do_bind(op, sock));
 	case CTM_RW_SOCK_LISTEN:
-		return done(op, kernel_listen(sock, min_t(u64, op->a, 4096)));
+		return set_result(op, kernel_listen(sock, min_t(u64, op->a, 4096)));
 	case CTM_RW_SOCK_SHUTDOWN:
-		return done(op, op->a > SHUT_RDWR ? -EINVAL : kernel_sock_shutdown(sock, op->a));
+		return set_result(op, op->a > SHUT_RDWR ?
+				  -EINVAL : kernel_sock_shutdown(sock, op->a));
 	case CTM_RW_SOCK_NAME:
-		return done(op, do_name(op, sock));
+		return set_result(op, do_name(op, sock));
 	case CTM_RW_SOCK_SET:
-		return done(op, do_set(op, sock));
+		return set_result(op, do_set(op, sock));
 	case CTM_RW_SOCK_GET:
-		return done(op, do_get(op, sock, sc));
+		return set_result(op, do_get(op, sock, sc));
 	case CTM_RW_SOCK_ERROR:
 		if (op->a)
 			cmpxchg(&sock->sk->sk_err, (int)op->a, 0);
-		return done(op, READ_ONCE(sock->sk->sk_err));
+		return set_result(op, READ_ONCE(sock->sk->sk_err));
 	default:
-		return done(op, -ENOSYS);
+		return set_result(op, -ENOSYS);
 	}
 }

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rsock_host.c - on the host: sockets whose calls are made at home
+ * Remote sockets on the host: proxy sockets whose operations run at home.
  *
- * To the kernel, and to the program, it is a socket: recvmsg, accept, getsockopt and so
- * on refuse anything else. Its proto_ops send operations to home. Its struct sock carries no
- * data, is in no table of any protocol, and is there because the socket layer looks into it
- * before it asks the protocol: for options of SOL_SOCKET, for the pending error, for
- * timeouts. It is as large as the largest that code may take it for by family and protocol.
+ * The proxy must be a real socket, because recvmsg, accept, getsockopt and the like reject any
+ * other file. Its proto_ops send operations to home. Its struct sock carries no data and is in no
+ * protocol's tables. It exists because the socket layer reads SOL_SOCKET options, the pending error
+ * and the timeouts from it directly. It is as large as the largest structure that kernel code may
+ * cast it to, given its family and protocol.
  *
- * What setsockopt(SOL_SOCKET) changes in it is told home with the next call (sync()).
- * Timeouts are waited for here. An error of home's is fetched when poll shows that there is one,
- * and stands here, too, for getsockopt(SO_ERROR) asks nobody. Home forgets it when the program has
- * heard of it, which may be after a move.
+ * Changes made by setsockopt(SOL_SOCKET) go to home with the next call (sync_options()). Timeouts
+ * are enforced on the host. When poll reports an error at home, the error is copied into the proxy,
+ * because getsockopt(SO_ERROR) does not call the protocol. Home clears the error only after the
+ * program has seen it, which may be after a migration.
  *
- * Locks: none of ours but those of operations; lock_sock() covers options alone.
+ * This file has no locks of its own. lock_sock() protects only the options.
  */
 #include <linux/file.h>
 #include <linux/ipv6.h>
@@ -34,9 +34,9 @@
 #include "compat/compat.h"
 #include "remote/sock.h"
 
-#define CONTROL_ROOM	1024u	/* control messages of one RECV */
+#define CONTROL_ROOM	1024u	/* bytes of control messages per RECV */
 
-/** struct rsock - a socket here; sk_user_data is its node */
+/* A proxy socket. sk_user_data points to its struct ctm_rnode. */
 struct rsock {
 	union {
 		struct sock sk;
@@ -44,10 +44,10 @@ struct rsock {
 		struct udp6_sock udp;
 		struct unix_sock un;
 	};
-	/* as home has them; lock_sock() */
+	/* The values that home has, protected by lock_sock(). */
 	int opts[CTM_RW_SOCK_OPTS];
 	long rcvtimeo, sndtimeo;
-	int error;			/* atomic */
+	int error;			/* error copied from home; accessed atomically */
 };
 
 static struct proto rsock_proto = {
@@ -58,7 +58,7 @@ static struct proto rsock_proto = {
 
 static const struct proto_ops rsock_ops;
 
-static struct ctm_rnode *node_of(const struct sock *sk)
+static struct ctm_rnode *sock_node(const struct sock *sk)
 {
 	return sk->sk_user_data;
 }
@@ -67,38 +67,38 @@ struct ctm_rnode *ctm_rsock_node(struct file *f)
 {
 	struct socket *sock = sock_from_file(f);
 
-	return sock && sock->ops == &rsock_ops && sock->sk ? node_of(sock->sk) : NULL;
+	return sock && sock->ops == &rsock_ops && sock->sk ? sock_node(sock->sk) : NULL;
 }
 
-static unsigned int oflags_of(const struct socket *sock)
+static unsigned int sock_oflags(const struct socket *sock)
 {
 	return sock->file ? sock->file->f_flags : 0;
 }
 
 static struct ctm_rop *new_op(enum ctm_rw_op_code code, struct socket *sock, u32 len, u32 room)
 {
-	return ctm_rop_new(code, node_of(sock->sk)->handle, oflags_of(sock), len, room);
+	return ctm_rop_new(code, sock_node(sock->sk)->handle, sock_oflags(sock), len, room);
 }
 
-/* calls, without waiting for anybody but home, and puts the reference */
-static int call(struct socket *sock, struct ctm_rop *op)
+/* Performs a non-blocking @op at home and drops the reference. A NULL @op gives -ENOMEM. */
+static int call_and_put(struct socket *sock, struct ctm_rop *op)
 {
-	s64 ret = op ? ctm_rop_call(node_of(sock->sk)->host, op, false) : -ENOMEM;
+	s64 ret = op ? ctm_rop_call(sock_node(sock->sk)->host, op, false) : -ENOMEM;
 
 	ctm_rop_put(op);
 	return ret;
 }
 
-/* @wait: for the answer, which is 0 without */
+/* Without @wait, queues @op and returns 0. */
 static int call_or_post(struct socket *sock, struct ctm_rop *op, bool wait)
 {
 	if (wait || !op)
-		return call(sock, op);
-	ctm_rop_post(node_of(sock->sk)->host, op);
+		return call_and_put(sock, op);
+	ctm_rop_post(sock_node(sock->sk)->host, op);
 	return 0;
 }
 
-static struct ctm_rop *new_op_a(enum ctm_rw_op_code code, struct socket *sock, u64 a)
+static struct ctm_rop *new_op_with_arg(enum ctm_rw_op_code code, struct socket *sock, u64 a)
 {
 	struct ctm_rop *op = new_op(code, sock, 0, 0);
 
@@ -107,14 +107,15 @@ static struct ctm_rop *new_op_a(enum ctm_rw_op_code code, struct socket *sock, u
 	return op;
 }
 
-static int call_a(struct socket *sock, enum ctm_rw_op_code code, u64 a)
+static int call_with_arg(struct socket *sock, enum ctm_rw_op_code code, u64 a)
 {
-	return call(sock, new_op_a(code, sock, a));
+	return call_and_put(sock, new_op_with_arg(code, sock, a));
 }
 
-/* ---- options of SOL_SOCKET ---- */
+/* ---- SOL_SOCKET options ---- */
 
-static int set_home(struct socket *sock, int level, int name, const void *value, u32 len, bool wait)
+static int set_home_option(struct socket *sock, int level, int name, const void *value, u32 len,
+			   bool wait)
 {
 	struct ctm_rop *op = new_op(CTM_RW_SOCK_SET, sock, len, 0);
 
@@ -127,31 +128,35 @@ static int set_home(struct socket *sock, int level, int name, const void *value,
 	return call_or_post(sock, op, wait);
 }
 
-static void tell_opt(struct socket *sock, int name, int value, bool wait)
+static void send_option(struct socket *sock, int name, int value, bool wait)
 {
 	struct linger l = { .l_onoff = value >= 0, .l_linger = max(value, 0) };
 
 	if (name == SO_LINGER) {
-		set_home(sock, SOL_SOCKET, name, &l, sizeof(l), wait);
+		set_home_option(sock, SOL_SOCKET, name, &l, sizeof(l), wait);
 		return;
 	}
 	if (name == SO_SNDBUF || name == SO_RCVBUF)
 		value /= 2;		/* the kernel doubles it */
-	set_home(sock, SOL_SOCKET, name, &value, sizeof(value), wait);
+	set_home_option(sock, SOL_SOCKET, name, &value, sizeof(value), wait);
 }
 
-static void tell_timeout(struct socket *sock, int name, long timeo, bool wait)
+static void send_timeout(struct socket *sock, int name, long timeo, bool wait)
 {
 	struct __kernel_sock_timeval tv = {};
 	u64 us = timeo == MAX_SCHEDULE_TIMEOUT ? 0 : jiffies_to_usecs(timeo);
 
 	tv.tv_sec = us / USEC_PER_SEC;
 	tv.tv_usec = us % USEC_PER_SEC;
-	set_home(sock, SOL_SOCKET, name, &tv, sizeof(tv), wait);
+	set_home_option(sock, SOL_SOCKET, name, &tv, sizeof(tv), wait);
 }
 
-/* what the program has changed and heard since the last call; home refuses nothing that was allowed here */
-static bool tell_changes(struct socket *sock, bool wait)
+/*
+ * Sends the options that changed since the last call, and clears an error that the program has
+ * consumed. Results are ignored, because home accepts whatever was accepted here. Returns true if
+ * anything was sent.
+ */
+static bool send_changes(struct socket *sock, bool wait)
 {
 	struct rsock *r = container_of(sock->sk, struct rsock, sk);
 	bool changed[CTM_RW_SOCK_OPTS] = {}, any = false, rcv, snd, heard;
@@ -161,7 +166,7 @@ static bool tell_changes(struct socket *sock, bool wait)
 	heard = READ_ONCE(r->error) && !READ_ONCE(r->sk.sk_err);
 	if (heard) {
 		err = xchg(&r->error, 0);
-		call_or_post(sock, new_op_a(CTM_RW_SOCK_ERROR, sock, err), wait);
+		call_or_post(sock, new_op_with_arg(CTM_RW_SOCK_ERROR, sock, err), wait);
 	}
 	for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
 		any |= READ_ONCE(r->opts[i]) != ctm_sock_opt(&r->sk, i);
@@ -179,27 +184,27 @@ static bool tell_changes(struct socket *sock, bool wait)
 	release_sock(&r->sk);
 	for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
 		if (changed[i])
-			tell_opt(sock, ctm_sock_option(i), ctm_sock_opt(&r->sk, i), wait);
+			send_option(sock, ctm_sock_option(i), ctm_sock_opt(&r->sk, i), wait);
 	if (rcv)
-		tell_timeout(sock, SO_RCVTIMEO_NEW, READ_ONCE(r->rcvtimeo), wait);
+		send_timeout(sock, SO_RCVTIMEO_NEW, READ_ONCE(r->rcvtimeo), wait);
 	if (snd)
-		tell_timeout(sock, SO_SNDTIMEO_NEW, READ_ONCE(r->sndtimeo), wait);
+		send_timeout(sock, SO_SNDTIMEO_NEW, READ_ONCE(r->sndtimeo), wait);
 	return true;
 }
 
-static void sync(struct socket *sock)
+static void sync_options(struct socket *sock)
 {
-	tell_changes(sock, true);
+	send_changes(sock, true);
 }
 
 bool ctm_rsock_leaves(struct file *f)
 {
-	return ctm_rsock_node(f) && tell_changes(sock_from_file(f), false);
+	return ctm_rsock_node(f) && send_changes(sock_from_file(f), false);
 }
 
-/* ---- life ---- */
+/* ---- creation and release ---- */
 
-static bool known_kind(const struct ctm_rw_sock *info)
+static bool is_supported_type(const struct ctm_rw_sock *info)
 {
 	u16 family = le16_to_cpu(info->family), type = le16_to_cpu(info->type);
 
@@ -207,26 +212,27 @@ static bool known_kind(const struct ctm_rw_sock *info)
 	       (type == SOCK_STREAM || type == SOCK_DGRAM || (type == SOCK_SEQPACKET && family == AF_UNIX));
 }
 
-static long timeout_of(__le64 ms)
+static long decode_timeout(__le64 ms)
 {
 	return ms ? max(msecs_to_jiffies(min_t(u64, le64_to_cpu(ms), INT_MAX)), 1ul) : MAX_SCHEDULE_TIMEOUT;
 }
 
-/* makes @sock the one of @handle; the socket's owner sees to its file */
-static int graft(struct socket *sock, struct ctm_rhost *host, u64 handle, const struct ctm_rw_sock *info)
+/* Makes @sock a proxy for @handle. The caller provides the file. */
+static int init_proxy(struct socket *sock, struct ctm_rhost *host, u64 handle,
+		      const struct ctm_rw_sock *info)
 {
 	struct ctm_rnode *n;
 	struct rsock *r;
 	struct sock *sk;
 	unsigned int i;
 
-	if (!known_kind(info))
+	if (!is_supported_type(info))
 		return -EIO;
 	n = ctm_rnode_new(host, handle);
 	if (!n)
 		return -ENOMEM;
 	n->stream = true;
-	/* as one of the kernel's own: nobody who watches the sockets of programs is shown this */
+	/* Allocate a kernel socket, so that monitors of user sockets do not see the proxy. */
 	sk = sk_alloc(&init_net, le16_to_cpu(info->family), GFP_KERNEL, &rsock_proto, 1);
 	if (!sk) {
 		ctm_rnode_free(n);
@@ -237,8 +243,8 @@ static int graft(struct socket *sock, struct ctm_rhost *host, u64 handle, const 
 	sk->sk_protocol = le16_to_cpu(info->protocol);
 	sk->sk_user_data = n;
 	sk->sk_state = info->listens ? TCP_LISTEN : TCP_CLOSE;
-	WRITE_ONCE(sk->sk_rcvtimeo, timeout_of(info->rcvtimeo_ms));
-	WRITE_ONCE(sk->sk_sndtimeo, timeout_of(info->sndtimeo_ms));
+	WRITE_ONCE(sk->sk_rcvtimeo, decode_timeout(info->rcvtimeo_ms));
+	WRITE_ONCE(sk->sk_sndtimeo, decode_timeout(info->sndtimeo_ms));
 	r->rcvtimeo = sk->sk_rcvtimeo;
 	r->sndtimeo = sk->sk_sndtimeo;
 	r->error = info->error;
@@ -248,19 +254,24 @@ static int graft(struct socket *sock, struct ctm_rhost *host, u64 handle, const 
 		r->opts[i] = ctm_sock_opt(sk, i);
 	}
 	ctm_sock_take_options(sock);
-	sock->state = SS_CONNECTED;	/* nobody looks but who would refuse: home knows */
+	sock->state = SS_CONNECTED;	/* passes generic checks; home knows the real state */
 	ctm_rnode_add(n);
 	return 0;
 }
 
-/* the socket that home has made for @op, which returned @ret.  If that fails here, it is nobody's */
-static int take_new(struct socket *sock, struct ctm_rhost *host, struct ctm_rop *op, s64 ret)
+/*
+ * Attaches @sock to the socket that @op created at home; @ret is the result of @op. On failure,
+ * home closes that socket again.
+ */
+static int attach_new_socket(struct socket *sock, struct ctm_rhost *host, struct ctm_rop *op,
+			     s64 ret)
 {
 	int err;
 
 	if (ret < 0)
 		return ret;
-	err = ret && op->got == sizeof(struct ctm_rw_sock) ? graft(sock, host, ret, op->data) : -EIO;
+	err = ret && op->got == sizeof(struct ctm_rw_sock) ?
+		init_proxy(sock, host, ret, op->data) : -EIO;
 	if (err)
 		ctm_rop_disown(host, op);
 	return err;
@@ -273,9 +284,9 @@ static int rsock_release(struct socket *sock)
 
 	if (!sk)
 		return 0;
-	n = node_of(sk);
+	n = sock_node(sk);
 	if (READ_ONCE(n->host->live))
-		sync(sock);		/* SO_LINGER decides how it is closed */
+		sync_options(sock);		/* SO_LINGER affects the close */
 	ctm_rnode_close(n, 0);
 	sk->sk_user_data = NULL;
 	sock_orphan(sk);
@@ -285,7 +296,7 @@ static int rsock_release(struct socket *sock)
 	return 0;
 }
 
-static int ask(struct ctm_rhost *host, u64 handle, struct ctm_rw_sock *info)
+static int fetch_sock_info(struct ctm_rhost *host, u64 handle, struct ctm_rw_sock *info)
 {
 	struct ctm_rop *op = ctm_rop_new(CTM_RW_SOCK_INFO, handle, 0, 0, sizeof(*info));
 	s64 ret;
@@ -305,7 +316,7 @@ struct file *ctm_rsock_open(struct ctm_rhost *host, u64 handle, unsigned int ofl
 {
 	struct ctm_rw_sock info;
 	struct socket *sock;
-	int err = ask(host, handle, &info);
+	int err = fetch_sock_info(host, handle, &info);
 
 	if (err)
 		return ERR_PTR(err);
@@ -313,14 +324,15 @@ struct file *ctm_rsock_open(struct ctm_rhost *host, u64 handle, unsigned int ofl
 	if (!sock)
 		return ERR_PTR(-ENFILE);
 	sock->type = le16_to_cpu(info.type);
-	err = graft(sock, host, handle, &info);
+	err = init_proxy(sock, host, handle, &info);
 	if (err) {
 		sock_release(sock);
 		return ERR_PTR(err);
 	}
-	__module_get(THIS_MODULE);	/* put when the socket is released; the caller holds one */
+	__module_get(THIS_MODULE);	/* dropped by sock_release(); the caller pins the module */
 	sock->ops = &rsock_ops;
-	return sock_alloc_file(sock, oflags & O_NONBLOCK, NULL);	/* releases it when it fails */
+	/* consumes the socket even on failure */
+	return sock_alloc_file(sock, oflags & O_NONBLOCK, NULL);
 }
 
 int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol, struct socket **res)
@@ -334,7 +346,7 @@ int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol,
 	op->w.a = cpu_to_le64(CTM_RW_PARTS(family, type));
 	op->w.b = cpu_to_le64(protocol);
 	sock->type = type;
-	ret = take_new(sock, host, op, ctm_rop_call(host, op, true));
+	ret = attach_new_socket(sock, host, op, ctm_rop_call(host, op, true));
 out:
 	ctm_rop_put(op);
 	if (ret) {
@@ -350,23 +362,24 @@ out:
 
 /* ---- connections ---- */
 
-static int with_name(struct socket *sock, enum ctm_rw_op_code code, const void *name, int len, int flags)
+static int call_with_addr(struct socket *sock, enum ctm_rw_op_code code, const void *name, int len,
+			  int flags)
 {
 	struct ctm_rop *op;
 	s64 ret;
 
 	if (len < 2 || len > (int)CTM_RW_NAME_MAX)
 		return -EINVAL;
-	sync(sock);
+	sync_options(sock);
 	op = new_op(code, sock, len, 0);
 	if (!op)
 		return -ENOMEM;
 	memcpy(op->data, name, len);
 	op->w.a = cpu_to_le64(flags & O_NONBLOCK ? MSG_DONTWAIT : 0);
-	ret = ctm_rop_call_for(node_of(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
+	ret = ctm_rop_call_for(sock_node(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
 	if (ret == -EAGAIN && op->flags & CTM_RW_CANCELLED)
 		ret = -EINPROGRESS;
-	/* a second connect(2) goes on with the first, so that a move need not be noticed */
+	/* A restarted connect(2) continues the first, which hides a migration from the program. */
 	if (ret == -EINTR && op->flags & CTM_RW_CANCELLED)
 		ret = -ERESTARTSYS;
 	ctm_rop_put(op);
@@ -375,22 +388,22 @@ static int with_name(struct socket *sock, enum ctm_rw_op_code code, const void *
 
 static int rsock_bind(struct socket *sock, struct sockaddr_unsized *name, int len)
 {
-	return with_name(sock, CTM_RW_SOCK_BIND, name, len, 0);
+	return call_with_addr(sock, CTM_RW_SOCK_BIND, name, len, 0);
 }
 
 static int rsock_connect(struct socket *sock, struct sockaddr_unsized *name, int len, int flags)
 {
 	int err = sock_error(sock->sk);
 
-	return err ?: with_name(sock, CTM_RW_SOCK_CONNECT, name, len, flags);
+	return err ?: call_with_addr(sock, CTM_RW_SOCK_CONNECT, name, len, flags);
 }
 
 static int rsock_listen(struct socket *sock, int backlog)
 {
 	int err;
 
-	sync(sock);
-	err = call_a(sock, CTM_RW_SOCK_LISTEN, max(backlog, 0));
+	sync_options(sock);
+	err = call_with_arg(sock, CTM_RW_SOCK_LISTEN, max(backlog, 0));
 	if (!err)
 		sock->sk->sk_state = TCP_LISTEN;
 	return err;
@@ -398,22 +411,23 @@ static int rsock_listen(struct socket *sock, int backlog)
 
 static int rsock_shutdown(struct socket *sock, int how)
 {
-	sync(sock);
-	return call_a(sock, CTM_RW_SOCK_SHUTDOWN, how);
+	sync_options(sock);
+	return call_with_arg(sock, CTM_RW_SOCK_SHUTDOWN, how);
 }
 
-static int accept_flags(struct socket *sock, struct socket *new, int flags)
+static int accept_at_home(struct socket *sock, struct socket *new, int flags)
 {
-	struct ctm_rnode *n = node_of(sock->sk);
+	struct ctm_rnode *n = sock_node(sock->sk);
 	struct ctm_rop *op;
 	int ret;
 
-	sync(sock);
+	sync_options(sock);
 	op = new_op(CTM_RW_SOCK_ACCEPT, sock, 0, sizeof(struct ctm_rw_sock));
 	if (!op)
 		return -ENOMEM;
 	op->w.a = cpu_to_le64(flags & O_NONBLOCK ? MSG_DONTWAIT : 0);
-	ret = take_new(new, n->host, op, ctm_rop_call_for(n->host, op, sock_rcvtimeo(sock->sk, false)));
+	ret = attach_new_socket(new, n->host, op,
+				ctm_rop_call_for(n->host, op, sock_rcvtimeo(sock->sk, false)));
 	ctm_rop_put(op);
 	return ret;
 }
@@ -422,12 +436,12 @@ static int accept_flags(struct socket *sock, struct socket *new, int flags)
 /* 92ef0fd55ac8 "net: change proto and proto_ops accept type" */
 static int rsock_accept(struct socket *sock, struct socket *new, int flags, bool kern)
 {
-	return accept_flags(sock, new, flags);
+	return accept_at_home(sock, new, flags);
 }
 #else
 static int rsock_accept(struct socket *sock, struct socket *new, struct proto_accept_arg *arg)
 {
-	return accept_flags(sock, new, arg->flags);
+	return accept_at_home(sock, new, arg->flags);
 }
 #endif
 
@@ -439,18 +453,18 @@ static int rsock_getname(struct socket *sock, struct sockaddr *name, int peer)
 	if (!op)
 		return -ENOMEM;
 	op->w.a = cpu_to_le64(!!peer);
-	ret = ctm_rop_call(node_of(sock->sk)->host, op, false);
+	ret = ctm_rop_call(sock_node(sock->sk)->host, op, false);
 	if (ret > (s64)op->got)
 		ret = -EIO;
 	if (ret > 0)
-		memcpy(name, op->data, ret);	/* which is a struct sockaddr_storage */
+		memcpy(name, op->data, ret);	/* @name is a struct sockaddr_storage */
 	ctm_rop_put(op);
 	return ret;
 }
 
 /* ---- sending and receiving ---- */
 
-static struct ctm_rop *send_op(struct socket *sock, struct msghdr *msg, u32 len)
+static struct ctm_rop *new_send_op(struct socket *sock, struct msghdr *msg, u32 len)
 {
 	u32 name = msg->msg_name ? msg->msg_namelen : 0, control = msg->msg_controllen;
 	u32 front = ctm_rw_part(name) + ctm_rw_part(control);
@@ -469,8 +483,8 @@ static struct ctm_rop *send_op(struct socket *sock, struct msghdr *msg, u32 len)
 	return ERR_PTR(-EFAULT);
 }
 
-/* what has gone well counts; an error of the socket's behind it is for the next call */
-static int partly(struct socket *sock, size_t done, int ret)
+/* After a partial transfer, returns the byte count and leaves a socket error for the next call. */
+static int partial_result(struct socket *sock, size_t done, int ret)
 {
 	bool own = ret == -ECONNRESET || ret == -ETIMEDOUT || ret == -EHOSTUNREACH || ret == -ENETUNREACH;
 
@@ -482,18 +496,18 @@ static int partly(struct socket *sock, size_t done, int ret)
 static int send_once(struct socket *sock, struct msghdr *msg, u32 len)
 {
 	u32 flags = msg->msg_flags & ~MSG_ZEROCOPY;
-	struct ctm_rop *op = send_op(sock, msg, len);
+	struct ctm_rop *op = new_send_op(sock, msg, len);
 	s64 ret;
 
 	if (IS_ERR(op))
 		return PTR_ERR(op);
 	op->w.a = cpu_to_le64(flags);
-	ret = ctm_rop_call_for(node_of(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
+	ret = ctm_rop_call_for(sock_node(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
 	ctm_rop_put(op);
 	return ret > (s64)len ? -EIO : ret;
 }
 
-/* A stream goes in pieces, anything else at once, or not at all. */
+/* Stream data is sent in pieces. A message is sent whole or not at all. */
 static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 {
 	u32 front = ctm_rw_part(msg->msg_name ? msg->msg_namelen : 0) + ctm_rw_part(msg->msg_controllen);
@@ -508,10 +522,10 @@ static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 	if (msg->msg_controllen > CTM_RW_CONTROL_MAX || front > CTM_RW_NAME_MAX + CTM_RW_CONTROL_MAX)
 		return -ENOBUFS;
 	if (msg->msg_flags & MSG_ZEROCOPY && sock_flag(sock->sk, SOCK_ZEROCOPY))
-		return -ENOBUFS;	/* "send it as usual" */
+		return -ENOBUFS;	/* tells the program to send without MSG_ZEROCOPY */
 	if (sock->type != SOCK_STREAM && len > room)
 		return -EMSGSIZE;
-	sync(sock);
+	sync_options(sock);
 	do {
 		u32 piece = min_t(size_t, len - done, room);
 
@@ -522,10 +536,10 @@ static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 		if (ret < piece)
 			break;
 	} while (done < len);
-	return partly(sock, done, ret);
+	return partial_result(sock, done, ret);
 }
 
-/* as the protocol at home would have put them; they are home's word, so lengths are looked at */
+/* Delivers control messages from home. They are untrusted input, so check their lengths. */
 static void put_control(struct msghdr *msg, u8 *at, u32 len)
 {
 	while (len >= sizeof(struct cmsghdr)) {
@@ -541,11 +555,12 @@ static void put_control(struct msghdr *msg, u8 *at, u32 len)
 	}
 }
 
-struct recv {
-	u32 name, control, front;	/* room for these, and what both and the head take */
+struct recv_layout {
+	u32 name, control, front;	/* buffer sizes; front includes both and the header */
 };
 
-static int take(struct socket *sock, struct msghdr *msg, struct ctm_rop *op, const struct recv *v, s64 ret)
+static int deliver_message(struct socket *sock, struct msghdr *msg, struct ctm_rop *op,
+			   const struct recv_layout *v, s64 ret)
 {
 	struct ctm_rw_recv *r = op->data;
 	u8 *at = op->data + sizeof(*r);
@@ -565,7 +580,7 @@ static int take(struct socket *sock, struct msghdr *msg, struct ctm_rop *op, con
 
 static int recv_once(struct socket *sock, struct msghdr *msg, u32 len, int flags)
 {
-	struct recv v = {
+	struct recv_layout v = {
 		.name = msg->msg_name ? CTM_RW_NAME_MAX : 0,
 		.control = min_t(size_t, msg->msg_controllen, CONTROL_ROOM) & ~7u,
 	};
@@ -578,9 +593,9 @@ static int recv_once(struct socket *sock, struct msghdr *msg, u32 len, int flags
 		return -ENOMEM;
 	op->w.a = cpu_to_le64(flags);
 	op->w.b = cpu_to_le64(CTM_RW_PARTS(v.name, v.control));
-	ret = ctm_rop_call_for(node_of(sock->sk)->host, op, sock_rcvtimeo(sock->sk, false));
+	ret = ctm_rop_call_for(sock_node(sock->sk)->host, op, sock_rcvtimeo(sock->sk, false));
 	if (ret >= 0)
-		ret = take(sock, msg, op, &v, ret);
+		ret = deliver_message(sock, msg, op, &v, ret);
 	ctm_rop_put(op);
 	return ret;
 }
@@ -594,10 +609,10 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 
 	if (ret)
 		return ret;
-	sync(sock);
+	sync_options(sock);
 	do {
 		u32 piece = min_t(size_t, len - done, room);
-		/* what is taken cannot be put back: is there a place for it? */
+		/* Fault the buffer in first: received data cannot be put back. */
 		size_t bad = fault_in_iov_iter_writeable(&msg->msg_iter, piece);
 
 		if (bad == piece && piece)
@@ -611,15 +626,15 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 		if (ret < piece)
 			break;
 	} while (all && done < len);
-	return partly(sock, done, ret);
+	return partial_result(sock, done, ret);
 }
 
-/* ---- the rest ---- */
+/* ---- poll, ioctl and options ---- */
 
 static void fetch_error(struct socket *sock)
 {
 	struct rsock *r = container_of(sock->sk, struct rsock, sk);
-	int err = call_a(sock, CTM_RW_SOCK_ERROR, 0);
+	int err = call_with_arg(sock, CTM_RW_SOCK_ERROR, 0);
 
 	if (err > 0 && err <= MAX_ERRNO) {
 		WRITE_ONCE(r->error, err);
@@ -629,11 +644,11 @@ static void fetch_error(struct socket *sock)
 
 static __poll_t rsock_poll(struct file *f, struct socket *sock, struct poll_table_struct *pt)
 {
-	struct ctm_rnode *n = node_of(sock->sk);
+	struct ctm_rnode *n = sock_node(sock->sk);
 	__poll_t mask;
 
 	if (READ_ONCE(n->host->live))
-		sync(sock);
+		sync_options(sock);
 	mask = ctm_rnode_poll(n, f, pt);
 	if (!READ_ONCE(n->host->live))
 		return mask;
@@ -653,15 +668,15 @@ static int rsock_ioctl(struct socket *sock, unsigned int cmd, unsigned long arg)
 	if (!op)
 		return -ENOMEM;
 	op->w.a = cpu_to_le64(cmd);
-	ret = ctm_rop_call(node_of(sock->sk)->host, op, false);
+	ret = ctm_rop_call(sock_node(sock->sk)->host, op, false);
 	if (ret >= 0 && (op->got != sizeof(int) || copy_to_user((void __user *)arg, op->data, sizeof(int))))
 		ret = -EFAULT;
 	ctm_rop_put(op);
 	return ret;
 }
 
-/* in our struct sock, and told home with the next call; all else is home's to do, or to refuse */
-static bool is_kept_here(int name)
+/* These options are stored in the proxy and sent with the next call. Home handles all others. */
+static bool is_mirrored_option(int name)
 {
 	unsigned int i;
 
@@ -677,7 +692,7 @@ static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t 
 	u8 small[64], *v = small;
 	int ret = -EFAULT;
 
-	if (level == SOL_SOCKET && is_kept_here(name))
+	if (level == SOL_SOCKET && is_mirrored_option(name))
 		return sock_setsockopt(sock, level, name, value, len);
 	if (len > CTM_RW_SOCKOPT_MAX)
 		return -EINVAL;
@@ -686,9 +701,9 @@ static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t 
 		if (!v)
 			return -ENOMEM;
 	}
-	sync(sock);
+	sync_options(sock);
 	if (!copy_from_sockptr(v, value, len))
-		ret = set_home(sock, level, name, v, len, true);
+		ret = set_home_option(sock, level, name, v, len, true);
 	if (v != small)
 		kfree(v);
 	return ret;
@@ -713,7 +728,7 @@ static int rsock_getsockopt(struct socket *sock, int level, int name, char __use
 	ret = -EFAULT;
 	if (len && copy_from_user(op->data, value, len))
 		goto out;
-	ret = ctm_rop_call(node_of(sock->sk)->host, op, false);
+	ret = ctm_rop_call(sock_node(sock->sk)->host, op, false);
 	if (ret >= 0)
 		ret = put_user(min_t(u32, op->got, len), ulen) ||
 		      copy_to_user(value, op->data, min_t(u32, op->got, len)) ? -EFAULT : 0;

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sockhook.c - socket(2) of a process that is away from home
+ * Redirects socket(2) to the home node for a process that runs on a remote host.
  *
- * A process has one network, its home's: there are its listeners and connections, its
- * address, and what 127.0.0.1 means. So what it makes abroad is made there, too
- * (rsock_host.c); only then may it move on.
+ * A process always uses the network of its home node, which has its listeners, its connections, its
+ * address and its 127.0.0.1. Network sockets that it creates on a remote host are therefore created
+ * at home too (sock_host.c). Otherwise it could not migrate again. Unix sockets stay local to the
+ * host, as paths do.
  *
- * The kernel has no hook for this, so a kprobe at the entry of __sock_create() sends such
- * calls to ours, by the instruction pointer, as error injection does. It sees every socket of
- * the machine, and leaves after a look at the family, or at whose the task is. Unix sockets
- * are of the host, as paths are.
+ * The kernel has no hook for this. A kprobe at the entry of __sock_create() redirects such calls by
+ * changing the instruction pointer, as error injection does. The probe sees every socket on the
+ * machine, and returns early based on the address family or the task.
  *
- * Unloading: who is in remote_create() has the module; between its last line and its
- * caller's nobody sleeps, which synchronize_rcu_tasks() waits for.
+ * Unloading: a task in remote_create() holds a reference to the module. It does not sleep between
+ * dropping that reference and returning, so synchronize_rcu_tasks() covers the gap.
  */
 #include <linux/kprobes.h>
 #include <linux/module.h>
@@ -25,19 +25,22 @@
 #include "remote/sock.h"
 #include "remote/sock_probe.h"
 
-/* In the upper half of the register of @kern, which is an int: not to be sent here again. */
+/*
+ * Tells the probe not to redirect a call again. It is passed in the upper half of the register that
+ * holds the int argument @kern.
+ */
 #define PASS	0x43544d31ull
 
 typedef int create_fn(struct net *net, int family, int type, int protocol, struct socket **res, u64 kern);
 
-static int create_here(struct net *net, int family, int type, int protocol, struct socket **res)
+static int create_local(struct net *net, int family, int type, int protocol, struct socket **res)
 {
 	create_fn *fn = (void *)__sock_create;
 
 	return fn(net, family, type, protocol, res, PASS << 32);
 }
 
-/* in place of __sock_create(): the same arguments, the same context */
+/* Runs in place of __sock_create(), with the same arguments and context. */
 static int remote_create(struct net *net, int family, int type, int protocol, struct socket **res, int kern)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
@@ -47,15 +50,15 @@ static int remote_create(struct net *net, int family, int type, int protocol, st
 	if (host)
 		err = ctm_rsock_create(host, family, type, protocol, res);
 	else
-		err = create_here(net, family, type, protocol, res);
+		err = create_local(net, family, type, protocol, res);
 	ctm_rhost_put(host);
 	ctm_process_put(p);
 	module_put(THIS_MODULE);
 	return err;
 }
 
-/* preemption is off */
-static bool is_away(void)
+/* Called with preemption disabled. */
+static bool on_remote_host(void)
 {
 	struct ctm_process *p;
 	bool away;
@@ -67,7 +70,7 @@ static bool is_away(void)
 	return away;
 }
 
-static int at_create(struct kprobe *kp, struct pt_regs *regs)
+static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 {
 	int family = (int)regs->si, type = (int)regs->dx;
 
@@ -75,23 +78,23 @@ static int at_create(struct kprobe *kp, struct pt_regs *regs)
 		return 0;
 	if ((family != AF_INET && family != AF_INET6) || (type != SOCK_STREAM && type != SOCK_DGRAM))
 		return 0;
-	if (!is_away() || !try_module_get(THIS_MODULE))
+	if (!on_remote_host() || !try_module_get(THIS_MODULE))
 		return 0;
 	regs->ip = (unsigned long)remote_create;
 	return 1;
 }
-NOKPROBE_SYMBOL(at_create);
+NOKPROBE_SYMBOL(create_pre_handler);
 
-/* without one, a kprobe may be made a jump, after which nobody looks at regs->ip */
-static void after(struct kprobe *kp, struct pt_regs *regs, unsigned long flags)
+/* An empty post handler prevents jump optimization, which would ignore the new regs->ip. */
+static void create_post_handler(struct kprobe *kp, struct pt_regs *regs, unsigned long flags)
 {
 }
-NOKPROBE_SYMBOL(after);
+NOKPROBE_SYMBOL(create_post_handler);
 
 static struct kprobe hook = {
 	.symbol_name	= "__sock_create",
-	.pre_handler	= at_create,
-	.post_handler	= after,
+	.pre_handler	= create_pre_handler,
+	.post_handler	= create_post_handler,
 };
 static bool hooked;
 

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/*
- * sockhook.h - network sockets that a process makes away from home are home's
- */
+/* Creates the network sockets of a migrated process on its home node. */
 #ifndef CTM_SOCKHOOK_H
 #define CTM_SOCKHOOK_H
 
-/*
- * Without it, such sockets are the host's: there is a line in the log, and nothing
- * else depends on it.  Always returns 0.
+/**
+ * ctm_sockhook_init() - register the probe in socket(2)
+ *
+ * Failure is only logged. New sockets then belong to the host, and nothing else is affected.
+ *
+ * Return: Always 0.
  */
 int ctm_sockhook_init(void);
 void ctm_sockhook_exit(void);

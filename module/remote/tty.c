@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * term.c - the terminal's bytes: two streams and their four ends
+ * Terminal relay: the input and output streams, and the keeper's and deputy's access to them.
  *
- * Who may hold a struct ctm_term: whoever holds its process.  At home it is made
- * once, at ADOPT; on a host at the landing, and set anew at every later one.
+ * A reference to the process keeps its struct ctm_term alive. At home the structure is created
+ * once, by CTM_IOC_ADOPT. On a remote host it is created by the first restore and reset by each
+ * later one.
  */
 #include <linux/fs.h>
 #include <linux/mm.h>
@@ -14,7 +15,7 @@
 #include "compat/compat.h"
 #include "remote/tty_internal.h"
 
-/* ---- a stream ---- */
+/* ---- streams ---- */
 
 static int stream_init(struct ctm_stream *s, u32 size)
 {
@@ -23,7 +24,7 @@ static int stream_init(struct ctm_stream *s, u32 size)
 	return s->buf ? 0 : -ENOMEM;
 }
 
-static void publish(struct ctm_term *t, u64 *end, u64 value)
+static void publish_offset(struct ctm_term *t, u64 *end, u64 value)
 {
 	spin_lock(&t->lock);
 	*end = value;
@@ -33,7 +34,7 @@ static void publish(struct ctm_term *t, u64 *end, u64 value)
 
 u32 ctm_stream_put(struct ctm_term *t, struct ctm_stream *s, const u8 *data, u32 len)
 {
-	u64 head = s->head;		/* ours: we hold wr */
+	u64 head = s->head;		/* stable while s->wr is held */
 	u32 room, at, n, done = 0;
 
 	lockdep_assert_held(&s->wr);
@@ -48,7 +49,7 @@ u32 ctm_stream_put(struct ctm_term *t, struct ctm_stream *s, const u8 *data, u32
 		done += n;
 	}
 	if (done)
-		publish(t, &s->head, head + done);
+		publish_offset(t, &s->head, head + done);
 	return done;
 }
 
@@ -64,7 +65,7 @@ void ctm_stream_peek(const struct ctm_stream *s, u64 from, u8 *data, u32 len)
 	}
 }
 
-static u32 used(struct ctm_term *t, struct ctm_stream *s)
+static u32 stream_used(struct ctm_term *t, struct ctm_stream *s)
 {
 	u32 n;
 
@@ -74,7 +75,7 @@ static u32 used(struct ctm_term *t, struct ctm_stream *s)
 	return n;
 }
 
-/* as much as there is.  Return: bytes, 0: none there, -EFAULT */
+/* Returns the number of bytes read, 0 if the stream is empty, or -EFAULT. */
 static ssize_t stream_read(struct ctm_term *t, struct ctm_stream *s, struct iov_iter *to)
 {
 	size_t n, done = 0;
@@ -95,12 +96,12 @@ static ssize_t stream_read(struct ctm_term *t, struct ctm_stream *s, struct iov_
 		done += n;
 	}
 	if (done)
-		publish(t, &s->tail, tail + done);
+		publish_offset(t, &s->tail, tail + done);
 	mutex_unlock(&s->rd);
 	return !done && tail < head && iov_iter_count(to) ? -EFAULT : done;
 }
 
-/* as much as fits below CTM_TERM_WINDOW.  Return: bytes, 0: no room, -EFAULT */
+/* Fills the stream up to CTM_TERM_WINDOW. Returns the bytes written, 0 if full, or -EFAULT. */
 static ssize_t stream_write(struct ctm_term *t, struct ctm_stream *s, struct iov_iter *from)
 {
 	size_t n, room, done = 0;
@@ -108,7 +109,7 @@ static ssize_t stream_write(struct ctm_term *t, struct ctm_stream *s, struct iov
 
 	mutex_lock(&s->wr);
 	head = s->head;
-	n = used(t, s);
+	n = stream_used(t, s);
 	room = s->size && n < CTM_TERM_WINDOW ? CTM_TERM_WINDOW - n : 0;
 	while (done < room && iov_iter_count(from)) {
 		u32 at = (head + done) & (s->size - 1);
@@ -120,17 +121,17 @@ static ssize_t stream_write(struct ctm_term *t, struct ctm_stream *s, struct iov
 		done += n;
 	}
 	if (done)
-		publish(t, &s->head, head + done);
+		publish_offset(t, &s->head, head + done);
 	mutex_unlock(&s->wr);
 	return !done && room && iov_iter_count(from) ? -EFAULT : done;
 }
 
-static bool nonblock(const struct file *f)
+static bool is_nonblocking(const struct file *f)
 {
 	return f->f_flags & O_NONBLOCK;
 }
 
-/* ---- the keeper's ends ---- */
+/* ---- the keeper's side ---- */
 
 ssize_t ctm_term_keeper_read(struct ctm_process *p, struct file *f, struct iov_iter *to)
 {
@@ -141,9 +142,9 @@ ssize_t ctm_term_keeper_read(struct ctm_process *p, struct file *f, struct iov_i
 		n = stream_read(t, &t->in, to);
 		if (n || !iov_iter_count(to))
 			return n;
-		if (nonblock(f))
+		if (is_nonblocking(f))
 			return -EAGAIN;
-		if (wait_event_interruptible(t->wait, used(t, &t->in)))
+		if (wait_event_interruptible(t->wait, stream_used(t, &t->in)))
 			return -ERESTARTSYS;
 	}
 }
@@ -155,16 +156,16 @@ ssize_t ctm_term_keeper_write(struct ctm_process *p, struct file *f, struct iov_
 	ssize_t n;
 
 	for (;;) {
-		if (READ_ONCE(t->hungup)) {	/* to nowhere */
+		if (READ_ONCE(t->hungup)) {	/* discard the output */
 			iov_iter_advance(from, all);
 			return all;
 		}
 		n = stream_write(t, &t->out, from);
 		if (n || !all)
 			return n;
-		if (nonblock(f))
+		if (is_nonblocking(f))
 			return -EAGAIN;
-		if (wait_event_interruptible(t->wait, used(t, &t->out) < CTM_TERM_WINDOW ||
+		if (wait_event_interruptible(t->wait, stream_used(t, &t->out) < CTM_TERM_WINDOW ||
 						      READ_ONCE(t->hungup)))
 			return -ERESTARTSYS;
 	}
@@ -176,14 +177,14 @@ __poll_t ctm_term_keeper_poll(struct ctm_process *p, struct file *f, struct poll
 	__poll_t mask = 0;
 
 	poll_wait(f, &t->wait, pt);
-	if (used(t, &t->in))
+	if (stream_used(t, &t->in))
 		mask |= EPOLLIN | EPOLLRDNORM;
-	if (used(t, &t->out) < CTM_TERM_WINDOW || READ_ONCE(t->hungup))
+	if (stream_used(t, &t->out) < CTM_TERM_WINDOW || READ_ONCE(t->hungup))
 		mask |= EPOLLOUT | EPOLLWRNORM;
 	return mask;
 }
 
-/* ---- the deputy's ends ---- */
+/* ---- the deputy's side ---- */
 
 ssize_t ctm_term_deputy_read(struct ctm_process *p, struct file *f, struct iov_iter *to)
 {
@@ -192,13 +193,14 @@ ssize_t ctm_term_deputy_read(struct ctm_process *p, struct file *f, struct iov_i
 	ssize_t n;
 
 	for (;;) {
-		ended = READ_ONCE(t->ended);	/* before looking: the last bytes come first */
+		ended = READ_ONCE(t->ended);	/* read first, so that no final output is missed */
 		n = stream_read(t, &t->out, to);
 		if (n || ended || !iov_iter_count(to))
 			return n;
-		if (nonblock(f))
+		if (is_nonblocking(f))
 			return -EAGAIN;
-		if (wait_event_interruptible(t->wait, used(t, &t->out) || READ_ONCE(t->ended)))
+		if (wait_event_interruptible(t->wait, stream_used(t, &t->out) ||
+					     READ_ONCE(t->ended)))
 			return -ERESTARTSYS;
 	}
 }
@@ -214,9 +216,9 @@ ssize_t ctm_term_deputy_write(struct ctm_process *p, struct file *f, struct iov_
 		n = stream_write(t, &t->in, from);
 		if (n || !iov_iter_count(from))
 			return n;
-		if (nonblock(f))
+		if (is_nonblocking(f))
 			return -EAGAIN;
-		if (wait_event_interruptible(t->wait, used(t, &t->in) < CTM_TERM_WINDOW ||
+		if (wait_event_interruptible(t->wait, stream_used(t, &t->in) < CTM_TERM_WINDOW ||
 						      READ_ONCE(t->ended)))
 			return -ERESTARTSYS;
 	}
@@ -228,14 +230,14 @@ __poll_t ctm_term_deputy_poll(struct ctm_process *p, struct file *f, struct poll
 	__poll_t mask = 0;
 
 	poll_wait(f, &t->wait, pt);
-	if (used(t, &t->out))
+	if (stream_used(t, &t->out))
 		mask |= EPOLLIN | EPOLLRDNORM;
-	if (used(t, &t->in) < CTM_TERM_WINDOW && !READ_ONCE(t->ended))
+	if (stream_used(t, &t->in) < CTM_TERM_WINDOW && !READ_ONCE(t->ended))
 		mask |= EPOLLOUT | EPOLLWRNORM;
 	return mask;
 }
 
-/* what the keeper sees: at home at once; a host goes on sending, and home drops it */
+/* A keeper at home sees this immediately. A remote host keeps sending, and home drops the data. */
 void ctm_term_hangup(struct ctm_process *p)
 {
 	struct ctm_term *t = p->term;
@@ -251,11 +253,11 @@ void ctm_term_hangup(struct ctm_process *p)
 	wake_up_all(&t->wait);
 }
 
-/* ---- moving and ending ---- */
+/* ---- migration and exit ---- */
 
-static bool flushed(struct ctm_term *t)
+static bool is_flushed(struct ctm_term *t)
 {
-	return !used(t, &t->out);
+	return !stream_used(t, &t->out);
 }
 
 int ctm_term_flush(struct ctm_process *p, unsigned int timeout_ms)
@@ -269,7 +271,7 @@ int ctm_term_flush(struct ctm_process *p, unsigned int timeout_ms)
 	t->flushing++;
 	spin_unlock(&t->lock);
 	wake_up_all(&t->wait);
-	left = wait_event_killable_timeout(t->wait, flushed(t), msecs_to_jiffies(timeout_ms));
+	left = wait_event_killable_timeout(t->wait, is_flushed(t), msecs_to_jiffies(timeout_ms));
 	spin_lock(&t->lock);
 	t->flushing--;
 	spin_unlock(&t->lock);
@@ -287,8 +289,8 @@ void ctm_term_get_pos(struct ctm_process *p, struct ctm_term_pos *pos)
 }
 
 /*
- * At home the streams are there already; all that can be news is how much input
- * was taken, when the host's last ACK was lost.
+ * Home already has the streams. Only the amount of consumed input can be out of date, if the host's
+ * last ACK was lost.
  */
 static void set_pos_home(struct ctm_term *t, const struct ctm_term_pos *pos)
 {
@@ -309,7 +311,7 @@ void ctm_term_set_pos(struct ctm_process *p, const struct ctm_term_pos *pos)
 	struct ctm_term *t = p->term;
 
 	if (!t->home)
-		ctm_term_cut(t);	/* of an earlier stay */
+		ctm_term_cut(t);	/* from the last time that the process ran here */
 	mutex_lock(&t->in.rd);
 	mutex_lock(&t->in.wr);
 	mutex_lock(&t->out.rd);
@@ -358,7 +360,7 @@ void ctm_term_moved(struct ctm_process *p)
 		ctm_term_link_start(t);
 }
 
-/* @s is empty, and stays so */
+/* Frees the ring. @s is empty from now on. */
 static void drop_buffer(struct ctm_term *t, struct ctm_stream *s)
 {
 	u8 *buf;
@@ -402,7 +404,7 @@ void ctm_term_ended(struct ctm_process *p)
 	ctm_term_trim(p);
 }
 
-/* ---- life ---- */
+/* ---- lifetime ---- */
 
 static void free_term(struct ctm_term *t)
 {
@@ -424,7 +426,9 @@ int ctm_term_create(struct ctm_process *p)
 	t->home = ctm_process_is_home(p);
 	spin_lock_init(&t->lock);
 	mutex_init(&t->conn_lock);
-	/* each in a line of its own, and so of a class of its own to lockdep: they are taken in this order */
+	/*
+	 * Separate mutex_init() calls give separate lockdep classes. This is also the lock order.
+	 */
 	mutex_init(&t->in.rd);
 	mutex_init(&t->in.wr);
 	mutex_init(&t->out.rd);
@@ -440,7 +444,7 @@ int ctm_term_create(struct ctm_process *p)
 	return 0;
 }
 
-/* the link thread, a serve thread and the pending work each hold the process */
+/* The link thread, a connection thread and the pending work each hold a reference to @p. */
 void ctm_term_free(struct ctm_process *p)
 {
 	if (p->term)

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * term_link.c - the terminal's streams between home and host
+ * Terminal relay: the connection between home and host.
  *
- * Home connects, for it knows where the process is; both sides then do the same:
- * a reader (the link thread at home, the transport's serve thread on the host)
- * and a sender of its own for each connection.  What one side has not been told
- * to have arrived for good it keeps, and sends again on the next connection.
+ * Home connects, because it knows where the process runs. After the handshake both sides work
+ * alike. Each connection has a sender thread and a receiver, which is the link thread at home and
+ * the transport's thread on the host. Each side keeps data until it is acknowledged, and resends it
+ * on the next connection.
  *
- * t->conn says which connection is good: what comes on any other is not looked
- * at, so that a host that the process has left cannot disturb.
+ * Only t->conn is valid. Frames on any other connection are ignored, so that a former host cannot
+ * interfere.
  */
 #include <linux/kthread.h>
 #include <linux/module.h>
@@ -26,13 +26,13 @@
 #define CHUNK		(16u << 10)
 #define HOME_LOST_MS	2000u
 
-/* for home_lost alone: the module waits for it to be over */
+/* Runs only the home_lost work items. Module exit waits for them to finish. */
 static struct workqueue_struct *watch_wq;
 static bool leaving;
 static atomic_t watches = ATOMIC_INIT(0);
 static DECLARE_WAIT_QUEUE_HEAD(watches_wait);
 
-static bool good(struct ctm_term *t, struct ctm_conn *conn)
+static bool is_current_conn(struct ctm_term *t, struct ctm_conn *conn)
 {
 	return READ_ONCE(t->conn) == conn;
 }
@@ -51,7 +51,7 @@ void ctm_term_cut(struct ctm_term *t)
 
 /* ---- sending ---- */
 
-/* something to acknowledge, or room to grant that is worth a frame; holds t->lock */
+/* Returns true if there is data to acknowledge or enough new room to grant. Needs t->lock. */
 static bool ack_due(struct ctm_term *t, u64 *off, u64 *limit)
 {
 	struct ctm_stream *rx = ctm_term_rx(t);
@@ -61,7 +61,7 @@ static bool ack_due(struct ctm_term *t, u64 *off, u64 *limit)
 	return *off != t->told_off || *limit >= t->told_limit + CTM_TERM_WINDOW / 2;
 }
 
-/* holds t->lock */
+/* Returns the number of bytes to send next. Needs t->lock. */
 static u32 data_due(struct ctm_term *t)
 {
 	struct ctm_stream *tx = ctm_term_tx(t);
@@ -128,7 +128,7 @@ static int send_data(struct ctm_term *t, struct ctm_conn *conn, struct ctm_rw_he
 struct sender {
 	struct ctm_term *t;
 	struct ctm_conn *conn;
-	struct ctm_rw_head *frame;	/* CHUNK bytes behind it */
+	struct ctm_rw_head *frame;	/* followed by CHUNK bytes */
 };
 
 static int sender_main(void *arg)
@@ -141,40 +141,40 @@ static int sender_main(void *arg)
 				(!err && work_due(s->t, s->conn)));
 		if (kthread_should_stop())
 			break;
-		if (!good(s->t, s->conn))
+		if (!is_current_conn(s->t, s->conn))
 			err = -ESHUTDOWN;
 		if (!err)
 			err = send_ack(s->t, s->conn);
 		if (!err)
 			err = send_data(s->t, s->conn, s->frame);
 		if (err)
-			ctm_conn_abort(s->conn);	/* the reader ends, and stops us */
+			ctm_conn_abort(s->conn);	/* the receiver then stops us */
 	}
 	return 0;
 }
 
 /* ---- receiving ---- */
 
-/* wait for room: only when the other side had to be rid of more than was granted */
-static int put(struct ctm_term *t, struct ctm_conn *conn, const u8 *data, u32 len)
+/* Appends received data. This waits for room only if the peer exceeded the window to flush. */
+static int store_received(struct ctm_term *t, struct ctm_conn *conn, const u8 *data, u32 len)
 {
 	struct ctm_stream *rx = ctm_term_rx(t);
 	u32 n;
 
-	while (len && good(t, conn)) {
+	while (len && is_current_conn(t, conn)) {
 		mutex_lock(&rx->wr);
-		n = good(t, conn) ? ctm_stream_put(t, rx, data, len) : 0;
+		n = is_current_conn(t, conn) ? ctm_stream_put(t, rx, data, len) : 0;
 		mutex_unlock(&rx->wr);
 		data += n;
 		len -= n;
 		if (len)
-			wait_event_idle_timeout(t->wait, !good(t, conn) ||
+			wait_event_idle_timeout(t->wait, !is_current_conn(t, conn) ||
 						READ_ONCE(rx->head) - READ_ONCE(rx->tail) < rx->size, HZ);
 	}
 	return len ? -ESHUTDOWN : 0;
 }
 
-/* home, without a deputy: what comes has come, and that is all */
+/* At home, discards received output if the deputy is gone. */
 static void drop_output(struct ctm_term *t)
 {
 	if (!t->home || !READ_ONCE(t->hungup))
@@ -189,7 +189,8 @@ static void drop_output(struct ctm_term *t)
 
 static int on_data(struct ctm_term *t, struct ctm_conn *conn, u64 off, u32 len, u8 *buf)
 {
-	u64 head = READ_ONCE(ctm_term_rx(t)->head);	/* only we move it while conn is good */
+	/* Only this thread advances the head while @conn is current. */
+	u64 head = READ_ONCE(ctm_term_rx(t)->head);
 	u32 skip;
 	int err = 0;
 
@@ -201,8 +202,8 @@ static int on_data(struct ctm_term *t, struct ctm_conn *conn, u64 off, u32 len, 
 		err = ctm_conn_recv(conn, buf, n);
 		if (err)
 			break;
-		skip = min_t(u64, head - off, n);	/* came before */
-		err = put(t, conn, buf + skip, n - skip);
+		skip = min_t(u64, head - off, n);	/* already received */
+		err = store_received(t, conn, buf + skip, n - skip);
 		drop_output(t);
 		off += n;
 		head += n - skip;
@@ -259,15 +260,15 @@ static void receive(struct ctm_term *t, struct ctm_conn *conn, u8 *buf)
 		err = ctm_conn_poll(conn, IDLE_MS);
 		if (err > 0)
 			err = on_frame(t, conn, buf);
-	} while (!err && good(t, conn));
+	} while (!err && is_current_conn(t, conn));
 	if (err == -EBADMSG)
 		pr_notice_ratelimited("continuum: terminal: bad frame from node %08x\n",
 				      ctm_conn_peer(conn));
 }
 
 /*
- * Both sides, once the HELLOs are exchanged and t->conn is @conn.  Returns when the
- * connection is over; the caller may close it then.
+ * Relays data on either side, after the HELLO exchange has made @conn current. Returns when the
+ * connection has ended; the caller may then close it.
  */
 static void run(struct ctm_term *t, struct ctm_conn *conn)
 {
@@ -281,7 +282,7 @@ static void run(struct ctm_term *t, struct ctm_conn *conn)
 	task = kthread_run(sender_main, &s, "ctm-term/%x", CTM_GPID_SEQ(t->p->gpid));
 	if (!IS_ERR(task)) {
 		receive(t, conn, buf);
-		ctm_conn_abort(conn);	/* wakes a sender that waits for the peer */
+		ctm_conn_abort(conn);	/* unblocks the sender */
 		kthread_stop(task);
 	}
 out:
@@ -295,17 +296,17 @@ out:
 	mutex_unlock(&t->conn_lock);
 }
 
-/* @conn becomes the good one, both sides' streams at the positions told; holds t->lock */
-static void begin(struct ctm_term *t, struct ctm_conn *conn, u64 sent, u64 limit)
+/* Makes @conn current, with the offsets from the handshake. Needs t->lock. */
+static void set_current_conn(struct ctm_term *t, struct ctm_conn *conn, u64 sent, u64 limit)
 {
 	t->sent = sent;
 	t->limit = limit;
-	t->told_off = 0;		/* so that an ACK is the first that is sent: HELLO is old news */
+	t->told_off = 0;		/* forces an initial ACK: the HELLO may be out of date */
 	t->told_limit = 0;
 	t->conn = conn;
 }
 
-static int exchange(struct ctm_conn *conn, const struct ctm_rw_thello *mine)
+static int send_hello(struct ctm_conn *conn, const struct ctm_rw_thello *mine)
 {
 	struct ctm_rw_head head = {
 		.kind = cpu_to_le16(CTM_RW_THELLO),
@@ -330,7 +331,7 @@ static int recv_hello(struct ctm_conn *conn, struct ctm_rw_thello *h)
 
 /* ---- home ---- */
 
-/* the host tells how much input its keeper has taken, and how much it has */
+/* The host's HELLO says how much input it has received and how much its keeper has read. */
 static int accept_host(struct ctm_term *t, struct ctm_conn *conn, const struct ctm_rw_thello *h,
 		       u32 node)
 {
@@ -348,7 +349,7 @@ static int accept_host(struct ctm_term *t, struct ctm_conn *conn, const struct c
 		err = -EBADMSG;
 	} else {
 		t->in.tail = taken;
-		begin(t, conn, got, le64_to_cpu(h->limit));
+		set_current_conn(t, conn, got, le64_to_cpu(h->limit));
 	}
 	spin_unlock(&t->lock);
 	mutex_unlock(&t->conn_lock);
@@ -370,7 +371,7 @@ static int session(struct ctm_term *t, struct ctm_conn *conn, u32 node)
 	h.out = cpu_to_le64(t->out.head);
 	h.limit = cpu_to_le64(t->out.tail + CTM_TERM_WINDOW);
 	spin_unlock(&t->lock);
-	err = exchange(conn, &h);
+	err = send_hello(conn, &h);
 	if (!err)
 		err = recv_hello(conn, &h);
 	if (!err)
@@ -383,7 +384,7 @@ static int session(struct ctm_term *t, struct ctm_conn *conn, u32 node)
 	return err;
 }
 
-/* true: the thread must go; decided under the lock that ctm_term_link_start() takes */
+/* Returns true if the link thread must exit. t->lock orders this with ctm_term_link_start(). */
 static bool over(struct ctm_term *t)
 {
 	bool yes;
@@ -444,8 +445,8 @@ void ctm_term_link_start(struct ctm_term *t)
 /* ---- host ---- */
 
 /*
- * No connection from home: when home is found dead, the terminal has hung up.
- * Pending only while there is no connection and the process is here.
+ * Hangs up the terminal once home is declared dead. The work requeues itself while the process runs
+ * here without a connection from home.
  */
 void ctm_term_home_lost(struct work_struct *work)
 {
@@ -494,7 +495,7 @@ static void watch_home(struct ctm_term *t)
 	queue_delayed_work(watch_wq, &t->home_lost, msecs_to_jiffies(HOME_LOST_MS));
 }
 
-/* home tells how much output it has got, and how much more it wants */
+/* Home's HELLO says how much output it has received and how much more it accepts. */
 static int accept_home(struct ctm_term *t, struct ctm_conn *conn, const struct ctm_rw_thello *h,
 		       struct ctm_rw_thello *reply)
 {
@@ -502,7 +503,7 @@ static int accept_home(struct ctm_term *t, struct ctm_conn *conn, const struct c
 	int err = 0;
 
 	spin_lock(&t->lock);
-	if (t->adrift) {		/* nothing was written or read yet: used() says full */
+	if (t->adrift) {		/* nothing was written yet: stream_used() reports full */
 		t->out.head = t->out.tail = got;
 		t->in.head = t->in.tail = le64_to_cpu(h->in);
 		t->adrift = false;
@@ -511,7 +512,7 @@ static int accept_home(struct ctm_term *t, struct ctm_conn *conn, const struct c
 		err = -EBADMSG;
 	} else {
 		t->out.tail = got;
-		begin(t, conn, got, le64_to_cpu(h->limit));
+		set_current_conn(t, conn, got, le64_to_cpu(h->limit));
 		reply->in = cpu_to_le64(t->in.tail);
 		reply->in_got = cpu_to_le64(t->in.head);
 		reply->out = cpu_to_le64(t->out.head);
@@ -522,8 +523,8 @@ static int accept_home(struct ctm_term *t, struct ctm_conn *conn, const struct c
 	return err;
 }
 
-static int admit(struct ctm_process *p, struct ctm_conn *conn, const struct ctm_rw_thello *h,
-		 struct ctm_rw_thello *reply)
+static int admit_home(struct ctm_process *p, struct ctm_conn *conn, const struct ctm_rw_thello *h,
+		      struct ctm_rw_thello *reply)
 {
 	struct ctm_term *t = p ? READ_ONCE(p->term) : NULL;
 	int err;
@@ -539,7 +540,7 @@ static int admit(struct ctm_process *p, struct ctm_conn *conn, const struct ctm_
 	return err;
 }
 
-static void serve(struct ctm_conn *conn)
+static void serve_tty_conn(struct ctm_conn *conn)
 {
 	struct ctm_rw_thello h, reply = {};
 	struct ctm_process *p;
@@ -549,12 +550,12 @@ static void serve(struct ctm_conn *conn)
 	if (recv_hello(conn, &h))
 		return;
 	p = ctm_process_find(le64_to_cpu(h.gpid));
-	err = admit(p, conn, &h, &reply);
+	err = admit_home(p, conn, &h, &reply);
 	reply.gpid = h.gpid;
 	reply.version = cpu_to_le32(CTM_RW_VERSION);
 	reply.epoch = h.epoch;
 	reply.error = cpu_to_le32(-err);
-	if (exchange(conn, &reply) && !err) {
+	if (send_hello(conn, &reply) && !err) {
 		ctm_term_cut(p->term);
 		err = -ECONNRESET;
 	}
@@ -570,11 +571,11 @@ int ctm_term_init(void)
 	watch_wq = alloc_workqueue("continuum_term", WQ_UNBOUND, 0);
 	if (!watch_wq)
 		return -ENOMEM;
-	ctm_channel_serve(CTM_CHANNEL_TERM, serve);
+	ctm_channel_serve(CTM_CHANNEL_TERM, serve_tty_conn);
 	return 0;
 }
 
-/* each home_lost ends within its period */
+/* Each pending home_lost work item finishes within HOME_LOST_MS. */
 void ctm_term_exit(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_TERM, NULL);
