@@ -104,7 +104,7 @@ int ctm_sockhook_init(void)
 
 	hooked = !err;
 	if (err)
-		pr_notice("continuum: no probe in socket(2) (error %d): sockets made away from home are the host's\n",
+		pr_notice("continuum: cannot probe socket(2) (error %d): migrated processes will create sockets on this node instead of at home\n",
 			  err);
 	return 0;
 }

@@ -379,7 +379,7 @@ static int session(struct ctm_term *t, struct ctm_conn *conn, u32 node)
 	if (!err)
 		run(t, conn);
 	if (err == -EBADMSG)
-		pr_notice_ratelimited("continuum: terminal of process %s: node %08x is at another place of it\n",
+		pr_notice_ratelimited("continuum: terminal of process %s: node %08x sent inconsistent stream offsets\n",
 				      ctm_gpid_words(t->p->gpid), node);
 	return err;
 }
@@ -433,8 +433,8 @@ void ctm_term_link_start(struct ctm_term *t)
 	task = kthread_run(link_main, t, "ctm-tlink/%x", CTM_GPID_SEQ(t->p->gpid));
 	if (!IS_ERR(task))
 		return;
-	pr_err("continuum: process %s: its terminal cannot be connected: %ld\n", ctm_gpid_words(t->p->gpid),
-	       PTR_ERR(task));
+	pr_err("continuum: process %s: cannot start the terminal relay thread: %ld\n",
+	       ctm_gpid_words(t->p->gpid), PTR_ERR(task));
 	spin_lock(&t->lock);
 	t->thread = false;
 	spin_unlock(&t->lock);
