@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * main.c - the module's life: parts come up in this order and go down in reverse
+ * Module initialization and exit. The parts start in table order and stop in reverse order.
  *
- * What hands work in from outside (the device, netlink, the network) comes last
- * and goes first; so a part never serves before what it calls is there.
+ * The parts that accept requests from outside (the network, netlink and the device) start last and
+ * stop first. No part therefore serves a request before its dependencies are ready.
  */
 #include <linux/module.h>
 
@@ -41,12 +41,12 @@ struct part {
 	void (*exit)(void);
 };
 
-static void nothing(void)
+static void no_exit(void)
 {
 }
 
 static const struct part parts[] = {
-	{ "asm",	ctm_asm_selftest,	nothing },
+	{ "asm",	ctm_asm_selftest,	no_exit },
 	{ "node",	ctm_node_init,		ctm_node_exit },
 	{ "sighook",	ctm_sighook_init,	ctm_sighook_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
@@ -75,7 +75,7 @@ static const struct part parts[] = {
 	{ "device",	ctm_chardev_init,	ctm_chardev_exit },
 };
 
-static void unwind(unsigned int n)
+static void stop_parts(unsigned int n)
 {
 	while (n--)
 		parts[n].exit();
@@ -90,7 +90,7 @@ static int __init ctm_init(void)
 		err = parts[i].init();
 		if (err) {
 			pr_err("continuum: %s: cannot start: %d\n", parts[i].name, err);
-			unwind(i);
+			stop_parts(i);
 			return err;
 		}
 	}
@@ -99,7 +99,7 @@ static int __init ctm_init(void)
 
 static void __exit ctm_exit(void)
 {
-	unwind(ARRAY_SIZE(parts));
+	stop_parts(ARRAY_SIZE(parts));
 }
 
 module_init(ctm_init);

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * chardev.c - /dev/continuum: the door for programs
+ * /dev/continuum: the ioctl interface for programs.
  *
- * A file starts without a role.  ADOPT or LAND make it a keeper's, DEPUTY a
- * deputy's, HOMEFS that of who serves home's files, CHECKPOINT that of an image, once and for good; `lock` covers that
- * change.  After that the role and what it points to are constant until release, so
- * readers need no lock beyond the acquire in role_of().  One change more there is: what
- * RESTORE made of an image has its deputy in that file; the image's structure stays.
+ * An open file starts without a role. ADOPT and LAND make it a keeper's file, DEPUTY a deputy's,
+ * HOMEFS a file server's, and CHECKPOINT or the first step of RESTORE the holder of an image.
+ * ctm_file.lock serializes this change. The role and its object then stay constant until release,
+ * so readers need only the acquire in get_role().
+ *
+ * There is one exception. When RESTORE starts a process from an image, the file becomes the deputy
+ * of that process. The image's structure stays allocated until release.
  */
 #include <linux/capability.h>
 #include <linux/fs.h>
@@ -44,10 +46,10 @@ struct ctm_file {
 	struct ctm_deputy_file *deputy;	/* ROLE_DEPUTY */
 	struct ctm_process *p;		/* ROLE_DEPUTY: a reference */
 	struct ctm_homefs_server *homefs;	/* ROLE_HOMEFS */
-	struct ctm_saved *saved;	/* ROLE_SAVED, and what was restored: ROLE_DEPUTY, too */
+	struct ctm_saved *saved;	/* ROLE_SAVED, and ROLE_DEPUTY after RESTORE */
 };
 
-static enum role role_of(struct ctm_file *cf)
+static enum role get_role(struct ctm_file *cf)
 {
 	return smp_load_acquire(&cf->role);
 }
@@ -57,10 +59,10 @@ static void set_role(struct ctm_file *cf, enum role role)
 	smp_store_release(&cf->role, role);
 }
 
-/* the keeper behind a file: adopted, or landed and committed */
-static struct ctm_keeper *keeper_of(struct ctm_file *cf)
+/* Returns the file's keeper after ADOPT, or after a restore has committed. Otherwise NULL. */
+static struct ctm_keeper *get_keeper(struct ctm_file *cf)
 {
-	switch (role_of(cf)) {
+	switch (get_role(cf)) {
 	case ROLE_KEEPER:
 		return cf->keeper;
 	case ROLE_LANDING:
@@ -70,7 +72,7 @@ static struct ctm_keeper *keeper_of(struct ctm_file *cf)
 	}
 }
 
-/* ---- calls ---- */
+/* ---- ioctls ---- */
 
 union arg {
 	struct { __u32 size, flags; } head;
@@ -102,13 +104,13 @@ union arg {
 	struct ctm_homefs homefs;
 };
 
-/* a call under way: its argument, and where that came from */
+/* The kernel copy of an ioctl argument, and the user address that it came from. */
 struct frame {
 	unsigned long user;
 	union arg arg;
 };
 
-static struct frame *frame_of(void *arg)
+static struct frame *arg_to_frame(void *arg)
 {
 	return container_of(arg, struct frame, arg);
 }
@@ -130,10 +132,10 @@ static int call_wait(struct ctm_file *cf, void *arg)
 	return w->flags & CTM_WAIT_CHILD ? ctm_wait_child(w) : ctm_wait(w);
 }
 
-/* leaves something in memory that is not the caller's own: a child's copy of @arg */
+/* Passes the user address too, because each child's index is written to its copy of @arg. */
 static int call_dist_fork(struct ctm_file *cf, void *arg)
 {
-	return ctm_dist_fork(arg, frame_of(arg)->user + offsetof(struct ctm_dist_fork, index));
+	return ctm_dist_fork(arg, arg_to_frame(arg)->user + offsetof(struct ctm_dist_fork, index));
 }
 
 static int call_result(struct ctm_file *cf, void *arg)
@@ -193,7 +195,11 @@ static int call_put(struct ctm_file *cf, void *arg)
 	int err = ctm_store_call(CTM_IOC_PUT, arg);
 
 	if (blocks->done)
-		ctm_worked(&worked);	/* a result, as what is written is; nobody's, if it is no process */
+		/*
+		 * Storing a block counts as progress, like a write. This is a no-op outside a
+		 * capsule.
+		 */
+		ctm_worked(&worked);
 	return err;
 }
 
@@ -222,7 +228,7 @@ static int call_adopt(struct ctm_file *cf, void *arg)
 	struct ctm_keeper *k;
 	int err = -EINVAL;
 
-	if (mutex_lock_interruptible(&cf->lock))	/* a checkpoint holds it for long */
+	if (mutex_lock_interruptible(&cf->lock))	/* a checkpoint can hold it for long */
 		return -ERESTARTSYS;
 	if (cf->role != ROLE_NONE)
 		goto out;
@@ -244,7 +250,7 @@ static int call_land(struct ctm_file *cf, void *arg)
 
 	if (!capable(CAP_SYS_ADMIN))
 		return -EPERM;
-	/* held for long: only another ADOPT, LAND or DEPUTY of this file waits */
+	/* The lock is held during a long wait, but only other role changes of this file need it. */
 	if (mutex_lock_interruptible(&cf->lock))
 		return -ERESTARTSYS;
 	if (cf->role != ROLE_NONE)
@@ -271,60 +277,60 @@ static int call_dismiss(struct ctm_file *cf, void *arg)
 
 static int call_record(struct ctm_file *cf, void *arg)
 {
-	return role_of(cf) == ROLE_LANDING ? ctm_landing_record(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_LANDING ? ctm_landing_record(cf->landing, arg) : -EINVAL;
 }
 
 static int call_land_file(struct ctm_file *cf, void *arg)
 {
-	return role_of(cf) == ROLE_LANDING ? ctm_landing_file(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_LANDING ? ctm_landing_file(cf->landing, arg) : -EINVAL;
 }
 
 static int call_land_fail(struct ctm_file *cf, void *arg)
 {
-	return role_of(cf) == ROLE_LANDING ? ctm_landing_fail(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_LANDING ? ctm_landing_fail(cf->landing, arg) : -EINVAL;
 }
 
 static int call_land_usage(struct ctm_file *cf, void *arg)
 {
-	return role_of(cf) == ROLE_LANDING ? ctm_landing_usage(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_LANDING ? ctm_landing_usage(cf->landing, arg) : -EINVAL;
 }
 
 static int call_land_name(struct ctm_file *cf, void *arg)
 {
-	return role_of(cf) == ROLE_LANDING ? ctm_landing_name(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_LANDING ? ctm_landing_name(cf->landing, arg) : -EINVAL;
 }
 
 static int call_event(struct ctm_file *cf, void *arg)
 {
-	struct ctm_keeper *k = keeper_of(cf);
+	struct ctm_keeper *k = get_keeper(cf);
 
 	if (k)
 		return ctm_keeper_event(k, arg);
-	if (role_of(cf) == ROLE_DEPUTY)
+	if (get_role(cf) == ROLE_DEPUTY)
 		return ctm_deputy_event(cf->deputy, arg);
 	return -EINVAL;
 }
 
 static int call_tell(struct ctm_file *cf, void *arg)
 {
-	struct ctm_keeper *k = keeper_of(cf);
+	struct ctm_keeper *k = get_keeper(cf);
 	struct ctm_event *ev = arg;
 
 	if (k)
 		return ctm_keeper_tell(k, ev);
-	if (role_of(cf) == ROLE_DEPUTY && ev->type == CTM_EV_WINSIZE)
+	if (get_role(cf) == ROLE_DEPUTY && ev->type == CTM_EV_WINSIZE)
 		return ctm_keeper_winsize(cf->p, ev->value);
 	return -EINVAL;
 }
 
-static int may_be_deputy(struct ctm_process *p)
+static int check_deputy_access(struct ctm_process *p)
 {
 	struct ctm_caller by;
 
 	if (!ctm_process_is_home(p))
 		return -EXDEV;
 	ctm_caller_current(&by);
-	/* abroad, its owner is known by the uid that it had when it was last seen */
+	/* While it runs on a remote host, compare with its last known UID. */
 	if (!READ_ONCE(p->here))
 		return by.flags & CTM_CALLER_ADMIN || by.uid == p->uid ? 0 : -EPERM;
 	return ctm_may_act(p, &by);
@@ -342,7 +348,7 @@ static int call_deputy(struct ctm_file *cf, void *arg)
 		ctm_process_put(p);
 		return -ERESTARTSYS;
 	}
-	err = cf->role == ROLE_NONE ? may_be_deputy(p) : -EINVAL;
+	err = cf->role == ROLE_NONE ? check_deputy_access(p) : -EINVAL;
 	if (err)
 		goto out;
 	cf->deputy = ctm_deputy_bind(p);
@@ -350,7 +356,7 @@ static int call_deputy(struct ctm_file *cf, void *arg)
 	if (err)
 		goto out;
 	cf->p = p;
-	p = NULL;			/* the reference is the file's now */
+	p = NULL;			/* the file now owns the reference */
 	set_role(cf, ROLE_DEPUTY);
 out:
 	mutex_unlock(&cf->lock);
@@ -358,7 +364,7 @@ out:
 	return err;
 }
 
-/* @s: or ERR_PTR() */
+/* Gives the file ROLE_SAVED. @s may be an ERR_PTR(). */
 static int hold_saved(struct ctm_file *cf, struct ctm_saved *s)
 {
 	if (IS_ERR(s))
@@ -372,7 +378,7 @@ static int call_checkpoint(struct ctm_file *cf, void *arg)
 {
 	int err;
 
-	/* held for as long as it takes: see call_land() */
+	/* The lock is held for the whole checkpoint; see call_land(). */
 	if (mutex_lock_interruptible(&cf->lock))
 		return -ERESTARTSYS;
 	err = cf->role == ROLE_NONE ? hold_saved(cf, ctm_checkpoint(arg)) : -EINVAL;
@@ -385,7 +391,7 @@ static int restore_begin(struct ctm_file *cf, struct ctm_restore *a)
 	return cf->role == ROLE_NONE ? hold_saved(cf, ctm_restore_begin(a)) : -EINVAL;
 }
 
-static int restore(struct ctm_file *cf, struct ctm_restore *a)
+static int restore_process(struct ctm_file *cf, struct ctm_restore *a)
 {
 	struct ctm_deputy_file *d;
 	struct ctm_process *p;
@@ -408,7 +414,7 @@ static int call_restore(struct ctm_file *cf, void *arg)
 
 	if (mutex_lock_interruptible(&cf->lock))
 		return -ERESTARTSYS;
-	err = a->flags & CTM_RESTORE_BEGIN ? restore_begin(cf, a) : restore(cf, a);
+	err = a->flags & CTM_RESTORE_BEGIN ? restore_begin(cf, a) : restore_process(cf, a);
 	mutex_unlock(&cf->lock);
 	return err;
 }
@@ -443,13 +449,12 @@ static int call_homefs(struct ctm_file *cf, void *arg)
 		return bind_homefs(cf, a);
 	if (a->gpid || a->uid || a->gid)
 		return -EINVAL;
-	if (role_of(cf) == ROLE_LANDING)
+	if (get_role(cf) == ROLE_LANDING)
 		return ctm_landing_homefs(cf->landing, a);
-	return role_of(cf) == ROLE_HOMEFS ? ctm_homefs_next(cf->homefs, a) : -EINVAL;
+	return get_role(cf) == ROLE_HOMEFS ? ctm_homefs_next(cf->homefs, a) : -EINVAL;
 }
 
-/* one row a call; min: bytes up to and including the last field that every
- * caller must give */
+/* An entry in the ioctl table. @min is the size up to and including the last required field. */
 struct call {
 	unsigned int nr;
 	unsigned int size;
@@ -497,10 +502,10 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_HOMEFS,	ctm_homefs,	pad,		call_homefs),
 };
 
-/* SERVE takes part in nothing of the above: it blocks for the deputy's life */
-static long serve(struct ctm_file *cf, unsigned long uarg)
+/* CTM_IOC_SERVE bypasses the table, because it blocks for as long as the deputy lives. */
+static long call_serve(struct ctm_file *cf, unsigned long uarg)
 {
-	return role_of(cf) == ROLE_DEPUTY ? ctm_deputy_serve_ioctl(cf->deputy, uarg) : -EINVAL;
+	return get_role(cf) == ROLE_DEPUTY ? ctm_deputy_serve_ioctl(cf->deputy, uarg) : -EINVAL;
 }
 
 static const struct call *find_call(unsigned int nr)
@@ -513,8 +518,8 @@ static const struct call *find_call(unsigned int nr)
 	return NULL;
 }
 
-/* which calls take flags; all others refuse any */
-static bool flags_known(const struct call *c, __u32 flags)
+/* Returns true if the ioctl supports all of @flags. */
+static bool flags_supported(const struct call *c, __u32 flags)
 {
 	switch (c->nr) {
 	case CTM_IOC_MIGRATE:
@@ -550,7 +555,7 @@ static long ctm_ioctl(struct file *file, unsigned int nr, unsigned long uarg)
 	long ret;
 
 	if (nr == CTM_IOC_SERVE)
-		return serve(cf, uarg);
+		return call_serve(cf, uarg);
 	c = find_call(nr);
 	if (!c)
 		return -ENOTTY;
@@ -569,7 +574,7 @@ static long ctm_ioctl(struct file *file, unsigned int nr, unsigned long uarg)
 	if (ret)
 		goto out;
 	ret = -EINVAL;
-	if (!flags_known(c, arg->head.flags))
+	if (!flags_supported(c, arg->head.flags))
 		goto out;
 	ret = c->fn(cf, arg);
 	arg->head.size = usize;
@@ -580,20 +585,20 @@ out:
 	return ret;
 }
 
-/* ---- the other file operations ---- */
+/* ---- other file operations ---- */
 
 static ssize_t ctm_read_iter(struct kiocb *iocb, struct iov_iter *to)
 {
 	struct ctm_file *cf = iocb->ki_filp->private_data;
-	struct ctm_keeper *k = keeper_of(cf);
+	struct ctm_keeper *k = get_keeper(cf);
 
 	if (k)
 		return k->p->term ? ctm_term_keeper_read(k->p, iocb->ki_filp, to) : -EINVAL;
-	if (role_of(cf) == ROLE_LANDING)
+	if (get_role(cf) == ROLE_LANDING)
 		return ctm_landing_read(cf->landing, to);
-	if (role_of(cf) == ROLE_DEPUTY)
+	if (get_role(cf) == ROLE_DEPUTY)
 		return ctm_deputy_read(cf->deputy, iocb->ki_filp, to);
-	if (role_of(cf) == ROLE_SAVED)
+	if (get_role(cf) == ROLE_SAVED)
 		return ctm_saved_read(cf->saved, to);
 	return -EINVAL;
 }
@@ -601,13 +606,13 @@ static ssize_t ctm_read_iter(struct kiocb *iocb, struct iov_iter *to)
 static ssize_t ctm_write_iter(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct ctm_file *cf = iocb->ki_filp->private_data;
-	struct ctm_keeper *k = keeper_of(cf);
+	struct ctm_keeper *k = get_keeper(cf);
 
 	if (k)
 		return k->p->term ? ctm_term_keeper_write(k->p, iocb->ki_filp, from) : -EINVAL;
-	if (role_of(cf) == ROLE_DEPUTY)
+	if (get_role(cf) == ROLE_DEPUTY)
 		return ctm_deputy_write(cf->deputy, iocb->ki_filp, from);
-	if (role_of(cf) == ROLE_SAVED)
+	if (get_role(cf) == ROLE_SAVED)
 		return ctm_saved_write(cf->saved, from);
 	return -EINVAL;
 }
@@ -616,7 +621,7 @@ static loff_t ctm_llseek(struct file *file, loff_t off, int whence)
 {
 	struct ctm_file *cf = file->private_data;
 
-	if (whence != CTM_SEEK_WAIT || role_of(cf) != ROLE_LANDING)
+	if (whence != CTM_SEEK_WAIT || get_role(cf) != ROLE_LANDING)
 		return -EINVAL;
 	return ctm_landing_seek(cf->landing, file, off);
 }
@@ -625,14 +630,14 @@ static int ctm_mmap(struct file *file, struct vm_area_struct *vma)
 {
 	struct ctm_file *cf = file->private_data;
 
-	return role_of(cf) == ROLE_LANDING ? ctm_landing_mmap(cf->landing, vma) : -ENODEV;
+	return get_role(cf) == ROLE_LANDING ? ctm_landing_mmap(cf->landing, vma) : -ENODEV;
 }
 
 static __poll_t ctm_poll(struct file *file, struct poll_table_struct *pt)
 {
 	struct ctm_file *cf = file->private_data;
 
-	switch (role_of(cf)) {
+	switch (get_role(cf)) {
 	case ROLE_KEEPER:
 		return ctm_keeper_poll(cf->keeper, file, pt);
 	case ROLE_LANDING:
@@ -697,7 +702,7 @@ static const struct file_operations fops = {
 
 bool ctm_chardev_plain(const struct file *f)
 {
-	return f->f_op == &fops && role_of(f->private_data) == ROLE_NONE;
+	return f->f_op == &fops && get_role(f->private_data) == ROLE_NONE;
 }
 
 static struct miscdevice device = {

@@ -7,8 +7,12 @@
 struct file;
 
 /**
- * ctm_chardev_plain() - is @f an open /dev/continuum that only makes calls?
- * One with a role (keeper, landing, deputy) has state and cannot be reopened.
+ * ctm_chardev_plain() - check whether a file is an open /dev/continuum without a role
+ * @f: any open file
+ *
+ * A file with a role (keeper, deputy and so on) has state, so a restore cannot simply reopen it.
+ *
+ * Return: True if @f is the device and has no role.
  */
 bool ctm_chardev_plain(const struct file *f);
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * netlink.c - the generic netlink family "continuum"
+ * The generic netlink family "continuum".
  *
- * The outside is described in <linux/continuum_netlink.h>.  Commands run in the
- * context of whoever sent them, side by side (parallel_ops); what must not run
- * side by side is serialized in node.c.
+ * <linux/continuum_netlink.h> documents the interface. Commands run concurrently (parallel_ops), in
+ * the context of the sending task. control.c serializes those that must not overlap.
  */
 #include <linux/ktime.h>
 #include <linux/mm.h>
@@ -28,12 +27,12 @@
 
 static struct genl_family family;
 
-/* ---- refusing ---- */
+/* ---- error replies ---- */
 
 /*
- * The text of an extended acknowledgement is read after the command has returned,
- * and the kernel's own formatting stops at 80 bytes: so a ring of texts, used in
- * turn.  It would take so many refusals at one moment to garble one.
+ * Netlink reads the extack message after the command has returned, and the kernel's own formatting
+ * truncates at 80 bytes. Messages are therefore copied to a ring of static buffers. One is
+ * overwritten too early only if TEXTS commands fail at the same moment.
  */
 #define TEXTS	64u
 static char texts[TEXTS][CTM_REASON_MAX];
@@ -129,7 +128,7 @@ static u16 get_port(struct nlattr *attr)
 	return port ?: CTM_PORT;
 }
 
-/* 4 or 16 bytes; IPv4 comes out mapped into IPv6 */
+/* Accepts 4 or 16 bytes. An IPv4 address is returned in IPv4-mapped form. */
 static int get_ip(struct nlattr *attr, struct in6_addr *ip)
 {
 	if (nla_len(attr) == sizeof(*ip)) {
@@ -149,7 +148,7 @@ static int put_ip(struct sk_buff *skb, int type, const struct in6_addr *ip)
 	return nla_put_in6_addr(skb, type, ip);
 }
 
-/* a name for life: letters, digits, - _ . */
+/* Reads a node or cluster name, which may contain letters, digits, '-', '_' and '.'. */
 static int get_name(struct genl_info *info, int type, char out[CTM_NAME_MAX], const char *why)
 {
 	struct nlattr *attr = info->attrs[type];
@@ -194,8 +193,8 @@ static int read_config(struct genl_info *info, struct ctm_node_config *cfg)
 	return 0;
 }
 
-/* what @info says of the valve, over what @cfg has */
-static void read_valve(struct genl_info *info, struct ctm_po_config *cfg)
+/* Overrides the load balancer settings in @cfg with those in the request. */
+static void read_balancer(struct genl_info *info, struct ctm_po_config *cfg)
 {
 	struct nlattr **a = info->attrs;
 
@@ -277,7 +276,7 @@ static int do_node_up(struct sk_buff *skb, struct genl_info *info)
 		err = refuse(info, -EALREADY, "the node is up already (continuumctl down)");
 		goto out;
 	}
-	read_valve(info, &valve);
+	read_balancer(info, &valve);
 	ctm_fork_set_budget(get_budget(info));
 	set_quota(info, (struct ctm_store_quota){});
 	err = register_page(info);
@@ -333,7 +332,7 @@ static int do_node_set(struct sk_buff *skb, struct genl_info *info)
 	if (a[CTM_NODE_A_KEY] && !memchr_inv(nla_data(a[CTM_NODE_A_KEY]), 0, CTM_NODE_KEY))
 		return refuse_attr(info, a[CTM_NODE_A_KEY], "key: all zeros");
 	ctm_balance_config(&valve);
-	read_valve(info, &valve);
+	read_balancer(info, &valve);
 	err = ctm_balance_wrong(&valve, why);
 	if (err)
 		return refuse(info, err, why);
@@ -439,7 +438,7 @@ static int put_identity(struct sk_buff *skb)
 	return 0;
 }
 
-static int put_valve(struct sk_buff *skb)
+static int put_balancer(struct sk_buff *skb)
 {
 	struct ctm_balance_status now;
 	struct ctm_store_quota quota;
@@ -509,7 +508,7 @@ static int do_node_get(struct sk_buff *skb, struct genl_info *info)
 	hdr = genlmsg_put_reply(msg, info, &family, 0, CTM_CMD_NODE_GET);
 	if (!hdr || nla_put_u8(msg, CTM_NODE_A_UP, up) ||
 	    nla_put_u32(msg, CTM_NODE_A_ABI_VERSION, CTM_ABI_VERSION) ||
-	    (up && (put_identity(msg) || put_state(msg) || put_valve(msg) || put_seeds(msg))) ||
+	    (up && (put_identity(msg) || put_state(msg) || put_balancer(msg) || put_seeds(msg))) ||
 	    put_counters(msg) || put_tick(msg)) {
 		nlmsg_free(msg);
 		return refuse(info, -EMSGSIZE, "the answer cannot be made: no memory, or it is too long");
@@ -539,7 +538,7 @@ static int do_peer_join(struct sk_buff *skb, struct genl_info *info)
 	return err ? refuse(info, err, why) : 0;
 }
 
-static int forget(struct genl_info *info)
+static int forget_peer(struct genl_info *info)
 {
 	struct nlattr **a = info->attrs;
 	char name[CTM_NAME_MAX];
@@ -568,19 +567,19 @@ static int do_peer_leave(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return err;
 	if (info->attrs[CTM_PEER_A_ID] || info->attrs[CTM_PEER_A_NAME])
-		return forget(info);
+		return forget_peer(info);
 	err = ctm_node_leave(why);
 	return err ? refuse(info, err, why) : 0;
 }
 
-/* ---- dumps: a snapshot is taken in start, freed in done ---- */
+/* ---- dumps: ->start takes a snapshot and ->done frees it ---- */
 
 struct dump {
 	void *rows;
 	unsigned int n, next;
 };
 
-static struct dump *dump_of(struct netlink_callback *cb)
+static struct dump *get_dump(struct netlink_callback *cb)
 {
 	BUILD_BUG_ON(sizeof(struct dump) > sizeof(cb->ctx));
 	return (struct dump *)cb->ctx;
@@ -588,15 +587,15 @@ static struct dump *dump_of(struct netlink_callback *cb)
 
 static int dump_done(struct netlink_callback *cb)
 {
-	kvfree(dump_of(cb)->rows);
+	kvfree(get_dump(cb)->rows);
 	return 0;
 }
 
-/* as many rows as fit; @put makes the attributes of one */
+/* Adds as many rows as fit in @skb. @put adds the attributes of one row. */
 static int dump_rows(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd,
 		     int (*put)(struct sk_buff *skb, const struct dump *d))
 {
-	struct dump *d = dump_of(cb);
+	struct dump *d = get_dump(cb);
 	void *hdr;
 
 	for (; d->next < d->n; d->next++) {
@@ -640,7 +639,7 @@ static int peer_start(struct netlink_callback *cb)
 	n = ctm_peer_rows(&rows);
 	if (n < 0)
 		return dump_failed(cb, n);
-	*dump_of(cb) = (struct dump){ .rows = rows, .n = n };
+	*get_dump(cb) = (struct dump){ .rows = rows, .n = n };
 	return 0;
 }
 
@@ -696,7 +695,7 @@ static int process_start(struct netlink_callback *cb)
 	err = ctm_process_snapshot(&rows, &n, ended);
 	if (err)
 		return dump_failed(cb, err);
-	*dump_of(cb) = (struct dump){ .rows = rows, .n = n };
+	*get_dump(cb) = (struct dump){ .rows = rows, .n = n };
 	return 0;
 }
 
@@ -741,7 +740,7 @@ static int blocks_start(struct netlink_callback *cb)
 	n = ctm_store_rows(&rows, here);
 	if (n < 0)
 		return dump_failed(cb, n);
-	*dump_of(cb) = (struct dump){ .rows = rows, .n = n };
+	*get_dump(cb) = (struct dump){ .rows = rows, .n = n };
 	return 0;
 }
 
@@ -777,9 +776,9 @@ static int blocks_dump(struct sk_buff *skb, struct netlink_callback *cb)
 	return dump_rows(skb, cb, CTM_CMD_BLOCKS_GET, put_store);
 }
 
-/* ---- BLOCK_GET: page by page, not a snapshot, which could be of any size ---- */
+/* ---- BLOCK_GET: fetched page by page, because a snapshot could be of any size ---- */
 
-static struct ctm_lister **lister_of(struct netlink_callback *cb)
+static struct ctm_lister **lister_slot(struct netlink_callback *cb)
 {
 	return (struct ctm_lister **)cb->ctx;
 }
@@ -793,7 +792,10 @@ static int block_start(struct netlink_callback *cb)
 	BUILD_BUG_ON(sizeof(l) > sizeof(cb->ctx) || CTM_BLOCK_NAME_LEN != sizeof(l->q.from));
 	if (!ctm_node_is_up())
 		return dump_down(cb);
-	/* the answer is for who has the socket, who may not be who was made to write to it */
+	/*
+	 * The reply goes to the socket's owner. Reject other senders: a privileged program can be
+	 * tricked into writing to the socket.
+	 */
 	if (!uid_eq(opener, current_uid()))
 		return dump_refuse(cb, -EPERM, "this socket was opened by another user");
 	l = ctm_lister_new(a[CTM_BLOCK_A_NODE] ? nla_get_u32(a[CTM_BLOCK_A_NODE]) : 0,
@@ -801,13 +803,13 @@ static int block_start(struct netlink_callback *cb)
 			   netlink_capable(cb->skb, CAP_SYS_ADMIN), from_kuid(&init_user_ns, opener));
 	if (IS_ERR(l))
 		return dump_failed(cb, PTR_ERR(l));
-	*lister_of(cb) = l;
+	*lister_slot(cb) = l;
 	return 0;
 }
 
 static int block_done(struct netlink_callback *cb)
 {
-	ctm_lister_free(*lister_of(cb));
+	ctm_lister_free(*lister_slot(cb));
 	return 0;
 }
 
@@ -823,7 +825,7 @@ static int put_owner(struct sk_buff *skb, const struct ctm_bw_owner *owner)
 	return 0;
 }
 
-static int put_row(struct sk_buff *skb, const struct ctm_bw_row *r)
+static int put_block_row(struct sk_buff *skb, const struct ctm_bw_row *r)
 {
 	unsigned int i;
 
@@ -838,14 +840,14 @@ static int put_row(struct sk_buff *skb, const struct ctm_bw_row *r)
 	return 0;
 }
 
-static int put_listed(struct sk_buff *skb, const struct ctm_lister *l)
+static int put_list_entry(struct sk_buff *skb, const struct ctm_lister *l)
 {
 	char name[CTM_NAME_MAX];
 
 	if (nla_put_u32(skb, CTM_BLOCK_A_NODE, l->node))
 		return -EMSGSIZE;
 	if (l->what == CTM_LIST_BLOCK)
-		return put_row(skb, l->row);
+		return put_block_row(skb, l->row);
 	ctm_peer_name(l->node, name);
 	if (nla_put_string(skb, CTM_BLOCK_A_NODE_NAME, name))
 		return -EMSGSIZE;
@@ -855,13 +857,13 @@ static int put_listed(struct sk_buff *skb, const struct ctm_lister *l)
 }
 
 /*
- * A node is asked at the beginning of a call only, and what was announced is there to be read
- * before: so never in the first call, which runs under genetlink's lock of all families, and
- * never twice before the reader is heard again.
+ * A node is queried only at the start of a call, after an earlier call has announced the query to
+ * the reader. The first call runs under the global generic netlink lock and thus never waits for a
+ * node. No call sends more than one query before the reader receives again.
  */
 static int block_dump(struct sk_buff *skb, struct netlink_callback *cb)
 {
-	struct ctm_lister *l = *lister_of(cb);
+	struct ctm_lister *l = *lister_slot(cb);
 	void *hdr;
 
 	if (l->what == CTM_LIST_ASK)
@@ -871,7 +873,7 @@ static int block_dump(struct sk_buff *skb, struct netlink_callback *cb)
 				  &family, NLM_F_MULTI, CTM_CMD_BLOCK_GET);
 		if (!hdr)
 			break;
-		if (put_listed(skb, l)) {
+		if (put_list_entry(skb, l)) {
 			genlmsg_cancel(skb, hdr);
 			break;
 		}
@@ -882,7 +884,7 @@ static int block_dump(struct sk_buff *skb, struct netlink_callback *cb)
 
 /* ---- events ---- */
 
-/* held for reading while an event is sent: the family stays */
+/* Held for reading while an event is sent, so that the family stays registered. */
 static DECLARE_RWSEM(family_sem);
 static bool registered;
 
@@ -921,7 +923,7 @@ static void multicast(const struct ctm_event_row *row, unsigned int group)
 	genlmsg_multicast(&family, msg, 0, group, GFP_KERNEL);
 }
 
-/* to the group of all, and to that of its kind */
+/* Sends the event to the group for all events and to the group for its kind. */
 static void tell_event(const struct ctm_event_row *row)
 {
 	multicast(row, GROUP_EVENTS);
@@ -967,7 +969,7 @@ void ctm_event_peer(u32 id, const char *name, enum ctm_peer_state state)
 	send_event(types[state], 0, id, name, NULL);
 }
 
-/* Also of a node that is down: what took it down may be among them. */
+/* This also works while the node is down, because the events may show why it went down. */
 static int events_start(struct netlink_callback *cb)
 {
 	struct nlattr *since = genl_info_dump(cb)->attrs[CTM_EVENT_A_SEQ];
@@ -977,7 +979,7 @@ static int events_start(struct netlink_callback *cb)
 
 	if (n < 0)
 		return dump_failed(cb, n);
-	*dump_of(cb) = (struct dump){ .rows = rows, .n = n };
+	*get_dump(cb) = (struct dump){ .rows = rows, .n = n };
 	return 0;
 }
 
@@ -993,7 +995,7 @@ static int events_dump(struct sk_buff *skb, struct netlink_callback *cb)
 
 /* ---- the family ---- */
 
-/* Permissions are checked by the commands themselves, so that a refusal has a text. */
+/* Each command checks permissions itself, so that it can return an error message. */
 static const struct genl_ops ops[] = {
 	{ .cmd = CTM_CMD_NODE_UP, .doit = do_node_up,
 	  .policy = node_policy, .maxattr = CTM_NODE_A_MAX },

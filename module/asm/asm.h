@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What the module does in assembly: read its caller's segment bases, and look
- * at pages fast.
+ * Assembly routines: reading the caller's segment bases, and scanning pages quickly.
  *
- * Each routine has a C twin with the same result. The assembly is used where
- * the processor has the instructions and ctm_asm_selftest() has found both to
- * agree; until then, and wherever vector registers may not be touched, the
- * twin answers. Callers need not know which.
+ * Each routine has a C equivalent. The assembly version is used once ctm_asm_selftest() has found
+ * that the CPU supports it and that both versions agree. The C version runs before that, and in
+ * contexts that must not use vector registers. The choice is invisible to callers.
  */
 #ifndef CTM_ASM_H
 #define CTM_ASM_H
@@ -14,48 +12,49 @@
 #include <linux/types.h>
 
 /**
- * ctm_asm_selftest - compare assembly and C, and put the assembly to use
+ * ctm_asm_selftest() - compare the assembly routines with the C versions and enable them
  *
- * Call once at module init, before anything else here is used. Costs well
- * under a millisecond.
+ * Call once at module init, before any other function in this header. It takes well under a
+ * millisecond.
  *
- * Context: process, may sleep.
- * Return: 0, -ENOMEM, or -EILSEQ if a routine and its twin disagree (logged;
- * the twins stay in use).
+ * Context: Process context, may sleep.
+ * Return: 0, -ENOMEM, or -EILSEQ if two versions disagree. A disagreement is logged, and the C
+ * version stays in use.
  */
 int ctm_asm_selftest(void);
 
 /**
- * ctm_read_user_bases - fs and gs base of current, as user mode left them
- * @fs: where the fs base goes
- * @gs: where the gs base goes
+ * ctm_read_user_bases() - read the user-mode FS and GS bases of the current task
+ * @fs: receives the FS base
+ * @gs: receives the GS base
  *
- * Context: a task with a user mode side, in a system call; not a kernel thread.
+ * Context: A user task in a system call; not a kernel thread.
  */
 void ctm_read_user_bases(u64 *fs, u64 *gs);
 
 /**
- * ctm_page_is_zero - whether a page holds nothing but zeros
+ * ctm_page_is_zero() - test whether a page contains only zeros
  * @page: PAGE_SIZE bytes, page-aligned
  *
- * Context: any.
+ * Context: Any.
+ * Return: True if every byte is zero.
  */
 bool ctm_page_is_zero(const void *page);
 
 /**
- * ctm_page_hash - 64-bit hash of a page
+ * ctm_page_hash() - compute a 64-bit hash of a page
  * @page: PAGE_SIZE bytes, page-aligned
  *
- * The value is XXH3_64bits() of the page, the same on every node and in every
- * release. Whoever chooses the page can choose its hash: it tells whether a
- * page has changed by itself, never whether a stranger's page is the same.
+ * The hash is not cryptographic: an attacker who controls the contents can choose its value. Use it
+ * to detect that a page has changed, never to identify an untrusted page.
  *
- * Context: any.
+ * Context: Any.
+ * Return: XXH3_64bits() of the page, which is the same on every node and in every release.
  */
 u64 ctm_page_hash(const void *page);
 
 /**
- * struct ctm_page_scan - what is known of one page
+ * struct ctm_page_scan - a page and the results of scanning it
  * @page: in: PAGE_SIZE bytes, page-aligned
  * @hash: out: ctm_page_hash()
  * @zero: out: ctm_page_is_zero()
@@ -67,15 +66,14 @@ struct ctm_page_scan {
 };
 
 /**
- * ctm_page_scan_many - look at many pages
- * @scan: the pages, and what was found
- * @n: how many
- * @hash: whether hashes are wanted; else they are left alone
+ * ctm_page_scan_many() - scan a batch of pages
+ * @scan: the pages; receives the results
+ * @n: number of entries in @scan
+ * @hash: also compute hashes; otherwise the hash fields are left unchanged
  *
- * Entering and leaving the vector unit costs more than a look at a page does,
- * so pages that are at hand together are best looked at together.
+ * kernel_fpu_begin() and kernel_fpu_end() cost more than scanning one page, so batching is faster.
  *
- * Context: any. Preemption is off for 16 pages at a time.
+ * Context: Any. Disables preemption for up to 16 pages at a time.
  */
 void ctm_page_scan_many(struct ctm_page_scan *scan, unsigned int n, bool hash);
 

@@ -1,25 +1,26 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; What every NASM routine of the module needs. Kbuild defines, from the
-; configuration of the kernel it builds for:
+; Macros for the module's NASM routines. Kbuild defines these symbols from the
+; configuration of the target kernel:
 ;
 ;   CTM_IBT       indirect calls must land on endbr64
 ;   CTM_RETHUNK   returns go through the kernel's return thunk
 ;   CTM_PADDING   bytes before a function that the kernel may overwrite with a
 ;                 call thunk (CONFIG_CALL_PADDING); 0 if it does not
 ;
-; A routine is written
+; A routine has this form:
 ;
 ;	CTM_FUNC ctm_asm_name
 ;	...
 ;	CTM_RET
 ;	CTM_END ctm_asm_name
 ;
-; Arguments arrive in rdi, rsi, rdx, rcx; the result leaves in rax; rbx, rbp
-; and r12 to r15 are kept (System V). Routines are leaves: they neither call
-; nor move the stack pointer, so that objtool needs no unwind hints. Those that
-; touch ymm registers run between kernel_fpu_begin() and kernel_fpu_end(), and
-; end with vzeroupper. k0 and k1 are registers to NASM, not names.
+; The calling convention is System V: arguments in rdi, rsi, rdx and rcx, the
+; result in rax, and rbx, rbp and r12 to r15 preserved. Routines are leaf
+; functions that do not change the stack pointer, so objtool needs no unwind
+; hints. Those that use ymm registers run between kernel_fpu_begin() and
+; kernel_fpu_end(), and end with vzeroupper. Do not use k0 or k1 as names:
+; NASM treats them as registers.
 
 %ifndef CTM_ASM_INC
 %define CTM_ASM_INC
@@ -34,7 +35,7 @@ default rel
 extern __x86_return_thunk
 %endif
 
-; objtool and the unwinder want the symbol typed and sized.
+; objtool and the unwinder need the symbol's type and size.
 %macro CTM_FUNC 1
 	align 16, nop
 	times CTM_PADDING nop

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Between the files of this directory: which routines the self-test has passed. */
+/* Internal to this directory: which assembly routines have passed the self-test. */
 #ifndef CTM_ASM_INTERNAL_H
 #define CTM_ASM_INTERNAL_H
 
@@ -9,7 +9,7 @@
 DECLARE_STATIC_KEY_FALSE(ctm_asm_use_fsgs);
 DECLARE_STATIC_KEY_FALSE(ctm_asm_use_avx2);
 
-/* Each compares its routines with their twins; @use: whether this processor can run them. */
+/* Each returns true if assembly and C agree, and sets *@use if this CPU can run the assembly. */
 bool ctm_asm_fsgs_agree(bool *use);
 bool ctm_asm_pages_agree(void *page, bool *use);
 

@@ -1,6 +1,6 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; The page pump's inner loops with AVX2. Pages are 4096 bytes, page-aligned.
+; AVX2 zero test and hash of a page. Pages are 4096 bytes, page-aligned.
 ;
 ; Context: between kernel_fpu_begin() and kernel_fpu_end().
 
@@ -9,8 +9,8 @@
 %define PAGE_BYTES	4096
 
 ; u64 ctm_asm_page_is_zero(const void *page): 1 if all bytes are 0, else 0.
-; Looks at 128 bytes at a time and leaves at the first that are not zero, which
-; in most pages that hold anything are the first.
+; Tests 128 bytes at a time and returns at the first nonzero chunk. In most
+; nonzero pages that is the first chunk.
 CTM_FUNC ctm_asm_page_is_zero
 	lea rdx, [rdi + PAGE_BYTES]
 .next:
@@ -37,16 +37,16 @@ CTM_END ctm_asm_page_is_zero
 ;
 ; The part of XXH3 that depends on the length of the input: 64 stripes of 64
 ; bytes, each mixed into eight lanes, which are scrambled after every 16. See
-; the C twin in page.c for the arithmetic of a lane; here four lanes share a
+; the C version in page.c for the arithmetic of a lane. Here four lanes share a
 ; register.
 ;
 ;   ymm0, ymm1   the lanes		ymm5   the prime, in each lane
-;   ymm2, ymm3   a stripe, then its halves crosswise
+;   ymm2, ymm3   a stripe, then with adjacent lanes swapped
 ;   ymm4, ymm6   stripe xor secret, then the product of its halves
 
 %define BLOCK_STRIPES	16
 %define SECRET_SCRAMBLE	128		; 192 bytes of secret less one stripe
-%define SECRET_LAST	121		; offset for the last stripe of all
+%define SECRET_LAST	121		; secret offset for the page's last stripe
 
 ; accumulate OFFSET-OF-SECRET: the stripe at rdi, the secret at rdx.
 %macro ACCUMULATE 1
@@ -97,8 +97,8 @@ CTM_FUNC ctm_asm_page_hash
 	dec ecx
 	jnz .block
 
-	; The last block ends the page: its last stripe has a secret of its own,
-	; and nothing is scrambled after it.
+	; In the last block, the last stripe uses its own secret offset and no
+	; scramble follows.
 %assign stripe 0
 %rep BLOCK_STRIPES - 1
 	ACCUMULATE stripe * 8

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Zero test and hash of a page: the C twins, and the choice between them and
- * page.asm.
+ * Zero test and hash of a page: the C versions, and the dispatch between them and page.asm.
  *
- * The hash is XXH3 (64 bits, no seed, the default secret) for an input of
- * exactly one page. It was chosen because it vectorises without a 64-bit
- * multiplication, which AVX2 lacks, and because others' implementations tell
- * whether ours is right. For a page, the general algorithm comes down to four
- * blocks of 16 stripes of 64 bytes.
+ * The hash is XXH3 (64 bits, no seed, default secret) for an input of exactly one page. It was
+ * chosen because it vectorizes without 64-bit multiplication, which AVX2 lacks, and because
+ * independent implementations exist to test against. For one page, the general algorithm reduces to
+ * four blocks of 16 stripes of 64 bytes.
  */
 #include <linux/cache.h>
 #include <linux/init.h>
@@ -34,12 +32,12 @@
 #define STRIPES		(PAGE_SIZE / STRIPE)
 #define BLOCK_STRIPES	((sizeof(secret) - STRIPE) / sizeof(u64))
 
-/* Where in the secret each step begins. */
+/* Offset into the secret for each step. */
 #define SECRET_SCRAMBLE	(sizeof(secret) - STRIPE)
 #define SECRET_LAST	(sizeof(secret) - STRIPE - 7)
 #define SECRET_MERGE	11
 
-/* Pages in one stay in the vector unit: some 4 us with preemption off. */
+/* Pages per kernel_fpu_begin() section: about 4 us with preemption disabled. */
 #define BATCH		16
 
 static const u8 secret[192] __aligned(64) = {
@@ -64,7 +62,7 @@ static const u8 secret[192] __aligned(64) = {
 asmlinkage u64 ctm_asm_page_is_zero(const void *page);
 asmlinkage void ctm_asm_page_hash(const void *page, u64 acc[LANES], const u8 *key);
 
-/* x86 only, as the rest: little-endian, and loads need no alignment. */
+/* The module is x86-only, so loads are little-endian and need no alignment. */
 static __always_inline u64 load_le64(const u8 *p)
 {
 	u64 v;
@@ -73,7 +71,7 @@ static __always_inline u64 load_le64(const u8 *p)
 	return v;
 }
 
-/* ---- the C twins ---- */
+/* ---- C versions ---- */
 
 static bool page_is_zero_c(const void *page)
 {
@@ -117,7 +115,7 @@ static void page_hash_c(const void *page, u64 acc[LANES], const u8 *key)
 	accumulate(acc, data, key + SECRET_LAST);
 }
 
-/* ---- what both share: the beginning and the end of a hash ---- */
+/* ---- hash setup and finalization, shared by both versions ---- */
 
 static const u64 lanes_begin[LANES] = {
 	PRIME32_3, PRIME64_1, PRIME64_2, PRIME64_3,
@@ -156,7 +154,7 @@ static __always_inline u64 page_hash_by(lanes_fn fn, const void *page)
 	return lanes_end(acc);
 }
 
-/* ---- the choice ---- */
+/* ---- dispatch ---- */
 
 static bool use_avx2(void)
 {
@@ -234,9 +232,9 @@ static bool __init hash_agrees(const void *page)
 }
 
 /*
- * Zero tests with one bit set, for every byte that can be the first to differ
- * in a load; hashes of the zero page and of noise, fixed so that a failure
- * repeats.
+ * Checks the zero test with a single bit set, at every byte position within a vector load. Checks
+ * the hash on the zero page and on random pages, with a fixed seed so that a failure is
+ * reproducible.
  */
 bool __init ctm_asm_pages_agree(void *page, bool *use)
 {

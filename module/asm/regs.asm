@@ -1,15 +1,15 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; Segment bases of the task that is running, as user mode left them.
+; Reads the user-mode segment bases of the running task.
 
 %include "ctm_asm.inc"
 
 ; void ctm_asm_fsgs(u64 out[2]): out[0] = fs base, out[1] = gs base.
 ;
 ; Context: CR4.FSGSBASE set, FRED off, interrupts disabled. Between the two
-; swapgs the kernel's own gs base is away: nothing here may fault, and an NMI
-; copes, because its entry looks at the base itself instead of at where it
-; came from. So the store waits until the base is back.
+; swapgs instructions the kernel's GS base is not loaded, so nothing there may
+; fault; the stores therefore come last. An NMI is safe, because its entry code
+; examines the GS base itself rather than the interrupted context.
 CTM_FUNC ctm_asm_fsgs
 	rdfsbase rax
 	swapgs

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Segment bases of the running task. The kernel's own readers of them are not
- * exported, and thread.fsbase and gsbase of a running task are stale: the truth
- * is in the processor.
+ * Segment bases of the running task. The kernel's functions that read them are not exported, and
+ * thread.fsbase and thread.gsbase are stale while a task runs, so they are read from the CPU.
  */
 #include <linux/init.h>
 #include <linux/irqflags.h>
@@ -23,17 +22,14 @@ static u64 read_msr(u32 msr)
 	return (u64)high << 32 | low;
 }
 
-/*
- * The C twin: right on any processor, but reading an MSR is slow, and traps
- * under some hypervisors.
- */
+/* The C version works on any CPU, but reading an MSR is slow and traps under some hypervisors. */
 static void fsgs_by_msr(u64 out[2])
 {
 	out[0] = read_msr(MSR_FS_BASE);
 	out[1] = read_msr(MSR_KERNEL_GS_BASE);
 }
 
-/* swapgs is an invalid instruction under FRED, and not ours to use under Xen. */
+/* swapgs is invalid under FRED and must not be used in a Xen PV guest. */
 static bool __init may_swapgs(void)
 {
 #ifdef X86_FEATURE_FRED
@@ -48,7 +44,7 @@ void ctm_read_user_bases(u64 *fs, u64 *gs)
 	unsigned long flags;
 	u64 bases[2];
 
-	/* Off for both: the twin reads two registers of one processor. */
+	/* The C version needs this too: both MSRs must be read on the same CPU. */
 	local_irq_save(flags);
 	if (static_branch_likely(&ctm_asm_use_fsgs))
 		ctm_asm_fsgs(bases);
@@ -59,7 +55,7 @@ void ctm_read_user_bases(u64 *fs, u64 *gs)
 	*gs = bases[1];
 }
 
-/* The caller of init_module() has bases worth comparing: its fs base is its TLS. */
+/* The caller of init_module() provides a nonzero test value: its FS base points to its TLS. */
 bool __init ctm_asm_fsgs_agree(bool *use)
 {
 	u64 by_asm[2] = { 0 }, by_msr[2];

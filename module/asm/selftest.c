@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Decides, once, between the assembly and its C twins. The keys change only
- * here, before anybody else runs, so they need no lock.
+ * Chooses between the assembly routines and their C versions, once, at module load. The static keys
+ * change only here, before any user runs, so they need no lock.
  */
 #include <linux/gfp.h>
 #include <linux/init.h>

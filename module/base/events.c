@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * events.c - the last events of this node, numbered, for who missed some
+ * Event history: the node's recent events, numbered so that a listener can fetch those it missed.
  *
- * A ring of `events_kept`.  `mutex` covers it, and is held while an event is told, so that
- * listeners get them in the order of their numbers.
+ * The history is a ring of events_kept entries, protected by events.mutex. The mutex is also held
+ * while an event is sent, so listeners receive events in sequence order.
  */
 #include <linux/mm.h>
 #include <linux/module.h>
@@ -20,12 +20,12 @@ static unsigned int events_kept = 1024;
 module_param(events_kept, uint, 0444);
 MODULE_PARM_DESC(events_kept, "events that are kept for who asks later, 16 to 65536 (1024)");
 
-/* One stream of events a node: file scope. */
+/* A node has a single event stream. */
 static struct {
 	struct mutex mutex;
-	struct ctm_event_row *ring;	/* constant; number n is at n % events_kept */
+	struct ctm_event_row *ring;	/* constant; event n is at n % events_kept */
 	u64 stream;			/* constant */
-	u64 newest;			/* @mutex; 0: none yet */
+	u64 newest;			/* last sequence number, 0 if none; under @mutex */
 } events = {
 	.mutex = __MUTEX_INITIALIZER(events.mutex),
 };
@@ -44,8 +44,8 @@ void ctm_events_add(struct ctm_event_row *row, void (*tell)(const struct ctm_eve
 	mutex_unlock(&events.mutex);
 }
 
-/* the first number of those that are asked for and there */
-static u64 first_of(const u64 *since)
+/* Returns the lowest sequence number that was requested and is still in the ring. */
+static u64 first_wanted_seq(const u64 *since)
 {
 	u64 oldest = events.newest >= events_kept ? events.newest - events_kept + 1 : 1;
 
@@ -64,7 +64,7 @@ int ctm_events_since(const u64 *since, struct ctm_event_row **rows)
 
 	*rows = NULL;
 	mutex_lock(&events.mutex);
-	seq = first_of(since);
+	seq = first_wanted_seq(since);
 	n = events.newest + 1 - seq;
 	if (n) {
 		*rows = kvmalloc_array(n, sizeof(**rows), GFP_KERNEL_ACCOUNT);
@@ -89,7 +89,7 @@ int ctm_events_init(void)
 	return 0;
 }
 
-/* nobody adds or asks any more */
+/* The caller guarantees that no event is added or read any more. */
 void ctm_events_exit(void)
 {
 	kvfree(events.ring);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * events.h - the last events of this node, numbered, for who missed some
+ * Event history: the node's recent events, numbered so that a listener can fetch those it missed.
  */
 #ifndef CTM_EVENTS_H
 #define CTM_EVENTS_H
@@ -9,7 +9,16 @@
 
 #include <linux/continuum.h>
 
-/** struct ctm_event_row - see CTM_CMD_EVENT; @seq: 1 for the first since the module was loaded */
+/**
+ * struct ctm_event_row - one event; see CTM_CMD_EVENT
+ * @seq: sequence number, starting at 1 when the module is loaded
+ * @time_ns: CLOCK_REALTIME of the event
+ * @gpid: the process, or 0 for an event about a node
+ * @type: enum ctm_nl_event
+ * @node: node ID
+ * @node_name: name of @node
+ * @text: human-readable details; may be empty
+ */
 struct ctm_event_row {
 	u64 seq, time_ns, gpid;
 	u32 type, node;
@@ -17,19 +26,28 @@ struct ctm_event_row {
 	char text[CTM_REASON_MAX];
 };
 
-/** ctm_events_stream() - which numbering this is: new at each load of the module, not 0 */
+/**
+ * ctm_events_stream() - identify the current run of sequence numbers
+ *
+ * Return: A nonzero random value that changes each time the module is loaded.
+ */
 u64 ctm_events_stream(void);
 
 /**
- * ctm_events_add() - numbers @row, keeps it, and calls @tell with it, in the order of numbers
- * Context: process, may sleep; @tell must not add events.
+ * ctm_events_add() - number an event, store it and send it
+ * @row: the event; its sequence number is filled in
+ * @tell: sends the event. It is called in sequence order and must not add events.
+ *
+ * Context: Process context, may sleep.
  */
 void ctm_events_add(struct ctm_event_row *row, void (*tell)(const struct ctm_event_row *row));
 
 /**
- * ctm_events_since() - those behind number @since that are kept; NULL: only the newest
- * @rows: kvfree()
- * Return: their number, or -ENOMEM
+ * ctm_events_since() - copy stored events
+ * @since: return the events after this sequence number; NULL for only the newest event
+ * @rows: receives an array, to be freed with kvfree()
+ *
+ * Return: The number of events, or -ENOMEM.
  */
 int ctm_events_since(const u64 *since, struct ctm_event_row **rows);
 

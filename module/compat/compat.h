@@ -1,19 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * compat.h - today's kernel API on older kernels
+ * The current kernel API on older kernels.
  *
- * The module is written for the newest kernel; what an older one lacks or spells
- * otherwise is supplied here, each probe with the upstream change behind it.
- * The only file with version checks.  One section for each part of the module.
+ * The module is written for the newest kernel. This header supplies what older kernels lack or name
+ * differently, and cites the upstream change for each case. Version checks belong here. Each
+ * section serves one part of the module.
  */
 #ifndef CTM_COMPAT_H
 #define CTM_COMPAT_H
 
 #include <linux/version.h>
 
-/*
- * ---- net/, netlink.c ---------------------------------------------------------
- */
+/* ---- net/, api/netlink.c ---- */
 #include <crypto/blake2s.h>
 #include <linux/net.h>
 #include <linux/socket.h>
@@ -38,15 +36,17 @@ static inline void ctm_compat_blake2s(const u8 *key, size_t keylen, const u8 *in
 #endif
 
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 7, 0)
-/* 5c670a010de4 "genetlink: add genlmsg_iput() API", and before it in the same
- * series genl_info_dump(); what we take from it is ->attrs
+/*
+ * 5c670a010de4 "genetlink: add genlmsg_iput() API"; genl_info_dump() came earlier in the same
+ * series. The module uses only ->attrs of the result.
  */
 #define genl_info_dump(cb) genl_dumpit_info(cb)
 #endif
 
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 5, 0)
-/* dc97391e6610 "sock: Remove ->sendpage*() in favour of sendmsg(MSG_SPLICE_PAGES)":
- * before, pages are handed over one by one.  May send less than was asked.
+/*
+ * dc97391e6610 "sock: Remove ->sendpage*() in favour of sendmsg(MSG_SPLICE_PAGES)". Older kernels
+ * take one page per call, so this may send less than was requested.
  */
 #undef MSG_SPLICE_PAGES
 #define MSG_SPLICE_PAGES 0x8000000
@@ -84,15 +84,13 @@ static inline int ctm_sock_getsockopt(struct socket *sock, int level, int name, 
 #endif
 
 /*
- * From 6.13 on do_tls_setsockopt_conf(), built by newer compilers, warns
- * (FORTIFY_SOURCE: "field-spanning write") when the keys come from kernel
- * memory: it copies behind a struct tls_crypto_info.  User memory is not checked.
+ * Since 6.13, do_tls_setsockopt_conf() triggers a FORTIFY_SOURCE "field-spanning write" warning
+ * with newer compilers if the keys are in kernel memory, because it copies past the end of a struct
+ * tls_crypto_info. Copies from user memory are not checked.
  */
 #define CTM_TLS_KEYS_FROM_USER	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 13, 0))
 
-/*
- * ---- freeze.c, capture.c, resource/ ------------------------------------------
- */
+/* ---- process/freeze.c, dump/ ---- */
 #include <linux/alarmtimer.h>
 #include <linux/capability.h>
 #include <linux/eventfd.h>
@@ -145,8 +143,9 @@ static inline struct fown_struct *file_f_owner(const struct file *file)
 #define ctm_lock_of(core)	container_of(core, struct file_lock, c)
 #endif
 
-/* 0ede61d8589c "file: convert to SLAB_TYPESAFE_BY_RCU" (6.7) changed get_file_rcu():
- * the executable of a mm, with a reference, or NULL
+/*
+ * Returns the executable of @mm with a reference, or NULL. get_file_rcu() changed in 0ede61d8589c
+ * "file: convert to SLAB_TYPESAFE_BY_RCU" (6.7).
  */
 static inline struct file *ctm_mm_exe_file(struct mm_struct *mm)
 {
@@ -165,9 +164,10 @@ static inline struct file *ctm_mm_exe_file(struct mm_struct *mm)
 }
 
 #ifdef CONFIG_RSEQ
-/* The rseq state of a task became a struct ("rseq: Condense the inner
- * structures", 6.19); ee3e3ac05c26 "rseq: Introduce extensible rseq ABI" (6.3)
- * added the length, always 32 before.
+/*
+ * The rseq state of a task became a struct in "rseq: Condense the inner structures" (6.19).
+ * ee3e3ac05c26 "rseq: Introduce extensible rseq ABI" (6.3) added the length, which was always 32
+ * before.
  */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 19, 0)
 #define ctm_task_rseq(t)	((t)->rseq.usrptr)
@@ -184,9 +184,7 @@ static inline struct file *ctm_mm_exe_file(struct mm_struct *mm)
 #endif
 #endif
 
-/* The futex state of a task became a struct (7.x), and so did the deadline of
- * poll in a restart block.
- */
+/* In 7.x, the futex state of a task and the poll deadline in a restart block became structs. */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(7, 2, 0)
 #define ctm_task_robust_list(t)	((t)->futex.robust_list)
 #define ctm_poll_deadline(rb)	timespec64_to_ns(&(rb)->poll.end_time)
@@ -227,11 +225,12 @@ static inline void ctm_make_dumpable(void)
 }
 #endif
 
-/* mm->flags became a bitmap behind accessors ("mm: convert core mm to mm_flags_*()
- * accessors", 6.18), with two ways to be without huge pages
+/*
+ * mm->flags became a bitmap with accessors in "mm: convert core mm to mm_flags_*() accessors"
+ * (6.18). That release also has two modes of disabling transparent huge pages.
  */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 18, 0)
-/* as PR_GET_THP_DISABLE says it */
+/* Returns the value of PR_GET_THP_DISABLE. */
 #define ctm_mm_thp_disabled(mm)	(mm_flags_test(MMF_DISABLE_THP_COMPLETELY, mm) ? 1 : \
 				 mm_flags_test(MMF_DISABLE_THP_EXCEPT_ADVISED, mm) ? 3 : 0)
 #define ctm_mm_flag(bit, mm)	mm_flags_test(bit, mm)
@@ -240,7 +239,10 @@ static inline void ctm_make_dumpable(void)
 #define ctm_mm_flag(bit, mm)	test_bit(bit, &(mm)->flags)
 #endif
 
-/* b507808ebce2 "mm: implement memory-deny-write-execute as a prctl" (6.3), and what a fork leaves out of it (6.7) */
+/*
+ * b507808ebce2 "mm: implement memory-deny-write-execute as a prctl" (6.3). The flag that keeps a
+ * child from inheriting it came in 6.7.
+ */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 7, 0)
 #define ctm_mm_mdwe(mm)	((ctm_mm_flag(MMF_HAS_MDWE, mm) ? CTM_MM_NO_EXEC_GAIN : 0) | \
 			 (ctm_mm_flag(MMF_HAS_MDWE_NO_INHERIT, mm) ? CTM_MM_NO_INHERIT : 0))
@@ -260,9 +262,10 @@ static inline u64 ctm_cap_u64(kernel_cap_t c)
 #endif
 }
 
-/* "signal: Provide ignored_posix_timers list" and its series (6.13) made the list
- * of timers an hlist and gave a timer a state of three values (0: disarmed,
- * 1: armed, 2: its signal is queued); before, two fields said so.
+/*
+ * The list of POSIX timers is an hlist since 6.12. The series of "signal: Provide
+ * ignored_posix_timers list" (6.13) replaced two fields with it_status: 0 means disarmed, 1 armed,
+ * and 2 that the signal is queued.
  */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 12, 0)
 #define ctm_for_each_timer(pos, signal) \
@@ -293,9 +296,10 @@ static inline u64 ctm_cap_u64(kernel_cap_t c)
 #define ctm_task_shadow_stack(t)	false
 #endif
 
-/* fdinfo of an eventfd tells since 33d8b5d78264 "eventfd: show the EFD_SEMAPHORE
- * flag in fdinfo" (6.6) whether it is a semaphore; before, only its own structure
- * does, the same in all kernels from 5.2 to 6.5.
+/*
+ * Since 33d8b5d78264 "eventfd: show the EFD_SEMAPHORE flag in fdinfo" (6.6), fdinfo shows whether
+ * an eventfd is a semaphore. Older kernels have the flag only in the private structure, whose
+ * layout is the same from 5.2 to 6.5.
  */
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 6, 0)
 struct ctm_compat_eventfd {
@@ -311,9 +315,10 @@ struct ctm_compat_eventfd {
 #define ctm_eventfd_semaphore(f, shown)	(shown)
 #endif
 
-/* Whether a timerfd is going to fire: fdinfo prints no time left both of one that is
- * not set and of one whose interrupt is late.  Its structure begins with this union in
- * all kernels since 11ffa9d6065f "timerfd: Add alarm timers" (3.11).
+/*
+ * fdinfo shows no remaining time both for a disarmed timerfd and for one whose interrupt is late,
+ * so only the timer itself tells whether it will fire. The private structure has begun with this
+ * union since 11ffa9d6065f "timerfd: Add alarm timers" (3.11).
  */
 union ctm_compat_timerfd {
 	struct hrtimer tmr;
@@ -328,8 +333,9 @@ static inline bool ctm_timerfd_active(const struct file *f, int clock)
 	return hrtimer_active(alarm ? &t->alarm.timer : &t->tmr);
 }
 
-/* flags of areas that older kernels do not have: "mm: add MAP_DROPPABLE" (6.11),
- * 8be7258aad44 "mseal: add mseal syscall" (6.10), "x86/mm: Introduce VM_SHADOW_STACK" (6.6)
+/*
+ * VMA flags that older kernels lack: "mm: add MAP_DROPPABLE" (6.11), 8be7258aad44 "mseal: add mseal
+ * syscall" (6.10), "x86/mm: Introduce VM_SHADOW_STACK" (6.6).
  */
 #ifndef VM_DROPPABLE
 #define VM_DROPPABLE		0
@@ -341,9 +347,10 @@ static inline bool ctm_timerfd_active(const struct file *f, int clock)
 #define VM_SHADOW_STACK		0
 #endif
 
-/* Guard regions: 662df3e5c376 "mm: madvise: implement lightweight guard page
- * mechanism" (6.13); VM_MAYBE_GUARD, which tells where to look for them, and the
- * softleaf names came with 6.19.  Between the two their areas cannot be read.
+/*
+ * Guard regions came with 662df3e5c376 "mm: madvise: implement lightweight guard page mechanism"
+ * (6.13). VM_MAYBE_GUARD, which marks the VMAs that may have them, and the softleaf helpers came in
+ * 6.19. On the kernels in between, a VMA with guard regions cannot be read.
  */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 19, 0)
 #include <linux/swap.h>
@@ -354,7 +361,8 @@ static inline bool ctm_timerfd_active(const struct file *f, int clock)
 #define ctm_pte_guard(pte)	false
 #endif
 
-#ifndef for_each_alias		/* "for_each_alias(): helper macro for iterating through dentries of given inode" (7.x) */
+/* "for_each_alias(): helper macro for iterating through dentries of given inode" (7.x) */
+#ifndef for_each_alias
 #define for_each_alias(dentry, inode) \
 	hlist_for_each_entry(dentry, &(inode)->i_dentry, d_u.d_alias)
 #endif
@@ -363,7 +371,7 @@ static inline bool ctm_timerfd_active(const struct file *f, int clock)
 #define PID_FS_MAGIC		0x50494446
 #endif
 
-/* does a unix socket tell its reader who wrote (SO_PASSCRED, SO_PASSSEC, SO_PASSPIDFD)? */
+/* Returns true if a unix socket has SO_PASSCRED, SO_PASSSEC or SO_PASSPIDFD set. */
 static inline bool ctm_sock_passes(const struct sock *sk)
 {
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 16, 0)
@@ -395,13 +403,12 @@ static inline void security_task_getlsmprop_obj(struct task_struct *p, struct ls
 }
 #endif
 
-/*
- * ---- rfile*.c, deputy.c, term*.c ---------------------------------------------
- */
+/* ---- remote/ ---- */
 #include <linux/mount.h>
 
-/* b74d24f7a74f "fs: port ->getattr() to pass mnt_idmap" and its series (6.3); for
- * 6.1 it is a user namespace that is handed through
+/*
+ * b74d24f7a74f "fs: port ->getattr() to pass mnt_idmap" and its series (6.3). Older kernels pass a
+ * user namespace instead.
  */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 3, 0)
 #define ctm_idmap		mnt_idmap
@@ -411,8 +418,9 @@ static inline void security_task_getlsmprop_obj(struct task_struct *p, struct ls
 #define ctm_mnt_idmap(mnt)	mnt_user_ns(mnt)
 #endif
 
-/* 33b3b041543e "splice: Add a func to do a splice from an O_DIRECT file without
- * ITER_PIPE" (6.5, renamed by b85930a07fa1): what takes its place before
+/*
+ * 33b3b041543e "splice: Add a func to do a splice from an O_DIRECT file without ITER_PIPE" (6.5,
+ * renamed by b85930a07fa1). Older kernels use generic_file_splice_read() for this.
  */
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 5, 0)
 #define copy_splice_read generic_file_splice_read
@@ -439,8 +447,9 @@ static inline ssize_t ctm_compat_iter_write(struct file *file, struct iov_iter *
 #endif
 
 /*
- * "fs: store real path instead of fake path in backing file f_path" (def3ae83da02,
- * 6.7): what overlayfs maps has the path of the layer; before, the user's
+ * def3ae83da02 "fs: store real path instead of fake path in backing file f_path" (6.7). Since then,
+ * f_path of a file mapped through overlayfs is the path in the layer. Before, it was the path that
+ * the user sees.
  */
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 7, 0)
 #include <linux/fs.h>
@@ -451,10 +460,10 @@ static inline const struct path *file_user_path(const struct file *f)
 #endif
 
 /*
- * "x86/fpu: Make task_struct::thread constant size" and the debug check with it
- * (6.16): x86_task_fpu() warns when current is a kernel thread, and the regset of
- * another task's extended state asks for current's, only to compare addresses.
- * With interrupts off nobody else looks at our flags meanwhile.
+ * Since "x86/fpu: Make task_struct::thread constant size" and its debug check (6.16),
+ * x86_task_fpu() warns when it is called for a kernel thread. The regset for another task's
+ * extended state calls it for current, only to compare addresses. Clear PF_KTHREAD during the call,
+ * with interrupts off so that no other code on this CPU sees the change.
  */
 #include <linux/regset.h>
 static inline int ctm_regset_get(struct task_struct *t, const struct user_regset *rs,
@@ -477,9 +486,9 @@ static inline int ctm_regset_get(struct task_struct *t, const struct user_regset
 }
 
 /*
- * "net: introduce and use custom sockopt socket flag" (6.2): options of SOL_SOCKET come to
- * rsock_setsockopt(), too.  Before, the kernel keeps them in our struct sock, where those that we
- * do not look for have no effect.
+ * Since "net: introduce and use custom sockopt socket flag" (6.2), SOL_SOCKET options can be passed
+ * to rsock_setsockopt(). Older kernels store them in the proxy's struct sock, where those that the
+ * module does not mirror have no effect.
  */
 #include <linux/net.h>
 static inline void ctm_sock_take_options(struct socket *sock)
@@ -489,23 +498,26 @@ static inline void ctm_sock_take_options(struct socket *sock)
 #endif
 }
 
-/* exported for long, and declared for modules by 6.12 */
+/* Older kernels export this function but may not declare it for modules. */
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 12, 0)
 int vfs_path_lookup(struct dentry *, struct vfsmount *, const char *, unsigned int, struct path *);
 #endif
 
-/* struct folio_batch, which writeback_control has since 6.9; its own file has another name by 7.2 */
+/*
+ * For struct folio_batch. Its own header was renamed by 7.2, but writeback.h has included it since
+ * 6.9.
+ */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 9, 0)
 #include <linux/writeback.h>
 #else
 #include <linux/pagevec.h>
 #endif
 
-/* the matrix registers (AMX), for which a process asks, and its image does not */
+/* Returns true if the process has requested AMX tile registers. Images do not record that. */
 static inline bool ctm_task_amx(struct task_struct *t)
 {
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 16, 0)
-	/* x86_task_fpu(), which with CONFIG_X86_DEBUG_FPU is a function that is not exported */
+	/* Open-coded x86_task_fpu(), which is not exported with CONFIG_X86_DEBUG_FPU. */
 	struct fpu *fpu = (void *)t->group_leader + sizeof(*t);
 	u64 perm = READ_ONCE(fpu->perm.__state_perm);
 #else
@@ -514,9 +526,7 @@ static inline bool ctm_task_amx(struct task_struct *t)
 	return perm & XFEATURE_MASK_XTILE_DATA;
 }
 
-/*
- * ---- store*.c, trace.h -------------------------------------------------------
- */
+/* ---- store/, base/trace.h ---- */
 /* 5f60d5f6bbc1 "move asm/unaligned.h to linux/unaligned.h" (6.12) */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 12, 0)
 #include <linux/unaligned.h>
@@ -524,9 +534,7 @@ static inline bool ctm_task_amx(struct task_struct *t)
 #include <asm/unaligned.h>
 #endif
 
-/*
- * ---- store_data.c ------------------------------------------------------------
- */
+/* ---- store/data.c ---- */
 /* "mm: update shmem_[kernel]_file_*() functions to use vma_flags_t" (7.0) */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(7, 0, 0)
 #define CTM_SHMEM_NORESERVE	mk_vma_flags(VMA_NORESERVE_BIT)
@@ -535,21 +543,20 @@ static inline bool ctm_task_amx(struct task_struct *t)
 #endif
 
 /*
- * ---- structures that are no header's -----------------------------------------
+ * ---- private kernel structures ----
  *
- *   resource/sysv.c      what stands behind struct kern_ipc_perm   ipc/shm.c, ipc/sem.c, ipc/msg.c
- *   resource/seccomp.c   struct seccomp_filter                     kernel/seccomp.c
- *   resource/inotify.c   the beginning of inotify_inode_mark       fs/notify/inotify/inotify.h
- *   resource/unix.c      struct unix_skb_parms                     net/unix/af_unix.h
+ *   dump/sysv.c     the containers of struct kern_ipc_perm  ipc/shm.c, ipc/sem.c, ipc/msg.c
+ *   dump/seccomp.c  struct seccomp_filter                   kernel/seccomp.c
+ *   dump/inotify.c  the start of struct inotify_inode_mark  fs/notify/inotify/inotify.h
+ *   dump/unix.c     struct unix_skb_parms                   net/unix/af_unix.h
  *
- * Our copies were compared with these files from 6.1 to 7.2; compare them again before this grows.
- * Where they may differ nothing of them is touched, and who has such state is refused.
+ * The module's copies were compared with these files for 6.1 to 7.2. Compare them again before you
+ * raise the version limit. Where the layouts may differ, the module does not access these
+ * structures and refuses to dump a process that has such state.
  */
 #define CTM_LAYOUTS_KNOWN	(!IS_ENABLED(CONFIG_RANDSTRUCT) && LINUX_VERSION_CODE < KERNEL_VERSION(7, 3, 0))
 
-/*
- * ---- resource/inotify.c ------------------------------------------------------
- */
+/* ---- dump/inotify.c ---- */
 #include <linux/fsnotify_backend.h>
 
 /* "fsnotify: pass object pointer and type to fsnotify mark helpers" (6.10) */
@@ -562,9 +569,7 @@ static inline struct inode *ctm_mark_inode(const struct fsnotify_mark *mark)
 #endif
 }
 
-/*
- * ---- tick.c ------------------------------------------------------------------
- */
+/* ---- sched/tick.c ---- */
 #include <linux/hrtimer.h>
 
 /* 86dd6c04ef9f "sched/balancing: Rename scheduler_tick() => sched_tick()" (6.10) */
