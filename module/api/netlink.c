@@ -170,11 +170,11 @@ static int read_config(struct genl_info *info, struct ctm_node_config *cfg)
 
 	memset(cfg, 0, sizeof(*cfg));
 	err = get_name(info, CTM_NODE_A_NAME, cfg->name,
-		       "name: a node needs one, of 1 to 63 letters, digits, '-', '_', '.'");
+		       "name: the node name must be 1 to 63 letters, digits, '-', '_', '.'");
 	if (err)
 		return err;
 	err = get_name(info, CTM_NODE_A_CLUSTER, cfg->cluster,
-		       "cluster: it needs a name, of 1 to 63 letters, digits, '-', '_', '.'");
+		       "cluster: the cluster name must be 1 to 63 letters, digits, '-', '_', '.'");
 	if (err)
 		return err;
 	if (!a[CTM_NODE_A_ID] || !nla_get_u32(a[CTM_NODE_A_ID]))
@@ -185,7 +185,7 @@ static int read_config(struct genl_info *info, struct ctm_node_config *cfg)
 	memcpy(cfg->machine, nla_data(a[CTM_NODE_A_MACHINE_ID]), sizeof(cfg->machine));
 	ipv6_addr_set_v4mapped(htonl(INADDR_ANY), &cfg->addr);
 	if (a[CTM_NODE_A_ADDR] && get_ip(a[CTM_NODE_A_ADDR], &cfg->addr))
-		return refuse_attr(info, a[CTM_NODE_A_ADDR], "address: 4 or 16 bytes");
+		return refuse_attr(info, a[CTM_NODE_A_ADDR], "address: must be 4 or 16 bytes");
 	cfg->port = get_port(a[CTM_NODE_A_PORT]);
 	cfg->encrypt = get_bool(a[CTM_NODE_A_ENCRYPT], true);
 	cfg->allow_root = get_bool(a[CTM_NODE_A_ALLOW_ROOT], false);
@@ -269,7 +269,7 @@ static int do_node_up(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return err;
 	if (CTM_TLS_KEYS_FROM_USER && cfg.encrypt && !info->attrs[CTM_NODE_A_PAGE]) {
-		err = refuse(info, -EINVAL, "page: this kernel takes the keys of encrypted connections only from a page of continuumd");
+		err = refuse(info, -EINVAL, "page: on this kernel, encryption needs a page of continuumd's memory for the TLS keys");
 		goto out;
 	}
 	if (ctm_node_is_up()) {
@@ -330,7 +330,7 @@ static int do_node_set(struct sk_buff *skb, struct genl_info *info)
 	if (!ctm_node_is_up())
 		return refuse(info, -ENETDOWN, "the node is not up: continuumctl up");
 	if (a[CTM_NODE_A_KEY] && !memchr_inv(nla_data(a[CTM_NODE_A_KEY]), 0, CTM_NODE_KEY))
-		return refuse_attr(info, a[CTM_NODE_A_KEY], "key: all zeros");
+		return refuse_attr(info, a[CTM_NODE_A_KEY], "key: must not be all zeros");
 	ctm_balance_config(&valve);
 	read_balancer(info, &valve);
 	err = ctm_balance_wrong(&valve, why);
@@ -504,14 +504,14 @@ static int do_node_get(struct sk_buff *skb, struct genl_info *info)
 
 	msg = genlmsg_new(2 * NLMSG_GOODSIZE, GFP_KERNEL);
 	if (!msg)
-		return refuse(info, -ENOMEM, "no memory for the answer: try again");
+		return refuse(info, -ENOMEM, "out of memory for the reply: try again");
 	hdr = genlmsg_put_reply(msg, info, &family, 0, CTM_CMD_NODE_GET);
 	if (!hdr || nla_put_u8(msg, CTM_NODE_A_UP, up) ||
 	    nla_put_u32(msg, CTM_NODE_A_ABI_VERSION, CTM_ABI_VERSION) ||
 	    (up && (put_identity(msg) || put_state(msg) || put_balancer(msg) || put_seeds(msg))) ||
 	    put_counters(msg) || put_tick(msg)) {
 		nlmsg_free(msg);
-		return refuse(info, -EMSGSIZE, "the answer cannot be made: no memory, or it is too long");
+		return refuse(info, -EMSGSIZE, "cannot build the reply: out of memory, or the reply is too long");
 	}
 	genlmsg_end(msg, hdr);
 	return genlmsg_reply(msg, info);
@@ -530,9 +530,9 @@ static int do_peer_join(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return err;
 	if (!a[CTM_PEER_A_ADDR] || get_ip(a[CTM_PEER_A_ADDR], &addr.ip))
-		return refuse_attr(info, a[CTM_PEER_A_ADDR], "address: 4 or 16 bytes");
+		return refuse_attr(info, a[CTM_PEER_A_ADDR], "address: must be 4 or 16 bytes");
 	if (ipv6_addr_any(&addr.ip) || !memcmp(&addr.ip.s6_addr32[2], "\0\0\xff\xff\0\0\0\0", 8))
-		return refuse_attr(info, a[CTM_PEER_A_ADDR], "address: that is no address of a node");
+		return refuse_attr(info, a[CTM_PEER_A_ADDR], "address: a wildcard address does not identify a node");
 	addr.port = get_port(a[CTM_PEER_A_PORT]);
 	err = ctm_node_join(&addr, !nla_get_flag(a[CTM_PEER_A_BACKGROUND]), why);
 	return err ? refuse(info, err, why) : 0;
@@ -554,7 +554,7 @@ static int forget_peer(struct genl_info *info)
 	if (!err)
 		err = ctm_peer_forget(p.id);
 	if (err == -EBUSY)
-		return refuse(info, err, "that peer is alive: take it down there (continuumctl down)");
+		return refuse(info, err, "that peer is alive: run continuumctl down on it first");
 	return err ? refuse(info, -ENOENT, "no such peer: see continuumctl peers") : 0;
 }
 
@@ -626,7 +626,7 @@ static int dump_down(struct netlink_callback *cb)
 
 static int dump_failed(struct netlink_callback *cb, int err)
 {
-	return dump_refuse(cb, err, "the list cannot be made now, most likely for want of memory: try again");
+	return dump_refuse(cb, err, "cannot build the list, probably out of memory: try again");
 }
 
 static int peer_start(struct netlink_callback *cb)

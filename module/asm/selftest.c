@@ -30,7 +30,7 @@ int __init ctm_asm_selftest(void)
 	}
 
 	if (!ctm_asm_pages_agree(page, &use)) {
-		pr_err("self-test: AVX2 page routines and their C twins differ\n");
+		pr_err("self-test: AVX2 page routines and their C versions differ\n");
 		err = -EILSEQ;
 	} else if (use) {
 		static_branch_enable(&ctm_asm_use_avx2);

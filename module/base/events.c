@@ -18,7 +18,7 @@
 
 static unsigned int events_kept = 1024;
 module_param(events_kept, uint, 0444);
-MODULE_PARM_DESC(events_kept, "events that are kept for who asks later, 16 to 65536 (1024)");
+MODULE_PARM_DESC(events_kept, "Number of past events to keep (16-65536, default 1024)");
 
 /* A node has a single event stream. */
 static struct {
