@@ -15,7 +15,8 @@ DESTDIR ?=
 VERSION := $(shell sed -n 's/^PACKAGE_VERSION="\(.*\)"/\1/p' $(top)/dkms.conf)
 
 CFLAGS ?= -O2 -g
-flags := -std=gnu11 -D_GNU_SOURCE -DCONTINUUM_VERSION='"$(VERSION)"' -I$(top)/uapi
+flags := -std=gnu11 -D_GNU_SOURCE -DCONTINUUM_VERSION='"$(VERSION)"'
+flags += -I$(top)/uapi -iquote $(top)/tools -iquote $(top)/module
 flags += -Wall -Wextra -Wmissing-prototypes -Wstrict-prototypes -Wshadow -pthread
 ifdef WERROR
 flags += -Werror
@@ -24,24 +25,26 @@ endif
 lib := libcontinuum blocks gpid netlink cluster names address text base64 blake2s
 # checkpoints; what is in an image is judged by the module's own judge
 image := imagefile imageblocks
-continuumd := daemon loop log config key machine node capsule keeper landers client order start \
+# linked into both continuumd and continuumctl
+common := config key deputy deputy_signals deputy_threads tty
+continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      detach notify discover announcement homefs ninep
-# the deputy of a detached process is continuumd's own program
-continuumd-too := continuumctl/deputy continuumctl/courier continuumctl/servers continuumctl/tty
-continuumctl := main nearest outcome module up node settings drain status peers ps tree event events metrics \
-		exposition top top_data top_view canvas output process signals targets check daemon \
-		run restore checkpoint digest kept order beside blocks blocklist chunked deputy courier servers tty trace trace_data \
-		report report_data report_svg
-continuumctl-too := continuumd/config continuumd/key
+commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
+	    top top_data top_view process check run restore checkpoint image_info \
+	    blocks blocklist mapreduce trace trace_data report report_data report_svg
+util := output outcome canvas event daemon module signals targets start_request \
+	image_source libexec suggest
+continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # what wordcount and map, which continuumctl starts, have in common
-chunked := chunks crew options voice
+chunked := chunks workers options frames
 wordcount := wordcount words
 map := map filter
 
 lib-objects := $(lib:%=$(O)/obj/lib/%.o)
-continuumd-objects := $(continuumd:%=$(O)/obj/continuumd/%.o) $(continuumd-too:%=$(O)/obj/%.o)
-continuumctl-objects := $(continuumctl:%=$(O)/obj/continuumctl/%.o) $(continuumctl-too:%=$(O)/obj/%.o) \
+common-objects := $(common:%=$(O)/obj/common/%.o)
+continuumd-objects := $(continuumd:%=$(O)/obj/continuumd/%.o) $(common-objects)
+continuumctl-objects := $(continuumctl:%=$(O)/obj/continuumctl/%.o) $(common-objects) \
 		       $(image:%=$(O)/obj/lib/%.o) $(O)/obj/core/image.o
 
 chunked-objects := $(chunked:%=$(O)/obj/wordcount/%.o)
@@ -58,22 +61,22 @@ have-bpf := $(shell command -v $(CLANG) >/dev/null && [ -n "$(BPFTOOL)" ] && \
 	      pkg-config --exists libbpf 2>/dev/null && echo yes)
 
 ifeq ($(have-bpf),yes)
-trace-flags := -DHAVE_BPF -I$(O)/obj/continuumctl
+trace-flags := -DHAVE_BPF -I$(O)/obj/continuumctl/cmd
 trace-libs := -lbpf
-trace-skeleton := $(O)/obj/continuumctl/trace.skel.h
+trace-skeleton := $(O)/obj/continuumctl/cmd/trace.skel.h
 
-$(O)/obj/continuumctl/trace.bpf.o: $(here)continuumctl/trace.bpf.c $(here)continuumctl/trace_bpf.h
+$(O)/obj/continuumctl/cmd/trace.bpf.o: $(here)continuumctl/cmd/trace.bpf.c $(here)continuumctl/cmd/trace_bpf.h
 	@mkdir -p $(@D)
 	$(CLANG) -target bpf -D__TARGET_ARCH_x86 -O2 -g -Wall \
 		-I/usr/include/$(shell $(CC) -print-multiarch) -c -o $@ $<
 
-$(trace-skeleton): $(O)/obj/continuumctl/trace.bpf.o
+$(trace-skeleton): $(O)/obj/continuumctl/cmd/trace.bpf.o
 	$(BPFTOOL) gen skeleton $< name trace_bpf >$@.new
 	@mv $@.new $@
 endif
 
-$(O)/obj/continuumctl/trace.o: flags += $(trace-flags)
-$(O)/obj/continuumctl/trace.o: $(trace-skeleton)
+$(O)/obj/continuumctl/cmd/trace.o: flags += $(trace-flags)
+$(O)/obj/continuumctl/cmd/trace.o: $(trace-skeleton)
 
 $(O)/obj/%.o: $(here)%.c $(here)Makefile
 	@mkdir -p $(@D)
@@ -110,18 +113,18 @@ $(O)/map: $(map-objects) $(chunked-objects) $(O)/libcontinuum.a
 	$(CC) $(CFLAGS) $(LDFLAGS) -static -o $@ $^
 
 keeper:
-	$(MAKE) -C $(here)restorer O=$(O)
+	$(MAKE) -C $(here)keeper O=$(O)
 
 # Pure parts, in user space, without a module: argument and text forms.
-$(O)/unit: $(O)/obj/unit/unit.o $(O)/obj/continuumd/config.o $(O)/obj/continuumd/machine.o \
-	   $(O)/obj/continuumd/order.o $(O)/obj/continuumd/announcement.o \
-	   $(O)/obj/continuumctl/signals.o $(O)/obj/continuumctl/tty.o \
-	   $(O)/obj/continuumctl/nearest.o $(O)/obj/continuumctl/event.o \
-	   $(O)/obj/continuumctl/exposition.o $(O)/obj/continuumctl/canvas.o \
-	   $(O)/obj/continuumctl/trace_data.o \
-	   $(O)/obj/continuumctl/report_data.o $(O)/obj/continuumctl/report_svg.o $(O)/obj/continuumctl/top_data.o $(O)/obj/continuumctl/top_view.o $(O)/obj/continuumctl/output.o \
-	   $(O)/obj/continuumctl/tree.o $(O)/obj/continuumctl/digest.o \
-	   $(O)/obj/continuumctl/peers.o $(O)/libcontinuum.a
+$(O)/unit: $(O)/obj/unit/unit.o $(O)/obj/common/config.o $(O)/obj/continuumd/machine.o \
+	   $(O)/obj/continuumd/start_request.o $(O)/obj/continuumd/announcement.o \
+	   $(O)/obj/continuumctl/util/signals.o $(O)/obj/common/tty.o \
+	   $(O)/obj/continuumctl/util/suggest.o $(O)/obj/continuumctl/util/event.o \
+	   $(O)/obj/continuumctl/cmd/metrics_text.o $(O)/obj/continuumctl/util/canvas.o \
+	   $(O)/obj/continuumctl/cmd/trace_data.o \
+	   $(O)/obj/continuumctl/cmd/report_data.o $(O)/obj/continuumctl/cmd/report_svg.o $(O)/obj/continuumctl/cmd/top_data.o $(O)/obj/continuumctl/cmd/top_view.o $(O)/obj/continuumctl/util/output.o \
+	   $(O)/obj/continuumctl/cmd/ps_tree.o $(O)/obj/continuumctl/cmd/image_info.o \
+	   $(O)/obj/continuumctl/cmd/peers.o $(O)/libcontinuum.a
 	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c
 
 check-unit: $(O)/unit
@@ -141,28 +144,28 @@ install: all
 	install -D -m 644 $(O)/libcontinuum.a $(DESTDIR)$(LIBDIR)/libcontinuum.a
 	install -D -m 644 $(here)lib/continuum.h $(DESTDIR)$(PREFIX)/include/continuum.h
 	install -D -m 644 $(here)lib/continuum.inc $(DESTDIR)$(PREFIX)/include/continuum.inc
-	install -D -m 644 $(here)continuumctl/continuumctl.1 $(DESTDIR)$(PREFIX)/share/man/man1/continuumctl.1
-	install -D -m 644 $(here)continuumctl/continuum.7 $(DESTDIR)$(PREFIX)/share/man/man7/continuum.7
-	install -D -m 644 $(here)continuumd/continuumd.8 $(DESTDIR)$(PREFIX)/share/man/man8/continuumd.8
-	install -D -m 644 $(here)continuumd/continuum.conf.5 $(DESTDIR)$(PREFIX)/share/man/man5/continuum.conf.5
-	install -D -m 644 $(here)lib/continuum.4 $(DESTDIR)$(PREFIX)/share/man/man4/continuum.4
-	install -D -m 644 $(here)lib/libcontinuum.3 $(DESTDIR)$(PREFIX)/share/man/man3/libcontinuum.3
-	install -D -m 644 $(here)completion/continuumctl.bash $(DESTDIR)$(PREFIX)/share/bash-completion/completions/continuumctl
-	install -D -m 644 $(here)completion/_continuumctl $(DESTDIR)$(PREFIX)/share/zsh/vendor-completions/_continuumctl
-	install -D -m 644 $(here)system/modules-load.conf $(DESTDIR)$(PREFIX)/lib/modules-load.d/continuum.conf
+	install -D -m 644 $(top)/docs/man/continuumctl.1 $(DESTDIR)$(PREFIX)/share/man/man1/continuumctl.1
+	install -D -m 644 $(top)/docs/man/continuum.7 $(DESTDIR)$(PREFIX)/share/man/man7/continuum.7
+	install -D -m 644 $(top)/docs/man/continuumd.8 $(DESTDIR)$(PREFIX)/share/man/man8/continuumd.8
+	install -D -m 644 $(top)/docs/man/continuum.conf.5 $(DESTDIR)$(PREFIX)/share/man/man5/continuum.conf.5
+	install -D -m 644 $(top)/docs/man/continuum.4 $(DESTDIR)$(PREFIX)/share/man/man4/continuum.4
+	install -D -m 644 $(top)/docs/man/libcontinuum.3 $(DESTDIR)$(PREFIX)/share/man/man3/libcontinuum.3
+	install -D -m 644 $(here)data/completion/continuumctl.bash $(DESTDIR)$(PREFIX)/share/bash-completion/completions/continuumctl
+	install -D -m 644 $(here)data/completion/_continuumctl $(DESTDIR)$(PREFIX)/share/zsh/vendor-completions/_continuumctl
+	install -D -m 644 $(here)data/system/modules-load.conf $(DESTDIR)$(PREFIX)/lib/modules-load.d/continuum.conf
 	[ -e $(DESTDIR)/etc/modprobe.d/continuum.conf ] || \
-	install -D -m 644 $(here)system/modprobe.conf $(DESTDIR)/etc/modprobe.d/continuum.conf
+	install -D -m 644 $(here)data/system/modprobe.conf $(DESTDIR)/etc/modprobe.d/continuum.conf
 	[ -e $(DESTDIR)/etc/continuum/continuum.conf ] || \
-	install -D -m 644 $(here)continuumd/continuum.conf $(DESTDIR)/etc/continuum/continuum.conf
+	install -D -m 644 $(here)data/continuum.conf $(DESTDIR)/etc/continuum/continuum.conf
 
 	install -d $(DESTDIR)$(PREFIX)/share/continuum/schema
-	install -m 644 $(here)schema/*.json $(DESTDIR)$(PREFIX)/share/continuum/schema
-	install -D -m 644 $(here)metrics/grafana.json $(DESTDIR)$(PREFIX)/share/continuum/grafana/continuum.json
+	install -m 644 $(here)data/schema/*.json $(DESTDIR)$(PREFIX)/share/continuum/schema
+	install -D -m 644 $(here)data/metrics/grafana.json $(DESTDIR)$(PREFIX)/share/continuum/grafana/continuum.json
 ifneq ($(UNITDIR),)
-	install -D -m 644 $(here)continuumd/continuumd.service $(DESTDIR)$(UNITDIR)/continuumd.service
-	install -D -m 644 $(here)metrics/continuum-metrics.service $(DESTDIR)$(UNITDIR)/continuum-metrics.service
-	install -D -m 644 $(here)metrics/continuum-metrics.timer $(DESTDIR)$(UNITDIR)/continuum-metrics.timer
-	install -D -m 644 $(here)system/udev.rules $(DESTDIR)/lib/udev/rules.d/60-continuum.rules
+	install -D -m 644 $(here)data/continuumd.service $(DESTDIR)$(UNITDIR)/continuumd.service
+	install -D -m 644 $(here)data/metrics/continuum-metrics.service $(DESTDIR)$(UNITDIR)/continuum-metrics.service
+	install -D -m 644 $(here)data/metrics/continuum-metrics.timer $(DESTDIR)$(UNITDIR)/continuum-metrics.timer
+	install -D -m 644 $(here)data/system/udev.rules $(DESTDIR)/lib/udev/rules.d/60-continuum.rules
 endif
 
 clean:

@@ -67,7 +67,7 @@ $(out)/inc: inc.c $(out)/inc.o $(top)/uapi/linux/continuum.h ../lib/ktap.h
 # wordcount and map on a cluster that is made up; forks are slow with the address sanitizer
 comma := ,
 tool := $(top)/tools/wordcount
-fake := fake_cluster.c $(addprefix $(tool)/,chunks.c crew.c options.c voice.c) $(top)/tools/lib/blake2s.c
+fake := fake_cluster.c $(addprefix $(tool)/,chunks.c workers.c options.c frames.c) $(top)/tools/lib/blake2s.c
 
 $(out)/fake-wordcount: $(fake) $(tool)/wordcount.c $(tool)/words.c $(out)/words.o
 $(out)/fake-map: $(fake) $(tool)/map.c $(tool)/filter.c

@@ -22,7 +22,7 @@
 
 #include "../../tools/lib/blake2s.h"
 #include "../../tools/lib/continuum.h"
-#include "../../tools/wordcount/voice.h"
+#include "../../tools/wordcount/frames.h"
 
 #define STORE		(256u << 20)
 #define BLOCKS		20000u

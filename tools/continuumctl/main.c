@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "../lib/text.h"
-#include "ctl.h"
-#include "module.h"
-#include "nearest.h"
-#include "outcome.h"
+#include "continuumctl/util/ctl.h"
+#include "continuumctl/util/module.h"
+#include "continuumctl/util/outcome.h"
+#include "continuumctl/util/suggest.h"
+#include "lib/text.h"
 
 #define SELECTION_HELP \
 	"  -u, --user USER  all processes of a user\n" \

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "../lib/blake2s.h"
+#include "lib/blake2s.h"
 #include "discover.h"
 
 #define MAGIC	0x43544d41u	/* "CTMA" */

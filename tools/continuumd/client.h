@@ -9,8 +9,8 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
-#include "../restorer/keeper_proto.h"
-#include "daemon_proto.h"
+#include "common/daemon_proto.h"
+#include "common/keeper_proto.h"
 #include "loop.h"
 
 #define CLIENT_FDS_MAX	253	/* SCM_MAX_FD of the kernel */

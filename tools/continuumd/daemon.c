@@ -26,10 +26,10 @@
 #include "detach.h"
 #include "homefs.h"
 #include "keeper.h"
-#include "landers.h"
 #include "log.h"
 #include "node.h"
 #include "notify.h"
+#include "standby.h"
 #include "start.h"
 
 #define RUN_DIR		"/run/continuum"

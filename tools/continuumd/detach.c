@@ -16,7 +16,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "../continuumctl/deputy.h"
+#include "common/deputy.h"
 #include "detach.h"
 #include "log.h"
 

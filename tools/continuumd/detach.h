@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
-#include "config.h"
+#include "common/config.h"
 
 /** struct process_log - LOG_DIR/NODE.SEQ, readable by the process's owner; @fd -1: none */
 struct process_log {

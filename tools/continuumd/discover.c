@@ -16,9 +16,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "../lib/cluster.h"
+#include "common/key.h"
+#include "lib/cluster.h"
 #include "discover.h"
-#include "key.h"
 #include "log.h"
 #include "loop.h"
 #include "machine.h"

@@ -11,7 +11,7 @@
 
 #include <linux/continuum_netlink.h>
 
-#include "config.h"
+#include "common/config.h"
 
 #define DISCOVER_GROUP	"239.255.71.17"		/* within a site; its port is the node's plus one */
 

@@ -2,7 +2,7 @@
 /*
  * keeper.c - starts a keeper with its namespaces, cgroup and descriptors
  *
- * It is made by the zygote (tools/restorer/zygote.c), which costs a third of what a clone of this
+ * It is made by the zygote (tools/keeper/zygote.c), which costs a third of what a clone of this
  * program and an exec do; by these where there is none, so nothing depends on it.
  */
 #include <errno.h>

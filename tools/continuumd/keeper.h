@@ -2,7 +2,7 @@
 /*
  * keeper.h - keepers as continuumd starts and reaps them
  *
- * A keeper is the first process of a capsule; see tools/restorer/keeper_proto.h
+ * A keeper is the first process of a capsule; see tools/common/keeper_proto.h
  * for what it is given.  The struct is continuumd's memory of one that it
  * started itself; those of an earlier continuumd go on without.
  */
@@ -11,8 +11,8 @@
 
 #include <sys/types.h>
 
-#include "../restorer/keeper_proto.h"
-#include "config.h"
+#include "common/config.h"
+#include "common/keeper_proto.h"
 #include "loop.h"
 
 struct keeper;

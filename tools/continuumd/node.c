@@ -10,9 +10,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "../lib/cluster.h"
+#include "common/key.h"
+#include "lib/cluster.h"
 #include "discover.h"
-#include "key.h"
 #include "log.h"
 #include "loop.h"
 #include "machine.h"

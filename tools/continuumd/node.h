@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "config.h"
+#include "common/config.h"
 
 /**
  * node_up() - bring it up with @config, or take over a node that is up already

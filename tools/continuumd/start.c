@@ -21,8 +21,8 @@
 #include "homefs.h"
 #include "keeper.h"
 #include "log.h"
-#include "order.h"
 #include "start.h"
+#include "start_request.h"
 
 #define START_MS	30000
 

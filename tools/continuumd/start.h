@@ -5,8 +5,8 @@
 #ifndef CONTINUUMD_START_H
 #define CONTINUUMD_START_H
 
+#include "common/config.h"
 #include "client.h"
-#include "config.h"
 
 /** start_begin() - begin what @request asks; answers @client now or later; takes the descriptors */
 void start_begin(const struct config *config, struct client *client, struct request *request);

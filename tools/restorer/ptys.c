@@ -3,7 +3,7 @@
  * ptys.c - pseudo terminals that the program has made
  *
  * A PTY record makes both ends, with settings and contents, and the FILE records are openings of
- * these. Whoever leads the session that has it takes it as its terminal of control, in tree.c.  Our
+ * these. Whoever leads the session that has it takes it as its terminal of control, in pstree.c.  Our
  * own openings are closed before the program's descriptors come.
  */
 #include "restore.h"

@@ -5,7 +5,7 @@
  * The keeper clones the leader-to-be; that child calls restore_enter() and never
  * returns.  It moves into the image's hole, empties its address space, reads the
  * records and does what each says, one file a kind of state, as in
- * module/resource/.  If the capsule has several processes it clones the others (tree.c),
+ * module/resource/.  If the capsule has several processes it clones the others (pstree.c),
  * each with a `struct restore` of its own.  Each is single-threaded until threads_start(); the
  * other threads then touch their own slot and `struct restore` only as threads.c says.
  *
@@ -75,7 +75,7 @@ struct restore {
 	struct special special[SPECIALS_MAX];
 	unsigned int nspecial;
 
-	/* which process of the capsule we are: tree.c */
+	/* which process of the capsule we are: pstree.c */
 	struct ctm_rec_tree *tree;	/* NULL: there is but one */
 	struct tree_sync *sync;
 	unsigned int me;		/* our entry; 0: the leader */
@@ -282,7 +282,7 @@ bool seccomp_claim(struct restore *r, __u32 id);
 void seccomp_install(struct restore *r, __u32 id);
 void seccomp_suspend(const struct restore *r);	/* a new thread's first deed */
 
-/* tree.c */
+/* pstree.c */
 void tree_take(struct restore *r, const struct ctm_rec_tree *rec);
 /** tree_make() - clone the other members.  Returns in the leader only, when all have been made */
 void tree_make(struct restore *r);

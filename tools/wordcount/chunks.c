@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "chunks.h"
-#include "voice.h"
+#include "frames.h"
 
 #define BATCH_BYTES	(8u << 20)	/* read and put at a time, ... */
 #define BATCH_MAX	128u		/* ... and so many blocks */

@@ -14,7 +14,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "crew.h"
+#include "workers.h"
 #include "filter.h"
 
 #define MAP_FAILED_STATUS	125

@@ -12,7 +12,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "crew.h"
+#include "workers.h"
 #include "words.h"
 
 #define FETCH_BYTES	(1u << 20)	/* got in one call, but at least a chunk */

@@ -254,7 +254,7 @@ test_schemas() {
 	wait $tracer && wait $reporter && events_end "$out.events" TERM || return
 	fits events "$(here "$out.events")" lines && fits trace "$(here "$out.trace")" lines &&
 		fits record "$(here "$out.record")" lines || return
-	diff <(printf '%s\n' "${fitted[@]}" | sort -u) <(cd "$top/tools/schema" && printf '%s\n' *.json | sed 's/\.json//' | sort) ||
+	diff <(printf '%s\n' "${fitted[@]}" | sort -u) <(cd "$top/tools/data/schema" && printf '%s\n' *.json | sed 's/\.json//' | sort) ||
 		{ echo "not every schema was tried"; return 1; }
 }
 

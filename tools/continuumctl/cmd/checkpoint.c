@@ -1,0 +1,503 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * checkpoint.c - continuumctl checkpoint, continuumctl image
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/utsname.h>
+#include <time.h>
+
+#include "continuumctl/util/image_source.h"
+#include "continuumctl/util/outcome.h"
+#include "continuumctl/util/output.h"
+#include "lib/imageblocks.h"
+#include "image_info.h"
+
+/* of signals that end this program: something is to be taken away before */
+static void on_end(void (*handler)(int))
+{
+	static const int ends[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE };
+
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+		if (signal(ends[i], SIG_IGN) != SIG_IGN)
+			signal(ends[i], handler);
+}
+
+/* ---- a file that is there whole, or not at all ---- */
+
+/* written beside the one that it will be; one a program, for a signal takes it away */
+static char unfinished[PATH_MAX];
+
+static void tidy_up(int sig)
+{
+	unlink(unfinished);
+	signal(sig, SIG_DFL);
+	raise(sig);
+}
+
+/* Return: a descriptor or -errno */
+static int file_create(const char *path)
+{
+	int fd;
+
+	if (snprintf(unfinished, sizeof(unfinished), "%s.XXXXXX", path) >= (int)sizeof(unfinished))
+		return -ENAMETOOLONG;
+	fd = mkostemp(unfinished, O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	on_end(tidy_up);
+	return fd;
+}
+
+/* the name of it has to last, too */
+static int sync_directory(const char *path)
+{
+	char copy[PATH_MAX];
+	int fd, error = 0;
+
+	snprintf(copy, sizeof(copy), "%s", path);
+	fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	if (fsync(fd) && errno != EINVAL)
+		error = -errno;
+	close(fd);
+	return error;
+}
+
+static int file_finish(int fd, const char *path, int error)
+{
+	if (!error && fsync(fd))
+		error = -errno;
+	if (close(fd) && !error)
+		error = -errno;
+	if (!error && rename(unfinished, path))
+		error = -errno;
+	if (error)
+		unlink(unfinished);
+	else
+		error = sync_directory(path);
+	return error;
+}
+
+/* ---- the image, from the kernel to where it is kept ---- */
+
+static int read_whole(int fd, void *to, size_t length)
+{
+	ssize_t got = read_full(fd, to, length);
+
+	return got < 0 ? (int)got : (size_t)got < length ? -ENODATA : 0;
+}
+
+static int copy_record(struct image_writer *w, int device, char *buffer)
+{
+	struct ctm_rec *rec = (void *)buffer;
+	uint32_t count = 0;
+	int error = read_whole(device, rec, sizeof(*rec));
+
+	if (!error && rec->len > CTM_REC_MAX - sizeof(*rec))
+		error = -EBADMSG;
+	if (!error)
+		error = read_whole(device, rec + 1, rec->len);
+	if (!error)
+		error = image_write_record(w, rec);
+	if (error || rec->type != CTM_REC_PAGES)
+		return error;
+	count = ((struct ctm_rec_pages *)(rec + 1))->count;
+	if (count > CTM_PAGES_MAX)
+		return -EBADMSG;
+	error = read_whole(device, buffer, (size_t)count * CTM_PAGE);
+	return error ? error : image_write_pages(w, buffer, (size_t)count * CTM_PAGE);
+}
+
+static int copy_sum(struct image_writer *w, int device)
+{
+	struct ctm_checkpoint_sum sum;
+	int error = read_whole(device, &sum, sizeof(sum));
+
+	return error ? error : image_written(w, &sum);
+}
+
+static void fill_head(struct image_head *head, const struct ctm_checkpoint *c, int device)
+{
+	struct ctm_info info;
+	struct timespec now;
+	struct utsname names;
+
+	memset(head, 0, sizeof(*head));
+	clock_gettime(CLOCK_REALTIME, &now);
+	uname(&names);
+	head->made_ns = now.tv_sec * 1000000000ll + now.tv_nsec;
+	head->gpid = c->gpid;
+	head->epoch = c->epoch;
+	head->uid = c->uid;
+	head->gid = c->gid;
+	head->threads = c->threads;
+	head->ttl = c->ttl;
+	head->lease_ms = c->lease_ms;
+	head->abi_len = c->abi_len > sizeof(head->abi) ? 0 : c->abi_len;
+	memcpy(head->abi, c->abi, sizeof(head->abi));
+	snprintf(head->comm, sizeof(head->comm), "%.15s", c->comm);
+	snprintf(head->home, sizeof(head->home), "%.63s", c->home_name);
+	snprintf(head->kernel, sizeof(head->kernel), "%.63s", names.release);
+	snprintf(head->machine, sizeof(head->machine), "%.15s", names.machine);
+	if (!continuum_info(device, c->gpid, &info))
+		snprintf(head->host, sizeof(head->host), "%.63s", info.host_name);
+}
+
+static int copy_image(int device, struct image_place *place, const struct ctm_checkpoint *c)
+{
+	char *buffer = aligned_alloc(CTM_PAGE, IMAGE_BUFFER);
+	struct image_writer w;
+	struct image_head head;
+	int error = 0;
+
+	if (!buffer)
+		return -ENOMEM;
+	image_write_begin(&w, place);
+	for (uint64_t i = 0; i < c->records && !error; i++)
+		error = c->flags & CTM_CHECKPOINT_FILE ? copy_sum(&w, device) : copy_record(&w, device, buffer);
+	fill_head(&head, c, device);
+	if (!error && w.at != c->bytes)
+		error = -EBADMSG;
+	if (!error)
+		error = image_write_end(&w, &head);
+	image_write_free(&w);
+	free(buffer);
+	return error;
+}
+
+static const char *place_cause(const struct image_place *place, int error)
+{
+	return place->why[0] ? place->why : strerror(-error);
+}
+
+/* straight into @fd, behind the room for its head; or, where that cannot be, into the module's memory */
+static int make_for_file(int device, uint64_t gpid, int fd, struct ctm_checkpoint *c)
+{
+	int error = -EXDEV;
+
+	if (lseek(fd, sizeof(struct image_head), SEEK_SET) > 0)
+		error = continuum_checkpoint_to(device, gpid, fd, c);
+	return error == -EXDEV ? continuum_checkpoint(device, gpid, c) : error;
+}
+
+static bool is_of_file(int error, const struct ctm_checkpoint *c)
+{
+	return !c->reason[0] && (error == -ENOSPC || error == -EDQUOT || error == -EFBIG || error == -EIO);
+}
+
+static int save_file(int device, uint64_t gpid, const char *name, const char *path, struct ctm_checkpoint *c)
+{
+	const char *why = irreplaceable(path);
+	struct image_file file;
+	int fd, error;
+
+	if (why)
+		return fail(-EEXIST, "%s: %s", path, why);
+	fd = file_create(path);
+	if (fd < 0)
+		return fail(fd, "%s: %s", path, strerror(-fd));
+	image_file_init(&file, fd);
+	error = make_for_file(device, gpid, fd, c);
+	if (error && !is_of_file(error, c)) {
+		file_finish(fd, path, error);
+		return fail(error, "%s: %s", name, process_cause(error, c->reason));
+	}
+	error = file_finish(fd, path, error ? error : copy_image(device, &file.place, c));
+	return error ? fail(error, "%s: %s", path, place_cause(&file.place, error)) : DONE;
+}
+
+/* ---- blocks that are all there, or none ---- */
+
+static volatile sig_atomic_t stopped;	/* by this signal */
+
+static void on_stop(int sig)
+{
+	stopped = sig;
+}
+
+static int give_up(struct image_blocks *blocks, const char *gpid, int error)
+{
+	int status = fail(error, "%s: %s", gpid, place_cause(&blocks->place, error));
+	uint32_t left = image_blocks_abandon(blocks);
+
+	if (left)
+		fprintf(stderr, "continuumctl: %s: %u %s could not be dropped again\n", gpid, left,
+			left == 1 ? "block" : "blocks");
+	if (stopped) {
+		signal(stopped, SIG_DFL);
+		raise(stopped);
+	}
+	return status;
+}
+
+static int save_blocks(int device, const struct ctm_checkpoint *c, const char *gpid)
+{
+	int store = open_device(), error, status = DONE;	/* the other one is being read */
+	char text[CONTINUUM_BLOCK_TEXT];
+	uint8_t name[CTM_BLOCK_NAME];
+	struct image_blocks blocks;
+
+	if (store < 0)
+		return FAILED;
+	on_end(on_stop);
+	error = image_blocks_create(&blocks, store);
+	blocks.stop = &stopped;
+	if (!error)
+		error = copy_image(device, &blocks.place, c);
+	if (!error)
+		error = image_blocks_finish(&blocks, name);
+	if (error)
+		status = give_up(&blocks, gpid, error);
+	else if (outcome())
+		json_add_text(outcome(), "blocks", continuum_block_print(name, text));
+	else
+		puts(continuum_block_print(name, text));
+	if (!error && blocks.degraded)
+		fprintf(stderr, "continuumctl: %s: degraded: there are no more nodes for as many copies\n", text);
+	image_blocks_free(&blocks);
+	close(store);
+	return status;
+}
+
+/* ---- checkpoint ---- */
+
+/* GPID FILE, GPID --blocks, --blocks GPID; @path: NULL for blocks.  Return: DONE or USAGE */
+static int parse_checkpoint(int argc, char **argv, const char **gpid, const char **path)
+{
+	static const struct option longs[] = {
+		{ "blocks", no_argument, NULL, 'b' },
+		{ 0 }
+	};
+	bool blocks = false;
+	int option;
+
+	while ((option = next_option(argc, argv, "", longs)) > 0)
+		blocks = true;
+	if (option < 0)
+		return USAGE;
+	*gpid = argv[optind];
+	if (!blocks && argc - optind == 2 && !strcmp(argv[optind + 1], "--blocks")) {
+		blocks = true;
+		argc--;
+	}
+	if (argc - optind < 2 - blocks)
+		return usage_error(argc == optind ? "no GPID" : "a file is wanted, or --blocks");
+	if (argc - optind > 2 - blocks)
+		return usage_error("\"%s\" is too much", argv[optind + 2 - blocks]);
+	*path = blocks ? NULL : argv[optind + 1];
+	return DONE;
+}
+
+static void say_saved(const struct ctm_checkpoint *c, const char *gpid, const char *path)
+{
+	struct json_object *object = outcome();
+
+	if (object) {
+		json_add_text(object, "gpid", gpid);
+		if (path)
+			json_add_path(object, "file", path);
+		json_add_number(object, "bytes", c->bytes);
+		json_add_number(object, "pages", c->pages);
+	} else if (path) {
+		printf("%s %s bytes=%" PRIu64 " pages=%" PRIu64 "\n", gpid, path,
+		       (uint64_t)c->bytes, (uint64_t)c->pages);
+	}
+}
+
+int command_checkpoint(int argc, char **argv)
+{
+	struct ctm_checkpoint c;
+	const char *path, *name;
+	uint64_t gpid;
+	int device, error, status = parse_checkpoint(argc, argv, &name, &path);
+
+	if (!status)
+		status = parse_gpid(name, &gpid);
+	if (status)
+		return status;
+	device = open_device();
+	if (device < 0)
+		return exit_status_of(device) == DENIED ? DENIED : FAILED;
+	if (path)
+		status = save_file(device, gpid, name, path, &c);
+	else if ((error = continuum_checkpoint(device, gpid, &c)))
+		status = fail(error, "%s: %s", name, process_cause(error, c.reason));
+	else
+		status = save_blocks(device, &c, name);
+	close(device);
+	if (!status)
+		say_saved(&c, name, path);
+	return status;
+}
+
+/* ---- image ---- */
+
+/* every record and every page is looked at */
+static int digest(struct image_reader *r, struct digest *d)
+{
+	void *buffer = aligned_alloc(CTM_PAGE, IMAGE_BUFFER);
+	int more = buffer ? 1 : -ENOMEM;
+
+	while (more > 0 && (more = image_next(r, buffer)) > 0) {
+		long pages;
+
+		digest_record(d, buffer);
+		pages = image_pages(r, buffer);
+		if (pages < 0)
+			more = (int)pages;
+	}
+	free(buffer);
+	return more;
+}
+
+static const char *head_gpid(const struct image_head *head, char text[CONTINUUM_GPID_MAX])
+{
+	char node[CTM_NAME_MAX];
+
+	snprintf(text, CONTINUUM_GPID_MAX, "%s.%u",
+		 node_text(head->home, CTM_GPID_NODE(head->gpid), node), CTM_GPID_SEQ(head->gpid));
+	return text;
+}
+
+static void made_text(const struct image_head *head, char text[32])
+{
+	time_t seconds = head->made_ns / 1000000000ll;
+	struct tm tm;
+
+	if (!gmtime_r(&seconds, &tm) || !strftime(text, 32, "%Y-%m-%dT%H:%M:%SZ", &tm))
+		strcpy(text, "?");
+}
+
+static void print_image_json(const struct image_head *h, const struct digest *d)
+{
+	struct json_object *object = json_object_new_object();
+	char gpid[CONTINUUM_GPID_MAX], made[32];
+
+	made_text(h, made);
+	json_add_number(object, "version", h->version);
+	json_add_number(object, "image_version", h->image_version);
+	json_add_text(object, "gpid", head_gpid(h, gpid));
+	json_add_number(object, "epoch", h->epoch);
+	json_add_text(object, "comm", h->comm);
+	json_add_text(object, "exe", d->exe);
+	json_add_text(object, "cwd", d->cwd);
+	json_add_number(object, "uid", h->uid);
+	json_add_number(object, "gid", h->gid);
+	json_add_text(object, "host", h->host);
+	json_add_text(object, "made", made);
+	json_add_text(object, "machine", h->machine);
+	json_add_text(object, "kernel", h->kernel);
+	json_add_text(object, "vdso", d->vdso);
+	json_add_number(object, "threads", h->threads);
+	json_add_bool(object, "terminal", d->terminal);
+	json_add_number(object, "ttl", h->ttl);
+	json_add_number(object, "lease_ms", h->lease_ms);
+	json_add_number(object, "records", h->records);
+	json_add_number(object, "pages", h->pages);
+	json_add_number(object, "bytes", h->bytes);
+	json_add_number(object, "areas", d->areas);
+	json_add_number(object, "area_bytes", d->area_bytes);
+	json_add_number(object, "signals", d->signals);
+	json_add_number(object, "cpu_ms", d->cpu_ns / 1000000);
+	json_add_number(object, "semaphores", d->semaphores);
+	json_object_object_add(object, "files", json_object_get(d->files));
+	json_object_object_add(object, "members", json_object_get(d->members));
+	json_print(object);
+}
+
+static void print_files(struct json_object *files)
+{
+	for (size_t i = 0; i < json_object_array_length(files); i++) {
+		struct json_object *file = json_object_array_get_idx(files, i), *kind, *path, *fds;
+
+		json_object_object_get_ex(file, "kind", &kind);
+		json_object_object_get_ex(file, "path", &path);
+		json_object_object_get_ex(file, "fds", &fds);
+		for (size_t k = 0; k < json_object_array_length(fds); k++)
+			printf("fd %-8d %s %s\n",
+			       json_object_get_int(json_object_array_get_idx(fds, k)),
+			       json_object_get_string(kind), json_object_get_string(path));
+	}
+}
+
+static void print_members(struct json_object *members)
+{
+	char text[PATH_MAX + 128];
+
+	for (size_t i = 0; i < json_object_array_length(members); i++)
+		printf("pid %s\n", digest_member_text(json_object_array_get_idx(members, i), text,
+						       sizeof(text)));
+}
+
+static void print_image(const struct image_head *h, const struct digest *d)
+{
+	char gpid[CONTINUUM_GPID_MAX], made[32], size[16], areas[16];
+
+	made_text(h, made);
+	printf("process     %s (%s, uid %u, epoch %u)\n", head_gpid(h, gpid), h->comm, h->uid, h->epoch);
+	printf("program     %s\n", d->exe);
+	printf("directory   %s\n", d->cwd);
+	printf("made        %s on %s, Linux %s, %s\n", made, h->host, h->kernel, h->machine);
+	printf("vdso        %s\n", d->vdso);
+	printf("format      %u, image %u\n", h->version, h->image_version);
+	printf("threads     %u%s\n", h->threads, d->terminal ? ", with a terminal" : "");
+	printf("CPU time    %" PRIu64 " ms\n", d->cpu_ns / 1000000);
+	printf("memory      %s in %" PRIu64 " areas, %" PRIu64 " pages in the image\n",
+	       size_text(d->area_bytes, areas), d->areas, h->pages);
+	printf("image       %s, %" PRIu64 " records, whole\n", size_text(h->bytes, size), h->records);
+	print_members(d->members);
+	print_files(d->files);
+}
+
+/* A file may come from anybody. */
+static void clean_head(struct image_head *h)
+{
+	text_clean(h->comm);
+	text_clean(h->home);
+	text_clean(h->host);
+	text_clean(h->kernel);
+}
+
+int command_image(int argc, char **argv)
+{
+	static const struct option longs[] = {
+		{ "blocks", required_argument, NULL, 'b' },
+		{ 0 }
+	};
+	const char *name, *blocks = NULL;
+	struct digest d;
+	struct kept kept;
+	bool json = false;
+	int option, error, status;
+
+	while ((option = next_option(argc, argv, "j", longs)) > 0) {
+		json |= option == 'j';
+		blocks = option == 'b' ? optarg : blocks;
+	}
+	status = option < 0 ? USAGE : kept_argument(argc, argv, blocks, &name);
+	if (status)
+		return status;
+	error = kept_open(&kept, name, blocks);
+	digest_init(&d);
+	if (!error)
+		error = digest(&kept.reader, &d);
+	if (!error)
+		clean_head(&kept.reader.head);
+	if (error)
+		status = fail(error, "%s: %s", name, kept.reader.why);
+	else
+		(json ? print_image_json : print_image)(&kept.reader.head, &d);
+	kept_close(&kept);
+	digest_free(&d);
+	return status;
+}

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * ps.c - continuumctl ps
+ *
+ * With --tree each process is followed by its members; a host is asked for those when
+ * the process is printed, one after another.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "continuumctl/util/output.h"
+#include "ps_tree.h"
+
+#define BLANK	" "	/* a cell; an empty one is shown as "-" */
+
+static struct tree tree;	/* of the process that is being printed: too large for the stack */
+
+static struct json_object *to_json(const struct ctm_info *p, struct tree_source *trees)
+{
+	struct json_object *object = json_object_new_object();
+	char text[CONTINUUM_GPID_MAX];
+
+	json_add_text(object, "gpid", gpid_text(p, text));
+	json_add_text(object, "comm", p->comm);
+	json_add_number(object, "uid", p->uid);
+	json_add_text(object, "state", process_state_text(p->state));
+	json_add_text(object, "home", node_text(p->home_name, p->home, text));
+	json_add_text(object, "host", node_text(p->host_name, p->host, text));
+	json_add_number(object, "pid", p->pid);
+	json_add_number(object, "epoch", p->epoch);
+	json_add_number(object, "hops", p->hops);
+	json_add_number(object, "ttl", p->ttl);
+	json_add_number(object, "lease_ms", p->lease_ms);
+	json_add_text(object, "end", end_text(p->end));
+	json_add_text(object, "family", p->family == p->gpid ? gpid_text(p, text) :
+		      continuum_gpid_print(p->family, text));
+	json_add_number(object, "cpu_ms", p->cpu_ns / 1000000);
+	json_add_number(object, "rss_kib", p->rss / 1024);
+	if (trees) {
+		tree_fetch(trees, p, &tree);
+		tree_json(object, &tree);
+	}
+	return object;
+}
+
+static void print_json(const struct ctm_info *processes, size_t count, struct tree_source *trees)
+{
+	struct json_object *array = json_object_new_array();
+
+	for (size_t i = 0; i < count; i++)
+		json_object_array_add(array, to_json(&processes[i], trees));
+	json_print(array);
+}
+
+static void add_process(struct table *table, const struct ctm_info *p, bool with_tree)
+{
+	bool unknown = p->state == CTM_STATE_LIMBO && !p->pid;	/* its host does not answer */
+	char text[CONTINUUM_GPID_MAX];
+
+	table_add(table, "%s", gpid_text(p, text));
+	table_add(table, "%s", user_text(p->uid, text));
+	if (p->end > CTM_END_EXIT)
+		table_add(table, "ended (%s)", end_text(p->end));
+	else
+		table_add(table, "%s", process_state_text(p->state));
+	table_add(table, "%s", node_text(p->host_name, p->host, text));
+	table_add(table, p->pid ? "%u" : "-", p->pid);
+	if (with_tree)
+		table_add(table, BLANK);
+	table_add(table, "%u", p->hops);
+	table_add(table, "%u", p->ttl);
+	if (with_tree)
+		table_add(table, BLANK);
+	table_add(table, "%s", unknown ? "-" : cpu_text(p->cpu_ns, text));
+	table_add(table, "%s", unknown ? "-" : size_text(p->rss, text));
+	table_add(table, "%s", p->comm);
+}
+
+static void add_blanks(struct table *table, unsigned int count)
+{
+	while (count--)
+		table_add(table, BLANK);
+}
+
+/* @line: what stands below COMMAND */
+static void add_member(void *data, const struct ctm_tree_process *member, const char *line)
+{
+	struct table *table = data;
+	char text[16];
+
+	if (!member) {
+		add_blanks(table, 11);
+	} else {
+		add_blanks(table, 2);
+		table_add(table, "%c", (int)member->state);
+		add_blanks(table, 1);
+		table_add(table, "%u", member->host_pid);
+		table_add(table, "%u", member->pid);
+		add_blanks(table, 2);
+		table_add(table, "%u", member->threads);
+		table_add(table, "%s", cpu_text(member->cpu_ns, text));
+		table_add(table, "%s", size_text(member->rss, text));
+	}
+	table_add(table, "%s", line);
+}
+
+static void add_tree(struct table *table, const struct ctm_info *p, struct tree_source *trees)
+{
+	char line[128];
+
+	tree_fetch(trees, p, &tree);
+	tree_draw(&tree, add_member, table);
+	if (!tree.error)
+		return;
+	snprintf(line, sizeof(line), " \\_ (%s)", process_cause(tree.error, NULL));
+	add_member(table, NULL, line);
+}
+
+static void print_text(const struct ctm_info *processes, size_t count, struct tree_source *trees)
+{
+	static const char *const heads[] = {
+		"GPID", "USER", "STATE", "HOST", "PID", "HOPS", "TTL", "CPU", "RSS", "COMMAND",
+	};
+	static const char *const tree_heads[] = {
+		"GPID", "USER", "STATE", "HOST", "PID", "NSPID", "HOPS", "TTL", "THR", "CPU", "RSS",
+		"COMMAND",
+	};
+	struct table table;
+
+	if (trees)
+		table_init(&table, 12, "llslrrrrrrrl", tree_heads);
+	else
+		table_init(&table, 10, "llslrrrrrl", heads);
+	for (const struct ctm_info *p = processes; p < processes + count; p++) {
+		add_process(&table, p, trees);
+		if (trees)
+			add_tree(&table, p, trees);
+	}
+	table_print(&table);
+}
+
+static int by_gpid(const void *a, const void *b)
+{
+	const struct ctm_info *x = a, *y = b;
+	int order = strverscmp(x->home_name, y->home_name);
+
+	return order ? order : (x->gpid > y->gpid) - (x->gpid < y->gpid);
+}
+
+/* Keeps those that are named.  Return: DONE, or NOT_FOUND when one is missing */
+static int keep_named(struct list *list, char **names)
+{
+	struct ctm_info *processes = list->items;
+	size_t kept = 0;
+	int status = DONE;
+
+	for (; *names; names++) {
+		uint64_t gpid;
+		int error = parse_gpid(*names, &gpid);
+		size_t i = kept;
+
+		if (error) {
+			status = error;
+			break;
+		}
+		while (i < list->count && processes[i].gpid != gpid)
+			i++;
+		if (i < list->count) {
+			struct ctm_info found = processes[i];
+
+			processes[i] = processes[kept];
+			processes[kept++] = found;
+		} else {
+			status = fail(-ESRCH, "%s: no such process", *names);
+		}
+	}
+	list->count = kept;
+	return status;
+}
+
+int command_ps(int argc, char **argv)
+{
+	static const struct option longs[] = {
+		{ "tree", no_argument, NULL, 't' },
+		{ 0 }
+	};
+	struct tree_source source = { 0 }, *trees = NULL;
+	struct list list = { 0 };
+	struct netlink *nl;
+	bool json = false, all = false;
+	int status = DONE;
+	int option;
+	int error;
+
+	while ((option = next_option(argc, argv, "aj", longs)) > 0) {
+		json |= option == 'j';
+		all |= option == 'a';
+		if (option == 't')
+			trees = &source;
+	}
+	if (option < 0)
+		return USAGE;
+	if (trees) {
+		source.device = open_device();
+		if (source.device < 0)
+			return FAILED;
+	}
+	nl = open_netlink(&status);
+	if (!nl)
+		return status;
+	error = cluster_processes(nl, all, &list);
+	if (error)
+		status = fail(error, "%s", netlink_text_of(nl, error));
+	close_netlink(nl);
+	if (!error && optind < argc)
+		status = keep_named(&list, argv + optind);
+	if (list.count)
+		qsort(list.items, list.count, sizeof(struct ctm_info), by_gpid);
+	if (json && !error)
+		print_json(list.items, list.count, trees);
+	else if (!error && status != USAGE)
+		print_text(list.items, list.count, trees);
+	if (trees)
+		close(source.device);
+	free(list.items);
+	return status;
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * image_source.c - a checkpoint that was made, in a file or in blocks, to be read
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "ctl.h"
+#include "image_source.h"
+
+static int tell(struct kept *k, int error, const char *why)
+{
+	snprintf(k->reader.why, sizeof(k->reader.why), "%s", why);
+	return error;
+}
+
+static int open_file(struct kept *k)
+{
+	k->fd = open(k->name, O_RDONLY | O_CLOEXEC);
+	if (k->fd < 0)
+		return tell(k, -errno, strerror(errno));
+	image_file_init(&k->file, k->fd);
+	return image_open(&k->reader, &k->file.place);
+}
+
+static int open_blocks(struct kept *k)
+{
+	uint8_t name[CTM_BLOCK_NAME];
+	int error = continuum_block_parse(k->name, name);
+
+	if (error)
+		return tell(k, error, "it is not the name of a block (64 hexadecimal digits)");
+	k->fd = continuum_open();
+	if (k->fd == -ENOENT)
+		return tell(k, -ENODEV, "the module is not loaded (continuumctl up)");
+	if (k->fd < 0)
+		return tell(k, k->fd, strerror(-k->fd));
+	error = image_blocks_open(&k->blocks, k->fd, name);
+	return error ? tell(k, error, k->blocks.place.why) : image_open(&k->reader, &k->blocks.place);
+}
+
+int kept_open(struct kept *k, const char *name, bool in_blocks)
+{
+	*k = (struct kept){ .name = name, .in_blocks = in_blocks, .fd = -1 };
+	return in_blocks ? open_blocks(k) : open_file(k);
+}
+
+void kept_close(struct kept *k)
+{
+	image_close(&k->reader);
+	image_blocks_free(&k->blocks);
+	if (k->fd >= 0)
+		close(k->fd);
+	k->fd = -1;
+}
+
+int kept_argument(int argc, char **argv, const char *blocks, const char **name)
+{
+	uint8_t parsed[CTM_BLOCK_NAME];
+
+	if (argc - optind != (blocks ? 0 : 1))
+		return usage_error(blocks ? "a file, or --blocks" : "one file is wanted");
+	*name = blocks ? blocks : argv[optind];
+	if (blocks && continuum_block_parse(blocks, parsed))
+		return usage_error("\"%s\" is not the name of a block (64 hexadecimal digits)", blocks);
+	return DONE;
+}

@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: GPL-2.0
+# The keeper, which contains the restorer: build/tools/keeper.
+
+here := $(dir $(abspath $(lastword $(MAKEFILE_LIST))))
+top := $(abspath $(here)../..)
+O ?= $(top)/build/tools
+obj := $(O)/obj
+
+# as core/image.h says
+base := $(shell sed -n 's/^\#define CTM_KEEPER_BASE[[:space:]]*\(0x[0-9a-f]*\).*/\1/p' $(top)/module/core/image.h)
+
+# No table of pointers may come about: the restorer runs where it was not linked.
+# The check below is the proof.
+flags := -std=gnu11 -O2 -g -Wall -Wextra -I$(top)/uapi -iquote $(top)/module -iquote $(top)/tools
+flags += -ffreestanding -fPIE -fvisibility=hidden -mgeneral-regs-only
+flags += -fno-jump-tables -fno-tree-switch-conversion -fno-tree-loop-distribute-patterns
+flags += -fno-stack-protector -fcf-protection=none -fno-asynchronous-unwind-tables
+flags += -fno-strict-aliasing -Wa,--noexecstack
+ldflags := -nostdlib -static -T $(here)keeper.lds -Wl,--defsym=BASE=$(base),--build-id=none
+
+keeper := main zygote run standby homefs supervise
+restorer := start str pty restore creds task mm files ptys sig timers usage \
+	    locks seccomp sysv unix pstree threads
+objects := $(restorer:%=$(obj)/restorer/%.o) $(keeper:%=$(obj)/keeper/%.o)
+headers := $(wildcard $(here)*.h $(top)/tools/restorer/*.h) $(top)/tools/common/keeper_proto.h \
+	   $(top)/uapi/linux/continuum.h $(top)/module/core/image.h $(top)/module/core/env.h
+
+all: $(O)/keeper
+
+$(obj)/%.o: $(top)/tools/%.c $(headers) $(here)Makefile
+	@mkdir -p $(@D)
+	$(CC) $(flags) -c -o $@ $<
+
+$(obj)/%.o: $(top)/tools/%.S $(here)Makefile
+	@mkdir -p $(@D)
+	$(CC) $(flags) -c -o $@ $<
+
+# Linked once more as what may be placed anywhere: it needs no relocation then.
+$(obj)/keeper/movable: $(objects) $(here)keeper.lds
+	$(CC) $(ldflags) -Wl,-pie,--no-dynamic-linker,-z,text,--orphan-handling=place -o $@.new $(objects)
+	@if readelf -rW $@.new | grep R_X86_64; then echo "keeper: absolute addresses" >&2; exit 1; fi
+	@mv -f $@.new $@
+
+$(O)/keeper: $(objects) $(obj)/keeper/movable $(here)keeper.lds
+	$(CC) $(ldflags) -no-pie -o $@.new $(objects)
+	@mv -f $@.new $@
+
+clean:
+	rm -rf $(obj)/keeper $(obj)/restorer $(O)/keeper
+
+.PHONY: all clean

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * homefs.c - the keeper gives a process that is away its home's tree of files (run --home-fs)
+ *
+ * That becomes the root directory of the capsule, with this node's /dev, /sys and the capsule's
+ * /proc in it.  The host's own tree goes, but for a copy of which only the restorer knows: programs and
+ * libraries that are the same here are mapped from there, where nobody has to fetch them, and
+ * where they stay when home is lost.
+ */
+#include "restorer/str.h"
+#include "keeper.h"
+#include <asm/errno.h>
+#include <linux/mount.h>
+
+#define DETACH		2	/* MNT_DETACH */
+
+/*
+ * What is read and written is not cached: it is home's at once, and others there are seen.  The server
+ * sees to it, by telling no versions, where "readahead" is known (6.4 on); there the older word would
+ * hold back writes.  What is mapped is.
+ */
+static const char caches[][16] = { "readahead", "mmap" };
+static const char options[] = "trans=fd,rfdno=%d,wfdno=%d,version=9p2000.L,access=any,msize=65536,aname=/,locktimeout=1,cache=%s";
+
+static const struct {
+	char path[8];
+	unsigned int flags;
+} own[] = { { "proc", 0 }, { "dev", AT_RECURSIVE }, { "sys", AT_RECURSIVE } };
+#define OWN	(sizeof(own) / sizeof(own[0]))
+
+static long must(struct keeper *k, long ret, const char *what)
+{
+	if (sys_failed(ret))
+		keeper_fail(k, -ret, "home's files: %s", what);
+	return ret;
+}
+
+static int connect_home(struct keeper *k)
+{
+	struct ctm_homefs q = { .size = sizeof(q) };
+	long ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_HOMEFS, &q);
+
+	if (ret == -ESRCH || ret == -ETIMEDOUT)
+		keeper_fail(k, 0, "home's files: nobody serves them there any more");
+	if (ret == -EACCES)
+		keeper_fail(k, 0, "home's files: it has another user or group than it was started with");
+	must(k, ret, "home");
+	return q.fd;
+}
+
+static void mount_home(struct keeper *k, int fd)
+{
+	char text[sizeof(options) + 32];
+	long ret = -EINVAL;
+
+	for (size_t i = 0; i < sizeof(caches) / sizeof(caches[0]) && ret == -EINVAL; i++) {
+		text_format(text, sizeof(text), options, fd, fd, caches[i]);
+		ret = SYS(mount, "home", "/proc", "9p", MS_NOSUID | MS_NODEV, text);
+	}
+	if (ret == -ENODEV)
+		keeper_fail(k, 0, "home's files: this node's kernel has no 9p file system (Debian's cloud kernels lack it: linux-image-amd64)");
+	must(k, ret, "mount");
+}
+
+int homefs_enter(struct keeper *k)
+{
+	int home = connect_home(k), trees[OWN], host;
+	size_t i;
+
+	if (home < 0)		/* it is here */
+		return -1;
+	must(k, SYS(chdir, "/"), "chdir");
+	host = must(k, SYS(open_tree, AT_FDCWD, "/", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE),
+		    "the host's tree");
+	for (i = 0; i < OWN; i++)
+		trees[i] = must(k, SYS(open_tree, AT_FDCWD, own[i].path,
+				       OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | own[i].flags), own[i].path);
+	mount_home(k, home);
+	SYS(close, home);
+	must(k, SYS(chdir, "/proc"), "chdir");
+	for (i = 0; i < OWN; i++) {
+		must(k, SYS(move_mount, trees[i], "", AT_FDCWD, own[i].path, MOVE_MOUNT_F_EMPTY_PATH),
+		     own[i].path);
+		SYS(close, trees[i]);
+	}
+	must(k, SYS(pivot_root, ".", "."), "pivot_root");
+	must(k, SYS(umount2, ".", DETACH), "umount");
+	must(k, SYS(chdir, "/"), "chdir");
+	return host;
+}
