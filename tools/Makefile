@@ -32,7 +32,7 @@ continuumd := daemon loop log machine node capsule keeper standby client start_r
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
-util := output outcome canvas event daemon module signals targets start_request \
+util := cli output outcome canvas event daemon module signals targets start_request \
 	image_source libexec suggest
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 

@@ -18,8 +18,8 @@ flags += -fno-stack-protector -fcf-protection=none -fno-asynchronous-unwind-tabl
 flags += -fno-strict-aliasing -Wa,--noexecstack
 ldflags := -nostdlib -static -T $(here)keeper.lds -Wl,--defsym=BASE=$(base),--build-id=none
 
-keeper := main zygote run standby homefs supervise
-restorer := start str pty restore creds task mm files ptys sig timers usage \
+keeper := main common zygote run standby homefs supervise
+restorer := start str pty restore creds task mm files file_data fdtable ptys sig timers usage \
 	    locks seccomp sysv unix pstree threads
 objects := $(restorer:%=$(obj)/restorer/%.o) $(keeper:%=$(obj)/keeper/%.o)
 headers := $(wildcard $(here)*.h $(top)/tools/restorer/*.h) $(top)/tools/common/keeper_proto.h \

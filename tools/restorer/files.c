@@ -6,7 +6,7 @@
  * and up); FD records place it where the program has it; what was only for us is
  * closed at the end.  The program's numbers may reach into ours: then ours move.
  */
-#include "restore.h"
+#include "files_internal.h"
 #include "pty.h"
 #include <asm/errno.h>
 #include <asm/socket.h>
@@ -18,41 +18,11 @@
 
 #define EFD_SEMAPHORE		1
 #define SHM_DEST		01000
-/* in epoll's events: not what is waited for, but how */
-#define EPOLL_MODES		(EPOLLONESHOT | EPOLLET | EPOLLWAKEUP)
-#define SNDBUF_MOST		(1 << 30)	/* the kernel lowers it to what it allows */
-#define NS			1000000000ull
 /* of home's files the bits above say which file system it is: continuumd/ninep.c */
 #define INO_HERE		((1ull << 48) - 1)
 /* what fcntl can set, and what open must not get */
 #define FLAGS_SET	(O_APPEND | O_NONBLOCK | O_DIRECT | O_NOATIME | FASYNC)
 #define FLAGS_NOT_OPEN	(O_CREAT | O_EXCL | O_TRUNC | O_NOFOLLOW | FASYNC | __O_TMPFILE)
-
-/** struct file_obj - an open file; its id is its place in r->files, plus 1 */
-struct file_obj {
-	__s32 fd;		/* ours, -1: none */
-	__s32 other;		/* ours: the other end of a pipe or pair, see memfd_take(); -1: none */
-	__s32 mode;		/* MEMFD: when all have opened it; -1: none */
-	__s32 at;		/* the program's first, -1: none */
-	__u32 peer;		/* pipes and pairs; seals of a memfd; whose pidfd it is; the next watch; see proc_rec() */
-	__u8 kind;
-	__u8 other_free;	/* no FILE has claimed @other */
-	__u8 removed;		/* SEGMENT, the id of which is @peer: by the last who has it */
-	__u8 reachable;		/* SOCKET: its name leads to it */
-	__u8 nonblock;		/* pidfds */
-	__u8 again;		/* pipes: @other is for both reading and writing */
-	__u8 memfd;		/* MEMFD: it is one, and no file */
-	__u8 huge;		/* MEMFD: log2 of the size of its hugetlb pages, or 0 */
-	__u8 packets;		/* pipes: what was written at once is read at once */
-};
-
-/** struct timerfd_arm - what is done when all else is */
-struct timerfd_arm {
-	struct timerfd_arm *next;
-	__u32 id;
-	int clock;
-	__u64 interval, value, ticks, flags;
-};
 
 /** struct file_owner - who is told of what happens to a file: when he is there */
 struct file_owner {
@@ -75,12 +45,6 @@ struct proc_fd {
 	bool held;
 };
 
-/** struct rights - FILEs that are to be in flight; @n is 0 once they are */
-struct rights {
-	__u32 n;
-	__u32 id[CTM_RIGHTS_MAX];
-};
-
 /* ---- descriptors of ours ----------------------------------------------------- */
 
 /* @fd moves out of the way of the program's */
@@ -94,7 +58,7 @@ static int temp_move(struct restore *r, long fd)
 }
 
 /* The program has @fd: if one of ours is there, it moves on. */
-static void temp_evict(struct restore *r, int fd)
+void temp_evict(struct restore *r, int fd)
 {
 	int to;
 
@@ -125,7 +89,7 @@ static void temp_evict(struct restore *r, int fd)
 
 /* ---- objects ----------------------------------------------------------------- */
 
-static struct file_obj *obj_of(struct restore *r, __u32 id)
+struct file_obj *obj_of(struct restore *r, __u32 id)
 {
 	struct file_obj *f = id && id <= r->nfiles ? &r->files[id - 1] : NULL;
 
@@ -135,7 +99,7 @@ static struct file_obj *obj_of(struct restore *r, __u32 id)
 }
 
 /* Return: the record of a file below /proc/PID, which is kept in the hole; NULL: it is another file */
-static const struct ctm_rec_file *proc_rec(const struct restore *r, const struct file_obj *f)
+const struct ctm_rec_file *proc_rec(const struct restore *r, const struct file_obj *f)
 {
 	return f->kind == CTM_FILE_PATH && f->peer ? (void *)(r->land.hole + f->peer) : NULL;
 }
@@ -372,7 +336,7 @@ static void pipe_take(struct restore *r, struct file_obj *f, const struct ctm_re
 	}
 }
 
-static int sndbuf_get(struct restore *r, int fd)
+int sndbuf_get(struct restore *r, int fd)
 {
 	int bytes = 0, len = sizeof(bytes);
 
@@ -381,7 +345,7 @@ static int sndbuf_get(struct restore *r, int fd)
 }
 
 /* @bytes: as SO_SNDBUF is shown, twice of what is set */
-static void sndbuf_set(struct restore *r, int fd, int bytes)
+void sndbuf_set(struct restore *r, int fd, int bytes)
 {
 	int half = bytes / 2;
 
@@ -447,7 +411,7 @@ static void socket_take(struct restore *r, struct file_obj *f, const struct ctm_
 	sock_settings(r, f, rec, rec->peer);
 }
 
-static int socket_named(struct restore *r, __u64 id)
+int socket_named(struct restore *r, __u64 id)
 {
 	if (id > r->nfiles || !obj_of(r, id)->reachable)
 		restore_fail(r, EBADMSG, "file %llu: no socket with a name", id);
@@ -785,7 +749,7 @@ static void proc_take(struct restore *r, struct file_obj *f, const struct ctm_re
 }
 
 /* Return: it cannot be opened yet */
-static bool proc_note(struct restore *r, struct file_obj *f, const struct ctm_rec_fd *rec)
+bool proc_note(struct restore *r, struct file_obj *f, const struct ctm_rec_fd *rec)
 {
 	struct proc_fd *p = restore_alloc(r, sizeof(*p));
 
@@ -859,288 +823,4 @@ int files_map(struct restore *r, __u32 id)
 	    f->kind != CTM_FILE_HOME)
 		restore_fail(r, EBADMSG, "file %u: cannot be mapped", id);
 	return f->fd;
-}
-
-/* ---- contents ---------------------------------------------------------------- */
-
-/* into a pipe, which has room for it: if it had not, waiting would not help.  @how: O_* */
-static void data_write(struct restore *r, int fd, const struct ctm_rec_filedata *rec, unsigned int how)
-{
-	long flags = restore_must(r, SYS(fcntl, fd, F_GETFL), "file %u: contents", rec->id);
-	__u32 done = 0;
-
-	restore_must(r, SYS(fcntl, fd, F_SETFL, flags | O_NONBLOCK | how), "file %u: contents", rec->id);
-	while (done < rec->len)
-		done += restore_must(r, SYS(write, fd, rec->data + done, rec->len - done),
-				     "file %u: contents", rec->id);
-	restore_must(r, SYS(fcntl, fd, F_SETFL, flags), "file %u: contents", rec->id);
-}
-
-void files_rights(struct restore *r, const struct ctm_rec_rights *rec)
-{
-	if (!r->rights)
-		r->rights = restore_alloc(r, sizeof(*r->rights));
-	if (rec->n > CTM_RIGHTS_MAX || r->rights->n)
-		restore_fail(r, EBADMSG, "descriptors in flight");
-	r->rights->n = rec->n;
-	memcpy(r->rights->id, rec->id, rec->n * sizeof(rec->id[0]));
-}
-
-/* In one piece, and without our capabilities: how many descriptors a user may have in flight is bounded. */
-static void piece_send(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
-{
-	unsigned int n = r->rights ? r->rights->n : 0;
-	struct {
-		struct sys_cmsghdr head;
-		int fd[CTM_RIGHTS_MAX];
-	} control = { .head = { sizeof(control.head) + n * sizeof(int), SOL_SOCKET, SCM_RIGHTS } };
-	struct sys_iovec data = { (void *)rec->data, rec->len };
-	struct sys_msghdr msg = {
-		.name = to ? &to->addr : NULL, .namelen = to ? to->len : 0, .iov = &data, .iovlen = 1,
-		.control = &control, .controllen = n ? control.head.len : 0,
-	};
-	long sent;
-
-	for (unsigned int i = 0; i < n; i++) {
-		const struct file_obj *f = obj_of(r, r->rights->id[i]);
-
-		control.fd[i] = f->kind == CTM_FILE_MAPPED ? -1 : f->fd;
-	}
-	if (n)
-		r->rights->n = 0;
-	creds_bare(r);
-	sent = SYS(sendmsg, fd, &msg, MSG_DONTWAIT | MSG_NOSIGNAL);
-	restore_must(r, sent >= 0 && sent != rec->len ? -ENOBUFS : sent, "unix socket: %s",
-		     n ? "descriptors in flight" : "contents");
-	creds_again(r);
-}
-
-/*
- * Room in a socket is counted in what the kernel's buffers take, and the program
- * filled them in other portions: as much as may be had, while they are filled.
- */
-static void sock_write(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
-{
-	int bytes = sndbuf_get(r, fd);
-
-	sndbuf_set(r, fd, SNDBUF_MOST);
-	piece_send(r, fd, to, rec);
-	sndbuf_set(r, fd, bytes);
-}
-
-static void datagram_write(struct restore *r, const struct ctm_rec_filedata *rec)
-{
-	int from = rec->off ? socket_named(r, rec->off) :
-			      restore_must(r, SYS(socket, AF_UNIX, SOCK_DGRAM, 0), "unix socket");
-	struct unix_name to;
-
-	unix_name_of(r, socket_named(r, rec->id), &to);
-	sock_write(r, from, &to, rec);
-	if (!rec->off)
-		SYS(close, from);
-}
-
-/* hugetlbfs has no write(2) */
-static void huge_write(struct restore *r, int fd, unsigned int shift, const struct ctm_rec_filedata *rec)
-{
-	__u64 mask = (1ull << shift) - 1, skip = rec->off & mask, len = (skip + rec->len + mask) & ~mask;
-	long at = restore_must(r, sys_mmap(0, len, PROT_WRITE, MAP_SHARED, fd, rec->off - skip), NO_HUGE_PAGES);
-
-	memcpy((char *)at + skip, rec->data, rec->len);
-	SYS(munmap, at, len);
-}
-
-static void memfd_write(struct restore *r, const struct file_obj *f, const struct ctm_rec_filedata *rec)
-{
-	int fd = f->other >= 0 ? f->other : f->fd;
-
-	if (f->huge) {
-		huge_write(r, fd, f->huge, rec);
-		return;
-	}
-	for (__u32 done = 0; done < rec->len; )
-		done += restore_must(r, SYS(pwrite64, fd, rec->data + done, rec->len - done, rec->off + done),
-				     "memfd: contents");
-}
-
-void files_data(struct restore *r, const struct ctm_rec_filedata *rec)
-{
-	struct file_obj *f = obj_of(r, rec->id);
-
-	switch (f->kind) {
-	case CTM_FILE_PIPE_W:
-		data_write(r, f->again ? f->other : f->fd, rec, f->packets ? O_DIRECT : 0);
-		break;
-	case CTM_FILE_PIPE_R:		/* what can be read here was written there */
-		data_write(r, f->other, rec, f->packets ? O_DIRECT : 0);
-		break;
-	case CTM_FILE_SOCKPAIR:
-		sock_write(r, f->other, NULL, rec);
-		break;
-	case CTM_FILE_SOCKET:
-		datagram_write(r, rec);
-		break;
-	case CTM_FILE_MEMFD:
-		memfd_write(r, f, rec);
-		break;
-	case CTM_FILE_SEGMENT:
-		sysv_data(r, f->peer, rec);
-		break;
-	default:
-		restore_fail(r, EBADMSG, "file %u: contents for kind %u", rec->id, f->kind);
-	}
-}
-
-/* ---- the program's descriptors ------------------------------------------------ */
-
-void files_fd(struct restore *r, const struct ctm_rec_fd *rec)
-{
-	struct file_obj *f = obj_of(r, rec->id);
-	bool held;
-
-	if (rec->fd > 0x7ffffff || f->kind == CTM_FILE_MAPPED || !restore_fills_table(r))
-		restore_fail(r, EBADMSG, "fd %u", rec->fd);
-	held = proc_rec(r, f) && proc_note(r, f, rec);
-	temp_evict(r, rec->fd);
-	restore_must(r, SYS(dup3, held ? r->dev : f->fd, rec->fd, rec->cloexec ? O_CLOEXEC : 0), "fd %u", rec->fd);
-	if (f->at < 0)
-		f->at = rec->fd;
-}
-
-void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec)
-{
-	struct file_obj *f = obj_of(r, rec->id);
-	struct epoll_event ev = { .events = rec->events, .data = rec->data }, out;
-	bool fired = rec->events & EPOLLONESHOT && !(rec->events & ~EPOLL_MODES);
-
-	if (f->kind != CTM_FILE_EPOLL)
-		restore_fail(r, EBADMSG, "file %u: not an epoll", rec->id);
-	if (fired)
-		ev.events |= EPOLLIN | EPOLLOUT | EPOLLMSG;
-	restore_must(r, SYS(epoll_ctl, f->fd, EPOLL_CTL_ADD, rec->fd, &ev), "epoll: fd %u", rec->fd);
-	/* It has told once, and is not to before it is armed again: nothing but telling makes it so. */
-	if (fired && SYS(epoll_wait, f->fd, &out, 1, 0) != 1) {
-		ev.events = rec->events;	/* nothing to tell yet: an error would be told still */
-		restore_must(r, SYS(epoll_ctl, f->fd, EPOLL_CTL_MOD, rec->fd, &ev), "epoll: fd %u", rec->fd);
-	}
-}
-
-static void memfd_seal(struct restore *r, struct file_obj *f)
-{
-	restore_must(r, SYS(fcntl, f->other >= 0 ? f->other : f->fd, F_ADD_SEALS, f->peer), "memfd: seals");
-	f->peer = 0;
-}
-
-void files_seal(struct restore *r)
-{
-	for (unsigned int i = 0; i < r->nfiles; i++)
-		if (r->files[i].kind == CTM_FILE_MEMFD && r->files[i].peer & F_SEAL_WRITE)
-			memfd_seal(r, &r->files[i]);
-}
-
-static void mode_set(struct restore *r, const struct file_obj *f)
-{
-	long ret = SYS(fchmod, f->fd, f->mode);
-
-	if (!f->memfd || ret != -EPERM)		/* that: see memfd_make() */
-		restore_must(r, ret, "file %u: mode", (unsigned int)(f - r->files) + 1);
-}
-
-/** struct fd_run - descriptors in a row that are to be closed: each member has those of all, by the thousand */
-struct fd_run {
-	int first, n;
-};
-
-/* @fd -1: no more */
-static void close_in_runs(struct restore *r, struct fd_run *run, int fd)
-{
-	if (fd == run->first + run->n) {
-		run->n++;
-		return;
-	}
-	if (run->n)
-		restore_must(r, SYS(close_range, run->first, run->first + run->n - 1, 0), "fd: close");
-	*run = (struct fd_run){ fd, 1 };
-}
-
-void files_finish(struct restore *r)
-{
-	struct fd_run run = {};
-	int dev;
-
-	if (!restore_fills_table(r))
-		return;
-	for (unsigned int i = 0; i < r->nfiles; i++) {
-		struct file_obj *f = &r->files[i];
-
-		/* by the last of those that map it */
-		if (f->kind == CTM_FILE_MEMFD && f->peer && tree_last(r))
-			memfd_seal(r, f);
-		if (f->mode >= 0)
-			mode_set(r, f);
-		if (f->removed && tree_last(r))
-			sysv_remove(r, f->peer);
-		if (f->fd >= 0)
-			close_in_runs(r, &run, f->fd);
-		if (f->other_free)
-			close_in_runs(r, &run, f->other);
-	}
-	close_in_runs(r, &run, -1);
-	if (r->master >= 0)
-		SYS(close, r->master);
-	if (r->slave >= 0)
-		SYS(close, r->slave);
-	if (r->host >= 0)
-		SYS(close, r->host);
-	/* ours is closed by the last thread out: at a place where the table ends anyway */
-	dev = restore_must(r, SYS(fcntl, r->dev, F_DUPFD_CLOEXEC, 0), "fd: dup");
-	SYS(close, r->dev);
-	r->dev = dev;
-}
-
-/*
- * Ticks that nobody has read: when the timer has fired, lest it adds its own.
- * A kernel that cannot be told the number leaves the one of that expiry.
- */
-static void ticks_set(struct restore *r, int fd, const struct timerfd_arm *t, bool fires)
-{
-	struct sys_pollfd fired = { .fd = fd, .events = POLLIN };
-	__u64 soon[4] = { 0, 0, 0, 1 };
-
-	if (fires)
-		SYS(poll, &fired, 1, 100);
-	if (!SYS(ioctl, fd, TFD_IOC_SET_TICKS, &t->ticks) || fires)
-		return;
-	restore_must(r, SYS(timerfd_settime, fd, 0, soon, 0), "timerfd: ticks");
-}
-
-static void timerfd_arm(struct restore *r, int fd, const struct timerfd_arm *t)
-{
-	/* a periodic one that has expired rests until it is read: it expires again at once */
-	bool expired = !t->value && t->interval && t->ticks;
-	__u64 value = t->value, v[4];
-	int flags = t->flags;
-
-	if (!(flags & TFD_TIMER_ABSTIME))
-		value = timers_due(r, t->clock, expired ? 1 : value, &flags);
-	else if (expired)
-		value = sys_clock_ns(t->clock);
-	v[0] = t->interval / NS;
-	v[1] = t->interval % NS;
-	v[2] = value / NS;
-	v[3] = value % NS;
-	if (value)
-		restore_must(r, SYS(timerfd_settime, fd, flags, v, 0), "timerfd %d", fd);
-	if (t->ticks)
-		ticks_set(r, fd, t, expired);
-}
-
-void files_arm(struct restore *r)
-{
-	for (struct timerfd_arm *t = r->timerfds; t; t = t->next) {
-		int fd = obj_of(r, t->id)->at;
-
-		if (fd >= 0)
-			timerfd_arm(r, fd, t);
-	}
 }

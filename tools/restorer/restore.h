@@ -207,23 +207,27 @@ void mm_modes(struct restore *r);	/* when nothing more is mapped */
 
 /* files.c */
 void files_take(struct restore *r, const struct ctm_rec_file *rec);
-void files_rights(struct restore *r, const struct ctm_rec_rights *rec);
-void files_data(struct restore *r, const struct ctm_rec_filedata *rec);
-void files_fd(struct restore *r, const struct ctm_rec_fd *rec);
 void files_watch(struct restore *r, const struct ctm_rec_watch *rec);
-void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec);
 int files_map(struct restore *r, __u32 id);	/* a descriptor of a FILE that can be mapped */
 void files_name_made(struct restore *r, const char *path);	/* a pipe or socket: it goes if the landing fails */
 void files_pidfds(struct restore *r);		/* all members are there */
 void files_proc(struct restore *r);		/* all threads of all members are there */
 void files_own(struct restore *r);		/* who is told of what happens to them */
 void files_sockets(struct restore *r);		/* they have their contents: connected, shut down */
-void files_seal(struct restore *r);		/* memfds that may not be written: after their contents */
-void files_finish(struct restore *r);		/* only the program's descriptors, and dev, are left */
-void files_arm(struct restore *r);		/* timerfds */
 
 /** files_segment() - the System V id behind a FILE, -1: it is something else */
 int files_segment(struct restore *r, __u32 id);
+
+/* file_data.c */
+void files_rights(struct restore *r, const struct ctm_rec_rights *rec);
+void files_data(struct restore *r, const struct ctm_rec_filedata *rec);
+
+/* fdtable.c */
+void files_fd(struct restore *r, const struct ctm_rec_fd *rec);
+void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec);
+void files_seal(struct restore *r);		/* memfds that may not be written: after their contents */
+void files_finish(struct restore *r);		/* only the program's descriptors, and dev, are left */
+void files_arm(struct restore *r);		/* timerfds */
 
 /* locks.c */
 void locks_take(struct restore *r, const struct ctm_rec_lock *rec);

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <getopt.h>
 #include <unistd.h>
@@ -36,6 +37,16 @@ struct command {
 	int (*run)(int argc, char **argv);	/* argv[0] is the command's name; returns an exit status */
 	bool acts;		/* next_option() takes -j for it, and main() prints the outcome */
 };
+
+/* The command that is running. main() sets it before it calls the command. */
+extern const struct command *current_command;
+
+/**
+ * print_grammar() - print the "usage:" line of a command
+ * @to: the stream to print to
+ * @command: the command
+ */
+void print_grammar(FILE *to, const struct command *command);
 
 /** usage_error() - says what is wrong, and the grammar of the command under way.  Return: USAGE */
 int usage_error(const char *format, ...) __attribute__((format(printf, 1, 2)));

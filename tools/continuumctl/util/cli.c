@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What all commands share: error messages, option parsing, and opening the module's interfaces.
+ */
+#include <errno.h>
+#include <getopt.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/text.h"
+#include "ctl.h"
+#include "module.h"
+#include "outcome.h"
+#include "suggest.h"
+
+const struct command *current_command;
+
+void print_grammar(FILE *to, const struct command *command)
+{
+	fprintf(to, "usage: continuumctl %s%s%s\n", command->name, *command->arguments ? " " : "",
+		command->arguments);
+}
+
+/* one line on standard error; for -j, too */
+static void complain(const char *who, const char *format, va_list args)
+{
+	char *text = NULL;
+
+	if (vasprintf(&text, format, args) < 0)
+		text = NULL;
+	if (text)
+		text_clean(text);
+	fprintf(stderr, "%s: %s\n", who, text ? text : format);
+	outcome_error(text ? text : format);
+	free(text);
+}
+
+int usage_error(const char *format, ...)
+{
+	char who[64];
+	va_list args;
+
+	snprintf(who, sizeof(who), "continuumctl %s", current_command->name);
+	va_start(args, format);
+	complain(who, format, args);
+	va_end(args);
+	print_grammar(stderr, current_command);
+	return USAGE;
+}
+
+int exit_status_of(int error)
+{
+	switch (-error) {
+	case 0:
+		return DONE;
+	case ESRCH:
+	case ENOENT:
+		return NOT_FOUND;
+	case EPERM:
+	case EACCES:
+		return DENIED;
+	default:
+		return FAILED;
+	}
+}
+
+int fail(int error, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	complain("continuumctl", format, args);
+	va_end(args);
+	return exit_status_of(error);
+}
+
+/* @word as it was written: "--nonsense=1"; or "-xyz", of which getopt does not know optopt */
+static void unknown_option(const char *word, const struct option *longs)
+{
+	char name[64];
+	struct nearest nearest = { .word = name };
+
+	if (strncmp(word, "--", 2)) {
+		usage_error("unknown option \"-%c\"", optopt);
+		return;
+	}
+	snprintf(name, sizeof(name), "%.*s", (int)strcspn(word + 2, "="), word + 2);
+	for (; longs->name; longs++) {
+		if (!strcmp(name, longs->name)) {
+			usage_error("\"--%s\" takes no value", name);
+			return;
+		}
+		nearest_try(&nearest, longs->name);
+	}
+	if (nearest.best)
+		usage_error("unknown option \"--%s\"; did you mean \"--%s\"?", name, nearest.best);
+	else
+		usage_error("unknown option \"--%s\"", name);
+}
+
+/* @own, and --json in front of them where there is -j */
+static const struct option *long_options(const struct option *own, bool json)
+{
+	static struct option all[16] = { { "json", no_argument, NULL, 'j' } };
+	size_t n = json;
+
+	for (; own && own->name && n < sizeof(all) / sizeof(all[0]) - 1; own++)
+		all[n++] = *own;
+	all[n] = (struct option){ 0 };
+	return all;
+}
+
+int next_option(int argc, char **argv, const char *options, const struct option *longs)
+{
+	const char *word = optind < argc ? argv[optind] : "";
+	char text[32];
+	int option;
+
+	longs = long_options(longs, current_command->acts || strchr(options, 'j'));
+	snprintf(text, sizeof(text), "+:%s%s", options, current_command->acts ? "j" : "");
+	while ((option = getopt_long(argc, argv, text, longs, NULL)) == 'j' && current_command->acts) {
+		outcome_begin(current_command->name);
+		word = optind < argc ? argv[optind] : "";
+	}
+	if (option < 0)
+		return 0;
+	if (option == ':') {
+		usage_error("\"%s\" needs a value", argv[optind - 1]);
+		return -1;
+	}
+	if (option == '?') {
+		unknown_option(word, longs);
+		return -1;
+	}
+	return option;
+}
+
+int json_option(int argc, char **argv, bool *json)
+{
+	int option;
+
+	*json = false;
+	while ((option = next_option(argc, argv, "j", NULL)) > 0)
+		*json = true;
+	return option < 0 ? USAGE : DONE;
+}
+
+int only_json(int argc, char **argv, bool *json)
+{
+	int status = json_option(argc, argv, json);
+
+	if (!status && optind < argc)
+		status = usage_error("\"%s\" is too much", argv[optind]);
+	return status;
+}
+
+/* Structures of another version would be misread.  Where the module does not say, that is no obstacle. */
+bool other_version(void)
+{
+	struct netlink *nl = malloc(sizeof(*nl));
+	struct node node = { .abi_version = CTM_ABI_VERSION };
+
+	if (nl && !netlink_open(nl)) {
+		if (cluster_node(nl, &node))
+			node.abi_version = CTM_ABI_VERSION;
+		netlink_close(nl);
+	}
+	free(nl);
+	if (node.abi_version != CTM_ABI_VERSION)
+		fail(0, "the module speaks version %u, these tools %u: install both anew, then "
+		     "continuumctl down and up", node.abi_version, CTM_ABI_VERSION);
+	return node.abi_version != CTM_ABI_VERSION;
+}
+
+int open_device(void)
+{
+	int fd = continuum_open();
+
+	if (fd >= 0 && other_version()) {
+		close(fd);
+		return -EPROTO;
+	}
+	if (fd == -ENOENT || fd == -ENXIO || fd == -ENODEV)
+		fail(fd, "the module is not loaded on this machine (continuumctl up)");
+	else if (fd < 0)
+		fail(fd, "/dev/continuum: %s", strerror(-fd));
+	return fd;
+}
+
+struct netlink *open_netlink(int *status)
+{
+	struct netlink *nl = malloc(sizeof(*nl));
+	int error = nl ? netlink_open(nl) : -ENOMEM;
+
+	if (!error)
+		return nl;
+	free(nl);
+	if (error == -ENOENT && module_is_loaded())
+		fail(error, "the module answers only in the machine's own network namespace");
+	else if (error == -ENOENT)
+		fail(error, "the module is not loaded on this machine (continuumctl up)");
+	else
+		fail(error, "netlink: %s", strerror(-error));
+	*status = FAILED;
+	return NULL;
+}
+
+void close_netlink(struct netlink *nl)
+{
+	netlink_close(nl);
+	free(nl);
+}
+
+const char *netlink_text_of(const struct netlink *nl, int error)
+{
+	if (nl->error[0])
+		return nl->error;
+	return error == -ENETDOWN ? "the node is not up (continuumctl up)" : strerror(-error);
+}
+
+int run_listing(int argc, char **argv, const struct listing *listing)
+{
+	bool json;
+	int status = only_json(argc, argv, &json);
+
+	return status ? status : print_listing(listing, json);
+}
+
+int print_listing(const struct listing *listing, bool json)
+{
+	struct list list = { 0 };
+	struct netlink *nl;
+	int status, error;
+
+	nl = open_netlink(&status);
+	if (!nl)
+		return status;
+	error = listing->fetch(nl, &list);
+	if (error)
+		status = fail(error, "%s", netlink_text_of(nl, error));
+	close_netlink(nl);
+	if (error)
+		return status;
+	if (list.count)
+		qsort(list.items, list.count, listing->size, listing->order);
+	(json ? listing->print_json : listing->print)(list.items, list.count);
+	free(list.items);
+	return DONE;
+}
+
+int parse_gpid(const char *text, uint64_t *gpid)
+{
+	int error = continuum_gpid_parse(text, gpid);
+
+	switch (error) {
+	case 0:
+		return DONE;
+	case -EINVAL:
+		return usage_error("\"%s\" is not a GPID (NODE.SEQ, as ps shows it)", text);
+	case -ESRCH:
+		return fail(error, "%s: no such node in the cluster", text);
+	case -ENOENT:
+		fail(error, "the module is not loaded on this machine (continuumctl up)");
+		return FAILED;
+	case -ENETDOWN:
+		return fail(error, "the node is not up (continuumctl up)");
+	default:
+		return fail(error, "%s: %s", text, strerror(-error));
+	}
+}

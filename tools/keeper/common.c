@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Helpers for all parts of the keeper: messages to continuumd, and the capsule's IPC namespace
+ * and terminal.
+ */
+#include "restorer/pty.h"
+#include "restorer/str.h"
+#include "keeper.h"
+#include <asm/errno.h>
+#include <linux/mount.h>
+
+bool keeper_tell(struct keeper *k, __u32 type)
+{
+	struct keeper_msg m = { .type = type, .gpid = k->gpid };
+
+	return !sys_failed(SYS(sendto, KEEPER_SOCKET_FD, &m, sizeof(m), MSG_NOSIGNAL, 0, 0));
+}
+
+void keeper_fail(struct keeper *k, int err, const char *fmt, ...)
+{
+	struct keeper_msg m = { .type = KEEPER_FAILED, .error = err ? err : EIO, .gpid = k->gpid };
+	struct ctm_land_fail f = { .size = sizeof(f), .error = err ? err : EIO };
+	size_t at;
+	va_list ap;
+
+	va_start(ap, fmt);
+	at = text_vformat(m.text, sizeof(m.text), fmt, ap);
+	va_end(ap);
+	if (err)
+		text_format(m.text + at, sizeof(m.text) - at, ": %s", text_errno(err));
+	if (k->landing) {
+		text_format(f.reason, sizeof(f.reason), "keeper: %s", m.text);
+		SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_LAND_FAIL, &f);
+	}
+	SYS(sendto, KEEPER_SOCKET_FD, &m, sizeof(m), MSG_NOSIGNAL, 0, 0);
+	SYS(write, 2, m.text, strlen(m.text));
+	SYS(write, 2, "\n", 1);
+	sys_exit(1);
+}
+
+static void *memory(struct keeper *k, size_t len)
+{
+	long at = sys_mmap(0, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+	if (sys_failed(at))
+		keeper_fail(k, -at, "memory");
+	return (void *)at;
+}
+
+void keeper_ipc(struct keeper *k)
+{
+	long ret = SYS(unshare, CLONE_NEWIPC);
+
+	if (ret)
+		keeper_fail(k, -ret, "IPC namespace");
+	ret = SYS(mount, "shm", "/dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, "mode=1777");
+	if (ret && ret != -ENOENT)
+		keeper_fail(k, -ret, "mount /dev/shm");
+}
+
+void keeper_pty(struct keeper *k, __u32 uid)
+{
+	long ret = pty_make(&k->master, &k->slave, uid);
+
+	if (ret)
+		keeper_fail(k, -ret, "terminal");
+	k->out.buf = memory(k, RELAY_BYTES);
+	k->in.buf = memory(k, RELAY_BYTES);
+	k->saved = memory(k, RELAY_BYTES);
+}

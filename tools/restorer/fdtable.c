@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Restores the descriptor table, and what depends on it: epoll sets, memfd seals and timerfds.
+ */
+#include "files_internal.h"
+#include <asm/errno.h>
+#include <linux/eventpoll.h>
+#include <linux/timerfd.h>
+
+/* in epoll's events: not what is waited for, but how */
+#define EPOLL_MODES		(EPOLLONESHOT | EPOLLET | EPOLLWAKEUP)
+
+void files_fd(struct restore *r, const struct ctm_rec_fd *rec)
+{
+	struct file_obj *f = obj_of(r, rec->id);
+	bool held;
+
+	if (rec->fd > 0x7ffffff || f->kind == CTM_FILE_MAPPED || !restore_fills_table(r))
+		restore_fail(r, EBADMSG, "fd %u", rec->fd);
+	held = proc_rec(r, f) && proc_note(r, f, rec);
+	temp_evict(r, rec->fd);
+	restore_must(r, SYS(dup3, held ? r->dev : f->fd, rec->fd, rec->cloexec ? O_CLOEXEC : 0), "fd %u", rec->fd);
+	if (f->at < 0)
+		f->at = rec->fd;
+}
+
+void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec)
+{
+	struct file_obj *f = obj_of(r, rec->id);
+	struct epoll_event ev = { .events = rec->events, .data = rec->data }, out;
+	bool fired = rec->events & EPOLLONESHOT && !(rec->events & ~EPOLL_MODES);
+
+	if (f->kind != CTM_FILE_EPOLL)
+		restore_fail(r, EBADMSG, "file %u: not an epoll", rec->id);
+	if (fired)
+		ev.events |= EPOLLIN | EPOLLOUT | EPOLLMSG;
+	restore_must(r, SYS(epoll_ctl, f->fd, EPOLL_CTL_ADD, rec->fd, &ev), "epoll: fd %u", rec->fd);
+	/* It has told once, and is not to before it is armed again: nothing but telling makes it so. */
+	if (fired && SYS(epoll_wait, f->fd, &out, 1, 0) != 1) {
+		ev.events = rec->events;	/* nothing to tell yet: an error would be told still */
+		restore_must(r, SYS(epoll_ctl, f->fd, EPOLL_CTL_MOD, rec->fd, &ev), "epoll: fd %u", rec->fd);
+	}
+}
+
+static void memfd_seal(struct restore *r, struct file_obj *f)
+{
+	restore_must(r, SYS(fcntl, f->other >= 0 ? f->other : f->fd, F_ADD_SEALS, f->peer), "memfd: seals");
+	f->peer = 0;
+}
+
+void files_seal(struct restore *r)
+{
+	for (unsigned int i = 0; i < r->nfiles; i++)
+		if (r->files[i].kind == CTM_FILE_MEMFD && r->files[i].peer & F_SEAL_WRITE)
+			memfd_seal(r, &r->files[i]);
+}
+
+static void mode_set(struct restore *r, const struct file_obj *f)
+{
+	long ret = SYS(fchmod, f->fd, f->mode);
+
+	if (!f->memfd || ret != -EPERM)		/* that: see memfd_make() */
+		restore_must(r, ret, "file %u: mode", (unsigned int)(f - r->files) + 1);
+}
+
+/** struct fd_run - descriptors in a row that are to be closed: each member has those of all, by the thousand */
+struct fd_run {
+	int first, n;
+};
+
+/* @fd -1: no more */
+static void close_in_runs(struct restore *r, struct fd_run *run, int fd)
+{
+	if (fd == run->first + run->n) {
+		run->n++;
+		return;
+	}
+	if (run->n)
+		restore_must(r, SYS(close_range, run->first, run->first + run->n - 1, 0), "fd: close");
+	*run = (struct fd_run){ fd, 1 };
+}
+
+void files_finish(struct restore *r)
+{
+	struct fd_run run = {};
+	int dev;
+
+	if (!restore_fills_table(r))
+		return;
+	for (unsigned int i = 0; i < r->nfiles; i++) {
+		struct file_obj *f = &r->files[i];
+
+		/* by the last of those that map it */
+		if (f->kind == CTM_FILE_MEMFD && f->peer && tree_last(r))
+			memfd_seal(r, f);
+		if (f->mode >= 0)
+			mode_set(r, f);
+		if (f->removed && tree_last(r))
+			sysv_remove(r, f->peer);
+		if (f->fd >= 0)
+			close_in_runs(r, &run, f->fd);
+		if (f->other_free)
+			close_in_runs(r, &run, f->other);
+	}
+	close_in_runs(r, &run, -1);
+	if (r->master >= 0)
+		SYS(close, r->master);
+	if (r->slave >= 0)
+		SYS(close, r->slave);
+	if (r->host >= 0)
+		SYS(close, r->host);
+	/* ours is closed by the last thread out: at a place where the table ends anyway */
+	dev = restore_must(r, SYS(fcntl, r->dev, F_DUPFD_CLOEXEC, 0), "fd: dup");
+	SYS(close, r->dev);
+	r->dev = dev;
+}
+
+/*
+ * Ticks that nobody has read: when the timer has fired, lest it adds its own.
+ * A kernel that cannot be told the number leaves the one of that expiry.
+ */
+static void ticks_set(struct restore *r, int fd, const struct timerfd_arm *t, bool fires)
+{
+	struct sys_pollfd fired = { .fd = fd, .events = POLLIN };
+	__u64 soon[4] = { 0, 0, 0, 1 };
+
+	if (fires)
+		SYS(poll, &fired, 1, 100);
+	if (!SYS(ioctl, fd, TFD_IOC_SET_TICKS, &t->ticks) || fires)
+		return;
+	restore_must(r, SYS(timerfd_settime, fd, 0, soon, 0), "timerfd: ticks");
+}
+
+static void timerfd_arm(struct restore *r, int fd, const struct timerfd_arm *t)
+{
+	/* a periodic one that has expired rests until it is read: it expires again at once */
+	bool expired = !t->value && t->interval && t->ticks;
+	__u64 value = t->value, v[4];
+	int flags = t->flags;
+
+	if (!(flags & TFD_TIMER_ABSTIME))
+		value = timers_due(r, t->clock, expired ? 1 : value, &flags);
+	else if (expired)
+		value = sys_clock_ns(t->clock);
+	v[0] = t->interval / NS;
+	v[1] = t->interval % NS;
+	v[2] = value / NS;
+	v[3] = value % NS;
+	if (value)
+		restore_must(r, SYS(timerfd_settime, fd, flags, v, 0), "timerfd %d", fd);
+	if (t->ticks)
+		ticks_set(r, fd, t, expired);
+}
+
+void files_arm(struct restore *r)
+{
+	for (struct timerfd_arm *t = r->timerfds; t; t = t->next) {
+		int fd = obj_of(r, t->id)->at;
+
+		if (fd >= 0)
+			timerfd_arm(r, fd, t);
+	}
+}

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Restores the contents of pipes, unix sockets, memfds and System V shared memory segments.
+ */
+#include "files_internal.h"
+#include <asm/errno.h>
+#include <asm/socket.h>
+
+#define SNDBUF_MOST		(1 << 30)	/* the kernel lowers it to what it allows */
+
+/* into a pipe, which has room for it: if it had not, waiting would not help.  @how: O_* */
+static void data_write(struct restore *r, int fd, const struct ctm_rec_filedata *rec, unsigned int how)
+{
+	long flags = restore_must(r, SYS(fcntl, fd, F_GETFL), "file %u: contents", rec->id);
+	__u32 done = 0;
+
+	restore_must(r, SYS(fcntl, fd, F_SETFL, flags | O_NONBLOCK | how), "file %u: contents", rec->id);
+	while (done < rec->len)
+		done += restore_must(r, SYS(write, fd, rec->data + done, rec->len - done),
+				     "file %u: contents", rec->id);
+	restore_must(r, SYS(fcntl, fd, F_SETFL, flags), "file %u: contents", rec->id);
+}
+
+void files_rights(struct restore *r, const struct ctm_rec_rights *rec)
+{
+	if (!r->rights)
+		r->rights = restore_alloc(r, sizeof(*r->rights));
+	if (rec->n > CTM_RIGHTS_MAX || r->rights->n)
+		restore_fail(r, EBADMSG, "descriptors in flight");
+	r->rights->n = rec->n;
+	memcpy(r->rights->id, rec->id, rec->n * sizeof(rec->id[0]));
+}
+
+/* In one piece, and without our capabilities: how many descriptors a user may have in flight is bounded. */
+static void piece_send(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
+{
+	unsigned int n = r->rights ? r->rights->n : 0;
+	struct {
+		struct sys_cmsghdr head;
+		int fd[CTM_RIGHTS_MAX];
+	} control = { .head = { sizeof(control.head) + n * sizeof(int), SOL_SOCKET, SCM_RIGHTS } };
+	struct sys_iovec data = { (void *)rec->data, rec->len };
+	struct sys_msghdr msg = {
+		.name = to ? &to->addr : NULL, .namelen = to ? to->len : 0, .iov = &data, .iovlen = 1,
+		.control = &control, .controllen = n ? control.head.len : 0,
+	};
+	long sent;
+
+	for (unsigned int i = 0; i < n; i++) {
+		const struct file_obj *f = obj_of(r, r->rights->id[i]);
+
+		control.fd[i] = f->kind == CTM_FILE_MAPPED ? -1 : f->fd;
+	}
+	if (n)
+		r->rights->n = 0;
+	creds_bare(r);
+	sent = SYS(sendmsg, fd, &msg, MSG_DONTWAIT | MSG_NOSIGNAL);
+	restore_must(r, sent >= 0 && sent != rec->len ? -ENOBUFS : sent, "unix socket: %s",
+		     n ? "descriptors in flight" : "contents");
+	creds_again(r);
+}
+
+/*
+ * Room in a socket is counted in what the kernel's buffers take, and the program
+ * filled them in other portions: as much as may be had, while they are filled.
+ */
+static void sock_write(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
+{
+	int bytes = sndbuf_get(r, fd);
+
+	sndbuf_set(r, fd, SNDBUF_MOST);
+	piece_send(r, fd, to, rec);
+	sndbuf_set(r, fd, bytes);
+}
+
+static void datagram_write(struct restore *r, const struct ctm_rec_filedata *rec)
+{
+	int from = rec->off ? socket_named(r, rec->off) :
+			      restore_must(r, SYS(socket, AF_UNIX, SOCK_DGRAM, 0), "unix socket");
+	struct unix_name to;
+
+	unix_name_of(r, socket_named(r, rec->id), &to);
+	sock_write(r, from, &to, rec);
+	if (!rec->off)
+		SYS(close, from);
+}
+
+/* hugetlbfs has no write(2) */
+static void huge_write(struct restore *r, int fd, unsigned int shift, const struct ctm_rec_filedata *rec)
+{
+	__u64 mask = (1ull << shift) - 1, skip = rec->off & mask, len = (skip + rec->len + mask) & ~mask;
+	long at = restore_must(r, sys_mmap(0, len, PROT_WRITE, MAP_SHARED, fd, rec->off - skip), NO_HUGE_PAGES);
+
+	memcpy((char *)at + skip, rec->data, rec->len);
+	SYS(munmap, at, len);
+}
+
+static void memfd_write(struct restore *r, const struct file_obj *f, const struct ctm_rec_filedata *rec)
+{
+	int fd = f->other >= 0 ? f->other : f->fd;
+
+	if (f->huge) {
+		huge_write(r, fd, f->huge, rec);
+		return;
+	}
+	for (__u32 done = 0; done < rec->len; )
+		done += restore_must(r, SYS(pwrite64, fd, rec->data + done, rec->len - done, rec->off + done),
+				     "memfd: contents");
+}
+
+void files_data(struct restore *r, const struct ctm_rec_filedata *rec)
+{
+	struct file_obj *f = obj_of(r, rec->id);
+
+	switch (f->kind) {
+	case CTM_FILE_PIPE_W:
+		data_write(r, f->again ? f->other : f->fd, rec, f->packets ? O_DIRECT : 0);
+		break;
+	case CTM_FILE_PIPE_R:		/* what can be read here was written there */
+		data_write(r, f->other, rec, f->packets ? O_DIRECT : 0);
+		break;
+	case CTM_FILE_SOCKPAIR:
+		sock_write(r, f->other, NULL, rec);
+		break;
+	case CTM_FILE_SOCKET:
+		datagram_write(r, rec);
+		break;
+	case CTM_FILE_MEMFD:
+		memfd_write(r, f, rec);
+		break;
+	case CTM_FILE_SEGMENT:
+		sysv_data(r, f->peer, rec);
+		break;
+	default:
+		restore_fail(r, EBADMSG, "file %u: contents for kind %u", rec->id, f->kind);
+	}
+}
