@@ -96,7 +96,7 @@ $(O)/libcontinuum.a: $(lib-objects)
 	$(AR) rcs $@ $^
 
 $(O)/continuumd: $(continuumd-objects) $(O)/libcontinuum.a
-	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl
+	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -lsystemd
 
 $(O)/continuumctl: $(continuumctl-objects) $(O)/libcontinuum.a
 	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lncursesw $(trace-libs)

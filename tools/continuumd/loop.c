@@ -1,24 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * loop.c - epoll and a sorted list of timers
+ * The daemon's event loop: embedded sources and timers on top of sd-event(3).
  */
-#include <errno.h>
-#include <stddef.h>
-#include <sys/epoll.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <time.h>
 
+#include <systemd/sd-event.h>
+
+#include "log.h"
 #include "loop.h"
 
-#define BATCH	16
+#define ACCURACY_US	1	/* by default sd-event may delay a timer by 250 ms */
 
-static struct {
-	int epoll;
-	bool stopped;
-	struct timer *timers;			/* the next one first */
-	struct epoll_event events[BATCH];	/* of the round under way */
-	int count;
-} loop;
+static sd_event *loop;
+static bool stopped;
+
+/* Callers cannot recover from a lost timer. Exit; a new daemon takes the processes over. */
+static void exit_on_error(int result)
+{
+	if (result >= 0)
+		return;
+	log_error("event loop: %s", strerror(-result));
+	exit(1);
+}
 
 void loop_room(void)
 {
@@ -32,24 +38,38 @@ void loop_room(void)
 
 int loop_init(void)
 {
-	loop.epoll = epoll_create1(EPOLL_CLOEXEC);
-	return loop.epoll < 0 ? -errno : 0;
+	int result = sd_event_new(&loop);
+
+	/*
+	 * sd-event opens its timerfd for the first timer. Add one that never expires, so that
+	 * timer_set() works even when no descriptor is free.
+	 */
+	if (result >= 0)
+		result = sd_event_add_time(loop, NULL, CLOCK_MONOTONIC, UINT64_MAX, 0, NULL, NULL);
+	return result < 0 ? result : 0;
+}
+
+static int dispatch_source(sd_event_source *handle, int fd, uint32_t events, void *data)
+{
+	struct source *source = data;
+
+	(void)handle;
+	(void)fd;
+	source->ready(source, events);
+	return 0;
 }
 
 int loop_add(struct source *source, uint32_t events)
 {
-	struct epoll_event event = { .events = events, .data.ptr = source };
+	int result = sd_event_add_io(loop, &source->handle, source->fd, events, dispatch_source,
+				     source);
 
-	return epoll_ctl(loop.epoll, EPOLL_CTL_ADD, source->fd, &event) ? -errno : 0;
+	return result < 0 ? result : 0;
 }
 
 void loop_remove(struct source *source)
 {
-	epoll_ctl(loop.epoll, EPOLL_CTL_DEL, source->fd, NULL);
-	/* The round under way may still hold an event of it. */
-	for (int i = 0; i < loop.count; i++)
-		if (loop.events[i].data.ptr == source)
-			loop.events[i].data.ptr = NULL;
+	source->handle = sd_event_source_disable_unref(source->handle);
 }
 
 uint64_t loop_now_ms(void)
@@ -62,65 +82,46 @@ uint64_t loop_now_ms(void)
 
 void timer_cancel(struct timer *timer)
 {
-	struct timer **at = &loop.timers;
+	timer->handle = sd_event_source_disable_unref(timer->handle);
+}
 
-	if (!timer->due)
-		return;
-	while (*at != timer)
-		at = &(*at)->next;
-	*at = timer->next;
-	timer->due = 0;
+static int dispatch_timer(sd_event_source *handle, uint64_t due, void *data)
+{
+	struct timer *timer = data;
+
+	(void)due;
+	/*
+	 * Queue the timer once more, behind the descriptors that are ready now. If the daemon was
+	 * held up, a reply that has arrived meanwhile must be read before its timeout runs.
+	 */
+	if (!timer->requeued) {
+		timer->requeued = true;
+		exit_on_error(sd_event_source_set_enabled(handle, SD_EVENT_ONESHOT));
+		return 0;
+	}
+	timer_cancel(timer);
+	timer->expired(timer);
+	return 0;
 }
 
 void timer_set(struct timer *timer, unsigned int ms)
 {
-	struct timer **at = &loop.timers;
+	uint64_t due = (loop_now_ms() + ms) * 1000;
 
 	timer_cancel(timer);
-	timer->due = loop_now_ms() + ms;
-	while (*at && (*at)->due <= timer->due)
-		at = &(*at)->next;
-	timer->next = *at;
-	*at = timer;
+	timer->requeued = false;
+	exit_on_error(sd_event_add_time(loop, &timer->handle, CLOCK_MONOTONIC, due, ACCURACY_US,
+					dispatch_timer, timer));
 }
 
-static void run_timers(void)
-{
-	uint64_t now = loop_now_ms();
-
-	while (loop.timers && loop.timers->due <= now) {
-		struct timer *timer = loop.timers;
-
-		timer_cancel(timer);
-		timer->expired(timer);
-	}
-}
-
-/* Milliseconds until the next timer, -1 when there is none. */
-static int time_left(void)
-{
-	uint64_t now = loop_now_ms();
-
-	if (!loop.timers)
-		return -1;
-	return loop.timers->due > now ? (int)(loop.timers->due - now) : 0;
-}
-
+/* sd_event_exit() is not used: after it, the cleanup code could not set timers any more. */
 void loop_run(void)
 {
-	while (!loop.stopped) {
-		loop.count = epoll_wait(loop.epoll, loop.events, BATCH, time_left());
-		for (int i = 0; i < loop.count; i++) {
-			struct source *source = loop.events[i].data.ptr;
-
-			if (source)
-				source->ready(source, loop.events[i].events);
-		}
-		run_timers();
-	}
+	while (!stopped)
+		exit_on_error(sd_event_run(loop, UINT64_MAX));
 }
 
 void loop_stop(void)
 {
-	loop.stopped = true;
+	stopped = true;
 }

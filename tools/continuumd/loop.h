@@ -2,9 +2,9 @@
 /*
  * loop.h - the event loop of continuumd: descriptors and timers
  *
- * One thread.  A source or timer is embedded in what it serves; the loop keeps
- * no memory of its own for it.  A source may be removed at any time, also from
- * inside a callback, and its memory freed after that.
+ * The loop runs in one thread and must be created after the --daemon fork. A source or timer is
+ * embedded in the object that it serves and starts out zeroed. It may be removed or cancelled at
+ * any time, also inside a callback, and its memory may be freed after that.
  */
 #ifndef CONTINUUMD_LOOP_H
 #define CONTINUUMD_LOOP_H
@@ -16,12 +16,13 @@
 struct source {
 	int fd;
 	void (*ready)(struct source *source, uint32_t events);
+	struct sd_event_source *handle;	/* NULL: not watched */
 };
 
 /** struct timer - calls @expired once, when its time has come */
 struct timer {
-	uint64_t due;		/* ms, CLOCK_MONOTONIC; 0: not armed */
-	struct timer *next;
+	struct sd_event_source *handle;	/* NULL: not armed */
+	bool requeued;			/* see dispatch_timer() */
 	void (*expired)(struct timer *timer);
 };
 
@@ -35,7 +36,7 @@ void loop_room(void);
 int loop_add(struct source *source, uint32_t events);
 void loop_remove(struct source *source);
 
-/** timer_set() - (re)arm; timer_cancel() - disarm; neither can fail */
+/** timer_set() - (re)arm; timer_cancel() - disarm; the daemon exits if memory runs out */
 void timer_set(struct timer *timer, unsigned int ms);
 void timer_cancel(struct timer *timer);
 

@@ -5,36 +5,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <stddef.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
+
+#include <systemd/sd-daemon.h>
 
 #include "notify.h"
 
 static int parent = -1;		/* pipe to the parent of --daemon */
-
-static void notify_systemd(const char *state)
-{
-	struct sockaddr_un address = { .sun_family = AF_UNIX };
-	const char *path = getenv("NOTIFY_SOCKET");
-	int fd;
-
-	if (!path || strlen(path) >= sizeof(address.sun_path))
-		return;
-	strcpy(address.sun_path, path);
-	if (path[0] == '@')
-		address.sun_path[0] = '\0';
-	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd < 0)
-		return;
-	sendto(fd, state, strlen(state), MSG_NOSIGNAL, (struct sockaddr *)&address,
-	       (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path)));
-	close(fd);
-}
 
 static void tell_parent(const char *word)
 {
@@ -49,22 +28,18 @@ static void tell_parent(const char *word)
 
 void notify(const char *state)
 {
-	notify_systemd(state);
+	sd_notify(0, state);
 	if (!strcmp(state, "READY=1"))
 		tell_parent("+");
 }
 
 unsigned int notify_watchdog_ms(void)
 {
-	const char *limit = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
-	unsigned long long us;
+	uint64_t us;
 
-	if (!limit || (pid && strtol(pid, NULL, 10) != getpid()))
+	if (sd_watchdog_enabled(0, &us) <= 0 || us / 3000 > INT_MAX)
 		return 0;
-	us = strtoull(limit, NULL, 10);
-	if (us / 3000 > INT_MAX)
-		return 0;
-	return us && us < 3000 ? 1 : (unsigned int)(us / 3000);
+	return us < 3000 ? 1 : (unsigned int)(us / 3000);
 }
 
 void notify_failed(const char *error)
