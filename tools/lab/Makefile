@@ -9,6 +9,7 @@ headers := $(wildcard $(here)*.h)
 
 # Run on the computer: labd, labc, newc. In the guests, before any library: init, agent.
 labd_parts := labd vm relay control switch fresh loop buf wire
+labd_libs := -lsystemd
 labc_parts := client buf wire
 newc_parts := newc
 init_parts := init
@@ -24,7 +25,7 @@ $(out)/%.o: $(here)%.c $(headers) $(here)Makefile
 
 define program
 $(out)/$(1): $$($(1)_parts:%=$(out)/%.o)
-	$$(CC) $(flags) $(if $(filter $(1),$(static)),-static) -o $$@.new $$^
+	$$(CC) $(flags) $(if $(filter $(1),$(static)),-static) -o $$@.new $$^ $($(1)_libs)
 	@mv -f $$@.new $$@
 endef
 $(foreach p,$(programs),$(eval $(call program,$(p))))

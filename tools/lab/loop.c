@@ -1,14 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0
+/* The lab daemon's event loop: embedded watches and timers on top of sd-event(3). */
 #define _GNU_SOURCE
 #include "loop.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <systemd/sd-event.h>
 #include <time.h>
 
-static int epfd;
-static struct timer *timers;
+#define ACCURACY_US 1	/* by default sd-event may delay a timer by 250 ms */
+
+static sd_event *loop;
+
+static void exit_on_error(int result)
+{
+	if (result >= 0)
+		return;
+	fprintf(stderr, "labd: event loop: %s\n", strerror(-result));
+	exit(1);
+}
 
 uint64_t now_ns(void)
 {
@@ -18,20 +29,20 @@ uint64_t now_ns(void)
 	return t.tv_sec * SEC + t.tv_nsec;
 }
 
-static void ctl(int op, struct watch *w)
+static int dispatch_watch(sd_event_source *handle, int fd, uint32_t events, void *data)
 {
-	struct epoll_event ev = { .events = w->events, .data.ptr = w };
+	struct watch *w = data;
 
-	if (epoll_ctl(epfd, op, w->fd, &ev) < 0) {
-		perror("labd: epoll_ctl");
-		exit(1);
-	}
+	(void)handle;
+	(void)fd;
+	w->ready(w, events);
+	return 0;
 }
 
 void watch_add(struct watch *w, uint32_t events)
 {
 	w->events = events;
-	ctl(EPOLL_CTL_ADD, w);
+	exit_on_error(sd_event_add_io(loop, &w->handle, w->fd, events, dispatch_watch, w));
 }
 
 void watch_set(struct watch *w, uint32_t events)
@@ -39,78 +50,45 @@ void watch_set(struct watch *w, uint32_t events)
 	if (w->events == events)
 		return;
 	w->events = events;
-	ctl(EPOLL_CTL_MOD, w);
+	exit_on_error(sd_event_source_set_io_events(w->handle, events));
 }
 
 void watch_del(struct watch *w)
 {
-	ctl(EPOLL_CTL_DEL, w);
+	w->handle = sd_event_source_disable_unref(w->handle);
+}
+
+static int dispatch_timer(sd_event_source *handle, uint64_t due, void *data)
+{
+	struct timer *t = data;
+
+	(void)handle;
+	(void)due;
+	timer_cancel(t);
+	t->fire(t);
+	return 0;
 }
 
 void timer_arm(struct timer *t, uint64_t due)
 {
-	t->due = due;
-	if (t->armed)
-		return;
-	t->armed = true;
-	t->next = timers;
-	timers = t;
+	timer_cancel(t);
+	exit_on_error(sd_event_add_time(loop, &t->handle, CLOCK_MONOTONIC, (due + 999) / 1000,
+					ACCURACY_US, dispatch_timer, t));
+	/* Timers go before descriptors, so that heavy traffic does not stretch a link's delay. */
+	exit_on_error(sd_event_source_set_priority(t->handle, SD_EVENT_PRIORITY_IMPORTANT));
 }
 
 void timer_cancel(struct timer *t)
 {
-	for (struct timer **p = &timers; *p; p = &(*p)->next)
-		if (*p == t) {
-			*p = t->next;
-			break;
-		}
-	t->armed = false;
+	t->handle = sd_event_source_disable_unref(t->handle);
 }
 
 void loop_init(void)
 {
-	epfd = epoll_create1(EPOLL_CLOEXEC);
-	if (epfd < 0) {
-		perror("labd: epoll_create1");
-		exit(1);
-	}
+	exit_on_error(sd_event_new(&loop));
 }
 
-static struct timer *first_timer(void)
-{
-	struct timer *first = timers;
-
-	for (struct timer *t = timers; t; t = t->next)
-		if (t->due < first->due)
-			first = t;
-	return first;
-}
-
-/* One event at a time, because a handler may free any other watch. */
 void loop_turn(void)
 {
-	struct timer *t = first_timer();
-	struct timespec wait = {};
-	struct epoll_event ev;
-	int n;
-
-	if (t) {
-		uint64_t now = now_ns(), left = t->due > now ? t->due - now : 0;
-
-		wait.tv_sec = left / SEC;
-		wait.tv_nsec = left % SEC;
-	}
-	n = epoll_pwait2(epfd, &ev, 1, t ? &wait : NULL, NULL);
-	if (n < 0 && errno != EINTR) {
-		perror("labd: epoll_wait");
-		exit(1);
-	}
-	if (t && t->due <= now_ns()) {
-		timer_cancel(t);
-		t->fire(t);
-	} else if (n > 0) {
-		struct watch *w = ev.data.ptr;
-
-		w->ready(w, ev.events);
-	}
+	exit_on_error(sd_event_run(loop, UINT64_MAX));
 }

@@ -11,13 +11,12 @@ struct watch {
 	int fd;
 	uint32_t events;
 	void (*ready)(struct watch *w, uint32_t events);
+	struct sd_event_source *handle;	/* NULL: not watched */
 };
 
 struct timer {
-	uint64_t due;		/* ns, CLOCK_MONOTONIC */
 	void (*fire)(struct timer *t);
-	struct timer *next;	/* armed timers are in a list, unsorted: they are few */
-	bool armed;
+	struct sd_event_source *handle;	/* NULL: not armed */
 };
 
 #define MSEC 1000000ull
@@ -29,7 +28,7 @@ uint64_t now_ns(void);
 void watch_add(struct watch *w, uint32_t events);
 void watch_set(struct watch *w, uint32_t events);
 void watch_del(struct watch *w);	/* does not close the descriptor */
-void timer_arm(struct timer *t, uint64_t due);
+void timer_arm(struct timer *t, uint64_t due);	/* @due: as now_ns() counts */
 void timer_cancel(struct timer *t);
 void loop_init(void);
 void loop_turn(void);			/* wait for one event and handle it */

@@ -319,7 +319,7 @@ static bool held_back(struct port *from, struct port *to)
 		return false;
 	from->waits_for = to;
 	watch_set(&from->w, from->w.events & ~EPOLLIN);
-	if (!to->stall.armed)
+	if (!to->stall.handle)
 		timer_arm(&to->stall, now_ns() + STALL_NS + to->delay_ns + from->delay_ns);
 	return true;
 }
