@@ -7,15 +7,14 @@ CFLAGS ?= -O2 -g
 flags := -std=gnu11 -Wall -Wextra $(CFLAGS)
 headers := $(wildcard $(here)*.h)
 
-# Run on the computer: labd, labc, newc. In the guests, before any library: init, agent.
+# Run on the computer: labd, labc. In the guests, before any library: init, agent.
 labd_parts := labd vm relay control switch fresh loop buf wire
 labd_libs := -lsystemd
 labc_parts := client buf wire
-newc_parts := newc
 init_parts := init
 agent_parts := agent user buf wire
 static := init agent
-programs := labd labc newc init agent
+programs := labd labc init agent
 
 all: $(programs:%=$(out)/%)
 
