@@ -22,7 +22,7 @@ ifdef WERROR
 flags += -Werror
 endif
 
-lib := libcontinuum blocks gpid netlink cluster names address text base64 blake2s
+lib := libcontinuum blocks gpid netlink cluster names address text base64
 # checkpoints; what is in an image is judged by the module's own judge
 image := imagefile imageblocks
 # linked into both continuumd and continuumctl
@@ -96,7 +96,7 @@ $(O)/libcontinuum.a: $(lib-objects)
 	$(AR) rcs $@ $^
 
 $(O)/continuumd: $(continuumd-objects) $(O)/libcontinuum.a
-	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -lsystemd
+	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -lsystemd -lb2
 
 $(O)/continuumctl: $(continuumctl-objects) $(O)/libcontinuum.a
 	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lncursesw $(trace-libs)
@@ -125,7 +125,7 @@ $(O)/unit: $(O)/obj/unit/unit.o $(O)/obj/common/config.o $(O)/obj/continuumd/mac
 	   $(O)/obj/continuumctl/cmd/report_data.o $(O)/obj/continuumctl/cmd/report_svg.o $(O)/obj/continuumctl/cmd/top_data.o $(O)/obj/continuumctl/cmd/top_view.o $(O)/obj/continuumctl/util/output.o \
 	   $(O)/obj/continuumctl/cmd/ps_tree.o $(O)/obj/continuumctl/cmd/image_info.o \
 	   $(O)/obj/continuumctl/cmd/peers.o $(O)/libcontinuum.a
-	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c
+	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lb2
 
 check-unit: $(O)/unit
 	$(O)/unit

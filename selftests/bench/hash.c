@@ -5,7 +5,7 @@
  * To be built with -O3 -mssse3: then rounds are unrolled, and rotations by bytes are shuffles.
  */
 #include "hash.h"
-#include "../../tools/lib/blake2s_sigma.h"
+#include "blake2s_sigma.h"
 
 #include <stdint.h>
 #include <string.h>

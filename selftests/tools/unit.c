@@ -4,6 +4,7 @@
  *
  * "unit metrics COUNTER..." prints all metrics instead, for selftests/tools/dashboard.
  */
+#include <blake2.h>
 #include <errno.h>
 #include <linux/genetlink.h>
 #include <signal.h>
@@ -27,7 +28,6 @@
 #include "continuumd/machine.h"
 #include "continuumd/start_request.h"
 #include "lib/base64.h"
-#include "lib/blake2s.h"
 #include "lib/cluster.h"
 #include "lib/continuum.h"
 #include "../lib/ktap.h"
@@ -250,15 +250,15 @@ static void test_blake2s(void)
 		{ 129, { 0x46, 0xa7, 0x3a, 0x8d, 0xd3, 0xe7, 0x0f, 0x59 }, { 0x5b, 0xd1, 0x69, 0xe6, 0x7c, 0x82, 0xc2, 0xc2 } },
 		{ 255, { 0x3f, 0xb7, 0x35, 0x06, 0x1a, 0xbc, 0x51, 0x9d }, { 0xf0, 0x3f, 0x57, 0x89, 0xd3, 0x33, 0x6b, 0x80 } },
 	};
-	unsigned char key[32], data[256], out[BLAKE2S_BYTES];
+	unsigned char key[32], data[256], out[BLAKE2S_OUTBYTES];
 
 	for (unsigned int i = 0; i < sizeof(data); i++)
 		data[i] = (unsigned char)i;
 	memcpy(key, data, sizeof(key));
 	for (unsigned int i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
-		blake2s(out, key, sizeof(key), data, known[i].length);
+		blake2s(out, data, key, sizeof(out), known[i].length, sizeof(key));
 		CHECK(!memcmp(out, known[i].keyed, 8));
-		blake2s(out, NULL, 0, data, known[i].length);
+		blake2s(out, data, NULL, sizeof(out), known[i].length, 0);
 		CHECK(!memcmp(out, known[i].plain, 8));
 	}
 }

@@ -51,10 +51,10 @@ $(out)/imagefile: imagefile.c $(image-file) $(wildcard $(top)/tools/lib/*.h *.h 
 	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
 # core/signal.h is not <signal.h>
-image-blocks := $(addprefix $(top)/tools/lib/,imageblocks.c blocks.c blake2s.c)
+image-blocks := $(addprefix $(top)/tools/lib/,imageblocks.c blocks.c)
 $(out)/imageblocks: imageblocks.c $(image-blocks) $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) $(filter-out -I$(core),$(CPPFLAGS)) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
+	$(CC) $(filter-out -I$(core),$(CPPFLAGS)) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^) -lb2
 
 $(out)/inc.o: inc.asm $(top)/tools/lib/continuum.inc
 	@mkdir -p $(out)
@@ -67,13 +67,13 @@ $(out)/inc: inc.c $(out)/inc.o $(top)/uapi/linux/continuum.h ../lib/ktap.h
 # wordcount and map on a cluster that is made up; forks are slow with the address sanitizer
 comma := ,
 tool := $(top)/tools/wordcount
-fake := fake_cluster.c $(addprefix $(tool)/,chunks.c workers.c options.c frames.c) $(top)/tools/lib/blake2s.c
+fake := fake_cluster.c $(addprefix $(tool)/,chunks.c workers.c options.c frames.c)
 
 $(out)/fake-wordcount: $(fake) $(tool)/wordcount.c $(tool)/words.c $(out)/words.o
 $(out)/fake-map: $(fake) $(tool)/map.c $(tool)/filter.c
 $(out)/fake-wordcount $(out)/fake-map: $(wildcard $(tool)/*.h)
 	@mkdir -p $(out)
-	$(CC) -I$(top)/uapi -D_GNU_SOURCE $(subst address$(comma),,$(CFLAGS)) -o $@ $(filter %.c %.o,$^)
+	$(CC) -I$(top)/uapi -D_GNU_SOURCE $(subst address$(comma),,$(CFLAGS)) -o $@ $(filter %.c %.o,$^) -lb2
 
 $(out)/chunked: $(out)/fake-wordcount $(out)/fake-map chunked.py
 	printf '#!/bin/sh\nexec python3 "%s" "%s"\n' "$(abspath chunked.py)" "$(abspath $(out))" >$@

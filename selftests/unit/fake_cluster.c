@@ -10,6 +10,7 @@
  *   FAKE_LOSE=N         the Nth block put is forgotten once
  *   FAKE_TWICE=1        silent children wake up in the end, and leave their result, too
  */
+#include <blake2.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -20,7 +21,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "../../tools/lib/blake2s.h"
 #include "../../tools/lib/continuum.h"
 #include "../../tools/wordcount/frames.h"
 
@@ -96,7 +96,7 @@ static uint32_t put(struct ctm_block *b)
 	const void *data = (const void *)(uintptr_t)b->buf;
 	struct block *block;
 
-	blake2s(b->name, NULL, 0, data, b->len);
+	blake2s(b->name, data, NULL, BLAKE2S_OUTBYTES, b->len, 0);
 	b->copies = 2;
 	if (find(b->name))
 		return 0;

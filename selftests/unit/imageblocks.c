@@ -4,13 +4,13 @@
  *
  * The store is a list in memory, behind ioctl(2), which is told to fail.
  */
+#include <blake2.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "../../tools/lib/blake2s.h"
 #include "../../tools/lib/imageblocks.h"
 #include "../lib/ktap.h"
 #include "random.h"
@@ -46,7 +46,7 @@ static int put_block(struct ctm_block *b)
 {
 	int i = 0;
 
-	blake2s(b->name, NULL, 0, (const void *)(uintptr_t)b->buf, b->len);
+	blake2s(b->name, (const void *)(uintptr_t)b->buf, NULL, BLAKE2S_OUTBYTES, b->len, 0);
 	if (find(b->name) >= 0)
 		return 0;
 	while (store[i].bytes)

@@ -6,7 +6,8 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "lib/blake2s.h"
+#include <blake2.h>
+
 #include "discover.h"
 
 #define MAGIC	0x43544d41u	/* "CTMA" */
@@ -14,10 +15,10 @@
 
 _Static_assert(sizeof(struct announcement) == 64 + CTM_NAME_MAX, "no padding");
 
-static void tag(unsigned char out[BLAKE2S_BYTES], const struct announcement *a,
+static void tag(unsigned char out[BLAKE2S_OUTBYTES], const struct announcement *a,
 		const unsigned char key[CTM_KEY_LEN])
 {
-	blake2s(out, key, CTM_KEY_LEN, a, offsetof(struct announcement, tag));
+	blake2s(out, a, key, BLAKE2S_OUTBYTES, offsetof(struct announcement, tag), CTM_KEY_LEN);
 }
 
 void announcement_make(struct announcement *a, const struct config *config, uint32_t id,
@@ -37,7 +38,7 @@ void announcement_make(struct announcement *a, const struct config *config, uint
 bool announcement_check(const void *bytes, size_t length, const struct config *config,
 			const unsigned char key[CTM_KEY_LEN], struct announcement *a)
 {
-	unsigned char right[BLAKE2S_BYTES], differs = 0;
+	unsigned char right[BLAKE2S_OUTBYTES], differs = 0;
 
 	if (length != sizeof(*a))
 		return false;
