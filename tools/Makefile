@@ -32,7 +32,7 @@ continuumd := daemon loop log machine node capsule keeper standby client start_r
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
-util := cli output outcome canvas event daemon module signals targets start_request \
+util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source libexec suggest
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
@@ -121,7 +121,7 @@ $(O)/unit: $(O)/obj/unit/unit.o $(O)/obj/common/config.o $(O)/obj/continuumd/mac
 	   $(O)/obj/continuumctl/util/signals.o $(O)/obj/common/tty.o \
 	   $(O)/obj/continuumctl/util/suggest.o $(O)/obj/continuumctl/util/event.o \
 	   $(O)/obj/continuumctl/cmd/metrics_text.o $(O)/obj/continuumctl/util/canvas.o \
-	   $(O)/obj/continuumctl/cmd/trace_data.o \
+	   $(O)/obj/continuumctl/util/arguments.o $(O)/obj/continuumctl/cmd/trace_data.o \
 	   $(O)/obj/continuumctl/cmd/report_data.o $(O)/obj/continuumctl/cmd/report_svg.o $(O)/obj/continuumctl/cmd/top_data.o $(O)/obj/continuumctl/cmd/top_view.o $(O)/obj/continuumctl/util/output.o \
 	   $(O)/obj/continuumctl/cmd/ps_tree.o $(O)/obj/continuumctl/cmd/image_info.o \
 	   $(O)/obj/continuumctl/cmd/peers.o $(O)/libcontinuum.a

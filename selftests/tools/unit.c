@@ -21,6 +21,7 @@
 #include "continuumctl/cmd/ps_tree.h"
 #include "continuumctl/cmd/report.h"
 #include "continuumctl/cmd/top.h"
+#include "continuumctl/util/arguments.h"
 #include "continuumctl/util/event.h"
 #include "continuumctl/util/signals.h"
 #include "continuumctl/util/suggest.h"
@@ -261,6 +262,57 @@ static void test_blake2s(void)
 		blake2s(out, data, NULL, sizeof(out), known[i].length, 0);
 		CHECK(!memcmp(out, known[i].plain, 8));
 	}
+}
+
+/* Does @line parse as @wanted? That has the options, then "|", then the operands. */
+static bool parses_as(const char *shorts, const char *line, const char *wanted)
+{
+	static const struct option longs[] = { { "workers", required_argument, NULL, 'w' }, { 0 } };
+	char words[128], got[128] = "", *argv[16] = { "command" };
+	FILE *out = fmemopen(got, sizeof(got), "w");
+	struct arguments scan = { 0 };
+	int argc = 1, option;
+
+	optind = 0;	/* makes getopt forget the previous line */
+	getopt(1, argv, "+");
+	snprintf(words, sizeof(words), "%s", line);
+	for (char *word = strtok(words, " "); word; word = strtok(NULL, " "))
+		argv[argc++] = word;
+	while ((option = arguments_next(&scan, argc, argv, shorts, longs)) >= 0) {
+		if (option == '?' || option == ':')
+			fprintf(out, "%c(%s) ", option, scan.word);
+		else
+			fprintf(out, "%c%s ", option, optarg ? optarg : "");
+	}
+	fputc('|', out);
+	for (int i = optind; argv[i]; i++)
+		fprintf(out, " %s", argv[i]);
+	fclose(out);
+	if (strcmp(got, wanted))
+		printf("# \"%s\" was parsed as \"%s\"\n", line, got);
+	return !strcmp(got, wanted);
+}
+
+static void test_arguments(void)
+{
+	CHECK(parses_as("vj", "", "|"));
+	CHECK(parses_as("vj", "--workers 100 FILE", "w100 | FILE"));
+	CHECK(parses_as("vj", "FILE --workers 100", "w100 | FILE"));
+	CHECK(parses_as("vj", "a -vj b --workers=3 - c", "v j w3 | a b - c"));
+	CHECK(parses_as("vj", "a --nonsense b", "?(--nonsense) | a b"));
+	/* An earlier operand is not the value of a last option. */
+	CHECK(parses_as("vj", "FILE --workers", ":(--workers) | FILE"));
+	/* "--" ends the options, and operands keep their order. */
+	CHECK(parses_as("vj", "a -v b -- -j c", "v | a b -j c"));
+	CHECK(parses_as("vj", "-- -v a", "| -v a"));
+	CHECK(parses_as("vj", "a --", "| a"));
+	/* Negative numbers are values and operands, but "kill -9 GPID" remains an error. */
+	CHECK(parses_as("j", "n1.1 ttl -1 -j", "j | n1.1 ttl -1"));
+	CHECK(parses_as("vj", "FILE --workers -1", "w-1 | FILE"));
+	CHECK(parses_as("s:", "n1.1 -s 9 n1.2", "s9 | n1.1 n1.2"));
+	CHECK(parses_as("s:", "-9 n1.1", "?(-9) | n1.1"));
+	/* run: everything from the command on belongs to the command. */
+	CHECK(parses_as("+dj", "-d ls -j -- --workers", "d | ls -j -- --workers"));
 }
 
 static void test_announcement(void)
@@ -1131,6 +1183,7 @@ static const struct ktap_test tests[] = {
 	{ "blake2s", test_blake2s },
 	{ "announcement", test_announcement },
 	{ "nearest", test_nearest },
+	{ "options after operands", test_arguments },
 	{ "event", test_event },
 	{ "metrics", test_metrics },
 	{ "picture of top", test_top_picture },

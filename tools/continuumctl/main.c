@@ -223,20 +223,13 @@ static const struct command commands[] = {
 
 #define COMMANDS	(sizeof(commands) / sizeof(commands[0]))
 
-static void print_help(const struct command *command)
-{
-	print_grammar(stdout, command);
-	printf("\n%s\n", command->summary);
-	if (command->help)
-		printf("\n%s", command->help);
-}
-
 static void print_usage(FILE *to)
 {
 	fputs("usage: continuumctl COMMAND [ARGUMENT...]\n\n", to);
 	for (size_t i = 0; i < COMMANDS; i++)
 		fprintf(to, "  %-10s %s\n", commands[i].name, commands[i].summary);
-	fputs("\n\"continuumctl COMMAND --help\" says more. -j, --json gives JSON.\n", to);
+	fputs("\n\"continuumctl COMMAND --help\" says more. -j, --json gives JSON.\n"
+	      "Options may follow operands, except in run. \"--\" ends the options.\n", to);
 }
 
 static const struct command *find_command(const char *name)

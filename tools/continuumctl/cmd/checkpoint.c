@@ -286,10 +286,6 @@ static int parse_checkpoint(int argc, char **argv, const char **gpid, const char
 	if (option < 0)
 		return USAGE;
 	*gpid = argv[optind];
-	if (!blocks && argc - optind == 2 && !strcmp(argv[optind + 1], "--blocks")) {
-		blocks = true;
-		argc--;
-	}
 	if (argc - optind < 2 - blocks)
 		return usage_error(argc == optind ? "no GPID" : "a file is wanted, or --blocks");
 	if (argc - optind > 2 - blocks)
@@ -317,7 +313,7 @@ static void say_saved(const struct ctm_checkpoint *c, const char *gpid, const ch
 int command_checkpoint(int argc, char **argv)
 {
 	struct ctm_checkpoint c;
-	const char *path, *name;
+	const char *path = NULL, *name = NULL;
 	uint64_t gpid;
 	int device, error, status = parse_checkpoint(argc, argv, &name, &path);
 

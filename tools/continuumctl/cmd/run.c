@@ -75,7 +75,7 @@ static int parse(int argc, char **argv, struct wish *wish)
 	};
 	int option;
 
-	while ((option = next_option(argc, argv, "dj", longs)) > 0) {
+	while ((option = next_option(argc, argv, "+dj", longs)) > 0) {
 		if (option == 't')
 			wish->to = optarg;
 		else if (option == 'p')

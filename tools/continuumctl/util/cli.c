@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/text.h"
+#include "arguments.h"
 #include "ctl.h"
 #include "module.h"
 #include "outcome.h"
@@ -21,6 +22,14 @@ void print_grammar(FILE *to, const struct command *command)
 {
 	fprintf(to, "usage: continuumctl %s%s%s\n", command->name, *command->arguments ? " " : "",
 		command->arguments);
+}
+
+void print_help(const struct command *command)
+{
+	print_grammar(stdout, command);
+	printf("\n%s\n", command->summary);
+	if (command->help)
+		printf("\n%s", command->help);
 }
 
 /* one line on standard error; for -j, too */
@@ -114,24 +123,27 @@ static const struct option *long_options(const struct option *own, bool json)
 
 int next_option(int argc, char **argv, const char *options, const struct option *longs)
 {
-	const char *word = optind < argc ? argv[optind] : "";
+	static struct arguments scan;	/* a process parses one command line */
 	char text[32];
 	int option;
 
 	longs = long_options(longs, current_command->acts || strchr(options, 'j'));
-	snprintf(text, sizeof(text), "+:%s%s", options, current_command->acts ? "j" : "");
-	while ((option = getopt_long(argc, argv, text, longs, NULL)) == 'j' && current_command->acts) {
+	snprintf(text, sizeof(text), "%s%s", options, current_command->acts ? "j" : "");
+	while ((option = arguments_next(&scan, argc, argv, text, longs)) == 'j' &&
+	       current_command->acts)
 		outcome_begin(current_command->name);
-		word = optind < argc ? argv[optind] : "";
-	}
 	if (option < 0)
 		return 0;
 	if (option == ':') {
-		usage_error("\"%s\" needs a value", argv[optind - 1]);
+		usage_error("\"%s\" needs a value", scan.word);
 		return -1;
 	}
+	if (option == '?' && (!strcmp(scan.word, "--help") || !strcmp(scan.word, "-h"))) {
+		print_help(current_command);
+		exit(fflush(stdout) ? FAILED : DONE);
+	}
 	if (option == '?') {
-		unknown_option(word, longs);
+		unknown_option(scan.word, longs);
 		return -1;
 	}
 	return option;

@@ -48,6 +48,12 @@ extern const struct command *current_command;
  */
 void print_grammar(FILE *to, const struct command *command);
 
+/**
+ * print_help() - print the --help text of a command on standard output
+ * @command: the command
+ */
+void print_help(const struct command *command);
+
 /** usage_error() - says what is wrong, and the grammar of the command under way.  Return: USAGE */
 int usage_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
@@ -58,9 +64,13 @@ int fail(int error, const char *format, ...) __attribute__((format(printf, 2, 3)
 int exit_status_of(int error);
 
 /**
- * next_option() - getopt_long(3) that ends the options at the first argument
- * @options: the short ones, as getopt(3) has them
+ * next_option() - get the next option of the running command; options may follow operands
+ * @argc: number of arguments
+ * @argv: the arguments; after the last option, the operands are in it from optind on
+ * @options: the short options, as for arguments_next()
  * @longs: the long ones, or NULL; --json is added where there is -j
+ *
+ * --help prints the help and exits.
  *
  * Return: the option, 0 when they end, -1 after usage_error().
  */
