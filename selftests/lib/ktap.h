@@ -46,7 +46,7 @@ static void ktap_skip(const char *fmt, ...)
 
 #define KTAP_NOTES_MAX	20	/* failures of one test that are shown */
 
-#define CHECK(cond) ktap_check((cond), #cond, __FILE__, __LINE__)
+#define CHECK(cond) ktap_check(!!(cond), #cond, __FILE__, __LINE__)
 #define REQUIRE(cond) do { if (!CHECK(cond)) return; } while (0)
 
 __attribute__((unused))
