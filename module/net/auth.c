@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * auth.c - the cluster key, the frames of a hello, and the keys that follow
+ * Cluster keys, the handshake, and key derivation.
  *
- * The ring of cluster keys belongs to this file (ring_lock).  Everything else
- * here works on what it is given.  The frames are described in core/wire.h.
+ * This file owns the key ring, which ring_lock protects. It has no other state. The handshake
+ * frames are described in core/wire.h.
  *
- * Every tag is BLAKE2s keyed with the cluster key over a label, which tells one
- * kind of message from the other, and over everything both sides have said.
+ * Every tag is a BLAKE2s hash keyed with the cluster key. It covers a label, which distinguishes
+ * the frame types, and everything that both sides have sent so far.
  */
 #include <crypto/algapi.h>
 #include <linux/random.h>
@@ -15,10 +15,10 @@
 #include "net/net.h"
 
 static DEFINE_SPINLOCK(ring_lock);
-/* The first is used, all are accepted.  File scope: one cluster a node. */
+/* Outgoing handshakes use the first key; incoming ones may use any. A node has one cluster. */
 static struct ctm_key ring[CTM_NODE_KEYS];
 static unsigned int ring_n;
-static unsigned int turn;	/* written under ring_lock */
+static unsigned int turn;	/* key generation; written under ring_lock */
 
 int ctm_auth_set_keys(const u8 (*keys)[CTM_NODE_KEY], unsigned int nkeys)
 {
@@ -97,8 +97,8 @@ void ctm_key_derive(const struct ctm_key *root, const char *label, struct ctm_ke
 	ctm_mac(out->k, sizeof(out->k), root, label, NULL, 0, NULL, 0);
 }
 
-/* tells keys apart without giving them away */
-static void mark(const struct ctm_key *key, u8 by[CTM_KEY_MARK])
+/* Compute a fingerprint that identifies a key without revealing it. */
+static void fingerprint_key(const struct ctm_key *key, u8 by[CTM_KEY_MARK])
 {
 	ctm_mac(by, CTM_KEY_MARK, key, "which", NULL, 0, NULL, 0);
 }
@@ -111,7 +111,7 @@ bool ctm_auth_knows(const u8 by[CTM_KEY_MARK])
 	unsigned int i;
 
 	for (i = 0; !ret && ring_get(i, &key); i++) {
-		mark(&key, is);
+		fingerprint_key(&key, is);
 		ret = !memcmp(is, by, sizeof(is));
 	}
 	memzero_explicit(&key, sizeof(key));
@@ -146,7 +146,7 @@ static void tag_answer(u8 tag[CTM_WIRE_TAG], const struct ctm_key *key,
 	ctm_mac(tag, CTM_WIRE_TAG, key, "answer", hello, sizeof(*hello), answer, UNTAGGED);
 }
 
-/* PROOF and WELCOME: the head, and the hash of what was said before */
+/* The tag of a PROOF or WELCOME frame covers its header and the hash of the earlier frames. */
 static void tag_proof(u8 tag[CTM_WIRE_TAG], const struct ctm_key *key, const char *label,
 		      const struct ctm_wire_head *head, const u8 hash[32])
 {
@@ -169,7 +169,7 @@ static void derive_root(const struct ctm_key *key, const u8 hash[32], struct ctm
 	ctm_mac(root->k, sizeof(root->k), key, "root", hash, 32, NULL, 0);
 }
 
-/* who we are; channel, flags, to and status are the caller's */
+/* Describe this node. The caller fills in channel, flags, the receiver and the tag. */
 static void write_hello(struct ctm_wire_hello *m, const struct ctm_node_config *me,
 			enum ctm_wire_type type, enum ctm_wire_status status)
 {
@@ -184,7 +184,7 @@ static void write_hello(struct ctm_wire_hello *m, const struct ctm_node_config *
 	ctm_peer_card(&m->card);
 }
 
-/* after the tag was found right; false: a node of ours would not write that */
+/* Parse a frame whose tag has been verified. Returns false if it is malformed. */
 static bool read_hello(const struct ctm_wire_hello *m, struct ctm_hello *h)
 {
 	if (!m->from || !m->from_boot || !m->port ||
@@ -199,13 +199,13 @@ static bool read_hello(const struct ctm_wire_hello *m, struct ctm_hello *h)
 	return true;
 }
 
-/* first the head, with nothing assumed; then, if that is right, the rest */
+/* Receive and validate the header before receiving the rest of the frame. */
 static int recv_frame(struct ctm_conn *c, enum ctm_wire_type type, void *buf, u32 size)
 {
 	struct ctm_wire_head *head = buf;
 	int err;
 
-	/* whoever says nothing at all is no fault; whoever stops within a frame is */
+	/* A connection that sends nothing is not counted as an error; a partial frame is. */
 	err = ctm_conn_recv(c, buf, 1);
 	if (err)
 		return err;
@@ -236,8 +236,8 @@ short_frame:
 
 /* ---- the connecting side ---- */
 
-static int refused(u32 status, const struct ctm_hello *h, const struct ctm_node_config *me,
-		   char *why)
+static int explain_rejection(u32 status, const struct ctm_hello *h,
+			     const struct ctm_node_config *me, char *why)
 {
 	const char *name = h->card.name;
 
@@ -290,17 +290,17 @@ static int check_answer(const struct ctm_wire_hello *hello, const struct ctm_wir
 
 	tag_answer(tag, key, hello, answer);
 	if (crypto_memneq(tag, answer->tag, sizeof(tag))) {
-		/* whoever cannot sign says BAD_KEY, and may be anybody */
+		/* A peer without the key sends an unsigned BAD_KEY. Anyone could send that. */
 		if (status != CTM_WIRE_BAD_KEY)
 			ctm_count(CTM_CNT_BAD_HELLO);
-		return refused(CTM_WIRE_BAD_KEY, h, me, why);
+		return explain_rejection(CTM_WIRE_BAD_KEY, h, me, why);
 	}
 	if (!read_hello(answer, h)) {
 		snprintf(why, CTM_REASON_MAX, "the peer's answer is malformed");
 		return -EPROTO;
 	}
 	if (status)
-		return refused(status, h, me, why);
+		return explain_rejection(status, h, me, why);
 	if (le32_to_cpu(answer->to) != me->id || le64_to_cpu(answer->to_boot) != me->boot ||
 	    answer->channel != hello->channel || answer->flags != hello->flags) {
 		snprintf(why, CTM_REASON_MAX, "the peer's answer is malformed");
@@ -309,12 +309,12 @@ static int check_answer(const struct ctm_wire_hello *hello, const struct ctm_wir
 	return 0;
 }
 
-/* authentic, but do we want it? */
+/* Decide whether to accept the authenticated node as a peer. */
 static int accept_answer(u32 want, const struct ctm_hello *h, const struct ctm_node_config *me,
 			 char *why)
 {
 	if (want && h->id != want)
-		return refused(CTM_WIRE_NOT_ME, h, me, why);
+		return explain_rejection(CTM_WIRE_NOT_ME, h, me, why);
 	switch (ctm_peer_judge(h)) {
 	case CTM_WIRE_SAME_ID:
 		snprintf(why, CTM_REASON_MAX, "%s has node id %08x, which collides with another machine's (a cloned machine id?)", h->card.name, h->id);
@@ -323,14 +323,14 @@ static int accept_answer(u32 want, const struct ctm_hello *h, const struct ctm_n
 		snprintf(why, CTM_REASON_MAX, "two nodes have the name %s", h->card.name);
 		return -EEXIST;
 	case CTM_WIRE_SELF:
-		return refused(CTM_WIRE_SELF, h, me, why);
+		return explain_rejection(CTM_WIRE_SELF, h, me, why);
 	default:
 		return 0;
 	}
 }
 
-static int prove(struct ctm_conn *c, const struct ctm_key *key, const u8 hash[32],
-		 const struct ctm_hello *h, const struct ctm_node_config *me, char *why)
+static int exchange_proofs(struct ctm_conn *c, const struct ctm_key *key, const u8 hash[32],
+			   const struct ctm_hello *h, const struct ctm_node_config *me, char *why)
 {
 	struct ctm_wire_proof proof, welcome;
 	u8 tag[CTM_WIRE_TAG];
@@ -346,10 +346,10 @@ static int prove(struct ctm_conn *c, const struct ctm_key *key, const u8 hash[32
 	tag_proof(tag, key, "welcome", &welcome.head, hash);
 	if (crypto_memneq(tag, welcome.tag, sizeof(tag))) {
 		ctm_count(CTM_CNT_BAD_HELLO);
-		return refused(CTM_WIRE_BAD_KEY, h, me, why);
+		return explain_rejection(CTM_WIRE_BAD_KEY, h, me, why);
 	}
 	if (welcome.head.status)
-		return refused(le32_to_cpu(welcome.head.status), h, me, why);
+		return explain_rejection(le32_to_cpu(welcome.head.status), h, me, why);
 	return 0;
 }
 
@@ -385,11 +385,11 @@ int ctm_hello_ask(struct ctm_conn *c, u32 want, struct ctm_hello *h, char *why)
 	if (err)
 		goto out;
 	hash_hello(&hello, &answer, hash);
-	err = prove(c, &key, hash, h, &me, why);
+	err = exchange_proofs(c, &key, hash, h, &me, why);
 	if (err)
 		goto out;
 	derive_root(&key, hash, &h->root);
-	mark(&key, h->by);
+	fingerprint_key(&key, h->by);
 out:
 	memzero_explicit(&key, sizeof(key));
 	if (err && !why[0])
@@ -411,8 +411,9 @@ static bool find_key(const struct ctm_wire_hello *m, struct ctm_key *key)
 	return false;
 }
 
-static enum ctm_wire_status judge(const struct ctm_wire_hello *m, const struct ctm_hello *h,
-				  const struct ctm_node_config *me)
+static enum ctm_wire_status validate_hello(const struct ctm_wire_hello *m,
+					   const struct ctm_hello *h,
+					   const struct ctm_node_config *me)
 {
 	enum ctm_wire_status status;
 
@@ -432,8 +433,8 @@ static enum ctm_wire_status judge(const struct ctm_wire_hello *m, const struct c
 	return CTM_WIRE_OK;
 }
 
-/* a stranger learns only that we do not know his key */
-static void turn_away(struct ctm_conn *c)
+/* An unauthenticated client learns only that its key is not accepted. */
+static void send_bad_key(struct ctm_conn *c)
 {
 	struct ctm_wire_hello m;
 
@@ -447,7 +448,7 @@ static int send_answer(struct ctm_conn *c, const struct ctm_wire_hello *hello,
 		       struct ctm_hello_state *st)
 {
 	struct ctm_wire_hello answer;
-	enum ctm_wire_status status = judge(hello, h, me);
+	enum ctm_wire_status status = validate_hello(hello, h, me);
 	int err;
 
 	write_hello(&answer, me, CTM_WIRE_ANSWER, status);
@@ -489,7 +490,7 @@ int ctm_hello_answer(struct ctm_conn *c, struct ctm_hello *h, struct ctm_hello_s
 		return err;
 	if (!find_key(&hello, &st->key)) {
 		ctm_count(CTM_CNT_BAD_HELLO);
-		turn_away(c);
+		send_bad_key(c);
 		return -EKEYREJECTED;
 	}
 	if (!read_hello(&hello, h)) {
@@ -505,7 +506,7 @@ int ctm_hello_answer(struct ctm_conn *c, struct ctm_hello *h, struct ctm_hello_s
 		err = check_proof(c, st);
 	if (!err) {
 		derive_root(&st->key, st->hash, &h->root);
-		mark(&st->key, h->by);
+		fingerprint_key(&st->key, h->by);
 	}
 	return err;
 }

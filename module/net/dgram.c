@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dgram.c - authenticated datagrams
+ * Authenticated datagrams.
  *
- * One UDP socket, one kernel thread that receives and runs the handlers.  Keys,
- * counters and replay windows belong to the peers' sessions (session.c).
+ * There is one UDP socket, and one kernel thread that receives from it and runs the handlers. Keys,
+ * counters and replay windows belong to each peer's sessions (see session.c).
  */
 #include <linux/kthread.h>
 #include <linux/net.h>
@@ -13,13 +13,13 @@
 #include "compat/compat.h"
 #include "net/net.h"
 
-/* File scope: one network a node. */
+/* Global, because a node has one UDP socket. */
 static struct {
-	struct rw_semaphore sem;	/* @sock against its going away */
+	struct rw_semaphore sem;	/* keeps @sock from being released during a send */
 	struct socket *sock;
 	struct task_struct *receiver;
 	u8 *buf;
-	ctm_dgram_fn handlers[CTM_DGRAM_MAX_TYPE];	/* srcu ctm_handlers */
+	ctm_dgram_fn handlers[CTM_DGRAM_MAX_TYPE];	/* SRCU: ctm_handlers */
 } dgram = {
 	.sem = __RWSEM_INITIALIZER(dgram.sem),
 };
@@ -49,8 +49,8 @@ void ctm_dgram_handler(enum ctm_dgram_type type, ctm_dgram_fn fn)
 
 /* ---- sending ---- */
 
-static int transmit(const struct ctm_addr *addr, struct ctm_wire_dgram *d,
-		    const void *payload, size_t len)
+static int send_datagram(const struct ctm_addr *addr, struct ctm_wire_dgram *d,
+			 const void *payload, size_t len)
 {
 	struct kvec kv[2] = {
 		{ .iov_base = d, .iov_len = sizeof(*d) },
@@ -92,12 +92,12 @@ int ctm_dgram_send(u32 node, enum ctm_dgram_type type, const void *buf, size_t l
 	}
 	ctm_wire_head(&d.head, CTM_WIRE_DGRAM, sizeof(d) + len, 0);
 	err = ctm_session_sign(node, &d, buf, len, &addr);
-	return err ?: transmit(&addr, &d, buf, len);
+	return err ?: send_datagram(&addr, &d, buf, len);
 }
 
 /* ---- receiving ---- */
 
-static void received(const u8 *buf, size_t got)
+static void handle_datagram(const u8 *buf, size_t got)
 {
 	const struct ctm_wire_dgram *d = (const void *)buf;
 	char name[CTM_NAME_MAX];
@@ -149,11 +149,11 @@ static void received(const u8 *buf, size_t got)
 
 static int receive_loop(void *arg)
 {
-	const size_t room = CTM_WIRE_DGRAM_BYTES + 1;	/* one more shows what is too long */
+	const size_t room = CTM_WIRE_DGRAM_BYTES + 1;	/* the extra byte detects oversize */
 	struct kvec kv;
 	int ret;
 
-	/* acknowledgements that come late make others doubt us */
+	/* Peers suspect this node of failure if its acknowledgements are late. */
 	set_user_nice(current, MIN_NICE);
 	while (!kthread_should_stop()) {
 		struct msghdr msg = { .msg_flags = MSG_NOSIGNAL };
@@ -162,7 +162,7 @@ static int receive_loop(void *arg)
 		kv.iov_len = room;
 		ret = kernel_recvmsg(dgram.sock, &msg, &kv, 1, room, 0);
 		if (ret > 0 && !kthread_should_stop())
-			received(dgram.buf, ret);
+			handle_datagram(dgram.buf, ret);
 		else if (ret < 0 && ret != -EAGAIN && !kthread_should_stop())
 			schedule_timeout_interruptible(HZ / 10);
 	}
@@ -183,7 +183,7 @@ int ctm_dgram_up(const struct ctm_node_config *cfg, char *why)
 		err = ctm_bind_failed(cfg, "UDP", PTR_ERR(dgram.sock), why);
 		goto err_buf;
 	}
-	dgram.sock->sk->sk_rcvtimeo = HZ;	/* belt to the braces of ctm_dgram_down() */
+	dgram.sock->sk->sk_rcvtimeo = HZ;	/* in case the shutdown does not wake the thread */
 	dgram.receiver = kthread_run(receive_loop, NULL, "ctm_dgram");
 	if (IS_ERR(dgram.receiver)) {
 		err = PTR_ERR(dgram.receiver);

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * gossip.c - drives core/member: its time, its datagrams, its decisions
+ * Runs the membership protocol of core/member.c: feeds it time and datagrams, and carries out the
+ * actions that it returns.
  *
- * The view is covered by view.lock.  States and loads that it decides are put into the table
- * of peers under that lock, so that they come there in the order in which they
- * were decided; what is sent and greeted is done after it.
+ * view.lock protects the view. State and load changes are copied to the peer table under that lock,
+ * so they are applied in the order in which they were decided. Datagrams and handshakes are started
+ * after the lock is dropped.
  *
- * It is called from three sides: the work tick, when the view wants to be called; the thread
- * that receives datagrams; and whoever finishes a hello (ctm_gossip_met).  The first two
- * have a struct turn each, for what is to be done outside of the lock.
+ * Three contexts call the protocol: the timer work, the datagram thread, and any thread that
+ * completes a handshake (ctm_gossip_met()). The first two each have a struct action_batch for the
+ * actions that run outside the lock.
  */
 #include <linux/jiffies.h>
 #include <linux/ktime.h>
@@ -21,42 +22,45 @@
 #include "net/gossip.h"
 #include "net/peers_internal.h"
 
-/* After a change that all hear of, this much for each node before it is greeted. */
+/* Range of the random delay before contacting a node learned by gossip, per live node. */
 #define LEARN_SPREAD	(HZ / 8)
 
-static void tick(struct work_struct *work);
+static void gossip_timer_work(struct work_struct *work);
 
-struct turn {
+struct action_batch {
 	struct ctm_mb_actions out;
 	u8 buf[CTM_MB_DGRAM_MAX];
 };
 
-/* One cluster a node: file scope. */
+/* Global, because a node belongs to one cluster. */
 static struct {
 	spinlock_t lock;
-	struct ctm_mb *mb;		/* @lock; NULL: down */
-	struct ctm_wire_card card;	/* @lock; the last one that was sent */
-	struct ctm_mb_actions brief;	/* @lock; of calls that only change states */
-	u64 wake;			/* @lock; when tick is to run */
+	struct ctm_mb *mb;		/* @lock; NULL while the node is down */
+	struct ctm_wire_card card;	/* @lock; the node status last sent */
+	struct ctm_mb_actions brief;	/* @lock; for calls that only change states */
+	u64 wake;			/* @lock; when the timer work is due, in ns */
 	struct workqueue_struct *wq;
 	struct delayed_work work;
-	struct turn ticking;		/* of tick */
-	struct turn receiving;		/* of the thread that receives */
+	struct action_batch ticking;		/* owned by the timer work */
+	struct action_batch receiving;		/* owned by the datagram thread */
 } view = {
 	.lock = __SPIN_LOCK_UNLOCKED(view.lock),
-	.work = __DELAYED_WORK_INITIALIZER(view.work, tick, 0),
+	.work = __DELAYED_WORK_INITIALIZER(view.work, gossip_timer_work, 0),
 };
 
 static_assert(CTM_MB_ALIVE == (int)CTM_PEER_ALIVE && CTM_MB_SUSPECT == (int)CTM_PEER_SUSPECT &&
 	      CTM_MB_DEAD == (int)CTM_PEER_DEAD && CTM_MB_LEFT == (int)CTM_PEER_LEFT);
 static_assert(CTM_MB_MAX >= CTM_PEERS_MAX);
 
-/* holds view.lock */
-static bool where(void *owner, u32 id, struct ctm_mb_addr *out)
+/* Address callback for core/member.c. Called with view.lock held. */
+static bool lookup_member_addr(void *owner, u32 id, struct ctm_mb_addr *out)
 {
 	struct ctm_addr addr;
 
-	/* what is gossiped of ourselves needs none: who hears it knows us, or greets the one who met us */
+	/*
+	 * Gossip about this node needs no address. The receiver either knows this node or contacts
+	 * a peer that does.
+	 */
 	if (!ctm_peer_where(id, &addr))
 		return false;
 	memcpy(out->addr, &addr.ip, sizeof(out->addr));
@@ -64,10 +68,10 @@ static bool where(void *owner, u32 id, struct ctm_mb_addr *out)
 	return true;
 }
 
-/* ---- what the view has decided ---- */
+/* ---- actions ---- */
 
-/* what concerns the table */
-static void note(const struct ctm_mb_actions *out)
+/* Apply the actions that change the peer table. */
+static void update_peer_table(const struct ctm_mb_actions *out)
 {
 	bool changed = false;
 	u32 i;
@@ -89,13 +93,13 @@ static void note(const struct ctm_mb_actions *out)
 		ctm_peers_tell();
 }
 
-static void begin(struct ctm_mb_actions *out)
+static void reset_actions(struct ctm_mb_actions *out)
 {
 	out->n = 0;
 	out->more = false;
 }
 
-static void send(const struct ctm_mb_action *a, u8 *buf)
+static void send_gossip(const struct ctm_mb_action *a, u8 *buf)
 {
 	struct ctm_wire_card card;
 	struct ctm_addr addr;
@@ -111,13 +115,13 @@ static void send(const struct ctm_mb_action *a, u8 *buf)
 		len = ctm_mb_encode(view.mb, ktime_get_ns(), a, &card, buf);
 	}
 	spin_unlock(&view.lock);
-	/* no keys: it has met us, but not we it, with this boot */
+	/* There are no datagram keys for this boot of the peer yet, so schedule a handshake. */
 	if (len && ctm_dgram_send(a->id, CTM_DGRAM_MEMBER, buf, len) == -EHOSTUNREACH &&
 	    ctm_peer_where(a->id, &addr))
 		ctm_target_add(&addr, a->id, CTM_TARGET_WANTED, 0);
 }
 
-static void greet(const struct ctm_mb_action *a)
+static void schedule_handshake(const struct ctm_mb_action *a)
 {
 	struct ctm_addr addr;
 
@@ -125,8 +129,8 @@ static void greet(const struct ctm_mb_action *a)
 		ctm_target_add(&addr, a->id, CTM_TARGET_WANTED, 0);
 }
 
-/* others hear the same at the same time: each takes its time, so that not all come at once */
-static void learn(const struct ctm_mb_action *a)
+/* All nodes learn of a member at about the same time. A random delay spreads their handshakes. */
+static void learn_member(const struct ctm_mb_action *a)
 {
 	struct ctm_addr addr = { .port = a->addr.port };
 	enum ctm_peer_state state;
@@ -140,7 +144,7 @@ static void learn(const struct ctm_mb_action *a)
 		       get_random_u32() % (ctm_peers_live() * LEARN_SPREAD + 1));
 }
 
-static void carry_out(struct turn *t)
+static void run_actions(struct action_batch *t)
 {
 	bool greets = false;
 	u32 i;
@@ -148,14 +152,14 @@ static void carry_out(struct turn *t)
 	for (i = 0; i < t->out.n; i++) {
 		switch (t->out.a[i].type) {
 		case CTM_MB_DO_SEND:
-			send(&t->out.a[i], t->buf);
+			send_gossip(&t->out.a[i], t->buf);
 			break;
 		case CTM_MB_DO_GREET:
-			greet(&t->out.a[i]);
+			schedule_handshake(&t->out.a[i]);
 			greets = true;
 			break;
 		case CTM_MB_DO_LEARN:
-			learn(&t->out.a[i]);
+			learn_member(&t->out.a[i]);
 			break;
 		default:
 			break;
@@ -180,27 +184,27 @@ static void set_alarm(void)
 			 msecs_to_jiffies(div_u64(view.wake - now, NSEC_PER_MSEC)) + 1);
 }
 
-static void tick(struct work_struct *work)
+static void gossip_timer_work(struct work_struct *work)
 {
-	struct turn *t = &view.ticking;
+	struct action_batch *t = &view.ticking;
 
 	do {
-		begin(&t->out);
+		reset_actions(&t->out);
 		spin_lock(&view.lock);
 		if (view.mb) {
 			ctm_mb_tick(view.mb, ktime_get_ns(), &t->out);
-			note(&t->out);
+			update_peer_table(&t->out);
 			view.wake = 0;
 			set_alarm();
 		}
 		spin_unlock(&view.lock);
-		carry_out(t);
+		run_actions(t);
 	} while (t->out.more);
 }
 
 /* ---- datagrams ---- */
 
-static bool newer_card(const struct ctm_mb_actions *out, u32 from)
+static bool has_newer_status(const struct ctm_mb_actions *out, u32 from)
 {
 	u32 i;
 
@@ -210,19 +214,19 @@ static bool newer_card(const struct ctm_mb_actions *out, u32 from)
 	return false;
 }
 
-static void received(u32 from, const void *buf, size_t len)
+static void handle_gossip(u32 from, const void *buf, size_t len)
 {
-	struct turn *t = &view.receiving;
+	struct action_batch *t = &view.receiving;
 	char name[CTM_NAME_MAX];
 	int err = -ENOENT;
 
-	begin(&t->out);
+	reset_actions(&t->out);
 	spin_lock(&view.lock);
 	if (view.mb) {
 		err = ctm_mb_datagram(view.mb, ktime_get_ns(), from, buf, len, &t->out);
-		note(&t->out);
-		/* its own card says more than what is passed on of it */
-		if (newer_card(&t->out, from))
+		update_peer_table(&t->out);
+		/* The sender's own status has more detail than the load that gossip relays. */
+		if (has_newer_status(&t->out, from))
 			ctm_peer_set_card(from, &((const struct ctm_wire_mb *)buf)->card);
 		set_alarm();
 	}
@@ -232,7 +236,7 @@ static void received(u32 from, const void *buf, size_t len)
 		ctm_peer_name(from, name);
 		pr_notice_ratelimited("continuum: node %s sends gossip that no node of ours writes\n", name);
 	}
-	carry_out(t);
+	run_actions(t);
 }
 
 /* ---- members ---- */
@@ -254,9 +258,9 @@ int ctm_gossip_met(u32 id, u64 boot, bool news)
 	lockdep_assert_held(&view.lock);
 	if (!view.mb)
 		return 0;
-	begin(&view.brief);
+	reset_actions(&view.brief);
 	err = ctm_mb_met(view.mb, ktime_get_ns(), id, boot, news, &view.brief);
-	note(&view.brief);
+	update_peer_table(&view.brief);
 	set_alarm();
 	return err;
 }
@@ -272,9 +276,9 @@ void ctm_gossip_left(u32 id)
 {
 	spin_lock(&view.lock);
 	if (view.mb) {
-		begin(&view.brief);
+		reset_actions(&view.brief);
 		ctm_mb_left(view.mb, ktime_get_ns(), id, &view.brief);
-		note(&view.brief);
+		update_peer_table(&view.brief);
 	}
 	spin_unlock(&view.lock);
 }
@@ -287,7 +291,7 @@ void ctm_gossip_farewell(const u32 *ids, unsigned int n)
 
 	for (i = 0; buf && i < n; i++) {
 		a.id = ids[i];
-		send(&a, buf);
+		send_gossip(&a, buf);
 	}
 	kfree(buf);
 }
@@ -296,7 +300,7 @@ void ctm_gossip_leave(void)
 {
 	spin_lock(&view.lock);
 	if (view.mb) {
-		begin(&view.brief);
+		reset_actions(&view.brief);
 		ctm_mb_leave(view.mb, ktime_get_ns(), &view.brief);
 	}
 	spin_unlock(&view.lock);
@@ -304,8 +308,8 @@ void ctm_gossip_leave(void)
 
 /* ---- up and down ---- */
 
-/* The old view, which may be NULL, is gone afterwards. */
-static void replace(struct ctm_mb *mb)
+/* Install @mb, which may be NULL, and free the old view. */
+static void replace_view(struct ctm_mb *mb)
 {
 	struct ctm_mb *old;
 
@@ -325,24 +329,25 @@ int ctm_gossip_up(void)
 
 	if (!mem)
 		return -ENOMEM;
-	replace(ctm_mb_init(mem, CTM_PEERS_MAX, &ctm_mb_default, ctm_node_id(), ctm_node_boot(),
-			    get_random_u64(), ktime_get_ns(), where, NULL));
+	replace_view(ctm_mb_init(mem, CTM_PEERS_MAX, &ctm_mb_default, ctm_node_id(),
+				 ctm_node_boot(), get_random_u64(), ktime_get_ns(),
+				 lookup_member_addr, NULL));
 	return 0;
 }
 
 void ctm_gossip_down(void)
 {
-	replace(NULL);
+	replace_view(NULL);
 	cancel_delayed_work_sync(&view.work);
 }
 
 int ctm_gossip_init(void)
 {
-	/* what others take for our death must not wait for those who compute */
+	/* High priority: if CPU-bound tasks delay this work, peers declare this node dead. */
 	view.wq = alloc_ordered_workqueue("ctm_gossip", WQ_HIGHPRI);
 	if (!view.wq)
 		return -ENOMEM;
-	ctm_dgram_handler(CTM_DGRAM_MEMBER, received);
+	ctm_dgram_handler(CTM_DGRAM_MEMBER, handle_gossip);
 	return 0;
 }
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * ktls.c - kernel TLS on our sockets: TLS 1.3 records, AES-GCM-128, our keys
+ * Kernel TLS on the module's sockets: TLS 1.3 records with AES-GCM-128.
  *
- * There is no TLS handshake: the hello (auth.c) has agreed on the keys, and each
- * direction begins with record 0 under a key that was never used before.
+ * There is no TLS handshake. The handshake in auth.c provides the keys, and each direction starts
+ * at record 0 with a key that has never been used.
  *
- * Newer kernels take the keys without complaint only from user memory (see
- * CTM_TLS_KEYS_FROM_USER in compat.h).  For those continuumd registers a page of
- * its own; a work item borrows its mm, puts the keys there for the one call, and
- * wipes them.  The work queue is ordered, so that one key at a time is there.
+ * Newer kernels accept the keys without a warning only from user memory (see CTM_TLS_KEYS_FROM_USER
+ * in compat.h). For those kernels continuumd registers one of its pages. A work item borrows the
+ * daemon's mm, writes the key to the page, calls setsockopt and wipes the page. The workqueue is
+ * ordered, so the page holds one key at a time.
  */
 #include <crypto/aead.h>
 #include <linux/kthread.h>
@@ -32,7 +32,7 @@ MODULE_SOFTDEP("pre: tls aesni_intel gcm");
 #define TLS_ULP "tls"
 
 static struct workqueue_struct *borrow_wq;
-/* continuumd's page: one daemon a node. page_lock covers both. */
+/* continuumd's page; a node has one daemon. page_lock protects both variables. */
 static DEFINE_MUTEX(page_lock);
 static struct mm_struct *page_mm;
 static unsigned long page_addr;
@@ -77,7 +77,7 @@ bool ctm_ktls_daemon(void)
 	return alive;
 }
 
-/* a reference on the daemon's mm, or NULL when it has none any more */
+/* Returns the daemon's mm with a reference, or NULL if the daemon has exited. */
 static struct mm_struct *borrow_mm(unsigned long *addr)
 {
 	struct mm_struct *mm = NULL;
@@ -163,8 +163,8 @@ int ctm_ktls_key(struct socket *sock, bool tx, const struct ctm_key *key)
 }
 
 /*
- * A connection made by a user task could not load the module; and the cipher, when
- * it is loaded, tests itself, which may take seconds that a hello does not have.
+ * Load TLS and the cipher in advance. A user task that opens a connection could not load the tls
+ * module, and the cipher's self-test can take longer than the handshake timeout.
  */
 static void load_modules(void)
 {

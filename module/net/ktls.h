@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * ktls.h - the page of continuumd through which keys pass to kernel TLS
+ * The page in continuumd's address space through which keys are passed to kernel TLS.
  */
 #ifndef CTM_NET_KTLS_H
 #define CTM_NET_KTLS_H
@@ -8,13 +8,19 @@
 #include <linux/types.h>
 
 /**
- * ctm_ktls_register() - use the page at @addr of the caller's memory from now on
- * Context: process with an mm (continuumd, in NODE_UP or NODE_SET), sleeps.
- * Return: 0, -EINVAL (not page aligned), -EFAULT (not writable)
+ * ctm_ktls_register() - register a page of the calling process, replacing any earlier one
+ * @addr: user address of the page
+ *
+ * Context: continuumd, in NODE_UP or NODE_SET. May sleep.
+ * Return: 0, -EINVAL (not page aligned) or -EFAULT (not writable).
  */
 int ctm_ktls_register(unsigned long addr);
 void ctm_ktls_unregister(void);
-/** ctm_ktls_daemon() - is a page registered, and does its owner live? */
+/**
+ * ctm_ktls_daemon() - check whether continuumd's page is available
+ *
+ * Return: true if a page is registered and its process is still alive.
+ */
 bool ctm_ktls_daemon(void);
 
 #endif /* CTM_NET_KTLS_H */

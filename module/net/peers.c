@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * peers.c - who is there: the table of peers, join and leave
+ * The peer table, and joining and leaving a cluster.
  *
- * A struct peer is created when a hello with it was finished, and stays until the
- * node goes down or leaves, or the peer is forgotten.  table.lock (a leaf, taken
- * with interrupts off) covers the table; whoever works on a peer without the lock holds
- * a reference.  Who is alive is decided in core/member, see gossip.c, which has the
- * same members.
+ * A struct peer is created by the first completed handshake with a node. It stays until this node
+ * goes down or leaves, or until the peer is forgotten. table.lock protects the table; it is a leaf
+ * lock, taken with interrupts disabled. Code that uses a peer without the lock holds a reference.
+ * The membership view in gossip.c has the same members and decides which of them are alive.
  *
- * Two works:
- *   beat    once a second: what this node tells of itself, targets that are due
- *   tell    compares what the others were told of each peer with what it is now:
- *           aborts connections, calls the callbacks.  A change that is undone
- *           before tell has run is never told
+ * There are two work items:
+ *   beat_work  runs once a second. It refreshes this node's status and starts due handshakes.
+ *   tell_work  compares each peer's state with the state last reported, aborts connections and
+ *              calls the watchers. A change that is undone before it runs is never reported.
  */
 #include <linux/hashtable.h>
 #include <linux/jiffies.h>
@@ -26,31 +24,31 @@
 #include "net/peers_internal.h"
 
 #define BEAT		HZ
-#define LOOK_BEATS	30u		/* every so many beats one peer's table is read again */
+#define LOOK_BEATS	30u		/* heartbeats between fetches of a random peer's table */
 #define LEAVE_MS	2000u
 #define WATCHERS_MAX	8u
 
-/* One cluster a node: file scope. */
+/* Global, because a node belongs to one cluster. */
 static struct {
 	spinlock_t lock;
 	DECLARE_HASHTABLE(hash, 10);
 	struct list_head all;
 	unsigned int n;
 	bool up;
-	bool alone;		/* we left: nobody may come in */
+	bool alone;		/* this node has left: reject all handshakes */
 } table = {
 	.lock = __SPIN_LOCK_UNLOCKED(table.lock),
 	.all = LIST_HEAD_INIT(table.all),
 };
 
 static struct workqueue_struct *beat_wq, *tell_wq;
-static void beat(struct work_struct *work);
-static void tell(struct work_struct *work);
-static DECLARE_DELAYED_WORK(beat_work, beat);
-static DECLARE_WORK(tell_work, tell);
+static void run_heartbeat(struct work_struct *work);
+static void report_changes(struct work_struct *work);
+static DECLARE_DELAYED_WORK(beat_work, run_heartbeat);
+static DECLARE_WORK(tell_work, report_changes);
 static unsigned int beats;
 
-/* filled at module init */
+/* Callbacks for peer state changes, registered at module init. */
 static void (*watchers[WATCHERS_MAX])(u32 id, enum ctm_peer_state state, u64 boot);
 
 /* ---- the table ---- */
@@ -92,7 +90,7 @@ struct peer *ctm_peer_get(u32 id)
 	return p;
 }
 
-static bool present(const struct peer *p)
+static bool peer_is_present(const struct peer *p)
 {
 	return p->state == CTM_PEER_ALIVE || p->state == CTM_PEER_SUSPECT;
 }
@@ -128,7 +126,7 @@ unsigned int ctm_peers_list(struct ctm_wire_peer *out, unsigned int max, u32 sta
 
 	spin_lock_irqsave(&table.lock, flags);
 	list_for_each_entry(p, &table.all, all) {
-		if (!present(p) || p->id <= start || n == max)
+		if (!peer_is_present(p) || p->id <= start || n == max)
 			continue;
 		memset(&out[n], 0, sizeof(out[n]));
 		memcpy(out[n].addr, &p->addr.ip, sizeof(out[n].addr));
@@ -198,13 +196,13 @@ int ctm_peer_by_id(u32 id, struct ctm_peer_info *out)
 	return p ? 0 : -ESRCH;
 }
 
-/* of two with one name (one of them dead or left), the live one */
-static struct peer *by_name_locked(const char *name)
+/* A dead or departed peer may share its name with a live one. Prefer the live one. */
+static struct peer *find_by_name_locked(const char *name)
 {
 	struct peer *p, *found = NULL;
 
 	list_for_each_entry(p, &table.all, all)
-		if (!strcmp(p->card.name, name) && (!found || present(p)))
+		if (!strcmp(p->card.name, name) && (!found || peer_is_present(p)))
 			found = p;
 	return found;
 }
@@ -219,7 +217,7 @@ int ctm_peer_by_name(const char *name, struct ctm_peer_info *out)
 		return 0;
 	}
 	spin_lock_irqsave(&table.lock, flags);
-	p = by_name_locked(name);
+	p = find_by_name_locked(name);
 	if (p)
 		fill_info(p, out);
 	spin_unlock_irqrestore(&table.lock, flags);
@@ -244,7 +242,7 @@ void ctm_peer_name(u32 id, char buf[CTM_NAME_MAX])
 		snprintf(buf, CTM_NAME_MAX, "#%08x", id);
 }
 
-/* table.lock is held */
+/* The caller holds table.lock. */
 #define for_each_alive(p)						\
 	list_for_each_entry(p, &table.all, all)				\
 		if ((p)->state == CTM_PEER_ALIVE)
@@ -279,7 +277,7 @@ void ctm_peers_greet(void)
 
 static void member_put(struct ctm_member *m, u32 id, u64 boot)
 {
-	memset(m, 0, sizeof(*m));	/* two looks may be compared by memcmp() */
+	memset(m, 0, sizeof(*m));	/* callers may compare two lists with memcmp() */
 	m->id = id;
 	m->boot = boot;
 }
@@ -294,13 +292,13 @@ unsigned int ctm_members(struct ctm_member *out, unsigned int max)
 		member_put(&out[n++], ctm_node_id(), ctm_node_boot());
 	spin_lock_irqsave(&table.lock, flags);
 	list_for_each_entry(p, &table.all, all)
-		if (n < max && present(p))
+		if (n < max && peer_is_present(p))
 			member_put(&out[n++], p->id, p->boot);
 	spin_unlock_irqrestore(&table.lock, flags);
 	return n;
 }
 
-static bool among(u32 id, const u32 *ids, unsigned int n)
+static bool id_in_list(u32 id, const u32 *ids, unsigned int n)
 {
 	while (n--)
 		if (ids[n] == id)
@@ -314,10 +312,10 @@ unsigned int ctm_peers_random(u32 *ids, unsigned int n, const u32 *not, unsigned
 	unsigned long flags;
 	struct peer *p;
 
-	/* each of those seen so far is among the @n with the same probability */
+	/* Reservoir sampling: every candidate is chosen with the same probability. */
 	spin_lock_irqsave(&table.lock, flags);
 	for_each_alive(p) {
-		if (among(p->id, not, nnot))
+		if (id_in_list(p->id, not, nnot))
 			continue;
 		at = seen < n ? seen : get_random_u32() % (seen + 1);
 		if (at < n)
@@ -367,7 +365,7 @@ unsigned int ctm_peers_live(void)
 
 	spin_lock_irqsave(&table.lock, flags);
 	list_for_each_entry(p, &table.all, all)
-		n += present(p);
+		n += peer_is_present(p);
 	spin_unlock_irqrestore(&table.lock, flags);
 	return n;
 }
@@ -380,7 +378,7 @@ int ctm_peer_addr(u32 id, struct ctm_addr *addr)
 
 	spin_lock_irqsave(&table.lock, flags);
 	p = find_locked(id);
-	if (p && present(p)) {
+	if (p && peer_is_present(p)) {
 		*addr = p->addr;
 		err = 0;
 	}
@@ -417,7 +415,7 @@ int ctm_peer_rows(struct ctm_peer_row **out)
 	return n;
 }
 
-/* ---- hello ---- */
+/* ---- handshake ---- */
 
 static bool same_machine(const struct peer *p, const struct ctm_hello *h)
 {
@@ -425,11 +423,11 @@ static bool same_machine(const struct peer *p, const struct ctm_hello *h)
 }
 
 /*
- * A known id with another machine id is a collision.  So are clones, which share
- * the machine id too: they show by another name while the first one is alive.  (A
- * node that was renamed and restarted within seconds must wait until it is missed.)
+ * A known node id with a different machine id is a collision. A cloned machine has the same machine
+ * id too; it is detected by its different name while the original is alive. As a result, a node
+ * that is renamed and restarted within seconds is rejected until its old boot is suspected.
  */
-static enum ctm_wire_status judge_locked(const struct ctm_hello *h)
+static enum ctm_wire_status validate_peer_locked(const struct ctm_hello *h)
 {
 	struct peer *p = find_locked(h->id), *other;
 
@@ -438,8 +436,8 @@ static enum ctm_wire_status judge_locked(const struct ctm_hello *h)
 	if (p && p->state == CTM_PEER_ALIVE && p->boot != h->boot &&
 	    strcmp(p->card.name, h->card.name))
 		return CTM_WIRE_SAME_ID;
-	other = by_name_locked(h->card.name);
-	if (other && other != p && present(other))
+	other = find_by_name_locked(h->card.name);
+	if (other && other != p && peer_is_present(other))
 		return CTM_WIRE_SAME_NAME;
 	return table.alone ? CTM_WIRE_LEFT : CTM_WIRE_OK;
 }
@@ -462,7 +460,7 @@ enum ctm_wire_status ctm_peer_judge(const struct ctm_hello *h)
 		ret = CTM_WIRE_SAME_NAME;
 	} else {
 		spin_lock_irqsave(&table.lock, flags);
-		ret = judge_locked(h);
+		ret = validate_peer_locked(h);
 		spin_unlock_irqrestore(&table.lock, flags);
 	}
 	if (ret == CTM_WIRE_SAME_ID || ret == CTM_WIRE_SAME_NAME) {
@@ -486,8 +484,8 @@ static struct peer *peer_new(const struct ctm_hello *h)
 	return p;
 }
 
-/* Enter @fresh or update the one that is there.  Returns it with a reference. */
-static struct peer *enter(const struct ctm_hello *h, struct peer *fresh)
+/* Insert @fresh, or update the existing peer. Returns the peer with a reference, or ERR_PTR(). */
+static struct peer *insert_peer(const struct ctm_hello *h, struct peer *fresh)
 {
 	struct peer *p = ERR_PTR(-ENETDOWN);
 	unsigned long flags;
@@ -517,14 +515,14 @@ out:
 	return p;
 }
 
-/* table and view have the same members */
-static struct peer *meet(const struct ctm_hello *h, struct peer *fresh)
+/* Add the peer to both the table and the view, under the view's lock. */
+static struct peer *add_member(const struct ctm_hello *h, struct peer *fresh)
 {
 	struct peer *p;
 
 	ctm_gossip_lock();
-	p = enter(h, fresh);
-	/* whom we went to is known there already */
+	p = insert_peer(h, fresh);
+	/* A node that this node contacted is already known to the cluster. */
 	if (!IS_ERR(p))
 		WARN_ON_ONCE(ctm_gossip_met(h->id, h->boot, !h->initiator));
 	ctm_gossip_unlock();
@@ -545,7 +543,7 @@ int ctm_peer_met(const struct ctm_hello *h)
 		if (!s)
 			goto out;
 	}
-	p = meet(h, fresh);
+	p = add_member(h, fresh);
 	err = PTR_ERR_OR_ZERO(p);
 	if (err)
 		goto out;
@@ -562,7 +560,7 @@ out:
 }
 
 #ifdef CTM_CROWD
-/* In no view: nobody finds out that it does not answer, and nobody is told of it. */
+/* A mock peer is not added to the view, so it is never declared dead and never gossiped. */
 int ctm_peer_enter_crowd(const struct ctm_hello *h)
 {
 	struct peer *fresh = peer_new(h), *p;
@@ -571,7 +569,7 @@ int ctm_peer_enter_crowd(const struct ctm_hello *h)
 		return -ENOMEM;
 	fresh->told_state = CTM_PEER_ALIVE;
 	fresh->told_boot = h->boot;
-	p = enter(h, fresh);
+	p = insert_peer(h, fresh);
 	ctm_peer_put(fresh);
 	if (IS_ERR(p))
 		return PTR_ERR(p);
@@ -580,7 +578,7 @@ int ctm_peer_enter_crowd(const struct ctm_hello *h)
 }
 #endif
 
-/* ---- telling the others ---- */
+/* ---- notifying watchers ---- */
 
 void ctm_node_on_peer_change(void (*fn)(u32 id, enum ctm_peer_state state, u64 boot))
 {
@@ -597,7 +595,7 @@ void ctm_node_on_peer_change(void (*fn)(u32 id, enum ctm_peer_state state, u64 b
 	WARN_ON(fn);
 }
 
-static void tell_watchers(u32 id, enum ctm_peer_state state, u64 boot)
+static void call_watchers(u32 id, enum ctm_peer_state state, u64 boot)
 {
 	unsigned int i;
 
@@ -636,7 +634,7 @@ static bool next_change(struct change *c)
 	return found;
 }
 
-static void tell_one(const struct change *c)
+static void report_change(const struct change *c)
 {
 	static const char * const words[] = {
 		[CTM_PEER_ALIVE] = "is alive", [CTM_PEER_SUSPECT] = "does not answer",
@@ -648,14 +646,14 @@ static void tell_one(const struct change *c)
 	if (reboot) {
 		ctm_conn_abort_peer(c->id, c->old_boot);
 		if (was_there)
-			tell_watchers(c->id, CTM_PEER_DEAD, c->old_boot);
+			call_watchers(c->id, CTM_PEER_DEAD, c->old_boot);
 	}
 	if (c->to == CTM_PEER_DEAD || c->to == CTM_PEER_LEFT) {
 		ctm_conn_abort_peer(c->id, c->boot);
 		ctm_call_trim(false);
-		tell_watchers(c->id, c->to, c->boot);
+		call_watchers(c->id, c->to, c->boot);
 	} else if (c->to == CTM_PEER_ALIVE && (!was_there || reboot)) {
-		tell_watchers(c->id, c->to, c->boot);
+		call_watchers(c->id, c->to, c->boot);
 	}
 	if (c->to != CTM_PEER_SUSPECT && !(c->to == CTM_PEER_ALIVE && c->from == CTM_PEER_SUSPECT))
 		pr_info("continuum: node %s %s%s\n", c->name, words[c->to],
@@ -663,15 +661,15 @@ static void tell_one(const struct change *c)
 	ctm_event_peer(c->id, c->name, c->to);
 }
 
-static void tell(struct work_struct *work)
+static void report_changes(struct work_struct *work)
 {
 	struct change c;
 
 	while (next_change(&c))
-		tell_one(&c);
+		report_change(&c);
 }
 
-/* ---- what the view decides ---- */
+/* ---- updates from the membership view ---- */
 
 void ctm_peers_tell(void)
 {
@@ -699,7 +697,7 @@ void ctm_peer_set_card(u32 id, const struct ctm_wire_card *card)
 	spin_lock_irqsave(&table.lock, flags);
 	p = find_locked(id);
 	if (p) {
-		/* the name is the one that the hello was judged by */
+		/* Keep the name that was validated in the handshake. */
 		memcpy(name, p->card.name, sizeof(name));
 		p->card = *card;
 		memcpy(p->card.name, name, sizeof(name));
@@ -728,10 +726,10 @@ void ctm_peer_set_load(u32 id, const struct ctm_mb_load *load)
 	spin_unlock_irqrestore(&table.lock, flags);
 }
 
-/* ---- once a second ---- */
+/* ---- heartbeat ---- */
 
-/* now and then read somebody's table again: it heals what a lost greeting left */
-static void look_around(void)
+/* Periodically fetch a random peer's table, to find members missed after a failed handshake. */
+static void resync_random_peer(void)
 {
 	struct ctm_addr addr;
 	u32 id;
@@ -740,10 +738,10 @@ static void look_around(void)
 		ctm_target_add(&addr, 0, CTM_TARGET_WANTED, 0);
 }
 
-/* Nothing here goes by the time of day; but logs, files and people do */
+/* The module does not depend on wall-clock time, but logs and files do, so report jumps. */
 static void watch_clock(void)
 {
-	static s64 last;		/* only this work's */
+	static s64 last;		/* used only by the heartbeat work */
 	s64 now = ktime_get_real_ns() - ktime_get_boottime_ns(), by = now - last;
 
 	if (last && abs(by) > NSEC_PER_SEC) {
@@ -754,11 +752,11 @@ static void watch_clock(void)
 	last = now;
 }
 
-static void beat(struct work_struct *work)
+static void run_heartbeat(struct work_struct *work)
 {
 	ctm_node_refresh();
 	watch_clock();
-	look_around();
+	resync_random_peer();
 	ctm_targets_start();
 	ctm_call_trim(false);
 	queue_delayed_work(beat_wq, &beat_work, BEAT);
@@ -775,8 +773,8 @@ static void set_alone(bool alone)
 	spin_unlock_irqrestore(&table.lock, flags);
 }
 
-/* errors that no retry heals */
-static bool hopeless(int err)
+/* Is this an error that retrying cannot fix? */
+static bool is_permanent_error(int err)
 {
 	return err == -EEXIST || err == -EREMCHG || err == -EPROTO || err == -EKEYREJECTED ||
 	       err == -EAFNOSUPPORT;
@@ -798,7 +796,7 @@ int ctm_peers_join(const struct ctm_addr *addr, bool wait, char *why)
 		err = ctm_greet(addr, 0, true, &id, cause);
 		if (err == -ELOOP)
 			err = 0;
-		if (hopeless(err))
+		if (is_permanent_error(err))
 			ctm_targets_drop(addr);
 		ctm_addr_text(addr, text);
 		scnprintf(why, CTM_REASON_MAX, "%s: %.190s", text, cause);
@@ -807,8 +805,8 @@ int ctm_peers_join(const struct ctm_addr *addr, bool wait, char *why)
 	return err;
 }
 
-/* by call where that is quick, by datagram for all */
-static void say_goodbye(void)
+/* Notify all peers by datagram, and as many by RPC as the deadline allows. */
+static void announce_leave(void)
 {
 	struct ctm_wire_peers_req req = { .op = cpu_to_le32(CTM_WIRE_PEERS_LEAVE) };
 	unsigned long deadline = jiffies + 2 * msecs_to_jiffies(LEAVE_MS);
@@ -827,7 +825,7 @@ static void say_goodbye(void)
 	kvfree(ids);
 }
 
-static void all_left(void)
+static void mark_all_left(void)
 {
 	unsigned long flags;
 	struct peer *p;
@@ -840,8 +838,8 @@ static void all_left(void)
 	flush_work(&tell_work);
 }
 
-/* The view is thrown away as a whole. */
-static void drop_left(void)
+/* Remove departed peers from the table only. The caller discards the whole view. */
+static void drop_left_peers(void)
 {
 	struct peer *p, *next;
 	unsigned long flags;
@@ -861,16 +859,16 @@ static void drop_left(void)
 
 void ctm_peers_leave(void)
 {
-	/* nobody enters any more; and nobody is greeted, who would see us come after our good-bye */
+	/* Stop all handshakes first. One after the announcement would look like a rejoin. */
 	set_alone(true);
 	ctm_targets_drop(NULL);
 	ctm_conn_abort_greetings();
 	ctm_targets_flush();
-	ctm_conn_abort_streams();	/* they end anyway, and stand in the way */
-	say_goodbye();
-	all_left();
-	drop_left();
-	/* for those who come later, when we join again */
+	ctm_conn_abort_streams();	/* they would end anyway, and delay the announcement */
+	announce_leave();
+	mark_all_left();
+	drop_left_peers();
+	/* Prepare an empty view for the next join. */
 	if (ctm_gossip_up())
 		pr_warn("continuum: no memory for a view of the cluster: continuumctl down, then up\n");
 }
@@ -885,7 +883,7 @@ int ctm_peer_forget(u32 id)
 	spin_lock_irqsave(&table.lock, flags);
 	p = find_locked(id);
 	if (p) {
-		err = present(p) ? -EBUSY : 0;
+		err = peer_is_present(p) ? -EBUSY : 0;
 		if (!err) {
 			remove_locked(p);
 			ctm_gossip_forget(id);
@@ -900,7 +898,7 @@ int ctm_peer_forget(u32 id)
 
 /* ---- up and down ---- */
 
-static void set_up(bool up)
+static void set_table_up(bool up)
 {
 	unsigned long flags;
 
@@ -916,21 +914,21 @@ int ctm_peers_up(void)
 
 	if (err)
 		return err;
-	set_up(true);
+	set_table_up(true);
 	mod_delayed_work(beat_wq, &beat_work, 0);
 	return 0;
 }
 
-/* After this no work of ours is pending, and the table is empty. */
+/* On return no work item is pending and the table is empty. */
 void ctm_peers_down(void)
 {
-	set_up(false);
+	set_table_up(false);
 	cancel_delayed_work_sync(&beat_work);
 	ctm_gossip_down();
 	ctm_targets_drop(NULL);
 	ctm_targets_flush();
-	all_left();
-	drop_left();
+	mark_all_left();
+	drop_left_peers();
 	ctm_call_trim(true);
 }
 

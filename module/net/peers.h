@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * peers.h - joining, leaving and listing, for node.c and netlink.c
- *
- * What the rest of the module asks about peers stands in node.h.
+ * Cluster membership: joining, leaving and listing peers.
  */
 #ifndef CTM_NET_PEERS_H
 #define CTM_NET_PEERS_H
@@ -10,29 +8,58 @@
 #include "net/net.h"
 
 /**
- * ctm_peers_join() - join through @addr, which becomes a seed
- * @wait: greet it now; else in the background
- * Context: process, sleeps up to 10 s.  Return: 0, or -errno with @why; after an
- * error that time may heal the seed is kept
+ * ctm_peers_join() - join a cluster
+ * @addr: address of a member. It is added to the seeds.
+ * @wait: run the handshake now instead of in the background
+ * @why: receives the error message
+ *
+ * After a transient error the seed is kept and retried in the background.
+ *
+ * Context: Process context. Sleeps for up to 10 s.
+ * Return: 0 or -errno.
  */
 int ctm_peers_join(const struct ctm_addr *addr, bool wait, char *why);
-/** ctm_peers_leave() - tell everybody, forget everybody; nobody may join us until we join */
+/**
+ * ctm_peers_leave() - leave the cluster
+ *
+ * Notifies all peers and empties the peer table. Handshakes are rejected until the next join.
+ */
 void ctm_peers_leave(void);
-/** ctm_peer_forget() - drop a peer that is dead or left.  0, -ENOENT, -EBUSY (alive) */
+/**
+ * ctm_peer_forget() - remove a peer that is dead or has left
+ * @id: node id
+ *
+ * Return: 0, -ENOENT, or -EBUSY if the peer is alive or only suspected.
+ */
 int ctm_peer_forget(u32 id);
 
-/** struct ctm_peer_row - a peer as listings show it; units as struct ctm_load */
+/* One peer in a listing. The load figures have the units of struct ctm_load. */
 struct ctm_peer_row {
 	struct ctm_peer_info info;
 	struct ctm_addr addr;
 	u32 age_ms;
 	u32 load, pressure, cpu, mem, runnable;
 };
-/** ctm_peer_rows() - all peers, in a kvmalloc'ed array.  Return: how many, or -errno */
+/**
+ * ctm_peer_rows() - list all peers
+ * @out: receives an array, which the caller frees with kvfree()
+ *
+ * Return: the number of entries, or -ENOMEM.
+ */
 int ctm_peer_rows(struct ctm_peer_row **out);
-/** ctm_peers_live() - live nodes, this one included */
+/**
+ * ctm_peers_live() - count the live nodes
+ *
+ * Return: the number of nodes that are alive or suspected, including this one.
+ */
 unsigned int ctm_peers_live(void);
-/** ctm_peer_seeds() - up to @max.  Return: how many */
+/**
+ * ctm_peer_seeds() - list the seed addresses
+ * @out: receives the addresses
+ * @max: capacity of @out
+ *
+ * Return: the number of addresses stored.
+ */
 unsigned int ctm_peer_seeds(struct ctm_addr *out, unsigned int max);
 
 #endif /* CTM_NET_PEERS_H */

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * call.c - one request, one answer, over pooled connections
+ * RPCs: one request and one reply, over pooled connections.
  *
- * A connection carries one call at a time.  When it is not in use it stands in
- * the pool (pool_lock), owned by the pool; ctm_call() takes one out, or makes a
- * new one, and puts it back.  After any error a connection is closed: what is
- * under way on it could be taken for the answer to the next call.  Connections of other
- * channels that are used in the same way stand there, too.
+ * A connection carries one RPC at a time. Idle connections belong to the pool, which pool_lock
+ * protects. ctm_call() takes one from the pool or opens a new one, and returns it afterwards. After
+ * a transport error the connection is closed, because data still in flight could be mistaken for
+ * the next reply. Other request-and-reply channels share the pool.
  *
- * The served side runs in the connection's own thread (tcp.c).
+ * The server side runs in the connection's own thread (see tcp.c).
  */
 #include <linux/jiffies.h>
 #include <linux/list.h>
@@ -22,7 +21,7 @@
 #define POOL_MAX	256u
 #define POOL_PEER_MAX	8u
 #define POOL_IDLE	(30 * HZ)
-#define SERVE_IDLE_MS	120000u		/* longer: the pool's side closes first */
+#define SERVE_IDLE_MS	120000u		/* longer than POOL_IDLE: the client closes first */
 #define SERVE_SEND_MS	10000u
 
 DEFINE_SRCU(ctm_handlers);
@@ -37,13 +36,13 @@ struct pooled {
 };
 
 static DEFINE_SPINLOCK(pool_lock);
-static LIST_HEAD(pool);			/* the oldest first */
+static LIST_HEAD(pool);			/* oldest first */
 static unsigned int pool_n;
 static atomic64_t next_id = ATOMIC64_INIT(1);
 
-/* ---- room for answers ---- */
+/* ---- reply buffers ---- */
 
-/* CTM_CALL_MAX, or NULL: the last one is kept, for the kernel may clear each that it gives */
+/* One cached buffer of CTM_CALL_MAX bytes, or NULL. The kernel may zero every new allocation. */
 static void *spare_room;
 
 static void *room_get(void)
@@ -79,20 +78,20 @@ static struct ctm_conn *pool_take(u32 node, enum ctm_channel channel)
 	return c;
 }
 
-/* one that the peer has not closed meanwhile */
+/* Take a pooled connection that the peer has not closed in the meantime. */
 static struct ctm_conn *pool_get(u32 node, enum ctm_channel channel)
 {
 	struct ctm_conn *c;
 
 	while ((c = pool_take(node, channel))) {
-		if (ctm_conn_poll(c, 0) == 0)	/* nothing to read, not even an end */
+		if (ctm_conn_poll(c, 0) == 0)	/* no data and no end of stream */
 			return c;
 		ctm_conn_close(c);
 	}
 	return NULL;
 }
 
-static unsigned int pool_of(u32 node, enum ctm_channel channel)
+static unsigned int pool_count(u32 node, enum ctm_channel channel)
 {
 	struct pooled *p;
 	unsigned int n = 0;
@@ -116,7 +115,8 @@ void ctm_conn_keep(struct ctm_conn *c)
 		p->conn = c;
 		p->since = jiffies;
 		spin_lock(&pool_lock);
-		room = pool_n < POOL_MAX && pool_of(ctm_conn_peer(c), ctm_conn_channel(c)) < POOL_PEER_MAX;
+		room = pool_n < POOL_MAX &&
+		       pool_count(ctm_conn_peer(c), ctm_conn_channel(c)) < POOL_PEER_MAX;
 		if (room) {
 			list_add_tail(&p->list, &pool);
 			pool_n++;
@@ -149,10 +149,10 @@ void ctm_call_trim(bool all)
 	}
 }
 
-/* ---- asking ---- */
+/* ---- client ---- */
 
-/* the answer; what does not fit into @resp ends the connection */
-static int get_answer(struct ctm_conn *c, u64 id, void *resp, size_t *resp_len, int *status)
+/* Receive the reply. One that does not fit into @resp is a transport error. */
+static int recv_reply(struct ctm_conn *c, u64 id, void *resp, size_t *resp_len, int *status)
 {
 	struct ctm_wire_reply r;
 	u32 len, errnum;
@@ -173,7 +173,7 @@ static int get_answer(struct ctm_conn *c, u64 id, void *resp, size_t *resp_len, 
 	return len ? ctm_conn_recv(c, resp, len) : 0;
 }
 
-/* 0: the call was made, and *status is its result */
+/* Returns 0 if the RPC was made. *status is then the handler's result. */
 static int exchange(struct ctm_conn *c, enum ctm_call_type type, const void *req, size_t req_len,
 		    void *resp, size_t *resp_len, unsigned int timeout_ms, int *status)
 {
@@ -190,7 +190,7 @@ static int exchange(struct ctm_conn *c, enum ctm_call_type type, const void *req
 	if (!err && req_len)
 		err = ctm_conn_send(c, req, req_len, false);
 	if (!err)
-		err = get_answer(c, id, resp, resp_len, status);
+		err = recv_reply(c, id, resp, resp_len, status);
 	return err;
 }
 
@@ -216,14 +216,14 @@ static int run_handler(u32 from, unsigned int type, const void *req, size_t req_
 		ret = fn(from, req, req_len, resp, resp_len);
 	else
 		*resp_len = 0;
-	/* it failed before it wrote anything: the room is no answer, nor ours to send */
+	/* The handler failed without setting a length. Do not send the uninitialized buffer. */
 	if (ret < 0 && *resp_len == room)
 		*resp_len = 0;
 	srcu_read_unlock(&ctm_handlers, idx);
 	return ret;
 }
 
-/* a handler may count on CTM_CALL_MAX of room: the caller's may be less */
+/* A handler may rely on a reply buffer of CTM_CALL_MAX bytes; the caller's may be smaller. */
 static int call_self(unsigned int type, const void *req, size_t req_len,
 		     void *resp, size_t *resp_len)
 {
@@ -273,7 +273,7 @@ int ctm_call(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
 	return status;
 }
 
-/* ---- answering ---- */
+/* ---- server ---- */
 
 static int send_reply(struct ctm_conn *c, __le64 id, int ret, const void *resp, size_t len)
 {
@@ -308,7 +308,7 @@ static int serve_one(struct ctm_conn *c, const struct ctm_wire_request *r)
 			goto out;
 	}
 	if (ctm_fault_call("recv", le16_to_cpu(r->type)) == CTM_FAULT_DROP) {
-		err = -ECONNRESET;	/* no answer: the connection is of no use any more */
+		err = -ECONNRESET;	/* without a reply the connection is unusable */
 		goto out;
 	}
 	ret = run_handler(ctm_conn_peer(c), le16_to_cpu(r->type), req, req_len, resp, &resp_len);

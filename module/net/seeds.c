@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * target.c - addresses where a peer might be, and meeting whoever is there
+ * Targets: addresses at which a peer may be listening, and the background handshakes with them.
  *
- * Seeds stay until the node leaves; an address that was learned goes when its peer was met,
- * or after some vain tries.  A greeting is a hello and, where that may bring news, a look at
- * the peer's own table, whose unknown entries become targets.  This file also
- * answers that call.
+ * A seed stays until this node leaves. An address learned from a peer is dropped once its node is
+ * known, or after several failed attempts. Where it may reveal new members, a handshake is followed
+ * by an RPC that fetches the peer's table; unknown entries become targets. This file also serves
+ * that RPC.
  */
 #include <linux/jiffies.h>
 #include <linux/mm.h>
@@ -18,31 +18,31 @@
 
 #define TARGETS_MAX	8192u
 #define GREET_MS	5000u
-#define GREETS_MAX	8		/* at once */
+#define GREETS_MAX	8		/* concurrent handshakes */
 #define RETRY_MIN	(2 * HZ)
 #define RETRY_MAX	(20 * HZ)
 #define SELF_AGAIN	(60 * HZ)
-#define RETRIES		10u		/* for what is neither seed nor peer */
+#define RETRIES		10u		/* for an address that is neither a seed nor a known peer */
 
-/** struct target - an address to greet; targets.lock, but @work */
+/* An address to contact. targets.lock protects all members except @work. */
 struct target {
 	struct list_head list;
 	struct work_struct work;
 	struct ctm_addr addr;
-	u32 id;			/* of the peer there; seeds: as far as known */
+	u32 id;			/* node id at that address, or 0 if unknown */
 	bool seed;
-	bool wanted;		/* greet it once, also if it is alive */
-	bool self;		/* that is us: not soon again */
+	bool wanted;		/* contact it once, even if the peer is alive */
+	bool self;		/* the address is this node's own */
 	bool busy;
-	bool gone;		/* free it when it is not busy any more */
-	unsigned long next;	/* jiffies */
+	bool gone;		/* dropped while busy: free it when the work ends */
+	unsigned long next;	/* time of the next attempt, in jiffies */
 	unsigned int fails;
 	int last_err;
 };
 
 static void target_work(struct work_struct *work);
 
-/* One cluster a node: file scope. */
+/* Global, because a node belongs to one cluster. */
 static struct {
 	spinlock_t lock;
 	struct list_head list;
@@ -125,8 +125,8 @@ void ctm_targets_drop(const struct ctm_addr *only)
 }
 
 /*
- * Is there anything to do for @t?  Otherwise it waits (seeds) or goes.  Peers that are dead
- * come back as wanted (core/member), one after the other.
+ * Check whether @t needs a handshake now, and free it if it is finished and not a seed. Dead peers
+ * are not retried here: core/member.c adds them again as wanted targets, one at a time.
  */
 static bool target_due(struct target *t)
 {
@@ -156,15 +156,15 @@ void ctm_targets_start(void)
 	spin_unlock(&targets.lock);
 }
 
-/* ---- greeting ---- */
+/* ---- handshakes ---- */
 
 bool ctm_addr_ok(const struct ctm_addr *addr)
 {
 	return addr->port && !ipv6_addr_any(&addr->ip) && !ipv6_addr_is_multicast(&addr->ip);
 }
 
-/* entries of a peer's table: enemy input, though the peer is authentic */
-static void learn(const struct ctm_wire_peer *w)
+/* An entry of a peer's table is untrusted input, even though the peer is authenticated. */
+static void learn_table_entry(const struct ctm_wire_peer *w)
 {
 	u32 id = le32_to_cpu(w->id);
 	struct ctm_addr addr = { .port = le16_to_cpu(w->port) };
@@ -173,13 +173,13 @@ static void learn(const struct ctm_wire_peer *w)
 	memcpy(&addr.ip, w->addr, sizeof(addr.ip));
 	if (!id || id == ctm_node_id() || !ctm_addr_ok(&addr))
 		return;
-	/* unknown, or dead here while it is alive there: a partition heals */
+	/* Contact unknown nodes, and nodes dead here but alive there, to heal a partition. */
 	if (!state || state == CTM_PEER_DEAD)
 		ctm_target_add(&addr, id, state ? CTM_TARGET_WANTED : 0, 0);
 }
 
-/* the table of the peer at the other end of @c, page by page */
-static int fetch(struct ctm_conn *c)
+/* Fetch the table of the peer on @c, one page at a time. */
+static int fetch_peer_table(struct ctm_conn *c)
 {
 	struct ctm_wire_peers_req req = { .op = cpu_to_le32(CTM_WIRE_PEERS_GET) };
 	unsigned int pages = CTM_PEERS_MAX / CTM_WIRE_PEERS_MAX + 1;
@@ -203,7 +203,7 @@ static int fetch(struct ctm_conn *c)
 		if (n > CTM_WIRE_PEERS_MAX || len != struct_size(resp, peer, n))
 			break;
 		for (i = 0; i < n; i++)
-			learn(&resp->peer[i]);
+			learn_table_entry(&resp->peer[i]);
 		req.start = resp->next;
 		err = 0;
 	} while (req.start && --pages);
@@ -211,7 +211,7 @@ static int fetch(struct ctm_conn *c)
 	return err;
 }
 
-static int greet_once(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why)
+static int handshake_once(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why)
 {
 	struct ctm_conn *c = ctm_conn_greet(addr, want, CTM_CHANNEL_CALL, true, GREET_MS, why);
 	int err;
@@ -219,7 +219,7 @@ static int greet_once(const struct ctm_addr *addr, u32 want, bool table, u32 *id
 	if (IS_ERR(c))
 		return PTR_ERR(c);
 	*id = ctm_conn_peer(c);
-	err = table ? fetch(c) : 0;
+	err = table ? fetch_peer_table(c) : 0;
 	if (err) {
 		snprintf(why, CTM_REASON_MAX, "the peer's table did not come (error %d)", -err);
 		ctm_conn_close(c);
@@ -231,10 +231,13 @@ static int greet_once(const struct ctm_addr *addr, u32 want, bool table, u32 *id
 
 int ctm_greet(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why)
 {
-	int err = greet_once(addr, want, table, id, why);
+	int err = handshake_once(addr, want, table, id, why);
 
-	/* a peer that hears just then that we had left, or died, resets all our connections: this one, too */
-	return table && err == -ECONNRESET ? greet_once(addr, want, table, id, why) : err;
+	/*
+	 * A peer that has just learned that this node left or died resets all connections with it,
+	 * including this one. Retry once.
+	 */
+	return table && err == -ECONNRESET ? handshake_once(addr, want, table, id, why) : err;
 }
 
 static void target_done(struct target *t, int err, u32 id)
@@ -248,7 +251,7 @@ static void target_done(struct target *t, int err, u32 id)
 	if (id)
 		t->id = id;
 	t->next = jiffies + min_t(unsigned long, RETRY_MIN << min(t->fails, 8u), RETRY_MAX);
-	if (t->self)			/* an address can move to another node */
+	if (t->self)			/* the address may move to another node later */
 		t->next = jiffies + SELF_AGAIN;
 	if (t->gone) {
 		list_del(&t->list);
@@ -262,15 +265,15 @@ static void target_work(struct work_struct *work)
 {
 	struct target *t = container_of(work, struct target, work);
 	char why[CTM_REASON_MAX], text[CTM_ADDR_TEXT];
-	/* addr, seed, wanted and last_err change only by this work while it is busy */
+	/* While the target is busy, only this work changes addr, seed, wanted and last_err. */
 	enum ctm_peer_state state = ctm_peer_state(t->id);
-	/* what was learned from a table, or by gossip, came with all that is in that table */
+	/* A node learned from a table or by gossip has no further members to report. */
 	bool table = t->seed || !t->id || state == CTM_PEER_DEAD || state == CTM_PEER_LEFT;
 	u32 id = 0;
 	int err;
 
 	err = ctm_greet(&t->addr, t->seed ? 0 : t->id, table, &id, why);
-	/* that one of the dead does not answer is no news */
+	/* Do not log failed probes of dead peers, or the same error twice in a row. */
 	if (err && err != t->last_err && err != -ELOOP && err != -ENETDOWN && !t->wanted) {
 		ctm_addr_text(&t->addr, text);
 		pr_info_ratelimited("continuum: %s: %s\n", text, why);
@@ -291,7 +294,7 @@ unsigned int ctm_peer_seeds(struct ctm_addr *out, unsigned int max)
 	return n;
 }
 
-/* ---- the call ---- */
+/* ---- the peer table RPC ---- */
 
 static int by_id(const void *a, const void *b)
 {

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * session.c - the keys of datagrams
+ * Datagram sessions: keys, counters, replay protection and rate limiting.
  *
- * A hello with CTM_WIRE_HELLO_SESSION gives keys for datagrams, both ways.  The one
- * who asked uses them at once; the one who answered uses them when the first datagram
- * under them has come, because the WELCOME may have been lost.  A few older ones stay
- * valid for what is under way.
+ * A handshake with CTM_WIRE_HELLO_SESSION yields one datagram key for each direction. The initiator
+ * uses the new session immediately. The responder switches to it only after receiving a datagram in
+ * it, because the WELCOME frame may have been lost. A few older sessions stay valid for datagrams
+ * in flight.
  */
 #include <crypto/algapi.h>
 #include <linux/jiffies.h>
 #include <linux/slab.h>
 #include "net/peers_internal.h"
 
-/* Datagrams of one peer in a second.  The protocols send some tens. */
+/* Datagrams accepted from one peer per second. Normal traffic is a few dozen. */
 #define RATE_MAX	1000u
 
 struct ctm_session *ctm_session_new(const struct ctm_hello *h)
@@ -28,7 +28,7 @@ struct ctm_session *ctm_session_new(const struct ctm_hello *h)
 	memcpy(&s->id, id.k, sizeof(s->id));
 	s->boot = h->boot;
 	memcpy(s->by, h->by, sizeof(s->by));
-	s->turn = ctm_auth_turn() - 1;		/* to be asked */
+	s->turn = ctm_auth_turn() - 1;		/* force a check of the key on first use */
 	s->tx = h->initiator ? out : in;
 	s->rx = h->initiator ? in : out;
 	ctm_replay_init(&s->seen);
@@ -52,8 +52,8 @@ void ctm_sessions_free(struct ctm_sessions *s)
 		kfree_sensitive(s->all[i]);
 }
 
-/* the place of the oldest, but never of the one we send with */
-static unsigned int place(const struct ctm_sessions *s)
+/* Pick a free slot, or else the oldest session that is not used for sending. */
+static unsigned int pick_slot(const struct ctm_sessions *s)
 {
 	unsigned int i, oldest = CTM_SESSIONS;
 
@@ -73,7 +73,7 @@ void ctm_session_add(struct ctm_sessions *s, struct ctm_session *new, bool use)
 	unsigned int at;
 
 	spin_lock(&s->lock);
-	at = place(s);
+	at = pick_slot(s);
 	old = s->all[at];
 	new->age = ++s->age;
 	s->all[at] = new;
@@ -109,8 +109,8 @@ static void dgram_tag(u8 tag[CTM_WIRE_DGRAM_TAG], const struct ctm_key *key,
 		d, offsetof(struct ctm_wire_dgram, tag), payload, len);
 }
 
-/* A cluster key that counts no more takes its sessions with it: who has one greets anew. */
-static bool counts(struct ctm_session *s)
+/* A session expires when its cluster key is removed. A new handshake then replaces it. */
+static bool session_is_valid(struct ctm_session *s)
 {
 	unsigned int now = ctm_auth_turn();
 
@@ -130,7 +130,7 @@ int ctm_session_sign(u32 id, struct ctm_wire_dgram *d, const void *payload, size
 		return err;
 	ctm_peer_where(id, addr);
 	spin_lock(&p->sessions.lock);
-	if (p->sessions.tx && counts(p->sessions.tx)) {
+	if (p->sessions.tx && session_is_valid(p->sessions.tx)) {
 		d->session = (__force __le64)p->sessions.tx->id;
 		d->counter = cpu_to_le64(++p->sessions.tx->counter);
 		key = p->sessions.tx->tx;
@@ -144,18 +144,19 @@ int ctm_session_sign(u32 id, struct ctm_wire_dgram *d, const void *payload, size
 	return err;
 }
 
-static struct ctm_session *find(const struct ctm_sessions *s, const struct ctm_wire_dgram *d)
+static struct ctm_session *find_session(const struct ctm_sessions *s,
+					const struct ctm_wire_dgram *d)
 {
 	unsigned int i;
 
 	for (i = 0; i < CTM_SESSIONS; i++)
 		if (s->all[i] && s->all[i]->id == (__force u64)d->session &&
-		    s->all[i]->boot == le64_to_cpu(d->boot) && counts(s->all[i]))
+		    s->all[i]->boot == le64_to_cpu(d->boot) && session_is_valid(s->all[i]))
 			return s->all[i];
 	return NULL;
 }
 
-static bool floods(struct ctm_sessions *all)
+static bool exceeds_rate_limit(struct ctm_sessions *all)
 {
 	if (time_after_eq(jiffies, all->second + HZ)) {
 		all->second = jiffies;
@@ -167,7 +168,7 @@ static bool floods(struct ctm_sessions *all)
 static int check_locked(struct ctm_sessions *all, const struct ctm_wire_dgram *d,
 			const void *payload, size_t len)
 {
-	struct ctm_session *s = find(all, d);
+	struct ctm_session *s = find_session(all, d);
 	u8 tag[CTM_WIRE_DGRAM_TAG];
 
 	if (!s)
@@ -177,10 +178,10 @@ static int check_locked(struct ctm_sessions *all, const struct ctm_wire_dgram *d
 		return -EBADMSG;
 	if (!ctm_replay_accept(&s->seen, le64_to_cpu(d->counter)))
 		return -EEXIST;
-	/* only now: nobody else can use up what is its */
-	if (floods(all))
+	/* Count only authentic, new datagrams, so an attacker cannot use up the peer's quota. */
+	if (exceeds_rate_limit(all))
 		return -EDQUOT;
-	/* the peer has these keys for certain */
+	/* The peer has proved that it has this session's keys. */
 	if (!all->tx || s->age > all->tx->age)
 		all->tx = s;
 	return 0;

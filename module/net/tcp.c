@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * tcp.c - connections between nodes
+ * TCP connections between nodes.
  *
- * A struct ctm_conn is owned by whoever opened it, or, when it came in, by the
- * kernel thread that serves it.  The list of all (net.lock) holds no reference;
- * whoever aborts a connection takes one first.  The socket is released with the
- * last reference.
+ * An outgoing struct ctm_conn is owned by its opener, an incoming one by the kernel thread that
+ * serves it. The list of all connections (under net.lock) holds no references, so code that aborts
+ * a connection from the list takes one first. The last reference releases the socket.
  *
- * Threads: one accepts; one for each connection that came in makes the hello and
- * then runs the serve function of its channel.  A thread that is done stands in
- * net.finished until the reaper has joined it: module text is never left running.
+ * One thread accepts connections. Each incoming connection gets a thread that runs the handshake
+ * and then the channel's serve function. A finished thread stays on net.finished until a work item
+ * has joined it, so no thread is still running module code at unload.
  */
 #include <linux/completion.h>
 #include <linux/inet.h>
@@ -33,24 +32,23 @@
 #include "net/net.h"
 #include "process/format.h"
 
-#define HELLO_MS	5000u	/* for a whole hello that comes in */
-#define HALF_OPEN_MAX	64u	/* hellos under way; then the oldest gives way */
+#define HELLO_MS	5000u	/* receive and send timeout in an incoming handshake */
+#define HALF_OPEN_MAX	64u	/* concurrent incoming handshakes; the oldest is evicted */
 #define INCOMING_MAX	16384u
-#define PER_PEER_MAX	512u	/* incoming connections of one peer on one channel: each process that is away may have some */
+#define PER_PEER_MAX	512u	/* incoming, per channel; migrated processes each need some */
 
 /*
- * One AES-GCM key is good for some 2^24 records (TLS 1.3, RFC 8446 5.5), of up to
- * 16 KiB each.  There is no key update: a connection that has sent so many is
- * broken off, and who wants to say more opens another, with new keys.  What lives
- * long (remote files, terminals) does so by itself and sends again what was not
- * acknowledged; a handoff of more than 256 GiB fails.
+ * One AES-GCM key is safe for about 2^24 records of up to 16 KiB (RFC 8446, section 5.5). There is
+ * no key update. A connection that reaches the limit is aborted, and its user must open another,
+ * which has new keys. Long-lived links (remote files, terminals) reconnect by themselves and resend
+ * unacknowledged data. A handoff of more than 256 GiB fails.
  */
 #define RECORDS_MAX	(1u << 24)
 #define RECORD_BYTES	16384u
 #define CIPHER_BLOCK	16u
 
 /*
- * What may wait at the destination of a handoff: enough that an image keeps coming
+ * Receive buffer at the destination of a handoff. It is large enough that the image keeps arriving
  * while the restorer opens files and maps memory.
  */
 #define HANDOFF_ROOM	(4 << 20)
@@ -59,7 +57,7 @@
 
 enum { CONN_ABORTED, CONN_HALF_OPEN, CONN_TLS };
 
-static unsigned int tls_records = RECORDS_MAX;	/* a limit below the ciphers', for tests */
+static unsigned int tls_records = RECORDS_MAX;	/* tests lower the limit */
 module_param(tls_records, uint, 0644);
 MODULE_PARM_DESC(tls_records, "records that a connection may send before another replaces it");
 
@@ -68,23 +66,23 @@ struct ctm_conn {
 	struct list_head finished;	/* net.lock */
 	struct kref ref;
 	struct socket *sock;		/* constant */
-	struct task_struct *thread;	/* constant; of one that came in */
+	struct task_struct *thread;	/* constant; incoming connections only */
 	bool incoming;			/* constant */
 	struct ctm_addr addr;		/* constant */
 	unsigned long bits;		/* CONN_*, atomic */
-	enum ctm_channel channel;	/* these are set by the hello and stay */
+	enum ctm_channel channel;	/* this and the next three: set once by the handshake */
 	u32 peer;
 	u64 boot;
 	u8 by[CTM_KEY_MARK];
-	u64 sent;			/* by the one who sends */
-	u64 records;			/* or blocks: ctm_conn_write() */
-	u8 *ahead;			/* AHEAD_BYTES, or NULL; these belong to the one who receives */
-	u32 ahead_from, ahead_to;	/* what is there and was not asked for yet */
+	u64 sent;			/* bytes; owned by the sender */
+	u64 records;			/* TLS records sent; cipher blocks for ctm_conn_write() */
+	u8 *ahead;			/* read-ahead buffer or NULL; owned by the receiver */
+	u32 ahead_from, ahead_to;	/* the unread part of @ahead */
 };
 
-static void reap(struct work_struct *work);
+static void join_finished_threads(struct work_struct *work);
 
-/* One network a node: file scope.  Usable before ctm_net_init(). */
+/* Global, because a node has one listener. Usable before ctm_net_init(). */
 static struct {
 	spinlock_t lock;
 	bool up;			/* @lock: may connections be added? */
@@ -92,18 +90,18 @@ static struct {
 	unsigned int incoming;		/* @lock: threads not joined yet */
 	struct list_head finished;	/* @lock: threads to join */
 	struct work_struct reaper;
-	wait_queue_head_t wait;		/* @incoming, serving[] */
+	wait_queue_head_t wait;		/* woken when @incoming or serving[] drops */
 	struct socket *listener;
 	struct task_struct *accepter;
 	sa_family_t family;
 	struct ctm_addr bound;
-	/* @lock; channels */
+	/* @lock: each channel's serve function, and how many calls of it are running */
 	void (*serve[CTM_CHANNEL_MAX])(struct ctm_conn *c);
 	unsigned int serving[CTM_CHANNEL_MAX];
 } net = {
 	.lock = __SPIN_LOCK_UNLOCKED(net.lock),
 	.wait = __WAIT_QUEUE_HEAD_INITIALIZER(net.wait),
-	.reaper = __WORK_INITIALIZER(net.reaper, reap),
+	.reaper = __WORK_INITIALIZER(net.reaper, join_finished_threads),
 	.conns = LIST_HEAD_INIT(net.conns),
 	.finished = LIST_HEAD_INIT(net.finished),
 };
@@ -180,7 +178,7 @@ struct socket *ctm_net_socket(const struct ctm_node_config *cfg, int type, u16 p
 	return sock;
 }
 
-/* ---- waiting: of a user task's signals only SIGKILL counts ---- */
+/* ---- waiting: SIGKILL is the only signal that interrupts a user task ---- */
 
 static bool has_signals(void)
 {
@@ -203,8 +201,8 @@ static void release_signals(sigset_t *old)
 		sigprocmask(SIG_SETMASK, old, NULL);
 }
 
-/* what a socket answered, in the words of transport.h */
-static int verdict(struct ctm_conn *c, int err)
+/* Translate a socket error into one of the errors documented in transport.h. */
+static int translate_sock_error(struct ctm_conn *c, int err)
 {
 	switch (err) {
 	case -EINTR:
@@ -235,7 +233,7 @@ int ctm_pause(unsigned int ms)
 	return fatal_signal_pending(current) ? -EINTR : -ERESTARTSYS;
 }
 
-/* ---- life of a connection ---- */
+/* ---- connection lifetime ---- */
 
 static struct ctm_conn *conn_new(struct socket *sock, bool incoming)
 {
@@ -264,7 +262,7 @@ static void conn_free(struct kref *ref)
 	kfree(c);
 }
 
-/* from here on ctm_tcp_down() finds it */
+/* Add @c to the list, where ctm_tcp_down() finds it. Fails if the node is down. */
 static bool conn_enter(struct ctm_conn *c)
 {
 	bool up;
@@ -299,7 +297,7 @@ void ctm_conn_close(struct ctm_conn *c)
 	kref_put(&c->ref, conn_free);
 }
 
-/* Abort what @match says, until nothing is left that was not aborted before. */
+/* Abort every connection that @match selects. Shutdown sleeps, so the scan restarts each time. */
 static void abort_matching(bool (*match)(const struct ctm_conn *c, u64 arg), u64 arg)
 {
 	struct ctm_conn *c, *found;
@@ -343,13 +341,13 @@ static bool match_stream(const struct ctm_conn *c, u64 arg)
 	return c->peer && c->channel != CTM_CHANNEL_CALL;
 }
 
-/* a mount of home's files would not come back */
+/* homefs connections are exempt, because the mount could not reconnect. */
 static bool match_stale(const struct ctm_conn *c, u64 arg)
 {
 	return c->peer && c->channel != CTM_CHANNEL_HOMEFS && !ctm_auth_knows(c->by);
 }
 
-static bool match_greeting(const struct ctm_conn *c, u64 arg)
+static bool match_handshaking(const struct ctm_conn *c, u64 arg)
 {
 	return !c->incoming && !c->peer;
 }
@@ -361,7 +359,7 @@ static bool match_served(const struct ctm_conn *c, u64 channel)
 
 void ctm_conn_abort_peer(u32 id, u64 boot)
 {
-	/* boot ids are random numbers of 64 bits: no two nodes share one */
+	/* Boot ids are random 64-bit numbers, so one identifies the node as well. */
 	if (boot)
 		abort_matching(match_boot, boot);
 	else
@@ -380,7 +378,7 @@ void ctm_conn_abort_stale(void)
 
 void ctm_conn_abort_greetings(void)
 {
-	abort_matching(match_greeting, 0);
+	abort_matching(match_handshaking, 0);
 }
 
 void ctm_conn_set_timeout(struct ctm_conn *c, unsigned int timeout_ms)
@@ -413,7 +411,7 @@ u64 ctm_conn_bytes_sent(const struct ctm_conn *c)
 
 /* ---- sending ---- */
 
-/* all of msg_iter, or an error */
+/* Send all of msg_iter, or fail. */
 static int send_all(struct ctm_conn *c, struct msghdr *msg)
 {
 	sigset_t old;
@@ -424,7 +422,7 @@ static int send_all(struct ctm_conn *c, struct msghdr *msg)
 	if (test_bit(CONN_TLS, &c->bits)) {
 		c->records += 1 + msg_data_left(msg) / RECORD_BYTES;
 		if (c->records > min(READ_ONCE(tls_records), RECORDS_MAX)) {
-			ctm_conn_abort(c);	/* for the one who receives, too */
+			ctm_conn_abort(c);	/* make the receiving thread fail too */
 			return -ECONNRESET;
 		}
 	}
@@ -437,7 +435,7 @@ static int send_all(struct ctm_conn *c, struct msghdr *msg)
 		trace_conn_sent(c->peer, c->channel, ret, c->sent);
 	}
 	release_signals(&old);
-	return ret < 0 ? verdict(c, ret) : 0;
+	return ret < 0 ? translate_sock_error(c, ret) : 0;
 }
 
 int ctm_conn_send(struct ctm_conn *c, const void *buf, size_t len, bool more)
@@ -463,15 +461,14 @@ int ctm_conn_send_bvec(struct ctm_conn *c, struct bio_vec *bv, unsigned int nr,
 /* ---- receiving ---- */
 
 /*
- * TLS returns between two records of different types, and tells the type only to
- * those who offer room for it.  We write nothing but application data; an alert is
- * the end.
+ * TLS stops between records of different types and reports the type only in a control message.
+ * Peers send only application data, so any other record, such as an alert, ends the connection.
  */
 static int record_is_data(const struct msghdr *msg, const char *control)
 {
 	const struct cmsghdr *cmsg = (const struct cmsghdr *)control;
 
-	if (msg->msg_control == control)	/* nothing was put there */
+	if (msg->msg_control == control)	/* no control message was stored */
 		return 1;
 	return cmsg->cmsg_level == SOL_TLS && cmsg->cmsg_type == TLS_GET_RECORD_TYPE &&
 	       *(const u8 *)CMSG_DATA(cmsg) == RECORD_DATA;
@@ -488,7 +485,7 @@ static int recv_some(struct ctm_conn *c, struct iov_iter *to, int flags)
 		msg.msg_controllen = sizeof(control);
 	}
 	ret = sock_recvmsg(c->sock, &msg, flags | MSG_NOSIGNAL);
-	/* TLS tells an error before what has come ahead of it, and tells it once: the last words are behind it */
+	/* TLS reports an error once, ahead of data that arrived before it. Read that data too. */
 	if (ret < 0 && READ_ONCE(c->sock->sk->sk_shutdown) & RCV_SHUTDOWN) {
 		int late = sock_recvmsg(c->sock, &msg, flags | MSG_NOSIGNAL);
 
@@ -509,7 +506,7 @@ static int take_ahead(struct ctm_conn *c, struct iov_iter *to)
 	return got == n ? 1 : -EFAULT;
 }
 
-/* all that has come, up to what there is room for; only when nothing is left */
+/* Refill the read-ahead buffer, which must be empty, with whatever has arrived. */
 static int fill_ahead(struct ctm_conn *c)
 {
 	struct kvec kv = { .iov_base = c->ahead, .iov_len = AHEAD_BYTES };
@@ -561,7 +558,7 @@ int ctm_conn_recv_iter(struct ctm_conn *c, struct iov_iter *to)
 	release_signals(&old);
 	if (!ret)
 		return -ECONNRESET;
-	return ret < 0 ? verdict(c, ret) : 0;
+	return ret < 0 ? translate_sock_error(c, ret) : 0;
 }
 
 int ctm_conn_recv(struct ctm_conn *c, void *buf, size_t len)
@@ -573,7 +570,7 @@ int ctm_conn_recv(struct ctm_conn *c, void *buf, size_t len)
 	return ctm_conn_recv_iter(c, &to);
 }
 
-static bool readable(struct ctm_conn *c)
+static bool conn_is_readable(struct ctm_conn *c)
 {
 	__poll_t mask = READ_ONCE(c->sock->ops)->poll(NULL, c->sock, NULL);
 
@@ -588,17 +585,17 @@ int ctm_conn_poll(struct ctm_conn *c, unsigned int timeout_ms)
 	if (test_bit(CONN_ABORTED, &c->bits))
 		return -ECONNRESET;
 	if (!timeout_ms || c->ahead_from < c->ahead_to)
-		return c->ahead_from < c->ahead_to || readable(c);
+		return c->ahead_from < c->ahead_to || conn_is_readable(c);
 	hold_signals(&old);
-	ret = wait_event_interruptible_timeout(*sk_sleep(c->sock->sk), readable(c),
+	ret = wait_event_interruptible_timeout(*sk_sleep(c->sock->sk), conn_is_readable(c),
 					       msecs_to_jiffies(timeout_ms));
 	release_signals(&old);
 	if (ret < 0)
-		return verdict(c, ret);
+		return translate_sock_error(c, ret);
 	return ret > 0;
 }
 
-/* ---- as a file ---- */
+/* ---- a connection as the back end of a file ---- */
 
 struct ctm_conn *ctm_conn_get(struct ctm_conn *c)
 {
@@ -623,10 +620,11 @@ ssize_t ctm_conn_read(struct ctm_conn *c, struct iov_iter *to, bool wait)
 }
 
 /*
- * Nobody opens another when this one has said too much, and most of what is said is short: so
- * it is the cipher's blocks that are counted, which is what the limit is for.
+ * Count @len bytes against the key's limit and return true if it is exceeded. These connections
+ * cannot be reopened and most of their writes are short. So count cipher blocks, which the limit is
+ * really about, instead of records.
  */
-static bool spent(struct ctm_conn *c, size_t len)
+static bool key_limit_reached(struct ctm_conn *c, size_t len)
 {
 	if (!test_bit(CONN_TLS, &c->bits))
 		return false;
@@ -643,7 +641,7 @@ ssize_t ctm_conn_write(struct ctm_conn *c, struct iov_iter *from, bool wait)
 	*from = msg.msg_iter;
 	if (ret > 0) {
 		c->sent += ret;
-		if (spent(c, ret))
+		if (key_limit_reached(c, ret))
 			ctm_conn_abort(c);
 	}
 	return ret;
@@ -653,13 +651,13 @@ __poll_t ctm_conn_file_poll(struct ctm_conn *c, struct file *f, struct poll_tabl
 {
 	__poll_t mask = READ_ONCE(c->sock->ops)->poll(f, c->sock, pt);
 
-	/* who reads or writes hears of the end */
+	/* Let the next read or write report the end of the connection. */
 	if (mask & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
 		mask |= EPOLLIN | EPOLLRDNORM | EPOLLOUT | EPOLLWRNORM;
 	return mask & (EPOLLIN | EPOLLRDNORM | EPOLLOUT | EPOLLWRNORM);
 }
 
-/* ---- hello, outgoing ---- */
+/* ---- outgoing connections ---- */
 
 static void set_deadline(struct ctm_conn *c, unsigned long deadline)
 {
@@ -697,7 +695,7 @@ static struct ctm_conn *conn_connect(const struct ctm_addr *addr, unsigned long 
 		goto err_close;
 	set_deadline(c, deadline);
 	hold_signals(&old);
-	err = verdict(c, kernel_connect(sock, (struct sockaddr_unsized *)&ss, len, 0));
+	err = translate_sock_error(c, kernel_connect(sock, (struct sockaddr_unsized *)&ss, len, 0));
 	release_signals(&old);
 	if (err)
 		goto err_close;
@@ -733,7 +731,7 @@ static int start_tls(struct ctm_conn *c, const struct ctm_hello *h, bool rx, boo
 	return err;
 }
 
-static void tls_failed(int err, char *why)
+static void explain_tls_error(int err, char *why)
 {
 	if (err == -ENOTCONN)
 		snprintf(why, CTM_REASON_MAX, "continuumd is not running: this kernel needs it for encrypted connections");
@@ -743,8 +741,11 @@ static void tls_failed(int err, char *why)
 		snprintf(why, CTM_REASON_MAX, "kernel TLS failed (error %d)", -err);
 }
 
-/* Whose it is; from here on ctm_conn_abort_stale() sees it.  But its key may have been taken away just before. */
-static int known_by(struct ctm_conn *c, const struct ctm_hello *h)
+/*
+ * Record the peer and its key, which makes the connection visible to ctm_conn_abort_stale(). The
+ * key may have been removed just before that, so check it again.
+ */
+static int set_conn_peer(struct ctm_conn *c, const struct ctm_hello *h)
 {
 	memcpy(c->by, h->by, sizeof(c->by));
 	c->boot = h->boot;
@@ -767,7 +768,7 @@ struct ctm_conn *ctm_conn_greet(const struct ctm_addr *addr, u32 want,
 		snprintf(why, CTM_REASON_MAX, "the node is not up: continuumctl up");
 		return ERR_PTR(-ENETDOWN);
 	}
-	if (ctm_peers_left()) {		/* they would take us for alive again */
+	if (ctm_peers_left()) {		/* a handshake would mark this node alive again */
 		snprintf(why, CTM_REASON_MAX, "this node has left its cluster: continuumctl join");
 		return ERR_PTR(-ENETDOWN);
 	}
@@ -781,7 +782,7 @@ struct ctm_conn *ctm_conn_greet(const struct ctm_addr *addr, u32 want,
 	err = ctm_hello_ask(c, want, &h, why);
 	if (err)
 		goto err_close;
-	err = known_by(c, &h);
+	err = set_conn_peer(c, &h);
 	if (err) {
 		strscpy(why, "the cluster key was taken away just now", CTM_REASON_MAX);
 		goto err_close;
@@ -789,7 +790,7 @@ struct ctm_conn *ctm_conn_greet(const struct ctm_addr *addr, u32 want,
 	if (h.flags & CTM_WIRE_HELLO_ENCRYPT) {
 		err = start_tls(c, &h, true, true);
 		if (err) {
-			tls_failed(err, why);
+			explain_tls_error(err, why);
 			goto err_close;
 		}
 	}
@@ -807,11 +808,12 @@ err_close:
 }
 
 /*
- * Page faults use a host's connection for remote files, with mmap_lock held; it never touches a program's
- * memory, as others do under their socket's locks.  So to lockdep its locks are other ones, as those of
- * NFS's sockets are (xs_reclassify_socket()).  Nobody has them now: home waits for our first word.
+ * Page faults use a host's remote file connection with mmap_lock held. Other sockets access user
+ * memory under their socket locks, but this one never does. Give its locks their own lockdep
+ * classes, as NFS does in xs_reclassify_socket(). The locks are not held at this point, because the
+ * home node waits for this side to send first.
  */
-static void reclassify(struct ctm_conn *c)
+static void reclassify_locks(struct ctm_conn *c)
 {
 #ifdef CONFIG_LOCKDEP
 	static struct lock_class_key rfile_sk_lock, rfile_tx_lock;
@@ -833,7 +835,7 @@ struct ctm_conn *ctm_conn_open(u32 node, enum ctm_channel channel, unsigned int 
 	err = ctm_node_is_up() ? ctm_peer_addr(node, &addr) : -ENETDOWN;
 	c = err ? ERR_PTR(err) : ctm_conn_greet(&addr, node, channel, false, timeout_ms, why);
 	if (!IS_ERR(c) && channel == CTM_CHANNEL_RFILE)
-		reclassify(c);
+		reclassify_locks(c);
 	if (IS_ERR(c) && said) {
 		if (why[0])
 			strscpy(said, why, CTM_REASON_MAX);
@@ -846,20 +848,20 @@ struct ctm_conn *ctm_conn_open(u32 node, enum ctm_channel channel, unsigned int 
 	return c;
 }
 
-/* ---- incoming ---- */
+/* ---- incoming connections ---- */
 
-/* only for a peer that has proved itself */
-static void make_window(struct ctm_conn *c)
+/* Call only for an authenticated peer. */
+static void enlarge_recv_window(struct ctm_conn *c)
 {
 	int clamp = HANDOFF_ROOM;
 
 	sock_set_rcvbuf(c->sock->sk, HANDOFF_ROOM);
-	/* the clamp was set when the connection came; without it, the window stays small */
+	/* The clamp was set at accept time. Unless it is raised, the window stays small. */
 	READ_ONCE(c->sock->ops)->setsockopt(c->sock, SOL_TCP, TCP_WINDOW_CLAMP,
 					    KERNEL_SOCKPTR(&clamp), sizeof(clamp));
 }
 
-/* hello, TLS; the peer is known when it returns 0 */
+/* Run the handshake and start TLS. On success the peer is in the peer table. */
 static int conn_admit(struct ctm_conn *c)
 {
 	struct ctm_hello h = { .addr = c->addr };
@@ -872,12 +874,12 @@ static int conn_admit(struct ctm_conn *c)
 	if (err)
 		goto out;
 	c->channel = h.channel;
-	err = known_by(c, &h);
+	err = set_conn_peer(c, &h);
 	if (err)
 		goto out;
-	/* of home's files there may be many requests that wait for one slow disk */
+	/* On a homefs connection many requests may queue up behind one slow disk. */
 	if (c->channel == CTM_CHANNEL_HANDOFF || c->channel == CTM_CHANNEL_HOMEFS)
-		make_window(c);
+		enlarge_recv_window(c);
 	if (h.flags & CTM_WIRE_HELLO_ENCRYPT) {
 		err = start_tls(c, &h, true, false);
 		if (err)
@@ -934,7 +936,7 @@ static int conn_thread(void *arg)
 	return 0;
 }
 
-static void reap(struct work_struct *work)
+static void join_finished_threads(struct work_struct *work)
 {
 	struct ctm_conn *c;
 
@@ -956,8 +958,8 @@ static void reap(struct work_struct *work)
 	}
 }
 
-/* A crowd of strangers must not keep members out: the oldest hello gives way. */
-static void make_room(void)
+/* Unauthenticated clients must not lock members out, so abort the oldest handshake when full. */
+static void evict_oldest_handshake(void)
 {
 	struct ctm_conn *c, *oldest = NULL;
 	unsigned int n = 0;
@@ -992,13 +994,13 @@ bool ctm_conn_crowded(u32 id, enum ctm_channel channel)
 	return n >= PER_PEER_MAX;
 }
 
-static void conn_arrived(struct socket *sock)
+static void start_conn_thread(struct socket *sock)
 {
 	struct sockaddr_storage ss;
 	struct ctm_conn *c;
 	bool room;
 
-	make_room();
+	evict_oldest_handshake();
 	c = conn_new(sock, true);
 	if (!c) {
 		sock_release(sock);
@@ -1040,9 +1042,9 @@ static int accept_loop(void *arg)
 	while (!kthread_should_stop()) {
 		err = kernel_accept(net.listener, &sock, 0);
 		if (!err)
-			conn_arrived(sock);
+			start_conn_thread(sock);
 		else if (!kthread_should_stop())
-			schedule_timeout_interruptible(HZ / 10);	/* out of memory, ... */
+			schedule_timeout_interruptible(HZ / 10);	/* e.g. out of memory */
 	}
 	return 0;
 }
@@ -1054,7 +1056,7 @@ bool ctm_channel_served(enum ctm_channel channel)
 	return channel > 0 && channel < CTM_CHANNEL_MAX && READ_ONCE(net.serve[channel]);
 }
 
-static bool idle(enum ctm_channel channel)
+static bool channel_is_idle(enum ctm_channel channel)
 {
 	bool ret;
 
@@ -1074,7 +1076,7 @@ void ctm_channel_serve(enum ctm_channel channel, void (*serve)(struct ctm_conn *
 	if (serve)
 		return;
 	abort_matching(match_served, channel);
-	wait_event(net.wait, idle(channel));
+	wait_event(net.wait, channel_is_idle(channel));
 }
 
 /* ---- up and down ---- */
@@ -1148,7 +1150,7 @@ void ctm_tcp_down(void)
 	kernel_sock_shutdown(net.listener, SHUT_RDWR);
 	kthread_stop(net.accepter);
 	put_task_struct(net.accepter);
-	/* conn_arrived() may have been in the middle: nothing comes after this */
+	/* The accept thread has stopped, so no connection can be added after this. */
 	abort_matching(match_all, 0);
 	wait_event(net.wait, all_reaped());
 	sock_release(net.listener);

@@ -1,19 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * transport.h - authenticated connections, calls and datagrams between nodes
+ * Authenticated connections, RPCs and datagrams between nodes.
  *
- * What the rest of the module knows of the network.  Behind it: tcp.c (sockets,
- * kernel TLS), auth.c (hello, keys), call.c (request and answer over pooled
- * connections), dgram.c (UDP).  Nothing that arrives is handed up before the
- * sender proved that it knows the cluster key.
+ * This is the network interface for the rest of the module. It is implemented by tcp.c (sockets
+ * and kernel TLS), auth.c (handshake and keys), rpc.c (RPCs over pooled connections) and dgram.c
+ * (UDP). No received data is passed up before the sender has proved that it knows the cluster key.
  *
- * Peers are named by node id.  A connection belongs to one (node id, boot id)
- * pair; when the peer reboots, is found dead or leaves, its connections fail with
- * -ECONNRESET.
+ * Peers are identified by node id. A connection belongs to one (node id, boot id) pair. When the
+ * peer reboots, is declared dead or leaves, its connections fail with -ECONNRESET.
  *
- * Everything that waits here may be called by kernel threads and by user tasks.
- * Of a user task's signals only SIGKILL ends a wait (-EINTR); the freezer of its
- * cgroup does too, with -ERESTARTSYS: the task then must go back to user mode.
+ * Both kernel threads and user tasks may call the functions that sleep. In a user task, SIGKILL is
+ * the only signal that ends a wait, with -EINTR. The cgroup freezer also ends it, with
+ * -ERESTARTSYS; the task must then return to user mode.
  */
 #ifndef CTM_NET_TRANSPORT_H
 #define CTM_NET_TRANSPORT_H
@@ -22,15 +20,15 @@
 #include <linux/types.h>
 #include <linux/uio.h>
 
-/** enum ctm_channel - what a stream connection is for (part of its hello) */
+/* The purpose of a stream connection, sent in its handshake. Each comment names the server. */
 enum ctm_channel {
-	CTM_CHANNEL_CALL	= 1,	/* call.c */
-	CTM_CHANNEL_HANDOFF	= 2,	/* land.c */
-	CTM_CHANNEL_RFILE	= 3,	/* rfile.c */
-	CTM_CHANNEL_TERM	= 4,	/* term.c */
-	CTM_CHANNEL_BLOCK	= 5,	/* store_link.c */
-	CTM_CHANNEL_FORK	= 6,	/* fork_land.c */
-	CTM_CHANNEL_HOMEFS	= 7,	/* homefs.c */
+	CTM_CHANNEL_CALL	= 1,	/* net/rpc.c */
+	CTM_CHANNEL_HANDOFF	= 2,	/* migrate/dest.c */
+	CTM_CHANNEL_RFILE	= 3,	/* remote/file.c */
+	CTM_CHANNEL_TERM	= 4,	/* remote/tty.c */
+	CTM_CHANNEL_BLOCK	= 5,	/* store/server.c */
+	CTM_CHANNEL_FORK	= 6,	/* fork/child.c */
+	CTM_CHANNEL_HOMEFS	= 7,	/* remote/homefs.c */
 	CTM_CHANNEL_MAX
 };
 
@@ -39,28 +37,51 @@ struct file;
 struct poll_table_struct;
 
 /**
- * ctm_conn_open() - connect to a node and prove each other
- * Context: process, sleeps at most @timeout_ms (connect and hello).
- * Return: ERR_PTR(-ENETDOWN: node not up; -EHOSTUNREACH: unknown or dead peer;
- * -ETIMEDOUT; -EKEYREJECTED: the peer refused our key; ...).  Then @said, of CTM_REASON_MAX, has
- * the reason in words; without it they go to the log.
+ * ctm_conn_open() - open a mutually authenticated connection to a peer
+ * @node: node id
+ * @channel: purpose of the connection
+ * @timeout_ms: time limit for connecting and for the handshake
+ * @said: receives an error message (CTM_REASON_MAX bytes). If NULL, the message is logged.
+ *
+ * Context: Process context, may sleep.
+ * Return: the connection, or an ERR_PTR(): -ENETDOWN (this node is not up), -EHOSTUNREACH (unknown
+ * or dead peer), -ETIMEDOUT, -EKEYREJECTED (the peer rejected the key), or another error.
  */
 struct ctm_conn *ctm_conn_open(u32 node, enum ctm_channel channel, unsigned int timeout_ms, char *said);
 
 /**
- * ctm_conn_borrow() - one that was kept for later, or a new one; as ctm_conn_open()
- * ctm_conn_keep() gives it back: nothing may be under way on it.  Else, close it.
+ * ctm_conn_borrow() - take a connection from the pool, or open a new one
+ * @node: node id
+ * @channel: purpose of the connection
+ * @timeout_ms: time limit for opening a new connection
+ *
+ * Return the connection to the pool with ctm_conn_keep() if no data is in flight on it. Otherwise
+ * close it.
+ *
+ * Return: as ctm_conn_open().
  */
 struct ctm_conn *ctm_conn_borrow(u32 node, enum ctm_channel channel, unsigned int timeout_ms);
 void ctm_conn_keep(struct ctm_conn *c);
 
-/** ctm_conn_close() - shut down and free; NULL and ERR_PTR are fine.  Not while another thread uses it */
+/**
+ * ctm_conn_close() - shut down and free a connection
+ * @c: connection that no other thread is using, NULL, or an ERR_PTR()
+ */
 void ctm_conn_close(struct ctm_conn *c);
 
-/** ctm_conn_abort() - wake everybody who sleeps in send or recv of @c with an error; any context that may sleep */
+/**
+ * ctm_conn_abort() - make all current and later sends and receives on a connection fail
+ * @c: connection
+ *
+ * Context: Any context that may sleep.
+ */
 void ctm_conn_abort(struct ctm_conn *c);
 
-/** ctm_conn_set_timeout() - for every later send and recv; 0: none (they stay killable) */
+/**
+ * ctm_conn_set_timeout() - set the timeout of later sends and receives
+ * @c: connection
+ * @timeout_ms: timeout, or 0 for none. Waits are killable in either case.
+ */
 void ctm_conn_set_timeout(struct ctm_conn *c, unsigned int timeout_ms);
 
 u32 ctm_conn_peer(const struct ctm_conn *c);
@@ -69,70 +90,145 @@ u64 ctm_conn_peer_boot(const struct ctm_conn *c);
 u64 ctm_conn_bytes_sent(const struct ctm_conn *c);
 
 /**
- * ctm_conn_send() - send all of @len bytes or fail
- * @more: more follows at once (MSG_MORE)
- * One sender at a time (the caller sees to it); sending and receiving may go on
- * side by side.  Return: 0 or -errno; after an error the connection is unusable.
+ * ctm_conn_send() - send a whole buffer
+ * @c: connection
+ * @buf: data
+ * @len: size of @buf
+ * @more: more data follows immediately (MSG_MORE)
+ *
+ * The caller must serialize senders. One thread may send while another receives.
+ *
+ * Return: 0 or -errno. After an error the connection is unusable.
  */
 int ctm_conn_send(struct ctm_conn *c, const void *buf, size_t len, bool more);
 
 /**
- * ctm_conn_send_bvec() - send pages without copying where the transport can
- * The pages are referenced until the data has been acknowledged; their content
- * must not change meanwhile (their owner is frozen).
+ * ctm_conn_send_bvec() - send pages, without copying them where the transport allows it
+ * @c: connection
+ * @bv: pages
+ * @nr: number of entries in @bv
+ * @bytes: total size
+ * @more: more data follows immediately (MSG_MORE)
+ *
+ * The socket holds references to the pages until the peer acknowledges the data. Their contents
+ * must not change until then, so the process that owns them must be frozen.
+ *
+ * Return: as ctm_conn_send().
  */
 int ctm_conn_send_bvec(struct ctm_conn *c, struct bio_vec *bv, unsigned int nr,
 		       size_t bytes, bool more);
 
-/** ctm_conn_recv() - receive exactly @len bytes.  -ECONNRESET on end of stream, -ETIMEDOUT, -EBADMSG (forged), -EINTR when killed */
+/**
+ * ctm_conn_recv() - receive an exact number of bytes
+ * @c: connection
+ * @buf: receives the data
+ * @len: number of bytes
+ *
+ * Return: 0, -ECONNRESET (end of stream), -ETIMEDOUT, -EBADMSG (forged data), -EINTR (killed), or
+ * another -errno.
+ */
 int ctm_conn_recv(struct ctm_conn *c, void *buf, size_t len);
 
-/** ctm_conn_recv_iter() - the same, into an iterator (user memory of current) */
+/**
+ * ctm_conn_recv_iter() - receive until an iterator is full
+ * @c: connection
+ * @to: iterator, which may refer to user memory of the current task
+ *
+ * Return: as ctm_conn_recv().
+ */
 int ctm_conn_recv_iter(struct ctm_conn *c, struct iov_iter *to);
 
 /**
- * ctm_conn_read_ahead() - from now on, receive more than is asked for when it has come
- * For many small pieces in a row.  Large ones still go straight to their place.
- * Return: 0, -ENOMEM
+ * ctm_conn_read_ahead() - enable buffered receiving
+ * @c: connection
+ *
+ * This speeds up a series of small receives. Large receives still bypass the buffer.
+ *
+ * Return: 0 or -ENOMEM.
  */
 int ctm_conn_read_ahead(struct ctm_conn *c);
 
-/** ctm_conn_ahead() - what has been received so and not been asked for: @len bytes; by who receives */
+/**
+ * ctm_conn_ahead() - peek at the unread data in the read-ahead buffer
+ * @c: connection
+ * @len: receives the number of bytes
+ *
+ * Context: Only the receiving thread.
+ * Return: a pointer to the data.
+ */
 const void *ctm_conn_ahead(const struct ctm_conn *c, size_t *len);
 
-/** ctm_conn_poll() - is there something to receive?  Waits up to @timeout_ms.  1 yes, 0 no, -errno */
+/**
+ * ctm_conn_poll() - wait until a connection is readable
+ * @c: connection
+ * @timeout_ms: longest wait; 0 does not wait
+ *
+ * Return: 1 if data or the end of the stream is pending, 0 if not, or -errno.
+ */
 int ctm_conn_poll(struct ctm_conn *c, unsigned int timeout_ms);
 
 /**
- * ctm_conn_get() - a reference for who outlives the serve function, which may end before him
- * Once the connection is aborted, all that he does with it fails.
+ * ctm_conn_get() - take a reference to a connection
+ * @c: connection
+ *
+ * A user that may outlive the serve function needs a reference. Once the connection is aborted,
+ * all operations on it fail.
+ *
+ * Return: @c.
  */
 struct ctm_conn *ctm_conn_get(struct ctm_conn *c);
 void ctm_conn_put(struct ctm_conn *c);
 bool ctm_conn_aborted(const struct ctm_conn *c);
 
-/** ctm_conn_set_patience() - what was sent has to be acknowledged (by the peer's kernel) within @ms, else it is over */
+/**
+ * ctm_conn_set_patience() - set TCP_USER_TIMEOUT
+ * @c: connection
+ * @ms: the connection fails if the peer's kernel does not acknowledge sent data within this time
+ */
 void ctm_conn_set_patience(struct ctm_conn *c, unsigned int ms);
 
 /**
- * ctm_conn_read(), ctm_conn_write() - as read(2) and write(2): some bytes, for a file
- * @wait: else -EAGAIN.  Signals end the wait as any.  0: end of stream
- * Not beside the other functions that receive, or send.
+ * ctm_conn_read() - receive with the semantics of read(2), to implement a file
+ * @c: connection
+ * @to: receives the data
+ * @wait: block if no data is available
+ *
+ * ctm_conn_write() is the counterpart for write(2). Any signal interrupts them. Do not mix them
+ * with the other send and receive functions.
+ *
+ * Return: the number of bytes, 0 at the end of the stream, -EAGAIN if @wait is false and the call
+ * would block, or another -errno.
  */
 ssize_t ctm_conn_read(struct ctm_conn *c, struct iov_iter *to, bool wait);
 ssize_t ctm_conn_write(struct ctm_conn *c, struct iov_iter *from, bool wait);
-/** ctm_conn_file_poll() - what a file @f of that kind answers to poll(2) */
+/**
+ * ctm_conn_file_poll() - implement poll(2) for a file that is backed by a connection
+ * @c: connection
+ * @f: the file
+ * @pt: poll table
+ *
+ * Return: the event mask. A closed or failed connection is readable and writable.
+ */
 __poll_t ctm_conn_file_poll(struct ctm_conn *c, struct file *f, struct poll_table_struct *pt);
 
-/** ctm_pause() - wait that long, as everything here waits.  0, -EINTR, -ERESTARTSYS */
+/**
+ * ctm_pause() - sleep, with the same signal handling as the other waits in this header
+ * @ms: duration
+ *
+ * Return: 0, -EINTR or -ERESTARTSYS.
+ */
 int ctm_pause(unsigned int ms);
 
 /**
- * ctm_channel_serve() - register who serves incoming connections of a channel
- * @serve: runs in a kernel thread of its own for each connection; returns when
- *         done (the transport closes the connection afterwards), and soon after
- *         ctm_conn_abort(), which node down and module unload cause.
- * At init only; NULL takes it back (waits until no serve function runs).
+ * ctm_channel_serve() - register the server for a channel's incoming connections
+ * @channel: channel
+ * @serve: serve function, or NULL to unregister it and wait until no call of it is running
+ *
+ * @serve runs in a separate kernel thread for each connection, and the transport closes the
+ * connection when it returns. It must return soon after ctm_conn_abort(), which is called when the
+ * node goes down and when the module is unloaded.
+ *
+ * Context: Module init and exit.
  */
 void ctm_channel_serve(enum ctm_channel channel, void (*serve)(struct ctm_conn *c));
 
@@ -195,12 +291,12 @@ int ctm_call(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
 typedef int (*ctm_call_fn)(u32 from, const void *req, size_t req_len, void *resp, size_t *resp_len);
 void ctm_call_handler(enum ctm_call_type type, ctm_call_fn fn);	/* NULL takes back */
 
-/* ---- datagrams: authenticated, may be lost, doubled never, reordered ---- */
+/* ---- datagrams: authenticated, never duplicated, but may be lost or reordered ---- */
 
 #define CTM_DGRAM_MAX	1200u		/* payload bytes: fits one unfragmented packet */
 
 enum ctm_dgram_type {
-	/* 1: heartbeats, before there was CTM_DGRAM_MEMBER */
+	/* 1 is reserved: heartbeats, replaced by CTM_DGRAM_MEMBER */
 	CTM_DGRAM_SIGNAL	= 2,
 	CTM_DGRAM_SIGNAL_ACK	= 3,
 	CTM_DGRAM_MEMBER	= 8,	/* net/gossip: struct ctm_wire_mb */
@@ -208,12 +304,17 @@ enum ctm_dgram_type {
 };
 
 /**
- * ctm_dgram_send() - send, and forget.  Context: process, does not wait
- * To the own node id: the handler runs directly, in the caller's context.
- * Return: 0, -ENETDOWN, -EHOSTUNREACH, -EMSGSIZE, -ENOBUFS
+ * ctm_dgram_send() - send a datagram, without acknowledgement
+ * @node: node id. For this node's own id the handler runs directly, in the caller's context.
+ * @type: datagram type
+ * @buf: payload
+ * @len: size of @buf, at most CTM_DGRAM_MAX
+ *
+ * Context: Process context. Does not wait for the network.
+ * Return: 0, -ENETDOWN, -EHOSTUNREACH, -EMSGSIZE or -ENOBUFS.
  */
 int ctm_dgram_send(u32 node, enum ctm_dgram_type type, const void *buf, size_t len);
-/** handler runs in a kernel thread (one for all datagrams): must not wait for the network */
+/* One kernel thread runs all datagram handlers, so a handler must not wait for the network. */
 typedef void (*ctm_dgram_fn)(u32 from, const void *buf, size_t len);
 void ctm_dgram_handler(enum ctm_dgram_type type, ctm_dgram_fn fn);
 
