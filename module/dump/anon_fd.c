@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rebuilt.c - eventfd, timerfd, signalfd, epoll and pidfd
+ * Anonymous inode files that the restorer recreates: eventfd, timerfd, signalfd, epoll and pidfd.
  *
- * Their state is private to the kernel; what /proc/PID/fdinfo prints of it is
- * not, and the method that prints it is called here into a buffer of our own.
+ * Their structures are private to the kernel, but /proc/PID/fdinfo shows their state. This file
+ * calls each file's show_fdinfo method with its own buffer and parses the text.
  */
 #include <linux/fs.h>
 #include <linux/magic.h>
@@ -20,9 +20,9 @@
 #define FDINFO_MIN	(8u << 10)
 #define FDINFO_MAX	(8u << 20)
 
-/* ---- what fdinfo says ---- */
+/* ---- reading fdinfo ---- */
 
-static bool print_into(struct file *f, struct file *proc, char *buf, size_t room)
+static bool print_fdinfo(struct file *f, struct file *proc, char *buf, size_t room)
 {
 	struct seq_file m = { .buf = buf, .size = room - 1, .file = proc };
 
@@ -34,8 +34,11 @@ static bool print_into(struct file *f, struct file *proc, char *buf, size_t room
 	return true;
 }
 
-/* @proc: a file of the /proc whose numbers are wanted, if there are pids in it.  kvfree it; ERR_PTR */
-static char *fdinfo_in(struct file *f, struct file *proc)
+/*
+ * Return the fdinfo text of @f, to be freed with kvfree(), or an ERR_PTR(). If the text contains
+ * pids, @proc is a file in the procfs whose PID namespace they should be shown in.
+ */
+static char *read_fdinfo_in(struct file *f, struct file *proc)
 {
 	size_t room;
 	char *buf;
@@ -46,19 +49,19 @@ static char *fdinfo_in(struct file *f, struct file *proc)
 		buf = kvmalloc(room, GFP_KERNEL);
 		if (!buf)
 			return ERR_PTR(-ENOMEM);
-		if (print_into(f, proc, buf, room))
+		if (print_fdinfo(f, proc, buf, room))
 			return buf;
 		kvfree(buf);
 	}
 	return ERR_PTR(-E2BIG);
 }
 
-static char *fdinfo(struct file *f)
+static char *read_fdinfo(struct file *f)
 {
-	return fdinfo_in(f, NULL);
+	return read_fdinfo_in(f, NULL);
 }
 
-/* the text behind a key at the beginning of a line, or NULL */
+/* Return the text that follows @key at the start of a line, or NULL. */
 static const char *value_of(const char *info, const char *key)
 {
 	size_t len = strlen(key);
@@ -72,9 +75,9 @@ static const char *value_of(const char *info, const char *key)
 	return NULL;
 }
 
-/* ---- classes ---- */
+/* ---- file types ---- */
 
-/* as in the link /proc/PID/fd/N: [eventfd], inotify, bpf-map, ... without brackets */
+/* Get the type name that /proc/PID/fd/N shows, without brackets: eventfd, inotify, bpf-map, ... */
 static void anon_name(const struct file *f, char *buf, size_t room)
 {
 	const char *name = f->f_path.dentry->d_name.name;
@@ -107,12 +110,12 @@ static u32 anon_kind(const char *name)
 	return 0;
 }
 
-/* ---- whose pidfd ---- */
+/* ---- the target of a pidfd ---- */
 
 #define OUTSIDE	0
 #define GONE	-1
 
-/* a file of the capsule's own /proc; ERR_PTR */
+/* Open a file in the capsule's own /proc. Returns an ERR_PTR() on failure. */
 static struct file *proc_open(struct task_struct *leader)
 {
 	struct file *f = ctm_open_as(leader, "proc/version", O_RDONLY);
@@ -124,7 +127,7 @@ static struct file *proc_open(struct task_struct *leader)
 	return f;
 }
 
-/* Return: its number in the capsule, OUTSIDE or GONE */
+/* Return the target's pid in the capsule's PID namespace, OUTSIDE or GONE. */
 static int pidfd_number(struct file *f, struct task_struct *leader)
 {
 	struct file *proc = proc_open(leader);
@@ -134,7 +137,7 @@ static int pidfd_number(struct file *f, struct task_struct *leader)
 
 	if (IS_ERR(proc))
 		return OUTSIDE;
-	info = fdinfo_in(f, proc);
+	info = read_fdinfo_in(f, proc);
 	fput(proc);
 	if (IS_ERR(info))
 		return OUTSIDE;
@@ -158,7 +161,7 @@ static void classify_pidfd(struct ctm_files *t, struct ctm_open *o)
 		;
 	if (i == t->tree->n && nr != GONE && nr != 1) {		/* 1: the keeper */
 		strscpy(o->refused, "pidfd of a process outside", sizeof(o->refused));
-		t->unsure |= nr != OUTSIDE;	/* it may have come or gone just now */
+		t->unsure |= nr != OUTSIDE;	/* it may have just started or exited */
 	}
 }
 
@@ -240,10 +243,12 @@ static int parse_timerfd(struct ctm_rec_file *r, const char *info)
 	return 0;
 }
 
-/* Nothing left, and it has not fired: not set, or due while its interrupt is still on
- * its way, also while it is looked at.  A frozen program cannot set it.
+/*
+ * The timer shows no time left and no ticks. Either it is disarmed, or it has expired and its
+ * interrupt has not run yet. The interrupt may also run during this check, so read the state again.
+ * The program is frozen and cannot rearm the timer.
  */
-static int settle_timerfd(struct ctm_rec_file *r, struct file *f)
+static int recheck_timerfd(struct ctm_rec_file *r, struct file *f)
 {
 	char *info;
 	int err;
@@ -252,7 +257,7 @@ static int settle_timerfd(struct ctm_rec_file *r, struct file *f)
 		r->u[2] = 1;
 		return 0;
 	}
-	info = fdinfo(f);
+	info = read_fdinfo(f);
 	if (IS_ERR(info))
 		return PTR_ERR(info);
 	err = parse_timerfd(r, info);
@@ -265,7 +270,7 @@ static int fill_timerfd(struct ctm_capture *c, struct ctm_rec_file *r, struct fi
 	int err = parse_timerfd(r, info);
 
 	if (!err && !r->u[2] && !r->u[3])
-		err = settle_timerfd(r, f);
+		err = recheck_timerfd(r, f);
 	if (!err && r->u[4] & TFD_TIMER_ABSTIME && r->u[2])
 		r->u[2] += now_of(c->leader, r->u[0]);
 	else if (!err)
@@ -295,7 +300,7 @@ int ctm_anon_fill(struct ctm_capture *c, const struct ctm_open *o, struct ctm_re
 		r->u[0] = max(pidfd_number(o->file, ctm_state(c)->tree.m[0].leader), 0);
 		return 0;
 	}
-	info = fdinfo(o->file);
+	info = read_fdinfo(o->file);
 	if (IS_ERR(info))
 		return ctm_fail(c, PTR_ERR(info), "fd %d: its state cannot be read", o->fd);
 	if (o->kind == CTM_FILE_EVENTFD)
@@ -310,7 +315,7 @@ int ctm_anon_fill(struct ctm_capture *c, const struct ctm_open *o, struct ctm_re
 
 /* ---- epoll ---- */
 
-/* one that has told once (EPOLLONESHOT), and waits to be armed again */
+/* Is this an EPOLLONESHOT entry that has fired and not been rearmed? */
 static bool has_fired(unsigned int events)
 {
 	const unsigned int once = (__force unsigned int)EPOLLONESHOT;
@@ -318,7 +323,7 @@ static bool has_fired(unsigned int events)
 	return events & once && !(events & ~(once | (__force unsigned int)(EPOLLET | EPOLLWAKEUP)));
 }
 
-/* of eventfd, timerfd and their kind there is one inode: does an epoll look at this one? */
+/* Does any epoll watch @f? The inode number cannot tell: anonymous files share one inode. */
 static bool is_watched(struct file *f)
 {
 	bool ret;
@@ -329,7 +334,8 @@ static bool is_watched(struct file *f)
 	return ret;
 }
 
-static int epoll_entry(struct ctm_capture *c, const struct ctm_open *o, const char *line, bool fired)
+static int put_epoll_entry(struct ctm_capture *c, const struct ctm_open *o, const char *line,
+			   bool fired)
 {
 	struct ctm_rec_epoll r = { .id = o->id };
 	unsigned long long data, ino;
@@ -345,7 +351,7 @@ static int epoll_entry(struct ctm_capture *c, const struct ctm_open *o, const ch
 	if (has_fired(events) != fired)
 		return 0;
 	watched = ctm_files_by_fd(files, ctm_present(c), fd);
-	/* twice: one is of a file that was closed here, and another has open still */
+	/* A second entry for one fd means a file that was closed but is still open elsewhere. */
 	if (!watched || file_inode(files->o[watched->open].file)->i_ino != ino || watched->watched_by == o ||
 	    !is_watched(files->o[watched->open].file))
 		return ctm_fail(c, -EOPNOTSUPP, "fd %d: epoll watches a file that was fd %d and is no more: cannot move",
@@ -359,17 +365,17 @@ static int epoll_entry(struct ctm_capture *c, const struct ctm_open *o, const ch
 
 int ctm_epoll_entries(struct ctm_capture *c, const struct ctm_open *o)
 {
-	char *info = fdinfo(o->file);
+	char *info = read_fdinfo(o->file);
 	const char *line;
 	int err = 0;
 
 	if (IS_ERR(info))
 		return ctm_fail(c, PTR_ERR(info), "fd %d: its state cannot be read", o->fd);
-	/* those first: the restorer has them tell once, when nobody else would */
+	/* Fired entries go first: the restorer must fire them while no other entry can report. */
 	for (line = info; !err && (line = value_of(line, "tfd:")); )
-		err = epoll_entry(c, o, line, true);
+		err = put_epoll_entry(c, o, line, true);
 	for (line = info; !err && (line = value_of(line, "tfd:")); )
-		err = epoll_entry(c, o, line, false);
+		err = put_epoll_entry(c, o, line, false);
 	kvfree(info);
 	return err;
 }

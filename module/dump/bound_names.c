@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rendezvous.c - named pipes and unix sockets are not left where their process is not
+ * Unlink the names of FIFOs and unix sockets on the node where their process does not run.
  */
 #include <linux/cred.h>
 #include <linux/dcache.h>
@@ -13,8 +13,8 @@
 #include "dump/bound_names.h"
 #include "dump/internal.h"
 
-/** struct made - a file, and with what rights it was made */
-struct made {
+/* A name, and the credentials with which it was created. */
+struct created_name {
 	struct list_head list;
 	struct path path;
 	const struct cred *by;
@@ -31,7 +31,7 @@ void ctm_rendezvous_remove(const struct path *path, const struct cred *as)
 	own = override_creds(as);
 	parent = dget_parent(dentry);
 	dir = d_inode(parent);
-	dget(dentry);			/* else an open file would lose its inode */
+	dget(dentry);			/* else unlink would detach an open file's inode */
 	inode_lock_nested(dir, I_MUTEX_PARENT);
 	if (dentry->d_parent == parent && !d_unhashed(dentry))
 		vfs_unlink(ctm_mnt_idmap(path->mnt), dir, dentry, NULL);
@@ -49,17 +49,17 @@ void ctm_rendezvous_init(struct ctm_rendezvous *r)
 	INIT_LIST_HEAD(&r->made);
 }
 
-static void made_free(struct made *m)
+static void free_created_name(struct created_name *m)
 {
 	path_put(&m->path);
 	put_cred(m->by);
 	kfree(m);
 }
 
-/* The restorer goes on with the records that it has read, while the landing may be given up. */
-static int remember(struct ctm_rendezvous *r, const struct path *path)
+/* The restorer may still be working through its records after the restore has been aborted. */
+static int record_name(struct ctm_rendezvous *r, const struct path *path)
 {
-	struct made *m = kmalloc(sizeof(*m), GFP_KERNEL_ACCOUNT);
+	struct created_name *m = kmalloc(sizeof(*m), GFP_KERNEL_ACCOUNT);
 	int err = 0;
 
 	if (!m)
@@ -78,7 +78,7 @@ static int remember(struct ctm_rendezvous *r, const struct path *path)
 	}
 	spin_unlock(&r->lock);
 	if (err)
-		made_free(m);
+		free_created_name(m);
 	return err;
 }
 
@@ -90,7 +90,7 @@ int ctm_rendezvous_add(struct ctm_rendezvous *r, int fd)
 	if (!f)
 		return -EBADF;
 	if (S_ISFIFO(file_inode(f)->i_mode) || S_ISSOCK(file_inode(f)->i_mode)) {
-		err = ctm_fs_local(f->f_path.dentry->d_sb) ? remember(r, &f->f_path) : 0;
+		err = ctm_fs_local(f->f_path.dentry->d_sb) ? record_name(r, &f->f_path) : 0;
 		if (err)
 			ctm_rendezvous_remove(&f->f_path, current_cred());
 	}
@@ -100,7 +100,7 @@ int ctm_rendezvous_add(struct ctm_rendezvous *r, int fd)
 
 void ctm_rendezvous_settle(struct ctm_rendezvous *r, bool keep)
 {
-	struct made *m, *next;
+	struct created_name *m, *next;
 	LIST_HEAD(all);
 
 	spin_lock(&r->lock);
@@ -110,6 +110,6 @@ void ctm_rendezvous_settle(struct ctm_rendezvous *r, bool keep)
 	list_for_each_entry_safe(m, next, &all, list) {
 		if (!keep)
 			ctm_rendezvous_remove(&m->path, m->by);
-		made_free(m);
+		free_created_name(m);
 	}
 }

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * rendezvous.h - the files by which members find each other: named pipes and unix sockets
+ * File system names of a capsule's FIFOs and unix sockets.
  *
- * They go where the process goes, and outlive whoever made them.  So the source removes them when the
- * process has left, and the destination when it has not come: its restorer may be dead by then.
- * Only those of this node's own file systems: on a shared one the name is that of the copy that runs.
+ * These names migrate with the process, but a name outlives the task that created it. The source
+ * therefore unlinks them after a successful migration, and the destination after a failed one, when
+ * the restorer may already be dead. Only names on local file systems are unlinked: on a shared file
+ * system the name belongs to the copy that is running.
  */
 #ifndef CTM_RENDEZVOUS_H
 #define CTM_RENDEZVOUS_H
@@ -15,10 +16,22 @@
 struct cred;
 struct path;
 
-/** ctm_rendezvous_remove() - unlink @path, if it is still there and @as may.  Context: sleeps */
+/**
+ * ctm_rendezvous_remove() - unlink a name if it still exists and is on a local file system
+ * @path: the name
+ * @as: credentials to unlink it with. Errors are ignored.
+ *
+ * Context: May sleep.
+ */
 void ctm_rendezvous_remove(const struct path *path, const struct cred *as);
 
-/** struct ctm_rendezvous - those that were made for one landing; @lock covers all */
+/**
+ * struct ctm_rendezvous - the names created during one restore
+ * @lock: protects the other members
+ * @made: list of the names
+ * @count: number of names added
+ * @settled: ctm_rendezvous_settle() has been called
+ */
 struct ctm_rendezvous {
 	spinlock_t lock;
 	struct list_head made;
@@ -28,12 +41,26 @@ struct ctm_rendezvous {
 
 void ctm_rendezvous_init(struct ctm_rendezvous *r);
 /**
- * ctm_rendezvous_add() - current has made the file that @fd stands for
- * If it cannot be remembered, it is removed at once.  Context: sleeps
- * Return: 0, -EBADF, -EINVAL (no pipe or socket), -ENOMEM, -EMFILE, -ECONNABORTED (settled already)
+ * ctm_rendezvous_add() - record a name that the current task has created
+ * @r: names of this restore
+ * @fd: descriptor that refers to the FIFO or socket file
+ *
+ * A name that cannot be recorded is unlinked immediately.
+ *
+ * Context: May sleep.
+ * Return: 0, -EBADF, -EINVAL (not a FIFO or socket), -ENOMEM, -EMFILE, or -ECONNABORTED (@r is
+ * already settled).
  */
 int ctm_rendezvous_add(struct ctm_rendezvous *r, int fd);
-/** ctm_rendezvous_settle() - forget them, and remove them unless @keep.  The first call decides.  Context: sleeps */
+/**
+ * ctm_rendezvous_settle() - release the recorded names at the end of a restore
+ * @r: names of this restore
+ * @keep: leave the names in the file system instead of unlinking them
+ *
+ * Only the first call has an effect.
+ *
+ * Context: May sleep.
+ */
 void ctm_rendezvous_settle(struct ctm_rendezvous *r, bool keep);
 
 #endif /* CTM_RENDEZVOUS_H */

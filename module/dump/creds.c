@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * creds.c - credentials: those of the leader, which all threads and all members must share
+ * Credentials. The image holds one set, the leader's, which all threads of all members must share.
  *
- * A task's credentials are replaced, never changed: a reference keeps them.
+ * The kernel replaces a task's credentials and never modifies them, so a reference keeps them
+ * stable.
  */
 #include <linux/cred.h>
 #include <linux/fs_struct.h>
@@ -16,7 +17,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 
-static bool same(const struct cred *a, const struct cred *b)
+static bool creds_equal(const struct cred *a, const struct cred *b)
 {
 	if (a == b)
 		return true;
@@ -37,15 +38,15 @@ static bool same(const struct cred *a, const struct cred *b)
 	       ctm_cap_u64(a->cap_ambient) == ctm_cap_u64(b->cap_ambient);
 }
 
-/* RCU keeps the threads; their credentials are compared with @cred */
-static bool threads_agree(struct task_struct *leader, const struct cred *cred)
+/* Do all live threads of @leader have credentials equal to @cred? */
+static bool threads_share_creds(struct task_struct *leader, const struct cred *cred)
 {
 	struct task_struct *t;
 	bool ret = true;
 
 	rcu_read_lock();
 	for_each_thread(leader, t) {
-		if (!(t->flags & PF_EXITING) && !same(__task_cred(t), cred)) {
+		if (!(t->flags & PF_EXITING) && !creds_equal(__task_cred(t), cred)) {
 			ret = false;
 			break;
 		}
@@ -55,8 +56,8 @@ static bool threads_agree(struct task_struct *leader, const struct cred *cred)
 }
 
 /*
- * A sandbox of Landlock hangs off the credentials, where that module alone finds it; but whoever is
- * in one for files may change no mount, and its check of that changes nothing.
+ * A Landlock domain is stored in the credentials, where only Landlock can read it. But a domain
+ * that restricts files also forbids remounting, and the LSM hook for that has no side effects.
  */
 static bool in_sandbox(const struct cred *cred)
 {
@@ -69,8 +70,9 @@ static bool in_sandbox(const struct cred *cred)
 
 #define CREDS_AT_ONCE	32
 
-/* those of threads from number @from on, referenced.  Return: how many */
-static unsigned int creds_of(struct task_struct *leader, unsigned int from, const struct cred **v)
+/* Get references to the credentials of a batch of threads, from index @from. Returns the count. */
+static unsigned int get_thread_creds(struct task_struct *leader, unsigned int from,
+				     const struct cred **v)
 {
 	struct task_struct *t;
 	unsigned int n = 0;
@@ -90,8 +92,9 @@ static unsigned int creds_of(struct task_struct *leader, unsigned int from, cons
 }
 
 /*
- * Of other sandboxes only this is known: that one was made in the capsule (landlock.c), and that who is in it
- * has no_new_privs, which nobody gets rid of, unless an administrator made it.
+ * Other Landlock sandboxes cannot be probed. landlock.c only records that one was created in the
+ * capsule. A task in it must have no_new_privs, which cannot be cleared, unless the sandbox was
+ * created with CAP_SYS_ADMIN.
  */
 static bool perhaps_in_sandbox(const struct ctm_explain_ctx *x)
 {
@@ -107,7 +110,7 @@ static bool perhaps_in_sandbox(const struct ctm_explain_ctx *x)
 	return any;
 }
 
-/* each thread may have made one for itself */
+/* Check every thread, because each can create its own sandbox. */
 static void explain_sandbox(struct ctm_explain_ctx *x)
 {
 	const struct cred *v[CREDS_AT_ONCE];
@@ -115,7 +118,7 @@ static void explain_sandbox(struct ctm_explain_ctx *x)
 	bool any = false;
 
 	do {
-		n = creds_of(x->leader, from, v);
+		n = get_thread_creds(x->leader, from, v);
 		for (i = 0; i < n; i++) {
 			any = any || (v[i] && in_sandbox(v[i]));
 			put_cred(v[i]);
@@ -139,7 +142,7 @@ static bool same_profile(struct task_struct *a, struct task_struct *b)
 }
 
 #ifdef CONFIG_KEYS
-/* a user's keyrings are the node's, as its files are */
+/* Per-user keyrings belong to the node, like its files, and do not prevent a migration. */
 static bool holds_keys(const struct key *ring)
 {
 	return ring && !test_bit(KEY_FLAG_UID_KEYRING, &ring->flags) && READ_ONCE(ring->keys.nr_leaves_on_tree);
@@ -159,10 +162,10 @@ static bool has_own_keys(const struct cred *cred, const struct cred *keeper, boo
 #endif
 
 /*
- * Where it lands it gets the keeper's profile and keyrings.  With a profile of its own a move would
- * set it free, and keys it would miss.
+ * A restored process inherits the keeper's LSM profile and keyrings. It would escape from a profile
+ * of its own, and it would lose its own keys.
  */
-static void explain_beside_keeper(struct ctm_explain_ctx *x)
+static void explain_profile_and_keys(struct ctm_explain_ctx *x)
 {
 	struct task_struct *keeper, *t;
 	bool confined = false, keys = false;
@@ -182,12 +185,12 @@ static void explain_beside_keeper(struct ctm_explain_ctx *x)
 		ctm_stop(x, "has keys in a keyring of its own (keyctl): cannot move");
 }
 
-/* whoever has become somebody else than the leader would need credentials of his own */
+/* The image has no place for a member's credentials if they differ from the leader's. */
 static void explain_member(struct ctm_explain_ctx *x, const struct cred *cred)
 {
 	const struct cred *top = get_task_cred(x->top);
 
-	if (!same(cred, top))
+	if (!creds_equal(cred, top))
 		ctm_stop(x, "has other credentials than the first process: cannot move");
 	put_cred(top);
 }
@@ -201,12 +204,12 @@ void ctm_explain_creds(struct ctm_explain_ctx *x)
 	if (cred->group_info->ngroups > CTM_GROUPS_MAX)
 		ctm_stop(x, "is in %d groups: at most %u can move", cred->group_info->ngroups,
 			 CTM_GROUPS_MAX);
-	if (!x->fork && !threads_agree(x->leader, cred))
+	if (!x->fork && !threads_share_creds(x->leader, cred))
 		ctm_stop(x, "its threads have different credentials: cannot move");
 	if (x->leader != x->top)
 		explain_member(x, cred);
 	explain_sandbox(x);
-	explain_beside_keeper(x);
+	explain_profile_and_keys(x);
 	put_cred(cred);
 }
 
@@ -220,7 +223,7 @@ static u32 gid_of(kgid_t gid)
 	return from_kgid(&init_user_ns, gid);
 }
 
-/* else seccomp.c tells of each */
+/* If only some threads have no_new_privs, seccomp.c records it per thread. */
 static bool all_no_new_privs(const struct ctm_capture *c)
 {
 	unsigned int i;

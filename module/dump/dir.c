@@ -1,34 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dir.c - how far a directory has been read
+ * The read position of an open directory.
  *
- * Its position is a number that only the file system understands which gave it. Where nodes have
- * file systems of their own, the directory at the same path is another one, or stored in another order: there
- * the beginning and the end alone mean the same.
+ * The position is a cookie that only the issuing file system understands. If each node has its own
+ * file system, the same path names a different directory on the destination, or one that is stored
+ * in a different order. Only the start and the end have the same meaning there.
  */
 #include <linux/fs.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
 
-struct rest {
+struct dir_probe {
 	struct dir_context ctx;
 	bool any;
 };
 
-static bool see(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino, unsigned int type)
+static bool note_entry(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
+		       unsigned int type)
 {
-	container_of(ctx, struct rest, ctx)->any = true;
+	container_of(ctx, struct dir_probe, ctx)->any = true;
 	return false;
 }
 
 /*
- * Is anything left to be read?  It is as when getdents(2) has no room for the next entry, which the
- * process will get then.  Return: 0, 1, -errno
+ * Returns 1 if entries remain to be read, 0 if not, or -errno. This acts like a getdents(2) whose
+ * buffer is too small for the next entry, so the process still gets that entry later.
  */
-static int rest_of(struct file *f)
+static int has_unread_entries(struct file *f)
 {
-	struct rest rest = { .ctx.actor = see };
+	struct dir_probe rest = { .ctx.actor = note_entry };
 	int err;
 
 	mutex_lock(&f->f_pos_lock);
@@ -41,11 +42,11 @@ void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	int left;
 
-	if (!t->frozen)	/* in a moment it will have read more */
+	if (!t->frozen)	/* a running process may still read to the end */
 		return;
 	if (o->refused[0] || o->home_path || !o->file->f_pos || !ctm_fs_local(file_inode(o->file)->i_sb))
 		return;
-	left = rest_of(o->file);
+	left = has_unread_entries(o->file);
 	o->at_end = !left;
 	if (left > 0 && !t->checkpoint && !t->fork)
 		strscpy(o->refused, "a directory that it has read in part (try again)", sizeof(o->refused));

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * ident.c - files that the destination might have too
+ * File identities: find out which of a process's files also exist on the destination.
  *
- * The source lists the files of all members in its OFFER; the destination sets
- * a bit for each that it has.  On a file system that both share a file is the
- * same by inode; elsewhere an executable, a library or a file that is only read
- * is as good when size and time of modification agree.
+ * The source lists the files of all members in its OFFER, and the destination sets a bit for each
+ * file that it has. On a shared file system the inode must match. Elsewhere, an executable, a
+ * library or a read-only file counts as the same if its size and modification time match.
  */
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
@@ -21,7 +20,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 
-/* file systems of the network whose super blocks several machines share */
+/* Is this a network or cluster file system that several machines can mount? */
 bool ctm_fs_shared(const struct super_block *sb)
 {
 	switch (sb->s_magic) {
@@ -78,14 +77,14 @@ struct file *ctm_open_as(struct task_struct *t, const char *name, int flags)
 	return f;
 }
 
-/* ---- what a file is ---- */
+/* ---- identifying a file ---- */
 
 static s64 ns_of(struct timespec64 t)
 {
 	return timespec64_to_ns(&t);
 }
 
-static int identify(const struct path *path, struct ctm_file_ident *id)
+static int identify_file(const struct path *path, struct ctm_file_ident *id)
 {
 	struct kstatfs fs = {};
 	struct kstat st;
@@ -94,7 +93,7 @@ static int identify(const struct path *path, struct ctm_file_ident *id)
 	if (err)
 		return err;
 	err = vfs_statfs(path, &fs);
-	if (err && !S_ISLNK(st.mode))	/* of a link not every server knows where it is */
+	if (err && !S_ISLNK(st.mode))	/* some servers fail statfs on a symlink */
 		return err;
 	id->ino = st.ino;
 	id->isize = st.size;
@@ -112,14 +111,14 @@ static int identify(const struct path *path, struct ctm_file_ident *id)
 	return 0;
 }
 
-/* ---- the list ---- */
+/* ---- building the list, on the source ---- */
 
-struct list {
+struct ident_list {
 	void *buf;
 	size_t room, len;
 	unsigned int n;
-	char *path;			/* CTM_PATH_MAX of scratch */
-	bool homefs;			/* directories are home's, and need not be there */
+	char *path;			/* scratch buffer of CTM_PATH_MAX bytes */
+	bool homefs;			/* directories come from the home node and may be absent */
 	const struct super_block *home_tree;
 };
 
@@ -128,7 +127,7 @@ static size_t ident_size(u32 path_len)
 	return ALIGN(sizeof(struct ctm_file_ident) + path_len, 8);
 }
 
-/* every member is checked against what is there: the list may be an enemy's */
+/* The list is untrusted input. Check every length against the size of the buffer. */
 static const struct ctm_file_ident *ident_next(const void *buf, size_t len, size_t *at)
 {
 	const struct ctm_file_ident *id = buf + *at;
@@ -145,7 +144,7 @@ static bool same_path(const struct ctm_file_ident *id, const char *path, u32 len
 	return id->path_len == len && !memcmp(id->path, path, len);
 }
 
-static bool listed(const struct list *l, const char *path, u32 len)
+static bool is_listed(const struct ident_list *l, const char *path, u32 len)
 {
 	const struct ctm_file_ident *id;
 	size_t at = 0;
@@ -156,8 +155,8 @@ static bool listed(const struct list *l, const char *path, u32 len)
 	return false;
 }
 
-/* a file that has no place in the list is taken for one that the destination lacks */
-static void list_path(struct list *l, const struct path *path, u32 flags)
+/* A file that does not fit in the list is later treated as missing on the destination. */
+static void list_path(struct ident_list *l, const struct path *path, u32 flags)
 {
 	struct ctm_file_ident *id = l->buf + l->len;
 	char *name;
@@ -169,12 +168,12 @@ static void list_path(struct list *l, const struct path *path, u32 flags)
 	if (IS_ERR(name))
 		return;
 	len = strlen(name);
-	if (l->room - l->len < ident_size(len) || listed(l, name, len))
+	if (l->room - l->len < ident_size(len) || is_listed(l, name, len))
 		return;
 	memset(id, 0, ident_size(len));
-	if (identify(path, id))
+	if (identify_file(path, id))
 		return;
-	/* of the host's own file tree it is asked */
+	/* The destination looks in its own file tree, not in homefs, so compare by content. */
 	if (path->dentry->d_sb == l->home_tree && id->flags & CTM_IDENT_SHARED_FS)
 		id->flags = CTM_IDENT_CONTENT;
 	id->flags |= flags;
@@ -184,7 +183,7 @@ static void list_path(struct list *l, const struct path *path, u32 flags)
 	l->n++;
 }
 
-static void list_cwd(struct list *l, struct task_struct *t)
+static void list_cwd(struct ident_list *l, struct task_struct *t)
 {
 	struct path pwd;
 	bool there;
@@ -200,7 +199,7 @@ static void list_cwd(struct list *l, struct task_struct *t)
 	path_put(&pwd);
 }
 
-static void list_areas(struct list *l, struct task_struct *t)
+static void list_areas(struct ident_list *l, struct task_struct *t)
 {
 	struct file *exe, *last = NULL;
 	struct ctm_areas as;
@@ -223,8 +222,8 @@ static void list_areas(struct list *l, struct task_struct *t)
 	ctm_areas_put(&as);
 }
 
-/* working directories first: they must have a place */
-static void list_all(struct list *l, struct ctm_tgroups *tree, bool frozen)
+/* List working directories first, because they must not be left out when the list is full. */
+static void list_all(struct ident_list *l, struct ctm_tgroups *tree, bool frozen)
 {
 	struct ctm_files files = { .paths = true, .frozen = frozen };
 	struct ctm_tgroup *m;
@@ -243,7 +242,7 @@ static void list_all(struct list *l, struct ctm_tgroups *tree, bool frozen)
 
 ssize_t ctm_idents_collect(const struct ctm_capture *c, void *buf, size_t room, unsigned int *count)
 {
-	struct list l = {
+	struct ident_list l = {
 		.buf = buf, .room = room,
 		.homefs = ctm_homefs(c->p, c->fork, c->checkpoint),
 		.home_tree = ctm_home_tree(c->p, c->leader),
@@ -263,9 +262,9 @@ ssize_t ctm_idents_collect(const struct ctm_capture *c, void *buf, size_t room, 
 	return l.path ? l.len : -ENOMEM;
 }
 
-/* ---- at the destination ---- */
+/* ---- checking the list, on the destination ---- */
 
-static bool matches(const struct ctm_file_ident *want, const struct ctm_file_ident *have)
+static bool idents_match(const struct ctm_file_ident *want, const struct ctm_file_ident *have)
 {
 	if ((want->mode ^ have->mode) & S_IFMT)
 		return false;
@@ -276,14 +275,17 @@ static bool matches(const struct ctm_file_ident *want, const struct ctm_file_ide
 			return false;
 		if (want->fsid)
 			return true;
-		/* a file system that does not tell which one it is: look closer */
+		/* The file system has no fsid, so compare size and time as well. */
 	}
-	/* anybody can make a file of that size and time where there is none, and would have his code run */
+	/*
+	 * Any user could plant a file with the right size and time, and have its code run. So the
+	 * file must belong to root or to the owner of the original.
+	 */
 	return have->isize == want->isize && have->mtime_ns == want->mtime_ns &&
 	       (!have->uid || have->uid == want->uid);
 }
 
-static bool is_here(const struct ctm_file_ident *want, char *name)
+static bool exists_here(const struct ctm_file_ident *want, char *name)
 {
 	struct ctm_file_ident have = {};
 	struct path path;
@@ -293,7 +295,7 @@ static bool is_here(const struct ctm_file_ident *want, char *name)
 	name[want->path_len] = 0;
 	if (name[0] != '/' || strlen(name) != want->path_len || kern_path(name, 0, &path))
 		return false;
-	ret = !identify(&path, &have) && matches(want, &have);
+	ret = !identify_file(&path, &have) && idents_match(want, &have);
 	path_put(&path);
 	return ret;
 }
@@ -314,7 +316,7 @@ int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned l
 			err = -EBADMSG;
 			break;
 		}
-		if (is_here(id, name))
+		if (exists_here(id, name))
 			__set_bit(i, bits);
 		else if (id->flags & CTM_IDENT_CWD && !why[0])
 			snprintf(why, CTM_REASON_MAX, "directory %.200s (its working directory) is not there", name);
@@ -324,9 +326,9 @@ int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned l
 	return err ? err : at == len ? 0 : -EBADMSG;
 }
 
-/* ---- back at the source ---- */
+/* ---- using the answer, on the source ---- */
 
-static const struct ctm_file_ident *find(struct ctm_capture *c, const char *name)
+static const struct ctm_file_ident *find_ident(struct ctm_capture *c, const char *name)
 {
 	const struct ctm_file_ident *id;
 	u32 len = strlen(name);
@@ -356,10 +358,10 @@ const struct ctm_file_ident *ctm_ident_have(struct ctm_capture *c, const struct 
 		return NULL;
 	name = ctm_path(path, buf);
 	if (!IS_ERR(name))
-		id = find(c, name);
+		id = find_ident(c, name);
 	kvfree(buf);
 	if (id && c->may_retry && id->flags & CTM_IDENT_SHARED_FS && id->ino != d_inode(path->dentry)->i_ino) {
-		c->unasked++;		/* the name was another file's then */
+		c->unasked++;		/* the file was replaced after the list was made */
 		return NULL;
 	}
 	return id;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * inotify.c - what an inotify watches
+ * inotify instances and their watches.
  *
- * One that watches files at home stays there, where things happen to them, and is read from afar.  Away from
- * home, and in a checkpoint, nothing can stay: its watches are made anew, by path and with their numbers.
+ * An instance that watches files on the home node stays there, where the events occur, and is read
+ * as a remote file. That is not possible on a remote host or in a checkpoint. There the watches are
+ * recreated by path, with the same watch descriptors.
  *
- * A watch holds an inode and no path.  The name is the one that the kernel still remembers of that, below a
- * mount of its file system that the process sees.
+ * A watch refers to an inode, not to a path. The path is rebuilt from a cached dentry of the inode
+ * and a mount of its file system that the process can see.
  */
 #include <linux/file.h>
 #include <linux/fsnotify_backend.h>
@@ -18,13 +19,13 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 
-#define MOUNTINFO_MAX	(1u << 20)	/* mounts behind so many bytes are not looked at */
+#define MOUNTINFO_MAX	(1u << 20)	/* mounts beyond this many bytes are ignored */
 
-/** struct walk - through the watches of one inotify */
+/* State of a walk over the watches of one inotify instance. */
 struct walk {
 	struct ctm_capture *c;
 	struct fsnotify_group *group;
-	struct file *mount;		/* the root of that which had the last one; NULL: none yet */
+	struct file *mount;		/* root of the mount that was tried last, or NULL */
 	char path[CTM_PATH_MAX];
 	char mountinfo[MOUNTINFO_MAX];
 };
@@ -44,7 +45,7 @@ static bool has_watches(const struct ctm_open *o)
 	return !list_empty(&group_of(o)->marks_list);
 }
 
-/* One that watches nothing yet leaves home, too, for only a real one can be given something to watch. */
+/* An instance without watches is recreated, because watches cannot be added to a remote file. */
 void ctm_inotify_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	if (ctm_open_outside(t, o))
@@ -59,8 +60,9 @@ void ctm_inotify_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 }
 
 /*
- * The first watch from number *@wd on, or NULL.  The caller has the group's lock, without which none is taken
- * from its inode.  A struct inotify_inode_mark begins with its mark: see CTM_LAYOUTS_KNOWN.
+ * Return the first mark whose watch descriptor is at least *@wd, NULL, or ERR_PTR(-EAGAIN). The
+ * caller holds the group's lock, which keeps marks attached to their inodes. This relies on the
+ * mark being the first member of struct inotify_inode_mark (see CTM_LAYOUTS_KNOWN).
  */
 static struct fsnotify_mark *next_mark(struct fsnotify_group *group, int *wd)
 {
@@ -69,12 +71,15 @@ static struct fsnotify_mark *next_mark(struct fsnotify_group *group, int *wd)
 	spin_lock(&group->inotify_data.idr_lock);
 	mark = idr_get_next(&group->inotify_data.idr, wd);
 	if (mark && !(READ_ONCE(mark->flags) & FSNOTIFY_MARK_FLAG_ATTACHED))
-		mark = ERR_PTR(-EAGAIN);	/* it is just going, which will be an event */
+		mark = ERR_PTR(-EAGAIN);	/* being removed, which will queue an event */
 	spin_unlock(&group->inotify_data.idr_lock);
 	return mark;
 }
 
-/* Return: 1: @r has number and mask of the watch behind that which it had, and @dev its file system; 0; -EAGAIN */
+/*
+ * Advance @r to the next watch, and store its descriptor and mask there and its device in @dev.
+ * Returns 1, 0 after the last watch, or -EAGAIN.
+ */
 static int next_watch(struct walk *w, struct ctm_rec_watch *r, dev_t *dev)
 {
 	struct fsnotify_mark *mark;
@@ -94,7 +99,10 @@ static int next_watch(struct walk *w, struct ctm_rec_watch *r, dev_t *dev)
 	return IS_ERR(mark) ? PTR_ERR(mark) : !!mark;
 }
 
-/* The path of watch @wd by way of w->mount, or NULL.  A dentry is held only while its mount is: umount minds. */
+/*
+ * Return the path of watch @wd below w->mount, or NULL. Hold the dentry only while holding the
+ * mount, because umount does not tolerate dentries that are still in use.
+ */
 static const char *path_below(struct walk *w, int wd)
 {
 	struct path path = { .mnt = w->mount->f_path.mnt };
@@ -113,8 +121,8 @@ static const char *path_below(struct walk *w, int wd)
 	return IS_ERR(name) ? NULL : name;
 }
 
-/* Return: w->mount is now the one that @line of proc_pid_mountinfo(5) tells of, for that is of @dev */
-static bool take_mount(struct walk *w, const char *line, dev_t dev)
+/* If @line of proc_pid_mountinfo(5) is a mount of @dev, make it w->mount and return true. */
+static bool select_mount(struct walk *w, const char *line, dev_t dev)
 {
 	unsigned int major, minor;
 	struct file *root;
@@ -132,12 +140,12 @@ static bool take_mount(struct walk *w, const char *line, dev_t dev)
 	return true;
 }
 
-static const char *path_of(struct walk *w, int wd, dev_t dev)
+static const char *find_watch_path(struct walk *w, int wd, dev_t dev)
 {
 	const char *line = w->mountinfo, *name = w->mount ? path_below(w, wd) : NULL, *end;
 
 	for (; !name && (end = strchr(line, '\n')); line = end + 1)
-		if (take_mount(w, line, dev))
+		if (select_mount(w, line, dev))
 			name = path_below(w, wd);
 	return name;
 }
@@ -160,7 +168,7 @@ static int read_mounts(struct walk *w)
 	return n;
 }
 
-static int put_each(struct walk *w, const struct ctm_open *o)
+static int put_watch_records(struct walk *w, const struct ctm_open *o)
 {
 	struct ctm_rec_watch watch = { .id = o->id }, *r = w->c->buf + sizeof(struct ctm_rec);
 	const char *name;
@@ -168,7 +176,7 @@ static int put_each(struct walk *w, const struct ctm_open *o)
 	int err;
 
 	while ((err = next_watch(w, &watch, &dev)) > 0) {
-		name = path_of(w, watch.wd, dev);
+		name = find_watch_path(w, watch.wd, dev);
 		if (!name)
 			return ctm_fail(w->c, -EOPNOTSUPP, "fd %d: inotify watches a file whose name is gone, or not known any more: cannot move",
 					o->fd);
@@ -194,14 +202,14 @@ static int put_watches(struct ctm_capture *c, const struct ctm_open *o)
 	w->group = group_of(o);
 	w->mount = NULL;
 	err = read_mounts(w);
-	err = err ? ctm_fail(c, err, "its mounts cannot be read: error %d", err) : put_each(w, o);
+	err = err ? ctm_fail(c, err, "its mounts cannot be read: error %d", err) : put_watch_records(w, o);
 	if (w->mount)
 		fput(w->mount);
 	kvfree(w);
 	return err;
 }
 
-/* No call puts an event into an inotify: by the next attempt the program may have read them. */
+/* Queued events cannot be restored. Fail with -EAGAIN: the program may read them before a retry. */
 int ctm_inotify_watches(struct ctm_capture *c, const struct ctm_open *o)
 {
 	int err = has_watches(o) ? put_watches(c, o) : 0;

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * landlock.c - which capsules have had somebody enter a sandbox of Landlock
+ * Detect capsules in which a task has entered a Landlock sandbox.
  *
- * No sandbox can be carried, and a move must not set anybody free.  Of one for files the kernel can be
- * asked (resource/creds.c); of one for the network, for signals or for abstract sockets alone it
- * tells a module nothing.  So a kprobe notes the call that makes them all, before it has any effect.
- * See Documentation/userspace-api/landlock.rst.
+ * A sandbox cannot be migrated, and a migration must not let a task escape from one. dump/creds.c
+ * can probe for a sandbox that restricts files. A module cannot detect one that restricts only the
+ * network, signals or abstract sockets. A kprobe therefore records every call of
+ * landlock_restrict_self(2), before the call takes effect.
+ *
+ * See Documentation/userspace-api/landlock.rst in the kernel source.
  */
 #include <linux/capability.h>
 #include <linux/cred.h>
@@ -16,7 +18,7 @@
 #include "dump/landlock.h"
 #include "process/registry.h"
 
-/* preemption is off */
+/* Runs with preemption disabled. */
 static int at_restrict_self(struct kprobe *kp, struct pt_regs *regs)
 {
 	struct ctm_process *p;

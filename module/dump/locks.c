@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * locks.c - locks on files: who of the members has one, and on what
+ * File locks held by the members of a capsule.
  *
- * The lists hang off the inode, under flc_lock.  A file that is locked stays at home, where
- * it goes on being locked (rfile_lock.c).  Where none can, and nobody could tell, the locks are in the
- * image and are taken anew: of a file that only members reach, and in a checkpoint.
+ * The lock lists belong to the inode and are protected by flc_lock. A locked file normally stays on
+ * the home node, which keeps holding the locks (see remote/file_lock.c). For a checkpoint, and for
+ * a file that only members can reach, the locks are written to the image and acquired again at
+ * restore.
  */
 #include <linux/fdtable.h>
 #include <linux/fs.h>
@@ -14,9 +15,9 @@
 #include "dump/internal.h"
 #include "remote/file.h"
 
-#define LOCKS_MAX	4096u		/* by way of one descriptor */
+#define LOCKS_MAX	4096u		/* per descriptor */
 
-static bool owned(struct list_head *list, const void *owner)
+static bool has_lock_of(struct list_head *list, const void *owner)
 {
 	struct file_lock_core *l;
 
@@ -26,13 +27,13 @@ static bool owned(struct list_head *list, const void *owner)
 	return false;
 }
 
-/* a table of descriptors is what owns the locks of fcntl(F_SETLK); it is only compared */
+/* The owner of a POSIX lock is a descriptor table. The pointer is only compared. */
 static bool owned_by_member(struct list_head *list, const struct ctm_tgroups *tree)
 {
 	struct ctm_tgroup *m;
 
 	ctm_each_tgroup(m, tree)
-		if (owned(list, READ_ONCE(m->leader->files)))
+		if (has_lock_of(list, READ_ONCE(m->leader->files)))
 			return true;
 	return false;
 }
@@ -46,12 +47,12 @@ unsigned int ctm_file_locked(struct file *f, const struct ctm_tgroups *tree, boo
 		return 0;
 	spin_lock(&ctx->flc_lock);
 	if (!fork && owned_by_member(&ctx->flc_posix, tree))
-		held |= CTM_HELD_POSIX;		/* which are not a child's */
-	if (owned(&ctx->flc_posix, f))
+		held |= CTM_HELD_POSIX;		/* a child does not inherit these */
+	if (has_lock_of(&ctx->flc_posix, f))
 		held |= CTM_HELD_FILE;
-	if (owned(&ctx->flc_flock, f))
+	if (has_lock_of(&ctx->flc_flock, f))
 		held |= CTM_HELD_FLOCK;
-	if (owned(&ctx->flc_lease, f))
+	if (has_lock_of(&ctx->flc_lease, f))
 		held |= CTM_HELD_LEASE;
 	spin_unlock(&ctx->flc_lock);
 	return held;
@@ -68,7 +69,7 @@ static bool holds_posix(const struct ctm_files *t, const void *owner)
 		if (!ctx)
 			continue;
 		spin_lock(&ctx->flc_lock);
-		ret = owned(&ctx->flc_posix, owner);
+		ret = has_lock_of(&ctx->flc_posix, owner);
 		spin_unlock(&ctx->flc_lock);
 	}
 	return ret;
@@ -97,7 +98,7 @@ int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t)
 		return 0;
 	if (!t->at_home)
 		return validate_remote_owners(c, t->tree);
-	ctm_rfile_locker(c->p, 0, NULL);	/* those of an attempt that was aborted */
+	ctm_rfile_locker(c->p, 0, NULL);	/* clear what an aborted attempt left */
 	ctm_each_tgroup(m, t->tree) {
 		if (!err && holds_posix(t, READ_ONCE(m->leader->files)))
 			err = ctm_rfile_locker(c->p, m->e.pid, task_tgid(m->leader));
@@ -105,16 +106,17 @@ int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t)
 	return err;
 }
 
-/* ---- locks that are taken anew ---- */
+/* ---- locks that are acquired again at restore ---- */
 
-/** struct held_locks - those of @file; @n may be more than there is room for */
+/* The locks on @file. @n keeps counting past LOCKS_MAX. */
 struct held_locks {
 	const struct file *file;
 	unsigned int n;
 	struct ctm_rec_lock lock[LOCKS_MAX];
 };
 
-static void collect(struct held_locks *to, struct list_head *list, const void *owner, enum ctm_lock_kind kind)
+static void collect_locks(struct held_locks *to, struct list_head *list, const void *owner,
+			  enum ctm_lock_kind kind)
 {
 	struct file_lock_core *l;
 
@@ -142,10 +144,10 @@ int ctm_put_locks(struct ctm_capture *c, const struct ctm_open *o, const struct 
 	all->file = o->file;
 	all->n = 0;
 	spin_lock(&ctx->flc_lock);
-	collect(all, &ctx->flc_posix, e->of->files, CTM_LOCK_POSIX);
-	if (o->holder == e->of && o->fd == e->fd) {	/* those of the open file: once */
-		collect(all, &ctx->flc_posix, o->file, CTM_LOCK_OFD);
-		collect(all, &ctx->flc_flock, o->file, CTM_LOCK_FLOCK);
+	collect_locks(all, &ctx->flc_posix, e->of->files, CTM_LOCK_POSIX);
+	if (o->holder == e->of && o->fd == e->fd) {	/* only once per open file */
+		collect_locks(all, &ctx->flc_posix, o->file, CTM_LOCK_OFD);
+		collect_locks(all, &ctx->flc_flock, o->file, CTM_LOCK_FLOCK);
 	}
 	spin_unlock(&ctx->flc_lock);
 	if (all->n > LOCKS_MAX)

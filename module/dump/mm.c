@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * mm.c - an address space: its areas, and what prctl(PR_SET_MM_MAP) knows of it
+ * The address space: its VMAs (called areas here) and the fields of prctl(PR_SET_MM_MAP).
  *
- * The areas are copied into a list under mmap_lock, and everything else works
- * from the list: the process is frozen, so its layout does not change, and no
- * lock is held while records leave for the network.
+ * The VMAs are copied into an array under mmap_lock, and everything else uses that copy. The layout
+ * cannot change while the process is frozen, and no lock is held while records are sent.
  */
 #include <linux/fs.h>
 #include <linux/hugetlb.h>
@@ -25,7 +24,7 @@
 
 #define AREAS_MAX	(1u << 20)
 
-/* ---- the list ---- */
+/* ---- listing the areas ---- */
 
 static const char *special_name(struct vm_area_struct *vma)
 {
@@ -57,7 +56,7 @@ static u32 flags_of(unsigned long f)
 	return ret;
 }
 
-static void judge_special(struct ctm_area *a, struct vm_area_struct *vma, const char *name)
+static void classify_special(struct ctm_area *a, struct vm_area_struct *vma, const char *name)
 {
 	if (!strcmp(name, "[vdso]"))
 		a->vdso = true;
@@ -67,11 +66,11 @@ static void judge_special(struct ctm_area *a, struct vm_area_struct *vma, const 
 		a->refused = "memory that the kernel made for a purpose of its own";
 }
 
-static void judge_file(struct ctm_area *a, struct vm_area_struct *vma)
+static void classify_file_area(struct ctm_area *a, struct vm_area_struct *vma)
 {
 	struct inode *inode = file_inode(vma->vm_file);
 
-	/* private MAP_HUGETLB has a file, which stays empty */
+	/* A private MAP_HUGETLB mapping has a backing file, but that file stays empty. */
 	if (is_vm_hugetlb_page(vma) && !(vma->vm_flags & VM_MAYSHARE) && ctm_is_anon_shmem(vma->vm_file)) {
 		a->kind = CTM_VMA_ANON;
 		a->huge = ctm_huge_shift(vma->vm_file);
@@ -90,7 +89,7 @@ static void judge_file(struct ctm_area *a, struct vm_area_struct *vma)
 	a->kind = vma->vm_flags & VM_MAYSHARE ? CTM_VMA_FILE_SHARED : CTM_VMA_FILE_PRIVATE;
 }
 
-static const char *judge_flags(struct vm_area_struct *vma)
+static const char *check_vma_flags(struct vm_area_struct *vma)
 {
 	unsigned long f = vma->vm_flags;
 
@@ -121,18 +120,18 @@ static void fill_area(struct ctm_area *a, struct vm_area_struct *vma)
 	a->has_anon = vma->anon_vma;
 	if (vma->vm_flags & VM_DROPPABLE)
 		a->flags |= CTM_VMA_DROPPABLE | CTM_VMA_WIPEONFORK | CTM_VMA_DONTDUMP;
-	/* a shmem area has a name too, from its mempolicy or not: look for files first */
+	/* Only a named VMA without a file is a special mapping; shmem VMAs may have names too. */
 	if (name && !vma->vm_file) {
-		judge_special(a, vma, name);
+		classify_special(a, vma, name);
 		return;
 	}
-	a->refused = judge_flags(vma);
+	a->refused = check_vma_flags(vma);
 	if (a->refused)
 		a->file = vma->vm_file ? get_file(vma->vm_file) : NULL;
-	else if (vma_is_anonymous(vma))		/* also a private one of /dev/zero */
+	else if (vma_is_anonymous(vma))		/* includes private mappings of /dev/zero */
 		a->kind = CTM_VMA_ANON;
 	else if (vma->vm_file)
-		judge_file(a, vma);
+		classify_file_area(a, vma);
 	else
 		a->refused = "memory of an unknown kind";
 }
@@ -214,13 +213,13 @@ void ctm_areas_fork(struct ctm_areas *as)
 	as->n = n;
 }
 
-/* ---- the restorer's hole ---- */
+/* ---- finding a free address range (the hole) for the restorer ---- */
 
 #define HOLE_ALIGN	(2ull << 20)
-#define HOLE_GUARD	(1ull << 20)	/* between it and its neighbours */
+#define HOLE_GUARD	(1ull << 20)	/* gap on each side of the hole */
 
-/* the first place from @at on that is not the keeper's */
-static u64 beside_keeper(u64 at, u64 len)
+/* Return the first address from @at on where the hole does not overlap the keeper. */
+static u64 skip_keeper(u64 at, u64 len)
 {
 	if (at < CTM_KEEPER_BASE + CTM_KEEPER_BYTES + HOLE_GUARD &&
 	    at + len + HOLE_GUARD > CTM_KEEPER_BASE)
@@ -228,8 +227,8 @@ static u64 beside_keeper(u64 at, u64 len)
 	return at;
 }
 
-/* the first place from @at on that is not @as's */
-static u64 beside_areas(const struct ctm_areas *as, u64 at, u64 len)
+/* Return the first address from @at on where the hole does not overlap an area of @as. */
+static u64 skip_areas(const struct ctm_areas *as, u64 at, u64 len)
 {
 	unsigned int i;
 
@@ -247,9 +246,9 @@ int ctm_tgroups_hole(const struct ctm_tgroups *tree, u64 len, u64 *hole)
 	len = ALIGN(len, PAGE_SIZE);
 	do {
 		before = at;
-		at = beside_keeper(at, len);
+		at = skip_keeper(at, len);
 		ctm_each_tgroup(m, tree)
-			at = beside_areas(&m->areas, at, len);
+			at = skip_areas(&m->areas, at, len);
 	} while (at != before && at < CTM_HOLE_TOP);
 	*hole = at;
 	return at + len + HOLE_GUARD <= CTM_HOLE_TOP ? 0 : -ENOMEM;
@@ -265,9 +264,10 @@ bool ctm_areas_free(const struct ctm_areas *as, u64 start, u64 len)
 	return true;
 }
 
-/* ---- what stops it ---- */
+/* ---- migration blockers ---- */
 
-static void stop_area(struct ctm_explain_ctx *x, const struct ctm_area *a, const char *what, char *buf)
+static void refuse_area(struct ctm_explain_ctx *x, const struct ctm_area *a, const char *what,
+			char *buf)
 {
 	char *path = a->file ? ctm_path(file_user_path(a->file), buf) : NULL;
 
@@ -277,23 +277,23 @@ static void stop_area(struct ctm_explain_ctx *x, const struct ctm_area *a, const
 		ctm_stop(x, "%s (%s): cannot move", what, path);
 }
 
-/* do source and destination share what is written to it? */
-static bool is_shared(const struct file *f, const struct super_block *home_tree)
+/* Would the source and the destination both see writes to this file? */
+static bool is_on_shared_fs(const struct file *f, const struct super_block *home_tree)
 {
 	const struct super_block *sb = file_user_path(f)->dentry->d_sb;
 
 	return ctm_fs_shared(sb) && sb != home_tree;
 }
 
-/* the file, and what is changed in memory goes there: resource/files.c says whether it can */
+/* Can the file stay on the home node, with changes written back? classify.c has the last word. */
 static bool stays_home(const struct ctm_explain_ctx *x, const struct ctm_area *a)
 {
 	return !x->fork && !(READ_ONCE(x->p->flags) & CTM_ADOPT_HOMEFS) && !(a->vm_flags & VM_LOCKED) &&
 	       (x->at_home || ctm_rfile_handle(a->file));
 }
 
-/* @own_shm: ctm_own_shm() */
-static bool is_memory(const struct ctm_area *a, const struct super_block *own_shm)
+/* Is this shared memory rather than an ordinary file? @own_shm is the result of ctm_own_shm(). */
+static bool is_shared_memory(const struct ctm_area *a, const struct super_block *own_shm)
 {
 	return ctm_is_shmem(a->file) || ctm_is_named_shm(own_shm, a->file);
 }
@@ -311,20 +311,20 @@ static void explain_areas(struct ctm_explain_ctx *x, const struct ctm_areas *as,
 		if (a->file && a->file == told)
 			continue;
 		if (a->refused)
-			stop_area(x, a, a->refused, buf);
-		else if (x->fork && a->kind == CTM_VMA_FILE_SHARED && is_memory(a, own_shm))
-			stop_area(x, a, "shared memory, which a child elsewhere cannot share", buf);
+			refuse_area(x, a, a->refused, buf);
+		else if (x->fork && a->kind == CTM_VMA_FILE_SHARED && is_shared_memory(a, own_shm))
+			refuse_area(x, a, "shared memory, which a child elsewhere cannot share", buf);
 		else if (a->kind == CTM_VMA_FILE_SHARED && a->vm_flags & VM_MAYWRITE &&
-			 !is_memory(a, own_shm) && !ctm_removed_goes(a->file, x->at_home, x->fork) &&
-			 !x->checkpoint && !is_shared(a->file, home_tree) && !stays_home(x, a))
-			stop_area(x, a, "a shared writable mapping", buf);
+			 !is_shared_memory(a, own_shm) && !ctm_removed_goes(a->file, x->at_home, x->fork) &&
+			 !x->checkpoint && !is_on_shared_fs(a->file, home_tree) && !stays_home(x, a))
+			refuse_area(x, a, "a shared writable mapping", buf);
 		else
 			continue;
 		told = a->file;
 	}
 }
 
-/* not the default key, nor the one behind PROT_EXEC alone, which mprotect() takes by itself */
+/* Allocated protection keys, except key 0 and the execute-only key, which mprotect() allocates. */
 static u32 pkeys_of(const struct mm_struct *mm)
 {
 	u32 keys = 0;
@@ -430,7 +430,7 @@ static u16 dump_filter(struct mm_struct *mm)
 	return ret;
 }
 
-/* a child has the one, not the other: fork(2) */
+/* As in fork(2), a child inherits MDWE (unless NO_INHERIT is set) but not mlockall(). */
 static u16 modes_of(const struct ctm_capture *c, struct mm_struct *mm)
 {
 	u16 mdwe = ctm_mm_mdwe(mm), ret = dump_filter(mm);
@@ -489,7 +489,7 @@ static int put_piece(struct ctm_capture *c, const struct ctm_area *a, u64 start,
 	return start < end ? ctm_put(c, CTM_REC_VMA, &r, sizeof(r)) : 0;
 }
 
-/* an area in which guards may stand, piece by piece: the kernel joins them again */
+/* Write a record for each guard region and each piece in between. The kernel merges them again. */
 static int put_area(struct ctm_capture *c, const struct ctm_area *a)
 {
 	struct mm_struct *mm = ctm_present(c)->areas.mm;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * named_shm.c - memory with a name (shm_open, sem_open) of a process that has its own (run --ipc)
+ * Named shared memory (shm_open, sem_open) of a capsule that was started with "run --ipc".
  *
- * The keeper has mounted a tmpfs on /dev/shm of which the members alone know.  Like System V's, what is
- * there moves whether anybody has it open or not.  Elsewhere in the capsule such a file is a memfd
- * with a name: all who have it open are openings of the one that is found by that.
+ * The keeper mounts a private tmpfs on /dev/shm for the members. Like System V objects, its files
+ * migrate whether or not they are open. The rest of the dump treats such a file as a memfd with a
+ * name, and the members' open files as further opens of it.
  *
- * A member that runs can add and remove names while they are read: they are looked at again when it
- * stands still.
+ * A running member can add and remove names during the scan, so the scan is repeated once the
+ * capsule is frozen.
  */
 #include <linux/cred.h>
 #include <linux/dcache.h>
@@ -25,8 +25,8 @@
 #define NAMES_MAX	1024u
 #define NAMES_BYTES	(NAMES_MAX * 64)
 
-/* Return: 0, and /dev/shm as the members see it; or -errno: it is the node's, or there is none */
-static int own_directory(struct ctm_process *p, struct task_struct *leader, struct path *dir)
+/* Look up the capsule's private /dev/shm. Fails if it uses the node's, or if there is none. */
+static int lookup_private_shm(struct ctm_process *p, struct task_struct *leader, struct path *dir)
 {
 	struct path root;
 	int err;
@@ -49,14 +49,14 @@ const struct super_block *ctm_own_shm(struct ctm_process *p, struct task_struct 
 	const struct super_block *sb;
 	struct path dir;
 
-	if (own_directory(p, leader, &dir))
+	if (lookup_private_shm(p, leader, &dir))
 		return NULL;
 	sb = dir.dentry->d_sb;
 	path_put(&dir);
 	return sb;
 }
 
-/** struct names - one after the other in @buf, each with its NUL */
+/* Directory entries, stored in @buf as consecutive NUL-terminated strings. */
 struct names {
 	struct dir_context ctx;
 	char *buf;
@@ -64,7 +64,8 @@ struct names {
 	bool full;
 };
 
-static bool keep(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino, unsigned int type)
+static bool append_name(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
+			unsigned int type)
 {
 	struct names *to = container_of(ctx, struct names, ctx);
 
@@ -114,7 +115,7 @@ static int find_names(struct ctm_files *t, const struct path *dir, const struct 
 		err = vfs_path_lookup(dir->dentry, dir->mnt, at, 0, &t->name[t->nnames]);
 		if (!err)
 			t->nnames++;
-		else if (err == -ENOENT)	/* it has just been removed */
+		else if (err == -ENOENT)	/* unlinked since the scan */
 			err = 0;
 	}
 	return err;
@@ -122,13 +123,13 @@ static int find_names(struct ctm_files *t, const struct path *dir, const struct 
 
 int ctm_names_get(struct ctm_files *t)
 {
-	struct names names = { .ctx.actor = keep };
+	struct names names = { .ctx.actor = append_name };
 	struct path dir;
 	int err;
 
 	ctm_names_put(t);
 	t->own_shm = NULL;
-	if (own_directory(t->p, t->tree->m[0].leader, &dir))
+	if (lookup_private_shm(t->p, t->tree->m[0].leader, &dir))
 		return 0;
 	t->own_shm = dir.dentry->d_sb;
 	names.buf = kvmalloc(NAMES_BYTES, GFP_KERNEL);
@@ -152,7 +153,7 @@ bool ctm_is_named_shm(const struct super_block *own_shm, const struct file *f)
 	return own_shm && inode->i_sb == own_shm && S_ISREG(inode->i_mode) && inode->i_nlink;
 }
 
-static const struct path *name_of(const struct ctm_files *t, const struct inode *inode)
+static const struct path *find_inode_name(const struct ctm_files *t, const struct inode *inode)
 {
 	unsigned int i;
 
@@ -162,8 +163,8 @@ static const struct path *name_of(const struct ctm_files *t, const struct inode 
 	return NULL;
 }
 
-/* as with System V's: who may not read it must not get it by way of an image */
-static bool is_theirs(const struct ctm_files *t, const struct inode *inode)
+/* As for System V memory: an image must not give a user data that the user cannot read. */
+static bool leader_may_read(const struct ctm_files *t, const struct inode *inode)
 {
 	const struct cred *cred = get_task_cred(t->tree->m[0].leader);
 	bool ret = uid_eq(cred->fsuid, inode->i_uid) || uid_eq(cred->fsuid, GLOBAL_ROOT_UID);
@@ -178,9 +179,9 @@ const char *ctm_name_refused(const struct ctm_files *t, const struct path *name)
 
 	if (!S_ISREG(inode->i_mode))
 		return "something in /dev/shm that is no memory";
-	if (!is_theirs(t, inode))
+	if (!leader_may_read(t, inode))
 		return "memory in /dev/shm that another user has made";
-	if (inode->i_nlink > 1)		/* or sem_open() is at it */
+	if (inode->i_nlink > 1)		/* or sem_open() is in progress */
 		return "memory in /dev/shm that has two names";
 	if (ctm_shmem_outside(t, inode))
 		return "memory in /dev/shm that somebody outside has, too";
@@ -194,9 +195,9 @@ bool ctm_named_shm_classify(struct ctm_files *t, struct ctm_open *o)
 
 	if (!t->own_shm || file_inode(o->file)->i_sb != t->own_shm)
 		return false;
-	name = name_of(t, file_inode(o->file));
+	name = find_inode_name(t, file_inode(o->file));
 	if (!name && !ctm_is_named_shm(t->own_shm, o->file))
-		return false;		/* removed, or the directory itself */
+		return false;		/* unlinked, or the directory itself */
 	if (!name)
 		why = "memory in /dev/shm that has just got its name";
 	else if (ctm_open_outside(t, o))
@@ -206,7 +207,7 @@ bool ctm_named_shm_classify(struct ctm_files *t, struct ctm_open *o)
 	else
 		why = ctm_name_refused(t, name);
 	if (why) {
-		t->unsure = true;	/* who runs may just be at it */
+		t->unsure = true;	/* may be transient while members run */
 		strscpy(o->refused, why, sizeof(o->refused));
 	} else {
 		o->kind = CTM_FILE_MEMFD;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * ns.c - a capsule's namespaces are the same everywhere; others cannot be rebuilt
+ * Namespace checks. Only the capsule's own namespaces can be recreated on the destination.
  *
- * The keeper is in the capsule's namespaces: each member must be in the same,
- * and in the host's network, UTS and (but for run --ipc) IPC namespaces.
+ * Every member must be in the same namespaces as the keeper. It must also be in the host's network
+ * and UTS namespaces and, unless it was started with "run --ipc", in the host's IPC namespace.
  */
 #include <linux/cgroup.h>
 #include <linux/fs_struct.h>
@@ -14,8 +14,8 @@
 
 #include "dump/internal.h"
 
-/* a copy of the pointers, to compare only */
-static bool ns_of(struct task_struct *t, struct nsproxy *ns)
+/* Copy the namespace pointers of @t, for comparison only. Returns false if @t has exited. */
+static bool copy_ns_pointers(struct task_struct *t, struct nsproxy *ns)
 {
 	bool there;
 
@@ -57,7 +57,7 @@ static void check_capsule(struct ctm_explain_ctx *x, struct nsproxy *ns, struct 
 {
 	struct nsproxy k;
 
-	if (!ns_of(keeper, &k))
+	if (!copy_ns_pointers(keeper, &k))
 		return;
 	if (ns->mnt_ns != k.mnt_ns)
 		ctm_stop(x, "is in a mount namespace of its own: cannot move");
@@ -97,7 +97,7 @@ void ctm_explain_ns(struct ctm_explain_ctx *x)
 	struct task_struct *keeper;
 	struct nsproxy ns, host;
 
-	if (!ns_of(x->leader, &ns) || !ns_of(&init_task, &host))
+	if (!copy_ns_pointers(x->leader, &ns) || !copy_ns_pointers(&init_task, &host))
 		return;
 	if (ns.net_ns != &init_net)
 		ctm_stop(x, "is in a network namespace of its own: cannot move");
@@ -105,7 +105,7 @@ void ctm_explain_ns(struct ctm_explain_ctx *x)
 		ctm_stop(x, "is in an IPC namespace of its own: cannot move (run --ipc)");
 	if (ns.uts_ns != host.uts_ns)
 		ctm_stop(x, "is in a UTS namespace of its own: cannot move");
-	/* the leader's parent, at a start as after a landing */
+	/* The keeper is the leader's parent, both after a start and after a restore. */
 	rcu_read_lock();
 	keeper = rcu_dereference(x->top->real_parent);
 	get_task_struct(keeper);

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pages.c - the contents of private memory
+ * The contents of private memory.
  *
- * Sent: what a private anonymous area holds and is not zero, the copied pages of
- * private file mappings, and all of a private file mapping whose file the
- * destination does not have.  Nothing is populated: holes are skipped by walking
- * the page tables, whole missing tables at once, so that a sparse terabyte costs
- * next to nothing.
+ * The dump contains the non-zero pages of private anonymous mappings, the copied-on-write pages of
+ * private file mappings, and every page of a private file mapping whose file the destination lacks.
+ * Holes are not faulted in. The page table walk skips them, whole missing tables at a time, so a
+ * sparse terabyte costs almost nothing.
  *
- * What a fork has left in common is sent once: a page that an earlier member has at the same
- * address is only named (struct ctm_rec_pages.from).  Afterwards each has its own.
+ * Pages that are still shared after a fork are sent once. If an earlier member has the same page at
+ * the same address, the record only names that member (struct ctm_rec_pages.from). After the
+ * restore each member has its own copy.
  *
- * Pages are collected, referenced, up to CTM_PAGES_MAX at a time under mmap_lock,
- * and sent without it.
+ * Up to CTM_PAGES_MAX pages at a time are referenced under mmap_lock and then sent without it.
  */
 #include <linux/highmem.h>
 #include <linux/mm.h>
@@ -24,7 +23,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 
-/** struct batch - pages on their way */
+/* Pages that have been collected and not yet sent. */
 struct batch {
 	struct ctm_capture *c;
 	struct mm_struct *mm;
@@ -34,15 +33,15 @@ struct batch {
 	struct ctm_page_scan scan[CTM_PAGES_MAX];
 	struct bio_vec bv[CTM_PAGES_MAX];
 	struct page *got[CTM_PAGES_MAX];
-	u32 from[CTM_PAGES_MAX];	/* the member that has brought it, 0: none */
+	u32 from[CTM_PAGES_MAX];	/* pid of the member that already sent the page, or 0 */
 };
 
 /* ---- page tables ---- */
 
-/* the next address whose entry of that level is another one */
+/* The start of the next SIZE-aligned block after addr. */
 #define next_of(addr, SIZE)	(((addr) & ~((u64)(SIZE) - 1)) + (SIZE))
 
-/* enum looked_for - guards are part of the layout (mm.c), not of the contents */
+/* What a walk searches for. Guard entries belong to the layout (see mm.c), not the contents. */
 enum looked_for { CONTENTS, GUARDS };
 
 static bool is_looked_for(pte_t pte, enum looked_for what)
@@ -51,13 +50,13 @@ static bool is_looked_for(pte_t pte, enum looked_for what)
 }
 
 /*
- * The first address from @addr on that may hold what is looked for, and in @run
- * how many entries follow that may as well, up to @max and the end of their
- * table.  With *run still 0, where to go on.
+ * Find a run of page table entries that may hold @what, starting at @addr. Returns its address and
+ * stores its length in @run, limited by @max and by the end of the table. If *@run is still 0, the
+ * return value is the address at which to continue.
  *
- * As get_user_pages_fast() does: with interrupts off, no page table that can
- * still be reached is freed.  The process does not run, so that entries go (are
- * swapped out, migrated) but do not come.
+ * The caller disables interrupts, which keeps reachable page tables from being freed, as in
+ * get_user_pages_fast(). The process is not running, so its pages may be swapped out or migrated,
+ * but no new ones appear.
  */
 static u64 find_run(struct mm_struct *mm, u64 addr, u64 end, unsigned int max,
 		    enum looked_for what, unsigned int *run)
@@ -96,7 +95,7 @@ static u64 find_run(struct mm_struct *mm, u64 addr, u64 end, unsigned int max,
 	for (; addr + ((u64)*run << PAGE_SHIFT) < last && is_looked_for(READ_ONCE(*pte), what); pte++)
 		++*run;
 	return addr;
-huge:					/* or on its way from or to a huge page */
+huge:					/* also while being split or collapsed */
 	if (what == GUARDS)
 		return last;
 	*run = min_t(u64, max, (last - addr) >> PAGE_SHIFT);
@@ -117,7 +116,7 @@ static u64 next_run(struct mm_struct *mm, u64 addr, u64 end, unsigned int max,
 	return min(addr, end);
 }
 
-/** ctm_next_guard() - the next guard region (MADV_GUARD_INSTALL) from @addr on; @end when there is none */
+/* Return the next guard region (MADV_GUARD_INSTALL) from @addr on, or @end if there is none. */
 u64 ctm_next_guard(struct mm_struct *mm, u64 addr, u64 end, u64 *len)
 {
 	unsigned int run;
@@ -131,8 +130,11 @@ u64 ctm_next_guard(struct mm_struct *mm, u64 addr, u64 end, u64 *len)
 
 /* ---- sending ---- */
 
-/* @page is held, so it is the same one; that it was noted for @m says little: frames are used again */
-static bool has_still(const struct ctm_tgroup *m, u64 at, const struct page *page)
+/*
+ * Does member @m map @page at @at? The recorded page frame number proves nothing, because frames
+ * are reused. The caller holds a reference to @page, so comparing pointers is reliable.
+ */
+static bool still_maps_page(const struct ctm_tgroup *m, u64 at, const struct page *page)
 {
 	struct mm_struct *mm = m->areas.mm;
 	struct page *there;
@@ -151,10 +153,11 @@ static bool has_still(const struct ctm_tgroup *m, u64 at, const struct page *pag
 }
 
 /*
- * Noted is where a member had it first: of a page that has no other user than us and one page
- * table there is nothing to be noted, and if there is no memory to note it, it is sent again.
+ * Return the pid of an earlier member that sent page @i at the same address, or 0. The first member
+ * and address are recorded for each page frame. A page with only two references (this batch and one
+ * page table) is not shared. If recording fails for lack of memory, the page is sent again.
  */
-static u32 sent_by(struct batch *b, unsigned int i)
+static u32 find_first_sender(struct batch *b, unsigned int i)
 {
 	struct ctm_capture_state *s = ctm_state(b->c);
 	unsigned long frame = page_to_pfn(b->page[i]), at = b->at[i] >> PAGE_SHIFT, was;
@@ -173,7 +176,7 @@ static u32 sent_by(struct batch *b, unsigned int i)
 	if (was / CTM_TGROUPS_MAX != at || was % CTM_TGROUPS_MAX == me)
 		return 0;
 	m = &s->tree.m[was % CTM_TGROUPS_MAX];
-	return has_still(m, b->at[i], b->page[i]) ? m->e.pid : 0;
+	return still_maps_page(m, b->at[i], b->page[i]) ? m->e.pid : 0;
 }
 
 static int send_run(struct batch *b, unsigned int from, unsigned int n)
@@ -188,7 +191,7 @@ static int send_run(struct batch *b, unsigned int from, unsigned int n)
 	return err;
 }
 
-/* drop the pages of zeros where zeros are what a fresh area has */
+/* Drop zero pages. This is valid only for areas that are restored zero-filled. */
 static void drop_zeros(struct batch *b)
 {
 	unsigned int i, kept = 0;
@@ -218,7 +221,7 @@ static int send_batch(struct batch *b, bool zeros)
 		b->bv[i].bv_page = b->page[i];
 		b->bv[i].bv_len = PAGE_SIZE;
 		b->bv[i].bv_offset = 0;
-		b->from[i] = sent_by(b, i);
+		b->from[i] = find_first_sender(b, i);
 	}
 	for (from = 0; !err && from < b->n; from = i) {
 		for (i = from + 1; i < b->n && b->at[i] == b->at[i - 1] + PAGE_SIZE &&
@@ -234,7 +237,7 @@ static int send_batch(struct batch *b, bool zeros)
 
 /* ---- collecting ---- */
 
-static int unreadable(struct batch *b, u64 addr, int err)
+static int fail_unreadable(struct batch *b, u64 addr, int err)
 {
 	if (err == -EINTR || err == -ERESTARTSYS)
 		return -EINTR;
@@ -242,10 +245,11 @@ static int unreadable(struct batch *b, u64 addr, int err)
 }
 
 /*
- * Take up to @run pages from @addr on; mmap_lock held, and held again on return.
- * Of a file mapping that the destination has, only copied pages are kept.
+ * Add up to @run pages at *@addr to the batch and advance *@addr. With @copied_only, keep only
+ * copied-on-write pages, because the destination has the file. mmap_lock is held on entry and on
+ * return, but may be dropped in between.
  */
-static int take(struct batch *b, u64 *addr, unsigned int run, bool copied_only)
+static int get_page_run(struct batch *b, u64 *addr, unsigned int run, bool copied_only)
 {
 	int locked = 1, i;
 	long n = get_user_pages_remote(b->mm, *addr, run, FOLL_FORCE, b->got, &locked);
@@ -253,12 +257,12 @@ static int take(struct batch *b, u64 *addr, unsigned int run, bool copied_only)
 	if (!locked && mmap_read_lock_killable(b->mm)) {
 		for (i = 0; i < n; i++)
 			put_page(b->got[i]);
-		/* the caller unlocks: give it something to */
+		/* The caller expects the lock to be held. */
 		mmap_read_lock(b->mm);
 		return -EINTR;
 	}
 	if (n <= 0)
-		return unreadable(b, *addr, n ? n : -EFAULT);
+		return fail_unreadable(b, *addr, n ? n : -EFAULT);
 	for (i = 0; i < n; i++, *addr += PAGE_SIZE) {
 		if (copied_only && !PageAnon(b->got[i])) {
 			put_page(b->got[i]);
@@ -270,26 +274,26 @@ static int take(struct batch *b, u64 *addr, unsigned int run, bool copied_only)
 	return 0;
 }
 
-static bool by_content(const struct ctm_area *a)
+static bool is_sent_in_full(const struct ctm_area *a)
 {
 	return a->flags & CTM_VMA_CONTENT;
 }
 
-/* where the contents of an area end: behind the end of its file there is nothing */
+/* Return the end of an area's contents. A file mapping has none beyond the end of the file. */
 static u64 content_end(const struct ctm_area *a)
 {
 	u64 bytes;
 
-	if (!by_content(a) || !a->file)
+	if (!is_sent_in_full(a) || !a->file)
 		return a->end;
 	bytes = a->isize > a->off ? PAGE_ALIGN(a->isize - a->off) : 0;
 	return min(a->end, a->start + bytes);
 }
 
-/* fill the batch from @addr on; returns how far it got in @addr */
-static int collect(struct batch *b, const struct ctm_area *a, u64 *addr, u64 end)
+/* Fill the batch from *@addr on, and advance *@addr. */
+static int fill_batch(struct batch *b, const struct ctm_area *a, u64 *addr, u64 end)
 {
-	bool copied_only = a->kind == CTM_VMA_FILE_PRIVATE && !by_content(a);
+	bool copied_only = a->kind == CTM_VMA_FILE_PRIVATE && !is_sent_in_full(a);
 	unsigned int run;
 	int err = 0;
 
@@ -297,11 +301,11 @@ static int collect(struct batch *b, const struct ctm_area *a, u64 *addr, u64 end
 		return -EINTR;
 	while (!err && *addr < end && b->n < CTM_PAGES_MAX) {
 		run = min_t(u64, CTM_PAGES_MAX - b->n, (end - *addr) >> PAGE_SHIFT);
-		if (!by_content(a))
+		if (!is_sent_in_full(a))
 			*addr = next_run(b->mm, *addr, end, run, CONTENTS, &run);
 		if (*addr >= end)
 			break;
-		err = take(b, addr, run, copied_only);
+		err = get_page_run(b, addr, run, copied_only);
 		if (fatal_signal_pending(current))
 			err = -EINTR;
 	}
@@ -312,12 +316,12 @@ static int collect(struct batch *b, const struct ctm_area *a, u64 *addr, u64 end
 static int send_area(struct batch *b, const struct ctm_area *a)
 {
 	u64 addr = a->start, end = content_end(a);
-	bool zeros = a->kind == CTM_VMA_FILE_PRIVATE && !by_content(a);
+	bool zeros = a->kind == CTM_VMA_FILE_PRIVATE && !is_sent_in_full(a);
 	unsigned int i;
 	int err = 0;
 
 	while (!err && addr < end) {
-		err = collect(b, a, &addr, end);
+		err = fill_batch(b, a, &addr, end);
 		if (err) {
 			for (i = 0; i < b->n; i++)
 				put_page(b->page[i]);
@@ -334,10 +338,10 @@ static bool has_contents(const struct ctm_capture *c, const struct ctm_area *a)
 {
 	if (a->vdso || a->vvar || (c->fork && a->flags & CTM_VMA_WIPEONFORK))
 		return false;
-	/* getrandom() of the vDSO has its key there: two that are restored must not have the same */
+	/* The vDSO's getrandom() keeps its key here. Two restored copies must not share it. */
 	if (a->flags & CTM_VMA_DROPPABLE)
 		return false;
-	return a->kind == CTM_VMA_ANON || by_content(a) ||
+	return a->kind == CTM_VMA_ANON || is_sent_in_full(a) ||
 	       (a->kind == CTM_VMA_FILE_PRIVATE && a->has_anon);
 }
 

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pipe.c - pipes whose ends are all inside the process
+ * Pipes and FIFOs whose ends are all held by members of the capsule.
  *
- * The rings of buffers are read under the pipe's mutex, without draining them.
+ * The buffers are copied under the pipe's mutex, without draining the pipe.
  *
- * So it is with named pipes by which the members talk to each other, as make does with those
- * that it has started. The name goes along, for who is started later looks for it: the restorer makes
- * it anew, or takes the one that is there if nobody has it open, and the one left behind is removed
- * when the process runs elsewhere, before it can come back.
+ * The name of a FIFO migrates too, because processes that start later may open it, as with make's
+ * jobserver. The restorer creates the FIFO, or reuses an existing one that nobody has open. The
+ * source unlinks its FIFO once the process runs elsewhere, before the process can migrate back.
  */
 #include <linux/cred.h>
 #include <linux/dcache.h>
@@ -21,8 +20,9 @@
 
 #define BOTH	(FMODE_READ | FMODE_WRITE)
 
-/* open files of that pipe in our table of which @mask has @mode, unless somebody else holds one */
-static unsigned int ends_inside(struct ctm_files *t, const struct inode *inode, fmode_t mask, fmode_t mode)
+/* Count the open files of this pipe with (f_mode & @mask) == @mode that only members hold. */
+static unsigned int count_member_ends(struct ctm_files *t, const struct inode *inode, fmode_t mask,
+				      fmode_t mode)
 {
 	unsigned int i, n = 0;
 
@@ -33,8 +33,8 @@ static unsigned int ends_inside(struct ctm_files *t, const struct inode *inode, 
 	return n;
 }
 
-/* is there such a directory on each node?  One for everybody's temporary files is */
-static bool is_everywhere(const struct ctm_files *t, struct dentry *d)
+/* Does the parent directory exist on every node? A sticky directory like /tmp is assumed to. */
+static bool dir_exists_everywhere(const struct ctm_files *t, struct dentry *d)
 {
 	struct dentry *parent = dget_parent(d);
 	bool ret = t->homefs || ctm_fs_shared(d->d_sb) || d_inode(parent)->i_mode & S_ISVTX;
@@ -43,8 +43,8 @@ static bool is_everywhere(const struct ctm_files *t, struct dentry *d)
 	return ret;
 }
 
-/* whoever made it for others is one of those who look for it */
-static bool is_own(const struct ctm_files *t, const struct inode *inode)
+/* A FIFO that another user created is presumably opened by that user too. */
+static bool is_owned_by_leader(const struct ctm_files *t, const struct inode *inode)
 {
 	const struct cred *cred = get_task_cred(t->tree->m[0].leader);
 	bool ret = uid_eq(cred->fsuid, inode->i_uid);
@@ -54,18 +54,20 @@ static bool is_own(const struct ctm_files *t, const struct inode *inode)
 }
 
 /*
- * At home others may look for a name, and who has it open for both at once, or at one end only, waits
- * for them: such a pipe stays there.
+ * Can the FIFO migrate with the process? On the home node other processes may open it by name. If
+ * the members have only one end open, or opened it O_RDWR, they are waiting for such a process, and
+ * the FIFO stays on the home node.
  */
-static bool name_goes(struct ctm_files *t, const struct ctm_open *o)
+static bool fifo_can_migrate(struct ctm_files *t, const struct ctm_open *o)
 {
 	const struct inode *inode = file_inode(o->file);
 
 	if (t->fork)
 		return false;
 	return !t->at_home || t->checkpoint || !o->named ||
-	       (is_own(t, inode) && ends_inside(t, inode, BOTH, FMODE_READ) && ends_inside(t, inode, BOTH, FMODE_WRITE) &&
-		is_everywhere(t, o->file->f_path.dentry));
+	       (is_owned_by_leader(t, inode) && count_member_ends(t, inode, BOTH, FMODE_READ) &&
+		count_member_ends(t, inode, BOTH, FMODE_WRITE) &&
+		dir_exists_everywhere(t, o->file->f_path.dentry));
 }
 
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
@@ -82,17 +84,17 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 	writers = pipe->writers;
 	mutex_unlock(&pipe->mutex);
 	fifo = inode->i_sb->s_magic != PIPEFS_MAGIC;
-	if (readers != ends_inside(t, inode, FMODE_READ, FMODE_READ) ||
-	    writers != ends_inside(t, inode, FMODE_WRITE, FMODE_WRITE)) {
-		t->unsure = true;	/* a member may just have opened an end, or closed it */
+	if (readers != count_member_ends(t, inode, FMODE_READ, FMODE_READ) ||
+	    writers != count_member_ends(t, inode, FMODE_WRITE, FMODE_WRITE)) {
+		t->unsure = true;	/* a member may be opening or closing an end */
 		return false;
 	}
 	o->named = fifo && !ctm_is_removed(&o->file->f_path);
-	if (fifo && !name_goes(t, o)) {
+	if (fifo && !fifo_can_migrate(t, o)) {
 		o->named = false;
 		return false;
 	}
-	if (o->named && !writers) {	/* it would seem to have had one: poll() tells them apart */
+	if (o->named && !writers) {	/* once restored, poll() would report a closed writer */
 		t->unsure = true;
 		strscpy(o->refused, "a named pipe that nobody has open for writing", sizeof(o->refused));
 		return true;
@@ -102,7 +104,10 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 	return true;
 }
 
-/* What splice(2) moved there from a socket may take more than a page a buffer, but not for whom it is written. */
+/*
+ * Record the pipe's capacity and packet mode. A buffer spliced from a socket may hold more than a
+ * page, but the restorer's writes fill one page per buffer, so count pages.
+ */
 static void fill_contents(struct pipe_inode_info *pipe, struct ctm_rec_file *r)
 {
 	unsigned int i, pages = 0;
@@ -118,7 +123,7 @@ static void fill_contents(struct pipe_inode_info *pipe, struct ctm_rec_file *r)
 	mutex_unlock(&pipe->mutex);
 }
 
-/** ctm_pipe_fill() - peer is numbered by files.c, which sees both ends */
+/* The caller has set o->peer, because it sees both ends. */
 void ctm_pipe_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 {
 	r->peer = o->peer;
@@ -130,7 +135,10 @@ void ctm_pipe_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 	fill_contents(file_inode(o->file)->i_pipe, r);
 }
 
-/* @off bytes into buffer @i from the tail; returns bytes copied, 0 at its end */
+/*
+ * Copy from buffer @i (counted from the tail), starting at offset @off. Returns the number of
+ * bytes, 0 at the end of the buffer, -ENODATA after the last buffer, or another -errno.
+ */
 static int copy_buffer(struct pipe_inode_info *pipe, unsigned int i, u32 off, void *to)
 {
 	struct pipe_buffer *buf;
@@ -152,7 +160,7 @@ static int copy_buffer(struct pipe_inode_info *pipe, unsigned int i, u32 off, vo
 	return err ? err : n;
 }
 
-/* One record a buffer at least, so that packets (O_DIRECT) stay packets. */
+/* Never merge buffers into one record, so that O_DIRECT packets keep their boundaries. */
 int ctm_pipe_data(struct ctm_capture *c, const struct ctm_open *o)
 {
 	struct pipe_inode_info *pipe = file_inode(o->file)->i_pipe;

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * tree.c - the processes of a capsule, and whose child each is
+ * The process tree of a capsule: its members, their parents, sessions and process groups.
  *
- * They are those of the leader's PID namespace, but for the keeper.  The list is read under
- * RCU: while the capsule is frozen nobody forks, but who was dying already goes on to do so
- * (`unsettled`), and before that it is a guess.
+ * The members are the processes in the leader's PID namespace, except the keeper. They are listed
+ * under RCU. A frozen capsule cannot fork, but a process that was already exiting continues to do
+ * so, which sets tree->unsettled. For a running capsule the list is only an estimate.
+ *
+ * A helper task is an extra entry that the restorer creates temporarily. It stands in for a session
+ * leader, process group leader or parent that no longer exists.
  */
 #include <linux/cgroup.h>
 #include <linux/pid.h>
@@ -16,11 +19,11 @@
 #include "dump/internal.h"
 
 #define KEEPER		1u
-#define ROOM_AT_FIRST	2u	/* most are alone; times 8, and so on */
+#define ROOM_AT_FIRST	2u	/* most capsules hold one process; grows by a factor of 8 */
 
 /* ---- collecting ---- */
 
-/* as wait4(2) would tell it */
+/* Return the exit status as wait4(2) would report it, without the core dump flag. */
 static u32 status_of(const struct task_struct *t)
 {
 	int code = t->signal->flags & SIGNAL_GROUP_EXIT ? t->signal->group_exit_code : t->exit_code;
@@ -33,9 +36,9 @@ static u32 parent_of(const struct task_struct *t, struct pid_namespace *ns)
 	return task_tgid_nr_ns(rcu_dereference(t->real_parent), ns);
 }
 
-/* @t leads a thread group.  Return: false when there is nothing to keep of it */
-static bool fill(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct ctm_process *p,
-		 struct task_struct *t, struct pid_namespace *ns)
+/* Fill @m from thread group leader @t. Returns false if the process need not be dumped. */
+static bool fill_member(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct ctm_process *p,
+			struct task_struct *t, struct pid_namespace *ns)
 {
 	bool ended = READ_ONCE(t->exit_state);
 
@@ -51,7 +54,7 @@ static bool fill(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct ctm_proc
 	if (ended && !thread_group_empty(t)) {
 		m->e.kind = CTM_TGROUP_LIVE;
 		m->leader = ctm_thread_of(t);
-		if (m->leader == t)	/* they are ending, too */
+		if (m->leader == t)	/* the other threads are exiting too */
 			tree->unsettled = true;
 		else
 			m->ended = get_task_struct(t);
@@ -74,7 +77,8 @@ static bool fill(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct ctm_proc
 	return true;
 }
 
-static int collect(struct ctm_tgroups *tree, struct ctm_process *p, struct task_struct *leader)
+static int collect_members(struct ctm_tgroups *tree, struct ctm_process *p,
+			   struct task_struct *leader)
 {
 	struct pid_namespace *ns;
 	struct task_struct *t;
@@ -84,7 +88,7 @@ static int collect(struct ctm_tgroups *tree, struct ctm_process *p, struct task_
 	rcu_read_lock();
 	ns = task_active_pid_ns(leader);
 	leader = leader->group_leader;
-	if (!ns || !fill(tree, &tree->m[tree->n++], p, leader, ns)) {
+	if (!ns || !fill_member(tree, &tree->m[tree->n++], p, leader, ns)) {
 		tree->n = 0;
 		rcu_read_unlock();
 		return -ESRCH;
@@ -97,7 +101,7 @@ static int collect(struct ctm_tgroups *tree, struct ctm_process *p, struct task_
 			err = -ENOSPC;
 			break;
 		}
-		tree->n += fill(tree, &tree->m[tree->n], p, t, ns);
+		tree->n += fill_member(tree, &tree->m[tree->n], p, t, ns);
 	}
 	rcu_read_unlock();
 	return err;
@@ -105,39 +109,39 @@ static int collect(struct ctm_tgroups *tree, struct ctm_process *p, struct task_
 
 /* ---- order ---- */
 
-static void place(struct ctm_tgroups *tree, unsigned int to, unsigned int from)
+static void swap_entries(struct ctm_tgroups *tree, unsigned int to, unsigned int from)
 {
 	swap(tree->m[to], tree->m[from]);
 }
 
-/* whose child it is made */
-static u32 maker_of(const struct ctm_tgroup *m)
+/* Return the pid of the entry that forks @m at restore. */
+static u32 creator_of(const struct ctm_tgroup *m)
 {
 	return m->via ?: m->e.ppid;
 }
 
-/* makers before children; those of the keeper when nobody else is left */
+/* Order the entries so that each follows its creator. Start with the leader's descendants. */
 static void sort_tree(struct ctm_tgroups *tree)
 {
 	unsigned int at, i, placed = 1;
 
 	for (at = 0; placed < tree->n; at++) {
 		if (at == placed) {
-			for (i = placed; i < tree->n && maker_of(&tree->m[i]) != KEEPER; i++)
+			for (i = placed; i < tree->n && creator_of(&tree->m[i]) != KEEPER; i++)
 				;
 			if (i == tree->n)
 				break;
-			place(tree, placed++, i);
+			swap_entries(tree, placed++, i);
 		}
 		for (i = placed; i < tree->n; i++)
-			if (maker_of(&tree->m[i]) == tree->m[at].e.pid)
-				place(tree, placed++, i);
+			if (creator_of(&tree->m[i]) == tree->m[at].e.pid)
+				swap_entries(tree, placed++, i);
 	}
-	/* whoever has no parent here got one while we looked */
+	/* An entry without a parent in the list was reparented during the scan. */
 	tree->unsettled |= placed < tree->n;
 }
 
-static struct ctm_tgroup *find(const struct ctm_tgroups *tree, u32 pid)
+static struct ctm_tgroup *find_entry(const struct ctm_tgroups *tree, u32 pid)
 {
 	unsigned int i;
 
@@ -149,8 +153,9 @@ static struct ctm_tgroup *find(const struct ctm_tgroups *tree, u32 pid)
 
 /* ---- sessions and groups ---- */
 
-/* the first of that kind in session @sid */
-static struct ctm_tgroup *in_session(struct ctm_tgroups *tree, u32 sid, enum ctm_tgroup_kind kind)
+/* Return the first entry of @kind in session @sid, or NULL. */
+static struct ctm_tgroup *find_in_session(struct ctm_tgroups *tree, u32 sid,
+					  enum ctm_tgroup_kind kind)
 {
 	unsigned int i;
 
@@ -160,8 +165,8 @@ static struct ctm_tgroup *in_session(struct ctm_tgroups *tree, u32 sid, enum ctm
 	return NULL;
 }
 
-/* Return: NULL when there is no room */
-static struct ctm_tgroup *add_ghost(struct ctm_tgroups *tree, u32 pid, u32 sid, u32 ppid)
+/* Returns NULL if the array is full. */
+static struct ctm_tgroup *add_helper_task(struct ctm_tgroups *tree, u32 pid, u32 sid, u32 ppid)
 {
 	if (tree->n == tree->room)
 		return NULL;
@@ -174,7 +179,7 @@ static struct ctm_tgroup *add_ghost(struct ctm_tgroups *tree, u32 pid, u32 sid, 
 	return &tree->m[tree->n++];
 }
 
-/* the least number of no thread, group, session or ghost */
+/* Return the lowest pid that no thread, process group, session or helper task uses. */
 static u32 spare_pid(const struct ctm_tgroups *tree)
 {
 	struct pid_namespace *ns;
@@ -182,30 +187,30 @@ static u32 spare_pid(const struct ctm_tgroups *tree)
 
 	rcu_read_lock();
 	ns = task_active_pid_ns(tree->m[0].leader);
-	while ((ns && find_pid_ns(pid, ns)) || find(tree, pid))
+	while ((ns && find_pid_ns(pid, ns)) || find_entry(tree, pid))
 		pid++;
 	rcu_read_unlock();
 	return pid;
 }
 
-/* Does fork(2) give it its session, if need be before the parent's setsid(2)? */
+/* Can @m inherit its session through fork(2), if necessary before its parent calls setsid(2)? */
 static bool inherits_session(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
 {
-	const struct ctm_tgroup *parent = find(tree, m->e.ppid);
+	const struct ctm_tgroup *parent = find_entry(tree, m->e.ppid);
 
 	if (parent && parent->e.sid == parent->e.pid && m->e.sid != parent->e.sid)
-		parent = find(tree, parent->e.ppid);
+		parent = find_entry(tree, parent->e.ppid);
 	return m->e.sid == (parent ? parent->e.sid : KEEPER);
 }
 
 #define FOREIGN_SESSION "is in a session that none of its ancestors could have given it"
 
 /*
- * Who has neither its own session nor its parent's is an orphan, as a daemon is that has forked twice, and
- * becomes one again: the child of somebody of that session who then ends.  That is its leader if it has
- * ended, else a ghost that the leader makes.
+ * A process that neither leads its session nor can inherit it is an orphan, like a daemon after a
+ * double fork. It is restored the same way: a process in that session forks it and then exits. That
+ * is the session leader if the leader has exited, or else a helper task that the leader forks.
  */
-static int settle_session(struct ctm_tgroups *tree, struct ctm_tgroup *m)
+static int plan_session(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 {
 	struct ctm_tgroup *via;
 	u32 sid = m->e.sid;
@@ -220,18 +225,18 @@ static int settle_session(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 		m->refused = FOREIGN_SESSION;
 		return 0;
 	}
-	via = find(tree, sid);
+	via = find_entry(tree, sid);
 	if (!via)
-		via = add_ghost(tree, sid, sid, m->e.ppid == KEEPER ? tree->m[0].e.pid : m->e.ppid);
+		via = add_helper_task(tree, sid, sid, m->e.ppid == KEEPER ? tree->m[0].e.pid : m->e.ppid);
 	else if (via->e.kind == CTM_TGROUP_LIVE)
-		via = in_session(tree, sid, CTM_TGROUP_GHOST) ?: add_ghost(tree, spare_pid(tree), sid, sid);
+		via = find_in_session(tree, sid, CTM_TGROUP_GHOST) ?: add_helper_task(tree, spare_pid(tree), sid, sid);
 	if (!via)
 		return -ENOSPC;
 	m->via = via->e.pid;
 	return 0;
 }
 
-static bool adopts(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
+static bool adopts_orphans(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
 {
 	unsigned int i;
 
@@ -241,69 +246,72 @@ static bool adopts(const struct ctm_tgroups *tree, const struct ctm_tgroup *m)
 	return false;
 }
 
-/* Whoever adopts is a subreaper meanwhile, and gets all orphans below it: these have to be the right ones. */
-static void settle_adoptions(struct ctm_tgroups *tree)
+/*
+ * During the restore an adopting process is a subreaper, so it gets every orphan below it. Check
+ * that each orphan would end up with its real parent.
+ */
+static void plan_adoptions(struct ctm_tgroups *tree)
 {
 	const struct ctm_tgroup *maker;
 	struct ctm_tgroup *m;
 
 	sort_tree(tree);
 	for (m = tree->m; m < tree->m + tree->n; m++) {
-		maker = find(tree, maker_of(m));
-		m->heir = !maker ? KEEPER : adopts(tree, maker) ? maker->e.pid : maker->heir;
+		maker = find_entry(tree, creator_of(m));
+		m->heir = !maker ? KEEPER : adopts_orphans(tree, maker) ? maker->e.pid : maker->heir;
 		if (m->via && m->heir != m->e.ppid)
 			m->refused = FOREIGN_SESSION;
 	}
 }
 
-/* a group that has outlived its leader gets a ghost for one */
-static int settle_group(struct ctm_tgroups *tree, struct ctm_tgroup *m)
+/* If the leader of the process group is gone, add a helper task to recreate the group. */
+static int plan_group(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 {
 	const struct ctm_tgroup *group, *parent;
 
 	if (m->refused || m->e.pgid == KEEPER)
 		return 0;
-	group = find(tree, m->e.pgid);
+	group = find_entry(tree, m->e.pgid);
 	if (group) {
 		if (group->e.pgid != m->e.pgid || group->e.sid != m->e.sid)
 			m->refused = "is in a process group that its leader has left";
 		return 0;
 	}
-	parent = in_session(tree, m->e.sid, CTM_TGROUP_LIVE);
+	parent = find_in_session(tree, m->e.sid, CTM_TGROUP_LIVE);
 	if (!parent) {
 		m->refused = "is in a process group of which nobody is left";
 		return 0;
 	}
-	return add_ghost(tree, m->e.pgid, m->e.sid, parent->e.pid) ? 0 : -ENOSPC;
+	return add_helper_task(tree, m->e.pgid, m->e.sid, parent->e.pid) ? 0 : -ENOSPC;
 }
 
-/* ---- what they share ---- */
+/* ---- shared descriptor tables and fs_structs ---- */
 
-static u16 in_common(const struct ctm_tgroup *a, const struct ctm_tgroup *b)
+static u16 shared_with(const struct ctm_tgroup *a, const struct ctm_tgroup *b)
 {
 	return (a->files && a->files == b->files ? CTM_SHARES_FILES : 0) |
 	       (a->fs && a->fs == b->fs ? CTM_SHARES_FS : 0);
 }
 
-/* clone(2) shares with the parent, and nothing else does */
-static void settle_sharing(struct ctm_tgroups *tree, struct ctm_tgroup *m)
+/* The restorer can recreate sharing only between parent and child, with clone(2). */
+static void plan_sharing(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 {
-	const struct ctm_tgroup *parent = find(tree, m->e.ppid), *other;
+	const struct ctm_tgroup *parent = find_entry(tree, m->e.ppid), *other;
 	u16 any = 0;
 
-	m->e.shares = parent && !m->via ? in_common(m, parent) : 0;
+	m->e.shares = parent && !m->via ? shared_with(m, parent) : 0;
 	for (other = tree->m; other < m; other++)
-		any |= in_common(m, other);
+		any |= shared_with(m, other);
 	if (any & ~m->e.shares & CTM_SHARES_FILES)
 		m->refused = "shares its table of descriptors with another process, but not with its parent";
 	else if (any & ~m->e.shares)
 		m->refused = "shares its working directory with another process, but not with its parent";
 }
 
-/* ---- for others ---- */
+/* ---- interface ---- */
 
-/* Orders them, adds ghosts, and marks what could not be made again.  Return: 0 or -ENOSPC */
-static int settle(struct ctm_tgroups *tree)
+/* Sort the entries, add helper tasks, and mark what cannot be restored. Returns 0 or -ENOSPC. */
+static int plan_restore(struct ctm_tgroups *tree)
 {
 	unsigned int i, n;
 	bool orphans = false;
@@ -311,21 +319,21 @@ static int settle(struct ctm_tgroups *tree)
 
 	sort_tree(tree);
 	for (i = 0, n = tree->n; !err && i < n; i++) {
-		err = settle_session(tree, &tree->m[i]);
+		err = plan_session(tree, &tree->m[i]);
 		orphans |= tree->m[i].via;
 	}
 	if (!err && orphans)
-		settle_adoptions(tree);
+		plan_adoptions(tree);
 	for (i = 0, n = tree->n; !err && i < n; i++) {
-		settle_sharing(tree, &tree->m[i]);
-		err = settle_group(tree, &tree->m[i]);
+		plan_sharing(tree, &tree->m[i]);
+		err = plan_group(tree, &tree->m[i]);
 	}
 	return err;
 }
 
-/* Return: -ENOSPC when @room is too little */
-static int get_some(struct ctm_tgroups *tree, struct ctm_process *p, struct task_struct *leader,
-		    unsigned int room)
+/* Returns -ENOSPC if the tree needs more than @room entries. */
+static int try_get_tree(struct ctm_tgroups *tree, struct ctm_process *p, struct task_struct *leader,
+			unsigned int room)
 {
 	int err;
 
@@ -334,7 +342,7 @@ static int get_some(struct ctm_tgroups *tree, struct ctm_process *p, struct task
 	tree->m = kvcalloc(room, sizeof(*tree->m), GFP_KERNEL);
 	if (!tree->m)
 		return -ENOMEM;
-	err = collect(tree, p, leader) ?: settle(tree);
+	err = collect_members(tree, p, leader) ?: plan_restore(tree);
 	if (err)
 		ctm_tgroups_put(tree);
 	return err;
@@ -346,7 +354,7 @@ int ctm_tgroups_get(struct ctm_tgroups *tree, struct ctm_process *p, struct task
 	int err;
 
 	do {
-		err = get_some(tree, p, leader, room);
+		err = try_get_tree(tree, p, leader, room);
 		room *= 8;
 	} while (err == -ENOSPC && room <= CTM_TGROUPS_MAX);
 	return err == -ENOSPC ? -E2BIG : err;
@@ -394,7 +402,7 @@ struct ctm_tgroup *ctm_tgroups_table(const struct ctm_tgroups *tree, struct ctm_
 {
 	struct ctm_tgroup *last = &tree->m[tree->n - 1];
 
-	while (last > m && !(in_common(m, last) & CTM_SHARES_FILES))
+	while (last > m && !(shared_with(m, last) & CTM_SHARES_FILES))
 		last--;
 	return last;
 }
@@ -419,10 +427,10 @@ int ctm_tgroups_areas(struct ctm_tgroups *tree, bool still)
 	return 0;
 }
 
-/* ---- what stops it ---- */
+/* ---- migration blockers ---- */
 
-/* somebody in its control group who is none of its processes */
-static void explain_strangers(struct ctm_explain_ctx *x)
+/* Refuse if a process in the capsule's cgroup is outside its PID namespace. */
+static void explain_foreign_tasks(struct ctm_explain_ctx *x)
 {
 	struct pid_namespace *ns;
 	struct task_struct *t;
@@ -448,7 +456,7 @@ void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 	unsigned int i, threads = 0;
 	struct ctm_tgroup *m;
 
-	explain_strangers(x);
+	explain_foreign_tasks(x);
 	x->unsure |= tree->unsettled;
 	if (tree->unsettled && x->frozen)
 		ctm_stop(x, "a process of it is just ending: try again");
@@ -456,7 +464,7 @@ void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 		x->leader = m->leader;
 		threads += get_nr_threads(m->leader);
 	}
-	/* zombies, too */
+	/* This loop includes zombies. */
 	for (i = 0; i < tree->n; i++) {
 		x->leader = tree->m[i].leader ?: x->top;
 		if (tree->m[i].refused)
@@ -482,7 +490,7 @@ int ctm_capture_tree(struct ctm_capture *c)
 	r->threads = 0;
 	for (i = 0; i < tree->n; i++) {
 		r->member[i] = tree->m[i].e;
-		r->member[i].via = tree->m[i].via ? find(tree, tree->m[i].via) - tree->m : 0;
+		r->member[i].via = tree->m[i].via ? find_entry(tree, tree->m[i].via) - tree->m : 0;
 		r->member[i].nthreads = ctm_tgroup_threads(&tree->m[i]);
 		r->threads += r->member[i].nthreads;
 	}

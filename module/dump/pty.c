@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pty.c - pseudo terminals of which both ends are inside the process
+ * Pseudoterminals whose master and slave are both held only by members of the capsule.
  *
- * What waits in an end lies in two places: in the buffer of the line discipline, which is that
- * one's own affair, and before it in the buffer of the port.  The first is read as a user reads
- * it, raw, and given back at once; the second is copied where it lies.  The port is
- * held meanwhile, so that nothing passes from the one to the other, and the discipline has room
- * for what it had: there is nothing that could fail, or that an abort would have to undo.
+ * Unread data is in two places: the port's flip buffer and, after that, the line discipline's
+ * private buffer. The flip buffer is copied in place. The line discipline is read in raw mode, as a
+ * user would read it, and the data is immediately pushed back. The port is held meanwhile, so no
+ * data moves between the two and the line discipline still has room for its data. Pushing it back
+ * therefore cannot fail, and an aborted migration has nothing to undo.
  *
- * Nobody else uses the terminal: all who have it stand still.
+ * All users of the terminal are frozen during the dump.
  */
 #include <linux/fs.h>
 #include <linux/magic.h>
@@ -23,7 +23,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 
-#define BYTES_MAX	(64u << 10)	/* each way; the kernel keeps some 20 KiB */
+#define BYTES_MAX	(64u << 10)	/* per direction; the kernel buffers about 20 KiB */
 #define PTMX		MKDEV(TTYAUX_MAJOR, 2)
 
 struct tty_struct *ctm_tty_of(const struct file *f)
@@ -42,10 +42,10 @@ static bool is_master(const struct tty_struct *tty)
 	return tty->driver->type == TTY_DRIVER_TYPE_PTY && tty->driver->subtype == PTY_TYPE_MASTER;
 }
 
-/* ---- whose it is ---- */
+/* ---- ownership ---- */
 
-/* open files of @tty in our table, -1: somebody else has one of them, too */
-static int ends_inside(struct ctm_files *t, const struct tty_struct *tty)
+/* Count the members' open files of @tty. Returns -1 if an outside process shares one of them. */
+static int count_member_ends(struct ctm_files *t, const struct tty_struct *tty)
 {
 	unsigned int i;
 	int n = 0;
@@ -60,7 +60,10 @@ static int ends_inside(struct ctm_files *t, const struct tty_struct *tty)
 	return n;
 }
 
-/* who leads the session of which @slave is the terminal of control; 0: none, -1: nobody here */
+/*
+ * Return the pid of the leader of the session that @slave controls, 0 if there is no session, or -1
+ * if its leader is not in the capsule.
+ */
 static int session_of(const struct ctm_files *t, struct tty_struct *slave)
 {
 	struct pid_namespace *ns;
@@ -80,14 +83,14 @@ static int session_of(const struct ctm_files *t, struct tty_struct *slave)
 	return nr ? -1 : 0;
 }
 
-/* a slave's count has one for the master */
-static bool is_inside(struct ctm_files *t, struct tty_struct *master)
+/* Do only members have this pty open? The slave's count includes one for the master. */
+static bool is_members_only(struct ctm_files *t, struct tty_struct *master)
 {
-	int slaves = ends_inside(t, master->link);
-	bool ret = ends_inside(t, master) == 1 && slaves >= 0 && slaves == master->link->count - 1 &&
+	int slaves = count_member_ends(t, master->link);
+	bool ret = count_member_ends(t, master) == 1 && slaves >= 0 && slaves == master->link->count - 1 &&
 		   session_of(t, master->link) >= 0;
 
-	t->unsure |= !ret;		/* they may just be opening it */
+	t->unsure |= !ret;		/* a member may be opening it */
 	return ret;
 }
 
@@ -98,7 +101,7 @@ bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o)
 
 	if (!tty || tty->driver->type != TTY_DRIVER_TYPE_PTY || !tty->link)
 		return false;
-	if (is_inside(t, master ? tty : tty->link)) {
+	if (is_members_only(t, master ? tty : tty->link)) {
 		o->kind = master ? CTM_FILE_PTM : CTM_FILE_PTS;
 		return true;
 	}
@@ -107,11 +110,11 @@ bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o)
 	return master;
 }
 
-/* ---- what waits in it ---- */
+/* ---- unread data ---- */
 
 /*
- * The kernel's worker passes nothing on while somebody has priority.  tty_buffer_lock_exclusive()
- * would do that, too, but who holds its lock must not read.
+ * Stop the flip buffer worker, which yields while the priority count is raised.
+ * tty_buffer_lock_exclusive() would stop it too, but its holder must not read from the terminal.
  */
 static void port_hold(struct tty_port *port)
 {
@@ -120,7 +123,7 @@ static void port_hold(struct tty_port *port)
 	flush_work(&port->buf.work);
 }
 
-/* and it goes on if there is something */
+/* Undo port_hold(). The unlock restarts the worker if data is pending. */
 static void port_release(struct tty_port *port)
 {
 	tty_buffer_lock_exclusive(port);
@@ -128,8 +131,8 @@ static void port_release(struct tty_port *port)
 	tty_buffer_unlock_exclusive(port);
 }
 
-/* all that the line discipline has, which is something; it must not have to wait for more */
-static size_t discipline_take(struct tty_struct *tty, struct tty_ldisc *ld, struct file *f, u8 *to)
+/* Drain the line discipline. It must not be empty, or the read would block. */
+static size_t ldisc_drain(struct tty_struct *tty, struct tty_ldisc *ld, struct file *f, u8 *to)
 {
 	void *cookie = NULL;
 	size_t have = 0;
@@ -143,7 +146,7 @@ static size_t discipline_take(struct tty_struct *tty, struct tty_ldisc *ld, stru
 	return have;
 }
 
-/* what has not come to it yet.  Return: bytes, -E2BIG */
+/* Copy the data that has not reached the line discipline. Returns its size, or -E2BIG. */
 static int port_copy(struct tty_port *port, u8 *to, size_t room)
 {
 	struct tty_buffer *b;
@@ -159,8 +162,11 @@ static int port_copy(struct tty_port *port, u8 *to, size_t room)
 	return have;
 }
 
-/* One at a time: the two are of one kind to lockdep.  NULL: none, or not the usual one */
-static struct tty_ldisc *discipline_get(struct tty_struct *tty)
+/*
+ * Get the line discipline, or NULL if it is missing or not N_TTY. Hold only one side's at a time,
+ * because both locks are in one lockdep class.
+ */
+static struct tty_ldisc *ldisc_get(struct tty_struct *tty)
 {
 	struct tty_ldisc *ld = tty_ldisc_ref_wait(tty);
 
@@ -171,25 +177,25 @@ static struct tty_ldisc *discipline_get(struct tty_struct *tty)
 	return ld;
 }
 
-/* @f: any open file of the pair; who reads through it is not asked for his job */
-static bool has_some(struct tty_struct *tty, struct tty_ldisc *ld, struct file *f)
+/* @f is any open file of the pair. Reading through it is not subject to job control checks. */
+static bool ldisc_has_data(struct tty_struct *tty, struct tty_ldisc *ld, struct file *f)
 {
 	flush_work(&tty->port->buf.work);
 	return ld->ops->poll(tty, f, NULL) & EPOLLIN;
 }
 
-/* what the master can read.  Return: bytes, -E2BIG, -EOPNOTSUPP */
+/* Copy the data that the master can read. Returns its size, -E2BIG or -EOPNOTSUPP. */
 static int output_copy(struct tty_struct *master, struct file *f, u8 *to)
 {
-	struct tty_ldisc *ld = discipline_get(master);
+	struct tty_ldisc *ld = ldisc_get(master);
 	size_t have = 0;
 	int n = 0;
 
 	if (!ld)
 		return -EOPNOTSUPP;
-	if (has_some(master, ld, f)) {
+	if (ldisc_has_data(master, ld, f)) {
 		port_hold(master->port);
-		have = discipline_take(master, ld, f, to);
+		have = ldisc_drain(master, ld, f, to);
 		tty_ldisc_receive_buf(ld, to, NULL, have);
 		n = port_copy(master->port, to + have, BYTES_MAX - have);
 		port_release(master->port);
@@ -198,7 +204,7 @@ static int output_copy(struct tty_struct *master, struct file *f, u8 *to)
 	return n < 0 ? n : have + n;
 }
 
-/* Settings under which bytes go through as they are.  IXON stays: without it, output that was stopped would go on. */
+/* Settings that pass input through unchanged. Keep IXON: clearing it restarts stopped output. */
 static struct ktermios settings_raw(const struct ktermios *own)
 {
 	struct ktermios raw = *own;
@@ -211,7 +217,7 @@ static struct ktermios settings_raw(const struct ktermios *own)
 	return raw;
 }
 
-/* the same, but for lines; the end of a file, which is kept as a NUL, is typed as @eof */
+/* Raw settings that keep line boundaries. N_TTY stores end-of-file as NUL; @eof re-enters it. */
 static struct ktermios settings_quiet(const struct ktermios *own, u8 eof)
 {
 	struct ktermios quiet = settings_raw(own);
@@ -223,7 +229,7 @@ static struct ktermios settings_quiet(const struct ktermios *own, u8 eof)
 	return quiet;
 }
 
-/* one that is not among them; 0: there is none */
+/* Return a byte value that does not occur in @bytes, or 0 if there is none. */
 static u8 unused_byte(const u8 *bytes, size_t len)
 {
 	int c;
@@ -233,8 +239,8 @@ static u8 unused_byte(const u8 *bytes, size_t len)
 	return c;
 }
 
-static void discipline_give(struct tty_struct *slave, struct tty_ldisc *ld, const struct ktermios *own,
-			    const u8 *bytes, size_t len)
+static void ldisc_refill(struct tty_struct *slave, struct tty_ldisc *ld, const struct ktermios *own,
+			 const u8 *bytes, size_t len)
 {
 	bool lines = own->c_lflag & ICANON;
 	u8 eof = lines ? unused_byte(bytes, len) : 0, c;
@@ -248,23 +254,23 @@ static void discipline_give(struct tty_struct *slave, struct tty_ldisc *ld, cons
 	}
 }
 
-/* what the slave can read, and what is typed of its next line.  Return: as output_copy() */
+/* Copy the data that the slave can read, and any incomplete line. Returns as output_copy(). */
 static int input_copy(struct tty_struct *slave, struct file *f, u8 *to, u32 *cooked)
 {
 	struct ktermios own = slave->termios, raw = settings_raw(&own);
-	struct tty_ldisc *ld = discipline_get(slave);
+	struct tty_ldisc *ld = ldisc_get(slave);
 	bool some;
 	int n;
 
 	if (!ld)
 		return -EOPNOTSUPP;
-	flush_work(&slave->port->buf.work);	/* under its own settings */
+	flush_work(&slave->port->buf.work);	/* process input with the original settings */
 	tty_set_termios(slave, &raw);
-	some = has_some(slave, ld, f);
+	some = ldisc_has_data(slave, ld, f);
 	port_hold(slave->port);
-	*cooked = some ? discipline_take(slave, ld, f, to) : 0;
+	*cooked = some ? ldisc_drain(slave, ld, f, to) : 0;
 	if (some)
-		discipline_give(slave, ld, &own, to, *cooked);
+		ldisc_refill(slave, ld, &own, to, *cooked);
 	tty_set_termios(slave, &own);
 	n = port_copy(slave->port, to + *cooked, BYTES_MAX - *cooked);
 	port_release(slave->port);
@@ -305,8 +311,8 @@ static void fill_settings(struct ctm_capture *c, struct tty_struct *master, stru
 	spin_unlock_irq(&slave->ctrl.lock);
 }
 
-/* what no system call at the destination would bring about again */
-static const char *unusual(const struct tty_struct *master)
+/* Describe any state that the restorer could not recreate with system calls, or return NULL. */
+static const char *check_pty_state(const struct tty_struct *master)
 {
 	if (master->ctrl.packet && master->link->ctrl.pktstatus)
 		return "in packet mode, the master of which has not heard the news";
@@ -335,16 +341,16 @@ static void packet_set(struct tty_struct *master, bool packet)
 	spin_unlock_irq(&master->ctrl.lock);
 }
 
-static int fill_one(struct ctm_capture *c, const struct ctm_open *o, struct tty_struct *master,
-		    struct ctm_rec_pty *r)
+static int fill_pty_record(struct ctm_capture *c, const struct ctm_open *o, struct tty_struct *master,
+			   struct ctm_rec_pty *r)
 {
-	const char *why = unusual(master);
+	const char *why = check_pty_state(master);
 	int err = 0;
 
 	BUILD_BUG_ON(sizeof(*r) + 2 * BYTES_MAX > CTM_REC_MAX - sizeof(struct ctm_rec));
 	if (!why) {
 		fill_settings(c, master, r);
-		packet_set(master, false);	/* or the bytes would come in packets */
+		packet_set(master, false);	/* otherwise reads would add packet headers */
 		err = fill_bytes(master, o->file, r);
 		packet_set(master, r->flags & CTM_PTY_PACKET);
 		if (err)
@@ -354,11 +360,11 @@ static int fill_one(struct ctm_capture *c, const struct ctm_open *o, struct tty_
 	}
 	if (!why)
 		return 0;
-	ctm_state(c)->now = o->holder;		/* nothing is captured after it */
+	ctm_state(c)->now = o->holder;		/* name the holder in the error; the dump ends */
 	return ctm_fail(c, -EOPNOTSUPP, "fd %d: a terminal %s: cannot move", o->fd, why);
 }
 
-/* the slave's node has them, if one of its ends was not opened as /dev/tty */
+/* Return the permissions of the slave's devpts node, or 0 if it is open only as /dev/tty. */
 static u32 mode_of(const struct ctm_files *t, const struct tty_struct *slave)
 {
 	unsigned int i;
@@ -370,7 +376,7 @@ static u32 mode_of(const struct ctm_files *t, const struct tty_struct *slave)
 	return 0;
 }
 
-/* the master with the lowest number of those that have not had their turn */
+/* Return the master with the lowest pty index that has not been dumped yet. */
 static struct ctm_open *next_master(struct ctm_files *t)
 {
 	struct ctm_open *next = NULL;
@@ -401,7 +407,7 @@ int ctm_ptys_put(struct ctm_capture *c, struct ctm_files *t)
 		for (i = 0; i < t->n; i++)
 			if (t->o[i].kind == CTM_FILE_PTS && ctm_tty_of(t->o[i].file) == master->link)
 				t->o[i].peer = number;
-		err = fill_one(c, o, master, r);
+		err = fill_pty_record(c, o, master, r);
 		if (err)
 			break;
 		r->mode = mode_of(t, master->link);

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * regs_x86.c - registers of a thread that stands at the boundary to user mode
+ * Registers of a thread that is stopped on its way back to user mode.
  *
- * A frozen thread's general registers are on its kernel stack, its segment bases
- * in its thread_struct, its extended state is read through the regset that
- * debuggers use.  Of current (self-capture) the bases are still in the CPU.
+ * A frozen thread's general registers are on its kernel stack and its segment bases are in its
+ * thread_struct. Its extended state is read through the regset that debuggers use. When current
+ * dumps itself, the segment bases are still in the CPU.
  *
- * A system call that the freeze interrupted stands in the image as in the
- * registers: its number in orig_ax, a restart code in ax.  Whether it is made
- * again or answers EINTR is decided by the kernel that the thread lands on, when
- * it delivers the signals: those that came with the COMMIT count, too.
+ * A system call that the freeze interrupted is stored as the kernel left it, with the call number
+ * in orig_ax and a restart code in ax. The destination's kernel chooses between a restart and EINTR
+ * when it delivers the pending signals, including those that arrived with the COMMIT.
  */
 #include <linux/kallsyms.h>
 #include <linux/mm.h>
@@ -32,9 +31,9 @@
 #include "process/clock.h"
 #include "process/timeouts.h"
 
-/* ---- what stops it; holds RCU ---- */
+/* ---- migration blockers; called under RCU ---- */
 
-static const char *thread_stop(struct task_struct *t)
+static const char *find_thread_blocker(struct task_struct *t)
 {
 	unsigned int i;
 
@@ -67,7 +66,7 @@ static const char *thread_stop(struct task_struct *t)
 
 void ctm_explain_regs(struct ctm_explain_ctx *x, struct task_struct *t)
 {
-	const char *why = thread_stop(t);
+	const char *why = find_thread_blocker(t);
 
 	if (why)
 		ctm_stop(x, "thread %.16s %s: cannot move", t->comm, why);
@@ -101,7 +100,7 @@ int ctm_xstate_get(struct task_struct *t, void **data, u32 *len)
 	return 0;
 }
 
-/* the bytes that software may use begin with the features which the image can hold */
+/* The software-reserved bytes of the XSAVE area start with the mask of its features. */
 #define XSTATE_SW_OFFSET	464
 
 u64 ctm_xstate_features(const void *data, u32 len)
@@ -167,8 +166,8 @@ static void copy_regs(struct task_struct *t, bool self, struct ctm_regs *r)
 /* ---- interrupted system calls ---- */
 
 /*
- * A call that was restarted once already is restart_syscall(2) to its registers;
- * whose time it is that is left, the name of its continuation tells.
+ * After one restart the registers show only restart_syscall(2). Identify the original call by the
+ * name of its restart function.
  */
 static enum ctm_restart restart_kind(const struct restart_block *rb)
 {
@@ -184,8 +183,8 @@ static enum ctm_restart restart_kind(const struct restart_block *rb)
 	return CTM_RESTART_NONE;
 }
 
-/* nanosleep's first argument is an address, clock_nanosleep's a small number */
-static u64 call_of(enum ctm_restart kind, const struct ctm_regs *r)
+/* The first argument of nanosleep is a pointer; that of clock_nanosleep is a small clock id. */
+static u64 original_syscall(enum ctm_restart kind, const struct ctm_regs *r)
 {
 	switch (kind) {
 	case CTM_RESTART_NANOSLEEP:
@@ -212,7 +211,8 @@ static void set_deadline(struct ctm_land_thread *w, u32 clock, s64 host_ns, stru
 		w->deadline_ns += boot;
 }
 
-static int restart_timed(struct ctm_capture *c, struct task_struct *t, struct ctm_land_thread *w)
+static int dump_restart_block(struct ctm_capture *c, struct task_struct *t,
+			      struct ctm_land_thread *w)
 {
 	struct restart_block *rb = &t->restart_block;
 	enum ctm_restart kind = restart_kind(rb);
@@ -220,8 +220,8 @@ static int restart_timed(struct ctm_capture *c, struct task_struct *t, struct ct
 	if (kind == CTM_RESTART_NONE)
 		return ctm_fail(c, -EAGAIN, "thread %.16s waits in a call (%ps) that cannot be continued: try again",
 				t->comm, rb->fn);
-	w->regs.orig_ax = call_of(kind, &w->regs);
-	w->regs.ax = -ERESTARTNOHAND;	/* the same, for a call that has its time in its arguments */
+	w->regs.orig_ax = original_syscall(kind, &w->regs);
+	w->regs.ax = -ERESTARTNOHAND;	/* same effect, without needing the restart block */
 	w->restart = kind;
 	switch (kind) {
 	case CTM_RESTART_NANOSLEEP:
@@ -231,26 +231,27 @@ static int restart_timed(struct ctm_capture *c, struct task_struct *t, struct ct
 		if (rb->poll.has_timeout)
 			set_deadline(w, CLOCK_MONOTONIC, ctm_poll_deadline(rb), t);
 		else
-			w->restart = CTM_RESTART_NONE;	/* for ever, as it says itself */
+			w->restart = CTM_RESTART_NONE;	/* no timeout: repeat the call as is */
 		break;
 	default:
 		if ((w->regs.si & FUTEX_CMD_MASK) == FUTEX_WAIT)
 			set_deadline(w, CLOCK_MONOTONIC, rb->futex.time, t);
 		else
-			w->restart = CTM_RESTART_NONE;	/* its time is absolute */
+			w->restart = CTM_RESTART_NONE;	/* the timeout is already absolute */
 		break;
 	}
 	return 0;
 }
 
-static int settle_call(struct ctm_capture *c, struct task_struct *t, struct ctm_land_thread *w)
+static int dump_syscall_state(struct ctm_capture *c, struct task_struct *t,
+			      struct ctm_land_thread *w)
 {
 	struct ctm_regs *r = &w->regs;
 	s64 deadline;
 
 	if ((s64)r->orig_ax < 0)
 		return 0;
-	r->orig_ax = (u32)r->orig_ax;	/* as the kernel reads it */
+	r->orig_ax = (u32)r->orig_ax;	/* the kernel ignores the upper half */
 	switch ((long)r->ax) {
 	case -ERESTARTSYS:
 	case -ERESTARTNOINTR:
@@ -261,15 +262,15 @@ static int settle_call(struct ctm_capture *c, struct task_struct *t, struct ctm_
 		}
 		return 0;
 	case -ERESTART_RESTARTBLOCK:
-		return restart_timed(c, t, w);
+		return dump_restart_block(c, t, w);
 	}
-	r->orig_ax = -1;		/* it is over */
+	r->orig_ax = -1;		/* the call has completed */
 	return 0;
 }
 
 /* ---- restartable sequences ---- */
 
-/* As the kernel would at the next return to user mode: to the abort handler. */
+/* In a critical section, go to the abort handler, as the kernel would on return to user mode. */
 static int abort_rseq(struct ctm_capture *c, struct task_struct *t, struct ctm_land_thread *w)
 {
 #ifdef CONFIG_RSEQ
@@ -300,16 +301,16 @@ int ctm_capture_regs(struct ctm_capture *c, struct task_struct *t, struct ctm_la
 	copy_regs(t, c->self, &w->regs);
 	w->sigmask = test_tsk_restore_sigmask(t) ? t->saved_sigmask.sig[0] : t->blocked.sig[0];
 	if (c->self || c->fork) {
-		w->regs.ax = 0;		/* what the call answers at the new host, or in a child */
+		w->regs.ax = 0;		/* the call's result on the destination, or in the child */
 		w->regs.orig_ax = -1;
 	} else {
-		err = settle_call(c, t, w);
+		err = dump_syscall_state(c, t, w);
 		if (!err)
 			err = abort_rseq(c, t, w);
 		if (err)
 			return err;
 	}
-	/* sigsuspend and its kind: the mask that counts until the signals are delivered */
+	/* sigsuspend and similar calls use a temporary mask until signals are delivered. */
 	if ((s64)w->regs.orig_ax >= 0 && test_tsk_restore_sigmask(t)) {
 		w->waitmask = t->blocked.sig[0];
 		w->flags |= CTM_LAND_WAITMASK;
@@ -317,8 +318,8 @@ int ctm_capture_regs(struct ctm_capture *c, struct task_struct *t, struct ctm_la
 	return 0;
 }
 
-/* behind an instruction for system calls, which the vDSO has; 0: none */
-static u64 behind_syscall(const struct mm_struct *mm)
+/* Return the address that follows a syscall instruction in the vDSO, or 0 if there is none. */
+static u64 find_vdso_syscall(const struct mm_struct *mm)
 {
 	const struct vdso_image *image = mm->context.vdso_image;
 	const u8 *code = image ? image->data : NULL;
@@ -331,10 +332,10 @@ static u64 behind_syscall(const struct mm_struct *mm)
 }
 
 /*
- * A main thread that has ended while others live on: there it has to be made, for it has the
- * process's number, and as soon as they go it makes the call again that ended it.
+ * Dump a main thread that has exited while other threads live. The restorer must create it, because
+ * its tid is the process's pid. Its registers make it call exit(2) as soon as the process resumes.
  */
-static int put_ended(struct ctm_capture *c, const struct ctm_tgroup *m)
+static int put_exited_leader(struct ctm_capture *c, const struct ctm_tgroup *m)
 {
 	struct ctm_rec_thread r = {};
 	int err;
@@ -347,7 +348,7 @@ static int put_ended(struct ctm_capture *c, const struct ctm_tgroup *m)
 	r.pdeath_signal = 0;
 	r.wait.sigmask = ~0ull;
 	r.wait.regs = (struct ctm_regs) {
-		.ip = behind_syscall(m->areas.mm), .orig_ax = __NR_exit, .ax = -ERESTARTNOINTR,
+		.ip = find_vdso_syscall(m->areas.mm), .orig_ax = __NR_exit, .ax = -ERESTARTNOINTR,
 		.di = m->ended->exit_code >> 8 & 0xff, .cs = __USER_CS, .ss = __USER_DS,
 		.flags = X86_EFLAGS_IF | X86_EFLAGS_FIXED,
 	};
@@ -364,7 +365,7 @@ int ctm_capture_threads(struct ctm_capture *c)
 	const struct ctm_tgroup *m = ctm_present(c);
 	struct ctm_rec_thread r;
 	unsigned int i;
-	int err = m->ended ? put_ended(c, m) : 0;
+	int err = m->ended ? put_exited_leader(c, m) : 0;
 
 	for (i = 0; !err && i < m->ntasks; i++) {
 		memset(&r, 0, sizeof(r));

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * seccomp.c - what threads have given up: system calls (seccomp(2)) and new privileges
+ * Per-thread seccomp filters and no_new_privs.
  *
- * A thread has a chain of filters, the latest first, and threads share the older ends of
- * their chains.  That is kept, for SECCOMP_FILTER_FLAG_TSYNC asks for it.  The oldest ones
- * may be the node's, which the keeper has, too: these stay, and the destination's take
- * their place.
+ * Each thread has a chain of filters, newest first, and threads may share the older part of their
+ * chains. The image preserves this sharing, because SECCOMP_FILTER_FLAG_TSYNC depends on it. The
+ * oldest filters may belong to the node, in which case the keeper has them too. They are not
+ * dumped; the destination's filters replace them.
  *
- * A filter never changes, and a thread lets go of its chain under its siglock, or when
- * it has none any more.
+ * A filter is immutable. A thread releases its chain either under its siglock or after it has lost
+ * its sighand.
  */
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -20,7 +20,7 @@
 #error "Continuum needs a kernel with CONFIG_SECCOMP_FILTER, as all of Debian are"
 #endif
 
-/* the beginning of struct seccomp_filter: see CTM_LAYOUTS_KNOWN */
+/* The first members of the kernel's private struct seccomp_filter. See CTM_LAYOUTS_KNOWN. */
 struct filter {
 	refcount_t refs, users;
 	bool log, wait_killable_recv;
@@ -33,13 +33,13 @@ struct filter {
 	void *notif;
 };
 
-static const struct filter *latest(const struct task_struct *t)
+static const struct filter *newest_filter(const struct task_struct *t)
 {
 	return (const struct filter *)READ_ONCE(t->seccomp.filter);
 }
 
-/* how many of @t's filters are not the node's */
-static int own_filters(struct task_struct *t)
+/* Count the filters of @t that it did not inherit from the keeper. */
+static int count_own_filters(struct task_struct *t)
 {
 	int n = atomic_read(&t->seccomp.filter_count);
 	struct task_struct *keeper;
@@ -54,7 +54,7 @@ static int own_filters(struct task_struct *t)
 
 const char *ctm_seccomp_stop(struct task_struct *t)
 {
-	int n = own_filters(t);
+	int n = count_own_filters(t);
 	struct sighand_struct *h;
 	const struct filter *f;
 	const char *why = NULL;
@@ -71,32 +71,33 @@ const char *ctm_seccomp_stop(struct task_struct *t)
 	h = ctm_lock_sighand(t, &flags);
 	if (!h)
 		return NULL;
-	for (f = latest(t); f && n--; f = f->prev)
+	for (f = newest_filter(t); f && n--; f = f->prev)
 		if (READ_ONCE(f->notif))
 			why = "has a seccomp filter that asks a supervisor";
 	ctm_unlock_sighand(h, &flags);
 	return why;
 }
 
-/** struct numbers - of the filters of one member that are in the image */
-struct numbers {
+/* The ids given to one member's filters in the image, indexed by the filter's address. */
+struct filter_ids {
 	struct xarray by_address;
 	u32 last;
 };
 
-static u32 number_of(struct numbers *known, const struct filter *f)
+static u32 filter_id(struct filter_ids *known, const struct filter *f)
 {
 	return xa_to_value(xa_load(&known->by_address, (unsigned long)f));
 }
 
 /*
- * The oldest filter of @t that has no number yet, into @r.
- * Return: its address, not to be followed; NULL: there is none; ERR_PTR(-ESRCH)
+ * Copy the oldest filter of @t that has no id yet into @r. Returns its address, which must not be
+ * dereferenced, NULL if there is none, or ERR_PTR(-ESRCH).
  */
-static const struct filter *read_next(struct task_struct *t, struct numbers *known, struct ctm_rec_filter *r)
+static const struct filter *read_next_filter(struct task_struct *t, struct filter_ids *known,
+					     struct ctm_rec_filter *r)
 {
 	const struct filter *f, *next = NULL;
-	int n = own_filters(t);
+	int n = count_own_filters(t);
 	struct sighand_struct *h;
 	unsigned long flags;
 
@@ -105,14 +106,14 @@ static const struct filter *read_next(struct task_struct *t, struct numbers *kno
 	h = ctm_lock_sighand(t, &flags);
 	if (!h)
 		return ERR_PTR(-ESRCH);
-	for (f = latest(t); f && n-- && !number_of(known, f); f = f->prev)
+	for (f = newest_filter(t); f && n-- && !filter_id(known, f); f = f->prev)
 		next = f;
 	if (next) {
-		/* as the program gave it: x86 keeps that for the cache of verdicts */
+		/* The original classic BPF program. x86 keeps it for the seccomp action cache. */
 		const struct sock_fprog_kern *prog = next->prog->orig_prog;
 
 		BUILD_BUG_ON(CTM_FILTER_INSNS != BPF_MAXINSNS || sizeof(*prog->filter) != sizeof(r->insn[0]));
-		r->prev = number_of(known, next->prev);
+		r->prev = filter_id(known, next->prev);
 		r->log = next->log;
 		r->len = prog->len;
 		memcpy(r->insn, prog->filter, flex_array_size(r, insn, prog->len));
@@ -121,13 +122,13 @@ static const struct filter *read_next(struct task_struct *t, struct numbers *kno
 	return next;
 }
 
-static int put_filters(struct ctm_capture *c, struct task_struct *t, struct numbers *known)
+static int put_filters(struct ctm_capture *c, struct task_struct *t, struct filter_ids *known)
 {
 	struct ctm_rec_filter *r = c->buf + sizeof(struct ctm_rec);
 	const struct filter *f;
 	int err;
 
-	while (!IS_ERR_OR_NULL(f = read_next(t, known, r))) {
+	while (!IS_ERR_OR_NULL(f = read_next_filter(t, known, r))) {
 		r->id = ++known->last;
 		if (r->id > CTM_FILTERS_MAX)
 			return ctm_fail(c, -EOPNOTSUPP, "its threads have too many seccomp filters: cannot move");
@@ -140,22 +141,23 @@ static int put_filters(struct ctm_capture *c, struct task_struct *t, struct numb
 	return PTR_ERR_OR_ZERO(f);
 }
 
-static int put_confined(struct ctm_capture *c, struct task_struct *t, u32 place, struct numbers *known)
+static int put_confined(struct ctm_capture *c, struct task_struct *t, u32 place,
+			struct filter_ids *known)
 {
 	struct ctm_rec_confined r = {
-		.thread = place, .filter = number_of(known, latest(t)), .no_new_privs = task_no_new_privs(t),
+		.thread = place, .filter = filter_id(known, newest_filter(t)), .no_new_privs = task_no_new_privs(t),
 	};
 
-	if (!r.filter && own_filters(t))	/* it ends, and has let go of them: no image may be without */
+	if (!r.filter && count_own_filters(t))	/* it is exiting and has released its filters */
 		return -ESRCH;
 	return r.filter || r.no_new_privs ? ctm_put(c, CTM_REC_CONFINED, &r, sizeof(r)) : 0;
 }
 
-/* A main thread that has ended has the first place, and no filter: it is made only to end again. */
+/* A main thread that has exited takes index 0. It needs no filter, because it only exits again. */
 int ctm_capture_seccomp(struct ctm_capture *c)
 {
 	const struct ctm_tgroup *m = ctm_present(c);
-	struct numbers known = {};
+	struct filter_ids known = {};
 	unsigned int i;
 	int err = 0;
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * shmem.c - memfds and shared anonymous memory
+ * memfds and shared anonymous memory.
  *
- * Both are files of the kernel's own mounts, of tmpfs or hugetlbfs, which nobody can look up by
- * name: each open file of one holds a count of its dentry, so that the counts
- * tell whether anybody outside the process has it (ctm_shmem_outside()).  So it is with memory that had a name
- * in /dev/shm, or another tmpfs, and has none any more: what sem_open() and sem_unlink()
- * leave, say, by which the processes of a Python program wait for each other.
+ * Both are files on the kernel's internal tmpfs or hugetlbfs mounts and cannot be looked up by
+ * name. Each open file holds one reference to its dentry, so the reference count shows whether a
+ * process outside the capsule has the file (see ctm_shmem_outside()). The same applies to a mapped
+ * file that has been unlinked from /dev/shm or another tmpfs. Python's multiprocessing, for
+ * example, creates such files with sem_open() and sem_unlink().
  */
 #include <linux/fs.h>
 #include <linux/hugetlb.h>
@@ -17,8 +17,8 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 
-/* as a file that was removed it could stay at home, but for memory that is far too slow */
-static bool had_name(const struct inode *inode)
+/* An unlinked file could stay on the home node, but that is far too slow for shared memory. */
+static bool is_unlinked_mapping(const struct inode *inode)
 {
 	return S_ISREG(inode->i_mode) && !inode->i_nlink && mapping_writably_mapped(inode->i_mapping);
 }
@@ -37,7 +37,7 @@ bool ctm_is_shmem(const struct file *f)
 	if (ctm_huge_shift(f))
 		return inode->i_sb->s_flags & SB_KERNMOUNT;
 	return inode->i_sb->s_magic == TMPFS_MAGIC &&
-	       (inode->i_sb->s_flags & SB_KERNMOUNT || had_name(inode));
+	       (inode->i_sb->s_flags & SB_KERNMOUNT || is_unlinked_mapping(inode));
 }
 
 static const char *name_of(const struct file *f)
@@ -69,8 +69,8 @@ bool ctm_shmem_same(const struct file *a, const struct file *b)
 	return file_inode(a) == file_inode(b);
 }
 
-/* how often the process has it open; @r gets one that can be read, if there is one */
-static unsigned int openings(const struct ctm_files *t, const struct file *f, struct file **r)
+/* Count the members' open files of this inode. *@r receives a readable one, or NULL. */
+static unsigned int count_opens(const struct ctm_files *t, const struct file *f, struct file **r)
 {
 	unsigned int i, n = 0;
 
@@ -86,8 +86,8 @@ static unsigned int openings(const struct ctm_files *t, const struct file *f, st
 }
 
 /*
- * sem_open() makes its file under another name than it gets in the end, so the dentries of two who have
- * it may differ.  A name that is there holds its dentry, too.
+ * Sum over all aliases: sem_open() creates its file under a temporary name, so two users may hold
+ * different dentries. A dentry that is still linked has one extra reference for its name.
  */
 bool ctm_shmem_outside(const struct ctm_files *t, struct inode *inode)
 {
@@ -114,14 +114,14 @@ bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o)
 	if (!strncmp(name_of(f), "SYSV", 4))
 		strscpy(o->refused, "System V shared memory of the node (run --ipc gives it its own)",
 			sizeof(o->refused));
-	else if (!is_memfd(f) && !ctm_is_anon_shmem(f) && !had_name(file_inode(f)))
+	else if (!is_memfd(f) && !ctm_is_anon_shmem(f) && !is_unlinked_mapping(file_inode(f)))
 		snprintf(o->refused, sizeof(o->refused), "shared memory %.32s (of a driver)", name_of(f));
 	else if (ctm_open_outside(t, o))
 		snprintf(o->refused, sizeof(o->refused), "%s shared with another process",
 			 is_memfd(f) ? "a memfd" : "memory");
 	else if (ctm_shmem_outside(t, file_inode(f)))
 		strscpy(o->refused, "a memfd that another process has, too", sizeof(o->refused));
-	else if (!openings(t, f, &readable) || !readable || f->f_mode & FMODE_PATH)
+	else if (!count_opens(t, f, &readable) || !readable || f->f_mode & FMODE_PATH)
 		strscpy(o->refused, "a memfd that cannot be read", sizeof(o->refused));
 	else
 		o->kind = CTM_FILE_MEMFD;
@@ -152,14 +152,14 @@ static int put_range(struct ctm_capture *c, const struct ctm_open *o, struct fil
 		n = kernel_read(f, ctm_filedata_buf(c), min_t(loff_t, end - at, CTM_FILEDATA_MAX), &at);
 		if (n <= 0)
 			return ctm_fail(c, n ? n : -EIO, "shared memory %s cannot be read", name_of(f));
-		/* not every file system tells where there are holes */
+		/* Skip zeros, because not every file system reports holes. */
 		if (memchr_inv(ctm_filedata_buf(c), 0, n))
 			err = ctm_put_filedata(c, o->id, at - n, n);
 	}
 	return err;
 }
 
-/* Seeking moves the file's own position: the process does not run, and it is put back. */
+/* Seeking changes f_pos, which is restored afterwards. The process is not running meanwhile. */
 static int put_data(struct ctm_capture *c, const struct ctm_open *o, struct file *f)
 {
 	loff_t pos = f->f_pos, size = i_size_read(file_inode(o->file)), at = 0, end;
@@ -186,8 +186,9 @@ int ctm_shmem_data(struct ctm_capture *c, const struct ctm_open *o)
 	struct file *f, *own = NULL;
 	int err;
 
-	openings(&ctm_state(c)->files, o->file, &f);
-	if (!f || (o->removed && f->f_flags & O_DIRECT)) {	/* it can only write it, or wants our buffers aligned */
+	count_opens(&ctm_state(c)->files, o->file, &f);
+	/* Reopen the file if it is write-only or would need aligned buffers. */
+	if (!f || (o->removed && f->f_flags & O_DIRECT)) {
 		own = dentry_open(file_user_path(o->file), O_RDONLY | O_LARGEFILE, current_cred());
 		if (IS_ERR(own))
 			return ctm_fail(c, PTR_ERR(own), "fd %d (%pD): cannot be read", o->fd, o->file);

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sig.c - signal handlers, and signals that wait
+ * Signal handlers and pending signals.
  *
- * All of it is under the siglock of the thread group, which every thread of it
- * shares.  What is queued is copied in the same instant in which the timers are
- * read (timers.c): a timer that fires later fires at the destination, and its
- * signal here is not the process's any more.
+ * The thread group's siglock protects all of this state. Pending signals are copied in the same
+ * critical section in which the timers are read (see timers.c). A timer that expires later fires
+ * on the destination, so the signal that it queues on the source is ignored.
  *
- * A struct ctm_pending_mark remembers which entries of the queues were copied,
- * by address only, so that ctm_pending_new() finds those that came since.
+ * A struct ctm_pending_mark records the addresses of the queue entries that were copied, so that
+ * ctm_pending_new() can find the signals that arrived afterwards.
  */
 #include <linux/sched/signal.h>
 #include <linux/signal.h>
@@ -20,11 +19,11 @@
 #include "signal/probe.h"
 
 struct ctm_pending_mark {
-	unsigned int n, room;		/* copied at the capture, in order */
+	unsigned int n, room;		/* of @rec: the dumped signals, in order */
 	struct ctm_rec_pending *rec;
 	unsigned int nseen, seen_room;
 	const struct sigqueue **seen;
-	/* signals without an entry (out of memory when sent): by queue, [0] is shared */
+	/* Signals pending without a queue entry (allocation failed), per queue. [0] is shared. */
 	unsigned int nqueues;
 	sigset_t *bare;
 };
@@ -39,12 +38,12 @@ struct sighand_struct *ctm_lock_sighand(struct task_struct *t, unsigned long *fl
 		if (!h)
 			break;
 		/*
-		 * The structure may be given to another group while we look, but
-		 * not back to the allocator: lock it, then see whose it is.
+		 * sighand_struct is SLAB_TYPESAFE_BY_RCU, so another group may reuse it at any
+		 * time. Lock it, then check that it still belongs to @t.
 		 */
 		spin_lock_irqsave(&h->siglock, *flags);
 		if (h == rcu_access_pointer(t->sighand)) {
-			__release(&h->siglock);	/* for sparse; ctm_unlock_sighand() takes it back */
+			__release(&h->siglock);	/* for sparse; see ctm_unlock_sighand() */
 			break;
 		}
 		spin_unlock_irqrestore(&h->siglock, *flags);
@@ -95,7 +94,7 @@ static unsigned int queue_length(const struct sigpending *q)
 
 	list_for_each_entry(e, &q->list, list)
 		n++;
-	return n + _NSIG;		/* and any signal may be there without an entry */
+	return n + _NSIG;		/* any signal may also be pending without an entry */
 }
 
 static unsigned int count_queued(struct ctm_tgroup *m)
@@ -107,7 +106,7 @@ static unsigned int count_queued(struct ctm_tgroup *m)
 	if (!h)
 		return 0;
 	n = queue_length(&m->tasks[0]->signal->shared_pending);
-	/* who is released has his own flushed without siglock, from 6.15 on */
+	/* Since Linux 6.15 the queue of a released thread is flushed without the siglock. */
 	for (i = 0; i < m->ntasks; i++)
 		n += m->tasks[i]->flags & PF_EXITING ? 0 : queue_length(&m->tasks[i]->pending);
 	ctm_unlock_sighand(h, &flags);
@@ -142,7 +141,7 @@ void ctm_pending_mark_free(struct ctm_pending_mark *m)
 	kfree(m);
 }
 
-static bool seen(const struct ctm_pending_mark *m, const struct sigqueue *e)
+static bool was_copied(const struct ctm_pending_mark *m, const struct sigqueue *e)
 {
 	unsigned int i;
 
@@ -156,7 +155,7 @@ struct gather {
 	struct ctm_pending_mark *m;
 	struct ctm_rec_pending *out;
 	unsigned int n, max;
-	bool late;			/* after the capture: not those of timers */
+	bool late;			/* after the dump: skip timer signals */
 };
 
 static int gather_queue(struct gather *g, const struct sigpending *q, unsigned int index, u32 tid)
@@ -168,7 +167,7 @@ static int gather_queue(struct gather *g, const struct sigpending *q, unsigned i
 
 	list_for_each_entry(e, &q->list, list) {
 		sigdelset(&bare, e->info.si_signo);
-		if (seen(m, e))
+		if (was_copied(m, e))
 			continue;
 		if (m->nseen == m->seen_room || g->n == g->max)
 			return -ENOBUFS;
@@ -188,7 +187,7 @@ static int gather_queue(struct gather *g, const struct sigpending *q, unsigned i
 	return 0;
 }
 
-/* @mark: of what is shared, 0 among the member's own records */
+/* @mark is the tid stored for signals in the shared queue. It is 0 in a member's own records. */
 static int gather_all(struct gather *g, struct ctm_tgroup *of, u32 mark, struct pid_namespace *ns)
 {
 	unsigned int i;
@@ -237,7 +236,7 @@ int ctm_capture_pending(struct ctm_capture *c)
 	return err;
 }
 
-static bool dying(const struct ctm_tgroup *of)
+static bool is_dying(const struct ctm_tgroup *of)
 {
 	unsigned int i;
 
@@ -251,8 +250,8 @@ static bool dying(const struct ctm_tgroup *of)
 }
 
 /*
- * siglock held: first into g->out, then where the hook notes what comes from now on, to
- * the groups before this one already
+ * Copy new signals into g->out, and any overflow into @rest. Then make the signal probe record this
+ * group's further signals in @rest, as it already does for earlier groups. siglock is held.
  */
 static int gather_new(struct gather *g, struct ctm_tgroup *of, struct pid_namespace *ns,
 		      struct ctm_sigwatch *rest, struct ctm_sigwatch_group *watched)
@@ -312,10 +311,10 @@ int ctm_pending_new(struct ctm_capture *c, struct ctm_rec_pending *out, unsigned
 		if (!h)
 			return -ESRCH;
 		g.m = m->mark;
-		if (dying(m))
+		if (is_dying(m))
 			err = -ESRCH;
 		else if (m->stopped && !(m->leader->signal->flags & SIGNAL_STOP_STOPPED))
-			err = -EAGAIN;	/* continued since: SIGCONT itself is queued nowhere */
+			err = -EAGAIN;	/* continued since the dump; SIGCONT is not queued */
 		else
 			err = gather_new(&g, m, s->ns, rest, watched++);
 		ctm_unlock_sighand(h, &flags);

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sysv.c - System V shared memory and semaphores of a process that has its own (run --ipc)
+ * System V shared memory and semaphores.
  *
- * They are found in the capsule's IPC namespace, attached or not.  A segment is an open
- * file like a memfd, but named by its id and without a descriptor; a set of semaphores is a
- * record of its own.  What stands behind the part of an object that all kinds have in common
- * is known to ipc/ alone: its beginning is repeated here, as has_undo() does it (task.c).
+ * A capsule started with "run --ipc" has its own IPC namespace, and the objects in it migrate,
+ * attached or not. A segment is dumped like a memfd that has an id instead of a descriptor. A
+ * semaphore set has its own record. The kernel's structures are private to ipc/, apart from struct
+ * kern_ipc_perm, so their first members are repeated here.
  *
- * Without that option they are the node's.  Whose memory is attached is seen, and whose semaphores
- * were last used by a member.
+ * Without that option the objects belong to the node and cannot migrate. A member counts as using
+ * a segment if it has it attached, and a semaphore or message queue if it was the last user.
  *
- * Nobody but the members is in a namespace of its own.  While they stand still nothing in it changes;
- * before, an object whose lock is taken is somebody's business just now: look again.
+ * Only members are in a capsule's IPC namespace, so nothing in it changes while they are frozen.
+ * While they run, an object may be locked, and the scan must then be retried.
  */
 #include <linux/ipc.h>
 #include <linux/ipc_namespace.h>
@@ -24,7 +24,7 @@
 #include "dump/internal.h"
 
 #define SEGMENTS_MAX	4096u		/* SHMMNI */
-#define SHM_DEST	01000		/* removed when nobody has it attached */
+#define SHM_DEST	01000		/* destroy after the last detach */
 #define SHM_LOCKED	02000
 
 enum { IDS_SEMAPHORES, IDS_MESSAGES, IDS_SEGMENTS };
@@ -64,7 +64,7 @@ struct message_queue {
 	struct pid *sender, *receiver;
 };
 
-#ifdef __CHECKER__			/* sparse cannot follow a lock that is only tried */
+#ifdef __CHECKER__			/* sparse cannot track trylocks */
 bool try_lock(spinlock_t *lock);
 void unlock(spinlock_t *lock);
 #else
@@ -72,7 +72,7 @@ void unlock(spinlock_t *lock);
 #define unlock(lock)	spin_unlock(lock)
 #endif
 
-/* until ipc_leave(); nobody may sleep, for a lock is held that keeps the namespace */
+/* Pin the IPC namespace of @t with task_lock() until ipc_leave(). The caller must not sleep. */
 static struct ipc_namespace *ipc_enter(struct task_struct *t)
 {
 	task_lock(t);
@@ -82,7 +82,7 @@ static struct ipc_namespace *ipc_enter(struct task_struct *t)
 		task_unlock(t);
 		return NULL;
 	}
-	__release(&t->alloc_lock);	/* for sparse; ipc_leave() takes them back */
+	__release(&t->alloc_lock);	/* for sparse; see ipc_leave() */
 	__release(RCU);
 	return t->nsproxy->ipc_ns;
 }
@@ -96,8 +96,9 @@ static void ipc_leave(struct task_struct *t)
 }
 
 /*
- * The next object from place @at on, locked; NULL: none, or with -EAGAIN in @err one that is
- * being used.  Who uses it takes the lock of a task behind this one: so we only try.
+ * Return the next object at or after index *@at, locked. Returns NULL at the end, or with -EAGAIN
+ * in *@err if the object is busy. This must be a trylock: the kernel takes task_lock() inside an
+ * object's lock, and the caller holds task_lock() already.
  */
 static struct kern_ipc_perm *next_locked(struct ipc_namespace *ns, int ids, int *at, int *err)
 {
@@ -116,8 +117,8 @@ static struct kern_ipc_perm *next_locked(struct ipc_namespace *ns, int ids, int 
 	return NULL;
 }
 
-/* of @kind, of this capsule alone */
-static int in_use(struct task_struct *leader, int kind)
+/* Count the objects of @kind in the leader's IPC namespace. */
+static int count_objects(struct task_struct *leader, int kind)
 {
 	struct ipc_namespace *ns = ipc_enter(leader);
 	int n;
@@ -183,14 +184,14 @@ int ctm_segments_get(struct ctm_files *t)
 	if (!(t->p->flags & CTM_ADOPT_IPC))
 		return 0;
 	if (!CTM_LAYOUTS_KNOWN)
-		return in_use(leader, IDS_SEGMENTS) ? -EOPNOTSUPP : 0;
+		return count_objects(leader, IDS_SEGMENTS) ? -EOPNOTSUPP : 0;
 	for (;;) {
 		ctm_segments_put(t);
 		t->segment = kvcalloc(room, sizeof(*t->segment), GFP_KERNEL_ACCOUNT);
 		err = t->segment ? read_segments(t, leader, room) : -ENOMEM;
 		if (err == -ENOBUFS && room < SEGMENTS_MAX)
 			room *= 4;
-		else if (err == -EAGAIN && --tries)	/* somebody is at one of them just now */
+		else if (err == -EAGAIN && --tries)	/* a segment is locked at the moment */
 			usleep_range(50, 200);
 		else
 			return err;
@@ -228,7 +229,7 @@ void ctm_segment_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 
 /* ---- semaphores ---- */
 
-/* the next set from place @at on, as a record in @r.  Return: its bytes, 0: no more */
+/* Read the next set from index *@at on into @r. Returns its size, 0 at the end, or -errno. */
 static int read_set(struct ctm_capture *c, struct ctm_rec_semaphores *r, int *at)
 {
 	struct ipc_namespace *ns = ipc_enter(c->leader);
@@ -267,7 +268,7 @@ int ctm_capture_semaphores(struct ctm_capture *c)
 	if (!(c->p->flags & CTM_ADOPT_IPC))
 		return 0;
 	if (!CTM_LAYOUTS_KNOWN)
-		return in_use(c->leader, IDS_SEMAPHORES) ? -EOPNOTSUPP : 0;
+		return count_objects(c->leader, IDS_SEMAPHORES) ? -EOPNOTSUPP : 0;
 	while ((n = read_set(c, c->buf + sizeof(struct ctm_rec), &at)) > 0) {
 		n = ctm_put_buf(c, CTM_REC_SEMAPHORES, n);
 		if (n)
@@ -278,12 +279,13 @@ int ctm_capture_semaphores(struct ctm_capture *c)
 	return n;
 }
 
-/* ---- what stops it ---- */
+/* ---- migration blockers ---- */
 
-#define LOOKED_AT_MAX	65536		/* semaphores, while a lock is held */
+#define LOOKED_AT_MAX	65536		/* bounds the scan, which holds a spinlock */
 
-/* was one of @inside the last to use one of @s?  Who does takes the lock of that one alone */
-static bool used_by(struct semaphore_set *s, const struct pid_namespace *inside, unsigned int *looked_at)
+/* Was a task in @inside the last user of a semaphore in @s? semop() may lock just one semaphore. */
+static bool set_used_by(struct semaphore_set *s, const struct pid_namespace *inside,
+			unsigned int *looked_at)
 {
 	bool ret = false;
 	int i;
@@ -297,14 +299,14 @@ static bool used_by(struct semaphore_set *s, const struct pid_namespace *inside,
 	return ret;
 }
 
-/* was one of @inside the last to send something to @q, or to get something? */
-static bool talks_by(const struct message_queue *q, const struct pid_namespace *inside)
+/* Was a task in @inside the last sender or the last receiver on @q? */
+static bool queue_used_by(const struct message_queue *q, const struct pid_namespace *inside)
 {
 	return (q->sender && ns_of_pid(q->sender) == inside) || (q->receiver && ns_of_pid(q->receiver) == inside);
 }
 
-/* is one of the node's @ids used from within? */
-static bool uses(struct ctm_explain_ctx *x, int ids)
+/* Does a member use one of the node's objects of type @ids? */
+static bool uses_node_objects(struct ctm_explain_ctx *x, int ids)
 {
 	struct ipc_namespace *ns = ipc_enter(x->leader);
 	const struct pid_namespace *inside;
@@ -323,20 +325,20 @@ static bool uses(struct ctm_explain_ctx *x, int ids)
 		if (!p)
 			continue;
 		looked_at++;
-		ret = ids == IDS_MESSAGES ? talks_by(container_of(p, struct message_queue, perm), inside) :
-		      used_by(container_of(p, struct semaphore_set, perm), inside, &looked_at);
+		ret = ids == IDS_MESSAGES ? queue_used_by(container_of(p, struct message_queue, perm), inside) :
+		      set_used_by(container_of(p, struct semaphore_set, perm), inside, &looked_at);
 		unlock(&p->lock);
 	}
 	ipc_leave(x->leader);
 	return ret;
 }
 
-/* The node's objects stay where they are: whoever uses them would be without. */
+/* The node's objects do not migrate, so a member that uses one would lose it. */
 static void explain_shared(struct ctm_explain_ctx *x)
 {
-	if (uses(x, IDS_SEMAPHORES))
+	if (uses_node_objects(x, IDS_SEMAPHORES))
 		ctm_stop(x, "uses System V semaphores of the node (run --ipc gives it its own): cannot move");
-	if (uses(x, IDS_MESSAGES))
+	if (uses_node_objects(x, IDS_MESSAGES))
 		ctm_stop(x, "uses a message queue of the node (System V): cannot move");
 }
 
@@ -350,7 +352,7 @@ void ctm_explain_sysv(struct ctm_explain_ctx *x)
 			explain_shared(x);
 		return;
 	}
-	if (!CTM_LAYOUTS_KNOWN && (in_use(x->leader, IDS_SEGMENTS) || in_use(x->leader, IDS_SEMAPHORES)))
+	if (!CTM_LAYOUTS_KNOWN && (count_objects(x->leader, IDS_SEGMENTS) || count_objects(x->leader, IDS_SEMAPHORES)))
 		ctm_stop(x, "has System V objects, of which this kernel's form is not known: cannot move");
 	ns = ipc_enter(x->leader);
 	if (!ns)

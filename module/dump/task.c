@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * task.c - what a thread group, and each of its threads, is besides its parts
+ * Process and thread attributes that have no file of their own: working directory, resource limits,
+ * scheduling parameters and the like.
  *
- * The group's state is in its signal_struct, which lives as long as a referenced
- * task of it.
+ * Per-process state is in the signal_struct, which stays valid while any of its tasks is
+ * referenced.
  */
 #include <linux/cgroup.h>
 #include <linux/fs_struct.h>
@@ -24,7 +25,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 
-/* ---- what stops it ---- */
+/* ---- migration blockers ---- */
 
 static void check_sharing(struct ctm_explain_ctx *x)
 {
@@ -43,12 +44,15 @@ static void check_sharing(struct ctm_explain_ctx *x)
 		mm |= READ_ONCE(t->mm) == READ_ONCE(l->mm);
 		sighand |= rcu_access_pointer(t->sighand) == rcu_access_pointer(l->sighand);
 		if (task_dfl_cgroup(t) == x->p->cgrp)
-			continue;	/* a member: tree.c */
+			continue;	/* pstree.c checks sharing between members */
 		files |= READ_ONCE(t->files) == READ_ONCE(l->files);
 		fs |= READ_ONCE(t->fs) == READ_ONCE(l->fs);
 	}
 	rcu_read_unlock();
-	/* the child of vfork(2) wakes its parent before it lets go of the memory; a thread may just have ended */
+	/*
+	 * Both may be transient: a vfork(2) child wakes its parent before it releases the mm, and a
+	 * thread may have just exited.
+	 */
 	x->unsure |= mm || apart;
 	if (mm)
 		ctm_stop(x, "shares its memory with another process: cannot move");
@@ -64,9 +68,9 @@ static void check_sharing(struct ctm_explain_ctx *x)
 
 #ifdef CONFIG_SYSVIPC
 /*
- * Every program with threads has a list (CLONE_SYSVSEM); what matters is whether
- * anything is in it.  The structure is ipc/sem.c's own, the same in all kernels;
- * one that differs would look as if something were.
+ * A copy of struct sem_undo_list, which is private to ipc/sem.c and the same in all supported
+ * kernels. Every threaded program has one (CLONE_SYSVSEM), so only a non-empty list matters. If the
+ * layout changed, the list would appear non-empty and the migration would be refused.
  */
 struct undo_list {
 	refcount_t refcnt;
@@ -82,7 +86,7 @@ static bool has_undo(struct task_struct *t)
 }
 #endif
 
-static const char *thread_stop(struct task_struct *t)
+static const char *find_thread_blocker(struct task_struct *t)
 {
 	if (t->ptrace)
 		return "is being traced (debugger, strace)";
@@ -97,7 +101,7 @@ static const char *thread_stop(struct task_struct *t)
 	return ctm_seccomp_stop(t);
 }
 
-/* all online CPUs is what an unbound thread has, too */
+/* A thread whose affinity includes all online CPUs counts as unbound. */
 static bool is_bound(struct task_struct *t)
 {
 	return !cpumask_subset(cpu_online_mask, &t->cpus_mask);
@@ -117,7 +121,7 @@ static void check_threads(struct ctm_explain_ctx *x)
 		n++;
 		bound += is_bound(t);
 		if (!why)
-			why = thread_stop(t);
+			why = find_thread_blocker(t);
 		if (why && !comm[0])
 			strscpy(comm, t->comm, sizeof(comm));
 		ctm_explain_regs(x, t);
@@ -159,11 +163,11 @@ static u32 stop_signal(struct signal_struct *sig)
 {
 	if (!(sig->flags & SIGNAL_STOP_STOPPED))
 		return 0;
-	/* the code is gone once the parent has waited for it */
+	/* The signal number is cleared once the parent has waited for the stop. */
 	return sig->group_exit_code & 0x7f ? : SIGSTOP;
 }
 
-/* the path of the executable, if the process will have that file: else none */
+/* Store the executable's path if the destination has that file. Returns its length, or 0. */
 static u32 put_exe(struct ctm_capture *c, char *buf, char *scratch)
 {
 	struct file *exe = ctm_mm_exe_file(ctm_present(c)->areas.mm);
@@ -228,7 +232,7 @@ int ctm_capture_task(struct ctm_capture *c)
 	r->exe_len = put_exe(c, r->paths + len, scratch);
 	kvfree(scratch);
 	rcu_read_lock();
-	/* a child is alone in its namespace: its parent's group has no other member there */
+	/* A forked child is alone in its PID namespace, so it leads its own process group. */
 	r->pgid = pid_nr_ns(c->fork ? task_pid(c->leader) : task_pgrp(c->leader), ctm_state(c)->ns);
 	rcu_read_unlock();
 	r->umask = umask;
@@ -279,7 +283,7 @@ static void fill_cpus(struct task_struct *t, u64 *cpus)
 			cpus[cpu / 64] |= 1ull << cpu % 64;
 }
 
-/* what it has asked for itself, or has got with a seccomp filter */
+/* Speculation controls that the thread set with prctl() or that came with a seccomp filter. */
 static u32 speculation_of(struct task_struct *t)
 {
 	u32 store = 0, branch = 0;
@@ -297,7 +301,7 @@ static u32 speculation_of(struct task_struct *t)
 	return store | branch << CTM_SPECULATION_BITS;
 }
 
-/** ctm_thread_fill() - all of a THREAD record but its registers and mask */
+/* Fill in a THREAD record, except for the registers and the signal mask. */
 void ctm_thread_fill(struct ctm_capture *c, struct task_struct *t, struct ctm_rec_thread *r)
 {
 	r->tid = task_pid_nr_ns(t, ctm_state(c)->ns);
@@ -308,7 +312,7 @@ void ctm_thread_fill(struct ctm_capture *c, struct task_struct *t, struct ctm_re
 #endif
 	r->altstack_sp = t->sas_ss_sp;
 	r->altstack_size = t->sas_ss_size;
-	/* an exec takes the stack away, and leaves its flags */
+	/* execve() removes the alternate stack but leaves its flags. */
 	r->altstack_flags = t->sas_ss_size ? t->sas_ss_flags : SS_DISABLE;
 	r->robust_list = (unsigned long)ctm_task_robust_list(t);
 	r->clear_child_tid = (unsigned long)t->clear_child_tid;

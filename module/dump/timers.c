@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * timers.c - interval timers and POSIX timers
+ * Interval timers and POSIX timers.
  *
- * They are read under the siglock, together with the signals that wait, so that
- * an expiry is either a signal in the image or time that is left, never both or
- * none.  The clocks of the host run on while the process is frozen: a timer that
- * fires then leaves a signal behind that stays here (sig.c).
+ * Timers and pending signals are read in one siglock critical section. Each expiry is therefore in
+ * the image exactly once, as a pending signal or as remaining time. The source's clocks keep
+ * running while the process is frozen. A timer that fires after the dump queues a signal that is
+ * not migrated (see sig.c).
  *
- * All times in the records are what is left at the instant in HEAD.mono_ns.
+ * The times in the records are the time remaining at HEAD.mono_ns.
  */
 #include <linux/alarmtimer.h>
 #include <linux/hrtimer.h>
@@ -31,10 +31,10 @@ struct ctm_timer_snap {
 
 enum clock_type { CLOCK_HR, CLOCK_CPU_PROCESS, CLOCK_CPU_THREAD, CLOCK_OTHER };
 
-/* what timer_create() makes of it: "pid 0", in the upper bits, and the kind */
+/* CLOCK_PROCESS_CPUTIME_ID as timer_create() stores it: pid 0 and the clock type. */
 #define CPU_PROCESS	((clockid_t)(~0u << 3 | CPUCLOCK_SCHED))
 
-/* the thread whose CPU time @tmr counts, or NULL; holds RCU */
+/* Return the thread whose CPU time @tmr measures, or NULL. Called under RCU. */
 static struct task_struct *thread_of(struct k_itimer *tmr, struct task_struct *leader)
 {
 	struct task_struct *t = tmr->it.cpu.pid ? pid_task(tmr->it.cpu.pid, PIDTYPE_PID) : NULL;
@@ -42,7 +42,7 @@ static struct task_struct *thread_of(struct k_itimer *tmr, struct task_struct *l
 	return t && t->signal == leader->signal ? t : NULL;
 }
 
-static bool on_thread(clockid_t clock)
+static bool is_thread_clock(clockid_t clock)
 {
 	return clock == CLOCK_THREAD_CPUTIME_ID ||
 	       (clock < 0 && CPUCLOCK_PERTHREAD(clock) && CPUCLOCK_WHICH(clock) == CPUCLOCK_SCHED);
@@ -50,7 +50,7 @@ static bool on_thread(clockid_t clock)
 
 static enum clock_type clock_type(clockid_t clock)
 {
-	if (on_thread(clock))
+	if (is_thread_clock(clock))
 		return CLOCK_CPU_THREAD;
 	switch (clock) {
 	case CLOCK_REALTIME: case CLOCK_MONOTONIC: case CLOCK_BOOTTIME: case CLOCK_TAI:
@@ -106,7 +106,7 @@ void ctm_explain_timers(struct ctm_explain_ctx *x)
 
 /* ---- reading; siglock held ---- */
 
-static u64 left_of(struct hrtimer *t)
+static u64 time_left(struct hrtimer *t)
 {
 	s64 left = ktime_to_ns(hrtimer_get_remaining(t));
 
@@ -136,7 +136,7 @@ static u64 cpu_left(u64 expires, u64 now)
 	return !expires ? 0 : expires > now ? expires - now : 1;
 }
 
-/* whole periods that passed since @expires, and the one to come */
+/* Return the time until the next period. If @expires has passed, count the periods in *@missed. */
 static u64 next_period(s64 expires, s64 now, s64 interval, s32 *missed)
 {
 	u64 k;
@@ -148,7 +148,7 @@ static u64 next_period(s64 expires, s64 now, s64 interval, s32 *missed)
 	return expires + k * interval - now;
 }
 
-/* a timer that waits for its signal to be taken, and would start again then */
+/* Time left on a periodic timer that has fired and is rearmed when its signal is dequeued. */
 static u64 restart_left(struct hrtimer *t, s64 interval)
 {
 	s64 expires = ktime_to_ns(hrtimer_get_expires(t));
@@ -164,7 +164,7 @@ static void read_itimers(struct task_struct *l, struct ctm_rec_itimers *r, u64 u
 	memset(r, 0, sizeof(*r));
 	r->it[0].interval = ktime_to_ns(sig->it_real_incr);
 	if (hrtimer_active(&sig->real_timer))
-		r->it[0].value = left_of(&sig->real_timer);
+		r->it[0].value = time_left(&sig->real_timer);
 	else if (sig->it_real_incr)
 		r->it[0].value = restart_left(&sig->real_timer, sig->it_real_incr);
 	r->it[1].interval = sig->it[CPUCLOCK_VIRT].incr;
@@ -186,7 +186,7 @@ static u64 hr_left(struct k_itimer *tmr, s32 *missed)
 	}
 	if (tmr->it_interval && ctm_timer_queued(tmr))
 		return next_period(expires, now, tmr->it_interval, missed);
-	return ctm_timer_armed(tmr) ? left_of(t) : 0;
+	return ctm_timer_armed(tmr) ? time_left(t) : 0;
 }
 
 static u64 cpu_timer_left(struct k_itimer *tmr, s64 now, s32 *missed)
@@ -202,7 +202,7 @@ static u64 cpu_timer_left(struct k_itimer *tmr, s64 now, s32 *missed)
 	return ctm_timer_armed(tmr) ? 1 : 0;
 }
 
-/* as any thread may name it */
+/* Return the CPU clock id of thread @tid in the form that any thread of the process can use. */
 static clockid_t thread_clock(pid_t tid)
 {
 	return (clockid_t)((u32)~tid << 3 | CPUCLOCK_PERTHREAD_MASK | CPUCLOCK_SCHED);
@@ -239,7 +239,7 @@ static void read_timer(const struct ctm_capture *c, struct k_itimer *tmr, u64 ru
 		if (pid_task(tmr->it_pid, PIDTYPE_PID))
 			r->tid = pid_nr_ns(tmr->it_pid, ctm_state(c)->ns);
 		else
-			r->notify = SIGEV_NONE;	/* its thread has ended: it tells nobody */
+			r->notify = SIGEV_NONE;	/* the target thread has exited */
 		rcu_read_unlock();
 	}
 	r->interval = ktime_to_ns(tmr->it_interval);
@@ -256,7 +256,7 @@ static void read_timer(const struct ctm_capture *c, struct k_itimer *tmr, u64 ru
 	r->overrun = clamp_t(s64, tmr->it_overrun + missed, 0, S32_MAX);
 }
 
-static int read_all(struct ctm_capture *c, struct ctm_timer_snap *snap)
+static int read_all_timers(struct ctm_capture *c, struct ctm_timer_snap *snap)
 {
 	struct k_itimer *tmr;
 	u64 user, all, runtime;
@@ -289,7 +289,7 @@ int ctm_timers_take(struct ctm_capture *c)
 	h = ctm_lock_sighand(c->leader, &flags);
 	if (!h)
 		return -ESRCH;
-	err = read_all(c, m->timers);
+	err = read_all_timers(c, m->timers);
 	err2 = ctm_pending_take(m->mark, c);
 	ctm_unlock_sighand(h, &flags);
 	if (err || err2)
@@ -312,11 +312,12 @@ int ctm_capture_timers(struct ctm_capture *c)
 	unsigned int i;
 	int err = 0;
 
-	if (!s)				/* for a fork */
+	if (!s)				/* a forked child inherits no timers */
 		return ctm_put(c, CTM_REC_ITIMERS, &none, sizeof(none));
 
-	/* The kernel's list is nearly the other way round, but not always: two threads
-	 * that create timers get their ids in one order and may be entered in another.
+	/*
+	 * Reversing the kernel's list is not enough. Two threads that create timers may get their
+	 * ids in one order and be linked in the other.
 	 */
 	sort(s->t, s->n, sizeof(s->t[0]), by_id, NULL);
 	for (i = 0; !err && i < s->n; i++)

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * unix.c - unix sockets inside the process; other sockets stay at home (rsock.c)
+ * Unix sockets that are used only within the capsule. Other sockets stay on the home node (see
+ * remote/sock.c).
  *
- * Pairs without a name are always rebuilt.  What has a name stays at home, where others may look
- * for it.  If it cannot, for it was made elsewhere or is for a checkpoint, the name goes along, as
- * that of a pipe does (pipe.c); and so it does with run --own-sockets.  Who is going to connect only
- * the user knows.
+ * Unnamed socket pairs are always recreated. A named socket stays on the home node, where other
+ * processes may connect to it. Its name migrates instead, like a FIFO's (see pipe.c), if it was
+ * created on a remote host, in a checkpoint, or with "run --own-sockets". That is an option because
+ * only the user knows whether outside processes will connect.
  *
- * What waits in a stream is read by recvmsg(MSG_PEEK) through the socket's own offset for peeking,
- * which only we use then.  That tells of an empty message only once, and descriptors that are in
- * flight the kernel hands to none but a process.  For these we look into the queue, under its lock;
- * for descriptors under iolock, too, without which nothing is taken out of it.
+ * Queued stream data is read with MSG_PEEK and the socket's peek offset, which the process must not
+ * be using. Peeking reports an empty message only once, and it delivers descriptors only to a user
+ * process. Messages and descriptors are therefore read from the receive queue, under its lock. For
+ * descriptors iolock is held too, which keeps receivers from dequeuing.
  */
 #include <linux/fs.h>
 #include <linux/net.h>
@@ -26,7 +27,7 @@
 
 /* ---- descriptors in flight ---- */
 
-/* struct unix_skb_parms: see CTM_LAYOUTS_KNOWN */
+/* A copy of the kernel's private struct unix_skb_parms. See CTM_LAYOUTS_KNOWN. */
 struct parms {
 	struct pid *pid;
 	kuid_t uid;
@@ -43,7 +44,7 @@ static const struct parms *parms_of(const struct sk_buff *skb)
 	return (const struct parms *)skb->cb;
 }
 
-/* what stands in for a socket at home has its family, and nothing else of it */
+/* The proxy for a socket on the home node has the same family, but it is not a struct unix_sock. */
 bool ctm_sock_carries(struct file *f)
 {
 	struct sock *sk = ctm_sock_of(f);
@@ -52,7 +53,7 @@ bool ctm_sock_carries(struct file *f)
 	       atomic_read(&unix_sk(sk)->scm_stat.nr_fds);
 }
 
-/* Never waits: who receives may keep iolock for as long as a page fault of his takes. */
+/* Do not wait: a receiver may hold iolock for the whole duration of a page fault. */
 static bool take_iolock(struct sock *sk)
 {
 	return CTM_LAYOUTS_KNOWN && mutex_trylock(&unix_sk(sk)->iolock);
@@ -79,7 +80,7 @@ int ctm_sock_collect(struct ctm_files *t, struct ctm_open *o)
 	return err;
 }
 
-/* Return: false when one of them was not there when they were collected */
+/* Store the file ids. Returns false if a file was not yet queued at ctm_sock_collect(). */
 static bool fill_rights(struct ctm_files *t, const struct scm_fp_list *fp, struct ctm_rec_rights *r)
 {
 	BUILD_BUG_ON(SCM_MAX_FD != CTM_RIGHTS_MAX);
@@ -93,8 +94,8 @@ static bool fill_rights(struct ctm_files *t, const struct scm_fp_list *fp, struc
 	return true;
 }
 
-/* What was sent in one piece, and has @nr others before it; or NULL.  Context: the queue's lock */
-static const struct sk_buff *piece_of(struct sock *sk, unsigned int nr)
+/* Return the skb at index @nr of the receive queue, or NULL. The queue's lock is held. */
+static const struct sk_buff *nth_skb(struct sock *sk, unsigned int nr)
 {
 	struct sk_buff *skb;
 
@@ -104,7 +105,7 @@ static const struct sk_buff *piece_of(struct sock *sk, unsigned int nr)
 	return NULL;
 }
 
-/* RIGHTS of piece @nr, if there are any.  Return: bytes of that piece, 0 behind the last, or -errno */
+/* Write a RIGHTS record if skb @nr needs one. Returns its unread bytes, 0 at the end, or -errno. */
 static int put_rights(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
 {
 	struct ctm_rec_rights *r = c->buf + sizeof(struct ctm_rec);
@@ -115,7 +116,7 @@ static int put_rights(struct ctm_capture *c, const struct ctm_open *o, struct so
 	r->n = 0;
 	if (known) {
 		spin_lock(&sk->sk_receive_queue.lock);
-		skb = piece_of(sk, nr);
+		skb = nth_skb(sk, nr);
 		if (skb) {
 			len = skb->len - parms_of(skb)->consumed;
 			known = fill_rights(&ctm_state(c)->files, parms_of(skb)->fp, r);
@@ -131,7 +132,10 @@ static int put_rights(struct ctm_capture *c, const struct ctm_open *o, struct so
 
 /* ---- names ---- */
 
-/* It is set once, behind ->path; that stays while the socket is open, this while it exists. */
+/*
+ * ->addr is set once, after ->path. ->path stays valid while the socket is open, and ->addr for as
+ * long as the socket exists.
+ */
 static const struct unix_address *address_of(struct sock *sk)
 {
 	return smp_load_acquire(&unix_sk(sk)->addr);
@@ -144,7 +148,7 @@ static const struct path *file_of_name(const struct ctm_open *o)
 	return path && path->dentry && !d_unlinked(path->dentry) ? path : NULL;
 }
 
-/* not of a connection, whose listener may be somebody else's */
+/* Connected pairs are excluded, because their listener may belong to another process. */
 const struct path *ctm_sock_file(const struct ctm_open *o)
 {
 	return o->kind == CTM_FILE_SOCKET ? file_of_name(o) : NULL;
@@ -158,8 +162,8 @@ bool ctm_sock_awaits(struct file *f)
 	       (sk->sk_type == SOCK_DGRAM || READ_ONCE(sk->sk_state) == TCP_LISTEN);
 }
 
-/* Return: why bind(2) would not give it that name elsewhere, or NULL */
-static const char *name_stays(const struct ctm_open *o)
+/* Return why bind(2) could not give the socket the same name on the destination, or NULL. */
+static const char *check_name(const struct ctm_open *o)
 {
 	struct sock *sk = ctm_sock_of(o->name_of->file);
 	const char *name = address_of(sk)->name->sun_path, *now;
@@ -170,7 +174,7 @@ static const char *name_stays(const struct ctm_open *o)
 		return NULL;
 	if (name[0] != '/')
 		return "a unix socket with a relative name";
-	/* the destination would have to remove the name before the move is decided */
+	/* The destination would have to unlink the name before the migration is committed. */
 	if (!ctm_fs_local(path->dentry->d_sb))
 		return "a unix socket with a name on a shared file system";
 	if (d_unlinked(path->dentry))
@@ -190,7 +194,7 @@ static void fill_name(const struct ctm_open *o, struct ctm_rec_file *r)
 	r->mode = file ? d_inode(file->dentry)->i_mode : 0;
 }
 
-/* ---- which are rebuilt ---- */
+/* ---- classification ---- */
 
 static struct ctm_open *find_sock(struct ctm_files *t, const struct sock *sk)
 {
@@ -202,7 +206,7 @@ static struct ctm_open *find_sock(struct ctm_files *t, const struct sock *sk)
 	return NULL;
 }
 
-/* the other end, with a reference, or NULL */
+/* Return the peer socket with a reference, or NULL. */
 static struct sock *peer_of(struct sock *sk)
 {
 	struct sock *peer;
@@ -216,57 +220,57 @@ static struct sock *peer_of(struct sock *sk)
 }
 
 /*
- * Bytes in it do not matter: a running process has some there at any moment.
- * Nor does what cannot be known before the process stands still.
+ * Does the socket use only options that can be restored? Queued data is not checked here, because a
+ * running process may have some at any moment. Other checks also wait until it is frozen.
  */
-static bool plain(struct sock *sk)
+static bool has_plain_options(struct sock *sk)
 {
 	return !ctm_sock_passes(sk) && READ_ONCE(sk->sk_peek_off) < 0 &&
 	       READ_ONCE(sk->sk_rcvlowat) == 1 && !rcu_access_pointer(sk->sk_filter) &&
 	       !sock_flag(sk, SOCK_RCVTSTAMP);
 }
 
-/* its other end was closed: what is in it is all that it will ever have */
-static bool is_left_alone(struct sock *sk, struct sock *peer)
+/* The peer has been closed, so no more data can arrive. */
+static bool peer_is_closed(struct sock *sk, struct sock *peer)
 {
 	return sk->sk_type != SOCK_DGRAM && sock_flag(peer, SOCK_DEAD) && !address_of(peer) &&
 	       !READ_ONCE(sk->sk_err);
 }
 
-static bool is_inside(struct ctm_files *t, const struct ctm_open *o)
+static bool is_members_only(struct ctm_files *t, const struct ctm_open *o)
 {
-	return o && plain(ctm_sock_of(o->file)) && !ctm_open_outside(t, o);
+	return o && has_plain_options(ctm_sock_of(o->file)) && !ctm_open_outside(t, o);
 }
 
-/* With home's files the destination would find, and remove, the very name that is in use. */
-static bool names_go(const struct ctm_files *t)
+/* Do socket names migrate? With homefs the destination would unlink the name that is in use. */
+static bool names_migrate(const struct ctm_files *t)
 {
 	bool own = READ_ONCE(t->p->flags) & CTM_ADOPT_SOCKETS && !t->homefs;
 
 	return !t->fork && (!t->at_home || t->checkpoint || own);
 }
 
-/* by socketpair(2); or by connect(2) and accept(2), which gives one end the listener's name */
+/* A pair comes from socketpair(2), or from accept(2), which gives one end the listener's name. */
 static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer,
 			  const struct ctm_open *other)
 {
 	bool ours = address_of(sk), theirs = address_of(peer);
 
-	if ((ours || theirs) && (ours == theirs || sk->sk_type == SOCK_DGRAM || !names_go(t)))
+	if ((ours || theirs) && (ours == theirs || sk->sk_type == SOCK_DGRAM || !names_migrate(t)))
 		return false;
-	if (other ? other == o || READ_ONCE(unix_sk(peer)->peer) != sk || !is_inside(t, other) :
-		    t->fork || !is_left_alone(sk, peer))
+	if (other ? other == o || READ_ONCE(unix_sk(peer)->peer) != sk || !is_members_only(t, other) :
+		    t->fork || !peer_is_closed(sk, peer))
 		return false;
 	o->kind = CTM_FILE_SOCKPAIR;
 	o->name_of = ours ? o : theirs ? other : NULL;
 	return true;
 }
 
-/* one that listens, is new, or is for datagrams, which it may send to a member's name */
+/* A listening, unconnected or datagram socket. The last may be connected to a member's name. */
 static bool classify_single(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer,
 			    const struct ctm_open *to)
 {
-	if (!names_go(t) || (peer && (sk->sk_type != SOCK_DGRAM || !address_of(peer) || !is_inside(t, to))))
+	if (!names_migrate(t) || (peer && (sk->sk_type != SOCK_DGRAM || !address_of(peer) || !is_members_only(t, to))))
 		return false;
 	o->kind = CTM_FILE_SOCKET;
 	o->name_of = address_of(sk) ? o : NULL;
@@ -278,17 +282,17 @@ static bool classify_unix(struct ctm_files *t, struct ctm_open *o, struct sock *
 {
 	struct sock *peer = peer_of(sk);
 	const struct ctm_open *other = peer ? find_sock(t, peer) : NULL;
-	bool ret = is_inside(t, o) &&
+	bool ret = is_members_only(t, o) &&
 		   ((peer && classify_pair(t, o, sk, peer, other)) || classify_single(t, o, sk, peer, other));
 
 	if (peer)
 		sock_put(peer);
-	t->unsure |= names_go(t);	/* members may just be connecting */
+	t->unsure |= names_migrate(t);	/* members may be in the middle of connecting */
 	return ret;
 }
 
-/* Return: why what waits in a SOCKET cannot be put there again, or NULL */
-static const char *queue_stays(struct sock *sk)
+/* Return why the queue of a CTM_FILE_SOCKET cannot be restored, or NULL. */
+static const char *check_queue(struct sock *sk)
 {
 	unsigned int n = skb_queue_len_lockless(&sk->sk_receive_queue);
 
@@ -306,7 +310,7 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 	const char *why = sk ? ctm_sock_stays(sk) : "a socket";
 
 	if (sk && sk->sk_family == AF_UNIX && classify_unix(t, o, sk))
-		why = (o->name_of ? name_stays(o) : NULL) ?: o->kind == CTM_FILE_SOCKET ? queue_stays(sk) : NULL;
+		why = (o->name_of ? check_name(o) : NULL) ?: o->kind == CTM_FILE_SOCKET ? check_queue(sk) : NULL;
 	else if (o->carries)
 		why = "a unix socket with descriptors in it that is no pair within the process";
 	else if (!why)
@@ -318,7 +322,7 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 
 /* ---- records ---- */
 
-/* 0: it waits for ever */
+/* Returns 0 for no timeout. */
 static u64 timeout_us(long jiffies)
 {
 	return jiffies == MAX_SCHEDULE_TIMEOUT ? 0 : min_t(u64, max(jiffies_to_usecs(jiffies), 1u), U32_MAX);
@@ -342,8 +346,8 @@ void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 		fill_name(o, r);
 }
 
-/* the next bytes behind those that were peeked at; 0: no more */
-static int peek(struct ctm_capture *c, const struct ctm_open *o, size_t room)
+/* Peek at the next bytes of the stream. Returns their number, 0 at the end, or -errno. */
+static int peek_stream(struct ctm_capture *c, const struct ctm_open *o, size_t room)
 {
 	struct kvec v = { .iov_base = ctm_filedata_buf(c), .iov_len = room };
 	struct msghdr msg = {};
@@ -354,15 +358,16 @@ static int peek(struct ctm_capture *c, const struct ctm_open *o, size_t room)
 	return n < 0 ? ctm_fail(c, n, "fd %d: its socket cannot be read", o->fd) : n;
 }
 
-/* Descriptors come with just those bytes that they were sent with.  Return: as peek() */
-static int next_piece(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
+/* Keep descriptors with exactly the bytes that they were sent with. Returns as peek_stream(). */
+static int read_next_chunk(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk,
+			   unsigned int nr)
 {
 	int len = o->carries ? put_rights(c, o, sk, nr) : CTM_FILEDATA_MAX;
 
 	if (len > (int)CTM_FILEDATA_MAX)
 		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with descriptors and a piece of %d bytes in it: cannot move",
 				o->fd, len);
-	return len <= 0 ? len : peek(c, o, len);
+	return len <= 0 ? len : peek_stream(c, o, len);
 }
 
 static int put_stream(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk)
@@ -376,9 +381,9 @@ static int put_stream(struct ctm_capture *c, const struct ctm_open *o, struct so
 		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with out-of-band data in it: cannot move", o->fd);
 #endif
 	WRITE_ONCE(sk->sk_peek_off, 0);
-	for (pos = 0; !err && (n = next_piece(c, o, sk, nr++)) > 0; pos += n)
+	for (pos = 0; !err && (n = read_next_chunk(c, o, sk, nr++)) > 0; pos += n)
 		err = ctm_put_filedata(c, o->id, pos, n);
-	WRITE_ONCE(sk->sk_peek_off, -1);	/* as plain() has found it */
+	WRITE_ONCE(sk->sk_peek_off, -1);	/* has_plain_options() saw it disabled */
 	return err ?: n;
 }
 
@@ -392,13 +397,14 @@ static int put_message(struct ctm_capture *c, const struct ctm_open *o, struct s
 	if (len < 0)
 		return len;
 	spin_lock(&sk->sk_receive_queue.lock);
-	skb = piece_of(sk, nr);
+	skb = nth_skb(sk, nr);
 	len = skb ? skb->len : 0;
 	if (len > CTM_FILEDATA_MAX) {
 		why = "of more than 128 KiB";
 	} else if (!skb || skb_copy_bits(skb, 0, ctm_filedata_buf(c), len)) {
 		why = "that cannot be read";
-	} else if (o->kind == CTM_FILE_SOCKET && address_of(skb->sk)) {	/* a message holds its sender */
+	} else if (o->kind == CTM_FILE_SOCKET && address_of(skb->sk)) {
+		/* The skb holds a reference to its sender. */
 		from = find_sock(&ctm_state(c)->files, skb->sk);
 		if (!from || from->kind != CTM_FILE_SOCKET)
 			why = "from a name that no member has";
@@ -410,8 +416,9 @@ static int put_message(struct ctm_capture *c, const struct ctm_open *o, struct s
 }
 
 /*
- * What can be read from it, as FILEDATA; messages stay messages.  Nobody reads meanwhile: it is the
- * process's alone, which is frozen or calls this itself.  What a stranger sends to a name from now on stays behind.
+ * Write the unread data as FILEDATA records, preserving message boundaries. There is no concurrent
+ * reader: only members have the socket, and they are frozen or are making this call. Data that an
+ * outside process sends to a named socket after this point is not migrated.
  */
 int ctm_sock_data(struct ctm_capture *c, const struct ctm_open *o)
 {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * removed.c - regular files that have no name any more
+ * Open regular files that have been unlinked.
  *
- * Temporary files, mostly: made with O_TMPFILE, or removed as soon as they were open. At home such a
- * file stays there when the process leaves. One that was opened abroad has nobody to keep it, and of
- * a checkpoint nothing stays: so it is carried with its contents, as a memfd is (shmem.c), if
- * the members alone have it.
+ * Most are temporary files, created with O_TMPFILE or unlinked right after opening. One that was
+ * opened on the home node stays there when the process migrates. That is not possible for a file
+ * opened on a remote host, or in a checkpoint. Such a file is dumped with its contents, like a
+ * memfd (see shmem.c), provided that only members have it open.
  */
 #include <linux/dcache.h>
 #include <linux/fs.h>
@@ -14,7 +14,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 
-/* NFS lets what is open and was removed have a name, .nfs..., until it is closed */
+/* NFS renames an open file to .nfsXXXX when it is unlinked, and removes it at the last close. */
 static bool is_renamed(const struct dentry *d)
 {
 	return d->d_flags & DCACHE_NFSFS_RENAMED;
@@ -31,10 +31,10 @@ bool ctm_removed_goes(const struct file *f, bool kept, bool fork)
 }
 
 /*
- * NFS and SMB clients remember each open file in a record of their own, which has the dentry, too, and so has
- * the file of the layer that overlayfs opens
+ * Dentry references per open file. NFS and SMB hold a second one in their per-open context, and
+ * overlayfs in the file that it opens on the underlying layer.
  */
-static unsigned int dentry_counts(const struct dentry *d)
+static unsigned int dentry_refs_per_open(const struct dentry *d)
 {
 	switch (d->d_sb->s_magic) {
 	case NFS_SUPER_MAGIC: case CIFS_SUPER_MAGIC: case SMB2_SUPER_MAGIC: case OVERLAYFS_SUPER_MAGIC:
@@ -43,7 +43,7 @@ static unsigned int dentry_counts(const struct dentry *d)
 	return 1;
 }
 
-/* two names of one file, both open and both removed, are two dentries */
+/* A file that was opened through two hard links, both since unlinked, has two dentries in use. */
 static bool had_other_name(const struct dentry *d)
 {
 	struct inode *inode = d_inode(d);
@@ -64,7 +64,7 @@ static bool is_open_elsewhere(const struct ctm_files *t, const struct file *f)
 
 	for (i = 0; i < t->n; i++)
 		n += ctm_shmem_same(t->o[i].file, f);
-	return d_count(d) > n * dentry_counts(d);
+	return d_count(d) > n * dentry_refs_per_open(d);
 }
 
 bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
@@ -74,14 +74,14 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 	if (!ctm_removed_goes(o->file, t->at_home && !t->checkpoint, t->fork))
 		return false;
 	if (ctm_open_outside(t, o) || is_open_elsewhere(t, o->file)) {
-		t->unsure = true;	/* as who looks at it in /proc/PID/fd seems to have it */
+		t->unsure = true;	/* a reader of /proc/PID/fd holds it briefly */
 		strscpy(o->refused, "a removed file that somebody else has open, too", sizeof(o->refused));
 	} else if (had_other_name(d)) {
 		strscpy(o->refused, "a removed file that was opened by two names", sizeof(o->refused));
 	} else if (d->d_sb->s_magic != V9FS_MAGIC && d_inode(d)->i_nlink > is_renamed(d)) {
 		/*
-		 * Or its name is another one now, which a server knows, or it comes and goes (/proc/net).
-		 * 9p counts names as they were when it last asked
+		 * The file may also have been renamed on a server, or be a transient entry such as
+		 * those in /proc/net. 9p is exempt because its cached link count may be stale.
 		 */
 		strscpy(o->refused, "a removed file that has another name still", sizeof(o->refused));
 	} else {
@@ -91,7 +91,7 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 	return true;
 }
 
-/** ctm_removed_fill() - its path, which says where there was room for it, is there already */
+/* The caller has stored the former path, which tells the restorer where to create the file. */
 void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 {
 	const struct inode *inode = file_inode(o->file);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * usage.c - what a process has used so far: CPU time, faults, switches, blocks
+ * Resource usage: CPU time, page faults, context switches and block I/O.
  *
- * Who stands still is read as it is.  At the destination the process that is built gets it back
- * before its clocks of CPU time are armed: what a thread has used belongs to the scheduler while it is
- * on a CPU, so it is given to one that sleeps, and nobody can wake it meanwhile.
+ * The counters of a frozen process are read directly. On the destination they are written back
+ * before any CPU timer is armed. The scheduler owns a running thread's counters, so they are
+ * written only while the thread sleeps and cannot be woken.
  */
 #include <linux/completion.h>
 #include <linux/delay.h>
@@ -21,9 +21,9 @@
 
 #define KIB_PER_PAGE	(PAGE_SIZE / 1024)
 
-/* ---- reading ---- */
+/* ---- dump ---- */
 
-static void read_gone(const struct signal_struct *sig, struct ctm_usage *u)
+static void read_exited_threads(const struct signal_struct *sig, struct ctm_usage *u)
 {
 	u->runtime = sig->sum_sched_runtime;
 	u->user = sig->utime;
@@ -63,7 +63,7 @@ int ctm_capture_usage(struct ctm_capture *c)
 	h = ctm_lock_sighand(c->leader, &flags);
 	if (!h)
 		return -ESRCH;
-	read_gone(c->leader->signal, &gone);
+	read_exited_threads(c->leader->signal, &gone);
 	read_children(c->leader->signal, &children);
 	ctm_unlock_sighand(h, &flags);
 	gone.maxrss_kib = max_t(u64, gone.maxrss_kib, get_mm_hiwater_rss(mm) * KIB_PER_PAGE);
@@ -81,13 +81,13 @@ int ctm_capture_thread_usage(struct ctm_capture *c, struct task_struct *t, u32 t
 		.blocks_in = task_io_get_inblock(t), .blocks_out = task_io_get_oublock(t),
 	};
 
-	/* a child has used nothing yet */
+	/* A forked child starts with zero usage. */
 	return c->fork ? 0 : ctm_put_spare(c, CTM_REC_USAGE, &u, sizeof(u));
 }
 
-/* ---- giving it back ---- */
+/* ---- restore ---- */
 
-static void set_told(struct prev_cputime *told, const struct ctm_usage *u)
+static void set_prev_cputime(struct prev_cputime *told, const struct ctm_usage *u)
 {
 	unsigned long flags;
 
@@ -109,8 +109,8 @@ static void set_counts(struct task_struct *t, const struct ctm_usage *u)
 #endif
 }
 
-/* who remembers how far the clock was must not see it behind that */
-static void set_marks(struct task_struct *t)
+/* Adjust the kernel's snapshots of the CPU time, so that it does not appear to run backwards. */
+static void adjust_snapshots(struct task_struct *t)
 {
 #ifdef CONFIG_NUMA_BALANCING
 	t->node_stamp = min(t->node_stamp, t->se.sum_exec_runtime);
@@ -121,8 +121,8 @@ static void set_marks(struct task_struct *t)
 #endif
 }
 
-/* false: @t does not sleep.  Its pi_lock is what who wakes it takes first */
-static bool set_asleep(struct task_struct *t, const struct ctm_usage *u)
+/* Set the counters if @t is asleep, and return whether it was. pi_lock holds off wake-ups. */
+static bool set_usage_if_asleep(struct task_struct *t, const struct ctm_usage *u)
 {
 	unsigned long flags;
 	bool asleep;
@@ -135,11 +135,11 @@ static bool set_asleep(struct task_struct *t, const struct ctm_usage *u)
 		t->utime = u->user;
 		t->stime = u->system;
 		set_counts(t, u);
-		set_marks(t);
+		adjust_snapshots(t);
 	}
 	raw_spin_unlock_irqrestore(&t->pi_lock, flags);
 	if (asleep)
-		set_told(&t->prev_cputime, u);
+		set_prev_cputime(&t->prev_cputime, u);
 	return asleep;
 }
 
@@ -150,28 +150,28 @@ struct own_usage {
 	struct completion done;
 };
 
-static void set_own(struct work_struct *work)
+static void set_own_usage(struct work_struct *work)
 {
 	struct own_usage *own = container_of(work, struct own_usage, work);
 
-	while (!set_asleep(own->t, own->u))	/* it is on its way to wait for us */
+	while (!set_usage_if_asleep(own->t, own->u))	/* it is about to wait for this work */
 		usleep_range(10, 50);
 	complete(&own->done);
 }
 
-static int set_thread(struct task_struct *t, const struct ctm_usage *u)
+static int set_thread_usage(struct task_struct *t, const struct ctm_usage *u)
 {
 	struct own_usage own = { .t = t, .u = u };
 
 	if (t == current) {
 		init_completion(&own.done);
-		INIT_WORK_ONSTACK(&own.work, set_own);
+		INIT_WORK_ONSTACK(&own.work, set_own_usage);
 		queue_work(system_highpri_wq, &own.work);
 		wait_for_completion(&own.done);
 		destroy_work_on_stack(&own.work);
 		return 0;
 	}
-	while (!set_asleep(t, u)) {		/* it is on its way to the last wait */
+	while (!set_usage_if_asleep(t, u)) {		/* it is about to enter its final wait */
 		if (fatal_signal_pending(current) || t->exit_state)
 			return -EINTR;
 		usleep_range(10, 50);
@@ -179,8 +179,8 @@ static int set_thread(struct task_struct *t, const struct ctm_usage *u)
 	return 0;
 }
 
-/* what a clock that runs already counts on from */
-static void set_clock(struct task_struct *t)
+/* Update the process-wide CPU timer's totals, in case it is already running. */
+static void set_group_cputimer(struct task_struct *t)
 {
 	struct task_cputime_atomic *now = &t->signal->cputimer.cputime_atomic;
 	u64 user, all, runtime;
@@ -191,7 +191,7 @@ static void set_clock(struct task_struct *t)
 	atomic64_set(&now->sum_exec_runtime, runtime);
 }
 
-static void set_gone(struct signal_struct *sig, const struct ctm_usage *u)
+static void set_exited_threads(struct signal_struct *sig, const struct ctm_usage *u)
 {
 	sig->sum_sched_runtime = u->runtime;
 	sig->utime = u->user;
@@ -218,8 +218,8 @@ static void set_children(struct signal_struct *sig, const struct ctm_usage *u)
 	sig->cmaxrss = u->maxrss_kib / KIB_PER_PAGE;
 }
 
-/* as when a thread, or a child, has ended */
-static void set_group(const struct ctm_usage *u)
+/* Set the totals of exited threads or of reaped children, with the locks that exit uses. */
+static void set_group_usage(const struct ctm_usage *u)
 {
 	struct signal_struct *sig = current->signal;
 	unsigned long flags;
@@ -227,15 +227,15 @@ static void set_group(const struct ctm_usage *u)
 
 	write_seqlock(&sig->stats_lock);
 	if (u->who == CTM_USAGE_GONE)
-		set_gone(sig, u);
+		set_exited_threads(sig, u);
 	else
 		set_children(sig, u);
 	write_sequnlock(&sig->stats_lock);
 	if (u->who == CTM_USAGE_GONE)
-		set_clock(current);
+		set_group_cputimer(current);
 	ctm_unlock_sighand(h, &flags);
 	if (u->who == CTM_USAGE_GONE)
-		set_told(&sig->prev_cputime, u);
+		set_prev_cputime(&sig->prev_cputime, u);
 }
 
 int ctm_usage_set(const struct ctm_usage *u)
@@ -244,7 +244,7 @@ int ctm_usage_set(const struct ctm_usage *u)
 	int err;
 
 	if (u->who <= CTM_USAGE_CHILDREN) {
-		set_group(u);
+		set_group_usage(u);
 		return 0;
 	}
 	rcu_read_lock();
@@ -256,7 +256,7 @@ int ctm_usage_set(const struct ctm_usage *u)
 	rcu_read_unlock();
 	if (!t)
 		return -ESRCH;
-	err = set_thread(t, u);
+	err = set_thread_usage(t, u);
 	put_task_struct(t);
 	return err;
 }
