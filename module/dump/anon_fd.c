@@ -310,7 +310,7 @@ int ctm_anon_fill(struct ctm_capture *c, const struct ctm_open *o, struct ctm_re
 	else
 		err = fill_signalfd(r, info);
 	kvfree(info);
-	return err ? ctm_fail(c, err, "fd %d: its state is not understood", o->fd) : 0;
+	return err ? ctm_fail(c, err, "fd %d: its fdinfo cannot be parsed", o->fd) : 0;
 }
 
 /* ---- epoll ---- */
@@ -347,14 +347,14 @@ static int put_epoll_entry(struct ctm_capture *c, const struct ctm_open *o, cons
 
 	if (sscanf(line, " %d events: %x data: %llx pos:%lli ino:%llx",
 		   &fd, &events, &data, &pos, &ino) != 5)
-		return ctm_fail(c, -EIO, "fd %d: its state is not understood", o->fd);
+		return ctm_fail(c, -EIO, "fd %d: its fdinfo cannot be parsed", o->fd);
 	if (has_fired(events) != fired)
 		return 0;
 	watched = ctm_files_by_fd(files, ctm_present(c), fd);
 	/* A second entry for one fd means a file that was closed but is still open elsewhere. */
 	if (!watched || file_inode(files->o[watched->open].file)->i_ino != ino || watched->watched_by == o ||
 	    !is_watched(files->o[watched->open].file))
-		return ctm_fail(c, -EOPNOTSUPP, "fd %d: epoll watches a file that was fd %d and is no more: cannot move",
+		return ctm_fail(c, -EOPNOTSUPP, "fd %d: epoll watches a file that was fd %d and has been closed: cannot move",
 				o->fd, fd);
 	watched->watched_by = o;
 	r.fd = fd;

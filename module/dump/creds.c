@@ -128,7 +128,7 @@ static void explain_sandbox(struct ctm_explain_ctx *x)
 	if (any)
 		ctm_stop(x, "is in a sandbox (Landlock): cannot move");
 	else if (perhaps_in_sandbox(x))
-		ctm_stop(x, "may be in the sandbox (Landlock) that it or a relative has made: cannot move");
+		ctm_stop(x, "may be in the sandbox (Landlock) that a process in its capsule created: cannot move");
 }
 
 static bool same_profile(struct task_struct *a, struct task_struct *b)

@@ -178,7 +178,7 @@ static int put_watch_records(struct walk *w, const struct ctm_open *o)
 	while ((err = next_watch(w, &watch, &dev)) > 0) {
 		name = find_watch_path(w, watch.wd, dev);
 		if (!name)
-			return ctm_fail(w->c, -EOPNOTSUPP, "fd %d: inotify watches a file whose name is gone, or not known any more: cannot move",
+			return ctm_fail(w->c, -EOPNOTSUPP, "fd %d: inotify watches a file whose name is gone or no longer cached: cannot move",
 					o->fd);
 		*r = watch;
 		r->path_len = strlen(name);
@@ -188,7 +188,7 @@ static int put_watch_records(struct walk *w, const struct ctm_open *o)
 			return err;
 		cond_resched();
 	}
-	return err ? ctm_fail(w->c, err, "fd %d: what inotify watches is just going", o->fd) : 0;
+	return err ? ctm_fail(w->c, err, "fd %d: an inotify watch is being removed", o->fd) : 0;
 }
 
 static int put_watches(struct ctm_capture *c, const struct ctm_open *o)

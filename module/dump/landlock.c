@@ -49,7 +49,7 @@ int ctm_landlock_init(void)
 	err = register_kprobe(&hook);
 	hooked = !err;
 	if (err)
-		pr_notice("continuum: no probe in landlock_restrict_self(2) (error %d): sandboxes that are not for files are lost in a move\n",
+		pr_notice("continuum: cannot probe landlock_restrict_self(2) (error %d): a migration will drop sandboxes that do not restrict files\n",
 			  err);
 	return 0;
 }

@@ -63,7 +63,7 @@ static void classify_special(struct ctm_area *a, struct vm_area_struct *vma, con
 	else if (!strncmp(name, "[vvar", 5))
 		a->vvar = true;
 	else
-		a->refused = "memory that the kernel made for a purpose of its own";
+		a->refused = "a special kernel mapping";
 }
 
 static void classify_file_area(struct ctm_area *a, struct vm_area_struct *vma)
@@ -313,7 +313,7 @@ static void explain_areas(struct ctm_explain_ctx *x, const struct ctm_areas *as,
 		if (a->refused)
 			refuse_area(x, a, a->refused, buf);
 		else if (x->fork && a->kind == CTM_VMA_FILE_SHARED && is_shared_memory(a, own_shm))
-			refuse_area(x, a, "shared memory, which a child elsewhere cannot share", buf);
+			refuse_area(x, a, "shared memory, which a child on another node cannot share", buf);
 		else if (a->kind == CTM_VMA_FILE_SHARED && a->vm_flags & VM_MAYWRITE &&
 			 !is_shared_memory(a, own_shm) && !ctm_removed_goes(a->file, x->at_home, x->fork) &&
 			 !x->checkpoint && !is_on_shared_fs(a->file, home_tree) && !stays_home(x, a))
@@ -341,7 +341,7 @@ static void explain_context(struct ctm_explain_ctx *x, struct mm_struct *mm)
 {
 #ifdef CONFIG_MODIFY_LDT_SYSCALL
 	if (READ_ONCE(mm->context.ldt))
-		ctm_stop(x, "has segments of its own (modify_ldt): cannot move");
+		ctm_stop(x, "has custom x86 segments (modify_ldt): cannot move");
 #endif
 #ifdef CONFIG_ADDRESS_MASKING
 	if (mm->context.lam_cr3_mask)
@@ -361,7 +361,7 @@ void ctm_explain_mm(struct ctm_explain_ctx *x)
 		ctm_areas_fork(&as);
 	if (err) {
 		kvfree(buf);
-		ctm_stop(x, err == -ESRCH ? "it is ending" : "its memory map cannot be read: error %d", err);
+		ctm_stop(x, err == -ESRCH ? "it is exiting" : "its memory map cannot be read: error %d", err);
 		return;
 	}
 	explain_areas(x, &as, buf);

@@ -178,13 +178,13 @@ const char *ctm_name_refused(const struct ctm_files *t, const struct path *name)
 	struct inode *inode = d_inode(name->dentry);
 
 	if (!S_ISREG(inode->i_mode))
-		return "something in /dev/shm that is no memory";
+		return "an entry in /dev/shm that is not a regular file";
 	if (!leader_may_read(t, inode))
-		return "memory in /dev/shm that another user has made";
+		return "memory in /dev/shm that another user owns";
 	if (inode->i_nlink > 1)		/* or sem_open() is in progress */
 		return "memory in /dev/shm that has two names";
 	if (ctm_shmem_outside(t, inode))
-		return "memory in /dev/shm that somebody outside has, too";
+		return "memory in /dev/shm that an outside process also has open";
 	return NULL;
 }
 
@@ -199,11 +199,11 @@ bool ctm_named_shm_classify(struct ctm_files *t, struct ctm_open *o)
 	if (!name && !ctm_is_named_shm(t->own_shm, o->file))
 		return false;		/* unlinked, or the directory itself */
 	if (!name)
-		why = "memory in /dev/shm that has just got its name";
+		why = "memory in /dev/shm that was created during the check";
 	else if (ctm_open_outside(t, o))
-		why = "memory in /dev/shm that somebody outside has, too";
+		why = "memory in /dev/shm that an outside process also has open";
 	else if (o->fds && o->file->f_mode & FMODE_PATH)
-		why = "memory in /dev/shm that is open as a place (O_PATH)";
+		why = "memory in /dev/shm that is open with O_PATH";
 	else
 		why = ctm_name_refused(t, name);
 	if (why) {

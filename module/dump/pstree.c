@@ -68,7 +68,7 @@ static bool fill_member(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct c
 		m->refused = "has left the control group of its capsule";
 #ifdef CLONE_AUTOREAP
 	} else if (t->signal->autoreap) {
-		m->refused = "is one that nobody waits for (CLONE_AUTOREAP)";
+		m->refused = "is reaped automatically (CLONE_AUTOREAP)";
 #endif
 	}
 	get_task_struct(m->leader);
@@ -216,7 +216,7 @@ static int plan_session(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 	u32 sid = m->e.sid;
 
 	if (!m->e.pgid || !sid) {
-		m->refused = "is in a process group from outside";
+		m->refused = "is in a process group from outside its capsule";
 		return 0;
 	}
 	if (sid == m->e.pid || inherits_session(tree, m))
@@ -279,7 +279,7 @@ static int plan_group(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 	}
 	parent = find_in_session(tree, m->e.sid, CTM_TGROUP_LIVE);
 	if (!parent) {
-		m->refused = "is in a process group of which nobody is left";
+		m->refused = "is in a process group whose session has no live process";
 		return 0;
 	}
 	return add_helper_task(tree, m->e.pgid, m->e.sid, parent->e.pid) ? 0 : -ENOSPC;
@@ -448,7 +448,7 @@ static void explain_foreign_tasks(struct ctm_explain_ctx *x)
 	}
 	rcu_read_unlock();
 	if (pid)
-		ctm_stop(x, "pid %d (%s) lives in its control group without being of it: cannot move", pid, comm);
+		ctm_stop(x, "pid %d (%s) is in its control group but not in its PID namespace: cannot move", pid, comm);
 }
 
 void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)

@@ -106,7 +106,7 @@ bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o)
 		return true;
 	}
 	if (master)
-		strscpy(o->refused, "a terminal (ptmx) that somebody outside has, too", sizeof(o->refused));
+		strscpy(o->refused, "a terminal (ptmx) that an outside process also uses", sizeof(o->refused));
 	return master;
 }
 
@@ -315,10 +315,10 @@ static void fill_settings(struct ctm_capture *c, struct tty_struct *master, stru
 static const char *check_pty_state(const struct tty_struct *master)
 {
 	if (master->ctrl.packet && master->link->ctrl.pktstatus)
-		return "in packet mode, the master of which has not heard the news";
+		return "in packet mode with an unread status change";
 	if (master->flow.stopped || master->termios.c_cc[VMIN] != 1)
-		return "the master of which has settings of its own";
-	return master->index >= CTM_PTYS_MAX ? "with a number that is too high" : NULL;
+		return "whose master has non-default settings";
+	return master->index >= CTM_PTYS_MAX ? "whose pty number is too high" : NULL;
 }
 
 static int fill_bytes(struct tty_struct *master, struct file *f, struct ctm_rec_pty *r)
@@ -354,9 +354,9 @@ static int fill_pty_record(struct ctm_capture *c, const struct ctm_open *o, stru
 		err = fill_bytes(master, o->file, r);
 		packet_set(master, r->flags & CTM_PTY_PACKET);
 		if (err)
-			why = err == -E2BIG ? "with too much in it" : "with a line discipline of its own";
+			why = err == -E2BIG ? "with too much unread data" : "with a line discipline other than N_TTY";
 		else if (r->flags & CTM_PTY_FRESH && ctm_pty_len(r))
-			why = "that was typed into before anybody opened it";
+			why = "that has input but whose slave was never opened";
 	}
 	if (!why)
 		return 0;

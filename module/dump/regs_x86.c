@@ -48,18 +48,18 @@ static const char *find_thread_blocker(struct task_struct *t)
 			return "has hardware breakpoints";
 	for (i = 0; i < GDT_ENTRY_TLS_ENTRIES; i++)
 		if (t->thread.tls_array[i].p)
-			return "has segments of its own (set_thread_area)";
+			return "has custom x86 segments (set_thread_area)";
 	if (ctm_task_shadow_stack(t))
 		return "has a shadow stack";
 	if (test_task_syscall_work(t, SYSCALL_USER_DISPATCH))
 		return "handles system calls itself (PR_SET_SYSCALL_USER_DISPATCH)";
 	if (test_tsk_thread_flag(t, TIF_NOTSC) || test_tsk_thread_flag(t, TIF_NOCPUID))
-		return "is kept from the time-stamp counter or CPUID";
+		return "has RDTSC or CPUID disabled";
 	if (ctm_task_amx(t))
 		return "may use matrix registers (AMX)";
 #ifdef CONFIG_SCHED_CORE
 	if (t->core_cookie)
-		return "shares its core with nobody else (PR_SCHED_CORE)";
+		return "uses core scheduling (PR_SCHED_CORE)";
 #endif
 	return NULL;
 }
@@ -218,7 +218,7 @@ static int dump_restart_block(struct ctm_capture *c, struct task_struct *t,
 	enum ctm_restart kind = restart_kind(rb);
 
 	if (kind == CTM_RESTART_NONE)
-		return ctm_fail(c, -EAGAIN, "thread %.16s waits in a call (%ps) that cannot be continued: try again",
+		return ctm_fail(c, -EAGAIN, "thread %.16s waits in a call (%ps) that cannot be restarted: try again",
 				t->comm, rb->fn);
 	w->regs.orig_ax = original_syscall(kind, &w->regs);
 	w->regs.ax = -ERESTARTNOHAND;	/* same effect, without needing the restart block */

@@ -120,7 +120,7 @@ bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o)
 		snprintf(o->refused, sizeof(o->refused), "%s shared with another process",
 			 is_memfd(f) ? "a memfd" : "memory");
 	else if (ctm_shmem_outside(t, file_inode(f)))
-		strscpy(o->refused, "a memfd that another process has, too", sizeof(o->refused));
+		strscpy(o->refused, "a memfd that another process also has open", sizeof(o->refused));
 	else if (!count_opens(t, f, &readable) || !readable || f->f_mode & FMODE_PATH)
 		strscpy(o->refused, "a memfd that cannot be read", sizeof(o->refused));
 	else

@@ -208,7 +208,7 @@ void ctm_segment_classify(struct ctm_files *t, struct ctm_open *o)
 	else if (s->mode & SHM_LOCKED)
 		strscpy(o->refused, "System V shared memory that is locked", sizeof(o->refused));
 	else if (s->maker != from_kuid(&init_user_ns, task_euid(leader)))
-		strscpy(o->refused, "System V shared memory that another user has made", sizeof(o->refused));
+		strscpy(o->refused, "System V shared memory that another user created", sizeof(o->refused));
 	else
 		o->kind = CTM_FILE_SEGMENT;
 }
@@ -275,7 +275,7 @@ int ctm_capture_semaphores(struct ctm_capture *c)
 			return n;
 	}
 	if (n == -EPERM)
-		return ctm_fail(c, -EOPNOTSUPP, "System V semaphores that another user has made: cannot move");
+		return ctm_fail(c, -EOPNOTSUPP, "System V semaphores that another user created: cannot move");
 	return n;
 }
 
@@ -353,7 +353,7 @@ void ctm_explain_sysv(struct ctm_explain_ctx *x)
 		return;
 	}
 	if (!CTM_LAYOUTS_KNOWN && (count_objects(x->leader, IDS_SEGMENTS) || count_objects(x->leader, IDS_SEMAPHORES)))
-		ctm_stop(x, "has System V objects, of which this kernel's form is not known: cannot move");
+		ctm_stop(x, "has System V objects, which cannot be read on this kernel: cannot move");
 	ns = ipc_enter(x->leader);
 	if (!ns)
 		return;
@@ -364,5 +364,5 @@ void ctm_explain_sysv(struct ctm_explain_ctx *x)
 	if (messages || queues)
 		ctm_stop(x, "has message queues (System V or mq_open): cannot move");
 	if (semaphores && x->fork)
-		ctm_stop(x, "System V semaphores, which a child elsewhere cannot share: cannot move");
+		ctm_stop(x, "System V semaphores, which a child on another node cannot share: cannot move");
 }

@@ -293,7 +293,7 @@ int ctm_timers_take(struct ctm_capture *c)
 	err2 = ctm_pending_take(m->mark, c);
 	ctm_unlock_sighand(h, &flags);
 	if (err || err2)
-		return ctm_fail(c, -EAGAIN, "signals arrive faster than they can be captured: try again");
+		return ctm_fail(c, -EAGAIN, "signals arrive faster than they can be dumped: try again");
 	ctm_pending_overruns(m->mark, m->timers->t, m->timers->n);
 	return 0;
 }

@@ -178,9 +178,9 @@ static const char *check_name(const struct ctm_open *o)
 	if (!ctm_fs_local(path->dentry->d_sb))
 		return "a unix socket with a name on a shared file system";
 	if (d_unlinked(path->dentry))
-		return sk->sk_type == SOCK_DGRAM ? "a unix socket for datagrams whose name was removed" : NULL;
+		return sk->sk_type == SOCK_DGRAM ? "a unix datagram socket whose name was removed" : NULL;
 	now = d_path(path, buf, sizeof(buf));
-	return IS_ERR(now) || strncmp(now, name, UNIX_PATH_MAX) ? "a unix socket whose name is not its path" : NULL;
+	return IS_ERR(now) || strncmp(now, name, UNIX_PATH_MAX) ? "a unix socket whose bound name differs from its current path" : NULL;
 }
 
 static void fill_name(const struct ctm_open *o, struct ctm_rec_file *r)
@@ -299,7 +299,7 @@ static const char *check_queue(struct sock *sk)
 	if (sk->sk_type != SOCK_DGRAM)
 		return n ? "a unix socket with connections that it has not accepted yet" : NULL;
 	if (n && !address_of(sk))
-		return "a unix socket with datagrams in it that has neither name nor other end";
+		return "an unbound, unpaired unix socket with datagrams in it";
 	return n > READ_ONCE(sk->sk_max_ack_backlog) + 1 ?
 	       "a unix socket with more datagrams in it than net.unix.max_dgram_qlen" : NULL;
 }
@@ -312,7 +312,7 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 	if (sk && sk->sk_family == AF_UNIX && classify_unix(t, o, sk))
 		why = (o->name_of ? check_name(o) : NULL) ?: o->kind == CTM_FILE_SOCKET ? check_queue(sk) : NULL;
 	else if (o->carries)
-		why = "a unix socket with descriptors in it that is no pair within the process";
+		why = "a unix socket with descriptors in it that is not part of a pair within the process";
 	else if (!why)
 		return false;
 	if (why)
@@ -365,7 +365,7 @@ static int read_next_chunk(struct ctm_capture *c, const struct ctm_open *o, stru
 	int len = o->carries ? put_rights(c, o, sk, nr) : CTM_FILEDATA_MAX;
 
 	if (len > (int)CTM_FILEDATA_MAX)
-		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with descriptors and a piece of %d bytes in it: cannot move",
+		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with descriptors and a single write of %d bytes in it: cannot move",
 				o->fd, len);
 	return len <= 0 ? len : peek_stream(c, o, len);
 }
@@ -407,7 +407,7 @@ static int put_message(struct ctm_capture *c, const struct ctm_open *o, struct s
 		/* The skb holds a reference to its sender. */
 		from = find_sock(&ctm_state(c)->files, skb->sk);
 		if (!from || from->kind != CTM_FILE_SOCKET)
-			why = "from a name that no member has";
+			why = "from an outside sender";
 	}
 	spin_unlock(&sk->sk_receive_queue.lock);
 	if (why)

@@ -258,10 +258,10 @@ static int explain_rejection(u32 status, const struct ctm_hello *h,
 		snprintf(why, CTM_REASON_MAX, "the name %s is another node's already: set name in continuum.conf", me->name);
 		return -EEXIST;
 	case CTM_WIRE_NOT_ME:
-		snprintf(why, CTM_REASON_MAX, "another node (%s) lives at that address", name);
+		snprintf(why, CTM_REASON_MAX, "another node (%s) has that address", name);
 		return -EHOSTUNREACH;
 	case CTM_WIRE_ENCRYPT:
-		snprintf(why, CTM_REASON_MAX, "%s has encrypt %s, this node %s: set it alike in the whole cluster",
+		snprintf(why, CTM_REASON_MAX, "%s has encrypt %s, this node %s: use the same setting on all nodes",
 			 name, me->encrypt ? "off" : "on", me->encrypt ? "on" : "off");
 		return -EPROTO;
 	case CTM_WIRE_BUSY:
@@ -274,10 +274,10 @@ static int explain_rejection(u32 status, const struct ctm_hello *h,
 		snprintf(why, CTM_REASON_MAX, "%s does not serve channel %u", name, h->channel);
 		return -EPROTO;
 	case CTM_WIRE_LEFT:
-		snprintf(why, CTM_REASON_MAX, "%s has left the cluster: join from there", name);
+		snprintf(why, CTM_REASON_MAX, "%s has left the cluster: run continuumctl join on that node", name);
 		return -EHOSTUNREACH;
 	}
-	snprintf(why, CTM_REASON_MAX, "the peer refused (%u)", status);
+	snprintf(why, CTM_REASON_MAX, "the peer refused the handshake (status %u)", status);
 	return -EPROTO;
 }
 
@@ -393,8 +393,8 @@ int ctm_hello_ask(struct ctm_conn *c, u32 want, struct ctm_hello *h, char *why)
 out:
 	memzero_explicit(&key, sizeof(key));
 	if (err && !why[0])
-		snprintf(why, CTM_REASON_MAX, err == -ETIMEDOUT ? "the hello took too long (a bad network, or too busy?)" :
-			 "the peer broke off the hello (another version, or too busy?)");
+		snprintf(why, CTM_REASON_MAX, err == -ETIMEDOUT ? "the handshake timed out (slow network or overloaded peer?)" :
+			 "the peer aborted the handshake (different version or overloaded?)");
 	return err;
 }
 

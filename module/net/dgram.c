@@ -135,12 +135,12 @@ static void handle_datagram(const u8 *buf, size_t got)
 		return;
 	case -EEXIST:
 		ctm_count(CTM_CNT_REPLAYED);
-		pr_notice_ratelimited("continuum: a datagram has come twice, or late: a network that doubles them, or a replay\n");
+		pr_notice_ratelimited("continuum: dropped a duplicate or late datagram (network duplication or a replay attack)\n");
 		return;
 	case -EDQUOT:
 		ctm_count(CTM_CNT_FLOODED);
 		ctm_peer_name(le32_to_cpu(d->from), name);
-		pr_notice_ratelimited("continuum: node %s sends too many datagrams: some are not heard\n", name);
+		pr_notice_ratelimited("continuum: node %s sends too many datagrams: dropping some\n", name);
 		return;
 	default:
 		ctm_count(CTM_CNT_UNKNOWN);

@@ -234,7 +234,7 @@ static void handle_gossip(u32 from, const void *buf, size_t len)
 	if (err == -EINVAL) {
 		ctm_count(CTM_CNT_BAD_GOSSIP);
 		ctm_peer_name(from, name);
-		pr_notice_ratelimited("continuum: node %s sends gossip that no node of ours writes\n", name);
+		pr_notice_ratelimited("continuum: node %s sends malformed gossip\n", name);
 	}
 	run_actions(t);
 }

@@ -465,7 +465,7 @@ enum ctm_wire_status ctm_peer_judge(const struct ctm_hello *h)
 	}
 	if (ret == CTM_WIRE_SAME_ID || ret == CTM_WIRE_SAME_NAME) {
 		ctm_count(CTM_CNT_NAMES_REFUSED);
-		pr_notice_ratelimited("continuum: node %.*s is refused: its name or id is another's\n",
+		pr_notice_ratelimited("continuum: node %.*s is refused: its name or id is already in use\n",
 				      CTM_NAME_MAX - 1, h->card.name);
 	}
 	return ret;
@@ -870,7 +870,7 @@ void ctm_peers_leave(void)
 	drop_left_peers();
 	/* Prepare an empty view for the next join. */
 	if (ctm_gossip_up())
-		pr_warn("continuum: no memory for a view of the cluster: continuumctl down, then up\n");
+		pr_warn("continuum: no memory for the membership view: run continuumctl down, then up\n");
 }
 
 int ctm_peer_forget(u32 id)

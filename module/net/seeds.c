@@ -221,7 +221,7 @@ static int handshake_once(const struct ctm_addr *addr, u32 want, bool table, u32
 	*id = ctm_conn_peer(c);
 	err = table ? fetch_peer_table(c) : 0;
 	if (err) {
-		snprintf(why, CTM_REASON_MAX, "the peer's table did not come (error %d)", -err);
+		snprintf(why, CTM_REASON_MAX, "cannot fetch the peer's list of nodes (error %d)", -err);
 		ctm_conn_close(c);
 		return err;
 	}

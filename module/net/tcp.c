@@ -59,7 +59,7 @@ enum { CONN_ABORTED, CONN_HALF_OPEN, CONN_TLS };
 
 static unsigned int tls_records = RECORDS_MAX;	/* tests lower the limit */
 module_param(tls_records, uint, 0644);
-MODULE_PARM_DESC(tls_records, "records that a connection may send before another replaces it");
+MODULE_PARM_DESC(tls_records, "TLS records that a connection may send before it is closed (default and maximum: 2^24)");
 
 struct ctm_conn {
 	struct list_head all;		/* net.lock */
@@ -784,7 +784,7 @@ struct ctm_conn *ctm_conn_greet(const struct ctm_addr *addr, u32 want,
 		goto err_close;
 	err = set_conn_peer(c, &h);
 	if (err) {
-		strscpy(why, "the cluster key was taken away just now", CTM_REASON_MAX);
+		strscpy(why, "the cluster key was removed during the handshake", CTM_REASON_MAX);
 		goto err_close;
 	}
 	if (h.flags & CTM_WIRE_HELLO_ENCRYPT) {
