@@ -11,6 +11,8 @@ PARTS ?= full
 
 VERSION := $(shell sed -n 's/^PACKAGE_VERSION="\(.*\)"/\1/p' dkms.conf)
 build-module := tools/kernels/module
+top := $(CURDIR)
+include tools/quiet.mk
 
 .PHONY: all module modules-all tools setup demo check check-full check-debug fuzz sim bench \
 	install install-headers dkms dkms-source deb clean help
@@ -26,14 +28,14 @@ modules-all:
 	$(build-module) sid
 
 tools:
-	$(MAKE) $(if $(findstring jobserver,$(MAKEFLAGS)),,-j$$(nproc)) -C tools
+	$(Q)$(MAKE) $(if $(findstring jobserver,$(MAKEFLAGS)),,-j$$(nproc)) -C tools
 
 setup:
 	tools/setup
 
 # The programs below build the modules for the kernels that they boot.
 demo: setup
-	$(MAKE) tools
+	$(Q)$(MAKE) tools
 	tools/demo/demo
 
 # selftests/suites is the table of what these three targets run.
@@ -49,19 +51,19 @@ check-debug: setup
 
 # Ten million mutated images, then the other parsers of untrusted input. SEED=n repeats a run.
 fuzz: setup
-	$(MAKE) -s -C selftests/fuzz run
+	$(Q)$(MAKE) -s -C selftests/fuzz run
 
 # Clusters of thousands of nodes, and one million handoffs under random faults.
 sim: setup
-	$(MAKE) -C selftests/sim run
-	$(MAKE) -C selftests/unit sim
+	$(Q)$(MAKE) -C selftests/sim run
+	$(Q)$(MAKE) -C selftests/unit sim
 
 bench: setup
-	$(MAKE) tools
+	$(Q)$(MAKE) tools
 	selftests/bench/bench
 	selftests/bench/tick
 	selftests/bench/spread
-	$(MAKE) -s -C selftests/bench run
+	$(Q)$(MAKE) -s -C selftests/bench run
 	selftests/bench/blocks
 	selftests/bench/forks --children 1000
 	selftests/bench/trees
@@ -74,8 +76,8 @@ install: tools
 	ko=$$($(build-module) running) && \
 	install -D -m 644 "$$ko" "$(DESTDIR)/lib/modules/$$(uname -r)/updates/continuum.ko"
 	$(if $(DESTDIR),,depmod)
-	$(MAKE) -C tools install DESTDIR=$(DESTDIR) PREFIX=$(PREFIX)
-	$(MAKE) install-headers DESTDIR=$(DESTDIR) PREFIX=$(PREFIX)
+	$(Q)$(MAKE) -C tools install DESTDIR=$(DESTDIR) PREFIX=$(PREFIX)
+	$(Q)$(MAKE) install-headers DESTDIR=$(DESTDIR) PREFIX=$(PREFIX)
 
 install-headers:
 	install -D -m 644 uapi/linux/continuum.h $(DESTDIR)$(PREFIX)/include/linux/continuum.h
@@ -132,6 +134,7 @@ help:
 	@echo 'make deb           Debian packages of it, into build/deb'
 	@echo 'make clean         remove what was built (not the downloaded kernels)'
 	@echo
+	@echo 'V=1 shows the commands that build the tools, the examples and the tests.'
 	@echo 'Modules are built below build/. Kernels, headers and compilers of other'
 	@echo 'releases are downloaded once, see tools/kernels/kernel help.'
 	@echo 'demo and check install missing packages with apt: tools/packages.list.'

@@ -8,6 +8,7 @@
 
 here := $(dir $(abspath $(lastword $(MAKEFILE_LIST))))
 top := $(abspath $(here)..)
+include $(top)/tools/quiet.mk
 out := $(top)/build/examples
 
 CFLAGS ?= -O2 -g
@@ -15,23 +16,23 @@ flags := -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -I$(top)/uapi -I$(top)/tools/lib
 names := pingpong census healing
 
 all: library
-	$(MAKE) -f $(here)Makefile programs
+	$(Q)$(MAKE) -f $(here)Makefile programs
 
 programs: $(names:%=$(out)/%) $(names:%=$(out)/%-c)
 
 $(out)/%.o: $(here)%.asm $(here)common.inc $(top)/tools/lib/continuum.inc
 	@mkdir -p $(@D)
-	nasm -f elf64 -g -F dwarf -I $(here) -I $(top)/tools/lib/ -o $@ $<
+	$(call quiet,NASM)nasm -f elf64 -g -F dwarf -I $(here) -I $(top)/tools/lib/ -o $@ $<
 
 $(out)/%: $(out)/%.o
-	ld -o $@ $<
+	$(call quiet,LD)ld -o $@ $<
 
 $(out)/%-c: $(here)%.c $(top)/build/tools/libcontinuum.a
 	@mkdir -p $(@D)
-	$(CC) $(flags) $(CFLAGS) -o $@ $< $(top)/build/tools/libcontinuum.a
+	$(call quiet,CC)$(CC) $(flags) $(CFLAGS) -o $@ $< $(top)/build/tools/libcontinuum.a
 
 library:
-	$(MAKE) -C $(top)/tools $(top)/build/tools/libcontinuum.a
+	$(Q)$(MAKE) -C $(top)/tools $(top)/build/tools/libcontinuum.a
 
 clean:
 	rm -rf $(out)

@@ -8,6 +8,7 @@
 # TARGETS lists tags or names from the table in "suites". The default is what "make check" runs.
 
 top := $(abspath ..)
+include $(top)/tools/quiet.mk
 TARGETS ?= check
 programs := unit workloads sim fuzz model
 
@@ -22,19 +23,19 @@ clean:
 # The targets below are what the NEEDS column of the table refers to.
 
 $(programs):
-	$(MAKE) -C $@
+	$(Q)$(MAKE) -C $@
 
 tools:
-	$(MAKE) -C $(top)/tools
+	$(Q)$(MAKE) -C $(top)/tools
 
 tools-unit: tools
-	$(MAKE) -C $(top)/tools $(top)/build/tools/unit
+	$(Q)$(MAKE) -C $(top)/tools $(top)/build/tools/unit
 
 # The examples, which the workloads include, link the library of the tools.
 workloads: tools
 
 vm: tools workloads
-	$(MAKE) -C $(top)/tools/lab
+	$(Q)$(MAKE) -C $(top)/tools/lab
 
 # The same directory and compiler flags as in build/run, so the module is compiled only once.
 module-%:

@@ -5,6 +5,7 @@
 
 here := $(dir $(abspath $(lastword $(MAKEFILE_LIST))))
 top := $(abspath $(here)..)
+include $(top)/tools/quiet.mk
 O ?= $(top)/build/tools
 PREFIX ?= /usr
 LIBDIR ?= $(PREFIX)/lib
@@ -67,11 +68,11 @@ trace-skeleton := $(O)/obj/continuumctl/cmd/trace.skel.h
 
 $(O)/obj/continuumctl/cmd/trace.bpf.o: $(here)continuumctl/cmd/trace.bpf.c $(here)continuumctl/cmd/trace_bpf.h
 	@mkdir -p $(@D)
-	$(CLANG) -target bpf -D__TARGET_ARCH_x86 -O2 -g -Wall \
+	$(call quiet,BPF)$(CLANG) -target bpf -D__TARGET_ARCH_x86 -O2 -g -Wall \
 		-I/usr/include/$(shell $(CC) -print-multiarch) -c -o $@ $<
 
 $(trace-skeleton): $(O)/obj/continuumctl/cmd/trace.bpf.o
-	$(BPFTOOL) gen skeleton $< name trace_bpf >$@.new
+	$(call quiet,GEN)$(BPFTOOL) gen skeleton $< name trace_bpf >$@.new
 	@mv $@.new $@
 endif
 
@@ -80,40 +81,40 @@ $(O)/obj/continuumctl/cmd/trace.o: $(trace-skeleton)
 
 $(O)/obj/%.o: $(here)%.c $(here)Makefile
 	@mkdir -p $(@D)
-	$(CC) $(flags) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+	$(call quiet,CC)$(CC) $(flags) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
 $(O)/obj/unit/%.o: $(top)/selftests/tools/%.c $(here)Makefile
 	@mkdir -p $(@D)
-	$(CC) $(flags) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+	$(call quiet,CC)$(CC) $(flags) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
 $(O)/obj/core/%.o: $(top)/module/core/%.c $(here)Makefile
 	@mkdir -p $(@D)
-	$(CC) $(flags) -Wno-unused-parameter -Wno-missing-field-initializers $(CPPFLAGS) $(CFLAGS) \
+	$(call quiet,CC)$(CC) $(flags) -Wno-unused-parameter -Wno-missing-field-initializers $(CPPFLAGS) $(CFLAGS) \
 		-MMD -MP -c -o $@ $<
 
 $(O)/libcontinuum.a: $(lib-objects)
 	@rm -f $@
-	$(AR) rcs $@ $^
+	$(call quiet,AR)$(AR) rcs $@ $^
 
 $(O)/continuumd: $(continuumd-objects) $(O)/libcontinuum.a
-	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -lsystemd -lb2
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -lsystemd -lb2
 
 $(O)/continuumctl: $(continuumctl-objects) $(O)/libcontinuum.a
-	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lncursesw $(trace-libs)
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lncursesw $(trace-libs)
 
 $(O)/obj/%.asm.o: $(here)%.asm $(here)Makefile
 	@mkdir -p $(@D)
-	nasm -f elf64 -g -F dwarf -o $@ $<
+	$(call quiet,NASM)nasm -f elf64 -g -F dwarf -o $@ $<
 
 # static: less to copy to each worker, and the same on every node
 $(O)/wordcount: $(wordcount-objects) $(chunked-objects) $(O)/libcontinuum.a
-	$(CC) $(CFLAGS) $(LDFLAGS) -static -o $@ $^
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -static -o $@ $^
 
 $(O)/map: $(map-objects) $(chunked-objects) $(O)/libcontinuum.a
-	$(CC) $(CFLAGS) $(LDFLAGS) -static -o $@ $^
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -static -o $@ $^
 
 keeper:
-	$(MAKE) -C $(here)keeper O=$(O)
+	$(Q)$(MAKE) -C $(here)keeper O=$(O)
 
 # Pure parts, in user space, without a module: argument and text forms.
 $(O)/unit: $(O)/obj/unit/unit.o $(O)/obj/common/config.o $(O)/obj/continuumd/machine.o \
@@ -125,7 +126,7 @@ $(O)/unit: $(O)/obj/unit/unit.o $(O)/obj/common/config.o $(O)/obj/continuumd/mac
 	   $(O)/obj/continuumctl/cmd/report_data.o $(O)/obj/continuumctl/cmd/report_svg.o $(O)/obj/continuumctl/cmd/top_data.o $(O)/obj/continuumctl/cmd/top_view.o $(O)/obj/continuumctl/util/output.o \
 	   $(O)/obj/continuumctl/cmd/ps_tree.o $(O)/obj/continuumctl/cmd/image_info.o \
 	   $(O)/obj/continuumctl/cmd/peers.o $(O)/libcontinuum.a
-	$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lb2
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lb2
 
 check-unit: $(O)/unit
 	$(O)/unit

@@ -3,6 +3,7 @@
 # What is measured on the computer itself. "make run" measures.
 
 top := ../..
+include $(top)/tools/quiet.mk
 out := $(top)/build/selftests/bench
 words := $(top)/tools/wordcount
 
@@ -12,15 +13,15 @@ all: $(out)/mapper
 
 $(out)/words.o: $(words)/words.asm
 	@mkdir -p $(out)
-	nasm -f elf64 -o $@ $<
+	$(call quiet,NASM)nasm -f elf64 -o $@ $<
 
 # the loops that the word counter is compared with
 $(out)/plain.o: plain.c plain.h
 	@mkdir -p $(out)
-	$(CC) $(CFLAGS) -O3 -march=native -c -o $@ $<
+	$(call quiet,CC)$(CC) $(CFLAGS) -O3 -march=native -c -o $@ $<
 
 $(out)/mapper: mapper.c plain.h $(out)/plain.o $(words)/words.c $(words)/words.h $(out)/words.o
-	$(CC) $(CFLAGS) -O2 -o $@ $(filter %.c %.o,$^)
+	$(call quiet,CC)$(CC) $(CFLAGS) -O2 -o $@ $(filter %.c %.o,$^)
 
 run: all
 	$(out)/mapper

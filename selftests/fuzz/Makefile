@@ -11,6 +11,7 @@
 # this build's directory.
 
 top := ../..
+include $(top)/tools/quiet.mk
 core := $(top)/module/core
 out := $(top)/build/selftests/fuzz
 RUNS ?= 10000000
@@ -28,21 +29,21 @@ all: $(addprefix $(out)/,$(targets)) $(out)/seeds
 
 $(out)/seeds: seeds.c $(sources) $(headers)
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) $(warn) -o $@ seeds.c $(sources)
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(warn) -o $@ seeds.c $(sources)
 
 # what all fuzzers have
 objects := $(addprefix $(out)/obj/,$(notdir $(sources:.c=.o)))
 
 $(objects): $(out)/obj/%.o: $(core)/%.c $(headers)
 	@mkdir -p $(@D)
-	$(CC) $(CPPFLAGS) $(warn) $(sanitize) -c -o $@ $<
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(warn) $(sanitize) -c -o $@ $<
 
 $(out)/%: %.c plain.c $(objects) $(headers)
-	$(CC) $(CPPFLAGS) $(warn) $(sanitize) -o $@ $< plain.c $(objects)
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(warn) $(sanitize) -o $@ $< plain.c $(objects)
 
 $(out)/cut: cut.c $(top)/tools/lib/imagefile.c $(core)/image.c $(headers)
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(warn) -o $@ $(filter %.c,$^)
+	$(call quiet,CC)$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(warn) -o $@ $(filter %.c,$^)
 
 cut: $(out)/cut
 

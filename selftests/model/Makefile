@@ -5,6 +5,7 @@
 # over a table that was meant to change.
 
 top := ../..
+include $(top)/tools/quiet.mk
 core := $(top)/module/core
 out := $(top)/build/selftests/model
 
@@ -12,12 +13,12 @@ all: $(out)/table $(out)/table.pml
 
 $(out)/table: table.c $(core)/handoff.c $(core)/image.c $(wildcard $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) -std=gnu11 -O1 -Wall -Wextra -Wno-unused-parameter -I$(top)/uapi -I$(top)/module \
+	$(call quiet,CC)$(CC) -std=gnu11 -O1 -Wall -Wextra -Wno-unused-parameter -I$(top)/uapi -I$(top)/module \
 		-I$(core) -o $@ $(filter %.c,$^)
 
 $(out)/table.pml: $(out)/table
-	$< -p >$@.new
-	mv $@.new $@
+	$(call quiet,GEN)$< -p >$@.new
+	$(Q)mv $@.new $@
 
 run: all
 	@./run

@@ -9,6 +9,7 @@
 # to all. SEED=n repeats a run.
 
 top := ../..
+include $(top)/tools/quiet.mk
 core := $(top)/module/core
 out := $(top)/build/selftests/sim
 
@@ -26,7 +27,7 @@ member-core := member.c
 .SECONDEXPANSION:
 $(out)/%: %.c sim.c $$(addprefix $(core)/,$$(%-core)) $(wildcard *.h ../lib/*.h ../unit/*.h $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $(filter %.c,$^) -lm
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $(filter %.c,$^) -lm
 
 run: all
 	@status=0; for p in $(programs); do $(out)/$$p || status=1; done; exit $$status

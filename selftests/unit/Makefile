@@ -3,6 +3,7 @@
 # The pure core in user space, with the sanitizers watching. "make run" runs all.
 
 top := ../..
+include $(top)/tools/quiet.mk
 core := $(top)/module/core
 out := $(top)/build/selftests/unit
 
@@ -32,37 +33,37 @@ place-core := place.o
 .SECONDEXPANSION:
 $(out)/%: %.c $$(addprefix $(out)/core/,$$(%-core)) $(wildcard *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $(filter %.c %.o,$^)
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
 $(addprefix $(out)/core/,$(notdir $(patsubst %.c,%.o,$(wildcard $(core)/*.c)))): $(out)/core/%.o: $(core)/%.c $(wildcard $(core)/*.h)
 	@mkdir -p $(@D)
-	$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
 
 $(out)/words.o: $(top)/tools/wordcount/words.asm
 	@mkdir -p $(out)
-	nasm -f elf64 -g -F dwarf -o $@ $<
+	$(call quiet,NASM)nasm -f elf64 -g -F dwarf -o $@ $<
 
 $(out)/words: words.c $(top)/tools/wordcount/words.c $(out)/words.o $(top)/tools/wordcount/words.h random.h ../lib/ktap.h
-	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
+	$(call quiet,CC)$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
 image-file := $(addprefix $(top)/tools/lib/,imagefile.c) $(out)/core/image.o
 $(out)/imagefile: imagefile.c $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
+	$(call quiet,CC)$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
 # core/signal.h is not <signal.h>
 image-blocks := $(addprefix $(top)/tools/lib/,imageblocks.c blocks.c)
 $(out)/imageblocks: imageblocks.c $(image-blocks) $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) $(filter-out -I$(core),$(CPPFLAGS)) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^) -lb2
+	$(call quiet,CC)$(CC) $(filter-out -I$(core),$(CPPFLAGS)) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^) -lb2
 
 $(out)/inc.o: inc.asm $(top)/tools/lib/continuum.inc
 	@mkdir -p $(out)
-	nasm -f elf64 -g -F dwarf -I $(top)/tools/lib/ -o $@ $<
+	$(call quiet,NASM)nasm -f elf64 -g -F dwarf -I $(top)/tools/lib/ -o $@ $<
 
 # its routines are called with whatever, so without prototypes
 $(out)/inc: inc.c $(out)/inc.o $(top)/uapi/linux/continuum.h ../lib/ktap.h
-	$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -Wno-strict-prototypes -o $@ $(filter %.c %.o,$^)
+	$(call quiet,CC)$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -Wno-strict-prototypes -o $@ $(filter %.c %.o,$^)
 
 # wordcount and map on a cluster that is made up; forks are slow with the address sanitizer
 comma := ,
@@ -73,11 +74,11 @@ $(out)/fake-wordcount: $(fake) $(tool)/wordcount.c $(tool)/words.c $(out)/words.
 $(out)/fake-map: $(fake) $(tool)/map.c $(tool)/filter.c
 $(out)/fake-wordcount $(out)/fake-map: $(wildcard $(tool)/*.h)
 	@mkdir -p $(out)
-	$(CC) -I$(top)/uapi -D_GNU_SOURCE $(subst address$(comma),,$(CFLAGS)) -o $@ $(filter %.c %.o,$^) -lb2
+	$(call quiet,CC)$(CC) -I$(top)/uapi -D_GNU_SOURCE $(subst address$(comma),,$(CFLAGS)) -o $@ $(filter %.c %.o,$^) -lb2
 
 $(out)/chunked: $(out)/fake-wordcount $(out)/fake-map chunked.py
-	printf '#!/bin/sh\nexec python3 "%s" "%s"\n' "$(abspath chunked.py)" "$(abspath $(out))" >$@
-	chmod 755 $@
+	$(call quiet,GEN)printf '#!/bin/sh\nexec python3 "%s" "%s"\n' "$(abspath chunked.py)" "$(abspath $(out))" >$@
+	$(Q)chmod 755 $@
 
 run: all
 	@status=0; for t in $(tests) $(tool-tests); do $(out)/$$t || status=1; done; exit $$status
@@ -91,6 +92,6 @@ sim: $(out)/sim-fast
 
 $(out)/sim-fast: sim.c $(addprefix $(core)/,$(sim-core:.o=.c)) $(wildcard *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) $(filter-out -fsanitize=% -fno-sanitize%,$(CFLAGS)) -O2 -o $@ $(filter %.c,$^)
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(filter-out -fsanitize=% -fno-sanitize%,$(CFLAGS)) -O2 -o $@ $(filter %.c,$^)
 
 .PHONY: all run clean sim

@@ -5,6 +5,7 @@
 # "make races" here does that RUNS times each, held up at random: for whoever changes one.
 
 top := ../..
+include $(top)/tools/quiet.mk
 out := $(top)/build/selftests/workloads
 
 CFLAGS := -std=gnu11 -O2 -g -Wall -Wextra -Wno-unused-result
@@ -22,23 +23,23 @@ all: $(addprefix $(out)/,$(programs) $(static) refuse32) examples
 
 $(out)/%: %.c workload.h tree.h ../unit/random.h
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $< -lpthread -lm
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $< -lpthread -lm
 
 $(out)/%.static: %.c workload.h tree.h ../unit/random.h
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) $(CFLAGS) -static -o $@ $< -lpthread -lm
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(CFLAGS) -static -o $@ $< -lpthread -lm
 
 $(out)/delay.so: delay.c
 	@mkdir -p $(out)
-	$(CC) $(CPPFLAGS) $(CFLAGS) -shared -fPIC -o $@ $<
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(CFLAGS) -shared -fPIC -o $@ $<
 
 $(out)/refuse32: refuse32.asm
 	@mkdir -p $(out)
-	nasm -f elf32 -o $@.o $<
-	ld -m elf_i386 -o $@ $@.o
+	$(call quiet,NASM)nasm -f elf32 -o $@.o $<
+	$(Q)ld -m elf_i386 -o $@ $@.o
 
 examples:
-	$(MAKE) -C $(top)/examples
+	$(Q)$(MAKE) -C $(top)/examples
 
 native: all
 	@./native $(addprefix $(out)/,$(moved) $(addsuffix .static,$(moved)) $(modes) sandbox:threads,shared,deadly)

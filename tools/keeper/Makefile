@@ -3,6 +3,7 @@
 
 here := $(dir $(abspath $(lastword $(MAKEFILE_LIST))))
 top := $(abspath $(here)../..)
+include $(top)/tools/quiet.mk
 O ?= $(top)/build/tools
 obj := $(O)/obj
 
@@ -29,20 +30,20 @@ all: $(O)/keeper
 
 $(obj)/%.o: $(top)/tools/%.c $(headers) $(here)Makefile
 	@mkdir -p $(@D)
-	$(CC) $(flags) -c -o $@ $<
+	$(call quiet,CC)$(CC) $(flags) -c -o $@ $<
 
 $(obj)/%.o: $(top)/tools/%.S $(here)Makefile
 	@mkdir -p $(@D)
-	$(CC) $(flags) -c -o $@ $<
+	$(call quiet,AS)$(CC) $(flags) -c -o $@ $<
 
 # Linked once more as what may be placed anywhere: it needs no relocation then.
 $(obj)/keeper/movable: $(objects) $(here)keeper.lds
-	$(CC) $(ldflags) -Wl,-pie,--no-dynamic-linker,-z,text,--orphan-handling=place -o $@.new $(objects)
+	$(call quiet,LD)$(CC) $(ldflags) -Wl,-pie,--no-dynamic-linker,-z,text,--orphan-handling=place -o $@.new $(objects)
 	@if readelf -rW $@.new | grep R_X86_64; then echo "keeper: absolute addresses" >&2; exit 1; fi
 	@mv -f $@.new $@
 
 $(O)/keeper: $(objects) $(obj)/keeper/movable $(here)keeper.lds
-	$(CC) $(ldflags) -no-pie -o $@.new $(objects)
+	$(call quiet,LD)$(CC) $(ldflags) -no-pie -o $@.new $(objects)
 	@mv -f $@.new $@
 
 clean:

@@ -2,7 +2,9 @@
 # The lab's programs go to build/lab/; `lab up` runs this by itself.
 
 here := $(dir $(abspath $(lastword $(MAKEFILE_LIST))))
-out ?= $(abspath $(here)../../build/lab)
+top := $(abspath $(here)../..)
+include $(top)/tools/quiet.mk
+out ?= $(top)/build/lab
 CFLAGS ?= -O2 -g
 flags := -std=gnu11 -Wall -Wextra $(CFLAGS)
 headers := $(wildcard $(here)*.h)
@@ -20,11 +22,11 @@ all: $(programs:%=$(out)/%)
 
 $(out)/%.o: $(here)%.c $(headers) $(here)Makefile
 	@mkdir -p $(out)
-	$(CC) $(flags) -c -o $@ $<
+	$(call quiet,CC)$(CC) $(flags) -c -o $@ $<
 
 define program
 $(out)/$(1): $$($(1)_parts:%=$(out)/%.o)
-	$$(CC) $(flags) $(if $(filter $(1),$(static)),-static) -o $$@.new $$^ $($(1)_libs)
+	$$(call quiet,LD)$$(CC) $(flags) $(if $(filter $(1),$(static)),-static) -o $$@.new $$^ $($(1)_libs)
 	@mv -f $$@.new $$@
 endef
 $(foreach p,$(programs),$(eval $(call program,$(p))))
