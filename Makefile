@@ -15,7 +15,7 @@ top := $(CURDIR)
 include tools/quiet.mk
 
 .PHONY: all module modules-all tools setup demo check check-full check-debug fuzz sim bench \
-	install install-headers dkms dkms-source deb clean help
+	install install-headers dkms dkms-source deb compile_commands.json clean help
 
 all: module tools
 
@@ -101,8 +101,14 @@ deb: setup
 	tools/setup deb
 	tools/deb/build
 
+# For clangd and similar tools. It builds the module for KVER to learn kbuild's commands.
+compile_commands.json:
+	@mkdir -p build
+	$(call quiet,GEN)tools/compile_commands $(KVER) >build/$@
+	$(Q)mv build/$@ $@
+
 clean:
-	rm -rf build
+	rm -rf build compile_commands.json
 	[ ! -e tools/Makefile ] || $(MAKE) -C tools clean
 
 help:
@@ -132,6 +138,7 @@ help:
 	@echo 'make install       module and tools into this machine'
 	@echo 'make dkms          the module for every kernel of this machine, by DKMS'
 	@echo 'make deb           Debian packages of it, into build/deb'
+	@echo 'make compile_commands.json   for clangd: the tools, and the module for KVER'
 	@echo 'make clean         remove what was built (not the downloaded kernels)'
 	@echo
 	@echo 'V=1 shows the commands that build the tools, the examples and the tests.'
