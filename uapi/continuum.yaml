@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0 WITH Linux-syscall-note
 #
-# The generic netlink family "continuum", in the form of the kernel's YNL
-# (Documentation/userspace-api/netlink/specs.rst).  <linux/continuum_netlink.h> is the
-# manual; selftests/build/netlink_spec checks that header, this file and the policies of
-# the module against each other.
+# The generic netlink family "continuum" in the kernel's YNL format
+# (Documentation/userspace-api/netlink/specs.rst). <linux/continuum_netlink.h> has the full
+# documentation. selftests/build/netlink_spec checks that the header, this file and the module's
+# attribute policies agree.
 ---
 name: continuum
 protocol: genetlink-c
 uapi-header: linux/continuum_netlink.h
-doc: Control of a node, listings and events of Continuum.
+doc: Node control, listings and events for Continuum.
 
 definitions:
   -
@@ -20,19 +20,19 @@ definitions:
       -
         name: alive
         value: 1
-        doc: answers, or says itself that it is alive
+        doc: The peer answers, or has announced that it is alive.
       -
         name: suspect
         value: 2
-        doc: does not answer a node, nor others that were asked to try
+        doc: The peer has failed to answer a direct probe and indirect probes.
       -
         name: dead
         value: 3
-        doc: has not objected to that in time; greeted again and again
+        doc: The peer did not refute the suspicion in time. The node keeps trying to reconnect.
       -
         name: left
         value: 4
-        doc: said good-bye; not greeted
+        doc: The peer has announced that it is leaving. The node does not reconnect.
   -
     type: enum
     name: nl-event
@@ -51,15 +51,15 @@ definitions:
       -
         name: process-failed
         value: 4
-        doc: a journey failed; the text says why
+        doc: A migration failed. The text says why.
       -
         name: process-budget
         value: 5
-        doc: its budget of processes is used up; once
+        doc: The process budget is exhausted. Sent once.
       -
         name: process-signalled
         value: 7
-        doc: from this node; the text says what; at most 20 in a second
+        doc: A signal was sent from this node. The text names it. At most 20 per second.
       -
         name: peer-alive
         value: 16
@@ -89,165 +89,165 @@ attribute-sets:
         value: 2
         checks:
           max-len: 63
-        doc: "unique in the cluster; letters, digits, '-', '_' and '.'"
+        doc: "Node name, unique in the cluster; letters, digits, '-', '_' and '.'."
       -
         name: id
         type: u32
         value: 3
-        doc: node id, not 0; derived from the machine id
+        doc: Node id, not 0; derived from the machine id.
       -
         name: machine-id
         type: binary
         value: 4
         checks:
           exact-len: 16
-        doc: the machine id, or a hash of it
+        doc: The machine id, or a hash of it.
       -
         name: cluster
         type: string
         value: 5
         checks:
           max-len: 63
-        doc: name of the cluster
+        doc: Name of the cluster.
       -
         name: key
         type: binary
         value: 6
         checks:
           exact-len: 32
-        doc: the cluster key
+        doc: The cluster key.
       -
         name: key-old
         type: binary
         value: 7
         checks:
           exact-len: 32
-        doc: accepted too, while a cluster rotates
+        doc: A second key to accept during key rotation.
       -
         name: addr
         type: binary
         value: 8
         checks:
           max-len: 16
-        doc: 4 (IPv4) or 16 (IPv6) bytes in network order
+        doc: 4 (IPv4) or 16 (IPv6) bytes in network order.
       -
         name: port
         type: u16
         value: 9
-        doc: UDP and TCP; 0 for 7117
+        doc: UDP and TCP port; 0 means 7117.
       -
         name: encrypt
         type: u8
         value: 10
         checks:
           max: 1
-        doc: what travels on TCP is encrypted
+        doc: Encrypt TCP traffic.
       -
         name: allow-root
         type: u8
         value: 11
         checks:
           max: 1
-        doc: may processes of uid 0 land here
+        doc: Accept incoming processes of uid 0.
       -
         name: accepting
         type: u8
         value: 12
         checks:
           max: 1
-        doc: may processes land here
+        doc: Accept incoming processes.
       -
         name: page
         type: u64
         value: 13
-        doc: address of one page of the caller, for keys of kernel TLS
+        doc: Address of a page of the caller's memory, used to pass keys to kernel TLS.
       -
         name: force
         type: flag
         value: 14
-        doc: go down although processes live here
+        doc: Go down even if the node has processes.
       -
         name: up
         type: u8
         value: 15
-        doc: 1 while the node is up
+        doc: 1 while the node is up.
       -
         name: abi-version
         type: u32
         value: 16
-        doc: CTM_ABI_VERSION of the module
+        doc: CTM_ABI_VERSION of the module.
       -
         name: boot
         type: u64
         value: 17
-        doc: boot id, new at each node-up
+        doc: Boot id, new at each node-up.
       -
         name: peers
         type: u32
         value: 18
-        doc: live nodes, this one included
+        doc: Number of live nodes, including this one.
       -
         name: processes
         type: u32
         value: 19
-        doc: processes that run here
+        doc: Number of processes that run on this node.
       -
         name: mode
         type: string
         value: 20
-        doc: normal, ejecting or draining
+        doc: One of normal, ejecting or draining.
       -
         name: load
         type: u32
         value: 21
-        doc: L, thousandths
+        doc: The load figure L (pressure divided by live nodes), in thousandths.
       -
         name: pressure
         type: u32
         value: 22
-        doc: L * peers, thousandths, 0 to 300000
+        doc: Pressure (cpu + 2 * mem), in thousandths, 0 to 300000.
       -
         name: cpu
         type: u32
         value: 23
-        doc: CPU %, thousandths
+        doc: CPU usage, in thousandths of a percent.
       -
         name: mem
         type: u32
         value: 24
-        doc: memory not available %, thousandths
+        doc: Unavailable memory, in thousandths of a percent.
       -
         name: runnable
         type: u32
         value: 25
-        doc: runnable tasks per CPU, thousandths
+        doc: Runnable tasks per CPU, in thousandths.
       -
         name: free-mib
         type: u32
         value: 26
-        doc: memory available, MiB
+        doc: Available memory, in MiB.
       -
         name: vdso-id
         type: binary
         value: 27
         checks:
           max-len: 20
-        doc: build id of the vDSO
+        doc: Build id of the vDSO.
       -
         name: xfeatures
         type: u64
         value: 28
-        doc: extended state components of user programs
+        doc: Extended state components available to user programs.
       -
         name: xstate-size
         type: u32
         value: 29
-        doc: bytes
+        doc: Size in bytes.
       -
         name: daemon
         type: u8
         value: 30
-        doc: 1 while a page is registered and its owner lives
+        doc: 1 if a page is registered and its owner is alive.
       -
         name: counters
         type: nest
@@ -262,87 +262,87 @@ attribute-sets:
         name: tick
         type: string
         value: 33
-        doc: "where ticks come from: ftrace, hrtimer, none"
+        doc: The tick source; one of ftrace, hrtimer or none.
       -
         name: tick-why
         type: string
         value: 34
-        doc: why not the first choice
+        doc: Why the preferred tick source is not used.
       -
         name: ticks
         type: u64
         value: 35
-        doc: ticks seen, on all CPUs
+        doc: Ticks seen on all CPUs.
       -
         name: tick-hits
         type: u64
         value: 36
-        doc: of these, on a Continuum process
+        doc: Ticks that interrupted a Continuum process.
       -
         name: t-high
         type: u32
         value: 37
-        doc: pressure, thousandths
+        doc: Pressure above which the node sheds load, in thousandths.
       -
         name: t-low
         type: u32
         value: 38
-        doc: pressure, thousandths; at least 20000 below t-high
+        doc: Pressure below which a peer is a candidate destination; at least 20000 below t-high.
       -
         name: valve
         type: u8
         value: 39
         checks:
           max: 1
-        doc: may the node send processes away by itself
+        doc: Enable the load balancer.
       -
         name: watchdog
         type: u8
         value: 40
         checks:
           max: 1
-        doc: also below t-high, when its CPUs are contended
+        doc: Also shed load below t-high if the CPUs are contended.
       -
         name: contention
         type: u8
         value: 41
         checks:
           max: 1
-        doc: contended means more runnable tasks than CPUs
+        doc: Contention requires more runnable tasks than CPUs.
       -
         name: drain
         type: u8
         value: 42
         checks:
           max: 2
-        doc: 1 move away whatever runs here; 2 pinned processes too; 0 no more of that
+        doc: 1 migrates unpinned processes away, 2 also pinned ones, and 0 stops draining.
       -
         name: drained
         type: u8
         value: 43
-        doc: 1 when what is still here stays
+        doc: 1 if the node is draining and no remaining process can be migrated.
       -
         name: family-budget
         type: u32
         value: 44
         checks:
           min: 1
-        doc: processes that a family whose home this node is may have in the cluster
+        doc: Maximum number of processes in each family whose home is this node.
       -
         name: blocks-node-mib
         type: u32
         value: 45
-        doc: MiB of blocks that this node holds; 0 as the module's parameter says
+        doc: Quota for all blocks on this node, in MiB; 0 uses the module parameter.
       -
         name: blocks-owner-mib
         type: u32
         value: 46
-        doc: of these, for each family and each user; 0 as the module's parameter says
+        doc: Block quota for each family and each user, in MiB; 0 uses the module parameter.
       -
         name: restorers
         type: u32
         value: 47
-        doc: programs that wait for a process to land
+        doc: Number of standby keepers that are waiting for an incoming process.
   -
     name: counters
     enum-name: ctm-counter-attr
@@ -358,7 +358,7 @@ attribute-sets:
         value: 2
         nested-attributes: counters
         multi-attr: true
-        doc: one for each counter
+        doc: One for each counter.
       -
         name: name
         type: string
@@ -378,7 +378,7 @@ attribute-sets:
         value: 1
         nested-attributes: peer
         multi-attr: true
-        doc: one for each seed; addr and port
+        doc: One for each seed, with addr and port.
   -
     name: peer
     enum-name: ctm-peer-attr
@@ -392,7 +392,7 @@ attribute-sets:
         name: id
         type: u32
         value: 2
-        doc: node id
+        doc: Node id.
       -
         name: name
         type: string
@@ -403,14 +403,14 @@ attribute-sets:
         name: boot
         type: u64
         value: 4
-        doc: boot id
+        doc: Boot id.
       -
         name: addr
         type: binary
         value: 5
         checks:
           max-len: 16
-        doc: 4 (IPv4) or 16 (IPv6) bytes in network order
+        doc: 4 (IPv4) or 16 (IPv6) bytes in network order.
       -
         name: port
         type: u16
@@ -419,7 +419,7 @@ attribute-sets:
         name: background
         type: flag
         value: 7
-        doc: do not wait for the peer
+        doc: Reply without waiting for the peer.
       -
         name: state
         type: u32
@@ -429,42 +429,42 @@ attribute-sets:
         name: age-ms
         type: u32
         value: 9
-        doc: ms since it was last heard, or something new of it
+        doc: Milliseconds since the last message from the peer or update about it.
       -
         name: load
         type: u32
         value: 10
-        doc: L, thousandths
+        doc: The load figure L (pressure divided by live nodes), in thousandths.
       -
         name: pressure
         type: u32
         value: 11
-        doc: thousandths
+        doc: Pressure (cpu + 2 * mem), in thousandths.
       -
         name: cpu
         type: u32
         value: 12
-        doc: CPU %, thousandths
+        doc: CPU usage, in thousandths of a percent.
       -
         name: mem
         type: u32
         value: 13
-        doc: memory not available %, thousandths
+        doc: Unavailable memory, in thousandths of a percent.
       -
         name: runnable
         type: u32
         value: 14
-        doc: runnable tasks per CPU, thousandths
+        doc: Runnable tasks per CPU, in thousandths.
       -
         name: free-mib
         type: u32
         value: 15
-        doc: memory available, MiB
+        doc: Available memory, in MiB.
       -
         name: processes
         type: u32
         value: 16
-        doc: processes that run there
+        doc: Number of processes that run on the peer.
       -
         name: accepting
         type: u8
@@ -473,17 +473,17 @@ attribute-sets:
         name: compatible
         type: u8
         value: 18
-        doc: can processes go from here to there
+        doc: 1 if processes from this node can run on the peer.
       -
         name: why
         type: string
         value: 19
-        doc: why not, when not
+        doc: Why the peer is not compatible.
       -
         name: mode
         type: string
         value: 20
-        doc: normal, ejecting or draining
+        doc: One of normal, ejecting or draining.
   -
     name: process
     enum-name: ctm-process-attr
@@ -497,52 +497,52 @@ attribute-sets:
         name: ended
         type: flag
         value: 2
-        doc: in the request; exit records too
+        doc: In a request, include exit records.
       -
         name: gpid
         type: u64
         value: 3
-        doc: 32 bits of home node id, 32 bits of sequence
+        doc: 32-bit home node id and 32-bit sequence number.
       -
         name: home
         type: u32
         value: 4
-        doc: node id
+        doc: Node id.
       -
         name: host
         type: u32
         value: 5
-        doc: node id
+        doc: Node id.
       -
         name: state
         type: u32
         value: 6
-        doc: enum ctm_state of linux/continuum.h
+        doc: See enum ctm_state in linux/continuum.h.
       -
         name: pid
         type: u32
         value: 7
-        doc: on its host
+        doc: The leader's pid on its host.
       -
         name: uid
         type: u32
         value: 8
-        doc: real uid of the leader
+        doc: Real uid of the leader.
       -
         name: epoch
         type: u32
         value: 9
-        doc: changes of ownership so far
+        doc: Number of ownership changes.
       -
         name: hops
         type: u32
         value: 10
-        doc: completed journeys
+        doc: Number of completed migrations.
       -
         name: ttl
         type: u32
         value: 11
-        doc: time to live left
+        doc: Remaining time to live, in hops.
       -
         name: cpu-ns
         type: u64
@@ -551,7 +551,7 @@ attribute-sets:
         name: rss
         type: u64
         value: 13
-        doc: bytes
+        doc: Resident memory, in bytes.
       -
         name: comm
         type: string
@@ -568,17 +568,17 @@ attribute-sets:
         name: family
         type: u64
         value: 17
-        doc: GPID of the first process of its family
+        doc: GPID of the first process of its family.
       -
         name: end
         type: u32
         value: 18
-        doc: enum ctm_end of linux/continuum.h, once it has ended
+        doc: Why the process ended; see enum ctm_end in linux/continuum.h.
       -
         name: lease-ms
         type: u32
         value: 19
-        doc: 0 for none
+        doc: CPU time allowed without useful work; 0 for no lease.
   -
     name: blocks
     enum-name: ctm-blocks-attr
@@ -592,7 +592,7 @@ attribute-sets:
         name: node
         type: u32
         value: 2
-        doc: node id
+        doc: Node id.
       -
         name: node-name
         type: string
@@ -601,67 +601,67 @@ attribute-sets:
         name: blocks
         type: u64
         value: 4
-        doc: blocks held
+        doc: Number of blocks held.
       -
         name: bytes
         type: u64
         value: 5
-        doc: their bytes
+        doc: Total size of the blocks held.
       -
         name: used
         type: u64
         value: 6
-        doc: bytes that count against the quota of the node
+        doc: Bytes that count against the quota of the node.
       -
         name: limit
         type: u64
         value: 7
-        doc: that quota
+        doc: The quota of the node, in bytes.
       -
         name: owner-limit
         type: u64
         value: 8
-        doc: quota of each family, and of each user, on this node
+        doc: Quota of each family and each user on the node, in bytes.
       -
         name: pinned
         type: u64
         value: 9
-        doc: blocks that a user has pinned
+        doc: Blocks that a user has pinned.
       -
         name: under
         type: u64
         value: 10
-        doc: blocks that this node is to copy to one that should hold them
+        doc: Under-replicated blocks that the node has yet to copy.
       -
         name: in-flight
         type: u64
         value: 11
-        doc: blocks being sent or received
+        doc: Blocks being sent or received.
       -
         name: copied
         type: u64
         value: 12
-        doc: copies made elsewhere, so far
+        doc: Total copies sent to peers by repair and rebalancing.
       -
         name: dropped
         type: u64
         value: 13
-        doc: copies given up here, so far
+        doc: Total local copies dropped by repair and rebalancing.
       -
         name: corrupt
         type: u64
         value: 14
-        doc: copies that did not match their names, so far
+        doc: Total local copies that did not match their names.
       -
         name: repaired
         type: u64
         value: 15
-        doc: of these, replaced
+        doc: Total corrupt copies that were replaced.
       -
         name: here
         type: flag
         value: 16
-        doc: in a request, only this node
+        doc: In a request, report only this node.
   -
     name: block
     enum-name: ctm-block-attr
@@ -677,7 +677,7 @@ attribute-sets:
         value: 2
         checks:
           min: 1
-        doc: node id
+        doc: Node id.
       -
         name: node-name
         type: string
@@ -688,32 +688,32 @@ attribute-sets:
         value: 4
         checks:
           exact-len: 32
-        doc: names from this one on
+        doc: The name at which the listing or the page starts.
       -
         name: error
         type: u32
         value: 5
-        doc: errno, of a node that does not answer
+        doc: The errno for a node that could not be listed.
       -
         name: name
         type: binary
         value: 6
-        doc: BLAKE2s-256 of the content, 32 bytes
+        doc: BLAKE2s-256 of the content, 32 bytes.
       -
         name: len
         type: u32
         value: 7
-        doc: bytes
+        doc: Size in bytes.
       -
         name: copies
         type: u32
         value: 8
-        doc: that there should be
+        doc: Number of copies that the cluster should keep.
       -
         name: corrupt
         type: flag
         value: 9
-        doc: this copy does not match its name
+        doc: This copy does not match its name.
       -
         name: owner
         type: nest
@@ -733,12 +733,12 @@ attribute-sets:
         name: uid
         type: u32
         value: 2
-        doc: who has pinned it, or who stored it for the family
+        doc: The user who pinned the block, or who stored it for the family.
       -
         name: family
         type: u64
         value: 3
-        doc: GPID
+        doc: GPID of the first process of the owning family.
   -
     name: event
     enum-name: ctm-event-attr
@@ -757,17 +757,17 @@ attribute-sets:
         name: time-ns
         type: u64
         value: 3
-        doc: CLOCK_REALTIME
+        doc: CLOCK_REALTIME.
       -
         name: gpid
         type: u64
         value: 4
-        doc: of process events
+        doc: The process, for process events.
       -
         name: node
         type: u32
         value: 5
-        doc: node id; of the peer, or where the process is now
+        doc: Id of the peer, or of the current host of the process.
       -
         name: node-name
         type: string
@@ -776,17 +776,17 @@ attribute-sets:
         name: text
         type: string
         value: 7
-        doc: more, for people
+        doc: Human-readable details.
       -
         name: seq
         type: u64
         value: 8
-        doc: its number, from 1 on; in a request, the events behind that number
+        doc: Sequence number, from 1. In a request, list the events after this number.
       -
         name: stream
         type: u64
         value: 9
-        doc: whose numbers these are; new with each load of the module
+        doc: Identifies the sequence; changes each time that the module is loaded.
 
 operations:
   name-prefix: ctm-cmd-
@@ -814,7 +814,7 @@ operations:
     -
       name: node-set
       value: 3
-      doc: Change what may change while the node is up; all or nothing.
+      doc: Change settings while the node is up. If one is rejected, nothing changes.
       attribute-set: node
       flags: [admin-perm]
       do:
@@ -825,7 +825,7 @@ operations:
     -
       name: node-get
       value: 4
-      doc: Status, also while the node is down.
+      doc: Get the status of the node, even while it is down.
       attribute-set: node
       do:
         reply:
@@ -839,7 +839,7 @@ operations:
     -
       name: peer-join
       value: 5
-      doc: Join through one more node.
+      doc: Join the cluster through a given node.
       attribute-set: peer
       flags: [admin-perm]
       do:
@@ -848,7 +848,7 @@ operations:
     -
       name: peer-leave
       value: 6
-      doc: Leave the cluster, or forget one peer that is dead or left.
+      doc: Leave the cluster, or forget one peer that is dead or has left.
       attribute-set: peer
       flags: [admin-perm]
       do:
@@ -857,7 +857,7 @@ operations:
     -
       name: peer-get
       value: 7
-      doc: All nodes that are known, without this one.
+      doc: List all known nodes except this one.
       attribute-set: peer
       dump:
         reply:
@@ -867,7 +867,7 @@ operations:
     -
       name: process-get
       value: 8
-      doc: All processes of the cluster.
+      doc: List all processes in the cluster.
       attribute-set: process
       dump:
         request:
@@ -878,7 +878,7 @@ operations:
     -
       name: event
       value: 9
-      doc: Something happened.
+      doc: Notification about a process or a peer.
       attribute-set: event
       mcgrp: events
       event:
@@ -886,7 +886,7 @@ operations:
     -
       name: blocks-get
       value: 10
-      doc: What each node holds of blocks.
+      doc: Get the block store statistics of each node.
       attribute-set: blocks
       dump:
         request:
@@ -897,7 +897,7 @@ operations:
     -
       name: event-get
       value: 11
-      doc: The last events, as far as they are kept.
+      doc: List recent events.
       attribute-set: event
       dump:
         request:
@@ -907,7 +907,7 @@ operations:
     -
       name: block-get
       value: 12
-      doc: The blocks that the caller may read, node after node.
+      doc: List the blocks that the caller may read, grouped by node.
       attribute-set: block
       dump:
         request:

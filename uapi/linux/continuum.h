@@ -1,45 +1,44 @@
 /* SPDX-License-Identifier: GPL-2.0 WITH Linux-syscall-note */
 /*
- * continuum.h - the calls of /dev/continuum
+ * The ioctl interface of /dev/continuum.
  *
- * /dev/continuum (mode 0666) is the door through which a program speaks with
- * the Continuum module: it asks about processes, moves them, signals them and
- * waits for them.  Control of the node and listings go through the generic
- * netlink family "continuum", see <linux/continuum_netlink.h>.
+ * Programs use /dev/continuum (mode 0666) to query, migrate, signal and wait for Continuum
+ * processes. Node control and listings use the generic netlink family "continuum" instead; see
+ * <linux/continuum_netlink.h>. continuum(7) defines the terms used here.
  *
  * Calling convention
  * ------------------
- * Every call is ioctl(fd, CTM_IOC_xxx, &arg).  Every argument structure begins
- * with `__u32 size` (sizeof of the structure as the caller knows it) and
- * `__u32 flags`.  A structure may grow at its end: bytes which this kernel does
- * not know must be zero (-E2BIG otherwise), bytes which the caller does not
- * know are taken as zero and not written back.  Unknown flags: -EINVAL.
+ * Every call is ioctl(fd, CTM_IOC_xxx, &arg). Every argument structure begins with __u32 size,
+ * which the caller sets to its sizeof the structure, and __u32 flags. Structures may grow at the
+ * end. Trailing bytes that the module does not know must be zero, or the call fails with E2BIG.
+ * Fields beyond the caller's size are read as zero and are not written back. Unknown flags cause
+ * EINVAL.
  *
  * Errors (errno contract, for all calls)
  * --------------------------------------
  * E2BIG         unknown trailing bytes of the argument are not zero
- * EINVAL        size too small, unknown flag, value out of range, wrong state
- * EFAULT        the argument, or a buffer it names, is not accessible
- * ENOTTY        no such call
+ * EINVAL        size too small, unknown flag, value out of range, or wrong state
+ * EFAULT        the argument, or a buffer that it points to, is not accessible
+ * ENOTTY        no such ioctl
  * ESRCH         no such process (GPID) in the cluster, or no such task
  * EPERM         the caller may not act on this process
- * ENETDOWN      the node is not up (continuumctl up)
- * EHOSTUNREACH  the node that is needed does not answer, or is unknown
- * EBUSY         another journey of this process is under way
- * EOPNOTSUPP    the process holds something that cannot be moved (see reason)
- * EXDEV         the target cannot take it: policy, compatibility, room
- * ETIMEDOUT     a deadline passed; the process runs on where it was
- * ECANCELED     the journey was aborted; the process runs on where it was
- * ETIME         its time to live is over; it is destroyed
- * EINPROGRESS   the outcome is not known yet: the process is in limbo
- * ENOENT        no node that answers has a block of that name
- * EREMOTE       the process runs on another node, and the call has to be made there
- * EBADMSG       an image is no good: see reason
- * EEXIST        a process of that GPID lives
- * ENOSPC        a quota is used up: the reason says whose, and on which node
+ * ENETDOWN      the node is not up; run "continuumctl up"
+ * EHOSTUNREACH  a required node does not answer or is unknown
+ * EBUSY         the process is already being migrated
+ * EOPNOTSUPP    the process holds a resource that cannot be migrated; see reason
+ * EXDEV         the destination refuses the process: policy, compatibility or capacity
+ * ETIMEDOUT     a deadline passed; the process keeps running on the source
+ * ECANCELED     the migration was aborted; the process keeps running on the source
+ * ETIME         the process's time to live has expired, and it is destroyed
+ * EINPROGRESS   the outcome is not known yet; the process is in limbo
+ * ENOENT        no reachable node has a block of that name
+ * EREMOTE       the process runs on another node; make the call there
+ * EBADMSG       the image is invalid; see reason
+ * EEXIST        a process with that GPID is alive
+ * ENOSPC        a quota is exhausted; the reason names the quota and the node
  *
- * Where a structure has `reason`, the kernel leaves there, on an error, a text
- * of one line that names the cause ("fd 7: io_uring: cannot move").
+ * Where a structure has a reason field, a failed call stores a one-line description of the cause
+ * there, for example "fd 7: io_uring: cannot move".
  */
 #ifndef _UAPI_LINUX_CONTINUUM_H
 #define _UAPI_LINUX_CONTINUUM_H
@@ -47,34 +46,35 @@
 #include <linux/ioctl.h>
 #include <linux/types.h>
 
-/** CTM_ABI_VERSION - version of this header; the tools and the module must agree. */
-#ifndef CTM_ABI_VERSION		/* a test builds tools of another one */
+/* Version of this interface. The tools and the module must have the same version. */
+#ifndef CTM_ABI_VERSION		/* a test overrides it */
 #define CTM_ABI_VERSION		1
 #endif
 
 #define CTM_IOC_MAGIC		'C'
 
-#define CTM_NAME_MAX		64	/* node name with its NUL */
-#define CTM_REASON_MAX		256	/* error text with its NUL */
-#define CTM_RESULT_MAX		64	/* bytes a process may leave as its result */
+#define CTM_NAME_MAX		64	/* node name, including the NUL */
+#define CTM_REASON_MAX		256	/* error text, including the NUL */
+#define CTM_RESULT_MAX		64	/* maximum size of a process's result */
 #define CTM_COMM_MAX		16
 
 /*
- * GPID: the cluster-wide id of a process.  32 bits of home node id, 32 bits of
- * sequence.  0 is never a GPID; in calls it stands for the caller itself.
+ * A GPID is the cluster-wide id of a process: the 32-bit id of its home node and a 32-bit sequence
+ * number. 0 is never a valid GPID. As an argument, it means the calling process.
  */
 #define CTM_GPID(node, seq)	(((__u64)(node) << 32) | (__u32)(seq))
 #define CTM_GPID_NODE(gpid)	((__u32)((__u64)(gpid) >> 32))
 #define CTM_GPID_SEQ(gpid)	((__u32)(gpid))
 
 /**
- * enum ctm_state - state of a process as ps shows it
- * @CTM_STATE_RUNNING:   runs on its host
- * @CTM_STATE_SUSPENDED: frozen by SUSPEND
- * @CTM_STATE_MOVING:    a handoff is under way
- * @CTM_STATE_LIMBO:     COMMIT may have left and no answer came; or its host does
- *                       not answer, or was lost while it was leaving: see RECOVER
- * @CTM_STATE_ENDED:     only its exit record is left
+ * enum ctm_state - state of a process, as shown by "continuumctl ps"
+ * @CTM_STATE_RUNNING: it runs on its host
+ * @CTM_STATE_SUSPENDED: it was frozen by CTM_IOC_SUSPEND
+ * @CTM_STATE_MOVING: a handoff is in progress
+ * @CTM_STATE_LIMBO: its location is uncertain. Either COMMIT may have been sent and was not
+ *                   answered, or its host does not answer, or the host was lost during a
+ *                   migration. See CTM_IOC_RECOVER.
+ * @CTM_STATE_ENDED: only its exit record is left
  */
 enum ctm_state {
 	CTM_STATE_RUNNING	= 1,
@@ -86,13 +86,12 @@ enum ctm_state {
 
 /**
  * enum ctm_end - why a process ended
- * @CTM_END_EXIT:      by itself; status is the wait(2) status
- * @CTM_END_SIGNAL:    killed by a signal; status is the wait(2) status
- * @CTM_END_HOST_LOST: its host crashed (it came back as another boot, or RECOVER
- *                     gave it up)
- * @CTM_END_TTL:       its time to live ran out
- * @CTM_END_LEASE:     its lease ran out
- * @CTM_END_DESTROYED: DESTROY, or the removal of its capsule
+ * @CTM_END_EXIT: it exited; the status is the wait(2) status
+ * @CTM_END_SIGNAL: a signal killed it; the status is the wait(2) status
+ * @CTM_END_HOST_LOST: its host came back with a new boot id, or RECOVER gave the host up
+ * @CTM_END_TTL: its time to live expired
+ * @CTM_END_LEASE: its lease expired
+ * @CTM_END_DESTROYED: CTM_IOC_DESTROY was called, or its capsule was removed
  */
 enum ctm_end {
 	CTM_END_EXIT		= 1,
@@ -104,28 +103,33 @@ enum ctm_end {
 };
 
 /**
- * struct ctm_info - CTM_IOC_INFO: what is known of a process
- * @size:  sizeof(struct ctm_info)
+ * struct ctm_info - CTM_IOC_INFO: get information about a process
+ * @size: sizeof(struct ctm_info)
  * @flags: must be 0
- * @gpid:  in: the process, 0 for the caller's own; out: its GPID
- * @home, @host: node ids
- * @state: enum ctm_state
- * @pid:   its leader's pid on its host, in the host's initial PID namespace
- * @uid:   real uid of the leader
- * @epoch: changes of ownership so far
- * @hops:  completed journeys
- * @ttl:   time to live left
- * @cpu_ns: CPU time that all of it has used since its start, ns
- * @rss:   resident memory of all its members (see CTM_IOC_TREE), bytes
- * @comm, @home_name, @host_name: NUL terminated
- * @family: GPID of the process from which its family descends by DIST_FORK: its own
- *          when it was started by run
- * @end:    enum ctm_end, once it has ended, else 0
- * @lease_ms: CPU time that it may use without useful work, 0: no lease
+ * @gpid: in: the process, or 0 for the caller; out: its GPID
+ * @home: out: id of its home node
+ * @host: out: id of the node that it runs on
+ * @state: out: enum ctm_state
+ * @pid: out: pid of its leader, in the host's initial PID namespace
+ * @uid: out: real uid of the leader
+ * @epoch: out: number of ownership changes
+ * @hops: out: number of completed migrations
+ * @ttl: out: remaining time to live, in hops
+ * @cpu_ns: out: total CPU time of all members since the start, in ns
+ * @rss: out: resident memory of all members (see CTM_IOC_TREE), in bytes
+ * @comm: out: command name, NUL-terminated
+ * @home_name: out: name of the home node, NUL-terminated
+ * @host_name: out: name of the host, NUL-terminated
+ * @family: out: GPID of the first process of its family, from which it descends by DIST_FORK. A
+ *          process that was started by "continuumctl run" has its own GPID here.
+ * @end: out: enum ctm_end if the process has ended, otherwise 0
+ * @lease_ms: out: CPU time that it may use without useful work; 0 for no lease
  *
- * Anyone may call it.  Does not sleep on the network unless the process lives
- * elsewhere (then up to 5 s).  ESRCH: no such process; with gpid 0: the caller
- * is not a Continuum process.
+ * Any user may call this. If the process is on another node, the call waits up to 5 s for the
+ * network.
+ *
+ * ESRCH means that there is no such process or, with @gpid 0, that the caller is not a Continuum
+ * process.
  */
 struct ctm_info {
 	__u32 size;
@@ -149,29 +153,32 @@ struct ctm_info {
 	__u32 lease_ms;
 };
 
-/**
- * struct ctm_migrate - CTM_IOC_MIGRATE: move a process to another node
- * @size:  sizeof(struct ctm_migrate)
- * @flags: 0 or CTM_MIGRATE_CLUSTER (CAP_SYS_ADMIN): count it as a hop that the
- *         cluster decided, which takes one of the time to live: for schedulers
- * @gpid:  the process, 0 for the caller itself
- * @node:  in: name of the target, "" or "any" for the best peer, "home" for
- *         its home; out: name of the node where it runs now
- * @downtime_ns: freeze requested to STARTED received, by the source's clock
- * @total_ns:    call to end
- * @bytes:       sent on TCP
- * @reason:      text on an error
- *
- * May be called on any node, by the owner or CAP_SYS_ADMIN.  Blocks until the
- * process runs at its new host (or the journey is aborted); interruptible, an
- * interrupted call leaves the journey going on.  All members move together, see
- * CTM_IOC_TREE.  A process that moves itself (gpid 0) returns 0 at the new host; the out
- * fields are written there only as far as they are known (node).  It must have one thread and
- * no children, zombies included (EOPNOTSUPP).
- *
- * ETIME: a hop that the cluster decided, and the time to live is over: it is destroyed.
- */
 #define CTM_MIGRATE_CLUSTER	(1u << 0)
+
+/**
+ * struct ctm_migrate - CTM_IOC_MIGRATE: migrate a process to another node
+ * @size: sizeof(struct ctm_migrate)
+ * @flags: 0 or CTM_MIGRATE_CLUSTER. That flag is for schedulers and needs CAP_SYS_ADMIN. It counts
+ *         the migration as initiated by the cluster, which uses one hop of the time to live.
+ * @gpid: the process, or 0 for the caller
+ * @node: in: name of the destination; "" or "any" for the best peer, "home" for the home node.
+ *        out: name of the node where the process now runs.
+ * @downtime_ns: out: time from the freeze request until STARTED arrived, on the source's clock
+ * @total_ns: out: duration of the whole call
+ * @bytes: out: bytes sent over TCP
+ * @reason: out: error text
+ *
+ * The owner, or a caller with CAP_SYS_ADMIN, may call this on any node. All members of the process
+ * migrate together; see CTM_IOC_TREE. The call blocks until the process runs on the destination or
+ * the migration is aborted. A signal interrupts the call, but the migration continues.
+ *
+ * A process that migrates itself (@gpid 0) must have one thread and no children, not even zombies;
+ * otherwise the call fails with EOPNOTSUPP. The call returns 0 on the destination, where @node is
+ * the only output field that is filled in.
+ *
+ * ETIME means that the cluster initiated the migration and the time to live had expired. The
+ * process is destroyed.
+ */
 struct ctm_migrate {
 	__u32 size;
 	__u32 flags;
@@ -184,30 +191,30 @@ struct ctm_migrate {
 };
 
 /**
- * struct ctm_wait - CTM_IOC_WAIT: wait for the end of a process
- * @size:   sizeof(struct ctm_wait)
- * @flags:  CTM_WAIT_*
- * @gpid:   the process; may be asked on any node.  With CTM_WAIT_CHILD in: 0 for any
- *          child; out: which it is
+ * struct ctm_wait - CTM_IOC_WAIT: wait for a process to end
+ * @size: sizeof(struct ctm_wait)
+ * @flags: CTM_WAIT_*
+ * @gpid: the process. With CTM_WAIT_CHILD, 0 means any child, and the child's GPID is stored here.
  * @status: out: wait(2) status
- * @end:    out: enum ctm_end
+ * @end: out: enum ctm_end
  * @cpu_ns: out: CPU time used
- * @host:   out: node id where it ended
- * @result_len, @result: out: what it left with RESULT
- * @host_name: out
+ * @host: out: id of the node where it ended
+ * @result_len: out: number of valid bytes in @result
+ * @result: out: the value that it set with CTM_IOC_RESULT
+ * @host_name: out: name of the node where it ended
  *
- * An exit record is kept at home for an hour.  Anyone may ask.  Interruptible.
+ * Any user may call this, on any node. The call is interruptible. The home node keeps the exit
+ * record for one hour.
  *
- * A process whose host does not answer may still run there.  So it counts as living, and is
- * waited for, until that host is back: as the same boot with the process, as another without, and
- * then it has ended with CTM_END_HOST_LOST.  If the host never comes back, only RECOVER ends
- * the wait.  This holds for children, too: who has to go on without them looks at INFO, which says
- * CTM_STATE_LIMBO.
+ * A process whose host does not answer may still be running, so the call keeps waiting. If the
+ * host returns with a new boot id, the process has ended with CTM_END_HOST_LOST. If the host never
+ * returns, only CTM_IOC_RECOVER ends the wait. This also applies to children. A caller that cannot
+ * wait so long should use CTM_IOC_INFO, which reports CTM_STATE_LIMBO for such a process.
  *
- * CTM_WAIT_CHILD: as waitpid(2): a child of the caller, made by DIST_FORK, that was not
- * waited for in this way yet; each is given exactly once, to one thread.  ECHILD: there
- * is none (any more).  EHOSTUNREACH, ETIMEDOUT, ECONNRESET: the caller's home does not answer
- * just now; nothing is lost, and the call may be made again.
+ * With CTM_WAIT_CHILD the call works like waitpid(2) for children made by DIST_FORK. Each child is
+ * reported exactly once, to one thread. ECHILD means that no such child is left. EHOSTUNREACH,
+ * ETIMEDOUT and ECONNRESET mean that the caller's home node does not answer. No child is lost in
+ * that case, and the call can be repeated.
  */
 struct ctm_wait {
 	__u32 size;
@@ -221,19 +228,19 @@ struct ctm_wait {
 	__u8 result[CTM_RESULT_MAX];
 	char host_name[CTM_NAME_MAX];
 };
-#define CTM_WAIT_NOHANG		(1u << 0)	/* EAGAIN when it, or every child, still lives */
+#define CTM_WAIT_NOHANG		(1u << 0)	/* fail with EAGAIN instead of blocking */
 #define CTM_WAIT_CHILD		(1u << 1)
 
 /**
- * struct ctm_result - CTM_IOC_RESULT: what the caller, a Continuum process, leaves behind
- * @size:  sizeof(struct ctm_result)
+ * struct ctm_result - CTM_IOC_RESULT: set the result value of the calling process
+ * @size: sizeof(struct ctm_result)
  * @flags: must be 0
- * @len:   0 to CTM_RESULT_MAX
- * @pad:   0
- * @data:  the result
+ * @len: number of valid bytes in @data, 0 to CTM_RESULT_MAX
+ * @pad: must be 0
+ * @data: the value
  *
- * Goes into its exit record when it ends, however it ends; a later call replaces it.
- * Travels with the process.  ESRCH: the caller is no Continuum process.
+ * The value migrates with the process and goes into its exit record, however the process ends. A
+ * later call replaces it. ESRCH means that the caller is not a Continuum process.
  */
 struct ctm_result {
 	__u32 size;
@@ -243,14 +250,14 @@ struct ctm_result {
 	__u8 data[CTM_RESULT_MAX];
 };
 
-#define CTM_FORK_MAX		4096u	/* children of one call */
-#define CTM_FORK_NODES_MAX	4096u	/* nodes named in one call */
+#define CTM_FORK_MAX		4096u	/* maximum children in one call */
+#define CTM_FORK_NODES_MAX	4096u	/* maximum node names in one call */
 
 /**
- * struct ctm_fork_child - one child of DIST_FORK
- * @gpid:  out: its GPID, 0 when there is none
- * @node:  out: node id where it was made, or would have been
- * @error: out: 0, or a positive errno: there is no such child
+ * struct ctm_fork_child - result of CTM_IOC_DIST_FORK for one child
+ * @gpid: out: the child's GPID, or 0 if it was not created
+ * @node: out: id of the node that was chosen for it
+ * @error: out: 0, or a positive errno if it was not created
  */
 struct ctm_fork_child {
 	__u64 gpid;
@@ -260,44 +267,47 @@ struct ctm_fork_child {
 
 /**
  * struct ctm_dist_fork - CTM_IOC_DIST_FORK: fork the caller onto nodes of the cluster
- * @size:     sizeof(struct ctm_dist_fork)
- * @flags:    must be 0
- * @count:    children, 1 to CTM_FORK_MAX
- * @nnodes:   nodes at @nodes, 0: the cluster chooses, the least loaded first
- * @nodes:    user address of @nnodes times char[CTM_NAME_MAX], a NUL terminated name each:
- *            child i goes to node i modulo @nnodes
- * @children: user address of @count times struct ctm_fork_child, filled in the parent
- * @index:    out, in a child: which it is, from 0
- * @made:     out, in the parent: children that exist
- * @reason:   text, of the first child that does not exist
+ * @size: sizeof(struct ctm_dist_fork)
+ * @flags: must be 0
+ * @count: number of children, 1 to CTM_FORK_MAX
+ * @nnodes: number of names at @nodes; 0 lets the cluster choose, least loaded nodes first
+ * @nodes: user address of @nnodes NUL-terminated names, each a char[CTM_NAME_MAX]. Child i goes to
+ *         node i modulo @nnodes.
+ * @children: user address of @count struct ctm_fork_child; filled in only in the parent
+ * @index: out, in a child: its index, from 0
+ * @made: out, in the parent: number of children created
+ * @reason: out: error text for the first child that was not created
  *
- * As fork(2), but each child is a process of the cluster of its own, with a GPID, and runs
- * on the node that was chosen.  Only the calling thread exists in it; what the caller has
- * made by fork(2) stays with the caller.  The caller must be a Continuum process.
+ * This works like fork(2), but each child is a separate Continuum process with its own GPID, on
+ * the chosen node. The caller must be a Continuum process. A child contains only the calling
+ * thread. Processes that the caller has made with fork(2) stay with the caller.
  *
- * Return: in the parent the number of children that exist, or an error when none does; 0
- * in a child.  What became of each stands in @children: a child exists and is reported
- * there, or it does not exist and never will.  The call returns when that is known of
- * all.  Signals wait until then; SIGKILL does not.
+ * The call returns 0 in a child. In the parent it returns the number of children created, or an
+ * error if there are none. It returns only when every child either exists or is certain never to
+ * exist, and @children tells which. Signals other than SIGKILL are deferred until then.
  *
- * What a child has: the memory (a copy; MADV_DONTFORK and MADV_WIPEONFORK as at fork(2)),
- * credentials, directory, limits, signal handlers and mask of its parent; no pending
- * signals, no timers.  Its pid is the calling thread's id, in a PID namespace of its own.  Its
- * home is its parent's, its family its parent's family, its time to live its parent's less
- * one.  Files: those that every node has it opens again, at the same place, with an offset of
- * its own from then on; those that stay at home are shared with the parent, offset and
- * all, through the deputy of the family's first process, for as long as that lives.  What
- * cannot be shared with a process elsewhere (pipes and sockets between threads of
- * the caller, shared memory, ...) makes the call fail, and @reason names it.
+ * A child inherits a copy of the memory (with MADV_DONTFORK and MADV_WIPEONFORK as for fork(2)),
+ * and the credentials, working directory, limits, signal handlers and signal mask. It has no
+ * pending signals and no timers. Its pid is the calling thread's id, in a new PID namespace. It
+ * has its parent's home node and family, and its parent's time to live minus one.
  *
- * When the first process of a family ends, the others are destroyed with it, unless it was
- * started with run --linger.  When another parent ends, its children live on.
+ * The child reopens files that every node has, at the same offset, and then has its own offset.
+ * Files that stay on the home node are shared with the parent, including the offset. They are
+ * served by the deputy of the family's first process, for as long as that lives. A resource that
+ * cannot be shared across nodes, such as shared memory or a pipe or socket between the caller's
+ * threads, makes the call fail, and @reason names it.
  *
- * EAGAIN: the family has used up its budget of processes, see continuumctl set
- * family_budget.  ETIME: the time to live of the caller does not allow children.  EOPNOTSUPP: it
- * holds something that children elsewhere cannot have.  ESRCH: the caller is no
- * Continuum process.  EHOSTUNREACH: no such node, it does not answer, or the family's home does not.  EXDEV: the node
- * cannot take it.
+ * When the first process of a family ends, the others are destroyed, unless it was started with
+ * "continuumctl run --linger". When any other parent ends, its children keep running.
+ *
+ * Errors:
+ *
+ * - EAGAIN: the family has reached its process limit; see "continuumctl set family_budget".
+ * - ETIME: the caller's time to live is too low to have children.
+ * - EOPNOTSUPP: the caller holds a resource that children on other nodes cannot inherit.
+ * - ESRCH: the caller is not a Continuum process.
+ * - EHOSTUNREACH: a node is unknown or does not answer, or the family's home node does not answer.
+ * - EXDEV: the node refuses the child.
  */
 struct ctm_dist_fork {
 	__u32 size;
@@ -312,23 +322,25 @@ struct ctm_dist_fork {
 };
 
 /**
- * struct ctm_signal - CTM_IOC_SIGNAL: send a signal to a process, wherever it is
- * @size:   sizeof(struct ctm_signal)
- * @flags:  0 or CTM_SIGNAL_GROUP: to all of the leader's process group, as a
- *          terminal or a shell's job control signals a job
- * @gpid:   the process
- * @sig:    signal number, 0 to 64 (0 only checks)
- * @timeout_ms: how long to wait for the acknowledgement, 0 for 10,000, up to 60,000
- * @reason: text on an error
+ * struct ctm_signal - CTM_IOC_SIGNAL: send a signal to a process on any node
+ * @size: sizeof(struct ctm_signal)
+ * @flags: 0, or CTM_SIGNAL_GROUP to signal the leader's whole process group, as job control does
+ * @gpid: the process
+ * @sig: signal number, 0 to 64; 0 only checks existence and permission
+ * @timeout_ms: time to wait for the acknowledgement, up to 60000; 0 means 10000
+ * @reason: out: error text
  *
- * Goes straight to where the process was last known, and, without an answer, from
- * node to node until it finds it; is applied once, however it came and wherever the
- * process moves meanwhile.  Permission is kill(2)'s, by the caller's uids, where the
- * process is.  Interruptible.
+ * The signal is sent to the process's last known location. If no answer comes, it spreads from
+ * node to node until it finds the process. It is delivered only once, even if it arrives by
+ * several routes or the process migrates meanwhile. The host checks the caller's uids by the rules
+ * of kill(2). The call is interruptible.
  *
- * ESRCH: it has ended, or never was (see reason).  Unconfirmed, so that it may still
- * arrive: ETIMEDOUT, no acknowledgement came in time; EINTR, the caller was
- * interrupted.  EAGAIN: too many signals of this user are under way from this node.
+ * Errors:
+ *
+ * - ESRCH: the process has ended or never existed; @reason says which.
+ * - ETIMEDOUT: no acknowledgement came in time. The signal may still arrive.
+ * - EINTR: the caller was interrupted. The signal may still arrive.
+ * - EAGAIN: this user has too many signals in flight from this node.
  */
 struct ctm_signal {
 	__u32 size;
@@ -341,24 +353,28 @@ struct ctm_signal {
 #define CTM_SIGNAL_GROUP	(1u << 0)
 
 /**
- * struct ctm_target - DESTROY, SUSPEND, RESUME, RECOVER: calls that name just a process
- * @size:   sizeof(struct ctm_target)
- * @flags:  must be 0
- * @gpid:   the process
- * @reason: text on an error
+ * struct ctm_target - argument of CTM_IOC_DESTROY, _SUSPEND, _RESUME and _RECOVER
+ * @size: sizeof(struct ctm_target)
+ * @flags: must be 0
+ * @gpid: the process
+ * @reason: out: error text
  *
- * Owner or CAP_SYS_ADMIN.  SUSPEND and RESUME are idempotent.  They travel as signals
- * do, see above; the acknowledgement is waited for 10 s.
+ * The caller must be the owner or have CAP_SYS_ADMIN. DESTROY, SUSPEND and RESUME are delivered
+ * like signals (see struct ctm_signal) and wait 10 s for the acknowledgement. SUSPEND and RESUME
+ * are idempotent.
  *
- * RECOVER ends a limbo by the caller's word: the copy at the source, or if no
- * source answers the landed one, runs on from where it was stopped, and is the
- * process from now on.  Where the other copy turns out to run, it is killed when
- * the nodes hear of each other; what it has done may be done twice.  When the host
- * is dead and no node has a copy, its exit record says CTM_END_HOST_LOST.  0:
- * @reason says which it was.  EINVAL: not in limbo; ESRCH: no node that answers
- * has it in limbo; EBUSY: a handoff of it still looks for its other end, try again;
- * ETIMEDOUT: it did not start in time.  Blocks for up to 25 s a
- * node.
+ * RECOVER forces a process out of limbo. It resumes the copy on the source or, if no source
+ * answers, the copy on the destination. If the other copy turns out to be running, it is killed
+ * when the nodes reach each other again, so some work may be done twice. If the host is dead and
+ * no node has a copy, the process ends with CTM_END_HOST_LOST. On success, @reason says which of
+ * these happened. The call blocks for up to 25 s per node.
+ *
+ * Errors of RECOVER:
+ *
+ * - EINVAL: the process is not in limbo.
+ * - ESRCH: no reachable node has the process in limbo.
+ * - EBUSY: a handoff is still trying to reach its peer; try again.
+ * - ETIMEDOUT: the process did not start in time.
  */
 struct ctm_target {
 	__u32 size;
@@ -368,23 +384,29 @@ struct ctm_target {
 };
 
 /**
- * struct ctm_explain - CTM_IOC_EXPLAIN: what would stop or slow a move
- * @size:   sizeof(struct ctm_explain)
- * @flags:  must be 0
- * @gpid:   the process
- * @node:   target to check against, "" for none
- * @buf:    user address for the text: one finding a line, each beginning with
- *          "stop: ", "home: " (stays at home and is reached from there),
- *          "note: ", and without @node also "valve: " (what its host's policy
- *          thinks of it) and "peer: NODE: " (what a move there would take).  What a
- *          member other than the leader has is told with its pid on the host and its
- *          name: "stop: process 4711 (sh): fd 7: ..."
- * @buf_len: bytes at @buf, up to 65536
- * @needed: out: bytes of text (the text is cut at @buf_len)
+ * struct ctm_explain - CTM_IOC_EXPLAIN: report what would prevent or slow down a migration
+ * @size: sizeof(struct ctm_explain)
+ * @flags: must be 0
+ * @gpid: the process
+ * @node: destination to check against, or "" for none
+ * @buf: user address that receives the text
+ * @buf_len: size of @buf, up to 65536; longer text is truncated
+ * @needed: out: size of the complete text
  * @blockers: out: number of "stop:" lines
- * @rss_bytes: out: what would have to be sent, estimate
+ * @pad: reserved
+ * @rss_bytes: out: estimated number of bytes to send
  *
- * Owner or CAP_SYS_ADMIN.
+ * The caller must be the owner or have CAP_SYS_ADMIN. The text has one finding per line. Each line
+ * begins with one of these prefixes:
+ *
+ * - "stop: " for something that prevents the migration
+ * - "home: " for a resource that stays on the home node and is accessed remotely
+ * - "note: " for other information
+ * - "valve: " for the view of the host's load balancer (only without @node)
+ * - "peer: NODE: " for the cost of a migration to that node (only without @node)
+ *
+ * A finding about a member other than the leader gives its pid on the host and its name, as in
+ * "stop: process 4711 (sh): fd 7: ...".
  */
 struct ctm_explain {
 	__u32 size;
@@ -399,20 +421,20 @@ struct ctm_explain {
 	__u64 rss_bytes;
 };
 
-#define CTM_TREE_MAX	1024u		/* members in one call */
-#define CTM_TREE_STATES	"RSDTtXZPI?"	/* as ps(1) has them; ?: another one */
+#define CTM_TREE_MAX	1024u		/* maximum members in one call */
+#define CTM_TREE_STATES	"RSDTtXZPI?"	/* as in ps(1); '?' is any other state */
 
 /**
- * struct ctm_tree_process - one member of a process: what getpid(2) tells apart
- * @cpu_ns: CPU time that it has used on its host, ns
- * @rss:    resident memory, bytes; 0: it has none any more
- * @pid:    in the PID namespace of the capsule: what it sees itself, on any host
- * @ppid:   the same of its parent; 0: that is not a member (any more)
- * @host_pid: on its host, in the host's initial PID namespace
- * @threads: how many it has
- * @state:  one character of CTM_TREE_STATES
- * @pad:    0
- * @comm:   NUL terminated
+ * struct ctm_tree_process - one member of a Continuum process, that is, one thread group
+ * @cpu_ns: CPU time that it has used on the current host, in ns
+ * @rss: resident memory in bytes; 0 if it has already released its memory
+ * @pid: pid in the capsule's PID namespace; getpid(2) returns this on every host
+ * @ppid: the parent's pid in that namespace; 0 if the parent is not a member
+ * @host_pid: pid in the host's initial PID namespace
+ * @threads: number of threads
+ * @state: one character of CTM_TREE_STATES
+ * @pad: 0
+ * @comm: command name, NUL-terminated
  */
 struct ctm_tree_process {
 	__u64 cpu_ns;
@@ -427,17 +449,17 @@ struct ctm_tree_process {
 };
 
 /**
- * struct ctm_tree - CTM_IOC_TREE: what a process consists of
- * @size:  sizeof(struct ctm_tree)
+ * struct ctm_tree - CTM_IOC_TREE: list the members of a process
+ * @size: sizeof(struct ctm_tree)
  * @flags: must be 0
- * @gpid:  the process
- * @list:  user address of @room times struct ctm_tree_process: its leader and what that has
- *         forked, zombies included, by @pid
- * @room:  up to CTM_TREE_MAX
- * @count: out: how many there are, also when that is more than @room
+ * @gpid: the process
+ * @list: user address of @room struct ctm_tree_process. It receives the leader and its
+ *        descendants, including zombies, sorted by pid.
+ * @room: number of entries at @list, up to CTM_TREE_MAX
+ * @count: out: total number of members, which may exceed @room
  *
- * Anyone may call it, on any node.  The host is asked, for up to 5 s; members come and go
- * meanwhile.  ESRCH, too: it has ended, or is in limbo.
+ * Any user may call this, on any node. The call waits up to 5 s for the host. The list is not an
+ * atomic snapshot. ESRCH is also returned if the process has ended or is in limbo.
  */
 struct ctm_tree {
 	__u32 size;
@@ -449,10 +471,10 @@ struct ctm_tree {
 };
 
 /**
- * enum ctm_property - CTM_IOC_SET
- * @CTM_SET_PIN:   1: the cluster does not move it by itself; 0: it may
- * @CTM_SET_TTL:   time to live, 1 to CTM_TTL_MAX
- * @CTM_SET_LEASE: CPU time without useful work, in ms, all of it left; 0: no lease
+ * enum ctm_property - properties for CTM_IOC_SET
+ * @CTM_SET_PIN: 1 forbids the cluster to migrate the process on its own; 0 allows it
+ * @CTM_SET_TTL: time to live, 1 to CTM_TTL_MAX hops
+ * @CTM_SET_LEASE: CPU time allowed without useful work, in ms, counted from now; 0 for no lease
  */
 enum ctm_property {
 	CTM_SET_PIN	= 1,
@@ -463,16 +485,16 @@ enum ctm_property {
 
 /**
  * struct ctm_set - CTM_IOC_SET: change a property of a process
- * @size:   sizeof(struct ctm_set)
- * @flags:  must be 0
- * @gpid:   the process
+ * @size: sizeof(struct ctm_set)
+ * @flags: must be 0
+ * @gpid: the process
  * @property: enum ctm_property
- * @pad:    0
- * @value:  see there
- * @reason: text on an error
+ * @pad: must be 0
+ * @value: the new value
+ * @reason: out: error text
  *
- * May be called on any node, by the owner or CAP_SYS_ADMIN.  EINVAL: no such
- * property, or value.
+ * The owner, or a caller with CAP_SYS_ADMIN, may call this on any node. EINVAL means an unknown
+ * property or an invalid value.
  */
 struct ctm_set {
 	__u32 size;
@@ -485,17 +507,16 @@ struct ctm_set {
 };
 
 /**
- * struct ctm_worked - CTM_IOC_WORKED: the caller, a Continuum process, does useful work
- * @size:  sizeof(struct ctm_worked)
+ * struct ctm_worked - CTM_IOC_WORKED: declare that the calling process does useful work
+ * @size: sizeof(struct ctm_worked)
  * @flags: must be 0
- * @ttl:   out: time to live, refilled
- * @pad:   0
+ * @ttl: out: the time to live after the reset
+ * @pad: must be 0
  *
- * A process that the cluster moves again and again, or that has a lease, and gets no
- * useful work done, is destroyed.  Bytes that it writes (to files, terminals, pipes:
- * whatever write(2) and its kin take) are such work, and so are blocks that it puts; one
- * that works without either may say so with this call.  It gives back all of its time to live and of its lease.
- * ESRCH: the caller is no Continuum process.
+ * A process is destroyed if it uses up its time to live or its lease without doing useful work.
+ * Writing bytes with write(2) or a related call counts as useful work, and so does storing blocks.
+ * A process that does neither can make this call instead. It resets both the time to live and the
+ * lease. ESRCH means that the caller is not a Continuum process.
  */
 struct ctm_worked {
 	__u32 size;
@@ -506,21 +527,20 @@ struct ctm_worked {
 
 /* ---- blocks ---- */
 
-#define CTM_BLOCK_NAME		32		/* bytes of a name: BLAKE2s-256 of the content */
-#define CTM_BLOCK_MAX		(4u << 20)	/* bytes of a block; it may have none */
-#define CTM_BLOCKS_MAX		256u		/* blocks in one call */
-#define CTM_BLOCK_COPIES	2u		/* unless the caller says otherwise, ... */
-#define CTM_BLOCK_COPIES_MAX	8u		/* ... up to so many */
+#define CTM_BLOCK_NAME		32		/* size of a name: BLAKE2s-256 of the content */
+#define CTM_BLOCK_MAX		(4u << 20)	/* maximum size of a block; it may be empty */
+#define CTM_BLOCKS_MAX		256u		/* maximum blocks in one call */
+#define CTM_BLOCK_COPIES	2u		/* default number of copies */
+#define CTM_BLOCK_COPIES_MAX	8u		/* maximum number of copies */
 
 /**
- * struct ctm_block - one block of a call
- * @name:   PUT: out; else in
- * @buf:    user address: PUT reads @len bytes there, GET writes the block there.  Any
- *          alignment
- * @len:    PUT: in; GET: in: room at @buf, out: length of the block
- * @error:  out: 0 or a positive errno, for this block alone
- * @copies: out, PUT: nodes that hold it, the caller's own included
- * @flags:  in: 0; out: CTM_BLOCK_*
+ * struct ctm_block - one entry in the list of a block call
+ * @name: block name; output for PUT, otherwise input
+ * @buf: user address, with any alignment; PUT reads the content from it, GET writes it there
+ * @len: for PUT: size of the content. For GET: size of @buf on input, size of the block on output.
+ * @error: out: 0 or a positive errno for this block
+ * @copies: out, for PUT: number of nodes that hold the block, including this node
+ * @flags: in: must be 0; out: 0 or CTM_BLOCK_DEGRADED
  */
 struct ctm_block {
 	__u8 name[CTM_BLOCK_NAME];
@@ -530,60 +550,66 @@ struct ctm_block {
 	__u32 copies;
 	__u32 flags;
 };
-#define CTM_BLOCK_DEGRADED	(1u << 0)	/* PUT: fewer copies than asked for: no more nodes */
+#define CTM_BLOCK_DEGRADED	(1u << 0)	/* PUT: too few nodes for the requested copies */
 
 /**
- * struct ctm_blocks - CTM_IOC_PUT, GET, PIN, DROP: do that to many blocks
- * @size:   sizeof(struct ctm_blocks)
- * @flags:  CTM_BLOCKS_*, see each call
- * @list:   user address of @count times struct ctm_block
- * @count:  1 to CTM_BLOCKS_MAX
- * @copies: PUT, PIN: 0 for CTM_BLOCK_COPIES, up to CTM_BLOCK_COPIES_MAX
- * @done:   out: blocks whose @error is 0
- * @pad:    0
- * @reason: text, of the first block that failed
+ * struct ctm_blocks - argument of CTM_IOC_PUT, _GET, _PIN and _DROP
+ * @size: sizeof(struct ctm_blocks)
+ * @flags: CTM_BLOCKS_*; see the individual calls below
+ * @list: user address of @count struct ctm_block
+ * @count: number of blocks, 1 to CTM_BLOCKS_MAX
+ * @copies: for PUT and PIN: copies to keep, up to CTM_BLOCK_COPIES_MAX; 0 for CTM_BLOCK_COPIES
+ * @done: out: number of blocks that succeeded
+ * @pad: must be 0
+ * @reason: out: error text for the first block that failed
  *
- * A block is immutable: its name is the BLAKE2s-256 hash (unkeyed, 32 bytes) of its
- * content, compared by every node that stores or hands it out and by the one that gets
- * it.  It lives in the memory of @copies nodes, and goes when nobody owns it any more.
- * Owners are *families* (the process that was started with run, and all that descend from it
- * by DIST_FORK), whose blocks go some seconds after the family has ended, and *users*,
- * whose blocks stay until they are dropped.  A block may have up to 64 owners, and each of
- * them counts its whole length against its quota.  The same content put twice is the
- * same block.
+ * A block is immutable, and its name is the unkeyed BLAKE2s-256 hash of its content. Storing the
+ * same content twice gives the same block. Every node that stores, serves or receives a block
+ * verifies the hash. A block is kept in the memory of @copies nodes until it has no owner left.
  *
- * Who may get, pin and locate a block: a process of a family that owns it, a user who
- * has pinned it or was the user of the process that put it, CAP_SYS_ADMIN.  To know
- * its name is not enough.  Uids are those of the initial user namespace.
+ * An owner is a family or a user. A family is a process that was started by "continuumctl run",
+ * together with its DIST_FORK descendants. A family loses its blocks a few seconds after it ends.
+ * A user keeps blocks until they are dropped. A block has at most 64 owners, and its full size
+ * counts against the quota of each.
  *
- * PUT   stores.  Without flags the caller must be a Continuum process, whose
- *       family will own the blocks (ESRCH otherwise); with CTM_BLOCKS_PIN the caller's user
- *       will.  Returns when @copies nodes hold each block (they hold it still when the
- *       call looks at the cluster for the last time), or, with CTM_BLOCK_DEGRADED, all
- *       nodes there are.  A node whose quota is used up, or that does not answer, is
- *       replaced by another.  While nodes that should hold it are silent, but not known to be dead,
- *       a call waits up to 40 s for that to be decided.  A block that failed is taken
- *       back where it was stored, as far as these nodes answer.  The content must not
- *       change during the call (EBADMSG when it did).
- * GET   fetches: from this node, else from the others in the order in which they should have
- *       it.  A copy that does not match its name is not handed out, but
- *       replaced, and counted (status); the next node is asked.  @buf has undefined content
- *       after an error.
- * PIN   makes the caller's user an owner, too, until DROP.
- * DROP  takes back what PIN, or PUT with CTM_BLOCKS_PIN, has made of the caller's user.
- *       CTM_BLOCKS_FAMILY: the same for the caller's family (in place of the user).
- *       CTM_BLOCKS_ALL (CAP_SYS_ADMIN): all owners.  A node that is cut off just now does not
- *       hear of it, and brings the block back with it: drop it again then.
+ * Knowing a block's name gives no access to it. To get, pin or locate a block, the caller must
+ * belong to a family that owns it, be a user who has pinned or stored it, or have CAP_SYS_ADMIN.
+ * Uids are those of the initial user namespace.
  *
- * Return: 0 when all blocks have error 0, else the error of the first that has not; the
- * others were tried as well.  Killable; other signals wait until the call has returned.
+ * PUT stores blocks. Without flags, the caller's family becomes the owner, and the call fails with
+ * ESRCH if the caller is not a Continuum process. With CTM_BLOCKS_PIN, the caller's user becomes
+ * the owner. The call returns when @copies nodes hold each block, as of its last check of the
+ * membership. If there are fewer nodes, it stores the block on all and sets CTM_BLOCK_DEGRADED. A
+ * node that is over quota or does not answer is replaced by another. If an intended holder is
+ * silent but not yet declared dead, the call waits up to 40 s for that decision. A block that
+ * fails is removed again from the reachable nodes. If the content changes during the call, the
+ * error is EBADMSG.
  *
- * E2BIG: a block is longer than CTM_BLOCK_MAX.  EMSGSIZE: GET, it is longer than the room at
- * @buf: @len says how long.  EINVAL: count, copies.  ENOENT: no node has it that answers;
- * DROP: it did not belong to the caller.  EPERM: it is somebody else's.  ENOSPC: the
- * quota of every node that could hold it, or of this owner there, is used up; of a family, of a user and
- * of a node, see blocks_*_mib in continuumctl get.  EHOSTUNREACH: nodes that may have
- * it do not answer.  EUCLEAN: there are only corrupted copies.
+ * GET fetches blocks, from this node if possible, and otherwise from the other nodes in placement
+ * order. A copy that does not match its name is never returned. It is counted and replaced, and
+ * the next node is asked. After an error, the content of the block's buffer is undefined.
+ *
+ * PIN adds the caller's user as an owner, until DROP.
+ *
+ * DROP removes the caller's user as an owner. With CTM_BLOCKS_FAMILY it removes the caller's
+ * family instead. With CTM_BLOCKS_ALL, which needs CAP_SYS_ADMIN, it removes all owners. A node
+ * that is unreachable misses the DROP and brings the block back when it returns. Repeat the DROP
+ * in that case.
+ *
+ * Each call tries all blocks. It returns 0 if all succeed, and otherwise the error of the first
+ * that failed. Only a fatal signal interrupts it.
+ *
+ * Errors:
+ *
+ * - E2BIG: a block is larger than CTM_BLOCK_MAX.
+ * - EMSGSIZE: the buffer for GET is too small; the block's len gives the required size.
+ * - EINVAL: @count or @copies is out of range.
+ * - ENOENT: no reachable node has the block or, for DROP, the caller does not own it.
+ * - EPERM: the caller may not access the block.
+ * - ENOSPC: on every candidate node, the node's or the owner's quota is exhausted. See
+ *   blocks_node_mib and blocks_owner_mib in "continuumctl get".
+ * - EHOSTUNREACH: nodes that may hold the block do not answer.
+ * - EUCLEAN: all copies are corrupt.
  */
 struct ctm_blocks {
 	__u32 size;
@@ -599,7 +625,12 @@ struct ctm_blocks {
 #define CTM_BLOCKS_FAMILY	(1u << 1)
 #define CTM_BLOCKS_ALL		(1u << 2)
 
-/** struct ctm_holder - a node that holds a block */
+/**
+ * struct ctm_holder - a node that holds a block
+ * @node: node id
+ * @pad: 0
+ * @name: node name
+ */
 struct ctm_holder {
 	__u32 node;
 	__u32 pad;
@@ -607,18 +638,18 @@ struct ctm_holder {
 };
 
 /**
- * struct ctm_locate - CTM_IOC_LOCATE: which nodes hold a block
- * @size:    sizeof(struct ctm_locate)
- * @flags:   must be 0
- * @name:    of the block
- * @holders: user address of @room times struct ctm_holder
- * @room:    up to 4096
- * @count:   out: nodes that hold it, also when that is more than @room
- * @len:     out: its length
- * @copies:  out: how many there should be
- * @reason:  text on an error
+ * struct ctm_locate - CTM_IOC_LOCATE: list the nodes that hold a block
+ * @size: sizeof(struct ctm_locate)
+ * @flags: must be 0
+ * @name: block name
+ * @holders: user address of @room struct ctm_holder
+ * @room: number of entries at @holders, up to 4096
+ * @count: out: total number of holders, which may exceed @room
+ * @len: out: size of the block
+ * @copies: out: number of copies that the cluster should keep
+ * @reason: out: error text
  *
- * Asks all nodes.  Who may, ENOENT, EPERM: as GET.
+ * The call asks all nodes. Permissions, ENOENT and EPERM are as for CTM_IOC_GET.
  */
 struct ctm_locate {
 	__u32 size;
@@ -636,11 +667,11 @@ struct ctm_locate {
 #define CTM_CHECKPOINT_FILE	(1u << 0)
 
 /**
- * struct ctm_checkpoint_sum - of one record that CTM_CHECKPOINT_FILE has written
- * @length:    its bytes, with its header
- * @pages:     of 4096 bytes, behind it
- * @sum:       XXH64, seed 0, of the record
- * @pages_sum: the same of the pages; 0 without any
+ * struct ctm_checkpoint_sum - checksums of one record that CTM_CHECKPOINT_FILE has written
+ * @length: size of the record, including its header
+ * @pages: number of 4096-byte pages that follow the record
+ * @sum: XXH64 of the record, with seed 0
+ * @pages_sum: XXH64 of the pages, with seed 0; 0 if there are none
  */
 struct ctm_checkpoint_sum {
 	__u32 length;
@@ -650,36 +681,51 @@ struct ctm_checkpoint_sum {
 };
 
 /**
- * struct ctm_checkpoint - CTM_IOC_CHECKPOINT: the image of a process, to be kept
- * @size:    sizeof(struct ctm_checkpoint)
- * @flags:   0 or CTM_CHECKPOINT_FILE
- * @gpid:    the process, which runs on this node
- * @bytes, @records, @pages: out: of the image; @pages are a part of the bytes
- * @epoch, @uid, @gid, @threads, @comm, @home_name: out: of the process
- * @ttl:     out: what useful work gives it back
- * @lease_ms: out: 0: no lease
- * @abi, @abi_len: out: what a node must have to run it; for RESTORE
- * @fd:      with CTM_CHECKPOINT_FILE a regular file that is open for writing; else 0
- * @reason:  text on an error
+ * struct ctm_checkpoint - CTM_IOC_CHECKPOINT: dump a process to an image
+ * @size: sizeof(struct ctm_checkpoint)
+ * @flags: 0 or CTM_CHECKPOINT_FILE
+ * @gpid: the process; it must run on this node
+ * @bytes: out: size of the image, including the pages
+ * @records: out: number of records in the image
+ * @pages: out: number of pages in the image
+ * @epoch: out: the process's epoch
+ * @uid: out: its uid
+ * @gid: out: its gid
+ * @threads: out: its number of threads
+ * @ttl: out: value to which useful work resets its time to live
+ * @lease_ms: out: its lease; 0 for none
+ * @abi_len: out: number of valid bytes in @abi
+ * @fd: with CTM_CHECKPOINT_FILE: a regular file that is open for writing; otherwise 0
+ * @abi: out: what a node needs in order to run the image; pass it to CTM_IOC_RESTORE
+ * @comm: out: the process's command name
+ * @home_name: out: name of its home node
+ * @reason: out: error text
  *
- * By the owner of all that it has forked, who may read the memory of it (dumpable), or
- * CAP_SYS_ADMIN, on a file that nothing else was done with.  The process is
- * frozen, its image made in memory, and runs on, all before this returns; then read(2) on the
- * file gives the image, a sequence of records (core/image.h), up to an end of file. Killable;
- * blocks for as long as a freeze (up to 10 s; a terminal, 20 more) and a copy take.
+ * Call this on a newly opened /dev/continuum. The caller needs CAP_SYS_ADMIN, or must own all
+ * members of the process and be allowed to read their memory (they must be dumpable).
  *
- * CTM_CHECKPOINT_FILE: the image is not made in memory but written to @fd, from its position on,
- * which stays, and not synced; read(2) gives a struct ctm_checkpoint_sum for each record.  Errors
- * of write(2) come without @reason.  EXDEV, before anything is done: that file is none for which a
- * frozen process can wait (FUSE, O_DIRECT, O_APPEND, a pipe, ...), or the kernel has no XXH64.
+ * The call freezes the process, dumps it to memory and thaws it. After that, read(2) on the same
+ * file returns the image, a sequence of records (see core/image.h), followed by end of file. The
+ * call is killable. It blocks for the freeze (up to 10 s, and 20 s more with a terminal) and for
+ * the copy.
  *
- * What is open: files are named by path, their content is not in the image; what the process
- * has for itself (pipes, eventfd, memfd, files that were removed, ...) is.  A standard stream (0, 1, 2) that is a pipe,
- * a terminal or something else that others have becomes one of whoever restores it.
+ * With CTM_CHECKPOINT_FILE, the image is written to @fd instead, starting at its file position.
+ * The position does not change, and the file is not synced. read(2) then returns one struct
+ * ctm_checkpoint_sum for each record. Write errors are returned without a @reason.
  *
- * EREMOTE: it runs on another node.  EOPNOTSUPP: it has something that cannot be kept.
- * ENOSPC: images take more memory than they may on this node.
- * EINVAL: the caller is in the process.
+ * The image refers to open files by path and does not include their contents. It does include the
+ * contents of private objects such as pipes, eventfds, memfds and unlinked files. If a standard
+ * stream (0, 1 or 2) is a pipe, terminal or other object shared with outside processes, the caller
+ * of CTM_IOC_RESTORE supplies a replacement.
+ *
+ * Errors:
+ *
+ * - EREMOTE: the process runs on another node.
+ * - EOPNOTSUPP: the process holds a resource that cannot be dumped.
+ * - ENOSPC: images would exceed their memory limit on this node.
+ * - EINVAL: the caller is a member of the process.
+ * - EXDEV: the kernel has no XXH64, or @fd is a file that a frozen process must not wait for
+ *   (FUSE, O_DIRECT, O_APPEND, a pipe, ...). This is checked before anything else is done.
  */
 struct ctm_checkpoint {
 	__u32 size;
@@ -703,38 +749,47 @@ struct ctm_checkpoint {
 };
 
 /**
- * struct ctm_restore - CTM_IOC_RESTORE: a process of an image
- * @size:    sizeof(struct ctm_restore)
- * @flags:   CTM_RESTORE_*
- * @gpid:    in, with CTM_RESTORE_BEGIN: of the process in the image; out: of the new one
- * @stream:  open files of the caller for standard streams of which the image has none (fd 0,
- *           1, 2); -1: there is none
- * @ttl:     time to live, 0: the default
- * @lease_ms: 0: no lease
- * @abi, @abi_len: with CTM_RESTORE_BEGIN: as CHECKPOINT gave them
- * @reason:  text on an error
+ * struct ctm_restore - CTM_IOC_RESTORE: restore a process from an image
+ * @size: sizeof(struct ctm_restore)
+ * @flags: CTM_RESTORE_*
+ * @gpid: in, with CTM_RESTORE_BEGIN: GPID in the image; out: GPID of the restored process
+ * @stream: the caller's descriptors for standard streams 0, 1 and 2 that the image lacks; -1 for
+ *          none
+ * @ttl: time to live; 0 for the default
+ * @lease_ms: lease; 0 for none
+ * @abi_len: with CTM_RESTORE_BEGIN: as returned by CTM_IOC_CHECKPOINT
+ * @abi: with CTM_RESTORE_BEGIN: as returned by CTM_IOC_CHECKPOINT
+ * @reason: out: error text
  *
- * Called twice, on a file that nothing else was done with.  With CTM_RESTORE_BEGIN it says
- * whether that process may be restored on this node, and @gpid, what it will be: what it was,
- * if that is a number of this node and nobody has it; else a new one.  Then write(2) takes the
- * image: each record by itself, whole, and after a record of pages these, in any portions.  A
- * record that is no good spoils the image.  The second call builds the process and lets it
- * run; the file is then that of its deputy (see CTM_IOC_DEPUTY), and its home is here.
+ * A restore takes three steps on a newly opened /dev/continuum:
  *
- * CTM_RESTORE_AS_NEW, with both: another process, with a new GPID, whether the first one lives
- * or not.
+ * 1. Call with CTM_RESTORE_BEGIN. This checks that the process may be restored on this node and
+ *    returns its GPID. The old GPID is kept if it belongs to this node and is not in use.
+ * 2. Write the image with write(2). Each record needs one write of its own. The page data after a
+ *    PAGES record may be split in any way. An invalid record invalidates the whole image.
+ * 3. Call again, as the same user, without CTM_RESTORE_BEGIN. This restores and starts the
+ *    process. This node becomes its home node, and the file becomes its deputy file (see
+ *    CTM_IOC_DEPUTY). The call is killable. It blocks until the process runs, which can take 60 s
+ *    if no restorer is ready.
  *
- * Any user, if the image has his ids alone, no capability, and no limit or priority that he
- * could not have himself; CAP_SYS_ADMIN any image that the node lets land (allow_root).  The
- * second call is made by the same user.  Killable; blocks until the process runs, which may
- * take 60 s when no restorer is ready.
+ * With CTM_RESTORE_AS_NEW in both calls, the process gets a new GPID, and it does not matter
+ * whether the original is still alive.
  *
- * EEXIST: the process lives (see reason).  EHOSTUNREACH: a node that would know whether it
- * does not answer.  EBADMSG: not an image, or not whole.  EPERM: it claims what this user may
- * not have.  EXDEV: another CPU, kernel build or version, or this node takes none.  ENOSPC: no
- * room for the image. What fails while the process is built (a file that is not there any
- * more, or is another one) has its own errno.  After any error there is no new process, and
- * the record of the earlier one is as it was.
+ * Any user may restore an image that has only that user's ids, no capabilities, and no limit or
+ * priority that the user could not set. With CAP_SYS_ADMIN, the caller may restore any image that
+ * the node accepts (see allow_root).
+ *
+ * Errors:
+ *
+ * - EEXIST: the original process is alive; see @reason.
+ * - EHOSTUNREACH: a node that would know whether it is alive does not answer.
+ * - EBADMSG: the image is invalid or incomplete.
+ * - EPERM: the image claims something that this user may not have.
+ * - EXDEV: the CPU, kernel build or version differs, or this node accepts no processes.
+ * - ENOSPC: there is no room for the image.
+ *
+ * A failure during the restore, such as a missing or replaced file, returns its own errno. After
+ * any error no new process exists, and the record of the original is unchanged.
  */
 struct ctm_restore {
 	__u32 size;
@@ -750,28 +805,31 @@ struct ctm_restore {
 #define CTM_RESTORE_BEGIN	(1u << 0)
 #define CTM_RESTORE_AS_NEW	(1u << 1)
 
-/* ---- for continuumd, keepers, restorers (CAP_SYS_ADMIN in the initial user namespace) ---- */
+/* ---- for continuumd, keepers and restorers (CAP_SYS_ADMIN in the initial user namespace) ---- */
 
 /**
- * struct ctm_adopt - CTM_IOC_ADOPT: make a new process of a capsule (keeper)
- * @size:  sizeof(struct ctm_adopt)
- * @flags: CTM_ADOPT_TTY: the leader has a pty which this keeper owns;
- *         CTM_ADOPT_PIN: never moved by the cluster; CTM_ADOPT_LINGER;
- *         CTM_ADOPT_IPC: keeper and leader are in an IPC namespace of their own;
- *         CTM_ADOPT_HOMEFS: away from home it sees home's files (struct ctm_homefs);
- *         CTM_ADOPT_SOCKETS: unix sockets that it binds at home move with it (ignored with HOMEFS)
- * @pid:   the leader, in the keeper's PID namespace; a child of the caller that
- *         waits before its exec
- * @cgroup_fd: open directory of the capsule's cgroup (v2): the leader is in it,
- *         the keeper is not
- * @ttl:   time to live: hops that the cluster decides, without useful work; 0 for
- *         the default (32)
- * @lease_ms: CPU time of the whole capsule without useful work, 0: unbounded
- * @gpid:  out
+ * struct ctm_adopt - CTM_IOC_ADOPT: register a capsule as a new Continuum process (keeper)
+ * @size: sizeof(struct ctm_adopt)
+ * @flags: CTM_ADOPT_*, see below
+ * @pid: the leader, in the keeper's PID namespace; a child of the caller, waiting before its exec
+ * @cgroup_fd: open directory of the capsule's cgroup (v2). The leader is in it; the keeper is not.
+ * @ttl: time to live: cluster-initiated migrations allowed without useful work; 0 for the default
+ *       of 32
+ * @lease_ms: CPU time that the whole capsule may use without useful work; 0 for no limit
+ * @gpid: out: GPID of the new process
  *
- * The file on which it is called becomes the keeper's file: see "Keeper" below.
- * When it is closed, the process is gone (reason destroyed, unless EXITED was
- * told before).
+ * Flags:
+ *
+ * - CTM_ADOPT_TTY: the leader has a pty that this keeper owns.
+ * - CTM_ADOPT_PIN: the cluster never migrates the process on its own.
+ * - CTM_ADOPT_LINGER: its DIST_FORK descendants keep running after it has ended.
+ * - CTM_ADOPT_IPC: the keeper and the leader have their own IPC namespace.
+ * - CTM_ADOPT_HOMEFS: on a remote host it sees the home node's files; see struct ctm_homefs.
+ * - CTM_ADOPT_SOCKETS: unix sockets that it binds on the home node migrate with it. This is
+ *   ignored with CTM_ADOPT_HOMEFS.
+ *
+ * The file becomes the keeper's file; see "Keeper and deputy files" below. Closing it ends the
+ * process, with CTM_END_DESTROYED unless the keeper has already reported CTM_EV_EXITED.
  */
 struct ctm_adopt {
 	__u32 size;
@@ -788,30 +846,35 @@ struct ctm_adopt {
 #define CTM_ADOPT_IPC		(1u << 3)
 #define CTM_ADOPT_HOMEFS	(1u << 4)
 #define CTM_ADOPT_SOCKETS	(1u << 5)
-#define CTM_ADOPT_FLAGS		(CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | CTM_ADOPT_IPC | \
-				 CTM_ADOPT_HOMEFS | CTM_ADOPT_SOCKETS)
+#define CTM_ADOPT_FLAGS		(CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | \
+				 CTM_ADOPT_IPC | CTM_ADOPT_HOMEFS | CTM_ADOPT_SOCKETS)
 
 /**
- * struct ctm_land - CTM_IOC_LAND: wait for a process to land here (keeper)
- * @size:  sizeof(struct ctm_land)
- * @flags: must be 0; out: CTM_ADOPT_* of the process
- * @cgroup_fd: directory of the (empty) cgroup of this keeper's capsule
- * @pid:   out: the leader's pid to create with clone3(set_tid)
- * @threads: out: number of threads that the hole has room for, in each process
- * @uid:   out: real uid
- * @mono_off_ns, @boot_off_ns: out: what to write to timens_offsets
- * @gpid:  out
- * @hole, @hole_len: out: where the restorer may live while it builds
- * @fork:  0; out: not 0 for a child of a fork that has more to come here.  When that child has ended,
- *         and nothing is left in the capsule, the same keeper may wait for another one by
- *         giving the number back, on a new file
+ * struct ctm_land - CTM_IOC_LAND: wait for an incoming process (standby keeper)
+ * @size: sizeof(struct ctm_land)
+ * @flags: in: must be 0; out: the process's CTM_ADOPT_* flags
+ * @cgroup_fd: open directory of this keeper's empty capsule cgroup
+ * @pid: out: pid with which to create the leader, using set_tid of clone3(2)
+ * @threads: out: number of threads per process that the hole has room for
+ * @uid: out: real uid
+ * @mono_off_ns: out: CLOCK_MONOTONIC offset to write to timens_offsets
+ * @boot_off_ns: out: CLOCK_BOOTTIME offset to write to timens_offsets
+ * @gpid: out: the process
+ * @hole: out: start of the address range that the restorer may use
+ * @hole_len: out: size of that range
+ * @fork: in: normally 0. out: a nonzero batch id if the process is a DIST_FORK child and more
+ *        children will come to this node. When the child has ended and the capsule is empty, the
+ *        keeper may pass this id on a new file to wait for another child of the batch.
  *
- * Blocks (interruptible) until a handoff was offered to and accepted by this node and its
- * BEGIN has come, usually while the process still runs elsewhere.  The file then is the
- * *landing*: the keeper creates the leader (in the cgroup), which reads the image through
- * the same open file with CTM_IOC_RECORD and read(2), builds itself and waits in lseek(2).
- * If the image has several processes it clones the others, and each reads its own part.
- * ECANCELED: it was dismissed, or there is no other child of @fork.
+ * The call blocks, interruptibly, until this node has accepted a handoff and received its BEGIN.
+ * The process is usually still running on the source at that time.
+ *
+ * The file then becomes the restore file. The keeper creates the leader in the cgroup. The leader
+ * reads the image from the same open file with CTM_IOC_RECORD and read(2), restores itself, and
+ * blocks in the last wait (see CTM_SEEK_WAIT). If the image has several processes, the leader
+ * clones the others, and each reads its own part.
+ *
+ * ECANCELED means that the keeper was dismissed, or that the batch @fork has no more children.
  */
 struct ctm_land {
 	__u32 size;
@@ -829,14 +892,17 @@ struct ctm_land {
 };
 
 /**
- * struct ctm_dismiss - CTM_IOC_DISMISS: a keeper that waits in CTM_IOC_LAND is not wanted any more (continuumd)
- * @size:  sizeof(struct ctm_dismiss)
+ * struct ctm_dismiss - CTM_IOC_DISMISS: dismiss a standby keeper (continuumd)
+ * @size: sizeof(struct ctm_dismiss)
  * @flags: must be 0
- * @pid:   of the keeper, as the caller sees it
- * @pad:   0
+ * @pid: the keeper's pid in the caller's PID namespace
+ * @pad: must be 0
  *
- * Its LAND fails with ECANCELED.  EBUSY: too late, a process lands with it; ESRCH: it does
- * not wait (yet).  To kill it would fail a landing that has just been accepted.
+ * The keeper's CTM_IOC_LAND fails with ECANCELED. Killing the keeper instead could break a
+ * migration that has just been accepted.
+ *
+ * EBUSY means that the keeper is already restoring a process. ESRCH means that it is not waiting
+ * in CTM_IOC_LAND, or not yet.
  */
 struct ctm_dismiss {
 	__u32 size;
@@ -846,18 +912,21 @@ struct ctm_dismiss {
 };
 
 /**
- * struct ctm_record - CTM_IOC_RECORD: the next records of the image (restorer)
- * @size:  sizeof(struct ctm_record)
+ * struct ctm_record - CTM_IOC_RECORD: read the next records of the image (restorer)
+ * @size: sizeof(struct ctm_record)
  * @flags: must be 0
- * @buf:   user address for headers and payloads (struct ctm_rec, core/image.h)
- * @buf_len: bytes there, at least CTM_REC_ROOM
- * @len:   out: bytes written, ctm_rec_room() of each record
+ * @buf: user address that receives the records (struct ctm_rec, see core/image.h)
+ * @buf_len: size of @buf, at least CTM_REC_ROOM
+ * @len: out: bytes written; each record takes ctm_rec_room() bytes
  *
- * Blocks until one has come; gives also those that have come behind it.
- * CTM_REC_PAGES, CTM_REC_NEXT and CTM_REC_END are always the last.  After CTM_REC_NEXT it
- * is the next process that asks.  After CTM_REC_PAGES the restorer must read(2) exactly
- * count * 4096 bytes from this file, straight to their place, before it asks for more
- * (EINVAL otherwise).  ECONNABORTED: the source aborted; exit.  After CTM_REC_END: ENODATA.
+ * The call blocks until one record is available, and also returns further records that have
+ * already arrived. CTM_REC_PAGES, CTM_REC_NEXT and CTM_REC_END always end a batch.
+ *
+ * After CTM_REC_PAGES, the restorer must read(2) exactly count * 4096 bytes from this file,
+ * directly to their final address. Until it has, this call fails with EINVAL. After CTM_REC_NEXT,
+ * the next process makes the calls. After CTM_REC_END, the call fails with ENODATA.
+ *
+ * ECONNABORTED means that the source has aborted; the restorer must exit.
  */
 struct ctm_record {
 	__u32 size;
@@ -868,18 +937,18 @@ struct ctm_record {
 };
 
 /**
- * struct ctm_land_file - CTM_IOC_LAND_FILE: a descriptor that stays at home (restorer)
- * @size:   sizeof(struct ctm_land_file)
- * @flags:  must be 0
- * @handle: the home handle from the image
- * @fd:     out: a new descriptor, O_CLOEXEC off: at home the original open file,
- *          elsewhere a remote file
- * @oflags: O_* of the image's FILE record
- * @mode:   S_IFMT bits of the image's FILE record; 0, or left out: not known
- * @pad:    0
+ * struct ctm_land_file - CTM_IOC_LAND_FILE: open a file that stays on the home node (restorer)
+ * @size: sizeof(struct ctm_land_file)
+ * @flags: must be 0
+ * @handle: the handle from the image's FILE record
+ * @fd: out: a new descriptor without O_CLOEXEC. On the home node it refers to the original open
+ *      file, and on other nodes to a remote file.
+ * @oflags: O_* flags from the FILE record
+ * @mode: S_IFMT bits from the FILE record; 0 or omitted if unknown
+ * @pad: must be 0
  *
- * With @mode this does not wait for home's answer; the last wait does, and the
- * landing fails there if home has no such file.
+ * If @mode is given, the call does not wait for the home node's reply. The last wait does, and
+ * the restore fails there if the home node has no such file.
  */
 struct ctm_land_file {
 	__u32 size;
@@ -892,14 +961,14 @@ struct ctm_land_file {
 };
 
 /**
- * struct ctm_land_fail - CTM_IOC_LAND_FAIL: the landing failed (restorer, keeper)
- * @size:   sizeof(struct ctm_land_fail)
- * @flags:  must be 0
- * @error:  positive errno
- * @pad:    0
- * @reason: "restore fd 3 (/x/y): No such file or directory"
+ * struct ctm_land_fail - CTM_IOC_LAND_FAIL: report that the restore has failed (restorer, keeper)
+ * @size: sizeof(struct ctm_land_fail)
+ * @flags: must be 0
+ * @error: positive errno
+ * @pad: must be 0
+ * @reason: error text, such as "restore fd 3 (/x/y): No such file or directory"
  *
- * Aborts the handoff with that reason; the source thaws its copy.
+ * This aborts the handoff with the given reason, and the source thaws its copy.
  */
 struct ctm_land_fail {
 	__u32 size;
@@ -910,14 +979,21 @@ struct ctm_land_fail {
 };
 
 /**
- * struct ctm_usage - what a thread, or several, have used so far
- * @who:      tid in the capsule, or CTM_USAGE_*
- * @pad:      0
- * @runtime:  ns by the scheduler's clock, which the clocks of CPU time show
- * @user, @system: ns by the ticks that met it there
- * @told_user, @told_system: ns, what times(2) and getrusage(2) have told of it: they never go back
- * @switches to @blocks_out: ru_nvcsw, ru_nivcsw, ru_minflt, ru_majflt, ru_inblock, ru_oublock
- * @maxrss_kib: ru_maxrss; of threads 0
+ * struct ctm_usage - resource usage of one thread, or of a group of threads
+ * @who: a tid in the capsule, CTM_USAGE_GONE or CTM_USAGE_CHILDREN
+ * @pad: must be 0
+ * @runtime: run time by the scheduler's clock, as the CPU-time clocks report it, in ns
+ * @user: user time as sampled by the tick, in ns
+ * @system: system time as sampled by the tick, in ns
+ * @told_user: user time last reported by times(2) or getrusage(2), in ns; it must not decrease
+ * @told_system: the same for system time
+ * @switches: ru_nvcsw
+ * @preempted: ru_nivcsw
+ * @minor_faults: ru_minflt
+ * @major_faults: ru_majflt
+ * @blocks_in: ru_inblock
+ * @blocks_out: ru_oublock
+ * @maxrss_kib: ru_maxrss; 0 for a single thread
  */
 struct ctm_usage {
 	__u32 who;
@@ -927,20 +1003,20 @@ struct ctm_usage {
 	__u64 switches, preempted, minor_faults, major_faults, blocks_in, blocks_out;
 	__u64 maxrss_kib;
 };
-#define CTM_USAGE_GONE		0u	/* the process's threads that have ended; what it was told of all */
-#define CTM_USAGE_CHILDREN	1u	/* children that were waited for, with theirs */
-#define CTM_USAGE_MAX		(1ull << 61)	/* less than this, each, and the times of a process together */
+#define CTM_USAGE_GONE		0u	/* exited threads; told_* cover the whole process */
+#define CTM_USAGE_CHILDREN	1u	/* reaped children and their descendants */
+#define CTM_USAGE_MAX		(1ull << 61)	/* bound for each value and for total CPU time */
 
 /**
- * struct ctm_land_usage - CTM_IOC_LAND_USAGE: what the caller's process has used before (restorer)
- * @size:  sizeof(struct ctm_land_usage)
+ * struct ctm_land_usage - CTM_IOC_LAND_USAGE: restore the caller's resource usage (restorer)
+ * @size: sizeof(struct ctm_land_usage)
  * @flags: must be 0
- * @first: user address of a struct ctm_usage; each further one stands @step bytes behind
- * @count: how many; at least 1
- * @step:  at least sizeof(struct ctm_usage) and a multiple of 8
+ * @first: user address of the first struct ctm_usage
+ * @count: number of entries, at least 1
+ * @step: distance between entries in bytes; at least sizeof(struct ctm_usage), and a multiple of 8
  *
- * That takes the place of what it has used here so far.  For the main thread, before any
- * clock of CPU time is armed.  Waits until each thread that is named sleeps.
+ * The values replace what the process has used on this node so far. The main thread must make the
+ * call, before any CPU-time timer is armed. The call waits until every listed thread is asleep.
  */
 struct ctm_land_usage {
 	__u32 size;
@@ -951,17 +1027,18 @@ struct ctm_land_usage {
 };
 
 /**
- * struct ctm_land_name - CTM_IOC_LAND_NAME: the caller has made a named pipe or bound a unix socket (restorer)
- * @size:  sizeof(struct ctm_land_name)
+ * struct ctm_land_name - CTM_IOC_LAND_NAME: register a new FIFO or socket file (restorer)
+ * @size: sizeof(struct ctm_land_name)
  * @flags: must be 0
- * @fd:    that file, opened with O_PATH; it may be closed afterwards
- * @pad:   must be 0
+ * @fd: the file, opened with O_PATH; it may be closed after the call
+ * @pad: must be 0
  *
- * If the landing is given up, the file is removed, with the rights that the caller has now; but not from
- * a file system that other nodes may have, too.
+ * If the restore is aborted, the module unlinks the file, with the credentials that the caller has
+ * now. It does not unlink files on a file system that other nodes may share.
  *
- * Errors: EBADF; EINVAL: another kind of file.  With these it is removed at once: ECONNABORTED: the
- * landing is over; EMFILE: more than an image has files; ENOMEM.
+ * The call fails with EBADF, or with EINVAL for any other kind of file. It unlinks the file at
+ * once if it fails with ECONNABORTED (the restore is over), EMFILE (more names than an image can
+ * have files) or ENOMEM.
  */
 struct ctm_land_name {
 	__u32 size;
@@ -971,56 +1048,56 @@ struct ctm_land_name {
 };
 
 /*
- * The trapdoor: mmap(2) of a landing's file; CAP_SYS_ADMIN
+ * The seccomp bypass page: mmap(2) of a restore file; needs CAP_SYS_ADMIN
  *
- * A thread that reads from that memory goes on at the address in its ax, and its seccomp
- * filters are not asked until it installs another one, or the last wait returns into the
- * program.  A new thread is under its filters from the beginning.  From COMMIT on, and for
- * anybody outside the capsule, it is SIGBUS.
+ * A thread that reads from this mapping continues at the address in its ax register. Its seccomp
+ * filters are then bypassed until it installs another filter, or until the last wait returns to
+ * the program. A new thread does not inherit the bypass. After COMMIT, and for tasks outside the
+ * capsule, an access raises SIGBUS.
  */
 
 /*
  * The last wait: lseek(fd, (off_t)&struct ctm_last_wait, CTM_SEEK_WAIT)
  *
- * Every restored thread ends in this call, all signals blocked, its extended
- * state already loaded.  When all threads of all processes of the image are in it and
- * CTM_REC_END was read, the landing is PREPARED.  At COMMIT the kernel sets the
- * thread's registers and signal mask from the structure, and the call returns
- * the recorded ax into the program.  Before the first thread of a process leaves, the kernel
- * unmaps the hole, closes the file descriptor, and makes the process dumpable if the image says
- * so.  Processes that were stopped go first, and stop; then the
- * others do.  On an abort the call returns -ECONNABORTED and the thread must exit.
+ * Every restored thread ends in this call, with all signals blocked and its extended register
+ * state already loaded. The restore is PREPARED when CTM_REC_END has been read and all threads of
+ * all processes are in the call.
  *
  * The restore fails with EPERM if the caller has a capability that the image does not name, is
  * dumpable, has an unblocked signal, a robust list or a clear_child_tid address, or has an rseq
  * area outside the hole.
  *
- * Before it, to the main thread of each process, the call may return a signal number, once
- * for each signal to the whole of that process that came with the COMMIT: the thread queues
- * it (rt_sigqueueinfo(2)) with the siginfo that stands CTM_SEEK_SIGINFO bytes
- * below its stack pointer, and makes the same call again.
+ * At COMMIT, the module sets each thread's registers and signal mask from the structure, and the
+ * call returns into the program with the recorded ax. Before the first thread of a process leaves,
+ * the module unmaps the hole, closes the descriptor, and makes the process dumpable if the image
+ * says so. Processes that were stopped leave first and stop again; then the others leave. On an
+ * abort, the call returns -ECONNABORTED and the thread must exit.
  *
- * A thread that stood in a system call which its freezing interrupted has the
- * number of that in orig_ax, else -1, and the kernel's restart code in ax: the
- * kernel here decides, as if the call had been made here, whether a signal's
- * handler runs and the call answers EINTR, or whether it is made again.
+ * Before it returns into the program, the call may return a signal number to a main thread. It
+ * does so once for each process-wide signal in the COMMIT. The thread must queue the signal
+ * with rt_sigqueueinfo(2), using the siginfo that is CTM_SEEK_SIGINFO bytes below its stack
+ * pointer, and then repeat the call.
+ *
+ * If the freeze interrupted a system call, orig_ax holds the call's number and ax holds the
+ * kernel's restart code; otherwise orig_ax is -1. The destination's kernel then applies its usual
+ * rules: it either restarts the call, or runs a signal handler and returns EINTR.
  */
-#define CTM_SEEK_WAIT		4	/* = SEEK_HOLE: the largest that lseek(2) lets pass */
+#define CTM_SEEK_WAIT		4	/* SEEK_HOLE, the highest whence that lseek(2) accepts */
 #define CTM_SEEK_SIGINFO	256
 
-/** struct ctm_regs - general registers, in the order of struct user_regs_struct */
+/* General registers, in the order of struct user_regs_struct. */
 struct ctm_regs {
 	__u64 r15, r14, r13, r12, bp, bx, r11, r10, r9, r8, ax, cx, dx, si, di;
 	__u64 orig_ax, ip, cs, flags, sp, ss, fs_base, gs_base, ds, es, fs, gs;
 };
 
 /**
- * enum ctm_restart - an interrupted call that goes on with the time that is left
- * @CTM_RESTART_NONE:      registers are used as they are
- * @CTM_RESTART_NANOSLEEP: (clock_)nanosleep, relative: the request is rewritten
- * @CTM_RESTART_POLL:      poll: dx is the milliseconds left
- * @CTM_RESTART_FUTEX:     futex wait, relative: the timeout is rewritten
- * @CTM_RESTART_CALL:      another call with a relative timeout: it is rewritten
+ * enum ctm_restart - how to restart an interrupted system call with its remaining time
+ * @CTM_RESTART_NONE: use the registers as they are
+ * @CTM_RESTART_NANOSLEEP: relative nanosleep or clock_nanosleep; rewrite the request
+ * @CTM_RESTART_POLL: poll; set dx to the remaining milliseconds
+ * @CTM_RESTART_FUTEX: futex wait with a relative timeout; rewrite the timeout
+ * @CTM_RESTART_CALL: another call with a relative timeout; rewrite the timeout
  */
 enum ctm_restart {
 	CTM_RESTART_NONE	= 0,
@@ -1031,15 +1108,16 @@ enum ctm_restart {
 };
 
 /**
- * struct ctm_land_thread - what the last wait sets for its thread
- * @regs:     general registers (cs, ss, segment registers and reserved flags are checked)
- * @sigmask:  blocked signals
- * @restart:  enum ctm_restart
+ * struct ctm_land_thread - the thread state that the last wait installs
+ * @regs: general registers; the segment registers and reserved flags are validated
+ * @sigmask: blocked signals
+ * @restart: enum ctm_restart
  * @restart_clock: clockid of @deadline_ns
- * @deadline_ns: absolute, as seen inside the process's time namespace
- * @waitmask: CTM_LAND_WAITMASK: blocked while the call that @regs stand in waits
- *            (sigsuspend, pselect, ...), @sigmask again when it is over
- * @flags:    CTM_LAND_*
+ * @deadline_ns: absolute end of the timeout, in the process's time namespace
+ * @waitmask: with CTM_LAND_WAITMASK: the temporary signal mask of the interrupted call
+ *            (sigsuspend, pselect, ...); @sigmask applies again when that call returns
+ * @flags: 0 or CTM_LAND_WAITMASK
+ * @pad: must be 0
  */
 struct ctm_land_thread {
 	struct ctm_regs regs;
@@ -1072,33 +1150,35 @@ struct ctm_last_wait {
 };
 
 /*
- * Keeper: after ADOPT, or after the COMMIT of a landing, the keeper polls its file:
- *   POLLIN   read(2) gives terminal input for the pty's master (CTM_ADOPT_TTY)
- *   POLLOUT  write(2) takes terminal output read from the master
- *   POLLPRI  CTM_IOC_EVENT gives the next event
- *   POLLHUP  the process has left (handoff done) or is destroyed: exit
- * and tells with CTM_IOC_TELL what became of the leader.
+ * Keeper and deputy files
  *
- * Deputy: after CTM_IOC_DEPUTY the deputy polls its file in the same way:
- *   POLLIN   read(2) gives terminal output of the process
- *   POLLOUT  write(2) takes terminal input for it
- *   POLLPRI  CTM_IOC_EVENT gives the next event
- *   POLLHUP  the process has ended and all output was read (read returns 0)
+ * After CTM_IOC_ADOPT, or after the COMMIT of a migration, the keeper polls its file:
+ *   POLLIN   read(2) returns terminal input for the pty master (with CTM_ADOPT_TTY)
+ *   POLLOUT  write(2) accepts terminal output that was read from the master
+ *   POLLPRI  CTM_IOC_EVENT returns the next event
+ *   POLLHUP  the process has migrated away or was destroyed; the keeper must exit
+ * The keeper reports the leader's state changes with CTM_IOC_TELL.
+ *
+ * After CTM_IOC_DEPUTY, the deputy polls its file in the same way:
+ *   POLLIN   read(2) returns the process's terminal output
+ *   POLLOUT  write(2) accepts terminal input for the process
+ *   POLLPRI  CTM_IOC_EVENT returns the next event
+ *   POLLHUP  the process has ended and all output has been read; read(2) returns 0
  */
 
 /**
- * enum ctm_event_type - CTM_IOC_EVENT, CTM_IOC_TELL
- * @CTM_EV_EXITED:     keeper tells, deputy gets: value = wait(2) status
- * @CTM_EV_STOPPED:    keeper tells, deputy gets: value = the stop signal
- * @CTM_EV_CONTINUED:  keeper tells, deputy gets
- * @CTM_EV_WINSIZE:    deputy tells, keeper gets: value = rows << 16 | cols
- * @CTM_EV_TTY_SAVE:   keeper gets, when its capsule is frozen for a handoff: drain
- *                     the pty, then tell CTM_EV_TTY_STATE (data: struct ctm_tty_state)
- * @CTM_EV_TTY_STATE:  keeper tells
- * @CTM_EV_TTY_KEEP:   keeper gets: the handoff was aborted, put back what was drained
- * @CTM_EV_LANDED:     keeper gets: COMMIT came, the process runs here now
- * @CTM_EV_WORKER:     deputy gets: start one more serving thread (CTM_IOC_SERVE)
- * @CTM_EV_MOVED:      deputy gets: value = new host's node id
+ * enum ctm_event_type - events sent with CTM_IOC_TELL and received with CTM_IOC_EVENT
+ * @CTM_EV_EXITED: keeper to deputy: the leader has exited; value is the wait(2) status
+ * @CTM_EV_STOPPED: keeper to deputy: the leader has stopped; value is the stop signal
+ * @CTM_EV_CONTINUED: keeper to deputy: the leader has continued
+ * @CTM_EV_WINSIZE: deputy to keeper: new window size; value is rows << 16 | cols
+ * @CTM_EV_TTY_SAVE: module to keeper: the capsule is frozen for a handoff; drain the pty, then
+ *                   send CTM_EV_TTY_STATE
+ * @CTM_EV_TTY_STATE: keeper to module: data is a struct ctm_tty_state
+ * @CTM_EV_TTY_KEEP: module to keeper: the handoff was aborted; put the drained data back
+ * @CTM_EV_LANDED: module to keeper: COMMIT has arrived, and the process now runs here
+ * @CTM_EV_WORKER: module to deputy: start one more thread that calls CTM_IOC_SERVE
+ * @CTM_EV_MOVED: module to deputy: the process has migrated; value is the new host's node id
  */
 enum ctm_event_type {
 	CTM_EV_EXITED		= 1,
@@ -1114,14 +1194,18 @@ enum ctm_event_type {
 };
 
 /**
- * struct ctm_event - CTM_IOC_EVENT (next event, EAGAIN when none), CTM_IOC_TELL
- * @size:  sizeof(struct ctm_event)
+ * struct ctm_event - argument of CTM_IOC_EVENT (receive) and CTM_IOC_TELL (send)
+ * @size: sizeof(struct ctm_event)
  * @flags: must be 0
- * @type:  enum ctm_event_type
- * @pad:   0
- * @value: by type
+ * @type: enum ctm_event_type
+ * @pad: must be 0
+ * @value: depends on @type
  * @cpu_ns: with CTM_EV_EXITED: CPU time of the whole capsule on this host
- * @data, @data_len: user buffer, with CTM_EV_TTY_STATE (up to 64 KiB)
+ * @data: with CTM_EV_TTY_STATE: user address of the state
+ * @data_len: size of the state, up to 64 KiB
+ * @pad2: reserved
+ *
+ * CTM_IOC_EVENT fails with EAGAIN if no event is pending.
  */
 struct ctm_event {
 	__u32 size;
@@ -1136,13 +1220,16 @@ struct ctm_event {
 };
 
 /**
- * struct ctm_tty_state - a pty as the keeper saves and rebuilds it
- * @termios:  struct termios2 of the kernel (44 bytes), as TCGETS2 gives it
- * @rows, @cols: window size
- * @fg_pgrp:  foreground process group, in the PID namespace
- * @in_len:   bytes of input that the program has not read yet; they follow
+ * struct ctm_tty_state - the state of a pty, as the keeper saves and restores it
+ * @termios: the kernel's struct termios2 (44 bytes), as returned by TCGETS2
+ * @rows: window height
+ * @cols: window width
+ * @fg_pgrp: foreground process group, in the capsule's PID namespace
+ * @in_len: size of @in
+ * @pad: must be 0
+ * @in: input that the program has not read yet
  *
- * Travels in the image as record CTM_REC_TTY.
+ * This is the payload of the image record CTM_REC_TTY.
  */
 struct ctm_tty_state {
 	__u8 termios[64];
@@ -1155,13 +1242,13 @@ struct ctm_tty_state {
 };
 
 /**
- * struct ctm_deputy - CTM_IOC_DEPUTY: become the deputy of a process (at its home)
- * @size:  sizeof(struct ctm_deputy)
+ * struct ctm_deputy - CTM_IOC_DEPUTY: become the deputy of a process on its home node
+ * @size: sizeof(struct ctm_deputy)
  * @flags: must be 0
- * @gpid:  the process; its home is this node and it has no deputy yet
+ * @gpid: the process; this node must be its home, and it must not have a deputy yet
  *
- * The owner or CAP_SYS_ADMIN.  When the file is closed before the process ended,
- * its remote files return EIO and, if it has a terminal, it gets SIGHUP.
+ * The caller must be the owner or have CAP_SYS_ADMIN. If the file is closed before the process
+ * ends, the process's remote files return EIO, and it gets SIGHUP if it has a terminal.
  */
 struct ctm_deputy {
 	__u32 size;
@@ -1170,19 +1257,20 @@ struct ctm_deputy {
 };
 
 /**
- * struct ctm_serve - CTM_IOC_SERVE: make the calls of remote files (deputy thread)
- * @size:  sizeof(struct ctm_serve)
+ * struct ctm_serve - CTM_IOC_SERVE: execute remote file operations (deputy thread)
+ * @size: sizeof(struct ctm_serve)
  * @flags: must be 0
- * @buf:   user address of memory that this thread alone lends: ioctls, and reads
- *         of files that know only user memory, are made with it; 0: such calls fail
- * @buf_len: bytes there, at least 4096 (more serve longer reads), at most 128 KiB
- * @pad:   0
+ * @buf: user address of a bounce buffer that only this thread uses. The module needs it for
+ *       ioctls, and for files that can read only into user memory. With 0, such operations fail.
+ * @buf_len: size of @buf, from 4096 bytes to 128 KiB; a larger buffer allows longer reads
+ * @pad: must be 0
  *
- * Called on the deputy's file by a thread that has nothing else to do; the
- * kernel makes the calls of the remote process in this thread, one after
- * another, with the thread's own credentials and signals, and returns only
- * with 0 when the process has ended, or EINTR.  A CTM_EV_WORKER asks for one
- * more such thread, also for the first; at most 64 are asked for.
+ * A dedicated thread calls this on the deputy's file. The module then executes the remote
+ * process's file operations in that thread, one at a time, with the thread's credentials and
+ * signals. The call returns 0 when the process has ended, or fails with EINTR.
+ *
+ * The module requests each such thread, including the first, with CTM_EV_WORKER. It requests at
+ * most 64.
  */
 struct ctm_serve {
 	__u32 size;
@@ -1193,21 +1281,23 @@ struct ctm_serve {
 };
 
 /**
- * struct ctm_homefs - CTM_IOC_HOMEFS: a connection over which a process sees home's files
- * @size:  sizeof(struct ctm_homefs)
- * @flags: CTM_HOMEFS_BIND, or 0
- * @gpid:  with CTM_HOMEFS_BIND; else 0
- * @uid, @gid: with CTM_HOMEFS_BIND; else 0
- * @fd:    out: a descriptor, O_CLOEXEC, of a stream to the other side
- * @pad:   0
+ * struct ctm_homefs - CTM_IOC_HOMEFS: get a connection that exports the home node's files
+ * @size: sizeof(struct ctm_homefs)
+ * @flags: 0 or CTM_HOMEFS_BIND
+ * @gpid: with CTM_HOMEFS_BIND: the process; otherwise 0
+ * @uid: with CTM_HOMEFS_BIND: the uid with which the server will access files; otherwise 0
+ * @gid: with CTM_HOMEFS_BIND: the same for the gid; otherwise 0
+ * @fd: out: descriptor of a stream to the other node, with O_CLOEXEC
+ * @pad: must be 0
  *
- * At home, a program that serves the files of a process with CTM_ADOPT_HOMEFS calls it with
- * CTM_HOMEFS_BIND first (CAP_SYS_ADMIN): with the ids given it will serve, and who lands with
- * others is refused. From then on each call, now without privilege, waits for the next host that
- * the process lands on. ESRCH: it has ended. EBUSY: another program serves it.
+ * On the home node, the file server for a process with CTM_ADOPT_HOMEFS first calls this with
+ * CTM_HOMEFS_BIND, which needs CAP_SYS_ADMIN. A process that arrives on a host with other ids is
+ * then refused. Each further call needs no privilege, and waits for a connection from the
+ * process's next host. ESRCH means that the process has ended. EBUSY means that it already has a
+ * server.
  *
- * On the host the keeper calls it on its landing's file, before it makes the leader, and mounts
- * what speaks 9P2000.L at the other end. @fd is -1 where the process is at home.
+ * On the host, the keeper calls this on its restore file before it creates the leader, and mounts
+ * @fd as a 9P2000.L file system. @fd is -1 if the host is the home node.
  */
 struct ctm_homefs {
 	__u32 size;

@@ -1,147 +1,139 @@
 /* SPDX-License-Identifier: GPL-2.0 WITH Linux-syscall-note */
 /*
- * continuum_netlink.h - the generic netlink family "continuum"
+ * The generic netlink family "continuum": node control, listings and events.
  *
- * Control of the node, listings and events.  Programs that act on one process
- * use /dev/continuum instead, see <linux/continuum.h>.
+ * Programs that act on a single process use /dev/continuum instead; see <linux/continuum.h>.
  *
- * Everything here concerns the machine as a whole: the family lives in the
- * initial network namespace.  Numbers in attributes are in host byte order
- * unless an attribute says otherwise; texts are NUL terminated.
- *
- * The same for programs to read, in the form of the kernel's YNL: continuum.yaml.
+ * The family controls the whole machine, so it exists only in the initial network namespace.
+ * Numbers are in host byte order unless stated otherwise. Strings are NUL-terminated.
+ * continuum.yaml describes the family in the kernel's machine-readable YNL format.
  *
  * Errors
  * ------
- * Every refusal carries a text in the extended acknowledgement (set
- * NETLINK_EXT_ACK) which names the cause and, where there is one, the next
- * step.  (Refused dumps: only on kernels that pass one there; 6.1 does not.)
+ * Every error comes with an extended ACK message (set NETLINK_EXT_ACK) that names the cause and,
+ * if there is one, the next step. For dumps this needs kernel support, which 6.1 lacks.
  * The errno contract:
  *
  * EINVAL        an attribute is missing, malformed or out of range
  * EPERM         the command needs CAP_NET_ADMIN in the initial user namespace
- * ENETDOWN      the node is not up (continuumctl up)
- * EALREADY      NODE_UP: the node is up already
- * EADDRINUSE, EADDRNOTAVAIL  NODE_UP: the address or port cannot be had
- * EBUSY         NODE_DOWN: processes live here; the text lists some of them.  PEER_LEAVE of a peer: it is alive
- * ENOENT        PEER_LEAVE with CTM_PEER_A_ID or _NAME: no such peer
- * EEXIST        the peer has our node id, or our name, but is another machine
- * EKEYREJECTED  the peer does not have our cluster key
- * EREMCHG       the peer belongs to a cluster of another name
- * EPROTO        the peer and we disagree about encryption, or the protocol
+ * ENETDOWN      the node is not up; run "continuumctl up"
+ * EALREADY      NODE_UP: the node is already up
+ * EADDRINUSE, EADDRNOTAVAIL  NODE_UP: the address or port is not available
+ * EBUSY         NODE_DOWN: the node still has processes; the message lists some of them.
+ *               PEER_LEAVE: the named peer is alive
+ * ENOENT        PEER_LEAVE: the named peer is unknown
+ * EEXIST        the peer is another machine with this node's id or name
+ * EKEYREJECTED  the peer has a different cluster key
+ * EREMCHG       the peer has a different cluster name
+ * EPROTO        the peer has a different encryption setting or protocol
  * EHOSTUNREACH, ECONNREFUSED, ETIMEDOUT  the peer does not answer
- * ENOTCONN      continuumd is not running, so that no encrypted connection can
- *               be made on this kernel
+ * ENOTCONN      continuumd is not running, and this kernel needs it to set up encryption
  *
  * Commands
  * --------
- * "admin" needs CAP_NET_ADMIN, the others are for every user.
+ * Commands marked "admin" need CAP_NET_ADMIN. Any user may use the others.
  *
- *   CTM_CMD_NODE_UP      admin  do    brings the node up; see below
- *   CTM_CMD_NODE_DOWN    admin  do    leaves the cluster and takes the node down
- *   CTM_CMD_NODE_SET     admin  do    changes what may change while it is up
- *   CTM_CMD_NODE_GET            do    status, also while the node is down
- *   CTM_CMD_PEER_JOIN    admin  do    joins through one more node
- *   CTM_CMD_PEER_LEAVE   admin  do    leaves the cluster, or forgets one peer
- *   CTM_CMD_PEER_GET            dump  all nodes that are known, without this one
- *   CTM_CMD_PROCESS_GET         dump  all processes of the cluster
+ *   CTM_CMD_NODE_UP      admin  do    bring the node up
+ *   CTM_CMD_NODE_DOWN    admin  do    leave the cluster and take the node down
+ *   CTM_CMD_NODE_SET     admin  do    change settings while the node is up
+ *   CTM_CMD_NODE_GET            do    get the node's status, even while it is down
+ *   CTM_CMD_PEER_JOIN    admin  do    join the cluster through a given node
+ *   CTM_CMD_PEER_LEAVE   admin  do    leave the cluster, or forget one peer
+ *   CTM_CMD_PEER_GET            dump  list all known nodes except this one
+ *   CTM_CMD_PROCESS_GET         dump  list all processes in the cluster
  *   CTM_CMD_EVENT               multicast only, group "events"
- *   CTM_CMD_EVENT_GET           dump  the last events, as far as they are kept
- *   CTM_CMD_BLOCKS_GET          dump  what each node holds of blocks
- *   CTM_CMD_BLOCK_GET           dump  the blocks themselves
+ *   CTM_CMD_EVENT_GET           dump  list recent events
+ *   CTM_CMD_BLOCKS_GET          dump  get the block store statistics of each node
+ *   CTM_CMD_BLOCK_GET           dump  list individual blocks
  *
  * CTM_CMD_NODE_UP
  *
- *   CTM_NODE_A_NAME:        string, 1 to 63 bytes, must; unique in the cluster:
- *                           letters, digits, '-', '_' and '.'
- *   CTM_NODE_A_ID:          u32, must, not 0; derived from the machine id
- *   CTM_NODE_A_MACHINE_ID:  16 bytes, must; the machine id itself, or a hash of
- *                           it: tells a collision of ids from the same machine
- *   CTM_NODE_A_CLUSTER:     string, 1 to 63 bytes, must; name of the cluster
- *   CTM_NODE_A_KEY:         32 bytes, must; the cluster key
- *   CTM_NODE_A_KEY_OLD:     32 bytes; accepted too, while a cluster rotates
- *   CTM_NODE_A_ADDR:        4 (IPv4) or 16 (IPv6) bytes in network order;
- *                           without it, or with zeros: all IPv4 addresses
- *   CTM_NODE_A_PORT:        u16, UDP and TCP; 0 or without: CTM_PORT
- *   CTM_NODE_A_ENCRYPT:     u8, 0 or 1; without: 1.  The same in the whole cluster
- *   CTM_NODE_A_ALLOW_ROOT:  u8, 0 or 1; without: 0.  May processes of uid 0 land here
- *   CTM_NODE_A_ACCEPTING:   u8, 0 or 1; without: 1.  May processes land here
- *   CTM_NODE_A_PAGE:        u64, address of one page of the caller's own memory,
- *                           page aligned, writable, private, best locked.  Some
- *                           kernels (6.13 and newer) take the keys of an
- *                           encrypted connection only from user memory: the
- *                           module writes them there for a moment and wipes them.
- *                           The caller (continuumd) must live on as long as the
- *                           node is up; a new continuumd registers a page of its
- *                           own with NODE_SET.
+ *   CTM_NODE_A_NAME:        string, required. Node name, unique in the cluster: 1 to 63 letters,
+ *                           digits, '-', '_' or '.'
+ *   CTM_NODE_A_ID:          u32, required, not 0. Node id, derived from the machine id
+ *   CTM_NODE_A_MACHINE_ID:  16 bytes, required. The machine id or a hash of it. It distinguishes
+ *                           a node id collision from a reconnect of the same machine
+ *   CTM_NODE_A_CLUSTER:     string, required. Cluster name, 1 to 63 bytes
+ *   CTM_NODE_A_KEY:         32 bytes, required. The cluster key
+ *   CTM_NODE_A_KEY_OLD:     32 bytes. A second key to accept during key rotation
+ *   CTM_NODE_A_ADDR:        4 (IPv4) or 16 (IPv6) bytes in network order. Address to listen on;
+ *                           if absent or zero, all IPv4 addresses
+ *   CTM_NODE_A_PORT:        u16. UDP and TCP port; if absent or 0, CTM_PORT
+ *   CTM_NODE_A_ENCRYPT:     u8, 0 or 1, default 1. Encrypt TCP; must match on all nodes
+ *   CTM_NODE_A_ALLOW_ROOT:  u8, 0 or 1, default 0. Accept incoming processes of uid 0
+ *   CTM_NODE_A_ACCEPTING:   u8, 0 or 1, default 1. Accept incoming processes
+ *   CTM_NODE_A_PAGE:        u64. Address of one aligned, writable, private and preferably locked
+ *                           page of the caller's memory. Linux 6.13 and newer take TLS keys only
+ *                           from user memory, so the module writes them to this page and wipes
+ *                           them afterwards. The caller (continuumd) must keep running while the
+ *                           node is up. A new continuumd registers its own page with NODE_SET
  *
- *   CTM_NODE_A_T_HIGH, _T_LOW: u32, pressures in thousandths; without: 180000 and
- *                           100000.  T_LOW has to be at least 20000 below T_HIGH, and
- *                           T_HIGH at most 300000
- *   CTM_NODE_A_VALVE:       u8, 0 or 1; without: 1.  May the node send processes away
- *                           by itself
- *   CTM_NODE_A_WATCHDOG:    u8, 0 or 1; without: 1.  Also below T_HIGH, when its CPUs
- *                           are contended
- *   CTM_NODE_A_CONTENTION:  u8, 0 or 1; without: 1.  Contended means more runnable tasks
- *                           than CPUs; with 0 it is enough that CPU is above 90 %
- *   CTM_NODE_A_FAMILY_BUDGET: u32, not 0; without: 4096.  Processes that a family whose home
- *                           this node is may have in the cluster: more are not forked
- *   CTM_NODE_A_BLOCKS_NODE_MIB: u32; 0, or without: the module's parameter of that name, which
- *                           is 0 for a quarter of the memory.  Blocks that this node holds
- *   CTM_NODE_A_BLOCKS_OWNER_MIB: u32, the same, 0 for half of these.  For each family
- *                           and each user.  Blocks that are here already stay
+ *   CTM_NODE_A_T_HIGH:      u32, default 180000, at most 300000. Pressure, in thousandths, above
+ *                           which the node sheds load
+ *   CTM_NODE_A_T_LOW:       u32, default 100000, at least 20000 below T_HIGH. Pressure below
+ *                           which a peer is a candidate destination
+ *   CTM_NODE_A_VALVE:       u8, 0 or 1, default 1. Enable the load balancer
+ *   CTM_NODE_A_WATCHDOG:    u8, 0 or 1, default 1. Also shed load below T_HIGH if the CPUs are
+ *                           contended
+ *   CTM_NODE_A_CONTENTION:  u8, 0 or 1, default 1. With 1, contention requires more runnable
+ *                           tasks than CPUs. With 0, CPU usage above 90 % is enough
+ *   CTM_NODE_A_FAMILY_BUDGET: u32, not 0, default 4096. Maximum number of processes in each
+ *                           family whose home is this node
+ *   CTM_NODE_A_BLOCKS_NODE_MIB: u32. Quota for all blocks on this node. If absent or 0, the module
+ *                           parameter of that name applies, where 0 means a quarter of the memory
+ *   CTM_NODE_A_BLOCKS_OWNER_MIB: u32. Quota for each family and each user. If absent or 0, the
+ *                           module parameter applies, where 0 means half of the node's quota.
+ *                           Lowering a quota does not remove blocks
  *
- *   The answer is an acknowledgement.  A new boot id is chosen at each NODE_UP.
+ *   The reply is an ACK. Each NODE_UP chooses a new boot id.
  *
  * CTM_CMD_NODE_DOWN
  *
- *   CTM_NODE_A_FORCE:       flag; go down although processes live here.  They are
- *                           lost to the cluster
+ *   CTM_NODE_A_FORCE:       flag. Go down even if the node has processes; the cluster loses them
  *
- *   Idempotent: 0 when the node is down already.
+ *   The command succeeds if the node is already down.
  *
  * CTM_CMD_NODE_SET
  *
  *   CTM_NODE_A_ENCRYPT, _ALLOW_ROOT, _ACCEPTING, _PAGE, _KEY, _KEY_OLD, _T_HIGH,
  *   _T_LOW, _VALVE, _WATCHDOG, _CONTENTION, _FAMILY_BUDGET, _BLOCKS_NODE_MIB,
- *   _BLOCKS_OWNER_MIB: as above
- *   CTM_NODE_A_DRAIN:       u8: 1: move away whatever runs here, and accept nothing;
- *                           2: pinned processes too; 0: no more of that
+ *   _BLOCKS_OWNER_MIB: as for NODE_UP
+ *   CTM_NODE_A_DRAIN:       u8. 1: migrate all unpinned processes away and accept no new ones;
+ *                           2: also migrate pinned processes; 0: stop draining
  *
- *   All or nothing: when one is refused, none is changed.
- *   ENCRYPT: connections that exist stay as they are; new ones need the same
- *   setting on both nodes.
- *   KEY: new hellos use it, the key before is accepted as KEY_OLD, unless KEY_OLD
- *   is given too (32 zero bytes: none).
+ *   If one attribute is rejected, nothing changes.
+ *   ENCRYPT affects only new connections, which need the same setting on both nodes.
+ *   KEY is used for new handshakes. The previous key becomes KEY_OLD, unless the request also has
+ *   KEY_OLD. A KEY_OLD of 32 zero bytes means none.
  *
  * CTM_CMD_NODE_GET
  *
- *   request: no attributes.  Answer, while the node is down only those marked *:
+ *   The request has no attributes. While the node is down, the reply has only those marked *.
  *
  *   CTM_NODE_A_UP:          u8 *      1 while the node is up
  *   CTM_NODE_A_ABI_VERSION: u32 *     CTM_ABI_VERSION of the module
  *   CTM_NODE_A_NAME:        string
  *   CTM_NODE_A_ID:          u32
- *   CTM_NODE_A_BOOT:        u64       boot id: new at each NODE_UP
+ *   CTM_NODE_A_BOOT:        u64       boot id, new at each NODE_UP
  *   CTM_NODE_A_CLUSTER:     string
  *   CTM_NODE_A_ADDR:        4 or 16 bytes
  *   CTM_NODE_A_PORT:        u16
- *   CTM_NODE_A_ENCRYPT:     u8        0: what travels on TCP is unprotected
+ *   CTM_NODE_A_ENCRYPT:     u8        0 if TCP traffic is unprotected
  *   CTM_NODE_A_ALLOW_ROOT:  u8
  *   CTM_NODE_A_ACCEPTING:   u8
- *   CTM_NODE_A_PEERS:       u32       live nodes, this one included
- *   CTM_NODE_A_PROCESSES:   u32       processes that run here
+ *   CTM_NODE_A_PEERS:       u32       number of live nodes, including this one
+ *   CTM_NODE_A_PROCESSES:   u32       number of processes that run here
  *   CTM_NODE_A_MODE:        string    "normal", "ejecting" or "draining"
- *   CTM_NODE_A_LOAD:        u32       L, in thousandths
- *   CTM_NODE_A_PRESSURE:    u32       L * PEERS, in thousandths: 0 to 300000
- *   CTM_NODE_A_CPU:         u32       CPU %, in thousandths: 0 to 100000
- *   CTM_NODE_A_MEM:         u32       memory not available %, in thousandths
+ *   CTM_NODE_A_LOAD:        u32       the load figure L: PRESSURE / PEERS, in thousandths
+ *   CTM_NODE_A_PRESSURE:    u32       CPU + 2 * MEM, in thousandths: 0 to 300000
+ *   CTM_NODE_A_CPU:         u32       CPU usage, in thousandths of a percent: 0 to 100000
+ *   CTM_NODE_A_MEM:         u32       unavailable memory, in thousandths of a percent
  *   CTM_NODE_A_RUNNABLE:    u32       runnable tasks per CPU, in thousandths
- *   CTM_NODE_A_FREE_MIB:    u32       memory available, MiB
+ *   CTM_NODE_A_FREE_MIB:    u32       available memory, in MiB
  *   CTM_NODE_A_VDSO_ID:     20 bytes  build id of the vDSO
- *   CTM_NODE_A_XFEATURES:   u64       extended state components of user programs
- *   CTM_NODE_A_XSTATE_SIZE: u32       bytes
- *   CTM_NODE_A_DAEMON:      u8        1: a page is registered and its owner lives
+ *   CTM_NODE_A_XFEATURES:   u64       extended state components available to user programs
+ *   CTM_NODE_A_XSTATE_SIZE: u32       size of the extended state, in bytes
+ *   CTM_NODE_A_DAEMON:      u8        1 if a PAGE is registered and its owner is alive
  *   CTM_NODE_A_COUNTERS:    nested *
  *     CTM_COUNTER_A_ITEM:   nested, one for each counter
  *       CTM_COUNTER_A_NAME:  string
@@ -149,39 +141,39 @@
  *   CTM_NODE_A_SEEDS:       nested
  *     CTM_SEED_A_ITEM:      nested, one for each seed
  *       CTM_PEER_A_ADDR, CTM_PEER_A_PORT as below
- *   CTM_NODE_A_TICK:        string *  what the module's ticks come from: "ftrace" (a
- *                           hook on the scheduler's tick), "hrtimer", "none"
- *   CTM_NODE_A_TICK_WHY:    string *  why not the first choice; only when it is not
- *   CTM_NODE_A_TICKS:       u64 *     ticks seen, on all CPUs
- *   CTM_NODE_A_TICK_HITS:   u64 *     of these, on a Continuum process
+ *   CTM_NODE_A_TICK:        string *  the module's tick source: "ftrace" (a hook on the
+ *                                     scheduler tick), "hrtimer" or "none"
+ *   CTM_NODE_A_TICK_WHY:    string *  why the preferred source is not used; absent if it is
+ *   CTM_NODE_A_TICKS:       u64 *     ticks seen on all CPUs
+ *   CTM_NODE_A_TICK_HITS:   u64 *     ticks that interrupted a Continuum process
  *   CTM_NODE_A_T_HIGH, _T_LOW, _VALVE, _WATCHDOG, _CONTENTION, _FAMILY_BUDGET,
- *   _BLOCKS_NODE_MIB, _BLOCKS_OWNER_MIB: as in NODE_UP
- *   CTM_NODE_A_RESTORERS:   u32       programs that wait for a process to land
- *   CTM_NODE_A_DRAINED:     u8        1: MODE is draining, and what is still here stays:
- *                                     it is pinned, or every attempt has failed
+ *   _BLOCKS_NODE_MIB, _BLOCKS_OWNER_MIB: as for NODE_UP
+ *   CTM_NODE_A_RESTORERS:   u32       standby keepers that are waiting for an incoming process
+ *   CTM_NODE_A_DRAINED:     u8        1 if the node is draining and every remaining process is
+ *                                     pinned or has failed to migrate
  *
  * CTM_CMD_PEER_JOIN
  *
- *   CTM_PEER_A_ADDR:        4 or 16 bytes, must
- *   CTM_PEER_A_PORT:        u16; without: CTM_PORT
- *   CTM_PEER_A_BACKGROUND:  flag; do not wait
+ *   CTM_PEER_A_ADDR:        4 or 16 bytes, required
+ *   CTM_PEER_A_PORT:        u16, default CTM_PORT
+ *   CTM_PEER_A_BACKGROUND:  flag. Reply without waiting for the peer
  *
- *   Connects, proves the key to each other, fetches the peer's table and goes on
- *   to its peers in the background.  Without BACKGROUND the answer comes when the
- *   first peer is known, or after 10 s at most, with the cause.  In either case,
- *   also after an error that time may heal (the peer does not answer), the address
- *   is kept as a seed and retried every few seconds, for ever.
+ *   The node connects, authenticates and fetches the peer's table. It then contacts the other
+ *   peers in the background. Without BACKGROUND, the reply comes when the first peer is known, or
+ *   with an error after at most 10 s. The address is kept as a seed and retried every few seconds
+ *   without limit, even after a temporary error such as an unreachable peer.
  *
  * CTM_CMD_PEER_LEAVE
  *
- *   CTM_PEER_A_ID:          u32; or
- *   CTM_PEER_A_NAME:        string: forget this peer, which must be dead or left
- *   without both:           tell all peers that we leave, forget them and all seeds;
- *                           the node stays up, alone
+ *   CTM_PEER_A_ID:          u32. Forget this peer, which must be dead or have left
+ *   CTM_PEER_A_NAME:        string. The same, by name
+ *
+ *   Without either attribute, the node tells all peers that it is leaving, and forgets all peers
+ *   and seeds. It stays up on its own.
  *
  * CTM_CMD_PEER_GET (dump)
  *
- *   request: no attributes.  One message for each peer:
+ *   The request has no attributes. The reply has one message for each peer:
  *
  *   CTM_PEER_A_ID:          u32
  *   CTM_PEER_A_NAME:        string
@@ -189,20 +181,20 @@
  *   CTM_PEER_A_ADDR:        4 or 16 bytes
  *   CTM_PEER_A_PORT:        u16
  *   CTM_PEER_A_STATE:       u32       enum ctm_nl_peer_state
- *   CTM_PEER_A_AGE_MS:      u32       since it was last heard, or something new of it
+ *   CTM_PEER_A_AGE_MS:      u32       time since the last message from it or update about it
  *   CTM_PEER_A_LOAD, _PRESSURE, _CPU, _MEM, _RUNNABLE, _FREE_MIB, _PROCESSES:
- *                           u32       as with CTM_NODE_A_*, as last heard
+ *                           u32       last reported values; units as for CTM_NODE_A_*
  *   CTM_PEER_A_ACCEPTING:   u8
- *   CTM_PEER_A_COMPATIBLE:  u8        can processes go from here to there
- *   CTM_PEER_A_WHY:         string    why not, when not
- *   CTM_PEER_A_MODE:        string    normal, ejecting or draining
+ *   CTM_PEER_A_COMPATIBLE:  u8        1 if processes from this node can run on the peer
+ *   CTM_PEER_A_WHY:         string    the reason, if they cannot
+ *   CTM_PEER_A_MODE:        string    "normal", "ejecting" or "draining"
  *
  * CTM_CMD_PROCESS_GET (dump)
  *
- *   CTM_PROCESS_A_ENDED:    flag, in the request: exit records too
+ *   CTM_PROCESS_A_ENDED:    flag, in the request. Include exit records
  *
- *   One message for each process; fields and units are those of struct ctm_info
- *   in <linux/continuum.h>:
+ *   The reply has one message for each process. Fields and units are those of struct ctm_info in
+ *   <linux/continuum.h>:
  *
  *   CTM_PROCESS_A_GPID:     u64
  *   CTM_PROCESS_A_HOME, _HOST, _PID, _UID, _EPOCH, _HOPS, _TTL, _END, _LEASE_MS: u32
@@ -212,82 +204,86 @@
  *
  * CTM_CMD_BLOCKS_GET (dump)
  *
- *   CTM_BLOCKS_A_HERE:      flag, in the request: only this node, nobody else is asked
+ *   CTM_BLOCKS_A_HERE:      flag, in the request. Report only this node, without asking peers
  *
- *   One message for this node, and for each peer that answers (2 s each):
+ *   The reply has one message for this node, and one for each peer that answers within 2 s:
  *
  *   CTM_BLOCKS_A_NODE:      u32       node id
  *   CTM_BLOCKS_A_NODE_NAME: string
- *   CTM_BLOCKS_A_BLOCKS, _BYTES: u64  blocks, and their bytes
- *   CTM_BLOCKS_A_USED, _LIMIT: u64    bytes that count against the node's quota, and that
- *   CTM_BLOCKS_A_OWNER_LIMIT: u64     quota of each family, and of each user, on this node
+ *   CTM_BLOCKS_A_BLOCKS:    u64       number of blocks held
+ *   CTM_BLOCKS_A_BYTES:     u64       their total size
+ *   CTM_BLOCKS_A_USED:      u64       bytes that count against the node's quota
+ *   CTM_BLOCKS_A_LIMIT:     u64       the node's quota
+ *   CTM_BLOCKS_A_OWNER_LIMIT: u64     quota of each family and each user on the node
  *   CTM_BLOCKS_A_PINNED:    u64       blocks that a user has pinned
- *   CTM_BLOCKS_A_UNDER:     u64       blocks that a node which should hold them does not,
- *                                     and that this one is to copy there
- *   CTM_BLOCKS_A_IN_FLIGHT: u64       blocks being sent or received just now
- *   CTM_BLOCKS_A_COPIED, _DROPPED: u64  copies made elsewhere, and given up here, by repair
- *                                     and rebalancing, so far
- *   CTM_BLOCKS_A_CORRUPT, _REPAIRED: u64  copies here that did not match their names, and
- *                                     that were replaced, so far
+ *   CTM_BLOCKS_A_UNDER:     u64       under-replicated blocks that the node has yet to copy
+ *   CTM_BLOCKS_A_IN_FLIGHT: u64       blocks being sent or received
+ *   CTM_BLOCKS_A_COPIED:    u64       total copies sent to peers by repair and rebalancing
+ *   CTM_BLOCKS_A_DROPPED:   u64       total local copies dropped by repair and rebalancing
+ *   CTM_BLOCKS_A_CORRUPT:   u64       total local copies that did not match their names
+ *   CTM_BLOCKS_A_REPAIRED:  u64       how many of those were replaced
  *
  * CTM_CMD_BLOCK_GET (dump)
  *
- *   request, both optional:
+ *   Both request attributes are optional:
  *
- *   CTM_BLOCK_A_NODE:       u32       only what this node holds; without: all live nodes,
- *                                     this one first
- *   CTM_BLOCK_A_FROM:       32 bytes  of the first of these: names from this one on
+ *   CTM_BLOCK_A_NODE:       u32       list only this node's blocks; by default all live nodes
+ *                                     are listed, starting with the local one
+ *   CTM_BLOCK_A_FROM:       32 bytes  on the first node listed, start at this name
  *
- *   Every user may ask, and is told of the blocks that he may read; root (CAP_SYS_ADMIN) of
- *   all.  EPERM: the socket was opened by another user than the one who asks.  Messages
- *   are of three kinds.  A node follows:
+ *   A user sees only the blocks that the user may read. CAP_SYS_ADMIN sees all. The dump fails
+ *   with EPERM if the socket was opened by a user other than the sender.
+ *
+ *   The reply has three kinds of message. The first kind starts a page of a node's blocks:
  *
  *   CTM_BLOCK_A_NODE:       u32       node id
  *   CTM_BLOCK_A_NODE_NAME:  string
- *   CTM_BLOCK_A_FROM:       32 bytes  from this name on.  A node that has many is announced
- *                                     once a page; whoever was interrupted may go on there
+ *   CTM_BLOCK_A_FROM:       32 bytes  where the page starts; an interrupted dump can resume here
  *
- *   A block that it holds, names ascending within a node:
+ *   The second kind describes one block. Names ascend within a node:
  *
  *   CTM_BLOCK_A_NODE:       u32
  *   CTM_BLOCK_A_NAME:       32 bytes
- *   CTM_BLOCK_A_LEN:        u32       bytes
- *   CTM_BLOCK_A_COPIES:     u32       that there should be
- *   CTM_BLOCK_A_CORRUPT:    flag      this copy does not match its name; it will be replaced
- *   CTM_BLOCK_A_OWNER:      nested, for each owner, 1 to 64
- *     CTM_OWNER_A_UID:      u32       who has pinned it; with FAMILY: who stored it for that
- *     CTM_OWNER_A_FAMILY:   u64       GPID
+ *   CTM_BLOCK_A_LEN:        u32       size in bytes
+ *   CTM_BLOCK_A_COPIES:     u32       number of copies that the cluster should keep
+ *   CTM_BLOCK_A_CORRUPT:    flag      this copy does not match its name and will be replaced
+ *   CTM_BLOCK_A_OWNER:      nested, one for each owner, 1 to 64
+ *     CTM_OWNER_A_UID:      u32       the user who pinned it or, with FAMILY, who stored it
+ *     CTM_OWNER_A_FAMILY:   u64       GPID of the owning family's first process
  *
- *   A node that does not answer (2 s a page), with what else it may hold not told:
+ *   The third kind reports a node that failed to send a page within 2 s. Its remaining blocks are
+ *   not listed:
  *
  *   CTM_BLOCK_A_NODE:       u32
  *   CTM_BLOCK_A_NODE_NAME:  string
- *   CTM_BLOCK_A_ERROR:      u32       errno; EOPNOTSUPP: its module is too old for that
+ *   CTM_BLOCK_A_ERROR:      u32       errno; EOPNOTSUPP if its module is too old to list blocks
  *
- * CTM_CMD_EVENT (multicast group CTM_GENL_EVENTS; every user may listen)
+ * CTM_CMD_EVENT (multicast group CTM_GENL_EVENTS; any user may listen)
  *
  *   CTM_EVENT_A_TYPE:       u32       enum ctm_nl_event
  *   CTM_EVENT_A_TIME_NS:    u64       CLOCK_REALTIME
- *   CTM_EVENT_A_GPID:       u64       process events
- *   CTM_EVENT_A_NODE:       u32       node id: of the peer; where the process is now
+ *   CTM_EVENT_A_GPID:       u64       the process, for process events
+ *   CTM_EVENT_A_NODE:       u32       id of the peer, or of the process's current host
  *   CTM_EVENT_A_NODE_NAME:  string
- *   CTM_EVENT_A_TEXT:       string    more, for people
- *   CTM_EVENT_A_SEQ:        u64       its number, from 1 on; none is left out
- *   CTM_EVENT_A_STREAM:     u64       whose numbers these are: new with each load of the
- *                                     module, which begins at 1 again
+ *   CTM_EVENT_A_TEXT:       string    human-readable details
+ *   CTM_EVENT_A_SEQ:        u64       sequence number, from 1, without gaps
+ *   CTM_EVENT_A_STREAM:     u64       identifies the sequence; it changes, and SEQ restarts,
+ *                                     each time that the module is loaded
  *
- *   The groups CTM_GENL_EVENTS_PROCESSES and CTM_GENL_EVENTS_NODES get the same
- *   messages, of that kind only: numbers are missing there.
+ *   The groups CTM_GENL_EVENTS_PROCESSES and CTM_GENL_EVENTS_NODES receive only the process events
+ *   and the peer events, so their sequence numbers have gaps.
  *
- *   A listener that reads too slowly loses events (ENOBUFS), never the module
- *   its time. What it lost it may ask for:
+ *   The module never waits for a listener. A slow listener loses events (ENOBUFS), and can fetch
+ *   them with CTM_CMD_EVENT_GET.
  *
- * CTM_CMD_EVENT_GET (dump; every user; also while the node is down)
+ * CTM_CMD_EVENT_GET (dump; any user; works while the node is down)
  *
- *   request: CTM_EVENT_A_SEQ: u64: the events behind that number; without it: the newest.
- *   One message for each that is still kept (the module's parameter events_kept, 1,024), in
- *   order, with the attributes of CTM_CMD_EVENT. If the first one's number is not the next,
- *   those between are lost.
+ *   CTM_EVENT_A_SEQ:        u64, in the request. List the events after this number; if absent,
+ *                           list the newest
+ *
+ *   The reply has one message for each such event, in order, with the attributes of
+ *   CTM_CMD_EVENT. The module keeps a limited history (parameter events_kept, default 1024). If
+ *   the first number in the reply is not the next one, the events in between are lost.
  */
 #ifndef _UAPI_LINUX_CONTINUUM_NETLINK_H
 #define _UAPI_LINUX_CONTINUUM_NETLINK_H
@@ -417,12 +413,13 @@ enum ctm_peer_attr {
 #define CTM_PEER_A_MAX		(__CTM_PEER_A_LAST - 1)
 
 /**
- * enum ctm_nl_peer_state - CTM_PEER_A_STATE
- * @CTM_NL_PEER_ALIVE:   answers, or says itself that it is alive
- * @CTM_NL_PEER_SUSPECT: does not answer a node, nor others that were asked to try
- * @CTM_NL_PEER_DEAD:    has not objected to that for 5 s (among few nodes, when others
- *                       confirm it) to a minute or two; greeted again and again
- * @CTM_NL_PEER_LEFT:    said good-bye; not greeted
+ * enum ctm_nl_peer_state - values of CTM_PEER_A_STATE
+ * @CTM_NL_PEER_ALIVE: the peer answers, or has announced that it is alive
+ * @CTM_NL_PEER_SUSPECT: the peer has failed to answer a direct probe and indirect probes
+ * @CTM_NL_PEER_DEAD: the peer did not refute the suspicion in time. That takes from 5 s (in a
+ *                    small cluster, with confirmations) to a minute or two. The node keeps trying
+ *                    to reconnect.
+ * @CTM_NL_PEER_LEFT: the peer has announced that it is leaving; the node does not reconnect
  */
 enum ctm_nl_peer_state {
 	CTM_NL_PEER_ALIVE	= 1,
@@ -522,10 +519,10 @@ enum ctm_nl_event {
 	CTM_NL_EV_PROCESS_STARTED	= 1,
 	CTM_NL_EV_PROCESS_MOVED		= 2,
 	CTM_NL_EV_PROCESS_ENDED		= 3,
-	CTM_NL_EV_PROCESS_FAILED	= 4,	/* a journey failed; the text says why */
-	CTM_NL_EV_PROCESS_BUDGET	= 5,	/* its budget of processes is used up; once */
-	CTM_NL_EV_PROCESS_SIGNALLED	= 7,	/* from this node: the text says what, such as
-						 * "signal 15"; at most 20 in a second */
+	CTM_NL_EV_PROCESS_FAILED	= 4,	/* a migration failed; the text says why */
+	CTM_NL_EV_PROCESS_BUDGET	= 5,	/* its process budget is exhausted; sent once */
+	CTM_NL_EV_PROCESS_SIGNALLED	= 7,	/* sent from this node; at most 20 per second;
+						 * the text names it, such as "signal 15" */
 	CTM_NL_EV_PEER_ALIVE		= 16,
 	CTM_NL_EV_PEER_SUSPECT		= 17,
 	CTM_NL_EV_PEER_DEAD		= 18,
