@@ -1,26 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * bwire.h - what nodes say to each other of blocks
+ * Wire format of the block store. All numbers are little-endian.
  *
- * Streams (CTM_CHANNEL_BLOCK) carry what has data, request after request, without
- * waiting for answers, which come in the same order:
+ * Block data travels on streams (CTM_CHANNEL_BLOCK). The client pipelines its requests, and the
+ * server answers them in order:
  *
- *   one that wants                             one that holds
- *   PUT name, owners, data              --->   judged, received, its hash compared, kept
+ *   client                                     server
+ *   PUT name, owners, data              --->   validates, receives, verifies the hash, stores
  *                                       <---   ANSWER
- *   GET name, on whose behalf           --->
+ *   GET name, requester                 --->
  *                                       <---   ANSWER, data
  *
- * The rest are calls (net/call.c), with many names each:
+ * Everything else uses RPCs (net/rpc.c), most of which carry many names:
  *
- *   CTM_CALL_BLOCK_HAVE    do you hold these, and do we agree whose they are?
- *   CTM_CALL_BLOCK_CHANGE  pin, drop, or look for these, on behalf of somebody
- *   CTM_CALL_BLOCK_MERGE   whose a block is, too
- *   CTM_CALL_BLOCK_FAMILY  do these families live?
- *   CTM_CALL_BLOCK_STATUS  how much do you hold?
- *   CTM_CALL_BLOCK_LIST    which do you hold, that somebody may read?
+ *   CTM_CALL_BLOCK_HAVE    ask whether the peer holds these blocks, with the same owners
+ *   CTM_CALL_BLOCK_CHANGE  pin, drop or locate these blocks on behalf of a requester
+ *   CTM_CALL_BLOCK_MERGE   add owners to a block
+ *   CTM_CALL_BLOCK_FAMILY  ask whether these families are alive
+ *   CTM_CALL_BLOCK_STATUS  get the peer's usage statistics
+ *   CTM_CALL_BLOCK_LIST    list the peer's blocks that a requester may read
  *
- * All numbers are little-endian.  The functions at the end judge what arrived.
+ * The functions at the end of this file validate received messages.
  */
 #ifndef CTM_CORE_BWIRE_H
 #define CTM_CORE_BWIRE_H
@@ -28,9 +28,9 @@
 #include "env.h"
 #include "place.h"
 
-#define CTM_BW_LEN_MAX		(4u << 20)	/* bytes of a block */
-#define CTM_BW_OWNERS_MAX	64u		/* owners of one block */
-#define CTM_BW_NAMES_MAX	256u		/* names in one call */
+#define CTM_BW_LEN_MAX		(4u << 20)	/* maximum size of a block */
+#define CTM_BW_OWNERS_MAX	64u		/* maximum owners of one block */
+#define CTM_BW_NAMES_MAX	256u		/* maximum names in one RPC */
 
 enum ctm_bw_op {
 	CTM_BW_PUT	= 1,
@@ -38,11 +38,16 @@ enum ctm_bw_op {
 };
 
 enum ctm_bw_kind {
-	CTM_BW_FAMILY	= 1,	/* @family; @uid stored it and may read it, too */
+	CTM_BW_FAMILY	= 1,	/* owned by @family; @uid stored it and may also read it */
 	CTM_BW_USER	= 2,	/* pinned by @uid; @family is 0 */
 };
 
-/** struct ctm_bw_owner - one of those whose a block is; it stays as long as there is one */
+/**
+ * struct ctm_bw_owner - one owner of a block; the block is kept while it has any owner
+ * @kind: enum ctm_bw_kind
+ * @uid: the user who pinned or stored the block
+ * @family: GPID of the family's first process, or 0
+ */
 struct ctm_bw_owner {
 	__le32 kind;
 	__le32 uid;
@@ -50,67 +55,84 @@ struct ctm_bw_owner {
 };
 static_assert(sizeof(struct ctm_bw_owner) == 16, "wire");
 
-/** struct ctm_bw_by - on whose behalf; believed, for root on one node is trusted by all */
+/**
+ * struct ctm_bw_by - the requester on whose behalf a node acts
+ * @uid: the requester's uid
+ * @flags: 0 or CTM_BW_BY_ADMIN
+ * @family: the requester's family, or 0
+ *
+ * The receiver does not verify this, because all nodes trust root on every other node.
+ */
 struct ctm_bw_by {
 	__le32 uid;
-	__le32 flags;			/* CTM_BW_BY_* */
-	__le64 family;			/* 0: none */
+	__le32 flags;
+	__le64 family;
 };
 static_assert(sizeof(struct ctm_bw_by) == 16, "wire");
 #define CTM_BW_BY_ADMIN		(1u << 0)
 
 /**
- * struct ctm_bw_request - @owners times struct ctm_bw_owner follow, then @len bytes of data
- * @len, @owners, @copies: PUT; else 0
- * @by: GET; else zeros
+ * struct ctm_bw_request - a request on a block stream; the owners and then the data follow
+ * @op: enum ctm_bw_op
+ * @owners: for PUT: number of struct ctm_bw_owner that follow; otherwise 0
+ * @len: for PUT: size of the data; otherwise 0
+ * @flags: 0 or CTM_BW_COPY
+ * @copies: for PUT: number of copies that the cluster should keep; otherwise 0
+ * @name: block name
+ * @by: for GET: the requester; otherwise zeros
  */
 struct ctm_bw_request {
 	__le16 op;
 	__le16 owners;
 	__le32 len;
-	__le32 flags;			/* CTM_BW_* */
+	__le32 flags;
 	__le32 copies;
 	__u8 name[CTM_PLACE_NAME];
 	struct ctm_bw_by by;
 };
 static_assert(sizeof(struct ctm_bw_request) == 64, "wire");
-#define CTM_BW_COPY	(1u << 0)	/* PUT: from another node that holds it, not from its owner */
+#define CTM_BW_COPY	(1u << 0)	/* the PUT comes from another holder, not an owner */
 
-/** enum ctm_bw_quota - which one is used up, with -ENOSPC */
+/* Which quota caused an ENOSPC. */
 enum ctm_bw_quota {
 	CTM_BW_OF_NODE		= 1,
 	CTM_BW_OF_FAMILY	= 2,
 	CTM_BW_OF_USER		= 3,
-	CTM_BW_OF_BLOCK		= 4,	/* it has as many owners as can be */
+	CTM_BW_OF_BLOCK		= 4,	/* the block has CTM_BW_OWNERS_MAX owners */
 };
 
 /**
- * struct ctm_bw_answer
- * @status: errno, 0 to 4095
- * @len:    of the data that follows (GET, status 0)
- * @quota:  enum ctm_bw_quota, with ENOSPC
- * @limit:  that quota, in bytes
+ * struct ctm_bw_answer - the answer to a struct ctm_bw_request
+ * @status: 0, or a positive errno up to 4095
+ * @len: for a successful GET: size of the data that follows; otherwise 0
+ * @quota: with ENOSPC: enum ctm_bw_quota
+ * @flags: 0 or CTM_BW_NEW
+ * @limit: with ENOSPC: that quota, in bytes
  */
 struct ctm_bw_answer {
 	__le32 status;
 	__le32 len;
 	__le32 quota;
-	__le32 flags;			/* CTM_BW_* */
+	__le32 flags;
 	__le64 limit;
 };
 static_assert(sizeof(struct ctm_bw_answer) == 24, "wire");
-#define CTM_BW_NEW	(1u << 0)	/* PUT: it did not belong to that owner before */
+#define CTM_BW_NEW	(1u << 0)	/* the PUT added a new owner */
 
-/* ---- calls ---- */
+/* ---- RPCs ---- */
 
-/** struct ctm_bw_mark - HAVE: a name, and what its owners come to */
+/**
+ * struct ctm_bw_mark - one entry of a HAVE request
+ * @name: block name
+ * @owners: checksum of the block's owners; equal sets give equal sums
+ */
 struct ctm_bw_mark {
 	__u8 name[CTM_PLACE_NAME];
-	__le64 owners;			/* a sum over them: equal sets give equal sums */
+	__le64 owners;
 };
 static_assert(sizeof(struct ctm_bw_mark) == 40, "wire");
 
-/** struct ctm_bw_have - the answer is a byte for each, enum ctm_bw_held */
+/* HAVE request. The reply has one byte for each entry: enum ctm_bw_held. */
 struct ctm_bw_have {
 	__le32 count;
 	__le32 pad;
@@ -118,16 +140,30 @@ struct ctm_bw_have {
 };
 enum ctm_bw_held { CTM_BW_NO, CTM_BW_YES, CTM_BW_DIFFERS };
 
-/** enum ctm_bw_change_op - what is done to the blocks that are here */
+/**
+ * enum ctm_bw_change_op - what a CHANGE request does to the receiver's blocks
+ * @CTM_BW_LOCATE: only report them
+ * @CTM_BW_PIN: add the requester's uid as an owner
+ * @CTM_BW_DROP: remove the requester's uid as an owner
+ * @CTM_BW_DROP_FAMILY: remove the requester's family as an owner
+ * @CTM_BW_DROP_ALL: remove all owners; needs CTM_BW_BY_ADMIN
+ */
 enum ctm_bw_change_op {
 	CTM_BW_LOCATE	= 1,
-	CTM_BW_PIN	= 2,	/* belongs to by.uid, too */
-	CTM_BW_DROP	= 3,	/* does not belong to by.uid any more */
-	CTM_BW_DROP_FAMILY = 4,	/* nor to by.family */
-	CTM_BW_DROP_ALL	= 5,	/* nor to anybody: ADMIN */
+	CTM_BW_PIN	= 2,
+	CTM_BW_DROP	= 3,
+	CTM_BW_DROP_FAMILY = 4,
+	CTM_BW_DROP_ALL	= 5,
 };
 
-/** struct ctm_bw_change - @copies: PIN; else 1.  The answer: struct ctm_bw_changed for each name */
+/**
+ * struct ctm_bw_change - CHANGE request; the reply has one struct ctm_bw_changed for each name
+ * @op: enum ctm_bw_change_op
+ * @copies: for PIN: number of copies that the cluster should keep; otherwise 1
+ * @count: number of names
+ * @by: the requester
+ * @name: block names
+ */
 struct ctm_bw_change {
 	__le16 op;
 	__le16 copies;
@@ -137,7 +173,14 @@ struct ctm_bw_change {
 };
 static_assert(sizeof(struct ctm_bw_change) == 24, "wire");
 
-/** struct ctm_bw_changed - @status: errno; ENOENT: it is not here.  @quota as in an answer */
+/**
+ * struct ctm_bw_changed - result of a CHANGE request for one block
+ * @status: 0 or a positive errno; ENOENT if the node does not hold the block
+ * @len: size of the block
+ * @copies: number of copies that the cluster should keep
+ * @quota: with ENOSPC: enum ctm_bw_quota
+ * @limit: with ENOSPC: that quota, in bytes
+ */
 struct ctm_bw_changed {
 	__le32 status;
 	__le32 len;
@@ -147,7 +190,7 @@ struct ctm_bw_changed {
 };
 static_assert(sizeof(struct ctm_bw_changed) == 24, "wire");
 
-/** struct ctm_bw_merge - no answer but success, or -ENOENT */
+/* MERGE request. The reply has no payload; the RPC fails with -ENOENT if the block is not held. */
 struct ctm_bw_merge {
 	__u8 name[CTM_PLACE_NAME];
 	__le32 owners;
@@ -155,28 +198,31 @@ struct ctm_bw_merge {
 	struct ctm_bw_owner owner[];
 };
 
-/** struct ctm_bw_family - the answer is a byte for each, enum ctm_family */
+/* FAMILY request. The reply has one byte for each GPID: enum ctm_family. */
 struct ctm_bw_family {
 	__le32 count;
 	__le32 pad;
 	__le64 gpid[];
 };
 
-/** struct ctm_bw_status - the answer to STATUS; the fields are those of netlink's BLOCKS_GET */
+/* STATUS reply. The fields match the attributes of the netlink command BLOCKS_GET. */
 struct ctm_bw_status {
 	__le64 blocks, bytes, used, limit, owner_limit;
 	__le64 pinned;			/* blocks with a user among their owners */
-	__le64 under;			/* known to this node: one that should hold them does not, yet */
-	__le64 in_flight;		/* blocks being sent or received just now */
-	__le64 copied, dropped;		/* to others, and here, by repair and rebalancing */
-	__le64 corrupt, repaired;	/* copies that were, and were replaced */
+	__le64 under;			/* blocks that this node knows to be missing on a holder */
+	__le64 in_flight;		/* blocks being sent or received */
+	__le64 copied, dropped;		/* copies that repair and rebalancing sent, and dropped */
+	__le64 corrupt, repaired;	/* corrupt copies found, and replaced */
 };
 static_assert(sizeof(struct ctm_bw_status) == 96, "wire");
 
 /**
- * struct ctm_bw_list - LIST: which do you hold, of those that @by may read, from @from on?
- * The answer is one page: struct ctm_bw_listed, then @count times struct ctm_bw_row with
- * its owners, names ascending.  Nothing is remembered between pages.
+ * struct ctm_bw_list - LIST request: get one page of the receiver's blocks
+ * @by: the requester; only blocks that it may read are listed
+ * @from: lowest name to list
+ *
+ * The reply is a struct ctm_bw_listed, followed by its rows in ascending order of name. The
+ * receiver keeps no state between pages.
  */
 struct ctm_bw_list {
 	struct ctm_bw_by by;
@@ -184,21 +230,35 @@ struct ctm_bw_list {
 };
 static_assert(sizeof(struct ctm_bw_list) == 48, "wire");
 
-/** struct ctm_bw_listed - @next: with CTM_BW_MORE, @from of the next page, above all that were looked at; else zeros */
+/**
+ * struct ctm_bw_listed - header of a LIST reply
+ * @count: number of struct ctm_bw_row that follow, each with its owners
+ * @flags: CTM_BW_MORE if there is another page
+ * @next: with CTM_BW_MORE: where the next page starts, above all names examined; otherwise zeros
+ */
 struct ctm_bw_listed {
 	__le32 count;
-	__le32 flags;			/* CTM_BW_MORE */
+	__le32 flags;
 	__u8 next[CTM_PLACE_NAME];
 };
 static_assert(sizeof(struct ctm_bw_listed) == 40, "wire");
 #define CTM_BW_MORE		(1u << 0)
 
-/** struct ctm_bw_row - a block that is held */
+/**
+ * struct ctm_bw_row - one block in a LIST reply
+ * @name: block name
+ * @len: size of the block
+ * @flags: 0 or CTM_BW_BAD
+ * @copies: number of copies that the cluster should keep
+ * @owners: number of entries in @owner
+ * @pad: zero
+ * @owner: the owners
+ */
 struct ctm_bw_row {
 	__u8 name[CTM_PLACE_NAME];
 	__le32 len;
-	__le32 flags;			/* CTM_BW_BAD */
-	__le16 copies;			/* that there should be */
+	__le32 flags;
+	__le16 copies;
 	__le16 owners;
 	__le32 pad;
 	struct ctm_bw_owner owner[];
@@ -207,8 +267,13 @@ static_assert(sizeof(struct ctm_bw_row) == 48, "wire");
 #define CTM_BW_BAD		(1u << 0)	/* this copy does not match its name */
 
 /**
- * ctm_bw_owner_sum() - one owner's part of ctm_bw_mark.owners
- * @who: the family, or the uid.  Not who stored it for a family, which copies may differ in
+ * ctm_bw_owner_sum() - compute one owner's term of the checksum in struct ctm_bw_mark
+ * @kind: enum ctm_bw_kind
+ * @who: the family or the uid, depending on @kind
+ *
+ * The uid that stored a block for a family is left out, because it can differ between copies.
+ *
+ * Return: the term.
  */
 static inline u64 ctm_bw_owner_sum(u32 kind, u64 who)
 {
@@ -218,7 +283,7 @@ static inline u64 ctm_bw_owner_sum(u32 kind, u64 who)
 	return x ^ (x >> 32);
 }
 
-/* ---- judging ---- */
+/* ---- validation ---- */
 
 static inline bool ctm_bw_owner_ok(const struct ctm_bw_owner *o)
 {
@@ -241,7 +306,7 @@ static inline bool ctm_bw_copies_ok(u32 copies)
 	return copies >= 1 && copies <= CTM_PLACE_MAX;
 }
 
-/** ctm_bw_request_ok() - its owners still have to come, and to be judged */
+/* This validates only the header. The caller must validate the owners that follow it. */
 static inline bool ctm_bw_request_ok(const struct ctm_bw_request *r)
 {
 	u32 owners = le16_to_cpu(r->owners);
@@ -259,7 +324,7 @@ static inline bool ctm_bw_request_ok(const struct ctm_bw_request *r)
 	return false;
 }
 
-/** ctm_bw_answer_ok() - @get: to a GET */
+/* @get is true if the request was a GET. */
 static inline bool ctm_bw_answer_ok(const struct ctm_bw_answer *a, bool get)
 {
 	if (le32_to_cpu(a->status) > 4095)
@@ -324,7 +389,7 @@ static inline size_t ctm_bw_row_len(const struct ctm_bw_row *r)
 	return sizeof(*r) + le16_to_cpu(r->owners) * sizeof(r->owner[0]);
 }
 
-/* @left: bytes that came, from @r on */
+/* @left is the number of received bytes that start at @r. */
 static inline bool ctm_bw_row_ok(const struct ctm_bw_row *r, size_t left)
 {
 	u32 i, n;
@@ -343,8 +408,15 @@ static inline bool ctm_bw_row_ok(const struct ctm_bw_row *r, size_t left)
 }
 
 /**
- * ctm_bw_listed_ok() - an answer to @q
- * Names ascend, from @q->from over all rows to @next: so a list has an end, whoever answers.
+ * ctm_bw_listed_ok() - validate a LIST reply
+ * @q: the request
+ * @l: the reply
+ * @len: size of the reply
+ *
+ * Names must ascend from @q->from through all rows to @l->next. A peer therefore cannot make a
+ * listing loop.
+ *
+ * Return: true if the reply is valid.
  */
 static inline bool ctm_bw_listed_ok(const struct ctm_bw_list *q, const struct ctm_bw_listed *l,
 				    size_t len)

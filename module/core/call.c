@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * call.c - see call.h; pure
+ * Tables of blocking x86-64 system calls, and conversion of their timeouts. See call.h.
  */
 #include "call.h"
 
@@ -8,7 +8,7 @@
 #define NS_PER_MS	1000000ll
 #define NS_PER_US	1000ll
 #define MS_MAX		0x7fffffff
-#define S_MAX		(1ll << 33)	/* longer is as good as for ever */
+#define S_MAX		(1ll << 33)	/* seconds; a longer timeout counts as infinite */
 
 static const struct ctm_timeout timeouts[] = {
 	{ 23,  CTM_TIMEOUT_R8,  CTM_TIMEOUT_TIMEVAL,  true },	/* select */

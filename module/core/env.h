@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * env.h - all that the pure core takes from its surroundings
+ * Types and helpers that core/ takes from its environment.
  *
- * The files of core/ neither sleep nor lock, and know no sockets, tasks or
- * clocks.  They compile in the kernel and, for tests, fuzzers and the
- * simulator, in user space.
+ * The code in core/ does not sleep, take locks, or use sockets, tasks or clocks. It compiles both
+ * in the kernel and in user space, where the tests, fuzzers and simulators use it.
  */
 #ifndef CTM_CORE_ENV_H
 #define CTM_CORE_ENV_H

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * handoff.c - the machines of a handoff
+ * The handoff state machines, the outcome table and frame validation.
  *
- * Each machine is a table: what a state does about an event.  An empty cell
- * means that the event changes nothing there (late, doubled, or without
- * meaning).  Owner and lock: see handoff.h.
+ * Each machine is a table of handlers, indexed by state and event. An empty cell means that the
+ * event has no effect in that state, because it is late, a duplicate or meaningless. The caller
+ * serializes all calls; see handoff.h.
  */
 #include "handoff.h"
 
@@ -13,7 +13,7 @@ typedef void (*src_fn)(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 typedef void (*dst_fn)(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 		       struct ctm_ho_actions *out);
 
-static void act(struct ctm_ho_actions *out, enum ctm_ho_action a)
+static void add_action(struct ctm_ho_actions *out, enum ctm_ho_action a)
 {
 	if (out->n < CTM_HO_ACTIONS_MAX)
 		out->list[out->n++] = a;
@@ -46,15 +46,15 @@ static void src_enter(struct ctm_ho_source *s, enum ctm_ho_source_state state, u
 	s->deadline = deadline;
 }
 
-/* Everything that an attempt took is given back; the copy runs on. */
+/* Undo what the attempt has done so far. The process keeps running on the source. */
 static void src_undo(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 		     struct ctm_ho_actions *out)
 {
 	if (s->frozen)
-		act(out, CTM_HO_THAW);
+		add_action(out, CTM_HO_THAW);
 	if (s->consented)
-		act(out, CTM_HO_GIVE_BACK);
-	act(out, CTM_HO_REPORT_FAILED);
+		add_action(out, CTM_HO_GIVE_BACK);
+	add_action(out, CTM_HO_REPORT_FAILED);
 	s->frozen = false;
 	s->consented = false;
 	s->error = ev->error;
@@ -67,7 +67,7 @@ static void src_abort(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 		      struct ctm_ho_actions *out)
 {
 	if (s->state >= CTM_HO_SRC_OFFERED)
-		act(out, CTM_HO_SEND_ABORT);
+		add_action(out, CTM_HO_SEND_ABORT);
 	src_undo(s, ev, out);
 }
 
@@ -76,14 +76,14 @@ static void src_start(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 {
 	s->consented = true;
 	src_enter(s, CTM_HO_SRC_CONSENT, ev->now + CTM_HO_T_CONSENT);
-	act(out, CTM_HO_ASK_HOME);
+	add_action(out, CTM_HO_ASK_HOME);
 }
 
 static void src_offer(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 		      struct ctm_ho_actions *out)
 {
 	src_enter(s, CTM_HO_SRC_OFFERED, ev->now + CTM_HO_T_OFFER);
-	act(out, CTM_HO_SEND_OFFER);
+	add_action(out, CTM_HO_SEND_OFFER);
 }
 
 static void src_freeze(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
@@ -91,14 +91,14 @@ static void src_freeze(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 {
 	s->frozen = true;
 	src_enter(s, CTM_HO_SRC_FREEZING, 0);
-	act(out, CTM_HO_FREEZE);
+	add_action(out, CTM_HO_FREEZE);
 }
 
 static void src_send(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 		     struct ctm_ho_actions *out)
 {
 	src_enter(s, CTM_HO_SRC_SENDING, 0);
-	act(out, CTM_HO_SEND_IMAGE);
+	add_action(out, CTM_HO_SEND_IMAGE);
 }
 
 static void src_sent(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
@@ -115,13 +115,13 @@ static void src_commit(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 		return;
 	}
 	src_enter(s, CTM_HO_SRC_COMMITTED, ev->now + CTM_HO_T_STARTED);
-	act(out, CTM_HO_SEND_COMMIT);
+	add_action(out, CTM_HO_SEND_COMMIT);
 }
 
 static void src_recommit(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 			 struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_SEND_COMMIT);
+	add_action(out, CTM_HO_SEND_COMMIT);
 }
 
 static void src_limbo(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
@@ -129,8 +129,8 @@ static void src_limbo(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 {
 	s->tries = 0;
 	src_enter(s, CTM_HO_SRC_LIMBO, ev->now + query_interval(0));
-	act(out, CTM_HO_ENTER_LIMBO);
-	act(out, CTM_HO_QUERY_DEST);
+	add_action(out, CTM_HO_ENTER_LIMBO);
+	add_action(out, CTM_HO_QUERY_DEST);
 }
 
 static void src_ask_again(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
@@ -138,13 +138,13 @@ static void src_ask_again(struct ctm_ho_source *s, const struct ctm_ho_event *ev
 {
 	s->tries++;
 	s->deadline = ev->now + query_interval(s->tries);
-	act(out, CTM_HO_QUERY_DEST);
+	add_action(out, CTM_HO_QUERY_DEST);
 }
 
 static void src_leave_limbo(struct ctm_ho_source *s, struct ctm_ho_actions *out)
 {
 	if (s->state == CTM_HO_SRC_LIMBO)
-		act(out, CTM_HO_LEAVE_LIMBO);
+		add_action(out, CTM_HO_LEAVE_LIMBO);
 }
 
 static void src_release(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
@@ -152,12 +152,12 @@ static void src_release(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 {
 	src_leave_limbo(s, out);
 	src_enter(s, CTM_HO_SRC_RELEASED, 0);
-	act(out, CTM_HO_DESTROY_COPY);
-	act(out, CTM_HO_SEND_RELEASED);
-	act(out, CTM_HO_REPORT_DONE);
+	add_action(out, CTM_HO_DESTROY_COPY);
+	add_action(out, CTM_HO_SEND_RELEASED);
+	add_action(out, CTM_HO_REPORT_DONE);
 }
 
-/* The destination has said that it has not started it and never will. */
+/* The destination has reported that it has not started its copy and never will. */
 static void src_not_taken(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 			  struct ctm_ho_actions *out)
 {
@@ -173,16 +173,16 @@ static void src_recover(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 	src_enter(s, CTM_HO_SRC_RECOVERED, 0);
 }
 
-/* What the destination says of itself, once this side is committed. */
-static void src_heard(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
-		      struct ctm_ho_actions *out)
+/* Act on the outcome that the destination reports after the source has committed. */
+static void src_handle_outcome(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
+			       struct ctm_ho_actions *out)
 {
 	if (ev->boot != s->id.dst_boot)
 		return;
 	if (ev->outcome == CTM_HO_STARTED)
 		src_release(s, ev, out);
 	else if (ev->outcome == CTM_HO_PREPARED)
-		act(out, CTM_HO_SEND_COMMIT);
+		add_action(out, CTM_HO_SEND_COMMIT);
 	else if (ev->outcome == CTM_HO_DISCARDED)
 		src_not_taken(s, ev, out);
 }
@@ -193,56 +193,56 @@ static void src_answer(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 	if (ev->boot == s->id.dst_boot && ev->outcome == CTM_HO_UNKNOWN)
 		src_not_taken(s, ev, out);
 	else
-		src_heard(s, ev, out);
+		src_handle_outcome(s, ev, out);
 }
 
 static void src_reply(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 		      struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_SEND_ANSWER);
+	add_action(out, CTM_HO_SEND_ANSWER);
 }
 
-/* The answer carries the COMMIT: it needs no frame of its own. */
+/* A prepared destination needs no separate COMMIT frame, because the ANSWER carries the COMMIT. */
 static void src_query(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 		      struct ctm_ho_actions *out)
 {
 	if (ev->outcome != CTM_HO_PREPARED)
-		src_heard(s, ev, out);
-	act(out, CTM_HO_SEND_ANSWER);
+		src_handle_outcome(s, ev, out);
+	add_action(out, CTM_HO_SEND_ANSWER);
 }
 
-/* An operator has started the prepared copy: this one is frozen, and goes. */
+/* If an operator has started the prepared copy, release the frozen copy here. */
 static void src_query_unasked(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 			      struct ctm_ho_actions *out)
 {
 	if (ev->outcome == CTM_HO_STARTED && ev->boot == s->id.dst_boot)
 		src_release(s, ev, out);
-	act(out, CTM_HO_SEND_ANSWER);
+	add_action(out, CTM_HO_SEND_ANSWER);
 }
 
 static void src_forward_kill(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 			     struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_FORWARD_KILL);
+	add_action(out, CTM_HO_FORWARD_KILL);
 }
 
 static void src_resend_released(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 				struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_SEND_RELEASED);
+	add_action(out, CTM_HO_SEND_RELEASED);
 }
 
 static void src_resend_abort(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 			     struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_SEND_ABORT);
+	add_action(out, CTM_HO_SEND_ABORT);
 }
 
-/* consent that came after the abort */
+/* The home node's consent arrived after the abort. */
 static void src_give_back(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 			  struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_GIVE_BACK);
+	add_action(out, CTM_HO_GIVE_BACK);
 }
 
 #define SRC_GIVES_UP					\
@@ -387,10 +387,10 @@ static void dst_enter(struct ctm_ho_dest *d, enum ctm_ho_dest_state state, u64 d
 static void dst_leave_limbo(struct ctm_ho_dest *d, struct ctm_ho_actions *out)
 {
 	if (d->state == CTM_HO_DST_LIMBO)
-		act(out, CTM_HO_LEAVE_LIMBO);
+		add_action(out, CTM_HO_LEAVE_LIMBO);
 }
 
-/* Not started, and never to be: the source is told, and may thaw on that word. */
+/* The copy will never start. Tell the source, which may then thaw its own copy. */
 static void dst_discard(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 			struct ctm_ho_actions *out)
 {
@@ -399,8 +399,8 @@ static void dst_discard(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 	if (!d->error)
 		d->error = ev->type == CTM_HO_EV_TIMER ? ETIMEDOUT : ECANCELED;
 	dst_enter(d, CTM_HO_DST_DISCARDED, 0);
-	act(out, CTM_HO_DISCARD);
-	act(out, CTM_HO_SEND_ABORT);
+	add_action(out, CTM_HO_DISCARD);
+	add_action(out, CTM_HO_SEND_ABORT);
 }
 
 static void dst_offer(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
@@ -408,31 +408,31 @@ static void dst_offer(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 {
 	if (ev->ok) {
 		dst_enter(d, CTM_HO_DST_ACCEPTED, ev->now + CTM_HO_T_BEGIN);
-		act(out, CTM_HO_SEND_ACCEPT);
+		add_action(out, CTM_HO_SEND_ACCEPT);
 	} else {
 		d->error = ev->error;
 		dst_enter(d, CTM_HO_DST_REFUSED, 0);
-		act(out, CTM_HO_SEND_REFUSE);
+		add_action(out, CTM_HO_SEND_REFUSE);
 	}
 }
 
 static void dst_accept_again(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 			     struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_SEND_ACCEPT);
+	add_action(out, CTM_HO_SEND_ACCEPT);
 }
 
 static void dst_refuse_again(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 			     struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_SEND_REFUSE);
+	add_action(out, CTM_HO_SEND_REFUSE);
 }
 
 static void dst_begin(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 		      struct ctm_ho_actions *out)
 {
 	dst_enter(d, CTM_HO_DST_INCOMING, ev->now + CTM_HO_T_STALL);
-	act(out, CTM_HO_BUILD);
+	add_action(out, CTM_HO_BUILD);
 }
 
 static void dst_record(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
@@ -446,7 +446,7 @@ static void dst_built(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 {
 	d->tries = 0;
 	dst_enter(d, CTM_HO_DST_PREPARED, ev->now + CTM_HO_T_STARTED);
-	act(out, CTM_HO_SEND_PREPARED);
+	add_action(out, CTM_HO_SEND_PREPARED);
 }
 
 static void dst_run(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
@@ -455,9 +455,9 @@ static void dst_run(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 	dst_leave_limbo(d, out);
 	d->tries = 0;
 	dst_enter(d, CTM_HO_DST_STARTED, ev->now + query_interval(0));
-	act(out, CTM_HO_RELEASE);
-	act(out, CTM_HO_SEND_STARTED);
-	act(out, CTM_HO_TELL_HOME);
+	add_action(out, CTM_HO_RELEASE);
+	add_action(out, CTM_HO_SEND_STARTED);
+	add_action(out, CTM_HO_TELL_HOME);
 }
 
 static void dst_commit(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
@@ -480,14 +480,14 @@ static void dst_ask(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 		    struct ctm_ho_actions *out)
 {
 	d->deadline = ev->now + query_interval(d->tries);
-	act(out, CTM_HO_QUERY_SOURCE);
+	add_action(out, CTM_HO_QUERY_SOURCE);
 }
 
 static void dst_limbo(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 		      struct ctm_ho_actions *out)
 {
 	dst_enter(d, CTM_HO_DST_LIMBO, ev->now + query_interval(d->tries));
-	act(out, CTM_HO_ENTER_LIMBO);
+	add_action(out, CTM_HO_ENTER_LIMBO);
 }
 
 static void dst_ask_again(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
@@ -499,7 +499,7 @@ static void dst_ask_again(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 	dst_ask(d, ev, out);
 }
 
-/* The source is there, but has not decided. */
+/* The source is reachable but has not decided yet. */
 static void dst_wait(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 		     struct ctm_ho_actions *out)
 {
@@ -508,9 +508,9 @@ static void dst_wait(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 	dst_enter(d, CTM_HO_DST_PREPARED, ev->now + query_interval(0));
 }
 
-/* The source's word to a destination that waits. */
-static void dst_heard(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
-		      struct ctm_ho_actions *out)
+/* Act on the outcome that the source reports while the destination waits for COMMIT. */
+static void dst_handle_outcome(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
+			       struct ctm_ho_actions *out)
 {
 	bool same_boot = ev->boot == d->id.src_boot;
 
@@ -539,33 +539,33 @@ static void dst_answer(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 		       struct ctm_ho_actions *out)
 {
 	if (ev->outcome != CTM_HO_COMMITTED)
-		dst_heard(d, ev, out);
+		dst_handle_outcome(d, ev, out);
 	else if (ev->boot == d->id.src_boot)
 		dst_commit(d, ev, out);
 }
 
-/* The source asks: it is in limbo itself, or (UNKNOWN never asks) has given up. */
+/* The source queries when it is in limbo or has given up. It never queries with UNKNOWN. */
 static void dst_query(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 		      struct ctm_ho_actions *out)
 {
 	if (ev->outcome == CTM_HO_COMMITTED)
-		act(out, CTM_HO_QUERY_SOURCE);	/* its answer carries the COMMIT */
+		add_action(out, CTM_HO_QUERY_SOURCE);	/* The answer carries the COMMIT. */
 	else if (ev->outcome != CTM_HO_UNKNOWN)
-		dst_heard(d, ev, out);
-	act(out, CTM_HO_SEND_ANSWER);
+		dst_handle_outcome(d, ev, out);
+	add_action(out, CTM_HO_SEND_ANSWER);
 }
 
 static void dst_reply(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 		      struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_SEND_ANSWER);
+	add_action(out, CTM_HO_SEND_ANSWER);
 }
 
 static void dst_settle(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 		       struct ctm_ho_actions *out)
 {
 	dst_enter(d, CTM_HO_DST_SETTLED, 0);
-	act(out, CTM_HO_SETTLE);
+	add_action(out, CTM_HO_SETTLE);
 }
 
 static void dst_void(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
@@ -573,16 +573,16 @@ static void dst_void(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 {
 	d->error = ESTALE;
 	dst_enter(d, CTM_HO_DST_DISCARDED, 0);
-	act(out, CTM_HO_KILL_COPY);
-	act(out, CTM_HO_SEND_ABORT);
+	add_action(out, CTM_HO_KILL_COPY);
+	add_action(out, CTM_HO_SEND_ABORT);
 }
 
-/* The source's word to a destination that runs. */
+/* Act on the outcome that the source reports after the copy here has started. */
 static void dst_started_answer(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 			       struct ctm_ho_actions *out)
 {
 	if (ev->boot != d->id.src_boot)
-		dst_settle(d, ev, out);	/* the copy went with its boot */
+		dst_settle(d, ev, out);	/* The source's copy did not survive the reboot. */
 	else if (ev->outcome == CTM_HO_RELEASED || ev->outcome == CTM_HO_UNKNOWN)
 		dst_settle(d, ev, out);
 	else if (ev->outcome == CTM_HO_RECOVERED)
@@ -591,7 +591,7 @@ static void dst_started_answer(struct ctm_ho_dest *d, const struct ctm_ho_event 
 		dst_void(d, ev, out);
 }
 
-/* The source has aborted: only an operator can have started this one. */
+/* The source has aborted. The copy here can only be running because an operator started it. */
 static void dst_started_abort(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 			      struct ctm_ho_actions *out)
 {
@@ -602,13 +602,13 @@ static void dst_started_abort(struct ctm_ho_dest *d, const struct ctm_ho_event *
 static void dst_started_again(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 			      struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_SEND_STARTED);
+	add_action(out, CTM_HO_SEND_STARTED);
 }
 
 static void dst_abort_again(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 			    struct ctm_ho_actions *out)
 {
-	act(out, CTM_HO_SEND_ABORT);
+	add_action(out, CTM_HO_SEND_ABORT);
 }
 
 #define DST_GIVES_UP					\
@@ -784,7 +784,7 @@ const char *ctm_ho_action_name(enum ctm_ho_action a)
 
 /* ---- outcomes ---- */
 
-static bool must_stay(const struct ctm_ho_outcome *o)
+static bool must_keep_outcome(const struct ctm_ho_outcome *o)
 {
 	switch (o->outcome) {
 	case CTM_HO_UNDECIDED:
@@ -803,7 +803,7 @@ static bool outcome_is(const struct ctm_ho_outcome *o, const struct ctm_ho_id *i
 	return o->id.gpid && o->source == source && ctm_ho_id_equal(&o->id, id);
 }
 
-/* mostly the one of the last time: a handoff asks again and again, and others seldom */
+/* Try the most recent slot first: an active handoff makes many lookups in a row. */
 static struct ctm_ho_outcome *outcome_find(struct ctm_ho_outcomes *t,
 					   const struct ctm_ho_id *id, bool source)
 {
@@ -819,8 +819,8 @@ static struct ctm_ho_outcome *outcome_find(struct ctm_ho_outcomes *t,
 	return NULL;
 }
 
-/* a free slot, or the oldest that may be forgotten */
-static struct ctm_ho_outcome *outcome_room(const struct ctm_ho_outcomes *t)
+/* Return a free slot, or else the oldest one that may be reused, or NULL. */
+static struct ctm_ho_outcome *outcome_find_slot(const struct ctm_ho_outcomes *t)
 {
 	struct ctm_ho_outcome *oldest = NULL;
 	unsigned int i;
@@ -830,7 +830,7 @@ static struct ctm_ho_outcome *outcome_room(const struct ctm_ho_outcomes *t)
 
 		if (!o->id.gpid)
 			return o;
-		if (!must_stay(o) && (!oldest || o->age < oldest->age))
+		if (!must_keep_outcome(o) && (!oldest || o->age < oldest->age))
 			oldest = o;
 	}
 	return oldest;
@@ -842,7 +842,7 @@ int ctm_ho_outcome_reserve(struct ctm_ho_outcomes *t, const struct ctm_ho_id *id
 
 	if (outcome_find(t, id, source))
 		return -EEXIST;
-	o = outcome_room(t);
+	o = outcome_find_slot(t);
 	if (!o)
 		return -ENOSPC;
 	o->id = *id;
@@ -865,7 +865,7 @@ void ctm_ho_outcome_set(struct ctm_ho_outcomes *t, const struct ctm_ho_id *id, b
 	o->age = ++t->clock;
 }
 
-/* It is remembered a while longer, so that late duplicates find it. */
+/* The entry stays until its slot is reused, so that late duplicates still find it. */
 void ctm_ho_outcome_ack(struct ctm_ho_outcomes *t, const struct ctm_ho_id *id, bool source)
 {
 	struct ctm_ho_outcome *o = outcome_find(t, id, source);
@@ -887,9 +887,9 @@ enum ctm_ho_outcome_type ctm_ho_outcome_query(struct ctm_ho_outcomes *t,
 	return o->outcome;
 }
 
-/* ---- on the wire ---- */
+/* ---- wire format ---- */
 
-/* Clocks and offsets stay below, so that their differences cannot overflow. */
+/* Clocks and offsets must stay below this limit, so that their differences cannot overflow. */
 #define CLOCK_LIMIT	(1ll << 62)
 
 void ctm_ho_frame_fill(struct ctm_ho_frame *f, enum ctm_ho_frame_type type,
@@ -941,7 +941,7 @@ static const struct { u32 least, most; } frame_len[CTM_HO_FRAME_MAX] = {
 				    CTM_FORK_MAX * sizeof(struct ctm_ho_child) },
 };
 
-static int bad(const char **why, const char *text)
+static int reject(const char **why, const char *text)
 {
 	*why = text;
 	return -EBADMSG;
@@ -953,13 +953,13 @@ int ctm_ho_head_check(const struct ctm_ho_frame *f, const char **why)
 	u32 len = le32_to_cpu(f->len);
 
 	if (!type || type >= CTM_HO_FRAME_MAX)
-		return bad(why, "frame: unknown type");
+		return reject(why, "frame: unknown type");
 	if (f->flags)
-		return bad(why, "frame: unknown flags");
+		return reject(why, "frame: unknown flags");
 	if (len < frame_len[type].least || len > frame_len[type].most)
-		return bad(why, "frame: impossible length");
+		return reject(why, "frame: impossible length");
 	if (!f->id.gpid)
-		return bad(why, "frame: no process");
+		return reject(why, "frame: no process");
 	return 0;
 }
 
@@ -970,22 +970,22 @@ static int check_offer(const struct ctm_ho_offer *o, u32 len, const char **why)
 	unsigned int i;
 
 	if (n > CTM_HO_IDENTS_MAX || len - sizeof(*o) != bytes || !n != !bytes)
-		return bad(why, "offer: identities and length differ");
+		return reject(why, "offer: identities and length differ");
 	if (le32_to_cpu(o->flags) & ~CTM_HO_OFFER_FLAGS)
-		return bad(why, "offer: unknown flags");
+		return reject(why, "offer: unknown flags");
 	if (!threads || threads > CTM_THREADS_MAX)
-		return bad(why, "offer: number of threads");
+		return reject(why, "offer: number of threads");
 	if (le64_to_cpu(o->mono_ns) >= CLOCK_LIMIT || le64_to_cpu(o->boot_ns) >= CLOCK_LIMIT)
-		return bad(why, "offer: clock out of range");
+		return reject(why, "offer: clock out of range");
 	if (!o->ttl_max || o->pad)
-		return bad(why, "offer: time to live");
+		return reject(why, "offer: time to live");
 	if (!o->family)
-		return bad(why, "offer: no family");
+		return reject(why, "offer: no family");
 	if (o->comm[CTM_COMM_MAX - 1])
-		return bad(why, "offer: comm without end");
+		return reject(why, "offer: comm without end");
 	for (i = 1; i < CTM_COMM_MAX; i++)
 		if (!o->comm[i - 1] && o->comm[i])
-			return bad(why, "offer: comm not padded");
+			return reject(why, "offer: comm not padded");
 	return 0;
 }
 
@@ -994,28 +994,28 @@ static int check_accept(const struct ctm_ho_accept *a, u32 len, const char **why
 	u32 n = le32_to_cpu(a->nidents);
 
 	if (n > CTM_HO_IDENTS_MAX || len != sizeof(*a) + (n + 7) / 8)
-		return bad(why, "accept: bitmap and length differ");
+		return reject(why, "accept: bitmap and length differ");
 	if (a->pad || (n % 8 && a->bits[n / 8] >> (n % 8)))
-		return bad(why, "accept: padding not zero");
+		return reject(why, "accept: padding not zero");
 	if (le64_to_cpu(a->mono_rx) >= CLOCK_LIMIT || le64_to_cpu(a->boot_rx) >= CLOCK_LIMIT ||
 	    le64_to_cpu(a->mono_tx) >= CLOCK_LIMIT || le64_to_cpu(a->boot_tx) >= CLOCK_LIMIT ||
 	    le64_to_cpu(a->mono_tx) < le64_to_cpu(a->mono_rx) ||
 	    le64_to_cpu(a->boot_tx) < le64_to_cpu(a->boot_rx))
-		return bad(why, "accept: clock out of range");
+		return reject(why, "accept: clock out of range");
 	return 0;
 }
 
-/* It is shown to people and logged: one line, nothing that a terminal obeys. */
+/* The text is printed and logged, so it must not contain newlines or control characters. */
 static int check_text(const struct ctm_ho_text *t, u32 len, const char **why)
 {
 	u32 error = le32_to_cpu(t->error);
 	u32 i;
 
 	if (!error || error > 4095 || t->pad)
-		return bad(why, "text: not an errno");
+		return reject(why, "text: not an errno");
 	for (i = 0; i < len - sizeof(*t); i++)
 		if (t->text[i] < 0x20 || t->text[i] == 0x7f)
-			return bad(why, "text: control character");
+			return reject(why, "text: control character");
 	return 0;
 }
 
@@ -1025,11 +1025,11 @@ static int check_begin(const struct ctm_ho_begin *b, const char **why)
 
 	if (mono <= -CLOCK_LIMIT || mono >= CLOCK_LIMIT ||
 	    boot <= -CLOCK_LIMIT || boot >= CLOCK_LIMIT)
-		return bad(why, "begin: clock out of range");
+		return reject(why, "begin: clock out of range");
 	if (le32_to_cpu(b->leader) < 2 || le32_to_cpu(b->leader) > 0x7fffffff || b->pad)
-		return bad(why, "begin: leader's pid");
+		return reject(why, "begin: leader's pid");
 	if (!ctm_hole_ok(le64_to_cpu(b->hole), le64_to_cpu(b->hole_len), 1))
-		return bad(why, "begin: hole");
+		return reject(why, "begin: hole");
 	return 0;
 }
 
@@ -1041,20 +1041,20 @@ static int check_commit(const struct ctm_ho_commit *c, u32 len, const char **why
 	if (n > CTM_HO_PENDING_MAX || applied > CTM_APPLIED_MAX ||
 	    len != sizeof(*c) + n * sizeof(c->pending[0]) +
 		   applied * sizeof(struct ctm_rec_applied))
-		return bad(why, "commit: signals and length differ");
+		return reject(why, "commit: signals and length differ");
 	for (i = 0; i < n; i++)
 		if (!ctm_pending_ok(&c->pending[i]))
-			return bad(why, "commit: not a signal");
+			return reject(why, "commit: not a signal");
 	for (i = 0; i < applied; i++)
 		if (!ctm_applied_ok(&ctm_ho_commit_applied(c)[i]))
-			return bad(why, "commit: not an origin of signals");
+			return reject(why, "commit: not an origin of signals");
 	return 0;
 }
 
 static int check_query(const struct ctm_ho_query *q, const char **why)
 {
 	if (le32_to_cpu(q->from_source) > 1 || le32_to_cpu(q->outcome) >= CTM_HO_OUTCOME_MAX)
-		return bad(why, "query: value out of range");
+		return reject(why, "query: value out of range");
 	return 0;
 }
 
@@ -1064,13 +1064,13 @@ static int check_answer(const struct ctm_ho_answer *a, u32 len, const char **why
 	u32 rest = len - sizeof(*a);
 
 	if (le32_to_cpu(a->outcome) >= CTM_HO_OUTCOME_MAX)
-		return bad(why, "answer: value out of range");
+		return reject(why, "answer: value out of range");
 	if (le32_to_cpu(a->commit_len) != rest || !rest != !committed)
-		return bad(why, "answer: commit and length differ");
+		return reject(why, "answer: commit and length differ");
 	if (!committed)
 		return 0;
 	if (rest < sizeof(struct ctm_ho_commit))
-		return bad(why, "answer: commit too short");
+		return reject(why, "answer: commit too short");
 	return check_commit((const void *)(a + 1), rest, why);
 }
 
@@ -1081,14 +1081,14 @@ static int check_children(const struct ctm_ho_frame *f, const struct ctm_ho_chil
 	u32 i, n = le32_to_cpu(c->count);
 
 	if (!n || n > CTM_FORK_MAX || c->pad || len != sizeof(*c) + n * sizeof(c->child[0]))
-		return bad(why, "children: number and length differ");
+		return reject(why, "children: number and length differ");
 	for (i = 0; i < n; i++) {
 		u64 gpid = le64_to_cpu(c->child[i].gpid);
 
 		if (CTM_GPID_NODE(gpid) != home || !CTM_GPID_SEQ(gpid))
-			return bad(why, "children: a home of its own");
+			return reject(why, "children: a home of its own");
 		if (le32_to_cpu(c->child[i].index) >= CTM_FORK_MAX || c->child[i].pad)
-			return bad(why, "children: value out of range");
+			return reject(why, "children: value out of range");
 	}
 	return 0;
 }
@@ -1100,12 +1100,12 @@ int ctm_ho_frame_check(const void *buf, size_t len, const char **why)
 	u32 n;
 
 	if (len < sizeof(*f))
-		return bad(why, "frame: shorter than its header");
+		return reject(why, "frame: shorter than its header");
 	if (ctm_ho_head_check(f, why))
 		return -EBADMSG;
 	n = le32_to_cpu(f->len);
 	if (len - sizeof(*f) != n)
-		return bad(why, "frame: length differs from what came");
+		return reject(why, "frame: length differs from what came");
 	switch (le16_to_cpu(f->type)) {
 	case CTM_HO_FRAME_OFFER:
 		return check_offer(payload, n, why);

@@ -1,62 +1,61 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * handoff.h - the transfer of a process to another host, all or nothing
+ * The handoff protocol: transfer a process to another host, all or nothing.
  *
- * Two state machines, one at each end, as pure code: an event with its time
- * goes in, actions come out, in the order in which they are to be done.  A
- * machine stands for one attempt at one handoff, known by struct ctm_ho_id; its
- * owner (journey.c at the source, land.c at the destination) calls step for one
- * event at a time.
+ * The source and the destination each run a state machine. The machines do no I/O: they take an
+ * event with a timestamp and return a list of actions, to be performed in order. One machine
+ * covers one attempt at one handoff, identified by struct ctm_ho_id. Its caller (migrate/source.c
+ * or migrate/dest.c) feeds it one event at a time.
  *
- * What they guarantee together, whatever the network and the hosts do:
- *  - at most one copy runs (an operator's RECOVER excepted);
- *  - an attempt ends, or is visibly in limbo;
- *  - an attempt that was aborted leaves the source runnable.
+ * Whatever the network and the hosts do, the two machines guarantee that:
+ *  - at most one copy of the process runs, unless an operator uses RECOVER;
+ *  - every attempt ends, or is reported as being in limbo;
+ *  - after an aborted attempt, the process can run on the source.
  *
- * Source                                   leaves by
- *   RUNNING        nothing has happened    START
- *   CONSENT        home is asked           CONSENTED
- *   OFFERED        destination is asked    ACCEPT
- *   FREEZING                               FROZEN
- *   SENDING        the image is sent       IMAGE_SENT (or PREPARED)
- *   WAIT_PREPARED                          PREPARED, and no task is dying
- *   COMMITTED      never thaws by itself   STARTED
- *   LIMBO          the same, and visible   STARTED, or the destination's word
- *                                          that it has not and never will, or
- *                                          an operator's RECOVER
- *   RELEASED, ABORTED, RECOVERED           ends
- * Before COMMITTED everything else aborts: the copy is thawed (and STARTED, when
- * an operator started the prepared copy, releases).
+ * Source state     Meaning                         Advances on
+ *   RUNNING        not started yet                 START
+ *   CONSENT        waiting for the home node       CONSENTED
+ *   OFFERED        waiting for the destination     ACCEPT
+ *   FREEZING       freezing the process            FROZEN
+ *   SENDING        sending the image               IMAGE_SENT (or PREPARED)
+ *   WAIT_PREPARED  waiting for the restore         PREPARED, if no task is dying
+ *   COMMITTED      never thaws on its own          STARTED
+ *   LIMBO          as COMMITTED, shown to users    STARTED, an operator's RECOVER, or a reply
+ *                                                  that the destination will never start its copy
+ *   RELEASED, ABORTED, RECOVERED                   (final)
  *
- * Destination
- *   IDLE                                   OFFER
- *   ACCEPTED                               BEGIN
- *   INCOMING       the restorer builds     BUILT
- *   PREPARED       never starts by itself  COMMIT, or the source's answer
- *   LIMBO          source silent, or it    the same, or an operator's RECOVER
- *                  was rebooted            (start) or DESTROY
- *   STARTED        runs; may not move on   RELEASED
- *   SETTLED, DISCARDED, REFUSED            ends
+ * Before COMMITTED, any failure aborts the attempt and thaws the source's copy. If STARTED arrives
+ * that early, an operator has started the prepared copy, and the source releases its own.
  *
- * "Unknown" as an answer means, from the boot with which the attempt was begun:
- *   source says it to PREPARED:  aborted (a source forgets only what it aborted
- *                                or released, and it releases after STARTED)
- *   source says it to STARTED:   released; from another boot, too: the copy
- *                                went with the boot
- *   destination to COMMITTED:    discarded (it forgets STARTED only after
- *                                RELEASED)
- * so only COMMITTED, STARTED and RECOVERED must be remembered until the other
- * side has acknowledged them: struct ctm_ho_outcomes.
+ * Destination state                                Advances on
+ *   IDLE                                           OFFER
+ *   ACCEPTED                                       BEGIN
+ *   INCOMING       the restorer is running         BUILT
+ *   PREPARED       never starts on its own         COMMIT, or the source's ANSWER
+ *   LIMBO          source is silent or rebooted    the same, or an operator's RECOVER or DESTROY
+ *   STARTED        runs, but cannot migrate yet    RELEASED
+ *   SETTLED, DISCARDED, REFUSED                    (final)
  *
- * On the wire: connection of CTM_CHANNEL_HANDOFF, frames of struct ctm_ho_frame.
+ * A node answers UNKNOWN when it has no record of an attempt. If that node still has the boot id
+ * with which the attempt began, the asker can conclude the outcome:
+ *  - A PREPARED destination concludes that the source aborted. A source forgets only attempts
+ *    that it aborted or released, and it releases only after STARTED.
+ *  - A STARTED destination concludes that the source released its copy. This also holds if the
+ *    source has a new boot id, because its copy did not survive the reboot.
+ *  - A COMMITTED source concludes that the destination discarded its copy. A destination forgets
+ *    STARTED only after RELEASED.
+ * So only COMMITTED, STARTED and RECOVERED must be remembered until the peer acknowledges them.
+ * See struct ctm_ho_outcomes.
+ *
+ * The nodes exchange frames (struct ctm_ho_frame) on a CTM_CHANNEL_HANDOFF connection:
  *
  *   source                             destination
  *   OFFER (ctm_ho_offer, idents)  -->
  *                                 <--  ACCEPT (ctm_ho_accept, bitmap) or
  *                                      REFUSE (ctm_ho_text)
  *   BEGIN (ctm_ho_begin)          -->
- *                                 <--  READY: a restorer waits for records
- *   records of the image up to END     ABORT (ctm_ho_text) at any time
+ *                                 <--  READY: a restorer is waiting for records
+ *   image records, up to END           ABORT (ctm_ho_text) at any time
  *    or CTM_REC_ABORT             -->
  *                                 <--  PREPARED
  *   COMMIT (ctm_ho_commit) or
@@ -64,17 +63,19 @@
  *                                 <--  STARTED
  *   RELEASED                      -->
  *
- * BEGIN leaves before the freeze, which waits for READY, but not for ever: it only
- * saves time, and the machines do not know it.
- * Between BEGIN and CTM_REC_END the source sends no frames but records; it gives
- * up with the record CTM_REC_ABORT (not inside the pages of a PAGES record:
- * there it fills up or closes).  A connection that closes without more is
- * CONN_LOST.  QUERY and its ANSWER travel as call CTM_CALL_QUERY, RELEASED also
- * as CTM_CALL_RELEASED, each with the same frame.
+ * The source sends BEGIN first, and waits a limited time for READY before it freezes the process.
+ * This only shortens the downtime; the state machines do not know about READY.
  *
- * CTM_CHANNEL_FORK speaks with the same frames, of one image for many children (fork.h):
- * OFFER, then CHILDREN; ACCEPT or REFUSE; BEGIN and the image; then for each child STARTED, or
- * ABORT with why it was not, whose id has that child's gpid.
+ * Between BEGIN and CTM_REC_END the source sends image records instead of frames, so it aborts
+ * with a CTM_REC_ABORT record. Inside the page data of a PAGES record it must first pad the data,
+ * or close the connection. A connection that closes without an abort causes CONN_LOST.
+ *
+ * QUERY and ANSWER travel in the RPC CTM_CALL_QUERY. RELEASED can also travel in the RPC
+ * CTM_CALL_RELEASED. Both RPCs use the same frame format.
+ *
+ * CTM_CHANNEL_FORK uses these frames to create many children from one image (fork/parent.h). The
+ * sequence is OFFER and CHILDREN, then ACCEPT or REFUSE, then BEGIN and the image. The destination
+ * then sends one STARTED or ABORT for each child, with the child's gpid in the frame's id.
  */
 #ifndef CTM_CORE_HANDOFF_H
 #define CTM_CORE_HANDOFF_H
@@ -83,11 +84,12 @@
 #include "image.h"
 
 /**
- * struct ctm_ho_id - one attempt at one handoff
+ * struct ctm_ho_id - identifies one attempt at one handoff
  * @gpid: the process
- * @epoch: of the ownership that is to end (the new host's is @epoch + 1)
- * @attempt: counts the tries in this epoch; an abort burns it
- * @src_boot, @dst_boot: boot ids of both ends
+ * @epoch: the source's ownership epoch; the destination gets @epoch + 1
+ * @attempt: attempt number within the epoch; an aborted number is not reused
+ * @src_boot: boot id of the source
+ * @dst_boot: boot id of the destination
  */
 struct ctm_ho_id {
 	u64 gpid;
@@ -98,24 +100,31 @@ struct ctm_ho_id {
 };
 
 bool ctm_ho_id_equal(const struct ctm_ho_id *a, const struct ctm_ho_id *b);
+
 /**
- * ctm_ho_id_supersedes() - does an offer of @id prove that @old was aborted?
- * True for a later attempt of the same source boot in the same epoch: it would
- * not have begun otherwise.  Feed CTM_HO_EV_SUPERSEDED to the machine of @old.
+ * ctm_ho_id_supersedes() - check whether a new offer proves that an older attempt was aborted
+ * @id: the attempt being offered
+ * @old: an attempt that the destination already knows
+ *
+ * A source starts a new attempt only after it has aborted the previous one.
+ *
+ * Return: true if @id is a later attempt with the same process, epoch and source boot id. The
+ * caller then feeds CTM_HO_EV_SUPERSEDED to the machine of @old.
  */
 bool ctm_ho_id_supersedes(const struct ctm_ho_id *id, const struct ctm_ho_id *old);
 
 /**
- * enum ctm_ho_outcome_type - what one end says of an attempt (on the wire)
- * @CTM_HO_UNKNOWN:   not known (any more, or in this boot)
- * @CTM_HO_UNDECIDED: source: not yet committed; destination: not yet prepared
- * @CTM_HO_COMMITTED: source: committed, and not yet told that it started
- * @CTM_HO_ABORTED:   source: it runs, or ended, there
- * @CTM_HO_RELEASED:  source: its copy is destroyed
- * @CTM_HO_RECOVERED: source: an operator started its copy again: yours is void
- * @CTM_HO_PREPARED:  destination: waits for COMMIT
- * @CTM_HO_STARTED:   destination: runs (or ended since)
- * @CTM_HO_DISCARDED: destination: has not started it and never will
+ * enum ctm_ho_outcome_type - what one node reports about an attempt (wire values)
+ * @CTM_HO_UNKNOWN: the node has forgotten the attempt, or has not seen it in this boot
+ * @CTM_HO_UNDECIDED: the source has not committed, or the destination is not prepared, yet
+ * @CTM_HO_COMMITTED: the source has committed and has not received STARTED
+ * @CTM_HO_ABORTED: the source has aborted; the process runs, or has ended, on the source
+ * @CTM_HO_RELEASED: the source has destroyed its copy
+ * @CTM_HO_RECOVERED: an operator resumed the source's copy; the destination's copy is invalid
+ * @CTM_HO_PREPARED: the destination is waiting for COMMIT
+ * @CTM_HO_STARTED: the destination has started its copy, which may have ended since
+ * @CTM_HO_DISCARDED: the destination has not started its copy and never will
+ * @CTM_HO_OUTCOME_MAX: number of values
  */
 enum ctm_ho_outcome_type {
 	CTM_HO_UNKNOWN		= 0,
@@ -131,41 +140,36 @@ enum ctm_ho_outcome_type {
 };
 
 /**
- * enum ctm_ho_event_type - S: the source takes it, D: the destination
- *
- * Messages (the id is compared; another one is -ESTALE):
- * @CTM_HO_EV_OFFER:    D; @ok: it may land, else @error
- * @CTM_HO_EV_ACCEPT:   S
- * @CTM_HO_EV_REFUSE:   S; @error
- * @CTM_HO_EV_BEGIN:    D
- * @CTM_HO_EV_PREPARED: S; @dying: a task of the copy is dying, or its pending
- *                      signals could not be read: no commit
- * @CTM_HO_EV_COMMIT:   D; @dying: a restored task is dying: it cannot start
- * @CTM_HO_EV_STARTED:  S
- * @CTM_HO_EV_RELEASED: D
- * @CTM_HO_EV_ABORT:    S, D: the other end gave up (frame or CTM_REC_ABORT); @error
- * @CTM_HO_EV_QUERY:    S, D; @outcome and @boot: of who asks
- * @CTM_HO_EV_ANSWER:   S, D: @outcome and @boot: of who answers; @dying as for
- *                      COMMIT
- *
- * What happened here:
- * @CTM_HO_EV_START:      S
- * @CTM_HO_EV_CONSENTED:  S: home agrees
- * @CTM_HO_EV_FROZEN:     S
- * @CTM_HO_EV_IMAGE_SENT: S: CTM_REC_END has left
- * @CTM_HO_EV_RECORD:     D: some of the image has come
- * @CTM_HO_EV_BUILT:      D: all threads wait, END was read
- * @CTM_HO_EV_FAILED:     S: consent refused, freeze, capture; D: the restorer or
- *                        keeper failed or died; @error
- * @CTM_HO_EV_COPY_DIED:  S: the copy was killed
- * @CTM_HO_EV_CANCEL:     S, D: the node goes down, drain gives up: stop if it can
- *                        still be stopped
- * @CTM_HO_EV_CONN_LOST:  S, D
- * @CTM_HO_EV_PEER_BOOT:  S, D: the other end came up with another boot id
- * @CTM_HO_EV_TIMER:      S, D: for `deadline`; early ones are ignored
+ * enum ctm_ho_event_type - input to the source (S) or destination (D) state machine
+ * @CTM_HO_EV_OFFER: D: the source offers a process; see the event's ok and error
+ * @CTM_HO_EV_ACCEPT: S: the destination accepts the offer
+ * @CTM_HO_EV_REFUSE: S: the destination refuses the offer
+ * @CTM_HO_EV_BEGIN: D: the image follows
+ * @CTM_HO_EV_PREPARED: S: the destination has restored the process
+ * @CTM_HO_EV_COMMIT: D: the source has committed
+ * @CTM_HO_EV_STARTED: S: the process runs on the destination
+ * @CTM_HO_EV_RELEASED: D: the source has destroyed its copy
+ * @CTM_HO_EV_ABORT: S, D: the peer sent an ABORT frame or a CTM_REC_ABORT record
+ * @CTM_HO_EV_QUERY: S, D: the peer asks for the outcome on this node
+ * @CTM_HO_EV_ANSWER: S, D: the peer answers a QUERY
+ * @CTM_HO_EV_MESSAGES: number of event types that are messages from the peer
+ * @CTM_HO_EV_START: S: begin the attempt
+ * @CTM_HO_EV_CONSENTED: S: the home node agrees
+ * @CTM_HO_EV_FROZEN: S: the process is frozen
+ * @CTM_HO_EV_IMAGE_SENT: S: CTM_REC_END was sent
+ * @CTM_HO_EV_RECORD: D: part of the image has arrived
+ * @CTM_HO_EV_BUILT: D: CTM_REC_END was read, and all restored threads are waiting
+ * @CTM_HO_EV_FAILED: S: the home node refused, or the freeze or the dump failed.
+ *                    D: the restorer or the keeper failed or died.
+ * @CTM_HO_EV_COPY_DIED: S: the source's copy was killed
+ * @CTM_HO_EV_CANCEL: S, D: abort if still possible; the node is going down or a drain gave up
+ * @CTM_HO_EV_CONN_LOST: S, D: the connection closed
+ * @CTM_HO_EV_PEER_BOOT: S, D: the peer came back with a new boot id
+ * @CTM_HO_EV_TIMER: S, D: the machine's deadline has passed; ignored if it comes early
  * @CTM_HO_EV_SUPERSEDED: D: see ctm_ho_id_supersedes()
- * @CTM_HO_EV_RECOVER:    S, D: an operator: run it here
- * @CTM_HO_EV_DESTROY:    D: an operator: throw the copy in limbo away
+ * @CTM_HO_EV_RECOVER: S, D: an operator wants the copy on this node to run
+ * @CTM_HO_EV_DESTROY: D: an operator wants the copy in limbo discarded
+ * @CTM_HO_EV_MAX: number of values
  */
 enum ctm_ho_event_type {
 	CTM_HO_EV_OFFER,
@@ -179,7 +183,7 @@ enum ctm_ho_event_type {
 	CTM_HO_EV_ABORT,
 	CTM_HO_EV_QUERY,
 	CTM_HO_EV_ANSWER,
-	CTM_HO_EV_MESSAGES,	/* above: messages; below: local */
+	CTM_HO_EV_MESSAGES,	/* Values below this are messages; the rest are local. */
 	CTM_HO_EV_START = CTM_HO_EV_MESSAGES,
 	CTM_HO_EV_CONSENTED,
 	CTM_HO_EV_FROZEN,
@@ -199,14 +203,18 @@ enum ctm_ho_event_type {
 };
 
 /**
- * struct ctm_ho_event - one thing that happened
- * @type: enum ctm_ho_event_type
- * @now:  ns of any clock that does not run back, the same for all of a machine
- * @id:   of a message
- * @outcome, @boot: QUERY and ANSWER
- * @ok:   OFFER
- * @dying: PREPARED, COMMIT, ANSWER
- * @error: positive errno; kept in the machine for the report
+ * struct ctm_ho_event - one input to a state machine
+ * @type: what happened
+ * @now: time in ns; all events of a machine must use the same monotonic clock
+ * @id: for messages: the attempt that the message names
+ * @outcome: for QUERY and ANSWER: the peer's outcome
+ * @boot: for QUERY and ANSWER: the peer's boot id
+ * @ok: for OFFER: this node accepts the process
+ * @dying: for PREPARED: a task of the source's copy is dying, or its pending signals could not
+ *         be read, so the source must not commit. For COMMIT and ANSWER on the destination: a
+ *         restored task is dying, so the copy cannot start.
+ * @error: for REFUSE, ABORT, FAILED and a refused OFFER: positive errno, which the machine keeps
+ *         for the final report
  */
 struct ctm_ho_event {
 	enum ctm_ho_event_type type;
@@ -220,45 +228,41 @@ struct ctm_ho_event {
 };
 
 /**
- * enum ctm_ho_action - what the owner does, in this order, after a step
+ * enum ctm_ho_action - output of the source (S) or destination (D) state machine
+ * @CTM_HO_ASK_HOME: S: send CTM_CALL_CONSENT; leads to CONSENTED or FAILED
+ * @CTM_HO_SEND_OFFER: S: connect and send OFFER; leads to ACCEPT, REFUSE or CONN_LOST
+ * @CTM_HO_FREEZE: S: freeze the process; leads to FROZEN or FAILED
+ * @CTM_HO_SEND_IMAGE: S: send BEGIN and the records; leads to IMAGE_SENT, FAILED or CONN_LOST
+ * @CTM_HO_SEND_COMMIT: S: send COMMIT; every retransmission must have the same bytes
+ * @CTM_HO_SEND_ABORT: S, D: send an ABORT frame, or CTM_REC_ABORT while sending the image
+ * @CTM_HO_SEND_RELEASED: S: send RELEASED
+ * @CTM_HO_THAW: S: thaw the process
+ * @CTM_HO_DESTROY_COPY: S: send SIGKILL to the frozen copy, which must never run again
+ * @CTM_HO_QUERY_DEST: S: send QUERY with outcome COMMITTED; may lead to ANSWER
+ * @CTM_HO_FORWARD_KILL: S: the source's copy got SIGKILL; forward it to the migrated process
+ * @CTM_HO_GIVE_BACK: S: tell the home node that its consent was not used
+ * @CTM_HO_REPORT_DONE: S: complete the migration request with success
+ * @CTM_HO_REPORT_FAILED: S: fail the migration request with the machine's error
+ * @CTM_HO_SEND_ACCEPT: D: send ACCEPT
+ * @CTM_HO_SEND_REFUSE: D: send REFUSE
+ * @CTM_HO_BUILD: D: wake a restorer; leads to RECORD, BUILT or FAILED
+ * @CTM_HO_SEND_PREPARED: D: send PREPARED
+ * @CTM_HO_RELEASE: D: take the pending signals and terminal positions from the COMMIT (or the
+ *                  ANSWER), then let all threads run
+ * @CTM_HO_SEND_STARTED: D: send STARTED
+ * @CTM_HO_TELL_HOME: D: send CTM_CALL_MOVED until the home node has received it
+ * @CTM_HO_DISCARD: D: make the restored tasks exit
+ * @CTM_HO_KILL_COPY: D: kill the running copy, because the source's copy runs instead
+ * @CTM_HO_QUERY_SOURCE: D: send QUERY with outcome PREPARED or STARTED; may lead to ANSWER
+ * @CTM_HO_SETTLE: D: allow the process to migrate again
+ * @CTM_HO_SEND_ANSWER: S, D: send ANSWER with ctm_ho_source_outcome() or ctm_ho_dest_outcome()
+ * @CTM_HO_ENTER_LIMBO: S, D: show the process as being in limbo
+ * @CTM_HO_LEAVE_LIMBO: S, D: stop showing the process as being in limbo
+ * @CTM_HO_ACTION_MAX: one more than the highest value
  *
- * Sending is best effort: without a connection it is left out, the machines
- * recover by QUERY.  None of them can fail, but what they begin may end in a
- * FAILED event.
- *
- * Source:
- * @CTM_HO_ASK_HOME:     CTM_CALL_CONSENT; then CONSENTED or FAILED
- * @CTM_HO_SEND_OFFER:   connect and offer; then ACCEPT, REFUSE, CONN_LOST
- * @CTM_HO_FREEZE:       then FROZEN or FAILED
- * @CTM_HO_SEND_IMAGE:   BEGIN frame and records; then IMAGE_SENT, FAILED or CONN_LOST
- * @CTM_HO_SEND_COMMIT:  always the same bytes, however often
- * @CTM_HO_SEND_ABORT:   frame, or CTM_REC_ABORT inside the image
- * @CTM_HO_SEND_RELEASED:
- * @CTM_HO_THAW:
- * @CTM_HO_DESTROY_COPY: SIGKILL to the frozen copy; never thaw it alive
- * @CTM_HO_QUERY_DEST:   QUERY with COMMITTED; then ANSWER, or nothing
- * @CTM_HO_FORWARD_KILL: the copy got SIGKILL: send it on to the process
- * @CTM_HO_GIVE_BACK:    tell home that its consent was not used
- * @CTM_HO_REPORT_DONE:  migrate succeeds
- * @CTM_HO_REPORT_FAILED: migrate fails with the machine's @error
- *
- * Destination:
- * @CTM_HO_SEND_ACCEPT, @CTM_HO_SEND_REFUSE:
- * @CTM_HO_BUILD:        wake a restorer; then RECORD, BUILT or FAILED
- * @CTM_HO_SEND_PREPARED:
- * @CTM_HO_RELEASE:      take pending signals and terminal positions from the
- *                       COMMIT (or the ANSWER), let all threads go
- * @CTM_HO_SEND_STARTED:
- * @CTM_HO_TELL_HOME:    CTM_CALL_MOVED, until home has it
- * @CTM_HO_DISCARD:      the restored tasks exit
- * @CTM_HO_KILL_COPY:    an operator recovered the source: kill what runs here
- * @CTM_HO_QUERY_SOURCE: QUERY with PREPARED or STARTED; then ANSWER, or nothing
- * @CTM_HO_SETTLE:       it may move on from here
- *
- * Both:
- * @CTM_HO_SEND_ANSWER:  ANSWER with ctm_ho_{source,dest}_outcome()
- * @CTM_HO_ENTER_LIMBO:  show it as limbo
- * @CTM_HO_LEAVE_LIMBO:
+ * The caller performs the actions of a step in the order of the list. An action cannot fail, but
+ * the work that it starts may end in a FAILED event. Sending is best effort: without a connection
+ * the caller skips it, and the machines recover through QUERY.
  */
 enum ctm_ho_action {
 	CTM_HO_ASK_HOME = 1,
@@ -329,27 +333,27 @@ enum ctm_ho_dest_state {
 	CTM_HO_DST_MAX
 };
 
-/* How long a state waits, ns.  Freezing, sending: bounded by their own timeouts. */
+/* State timeouts, in ns. Freezing and sending have their own timeouts outside the machine. */
 #define CTM_HO_SEC		1000000000ull
 #define CTM_HO_T_CONSENT	(5 * CTM_HO_SEC)
 #define CTM_HO_T_OFFER		(10 * CTM_HO_SEC)
 #define CTM_HO_T_PREPARE	(60 * CTM_HO_SEC)	/* IMAGE_SENT to PREPARED */
 #define CTM_HO_T_STARTED	(5 * CTM_HO_SEC)	/* COMMIT to STARTED, then limbo */
-#define CTM_HO_T_BEGIN		(30 * CTM_HO_SEC)	/* ACCEPT to BEGIN (freezing) */
+#define CTM_HO_T_BEGIN		(30 * CTM_HO_SEC)	/* ACCEPT to BEGIN (the freeze) */
 #define CTM_HO_T_STALL		(60 * CTM_HO_SEC)	/* between two RECORDs */
-#define CTM_HO_T_QUERY		(2 * CTM_HO_SEC)	/* first interval of queries, doubles */
+#define CTM_HO_T_QUERY		(2 * CTM_HO_SEC)	/* first query interval; it doubles */
 #define CTM_HO_T_QUERY_MAX	(32 * CTM_HO_SEC)
-#define CTM_HO_SILENT		3u			/* queries without answer, then limbo */
+#define CTM_HO_SILENT		3u			/* unanswered queries before limbo */
 
 /**
- * struct ctm_ho_source - one attempt, at the source
- * @id:    constant
- * @state: enum ctm_ho_source_state; changed by step alone
- * @frozen: FREEZE was asked for: an abort thaws (also after a freeze that failed)
- * @consented: home was asked: an abort gives the consent back
- * @deadline: when a TIMER event is due, 0: never
- * @tries: queries since entering limbo
- * @error: why it was aborted
+ * struct ctm_ho_source - the source's state machine for one attempt
+ * @id: the attempt; never changes
+ * @state: changed only by ctm_ho_source_step()
+ * @frozen: FREEZE was issued, so an abort must thaw, even if the freeze failed
+ * @consented: the home node was asked, so an abort must return its consent
+ * @deadline: when the next TIMER event is due; 0 for never
+ * @tries: number of queries since the machine entered limbo
+ * @error: positive errno that says why the attempt was aborted
  */
 struct ctm_ho_source {
 	struct ctm_ho_id id;
@@ -362,8 +366,13 @@ struct ctm_ho_source {
 };
 
 /**
- * struct ctm_ho_dest - one attempt, at the destination; fields as above
- * @recovered: started by an operator, not by the source's word
+ * struct ctm_ho_dest - the destination's state machine for one attempt
+ * @id: the attempt; never changes
+ * @state: changed only by ctm_ho_dest_step()
+ * @recovered: an operator started the copy, without a COMMIT from the source
+ * @deadline: when the next TIMER event is due; 0 for never
+ * @tries: number of consecutive queries without a useful answer
+ * @error: positive errno that says why the copy was refused or discarded
  */
 struct ctm_ho_dest {
 	struct ctm_ho_id id;
@@ -378,20 +387,32 @@ void ctm_ho_source_init(struct ctm_ho_source *s, const struct ctm_ho_id *id);
 void ctm_ho_dest_init(struct ctm_ho_dest *d, const struct ctm_ho_id *id);
 
 /**
- * ctm_ho_source_step() - what the source does about an event
- * @out: gets the actions, none when the event changes nothing
- * Context: any; the owner serializes.  Return: 0, or -ESTALE for a message with
- * another id (nothing changed).
+ * ctm_ho_source_step() - feed one event to the source's state machine
+ * @s: the machine
+ * @ev: the event
+ * @out: receives the actions; empty if the event has no effect
+ *
+ * Context: Any. The caller serializes calls for one machine.
+ * Return: 0, or -ESTALE if @ev is a message for another attempt. Nothing changes in that case.
  */
 int ctm_ho_source_step(struct ctm_ho_source *s, const struct ctm_ho_event *ev,
 		       struct ctm_ho_actions *out);
-/** ctm_ho_dest_step() - what the destination does about an event; as above */
+
+/**
+ * ctm_ho_dest_step() - feed one event to the destination's state machine
+ * @d: the machine
+ * @ev: the event
+ * @out: receives the actions; empty if the event has no effect
+ *
+ * Context: Any. The caller serializes calls for one machine.
+ * Return: 0, or -ESTALE if @ev is a message for another attempt. Nothing changes in that case.
+ */
 int ctm_ho_dest_step(struct ctm_ho_dest *d, const struct ctm_ho_event *ev,
 		     struct ctm_ho_actions *out);
 
 enum ctm_ho_outcome_type ctm_ho_source_outcome(const struct ctm_ho_source *s);
 enum ctm_ho_outcome_type ctm_ho_dest_outcome(const struct ctm_ho_dest *d);
-/** ctm_ho_source_over(), ctm_ho_dest_over() - an end state: the machine may go, its outcome into the table */
+/* True in a final state. The caller may then record the outcome and free the machine. */
 bool ctm_ho_source_over(const struct ctm_ho_source *s);
 bool ctm_ho_dest_over(const struct ctm_ho_dest *d);
 
@@ -400,16 +421,16 @@ const char *ctm_ho_dest_state_name(enum ctm_ho_dest_state s);
 const char *ctm_ho_event_name(enum ctm_ho_event_type t);
 const char *ctm_ho_action_name(enum ctm_ho_action a);
 
-/* ---- outcomes, remembered ---- */
+/* ---- outcome table ---- */
 
 /**
- * struct ctm_ho_outcome - what became of an attempt
- * @id: gpid 0: the slot is free
- * @source: this node was its source, else its destination
- * @outcome: COMMITTED, STARTED and RECOVERED stay until acknowledged; so does
- *           UNDECIDED, a place reserved; the others until room is needed
- * @acked: the other end knows
- * @age: order of the last change
+ * struct ctm_ho_outcome - the remembered outcome of one attempt
+ * @id: the attempt; a gpid of 0 marks a free slot
+ * @source: true if this node was the source, false if it was the destination
+ * @acked: the peer knows the outcome
+ * @outcome: UNDECIDED (a reserved slot), COMMITTED, PREPARED, STARTED and RECOVERED are kept
+ *           until they are acknowledged. Other outcomes are kept until the slot is needed.
+ * @age: value of the table's clock at the last change
  */
 struct ctm_ho_outcome {
 	struct ctm_ho_id id;
@@ -419,35 +440,67 @@ struct ctm_ho_outcome {
 	u64 age;
 };
 
-/** struct ctm_ho_outcomes - @slot is the owner's memory; one lock of the owner's covers it */
+/**
+ * struct ctm_ho_outcomes - table of outcomes, protected by one lock of the caller
+ * @slot: array provided by the caller
+ * @nr: number of entries in @slot
+ * @recent: index of the slot that was used last
+ * @clock: counts changes, so that the oldest entry can be found
+ */
 struct ctm_ho_outcomes {
 	struct ctm_ho_outcome *slot;
 	unsigned int nr;
-	unsigned int recent;	/* slot that was found last */
+	unsigned int recent;
 	u64 clock;
 };
 
 /**
- * ctm_ho_outcome_reserve() - before an attempt begins, so that its outcome has a place
- * Return: 0, -EEXIST: this attempt is already known (a late duplicate),
- * -ENOSPC: too many outcomes are not acknowledged; do not begin.
+ * ctm_ho_outcome_reserve() - reserve a slot for an attempt before it begins
+ * @t: the table
+ * @id: the attempt
+ * @source: true if this node is the source
+ *
+ * Return: 0, -EEXIST if the attempt is already known (a late duplicate), or -ENOSPC if too many
+ * outcomes are unacknowledged. After an error the attempt must not begin.
  */
 int ctm_ho_outcome_reserve(struct ctm_ho_outcomes *t, const struct ctm_ho_id *id, bool source);
-/** ctm_ho_outcome_set() - after every step that changed it; ignored if not reserved */
+
+/**
+ * ctm_ho_outcome_set() - record the outcome of an attempt
+ * @t: the table
+ * @id: the attempt; ignored if it has no slot
+ * @source: true if this node is the source
+ * @outcome: the new outcome
+ *
+ * Call this after every step that changes the outcome.
+ */
 void ctm_ho_outcome_set(struct ctm_ho_outcomes *t, const struct ctm_ho_id *id, bool source,
 			enum ctm_ho_outcome_type outcome);
+
 /**
- * ctm_ho_outcome_query() - the answer to a QUERY when there is no machine (any more)
- * @source: this node was the source
- * @theirs: outcome of who asks; DISCARDED and RELEASED also acknowledge
+ * ctm_ho_outcome_query() - answer a QUERY for an attempt that has no state machine
+ * @t: the table
+ * @id: the attempt
+ * @source: true if this node was the source
+ * @theirs: the peer's outcome; DISCARDED and RELEASED also acknowledge this node's outcome
+ *
+ * Return: the recorded outcome, or CTM_HO_UNKNOWN.
  */
 enum ctm_ho_outcome_type ctm_ho_outcome_query(struct ctm_ho_outcomes *t,
 					      const struct ctm_ho_id *id, bool source,
 					      enum ctm_ho_outcome_type theirs);
-/** ctm_ho_outcome_ack() - the other end knows (RELEASED came, or ABORT for a recovered one): may be forgotten */
+
+/**
+ * ctm_ho_outcome_ack() - note that the peer knows the outcome, so that its slot can be reused
+ * @t: the table
+ * @id: the attempt
+ * @source: true if this node was the source
+ *
+ * Call this when RELEASED arrives, or when ABORT arrives for a recovered attempt.
+ */
 void ctm_ho_outcome_ack(struct ctm_ho_outcomes *t, const struct ctm_ho_id *id, bool source);
 
-/* ---- on the wire ---- */
+/* ---- wire format ---- */
 
 enum ctm_ho_frame_type {
 	CTM_HO_FRAME_OFFER	= 1,
@@ -462,7 +515,7 @@ enum ctm_ho_frame_type {
 	CTM_HO_FRAME_QUERY	= 10,
 	CTM_HO_FRAME_ANSWER	= 11,
 	CTM_HO_FRAME_READY	= 12,
-	CTM_HO_FRAME_CHILDREN	= 13,	/* of CTM_CHANNEL_FORK alone */
+	CTM_HO_FRAME_CHILDREN	= 13,	/* only on CTM_CHANNEL_FORK */
 	CTM_HO_FRAME_MAX
 };
 
@@ -476,9 +529,10 @@ struct ctm_ho_wire_id {
 
 /**
  * struct ctm_ho_frame - header of a frame
- * @type:  enum ctm_ho_frame_type
- * @flags: 0
- * @len:   payload bytes that follow
+ * @type: enum ctm_ho_frame_type
+ * @flags: must be 0
+ * @len: number of payload bytes that follow
+ * @id: the attempt
  */
 struct ctm_ho_frame {
 	__le16 type;
@@ -488,7 +542,7 @@ struct ctm_ho_frame {
 };
 static_assert(sizeof(struct ctm_ho_frame) == 40, "wire");
 
-/** struct ctm_ho_abi - struct ctm_abi of node.h, on the wire */
+/* Wire form of struct ctm_abi. */
 struct ctm_ho_abi {
 	__u8 vdso_id[20];
 	__u8 pad[4];
@@ -498,31 +552,38 @@ struct ctm_ho_abi {
 	__le64 cpu[4];
 };
 
-#define CTM_HO_IDENTS_MAX	4096u			/* number */
-#define CTM_HO_IDENT_BYTES_MAX	(1024u * 1024)		/* all of them */
+#define CTM_HO_IDENTS_MAX	4096u			/* file identities in one OFFER */
+#define CTM_HO_IDENT_BYTES_MAX	(1024u * 1024)		/* their total size */
 
-/* flags of an OFFER, beside CTM_ADOPT_* */
-#define CTM_HO_OFFER_CLUSTER	(1u << 16)	/* the cluster decided this hop, not an operator */
-#define CTM_HO_OFFER_SELF	(1u << 17)	/* self-capture: MIGRATE of the caller */
-#define CTM_HO_OFFER_SUSPENDED	(1u << 18)	/* stays frozen at the destination */
-#define CTM_HO_OFFER_FLAGS	(CTM_ADOPT_FLAGS | CTM_HO_OFFER_CLUSTER | CTM_HO_OFFER_SELF | CTM_HO_OFFER_SUSPENDED)
+/* OFFER flags, in addition to CTM_ADOPT_*. */
+#define CTM_HO_OFFER_CLUSTER	(1u << 16)	/* requested by the cluster, not by an operator */
+#define CTM_HO_OFFER_SELF	(1u << 17)	/* the process called MIGRATE on itself */
+#define CTM_HO_OFFER_SUSPENDED	(1u << 18)	/* the process stays frozen on the destination */
+#define CTM_HO_OFFER_FLAGS	(CTM_ADOPT_FLAGS | CTM_HO_OFFER_CLUSTER | CTM_HO_OFFER_SELF | \
+				 CTM_HO_OFFER_SUSPENDED)
 
 /**
- * struct ctm_ho_offer - what the destination must know to say yes
- * @abi:    of the source
- * @flags:  CTM_ADOPT_*, CTM_HO_OFFER_*
- * @uid, @gid: real ids of the leader
- * @threads: of the leader, CTM_THREADS_MAX at most
- * @hops:
- * @ttl, @ttl_max: hops left before this one; what useful work gives back
- * @lease_ms, @lease_used_ms: CPU time without useful work; 0: no lease
- * @rss:    bytes to be sent, estimate
- * @mono_ns, @boot_ns: the process's clocks when this was sent (first sample of
- *          ctm_ho_clock_offset())
- * @cpu_ns: CPU time used so far, on this host and before
- * @nidents, @ident_bytes: struct ctm_file_ident (capture.h) that follow
- * @comm:   NUL padded
- * @family: GPID of the root of its family
+ * struct ctm_ho_offer - OFFER payload: what the destination needs to accept or refuse
+ * @abi: the source's CPU and kernel ABI
+ * @flags: CTM_ADOPT_* and CTM_HO_OFFER_*
+ * @uid: real uid of the leader
+ * @gid: real gid of the leader
+ * @threads: number of threads in the leader, 1 to CTM_THREADS_MAX
+ * @hops: number of completed migrations
+ * @ttl: hops left before this migration
+ * @rss: estimated number of bytes to send
+ * @mono_ns: the process's CLOCK_MONOTONIC at sending; first sample for ctm_ho_clock_offset()
+ * @boot_ns: the same for CLOCK_BOOTTIME
+ * @cpu_ns: CPU time used so far, on all hosts
+ * @nidents: number of file identities in @idents
+ * @ident_bytes: size of @idents
+ * @comm: command name, padded with NULs
+ * @ttl_max: value to which useful work resets the TTL
+ * @lease_ms: CPU time allowed without useful work; 0 for no lease
+ * @lease_used_ms: part of the lease that is already used
+ * @pad: must be 0
+ * @family: GPID of the first process of the family
+ * @idents: sequence of struct ctm_file_ident
  */
 struct ctm_ho_offer {
 	struct ctm_ho_abi abi;
@@ -549,11 +610,15 @@ struct ctm_ho_offer {
 static_assert(sizeof(struct ctm_ho_offer) == 176, "wire");
 
 /**
- * struct ctm_ho_accept - yes
- * @mono_rx, @boot_rx: the destination's clocks when the OFFER came
- * @mono_tx, @boot_tx: and when this was sent
- * @nidents: as in the OFFER; bit i of @bits (in bytes, low bit first, unused
- *           bits zero): file i is here too
+ * struct ctm_ho_accept - ACCEPT payload
+ * @mono_rx: the destination's CLOCK_MONOTONIC when the OFFER arrived
+ * @boot_rx: the same for CLOCK_BOOTTIME
+ * @mono_tx: the destination's CLOCK_MONOTONIC when this frame was sent
+ * @boot_tx: the same for CLOCK_BOOTTIME
+ * @nidents: as in the OFFER
+ * @pad: must be 0
+ * @bits: bit i is set if the destination has file i. The low bit of each byte comes first, and
+ *        unused bits are zero.
  */
 struct ctm_ho_accept {
 	__le64 mono_rx;
@@ -566,20 +631,29 @@ struct ctm_ho_accept {
 };
 static_assert(sizeof(struct ctm_ho_accept) == 40, "wire");
 
-/** struct ctm_ho_text - REFUSE, ABORT: why; @text without NUL, below CTM_REASON_MAX */
+/**
+ * struct ctm_ho_text - REFUSE and ABORT payload
+ * @error: positive errno
+ * @pad: must be 0
+ * @text: the reason, shorter than CTM_REASON_MAX and not NUL-terminated
+ */
 struct ctm_ho_text {
-	__le32 error;		/* positive errno */
+	__le32 error;
 	__le32 pad;
 	__u8 text[];
 };
 
 /**
- * struct ctm_ho_begin - what the keeper must know to create the leader
- * Sent while the process still runs, but in the last attempt; HEAD repeats it, or the
- * attempt fails.
- * @mono_off_ns, @boot_off_ns: the process's clocks minus the destination's
- * @leader: pid
- * @hole, @hole_len: of the restorer, see ctm_hole_ok()
+ * struct ctm_ho_begin - BEGIN payload: what the keeper needs to create the leader
+ * @mono_off_ns: the process's CLOCK_MONOTONIC minus the destination's
+ * @boot_off_ns: the same for CLOCK_BOOTTIME
+ * @leader: pid of the leader in its PID namespace
+ * @pad: must be 0
+ * @hole: start of the address range for the restorer; see ctm_hole_ok()
+ * @hole_len: size of that range
+ *
+ * Except in the last attempt, the source sends BEGIN while the process still runs. The image's
+ * HEAD record repeats the leader and the hole. If they differ, the attempt fails.
  */
 struct ctm_ho_begin {
 	__le64 mono_off_ns;
@@ -592,9 +666,10 @@ struct ctm_ho_begin {
 static_assert(sizeof(struct ctm_ho_begin) == 40, "wire");
 
 /**
- * struct ctm_ho_child - one of the children that a node is to make
- * @gpid:  reserved by the home of its family
- * @index: which of the call's it is
+ * struct ctm_ho_child - one child that the destination should create
+ * @gpid: GPID reserved by the family's home node
+ * @index: position of the child in the DIST_FORK call
+ * @pad: must be 0
  */
 struct ctm_ho_child {
 	__le64 gpid;
@@ -603,10 +678,11 @@ struct ctm_ho_child {
 };
 
 /**
- * struct ctm_ho_children - CHILDREN: behind an OFFER on CTM_CHANNEL_FORK
- * @index_at: user address at which a child finds its index
- * @count:    struct ctm_ho_child that follow, 1 to CTM_FORK_MAX; all have the home of
- *            the frame's gpid, which is their parent's
+ * struct ctm_ho_children - CHILDREN payload; follows an OFFER on CTM_CHANNEL_FORK
+ * @index_at: user address at which each child finds its index
+ * @count: number of entries in @child, 1 to CTM_FORK_MAX
+ * @pad: must be 0
+ * @child: the children. They have the same home node as their parent, the gpid in the frame's id.
  */
 struct ctm_ho_children {
 	__le64 index_at;
@@ -616,16 +692,18 @@ struct ctm_ho_children {
 };
 static_assert(sizeof(struct ctm_ho_children) == 16, "wire");
 
-/* new signals since the capture that a COMMIT can carry; with more there is no commit */
+/* A COMMIT carries at most this many signals that arrived after the dump. More prevent a commit. */
 #define CTM_HO_PENDING_MAX	256u
 
 /**
- * struct ctm_ho_commit - the point of no return
- * @npending: struct ctm_rec_pending that follow, in order
- * @napplied: struct ctm_rec_applied that follow these: origins of which signals were
- *            applied since the image was made
- * @term_in, @term_out: struct ctm_term_pos
- * @cpu_ns:   CPU time used up to the freeze
+ * struct ctm_ho_commit - COMMIT payload; the point of no return
+ * @npending: number of entries in @pending
+ * @napplied: number of struct ctm_rec_applied after @pending, one for each origin whose signals
+ *            were applied after the dump
+ * @term_in: terminal input position (struct ctm_term_pos)
+ * @term_out: terminal output position
+ * @cpu_ns: CPU time used up to the freeze
+ * @pending: signals that arrived after the dump, in order
  */
 struct ctm_ho_commit {
 	__le32 npending;
@@ -641,17 +719,17 @@ static_assert(sizeof(struct ctm_ho_commit) == 32, "wire");
 	(sizeof(struct ctm_ho_commit) + CTM_HO_PENDING_MAX * sizeof(struct ctm_rec_pending) + \
 	 CTM_APPLIED_MAX * sizeof(struct ctm_rec_applied))
 
-/** ctm_ho_commit_applied() - the @c->napplied entries behind the signals */
+/* Return the @c->napplied entries that follow the pending signals. */
 static inline const struct ctm_rec_applied *ctm_ho_commit_applied(const struct ctm_ho_commit *c)
 {
 	return (const void *)(c->pending + le32_to_cpu(c->npending));
 }
 
 /**
- * struct ctm_ho_query - QUERY: what became of it?
- * @from_source: 1: the source asks, 0: the destination
- * @outcome: of who asks; STARTED counts as the message STARTED
- * @boot:    of who asks
+ * struct ctm_ho_query - QUERY payload: ask the peer for the outcome of an attempt
+ * @from_source: 1 if the sender is the source, 0 if it is the destination
+ * @outcome: the sender's outcome; CTM_HO_STARTED has the effect of a STARTED frame
+ * @boot: the sender's boot id
  */
 struct ctm_ho_query {
 	__le32 from_source;
@@ -660,10 +738,10 @@ struct ctm_ho_query {
 };
 
 /**
- * struct ctm_ho_answer - ANSWER
- * @outcome: of who answers; with COMMITTED, the payload of the COMMIT follows
- * @commit_len: bytes of it
- * @boot:    of who answers
+ * struct ctm_ho_answer - ANSWER payload
+ * @outcome: the sender's outcome; with CTM_HO_COMMITTED, the COMMIT payload follows
+ * @commit_len: size of that payload, or 0
+ * @boot: the sender's boot id
  */
 struct ctm_ho_answer {
 	__le32 outcome;
@@ -676,22 +754,36 @@ void ctm_ho_frame_fill(struct ctm_ho_frame *f, enum ctm_ho_frame_type type,
 void ctm_ho_frame_id(const struct ctm_ho_frame *f, struct ctm_ho_id *id);
 
 /**
- * ctm_ho_head_check() - judge a header before memory is had for its payload
- * Known type, length possible for it.  Return: 0, or -EBADMSG with @why.
+ * ctm_ho_head_check() - validate a frame header before allocating memory for the payload
+ * @f: the header; its type must be known, and its length possible for that type
+ * @why: receives a static error string on failure
+ *
+ * Return: 0 or -EBADMSG.
  */
 int ctm_ho_head_check(const struct ctm_ho_frame *f, const char **why);
+
 /**
- * ctm_ho_frame_check() - judge a whole frame as enemy input
- * @buf: header and payload, 8-aligned, @len bytes received.  Identities in an OFFER are
- * judged by ctm_idents_check(); all else here.  Return: 0, or -EBADMSG with @why.
+ * ctm_ho_frame_check() - validate a complete frame as untrusted input
+ * @buf: header and payload, aligned to 8 bytes
+ * @len: number of bytes received
+ * @why: receives a static error string on failure
+ *
+ * This does not validate the file identities in an OFFER; ctm_idents_check() does.
+ *
+ * Return: 0 or -EBADMSG.
  */
 int ctm_ho_frame_check(const void *buf, size_t len, const char **why);
 
 /**
- * ctm_ho_clock_offset() - one clock minus another, from a round trip
- * @a_tx: clock A when the request left; @b_rx, @b_tx: clock B when it came and
- * when the answer left; @a_rx: clock A when that came.
- * All below 2^62.  Return: A minus B, wrong by at most half the time under way.
+ * ctm_ho_clock_offset() - estimate the offset between two clocks from one round trip
+ * @a_tx: clock A when the request was sent
+ * @b_rx: clock B when the request arrived
+ * @b_tx: clock B when the reply was sent
+ * @a_rx: clock A when the reply arrived
+ *
+ * All four values must be below 2^62.
+ *
+ * Return: A minus B. The error is at most half the total time in transit.
  */
 s64 ctm_ho_clock_offset(u64 a_tx, u64 b_rx, u64 b_tx, u64 a_rx);
 

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * image.c - the judge of images
+ * The image validator.
  *
- * ctm_image_check() looks at one record at a time and holds no memory but
- * struct ctm_image_state.  What it lets pass is safe to take apart: lengths
- * and counts agree with the bytes that came, addresses are user addresses away
- * from the restorer's hole, ids refer to what came before.  Whether the
- * destination wants it (credentials, limits, files) is not judged here.
+ * ctm_image_check() examines one record at a time and keeps only struct ctm_image_state. A record
+ * that passes is safe to parse: its lengths and counts match the bytes received, its addresses
+ * are user addresses outside the restorer's hole, and its ids refer to earlier records. Policy
+ * checks (credentials, limits, files) are left to the destination.
  */
 #include "image.h"
 
@@ -18,25 +17,25 @@
 #define FILEDATA_MAX	(128u * 1024)
 #define TTY_IN_MAX	(64u * 1024)
 #define MEMFD_NAME_MAX	249u
-#define PKEYS_KNOWN	0xfffeu			/* 1 to 15 */
+#define PKEYS_KNOWN	0xfffeu			/* keys 1 to 15 */
 #define BARRIERS_KNOWN	0x154u			/* MEMBARRIER_CMD_REGISTER_* */
 
 typedef int (*check_fn)(struct ctm_image_state *st, const void *data, u32 len, const char **why);
 
-static int bad(const char **why, const char *text)
+static int reject(const char **why, const char *text)
 {
 	*why = text;
 	return -EBADMSG;
 }
 
-/* ---- what several records need ---- */
+/* ---- shared helpers ---- */
 
 static bool overlaps(u64 start, u64 end, u64 other, u64 other_len)
 {
 	return other_len && start < other + other_len && other < end;
 }
 
-/* [start, end) holds user pages, none of them the restorer's or the vDSO's */
+/* Check that [start, end) is whole user pages, outside the hole, the vDSO and the vvar area. */
 static bool pages_ok(const struct ctm_image_state *st, u64 start, u64 end)
 {
 	return !((start | end) % CTM_PAGE) && start >= USER_BOTTOM && start < end &&
@@ -55,7 +54,7 @@ static bool file_known(const struct ctm_image_state *st, u32 id)
 	return id >= 1 && id <= st->files;
 }
 
-/* no hugetlb pages, or those of x86-64, and @bytes are whole ones */
+/* @shift must be 0, or an x86-64 huge page shift to which @bytes is aligned. */
 static bool huge_ok(u64 shift, u64 bytes)
 {
 	return !shift || ((shift == 21 || shift == 30) && !(bytes & ((1ull << shift) - 1)));
@@ -82,7 +81,7 @@ bool ctm_usage_ok(const struct ctm_usage *u, u64 *sum)
 	return *sum < CTM_USAGE_MAX && !u->pad;
 }
 
-/* ---- one function a record; @data is aligned, @len at least record[].least ---- */
+/* ---- one checker per record type; @data is aligned, and @len is at least record[].least ---- */
 
 bool ctm_hole_ok(u64 hole, u64 hole_len, u32 threads)
 {
@@ -101,25 +100,25 @@ static int check_head(struct ctm_image_state *st, const void *data, u32 len, con
 	const struct ctm_rec_head *h = data;
 
 	if (h->magic != CTM_IMAGE_MAGIC)
-		return bad(why, "head: not an image");
+		return reject(why, "head: not an image");
 	if (h->version != CTM_IMAGE_VERSION)
-		return bad(why, "head: other version");
+		return reject(why, "head: other version");
 	if (h->flags & ~CTM_ADOPT_FLAGS)
-		return bad(why, "head: unknown flags");
+		return reject(why, "head: unknown flags");
 	if (!h->gpid)
-		return bad(why, "head: no gpid");
+		return reject(why, "head: no gpid");
 	if (h->leader < 2 || h->leader > CTM_TID_MAX)
-		return bad(why, "head: leader's pid");
+		return reject(why, "head: leader's pid");
 	if (!h->threads || h->threads > CTM_THREADS_MAX)
-		return bad(why, "head: number of threads");
+		return reject(why, "head: number of threads");
 	if (h->mono_ns < 0 || h->boot_ns < 0 ||
 	    (u64)h->mono_ns >= TIME_LIMIT || (u64)h->boot_ns >= TIME_LIMIT)
-		return bad(why, "head: clock out of range");
+		return reject(why, "head: clock out of range");
 	if (!ctm_hole_ok(h->hole, h->hole_len, h->threads))
-		return bad(why, "head: hole");
+		return reject(why, "head: hole");
 	if ((h->xfeatures & 3) != 3 || h->xstate_size < XSTATE_MIN ||
 	    h->xstate_size > XSTATE_MAX || h->xstate_size % 8)
-		return bad(why, "head: extended state");
+		return reject(why, "head: extended state");
 	st->hole = h->hole;
 	st->hole_len = h->hole_len;
 	st->xfeatures = h->xfeatures;
@@ -131,8 +130,9 @@ static int check_head(struct ctm_image_state *st, const void *data, u32 len, con
 	return 0;
 }
 
-/* entries before @i that are @pid's */
-static const struct ctm_tgroup_entry *entry_before(const struct ctm_rec_tree *t, u32 i, u32 pid)
+/* Find the entry for @pid among the first @i entries. */
+static const struct ctm_tgroup_entry *find_entry_before(const struct ctm_rec_tree *t, u32 i,
+							u32 pid)
 {
 	while (i--)
 		if (t->member[i].pid == pid)
@@ -140,9 +140,9 @@ static const struct ctm_tgroup_entry *entry_before(const struct ctm_rec_tree *t,
 	return NULL;
 }
 
-/* CHLD, CONT, STOP, TSTP, TTIN, TTOU, URG, WINCH: of these nobody ends */
-#define HARMLESS	(1ull << 17 | 1ull << 18 | 1ull << 19 | 1ull << 20 | 1ull << 21 | 1ull << 22 | \
-			 1ull << 23 | 1ull << 28)
+/* Signals that are not fatal by default: CHLD, CONT, STOP, TSTP, TTIN, TTOU, URG, WINCH. */
+#define HARMLESS	(1ull << 17 | 1ull << 18 | 1ull << 19 | 1ull << 20 | 1ull << 21 | \
+			 1ull << 22 | 1ull << 23 | 1ull << 28)
 
 static bool status_ok(u32 status)
 {
@@ -159,7 +159,7 @@ static bool via_ok(const struct ctm_rec_tree *t, u32 i)
 	       e->kind != CTM_TGROUP_GHOST && !e->shares;
 }
 
-/* a session is inherited, from before or after the parent's setsid(2), or one's own */
+/* A process leads its own session, or inherited it before or after its parent's setsid(2). */
 static bool session_ok(const struct ctm_rec_tree *t, u32 i, const struct ctm_tgroup_entry *parent)
 {
 	const struct ctm_tgroup_entry *e = &t->member[i];
@@ -169,19 +169,19 @@ static bool session_ok(const struct ctm_rec_tree *t, u32 i, const struct ctm_tgr
 	if (e->sid == e->pid)
 		return true;
 	if (parent && parent->sid == parent->pid && e->sid != parent->sid)
-		parent = entry_before(t, i, parent->ppid);
+		parent = find_entry_before(t, i, parent->ppid);
 	return e->sid == (parent ? parent->sid : 1);
 }
 
-static const char *entry_bad(const struct ctm_rec_tree *t, u32 i, u32 leader)
+static const char *check_tree_entry(const struct ctm_rec_tree *t, u32 i, u32 leader)
 {
 	const struct ctm_tgroup_entry *e = &t->member[i], *parent = NULL;
 
 	if (e->pid < 2 || e->pid > CTM_TID_MAX || (e->pid == leader) != (i == 0) ||
-	    entry_before(t, i, e->pid))
+	    find_entry_before(t, i, e->pid))
 		return "tree: pid";
 	if (e->ppid != 1) {
-		parent = entry_before(t, i, e->ppid);
+		parent = find_entry_before(t, i, e->ppid);
 		if (!parent || parent->kind != CTM_TGROUP_LIVE)
 			return "tree: no such parent";
 	}
@@ -193,16 +193,22 @@ static const char *entry_bad(const struct ctm_rec_tree *t, u32 i, u32 leader)
 		return "tree: session";
 	if (e->kind == CTM_TGROUP_GHOST && e->pgid != e->pid)
 		return "tree: ghost";
-	if (e->kind == CTM_TGROUP_LIVE ? !e->nthreads || e->nthreads > CTM_THREADS_MAX : e->nthreads)
+	if (e->kind == CTM_TGROUP_LIVE ? !e->nthreads ||
+	    e->nthreads > CTM_THREADS_MAX : e->nthreads)
 		return "tree: number of threads";
-	if (e->shares & ~(parent && e->kind == CTM_TGROUP_LIVE ? CTM_SHARES_FILES | CTM_SHARES_FS : 0))
+	if (e->shares &
+	    ~(parent && e->kind == CTM_TGROUP_LIVE ? CTM_SHARES_FILES | CTM_SHARES_FS : 0))
 		return "tree: what it shares";
-	if (e->exit_signal > 64 || !status_ok(e->status) || (e->status && e->kind != CTM_TGROUP_ZOMBIE))
+	if (e->exit_signal > 64 || !status_ok(e->status) ||
+	    (e->status && e->kind != CTM_TGROUP_ZOMBIE))
 		return "tree: value out of range";
 	return NULL;
 }
 
-/* a group is led by an entry of the same session; who leads a session leads a group, and stays there */
+/*
+ * A group's leader must be an entry in the same session, and must still be in that group. A
+ * session leader must also lead its group.
+ */
 static bool group_ok(const struct ctm_rec_tree *t, const struct ctm_tgroup_entry *e)
 {
 	const struct ctm_tgroup_entry *g;
@@ -211,7 +217,7 @@ static bool group_ok(const struct ctm_rec_tree *t, const struct ctm_tgroup_entry
 		return false;
 	if (e->pgid == 1)
 		return e->sid == 1;
-	g = entry_before(t, t->members, e->pgid);
+	g = find_entry_before(t, t->members, e->pgid);
 	return g && g->sid == e->sid && g->pgid == g->pid;
 }
 
@@ -223,41 +229,41 @@ static int check_tree(struct ctm_image_state *st, const void *data, u32 len, con
 
 	if (t->members < 2 || t->members > CTM_TGROUPS_MAX ||
 	    len != sizeof(*t) + t->members * sizeof(t->member[0]))
-		return bad(why, "tree: members and length differ");
+		return reject(why, "tree: members and length differ");
 	for (i = 0; i < t->members; i++) {
-		what = entry_bad(t, i, st->leader);
+		what = check_tree_entry(t, i, st->leader);
 		if (what)
-			return bad(why, what);
+			return reject(why, what);
 		threads += t->member[i].nthreads;
 		live += t->member[i].kind == CTM_TGROUP_LIVE;
 	}
 	for (i = 0; i < t->members; i++)
 		if (!group_ok(t, &t->member[i]))
-			return bad(why, "tree: process group");
+			return reject(why, "tree: process group");
 	if (t->member[0].kind != CTM_TGROUP_LIVE || t->member[0].ppid != 1 ||
 	    t->member[0].nthreads != st->threads)
-		return bad(why, "tree: leader");
+		return reject(why, "tree: leader");
 	if (threads != t->threads || threads > CTM_THREADS_MAX)
-		return bad(why, "tree: number of threads");
+		return reject(why, "tree: number of threads");
 	st->members = live - 1;
 	st->threads_left = threads - st->threads;
 	return 0;
 }
 
-/* the present member is whole */
+/* The current member is complete. Reset the per-member state for the next one. */
 static int check_next(struct ctm_image_state *st, const void *data, u32 len, const char **why)
 {
 	const struct ctm_rec_next *n = data;
 	u32 others = st->members - 1;
 
 	if (!st->members || n->pid < 2 || n->pid > CTM_TID_MAX || n->pid == st->leader)
-		return bad(why, "next: no such member");
-	/* the others have one each at least, and all threads are somebody's */
+		return reject(why, "next: no such member");
+	/* Each later member needs at least one thread, and the last must take all the rest. */
 	if (!n->nthreads || n->nthreads > st->threads_left ||
 	    st->threads_left - n->nthreads < others ||
 	    (!others && n->nthreads != st->threads_left) ||
 	    !ctm_hole_ok(st->hole, st->hole_len, n->nthreads))
-		return bad(why, "next: number of threads");
+		return reject(why, "next: number of threads");
 	st->members--;
 	st->member++;
 	st->threads_left -= n->nthreads;
@@ -282,20 +288,20 @@ static int check_creds(struct ctm_image_state *st, const void *data, u32 len, co
 	u32 i;
 
 	if (c->ngroups > CTM_GROUPS_MAX || len != sizeof(*c) + c->ngroups * sizeof(c->groups[0]))
-		return bad(why, "creds: groups and length differ");
+		return reject(why, "creds: groups and length differ");
 	for (i = 0; i < 8; i++)
 		if (ids[i] == (u32)-1)
-			return bad(why, "creds: not an id");
+			return reject(why, "creds: not an id");
 	for (i = 0; i < c->ngroups; i++)
 		if (c->groups[i] == (u32)-1)
-			return bad(why, "creds: not a group");
+			return reject(why, "creds: not a group");
 	if (c->ruid != st->uid)
-		return bad(why, "creds: other uid than the head");
+		return reject(why, "creds: other uid than the head");
 	if (c->cap_effective & ~c->cap_permitted ||
 	    c->cap_ambient & ~(c->cap_permitted & c->cap_inheritable))
-		return bad(why, "creds: impossible capabilities");
+		return reject(why, "creds: impossible capabilities");
 	if (c->securebits > 0xfff || c->no_new_privs > 1 || c->pad)
-		return bad(why, "creds: value out of range");
+		return reject(why, "creds: value out of range");
 	return 0;
 }
 
@@ -305,17 +311,17 @@ static int check_task(struct ctm_image_state *st, const void *data, u32 len, con
 
 	if (t->cwd_len >= CTM_PATH_MAX || t->exe_len >= CTM_PATH_MAX ||
 	    len != sizeof(*t) + t->cwd_len + t->exe_len)
-		return bad(why, "task: paths and length differ");
-	/* no path of the program: the destination does not have it, it comes by content */
+		return reject(why, "task: paths and length differ");
+	/* The exe path is empty if the destination lacks the file and gets its contents. */
 	if (!path_ok(t->paths, t->cwd_len) ||
 	    (t->exe_len && !path_ok(t->paths + t->cwd_len, t->exe_len)))
-		return bad(why, "task: not a path");
+		return reject(why, "task: not a path");
 	if (t->pgid > CTM_TID_MAX || t->umask > 0777 || t->personality & ~0x0ffe00ffu ||
 	    t->oom_score_adj < -1000 || t->oom_score_adj > 1000 || t->dumpable > 2 ||
 	    t->child_subreaper > 1 || t->stop_told > !!t->stopped)
-		return bad(why, "task: value out of range");
+		return reject(why, "task: value out of range");
 	if (t->stopped && (t->stopped < 19 || t->stopped > 22))
-		return bad(why, "task: not a stop signal");
+		return reject(why, "task: not a stop signal");
 	return 0;
 }
 
@@ -326,12 +332,12 @@ static int check_rlimits(struct ctm_image_state *st, const void *data, u32 len, 
 
 	for (i = 0; i < ARRAY_SIZE(r->lim); i++)
 		if (r->lim[i].cur > r->lim[i].max)
-			return bad(why, "rlimits: soft limit above hard limit");
+			return reject(why, "rlimits: soft limit above hard limit");
 	return 0;
 }
 
-/* An area of the vDSO: whole pages, both zero when there is none. */
-static bool special_ok(const struct ctm_image_state *st, u64 start, u64 len)
+/* A vDSO or vvar range is whole pages. If it is absent, @start and @len are both zero. */
+static bool vdso_range_ok(const struct ctm_image_state *st, u64 start, u64 len)
 {
 	if (!start || !len)
 		return !start && !len;
@@ -344,26 +350,26 @@ static int check_mm(struct ctm_image_state *st, const void *data, u32 len, const
 
 	if (m->nauxv > CTM_AUXV_MAX || m->nauxv % 2 ||
 	    len != sizeof(*m) + m->nauxv * sizeof(m->auxv[0]))
-		return bad(why, "mm: auxv and length differ");
+		return reject(why, "mm: auxv and length differ");
 	if (!range_ok(m->start_code, m->end_code) || !range_ok(m->start_data, m->end_data) ||
 	    !range_ok(m->start_brk, m->brk) || !range_ok(m->arg_start, m->arg_end) ||
 	    !range_ok(m->env_start, m->env_end) || m->start_stack >= USER_END)
-		return bad(why, "mm: address out of range");
+		return reject(why, "mm: address out of range");
 	if (m->thp_disable > 3 || m->pkeys & ~PKEYS_KNOWN || m->barriers & ~BARRIERS_KNOWN ||
 	    m->modes >> (CTM_MM_DUMP_SHIFT + CTM_MM_DUMP_BITS))
-		return bad(why, "mm: value out of range");
-	if (!special_ok(st, m->vdso, m->vdso_len))
-		return bad(why, "mm: vdso");
+		return reject(why, "mm: value out of range");
+	if (!vdso_range_ok(st, m->vdso, m->vdso_len))
+		return reject(why, "mm: vdso");
 	st->vdso = m->vdso;
 	st->vdso_len = m->vdso_len;
-	if (!special_ok(st, m->vvar, m->vvar_len))
-		return bad(why, "mm: vvar");
+	if (!vdso_range_ok(st, m->vvar, m->vvar_len))
+		return reject(why, "mm: vvar");
 	st->vvar = m->vvar;
 	st->vvar_len = m->vvar_len;
 	return 0;
 }
 
-/* O_* that F_GETFL can show and open() may be given: nothing that creates or truncates */
+/* O_* flags that F_GETFL can report and open() may be given. None creates or truncates a file. */
 #define OFLAGS_KNOWN	(03u | 02000 | 04000 | 010000 | 020000 | 040000 | 0100000 | 0200000 | \
 			 0400000 | 01000000 | 02000000 | 04000000 | 010000000)
 
@@ -374,15 +380,16 @@ static bool timerfd_ok(const struct ctm_rec_file *f)
 	return clock && f->u[1] < TIME_LIMIT && f->u[2] < TIME_LIMIT && f->u[4] <= 3;
 }
 
-#define SHM_DEST	01000ull		/* as wide as u[2]: its complement clears nothing else */
+#define SHM_DEST	01000ull		/* 64 bits, so ~SHM_DEST keeps the top of u[2] */
 
-/* what all objects of System V have */
+/* Check the fields that all System V IPC objects have. */
 static bool sysv_ok(u64 id, u64 key, u64 mode, u64 uid, u64 gid)
 {
-	return id <= 0x7fffffff && key <= 0xffffffff && mode <= 0777 && uid < 0xffffffff && gid < 0xffffffff;
+	return id <= 0x7fffffff && key <= 0xffffffff && mode <= 0777 && uid < 0xffffffff &&
+	       gid < 0xffffffff;
 }
 
-/* one in /dev/shm, not a way out of there */
+/* The name must be a single path component, so that it cannot escape /dev/shm. */
 static bool shm_name_ok(const char *name, u32 len)
 {
 	return len && len <= 255 && no_nul(name, len) && !memchr(name, '/', len) &&
@@ -399,17 +406,20 @@ static bool memfd_ok(const struct ctm_image_state *st, const struct ctm_rec_file
 		return owned && path_ok(f->path, f->path_len);
 	if (f->u[1] == CTM_MEMFD_NAMED)
 		return owned && st->ipc && shm_name_ok(f->path, f->path_len);
-	return f->path_len <= MEMFD_NAME_MAX && no_nul(f->path, f->path_len) && f->u[0] <= 0x3f && f->u[1] <= 1;
+	return f->path_len <= MEMFD_NAME_MAX && no_nul(f->path, f->path_len) && f->u[0] <= 0x3f &&
+	       f->u[1] <= 1;
 }
 
 static bool socket_ok(const struct ctm_rec_file *f)
 {
 	bool datagrams = f->u[0] == 2;
 
-	if ((f->u[0] != 1 && !datagrams && f->u[0] != 5) || f->u[1] > 0x7fffffff || f->u[2] > 0xffffffff ||
+	if ((f->u[0] != 1 && !datagrams && f->u[0] != 5) || f->u[1] > 0x7fffffff ||
+	    f->u[2] > 0xffffffff ||
 	    f->u[3] > 0xffffffff || f->u[4] > 3)
 		return false;
-	if (f->path_len > CTM_SOCKET_NAME_MAX || (f->path_len && f->path[0] && !path_ok(f->path, f->path_len)))
+	if (f->path_len > CTM_SOCKET_NAME_MAX ||
+	    (f->path_len && f->path[0] && !path_ok(f->path, f->path_len)))
 		return false;
 	if (f->size && (datagrams || !f->path_len))
 		return false;
@@ -418,7 +428,7 @@ static bool socket_ok(const struct ctm_rec_file *f)
 	return f->size <= 0x80000000 && f->peer <= (datagrams ? CTM_FILES_MAX : 0);
 }
 
-/* What @kind asks of the fields that mean something to it. */
+/* Check the fields whose meaning depends on the kind of file. */
 static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_file *f)
 {
 	switch (f->kind) {
@@ -431,7 +441,8 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 		return !f->path_len && f->handle && !(f->mode & 07777);
 	case CTM_FILE_PIPE_R:
 	case CTM_FILE_PIPE_W:
-		return f->peer && f->size <= (1u << 30) && f->u[0] <= 1 && f->u[1] < 0xffffffff && f->u[2] <= 1 &&
+		return f->peer && f->size <= (1u << 30) && f->u[0] <= 1 && f->u[1] < 0xffffffff &&
+		       f->u[2] <= 1 &&
 		       (!f->path_len || (f->u[0] && path_ok(f->path, f->path_len)));
 	case CTM_FILE_SOCKPAIR:
 	case CTM_FILE_SOCKET:
@@ -441,7 +452,8 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 	case CTM_FILE_TIMERFD:
 		return !f->path_len && timerfd_ok(f);
 	case CTM_FILE_SEGMENT:
-		return !f->path_len && f->size && sysv_ok(f->u[0], f->u[1], f->u[2] & ~SHM_DEST, f->u[3], f->u[4]);
+		return !f->path_len && f->size &&
+		       sysv_ok(f->u[0], f->u[1], f->u[2] & ~SHM_DEST, f->u[3], f->u[4]);
 	case CTM_FILE_SIGNALFD:
 	case CTM_FILE_EPOLL:
 	case CTM_FILE_TTY:
@@ -463,18 +475,18 @@ static int check_file(struct ctm_image_state *st, const void *data, u32 len, con
 	const struct ctm_rec_file *f = data;
 
 	if (f->path_len >= CTM_PATH_MAX || len != sizeof(*f) + f->path_len)
-		return bad(why, "file: path and length differ");
+		return reject(why, "file: path and length differ");
 	if (f->id != st->files + 1 || f->id > CTM_FILES_MAX)
-		return bad(why, "file: id out of order");
+		return reject(why, "file: id out of order");
 	if (!f->kind || f->kind > CTM_FILE_SOCKET || (f->kind == CTM_FILE_SEGMENT && !st->ipc))
-		return bad(why, "file: unknown kind");
+		return reject(why, "file: unknown kind");
 	if (f->oflags & ~OFLAGS_KNOWN)
-		return bad(why, "file: unknown open flags");
+		return reject(why, "file: unknown open flags");
 	if (f->pos >= TIME_LIMIT * 2 || f->size >= TIME_LIMIT || f->sig < 0 || f->sig > 64 ||
 	    f->mode > 0xffff)
-		return bad(why, "file: value out of range");
+		return reject(why, "file: value out of range");
 	if (!file_kind_ok(st, f))
-		return bad(why, "file: impossible for its kind");
+		return reject(why, "file: impossible for its kind");
 	st->files = f->id;
 	return 0;
 }
@@ -484,11 +496,11 @@ static int check_filedata(struct ctm_image_state *st, const void *data, u32 len,
 	const struct ctm_rec_filedata *f = data;
 
 	if (f->len > FILEDATA_MAX || len != sizeof(*f) + f->len)
-		return bad(why, "filedata: bytes and length differ");
+		return reject(why, "filedata: bytes and length differ");
 	if (!file_known(st, f->id))
-		return bad(why, "filedata: unknown file");
+		return reject(why, "filedata: unknown file");
 	if (f->off >= TIME_LIMIT)
-		return bad(why, "filedata: offset out of range");
+		return reject(why, "filedata: offset out of range");
 	return 0;
 }
 
@@ -498,10 +510,10 @@ static int check_rights(struct ctm_image_state *st, const void *data, u32 len, c
 	u32 i;
 
 	if (!r->n || r->n > CTM_RIGHTS_MAX || len != sizeof(*r) + r->n * sizeof(r->id[0]))
-		return bad(why, "rights: number and length differ");
+		return reject(why, "rights: number and length differ");
 	for (i = 0; i < r->n; i++)
 		if (!file_known(st, r->id[i]))
-			return bad(why, "rights: unknown file");
+			return reject(why, "rights: unknown file");
 	return 0;
 }
 
@@ -510,11 +522,11 @@ static int check_watch(struct ctm_image_state *st, const void *data, u32 len, co
 	const struct ctm_rec_watch *w = data;
 
 	if (w->path_len >= CTM_PATH_MAX || len != sizeof(*w) + w->path_len)
-		return bad(why, "watch: path and length differ");
+		return reject(why, "watch: path and length differ");
 	if (!file_known(st, w->id))
-		return bad(why, "watch: unknown file");
+		return reject(why, "watch: unknown file");
 	if (w->wd < 1 || w->mask & ~CTM_WATCH_MASK || !path_ok(w->path, w->path_len))
-		return bad(why, "watch: value out of range");
+		return reject(why, "watch: value out of range");
 	return 0;
 }
 
@@ -524,12 +536,12 @@ static int check_semaphores(struct ctm_image_state *st, const void *data, u32 le
 	u32 i;
 
 	if (!s->n || s->n > CTM_SEMAPHORES_MAX || len != sizeof(*s) + s->n * sizeof(s->value[0]))
-		return bad(why, "semaphores: number and length differ");
+		return reject(why, "semaphores: number and length differ");
 	if (!st->ipc || !sysv_ok(s->id, s->key, s->mode & ~CTM_SEMAPHORES_USED, s->uid, s->gid))
-		return bad(why, "semaphores: value out of range");
+		return reject(why, "semaphores: value out of range");
 	for (i = 0; i < s->n; i++)
 		if (s->value[i] > 32767)
-			return bad(why, "semaphores: value out of range");
+			return reject(why, "semaphores: value out of range");
 	return 0;
 }
 
@@ -538,9 +550,9 @@ static int check_fd(struct ctm_image_state *st, const void *data, u32 len, const
 	const struct ctm_rec_fd *f = data;
 
 	if (!file_known(st, f->id))
-		return bad(why, "fd: unknown file");
+		return reject(why, "fd: unknown file");
 	if (f->fd > 0x7fffffff || f->cloexec > 1 || f->pad)
-		return bad(why, "fd: value out of range");
+		return reject(why, "fd: value out of range");
 	return 0;
 }
 
@@ -550,7 +562,7 @@ static int check_lock(struct ctm_image_state *st, const void *data, u32 len, con
 
 	if (l->fd > 0x7fffffff || l->kind > CTM_LOCK_FLOCK || l->write > 1 ||
 	    (l->start | l->len | (l->start + l->len)) >> 63)
-		return bad(why, "lock: value out of range");
+		return reject(why, "lock: value out of range");
 	return 0;
 }
 
@@ -559,9 +571,9 @@ static int check_epoll(struct ctm_image_state *st, const void *data, u32 len, co
 	const struct ctm_rec_epoll *e = data;
 
 	if (!file_known(st, e->id))
-		return bad(why, "epoll: unknown file");
+		return reject(why, "epoll: unknown file");
 	if (e->fd > 0x7fffffff || e->pad)
-		return bad(why, "epoll: value out of range");
+		return reject(why, "epoll: value out of range");
 	return 0;
 }
 
@@ -575,9 +587,9 @@ static int check_tty(struct ctm_image_state *st, const void *data, u32 len, cons
 	const struct ctm_tty_state *t = data;
 
 	if (t->in_len > TTY_IN_MAX || len != sizeof(*t) + t->in_len)
-		return bad(why, "tty: input and length differ");
+		return reject(why, "tty: input and length differ");
 	if (!tty_ok(t))
-		return bad(why, "tty: value out of range");
+		return reject(why, "tty: value out of range");
 	return 0;
 }
 
@@ -587,15 +599,17 @@ static int check_pty(struct ctm_image_state *st, const void *data, u32 len, cons
 {
 	const struct ctm_rec_pty *p = data;
 
-	if (p->tty.in_len > TTY_IN_MAX || p->out_len > TTY_IN_MAX || len != sizeof(*p) + ctm_pty_len(p))
-		return bad(why, "pty: bytes and length differ");
+	if (p->tty.in_len > TTY_IN_MAX || p->out_len > TTY_IN_MAX ||
+	    len != sizeof(*p) + ctm_pty_len(p))
+		return reject(why, "pty: bytes and length differ");
 	if (p->index < st->next_pty || p->index >= CTM_PTYS_MAX)
-		return bad(why, "pty: number out of order");
+		return reject(why, "pty: number out of order");
 	if (p->flags & ~PTY_FLAGS_KNOWN || p->session > CTM_TID_MAX || p->mode > 0777 ||
-	    p->cooked > p->tty.in_len || p->cooked > CTM_PTY_COOKED || p->pad || !tty_ok(&p->tty) || (p->tty.fg_pgrp && !p->session))
-		return bad(why, "pty: value out of range");
+	    p->cooked > p->tty.in_len || p->cooked > CTM_PTY_COOKED || p->pad || !tty_ok(&p->tty) ||
+	    (p->tty.fg_pgrp && !p->session))
+		return reject(why, "pty: value out of range");
 	if (p->flags & CTM_PTY_FRESH && (p->session || len != sizeof(*p)))
-		return bad(why, "pty: in use before it was opened");
+		return reject(why, "pty: in use before it was opened");
 	st->next_pty = p->index + 1;
 	st->ptys++;
 	return 0;
@@ -609,21 +623,21 @@ static int check_vma(struct ctm_image_state *st, const void *data, u32 len, cons
 	bool anon = v->kind == CTM_VMA_ANON;
 
 	if (!pages_ok(st, v->start, v->end))
-		return bad(why, "vma: not a range of user pages");
+		return reject(why, "vma: not a range of user pages");
 	if (v->start < st->last_end)
-		return bad(why, "vma: out of order");
+		return reject(why, "vma: out of order");
 	if (!v->kind || v->kind > CTM_VMA_FILE_SHARED)
-		return bad(why, "vma: unknown kind");
+		return reject(why, "vma: unknown kind");
 	if (v->prot > 7 || v->flags & ~VMA_FLAGS_KNOWN || v->pkey > 15)
-		return bad(why, "vma: value out of range");
+		return reject(why, "vma: value out of range");
 	if (!huge_ok(v->huge, v->start | v->end) || (v->huge && !anon))
-		return bad(why, "vma: not whole huge pages");
+		return reject(why, "vma: not whole huge pages");
 	if (anon || (v->flags & CTM_VMA_CONTENT && !v->id) ? v->id != 0 : !file_known(st, v->id))
-		return bad(why, "vma: unknown file");
+		return reject(why, "vma: unknown file");
 	if (!anon && (v->off % CTM_PAGE || v->off >= TIME_LIMIT))
-		return bad(why, "vma: offset out of range");
+		return reject(why, "vma: offset out of range");
 	if (v->flags & CTM_VMA_GROWSDOWN && !anon)
-		return bad(why, "vma: a file does not grow");
+		return reject(why, "vma: a file does not grow");
 	st->last_end = v->end;
 	return 0;
 }
@@ -636,13 +650,13 @@ static int check_sighand(struct ctm_image_state *st, const void *data, u32 len, 
 	for (i = 0; i < ARRAY_SIZE(s->act); i++)
 		if (s->act[i].handler >= USER_END || s->act[i].restorer >= USER_END ||
 		    s->act[i].flags > 0xffffffffu)
-			return bad(why, "sighand: value out of range");
+			return reject(why, "sighand: value out of range");
 	if (s->act[9 - 1].handler || s->act[19 - 1].handler)
-		return bad(why, "sighand: KILL and STOP cannot be handled");
+		return reject(why, "sighand: KILL and STOP cannot be handled");
 	return 0;
 }
 
-/* the scheduler's CPU time of one thread: ~tid << 3, and the kind */
+/* Accept only a per-thread scheduler CPU clock, whose id is ~tid << 3 | 6. */
 static bool thread_clock_ok(s32 clock)
 {
 	u32 tid = ~((u32)clock >> 3) & 0x1fffffff;
@@ -656,16 +670,16 @@ static int check_posix_timer(struct ctm_image_state *st, const void *data, u32 l
 	const struct ctm_rec_posix_timer *t = data;
 
 	if (t->id < 0 || (s64)t->id < st->next_timer)
-		return bad(why, "timer: id out of order");
+		return reject(why, "timer: id out of order");
 	if (t->clock > 15 || (t->clock < 0 && !thread_clock_ok(t->clock)))
-		return bad(why, "timer: unknown clock");
+		return reject(why, "timer: unknown clock");
 	if (t->notify != 0 && t->notify != 1 && t->notify != 4)
-		return bad(why, "timer: unknown notification");
+		return reject(why, "timer: unknown notification");
 	if (t->signo > 64 || t->signo < (t->notify == 1 ? 0 : 1))
-		return bad(why, "timer: not a signal");
+		return reject(why, "timer: not a signal");
 	if (t->tid < 0 || t->tid > (s32)CTM_TID_MAX || t->overrun < 0 ||
 	    t->interval >= TIME_LIMIT || t->value >= TIME_LIMIT)
-		return bad(why, "timer: value out of range");
+		return reject(why, "timer: value out of range");
 	st->next_timer = (s64)t->id + 1;
 	return 0;
 }
@@ -677,7 +691,7 @@ static int check_itimers(struct ctm_image_state *st, const void *data, u32 len, 
 
 	for (i = 0; i < ARRAY_SIZE(t->it); i++)
 		if (t->it[i].interval >= TIME_LIMIT || t->it[i].value >= TIME_LIMIT)
-			return bad(why, "itimers: value out of range");
+			return reject(why, "itimers: value out of range");
 	return 0;
 }
 
@@ -708,7 +722,7 @@ static bool wait_ok(const struct ctm_land_thread *w)
 	       (w->flags & CTM_LAND_WAITMASK || !w->waitmask);
 }
 
-/* a call that was interrupted has a restart code for its result, and only then is there one */
+/* A thread in a system call needs a restart code in ax. Any other must have no restart state. */
 static bool call_ok(const struct ctm_land_thread *w)
 {
 	if (w->regs.orig_ax == ~0ull)
@@ -733,20 +747,22 @@ static bool altstack_ok(const struct ctm_rec_thread *t)
 	       t->altstack_size <= USER_END - t->altstack_sp;
 }
 
-/* NORMAL, FIFO, RR, BATCH, IDLE, EXT: not the retired 4, and DEADLINE has more parameters */
+/* Allow NORMAL, FIFO, RR, BATCH, IDLE and EXT. 4 is unused, and DEADLINE needs more parameters. */
 static bool sched_ok(const struct ctm_rec_thread *t)
 {
 	u32 policy = t->policy & ~CTM_SCHED_RESET_ON_FORK;
 
-	return policy <= 7 && policy != 4 && policy != 6 && t->nice >= -20 && t->nice <= 19 && t->rt_priority <= 99 && t->ioprio <= 0xffff;
+	return policy <= 7 && policy != 4 && policy != 6 && t->nice >= -20 && t->nice <= 19 &&
+	       t->rt_priority <= 99 && t->ioprio <= 0xffff;
 }
 
-/* DISABLE, FORCE_DISABLE or DISABLE_NOEXEC for each of the two */
+/* Each control is 0, DISABLE or FORCE_DISABLE. Store bypass may also be DISABLE_NOEXEC. */
 static bool speculation_ok(u32 v)
 {
 	u32 store = v & 0xff, branch = v >> CTM_SPECULATION_BITS;
 
-	return (!store || store == 4 || store == 8 || store == 16) && (!branch || branch == 4 || branch == 8);
+	return (!store || store == 4 || store == 8 || store == 16) &&
+	       (!branch || branch == 4 || branch == 8);
 }
 
 static int check_thread(struct ctm_image_state *st, const void *data, u32 len, const char **why)
@@ -754,28 +770,28 @@ static int check_thread(struct ctm_image_state *st, const void *data, u32 len, c
 	const struct ctm_rec_thread *t = data;
 
 	if (st->xstate_due || st->threads_seen >= st->threads)
-		return bad(why, "thread: out of order");
+		return reject(why, "thread: out of order");
 	if (t->tid < 2 || t->tid > CTM_TID_MAX ||
 	    (t->tid == st->leader) != (st->threads_seen == 0) ||
 	    (st->threads_seen && t->tid == st->last_tid))
-		return bad(why, "thread: tid");
+		return reject(why, "thread: tid");
 	if (!regs_ok(&t->wait.regs))
-		return bad(why, "thread: registers");
+		return reject(why, "thread: registers");
 	if (!wait_ok(&t->wait) || !call_ok(&t->wait))
-		return bad(why, "thread: restart");
+		return reject(why, "thread: restart");
 	if (!rseq_ok(t) || !altstack_ok(t))
-		return bad(why, "thread: rseq or alternate stack");
+		return reject(why, "thread: rseq or alternate stack");
 	if (t->robust_list >= USER_END || t->clear_child_tid >= USER_END)
-		return bad(why, "thread: address out of range");
+		return reject(why, "thread: address out of range");
 	if (!sched_ok(t) || t->pdeath_signal > 64 || !speculation_ok(t->speculation) || t->comm[15])
-		return bad(why, "thread: value out of range");
+		return reject(why, "thread: value out of range");
 	st->last_tid = t->tid;
 	st->threads_seen++;
 	st->xstate_due = 1;
 	return 0;
 }
 
-/* struct fxregs_state and xstate_header, as far as the processor would fault on them */
+/* Offsets of the fields in fxregs_state and xstate_header that can make the CPU fault. */
 #define XS_MXCSR	24
 #define XS_HEADER	512
 
@@ -787,16 +803,16 @@ static int check_xstate(struct ctm_image_state *st, const void *data, u32 len, c
 	u32 mxcsr;
 
 	if (!st->xstate_due || x->tid != st->last_tid)
-		return bad(why, "xstate: out of order");
+		return reject(why, "xstate: out of order");
 	if (x->len != st->xstate_size || len != sizeof(*x) + x->len)
-		return bad(why, "xstate: other size than the head says");
+		return reject(why, "xstate: other size than the head says");
 	memcpy(&mxcsr, x->data + XS_MXCSR, sizeof(mxcsr));
 	memcpy(header, x->data + XS_HEADER, sizeof(header));
 	if (mxcsr & ~0xffffu || header[0] & ~st->xfeatures)
-		return bad(why, "xstate: unknown components");
+		return reject(why, "xstate: unknown components");
 	for (i = 1; i < ARRAY_SIZE(header); i++)
 		if (header[i])
-			return bad(why, "xstate: compacted, or reserved bits");
+			return reject(why, "xstate: compacted, or reserved bits");
 	st->xstate_due = 0;
 	st->usage_next = x->tid;
 	return 0;
@@ -804,12 +820,13 @@ static int check_xstate(struct ctm_image_state *st, const void *data, u32 len, c
 
 #define NOBODY	(~0u)
 
-/* GONE and CHILDREN before the threads, each of these behind its extended state */
-static bool usage_may_come(const struct ctm_image_state *st, u32 who)
+/* USAGE for GONE and CHILDREN precedes the threads. A thread's own USAGE follows its XSTATE. */
+static bool usage_in_order(const struct ctm_image_state *st, u32 who)
 {
 	if (who == CTM_USAGE_CHILDREN && st->usage_next == CTM_USAGE_GONE)
 		return !st->threads_seen;
-	return who == st->usage_next && who != NOBODY && !st->xstate_due && (who > CTM_USAGE_CHILDREN || !st->threads_seen);
+	return who == st->usage_next && who != NOBODY && !st->xstate_due &&
+	       (who > CTM_USAGE_CHILDREN || !st->threads_seen);
 }
 
 static int check_usage(struct ctm_image_state *st, const void *data, u32 len, const char **why)
@@ -817,10 +834,10 @@ static int check_usage(struct ctm_image_state *st, const void *data, u32 len, co
 	const struct ctm_usage *u = data;
 	u64 sum = st->used_ns;
 
-	if (!usage_may_come(st, u->who))
-		return bad(why, "usage: out of order");
+	if (!usage_in_order(st, u->who))
+		return reject(why, "usage: out of order");
 	if (!ctm_usage_ok(u, &sum))
-		return bad(why, "usage: value out of range");
+		return reject(why, "usage: value out of range");
 	st->used_ns = sum;
 	st->usage_next = u->who == CTM_USAGE_GONE ? CTM_USAGE_CHILDREN : NOBODY;
 	return 0;
@@ -836,11 +853,11 @@ static int check_filter(struct ctm_image_state *st, const void *data, u32 len, c
 	const struct ctm_rec_filter *f = data;
 
 	if (!f->len || f->len > CTM_FILTER_INSNS || len != sizeof(*f) + f->len * sizeof(f->insn[0]))
-		return bad(why, "filter: instructions and length differ");
+		return reject(why, "filter: instructions and length differ");
 	if (f->id != st->filters + 1 || f->id > CTM_FILTERS_MAX || f->prev >= f->id)
-		return bad(why, "filter: id out of order");
+		return reject(why, "filter: id out of order");
 	if (f->log > 1)
-		return bad(why, "filter: value out of range");
+		return reject(why, "filter: value out of range");
 	st->filters = f->id;
 	return 0;
 }
@@ -850,9 +867,9 @@ static int check_confined(struct ctm_image_state *st, const void *data, u32 len,
 	const struct ctm_rec_confined *c = data;
 
 	if (c->thread < st->next_confined || c->thread >= st->threads)
-		return bad(why, "confined: thread out of order");
+		return reject(why, "confined: thread out of order");
 	if (c->filter > st->filters || c->no_new_privs > 1 || c->pad)
-		return bad(why, "confined: value out of range");
+		return reject(why, "confined: value out of range");
 	st->next_confined = c->thread + 1;
 	return 0;
 }
@@ -862,10 +879,10 @@ static int check_pages(struct ctm_image_state *st, const void *data, u32 len, co
 	const struct ctm_rec_pages *p = data;
 
 	if (!p->count || p->count > CTM_PAGES_MAX || p->from > CTM_TID_MAX)
-		return bad(why, "pages: value out of range");
+		return reject(why, "pages: value out of range");
 	if (p->vaddr >= USER_END ||
 	    !pages_ok(st, p->vaddr, p->vaddr + (u64)p->count * CTM_PAGE))
-		return bad(why, "pages: not a range of user pages");
+		return reject(why, "pages: not a range of user pages");
 	st->pages += p->count;
 	return 0;
 }
@@ -875,7 +892,7 @@ static int check_pending(struct ctm_image_state *st, const void *data, u32 len, 
 	const struct ctm_rec_pending *p = data;
 
 	if (p->tid > CTM_TID_MAX || !ctm_pending_ok(p))
-		return bad(why, "pending: not a signal");
+		return reject(why, "pending: not a signal");
 	return 0;
 }
 
@@ -885,13 +902,13 @@ static int check_applied(struct ctm_image_state *st, const void *data, u32 len, 
 	u32 i, n = len / sizeof(*a);
 
 	if (len % sizeof(*a))
-		return bad(why, "applied: not whole entries");
+		return reject(why, "applied: not whole entries");
 	st->applied += n;
 	if (st->applied > CTM_APPLIED_MAX)
-		return bad(why, "applied: too many");
+		return reject(why, "applied: too many");
 	for (i = 0; i < n; i++)
 		if (!ctm_applied_ok(&a[i]))
-			return bad(why, "applied: value out of range");
+			return reject(why, "applied: value out of range");
 	return 0;
 }
 
@@ -900,7 +917,7 @@ static int check_result(struct ctm_image_state *st, const void *data, u32 len, c
 	const struct ctm_rec_result *r = data;
 
 	if (!r->len || r->len > CTM_RESULT_MAX || r->pad)
-		return bad(why, "result: length");
+		return reject(why, "result: length");
 	return 0;
 }
 
@@ -909,7 +926,7 @@ static int check_waits(struct ctm_image_state *st, const void *data, u32 len, co
 	const struct ctm_rec_waits *w = data;
 
 	if (!w->took)
-		return bad(why, "waits: nothing");
+		return reject(why, "waits: nothing");
 	return 0;
 }
 
@@ -918,45 +935,45 @@ static int check_end(struct ctm_image_state *st, const void *data, u32 len, cons
 	const struct ctm_rec_end *e = data;
 
 	if (e->records != st->records || e->pages != st->pages)
-		return bad(why, "end: counts differ from what came");
+		return reject(why, "end: counts differ from what came");
 	st->ended = 1;
 	return 0;
 }
 
-/* Its text is shown: one line, nothing that a terminal obeys. */
+/* The text is printed, so it must not contain newlines or control characters. */
 static int check_abort(struct ctm_image_state *st, const void *data, u32 len, const char **why)
 {
 	const struct ctm_rec_abort *a = data;
 	u32 i;
 
 	if (!a->error || a->error > 4095 || a->pad || len - sizeof(*a) >= CTM_REASON_MAX)
-		return bad(why, "abort: value out of range");
+		return reject(why, "abort: value out of range");
 	for (i = 0; i < len - sizeof(*a); i++)
 		if ((u8)a->text[i] < 0x20 || a->text[i] == 0x7f)
-			return bad(why, "abort: control character");
+			return reject(why, "abort: control character");
 	st->ended = 1;
 	return 0;
 }
 
-/* ---- order ---- */
+/* ---- record order ---- */
 
-/* what has come so far: the highest of these (0: nothing) */
+/* The stream's position is the highest stage seen so far, or 0 before the first record. */
 enum stage {
-	ST_HEAD = 1, ST_TREE, ST_CREDS, ST_TASK, ST_RLIMITS, ST_MM, ST_PTYS, ST_FILES, ST_FDS, ST_EPOLL, ST_TTY,
-	ST_VMAS, ST_SIGHAND, ST_POSIX_TIMERS, ST_ITIMERS, ST_THREADS, ST_FILTERS, ST_CONFINED,
-	ST_CONTENT, ST_PENDING, ST_NEXT, ST_APPLIED, ST_RESULT, ST_WAITS, ST_END,
+	ST_HEAD = 1, ST_TREE, ST_CREDS, ST_TASK, ST_RLIMITS, ST_MM, ST_PTYS, ST_FILES, ST_FDS,
+	ST_EPOLL, ST_TTY, ST_VMAS, ST_SIGHAND, ST_POSIX_TIMERS, ST_ITIMERS, ST_THREADS, ST_FILTERS,
+	ST_CONFINED, ST_CONTENT, ST_PENDING, ST_NEXT, ST_APPLIED, ST_RESULT, ST_WAITS, ST_END,
 };
 
 /*
- * A record of @stage may follow when at least @after has come and nothing later
- * than @stage; one that may come only once also not @stage itself.
+ * A record is allowed when the stream has reached @after and has not passed @stage. If @once is
+ * set, the stream must not have reached @stage yet.
  */
 static const struct {
 	check_fn check;
 	u8 stage;
 	u8 after;
 	bool once;
-	bool exact;		/* the payload is @least bytes, not more */
+	bool exact;		/* the payload is exactly @least bytes */
 	u32 least;
 } record[] = {
 	[CTM_REC_HEAD]	   = { check_head, ST_HEAD, 0, true, true, sizeof(struct ctm_rec_head) },
@@ -1030,25 +1047,25 @@ static int check_known(struct ctm_image_state *st, u32 type, const void *data, u
 	u32 stage = record[type].stage, after = record[type].after;
 	int err;
 
-	/* content comes early (pipes), or late (memory) */
+	/* FILEDATA comes either with the files (pipes) or with the pages (shared memory). */
 	if (type == CTM_REC_FILEDATA && st->stage >= ST_THREADS) {
 		stage = ST_CONTENT;
 		after = ST_THREADS;
 	}
-	/* the files of a member came with the first */
+	/* Later members have no FILE records. All files came with the first member. */
 	if (type == CTM_REC_FD && st->member)
 		after = ST_MM;
 	if (st->stage < after || st->stage > stage || (record[type].once && st->stage == stage) ||
 	    (st->member && (stage == ST_PTYS || stage == ST_FILES || stage == ST_TTY)))
-		return bad(why, "record out of order");
+		return reject(why, "record out of order");
 	if (stage > ST_THREADS && !threads_complete(st))
-		return bad(why, "threads are missing");
+		return reject(why, "threads are missing");
 	if (stage > ST_NEXT && st->members)
-		return bad(why, "members are missing");
+		return reject(why, "members are missing");
 	if (len < record[type].least || (record[type].exact && len != record[type].least))
-		return bad(why, "record of impossible length");
+		return reject(why, "record of impossible length");
 	err = record[type].check(st, data, len, why);
-	if (!err)	/* the next member has the credentials of the first */
+	if (!err)	/* The next member has no CREDS record; it shares the first one's. */
 		st->stage = type == CTM_REC_NEXT ? ST_CREDS : stage;
 	return err;
 }
@@ -1060,22 +1077,22 @@ int ctm_image_check(struct ctm_image_state *st, const struct ctm_rec *rec, u32 l
 	int err = 0;
 
 	if (st->ended)
-		return bad(why, "record after the end");
+		return reject(why, "record after the end");
 	if (len < sizeof(*rec) || len > CTM_REC_MAX || rec->len != payload)
-		return bad(why, "record of impossible length");
+		return reject(why, "record of impossible length");
 	if (rec->flags & ~CTM_REC_F_MUST)
-		return bad(why, "record with unknown flags");
+		return reject(why, "record with unknown flags");
 
 	if (rec->type < ARRAY_SIZE(record) && record[rec->type].check)
 		err = check_known(st, rec->type, rec + 1, payload, why);
 	else if (rec->type == CTM_REC_ABORT)
 		err = payload < sizeof(struct ctm_rec_abort) ?
-			bad(why, "record of impossible length") :
+			reject(why, "record of impossible length") :
 			check_abort(st, rec + 1, payload, why);
 	else if (rec->flags & CTM_REC_F_MUST)
-		err = bad(why, "unknown record that must be understood");
+		err = reject(why, "unknown record that must be understood");
 	else if (!st->stage)
-		err = bad(why, "record out of order");
+		err = reject(why, "record out of order");
 	if (!err)
 		st->records++;
 	return err;

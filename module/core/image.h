@@ -1,26 +1,33 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * image.h - a process as typed records plus pages
+ * The image format: a process as a stream of typed records and pages.
  *
- * One format for what a handoff sends and what a checkpoint writes.  The
- * capture (module/resource/) writes it, ctm_image_check() (image.c) judges each
- * record as input from an enemy, the restorer (tools/restorer/) builds from it.
+ * Migrations and checkpoints use the same format. The dump code (module/dump/) writes it,
+ * ctm_image_check() validates each record as untrusted input, and the restorer (tools/restorer/)
+ * rebuilds the process from it.
  *
- * A stream is a sequence of records: struct ctm_rec, then `len` bytes of
- * payload, and for CTM_REC_PAGES then count * 4096 bytes of raw pages.  It
- * decodes without dialogue: every record refers only to ids that came before.
- * Order: HEAD, TREE?, CREDS, TASK, RLIMITS, MM, PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SEMAPHORES }*, FD*,
- * { EPOLL, LOCK }*, TTY?, VMA*, SIGHAND, POSIX_TIMER*, ITIMERS, USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
- * FILTER*, CONFINED*, { PAGES, FILEDATA }*, PENDING*, then for each other member of a TREE { NEXT, TASK,
- * RLIMITS, MM, FD*, { EPOLL, LOCK }*, VMA*, ... PENDING* }, then APPLIED*, RESULT?, WAITS?, END.
+ * A record is a struct ctm_rec followed by its payload. A PAGES record is also followed by its
+ * page data. Records refer only to earlier records, so a stream can be decoded in one pass. They
+ * come in this order ("?" means optional, "*" means any number):
  *
- * What the members of a tree share (credentials, open files) stands once, before the first
- * that has it.
+ *   HEAD, TREE?, CREDS,
+ *   TASK, RLIMITS, MM,
+ *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SEMAPHORES }*,
+ *   FD*, { EPOLL, LOCK }*, TTY?,
+ *   VMA*, SIGHAND, POSIX_TIMER*, ITIMERS,
+ *   USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
+ *   FILTER*, CONFINED*, { PAGES, FILEDATA }*, PENDING*,
+ *   for each further live member of the TREE:
+ *     { NEXT, TASK, RLIMITS, MM, FD*, { EPOLL, LOCK }*, VMA*, ... PENDING* },
+ *   APPLIED*, RESULT?, WAITS?, END
  *
- * All numbers are little-endian; structures are naturally aligned, padding is
- * explicit and zero.  An image is for x86-64 only, so they are read in place.
- * Numbers of retired records stay reserved.  An unknown record with
- * CTM_REC_F_MUST is refused, without it skipped.
+ * State that the members of a tree share (credentials, open files) is recorded once, with the
+ * first member.
+ *
+ * All numbers are little-endian. Structures are naturally aligned, with explicit zero padding.
+ * Images are only for x86-64, so readers use the structures in place. The numbers of retired
+ * record types stay reserved. A reader rejects an unknown record that has CTM_REC_F_MUST, and
+ * skips any other unknown record.
  */
 #ifndef CTM_CORE_IMAGE_H
 #define CTM_CORE_IMAGE_H
@@ -32,28 +39,34 @@
 #define CTM_IMAGE_VERSION	4
 #define CTM_PAGE		4096u
 
-/* the longest record: header and payload */
+/* Maximum size of a record, including its header. */
 #define CTM_REC_MAX		(256u * 1024)
-/* pages in one PAGES record: 2 MiB */
+/* Maximum number of pages in one PAGES record (2 MiB). */
 #define CTM_PAGES_MAX		512u
 #define CTM_THREADS_MAX		4096u
-#define CTM_TGROUPS_MAX		1024u	/* entries of a TREE */
+#define CTM_TGROUPS_MAX		1024u	/* entries in a TREE */
 #define CTM_FILES_MAX		65536u
-#define CTM_CPUS_MAX		1024u	/* to which a thread may be bound */
+#define CTM_CPUS_MAX		1024u	/* size of a thread's affinity mask, in bits */
 #define CTM_PATH_MAX		4096u
 
 /*
- * The restorer's hole: a free range of the captured address space in which the
- * restorer lives while it builds.  The keeper and restorer program itself is
- * linked at CTM_KEEPER_BASE; the hole must not touch that range, and must lie
- * below CTM_HOLE_TOP, away from where the kernel puts the keeper's own stack
- * and vDSO.
+ * The hole is a range that is unused in the dumped address space. The restorer runs from it while
+ * it rebuilds the process. The hole must not overlap CTM_KEEPER_BASE, where the keeper and restorer
+ * binary is linked. It must also lie below CTM_HOLE_TOP, away from the addresses that the kernel
+ * picks for the keeper's own stack and vDSO.
  */
 #define CTM_HOLE_BYTES		(2ull << 20)
 #define CTM_HOLE_PER_THREAD	(32ull << 10)
 #define CTM_HOLE_BOTTOM		0x0000001000000000ull
 #define CTM_HOLE_TOP		0x0000700000000000ull
-/** ctm_hole_ok() - a place for a restorer of @threads threads, of which it may have room for more */
+/**
+ * ctm_hole_ok() - validate the address range for the restorer
+ * @hole: start address
+ * @hole_len: size in bytes
+ * @threads: number of threads to restore
+ *
+ * Return: true if the range is allowed and has room for at least @threads threads.
+ */
 bool ctm_hole_ok(u64 hole, u64 hole_len, u32 threads);
 #define CTM_KEEPER_BASE		0x0000002000000000ull
 #define CTM_KEEPER_BYTES	(64ull << 20)
@@ -77,57 +90,73 @@ enum ctm_rec_type {
 	CTM_REC_PAGES		= 16,
 	CTM_REC_PENDING		= 17,
 	CTM_REC_END		= 18,
-	CTM_REC_EPOLL		= 19,	/* an entry of an epoll FILE, after the FDs */
-	CTM_REC_APPLIED		= 20,	/* for the module, not the restorer; may be left out */
-	CTM_REC_RESULT		= 21,	/* the same */
-	CTM_REC_WAITS		= 22,	/* the same */
-	CTM_REC_TREE		= 23,	/* several processes in the capsule */
-	CTM_REC_NEXT		= 24,	/* what follows is the next member's */
-	CTM_REC_SEMAPHORES	= 26,	/* a set of System V */
-	CTM_REC_USAGE		= 25,	/* struct ctm_usage; may be left out: it begins anew */
-	CTM_REC_PTY		= 27,	/* a pseudo terminal, before the FILEs that are its ends */
-	CTM_REC_FILTER		= 28,	/* of seccomp(2) */
-	CTM_REC_CONFINED	= 29,	/* which of these a thread has */
-	CTM_REC_RIGHTS		= 30,	/* descriptors in flight */
-	CTM_REC_WATCH		= 31,	/* of an inotify FILE */
-	CTM_REC_LOCK		= 32,	/* of a file, after the FDs */
-	CTM_REC_ABORT		= 0x7fff, /* anywhere: no more will come; struct ctm_rec_abort */
+	CTM_REC_EPOLL		= 19,	/* one entry of an epoll FILE; after the FDs */
+	CTM_REC_APPLIED		= 20,	/* optional; read by the module, not the restorer */
+	CTM_REC_RESULT		= 21,	/* as APPLIED */
+	CTM_REC_WAITS		= 22,	/* as APPLIED */
+	CTM_REC_TREE		= 23,	/* the capsule has several processes */
+	CTM_REC_NEXT		= 24,	/* starts the records of the next member */
+	CTM_REC_SEMAPHORES	= 26,	/* a System V semaphore set */
+	CTM_REC_USAGE		= 25,	/* struct ctm_usage; if absent, counters restart at 0 */
+	CTM_REC_PTY		= 27,	/* a pseudoterminal; precedes the FILEs for its ends */
+	CTM_REC_FILTER		= 28,	/* a seccomp filter */
+	CTM_REC_CONFINED	= 29,	/* a thread's seccomp filter and no_new_privs */
+	CTM_REC_RIGHTS		= 30,	/* descriptors in flight on a unix socket */
+	CTM_REC_WATCH		= 31,	/* one watch of an inotify FILE */
+	CTM_REC_LOCK		= 32,	/* a file lock; after the FDs */
+	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 
 #define CTM_REC_F_MUST		(1u << 0)
 
-/** struct ctm_rec - header of a record */
+/**
+ * struct ctm_rec - header of a record
+ * @type: enum ctm_rec_type
+ * @flags: 0 or CTM_REC_F_MUST
+ * @len: size of the payload, without this header
+ */
 struct ctm_rec {
 	__u16 type;
 	__u16 flags;
-	__u32 len;		/* payload bytes, without this header */
+	__u32 len;
 };
 
 /**
- * ctm_rec_room() - bytes that a record of @len takes where several lie in memory
- * (CTM_IOC_RECORD): each is aligned, and has a zero byte behind it.
+ * ctm_rec_room() - space that a record takes in a CTM_IOC_RECORD buffer
+ * @len: size of the record
+ *
+ * Return: @len plus a terminating zero byte, rounded up to a multiple of 8.
  */
 static inline size_t ctm_rec_room(size_t len)
 {
 	return (len + 8) & ~(size_t)7;
 }
-#define CTM_REC_ROOM		(CTM_REC_MAX + 8)	/* of the longest */
+#define CTM_REC_ROOM		(CTM_REC_MAX + 8)	/* space for the largest record */
 
 /**
- * struct ctm_rec_head - what must be known before anything is built
- * @mono_ns, @boot_ns: the process's clocks at capture, as it sees them
- *          (in a handoff the module computes the landing's offsets from a
- *          round trip with the source instead).  What timers have left counts from then
- * @hole:   see CTM_HOLE_*; see ctm_hole_ok()
- * @leader: pid in the PID namespace
- * @threads: of the leader; the members of a TREE each have their own number
- * @xfeatures: mask of extended state components in the XSTATE records
+ * struct ctm_rec_head - HEAD: what the restorer must know before it starts
+ * @magic: CTM_IMAGE_MAGIC
+ * @version: CTM_IMAGE_VERSION
+ * @flags: CTM_ADOPT_*
+ * @gpid: the process
+ * @epoch: its ownership epoch
+ * @leader: pid of the leader in its PID namespace
+ * @threads: number of threads in the leader; a TREE gives the number for other members
+ * @uid: real uid
+ * @mono_ns: the process's CLOCK_MONOTONIC at the dump. Remaining timer values count from this
+ *           moment. In a migration, the module derives the clock offsets from a round trip to the
+ *           source instead of this value.
+ * @boot_ns: the same for CLOCK_BOOTTIME
+ * @hole: start of the address range for the restorer; see ctm_hole_ok()
+ * @hole_len: size of that range
+ * @xfeatures: mask of the extended state components in the XSTATE records
  * @vdso_id: build id of the vDSO
+ * @xstate_size: size of the data in each XSTATE record
  */
 struct ctm_rec_head {
 	__u64 magic;
 	__u32 version;
-	__u32 flags;		/* CTM_ADOPT_* */
+	__u32 flags;
 	__u64 gpid;
 	__u32 epoch;
 	__u32 leader;
@@ -143,12 +172,12 @@ struct ctm_rec_head {
 };
 
 /**
- * enum ctm_tgroup_kind - what stands behind an entry of a TREE
- * @CTM_TGROUP_LIVE:   a process, the records of which follow in the order of the entries
- * @CTM_TGROUP_ZOMBIE: one that has ended, and for which its parent has not waited yet
- * @CTM_TGROUP_GHOST:  none: the number of a process group or session that has outlived its leader, or a
- *                     spare one, for the parent that orphans have lost.  It is there for as long as
- *                     it takes to make these, and to join it
+ * enum ctm_tgroup_kind - kind of a TREE entry
+ * @CTM_TGROUP_LIVE: a live process; the records of these follow in the order of their entries
+ * @CTM_TGROUP_ZOMBIE: a process that has exited and that its parent has not reaped
+ * @CTM_TGROUP_GHOST: a helper task, which exists only during the restore. It either creates a
+ *                    process group or session whose leader has exited, so that others can join,
+ *                    or uses a spare pid to stand in for the dead parent of orphans.
  */
 enum ctm_tgroup_kind {
 	CTM_TGROUP_LIVE		= 1,
@@ -160,28 +189,33 @@ enum ctm_tgroup_kind {
 #define CTM_SHARES_FS		(1u << 1)	/* CLONE_FS */
 
 /**
- * struct ctm_rec_tree - the processes of a capsule, the leader first, parents before children
- * @threads: of all live members together
- * @pid:  all numbers are of the PID namespace
- * @ppid: that of an entry before it that lives; of the leader, and of what was orphaned, 1: the keeper
- * @pgid: 1, or that of an entry that is in it; own, of a GHOST and of who leads a session
- * @sid:  its own pid; or that of @via, if it has one; or that of its parent (the keeper's is 1); or, if the
- *        parent leads a session, that of the parent's parent
- * @via:  0, or of an orphan from another session than its parent's: the index of an entry before it that
- *        does not live and has no @via, whose child it is made, to be adopted when that one ends.  Not of a GHOST
- * @status: ZOMBIE: as wait4(2) tells it, of a signal by default deadly; its flag of a core
- *        file is not kept
- * @exit_signal: to its parent when it ends
- * @shares: LIVE, without @via: CTM_SHARES_*, what it has in common with its parent.  The FDs and EPOLLs
- *        of one table of descriptors come with the last entry that has it
- * @nthreads: LIVE: its threads; else 0
+ * struct ctm_rec_tree - TREE: the processes of a capsule
+ * @members: number of entries in @member
+ * @threads: total number of threads in the live members
+ * @member: the entries. The leader comes first, and parents precede their children.
+ * @member.pid: pid; all ids are in the capsule's PID namespace
+ * @member.ppid: pid of an earlier live entry, or 1 (the keeper) for the leader and its orphans
+ * @member.pgid: 1, or the pid of an entry that is in this group. A helper task or a session
+ *               leader has its own pid here.
+ * @member.sid: with via, the session of that entry. Otherwise the entry's own pid, or its parent's
+ *              session (1 for the keeper), or, if the parent leads a session, its grandparent's.
+ * @member.kind: enum ctm_tgroup_kind
+ * @member.via: for an orphan whose session differs from its parent's: the index of an earlier
+ *              entry that is not live and has no via. The orphan is forked by that entry and
+ *              reparented when it exits. Otherwise 0, and always 0 for a helper task.
+ * @member.status: for a zombie: the wait4(2) status, without the core dump flag. A signal in it
+ *                 must be one that is fatal by default.
+ * @member.exit_signal: signal that the parent gets when the process exits
+ * @member.shares: for a live entry without via: CTM_SHARES_*, what it shares with its parent. The
+ *                 FD and EPOLL records of a shared descriptor table come with its last user.
+ * @member.nthreads: number of threads in a live entry, otherwise 0
  */
 struct ctm_rec_tree {
-	__u32 members;		/* entries */
+	__u32 members;
 	__u32 threads;
 	struct ctm_tgroup_entry {
 		__u32 pid, ppid, pgid, sid;
-		__u16 kind;		/* enum ctm_tgroup_kind */
+		__u16 kind;
 		__u16 via;
 		__u32 status;
 		__u16 exit_signal;
@@ -191,8 +225,11 @@ struct ctm_rec_tree {
 };
 
 /**
- * struct ctm_rec_next - the records of this member follow, from TASK on
- * Whether it is the entry whose turn it is, is for the reader to see, who has kept the TREE
+ * struct ctm_rec_next - NEXT: the records of another member follow, starting with TASK
+ * @pid: the member's pid
+ * @nthreads: its number of threads
+ *
+ * ctm_image_check() does not keep the TREE, so the reader must check that this is the next entry.
  */
 struct ctm_rec_next {
 	__u32 pid;
@@ -200,110 +237,112 @@ struct ctm_rec_next {
 };
 
 #define CTM_GROUPS_MAX	1024u
-/** struct ctm_rec_creds - credentials, the same for all threads and members (else refused) */
+/* CREDS: credentials. The dump refuses a capsule whose threads or members differ in them. */
 struct ctm_rec_creds {
 	__u32 ruid, euid, suid, fsuid;
 	__u32 rgid, egid, sgid, fsgid;
 	__u64 cap_inheritable, cap_permitted, cap_effective, cap_bset, cap_ambient;
 	__u32 securebits;
-	__u32 no_new_privs;	/* all have it; else CONFINED says who has */
+	__u32 no_new_privs;	/* set on all threads; otherwise see the CONFINED records */
 	__u32 ngroups;
 	__u32 pad;
 	__u32 groups[];
 };
 
-/** struct ctm_rec_task - what the thread group as a whole has */
+/* TASK: state of the whole thread group. */
 struct ctm_rec_task {
-	__u32 pgid;		/* in the PID namespace; the keeper (1) leads the session.  A TREE says it, too */
+	__u32 pgid;		/* in the PID namespace, whose keeper (1) leads the session */
 	__u32 umask;
 	__u32 personality;
 	__s32 oom_score_adj;
 	__u32 dumpable;
 	__u32 child_subreaper;
-	__u32 stopped;		/* the stop signal, when it was job-control stopped */
-	__u32 cwd_len;		/* path, without NUL, follows; then the exe's path */
+	__u32 stopped;		/* the stop signal if stopped by job control, otherwise 0 */
+	__u32 cwd_len;		/* @paths holds the cwd, then the executable's path, without NULs */
 	__u32 exe_len;
-	__u32 stop_told;	/* stopped, and its parent has waited for that */
+	__u32 stop_told;	/* the parent has already seen the stop through wait(2) */
 	char paths[];
 };
 
 struct ctm_rec_rlimits {
-	struct { __u64 cur, max; } lim[16];	/* index: RLIMIT_* */
+	struct { __u64 cur, max; } lim[16];	/* indexed by RLIMIT_* */
 };
 
-/* what holds for memory that is mapped later */
+/* Modes that apply to future mappings. */
 #define CTM_MM_LOCK		(1u << 0)	/* mlockall(MCL_FUTURE) */
 #define CTM_MM_LOCK_ONFAULT	(1u << 1)	/* with MCL_ONFAULT */
 #define CTM_MM_NO_EXEC_GAIN	(1u << 2)	/* PR_SET_MDWE */
 #define CTM_MM_NO_INHERIT	(1u << 3)	/* with PR_MDWE_NO_INHERIT */
-/* and above them what a core dump would have: /proc/PID/coredump_filter, core(5) */
+/* The higher bits hold /proc/PID/coredump_filter; see core(5). */
 #define CTM_MM_DUMP_SHIFT	4
 #define CTM_MM_DUMP_BITS	9
 
 #define CTM_AUXV_MAX	64u
-/** struct ctm_rec_mm - for PR_SET_MM_MAP */
+/* MM: address space layout, mostly for PR_SET_MM_MAP. */
 struct ctm_rec_mm {
 	__u64 start_code, end_code, start_data, end_data, start_brk, brk;
 	__u64 start_stack, arg_start, arg_end, env_start, env_end;
 	__u32 thp_disable;
-	__u16 barriers;		/* of membarrier(2), its commands for what it has registered */
+	__u16 barriers;		/* MEMBARRIER_CMD_REGISTER_* commands that are in effect */
 	__u16 modes;		/* CTM_MM_* */
-	__u64 vdso, vdso_len;	/* addresses to move vDSO and vvar to, 0: none */
-	__u64 vvar, vvar_len;	/* all vvar-like areas, adjacent, as one range */
-	__u32 nauxv;		/* in u64 */
-	__u32 pkeys;		/* protection keys that it has allocated, a bit each; never 0 */
+	__u64 vdso, vdso_len;	/* where to move the vDSO; 0 if there is none */
+	__u64 vvar, vvar_len;	/* the same for all the adjacent vvar areas, as one range */
+	__u32 nauxv;		/* number of u64 values in @auxv */
+	__u32 pkeys;		/* bitmap of allocated protection keys; bit 0 is never set */
 	__u64 auxv[];
 };
 
-/* in a checkpoint: the handle of the standard stream fd, which it gets from whoever restores it */
+/* In a checkpoint: the handle for standard stream @fd, which the restoring process supplies. */
 #define CTM_STREAMS		3
 #define CTM_STREAM(fd)		((fd) + 1)
 
 /**
- * enum ctm_file_kind - how an open file is rebuilt
- * @CTM_FILE_PATH:   open(path, flags), lseek(pos); u[0] = 1: a directory, read to its end instead;
- *                   u[1]: uid of its owner, or root, + 1; 0: not checked
- * @CTM_FILE_HOME:   CTM_IOC_LAND_FILE(handle); in a checkpoint CTM_STREAM() only
- * @CTM_FILE_PIPE_R, @CTM_FILE_PIPE_W: ends of pipe `peer` (both carry the same
- *                   peer number; the first of the two makes it with pipe2); size
- *                   is its capacity (F_SETPIPE_SZ); contents as FILEDATA of the
- *                   write end, or of the read end when no write end is left.
- *                   u[0] = 1: there may be more than two, or one for both (O_RDWR): each
- *                   is opened anew, and the contents are the first one's.  Then it may have a
- *                   path, with mode, and u[1] uid of its owner.  u[2] = 1: what is in it are
- *                   packets (O_DIRECT)
- * @CTM_FILE_EVENTFD: u[0] count, u[1] EFD_SEMAPHORE
- * @CTM_FILE_TIMERFD: u[0] clockid, u[1] interval ns, u[2] ns until expiry (0:
- *                   disarmed) or absolute value, u[3] ticks not yet read,
- *                   u[4] settime flags
- * @CTM_FILE_SIGNALFD: u[0] mask
- * @CTM_FILE_EPOLL:  entries as EPOLL records
- * @CTM_FILE_MEMFD:  size, u[0] seals, path = its name; contents as FILEDATA.
- *                   Also stands for anonymous shared memory (u[1] = 1), which
- *                   has no FD.  Opened again: `peer` is the id of the first, which
- *                   has the contents.  And for a file that was removed (CTM_MEMFD_FILE):
- *                   path = where it was, u[2] uid, u[3] gid.  And for memory that has a name
- *                   (CTM_MEMFD_NAMED; HEAD has CTM_ADOPT_IPC): path = that, in /dev/shm, u[2], u[3] as before
- *                   u[4]: of a memfd in hugetlb pages log2 of their size, else 0
- * @CTM_FILE_TTY:    the capsule's pty slave: open /dev/tty-like, same pty
- * @CTM_FILE_SOCKPAIR: end of a unix socket pair `peer`; u[0] type, u[1]
- *                   SO_SNDBUF as the kernel shows it (0: as it comes); u[2] SO_RCVTIMEO,
- *                   u[3] SO_SNDTIMEO in us (0: none); u[4] shut down: 1 for reading, 2 for
- *                   writing; what can be read from it as FILEDATA, of messages one each.
- *                   If no FILE is the other end, that was closed.  Of a connection: path and mode
- *                   as its listener's (SOCKET), and size = 1 at the end that was accepted
- * @CTM_FILE_SOCKET: a unix socket that is no such end; u[] as before.  path = its name, if any, which is
- *                   abstract if it begins with NUL; mode of that file, 0: it was removed.  size: it listens,
- *                   with one less for its backlog.  Datagrams: `peer` is the SOCKET that it is connected to,
- *                   `off` of its FILEDATA the one that has sent that, or 0
- * @CTM_FILE_MAPPED: opened by path only for VMA records, no FD
- * @CTM_FILE_SEGMENT: System V shared memory (HEAD has CTM_ADOPT_IPC): no open file, no FD; size;
- *                   u[0] id, u[1] key, u[2] mode, with 01000 (SHM_DEST): removed when nobody has it
- *                   attached, u[3] uid, u[4] gid; contents as FILEDATA
- * @CTM_FILE_PTM:    the master end of PTY record number `peer`: there is but one
- * @CTM_FILE_PTS:    an opening of its slave end
- * @CTM_FILE_INOTIFY: u[0] the number of its next watch, or 0; those that it has as WATCH records
- * @CTM_FILE_PIDFD:  u[0] pid of a member, or 1, or 0: of one that is gone. Each member gets its own
+ * enum ctm_file_kind - how to recreate an open file, and what the fields of its FILE record mean
+ * @CTM_FILE_PATH: Open path with oflags, then seek to pos. If u[0] is 1, it is a directory that is
+ *      read to its end instead. u[1] is 1 + the uid that must own the file, unless root does; 0
+ *      skips this check.
+ * @CTM_FILE_HOME: A file that stays on the home node; pass handle to CTM_IOC_LAND_FILE. In a
+ *      checkpoint, handle must be a CTM_STREAM().
+ * @CTM_FILE_PIPE_R: The read end of pipe number peer. The first FILE of a pipe creates it with
+ *      pipe2(), and size is its capacity (F_SETPIPE_SZ). The contents are FILEDATA of the write
+ *      end, or of the read end if no write end is left. If u[0] is 1, the pipe may have more than
+ *      two open files, or an O_RDWR one: each is opened separately, and the contents belong to
+ *      the first. Such a pipe may also have a path and a mode, with the owner's uid in u[1]. If
+ *      u[2] is 1, the contents are packets (O_DIRECT).
+ * @CTM_FILE_PIPE_W: The write end of a pipe; fields as for CTM_FILE_PIPE_R.
+ * @CTM_FILE_EVENTFD: u[0] is the count, u[1] is EFD_SEMAPHORE.
+ * @CTM_FILE_TIMERFD: u[0] is the clockid, u[1] the interval in ns, u[2] the ns until expiry (0 if
+ *      disarmed) or the absolute expiry time, u[3] the unread ticks, u[4] the settime flags.
+ * @CTM_FILE_SIGNALFD: u[0] is the signal mask.
+ * @CTM_FILE_EPOLL: EPOLL records hold the entries.
+ * @CTM_FILE_MEMFD: A memory-backed file of size bytes, with its contents in FILEDATA. If the file
+ *      was opened more than once, peer is the id of the first FILE, which has the contents. u[4]
+ *      is log2 of the hugetlb page size, or 0. u[1] selects one of four variants. 0 is a memfd,
+ *      with its name in path and its seals in u[0]. 1 is anonymous shared memory, which has no FD.
+ *      CTM_MEMFD_FILE is an unlinked file, with its former path. CTM_MEMFD_NAMED is a file in
+ *      /dev/shm, with its name in path; it needs CTM_ADOPT_IPC in HEAD. The last two have their
+ *      uid in u[2] and their gid in u[3].
+ * @CTM_FILE_TTY: The slave end of the capsule's own terminal.
+ * @CTM_FILE_SOCKPAIR: One end of the connected unix socket pair number peer. If no FILE has the
+ *      other end, that end was closed. u[0] is the type, u[1] SO_SNDBUF as the kernel reports it
+ *      (0 for the default), u[2] SO_RCVTIMEO and u[3] SO_SNDTIMEO in microseconds (0 for none),
+ *      u[4] the shutdown state (1 reading, 2 writing). Unread data is in FILEDATA, one record for
+ *      each message. A pair made by connect(2) has the path and mode of its listener, and size is
+ *      1 on the accepted end.
+ * @CTM_FILE_SOCKET: Any other unix socket; u[] as for CTM_FILE_SOCKPAIR. path is its name, if any,
+ *      and begins with NUL if abstract. mode is that of the socket file, or 0 if it was unlinked.
+ *      For a listening socket, size is the backlog plus 1. For a datagram socket, peer is the
+ *      SOCKET that it is connected to, and off in each FILEDATA is the sending SOCKET, or 0.
+ * @CTM_FILE_MAPPED: A file that is opened by path only for VMA records. It has no FD.
+ * @CTM_FILE_SEGMENT: A System V shared memory segment of size bytes, with its contents in
+ *      FILEDATA. It has no open file or FD, and needs CTM_ADOPT_IPC in HEAD. u[0] is the id, u[1]
+ *      the key, u[2] the mode, u[3] the uid, u[4] the gid. SHM_DEST (01000) in the mode means
+ *      that the last detach removes the segment.
+ * @CTM_FILE_PTM: The master end of PTY record number peer. Each PTY has only one.
+ * @CTM_FILE_PTS: An open file for the slave end of PTY record number peer.
+ * @CTM_FILE_PIDFD: u[0] is the pid of a member, or 1 (the keeper), or 0 for a process that no
+ *      longer exists. Each member gets its own open file.
+ * @CTM_FILE_INOTIFY: u[0] is the next watch descriptor, or 0. WATCH records hold the watches.
  */
 enum ctm_file_kind {
 	CTM_FILE_PATH		= 1,
@@ -327,52 +366,72 @@ enum ctm_file_kind {
 };
 
 #define CTM_SOCKET_NAME_MAX	108u	/* UNIX_PATH_MAX */
-#define CTM_MEMFD_FILE		2	/* u[1] */
+#define CTM_MEMFD_FILE		2	/* values of u[1] for CTM_FILE_MEMFD */
 #define CTM_MEMFD_NAMED		3
 
-/** struct ctm_rec_file - an open file description, shared by the FDs that name it */
+/* FILE: an open file description, shared by the FDs that refer to it. See enum ctm_file_kind. */
 struct ctm_rec_file {
-	__u32 id;		/* 1, 2, ... in this order, without gaps */
+	__u32 id;		/* 1, 2, ... in stream order, without gaps */
 	__u32 kind;
 	__u32 oflags;		/* as F_GETFL, plus O_PATH, O_DIRECTORY */
 	__u32 peer;
 	__u64 pos;
 	__u64 size;
-	__u64 handle;		/* HOME */
+	__u64 handle;		/* for HOME */
 	__u64 u[5];
-	__s32 owner;		/* F_SETOWN pid (negative: group), 0 none */
+	__s32 owner;		/* F_SETOWN pid; negative for a process group, 0 for none */
 	__s32 sig;		/* F_SETSIG */
-	/* PATH, MAPPED: the file must be this one (0: not checked); HOME: S_IFMT of mode */
+	/*
+	 * For PATH and MAPPED, the reopened file must match these fields; 0 skips the check.
+	 * For HOME, @mode holds the S_IFMT bits.
+	 */
 	__u64 ino;
 	__u64 isize;
 	__s64 mtime_ns;
 	__u32 mode;
-	__u32 path_len;		/* path, without NUL, follows */
+	__u32 path_len;		/* length of @path, which has no NUL */
 	char path[];
 };
 
-/** struct ctm_rec_filedata - content for file @id at @off (pipes: in order) */
+/**
+ * struct ctm_rec_filedata - FILEDATA: part of a file's contents
+ * @id: the FILE
+ * @len: size of @data, at most 128 KiB; 0 for an empty message
+ * @off: file offset; the data of a pipe comes in order instead
+ * @data: the contents
+ */
 struct ctm_rec_filedata {
 	__u32 id;
-	__u32 len;		/* at most 128 KiB, 0 of an empty message; bytes follow */
+	__u32 len;
 	__u64 off;
 	__u8 data[];
 };
 
 #define CTM_RIGHTS_MAX	253u	/* SCM_MAX_FD */
-/** struct ctm_rec_rights - @n open files that come with the next FILEDATA of a SOCKPAIR (SCM_RIGHTS) */
+/**
+ * struct ctm_rec_rights - RIGHTS: SCM_RIGHTS files attached to the next FILEDATA of a SOCKPAIR
+ * @n: number of entries in @id
+ * @id: FILE ids
+ */
 struct ctm_rec_rights {
 	__u32 n;
 	__u32 id[];
 };
 
 #define CTM_WATCH_MASK	0x84000fffu	/* IN_ONESHOT, IN_EXCL_UNLINK, IN_ALL_EVENTS */
-/** struct ctm_rec_watch - inotify @id watches @path, under the number @wd (1 and more), for @mask */
+/**
+ * struct ctm_rec_watch - WATCH: one inotify watch
+ * @id: the inotify FILE
+ * @wd: watch descriptor, 1 or higher
+ * @mask: events and flags, within CTM_WATCH_MASK
+ * @path_len: length of @path
+ * @path: the watched path, without NUL
+ */
 struct ctm_rec_watch {
 	__u32 id;
 	__s32 wd;
 	__u32 mask;
-	__u32 path_len;		/* path, without NUL, follows */
+	__u32 path_len;
 	char path[];
 };
 
@@ -382,17 +441,24 @@ enum ctm_lock_kind {
 	CTM_LOCK_FLOCK		= 2,	/* flock(2) */
 };
 
-/** struct ctm_rec_lock - a lock that is taken by way of @fd, without waiting; @len 0: all from @start on */
+/**
+ * struct ctm_rec_lock - LOCK: a file lock, which the restorer takes without waiting
+ * @fd: descriptor through which to take it
+ * @kind: enum ctm_lock_kind
+ * @write: 1 for exclusive, 0 for shared
+ * @start: first byte
+ * @len: number of bytes; 0 for everything from @start
+ */
 struct ctm_rec_lock {
 	__u32 fd;
-	__u16 kind;		/* enum ctm_lock_kind */
-	__u16 write;		/* 1: exclusive, 0: shared */
+	__u16 kind;
+	__u16 write;
 	__u64 start, len;
 };
 
 #define CTM_SEMAPHORES_MAX	32000u	/* SEMMSL */
-#define CTM_SEMAPHORES_USED	01000u	/* in mode: semop(2) was called; until then others may wait for sem_otime */
-/** struct ctm_rec_semaphores - a set of System V; HEAD has CTM_ADOPT_IPC */
+#define CTM_SEMAPHORES_USED	01000u	/* in mode: sem_otime is set; programs may wait for that */
+/* SEMAPHORES: a System V semaphore set with @n values. Needs CTM_ADOPT_IPC in HEAD. */
 struct ctm_rec_semaphores {
 	__u32 id;
 	__u32 key;
@@ -402,28 +468,33 @@ struct ctm_rec_semaphores {
 	__u16 value[];
 };
 
-#define CTM_PTYS_MAX	1024u		/* numbers in the capsule's /dev/pts */
-#define CTM_PTY_COOKED	4096u		/* bytes that its line discipline keeps */
+#define CTM_PTYS_MAX	1024u		/* limit for numbers in the capsule's /dev/pts */
+#define CTM_PTY_COOKED	4096u		/* size of the line discipline's buffer */
 #define CTM_PTY_LOCKED	(1u << 0)	/* TIOCSPTLCK */
-#define CTM_PTY_PACKET	(1u << 1)	/* TIOCPKT, with nothing to tell */
+#define CTM_PTY_PACKET	(1u << 1)	/* TIOCPKT, with no status pending */
 #define CTM_PTY_EXCL	(1u << 2)	/* TIOCEXCL */
-#define CTM_PTY_FRESH	(1u << 3)	/* nobody has opened its slave yet */
-#define CTM_PTY_STOPPED	(1u << 4)	/* its output is, by the character for that */
-#define CTM_PTY_HELD	(1u << 5)	/* ..., by tcflow() */
+#define CTM_PTY_FRESH	(1u << 3)	/* the slave has never been opened */
+#define CTM_PTY_STOPPED	(1u << 4)	/* output stopped by the STOP character */
+#define CTM_PTY_HELD	(1u << 5)	/* output stopped by tcflow() */
 
 /**
- * struct ctm_rec_pty - a pseudo terminal of which both ends are inside
- * PTY records are numbered 1, 2, ... as they come.
- * @index:   its number in /dev/pts, higher than that of the one before
- * @session: whose terminal of control it is: a member of the TREE that leads one; 0: none's
- * @mode:    permissions of the slave's node; 0: as it comes
- * @cooked:  so many of the bytes of input have passed the line discipline already
- * @out_len: bytes that the master has not read yet: behind the input
- * @tty:     settings, foreground group (with a session only), and what was typed
+ * struct ctm_rec_pty - PTY: a pseudoterminal with both ends inside the capsule
+ * @index: its number in /dev/pts; must be higher than in the previous PTY record
+ * @flags: CTM_PTY_*
+ * @session: pid of the session leader whose controlling terminal this is, or 0
+ * @mode: permissions of the slave's device node; 0 for the default
+ * @xpixel: window width in pixels
+ * @ypixel: window height in pixels
+ * @cooked: number of input bytes that have already passed the line discipline
+ * @out_len: number of output bytes that the master has not read; they follow the input
+ * @pad: must be 0
+ * @tty: settings, foreground group (only with @session) and unread input
+ *
+ * FILE records refer to PTY records by position: 1, 2, ... in stream order.
  */
 struct ctm_rec_pty {
 	__u32 index;
-	__u32 flags;		/* CTM_PTY_* */
+	__u32 flags;
 	__u32 session;
 	__u32 mode;
 	__u16 xpixel, ypixel;
@@ -432,7 +503,7 @@ struct ctm_rec_pty {
 	__u32 pad;
 	struct ctm_tty_state tty;
 };
-/** ctm_pty_len() - bytes behind the structure */
+/* Return the number of input and output bytes that follow the structure. */
 static inline u64 ctm_pty_len(const struct ctm_rec_pty *p)
 {
 	return (u64)p->tty.in_len + p->out_len;
@@ -455,8 +526,8 @@ struct ctm_rec_epoll {
 
 enum ctm_vma_kind {
 	CTM_VMA_ANON		= 1,	/* private anonymous; contents as PAGES */
-	CTM_VMA_FILE_PRIVATE	= 2,	/* MAP_PRIVATE of file id; changed pages as PAGES */
-	CTM_VMA_FILE_SHARED	= 3,	/* MAP_SHARED of file id (path, memfd, anonymous shared) */
+	CTM_VMA_FILE_PRIVATE	= 2,	/* MAP_PRIVATE of a FILE; modified pages as PAGES */
+	CTM_VMA_FILE_SHARED	= 3,	/* MAP_SHARED of a FILE (path, memfd or anonymous) */
 };
 
 #define CTM_VMA_GROWSDOWN	(1u << 0)
@@ -471,34 +542,39 @@ enum ctm_vma_kind {
 #define CTM_VMA_MERGEABLE	(1u << 9)
 #define CTM_VMA_SEQ_READ	(1u << 10)
 #define CTM_VMA_RAND_READ	(1u << 11)
-#define CTM_VMA_CONTENT		(1u << 12)	/* was private file memory, shipped by content: map it anonymous */
-#define CTM_VMA_GUARD		(1u << 13)	/* madvise(MADV_GUARD_INSTALL): part of an area, recorded by itself */
+#define CTM_VMA_CONTENT		(1u << 12)	/* private file mapping sent whole; map as ANON */
+#define CTM_VMA_GUARD		(1u << 13)	/* MADV_GUARD_INSTALL range; has its own record */
 
-#define CTM_VMA_DROPPABLE	(1u << 15)	/* the kernel may wipe it, so it comes without contents */
-#define CTM_VMA_READ_ONLY	(1u << 14)	/* of a SEGMENT: attached with SHM_RDONLY */
+#define CTM_VMA_DROPPABLE	(1u << 15)	/* the kernel may discard it; no contents sent */
+#define CTM_VMA_READ_ONLY	(1u << 14)	/* a SEGMENT attached with SHM_RDONLY */
 
-/** struct ctm_rec_vma - one area; areas come in ascending order, not overlapping */
+/* VMA: one memory area. Areas come in ascending order and do not overlap. */
 struct ctm_rec_vma {
 	__u64 start, end;
-	__u64 off;		/* bytes into the file */
+	__u64 off;		/* file offset in bytes */
 	__u32 kind;
 	__u32 prot;		/* PROT_* */
 	__u32 flags;		/* CTM_VMA_* */
-	__u32 id;		/* FILE, 0 for ANON */
+	__u32 id;		/* the FILE; 0 for ANON */
 	__u32 pkey;
-	__u32 huge;		/* ANON in hugetlb pages: log2 of their size; else 0 */
+	__u32 huge;		/* for ANON hugetlb memory: log2 of the page size; otherwise 0 */
 };
 
 struct ctm_rec_sighand {
 	struct { __u64 handler, flags, restorer, mask; } act[64];
 };
 
-/** struct ctm_rec_itimers - REAL, VIRTUAL, PROF: ns; value 0: disarmed */
+/**
+ * struct ctm_rec_itimers - ITIMERS: the setitimer(2) timers
+ * @it: ITIMER_REAL, ITIMER_VIRTUAL and ITIMER_PROF
+ * @it.interval: period in ns
+ * @it.value: ns until expiry; 0 if disarmed
+ */
 struct ctm_rec_itimers {
 	struct { __u64 interval, value; } it[3];
 };
 
-/** struct ctm_rec_posix_timer - the id must come out the same */
+/* POSIX_TIMER: one timer_create(2) timer. The restored timer must get the same id. */
 struct ctm_rec_posix_timer {
 	__s32 id;
 	__s32 clock;
@@ -508,65 +584,71 @@ struct ctm_rec_posix_timer {
 	__s32 tid;		/* SIGEV_THREAD_ID */
 	__s32 overrun;
 	__u64 interval;		/* ns */
-	__u64 value;		/* ns left, 0: disarmed */
+	__u64 value;		/* ns until expiry; 0 if disarmed */
 };
 
 /*
- * What an interrupted call has in ax, kernel's numbers (include/linux/errno.h);
- * -ERESTART_RESTARTBLOCK is turned into RESTARTNOHAND with a deadline.
+ * The kernel's restart codes (include/linux/errno.h), found in ax after an interrupted system
+ * call. The dump turns -ERESTART_RESTARTBLOCK into CTM_RESTARTNOHAND plus a deadline.
  */
 #define CTM_RESTARTSYS		(-512)
 #define CTM_RESTARTNOINTR	(-513)
 #define CTM_RESTARTNOHAND	(-514)
-#define CTM_CALLS_MAX		4096u	/* numbers of system calls */
+#define CTM_CALLS_MAX		4096u	/* limit for system call numbers */
 
-#define CTM_SCHED_RESET_ON_FORK	0x40000000u	/* with a policy: as sched_setscheduler(2) takes it */
+#define CTM_SCHED_RESET_ON_FORK	0x40000000u	/* ORed into a policy; sched_setscheduler(2) */
 
 /*
- * PR_SPEC_* that was set with PR_SET_SPECULATION_CTRL, 0: nothing; a byte each for
- * PR_SPEC_STORE_BYPASS and PR_SPEC_INDIRECT_BRANCH
+ * A thread's speculation field has one byte for PR_SPEC_STORE_BYPASS and one for
+ * PR_SPEC_INDIRECT_BRANCH. Each holds the PR_SPEC_* value set with PR_SET_SPECULATION_CTRL, or 0.
  */
 #define CTM_SPECULATION_BITS	8
 
-/** struct ctm_rec_thread */
+/* THREAD: the state of one thread, except for its extended registers. */
 struct ctm_rec_thread {
 	__u32 tid;		/* in the PID namespace */
 	__u32 rseq_sig;
-	struct ctm_land_thread wait;	/* registers, mask, restart */
+	struct ctm_land_thread wait;	/* registers, signal mask, system call restart */
 	__u64 altstack_sp, altstack_size;
 	__u32 altstack_flags;
 	__u32 rseq_len;
-	__u64 rseq;		/* user address, 0: not registered */
-	__u64 robust_list;	/* user address, 0: none */
+	__u64 rseq;		/* user address; 0 if not registered */
+	__u64 robust_list;	/* user address; 0 for none */
 	__u64 clear_child_tid;
 	__u64 timerslack_ns;
-	__u32 policy;		/* SCHED_*, perhaps CTM_SCHED_RESET_ON_FORK */
+	__u32 policy;		/* SCHED_*, optionally with CTM_SCHED_RESET_ON_FORK */
 	__s32 nice;
 	__u32 rt_priority;
 	__u32 ioprio;
 	__u32 pdeath_signal;
-	__u32 speculation;	/* see above */
+	__u32 speculation;	/* see CTM_SPECULATION_BITS */
 	char comm[16];
-	/* bound to these CPUs, a bit each; none: not bound (or to others than these) */
+	/* CPU affinity mask. All zero if the thread is unbound, or bound only beyond this mask. */
 	__u64 cpus[CTM_CPUS_MAX / 64];
 };
 
-/** struct ctm_rec_xstate - NT_X86_XSTATE regset image (not compacted) */
+/**
+ * struct ctm_rec_xstate - XSTATE: a thread's extended register state
+ * @tid: the thread; must match the preceding THREAD record
+ * @len: size of @data; must match xstate_size in HEAD
+ * @data: the NT_X86_XSTATE regset, not compacted
+ */
 struct ctm_rec_xstate {
 	__u32 tid;
 	__u32 len;
 	__u8 data[];
 };
 
-#define CTM_FILTERS_MAX		1024u	/* of all threads of one member */
+#define CTM_FILTERS_MAX		1024u	/* for all threads of one member together */
 #define CTM_FILTER_INSNS	4096u	/* BPF_MAXINSNS */
 
 /**
- * struct ctm_rec_filter - a seccomp filter, once however many threads of the member have it
- * @id:   1, 2, ... in this order, in each member anew
- * @prev: the one that was installed before it, 0: none but those of the node
- * @log:  SECCOMP_FILTER_FLAG_LOG
- * @insn: @len times struct sock_filter; the kernel that it lands on verifies them
+ * struct ctm_rec_filter - FILTER: a seccomp filter, recorded once for all threads of a member
+ * @id: 1, 2, ... in stream order; restarts for each member
+ * @prev: the filter that was installed before this one; 0 if there are only the node's own
+ * @log: 1 for SECCOMP_FILTER_FLAG_LOG
+ * @len: number of instructions
+ * @insn: array of struct sock_filter; the destination's kernel verifies it
  */
 struct ctm_rec_filter {
 	__u32 id;
@@ -577,9 +659,11 @@ struct ctm_rec_filter {
 };
 
 /**
- * struct ctm_rec_confined - what one thread has given up
- * @thread: the place of its THREAD among those of the member, from 0; ascending
- * @filter: its latest FILTER, 0: none
+ * struct ctm_rec_confined - CONFINED: the restrictions on one thread
+ * @thread: index among the member's THREAD records, from 0; must ascend
+ * @filter: id of the thread's most recent FILTER, or 0
+ * @no_new_privs: 1 if the thread has no_new_privs set
+ * @pad: must be 0
  */
 struct ctm_rec_confined {
 	__u32 thread;
@@ -589,9 +673,12 @@ struct ctm_rec_confined {
 };
 
 /**
- * struct ctm_rec_pages - contents of memory
- * @from: 0: count * 4096 bytes follow the record.  Else none do: they are the same as in the member
- *        with that pid, at the same place, which has come before.  Not in a checkpoint
+ * struct ctm_rec_pages - PAGES: memory contents
+ * @vaddr: address of the first page
+ * @count: number of pages, 1 to CTM_PAGES_MAX
+ * @from: 0 if @count * 4096 bytes follow the record. Otherwise no data follows, and the pages
+ *        equal those at the same address in the earlier member with this pid. Always 0 in a
+ *        checkpoint.
  */
 struct ctm_rec_pages {
 	__u64 vaddr;
@@ -602,12 +689,17 @@ struct ctm_rec_pages {
 #define CTM_TID_MAX	(4u << 20)	/* PID_MAX_LIMIT */
 
 /*
- * In a COMMIT, where it does not stand between a member's records: shared by the group of
- * the member with the pid in the lower bits.
+ * In a COMMIT, pending signals are not grouped by member. There, a tid with this bit names a whole
+ * process, whose pid is in the lower bits.
  */
 #define CTM_PENDING_GROUP	(1u << 31)
 
-/** struct ctm_rec_pending - one queued signal, in order; tid 0: shared by the group */
+/**
+ * struct ctm_rec_pending - PENDING: one queued signal; the records are in queue order
+ * @tid: the target thread, or 0 for the whole thread group
+ * @signo: signal number
+ * @siginfo: the siginfo_t
+ */
 struct ctm_rec_pending {
 	__u32 tid;
 	__u32 signo;
@@ -623,20 +715,21 @@ static inline bool ctm_pending_ok(const struct ctm_rec_pending *p)
 }
 
 /*
- * Signals that were sent through the cluster and are applied, or queued in PENDING
- * records: numbers of one boot of the node where they were sent (core/signal.h).
- * An APPLIED record holds some of these, up to CTM_APPLIED_MAX in all.  It does not
- * have CTM_REC_F_MUST.
+ * An APPLIED record lists cluster signals that the process has already received, including those
+ * queued in PENDING records (see core/signal.h). It holds one or more struct ctm_rec_applied; an
+ * image has at most CTM_APPLIED_MAX in total. The record does not have CTM_REC_F_MUST.
  */
 #define CTM_APPLIED_BITS	1024u
 #define CTM_APPLIED_MAX		64u
 
 /**
- * struct ctm_rec_applied - what of one origin was applied
- * @floor: everything below is settled
- * @left_ms: copies of what was applied may come for that long
- * @bits:  number n, from @floor up to @floor + CTM_APPLIED_BITS - 1: bit
- *         n % CTM_APPLIED_BITS
+ * struct ctm_rec_applied - the signals from one boot of one origin that were applied
+ * @boot: boot id of the origin
+ * @floor: signals with lower numbers are no longer applied
+ * @node: node id of the origin
+ * @left_ms: how long duplicates can still arrive
+ * @bits: bit n % CTM_APPLIED_BITS is set if signal n was applied, for n from @floor to
+ *        @floor + CTM_APPLIED_BITS - 1
  */
 struct ctm_rec_applied {
 	__u64 boot;
@@ -645,7 +738,7 @@ struct ctm_rec_applied {
 	__u32 left_ms;
 	__u64 bits[CTM_APPLIED_BITS / 64];
 };
-#define CTM_APPLIED_MS_MAX	80000u	/* a signal's life and slack: core/signal.h */
+#define CTM_APPLIED_MS_MAX	80000u	/* maximum signal lifetime plus CTM_SIG_SLACK */
 
 static inline bool ctm_applied_ok(const struct ctm_rec_applied *a)
 {
@@ -653,50 +746,53 @@ static inline bool ctm_applied_ok(const struct ctm_rec_applied *a)
 	       a->left_ms <= CTM_APPLIED_MS_MAX;
 }
 
-/** struct ctm_rec_result - what it has left with RESULT so far; no CTM_REC_F_MUST */
+/**
+ * struct ctm_rec_result - RESULT: the value last set with CTM_IOC_RESULT; no CTM_REC_F_MUST
+ * @len: number of valid bytes in @data, 1 to CTM_RESULT_MAX
+ * @pad: must be 0
+ * @data: the value
+ */
 struct ctm_rec_result {
-	__u32 len;		/* 1 to CTM_RESULT_MAX */
+	__u32 len;
 	__u32 pad;
 	__u8 data[CTM_RESULT_MAX];
 };
 
 /**
- * struct ctm_rec_waits - how it waits for its children; no CTM_REC_F_MUST
- * @took: number of the last TAKE (fork_home.c) whose answer it has seen; not 0
+ * struct ctm_rec_waits - WAITS: state of waiting for distributed children; no CTM_REC_F_MUST
+ * @took: number of the last TAKE request (fork/home.c) whose reply the process has seen; not 0
  */
 struct ctm_rec_waits {
 	__u64 took;
 };
 
 /**
- * ctm_usage_ok() - may the kernel add these up?
- * @sum: ns of those of the same process that came before, below CTM_USAGE_MAX; gets these
+ * ctm_usage_ok() - check that usage counters are small enough to be added without overflow
+ * @u: the counters
+ * @sum: running total of the process's CPU times in ns, below CTM_USAGE_MAX; those of @u are added
+ *
+ * Return: true if each counter and the new total are below CTM_USAGE_MAX.
  */
 bool ctm_usage_ok(const struct ctm_usage *u, u64 *sum);
 
-/** struct ctm_rec_abort - the source gave up; CTM_REC_F_MUST is set */
+/**
+ * struct ctm_rec_abort - ABORT: the source has given up; has CTM_REC_F_MUST
+ * @error: positive errno
+ * @pad: must be 0
+ * @text: the reason, shorter than CTM_REASON_MAX and not NUL-terminated
+ */
 struct ctm_rec_abort {
-	__u32 error;		/* positive errno */
+	__u32 error;
 	__u32 pad;
-	char text[];		/* why, without NUL, below CTM_REASON_MAX */
+	char text[];
 };
 
 struct ctm_rec_end {
-	__u64 records;		/* before this one */
+	__u64 records;		/* number of records before this one */
 	__u64 pages;
 };
 
-/**
- * ctm_image_check() - judge one record (header and payload) as enemy input
- * @st:  running state of the stream, zeroed before the first record
- * @rec: header, followed by rec->len bytes of payload
- * @len: bytes there, header included
- * @why: gets a constant text on an error
- *
- * Checks type, order, every length, count, address, flag and reference that the
- * stream itself can prove.  CTM_REC_ABORT, too, passes and ends the stream.
- * Pure; Context: any.  Return: 0, or -EBADMSG.
- */
+/* What ctm_image_check() remembers between the records of one stream. */
 struct ctm_image_state {
 	__u64 records;
 	__u64 pages;
@@ -705,24 +801,38 @@ struct ctm_image_state {
 	__u64 xfeatures;
 	__u32 xstate_size;
 	__u32 threads, threads_seen;
-	__u32 members, threads_left;	/* live ones of a TREE, and their threads, that are to come */
-	__u32 member;		/* live ones before the present one */
+	__u32 members, threads_left;	/* live members and their threads still to come */
+	__u32 member;		/* index of the current live member */
 	__u32 files;		/* highest FILE id seen */
-	__u32 ptys, next_pty;	/* PTY records seen; the lowest index that the next may have */
+	__u32 ptys, next_pty;	/* PTY records seen; lowest index allowed for the next */
 	__u32 stage;
 	__u32 last_tid;
 	__u32 ended;
 	__u32 leader, uid;
-	__u32 xstate_due;	/* a THREAD came, its XSTATE not yet */
-	__s64 next_timer;	/* the lowest id that the next POSIX_TIMER may have */
+	__u32 xstate_due;	/* the last THREAD still lacks its XSTATE */
+	__s64 next_timer;	/* lowest id allowed for the next POSIX_TIMER */
 	__u64 vdso, vdso_len;
 	__u64 vvar, vvar_len;
-	__u32 applied;		/* entries of APPLIED records */
-	__u32 ipc;		/* CTM_ADOPT_IPC */
-	__u32 filters, next_confined;	/* of the member: FILTERs; the first thread that a CONFINED may name */
-	__u32 usage_next;	/* whose USAGE may come */
-	__u64 used_ns;		/* CPU time of the member's USAGE records */
+	__u32 applied;		/* entries seen in APPLIED records */
+	__u32 ipc;		/* HEAD has CTM_ADOPT_IPC */
+	__u32 filters, next_confined;	/* member's FILTERs; lowest thread for next CONFINED */
+	__u32 usage_next;	/* the "who" expected in the next USAGE */
+	__u64 used_ns;		/* CPU time in the member's USAGE records */
 };
+
+/**
+ * ctm_image_check() - validate one record as untrusted input
+ * @st: state of the stream; zero it before the first record
+ * @rec: the header, followed by the payload
+ * @len: number of bytes at @rec, including the header
+ * @why: receives a static error string on failure
+ *
+ * This checks the record's type and position, and every length, count, address, flag and reference
+ * that can be checked from the stream alone. A valid CTM_REC_ABORT passes and ends the stream.
+ *
+ * Context: Any.
+ * Return: 0 or -EBADMSG.
+ */
 int ctm_image_check(struct ctm_image_state *st, const struct ctm_rec *rec,
 		    __u32 len, const char **why);
 

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * member.c - membership: SWIM, Lifeguard, and what is ours.  See member.h
+ * Cluster membership: SWIM with the Lifeguard extensions. See member.h for the protocol.
  *
- * Members stand in slots that they keep; ring, queue, suspects and hash hold slot
- * numbers.  Slot 0 is this node, which is in no ring.
+ * Each member keeps one slot of the peer array. The probe ring, the update queue, the suspect list
+ * and the hash table all hold slot numbers. Slot 0 is this node, which is not in the ring.
  */
 #include "member.h"
 
 #define RELAYS		16u
-#define HASH_LOAD	2u		/* places for each member at least */
-#define IN_QUEUE	1u		/* ctm_mb_peer.queued */
+#define HASH_LOAD	2u		/* minimum hash buckets per member */
+#define IN_QUEUE	1u		/* flags in ctm_mb_peer.queued */
 #define IN_SUSPECTS	2u
-#define IS_NEWS		4u		/* others may not know its address */
-#define SAMPLE		3u		/* loads are the freshest of so many times as many */
+#define IS_NEWS		4u		/* other nodes may not know the member's address */
+#define SAMPLE		3u		/* members sampled for each load that is sent */
 
-/* a ping that we make for somebody else */
+/* A ping that this node sends as a proxy for another node. */
 struct relay {
 	u32 origin, origin_seq;
 	u32 target, seq;
@@ -22,7 +22,7 @@ struct relay {
 	bool active, nacked;
 };
 
-/* our own probe of this period */
+/* This node's own probe in the current period. */
 struct probe {
 	bool active, asked;
 	u32 id, seq;
@@ -36,27 +36,27 @@ struct ctm_mb {
 	void *owner;
 	u64 random;
 	u32 max;
-	u32 live, dead;			/* without us */
+	u32 live, dead;			/* member counts, excluding this node */
 	u32 next_seq;
 	u32 card_seq;
 	u32 health;
 	bool leaving;
 
-	u64 due;			/* when we should have been called at the latest */
+	u64 due;			/* when the next tick is expected */
 	u64 next_probe, next_push, next_reconnect, next_suspect;
-	u64 lasts[CTM_MB_CONFIRM_MAX + 1];	/* suspicions, by confirmations */
-	u32 needed;			/* confirmations that still make it shorter */
+	u64 lasts[CTM_MB_CONFIRM_MAX + 1];	/* suspicion timeout by confirmations */
+	u32 needed;			/* confirmations needed for the shortest timeout */
 
 	struct probe probe;
 	struct relay relay[RELAYS];
 	u32 relay_at;
 	struct ctm_mb_stats stats;
 
-	u32 slots;			/* used so far, with free ones among them */
+	u32 slots;			/* high-water mark; some may be free again */
 	u32 nring, ring_at, nqueue, queue_at, nsuspects;
 	u32 hash_mask;
 	struct ctm_mb_peer *peer;
-	u16 *ring, *queue, *suspects, *hash;	/* hash: slot + 1, 0: free */
+	u16 *ring, *queue, *suspects, *hash;	/* hash holds slot + 1, or 0 if empty */
 };
 
 #define LIFEGUARD \
@@ -74,7 +74,7 @@ const struct ctm_mb_config ctm_mb_swim = {
 	.alpha = 5, .beta = 1,
 };
 
-/* ---- chance ---- */
+/* ---- random numbers ---- */
 
 static u64 random64(struct ctm_mb *m)		/* splitmix64 */
 {
@@ -85,14 +85,14 @@ static u64 random64(struct ctm_mb *m)		/* splitmix64 */
 	return z ^ (z >> 31);
 }
 
-static u32 below(struct ctm_mb *m, u32 n)
+static u32 random_below(struct ctm_mb *m, u32 n)
 {
 	return n ? (u64)(u32)random64(m) * n >> 32 : 0;
 }
 
 /* ---- actions ---- */
 
-static bool room(struct ctm_mb_actions *out, u32 n)
+static bool has_room(struct ctm_mb_actions *out, u32 n)
 {
 	if (CTM_MB_ACTIONS - out->n >= n)
 		return true;
@@ -100,10 +100,11 @@ static bool room(struct ctm_mb_actions *out, u32 n)
 	return false;
 }
 
-static struct ctm_mb_action *act(struct ctm_mb_actions *out, enum ctm_mb_action_type type, u32 id)
+static struct ctm_mb_action *add_action(struct ctm_mb_actions *out, enum ctm_mb_action_type type,
+					u32 id)
 {
-	/* whoever may have more to do than there is room for asks room() first */
-	struct ctm_mb_action *a = room(out, 1) ? &out->a[out->n++] : &out->a[CTM_MB_ACTIONS];
+	/* A caller that might overflow the list must check has_room() first. */
+	struct ctm_mb_action *a = has_room(out, 1) ? &out->a[out->n++] : &out->a[CTM_MB_ACTIONS];
 
 	memset(a, 0, sizeof(*a));
 	a->type = type;
@@ -111,23 +112,24 @@ static struct ctm_mb_action *act(struct ctm_mb_actions *out, enum ctm_mb_action_
 	return a;
 }
 
-static void send(struct ctm_mb_actions *out, u32 to, enum ctm_mb_kind kind, u32 seq, u32 target)
+static void queue_send(struct ctm_mb_actions *out, u32 to, enum ctm_mb_kind kind, u32 seq,
+		       u32 target)
 {
-	struct ctm_mb_action *a = act(out, CTM_MB_DO_SEND, to);
+	struct ctm_mb_action *a = add_action(out, CTM_MB_DO_SEND, to);
 
 	a->kind = kind;
 	a->seq = seq;
 	a->target = target;
 }
 
-/* ---- the table ---- */
+/* ---- member table ---- */
 
 static u32 hash_of(const struct ctm_mb *m, u32 id)
 {
 	return (id * 0x9e3779b1u >> 15) & m->hash_mask;
 }
 
-static struct ctm_mb_peer *find(const struct ctm_mb *m, u32 id)
+static struct ctm_mb_peer *find_member(const struct ctm_mb *m, u32 id)
 {
 	u32 i;
 
@@ -151,7 +153,7 @@ static void hash_add(struct ctm_mb *m, u16 slot)
 	m->hash[i] = slot + 1;
 }
 
-/* The places behind it that it had pushed away move up. */
+/* Delete by backward shift: move entries that had collided with this one into the gap. */
 static void hash_del(struct ctm_mb *m, u16 slot)
 {
 	u32 i = hash_of(m, m->peer[slot].id), j, home;
@@ -180,10 +182,10 @@ static void list_del(u16 *list, u32 *n, u16 slot)
 	}
 }
 
-/* into the rest of this turn, at random */
+/* Insert @slot at a random position in the rest of the current lap. */
 static void ring_add(struct ctm_mb *m, u16 slot)
 {
-	u32 at = m->ring_at + below(m, m->nring - m->ring_at + 1);
+	u32 at = m->ring_at + random_below(m, m->nring - m->ring_at + 1);
 
 	m->ring[m->nring++] = m->ring[at];
 	m->ring[at] = slot;
@@ -195,7 +197,7 @@ static void ring_shuffle(struct ctm_mb *m)
 	u16 t;
 
 	for (i = m->nring; i > 1; i--) {
-		j = below(m, i);
+		j = random_below(m, i);
 		t = m->ring[i - 1];
 		m->ring[i - 1] = m->ring[j];
 		m->ring[j] = t;
@@ -203,14 +205,14 @@ static void ring_shuffle(struct ctm_mb *m)
 	m->ring_at = 0;
 }
 
-static bool present(const struct ctm_mb_peer *p)
+static bool is_live(const struct ctm_mb_peer *p)
 {
 	return p->state == CTM_MB_ALIVE || p->state == CTM_MB_SUSPECT;
 }
 
-/* ---- how long, how often ---- */
+/* ---- timeouts and limits ---- */
 
-static u32 bits(u32 n)
+static u32 bit_length(u32 n)
 {
 	u32 b = 0;
 
@@ -221,17 +223,17 @@ static u32 bits(u32 n)
 	return b;
 }
 
-/* log10(@n) in thousandths; straight between powers of two */
+/* Return log10(@n) in thousandths, interpolated linearly between powers of two. */
 static u32 log10_milli(u32 n)
 {
-	u32 b = bits(n);
+	u32 b = bit_length(n);
 
 	if (b < 2)
 		return 0;
 	return ((b - 1) * 1000 + (u32)((u64)(n - (1u << (b - 1))) * 1000 >> (b - 1))) * 301 / 1000;
 }
 
-/* lambda * ln(n) */
+/* Return how often to send each update: lambda * ln(n), clamped. */
 static u32 send_limit(const struct ctm_mb *m)
 {
 	u32 limit = (m->cfg.lambda * log10_milli(m->live + 2) * 23 / 10 + 999) / 1000;
@@ -239,10 +241,10 @@ static u32 send_limit(const struct ctm_mb *m)
 	return limit < 4 ? 4 : limit > 250 ? 250 : limit;
 }
 
-/* The population has changed: how long do suspicions last? */
-static void set_times(struct ctm_mb *m)
+/* Recompute the suspicion timeouts after the number of members has changed. */
+static void update_timeouts(struct ctm_mb *m)
 {
-	/* log(c + 1) / log(k + 1), for k confirmations that are needed */
+	/* part[k][c] is log(c + 1) / log(k + 1) in thousandths, for c of k confirmations. */
 	static const u16 part[CTM_MB_CONFIRM_MAX + 1][CTM_MB_CONFIRM_MAX + 1] = {
 		{ 1000, 1000, 1000, 1000 }, { 0, 1000, 1000, 1000 },
 		{ 0, 631, 1000, 1000 }, { 0, 500, 792, 1000 },
@@ -261,17 +263,17 @@ u64 ctm_mb_suspicion(const struct ctm_mb *m, u32 confirmed)
 	return m->lasts[confirmed > CTM_MB_CONFIRM_MAX ? CTM_MB_CONFIRM_MAX : confirmed];
 }
 
-static void feel(struct ctm_mb *m, s32 by)
+static void adjust_health(struct ctm_mb *m, s32 by)
 {
 	s32 h = (s32)m->health + by;
 
 	m->health = h < 0 ? 0 : (u32)h > m->cfg.health_max ? m->cfg.health_max : (u32)h;
 }
 
-/* ---- changes ---- */
+/* ---- state changes ---- */
 
-/* the change of @p is to be sent, from the beginning */
-static void spread(struct ctm_mb *m, struct ctm_mb_peer *p)
+/* Queue the state of @p for gossip, and reset its send count. */
+static void queue_update(struct ctm_mb *m, struct ctm_mb_peer *p)
 {
 	p->sent = 0;
 	if (p->queued & IN_QUEUE)
@@ -280,16 +282,16 @@ static void spread(struct ctm_mb *m, struct ctm_mb_peer *p)
 	m->queue[m->nqueue++] = slot_of(m, p);
 }
 
-/* somebody has not heard of @p's incarnation: say it twice more */
-static void repeat(struct ctm_mb *m, struct ctm_mb_peer *p)
+/* A peer has an old incarnation of @p. Send the current state twice more. */
+static void resend_update(struct ctm_mb *m, struct ctm_mb_peer *p)
 {
 	if (p->queued & IN_QUEUE)
 		return;
-	spread(m, p);
+	queue_update(m, p);
 	p->sent = send_limit(m) - 2;
 }
 
-static void unspread(struct ctm_mb *m, struct ctm_mb_peer *p)
+static void dequeue_update(struct ctm_mb *m, struct ctm_mb_peer *p)
 {
 	if (!(p->queued & IN_QUEUE))
 		return;
@@ -300,18 +302,18 @@ static void unspread(struct ctm_mb *m, struct ctm_mb_peer *p)
 static void set_state(struct ctm_mb *m, struct ctm_mb_peer *p, enum ctm_mb_state state, u64 now,
 		      struct ctm_mb_actions *out)
 {
-	struct ctm_mb_action *a = act(out, CTM_MB_DO_STATE, p->id);
+	struct ctm_mb_action *a = add_action(out, CTM_MB_DO_STATE, p->id);
 
 	a->state = state;
 	a->boot = p->boot;
-	m->live -= present(p);
+	m->live -= is_live(p);
 	m->dead -= p->state == CTM_MB_DEAD;
 	p->state = state;
 	p->since = now;
-	m->live += present(p);
+	m->live += is_live(p);
 	m->dead += state == CTM_MB_DEAD;
-	set_times(m);
-	spread(m, p);
+	update_timeouts(m);
+	queue_update(m, p);
 }
 
 static void set_alive(struct ctm_mb *m, struct ctm_mb_peer *p, u32 inc, u64 now,
@@ -321,10 +323,10 @@ static void set_alive(struct ctm_mb *m, struct ctm_mb_peer *p, u32 inc, u64 now,
 	if (p->state != CTM_MB_ALIVE)
 		set_state(m, p, CTM_MB_ALIVE, now, out);
 	else
-		spread(m, p);
+		queue_update(m, p);
 }
 
-static void note_suspect(struct ctm_mb *m, const struct ctm_mb_peer *p)
+static void arm_suspect_timer(struct ctm_mb *m, const struct ctm_mb_peer *p)
 {
 	u64 until = p->since + m->lasts[p->confirmed];
 
@@ -332,8 +334,8 @@ static void note_suspect(struct ctm_mb *m, const struct ctm_mb_peer *p)
 		m->next_suspect = until;
 }
 
-static void suspect(struct ctm_mb *m, struct ctm_mb_peer *p, u32 from, u64 now,
-		    struct ctm_mb_actions *out)
+static void start_suspicion(struct ctm_mb *m, struct ctm_mb_peer *p, u32 from, u64 now,
+			    struct ctm_mb_actions *out)
 {
 	set_state(m, p, CTM_MB_SUSPECT, now, out);
 	p->from[0] = from;
@@ -343,11 +345,11 @@ static void suspect(struct ctm_mb *m, struct ctm_mb_peer *p, u32 from, u64 now,
 		p->queued |= IN_SUSPECTS;
 		m->suspects[m->nsuspects++] = slot_of(m, p);
 	}
-	note_suspect(m, p);
+	arm_suspect_timer(m, p);
 }
 
-/* another one suspects @p, by itself; the first few shorten it and are passed on */
-static void confirm(struct ctm_mb *m, struct ctm_mb_peer *p, u32 from)
+/* @from suspects @p independently. The first few confirmations shorten the timeout and spread. */
+static void confirm_suspicion(struct ctm_mb *m, struct ctm_mb_peer *p, u32 from)
 {
 	u32 i;
 
@@ -357,11 +359,11 @@ static void confirm(struct ctm_mb *m, struct ctm_mb_peer *p, u32 from)
 		if (p->from[i] == from)
 			return;
 	p->from[++p->confirmed] = from;
-	spread(m, p);
-	note_suspect(m, p);
+	queue_update(m, p);
+	arm_suspect_timer(m, p);
 }
 
-/* ---- a hello, a good-bye ---- */
+/* ---- joining and leaving ---- */
 
 static struct ctm_mb_peer *member_new(struct ctm_mb *m, u32 id)
 {
@@ -388,12 +390,12 @@ static void probe_answered(struct ctm_mb *m, u32 id)
 	if (!m->probe.active || m->probe.id != id)
 		return;
 	m->probe.active = false;
-	feel(m, -1);
+	adjust_health(m, -1);
 }
 
 int ctm_mb_met(struct ctm_mb *m, u64 now, u32 id, u64 boot, bool news, struct ctm_mb_actions *out)
 {
-	struct ctm_mb_peer *p = find(m, id);
+	struct ctm_mb_peer *p = find_member(m, id);
 	bool known = p;
 
 	if (p == m->peer)
@@ -409,10 +411,10 @@ int ctm_mb_met(struct ctm_mb *m, u64 now, u32 id, u64 boot, bool news, struct ct
 	if (p->boot != boot)
 		memset(&p->load, 0, sizeof(p->load));
 	p->boot = boot;
-	p->inc = known ? p->inc + 1 : 1;		/* what it begins with itself */
+	p->inc = known ? p->inc + 1 : 1;		/* Every node starts at 1. */
 	set_state(m, p, CTM_MB_ALIVE, now, out);
 	if (!known && !news)
-		unspread(m, p);
+		dequeue_update(m, p);
 	else
 		p->queued |= IS_NEWS;
 	return 0;
@@ -420,7 +422,7 @@ int ctm_mb_met(struct ctm_mb *m, u64 now, u32 id, u64 boot, bool news, struct ct
 
 void ctm_mb_forget(struct ctm_mb *m, u32 id)
 {
-	struct ctm_mb_peer *p = find(m, id);
+	struct ctm_mb_peer *p = find_member(m, id);
 	u32 at;
 	u16 slot;
 
@@ -429,14 +431,14 @@ void ctm_mb_forget(struct ctm_mb *m, u32 id)
 	slot = slot_of(m, p);
 	if (m->probe.active && m->probe.id == id)
 		m->probe.active = false;
-	m->live -= present(p);
+	m->live -= is_live(p);
 	m->dead -= p->state == CTM_MB_DEAD;
-	unspread(m, p);
+	dequeue_update(m, p);
 	if (p->queued & IN_SUSPECTS)
 		list_del(m->suspects, &m->nsuspects, slot);
 	for (at = 0; m->ring[at] != slot; at++)
 		;
-	/* what is behind ring_at stays there */
+	/* Keep the members that were already probed in this lap below ring_at. */
 	if (at < m->ring_at) {
 		m->ring[at] = m->ring[--m->ring_at];
 		at = m->ring_at;
@@ -444,18 +446,18 @@ void ctm_mb_forget(struct ctm_mb *m, u32 id)
 	m->ring[at] = m->ring[--m->nring];
 	hash_del(m, slot);
 	memset(p, 0, sizeof(*p));
-	set_times(m);
+	update_timeouts(m);
 }
 
 void ctm_mb_left(struct ctm_mb *m, u64 now, u32 id, struct ctm_mb_actions *out)
 {
-	struct ctm_mb_peer *p = find(m, id);
+	struct ctm_mb_peer *p = find_member(m, id);
 
 	if (p && p != m->peer && p->state != CTM_MB_LEFT)
 		set_state(m, p, CTM_MB_LEFT, now, out);
 }
 
-/* hellos have given others later ones, in our name, of which we have not heard yet */
+/* Handshakes may have raised our incarnation on other nodes without our knowledge. Skip ahead. */
 #define LEAVE_INC	8
 
 void ctm_mb_leave(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
@@ -468,42 +470,43 @@ void ctm_mb_leave(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 	m->probe.active = false;
 	m->peer->inc += LEAVE_INC;
 	m->peer->state = CTM_MB_LEFT;
-	spread(m, m->peer);
+	queue_update(m, m->peer);
 	n = ctm_mb_random(m, to, CTM_MB_PROXIES_MAX, 0);
 	for (i = 0; i < n; i++)
-		send(out, to[i], CTM_MB_PUSH, 0, 0);
+		queue_send(out, to[i], CTM_MB_PUSH, 0, 0);
 }
 
-/* ---- what others say ---- */
+/* ---- received updates and loads ---- */
 
-/* Somebody says something of us. */
-static void hear_of_self(struct ctm_mb *m, u64 boot, u32 inc, enum ctm_mb_state state)
+/* Handle an update about this node, and refute it if necessary. */
+static void handle_self_update(struct ctm_mb *m, u64 boot, u32 inc, enum ctm_mb_state state)
 {
 	struct ctm_mb_peer *me = m->peer;
 
 	if (m->leaving)
 		return;
 	if (boot == me->boot && state == CTM_MB_ALIVE) {
-		/* given by a hello, in our name */
+		/* Adopt an incarnation that a peer assigned to us after a handshake. */
 		if (inc > me->inc)
 			me->inc = inc;
 		return;
 	}
 	if (inc < me->inc)
-		repeat(m, me);
+		resend_update(m, me);
 	if (inc < me->inc || inc == ~0u)
 		return;
 	me->inc = inc + 1;
-	spread(m, me);
+	queue_update(m, me);
 	if (boot == me->boot) {
 		m->stats.refuted++;
-		feel(m, 1);
+		adjust_health(m, 1);
 	}
 }
 
-static void learn(u32 id, u64 boot, const struct ctm_wire_mb_addr *w, struct ctm_mb_actions *out)
+static void report_new_node(u32 id, u64 boot, const struct ctm_wire_mb_addr *w,
+			    struct ctm_mb_actions *out)
 {
-	struct ctm_mb_action *a = act(out, CTM_MB_DO_LEARN, id);
+	struct ctm_mb_action *a = add_action(out, CTM_MB_DO_LEARN, id);
 
 	a->boot = boot;
 	if (w) {
@@ -512,46 +515,46 @@ static void learn(u32 id, u64 boot, const struct ctm_wire_mb_addr *w, struct ctm
 	}
 }
 
-/* @where: NULL when that is not said */
-static void hear_of(struct ctm_mb *m, u64 now, const struct ctm_wire_mb_update *u,
-		    const struct ctm_wire_mb_addr *where, struct ctm_mb_actions *out)
+/* @where is NULL if the update has no address. */
+static void handle_update(struct ctm_mb *m, u64 now, const struct ctm_wire_mb_update *u,
+			  const struct ctm_wire_mb_addr *where, struct ctm_mb_actions *out)
 {
 	u32 id = le32_to_cpu(u->id), inc = le32_to_cpu(u->inc), from = le32_to_cpu(u->from);
-	struct ctm_mb_peer *p = find(m, id);
+	struct ctm_mb_peer *p = find_member(m, id);
 	u64 boot = le64_to_cpu(u->boot);
 
 	if (p == m->peer) {
-		hear_of_self(m, boot, inc, u->state);
+		handle_self_update(m, boot, inc, u->state);
 		return;
 	}
 	if (!p || p->boot != boot) {
-		/* only a hello tells which boot is the present one */
+		/* Only a handshake can tell which boot id is current. */
 		if ((u->state == CTM_MB_ALIVE || u->state == CTM_MB_SUSPECT) &&
-		    (p ? inc > p->inc || !present(p) : !!where))
-			learn(id, boot, where, out);
+		    (p ? inc > p->inc || !is_live(p) : !!where))
+			report_new_node(id, boot, where, out);
 		return;
 	}
 	if (inc < p->inc && u->state != CTM_MB_ALIVE)
-		repeat(m, p);
+		resend_update(m, p);
 	switch (u->state) {
 	case CTM_MB_ALIVE:
 		if (inc > p->inc)
 			set_alive(m, p, inc, now, out);
 		return;
 	case CTM_MB_SUSPECT:
-		if (inc < p->inc || !present(p))
+		if (inc < p->inc || !is_live(p))
 			return;
-		/* suspected again after it refuted: from the beginning */
+		/* A new suspicion, or one after a refutation, starts the timeout again. */
 		if (p->state == CTM_MB_ALIVE || inc > p->inc) {
 			p->inc = inc;
-			suspect(m, p, from, now, out);
+			start_suspicion(m, p, from, now, out);
 		} else {
-			confirm(m, p, from);
+			confirm_suspicion(m, p, from);
 		}
 		return;
 	case CTM_MB_DEAD:
 	case CTM_MB_LEFT:
-		if (inc < p->inc || !present(p))
+		if (inc < p->inc || !is_live(p))
 			return;
 		p->inc = inc;
 		m->stats.died += u->state == CTM_MB_DEAD;
@@ -560,34 +563,34 @@ static void hear_of(struct ctm_mb *m, u64 now, const struct ctm_wire_mb_update *
 	}
 }
 
-static u32 milliseconds(u64 now)
+static u32 ns_to_ms(u64 now)
 {
 	return now / (CTM_MB_SEC / 1000);
 }
 
-static bool newer(u32 a, u32 b)
+static bool seq_is_newer(u32 a, u32 b)
 {
 	return (s32)(a - b) > 0;
 }
 
-static void hear_load(struct ctm_mb *m, u64 now, const struct ctm_wire_mb_load *w,
-		      struct ctm_mb_actions *out)
+static void handle_load(struct ctm_mb *m, u64 now, const struct ctm_wire_mb_load *w,
+			struct ctm_mb_actions *out)
 {
-	struct ctm_mb_peer *p = find(m, le32_to_cpu(w->id));
+	struct ctm_mb_peer *p = find_member(m, le32_to_cpu(w->id));
 	u32 seq = le32_to_cpu(w->seq);
 
 	if (!p || p == m->peer || (u32)p->boot != le32_to_cpu(w->boot) ||
-	    (p->load.seq && !newer(seq, p->load.seq)))
+	    (p->load.seq && !seq_is_newer(seq, p->load.seq)))
 		return;
 	p->load = (struct ctm_mb_load){
-		.seq = seq, .heard = milliseconds(now),
+		.seq = seq, .heard = ns_to_ms(now),
 		.load = le32_to_cpu(w->load), .pressure = le32_to_cpu(w->pressure),
 		.free_mib = le32_to_cpu(w->free_mib),
 		.cpu = le16_to_cpu(w->cpu), .mem = le16_to_cpu(w->mem),
 		.runnable = le16_to_cpu(w->runnable), .processes = le16_to_cpu(w->processes),
 		.flags = le32_to_cpu(w->flags),
 	};
-	act(out, CTM_MB_DO_CARD, p->id);
+	add_action(out, CTM_MB_DO_CARD, p->id);
 }
 
 static u16 clamp16(u32 n)
@@ -595,17 +598,17 @@ static u16 clamp16(u32 n)
 	return n > 0xffff ? 0xffff : n;
 }
 
-/* the sender's own card, which is always the newest but for reordering */
-static void hear_card(struct ctm_mb *m, struct ctm_mb_peer *p, u64 now,
-		      const struct ctm_wire_mb *h, struct ctm_mb_actions *out)
+/* Store the sender's own status. It is the newest, unless datagrams were reordered. */
+static void handle_status(struct ctm_mb *m, struct ctm_mb_peer *p, u64 now,
+			  const struct ctm_wire_mb *h, struct ctm_mb_actions *out)
 {
 	u32 seq = le32_to_cpu(h->card_seq);
 	const struct ctm_wire_card *c = &h->card;
 
-	if (p->load.seq && newer(p->load.seq, seq))
+	if (p->load.seq && seq_is_newer(p->load.seq, seq))
 		return;
 	p->load = (struct ctm_mb_load){
-		.seq = seq, .heard = milliseconds(now),
+		.seq = seq, .heard = ns_to_ms(now),
 		.load = le32_to_cpu(c->load), .pressure = le32_to_cpu(c->pressure),
 		.free_mib = le32_to_cpu(c->free_mib),
 		.cpu = clamp16(le32_to_cpu(c->cpu) / 10),
@@ -614,10 +617,10 @@ static void hear_card(struct ctm_mb *m, struct ctm_mb_peer *p, u64 now,
 		.processes = clamp16(le32_to_cpu(c->processes)),
 		.flags = le32_to_cpu(c->flags),
 	};
-	act(out, CTM_MB_DO_CARD, p->id);
+	add_action(out, CTM_MB_DO_CARD, p->id);
 }
 
-/* ---- datagrams ---- */
+/* ---- receiving datagrams ---- */
 
 static bool update_ok(const struct ctm_wire_mb_update *u)
 {
@@ -625,8 +628,8 @@ static bool update_ok(const struct ctm_wire_mb_update *u)
 }
 
 /*
- * Lies that can be told from truth: L is at most the pressure, and that is cpu + 2 * mem, in
- * thousandths.  Passed on, cpu and mem have lost the last digit.
+ * Reject inconsistent figures: L is at most the pressure, which is cpu + 2 * mem, all in
+ * thousandths. A forwarded report has lost the last digit of cpu and mem, hence the tolerance.
  */
 static bool load_ok(u32 load, u32 pressure, u32 cpu, u32 mem)
 {
@@ -670,9 +673,9 @@ int ctm_mb_decode(const void *buf, size_t len, struct ctm_mb_dgram *out)
 	return 0;
 }
 
-/* A sign of life.  What it says of itself by a larger incarnation refutes what others say. */
-static void hear_from(struct ctm_mb *m, struct ctm_mb_peer *p, u64 now,
-		      const struct ctm_wire_mb *h, struct ctm_mb_actions *out)
+/* Handle the sender's own state. A higher incarnation refutes what others have reported. */
+static void handle_sender(struct ctm_mb *m, struct ctm_mb_peer *p, u64 now,
+			  const struct ctm_wire_mb *h, struct ctm_mb_actions *out)
 {
 	u32 inc = le32_to_cpu(h->inc);
 
@@ -689,20 +692,20 @@ static void hear_from(struct ctm_mb *m, struct ctm_mb_peer *p, u64 now,
 		else
 			set_alive(m, p, inc, now, out);
 	}
-	hear_card(m, p, now, h, out);
+	handle_status(m, p, now, h, out);
 }
 
 static void relay_ping(struct ctm_mb *m, u64 now, u32 origin, u32 seq, u32 target,
 		       struct ctm_mb_actions *out)
 {
 	struct relay *r = &m->relay[m->relay_at];
-	const struct ctm_mb_peer *p = find(m, target);
+	const struct ctm_mb_peer *p = find_member(m, target);
 
 	if (!p || p == m->peer) {
 		if (p)
-			send(out, origin, CTM_MB_ACK, seq, target);
+			queue_send(out, origin, CTM_MB_ACK, seq, target);
 		else if (m->cfg.health_max)
-			send(out, origin, CTM_MB_NACK, seq, target);
+			queue_send(out, origin, CTM_MB_NACK, seq, target);
 		return;
 	}
 	m->relay_at = (m->relay_at + 1) % RELAYS;
@@ -711,10 +714,10 @@ static void relay_ping(struct ctm_mb *m, u64 now, u32 origin, u32 seq, u32 targe
 		.nack_at = now + m->cfg.timeout * 4 / 5, .until = now + 2 * m->cfg.period,
 		.active = true, .nacked = !m->cfg.health_max,
 	};
-	send(out, target, CTM_MB_PING, r->seq, 0);
+	queue_send(out, target, CTM_MB_PING, r->seq, 0);
 }
 
-static void hear_ack(struct ctm_mb *m, u32 from, u32 seq, u32 target, struct ctm_mb_actions *out)
+static void handle_ack(struct ctm_mb *m, u32 from, u32 seq, u32 target, struct ctm_mb_actions *out)
 {
 	u32 i;
 
@@ -728,40 +731,40 @@ static void hear_ack(struct ctm_mb *m, u32 from, u32 seq, u32 target, struct ctm
 		if (!r->active || r->seq != seq || r->target != from || target != from)
 			continue;
 		r->active = false;
-		send(out, r->origin, CTM_MB_ACK, r->origin_seq, r->target);
+		queue_send(out, r->origin, CTM_MB_ACK, r->origin_seq, r->target);
 		return;
 	}
 }
 
-static void answer(struct ctm_mb *m, const struct ctm_mb_peer *p, u64 now,
-		   const struct ctm_wire_mb *h, struct ctm_mb_actions *out)
+static void handle_probe(struct ctm_mb *m, const struct ctm_mb_peer *p, u64 now,
+			 const struct ctm_wire_mb *h, struct ctm_mb_actions *out)
 {
 	u32 seq = le32_to_cpu(h->seq), target = le32_to_cpu(h->target);
 
 	switch (h->kind) {
 	case CTM_MB_PING:
-		send(out, p->id, CTM_MB_ACK, seq, m->peer->id);
+		queue_send(out, p->id, CTM_MB_ACK, seq, m->peer->id);
 		return;
 	case CTM_MB_PING_REQ:
 		relay_ping(m, now, p->id, seq, target, out);
 		return;
 	case CTM_MB_ACK:
-		hear_ack(m, p->id, seq, target, out);
+		handle_ack(m, p->id, seq, target, out);
 		break;
 	case CTM_MB_NACK:
 		if (m->probe.active && m->probe.seq == seq && m->probe.id == target)
 			m->probe.nacks++;
 		break;
 	}
-	/* it does not know that it is taken for dead: encode() tells it */
-	if (!present(p))
-		send(out, p->id, CTM_MB_PUSH, 0, 0);
+	/* The sender does not know that we consider it dead. ctm_mb_encode() adds that update. */
+	if (!is_live(p))
+		queue_send(out, p->id, CTM_MB_PUSH, 0, 0);
 }
 
 int ctm_mb_datagram(struct ctm_mb *m, u64 now, u32 from, const void *buf, size_t len,
 		    struct ctm_mb_actions *out)
 {
-	struct ctm_mb_peer *p = find(m, from);
+	struct ctm_mb_peer *p = find_member(m, from);
 	struct ctm_mb_dgram d;
 	int err;
 	u32 i;
@@ -771,17 +774,17 @@ int ctm_mb_datagram(struct ctm_mb *m, u64 now, u32 from, const void *buf, size_t
 		return err;
 	if (!p || p == m->peer)
 		return -ENOENT;
-	hear_from(m, p, now, d.head, out);
+	handle_sender(m, p, now, d.head, out);
 	for (i = 0; i < d.head->updates; i++)
-		hear_of(m, now, &d.update[i], i < d.head->addrs ? &d.addr[i] : NULL, out);
+		handle_update(m, now, &d.update[i], i < d.head->addrs ? &d.addr[i] : NULL, out);
 	for (i = 0; i < d.head->loads; i++)
-		hear_load(m, now, &d.load[i], out);
+		handle_load(m, now, &d.load[i], out);
 	if (!m->leaving && p->state != CTM_MB_LEFT)
-		answer(m, p, now, d.head, out);
+		handle_probe(m, p, now, d.head, out);
 	return 0;
 }
 
-/* ---- making one ---- */
+/* ---- building datagrams ---- */
 
 static void write_update(struct ctm_mb_peer *p, struct ctm_wire_mb_update *u)
 {
@@ -790,7 +793,7 @@ static void write_update(struct ctm_mb_peer *p, struct ctm_wire_mb_update *u)
 	u->inc = cpu_to_le32(p->inc);
 	u->boot = cpu_to_le64(p->boot);
 	u->state = p->state;
-	/* each of those who suspect it in turn */
+	/* Name each of the suspecting nodes in turn. */
 	if (p->state == CTM_MB_SUSPECT)
 		u->from = cpu_to_le32(p->from[p->sent % (p->confirmed + 1)]);
 }
@@ -799,7 +802,7 @@ static bool write_addr(struct ctm_mb *m, const struct ctm_mb_peer *p, struct ctm
 {
 	struct ctm_mb_addr a;
 
-	if (!(p->queued & IS_NEWS) || !present(p) || !m->addr ||
+	if (!(p->queued & IS_NEWS) || !is_live(p) || !m->addr ||
 	    !m->addr(m->owner, p->id, &a) || !a.port)
 		return false;
 	memset(w, 0, sizeof(*w));
@@ -808,7 +811,7 @@ static bool write_addr(struct ctm_mb *m, const struct ctm_mb_peer *p, struct ctm
 	return true;
 }
 
-/* The least sent of the queue, at most @max, without slot @except. */
+/* Pick up to @max of the least-sent updates from the queue, leaving out slot @except. */
 static u32 choose_updates(struct ctm_mb *m, u16 *pick, u32 max, u16 except)
 {
 	u32 n = 0, i, j;
@@ -827,7 +830,7 @@ static u32 choose_updates(struct ctm_mb *m, u16 *pick, u32 max, u16 except)
 	return n;
 }
 
-/* First those with an address, as far as there is room.  Return: the end of it all */
+/* Write as many updates as fit, those with an address first. Return the end of the data. */
 static void *write_updates(struct ctm_mb *m, struct ctm_mb_peer *to, struct ctm_wire_mb *h)
 {
 	struct ctm_wire_mb_update *u = (void *)(h + 1);
@@ -846,7 +849,8 @@ static void *write_updates(struct ctm_mb *m, struct ctm_mb_peer *to, struct ctm_
 		struct ctm_mb_peer *p = &m->peer[pick[i]];
 
 		bytes += sizeof(*u);
-		if (bytes + sizeof(*addr) <= CTM_MB_UPDATE_BYTES && write_addr(m, p, &addr[nnews])) {
+		if (bytes + sizeof(*addr) <= CTM_MB_UPDATE_BYTES &&
+		    write_addr(m, p, &addr[nnews])) {
 			bytes += sizeof(*addr);
 			news[nnews++] = p;
 		} else {
@@ -860,7 +864,7 @@ static void *write_updates(struct ctm_mb *m, struct ctm_mb_peer *to, struct ctm_
 
 		write_update(p, &u[i]);
 		if (p != buddy && ++p->sent >= send_limit(m))
-			unspread(m, p);
+			dequeue_update(m, p);
 	}
 	memcpy(&u[h->updates], addr, nnews * sizeof(*addr));
 	return (u8 *)&u[h->updates] + nnews * sizeof(*addr);
@@ -882,21 +886,22 @@ static void write_load(const struct ctm_mb_peer *p, struct ctm_wire_mb_load *w)
 	w->flags = cpu_to_le32(p->load.flags);
 }
 
-/* Of members at random (a run of the ring, which is shuffled) those heard of last. */
+/* Write the freshest loads from a random sample: a consecutive part of the shuffled ring. */
 static u32 write_loads(struct ctm_mb *m, u32 to, u64 now, struct ctm_wire_mb_load *w)
 {
 	const struct ctm_mb_peer *pick[CTM_MB_LOADS];
 	u32 tries = m->nring < SAMPLE * CTM_MB_LOADS ? m->nring : SAMPLE * CTM_MB_LOADS;
-	u32 start = below(m, m->nring), ms = milliseconds(now), n = 0, i, j;
+	u32 start = random_below(m, m->nring), ms = ns_to_ms(now), n = 0, i, j;
 
 	for (i = 0; i < tries; i++) {
 		const struct ctm_mb_peer *p = &m->peer[m->ring[(start + i) % m->nring]];
 		u32 age = ms - p->load.heard;
 
-		if (p->id == to || !p->load.seq || !present(p) ||
+		if (p->id == to || !p->load.seq || !is_live(p) ||
 		    (n == CTM_MB_LOADS && age >= ms - pick[n - 1]->load.heard))
 			continue;
-		for (j = n < CTM_MB_LOADS ? n++ : n - 1; j && ms - pick[j - 1]->load.heard > age; j--)
+		for (j = n < CTM_MB_LOADS ? n++ : n - 1; j && ms - pick[j - 1]->load.heard > age;
+		     j--)
 			pick[j] = pick[j - 1];
 		pick[j] = p;
 	}
@@ -921,14 +926,14 @@ size_t ctm_mb_encode(struct ctm_mb *m, u64 now, const struct ctm_mb_action *a,
 	h->card = *card;
 	if (m->leaving)
 		h->card.flags |= cpu_to_le32(CTM_WIRE_CARD_LEAVING);
-	w = write_updates(m, find(m, a->id), h);
+	w = write_updates(m, find_member(m, a->id), h);
 	h->loads = write_loads(m, a->id, now, w);
 	return (u8 *)(w + h->loads) - (u8 *)buf;
 }
 
-/* ---- time ---- */
+/* ---- timers ---- */
 
-/* We slept: what did not come could not be heard. */
+/* If this node was stalled, it could not receive answers. Extend the timeouts by the lost time. */
 static void check_stall(struct ctm_mb *m, u64 now)
 {
 	u64 late = now > m->due ? now - m->due : 0;
@@ -937,7 +942,7 @@ static void check_stall(struct ctm_mb *m, u64 now)
 	if (!m->cfg.stall || late < m->cfg.stall)
 		return;
 	m->stats.stalls++;
-	feel(m, 1);
+	adjust_health(m, 1);
 	m->probe.ask_at += late;
 	m->probe.again_at += late;
 	m->next_probe += late;
@@ -957,10 +962,10 @@ static void check_relays(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 		if (!r->active)
 			continue;
 		if (!r->nacked && now >= r->nack_at) {
-			if (!room(out, 1))
+			if (!has_room(out, 1))
 				return;
 			r->nacked = true;
-			send(out, r->origin, CTM_MB_NACK, r->origin_seq, r->target);
+			queue_send(out, r->origin, CTM_MB_NACK, r->origin_seq, r->target);
 		}
 		r->active = now < r->until;
 	}
@@ -971,40 +976,40 @@ static u64 ping_interval(const struct ctm_mb *m)
 	return m->cfg.pings > 1 ? m->cfg.timeout * (m->health + 1) / m->cfg.pings + 1 : ~0ull >> 1;
 }
 
-/* No answer to the ping: who can reach it? */
-static void ask_others(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
+/* The direct ping got no answer. Ask proxies to try. */
+static void ask_proxies(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 {
 	u32 to[CTM_MB_PROXIES_MAX], n, i;
 
 	n = m->cfg.proxies < CTM_MB_PROXIES_MAX ? m->cfg.proxies : CTM_MB_PROXIES_MAX;
 	n = ctm_mb_random(m, to, n, m->probe.id);
 	for (i = 0; i < n; i++)
-		send(out, to[i], CTM_MB_PING_REQ, m->probe.seq, m->probe.id);
+		queue_send(out, to[i], CTM_MB_PING_REQ, m->probe.seq, m->probe.id);
 	if (m->cfg.pings > 1)
-		send(out, m->probe.id, CTM_MB_PING, m->probe.seq, 0);
-	act(out, CTM_MB_DO_GREET, m->probe.id);
+		queue_send(out, m->probe.id, CTM_MB_PING, m->probe.seq, 0);
+	add_action(out, CTM_MB_DO_GREET, m->probe.id);
 	m->probe.asked = true;
 	m->probe.again_at = now + ping_interval(m);
 	m->probe.nacks_due = n;
 }
 
-/* The period is over, and nothing has come. */
+/* The period has ended without an ACK. */
 static void probe_failed(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 {
-	struct ctm_mb_peer *p = find(m, m->probe.id);
+	struct ctm_mb_peer *p = find_member(m, m->probe.id);
 	u32 missing = m->probe.nacks_due - m->probe.nacks;
 
 	m->probe.active = false;
 	m->stats.failed++;
 	if (m->probe.nacks > m->probe.nacks_due)
 		missing = 0;
-	feel(m, m->probe.nacks_due ? (s32)missing : 1);
+	adjust_health(m, m->probe.nacks_due ? (s32)missing : 1);
 	if (!p)
 		return;
 	if (p->state == CTM_MB_ALIVE)
-		suspect(m, p, m->peer->id, now, out);
+		start_suspicion(m, p, m->peer->id, now, out);
 	else if (p->state == CTM_MB_SUSPECT)
-		confirm(m, p, m->peer->id);
+		confirm_suspicion(m, p, m->peer->id);
 }
 
 static struct ctm_mb_peer *next_of_ring(struct ctm_mb *m)
@@ -1017,7 +1022,7 @@ static struct ctm_mb_peer *next_of_ring(struct ctm_mb *m)
 		if (m->ring_at >= m->nring)
 			ring_shuffle(m);
 		p = &m->peer[m->ring[m->ring_at++]];
-		if (present(p))
+		if (is_live(p))
 			return p;
 	}
 	return NULL;
@@ -1036,23 +1041,23 @@ static void probe_begin(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 		.again_at = now + ping_interval(m),
 	};
 	m->stats.probes++;
-	send(out, p->id, CTM_MB_PING, m->probe.seq, 0);
+	queue_send(out, p->id, CTM_MB_PING, m->probe.seq, 0);
 }
 
 static void ping_again(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 {
 	m->probe.again_at = now + ping_interval(m);
-	send(out, m->probe.id, CTM_MB_PING, m->probe.seq, 0);
+	queue_send(out, m->probe.id, CTM_MB_PING, m->probe.seq, 0);
 }
 
 static void check_probe(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 {
-	if (!room(out, CTM_MB_PROXIES_MAX + 4))
+	if (!has_room(out, CTM_MB_PROXIES_MAX + 4))
 		return;
 	if (m->probe.active && now >= m->next_probe)
 		probe_failed(m, now, out);
 	else if (m->probe.active && !m->probe.asked && now >= m->probe.ask_at)
-		ask_others(m, now, out);
+		ask_proxies(m, now, out);
 	else if (m->probe.active && now >= m->probe.again_at)
 		ping_again(m, now, out);
 	if (now >= m->next_probe)
@@ -1070,7 +1075,7 @@ static void check_suspects(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out
 		struct ctm_mb_peer *p = &m->peer[m->suspects[i]];
 
 		if (p->state == CTM_MB_SUSPECT && now >= p->since + m->lasts[p->confirmed]) {
-			if (!room(out, 1)) {
+			if (!has_room(out, 1)) {
 				m->next_suspect = now;
 				return;
 			}
@@ -1078,7 +1083,7 @@ static void check_suspects(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out
 			set_state(m, p, CTM_MB_DEAD, now, out);
 		}
 		if (p->state == CTM_MB_SUSPECT) {
-			note_suspect(m, p);
+			arm_suspect_timer(m, p);
 			i++;
 		} else {
 			p->queued &= ~IN_SUSPECTS;
@@ -1091,30 +1096,30 @@ static void check_push(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 {
 	u32 to;
 
-	if (!m->cfg.push || now < m->next_push || !room(out, 1))
+	if (!m->cfg.push || now < m->next_push || !has_room(out, 1))
 		return;
 	m->next_push = now + m->cfg.period / m->cfg.push;
 	if (ctm_mb_random(m, &to, 1, 0))
-		send(out, to, CTM_MB_PUSH, 0, 0);
+		queue_send(out, to, CTM_MB_PUSH, 0, 0);
 }
 
-/* one of the dead, at random */
+/* Attempt a handshake with one random dead member. */
 static void check_dead(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 {
 	u32 start, i;
 
-	if (!m->cfg.reconnect || now < m->next_reconnect || !room(out, 1))
+	if (!m->cfg.reconnect || now < m->next_reconnect || !has_room(out, 1))
 		return;
 	m->next_reconnect = now + m->cfg.reconnect;
 	if (!m->dead)
 		return;
-	start = below(m, m->nring);
+	start = random_below(m, m->nring);
 	for (i = 0; i < m->nring; i++) {
 		const struct ctm_mb_peer *p = &m->peer[m->ring[(start + i) % m->nring]];
 
 		if (p->state != CTM_MB_DEAD)
 			continue;
-		act(out, CTM_MB_DO_GREET, p->id);
+		add_action(out, CTM_MB_DO_GREET, p->id);
 		return;
 	}
 }
@@ -1159,14 +1164,14 @@ void ctm_mb_tick(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 	m->due = out->more ? now : ctm_mb_next(m);
 }
 
-/* ---- the view ---- */
+/* ---- setup and queries ---- */
 
 static size_t align8(size_t n)
 {
 	return (n + 7) & ~(size_t)7;
 }
 
-static u32 hash_places(u32 max)
+static u32 hash_buckets(u32 max)
 {
 	u32 n = 8;
 
@@ -1178,7 +1183,7 @@ static u32 hash_places(u32 max)
 size_t ctm_mb_size(u32 max)
 {
 	return align8(sizeof(struct ctm_mb)) + (max + 1) * sizeof(struct ctm_mb_peer) +
-	       align8((3 * max + 3 + hash_places(max)) * sizeof(u16));
+	       align8((3 * max + 3 + hash_buckets(max)) * sizeof(u16));
 }
 
 struct ctm_mb *ctm_mb_init(void *mem, u32 max, const struct ctm_mb_config *cfg, u32 id, u64 boot,
@@ -1199,7 +1204,7 @@ struct ctm_mb *ctm_mb_init(void *mem, u32 max, const struct ctm_mb_config *cfg, 
 	m->queue = m->ring + max + 1;
 	m->suspects = m->queue + max + 1;
 	m->hash = m->suspects + max + 1;
-	m->hash_mask = hash_places(max) - 1;
+	m->hash_mask = hash_buckets(max) - 1;
 	m->slots = 1;
 	m->card_seq = 1;
 	m->peer->id = id;
@@ -1212,7 +1217,7 @@ struct ctm_mb *ctm_mb_init(void *mem, u32 max, const struct ctm_mb_config *cfg, 
 	m->next_push = now + random64(m) % cfg->period;
 	m->next_reconnect = now + cfg->reconnect;
 	m->due = ctm_mb_next(m);
-	set_times(m);
+	update_timeouts(m);
 	return m;
 }
 
@@ -1224,7 +1229,7 @@ void ctm_mb_measured(struct ctm_mb *m)
 
 const struct ctm_mb_peer *ctm_mb_find(const struct ctm_mb *m, u32 id)
 {
-	return find(m, id);
+	return find_member(m, id);
 }
 
 u32 ctm_mb_live(const struct ctm_mb *m)
@@ -1242,7 +1247,7 @@ const struct ctm_mb_stats *ctm_mb_stats(const struct ctm_mb *m)
 	return &m->stats;
 }
 
-static bool among(const u32 *ids, u32 n, u32 id)
+static bool contains_id(const u32 *ids, u32 n, u32 id)
 {
 	u32 i;
 
@@ -1257,17 +1262,17 @@ u32 ctm_mb_random(struct ctm_mb *m, u32 *ids, u32 n, u32 except)
 	u32 got = 0, tries, start, i;
 
 	for (tries = 0; got < n && tries < 8 * n && m->nring; tries++) {
-		const struct ctm_mb_peer *p = &m->peer[m->ring[below(m, m->nring)]];
+		const struct ctm_mb_peer *p = &m->peer[m->ring[random_below(m, m->nring)]];
 
-		if (present(p) && p->id != except && !among(ids, got, p->id))
+		if (is_live(p) && p->id != except && !contains_id(ids, got, p->id))
 			ids[got++] = p->id;
 	}
-	/* few, or few that live: all of them */
-	start = below(m, m->nring);
+	/* Random picks can fall short if few members are live. Scan the ring for the rest. */
+	start = random_below(m, m->nring);
 	for (i = 0; got < n && i < m->nring; i++) {
 		const struct ctm_mb_peer *p = &m->peer[m->ring[(start + i) % m->nring]];
 
-		if (present(p) && p->id != except && !among(ids, got, p->id))
+		if (is_live(p) && p->id != except && !contains_id(ids, got, p->id))
 			ids[got++] = p->id;
 	}
 	return got;

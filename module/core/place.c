@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * place.c - see place.h; pure
+ * Block placement by rendezvous hashing. See place.h.
  */
 #include "place.h"
 
-/* the finalizer of SplitMix64: each bit of the result depends on every bit of @x */
+/* The SplitMix64 finalizer. Each bit of the result depends on every bit of @x. */
 static u64 mix(u64 x)
 {
 	x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9ull;
@@ -12,7 +12,7 @@ static u64 mix(u64 x)
 	return x ^ (x >> 31);
 }
 
-static u64 word(const u8 *name, unsigned int i)
+static u64 read_word(const u8 *name, unsigned int i)
 {
 	__le64 w;
 
@@ -24,17 +24,18 @@ u64 ctm_place_weight(const u8 *name, const struct ctm_member *m)
 {
 	u64 node = mix(m->boot + 0x9e3779b97f4a7c15ull * m->id);
 
-	return mix(word(name, 1) ^ mix(word(name, 0) ^ node));
+	return mix(read_word(name, 1) ^ mix(read_word(name, 0) ^ node));
 }
 
-static bool above(u64 weight, const struct ctm_member *a, u64 other, const struct ctm_member *b)
+static bool ranks_above(u64 weight, const struct ctm_member *a, u64 other,
+			const struct ctm_member *b)
 {
 	return weight != other ? weight > other : a->id < b->id;
 }
 
 bool ctm_place_above(const u8 *name, const struct ctm_member *a, const struct ctm_member *b)
 {
-	return above(ctm_place_weight(name, a), a, ctm_place_weight(name, b), b);
+	return ranks_above(ctm_place_weight(name, a), a, ctm_place_weight(name, b), b);
 }
 
 unsigned int ctm_place(const u8 *name, const struct ctm_member *m, unsigned int n,
@@ -48,7 +49,8 @@ unsigned int ctm_place(const u8 *name, const struct ctm_member *m, unsigned int 
 	for (i = 0; i < n; i++) {
 		u64 w = ctm_place_weight(name, &m[i]);
 
-		for (at = found; at && above(w, &m[i], weight[at - 1], &m[out[at - 1]]); at--) {
+		for (at = found; at && ranks_above(w, &m[i], weight[at - 1], &m[out[at - 1]]);
+		     at--) {
 			if (at < max) {
 				weight[at] = weight[at - 1];
 				out[at] = out[at - 1];

@@ -1,38 +1,38 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * policy.c - when a node relieves itself, of which process, and to where
+ * Load balancing policy. See policy.h for the rules.
  */
 #include "policy.h"
 
-#define CPU_HIGH	90000u		/* of the watchdog */
+#define CPU_HIGH	90000u		/* the watchdog's CPU threshold */
 #define TASK		1000u		/* one runnable task */
 #define FULL		100000u		/* 100 % */
 
-#define MARGIN		20000u		/* of pressure, between what is well and what is not */
-#define NEAR_PRESSURE	10000u		/* targets that differ less are equally good */
-#define MEM_TIGHT	90000u		/* a node with more of it used gets nothing for its CPU */
-#define SPARE_MIB	64u		/* that a landing leaves free */
-#define HEARD_MS	5000u		/* who was not heard for so long is not asked */
+#define MARGIN		20000u		/* pressure hysteresis */
+#define NEAR_PRESSURE	10000u		/* destinations that differ by less are equally good */
+#define MEM_TIGHT	90000u		/* memory usage above which a node gets no process */
+#define SPARE_MIB	64u		/* memory that must stay free on the destination */
+#define HEARD_MS	5000u		/* skip peers whose load report is older */
 
 #define MIN_HERE_MS	1000u
-#define COOL_MS		10000u		/* after a move; twice that after the second, ... */
+#define COOL_MS		10000u		/* cooldown after a migration; doubles with each hop */
 #define COOL_DOUBLES	4u
-#define FAIL_MS		2000u		/* after a failed attempt; doubles, too */
+#define FAIL_MS		2000u		/* cooldown after a failure; also doubles */
 #define FAIL_DOUBLES	7u
-#define PAUSE_MS	200u		/* two samples of a load that shows what has happened */
-#define PROMISE_MS	5000u		/* what landed may be missing in what is heard so long */
-#define GOSSIP_MS	300u		/* ... and that long in what was heard since */
-#define REFUSED_MS	1000u		/* do not ask again before, give or take */
-#define REFUSED_OFTEN	3u		/* in a row: it is the process that they do not want */
-#define REFUSED_DOUBLES	3u		/* or the others are busy, and one will take it soon */
+#define PAUSE_MS	200u		/* two load samples, to see a migration's effect */
+#define PROMISE_MS	5000u		/* how long to add a sent process to a peer's load */
+#define GOSSIP_MS	300u		/* reports received this soon after may still lack it */
+#define REFUSED_MS	1000u		/* average wait before asking the same peer again */
+#define REFUSED_OFTEN	3u		/* refusals in a row that start a process's cooldown */
+#define REFUSED_DOUBLES	3u		/* low, because the peers may only be busy for now */
 #define REFUSED_ALWAYS	6u
-#define UNDER_WAY_MS	60000u		/* nobody's handoff takes longer */
-#define SETTLE_MS	1500u		/* after a landing, until all have heard of it */
+#define UNDER_WAY_MS	60000u		/* upper bound for a handoff */
+#define SETTLE_MS	1500u		/* time for all nodes to learn of an arrival */
 
-#define SHIP_MS		50u		/* what a move costs: so much, and for each MiB */
+#define SHIP_MS		50u		/* cost of a migration: fixed, plus SHIP_MS_MIB per MiB */
 #define SHIP_MS_MIB	10u
 #define LIFE_MAX_MS	120000u
-#define VICTIMS		8u		/* looked at, the best first */
+#define VICTIMS		8u		/* candidate processes to try, best first */
 
 const struct ctm_po_config ctm_po_default = {
 	.t_high = 180000,
@@ -53,7 +53,7 @@ const char *ctm_po_config_wrong(const struct ctm_po_config *cfg)
 	return NULL;
 }
 
-/* xorshift64*: only to spread choices */
+/* xorshift64*. It only has to spread the choices of different nodes. */
 static u32 random_below(struct ctm_policy *po, u32 n)
 {
 	po->random ^= po->random >> 12;
@@ -69,34 +69,35 @@ void ctm_po_init(struct ctm_policy *po, const struct ctm_po_config *cfg, u64 see
 	po->random = seed | 1;
 }
 
-/* ---- when ---- */
+/* ---- when to migrate ---- */
 
 static u32 cpus_of(const struct ctm_po_load *l)
 {
 	return l->cpus ? l->cpus : 1;
 }
 
-/* runnable tasks of the whole node */
+/* Return the runnable tasks of the whole node, in thousandths. */
 static u64 tasks_of(const struct ctm_po_load *l)
 {
 	return (u64)l->runnable * cpus_of(l);
 }
 
-/* tasks are averages: half a task more than there are CPUs is one more */
-static bool contended(const struct ctm_po_load *l)
+/* Task counts are averages, so half a task more than there are CPUs counts as contention. */
+static bool is_contended(const struct ctm_po_load *l)
 {
 	return tasks_of(l) >= (u64)cpus_of(l) * TASK + TASK / 2;
 }
 
-static bool watchdog_barks(const struct ctm_policy *po, const struct ctm_po_load *self)
+static bool watchdog_fires(const struct ctm_policy *po, const struct ctm_po_load *self)
 {
-	return po->cfg.watchdog && self->cpu > CPU_HIGH && (!po->cfg.contention || contended(self));
+	return po->cfg.watchdog && self->cpu > CPU_HIGH &&
+	       (!po->cfg.contention || is_contended(self));
 }
 
 void ctm_po_sample(struct ctm_policy *po, const struct ctm_po_load *self)
 {
 	po->above = self->pressure > po->cfg.t_high ? po->above + 1 : 0;
-	po->dog = watchdog_barks(po, self) ? po->dog + 1 : 0;
+	po->dog = watchdog_fires(po, self) ? po->dog + 1 : 0;
 	po->calm = po->above || po->dog ? 0 : po->calm + 1;
 	if (po->above >= CTM_PO_SAMPLES || po->dog >= CTM_PO_SAMPLES)
 		po->ejecting = true;
@@ -128,9 +129,9 @@ void ctm_po_drain(struct ctm_policy *po, bool on, bool force)
 	po->force = on && force;
 }
 
-/* ---- what others were promised ---- */
+/* ---- load that was sent to peers ---- */
 
-static struct ctm_po_promise *promise_of(struct ctm_policy *po, u32 id)
+static struct ctm_po_promise *find_promise(struct ctm_policy *po, u32 id)
 {
 	u32 i;
 
@@ -149,10 +150,10 @@ static void forget_promises(struct ctm_policy *po, u64 now)
 			po->promises[i].at = 0;
 }
 
-/* an entry for @id: its own, an empty one, or that of the oldest */
+/* Return the entry for @id. If there is none, take a free entry or the oldest one. */
 static struct ctm_po_promise *promise_new(struct ctm_policy *po, u32 id)
 {
-	struct ctm_po_promise *r = promise_of(po, id), *p;
+	struct ctm_po_promise *r = find_promise(po, id), *p;
 	u32 i;
 
 	if (r)
@@ -168,15 +169,16 @@ static struct ctm_po_promise *promise_new(struct ctm_policy *po, u32 id)
 	return r;
 }
 
-/* does what was heard of @peer miss what it has got from us? */
-static bool unseen(const struct ctm_po_promise *p, u64 now, const struct ctm_po_peer *peer)
+/* Check whether the load report of @peer may lack the processes that this node has sent it. */
+static bool promise_unreported(const struct ctm_po_promise *p, u64 now,
+			       const struct ctm_po_peer *peer)
 {
 	if (p->refused)
 		return false;
 	return !p->landed || now - peer->age_ms * CTM_PO_MS < p->at + GOSSIP_MS * CTM_PO_MS;
 }
 
-/* its memory, all in MiB, from what is free and the share that is not */
+/* Derive the total memory in MiB from the free amount and the used percentage. */
 static u32 total_mib(const struct ctm_po_load *l)
 {
 	u32 left = l->mem < FULL ? FULL - l->mem : 1;
@@ -193,11 +195,14 @@ static u32 mem_share(const struct ctm_po_load *l, u32 mib)
 	return mib < total ? (u32)((u64)mib * FULL / total) : FULL;
 }
 
-/* the peer's load as it will be shown when that is seen; or why not to ask it now */
-static const char *load_of(struct ctm_policy *po, u64 now, const struct ctm_po_peer *peer,
-			   struct ctm_po_load *out)
+/*
+ * Estimate the peer's load, including processes that its report does not show yet. Return NULL, or
+ * the reason to skip the peer for now.
+ */
+static const char *estimate_load(struct ctm_policy *po, u64 now, const struct ctm_po_peer *peer,
+				 struct ctm_po_load *out)
 {
-	struct ctm_po_promise *p = promise_of(po, peer->id);
+	struct ctm_po_promise *p = find_promise(po, peer->id);
 
 	*out = peer->load;
 	if (!peer->usable)
@@ -208,12 +213,14 @@ static const char *load_of(struct ctm_policy *po, u64 now, const struct ctm_po_p
 		return NULL;
 	if (p->refused)
 		return "it has just refused";
-	if (unseen(p, now, peer)) {
-		u64 cpu = out->cpu + (u64)p->tasks * 100 / cpus_of(out), mem = (u64)out->mem + mem_share(out, p->mib);
+	if (promise_unreported(p, now, peer)) {
+		u64 cpu = out->cpu + (u64)p->tasks * 100 / cpus_of(out);
+		u64 mem = (u64)out->mem + mem_share(out, p->mib);
 
 		cpu = cpu < FULL ? cpu : FULL;
 		mem = mem < FULL ? mem : FULL;
-		out->pressure += (cpu > out->cpu ? cpu - out->cpu : 0) + 2 * (mem > out->mem ? mem - out->mem : 0);
+		out->pressure += (cpu > out->cpu ? cpu - out->cpu : 0) +
+			2 * (mem > out->mem ? mem - out->mem : 0);
 		out->cpu = cpu;
 		out->mem = mem;
 		out->runnable += p->tasks / cpus_of(out);
@@ -222,9 +229,9 @@ static const char *load_of(struct ctm_policy *po, u64 now, const struct ctm_po_p
 	return NULL;
 }
 
-/* ---- what a process means to a node ---- */
+/* ---- the load that a process causes ---- */
 
-/* the part of a node's CPU % that is this process's */
+/* Return the part of the node's CPU percentage that @p uses. */
 static u32 cpu_share(const struct ctm_po_load *l, const struct ctm_po_process *p)
 {
 	u64 share = (u64)p->cpu * 100 / cpus_of(l);
@@ -232,16 +239,16 @@ static u32 cpu_share(const struct ctm_po_load *l, const struct ctm_po_process *p
 	return share < FULL ? share : FULL;
 }
 
-/* runnable tasks in it: at least one, for it may be asleep just now */
+/* Count at least one task, because the process may only be asleep for the moment. */
 static u32 tasks_in(const struct ctm_po_process *p)
 {
 	return p->tasks > TASK ? p->tasks : TASK;
 }
 
-/* the pressure of @l with @p added.  On a full CPU more tasks make no more of it */
+/* Return the pressure of @l after adding @p. CPU usage saturates at 100 %. */
 static u32 pressure_with(const struct ctm_po_load *l, const struct ctm_po_process *p)
 {
-	/* what it uses here is what it gets among others: each of its tasks wants up to a CPU */
+	/* Contention limits the usage measured here. Assume that each task wants a whole CPU. */
 	u64 all = (u64)tasks_in(p) * 100 / cpus_of(l);
 	u32 wants = all < FULL ? all : FULL, share = cpu_share(l, p), cpu;
 
@@ -256,15 +263,15 @@ static bool has_room(const struct ctm_po_load *l, const struct ctm_po_process *p
 	return l->free_mib >= p->rss_mib + p->rss_mib / 8 + SPARE_MIB;
 }
 
-/* ---- which ---- */
+/* ---- which process ---- */
 
-/* Under contention each runnable task gets its share: who uses half of one wants a CPU. */
+/* Under contention each runnable task gets a fair share. Using half of that means CPU-bound. */
 static bool wants_cpu(const struct ctm_po_load *self, const struct ctm_po_process *p)
 {
 	return (u64)p->cpu * tasks_of(self) >= (u64)TASK * TASK * cpus_of(self) / 2;
 }
 
-/* what this node would be relieved of: 0, nothing that matters */
+/* Return the load that this node would shed by migrating @p, or 0 if it is negligible. */
 static u64 gain_of(const struct ctm_po_load *self, const struct ctm_po_process *p,
 		   enum ctm_po_cause cause)
 {
@@ -279,8 +286,9 @@ static u64 gain_of(const struct ctm_po_load *self, const struct ctm_po_process *
 	return 0;
 }
 
-/* why it does not leave, NULL: it may */
-static const char *stays(u64 now, const struct ctm_po_process *p, enum ctm_po_cause cause, bool force)
+/* Return the reason why @p must stay here, or NULL if it may migrate. */
+static const char *reason_to_stay(u64 now, const struct ctm_po_process *p, enum ctm_po_cause cause,
+				  bool force)
 {
 	bool cooling = now < p->cooling->until;
 
@@ -299,13 +307,13 @@ static const char *stays(u64 now, const struct ctm_po_process *p, enum ctm_po_ca
 	return cooling ? "it has moved a short while ago" : NULL;
 }
 
-/* gain, for as long as it may be expected to last, by cost */
-static u64 worth(u64 now, const struct ctm_po_load *self, const struct ctm_po_process *p,
-		 enum ctm_po_cause cause, bool force)
+/* The score is the gain, times the expected remaining lifetime, divided by the cost. */
+static u64 score_process(u64 now, const struct ctm_po_load *self, const struct ctm_po_process *p,
+			 enum ctm_po_cause cause, bool force)
 {
 	u64 gain, life, cost = SHIP_MS + (u64)SHIP_MS_MIB * p->rss_mib;
 
-	if (stays(now, p, cause, force))
+	if (reason_to_stay(now, p, cause, force))
 		return 0;
 	if (cause == CTM_PO_DRAIN)
 		return (1ull << 40) / cost;
@@ -314,9 +322,9 @@ static u64 worth(u64 now, const struct ctm_po_load *self, const struct ctm_po_pr
 	return gain * (life + MIN_HERE_MS) / cost;
 }
 
-/* ---- where ---- */
+/* ---- which destination ---- */
 
-/** struct fit - @badness: the less the better; @near: what is no difference */
+/* Rating of a destination. Lower @badness is better, and differences up to @near are ignored. */
 struct fit {
 	u64 badness;
 	u32 near;
@@ -349,24 +357,24 @@ static const char *fit_by_tasks(const struct ctm_policy *po, const struct ctm_po
 		return "its memory is tight";
 	if (cause != CTM_PO_WATCHDOG)
 		return NULL;
-	/* it would be rid of it again for its pressure */
+	/* The peer's own load balancer would send the process away again. */
 	if (pressure_with(peer, p) > po->cfg.t_high)
 		return "with it, it would be above t_high";
-	/* a quarter of a task is noise */
+	/* A quarter of a task is noise. */
 	if (with + tasks_in(p) / cpus_of(self) > self->runnable + TASK / 4 / cpus_of(self))
 		return "it would run no faster there";
 	return NULL;
 }
 
-/* why @p does not go to @peer for @cause; NULL: it may, and how good that is */
-static const char *fits(struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
-			const struct ctm_po_peer *peer, const struct ctm_po_process *p,
-			enum ctm_po_cause cause, struct fit *out)
+/* Return the reason why @peer is unsuitable for @p, or NULL after storing its rating in @out. */
+static const char *rate_peer(struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
+			     const struct ctm_po_peer *peer, const struct ctm_po_process *p,
+			     enum ctm_po_cause cause, struct fit *out)
 {
 	bool by_pressure = cause == CTM_PO_PRESSURE ||
 			   (cause == CTM_PO_WATCHDOG && !po->cfg.contention);
 	struct ctm_po_load l;
-	const char *why = load_of(po, now, peer, &l);
+	const char *why = estimate_load(po, now, peer, &l);
 
 	if (why)
 		return why;
@@ -376,7 +384,7 @@ static const char *fits(struct ctm_policy *po, u64 now, const struct ctm_po_load
 			     fit_by_tasks(po, self, &l, p, cause, out);
 }
 
-/* @p, for @cause, to which of @peers?  -1: none */
+/* Return the index of a destination for @p, or -1 if there is none. */
 static int find_target(struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
 		       const struct ctm_po_peer *peers, u32 npeers, const struct ctm_po_process *p,
 		       enum ctm_po_cause cause)
@@ -386,10 +394,10 @@ static int find_target(struct ctm_policy *po, u64 now, const struct ctm_po_load 
 	u32 i, good = 0;
 	struct fit f;
 
-	/* the best first, then one of those that are about as good */
+	/* Pass 0 finds the best rating. Pass 1 picks at random among those nearly as good. */
 	for (pass = 0; pass < 2; pass++)
 		for (i = 0; i < npeers; i++) {
-			if (fits(po, now, self, &peers[i], p, cause, &f))
+			if (rate_peer(po, now, self, &peers[i], p, cause, &f))
 				continue;
 			if (!pass && f.badness < best)
 				best = f.badness;
@@ -399,13 +407,13 @@ static int find_target(struct ctm_policy *po, u64 now, const struct ctm_po_load 
 	return found;
 }
 
-static void begin(struct ctm_policy *po, u64 now, const struct ctm_po_peer *peer,
-		  const struct ctm_po_process *p)
+static void start_migration(struct ctm_policy *po, u64 now, const struct ctm_po_peer *peer,
+			    const struct ctm_po_process *p)
 {
 	struct ctm_po_promise *r = promise_new(po, peer->id);
 
-	/* a second one before the first is seen: both are on their way */
-	if (r->refused || !r->at || !unseen(r, now, peer))
+	/* If the peer's report does not show the previous process yet, count both. */
+	if (r->refused || !r->at || !promise_unreported(r, now, peer))
 		r->tasks = r->mib = 0;
 	r->refused = r->landed = false;
 	r->at = now;
@@ -417,10 +425,10 @@ static void begin(struct ctm_policy *po, u64 now, const struct ctm_po_peer *peer
 	po->leaving_to = peer->id;
 }
 
-/* the best of @procs that is worth less than @below, or @index after it at the same worth */
-static int next_victim(const struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
-		       const struct ctm_po_process *procs, u32 nprocs, enum ctm_po_cause cause,
-		       u64 below, int index, u64 *out)
+/* Return the next process by descending score, after the one at @index whose score is @below. */
+static int next_candidate(const struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
+			  const struct ctm_po_process *procs, u32 nprocs, enum ctm_po_cause cause,
+			  u64 below, int index, u64 *out)
 {
 	int found = -1;
 	u64 w;
@@ -428,7 +436,7 @@ static int next_victim(const struct ctm_policy *po, u64 now, const struct ctm_po
 
 	*out = 0;
 	for (i = 0; i < nprocs; i++) {
-		w = worth(now, self, &procs[i], cause, po->force);
+		w = score_process(now, self, &procs[i], cause, po->force);
 		if (!w || w > below || (w == below && (int)i <= index))
 			continue;
 		if (w > *out) {
@@ -449,14 +457,14 @@ static bool choose_for(struct ctm_policy *po, u64 now, const struct ctm_po_load 
 	u32 i;
 
 	for (i = 0; i < VICTIMS; i++) {
-		v = next_victim(po, now, self, procs, nprocs, cause, w, v, &w);
+		v = next_candidate(po, now, self, procs, nprocs, cause, w, v, &w);
 		if (v < 0)
 			return false;
 		t = find_target(po, now, self, peers, npeers, &procs[v], cause);
 		if (t < 0)
 			continue;
 		*out = (struct ctm_po_move){ .process = v, .peer = t, .cause = cause };
-		begin(po, now, &peers[t], &procs[v]);
+		start_migration(po, now, &peers[t], &procs[v]);
 		return true;
 	}
 	return false;
@@ -491,7 +499,7 @@ bool ctm_po_open(const struct ctm_policy *po, enum ctm_po_cause *cause)
 const char *ctm_po_stays(const struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
 			 const struct ctm_po_process *proc, enum ctm_po_cause cause)
 {
-	const char *why = stays(now, proc, cause, po->force);
+	const char *why = reason_to_stay(now, proc, cause, po->force);
 
 	if (!why && cause != CTM_PO_DRAIN && !gain_of(self, proc, cause))
 		return "that would relieve this node of nothing";
@@ -505,18 +513,18 @@ const char *ctm_po_spares(struct ctm_policy *po, u64 now, const struct ctm_po_lo
 	struct fit f;
 
 	forget_promises(po, now);
-	return fits(po, now, self, peer, proc, cause, &f);
+	return rate_peer(po, now, self, peer, proc, cause, &f);
 }
 
-/* doubles with @n, at most @max times */
-static u64 longer(u32 ms, u32 n, u32 max)
+/* Return @ms doubled @n times, but at most @max times. */
+static u64 backoff_ms(u32 ms, u32 n, u32 max)
 {
 	return (u64)ms << (n < max ? n : max);
 }
 
 void ctm_po_done(struct ctm_policy *po, u64 now, enum ctm_po_result result)
 {
-	struct ctm_po_promise *p = promise_of(po, po->leaving_to);
+	struct ctm_po_promise *p = find_promise(po, po->leaving_to);
 	struct ctm_po_cooling *c = po->leaving_cooling;
 
 	if (!po->leaving)
@@ -525,12 +533,13 @@ void ctm_po_done(struct ctm_policy *po, u64 now, enum ctm_po_result result)
 	po->leaving_cooling = NULL;
 	po->pause = now + PAUSE_MS * CTM_PO_MS;
 	if (result == CTM_PO_FAILED) {
-		c->until = now + longer(FAIL_MS, c->failed, FAIL_DOUBLES) * CTM_PO_MS;
+		c->until = now + backoff_ms(FAIL_MS, c->failed, FAIL_DOUBLES) * CTM_PO_MS;
 		c->failed++;
 	}
-	/* else it would be the first choice again and again, and keep all others here */
+	/* Without a cooldown, this process would be chosen every time and block all others. */
 	if (result == CTM_PO_REFUSED && ++c->refused >= REFUSED_OFTEN)
-		c->until = now + longer(REFUSED_MS, c->refused - REFUSED_OFTEN, REFUSED_DOUBLES) * CTM_PO_MS;
+		c->until = now + backoff_ms(REFUSED_MS, c->refused - REFUSED_OFTEN,
+					    REFUSED_DOUBLES) * CTM_PO_MS;
 	if (!p)
 		return;
 	p->at = now;
@@ -538,7 +547,7 @@ void ctm_po_done(struct ctm_policy *po, u64 now, enum ctm_po_result result)
 		p->landed = true;
 		p->until = now + PROMISE_MS * CTM_PO_MS;
 	} else {
-		/* whatever it was, ask others first */
+		/* Whatever went wrong, try other peers first. */
 		p->refused = true;
 		p->until = now + (REFUSED_MS / 2 + random_below(po, REFUSED_MS)) * CTM_PO_MS;
 	}
@@ -585,7 +594,7 @@ u32 ctm_po_left(const struct ctm_policy *po, const struct ctm_po_process *procs,
 	return left;
 }
 
-/* ---- landing ---- */
+/* ---- admitting processes ---- */
 
 const char *ctm_po_admit(struct ctm_policy *po, u64 now, const struct ctm_po_load *self, u32 from,
 			 u32 rss_mib)
@@ -598,7 +607,7 @@ const char *ctm_po_admit(struct ctm_policy *po, u64 now, const struct ctm_po_loa
 		return "it is hot itself";
 	if (mem > MEM_TIGHT)
 		return "its memory is tight";
-	/* of one node's it knows; what two send at once neither has counted */
+	/* A source accounts for what it has sent itself, but not for what other nodes send. */
 	if (now < po->landing_until && from != po->landing_from)
 		return "it has just accepted another";
 	po->landing_from = from;
@@ -615,8 +624,9 @@ void ctm_po_arrived(struct ctm_po_cooling *c, u64 now, u32 hops, u32 rss_mib)
 {
 	u64 ship = SHIP_MS + (u64)SHIP_MS_MIB * rss_mib;
 
-	/* and it is to work ten times as long as it was shipped */
-	c->until = now + (longer(COOL_MS, hops ? hops - 1 : 0, COOL_DOUBLES) + 10 * ship) * CTM_PO_MS;
+	/* The process must also run for ten times as long as its migration is estimated to take. */
+	c->until = now +
+		(backoff_ms(COOL_MS, hops ? hops - 1 : 0, COOL_DOUBLES) + 10 * ship) * CTM_PO_MS;
 	c->failed = 0;
 	c->refused = 0;
 }

@@ -1,29 +1,30 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * policy.h - when a node relieves itself, of which process, and to where
+ * Load balancing policy: when a node sheds load, which process it sends, and where.
  *
- * Pure code: one struct ctm_policy a node.  Its owner (balance.c, and the simulation)
- * calls ctm_po_sample() for each sample of its load, ctm_po_choose() whenever it could
- * begin a move, ctm_po_done() when that has ended, and, for processes that others want
- * to land here, ctm_po_admit() and ctm_po_landed().  Calls are serialized by the owner.
+ * Each node has one struct ctm_policy. This code does no I/O, and its caller (migrate/balance.c or
+ * the simulator) serializes all calls. The caller invokes ctm_po_sample() for each load sample,
+ * ctm_po_choose() whenever it could start a migration, and ctm_po_done() when that has ended. For
+ * processes that other nodes send here, it invokes ctm_po_admit() and ctm_po_landed().
  *
- * Times are ns of a clock that does not run back.  Percentages, pressures and tasks per
- * CPU are in thousandths, as in struct ctm_load.
+ * Times are in ns, from a monotonic clock. Percentages, pressures and task counts are in
+ * thousandths, as in struct ctm_load.
  *
- * When.  Pressure above t_high for CTM_PO_SAMPLES samples; or, by the watchdog, CPU above
- * 90 % with more runnable tasks than CPUs for as many.
+ * When: the pressure is above t_high for CTM_PO_SAMPLES samples in a row. Or the watchdog fires:
+ * for as many samples, CPU usage is above 90 % and there are more runnable tasks than CPUs.
  *
- * What.  The process whose move gains most for its cost.  What a process has used so far
- * is taken for what it will still use: that is how the lifetimes of processes are
- * (M. Harchol-Balter, A. B. Downey: Exploiting Process Lifetime Distributions for Dynamic
- * Load Balancing, SIGMETRICS 1996).
+ * Which process: the one with the best ratio of gain to migration cost. The CPU time that a
+ * process has used serves as the estimate of what it will still use (M. Harchol-Balter, A. B.
+ * Downey: Exploiting Process Lifetime Distributions for Dynamic Load Balancing, SIGMETRICS 1996).
  *
- * Where.  Above t_high: to a node below t_low that ends well below t_high, and below us.
- * Under the watchdog: to a node on which its CPUs have, with the process, no more
- * runnable tasks each than ours without it.  Neither move can be undone by the same rule:
- * the reverse one would not be an improvement.  Of those that are about as good as the
- * best one is taken at random, for others choose at this moment, too; who comes second
- * is refused, and tries another.
+ * Where: for high pressure, to a node that is below t_low, and that with the process stays well
+ * below both t_high and this node's pressure. For the watchdog, to a node that with the process
+ * has no more runnable tasks per CPU than this node has without it. Neither rule can send the
+ * process back, because that would be no improvement.
+ *
+ * Other nodes may be choosing at the same moment, so the destination is picked at random among
+ * those that are nearly as good as the best. If two nodes pick the same one, it refuses the second,
+ * which then tries another.
  */
 #ifndef CTM_CORE_POLICY_H
 #define CTM_CORE_POLICY_H
@@ -33,15 +34,16 @@
 #define CTM_PO_SAMPLES		3u
 #define CTM_PO_PRESSURE_MAX	300000u
 #define CTM_PO_PROMISES		32u
-#define CTM_PO_MS		1000000ull	/* in ns */
+#define CTM_PO_MS		1000000ull	/* one millisecond, in ns */
 
 /**
- * struct ctm_po_config - what continuumctl set changes
- * @t_high, @t_low: pressures
- * @valve:      the node may relieve itself at all
- * @watchdog:   not only for its pressure
- * @contention: the watchdog wants more runnable tasks than CPUs, too; without it CPU
- *              above 90 % is enough, and targets are chosen by their pressure
+ * struct ctm_po_config - the tunables that "continuumctl set" changes
+ * @t_high: pressure above which the node sheds load
+ * @t_low: pressure below which a node is a candidate destination
+ * @valve: enable the load balancer
+ * @watchdog: also shed load when the CPUs are contended
+ * @contention: the watchdog also requires more runnable tasks than CPUs. If false, CPU usage above
+ *              90 % is enough, and destinations are chosen by pressure.
  */
 struct ctm_po_config {
 	u32 t_high;
@@ -52,10 +54,23 @@ struct ctm_po_config {
 };
 extern const struct ctm_po_config ctm_po_default;
 
-/** ctm_po_config_wrong() - what is wrong with it, for people, or NULL */
+/**
+ * ctm_po_config_wrong() - validate a configuration
+ * @cfg: the configuration
+ *
+ * Return: NULL if it is valid, otherwise an error message for the user.
+ */
 const char *ctm_po_config_wrong(const struct ctm_po_config *cfg);
 
-/** struct ctm_po_load - a node's; @runnable per CPU */
+/**
+ * struct ctm_po_load - the load of a node
+ * @cpu: CPU usage
+ * @mem: memory usage
+ * @runnable: runnable tasks per CPU
+ * @pressure: @cpu + 2 * @mem
+ * @cpus: number of CPUs; 0 counts as 1
+ * @free_mib: available memory, in MiB
+ */
 struct ctm_po_load {
 	u32 cpu, mem, runnable, pressure;
 	u32 cpus;
@@ -63,9 +78,11 @@ struct ctm_po_load {
 };
 
 /**
- * struct ctm_po_peer - another node, as it was heard
- * @age_ms: since then
- * @usable: alive, accepting, and processes of ours can run there
+ * struct ctm_po_peer - a candidate destination
+ * @id: node id
+ * @age_ms: age of @load
+ * @usable: the node is alive, accepts processes and is compatible with this node
+ * @load: its latest load report
  */
 struct ctm_po_peer {
 	u32 id;
@@ -74,22 +91,29 @@ struct ctm_po_peer {
 	struct ctm_po_load load;
 };
 
-/** struct ctm_po_cooling - of a process; zeroed at its start */
+/**
+ * struct ctm_po_cooling - cooldown state of a process; zeroed when the process starts
+ * @until: end of the cooldown
+ * @failed: failed attempts since the last migration
+ * @refused: refused attempts since the last migration
+ */
 struct ctm_po_cooling {
 	u64 until;
-	u32 failed;		/* attempts, since it moved */
-	u32 refused;		/* by whoever was asked, since it moved */
+	u32 failed;
+	u32 refused;
 };
 
 /**
- * struct ctm_po_process - one that runs here
- * @cpu:     of one CPU, lately
- * @tasks:   runnable ones in it, lately, in thousandths; less than one counts as one
- * @used_ms: CPU time since its start, anywhere
- * @here_ms: since it was started here, or landed
- * @pinned:  not moved by the cluster
- * @busy:    cannot be moved now: suspended, moving, landing, no TTL left
- * @cooling: the owner's; ctm_po_arrived(), ctm_po_done() change it
+ * struct ctm_po_process - a process that runs on this node
+ * @gpid: the process
+ * @cpu: recent CPU usage, in thousandths of one CPU
+ * @tasks: recent number of runnable tasks, in thousandths; less than one counts as one
+ * @rss_mib: resident memory, in MiB
+ * @used_ms: total CPU time on all hosts
+ * @here_ms: time since it started or arrived on this node
+ * @pinned: the cluster must not migrate it
+ * @busy: it cannot migrate now: it is suspended, migrating, being restored or out of TTL
+ * @cooling: owned by the caller; ctm_po_arrived() and ctm_po_done() update it
  */
 struct ctm_po_process {
 	u64 gpid;
@@ -106,52 +130,85 @@ struct ctm_po_process {
 enum ctm_po_mode { CTM_PO_NORMAL, CTM_PO_EJECTING, CTM_PO_DRAINING };
 enum ctm_po_cause { CTM_PO_PRESSURE, CTM_PO_WATCHDOG, CTM_PO_DRAIN };
 
-/** enum ctm_po_result - how a move ended: it runs there; the target refused; anything else */
+/**
+ * enum ctm_po_result - how a migration ended
+ * @CTM_PO_MOVED: the process runs on the destination
+ * @CTM_PO_REFUSED: the destination refused it
+ * @CTM_PO_FAILED: any other failure
+ */
 enum ctm_po_result { CTM_PO_MOVED, CTM_PO_REFUSED, CTM_PO_FAILED };
 
-/** struct ctm_po_promise - a node that gets, or has just got, or refused, one of ours */
+/**
+ * struct ctm_po_promise - load sent to a peer that its reports may not show yet, or a refusal
+ * @id: the peer
+ * @refused: the peer refused the last process, or the attempt failed
+ * @landed: the migration has completed
+ * @at: time of the last change; 0 marks a free entry
+ * @until: when the entry expires
+ * @tasks: runnable tasks sent, in thousandths
+ * @mib: memory sent, in MiB
+ */
 struct ctm_po_promise {
 	u32 id;
 	bool refused;
 	bool landed;
-	u64 at;			/* when that was; 0: an empty entry */
+	u64 at;
 	u64 until;
-	u32 tasks;		/* thousandths */
+	u32 tasks;
 	u32 mib;
 };
 
 struct ctm_policy {
 	struct ctm_po_config cfg;
 	u64 random;
-	u32 above, dog;		/* samples in a row with each cause */
-	u32 calm;		/* samples in a row with none */
+	u32 above, dog;		/* consecutive samples above t_high; with the watchdog firing */
+	u32 calm;		/* consecutive samples with neither */
 	bool ejecting;
 	bool draining;
-	bool force;		/* draining: pinned processes, too */
+	bool force;		/* the drain includes pinned processes */
 
-	u64 leaving;		/* gpid of the one move under way, 0: none */
+	u64 leaving;		/* gpid of the migration in progress, or 0 */
 	struct ctm_po_cooling *leaving_cooling;
 	u32 leaving_to;
-	u64 pause;		/* no move before: the last one must show */
+	u64 pause;		/* wait until then, so that the load shows the last migration */
 	struct ctm_po_promise promises[CTM_PO_PROMISES];
 
-	u32 landing_from;	/* the last that was let in came from there */
-	u64 landing_until;	/* ... and nobody else's is, before */
+	u32 landing_from;	/* source node of the last process admitted */
+	u64 landing_until;	/* refuse all other source nodes until then */
 };
 
-/** ctm_po_init() - @seed: of its choices, differs from node to node */
+/**
+ * ctm_po_init() - initialize the policy state
+ * @po: the state
+ * @cfg: tunables; copied
+ * @seed: random seed; must differ between nodes
+ */
 void ctm_po_init(struct ctm_policy *po, const struct ctm_po_config *cfg, u64 seed);
 
-/** ctm_po_sample() - one more sample of this node's load */
+/**
+ * ctm_po_sample() - account for a new sample of this node's load
+ * @po: the state
+ * @self: the sample
+ */
 void ctm_po_sample(struct ctm_policy *po, const struct ctm_po_load *self);
 
 enum ctm_po_mode ctm_po_mode(const struct ctm_policy *po);
 const char *ctm_po_mode_name(enum ctm_po_mode mode);
 
-/** ctm_po_drain() - empty this node, or (not @on) stop that */
+/**
+ * ctm_po_drain() - start or stop migrating all processes off this node
+ * @po: the state
+ * @on: true to start
+ * @force: include pinned processes
+ */
 void ctm_po_drain(struct ctm_policy *po, bool on, bool force);
 
-/** struct ctm_po_move - @process, @peer: indices */
+/**
+ * struct ctm_po_move - a migration chosen by ctm_po_choose()
+ * @process: index into the array of processes
+ * @peer: index into the array of peers
+ * @cause: the rule that triggered it
+ */
 struct ctm_po_move {
 	u32 process;
 	u32 peer;
@@ -159,61 +216,131 @@ struct ctm_po_move {
 };
 
 /**
- * ctm_po_choose() - should a move begin now?
- * True: @out is to be begun, and ctm_po_done() called when it has ended.
+ * ctm_po_choose() - decide whether to start a migration now
+ * @po: the state
+ * @now: current time
+ * @self: this node's load
+ * @peers: candidate destinations
+ * @npeers: number of entries in @peers
+ * @procs: processes on this node
+ * @nprocs: number of entries in @procs
+ * @out: receives the migration
+ *
+ * Return: true if the caller should start @out. It must then call ctm_po_done() when that ends.
  */
 bool ctm_po_choose(struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
 		   const struct ctm_po_peer *peers, u32 npeers,
 		   const struct ctm_po_process *procs, u32 nprocs, struct ctm_po_move *out);
 
 /**
- * ctm_po_open() - does the valve send processes away just now?
- * @cause: what for; when it is shut, what to ask about
+ * ctm_po_open() - check whether this node is currently shedding load or draining
+ * @po: the state
+ * @cause: receives the reason. It is set even on false, for ctm_po_stays() and ctm_po_spares().
+ *
+ * Return: true if the node wants to send processes away.
  */
 bool ctm_po_open(const struct ctm_policy *po, enum ctm_po_cause *cause);
 
-/** ctm_po_stays() - why @proc is not sent away for @cause, wherever to; NULL: it may be */
+/**
+ * ctm_po_stays() - explain why a process would not be migrated, whatever the destination
+ * @po: the state
+ * @now: current time
+ * @self: this node's load
+ * @proc: the process
+ * @cause: the rule to apply
+ *
+ * Return: a message for the user, or NULL if the process is eligible.
+ */
 const char *ctm_po_stays(const struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
 			 const struct ctm_po_process *proc, enum ctm_po_cause cause);
 
-/** ctm_po_spares() - why @peer does not get @proc for @cause; NULL: it may */
+/**
+ * ctm_po_spares() - explain why a peer would not be chosen for a process
+ * @po: the state
+ * @now: current time
+ * @self: this node's load
+ * @peer: the peer
+ * @proc: the process
+ * @cause: the rule to apply
+ *
+ * Return: a message for the user, or NULL if the peer is eligible.
+ */
 const char *ctm_po_spares(struct ctm_policy *po, u64 now, const struct ctm_po_load *self,
 			  const struct ctm_po_peer *peer, const struct ctm_po_process *proc,
 			  enum ctm_po_cause cause);
 
-/** ctm_po_done() - the move under way has ended */
+/**
+ * ctm_po_done() - report the end of the migration that ctm_po_choose() started
+ * @po: the state
+ * @now: current time
+ * @result: how it ended
+ */
 void ctm_po_done(struct ctm_policy *po, u64 now, enum ctm_po_result result);
 
 /**
- * ctm_po_best() - where would an operator's "any" go?  The emptiest with room.
- * Return: index, or -1
+ * ctm_po_best() - choose the destination for a migration to "any" node
+ * @po: the state
+ * @now: current time
+ * @peers: candidate destinations
+ * @npeers: number of entries in @peers
+ * @proc: the process
+ *
+ * Return: the index of a least loaded peer that has enough memory, or -1.
  */
 int ctm_po_best(struct ctm_policy *po, u64 now, const struct ctm_po_peer *peers, u32 npeers,
 		const struct ctm_po_process *proc);
 
 /**
- * ctm_po_spread() - where would the children of a fork go?  To all that are usable, in turn
- * @order: @npeers places: gets indices of those, the least pressed first, and of equals the
- *         one with the lowest id.  Return: how many
+ * ctm_po_spread() - order the usable peers for the round-robin placement of forked children
+ * @peers: candidate destinations
+ * @npeers: number of entries in @peers and @order
+ * @order: receives indices into @peers, sorted by ascending pressure and then by node id
+ *
+ * Return: the number of indices stored.
  */
 u32 ctm_po_spread(const struct ctm_po_peer *peers, u32 npeers, u32 *order);
 
 /**
- * ctm_po_left() - of a drain: processes that stay, because they are pinned or every
- * attempt has failed, or been refused, so far.  Equal to @nprocs: it has done what it can
+ * ctm_po_left() - count the processes that a drain cannot migrate
+ * @po: the state
+ * @procs: processes on this node
+ * @nprocs: number of entries in @procs
+ *
+ * A process counts if it is pinned, an attempt has failed, or it has been refused repeatedly.
+ *
+ * Return: the count. If it equals @nprocs, the drain has done all that it can.
  */
 u32 ctm_po_left(const struct ctm_policy *po, const struct ctm_po_process *procs, u32 nprocs);
 
 /**
- * ctm_po_admit() - may a process land here that another node's valve sends?
- * Return: NULL: yes, and it is under way; else why not
+ * ctm_po_admit() - decide whether to accept a process from another node's load balancer
+ * @po: the state
+ * @now: current time
+ * @self: this node's load
+ * @from: the source node
+ * @rss_mib: the process's resident memory, in MiB
+ *
+ * Return: the reason for refusing, or NULL if the process is admitted. The caller then reports
+ * the result with ctm_po_landed().
  */
 const char *ctm_po_admit(struct ctm_policy *po, u64 now, const struct ctm_po_load *self, u32 from,
 			 u32 rss_mib);
-/** ctm_po_landed() - the one that was admitted last is here, or will not come */
+
+/**
+ * ctm_po_landed() - report the result for the process that was admitted last
+ * @po: the state
+ * @now: current time
+ * @here: true if it has arrived, false if it will not come
+ */
 void ctm_po_landed(struct ctm_policy *po, u64 now, bool here);
 
-/** ctm_po_arrived() - a process has landed: it stays for a while.  @hops: so far */
+/**
+ * ctm_po_arrived() - start the cooldown of a process that has migrated here
+ * @c: the process's cooldown state
+ * @now: current time
+ * @hops: number of its completed migrations
+ * @rss_mib: its resident memory, in MiB
+ */
 void ctm_po_arrived(struct ctm_po_cooling *c, u64 now, u32 hops, u32 rss_mib);
 
 #endif /* CTM_CORE_POLICY_H */

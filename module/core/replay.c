@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * replay.c - the replay window
+ * Replay protection for datagrams.
  *
- * A ring of bits, as in RFC 6479: when the window moves on, whole words are
- * cleared, so that no bit is ever shifted.
+ * The window is a ring of bits, as in RFC 6479. Advancing it clears whole words, so no bits have
+ * to be shifted.
  */
 #include "replay.h"
 
@@ -14,8 +14,8 @@ void ctm_replay_init(struct ctm_replay *r)
 	memset(r, 0, sizeof(*r));
 }
 
-/* The words between the highest counter's and @word are stale: a turn ago. */
-static void advance(struct ctm_replay *r, u64 word)
+/* Clear the words after the highest counter's, up to @word. They are from the previous lap. */
+static void advance_window(struct ctm_replay *r, u64 word)
 {
 	u64 last = r->highest / 64;
 	u64 n = word - last;
@@ -30,11 +30,11 @@ bool ctm_replay_accept(struct ctm_replay *r, u64 counter)
 {
 	u64 word = counter / 64, bit = 1ull << (counter % 64);
 
-	/* the last value is never accepted, so that a sender cannot wrap */
+	/* Reject the maximum value, so that a sender's counter cannot wrap. */
 	if (!counter || counter == ~0ull)
 		return false;
 	if (counter > r->highest) {
-		advance(r, word);
+		advance_window(r, word);
 		r->highest = counter;
 	} else if (r->highest - counter >= CTM_REPLAY_WINDOW) {
 		return false;

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * replay.h - the replay window: every counter is accepted once
+ * A replay window, which accepts each datagram counter at most once.
  *
- * A window is owned by the datagram session it guards, whose lock covers it.
- * Counters begin with 1.  A counter that lies CTM_REPLAY_WINDOW or more behind
- * the highest one seen is refused, whether it was seen or not.
+ * Each datagram session has one window, protected by the session's lock. Counters start at 1. A
+ * counter that is CTM_REPLAY_WINDOW or more below the highest one seen is always rejected.
  */
 #ifndef CTM_CORE_REPLAY_H
 #define CTM_CORE_REPLAY_H
@@ -12,7 +11,7 @@
 #include "env.h"
 
 #define CTM_REPLAY_BITS		2048u
-/* one word is always being reused */
+/* One word of the ring is always partly reused, so it does not count. */
 #define CTM_REPLAY_WINDOW	(CTM_REPLAY_BITS - 64)
 
 struct ctm_replay {
@@ -23,8 +22,12 @@ struct ctm_replay {
 void ctm_replay_init(struct ctm_replay *r);
 
 /**
- * ctm_replay_accept() - is @counter new?  If so it is not any more
- * Call it only for a datagram whose tag is right.  Context: any
+ * ctm_replay_accept() - check a datagram's counter and mark it as seen
+ * @r: the window
+ * @counter: the counter; the datagram's tag must already have been verified
+ *
+ * Context: Any.
+ * Return: true if the counter is new and not too old.
  */
 bool ctm_replay_accept(struct ctm_replay *r, u64 counter);
 

@@ -1,37 +1,36 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * rwire.h - the frames of remote files (CTM_CHANNEL_RFILE) and of the terminal
- *           (CTM_CHANNEL_TERM)
+ * Wire format of remote files (CTM_CHANNEL_RFILE) and of the terminal (CTM_CHANNEL_TERM).
  *
- * Every frame is struct ctm_rw_head and `len` bytes of payload.  All numbers are
- * little-endian.  The functions at the end judge what arrived before anybody
- * allocates or believes anything.
+ * A frame is a struct ctm_rw_head followed by its payload. All numbers are little-endian. A
+ * receiver calls the validators in this file before it allocates memory or trusts any field.
  *
- * Remote files: the host connects to the process's home.
+ * For remote files, the host connects to the process's home node:
  *
  *   host                                       home
  *   HELLO gpid, epoch                   --->
  *                                       <---   WELCOME error
- *   OP id, struct ctm_rw_op, data       --->   done once an id, whatever comes twice
+ *   OP id, struct ctm_rw_op, data       --->   executes each id once, even if it arrives twice
  *                                       <---   RESULT id, struct ctm_rw_result, data
- *   ACK ids                             --->   these results need not be kept
- *   CANCEL id                           --->   a RESULT follows in any case
- *                                       <---   READY handle, poll mask: it was woken
+ *   ACK ids                             --->   may forget these results
+ *   CANCEL id                           --->   still sends a RESULT
+ *                                       <---   READY handle, poll mask (after a poll wakeup)
  *
- * Ids count up from 1 within an epoch.  On a new connection the host sends every
- * OP again whose RESULT it has not got; home answers those that were done with
- * the results that it kept.  A HELLO with LANDING may look (INFO), nothing else;
- * a second HELLO without it, on the same connection, makes it a full one.
+ * Ids count up from 1 in each epoch. After a reconnect, the host resends every OP that has no
+ * RESULT yet. The home node answers those that it has already executed from its saved results.
  *
- * Terminal: home connects to the process's host.
+ * A HELLO with CTM_RW_LANDING comes from a host that is still restoring the process, and permits
+ * only INFO operations. A second HELLO without the flag, on the same connection, permits all.
  *
- *   home                                       host
- *   HELLO gpid, epoch, where home is    --->
- *                                       <---   HELLO where the host is
- *   DATA off, input                     --->
- *                                       <---   DATA off, output
- *   ACK output got, output wanted       --->
- *                                       <---   ACK input taken, input wanted
+ * For the terminal, the home node connects to the process's host:
+ *
+ *   home                                          host
+ *   HELLO gpid, epoch, stream offsets      --->
+ *                                          <---   HELLO stream offsets
+ *   DATA offset, input                     --->
+ *                                          <---   DATA offset, output
+ *   ACK output received, output limit      --->
+ *                                          <---   ACK input consumed, input limit
  */
 #ifndef CTM_CORE_RWIRE_H
 #define CTM_CORE_RWIRE_H
@@ -39,21 +38,21 @@
 #include "env.h"
 
 #define CTM_RW_VERSION		2u
-#define CTM_RW_DATA_MAX		(128u * 1024)	/* bytes that one OP reads or writes */
-#define CTM_RW_OPS_MAX		4352u		/* OPs of one process without a RESULT: one a thread, and more */
-#define CTM_RW_FULL_MAX		256u		/* of these, of which ctm_rw_is_full() is true */
+#define CTM_RW_DATA_MAX		(128u * 1024)	/* data bytes in one OP or RESULT */
+#define CTM_RW_OPS_MAX		4352u		/* open OPs per process: one a thread, plus spare */
+#define CTM_RW_FULL_MAX		256u		/* of these, large ones; see ctm_rw_is_full() */
 #define CTM_RW_ACKS_MAX		64u		/* ids in one ACK */
 
 enum ctm_rw_kind {
 	CTM_RW_HELLO	= 1,
 	CTM_RW_OP	= 2,
 	CTM_RW_CANCEL	= 3,	/* no payload */
-	CTM_RW_ACK	= 4,	/* __le64 ids */
+	CTM_RW_ACK	= 4,	/* array of __le64 ids */
 	CTM_RW_WELCOME	= 16,
 	CTM_RW_RESULT	= 17,
 	CTM_RW_READY	= 18,
 	CTM_RW_THELLO	= 32,
-	CTM_RW_TDATA	= 33,	/* bytes; id is their offset */
+	CTM_RW_TDATA	= 33,	/* terminal bytes; the id is their stream offset */
 	CTM_RW_TACK	= 34,
 };
 
@@ -66,8 +65,13 @@ struct ctm_rw_head {
 static_assert(sizeof(struct ctm_rw_head) == 16, "wire");
 
 /**
- * struct ctm_rw_hello
- * @below: home may forget results of ids below it
+ * struct ctm_rw_hello - HELLO payload for remote files
+ * @gpid: the process
+ * @below: the home node may forget the results of all lower ids
+ * @version: CTM_RW_VERSION
+ * @epoch: the process's epoch on this host
+ * @flags: 0 or CTM_RW_LANDING
+ * @pad: zero
  */
 struct ctm_rw_hello {
 	__le64 gpid;
@@ -80,44 +84,50 @@ struct ctm_rw_hello {
 #define CTM_RW_LANDING	(1u << 0)
 static_assert(sizeof(struct ctm_rw_hello) == 32, "wire");
 
-/** struct ctm_rw_welcome - @error: 0, or a positive errno: ESRCH, ESTALE, EPROTO */
+/**
+ * struct ctm_rw_welcome - WELCOME payload
+ * @error: 0, or a positive errno: ESRCH, ESTALE or EPROTO
+ * @pad: zero
+ */
 struct ctm_rw_welcome {
 	__le32 error;
 	__le32 pad;
 };
 
 /**
- * enum ctm_rw_op_code - the calls; what a, b and the data mean
- * @CTM_RW_READ:      pos; room for the data
- * @CTM_RW_WRITE:     pos; a: RWF_* ; data
- * @CTM_RW_LSEEK:     a: offset, b: whence
- * @CTM_RW_FSYNC:     a: start, pos: end, b: data only
- * @CTM_RW_FALLOCATE: pos, a: length, b: mode
- * @CTM_RW_GETATTR:   returns struct ctm_rw_attr
- * @CTM_RW_SETATTR:   data: struct ctm_rw_setattr
- * @CTM_RW_IOCTL:     a: number, b: argument when it is no pointer; data both ways
- * @CTM_RW_POLL:      returns the mask; READY frames follow from then on
- * @CTM_RW_CLOSE:     the last descriptor at the host is closed
- * @CTM_RW_INFO:      as GETATTR, also while landing
- * @CTM_RW_LOCK:      data: struct ctm_rw_lock; returned by GET alone
+ * enum ctm_rw_op_code - remote operations, and how each uses the fields of struct ctm_rw_op
+ * @CTM_RW_READ: read up to room bytes at pos
+ * @CTM_RW_WRITE: write the data at pos; a is RWF_*
+ * @CTM_RW_LSEEK: a is the offset, b is whence
+ * @CTM_RW_FSYNC: a is the start, pos the end, b the datasync flag
+ * @CTM_RW_FALLOCATE: pos is the offset, a the length, b the mode
+ * @CTM_RW_GETATTR: returns struct ctm_rw_attr
+ * @CTM_RW_SETATTR: the data is struct ctm_rw_setattr
+ * @CTM_RW_IOCTL: a is the command, b the argument if it is not a pointer; data goes both ways
+ * @CTM_RW_POLL: returns the poll mask, and enables READY frames for the file
+ * @CTM_RW_CLOSE: the host has closed its last descriptor for the file
+ * @CTM_RW_INFO: as GETATTR, but also allowed during the restore
+ * @CTM_RW_SOCK_INFO: returns struct ctm_rw_sock; also allowed during the restore
+ * @CTM_RW_SOCK_SEND: a is MSG_*, b the lengths as CTM_RW_PARTS(). The data is the address, the
+ *                    control messages and the payload. On a stream, blocks until all is sent.
+ * @CTM_RW_SOCK_RECV: a is MSG_*, b the buffer sizes as CTM_RW_PARTS(). Returns struct ctm_rw_recv,
+ *                    the address buffer, the control buffer and the payload.
+ * @CTM_RW_SOCK_ACCEPT: blocks; returns the new socket's handle and its struct ctm_rw_sock
+ * @CTM_RW_SOCK_CONNECT: the data is the address; blocks until connected or refused
+ * @CTM_RW_SOCK_BIND: the data is the address
+ * @CTM_RW_SOCK_LISTEN: a is the backlog
+ * @CTM_RW_SOCK_SHUTDOWN: a is the "how" of shutdown(2)
+ * @CTM_RW_SOCK_NAME: returns the local address, or the peer's if a is 1
+ * @CTM_RW_SOCK_SET: a is the level, b the option; the data is the value
+ * @CTM_RW_SOCK_GET: a is the level, b the option; the value goes both ways as data
+ * @CTM_RW_SOCK_ERROR: clears the pending error if it equals a, then returns the pending error (a
+ *                     positive errno, or 0)
+ * @CTM_RW_SOCK_CREATE: takes no handle; a is CTM_RW_PARTS(family, type), b the protocol; returns
+ *                      the same as ACCEPT
+ * @CTM_RW_LOCK: the data is struct ctm_rw_lock; only CTM_RW_LOCK_GET returns one
+ * @CTM_RW_OP_END: one more than the highest value
  *
- * Of sockets; everything that is said of waiting is so without MSG_DONTWAIT in a:
- *
- * @CTM_RW_SOCK_INFO: returns struct ctm_rw_sock, also while landing
- * @CTM_RW_SOCK_SEND: a: MSG_*, b: CTM_RW_PARTS(); data: name, control messages, what is
- *                    sent; waits until all is, from a stream
- * @CTM_RW_SOCK_RECV: a: MSG_*, b: CTM_RW_PARTS(), room for each; returns struct ctm_rw_recv,
- *                    and where these have their room: name, control messages, what came
- * @CTM_RW_SOCK_ACCEPT: waits; returns the new socket's handle, and its struct ctm_rw_sock
- * @CTM_RW_SOCK_CONNECT: data: the name; waits until it is connected or refused
- * @CTM_RW_SOCK_BIND: data: the name
- * @CTM_RW_SOCK_LISTEN: a: backlog
- * @CTM_RW_SOCK_SHUTDOWN: a: how
- * @CTM_RW_SOCK_NAME: a: 1 for the peer's; returns the name
- * @CTM_RW_SOCK_SET:  a: level, b: option; data: its value
- * @CTM_RW_SOCK_GET:  a: level, b: option; data both ways: its value
- * @CTM_RW_SOCK_ERROR: returns the pending error, a positive errno or 0; a: one to forget before
- * @CTM_RW_SOCK_CREATE: of no handle; a: family and type, CTM_RW_PARTS(), b: protocol; as ACCEPT
+ * The socket operations that can block do not do so if MSG_DONTWAIT is set in field a.
  */
 enum ctm_rw_op_code {
 	CTM_RW_READ	 = 1,
@@ -148,13 +158,18 @@ enum ctm_rw_op_code {
 	CTM_RW_OP_END
 };
 
-#define CTM_RW_POS_CURRENT	(~0ull)	/* the position that the open file has at home */
+#define CTM_RW_POS_CURRENT	(~0ull)	/* use the file position on the home node */
 
 /**
- * struct ctm_rw_op
+ * struct ctm_rw_op - OP payload
+ * @op: enum ctm_rw_op_code
  * @oflags: the descriptor's O_APPEND and O_NONBLOCK
- * @len:    bytes of data behind this structure
- * @room:   bytes of data wanted back
+ * @handle: identifies the open file on the home node
+ * @pos: file position, or CTM_RW_POS_CURRENT
+ * @a: first argument; depends on @op
+ * @b: second argument; depends on @op
+ * @len: number of data bytes that follow
+ * @room: maximum number of data bytes in the result
  */
 struct ctm_rw_op {
 	__le32 op;
@@ -169,10 +184,12 @@ struct ctm_rw_op {
 static_assert(sizeof(struct ctm_rw_op) == 48, "wire");
 
 /**
- * struct ctm_rw_result
- * @ret: what the call returned, or -errno
- * @sig: signal that it raised (SIGPIPE, SIGXFSZ), else 0
- * @len: bytes of data behind this structure
+ * struct ctm_rw_result - RESULT payload
+ * @ret: return value of the operation, or a negative errno
+ * @flags: 0 or CTM_RW_CANCELLED
+ * @sig: signal that the operation raised (SIGPIPE, SIGXFSZ), or 0
+ * @len: number of data bytes that follow
+ * @pad: zero
  */
 struct ctm_rw_result {
 	__le64 ret;
@@ -181,10 +198,10 @@ struct ctm_rw_result {
 	__le32 len;
 	__le32 pad;
 };
-#define CTM_RW_CANCELLED	(1u << 0)	/* nothing happened */
+#define CTM_RW_CANCELLED	(1u << 0)	/* the operation had no effect */
 static_assert(sizeof(struct ctm_rw_result) == 24, "wire");
 
-/** struct ctm_rw_ready - the head's id is 0 */
+/* READY payload. The id in the frame header is 0. */
 struct ctm_rw_ready {
 	__le64 handle;
 	__le32 mask;
@@ -197,7 +214,7 @@ struct ctm_rw_time {
 	__le32 pad;
 };
 
-/** struct ctm_rw_attr - what fstat and statx tell; @mask: STATX_*, CTM_RW_LOCKED */
+/* File attributes, as from statx(2). @mask holds STATX_* and CTM_RW_LOCKED. */
 struct ctm_rw_attr {
 	__le32 mask;
 	__le32 mode;
@@ -214,9 +231,9 @@ struct ctm_rw_attr {
 	struct ctm_rw_time atime, mtime, ctime, btime;
 };
 static_assert(sizeof(struct ctm_rw_attr) == 136, "wire");
-#define CTM_RW_LOCKED		(1u << 30)	/* somebody has a POSIX lock on it */
+#define CTM_RW_LOCKED		(1u << 30)	/* the file has a POSIX lock on it */
 
-/** struct ctm_rw_known - one of the answers of CTM_CALL_FORK_FILES */
+/* One entry in the reply to CTM_CALL_FORK_FILES. */
 struct ctm_rw_known {
 	__le64 handle;
 	struct ctm_rw_attr attr;
@@ -227,7 +244,7 @@ static_assert(sizeof(struct ctm_rw_known) == 144, "wire");
 #define CTM_RW_SET_UID		(1u << 1)
 #define CTM_RW_SET_GID		(1u << 2)
 #define CTM_RW_SET_SIZE		(1u << 3)
-#define CTM_RW_SET_ATIME	(1u << 4)	/* to now, unless with _TO */
+#define CTM_RW_SET_ATIME	(1u << 4)	/* to the current time, unless _TO is also set */
 #define CTM_RW_SET_MTIME	(1u << 5)
 #define CTM_RW_SET_ATIME_TO	(1u << 6)
 #define CTM_RW_SET_MTIME_TO	(1u << 7)
@@ -242,28 +259,34 @@ struct ctm_rw_setattr {
 };
 static_assert(sizeof(struct ctm_rw_setattr) == 56, "wire");
 
-#define CTM_RW_SOCK_OPTS	10	/* see sock_opt() in rsock.c */
+#define CTM_RW_SOCK_OPTS	10	/* see remote/sock.c */
 
-/** struct ctm_rw_sock - a socket at home; @opts: of SOL_SOCKET, which the kernel keeps itself */
+/* State of a socket on the home node. @opts holds SOL_SOCKET options that the kernel stores. */
 struct ctm_rw_sock {
 	__le16 family;		/* AF_INET, AF_INET6 or AF_UNIX */
 	__le16 type;		/* SOCK_STREAM, SOCK_DGRAM or SOCK_SEQPACKET */
 	__le16 protocol;
 	__u8 listens;
-	__u8 error;		/* that is pending: errno */
+	__u8 error;		/* pending errno */
 	__le32 opts[CTM_RW_SOCK_OPTS];
-	__le64 rcvtimeo_ms;	/* 0: for ever */
+	__le64 rcvtimeo_ms;	/* 0 for no timeout */
 	__le64 sndtimeo_ms;
 };
 static_assert(sizeof(struct ctm_rw_sock) == 64, "wire");
 
-#define CTM_RW_NAME_MAX		128u	/* struct sockaddr_storage */
+#define CTM_RW_NAME_MAX		128u	/* size of struct sockaddr_storage */
 #define CTM_RW_CONTROL_MAX	4096u
 #define CTM_RW_SOCKOPT_MAX	4096u
-/* lengths in b; each part begins at a multiple of 8 */
+/* Pack the address and control lengths. In the data, each part starts at a multiple of 8. */
 #define CTM_RW_PARTS(name, control)	((u64)(name) | (u64)(control) << 32)
 
-/** struct ctm_rw_recv - @flags: MSG_*; @name, @control: how much of their room is used */
+/**
+ * struct ctm_rw_recv - start of the result data of CTM_RW_SOCK_RECV
+ * @flags: MSG_*
+ * @name: bytes used in the address buffer
+ * @control: bytes used in the control buffer
+ * @pad: zero
+ */
 struct ctm_rw_recv {
 	__le32 flags;
 	__le32 name;
@@ -271,13 +294,13 @@ struct ctm_rw_recv {
 	__le32 pad;
 };
 
-/** ctm_rw_part() - the bytes that a part of @len takes */
+/* Return the padded size of a part of @len bytes. */
 static inline u32 ctm_rw_part(u32 len)
 {
 	return (len + 7) & ~7u;
 }
 
-/** ctm_rw_parts_ok() - are the lengths in @b allowed, and within @len bytes? */
+/* Check that the lengths packed in @b are within their limits and fit in @len bytes. */
 static inline bool ctm_rw_parts_ok(u64 b, u32 len)
 {
 	u32 name = (u32)b, control = b >> 32;
@@ -287,14 +310,16 @@ static inline bool ctm_rw_parts_ok(u64 b, u32 len)
 }
 
 /**
- * struct ctm_rw_lock - one call of fcntl(2) or flock(2) about a lock
- * @kind:  CTM_RW_LOCK_*
- * @cmd:   CTM_RW_LOCK_GET, _SET, _WAIT
- * @type:  F_RDLCK, F_WRLCK, F_UNLCK; of an answer, too
- * @flags: CTM_RW_LOCK_HERE or _END
- * @owner: POSIX: the process, by its pid in the capsule.  Of an answer: of such a process,
- *         0: somebody else, CTM_RW_LOCK_OF_FILE: nobody, it is an open file's
- * @start, @end: the first and the last byte
+ * struct ctm_rw_lock - one fcntl(2) or flock(2) lock request, or the answer to a GET
+ * @kind: CTM_RW_LOCK_POSIX, CTM_RW_LOCK_OFD or CTM_RW_LOCK_FLOCK
+ * @cmd: CTM_RW_LOCK_GET, CTM_RW_LOCK_SET or CTM_RW_LOCK_WAIT
+ * @type: F_RDLCK, F_WRLCK or F_UNLCK
+ * @flags: 0, CTM_RW_LOCK_HERE or CTM_RW_LOCK_END
+ * @owner: for a POSIX lock: the owner's pid in the capsule. In an answer it can also be 0 for a
+ *         process outside the capsule, or CTM_RW_LOCK_OF_FILE for a lock of an open file.
+ * @pad: must be 0
+ * @start: first byte
+ * @end: last byte
  */
 struct ctm_rw_lock {
 	__le16 kind;
@@ -314,12 +339,17 @@ static_assert(sizeof(struct ctm_rw_lock) == 32, "wire");
 #define CTM_RW_LOCK_GET		1u
 #define CTM_RW_LOCK_SET		2u
 #define CTM_RW_LOCK_WAIT	3u
-#define CTM_RW_LOCK_HERE	(1u << 0)	/* start and end count from the file's position, */
-#define CTM_RW_LOCK_END		(1u << 1)	/* ... or from its end */
-#define CTM_RW_LOCK_OF_FILE	(~0u)		/* owner of an answer */
-#define CTM_RW_OWNER_BITS	22		/* no pid has more */
+#define CTM_RW_LOCK_HERE	(1u << 0)	/* the range is relative to the file position */
+#define CTM_RW_LOCK_END		(1u << 1)	/* the range is relative to the end of the file */
+#define CTM_RW_LOCK_OF_FILE	(~0u)		/* owner value in an answer */
+#define CTM_RW_OWNER_BITS	22		/* maximum width of a pid */
 
-/** ctm_rw_lock_check() - judge what a host asks for.  Return: 0 or -EINVAL */
+/**
+ * ctm_rw_lock_check() - validate a lock request from a host
+ * @l: the request
+ *
+ * Return: 0 or -EINVAL.
+ */
 static inline int ctm_rw_lock_check(const struct ctm_rw_lock *l)
 {
 	u32 kind = le16_to_cpu(l->kind), cmd = le16_to_cpu(l->cmd), owner = le32_to_cpu(l->owner);
@@ -339,10 +369,16 @@ static inline int ctm_rw_lock_check(const struct ctm_rw_lock *l)
 }
 
 /**
- * struct ctm_rw_thello - both ways
- * home:  @in the end of its input, @out output that it has got, @limit output wanted
- * host:  @in input taken by the keeper, @out the end of its output, @limit input wanted,
- *        @in_got input received
+ * struct ctm_rw_thello - terminal HELLO payload, sent in both directions
+ * @gpid: the process
+ * @in: from the home node: end offset of its input. From the host: input consumed by the keeper.
+ * @out: from the home node: output received. From the host: end offset of its output.
+ * @limit: offset up to which the sender accepts data
+ * @in_got: from the host: input received
+ * @version: CTM_RW_VERSION
+ * @epoch: the process's epoch
+ * @error: from the host: 0 or a positive errno
+ * @pad: zero
  */
 struct ctm_rw_thello {
 	__le64 gpid;
@@ -352,12 +388,16 @@ struct ctm_rw_thello {
 	__le64 in_got;
 	__le32 version;
 	__le32 epoch;
-	__le32 error;		/* host: positive errno */
+	__le32 error;
 	__le32 pad;
 };
 static_assert(sizeof(struct ctm_rw_thello) == 56, "wire");
 
-/** struct ctm_rw_tack - @off: everything below has arrived for good; @limit: send up to there */
+/**
+ * struct ctm_rw_tack - terminal ACK payload
+ * @off: data below this offset has been delivered and need not be sent again
+ * @limit: the peer may send up to this offset
+ */
 struct ctm_rw_tack {
 	__le64 off;
 	__le64 limit;
@@ -366,8 +406,11 @@ struct ctm_rw_tack {
 #define CTM_RW_FRAME_MAX	(sizeof(struct ctm_rw_op) + CTM_RW_DATA_MAX)
 
 /**
- * ctm_rw_head_check() - is this the head of a frame, and its length one it can have?
- * Pure; any context.  Return: the kind, or -EBADMSG
+ * ctm_rw_head_check() - check that a header has a known kind and a valid length for that kind
+ * @h: the header
+ *
+ * Context: Any.
+ * Return: the kind (enum ctm_rw_kind), or -EBADMSG.
  */
 static inline int ctm_rw_head_check(const struct ctm_rw_head *h)
 {
@@ -414,7 +457,13 @@ static inline int ctm_rw_head_check(const struct ctm_rw_head *h)
 	return len < min || len > max || h->pad ? -EBADMSG : le16_to_cpu(h->kind);
 }
 
-/** ctm_rw_op_check() - judge an OP; @len: payload bytes of the frame.  Return: 0 or -EBADMSG */
+/**
+ * ctm_rw_op_check() - validate an OP frame
+ * @o: the payload
+ * @len: size of the payload
+ *
+ * Return: 0 or -EBADMSG.
+ */
 static inline int ctm_rw_op_check(const struct ctm_rw_op *o, u32 len)
 {
 	u32 op = le32_to_cpu(o->op), data = le32_to_cpu(o->len), room = le32_to_cpu(o->room);
@@ -443,7 +492,8 @@ static inline int ctm_rw_op_check(const struct ctm_rw_op *o, u32 len)
 		return room || !ctm_rw_parts_ok(le64_to_cpu(o->b), data) ? -EBADMSG : 0;
 	case CTM_RW_SOCK_RECV:
 		return data || room < sizeof(struct ctm_rw_recv) ||
-		       !ctm_rw_parts_ok(le64_to_cpu(o->b), room - sizeof(struct ctm_rw_recv)) ? -EBADMSG : 0;
+		       !ctm_rw_parts_ok(le64_to_cpu(o->b), room - sizeof(struct ctm_rw_recv)) ?
+		       -EBADMSG : 0;
 	case CTM_RW_SOCK_CONNECT:
 	case CTM_RW_SOCK_BIND:
 		return room || data < 2 || data > CTM_RW_NAME_MAX ? -EBADMSG : 0;
@@ -467,7 +517,14 @@ static inline int ctm_rw_op_check(const struct ctm_rw_op *o, u32 len)
 	}
 }
 
-/** ctm_rw_result_check() - judge a RESULT; @room: what the OP asked for.  Return: 0 or -EBADMSG */
+/**
+ * ctm_rw_result_check() - validate a RESULT frame
+ * @r: the payload
+ * @len: size of the payload
+ * @room: maximum data size that the OP allowed
+ *
+ * Return: 0 or -EBADMSG.
+ */
 static inline int ctm_rw_result_check(const struct ctm_rw_result *r, u32 len, u32 room)
 {
 	u32 data = le32_to_cpu(r->len), sig = le32_to_cpu(r->sig);
@@ -479,7 +536,7 @@ static inline int ctm_rw_result_check(const struct ctm_rw_result *r, u32 len, u3
 	return 0;
 }
 
-/** ctm_rw_is_full() - an operation with so many bytes is a burden; a lock, a name, an option is none */
+/* True if an OP with @len data bytes is large. Locks, addresses and typical options are not. */
 static inline bool ctm_rw_is_full(u32 len)
 {
 	return len > 512;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * signal.c - a signal on its way through the cluster
+ * Cluster-wide signal delivery: wire format, retries, gossip and duplicate detection.
+ * See signal.h.
  */
 #include "signal.h"
 
 #define FLAGS_KNOWN	CTM_SIGNAL_GROUP
 #define CALLER_KILL	2u			/* CTM_CALLER_KILL */
-#define CALLER_KNOWN	3u			/* and CTM_CALLER_ADMIN */
+#define CALLER_KNOWN	3u			/* CTM_CALLER_KILL | CTM_CALLER_ADMIN */
 
 static u64 earlier(u64 a, u64 b)
 {
@@ -20,7 +21,7 @@ u32 ctm_sig_left(u64 until, u64 now)
 	return ms < CTM_SIG_LIFE_MAX_MS ? ms : CTM_SIG_LIFE_MAX_MS;
 }
 
-/* ---- on the wire ---- */
+/* ---- wire format ---- */
 
 size_t ctm_sig_put(void *buf, const struct ctm_sig *s)
 {
@@ -55,7 +56,7 @@ static bool id_ok(const struct ctm_sig_id *id)
 	return id->boot && id->node && id->seq && id->seq < ~0ull - 2 * CTM_SIG_WINDOW;
 }
 
-/* only nodes send these, for what was sent to a process of theirs */
+/* Only a node attaches a siginfo, when it forwards a signal that one of its processes received. */
 static bool info_ok(const struct ctm_sig *s)
 {
 	s32 signo;
@@ -128,7 +129,7 @@ size_t ctm_sig_ack_put(void *buf, const struct ctm_sig_ack *a)
 	return sizeof(*w) + n;
 }
 
-/* it is shown: one line, nothing that a terminal obeys */
+/* The text is printed, so it must not contain newlines or control characters. */
 static bool text_ok(const u8 *text, size_t n)
 {
 	size_t i;
@@ -165,7 +166,7 @@ int ctm_sig_ack_get(struct ctm_sig_ack *a, const void *buf, size_t len)
 
 /* ---- at the origin ---- */
 
-/* Sent straight first; only what gets no answer so is worth everybody's while. */
+/* Send directly first. Gossip loads every node, so use it only if no answer arrives. */
 #define DIRECT_FIRST	(50 * CTM_SIG_MS)
 #define DIRECT_LAST	(1600 * CTM_SIG_MS)
 #define SPREAD_FIRST	(250 * CTM_SIG_MS)
@@ -213,9 +214,9 @@ bool ctm_sig_out_ack(struct ctm_sig_out *o, enum ctm_sig_outcome outcome)
 	return ctm_sig_final(o->outcome);
 }
 
-/* ---- rumours ---- */
+/* ---- gossip ---- */
 
-static struct ctm_sig_heard *find(const struct ctm_sig_relay *t, const struct ctm_sig_id *id)
+static struct ctm_sig_heard *find_heard(const struct ctm_sig_relay *t, const struct ctm_sig_id *id)
 {
 	unsigned int i;
 
@@ -225,17 +226,17 @@ static struct ctm_sig_heard *find(const struct ctm_sig_relay *t, const struct ct
 	return NULL;
 }
 
-static bool expired(const struct ctm_sig_heard *h, u64 now)
+static bool slot_expired(const struct ctm_sig_heard *h, u64 now)
 {
 	return !h->sig.id.seq || now >= h->until + CTM_SIG_SLACK;
 }
 
 /*
- * Room for one more: a free slot, else the oldest that was not a rumour (to forget
- * an answer that was asked for once does little harm).  Rumours stay, so that none
- * is passed on twice; an origin may have a quarter of all slots for its rumours.
+ * Return a free slot, or else the oldest slot of a directly sent signal, whose answer can be
+ * forgotten with little harm. Gossiped signals stay until they expire, so that none is forwarded
+ * twice. The gossiped signals of one origin may fill at most a quarter of the slots.
  */
-static struct ctm_sig_heard *find_room(struct ctm_sig_relay *t, const struct ctm_sig *s, u64 now)
+static struct ctm_sig_heard *find_slot(struct ctm_sig_relay *t, const struct ctm_sig *s, u64 now)
 {
 	struct ctm_sig_heard *best = NULL;
 	unsigned int i, same = 0;
@@ -243,7 +244,7 @@ static struct ctm_sig_heard *find_room(struct ctm_sig_relay *t, const struct ctm
 	for (i = 0; i < t->nr; i++) {
 		struct ctm_sig_heard *h = &t->slot[i];
 
-		if (expired(h, now)) {
+		if (slot_expired(h, now)) {
 			if (!best || best->sig.id.seq) {
 				memset(h, 0, sizeof(*h));
 				best = h;
@@ -257,7 +258,7 @@ static struct ctm_sig_heard *find_room(struct ctm_sig_relay *t, const struct ctm
 	return s->wave && same >= (t->nr + 3) / 4 ? NULL : best;
 }
 
-static void arm(struct ctm_sig_heard *h, const struct ctm_sig *s, u64 now)
+static void start_rounds(struct ctm_sig_heard *h, const struct ctm_sig *s, u64 now)
 {
 	h->sig = *s;
 	h->until = now + s->left_ms * CTM_SIG_MS;
@@ -267,22 +268,22 @@ static void arm(struct ctm_sig_heard *h, const struct ctm_sig *s, u64 now)
 
 enum ctm_sig_news ctm_sig_hear(struct ctm_sig_relay *t, const struct ctm_sig *s, u32 from, u64 now)
 {
-	struct ctm_sig_heard *h = find(t, &s->id);
+	struct ctm_sig_heard *h = find_heard(t, &s->id);
 
 	if (h && ctm_sig_final(h->outcome))
 		return CTM_SIG_ANSWERED;
 	if (h && s->wave <= h->sig.wave)
 		return CTM_SIG_KNOWN;
 	if (h) {
-		arm(h, s, now);
+		start_rounds(h, s, now);
 		return CTM_SIG_LATER;
 	}
-	h = find_room(t, s, now);
+	h = find_slot(t, s, now);
 	if (!h)
 		return CTM_SIG_FULL;
 	memset(h, 0, sizeof(*h));
 	h->from = from;
-	arm(h, s, now);
+	start_rounds(h, s, now);
 	return CTM_SIG_FIRST;
 }
 
@@ -322,10 +323,10 @@ u64 ctm_sig_due(const struct ctm_sig_relay *t)
 void ctm_sig_answered(struct ctm_sig_relay *t, const struct ctm_sig *s, u32 from,
 		      enum ctm_sig_outcome outcome, u32 error, u64 now)
 {
-	struct ctm_sig_heard *h = find(t, &s->id);
+	struct ctm_sig_heard *h = find_heard(t, &s->id);
 
 	if (!h) {
-		h = find_room(t, s, now);
+		h = find_slot(t, s, now);
 		if (!h)
 			return;
 		memset(h, 0, sizeof(*h));
@@ -341,12 +342,12 @@ void ctm_sig_answered(struct ctm_sig_relay *t, const struct ctm_sig *s, u32 from
 	h->due = 0;
 }
 
-#define ECHOES_MAX	4u	/* of one signal: acknowledgements may be lost, too */
+#define ECHOES_MAX	4u	/* per signal; acknowledgements can be lost too */
 
 enum ctm_sig_outcome ctm_sig_recall(struct ctm_sig_relay *t, const struct ctm_sig_id *id,
 				    struct ctm_sig_ack *a)
 {
-	struct ctm_sig_heard *h = find(t, id);
+	struct ctm_sig_heard *h = find_heard(t, id);
 
 	if (!h || !ctm_sig_final(h->outcome))
 		return CTM_SIG_OPEN;
@@ -364,7 +365,7 @@ enum ctm_sig_outcome ctm_sig_recall(struct ctm_sig_relay *t, const struct ctm_si
 
 u32 ctm_sig_echo(struct ctm_sig_relay *t, struct ctm_sig_ack *a, u32 *from)
 {
-	struct ctm_sig_heard *h = find(t, &a->id);
+	struct ctm_sig_heard *h = find_heard(t, &a->id);
 	u32 first = a->hops == 0 ? CTM_SIG_TO_ORIGIN : 0;
 
 	*from = 0;
@@ -383,9 +384,9 @@ u32 ctm_sig_echo(struct ctm_sig_relay *t, struct ctm_sig_ack *a, u32 *from)
 	return first | CTM_SIG_TO_FROM;
 }
 
-/* ---- what was applied to a process ---- */
+/* ---- signals applied to a process ---- */
 
-static struct ctm_sig_origin *origin_of(struct ctm_sig_applied *a, u32 node, u64 boot)
+static struct ctm_sig_origin *find_origin(struct ctm_sig_applied *a, u32 node, u64 boot)
 {
 	unsigned int i;
 
@@ -395,8 +396,8 @@ static struct ctm_sig_origin *origin_of(struct ctm_sig_applied *a, u32 node, u64
 	return NULL;
 }
 
-/* a place for a new one.  One that no copy can come from any more may go */
-static struct ctm_sig_origin *origin_room(struct ctm_sig_applied *a, u64 now)
+/* Return a free slot, or one whose origin can no longer have copies in flight. */
+static struct ctm_sig_origin *find_origin_slot(struct ctm_sig_applied *a, u64 now)
 {
 	unsigned int i;
 
@@ -418,7 +419,7 @@ static void bit_set(u64 *bits, u64 n)
 	bits[n / 64] |= 1ull << (n % 64);
 }
 
-/* what falls below the floor is forgotten: its places are those of later numbers */
+/* Clear the bits below the new floor, because higher sequence numbers reuse them. */
 static void raise_floor(struct ctm_sig_origin *o, u64 floor)
 {
 	if (floor <= o->floor)
@@ -434,13 +435,13 @@ static void raise_floor(struct ctm_sig_origin *o, u64 floor)
 enum ctm_sig_verdict ctm_sig_applied_judge(struct ctm_sig_applied *a, const struct ctm_sig *s,
 					   u64 now)
 {
-	struct ctm_sig_origin *o = origin_of(a, s->id.node, s->id.boot);
+	struct ctm_sig_origin *o = find_origin(a, s->id.node, s->id.boot);
 
 	if (!o)
-		return origin_room(a, now) ? CTM_SIG_NEW : CTM_SIG_CROWDED;
+		return find_origin_slot(a, now) ? CTM_SIG_NEW : CTM_SIG_CROWDED;
 	if (s->id.seq < o->floor)
 		return CTM_SIG_SETTLED;
-	/* a floor above ours only forgets: numbers between are below it */
+	/* A number beyond the window is new: noting it raises the floor, which frees its bit. */
 	if (s->id.seq - o->floor < CTM_SIG_WINDOW && bit_get(o->bits, s->id.seq))
 		return CTM_SIG_DONE;
 	return CTM_SIG_NEW;
@@ -448,13 +449,13 @@ enum ctm_sig_verdict ctm_sig_applied_judge(struct ctm_sig_applied *a, const stru
 
 void ctm_sig_applied_note(struct ctm_sig_applied *a, const struct ctm_sig *s, u64 now)
 {
-	struct ctm_sig_origin *o = origin_of(a, s->id.node, s->id.boot);
+	struct ctm_sig_origin *o = find_origin(a, s->id.node, s->id.boot);
 	u64 expires = now + s->left_ms * CTM_SIG_MS + CTM_SIG_SLACK;
 
 	if (!o) {
-		o = origin_room(a, now);
+		o = find_origin_slot(a, now);
 		if (!o)
-			return;		/* it was asked for before: CROWDED */
+			return;		/* The caller has ruled out CTM_SIG_CROWDED. */
 		memset(o, 0, sizeof(*o));
 		o->node = s->id.node;
 		o->boot = s->id.boot;
@@ -495,12 +496,12 @@ void ctm_sig_applied_load(struct ctm_sig_applied *a, const struct ctm_rec_applie
 	u64 k;
 
 	for (i = 0; i < n; i++) {
-		struct ctm_sig_origin *o = origin_of(a, in[i].node, in[i].boot);
-		/* later than there, by the time of the journey */
+		struct ctm_sig_origin *o = find_origin(a, in[i].node, in[i].boot);
+		/* This is later than on the source, by the time in transit. */
 		u64 expires = now + in[i].left_ms * CTM_SIG_MS;
 
 		if (!o) {
-			o = origin_room(a, now);
+			o = find_origin_slot(a, now);
 			if (!o)
 				return;
 			memset(o, 0, sizeof(*o));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * ttl.c - how long a process may live on without being of use
+ * TTL and lease accounting for a process. See ttl.h.
  */
 #include "ttl.h"
 
@@ -28,7 +28,7 @@ bool ctm_life_look(struct ctm_life *l, u64 cpu, u64 output)
 		l->refilled = true;
 		l->ttl = l->ttl_max;
 	}
-	/* a counter may run back when a thread of it has ended */
+	/* A counter can decrease when a thread exits. */
 	l->cpu = cpu;
 	l->output = output;
 	return !l->lease || l->used < l->lease;

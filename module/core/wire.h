@@ -1,26 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * wire.h - the frames of a hello, a datagram and a call
+ * Wire format of the handshake, of datagrams and of RPCs. All numbers are little-endian.
  *
- * Every frame of a hello and every datagram begins with struct ctm_wire_head.
- * What stands behind it is looked at only after the tag was found right: until
- * then a receiver compares magic, version and length with constants, no more.
+ * Every handshake frame and every datagram begins with struct ctm_wire_head. Until the receiver
+ * has verified the frame's authentication tag, it only compares the magic, version, type and
+ * length with constants.
  *
- * A hello, on a fresh TCP connection (A connects, B answers):
+ * The handshake runs on each new TCP connection. A connects and B answers:
  *
- *   A -> B  HELLO    who I am, whom I want, my nonce        tag: key
- *   B -> A  ANSWER   who I am, your boot, my nonce          tag: key, HELLO
- *   A -> B  PROOF                                           tag: key, HELLO, ANSWER
- *   B -> A  WELCOME                                         tag: key, HELLO, ANSWER
+ *                    contents                                  the tag depends on
+ *   A -> B  HELLO    A's identity and nonce, the wanted node   key
+ *   B -> A  ANSWER   B's identity and nonce, A's boot id       key, HELLO
+ *   A -> B  PROOF                                              key, HELLO, ANSWER
+ *   B -> A  WELCOME                                            key, HELLO, ANSWER
  *
- * A HELLO alone proves nothing about now (it may be an old one): B remembers
- * nothing of it before the PROOF, which covers B's fresh nonce.  ANSWER and
- * WELCOME may carry a status: a refusal, in the words of enum ctm_wire_status.
- * A refusal by a node that does not have the key cannot carry a right tag; it is
- * believed only as far as the connection fails.
+ * A HELLO can be a replay, so B records nothing about A before the PROOF, which covers B's fresh
+ * nonce. ANSWER and WELCOME can carry a refusal (enum ctm_wire_status). A node without the cluster
+ * key cannot authenticate its refusal, so such a refusal fails the connection and has no other
+ * effect.
  *
- * All later keys come from the cluster key and the hash of HELLO and ANSWER,
- * see net/auth.c.  All numbers are little-endian.
+ * All later keys are derived from the cluster key and the hash of HELLO and ANSWER; see
+ * net/auth.c.
  */
 #ifndef CTM_CORE_WIRE_H
 #define CTM_CORE_WIRE_H
@@ -46,19 +46,21 @@ enum ctm_wire_type {
 };
 
 /**
- * enum ctm_wire_status - why a hello is refused
- * @CTM_WIRE_BAD_KEY:   the tag fits none of our keys
- * @CTM_WIRE_VERSION_MISMATCH: another protocol version
- * @CTM_WIRE_CLUSTER:   same key, but a cluster of another name
- * @CTM_WIRE_SELF:      you are me
- * @CTM_WIRE_SAME_ID:   your node id belongs to another machine (or is mine)
- * @CTM_WIRE_SAME_NAME: your name belongs to another node (or is mine)
- * @CTM_WIRE_NOT_ME:    you wanted another node
- * @CTM_WIRE_ENCRYPT:   one of us encrypts, the other does not
- * @CTM_WIRE_BUSY:      too many connections
- * @CTM_WIRE_NO_TLS:    kernel TLS cannot be had here
- * @CTM_WIRE_CHANNEL:   nobody serves that channel
- * @CTM_WIRE_LEFT:      I have left the cluster
+ * enum ctm_wire_status - why a node refuses a handshake
+ * @CTM_WIRE_OK: not refused
+ * @CTM_WIRE_BAD_KEY: the tag matches none of the node's keys
+ * @CTM_WIRE_VERSION_MISMATCH: the protocol versions differ
+ * @CTM_WIRE_CLUSTER: the key matches, but the cluster name differs
+ * @CTM_WIRE_SELF: the node has connected to itself
+ * @CTM_WIRE_SAME_ID: the refusing node, or another machine, already has the peer's node id
+ * @CTM_WIRE_SAME_NAME: the refusing node, or another node, already has the peer's name
+ * @CTM_WIRE_NOT_ME: the peer asked for a different node
+ * @CTM_WIRE_ENCRYPT: only one of the two nodes has encryption on
+ * @CTM_WIRE_BUSY: the node has too many connections
+ * @CTM_WIRE_NO_TLS: kernel TLS is not available on the node
+ * @CTM_WIRE_CHANNEL: the node has no handler for the channel
+ * @CTM_WIRE_LEFT: the node has left the cluster
+ * @CTM_WIRE_STATUS_MAX: number of values
  */
 enum ctm_wire_status {
 	CTM_WIRE_OK		= 0,
@@ -78,9 +80,12 @@ enum ctm_wire_status {
 };
 
 /**
- * struct ctm_wire_head - the first bytes of every frame
- * @len:    bytes of the whole frame, this head included
- * @status: enum ctm_wire_status in ANSWER and WELCOME, else 0
+ * struct ctm_wire_head - start of every handshake frame and datagram
+ * @magic: CTM_WIRE_MAGIC
+ * @version: CTM_WIRE_VERSION
+ * @type: enum ctm_wire_type
+ * @len: size of the whole frame, including this header
+ * @status: enum ctm_wire_status in ANSWER and WELCOME, otherwise 0
  */
 struct ctm_wire_head {
 	__le32 magic;
@@ -91,7 +96,7 @@ struct ctm_wire_head {
 };
 static_assert(sizeof(struct ctm_wire_head) == 16, "wire format");
 
-/** struct ctm_wire_abi - struct ctm_abi */
+/* Wire form of struct ctm_abi. */
 struct ctm_wire_abi {
 	__u8 vdso_id[20];
 	__u8 pad[4];
@@ -103,12 +108,21 @@ struct ctm_wire_abi {
 static_assert(sizeof(struct ctm_wire_abi) == 72, "wire format");
 
 /**
- * struct ctm_wire_card - what a node tells of itself: in a hello, in heartbeats
- * @load, @pressure, @cpu, @mem, @runnable: in thousandths
+ * struct ctm_wire_card - node status, sent in handshakes and heartbeats
+ * @name: node name, padded with NULs
+ * @flags: CTM_WIRE_CARD_*
+ * @processes: number of Continuum processes on the node
+ * @free_mib: available memory, in MiB
+ * @load: the load figure L, in thousandths
+ * @pressure: @cpu + 2 * @mem
+ * @cpu: CPU usage, in thousandths of a percent
+ * @mem: memory usage, in thousandths of a percent
+ * @runnable: runnable tasks per CPU, in thousandths
+ * @abi: the node's CPU and kernel ABI
  */
 struct ctm_wire_card {
 	char name[CTM_WIRE_NAME];
-	__le32 flags;			/* CTM_WIRE_CARD_* */
+	__le32 flags;
 	__le32 processes;
 	__le32 free_mib;
 	__le32 load;
@@ -123,15 +137,25 @@ static_assert(sizeof(struct ctm_wire_card) == 168, "wire format");
 #define CTM_WIRE_CARD_LEAVING	(1u << 1)
 #define CTM_WIRE_CARD_MODE	(3u << 2)	/* enum ctm_po_mode */
 #define CTM_WIRE_CARD_MODE_SHIFT 2
-#define CTM_WIRE_CARD_CPUS	(0xfffu << 4)	/* how many; 0: not said */
+#define CTM_WIRE_CARD_CPUS	(0xfffu << 4)	/* number of CPUs; 0 if unknown */
 #define CTM_WIRE_CARD_CPUS_SHIFT 4
 
 /**
- * struct ctm_wire_hello - HELLO and ANSWER
- * @to, @to_boot: in HELLO 0 where not known; in ANSWER the other's
+ * struct ctm_wire_hello - HELLO and ANSWER frame
+ * @head: common header
+ * @from: the sender's node id
+ * @to: the receiver's node id; 0 in a HELLO if unknown
+ * @from_boot: the sender's boot id
+ * @to_boot: the receiver's boot id; 0 in a HELLO if unknown
+ * @nonce: the sender's nonce
+ * @machine: the sender's machine id
+ * @cluster: cluster name, padded with NULs
  * @channel: enum ctm_channel
  * @flags: CTM_WIRE_HELLO_*
- * @port:  where the sender listens
+ * @port: port on which the sender listens
+ * @pad: zero
+ * @card: the sender's node status
+ * @tag: authentication tag
  */
 struct ctm_wire_hello {
 	struct ctm_wire_head head;
@@ -150,10 +174,14 @@ struct ctm_wire_hello {
 	__u8 tag[CTM_WIRE_TAG];
 };
 static_assert(sizeof(struct ctm_wire_hello) == 360, "wire format");
-#define CTM_WIRE_HELLO_ENCRYPT	(1u << 0)	/* kernel TLS follows */
-#define CTM_WIRE_HELLO_SESSION	(1u << 1)	/* makes new datagram keys */
+#define CTM_WIRE_HELLO_ENCRYPT	(1u << 0)	/* switch to kernel TLS after the handshake */
+#define CTM_WIRE_HELLO_SESSION	(1u << 1)	/* derive new datagram keys */
 
-/** struct ctm_wire_proof - PROOF and WELCOME */
+/**
+ * struct ctm_wire_proof - PROOF and WELCOME frame
+ * @head: common header
+ * @tag: authentication tag
+ */
 struct ctm_wire_proof {
 	struct ctm_wire_head head;
 	__u8 tag[CTM_WIRE_TAG];
@@ -161,11 +189,15 @@ struct ctm_wire_proof {
 static_assert(sizeof(struct ctm_wire_proof) == 48, "wire format");
 
 /**
- * struct ctm_wire_dgram - header of a datagram; head.len - sizeof bytes follow
- * @kind:    enum ctm_dgram_type
- * @session: names the hello whose keys are used
- * @counter: 1, 2, ... under these keys
- * @tag:     covers everything before it and the payload
+ * struct ctm_wire_dgram - header of a datagram; the payload follows
+ * @head: common header; its length includes the payload
+ * @from: the sender's node id
+ * @kind: enum ctm_dgram_type
+ * @pad: zero
+ * @boot: the sender's boot id
+ * @session: identifies the handshake from which the keys were derived
+ * @counter: counts the datagrams sent with these keys, from 1
+ * @tag: authenticates the preceding fields and the payload
  */
 struct ctm_wire_dgram {
 	struct ctm_wire_head head;
@@ -180,7 +212,13 @@ struct ctm_wire_dgram {
 static_assert(sizeof(struct ctm_wire_dgram) == 64, "wire format");
 #define CTM_WIRE_DGRAM_BYTES	(sizeof(struct ctm_wire_dgram) + CTM_WIRE_DGRAM_MAX)
 
-/** struct ctm_wire_request - a call; @len bytes follow */
+/**
+ * struct ctm_wire_request - header of an RPC request
+ * @len: number of payload bytes that follow
+ * @type: RPC number, CTM_CALL_*
+ * @pad: zero
+ * @id: request id, repeated in the reply
+ */
 struct ctm_wire_request {
 	__le32 len;
 	__le16 type;
@@ -189,7 +227,12 @@ struct ctm_wire_request {
 };
 static_assert(sizeof(struct ctm_wire_request) == 16, "wire format");
 
-/** struct ctm_wire_reply - its answer; @len bytes follow; @status is an errno, 0 to 4095 */
+/**
+ * struct ctm_wire_reply - header of an RPC reply
+ * @len: number of payload bytes that follow
+ * @status: 0, or a positive errno up to 4095
+ * @id: id of the request
+ */
 struct ctm_wire_reply {
 	__le32 len;
 	__le32 status;
@@ -198,9 +241,9 @@ struct ctm_wire_reply {
 static_assert(sizeof(struct ctm_wire_reply) == 16, "wire format");
 
 /**
- * struct ctm_wire_peers_req - CTM_CALL_PEERS: the table, or good-bye
- * @op:    CTM_WIRE_PEERS_*
- * @start: give what comes behind this node id, 0: from the first
+ * struct ctm_wire_peers_req - CTM_CALL_PEERS request: fetch the peer table, or leave the cluster
+ * @op: CTM_WIRE_PEERS_GET or CTM_WIRE_PEERS_LEAVE
+ * @start: list the peers after this node id; 0 to start with the first
  */
 struct ctm_wire_peers_req {
 	__le32 op;
@@ -210,7 +253,13 @@ static_assert(sizeof(struct ctm_wire_peers_req) == 8, "wire format");
 #define CTM_WIRE_PEERS_GET	1u
 #define CTM_WIRE_PEERS_LEAVE	2u
 
-/** struct ctm_wire_peer - an entry; IPv4 addresses are mapped into IPv6 */
+/**
+ * struct ctm_wire_peer - one entry of the peer table
+ * @addr: IPv6 address, or IPv4-mapped IPv6 address
+ * @id: node id
+ * @port: port on which the peer listens
+ * @pad: zero
+ */
 struct ctm_wire_peer {
 	__u8 addr[16];
 	__le32 id;
@@ -219,25 +268,42 @@ struct ctm_wire_peer {
 };
 static_assert(sizeof(struct ctm_wire_peer) == 24, "wire format");
 
-/** struct ctm_wire_peers - answer to CTM_WIRE_PEERS_GET; @next: start of the next call, 0: that was all */
+/**
+ * struct ctm_wire_peers - reply to CTM_WIRE_PEERS_GET
+ * @count: number of entries in @peer
+ * @next: start value for the next request; 0 if the table is complete
+ * @peer: the entries
+ */
 struct ctm_wire_peers {
 	__le32 count;
 	__le32 next;
 	struct ctm_wire_peer peer[];
 };
-#define CTM_WIRE_PEERS_MAX	2048u		/* entries in one answer: 48 KiB */
+#define CTM_WIRE_PEERS_MAX	2048u		/* entries in one reply: 48 KiB */
 
 /**
- * enum ctm_wire_verdict - what the first look at a frame says
+ * enum ctm_wire_verdict - result of checking a frame header
+ * @CTM_WIRE_FINE: the header is acceptable
+ * @CTM_WIRE_GARBAGE: wrong magic, version or type
+ * @CTM_WIRE_SHORT: the length is below the minimum
+ * @CTM_WIRE_LONG: the length is above the maximum
  */
 enum ctm_wire_verdict {
 	CTM_WIRE_FINE,
-	CTM_WIRE_GARBAGE,	/* not our magic, version or type */
-	CTM_WIRE_SHORT,		/* says it is shorter than it must be */
+	CTM_WIRE_GARBAGE,
+	CTM_WIRE_SHORT,
 	CTM_WIRE_LONG,
 };
 
-/** ctm_wire_look() - the only thing that is asked of a frame before its tag was checked */
+/**
+ * ctm_wire_look() - check a frame header; the only check made before the tag is verified
+ * @h: the header
+ * @type: expected frame type
+ * @min: minimum frame size
+ * @max: maximum frame size
+ *
+ * Return: CTM_WIRE_FINE, or what is wrong.
+ */
 static inline enum ctm_wire_verdict ctm_wire_look(const struct ctm_wire_head *h,
 						  enum ctm_wire_type type,
 						  u32 min, u32 max)
@@ -266,8 +332,12 @@ static inline void ctm_wire_head(struct ctm_wire_head *h, enum ctm_wire_type typ
 }
 
 /**
- * ctm_wire_name_ok() - is @name, @room bytes from the wire, a name of a node or cluster?
- * 1 to @room - 1 letters, digits, '-', '_', '.', then nothing but NULs.
+ * ctm_wire_name_ok() - validate a node or cluster name from the wire
+ * @name: the name field
+ * @room: size of the field
+ *
+ * Return: true if the field holds 1 to @room - 1 letters, digits, '-', '_' or '.', followed only
+ * by NULs.
  */
 static inline bool ctm_wire_name_ok(const char *name, size_t room)
 {
