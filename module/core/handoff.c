@@ -959,7 +959,7 @@ int ctm_ho_head_check(const struct ctm_ho_frame *f, const char **why)
 	if (len < frame_len[type].least || len > frame_len[type].most)
 		return reject(why, "frame: impossible length");
 	if (!f->id.gpid)
-		return reject(why, "frame: no process");
+		return reject(why, "frame: gpid is zero");
 	return 0;
 }
 
@@ -970,19 +970,19 @@ static int check_offer(const struct ctm_ho_offer *o, u32 len, const char **why)
 	unsigned int i;
 
 	if (n > CTM_HO_IDENTS_MAX || len - sizeof(*o) != bytes || !n != !bytes)
-		return reject(why, "offer: identities and length differ");
+		return reject(why, "offer: length does not match the file identities");
 	if (le32_to_cpu(o->flags) & ~CTM_HO_OFFER_FLAGS)
 		return reject(why, "offer: unknown flags");
 	if (!threads || threads > CTM_THREADS_MAX)
-		return reject(why, "offer: number of threads");
+		return reject(why, "offer: invalid number of threads");
 	if (le64_to_cpu(o->mono_ns) >= CLOCK_LIMIT || le64_to_cpu(o->boot_ns) >= CLOCK_LIMIT)
 		return reject(why, "offer: clock out of range");
 	if (!o->ttl_max || o->pad)
-		return reject(why, "offer: time to live");
+		return reject(why, "offer: zero maximum TTL or nonzero padding");
 	if (!o->family)
 		return reject(why, "offer: no family");
 	if (o->comm[CTM_COMM_MAX - 1])
-		return reject(why, "offer: comm without end");
+		return reject(why, "offer: comm is not terminated");
 	for (i = 1; i < CTM_COMM_MAX; i++)
 		if (!o->comm[i - 1] && o->comm[i])
 			return reject(why, "offer: comm not padded");
@@ -994,7 +994,7 @@ static int check_accept(const struct ctm_ho_accept *a, u32 len, const char **why
 	u32 n = le32_to_cpu(a->nidents);
 
 	if (n > CTM_HO_IDENTS_MAX || len != sizeof(*a) + (n + 7) / 8)
-		return reject(why, "accept: bitmap and length differ");
+		return reject(why, "accept: length does not match the bitmap");
 	if (a->pad || (n % 8 && a->bits[n / 8] >> (n % 8)))
 		return reject(why, "accept: padding not zero");
 	if (le64_to_cpu(a->mono_rx) >= CLOCK_LIMIT || le64_to_cpu(a->boot_rx) >= CLOCK_LIMIT ||
@@ -1012,7 +1012,7 @@ static int check_text(const struct ctm_ho_text *t, u32 len, const char **why)
 	u32 i;
 
 	if (!error || error > 4095 || t->pad)
-		return reject(why, "text: not an errno");
+		return reject(why, "text: invalid errno");
 	for (i = 0; i < len - sizeof(*t); i++)
 		if (t->text[i] < 0x20 || t->text[i] == 0x7f)
 			return reject(why, "text: control character");
@@ -1027,9 +1027,9 @@ static int check_begin(const struct ctm_ho_begin *b, const char **why)
 	    boot <= -CLOCK_LIMIT || boot >= CLOCK_LIMIT)
 		return reject(why, "begin: clock out of range");
 	if (le32_to_cpu(b->leader) < 2 || le32_to_cpu(b->leader) > 0x7fffffff || b->pad)
-		return reject(why, "begin: leader's pid");
+		return reject(why, "begin: invalid leader pid");
 	if (!ctm_hole_ok(le64_to_cpu(b->hole), le64_to_cpu(b->hole_len), 1))
-		return reject(why, "begin: hole");
+		return reject(why, "begin: invalid address range for the restorer");
 	return 0;
 }
 
@@ -1041,13 +1041,13 @@ static int check_commit(const struct ctm_ho_commit *c, u32 len, const char **why
 	if (n > CTM_HO_PENDING_MAX || applied > CTM_APPLIED_MAX ||
 	    len != sizeof(*c) + n * sizeof(c->pending[0]) +
 		   applied * sizeof(struct ctm_rec_applied))
-		return reject(why, "commit: signals and length differ");
+		return reject(why, "commit: length does not match the signal counts");
 	for (i = 0; i < n; i++)
 		if (!ctm_pending_ok(&c->pending[i]))
-			return reject(why, "commit: not a signal");
+			return reject(why, "commit: invalid pending signal");
 	for (i = 0; i < applied; i++)
 		if (!ctm_applied_ok(&ctm_ho_commit_applied(c)[i]))
-			return reject(why, "commit: not an origin of signals");
+			return reject(why, "commit: invalid applied-signals entry");
 	return 0;
 }
 
@@ -1066,7 +1066,7 @@ static int check_answer(const struct ctm_ho_answer *a, u32 len, const char **why
 	if (le32_to_cpu(a->outcome) >= CTM_HO_OUTCOME_MAX)
 		return reject(why, "answer: value out of range");
 	if (le32_to_cpu(a->commit_len) != rest || !rest != !committed)
-		return reject(why, "answer: commit and length differ");
+		return reject(why, "answer: length does not match the commit");
 	if (!committed)
 		return 0;
 	if (rest < sizeof(struct ctm_ho_commit))
@@ -1081,12 +1081,12 @@ static int check_children(const struct ctm_ho_frame *f, const struct ctm_ho_chil
 	u32 i, n = le32_to_cpu(c->count);
 
 	if (!n || n > CTM_FORK_MAX || c->pad || len != sizeof(*c) + n * sizeof(c->child[0]))
-		return reject(why, "children: number and length differ");
+		return reject(why, "children: length does not match the count");
 	for (i = 0; i < n; i++) {
 		u64 gpid = le64_to_cpu(c->child[i].gpid);
 
 		if (CTM_GPID_NODE(gpid) != home || !CTM_GPID_SEQ(gpid))
-			return reject(why, "children: a home of its own");
+			return reject(why, "children: invalid gpid or wrong home node");
 		if (le32_to_cpu(c->child[i].index) >= CTM_FORK_MAX || c->child[i].pad)
 			return reject(why, "children: value out of range");
 	}
@@ -1105,7 +1105,7 @@ int ctm_ho_frame_check(const void *buf, size_t len, const char **why)
 		return -EBADMSG;
 	n = le32_to_cpu(f->len);
 	if (len - sizeof(*f) != n)
-		return reject(why, "frame: length differs from what came");
+		return reject(why, "frame: length does not match the bytes received");
 	switch (le16_to_cpu(f->type)) {
 	case CTM_HO_FRAME_OFFER:
 		return check_offer(payload, n, why);

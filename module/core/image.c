@@ -102,23 +102,23 @@ static int check_head(struct ctm_image_state *st, const void *data, u32 len, con
 	if (h->magic != CTM_IMAGE_MAGIC)
 		return reject(why, "head: not an image");
 	if (h->version != CTM_IMAGE_VERSION)
-		return reject(why, "head: other version");
+		return reject(why, "head: unsupported image version");
 	if (h->flags & ~CTM_ADOPT_FLAGS)
 		return reject(why, "head: unknown flags");
 	if (!h->gpid)
 		return reject(why, "head: no gpid");
 	if (h->leader < 2 || h->leader > CTM_TID_MAX)
-		return reject(why, "head: leader's pid");
+		return reject(why, "head: invalid leader pid");
 	if (!h->threads || h->threads > CTM_THREADS_MAX)
-		return reject(why, "head: number of threads");
+		return reject(why, "head: invalid number of threads");
 	if (h->mono_ns < 0 || h->boot_ns < 0 ||
 	    (u64)h->mono_ns >= TIME_LIMIT || (u64)h->boot_ns >= TIME_LIMIT)
 		return reject(why, "head: clock out of range");
 	if (!ctm_hole_ok(h->hole, h->hole_len, h->threads))
-		return reject(why, "head: hole");
+		return reject(why, "head: invalid address range for the restorer");
 	if ((h->xfeatures & 3) != 3 || h->xstate_size < XSTATE_MIN ||
 	    h->xstate_size > XSTATE_MAX || h->xstate_size % 8)
-		return reject(why, "head: extended state");
+		return reject(why, "head: invalid extended state size or features");
 	st->hole = h->hole;
 	st->hole_len = h->hole_len;
 	st->xfeatures = h->xfeatures;
@@ -179,26 +179,26 @@ static const char *check_tree_entry(const struct ctm_rec_tree *t, u32 i, u32 lea
 
 	if (e->pid < 2 || e->pid > CTM_TID_MAX || (e->pid == leader) != (i == 0) ||
 	    find_entry_before(t, i, e->pid))
-		return "tree: pid";
+		return "tree: invalid or duplicate pid";
 	if (e->ppid != 1) {
 		parent = find_entry_before(t, i, e->ppid);
 		if (!parent || parent->kind != CTM_TGROUP_LIVE)
 			return "tree: no such parent";
 	}
 	if (!e->kind || e->kind > CTM_TGROUP_GHOST || (e->kind != CTM_TGROUP_LIVE && e->ppid == 1))
-		return "tree: kind";
+		return "tree: invalid kind of entry";
 	if (e->via && !via_ok(t, i))
-		return "tree: whose orphan";
+		return "tree: invalid former parent of an orphan";
 	if (!session_ok(t, i, parent))
-		return "tree: session";
+		return "tree: invalid session";
 	if (e->kind == CTM_TGROUP_GHOST && e->pgid != e->pid)
-		return "tree: ghost";
+		return "tree: helper task does not lead its group";
 	if (e->kind == CTM_TGROUP_LIVE ? !e->nthreads ||
 	    e->nthreads > CTM_THREADS_MAX : e->nthreads)
-		return "tree: number of threads";
+		return "tree: invalid number of threads";
 	if (e->shares &
 	    ~(parent && e->kind == CTM_TGROUP_LIVE ? CTM_SHARES_FILES | CTM_SHARES_FS : 0))
-		return "tree: what it shares";
+		return "tree: invalid sharing flags";
 	if (e->exit_signal > 64 || !status_ok(e->status) ||
 	    (e->status && e->kind != CTM_TGROUP_ZOMBIE))
 		return "tree: value out of range";
@@ -229,7 +229,7 @@ static int check_tree(struct ctm_image_state *st, const void *data, u32 len, con
 
 	if (t->members < 2 || t->members > CTM_TGROUPS_MAX ||
 	    len != sizeof(*t) + t->members * sizeof(t->member[0]))
-		return reject(why, "tree: members and length differ");
+		return reject(why, "tree: length does not match the member count");
 	for (i = 0; i < t->members; i++) {
 		what = check_tree_entry(t, i, st->leader);
 		if (what)
@@ -239,12 +239,12 @@ static int check_tree(struct ctm_image_state *st, const void *data, u32 len, con
 	}
 	for (i = 0; i < t->members; i++)
 		if (!group_ok(t, &t->member[i]))
-			return reject(why, "tree: process group");
+			return reject(why, "tree: invalid process group");
 	if (t->member[0].kind != CTM_TGROUP_LIVE || t->member[0].ppid != 1 ||
 	    t->member[0].nthreads != st->threads)
-		return reject(why, "tree: leader");
+		return reject(why, "tree: invalid leader entry");
 	if (threads != t->threads || threads > CTM_THREADS_MAX)
-		return reject(why, "tree: number of threads");
+		return reject(why, "tree: invalid number of threads");
 	st->members = live - 1;
 	st->threads_left = threads - st->threads;
 	return 0;
@@ -263,7 +263,7 @@ static int check_next(struct ctm_image_state *st, const void *data, u32 len, con
 	    st->threads_left - n->nthreads < others ||
 	    (!others && n->nthreads != st->threads_left) ||
 	    !ctm_hole_ok(st->hole, st->hole_len, n->nthreads))
-		return reject(why, "next: number of threads");
+		return reject(why, "next: invalid number of threads");
 	st->members--;
 	st->member++;
 	st->threads_left -= n->nthreads;
@@ -288,15 +288,15 @@ static int check_creds(struct ctm_image_state *st, const void *data, u32 len, co
 	u32 i;
 
 	if (c->ngroups > CTM_GROUPS_MAX || len != sizeof(*c) + c->ngroups * sizeof(c->groups[0]))
-		return reject(why, "creds: groups and length differ");
+		return reject(why, "creds: length does not match the group count");
 	for (i = 0; i < 8; i++)
 		if (ids[i] == (u32)-1)
-			return reject(why, "creds: not an id");
+			return reject(why, "creds: invalid uid or gid");
 	for (i = 0; i < c->ngroups; i++)
 		if (c->groups[i] == (u32)-1)
-			return reject(why, "creds: not a group");
+			return reject(why, "creds: invalid supplementary group");
 	if (c->ruid != st->uid)
-		return reject(why, "creds: other uid than the head");
+		return reject(why, "creds: uid does not match the head record");
 	if (c->cap_effective & ~c->cap_permitted ||
 	    c->cap_ambient & ~(c->cap_permitted & c->cap_inheritable))
 		return reject(why, "creds: impossible capabilities");
@@ -311,11 +311,11 @@ static int check_task(struct ctm_image_state *st, const void *data, u32 len, con
 
 	if (t->cwd_len >= CTM_PATH_MAX || t->exe_len >= CTM_PATH_MAX ||
 	    len != sizeof(*t) + t->cwd_len + t->exe_len)
-		return reject(why, "task: paths and length differ");
+		return reject(why, "task: length does not match the path lengths");
 	/* The exe path is empty if the destination lacks the file and gets its contents. */
 	if (!path_ok(t->paths, t->cwd_len) ||
 	    (t->exe_len && !path_ok(t->paths + t->cwd_len, t->exe_len)))
-		return reject(why, "task: not a path");
+		return reject(why, "task: invalid cwd or executable path");
 	if (t->pgid > CTM_TID_MAX || t->umask > 0777 || t->personality & ~0x0ffe00ffu ||
 	    t->oom_score_adj < -1000 || t->oom_score_adj > 1000 || t->dumpable > 2 ||
 	    t->child_subreaper > 1 || t->stop_told > !!t->stopped)
@@ -350,7 +350,7 @@ static int check_mm(struct ctm_image_state *st, const void *data, u32 len, const
 
 	if (m->nauxv > CTM_AUXV_MAX || m->nauxv % 2 ||
 	    len != sizeof(*m) + m->nauxv * sizeof(m->auxv[0]))
-		return reject(why, "mm: auxv and length differ");
+		return reject(why, "mm: length does not match the auxv size");
 	if (!range_ok(m->start_code, m->end_code) || !range_ok(m->start_data, m->end_data) ||
 	    !range_ok(m->start_brk, m->brk) || !range_ok(m->arg_start, m->arg_end) ||
 	    !range_ok(m->env_start, m->env_end) || m->start_stack >= USER_END)
@@ -359,11 +359,11 @@ static int check_mm(struct ctm_image_state *st, const void *data, u32 len, const
 	    m->modes >> (CTM_MM_DUMP_SHIFT + CTM_MM_DUMP_BITS))
 		return reject(why, "mm: value out of range");
 	if (!vdso_range_ok(st, m->vdso, m->vdso_len))
-		return reject(why, "mm: vdso");
+		return reject(why, "mm: invalid vDSO range");
 	st->vdso = m->vdso;
 	st->vdso_len = m->vdso_len;
 	if (!vdso_range_ok(st, m->vvar, m->vvar_len))
-		return reject(why, "mm: vvar");
+		return reject(why, "mm: invalid vvar range");
 	st->vvar = m->vvar;
 	st->vvar_len = m->vvar_len;
 	return 0;
@@ -475,7 +475,7 @@ static int check_file(struct ctm_image_state *st, const void *data, u32 len, con
 	const struct ctm_rec_file *f = data;
 
 	if (f->path_len >= CTM_PATH_MAX || len != sizeof(*f) + f->path_len)
-		return reject(why, "file: path and length differ");
+		return reject(why, "file: length does not match the path length");
 	if (f->id != st->files + 1 || f->id > CTM_FILES_MAX)
 		return reject(why, "file: id out of order");
 	if (!f->kind || f->kind > CTM_FILE_SOCKET || (f->kind == CTM_FILE_SEGMENT && !st->ipc))
@@ -486,7 +486,7 @@ static int check_file(struct ctm_image_state *st, const void *data, u32 len, con
 	    f->mode > 0xffff)
 		return reject(why, "file: value out of range");
 	if (!file_kind_ok(st, f))
-		return reject(why, "file: impossible for its kind");
+		return reject(why, "file: invalid fields for this kind of file");
 	st->files = f->id;
 	return 0;
 }
@@ -496,7 +496,7 @@ static int check_filedata(struct ctm_image_state *st, const void *data, u32 len,
 	const struct ctm_rec_filedata *f = data;
 
 	if (f->len > FILEDATA_MAX || len != sizeof(*f) + f->len)
-		return reject(why, "filedata: bytes and length differ");
+		return reject(why, "filedata: length does not match the data size");
 	if (!file_known(st, f->id))
 		return reject(why, "filedata: unknown file");
 	if (f->off >= TIME_LIMIT)
@@ -510,7 +510,7 @@ static int check_rights(struct ctm_image_state *st, const void *data, u32 len, c
 	u32 i;
 
 	if (!r->n || r->n > CTM_RIGHTS_MAX || len != sizeof(*r) + r->n * sizeof(r->id[0]))
-		return reject(why, "rights: number and length differ");
+		return reject(why, "rights: length does not match the count");
 	for (i = 0; i < r->n; i++)
 		if (!file_known(st, r->id[i]))
 			return reject(why, "rights: unknown file");
@@ -522,7 +522,7 @@ static int check_watch(struct ctm_image_state *st, const void *data, u32 len, co
 	const struct ctm_rec_watch *w = data;
 
 	if (w->path_len >= CTM_PATH_MAX || len != sizeof(*w) + w->path_len)
-		return reject(why, "watch: path and length differ");
+		return reject(why, "watch: length does not match the path length");
 	if (!file_known(st, w->id))
 		return reject(why, "watch: unknown file");
 	if (w->wd < 1 || w->mask & ~CTM_WATCH_MASK || !path_ok(w->path, w->path_len))
@@ -536,7 +536,7 @@ static int check_semaphores(struct ctm_image_state *st, const void *data, u32 le
 	u32 i;
 
 	if (!s->n || s->n > CTM_SEMAPHORES_MAX || len != sizeof(*s) + s->n * sizeof(s->value[0]))
-		return reject(why, "semaphores: number and length differ");
+		return reject(why, "semaphores: length does not match the count");
 	if (!st->ipc || !sysv_ok(s->id, s->key, s->mode & ~CTM_SEMAPHORES_USED, s->uid, s->gid))
 		return reject(why, "semaphores: value out of range");
 	for (i = 0; i < s->n; i++)
@@ -587,7 +587,7 @@ static int check_tty(struct ctm_image_state *st, const void *data, u32 len, cons
 	const struct ctm_tty_state *t = data;
 
 	if (t->in_len > TTY_IN_MAX || len != sizeof(*t) + t->in_len)
-		return reject(why, "tty: input and length differ");
+		return reject(why, "tty: length does not match the input size");
 	if (!tty_ok(t))
 		return reject(why, "tty: value out of range");
 	return 0;
@@ -601,7 +601,7 @@ static int check_pty(struct ctm_image_state *st, const void *data, u32 len, cons
 
 	if (p->tty.in_len > TTY_IN_MAX || p->out_len > TTY_IN_MAX ||
 	    len != sizeof(*p) + ctm_pty_len(p))
-		return reject(why, "pty: bytes and length differ");
+		return reject(why, "pty: length does not match the data size");
 	if (p->index < st->next_pty || p->index >= CTM_PTYS_MAX)
 		return reject(why, "pty: number out of order");
 	if (p->flags & ~PTY_FLAGS_KNOWN || p->session > CTM_TID_MAX || p->mode > 0777 ||
@@ -637,7 +637,7 @@ static int check_vma(struct ctm_image_state *st, const void *data, u32 len, cons
 	if (!anon && (v->off % CTM_PAGE || v->off >= TIME_LIMIT))
 		return reject(why, "vma: offset out of range");
 	if (v->flags & CTM_VMA_GROWSDOWN && !anon)
-		return reject(why, "vma: a file does not grow");
+		return reject(why, "vma: a file mapping cannot grow down");
 	st->last_end = v->end;
 	return 0;
 }
@@ -676,7 +676,7 @@ static int check_posix_timer(struct ctm_image_state *st, const void *data, u32 l
 	if (t->notify != 0 && t->notify != 1 && t->notify != 4)
 		return reject(why, "timer: unknown notification");
 	if (t->signo > 64 || t->signo < (t->notify == 1 ? 0 : 1))
-		return reject(why, "timer: not a signal");
+		return reject(why, "timer: invalid signal");
 	if (t->tid < 0 || t->tid > (s32)CTM_TID_MAX || t->overrun < 0 ||
 	    t->interval >= TIME_LIMIT || t->value >= TIME_LIMIT)
 		return reject(why, "timer: value out of range");
@@ -774,13 +774,13 @@ static int check_thread(struct ctm_image_state *st, const void *data, u32 len, c
 	if (t->tid < 2 || t->tid > CTM_TID_MAX ||
 	    (t->tid == st->leader) != (st->threads_seen == 0) ||
 	    (st->threads_seen && t->tid == st->last_tid))
-		return reject(why, "thread: tid");
+		return reject(why, "thread: invalid tid");
 	if (!regs_ok(&t->wait.regs))
-		return reject(why, "thread: registers");
+		return reject(why, "thread: invalid registers");
 	if (!wait_ok(&t->wait) || !call_ok(&t->wait))
-		return reject(why, "thread: restart");
+		return reject(why, "thread: invalid system call restart state");
 	if (!rseq_ok(t) || !altstack_ok(t))
-		return reject(why, "thread: rseq or alternate stack");
+		return reject(why, "thread: invalid rseq area or alternate stack");
 	if (t->robust_list >= USER_END || t->clear_child_tid >= USER_END)
 		return reject(why, "thread: address out of range");
 	if (!sched_ok(t) || t->pdeath_signal > 64 || !speculation_ok(t->speculation) || t->comm[15])
@@ -805,7 +805,7 @@ static int check_xstate(struct ctm_image_state *st, const void *data, u32 len, c
 	if (!st->xstate_due || x->tid != st->last_tid)
 		return reject(why, "xstate: out of order");
 	if (x->len != st->xstate_size || len != sizeof(*x) + x->len)
-		return reject(why, "xstate: other size than the head says");
+		return reject(why, "xstate: size does not match the head record");
 	memcpy(&mxcsr, x->data + XS_MXCSR, sizeof(mxcsr));
 	memcpy(header, x->data + XS_HEADER, sizeof(header));
 	if (mxcsr & ~0xffffu || header[0] & ~st->xfeatures)
@@ -853,7 +853,7 @@ static int check_filter(struct ctm_image_state *st, const void *data, u32 len, c
 	const struct ctm_rec_filter *f = data;
 
 	if (!f->len || f->len > CTM_FILTER_INSNS || len != sizeof(*f) + f->len * sizeof(f->insn[0]))
-		return reject(why, "filter: instructions and length differ");
+		return reject(why, "filter: length does not match the instruction count");
 	if (f->id != st->filters + 1 || f->id > CTM_FILTERS_MAX || f->prev >= f->id)
 		return reject(why, "filter: id out of order");
 	if (f->log > 1)
@@ -892,7 +892,7 @@ static int check_pending(struct ctm_image_state *st, const void *data, u32 len, 
 	const struct ctm_rec_pending *p = data;
 
 	if (p->tid > CTM_TID_MAX || !ctm_pending_ok(p))
-		return reject(why, "pending: not a signal");
+		return reject(why, "pending: invalid signal or tid");
 	return 0;
 }
 
@@ -902,10 +902,10 @@ static int check_applied(struct ctm_image_state *st, const void *data, u32 len, 
 	u32 i, n = len / sizeof(*a);
 
 	if (len % sizeof(*a))
-		return reject(why, "applied: not whole entries");
+		return reject(why, "applied: truncated entry");
 	st->applied += n;
 	if (st->applied > CTM_APPLIED_MAX)
-		return reject(why, "applied: too many");
+		return reject(why, "applied: too many entries");
 	for (i = 0; i < n; i++)
 		if (!ctm_applied_ok(&a[i]))
 			return reject(why, "applied: value out of range");
@@ -917,7 +917,7 @@ static int check_result(struct ctm_image_state *st, const void *data, u32 len, c
 	const struct ctm_rec_result *r = data;
 
 	if (!r->len || r->len > CTM_RESULT_MAX || r->pad)
-		return reject(why, "result: length");
+		return reject(why, "result: invalid length");
 	return 0;
 }
 
@@ -926,7 +926,7 @@ static int check_waits(struct ctm_image_state *st, const void *data, u32 len, co
 	const struct ctm_rec_waits *w = data;
 
 	if (!w->took)
-		return reject(why, "waits: nothing");
+		return reject(why, "waits: request number is zero");
 	return 0;
 }
 
@@ -935,7 +935,7 @@ static int check_end(struct ctm_image_state *st, const void *data, u32 len, cons
 	const struct ctm_rec_end *e = data;
 
 	if (e->records != st->records || e->pages != st->pages)
-		return reject(why, "end: counts differ from what came");
+		return reject(why, "end: record or page count does not match the stream");
 	st->ended = 1;
 	return 0;
 }
@@ -1090,7 +1090,7 @@ int ctm_image_check(struct ctm_image_state *st, const struct ctm_rec *rec, u32 l
 			reject(why, "record of impossible length") :
 			check_abort(st, rec + 1, payload, why);
 	else if (rec->flags & CTM_REC_F_MUST)
-		err = reject(why, "unknown record that must be understood");
+		err = reject(why, "unknown record marked as mandatory");
 	else if (!st->stage)
 		err = reject(why, "record out of order");
 	if (!err)

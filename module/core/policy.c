@@ -45,11 +45,11 @@ const struct ctm_po_config ctm_po_default = {
 const char *ctm_po_config_wrong(const struct ctm_po_config *cfg)
 {
 	if (cfg->t_high > CTM_PO_PRESSURE_MAX)
-		return "t_high: a pressure is at most 300";
+		return "t_high must be at most 300";
 	if (cfg->t_low >= cfg->t_high)
 		return "t_low must be below t_high";
 	if (cfg->t_high - cfg->t_low < MARGIN)
-		return "t_low must be at least 20 below t_high, or what one node is rid of the next one cannot keep";
+		return "t_low must be at least 20 below t_high, or processes bounce between nodes";
 	return NULL;
 }
 
@@ -206,13 +206,13 @@ static const char *estimate_load(struct ctm_policy *po, u64 now, const struct ct
 
 	*out = peer->load;
 	if (!peer->usable)
-		return "it takes nothing from here";
+		return "it cannot accept processes from this node";
 	if (peer->age_ms > HEARD_MS)
-		return "it was not heard lately";
+		return "its load report is too old";
 	if (!p)
 		return NULL;
 	if (p->refused)
-		return "it has just refused";
+		return "it recently refused a process";
 	if (promise_unreported(p, now, peer)) {
 		u64 cpu = out->cpu + (u64)p->tasks * 100 / cpus_of(out);
 		u64 mem = (u64)out->mem + mem_share(out, p->mib);
@@ -293,18 +293,18 @@ static const char *reason_to_stay(u64 now, const struct ctm_po_process *p, enum 
 	bool cooling = now < p->cooling->until;
 
 	if (p->busy)
-		return "it cannot be moved just now";
+		return "it cannot be migrated at the moment";
 	if (p->pinned && !(cause == CTM_PO_DRAIN && force))
 		return "it is pinned";
 	if (cooling && p->cooling->failed)
-		return "an attempt has just failed";
+		return "a recent migration attempt failed";
 	if (cooling && p->cooling->refused >= REFUSED_OFTEN)
-		return "others have refused it";
+		return "other nodes have repeatedly refused it";
 	if (cause == CTM_PO_DRAIN)
 		return NULL;
 	if (p->here_ms < MIN_HERE_MS)
-		return "it has not been here for a second";
-	return cooling ? "it has moved a short while ago" : NULL;
+		return "it has been on this node for less than a second";
+	return cooling ? "it was migrated recently" : NULL;
 }
 
 /* The score is the gain, times the expected remaining lifetime, divided by the cost. */
@@ -340,9 +340,9 @@ static const char *fit_by_pressure(const struct ctm_policy *po, const struct ctm
 	if (peer->pressure >= po->cfg.t_low)
 		return "its pressure is not below t_low";
 	if (after > po->cfg.t_high - MARGIN)
-		return "with it, it would be near t_high";
+		return "the process would bring it too close to t_high";
 	if (peer->pressure >= self->pressure || after + MARGIN > self->pressure)
-		return "it would be no better off there";
+		return "its pressure would not be clearly below this node's";
 	return NULL;
 }
 
@@ -354,15 +354,15 @@ static const char *fit_by_tasks(const struct ctm_policy *po, const struct ctm_po
 
 	*out = (struct fit){ .badness = with, .near = TASK / 4 / cpus_of(peer) };
 	if (peer->mem + mem_share(peer, p->rss_mib) > MEM_TIGHT)
-		return "its memory is tight";
+		return "it is low on memory";
 	if (cause != CTM_PO_WATCHDOG)
 		return NULL;
 	/* The peer's own load balancer would send the process away again. */
 	if (pressure_with(peer, p) > po->cfg.t_high)
-		return "with it, it would be above t_high";
+		return "the process would push it above t_high";
 	/* A quarter of a task is noise. */
 	if (with + tasks_in(p) / cpus_of(self) > self->runnable + TASK / 4 / cpus_of(self))
-		return "it would run no faster there";
+		return "the process would run no faster there";
 	return NULL;
 }
 
@@ -379,7 +379,7 @@ static const char *rate_peer(struct ctm_policy *po, u64 now, const struct ctm_po
 	if (why)
 		return why;
 	if (!has_room(&l, p))
-		return "it has too little memory free";
+		return "it has too little free memory";
 	return by_pressure ? fit_by_pressure(po, self, &l, p, out) :
 			     fit_by_tasks(po, self, &l, p, cause, out);
 }
@@ -502,7 +502,7 @@ const char *ctm_po_stays(const struct ctm_policy *po, u64 now, const struct ctm_
 	const char *why = reason_to_stay(now, proc, cause, po->force);
 
 	if (!why && cause != CTM_PO_DRAIN && !gain_of(self, proc, cause))
-		return "that would relieve this node of nothing";
+		return "migrating it would not reduce this node's load";
 	return why;
 }
 
@@ -604,12 +604,12 @@ const char *ctm_po_admit(struct ctm_policy *po, u64 now, const struct ctm_po_loa
 	if (po->draining)
 		return "it is draining";
 	if (po->above >= CTM_PO_SAMPLES)
-		return "it is hot itself";
+		return "it is overloaded too";
 	if (mem > MEM_TIGHT)
-		return "its memory is tight";
+		return "it is low on memory";
 	/* A source accounts for what it has sent itself, but not for what other nodes send. */
 	if (now < po->landing_until && from != po->landing_from)
-		return "it has just accepted another";
+		return "it has just accepted a process from another node";
 	po->landing_from = from;
 	po->landing_until = now + UNDER_WAY_MS * CTM_PO_MS;
 	return NULL;
