@@ -193,8 +193,8 @@ static const char *check_tree_entry(const struct ctm_rec_tree *t, u32 i, u32 lea
 		return "tree: invalid session";
 	if (e->kind == CTM_TGROUP_GHOST && e->pgid != e->pid)
 		return "tree: helper task does not lead its group";
-	if (e->kind == CTM_TGROUP_LIVE ? !e->nthreads ||
-	    e->nthreads > CTM_THREADS_MAX : e->nthreads)
+	if (e->kind == CTM_TGROUP_LIVE ?
+	    !e->nthreads || e->nthreads > CTM_THREADS_MAX : e->nthreads)
 		return "tree: invalid number of threads";
 	if (e->shares &
 	    ~(parent && e->kind == CTM_TGROUP_LIVE ? CTM_SHARES_FILES | CTM_SHARES_FS : 0))
@@ -415,8 +415,7 @@ static bool socket_ok(const struct ctm_rec_file *f)
 	bool datagrams = f->u[0] == 2;
 
 	if ((f->u[0] != 1 && !datagrams && f->u[0] != 5) || f->u[1] > 0x7fffffff ||
-	    f->u[2] > 0xffffffff ||
-	    f->u[3] > 0xffffffff || f->u[4] > 3)
+	    f->u[2] > 0xffffffff || f->u[3] > 0xffffffff || f->u[4] > 3)
 		return false;
 	if (f->path_len > CTM_SOCKET_NAME_MAX ||
 	    (f->path_len && f->path[0] && !path_ok(f->path, f->path_len)))

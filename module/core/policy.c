@@ -220,7 +220,7 @@ static const char *estimate_load(struct ctm_policy *po, u64 now, const struct ct
 		cpu = cpu < FULL ? cpu : FULL;
 		mem = mem < FULL ? mem : FULL;
 		out->pressure += (cpu > out->cpu ? cpu - out->cpu : 0) +
-			2 * (mem > out->mem ? mem - out->mem : 0);
+				 2 * (mem > out->mem ? mem - out->mem : 0);
 		out->cpu = cpu;
 		out->mem = mem;
 		out->runnable += p->tasks / cpus_of(out);
