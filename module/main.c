@@ -8,11 +8,13 @@
 #include <linux/module.h>
 
 #include "api/chardev.h"
+#include "api/control.h"
 #include "api/netlink.h"
 #include "asm/asm.h"
 #include "base/node.h"
 #include "dump/landlock.h"
 #include "fork/parent.h"
+#include "lifecycle/init.h"
 #include "lifecycle/keeper.h"
 #include "lifecycle/members.h"
 #include "lifecycle/property.h"
@@ -22,8 +24,6 @@
 #include "migrate/frame.h"
 #include "migrate/recover.h"
 #include "migrate/source.h"
-#include "net/transport.h"
-#include "process/registry.h"
 #include "process/route.h"
 #include "remote/file.h"
 #include "remote/homefs.h"

@@ -21,6 +21,7 @@
 #include "api/chardev.h"
 #include "checkpoint/save.h"
 #include "compat/compat.h"
+#include "dump/dump.h"
 #include "fork/parent.h"
 #include "lifecycle/keeper.h"
 #include "lifecycle/members.h"
@@ -28,8 +29,11 @@
 #include "lifecycle/ttl.h"
 #include "migrate/dest.h"
 #include "migrate/recover.h"
+#include "migrate/request.h"
 #include "migrate/source.h"
+#include "process/access.h"
 #include "process/route.h"
+#include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/tty.h"
@@ -700,7 +704,8 @@ static const struct file_operations fops = {
 	.poll		= ctm_poll,
 };
 
-bool ctm_chardev_plain(const struct file *f)
+/* A file with a role (keeper, restore, deputy) has state, so it cannot be opened again by path. */
+static bool is_plain_file(const struct file *f)
 {
 	return f->f_op == &fops && get_role(f->private_data) == ROLE_NONE;
 }
@@ -714,6 +719,7 @@ static struct miscdevice device = {
 
 int ctm_chardev_init(void)
 {
+	ctm_dump_set_device_check(is_plain_file);
 	return misc_register(&device);
 }
 

@@ -7,15 +7,17 @@
  */
 #include <linux/ktime.h>
 #include <linux/mm.h>
-#include <linux/rwsem.h>
 #include <linux/slab.h>
 #include <net/genetlink.h>
 #include <net/ipv6.h>
+#include "api/control.h"
 #include "api/netlink.h"
 #include "base/events.h"
 #include "compat/compat.h"
 #include "core/wire.h"
 #include "fork/parent.h"
+#include "lifecycle/budget.h"
+#include "lifecycle/list.h"
 #include "migrate/balance.h"
 #include "migrate/dest.h"
 #include "net/ktls.h"
@@ -884,10 +886,6 @@ static int block_dump(struct sk_buff *skb, struct netlink_callback *cb)
 
 /* ---- events ---- */
 
-/* Held for reading while an event is sent, so that the family stays registered. */
-static DECLARE_RWSEM(family_sem);
-static bool registered;
-
 enum { GROUP_EVENTS, GROUP_PROCESSES, GROUP_NODES };
 
 static int put_event_row(struct sk_buff *msg, const struct ctm_event_row *row)
@@ -928,45 +926,6 @@ static void tell_event(const struct ctm_event_row *row)
 {
 	multicast(row, GROUP_EVENTS);
 	multicast(row, row->gpid ? GROUP_PROCESSES : GROUP_NODES);
-}
-
-static void send_event(u32 type, u64 gpid, u32 node, const char *name, const char *text)
-{
-	struct ctm_event_row *row;
-
-	down_read(&family_sem);
-	row = registered ? kzalloc(sizeof(*row), GFP_KERNEL) : NULL;
-	if (row) {
-		row->type = type;
-		row->time_ns = ktime_get_real_ns();
-		row->gpid = gpid;
-		row->node = node;
-		strscpy(row->node_name, name, sizeof(row->node_name));
-		strscpy(row->text, text ?: "", sizeof(row->text));
-		ctm_events_add(row, tell_event);
-		kfree(row);
-	}
-	up_read(&family_sem);
-}
-
-void ctm_event_process(u32 type, u64 gpid, u32 node, const char *text)
-{
-	char name[CTM_NAME_MAX];
-
-	ctm_peer_name(node, name);
-	send_event(type, gpid, node, name, text);
-}
-
-void ctm_event_peer(u32 id, const char *name, enum ctm_peer_state state)
-{
-	static const u32 types[] = {
-		[CTM_PEER_ALIVE] = CTM_NL_EV_PEER_ALIVE,
-		[CTM_PEER_SUSPECT] = CTM_NL_EV_PEER_SUSPECT,
-		[CTM_PEER_DEAD] = CTM_NL_EV_PEER_DEAD,
-		[CTM_PEER_LEFT] = CTM_NL_EV_PEER_LEFT,
-	};
-
-	send_event(types[state], 0, id, name, NULL);
 }
 
 /* This also works while the node is down, because the events may show why it went down. */
@@ -1050,17 +1009,13 @@ int ctm_netlink_init(void)
 		ctm_events_exit();
 		return err;
 	}
-	down_write(&family_sem);
-	registered = true;
-	up_write(&family_sem);
+	ctm_events_listen(tell_event);
 	return 0;
 }
 
 void ctm_netlink_exit(void)
 {
-	down_write(&family_sem);
-	registered = false;
-	up_write(&family_sem);
+	ctm_events_listen(NULL);
 	genl_unregister_family(&family);
 	ctm_events_exit();
 }

@@ -5,10 +5,13 @@
  * The history is a ring of events_kept entries, protected by events.mutex. The mutex is also held
  * while an event is sent, so listeners receive events in sequence order.
  */
+#include <linux/continuum_netlink.h>
+#include <linux/ktime.h>
 #include <linux/mm.h>
 #include <linux/module.h>
 #include <linux/mutex.h>
 #include <linux/random.h>
+#include <linux/rwsem.h>
 #include <linux/slab.h>
 
 #include "base/events.h"
@@ -30,18 +33,60 @@ static struct {
 	.mutex = __MUTEX_INITIALIZER(events.mutex),
 };
 
+/* Held for reading while an event is sent, so that the listener and the ring stay. */
+static DECLARE_RWSEM(listener_sem);
+static void (*listener)(const struct ctm_event_row *row);
+
 u64 ctm_events_stream(void)
 {
 	return events.stream;
 }
 
-void ctm_events_add(struct ctm_event_row *row, void (*tell)(const struct ctm_event_row *row))
+static void add_event(struct ctm_event_row *row)
 {
 	mutex_lock(&events.mutex);
 	row->seq = ++events.newest;
 	events.ring[row->seq % events_kept] = *row;
-	tell(row);
+	listener(row);
 	mutex_unlock(&events.mutex);
+}
+
+void ctm_event_send(u32 type, u64 gpid, u32 node, const char *name, const char *text)
+{
+	struct ctm_event_row *row;
+
+	down_read(&listener_sem);
+	row = listener ? kzalloc(sizeof(*row), GFP_KERNEL) : NULL;
+	if (row) {
+		row->type = type;
+		row->time_ns = ktime_get_real_ns();
+		row->gpid = gpid;
+		row->node = node;
+		strscpy(row->node_name, name, sizeof(row->node_name));
+		strscpy(row->text, text ?: "", sizeof(row->text));
+		add_event(row);
+		kfree(row);
+	}
+	up_read(&listener_sem);
+}
+
+void ctm_event_peer(u32 id, const char *name, enum ctm_peer_state state)
+{
+	static const u32 types[] = {
+		[CTM_PEER_ALIVE] = CTM_NL_EV_PEER_ALIVE,
+		[CTM_PEER_SUSPECT] = CTM_NL_EV_PEER_SUSPECT,
+		[CTM_PEER_DEAD] = CTM_NL_EV_PEER_DEAD,
+		[CTM_PEER_LEFT] = CTM_NL_EV_PEER_LEFT,
+	};
+
+	ctm_event_send(types[state], 0, id, name, NULL);
+}
+
+void ctm_events_listen(void (*fn)(const struct ctm_event_row *row))
+{
+	down_write(&listener_sem);
+	listener = fn;
+	up_write(&listener_sem);
 }
 
 /* Returns the lowest sequence number that was requested and is still in the ring. */

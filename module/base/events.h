@@ -9,6 +9,8 @@
 
 #include <linux/continuum.h>
 
+#include "base/node.h"
+
 /**
  * struct ctm_event_row - one event; see CTM_CMD_EVENT
  * @seq: sequence number, starting at 1 when the module is loaded
@@ -34,13 +36,33 @@ struct ctm_event_row {
 u64 ctm_events_stream(void);
 
 /**
- * ctm_events_add() - number an event, store it and send it
- * @row: the event; its sequence number is filled in
- * @tell: sends the event. It is called in sequence order and must not add events.
+ * ctm_event_send() - number an event, keep it in the ring and pass it to the listener
+ * @type: enum ctm_nl_event
+ * @gpid: the process, or 0 for an event of a node
+ * @node: the id of the node that it concerns
+ * @name: the name of that node
+ * @text: details for people, or NULL
  *
- * Context: Process context, may sleep.
+ * Context: process, may sleep. Does nothing while there is no listener.
  */
-void ctm_events_add(struct ctm_event_row *row, void (*tell)(const struct ctm_event_row *row));
+void ctm_event_send(u32 type, u64 gpid, u32 node, const char *name, const char *text);
+
+/**
+ * ctm_event_peer() - send the event that a peer has changed its state
+ * @id: the peer's node id
+ * @name: its name
+ * @state: its new state
+ *
+ * Context: process, may sleep. Does nothing while there is no listener.
+ */
+void ctm_event_peer(u32 id, const char *name, enum ctm_peer_state state);
+
+/**
+ * ctm_events_listen() - set the one function that receives all events, in the order of their
+ * numbers
+ * @fn: must not send events itself; NULL removes the listener and waits for calls in progress
+ */
+void ctm_events_listen(void (*fn)(const struct ctm_event_row *row));
 
 /**
  * ctm_events_since() - copy stored events

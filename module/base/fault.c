@@ -33,7 +33,7 @@
 
 #include "base/fault.h"
 #include "core/handoff.h"
-#include "net/transport.h"
+#include "core/rpc.h"
 
 #define HOLD_MS		120000
 #define DELAY_MS	1000

@@ -42,62 +42,6 @@ const char *ctm_node_name(void);	/* "" while down; stable while up */
 bool ctm_node_allow_root(void);
 bool ctm_node_accepting(void);	/* not while it is draining */
 
-/** struct ctm_peer_info - a copy, no references */
-struct ctm_peer_info {
-	u32 id;
-	enum ctm_peer_state state;
-	u64 boot;
-	char name[CTM_NAME_MAX];
-	bool accepting;
-	unsigned int mode;		/* enum ctm_po_mode, as it says: maybe none of them */
-	u32 processes;
-	u32 free_mib;
-	u32 cpus;
-	struct ctm_abi abi;
-};
-/** Finders fill @out.  Return: 0 or -ESRCH.  They know the own node too.  Context: any */
-int ctm_peer_by_id(u32 id, struct ctm_peer_info *out);
-int ctm_peer_by_name(const char *name, struct ctm_peer_info *out);
-/** ctm_peer_name() - name of a node into @buf; "#id in hex" when unknown */
-void ctm_peer_name(u32 id, char buf[CTM_NAME_MAX]);
-/** ctm_peers() - alive peers, without the own node: up to @max ids.  Return: how many */
-unsigned int ctm_peers(u32 *ids, unsigned int max);
-
-/** ctm_members() - the own node, and all peers that are alive or suspect.  Return: how many, up to @max */
-unsigned int ctm_members(struct ctm_member *out, unsigned int max);
-
-/**
- * ctm_peers_random() - up to @n different peers at random that are alive
- * @not: @nnot that shall not be among them.  Return: how many.  Context: any
- */
-unsigned int ctm_peers_random(u32 *ids, unsigned int n, const u32 *not, unsigned int nnot);
-
-/**
- * struct ctm_peer_load - what is known of a peer's load; units as struct ctm_load
- * @age_ms: since something new was heard of it.  In large clusters that takes longer than
- *          between few nodes: a second among ten, a minute among thousands
- */
-struct ctm_peer_load {
-	u32 id;
-	u64 boot;
-	u32 age_ms;
-	bool accepting;
-	u32 flags;			/* CTM_WIRE_CARD_* */
-	u32 processes;
-	u32 free_mib;
-	u32 load, pressure, cpu, mem, runnable;
-};
-/** ctm_peer_loads() - of all peers that are alive, up to @max.  Return: how many.  Context: any */
-unsigned int ctm_peer_loads(struct ctm_peer_load *out, unsigned int max);
-
-/*
- * Called when a peer is found dead, left, or came (back): one call after another,
- * from a work queue of its own, and only after the connections with that boot of
- * the peer were aborted.  A peer with a new boot id: DEAD with the old one, then
- * ALIVE with the new.  At module init only; NULL takes all back, at module exit.
- */
-void ctm_node_on_peer_change(void (*fn)(u32 id, enum ctm_peer_state state, u64 boot));
-
 /* counters shown by status: one line each */
 enum ctm_counter {
 	CTM_CNT_BAD_HELLO,	/* hello with a wrong key, or none */
@@ -162,26 +106,39 @@ struct ctm_node_config {
 /** ctm_node_config() - a copy.  Context: any */
 void ctm_node_config(struct ctm_node_config *out);
 
-/*
- * The commands of netlink.c.  Context: process, sleep; one at a time.  @why
- * (CTM_REASON_MAX) gets the cause of an error.
+/**
+ * ctm_node_set_config() - replace the configuration, while the node is down
+ * @cfg: the new configuration
  */
-int ctm_node_up(const struct ctm_node_config *cfg, const u8 (*keys)[CTM_NODE_KEY],
-		unsigned int nkeys, char *why);
-int ctm_node_down(bool force, char *why);
+void ctm_node_set_config(const struct ctm_node_config *cfg);
+
+/**
+ * ctm_node_set_up() - mark the node as up or down
+ * @up: the new state; a reader that sees the node up also sees its configuration
+ */
+void ctm_node_set_up(bool up);
+
+struct ctm_wire_card;
+
+/**
+ * ctm_node_set_card() - set the status that this node reports to its peers
+ * @card: the measured values; the name, the mode and the accepting flag are added here
+ */
+void ctm_node_set_card(const struct ctm_wire_card *card);
+
+/**
+ * ctm_peer_card() - get the status that this node reports to its peers
+ * @card: receives the status
+ */
+void ctm_peer_card(struct ctm_wire_card *card);
+
 enum ctm_node_flag { CTM_NODE_ENCRYPT, CTM_NODE_ALLOW_ROOT, CTM_NODE_ACCEPTING };
 void ctm_node_set_flag(enum ctm_node_flag flag, bool on);
 /** ctm_node_set_draining() - by balance.c: nothing lands here meanwhile */
 void ctm_node_set_draining(bool on);
 
-struct ctm_addr;
-/** join, leave: see net/peers.h; -ENETDOWN while the node is down */
-int ctm_node_join(const struct ctm_addr *addr, bool wait, char *why);
-int ctm_node_leave(char *why);
 /** ctm_node_set_mode() - by balance.c: enum ctm_po_mode */
 void ctm_node_set_mode(unsigned int mode);
-/** ctm_node_refresh() - measure again what the others are told of this node */
-void ctm_node_refresh(void);
 
 int ctm_node_init(void);
 void ctm_node_exit(void);

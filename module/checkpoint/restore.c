@@ -20,14 +20,15 @@
 #include <linux/time.h>
 #include <linux/uio.h>
 
-#include "api/netlink.h"
 #include "checkpoint/internal.h"
 #include "compat/compat.h"
 #include "core/ttl.h"
 #include "migrate/dest.h"
 #include "migrate/frame.h"
 #include "net/peers.h"
+#include "process/access.h"
 #include "process/clock.h"
+#include "process/format.h"
 #include "process/gpid.h"
 #include "process/route.h"
 #include "remote/file.h"

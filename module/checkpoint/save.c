@@ -20,11 +20,15 @@
 #include "checkpoint/internal.h"
 #include "compat/compat.h"
 #include "dump/dump.h"
-#include "dump/internal.h"
+#include "dump/file_id.h"
 #include "lifecycle/keeper.h"
 #include "lifecycle/ttl.h"
 #include "migrate/frame.h"
+#include "net/peers.h"
+#include "process/access.h"
+#include "process/freeze.h"
 #include "process/route.h"
+#include "process/usage.h"
 #include "remote/tty.h"
 
 #define FREEZE_MS	10000

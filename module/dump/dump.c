@@ -14,77 +14,15 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
-#include "lifecycle/ttl.h"
+#include "process/capsule.h"
 #include "process/clock.h"
+#include "process/freeze.h"
 #include "signal/deliver.h"
 
 /* how often somebody who seems to share a file is looked at, 1 ms apart at least */
 #define UNSURE_TRIES	20
-#define WHOSE_MAX	64
 
 /* ---- findings ---- */
-
-/* "process 1234 (sh): ", of a member; nothing of the leader */
-static void name_member(const struct ctm_explain_ctx *x, char *buf, size_t room)
-{
-	buf[0] = 0;
-	if (x->top && x->leader != x->top)
-		snprintf(buf, room, "process %d (%.16s): ", task_tgid_nr(x->leader), x->leader->comm);
-}
-
-static __printf(3, 0)
-void add_line(struct ctm_explain_ctx *x, const char *kind, const char *fmt, va_list args)
-{
-	size_t start = min(x->len, x->room), at = start;
-	char whose[WHOSE_MAX];
-	va_list again;
-	int n;
-
-	name_member(x, whose, sizeof(whose));
-	va_copy(again, args);
-	n = snprintf(x->buf + at, x->room - at, "%s: ", kind);
-	x->len += n;
-	at = min(x->len, x->room);
-	if (whose[0])
-		x->len += snprintf(x->buf + at, x->room - at, "%s", whose);
-	at = min(x->len, x->room);
-	n = vsnprintf(x->buf + at, x->room - at, fmt, again);
-	va_end(again);
-	x->len += n;
-	if (start < x->room)
-		strreplace(x->buf + start, '\n', '?');	/* in names: it would begin a finding */
-	if (x->len < x->room)
-		x->buf[x->len] = '\n';
-	x->len++;
-}
-
-void ctm_stop(struct ctm_explain_ctx *x, const char *fmt, ...)
-{
-	va_list args;
-	size_t n;
-
-	va_start(args, fmt);
-	if (!x->blockers++) {
-		va_list first;
-
-		va_copy(first, args);
-		name_member(x, x->first, WHOSE_MAX);
-		n = strlen(x->first);
-		vsnprintf(x->first + n, sizeof(x->first) - n, fmt, first);
-		va_end(first);
-	}
-	add_line(x, "stop", fmt, args);
-	va_end(args);
-}
-
-void ctm_note(struct ctm_explain_ctx *x, const char *kind, const char *fmt, ...)
-{
-	va_list args;
-
-	va_start(args, fmt);
-	add_line(x, kind, fmt, args);
-	va_end(args);
-}
 
 static void explain_budget(struct ctm_explain_ctx *x)
 {
@@ -142,64 +80,6 @@ int ctm_explain_process(struct ctm_explain_ctx *x)
 	ctm_tgroups_put(&tree);
 	x->leader = x->top = top;
 	return 0;
-}
-
-/* ---- records ---- */
-
-int ctm_fail(struct ctm_capture *c, int err, const char *fmt, ...)
-{
-	const struct ctm_capture_state *s = c->priv;
-	va_list args;
-	int n = 0;
-
-	if (c->why[0])
-		return err;
-	if (s && s->now && s->now != s->tree.m)
-		n = snprintf(c->why, WHOSE_MAX, "process %d (%.16s): ", task_tgid_nr(s->now->leader),
-			     s->now->leader->comm);
-	va_start(args, fmt);
-	vsnprintf(c->why + n, CTM_REASON_MAX - n, fmt, args);
-	va_end(args);
-	return err;
-}
-
-static int put_record(struct ctm_capture *c, enum ctm_rec_type type, u16 flags, u32 len)
-{
-	struct ctm_rec *rec = c->buf;
-	int err;
-
-	if (WARN_ON_ONCE(len > CTM_REC_MAX - sizeof(*rec)))
-		return -EMSGSIZE;
-	rec->type = type;
-	rec->flags = flags;
-	rec->len = len;
-	err = c->sink->record(c->sink, rec, sizeof(*rec) + len);
-	if (!err)
-		c->records++;
-	return err;
-}
-
-int ctm_put_buf(struct ctm_capture *c, enum ctm_rec_type type, u32 len)
-{
-	return put_record(c, type, CTM_REC_F_MUST, len);
-}
-
-static int put_copy(struct ctm_capture *c, enum ctm_rec_type type, u16 flags, const void *data, u32 len)
-{
-	if (WARN_ON_ONCE(len > CTM_REC_MAX - sizeof(struct ctm_rec)))
-		return -EMSGSIZE;
-	memcpy(c->buf + sizeof(struct ctm_rec), data, len);
-	return put_record(c, type, flags, len);
-}
-
-int ctm_put(struct ctm_capture *c, enum ctm_rec_type type, const void *data, u32 len)
-{
-	return put_copy(c, type, CTM_REC_F_MUST, data, len);
-}
-
-int ctm_put_spare(struct ctm_capture *c, enum ctm_rec_type type, const void *data, u32 len)
-{
-	return put_copy(c, type, 0, data, len);
 }
 
 /* ---- the image ---- */
@@ -433,7 +313,7 @@ static int put_applied(struct ctm_capture *c)
 	/* none of a checkpoint's: whoever restores it is sent others */
 	unsigned int n = c->checkpoint ? 0 : ctm_signals_save(c->p, a, true);
 
-	return n ? put_record(c, CTM_REC_APPLIED, 0, n * sizeof(*a)) : 0;
+	return n ? ctm_put_record(c, CTM_REC_APPLIED, 0, n * sizeof(*a)) : 0;
 }
 
 static int put_result(struct ctm_capture *c)
@@ -445,7 +325,7 @@ static int put_result(struct ctm_capture *c)
 	r->len = c->p->result_len;
 	memcpy(r->data, c->p->result, r->len);
 	spin_unlock(&c->p->lock);
-	return r->len ? put_record(c, CTM_REC_RESULT, 0, sizeof(*r)) : 0;
+	return r->len ? ctm_put_record(c, CTM_REC_RESULT, 0, sizeof(*r)) : 0;
 }
 
 static int put_waits(struct ctm_capture *c)

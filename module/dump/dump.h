@@ -169,34 +169,12 @@ int ctm_explain_process(struct ctm_explain_ctx *x);
 /** ctm_explain_frozen() - the same while it stands still: a blocker that may be gone in a moment gets that moment */
 int ctm_explain_frozen(struct ctm_explain_ctx *x);
 
-/* freeze.c */
 /**
- * ctm_freeze() - stop every task of the capsule at the boundary to user mode
- * Counted: nested freezes need as many thaws.  Also turns the EINTR of calls
- * that answer so to any stop into restarts.
- * @why: names the task waited for on -ETIMEDOUT.
- * Context: process, may sleep, holds p->journey.  Return: 0, -ETIMEDOUT, -ESRCH
+ * ctm_dump_set_device_check() - tell the dump how to recognise a stateless open /dev/continuum
+ * @fn: returns true for such a file, which the destination then opens by its path
+ *
+ * Context: module load, before the device is registered.
  */
-int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why);
-void ctm_thaw(struct ctm_process *p);	/* cannot fail */
-/**
- * ctm_freeze_around() - the same, but for @caller, who is in a call of ours and waits for us
- * @caller holds p->journey, and does so until ctm_thaw_around().
- */
-int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
-		      char *why);
-void ctm_thaw_around(struct ctm_process *p);
-/**
- * ctm_disown_locks() - before the copy of a process that lives elsewhere is killed
- * Nobody has died: the kernel must not say so in robust mutexes that others can see, too (set_robust_list(2))
- */
-void ctm_disown_locks(struct ctm_process *p);
-/** ctm_kill_copy() - SIGKILL to every thread group of the capsule, frozen or not, until none is left (bounded) */
-int ctm_kill_copy(struct ctm_process *p, unsigned int timeout_ms);
-/** ctm_tasks() - all live tasks of the capsule, referenced, leader first, in a kvmalloc'ed array. Return: count or -errno */
-int ctm_tasks(struct ctm_process *p, struct task_struct ***out);
-void ctm_tasks_put(struct task_struct **tasks, unsigned int n);
-/** ctm_unsettled() - why @t, frozen, cannot be captured where it stands; NULL: it can.  Holds RCU or a reference */
-const char *ctm_unsettled(struct task_struct *t);
+void ctm_dump_set_device_check(bool (*fn)(const struct file *f));
 
 #endif /* CTM_CAPTURE_H */

@@ -16,6 +16,7 @@
 #include <linux/sched.h>
 #include <linux/sched/signal.h>
 #include "dump/dump.h"
+#include "dump/file_id.h"
 
 struct files_struct;
 struct super_block;
@@ -117,7 +118,7 @@ int ctm_capture_next(struct ctm_capture *c);
 u64 ctm_next_guard(struct mm_struct *mm, u64 addr, u64 end, u64 *len);
 int ctm_capture_pages(struct ctm_capture *c);
 
-/* ---- files.c: open file descriptions and who refers to them ---- */
+/* ---- fdtable.c, classify.c, files.c: open file descriptions and who refers to them ---- */
 
 /** struct ctm_segment - System V shared memory of the capsule's own (sysv.c) */
 struct ctm_segment {
@@ -205,6 +206,29 @@ int ctm_files_classify(struct ctm_files *t);
 /** ctm_files_flying() - one more message has @f in it.  Does not sleep.  Return: 0 or -ENOBUFS */
 int ctm_files_flying(struct ctm_files *t, struct file *f);
 struct ctm_open *ctm_files_find(struct ctm_files *t, const struct file *f);	/* or NULL */
+/**
+ * ctm_files_add() - add an open file to the table, and take a reference to it
+ * @t: the table of open files
+ * @f: the file
+ * @mapped: only memory areas refer to it; ctm_files_find() does not find such entries
+ *
+ * Return: the new entry, or NULL if the table is full.
+ */
+struct ctm_open *ctm_files_add(struct ctm_files *t, struct file *f, bool mapped);
+/**
+ * ctm_open_as_stream() - in a checkpoint, treat a file as a standard stream, or refuse it
+ * @t: the table of open files
+ * @o: a file that cannot be opened again
+ * @what: the refusal, if it is not a standard stream of the first process
+ */
+void ctm_open_as_stream(const struct ctm_files *t, struct ctm_open *o, const char *what);
+/**
+ * ctm_refusal_text() - get the words that end a refusal
+ * @checkpoint: whether a checkpoint or a migration is refused
+ *
+ * Return: a constant string.
+ */
+const char *ctm_refusal_text(bool checkpoint);
 struct ctm_fdent *ctm_files_by_fd(struct ctm_files *t, const struct ctm_tgroup *of, int fd);
 /**
  * ctm_open_outside() - does anybody hold this open file who is none of the members?
@@ -313,10 +337,6 @@ unsigned int ctm_file_locked(struct file *f, const struct ctm_tgroups *tree, boo
 int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t);
 
 /* ---- ident.c ---- */
-bool ctm_fs_shared(const struct super_block *sb);
-bool ctm_fs_local(const struct super_block *sb);	/* this node's own, for certain, and answered by its kernel */
-/** ctm_fs_users() - does a user serve it?  It may never answer, and nobody could kill who waits for it here */
-bool ctm_fs_users(const struct super_block *sb);
 /** ctm_ident_have() - what the list says of @path, if the destination has that file, else NULL */
 const struct ctm_file_ident *ctm_ident_have(struct ctm_capture *c, const struct path *path);
 /** ctm_homefs() - will paths be home's (--home-fs) where it goes? */
@@ -418,5 +438,16 @@ static inline u64 ctm_from_head(const struct ctm_capture *c, u64 left)
 
 /** ctm_fail() - leave the cause in c->why; returns @err */
 __printf(3, 4) int ctm_fail(struct ctm_capture *c, int err, const char *fmt, ...);
+
+/**
+ * ctm_put_record() - write the record whose payload is in c->buf, after the room for its header
+ * @c: the dump
+ * @type: the kind of record
+ * @flags: CTM_REC_F_*
+ * @len: bytes of payload
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_put_record(struct ctm_capture *c, enum ctm_rec_type type, u16 flags, u32 len);
 
 #endif /* CTM_RESOURCE_H */

@@ -13,6 +13,7 @@
 #include "fork/internal.h"
 #include "migrate/dest.h"
 #include "migrate/frame.h"
+#include "net/peers.h"
 #include "remote/file.h"
 
 #define IO_MS		30000

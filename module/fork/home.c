@@ -15,6 +15,9 @@
 #include <linux/sort.h>
 
 #include "fork/internal.h"
+#include "lifecycle/budget.h"
+#include "lifecycle/exit.h"
+#include "net/peers.h"
 #include "process/gpid.h"
 #include "remote/file.h"
 #include "signal/deliver.h"
@@ -25,18 +28,6 @@
 #define RECORDS_MAX	16384u	/* exit records per family */
 #define CLEAN_STEP	(HZ)
 #define CLEAN_MS	2000	/* timeout for destroying one member of an ended family */
-
-static u32 family_budget = CTM_FAMILY_BUDGET;	/* one node a machine: file scope */
-
-u32 ctm_fork_budget(void)
-{
-	return READ_ONCE(family_budget);
-}
-
-void ctm_fork_set_budget(u32 n)
-{
-	WRITE_ONCE(family_budget, n);
-}
 
 /* ---- registry entries ---- */
 
@@ -143,7 +134,7 @@ static int reserve_children(struct ctm_process *parent, const struct reserve_cal
 	ctm_process_each(count_member, &t);
 	if (t.records > RECORDS_MAX)
 		trim_records(parent->family);
-	if (t.live + c->count > READ_ONCE(family_budget))
+	if (t.live + c->count > ctm_fork_budget())
 		return -EAGAIN;
 	err = ctm_sequence_many(c->count, &seq);
 	if (err)

@@ -34,6 +34,7 @@
 #include "migrate/source.h"
 #include "net/peers.h"
 #include "process/clock.h"
+#include "process/freeze.h"
 #include "remote/file.h"
 #include "sched/load.h"
 

@@ -52,20 +52,6 @@ int ctm_wait_child(struct ctm_wait *arg);
  */
 int ctm_result(struct ctm_result *arg);
 
-#define CTM_FAMILY_BUDGET	4096u	/* default, unless configured */
-/**
- * ctm_fork_budget() - get the family budget
- *
- * Return: The number of processes that a family with this home node may have in the cluster.
- */
-u32 ctm_fork_budget(void);
-
-/**
- * ctm_fork_set_budget() - set the family budget
- * @n: the number of processes
- */
-void ctm_fork_set_budget(u32 n);
-
 int ctm_fork_init(void);
 void ctm_fork_exit(void);
 

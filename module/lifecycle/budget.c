@@ -13,9 +13,21 @@
 #include <linux/mutex.h>
 #include <linux/sort.h>
 
-#include "fork/parent.h"
 #include "lifecycle/budget.h"
+#include "process/capsule.h"
 #include "process/registry.h"
+
+static u32 family_budget = CTM_FAMILY_BUDGET;	/* one node a machine: file scope */
+
+u32 ctm_fork_budget(void)
+{
+	return READ_ONCE(family_budget);
+}
+
+void ctm_fork_set_budget(u32 n)
+{
+	WRITE_ONCE(family_budget, n);
+}
 
 static bool add_tasks(struct ctm_process *p, void *arg)
 {

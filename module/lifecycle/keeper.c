@@ -13,11 +13,14 @@
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 
-#include "api/netlink.h"
 #include "compat/compat.h"
+#include "lifecycle/exit.h"
 #include "lifecycle/keeper.h"
 #include "lifecycle/ttl.h"
 #include "net/transport.h"
+#include "process/capsule.h"
+#include "process/format.h"
+#include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/tty.h"
 

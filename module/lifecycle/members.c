@@ -17,6 +17,7 @@
 #include "compat/compat.h"
 #include "lifecycle/members.h"
 #include "process/route.h"
+#include "process/usage.h"
 
 struct tree_answer {
 	__u32 count;			/* also of those that do not fit in */

@@ -8,6 +8,7 @@
 
 #include "lifecycle/property.h"
 #include "lifecycle/ttl.h"
+#include "process/access.h"
 #include "process/route.h"
 
 struct set_call {

@@ -18,9 +18,11 @@
 #include <linux/slab.h>
 #include <linux/workqueue.h>
 
-#include "api/netlink.h"
-#include "dump/dump.h"
 #include "lifecycle/ttl.h"
+#include "net/peers.h"
+#include "process/capsule.h"
+#include "process/format.h"
+#include "process/freeze.h"
 #include "sched/tick.h"
 
 #define KILL_MS		10000
@@ -98,21 +100,6 @@ void ctm_reaper_look(struct ctm_process *p, struct ctm_life *out)
 }
 
 /* ---- the process budget ---- */
-
-u64 ctm_reaper_budget_hits(struct ctm_process *p)
-{
-	struct file *f;
-	u64 hits;
-
-	spin_lock(&p->lock);
-	f = p->budget_file ? get_file(p->budget_file) : NULL;
-	spin_unlock(&p->lock);
-	if (!f)
-		return 0;
-	hits = ctm_budget_hits(f);
-	fput(f);
-	return hits;
-}
 
 /* The program has already seen EAGAIN. Tell the operator too, but only once. */
 static void check_budget(struct ctm_process *p)

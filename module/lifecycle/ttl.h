@@ -35,14 +35,6 @@ int ctm_reaper_hop(struct ctm_process *p);
 void ctm_reaper_look(struct ctm_process *p, struct ctm_life *out);
 
 /**
- * ctm_reaper_budget_hits() - count the forks that the process budget has refused
- * @p: the process
- *
- * Return: The number of failed forks in its capsule.
- */
-u64 ctm_reaper_budget_hits(struct ctm_process *p);
-
-/**
  * ctm_worked() - handle CTM_IOC_WORKED, by which a process reports useful work
  * @arg: the ioctl argument; receives the TTL
  *
@@ -63,6 +55,12 @@ void ctm_reaper_set_ttl(struct ctm_process *p, u32 ttl);
  * @lease_ms: the new lease in milliseconds of CPU time
  */
 void ctm_reaper_set_lease(struct ctm_process *p, u32 lease_ms);
+
+/**
+ * ctm_reaper_work() - check a process's budget and lease, and destroy it if its time is up
+ * @work: p->reap
+ */
+void ctm_reaper_work(struct work_struct *work);
 
 int ctm_reaper_init(void);
 void ctm_reaper_exit(void);

@@ -26,9 +26,11 @@
 #include "lifecycle/budget.h"
 #include "migrate/balance.h"
 #include "migrate/dest.h"
+#include "migrate/request.h"
 #include "migrate/source.h"
 #include "net/peers.h"
 #include "process/registry.h"
+#include "process/usage.h"
 #include "sched/load.h"
 #include "sched/tick.h"
 

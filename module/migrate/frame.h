@@ -70,13 +70,6 @@ int ctm_ho_ask(u32 node, const struct ctm_ho_id *id, bool from_source,
 	       enum ctm_ho_outcome_type mine, enum ctm_ho_outcome_type *outcome, u64 *boot,
 	       void **commit, size_t *commit_len);
 
-/* answers of the live machines; -ENOENT: no such attempt is alive here */
-int ctm_journey_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
-		      enum ctm_ho_outcome_type *outcome, void *commit, size_t *commit_len);
-int ctm_landing_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
-		      enum ctm_ho_outcome_type *outcome);
-void ctm_landing_released(const struct ctm_ho_id *id);
-
 int ctm_handoff_io_init(void);
 void ctm_handoff_io_exit(void);
 

@@ -10,9 +10,12 @@
 #include <linux/mm.h>
 #include <linux/slab.h>
 
+#include "lifecycle/location.h"
 #include "migrate/dest.h"
 #include "migrate/recover.h"
 #include "migrate/source.h"
+#include "net/peers.h"
+#include "process/access.h"
 #include "process/route.h"
 
 #define RECOVER_MS	25000

@@ -19,22 +19,26 @@
 #include <linux/slab.h>
 #include <linux/workqueue.h>
 
-#include "api/netlink.h"
 #include "base/fault.h"
+#include "base/strerror.h"
 #include "base/trace.h"
 #include "compat/compat.h"
-#include "dump/dump.h"
+#include "lifecycle/exit.h"
 #include "lifecycle/keeper.h"
+#include "lifecycle/location.h"
 #include "lifecycle/ttl.h"
-#include "migrate/frame.h"
-#include "migrate/source.h"
+#include "migrate/internal.h"
+#include "migrate/request.h"
+#include "migrate/source_internal.h"
+#include "net/peers.h"
+#include "process/access.h"
 #include "process/clock.h"
 #include "process/format.h"
-#include "process/route.h"
+#include "process/freeze.h"
+#include "process/usage.h"
 #include "remote/file.h"
 #include "remote/tty.h"
 #include "signal/deliver.h"
-#include "signal/probe.h"
 
 #define CONNECT_MS		5000
 #define CONNECT_TRIES		2	/* within CTM_HO_T_OFFER */
@@ -45,11 +49,7 @@
 #define KILL_MS			10000
 #define CONSENT_MS		4000
 #define READY_MS		5000	/* a restorer that takes longer is waited for while frozen */
-#define MIGRATE_CALL_MS		(30 * 60 * 1000)
 #define POLL_MS			200
-#define TRIES			5
-#define RETRY_MS		150	/* and so much more after each */
-#define ARRIVAL_MS		10000	/* for the last source to say RELEASED */
 #define JOURNEYS_MAX		64
 #define SLOW_MS			15000	/* a journey that takes longer says where */
 #define HANDED_TRIES		60	/* seconds for home to be reached again */
@@ -57,53 +57,7 @@
 #define LATE_MS			CTM_SIG_LIFE_MAX_MS	/* for all of them to arrive */
 #define REAP_MS			10000	/* for the copy to be reaped: then nothing can be sent to it */
 
-struct journey {
-	struct kref ref;
-	struct ctm_process *p;
-	struct ctm_caller by;
-	struct ctm_peer_info target;
-	bool self;
-	bool late;			/* all is announced when frozen: it changes too often */
-	bool more;			/* another attempt may follow */
-	bool cluster;			/* the cluster decided it: it takes one of the TTL */
-	bool refused;			/* by the destination */
-	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);
-	struct ctm_todo todo;		/* its lock covers m, committed, commit_len */
-	struct ctm_ho_source m;
-	enum ctm_ho_outcome_type told;	/* to the table, under todo.lock: finding a place there is slow */
-	struct ctm_conn *conn;
-	bool in_image;			/* between BEGIN and END */
-	bool ready;			/* READY has come */
-	bool stream_broken;		/* inside the pages of a record: no more frames */
-	bool holds;			/* p->journey */
-	bool held;			/* by hold_still() */
-	bool killed;			/* self: the copy is current */
-
-	struct ctm_sink sink;
-	struct ctm_capture cap;
-	struct task_struct *leader;
-	s64 mono_ns, boot_ns;		/* offsets of the process's time namespace */
-	u64 mono_tx, boot_tx;		/* its clocks when the OFFER left */
-	struct ctm_ho_begin begin;
-	void *tty;
-	struct ctm_rec_pending *pending;
-	struct ctm_rec_applied *applied;	/* CTM_APPLIED_MAX */
-	unsigned int napplied;
-	struct ctm_sigwatch after;	/* signals to the copy, when those of the COMMIT are gathered */
-	struct ctm_ho_commit *commit;	/* CTM_HO_COMMIT_BYTES_MAX */
-	size_t commit_len;
-
-	ktime_t t_call, t_freeze;
-	u64 since, spent[CTM_HO_SRC_MAX];	/* ns in each state of m, under todo.lock */
-	struct ctm_migrate *result;	/* ours */
-	int err;
-	char why[CTM_REASON_MAX];
-	struct completion done;
-	struct work_struct work, late_work;
-};
-
 static struct workqueue_struct *workers;
-static const struct ctm_journey_policy *policy;	/* set at module init */
 
 /* What a move has cost lately: a part that any has, and one that grows with the image.
  * Moves of less than a MiB tell the first, others the second.
@@ -137,7 +91,7 @@ static void journey_free(struct kref *ref)
 	atomic_dec(&journeys);
 }
 
-static void journey_put(struct journey *j)
+void ctm_source_put(struct journey *j)
 {
 	kref_put(&j->ref, journey_free);
 }
@@ -226,53 +180,15 @@ static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 
 /* ---- actions ---- */
 
-struct consent_call {
-	__u64 gpid;
-	__u32 epoch;
-	__u32 target;			/* 0: given back */
-};
-
-static int consent_of_home(struct ctm_process *p, u32 target, u32 from)
-{
-	int err = 0;
-
-	spin_lock(&p->lock);
-	if (p->ended)
-		err = -ESRCH;
-	else if (p->host != from)
-		err = -ESTALE;
-	else
-		p->leaving_to = target;
-	spin_unlock(&p->lock);
-	return err;
-}
-
-static int serve_consent(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
-{
-	const struct consent_call *c = req;
-	struct ctm_process *p;
-	int err;
-
-	*resp_len = 0;
-	if (len != sizeof(*c))
-		return -EBADMSG;
-	p = ctm_process_find(c->gpid);
-	if (!p)
-		return -ESRCH;
-	err = c->epoch == p->epoch ? consent_of_home(p, c->target, from) : -ESTALE;
-	ctm_process_put(p);
-	return err;
-}
-
 static int ask_home(struct journey *j, u32 target)
 {
-	struct consent_call c = { .gpid = j->p->gpid, .epoch = j->p->epoch, .target = target };
+	struct ctm_consent_call c = { .gpid = j->p->gpid, .epoch = j->p->epoch, .target = target };
 	u32 home = CTM_GPID_NODE(c.gpid);
 	size_t none = 0;
 	int err;
 
 	if (ctm_process_is_home(j->p))
-		return consent_of_home(j->p, target, ctm_node_id());
+		return ctm_process_consent(j->p, target, ctm_node_id());
 	err = ctm_call(home, CTM_CALL_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
 	/* home may be the one who is behind: word of a recovery gets there when it can.  An old copy's it refuses */
 	if (err == -ESTALE && !ctm_process_tell_home(j->p))
@@ -767,7 +683,7 @@ u32 ctm_journey_estimate_ms(u64 bytes, bool *measured)
 }
 
 /* is it of the kind that another attempt may do away with, and will there be one? */
-static bool tries_again(const struct journey *j)
+bool ctm_source_will_retry(const struct journey *j)
 {
 	return j->more && ((j->err == -EOPNOTSUPP && j->cap.unasked) || j->err == -EAGAIN);
 }
@@ -788,7 +704,7 @@ static void report(struct journey *j, int err)
 	if (!err && r->total_ns > SLOW_MS * (u64)NSEC_PER_MSEC)
 		report_slow(j);
 	ctm_count(err ? CTM_CNT_HANDOFF_ABORTED : CTM_CNT_HANDOFF_OUT);
-	if (err && !tries_again(j))
+	if (err && !ctm_source_will_retry(j))
 		pr_info("continuum: process %s: stays: %s\n", ctm_gpid_words(j->p->gpid), j->why);
 }
 
@@ -958,7 +874,7 @@ static void wait_input(struct journey *j, unsigned int ms)
  *
  * Context: holds p->journey.
  */
-static int explain_exactly(struct ctm_explain_ctx *x)
+int ctm_source_explain(struct ctm_explain_ctx *x)
 {
 	struct ctm_explain_ctx again = *x;
 	char why[CTM_REASON_MAX];
@@ -984,7 +900,7 @@ static int preflight(struct journey *j)
 	x.buf = kvmalloc(x.room, GFP_KERNEL_ACCOUNT);
 	if (!x.buf)
 		return -ENOMEM;
-	err = explain_exactly(&x);
+	err = ctm_source_explain(&x);
 	if (!err && x.blockers) {
 		strscpy(j->why, x.first, sizeof(j->why));
 		err = -EOPNOTSUPP;
@@ -1070,7 +986,7 @@ static void forward_late(struct work_struct *work)
 	if (w->lost || (err && err != -ESRCH))
 		pr_warn("continuum: process %s: of %u signals to its old copy only %u were taken along: error %d\n",
 			ctm_gpid_words(j->p->gpid), w->n + w->lost, i, err);
-	journey_put(j);
+	ctm_source_put(j);
 }
 
 /* the caller's own copy is yet to die, and nothing has to wait for it */
@@ -1098,7 +1014,7 @@ static int hold_still(struct journey *j)
 	return err;
 }
 
-static void run(struct journey *j)
+void ctm_source_run(struct journey *j)
 {
 	struct ctm_process *p = j->p;
 	bool moved = false;
@@ -1140,7 +1056,7 @@ static void run(struct journey *j)
 		ctm_process_forget(p);
 		moved = true;
 	}
-	if (!tries_again(j))
+	if (!ctm_source_will_retry(j))
 		ctm_event_process(j->err ? CTM_NL_EV_PROCESS_FAILED : CTM_NL_EV_PROCESS_MOVED, p->gpid,
 				  j->target.id, j->err ? j->why : "moved");
 	tell_end(j);
@@ -1153,46 +1069,18 @@ static void run_work(struct work_struct *work)
 {
 	struct journey *j = container_of(work, struct journey, work);
 
-	run(j);
-	journey_put(j);			/* the work's, that of p->under_way */
+	ctm_source_run(j);
+	ctm_source_put(j);			/* the work's, that of p->under_way */
+}
+
+void ctm_source_queue(struct journey *j)
+{
+	queue_work(workers, &j->work);
 }
 
 /* ---- starting one ---- */
 
-static int choose_target(struct ctm_process *p, const char *name, struct ctm_peer_info *out, char *why)
-{
-	u32 id;
-
-	if (!strcmp(name, "home")) {
-		if (!ctm_peer_by_id(CTM_GPID_NODE(p->gpid), out))
-			goto found;
-		strscpy(why, "its home is not known here", CTM_REASON_MAX);
-		return -EHOSTUNREACH;
-	}
-	if (name[0] && strcmp(name, "any")) {
-		if (!ctm_peer_by_name(name, out))
-			goto found;
-		snprintf(why, CTM_REASON_MAX, "%s: no such node (see continuumctl peers)", name);
-		return -EHOSTUNREACH;
-	}
-	id = policy ? policy->choose(p) : 0;
-	if (id && !ctm_peer_by_id(id, out))
-		return 0;
-	strscpy(why, "no other node can take it (see continuumctl peers)", CTM_REASON_MAX);
-	return -EXDEV;
-found:
-	if (out->id == ctm_node_id()) {
-		snprintf(why, CTM_REASON_MAX, "it runs on %s already", out->name);
-		return -EINVAL;
-	}
-	if (out->state == CTM_PEER_DEAD || out->state == CTM_PEER_LEFT) {
-		snprintf(why, CTM_REASON_MAX, "%s does not answer", out->name);
-		return -EHOSTUNREACH;
-	}
-	return 0;
-}
-
-static struct journey *journey_new(struct ctm_process *p, const struct ctm_caller *by)
+struct journey *ctm_source_new(struct ctm_process *p, const struct ctm_caller *by)
 {
 	struct journey *j;
 	int err = -ENOMEM;
@@ -1236,12 +1124,12 @@ static struct journey *journey_new(struct ctm_process *p, const struct ctm_calle
 	else if (j->result && j->cap.buf && j->pending && j->applied && j->after.v &&
 		 j->commit)
 		return j;
-	journey_put(j);
+	ctm_source_put(j);
 	return ERR_PTR(err);
 }
 
 /* one journey at a time; an arrival that the source has not released yet is one */
-static int enter(struct journey *j)
+int ctm_source_claim(struct journey *j)
 {
 	struct ctm_process *p = j->p;
 	struct ctm_ho_id id = {
@@ -1265,310 +1153,6 @@ static int enter(struct journey *j)
 	}
 	spin_unlock(&p->lock);
 	ctm_ho_source_init(&j->m, &id);
-	return err;
-}
-
-static int try_migrate(struct ctm_process *p, const char *node, const struct ctm_caller *by, bool self,
-		       bool late, struct ctm_migrate *out, bool *again)
-{
-	struct journey *j = journey_new(p, by);
-	bool killed;
-	int err;
-
-	*again = false;
-	if (IS_ERR(j))
-		return PTR_ERR(j);
-	j->self = self;
-	j->late = late;
-	/* what its own capture has opened in /dev/shm is closed when it returns from the call: not before */
-	j->more = !late && !(self && READ_ONCE(p->flags) & CTM_ADOPT_IPC);
-	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
-	j->cap.self = self;
-	j->cap.may_retry = j->more;
-	err = choose_target(p, node, &j->target, out->reason);
-	if (err)
-		goto out_put;
-	err = j->cluster ? ctm_reaper_hop(p) : 0;
-	if (err) {
-		strscpy(out->reason, "its time to live is over: it is destroyed", sizeof(out->reason));
-		goto out_put;
-	}
-	err = enter(j);
-	if (err) {
-		strscpy(out->reason, err == -EBUSY ? "another journey of it is under way" :
-			err == -EINVAL ? "it is suspended: continuumctl resume it first" :
-			"it does not run here", sizeof(out->reason));
-		goto out_put;
-	}
-	if (self) {
-		run(j);
-	} else {
-		kref_get(&j->ref);
-		queue_work(workers, &j->work);
-		if (wait_for_completion_interruptible(&j->done)) {
-			WRITE_ONCE(j->more, false);	/* it goes on without us, and nobody tries again: it tells */
-			err = -EINTR;
-			goto out_put;
-		}
-	}
-	err = j->err;
-	killed = j->killed;
-	*again = tries_again(j);
-	out->downtime_ns = j->result->downtime_ns;
-	out->total_ns = j->result->total_ns;
-	out->bytes = j->result->bytes;
-	strscpy(out->node, j->target.name, sizeof(out->node));
-	strscpy(out->reason, err ? j->why : "", sizeof(out->reason));
-	if (killed)			/* this is the copy that was left behind */
-		send_sig(SIGKILL, current, 1);
-out_put:
-	journey_put(j);
-	return err;
-}
-
-/*
- * Of a file that was opened between the OFFER and the freeze nobody knows whether
- * the destination has it.  Another attempt asks; the file may be closed by then.
- * If the place announced for the restorer was taken meanwhile, another attempt
- * announces another; and what stood where nothing can stay may have gone on.  The last one
- * begins when the process is frozen: that takes it longer, but nothing changes any more.
- */
-static int migrate_here(struct ctm_process *p, const char *node, const struct ctm_caller *by, bool self,
-			struct ctm_migrate *out)
-{
-	unsigned int tries = TRIES;
-	bool again;
-	int err = self ? 0 : ctm_may_act(p, by);
-
-	if (err) {
-		strscpy(out->reason, err == -EPERM ? "only its owner or root may move it" :
-			"it is ending", sizeof(out->reason));
-		return err;
-	}
-	/* who asked for the last move may ask for the next before its RELEASED is here */
-	if (READ_ONCE(p->arriving) && wait_event_interruptible_timeout(p->wait, !READ_ONCE(p->arriving),
-								       msecs_to_jiffies(ARRIVAL_MS)) < 0)
-		return -EINTR;
-	for (;;) {
-		err = try_migrate(p, node, by, self, tries == 1, out, &again);
-		if (!again)
-			return err;
-		tries--;
-		/* each attempt takes a restorer, which is replaced after a moment */
-		if (schedule_timeout_interruptible(msecs_to_jiffies((TRIES - tries) * RETRY_MS)))
-			return -EINTR;
-	}
-}
-
-int ctm_depart(struct ctm_process *p, const struct ctm_departure *d)
-{
-	struct ctm_caller by = { .flags = CTM_CALLER_ADMIN };
-	struct journey *j;
-	int err;
-
-	err = d->cluster ? ctm_reaper_hop(p) : 0;
-	if (err)
-		return err;
-	j = journey_new(p, &by);
-	if (IS_ERR(j))
-		return PTR_ERR(j);
-	j->cluster = d->cluster;
-	/* one attempt: with children, who come and go, it begins as the last one does elsewhere */
-	j->late = d->frozen || !list_empty(&j->leader->children);
-	j->cap.may_retry = !j->late;	/* by the caller, frozen */
-	err = ctm_peer_by_id(d->target, &j->target);
-	if (!err)
-		err = enter(j);
-	if (err) {
-		journey_put(j);
-		return err;
-	}
-	j->ended = d->ended;
-	queue_work(workers, &j->work);	/* our reference is the work's */
-	return 0;
-}
-
-void ctm_journey_policy(const struct ctm_journey_policy *p)
-{
-	WRITE_ONCE(policy, p);
-}
-
-/* ---- from any node ---- */
-
-struct migrate_call {
-	struct ctm_route route;
-	char node[CTM_NAME_MAX];
-	__u32 flags;
-	__u32 pad;
-};
-
-static int serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
-{
-	struct migrate_call c;
-	struct ctm_migrate *out = resp;
-	struct ctm_process *p;
-	int err;
-
-	if (len != sizeof(c) || *resp_len < sizeof(*out))
-		return -EBADMSG;
-	memcpy(&c, req, sizeof(c));
-	c.node[CTM_NAME_MAX - 1] = 0;
-	if (c.flags & ~CTM_MIGRATE_CLUSTER)
-		return -EBADMSG;
-	err = ctm_route_pass(CTM_CALL_MIGRATE, req, len, resp, resp_len, &p, MIGRATE_CALL_MS);
-	if (err != 1)
-		return err;
-	memset(out, 0, sizeof(*out));
-	out->flags = c.flags;
-	*resp_len = sizeof(*out);
-	err = migrate_here(p, c.node, &c.route.by, false, out);
-	ctm_process_put(p);
-	return err;
-}
-
-static int migrate_self(struct ctm_migrate *arg)
-{
-	struct ctm_process *p = ctm_process_of_task(current);
-	struct ctm_caller by;
-	int err;
-
-	if (!p)
-		return -ESRCH;
-	ctm_caller_current(&by);
-	err = migrate_here(p, arg->node, &by, true, arg);
-	ctm_process_put(p);
-	return err;
-}
-
-int ctm_migrate(struct ctm_migrate *arg)
-{
-	struct migrate_call c = { .route.gpid = arg->gpid, .flags = arg->flags };
-	struct ctm_migrate *out;
-	size_t len = sizeof(*out);
-	int err;
-
-	arg->node[CTM_NAME_MAX - 1] = 0;
-	if (arg->flags && !capable(CAP_SYS_ADMIN))
-		return -EPERM;
-	if (!arg->gpid)
-		return migrate_self(arg);
-	out = kzalloc(sizeof(*out), GFP_KERNEL_ACCOUNT);
-	if (!out)
-		return -ENOMEM;
-	memcpy(c.node, arg->node, sizeof(c.node));
-	err = ctm_route(CTM_CALL_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_CALL_MS);
-	if (len == sizeof(*out)) {
-		arg->downtime_ns = out->downtime_ns;
-		arg->total_ns = out->total_ns;
-		arg->bytes = out->bytes;
-		strscpy(arg->node, out->node, sizeof(arg->node));
-		strscpy(arg->reason, out->reason, sizeof(arg->reason));
-	} else if (err == -ECONNRESET) {
-		strscpy(arg->reason, "its host or its home was lost meanwhile: ps says where it is now",
-			sizeof(arg->reason));
-	}
-	kfree(out);
-	return err;
-}
-
-/* ---- explain ---- */
-
-struct explain_call {
-	struct ctm_route route;
-	char node[CTM_NAME_MAX];
-};
-
-struct explain_answer {
-	__u64 rss;
-	__u32 blockers;
-	__u32 needed;
-	char text[];
-};
-
-static int explain_here(struct ctm_process *p, const char *node, struct explain_answer *out, size_t room)
-{
-	struct ctm_explain_ctx x = { .p = p, .buf = out->text, .room = room - sizeof(*out),
-				     .at_home = ctm_process_is_home(p) };
-	struct ctm_peer_info target;
-	struct ctm_info info;
-	char why[CTM_REASON_MAX];
-	int err;
-
-	x.leader = ctm_process_leader(p);
-	if (!x.leader)
-		return -ESRCH;
-	/* one that is on its way stands still soon enough: no waiting for that */
-	if (mutex_trylock(&p->journey)) {
-		err = explain_exactly(&x);
-		mutex_unlock(&p->journey);
-	} else {
-		err = ctm_explain_process(&x);
-	}
-	if (!err && p->flags & CTM_ADOPT_PIN)
-		ctm_note(&x, "note", "it is pinned: the cluster does not move it by itself");
-	if (!err && node[0]) {
-		if (choose_target(p, node, &target, why) ||
-		    ctm_abi_compatible(ctm_abi_self(), &target.abi, why))
-			ctm_stop(&x, "%s", why);
-	}
-	if (!err && policy && !node[0])
-		policy->advise(p, &x);
-	put_task_struct(x.leader);
-	ctm_process_info(p, &info);
-	out->rss = info.rss;
-	out->blockers = x.blockers;
-	out->needed = x.len;
-	return err;
-}
-
-static int serve_explain(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
-{
-	struct explain_call c;
-	struct explain_answer *out = resp;
-	struct ctm_process *p;
-	int err;
-
-	if (len != sizeof(c) || *resp_len < sizeof(*out))
-		return -EBADMSG;
-	memcpy(&c, req, sizeof(c));
-	c.node[CTM_NAME_MAX - 1] = 0;
-	err = ctm_route_pass(CTM_CALL_EXPLAIN, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
-	if (err != 1)
-		return err;
-	memset(out, 0, sizeof(*out));
-	err = ctm_may_act(p, &c.route.by);
-	if (!err)
-		err = explain_here(p, c.node, out, *resp_len);
-	*resp_len = sizeof(*out) + min_t(size_t, out->needed, *resp_len - sizeof(*out));
-	ctm_process_put(p);
-	return err;
-}
-
-int ctm_explain(struct ctm_explain *arg)
-{
-	struct explain_call c = { .route.gpid = arg->gpid };
-	struct explain_answer *out;
-	size_t len = CTM_CALL_MAX, text;
-	int err;
-
-	if (arg->buf_len > CTM_CALL_MAX)
-		return -EINVAL;
-	arg->node[CTM_NAME_MAX - 1] = 0;
-	memcpy(c.node, arg->node, sizeof(c.node));
-	out = kvzalloc(len, GFP_KERNEL_ACCOUNT);
-	if (!out)
-		return -ENOMEM;
-	err = ctm_route(CTM_CALL_EXPLAIN, &c, sizeof(c), out, &len, CTM_ROUTE_MS);
-	if (err || len < sizeof(*out))
-		goto out;
-	text = min_t(size_t, len - sizeof(*out), arg->buf_len);
-	if (copy_to_user(u64_to_user_ptr(arg->buf), out->text, text))
-		err = -EFAULT;
-	arg->needed = out->needed;
-	arg->blockers = out->blockers;
-	arg->rss_bytes = out->rss;
-out:
-	kvfree(out);
 	return err;
 }
 
@@ -1615,7 +1199,7 @@ int ctm_journey_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 		mutex_unlock(&j->todo.lock);
 		err = 0;
 	}
-	journey_put(j);
+	ctm_source_put(j);
 out:
 	ctm_process_put(p);
 	return err;
@@ -1660,7 +1244,7 @@ int ctm_journey_recover(struct ctm_process *p, const struct ctm_caller *by, char
 		snprintf(why, CTM_REASON_MAX, "runs again on %s; what it has done on %s since, if it was there, is void and may be done twice",
 			 ctm_node_name(), j->target.name);
 out:
-	journey_put(j);
+	ctm_source_put(j);
 	return err;
 }
 
@@ -1670,9 +1254,8 @@ int ctm_journey_init(void)
 	workers = alloc_workqueue("continuum", WQ_UNBOUND | WQ_HIGHPRI, JOURNEYS_MAX);
 	if (!workers)
 		return -ENOMEM;
-	ctm_call_handler(CTM_CALL_CONSENT, serve_consent);
-	ctm_call_handler(CTM_CALL_MIGRATE, serve_migrate);
-	ctm_call_handler(CTM_CALL_EXPLAIN, serve_explain);
+	ctm_call_handler(CTM_CALL_MIGRATE, ctm_serve_migrate);
+	ctm_call_handler(CTM_CALL_EXPLAIN, ctm_serve_explain);
 	return 0;
 }
 
@@ -1680,6 +1263,5 @@ void ctm_journey_exit(void)
 {
 	ctm_call_handler(CTM_CALL_EXPLAIN, NULL);
 	ctm_call_handler(CTM_CALL_MIGRATE, NULL);
-	ctm_call_handler(CTM_CALL_CONSENT, NULL);
 	destroy_workqueue(workers);	/* waits for the journeys under way */
 }

@@ -12,6 +12,7 @@
 #include <net/sock.h>
 #include "compat/compat.h"
 #include "net/net.h"
+#include "net/peers.h"
 
 /* Global, because a node has one UDP socket. */
 static struct {

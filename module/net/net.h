@@ -322,11 +322,6 @@ void ctm_peers_greet(void);
  * Return: 0, or -EHOSTUNREACH if the peer is unknown, is dead or has left.
  */
 int ctm_peer_addr(u32 id, struct ctm_addr *addr);
-/**
- * ctm_peer_card() - get the status that this node reports to its peers
- * @card: receives the status
- */
-void ctm_peer_card(struct ctm_wire_card *card);
 
 /**
  * ctm_session_sign() - sign a datagram for a peer

@@ -18,8 +18,8 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 #include <linux/workqueue.h>
-#include "api/netlink.h"
 #include "base/abi.h"
+#include "base/events.h"
 #include "net/gossip.h"
 #include "net/peers_internal.h"
 
@@ -738,6 +738,13 @@ static void resync_random_peer(void)
 		ctm_target_add(&addr, 0, CTM_TARGET_WANTED, 0);
 }
 
+static void (*heartbeat_fn)(void);	/* set once, at module load */
+
+void ctm_peers_on_heartbeat(void (*fn)(void))
+{
+	heartbeat_fn = fn;
+}
+
 /* The module does not depend on wall-clock time, but logs and files do, so report jumps. */
 static void watch_clock(void)
 {
@@ -754,7 +761,7 @@ static void watch_clock(void)
 
 static void run_heartbeat(struct work_struct *work)
 {
-	ctm_node_refresh();
+	heartbeat_fn();
 	watch_clock();
 	resync_random_peer();
 	ctm_targets_start();

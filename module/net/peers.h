@@ -33,6 +33,20 @@ void ctm_peers_leave(void);
  */
 int ctm_peer_forget(u32 id);
 
+/** struct ctm_peer_info - a copy, no references */
+struct ctm_peer_info {
+	u32 id;
+	enum ctm_peer_state state;
+	u64 boot;
+	char name[CTM_NAME_MAX];
+	bool accepting;
+	unsigned int mode;		/* enum ctm_po_mode, as it says: maybe none of them */
+	u32 processes;
+	u32 free_mib;
+	u32 cpus;
+	struct ctm_abi abi;
+};
+
 /* One peer in a listing. The load figures have the units of struct ctm_load. */
 struct ctm_peer_row {
 	struct ctm_peer_info info;
@@ -61,5 +75,66 @@ unsigned int ctm_peers_live(void);
  * Return: the number of addresses stored.
  */
 unsigned int ctm_peer_seeds(struct ctm_addr *out, unsigned int max);
+
+/** Finders fill @out.  Return: 0 or -ESRCH.  They know the own node too.  Context: any */
+int ctm_peer_by_id(u32 id, struct ctm_peer_info *out);
+int ctm_peer_by_name(const char *name, struct ctm_peer_info *out);
+/** ctm_peer_name() - name of a node into @buf; "#id in hex" when unknown */
+void ctm_peer_name(u32 id, char buf[CTM_NAME_MAX]);
+/** ctm_peers() - alive peers, without the own node: up to @max ids.  Return: how many */
+unsigned int ctm_peers(u32 *ids, unsigned int max);
+
+/** ctm_members() - the own node, and all peers that are alive or suspect.  Return: how many, up to @max */
+unsigned int ctm_members(struct ctm_member *out, unsigned int max);
+
+/**
+ * ctm_peers_random() - up to @n different peers at random that are alive
+ * @not: @nnot that shall not be among them.  Return: how many.  Context: any
+ */
+unsigned int ctm_peers_random(u32 *ids, unsigned int n, const u32 *not, unsigned int nnot);
+
+/**
+ * struct ctm_peer_load - what is known of a peer's load; units as struct ctm_load
+ * @age_ms: since something new was heard of it.  In large clusters that takes longer than
+ *          between few nodes: a second among ten, a minute among thousands
+ */
+struct ctm_peer_load {
+	u32 id;
+	u64 boot;
+	u32 age_ms;
+	bool accepting;
+	u32 flags;			/* CTM_WIRE_CARD_* */
+	u32 processes;
+	u32 free_mib;
+	u32 load, pressure, cpu, mem, runnable;
+};
+/** ctm_peer_loads() - of all peers that are alive, up to @max.  Return: how many.  Context: any */
+unsigned int ctm_peer_loads(struct ctm_peer_load *out, unsigned int max);
+
+/*
+ * Called when a peer is found dead, left, or came (back): one call after another,
+ * from a work queue of its own, and only after the connections with that boot of
+ * the peer were aborted.  A peer with a new boot id: DEAD with the old one, then
+ * ALIVE with the new.  At module init only; NULL takes all back, at module exit.
+ */
+void ctm_node_on_peer_change(void (*fn)(u32 id, enum ctm_peer_state state, u64 boot));
+
+/**
+ * ctm_peers_on_heartbeat() - set the function that is called at the start of each heartbeat
+ * @fn: refreshes this node's status; may sleep
+ *
+ * Context: module load, before the node can come up.
+ */
+void ctm_peers_on_heartbeat(void (*fn)(void));
+
+#ifdef CTM_CROWD
+/**
+ * ctm_peer_enter_crowd() - add a mock peer for process/mock.c
+ * @h: made-up handshake result
+ *
+ * Return: 0, -ENETDOWN, -ENOSPC or -ENOMEM.
+ */
+int ctm_peer_enter_crowd(const struct ctm_hello *h);
+#endif
 
 #endif /* CTM_NET_PEERS_H */

@@ -162,17 +162,6 @@ void ctm_peer_set_card(u32 id, const struct ctm_wire_card *card);
  */
 void ctm_peer_set_load(u32 id, const struct ctm_mb_load *load);
 
-#ifdef CTM_CROWD
-struct ctm_hello;
-/**
- * ctm_peer_enter_crowd() - add a mock peer for process/mock.c
- * @h: made-up handshake result
- *
- * Return: 0, -ENETDOWN, -ENOSPC or -ENOMEM.
- */
-int ctm_peer_enter_crowd(const struct ctm_hello *h);
-#endif
-
 /* ---- seeds.c ---- */
 
 int ctm_targets_init(void);

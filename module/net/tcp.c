@@ -27,10 +27,11 @@
 #include <net/net_namespace.h>
 #include <net/sock.h>
 #include <net/tls.h>
+#include "base/strerror.h"
 #include "base/trace.h"
 #include "compat/compat.h"
 #include "net/net.h"
-#include "process/format.h"
+#include "net/peers.h"
 
 #define HELLO_MS	5000u	/* receive and send timeout in an incoming handshake */
 #define HALF_OPEN_MAX	64u	/* concurrent incoming handshakes; the oldest is evicted */

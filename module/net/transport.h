@@ -20,6 +20,8 @@
 #include <linux/types.h>
 #include <linux/uio.h>
 
+#include "core/rpc.h"
+
 /* The purpose of a stream connection, sent in its handshake. Each comment names the server. */
 enum ctm_channel {
 	CTM_CHANNEL_CALL	= 1,	/* net/rpc.c */
@@ -234,45 +236,6 @@ void ctm_channel_serve(enum ctm_channel channel, void (*serve)(struct ctm_conn *
 
 /* ---- calls: request and answer ---- */
 
-#define CTM_CALL_MAX	(64u * 1024)	/* bytes of a request or answer */
-
-enum ctm_call_type {
-	CTM_CALL_PEERS		= 1,	/* net/peers: exchange of peer tables */
-	CTM_CALL_CONSENT	= 10,	/* journey -> home: may it leave? */
-	CTM_CALL_MOVED		= 11,	/* new host -> home: it runs here now */
-	CTM_CALL_EXITED		= 12,	/* host -> home: exit record */
-	/* 13: signals, before they were datagrams */
-	CTM_CALL_INFO		= 14,
-	CTM_CALL_LIST		= 15,
-	CTM_CALL_WAIT		= 16,
-	CTM_CALL_EXPLAIN	= 17,
-	CTM_CALL_MIGRATE	= 18,
-	/* 19: destroy, suspend, resume, before they were datagrams */
-	CTM_CALL_QUERY		= 20,	/* destination -> source: what became of the handoff? */
-	CTM_CALL_RELEASED	= 21,
-	CTM_CALL_EVENT		= 22,	/* host -> home: stopped, continued, ... for the deputy; and back */
-	CTM_CALL_SET		= 30,	/* property.c */
-	CTM_CALL_TREE		= 31,	/* tree.c */
-	CTM_CALL_RECOVER	= 40,	/* an operator: is a copy in limbo there? start it */
-	CTM_CALL_HELD		= 41,	/* home -> destination: do you hold a copy of it? */
-	CTM_CALL_VOID		= 42,	/* home -> host: your copy does not count any more */
-	CTM_CALL_RECLAIM	= 43,	/* destination -> source: yours is the one that counts */
-	CTM_CALL_HANDED		= 44,	/* old host -> home: it runs there now */
-	CTM_CALL_BLOCK_HAVE	= 50,	/* store_link.c, and core/bwire.h */
-	CTM_CALL_BLOCK_CHANGE	= 51,
-	CTM_CALL_BLOCK_MERGE	= 52,
-	CTM_CALL_BLOCK_FAMILY	= 53,
-	CTM_CALL_BLOCK_STATUS	= 54,
-	CTM_CALL_FORK_RESERVE	= 55,	/* forking node -> home: fork_home.c */
-	CTM_CALL_FORK_START	= 56,	/* a child's host -> home: may it run? */
-	CTM_CALL_FORK_CLOSE	= 57,	/* forking node -> home: which of them exist? */
-	CTM_CALL_FORK_WAIT	= 58,	/* host -> home: a child that has ended */
-	CTM_CALL_FORK_TAKE	= 59,	/* host -> home: its record, and the last one has come */
-	CTM_CALL_BLOCK_LIST	= 60,	/* store_list.c */
-	CTM_CALL_FORK_FILES	= 61,	/* a node with children -> home: what their files are */
-	CTM_CALL_TYPES		= 64
-};
-
 /**
  * ctm_call() - one request, one answer
  * @resp_len: in: room at @resp; out: bytes of the answer
@@ -317,8 +280,5 @@ int ctm_dgram_send(u32 node, enum ctm_dgram_type type, const void *buf, size_t l
 /* One kernel thread runs all datagram handlers, so a handler must not wait for the network. */
 typedef void (*ctm_dgram_fn)(u32 from, const void *buf, size_t len);
 void ctm_dgram_handler(enum ctm_dgram_type type, ctm_dgram_fn fn);
-
-int ctm_net_init(void);		/* module init */
-void ctm_net_exit(void);
 
 #endif /* CTM_NET_TRANSPORT_H */

@@ -1,48 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * words.c - errors and processes, in messages for people
+ * Names a process in messages and events.
  */
-#include <linux/errno.h>
 #include <linux/kernel.h>
 
+#include "base/events.h"
 #include "base/node.h"
+#include "net/peers.h"
 #include "process/format.h"
-
-static const struct {
-	int err;
-	const char *text;
-} words[] = {
-	{ ECANCELED, "it was called off" },
-	{ ECONNABORTED, "the connection was broken off" },
-	{ ECONNREFUSED, "it refuses connections" },
-	{ ECONNRESET, "the other side closed the connection" },
-	{ EHOSTUNREACH, "it cannot be reached" },
-	{ EINTR, "interrupted by a signal" },
-	{ EIO, "input or output failed" },
-	{ EMFILE, "too many open files" },
-	{ ENETDOWN, "the node is not up" },
-	{ ENETUNREACH, "no network leads there" },
-	{ ENOMEM, "out of memory" },
-	{ ENOSPC, "no room" },
-	{ EPIPE, "the other side closed the connection" },
-	{ EPROTO, "it speaks another version" },
-	{ ESHUTDOWN, "the connection was closed" },
-	{ ESRCH, "it does not know the process" },
-	{ ESTALE, "it knows a later copy of the process" },
-	{ ETIMEDOUT, "no answer in time" },
-};
-
-const char *ctm_error_text(int err, char buf[CTM_ERROR_TEXT])
-{
-	unsigned int i;
-
-	err = abs(err);
-	for (i = 0; i < ARRAY_SIZE(words); i++)
-		if (words[i].err == err)
-			return words[i].text;
-	snprintf(buf, CTM_ERROR_TEXT, "error %d", err);
-	return buf;
-}
 
 const char *ctm_gpid_text(u64 gpid, char buf[CTM_GPID_TEXT])
 {
@@ -51,4 +16,12 @@ const char *ctm_gpid_text(u64 gpid, char buf[CTM_GPID_TEXT])
 	ctm_peer_name(CTM_GPID_NODE(gpid), home);
 	snprintf(buf, CTM_GPID_TEXT, "%s.%u", home, CTM_GPID_SEQ(gpid));
 	return buf;
+}
+
+void ctm_event_process(u32 type, u64 gpid, u32 node, const char *text)
+{
+	char name[CTM_NAME_MAX];
+
+	ctm_peer_name(node, name);
+	ctm_event_send(type, gpid, node, name, text);
 }

@@ -24,8 +24,8 @@
 #include <asm/vdso.h>
 
 #include "compat/compat.h"
-#include "dump/dump.h"
 #include "process/format.h"
+#include "process/freeze.h"
 #include "process/timeouts.h"
 
 /* how often a freeze is repeated because a thread stood where it cannot stay */

@@ -21,7 +21,7 @@
 #include "base/abi.h"
 #include "base/node.h"
 #include "net/net.h"
-#include "net/peers_internal.h"
+#include "net/peers.h"
 #include "process/mock.h"
 #include "process/registry.h"
 

@@ -20,10 +20,13 @@
 #include <linux/spinlock.h>
 #include <linux/wait.h>
 #include <linux/workqueue.h>
+#include "base/node.h"
 #include "core/policy.h"
+#include "core/rpc.h"
 #include "core/ttl.h"
 
 struct cgroup;
+struct ctm_capsule;
 struct ctm_keeper;	/* keeper.c */
 struct journey;		/* journey.c */
 struct ctm_landing;	/* land.c */
@@ -32,6 +35,8 @@ struct ctm_sig_applied;	/* core/signal.h */
 struct ctm_term;	/* term.c */
 struct ctm_waits;	/* waits.c */
 struct netlink_callback;
+
+#define CTM_PROCESSES_MAX	65536u	/* entries in the registry */
 
 /** struct ctm_process - @lock covers everything without a note */
 struct ctm_process {
@@ -128,22 +133,6 @@ struct ctm_process {
 };
 
 #define CTM_REAPING	0
-void ctm_reaper_work(struct work_struct *work);		/* reaper.c: @reap */
-
-/**
- * struct ctm_caller - on whose behalf something is done to a process
- * Filled on the node where the call was made, and believed by the others: root
- * on one node is trusted by all.
- */
-struct ctm_caller {
-	__u32 uid;
-	__u32 gid;
-	__u32 flags;			/* CTM_CALLER_* */
-	__u32 hops;			/* forwarded so often */
-};
-#define CTM_CALLER_ADMIN	(1u << 0)	/* CAP_SYS_ADMIN */
-#define CTM_CALLER_KILL		(1u << 1)	/* CAP_KILL */
-void ctm_caller_current(struct ctm_caller *c);
 
 /* Finders take a reference, or return NULL.  Context: any */
 struct ctm_process *ctm_process_find(u64 gpid);
@@ -154,6 +143,14 @@ struct ctm_process *ctm_process_of_task(struct task_struct *t);
  * a stretch with interrupts off is one of, and @t is current or held.
  */
 struct ctm_process *ctm_process_under(struct task_struct *t);
+/**
+ * ctm_process_in_cgroup() - find the process that runs here in a cgroup
+ * @cgrp: a capsule's cgroup
+ *
+ * Context: an RCU read-side critical section.
+ * Return: the process, without a reference, or NULL.
+ */
+struct ctm_process *ctm_process_in_cgroup(const struct cgroup *cgrp);
 void ctm_process_get(struct ctm_process *p);
 void ctm_process_put(struct ctm_process *p);		/* may sleep */
 
@@ -181,25 +178,6 @@ void ctm_process_put_back(struct ctm_process *p, struct ctm_process *old);
 void ctm_process_forget(struct ctm_process *p);
 
 /**
- * struct ctm_capsule - what freezing and finding the tasks of a capsule needs
- * @cgrp:   its cgroup (not the keeper's)
- * @freeze: cgroup.freeze of it, open for writing
- * @budget: pids.events of it, or NULL: without the pids controller there is no budget
- */
-struct ctm_capsule {
-	struct cgroup *cgrp;
-	struct file *freeze;
-	struct file *budget;
-};
-/** ctm_capsule_open() - from a directory descriptor of current.  0 or -errno */
-int ctm_capsule_open(int cgroup_fd, struct ctm_capsule *c);
-void ctm_capsule_close(struct ctm_capsule *c);
-/** ctm_budget_hits() - forks that failed for the budget of processes, by the capsule's pids.events */
-u64 ctm_budget_hits(struct file *events);
-/** ctm_capsule_again() - it had a process, which has ended: can it have another?  Makes it as new */
-bool ctm_capsule_again(struct ctm_capsule *c);
-
-/**
  * ctm_process_host() - it runs here from now on
  * @leader: a reference of its own is taken
  * @c: taken over
@@ -209,8 +187,6 @@ void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_caps
 /** ctm_process_goes_first() - of two exit records: one that was waited for, or else the older */
 bool ctm_process_goes_first(const struct ctm_process *a, const struct ctm_process *b);
 
-/** ctm_process_bar() - from now on fork fails in its capsule, or does not.  Holds p->journey, sleeps */
-void ctm_process_bar(struct ctm_process *p, bool bar);
 /** ctm_process_unhost() - it does not run here any more; holds p->journey */
 void ctm_process_unhost(struct ctm_process *p);
 
@@ -219,75 +195,24 @@ struct task_struct *ctm_thread_of(struct task_struct *main);
 /** ctm_process_leader() - ctm_thread_of() its leader, with a reference, or NULL when not here or gone */
 struct task_struct *ctm_process_leader(struct ctm_process *p);
 
-/** ctm_group_cpu() - ns that the threads of @leader's group have run.  Holds RCU */
-u64 ctm_group_cpu(struct task_struct *leader);
-/** ctm_task_rss() - bytes of memory of @t, 0: it has none any more.  Holds RCU or a reference */
-u64 ctm_task_rss(struct task_struct *t);
 /** ctm_process_refresh() - look up the name and user of a leader that runs here; its record keeps them */
 void ctm_process_refresh(struct ctm_process *p);
 
-/**
- * ctm_process_stillborn() - at its host: a child that home says exists could not be let go
- * Home gets its exit record.  Forgets @p, unless this is its home.
- */
-void ctm_process_stillborn(struct ctm_process *p);
-/** ctm_process_on_end() - @fn is called at home when a process has ended.  At module init */
-void ctm_process_on_end(void (*fn)(struct ctm_process *p));
-
-/** ctm_process_ended() - it ended here: tell home (or keep the record, at home), and unhost */
-void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 cpu_ns);
-
-/**
- * struct ctm_moved_call - CTM_CALL_MOVED: host to home, "it runs here now"
- * Answer: 0; -ESTALE when home knows of a later owner, or of its end: the copy
- * that was told of is void.
- */
-struct ctm_moved_call {
-	__u64 gpid;
-	__u64 boot;
-	__u32 epoch;
-	__u32 hops;
-};
-/** struct ctm_handed_call - CTM_CALL_HANDED: the old host to home, the same of @host */
-struct ctm_handed_call {
-	__u64 gpid;
-	__u64 boot;			/* of @host */
-	__u32 epoch;
-	__u32 hops;
-	__u32 host;
-	__u32 pad;
-};
-/** ctm_process_tell_home() - MOVED, once.  0, -ESTALE or what ctm_call() returns */
-int ctm_process_tell_home(struct ctm_process *p);
-/** ctm_process_settle() - it is told @delay jiffies from now, and again until it answers */
-void ctm_process_settle(struct ctm_process *p, unsigned long delay);
-/**
- * ctm_process_claim() - an operator decided that it is this copy which counts
- * @epoch: later than any that the other copy may have told home of.  Home hears
- * of it as soon as it can be reached; does not wait for that.
- */
-void ctm_process_claim(struct ctm_process *p, u32 epoch);
-/**
- * ctm_process_void() - what runs here is no longer the process: kill it, silently
- * No exit is reported.  Context: process, waits for the tasks to die.
- */
-void ctm_process_void(struct ctm_process *p);
 /**
  * enum ctm_family - what this node knows of a family, by the process that it is named by
  * Its home knows best, but not after a restart: then only the hosts do.
  */
 enum ctm_family { CTM_FAMILY_UNKNOWN, CTM_FAMILY_LIVES, CTM_FAMILY_ENDED };
 enum ctm_family ctm_process_family(u64 family);
-/** ctm_process_lost() - at home: host lost, by an operator's word.  0, -EINVAL: its host is alive; -EBUSY: another node has a copy */
-int ctm_process_lost(struct ctm_process *p);
-
-/** ctm_process_info() - fill @out from what this node knows */
-void ctm_process_info(struct ctm_process *p, struct ctm_info *out);
 /**
- * ctm_process_snapshot() - all processes of the cluster, as far as nodes answer
- * @out: kvmalloc'ed array.  Context: process, waits for peers (up to 2 s each).
+ * ctm_process_host_gone() - check, at home, whether the remote host of a process is gone
+ * @p: the process
+ * @rebooted: count only a host that has come back with another boot id
+ *
+ * Return: true if the host has rebooted or, without @rebooted, is unknown, dead or has left.
  */
-int ctm_process_snapshot(struct ctm_info **out, unsigned int *n, bool ended);
+bool ctm_process_host_gone(const struct ctm_process *p, bool rebooted);
+
 /** ctm_process_count_here() - processes that run on this node, or wait here in limbo */
 unsigned int ctm_process_count_here(void);
 /**
@@ -305,29 +230,38 @@ void ctm_process_each(bool (*fn)(struct ctm_process *p, void *arg), void *arg);
 unsigned int ctm_process_collect(bool (*want)(struct ctm_process *p, void *arg), void *arg,
 				 struct ctm_process ***v);
 void ctm_process_collect_put(struct ctm_process **v, unsigned int n);
-/** ctm_process_usage() - CPU time since its start, resident bytes.  false: it is not here any more */
-bool ctm_process_usage(struct ctm_process *p, u64 *cpu_ns, u64 *rss);
-/** ctm_process_brought() - it has just landed, and does not run yet: what its tasks have used, they did elsewhere */
-void ctm_process_brought(struct ctm_process *p);
 /**
- * ctm_process_runnable() - tasks in the capsules here that run or wait for a CPU
- * Leaves in each process how many tasks it has.  Context: sleeps
+ * ctm_process_first() - get the oldest entry of the registry
+ *
+ * Return: the process with a reference, or NULL if the registry is empty.
  */
-unsigned int ctm_process_runnable(void);
+struct ctm_process *ctm_process_first(void);
 
-/** ctm_owned_by() - do all threads of @leader belong to @by, or is @by an administrator?  0 or -EPERM */
-int ctm_owned_by(struct task_struct *leader, const struct ctm_caller *by);
-/** ctm_may_look() - as ctm_owned_by(), and may @by read the memory of @leader's process?  0 or -EPERM */
-int ctm_may_look(struct task_struct *leader, const struct ctm_caller *by);
-/** ctm_may_act() - is @by the owner of @p (which runs here) or an administrator?  0, -EPERM, -ESRCH */
-int ctm_may_act(struct ctm_process *p, const struct ctm_caller *by);
+/**
+ * struct ctm_process_ops - what the layers above the registry do for each entry
+ * @init: initialises the work items of a new entry
+ * @unhost: detaches the keeper when the process no longer runs here. Called with p->lock held.
+ * @free: frees the remote files and the terminal when the last reference is dropped. May sleep.
+ */
+struct ctm_process_ops {
+	void (*init)(struct ctm_process *p);
+	void (*unhost)(struct ctm_process *p);
+	void (*free)(struct ctm_process *p);
+};
 
-static inline bool ctm_process_is_home(const struct ctm_process *p);
+/**
+ * ctm_registry_init() - create the empty registry
+ * @ops: must stay valid until ctm_registry_exit()
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_registry_init(const struct ctm_process_ops *ops);
 
-int ctm_process_init(void);
-void ctm_process_exit(void);
+/**
+ * ctm_registry_exit() - destroy the registry, which must be empty
+ */
+void ctm_registry_exit(void);
 
-#include "base/node.h"
 static inline bool ctm_process_is_home(const struct ctm_process *p)
 {
 	return CTM_GPID_NODE(p->gpid) == ctm_node_id();

@@ -11,7 +11,9 @@
 
 #include "base/node.h"
 #include "net/transport.h"
+#include "process/access.h"
 #include "process/route.h"
+#include "process/usage.h"
 
 #define HOPS_MAX	3
 #define IN_TRANSIT_MS	5000

@@ -9,16 +9,6 @@
 #include "process/registry.h"
 
 /**
- * struct ctm_route - how such a call begins
- * The node that gets it acts when the process is here; home passes it on to
- * the host; every other node answers -ESRCH.
- */
-struct ctm_route {
-	__u64 gpid;
-	struct ctm_caller by;
-};
-
-/**
  * ctm_route() - make a routed call for current
  * @req: begins with struct ctm_route, whose gpid is set
  * Retries while the process is between two hosts.  Return: as ctm_call()

@@ -54,7 +54,7 @@
 #include <linux/slab.h>
 #include <asm/ptrace.h>
 
-#include "dump/dump.h"
+#include "process/freeze.h"
 #include "process/timeouts.h"
 
 #define MARK		(0x43544dull << 32)

@@ -13,6 +13,7 @@
 #include <linux/uaccess.h>
 
 #include "compat/compat.h"
+#include "remote/deputy.h"
 #include "remote/file_internal.h"
 #include "remote/tty.h"
 #include "signal/deliver.h"

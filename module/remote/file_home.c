@@ -19,6 +19,7 @@
 #include <linux/slab.h>
 
 #include "compat/compat.h"
+#include "remote/file_internal.h"
 #include "remote/sock.h"
 
 #define RETRY_MIN_MS	5u	/* first interval of timer retries */

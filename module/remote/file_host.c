@@ -30,6 +30,7 @@
 #include <linux/uio.h>
 
 #include "compat/compat.h"
+#include "remote/file_internal.h"
 #include "remote/sock.h"
 
 #define RFILE_MAGIC	0x43544d52	/* "CTMR" */

@@ -803,4 +803,13 @@ struct ctm_plain_ioctl {
  */
 const struct ctm_plain_ioctl *ctm_plain_ioctl(unsigned int cmd);
 
+/* ---- sock_home.c ---- */
+
+struct sock;
+
+void ctm_hsock_info(const struct sock *sk, struct ctm_rw_sock *info);
+/* The parts of ctm_hop_exec() and ctm_hop_want() that handle the CTM_RW_SOCK_* codes. */
+enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc);
+__poll_t ctm_hsock_want(const struct ctm_hop *op);
+
 #endif /* CTM_RFILE_PRIV_H */

@@ -17,6 +17,7 @@
 #include <linux/slab.h>
 
 #include "compat/compat.h"
+#include "net/peers.h"
 #include "remote/file_internal.h"
 
 #define CONNECT_MS	5000u

@@ -10,6 +10,7 @@
 #include <net/af_unix.h>
 
 #include "compat/compat.h"
+#include "remote/file_internal.h"
 #include "remote/sock.h"
 
 static const char *check_inet_sock(const struct sock *sk)

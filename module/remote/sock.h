@@ -16,7 +16,8 @@
 #include <linux/net.h>
 #include <net/sock.h>
 
-#include "remote/file_internal.h"
+struct ctm_rhost;
+struct ctm_rnode;
 
 /* Returns the struct sock behind @f, or NULL if @f is not a socket. Any context. */
 static inline struct sock *ctm_sock_of(struct file *f)
@@ -59,13 +60,6 @@ int ctm_sock_opt(const struct sock *sk, unsigned int i);
  * @value: as returned by ctm_sock_opt()
  */
 void ctm_sock_set_opt(struct sock *sk, unsigned int i, int value);
-
-/* ---- home ---- */
-
-void ctm_hsock_info(const struct sock *sk, struct ctm_rw_sock *info);
-/* The parts of ctm_hop_exec() and ctm_hop_want() that handle the CTM_RW_SOCK_* codes. */
-enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc);
-__poll_t ctm_hsock_want(const struct ctm_hop *op);
 
 /* ---- host ---- */
 

@@ -23,6 +23,7 @@
 #include <net/tcp_states.h>
 
 #include "compat/compat.h"
+#include "remote/file_internal.h"
 #include "remote/sock.h"
 
 /* Flags that a program may pass. The others are internal to the kernel or need its memory. */

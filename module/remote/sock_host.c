@@ -32,6 +32,7 @@
 #include <net/tcp_states.h>
 
 #include "compat/compat.h"
+#include "remote/file_internal.h"
 #include "remote/sock.h"
 
 #define CONTROL_ROOM	1024u	/* bytes of control messages per RECV */

@@ -22,6 +22,7 @@
 
 #include "compat/compat.h"
 #include "process/registry.h"
+#include "remote/file_internal.h"
 #include "remote/sock.h"
 #include "remote/sock_probe.h"
 

@@ -16,6 +16,7 @@
 #include <linux/slab.h>
 
 #include "compat/compat.h"
+#include "net/peers.h"
 #include "process/format.h"
 #include "remote/tty_internal.h"
 

@@ -21,8 +21,10 @@
 #include <linux/random.h>
 #include <linux/spinlock.h>
 #include <linux/tick.h>
+#include "base/abi.h"
 #include "net/peers.h"
 #include "process/registry.h"
+#include "process/usage.h"
 #include "sched/load.h"
 
 #define PERCENT		1000u
@@ -200,6 +202,26 @@ void ctm_load_on_sample(void (*fn)(const struct ctm_load *now))
 	mutex_unlock(&listener_lock);
 }
 
+void ctm_node_refresh(void)
+{
+	unsigned int processes = ctm_process_count_here();
+	unsigned int cpus = min(num_online_cpus(), CTM_WIRE_CARD_CPUS >> CTM_WIRE_CARD_CPUS_SHIFT);
+	struct ctm_wire_card card = { };
+	struct ctm_load l;
+
+	ctm_load_get(&l);
+	card.processes = cpu_to_le32(processes);
+	card.free_mib = cpu_to_le32(l.free_mib);
+	card.load = cpu_to_le32(l.load);
+	card.pressure = cpu_to_le32(l.pressure);
+	card.cpu = cpu_to_le32(l.cpu);
+	card.mem = cpu_to_le32(l.mem);
+	card.runnable = cpu_to_le32(l.runnable);
+	ctm_abi_to_wire(&card.abi, ctm_abi_self());
+	card.flags = cpu_to_le32(cpus << CTM_WIRE_CARD_CPUS_SHIFT);
+	ctm_node_set_card(&card);
+}
+
 int ctm_load_init(void)
 {
 	struct task_struct *t = kthread_create(load_thread, NULL, "ctm_load");
@@ -209,6 +231,7 @@ int ctm_load_init(void)
 	take_sample();			/* so that readers never see an empty sample */
 	measurer = t;
 	wake_up_process(t);
+	ctm_peers_on_heartbeat(ctm_node_refresh);
 	return 0;
 }
 

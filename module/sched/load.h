@@ -50,6 +50,9 @@ u64 ctm_load_busy_ns(void);
  */
 void ctm_load_on_sample(void (*fn)(const struct ctm_load *now));
 
+/** ctm_node_refresh() - measure again what the others are told of this node */
+void ctm_node_refresh(void);
+
 int ctm_load_init(void);
 void ctm_load_exit(void);
 

@@ -22,10 +22,12 @@
 #include <linux/slab.h>
 #include <linux/workqueue.h>
 
-#include "api/netlink.h"
 #include "base/trace.h"
-#include "dump/dump.h"
+#include "net/peers.h"
 #include "net/transport.h"
+#include "process/access.h"
+#include "process/format.h"
+#include "process/freeze.h"
 #include "process/gpid.h"
 #include "signal/deliver.h"
 #include "signal/probe.h"

@@ -16,6 +16,7 @@
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 
+#include "net/peers.h"
 #include "process/registry.h"
 #include "store/internal.h"
 

@@ -12,6 +12,7 @@
 
 #include "base/fault.h"
 #include "base/trace.h"
+#include "net/peers.h"
 #include "process/registry.h"
 #include "store/internal.h"
 

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Turns an errno into text for messages.
+ */
+#include <linux/errno.h>
+#include <linux/kernel.h>
+
+#include "base/strerror.h"
+
+static const struct {
+	int err;
+	const char *text;
+} words[] = {
+	{ ECANCELED, "it was called off" },
+	{ ECONNABORTED, "the connection was broken off" },
+	{ ECONNREFUSED, "it refuses connections" },
+	{ ECONNRESET, "the other side closed the connection" },
+	{ EHOSTUNREACH, "it cannot be reached" },
+	{ EINTR, "interrupted by a signal" },
+	{ EIO, "input or output failed" },
+	{ EMFILE, "too many open files" },
+	{ ENETDOWN, "the node is not up" },
+	{ ENETUNREACH, "no network leads there" },
+	{ ENOMEM, "out of memory" },
+	{ ENOSPC, "no room" },
+	{ EPIPE, "the other side closed the connection" },
+	{ EPROTO, "it speaks another version" },
+	{ ESHUTDOWN, "the connection was closed" },
+	{ ESRCH, "it does not know the process" },
+	{ ESTALE, "it knows a later copy of the process" },
+	{ ETIMEDOUT, "no answer in time" },
+};
+
+const char *ctm_error_text(int err, char buf[CTM_ERROR_TEXT])
+{
+	unsigned int i;
+
+	err = abs(err);
+	for (i = 0; i < ARRAY_SIZE(words); i++)
+		if (words[i].err == err)
+			return words[i].text;
+	snprintf(buf, CTM_ERROR_TEXT, "error %d", err);
+	return buf;
+}

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The numbers and messages of the RPCs between nodes.
+ *
+ * The fields are in the byte order of x86-64, the only architecture that the module supports. The
+ * messages of the block store are in bwire.h, those of a handoff in handoff.h, and the peer table
+ * in wire.h.
+ */
+#ifndef CTM_CORE_RPC_H
+#define CTM_CORE_RPC_H
+
+#include <linux/continuum.h>
+
+#include "env.h"
+
+#define CTM_CALL_MAX	(64u * 1024)	/* bytes of a request or answer */
+
+enum ctm_call_type {
+	CTM_CALL_PEERS		= 1,	/* net/peers: exchange of peer tables */
+	CTM_CALL_CONSENT	= 10,	/* journey -> home: may it leave? */
+	CTM_CALL_MOVED		= 11,	/* new host -> home: it runs here now */
+	CTM_CALL_EXITED		= 12,	/* host -> home: exit record */
+	/* 13: signals, before they were datagrams */
+	CTM_CALL_INFO		= 14,
+	CTM_CALL_LIST		= 15,
+	CTM_CALL_WAIT		= 16,
+	CTM_CALL_EXPLAIN	= 17,
+	CTM_CALL_MIGRATE	= 18,
+	/* 19: destroy, suspend, resume, before they were datagrams */
+	CTM_CALL_QUERY		= 20,	/* destination -> source: what became of the handoff? */
+	CTM_CALL_RELEASED	= 21,
+	CTM_CALL_EVENT		= 22,	/* host -> home: stopped, continued, ... for the deputy; and back */
+	CTM_CALL_SET		= 30,	/* property.c */
+	CTM_CALL_TREE		= 31,	/* tree.c */
+	CTM_CALL_RECOVER	= 40,	/* an operator: is a copy in limbo there? start it */
+	CTM_CALL_HELD		= 41,	/* home -> destination: do you hold a copy of it? */
+	CTM_CALL_VOID		= 42,	/* home -> host: your copy does not count any more */
+	CTM_CALL_RECLAIM	= 43,	/* destination -> source: yours is the one that counts */
+	CTM_CALL_HANDED		= 44,	/* old host -> home: it runs there now */
+	CTM_CALL_BLOCK_HAVE	= 50,	/* store_link.c, and core/bwire.h */
+	CTM_CALL_BLOCK_CHANGE	= 51,
+	CTM_CALL_BLOCK_MERGE	= 52,
+	CTM_CALL_BLOCK_FAMILY	= 53,
+	CTM_CALL_BLOCK_STATUS	= 54,
+	CTM_CALL_FORK_RESERVE	= 55,	/* forking node -> home: fork_home.c */
+	CTM_CALL_FORK_START	= 56,	/* a child's host -> home: may it run? */
+	CTM_CALL_FORK_CLOSE	= 57,	/* forking node -> home: which of them exist? */
+	CTM_CALL_FORK_WAIT	= 58,	/* host -> home: a child that has ended */
+	CTM_CALL_FORK_TAKE	= 59,	/* host -> home: its record, and the last one has come */
+	CTM_CALL_BLOCK_LIST	= 60,	/* store_list.c */
+	CTM_CALL_FORK_FILES	= 61,	/* a node with children -> home: what their files are */
+	CTM_CALL_TYPES		= 64
+};
+
+/**
+ * struct ctm_caller - on whose behalf something is done to a process
+ * Filled on the node where the call was made, and believed by the others: root
+ * on one node is trusted by all.
+ */
+struct ctm_caller {
+	__u32 uid;
+	__u32 gid;
+	__u32 flags;			/* CTM_CALLER_* */
+	__u32 hops;			/* forwarded so often */
+};
+#define CTM_CALLER_ADMIN	(1u << 0)	/* CAP_SYS_ADMIN */
+#define CTM_CALLER_KILL		(1u << 1)	/* CAP_KILL */
+static_assert(sizeof(struct ctm_caller) == 16, "wire");
+
+/**
+ * struct ctm_route - how such a call begins
+ * The node that gets it acts when the process is here; home passes it on to
+ * the host; every other node answers -ESRCH.
+ */
+struct ctm_route {
+	__u64 gpid;
+	struct ctm_caller by;
+};
+static_assert(sizeof(struct ctm_route) == 24, "wire");
+
+/* CTM_CALL_CONSENT: the source asks the home node to allow a migration. */
+struct ctm_consent_call {
+	__u64 gpid;
+	__u32 epoch;
+	__u32 target;			/* 0: given back */
+};
+static_assert(sizeof(struct ctm_consent_call) == 16, "wire");
+
+/**
+ * struct ctm_moved_call - CTM_CALL_MOVED: host to home, "it runs here now"
+ * Answer: 0; -ESTALE when home knows of a later owner, or of its end: the copy
+ * that was told of is void.
+ */
+struct ctm_moved_call {
+	__u64 gpid;
+	__u64 boot;
+	__u32 epoch;
+	__u32 hops;
+};
+static_assert(sizeof(struct ctm_moved_call) == 24, "wire");
+
+/** struct ctm_handed_call - CTM_CALL_HANDED: the old host to home, the same of @host */
+struct ctm_handed_call {
+	__u64 gpid;
+	__u64 boot;			/* of @host */
+	__u32 epoch;
+	__u32 hops;
+	__u32 host;
+	__u32 pad;
+};
+static_assert(sizeof(struct ctm_handed_call) == 32, "wire");
+
+/* CTM_CALL_RECLAIM: the destination tells the source that the source's copy is the valid one. */
+struct ctm_reclaim_call {
+	__u64 gpid;
+	__u32 epoch;
+	__u32 pad;
+};
+static_assert(sizeof(struct ctm_reclaim_call) == 16, "wire");
+
+/* CTM_CALL_VOID: the home node tells a host to destroy its copy, unless that has a later epoch. */
+struct ctm_void_call {
+	__u64 gpid;
+	__u32 epoch;
+	__u32 pad;
+};
+static_assert(sizeof(struct ctm_void_call) == 16, "wire");
+
+/* what travels to home in CTM_CALL_EXITED */
+struct ctm_exit_report {
+	__u64 gpid;
+	__u64 cpu_ns;
+	__s32 status;
+	__u32 end;
+	__u32 epoch;
+	__u32 result_len;
+	__u8 result[CTM_RESULT_MAX];
+};
+static_assert(sizeof(struct ctm_exit_report) == 32 + CTM_RESULT_MAX, "wire");
+
+/* CTM_CALL_LIST: asks for the processes whose GPID is greater than @after. */
+struct ctm_list_call {
+	__u64 after;
+	__u32 ended;
+	__u32 pad;
+};
+static_assert(sizeof(struct ctm_list_call) == 16, "wire");
+
+/* CTM_CALL_MIGRATE; the reply is a struct ctm_migrate. */
+struct ctm_migrate_call {
+	struct ctm_route route;
+	char node[CTM_NAME_MAX];
+	__u32 flags;
+	__u32 pad;
+};
+static_assert(sizeof(struct ctm_migrate_call) == 32 + CTM_NAME_MAX, "wire");
+
+/* CTM_CALL_EXPLAIN and its reply. */
+struct ctm_explain_call {
+	struct ctm_route route;
+	char node[CTM_NAME_MAX];
+};
+static_assert(sizeof(struct ctm_explain_call) == 24 + CTM_NAME_MAX, "wire");
+
+struct ctm_explain_answer {
+	__u64 rss;
+	__u32 blockers;
+	__u32 needed;
+	char text[];
+};
+static_assert(sizeof(struct ctm_explain_answer) == 16, "wire");
+
+#endif /* CTM_CORE_RPC_H */

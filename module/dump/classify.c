@@ -1,0 +1,769 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Decides how each open file and each mapped file migrates: by path, by content, rebuilt, or kept
+ * at home. Otherwise it records why the process cannot migrate.
+ */
+#include <linux/elf.h>
+#include <linux/fcntl.h>
+#include <linux/fdtable.h>
+#include <linux/file.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <linux/major.h>
+#include <linux/mm.h>
+#include <linux/pid.h>
+#include <linux/pipe_fs_i.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task.h>
+#include <linux/slab.h>
+#include <linux/tty.h>
+
+#include "compat/compat.h"
+#include "dump/internal.h"
+#include "remote/file.h"
+
+/* entries, before those of areas that are one are put together */
+#define MAPPED_MAX	(16 * CTM_FILES_MAX)
+
+/* Set once, before /dev/continuum exists, and so before any process can be dumped. */
+static bool (*is_plain_device)(const struct file *f);
+
+void ctm_dump_set_device_check(bool (*fn)(const struct file *f))
+{
+	is_plain_device = fn;
+}
+
+/* ---- open files ---- */
+
+static bool read_only(const struct file *f)
+{
+	return (f->f_flags & O_ACCMODE) == O_RDONLY;
+}
+
+static bool is_users(const struct file *f)
+{
+	return ctm_fs_users(file_inode(f)->i_sb);
+}
+
+/*
+ * A program or library that is being loaded is to be mapped next, which a remote
+ * file cannot be; nobody adds to one that is in use.
+ */
+static bool is_elf(struct file *f)
+{
+	char magic[SELFMAG];
+	loff_t pos = 0;
+
+	return !is_users(f) && kernel_read(f, magic, sizeof(magic), &pos) == sizeof(magic) &&
+	       !memcmp(magic, ELFMAG, SELFMAG);
+}
+
+static void refuse(struct ctm_open *o, const char *why)
+{
+	strscpy(o->refused, why, sizeof(o->refused));
+}
+
+/* by path, whatever is there when it is restored; who shares its offset now will not then */
+static void classify_kept(struct ctm_files *t, struct ctm_open *o)
+{
+	if (t->c)
+		o->ident = ctm_ident_have(t->c, file_user_path(o->file));
+	o->kind = CTM_FILE_PATH;
+}
+
+/* Return: false when it was opened after the destination had been asked what it has */
+static bool ask_ident(struct ctm_files *t, struct ctm_open *o)
+{
+	unsigned int before = t->c->unasked;
+
+	o->ident = ctm_ident_have(t->c, file_user_path(o->file));
+	return t->c->unasked == before;
+}
+
+/*
+ * A file on a file system of the network that the destination did not have was most likely made, renamed
+ * or written after it was asked.  At home it would be slow for good, and miss what is done to its name abroad.
+ */
+static void ask_again(struct ctm_files *t, struct ctm_open *o)
+{
+	t->c->unasked++;
+	refuse(o, "a file that the destination has not seen yet");
+}
+
+/*
+ * --home-fs: a path leads to the same file wherever it goes.  But what is open at home stays
+ * there, for that outlives the connection to home; only a program that is being loaded has to be
+ * mapped.  Return: false when it is none of home's files
+ */
+static bool classify_home_path(struct ctm_files *t, struct ctm_open *o, bool alone)
+{
+	if (t->at_home) {
+		o->home_path = alone && read_only(o->file) && is_elf(o->file);
+	} else {
+		if (file_inode(o->file)->i_sb != t->home_tree)
+			return false;
+		o->home_path = alone;
+	}
+	if (o->home_path)
+		o->kind = CTM_FILE_PATH;
+	else
+		ctm_stay_home(t, o, "a file");
+	return true;
+}
+
+/* /proc/PID/mem and the like: what is written there is for a process, which leaves */
+static bool of_process(const struct file *f)
+{
+	const struct dentry *d = f->f_path.dentry;
+
+	while (!IS_ROOT(d) && !IS_ROOT(d->d_parent))
+		d = d->d_parent;
+	return isdigit(d->d_name.name[0]);
+}
+
+static void classify_reg(struct ctm_files *t, struct ctm_open *o)
+{
+	struct super_block *sb = file_inode(o->file)->i_sb;
+	bool alone = !ctm_open_outside(t, o) && !ctm_is_removed(file_user_path(o->file));
+	bool asked = true;
+
+	if (ctm_named_shm_classify(t, o) || ctm_shmem_classify(t, o))
+		return;
+	if (!strcmp(sb->s_type->name, "mqueue")) {
+		refuse(o, "a message queue (mq_open)");
+		return;
+	}
+	if (ctm_huge_shift(o->file)) {
+		refuse(o, "a file of huge pages");
+		return;
+	}
+	if (ctm_removed_classify(t, o))
+		return;
+	if (t->checkpoint) {
+		classify_kept(t, o);
+		return;
+	}
+	if (sb->s_magic == PROC_SUPER_MAGIC && !read_only(o->file) && of_process(o->file)) {
+		refuse(o, "a file of /proc by which it changes a process");
+		return;
+	}
+	if (alone && sb->s_magic == PROC_SUPER_MAGIC && read_only(o->file)) {
+		o->kind = CTM_FILE_PATH;	/* its like is in the capsule's own /proc */
+		return;
+	}
+	if (t->homefs && classify_home_path(t, o, alone))
+		return;
+	if (t->c)
+		asked = ask_ident(t, o);
+	if (alone && (o->ident ? o->ident->flags & CTM_IDENT_SHARED_FS : !t->c && ctm_fs_shared(sb)))
+		o->kind = CTM_FILE_PATH;
+	else if (alone && read_only(o->file) && (o->ident || !t->c) &&
+		 (!t->at_home || is_elf(o->file)))
+		o->kind = CTM_FILE_PATH;
+	else if (alone && read_only(o->file) && !asked && is_elf(o->file))
+		refuse(o, "a program that is just being loaded");	/* the next attempt asks */
+	else if (alone && t->c && t->c->may_retry && ctm_fs_shared(sb))
+		ask_again(t, o);
+	else
+		ctm_stay_home(t, o, "a file");
+}
+
+/* a directory, or whatever O_PATH names: a place in the tree of files */
+static void classify_place(struct ctm_files *t, struct ctm_open *o, const char *what)
+{
+	bool proc = file_inode(o->file)->i_sb->s_magic == PROC_SUPER_MAGIC;
+
+	o->home_path = t->homefs && !proc && (t->at_home || file_inode(o->file)->i_sb == t->home_tree);
+	if (t->c && !proc && !o->home_path)
+		o->ident = ctm_ident_have(t->c, file_user_path(o->file));
+	if (d_unlinked(o->file->f_path.dentry))
+		snprintf(o->refused, sizeof(o->refused), "%s that was removed", what);
+	else if (t->c && !proc && !o->ident && !o->home_path)
+		snprintf(o->refused, sizeof(o->refused), "%s that the destination does not have", what);
+	else
+		o->kind = CTM_FILE_PATH;
+}
+
+/* the pty that the keeper owns is the controlling terminal of its session */
+static bool is_own_tty(struct ctm_files *t, const struct file *f)
+{
+	struct tty_struct *tty = ctm_tty_of(f);
+	struct sighand_struct *h;
+	unsigned long flags;
+	bool ret = false;
+
+	if (!tty || !(t->p->flags & CTM_ADOPT_TTY))
+		return false;
+	h = ctm_lock_sighand(t->tree->m[0].leader, &flags);
+	if (h) {
+		ret = t->tree->m[0].leader->signal->tty == tty;
+		ctm_unlock_sighand(h, &flags);
+	}
+	return ret;
+}
+
+/* null, zero, full, random, urandom: the same everywhere, and without state */
+static bool is_mem_device(dev_t dev)
+{
+	return MAJOR(dev) == MEM_MAJOR &&
+	       (MINOR(dev) == 3 || MINOR(dev) == 5 || (MINOR(dev) >= 7 && MINOR(dev) <= 9));
+}
+
+static void classify_chr(struct ctm_files *t, struct ctm_open *o)
+{
+	dev_t dev = file_inode(o->file)->i_rdev;
+
+	if (!t->fork && is_own_tty(t, o->file))
+		o->kind = CTM_FILE_TTY;
+	else if (ctm_pty_classify(t, o))
+		return;
+	else if (is_mem_device(dev) || is_plain_device(o->file))
+		o->kind = CTM_FILE_PATH;
+	else if (ctm_tty_of(o->file))
+		ctm_stay_home(t, o, "a terminal");
+	else
+		snprintf(o->refused, sizeof(o->refused), "a device (%.40s, %u:%u)",
+			 o->file->f_path.dentry->d_name.name, MAJOR(dev), MINOR(dev));
+}
+
+static void classify_fifo(struct ctm_files *t, struct ctm_open *o)
+{
+	const struct pipe_inode_info *pipe = file_inode(o->file)->i_pipe;
+
+	/* one whose other end nobody holds is not the process's own affair: a child shares it */
+	if (!ctm_pipe_classify(t, o) || (t->fork && !(pipe->readers && pipe->writers)))
+		ctm_stay_home(t, o, "a pipe");
+}
+
+/* what fork(2) lets parent and child share, and nothing can between nodes */
+static void refuse_shared(struct ctm_files *t, struct ctm_open *o)
+{
+	static const char *const what[] = {
+		[CTM_FILE_PIPE_R] = "a pipe within the process",
+		[CTM_FILE_PIPE_W] = "a pipe within the process",
+		[CTM_FILE_EVENTFD] = "an eventfd", [CTM_FILE_TIMERFD] = "a timerfd",
+		[CTM_FILE_EPOLL] = "an epoll", [CTM_FILE_MEMFD] = "a memfd",
+		[CTM_FILE_SOCKPAIR] = "a socket pair within the process",
+		[CTM_FILE_SEGMENT] = "System V shared memory",
+		[CTM_FILE_PTM] = "a terminal within the process",
+		[CTM_FILE_PTS] = "a terminal within the process",
+		[CTM_FILE_PIDFD] = "a pidfd", [CTM_FILE_INOTIFY] = "an inotify",
+	};
+
+	if (t->fork && !o->refused[0] && o->kind < ARRAY_SIZE(what) && what[o->kind])
+		snprintf(o->refused, sizeof(o->refused), "%s, which a child elsewhere cannot share",
+			 what[o->kind]);
+}
+
+/*
+ * A lock is good against others at home, so the file stays there whatever the destination
+ * has.  Return: false when it is not locked, or cannot stay: see judge_locks().
+ */
+static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
+{
+	unsigned int held = ctm_file_locked(o->file, t->tree, t->fork);
+
+	if (!held)
+		return false;
+	if (held & CTM_HELD_LEASE)
+		refuse(o, "holds a file lease");
+	else if (t->fork)
+		refuse(o, "holds a file lock");
+	else if (t->checkpoint)
+		o->relock = "holds a lock on what cannot be opened again";
+	else if (!t->at_home)
+		o->relock = "holds a lock on a file that was opened away from home";
+	else if (!S_ISREG(file_inode(o->file)->i_mode) || ctm_is_shmem(o->file) ||
+		 ctm_is_named_shm(t->own_shm, o->file))
+		o->relock = "holds a lock on what is not a file on a disk";
+	else if (held & CTM_HELD_POSIX && o->file->f_op->lock)
+		refuse(o, "holds a file lock (fcntl) that a server knows of");
+	else
+		o->kind = CTM_FILE_HOME;
+	o->locked = !o->refused[0] && !o->relock;
+	return !o->relock;
+}
+
+/* Of a file that others can open a lock would be theirs for a moment; a checkpoint has to live with that. */
+static void judge_locks(struct ctm_files *t, struct ctm_open *o)
+{
+	if (o->relock && !(o->fds && (o->kind == CTM_FILE_MEMFD || (t->checkpoint && o->kind == CTM_FILE_PATH))))
+		refuse(o, o->relock);
+}
+
+static bool is_open_twice(const struct ctm_files *t, const struct ctm_open *o)
+{
+	unsigned int i;
+
+	for (i = 0; i < t->n; i++)
+		if (&t->o[i] != o && file_inode(t->o[i].file) == file_inode(o->file))
+			return true;
+	return false;
+}
+
+/*
+ * A file that is mapped abroad while it is at home: what is written to it by way of another
+ * opening would not be seen there.  Away from home there is no telling, and nobody else had it
+ * when the process left.
+ */
+static void judge_memory(struct ctm_files *t, struct ctm_open *o)
+{
+	if (!o->in_memory || o->refused[0] || ctm_rfile_handle(o->file))
+		return;
+	if (o->kind != CTM_FILE_HOME)
+		refuse(o, "shared memory in a file that cannot stay at home");
+	else if (o->file->f_flags & O_APPEND)
+		refuse(o, "shared memory in a file that is appended to");
+	else if (is_open_twice(t, o))
+		refuse(o, "shared memory in a file that it has open more than once");
+	else if (ctm_open_outside(t, o) ||
+		 atomic_read(&file_inode(o->file)->i_writecount) > !!(o->file->f_mode & FMODE_WRITE))
+		refuse(o, "shared memory in a file that somebody else has open, too");
+}
+
+/* SIGIO: who is told has to be in the image, and to be told from where the file is */
+static void judge_owner(struct ctm_open *o)
+{
+	struct fown_struct *own = file_f_owner(o->file);
+	bool thread, told;
+
+	if (!own || o->refused[0])
+		return;
+	read_lock_irq(&own->lock);
+	rcu_read_lock();
+	told = own->pid && pid_task(own->pid, own->pid_type);	/* who has ended is told nothing */
+	rcu_read_unlock();
+	thread = told && own->pid_type == PIDTYPE_PID;
+	read_unlock_irq(&own->lock);
+	if (thread)
+		refuse(o, "sends signals to one thread (F_SETOWN_EX)");
+	else if (o->kind == CTM_FILE_HOME && o->file->f_flags & FASYNC)
+		refuse(o, "sends signals (O_ASYNC), and would have to stay at home");
+	else if (o->kind == CTM_FILE_HOME && told && !o->handle && S_ISSOCK(file_inode(o->file)->i_mode))
+		refuse(o, "sends SIGURG (F_SETOWN), and would have to stay at home");
+	else if (told && S_ISDIR(file_inode(o->file)->i_mode))
+		refuse(o, "a directory that it watches (F_NOTIFY)");
+}
+
+/* The restorer sends them before members exist, and finishes some kinds by way of a descriptor. */
+static void judge_flight(struct ctm_open *o)
+{
+	if (o->refused[0] || !o->flying)
+		return;
+	if (o->kind == CTM_FILE_PIDFD)
+		refuse(o, "a pidfd that is in flight in a socket");
+	else if (!o->fds && (o->kind == CTM_FILE_EPOLL || o->kind == CTM_FILE_TIMERFD))
+		refuse(o, "an epoll or timerfd that is nowhere but in flight in a socket");
+}
+
+static void classify_one(struct ctm_files *t, struct ctm_open *o)
+{
+	if (o->segment) {
+		ctm_segment_classify(t, o);
+		return;
+	}
+	o->handle = ctm_rfile_handle(o->file);
+	if (o->handle) {
+		o->kind = CTM_FILE_HOME;
+		if (t->checkpoint)
+			ctm_open_as_stream(t, o, "a file that is at its home");
+		else if (t->c && ctm_rfile_sync(o->file))	/* before the next host looks */
+			refuse(o, "a file at home, which does not take what was changed in memory");
+		return;
+	}
+	if (o->file->f_mode & FMODE_PATH) {
+		if (!ctm_named_shm_classify(t, o))
+			classify_place(t, o, "a place (O_PATH)");
+		return;
+	}
+	if (classify_locked(t, o))
+		return;
+	if (ctm_anon_classify(t, o))
+		return;
+	switch (file_inode(o->file)->i_mode & S_IFMT) {
+	case S_IFREG:
+		classify_reg(t, o);
+		break;
+	case S_IFDIR:
+		classify_place(t, o, "a directory");
+		ctm_dir_classify(t, o);
+		break;
+	case S_IFCHR:
+		classify_chr(t, o);
+		break;
+	case S_IFIFO:
+		classify_fifo(t, o);
+		break;
+	case S_IFSOCK:
+		if (!ctm_sock_classify(t, o))
+			ctm_stay_home(t, o, "a socket");
+		break;
+	default:
+		refuse(o, "a file of unknown kind");
+	}
+}
+
+/* ---- files of areas ---- */
+
+/*
+ * What areas alone refer to is opened again by its path: of programs that share a library one
+ * entry will do, although each has opened it for itself.
+ */
+static struct ctm_open *find_mapped(struct ctm_files *t, const struct file *f)
+{
+	unsigned int i;
+
+	for (i = t->n; i--; ) {
+		const struct file *o = t->o[i].file;
+
+		if (t->o[i].mapped && (o == f || (path_equal(file_user_path(o), file_user_path(f)) &&
+						  !((o->f_flags ^ f->f_flags) & O_ACCMODE))))
+			return &t->o[i];
+	}
+	return NULL;
+}
+
+/* room for entries of areas: one for each at most, of segments and of names in /dev/shm */
+static int make_room(struct ctm_files *t)
+{
+	unsigned int i, want = t->n + t->nsegments + t->nnames;
+	struct ctm_tgroup *m;
+	struct ctm_open *o;
+
+	ctm_each_tgroup(m, t->tree)
+		for (i = 0; i < m->areas.n; i++)
+			want += m->areas.a[i].file &&
+				(!i || m->areas.a[i].file != m->areas.a[i - 1].file);
+	if (want > MAPPED_MAX)
+		return -EMFILE;
+	o = kvcalloc(want, sizeof(*o), GFP_KERNEL);
+	if (!o)
+		return -ENOMEM;
+	memcpy(o, t->o, t->n * sizeof(*o));
+	kvfree(t->o);
+	t->o = o;
+	t->room = want;
+	return 0;
+}
+
+/* a shared read-only view of a file that nobody writes may be shipped by content */
+static bool may_copy(const struct ctm_area *a)
+{
+	return !is_users(a->file) &&
+	       (a->kind == CTM_VMA_FILE_PRIVATE || !inode_is_open_for_write(file_inode(a->file)));
+}
+
+static void copy_area(struct ctm_area *a)
+{
+	a->kind = CTM_VMA_FILE_PRIVATE;
+	a->flags |= CTM_VMA_CONTENT;
+	a->isize = ctm_rfile_size(a->file);
+}
+
+/* the area refers to its file, and so does our copy of it */
+static void count_area(struct ctm_open *o)
+{
+	o->maps++;
+	o->own++;
+}
+
+/*
+ * Memory in a file that stays at home: the same open file as that of descriptors, if there are
+ * any.  @o: that, or NULL
+ */
+static void map_home(struct ctm_files *t, struct ctm_area *a, struct ctm_open *o)
+{
+	if (!o) {
+		o = ctm_files_add(t, a->file, false);
+		if (!o)
+			return;
+		count_area(o);
+	}
+	o->in_memory = true;
+	a->id = o->id;
+}
+
+/* Return: is it a shared mapping that nothing else will do for, and that can go on there? */
+static bool wants_home(const struct ctm_files *t, const struct ctm_area *a)
+{
+	return a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
+	       !(a->vm_flags & VM_LOCKED) && !t->checkpoint && !t->fork && !t->homefs &&
+	       (t->at_home || ctm_rfile_handle(a->file));
+}
+
+/* @fd_entry: that of a descriptor on the same open file, or NULL */
+static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *fd_entry)
+{
+	bool writable = a->kind == CTM_VMA_FILE_SHARED && a->vm_flags & VM_MAYWRITE;
+	const struct ctm_file_ident *id;
+	struct ctm_open *o = find_mapped(t, a->file);
+
+	/* a remote file has no path here that would mean anything */
+	id = o ? o->ident : ctm_rfile_handle(a->file) ? NULL : ctm_ident_have(t->c, file_user_path(a->file));
+	if (wants_home(t, a) && !(id && id->flags & CTM_IDENT_SHARED_FS))
+		map_home(t, a, fd_entry);
+	else if (writable && !(id && (id->flags & CTM_IDENT_SHARED_FS || t->checkpoint))) {
+		a->refused = "a shared writable mapping of a file that the destination does not share";
+	} else if (id) {
+		if (!o) {
+			o = ctm_files_add(t, a->file, true);
+			if (fd_entry)
+				fd_entry->own++;
+		}
+		o->kind = CTM_FILE_MAPPED;
+		o->ident = id;
+		a->id = o->id;
+		if (writable)
+			vfs_fsync(a->file, 0);
+	} else if (may_copy(a)) {
+		copy_area(a);
+	} else {
+		a->refused = is_users(a->file) ? "a mapping of a file that a user serves (FUSE), which the destination does not have" :
+			     "a shared mapping of a file that the destination does not have";
+	}
+}
+
+static void add_segments(struct ctm_files *t)
+{
+	unsigned int i;
+
+	t->segments_at = t->n;
+	for (i = 0; i < t->nsegments; i++)
+		ctm_files_add(t, t->segment[i].file, false)->segment = &t->segment[i];
+}
+
+/* what is in /dev/shm has to be read, whether anybody has it open or not */
+static int add_names(struct ctm_files *t)
+{
+	unsigned int i;
+	struct file *f;
+
+	for (i = 0; t->c && i < t->nnames; i++) {
+		f = ctm_name_open(&t->name[i]);
+		if (IS_ERR(f))
+			return PTR_ERR(f);
+		ctm_files_add(t, f, false);
+		fput(f);
+	}
+	return 0;
+}
+
+/* whose memory it is: each attachment has a file of its own on it */
+static struct ctm_open *find_segment(struct ctm_files *t, struct ctm_area *a)
+{
+	struct ctm_open *o = t->o + t->segments_at, *end = o + t->nsegments;
+
+	for (; o < end; o++)
+		if (ctm_shmem_same(o->file, a->file)) {
+			a->flags |= a->vm_flags & VM_MAYWRITE ? 0 : CTM_VMA_READ_ONLY;
+			return o;
+		}
+	return NULL;
+}
+
+/* shared memory: its open file is one with that of the memfd's descriptors */
+static void map_shmem(struct ctm_files *t, struct ctm_area *a)
+{
+	struct ctm_open *o = find_segment(t, a) ?: ctm_files_find(t, a->file);
+
+	if (!o)
+		o = ctm_files_add(t, a->file, false);
+	if (!o)
+		return;
+	count_area(o);
+	a->id = o->id;
+}
+
+/* shared memory, or memory in a removed file that nothing else will do for */
+static bool is_carried(const struct ctm_files *t, const struct ctm_area *a)
+{
+	return ctm_is_shmem(a->file) || ctm_is_named_shm(t->own_shm, a->file) ||
+	       (a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
+		!ctm_rfile_handle(a->file) && ctm_removed_goes(a->file, t->at_home && !t->checkpoint, t->fork));
+}
+
+static void map_areas(struct ctm_files *t, struct ctm_areas *as)
+{
+	unsigned int i;
+
+	for (i = 0; i < as->n; i++) {
+		struct ctm_area *a = &as->a[i];
+		struct ctm_open *o;
+
+		cond_resched();			/* each looks through all of them */
+		if (!a->file || a->refused)
+			continue;
+		if (is_carried(t, a)) {
+			map_shmem(t, a);
+			continue;
+		}
+		o = ctm_files_find(t, a->file);	/* mapped and open under the same open() */
+		if (o)
+			count_area(o);
+		if (t->c)
+			map_area(t, a, o);
+		else if (wants_home(t, a) && !ctm_fs_shared(file_inode(a->file)->i_sb))
+			map_home(t, a, o);
+	}
+}
+
+int ctm_files_classify(struct ctm_files *t)
+{
+	struct ctm_tgroup *m;
+	unsigned int i;
+	int err = ctm_segments_get(t);
+
+	t->homefs = ctm_homefs(t->p, t->fork, t->checkpoint);
+	t->home_tree = t->homefs ? ctm_home_tree(t->p, t->tree->m[0].leader) : NULL;
+
+	if (!err)
+		err = ctm_names_get(t);
+	if (!err)
+		err = make_room(t);
+	if (!err) {
+		add_segments(t);
+		err = add_names(t);
+	}
+	if (!err)
+		ctm_each_tgroup(m, t->tree)
+			map_areas(t, &m->areas);
+	for (i = 0; !err && i < t->n; i++) {
+		if (t->o[i].mapped)
+			continue;
+		cond_resched();			/* a pipe looks for its other end */
+		t->unsure = false;
+		classify_one(t, &t->o[i]);
+		judge_owner(&t->o[i]);
+		judge_flight(&t->o[i]);
+		judge_locks(t, &t->o[i]);
+		judge_memory(t, &t->o[i]);
+		refuse_shared(t, &t->o[i]);
+		t->o[i].unsure = t->unsure;
+	}
+	return err;
+}
+
+/* ---- what stops it ---- */
+
+const char *ctm_refusal_text(bool checkpoint)
+{
+	return checkpoint ? "no checkpoint can be made" : "cannot move";
+}
+
+static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, char *buf)
+{
+	/* what it is called at home is not known here */
+	const char *path = ctm_rfile_handle(o->file) ? "an open file of its home" :
+						       ctm_path(file_user_path(o->file), buf);
+
+	if (IS_ERR(path))
+		path = "?";
+	x->leader = o->holder ? o->holder->leader : x->top;
+	/* an eventfd may have seemed to be another's, too, for somebody was just reading it */
+	if (o->unsure && (o->refused[0] || (o->kind == CTM_FILE_HOME &&
+					    file_inode(o->file)->i_sb->s_magic == ANON_INODE_FS_MAGIC)))
+		x->unsure = true;
+	if (o->refused[0] && o->fd < 0)
+		ctm_stop(x, "%s: %s", o->refused, ctm_refusal_text(x->checkpoint));
+	else if (o->refused[0])
+		ctm_stop(x, "fd %d: %s: %s", o->fd, o->refused, ctm_refusal_text(x->checkpoint));
+	else if (o->kind == CTM_FILE_HOME && o->fd < 0 && o->flying)
+		ctm_note(x, "home", "%s, which is in flight in a socket", path);
+	else if (o->kind == CTM_FILE_HOME && o->fd < 0)
+		ctm_note(x, "home", "memory in %s: what is changed there goes home, others' changes do not come", path);
+	else if (o->kind == CTM_FILE_HOME && ctm_sock_awaits(o->file) && !ctm_homefs(x->p, x->fork, x->checkpoint))
+		ctm_note(x, "home", "fd %d (%s), whose name it will not find itself elsewhere (see run --own-sockets)",
+			 o->fd, path);
+	else if (o->kind == CTM_FILE_HOME)
+		ctm_note(x, "home", "fd %d (%s)%s", o->fd, path, o->locked ? ", which is locked" : "");
+	x->leader = x->top;
+}
+
+static void explain_names(struct ctm_explain_ctx *x, const struct ctm_files *t)
+{
+	unsigned int i, k;
+	const char *why;
+
+	for (i = 0; i < t->nnames; i++) {
+		for (k = 0; k < t->n; k++)
+			if (file_inode(t->o[k].file) == d_inode(t->name[i].dentry))
+				break;
+		if (k < t->n && d_is_reg(t->name[i].dentry))	/* judged as what a member has open */
+			continue;
+		why = t->fork ? "memory in /dev/shm, which a child elsewhere cannot share" :
+		      ctm_name_refused(t, &t->name[i]);
+		if (why) {
+			x->unsure |= !t->fork;	/* who runs may just be at it */
+			ctm_stop(x, "%s (%pd): %s", why, t->name[i].dentry, ctm_refusal_text(x->checkpoint));
+		}
+	}
+}
+
+static int fd_of_epoll(const void *arg, struct file *f, unsigned int fd)
+{
+	return file_inode(f)->i_sb->s_magic == ANON_INODE_FS_MAGIC &&
+	       !strcmp(f->f_path.dentry->d_name.name, "[eventpoll]");
+}
+
+/*
+ * An epoll watches a file as long as anybody has a reference: of one that we hold, and the program
+ * closes meanwhile, it would hear under a number that is another file's by then.
+ */
+static bool has_epoll(struct ctm_tgroups *tree)
+{
+	struct ctm_tgroup *m;
+	bool any = false;
+
+	ctm_each_tgroup(m, tree) {
+		task_lock(m->leader);
+		any |= m->leader->files && iterate_fd(m->leader->files, 0, fd_of_epoll, NULL);
+		task_unlock(m->leader);
+	}
+	return any;
+}
+
+static void explain_paths(struct ctm_explain_ctx *x)
+{
+	if (!(READ_ONCE(x->p->flags) & CTM_ADOPT_HOMEFS)) {
+		if (!x->fork && !x->checkpoint)
+			ctm_note(x, "note", "paths that it uses after a move are those of the node where it is (run --home-fs: those of its home)");
+		return;
+	}
+	if (x->fork)
+		ctm_stop(x, "was started with --home-fs, which children on other nodes cannot have");
+	else if (x->checkpoint && !x->at_home)
+		ctm_stop(x, "sees its home's files (--home-fs): no checkpoint can be made before it is at home");
+	else if (!x->checkpoint)
+		ctm_note(x, "note", "paths are its home's, wherever it is (--home-fs)");
+}
+
+void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
+{
+	struct ctm_files t = { .p = x->p, .at_home = x->at_home, .frozen = x->frozen,
+			       .fork = x->fork, .checkpoint = x->checkpoint };
+	unsigned int i;
+	char *buf;
+	int err;
+
+	explain_paths(x);
+	if (!x->frozen && !x->fork && has_epoll(tree)) {
+		x->unsure = true;		/* it is looked at again, frozen */
+		return;
+	}
+	buf = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
+	err = buf ? ctm_tgroups_areas(tree, false) : -ENOMEM;
+	if (!err && x->fork)
+		ctm_areas_fork(&tree->m[0].areas);
+	if (!err)
+		err = ctm_files_get(&t, tree);
+	if (!err)
+		err = ctm_files_classify(&t);
+	for (i = 0; !err && i < t.n; i++)
+		explain_one(x, &t.o[i], buf);
+	if (!err)
+		explain_names(x, &t);
+	if (err)
+		ctm_stop(x, err == -ESRCH ? "it is ending" : "its files cannot be read: error %d", err);
+	ctm_files_put(&t);
+	kvfree(buf);
+}

@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Collects the descriptors of a capsule, and the open files that they refer to.
+ *
+ * A struct ctm_files lists each open file description once, with a reference,
+ * and how often the members of the capsule refer to it: more references than that belong
+ * to somebody outside, and then the file must not be rebuilt, because the two would
+ * not share it any more.
+ *
+ * The descriptor table is read under task_lock and file_lock; what was found is
+ * classified afterwards, as it may sleep.
+ */
+#include <linux/fdtable.h>
+#include <linux/file.h>
+#include <linux/fs.h>
+#include <linux/hash.h>
+#include <linux/log2.h>
+#include <linux/magic.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "dump/bound_names.h"
+#include "dump/internal.h"
+
+struct fill {
+	struct ctm_files *t;
+	struct ctm_tgroup *of;
+	struct files_struct *files;
+};
+
+/* also under file_lock, for each of thousands: so there is a hash */
+struct ctm_open *ctm_files_find(struct ctm_files *t, const struct file *f)
+{
+	u32 id = t->hash[hash_ptr(f, t->hash_bits)];
+
+	while (id && t->o[id - 1].file != f)
+		id = t->o[id - 1].next;
+	return id ? &t->o[id - 1] : NULL;
+}
+
+struct ctm_open *ctm_files_add(struct ctm_files *t, struct file *f, bool mapped)
+{
+	struct ctm_open *o;
+	u32 *first;
+
+	if (t->n == t->room)
+		return NULL;
+	o = &t->o[t->n++];
+	memset(o, 0, sizeof(*o));
+	o->file = get_file(f);
+	o->id = t->n;
+	o->own = 1;
+	o->mapped = mapped;
+	o->fd = -1;
+	if (mapped)
+		return o;
+	first = &t->hash[hash_ptr(f, t->hash_bits)];
+	o->next = *first;
+	*first = o->id;
+	return o;
+}
+
+bool ctm_by_path(const struct file *f)
+{
+	umode_t mode = file_inode(f)->i_mode;
+
+	return (f->f_mode & FMODE_PATH || S_ISREG(mode) || S_ISDIR(mode)) && !ctm_is_shmem(f) &&
+	       file_inode(f)->i_sb->s_magic != ANON_INODE_FS_MAGIC;
+}
+
+/* iterate_fd() calls it under file_lock; a value other than 0 ends the walk */
+static int fill_fd(const void *arg, struct file *f, unsigned int fd)
+{
+	const struct fill *fill = arg;
+	struct ctm_files *t = fill->t;
+	struct ctm_open *o;
+
+	if (t->paths && !ctm_by_path(f) && !(t->frozen && ctm_sock_carries(f)))
+		return 0;
+	o = ctm_files_find(t, f);
+	if (!o)
+		o = ctm_files_add(t, f, false);
+	if (!o || t->nfds == t->fd_room)
+		return -ENOBUFS;
+	if (!o->fds++) {
+		o->fd = fd;
+		o->holder = fill->of;
+	}
+	t->fd[t->nfds++] = (struct ctm_fdent) {
+		.of = fill->of, .fd = fd, .open = o - t->o,
+		.cloexec = test_bit(fd, files_fdtable(fill->files)->close_on_exec),
+	};
+	return 0;
+}
+
+int ctm_files_flying(struct ctm_files *t, struct file *f)
+{
+	struct ctm_open *o = ctm_files_find(t, f) ?: ctm_files_add(t, f, false);
+
+	if (!o)
+		return -ENOBUFS;
+	o->flying++;
+	return 0;
+}
+
+static void files_clear(struct ctm_files *t)
+{
+	while (t->n)
+		fput(t->o[--t->n].file);
+	t->nfds = 0;
+	kvfree(t->o);
+	kvfree(t->fd);
+	kvfree(t->hash);
+	t->o = NULL;
+	t->fd = NULL;
+	t->hash = NULL;
+}
+
+static unsigned int open_fds(struct task_struct *t)
+{
+	unsigned int n = 0;
+
+	task_lock(t);
+	if (t->files) {
+		struct fdtable *fdt;
+
+		rcu_read_lock();
+		fdt = files_fdtable(t->files);
+		n = bitmap_weight(fdt->open_fds, fdt->max_fds);
+		rcu_read_unlock();
+	}
+	task_unlock(t);
+	return n;
+}
+
+static int files_read(struct ctm_files *t, struct ctm_tgroup *m)
+{
+	struct fill fill = { .t = t, .of = ctm_tgroups_table(t->tree, m) };
+	int err = -ESRCH;
+
+	if (m->e.shares & CTM_SHARES_FILES)
+		return 0;		/* they were read with its parent's */
+	task_lock(m->leader);
+	fill.files = m->leader->files;
+	if (fill.files)
+		err = iterate_fd(fill.files, 0, fill_fd, &fill);
+	task_unlock(m->leader);
+	return err;
+}
+
+static unsigned int open_fds_of_all(const struct ctm_tgroups *tree)
+{
+	struct ctm_tgroup *m;
+	unsigned int n = 0;
+
+	ctm_each_tgroup(m, tree)
+		n += open_fds(m->leader);
+	return n;
+}
+
+static int files_read_all(struct ctm_files *t)
+{
+	struct ctm_tgroup *m;
+	unsigned int i;
+	int err;
+
+	ctm_each_tgroup(m, t->tree) {
+		err = files_read(t, m);
+		/* before it stands still one of them may end; with the first all do */
+		if (err && (err != -ESRCH || t->frozen || m == t->tree->m))
+			return err;
+	}
+	/* the list grows meanwhile: what is in flight may be a socket with more in it */
+	for (i = 0, err = 0; !err && i < t->n; i++)
+		err = ctm_sock_collect(t, &t->o[i]);
+	return err;
+}
+
+int ctm_files_get(struct ctm_files *t, struct ctm_tgroups *tree)
+{
+	unsigned int n, spare = 32;	/* for what is in flight, or opened meanwhile */
+	int err;
+
+	t->tree = tree;
+	do {
+		files_clear(t);
+		n = open_fds_of_all(tree) + spare;
+		spare *= 2;
+		if (n > CTM_FILES_MAX)
+			return -EMFILE;
+		t->fd_room = n;
+		t->room = n;
+		t->o = kvcalloc(t->room, sizeof(*t->o), GFP_KERNEL);
+		t->fd = kvcalloc(t->fd_room, sizeof(*t->fd), GFP_KERNEL);
+		t->hash_bits = order_base_2(n);
+		t->hash = kvcalloc(1ul << t->hash_bits, sizeof(*t->hash), GFP_KERNEL);
+		err = t->o && t->fd && t->hash ? files_read_all(t) : -ENOMEM;
+	} while (err == -ENOBUFS);
+	return err;
+}
+
+void ctm_files_put(struct ctm_files *t)
+{
+	files_clear(t);
+	ctm_segments_put(t);
+	ctm_names_put(t);
+}
+
+void ctm_capture_left(struct ctm_capture *c)
+{
+	struct ctm_files *t = c->priv ? &ctm_state(c)->files : NULL;
+	const struct cred *cred;
+	unsigned int i;
+
+	if (!t || t->homefs)
+		return;
+	cred = get_task_cred(t->tree->m[0].leader);	/* it may remove what it could remove itself */
+	for (i = 0; i < t->n; i++) {
+		const struct path *name = t->o[i].named ? &t->o[i].file->f_path : ctm_sock_file(&t->o[i]);
+
+		if (name)
+			ctm_rendezvous_remove(name, cred);
+	}
+	put_cred(cred);
+}
+
+struct ctm_fdent *ctm_files_by_fd(struct ctm_files *t, const struct ctm_tgroup *of, int fd)
+{
+	unsigned int i;
+
+	for (i = 0; i < t->nfds; i++)
+		if (t->fd[i].of == of && t->fd[i].fd == fd)
+			return &t->fd[i];
+	return NULL;
+}
+
+bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o)
+{
+	bool ret = file_count(o->file) > (long)o->fds + o->flying + o->maps + o->own;
+
+	t->unsure |= ret;
+	return ret;
+}
+
+/*
+ * Of a checkpoint nothing stays at home: the three standard streams of its first process become
+ * those of whoever restores it (CTM_STREAM()), if they are nothing that can be opened again.
+ */
+void ctm_open_as_stream(const struct ctm_files *t, struct ctm_open *o, const char *what)
+{
+	if (o->fd >= 0 && o->fd < CTM_STREAMS && o->holder == ctm_tgroups_table(t->tree, t->tree->m)) {
+		o->kind = CTM_FILE_HOME;
+		o->handle = CTM_STREAM(o->fd);
+	} else {
+		strscpy(o->refused, what, sizeof(o->refused));
+	}
+}
+
+void ctm_stay_home(struct ctm_files *t, struct ctm_open *o, const char *what)
+{
+	if (t->checkpoint)
+		ctm_open_as_stream(t, o, what);
+	else if (t->at_home)
+		o->kind = CTM_FILE_HOME;
+	else
+		snprintf(o->refused, sizeof(o->refused), "%s that was opened away from home", what);
+}

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The end of a process: its host reports the exit to the home node, which keeps an exit record.
+ */
+#include <linux/sched/signal.h>
+
+#include "lifecycle/exit.h"
+#include "lifecycle/internal.h"
+#include "net/peers.h"
+#include "process/format.h"
+#include "process/freeze.h"
+#include "remote/deputy.h"
+#include "remote/file.h"
+#include "remote/tty.h"
+
+#define EXIT_RECORD_KEPT	(3600 * HZ)
+#define TAKEN_RECORD_KEPT	(60 * HZ)	/* to be looked at */
+#define REPORT_KEPT		(24 * 3600 * HZ)	/* for a home that is cut off */
+#define EXIT_REPORT_RETRY	(2 * HZ)
+
+static struct delayed_work sweeper;	/* drops old exit records */
+static void (*end_hook)(struct ctm_process *p);	/* set at module init */
+
+void ctm_process_on_end(void (*fn)(struct ctm_process *p))
+{
+	WRITE_ONCE(end_hook, fn);
+}
+
+/* For the event.  Nothing more to say: the kind of event again. */
+static void end_text(const struct ctm_exit_report *r, char *text, size_t room)
+{
+	static const char *const causes[] = {
+		[CTM_END_HOST_LOST] = "host lost",
+		[CTM_END_TTL] = "ttl",
+		[CTM_END_LEASE] = "lease",
+		[CTM_END_DESTROYED] = "destroyed",
+	};
+
+	if (r->end == CTM_END_EXIT && r->status)
+		snprintf(text, room, "exit status %u", r->status >> 8 & 0xff);
+	else if (r->end == CTM_END_SIGNAL)
+		snprintf(text, room, "signal %u", r->status & 0x7f);
+	else
+		snprintf(text, room, "%s", r->end < ARRAY_SIZE(causes) && causes[r->end] ? causes[r->end] : "ended");
+}
+
+/* at home: the record that wait() returns, for an hour */
+void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32 host)
+{
+	void (*hook)(struct ctm_process *) = READ_ONCE(end_hook);
+	char name[CTM_NAME_MAX], text[32];
+
+	ctm_peer_name(host, name);
+	spin_lock(&p->lock);
+	if (p->ended) {
+		spin_unlock(&p->lock);
+		return;
+	}
+	p->exit.status = r->status;
+	p->exit.end = r->end;
+	p->exit.cpu_ns = r->cpu_ns;
+	p->exit.host = host;
+	memcpy(p->exit.host_name, name, sizeof(name));
+	p->exit.result_len = min_t(u32, r->result_len, CTM_RESULT_MAX);
+	memcpy(p->exit.result, r->result, p->exit.result_len);
+	p->state = CTM_STATE_ENDED;
+	p->ended_at = jiffies;
+	p->ended = true;
+	spin_unlock(&p->lock);
+	ctm_term_ended(p);
+	ctm_rfiles_ended(p);
+	ctm_deputy_post(p, CTM_EV_EXITED, (u32)r->status);
+	wake_up_all(&p->wait);
+	if (hook)
+		hook(p);
+	end_text(r, text, sizeof(text));
+	ctm_event_process(CTM_NL_EV_PROCESS_ENDED, p->gpid, host, text);
+}
+
+/* at home: CTM_CALL_EXITED */
+int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	const struct ctm_exit_report *r = req;
+	struct ctm_process *p;
+	int err = 0;
+
+	*resp_len = 0;
+	if (len != sizeof(*r))
+		return -EBADMSG;
+	p = ctm_process_find(r->gpid);
+	if (!p)
+		return 0;		/* known once, forgotten since: confirm */
+	spin_lock(&p->lock);
+	if (!p->ended && (r->epoch < p->epoch ||
+			  (p->here && r->epoch == p->epoch && p->host != from)))
+		err = -ESTALE;		/* somebody who does not own it any more */
+	else if (!p->ended && p->here)
+		err = -EAGAIN;		/* it has left us, and its copy is not gone yet: tell again */
+	spin_unlock(&p->lock);
+	if (!err)
+		ctm_exit_record(p, r, from);
+	ctm_process_put(p);
+	return err;
+}
+
+static void take_result(struct ctm_process *p, struct ctm_exit_report *r)
+{
+	spin_lock(&p->lock);
+	r->result_len = p->result_len;
+	memcpy(r->result, p->result, sizeof(r->result));
+	spin_unlock(&p->lock);
+}
+
+static int send_exit_report(struct ctm_process *p)
+{
+	struct ctm_exit_report r = {
+		.gpid = p->gpid,
+		.cpu_ns = p->exit.cpu_ns,
+		.status = p->exit.status,
+		.end = p->exit.end,
+		.epoch = p->epoch,
+	};
+	size_t none = 0;
+
+	take_result(p, &r);
+	return ctm_call(CTM_GPID_NODE(p->gpid), CTM_CALL_EXITED, &r, sizeof(r), NULL, &none, 2000);
+}
+
+/* home did not answer: try again for as long as anybody knows it; a rebooted one says that it has no use for it */
+void ctm_exit_report_work(struct work_struct *work)
+{
+	struct ctm_process *p = container_of(to_delayed_work(work), struct ctm_process, report);
+	struct ctm_peer_info home;
+	int err = send_exit_report(p);
+
+	if (err && err != -ESTALE && time_before(jiffies, p->ended_at + REPORT_KEPT) && ctm_node_is_up() &&
+	    !ctm_peer_by_id(CTM_GPID_NODE(p->gpid), &home))
+		ctm_process_work_queue(p, &p->report, EXIT_REPORT_RETRY);
+	else
+		ctm_process_forget(p);
+	ctm_process_work_done(p);
+}
+
+static void report_end(struct ctm_process *p, const struct ctm_exit_report *r)
+{
+	if (ctm_process_is_home(p)) {
+		ctm_exit_record(p, r, ctm_node_id());
+		return;
+	}
+	spin_lock(&p->lock);
+	p->exit.status = r->status;
+	p->exit.end = r->end;
+	p->exit.cpu_ns = r->cpu_ns;
+	p->ended_at = jiffies;
+	p->state = CTM_STATE_ENDED;
+	spin_unlock(&p->lock);
+	ctm_rfiles_ended(p);
+	ctm_process_get(p);
+	if (send_exit_report(p))
+		ctm_process_work_queue(p, &p->report, EXIT_REPORT_RETRY);
+	else
+		ctm_process_forget(p);
+	ctm_process_put(p);
+}
+
+void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 cpu_ns)
+{
+	struct ctm_exit_report r = {
+		.gpid = p->gpid,
+		.cpu_ns = p->cpu_before_ns + cpu_ns,
+		.status = status,
+		.end = end,
+		.epoch = p->epoch,
+	};
+
+	mutex_lock(&p->journey);
+	if (!p->here || p->committed) {	/* it left: this was only the copy */
+		/* unless that is undone: in limbo nobody knows yet.  Its keeper's end comes second */
+		if (p->here && !p->copy_end) {
+			p->copy_end = end;
+			p->copy_status = status;
+			p->copy_cpu_ns = cpu_ns;
+		}
+		mutex_unlock(&p->journey);
+		return;
+	}
+	if (p->end_why && end != CTM_END_EXIT)
+		r.end = p->end_why;
+	take_result(p, &r);
+	/* suspended, and killed: what lingers is nobody's from now on, and nobody would wake it */
+	while (p->flags & CTM_ADOPT_LINGER && p->freezers)
+		ctm_thaw(p);
+	ctm_process_unhost(p);
+	mutex_unlock(&p->journey);
+	report_end(p, &r);
+}
+
+void ctm_process_stillborn(struct ctm_process *p)
+{
+	struct ctm_exit_report r = {
+		.gpid = p->gpid, .status = SIGKILL, .end = CTM_END_DESTROYED, .epoch = p->epoch,
+	};
+
+	report_end(p, &r);
+}
+
+static bool is_old(struct ctm_process *p, void *arg)
+{
+	unsigned long kept = p->taken ? TAKEN_RECORD_KEPT : EXIT_RECORD_KEPT;
+
+	/* a host that was only cut off has to hear, when it is back, that its copy is void */
+	if (p->ended && p->exit.end == CTM_END_HOST_LOST && !ctm_process_host_gone(p, true))
+		kept = REPORT_KEPT;
+	return p->ended && time_after(jiffies, p->ended_at + kept);
+}
+
+static void sweep(struct work_struct *work)
+{
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(is_old, NULL, &v);
+
+	for (i = 0; i < n; i++)
+		ctm_process_forget(v[i]);	/* unless somebody else has */
+	ctm_process_collect_put(v, n);
+	schedule_delayed_work(&sweeper, 60 * HZ);
+}
+
+void ctm_exit_sweeper_start(void)
+{
+	INIT_DELAYED_WORK(&sweeper, sweep);
+	schedule_delayed_work(&sweeper, 60 * HZ);
+}
+
+void ctm_exit_sweeper_stop(void)
+{
+	cancel_delayed_work_sync(&sweeper);
+}

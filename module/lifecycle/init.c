@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Starts and stops the registry together with the parts of a process that lie above it, and runs
+ * the delayed work of processes.
+ */
+#include <linux/delay.h>
+#include <linux/workqueue.h>
+
+#include "lifecycle/init.h"
+#include "lifecycle/internal.h"
+#include "lifecycle/keeper.h"
+#include "lifecycle/ttl.h"
+#include "net/peers.h"
+#include "process/mock.h"
+#include "remote/file.h"
+#include "remote/tty.h"
+
+static struct workqueue_struct *works;
+static atomic_t works_due;	/* also those of processes that are forgotten meanwhile */
+
+void ctm_process_work_done(struct ctm_process *p)
+{
+	ctm_process_put(p);
+	atomic_dec(&works_due);
+}
+
+/* @work, one of @p's own, has a reference on it until ctm_process_work_done() */
+void ctm_process_work_queue(struct ctm_process *p, struct delayed_work *work, unsigned long delay)
+{
+	ctm_process_get(p);
+	atomic_inc(&works_due);
+	if (!queue_delayed_work(works, work, delay))
+		ctm_process_work_done(p);
+}
+
+static void init_process(struct ctm_process *p)
+{
+	INIT_DELAYED_WORK(&p->report, ctm_exit_report_work);
+	INIT_WORK(&p->reap, ctm_reaper_work);
+	INIT_DELAYED_WORK(&p->settle, ctm_location_settle_work);
+}
+
+static void detach_keeper(struct ctm_process *p)
+{
+	if (p->keeper)
+		ctm_keeper_gone(p->keeper);
+}
+
+static void free_process(struct ctm_process *p)
+{
+	ctm_rfiles_free(p);
+	ctm_term_free(p);
+}
+
+static const struct ctm_process_ops process_ops = {
+	.init = init_process,
+	.unhost = detach_keeper,
+	.free = free_process,
+};
+
+int ctm_process_init(void)
+{
+	int err;
+
+	works = alloc_workqueue("continuum_process", WQ_UNBOUND, 0);
+	if (!works)
+		return -ENOMEM;
+	err = ctm_registry_init(&process_ops);
+	if (err) {
+		destroy_workqueue(works);
+		return err;
+	}
+	ctm_exit_sweeper_start();
+	ctm_call_handler(CTM_CALL_EXITED, ctm_serve_exited);
+	ctm_call_handler(CTM_CALL_LIST, ctm_serve_list);
+	ctm_call_handler(CTM_CALL_VOID, ctm_serve_void);
+	ctm_call_handler(CTM_CALL_CONSENT, ctm_serve_consent);
+	ctm_call_handler(CTM_CALL_MOVED, ctm_serve_moved);
+	ctm_call_handler(CTM_CALL_HANDED, ctm_serve_handed);
+	ctm_call_handler(CTM_CALL_RECLAIM, ctm_serve_reclaim);
+	ctm_node_on_peer_change(ctm_location_peer_changed);
+	return 0;
+}
+
+/*
+ * At module exit nobody else is left but works of the processes' own: every file of the device is
+ * closed (they hold the module), the node is down, and no call is being served.
+ */
+void ctm_process_exit(void)
+{
+	struct ctm_process *p;
+
+	ctm_node_on_peer_change(NULL);
+	ctm_call_handler(CTM_CALL_RECLAIM, NULL);
+	ctm_call_handler(CTM_CALL_HANDED, NULL);
+	ctm_call_handler(CTM_CALL_MOVED, NULL);
+	ctm_call_handler(CTM_CALL_CONSENT, NULL);
+	ctm_call_handler(CTM_CALL_VOID, NULL);
+	ctm_call_handler(CTM_CALL_LIST, NULL);
+	ctm_call_handler(CTM_CALL_EXITED, NULL);
+	ctm_exit_sweeper_stop();
+	while ((p = ctm_process_first())) {
+		if (cancel_delayed_work_sync(&p->report))
+			ctm_process_work_done(p);
+		if (cancel_delayed_work_sync(&p->settle))
+			ctm_process_work_done(p);
+		mutex_lock(&p->journey);
+		ctm_process_unhost(p);
+		mutex_unlock(&p->journey);
+		ctm_process_forget(p);
+		ctm_process_put(p);
+	}
+	while (atomic_read(&works_due))	/* of those that were forgotten: once more at most, as the node is down */
+		msleep(20);
+	destroy_workqueue(works);
+	ctm_registry_exit();
+	ctm_crowd_exit();
+}

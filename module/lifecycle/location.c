@@ -1,0 +1,332 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Keeps the home node's view of where a process runs up to date.
+ *
+ * The home node allows each migration and is told its result. When a host is lost or comes back,
+ * this file decides which copy of a process is valid and destroys the other.
+ */
+#include <linux/sched/signal.h>
+
+#include "lifecycle/internal.h"
+#include "lifecycle/location.h"
+#include "net/peers.h"
+#include "process/format.h"
+#include "process/freeze.h"
+#include "remote/deputy.h"
+#include "remote/file.h"
+#include "remote/tty.h"
+#include "signal/deliver.h"
+
+#define SETTLE_RETRY		(3 * HZ)
+#define VOID_KILL_MS		10000
+
+/* ---- migrations ---- */
+
+int ctm_process_consent(struct ctm_process *p, u32 target, u32 from)
+{
+	int err = 0;
+
+	spin_lock(&p->lock);
+	if (p->ended)
+		err = -ESRCH;
+	else if (p->host != from)
+		err = -ESTALE;
+	else
+		p->leaving_to = target;
+	spin_unlock(&p->lock);
+	return err;
+}
+
+int ctm_serve_consent(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	const struct ctm_consent_call *c = req;
+	struct ctm_process *p;
+	int err;
+
+	*resp_len = 0;
+	if (len != sizeof(*c))
+		return -EBADMSG;
+	p = ctm_process_find(c->gpid);
+	if (!p)
+		return -ESRCH;
+	err = c->epoch == p->epoch ? ctm_process_consent(p, c->target, from) : -ESTALE;
+	ctm_process_put(p);
+	return err;
+}
+
+static int moved_at_home(struct ctm_process *p, u32 host, const struct ctm_moved_call *c)
+{
+	int err = 0;
+
+	spin_lock(&p->lock);
+	if (p->ended || c->epoch < p->epoch || (c->epoch == p->epoch && p->host != host)) {
+		err = -ESTALE;
+	} else {
+		p->host = host;
+		p->host_boot = c->boot;
+		p->epoch = c->epoch;
+		p->hops = c->hops;
+		p->leaving_to = 0;
+		p->state = CTM_STATE_RUNNING;
+	}
+	spin_unlock(&p->lock);
+	if (err)
+		return err;
+	ctm_term_moved(p);
+	ctm_deputy_post(p, CTM_EV_MOVED, host);
+	return 0;
+}
+
+int ctm_serve_moved(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	const struct ctm_moved_call *c = req;
+	struct ctm_process *p;
+	int err = 0;
+
+	*resp_len = 0;
+	if (len != sizeof(*c))
+		return -EBADMSG;
+	p = ctm_process_find(c->gpid);
+	if (!p)
+		return 0;		/* forgotten since */
+	if (ctm_process_is_home(p))
+		err = moved_at_home(p, from, c);
+	ctm_process_put(p);
+	return err;
+}
+
+/* the old host's word, in case the new one died before it could give its own */
+int ctm_serve_handed(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	const struct ctm_handed_call *c = req;
+	struct ctm_moved_call m;
+	struct ctm_process *p;
+
+	*resp_len = 0;
+	if (len != sizeof(*c))
+		return -EBADMSG;
+	m = (struct ctm_moved_call){
+		.gpid = c->gpid, .boot = c->boot, .epoch = c->epoch, .hops = c->hops,
+	};
+	p = ctm_process_find(c->gpid);
+	if (p && ctm_process_is_home(p) && READ_ONCE(p->host) == from && !moved_at_home(p, c->host, &m))
+		ctm_process_settle(p, 0);	/* that boot of it may be gone by now */
+	ctm_process_put(p);
+	return 0;
+}
+
+int ctm_serve_reclaim(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	const struct ctm_reclaim_call *c = req;
+	struct ctm_process *p;
+	bool here;
+
+	*resp_len = 0;
+	if (len != sizeof(*c))
+		return -EBADMSG;
+	p = ctm_process_find(c->gpid);
+	here = p && READ_ONCE(p->here);
+	if (here)
+		ctm_process_claim(p, c->epoch);
+	ctm_process_put(p);
+	return here ? 0 : -ESRCH;
+}
+
+/* ---- hosts that are lost, or come back ---- */
+
+int ctm_process_tell_home(struct ctm_process *p)
+{
+	struct ctm_moved_call c = { .gpid = p->gpid, .boot = ctm_node_boot() };
+	size_t none = 0;
+
+	spin_lock(&p->lock);
+	c.epoch = p->epoch;
+	c.hops = p->hops;
+	spin_unlock(&p->lock);
+	return ctm_call(CTM_GPID_NODE(p->gpid), CTM_CALL_MOVED, &c, sizeof(c), NULL, &none, 2000);
+}
+
+void ctm_process_settle(struct ctm_process *p, unsigned long delay)
+{
+	ctm_process_work_queue(p, &p->settle, delay);
+}
+
+void ctm_process_claim(struct ctm_process *p, u32 epoch)
+{
+	bool home = ctm_process_is_home(p);
+
+	spin_lock(&p->lock);
+	if (p->epoch < epoch) {
+		p->epoch = epoch;
+		p->attempt = 0;
+	}
+	p->leaving_to = 0;
+	if (home) {
+		p->host = ctm_node_id();
+		p->host_boot = 0;
+	}
+	spin_unlock(&p->lock);
+	if (home) {
+		ctm_term_moved(p);
+		ctm_deputy_post(p, CTM_EV_MOVED, ctm_node_id());
+	} else {
+		ctm_process_settle(p, 0);
+	}
+}
+
+void ctm_process_void(struct ctm_process *p)
+{
+	bool was;
+
+	mutex_lock(&p->journey);
+	was = p->here;
+	if (was) {
+		ctm_signals_hold(p);
+		WRITE_ONCE(p->committed, true);	/* its death is nobody's exit */
+		ctm_rfiles_ended(p);
+		ctm_disown_locks(p);
+		if (ctm_kill_copy(p, VOID_KILL_MS))
+			pr_warn("continuum: process %s: tasks of a void copy do not die\n", ctm_gpid_words(p->gpid));
+		ctm_process_unhost(p);
+		ctm_signals_forget(p);
+	}
+	mutex_unlock(&p->journey);
+	if (!was)
+		return;
+	pr_warn("continuum: process %s: the copy here was void and is gone\n", ctm_gpid_words(p->gpid));
+	if (!ctm_process_is_home(p))
+		ctm_process_forget(p);
+}
+
+static const struct ctm_exit_report host_lost = { .status = SIGKILL, .end = CTM_END_HOST_LOST };
+
+/* has the node that it was leaving for all of it?  0, -ESRCH: no; else it cannot be asked */
+static int held(struct ctm_process *p)
+{
+	__u64 gpid = p->gpid;
+	size_t none = 0;
+
+	return p->leaving_to ? ctm_call(p->leaving_to, CTM_CALL_HELD, &gpid, sizeof(gpid), NULL, &none,
+					2000) : -ESRCH;
+}
+
+int ctm_process_lost(struct ctm_process *p)
+{
+	if (p->ended)
+		return -ESRCH;
+	if (!ctm_process_host_gone(p, false))
+		return -EINVAL;
+	if (held(p) == 0)
+		return -EBUSY;		/* not yet in limbo, or it would have been found */
+	ctm_exit_record(p, &host_lost, p->host);
+	return 0;
+}
+
+/*
+ * Its host came back as another boot.  When it was leaving, the destination may
+ * have all of it: then that copy waits for the operator, and this is not the end.
+ */
+static int settle_lost(struct ctm_process *p)
+{
+	if (held(p) != -ESRCH)
+		return -EAGAIN;		/* it is in limbo */
+	if (ctm_process_host_gone(p, true))		/* not if it told us meanwhile that it runs there */
+		ctm_exit_record(p, &host_lost, p->host);
+	return 0;
+}
+
+/* It was declared lost, but its host was only cut off: what ran on there is void. */
+static int settle_void(struct ctm_process *p)
+{
+	struct ctm_void_call c = { .gpid = p->gpid, .epoch = p->epoch };
+	struct ctm_peer_info host;
+	size_t none = 0;
+	int err;
+
+	if (ctm_peer_by_id(p->exit.host, &host) || host.boot != p->host_boot ||
+	    host.state == CTM_PEER_DEAD || host.state == CTM_PEER_LEFT)
+		return 0;		/* not now; it will be looked at when it comes */
+	err = ctm_call(p->exit.host, CTM_CALL_VOID, &c, sizeof(c), NULL, &none, 2 * VOID_KILL_MS);
+	return err == -ESRCH ? 0 : err;
+}
+
+static int settle_claim(struct ctm_process *p)
+{
+	int err = READ_ONCE(p->here) ? ctm_process_tell_home(p) : 0;
+
+	if (err == -ESTALE) {
+		ctm_process_void(p);
+		err = 0;
+	}
+	return err;
+}
+
+void ctm_location_settle_work(struct work_struct *work)
+{
+	struct ctm_process *p = container_of(to_delayed_work(work), struct ctm_process, settle);
+	int err = 0;
+
+	if (!ctm_process_is_home(p))
+		err = settle_claim(p);
+	else if (p->ended)
+		err = p->exit.end == CTM_END_HOST_LOST ? settle_void(p) : 0;
+	else if (ctm_process_host_gone(p, true))
+		err = settle_lost(p);
+	if (err && ctm_node_is_up())
+		ctm_process_settle(p, SETTLE_RETRY);
+	ctm_process_work_done(p);
+}
+
+struct peer_boot {
+	u32 id;
+	u64 boot;
+};
+
+static bool settle_if_affected(struct ctm_process *p, void *arg)
+{
+	const struct peer_boot *peer = arg;
+
+	if (!ctm_process_is_home(p) || p->here || !p->host_boot)
+		return true;
+	if (p->ended ? p->exit.end == CTM_END_HOST_LOST && p->host_boot == peer->boot &&
+		       p->exit.host == peer->id :
+		       p->host == peer->id && p->host_boot != peer->boot)
+		ctm_process_settle(p, 0);
+	return true;
+}
+
+/*
+ * A peer came: as another boot, then what it hosted of ours is gone; or as the
+ * same, then nothing is, but what was given up meanwhile.  A peer that merely does
+ * not answer may still run them: they are shown in limbo, and no record is written
+ * before it is known, or an operator says so.
+ */
+void ctm_location_peer_changed(u32 id, enum ctm_peer_state state, u64 boot)
+{
+	struct peer_boot peer = { .id = id, .boot = boot };
+
+	if (state == CTM_PEER_ALIVE)
+		ctm_process_each(settle_if_affected, &peer);
+}
+
+int ctm_serve_void(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	const struct ctm_void_call *c = req;
+	struct ctm_process *p;
+	int err = 0;
+
+	*resp_len = 0;
+	if (len != sizeof(*c))
+		return -EBADMSG;
+	if (from != CTM_GPID_NODE(c->gpid))
+		return -EPERM;		/* only home decides */
+	p = ctm_process_find(c->gpid);
+	if (!p)
+		return -ESRCH;
+	if (p->under_way || p->arriving)
+		err = -EBUSY;
+	else if (p->here && p->epoch <= c->epoch)
+		ctm_process_void(p);
+	ctm_process_put(p);
+	return err;
+}

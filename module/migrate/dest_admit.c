@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Admission at the destination: validates an OFFER, and answers it with ACCEPT or REFUSE.
+ */
+#include <linux/delay.h>
+#include <linux/mm.h>
+#include <linux/slab.h>
+
+#include "base/trace.h"
+#include "dump/dump.h"
+#include "migrate/dest_internal.h"
+#include "net/peers.h"
+#include "remote/file.h"
+#include "remote/tty.h"
+#include "signal/deliver.h"
+
+#define ROOM_SPARE	(16ul << 20)	/* memory that a landing must leave free */
+#define CLEAR_STEP_MS	100
+#define CLEAR_MS	5000
+
+static const struct ctm_land_gate *land_gate;
+
+static int room_for(u64 rss, char *why)
+{
+	u64 room = (u64)si_mem_available() << PAGE_SHIFT;
+
+	if (rss + ROOM_SPARE <= room)
+		return 0;
+	snprintf(why, CTM_REASON_MAX, "%s: no room: needs %llu MiB, has %llu MiB", ctm_node_name(),
+		 rss >> 20, room >> 20);
+	return -EXDEV;
+}
+
+int ctm_land_judge(const struct ctm_ho_offer *o, u32 n, char *why)
+{
+	struct ctm_abi abi;
+
+	if (!ctm_node_accepting()) {
+		snprintf(why, CTM_REASON_MAX, "%s does not accept processes now", ctm_node_name());
+		return -EXDEV;
+	}
+	if (!o->uid && !ctm_node_allow_root()) {
+		snprintf(why, CTM_REASON_MAX, "%s: processes of root may not land there (allow_root)",
+			 ctm_node_name());
+		return -EXDEV;
+	}
+	if (le32_to_cpu(o->flags) & CTM_HO_OFFER_CLUSTER && !o->ttl) {
+		snprintf(why, CTM_REASON_MAX, "%s: its time to live is over", ctm_node_name());
+		return -ETIME;
+	}
+	ctm_ho_abi_get(&abi, &o->abi);
+	if (ctm_abi_compatible(&abi, ctm_abi_self(), why))
+		return -EXDEV;
+	return room_for(le64_to_cpu(o->rss) * n, why);
+}
+
+/* the registry's entry: ours when it comes home, else a new one */
+int ctm_dest_register(struct ctm_landing *l)
+{
+	struct ctm_process *p = ctm_process_find(l->m.id.gpid);
+
+	if (p && (p->here || p->ended)) {
+		ctm_process_put(p);
+		strscpy(l->why, "a process of that id is here", sizeof(l->why));
+		return -EEXIST;
+	}
+	if (!p) {
+		p = ctm_process_new(l->m.id.gpid, le64_to_cpu(l->offer.family));
+		if (IS_ERR(p))
+			return PTR_ERR(p);
+		p->host = l->source;
+		p->epoch = l->m.id.epoch;
+		l->p_is_new = true;
+	}
+	l->p = p;
+	p->flags = le32_to_cpu(l->offer.flags) & CTM_ADOPT_FLAGS;
+	l->next_keeper = ctm_keeper_new(p);
+	if (!l->next_keeper || ctm_signals_load(p, NULL, 0))
+		return -ENOMEM;
+	return p->flags & CTM_ADOPT_TTY && !p->term ? ctm_term_create(p) : 0;
+}
+
+/*
+ * One landing of a process at a time.  An earlier one may still wait for a word that
+ * was lost: the source would not try again if it had not aborted that attempt.
+ */
+int ctm_dest_await_previous(const struct ctm_ho_id *id, char *why)
+{
+	struct ctm_landing *l;
+	unsigned int ms;
+
+	for (ms = 0; ms < CLEAR_MS; ms += CLEAR_STEP_MS) {
+		l = ctm_pool_find_process(id->gpid);
+		if (!l)
+			return 0;
+		if (ctm_ho_id_supersedes(id, &l->m.id))
+			ctm_dest_event(l, CTM_HO_EV_SUPERSEDED, ECANCELED);
+		ctm_dest_put(l);
+		msleep(CLEAR_STEP_MS);
+	}
+	strscpy(why, "an earlier landing of it has not ended here", CTM_REASON_MAX);
+	return -EBUSY;
+}
+
+static void refuse(struct ctm_conn *c, const struct ctm_ho_id *id, int err, const char *why)
+{
+	ctm_count(CTM_CNT_HANDOFF_REFUSED);
+	ctm_ho_send_text(c, CTM_HO_FRAME_REFUSE, id, -err, why);
+}
+
+int ctm_land_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct ctm_ho_offer *o,
+		    u64 mono_rx, u64 boot_rx, char *why)
+{
+	unsigned int n = le32_to_cpu(o->nidents);
+	size_t len = sizeof(struct ctm_ho_accept) + (n + 7) / 8;
+	struct ctm_ho_accept *a;
+	unsigned long *bits;
+	int err = -ENOMEM;
+
+	bits = kvcalloc(BITS_TO_LONGS(n + 1), sizeof(long), GFP_KERNEL_ACCOUNT);
+	a = kvzalloc(len, GFP_KERNEL_ACCOUNT);
+	if (!bits || !a)
+		goto out;
+	err = ctm_idents_check(o->idents, le32_to_cpu(o->ident_bytes), n, bits, why);
+	if (!err && why[0])
+		err = -EXDEV;		/* something that it needs is not here */
+	if (err)
+		goto out;
+	a->nidents = o->nidents;
+	memcpy(a->bits, bits, (n + 7) / 8);
+	a->mono_rx = cpu_to_le64(mono_rx);
+	a->boot_rx = cpu_to_le64(boot_rx);
+	a->mono_tx = cpu_to_le64(ktime_get_ns());
+	a->boot_tx = cpu_to_le64(ktime_get_boottime_ns());
+	trace_handoff_phase(id, CTM_PHASE_ACCEPT);
+	err = ctm_ho_send(c, CTM_HO_FRAME_ACCEPT, id, a, len, NULL, 0);
+out:
+	kvfree(a);
+	kvfree(bits);
+	return err;
+}
+
+/* from an OFFER to a landing; ACCEPT or REFUSE was sent.  NULL: not even that */
+struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame *f, u64 mono_rx,
+				   u64 boot_rx)
+{
+	const struct ctm_ho_offer *o = (const void *)(f + 1);
+	struct ctm_ho_event ev = { .type = CTM_HO_EV_OFFER, .ok = true };
+	struct ctm_landing *l = NULL;
+	struct ctm_peer_info from;
+	char why[CTM_REASON_MAX] = "";
+	int err;
+
+	ctm_ho_frame_id(f, &ev.id);
+	trace_handoff_phase(&ev.id, CTM_PHASE_OFFERED);
+	err = ctm_peer_by_id(ctm_conn_peer(c), &from);
+	if (!err && (ev.id.src_boot != ctm_conn_peer_boot(c) || ev.id.dst_boot != ctm_node_boot()))
+		err = -ESTALE;
+	if (!err)
+		err = ctm_land_judge(o, 1, why);
+	if (err)
+		goto no;
+	do {				/* another OFFER of it may have waited for a lander, too */
+		err = ctm_dest_await_previous(&ev.id, why);
+		l = err ? NULL : ctm_pool_take(&ev.id);
+	} while (IS_ERR(l));
+	if (!err && !l)
+		err = ctm_pool_empty_error(why);
+	if (err)
+		goto no;
+	if (land_gate && le32_to_cpu(o->flags) & CTM_HO_OFFER_CLUSTER) {
+		err = land_gate->admit(from.id, le64_to_cpu(o->rss), l->why);
+		l->admitted = !err;
+	}
+	l->conn = c;
+	l->source = from.id;
+	l->offer = *o;
+	if (!err)
+		err = room_for(le64_to_cpu(o->rss) + ctm_pool_promised_bytes(l), l->why);
+	if (!err)
+		err = ctm_outcome_reserve(&ev.id, false);
+	if (!err)
+		err = ctm_dest_register(l);
+	if (!err)
+		err = ctm_conn_read_ahead(c);
+	if (!err)
+		err = ctm_land_accept(c, &ev.id, o, mono_rx, boot_rx, l->why);
+	if (!err)
+		ctm_rfiles_expect(l->p);
+	strscpy(why, l->why[0] ? l->why : "cannot land", sizeof(why));
+no:
+	if (err)
+		refuse(c, &ev.id, err, why[0] ? why : "refused");
+	ev.ok = !err;
+	ev.error = -err;
+	if (l)
+		ctm_dest_step(l, &ev);
+	return l;
+}
+
+void ctm_dest_leave_gate(struct ctm_landing *l, bool here)
+{
+	if (l->admitted)
+		land_gate->landed(here);
+	l->admitted = false;
+}
+
+void ctm_land_gate(const struct ctm_land_gate *gate)
+{
+	WRITE_ONCE(land_gate, gate);
+}

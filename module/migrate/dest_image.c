@@ -1,0 +1,621 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The restorer's calls at the destination: they read the image, record by record and page by page.
+ *
+ * Each record is validated before the restorer sees it. The restorers of a capsule take turns, so
+ * only one of them reads at a time.
+ */
+#include <linux/file.h>
+#include <linux/mm.h>
+#include <linux/namei.h>
+#include <linux/pid_namespace.h>
+#include <linux/sched/mm.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task.h>
+#include <linux/slab.h>
+#include <linux/uaccess.h>
+
+#include "base/fault.h"
+#include "base/trace.h"
+#include "compat/compat.h"
+#include "dump/dump.h"
+#include "migrate/dest_internal.h"
+#include "migrate/image_buf.h"
+#include "remote/file.h"
+#include "remote/homefs.h"
+#include "signal/deliver.h"
+
+/* current, which reads from the connection: that broke, or it was itself killed meanwhile */
+static void reading_failed(struct ctm_landing *l, int err)
+{
+	if (fatal_signal_pending(current))
+		ctm_dest_fail(l, ECANCELED, "the restorer died");
+	else
+		ctm_dest_event(l, CTM_HO_EV_CONN_LOST, -err);
+}
+
+static void reader_leave(struct ctm_landing *l)
+{
+	if (atomic_dec_and_test(&l->reading))
+		wake_up_all(&l->read);
+}
+
+/* the connection is ours while the image comes; false: it is not, any more */
+static bool reader_enter(struct ctm_landing *l)
+{
+	atomic_inc(&l->reading);
+	smp_mb__after_atomic();		/* pairs with the serve thread's verdict, then reading */
+	if (READ_ONCE(l->verdict) == UNDECIDED && (l->conn || l->order))
+		return true;
+	reader_leave(l);
+	return false;
+}
+
+/* the image never decides what it may be here */
+static int bound_creds(struct ctm_landing *l, const struct ctm_rec_creds *c)
+{
+	u32 uid = le32_to_cpu(l->offer.uid), gid = le32_to_cpu(l->offer.gid);
+	bool root = !c->ruid || !c->euid || !c->suid || !c->fsuid || c->cap_permitted ||
+		    c->cap_effective || c->cap_ambient;
+
+	if (c->ruid != uid || c->rgid != gid) {
+		ctm_dest_fail(l, EPERM, "the image claims another user than the offer");
+		return -EPERM;
+	}
+	if (root && !ctm_node_allow_root()) {
+		ctm_dest_fail(l, EPERM, "processes of root may not land here (allow_root)");
+		return -EPERM;
+	}
+	l->caps = c->cap_permitted;
+	return 0;
+}
+
+static int take_abort(struct ctm_landing *l, const struct ctm_rec *rec)
+{
+	const struct ctm_rec_abort *a = (const void *)(rec + 1);
+	size_t n = rec->len - sizeof(*a);
+
+	mutex_lock(&l->todo.lock);
+	memcpy(l->why, a->text, n);
+	l->why[n] = 0;
+	l->error = a->error;
+	mutex_unlock(&l->todo.lock);
+	ctm_dest_event(l, CTM_HO_EV_ABORT, a->error);	/* of this attempt: same connection */
+	return -ECONNABORTED;
+}
+
+/* signals that were applied to it elsewhere: not the restorer's business */
+static int take_applied(struct ctm_landing *l, const struct ctm_rec *rec)
+{
+	int err = ctm_signals_load(l->p, (void *)(rec + 1), rec->len / sizeof(struct ctm_rec_applied));
+
+	if (err)
+		ctm_dest_fail(l, ENOMEM, "out of memory");
+	return err;
+}
+
+static void take_result(struct ctm_landing *l, const struct ctm_rec *rec)
+{
+	const struct ctm_rec_result *r = (const void *)(rec + 1);
+
+	spin_lock(&l->p->lock);
+	l->p->result_len = r->len;
+	memcpy(l->p->result, r->data, sizeof(r->data));
+	spin_unlock(&l->p->lock);
+}
+
+static void take_waits(struct ctm_landing *l, const struct ctm_rec *rec)
+{
+	const struct ctm_rec_waits *w = (const void *)(rec + 1);
+
+	mutex_lock(&l->p->wait_lock);
+	l->p->took = w->took;
+	mutex_unlock(&l->p->wait_lock);
+}
+
+/* l->buf, which has the head of a record, gets room for the rest.  NULL: the landing has failed */
+static struct ctm_rec *make_room(struct ctm_landing *l)
+{
+	struct ctm_rec *rec = l->buf;
+
+	if (l->buf_full || ctm_rec_room(sizeof(*rec) + rec->len) <= REC_USUAL)
+		return rec;
+	rec = kvmalloc(CTM_REC_ROOM, GFP_KERNEL_ACCOUNT);
+	if (!rec) {
+		ctm_dest_fail(l, ENOMEM, "out of memory");
+		return NULL;
+	}
+	memcpy(rec, l->buf, sizeof(*rec));
+	kvfree(l->buf);
+	l->buf = rec;
+	l->buf_full = true;
+	return rec;
+}
+
+/* the next record of a stored image, which was judged when it came */
+static int stored_record(struct ctm_landing *l)
+{
+	struct ctm_rec *rec = l->buf;
+	int err = ctm_stored_read(l->order->image, &l->image_at, rec, sizeof(*rec));
+
+	if (!err) {
+		rec = make_room(l);
+		if (!rec)
+			return -ENOMEM;
+	}
+	if (!err && rec->len)
+		err = ctm_stored_read(l->order->image, &l->image_at, rec + 1, rec->len);
+	if (!err && rec->type == CTM_REC_CREDS)
+		err = bound_creds(l, (void *)(rec + 1));
+	if (!err && rec->type == CTM_REC_RESULT)
+		take_result(l, rec);
+	if (err)
+		ctm_dest_fail(l, -err, "its image cannot be read");
+	return err ?: sizeof(*rec) + rec->len;
+}
+
+/* one record from the connection into l->buf, judged.  Return: its bytes or -errno */
+static int next_record(struct ctm_landing *l)
+{
+	struct ctm_rec *rec = l->buf;
+	const char *why;
+	char text[CTM_REASON_MAX];
+	int err;
+
+	if (l->order)
+		return stored_record(l);
+	err = ctm_conn_recv(l->conn, rec, sizeof(*rec));
+	if (err)
+		goto lost;
+	if (rec->len > CTM_REC_MAX - sizeof(*rec)) {
+		why = "longer than any record";
+		goto bad;
+	}
+	rec = make_room(l);
+	if (!rec)
+		return -ENOMEM;
+	if (rec->len) {
+		err = ctm_conn_recv(l->conn, rec + 1, rec->len);
+		if (err)
+			goto lost;
+	}
+	err = ctm_image_check(&l->check, rec, sizeof(*rec) + rec->len, &why);
+	if (err)
+		goto bad;
+	if (rec->type == CTM_REC_ABORT)
+		return take_abort(l, rec);
+	if (rec->type == CTM_REC_CREDS) {
+		err = bound_creds(l, (void *)(rec + 1));
+		if (err)
+			return err;
+	}
+	if (rec->type == CTM_REC_APPLIED && take_applied(l, rec))
+		return -ENOMEM;
+	if (rec->type == CTM_REC_RESULT)
+		take_result(l, rec);
+	if (rec->type == CTM_REC_WAITS)
+		take_waits(l, rec);
+	return sizeof(*rec) + rec->len;
+bad:
+	ctm_count(CTM_CNT_BAD_IMAGE);
+	snprintf(text, sizeof(text), "bad image: record %llu of type %u: %s", l->check.records,
+		 rec->type, why);
+	ctm_dest_fail(l, EBADMSG, text);
+	return -EBADMSG;
+lost:
+	reading_failed(l, err);
+	return -ECONNABORTED;
+}
+
+/* HEAD repeats what OFFER and BEGIN said, and the restorer lives by */
+static int take_head(struct ctm_landing *l)
+{
+	const struct ctm_rec *rec = l->buf;
+
+	memcpy(&l->head, rec + 1, sizeof(l->head));
+	if (l->head.gpid == (l->order ? l->order->parent : l->m.id.gpid) && l->head.uid == le32_to_cpu(l->offer.uid) &&
+	    l->head.flags == l->p->flags && l->head.leader == le32_to_cpu(l->begin.leader) &&
+	    l->head.hole == le64_to_cpu(l->begin.hole) &&
+	    l->head.hole_len == le64_to_cpu(l->begin.hole_len) &&
+	    l->head.xstate_size == ctm_abi_self()->xstate_size) {
+		l->threads = l->head.threads;
+		l->building = l->head.leader;
+		return 0;
+	}
+	ctm_dest_fail(l, EBADMSG, "bad image: HEAD does not match what was offered");
+	return -EBADMSG;
+}
+
+static int take_task(struct ctm_landing *l)
+{
+	const struct ctm_rec_task *t = (const void *)((const struct ctm_rec *)l->buf + 1);
+	struct landed_group *g = kzalloc(sizeof(*g), GFP_KERNEL_ACCOUNT);
+
+	if (!g) {
+		ctm_dest_fail(l, ENOMEM, "out of memory");
+		return -ENOMEM;
+	}
+	g->pid = l->building;
+	g->stops = t->stopped;
+	g->stop_told = t->stop_told;
+	g->dumpable = t->dumpable == 1;
+	mutex_init(&g->remove_lock);
+	mutex_lock(&l->todo.lock);
+	list_add_tail(&g->list, &l->groups);
+	mutex_unlock(&l->todo.lock);
+	return 0;
+}
+
+/* the one whose records come: its TASK has, and only who reads adds another */
+static struct landed_group *building(struct ctm_landing *l)
+{
+	return list_last_entry(&l->groups, struct landed_group, list);
+}
+
+/*
+ * A named pipe of which the process brings the name, and which is here, too: does anybody use it, or wait for its
+ * other end?  Only the kernel can tell without disturbing them.  We are the restorer, and see its files.
+ */
+static int take_file(struct ctm_landing *l, const struct ctm_rec_file *f)
+{
+	const struct cred *own;
+	struct cred *owner;
+	struct path path;
+	bool used;
+	char *name;
+	int err;
+
+	if ((f->kind != CTM_FILE_PIPE_R && f->kind != CTM_FILE_PIPE_W) || !f->path_len ||
+	    f->peer != f->id)		/* another opening of one that has come */
+		return 0;
+	name = kstrndup(f->path, f->path_len, GFP_KERNEL);
+	owner = prepare_creds();
+	if (!name || !owner) {
+		kfree(name);
+		if (owner)
+			abort_creds(owner);
+		return -ENOMEM;
+	}
+	/* the restorer may still have all that the keeper has */
+	owner->fsuid = make_kuid(&init_user_ns, le32_to_cpu(l->offer.uid));
+	owner->fsgid = make_kgid(&init_user_ns, le32_to_cpu(l->offer.gid));
+	if (l->offer.uid)		/* root's process may look where root may */
+		owner->cap_effective = (kernel_cap_t){ };
+	own = override_creds(owner);
+	err = kern_path(name, 0, &path);
+	revert_creds(own);
+	put_cred(owner);
+	if (!err) {
+		used = S_ISFIFO(d_inode(path.dentry)->i_mode) && READ_ONCE(d_inode(path.dentry)->i_pipe);
+		path_put(&path);
+		if (used) {
+			ctm_dest_fail(l, EBUSY, "others use a named pipe of that name there");
+			err = -EBUSY;
+		}
+	}
+	kfree(name);
+	return err == -EBUSY ? err : 0;		/* the restorer says what else is wrong */
+}
+
+/* what of a record is our business, too.  Return: 0 or -errno */
+static int take_own(struct ctm_landing *l)
+{
+	const struct ctm_rec *rec = l->buf;
+	const void *p = rec + 1;
+
+	switch (rec->type) {
+	case CTM_REC_HEAD:
+		return take_head(l);
+	case CTM_REC_TREE:
+		l->threads = ((const struct ctm_rec_tree *)p)->threads;
+		return 0;
+	case CTM_REC_TASK:
+		return take_task(l);
+	case CTM_REC_FILE:
+		return take_file(l, p);
+	case CTM_REC_NEXT:
+		WRITE_ONCE(l->building, ((const struct ctm_rec_next *)p)->pid);
+		return ctm_dest_restorer_alive(l) ? 0 : ctm_dest_restorer_died(l);
+	case CTM_REC_PENDING:		/* which it could not send to itself: it would not wait */
+		if (((const struct ctm_rec_pending *)p)->signo == SIGSTOP && !building(l)->stops)
+			building(l)->stops = SIGSTOP;
+		return 0;
+	default:
+		return 0;
+	}
+}
+
+/* once a second is often enough for a machine that waits for a minute */
+static void note_progress(struct ctm_landing *l)
+{
+	if (time_before(jiffies, l->noted + HZ))
+		return;
+	l->noted = jiffies;
+	ctm_dest_event(l, CTM_HO_EV_RECORD, 0);
+}
+
+static void note_record(struct ctm_landing *l)
+{
+	const struct ctm_rec *rec = l->buf;
+	const struct ctm_rec_pages *pages = (const void *)(rec + 1);
+
+	if (rec->type == CTM_REC_PAGES) {
+		l->raw_left = (u64)pages->count * CTM_PAGE;
+		l->copy_of = pages->from;
+		l->copy_at = pages->vaddr;
+	}
+	if (rec->type == CTM_REC_END)
+		WRITE_ONCE(l->end_read, true);
+	note_progress(l);
+}
+
+/* the next record, behind the arg->len bytes that are there */
+static int put_record(struct ctm_landing *l, struct ctm_record *arg)
+{
+	const struct ctm_rec *rec;
+	size_t room;
+	int n;
+
+	ctm_fault("restore", "record");
+	n = next_record(l);
+	if (n > 0)
+		n = take_own(l) ?: n;
+	if (n < 0)
+		return n;
+	rec = l->buf;
+	note_record(l);
+	trace_handoff_record(&l->m.id, rec->type, n, false);
+	room = ctm_rec_room(n);
+	memset(l->buf + n, 0, room - n);
+	if (copy_to_user(u64_to_user_ptr(arg->buf + arg->len), l->buf, room))
+		return -EFAULT;
+	arg->len += room;
+	return 0;
+}
+
+/* has one more come, whole, that fits?  One by one is only what has to be waited for. */
+static bool has_more(struct ctm_landing *l, const struct ctm_record *arg)
+{
+	struct ctm_rec rec;
+	const void *ahead;
+	size_t have;
+
+	if (l->raw_left || l->end_read)
+		return false;
+	if (l->order) {
+		u64 at = l->image_at;
+
+		have = CTM_REC_MAX;
+		if (ctm_stored_read(l->order->image, &at, &rec, sizeof(rec)))
+			return false;
+	} else {
+		ahead = ctm_conn_ahead(l->conn, &have);
+		if (have < sizeof(rec))
+			return false;
+		memcpy(&rec, ahead, sizeof(rec));
+	}
+	return rec.len <= have - sizeof(rec) &&
+	       ctm_rec_room(sizeof(rec) + (size_t)rec.len) <= arg->buf_len - arg->len;
+}
+
+static int read_records(struct ctm_landing *l, struct ctm_record *arg)
+{
+	int err;
+
+	lockdep_assert_held(&l->turn);
+	if (arg->buf_len < CTM_REC_ROOM || l->raw_left)
+		return -EINVAL;
+	if (l->end_read)
+		return -ENODATA;
+	if (!reader_enter(l))
+		return -ECONNABORTED;
+	if (!l->ready) {
+		trace_handoff_phase(&l->m.id, CTM_PHASE_LEADER);
+		WRITE_ONCE(l->ready, true);
+		wake_up_all(&l->todo.wait);
+	}
+	arg->len = 0;
+	/* behind NEXT it is somebody else's turn to ask */
+	do
+		err = put_record(l, arg);
+	while (!err && ((const struct ctm_rec *)l->buf)->type != CTM_REC_NEXT && has_more(l, arg));
+	reader_leave(l);
+	return err;
+}
+
+/* Restorers take turns by themselves; but a file can get into other hands, too. */
+int ctm_landing_record(struct ctm_landing *l, struct ctm_record *arg)
+{
+	int err = mutex_lock_killable(&l->turn);
+
+	if (err)
+		return err;
+	err = read_records(l, arg);
+	mutex_unlock(&l->turn);
+	return err;
+}
+
+/* the memory of a member that has come before: it is whole, and waits.  NULL: it is none, or dead */
+static struct mm_struct *mm_of_member(struct ctm_landing *l, u32 nr)
+{
+	struct task_struct *t = NULL;
+	struct landed_group *g;
+	struct mm_struct *mm;
+
+	rcu_read_lock();
+	list_for_each_entry(g, &l->groups, list)	/* only who reads adds to it */
+		if (g->pid == nr && g != building(l))
+			t = pid_task(find_pid_ns(nr, ns_of_pid(l->keeper_pid)), PIDTYPE_TGID);
+	if (t)
+		get_task_struct(t);
+	rcu_read_unlock();
+	if (!t)
+		return NULL;
+	mm = get_task_mm(t);
+	put_task_struct(t);
+	return mm;
+}
+
+#define COPY_MAX	32
+
+/* up to COPY_MAX pages of @mm from l->copy_at on, as far as @to has room.  Return: bytes or -errno */
+static ssize_t copy_some(struct ctm_landing *l, struct mm_struct *mm, struct iov_iter *to)
+{
+	size_t off = offset_in_page(l->copy_at), done = 0, n;
+	struct page *page[COPY_MAX];
+	int locked = 1;
+	long i, got;
+
+	if (mmap_read_lock_killable(mm))
+		return -EINTR;
+	got = get_user_pages_remote(mm, l->copy_at - off,
+				    min_t(size_t, COPY_MAX, DIV_ROUND_UP(off + iov_iter_count(to), PAGE_SIZE)),
+				    FOLL_FORCE, page, &locked);
+	if (locked)
+		mmap_read_unlock(mm);
+	for (i = 0; i < got; i++, off = 0) {
+		n = min(iov_iter_count(to), PAGE_SIZE - off);
+		done += copy_page_to_iter(page[i], off, n, to);
+		put_page(page[i]);
+	}
+	l->copy_at += done;
+	return got <= 0 ? -ENODATA : done ?: -EFAULT;
+}
+
+static int copy_member(struct ctm_landing *l, struct iov_iter *to)
+{
+	struct mm_struct *mm = mm_of_member(l, l->copy_of);
+	ssize_t n = mm ? 1 : -ENODATA;
+
+	while (n > 0 && iov_iter_count(to))
+		n = copy_some(l, mm, to);
+	if (mm)
+		mmput(mm);
+	if (n == -ENODATA)
+		ctm_dest_fail(l, ECANCELED, "a process whose memory another begins with is gone, or does not have it");
+	return min_t(ssize_t, n, 0);
+}
+
+static int receive_pages(struct ctm_landing *l, struct iov_iter *to)
+{
+	if (l->copy_of)
+		return copy_member(l, to);
+	return l->order ? ctm_stored_read_iter(l->order->image, &l->image_at, to) :
+	       ctm_conn_recv_iter(l->conn, to);
+}
+
+static ssize_t read_pages(struct ctm_landing *l, struct iov_iter *to)
+{
+	size_t n = min_t(u64, iov_iter_count(to), l->raw_left);
+	int err;
+
+	lockdep_assert_held(&l->turn);
+	if (!n)
+		return 0;
+	ctm_fault("recv", "IMAGE");
+	if (!reader_enter(l))
+		return -ECONNABORTED;
+	iov_iter_truncate(to, n);
+	err = receive_pages(l, to);
+	if (!err) {
+		l->raw_left -= n;
+		note_progress(l);
+	} else if (err != -EFAULT) {
+		reading_failed(l, err);
+	}
+	reader_leave(l);
+	return err ? err : n;
+}
+
+ssize_t ctm_landing_read(struct ctm_landing *l, struct iov_iter *to)
+{
+	ssize_t ret = mutex_lock_killable(&l->turn);
+
+	if (ret)
+		return ret;
+	ret = read_pages(l, to);
+	mutex_unlock(&l->turn);
+	return ret;
+}
+
+/* what is restored has no file at home but the streams of who restores it */
+static int install_stream(const struct ctm_land_order *o, u64 handle)
+{
+	u64 i = handle - CTM_STREAM(0);
+	int fd;
+
+	if (i >= CTM_STREAMS || !o->stream[i])
+		return -EBADF;
+	fd = get_unused_fd_flags(0);
+	if (fd >= 0)
+		fd_install(fd, get_file(o->stream[i]));
+	return fd;
+}
+
+int ctm_landing_file(struct ctm_landing *l, struct ctm_land_file *arg)
+{
+	int fd = -ECONNABORTED;
+
+	if (arg->pad)
+		return -EINVAL;
+	if (reader_enter(l)) {
+		if (l->order && l->order->restore)
+			fd = install_stream(l->order, arg->handle);
+		else
+			fd = ctm_rfile_install(l->p, arg->handle, arg->oflags, arg->mode & S_IFMT,
+					       l->order ? l->order->files : NULL);
+		reader_leave(l);
+	}
+	if (fd < 0)
+		return fd;
+	arg->fd = fd;
+	return 0;
+}
+
+int ctm_landing_name(struct ctm_landing *l, const struct ctm_land_name *arg)
+{
+	return arg->pad ? -EINVAL : ctm_rendezvous_add(&l->names, arg->fd);
+}
+
+int ctm_landing_homefs(struct ctm_landing *l, struct ctm_homefs *arg)
+{
+	int fd;
+
+	arg->fd = -1;
+	if (ctm_process_is_home(l->p))
+		return 0;
+	fd = ctm_homefs_open(l->p, le32_to_cpu(l->offer.uid), le32_to_cpu(l->offer.gid));
+	if (fd < 0)
+		return fd;
+	arg->fd = fd;
+	return 0;
+}
+
+int ctm_landing_fail(struct ctm_landing *l, struct ctm_land_fail *arg)
+{
+	arg->reason[CTM_REASON_MAX - 1] = 0;
+	if (!arg->error || arg->error > 4095 || arg->pad)
+		return -EINVAL;
+	ctm_reason_copy(arg->reason, arg->reason);
+	ctm_dest_fail(l, arg->error, arg->reason);
+	return 0;
+}
+
+/* what came in records was judged; no process may make the kernel add up what does not fit */
+int ctm_landing_usage(struct ctm_landing *l, const struct ctm_land_usage *arg)
+{
+	struct ctm_usage u;
+	u64 sum = 0;
+	u32 i;
+	int err = 0;
+
+	if (!arg->count || arg->count > CTM_THREADS_MAX || arg->step < sizeof(u) || arg->step % 8 ||
+	    !thread_group_leader(current) || READ_ONCE(l->verdict) != UNDECIDED)
+		return -EINVAL;
+	for (i = 0; !err && i < arg->count; i++) {
+		if (copy_from_user(&u, u64_to_user_ptr(arg->first + (u64)i * arg->step), sizeof(u)))
+			return -EFAULT;
+		err = ctm_usage_ok(&u, &sum) ? ctm_usage_set(&u) : -EINVAL;
+	}
+	return err;
+}

@@ -1,0 +1,295 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * What the files of the destination side (dest.c and dest_*.c) share.
+ */
+#ifndef CTM_MIGRATE_DEST_INTERNAL_H
+#define CTM_MIGRATE_DEST_INTERNAL_H
+
+#include <linux/kref.h>
+
+#include "dump/bound_names.h"
+#include "migrate/dest.h"
+#include "migrate/frame.h"
+#include "process/capsule.h"
+
+#define POLL_MS		200
+#define REC_USUAL	16384	/* most records are shorter, and what is allocated may have to be cleared */
+
+enum verdict { UNDECIDED, GO, ABORTED };
+
+/** struct landed_group - one process of the capsule, from its TASK record on */
+struct landed_group {
+	struct list_head list;		/* landing's groups, todo.lock; constant once GO */
+	u32 pid;			/* in its capsule */
+	u32 stops;			/* the signal that has stopped it, 0: none ... */
+	bool stop_told;			/* ... which its parent knows */
+	bool quiet;			/* not told for the moment that a child has stopped */
+	struct pid *tgid;		/* once a thread of it was in the last wait */
+	bool dumpable;			/* the program is; its restorer never is */
+	bool queueing;			/* its main thread still queues the COMMIT's signals; todo.lock */
+	unsigned int queued;		/* how many of them it was given; that thread's alone */
+	const void *files;		/* its table of descriptors, to compare only */
+	struct landed_group *table;	/* from COMMIT on: the first group with that table */
+	struct mutex remove_lock;	/* that of @table covers the two flags below */
+	bool closed;			/* of @table: the restorer's descriptor is closed */
+	bool unmapped;			/* the restorer is gone from this process */
+};
+
+struct ctm_landing {
+	struct kref ref;
+	struct list_head list;		/* landers_lock: waiting, or alive */
+	u64 fork;			/* it waits for a child of that order alone; 0: for whomever */
+	struct ctm_capsule capsule;
+	struct pid *keeper_pid;
+	struct ctm_rendezvous names;	/* that restorers have made; settled with the verdict */
+
+	struct ctm_todo todo;		/* its lock covers m and the fields up to the blank line */
+	struct ctm_ho_dest m;
+	enum ctm_ho_outcome_type told;	/* to the table of outcomes: finding a place there is slow */
+	unsigned int waiting;		/* threads in the last wait */
+	unsigned int gone;		/* threads that left it after GO */
+	bool killed;			/* one of them was: it will not leave */
+	unsigned int queuers;		/* groups that are queueing */
+	struct list_head groups;
+	bool end_read;
+	bool built;
+	bool closed;			/* the keeper's file is */
+	struct pid *leader;		/* of the restored process, seen in the last wait */
+
+	enum verdict verdict;		/* written once under todo.lock */
+	wait_queue_head_t wait;		/* for verdict, taken, dismissed, gone */
+	bool taken;			/* an OFFER took this keeper, and BEGIN has come */
+	bool dismissed;			/* while it waited; written under landers_lock */
+	struct ctm_conn *conn;		/* of the serve thread */
+	const struct ctm_land_order *order;	/* in its place: of a fork, ... */
+	u64 image_at;			/* ... read so far; the restorer's */
+	u32 index;
+	atomic_t reading;
+	wait_queue_head_t read;		/* for reading to be 0 */
+	struct mutex turn;		/* of whoever reads records or pages: covers buf, check, raw_left, building */
+	struct ctm_process *p;
+	bool p_is_new;
+	u32 source;
+	bool admitted;			/* by the gate, which is told of the end */
+	struct ctm_ho_offer offer;
+	struct ctm_ho_begin begin;
+	struct ctm_rec_head head;
+	u32 threads;			/* of all processes; 0: HEAD has not come, nobody can be waited for */
+	u64 caps;			/* permitted capabilities of the program, as validated */
+	u32 building;			/* pid of the one whose records come */
+	bool stopped;			/* those that stop have: the others may go */
+	struct ctm_image_state check;	/* the restorer's (one reader) */
+	bool ready, ready_told;		/* the restorer asks for records; the source knows */
+	u64 raw_left;			/* bytes of pages still to be read, ... */
+	u32 copy_of;			/* ... 0: that come, else from that member's memory, ... */
+	u64 copy_at;			/* ... from there on */
+	unsigned long noted;		/* jiffies: when the machine last heard that it goes on */
+	struct ctm_ho_commit *commit;
+	size_t commit_len;
+	struct ctm_keeper *keeper;	/* once GO */
+	struct ctm_keeper *next_keeper;	/* the same until then: had early, for a COMMIT cannot fail */
+	void *buf;			/* a record: at first REC_USUAL, ... */
+	bool buf_full;			/* ... CTM_REC_ROOM once there was a longer one */
+	int error;
+	char why[CTM_REASON_MAX];
+};
+
+/* ---- dest_state.c ---- */
+
+/**
+ * ctm_dest_put() - drop a reference to a restore
+ * @l: the restore
+ */
+void ctm_dest_put(struct ctm_landing *l);
+
+/**
+ * ctm_dest_step() - feed an event to the destination's state machine and queue its actions
+ * @l: the restore
+ * @ev: the event; its time is filled in here
+ *
+ * Context: takes todo.lock.
+ * Return: 0, or a negative errno if the state machine rejects the event.
+ */
+int ctm_dest_step(struct ctm_landing *l, struct ctm_ho_event *ev);
+
+/**
+ * ctm_dest_event() - call ctm_dest_step() with an event that carries only an error
+ * @l: the restore
+ * @type: the kind of event
+ * @error: positive errno, or 0
+ */
+void ctm_dest_event(struct ctm_landing *l, enum ctm_ho_event_type type, int error);
+
+/**
+ * ctm_dest_fail() - report a local failure to the state machine; the first reason is kept
+ * @l: the restore
+ * @error: positive errno
+ * @why: the reason, which other nodes display too
+ */
+void ctm_dest_fail(struct ctm_landing *l, int error, const char *why);
+
+/**
+ * ctm_dest_set_verdict() - decide whether the restored threads run, and wake them
+ * @l: the restore
+ * @v: GO or ABORTED; only the first verdict counts
+ */
+void ctm_dest_set_verdict(struct ctm_landing *l, enum verdict v);
+
+/**
+ * ctm_dest_member_alive() - check one process of the capsule
+ * @l: the restore
+ * @pid: its pid in the capsule
+ *
+ * Return: false if it has exited or has been killed.
+ */
+bool ctm_dest_member_alive(const struct ctm_landing *l, u32 pid);
+
+/**
+ * ctm_dest_restorer_alive() - check the restorer whose records are being read
+ * @l: the restore
+ *
+ * Return: false if it has exited or has been killed.
+ */
+bool ctm_dest_restorer_alive(const struct ctm_landing *l);
+
+/**
+ * ctm_dest_restorer_died() - fail the restore because no restorer is left to read on
+ * @l: the restore
+ *
+ * Return: -ECONNABORTED.
+ */
+int ctm_dest_restorer_died(struct ctm_landing *l);
+
+/* ---- dest_pool.c ---- */
+
+/**
+ * ctm_pool_take() - take a standby keeper for an OFFER, waiting a few seconds for one
+ * @id: the handoff attempt
+ *
+ * Return: a restore with a reference, NULL if no keeper came, or ERR_PTR(-EBUSY) if the process is
+ * already being restored here.
+ */
+struct ctm_landing *ctm_pool_take(const struct ctm_ho_id *id);
+
+/**
+ * ctm_pool_take_for_child() - take a standby keeper for a child of a fork, waiting for one
+ * @o: the fork batch
+ * @id: the handoff attempt
+ *
+ * Return: a restore with a reference, NULL if no keeper came, or ERR_PTR(-EBUSY) if the process is
+ * already being restored here.
+ */
+struct ctm_landing *ctm_pool_take_for_child(const struct ctm_land_order *o,
+					    const struct ctm_ho_id *id);
+
+/**
+ * ctm_pool_empty_error() - explain that no standby keeper is available
+ * @why: buffer of CTM_REASON_MAX bytes for the reason of an error
+ *
+ * Return: -EXDEV.
+ */
+int ctm_pool_empty_error(char *why);
+
+/**
+ * ctm_pool_promised_bytes() - add up the memory that the undecided restores need
+ * @but: the restore to leave out
+ *
+ * Return: the sum of their resident sizes, in bytes.
+ */
+u64 ctm_pool_promised_bytes(const struct ctm_landing *but);
+
+/**
+ * ctm_pool_find_process() - find the restore of a process
+ * @gpid: the process
+ *
+ * Return: the restore with a reference, or NULL.
+ */
+struct ctm_landing *ctm_pool_find_process(u64 gpid);
+
+/**
+ * ctm_pool_find_attempt() - find the restore of one handoff attempt
+ * @id: the handoff attempt
+ *
+ * Return: the restore with a reference, or NULL.
+ */
+struct ctm_landing *ctm_pool_find_attempt(const struct ctm_ho_id *id);
+
+/**
+ * ctm_pool_find_held() - find a complete copy of a process: prepared, in limbo or started
+ * @gpid: the process
+ *
+ * Return: the restore with a reference, or NULL.
+ */
+struct ctm_landing *ctm_pool_find_held(u64 gpid);
+
+/**
+ * ctm_pool_remove() - remove a finished restore from the list of those in progress
+ * @l: the restore
+ */
+void ctm_pool_remove(struct ctm_landing *l);
+
+/* ---- dest_admit.c ---- */
+
+/**
+ * ctm_dest_admit() - validate an OFFER, take a standby keeper and send ACCEPT or REFUSE
+ * @c: the connection from the source
+ * @f: the OFFER frame
+ * @mono_rx: CLOCK_MONOTONIC when the frame arrived, in ns
+ * @boot_rx: CLOCK_BOOTTIME when the frame arrived, in ns
+ *
+ * Return: a restore with a reference, even after a refusal; NULL if no keeper was taken.
+ */
+struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame *f, u64 mono_rx,
+				   u64 boot_rx);
+
+/**
+ * ctm_dest_register() - find or create the registry entry of the arriving process
+ * @l: the restore
+ *
+ * Return: 0, -EEXIST if the process runs or has ended here, or another negative errno.
+ */
+int ctm_dest_register(struct ctm_landing *l);
+
+/**
+ * ctm_dest_await_previous() - wait until an earlier restore of the same process has ended
+ * @id: the handoff attempt
+ * @why: buffer of CTM_REASON_MAX bytes for the reason of an error
+ *
+ * Return: 0, or -EBUSY after five seconds.
+ */
+int ctm_dest_await_previous(const struct ctm_ho_id *id, char *why);
+
+/**
+ * ctm_dest_leave_gate() - tell the load balancer how a restore that it admitted has ended
+ * @l: the restore
+ * @here: whether the process now runs here
+ */
+void ctm_dest_leave_gate(struct ctm_landing *l, bool here);
+
+/* ---- dest_resume.c ---- */
+
+/**
+ * ctm_dest_assign_tables() - find which processes share a descriptor table, and pass on its locks
+ * @l: the restore
+ */
+void ctm_dest_assign_tables(struct ctm_landing *l);
+
+/**
+ * ctm_dest_assign_signals() - note which processes must queue the COMMIT's signals, or stop
+ * @l: the restore
+ */
+void ctm_dest_assign_signals(struct ctm_landing *l);
+
+/**
+ * ctm_dest_resume() - let the restored threads run; stopped processes stop again first
+ * @l: the restore
+ */
+void ctm_dest_resume(struct ctm_landing *l);
+
+/**
+ * ctm_dest_await_resumed() - wait up to ten seconds until all threads have left the last wait
+ * @l: the restore
+ */
+void ctm_dest_await_resumed(struct ctm_landing *l);
+
+#endif /* CTM_MIGRATE_DEST_INTERNAL_H */

@@ -1,0 +1,641 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The last step of a restore: the restored threads wait for the verdict, and then return to the
+ * program with its registers, signals and timeouts.
+ */
+#include <linux/delay.h>
+#include <linux/fdtable.h>
+#include <linux/file.h>
+#include <linux/mm.h>
+#include <linux/pid_namespace.h>
+#include <linux/ptrace.h>
+#include <linux/rseq.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task.h>
+#include <linux/sched/task_stack.h>
+#include <linux/uaccess.h>
+
+#include "base/strerror.h"
+#include "base/trace.h"
+#include "compat/compat.h"
+#include "dump/dump.h"
+#include "migrate/dest_internal.h"
+#include "process/clock.h"
+#include "process/timeouts.h"
+#include "remote/file.h"
+
+#define GO_MS		10000
+#define STOP_MS		1000
+#define RSEQ_MIN_LEN	32	/* every kernel accepts an rseq area of this length, and none less */
+
+/* ---- the seccomp bypass page ---- */
+
+/*
+ * A restorer that has installed a filter of the program's cannot count on any system call, so it
+ * comes in by a page fault.  It leaves the hole by go() alone, or by its end.
+ */
+static vm_fault_t trapdoor_fault(struct vm_fault *vmf)
+{
+	struct ctm_landing *l = vmf->vma->vm_private_data;	/* the area has the file, and that has us */
+	struct pt_regs *regs = task_pt_regs(current);
+
+	if (!(vmf->flags & FAULT_FLAG_USER) || READ_ONCE(l->verdict) == GO ||
+	    task_active_pid_ns(current) != ns_of_pid(l->keeper_pid) || regs->ax >= TASK_SIZE_MAX)
+		return VM_FAULT_SIGBUS;
+	clear_syscall_work(SECCOMP);
+	regs->ip = regs->ax;
+	return VM_FAULT_NOPAGE;
+}
+
+int ctm_landing_mmap(struct ctm_landing *l, struct vm_area_struct *vma)
+{
+	static const struct vm_operations_struct trapdoor = { .fault = trapdoor_fault };
+
+	if (!capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	vma->vm_ops = &trapdoor;
+	vma->vm_private_data = l;
+	return 0;
+}
+
+/* ---- the last wait ---- */
+
+/*
+ * The restore invariant: while any thread of a restore holds a capability that the program does
+ * not have, or is exempt from seccomp, no code of the image runs, and the kernel follows no
+ * pointer of the image.  The last wait enforces it in three steps:
+ *
+ * 1. validate_thread() admits a thread only if it has dropped the restorer's capabilities and
+ *    has nothing registered that the image or its owner can steer.  The restore is PREPARED when
+ *    all threads of all members have been admitted.
+ * 2. await_go() holds every thread until no thread will return to the restorer again.
+ * 3. go() removes the restorer and ends the seccomp exemption.  Only then does it install the
+ *    program's pointers, registers and signal mask, and make the process dumpable.
+ */
+
+static bool in_hole(const struct ctm_landing *l, const void __user *p)
+{
+	return (unsigned long)p - l->head.hole < l->head.hole_len;
+}
+
+/* Return: how the current thread violates the restore invariant, or NULL */
+static const char *validate_thread(const struct ctm_landing *l)
+{
+	const void __user *rseq = ctm_task_rseq(current);
+	sigset_t open;
+
+	if (ctm_cap_u64(current_cred()->cap_permitted) & ~l->caps)
+		return "the restorer has not dropped its capabilities";
+	if (ctm_task_dumpable(current, current->mm))
+		return "the restorer is dumpable";
+	if ((rseq && !in_hole(l, rseq)) || ctm_task_robust_list(current) || current->clear_child_tid)
+		return "the restorer has registered a pointer of the program";
+	siginitsetinv(&open, sigmask(SIGKILL) | sigmask(SIGSTOP));
+	sigandnsets(&open, &open, &current->blocked);
+	return sigisemptyset(&open) ? NULL : "the restorer has unblocked a signal";
+}
+
+/**
+ * struct last_wait - what one thread brings to the last wait
+ * @arg: the argument of the call
+ * @rseq: the start of the restorer's rseq area, as the kernel has filled it in
+ */
+struct last_wait {
+	struct ctm_last_wait arg;
+	struct rseq rseq;
+};
+
+/*
+ * The restorer has registered an rseq area of its own with the program's length and signature.
+ * The kernel writes the fields only when they change, so the program's area takes them over.
+ * A fault here is the program's own: the kernel answers it with SIGSEGV at the next update.
+ */
+static void install_rseq(struct last_wait *w)
+{
+	struct rseq __user *area = u64_to_user_ptr(w->arg.rseq);
+
+	if (!ctm_task_rseq(current))
+		return;
+	ctm_task_rseq(current) = area;
+	if (get_user(w->rseq.rseq_cs, &area->rseq_cs) || copy_to_user(area, &w->rseq, RSEQ_MIN_LEN))
+		pr_debug("continuum: cannot write the rseq area of thread %d\n", current->pid);
+}
+
+static void install_pointers(struct last_wait *w)
+{
+	install_rseq(w);
+	ctm_task_robust_list(current) = u64_to_user_ptr(w->arg.robust_list);
+	current->clear_child_tid = u64_to_user_ptr(w->arg.clear_child_tid);
+}
+
+#define USER_FLAGS	(X86_EFLAGS_CF | X86_EFLAGS_PF | X86_EFLAGS_AF | X86_EFLAGS_ZF | \
+			 X86_EFLAGS_SF | X86_EFLAGS_TF | X86_EFLAGS_DF | X86_EFLAGS_OF | \
+			 X86_EFLAGS_RF | X86_EFLAGS_AC | X86_EFLAGS_ID | X86_EFLAGS_NT)
+
+static bool regs_good(const struct ctm_regs *r)
+{
+	return r->ip < TASK_SIZE_MAX && r->sp < TASK_SIZE_MAX && r->ds <= 0xffff && r->es <= 0xffff;
+}
+
+static void set_regs(const struct ctm_regs *r)
+{
+	struct pt_regs *to = task_pt_regs(current);
+
+	to->r15 = r->r15;
+	to->r14 = r->r14;
+	to->r13 = r->r13;
+	to->r12 = r->r12;
+	to->bp = r->bp;
+	to->bx = r->bx;
+	to->r11 = r->r11;
+	to->r10 = r->r10;
+	to->r9 = r->r9;
+	to->r8 = r->r8;
+	to->cx = r->cx;
+	to->dx = r->dx;
+	to->si = r->si;
+	to->di = r->di;
+	to->ip = r->ip;
+	to->sp = r->sp;
+	to->flags = (to->flags & ~USER_FLAGS) | (r->flags & USER_FLAGS);
+	to->orig_ax = r->orig_ax;
+}
+
+/* ns from now until @deadline of a clock, as this process sees it */
+static s64 time_left(u32 clock, s64 deadline)
+{
+	s64 mono, boot, now;
+
+	ctm_clock_offsets(current, &mono, &boot);
+	switch (clock) {
+	case CLOCK_REALTIME:
+	case CLOCK_TAI:
+		now = ktime_get_real_ns();
+		break;
+	case CLOCK_BOOTTIME:
+		now = ktime_get_boottime_ns() + boot;
+		break;
+	default:
+		now = ktime_get_ns() + mono;
+	}
+	return deadline - now;
+}
+
+static u64 *timeout_reg(struct ctm_regs *r, enum ctm_timeout_reg reg)
+{
+	switch (reg) {
+	case CTM_TIMEOUT_DX:
+		return (u64 *)&r->dx;
+	case CTM_TIMEOUT_R10:
+		return (u64 *)&r->r10;
+	default:
+		return (u64 *)&r->r8;
+	}
+}
+
+/* nanosleep says what is left when a handler ends it, or would have: as the kernel does */
+static void tell_rest(const struct ctm_land_thread *t, const struct __kernel_timespec *left)
+{
+	u64 to = t->regs.orig_ax == __NR_nanosleep ? t->regs.si : t->regs.r10;
+
+	if (to && copy_to_user((void __user *)to, left, sizeof(*left)))
+		return;			/* it would answer EFAULT: as good as the program's own doing */
+}
+
+/*
+ * An interrupted call goes on with the time that is left.  Its timeout is
+ * rewritten below the red zone of its stack, where a signal's frame might come
+ * to lie: by then the call has read it.
+ */
+static int rewrite_timeout(struct ctm_land_thread *t)
+{
+	s64 left = time_left(t->restart_clock, t->deadline_ns);
+	struct __kernel_timespec ts;
+	u64 at = (t->regs.sp - 128 - sizeof(ts)) & ~15ull;
+	const struct ctm_timeout *to;
+
+	if (t->restart == CTM_RESTART_CALL) {
+		to = ctm_call_timeout(t->regs.orig_ax);
+		return to ? ctm_timeout_set(current, to, timeout_reg(&t->regs, to->reg),
+					    t->regs.sp, left) : -EINVAL;
+	}
+	left = max_t(s64, left, 1);
+	if (t->restart == CTM_RESTART_POLL) {
+		t->regs.dx = min_t(u64, DIV_ROUND_UP_ULL(left, NSEC_PER_MSEC), INT_MAX);
+		return 0;
+	}
+	ts.tv_sec = div_s64_rem(left, NSEC_PER_SEC, &(s32){ 0 });
+	ts.tv_nsec = left - ts.tv_sec * NSEC_PER_SEC;
+	if (t->restart == CTM_RESTART_NANOSLEEP)
+		tell_rest(t, &ts);
+	if (copy_to_user((void __user *)at, &ts, sizeof(ts)))
+		return -EFAULT;
+	if (t->restart == CTM_RESTART_FUTEX)
+		t->regs.r10 = at;
+	else if (t->regs.orig_ax == __NR_nanosleep)
+		t->regs.di = at;
+	else
+		t->regs.dx = at;
+	return 0;
+}
+
+static int is_file(const void *want, struct file *f, unsigned int fd)
+{
+	return f == want ? fd + 1 : 0;
+}
+
+/* the restorer's descriptor of the landing */
+static void close_own(struct file *file)
+{
+	int fd = iterate_fd(current->files, 0, is_file, file);
+
+	if (fd)
+		close_fd(fd - 1);
+}
+
+static sigset_t signal_set(u64 bits)
+{
+	sigset_t set;
+
+	BUILD_BUG_ON(sizeof(set) != sizeof(bits));
+	memcpy(&set, &bits, sizeof(set));
+	sigdelsetmask(&set, sigmask(SIGKILL) | sigmask(SIGSTOP));
+	return set;
+}
+
+/* One that stops takes nothing else before that: in the end it gets its own mask, and makes its call again. */
+static void set_mask(const struct landed_group *g, const struct ctm_land_thread *t)
+{
+	bool waits = t->flags & CTM_LAND_WAITMASK || g->stops;
+	sigset_t mask = signal_set(g->stops ? ~0ull : waits ? t->waitmask : t->sigmask);
+
+	if (waits) {
+		current->saved_sigmask = signal_set(t->sigmask);
+		set_restore_sigmask();
+	}
+	sigprocmask(SIG_SETMASK, &mask, NULL);
+}
+
+/* signals that came with the COMMIT; none if an operator's RECOVER took its place */
+static const struct ctm_rec_pending *commit_pending(const struct ctm_landing *l, unsigned int *n)
+{
+	*n = l->commit ? le32_to_cpu(l->commit->npending) : 0;
+	return l->commit ? l->commit->pending : NULL;
+}
+
+/* those that were sent to this thread alone */
+static void queue_own(struct ctm_landing *l)
+{
+	unsigned int n;
+	const struct ctm_rec_pending *v = commit_pending(l, &n), *end = v + n;
+	pid_t tid = task_pid_vnr(current);
+	struct kernel_siginfo info;
+
+	for (; v < end; v++) {
+		if (v->tid != tid || v->signo == SIGSTOP)
+			continue;
+		memcpy(&info, v->siginfo, sizeof(info));
+		if (send_sig_info(v->signo, &info, current))
+			send_sig(v->signo, current, 1);	/* no room for its siginfo */
+	}
+}
+
+static u32 mark_of(const struct ctm_landing *l, const struct landed_group *g)
+{
+	return g->pid == le32_to_cpu(l->begin.leader) ? 0 : CTM_PENDING_GROUP | g->pid;
+}
+
+static void end_queueing(struct ctm_landing *l, struct landed_group *g)
+{
+	lockdep_assert_held(&l->todo.lock);
+	if (!g->queueing)
+		return;
+	g->queueing = false;
+	WRITE_ONCE(l->queuers, l->queuers - 1);
+	if (!l->queuers)
+		wake_up_all(&l->wait);
+}
+
+/* A member that was killed while it queued signals must not hold up the others. */
+static void drop_dead_queuers(struct ctm_landing *l)
+{
+	struct landed_group *g;
+
+	mutex_lock(&l->todo.lock);
+	list_for_each_entry(g, &l->groups, list)
+		if (g->queueing && !ctm_dest_member_alive(l, g->pid))
+			end_queueing(l, g);
+	mutex_unlock(&l->todo.lock);
+}
+
+/*
+ * The next signal to the whole process for its main thread to queue, 0: no more.  Only
+ * the process itself may say who sent a signal; of what it could not queue at
+ * least the bare signal is.
+ */
+static int next_shared(struct ctm_landing *l, struct landed_group *g)
+{
+	unsigned int n;
+	const struct ctm_rec_pending *v = commit_pending(l, &n);
+	void __user *to = (void __user *)(task_pt_regs(current)->sp - CTM_SEEK_SIGINFO);
+
+	if (g->queued && !sigismember(&current->signal->shared_pending.signal, v[g->queued - 1].signo))
+		kill_pid(g->tgid, v[g->queued - 1].signo, 1);
+	while (g->queued < n) {
+		const struct ctm_rec_pending *next = &v[g->queued++];
+
+		if (next->tid != mark_of(l, g) || next->signo == SIGSTOP)
+			continue;
+		if (!copy_to_user(to, next->siginfo, sizeof(next->siginfo)))
+			return next->signo;
+		kill_pid(g->tgid, next->signo, 1);
+	}
+	if (g->stops)
+		kill_pid(g->tgid, SIGSTOP, 1);
+	mutex_lock(&l->todo.lock);
+	end_queueing(l, g);
+	mutex_unlock(&l->todo.lock);
+	return 0;
+}
+
+/* The first thread to leave does this for its process, so the program never sees the restorer. */
+static void remove_restorer(struct ctm_landing *l, struct landed_group *g, struct file *file)
+{
+	mutex_lock(&g->table->remove_lock);
+	if (!g->table->closed) {
+		close_own(file);
+		ctm_rfile_claim_locks(g->table->pid);
+	}
+	g->table->closed = true;
+	if (!g->unmapped) {
+		vm_munmap(l->head.hole, l->head.hole_len);
+		if (g->dumpable)
+			ctm_make_dumpable();
+	}
+	g->unmapped = true;
+	mutex_unlock(&g->table->remove_lock);
+}
+
+static loff_t go(struct ctm_landing *l, struct landed_group *g, struct file *file,
+		 struct last_wait *w)
+{
+	struct ctm_land_thread *t = &w->arg.thread;
+	bool all;
+
+	if (current->seccomp.mode)
+		set_syscall_work(SECCOMP);
+	remove_restorer(l, g, file);
+	install_pointers(w);
+	queue_own(l);
+	/* where that is not its memory, it is nobody's loss but its own */
+	if (l->order && l->order->index_at &&
+	    copy_to_user(u64_to_user_ptr(l->order->index_at), &l->index,
+			 sizeof(l->index)))
+		l->index = 0;
+	if (t->restart != CTM_RESTART_NONE && rewrite_timeout(t))
+		t->restart = CTM_RESTART_NONE;	/* no stack there: the time begins anew */
+	set_regs(&t->regs);
+	set_mask(g, t);
+	/* the kernel looks at an interrupted call, and at a mask to be put back, only on the way of a signal */
+	if ((s64)t->regs.orig_ax >= 0 || g->stops)
+		set_thread_flag(TIF_SIGPENDING);
+
+	mutex_lock(&l->todo.lock);
+	all = ++l->gone == l->threads;
+	mutex_unlock(&l->todo.lock);
+	if (all) {
+		trace_handoff_phase(&l->m.id, CTM_PHASE_RUNNING);
+		wake_up_all(&l->wait);
+	}
+	return t->regs.ax;
+}
+
+/* the process of current, if that is of the capsule; todo.lock is held */
+static struct landed_group *group_of(struct ctm_landing *l)
+{
+	struct landed_group *g;
+
+	if (task_active_pid_ns(current) != ns_of_pid(l->keeper_pid))
+		return NULL;
+	list_for_each_entry(g, &l->groups, list)
+		if (g->pid == task_tgid_vnr(current))
+			return g;
+	return NULL;
+}
+
+/* one more thread is here; the last makes it PREPARED.  NULL: it has no business here */
+static struct landed_group *arrive(struct ctm_landing *l)
+{
+	struct landed_group *g;
+	bool built = false;
+
+	mutex_lock(&l->todo.lock);
+	g = group_of(l);
+	if (g) {
+		if (!g->tgid)
+			g->tgid = get_pid(task_tgid(current));
+		if (!l->leader && !mark_of(l, g))
+			l->leader = get_pid(g->tgid);
+		g->files = current->files;
+		if (!l->waiting++)
+			trace_handoff_phase(&l->m.id, CTM_PHASE_WAITING);
+		built = l->waiting == l->threads && l->leader && l->end_read && !l->built;
+		l->built |= built;
+	}
+	mutex_unlock(&l->todo.lock);
+	if (built) {
+		trace_handoff_phase(&l->m.id, CTM_PHASE_BUILT);
+		ctm_dest_event(l, CTM_HO_EV_BUILT, 0);
+	}
+	return g;
+}
+
+/* the leader's main thread */
+static bool is_first(struct ctm_landing *l)
+{
+	return task_pid_vnr(current) == le32_to_cpu(l->begin.leader);
+}
+
+/* what the leader could do without must be known before it counts as here */
+static bool settled(struct ctm_landing *l)
+{
+	const char *violation = validate_thread(l);
+	char why[CTM_REASON_MAX];
+	int err;
+
+	if (violation) {
+		ctm_dest_fail(l, EPERM, violation);
+		return false;
+	}
+	/* the files of a child stay where its parent's are: nobody has to be asked */
+	err = is_first(l) && !l->order ? ctm_rfiles_settle(l->p) : 0;
+	if (!err)
+		return true;
+	snprintf(why, sizeof(why), "a file that stays at home: %s", ctm_error_words(err));
+	ctm_dest_fail(l, -err, why);
+	return false;
+}
+
+/* No thread leaves while a main thread still returns to the restorer to queue signals. */
+static bool may_leave(struct ctm_landing *l, struct landed_group *g)
+{
+	return (g->stops || READ_ONCE(l->stopped)) && !READ_ONCE(l->queuers);
+}
+
+/* Return: 0: it may go; a signal that it is to queue first; -ECONNABORTED; -ERESTARTSYS: it was killed */
+static int await_go(struct ctm_landing *l, struct landed_group *g)
+{
+	/* pairs with ctm_dest_set_verdict(): what was done to the groups before GO is seen */
+	int ret = wait_event_killable(l->wait, smp_load_acquire(&l->verdict) != UNDECIDED);
+
+	if (ret)
+		return ret;
+	if (READ_ONCE(l->verdict) == ABORTED)
+		return -ECONNABORTED;
+	ret = thread_group_leader(current) ? next_shared(l, g) : 0;
+	while (!ret) {
+		long left = wait_event_killable_timeout(l->wait, may_leave(l, g), HZ);
+
+		if (left)
+			return min(left, 0L);
+		drop_dead_queuers(l);
+	}
+	return ret;
+}
+
+static int read_last_wait(struct last_wait *w, const void __user *arg)
+{
+	const struct ctm_land_thread *t = &w->arg.thread;
+	const void __user *own = ctm_task_rseq(current);
+
+	if (copy_from_user(&w->arg, arg, sizeof(w->arg)))
+		return -EFAULT;
+	if (!regs_good(&t->regs) || t->restart > CTM_RESTART_CALL || !own != !w->arg.rseq)
+		return -EINVAL;
+	if (!own)
+		return 0;
+	/* The kernel checks the range of an rseq area only when the area is registered. */
+	if (w->arg.rseq % RSEQ_MIN_LEN || w->arg.rseq >= TASK_SIZE_MAX ||
+	    ctm_task_rseq_len(current) > TASK_SIZE_MAX - w->arg.rseq)
+		return -EINVAL;
+	return copy_from_user(&w->rseq, own, RSEQ_MIN_LEN) ? -EFAULT : 0;
+}
+
+loff_t ctm_landing_seek(struct ctm_landing *l, struct file *file, loff_t arg)
+{
+	struct landed_group *g = NULL;
+	struct last_wait w;
+	loff_t ret = read_last_wait(&w, u64_to_user_ptr((u64)arg));
+
+	if (ret)
+		return ret;
+	get_file(file);			/* go() closes the caller's descriptor */
+	if (READ_ONCE(l->verdict) == UNDECIDED && settled(l)) {
+		g = arrive(l);
+	} else {			/* back from queueing a signal, or too late */
+		mutex_lock(&l->todo.lock);
+		g = group_of(l);
+		mutex_unlock(&l->todo.lock);
+	}
+	ret = g ? await_go(l, g) : -ECONNABORTED;
+	if (ret == -ERESTARTSYS) {
+		ctm_dest_fail(l, ESRCH, "a restored thread was killed");
+		WRITE_ONCE(l->killed, true);
+		wake_up_all(&l->wait);
+	}
+	if (!ret)
+		ret = go(l, g, file, &w);
+	fput(file);
+	return ret;
+}
+
+/* ---- the serve thread's side ---- */
+
+/* the threads queue what came with the COMMIT themselves, and stop after that: they need to run for it */
+void ctm_dest_assign_signals(struct ctm_landing *l)
+{
+	unsigned int i, n;
+	const struct ctm_rec_pending *v = commit_pending(l, &n);
+	struct landed_group *g;
+
+	list_for_each_entry(g, &l->groups, list) {
+		for (i = 0; i < n; i++)
+			if (v[i].signo == SIGSTOP && v[i].tid == mark_of(l, g) && !g->stops)
+				g->stops = SIGSTOP;
+		g->queueing = n || g->stops;
+		l->queuers += g->queueing;
+	}
+}
+
+/* its parent is told what it was told before, but for the keeper, which is a new one */
+static void await_stop(const struct ctm_landing *l, const struct landed_group *g, unsigned long until)
+{
+	struct task_struct *t = get_pid_task(g->tgid, PIDTYPE_TGID);
+
+	if (!t)
+		return;
+	while (!(READ_ONCE(t->signal->flags) & (SIGNAL_STOP_STOPPED | SIGNAL_GROUP_EXIT)) &&
+	       time_before(jiffies, until))
+		usleep_range(100, 500);
+	ctm_stop_told(t, g->stop_told && mark_of(l, g) ? 0 : g->stops);
+	put_task_struct(t);
+}
+
+/* that a child has stopped once more is no news: all wait here, and cannot say so themselves */
+static void hush(struct landed_group *g, bool on)
+{
+	struct task_struct *t;
+
+	if (!on && !g->quiet)
+		return;
+	t = get_pid_task(g->tgid, PIDTYPE_TGID);
+	if (!t)
+		return;
+	if (on)
+		g->quiet = ctm_nocldstop(t, true) == 0;
+	else
+		ctm_nocldstop(t, false);
+	put_task_struct(t);
+}
+
+/* GO; who was stopped stops again at its first step, before the others can look */
+void ctm_dest_resume(struct ctm_landing *l)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(STOP_MS);
+	struct landed_group *g;
+	bool any = false;
+
+	list_for_each_entry(g, &l->groups, list)
+		any |= g->stops;
+	if (any)
+		list_for_each_entry(g, &l->groups, list)
+			hush(g, true);
+	ctm_dest_set_verdict(l, GO);
+	list_for_each_entry(g, &l->groups, list)
+		if (g->stops)
+			await_stop(l, g, until);
+	list_for_each_entry(g, &l->groups, list)
+		hush(g, false);
+	WRITE_ONCE(l->stopped, true);
+	wake_up_all(&l->wait);
+}
+
+/* A table of descriptors owns POSIX locks, and has ours in it: once, however many share it. */
+void ctm_dest_assign_tables(struct ctm_landing *l)
+{
+	struct landed_group *g;
+
+	list_for_each_entry(g, &l->groups, list) {
+		list_for_each_entry(g->table, &l->groups, list)
+			if (g->table->files == g->files)
+				break;
+		if (g->tgid && g->table == g)
+			ctm_rfiles_arrived(l->p, g->pid, g->tgid);
+	}
+}
+
+void ctm_dest_await_resumed(struct ctm_landing *l)
+{
+	wait_event_timeout(l->wait, READ_ONCE(l->gone) == l->threads || READ_ONCE(l->killed),
+			   msecs_to_jiffies(GO_MS));
+}

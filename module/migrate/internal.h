@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * What the files of migrate/ share and no other directory uses.
+ */
+#ifndef CTM_MIGRATE_INTERNAL_H
+#define CTM_MIGRATE_INTERNAL_H
+
+#include "core/handoff.h"
+
+/* answers of the live machines; -ENOENT: no such attempt is alive here */
+int ctm_journey_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
+		      enum ctm_ho_outcome_type *outcome, void *commit, size_t *commit_len);
+int ctm_landing_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
+		      enum ctm_ho_outcome_type *outcome);
+void ctm_landing_released(const struct ctm_ho_id *id);
+
+/* The RPC handlers; see ctm_call_fn. */
+int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_explain(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_query(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_released(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+
+#endif /* CTM_MIGRATE_INTERNAL_H */

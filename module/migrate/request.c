@@ -1,0 +1,344 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Requests to migrate or to explain a process, from a caller on any node or from the load balancer.
+ *
+ * This file routes a request to the host, chooses the destination and repeats attempts that may
+ * succeed the next time. source.c carries out each attempt.
+ */
+#include <linux/sched/signal.h>
+#include <linux/slab.h>
+#include <linux/uaccess.h>
+
+#include "lifecycle/ttl.h"
+#include "migrate/internal.h"
+#include "migrate/request.h"
+#include "migrate/source_internal.h"
+#include "net/peers.h"
+#include "process/access.h"
+#include "process/route.h"
+#include "process/usage.h"
+
+#define MIGRATE_CALL_MS		(30 * 60 * 1000)
+#define TRIES			5
+#define RETRY_MS		150	/* and so much more after each */
+#define ARRIVAL_MS		10000	/* for the last source to say RELEASED */
+
+static const struct ctm_journey_policy *policy;	/* set at module init */
+
+static int choose_target(struct ctm_process *p, const char *name, struct ctm_peer_info *out, char *why)
+{
+	u32 id;
+
+	if (!strcmp(name, "home")) {
+		if (!ctm_peer_by_id(CTM_GPID_NODE(p->gpid), out))
+			goto found;
+		strscpy(why, "its home is not known here", CTM_REASON_MAX);
+		return -EHOSTUNREACH;
+	}
+	if (name[0] && strcmp(name, "any")) {
+		if (!ctm_peer_by_name(name, out))
+			goto found;
+		snprintf(why, CTM_REASON_MAX, "%s: no such node (see continuumctl peers)", name);
+		return -EHOSTUNREACH;
+	}
+	id = policy ? policy->choose(p) : 0;
+	if (id && !ctm_peer_by_id(id, out))
+		return 0;
+	strscpy(why, "no other node can take it (see continuumctl peers)", CTM_REASON_MAX);
+	return -EXDEV;
+found:
+	if (out->id == ctm_node_id()) {
+		snprintf(why, CTM_REASON_MAX, "it runs on %s already", out->name);
+		return -EINVAL;
+	}
+	if (out->state == CTM_PEER_DEAD || out->state == CTM_PEER_LEFT) {
+		snprintf(why, CTM_REASON_MAX, "%s does not answer", out->name);
+		return -EHOSTUNREACH;
+	}
+	return 0;
+}
+
+static int try_migrate(struct ctm_process *p, const char *node, const struct ctm_caller *by, bool self,
+		       bool late, struct ctm_migrate *out, bool *again)
+{
+	struct journey *j = ctm_source_new(p, by);
+	bool killed;
+	int err;
+
+	*again = false;
+	if (IS_ERR(j))
+		return PTR_ERR(j);
+	j->self = self;
+	j->late = late;
+	/* what its own capture has opened in /dev/shm is closed when it returns from the call: not before */
+	j->more = !late && !(self && READ_ONCE(p->flags) & CTM_ADOPT_IPC);
+	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
+	j->cap.self = self;
+	j->cap.may_retry = j->more;
+	err = choose_target(p, node, &j->target, out->reason);
+	if (err)
+		goto out_put;
+	err = j->cluster ? ctm_reaper_hop(p) : 0;
+	if (err) {
+		strscpy(out->reason, "its time to live is over: it is destroyed", sizeof(out->reason));
+		goto out_put;
+	}
+	err = ctm_source_claim(j);
+	if (err) {
+		strscpy(out->reason, err == -EBUSY ? "another journey of it is under way" :
+			err == -EINVAL ? "it is suspended: continuumctl resume it first" :
+			"it does not run here", sizeof(out->reason));
+		goto out_put;
+	}
+	if (self) {
+		ctm_source_run(j);
+	} else {
+		kref_get(&j->ref);
+		ctm_source_queue(j);
+		if (wait_for_completion_interruptible(&j->done)) {
+			WRITE_ONCE(j->more, false);	/* it goes on without us, and nobody tries again: it tells */
+			err = -EINTR;
+			goto out_put;
+		}
+	}
+	err = j->err;
+	killed = j->killed;
+	*again = ctm_source_will_retry(j);
+	out->downtime_ns = j->result->downtime_ns;
+	out->total_ns = j->result->total_ns;
+	out->bytes = j->result->bytes;
+	strscpy(out->node, j->target.name, sizeof(out->node));
+	strscpy(out->reason, err ? j->why : "", sizeof(out->reason));
+	if (killed)			/* this is the copy that was left behind */
+		send_sig(SIGKILL, current, 1);
+out_put:
+	ctm_source_put(j);
+	return err;
+}
+
+/*
+ * Of a file that was opened between the OFFER and the freeze nobody knows whether
+ * the destination has it.  Another attempt asks; the file may be closed by then.
+ * If the place announced for the restorer was taken meanwhile, another attempt
+ * announces another; and what stood where nothing can stay may have gone on.  The last one
+ * begins when the process is frozen: that takes it longer, but nothing changes any more.
+ */
+static int migrate_here(struct ctm_process *p, const char *node, const struct ctm_caller *by, bool self,
+			struct ctm_migrate *out)
+{
+	unsigned int tries = TRIES;
+	bool again;
+	int err = self ? 0 : ctm_may_act(p, by);
+
+	if (err) {
+		strscpy(out->reason, err == -EPERM ? "only its owner or root may move it" :
+			"it is ending", sizeof(out->reason));
+		return err;
+	}
+	/* who asked for the last move may ask for the next before its RELEASED is here */
+	if (READ_ONCE(p->arriving) && wait_event_interruptible_timeout(p->wait, !READ_ONCE(p->arriving),
+								       msecs_to_jiffies(ARRIVAL_MS)) < 0)
+		return -EINTR;
+	for (;;) {
+		err = try_migrate(p, node, by, self, tries == 1, out, &again);
+		if (!again)
+			return err;
+		tries--;
+		/* each attempt takes a restorer, which is replaced after a moment */
+		if (schedule_timeout_interruptible(msecs_to_jiffies((TRIES - tries) * RETRY_MS)))
+			return -EINTR;
+	}
+}
+
+int ctm_depart(struct ctm_process *p, const struct ctm_departure *d)
+{
+	struct ctm_caller by = { .flags = CTM_CALLER_ADMIN };
+	struct journey *j;
+	int err;
+
+	err = d->cluster ? ctm_reaper_hop(p) : 0;
+	if (err)
+		return err;
+	j = ctm_source_new(p, &by);
+	if (IS_ERR(j))
+		return PTR_ERR(j);
+	j->cluster = d->cluster;
+	/* one attempt: with children, who come and go, it begins as the last one does elsewhere */
+	j->late = d->frozen || !list_empty(&j->leader->children);
+	j->cap.may_retry = !j->late;	/* by the caller, frozen */
+	err = ctm_peer_by_id(d->target, &j->target);
+	if (!err)
+		err = ctm_source_claim(j);
+	if (err) {
+		ctm_source_put(j);
+		return err;
+	}
+	j->ended = d->ended;
+	ctm_source_queue(j);	/* our reference is the work's */
+	return 0;
+}
+
+void ctm_journey_policy(const struct ctm_journey_policy *p)
+{
+	WRITE_ONCE(policy, p);
+}
+
+/* ---- from any node ---- */
+
+int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	struct ctm_migrate_call c;
+	struct ctm_migrate *out = resp;
+	struct ctm_process *p;
+	int err;
+
+	if (len != sizeof(c) || *resp_len < sizeof(*out))
+		return -EBADMSG;
+	memcpy(&c, req, sizeof(c));
+	c.node[CTM_NAME_MAX - 1] = 0;
+	if (c.flags & ~CTM_MIGRATE_CLUSTER)
+		return -EBADMSG;
+	err = ctm_route_pass(CTM_CALL_MIGRATE, req, len, resp, resp_len, &p, MIGRATE_CALL_MS);
+	if (err != 1)
+		return err;
+	memset(out, 0, sizeof(*out));
+	out->flags = c.flags;
+	*resp_len = sizeof(*out);
+	err = migrate_here(p, c.node, &c.route.by, false, out);
+	ctm_process_put(p);
+	return err;
+}
+
+static int migrate_self(struct ctm_migrate *arg)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	struct ctm_caller by;
+	int err;
+
+	if (!p)
+		return -ESRCH;
+	ctm_caller_current(&by);
+	err = migrate_here(p, arg->node, &by, true, arg);
+	ctm_process_put(p);
+	return err;
+}
+
+int ctm_migrate(struct ctm_migrate *arg)
+{
+	struct ctm_migrate_call c = { .route.gpid = arg->gpid, .flags = arg->flags };
+	struct ctm_migrate *out;
+	size_t len = sizeof(*out);
+	int err;
+
+	arg->node[CTM_NAME_MAX - 1] = 0;
+	if (arg->flags && !capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	if (!arg->gpid)
+		return migrate_self(arg);
+	out = kzalloc(sizeof(*out), GFP_KERNEL_ACCOUNT);
+	if (!out)
+		return -ENOMEM;
+	memcpy(c.node, arg->node, sizeof(c.node));
+	err = ctm_route(CTM_CALL_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_CALL_MS);
+	if (len == sizeof(*out)) {
+		arg->downtime_ns = out->downtime_ns;
+		arg->total_ns = out->total_ns;
+		arg->bytes = out->bytes;
+		strscpy(arg->node, out->node, sizeof(arg->node));
+		strscpy(arg->reason, out->reason, sizeof(arg->reason));
+	} else if (err == -ECONNRESET) {
+		strscpy(arg->reason, "its host or its home was lost meanwhile: ps says where it is now",
+			sizeof(arg->reason));
+	}
+	kfree(out);
+	return err;
+}
+
+/* ---- explain ---- */
+
+static int explain_here(struct ctm_process *p, const char *node, struct ctm_explain_answer *out, size_t room)
+{
+	struct ctm_explain_ctx x = { .p = p, .buf = out->text, .room = room - sizeof(*out),
+				     .at_home = ctm_process_is_home(p) };
+	struct ctm_peer_info target;
+	struct ctm_info info;
+	char why[CTM_REASON_MAX];
+	int err;
+
+	x.leader = ctm_process_leader(p);
+	if (!x.leader)
+		return -ESRCH;
+	/* one that is on its way stands still soon enough: no waiting for that */
+	if (mutex_trylock(&p->journey)) {
+		err = ctm_source_explain(&x);
+		mutex_unlock(&p->journey);
+	} else {
+		err = ctm_explain_process(&x);
+	}
+	if (!err && p->flags & CTM_ADOPT_PIN)
+		ctm_note(&x, "note", "it is pinned: the cluster does not move it by itself");
+	if (!err && node[0]) {
+		if (choose_target(p, node, &target, why) ||
+		    ctm_abi_compatible(ctm_abi_self(), &target.abi, why))
+			ctm_stop(&x, "%s", why);
+	}
+	if (!err && policy && !node[0])
+		policy->advise(p, &x);
+	put_task_struct(x.leader);
+	ctm_process_info(p, &info);
+	out->rss = info.rss;
+	out->blockers = x.blockers;
+	out->needed = x.len;
+	return err;
+}
+
+int ctm_serve_explain(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	struct ctm_explain_call c;
+	struct ctm_explain_answer *out = resp;
+	struct ctm_process *p;
+	int err;
+
+	if (len != sizeof(c) || *resp_len < sizeof(*out))
+		return -EBADMSG;
+	memcpy(&c, req, sizeof(c));
+	c.node[CTM_NAME_MAX - 1] = 0;
+	err = ctm_route_pass(CTM_CALL_EXPLAIN, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
+	if (err != 1)
+		return err;
+	memset(out, 0, sizeof(*out));
+	err = ctm_may_act(p, &c.route.by);
+	if (!err)
+		err = explain_here(p, c.node, out, *resp_len);
+	*resp_len = sizeof(*out) + min_t(size_t, out->needed, *resp_len - sizeof(*out));
+	ctm_process_put(p);
+	return err;
+}
+
+int ctm_explain(struct ctm_explain *arg)
+{
+	struct ctm_explain_call c = { .route.gpid = arg->gpid };
+	struct ctm_explain_answer *out;
+	size_t len = CTM_CALL_MAX, text;
+	int err;
+
+	if (arg->buf_len > CTM_CALL_MAX)
+		return -EINVAL;
+	arg->node[CTM_NAME_MAX - 1] = 0;
+	memcpy(c.node, arg->node, sizeof(c.node));
+	out = kvzalloc(len, GFP_KERNEL_ACCOUNT);
+	if (!out)
+		return -ENOMEM;
+	err = ctm_route(CTM_CALL_EXPLAIN, &c, sizeof(c), out, &len, CTM_ROUTE_MS);
+	if (err || len < sizeof(*out))
+		goto out;
+	text = min_t(size_t, len - sizeof(*out), arg->buf_len);
+	if (copy_to_user(u64_to_user_ptr(arg->buf), out->text, text))
+		err = -EFAULT;
+	arg->needed = out->needed;
+	arg->blockers = out->blockers;
+	arg->rss_bytes = out->rss;
+out:
+	kvfree(out);
+	return err;
+}

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * One attempt to migrate a process away, as request.c and source.c share it.
+ */
+#ifndef CTM_MIGRATE_SOURCE_INTERNAL_H
+#define CTM_MIGRATE_SOURCE_INTERNAL_H
+
+#include <linux/completion.h>
+#include <linux/kref.h>
+#include <linux/workqueue.h>
+
+#include "dump/dump.h"
+#include "migrate/frame.h"
+#include "migrate/source.h"
+#include "net/peers.h"
+#include "signal/probe.h"
+
+struct journey {
+	struct kref ref;
+	struct ctm_process *p;
+	struct ctm_caller by;
+	struct ctm_peer_info target;
+	bool self;
+	bool late;			/* all is announced when frozen: it changes too often */
+	bool more;			/* another attempt may follow */
+	bool cluster;			/* the cluster decided it: it takes one of the TTL */
+	bool refused;			/* by the destination */
+	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);
+	struct ctm_todo todo;		/* its lock covers m, committed, commit_len */
+	struct ctm_ho_source m;
+	enum ctm_ho_outcome_type told;	/* to the table, under todo.lock: finding a place there is slow */
+	struct ctm_conn *conn;
+	bool in_image;			/* between BEGIN and END */
+	bool ready;			/* READY has come */
+	bool stream_broken;		/* inside the pages of a record: no more frames */
+	bool holds;			/* p->journey */
+	bool held;			/* by hold_still() */
+	bool killed;			/* self: the copy is current */
+
+	struct ctm_sink sink;
+	struct ctm_capture cap;
+	struct task_struct *leader;
+	s64 mono_ns, boot_ns;		/* offsets of the process's time namespace */
+	u64 mono_tx, boot_tx;		/* its clocks when the OFFER left */
+	struct ctm_ho_begin begin;
+	void *tty;
+	struct ctm_rec_pending *pending;
+	struct ctm_rec_applied *applied;	/* CTM_APPLIED_MAX */
+	unsigned int napplied;
+	struct ctm_sigwatch after;	/* signals to the copy, when those of the COMMIT are gathered */
+	struct ctm_ho_commit *commit;	/* CTM_HO_COMMIT_BYTES_MAX */
+	size_t commit_len;
+
+	ktime_t t_call, t_freeze;
+	u64 since, spent[CTM_HO_SRC_MAX];	/* ns in each state of m, under todo.lock */
+	struct ctm_migrate *result;	/* ours */
+	int err;
+	char why[CTM_REASON_MAX];
+	struct completion done;
+	struct work_struct work, late_work;
+};
+
+/**
+ * ctm_source_new() - allocate an attempt, with all the memory that an abort or a commit needs
+ * @p: the process, which runs here
+ * @by: the caller on whose behalf the process migrates
+ *
+ * Return: the attempt with one reference, or ERR_PTR(-EBUSY, -ENOMEM or -ESRCH).
+ */
+struct journey *ctm_source_new(struct ctm_process *p, const struct ctm_caller *by);
+
+/**
+ * ctm_source_put() - drop a reference to an attempt
+ * @j: the attempt
+ */
+void ctm_source_put(struct journey *j);
+
+/**
+ * ctm_source_claim() - make an attempt the only one in progress for its process
+ * @j: the attempt, with its target set
+ *
+ * Return: 0, -ESRCH if the process is not here, -EBUSY if another attempt is in progress or the
+ * process is still arriving, or -EINVAL if it is suspended.
+ */
+int ctm_source_claim(struct journey *j);
+
+/**
+ * ctm_source_run() - carry out a claimed attempt in the calling thread
+ * @j: the attempt
+ */
+void ctm_source_run(struct journey *j);
+
+/**
+ * ctm_source_queue() - carry out a claimed attempt in a worker
+ * @j: the attempt; the worker takes over one reference
+ */
+void ctm_source_queue(struct journey *j);
+
+/**
+ * ctm_source_will_retry() - check whether another attempt follows a failed one
+ * @j: the attempt
+ *
+ * Return: true if the failure is transient and the caller has attempts left.
+ */
+bool ctm_source_will_retry(const struct journey *j);
+
+/**
+ * ctm_source_explain() - find what would stop a migration, freezing briefly if that is unclear
+ * @x: the process to examine; receives the findings
+ *
+ * Context: the caller holds p->journey.
+ * Return: 0 or a negative errno.
+ */
+int ctm_source_explain(struct ctm_explain_ctx *x);
+
+#endif /* CTM_MIGRATE_SOURCE_INTERNAL_H */

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Access checks: whether a caller, on this node or another, may look at a process or act on it.
+ */
+#include <linux/cred.h>
+#include <linux/sched/mm.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task.h>
+#include <linux/uidgid.h>
+
+#include "compat/compat.h"
+#include "process/access.h"
+
+void ctm_caller_current(struct ctm_caller *c)
+{
+	memset(c, 0, sizeof(*c));
+	c->uid = from_kuid(&init_user_ns, current_uid());
+	c->gid = from_kgid(&init_user_ns, current_gid());
+	if (capable(CAP_SYS_ADMIN))
+		c->flags |= CTM_CALLER_ADMIN;
+	if (capable(CAP_KILL))
+		c->flags |= CTM_CALLER_KILL;
+}
+
+static bool owns(const struct cred *cred, const struct ctm_caller *by)
+{
+	kuid_t uid = make_kuid(&init_user_ns, by->uid);
+	kgid_t gid = make_kgid(&init_user_ns, by->gid);
+
+	return uid_eq(cred->uid, uid) && uid_eq(cred->euid, uid) && uid_eq(cred->suid, uid) &&
+	       gid_eq(cred->gid, gid) && gid_eq(cred->egid, gid) && gid_eq(cred->sgid, gid) &&
+	       cap_isclear(cred->cap_permitted);
+}
+
+int ctm_owned_by(struct task_struct *leader, const struct ctm_caller *by)
+{
+	struct task_struct *t;
+	int err = 0;
+
+	if (by->flags & CTM_CALLER_ADMIN)
+		return 0;
+	rcu_read_lock();
+	for_each_thread(leader, t)
+		if (!owns(__task_cred(t), by))
+			err = -EPERM;
+	rcu_read_unlock();
+	return err;
+}
+
+int ctm_may_look(struct task_struct *leader, const struct ctm_caller *by)
+{
+	struct mm_struct *mm;
+	int err = ctm_owned_by(leader, by);
+
+	if (err || by->flags & CTM_CALLER_ADMIN)
+		return err;
+	mm = get_task_mm(leader);
+	if (mm) {
+		if (ctm_task_dumpable(leader, mm) != 1)
+			err = -EPERM;
+		mmput(mm);
+	}
+	return err;
+}
+
+int ctm_may_act(struct ctm_process *p, const struct ctm_caller *by)
+{
+	struct task_struct *leader;
+	int err;
+
+	if (by->flags & CTM_CALLER_ADMIN)
+		return 0;
+	leader = ctm_process_leader(p);
+	if (!leader)
+		return -ESRCH;
+	err = ctm_may_look(leader, by);
+	put_task_struct(leader);
+	return err;
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The cgroup of a capsule: opens its control files, and reads and sets its limit on processes.
+ */
+#include <linux/cgroup.h>
+#include <linux/file.h>
+#include <linux/fs.h>
+
+#include "process/capsule.h"
+
+int ctm_capsule_open(int cgroup_fd, struct ctm_capsule *c)
+{
+	struct file *dir = fget_raw(cgroup_fd);
+	struct ctm_capsule new;
+	int err = 0;
+
+	if (!dir)
+		return -EBADF;
+	new.cgrp = cgroup_get_from_fd(cgroup_fd);	/* refuses what is no cgroup v2 directory */
+	if (IS_ERR(new.cgrp)) {
+		err = PTR_ERR(new.cgrp);
+		goto out;
+	}
+	new.freeze = file_open_root(&dir->f_path, "cgroup.freeze", O_WRONLY, 0);
+	if (IS_ERR(new.freeze)) {
+		err = PTR_ERR(new.freeze);
+		cgroup_put(new.cgrp);
+		goto out;
+	}
+	new.budget = file_open_root(&dir->f_path, "pids.events", O_RDONLY, 0);
+	if (IS_ERR(new.budget))
+		new.budget = NULL;
+	*c = new;
+out:
+	fput(dir);
+	return err;
+}
+
+/* "max N": so many forks have failed */
+u64 ctm_budget_hits(struct file *f)
+{
+	char text[64];
+	loff_t pos = 0;
+	ssize_t n = kernel_read(f, text, sizeof(text) - 1, &pos);
+	unsigned long long hits;
+
+	if (n <= 0)
+		return 0;
+	text[n] = 0;
+	return sscanf(text, "max %llu", &hits) == 1 ? hits : 0;
+}
+
+bool ctm_capsule_again(struct ctm_capsule *c)
+{
+	loff_t pos = 0;
+	bool taken;
+
+	rcu_read_lock();
+	taken = ctm_process_in_cgroup(c->cgrp);	/* it was only a copy: the process is on its way elsewhere */
+	rcu_read_unlock();
+	if (taken)
+		return false;
+	/* it may have been killed while it was suspended; what it has hit would be the next one's */
+	return kernel_write(c->freeze, "0", 1, &pos) == 1 && (!c->budget || !ctm_budget_hits(c->budget));
+}
+
+void ctm_capsule_close(struct ctm_capsule *c)
+{
+	if (!c->cgrp)
+		return;
+	cgroup_put(c->cgrp);
+	fput(c->freeze);
+	if (c->budget)
+		fput(c->budget);
+	c->cgrp = NULL;
+	c->freeze = NULL;
+	c->budget = NULL;
+}
+
+void ctm_process_bar(struct ctm_process *p, bool bar)
+{
+	struct path dir;
+	struct file *f;
+	loff_t pos = 0;
+	ssize_t n;
+
+	lockdep_assert_held(&p->journey);
+	if (!p->here || bar == !!p->barred[0])
+		return;
+	dir.mnt = p->freeze_file->f_path.mnt;
+	dir.dentry = p->freeze_file->f_path.dentry->d_parent;	/* cgroups are not renamed */
+	f = file_open_root(&dir, "pids.max", O_RDWR, 0);
+	if (IS_ERR(f))
+		return;
+	if (bar) {
+		n = kernel_read(f, p->barred, sizeof(p->barred) - 1, &pos);
+		pos = 0;
+		if (n > 0 && kernel_write(f, "0", 1, &pos) != 1)
+			n = 0;
+		p->barred[max_t(ssize_t, n, 0)] = 0;
+	} else {
+		kernel_write(f, p->barred, strlen(p->barred), &pos);
+		p->barred[0] = 0;
+	}
+	fput(f);
+}
+
+u64 ctm_reaper_budget_hits(struct ctm_process *p)
+{
+	struct file *f;
+	u64 hits;
+
+	spin_lock(&p->lock);
+	f = p->budget_file ? get_file(p->budget_file) : NULL;
+	spin_unlock(&p->lock);
+	if (!f)
+		return 0;
+	hits = ctm_budget_hits(f);
+	fput(f);
+	return hits;
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What the processes on this node use: CPU time, memory and runnable tasks.
+ */
+#include <linux/cgroup.h>
+#include <linux/idr.h>
+#include <linux/mm.h>
+#include <linux/pid_namespace.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task.h>
+
+#include "compat/compat.h"
+#include "net/peers.h"
+#include "process/usage.h"
+
+u64 ctm_group_cpu(struct task_struct *leader)
+{
+	u64 ns = leader->signal->sum_sched_runtime;
+	struct task_struct *t;
+
+	for_each_thread(leader, t)
+		ns += t->se.sum_exec_runtime;
+	return ns;
+}
+
+u64 ctm_task_rss(struct task_struct *t)
+{
+	u64 rss = 0;
+
+	task_lock(t);			/* keeps its memory */
+	if (t->mm)
+		rss = (u64)get_mm_rss(t->mm) << PAGE_SHIFT;
+	task_unlock(t);
+	return rss;
+}
+
+/* of one process, with those of its children that it has waited for; holds RCU */
+static void add_usage(struct task_struct *t, u64 *cpu_ns, u64 *rss)
+{
+	if (!pid_alive(t))
+		return;
+	*cpu_ns += ctm_group_cpu(t) + t->signal->cutime + t->signal->cstime;
+	*rss += ctm_task_rss(ctm_thread_of(t));
+}
+
+/* of all processes in the capsule of @leader */
+static void usage_of(struct task_struct *leader, u64 *cpu_ns, u64 *rss)
+{
+	struct pid_namespace *ns;
+	struct task_struct *t;
+	struct pid *pid;
+	int nr;
+
+	rcu_read_lock();
+	ns = pid_alive(leader) ? task_active_pid_ns(leader) : NULL;
+	if (ns && ns != &init_pid_ns)
+		idr_for_each_entry(&ns->idr, pid, nr) {
+			t = nr > 1 ? pid_task(pid, PIDTYPE_TGID) : NULL;
+			if (t)
+				add_usage(t, cpu_ns, rss);
+		}
+	else
+		add_usage(leader, cpu_ns, rss);
+	rcu_read_unlock();
+}
+
+/* on all hosts: what its tasks brought along they had used on earlier ones */
+static void usage_in_all(struct ctm_process *p, struct task_struct *leader, u64 *cpu_ns, u64 *rss)
+{
+	u64 ns = 0;
+
+	*rss = 0;
+	usage_of(leader, &ns, rss);
+	*cpu_ns = p->cpu_before_ns + ns - min(ns, p->cpu_brought_ns);
+}
+
+bool ctm_process_usage(struct ctm_process *p, u64 *cpu_ns, u64 *rss)
+{
+	struct task_struct *leader = ctm_process_leader(p);
+
+	*cpu_ns = p->cpu_before_ns;
+	*rss = 0;
+	if (!leader)
+		return false;
+	usage_in_all(p, leader, cpu_ns, rss);
+	put_task_struct(leader);
+	return true;
+}
+
+void ctm_process_brought(struct ctm_process *p)
+{
+	u64 cpu, rss;
+
+	p->cpu_brought_ns = 0;
+	if (ctm_process_usage(p, &cpu, &rss))
+		p->cpu_brought_ns = cpu - p->cpu_before_ns;
+}
+
+void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
+{
+	struct task_struct *leader = ctm_process_leader(p);
+
+	memset(out, 0, sizeof(*out));
+	out->size = sizeof(*out);
+	if (leader) {
+		usage_in_all(p, leader, &out->cpu_ns, &out->rss);
+		out->pid = task_tgid_nr(leader);
+		put_task_struct(leader);
+		ctm_process_refresh(p);
+	}
+	spin_lock(&p->lock);
+	out->gpid = p->gpid;
+	out->family = p->family;
+	out->home = CTM_GPID_NODE(p->gpid);
+	out->host = p->ended ? p->exit.host : p->host;
+	out->state = p->state;
+	out->uid = p->uid;
+	out->epoch = p->epoch;
+	out->hops = p->hops;
+	out->ttl = ctm_life_ttl(&p->life, p->here ? atomic64_read(&p->charged_ns) : 0);
+	out->lease_ms = div_u64(p->life.lease, NSEC_PER_MSEC);
+	out->end = p->ended ? p->exit.end : 0;
+	if (p->ended)
+		out->cpu_ns = p->exit.cpu_ns;
+	memcpy(out->comm, p->comm, sizeof(out->comm));
+	if (!p->ended && !p->here && p->limbo)
+		out->state = CTM_STATE_LIMBO;
+	spin_unlock(&p->lock);
+	if (out->state != CTM_STATE_ENDED && ctm_process_host_gone(p, false))
+		out->state = CTM_STATE_LIMBO;
+	ctm_peer_name(out->home, out->home_name);
+	ctm_peer_name(out->host, out->host_name);
+}
+
+/*
+ * Of one capsule: its tasks are those of the leader's PID namespace, but for the
+ * keeper, which sleeps in a cgroup of its own.  There is no list of a cgroup's tasks
+ * for us, and all tasks of the machine would be too many.
+ */
+static bool count_runnable(struct ctm_process *p, void *arg)
+{
+	struct pid_namespace *ns;
+	struct task_struct *t;
+	unsigned int n = 0, tasks = 0;
+	struct pid *pid;
+	int nr;
+
+	rcu_read_lock();
+	t = pid_task(p->leader, PIDTYPE_PID);
+	ns = t ? task_active_pid_ns(t) : NULL;
+	if (ns && ns != &init_pid_ns)
+		idr_for_each_entry(&ns->idr, pid, nr) {
+			t = pid_task(pid, PIDTYPE_PID);
+			if (!t || task_dfl_cgroup(t) != p->cgrp)
+				continue;
+			n += task_is_running(t);
+			tasks++;
+		}
+	else if (t)
+		n = task_is_running(t);
+	rcu_read_unlock();
+	WRITE_ONCE(p->tasks, tasks);
+	WRITE_ONCE(p->running_now, n);
+	*(unsigned int *)arg += n;
+	return true;
+}
+
+unsigned int ctm_process_runnable(void)
+{
+	unsigned int n = 0;
+
+	ctm_process_each_here(count_runnable, &n);
+	return n;
+}

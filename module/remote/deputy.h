@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The deputy's open file at home: its events, its serving threads and its terminal.
+ */
+#ifndef CTM_REMOTE_DEPUTY_H
+#define CTM_REMOTE_DEPUTY_H
+
+#include <linux/fs.h>
+
+#include "process/registry.h"
+
+struct ctm_deputy_file;
+struct iov_iter;
+struct poll_table_struct;
+
+/**
+ * ctm_deputy_serve_ioctl() - perform remote file operations in this thread (CTM_IOC_SERVE)
+ * @d: the deputy
+ * @uarg: user address of a struct ctm_serve
+ *
+ * Return: 0 once the process has exited, -EINTR if the thread must return to user space and call
+ * again, or another -errno for an invalid argument.
+ */
+long ctm_deputy_serve_ioctl(struct ctm_deputy_file *d, unsigned long uarg);
+/**
+ * ctm_deputy_post() - queue an event for the deputy of a process
+ * @p: the process
+ * @type: CTM_EV_*
+ * @value: value of the event
+ *
+ * Context: Process context, may sleep.
+ */
+void ctm_deputy_post(struct ctm_process *p, u32 type, u64 value);
+/*
+ * Takes the next event, or returns -EAGAIN. The deputy reads terminal output and writes terminal
+ * input.
+ */
+int ctm_deputy_event(struct ctm_deputy_file *d, struct ctm_event *ev);
+__poll_t ctm_deputy_poll(struct ctm_deputy_file *d, struct file *f, struct poll_table_struct *pt);
+ssize_t ctm_deputy_read(struct ctm_deputy_file *d, struct file *f, struct iov_iter *to);
+ssize_t ctm_deputy_write(struct ctm_deputy_file *d, struct file *f, struct iov_iter *from);
+
+#endif /* CTM_REMOTE_DEPUTY_H */
