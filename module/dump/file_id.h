@@ -10,8 +10,15 @@
 struct super_block;
 
 bool ctm_fs_shared(const struct super_block *sb);
-bool ctm_fs_local(const struct super_block *sb);	/* this node's own, for certain, and answered by its kernel */
-/** ctm_fs_users() - does a user serve it?  It may never answer, and nobody could kill who waits for it here */
+bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by the kernel */
+/**
+ * ctm_fs_users() - check whether a user may control a file system
+ * @sb: super block
+ *
+ * Such a file system may never answer, and a wait for it in this module could not be killed.
+ *
+ * Return: true for FUSE and for file systems that were mounted in a user namespace.
+ */
 bool ctm_fs_users(const struct super_block *sb);
 
 #endif /* CTM_DUMP_FILE_ID_H */

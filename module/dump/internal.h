@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * resource.h - what the files of resource/ share while a process is captured
+ * Declarations shared by the files that dump a process.
  *
- * One file a kind of state.  ctm_explain_X() names what would stop a move; it
- * runs first on the running process (its word is not final) and again on the
- * frozen one, so that each refusal is written once.  ctm_capture_X() writes the
- * records; it may rely on what ctm_explain_X() has just let pass.
+ * Each file handles one kind of state. ctm_explain_X() reports what would block a migration. It
+ * runs first on the running process, where its result is provisional, and again on the frozen
+ * process, so each check is written only once. ctm_capture_X() writes the image records and may
+ * assume that ctm_explain_X() has just passed.
+ *
+ * A member is a process (thread group) of the capsule. An area is a copy of a VMA.
  */
 #ifndef CTM_RESOURCE_H
 #define CTM_RESOURCE_H
@@ -26,60 +28,94 @@ struct ctm_tgroups;
 
 /* ---- mm.c: the areas of an address space ---- */
 
-/** struct ctm_area - one area, copied from its vm_area_struct */
+/* One area of an address space, copied from its vm_area_struct. */
 struct ctm_area {
 	u64 start, end, off;
 	u64 vm_flags;
 	u32 prot, pkey, huge;		/* as in struct ctm_rec_vma */
-	u32 kind;			/* enum ctm_vma_kind, 0: vDSO and vvar */
+	u32 kind;			/* enum ctm_vma_kind; 0 for vDSO and vvar */
 	u32 flags;			/* CTM_VMA_* */
 	struct file *file;		/* referenced, or NULL */
 	bool has_anon;			/* may hold private copies of pages */
 	bool vdso, vvar;
-	u32 id;				/* FILE record, set by ctm_files_classify(); 0: none */
-	u64 isize;			/* CONTENT: bytes of the file */
-	const char *refused;		/* constant text */
+	u32 id;				/* FILE record id, or 0; set by ctm_files_classify() */
+	u64 isize;			/* file size in bytes, for CTM_VMA_CONTENT */
+	const char *refused;		/* why it cannot migrate (static string), or NULL */
 };
 
 struct ctm_areas {
 	struct mm_struct *mm;		/* referenced */
-	struct ctm_area *a;		/* ascending, kvmalloc'ed */
+	struct ctm_area *a;		/* sorted by address; from kvmalloc() */
 	unsigned int n, room;
 };
 
-/** ctm_areas_get() - list the address space of @t.  Return: 0, -ESRCH (it is gone), -ENOMEM, -E2BIG */
+/**
+ * ctm_areas_get() - copy the VMAs of a task
+ * @as: receives the areas; release them with ctm_areas_put()
+ * @t: task
+ *
+ * Return: 0, -ESRCH (the task has exited), -ENOMEM, -E2BIG or -EINTR.
+ */
 int ctm_areas_get(struct ctm_areas *as, struct task_struct *t);
-void ctm_areas_put(struct ctm_areas *as);	/* also of a zeroed one */
+void ctm_areas_put(struct ctm_areas *as);	/* accepts a zeroed struct */
 void ctm_explain_mm(struct ctm_explain_ctx *x);
-/** ctm_tgroups_hole() - a range that is free in each member with its areas.  Return: 0 or -ENOMEM */
+/**
+ * ctm_tgroups_hole() - find an address range that is free in every member
+ * @tree: members, with their areas listed
+ * @len: size of the range
+ * @hole: receives its start
+ *
+ * Return: 0, or -ENOMEM if there is no such range.
+ */
 int ctm_tgroups_hole(const struct ctm_tgroups *tree, u64 len, u64 *hole);
-/** ctm_areas_fork() - leave out what fork(2) does: areas and locks */
+/**
+ * ctm_areas_fork() - remove what fork(2) does not copy: MADV_DONTFORK areas and memory locks
+ * @as: areas
+ */
 void ctm_areas_fork(struct ctm_areas *as);
-bool ctm_areas_free(const struct ctm_areas *as, u64 start, u64 len);	/* nothing there? */
+bool ctm_areas_free(const struct ctm_areas *as, u64 start, u64 len);	/* is the range unmapped? */
 int ctm_capture_mm(struct ctm_capture *c);
 int ctm_capture_vmas(struct ctm_capture *c);
 
-/* ---- tree.c: the processes of a capsule ---- */
+/* ---- pstree.c: the processes of a capsule ---- */
 
-/** struct ctm_tgroup - one of them, or what has to be kept of one (enum ctm_tgroup_kind) */
+/**
+ * struct ctm_tgroup - a live member, a zombie or a helper task (see enum ctm_tgroup_kind)
+ * @leader: the main thread, or another one if that has exited (see ctm_thread_of()); referenced.
+ *	NULL for a helper task.
+ * @ended: the main thread, if it has exited while other threads live
+ * @e: its entry in the TREE record. e.via, an index in that record, is set only when writing it.
+ * @via: pid of the entry that stands in for its lost parent during the restore, or 0
+ * @heir: pid of the process that adopts its orphans during the restore
+ * @files: @leader's descriptor table, for comparison only; NULL if it has exited
+ * @fs: @leader's fs_struct, likewise
+ * @refused: why it cannot migrate (a static string), or NULL
+ * @tasks: its live threads, @leader first; borrowed from the dump
+ * @ntasks: number of entries in @tasks
+ * @areas: its address space
+ * @mark: its pending signals
+ * @timers: its timers
+ * @stopped: the image records it as stopped by job control
+ *
+ * The members from @tasks on are set during a dump, and only for a live process.
+ */
 struct ctm_tgroup {
-	struct task_struct *leader;	/* its main thread, or another: ctm_thread_of(); referenced; NULL: a ghost */
-	struct task_struct *ended;	/* its main thread, if that has ended before the others */
-	struct ctm_tgroup_entry e;	/* but for e.via, which is a place in the list that is sent */
-	u32 via;			/* pid of the entry that stands in for the parent that it has lost, or 0 */
-	u32 heir;			/* pid of who adopts its orphans when the tree is made again */
-	const void *files, *fs;		/* those of @leader, to compare only; NULL: it has ended */
-	const char *refused;		/* constant text */
-	/* while it is captured, of one that lives */
-	struct task_struct **tasks;	/* its live threads, @leader first; borrowed from the capture */
+	struct task_struct *leader;
+	struct task_struct *ended;
+	struct ctm_tgroup_entry e;
+	u32 via;
+	u32 heir;
+	const void *files, *fs;
+	const char *refused;
+	struct task_struct **tasks;
 	unsigned int ntasks;
 	struct ctm_areas areas;
 	struct ctm_pending_mark *mark;
 	struct ctm_timer_snap *timers;
-	bool stopped;			/* by job control, as the image says */
+	bool stopped;
 };
 
-/* in the image one that has ended is there, too, and ends again */
+/* Count the threads in the image. An exited main thread is restored too, and exits again. */
 static inline unsigned int ctm_tgroup_threads(const struct ctm_tgroup *m)
 {
 	return m->ntasks + !!m->ended;
@@ -88,27 +124,63 @@ static inline unsigned int ctm_tgroup_threads(const struct ctm_tgroup *m)
 struct ctm_tgroups {
 	struct ctm_tgroup *m;		/* the capsule's leader first, parents before children */
 	unsigned int n, room;
-	bool unsettled;			/* somebody was on his way out: look again */
+	bool unsettled;			/* a process was exiting during the scan: retry */
 };
 
-/** ctm_tgroups_get() - those of @p, led by @leader.  Return: 0, -ESRCH, -ENOMEM, -E2BIG (more than CTM_TGROUPS_MAX) */
+/**
+ * ctm_tgroups_get() - list the processes of a capsule
+ * @tree: receives the list; release it with ctm_tgroups_put()
+ * @p: capsule
+ * @leader: its leader
+ *
+ * Return: 0, -ESRCH, -ENOMEM, or -E2BIG if there are more than CTM_TGROUPS_MAX.
+ */
 int ctm_tgroups_get(struct ctm_tgroups *tree, struct ctm_process *p, struct task_struct *leader);
-/** ctm_tgroups_one() - @leader alone, a thread.  Return: 0 or -ENOMEM */
+/**
+ * ctm_tgroups_one() - make a list with a single entry, for a fork
+ * @tree: receives the list
+ * @leader: the forking thread
+ *
+ * Return: 0 or -ENOMEM.
+ */
 int ctm_tgroups_one(struct ctm_tgroups *tree, struct task_struct *leader);
-void ctm_tgroups_put(struct ctm_tgroups *tree);	/* also of a zeroed one */
-/** ctm_tgroups_next() - the next that lives, the first for NULL; NULL behind the last */
+void ctm_tgroups_put(struct ctm_tgroups *tree);	/* accepts a zeroed struct */
+/**
+ * ctm_tgroups_next() - iterate over the live members
+ * @tree: members
+ * @m: previous member, or NULL to start
+ *
+ * Return: the next live member, or NULL at the end.
+ */
 struct ctm_tgroup *ctm_tgroups_next(const struct ctm_tgroups *tree, const struct ctm_tgroup *m);
 #define ctm_each_tgroup(m, tree) \
 	for ((m) = ctm_tgroups_next(tree, NULL); (m); (m) = ctm_tgroups_next(tree, m))
-/** ctm_tgroups_table() - the last that has the table of descriptors of @m: they count as its */
+/**
+ * ctm_tgroups_table() - find the member under which a descriptor table is dumped
+ * @tree: members
+ * @m: a member that uses the table
+ *
+ * Return: the last member that shares the table with @m, or @m itself.
+ */
 struct ctm_tgroup *ctm_tgroups_table(const struct ctm_tgroups *tree, struct ctm_tgroup *m);
 /**
- * ctm_tgroups_areas() - list the address space of each
- * @still: they stand still; else any but the first may have ended, and has no areas
- * Return: as ctm_areas_get()
+ * ctm_tgroups_areas() - list the areas of every live member
+ * @tree: members
+ * @still: the capsule is frozen. Otherwise any member but the first may have exited, and then gets
+ *	no areas.
+ *
+ * Return: as ctm_areas_get().
  */
 int ctm_tgroups_areas(struct ctm_tgroups *tree, bool still);
-/** ctm_keeper_rcu() - PID 1 of @t, which has what the node gives to all; NULL: one has ended.  Under RCU */
+/**
+ * ctm_keeper_rcu() - find the keeper, which is PID 1 in a task's namespace
+ * @t: task in a capsule
+ *
+ * The keeper has the settings that every capsule inherits from the node.
+ *
+ * Context: Under rcu_read_lock().
+ * Return: the keeper, or NULL if it or @t has exited.
+ */
 struct task_struct *ctm_keeper_rcu(struct task_struct *t);
 void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree);
 int ctm_capture_tree(struct ctm_capture *c);
@@ -120,7 +192,7 @@ int ctm_capture_pages(struct ctm_capture *c);
 
 /* ---- fdtable.c, classify.c, files.c: open file descriptions and who refers to them ---- */
 
-/** struct ctm_segment - System V shared memory of the capsule's own (sysv.c) */
+/* A System V shared memory segment in the capsule's own IPC namespace (see sysv.c). */
 struct ctm_segment {
 	struct file *file;		/* referenced */
 	int id, key;
@@ -128,42 +200,73 @@ struct ctm_segment {
 	u64 size;
 };
 
-/** struct ctm_open - one open file description, once however many refer to it */
+/**
+ * struct ctm_open - one open file description, however many references it has
+ * @file: the file; referenced
+ * @id: id of its FILE record, which is its index plus 1
+ * @next: id of the next entry in its ctm_files.hash bucket, or 0
+ * @kind: enum ctm_file_kind, or 0 until it is classified
+ * @peer: links it to its other end; the meaning depends on @kind
+ * @fds: references from descriptors
+ * @maps: references from areas
+ * @own: references held by the dump itself
+ * @flying: references from SCM_RIGHTS messages that are queued in sockets
+ * @fd: its first descriptor, or -1
+ * @holder: the member that has @fd
+ * @handle: HOME: its handle as a remote file
+ * @segment: the System V segment that @file backs, or NULL
+ * @ident: PATH, MAPPED: identity of the file that the destination has
+ * @home_path: PATH: the path is on the home node and must lead to the same inode
+ * @mapped: the entry is for mappings only, separate from the entry for descriptors
+ * @locked: it holds file locks, and therefore stays on the home node
+ * @relock: if not NULL, its locks are acquired again at restore. The static string is the reason
+ *	for refusing the migration if that is not possible.
+ * @in_memory: HOME: it has a shared mapping that is served by the home node
+ * @removed: MEMFD: it is an unlinked file (see unlinked.c)
+ * @shm_name: MEMFD: its name in /dev/shm (see named_shm.c); valid while the capsule is frozen
+ * @again: PIPE: it has other opens than the two that pipe(2) creates
+ * @named: PIPE: it is a FIFO that still has its name
+ * @name_of: SOCKPAIR, SOCKET: the end that is bound to a name, or NULL
+ * @carries: it is a socket with descriptors in its receive queue
+ * @at_end: PATH: it is a directory that has been read to the end
+ * @unsure: an outside process appeared to hold it or its other end
+ * @refused: why it cannot migrate, or "" if it can
+ */
 struct ctm_open {
-	struct file *file;		/* referenced */
-	u32 id;				/* of its FILE record: its place, plus 1 */
-	u32 next;			/* id of the next in the same of ctm_files.hash, 0: the last */
-	u32 kind;			/* enum ctm_file_kind, 0: not classified */
+	struct file *file;
+	u32 id;
+	u32 next;
+	u32 kind;
 	u32 peer;
-	u32 fds, maps, own;		/* references from descriptors, from areas, and ours */
-	u32 flying;			/* and from messages in sockets (SCM_RIGHTS) */
-	int fd;				/* the first descriptor, -1: none, ... */
-	struct ctm_tgroup *holder;	/* ... and whose that is */
+	u32 fds, maps, own;
+	u32 flying;
+	int fd;
+	struct ctm_tgroup *holder;
 	u64 handle;
-	const struct ctm_segment *segment;	/* is one, with that file for its memory */
-	const struct ctm_file_ident *ident;	/* PATH, MAPPED: as the destination has it */
-	bool home_path;			/* PATH: home's, and it has to be the same inode */
-	bool mapped;			/* entry for areas only, apart from the descriptors' */
-	bool locked;			/* and so it stays */
-	const char *relock;		/* its locks are taken anew; constant text: the refusal, if they cannot be */
-	bool in_memory;			/* HOME: mapped from there, shared */
-	bool removed;			/* MEMFD: a file that has no name any more (removed.c) */
-	const char *shm_name;		/* MEMFD: its name in /dev/shm (named_shm.c), which stays while the members stand still */
-	bool again;			/* PIPE: opened more often than pipe(2) does */
-	bool named;			/* PIPE: and there is a name for it */
-	const struct ctm_open *name_of;	/* SOCKPAIR, SOCKET: the end that has a name, or NULL */
-	bool carries;			/* a socket in which descriptors are in flight */
-	bool at_end;			/* PATH: a directory that has been read */
-	bool unsure;			/* somebody seemed to hold it or its other end */
-	char refused[96];		/* why it cannot move, "" when it can */
+	const struct ctm_segment *segment;
+	const struct ctm_file_ident *ident;
+	bool home_path;
+	bool mapped;
+	bool locked;
+	const char *relock;
+	bool in_memory;
+	bool removed;
+	const char *shm_name;
+	bool again;
+	bool named;
+	const struct ctm_open *name_of;
+	bool carries;
+	bool at_end;
+	bool unsure;
+	char refused[96];
 };
 
 struct ctm_fdent {
 	const struct ctm_tgroup *of;
 	int fd;
 	bool cloexec;
-	unsigned int open;		/* index */
-	const struct ctm_open *watched_by;	/* the last epoll of which it is an entry */
+	unsigned int open;		/* index in ctm_files.o */
+	const struct ctm_open *watched_by;	/* the last epoll found to watch it */
 };
 
 struct ctm_files {
@@ -171,39 +274,65 @@ struct ctm_files {
 	struct ctm_process *p;		/* borrowed */
 	bool at_home;
 	bool frozen;
-	bool fork;			/* for children, who shall share what is open */
-	bool checkpoint;		/* for a process that has no home: see classify_kept() */
+	bool fork;			/* for a fork: the children share the open files */
+	bool checkpoint;		/* for a checkpoint: no file can stay on the home node */
 	bool unsure;			/* set by ctm_open_outside() */
-	bool homefs;			/* paths are home's, wherever it goes */
-	bool paths;			/* only what ctm_by_path() says: who runs may close the others meanwhile */
-	const struct super_block *home_tree;	/* ctm_home_tree() */
-	struct ctm_capture *c;	/* with the idents, or NULL: explaining */
+	bool homefs;			/* paths refer to the home node on every host */
+	bool paths;			/* only ctm_by_path() files; members may close others */
+	const struct super_block *home_tree;	/* from ctm_home_tree() */
+	struct ctm_capture *c;	/* has the file identities; NULL when only explaining */
 	struct ctm_open *o;
 	unsigned int n, room;
-	u32 *hash;			/* ids, by file, of those that are not mapped alone */
+	u32 *hash;			/* ids hashed by file, except for mapping-only entries */
 	unsigned int hash_bits;
 	struct ctm_fdent *fd;
 	unsigned int nfds, fd_room;
 	struct ctm_segment *segment;
-	unsigned int nsegments, segments_at;	/* the first one's entry in @o */
-	const struct super_block *own_shm;	/* ctm_own_shm() */
-	struct path *name;		/* all that has a name there */
+	unsigned int nsegments, segments_at;	/* index in @o of the first segment */
+	const struct super_block *own_shm;	/* from ctm_own_shm() */
+	struct path *name;		/* all entries of that /dev/shm */
 	unsigned int nnames;
 };
 
-/** ctm_by_path() - is @f a file that has one, and is known by it elsewhere.  Any context */
-bool ctm_by_path(const struct file *f);
-/** ctm_stay_home() - @o is a file that its home keeps, or refused where it cannot; @what it is, for people */
-void ctm_stay_home(struct ctm_files *t, struct ctm_open *o, const char *what);
-/** ctm_files_get() - collect descriptors of all members.  Return: 0, -ESRCH, -ENOMEM, -EMFILE */
-int ctm_files_get(struct ctm_files *t, struct ctm_tgroups *tree);
-void ctm_files_put(struct ctm_files *t);	/* also of a zeroed one */
 /**
- * ctm_files_classify() - count references of the members' areas, which have been listed, and
- * decide how each travels.  Return: 0, -ENOMEM, -EMFILE
+ * ctm_by_path() - check whether a file is identified by its path on other nodes
+ * @f: file
+ *
+ * Context: Any context.
+ * Return: true if so.
+ */
+bool ctm_by_path(const struct file *f);
+/**
+ * ctm_stay_home() - classify a file as staying on the home node, or refuse it if it cannot stay
+ * @t: file table
+ * @o: the file
+ * @what: description of the file, for messages
+ */
+void ctm_stay_home(struct ctm_files *t, struct ctm_open *o, const char *what);
+/**
+ * ctm_files_get() - collect the descriptors of all members
+ * @t: file table; release it with ctm_files_put()
+ * @tree: members
+ *
+ * Return: 0, -ESRCH, -ENOMEM or -EMFILE.
+ */
+int ctm_files_get(struct ctm_files *t, struct ctm_tgroups *tree);
+void ctm_files_put(struct ctm_files *t);	/* accepts a zeroed struct */
+/**
+ * ctm_files_classify() - count the references from areas and decide how each file migrates
+ * @t: file table. The members' areas must have been listed.
+ *
+ * Return: 0, -ENOMEM or -EMFILE.
  */
 int ctm_files_classify(struct ctm_files *t);
-/** ctm_files_flying() - one more message has @f in it.  Does not sleep.  Return: 0 or -ENOBUFS */
+/**
+ * ctm_files_flying() - count one reference from an SCM_RIGHTS message
+ * @t: file table
+ * @f: the file in the message
+ *
+ * Context: Does not sleep.
+ * Return: 0 or -ENOBUFS.
+ */
 int ctm_files_flying(struct ctm_files *t, struct file *f);
 struct ctm_open *ctm_files_find(struct ctm_files *t, const struct file *f);	/* or NULL */
 /**
@@ -231,89 +360,196 @@ void ctm_open_as_stream(const struct ctm_files *t, struct ctm_open *o, const cha
 const char *ctm_refusal_text(bool checkpoint);
 struct ctm_fdent *ctm_files_by_fd(struct ctm_files *t, const struct ctm_tgroup *of, int fd);
 /**
- * ctm_open_outside() - does anybody hold this open file who is none of the members?
- * Exact while these stand still; before, a thread of its own in poll() or
- * any other call seems to be somebody.  Who reads /proc/PID/fd does at all times.
- * So t->unsure is set when it says yes.
+ * ctm_open_outside() - check whether anything outside the capsule holds an open file
+ * @t: file table
+ * @o: the file
+ *
+ * The check counts references, so a temporary one gives a false positive. A member holds one during
+ * a system call such as poll(), unless the capsule is frozen. A reader of /proc/PID/fd may hold one
+ * at any time. A positive result therefore also sets t->unsure.
+ *
+ * Return: true if there are references that the members do not account for.
  */
 bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o);
 void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree);
-int ctm_capture_files(struct ctm_capture *c);	/* FILE, FILEDATA: of all members */
-int ctm_capture_fds(struct ctm_capture *c);	/* FD, EPOLL */
+int ctm_capture_files(struct ctm_capture *c);	/* FILE and FILEDATA records of all members */
+int ctm_capture_fds(struct ctm_capture *c);	/* FD and EPOLL records */
 #define CTM_FILEDATA_MAX	(128u << 10)
-/** ctm_filedata_buf() - where up to CTM_FILEDATA_MAX bytes go before ctm_put_filedata() */
+/**
+ * ctm_filedata_buf() - get the buffer for the payload of the next ctm_put_filedata()
+ * @c: dump
+ *
+ * Return: a buffer of CTM_FILEDATA_MAX bytes.
+ */
 void *ctm_filedata_buf(struct ctm_capture *c);
 int ctm_put_filedata(struct ctm_capture *c, u32 id, u64 off, u32 len);
 
-/* ---- rebuilt.c, inotify.c, pipe.c, unix.c, shmem.c, removed.c, pty.c: kinds that are rebuilt ---- */
-/** the classifiers return false when it is none of theirs */
+/* ---- files that the restorer recreates: anonymous inodes, pipes, sockets, memfds, ptys ---- */
+/* Each classifier returns false if the file is not of its kind. */
 bool ctm_anon_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o);
-/** ctm_sock_carries() - is @f a unix socket in which descriptors wait to be received?  Any context */
+/**
+ * ctm_sock_carries() - check for descriptors in flight
+ * @f: any file
+ *
+ * Context: Any context.
+ * Return: true if @f is a unix socket with descriptors in its receive queue.
+ */
 bool ctm_sock_carries(struct file *f);
-/** ctm_sock_collect() - ctm_files_flying() for each of these.  Return: as that */
+/**
+ * ctm_sock_collect() - call ctm_files_flying() for each descriptor queued in a socket
+ * @t: file table
+ * @o: the socket
+ *
+ * Return: as ctm_files_flying().
+ */
 int ctm_sock_collect(struct ctm_files *t, struct ctm_open *o);
-/** ctm_sock_classify() - false: it stays at home */
+/* Returns false if the socket stays on the home node. */
 bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o);
-/** ctm_removed_classify() - false: it is there, or its home keeps it */
+/* Returns false if the file is not unlinked, or if it stays on the home node. */
 bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o);
 bool ctm_is_removed(const struct path *path);
-/** ctm_removed_goes() - is @f a removed file that would be carried?  @kept: its home would keep it */
+/**
+ * ctm_removed_goes() - check whether a file would be dumped as an unlinked file
+ * @f: file
+ * @kept: the home node would keep it
+ * @fork: the dump is for a fork
+ *
+ * Return: true if @f is unlinked and its contents would go into the image.
+ */
 bool ctm_removed_goes(const struct file *f, bool kept, bool fork);
 bool ctm_is_shmem(const struct file *f);	/* memfd, shared anonymous memory, SysV */
-u32 ctm_huge_shift(const struct file *f);	/* log2 of the size of its hugetlb pages; 0: it has none */
-bool ctm_is_anon_shmem(const struct file *f);	/* what mmap(2) makes for MAP_ANONYMOUS */
-/** ctm_shmem_outside() - has somebody who is none of the members such memory open? */
+u32 ctm_huge_shift(const struct file *f);	/* log2 of its hugetlb page size, or 0 */
+bool ctm_is_anon_shmem(const struct file *f);	/* created by mmap(2) for MAP_ANONYMOUS? */
+/**
+ * ctm_shmem_outside() - check whether shared memory is open outside the capsule
+ * @t: file table
+ * @inode: inode of the memory
+ *
+ * Return: true if its dentries have references that the members do not account for.
+ */
 bool ctm_shmem_outside(const struct ctm_files *t, struct inode *inode);
-bool ctm_shmem_same(const struct file *a, const struct file *b);	/* are these two openings of one? */
-/** the fillers complete a FILE record that has the common part */
+bool ctm_shmem_same(const struct file *a, const struct file *b);	/* same inode? */
+/* Each fill function completes a FILE record whose common fields are already set. */
 int ctm_anon_fill(struct ctm_capture *c, const struct ctm_open *o, struct ctm_rec_file *r);
 void ctm_pipe_fill(const struct ctm_open *o, struct ctm_rec_file *r);
-void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r);	/* its path, too */
+void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r);	/* also sets the path */
 int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char **name);
 void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r);
-/** ctm_sock_awaits() - is @f a unix socket of this node that is reached by its name? */
+/**
+ * ctm_sock_awaits() - check whether other processes can reach a socket by name
+ * @f: any file
+ *
+ * Return: true if @f is a local, bound unix socket that is listening or takes datagrams.
+ */
 bool ctm_sock_awaits(struct file *f);
-/** ctm_sock_file() - the file that @o is bound to, if it is a SOCKET; good while @o is held.  Or NULL */
+/**
+ * ctm_sock_file() - get the file that a CTM_FILE_SOCKET is bound to
+ * @o: any open file
+ *
+ * Return: the path, valid while @o is held, or NULL.
+ */
 const struct path *ctm_sock_file(const struct ctm_open *o);
-/** ctm_same_channel() - are they two ends of one pipe or socket pair? */
+/**
+ * ctm_same_channel() - check whether two open files are connected
+ * @a: open file
+ * @b: open file
+ *
+ * Return: true if they are ends of the same pipe or socket pair.
+ */
 bool ctm_same_channel(const struct ctm_open *a, const struct ctm_open *b);
 int ctm_pipe_data(struct ctm_capture *c, const struct ctm_open *o);
-int ctm_sock_data(struct ctm_capture *c, const struct ctm_open *o);	/* contents of an end */
+int ctm_sock_data(struct ctm_capture *c, const struct ctm_open *o);	/* unread data of one end */
 int ctm_shmem_data(struct ctm_capture *c, const struct ctm_open *o);
 int ctm_epoll_entries(struct ctm_capture *c, const struct ctm_open *o);
-/** ctm_inotify_classify() - it stays at home or is refused; else it is made anew, with ctm_inotify_watches() */
+/**
+ * ctm_inotify_classify() - decide how an inotify instance migrates
+ * @t: file table
+ * @o: the instance
+ *
+ * It stays on the home node, is refused, or is recreated from the records of ctm_inotify_watches().
+ */
 void ctm_inotify_classify(struct ctm_files *t, struct ctm_open *o);
 void ctm_inotify_fill(const struct ctm_open *o, struct ctm_rec_file *r);
-/** ctm_inotify_watches() - WATCH records; the process stands still.  Return: -EAGAIN while events wait in it */
+/**
+ * ctm_inotify_watches() - write the WATCH records of an inotify instance
+ * @c: dump of a frozen process
+ * @o: the instance
+ *
+ * Return: 0, -EAGAIN if it has unread events, or another -errno.
+ */
 int ctm_inotify_watches(struct ctm_capture *c, const struct ctm_open *o);
-/** ctm_ptys_put() - PTY records, before all FILEs; the ends get their number */
+/**
+ * ctm_ptys_put() - write the PTY records, which precede all FILE records
+ * @c: dump
+ * @t: file table. The peer field of each pty end is set to the number of its record.
+ *
+ * Return: 0 or -errno.
+ */
 int ctm_ptys_put(struct ctm_capture *c, struct ctm_files *t);
-/** ctm_tty_of() - of which terminal is @f an end?  NULL: of none, or of no pty */
+/**
+ * ctm_tty_of() - get the terminal behind a file
+ * @f: any file
+ *
+ * Return: the terminal if @f was opened as a pty slave, /dev/ptmx or /dev/tty, otherwise NULL.
+ */
 struct tty_struct *ctm_tty_of(const struct file *f);
 
 /* ---- dir.c ---- */
-/** ctm_dir_classify() - @o is a directory that has a path: may it go where its reading stands? */
+/**
+ * ctm_dir_classify() - check whether the read position of a directory can be restored
+ * @t: file table
+ * @o: a directory that is reopened by path
+ */
 void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o);
 
 /* ---- named_shm.c ---- */
-/** ctm_own_shm() - the capsule's own /dev/shm, or NULL: it has none (run --ipc).  To compare only.  May sleep */
+/**
+ * ctm_own_shm() - identify the capsule's private /dev/shm
+ * @p: capsule
+ * @leader: its leader
+ *
+ * Context: May sleep.
+ * Return: the super block, for comparison only, or NULL unless it was started with "run --ipc".
+ */
 const struct super_block *ctm_own_shm(struct ctm_process *p, struct task_struct *leader);
-/** ctm_is_named_shm() - is @f memory that has a name there, and goes along? */
+/**
+ * ctm_is_named_shm() - check whether a file is named shared memory that migrates
+ * @own_shm: result of ctm_own_shm()
+ * @f: file
+ *
+ * Return: true if @f is a regular file that is still linked in the private /dev/shm.
+ */
 bool ctm_is_named_shm(const struct super_block *own_shm, const struct file *f);
-/** ctm_names_get() - all that has a name there into @t.  Return: 0, -ENOMEM, -EMFILE (too many) */
+/**
+ * ctm_names_get() - list the entries of the private /dev/shm
+ * @t: file table, which receives them
+ *
+ * Return: 0, -EMFILE if there are too many, or another -errno.
+ */
 int ctm_names_get(struct ctm_files *t);
 void ctm_names_put(struct ctm_files *t);
-struct file *ctm_name_open(const struct path *name);	/* or an error; whatever its mode */
-/** ctm_name_refused() - why memory of that name cannot go along, or NULL */
+struct file *ctm_name_open(const struct path *name);	/* for any file type; or ERR_PTR() */
+/**
+ * ctm_name_refused() - check whether an entry of the private /dev/shm can migrate
+ * @t: file table
+ * @name: the entry
+ *
+ * Return: the reason why it cannot, or NULL.
+ */
 const char *ctm_name_refused(const struct ctm_files *t, const struct path *name);
 bool ctm_named_shm_classify(struct ctm_files *t, struct ctm_open *o);
 void ctm_named_shm_fill(const struct ctm_open *o, struct ctm_rec_file *r);
 
 /* ---- sysv.c ---- */
-/** ctm_segments_get() - those of the capsule into @t.  Return: 0, -ESRCH, -ENOMEM, -ENOBUFS (too many) */
+/**
+ * ctm_segments_get() - list the segments in the capsule's own IPC namespace
+ * @t: file table, which receives them
+ *
+ * Return: 0, -ENOBUFS if there are too many, -ESRCH, -ENOMEM, -EAGAIN or -EOPNOTSUPP.
+ */
 int ctm_segments_get(struct ctm_files *t);
 void ctm_segments_put(struct ctm_files *t);
 void ctm_segment_classify(struct ctm_files *t, struct ctm_open *o);
@@ -322,60 +558,140 @@ int ctm_capture_semaphores(struct ctm_capture *c);
 void ctm_explain_sysv(struct ctm_explain_ctx *x);
 
 /* ---- locks.c ---- */
-/** ctm_put_locks() - LOCK records of descriptor @e, whose open file @o has ->relock; the process stands still */
+/**
+ * ctm_put_locks() - write the LOCK records of a descriptor
+ * @c: dump of a frozen process
+ * @o: its open file, which has relock set
+ * @e: the descriptor
+ *
+ * Return: 0 or -errno.
+ */
 int ctm_put_locks(struct ctm_capture *c, const struct ctm_open *o, const struct ctm_fdent *e);
 /**
- * ctm_file_locked() - what holds a member (@fork: and its child would) on @f?
- * Return: CTM_HELD_*
+ * ctm_file_locked() - find the kinds of lock that members hold on a file
+ * @f: file
+ * @tree: members
+ * @fork: report only locks that a child would inherit
+ *
+ * Return: a mask of CTM_HELD_* flags.
  */
 unsigned int ctm_file_locked(struct file *f, const struct ctm_tgroups *tree, bool fork);
 #define CTM_HELD_POSIX	(1u << 0)
-#define CTM_HELD_FILE	(1u << 1)	/* F_OFD_SETLK: the open file's */
+#define CTM_HELD_FILE	(1u << 1)	/* open file description lock (F_OFD_SETLK) */
 #define CTM_HELD_FLOCK	(1u << 2)
 #define CTM_HELD_LEASE	(1u << 3)
-/** ctm_put_lockers() - whose POSIX locks home is to hold.  Return: 0 or -ENOMEM */
+/**
+ * ctm_put_lockers() - register the members whose POSIX locks the home node must keep holding
+ * @c: dump
+ * @t: file table
+ *
+ * Return: 0 or -ENOMEM.
+ */
 int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t);
 
-/* ---- ident.c ---- */
-/** ctm_ident_have() - what the list says of @path, if the destination has that file, else NULL */
+/* ---- file_id.c ---- */
+/**
+ * ctm_ident_have() - check whether the destination has a file
+ * @c: dump, or NULL
+ * @path: the file
+ *
+ * Return: its entry in the identity list if the destination has it, otherwise NULL.
+ */
 const struct ctm_file_ident *ctm_ident_have(struct ctm_capture *c, const struct path *path);
-/** ctm_homefs() - will paths be home's (--home-fs) where it goes? */
+/* Will paths on the destination refer to the home node's files (--home-fs)? */
 static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool checkpoint)
 {
 	return READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !fork && !checkpoint;
 }
 /**
- * ctm_home_tree() - the super block from which a process that is away (--home-fs) has home's files, or NULL
- * To compare with, while @leader lives.
+ * ctm_home_tree() - identify the homefs mount of a --home-fs process on a remote host
+ * @p: capsule
+ * @leader: its leader
+ *
+ * Return: the super block, for comparison only and valid while @leader lives, or NULL.
  */
 const struct super_block *ctm_home_tree(struct ctm_process *p, struct task_struct *leader);
-/** ctm_path() - its path as the process sees it: into @buf of CTM_PATH_MAX, ERR_PTR */
+/**
+ * ctm_path() - format a path as the process sees it
+ * @path: path
+ * @buf: buffer of CTM_PATH_MAX bytes
+ *
+ * Return: a pointer into @buf, or an ERR_PTR().
+ */
 char *ctm_path(const struct path *path, char *buf);
-/** ctm_root_of() - the root directory of @t, for path_put().  Return: false: it has ended */
+/**
+ * ctm_root_of() - get a task's root directory
+ * @t: task
+ * @root: receives the path; release it with path_put()
+ *
+ * Return: false if the task has exited.
+ */
 bool ctm_root_of(struct task_struct *t, struct path *root);
-/** ctm_open_as() - open @name from the root directory of @t, with the caller's rights.  May sleep; ERR_PTR */
+/**
+ * ctm_open_as() - open a file below a task's root directory, with the caller's credentials
+ * @t: task
+ * @name: path
+ * @flags: open flags
+ *
+ * Context: May sleep.
+ * Return: the file or an ERR_PTR().
+ */
 struct file *ctm_open_as(struct task_struct *t, const char *name, int flags);
 
 /* ---- sig.c ---- */
-/** ctm_lock_sighand() - siglock of @t, or NULL when it is gone; pair with ctm_unlock_sighand() */
+/**
+ * ctm_lock_sighand() - take a task's siglock
+ * @t: task
+ * @flags: receives the interrupt state
+ *
+ * Return: the locked sighand, for ctm_unlock_sighand(), or NULL if the task has been released.
+ */
 struct sighand_struct *ctm_lock_sighand(struct task_struct *t, unsigned long *flags);
 void ctm_unlock_sighand(struct sighand_struct *h, unsigned long *flags);
 struct ctm_pending_mark *ctm_pending_mark_new(struct ctm_tgroup *m);
 void ctm_pending_mark_free(struct ctm_pending_mark *m);
-/** ctm_pending_take() - copy what is queued now; siglock held.  Return: 0 or -ENOBUFS (queues grew: again) */
+/**
+ * ctm_pending_take() - copy the current member's pending signals
+ * @m: receives the signals
+ * @c: dump
+ *
+ * Context: The caller holds the siglock.
+ * Return: 0, or -ENOBUFS if the queues have outgrown @m and the dump must be retried.
+ */
 int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_capture *c);
-/** ctm_pending_overruns() - what was taken says what it would when it is read: its timer stays behind */
+/**
+ * ctm_pending_overruns() - store the timers' overrun counts in their copied signals
+ * @m: copied signals
+ * @t: the member's POSIX timers
+ * @n: number of entries in @t
+ *
+ * The kernel sets si_overrun when a signal is dequeued, but a restored signal is no longer linked
+ * to its timer.
+ */
 void ctm_pending_overruns(struct ctm_pending_mark *m, const struct ctm_rec_posix_timer *t, unsigned int n);
 int ctm_capture_sighand(struct ctm_capture *c);
 int ctm_capture_pending(struct ctm_capture *c);
 
 /* ---- timers.c ---- */
 void ctm_explain_timers(struct ctm_explain_ctx *x);
-/** ctm_timers_take() - read timers and pending signals in one instant */
+/**
+ * ctm_timers_take() - read the current member's timers and pending signals atomically
+ * @c: dump
+ *
+ * Return: 0 or -errno.
+ */
 int ctm_timers_take(struct ctm_capture *c);
 int ctm_capture_timers(struct ctm_capture *c);
 
-/** ctm_cpu_times() - ns of CPU time of @leader's group; exact while no thread of it is on a CPU */
+/**
+ * ctm_cpu_times() - sum the CPU time of a thread group, in nanoseconds
+ * @leader: a thread of the group
+ * @user: receives the user time
+ * @all: receives the user plus system time
+ * @runtime: receives the scheduler's run time
+ *
+ * The result is exact only while none of the threads is running.
+ */
 void ctm_cpu_times(struct task_struct *leader, u64 *user, u64 *all, u64 *runtime);
 
 /* ---- usage.c ---- */
@@ -385,15 +701,28 @@ int ctm_capture_thread_usage(struct ctm_capture *c, struct task_struct *t, u32 t
 /* ---- regs_x86.c ---- */
 void ctm_explain_regs(struct ctm_explain_ctx *x, struct task_struct *t);
 int ctm_capture_threads(struct ctm_capture *c);
-int ctm_xstate_get(struct task_struct *t, void **data, u32 *len);	/* kvfree it */
+int ctm_xstate_get(struct task_struct *t, void **data, u32 *len);	/* kvfree() *data */
 u64 ctm_xstate_features(const void *data, u32 len);
-/** ctm_capture_regs() - registers, mask and restart of @t into @w */
+/**
+ * ctm_capture_regs() - read a thread's registers, signal mask and system call restart state
+ * @c: dump
+ * @t: thread
+ * @w: receives the state
+ *
+ * Return: 0 or -errno.
+ */
 int ctm_capture_regs(struct ctm_capture *c, struct task_struct *t, struct ctm_land_thread *w);
 
 /* ---- seccomp.c ---- */
-/** ctm_seccomp_stop() - why what confines thread @t cannot go along, or NULL.  Does not sleep; takes its siglock */
+/**
+ * ctm_seccomp_stop() - check whether a thread's seccomp state can migrate
+ * @t: thread
+ *
+ * Context: Does not sleep. Takes the thread's siglock.
+ * Return: the reason why it cannot, or NULL.
+ */
 const char *ctm_seccomp_stop(struct task_struct *t);
-int ctm_capture_seccomp(struct ctm_capture *c);	/* FILTER, CONFINED */
+int ctm_capture_seccomp(struct ctm_capture *c);	/* FILTER and CONFINED records */
 
 /* ---- task.c, creds.c, ns.c ---- */
 void ctm_explain_task(struct ctm_explain_ctx *x);
@@ -404,17 +733,17 @@ void ctm_explain_creds(struct ctm_explain_ctx *x);
 int ctm_capture_creds(struct ctm_capture *c);
 void ctm_explain_ns(struct ctm_explain_ctx *x);
 
-/* ---- the state of a capture, c->priv ---- */
+/* ---- the state of a dump, c->priv ---- */
 
 struct ctm_capture_state {
-	struct task_struct **tasks;	/* references of its own; grouped by member */
+	struct task_struct **tasks;	/* referenced; grouped by member */
 	unsigned int ntasks;
 	struct ctm_tgroups tree;
-	struct ctm_tgroup *now;		/* whose records are written; c->leader is its main thread */
+	struct ctm_tgroup *now;		/* the member being dumped; c->leader is its main thread */
 	struct ctm_files files;
-	struct pid_namespace *ns;	/* of the leader; lives as long as its tasks */
-	u64 head_ns;			/* ktime_get_ns() of the clocks in HEAD */
-	struct xarray sent;		/* pages.c: of members, by frame */
+	struct pid_namespace *ns;	/* the leader's; valid as long as its tasks are */
+	u64 head_ns;			/* ktime_get_ns() when the clocks in HEAD were read */
+	struct xarray sent;		/* pages.c: first sender of each shared page, by pfn */
 };
 
 static inline struct ctm_capture_state *ctm_state(const struct ctm_capture *c)
@@ -428,15 +757,28 @@ static inline struct ctm_tgroup *ctm_present(const struct ctm_capture *c)
 }
 
 /**
- * ctm_from_head() - what a timer has just been seen to have @left, in ns, as the image has it: from HEAD on
- * Seconds lie between the two when others' pages came first.  Not for CPU time.  0 stays 0: disarmed
+ * ctm_from_head() - convert a timer's remaining time to be relative to the HEAD record
+ * @c: dump
+ * @left: time remaining now, in nanoseconds, or 0 if disarmed. Not for CPU time.
+ *
+ * Seconds may have passed since HEAD if other members' pages were sent first.
+ *
+ * Return: the time that remained at HEAD, or 0 if disarmed.
  */
 static inline u64 ctm_from_head(const struct ctm_capture *c, u64 left)
 {
 	return left ? left + (ktime_get_ns() - ctm_state(c)->head_ns) : 0;
 }
 
-/** ctm_fail() - leave the cause in c->why; returns @err */
+/**
+ * ctm_fail() - store an error message in c->why
+ * @c: dump
+ * @err: error code
+ * @fmt: printf format of the message
+ * @...: its arguments
+ *
+ * Return: @err.
+ */
 __printf(3, 4) int ctm_fail(struct ctm_capture *c, int err, const char *fmt, ...);
 
 /**
