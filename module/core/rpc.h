@@ -16,39 +16,39 @@
 #define CTM_CALL_MAX	(64u * 1024)	/* bytes of a request or answer */
 
 enum ctm_call_type {
-	CTM_CALL_PEERS		= 1,	/* net/peers: exchange of peer tables */
-	CTM_CALL_CONSENT	= 10,	/* journey -> home: may it leave? */
-	CTM_CALL_MOVED		= 11,	/* new host -> home: it runs here now */
+	CTM_CALL_PEERS		= 1,	/* net/seeds.c: fetch the peer table, or leave */
+	CTM_CALL_CONSENT	= 10,	/* source -> home: may the process migrate? */
+	CTM_CALL_MOVED		= 11,	/* new host -> home: the process runs here now */
 	CTM_CALL_EXITED		= 12,	/* host -> home: exit record */
-	/* 13: signals, before they were datagrams */
+	/* 13 is reserved: signals, which are now datagrams */
 	CTM_CALL_INFO		= 14,
 	CTM_CALL_LIST		= 15,
 	CTM_CALL_WAIT		= 16,
 	CTM_CALL_EXPLAIN	= 17,
 	CTM_CALL_MIGRATE	= 18,
-	/* 19: destroy, suspend, resume, before they were datagrams */
-	CTM_CALL_QUERY		= 20,	/* destination -> source: what became of the handoff? */
+	/* 19 is reserved: destroy, suspend and resume, which are now datagrams */
+	CTM_CALL_QUERY		= 20,	/* destination -> source: outcome of the handoff? */
 	CTM_CALL_RELEASED	= 21,
-	CTM_CALL_EVENT		= 22,	/* host -> home: stopped, continued, ... for the deputy; and back */
-	CTM_CALL_SET		= 30,	/* property.c */
-	CTM_CALL_TREE		= 31,	/* tree.c */
-	CTM_CALL_RECOVER	= 40,	/* an operator: is a copy in limbo there? start it */
-	CTM_CALL_HELD		= 41,	/* home -> destination: do you hold a copy of it? */
-	CTM_CALL_VOID		= 42,	/* home -> host: your copy does not count any more */
-	CTM_CALL_RECLAIM	= 43,	/* destination -> source: yours is the one that counts */
-	CTM_CALL_HANDED		= 44,	/* old host -> home: it runs there now */
-	CTM_CALL_BLOCK_HAVE	= 50,	/* store_link.c, and core/bwire.h */
+	CTM_CALL_EVENT		= 22,	/* host <-> home: deputy events (stop, continue, ...) */
+	CTM_CALL_SET		= 30,	/* lifecycle/property.c */
+	CTM_CALL_TREE		= 31,	/* lifecycle/members.c */
+	CTM_CALL_RECOVER	= 40,	/* operator's request: resume a copy that is in limbo */
+	CTM_CALL_HELD		= 41,	/* home -> destination: do you hold a copy? */
+	CTM_CALL_VOID		= 42,	/* home -> host: your copy is no longer valid */
+	CTM_CALL_RECLAIM	= 43,	/* destination -> source: your copy is the valid one */
+	CTM_CALL_HANDED		= 44,	/* old host -> home: the process has a new host */
+	CTM_CALL_BLOCK_HAVE	= 50,	/* block store: see core/bwire.h */
 	CTM_CALL_BLOCK_CHANGE	= 51,
 	CTM_CALL_BLOCK_MERGE	= 52,
 	CTM_CALL_BLOCK_FAMILY	= 53,
 	CTM_CALL_BLOCK_STATUS	= 54,
-	CTM_CALL_FORK_RESERVE	= 55,	/* forking node -> home: fork_home.c */
-	CTM_CALL_FORK_START	= 56,	/* a child's host -> home: may it run? */
-	CTM_CALL_FORK_CLOSE	= 57,	/* forking node -> home: which of them exist? */
-	CTM_CALL_FORK_WAIT	= 58,	/* host -> home: a child that has ended */
-	CTM_CALL_FORK_TAKE	= 59,	/* host -> home: its record, and the last one has come */
-	CTM_CALL_BLOCK_LIST	= 60,	/* store_list.c */
-	CTM_CALL_FORK_FILES	= 61,	/* a node with children -> home: what their files are */
+	CTM_CALL_FORK_RESERVE	= 55,	/* forking node -> home: reserve GPIDs */
+	CTM_CALL_FORK_START	= 56,	/* child's host -> home: may the child run? */
+	CTM_CALL_FORK_CLOSE	= 57,	/* forking node -> home: which children exist? */
+	CTM_CALL_FORK_WAIT	= 58,	/* host -> home: wait for a child to exit */
+	CTM_CALL_FORK_TAKE	= 59,	/* host -> home: take a child's exit record */
+	CTM_CALL_BLOCK_LIST	= 60,	/* store/list.c */
+	CTM_CALL_FORK_FILES	= 61,	/* children's host -> home: describe their files */
 	CTM_CALL_TYPES		= 64
 };
 

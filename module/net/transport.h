@@ -234,22 +234,35 @@ int ctm_pause(unsigned int ms);
  */
 void ctm_channel_serve(enum ctm_channel channel, void (*serve)(struct ctm_conn *c));
 
-/* ---- calls: request and answer ---- */
+/* ---- RPCs ---- */
 
 /**
- * ctm_call() - one request, one answer
- * @resp_len: in: room at @resp; out: bytes of the answer
- * Context: process; sleeps up to @timeout_ms, killable.
- * Return: what the handler at the peer returned (0 or -errno), or -ENETDOWN,
- * -EHOSTUNREACH, -ETIMEDOUT, -ECONNRESET (the call may or may not have been made).
- * A call to the own node id runs the handler directly, in the caller's context.
+ * ctm_call() - make an RPC
+ * @node: node id. For this node's own id the handler runs directly, in the caller's context.
+ * @type: RPC number
+ * @req: request
+ * @req_len: size of @req, at most CTM_CALL_MAX
+ * @resp: receives the reply
+ * @resp_len: size of @resp on entry, size of the reply on return
+ * @timeout_ms: time limit
+ *
+ * Context: Process context. The wait is killable.
+ * Return: the remote handler's result (0 or -errno), -ENETDOWN, -EHOSTUNREACH, -ETIMEDOUT or
+ * -ECONNRESET. After the last two, the handler may or may not have run.
  */
 int ctm_call(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
 	     void *resp, size_t *resp_len, unsigned int timeout_ms);
 
 /**
- * typedef ctm_call_fn - handler, in a kernel thread, may sleep
- * @resp_len: in: room (CTM_CALL_MAX); out: bytes of the answer (also with an error)
+ * typedef ctm_call_fn - RPC handler
+ * @from: the caller's node id
+ * @req: request
+ * @req_len: size of @req
+ * @resp: receives the reply
+ * @resp_len: CTM_CALL_MAX on entry. Set it to the size of the reply, which is sent on errors too.
+ *
+ * Context: The connection's kernel thread, or the caller's context for a local RPC. May sleep.
+ * Return: 0 or -errno, which ctm_call() returns.
  */
 typedef int (*ctm_call_fn)(u32 from, const void *req, size_t req_len, void *resp, size_t *resp_len);
 void ctm_call_handler(enum ctm_call_type type, ctm_call_fn fn);	/* NULL takes back */
