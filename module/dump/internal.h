@@ -190,7 +190,7 @@ int ctm_capture_next(struct ctm_capture *c);
 u64 ctm_next_guard(struct mm_struct *mm, u64 addr, u64 end, u64 *len);
 int ctm_capture_pages(struct ctm_capture *c);
 
-/* ---- fdtable.c, classify.c, files.c: open file descriptions and who refers to them ---- */
+/* ---- fdtable.c, classify.c, files.c: open file descriptions and their references ---- */
 
 /* A System V shared memory segment in the capsule's own IPC namespace (see sysv.c). */
 struct ctm_segment {
