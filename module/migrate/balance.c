@@ -344,7 +344,7 @@ static void explain_peer(const struct ctm_po_load *self, const struct ctm_po_pee
 	bool measured;
 	u32 ms = ctm_journey_estimate_ms((u64)proc->rss_mib << 20, &measured);
 	const char *why = open ? ctm_po_spares(&policy, ktime_get_ns(), self, peer, proc, cause) :
-				 peer->usable ? NULL : "it takes nothing from here";
+				 peer->usable ? NULL : "it cannot accept processes from this node";
 
 	ctm_note(x, "peer", "%s: %s %u ms for %u MiB%s%s", name, measured ? "about" : "perhaps", ms,
 		 proc->rss_mib,

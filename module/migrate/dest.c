@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * land.c - the destination's side of a handoff
+ * The destination side of a handoff.
  *
- * Who holds a struct ctm_landing: the keeper's file (from LAND to its release)
- * and the serve thread of the connection (from OFFER to the end).  What is to be
- * done is decided by core/handoff.c, stepped under todo.lock; the serve thread
- * does it.  While the restorer builds it alone receives from the connection, and
- * the serve thread only waits (`reading` says that it is inside).  A restorer builds each
- * process of the capsule, and they take turns: one of them reads at any time.
+ * A struct ctm_landing represents one restore. The keeper's file holds a reference from
+ * CTM_IOC_LAND until it is released, and the connection's serve thread holds one from the OFFER to
+ * the end. The state machine in core/handoff.c, stepped under todo.lock, decides what to do, and
+ * the serve thread executes its actions.
  *
- * A child of a fork lands in the same way, from an image that is stored here: a worker
- * of the fork stands in for the serve thread, and has no connection.
+ * While the image arrives, only the restorer receives from the connection (l->reading is nonzero
+ * while it does), and the serve thread waits. Each process of the capsule has its own restorer;
+ * they read one at a time.
+ *
+ * A child of a fork is restored in the same way, from a local image buffer. A fork worker then
+ * takes the place of the serve thread, and there is no connection.
  */
 #include <linux/mm.h>
 #include <linux/poll.h>
@@ -34,7 +36,7 @@
 #include "remote/tty.h"
 #include "signal/deliver.h"
 
-#define IO_MS		25000	/* longer than a freeze may take, with a terminal: 20 s */
+#define IO_MS		25000	/* exceeds the longest freeze, 20 s with a terminal */
 #define ABORT_DRAIN_MS	3000
 
 /* ---- the keeper's file ---- */
@@ -75,8 +77,8 @@ void ctm_landing_close(struct ctm_landing *l)
 /* ---- the serve thread: actions ---- */
 
 /*
- * Wait until the restorer does not touch the connection any more.  It leaves by itself when the
- * source has heard our ABORT and closes; only who does not leave has the connection cut under him.
+ * Wait until the restorer has stopped using the connection. Normally the source closes it after
+ * our ABORT, which ends the read. If that takes too long, abort the connection.
  */
 static void expel_reader(struct ctm_landing *l)
 {
@@ -86,8 +88,8 @@ static void expel_reader(struct ctm_landing *l)
 	wait_event(l->read, !atomic_read(&l->reading));
 }
 
-/* nobody has said why: the machine gave up by itself */
-static void say_why(struct ctm_landing *l)
+/* Supply a reason if the state machine aborted by itself and none is set. */
+static void set_default_reason(struct ctm_landing *l)
 {
 	mutex_lock(&l->todo.lock);
 	if (!l->error)
@@ -101,9 +103,9 @@ static void say_why(struct ctm_landing *l)
 	mutex_unlock(&l->todo.lock);
 }
 
-static int tell_abort(struct ctm_landing *l)
+static int send_abort(struct ctm_landing *l)
 {
-	say_why(l);
+	set_default_reason(l);
 	return ctm_ho_send_text(l->conn, CTM_HO_FRAME_ABORT, &l->m.id, l->error, l->why);
 }
 
@@ -111,7 +113,7 @@ static void do_discard(struct ctm_landing *l)
 {
 	ctm_dest_set_verdict(l, ABORTED);
 	if (l->conn && atomic_read(&l->reading))
-		tell_abort(l);		/* now: expelling the reader may break the connection */
+		send_abort(l);		/* now, because expel_reader() may break the connection */
 	expel_reader(l);
 	if (l->leader)
 		kill_pid(l->leader, SIGKILL, 1);
@@ -121,8 +123,8 @@ static void do_discard(struct ctm_landing *l)
 	ctm_count(CTM_CNT_HANDOFF_ABORTED);
 }
 
-/* a hop that the cluster decided takes one of the TTL */
-static void take_life(struct ctm_landing *l)
+/* Take over the TTL and the lease. A migration that the cluster decided costs one hop. */
+static void inherit_ttl(struct ctm_landing *l)
 {
 	const struct ctm_ho_offer *o = &l->offer;
 	u32 ttl = le32_to_cpu(o->ttl);
@@ -136,12 +138,12 @@ static void take_life(struct ctm_landing *l)
 	spin_unlock(&l->p->lock);
 }
 
-/* COMMIT: from here on it runs here */
+/* Handle COMMIT: from now on the process runs here. */
 static void do_release(struct ctm_landing *l)
 {
 	struct ctm_process *p = l->p;
 	struct ctm_keeper *k = l->next_keeper;
-	const struct ctm_ho_commit *c = l->commit;	/* NULL: an operator's RECOVER */
+	const struct ctm_ho_commit *c = l->commit;	/* NULL after an operator's RECOVER */
 	struct ctm_term_pos pos = {
 		.in_taken = c ? le64_to_cpu(c->term_in) : 0,
 		.out_sent = c ? le64_to_cpu(c->term_out) : 0,
@@ -154,7 +156,7 @@ static void do_release(struct ctm_landing *l)
 	if (!l->order)
 		p->cpu_before_ns = le64_to_cpu(c ? c->cpu_ns : l->offer.cpu_ns);
 	p->hops = le32_to_cpu(l->offer.hops) + 1;
-	take_life(l);
+	inherit_ttl(l);
 	p->attempt = 0;
 	p->arriving = true;
 	p->leaving_to = 0;
@@ -166,9 +168,9 @@ static void do_release(struct ctm_landing *l)
 		ctm_term_set_pos(p, &pos);
 	else if (p->term)
 		ctm_term_lost_pos(p);
-	ctm_signals_hold(p);		/* a SIGCONT would be lost before who was stopped is so again */
+	ctm_signals_hold(p);		/* a SIGCONT would be lost until stopped tasks stop again */
 	ctm_process_host(p, l->leader, &l->capsule, k);
-	ctm_term_moved(p);		/* before the keeper writes: the last host would be told of bytes not its own */
+	ctm_term_moved(p);		/* before the keeper writes any output */
 	ctm_process_brought(p);
 	ctm_reaper_landed(p);
 	ctm_dest_assign_tables(l);
@@ -176,7 +178,7 @@ static void do_release(struct ctm_landing *l)
 	ctm_dest_assign_signals(l);
 
 	mutex_lock(&l->todo.lock);
-	orphan = l->closed;		/* later it is ctm_landing_close() that frees k */
+	orphan = l->closed;		/* if not, ctm_landing_close() frees k */
 	smp_store_release(&l->keeper, k);
 	mutex_unlock(&l->todo.lock);
 	trace_handoff_phase(&l->m.id, CTM_PHASE_GO);
@@ -192,7 +194,7 @@ static void do_release(struct ctm_landing *l)
 	ctm_dest_leave_gate(l, true);
 }
 
-/* signals and exits go by what home knows; if it does not answer it is told later, and we go on */
+/* Signals and exits are routed by the home node. If it does not answer, retry in the background. */
 static void do_tell_home(struct ctm_landing *l)
 {
 	struct ctm_process *p = l->p;
@@ -203,13 +205,13 @@ static void do_tell_home(struct ctm_landing *l)
 		return;
 	}
 	err = ctm_process_tell_home(p);
-	if (err == -ESTALE)		/* given up, or recovered elsewhere, while nobody heard us */
+	if (err == -ESTALE)		/* meanwhile declared lost, or recovered elsewhere */
 		ctm_process_void(p);
 	else if (err)
 		ctm_process_settle(p, HZ / 2);
 }
 
-/* The source's copy is the one that counts, after an operator had started this one. */
+/* An operator started this copy, but the source's copy turns out to be the valid one. */
 static void do_kill_copy(struct ctm_landing *l)
 {
 	struct ctm_reclaim_call c = { .gpid = l->m.id.gpid, .epoch = l->m.id.epoch + 2 };
@@ -218,7 +220,7 @@ static void do_kill_copy(struct ctm_landing *l)
 
 	ctm_process_void(l->p);
 	WRITE_ONCE(l->p->arriving, false);
-	do {				/* home was told of us: it has to hear of the source */
+	do {				/* home points to this node; the source must correct that */
 		none = 0;
 		err = ctm_call(l->source, CTM_CALL_RECLAIM, &c, sizeof(c), NULL, &none, 2000);
 		if (err && err != -ESRCH)
@@ -274,20 +276,20 @@ static void do_send_abort(struct ctm_landing *l)
 	char sink[256];
 
 	expel_reader(l);
-	if (!l->conn || tell_abort(l))
+	if (!l->conn || send_abort(l))
 		return;
-	/* read on for a while: a close with unread data would reset our words away */
+	/* Drain it: a close with unread data sends a reset, which drops our ABORT. */
 	ctm_conn_set_timeout(l->conn, ABORT_DRAIN_MS);
 	while (!ctm_conn_recv(l->conn, sink, sizeof(sink)))
 		;
 }
 
-static void act(struct ctm_landing *l, enum ctm_ho_action a)
+static void dest_do_action(struct ctm_landing *l, enum ctm_ho_action a)
 {
 	switch (a) {
 	case CTM_HO_SEND_ACCEPT:
 	case CTM_HO_SEND_REFUSE:
-		break;			/* ctm_dest_admit() did it */
+		break;			/* ctm_dest_admit() has sent it */
 	case CTM_HO_BUILD:
 		trace_handoff_phase(&l->m.id, CTM_PHASE_BEGUN);
 		WRITE_ONCE(l->taken, true);
@@ -332,20 +334,20 @@ static void act(struct ctm_landing *l, enum ctm_ho_action a)
 		set_limbo(l, false);
 		break;
 	default:
-		WARN_ON_ONCE(1);	/* an action of the source */
+		WARN_ON_ONCE(1);	/* only the source has this action */
 	}
 }
 
-/* ---- the serve thread: its loop ---- */
+/* ---- the serve thread: main loop ---- */
 
-static void take_begin(struct ctm_landing *l, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
+static void handle_begin(struct ctm_landing *l, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
 {
 	l->begin = *(const struct ctm_ho_begin *)(f + 1);
 	l->noted = jiffies;
 	ctm_dest_step(l, ev);
 }
 
-static void take_commit(struct ctm_landing *l, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
+static void handle_commit(struct ctm_landing *l, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
 {
 	size_t len = le32_to_cpu(f->len);
 
@@ -359,7 +361,7 @@ static void take_commit(struct ctm_landing *l, const struct ctm_ho_frame *f, str
 	ctm_dest_step(l, ev);
 }
 
-static void take_frame(struct ctm_landing *l, const struct ctm_ho_frame *f)
+static void dest_handle_frame(struct ctm_landing *l, const struct ctm_ho_frame *f)
 {
 	struct ctm_ho_event ev = {};
 
@@ -368,13 +370,13 @@ static void take_frame(struct ctm_landing *l, const struct ctm_ho_frame *f)
 	case CTM_HO_FRAME_BEGIN:
 		ev.type = CTM_HO_EV_BEGIN;
 		if (l->m.state == CTM_HO_DST_ACCEPTED && ctm_ho_id_equal(&ev.id, &l->m.id))
-			take_begin(l, f, &ev);
+			handle_begin(l, f, &ev);
 		return;
 	case CTM_HO_FRAME_COMMIT:
 		ev.type = CTM_HO_EV_COMMIT;
 		trace_handoff_phase(&l->m.id, CTM_PHASE_COMMITTED);
 		if (ctm_ho_id_equal(&ev.id, &l->m.id) && l->leader)
-			take_commit(l, f, &ev);
+			handle_commit(l, f, &ev);
 		return;
 	case CTM_HO_FRAME_RELEASED:
 		ev.type = CTM_HO_EV_RELEASED;
@@ -390,12 +392,12 @@ static void take_frame(struct ctm_landing *l, const struct ctm_ho_frame *f)
 	ctm_dest_step(l, &ev);
 }
 
-static bool work_waits(struct ctm_landing *l)
+static bool has_actions(struct ctm_landing *l)
 {
 	return READ_ONCE(l->todo.count);
 }
 
-static bool ready_waits(struct ctm_landing *l)
+static bool ready_is_due(struct ctm_landing *l)
 {
 	return READ_ONCE(l->ready) && !l->ready_told;
 }
@@ -405,7 +407,7 @@ static void wait_input(struct ctm_landing *l)
 	struct ctm_ho_frame *f;
 	int ready = 0;
 
-	/* while the image comes, the restorer is the one who receives, and may be in it still when that is given up */
+	/* The restorer owns the connection during the image, and may still read after an abort. */
 	if (l->conn && READ_ONCE(l->m.state) != CTM_HO_DST_INCOMING && !ctm_ho_dest_over(&l->m)) {
 		ready = ctm_conn_poll(l->conn, POLL_MS);
 		if (ready > 0) {
@@ -413,7 +415,7 @@ static void wait_input(struct ctm_landing *l)
 			if (IS_ERR(f)) {
 				ready = PTR_ERR(f);
 			} else {
-				take_frame(l, f);
+				dest_handle_frame(l, f);
 				kvfree(f);
 			}
 		}
@@ -422,9 +424,9 @@ static void wait_input(struct ctm_landing *l)
 			ctm_dest_event(l, CTM_HO_EV_CONN_LOST, -ready);
 		}
 	} else {
-		wait_event_timeout(l->todo.wait, work_waits(l) || ready_waits(l),
+		wait_event_timeout(l->todo.wait, has_actions(l) || ready_is_due(l),
 				   msecs_to_jiffies(POLL_MS));
-		if (ready_waits(l)) {
+		if (ready_is_due(l)) {
 			l->ready_told = true;
 			ctm_ho_send(l->conn, CTM_HO_FRAME_READY, &l->m.id, NULL, 0, NULL, 0);
 		}
@@ -435,19 +437,19 @@ static void wait_input(struct ctm_landing *l)
 		ctm_dest_event(l, CTM_HO_EV_TIMER, ETIMEDOUT);
 	if (!ctm_node_is_up())
 		ctm_dest_event(l, l->m.state == CTM_HO_DST_LIMBO ? CTM_HO_EV_DESTROY : CTM_HO_EV_CANCEL,
-			       ENETDOWN);	/* forced down: who did it was told what waits here */
+			       ENETDOWN);	/* forced down; the operator was warned */
 }
 
-static void drive(struct ctm_landing *l)
+static void dest_loop(struct ctm_landing *l)
 {
 	enum ctm_ho_action a;
 	bool over;
 
 	for (;;) {
-		over = ctm_ho_dest_over(&l->m);		/* before the list, as in journey.c */
+		over = ctm_ho_dest_over(&l->m);		/* read before the queue; see source.c */
 		a = ctm_todo_next(&l->todo);
 		if (a)
-			act(l, a);
+			dest_do_action(l, a);
 		else if (over || (l->m.state == CTM_HO_DST_STARTED && !ctm_node_is_up()))
 			break;
 		else
@@ -455,11 +457,11 @@ static void drive(struct ctm_landing *l)
 	}
 }
 
-/* what is left of a landing, when it is over */
-static void landing_over(struct ctm_landing *l)
+/* Clean up after a restore, whatever its outcome. */
+static void finish_restore(struct ctm_landing *l)
 {
-	ctm_dest_set_verdict(l, ABORTED);	/* nothing if it was GO */
-	ctm_dest_leave_gate(l, false);		/* nothing if it is here */
+	ctm_dest_set_verdict(l, ABORTED);	/* no effect after GO */
+	ctm_dest_leave_gate(l, false);		/* no effect if the process runs here */
 	set_limbo(l, false);
 	expel_reader(l);
 	if (l->next_keeper)
@@ -475,7 +477,7 @@ static void landing_over(struct ctm_landing *l)
 	ctm_dest_put(l);
 }
 
-static void serve(struct ctm_conn *c)
+static void serve_handoff(struct ctm_conn *c)
 {
 	struct ctm_landing *l;
 	struct ctm_ho_frame *f;
@@ -491,14 +493,14 @@ static void serve(struct ctm_conn *c)
 	kvfree(f);
 	if (!l)
 		return;
-	set_user_nice(current, MIN_NICE);	/* as the source's worker: see there */
-	drive(l);
-	landing_over(l);
+	set_user_nice(current, MIN_NICE);	/* high priority, like the source's worker */
+	dest_loop(l);
+	finish_restore(l);
 }
 
 /* ---- a child of a fork ---- */
 
-/* OFFER and BEGIN, as if they had come for it alone */
+/* Step the state machine as if an OFFER and a BEGIN had arrived for this child. */
 static int child_begin(struct ctm_landing *l, const struct ctm_land_order *o, u32 index)
 {
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_OFFER, .ok = true, .id = l->m.id };
@@ -524,8 +526,8 @@ static int child_begin(struct ctm_landing *l, const struct ctm_land_order *o, u3
 	return err;
 }
 
-/* what the machine says, until @state or the end */
-static void child_drive(struct ctm_landing *l, enum ctm_ho_dest_state state)
+/* Execute actions until the state machine reaches @state or ends. */
+static void run_child_until(struct ctm_landing *l, enum ctm_ho_dest_state state)
 {
 	enum ctm_ho_action a;
 	bool over;
@@ -533,8 +535,8 @@ static void child_drive(struct ctm_landing *l, enum ctm_ho_dest_state state)
 	for (;;) {
 		over = l->m.state == state || ctm_ho_dest_over(&l->m);
 		a = ctm_todo_next(&l->todo);
-		if (a && a != CTM_HO_TELL_HOME)		/* home has decided it */
-			act(l, a);
+		if (a && a != CTM_HO_TELL_HOME)		/* home placed the child, so it knows */
+			dest_do_action(l, a);
 		else if (!a && over)
 			break;
 		else if (!a)
@@ -542,16 +544,16 @@ static void child_drive(struct ctm_landing *l, enum ctm_ho_dest_state state)
 	}
 }
 
-/* it exists: from here on whatever becomes of it is told home as its end */
-static void child_go(struct ctm_landing *l)
+/* Start the child. It exists from now on, so any failure is reported to home as its exit. */
+static void start_child(struct ctm_landing *l)
 {
 	ctm_dest_event(l, CTM_HO_EV_COMMIT, 0);
-	child_drive(l, CTM_HO_DST_STARTED);
+	run_child_until(l, CTM_HO_DST_STARTED);
 	ctm_dest_event(l, CTM_HO_EV_RELEASED, 0);
-	child_drive(l, CTM_HO_DST_SETTLED);
+	run_child_until(l, CTM_HO_DST_SETTLED);
 	if (l->verdict == GO)
 		return;
-	l->p_is_new = false;		/* its end has to be told, then it is forgotten */
+	l->p_is_new = false;		/* keep the entry until the exit is reported */
 	spin_lock(&l->p->lock);
 	l->p->epoch = l->m.id.epoch + 1;
 	spin_unlock(&l->p->lock);
@@ -579,24 +581,24 @@ int ctm_land_child(const struct ctm_land_order *o, u64 gpid, u32 index, char *wh
 		return -ECANCELED;
 	}
 	err = child_begin(l, o, index);
-	child_drive(l, CTM_HO_DST_PREPARED);
+	run_child_until(l, CTM_HO_DST_PREPARED);
 	if (l->m.state == CTM_HO_DST_PREPARED)
 		err = o->may_start(o, gpid);
 	else if (!err)
 		err = -(l->error ?: l->m.error ?: ECANCELED);
 	if (!err) {
-		child_go(l);
+		start_child(l);
 	} else if (!ctm_ho_dest_over(&l->m)) {
 		ctm_dest_event(l, CTM_HO_EV_ABORT, -err);
-		child_drive(l, CTM_HO_DST_DISCARDED);
+		run_child_until(l, CTM_HO_DST_DISCARDED);
 	}
 	if (err)
 		strscpy(why, l->why[0] ? l->why : "it could not be made", CTM_REASON_MAX);
-	landing_over(l);
+	finish_restore(l);
 	return err;
 }
 
-/* ---- questions of the source ---- */
+/* ---- QUERY and RELEASED from the source ---- */
 
 int ctm_landing_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 		      enum ctm_ho_outcome_type *outcome)
@@ -630,7 +632,7 @@ void ctm_landing_released(const struct ctm_ho_id *id)
 	}
 }
 
-/* ---- an operator, and home ---- */
+/* ---- requests from an operator or the home node ---- */
 
 static int serve_held(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
@@ -669,7 +671,7 @@ int ctm_landing_recover(u64 gpid, const struct ctm_caller *by, char *why)
 	if (!l)
 		return -ENOENT;
 	if (READ_ONCE(l->m.state) == CTM_HO_DST_PREPARED)
-		err = -EBUSY;		/* it still asks its source */
+		err = -EBUSY;		/* still querying the source */
 	if (READ_ONCE(l->m.state) != CTM_HO_DST_LIMBO)
 		goto out;
 	err = may_recover(l, by);
@@ -680,7 +682,7 @@ int ctm_landing_recover(u64 gpid, const struct ctm_caller *by, char *why)
 				msecs_to_jiffies(RECOVER_MS)))
 		err = -ETIMEDOUT;
 	else if (READ_ONCE(l->verdict) != GO)
-		err = -ENOENT;		/* the source spoke this very moment, or it died */
+		err = -ENOENT;		/* the source has just answered, or the copy died */
 	else
 		snprintf(why, CTM_REASON_MAX, "runs on %s from where it was when it left; what it has done elsewhere since may be done twice",
 			 ctm_node_name());
@@ -692,7 +694,7 @@ out:
 int ctm_land_init(void)
 {
 	ctm_call_handler(CTM_CALL_HELD, serve_held);
-	ctm_channel_serve(CTM_CHANNEL_HANDOFF, serve);
+	ctm_channel_serve(CTM_CHANNEL_HANDOFF, serve_handoff);
 	return 0;
 }
 

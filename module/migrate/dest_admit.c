@@ -14,13 +14,13 @@
 #include "remote/tty.h"
 #include "signal/deliver.h"
 
-#define ROOM_SPARE	(16ul << 20)	/* memory that a landing must leave free */
+#define ROOM_SPARE	(16ul << 20)	/* memory that a restore must leave free */
 #define CLEAR_STEP_MS	100
 #define CLEAR_MS	5000
 
 static const struct ctm_land_gate *land_gate;
 
-static int room_for(u64 rss, char *why)
+static int check_memory(u64 rss, char *why)
 {
 	u64 room = (u64)si_mem_available() << PAGE_SHIFT;
 
@@ -51,10 +51,10 @@ int ctm_land_judge(const struct ctm_ho_offer *o, u32 n, char *why)
 	ctm_ho_abi_get(&abi, &o->abi);
 	if (ctm_abi_compatible(&abi, ctm_abi_self(), why))
 		return -EXDEV;
-	return room_for(le64_to_cpu(o->rss) * n, why);
+	return check_memory(le64_to_cpu(o->rss) * n, why);
 }
 
-/* the registry's entry: ours when it comes home, else a new one */
+/* A process that returns home already has an entry. */
 int ctm_dest_register(struct ctm_landing *l)
 {
 	struct ctm_process *p = ctm_process_find(l->m.id.gpid);
@@ -81,8 +81,8 @@ int ctm_dest_register(struct ctm_landing *l)
 }
 
 /*
- * One landing of a process at a time.  An earlier one may still wait for a word that
- * was lost: the source would not try again if it had not aborted that attempt.
+ * An earlier restore may still be waiting for a message that was lost. A newer attempt supersedes
+ * it, because the source retries only after it has aborted the earlier one.
  */
 int ctm_dest_await_previous(const struct ctm_ho_id *id, char *why)
 {
@@ -102,7 +102,7 @@ int ctm_dest_await_previous(const struct ctm_ho_id *id, char *why)
 	return -EBUSY;
 }
 
-static void refuse(struct ctm_conn *c, const struct ctm_ho_id *id, int err, const char *why)
+static void send_refuse(struct ctm_conn *c, const struct ctm_ho_id *id, int err, const char *why)
 {
 	ctm_count(CTM_CNT_HANDOFF_REFUSED);
 	ctm_ho_send_text(c, CTM_HO_FRAME_REFUSE, id, -err, why);
@@ -123,7 +123,7 @@ int ctm_land_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct
 		goto out;
 	err = ctm_idents_check(o->idents, le32_to_cpu(o->ident_bytes), n, bits, why);
 	if (!err && why[0])
-		err = -EXDEV;		/* something that it needs is not here */
+		err = -EXDEV;		/* a required file is missing here */
 	if (err)
 		goto out;
 	a->nidents = o->nidents;
@@ -140,7 +140,6 @@ out:
 	return err;
 }
 
-/* from an OFFER to a landing; ACCEPT or REFUSE was sent.  NULL: not even that */
 struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame *f, u64 mono_rx,
 				   u64 boot_rx)
 {
@@ -160,7 +159,7 @@ struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 		err = ctm_land_judge(o, 1, why);
 	if (err)
 		goto no;
-	do {				/* another OFFER of it may have waited for a lander, too */
+	do {				/* another OFFER of this process may also be waiting */
 		err = ctm_dest_await_previous(&ev.id, why);
 		l = err ? NULL : ctm_pool_take(&ev.id);
 	} while (IS_ERR(l));
@@ -176,7 +175,7 @@ struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 	l->source = from.id;
 	l->offer = *o;
 	if (!err)
-		err = room_for(le64_to_cpu(o->rss) + ctm_pool_promised_bytes(l), l->why);
+		err = check_memory(le64_to_cpu(o->rss) + ctm_pool_promised_bytes(l), l->why);
 	if (!err)
 		err = ctm_outcome_reserve(&ev.id, false);
 	if (!err)
@@ -190,7 +189,7 @@ struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 	strscpy(why, l->why[0] ? l->why : "cannot land", sizeof(why));
 no:
 	if (err)
-		refuse(c, &ev.id, err, why[0] ? why : "refused");
+		send_refuse(c, &ev.id, err, why[0] ? why : "refused");
 	ev.ok = !err;
 	ev.error = -err;
 	if (l)

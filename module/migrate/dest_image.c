@@ -25,7 +25,7 @@
 #include "remote/homefs.h"
 #include "signal/deliver.h"
 
-/* current, which reads from the connection: that broke, or it was itself killed meanwhile */
+/* A read failed: either the restorer was killed, or the connection broke. */
 static void reading_failed(struct ctm_landing *l, int err)
 {
 	if (fatal_signal_pending(current))
@@ -40,19 +40,19 @@ static void reader_leave(struct ctm_landing *l)
 		wake_up_all(&l->read);
 }
 
-/* the connection is ours while the image comes; false: it is not, any more */
+/* Start using the connection. Return false if the restorer no longer owns it. */
 static bool reader_enter(struct ctm_landing *l)
 {
 	atomic_inc(&l->reading);
-	smp_mb__after_atomic();		/* pairs with the serve thread's verdict, then reading */
+	smp_mb__after_atomic();		/* the serve thread sets verdict, then checks reading */
 	if (READ_ONCE(l->verdict) == UNDECIDED && (l->conn || l->order))
 		return true;
 	reader_leave(l);
 	return false;
 }
 
-/* the image never decides what it may be here */
-static int bound_creds(struct ctm_landing *l, const struct ctm_rec_creds *c)
+/* The image is untrusted: its credentials must match the OFFER and this node's policy. */
+static int validate_creds(struct ctm_landing *l, const struct ctm_rec_creds *c)
 {
 	u32 uid = le32_to_cpu(l->offer.uid), gid = le32_to_cpu(l->offer.gid);
 	bool root = !c->ruid || !c->euid || !c->suid || !c->fsuid || c->cap_permitted ||
@@ -70,7 +70,7 @@ static int bound_creds(struct ctm_landing *l, const struct ctm_rec_creds *c)
 	return 0;
 }
 
-static int take_abort(struct ctm_landing *l, const struct ctm_rec *rec)
+static int handle_abort(struct ctm_landing *l, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_abort *a = (const void *)(rec + 1);
 	size_t n = rec->len - sizeof(*a);
@@ -80,12 +80,12 @@ static int take_abort(struct ctm_landing *l, const struct ctm_rec *rec)
 	l->why[n] = 0;
 	l->error = a->error;
 	mutex_unlock(&l->todo.lock);
-	ctm_dest_event(l, CTM_HO_EV_ABORT, a->error);	/* of this attempt: same connection */
+	ctm_dest_event(l, CTM_HO_EV_ABORT, a->error);	/* same connection, so the same attempt */
 	return -ECONNABORTED;
 }
 
-/* signals that were applied to it elsewhere: not the restorer's business */
-static int take_applied(struct ctm_landing *l, const struct ctm_rec *rec)
+/* Load the list of signals already applied on other hosts. The restorer does not need it. */
+static int handle_applied(struct ctm_landing *l, const struct ctm_rec *rec)
 {
 	int err = ctm_signals_load(l->p, (void *)(rec + 1), rec->len / sizeof(struct ctm_rec_applied));
 
@@ -94,7 +94,7 @@ static int take_applied(struct ctm_landing *l, const struct ctm_rec *rec)
 	return err;
 }
 
-static void take_result(struct ctm_landing *l, const struct ctm_rec *rec)
+static void handle_result(struct ctm_landing *l, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_result *r = (const void *)(rec + 1);
 
@@ -104,7 +104,7 @@ static void take_result(struct ctm_landing *l, const struct ctm_rec *rec)
 	spin_unlock(&l->p->lock);
 }
 
-static void take_waits(struct ctm_landing *l, const struct ctm_rec *rec)
+static void handle_waits(struct ctm_landing *l, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_waits *w = (const void *)(rec + 1);
 
@@ -113,7 +113,7 @@ static void take_waits(struct ctm_landing *l, const struct ctm_rec *rec)
 	mutex_unlock(&l->p->wait_lock);
 }
 
-/* l->buf, which has the head of a record, gets room for the rest.  NULL: the landing has failed */
+/* Grow l->buf, which holds a record header, to fit the payload. NULL: the restore has failed. */
 static struct ctm_rec *make_room(struct ctm_landing *l)
 {
 	struct ctm_rec *rec = l->buf;
@@ -132,8 +132,8 @@ static struct ctm_rec *make_room(struct ctm_landing *l)
 	return rec;
 }
 
-/* the next record of a stored image, which was judged when it came */
-static int stored_record(struct ctm_landing *l)
+/* Read the next record from an image buffer, which was validated when it was received. */
+static int read_buffered_record(struct ctm_landing *l)
 {
 	struct ctm_rec *rec = l->buf;
 	int err = ctm_stored_read(l->order->image, &l->image_at, rec, sizeof(*rec));
@@ -146,15 +146,15 @@ static int stored_record(struct ctm_landing *l)
 	if (!err && rec->len)
 		err = ctm_stored_read(l->order->image, &l->image_at, rec + 1, rec->len);
 	if (!err && rec->type == CTM_REC_CREDS)
-		err = bound_creds(l, (void *)(rec + 1));
+		err = validate_creds(l, (void *)(rec + 1));
 	if (!err && rec->type == CTM_REC_RESULT)
-		take_result(l, rec);
+		handle_result(l, rec);
 	if (err)
 		ctm_dest_fail(l, -err, "its image cannot be read");
 	return err ?: sizeof(*rec) + rec->len;
 }
 
-/* one record from the connection into l->buf, judged.  Return: its bytes or -errno */
+/* Read and validate one record into l->buf. Return its size or a negative errno. */
 static int next_record(struct ctm_landing *l)
 {
 	struct ctm_rec *rec = l->buf;
@@ -163,7 +163,7 @@ static int next_record(struct ctm_landing *l)
 	int err;
 
 	if (l->order)
-		return stored_record(l);
+		return read_buffered_record(l);
 	err = ctm_conn_recv(l->conn, rec, sizeof(*rec));
 	if (err)
 		goto lost;
@@ -183,18 +183,18 @@ static int next_record(struct ctm_landing *l)
 	if (err)
 		goto bad;
 	if (rec->type == CTM_REC_ABORT)
-		return take_abort(l, rec);
+		return handle_abort(l, rec);
 	if (rec->type == CTM_REC_CREDS) {
-		err = bound_creds(l, (void *)(rec + 1));
+		err = validate_creds(l, (void *)(rec + 1));
 		if (err)
 			return err;
 	}
-	if (rec->type == CTM_REC_APPLIED && take_applied(l, rec))
+	if (rec->type == CTM_REC_APPLIED && handle_applied(l, rec))
 		return -ENOMEM;
 	if (rec->type == CTM_REC_RESULT)
-		take_result(l, rec);
+		handle_result(l, rec);
 	if (rec->type == CTM_REC_WAITS)
-		take_waits(l, rec);
+		handle_waits(l, rec);
 	return sizeof(*rec) + rec->len;
 bad:
 	ctm_count(CTM_CNT_BAD_IMAGE);
@@ -207,8 +207,8 @@ lost:
 	return -ECONNABORTED;
 }
 
-/* HEAD repeats what OFFER and BEGIN said, and the restorer lives by */
-static int take_head(struct ctm_landing *l)
+/* HEAD must agree with OFFER and BEGIN, because the restorer relies on it. */
+static int handle_head(struct ctm_landing *l)
 {
 	const struct ctm_rec *rec = l->buf;
 
@@ -226,7 +226,7 @@ static int take_head(struct ctm_landing *l)
 	return -EBADMSG;
 }
 
-static int take_task(struct ctm_landing *l)
+static int handle_task(struct ctm_landing *l)
 {
 	const struct ctm_rec_task *t = (const void *)((const struct ctm_rec *)l->buf + 1);
 	struct landed_group *g = kzalloc(sizeof(*g), GFP_KERNEL_ACCOUNT);
@@ -246,17 +246,17 @@ static int take_task(struct ctm_landing *l)
 	return 0;
 }
 
-/* the one whose records come: its TASK has, and only who reads adds another */
-static struct landed_group *building(struct ctm_landing *l)
+/* Return the process whose records are being read. Only the reader adds to the list. */
+static struct landed_group *current_group(struct ctm_landing *l)
 {
 	return list_last_entry(&l->groups, struct landed_group, list);
 }
 
 /*
- * A named pipe of which the process brings the name, and which is here, too: does anybody use it, or wait for its
- * other end?  Only the kernel can tell without disturbing them.  We are the restorer, and see its files.
+ * Refuse a named pipe if a pipe of that name exists here and is open or being opened. Only the
+ * kernel can check this without disturbing its users. The lookup runs in the restorer's context.
  */
-static int take_file(struct ctm_landing *l, const struct ctm_rec_file *f)
+static int check_named_pipe(struct ctm_landing *l, const struct ctm_rec_file *f)
 {
 	const struct cred *own;
 	struct cred *owner;
@@ -266,7 +266,7 @@ static int take_file(struct ctm_landing *l, const struct ctm_rec_file *f)
 	int err;
 
 	if ((f->kind != CTM_FILE_PIPE_R && f->kind != CTM_FILE_PIPE_W) || !f->path_len ||
-	    f->peer != f->id)		/* another opening of one that has come */
+	    f->peer != f->id)		/* a further open file of a pipe already checked */
 		return 0;
 	name = kstrndup(f->path, f->path_len, GFP_KERNEL);
 	owner = prepare_creds();
@@ -276,10 +276,10 @@ static int take_file(struct ctm_landing *l, const struct ctm_rec_file *f)
 			abort_creds(owner);
 		return -ENOMEM;
 	}
-	/* the restorer may still have all that the keeper has */
+	/* The restorer may still have the keeper's privileges, so look up as the owner. */
 	owner->fsuid = make_kuid(&init_user_ns, le32_to_cpu(l->offer.uid));
 	owner->fsgid = make_kgid(&init_user_ns, le32_to_cpu(l->offer.gid));
-	if (l->offer.uid)		/* root's process may look where root may */
+	if (l->offer.uid)		/* a process of root keeps root's access */
 		owner->cap_effective = (kernel_cap_t){ };
 	own = override_creds(owner);
 	err = kern_path(name, 0, &path);
@@ -294,38 +294,38 @@ static int take_file(struct ctm_landing *l, const struct ctm_rec_file *f)
 		}
 	}
 	kfree(name);
-	return err == -EBUSY ? err : 0;		/* the restorer says what else is wrong */
+	return err == -EBUSY ? err : 0;		/* the restorer reports other errors */
 }
 
-/* what of a record is our business, too.  Return: 0 or -errno */
-static int take_own(struct ctm_landing *l)
+/* Process the parts of a record that the module needs itself. Return 0 or a negative errno. */
+static int handle_record(struct ctm_landing *l)
 {
 	const struct ctm_rec *rec = l->buf;
 	const void *p = rec + 1;
 
 	switch (rec->type) {
 	case CTM_REC_HEAD:
-		return take_head(l);
+		return handle_head(l);
 	case CTM_REC_TREE:
 		l->threads = ((const struct ctm_rec_tree *)p)->threads;
 		return 0;
 	case CTM_REC_TASK:
-		return take_task(l);
+		return handle_task(l);
 	case CTM_REC_FILE:
-		return take_file(l, p);
+		return check_named_pipe(l, p);
 	case CTM_REC_NEXT:
 		WRITE_ONCE(l->building, ((const struct ctm_rec_next *)p)->pid);
 		return ctm_dest_restorer_alive(l) ? 0 : ctm_dest_restorer_died(l);
-	case CTM_REC_PENDING:		/* which it could not send to itself: it would not wait */
-		if (((const struct ctm_rec_pending *)p)->signo == SIGSTOP && !building(l)->stops)
-			building(l)->stops = SIGSTOP;
+	case CTM_REC_PENDING:		/* a SIGSTOP would stop the restorer at once */
+		if (((const struct ctm_rec_pending *)p)->signo == SIGSTOP && !current_group(l)->stops)
+			current_group(l)->stops = SIGSTOP;
 		return 0;
 	default:
 		return 0;
 	}
 }
 
-/* once a second is often enough for a machine that waits for a minute */
+/* Report progress once a second, which is enough for the state machine's one-minute timeout. */
 static void note_progress(struct ctm_landing *l)
 {
 	if (time_before(jiffies, l->noted + HZ))
@@ -349,7 +349,7 @@ static void note_record(struct ctm_landing *l)
 	note_progress(l);
 }
 
-/* the next record, behind the arg->len bytes that are there */
+/* Append the next record to the arg->len bytes in the user buffer. */
 static int put_record(struct ctm_landing *l, struct ctm_record *arg)
 {
 	const struct ctm_rec *rec;
@@ -359,7 +359,7 @@ static int put_record(struct ctm_landing *l, struct ctm_record *arg)
 	ctm_fault("restore", "record");
 	n = next_record(l);
 	if (n > 0)
-		n = take_own(l) ?: n;
+		n = handle_record(l) ?: n;
 	if (n < 0)
 		return n;
 	rec = l->buf;
@@ -373,7 +373,7 @@ static int put_record(struct ctm_landing *l, struct ctm_record *arg)
 	return 0;
 }
 
-/* has one more come, whole, that fits?  One by one is only what has to be waited for. */
+/* Check whether another complete record is buffered and fits, so that it can be batched. */
 static bool has_more(struct ctm_landing *l, const struct ctm_record *arg)
 {
 	struct ctm_rec rec;
@@ -415,7 +415,7 @@ static int read_records(struct ctm_landing *l, struct ctm_record *arg)
 		wake_up_all(&l->todo.wait);
 	}
 	arg->len = 0;
-	/* behind NEXT it is somebody else's turn to ask */
+	/* After a NEXT record, another restorer reads. */
 	do
 		err = put_record(l, arg);
 	while (!err && ((const struct ctm_rec *)l->buf)->type != CTM_REC_NEXT && has_more(l, arg));
@@ -423,7 +423,7 @@ static int read_records(struct ctm_landing *l, struct ctm_record *arg)
 	return err;
 }
 
-/* Restorers take turns by themselves; but a file can get into other hands, too. */
+/* Restorers take turns by themselves, but another task could obtain the file, so lock. */
 int ctm_landing_record(struct ctm_landing *l, struct ctm_record *arg)
 {
 	int err = mutex_lock_killable(&l->turn);
@@ -435,7 +435,7 @@ int ctm_landing_record(struct ctm_landing *l, struct ctm_record *arg)
 	return err;
 }
 
-/* the memory of a member that has come before: it is whole, and waits.  NULL: it is none, or dead */
+/* Get the mm of a member that is already restored and waiting. NULL if it is unknown or dead. */
 static struct mm_struct *mm_of_member(struct ctm_landing *l, u32 nr)
 {
 	struct task_struct *t = NULL;
@@ -443,8 +443,8 @@ static struct mm_struct *mm_of_member(struct ctm_landing *l, u32 nr)
 	struct mm_struct *mm;
 
 	rcu_read_lock();
-	list_for_each_entry(g, &l->groups, list)	/* only who reads adds to it */
-		if (g->pid == nr && g != building(l))
+	list_for_each_entry(g, &l->groups, list)	/* only the reader adds entries */
+		if (g->pid == nr && g != current_group(l))
 			t = pid_task(find_pid_ns(nr, ns_of_pid(l->keeper_pid)), PIDTYPE_TGID);
 	if (t)
 		get_task_struct(t);
@@ -458,7 +458,7 @@ static struct mm_struct *mm_of_member(struct ctm_landing *l, u32 nr)
 
 #define COPY_MAX	32
 
-/* up to COPY_MAX pages of @mm from l->copy_at on, as far as @to has room.  Return: bytes or -errno */
+/* Copy up to COPY_MAX pages of @mm at l->copy_at to @to. Return bytes or a negative errno. */
 static ssize_t copy_some(struct ctm_landing *l, struct mm_struct *mm, struct iov_iter *to)
 {
 	size_t off = offset_in_page(l->copy_at), done = 0, n;
@@ -538,7 +538,7 @@ ssize_t ctm_landing_read(struct ctm_landing *l, struct iov_iter *to)
 	return ret;
 }
 
-/* what is restored has no file at home but the streams of who restores it */
+/* A restored checkpoint has no files at home, only the streams of the caller that restores it. */
 static int install_stream(const struct ctm_land_order *o, u64 handle)
 {
 	u64 i = handle - CTM_STREAM(0);
@@ -601,7 +601,7 @@ int ctm_landing_fail(struct ctm_landing *l, struct ctm_land_fail *arg)
 	return 0;
 }
 
-/* what came in records was judged; no process may make the kernel add up what does not fit */
+/* The counters come from user space, so validate them again: their sums must not overflow. */
 int ctm_landing_usage(struct ctm_landing *l, const struct ctm_land_usage *arg)
 {
 	struct ctm_usage u;

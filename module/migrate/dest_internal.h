@@ -13,83 +13,83 @@
 #include "process/capsule.h"
 
 #define POLL_MS		200
-#define REC_USUAL	16384	/* most records are shorter, and what is allocated may have to be cleared */
+#define REC_USUAL	16384	/* fits most records; a larger buffer costs more to clear */
 
 enum verdict { UNDECIDED, GO, ABORTED };
 
-/** struct landed_group - one process of the capsule, from its TASK record on */
+/* One process of the capsule. It is created when its TASK record is read. */
 struct landed_group {
-	struct list_head list;		/* landing's groups, todo.lock; constant once GO */
+	struct list_head list;		/* in the restore's groups; todo.lock; fixed after GO */
 	u32 pid;			/* in its capsule */
-	u32 stops;			/* the signal that has stopped it, 0: none ... */
-	bool stop_told;			/* ... which its parent knows */
-	bool quiet;			/* not told for the moment that a child has stopped */
-	struct pid *tgid;		/* once a thread of it was in the last wait */
-	bool dumpable;			/* the program is; its restorer never is */
-	bool queueing;			/* its main thread still queues the COMMIT's signals; todo.lock */
-	unsigned int queued;		/* how many of them it was given; that thread's alone */
-	const void *files;		/* its table of descriptors, to compare only */
-	struct landed_group *table;	/* from COMMIT on: the first group with that table */
-	struct mutex remove_lock;	/* that of @table covers the two flags below */
-	bool closed;			/* of @table: the restorer's descriptor is closed */
-	bool unmapped;			/* the restorer is gone from this process */
+	u32 stops;			/* the signal that stopped it, or 0 */
+	bool stop_told;			/* its parent has already seen that stop */
+	bool quiet;			/* SIGCHLD for stopped children is suppressed for now */
+	struct pid *tgid;		/* set when a thread first enters the last wait */
+	bool dumpable;			/* the program is dumpable; its restorer never is */
+	bool queueing;			/* its main thread queues the COMMIT's signals; todo.lock */
+	unsigned int queued;		/* position in those signals; main thread only */
+	const void *files;		/* its descriptor table; never dereferenced */
+	struct landed_group *table;	/* after COMMIT: the first group with that table */
+	struct mutex remove_lock;	/* table->remove_lock protects the two flags below */
+	bool closed;			/* in @table only: the restorer's descriptor is closed */
+	bool unmapped;			/* the restorer is unmapped from this process */
 };
 
 struct ctm_landing {
 	struct kref ref;
-	struct list_head list;		/* landers_lock: waiting, or alive */
-	u64 fork;			/* it waits for a child of that order alone; 0: for whomever */
+	struct list_head list;		/* in standby_keepers or active_restores; pool_lock */
+	u64 fork;			/* the fork batch it is reserved for, or 0 */
 	struct ctm_capsule capsule;
 	struct pid *keeper_pid;
-	struct ctm_rendezvous names;	/* that restorers have made; settled with the verdict */
+	struct ctm_rendezvous names;	/* names that restorers created; see the verdict */
 
-	struct ctm_todo todo;		/* its lock covers m and the fields up to the blank line */
+	struct ctm_todo todo;		/* its lock protects the fields up to the blank line */
 	struct ctm_ho_dest m;
-	enum ctm_ho_outcome_type told;	/* to the table of outcomes: finding a place there is slow */
+	enum ctm_ho_outcome_type told;	/* caches the outcome table, which is slow to search */
 	unsigned int waiting;		/* threads in the last wait */
-	unsigned int gone;		/* threads that left it after GO */
-	bool killed;			/* one of them was: it will not leave */
-	unsigned int queuers;		/* groups that are queueing */
+	unsigned int gone;		/* threads that have left it after GO */
+	bool killed;			/* a waiting thread was killed and will not leave */
+	unsigned int queuers;		/* groups that are queueing signals */
 	struct list_head groups;
 	bool end_read;
 	bool built;
-	bool closed;			/* the keeper's file is */
-	struct pid *leader;		/* of the restored process, seen in the last wait */
+	bool closed;			/* the keeper's file is closed */
+	struct pid *leader;		/* of the restored process; set in the last wait */
 
 	enum verdict verdict;		/* written once under todo.lock */
-	wait_queue_head_t wait;		/* for verdict, taken, dismissed, gone */
-	bool taken;			/* an OFFER took this keeper, and BEGIN has come */
-	bool dismissed;			/* while it waited; written under landers_lock */
-	struct ctm_conn *conn;		/* of the serve thread */
-	const struct ctm_land_order *order;	/* in its place: of a fork, ... */
-	u64 image_at;			/* ... read so far; the restorer's */
+	wait_queue_head_t wait;		/* for changes of verdict, taken, dismissed and gone */
+	bool taken;			/* an OFFER took this keeper, and BEGIN has arrived */
+	bool dismissed;			/* dismissed on standby; written under pool_lock */
+	struct ctm_conn *conn;		/* the serve thread's connection */
+	const struct ctm_land_order *order;	/* the fork batch, used instead of conn */
+	u64 image_at;			/* read position in the batch's image; restorer only */
 	u32 index;
 	atomic_t reading;
-	wait_queue_head_t read;		/* for reading to be 0 */
-	struct mutex turn;		/* of whoever reads records or pages: covers buf, check, raw_left, building */
+	wait_queue_head_t read;		/* woken when reading drops to 0 */
+	struct mutex turn;		/* the reader's lock: buf, check, raw_left, building */
 	struct ctm_process *p;
 	bool p_is_new;
 	u32 source;
-	bool admitted;			/* by the gate, which is told of the end */
+	bool admitted;			/* the gate admitted it and must be told the outcome */
 	struct ctm_ho_offer offer;
 	struct ctm_ho_begin begin;
 	struct ctm_rec_head head;
-	u32 threads;			/* of all processes; 0: HEAD has not come, nobody can be waited for */
+	u32 threads;			/* total of all processes; 0 until HEAD arrives */
 	u64 caps;			/* permitted capabilities of the program, as validated */
-	u32 building;			/* pid of the one whose records come */
-	bool stopped;			/* those that stop have: the others may go */
-	struct ctm_image_state check;	/* the restorer's (one reader) */
-	bool ready, ready_told;		/* the restorer asks for records; the source knows */
-	u64 raw_left;			/* bytes of pages still to be read, ... */
-	u32 copy_of;			/* ... 0: that come, else from that member's memory, ... */
-	u64 copy_at;			/* ... from there on */
-	unsigned long noted;		/* jiffies: when the machine last heard that it goes on */
+	u32 building;			/* pid of the process whose records are being read */
+	bool stopped;			/* stopped members have stopped again; the rest may run */
+	struct ctm_image_state check;	/* validator state; used by one reader at a time */
+	bool ready, ready_told;		/* the restorer is reading; READY was sent */
+	u64 raw_left;			/* bytes of page data still to be read */
+	u32 copy_of;			/* member to copy them from; 0: the image */
+	u64 copy_at;			/* next address in that member */
+	unsigned long noted;		/* jiffies of the last progress report */
 	struct ctm_ho_commit *commit;
 	size_t commit_len;
-	struct ctm_keeper *keeper;	/* once GO */
-	struct ctm_keeper *next_keeper;	/* the same until then: had early, for a COMMIT cannot fail */
-	void *buf;			/* a record: at first REC_USUAL, ... */
-	bool buf_full;			/* ... CTM_REC_ROOM once there was a longer one */
+	struct ctm_keeper *keeper;	/* set at GO */
+	struct ctm_keeper *next_keeper;	/* allocated early, because a COMMIT must not fail */
+	void *buf;			/* one record; initially REC_USUAL bytes */
+	bool buf_full;			/* buf has grown to CTM_REC_ROOM bytes */
 	int error;
 	char why[CTM_REASON_MAX];
 };

@@ -2,8 +2,8 @@
 /*
  * The standby keepers that wait for a process, and the restores that are in progress.
  *
- * A struct ctm_landing is in waiting_landers until an offer or a fork takes it, and then in
- * live_landings until the restore is over.
+ * A struct ctm_landing is in standby_keepers until an offer or a fork takes it, and then in
+ * active_restores until the restore is over.
  */
 #include <linux/pid.h>
 #include <linux/slab.h>
@@ -13,20 +13,20 @@
 #include "net/ktls.h"
 #include "process/capsule.h"
 
-#define LANDER_SOON_MS	6000	/* of the 10 s that the source waits for an answer */
-#define LANDER_MS	60000	/* without any keeper that waits, for whomever */
-#define LANDER_LOOK_MS	500
+#define STANDBY_SOON_MS	6000	/* less than the 10 s that the source waits for an answer */
+#define STANDBY_MS	60000	/* a fork gives up if no keeper is taken for this long */
+#define STANDBY_LOOK_MS	500
 
-static LIST_HEAD(waiting_landers);
-static unsigned int landers_come;		/* counts those that came into it; under landers_lock ... */
-static DECLARE_WAIT_QUEUE_HEAD(landers_wait);	/* ... for a change of that */
-static LIST_HEAD(live_landings);
-static LIST_HEAD(orders);			/* forks with children that have not all begun to land */
-static u64 last_order;				/* number of the latest; under landers_lock */
-static DEFINE_MUTEX(landers_lock);	/* the three lists */
-static unsigned long lander_taken;		/* jiffies: when the last was; written under landers_lock */
+static LIST_HEAD(standby_keepers);
+static unsigned int standby_count;		/* counts additions to that list; pool_lock */
+static DECLARE_WAIT_QUEUE_HEAD(standby_wait);	/* woken when that count changes */
+static LIST_HEAD(active_restores);
+static LIST_HEAD(batches);			/* fork batches with children yet to begin */
+static u64 last_batch;				/* id of the latest batch; pool_lock */
+static DEFINE_MUTEX(pool_lock);	/* protects the three lists */
+static unsigned long last_taken;		/* jiffies of the last take; pool_lock */
 
-static struct ctm_landing *landing_new(int cgroup_fd, u64 fork)
+static struct ctm_landing *alloc_restore(int cgroup_fd, u64 fork)
 {
 	struct ctm_landing *l = kzalloc(sizeof(*l), GFP_KERNEL_ACCOUNT);
 	int err;
@@ -52,35 +52,35 @@ static struct ctm_landing *landing_new(int cgroup_fd, u64 fork)
 	return l;
 }
 
-/* off the list of waiting keepers; false: an OFFER was faster */
+/* Leave the standby list. Return false if an OFFER has already taken the keeper. */
 static bool stop_waiting(struct ctm_landing *l)
 {
 	bool was;
 
-	mutex_lock(&landers_lock);
+	mutex_lock(&pool_lock);
 	was = !list_empty(&l->list) && !l->m.id.gpid;
 	if (was)
 		list_del_init(&l->list);
-	mutex_unlock(&landers_lock);
+	mutex_unlock(&pool_lock);
 	return was;
 }
 
-static bool heard(const struct ctm_landing *l)
+static bool standby_is_over(const struct ctm_landing *l)
 {
 	return READ_ONCE(l->taken) || READ_ONCE(l->dismissed) || READ_ONCE(l->verdict) == ABORTED;
 }
 
-/* Holds landers_lock.  Return: @l, which wake_sent_away() wakes when that is unlocked */
-static struct ctm_landing *send_away(struct ctm_landing *l)
+/* Dismiss a standby keeper. Pass the result to wake_dismissed() after dropping pool_lock. */
+static struct ctm_landing *dismiss_keeper(struct ctm_landing *l)
 {
-	lockdep_assert_held(&landers_lock);
+	lockdep_assert_held(&pool_lock);
 	kref_get(&l->ref);
 	list_del_init(&l->list);
 	WRITE_ONCE(l->dismissed, true);
 	return l;
 }
 
-static void wake_sent_away(struct ctm_landing *l)
+static void wake_dismissed(struct ctm_landing *l)
 {
 	wake_up_all(&l->wait);
 	ctm_dest_put(l);
@@ -94,19 +94,19 @@ int ctm_land_dismiss(pid_t nr)
 
 	if (!pid)
 		return -ESRCH;
-	mutex_lock(&landers_lock);
-	list_for_each_entry(l, &live_landings, list)
+	mutex_lock(&pool_lock);
+	list_for_each_entry(l, &active_restores, list)
 		if (l->keeper_pid == pid)
 			err = -EBUSY;
-	list_for_each_entry(l, &waiting_landers, list)
+	list_for_each_entry(l, &standby_keepers, list)
 		if (l->keeper_pid == pid) {
-			found = send_away(l);
+			found = dismiss_keeper(l);
 			err = 0;
 			break;
 		}
-	mutex_unlock(&landers_lock);
+	mutex_unlock(&pool_lock);
 	if (found)
-		wake_sent_away(found);
+		wake_dismissed(found);
 	put_pid(pid);
 	return err;
 }
@@ -116,76 +116,76 @@ void ctm_land_dismiss_all(void)
 	struct ctm_landing *l;
 
 	do {
-		mutex_lock(&landers_lock);
-		l = list_first_entry_or_null(&waiting_landers, struct ctm_landing, list);
+		mutex_lock(&pool_lock);
+		l = list_first_entry_or_null(&standby_keepers, struct ctm_landing, list);
 		if (l)
-			send_away(l);
-		mutex_unlock(&landers_lock);
+			dismiss_keeper(l);
+		mutex_unlock(&pool_lock);
 		if (l)
-			wake_sent_away(l);
+			wake_dismissed(l);
 	} while (l);
 }
 
 void ctm_land_order_open(struct ctm_land_order *o)
 {
-	mutex_lock(&landers_lock);
-	o->id = ++last_order;
-	list_add(&o->list, &orders);
-	mutex_unlock(&landers_lock);
+	mutex_lock(&pool_lock);
+	o->id = ++last_batch;
+	list_add(&o->list, &batches);
+	mutex_unlock(&pool_lock);
 }
 
 void ctm_land_order_close(struct ctm_land_order *o)
 {
 	struct ctm_landing *l, *found;
 
-	mutex_lock(&landers_lock);
+	mutex_lock(&pool_lock);
 	list_del(&o->list);
-	mutex_unlock(&landers_lock);
-	do {				/* no more come */
+	mutex_unlock(&pool_lock);
+	do {				/* no keeper can join this batch any more */
 		found = NULL;
-		mutex_lock(&landers_lock);
-		list_for_each_entry(l, &waiting_landers, list)
+		mutex_lock(&pool_lock);
+		list_for_each_entry(l, &standby_keepers, list)
 			if (l->fork == o->id) {
-				found = send_away(l);
+				found = dismiss_keeper(l);
 				break;
 			}
-		mutex_unlock(&landers_lock);
+		mutex_unlock(&pool_lock);
 		if (found)
-			wake_sent_away(found);
+			wake_dismissed(found);
 	} while (found);
 }
 
-/* holds landers_lock */
-static bool has_children(u64 fork)
+/* The caller holds pool_lock. */
+static bool batch_is_open(u64 fork)
 {
 	struct ctm_land_order *o;
 
-	list_for_each_entry(o, &orders, list)
+	list_for_each_entry(o, &batches, list)
 		if (o->id == fork)
 			return true;
 	return false;
 }
 
-/* false: it came for another child of a fork that has no more */
+/* Join the standby list. Return false if the keeper's fork batch is closed. */
 static bool begin_waiting(struct ctm_landing *l)
 {
 	bool ret;
 
-	mutex_lock(&landers_lock);
-	ret = !l->fork || has_children(l->fork);
+	mutex_lock(&pool_lock);
+	ret = !l->fork || batch_is_open(l->fork);
 	if (ret) {
-		list_add_tail(&l->list, &waiting_landers);
-		WRITE_ONCE(landers_come, landers_come + 1);
+		list_add_tail(&l->list, &standby_keepers);
+		WRITE_ONCE(standby_count, standby_count + 1);
 	}
-	mutex_unlock(&landers_lock);
+	mutex_unlock(&pool_lock);
 	if (ret)
-		wake_up(&landers_wait);
+		wake_up(&standby_wait);
 	return ret;
 }
 
 struct ctm_landing *ctm_land_wait(struct ctm_land *arg)
 {
-	struct ctm_landing *l = landing_new(arg->cgroup_fd, arg->fork);
+	struct ctm_landing *l = alloc_restore(arg->cgroup_fd, arg->fork);
 	int err;
 
 	if (IS_ERR(l))
@@ -194,16 +194,16 @@ struct ctm_landing *ctm_land_wait(struct ctm_land *arg)
 	if ((l->fork && !ctm_capsule_again(&l->capsule)) || !begin_waiting(l))
 		goto out_put;
 
-	err = wait_event_interruptible(l->wait, heard(l));
+	err = wait_event_interruptible(l->wait, standby_is_over(l));
 	if (err && stop_waiting(l))
 		goto out_put;
-	if (err)			/* what is no kill comes too late */
-		err = wait_event_killable(l->wait, heard(l));
+	if (err)			/* already taken: only a fatal signal interrupts now */
+		err = wait_event_killable(l->wait, standby_is_over(l));
 	if (READ_ONCE(l->dismissed)) {
 		err = -ECANCELED;
 		goto out_put;
 	}
-	if (err) {			/* taken, but not to the end: BEGIN is not there yet */
+	if (err) {			/* killed after it was taken, but before BEGIN */
 		ctm_dest_fail(l, EINTR, "the keeper was interrupted");
 		goto out_put;
 	}
@@ -234,31 +234,31 @@ unsigned int ctm_landers_waiting(void)
 	struct ctm_landing *l;
 	unsigned int n = 0;
 
-	mutex_lock(&landers_lock);
-	list_for_each_entry(l, &waiting_landers, list)
+	mutex_lock(&pool_lock);
+	list_for_each_entry(l, &standby_keepers, list)
 		n += !l->fork;
-	mutex_unlock(&landers_lock);
+	mutex_unlock(&pool_lock);
 	return n;
 }
 
-/* the landing of @gpid that is alive, or NULL */
-static struct ctm_landing *live_landing(u64 gpid)
+/* Return the active restore of @gpid, or NULL. */
+static struct ctm_landing *find_restore(u64 gpid)
 {
 	struct ctm_landing *l;
 
-	lockdep_assert_held(&landers_lock);
-	list_for_each_entry(l, &live_landings, list)
+	lockdep_assert_held(&pool_lock);
+	list_for_each_entry(l, &active_restores, list)
 		if (l->m.id.gpid == gpid)
 			return l;
 	return NULL;
 }
 
-/* who waits for a child of @fork alone, if there is one, else for whomever; holds landers_lock */
-static struct ctm_landing *find_lander(u64 fork)
+/* Prefer a keeper reserved for batch @fork to an unreserved one. The caller holds pool_lock. */
+static struct ctm_landing *find_standby(u64 fork)
 {
 	struct ctm_landing *l, *any = NULL;
 
-	list_for_each_entry(l, &waiting_landers, list) {
+	list_for_each_entry(l, &standby_keepers, list) {
 		if (fork && l->fork == fork)
 			return l;
 		if (!l->fork && !any)
@@ -268,24 +268,24 @@ static struct ctm_landing *find_lander(u64 fork)
 }
 
 /*
- * @fork: the order of which it is a child, or 0
- * Return: NULL: none waits; ERR_PTR(-EBUSY): a process lands once at a time
+ * Take a standby keeper for a child of batch @fork, or for a handoff if @fork is 0. Return NULL if
+ * none is waiting, or ERR_PTR(-EBUSY) if the process is already being restored.
  */
-static struct ctm_landing *take_lander(const struct ctm_ho_id *id, u64 fork)
+static struct ctm_landing *take_standby(const struct ctm_ho_id *id, u64 fork)
 {
 	struct ctm_landing *l;
 
-	mutex_lock(&landers_lock);
-	l = find_lander(fork);
-	if (live_landing(id->gpid)) {
+	mutex_lock(&pool_lock);
+	l = find_standby(fork);
+	if (find_restore(id->gpid)) {
 		l = ERR_PTR(-EBUSY);
 	} else if (l) {
 		kref_get(&l->ref);
 		ctm_ho_dest_init(&l->m, id);
-		list_move_tail(&l->list, &live_landings);
-		WRITE_ONCE(lander_taken, jiffies);
+		list_move_tail(&l->list, &active_restores);
+		WRITE_ONCE(last_taken, jiffies);
 	}
-	mutex_unlock(&landers_lock);
+	mutex_unlock(&pool_lock);
 	return l;
 }
 
@@ -297,20 +297,20 @@ int ctm_pool_empty_error(char *why)
 	return -EXDEV;
 }
 
-/* continuumd makes another as soon as the last was taken: so not at once the process of an OFFER is refused */
+/* continuumd replaces each keeper that is taken, so wait briefly before refusing an OFFER. */
 struct ctm_landing *ctm_pool_take(const struct ctm_ho_id *id)
 {
-	unsigned long end = jiffies + msecs_to_jiffies(LANDER_SOON_MS);
+	unsigned long end = jiffies + msecs_to_jiffies(STANDBY_SOON_MS);
 	struct ctm_landing *l;
 	unsigned int come;
 
 	for (;;) {
-		come = READ_ONCE(landers_come);
-		l = take_lander(id, 0);
+		come = READ_ONCE(standby_count);
+		l = take_standby(id, 0);
 		if (l || time_after(jiffies, end) || !ctm_ktls_daemon() || !ctm_node_is_up())
 			return l;
-		/* nobody wakes us when the node goes down */
-		wait_event_timeout(landers_wait, READ_ONCE(landers_come) != come, msecs_to_jiffies(POLL_MS));
+		/* Poll, because there is no wakeup when the node goes down. */
+		wait_event_timeout(standby_wait, READ_ONCE(standby_count) != come, msecs_to_jiffies(POLL_MS));
 	}
 }
 
@@ -322,30 +322,30 @@ struct ctm_landing *ctm_pool_take_for_child(const struct ctm_land_order *o,
 	unsigned int come;
 
 	for (;;) {
-		come = READ_ONCE(landers_come);
-		l = take_lander(id, o->id);
-		last = READ_ONCE(lander_taken);
+		come = READ_ONCE(standby_count);
+		l = take_standby(id, o->id);
+		last = READ_ONCE(last_taken);
 		if (time_before(last, begun))
 			last = begun;
 		if (l || !o->wanted(o) || !ctm_node_is_up() ||
-		    time_after(jiffies, last + msecs_to_jiffies(LANDER_MS)))
+		    time_after(jiffies, last + msecs_to_jiffies(STANDBY_MS)))
 			return l;
-		wait_event_timeout(landers_wait, READ_ONCE(landers_come) != come,
-				   msecs_to_jiffies(LANDER_LOOK_MS));
+		wait_event_timeout(standby_wait, READ_ONCE(standby_count) != come,
+				   msecs_to_jiffies(STANDBY_LOOK_MS));
 	}
 }
 
-/* what others need that are on their way here; of some of it the room has gone already */
+/* This overestimates: these restores have already allocated part of their memory. */
 u64 ctm_pool_promised_bytes(const struct ctm_landing *but)
 {
 	struct ctm_landing *l;
 	u64 rss = 0;
 
-	mutex_lock(&landers_lock);
-	list_for_each_entry(l, &live_landings, list)
+	mutex_lock(&pool_lock);
+	list_for_each_entry(l, &active_restores, list)
 		if (l != but && READ_ONCE(l->verdict) == UNDECIDED)
 			rss += le64_to_cpu(l->offer.rss);
-	mutex_unlock(&landers_lock);
+	mutex_unlock(&pool_lock);
 	return rss;
 }
 
@@ -353,11 +353,11 @@ struct ctm_landing *ctm_pool_find_process(u64 gpid)
 {
 	struct ctm_landing *l;
 
-	mutex_lock(&landers_lock);
-	l = live_landing(gpid);
+	mutex_lock(&pool_lock);
+	l = find_restore(gpid);
 	if (l)
 		kref_get(&l->ref);
-	mutex_unlock(&landers_lock);
+	mutex_unlock(&pool_lock);
 	return l;
 }
 
@@ -365,24 +365,23 @@ struct ctm_landing *ctm_pool_find_attempt(const struct ctm_ho_id *id)
 {
 	struct ctm_landing *l, *found = NULL;
 
-	mutex_lock(&landers_lock);
-	list_for_each_entry(l, &live_landings, list)
+	mutex_lock(&pool_lock);
+	list_for_each_entry(l, &active_restores, list)
 		if (ctm_ho_id_equal(&l->m.id, id)) {
 			kref_get(&l->ref);
 			found = l;
 			break;
 		}
-	mutex_unlock(&landers_lock);
+	mutex_unlock(&pool_lock);
 	return found;
 }
 
-/* the landing of @gpid that waits for COMMIT or for somebody's word, or NULL */
 struct ctm_landing *ctm_pool_find_held(u64 gpid)
 {
 	struct ctm_landing *l, *found = NULL;
 
-	mutex_lock(&landers_lock);
-	list_for_each_entry(l, &live_landings, list) {
+	mutex_lock(&pool_lock);
+	list_for_each_entry(l, &active_restores, list) {
 		enum ctm_ho_dest_state s = READ_ONCE(l->m.state);
 
 		if (l->m.id.gpid == gpid && (s == CTM_HO_DST_PREPARED || s == CTM_HO_DST_LIMBO ||
@@ -392,13 +391,13 @@ struct ctm_landing *ctm_pool_find_held(u64 gpid)
 			break;
 		}
 	}
-	mutex_unlock(&landers_lock);
+	mutex_unlock(&pool_lock);
 	return found;
 }
 
 void ctm_pool_remove(struct ctm_landing *l)
 {
-	mutex_lock(&landers_lock);
+	mutex_lock(&pool_lock);
 	list_del_init(&l->list);
-	mutex_unlock(&landers_lock);
+	mutex_unlock(&pool_lock);
 }

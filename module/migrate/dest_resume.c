@@ -26,17 +26,18 @@
 
 #define GO_MS		10000
 #define STOP_MS		1000
-#define RSEQ_MIN_LEN	32	/* every kernel accepts an rseq area of this length, and none less */
+#define RSEQ_MIN_LEN	32	/* the smallest rseq area; all kernels accept it */
 
 /* ---- the seccomp bypass page ---- */
 
 /*
- * A restorer that has installed a filter of the program's cannot count on any system call, so it
- * comes in by a page fault.  It leaves the hole by go() alone, or by its end.
+ * A restorer that has installed one of the program's filters cannot rely on any system call, so it
+ * enters through a page fault. It leaves the restorer's address range only through
+ * resume_thread(), or by exiting.
  */
-static vm_fault_t trapdoor_fault(struct vm_fault *vmf)
+static vm_fault_t bypass_page_fault(struct vm_fault *vmf)
 {
-	struct ctm_landing *l = vmf->vma->vm_private_data;	/* the area has the file, and that has us */
+	struct ctm_landing *l = vmf->vma->vm_private_data;	/* pinned by the VMA's file */
 	struct pt_regs *regs = task_pt_regs(current);
 
 	if (!(vmf->flags & FAULT_FLAG_USER) || READ_ONCE(l->verdict) == GO ||
@@ -49,11 +50,11 @@ static vm_fault_t trapdoor_fault(struct vm_fault *vmf)
 
 int ctm_landing_mmap(struct ctm_landing *l, struct vm_area_struct *vma)
 {
-	static const struct vm_operations_struct trapdoor = { .fault = trapdoor_fault };
+	static const struct vm_operations_struct bypass_ops = { .fault = bypass_page_fault };
 
 	if (!capable(CAP_SYS_ADMIN))
 		return -EPERM;
-	vma->vm_ops = &trapdoor;
+	vma->vm_ops = &bypass_ops;
 	vma->vm_private_data = l;
 	return 0;
 }
@@ -69,8 +70,8 @@ int ctm_landing_mmap(struct ctm_landing *l, struct vm_area_struct *vma)
  *    has nothing registered that the image or its owner can steer.  The restore is PREPARED when
  *    all threads of all members have been admitted.
  * 2. await_go() holds every thread until no thread will return to the restorer again.
- * 3. go() removes the restorer and ends the seccomp exemption.  Only then does it install the
- *    program's pointers, registers and signal mask, and make the process dumpable.
+ * 3. resume_thread() removes the restorer and ends the seccomp exemption.  Only then does it
+ *    install the program's pointers, registers and signal mask, and make the process dumpable.
  */
 
 static bool in_hole(const struct ctm_landing *l, const void __user *p)
@@ -161,7 +162,7 @@ static void set_regs(const struct ctm_regs *r)
 	to->orig_ax = r->orig_ax;
 }
 
-/* ns from now until @deadline of a clock, as this process sees it */
+/* Return the nanoseconds until @deadline on @clock, in the current time namespace. */
 static s64 time_left(u32 clock, s64 deadline)
 {
 	s64 mono, boot, now;
@@ -193,19 +194,18 @@ static u64 *timeout_reg(struct ctm_regs *r, enum ctm_timeout_reg reg)
 	}
 }
 
-/* nanosleep says what is left when a handler ends it, or would have: as the kernel does */
-static void tell_rest(const struct ctm_land_thread *t, const struct __kernel_timespec *left)
+/* Store nanosleep's remaining time, as the kernel does in case a signal handler ends the call. */
+static void store_remaining(const struct ctm_land_thread *t, const struct __kernel_timespec *left)
 {
 	u64 to = t->regs.orig_ax == __NR_nanosleep ? t->regs.si : t->regs.r10;
 
 	if (to && copy_to_user((void __user *)to, left, sizeof(*left)))
-		return;			/* it would answer EFAULT: as good as the program's own doing */
+		return;			/* the program passed a bad pointer; ignore it */
 }
 
 /*
- * An interrupted call goes on with the time that is left.  Its timeout is
- * rewritten below the red zone of its stack, where a signal's frame might come
- * to lie: by then the call has read it.
+ * Make an interrupted system call restart with its remaining time. The new timeout is stored below
+ * the stack's red zone. A signal frame may overwrite it, but only after the call has read it.
  */
 static int rewrite_timeout(struct ctm_land_thread *t)
 {
@@ -227,7 +227,7 @@ static int rewrite_timeout(struct ctm_land_thread *t)
 	ts.tv_sec = div_s64_rem(left, NSEC_PER_SEC, &(s32){ 0 });
 	ts.tv_nsec = left - ts.tv_sec * NSEC_PER_SEC;
 	if (t->restart == CTM_RESTART_NANOSLEEP)
-		tell_rest(t, &ts);
+		store_remaining(t, &ts);
 	if (copy_to_user((void __user *)at, &ts, sizeof(ts)))
 		return -EFAULT;
 	if (t->restart == CTM_RESTART_FUTEX)
@@ -244,8 +244,8 @@ static int is_file(const void *want, struct file *f, unsigned int fd)
 	return f == want ? fd + 1 : 0;
 }
 
-/* the restorer's descriptor of the landing */
-static void close_own(struct file *file)
+/* Close the restorer's descriptor of the keeper's file. */
+static void close_restorer_fd(struct file *file)
 {
 	int fd = iterate_fd(current->files, 0, is_file, file);
 
@@ -263,7 +263,10 @@ static sigset_t signal_set(u64 bits)
 	return set;
 }
 
-/* One that stops takes nothing else before that: in the end it gets its own mask, and makes its call again. */
+/*
+ * A process that must stop blocks all other signals until it has. Afterwards the kernel restores
+ * its saved mask and restarts its system call.
+ */
 static void set_mask(const struct landed_group *g, const struct ctm_land_thread *t)
 {
 	bool waits = t->flags & CTM_LAND_WAITMASK || g->stops;
@@ -276,15 +279,15 @@ static void set_mask(const struct landed_group *g, const struct ctm_land_thread 
 	sigprocmask(SIG_SETMASK, &mask, NULL);
 }
 
-/* signals that came with the COMMIT; none if an operator's RECOVER took its place */
+/* Return the COMMIT's signals. There are none after an operator's RECOVER. */
 static const struct ctm_rec_pending *commit_pending(const struct ctm_landing *l, unsigned int *n)
 {
 	*n = l->commit ? le32_to_cpu(l->commit->npending) : 0;
 	return l->commit ? l->commit->pending : NULL;
 }
 
-/* those that were sent to this thread alone */
-static void queue_own(struct ctm_landing *l)
+/* Queue the COMMIT's signals that are directed at the current thread. */
+static void queue_thread_signals(struct ctm_landing *l)
 {
 	unsigned int n;
 	const struct ctm_rec_pending *v = commit_pending(l, &n), *end = v + n;
@@ -300,7 +303,7 @@ static void queue_own(struct ctm_landing *l)
 	}
 }
 
-static u32 mark_of(const struct ctm_landing *l, const struct landed_group *g)
+static u32 pending_tid_of(const struct ctm_landing *l, const struct landed_group *g)
 {
 	return g->pid == le32_to_cpu(l->begin.leader) ? 0 : CTM_PENDING_GROUP | g->pid;
 }
@@ -329,11 +332,10 @@ static void drop_dead_queuers(struct ctm_landing *l)
 }
 
 /*
- * The next signal to the whole process for its main thread to queue, 0: no more.  Only
- * the process itself may say who sent a signal; of what it could not queue at
- * least the bare signal is.
+ * Return the next process-wide signal that the main thread must queue, or 0. Only the process
+ * itself can queue a signal with the original sender. If it fails to, send one without siginfo.
  */
-static int next_shared(struct ctm_landing *l, struct landed_group *g)
+static int next_shared_signal(struct ctm_landing *l, struct landed_group *g)
 {
 	unsigned int n;
 	const struct ctm_rec_pending *v = commit_pending(l, &n);
@@ -344,7 +346,7 @@ static int next_shared(struct ctm_landing *l, struct landed_group *g)
 	while (g->queued < n) {
 		const struct ctm_rec_pending *next = &v[g->queued++];
 
-		if (next->tid != mark_of(l, g) || next->signo == SIGSTOP)
+		if (next->tid != pending_tid_of(l, g) || next->signo == SIGSTOP)
 			continue;
 		if (!copy_to_user(to, next->siginfo, sizeof(next->siginfo)))
 			return next->signo;
@@ -363,7 +365,7 @@ static void remove_restorer(struct ctm_landing *l, struct landed_group *g, struc
 {
 	mutex_lock(&g->table->remove_lock);
 	if (!g->table->closed) {
-		close_own(file);
+		close_restorer_fd(file);
 		ctm_rfile_claim_locks(g->table->pid);
 	}
 	g->table->closed = true;
@@ -376,7 +378,7 @@ static void remove_restorer(struct ctm_landing *l, struct landed_group *g, struc
 	mutex_unlock(&g->table->remove_lock);
 }
 
-static loff_t go(struct ctm_landing *l, struct landed_group *g, struct file *file,
+static loff_t resume_thread(struct ctm_landing *l, struct landed_group *g, struct file *file,
 		 struct last_wait *w)
 {
 	struct ctm_land_thread *t = &w->arg.thread;
@@ -386,17 +388,17 @@ static loff_t go(struct ctm_landing *l, struct landed_group *g, struct file *fil
 		set_syscall_work(SECCOMP);
 	remove_restorer(l, g, file);
 	install_pointers(w);
-	queue_own(l);
-	/* where that is not its memory, it is nobody's loss but its own */
+	queue_thread_signals(l);
+	/* A bad address harms only the child itself. */
 	if (l->order && l->order->index_at &&
 	    copy_to_user(u64_to_user_ptr(l->order->index_at), &l->index,
 			 sizeof(l->index)))
 		l->index = 0;
 	if (t->restart != CTM_RESTART_NONE && rewrite_timeout(t))
-		t->restart = CTM_RESTART_NONE;	/* no stack there: the time begins anew */
+		t->restart = CTM_RESTART_NONE;	/* no usable stack: the full timeout restarts */
 	set_regs(&t->regs);
 	set_mask(g, t);
-	/* the kernel looks at an interrupted call, and at a mask to be put back, only on the way of a signal */
+	/* Only the signal delivery path restarts calls and restores the saved mask. */
 	if ((s64)t->regs.orig_ax >= 0 || g->stops)
 		set_thread_flag(TIF_SIGPENDING);
 
@@ -410,7 +412,7 @@ static loff_t go(struct ctm_landing *l, struct landed_group *g, struct file *fil
 	return t->regs.ax;
 }
 
-/* the process of current, if that is of the capsule; todo.lock is held */
+/* Return current's process, or NULL if it is not in the capsule. The caller holds todo.lock. */
 static struct landed_group *group_of(struct ctm_landing *l)
 {
 	struct landed_group *g;
@@ -423,8 +425,8 @@ static struct landed_group *group_of(struct ctm_landing *l)
 	return NULL;
 }
 
-/* one more thread is here; the last makes it PREPARED.  NULL: it has no business here */
-static struct landed_group *arrive(struct ctm_landing *l)
+/* Count a thread into the last wait; the last one triggers PREPARED. NULL: not a member. */
+static struct landed_group *enter_last_wait(struct ctm_landing *l)
 {
 	struct landed_group *g;
 	bool built = false;
@@ -434,7 +436,7 @@ static struct landed_group *arrive(struct ctm_landing *l)
 	if (g) {
 		if (!g->tgid)
 			g->tgid = get_pid(task_tgid(current));
-		if (!l->leader && !mark_of(l, g))
+		if (!l->leader && !pending_tid_of(l, g))
 			l->leader = get_pid(g->tgid);
 		g->files = current->files;
 		if (!l->waiting++)
@@ -450,14 +452,14 @@ static struct landed_group *arrive(struct ctm_landing *l)
 	return g;
 }
 
-/* the leader's main thread */
-static bool is_first(struct ctm_landing *l)
+/* Check whether current is the leader's main thread. */
+static bool is_leader_thread(struct ctm_landing *l)
 {
 	return task_pid_vnr(current) == le32_to_cpu(l->begin.leader);
 }
 
-/* what the leader could do without must be known before it counts as here */
-static bool settled(struct ctm_landing *l)
+/* Validate the thread and confirm the leader's remote files before the thread is counted. */
+static bool admit_thread(struct ctm_landing *l)
 {
 	const char *violation = validate_thread(l);
 	char why[CTM_REASON_MAX];
@@ -467,8 +469,8 @@ static bool settled(struct ctm_landing *l)
 		ctm_dest_fail(l, EPERM, violation);
 		return false;
 	}
-	/* the files of a child stay where its parent's are: nobody has to be asked */
-	err = is_first(l) && !l->order ? ctm_rfiles_settle(l->p) : 0;
+	/* A forked child's files stay where its parent's are, so they need no confirmation. */
+	err = is_leader_thread(l) && !l->order ? ctm_rfiles_settle(l->p) : 0;
 	if (!err)
 		return true;
 	snprintf(why, sizeof(why), "a file that stays at home: %s", ctm_error_words(err));
@@ -482,17 +484,20 @@ static bool may_leave(struct ctm_landing *l, struct landed_group *g)
 	return (g->stops || READ_ONCE(l->stopped)) && !READ_ONCE(l->queuers);
 }
 
-/* Return: 0: it may go; a signal that it is to queue first; -ECONNABORTED; -ERESTARTSYS: it was killed */
+/*
+ * Return 0 if the thread may resume, a signal that it must queue first, -ECONNABORTED, or
+ * -ERESTARTSYS if it was killed.
+ */
 static int await_go(struct ctm_landing *l, struct landed_group *g)
 {
-	/* pairs with ctm_dest_set_verdict(): what was done to the groups before GO is seen */
+	/* Pairs with ctm_dest_set_verdict(), to see the changes made to the groups before GO. */
 	int ret = wait_event_killable(l->wait, smp_load_acquire(&l->verdict) != UNDECIDED);
 
 	if (ret)
 		return ret;
 	if (READ_ONCE(l->verdict) == ABORTED)
 		return -ECONNABORTED;
-	ret = thread_group_leader(current) ? next_shared(l, g) : 0;
+	ret = thread_group_leader(current) ? next_shared_signal(l, g) : 0;
 	while (!ret) {
 		long left = wait_event_killable_timeout(l->wait, may_leave(l, g), HZ);
 
@@ -529,9 +534,9 @@ loff_t ctm_landing_seek(struct ctm_landing *l, struct file *file, loff_t arg)
 
 	if (ret)
 		return ret;
-	get_file(file);			/* go() closes the caller's descriptor */
-	if (READ_ONCE(l->verdict) == UNDECIDED && settled(l)) {
-		g = arrive(l);
+	get_file(file);			/* resume_thread() closes the caller's descriptor */
+	if (READ_ONCE(l->verdict) == UNDECIDED && admit_thread(l)) {
+		g = enter_last_wait(l);
 	} else {			/* back from queueing a signal, or too late */
 		mutex_lock(&l->todo.lock);
 		g = group_of(l);
@@ -544,14 +549,14 @@ loff_t ctm_landing_seek(struct ctm_landing *l, struct file *file, loff_t arg)
 		wake_up_all(&l->wait);
 	}
 	if (!ret)
-		ret = go(l, g, file, &w);
+		ret = resume_thread(l, g, file, &w);
 	fput(file);
 	return ret;
 }
 
 /* ---- the serve thread's side ---- */
 
-/* the threads queue what came with the COMMIT themselves, and stop after that: they need to run for it */
+/* The threads must run to queue the COMMIT's signals, so they stop only afterwards. */
 void ctm_dest_assign_signals(struct ctm_landing *l)
 {
 	unsigned int i, n;
@@ -560,14 +565,14 @@ void ctm_dest_assign_signals(struct ctm_landing *l)
 
 	list_for_each_entry(g, &l->groups, list) {
 		for (i = 0; i < n; i++)
-			if (v[i].signo == SIGSTOP && v[i].tid == mark_of(l, g) && !g->stops)
+			if (v[i].signo == SIGSTOP && v[i].tid == pending_tid_of(l, g) && !g->stops)
 				g->stops = SIGSTOP;
 		g->queueing = n || g->stops;
 		l->queuers += g->queueing;
 	}
 }
 
-/* its parent is told what it was told before, but for the keeper, which is a new one */
+/* Wait for the stop. The parent sees it only if it had not before, or is the new keeper. */
 static void await_stop(const struct ctm_landing *l, const struct landed_group *g, unsigned long until)
 {
 	struct task_struct *t = get_pid_task(g->tgid, PIDTYPE_TGID);
@@ -577,12 +582,12 @@ static void await_stop(const struct ctm_landing *l, const struct landed_group *g
 	while (!(READ_ONCE(t->signal->flags) & (SIGNAL_STOP_STOPPED | SIGNAL_GROUP_EXIT)) &&
 	       time_before(jiffies, until))
 		usleep_range(100, 500);
-	ctm_stop_told(t, g->stop_told && mark_of(l, g) ? 0 : g->stops);
+	ctm_stop_told(t, g->stop_told && pending_tid_of(l, g) ? 0 : g->stops);
 	put_task_struct(t);
 }
 
-/* that a child has stopped once more is no news: all wait here, and cannot say so themselves */
-static void hush(struct landed_group *g, bool on)
+/* Suppress SIGCHLD for children that stop again. The parents are waiting and cannot do it. */
+static void suppress_sigchld(struct landed_group *g, bool on)
 {
 	struct task_struct *t;
 
@@ -598,7 +603,6 @@ static void hush(struct landed_group *g, bool on)
 	put_task_struct(t);
 }
 
-/* GO; who was stopped stops again at its first step, before the others can look */
 void ctm_dest_resume(struct ctm_landing *l)
 {
 	unsigned long until = jiffies + msecs_to_jiffies(STOP_MS);
@@ -609,18 +613,18 @@ void ctm_dest_resume(struct ctm_landing *l)
 		any |= g->stops;
 	if (any)
 		list_for_each_entry(g, &l->groups, list)
-			hush(g, true);
+			suppress_sigchld(g, true);
 	ctm_dest_set_verdict(l, GO);
 	list_for_each_entry(g, &l->groups, list)
 		if (g->stops)
 			await_stop(l, g, until);
 	list_for_each_entry(g, &l->groups, list)
-		hush(g, false);
+		suppress_sigchld(g, false);
 	WRITE_ONCE(l->stopped, true);
 	wake_up_all(&l->wait);
 }
 
-/* A table of descriptors owns POSIX locks, and has ours in it: once, however many share it. */
+/* POSIX locks belong to a descriptor table, so handle each shared table only once. */
 void ctm_dest_assign_tables(struct ctm_landing *l)
 {
 	struct landed_group *g;

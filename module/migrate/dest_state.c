@@ -11,7 +11,7 @@
 #include "migrate/dest_internal.h"
 #include "process/capsule.h"
 
-static void landing_free(struct kref *ref)
+static void free_restore(struct kref *ref)
 {
 	struct ctm_landing *l = container_of(ref, struct ctm_landing, ref);
 	struct landed_group *g, *next;
@@ -32,7 +32,7 @@ static void landing_free(struct kref *ref)
 
 void ctm_dest_put(struct ctm_landing *l)
 {
-	kref_put(&l->ref, landing_free);
+	kref_put(&l->ref, free_restore);
 }
 
 int ctm_dest_step(struct ctm_landing *l, struct ctm_ho_event *ev)
@@ -61,7 +61,6 @@ void ctm_dest_event(struct ctm_landing *l, enum ctm_ho_event_type type, int erro
 	ctm_dest_step(l, &ev);
 }
 
-/* @why is read on other nodes, too */
 void ctm_dest_fail(struct ctm_landing *l, int error, const char *why)
 {
 	mutex_lock(&l->todo.lock);
@@ -95,13 +94,11 @@ bool ctm_dest_member_alive(const struct ctm_landing *l, u32 pid)
 	return ret;
 }
 
-/* the process whose records come */
 bool ctm_dest_restorer_alive(const struct ctm_landing *l)
 {
 	return ctm_dest_member_alive(l, READ_ONCE(l->building));
 }
 
-/* nobody would read on */
 int ctm_dest_restorer_died(struct ctm_landing *l)
 {
 	ctm_dest_fail(l, ECANCELED, "the restorer of a process died");

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * handoff_io.c - frames of a handoff, actions to be done, outcomes remembered
+ * Frame I/O for handoffs, the queue of pending actions and the table of outcomes.
  *
- * `outcomes_lock` covers the table of outcomes.
+ * outcomes_lock protects the table of outcomes.
  */
 #include <linux/mm.h>
 #include <linux/slab.h>
@@ -178,7 +178,7 @@ void ctm_todo_add(struct ctm_todo *t, const struct ctm_ho_actions *a)
 	lockdep_assert_held(&t->lock);
 	for (i = 0; i < a->n; i++) {
 		if (a->list[i] == CTM_HO_SEND_ANSWER)
-			continue;	/* the call that asked carries the answer back */
+			continue;	/* the RPC's reply carries the answer */
 		if (WARN_ON_ONCE(t->count == CTM_TODO_MAX))
 			return;
 		t->ring[(t->first + t->count++) % CTM_TODO_MAX] = a->list[i];
@@ -237,7 +237,7 @@ void ctm_outcome_ack(const struct ctm_ho_id *id, bool source)
 	mutex_unlock(&outcomes_lock);
 }
 
-/* ---- QUERY and RELEASED as calls ---- */
+/* ---- the QUERY and RELEASED RPCs ---- */
 
 int ctm_ho_ask(u32 node, const struct ctm_ho_id *id, bool from_source,
 	       enum ctm_ho_outcome_type mine, enum ctm_ho_outcome_type *outcome, u64 *boot,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * handoff_io.h - what both ends of a handoff share: frames on a connection, the
- * list of actions still to be done, and the memory of outcomes
+ * What both sides of a handoff use: frame I/O, the queue of pending actions and the table of
+ * outcomes.
  */
 #ifndef CTM_HANDOFF_IO_H
 #define CTM_HANDOFF_IO_H
@@ -13,34 +13,67 @@
 #include "core/handoff.h"
 #include "net/transport.h"
 
-/** ctm_ho_send() - one frame; @b, @b_len: a second part of the payload, may be NULL */
+/**
+ * ctm_ho_send() - send one frame
+ * @c: the connection, or NULL if it is lost
+ * @type: the frame type
+ * @id: the handoff attempt
+ * @a: the first part of the payload, or NULL
+ * @a_len: its length
+ * @b: the second part of the payload, or NULL
+ * @b_len: its length
+ *
+ * Return: 0 or a negative errno.
+ */
 int ctm_ho_send(struct ctm_conn *c, enum ctm_ho_frame_type type, const struct ctm_ho_id *id,
 		const void *a, size_t a_len, const void *b, size_t b_len);
 /**
- * ctm_reason_copy() - @from may have a program's name in it, or a path: what a terminal obeys does not get far
- * @to: CTM_REASON_MAX; may be @from.  Return: its length
+ * ctm_reason_copy() - copy a message, replacing control characters with '?'
+ * @to: buffer of CTM_REASON_MAX bytes; may equal @from
+ * @from: the message, which may contain untrusted program names or paths
+ *
+ * Return: the length of the copy.
  */
 size_t ctm_reason_copy(char *to, const char *from);
 int ctm_ho_send_text(struct ctm_conn *c, enum ctm_ho_frame_type type, const struct ctm_ho_id *id,
 		     int error, const char *text);
-/** ctm_ho_send_break() - ABORT inside an image, where no frame may come: a record */
+/**
+ * ctm_ho_send_break() - abort inside an image, where only a record can be sent
+ * @c: the connection
+ * @why: the reason
+ */
 void ctm_ho_send_break(struct ctm_conn *c, const char *why);
 /**
- * ctm_ho_recv() - one frame, checked
- * Return: kvmalloc'ed frame with its payload (the caller frees), or ERR_PTR.
+ * ctm_ho_recv() - receive and validate one frame
+ * @c: the connection, or NULL if it is lost
+ *
+ * Return: the frame with its payload, which the caller frees with kvfree(), or an ERR_PTR().
  */
 struct ctm_ho_frame *ctm_ho_recv(struct ctm_conn *c);
-/** ctm_ho_text() - the text of a REFUSE or ABORT into @why.  Return: its errno, positive */
+/**
+ * ctm_ho_text_get() - extract the reason from a REFUSE or ABORT frame
+ * @f: the frame
+ * @why: buffer of CTM_REASON_MAX bytes for the text
+ *
+ * Return: the frame's errno, positive.
+ */
 int ctm_ho_text_get(const struct ctm_ho_frame *f, char *why);
 
 void ctm_ho_abi_put(struct ctm_ho_abi *to, const struct ctm_abi *from);
 void ctm_ho_abi_get(struct ctm_abi *to, const struct ctm_ho_abi *from);
 
-/* ---- actions still to be done, in order ---- */
+/* ---- pending actions ---- */
 
 #define CTM_TODO_MAX	32
 
-/** struct ctm_todo - @lock covers the ring and the machine whose step fills it */
+/**
+ * struct ctm_todo - the queue of actions that a state machine has requested
+ * @lock: protects the queue and the state machine that fills it
+ * @wait: woken when actions are added
+ * @ring: the actions
+ * @first: index of the oldest action
+ * @count: number of queued actions
+ */
 struct ctm_todo {
 	struct mutex lock;
 	wait_queue_head_t wait;
@@ -48,23 +81,43 @@ struct ctm_todo {
 	unsigned int first, count;
 };
 void ctm_todo_init(struct ctm_todo *t);
-void ctm_todo_add(struct ctm_todo *t, const struct ctm_ho_actions *a);	/* holds t->lock */
-/** ctm_todo_next() - the next action, or 0 */
+void ctm_todo_add(struct ctm_todo *t, const struct ctm_ho_actions *a);	/* needs t->lock */
+/**
+ * ctm_todo_next() - dequeue an action
+ * @t: the queue
+ *
+ * Return: the oldest action, or 0 if there is none.
+ */
 enum ctm_ho_action ctm_todo_next(struct ctm_todo *t);
 
-/* ---- outcomes, remembered by this node ---- */
+/* ---- the outcomes that this node remembers ---- */
 
 int ctm_outcome_reserve(const struct ctm_ho_id *id, bool source);
 void ctm_outcome_set(const struct ctm_ho_id *id, bool source, enum ctm_ho_outcome_type o);
-/** ctm_outcome_query() - the answer to a QUERY when there is no machine (any more) */
+/**
+ * ctm_outcome_query() - answer a QUERY about an attempt that has no active state machine
+ * @id: the handoff attempt
+ * @source: whether this node was the source
+ * @theirs: the outcome on the node that asks
+ *
+ * Return: the outcome on this node.
+ */
 enum ctm_ho_outcome_type ctm_outcome_query(const struct ctm_ho_id *id, bool source,
 					   enum ctm_ho_outcome_type theirs);
 void ctm_outcome_ack(const struct ctm_ho_id *id, bool source);
 
 /**
- * ctm_ho_ask() - QUERY the other end
- * @commit: kvmalloc'ed payload of the COMMIT when the answer is COMMITTED (may be NULL)
- * Return: 0 with @outcome and @boot, or -errno: no answer
+ * ctm_ho_ask() - send a QUERY to the other side of a handoff
+ * @node: the other side
+ * @id: the handoff attempt
+ * @from_source: whether this node is the source
+ * @mine: the outcome on this node
+ * @outcome: receives the outcome on the other side
+ * @boot: receives the other side's boot id
+ * @commit: unless NULL, receives the COMMIT payload of a COMMITTED answer; free it with kvfree()
+ * @commit_len: receives the length of that payload
+ *
+ * Return: 0, or a negative errno if there was no valid answer.
  */
 int ctm_ho_ask(u32 node, const struct ctm_ho_id *id, bool from_source,
 	       enum ctm_ho_outcome_type mine, enum ctm_ho_outcome_type *outcome, u64 *boot,

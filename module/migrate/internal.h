@@ -7,7 +7,7 @@
 
 #include "core/handoff.h"
 
-/* answers of the live machines; -ENOENT: no such attempt is alive here */
+/* Pass a QUERY or RELEASED to the state machine of an attempt. -ENOENT: it is not active here. */
 int ctm_journey_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 		      enum ctm_ho_outcome_type *outcome, void *commit, size_t *commit_len);
 int ctm_landing_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,

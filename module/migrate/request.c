@@ -20,8 +20,8 @@
 
 #define MIGRATE_CALL_MS		(30 * 60 * 1000)
 #define TRIES			5
-#define RETRY_MS		150	/* and so much more after each */
-#define ARRIVAL_MS		10000	/* for the last source to say RELEASED */
+#define RETRY_MS		150	/* the delay grows by this with each retry */
+#define ARRIVAL_MS		10000	/* wait for RELEASED from the previous source */
 
 static const struct ctm_journey_policy *policy;	/* set at module init */
 
@@ -70,7 +70,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 		return PTR_ERR(j);
 	j->self = self;
 	j->late = late;
-	/* what its own capture has opened in /dev/shm is closed when it returns from the call: not before */
+	/* Files that a self-dump opens in /dev/shm are closed only on return to user space. */
 	j->more = !late && !(self && READ_ONCE(p->flags) & CTM_ADOPT_IPC);
 	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
 	j->cap.self = self;
@@ -96,7 +96,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 		kref_get(&j->ref);
 		ctm_source_queue(j);
 		if (wait_for_completion_interruptible(&j->done)) {
-			WRITE_ONCE(j->more, false);	/* it goes on without us, and nobody tries again: it tells */
+			WRITE_ONCE(j->more, false);	/* no retry follows, so report a failure */
 			err = -EINTR;
 			goto out_put;
 		}
@@ -109,7 +109,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	out->bytes = j->result->bytes;
 	strscpy(out->node, j->target.name, sizeof(out->node));
 	strscpy(out->reason, err ? j->why : "", sizeof(out->reason));
-	if (killed)			/* this is the copy that was left behind */
+	if (killed)			/* the caller is the old copy */
 		send_sig(SIGKILL, current, 1);
 out_put:
 	ctm_source_put(j);
@@ -117,11 +117,14 @@ out_put:
 }
 
 /*
- * Of a file that was opened between the OFFER and the freeze nobody knows whether
- * the destination has it.  Another attempt asks; the file may be closed by then.
- * If the place announced for the restorer was taken meanwhile, another attempt
- * announces another; and what stood where nothing can stay may have gone on.  The last one
- * begins when the process is frozen: that takes it longer, but nothing changes any more.
+ * Migrate a local process, and retry after transient failures:
+ *
+ * - The process opened a file between the OFFER and the freeze, so it is unknown whether the
+ *   destination has it. The next attempt asks, unless the file is closed by then.
+ * - The process mapped the address range that was announced for the restorer.
+ * - A thread was frozen at a point from which it cannot be restored.
+ *
+ * The last attempt freezes the process first. Its downtime is longer, but nothing can change.
  */
 static int migrate_here(struct ctm_process *p, const char *node, const struct ctm_caller *by, bool self,
 			struct ctm_migrate *out)
@@ -135,7 +138,7 @@ static int migrate_here(struct ctm_process *p, const char *node, const struct ct
 			"it is ending", sizeof(out->reason));
 		return err;
 	}
-	/* who asked for the last move may ask for the next before its RELEASED is here */
+	/* The next request can come before the RELEASED of the previous migration. */
 	if (READ_ONCE(p->arriving) && wait_event_interruptible_timeout(p->wait, !READ_ONCE(p->arriving),
 								       msecs_to_jiffies(ARRIVAL_MS)) < 0)
 		return -EINTR;
@@ -144,7 +147,7 @@ static int migrate_here(struct ctm_process *p, const char *node, const struct ct
 		if (!again)
 			return err;
 		tries--;
-		/* each attempt takes a restorer, which is replaced after a moment */
+		/* Each attempt uses up a standby keeper, which takes a moment to replace. */
 		if (schedule_timeout_interruptible(msecs_to_jiffies((TRIES - tries) * RETRY_MS)))
 			return -EINTR;
 	}
@@ -163,9 +166,9 @@ int ctm_depart(struct ctm_process *p, const struct ctm_departure *d)
 	if (IS_ERR(j))
 		return PTR_ERR(j);
 	j->cluster = d->cluster;
-	/* one attempt: with children, who come and go, it begins as the last one does elsewhere */
+	/* There is only one attempt, and children come and go, so freeze a tree first. */
 	j->late = d->frozen || !list_empty(&j->leader->children);
-	j->cap.may_retry = !j->late;	/* by the caller, frozen */
+	j->cap.may_retry = !j->late;	/* the caller may retry with d->frozen */
 	err = ctm_peer_by_id(d->target, &j->target);
 	if (!err)
 		err = ctm_source_claim(j);
@@ -174,7 +177,7 @@ int ctm_depart(struct ctm_process *p, const struct ctm_departure *d)
 		return err;
 	}
 	j->ended = d->ended;
-	ctm_source_queue(j);	/* our reference is the work's */
+	ctm_source_queue(j);	/* the work takes over our reference */
 	return 0;
 }
 
@@ -183,7 +186,7 @@ void ctm_journey_policy(const struct ctm_journey_policy *p)
 	WRITE_ONCE(policy, p);
 }
 
-/* ---- from any node ---- */
+/* ---- requests from any node ---- */
 
 int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
@@ -268,7 +271,7 @@ static int explain_here(struct ctm_process *p, const char *node, struct ctm_expl
 	x.leader = ctm_process_leader(p);
 	if (!x.leader)
 		return -ESRCH;
-	/* one that is on its way stands still soon enough: no waiting for that */
+	/* Do not wait for a migration in progress; examine the process without freezing it. */
 	if (mutex_trylock(&p->journey)) {
 		err = ctm_source_explain(&x);
 		mutex_unlock(&p->journey);

@@ -9,20 +9,32 @@
 
 struct ctm_explain_ctx;
 
-/** ctm_migrate() - CTM_IOC_MIGRATE, from any node; may not return (self) */
+/**
+ * ctm_migrate() - handle CTM_IOC_MIGRATE for a process on any node
+ * @arg: the request; receives the result
+ *
+ * If the caller migrates itself, its copy on this node is killed before it returns to user space.
+ *
+ * Return: 0 or a negative errno.
+ */
 int ctm_migrate(struct ctm_migrate *arg);
-/** ctm_explain() - CTM_IOC_EXPLAIN, from any node */
+/**
+ * ctm_explain() - handle CTM_IOC_EXPLAIN for a process on any node
+ * @arg: the request; receives the result
+ *
+ * Return: 0 or a negative errno.
+ */
 int ctm_explain(struct ctm_explain *arg);
 
 /**
- * struct ctm_departure - a move that no caller waits for
- * @cluster: the cluster decided it, not an operator: it takes one of the TTL, and the
- *           destination may have enough
- * @frozen:  it stands still from before the OFFER on: a longer downtime, but nothing that it does
- *           meanwhile can spoil the attempt.  Without it, a file that it opens meanwhile does
- * @ended:   called once, in a worker, when the outcome is known or it is in limbo
- *           (@err -EINPROGRESS); @refused: the destination said no.  @why: text, on an
- *           error.  It may sleep
+ * struct ctm_departure - an asynchronous migration
+ * @target: node id of the destination
+ * @cluster: the cluster decided it, not an operator. It costs one TTL hop, and the destination's
+ * load balancer may refuse it.
+ * @frozen: freeze before the OFFER. The downtime is longer, but the process cannot make the
+ * attempt fail, for example by opening a file.
+ * @ended: called once, in a worker, when the outcome is known or the process is in limbo (err is
+ * -EINPROGRESS). refused says that the destination refused; why explains an error. May sleep.
  */
 struct ctm_departure {
 	u32 target;
@@ -31,23 +43,29 @@ struct ctm_departure {
 	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);
 };
 /**
- * ctm_depart() - begin one, of a process that runs here
- * Return: 0, or -errno and nothing was begun; -ETIME: a hop of the cluster, and it has
- * no time to live left: it is destroyed instead
+ * ctm_depart() - start an asynchronous migration
+ * @p: the process, which runs here
+ * @d: the parameters
+ *
+ * Return: 0, or a negative errno if nothing was started. -ETIME means that the cluster decided the
+ * migration and the TTL has expired; the process is destroyed instead.
  */
 int ctm_depart(struct ctm_process *p, const struct ctm_departure *d);
 
 /**
- * struct ctm_journey_policy - who decides of moves that nobody names a target for
- * @choose: where a process goes whose target is "any": a node id, or 0
- * @advise: adds what the valve thinks of a process that runs here, and what a move to
- *          each peer would cost.  Process context; may sleep
+ * struct ctm_journey_policy - the load balancer's hooks for requests that name no destination
+ * @choose: return the id of the node to use for the target "any", or 0
+ * @advise: add the load balancer's view of a local process, and the cost of a migration to each
+ * peer, to an explanation. Called in process context; may sleep.
  */
 struct ctm_journey_policy {
 	u32 (*choose)(struct ctm_process *p);
 	void (*advise)(struct ctm_process *p, struct ctm_explain_ctx *x);
 };
-/** ctm_journey_policy() - at module init; NULL takes it back */
+/**
+ * ctm_journey_policy() - register the load balancer's hooks at module init
+ * @policy: the hooks, or NULL to unregister them
+ */
 void ctm_journey_policy(const struct ctm_journey_policy *policy);
 
 #endif /* CTM_MIGRATE_REQUEST_H */

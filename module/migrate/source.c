@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * journey.c - the source's side of a handoff
+ * The source side of a handoff.
  *
- * A struct journey carries one attempt out.  What is to be done is decided by
- * core/handoff.c; this file does it, one action after another, in one thread: a
- * worker, or the caller itself when it moves itself.  Calls of others (a QUERY
- * of the destination, an operator's recover) only step the machine, under
- * todo.lock, and wake that thread.
+ * A struct journey represents one attempt. The state machine in core/handoff.c decides what to
+ * do, and this file executes its actions in order, in one thread. That thread is a worker, or the
+ * caller if a process migrates itself. Other threads (a QUERY from the destination, an operator's
+ * recover) only step the state machine under todo.lock and wake that thread.
  *
- * The thread holds p->journey from START until the end, but not in limbo, so
- * that nobody waits for a peer on it.
+ * The thread holds p->journey from START to the end. It drops the lock in limbo, so that other
+ * users of the lock do not wait for an unreachable peer.
  */
 #include <linux/delay.h>
 #include <linux/fdtable.h>
@@ -41,34 +40,35 @@
 #include "signal/deliver.h"
 
 #define CONNECT_MS		5000
-#define CONNECT_TRIES		2	/* within CTM_HO_T_OFFER */
-#define IO_MS			10000	/* a peer that stops reading or writing */
-#define COPY_MS			60000	/* of a tree: it reads nothing while it copies what members have in common */
+#define CONNECT_TRIES		2	/* all tries must fit in CTM_HO_T_OFFER */
+#define IO_MS			10000	/* timeout for a peer that stops reading or writing */
+#define COPY_MS			60000	/* a tree's restorer pauses reading to copy common pages */
 #define FREEZE_MS		10000
 #define TTY_MS			5000
 #define KILL_MS			10000
 #define CONSENT_MS		4000
-#define READY_MS		5000	/* a restorer that takes longer is waited for while frozen */
+#define READY_MS		5000	/* after this, freeze and keep waiting for the restorer */
 #define POLL_MS			200
-#define JOURNEYS_MAX		64
-#define SLOW_MS			15000	/* a journey that takes longer says where */
-#define HANDED_TRIES		60	/* seconds for home to be reached again */
-#define LATE_MAX		2048u	/* signals that come after those of the COMMIT */
-#define LATE_MS			CTM_SIG_LIFE_MAX_MS	/* for all of them to arrive */
-#define REAP_MS			10000	/* for the copy to be reaped: then nothing can be sent to it */
+#define ATTEMPTS_MAX		64
+#define SLOW_MS			15000	/* a slower migration logs the time of each phase */
+#define HANDED_TRIES		60	/* tries to reach the home node, a second apart */
+#define LATE_MAX		2048u	/* limit on signals that arrive too late for the COMMIT */
+#define LATE_MS			CTM_SIG_LIFE_MAX_MS	/* time to forward all of them */
+#define REAP_MS			10000	/* wait for the old copy to be reaped */
 
 static struct workqueue_struct *workers;
 
-/* What a move has cost lately: a part that any has, and one that grows with the image.
- * Moves of less than a MiB tell the first, others the second.
+/*
+ * Moving averages of the cost of a migration: a fixed part and a part per MiB. Migrations of less
+ * than 1 MiB update the first, and all others the second.
  */
-#define PACE_WEIGHT	4		/* moves that count */
+#define PACE_WEIGHT	4		/* a new sample has weight 1/PACE_WEIGHT */
 #define PACE_BASE_US	50000u
 #define PACE_MIB_US	10000u
-static atomic_t pace_base_us, pace_mib_us;	/* 0: none yet.  Racing writers lose a sample */
-static atomic_t journeys = ATOMIC_INIT(0);
+static atomic_t pace_base_us, pace_mib_us;	/* 0: no sample yet; a race loses a sample */
+static atomic_t attempts = ATOMIC_INIT(0);
 
-static void journey_free(struct kref *ref)
+static void source_free(struct kref *ref)
 {
 	struct journey *j = container_of(ref, struct journey, ref);
 
@@ -88,17 +88,17 @@ static void journey_free(struct kref *ref)
 	kfree(j->result);
 	ctm_process_put(j->p);
 	kfree(j);
-	atomic_dec(&journeys);
+	atomic_dec(&attempts);
 }
 
 void ctm_source_put(struct journey *j)
 {
-	kref_put(&j->ref, journey_free);
+	kref_put(&j->ref, source_free);
 }
 
-/* ---- stepping the machine ---- */
+/* ---- stepping the state machine ---- */
 
-static int step(struct journey *j, struct ctm_ho_event *ev)
+static int source_step(struct journey *j, struct ctm_ho_event *ev)
 {
 	struct ctm_ho_actions a;
 	unsigned int was;
@@ -123,25 +123,25 @@ static int step(struct journey *j, struct ctm_ho_event *ev)
 	return err;
 }
 
-static void happen(struct journey *j, enum ctm_ho_event_type type, int error)
+static void source_event(struct journey *j, enum ctm_ho_event_type type, int error)
 {
 	struct ctm_ho_event ev = { .type = type, .error = error, .id = j->m.id };
 
-	step(j, &ev);
+	source_step(j, &ev);
 }
 
-/* something here failed: @err negative; j->why says what, or gets @fallback */
-static void fail(struct journey *j, int err, const char *fallback)
+/* Report a local failure. @err is negative. @fallback is the reason unless j->why is set. */
+static void source_fail(struct journey *j, int err, const char *fallback)
 {
 	if (!j->why[0])
 		strscpy(j->why, fallback, sizeof(j->why));
-	happen(j, CTM_HO_EV_FAILED, -err);
+	source_event(j, CTM_HO_EV_FAILED, -err);
 }
 
-/* ---- the sink: records and pages onto the connection ---- */
+/* ---- the dump sink: writes records and pages to the connection ---- */
 
-/* did the destination give up meanwhile, or was the copy killed? */
-static int sink_ok(struct journey *j)
+/* Return an error if the destination has aborted or the process has been killed. */
+static int check_sink(struct journey *j)
 {
 	if (!j->self && (j->leader->flags & PF_EXITING || fatal_signal_pending(j->leader))) {
 		strscpy(j->why, "the process was killed", sizeof(j->why));
@@ -153,7 +153,7 @@ static int sink_ok(struct journey *j)
 static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 {
 	struct journey *j = container_of(s, struct journey, sink);
-	int err = sink_ok(j);
+	int err = check_sink(j);
 
 	if (rec->type == CTM_REC_PAGES && !j->cap.pages)
 		trace_handoff_phase(&j->m.id, CTM_PHASE_PAGES);
@@ -180,7 +180,7 @@ static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 
 /* ---- actions ---- */
 
-static int ask_home(struct journey *j, u32 target)
+static int request_consent(struct journey *j, u32 target)
 {
 	struct ctm_consent_call c = { .gpid = j->p->gpid, .epoch = j->p->epoch, .target = target };
 	u32 home = CTM_GPID_NODE(c.gpid);
@@ -190,7 +190,10 @@ static int ask_home(struct journey *j, u32 target)
 	if (ctm_process_is_home(j->p))
 		return ctm_process_consent(j->p, target, ctm_node_id());
 	err = ctm_call(home, CTM_CALL_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
-	/* home may be the one who is behind: word of a recovery gets there when it can.  An old copy's it refuses */
+	/*
+	 * The home node may not know of a recovery yet, so update it and retry. It rejects the
+	 * update if this copy is the stale one.
+	 */
 	if (err == -ESTALE && !ctm_process_tell_home(j->p))
 		err = ctm_call(home, CTM_CALL_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
 	return err;
@@ -199,16 +202,16 @@ static int ask_home(struct journey *j, u32 target)
 static void do_ask_home(struct journey *j)
 {
 	char home[CTM_NAME_MAX];
-	int err = ask_home(j, j->target.id);
+	int err = request_consent(j, j->target.id);
 
 	if (!err) {
-		happen(j, CTM_HO_EV_CONSENTED, 0);
+		source_event(j, CTM_HO_EV_CONSENTED, 0);
 		return;
 	}
 	ctm_peer_name(CTM_GPID_NODE(j->p->gpid), home);
 	snprintf(j->why, sizeof(j->why), "its home %s does not agree to the move: %s", home,
 		 ctm_error_words(err));
-	fail(j, err, "");
+	source_fail(j, err, "");
 }
 
 #define IDENTS_ROOM	(256u << 10)
@@ -266,7 +269,7 @@ static void fill_offer(struct journey *j, struct ctm_ho_offer *o)
 	o->boot_ns = cpu_to_le64(j->boot_tx);
 }
 
-/* TCP waits for seconds when one of its first packets is lost; a node that is heard of is worth another try. */
+/* TCP waits for seconds if an early packet is lost, so retry while the peer is alive. */
 static struct ctm_conn *connect_target(struct journey *j, char *why)
 {
 	unsigned int tries = CONNECT_TRIES;
@@ -288,14 +291,14 @@ static void do_send_offer(struct journey *j)
 	int err = collect_idents(j);
 
 	if (err) {
-		fail(j, err, "the list of its files could not be made");
+		source_fail(j, err, "the list of its files could not be made");
 		return;
 	}
 	c = connect_target(j, why);
 	if (IS_ERR(c)) {
 		snprintf(j->why, sizeof(j->why), "%s: %.*s", j->target.name,
 			 (int)sizeof(why) - CTM_NAME_MAX - 2, why);
-		fail(j, PTR_ERR(c), "");
+		source_fail(j, PTR_ERR(c), "");
 		return;
 	}
 	j->conn = c;
@@ -306,17 +309,17 @@ static void do_send_offer(struct journey *j)
 	err = ctm_ho_send(c, CTM_HO_FRAME_OFFER, &j->m.id, &o, sizeof(o), j->cap.idents,
 			  j->cap.idents_len);
 	if (err)
-		happen(j, CTM_HO_EV_CONN_LOST, -err);
+		source_event(j, CTM_HO_EV_CONN_LOST, -err);
 }
 
-static void got_accept(struct journey *j, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
+static void handle_accept(struct journey *j, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
 {
 	const struct ctm_ho_accept *a = (const void *)(f + 1);
 	u64 mono_rx = ktime_get_ns() + j->mono_ns;
 	u64 boot_rx = ktime_get_boottime_ns() + j->boot_ns;
 
 	if (le32_to_cpu(a->nidents) != j->cap.nidents) {
-		fail(j, -EPROTO, "the destination answered about other files");
+		source_fail(j, -EPROTO, "the destination answered about other files");
 		ev->type = CTM_HO_EV_MAX;
 		return;
 	}
@@ -329,8 +332,8 @@ static void got_accept(struct journey *j, const struct ctm_ho_frame *f, struct c
 
 static void wait_input(struct journey *j, unsigned int ms);
 
-/* the keeper at the destination is told all that it must know to make the leader */
-static int announce(struct journey *j)
+/* Send BEGIN, which has all that the destination's keeper needs to create the leader. */
+static int send_begin(struct journey *j)
 {
 	struct ctm_ho_begin *b = &j->begin;
 	int err = ctm_capture_hole(&j->cap);
@@ -348,7 +351,7 @@ static int announce(struct journey *j)
 	return err;
 }
 
-/* while it is in @state, no longer than @ms.  false: it is not, any more */
+/* Wait up to @ms for READY. Return false if the state machine has left @state. */
 static bool await_ready(struct journey *j, enum ctm_ho_source_state state, unsigned int ms)
 {
 	ktime_t deadline = ktime_add_ms(ktime_get(), ms);
@@ -358,12 +361,12 @@ static bool await_ready(struct journey *j, enum ctm_ho_source_state state, unsig
 	return j->m.state == state;
 }
 
-static bool prepare_place(struct journey *j)
+static bool begin_and_await_ready(struct journey *j)
 {
-	int err = announce(j);
+	int err = send_begin(j);
 
 	if (err)
-		fail(j, err, "its place could not be announced");
+		source_fail(j, err, "its place could not be announced");
 	return !err && await_ready(j, CTM_HO_SRC_FREEZING, READY_MS);
 }
 
@@ -372,7 +375,7 @@ static void do_freeze(struct journey *j)
 	struct ctm_process *p = j->p;
 	int err;
 
-	if (!j->late && !prepare_place(j))
+	if (!j->late && !begin_and_await_ready(j))
 		return;
 	trace_handoff_phase(&j->m.id, CTM_PHASE_FREEZE);
 	if (!j->held)
@@ -399,12 +402,12 @@ static void do_freeze(struct journey *j)
 	}
 	trace_handoff_phase(&j->m.id, CTM_PHASE_FROZEN);
 	if (err)
-		fail(j, err, "cannot be frozen");
-	else if (!j->late || prepare_place(j))
-		happen(j, CTM_HO_EV_FROZEN, 0);
+		source_fail(j, err, "cannot be frozen");
+	else if (!j->late || begin_and_await_ready(j))
+		source_event(j, CTM_HO_EV_FROZEN, 0);
 }
 
-static int capture(struct journey *j)
+static int dump_tasks(struct journey *j)
 {
 	struct task_struct **tasks;
 	int n, err;
@@ -428,8 +431,8 @@ static int capture(struct journey *j)
 	return err;
 }
 
-/* the destination broke off: its ABORT says why */
-static void hear_abort(struct journey *j, int err)
+/* The destination has broken off the transfer. Read the reason from its ABORT, if it sent one. */
+static void receive_abort(struct journey *j, int err)
 {
 	struct ctm_ho_frame *f;
 
@@ -444,33 +447,33 @@ static void hear_abort(struct journey *j, int err)
 	if (!j->why[0])
 		snprintf(j->why, sizeof(j->why), "the connection to %s broke: %s",
 			 j->target.name, ctm_error_words(err));
-	happen(j, CTM_HO_EV_ABORT, -err);	/* id checked below the frame: same connection */
+	source_event(j, CTM_HO_EV_ABORT, -err);	/* same connection, so the same attempt */
 }
 
 static void do_send_image(struct journey *j)
 {
 	int err;
 
-	/* whatever is heard while the image is sent is its end: see sink_ok() */
+	/* Consume READY first: check_sink() treats any input during the transfer as an abort. */
 	if (!await_ready(j, CTM_HO_SRC_SENDING, IO_MS))
 		return;
 	if (!list_empty(&j->leader->children))
 		ctm_conn_set_timeout(j->conn, COPY_MS);
-	err = j->ready ? capture(j) : -ETIMEDOUT;
+	err = j->ready ? dump_tasks(j) : -ETIMEDOUT;
 	ctm_conn_set_timeout(j->conn, IO_MS);
 	if (!err) {
 		j->in_image = false;
 		trace_handoff_phase(&j->m.id, CTM_PHASE_END);
-		happen(j, CTM_HO_EV_IMAGE_SENT, 0);
+		source_event(j, CTM_HO_EV_IMAGE_SENT, 0);
 	} else if (err == -ECONNABORTED || j->stream_broken) {
 		j->stream_broken = true;
-		hear_abort(j, err);
+		receive_abort(j, err);
 	} else {
-		fail(j, err, j->ready ? "could not be captured" : "nobody begins to build it there");
+		source_fail(j, err, j->ready ? "could not be captured" : "nobody begins to build it there");
 	}
 }
 
-/* signals that came since the image was made; nobody applies one meanwhile */
+/* Collect the signals that arrived since the dump. No signal is applied while this runs. */
 static int gather_signals(void *arg)
 {
 	struct journey *j = arg;
@@ -484,8 +487,8 @@ static int gather_signals(void *arg)
 	return n;
 }
 
-/* PREPARED came: may it be committed?  Collects what the COMMIT carries. */
-static void got_prepared(struct journey *j, struct ctm_ho_event *ev)
+/* Handle PREPARED: check that the handoff can be committed, and build the COMMIT payload. */
+static void handle_prepared(struct journey *j, struct ctm_ho_event *ev)
 {
 	struct ctm_ho_commit *c = j->commit;
 	struct ctm_term_pos pos = {};
@@ -515,7 +518,7 @@ static void got_prepared(struct journey *j, struct ctm_ho_event *ev)
 	c->napplied = cpu_to_le32(j->napplied);
 	memcpy(c->pending, j->pending, n * sizeof(*j->pending));
 	memcpy(c->pending + n, j->applied, j->napplied * sizeof(*j->applied));
-	ctm_rfiles_leave(j->p);		/* a QUERY may tell of the COMMIT from the next step on */
+	ctm_rfiles_leave(j->p);		/* after the next step, a QUERY can reveal the COMMIT */
 	j->commit_len = sizeof(*c) + n * sizeof(*j->pending) + j->napplied * sizeof(*j->applied);
 }
 
@@ -537,7 +540,7 @@ static void do_destroy_copy(struct journey *j)
 		mutex_lock(&p->journey);
 		j->holds = true;
 	}
-	ctm_rfiles_ended(p);		/* else the copy's death would close files at home */
+	ctm_rfiles_ended(p);		/* or the copy's exit would close files at home */
 	ctm_capture_left(&j->cap);
 	ctm_capture_done(&j->cap);
 	ctm_disown_locks(p);
@@ -551,7 +554,7 @@ static void do_destroy_copy(struct journey *j)
 	spin_lock(&p->lock);
 	p->host = j->target.id;
 	p->host_boot = j->m.id.dst_boot;
-	if (p->epoch == j->m.id.epoch) {	/* the new host may have told home before us */
+	if (p->epoch == j->m.id.epoch) {	/* the new host may already have told home */
 		p->epoch++;
 		p->hops++;
 	}
@@ -559,16 +562,16 @@ static void do_destroy_copy(struct journey *j)
 	p->leaving_to = 0;
 	p->state = CTM_STATE_RUNNING;
 	spin_unlock(&p->lock);
-	if (ctm_process_is_home(p))	/* the new host may have gone before we said that it has it */
+	if (ctm_process_is_home(p))	/* the new host may already have failed */
 		ctm_process_settle(p, 0);
 }
 
 static void do_thaw(struct journey *j)
 {
-	if (j->m.state == CTM_HO_SRC_RECOVERED)	/* later than what the other copy may have told */
+	if (j->m.state == CTM_HO_SRC_RECOVERED)	/* exceed the other copy's epoch */
 		ctm_process_claim(j->p, j->m.id.epoch + 2);
-	ctm_rfiles_here(j->p);		/* before any thread can use one */
-	ctm_capture_done(&j->cap);	/* what it closes from now on is closed */
+	ctm_rfiles_here(j->p);		/* before any thread can use a remote file */
+	ctm_capture_done(&j->cap);	/* drop the dump's references, so close() works again */
 	if (!j->self && j->p->freezers)
 		ctm_thaw(j->p);
 	if (j->tty)
@@ -584,11 +587,11 @@ static void do_query(struct journey *j)
 
 	if (!ctm_ho_ask(j->target.id, &j->m.id, true, CTM_HO_COMMITTED, &ev.outcome, &ev.boot,
 			NULL, &none))
-		step(j, &ev);
+		source_step(j, &ev);
 }
 
-/* whoever waits, or wants to be told, hears of the end, or that there is none in sight */
-static void tell_end(struct journey *j)
+/* Notify the callback and all waiters that the attempt has ended or is in limbo. */
+static void notify_end(struct journey *j)
 {
 	void (*ended)(struct ctm_process *, int, bool, const char *) = j->ended;
 
@@ -609,7 +612,7 @@ static void do_limbo(struct journey *j)
 	j->err = -EINPROGRESS;
 	mutex_unlock(&j->p->journey);
 	j->holds = false;
-	tell_end(j);
+	notify_end(j);
 }
 
 static void do_released(struct journey *j)
@@ -638,8 +641,8 @@ static void report_slow(const struct journey *j)
 }
 
 /*
- * The new host tells home by itself; but if it dies before it could, home would
- * take this node for the host for ever.  So this one says so too, when it is over.
+ * The new host reports to the home node itself. If it died before doing so, the home node would
+ * regard this node as the host forever, so the source also reports the new host.
  */
 static void tell_home_of_host(struct journey *j)
 {
@@ -682,13 +685,12 @@ u32 ctm_journey_estimate_ms(u64 bytes, bool *measured)
 	return div_u64((base ?: PACE_BASE_US) + (kib * (mib ?: PACE_MIB_US) >> 10), USEC_PER_MSEC);
 }
 
-/* is it of the kind that another attempt may do away with, and will there be one? */
 bool ctm_source_will_retry(const struct journey *j)
 {
 	return j->more && ((j->err == -EOPNOTSUPP && j->cap.unasked) || j->err == -EAGAIN);
 }
 
-static void report(struct journey *j, int err)
+static void report_result(struct journey *j, int err)
 {
 	struct ctm_migrate *r = j->result;
 
@@ -708,7 +710,7 @@ static void report(struct journey *j, int err)
 		pr_info("continuum: process %s: stays: %s\n", ctm_gpid_words(j->p->gpid), j->why);
 }
 
-static void act(struct journey *j, enum ctm_ho_action a)
+static void source_do_action(struct journey *j, enum ctm_ho_action a)
 {
 	switch (a) {
 	case CTM_HO_ASK_HOME:
@@ -747,13 +749,13 @@ static void act(struct journey *j, enum ctm_ho_action a)
 		ctm_signals_send(j->p->gpid, SIGKILL);
 		break;
 	case CTM_HO_GIVE_BACK:
-		ask_home(j, 0);
+		request_consent(j, 0);
 		break;
 	case CTM_HO_REPORT_DONE:
-		report(j, 0);
+		report_result(j, 0);
 		break;
 	case CTM_HO_REPORT_FAILED:
-		report(j, j->m.error ? -j->m.error : -ECANCELED);
+		report_result(j, j->m.error ? -j->m.error : -ECANCELED);
 		break;
 	case CTM_HO_ENTER_LIMBO:
 		do_limbo(j);
@@ -765,13 +767,13 @@ static void act(struct journey *j, enum ctm_ho_action a)
 		}
 		break;
 	default:
-		WARN_ON_ONCE(1);	/* an action of the destination */
+		WARN_ON_ONCE(1);	/* only the destination has this action */
 	}
 }
 
-/* ---- the loop ---- */
+/* ---- the main loop ---- */
 
-static void take_frame(struct journey *j, const struct ctm_ho_frame *f)
+static void source_handle_frame(struct journey *j, const struct ctm_ho_frame *f)
 {
 	struct ctm_ho_event ev = {};
 
@@ -780,7 +782,7 @@ static void take_frame(struct journey *j, const struct ctm_ho_frame *f)
 	case CTM_HO_FRAME_ACCEPT:
 		ev.type = CTM_HO_EV_ACCEPT;
 		trace_handoff_phase(&j->m.id, CTM_PHASE_ACCEPTED);
-		got_accept(j, f, &ev);
+		handle_accept(j, f, &ev);
 		if (ev.type == CTM_HO_EV_MAX)
 			return;
 		break;
@@ -801,7 +803,7 @@ static void take_frame(struct journey *j, const struct ctm_ho_frame *f)
 		ev.type = CTM_HO_EV_PREPARED;
 		trace_handoff_phase(&j->m.id, CTM_PHASE_PREPARED);
 		if (j->m.state == CTM_HO_SRC_WAIT_PREPARED)
-			got_prepared(j, &ev);
+			handle_prepared(j, &ev);
 		break;
 	case CTM_HO_FRAME_STARTED:
 		ev.type = CTM_HO_EV_STARTED;
@@ -810,10 +812,10 @@ static void take_frame(struct journey *j, const struct ctm_ho_frame *f)
 			j->result->downtime_ns = ktime_to_ns(ktime_sub(ktime_get(), j->t_freeze));
 		break;
 	default:
-		fail(j, -EPROTO, "the destination sent a frame that makes no sense here");
+		source_fail(j, -EPROTO, "the destination sent a frame that makes no sense here");
 		return;
 	}
-	step(j, &ev);
+	source_step(j, &ev);
 }
 
 static void lose_connection(struct journey *j, int err)
@@ -823,15 +825,15 @@ static void lose_connection(struct journey *j, int err)
 			 j->target.name, ctm_error_words(err));
 	ctm_conn_close(j->conn);
 	j->conn = NULL;
-	happen(j, CTM_HO_EV_CONN_LOST, -err);
+	source_event(j, CTM_HO_EV_CONN_LOST, -err);
 }
 
-static bool work_waits(struct journey *j)
+static bool has_actions(struct journey *j)
 {
 	return READ_ONCE(j->todo.count);
 }
 
-/* nothing to do: wait for the destination, the clock, or a step made by others */
+/* Wait up to @ms for a frame or, without a connection, for a step by another thread. */
 static void wait_input(struct journey *j, unsigned int ms)
 {
 	struct ctm_ho_frame *f;
@@ -844,35 +846,32 @@ static void wait_input(struct journey *j, unsigned int ms)
 			if (IS_ERR(f)) {
 				lose_connection(j, PTR_ERR(f));
 			} else {
-				take_frame(j, f);
+				source_handle_frame(j, f);
 				kvfree(f);
 			}
 		} else if (ready < 0) {
 			lose_connection(j, ready);
 		}
 	} else {
-		wait_event_timeout(j->todo.wait, work_waits(j), msecs_to_jiffies(ms));
+		wait_event_timeout(j->todo.wait, has_actions(j), msecs_to_jiffies(ms));
 	}
 	if (j->leader && !j->self && j->m.state < CTM_HO_SRC_COMMITTED &&
 	    fatal_signal_pending(j->leader)) {
 		strscpy(j->why, "the process was killed", sizeof(j->why));
-		happen(j, CTM_HO_EV_COPY_DIED, ESRCH);
+		source_event(j, CTM_HO_EV_COPY_DIED, ESRCH);
 	}
 	if (j->m.deadline && ktime_get_ns() >= j->m.deadline) {
 		if (!j->why[0])
 			snprintf(j->why, sizeof(j->why), "%s did not answer in time", j->target.name);
-		happen(j, CTM_HO_EV_TIMER, ETIMEDOUT);
+		source_event(j, CTM_HO_EV_TIMER, ETIMEDOUT);
 	}
 	if (!ctm_node_is_up())
-		happen(j, CTM_HO_EV_CANCEL, ENETDOWN);
+		source_event(j, CTM_HO_EV_CANCEL, ENETDOWN);
 }
 
 /*
- * What would stop @x->p.  A thread that sits in poll() holds the files it waits
- * for, as another process would that shares them.  If such a file is in the way,
- * the process is held for a moment and looked at once more.
- *
- * Context: holds p->journey.
+ * A thread in poll() holds references to the files that it waits for, so they look as if another
+ * process shared them. If such a file would stop the migration, freeze briefly and check again.
  */
 int ctm_source_explain(struct ctm_explain_ctx *x)
 {
@@ -889,7 +888,7 @@ int ctm_source_explain(struct ctm_explain_ctx *x)
 	return err;
 }
 
-/* what would stop it, before anything is disturbed */
+/* Check for obstacles before the migration affects the process. */
 static int preflight(struct journey *j)
 {
 	struct ctm_explain_ctx x = { .p = j->p, .leader = j->leader, .at_home = ctm_process_is_home(j->p),
@@ -917,18 +916,18 @@ static void set_state(struct ctm_process *p, enum ctm_state state)
 	spin_unlock(&p->lock);
 }
 
-static void drive(struct journey *j)
+static void source_loop(struct journey *j)
 {
 	enum ctm_ho_action a;
 	bool over;
 
-	happen(j, CTM_HO_EV_START, 0);
+	source_event(j, CTM_HO_EV_START, 0);
 	for (;;) {
-		/* asked before the list: a call may step the machine in between, and its actions are to be done */
+		/* Read this before the queue, or the actions of a concurrent step could be lost. */
 		over = ctm_ho_source_over(&j->m);
 		a = ctm_todo_next(&j->todo);
 		if (a)
-			act(j, a);
+			source_do_action(j, a);
 		else if (over)
 			break;
 		else
@@ -936,9 +935,9 @@ static void drive(struct journey *j)
 	}
 }
 
-/* ---- signals that reached the copy after the COMMIT follow the process ---- */
+/* ---- forwarding signals that reached the old copy after the COMMIT ---- */
 
-/* until nothing can be sent to the copy any more; the kernel's answer is ESRCH then */
+/* Wait until the old copy is reaped. From then on, senders of signals get ESRCH. */
 static void await_reaped(struct journey *j)
 {
 	ktime_t deadline = ktime_add_ms(ktime_get(), REAP_MS);
@@ -947,8 +946,8 @@ static void await_reaped(struct journey *j)
 		msleep(1);
 }
 
-/* -ESRCH: it has ended; else it cannot be said whether it arrived */
-static int forward(struct journey *j, const struct ctm_rec_pending *r, ktime_t deadline)
+/* -ESRCH means that the process has ended. After other errors, delivery is uncertain. */
+static int forward_signal(struct journey *j, const struct ctm_rec_pending *r, ktime_t deadline)
 {
 	s64 left;
 	int err;
@@ -956,7 +955,7 @@ static int forward(struct journey *j, const struct ctm_rec_pending *r, ktime_t d
 	do {
 		left = ktime_ms_delta(deadline, ktime_get());
 		err = left > 0 ? ctm_signals_forward(j->p->gpid, r, left) : -ETIMEDOUT;
-		if (err == -EAGAIN)	/* too many are under way */
+		if (err == -EAGAIN)	/* too many signals are in flight */
 			msleep(20);
 	} while (err == -EAGAIN);
 	if (!err)
@@ -976,12 +975,12 @@ static void forward_late(struct work_struct *work)
 	await_reaped(j);
 	ctm_sigwatch_del(w);
 	for (i = 0; i < w->n && !err; i++)
-		err = forward(j, &w->v[i], deadline);
+		err = forward_signal(j, &w->v[i], deadline);
 	for (sig = 1; sig <= _NSIG && !err; sig++) {
 		if (!sigismember(&w->bare, sig))
 			continue;
 		ctm_pending_fill(&bare, 0, sig, SEND_SIG_PRIV);
-		err = forward(j, &bare, deadline);
+		err = forward_signal(j, &bare, deadline);
 	}
 	if (w->lost || (err && err != -ESRCH))
 		pr_warn("continuum: process %s: of %u signals to its old copy only %u were taken along: error %d\n",
@@ -989,8 +988,8 @@ static void forward_late(struct work_struct *work)
 	ctm_source_put(j);
 }
 
-/* the caller's own copy is yet to die, and nothing has to wait for it */
-static void follow(struct journey *j)
+/* Use a worker: after a self-migration, the old copy is the caller and has yet to die. */
+static void queue_late_signals(struct journey *j)
 {
 	if (j->m.state == CTM_HO_SRC_RELEASED) {
 		kref_get(&j->ref);
@@ -1001,8 +1000,8 @@ static void follow(struct journey *j)
 	}
 }
 
-/* One more freeze than the machine knows of, from before the OFFER to the end */
-static int hold_still(struct journey *j)
+/* Take an extra freeze, unknown to the state machine, from before the OFFER to the end. */
+static int freeze_early(struct journey *j)
 {
 	int err;
 
@@ -1030,16 +1029,16 @@ void ctm_source_run(struct journey *j)
 	if (!err)
 		err = preflight(j);
 	if (!err)
-		err = hold_still(j);
+		err = freeze_early(j);
 	if (!err)
 		err = ctm_outcome_reserve(&j->m.id, true);
 	if (err) {
 		if (!j->why[0])
 			snprintf(j->why, sizeof(j->why), "cannot begin: %s", ctm_error_words(err));
-		report(j, err);
+		report_result(j, err);
 	} else {
 		set_state(p, CTM_STATE_MOVING);
-		drive(j);
+		source_loop(j);
 		if (p->here)
 			set_state(p, CTM_STATE_RUNNING);
 	}
@@ -1050,7 +1049,7 @@ void ctm_source_run(struct journey *j)
 	spin_lock(&p->lock);
 	p->under_way = NULL;
 	spin_unlock(&p->lock);
-	if (p->here && !p->committed && p->copy_end)	/* it was killed in limbo, and did not start elsewhere */
+	if (p->here && !p->committed && p->copy_end)	/* killed in limbo, and never started */
 		ctm_process_ended(p, p->copy_status, p->copy_end, p->copy_cpu_ns);
 	if (!err && !p->here && !ctm_process_is_home(p) && j->m.state == CTM_HO_SRC_RELEASED) {
 		ctm_process_forget(p);
@@ -1059,8 +1058,8 @@ void ctm_source_run(struct journey *j)
 	if (!ctm_source_will_retry(j))
 		ctm_event_process(j->err ? CTM_NL_EV_PROCESS_FAILED : CTM_NL_EV_PROCESS_MOVED, p->gpid,
 				  j->target.id, j->err ? j->why : "moved");
-	tell_end(j);
-	follow(j);
+	notify_end(j);
+	queue_late_signals(j);
 	if (moved)
 		tell_home_of_host(j);
 }
@@ -1070,7 +1069,7 @@ static void run_work(struct work_struct *work)
 	struct journey *j = container_of(work, struct journey, work);
 
 	ctm_source_run(j);
-	ctm_source_put(j);			/* the work's, that of p->under_way */
+	ctm_source_put(j);			/* the work's; it also backs p->under_way */
 }
 
 void ctm_source_queue(struct journey *j)
@@ -1078,20 +1077,20 @@ void ctm_source_queue(struct journey *j)
 	queue_work(workers, &j->work);
 }
 
-/* ---- starting one ---- */
+/* ---- starting an attempt ---- */
 
 struct journey *ctm_source_new(struct ctm_process *p, const struct ctm_caller *by)
 {
 	struct journey *j;
 	int err = -ENOMEM;
 
-	if (atomic_inc_return(&journeys) > JOURNEYS_MAX) {
-		atomic_dec(&journeys);
+	if (atomic_inc_return(&attempts) > ATTEMPTS_MAX) {
+		atomic_dec(&attempts);
 		return ERR_PTR(-EBUSY);
 	}
 	j = kzalloc(sizeof(*j), GFP_KERNEL_ACCOUNT);
 	if (!j) {
-		atomic_dec(&journeys);
+		atomic_dec(&attempts);
 		return ERR_PTR(-ENOMEM);
 	}
 	kref_init(&j->ref);
@@ -1105,7 +1104,7 @@ struct journey *ctm_source_new(struct ctm_process *p, const struct ctm_caller *b
 	j->since = ktime_to_ns(j->t_call);
 	j->sink.record = sink_record;
 	j->sink.pages = sink_pages;
-	/* all that an abort or a commit will need is had before anything is frozen */
+	/* Allocate all that an abort or a commit needs before anything is frozen. */
 	j->result = kzalloc(sizeof(*j->result), GFP_KERNEL_ACCOUNT);
 	j->cap.buf = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
 	j->pending = kvcalloc(CTM_HO_PENDING_MAX, sizeof(*j->pending), GFP_KERNEL_ACCOUNT);
@@ -1120,7 +1119,7 @@ struct journey *ctm_source_new(struct ctm_process *p, const struct ctm_caller *b
 	ctm_sigwatch_init(&j->after);
 	j->cap.why = j->why;
 	if (!j->leader)
-		err = -ESRCH;		/* it left or ended this moment */
+		err = -ESRCH;		/* it has just left or ended */
 	else if (j->result && j->cap.buf && j->pending && j->applied && j->after.v &&
 		 j->commit)
 		return j;
@@ -1128,7 +1127,7 @@ struct journey *ctm_source_new(struct ctm_process *p, const struct ctm_caller *b
 	return ERR_PTR(err);
 }
 
-/* one journey at a time; an arrival that the source has not released yet is one */
+/* An arrival that the previous source has not yet released counts as a migration in progress. */
 int ctm_source_claim(struct journey *j)
 {
 	struct ctm_process *p = j->p;
@@ -1156,10 +1155,10 @@ int ctm_source_claim(struct journey *j)
 	return err;
 }
 
-/* ---- a QUERY of the destination ---- */
+/* ---- a QUERY from the destination ---- */
 
-/* the journey of @p that is under way, with a reference, or NULL */
-static struct journey *under_way(struct ctm_process *p)
+/* Return the attempt in progress for @p, with a reference, or NULL. */
+static struct journey *get_attempt(struct ctm_process *p)
 {
 	struct journey *j = NULL;
 
@@ -1185,11 +1184,11 @@ int ctm_journey_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 	*commit_len = 0;
 	if (!p)
 		return -ENOENT;
-	j = under_way(p);
+	j = get_attempt(p);
 	if (!j)
 		goto out;
 	if (ctm_ho_id_equal(&j->m.id, id)) {
-		step(j, &ev);
+		source_step(j, &ev);
 		mutex_lock(&j->todo.lock);
 		*outcome = ctm_ho_source_outcome(&j->m);
 		if (*outcome == CTM_HO_COMMITTED && j->commit_len <= room) {
@@ -1205,12 +1204,12 @@ out:
 	return err;
 }
 
-/* ---- an operator ---- */
+/* ---- recovery by an operator ---- */
 
 #define RECOVER_MS	20000
 
-/* its thread may be asking the destination right now, which ends by itself */
-static bool runs_again(struct journey *j)
+/* Wait for the attempt to end. Its thread may first have to finish a QUERY, which times out. */
+static bool await_attempt_end(struct journey *j)
 {
 	unsigned int i;
 
@@ -1225,7 +1224,7 @@ static bool runs_again(struct journey *j)
 int ctm_journey_recover(struct ctm_process *p, const struct ctm_caller *by, char *why)
 {
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_RECOVER };
-	struct journey *j = under_way(p);
+	struct journey *j = get_attempt(p);
 	int err = -ENOENT;
 
 	if (!j)
@@ -1236,10 +1235,10 @@ int ctm_journey_recover(struct ctm_process *p, const struct ctm_caller *by, char
 		err = ctm_may_act(p, by);
 	if (err)
 		goto out;
-	step(j, &ev);
-	err = runs_again(j) ? 0 : -ETIMEDOUT;
+	source_step(j, &ev);
+	err = await_attempt_end(j) ? 0 : -ETIMEDOUT;
 	if (!err && j->m.state != CTM_HO_SRC_RECOVERED)
-		err = -ENOENT;		/* the destination spoke this very moment */
+		err = -ENOENT;		/* the destination has just answered */
 	if (!err)
 		snprintf(why, CTM_REASON_MAX, "runs again on %s; what it has done on %s since, if it was there, is void and may be done twice",
 			 ctm_node_name(), j->target.name);
@@ -1250,8 +1249,8 @@ out:
 
 int ctm_journey_init(void)
 {
-	/* a process stands still meanwhile, and the node that it leaves may be a busy one */
-	workers = alloc_workqueue("continuum", WQ_UNBOUND | WQ_HIGHPRI, JOURNEYS_MAX);
+	/* High priority: the process is frozen while a worker runs, and this node may be busy. */
+	workers = alloc_workqueue("continuum", WQ_UNBOUND | WQ_HIGHPRI, ATTEMPTS_MAX);
 	if (!workers)
 		return -ENOMEM;
 	ctm_call_handler(CTM_CALL_MIGRATE, ctm_serve_migrate);
@@ -1263,5 +1262,5 @@ void ctm_journey_exit(void)
 {
 	ctm_call_handler(CTM_CALL_EXPLAIN, NULL);
 	ctm_call_handler(CTM_CALL_MIGRATE, NULL);
-	destroy_workqueue(workers);	/* waits for the journeys under way */
+	destroy_workqueue(workers);	/* waits for the attempts in progress */
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * journey.h - carrying a handoff out, and the other acts on a whole process
+ * The source side of a migration.
  */
 #ifndef CTM_JOURNEY_H
 #define CTM_JOURNEY_H
@@ -9,19 +9,30 @@
 
 struct ctm_ho_offer;
 
-/** ctm_offer_fill() - what an OFFER says of @p, which runs here as @leader; no files, no clocks */
+/**
+ * ctm_offer_fill() - fill in an OFFER, except for its file list and clocks
+ * @p: the process, which runs here
+ * @leader: its leader task
+ * @o: the OFFER
+ */
 void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ctm_ho_offer *o);
 
 /**
- * ctm_journey_estimate_ms() - how long a move of so much memory takes from here
- * @measured: false: no move has been measured yet, it is a guess
+ * ctm_journey_estimate_ms() - estimate the duration of a migration from this node
+ * @bytes: the amount of memory to migrate
+ * @measured: set to false if no such migration has been measured yet and the result is a guess
+ *
+ * Return: the duration in milliseconds.
  */
 u32 ctm_journey_estimate_ms(u64 bytes, bool *measured);
 
 /**
- * ctm_journey_recover() - an operator: the copy in limbo here is the one that counts
- * Waits until it runs.  @why (CTM_REASON_MAX) gets a text on success.
- * Return: 0, -ENOENT: none is in limbo here; -EBUSY: but it may be soon; -EPERM, -ETIMEDOUT
+ * ctm_journey_recover() - resume the source's copy of a process in limbo, and wait until it runs
+ * @p: the process
+ * @by: the operator who has chosen this copy
+ * @why: buffer of CTM_REASON_MAX bytes; receives a message on success
+ *
+ * Return: 0, -ENOENT if no copy is in limbo here, -EBUSY if one may be soon, -EPERM or -ETIMEDOUT.
  */
 int ctm_journey_recover(struct ctm_process *p, const struct ctm_caller *by, char *why);
 

@@ -21,39 +21,39 @@ struct journey {
 	struct ctm_caller by;
 	struct ctm_peer_info target;
 	bool self;
-	bool late;			/* all is announced when frozen: it changes too often */
+	bool late;			/* freeze first, then announce: it changes too often */
 	bool more;			/* another attempt may follow */
-	bool cluster;			/* the cluster decided it: it takes one of the TTL */
-	bool refused;			/* by the destination */
+	bool cluster;			/* the cluster decided it, so it costs one TTL hop */
+	bool refused;			/* the destination sent REFUSE */
 	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);
 	struct ctm_todo todo;		/* its lock covers m, committed, commit_len */
 	struct ctm_ho_source m;
-	enum ctm_ho_outcome_type told;	/* to the table, under todo.lock: finding a place there is slow */
+	enum ctm_ho_outcome_type told;	/* caches the slow outcome table; todo.lock */
 	struct ctm_conn *conn;
 	bool in_image;			/* between BEGIN and END */
-	bool ready;			/* READY has come */
-	bool stream_broken;		/* inside the pages of a record: no more frames */
-	bool holds;			/* p->journey */
-	bool held;			/* by hold_still() */
-	bool killed;			/* self: the copy is current */
+	bool ready;			/* READY has arrived */
+	bool stream_broken;		/* broke inside a record: no frame can follow */
+	bool holds;			/* the attempt's thread holds p->journey */
+	bool held;			/* frozen by freeze_early() */
+	bool killed;			/* self-migration: the caller is the old copy */
 
 	struct ctm_sink sink;
 	struct ctm_capture cap;
 	struct task_struct *leader;
 	s64 mono_ns, boot_ns;		/* offsets of the process's time namespace */
-	u64 mono_tx, boot_tx;		/* its clocks when the OFFER left */
+	u64 mono_tx, boot_tx;		/* the process's clocks when the OFFER was sent */
 	struct ctm_ho_begin begin;
 	void *tty;
 	struct ctm_rec_pending *pending;
-	struct ctm_rec_applied *applied;	/* CTM_APPLIED_MAX */
+	struct ctm_rec_applied *applied;	/* CTM_APPLIED_MAX entries */
 	unsigned int napplied;
-	struct ctm_sigwatch after;	/* signals to the copy, when those of the COMMIT are gathered */
-	struct ctm_ho_commit *commit;	/* CTM_HO_COMMIT_BYTES_MAX */
+	struct ctm_sigwatch after;	/* signals that arrive too late for the COMMIT */
+	struct ctm_ho_commit *commit;	/* CTM_HO_COMMIT_BYTES_MAX bytes */
 	size_t commit_len;
 
 	ktime_t t_call, t_freeze;
 	u64 since, spent[CTM_HO_SRC_MAX];	/* ns in each state of m, under todo.lock */
-	struct ctm_migrate *result;	/* ours */
+	struct ctm_migrate *result;	/* owned by the attempt */
 	int err;
 	char why[CTM_REASON_MAX];
 	struct completion done;
