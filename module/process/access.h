@@ -9,11 +9,29 @@
 
 void ctm_caller_current(struct ctm_caller *c);
 
-/** ctm_owned_by() - do all threads of @leader belong to @by, or is @by an administrator?  0 or -EPERM */
+/**
+ * ctm_owned_by() - check that a caller owns all threads of a process, or is an administrator
+ * @leader: the process's leader
+ * @by: the caller
+ *
+ * Return: 0 or -EPERM.
+ */
 int ctm_owned_by(struct task_struct *leader, const struct ctm_caller *by);
-/** ctm_may_look() - as ctm_owned_by(), and may @by read the memory of @leader's process?  0 or -EPERM */
+/**
+ * ctm_may_look() - like ctm_owned_by(), but also check that the caller may read the memory
+ * @leader: the process's leader
+ * @by: the caller
+ *
+ * Return: 0 or -EPERM.
+ */
 int ctm_may_look(struct task_struct *leader, const struct ctm_caller *by);
-/** ctm_may_act() - is @by the owner of @p (which runs here) or an administrator?  0, -EPERM, -ESRCH */
+/**
+ * ctm_may_act() - apply ctm_may_look() to a process that runs here
+ * @p: the process
+ * @by: the caller
+ *
+ * Return: 0, -EPERM or -ESRCH.
+ */
 int ctm_may_act(struct ctm_process *p, const struct ctm_caller *by);
 
 #endif /* CTM_PROCESS_ACCESS_H */

@@ -16,7 +16,7 @@ int ctm_capsule_open(int cgroup_fd, struct ctm_capsule *c)
 
 	if (!dir)
 		return -EBADF;
-	new.cgrp = cgroup_get_from_fd(cgroup_fd);	/* refuses what is no cgroup v2 directory */
+	new.cgrp = cgroup_get_from_fd(cgroup_fd);	/* accepts only cgroup v2 directories */
 	if (IS_ERR(new.cgrp)) {
 		err = PTR_ERR(new.cgrp);
 		goto out;
@@ -36,7 +36,7 @@ out:
 	return err;
 }
 
-/* "max N": so many forks have failed */
+/* pids.events contains "max N", where N is the number of failed forks. */
 u64 ctm_budget_hits(struct file *f)
 {
 	char text[64];
@@ -56,11 +56,11 @@ bool ctm_capsule_again(struct ctm_capsule *c)
 	bool taken;
 
 	rcu_read_lock();
-	taken = ctm_process_in_cgroup(c->cgrp);	/* it was only a copy: the process is on its way elsewhere */
+	taken = ctm_process_in_cgroup(c->cgrp);	/* only a copy ended; it is migrating */
 	rcu_read_unlock();
 	if (taken)
 		return false;
-	/* it may have been killed while it was suspended; what it has hit would be the next one's */
+	/* Thaw it, in case it was killed while suspended. The next process would inherit hits. */
 	return kernel_write(c->freeze, "0", 1, &pos) == 1 && (!c->budget || !ctm_budget_hits(c->budget));
 }
 

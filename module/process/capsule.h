@@ -8,25 +8,47 @@
 #include "process/registry.h"
 
 /**
- * struct ctm_capsule - what freezing and finding the tasks of a capsule needs
- * @cgrp:   its cgroup (not the keeper's)
- * @freeze: cgroup.freeze of it, open for writing
- * @budget: pids.events of it, or NULL: without the pids controller there is no budget
+ * struct ctm_capsule - the handles needed to freeze a capsule and find its tasks
+ * @cgrp: the capsule's cgroup, which does not contain the keeper
+ * @freeze: its cgroup.freeze, open for writing
+ * @budget: its pids.events, or NULL without the pids controller
  */
 struct ctm_capsule {
 	struct cgroup *cgrp;
 	struct file *freeze;
 	struct file *budget;
 };
-/** ctm_capsule_open() - from a directory descriptor of current.  0 or -errno */
+/**
+ * ctm_capsule_open() - open the control files of a capsule
+ * @cgroup_fd: the caller's descriptor of the cgroup directory
+ * @c: receives the handles
+ *
+ * Return: 0 or a negative errno.
+ */
 int ctm_capsule_open(int cgroup_fd, struct ctm_capsule *c);
 void ctm_capsule_close(struct ctm_capsule *c);
-/** ctm_budget_hits() - forks that failed for the budget of processes, by the capsule's pids.events */
+/**
+ * ctm_budget_hits() - read how many forks the process budget has refused
+ * @events: the capsule's pids.events
+ *
+ * Return: the number of failed forks, or 0 if it cannot be read.
+ */
 u64 ctm_budget_hits(struct file *events);
-/** ctm_capsule_again() - it had a process, which has ended: can it have another?  Makes it as new */
+/**
+ * ctm_capsule_again() - reset a capsule whose process has ended, for reuse
+ * @c: the capsule
+ *
+ * Return: true if it can take another process.
+ */
 bool ctm_capsule_again(struct ctm_capsule *c);
 
-/** ctm_process_bar() - from now on fork fails in its capsule, or does not.  Holds p->journey, sleeps */
+/**
+ * ctm_process_bar() - forbid or allow forks in the capsule of a process
+ * @p: the process
+ * @bar: true to make forks fail
+ *
+ * Context: may sleep. The caller holds p->journey.
+ */
 void ctm_process_bar(struct ctm_process *p, bool bar);
 
 /**

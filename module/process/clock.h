@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * clock.h - the clocks as a process sees them, through its time namespace
+ * The clocks as a process sees them through its time namespace.
  */
 #ifndef CTM_CLOCK_H
 #define CTM_CLOCK_H
@@ -11,8 +11,12 @@
 #include <linux/timekeeping.h>
 
 /**
- * ctm_clock_offsets() - what @t's time namespace adds to the host's clocks
- * Context: any; takes task_lock of @t.  Zero when @t is exiting.
+ * ctm_clock_offsets() - get the offsets of a task's time namespace, or zeros if it is exiting
+ * @t: the task
+ * @mono: receives the CLOCK_MONOTONIC offset, in ns
+ * @boot: receives the CLOCK_BOOTTIME offset, in ns
+ *
+ * Context: takes task_lock() of @t.
  */
 static inline void ctm_clock_offsets(struct task_struct *t, s64 *mono, s64 *boot)
 {

@@ -12,7 +12,14 @@
 
 #define CTM_GPID_TEXT	(CTM_NAME_MAX + 12)
 
-/** ctm_gpid_text() - as "alpha.17", as continuumctl takes it, in @buf.  Any context */
+/**
+ * ctm_gpid_text() - format a GPID as continuumctl accepts it, for example "alpha.17"
+ * @gpid: the process
+ * @buf: receives the text
+ *
+ * Context: any.
+ * Return: @buf.
+ */
 const char *ctm_gpid_text(u64 gpid, char buf[CTM_GPID_TEXT]);
 
 #define ctm_gpid_words(gpid)	ctm_gpid_text(gpid, (char[CTM_GPID_TEXT]){ })

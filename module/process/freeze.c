@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * freeze.c - hold a capsule still, and be rid of a copy
+ * Freezes, thaws and kills the tasks of a capsule.
  *
- * The cgroup v2 freezer stops every task of the capsule at the boundary to user
- * mode.  p->freezers counts who wants that, under p->journey; the file and the
- * cgroup are constant while the process is here.
+ * The cgroup v2 freezer stops each task at the boundary to user mode. p->freezers counts nested
+ * freezes, under p->journey. The cgroup and its freezer file are fixed while a process is here.
  *
- * A stop of this kind shows in a few system calls, which answer EINTR to any
- * interruption.  While its caller is frozen such an answer is turned into a
- * restart, with the time that is left (waits.c), so that neither a move nor an
- * aborted one is seen.
+ * Some system calls return EINTR after any interruption, including a freeze. While the task is
+ * frozen, this file turns that result into a restart with the remaining time (timeouts.c), so that
+ * the program notices neither a migration nor an aborted one.
  */
 #include <linux/cgroup.h>
 #include <linux/delay.h>
@@ -28,10 +26,10 @@
 #include "process/freeze.h"
 #include "process/timeouts.h"
 
-/* how often a freeze is repeated because a thread stood where it cannot stay */
+/* Limit on repeating a freeze because a thread stopped where it cannot be dumped. */
 #define SETTLE_TRIES	20
 
-static bool live(const struct task_struct *t)
+static bool is_live(const struct task_struct *t)
 {
 	return !(t->flags & PF_EXITING) && !t->exit_state;
 }
@@ -49,8 +47,11 @@ static int freezer_write(struct ctm_process *p, const char *value)
 	return n < 0 ? n : 0;
 }
 
-/* all live tasks (but @caller) frozen and off their CPUs?  Else @why names one.  -ESRCH: no tasks */
-static int frozen(struct ctm_process *p, struct task_struct *caller, char *why)
+/*
+ * Return 1 if all live tasks except @caller are frozen and none is on a CPU, 0 if not (@why names
+ * one), or -ESRCH if there are no tasks.
+ */
+static int all_frozen(struct ctm_process *p, struct task_struct *caller, char *why)
 {
 	struct task_struct *g, *t;
 	unsigned int n = 0;
@@ -58,7 +59,7 @@ static int frozen(struct ctm_process *p, struct task_struct *caller, char *why)
 
 	rcu_read_lock();
 	for_each_process_thread(g, t) {
-		if (!in_capsule(t, p) || !live(t))
+		if (!in_capsule(t, p) || !is_live(t))
 			continue;
 		n++;
 		if ((t->frozen || t == caller) && !smp_load_acquire(&t->on_cpu))
@@ -71,7 +72,7 @@ static int frozen(struct ctm_process *p, struct task_struct *caller, char *why)
 	rcu_read_unlock();
 	if (!n)
 		return -ESRCH;
-	/* a stopped task has its bit set at all times: the cgroup knows better */
+	/* A stopped task always has ->frozen set, so check the cgroup's state too. */
 	return ret && (caller || test_bit(CGRP_FROZEN, &p->cgrp->flags));
 }
 
@@ -81,7 +82,7 @@ static int wait_frozen(struct ctm_process *p, struct task_struct *caller, ktime_
 	int ret;
 
 	for (;;) {
-		ret = frozen(p, caller, why);
+		ret = all_frozen(p, caller, why);
 		if (ret < 0) {
 			strscpy(why, "it has ended", CTM_REASON_MAX);
 			return ret;
@@ -97,7 +98,7 @@ static int wait_frozen(struct ctm_process *p, struct task_struct *caller, ktime_
 	}
 }
 
-/* the kernel's 9P client (run --home-fs) says EAGAIN when waiting for a lock was interrupted */
+/* The 9P client (run --home-fs) returns EAGAIN when a wait for a lock is interrupted. */
 static bool lock_interrupted(const struct pt_regs *regs)
 {
 	u32 nr = regs->orig_ax, cmd = regs->si;
@@ -108,8 +109,8 @@ static bool lock_interrupted(const struct pt_regs *regs)
 }
 
 /*
- * Calls that answered EINTR are made again; a signal that has a handler still lets
- * them answer it.  Nobody else looks at the registers of a task that is frozen.
+ * Restart the system calls that returned EINTR. A signal with a handler still makes them return
+ * EINTR. Nothing else accesses the registers of a frozen task.
  */
 static void hide_interrupts(struct ctm_process *p)
 {
@@ -118,7 +119,7 @@ static void hide_interrupts(struct ctm_process *p)
 
 	rcu_read_lock();
 	for_each_process_thread(g, t) {
-		if (!in_capsule(t, p) || !live(t) || !t->frozen || smp_load_acquire(&t->on_cpu))
+		if (!in_capsule(t, p) || !is_live(t) || !t->frozen || smp_load_acquire(&t->on_cpu))
 			continue;
 		regs = task_pt_regs(t);
 		if (user_64bit_mode(regs) &&
@@ -148,14 +149,14 @@ const char *ctm_unsettled(struct task_struct *t)
 	return in_vdso(t) ? "is reading the clock in the vDSO" : NULL;
 }
 
-static bool settled(struct ctm_process *p)
+static bool all_settled(struct ctm_process *p)
 {
 	struct task_struct *g, *t;
 	bool ret = true;
 
 	rcu_read_lock();
 	for_each_process_thread(g, t) {
-		if (in_capsule(t, p) && live(t) && ctm_unsettled(t)) {
+		if (in_capsule(t, p) && is_live(t) && ctm_unsettled(t)) {
 			ret = false;
 			break;
 		}
@@ -164,7 +165,7 @@ static bool settled(struct ctm_process *p)
 	return ret;
 }
 
-static void release(struct ctm_process *p)
+static void thaw_capsule(struct ctm_process *p)
 {
 	int err;
 
@@ -202,10 +203,10 @@ int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
 			goto err_thaw;
 		hide_interrupts(p);
 		ctm_waits_settle(p->waits);
-		/* Not being settled stops a move, not a suspend: capture looks again. */
-		if (settled(p) || tries == SETTLE_TRIES || ktime_after(ktime_get(), deadline))
+		/* An unsettled task prevents only a migration, and the dump checks again. */
+		if (all_settled(p) || tries == SETTLE_TRIES || ktime_after(ktime_get(), deadline))
 			break;
-		release(p);
+		thaw_capsule(p);
 		usleep_range(200 * tries, 400 * tries);
 	}
 	p->freezers = 1;
@@ -213,7 +214,7 @@ int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
 err_thaw:
 	hide_interrupts(p);
 	ctm_waits_settle(p->waits);
-	release(p);
+	thaw_capsule(p);
 	return err;
 }
 
@@ -222,13 +223,10 @@ void ctm_thaw(struct ctm_process *p)
 	lockdep_assert_held(&p->journey);
 	if (WARN_ON_ONCE(!p->freezers) || --p->freezers)
 		return;
-	release(p);
+	thaw_capsule(p);
 }
 
-/*
- * Others of the process must not change its memory while a child's is read; what they
- * wait for goes on afterwards, as after any freeze.
- */
+/* Other threads must not change the memory while it is dumped for a child. */
 int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		      char *why)
 {
@@ -243,16 +241,16 @@ int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigne
 	hide_interrupts(p);
 	ctm_waits_settle(p->waits);
 	if (err)
-		release(p);
+		thaw_capsule(p);
 	return err;
 }
 
 void ctm_thaw_around(struct ctm_process *p)
 {
-	release(p);
+	thaw_capsule(p);
 }
 
-/* SIGKILL by hand: cgroup.kill misses a group whose main thread has exited */
+/* cgroup.kill misses a thread group whose main thread has exited, so signal each group. */
 static unsigned int kill_all(struct ctm_process *p)
 {
 	struct task_struct *g, *t;
@@ -263,7 +261,7 @@ static unsigned int kill_all(struct ctm_process *p)
 		if (!in_capsule(t, p) || t->exit_state)
 			continue;
 		left++;
-		if (live(t) && !(t->signal->flags & SIGNAL_GROUP_EXIT))
+		if (is_live(t) && !(t->signal->flags & SIGNAL_GROUP_EXIT))
 			kill_pid(task_tgid(t), SIGKILL, 1);
 	}
 	rcu_read_unlock();
@@ -293,7 +291,7 @@ int ctm_kill_copy(struct ctm_process *p, unsigned int timeout_ms)
 	return 0;
 }
 
-/* fill up to @room; returns how many there are */
+/* Store up to @room tasks and return the total number. References are taken only if all fit. */
 static unsigned int list_tasks(struct ctm_process *p, struct task_struct **out, unsigned int room)
 {
 	struct task_struct *g, *t, *leader;
@@ -301,10 +299,10 @@ static unsigned int list_tasks(struct ctm_process *p, struct task_struct **out, 
 
 	rcu_read_lock();
 	leader = pid_task(p->leader, PIDTYPE_TGID);
-	if (leader && live(leader) && n++ < room)
+	if (leader && is_live(leader) && n++ < room)
 		out[0] = leader;
 	for_each_process_thread(g, t) {
-		if (t != leader && in_capsule(t, p) && live(t) && n++ < room)
+		if (t != leader && in_capsule(t, p) && is_live(t) && n++ < room)
 			out[n - 1] = t;
 	}
 	if (n <= room) {

@@ -8,32 +8,61 @@
 #include "process/registry.h"
 
 /**
- * ctm_freeze() - stop every task of the capsule at the boundary to user mode
- * Counted: nested freezes need as many thaws.  Also turns the EINTR of calls
- * that answer so to any stop into restarts.
- * @why: names the task waited for on -ETIMEDOUT.
- * Context: process, may sleep, holds p->journey.  Return: 0, -ETIMEDOUT, -ESRCH
+ * ctm_freeze() - stop every task of a capsule at the boundary to user mode
+ * @p: the process
+ * @timeout_ms: how long to wait for the tasks
+ * @why: buffer of CTM_REASON_MAX bytes; after -ETIMEDOUT it names a task that did not stop
+ *
+ * Freezes nest, and each needs a ctm_thaw(). System calls that the freeze interrupts with EINTR are
+ * restarted.
+ *
+ * Context: may sleep. The caller holds p->journey.
+ * Return: 0, -ETIMEDOUT, -ESRCH or an error of the freezer.
  */
 int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why);
 void ctm_thaw(struct ctm_process *p);	/* cannot fail */
 /**
- * ctm_freeze_around() - the same, but for @caller, who is in a call of ours and waits for us
- * @caller holds p->journey, and does so until ctm_thaw_around().
+ * ctm_freeze_around() - like ctm_freeze(), but exempt one thread that waits in the module
+ * @p: the process
+ * @caller: the exempt thread, which holds p->journey until ctm_thaw_around()
+ * @timeout_ms: how long to wait for the other tasks
+ * @why: buffer of CTM_REASON_MAX bytes for the reason of an error
+ *
+ * Return: as for ctm_freeze().
  */
 int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		      char *why);
 void ctm_thaw_around(struct ctm_process *p);
 /**
- * ctm_disown_locks() - before the copy of a process that lives elsewhere is killed
- * Nobody has died: the kernel must not say so in robust mutexes that others can see, too (set_robust_list(2))
+ * ctm_disown_locks() - clear the robust futex lists before an old copy is killed
+ * @p: the process, which lives on elsewhere
+ *
+ * Otherwise the kernel would mark shared robust mutexes as if their owner had died.
  */
 void ctm_disown_locks(struct ctm_process *p);
-/** ctm_kill_copy() - SIGKILL to every thread group of the capsule, frozen or not, until none is left (bounded) */
+/**
+ * ctm_kill_copy() - kill all thread groups of a capsule, frozen or not, and wait for them
+ * @p: the process
+ * @timeout_ms: how long to wait
+ *
+ * Return: 0 or -ETIMEDOUT.
+ */
 int ctm_kill_copy(struct ctm_process *p, unsigned int timeout_ms);
-/** ctm_tasks() - all live tasks of the capsule, referenced, leader first, in a kvmalloc'ed array. Return: count or -errno */
+/**
+ * ctm_tasks() - list the live tasks of a capsule, leader first
+ * @p: the process
+ * @out: receives an array of referenced tasks; release it with ctm_tasks_put()
+ *
+ * Return: the number of tasks, or a negative errno.
+ */
 int ctm_tasks(struct ctm_process *p, struct task_struct ***out);
 void ctm_tasks_put(struct task_struct **tasks, unsigned int n);
-/** ctm_unsettled() - why @t, frozen, cannot be captured where it stands; NULL: it can.  Holds RCU or a reference */
+/**
+ * ctm_unsettled() - check whether a frozen task can be dumped where it has stopped
+ * @t: the task; the caller holds RCU or a reference
+ *
+ * Return: NULL if it can, otherwise the reason.
+ */
 const char *ctm_unsettled(struct task_struct *t);
 
 #endif /* CTM_PROCESS_FREEZE_H */

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sequence.c - GPID sequence numbers, reserved in ranges on disk
+ * GPID sequence numbers, reserved on disk in ranges.
  *
- * The file holds the first number that was never reserved, as decimal text.  It
- * is written before a number of the new range is given out, so a crash wastes
- * at most a range.  `lock` covers all of it.
+ * The file holds the first unreserved number as decimal text. It is written before any number of a
+ * new range is used, so a crash wastes at most one range. `lock` protects all state.
  */
 #include <linux/fs.h>
 #include <linux/kernel.h>
@@ -18,7 +17,7 @@
 
 static DEFINE_MUTEX(lock);
 static u32 next_seq, limit_seq;		/* [next, limit) is reserved */
-static u32 first_seq;			/* the first that this module gave out, 0: none yet */
+static u32 first_seq;			/* first number issued since module load, or 0 */
 
 static int read_first(struct file *f, u32 *first)
 {
@@ -36,8 +35,8 @@ static int read_first(struct file *f, u32 *first)
 	return kstrtou32(text, 10, first) || !*first ? -EUCLEAN : 0;
 }
 
-/* at least @n more on disk, in a row with those that are left */
-static int reserve(u32 n)
+/* Reserve at least @n more numbers, extending the current range if possible. */
+static int reserve_range(u32 n)
 {
 	struct file *f = filp_open(SEQUENCE_FILE, O_RDWR | O_CREAT, 0600);
 	char text[16];
@@ -56,7 +55,7 @@ static int reserve(u32 n)
 		err = -EOVERFLOW;
 	if (err)
 		goto out_close;
-	/* fixed width: a later number never leaves digits of an earlier one behind */
+	/* The fixed width overwrites all digits of the previous number. */
 	scnprintf(text, sizeof(text), "%010u\n", first + n);
 	done = kernel_write(f, text, strlen(text), &pos);
 	err = done == strlen(text) ? vfs_fsync(f, 0) : done < 0 ? done : -EIO;
@@ -84,10 +83,10 @@ static void reserve_work(struct work_struct *work)
 {
 	struct reservation *r = container_of(work, struct reservation, work);
 
-	r->err = reserve(r->n);
+	r->err = reserve_range(r->n);
 }
 
-/* as the kernel, wherever the caller's directories are, and whoever it is */
+/* Use a worker, so that the caller's root directory and credentials do not matter. */
 static int reserve_by_worker(u32 n)
 {
 	struct reservation r = { .n = n };
@@ -121,8 +120,8 @@ int ctm_sequence_next(u32 *seq)
 	return ctm_sequence_many(1, seq);
 }
 
-/* what the file says, when nothing was reserved from it yet; 0: cannot be told */
-static u32 peek(void)
+/* Read the first unreserved number without reserving. Return 0 on error. */
+static u32 peek_sequence(void)
 {
 	struct file *f = filp_open(SEQUENCE_FILE, O_RDONLY, 0);
 	u32 first = 0;
@@ -141,7 +140,7 @@ enum ctm_sequence_when ctm_sequence_where(u32 seq)
 	u32 next;
 
 	mutex_lock(&lock);
-	next = first_seq ? next_seq : peek();
+	next = first_seq ? next_seq : peek_sequence();
 	if (!seq || (next && seq >= next))
 		when = CTM_SEQUENCE_FUTURE;
 	else if (first_seq && seq >= first_seq)

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * crowd.c - a large cluster for listings, said through /sys/module/continuum/parameters/crowd
+ * Simulates a large cluster for listings. While the node is up, write
  *
- *   PEERS PROCESSES     once a module, while the node is up
+ *   PEERS PROCESSES
  *
- * makes as many peers, which are in the table of peers and in no view, so nobody asks
- * whether they are alive; and as many processes of this node, which are in its registry
- * and run on these peers in turn.  A peer answers a listing with those that it hosts, as
- * if it had been asked; all else that is sent to it fails.  They go with the module.
+ * to /sys/module/continuum/parameters/crowd, once per module load. The mock peers are in the peer
+ * table but in no membership view, so they are never probed. The mock processes have this node as
+ * their home and are spread round-robin over those peers. A mock peer answers listings; anything
+ * else sent to it fails. They all remain until the module is unloaded.
  *
- * `crowd` is written once, before `made` says so, and freed when nobody can list any more.
+ * `crowd` is written once, before `made` is set, and is freed when no listing can run any more.
  */
 #include <linux/math64.h>
 #include <linux/mm.h>
@@ -25,7 +25,7 @@
 #include "process/mock.h"
 #include "process/registry.h"
 
-#define FIRST_ID	0xc0000001u	/* ids of theirs are one after the other */
+#define FIRST_ID	0xc0000001u	/* mock peers have consecutive ids from here */
 #define BOOT		0xc0ffee01ull
 #define PEERS_MAX	4000u
 #define PROCESSES_MAX	60000u
@@ -33,10 +33,10 @@
 
 static struct {
 	unsigned int peers, processes;
-	u64 gpids[];			/* of processes; number i runs on peer i % peers */
+	u64 gpids[];			/* process i runs on peer i % peers */
 } *crowd;
-static bool made;			/* release: crowd is whole */
-static DEFINE_MUTEX(lock);		/* one is made at a time */
+static bool made;			/* set with release semantics when crowd is complete */
+static DEFINE_MUTEX(lock);		/* serialises creation */
 
 static void peer_name(unsigned int i, char name[CTM_NAME_MAX])
 {
@@ -81,7 +81,7 @@ static int make_process(unsigned int i)
 	return 0;
 }
 
-static int make(unsigned int peers, unsigned int processes)
+static int make_crowd(unsigned int peers, unsigned int processes)
 {
 	unsigned int i;
 	int err = 0;
@@ -104,8 +104,8 @@ static int make(unsigned int peers, unsigned int processes)
 	return 0;
 }
 
-/* As its host would tell it: CPU time has gone on since the last time. */
-static void fill(struct ctm_info *out, unsigned int i)
+/* Describe a process as its host would. The CPU time advances between listings. */
+static void fill_info(struct ctm_info *out, unsigned int i)
 {
 	unsigned int peer = i % crowd->peers;
 
@@ -136,7 +136,7 @@ bool ctm_crowd_list(u32 node, u64 after, struct ctm_info *out, unsigned int max,
 	*n = 0;
 	for (i = node - FIRST_ID; i < crowd->processes && *n < max; i += crowd->peers)
 		if (crowd->gpids[i] > after)
-			fill(&out[(*n)++], i);
+			fill_info(&out[(*n)++], i);
 	return true;
 }
 
@@ -154,7 +154,7 @@ static int set(const char *value, const struct kernel_param *kp)
 	    processes > PROCESSES_MAX)
 		return -EINVAL;
 	mutex_lock(&lock);
-	err = make(peers, processes);
+	err = make_crowd(peers, processes);
 	mutex_unlock(&lock);
 	return err;
 }

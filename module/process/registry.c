@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * process.c - the registry: which processes this node hosts or is home of
+ * The registry of the processes that run on this node or have it as their home.
  *
- * Owns the hash table and the list of all processes.  `registry_lock` covers the
- * list and insertion; look-ups go through the hash table under RCU.  An entry
- * lives while somebody holds a reference; the registry itself holds one until
- * ctm_process_forget().
+ * registry_lock protects the list of entries and insertion into the hash table. Lookups use RCU.
+ * Entries are reference counted, and the registry holds one reference until ctm_process_forget().
  *
- * Those that run here are in `by_cgroup` too, where a tick finds the process of the
- * task it interrupted: hosted_lock (inside ctm_process.lock) covers changes.
+ * Processes that run here are also in by_cgroup, where the tick hook finds the process of the task
+ * that it interrupted. hosted_lock, nested inside ctm_process.lock, protects changes to that table.
  */
 #include <linux/cgroup.h>
 #include <linux/cred.h>
@@ -50,7 +48,7 @@ void ctm_process_get(struct ctm_process *p)
 	kref_get(&p->ref);
 }
 
-static void release(struct kref *ref)
+static void release_process(struct kref *ref)
 {
 	struct ctm_process *p = container_of(ref, struct ctm_process, ref);
 
@@ -62,7 +60,7 @@ static void release(struct kref *ref)
 void ctm_process_put(struct ctm_process *p)
 {
 	if (p)
-		kref_put(&p->ref, release);
+		kref_put(&p->ref, release_process);
 }
 
 struct ctm_process *ctm_process_find(u64 gpid)
@@ -129,8 +127,8 @@ static struct ctm_process *alloc_process(u64 gpid, u64 family)
 	return p;
 }
 
-/* Return: was it there?  Then the registry's reference is the caller's */
-static bool take_out(struct ctm_process *p)
+/* Return true if @p was registered. The caller then owns the registry's reference. */
+static bool remove_entry(struct ctm_process *p)
 {
 	lockdep_assert_held(&registry_lock);
 	if (list_empty(&p->all))
@@ -141,8 +139,8 @@ static bool take_out(struct ctm_process *p)
 	return true;
 }
 
-/* with a reference of the registry's */
-static int put_in(struct ctm_process *p)
+/* Insert @p and take the registry's reference. */
+static int insert_entry(struct ctm_process *p)
 {
 	int err = -EUSERS;
 
@@ -162,7 +160,7 @@ bool ctm_process_goes_first(const struct ctm_process *a, const struct ctm_proces
 	return a->taken == b->taken ? time_before(a->ended_at, b->ended_at) : a->taken;
 }
 
-/* the record that may go first, out of the registry, with its reference; or NULL */
+/* Remove the most expendable exit record and return it with its reference, or return NULL. */
 static struct ctm_process *take_oldest_record(void)
 {
 	struct ctm_process *p, *old = NULL;
@@ -171,21 +169,21 @@ static struct ctm_process *take_oldest_record(void)
 	list_for_each_entry(p, &registry_list, all)
 		if (p->ended && (!old || ctm_process_goes_first(p, old)))
 			old = p;
-	return old && take_out(old) ? old : NULL;
+	return old && remove_entry(old) ? old : NULL;
 }
 
-/* Return: @p, or ERR_PTR(), and it is freed */
-static struct ctm_process *enter(struct ctm_process *p)
+/* Register a new entry and return it. On error, free it and return an ERR_PTR(). */
+static struct ctm_process *register_process(struct ctm_process *p)
 {
 	struct ctm_process *old = NULL;
 	int err;
 
 	mutex_lock(&registry_lock);
-	err = put_in(p);
-	/* what has ended must not keep others from being started */
+	err = insert_entry(p);
+	/* Exit records must not prevent new processes from starting. */
 	if (err == -EUSERS) {
 		old = take_oldest_record();
-		err = old ? put_in(p) : err;
+		err = old ? insert_entry(p) : err;
 	}
 	mutex_unlock(&registry_lock);
 	ctm_process_put(old);
@@ -211,7 +209,7 @@ struct ctm_process *ctm_process_new(u64 gpid, u64 family)
 		gpid = CTM_GPID(ctm_node_id(), seq);
 	}
 	p = alloc_process(gpid, family);
-	return p ? enter(p) : ERR_PTR(-ENOMEM);
+	return p ? register_process(p) : ERR_PTR(-ENOMEM);
 }
 
 struct ctm_process *ctm_process_new_child(u64 gpid, struct ctm_process *parent, u32 node, u64 boot)
@@ -228,7 +226,7 @@ struct ctm_process *ctm_process_new_child(u64 gpid, struct ctm_process *parent, 
 	p->uid = parent->uid;
 	memcpy(p->comm, parent->comm, sizeof(p->comm));
 	spin_unlock(&parent->lock);
-	return enter(p);
+	return register_process(p);
 }
 
 void ctm_process_forget(struct ctm_process *p)
@@ -236,7 +234,7 @@ void ctm_process_forget(struct ctm_process *p)
 	bool was;
 
 	mutex_lock(&registry_lock);
-	was = take_out(p);
+	was = remove_entry(p);
 	mutex_unlock(&registry_lock);
 	if (was)
 		ctm_process_put(p);
@@ -253,10 +251,10 @@ struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old)
 	p->forking = true;
 	mutex_lock(&registry_lock);
 	if (old && READ_ONCE(old->ended))
-		was = take_out(old);
-	err = put_in(p);
+		was = remove_entry(old);
+	err = insert_entry(p);
 	if (err && was)
-		put_in(old);		/* its record is lost, if there is no memory */
+		insert_entry(old);		/* without memory, the exit record is lost */
 	mutex_unlock(&registry_lock);
 	if (was)
 		ctm_process_put(old);
@@ -271,15 +269,15 @@ void ctm_process_put_back(struct ctm_process *p, struct ctm_process *old)
 	bool was;
 
 	mutex_lock(&registry_lock);
-	was = take_out(p);
+	was = remove_entry(p);
 	if (old && list_empty(&old->all))
-		put_in(old);		/* its record is lost, if there is no memory */
+		insert_entry(old);		/* without memory, the exit record is lost */
 	mutex_unlock(&registry_lock);
 	if (was)
 		ctm_process_put(p);
 }
 
-/* ---- being the host ---- */
+/* ---- hosting a process ---- */
 
 void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_capsule *c,
 		      struct ctm_keeper *keeper)
@@ -323,10 +321,10 @@ void ctm_process_unhost(struct ctm_process *p)
 	bool was;
 
 	lockdep_assert_held(&p->journey);
-	if (current->nsproxy)		/* else its keeper has died, and the capsule goes */
+	if (current->nsproxy)		/* NULL: the keeper is exiting, and the capsule with it */
 		ctm_process_bar(p, false);
 	p->barred[0] = 0;
-	/* others use leader and cgrp with @journey held, or under registry_lock or @lock */
+	/* Users of leader and cgrp hold p->journey, registry_lock or p->lock. */
 	mutex_lock(&registry_lock);
 	spin_lock(&p->lock);
 	was = p->here;
@@ -338,8 +336,9 @@ void ctm_process_unhost(struct ctm_process *p)
 	WRITE_ONCE(p->here, false);
 	p->leader = NULL;
 	if (was) {
-		/* It may come back, and be entered again, before a tick that looks at it
-		 * has gone on: that tick misses what was behind it in the bucket.
+		/*
+		 * The process may return and be added again while a tick still examines this entry.
+		 * That tick then misses the rest of the bucket.
 		 */
 		spin_lock(&hosted_lock);
 		hash_del_rcu(&p->hosted);
@@ -425,7 +424,7 @@ enum ctm_family ctm_process_family(u64 family)
 	if (p)
 		ret = READ_ONCE(p->ended) || READ_ONCE(p->state) == CTM_STATE_ENDED ?
 			CTM_FAMILY_ENDED : CTM_FAMILY_LIVES;
-	/* run --linger: its children may outlive it, and its record, too */
+	/* With run --linger, children may outlive the process and its exit record. */
 	if (ret != CTM_FAMILY_LIVES && (!p || p->flags & CTM_ADOPT_LINGER)) {
 		ctm_process_each(look_for_relatives, &r);
 		if (r.live)
@@ -435,7 +434,6 @@ enum ctm_family ctm_process_family(u64 family)
 	return ret;
 }
 
-/* at home: does its host answer, and is it still the boot that had the process? */
 bool ctm_process_host_gone(const struct ctm_process *p, bool rebooted)
 {
 	struct ctm_peer_info host;
@@ -449,7 +447,7 @@ bool ctm_process_host_gone(const struct ctm_process *p, bool rebooted)
 	return !rebooted && (host.state == CTM_PEER_DEAD || host.state == CTM_PEER_LEFT);
 }
 
-/* ---- looking ---- */
+/* ---- iteration ---- */
 
 void ctm_process_each(bool (*fn)(struct ctm_process *p, void *arg), void *arg)
 {
@@ -497,7 +495,7 @@ unsigned int ctm_process_collect(bool (*want)(struct ctm_process *p, void *arg),
 		ctm_process_each(collect, &c);
 		if (!c.v || c.wanted == c.n)
 			break;
-		room = c.wanted + 64;	/* more came meanwhile: they, too */
+		room = c.wanted + 64;	/* leave room for entries added meanwhile */
 		ctm_process_collect_put(c.v, c.n);
 	}
 	*v = c.v;
@@ -534,7 +532,7 @@ unsigned int ctm_process_count_here(void)
 	return n;
 }
 
-/* ---- life of the module ---- */
+/* ---- module init and exit ---- */
 
 struct ctm_process *ctm_process_first(void)
 {
@@ -556,6 +554,6 @@ int ctm_registry_init(const struct ctm_process_ops *ops)
 
 void ctm_registry_exit(void)
 {
-	rcu_barrier();			/* kfree_rcu, and rhashtable's own */
+	rcu_barrier();			/* for kfree_rcu() and the rhashtable's callbacks */
 	rhashtable_destroy(&registry);
 }

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * process.h - the registry of Continuum processes
+ * The registry of Continuum processes, indexed by GPID.
  *
- * A struct ctm_process exists on a node when the process runs here (host part)
- * or was started here (home part), or both.  Found by GPID.
+ * A node has a struct ctm_process for each process that runs on it (the host part), was started on
+ * it (the home part), or both.
  *
- * Lock order: ctm_process.lock is a leaf spinlock, taken under no other lock
- * than the registry's; what sleeps holds ctm_process.journey (a mutex: one
- * journey, suspend or destroy at a time) first.
+ * Lock order: ctm_process.journey, then the registry's lock, then ctm_process.lock. journey is a
+ * mutex that serialises migration, suspend and destroy; lock is a spinlock.
  */
 #ifndef CTM_PROCESS_H
 #define CTM_PROCESS_H
@@ -27,39 +26,39 @@
 
 struct cgroup;
 struct ctm_capsule;
-struct ctm_keeper;	/* keeper.c */
-struct journey;		/* journey.c */
-struct ctm_landing;	/* land.c */
-struct ctm_rfiles;	/* rfile.c */
+struct ctm_keeper;	/* lifecycle/keeper.h */
+struct journey;		/* migrate/source_internal.h */
+struct ctm_landing;	/* migrate/dest_internal.h */
+struct ctm_rfiles;	/* remote/file.c */
 struct ctm_sig_applied;	/* core/signal.h */
-struct ctm_term;	/* term.c */
-struct ctm_waits;	/* waits.c */
+struct ctm_term;	/* remote/tty.c */
+struct ctm_waits;	/* process/timeouts.c */
 struct netlink_callback;
 
 #define CTM_PROCESSES_MAX	65536u	/* entries in the registry */
 
-/** struct ctm_process - @lock covers everything without a note */
+/* One process. @lock protects all fields unless noted otherwise. */
 struct ctm_process {
 	struct rhash_head node;
-	struct hlist_node hosted;	/* process.c: found by @cgrp while @here, under RCU */
+	struct hlist_node hosted;	/* hashed by @cgrp while @here; RCU */
 	struct rcu_head rcu;
 	struct kref ref;
 	u64 gpid;			/* constant */
 	u64 family;			/* constant: GPID of the root of its family */
-	u64 parent;			/* constant, at home: who forked it; 0: nobody */
+	u64 parent;			/* constant, at home: GPID of its parent, or 0 */
 	struct list_head all;		/* registry lock */
 
 	spinlock_t lock;
-	u32 host;			/* node id; at home: where it was last known */
-	u64 host_boot;			/* its boot id then, 0: this one */
+	u32 host;			/* node id; at home: the last known host */
+	u64 host_boot;			/* the host's boot id, or 0 for this node */
 	u32 epoch;
 	u32 hops;
-	struct ctm_life life;		/* reaper.c */
+	struct ctm_life life;		/* lifecycle/ttl.c */
 	u32 flags;			/* CTM_ADOPT_* */
 	enum ctm_state state;
 	u32 uid;
 	char comm[CTM_COMM_MAX];
-	u32 leaving_to;			/* at home: consent given for this node, 0: none */
+	u32 leaving_to;			/* at home: destination that has consent, or 0 */
 
 	/* host part: valid while @here */
 	bool here;
@@ -67,80 +66,82 @@ struct ctm_process {
 	struct cgroup *cgrp;		/* the capsule's, not the keeper's; constant while here */
 	struct file *freeze_file;	/* cgroup.freeze; constant while here */
 	unsigned int freezers;		/* freeze.c, under @journey */
-	struct ctm_waits *waits;	/* waits.c, under @journey: while frozen */
+	struct ctm_waits *waits;	/* timeouts.c, under @journey; set while frozen */
 	struct mutex journey;
-	struct mutex fork_lock;		/* fork.c: one of its threads forks at a time; before @journey */
-	u64 cpu_before_ns;		/* used on earlier hosts */
-	u64 cpu_brought_ns;		/* of what its tasks have used: was not here */
-	atomic64_t charged_ns;		/* tick.c: by ticks that hit it on this host; without lock */
+	struct mutex fork_lock;		/* serialises its forks; taken before @journey */
+	u64 cpu_before_ns;		/* CPU time used on earlier hosts */
+	u64 cpu_brought_ns;		/* the part of its tasks' times restored from those */
+	atomic64_t charged_ns;		/* time charged by ticks on this host; no lock */
 	u64 here_since;			/* ktime ns; constant while here */
-	struct ctm_po_cooling cooling;	/* balance.c's, once it is here */
-	u64 seen_ns;			/* balance.c: of charged_ns, at its last sample */
-	u32 cpu;			/* balance.c: thousandths of a CPU, lately */
-	unsigned int tasks;		/* threads in its capsule, at the last sample of the load, ... */
-	unsigned int running_now;	/* ... and those of them that ran or wanted to */
-	u32 running;			/* balance.c: thousandths of such, lately */
-	struct ctm_keeper *keeper;	/* its file; NULL once that is closed */
-	bool committed;			/* a handoff away may not be undone any more */
-	enum ctm_end copy_end;		/* how the copy ended while it was so, under @journey; 0: it has not, ... */
-	int copy_status;		/* ... its status, ... */
-	u64 copy_cpu_ns;		/* ... and what it had used */
-	bool arriving;			/* landed, and the source has not confirmed RELEASED */
+	struct ctm_po_cooling cooling;	/* balance.c, while it is here */
+	u64 seen_ns;			/* balance.c: charged_ns at the last sample */
+	u32 cpu;			/* balance.c: recent use, in thousandths of a CPU */
+	unsigned int tasks;		/* threads in its capsule at the last load sample */
+	unsigned int running_now;	/* runnable threads at that sample */
+	u32 running;			/* balance.c: recent average of that, times 1000 */
+	struct ctm_keeper *keeper;	/* NULL once the keeper's file is closed */
+	bool committed;			/* its outgoing handoff has been committed */
+	enum ctm_end copy_end;		/* how the copy ended while @committed, or 0; @journey */
+	int copy_status;		/* that copy's exit status */
+	u64 copy_cpu_ns;		/* that copy's CPU time */
+	bool arriving;			/* restored, but the source has not sent RELEASED */
 	u32 attempt;			/* handoffs tried in this epoch */
-	struct journey *under_way;	/* journey.c: the handoff away; it holds itself */
-	bool landlock_used;		/* landlock.c, without lock: by somebody with no_new_privs, ... */
-	bool landlock_used_by_admin;	/* ... by somebody who did not need that */
-	bool exit_told;			/* the keeper told EXITED */
-	u64 lease_due;			/* reaper.c: of charged_ns; without lock */
-	unsigned long reaping;		/* CTM_REAPING: @reap is queued or runs, and has a reference */
+	struct journey *under_way;	/* the outgoing handoff; holds no reference */
+	bool landlock_used;		/* landlock.c, no lock: by a task with no_new_privs */
+	bool landlock_used_by_admin;	/* by a privileged task without no_new_privs */
+	bool exit_told;			/* the keeper has reported EXITED */
+	u64 lease_due;			/* ttl.c: charged_ns at which the lease ends; no lock */
+	unsigned long reaping;		/* CTM_REAPING: @reap is active and has a reference */
 	struct work_struct reap;
-	enum ctm_end end_wanted;	/* without lock: for @reap */
-	enum ctm_end end_why;		/* it was killed by us, for this; 0: it was not */
+	enum ctm_end end_wanted;	/* the reason for @reap to use; no lock */
+	enum ctm_end end_why;		/* why the module killed it, or 0 */
 	struct file *budget_file;	/* pids.events, or NULL; constant while here */
-	u64 budget_hits;		/* forks that failed for it, as far as was seen here */
-	char barred[16];		/* family.c: pids.max as it is to be again; empty: as it is */
-	struct mutex signal_lock;	/* signals.c: covers the next two */
+	u64 budget_hits;		/* refused forks seen so far on this host */
+	char barred[16];		/* saved pids.max while forks are barred, else empty */
+	struct mutex signal_lock;	/* protects the next two fields */
 	struct ctm_sig_applied *applied;
-	bool signals_closed;		/* the COMMIT has what was applied: no more to this copy */
-	bool limbo;			/* land.c: a whole copy waits here, its source silent */
-	struct delayed_work report;	/* exit record that home has not confirmed */
-	struct delayed_work settle;	/* recovered: home has to hear; at home: host lost */
-	u32 result_len;			/* what it has left with RESULT so far */
+	bool signals_closed;		/* @applied is in the COMMIT; apply no more here */
+	bool limbo;			/* a restored copy waits here for its source */
+	struct delayed_work report;	/* resends an unconfirmed exit report */
+	struct delayed_work settle;	/* reconciles its location between home and host */
+	u32 result_len;			/* length of the data set with CTM_IOC_RESULT */
 	u8 result[CTM_RESULT_MAX];
-	struct mutex wait_lock;		/* fork_home.c: one child is taken at a time; covers: */
+	struct mutex wait_lock;		/* serialises waits for children; protects the next two */
 	u32 takes;			/* TAKEs sent by this host */
-	u64 took;			/* goes with it: number of the last that was answered */
+	u64 took;			/* number of the last answered TAKE; migrates */
 
 	/* home part: valid when CTM_GPID_NODE(gpid) == ctm_node_id() */
 	bool ended;
 	struct ctm_wait exit;		/* valid once @ended */
-	wait_queue_head_t wait;		/* for @ended, @state, @host; on the host for @arriving */
+	wait_queue_head_t wait;		/* for @ended, @state, @host and (on the host) @arriving */
 	unsigned long ended_at;		/* jiffies */
-	bool forking;			/* reserved: it does not exist yet, and perhaps never will */
-	bool fork_over;			/* never: nobody may start it any more */
-	bool doomed;			/* at home: its family has ended, and it is to */
-	u32 fork_node;			/* the node that forks it, and its boot: constant */
+	bool forking;			/* only reserved: the fork may still fail */
+	bool fork_over;			/* the fork is over; it must not start any more */
+	bool doomed;			/* its family has ended, so it must end too */
+	u32 fork_node;			/* constant: the forking node and its boot id */
 	u64 fork_boot;
 	bool taken;			/* its parent has waited for it */
-	bool forked;			/* it has reserved numbers for children */
-	unsigned int child_ends;	/* children of it that have ended: their number changes @wait */
-	u64 take_nr;			/* fork_home.c, under its take_lock: its last TAKE, ... */
-	u64 offered;			/* ... and the child that it was answered; 0: none */
+	bool forked;			/* it has reserved GPIDs for children */
+	unsigned int child_ends;	/* children that have ended; a change wakes @wait */
+	u64 take_nr;			/* its last TAKE; take_lock in fork/home.c */
+	u64 offered;			/* the child in the answer to that TAKE, or 0 */
 
-	/* parts with owners of their own; set once, freed with the process */
+	/* owned by remote/; set once and freed with the process */
 	struct ctm_rfiles *rfiles;
 	struct ctm_term *term;
 };
 
 #define CTM_REAPING	0
 
-/* Finders take a reference, or return NULL.  Context: any */
+/* These lookups return the process with a reference, or NULL. They work in any context. */
 struct ctm_process *ctm_process_find(u64 gpid);
 struct ctm_process *ctm_process_of_task(struct task_struct *t);
 /**
- * ctm_process_under() - the process that runs here and that @t is a task of, or NULL
- * No reference.  Context: any, also hard interrupts; an RCU read-side section, which
- * a stretch with interrupts off is one of, and @t is current or held.
+ * ctm_process_under() - find the local process that a task belongs to
+ * @t: current, or a task that the caller has pinned
+ *
+ * Context: an RCU read-side critical section, which includes hard interrupts.
+ * Return: the process, without a reference, or NULL.
  */
 struct ctm_process *ctm_process_under(struct task_struct *t);
 /**
@@ -155,52 +156,91 @@ void ctm_process_get(struct ctm_process *p);
 void ctm_process_put(struct ctm_process *p);		/* may sleep */
 
 /**
- * ctm_process_new() - enter a process into the registry
- * @gpid: 0: a new one of this node
- * @family: 0: its own
- * Return: with a reference, or ERR_PTR(-EEXIST, -ENETDOWN, -ENOMEM, -EUSERS: too many)
+ * ctm_process_new() - add a process to the registry
+ * @gpid: its id, or 0 to allocate one of this node
+ * @family: its family, or 0 to start a new one
+ *
+ * Return: the process with a reference, or an ERR_PTR(): -EEXIST, -ENETDOWN, -ENOMEM, or -EUSERS if
+ * the registry is full.
  */
 struct ctm_process *ctm_process_new(u64 gpid, u64 family);
 /**
- * ctm_process_new_child() - at home: an entry for a child of @parent that may come to be
- * @node, @boot: who forks it.  Return: as above; p->forking is set
+ * ctm_process_new_child() - reserve an entry, at home, for a child that is being forked
+ * @gpid: the child's id
+ * @parent: its parent
+ * @node: the node that forks it
+ * @boot: that node's boot id
+ *
+ * Return: as for ctm_process_new(). p->forking is set.
  */
 struct ctm_process *ctm_process_new_child(u64 gpid, struct ctm_process *parent, u32 node, u64 boot);
 /**
- * ctm_process_replace() - an entry of a process that is to be restored, for now as one that is forked
- * @old: the entry of an earlier one of that id, which has ended and gives place, or NULL
- * Return: as above.  ctm_process_put_back(): nothing came of it, @old (if it stood
- * there) has its place again
+ * ctm_process_replace() - reserve an entry for a process that is restored from a checkpoint
+ * @gpid: its id
+ * @old: the exit record with that id, which the new entry replaces, or NULL
+ *
+ * If the restore fails, ctm_process_put_back() removes the new entry and reinserts @old.
+ *
+ * Return: as for ctm_process_new(). p->forking is set.
  */
 struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old);
 void ctm_process_put_back(struct ctm_process *p, struct ctm_process *old);
-/** ctm_process_forget() - take it out of the registry (references stay good) */
+/**
+ * ctm_process_forget() - remove a process from the registry; references remain valid
+ * @p: the process
+ */
 void ctm_process_forget(struct ctm_process *p);
 
 /**
- * ctm_process_host() - it runs here from now on
- * @leader: a reference of its own is taken
- * @c: taken over
+ * ctm_process_host() - record that a process runs on this node from now on
+ * @p: the process
+ * @leader: its leader; a new reference is taken
+ * @c: its capsule; the handles move to @p
+ * @keeper: its keeper
  */
 void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_capsule *c,
 		      struct ctm_keeper *keeper);
-/** ctm_process_goes_first() - of two exit records: one that was waited for, or else the older */
+/**
+ * ctm_process_goes_first() - decide which of two exit records to drop first
+ * @a: one record
+ * @b: the other
+ *
+ * Return: true for @a. A record that was waited for goes first, otherwise the older one.
+ */
 bool ctm_process_goes_first(const struct ctm_process *a, const struct ctm_process *b);
 
-/** ctm_process_unhost() - it does not run here any more; holds p->journey */
+/**
+ * ctm_process_unhost() - record that a process no longer runs on this node
+ * @p: the process; the caller holds p->journey
+ */
 void ctm_process_unhost(struct ctm_process *p);
 
-/** ctm_thread_of() - @main, or if it has ended before others of its group, one of these.  Holds RCU */
+/**
+ * ctm_thread_of() - find a live thread of a thread group
+ * @main: its main thread; the caller holds RCU
+ *
+ * Return: @main, or another thread if @main has exited before it.
+ */
 struct task_struct *ctm_thread_of(struct task_struct *main);
-/** ctm_process_leader() - ctm_thread_of() its leader, with a reference, or NULL when not here or gone */
+/**
+ * ctm_process_leader() - get a live thread of a process's leader; see ctm_thread_of()
+ * @p: the process
+ *
+ * Return: the task with a reference, or NULL if the process is not here or is gone.
+ */
 struct task_struct *ctm_process_leader(struct ctm_process *p);
 
-/** ctm_process_refresh() - look up the name and user of a leader that runs here; its record keeps them */
+/**
+ * ctm_process_refresh() - update the cached command name and uid from the leader
+ * @p: the process; nothing happens unless it runs here
+ */
 void ctm_process_refresh(struct ctm_process *p);
 
 /**
- * enum ctm_family - what this node knows of a family, by the process that it is named by
- * Its home knows best, but not after a restart: then only the hosts do.
+ * enum ctm_family - what this node knows about a family, which is named after its root process
+ * @CTM_FAMILY_UNKNOWN: it has no record. After the home node restarts, only the hosts have one.
+ * @CTM_FAMILY_LIVES: the root, or a child that may outlive it, is alive
+ * @CTM_FAMILY_ENDED: the root has ended
  */
 enum ctm_family { CTM_FAMILY_UNKNOWN, CTM_FAMILY_LIVES, CTM_FAMILY_ENDED };
 enum ctm_family ctm_process_family(u64 family);
@@ -213,19 +253,34 @@ enum ctm_family ctm_process_family(u64 family);
  */
 bool ctm_process_host_gone(const struct ctm_process *p, bool rebooted);
 
-/** ctm_process_count_here() - processes that run on this node, or wait here in limbo */
+/**
+ * ctm_process_count_here() - count the local processes
+ *
+ * Return: the number of processes that run here or wait here in limbo.
+ */
 unsigned int ctm_process_count_here(void);
 /**
- * ctm_process_each_here() - @fn with each process that runs here, until it returns false
- * Context: sleeps.  The registry is locked: @fn must not call it.
+ * ctm_process_each_here() - iterate over the processes that run here
+ * @fn: called with the registry locked, so it must not use the registry; false ends the iteration
+ * @arg: passed to @fn
+ *
+ * Context: may sleep.
  */
 void ctm_process_each_here(bool (*fn)(struct ctm_process *p, void *arg), void *arg);
-/** ctm_process_each() - the same, with every entry */
+/**
+ * ctm_process_each() - like ctm_process_each_here(), but for all entries
+ * @fn: the callback
+ * @arg: passed to @fn
+ */
 void ctm_process_each(bool (*fn)(struct ctm_process *p, void *arg), void *arg);
 /**
- * ctm_process_collect() - those for which @want says so, with references
- * @v: kvmalloc'ed; ctm_process_collect_put() frees it.  Context: sleeps; @want may not.
- * Return: their number; fewer when memory is short
+ * ctm_process_collect() - take references to all entries that match a filter
+ * @want: the filter; must not sleep
+ * @arg: passed to @want
+ * @v: receives the array, or NULL without memory; release it with ctm_process_collect_put()
+ *
+ * Context: may sleep.
+ * Return: the number of entries in the array.
  */
 unsigned int ctm_process_collect(bool (*want)(struct ctm_process *p, void *arg), void *arg,
 				 struct ctm_process ***v);

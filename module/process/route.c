@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * courier.c - calls that find a process wherever it is
+ * Routes an RPC to the node on which a process runs.
  *
- * A routed call goes to the process if it is here, else to its home, which
- * passes it on to the host that it knows.  A process between two hosts is
- * nowhere for a moment: home tries again until it has arrived.
+ * A routed RPC is handled here if the process is here. Otherwise it goes to the home node, which
+ * forwards it to the last known host. During a migration no host has the process for a moment, so
+ * the home node retries until it has arrived.
  */
 #include <linux/delay.h>
 #include <linux/slab.h>
@@ -18,8 +18,8 @@
 #define HOPS_MAX	3
 #define IN_TRANSIT_MS	5000
 #define IN_TRANSIT_STEP_MS	25
-#define WAIT_SLICE_MS	20000	/* at home; asked over the network only SIGKILL ends a slice */
-#define ABROAD_SLICE_MS	1000
+#define WAIT_SLICE_MS	20000	/* at home; only SIGKILL interrupts a remote slice */
+#define REMOTE_SLICE_MS	1000
 
 /* ---- routing ---- */
 
@@ -39,7 +39,7 @@ int ctm_route(enum ctm_call_type type, void *req, size_t req_len, void *resp, si
 	return ctm_call(node, type, req, req_len, resp, resp_len, timeout_ms);
 }
 
-/* where the call goes from here: 1 here, 0 to *node, -errno */
+/* Return 1 to handle the RPC here, 0 to forward it to *@node, or a negative errno. */
 static int next_hop(struct ctm_process *p, u32 *node)
 {
 	int where = 0;
@@ -57,7 +57,7 @@ static int next_hop(struct ctm_process *p, u32 *node)
 	return where;
 }
 
-static int pass_on(struct ctm_process *p, enum ctm_call_type type, const void *req, size_t req_len,
+static int forward_rpc(struct ctm_process *p, enum ctm_call_type type, const void *req, size_t req_len,
 		   void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	unsigned long give_up = jiffies + msecs_to_jiffies(IN_TRANSIT_MS);
@@ -83,7 +83,7 @@ static int pass_on(struct ctm_process *p, enum ctm_call_type type, const void *r
 		}
 		if (err != -ESRCH && err != -EAGAIN)
 			break;
-		msleep(IN_TRANSIT_STEP_MS);	/* it has left there, or not arrived yet */
+		msleep(IN_TRANSIT_STEP_MS);	/* it has left that node, or not yet arrived */
 	} while (time_before(jiffies, give_up));
 	kfree(copy);
 	return err;
@@ -108,7 +108,7 @@ int ctm_route_pass(enum ctm_call_type type, const void *req, size_t req_len, voi
 
 		err = next_hop(p, &node);
 		if (!err)
-			err = pass_on(p, type, req, req_len, resp, resp_len, timeout_ms);
+			err = forward_rpc(p, type, req, req_len, resp, resp_len, timeout_ms);
 	}
 	if (err == 1) {
 		*out = p;
@@ -130,7 +130,7 @@ static int serve_info(u32 from, const void *req, size_t len, void *resp, size_t 
 	err = ctm_route_pass(CTM_CALL_INFO, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
 	if (!err || err == -ESRCH || err == -EBADMSG)
 		return err;
-	/* its host does not answer: home tells what it knows, and that it is in limbo */
+	/* If the host does not answer, the home node reports what it knows. */
 	if (err != 1) {
 		p = ctm_process_find(((const struct ctm_route *)req)->gpid);
 		if (!p || !ctm_process_is_home(p)) {
@@ -163,7 +163,7 @@ int ctm_info(struct ctm_info *arg)
 	return err ? err : len == sizeof(*arg) ? 0 : -EPROTO;
 }
 
-/* ---- wait: asked of home, in slices, so that nobody holds a connection for ever ---- */
+/* ---- wait: asks the home node in time slices, so that no connection is held forever ---- */
 
 struct wait_call {
 	struct ctm_route route;
@@ -210,7 +210,7 @@ int ctm_wait(struct ctm_wait *arg)
 	if (!ctm_node_is_up())
 		return -ENETDOWN;
 	c.slice_ms = arg->flags & CTM_WAIT_NOHANG ? 0 :
-		     CTM_GPID_NODE(arg->gpid) == ctm_node_id() ? WAIT_SLICE_MS : ABROAD_SLICE_MS;
+		     CTM_GPID_NODE(arg->gpid) == ctm_node_id() ? WAIT_SLICE_MS : REMOTE_SLICE_MS;
 	do {
 		len = sizeof(out);
 		err = ctm_call(CTM_GPID_NODE(arg->gpid), CTM_CALL_WAIT, &c, sizeof(c), &out, &len,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * courier.h - calls that find a process wherever it is: info, wait, migrate, ...
+ * RPCs that are routed to a process on any node, such as info, wait and migrate.
  */
 #ifndef CTM_COURIER_H
 #define CTM_COURIER_H
@@ -9,23 +9,38 @@
 #include "process/registry.h"
 
 /**
- * ctm_route() - make a routed call for current
- * @req: begins with struct ctm_route, whose gpid is set
- * Retries while the process is between two hosts.  Return: as ctm_call()
+ * ctm_route() - make a routed RPC on behalf of the current task
+ * @type: the RPC
+ * @req: the request; starts with a struct ctm_route whose gpid is set
+ * @req_len: its length
+ * @resp: buffer for the reply
+ * @resp_len: size of @resp; receives the length of the reply
+ * @timeout_ms: the timeout
+ *
+ * The RPC is retried while the process is between two hosts.
+ *
+ * Return: as for ctm_call().
  */
 int ctm_route(enum ctm_call_type type, void *req, size_t req_len, void *resp, size_t *resp_len,
 	      unsigned int timeout_ms);
 /**
- * ctm_route_pass() - in a handler: find the process, or pass the call on
- * @p: gets it (a reference) when it is here and @here is wanted, or this is its home
- * Return: 1 when the caller shall act on *@p; 0 or -errno: passed on, done
+ * ctm_route_pass() - in an RPC handler, find the process or forward the RPC
+ * @type: the RPC
+ * @req: the request
+ * @req_len: its length
+ * @resp: buffer for the reply
+ * @resp_len: size of @resp; receives the length of a forwarded reply
+ * @p: receives the process, with a reference, if it runs here or has its exit record here
+ * @timeout_ms: the timeout for forwarding
+ *
+ * Return: 1 if the caller must act on *@p. Otherwise the RPC's result: 0 or a negative errno.
  */
 int ctm_route_pass(enum ctm_call_type type, const void *req, size_t req_len, void *resp,
 		   size_t *resp_len, struct ctm_process **p, unsigned int timeout_ms);
 
 int ctm_info(struct ctm_info *arg);
 int ctm_wait(struct ctm_wait *arg);
-/** CTM_ROUTE_MS - for calls that answer at once */
+/* The timeout for routed RPCs that are answered at once. */
 #define CTM_ROUTE_MS	5000
 
 int ctm_courier_init(void);

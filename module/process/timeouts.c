@@ -1,47 +1,39 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * waits.c - until when the calls wait that a freeze will interrupt
+ * Finds the deadlines of the system calls that a freeze is about to interrupt.
  *
- * A thread that waits with a timeout sleeps in the kernel with an armed struct
- * hrtimer_sleeper on its stack.  It is read there just before the freeze: its
- * expiry is the deadline of the call, exact and whatever happened since the call
- * began.  Two things have to be certain:
+ * A thread that waits with a timeout has an armed struct hrtimer_sleeper on its kernel stack. This
+ * file reads it just before the freeze. Its expiry is the exact deadline of the call if:
  *
- * - that the thread slept all the while it was read: it is off the CPU, and has
- *   been switched as often after as before;
- * - that the call which the freeze then interrupts is the same, not a later one
- *   like it.  For that the number of the call, which stands in the registers that
- *   it saved when it entered the kernel, is marked in its upper half, of which
- *   nobody takes notice: the next entry writes the number anew, without the mark.
+ * - The thread slept during the whole read. It must be off the CPU, with the same number of
+ *   context switches before and after.
+ * - The freeze interrupts the same call and not a later one. To check this, the upper half of the
+ *   system call number in the saved registers is marked. The kernel ignores that half, and the
+ *   next kernel entry overwrites the mark.
  *
- * The stack of a task that ends while it is looked at is not given back before the
- * RCU read lock is; another task may have it by then, to whom a mark does nothing.
+ * If either is uncertain, the thread was entering or leaving the call, and its timeout is taken to
+ * start at the freeze.
  *
- * What is not certain counts as not known: the thread was on its way into the call
- * or out of it.  Then the timeout begins with the freeze.
+ * Why this is safe:
  *
- * What may go wrong, and how far:
+ * - The stack of a task that exits is not freed while the RCU read lock is held. Another task may
+ *   reuse it by then, but the mark does that task no harm.
+ * - The scan runs from the saved stack pointer, if that is inside the stack, to the saved
+ *   registers. It follows no pointers.
+ * - Leftovers of earlier calls are not armed, because the kernel deactivates a timer before its
+ *   frame ends. A user who knows the addresses of the task and the kernel text could forge a
+ *   sleeper on the task's own stack, but that only shortens the task's own timeout. A deadline
+ *   later than the call's timeout allows is ignored.
+ * - The scan finds the innermost sleeper. None of the supported calls nests an interruptible sleep
+ *   with another timeout inside its own wait.
+ * - The thread may wake just before it is marked. The slot then holds the same system call number,
+ *   a new one or an exception's error code, and the kernel reads only the lower half of each. If
+ *   the kernel itself restarts the call, the mark and the deadline correctly remain.
  *
- * - The scan never leaves the stack: it goes from the thread's saved stack pointer, if
- *   that is inside, to its saved registers.  It follows no pointer that it finds.
- * - What is left over from earlier calls is no armed timer: the kernel marks a timer as
- *   inactive before its frame goes.  Who knew the addresses of his task and of the
- *   kernel's text could write a sleeper into a buffer on his own stack; what he gains is
- *   a timeout of his own call that is too short.  A deadline later than the call's own
- *   timeout allows is not believed.
- * - Of several sleepers the innermost is found.  No call of ours sleeps interruptibly,
- *   with a timeout of another, inside the wait that is its own.
- * - The mark is put on the stack of a thread that slept a moment ago.  If it runs by
- *   then, what stands there is its number still, or a new one, or the error code of an
- *   exception; of all of these the kernel reads the lower half only.  If the kernel
- *   itself restarts the call, the mark stays, and so does the deadline: as it should.
+ * Socket timeouts (SO_RCVTIMEO) are not handled. They use a jiffies timer, and the value is a
+ * socket option that other tasks share and can read, so it cannot be shortened for one call.
  *
- * Timeouts of sockets (SO_RCVTIMEO) are not among these.  The thread sleeps with a plain
- * timer, in ticks, and what the call takes is no argument but an option of the socket,
- * which others share and may ask for: it cannot be shortened for one call.
- *
- * The list belongs to the process, under p->journey, from ctm_freeze() on until it
- * is thawed or leaves.
+ * The process owns the list, under p->journey, from ctm_freeze() until it is thawed or leaves.
  */
 #include <linux/delay.h>
 #include <linux/hrtimer.h>
@@ -58,14 +50,14 @@
 #include "process/timeouts.h"
 
 #define MARK		(0x43544dull << 32)
-#define PROBES		3	/* of a thread that is in such a call, and awake */
+#define PROBES		3	/* tries for a thread that is awake in such a call */
 #define RED_ZONE	128
 
 struct wait {
-	const struct ctm_timeout *to;	/* of the call that was interrupted, NULL: none */
+	const struct ctm_timeout *to;	/* describes the interrupted call, or NULL */
 	s64 deadline;
-	bool marked;			/* its saved number is, by us */
-	bool found;			/* @deadline is that of the marked call */
+	bool marked;			/* its saved system call number has MARK set */
+	bool found;			/* @deadline belongs to the marked call */
 };
 
 struct ctm_waits {
@@ -76,7 +68,7 @@ struct ctm_waits {
 
 /* ---- before the freeze ---- */
 
-/* what it saved when it entered the kernel, NULL: it has ended.  Holds RCU */
+/* Return the registers saved at kernel entry, or NULL if @t has exited. The caller holds RCU. */
 static struct pt_regs *saved_regs(struct task_struct *t)
 {
 	unsigned long stack = (unsigned long)READ_ONCE(t->stack);
@@ -100,9 +92,8 @@ static bool is_sleeper(struct hrtimer *timer)
 }
 
 /*
- * The timer that will wake @t, from its kernel stack, which ends at @regs.  It may
- * wake and run at any moment, so what is found is a copy that the caller has to
- * doubt.  Holds RCU
+ * Find the timer that will wake @t on its kernel stack, which ends at @regs. The task may wake at
+ * any time, so the caller must confirm the result. The caller holds RCU.
  */
 static noinline __no_sanitize_address bool find_sleeper(struct task_struct *t,
 							const struct pt_regs *regs, s64 *expires)
@@ -129,8 +120,8 @@ static noinline __no_sanitize_address bool find_sleeper(struct task_struct *t,
 	return false;
 }
 
-/* false: it is on its way into such a call, or out; look again in a moment.  Holds RCU */
-static bool probe(struct task_struct *t, struct wait *w, struct pt_regs *regs)
+/* Return false if @t is entering or leaving a call and needs another try. The caller holds RCU. */
+static bool probe_task(struct task_struct *t, struct wait *w, struct pt_regs *regs)
 {
 	unsigned long *saved = &regs->orig_ax, nr = READ_ONCE(*saved);
 	unsigned long switches;
@@ -144,7 +135,7 @@ static bool probe(struct task_struct *t, struct wait *w, struct pt_regs *regs)
 	switches = READ_ONCE(t->nvcsw) + READ_ONCE(t->nivcsw);
 	if (cmpxchg(saved, nr, nr | MARK) == nr)
 		w->marked = true;
-	smp_mb();	/* the mark, then the stack: the next entry has neither */
+	smp_mb();	/* mark before reading the stack; a new entry discards both */
 	w->found = find_sleeper(t, regs, &w->deadline);
 	smp_rmb();
 	if (asleep(t) && READ_ONCE(t->nvcsw) + READ_ONCE(t->nivcsw) == switches &&
@@ -167,7 +158,7 @@ static bool probe_all(struct ctm_waits *ws)
 		rcu_read_lock();
 		regs = saved_regs(ws->tasks[i]);
 		if (regs)
-			done &= probe(ws->tasks[i], &ws->w[i], regs);
+			done &= probe_task(ws->tasks[i], &ws->w[i], regs);
 		rcu_read_unlock();
 	}
 	return done;
@@ -218,8 +209,8 @@ static unsigned long *pt_reg(struct pt_regs *regs, enum ctm_timeout_reg reg)
 	}
 }
 
-/* which call of @t was interrupted; @arg: its timeout.  Holds RCU */
-static const struct ctm_timeout *settle(struct task_struct *t, struct wait *w, u64 *arg)
+/* Identify the interrupted call of @t. @arg receives its timeout argument. The caller holds RCU. */
+static const struct ctm_timeout *find_interrupted_call(struct task_struct *t, struct wait *w, u64 *arg)
 {
 	struct pt_regs *regs = saved_regs(t);
 	const struct ctm_timeout *to = NULL;
@@ -238,8 +229,8 @@ static const struct ctm_timeout *settle(struct task_struct *t, struct wait *w, u
 	return to;
 }
 
-/* as its arguments say; -1: for ever */
-static s64 asked_for(struct task_struct *t, const struct ctm_timeout *to, u64 arg)
+/* Return the timeout in the call's arguments, in ns, or -1 if there is none. */
+static s64 requested_timeout(struct task_struct *t, const struct ctm_timeout *to, u64 arg)
 {
 	s64 v[2] = { arg, 0 };
 
@@ -260,11 +251,11 @@ void ctm_waits_settle(struct ctm_waits *ws)
 		struct wait *w = &ws->w[i];
 
 		rcu_read_lock();
-		to = settle(ws->tasks[i], w, &arg);
+		to = find_interrupted_call(ws->tasks[i], w, &arg);
 		rcu_read_unlock();
 		if (to) {
-			ns = asked_for(ws->tasks[i], to, arg);
-			latest = ktime_get_ns() + ns;	/* as if it had begun just now */
+			ns = requested_timeout(ws->tasks[i], to, arg);
+			latest = ktime_get_ns() + ns;	/* as if the call had just begun */
 			if (!w->found || (ns >= 0 && w->deadline > latest))
 				w->deadline = latest;
 			if (!w->found && ns < 0)
@@ -287,7 +278,7 @@ bool ctm_waits_deadline(struct ctm_waits *ws, struct task_struct *t, s64 *ns)
 	return false;
 }
 
-/* ---- the time that is left ---- */
+/* ---- the remaining time ---- */
 
 int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *reg, u64 sp, s64 ns)
 {
@@ -302,14 +293,14 @@ int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *re
 	if (to->updated && !(t->personality & STICKY_TIMEOUTS) &&
 	    access_process_vm(t, *reg, v, sizeof(v), FOLL_WRITE) == sizeof(v))
 		return 0;
-	/* where a signal's frame might come to lie: by then the call has read it */
+	/* A signal frame may overwrite this, but only after the call has read it. */
 	if (access_process_vm(t, at, v, sizeof(v), FOLL_WRITE) != sizeof(v))
 		return -EFAULT;
 	*reg = at;
 	return 0;
 }
 
-static void go_on(struct task_struct *t, const struct wait *w)
+static void store_remaining(struct task_struct *t, const struct wait *w)
 {
 	struct pt_regs *regs;
 	u64 reg = 0, sp = 0;
@@ -325,7 +316,7 @@ static void go_on(struct task_struct *t, const struct wait *w)
 		return;
 	rcu_read_lock();
 	regs = saved_regs(t);
-	if (regs)			/* frozen still, or on its way to its end */
+	if (regs)			/* still frozen, or exiting */
 		*pt_reg(regs, w->to->reg) = reg;
 	rcu_read_unlock();
 }
@@ -336,7 +327,7 @@ void ctm_waits_go_on(struct ctm_waits *ws)
 
 	for (i = 0; ws && i < ws->n; i++)
 		if (ws->w[i].to)
-			go_on(ws->tasks[i], &ws->w[i]);
+			store_remaining(ws->tasks[i], &ws->w[i]);
 }
 
 void ctm_waits_free(struct ctm_waits *ws)

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * waits.h - calls with a relative timeout go on with the time that is left
+ * Makes system calls with a relative timeout resume with their remaining time.
  *
- * A freeze interrupts them, and they are made again (freeze.c), with a timeout
- * that begins anew unless it is rewritten.  When theirs began, only the timer
- * knows that the sleeping thread has on its kernel stack; see waits.c.
+ * A freeze interrupts these calls, and freeze.c restarts them. Their timeout would start again
+ * unless it is rewritten. Only the timer on the thread's kernel stack has the deadline; see
+ * timeouts.c. All functions accept a NULL struct ctm_waits.
  */
 #ifndef CTM_WAITS_H
 #define CTM_WAITS_H
@@ -18,31 +18,50 @@ struct ctm_waits;
 struct task_struct;
 
 /**
- * ctm_waits_find() - before a freeze: until when do the threads of @p wait?
- * Return: what ctm_waits_free() takes, or NULL (no memory, no tasks): then nothing
- * is known.  Context: process, may sleep
+ * ctm_waits_find() - record the deadlines of a process's threads before a freeze
+ * @p: the process
+ *
+ * Context: may sleep.
+ * Return: a list to free with ctm_waits_free(), or NULL if there is no memory or no task.
  */
 struct ctm_waits *ctm_waits_find(struct ctm_process *p);
 
-/** ctm_waits_settle() - the threads that can be are frozen: which calls were interrupted? */
+/**
+ * ctm_waits_settle() - determine, after the freeze, which calls were interrupted
+ * @w: the list
+ */
 void ctm_waits_settle(struct ctm_waits *w);
 
-/** ctm_waits_go_on() - before the thaw: rewrite their timeouts */
+/**
+ * ctm_waits_go_on() - rewrite the timeouts of the interrupted calls, before the thaw
+ * @w: the list
+ */
 void ctm_waits_go_on(struct ctm_waits *w);
 
 /**
- * ctm_waits_deadline() - until when the interrupted call of @t waits
- * @ns: CLOCK_MONOTONIC of this host.  False: for ever, or in no such call
+ * ctm_waits_deadline() - get the deadline of a thread's interrupted call
+ * @w: the list
+ * @t: the thread
+ * @ns: receives the deadline on this host's CLOCK_MONOTONIC
+ *
+ * Return: false if the thread is not in such a call or has no timeout.
  */
 bool ctm_waits_deadline(struct ctm_waits *w, struct task_struct *t, s64 *ns);
 
-void ctm_waits_free(struct ctm_waits *w);	/* also of NULL, as all of these */
+void ctm_waits_free(struct ctm_waits *w);
 
 /**
- * ctm_timeout_set() - give a call of @t that will be made again the time @ns
- * @reg: its register; @sp: its stack pointer.  Either gets the new value, or the
- * memory it points to, or it points to memory below the red zone afterwards.
- * Return: 0, or -EFAULT: there is no such memory, and the time begins anew
+ * ctm_timeout_set() - set the timeout of a call that will be restarted
+ * @t: the thread
+ * @to: describes the call's timeout argument
+ * @reg: the register of that argument
+ * @sp: the thread's stack pointer
+ * @ns: the new timeout
+ *
+ * The value goes into @reg, into the memory that @reg points to, or below the red zone; in the last
+ * case @reg is set to point there.
+ *
+ * Return: 0, or -EFAULT if the memory is not writable. The full timeout then starts again.
  */
 int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *reg, u64 sp, s64 ns);
 

@@ -27,14 +27,14 @@ u64 ctm_task_rss(struct task_struct *t)
 {
 	u64 rss = 0;
 
-	task_lock(t);			/* keeps its memory */
+	task_lock(t);			/* pins t->mm */
 	if (t->mm)
 		rss = (u64)get_mm_rss(t->mm) << PAGE_SHIFT;
 	task_unlock(t);
 	return rss;
 }
 
-/* of one process, with those of its children that it has waited for; holds RCU */
+/* Add one process, including the children that it has waited for. The caller holds RCU. */
 static void add_usage(struct task_struct *t, u64 *cpu_ns, u64 *rss)
 {
 	if (!pid_alive(t))
@@ -43,8 +43,8 @@ static void add_usage(struct task_struct *t, u64 *cpu_ns, u64 *rss)
 	*rss += ctm_task_rss(ctm_thread_of(t));
 }
 
-/* of all processes in the capsule of @leader */
-static void usage_of(struct task_struct *leader, u64 *cpu_ns, u64 *rss)
+/* Add all processes in the capsule of @leader. */
+static void add_capsule_usage(struct task_struct *leader, u64 *cpu_ns, u64 *rss)
 {
 	struct pid_namespace *ns;
 	struct task_struct *t;
@@ -64,13 +64,13 @@ static void usage_of(struct task_struct *leader, u64 *cpu_ns, u64 *rss)
 	rcu_read_unlock();
 }
 
-/* on all hosts: what its tasks brought along they had used on earlier ones */
-static void usage_in_all(struct ctm_process *p, struct task_struct *leader, u64 *cpu_ns, u64 *rss)
+/* Total over all hosts. The times that the tasks were restored with are in cpu_before_ns. */
+static void total_usage(struct ctm_process *p, struct task_struct *leader, u64 *cpu_ns, u64 *rss)
 {
 	u64 ns = 0;
 
 	*rss = 0;
-	usage_of(leader, &ns, rss);
+	add_capsule_usage(leader, &ns, rss);
 	*cpu_ns = p->cpu_before_ns + ns - min(ns, p->cpu_brought_ns);
 }
 
@@ -82,7 +82,7 @@ bool ctm_process_usage(struct ctm_process *p, u64 *cpu_ns, u64 *rss)
 	*rss = 0;
 	if (!leader)
 		return false;
-	usage_in_all(p, leader, cpu_ns, rss);
+	total_usage(p, leader, cpu_ns, rss);
 	put_task_struct(leader);
 	return true;
 }
@@ -103,7 +103,7 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 	memset(out, 0, sizeof(*out));
 	out->size = sizeof(*out);
 	if (leader) {
-		usage_in_all(p, leader, &out->cpu_ns, &out->rss);
+		total_usage(p, leader, &out->cpu_ns, &out->rss);
 		out->pid = task_tgid_nr(leader);
 		put_task_struct(leader);
 		ctm_process_refresh(p);
@@ -133,9 +133,8 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 }
 
 /*
- * Of one capsule: its tasks are those of the leader's PID namespace, but for the
- * keeper, which sleeps in a cgroup of its own.  There is no list of a cgroup's tasks
- * for us, and all tasks of the machine would be too many.
+ * A module cannot list the tasks of a cgroup, and scanning all tasks would be too slow. So walk the
+ * leader's PID namespace and skip the keeper, which is in a different cgroup.
  */
 static bool count_runnable(struct ctm_process *p, void *arg)
 {

@@ -7,24 +7,52 @@
 
 #include "process/registry.h"
 
-/** ctm_group_cpu() - ns that the threads of @leader's group have run.  Holds RCU */
+/**
+ * ctm_group_cpu() - add up the CPU time of a thread group
+ * @leader: its leader; the caller holds RCU
+ *
+ * Return: the time in ns.
+ */
 u64 ctm_group_cpu(struct task_struct *leader);
 
-/** ctm_task_rss() - bytes of memory of @t, 0: it has none any more.  Holds RCU or a reference */
+/**
+ * ctm_task_rss() - get the resident size of a task
+ * @t: the task; the caller holds RCU or a reference
+ *
+ * Return: the size in bytes, or 0 if the task has no mm.
+ */
 u64 ctm_task_rss(struct task_struct *t);
 
-/** ctm_process_info() - fill @out from what this node knows */
+/**
+ * ctm_process_info() - describe a process from what this node knows
+ * @p: the process
+ * @out: receives the description
+ */
 void ctm_process_info(struct ctm_process *p, struct ctm_info *out);
 
-/** ctm_process_usage() - CPU time since its start, resident bytes.  false: it is not here any more */
+/**
+ * ctm_process_usage() - get the CPU time and memory of a process
+ * @p: the process
+ * @cpu_ns: receives its CPU time on all hosts
+ * @rss: receives its resident size in bytes
+ *
+ * Return: false if the process no longer runs here.
+ */
 bool ctm_process_usage(struct ctm_process *p, u64 *cpu_ns, u64 *rss);
 
-/** ctm_process_brought() - it has just landed, and does not run yet: what its tasks have used, they did elsewhere */
+/**
+ * ctm_process_brought() - record the CPU time that the tasks were restored with
+ * @p: a process that has just been restored and does not run yet
+ */
 void ctm_process_brought(struct ctm_process *p);
 
 /**
- * ctm_process_runnable() - tasks in the capsules here that run or wait for a CPU
- * Leaves in each process how many tasks it has.  Context: sleeps
+ * ctm_process_runnable() - count the runnable tasks in all capsules on this node
+ *
+ * Also updates p->tasks and p->running_now of each process.
+ *
+ * Context: may sleep.
+ * Return: the number of tasks that run or wait for a CPU.
  */
 unsigned int ctm_process_runnable(void);
 
