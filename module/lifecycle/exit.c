@@ -14,8 +14,8 @@
 #include "remote/tty.h"
 
 #define EXIT_RECORD_KEPT	(3600 * HZ)
-#define TAKEN_RECORD_KEPT	(60 * HZ)	/* to be looked at */
-#define REPORT_KEPT		(24 * 3600 * HZ)	/* for a home that is cut off */
+#define TAKEN_RECORD_KEPT	(60 * HZ)	/* after it was waited for; for inspection only */
+#define REPORT_KEPT		(24 * 3600 * HZ)	/* long enough for a network partition */
 #define EXIT_REPORT_RETRY	(2 * HZ)
 
 static struct delayed_work sweeper;	/* drops old exit records */
@@ -26,7 +26,7 @@ void ctm_process_on_end(void (*fn)(struct ctm_process *p))
 	WRITE_ONCE(end_hook, fn);
 }
 
-/* For the event.  Nothing more to say: the kind of event again. */
+/* Describe the end for the event. Without details, the text is just "ended". */
 static void end_text(const struct ctm_exit_report *r, char *text, size_t room)
 {
 	static const char *const causes[] = {
@@ -44,7 +44,7 @@ static void end_text(const struct ctm_exit_report *r, char *text, size_t room)
 		snprintf(text, room, "%s", r->end < ARRAY_SIZE(causes) && causes[r->end] ? causes[r->end] : "ended");
 }
 
-/* at home: the record that wait() returns, for an hour */
+/* wait() returns this record, which is kept for an hour. */
 void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32 host)
 {
 	void (*hook)(struct ctm_process *) = READ_ONCE(end_hook);
@@ -77,7 +77,7 @@ void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32
 	ctm_event_process(CTM_NL_EV_PROCESS_ENDED, p->gpid, host, text);
 }
 
-/* at home: CTM_CALL_EXITED */
+/* Handle CTM_CALL_EXITED on the home node. */
 int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_exit_report *r = req;
@@ -89,13 +89,13 @@ int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *
 		return -EBADMSG;
 	p = ctm_process_find(r->gpid);
 	if (!p)
-		return 0;		/* known once, forgotten since: confirm */
+		return 0;		/* already forgotten; confirm anyway */
 	spin_lock(&p->lock);
 	if (!p->ended && (r->epoch < p->epoch ||
 			  (p->here && r->epoch == p->epoch && p->host != from)))
-		err = -ESTALE;		/* somebody who does not own it any more */
+		err = -ESTALE;		/* the sender is no longer its host */
 	else if (!p->ended && p->here)
-		err = -EAGAIN;		/* it has left us, and its copy is not gone yet: tell again */
+		err = -EAGAIN;		/* the old copy here is not gone yet; retry */
 	spin_unlock(&p->lock);
 	if (!err)
 		ctm_exit_record(p, r, from);
@@ -103,7 +103,7 @@ int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *
 	return err;
 }
 
-static void take_result(struct ctm_process *p, struct ctm_exit_report *r)
+static void copy_result(struct ctm_process *p, struct ctm_exit_report *r)
 {
 	spin_lock(&p->lock);
 	r->result_len = p->result_len;
@@ -122,11 +122,11 @@ static int send_exit_report(struct ctm_process *p)
 	};
 	size_t none = 0;
 
-	take_result(p, &r);
+	copy_result(p, &r);
 	return ctm_call(CTM_GPID_NODE(p->gpid), CTM_CALL_EXITED, &r, sizeof(r), NULL, &none, 2000);
 }
 
-/* home did not answer: try again for as long as anybody knows it; a rebooted one says that it has no use for it */
+/* Retry while the home node is a known peer. After a reboot it confirms and drops the report. */
 void ctm_exit_report_work(struct work_struct *work)
 {
 	struct ctm_process *p = container_of(to_delayed_work(work), struct ctm_process, report);
@@ -174,8 +174,8 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 	};
 
 	mutex_lock(&p->journey);
-	if (!p->here || p->committed) {	/* it left: this was only the copy */
-		/* unless that is undone: in limbo nobody knows yet.  Its keeper's end comes second */
+	if (!p->here || p->committed) {	/* it has migrated; only the old copy ended */
+		/* In limbo this copy may still count. Keep the first end, not the keeper's. */
 		if (p->here && !p->copy_end) {
 			p->copy_end = end;
 			p->copy_status = status;
@@ -186,8 +186,8 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 	}
 	if (p->end_why && end != CTM_END_EXIT)
 		r.end = p->end_why;
-	take_result(p, &r);
-	/* suspended, and killed: what lingers is nobody's from now on, and nobody would wake it */
+	copy_result(p, &r);
+	/* If it was killed while suspended, nothing else would thaw its lingering children. */
 	while (p->flags & CTM_ADOPT_LINGER && p->freezers)
 		ctm_thaw(p);
 	ctm_process_unhost(p);
@@ -204,11 +204,11 @@ void ctm_process_stillborn(struct ctm_process *p)
 	report_end(p, &r);
 }
 
-static bool is_old(struct ctm_process *p, void *arg)
+static bool record_expired(struct ctm_process *p, void *arg)
 {
 	unsigned long kept = p->taken ? TAKEN_RECORD_KEPT : EXIT_RECORD_KEPT;
 
-	/* a host that was only cut off has to hear, when it is back, that its copy is void */
+	/* A host that was only unreachable must learn on its return that its copy is void. */
 	if (p->ended && p->exit.end == CTM_END_HOST_LOST && !ctm_process_host_gone(p, true))
 		kept = REPORT_KEPT;
 	return p->ended && time_after(jiffies, p->ended_at + kept);
@@ -217,10 +217,10 @@ static bool is_old(struct ctm_process *p, void *arg)
 static void sweep(struct work_struct *work)
 {
 	struct ctm_process **v;
-	unsigned int i, n = ctm_process_collect(is_old, NULL, &v);
+	unsigned int i, n = ctm_process_collect(record_expired, NULL, &v);
 
 	for (i = 0; i < n; i++)
-		ctm_process_forget(v[i]);	/* unless somebody else has */
+		ctm_process_forget(v[i]);	/* no effect if it is already forgotten */
 	ctm_process_collect_put(v, n);
 	schedule_delayed_work(&sweeper, 60 * HZ);
 }

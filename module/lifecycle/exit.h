@@ -7,16 +7,25 @@
 
 #include "process/registry.h"
 
-/** ctm_process_ended() - it ended here: tell home (or keep the record, at home), and unhost */
+/**
+ * ctm_process_ended() - unhost a process that has ended here, and report that to its home node
+ * @p: the process
+ * @status: its wait status
+ * @end: how it ended
+ * @cpu_ns: the CPU time that it used on this host
+ */
 void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 cpu_ns);
 
 /**
- * ctm_process_stillborn() - at its host: a child that home says exists could not be let go
- * Home gets its exit record.  Forgets @p, unless this is its home.
+ * ctm_process_stillborn() - report the exit of a child that home knows of but that never started
+ * @p: the child; it is forgotten unless this node is its home
  */
 void ctm_process_stillborn(struct ctm_process *p);
 
-/** ctm_process_on_end() - @fn is called at home when a process has ended.  At module init */
+/**
+ * ctm_process_on_end() - register, at module init, a hook for the end of a process
+ * @fn: called on the home node
+ */
 void ctm_process_on_end(void (*fn)(struct ctm_process *p));
 
 #endif /* CTM_LIFECYCLE_EXIT_H */

@@ -16,7 +16,7 @@
 #include "remote/tty.h"
 
 static struct workqueue_struct *works;
-static atomic_t works_due;	/* also those of processes that are forgotten meanwhile */
+static atomic_t works_due;	/* includes the works of forgotten processes */
 
 void ctm_process_work_done(struct ctm_process *p)
 {
@@ -24,7 +24,6 @@ void ctm_process_work_done(struct ctm_process *p)
 	atomic_dec(&works_due);
 }
 
-/* @work, one of @p's own, has a reference on it until ctm_process_work_done() */
 void ctm_process_work_queue(struct ctm_process *p, struct delayed_work *work, unsigned long delay)
 {
 	ctm_process_get(p);
@@ -83,8 +82,8 @@ int ctm_process_init(void)
 }
 
 /*
- * At module exit nobody else is left but works of the processes' own: every file of the device is
- * closed (they hold the module), the node is down, and no call is being served.
+ * At module exit only the processes' own works can still run: all device files are closed (they pin
+ * the module), the node is down, and no RPC is being served.
  */
 void ctm_process_exit(void)
 {
@@ -110,7 +109,7 @@ void ctm_process_exit(void)
 		ctm_process_forget(p);
 		ctm_process_put(p);
 	}
-	while (atomic_read(&works_due))	/* of those that were forgotten: once more at most, as the node is down */
+	while (atomic_read(&works_due))	/* the node is down, so these works do not requeue */
 		msleep(20);
 	destroy_workqueue(works);
 	ctm_registry_exit();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * keeper.c - adoption of processes, and what keepers hear and tell
+ * Adoption of processes, and the events between a keeper and the module.
  *
- * Owns struct ctm_keeper.  Who may hold a pointer to one: its file, and the
- * process while it runs here (p->keeper, read under p->lock only).
+ * Only two pointers to a struct ctm_keeper exist: in the keeper's file, and in p->keeper while the
+ * process runs here. p->keeper is read only under p->lock.
  */
 #include <linux/cgroup.h>
 #include <linux/cred.h>
@@ -51,7 +51,7 @@ void ctm_keeper_free(struct ctm_keeper *k)
 	if (ours)
 		p->keeper = NULL;
 	spin_unlock(&p->lock);
-	/* PID 1 of the capsule is gone, so the kernel has killed the rest */
+	/* PID 1 of the capsule is gone, so the kernel has killed all its other tasks. */
 	if (ours)
 		ctm_process_ended(p, SIGKILL, CTM_END_DESTROYED, 0);
 	kvfree(k->tty);
@@ -132,12 +132,12 @@ err_capsule:
 
 /* ---- events to the keeper ---- */
 
-static void post(struct ctm_keeper *k, u32 type, u64 value)
+static void queue_event(struct ctm_keeper *k, u32 type, u64 value)
 {
 	unsigned int i, at;
 
 	spin_lock(&k->lock);
-	for (i = 0; i < k->count; i++) {	/* the last window size is all that counts */
+	for (i = 0; i < k->count; i++) {	/* only the latest window size matters */
 		at = (k->first + i) % CTM_KEEPER_EVENTS;
 		if (k->ev[at].type == type && type == CTM_EV_WINSIZE) {
 			k->ev[at].value = value;
@@ -158,7 +158,7 @@ void ctm_keeper_post(struct ctm_process *p, u32 type, u64 value)
 {
 	spin_lock(&p->lock);
 	if (p->keeper)
-		post(p->keeper, type, value);
+		queue_event(p->keeper, type, value);
 	spin_unlock(&p->lock);
 }
 
@@ -198,7 +198,7 @@ __poll_t ctm_keeper_poll(struct ctm_keeper *k, struct file *f, struct poll_table
 {
 	__poll_t mask = 0;
 
-	ctm_process_refresh(k->p);	/* it has exec'ed by the time its keeper comes here */
+	ctm_process_refresh(k->p);	/* the program has exec'ed before its keeper polls */
 	poll_wait(f, &k->wait, pt);
 	if (k->p->term)
 		mask |= ctm_term_keeper_poll(k->p, f, pt);
@@ -211,7 +211,7 @@ __poll_t ctm_keeper_poll(struct ctm_keeper *k, struct file *f, struct poll_table
 	return mask;
 }
 
-/* ---- what crosses between home and host: CTM_CALL_EVENT ---- */
+/* ---- events between home and host: CTM_CALL_EVENT ---- */
 
 struct event_call {
 	__u64 gpid;
@@ -256,14 +256,14 @@ int ctm_keeper_winsize(struct ctm_process *p, u64 value)
 {
 	u32 host = READ_ONCE(p->host);
 
-	/* the new host may have told home already while the copy here is still being killed */
+	/* The new host may have reported to home while the old copy here is still being killed. */
 	if (!READ_ONCE(p->here) || host != ctm_node_id())
 		return send_event(host, p, CTM_EV_WINSIZE, value);
 	ctm_keeper_post(p, CTM_EV_WINSIZE, value);
 	return 0;
 }
 
-static void tell_deputy(struct ctm_process *p, u32 type, u64 value)
+static void notify_deputy(struct ctm_process *p, u32 type, u64 value)
 {
 	if (ctm_process_is_home(p))
 		ctm_deputy_post(p, type, value);
@@ -271,9 +271,9 @@ static void tell_deputy(struct ctm_process *p, u32 type, u64 value)
 		send_event(CTM_GPID_NODE(p->gpid), p, type, value);
 }
 
-/* ---- what the keeper tells ---- */
+/* ---- events from the keeper ---- */
 
-static int tell_exited(struct ctm_keeper *k, struct ctm_event *ev)
+static int handle_exited(struct ctm_keeper *k, struct ctm_event *ev)
 {
 	struct ctm_process *p = k->p;
 	int status = ev->value;
@@ -294,7 +294,7 @@ static int tell_exited(struct ctm_keeper *k, struct ctm_event *ev)
 	return 0;
 }
 
-static int tell_tty(struct ctm_keeper *k, struct ctm_event *ev)
+static int handle_tty_state(struct ctm_keeper *k, struct ctm_event *ev)
 {
 	struct ctm_tty_state *s;
 	void *old;
@@ -326,13 +326,13 @@ int ctm_keeper_tell(struct ctm_keeper *k, struct ctm_event *ev)
 {
 	switch (ev->type) {
 	case CTM_EV_EXITED:
-		return tell_exited(k, ev);
+		return handle_exited(k, ev);
 	case CTM_EV_STOPPED:
 	case CTM_EV_CONTINUED:
-		tell_deputy(k->p, ev->type, ev->value);
+		notify_deputy(k->p, ev->type, ev->value);
 		return 0;
 	case CTM_EV_TTY_STATE:
-		return tell_tty(k, ev);
+		return handle_tty_state(k, ev);
 	default:
 		return -EINVAL;
 	}
@@ -343,8 +343,8 @@ int ctm_keeper_save_tty(struct ctm_process *p, void **state, size_t *len, unsign
 	struct ctm_keeper *k;
 
 	/*
-	 * The keeper's file may be closed meanwhile, which ends the process and
-	 * needs p->journey, which the caller holds: k stays until we return.
+	 * The keeper's file may be closed meanwhile. Freeing k then needs p->journey, which the
+	 * caller holds, so k stays valid until we return.
 	 */
 	lockdep_assert_held(&p->journey);
 	spin_lock(&p->lock);
@@ -356,7 +356,7 @@ int ctm_keeper_save_tty(struct ctm_process *p, void **state, size_t *len, unsign
 		return -ESRCH;
 	ctm_keeper_post(p, CTM_EV_TTY_SAVE, 0);
 	if (!wait_for_completion_timeout(&k->tty_told, msecs_to_jiffies(timeout_ms))) {
-		ctm_keeper_post(p, CTM_EV_TTY_KEEP, 0);		/* it may save it still */
+		ctm_keeper_post(p, CTM_EV_TTY_KEEP, 0);		/* cancel a late save */
 		return -ETIMEDOUT;
 	}
 	spin_lock(&k->lock);

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * keeper.h - the keeper's side of a process on its host: its file, its events
+ * The keeper of a process on its host: its file and its events.
  *
- * A struct ctm_keeper belongs to the keeper's open file (chardev.c).  The
- * process points to it (p->keeper, under p->lock) while it runs here.
- * Lock order: ctm_process.lock, then ctm_keeper.lock.
+ * The keeper's open file (api/chardev.c) owns the struct ctm_keeper. The process points to it
+ * (p->keeper, under p->lock) while it runs here. Lock order: ctm_process.lock, ctm_keeper.lock.
  */
 #ifndef CTM_KEEPER_H
 #define CTM_KEEPER_H
@@ -15,41 +14,78 @@
 #define CTM_KEEPER_EVENTS	32
 #define CTM_TTY_STATE_MAX	(64u << 10)
 
-/** struct ctm_keeper - @lock covers all but the constant */
+/* @lock protects all fields that are not constant. */
 struct ctm_keeper {
-	struct ctm_process *p;		/* constant; a reference */
+	struct ctm_process *p;		/* constant; holds a reference */
 	spinlock_t lock;
 	wait_queue_head_t wait;
 	struct { u32 type; u64 value; } ev[CTM_KEEPER_EVENTS];
 	unsigned int first, count;
 	bool gone;			/* the process left or ended: POLLHUP */
-	void *tty;			/* kvmalloc'ed struct ctm_tty_state, told by the keeper */
+	void *tty;			/* the keeper's struct ctm_tty_state; kvmalloc'ed */
 	size_t tty_len;
 	struct completion tty_told;
 };
 
-/** ctm_keeper_new() - takes a reference on @p.  NULL when out of memory */
+/**
+ * ctm_keeper_new() - allocate a keeper
+ * @p: its process; a reference is taken
+ *
+ * Return: the keeper, or NULL without memory.
+ */
 struct ctm_keeper *ctm_keeper_new(struct ctm_process *p);
-/** ctm_keeper_free() - its file is closed: what still runs here of the process is gone */
+/**
+ * ctm_keeper_free() - free a keeper whose file is closed
+ * @k: the keeper; if its process still ran here, that is reported as destroyed
+ */
 void ctm_keeper_free(struct ctm_keeper *k);
 
-/** ctm_adopt() - CTM_IOC_ADOPT.  Return: a keeper or ERR_PTR */
+/**
+ * ctm_adopt() - handle CTM_IOC_ADOPT: register a child of the caller as a new process
+ * @arg: the request; receives the GPID
+ *
+ * Return: the keeper, or an ERR_PTR().
+ */
 struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg);
 int ctm_keeper_event(struct ctm_keeper *k, struct ctm_event *ev);
 int ctm_keeper_tell(struct ctm_keeper *k, struct ctm_event *ev);
 __poll_t ctm_keeper_poll(struct ctm_keeper *k, struct file *f, struct poll_table_struct *pt);
 
-/** ctm_keeper_post() - queue an event (CTM_EV_*) for the keeper of @p, if it runs here.  Any context that may sleep */
+/**
+ * ctm_keeper_post() - queue an event for the keeper of a process, if it runs here
+ * @p: the process
+ * @type: CTM_EV_*
+ * @value: the event's value
+ *
+ * Context: process context.
+ */
 void ctm_keeper_post(struct ctm_process *p, u32 type, u64 value);
-/** ctm_keeper_wake() - wake whoever polls or reads the keeper's file (new terminal input) */
+/**
+ * ctm_keeper_wake() - wake the readers and pollers of a keeper's file for new terminal input
+ * @p: the keeper's process
+ */
 void ctm_keeper_wake(struct ctm_process *p);
-/** ctm_keeper_gone() - the process is not here any more; holds p->lock */
+/**
+ * ctm_keeper_gone() - signal POLLHUP, because the process no longer runs here
+ * @k: the keeper; the caller holds its process's lock
+ */
 void ctm_keeper_gone(struct ctm_keeper *k);
-/** ctm_keeper_winsize() - the deputy's window changed (at home) */
+/**
+ * ctm_keeper_winsize() - pass the deputy's new window size from home to the keeper
+ * @p: the process
+ * @value: the value of the CTM_EV_WINSIZE event
+ *
+ * Return: 0 or a negative errno.
+ */
 int ctm_keeper_winsize(struct ctm_process *p, u64 value);
 /**
- * ctm_keeper_save_tty() - let the keeper drain and save the pty of a frozen capsule
- * @state: kvmalloc'ed, the caller frees.  Return: 0, -ETIMEDOUT, -ESRCH
+ * ctm_keeper_save_tty() - have the keeper drain and save the pty of a frozen capsule
+ * @p: the process; the caller holds p->journey
+ * @state: receives the state; free it with kvfree()
+ * @len: receives its length
+ * @timeout_ms: how long to wait for the keeper
+ *
+ * Return: 0, -ETIMEDOUT or -ESRCH.
  */
 int ctm_keeper_save_tty(struct ctm_process *p, void **state, size_t *len, unsigned int timeout_ms);
 

@@ -16,7 +16,7 @@
 #define LIST_TIMEOUT_MS		2000
 #define LIST_BATCH	(CTM_CALL_MAX / sizeof(struct ctm_info))
 
-/* those that run here or wait in limbo, and those of ours of which no host would tell */
+/* List processes that run here or wait in limbo, and those whose home is this node. */
 static bool is_listed(struct ctm_process *p, void *arg)
 {
 	const struct ctm_list_call *r = arg;
@@ -33,7 +33,7 @@ static int compare_gpids(const void *a, const void *b)
 	return (x->gpid > y->gpid) - (x->gpid < y->gpid);
 }
 
-/* ascending, so that the next request goes on behind the last one */
+/* Reply in ascending GPID order, so that the next request can continue after the last entry. */
 int ctm_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	struct ctm_list_call r;
@@ -55,14 +55,14 @@ int ctm_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *re
 	return 0;
 }
 
-/* @slots has twice the @room of @v: 0, or 1 more than the place in @v, found by the GPID's hash */
+/* @slots is a hash table by GPID with 2 * @room entries. Each is 0 or an index into @v plus 1. */
 struct snapshot {
 	struct ctm_info *v;
 	u32 *slots;
 	unsigned int n, room;
 };
 
-/* the slot of @gpid, or the empty one where it belongs */
+/* Return the slot of @gpid, or the empty slot where it belongs. */
 static u32 *snapshot_slot(const struct snapshot *s, u64 gpid)
 {
 	u32 mask = 2 * s->room - 1, at = hash_64(gpid, 32) & mask;
@@ -85,7 +85,7 @@ static int snapshot_grow(struct snapshot *s)
 
 	if (more.room > CTM_PROCESSES_MAX)
 		return -E2BIG;
-	/* a reader may keep them for as long as he likes: at his own expense */
+	/* A reader can keep the snapshot indefinitely, so charge it to the reader's cgroup. */
 	more.v = kvmalloc_array(more.room, sizeof(*more.v), GFP_KERNEL_ACCOUNT);
 	more.slots = kvcalloc(2 * more.room, sizeof(*more.slots), GFP_KERNEL_ACCOUNT);
 	if (!more.v || !more.slots) {
@@ -101,7 +101,7 @@ static int snapshot_grow(struct snapshot *s)
 	return 0;
 }
 
-/* one view of a process replaces another when it comes from its host */
+/* If several nodes list a process, its host's entry wins. */
 static int snapshot_add(struct snapshot *s, const struct ctm_info *in, u32 from)
 {
 	u32 *slot;
@@ -141,7 +141,7 @@ static int snapshot_own(struct snapshot *s, bool ended)
 	return err;
 }
 
-static int ask_list(u32 node, const struct ctm_list_call *r, struct ctm_info *batch, unsigned int *n)
+static int request_list(u32 node, const struct ctm_list_call *r, struct ctm_info *batch, unsigned int *n)
 {
 	size_t len = LIST_BATCH * sizeof(*batch);
 	int err;
@@ -160,8 +160,8 @@ static int snapshot_peer(struct snapshot *s, u32 node, struct ctm_info *batch, b
 	int err;
 
 	do {
-		if (ask_list(node, &r, batch, &n))
-			return 0;	/* it will be missing; peers shows why */
+		if (request_list(node, &r, batch, &n))
+			return 0;	/* skip this peer; "peers" shows why */
 		for (i = 0; i < n; i++) {
 			batch[i].comm[CTM_COMM_MAX - 1] = 0;
 			batch[i].home_name[CTM_NAME_MAX - 1] = 0;
@@ -171,7 +171,7 @@ static int snapshot_peer(struct snapshot *s, u32 node, struct ctm_info *batch, b
 				return err;
 		}
 		if (n && batch[n - 1].gpid <= r.after)
-			break;			/* a peer that goes round in circles */
+			break;			/* the peer makes no progress */
 		if (n)
 			r.after = batch[n - 1].gpid;
 	} while (n == LIST_BATCH);

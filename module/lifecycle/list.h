@@ -9,8 +9,13 @@
 #include <linux/types.h>
 
 /**
- * ctm_process_snapshot() - all processes of the cluster, as far as nodes answer
- * @out: kvmalloc'ed array.  Context: process, waits for peers (up to 2 s each).
+ * ctm_process_snapshot() - list the processes of all nodes that answer
+ * @out: receives the array; free it with kvfree()
+ * @n: receives the number of entries
+ * @ended: include exit records
+ *
+ * Context: may sleep; waits up to 2 s for each peer.
+ * Return: 0 or a negative errno.
  */
 int ctm_process_snapshot(struct ctm_info **out, unsigned int *n, bool ended);
 

@@ -88,14 +88,14 @@ int ctm_serve_moved(u32 from, const void *req, size_t len, void *resp, size_t *r
 		return -EBADMSG;
 	p = ctm_process_find(c->gpid);
 	if (!p)
-		return 0;		/* forgotten since */
+		return 0;		/* already forgotten */
 	if (ctm_process_is_home(p))
 		err = moved_at_home(p, from, c);
 	ctm_process_put(p);
 	return err;
 }
 
-/* the old host's word, in case the new one died before it could give its own */
+/* The old host reports the new one, in case that died before it could report itself. */
 int ctm_serve_handed(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_handed_call *c = req;
@@ -110,7 +110,7 @@ int ctm_serve_handed(u32 from, const void *req, size_t len, void *resp, size_t *
 	};
 	p = ctm_process_find(c->gpid);
 	if (p && ctm_process_is_home(p) && READ_ONCE(p->host) == from && !moved_at_home(p, c->host, &m))
-		ctm_process_settle(p, 0);	/* that boot of it may be gone by now */
+		ctm_process_settle(p, 0);	/* the new host may have rebooted by now */
 	ctm_process_put(p);
 	return 0;
 }
@@ -182,7 +182,7 @@ void ctm_process_void(struct ctm_process *p)
 	was = p->here;
 	if (was) {
 		ctm_signals_hold(p);
-		WRITE_ONCE(p->committed, true);	/* its death is nobody's exit */
+		WRITE_ONCE(p->committed, true);	/* do not report its death as an exit */
 		ctm_rfiles_ended(p);
 		ctm_disown_locks(p);
 		if (ctm_kill_copy(p, VOID_KILL_MS))
@@ -200,8 +200,8 @@ void ctm_process_void(struct ctm_process *p)
 
 static const struct ctm_exit_report host_lost = { .status = SIGKILL, .end = CTM_END_HOST_LOST };
 
-/* has the node that it was leaving for all of it?  0, -ESRCH: no; else it cannot be asked */
-static int held(struct ctm_process *p)
+/* Ask whether the destination has a complete copy: 0 if so, -ESRCH if not, else unknown. */
+static int query_held_copy(struct ctm_process *p)
 {
 	__u64 gpid = p->gpid;
 	size_t none = 0;
@@ -216,26 +216,26 @@ int ctm_process_lost(struct ctm_process *p)
 		return -ESRCH;
 	if (!ctm_process_host_gone(p, false))
 		return -EINVAL;
-	if (held(p) == 0)
-		return -EBUSY;		/* not yet in limbo, or it would have been found */
+	if (query_held_copy(p) == 0)
+		return -EBUSY;		/* that copy is not in limbo yet, or it would be found */
 	ctm_exit_record(p, &host_lost, p->host);
 	return 0;
 }
 
 /*
- * Its host came back as another boot.  When it was leaving, the destination may
- * have all of it: then that copy waits for the operator, and this is not the end.
+ * The host has rebooted. If the process was migrating, the destination may have a complete copy.
+ * That copy waits for the operator, so the process has not ended.
  */
 static int settle_lost(struct ctm_process *p)
 {
-	if (held(p) != -ESRCH)
+	if (query_held_copy(p) != -ESRCH)
 		return -EAGAIN;		/* it is in limbo */
-	if (ctm_process_host_gone(p, true))		/* not if it told us meanwhile that it runs there */
+	if (ctm_process_host_gone(p, true))		/* unless it has reported in meanwhile */
 		ctm_exit_record(p, &host_lost, p->host);
 	return 0;
 }
 
-/* It was declared lost, but its host was only cut off: what ran on there is void. */
+/* The process was declared lost, but its host was only unreachable. Destroy the copy there. */
 static int settle_void(struct ctm_process *p)
 {
 	struct ctm_void_call c = { .gpid = p->gpid, .epoch = p->epoch };
@@ -245,7 +245,7 @@ static int settle_void(struct ctm_process *p)
 
 	if (ctm_peer_by_id(p->exit.host, &host) || host.boot != p->host_boot ||
 	    host.state == CTM_PEER_DEAD || host.state == CTM_PEER_LEFT)
-		return 0;		/* not now; it will be looked at when it comes */
+		return 0;		/* checked again when the host returns */
 	err = ctm_call(p->exit.host, CTM_CALL_VOID, &c, sizeof(c), NULL, &none, 2 * VOID_KILL_MS);
 	return err == -ESRCH ? 0 : err;
 }
@@ -296,10 +296,9 @@ static bool settle_if_affected(struct ctm_process *p, void *arg)
 }
 
 /*
- * A peer came: as another boot, then what it hosted of ours is gone; or as the
- * same, then nothing is, but what was given up meanwhile.  A peer that merely does
- * not answer may still run them: they are shown in limbo, and no record is written
- * before it is known, or an operator says so.
+ * If the peer has rebooted, the processes that it hosted for us are gone. If not, only those that
+ * were declared lost meanwhile must be destroyed. A peer that merely does not answer may still run
+ * its processes: they are shown in limbo until it returns or an operator decides.
  */
 void ctm_location_peer_changed(u32 id, enum ctm_peer_state state, u64 boot)
 {

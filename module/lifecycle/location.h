@@ -17,26 +17,45 @@
  */
 int ctm_process_consent(struct ctm_process *p, u32 target, u32 from);
 
-/** ctm_process_tell_home() - MOVED, once.  0, -ESTALE or what ctm_call() returns */
+/**
+ * ctm_process_tell_home() - report to the home node, once, that a process runs here
+ * @p: the process
+ *
+ * Return: 0, -ESTALE if this copy is outdated, or an error of ctm_call().
+ */
 int ctm_process_tell_home(struct ctm_process *p);
 
-/** ctm_process_settle() - it is told @delay jiffies from now, and again until it answers */
+/**
+ * ctm_process_settle() - reconcile a process's location in the background, retrying until done
+ * @p: the process
+ * @delay: jiffies until the first try
+ */
 void ctm_process_settle(struct ctm_process *p, unsigned long delay);
 
 /**
- * ctm_process_claim() - an operator decided that it is this copy which counts
- * @epoch: later than any that the other copy may have told home of.  Home hears
- * of it as soon as it can be reached; does not wait for that.
+ * ctm_process_claim() - make the local copy the valid one, as an operator has decided
+ * @p: the process
+ * @epoch: higher than any epoch that the other copy can have reported
+ *
+ * The home node is informed in the background, as soon as it can be reached.
  */
 void ctm_process_claim(struct ctm_process *p, u32 epoch);
 
 /**
- * ctm_process_void() - what runs here is no longer the process: kill it, silently
- * No exit is reported.  Context: process, waits for the tasks to die.
+ * ctm_process_void() - kill an outdated local copy without reporting an exit
+ * @p: the process
+ *
+ * Context: sleeps until the tasks have died.
  */
 void ctm_process_void(struct ctm_process *p);
 
-/** ctm_process_lost() - at home: host lost, by an operator's word.  0, -EINVAL: its host is alive; -EBUSY: another node has a copy */
+/**
+ * ctm_process_lost() - record, at home, an operator's decision that a process's host is lost
+ * @p: the process
+ *
+ * Return: 0, -ESRCH if it has ended, -EINVAL if its host is alive, or -EBUSY if another node has a
+ * copy.
+ */
 int ctm_process_lost(struct ctm_process *p);
 
 #endif /* CTM_LIFECYCLE_LOCATION_H */

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * tree.c - what a process consists of: its leader and what that has forked
+ * Lists the members of a process: its leader and the leader's descendants.
  *
- * Its host is asked, which looks through the PID namespace of the capsule for thread
- * group leaders in the capsule's cgroup; the keeper is in another one.  Nothing is held
- * still for that: tasks come and go while it looks.
+ * The host searches the capsule's PID namespace for thread group leaders in the capsule's cgroup,
+ * which excludes the keeper. The process is not frozen, so tasks may come and go meanwhile.
  */
 #include <linux/idr.h>
 #include <linux/pid_namespace.h>
@@ -20,7 +19,7 @@
 #include "process/usage.h"
 
 struct tree_answer {
-	__u32 count;			/* also of those that do not fit in */
+	__u32 count;			/* includes members that do not fit in the list */
 	__u32 pad;
 	struct ctm_tree_process list[];
 };
@@ -30,7 +29,7 @@ static_assert(sizeof(struct tree_answer) + CTM_TREE_MAX * sizeof(struct ctm_tree
 
 /* ---- at the host ---- */
 
-/* The leader may be dead, and its threads live on with the memory. */
+/* The leader may have exited while other threads still use the memory. */
 static u64 rss_of(struct task_struct *leader)
 {
 	struct task_struct *t;
@@ -44,8 +43,8 @@ static u64 rss_of(struct task_struct *leader)
 	return rss;
 }
 
-/* Context: RCU read-side section, in which @t was found by its pid @nr of @ns */
-static void describe(struct ctm_tree_process *m, struct task_struct *t, struct ctm_process *p,
+/* The caller holds RCU and has found @t as pid @nr in @ns. */
+static void describe_member(struct ctm_tree_process *m, struct task_struct *t, struct ctm_process *p,
 		     struct pid_namespace *ns, int nr)
 {
 	struct task_struct *parent = rcu_dereference(t->real_parent);
@@ -61,8 +60,7 @@ static void describe(struct ctm_tree_process *m, struct task_struct *t, struct c
 	get_task_comm(m->comm, t);
 }
 
-/* Return: 0, -ESRCH */
-static int tree_here(struct ctm_process *p, struct tree_answer *out)
+static int list_members(struct ctm_process *p, struct tree_answer *out)
 {
 	struct pid *leader, *pid;
 	struct pid_namespace *ns;
@@ -70,7 +68,7 @@ static int tree_here(struct ctm_process *p, struct tree_answer *out)
 	int nr;
 
 	spin_lock(&p->lock);
-	leader = p->here ? get_pid(p->leader) : NULL;	/* it holds its namespace */
+	leader = p->here ? get_pid(p->leader) : NULL;	/* the pid pins its namespace */
 	spin_unlock(&p->lock);
 	if (!leader)
 		return -ESRCH;
@@ -81,7 +79,7 @@ static int tree_here(struct ctm_process *p, struct tree_answer *out)
 		if (!t || !pid_alive(t) || ctm_process_under(t) != p)
 			continue;
 		if (out->count < CTM_TREE_MAX)
-			describe(&out->list[out->count], t, p, ns, nr);
+			describe_member(&out->list[out->count], t, p, ns, nr);
 		out->count++;
 	}
 	rcu_read_unlock();
@@ -106,15 +104,15 @@ static int serve_tree(u32 from, const void *req, size_t len, void *resp, size_t 
 	if (err != 1)
 		return err;
 	memset(out, 0, sizeof(*out));
-	err = tree_here(p, out);
+	err = list_members(p, out);
 	*resp_len = answer_len(out->count);
 	ctm_process_put(p);
 	return err;
 }
 
-/* ---- where it is asked ---- */
+/* ---- at the requesting node ---- */
 
-/* What another node says is not believed. */
+/* Validate and sanitise the reply, which is untrusted input. */
 static bool answer_ok(struct tree_answer *a, size_t len)
 {
 	u32 i;

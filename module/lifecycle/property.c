@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * property.c - what its owner may set on a process while it lives
+ * The properties that an owner can set on a running process.
  *
- * The call finds its way to the host; the values travel with the process from there on.
+ * The request is routed to the host. From then on the values migrate with the process.
  */
 #include <linux/string.h>
 
