@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * abi.c - what two nodes must have in common to exchange processes
+ * What two nodes must have in common to exchange processes.
  *
- * The own struct ctm_abi is filled at NODE_UP, before anybody can ask, and is
- * constant afterwards: the machine does not change.
+ * This node's struct ctm_abi is filled in at NODE_UP, before its first use, and is then constant.
  */
 #include <linux/elf.h>
 #include <linux/elfcore.h>
@@ -19,14 +18,14 @@
 #include "core/image.h"
 
 #ifndef NT_GNU_BUILD_ID
-#define NT_GNU_BUILD_ID 3	/* the kernel keeps its own to build_id.c */
+#define NT_GNU_BUILD_ID 3	/* not in the headers of every kernel */
 #endif
 
 static struct ctm_abi self;
 
 /*
- * CPU features that a program can see and may have decided to use.  The index is
- * the bit in ctm_abi.cpu, on the wire: append only.
+ * CPU features that a program can detect and may rely on. The index is the bit in ctm_abi.cpu,
+ * which is sent to other nodes, so only append to this table.
  */
 static const struct {
 	u16 bit;
@@ -104,7 +103,7 @@ static const struct {
 	{ X86_FEATURE_LA57,		"la57" },
 };
 
-/* x87, SSE, AVX: their place in the XSAVE area is the same on every CPU */
+/* x87, SSE and AVX have the same XSAVE offsets on every CPU. */
 #define XFEATURES_FIXED	7ull
 
 const struct ctm_abi *ctm_abi_self(void)
@@ -124,7 +123,7 @@ static void probe_cpu(struct ctm_abi *a)
 		a->xfeatures = xgetbv(XCR_XFEATURE_ENABLED_MASK);
 }
 
-/* the size of an XSTATE record: what the kernel's own regset says */
+/* Take the size of an XSTATE record from the kernel's regset. */
 static void probe_xstate(struct ctm_abi *a)
 {
 	const struct user_regset_view *view = task_user_regset_view(current);
@@ -135,7 +134,7 @@ static void probe_xstate(struct ctm_abi *a)
 			a->xstate_size = view->regsets[i].n * view->regsets[i].size;
 }
 
-/* the build id in the notes at @p */
+/* Find the build id in the ELF notes at @p. */
 static int find_build_id(const void *p, size_t len, u8 id[20])
 {
 	while (len >= sizeof(struct elf64_note)) {
@@ -156,7 +155,7 @@ static int find_build_id(const void *p, size_t len, u8 id[20])
 	return -ENOEXEC;
 }
 
-/* from the kernel's image of the vDSO that the caller has mapped */
+/* Read the build id from the kernel's image of the caller's vDSO. */
 static int probe_vdso(struct ctm_abi *a)
 {
 	const struct vdso_image *image = current->mm ? current->mm->context.vdso_image : NULL;
@@ -191,7 +190,7 @@ int ctm_abi_probe(void)
 	return 0;
 }
 
-static const char *lacking(const struct ctm_abi *from, const struct ctm_abi *to)
+static const char *find_missing_feature(const struct ctm_abi *from, const struct ctm_abi *to)
 {
 	unsigned int i;
 
@@ -215,7 +214,7 @@ int ctm_abi_compatible(const struct ctm_abi *from, const struct ctm_abi *to, cha
 			 to->vdso_id, from->vdso_id);
 		return -EXDEV;
 	}
-	name = lacking(from, to);
+	name = find_missing_feature(from, to);
 	if (name) {
 		snprintf(why, CTM_REASON_MAX, "CPU lacks %s", name);
 		return -EXDEV;

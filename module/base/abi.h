@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * abi.h - finding out what struct ctm_abi says (node.h), and its wire form
+ * Probes this node's struct ctm_abi (see node.h), and converts to and from its wire format.
  */
 #ifndef CTM_ABI_H
 #define CTM_ABI_H
@@ -9,8 +9,10 @@
 #include "core/wire.h"
 
 /**
- * ctm_abi_probe() - fill ctm_abi_self()
- * Context: a 64-bit process (its vDSO is looked at).  Return: 0 or -ENOEXEC
+ * ctm_abi_probe() - fill in the value that ctm_abi_self() returns
+ *
+ * Context: a 64-bit process, because its vDSO is examined.
+ * Return: 0 or -ENOEXEC.
  */
 int ctm_abi_probe(void);
 

@@ -1,27 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * fault.c - what shall go wrong, said through /sys/module/continuum/parameters/fault
+ * Fault injection, controlled by writing to /sys/module/continuum/parameters/fault:
  *
- *   POINT=ACTION[,N]    one point at a time; it fires once
- *   go                  those who are held go on
- *   (empty)             nothing shall go wrong any more; also lets go
+ *   POINT=ACTION[,N]    arm one point; it fires once
+ *   go                  release the tasks that are held
+ *   (empty)             disarm, and release the tasks that are held
  *
- * POINT is "send NAME" or "recv NAME" with the name of a frame of the handoff
- * (OFFER ACCEPT REFUSE BEGIN IMAGE PREPARED COMMIT STARTED RELEASED ABORT) or of a
- * call (CONSENT MOVED EXITED QUERY HANDED ...; "answer NAME" is the call's, when it was served), "restore record" (in the restorer),
- * or "alloc any" (allocations of the handoff's code).  ACTION:
+ * POINT is one of:
  *
- *   drop      the message is lost; an allocation fails
- *   dup       it comes twice
- *   delay     N ms (1000)
- *   hold      until "go", at most two minutes: time to cut a cable or pull a plug
- *   crash     the node dies on the spot
- *   kill      SIGKILL to the task that came here
+ *   send NAME, recv NAME    a handoff frame (OFFER ACCEPT REFUSE BEGIN READY IMAGE PREPARED COMMIT
+ *                           STARTED RELEASED ABORT) or an RPC (CONSENT MOVED EXITED QUERY ...)
+ *   answer NAME             the reply to an RPC that has been served
+ *   restore record          the restorer reads a record
+ *   alloc any               an allocation in the handoff code
  *
- * With all but delay, N (1) is how many come before the one that it happens to,
- * counting it.  Reading gives "POINT=ACTION,N fired=0|1 held=0|1".
+ * ACTION is one of:
  *
- * `lock` covers the wish; one wish a module, for there is one test at a time.
+ *   drop      lose the message, or fail the allocation
+ *   dup       duplicate the message
+ *   delay     sleep for N ms (default 1000)
+ *   hold      sleep until "go", for at most two minutes, so that a test can cut the network
+ *   crash     restart the node immediately
+ *   kill      send SIGKILL to the current task
+ *
+ * Except for delay, the fault fires the Nth time that the point is reached (default 1). Reading the
+ * parameter gives "POINT=ACTION,N fired=0|1 held=0|1".
+ *
+ * Only one point is armed at a time, and `lock` protects it.
  */
 #include <linux/delay.h>
 #include <linux/module.h>
@@ -53,8 +58,8 @@ static bool armed, fired;
 static unsigned int held, releases;
 static DECLARE_WAIT_QUEUE_HEAD(wait);
 
-/* is this the one?  Then what, and how long */
-static enum action hit(const char *way, const char *name, unsigned int *n)
+/* Return the action if this point fires now. @n receives the delay. */
+static enum action check_point(const char *way, const char *name, unsigned int *n)
 {
 	size_t len = strlen(way);
 	enum action a = NOTHING;
@@ -72,7 +77,7 @@ static enum action hit(const char *way, const char *name, unsigned int *n)
 	return a;
 }
 
-static void hold(void)
+static void hold_task(void)
 {
 	unsigned long flags;
 	unsigned int mine;
@@ -90,7 +95,7 @@ static void hold(void)
 enum ctm_fault ctm_fault(const char *way, const char *name)
 {
 	unsigned int n = 0;
-	enum action a = READ_ONCE(armed) ? hit(way, name, &n) : NOTHING;
+	enum action a = READ_ONCE(armed) ? check_point(way, name, &n) : NOTHING;
 
 	if (a != NOTHING)
 		pr_info("continuum: fault: %s %s: %s\n", way, name, action_names[a]);
@@ -103,9 +108,9 @@ enum ctm_fault ctm_fault(const char *way, const char *name)
 		msleep(n);
 		break;
 	case HOLD:
-		hold();
+		hold_task();
 		break;
-	case CRASH:		/* not panic(): its trace would be taken for a complaint */
+	case CRASH:		/* not panic(): tests would take its backtrace for a kernel bug */
 		pr_emerg("continuum: fault: %s %s\n", way, name);
 		emergency_restart();
 		break;
@@ -150,18 +155,18 @@ bool ctm_fault_alloc(void)
 {
 	unsigned int n;
 
-	return READ_ONCE(armed) && hit("alloc", "any", &n) == DROP;
+	return READ_ONCE(armed) && check_point("alloc", "any", &n) == DROP;
 }
 
 /* ---- the parameter ---- */
 
-static void let_go(void)
+static void release_held(void)
 {
 	WRITE_ONCE(releases, releases + 1);
 	wake_up_all(&wait);
 }
 
-static int parse(char *text, char **where, enum action *what, unsigned int *n)
+static int parse_fault(char *text, char **where, enum action *what, unsigned int *n)
 {
 	char *act = strchr(text, '='), *number;
 	int i;
@@ -194,10 +199,10 @@ static int set(const char *value, const struct kernel_param *kp)
 		return -EINVAL;
 	text = strim(copy);
 	if (!strcmp(text, "go")) {
-		let_go();
+		release_held();
 		return 0;
 	}
-	if (*text && parse(text, &where, &what, &n))
+	if (*text && parse_fault(text, &where, &what, &n))
 		return -EINVAL;
 	spin_lock_irqsave(&lock, flags);
 	fired = false;
@@ -209,7 +214,7 @@ static int set(const char *value, const struct kernel_param *kp)
 	}
 	spin_unlock_irqrestore(&lock, flags);
 	if (!*text)
-		let_go();
+		release_held();
 	return 0;
 }
 

@@ -1,33 +1,42 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * fault.h - named points at which a test makes things go wrong
+ * Named points at which a test can inject faults. See fault.c.
  *
- * In a module built with CTM_FAULTS=y only; else all of this is nothing, and the
- * compiler removes the calls.  How a test says what it wants: fault.c.
+ * They exist only in a module built with CTM_FAULTS=y. Otherwise these functions are empty.
  */
 #ifndef CTM_FAULT_H
 #define CTM_FAULT_H
 
 #include <linux/types.h>
 
-/** enum ctm_fault - what the place that asked has to do itself */
+/* The faults that the caller must simulate itself. */
 enum ctm_fault {
 	CTM_FAULT_NONE,
-	CTM_FAULT_DROP,		/* as if it had been sent, or never come */
-	CTM_FAULT_DUP,		/* twice */
+	CTM_FAULT_DROP,		/* act as if the message had been lost */
+	CTM_FAULT_DUP,		/* duplicate the message */
 };
 
 #ifdef CTM_FAULTS
 /**
- * ctm_fault() - at the point "@way @name": "send COMMIT", "recv STARTED", "restore record"
- * Waits (delay, hold), crashes the node or kills the caller by itself.
- * Context: process, may sleep; holds no spinlock.
+ * ctm_fault() - pass a fault injection point
+ * @way: the first word of the point's name, such as "send"
+ * @name: the second word, such as "COMMIT"
+ *
+ * This function itself performs the delay, hold, crash and kill actions.
+ *
+ * Context: may sleep.
+ * Return: the fault that the caller must simulate.
  */
 enum ctm_fault ctm_fault(const char *way, const char *name);
-/** ctm_fault_frame(), ctm_fault_call() - the same for a frame of the handoff, or a call, by its number */
+/* Like ctm_fault(), for a handoff frame or an RPC that is given by its number. */
 enum ctm_fault ctm_fault_frame(const char *way, unsigned int type);
 enum ctm_fault ctm_fault_call(const char *way, unsigned int type);
-/** ctm_fault_alloc() - shall this allocation fail?  Any context */
+/**
+ * ctm_fault_alloc() - pass the "alloc any" point
+ *
+ * Context: any.
+ * Return: true if the allocation must fail.
+ */
 bool ctm_fault_alloc(void);
 #else
 static inline enum ctm_fault ctm_fault(const char *way, const char *name)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * fault_alloc.h - allocations that a test can let fail (CTM_FAULTS=y)
+ * Allocations that a test can make fail (CTM_FAULTS=y).
  *
- * Kbuild includes it before the sources of a handoff.  The functions below keep
- * what the names meant, which on newer kernels are macros.
+ * Kbuild includes this file before the handoff's sources. The wrappers preserve the original
+ * allocators, which are macros on newer kernels.
  */
 #ifndef CTM_FAULT_ALLOC_H
 #define CTM_FAULT_ALLOC_H

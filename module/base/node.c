@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * node.c - this node: what it is called, what it allows, its counters
+ * This node's identity, settings and counters.
  *
- * One machine, one node: file scope.  The commands that take it up and down are in
- * api/control.c.  config_lock covers the configuration for readers; the name and
- * the ids change only while the node is down, so that a pointer to the name is
- * good as long as it is up.
+ * api/control.c brings the node up and down. config_lock protects the configuration. The name and
+ * the ids change only while the node is down, so a pointer to the name is valid while it is up.
  */
 #include <linux/spinlock.h>
 #include "base/node.h"
@@ -15,7 +13,7 @@ static DEFINE_SPINLOCK(config_lock);
 static struct ctm_node_config config;		/* config_lock */
 static struct ctm_wire_card own_card;		/* config_lock; as last measured */
 static bool node_is_up;
-static bool draining;				/* balance.c's; a copy for whom it concerns */
+static bool draining;				/* a copy of the load balancer's state */
 static unsigned int own_mode;	/* enum ctm_po_mode */
 static atomic64_t counters[CTM_CNT_MAX];
 
@@ -79,7 +77,7 @@ const char *ctm_counter_name(enum ctm_counter c)
 	return counter_names[c] ?: "unnamed";
 }
 
-/* ---- what it is ---- */
+/* ---- identity and settings ---- */
 
 void ctm_node_config(struct ctm_node_config *out)
 {
@@ -92,7 +90,7 @@ void ctm_node_config(struct ctm_node_config *out)
 
 bool ctm_node_is_up(void)
 {
-	/* pairs with the release in ctm_node_set_up(): whoever sees it up sees the rest */
+	/* Pairs with ctm_node_set_up(): if the node is seen up, so is its configuration. */
 	return smp_load_acquire(&node_is_up);
 }
 
@@ -131,7 +129,7 @@ void ctm_node_set_mode(unsigned int mode)
 	WRITE_ONCE(own_mode, mode);
 }
 
-/* ---- what it tells of itself ---- */
+/* ---- the status reported to peers ---- */
 
 void ctm_peer_card(struct ctm_wire_card *card)
 {

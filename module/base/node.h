@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * node.h - this node and its peers
+ * This node's identity, settings and counters.
  *
- * One node a module (file-scope state in node.c: there is one machine).  The
- * node is down until continuumd brings it up over netlink with its name, id,
- * address and key.
+ * There is one node per machine. It is down until continuumd brings it up over netlink with its
+ * name, id, address and key.
  */
 #ifndef CTM_NODE_H
 #define CTM_NODE_H
@@ -18,10 +17,9 @@ struct mm_struct;
 
 enum ctm_peer_state { CTM_PEER_ALIVE = 1, CTM_PEER_SUSPECT, CTM_PEER_DEAD, CTM_PEER_LEFT };
 
-/**
- * struct ctm_abi - what two nodes must have in common to exchange processes
- * Travels with every card; "compatible" in peers and the check of an OFFER use
- * ctm_abi_compatible().
+/*
+ * What two nodes must have in common to exchange processes. It is part of every node status. The
+ * peer listing and the validation of an OFFER compare it with ctm_abi_compatible().
  */
 struct ctm_abi {
 	__u8 vdso_id[20];	/* build id of the vDSO */
@@ -32,7 +30,14 @@ struct ctm_abi {
 	__u64 cpu[4];		/* feature words that user programs can see */
 };
 const struct ctm_abi *ctm_abi_self(void);	/* abi.c */
-/** ctm_abi_compatible() - 0, or -EXDEV and the cause in @why (CTM_REASON_MAX): "other kernel build (...)", "CPU lacks avx2" */
+/**
+ * ctm_abi_compatible() - check whether processes can migrate from one node to another
+ * @from: the source's ABI
+ * @to: the destination's ABI
+ * @why: buffer of CTM_REASON_MAX bytes for the reason, such as "CPU lacks avx2"
+ *
+ * Return: 0 or -EXDEV.
+ */
 int ctm_abi_compatible(const struct ctm_abi *from, const struct ctm_abi *to, char *why);
 
 bool ctm_node_is_up(void);
@@ -40,9 +45,9 @@ u32 ctm_node_id(void);		/* 0 while down */
 u64 ctm_node_boot(void);
 const char *ctm_node_name(void);	/* "" while down; stable while up */
 bool ctm_node_allow_root(void);
-bool ctm_node_accepting(void);	/* not while it is draining */
+bool ctm_node_accepting(void);	/* false while it is draining */
 
-/* counters shown by status: one line each */
+/* The counters that "continuumctl status" shows. */
 enum ctm_counter {
 	CTM_CNT_BAD_HELLO,	/* hello with a wrong key, or none */
 	CTM_CNT_BAD_TAG,	/* datagram with a wrong tag */
@@ -54,31 +59,31 @@ enum ctm_counter {
 	CTM_CNT_HANDOFF_IN,
 	CTM_CNT_HANDOFF_ABORTED,
 	CTM_CNT_HANDOFF_REFUSED,
-	CTM_CNT_HANDOFF_DOWNTIME_US, /* of those that went out, together ... */
-	CTM_CNT_HANDOFF_BYTES,	/* ... and what was sent for them */
+	CTM_CNT_HANDOFF_DOWNTIME_US, /* total of the outgoing migrations */
+	CTM_CNT_HANDOFF_BYTES,	/* total sent for them */
 	CTM_CNT_SIGNALS,
 	CTM_CNT_BAD_IMAGE,
-	CTM_CNT_UNKNOWN,	/* datagram that names no hello we know */
-	CTM_CNT_VALVE_MOVED,	/* departures that the pressure valve began: done, ... */
-	CTM_CNT_VALVE_REFUSED,	/* ... the destination said no, ... */
-	CTM_CNT_VALVE_FAILED,	/* ... or it failed (a drain's, too) */
+	CTM_CNT_UNKNOWN,	/* datagram of an unknown session */
+	CTM_CNT_VALVE_MOVED,	/* migrations that the load balancer completed */
+	CTM_CNT_VALVE_REFUSED,	/* its attempts that the destination refused */
+	CTM_CNT_VALVE_FAILED,	/* its attempts that failed, including drains */
 	CTM_CNT_DRAIN_MOVED,
-	CTM_CNT_NOT_ADMITTED,	/* others' valves: we said no */
-	CTM_CNT_REAPED,		/* destroyed here: time to live or lease over */
-	CTM_CNT_SIGNALS_RELAYED,	/* rounds in which a rumour was passed on */
-	CTM_CNT_SIGNALS_DROPPED,	/* rumours for which there was no room */
-	CTM_CNT_SIGNALS_LATE,	/* reached an old copy, and were sent after the process */
-	CTM_CNT_FLOODED,	/* datagram of a peer that sends too many */
-	CTM_CNT_BAD_GOSSIP,	/* authentic, but no node of ours writes that */
-	CTM_CNT_BLOCKS_CORRUPT,	/* copies that did not match their names any more, ... */
-	CTM_CNT_BLOCKS_REPAIRED, /* ... and were replaced */
-	CTM_CNT_FORKED_OUT,	/* children of processes here, and ... */
-	CTM_CNT_FORKED_IN,	/* ... those that were made here */
-	CTM_CNT_PEERS_LOST,	/* found dead; of two halves, each counts the other */
-	CTM_CNT_NAMES_REFUSED,	/* hello of a node whose name or id is another's */
+	CTM_CNT_NOT_ADMITTED,	/* offers of other load balancers that this node refused */
+	CTM_CNT_REAPED,		/* destroyed here because the TTL or lease expired */
+	CTM_CNT_SIGNALS_RELAYED,	/* gossip rounds in which a signal was relayed */
+	CTM_CNT_SIGNALS_DROPPED,	/* gossiped signals dropped for lack of room */
+	CTM_CNT_SIGNALS_LATE,	/* reached an old copy and were forwarded */
+	CTM_CNT_FLOODED,	/* datagram over a peer's rate limit */
+	CTM_CNT_BAD_GOSSIP,	/* authentic but malformed */
+	CTM_CNT_BLOCKS_CORRUPT,	/* blocks that no longer matched their hash */
+	CTM_CNT_BLOCKS_REPAIRED, /* corrupt blocks that were replaced */
+	CTM_CNT_FORKED_OUT,	/* children forked by processes here */
+	CTM_CNT_FORKED_IN,	/* children restored here */
+	CTM_CNT_PEERS_LOST,	/* declared dead; both sides of a partition count */
+	CTM_CNT_NAMES_REFUSED,	/* hello with the name or id of another node */
 	CTM_CNT_SIGNALS_NOBODY,	/* sent from here to a process that does not exist */
 	CTM_CNT_SETTINGS_REFUSED, /* thresholds out of order */
-	CTM_CNT_CLOCK_JUMPS,	/* somebody has set the clock here, by more than a second */
+	CTM_CNT_CLOCK_JUMPS,	/* the clock was set by more than a second */
 	CTM_CNT_MAX
 };
 void ctm_count(enum ctm_counter c);
@@ -87,9 +92,9 @@ u64 ctm_counter(enum ctm_counter c);
 const char *ctm_counter_name(enum ctm_counter c);
 
 #define CTM_NODE_KEY	32u
-#define CTM_NODE_KEYS	2u	/* accepted together, the first is used */
+#define CTM_NODE_KEYS	2u	/* all are accepted; the first is used for sending */
 
-/** struct ctm_node_config - what NODE_UP brings, without the keys */
+/* The configuration that NODE_UP supplies, without the keys. */
 struct ctm_node_config {
 	char name[CTM_NAME_MAX];
 	char cluster[CTM_NAME_MAX];
@@ -103,7 +108,10 @@ struct ctm_node_config {
 	bool accepting;
 };
 
-/** ctm_node_config() - a copy.  Context: any */
+/**
+ * ctm_node_config() - copy the configuration, in any context
+ * @out: receives the copy
+ */
 void ctm_node_config(struct ctm_node_config *out);
 
 /**
@@ -134,10 +142,16 @@ void ctm_peer_card(struct ctm_wire_card *card);
 
 enum ctm_node_flag { CTM_NODE_ENCRYPT, CTM_NODE_ALLOW_ROOT, CTM_NODE_ACCEPTING };
 void ctm_node_set_flag(enum ctm_node_flag flag, bool on);
-/** ctm_node_set_draining() - by balance.c: nothing lands here meanwhile */
+/**
+ * ctm_node_set_draining() - record whether the load balancer is draining this node
+ * @on: if true, the node accepts no processes
+ */
 void ctm_node_set_draining(bool on);
 
-/** ctm_node_set_mode() - by balance.c: enum ctm_po_mode */
+/**
+ * ctm_node_set_mode() - record the load balancer's mode
+ * @mode: enum ctm_po_mode
+ */
 void ctm_node_set_mode(unsigned int mode);
 
 int ctm_node_init(void);

@@ -9,7 +9,13 @@
 
 #define CTM_ERROR_TEXT	24
 
-/** ctm_error_text() - what errno @err, of either sign, means; "error N" in @buf where that says nothing.  Any context */
+/**
+ * ctm_error_text() - describe an errno, in any context
+ * @err: the errno, of either sign
+ * @buf: used for "error N" if the errno has no description
+ *
+ * Return: a constant string or @buf.
+ */
 const char *ctm_error_text(int err, char buf[CTM_ERROR_TEXT]);
 
 #define ctm_error_words(err)	ctm_error_text(err, (char[CTM_ERROR_TEXT]){ })

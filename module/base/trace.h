@@ -1,33 +1,33 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * trace.h - what a move is doing, for who wants to see where its time goes, what signals
- * and ticks cost, and what becomes of blocks
+ * Tracepoints for migrations, signals, the tick hook and the block store.
  *
- * An interface (docs/performance.md): events keep their names and fields, and fields their
- * places behind the kernel's own (struct trace_entry); new fields come at the end, new
- * phases get new numbers. continuumctl trace reads records by that, not by the module's BTF,
- * which is not there when a module is built without vmlinux, as DKMS does.
+ * They are a stable interface (docs/performance.md). Events keep their names, and fields keep their
+ * names and their offsets after struct trace_entry. New fields go at the end, and new phases get
+ * new numbers. continuumctl trace relies on this, because a module built without vmlinux, as by
+ * DKMS, has no BTF.
  *
- *   /sys/kernel/tracing/events/continuum/handoff_phase
- *       once for each phase of an attempt, at either end
- *   /sys/kernel/tracing/events/continuum/handoff_record
- *       once for each record of the image: written by the source, or handed to
- *       the restorer, which asks for more when it has done what all that it
- *       was given say; it is given what has come, but nothing behind PAGES
- *   /sys/kernel/tracing/events/continuum/conn_sent
- *       once for each piece that the transport has taken from the sender, who is the
- *       present task; `total` counts what the connection has sent since it was made
- *   /sys/kernel/tracing/events/continuum/signal_sent
- *       once for each signal (suspend, resume, destroy: `what` above 64) sent from here,
- *       when its fate is known: `error` 0 if delivered, `took_ns` from the call to that
- *   /sys/kernel/tracing/events/continuum/tick_hook
- *       once for each tick of the scheduler that hit a user task: `cost_ns` in the hook,
- *       without ftrace's trampoline; `gpid` of the process that it hit, 0: none
- *   /sys/kernel/tracing/events/continuum/block
- *       once for each block that a node stores for another, hands out to another,
- *       copies, or lets go; `name` is how its name begins
+ * The events in /sys/kernel/tracing/events/continuum:
  *
- * `ns` is CLOCK_MONOTONIC of the node, whatever clock the trace itself has.
+ *   handoff_phase
+ *       Each phase of an attempt, on either side.
+ *   handoff_record
+ *       Each image record that the source writes or the restorer receives. The restorer gets all
+ *       records that have arrived, up to the next PAGES, and asks again when it has applied them.
+ *   conn_sent
+ *       Each chunk that the transport takes from the current task. `total` is the number of bytes
+ *       that the connection has sent.
+ *   signal_sent
+ *       Each signal sent from here, once its result is known. `what` is above 64 for suspend,
+ *       resume and destroy. `error` is 0 if it was delivered; `took_ns` is the time to the result.
+ *   tick_hook
+ *       Each scheduler tick that hits a user task. `cost_ns` is the time in the hook, without
+ *       ftrace's trampoline. `gpid` is the process that it hit, or 0.
+ *   block
+ *       Each block that this node stores for a peer, serves, copies or drops. `name` is the start
+ *       of the block's name.
+ *
+ * `ns` is the node's CLOCK_MONOTONIC, regardless of the trace clock.
  */
 #undef TRACE_SYSTEM
 #define TRACE_SYSTEM continuum
@@ -44,20 +44,33 @@
 
 #ifndef CTM_PHASES
 /*
- * Source: OFFER to RELEASED, below 32.  Destination: from 32 on.
+ * Phases of the source (below 32):
  *
- * offer: the OFFER leaves.  accepted: the answer is here.  freeze: the downtime
- * begins.  frozen.  begin: BEGIN leaves, before the freeze; ready: its answer is
- * here.  pages: all records before the first
- * page have been written.  end: END has been written.  prepared: PREPARED is
- * here.  commit: COMMIT leaves.  started: STARTED is here, the downtime ends.
- * released: the copy is dead.
+ *   offer      OFFER is sent
+ *   accepted   ACCEPT has arrived
+ *   begin      BEGIN is sent, normally before the freeze
+ *   ready      READY has arrived
+ *   freeze     the downtime begins
+ *   frozen     the process is frozen
+ *   pages      all records before the first page are written
+ *   end        END is written
+ *   prepared   PREPARED has arrived
+ *   commit     COMMIT is sent
+ *   started    STARTED has arrived; the downtime ends
+ *   released   the old copy is dead
  *
- * offered: the OFFER is here.  accept: ACCEPT leaves.  begun: BEGIN is here, a
- * keeper is woken.  woken: it runs.  leader: the restorer asks for its
- * first record.  waiting: the first thread is in its last wait.  built: the last
- * one is.  committed: COMMIT is here.  go: the threads may go.  running: the
- * last one returns into the program.
+ * Phases of the destination (from 32):
+ *
+ *   offered    OFFER has arrived
+ *   accept     ACCEPT is sent
+ *   begun      BEGIN has arrived, and a keeper is woken
+ *   woken      the keeper runs
+ *   leader     the restorer asks for its first record
+ *   waiting    the first thread is in the last wait
+ *   built      all threads are in the last wait
+ *   committed  COMMIT has arrived
+ *   go         the threads may resume
+ *   running    the last thread returns to the program
  */
 #define CTM_PHASES(P)							\
 	P(OFFER, 0, "offer") P(ACCEPTED, 1, "accepted")			\
@@ -78,8 +91,8 @@
 enum ctm_phase { CTM_PHASES(CTM_PHASE_ENUM) };
 
 /*
- * stored: for node, or refused; given: to node; copied: to node, by repair or
- * rebalancing; let go: for others have it
+ * stored: stored for `node`, or refused. given: served to `node`. copied: sent to `node` for repair
+ * or rebalancing. let go: dropped, because other nodes have it.
  */
 #define CTM_BLOCK_DEEDS(P)						\
 	P(STORED, 0, "stored") P(GIVEN, 1, "given") P(COPIED, 2, "copied") P(LET_GO, 3, "let go")
@@ -217,7 +230,7 @@ TRACE_EVENT(block,
 
 #endif /* CTM_TRACE_H */
 
-/* behind the guard: this header is read several times */
+/* Outside the include guard, because this header is read several times. */
 #undef TRACE_INCLUDE_PATH
 #define TRACE_INCLUDE_PATH base
 #undef TRACE_INCLUDE_FILE
