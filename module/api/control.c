@@ -66,7 +66,7 @@ int ctm_node_up(const struct ctm_node_config *cfg, const u8 (*keys)[CTM_NODE_KEY
 	} while (!mine.boot);
 	ctm_node_set_config(&mine);
 	ctm_node_refresh();
-	/* a peer may come as soon as the sockets listen */
+	/* A peer may connect as soon as the sockets listen. */
 	ctm_node_set_up(true);
 	err = net_up(&mine, why);
 	if (err) {
@@ -83,7 +83,7 @@ out:
 	return err;
 }
 
-/* "2 processes live here: alpha.17 (make), ..." */
+/* Write the reason for refusing to go down: the processes that still run here. */
 static void list_processes(unsigned int n, char *why)
 {
 	struct ctm_info *all = NULL;
@@ -116,7 +116,7 @@ int ctm_node_down(bool force, char *why)
 		return -EBUSY;
 	}
 	ctm_peers_leave();
-	/* no new connection, no new call from here on */
+	/* No new connections or RPCs are accepted from here on. */
 	ctm_node_set_up(false);
 	ctm_tcp_down();
 	ctm_dgram_down();
@@ -130,7 +130,7 @@ out:
 	return 0;
 }
 
-static int while_up(char *why)
+static int require_up(char *why)
 {
 	lockdep_assert_held(&node_mutex);
 	if (ctm_node_is_up())
@@ -144,7 +144,7 @@ int ctm_node_join(const struct ctm_addr *addr, bool wait, char *why)
 	int err;
 
 	mutex_lock(&node_mutex);
-	err = while_up(why) ?: ctm_peers_join(addr, wait, why);
+	err = require_up(why) ?: ctm_peers_join(addr, wait, why);
 	mutex_unlock(&node_mutex);
 	return err;
 }
@@ -154,7 +154,7 @@ int ctm_node_leave(char *why)
 	int err;
 
 	mutex_lock(&node_mutex);
-	err = while_up(why);
+	err = require_up(why);
 	if (!err)
 		ctm_peers_leave();
 	mutex_unlock(&node_mutex);
@@ -179,7 +179,7 @@ err_ktls:
 	return err;
 }
 
-/* What handed work in from user space is gone already; the rest still stands. */
+/* The device and netlink have already stopped; all other parts still run. */
 void ctm_net_exit(void)
 {
 	char why[CTM_REASON_MAX];

@@ -10,14 +10,14 @@
 struct ctm_addr;
 
 /*
- * The commands of netlink.c.  Context: process, sleep; one at a time.  @why
- * (CTM_REASON_MAX) gets the cause of an error.
+ * The commands of api/netlink.c. They may sleep and run one at a time. @why is a buffer of
+ * CTM_REASON_MAX bytes for the reason of an error.
  */
 int ctm_node_up(const struct ctm_node_config *cfg, const u8 (*keys)[CTM_NODE_KEY],
 		unsigned int nkeys, char *why);
 int ctm_node_down(bool force, char *why);
 
-/** join, leave: see net/peers.h; -ENETDOWN while the node is down */
+/* See net/peers.h. Both return -ENETDOWN while the node is down. */
 int ctm_node_join(const struct ctm_addr *addr, bool wait, char *why);
 int ctm_node_leave(char *why);
 

@@ -22,7 +22,7 @@
 #include "dump/internal.h"
 #include "remote/file.h"
 
-/* entries, before those of areas that are one are put together */
+/* Limit on entries before the mappings of the same file are merged. */
 #define MAPPED_MAX	(16 * CTM_FILES_MAX)
 
 /* Set once, before /dev/continuum exists, and so before any process can be dumped. */
@@ -40,39 +40,39 @@ static bool read_only(const struct file *f)
 	return (f->f_flags & O_ACCMODE) == O_RDONLY;
 }
 
-static bool is_users(const struct file *f)
+static bool is_user_fs(const struct file *f)
 {
 	return ctm_fs_users(file_inode(f)->i_sb);
 }
 
 /*
- * A program or library that is being loaded is to be mapped next, which a remote
- * file cannot be; nobody adds to one that is in use.
+ * A program or library that is being loaded will be mapped next, so it cannot become a remote file.
+ * A copy at the destination is safe, because such a file is not modified while in use.
  */
 static bool is_elf(struct file *f)
 {
 	char magic[SELFMAG];
 	loff_t pos = 0;
 
-	return !is_users(f) && kernel_read(f, magic, sizeof(magic), &pos) == sizeof(magic) &&
+	return !is_user_fs(f) && kernel_read(f, magic, sizeof(magic), &pos) == sizeof(magic) &&
 	       !memcmp(magic, ELFMAG, SELFMAG);
 }
 
-static void refuse(struct ctm_open *o, const char *why)
+static void refuse_file(struct ctm_open *o, const char *why)
 {
 	strscpy(o->refused, why, sizeof(o->refused));
 }
 
-/* by path, whatever is there when it is restored; who shares its offset now will not then */
-static void classify_kept(struct ctm_files *t, struct ctm_open *o)
+/* A checkpoint reopens whatever is at the path later. The file offset is no longer shared. */
+static void classify_for_checkpoint(struct ctm_files *t, struct ctm_open *o)
 {
 	if (t->c)
 		o->ident = ctm_ident_have(t->c, file_user_path(o->file));
 	o->kind = CTM_FILE_PATH;
 }
 
-/* Return: false when it was opened after the destination had been asked what it has */
-static bool ask_ident(struct ctm_files *t, struct ctm_open *o)
+/* Return false if the file was opened after the OFFER, so the destination was not asked. */
+static bool lookup_ident(struct ctm_files *t, struct ctm_open *o)
 {
 	unsigned int before = t->c->unasked;
 
@@ -81,19 +81,20 @@ static bool ask_ident(struct ctm_files *t, struct ctm_open *o)
 }
 
 /*
- * A file on a file system of the network that the destination did not have was most likely made, renamed
- * or written after it was asked.  At home it would be slow for good, and miss what is done to its name abroad.
+ * If the destination did not find a file on a network file system, the file was probably created,
+ * renamed or written after the OFFER. Fail so that the next attempt asks again. Kept at home, the
+ * file would stay slow and would miss changes to its name on the remote host.
  */
-static void ask_again(struct ctm_files *t, struct ctm_open *o)
+static void request_retry(struct ctm_files *t, struct ctm_open *o)
 {
 	t->c->unasked++;
-	refuse(o, "a file that the destination has not seen yet");
+	refuse_file(o, "a file that the destination has not seen yet");
 }
 
 /*
- * --home-fs: a path leads to the same file wherever it goes.  But what is open at home stays
- * there, for that outlives the connection to home; only a program that is being loaded has to be
- * mapped.  Return: false when it is none of home's files
+ * With --home-fs, a path names the same file on every node. A file that is open at home still stays
+ * there, because it then survives a loss of the connection. The exception is a program that is
+ * being loaded, which must be mappable. Return false if the file is not one of the home node's.
  */
 static bool classify_home_path(struct ctm_files *t, struct ctm_open *o, bool alone)
 {
@@ -111,8 +112,8 @@ static bool classify_home_path(struct ctm_files *t, struct ctm_open *o, bool alo
 	return true;
 }
 
-/* /proc/PID/mem and the like: what is written there is for a process, which leaves */
-static bool of_process(const struct file *f)
+/* Check for files such as /proc/PID/mem, where a write acts on a process that is leaving. */
+static bool is_proc_pid_file(const struct file *f)
 {
 	const struct dentry *d = f->f_path.dentry;
 
@@ -130,45 +131,45 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 	if (ctm_named_shm_classify(t, o) || ctm_shmem_classify(t, o))
 		return;
 	if (!strcmp(sb->s_type->name, "mqueue")) {
-		refuse(o, "a message queue (mq_open)");
+		refuse_file(o, "a message queue (mq_open)");
 		return;
 	}
 	if (ctm_huge_shift(o->file)) {
-		refuse(o, "a file of huge pages");
+		refuse_file(o, "a file of huge pages");
 		return;
 	}
 	if (ctm_removed_classify(t, o))
 		return;
 	if (t->checkpoint) {
-		classify_kept(t, o);
+		classify_for_checkpoint(t, o);
 		return;
 	}
-	if (sb->s_magic == PROC_SUPER_MAGIC && !read_only(o->file) && of_process(o->file)) {
-		refuse(o, "a file of /proc by which it changes a process");
+	if (sb->s_magic == PROC_SUPER_MAGIC && !read_only(o->file) && is_proc_pid_file(o->file)) {
+		refuse_file(o, "a file of /proc by which it changes a process");
 		return;
 	}
 	if (alone && sb->s_magic == PROC_SUPER_MAGIC && read_only(o->file)) {
-		o->kind = CTM_FILE_PATH;	/* its like is in the capsule's own /proc */
+		o->kind = CTM_FILE_PATH;	/* the capsule's own /proc has its equivalent */
 		return;
 	}
 	if (t->homefs && classify_home_path(t, o, alone))
 		return;
 	if (t->c)
-		asked = ask_ident(t, o);
+		asked = lookup_ident(t, o);
 	if (alone && (o->ident ? o->ident->flags & CTM_IDENT_SHARED_FS : !t->c && ctm_fs_shared(sb)))
 		o->kind = CTM_FILE_PATH;
 	else if (alone && read_only(o->file) && (o->ident || !t->c) &&
 		 (!t->at_home || is_elf(o->file)))
 		o->kind = CTM_FILE_PATH;
 	else if (alone && read_only(o->file) && !asked && is_elf(o->file))
-		refuse(o, "a program that is just being loaded");	/* the next attempt asks */
+		refuse_file(o, "a program that is just being loaded");	/* retried */
 	else if (alone && t->c && t->c->may_retry && ctm_fs_shared(sb))
-		ask_again(t, o);
+		request_retry(t, o);
 	else
 		ctm_stay_home(t, o, "a file");
 }
 
-/* a directory, or whatever O_PATH names: a place in the tree of files */
+/* Classify a directory or an O_PATH descriptor. */
 static void classify_place(struct ctm_files *t, struct ctm_open *o, const char *what)
 {
 	bool proc = file_inode(o->file)->i_sb->s_magic == PROC_SUPER_MAGIC;
@@ -184,7 +185,7 @@ static void classify_place(struct ctm_files *t, struct ctm_open *o, const char *
 		o->kind = CTM_FILE_PATH;
 }
 
-/* the pty that the keeper owns is the controlling terminal of its session */
+/* The keeper's pty is the controlling terminal of the leader's session. */
 static bool is_own_tty(struct ctm_files *t, const struct file *f)
 {
 	struct tty_struct *tty = ctm_tty_of(f);
@@ -202,7 +203,7 @@ static bool is_own_tty(struct ctm_files *t, const struct file *f)
 	return ret;
 }
 
-/* null, zero, full, random, urandom: the same everywhere, and without state */
+/* null, zero, full, random and urandom are stateless and the same on every node. */
 static bool is_mem_device(dev_t dev)
 {
 	return MAJOR(dev) == MEM_MAJOR &&
@@ -230,12 +231,12 @@ static void classify_fifo(struct ctm_files *t, struct ctm_open *o)
 {
 	const struct pipe_inode_info *pipe = file_inode(o->file)->i_pipe;
 
-	/* one whose other end nobody holds is not the process's own affair: a child shares it */
+	/* A forked child can share a pipe that has only one end open, by leaving it at home. */
 	if (!ctm_pipe_classify(t, o) || (t->fork && !(pipe->readers && pipe->writers)))
 		ctm_stay_home(t, o, "a pipe");
 }
 
-/* what fork(2) lets parent and child share, and nothing can between nodes */
+/* Refuse the objects that fork(2) would share, but that cannot be shared between nodes. */
 static void refuse_shared(struct ctm_files *t, struct ctm_open *o)
 {
 	static const char *const what[] = {
@@ -256,8 +257,8 @@ static void refuse_shared(struct ctm_files *t, struct ctm_open *o)
 }
 
 /*
- * A lock is good against others at home, so the file stays there whatever the destination
- * has.  Return: false when it is not locked, or cannot stay: see judge_locks().
+ * A lock must exclude other processes at home, so a locked file stays there even if the destination
+ * has it. Return false if the file is not locked or cannot stay; see validate_locks().
  */
 static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 {
@@ -266,9 +267,9 @@ static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 	if (!held)
 		return false;
 	if (held & CTM_HELD_LEASE)
-		refuse(o, "holds a file lease");
+		refuse_file(o, "holds a file lease");
 	else if (t->fork)
-		refuse(o, "holds a file lock");
+		refuse_file(o, "holds a file lock");
 	else if (t->checkpoint)
 		o->relock = "holds a lock on what cannot be opened again";
 	else if (!t->at_home)
@@ -277,18 +278,21 @@ static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 		 ctm_is_named_shm(t->own_shm, o->file))
 		o->relock = "holds a lock on what is not a file on a disk";
 	else if (held & CTM_HELD_POSIX && o->file->f_op->lock)
-		refuse(o, "holds a file lock (fcntl) that a server knows of");
+		refuse_file(o, "holds a file lock (fcntl) that a server knows of");
 	else
 		o->kind = CTM_FILE_HOME;
 	o->locked = !o->refused[0] && !o->relock;
 	return !o->relock;
 }
 
-/* Of a file that others can open a lock would be theirs for a moment; a checkpoint has to live with that. */
-static void judge_locks(struct ctm_files *t, struct ctm_open *o)
+/*
+ * Retaking a lock leaves a gap in which another process could take it. That is acceptable only for
+ * a memfd, which others cannot open, and for a checkpoint.
+ */
+static void validate_locks(struct ctm_files *t, struct ctm_open *o)
 {
 	if (o->relock && !(o->fds && (o->kind == CTM_FILE_MEMFD || (t->checkpoint && o->kind == CTM_FILE_PATH))))
-		refuse(o, o->relock);
+		refuse_file(o, o->relock);
 }
 
 static bool is_open_twice(const struct ctm_files *t, const struct ctm_open *o)
@@ -302,27 +306,27 @@ static bool is_open_twice(const struct ctm_files *t, const struct ctm_open *o)
 }
 
 /*
- * A file that is mapped abroad while it is at home: what is written to it by way of another
- * opening would not be seen there.  Away from home there is no telling, and nobody else had it
- * when the process left.
+ * A file that stays at home and is mapped on a remote host must have no other writer, because the
+ * mapping would not see those writes. A remote host cannot check this, but it was checked when the
+ * process left home.
  */
-static void judge_memory(struct ctm_files *t, struct ctm_open *o)
+static void validate_mapping(struct ctm_files *t, struct ctm_open *o)
 {
 	if (!o->in_memory || o->refused[0] || ctm_rfile_handle(o->file))
 		return;
 	if (o->kind != CTM_FILE_HOME)
-		refuse(o, "shared memory in a file that cannot stay at home");
+		refuse_file(o, "shared memory in a file that cannot stay at home");
 	else if (o->file->f_flags & O_APPEND)
-		refuse(o, "shared memory in a file that is appended to");
+		refuse_file(o, "shared memory in a file that is appended to");
 	else if (is_open_twice(t, o))
-		refuse(o, "shared memory in a file that it has open more than once");
+		refuse_file(o, "shared memory in a file that it has open more than once");
 	else if (ctm_open_outside(t, o) ||
 		 atomic_read(&file_inode(o->file)->i_writecount) > !!(o->file->f_mode & FMODE_WRITE))
-		refuse(o, "shared memory in a file that somebody else has open, too");
+		refuse_file(o, "shared memory in a file that somebody else has open, too");
 }
 
-/* SIGIO: who is told has to be in the image, and to be told from where the file is */
-static void judge_owner(struct ctm_open *o)
+/* The recipient of SIGIO must be in the image, and on the same node as the file. */
+static void validate_owner(struct ctm_open *o)
 {
 	struct fown_struct *own = file_f_owner(o->file);
 	bool thread, told;
@@ -331,29 +335,29 @@ static void judge_owner(struct ctm_open *o)
 		return;
 	read_lock_irq(&own->lock);
 	rcu_read_lock();
-	told = own->pid && pid_task(own->pid, own->pid_type);	/* who has ended is told nothing */
+	told = own->pid && pid_task(own->pid, own->pid_type);	/* ignore a dead owner */
 	rcu_read_unlock();
 	thread = told && own->pid_type == PIDTYPE_PID;
 	read_unlock_irq(&own->lock);
 	if (thread)
-		refuse(o, "sends signals to one thread (F_SETOWN_EX)");
+		refuse_file(o, "sends signals to one thread (F_SETOWN_EX)");
 	else if (o->kind == CTM_FILE_HOME && o->file->f_flags & FASYNC)
-		refuse(o, "sends signals (O_ASYNC), and would have to stay at home");
+		refuse_file(o, "sends signals (O_ASYNC), and would have to stay at home");
 	else if (o->kind == CTM_FILE_HOME && told && !o->handle && S_ISSOCK(file_inode(o->file)->i_mode))
-		refuse(o, "sends SIGURG (F_SETOWN), and would have to stay at home");
+		refuse_file(o, "sends SIGURG (F_SETOWN), and would have to stay at home");
 	else if (told && S_ISDIR(file_inode(o->file)->i_mode))
-		refuse(o, "a directory that it watches (F_NOTIFY)");
+		refuse_file(o, "a directory that it watches (F_NOTIFY)");
 }
 
-/* The restorer sends them before members exist, and finishes some kinds by way of a descriptor. */
-static void judge_flight(struct ctm_open *o)
+/* The restorer queues files in flight before members exist; some kinds need a descriptor. */
+static void validate_in_flight(struct ctm_open *o)
 {
 	if (o->refused[0] || !o->flying)
 		return;
 	if (o->kind == CTM_FILE_PIDFD)
-		refuse(o, "a pidfd that is in flight in a socket");
+		refuse_file(o, "a pidfd that is in flight in a socket");
 	else if (!o->fds && (o->kind == CTM_FILE_EPOLL || o->kind == CTM_FILE_TIMERFD))
-		refuse(o, "an epoll or timerfd that is nowhere but in flight in a socket");
+		refuse_file(o, "an epoll or timerfd that is nowhere but in flight in a socket");
 }
 
 static void classify_one(struct ctm_files *t, struct ctm_open *o)
@@ -367,8 +371,8 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 		o->kind = CTM_FILE_HOME;
 		if (t->checkpoint)
 			ctm_open_as_stream(t, o, "a file that is at its home");
-		else if (t->c && ctm_rfile_sync(o->file))	/* before the next host looks */
-			refuse(o, "a file at home, which does not take what was changed in memory");
+		else if (t->c && ctm_rfile_sync(o->file))	/* for the next host */
+			refuse_file(o, "a file at home, which does not take what was changed in memory");
 		return;
 	}
 	if (o->file->f_mode & FMODE_PATH) {
@@ -399,15 +403,15 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 			ctm_stay_home(t, o, "a socket");
 		break;
 	default:
-		refuse(o, "a file of unknown kind");
+		refuse_file(o, "a file of unknown kind");
 	}
 }
 
-/* ---- files of areas ---- */
+/* ---- mapped files ---- */
 
 /*
- * What areas alone refer to is opened again by its path: of programs that share a library one
- * entry will do, although each has opened it for itself.
+ * A file that is only mapped is reopened by path, so members that each opened the same library can
+ * share one entry.
  */
 static struct ctm_open *find_mapped(struct ctm_files *t, const struct file *f)
 {
@@ -423,7 +427,7 @@ static struct ctm_open *find_mapped(struct ctm_files *t, const struct file *f)
 	return NULL;
 }
 
-/* room for entries of areas: one for each at most, of segments and of names in /dev/shm */
+/* Make room for one more entry per mapped file, System V segment and name in /dev/shm. */
 static int make_room(struct ctm_files *t)
 {
 	unsigned int i, want = t->n + t->nsegments + t->nnames;
@@ -446,10 +450,10 @@ static int make_room(struct ctm_files *t)
 	return 0;
 }
 
-/* a shared read-only view of a file that nobody writes may be shipped by content */
+/* A mapping can be copied if it is private, or if no process has the file open for writing. */
 static bool may_copy(const struct ctm_area *a)
 {
-	return !is_users(a->file) &&
+	return !is_user_fs(a->file) &&
 	       (a->kind == CTM_VMA_FILE_PRIVATE || !inode_is_open_for_write(file_inode(a->file)));
 }
 
@@ -460,7 +464,7 @@ static void copy_area(struct ctm_area *a)
 	a->isize = ctm_rfile_size(a->file);
 }
 
-/* the area refers to its file, and so does our copy of it */
+/* The VMA holds one reference to the file, and our copy of the VMA holds another. */
 static void count_area(struct ctm_open *o)
 {
 	o->maps++;
@@ -468,8 +472,8 @@ static void count_area(struct ctm_open *o)
 }
 
 /*
- * Memory in a file that stays at home: the same open file as that of descriptors, if there are
- * any.  @o: that, or NULL
+ * Handle a mapping of a file that stays at home. @o is the entry of a descriptor for the same open
+ * file, or NULL.
  */
 static void map_home(struct ctm_files *t, struct ctm_area *a, struct ctm_open *o)
 {
@@ -483,7 +487,7 @@ static void map_home(struct ctm_files *t, struct ctm_area *a, struct ctm_open *o
 	a->id = o->id;
 }
 
-/* Return: is it a shared mapping that nothing else will do for, and that can go on there? */
+/* Check for a shared mapping that cannot be copied but can be backed by the file at home. */
 static bool wants_home(const struct ctm_files *t, const struct ctm_area *a)
 {
 	return a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
@@ -491,14 +495,14 @@ static bool wants_home(const struct ctm_files *t, const struct ctm_area *a)
 	       (t->at_home || ctm_rfile_handle(a->file));
 }
 
-/* @fd_entry: that of a descriptor on the same open file, or NULL */
+/* @fd_entry is the entry of a descriptor for the same open file, or NULL. */
 static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *fd_entry)
 {
 	bool writable = a->kind == CTM_VMA_FILE_SHARED && a->vm_flags & VM_MAYWRITE;
 	const struct ctm_file_ident *id;
 	struct ctm_open *o = find_mapped(t, a->file);
 
-	/* a remote file has no path here that would mean anything */
+	/* A remote file has no meaningful path on this node. */
 	id = o ? o->ident : ctm_rfile_handle(a->file) ? NULL : ctm_ident_have(t->c, file_user_path(a->file));
 	if (wants_home(t, a) && !(id && id->flags & CTM_IDENT_SHARED_FS))
 		map_home(t, a, fd_entry);
@@ -518,7 +522,7 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 	} else if (may_copy(a)) {
 		copy_area(a);
 	} else {
-		a->refused = is_users(a->file) ? "a mapping of a file that a user serves (FUSE), which the destination does not have" :
+		a->refused = is_user_fs(a->file) ? "a mapping of a file that a user serves (FUSE), which the destination does not have" :
 			     "a shared mapping of a file that the destination does not have";
 	}
 }
@@ -532,7 +536,7 @@ static void add_segments(struct ctm_files *t)
 		ctm_files_add(t, t->segment[i].file, false)->segment = &t->segment[i];
 }
 
-/* what is in /dev/shm has to be read, whether anybody has it open or not */
+/* The files in /dev/shm must be dumped even if no member has them open. */
 static int add_names(struct ctm_files *t)
 {
 	unsigned int i;
@@ -548,7 +552,7 @@ static int add_names(struct ctm_files *t)
 	return 0;
 }
 
-/* whose memory it is: each attachment has a file of its own on it */
+/* Find the segment of a mapping. Each attachment has its own struct file. */
 static struct ctm_open *find_segment(struct ctm_files *t, struct ctm_area *a)
 {
 	struct ctm_open *o = t->o + t->segments_at, *end = o + t->nsegments;
@@ -561,7 +565,7 @@ static struct ctm_open *find_segment(struct ctm_files *t, struct ctm_area *a)
 	return NULL;
 }
 
-/* shared memory: its open file is one with that of the memfd's descriptors */
+/* Shared memory uses the same entry as the memfd's descriptors. */
 static void map_shmem(struct ctm_files *t, struct ctm_area *a)
 {
 	struct ctm_open *o = find_segment(t, a) ?: ctm_files_find(t, a->file);
@@ -574,7 +578,7 @@ static void map_shmem(struct ctm_files *t, struct ctm_area *a)
 	a->id = o->id;
 }
 
-/* shared memory, or memory in a removed file that nothing else will do for */
+/* Check whether the contents go in the image: shared memory, or a shared unlinked file. */
 static bool is_carried(const struct ctm_files *t, const struct ctm_area *a)
 {
 	return ctm_is_shmem(a->file) || ctm_is_named_shm(t->own_shm, a->file) ||
@@ -590,14 +594,14 @@ static void map_areas(struct ctm_files *t, struct ctm_areas *as)
 		struct ctm_area *a = &as->a[i];
 		struct ctm_open *o;
 
-		cond_resched();			/* each looks through all of them */
+		cond_resched();			/* this loop is quadratic */
 		if (!a->file || a->refused)
 			continue;
 		if (is_carried(t, a)) {
 			map_shmem(t, a);
 			continue;
 		}
-		o = ctm_files_find(t, a->file);	/* mapped and open under the same open() */
+		o = ctm_files_find(t, a->file);	/* a descriptor for the same open file */
 		if (o)
 			count_area(o);
 		if (t->c)
@@ -630,20 +634,20 @@ int ctm_files_classify(struct ctm_files *t)
 	for (i = 0; !err && i < t->n; i++) {
 		if (t->o[i].mapped)
 			continue;
-		cond_resched();			/* a pipe looks for its other end */
+		cond_resched();			/* each pipe searches the list for its other end */
 		t->unsure = false;
 		classify_one(t, &t->o[i]);
-		judge_owner(&t->o[i]);
-		judge_flight(&t->o[i]);
-		judge_locks(t, &t->o[i]);
-		judge_memory(t, &t->o[i]);
+		validate_owner(&t->o[i]);
+		validate_in_flight(&t->o[i]);
+		validate_locks(t, &t->o[i]);
+		validate_mapping(t, &t->o[i]);
 		refuse_shared(t, &t->o[i]);
 		t->o[i].unsure = t->unsure;
 	}
 	return err;
 }
 
-/* ---- what stops it ---- */
+/* ---- explain ---- */
 
 const char *ctm_refusal_text(bool checkpoint)
 {
@@ -652,14 +656,14 @@ const char *ctm_refusal_text(bool checkpoint)
 
 static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, char *buf)
 {
-	/* what it is called at home is not known here */
+	/* The path of a remote file is known only at home. */
 	const char *path = ctm_rfile_handle(o->file) ? "an open file of its home" :
 						       ctm_path(file_user_path(o->file), buf);
 
 	if (IS_ERR(path))
 		path = "?";
 	x->leader = o->holder ? o->holder->leader : x->top;
-	/* an eventfd may have seemed to be another's, too, for somebody was just reading it */
+	/* A read in progress can make an eventfd look as if an outside process shared it. */
 	if (o->unsure && (o->refused[0] || (o->kind == CTM_FILE_HOME &&
 					    file_inode(o->file)->i_sb->s_magic == ANON_INODE_FS_MAGIC)))
 		x->unsure = true;
@@ -688,12 +692,12 @@ static void explain_names(struct ctm_explain_ctx *x, const struct ctm_files *t)
 		for (k = 0; k < t->n; k++)
 			if (file_inode(t->o[k].file) == d_inode(t->name[i].dentry))
 				break;
-		if (k < t->n && d_is_reg(t->name[i].dentry))	/* judged as what a member has open */
+		if (k < t->n && d_is_reg(t->name[i].dentry))	/* already checked as an open file */
 			continue;
 		why = t->fork ? "memory in /dev/shm, which a child elsewhere cannot share" :
 		      ctm_name_refused(t, &t->name[i]);
 		if (why) {
-			x->unsure |= !t->fork;	/* who runs may just be at it */
+			x->unsure |= !t->fork;	/* a running member may be changing it */
 			ctm_stop(x, "%s (%pd): %s", why, t->name[i].dentry, ctm_refusal_text(x->checkpoint));
 		}
 	}
@@ -706,8 +710,8 @@ static int fd_of_epoll(const void *arg, struct file *f, unsigned int fd)
 }
 
 /*
- * An epoll watches a file as long as anybody has a reference: of one that we hold, and the program
- * closes meanwhile, it would hear under a number that is another file's by then.
+ * An epoll watches a file as long as any reference exists. If we held one while the program closed
+ * the file, the program could get events for a descriptor number that it has reused.
  */
 static bool has_epoll(struct ctm_tgroups *tree)
 {
@@ -747,7 +751,7 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 
 	explain_paths(x);
 	if (!x->frozen && !x->fork && has_epoll(tree)) {
-		x->unsure = true;		/* it is looked at again, frozen */
+		x->unsure = true;		/* check again when it is frozen */
 		return;
 	}
 	buf = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * capture.c - drive the files of resource/ over a process
+ * The top level of explain and dump. The other files of dump/ each handle one kind of state.
  *
- * Explaining asks each of them what would stop a move; capturing does so again,
- * because the process ran on in between, and then lets each write its records in
- * the order of core/image.h: of one process of the capsule after the other, but for
- * the open files, which come with the first.
+ * Explain asks each of them what would stop a migration. The dump asks again, because the process
+ * has run in between, and then has each write its records in the order of core/image.h. The members
+ * of the capsule are written one after another; the open files of all of them go with the first.
  */
 #include <linux/delay.h>
 #include <linux/pid_namespace.h>
@@ -19,7 +18,7 @@
 #include "process/freeze.h"
 #include "signal/deliver.h"
 
-/* how often somebody who seems to share a file is looked at, 1 ms apart at least */
+/* How often a possibly transient obstacle is checked, at least 1 ms apart. */
 #define UNSURE_TRIES	20
 
 /* ---- findings ---- */
@@ -35,7 +34,7 @@ static void explain_budget(struct ctm_explain_ctx *x)
 static void explain_member(struct ctm_explain_ctx *x)
 {
 	if (x->leader->flags & PF_EXITING || x->leader->exit_state)
-		return;			/* ctm_explain_tree() has said so */
+		return;			/* ctm_explain_tree() has reported it */
 	ctm_explain_task(x);
 	ctm_explain_creds(x);
 	ctm_explain_ns(x);
@@ -56,7 +55,7 @@ int ctm_explain_process(struct ctm_explain_ctx *x)
 		ctm_stop(x, "its main thread has ended");
 		return 0;
 	}
-	/* whose other members and threads stay where they are */
+	/* A fork copies only the calling member. */
 	err = x->fork ? ctm_tgroups_one(&tree, x->leader) : ctm_tgroups_get(&tree, x->p, x->leader);
 	if (err == -E2BIG)
 		ctm_stop(x, "has more than %u processes: cannot move", CTM_TGROUPS_MAX);
@@ -64,7 +63,7 @@ int ctm_explain_process(struct ctm_explain_ctx *x)
 		ctm_stop(x, "it is ending");
 	if (err)
 		return err == -ENOMEM ? err : 0;
-	x->leader = x->top = tree.m->leader;	/* another thread may stand for it now */
+	x->leader = x->top = tree.m->leader;	/* another thread may represent it by now */
 	if (!x->fork)
 		ctm_explain_tree(x, &tree);
 	ctm_each_tgroup(m, &tree) {
@@ -75,7 +74,7 @@ int ctm_explain_process(struct ctm_explain_ctx *x)
 	ctm_explain_sysv(x);
 	ctm_explain_files(x, &tree);
 	explain_budget(x);
-	/* members that run come, go and load programs while they are looked at */
+	/* Running members can fork, exit and exec while they are examined. */
 	x->unsure |= x->blockers && tree.n > 1 && !x->frozen;
 	ctm_tgroups_put(&tree);
 	x->leader = x->top = top;
@@ -99,7 +98,7 @@ int ctm_explain_frozen(struct ctm_explain_ctx *x)
 	}
 }
 
-/* what ran on since it was explained is looked at again, now that it stands still */
+/* The process has run since it was explained, so check it again now that it is frozen. */
 static int check_again(struct ctm_capture *c)
 {
 	struct ctm_explain_ctx x = {
@@ -114,12 +113,12 @@ static int check_again(struct ctm_capture *c)
 		if (bad)
 			return ctm_fail(c, -EAGAIN, "thread %.16s %s: try again", c->tasks[i]->comm, bad);
 	}
-	x.room = CTM_REASON_MAX;	/* only the first finding is wanted */
+	x.room = CTM_REASON_MAX;	/* only the first finding is needed */
 	x.buf = c->buf;
 	return ctm_explain_frozen(&x) ?: x.blockers ? ctm_fail(c, -EOPNOTSUPP, "%s", x.first) : 0;
 }
 
-/* threads that the process may start between the announcement and the freeze */
+/* Allow for threads that the process starts between BEGIN and the freeze. */
 static unsigned int spare_threads(unsigned int threads)
 {
 	return min(threads / 4 + 4, CTM_THREADS_MAX - min(threads, CTM_THREADS_MAX));
@@ -148,9 +147,9 @@ int ctm_capture_hole(struct ctm_capture *c)
 	return err ? ctm_fail(c, err, "its address space has no room for the restorer") : 0;
 }
 
-/* ---- who is captured ---- */
+/* ---- the tasks to dump ---- */
 
-/* the threads of @m, its main one first, into @s->tasks; the process stands still */
+/* Add the threads of @m to @s->tasks, main thread first. The process is frozen. */
 static int hold_member(struct ctm_capture *c, struct ctm_capture_state *s, struct ctm_tgroup *m)
 {
 	unsigned int i;
@@ -170,7 +169,7 @@ static int hold_member(struct ctm_capture *c, struct ctm_capture_state *s, struc
 	return m->ntasks && m->tasks[0] == m->leader ? 0 : -EAGAIN;
 }
 
-/* nobody forks now, but who was dying goes on to do so */
+/* Frozen tasks cannot fork, but those that were exiting go on, so wait for them. */
 static int get_tree(struct ctm_capture *c, struct ctm_tgroups *tree)
 {
 	unsigned int tries = UNSURE_TRIES;
@@ -213,8 +212,8 @@ static int hold_members(struct ctm_capture *c, struct ctm_capture_state *s)
 	return s->ns ? 0 : -ESRCH;
 }
 
-/* from here on it is @m whose records are written */
-static void turn_to(struct ctm_capture *c, struct ctm_tgroup *m)
+/* Make @m the member whose records are written. */
+static void select_member(struct ctm_capture *c, struct ctm_tgroup *m)
 {
 	ctm_state(c)->now = m;
 	c->leader = m->leader;
@@ -243,7 +242,7 @@ static int gather_member(struct ctm_capture *c, struct ctm_tgroup *m)
 	return err;
 }
 
-static int gather(struct ctm_capture *c, struct ctm_capture_state *s)
+static int gather_state(struct ctm_capture *c, struct ctm_capture_state *s)
 {
 	struct ctm_tgroup *m;
 	int err = ctm_tgroups_areas(&s->tree, true);
@@ -269,7 +268,7 @@ static int gather(struct ctm_capture *c, struct ctm_capture_state *s)
 	return err;
 }
 
-/* ---- its records ---- */
+/* ---- the records ---- */
 
 static int put_head(struct ctm_capture *c, struct ctm_capture_state *s)
 {
@@ -290,7 +289,7 @@ static int put_head(struct ctm_capture *c, struct ctm_capture_state *s)
 	h.xfeatures = ctm_xstate_features(xstate, len);
 	h.xstate_size = len;
 	kvfree(xstate);
-	/* a child is of one thread, whichever that was */
+	/* A forked child consists of the calling thread only. */
 	h.leader = c->fork ? task_pid_nr_ns(c->leader, s->ns) : task_tgid_nr_ns(c->leader, s->ns);
 	h.uid = from_kuid(&init_user_ns, task_uid(c->leader));
 	ctm_clock_offsets(c->leader, &mono, &boot);
@@ -306,11 +305,11 @@ static int put_tty(struct ctm_capture *c)
 	return c->tty ? ctm_put(c, CTM_REC_TTY, c->tty, c->tty_len) : 0;
 }
 
-/* which signals those are that are applied or pending: later ones come with the COMMIT */
+/* Record the ids of the signals applied or pending so far. Later ones go with the COMMIT. */
 static int put_applied(struct ctm_capture *c)
 {
 	struct ctm_rec_applied *a = c->buf + sizeof(struct ctm_rec);
-	/* none of a checkpoint's: whoever restores it is sent others */
+	/* A process restored from a checkpoint does not receive the same signals again. */
 	unsigned int n = c->checkpoint ? 0 : ctm_signals_save(c->p, a, true);
 
 	return n ? ctm_put_record(c, CTM_REC_APPLIED, 0, n * sizeof(*a)) : 0;
@@ -353,7 +352,7 @@ static int put_steps(struct ctm_capture *c, const step_fn *step, unsigned int n)
 	return err;
 }
 
-/* no timers, no signals that wait, no result, no children: those are its parent's */
+/* A child inherits no running timers, pending signals, result or children. */
 static int put_fork(struct ctm_capture *c)
 {
 	static const step_fn steps[] = {
@@ -384,7 +383,7 @@ static int put_all(struct ctm_capture *c)
 	int err = put_steps(c, first, ARRAY_SIZE(first));
 
 	for (m = s->tree.m; !err && m; m = ctm_tgroups_next(&s->tree, m)) {
-		turn_to(c, m);
+		select_member(c, m);
 		if (m != s->tree.m)
 			err = ctm_capture_next(c);
 		if (!err)
@@ -396,7 +395,7 @@ static int put_all(struct ctm_capture *c)
 		if (!err)
 			err = put_steps(c, memory, ARRAY_SIZE(memory));
 	}
-	turn_to(c, s->tree.m);
+	select_member(c, s->tree.m);
 	return err ?: put_steps(c, last, ARRAY_SIZE(last));
 }
 
@@ -422,7 +421,7 @@ int ctm_capture_process(struct ctm_capture *c)
 	if (!err)
 		err = hold_members(c, s);
 	if (!err)
-		err = gather(c, s);
+		err = gather_state(c, s);
 	if (!err)
 		err = put_head(c, s);
 	if (!err)

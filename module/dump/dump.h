@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * capture.h - turn a frozen process into an image, and say what cannot be
+ * Dumps a frozen process into an image, and explains what prevents that.
  *
- * capture.c drives the files of resource/, one a kind of state.  Each has
- *   ctm_explain_X(struct ctm_explain_ctx *)  what would stop a move (may run
- *       while the process runs, so its word is not final), and
- *   ctm_capture_X(struct ctm_capture *)      writes its records (frozen).
+ * Each kind of state has its own file in dump/, with two functions that dump.c calls:
  *
- * Context of all: process, may sleep; the process does not run (frozen, or
- * current itself in self-capture), but it may be killed at any moment: every
- * look at a task's sighand, mm or files copes with their being gone.
+ *   ctm_explain_X()  reports what would stop a migration. The process may be running, so the
+ *                    result is not final.
+ *   ctm_capture_X()  writes the records. The process is frozen, or is dumping itself.
+ *
+ * All of them may sleep. The process can be killed at any time, so every access to a task's
+ * sighand, mm or files must cope with their being gone.
  */
 #ifndef CTM_CAPTURE_H
 #define CTM_CAPTURE_H
@@ -19,70 +19,80 @@
 #include "process/registry.h"
 
 /**
- * struct ctm_sink - where an image goes (journey.c: the connection)
- * @record: one record, header and payload in one buffer of @len bytes
- * @pages:  after the PAGES record: the pages themselves.  The sink takes its
- *          own references where it needs them after returning
+ * struct ctm_sink - the destination of an image, such as a connection
+ * @record: write one record; its header and payload are in one buffer
+ * @pages: write the pages that follow a PAGES record. The sink takes its own references if it needs
+ * the pages after returning.
  */
 struct ctm_sink {
 	int (*record)(struct ctm_sink *s, const struct ctm_rec *rec, u32 len);
 	int (*pages)(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr);
 };
 
-/** one identity that the destination compares: sent with the OFFER, answered by a bit each */
+/* The identity of a file. The OFFER lists them, and ACCEPT has a bit for each that matches. */
 struct ctm_file_ident {
 	__u64 ino;
 	__u64 isize;
 	__s64 mtime_ns;
-	__u64 fsid;		/* of the super block, for shared file systems */
+	__u64 fsid;		/* of the superblock, for shared file systems */
 	__u32 fstype;		/* s_magic */
 	__u32 mode;
 	__u32 flags;		/* CTM_IDENT_* */
 	__u32 path_len;
-	__u32 uid;		/* of its owner */
+	__u32 uid;		/* the file's owner */
 	__u32 pad;
-	/* path follows, without NUL */
+	/* The path is not NUL-terminated. */
 	char path[];
 };
-#define CTM_IDENT_SHARED_FS	(1u << 0)	/* must be the same file on the same shared file system */
-#define CTM_IDENT_CONTENT	(1u << 1)	/* identical content will do: size, mtime (and build id) */
+#define CTM_IDENT_SHARED_FS	(1u << 0)	/* must be the same file on a shared file system */
+#define CTM_IDENT_CONTENT	(1u << 1)	/* a copy will do: same size, mtime, build id */
 #define CTM_IDENT_DIR		(1u << 2)	/* a directory */
-#define CTM_IDENT_CWD		(1u << 3)	/* a working directory: it must be there */
+#define CTM_IDENT_CWD		(1u << 3)	/* a working directory, which must exist */
 
 struct ctm_capture;
 /**
- * ctm_idents_collect() - files that a destination might have too: of all members, of a fork its
- * caller's.  Before freezing.  Into @buf, a sequence of struct ctm_file_ident, each
- * 8-aligned.  Return: bytes, or -errno.  @count gets their number.
+ * ctm_idents_collect() - list, before the freeze, the files that a destination might also have
+ * @c: the dump; for a fork only the caller's files are listed, otherwise those of all members
+ * @buf: receives a sequence of struct ctm_file_ident, each aligned to 8 bytes
+ * @room: size of @buf
+ * @count: receives the number of files
+ *
+ * Return: the number of bytes used, or a negative errno.
  */
 ssize_t ctm_idents_collect(const struct ctm_capture *c, void *buf, size_t room, unsigned int *count);
 /**
- * ctm_idents_check() - at the destination: set bit i in @bits when file i is here
- * @uid, @gid: whoever will open them must be able to.  Return: 0 or -EBADMSG (malformed)
+ * ctm_idents_check() - check, at the destination, which of the listed files exist
+ * @buf: the list from ctm_idents_collect()
+ * @len: its length
+ * @count: the number of files
+ * @bits: bit i is set if file i is here
+ * @why: buffer of CTM_REASON_MAX bytes; set if something required, such as the cwd, is missing
+ *
+ * Return: 0, or -EBADMSG if the list is malformed.
  */
 int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned long *bits,
-		     char *why /* CTM_REASON_MAX; set when something required (cwd) is missing */);
+		     char *why);
 
 struct ctm_capture {
 	struct ctm_process *p;
 	struct ctm_sink *sink;
-	struct task_struct *leader;	/* of the capsule; while it is captured, of member after member */
-	struct task_struct **tasks;	/* all live threads of all members, leader first; referenced */
+	struct task_struct *leader;	/* the leader; during the dump, the current member's */
+	struct task_struct **tasks;	/* all live threads, leader first; referenced */
 	unsigned int ntasks;
-	bool self;			/* current captures itself in the MIGRATE call */
-	bool fork;			/* for children: what fork(2) leaves out is, @leader is the caller */
-	bool checkpoint;		/* to be restored when nothing of it is left: no file stays at home */
-	/* which of the identities collected before the destination has */
+	bool self;			/* current dumps itself in CTM_IOC_MIGRATE */
+	bool fork;			/* dump only what fork(2) copies; @leader is the caller */
+	bool checkpoint;		/* the image outlives the process: no file stays at home */
+	/* The file identities of the OFFER, and a bit for each that the destination has. */
 	const void *idents;
 	size_t idents_len;
 	unsigned int nidents;
 	const unsigned long *ident_bits;
-	bool may_retry;			/* if it is refused with @unasked, there will be another attempt */
-	unsigned int unasked;		/* needed so many that were opened after the list was made */
-	/* where the restorer is told to live: ctm_capture_hole() */
+	bool may_retry;			/* a failure because of @unasked will be retried */
+	unsigned int unasked;		/* needed files that were opened after the OFFER */
+	/* The address range announced for the restorer; see ctm_capture_hole(). */
 	u64 hole, hole_len;
-	bool outgrown;			/* meanwhile something else is there, or more threads are */
-	char *why;			/* CTM_REASON_MAX: the cause of an error */
+	bool outgrown;			/* that range is now in use, or too small */
+	char *why;			/* CTM_REASON_MAX bytes for the reason of an error */
 	const void *tty;		/* struct ctm_tty_state saved by the keeper, or NULL */
 	size_t tty_len;
 	u64 records, pages;		/* counted by ctm_put_* */
@@ -90,83 +100,123 @@ struct ctm_capture {
 	void *priv;			/* struct ctm_capture_state, until ctm_capture_done() */
 };
 
-/** ctm_put() - write a record from payload @data; ctm_put_buf(): payload of @len already in c->buf after a struct ctm_rec */
+/* Write a record. For ctm_put_buf(), the payload is already in c->buf after the header. */
 int ctm_put(struct ctm_capture *c, enum ctm_rec_type type, const void *data, u32 len);
 int ctm_put_buf(struct ctm_capture *c, enum ctm_rec_type type, u32 len);
-/** ctm_put_spare() - the same as ctm_put(), of what may be skipped by who does not know it */
+/* Like ctm_put(), for an optional record that a reader may skip if it does not know the type. */
 int ctm_put_spare(struct ctm_capture *c, enum ctm_rec_type type, const void *data, u32 len);
 
 /**
- * ctm_capture_hole() - choose c->hole, with room for some more threads
- * The process may run on: its capture looks whether the place is still free.
- * Return: 0 or -errno with c->why
+ * ctm_capture_hole() - choose the address range for the restorer, with room for some more threads
+ * @c: the dump; receives the range in c->hole and c->hole_len
+ *
+ * The process may still be running. The dump checks later that the range is still free.
+ *
+ * Return: 0, or a negative errno with c->why set.
  */
 int ctm_capture_hole(struct ctm_capture *c);
 /**
- * ctm_capture_process() - the whole image, HEAD to END, into c->sink
- * Frozen by the caller (or c->self).  Return: 0, or -errno with c->why set.
+ * ctm_capture_process() - write the whole image, from HEAD to END, to c->sink
+ * @c: the dump; the process must be frozen unless c->self is set
+ *
+ * Return: 0, or a negative errno with c->why set.
  */
 int ctm_capture_process(struct ctm_capture *c);
 /**
- * ctm_capture_done() - drop what the capture holds on the process (files, memory,
- * tasks, the marks of ctm_pending_new()).  Also after a failed capture, and twice.
- * Before the copy is killed it lets go of nothing that anybody would miss.
+ * ctm_capture_done() - drop the dump's references to files, memory, tasks and signal marks
+ * @c: the dump
+ *
+ * This may be called after a failed dump, and more than once. While the old copy is alive it holds
+ * its own references, so the call has no visible effect.
  */
 void ctm_capture_done(struct ctm_capture *c);
 
-/** ctm_capture_left() - before that, when the process runs elsewhere: names that went with it are removed here */
+/**
+ * ctm_capture_left() - remove the names of sockets and pipes that have migrated with the process
+ * @c: the dump
+ *
+ * Call this once the process runs elsewhere, before ctm_capture_done().
+ */
 void ctm_capture_left(struct ctm_capture *c);
 
-struct ctm_pending_mark;		/* resource/sig.c: which signals the image has */
+struct ctm_pending_mark;		/* dump/sig.c: the signals that the image contains */
 struct ctm_sigwatch;
-/** ctm_capture_watch() - let @w look at the thread groups that were captured.  Return: 0 or -ENOMEM */
+/**
+ * ctm_capture_watch() - point a signal watch at the dumped thread groups
+ * @c: the dump
+ * @w: the watch
+ *
+ * Return: 0 or -ENOMEM.
+ */
 int ctm_capture_watch(struct ctm_capture *c, struct ctm_sigwatch *w);
 /**
- * ctm_pending_new() - signals queued since the capture, into @out
- * Not those of timers: the timers travel themselves.
- * @rest: gets what does not fit there, and is switched on for each group in the same instant:
- *        all that comes later is noted there, if it was added
- * Return: their number; -ESRCH when a task is dying; -EAGAIN: they are too many
+ * ctm_pending_new() - collect the signals that were queued since the dump
+ * @c: the dump
+ * @out: receives the signals, except those of timers, because the timers themselves migrate
+ * @max: capacity of @out
+ * @rest: receives the signals that do not fit. It is enabled for each group atomically with the
+ * collection, so that, once added, it records all later signals.
+ *
+ * Return: the number of signals, -ESRCH if a task is dying, or -EAGAIN if there are too many.
  */
 int ctm_pending_new(struct ctm_capture *c, struct ctm_rec_pending *out, unsigned int max,
 		    struct ctm_sigwatch *rest);
 
-/** ctm_stop_told() - what the parent of @t, which is stopped, is told: by which signal; 0: it knows */
+/**
+ * ctm_stop_told() - set what wait() reports to the parent of a stopped task
+ * @t: the task
+ * @sig: the signal that stopped it, or 0 if the parent has already seen the stop
+ */
 void ctm_stop_told(struct task_struct *t, int sig);
 
 /**
- * ctm_nocldstop() - set or clear SA_NOCLDSTOP of @t's group, which cannot do so itself now
- * Return: 0, -EALREADY (as it was), -ESRCH
+ * ctm_nocldstop() - change SA_NOCLDSTOP on behalf of a thread group that cannot run
+ * @t: a task of the group
+ * @on: the new value
+ *
+ * Return: 0, -EALREADY if it already had that value, or -ESRCH.
  */
 int ctm_nocldstop(struct task_struct *t, bool on);
 
 /**
- * ctm_usage_set() - @u takes the place of what current's process, or a thread of it, has used
- * No clock of CPU time may be armed.  Waits for a thread to sleep.  Return: 0, -EINVAL,
- * -ESRCH, -EINTR: current is being killed
+ * ctm_usage_set() - overwrite the resource usage of current's process or of one of its threads
+ * @u: the new counters
+ *
+ * Context: waits for the thread to sleep. No CPU-time timer may be armed.
+ * Return: 0, -EINVAL, -ESRCH, or -EINTR if current is being killed.
  */
 int ctm_usage_set(const struct ctm_usage *u);
 
 struct ctm_explain_ctx {
 	struct ctm_process *p;
-	struct task_struct *leader;	/* of the capsule; while it is explained, of member after member */
-	struct task_struct *top;	/* of the capsule; ctm_explain_process() sets it */
-	char *buf;			/* lines */
-	size_t room, len;		/* len: bytes wanted so far, may pass room */
+	struct task_struct *leader;	/* the leader; during the walk, the current member's */
+	struct task_struct *top;	/* the capsule's leader; set by ctm_explain_process() */
+	char *buf;			/* the findings, one per line */
+	size_t room, len;		/* len is the size needed so far; it may exceed room */
 	unsigned int blockers;
-	char first[CTM_REASON_MAX];	/* the first blocker, for the error of migrate */
+	char first[CTM_REASON_MAX];	/* the first blocker: the reason if migrate fails */
 	bool at_home;
-	bool frozen;			/* it does not run: what is read is exact */
-	bool unsure;			/* a blocker may be somebody's call under way: ask again */
-	bool fork;			/* what would stop a fork of @leader, a thread */
-	bool checkpoint;		/* what would stop a checkpoint */
+	bool frozen;			/* the process does not run, so the findings are exact */
+	bool unsure;			/* a blocker may be caused by a call in progress; recheck */
+	bool fork;			/* explain a fork by the thread @leader */
+	bool checkpoint;		/* explain a checkpoint */
 };
-/** ctm_stop()/ctm_note() - add a "stop: " or "note: "/"home: " line, of x->leader */
+/* Add a finding about x->leader: a "stop: " line, or a line that starts with @kind. */
 __printf(2, 3) void ctm_stop(struct ctm_explain_ctx *x, const char *fmt, ...);
 __printf(3, 4) void ctm_note(struct ctm_explain_ctx *x, const char *kind, const char *fmt, ...);
-/** ctm_explain_process() - all findings.  Return: 0 or -errno; findings are in @x */
+/**
+ * ctm_explain_process() - collect all findings about a process
+ * @x: the process to examine; receives the findings
+ *
+ * Return: 0 or a negative errno. Blockers are not errors.
+ */
 int ctm_explain_process(struct ctm_explain_ctx *x);
-/** ctm_explain_frozen() - the same while it stands still: a blocker that may be gone in a moment gets that moment */
+/**
+ * ctm_explain_frozen() - explain a frozen process, briefly retrying transient blockers
+ * @x: the process to examine; receives the findings
+ *
+ * Return: as for ctm_explain_process().
+ */
 int ctm_explain_frozen(struct ctm_explain_ctx *x);
 
 /**

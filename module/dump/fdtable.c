@@ -2,13 +2,12 @@
 /*
  * Collects the descriptors of a capsule, and the open files that they refer to.
  *
- * A struct ctm_files lists each open file description once, with a reference,
- * and how often the members of the capsule refer to it: more references than that belong
- * to somebody outside, and then the file must not be rebuilt, because the two would
- * not share it any more.
+ * A struct ctm_files lists each open file description once, holds a reference to it, and counts the
+ * references from members of the capsule. Any further reference belongs to an outside process. Such
+ * a file must not be rebuilt at the destination, because it would no longer be shared.
  *
- * The descriptor table is read under task_lock and file_lock; what was found is
- * classified afterwards, as it may sleep.
+ * The descriptor table is read under task_lock and file_lock. Classification may sleep, so it is
+ * done afterwards.
  */
 #include <linux/fdtable.h>
 #include <linux/file.h>
@@ -30,7 +29,7 @@ struct fill {
 	struct files_struct *files;
 };
 
-/* also under file_lock, for each of thousands: so there is a hash */
+/* This uses a hash table, because it runs under file_lock for thousands of descriptors. */
 struct ctm_open *ctm_files_find(struct ctm_files *t, const struct file *f)
 {
 	u32 id = t->hash[hash_ptr(f, t->hash_bits)];
@@ -70,7 +69,7 @@ bool ctm_by_path(const struct file *f)
 	       file_inode(f)->i_sb->s_magic != ANON_INODE_FS_MAGIC;
 }
 
-/* iterate_fd() calls it under file_lock; a value other than 0 ends the walk */
+/* Called by iterate_fd() under file_lock. A nonzero result ends the walk. */
 static int fill_fd(const void *arg, struct file *f, unsigned int fd)
 {
 	const struct fill *fill = arg;
@@ -141,7 +140,7 @@ static int files_read(struct ctm_files *t, struct ctm_tgroup *m)
 	int err = -ESRCH;
 
 	if (m->e.shares & CTM_SHARES_FILES)
-		return 0;		/* they were read with its parent's */
+		return 0;		/* already read with its parent's table */
 	task_lock(m->leader);
 	fill.files = m->leader->files;
 	if (fill.files)
@@ -168,11 +167,11 @@ static int files_read_all(struct ctm_files *t)
 
 	ctm_each_tgroup(m, t->tree) {
 		err = files_read(t, m);
-		/* before it stands still one of them may end; with the first all do */
+		/* Before the freeze, a member other than the leader may exit. */
 		if (err && (err != -ESRCH || t->frozen || m == t->tree->m))
 			return err;
 	}
-	/* the list grows meanwhile: what is in flight may be a socket with more in it */
+	/* The list grows during this loop: a file in flight may be a socket that holds more. */
 	for (i = 0, err = 0; !err && i < t->n; i++)
 		err = ctm_sock_collect(t, &t->o[i]);
 	return err;
@@ -180,7 +179,7 @@ static int files_read_all(struct ctm_files *t)
 
 int ctm_files_get(struct ctm_files *t, struct ctm_tgroups *tree)
 {
-	unsigned int n, spare = 32;	/* for what is in flight, or opened meanwhile */
+	unsigned int n, spare = 32;	/* for files in flight or opened meanwhile */
 	int err;
 
 	t->tree = tree;
@@ -216,7 +215,7 @@ void ctm_capture_left(struct ctm_capture *c)
 
 	if (!t || t->homefs)
 		return;
-	cred = get_task_cred(t->tree->m[0].leader);	/* it may remove what it could remove itself */
+	cred = get_task_cred(t->tree->m[0].leader);	/* remove only what the process could */
 	for (i = 0; i < t->n; i++) {
 		const struct path *name = t->o[i].named ? &t->o[i].file->f_path : ctm_sock_file(&t->o[i]);
 
@@ -245,8 +244,8 @@ bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o)
 }
 
 /*
- * Of a checkpoint nothing stays at home: the three standard streams of its first process become
- * those of whoever restores it (CTM_STREAM()), if they are nothing that can be opened again.
+ * No file of a checkpoint stays at home. If a standard stream of the leader cannot be reopened, it
+ * is replaced by that of the caller that restores the checkpoint (CTM_STREAM()).
  */
 void ctm_open_as_stream(const struct ctm_files *t, struct ctm_open *o, const char *what)
 {

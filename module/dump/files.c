@@ -39,21 +39,21 @@ static void fill_common(struct ctm_capture *c, const struct ctm_open *o, struct 
 	r->id = o->id;
 	r->kind = o->kind;
 	r->oflags = f->f_flags & ~(O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC | O_CLOEXEC);
-	if (f->f_flags & __O_TMPFILE)		/* that is how it was made, and not what it is */
+	if (f->f_flags & __O_TMPFILE)		/* a creation flag, not a status flag */
 		r->oflags &= ~O_TMPFILE;
 	r->pos = f->f_pos;
 	r->handle = o->handle;
 	r->peer = o->kind == CTM_FILE_MEMFD || o->kind == CTM_FILE_PTM || o->kind == CTM_FILE_PTS ? o->peer : 0;
 	fill_owner(f, ctm_state(c)->ns, r);
-	if (o->kind == CTM_FILE_MAPPED)		/* what F_GETFL says of it does not matter */
+	if (o->kind == CTM_FILE_MAPPED)		/* no descriptor exposes its status flags */
 		r->oflags &= O_ACCMODE | O_LARGEFILE;
 	if (o->kind == CTM_FILE_HOME) {
 		r->mode = ctm_home_type(f);
 	} else if (o->ident && c->checkpoint) {
-		/* nobody changes it now: nobody should have changed it then */
+		/* A file that has no writer now must be unchanged at restore. */
 		bool same = !(o->ident->flags & CTM_IDENT_DIR) && !inode_is_open_for_write(file_inode(f));
 
-		/* not the inode: it may be another one after a reboot */
+		/* Omit the inode number, which may change after a reboot. */
 		r->mode = o->ident->mode;
 		r->isize = same ? o->ident->isize : 0;
 		r->u[1] = same ? (u64)o->ident->uid + 1 : 0;
@@ -108,8 +108,8 @@ static int fill_kind(struct ctm_capture *c, struct ctm_open *o, struct ctm_rec_f
 }
 
 /*
- * The same number at home and abroad: tools/continuumd/ninep.c.  Abroad the inode has it, and home
- * is not asked: it might not answer, and the process is frozen.
+ * The inode number is the same at home and on a remote host (tools/continuumd/ninep.c). A remote
+ * host uses the cached number, because home might not answer while the process is frozen.
  */
 static int fill_inode(struct ctm_capture *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
@@ -164,7 +164,7 @@ static bool same_peer(const struct ctm_open *a, const struct ctm_open *b)
 	return a->kind == CTM_FILE_MEMFD ? ctm_shmem_same(a->file, b->file) : ctm_same_channel(a, b);
 }
 
-/* both ends of a pipe or a pair, and all openings of a memfd, carry the id of the first */
+/* Give the ends of a pipe or socket pair, and all open files of a memfd, the id of the first. */
 static void number_peers(struct ctm_files *t)
 {
 	unsigned int i, k;
@@ -183,8 +183,8 @@ static void number_peers(struct ctm_files *t)
 	}
 }
 
-/* The destination asks home what sockets are like: it is to know by then. */
-static void tell_home(struct ctm_capture *c, struct ctm_files *t)
+/* The destination will ask home for the state of sockets, so bring home up to date first. */
+static void flush_remote_socks(struct ctm_capture *c, struct ctm_files *t)
 {
 	bool told = false;
 	unsigned int i;
@@ -201,7 +201,7 @@ static int put_files(struct ctm_capture *c, struct ctm_files *t)
 	unsigned int i;
 	int err = scratch ? 0 : -ENOMEM;
 
-	tell_home(c, t);
+	flush_remote_socks(c, t);
 
 	for (i = 0; !err && i < t->n; i++)
 		err = put_file(c, &t->o[i], scratch);
@@ -210,8 +210,9 @@ static int put_files(struct ctm_capture *c, struct ctm_files *t)
 }
 
 /*
- * What a pipe holds, told of its write end while there is one, or of its first opening, and an end of a pair.
- * Watches, too: now they do not hear of the files being opened.
+ * Write the contents of pipes and sockets. A pipe's data goes with its write end if there is one,
+ * or with its first open file. inotify watches also come here, after the files, so that they do not
+ * report the restorer's opens.
  */
 static int put_channels(struct ctm_capture *c, struct ctm_files *t)
 {
@@ -254,8 +255,8 @@ static int put_fds(struct ctm_capture *c, struct ctm_files *t)
 	return err;
 }
 
-/* the decisions with the destination's answer at hand; a refusal is new or came late */
-static int decide(struct ctm_capture *c, struct ctm_files *t)
+/* Classify the files with the destination's answer, which can reveal new refusals. */
+static int classify_or_fail(struct ctm_capture *c, struct ctm_files *t)
 {
 	const struct ctm_areas *as;
 	struct ctm_tgroup *m;
@@ -275,7 +276,7 @@ static int decide(struct ctm_capture *c, struct ctm_files *t)
 	}
 	for (i = 0; !err && i < t->n; i++) {
 		if (t->o[i].refused[0] && t->o[i].holder)
-			ctm_state(c)->now = t->o[i].holder;	/* whose it is; nothing is captured after it */
+			ctm_state(c)->now = t->o[i].holder;	/* for the message; the dump ends */
 		if (t->o[i].refused[0] && t->o[i].fd >= 0)
 			err = ctm_fail(c, -EOPNOTSUPP, "fd %d (%pD): %s: %s", t->o[i].fd,
 				       t->o[i].file, t->o[i].refused, ctm_refusal_text(c->checkpoint));
@@ -289,7 +290,7 @@ static int decide(struct ctm_capture *c, struct ctm_files *t)
 int ctm_capture_files(struct ctm_capture *c)
 {
 	struct ctm_files *t = &ctm_state(c)->files;
-	int err = decide(c, t);
+	int err = classify_or_fail(c, t);
 
 	if (err)
 		return err;

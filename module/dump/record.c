@@ -11,7 +11,7 @@
 
 /* ---- findings ---- */
 
-/* "process 1234 (sh): ", of a member; nothing of the leader */
+/* Write the prefix "process 1234 (sh): " for a member, or nothing for the leader. */
 static void name_member(const struct ctm_explain_ctx *x, char *buf, size_t room)
 {
 	buf[0] = 0;
@@ -39,7 +39,7 @@ void add_line(struct ctm_explain_ctx *x, const char *kind, const char *fmt, va_l
 	va_end(again);
 	x->len += n;
 	if (start < x->room)
-		strreplace(x->buf + start, '\n', '?');	/* in names: it would begin a finding */
+		strreplace(x->buf + start, '\n', '?');	/* or a name could forge a finding */
 	if (x->len < x->room)
 		x->buf[x->len] = '\n';
 	x->len++;
