@@ -11,8 +11,8 @@ static const struct {
 	int err;
 	const char *text;
 } words[] = {
-	{ ECANCELED, "it was called off" },
-	{ ECONNABORTED, "the connection was broken off" },
+	{ ECANCELED, "it was cancelled" },
+	{ ECONNABORTED, "the connection was aborted" },
 	{ ECONNREFUSED, "it refuses connections" },
 	{ ECONNRESET, "the other side closed the connection" },
 	{ EHOSTUNREACH, "it cannot be reached" },
@@ -20,11 +20,11 @@ static const struct {
 	{ EIO, "input or output failed" },
 	{ EMFILE, "too many open files" },
 	{ ENETDOWN, "the node is not up" },
-	{ ENETUNREACH, "no network leads there" },
+	{ ENETUNREACH, "the network is unreachable" },
 	{ ENOMEM, "out of memory" },
 	{ ENOSPC, "no room" },
 	{ EPIPE, "the other side closed the connection" },
-	{ EPROTO, "it speaks another version" },
+	{ EPROTO, "it uses another protocol version" },
 	{ ESHUTDOWN, "the connection was closed" },
 	{ ESRCH, "it does not know the process" },
 	{ ESTALE, "it knows a later copy of the process" },

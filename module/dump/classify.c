@@ -692,7 +692,7 @@ static void explain_names(struct ctm_explain_ctx *x, const struct ctm_files *t)
 		for (k = 0; k < t->n; k++)
 			if (file_inode(t->o[k].file) == d_inode(t->name[i].dentry))
 				break;
-		if (k < t->n && d_is_reg(t->name[i].dentry))	/* already checked as an open file */
+		if (k < t->n && d_is_reg(t->name[i].dentry))	/* checked as an open file */
 			continue;
 		why = t->fork ? "memory in /dev/shm, which a child elsewhere cannot share" :
 		      ctm_name_refused(t, &t->name[i]);

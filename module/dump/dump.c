@@ -205,7 +205,7 @@ static int hold_members(struct ctm_capture *c, struct ctm_capture_state *s)
 			break;
 	}
 	if (err || s->ntasks != c->ntasks || s->tree.unsettled)
-		return ctm_fail(c, -EAGAIN, "a process of it is just ending: try again");
+		return ctm_fail(c, -EAGAIN, "one of its processes is exiting: try again");
 	rcu_read_lock();
 	s->ns = task_active_pid_ns(c->leader);
 	rcu_read_unlock();
@@ -225,7 +225,7 @@ static int check_hole(struct ctm_capture *c, struct ctm_tgroup *m)
 	    ctm_areas_free(&m->areas, c->hole, c->hole_len))
 		return 0;
 	c->outgrown = true;
-	return ctm_fail(c, -EAGAIN, "it has grown since its place was prepared: try again");
+	return ctm_fail(c, -EAGAIN, "it has outgrown the space reserved for the restorer: try again");
 }
 
 static int gather_member(struct ctm_capture *c, struct ctm_tgroup *m)
@@ -427,7 +427,7 @@ int ctm_capture_process(struct ctm_capture *c)
 	if (!err)
 		err = c->fork ? put_fork(c) : put_all(c);
 	if (err == -ESRCH && s->tree.n > 1 && !is_ending(c->leader))
-		return ctm_fail(c, -EAGAIN, "a process of it is just ending: try again");
+		return ctm_fail(c, -EAGAIN, "one of its processes is exiting: try again");
 	if (err == -ESRCH)
 		ctm_fail(c, err, "it is ending");
 	return err;

@@ -119,7 +119,7 @@ static int fill_inode(struct ctm_capture *c, const struct ctm_open *o, struct ct
 	if (ctm_process_is_home(c->p))
 		err = vfs_getattr(file_user_path(o->file), &st, STATX_INO | STATX_TYPE, AT_STATX_SYNC_AS_STAT);
 	if (err)
-		return ctm_fail(c, err, "fd %d (%pD): its file system does not say which file it is: error %d",
+		return ctm_fail(c, err, "fd %d (%pD): cannot get its inode number: error %d",
 				o->fd, o->file, err);
 	r->mode = st.mode & S_IFMT;
 	r->ino = st.ino;

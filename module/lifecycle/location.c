@@ -186,14 +186,14 @@ void ctm_process_void(struct ctm_process *p)
 		ctm_rfiles_ended(p);
 		ctm_disown_locks(p);
 		if (ctm_kill_copy(p, VOID_KILL_MS))
-			pr_warn("continuum: process %s: tasks of a void copy do not die\n", ctm_gpid_words(p->gpid));
+			pr_warn("continuum: process %s: timed out killing an outdated copy\n", ctm_gpid_words(p->gpid));
 		ctm_process_unhost(p);
 		ctm_signals_forget(p);
 	}
 	mutex_unlock(&p->journey);
 	if (!was)
 		return;
-	pr_warn("continuum: process %s: the copy here was void and is gone\n", ctm_gpid_words(p->gpid));
+	pr_warn("continuum: process %s: the copy here was outdated and has been killed\n", ctm_gpid_words(p->gpid));
 	if (!ctm_process_is_home(p))
 		ctm_process_forget(p);
 }

@@ -95,7 +95,7 @@ static void set_default_reason(struct ctm_landing *l)
 	if (!l->error)
 		l->error = l->m.error ?: ECANCELED;
 	if (!l->why[0] && l->error == ETIMEDOUT)
-		snprintf(l->why, sizeof(l->why), "%s: what builds the process does not go on",
+		snprintf(l->why, sizeof(l->why), "%s: the restore timed out",
 			 ctm_node_name());
 	else if (!l->why[0])
 		snprintf(l->why, sizeof(l->why), "%s gave up: %s", ctm_node_name(),
@@ -118,7 +118,7 @@ static void do_discard(struct ctm_landing *l)
 	if (l->leader)
 		kill_pid(l->leader, SIGKILL, 1);
 	if (l->why[0])
-		pr_info_ratelimited("continuum: process %s: landing given up: %s\n", ctm_gpid_words(l->m.id.gpid),
+		pr_info_ratelimited("continuum: process %s: restore aborted: %s\n", ctm_gpid_words(l->m.id.gpid),
 				    l->why);
 	ctm_count(CTM_CNT_HANDOFF_ABORTED);
 }
@@ -326,7 +326,7 @@ static void dest_do_action(struct ctm_landing *l, enum ctm_ho_action a)
 		}
 		break;
 	case CTM_HO_ENTER_LIMBO:
-		pr_warn("continuum: process %s: landed copy in limbo: the source does not answer\n",
+		pr_warn("continuum: process %s: restored copy in limbo: the source does not answer\n",
 			ctm_gpid_words(l->m.id.gpid));
 		set_limbo(l, true);
 		break;
@@ -386,7 +386,7 @@ static void dest_handle_frame(struct ctm_landing *l, const struct ctm_ho_frame *
 		ev.error = ctm_ho_text_get(f, l->why);
 		break;
 	default:
-		ctm_dest_fail(l, EPROTO, "the source sent a frame that makes no sense here");
+		ctm_dest_fail(l, EPROTO, "the source sent an unexpected frame");
 		return;
 	}
 	ctm_dest_step(l, &ev);
@@ -577,7 +577,7 @@ int ctm_land_child(const struct ctm_land_order *o, u64 gpid, u32 index, char *wh
 	if (!l) {
 		if (o->wanted(o))
 			return ctm_pool_empty_error(why);
-		snprintf(why, CTM_REASON_MAX, "%s: it was given up", ctm_node_name());
+		snprintf(why, CTM_REASON_MAX, "%s: the restore was cancelled", ctm_node_name());
 		return -ECANCELED;
 	}
 	err = child_begin(l, o, index);
@@ -593,7 +593,7 @@ int ctm_land_child(const struct ctm_land_order *o, u64 gpid, u32 index, char *wh
 		run_child_until(l, CTM_HO_DST_DISCARDED);
 	}
 	if (err)
-		strscpy(why, l->why[0] ? l->why : "it could not be made", CTM_REASON_MAX);
+		strscpy(why, l->why[0] ? l->why : "the restore failed", CTM_REASON_MAX);
 	finish_restore(l);
 	return err;
 }

@@ -61,7 +61,7 @@ int ctm_dest_register(struct ctm_landing *l)
 
 	if (p && (p->here || p->ended)) {
 		ctm_process_put(p);
-		strscpy(l->why, "a process of that id is here", sizeof(l->why));
+		strscpy(l->why, "a process with this id already exists there", sizeof(l->why));
 		return -EEXIST;
 	}
 	if (!p) {
@@ -98,7 +98,7 @@ int ctm_dest_await_previous(const struct ctm_ho_id *id, char *why)
 		ctm_dest_put(l);
 		msleep(CLEAR_STEP_MS);
 	}
-	strscpy(why, "an earlier landing of it has not ended here", CTM_REASON_MAX);
+	strscpy(why, "an earlier restore of this process is still in progress", CTM_REASON_MAX);
 	return -EBUSY;
 }
 
@@ -186,7 +186,7 @@ struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 		err = ctm_land_accept(c, &ev.id, o, mono_rx, boot_rx, l->why);
 	if (!err)
 		ctm_rfiles_expect(l->p);
-	strscpy(why, l->why[0] ? l->why : "cannot land", sizeof(why));
+	strscpy(why, l->why[0] ? l->why : "cannot restore the process", sizeof(why));
 no:
 	if (err)
 		send_refuse(c, &ev.id, err, why[0] ? why : "refused");

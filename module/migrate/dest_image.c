@@ -59,7 +59,7 @@ static int validate_creds(struct ctm_landing *l, const struct ctm_rec_creds *c)
 		    c->cap_effective || c->cap_ambient;
 
 	if (c->ruid != uid || c->rgid != gid) {
-		ctm_dest_fail(l, EPERM, "the image claims another user than the offer");
+		ctm_dest_fail(l, EPERM, "the image's user does not match the offer");
 		return -EPERM;
 	}
 	if (root && !ctm_node_allow_root()) {
@@ -492,7 +492,7 @@ static int copy_member(struct ctm_landing *l, struct iov_iter *to)
 	if (mm)
 		mmput(mm);
 	if (n == -ENODATA)
-		ctm_dest_fail(l, ECANCELED, "a process whose memory another begins with is gone, or does not have it");
+		ctm_dest_fail(l, ECANCELED, "cannot copy common pages: the other member is gone or lacks them");
 	return min_t(ssize_t, n, 0);
 }
 

@@ -292,7 +292,7 @@ static struct ctm_landing *take_standby(const struct ctm_ho_id *id, u64 fork)
 int ctm_pool_empty_error(char *why)
 {
 	snprintf(why, CTM_REASON_MAX, ctm_ktls_daemon() ?
-		 "%s: no restorer is ready, as many land there: try again" :
+		 "%s: no restorer is ready (too many arrivals): try again" :
 		 "%s: no restorer is ready (is continuumd running?)", ctm_node_name());
 	return -EXDEV;
 }

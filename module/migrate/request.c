@@ -85,7 +85,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	}
 	err = ctm_source_claim(j);
 	if (err) {
-		strscpy(out->reason, err == -EBUSY ? "another journey of it is under way" :
+		strscpy(out->reason, err == -EBUSY ? "it is already being migrated" :
 			err == -EINVAL ? "it is suspended: continuumctl resume it first" :
 			"it does not run here", sizeof(out->reason));
 		goto out_put;
@@ -250,7 +250,7 @@ int ctm_migrate(struct ctm_migrate *arg)
 		strscpy(arg->node, out->node, sizeof(arg->node));
 		strscpy(arg->reason, out->reason, sizeof(arg->reason));
 	} else if (err == -ECONNRESET) {
-		strscpy(arg->reason, "its host or its home was lost meanwhile: ps says where it is now",
+		strscpy(arg->reason, "lost contact with its host or home: continuumctl ps shows where it is",
 			sizeof(arg->reason));
 	}
 	kfree(out);

@@ -291,7 +291,7 @@ static void do_send_offer(struct journey *j)
 	int err = collect_idents(j);
 
 	if (err) {
-		source_fail(j, err, "the list of its files could not be made");
+		source_fail(j, err, "cannot list the process's files");
 		return;
 	}
 	c = connect_target(j, why);
@@ -319,7 +319,7 @@ static void handle_accept(struct journey *j, const struct ctm_ho_frame *f, struc
 	u64 boot_rx = ktime_get_boottime_ns() + j->boot_ns;
 
 	if (le32_to_cpu(a->nidents) != j->cap.nidents) {
-		source_fail(j, -EPROTO, "the destination answered about other files");
+		source_fail(j, -EPROTO, "the destination's file list does not match the offer");
 		ev->type = CTM_HO_EV_MAX;
 		return;
 	}
@@ -366,7 +366,7 @@ static bool begin_and_await_ready(struct journey *j)
 	int err = send_begin(j);
 
 	if (err)
-		source_fail(j, err, "its place could not be announced");
+		source_fail(j, err, "cannot send BEGIN to the destination");
 	return !err && await_ready(j, CTM_HO_SRC_FREEZING, READY_MS);
 }
 
@@ -469,7 +469,7 @@ static void do_send_image(struct journey *j)
 		j->stream_broken = true;
 		receive_abort(j, err);
 	} else {
-		source_fail(j, err, j->ready ? "could not be captured" : "nobody begins to build it there");
+		source_fail(j, err, j->ready ? "the dump failed" : "the destination's restorer did not start");
 	}
 }
 
@@ -503,8 +503,8 @@ static void handle_prepared(struct journey *j, struct ctm_ho_event *ev)
 	if (n < 0) {
 		ev->dying = true;
 		ev->error = n == -EAGAIN ? EAGAIN : 0;
-		strscpy(j->why, n == -EAGAIN ? "signals arrive all the while: try again" :
-			n == -ENOMEM ? "out of memory" : "the process, or one in it, was killed", sizeof(j->why));
+		strscpy(j->why, n == -EAGAIN ? "too many signals are arriving: try again" :
+			n == -ENOMEM ? "out of memory" : "the process or one of its children was killed", sizeof(j->why));
 		return;
 	}
 	ctm_process_info(j->p, &info);
@@ -548,7 +548,7 @@ static void do_destroy_copy(struct journey *j)
 	if (j->self)
 		j->killed = true;
 	else if (ctm_kill_copy(p, KILL_MS))
-		pr_warn("continuum: process %s: tasks of its old copy do not die\n", ctm_gpid_words(p->gpid));
+		pr_warn("continuum: process %s: timed out killing its old copy\n", ctm_gpid_words(p->gpid));
 	ctm_process_unhost(p);
 	ctm_signals_forget(p);
 	spin_lock(&p->lock);
@@ -633,7 +633,7 @@ static unsigned int spent_ms(const struct journey *j, unsigned int state)
 
 static void report_slow(const struct journey *j)
 {
-	pr_info("continuum: process %s: slow journey to %s: %llu ms; consent %u, offer %u, freeze %u, image %u, building %u, start %u ms\n",
+	pr_info("continuum: process %s: slow migration to %s: %llu ms; consent %u, offer %u, freeze %u, image %u, restore %u, start %u ms\n",
 		ctm_gpid_words(j->p->gpid), j->target.name, div_u64(j->result->total_ns, NSEC_PER_MSEC),
 		spent_ms(j, CTM_HO_SRC_CONSENT), spent_ms(j, CTM_HO_SRC_OFFERED),
 		spent_ms(j, CTM_HO_SRC_FREEZING), spent_ms(j, CTM_HO_SRC_SENDING),
@@ -707,7 +707,7 @@ static void report_result(struct journey *j, int err)
 		report_slow(j);
 	ctm_count(err ? CTM_CNT_HANDOFF_ABORTED : CTM_CNT_HANDOFF_OUT);
 	if (err && !ctm_source_will_retry(j))
-		pr_info("continuum: process %s: stays: %s\n", ctm_gpid_words(j->p->gpid), j->why);
+		pr_info("continuum: process %s: not migrated: %s\n", ctm_gpid_words(j->p->gpid), j->why);
 }
 
 static void source_do_action(struct journey *j, enum ctm_ho_action a)
@@ -812,7 +812,7 @@ static void source_handle_frame(struct journey *j, const struct ctm_ho_frame *f)
 			j->result->downtime_ns = ktime_to_ns(ktime_sub(ktime_get(), j->t_freeze));
 		break;
 	default:
-		source_fail(j, -EPROTO, "the destination sent a frame that makes no sense here");
+		source_fail(j, -EPROTO, "the destination sent an unexpected frame");
 		return;
 	}
 	source_step(j, &ev);
@@ -983,7 +983,7 @@ static void forward_late(struct work_struct *work)
 		err = forward_signal(j, &bare, deadline);
 	}
 	if (w->lost || (err && err != -ESRCH))
-		pr_warn("continuum: process %s: of %u signals to its old copy only %u were taken along: error %d\n",
+		pr_warn("continuum: process %s: its old copy got %u signals, but only %u were forwarded: error %d\n",
 			ctm_gpid_words(j->p->gpid), w->n + w->lost, i, err);
 	ctm_source_put(j);
 }

@@ -195,7 +195,7 @@ int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
 			ctm_waits_settle(p->waits);
 			ctm_waits_free(p->waits);
 			p->waits = NULL;
-			snprintf(why, CTM_REASON_MAX, "the freezer answers error %d", err);
+			snprintf(why, CTM_REASON_MAX, "cannot write cgroup.freeze: error %d", err);
 			return err;
 		}
 		err = wait_frozen(p, NULL, deadline, why);
@@ -235,7 +235,7 @@ int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigne
 	p->waits = ctm_waits_find(p);
 	err = freezer_write(p, "1");
 	if (err)
-		snprintf(why, CTM_REASON_MAX, "the freezer answers error %d", err);
+		snprintf(why, CTM_REASON_MAX, "cannot write cgroup.freeze: error %d", err);
 	else
 		err = wait_frozen(p, caller, ktime_add_ms(ktime_get(), timeout_ms), why);
 	hide_interrupts(p);

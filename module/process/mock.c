@@ -161,4 +161,4 @@ static int set(const char *value, const struct kernel_param *kp)
 
 static const struct kernel_param_ops ops = { .set = set };
 module_param_cb(crowd, &ops, NULL, 0200);
-MODULE_PARM_DESC(crowd, "peers and processes that do not exist, see module/process/mock.c");
+MODULE_PARM_DESC(crowd, "number of mock peers and processes, see module/process/mock.c");

@@ -33,7 +33,7 @@ const char *process_cause(int error, const char *reason)
 	case EHOSTUNREACH:
 		return "the node that is needed does not answer, or is unknown";
 	case EBUSY:
-		return "another journey of it is under way";
+		return "it is already being migrated";
 	case EINPROGRESS:
 		return "the outcome is not known yet: the process is in limbo";
 	default:
