@@ -1,23 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rfile_lock.c - locks on files that stay at home
+ * Locks on files that stay at home.
  *
- * A lock is held at home all the time that its process is away, by an owner who is
- * not away:
+ * While a process runs on a remote host, its locks are held at home by a local owner:
  *
- *   flock(2), F_OFD_SETLK   the open file, which home keeps
- *   F_SETLK                 a number that stands for a descriptor table, made of rf->lock_id and
- *                           a pid in the capsule.  To the kernel an owner is a pointer that it
- *                           compares, and never follows; these are no addresses.
+ *   flock(2), F_OFD_SETLK   the open file, which the home node keeps
+ *   F_SETLK                 a numbered owner that stands for a descriptor table. It is made of
+ *                           rf->lock_id and a pid in the capsule. It is not an address; the kernel
+ *                           only compares owners and never dereferences them.
  *
- * POSIX locks of a process that leaves home, or comes back, change their owner where
- * they stand, under flc_lock: at no moment does nobody hold them, no memory is needed,
- * and who waits for one goes on waiting.  All locks of an owner on an inode
- * change it at once, so they go on standing together, as fs/locks.c wants them.  Nobody adds
- * to them meanwhile: the old owner is frozen, or has no connection.
+ * When a process leaves home or returns, its POSIX locks change owner in place, under flc_lock.
+ * They are never released in between, no memory is needed, and waiters keep waiting. No lock is
+ * added meanwhile, because the old owner is frozen or has no connection.
  *
- * A lock points to the open file by which it was taken (flc_file), without a reference. That
- * file is in rf->files, and has lost its locks when it is taken out (ctm_hlock_drop()).
+ * A lock points to the open file through which it was taken (flc_file), without a reference. That
+ * file is in rf->files, and ctm_hlock_drop() removes its locks when it leaves that list.
  */
 #include <linux/fdtable.h>
 #include <linux/fs.h>
@@ -28,10 +25,10 @@
 #include "compat/compat.h"
 #include "remote/file_internal.h"
 
-#define EXIT_MS		5000u	/* a process that ends waits so long for its locks to be gone */
+#define EXIT_MS		5000u	/* how long an exiting process waits for its unlock */
 #define ID_BITS		40
 
-/** struct ctm_locker - a process with POSIX locks, @pid in its capsule; @tgid: a reference */
+/* A member with POSIX locks. @pid is its pid in the capsule; @tgid holds a reference. */
 struct ctm_locker {
 	u32 pid;
 	struct pid *tgid;
@@ -39,13 +36,13 @@ struct ctm_locker {
 
 /* ---- at home: owners ---- */
 
-/* bit 62 without bit 63: no address, of the kernel's or of a program's */
+/* With bit 62 set and bit 63 clear, the value is neither a kernel nor a user address. */
 static void *owner_of(const struct ctm_rfiles *rf, u32 pid)
 {
 	return (void *)(1ul << 62 | rf->lock_id << CTM_RW_OWNER_BITS | pid);
 }
 
-/* its pid, 0: it is nobody of @rf's */
+/* Return the pid of a numbered owner, or 0 if @owner does not belong to @rf. */
 static u32 pid_of(const struct ctm_rfiles *rf, const void *owner)
 {
 	unsigned long o = (unsigned long)owner, pid = o & (BIT(CTM_RW_OWNER_BITS) - 1);
@@ -55,7 +52,7 @@ static u32 pid_of(const struct ctm_rfiles *rf, const void *owner)
 
 u64 ctm_hlock_id(void)
 {
-	static atomic64_t last = ATOMIC64_INIT(0);	/* of all processes of this node */
+	static atomic64_t last = ATOMIC64_INIT(0);	/* shared by all processes of this node */
 
 	return atomic64_inc_return(&last) & (BIT_ULL(ID_BITS) - 1);
 }
@@ -175,8 +172,8 @@ static void transfer_locks(struct ctm_rfiles *rf, struct files_struct *table, co
 	spin_unlock(&rf->lock);
 }
 
-/* all of the file; needs no memory, and waits for nobody */
-static int release(struct file *f, void *owner)
+/* Unlock the whole file. This neither allocates nor waits. */
+static int unlock_file(struct file *f, void *owner)
 {
 	struct file_lock_core *l;
 	struct file_lock fl;
@@ -192,7 +189,7 @@ static int release(struct file *f, void *owner)
 	return vfs_lock_file(f, F_SETLK, &fl, NULL);
 }
 
-/* one of @rf's who has taken a lock by way of @f, or NULL */
+/* Return a numbered owner of @rf that has a lock taken through @f, or NULL. */
 static void *next_owner(struct ctm_rfiles *rf, const struct file *f)
 {
 	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
@@ -211,19 +208,19 @@ static void *next_owner(struct ctm_rfiles *rf, const struct file *f)
 	return owner;
 }
 
-/* whoever of @rf has them closed the file, or ended: a process that closes one loses its locks */
+/* The process has closed the file or ended. Either releases its POSIX locks. */
 void ctm_hlock_drop(struct ctm_hfile *hf)
 {
 	void *owner;
 
-	/* it cannot fail, for no file system has a say in it (check_access()) */
-	while ((owner = next_owner(hf->rf, hf->file)) && !WARN_ON_ONCE(release(hf->file, owner)))
+	/* This cannot fail: check_access() refuses file systems with their own lock method. */
+	while ((owner = next_owner(hf->rf, hf->file)) && !WARN_ON_ONCE(unlock_file(hf->file, owner)))
 		;
 }
 
-/* ---- at home: processes that leave and come ---- */
+/* ---- at home: processes that leave and return ---- */
 
-/* a thread that has the table of descriptors still, referenced; NULL: the process is gone */
+/* Return a live thread of the group with a reference, or NULL if the process is gone. */
 static struct task_struct *thread_of(struct pid *tgid)
 {
 	struct task_struct *t;
@@ -329,7 +326,7 @@ static int check_access(const struct file *f, const struct ctm_rw_lock *w)
 
 	if (le16_to_cpu(w->cmd) == CTM_RW_LOCK_GET || type == F_UNLCK)
 		return 0;
-	/* its server would not know who holds it when the process is back */
+	/* A lock server would not learn of the change of owner when the process returns. */
 	if (le16_to_cpu(w->kind) == CTM_RW_LOCK_POSIX && f->f_op->lock)
 		return -ENOLCK;
 	if (flock)
@@ -405,7 +402,7 @@ static s64 set_lock(struct ctm_hop *op, struct file_lock *fl, u32 kind)
 	err = vfs_lock_file(f, F_SETLK, fl, NULL);
 	if (err || kind != CTM_RW_LOCK_POSIX)
 		return err;
-	/* it left the table meanwhile, perhaps before it had this lock to lose */
+	/* If the file was closed meanwhile, the close may have missed this lock. */
 	mutex_lock(&op->hf->watch_lock);
 	gone = op->hf->gone;
 	mutex_unlock(&op->hf->watch_lock);
@@ -610,8 +607,8 @@ static bool counts_from(s64 start, s64 base)
 }
 
 /*
- * Position and size are none here: what counts from them counts from home's.  (sendfile(2) and
- * its kin move f_pos a little beyond POS_HERE.)
+ * On the host, the position and the size are placeholders, so send a range that is relative to them
+ * as a relative range. sendfile(2) and similar calls move f_pos slightly beyond POS_HERE.
  */
 static void put_range(struct ctm_rw_lock *w, const struct file *f, const struct file_lock *fl)
 {
@@ -628,8 +625,8 @@ static void put_range(struct ctm_rw_lock *w, const struct file *f, const struct 
 	w->end = cpu_to_le64(fl->fl_end == OFFSET_MAX ? OFFSET_MAX : fl->fl_end - base);
 }
 
-/* a process here by its pid in the capsule, as the kernel knows it; 0: nobody's, or elsewhere */
-static pid_t here(u32 pid)
+/* Translate a pid in the capsule to a global pid, or 0 if there is no such process here. */
+static pid_t global_pid_of(u32 pid)
 {
 	pid_t nr;
 
@@ -654,14 +651,14 @@ static s64 get_answer(const struct ctm_rop *op, struct file_lock *fl)
 	fl->fl_start = le64_to_cpu(w->start);
 	fl->fl_end = le64_to_cpu(w->end);
 	if (owner == CTM_RW_LOCK_OF_FILE)
-		l->flc_flags |= FL_OFDLCK;	/* then the kernel says -1 */
+		l->flc_flags |= FL_OFDLCK;	/* the kernel then reports pid -1 */
 	else
 		l->flc_flags &= ~FL_OFDLCK;
-	l->flc_pid = owner == CTM_RW_LOCK_OF_FILE ? 0 : here(owner);
+	l->flc_pid = owner == CTM_RW_LOCK_OF_FILE ? 0 : global_pid_of(owner);
 	return 0;
 }
 
-static int ask(struct file *f, struct ctm_rw_lock *w, struct file_lock *fl)
+static int send_lock_op(struct file *f, struct ctm_rw_lock *w, struct file_lock *fl)
 {
 	bool get = le16_to_cpu(w->cmd) == CTM_RW_LOCK_GET;
 	struct ctm_rop *op = new_op(f, w, get);
@@ -705,7 +702,7 @@ int ctm_rfile_lock(struct file *f, int cmd, struct file_lock *fl)
 	if (locking)
 		WRITE_ONCE(ctm_rnode_of(f)->locks, true);
 	put_range(&w, f, fl);
-	ret = ask(f, &w, fl);
+	ret = send_lock_op(f, &w, fl);
 	/* Another thread may have closed the file before there was a claim to end. */
 	if (locking && !iterate_fd(current->files, 0, is_file, f))
 		ctm_rfile_flush(f, current->files);
@@ -722,12 +719,12 @@ int ctm_rfile_flock(struct file *f, int cmd, struct file_lock *fl)
 		.end = cpu_to_le64(OFFSET_MAX),
 	};
 
-	return ask(f, &w, fl);
+	return send_lock_op(f, &w, fl);
 }
 
 /*
- * A descriptor is closed: the process has no POSIX locks on the file any more.  Home is told
- * before close(2) returns; of one that ends, before its parent hears of it, if home answers.
+ * Closing a descriptor releases the process's POSIX locks on the file. The home node is told before
+ * close(2) returns. On exit it is told before the parent is notified, provided that it answers.
  */
 int ctm_rfile_flush(struct file *f, fl_owner_t id)
 {
@@ -744,7 +741,7 @@ int ctm_rfile_flush(struct file *f, fl_owner_t id)
 
 	if (!w.owner || !READ_ONCE(host->live) || READ_ONCE(host->stop))
 		return 0;
-	/* a regular file may be locked by way of another descriptor; of the rest nobody locks many */
+	/* A regular file may be locked through another descriptor; other types rarely are. */
 	if (!S_ISREG(file_inode(f)->i_mode) && !READ_ONCE(n->locks))
 		return 0;
 	ctm_rnode_unmapped(n);
@@ -753,7 +750,7 @@ int ctm_rfile_flush(struct file *f, fl_owner_t id)
 		return 0;
 	if (current->flags & PF_EXITING) {
 		op->nowait = true;
-		/* once, not for each of its files, when home does not answer */
+		/* If home does not answer, wait only once and not for each file. */
 		if (!ctm_rop_start(host, op) && !READ_ONCE(host->silent) &&
 		    !wait_for_completion_timeout(&op->done, msecs_to_jiffies(EXIT_MS)))
 			WRITE_ONCE(host->silent, true);
