@@ -52,7 +52,7 @@ static bool reader_enter(struct ctm_landing *l)
 }
 
 /* The image is untrusted: its credentials must match the OFFER and this node's policy. */
-static int validate_creds(struct ctm_landing *l, const struct ctm_rec_creds *c)
+static int check_image_creds(struct ctm_landing *l, const struct ctm_rec_creds *c)
 {
 	u32 uid = le32_to_cpu(l->offer.uid), gid = le32_to_cpu(l->offer.gid);
 	bool root = !c->ruid || !c->euid || !c->suid || !c->fsuid || c->cap_permitted ||
@@ -146,7 +146,7 @@ static int read_buffered_record(struct ctm_landing *l)
 	if (!err && rec->len)
 		err = ctm_stored_read(l->order->image, &l->image_at, rec + 1, rec->len);
 	if (!err && rec->type == CTM_REC_CREDS)
-		err = validate_creds(l, (void *)(rec + 1));
+		err = check_image_creds(l, (void *)(rec + 1));
 	if (!err && rec->type == CTM_REC_RESULT)
 		handle_result(l, rec);
 	if (err)
@@ -185,7 +185,7 @@ static int next_record(struct ctm_landing *l)
 	if (rec->type == CTM_REC_ABORT)
 		return handle_abort(l, rec);
 	if (rec->type == CTM_REC_CREDS) {
-		err = validate_creds(l, (void *)(rec + 1));
+		err = check_image_creds(l, (void *)(rec + 1));
 		if (err)
 			return err;
 	}
