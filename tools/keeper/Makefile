@@ -7,11 +7,11 @@ include $(top)/tools/quiet.mk
 O ?= $(top)/build/tools
 obj := $(O)/obj
 
-# as core/image.h says
+# The link address, from core/image.h.
 base := $(shell sed -n 's/^\#define CTM_KEEPER_BASE[[:space:]]*\(0x[0-9a-f]*\).*/\1/p' $(top)/module/core/image.h)
 
-# No table of pointers may come about: the restorer runs where it was not linked.
-# The check below is the proof.
+# The restorer runs at another address than it was linked for, so the compiler must not
+# generate tables of pointers.
 flags := -std=gnu11 -O2 -g -Wall -Wextra -I$(top)/uapi -iquote $(top)/module -iquote $(top)/tools
 flags += -ffreestanding -fPIE -fvisibility=hidden -mgeneral-regs-only
 flags += -fno-jump-tables -fno-tree-switch-conversion -fno-tree-loop-distribute-patterns
@@ -19,8 +19,8 @@ flags += -fno-stack-protector -fcf-protection=none -fno-asynchronous-unwind-tabl
 flags += -fno-strict-aliasing -Wa,--noexecstack
 ldflags := -nostdlib -static -T $(here)keeper.lds -Wl,--defsym=BASE=$(base),--build-id=none
 
-keeper := main common zygote run standby homefs supervise
-restorer := start str pty restore creds task mm files file_data fdtable ptys sig timers usage \
+keeper := start main common zygote run standby homefs supervise
+restorer := entry str pty restore creds task mm files file_data fdtable ptys sig timers usage \
 	    locks seccomp sysv unix pstree threads
 objects := $(restorer:%=$(obj)/restorer/%.o) $(keeper:%=$(obj)/keeper/%.o)
 headers := $(wildcard $(here)*.h $(top)/tools/restorer/*.h) $(top)/tools/common/keeper_proto.h \
@@ -36,7 +36,7 @@ $(obj)/%.o: $(top)/tools/%.S $(here)Makefile
 	@mkdir -p $(@D)
 	$(call quiet,AS)$(CC) $(flags) -c -o $@ $<
 
-# Linked once more as what may be placed anywhere: it needs no relocation then.
+# Check that: link the objects as a PIE, which must then contain no relocations.
 $(obj)/keeper/movable: $(objects) $(here)keeper.lds
 	$(call quiet,LD)$(CC) $(ldflags) -Wl,-pie,--no-dynamic-linker,-z,text,--orphan-handling=place -o $@.new $(objects)
 	@if readelf -rW $@.new | grep R_X86_64; then echo "keeper: absolute addresses" >&2; exit 1; fi

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The program is one block, code first, at CTM_KEEPER_BASE (core/image.h): the
- * restorer copies image_start to image_end into its hole, code up to image_data.
+ * The program is one contiguous block at CTM_KEEPER_BASE (core/image.h).  The restorer copies
+ * image_start to image_end into its hole.  The code comes first and ends at image_data.
  */
 ENTRY(_start)
 

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * creds.c - credentials
+ * Restores credentials.
  *
- * creds_own() notes what the keeper has.  Then two steps: creds_assume(), before
- * any file is opened, takes the process's ids and its file privileges; what is left are the capabilities of this node's
- * root for what follows (thread ids, limits, priorities).  creds_bare() lays these down, too,
- * while something is opened by a path, and creds_again() takes them up.  creds_drop() gives
- * them up, in each thread, as the last but harmless thing before the last wait.
- * Neither gives a capability that the keeper itself has not.
+ * creds_own() records the keeper's capabilities.  They are then given up in two steps:
+ *
+ * 1. creds_assume() runs before any file is opened.  It switches to the process's ids and
+ *    file-related capabilities, and keeps the others for restoring thread ids, limits and
+ *    priorities.  creds_bare() and creds_again() disable those around every use of a path.
+ * 2. creds_drop() drops the rest, in each thread, just before the final wait.
+ *
+ * Neither step grants a capability that the keeper lacks.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -54,7 +56,7 @@ void creds_bounds(struct restore *r)
 	for (unsigned int cap = 0; cap < 64; cap++) {
 		long ret = sys_prctl(PR_CAPBSET_READ, cap, 0, 0, 0);
 
-		if (ret < 0)		/* beyond the last */
+		if (ret < 0)		/* past the last capability */
 			break;
 		has |= ret ? CAP(cap) : 0;
 	}
@@ -68,7 +70,7 @@ void creds_own(struct restore *r)
 	restore_must(r, caps_get(&caps), "credentials: capget");
 	r->cap_own = caps.permitted;
 	r->cap_inheritable = caps.inheritable;
-	/* ids change without a change of capabilities: those are said in full later */
+	/* Keep the capabilities when the ids change.  They are set explicitly later. */
 	restore_must(r, sys_prctl(PR_SET_SECUREBITS, SECBIT_NO_SETUID_FIXUP, 0, 0, 0),
 		     "credentials: securebits");
 }
@@ -80,7 +82,7 @@ void creds_take(struct restore *r, const struct ctm_rec_creds *rec)
 	r->creds = restore_keep(r, rec, sizeof(*rec) + rec->ngroups * 4);
 }
 
-/* The bounding set shrinks to the image's.  Return: what is left of it */
+/* Shrink the bounding set to the image's, and return what remains. */
 static __u64 bounds_drop(struct restore *r)
 {
 	__u64 drop = r->cap_bounds & ~r->creds->cap_bset;
@@ -101,7 +103,7 @@ static void ids_set(struct restore *r)
 	restore_must(r, SYS(setresuid, c->ruid, c->euid, c->suid), "credentials: uid %u", c->euid);
 	SYS(setfsgid, c->fsgid);
 	SYS(setfsuid, c->fsuid);
-	/* they answer only with the previous id: ask again */
+	/* These calls return only the previous id, so call them again to check. */
 	if ((__u32)SYS(setfsgid, -1) != c->fsgid || (__u32)SYS(setfsuid, -1) != c->fsuid)
 		restore_fail(r, EPERM, "credentials: file system ids");
 }
@@ -128,8 +130,8 @@ void creds_assume(struct restore *r)
 }
 
 /*
- * What is asked for when a file is opened is asked of the process, not of us: a path may
- * lead to files that look for other capabilities than those for files (/proc/PID/mem).
+ * Permission checks on open must see the process's capabilities only.  Some files, such as
+ * /proc/PID/mem, check capabilities outside CAP_FILES.
  */
 static void effective_set(struct restore *r, __u64 effective)
 {

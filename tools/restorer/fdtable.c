@@ -7,7 +7,7 @@
 #include <linux/eventpoll.h>
 #include <linux/timerfd.h>
 
-/* in epoll's events: not what is waited for, but how */
+/* epoll flags that select a mode, not an event */
 #define EPOLL_MODES		(EPOLLONESHOT | EPOLLET | EPOLLWAKEUP)
 
 void files_fd(struct restore *r, const struct ctm_rec_fd *rec)
@@ -35,9 +35,9 @@ void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec)
 	if (fired)
 		ev.events |= EPOLLIN | EPOLLOUT | EPOLLMSG;
 	restore_must(r, SYS(epoll_ctl, f->fd, EPOLL_CTL_ADD, rec->fd, &ev), "epoll: fd %u", rec->fd);
-	/* It has told once, and is not to before it is armed again: nothing but telling makes it so. */
+	/* A one-shot entry that had fired must stay disarmed.  Only firing disarms it. */
 	if (fired && SYS(epoll_wait, f->fd, &out, 1, 0) != 1) {
-		ev.events = rec->events;	/* nothing to tell yet: an error would be told still */
+		ev.events = rec->events;	/* not ready; errors would still be reported */
 		restore_must(r, SYS(epoll_ctl, f->fd, EPOLL_CTL_MOD, rec->fd, &ev), "epoll: fd %u", rec->fd);
 	}
 }
@@ -59,16 +59,16 @@ static void mode_set(struct restore *r, const struct file_obj *f)
 {
 	long ret = SYS(fchmod, f->fd, f->mode);
 
-	if (!f->memfd || ret != -EPERM)		/* that: see memfd_make() */
+	if (!f->memfd || ret != -EPERM)		/* for EPERM, see memfd_make() */
 		restore_must(r, ret, "file %u: mode", (unsigned int)(f - r->files) + 1);
 }
 
-/** struct fd_run - descriptors in a row that are to be closed: each member has those of all, by the thousand */
+/* Consecutive descriptors to close.  Each member inherits those of all, often thousands. */
 struct fd_run {
 	int first, n;
 };
 
-/* @fd -1: no more */
+/* Add @fd to the run, closing the run first if @fd is not adjacent.  An @fd of -1 flushes it. */
 static void close_in_runs(struct restore *r, struct fd_run *run, int fd)
 {
 	if (fd == run->first + run->n) {
@@ -90,7 +90,7 @@ void files_finish(struct restore *r)
 	for (unsigned int i = 0; i < r->nfiles; i++) {
 		struct file_obj *f = &r->files[i];
 
-		/* by the last of those that map it */
+		/* The last member seals it, after all have mapped it. */
 		if (f->kind == CTM_FILE_MEMFD && f->peer && tree_last(r))
 			memfd_seal(r, f);
 		if (f->mode >= 0)
@@ -109,15 +109,15 @@ void files_finish(struct restore *r)
 		SYS(close, r->slave);
 	if (r->host >= 0)
 		SYS(close, r->host);
-	/* ours is closed by the last thread out: at a place where the table ends anyway */
+	/* The last thread closes r->dev.  Move it to the lowest free number until then. */
 	dev = restore_must(r, SYS(fcntl, r->dev, F_DUPFD_CLOEXEC, 0), "fd: dup");
 	SYS(close, r->dev);
 	r->dev = dev;
 }
 
 /*
- * Ticks that nobody has read: when the timer has fired, lest it adds its own.
- * A kernel that cannot be told the number leaves the one of that expiry.
+ * Restore the count of unread expirations.  If the timer is about to fire, wait for that, or it
+ * would add to the count.  Without TFD_IOC_SET_TICKS the count becomes 1.
  */
 static void ticks_set(struct restore *r, int fd, const struct timerfd_arm *t, bool fires)
 {
@@ -133,7 +133,7 @@ static void ticks_set(struct restore *r, int fd, const struct timerfd_arm *t, bo
 
 static void timerfd_arm(struct restore *r, int fd, const struct timerfd_arm *t)
 {
-	/* a periodic one that has expired rests until it is read: it expires again at once */
+	/* An expired periodic timer is idle until it is read.  Make it expire again at once. */
 	bool expired = !t->value && t->interval && t->ticks;
 	__u64 value = t->value, v[4];
 	int flags = t->flags;

@@ -6,9 +6,9 @@
 #include <asm/errno.h>
 #include <asm/socket.h>
 
-#define SNDBUF_MOST		(1 << 30)	/* the kernel lowers it to what it allows */
+#define SNDBUF_MOST		(1 << 30)	/* the kernel caps this at its limit */
 
-/* into a pipe, which has room for it: if it had not, waiting would not help.  @how: O_* */
+/* Fill a pipe without blocking: no reader exists to make room.  @how has extra O_* flags. */
 static void data_write(struct restore *r, int fd, const struct ctm_rec_filedata *rec, unsigned int how)
 {
 	long flags = restore_must(r, SYS(fcntl, fd, F_GETFL), "file %u: contents", rec->id);
@@ -31,8 +31,11 @@ void files_rights(struct restore *r, const struct ctm_rec_rights *rec)
 	memcpy(r->rights->id, rec->id, rec->n * sizeof(rec->id[0]));
 }
 
-/* In one piece, and without our capabilities: how many descriptors a user may have in flight is bounded. */
-static void piece_send(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
+/*
+ * Send one message.  Use the process's own capabilities, so that the per-user limit on
+ * descriptors in flight applies.
+ */
+static void send_message(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
 {
 	unsigned int n = r->rights ? r->rights->n : 0;
 	struct {
@@ -61,15 +64,15 @@ static void piece_send(struct restore *r, int fd, struct unix_name *to, const st
 }
 
 /*
- * Room in a socket is counted in what the kernel's buffers take, and the program
- * filled them in other portions: as much as may be had, while they are filled.
+ * Socket space is accounted by kernel buffer size, and the program may have written the data in
+ * different portions.  Raise the send buffer to its maximum while writing.
  */
 static void sock_write(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
 {
 	int bytes = sndbuf_get(r, fd);
 
 	sndbuf_set(r, fd, SNDBUF_MOST);
-	piece_send(r, fd, to, rec);
+	send_message(r, fd, to, rec);
 	sndbuf_set(r, fd, bytes);
 }
 
@@ -116,7 +119,7 @@ void files_data(struct restore *r, const struct ctm_rec_filedata *rec)
 	case CTM_FILE_PIPE_W:
 		data_write(r, f->again ? f->other : f->fd, rec, f->packets ? O_DIRECT : 0);
 		break;
-	case CTM_FILE_PIPE_R:		/* what can be read here was written there */
+	case CTM_FILE_PIPE_R:		/* write through the other end */
 		data_write(r, f->other, rec, f->packets ? O_DIRECT : 0);
 		break;
 	case CTM_FILE_SOCKPAIR:

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * files.c - open files and the descriptors that name them
+ * Restores open files.
  *
- * A FILE record makes an open file under a number out of the way (r->temp_fd
- * and up); FD records place it where the program has it; what was only for us is
- * closed at the end.  The program's numbers may reach into ours: then ours move.
+ * A FILE record opens a file under a temporary descriptor (r->temp_fd and above).  FD records
+ * then duplicate it to the program's descriptor numbers, and the temporary ones are closed at the
+ * end.  If the program needs a number that is in temporary use, the temporary descriptor moves.
  */
 #include "files_internal.h"
 #include "pty.h"
@@ -18,13 +18,13 @@
 
 #define EFD_SEMAPHORE		1
 #define SHM_DEST		01000
-/* of home's files the bits above say which file system it is: continuumd/ninep.c */
+/* For files served by the home node, the higher bits identify the file system. */
 #define INO_HERE		((1ull << 48) - 1)
-/* what fcntl can set, and what open must not get */
+/* Flags that F_SETFL can set, and flags that must not be passed to open(2). */
 #define FLAGS_SET	(O_APPEND | O_NONBLOCK | O_DIRECT | O_NOATIME | FASYNC)
 #define FLAGS_NOT_OPEN	(O_CREAT | O_EXCL | O_TRUNC | O_NOFOLLOW | FASYNC | __O_TMPFILE)
 
-/** struct file_owner - who is told of what happens to a file: when he is there */
+/* An F_SETOWN that is deferred until the owner process exists. */
 struct file_owner {
 	struct file_owner *next;
 	__u32 id;
@@ -32,22 +32,22 @@ struct file_owner {
 	__u32 oflags;
 };
 
-/** struct sock_later - done when all sockets have their contents: connected @to a FILE, @shut down; 0: not */
+/* Deferred until all sockets are filled: connect to FILE @to, and @shut down.  0 skips each. */
 struct sock_later {
 	struct sock_later *next;
 	__u32 id, to, shut;
 };
 
-/** struct proc_fd - a descriptor of the program for a file below /proc/PID; @held: by something else so far */
+/* A descriptor of a file below /proc/PID.  If @held, a placeholder occupies the number for now. */
 struct proc_fd {
 	struct proc_fd *next;
 	struct ctm_rec_fd rec;
 	bool held;
 };
 
-/* ---- descriptors of ours ----------------------------------------------------- */
+/* ---- temporary descriptors --------------------------------------------------- */
 
-/* @fd moves out of the way of the program's */
+/* Move @fd to the temporary range. */
 static int temp_move(struct restore *r, long fd)
 {
 	long to = restore_must(r, SYS(fcntl, fd, F_DUPFD_CLOEXEC, r->temp_fd), "fd: out of numbers");
@@ -57,7 +57,7 @@ static int temp_move(struct restore *r, long fd)
 	return to;
 }
 
-/* The program has @fd: if one of ours is there, it moves on. */
+/* The program needs the number @fd.  Move any temporary descriptor that has it. */
 void temp_evict(struct restore *r, int fd)
 {
 	int to;
@@ -98,7 +98,7 @@ struct file_obj *obj_of(struct restore *r, __u32 id)
 	return f;
 }
 
-/* Return: the record of a file below /proc/PID, which is kept in the hole; NULL: it is another file */
+/* Return the saved record of a file below /proc/PID, or NULL for any other file. */
 const struct ctm_rec_file *proc_rec(const struct restore *r, const struct file_obj *f)
 {
 	return f->kind == CTM_FILE_PATH && f->peer ? (void *)(r->land.hole + f->peer) : NULL;
@@ -134,7 +134,7 @@ static void obj_verify(struct restore *r, const struct ctm_rec_file *rec, long f
 		restore_fail(r, ESTALE, "file %s: another file here", rec->path);
 }
 
-/* The program's own file is mapped, too, and has just been opened.  Return: -1: it is another */
+/* Reuse the descriptor that mm_exe() opened if @rec maps the executable.  Otherwise return -1. */
 static long open_exe(struct restore *r, const struct ctm_rec_file *rec)
 {
 	long fd = r->exe_fd;
@@ -147,7 +147,7 @@ static long open_exe(struct restore *r, const struct ctm_rec_file *rec)
 	return fd;
 }
 
-/* as if the host's tree, which has been asked for it, were ours */
+/* Resolve @path with the host's file tree as the root. */
 static long open_host(struct restore *r, const char *path, unsigned int flags)
 {
 	struct open_how how = { .flags = flags, .resolve = RESOLVE_IN_ROOT };
@@ -157,9 +157,9 @@ static long open_host(struct restore *r, const char *path, unsigned int flags)
 
 static unsigned int open_flags(const struct ctm_rec_file *rec)
 {
-	if (rec->oflags & O_PATH)	/* it may be of a link itself */
+	if (rec->oflags & O_PATH)	/* may refer to a symbolic link itself */
 		return (rec->oflags & (O_PATH | O_DIRECTORY | O_NOFOLLOW)) | O_CLOEXEC;
-	/* non-blocking: whatever it has become here, opening it must end */
+	/* O_NONBLOCK: the open must not hang, whatever the path refers to on this node. */
 	return (rec->oflags & ~FLAGS_NOT_OPEN) | O_NOCTTY | O_CLOEXEC | O_NONBLOCK;
 }
 
@@ -193,7 +193,7 @@ static long open_home(struct restore *r, const struct ctm_rec_file *rec)
 	return q.fd;
 }
 
-/* another end of @peer that came before */
+/* Find an earlier end of the pipe or socket pair @peer that has kind @a or @b. */
 static struct file_obj *obj_peer(struct restore *r, const struct file_obj *not, __u32 peer, int a,
 				 int b)
 {
@@ -206,7 +206,7 @@ static struct file_obj *obj_peer(struct restore *r, const struct file_obj *not, 
 	return NULL;
 }
 
-/* Both ends of a new pipe or pair; @end is the one asked for. */
+/* Record both ends of a new pipe or socket pair.  @end is the index of @f's own. */
 static void ends_make(struct restore *r, struct file_obj *f, const int *fds, int end)
 {
 	f->fd = temp_move(r, fds[end]);
@@ -214,7 +214,7 @@ static void ends_make(struct restore *r, struct file_obj *f, const int *fds, int
 	f->other_free = 1;
 }
 
-/* the end that @first made along with its own */
+/* Take over the spare end that was created together with @first. */
 static void end_claim(struct file_obj *f, struct file_obj *first)
 {
 	f->fd = first->other;
@@ -222,7 +222,7 @@ static void end_claim(struct file_obj *f, struct file_obj *first)
 	first->other_free = 0;
 }
 
-/* what @fd is of, opened a second time, through /proc */
+/* Open the file behind @fd a second time, through /proc. */
 static void open_again(struct restore *r, struct file_obj *f, int fd, unsigned int oflags)
 {
 	char path[32];
@@ -249,9 +249,9 @@ void files_name_made(struct restore *r, const char *path)
 }
 
 /*
- * A named pipe, for both reading and writing: a new one, or one that was left there, and that nobody
- * uses: the module has looked. On a file system that
- * nodes share it is the same.  Return: -ENOENT: its directory is not here, so nobody looks for it
+ * Open a named pipe for reading and writing.  Create it, or reuse a leftover one; the module has
+ * checked that it is unused.  On a shared file system it is the original pipe.
+ * Return -ENOENT if its directory is missing here, in which case nothing can look the name up.
  */
 static long fifo_open(struct restore *r, const struct ctm_rec_file *rec)
 {
@@ -271,13 +271,13 @@ static long fifo_open(struct restore *r, const struct ctm_rec_file *rec)
 	if ((st.st_mode & S_IFMT) != S_IFIFO || (made && st.st_uid != rec->u[1]))
 		restore_fail(r, EEXIST, "named pipe %s: another file here", rec->path);
 	fd = restore_must(r, sys_open(name, O_RDWR | O_NONBLOCK | O_CLOEXEC), "named pipe %s", rec->path);
-	if (!made)		/* the umask is the program's already */
+	if (!made)		/* mknodat() applied the program's umask */
 		restore_must(r, SYS(fchmod, fd, rec->mode & 0777), "named pipe %s: mode", rec->path);
 	SYS(close, place);
 	return fd;
 }
 
-/* a pipe without a name, likewise */
+/* Create an anonymous pipe, and open it for reading and writing. */
 static long pipe_open(struct restore *r)
 {
 	char name[32];
@@ -292,7 +292,7 @@ static long pipe_open(struct restore *r)
 	return fd;
 }
 
-/* one of any number of openings, each of them made from @other */
+/* Restore one of several open files of the same pipe.  Each is reopened from f->other. */
 static void pipe_again(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
 	struct file_obj *first = obj_peer(r, f, rec->peer, CTM_FILE_PIPE_R, CTM_FILE_PIPE_W);
@@ -344,7 +344,7 @@ int sndbuf_get(struct restore *r, int fd)
 	return bytes;
 }
 
-/* @bytes: as SO_SNDBUF is shown, twice of what is set */
+/* @bytes is the value that getsockopt(2) reports, which is twice the value set. */
 void sndbuf_set(struct restore *r, int fd, int bytes)
 {
 	int half = bytes / 2;
@@ -430,13 +430,13 @@ void files_sockets(struct restore *r)
 	}
 }
 
-static long nameless_in(const char *dir)
+static long open_tmpfile(const char *dir)
 {
 	return SYS(openat, AT_FDCWD, dir, __O_TMPFILE | O_DIRECTORY | O_RDWR | O_CLOEXEC, 0600);
 }
 
-/* some file systems have no files without a name: one that it loses at once */
-static long nameless_made(struct restore *r)
+/* For file systems without O_TMPFILE: create a file and unlink it at once. */
+static long create_and_unlink(struct restore *r)
 {
 	char name[48];
 	__u64 nr = 0;
@@ -451,10 +451,10 @@ static long nameless_made(struct restore *r)
 }
 
 /*
- * A file that was removed: where it was, if there can be one without a name, for there was room for
- * it; else in /tmp.
+ * Recreate an unlinked file.  Prefer its original directory, which had room for it, and fall back
+ * to /tmp.
  */
-static long removed_make(struct restore *r, const struct ctm_rec_file *rec)
+static long unlinked_make(struct restore *r, const struct ctm_rec_file *rec)
 {
 	char *dir = restore_keep(r, rec->path, rec->path_len);
 	__u32 end = rec->path_len;
@@ -464,19 +464,19 @@ static long removed_make(struct restore *r, const struct ctm_rec_file *rec)
 		;
 	dir[end ? end : 1] = 0;
 	creds_bare(r);
-	fd = nameless_in(dir);
+	fd = open_tmpfile(dir);
 	if (fd < 0)
-		fd = nameless_in("/tmp");
+		fd = open_tmpfile("/tmp");
 	if (fd < 0)
-		fd = nameless_made(r);
-	/* only root may give a file away: else it is the program's own */
+		fd = create_and_unlink(r);
+	/* Only root may change the owner.  Otherwise the program owns the file. */
 	SYS(fchown, fd, rec->u[2], rec->u[3]);
 	creds_again(r);
 	restore_must(r, SYS(ftruncate, fd, rec->size), "a file that was removed: %llu bytes", rec->size);
 	return fd;
 }
 
-/* memory with a name, in the capsule's own /dev/shm */
+/* Create a POSIX shared memory object in the capsule's private /dev/shm. */
 static long named_make(struct restore *r, const struct ctm_rec_file *rec)
 {
 	char name[sizeof("/dev/shm/") + 255];
@@ -500,16 +500,16 @@ static long memfd_make(struct restore *r, const struct ctm_rec_file *rec)
 	restore_must(r, SYS(ftruncate, fd, rec->size), "memfd %s: %llu bytes", rec->path,
 		     rec->size);
 	/*
-	 * Before F_SEAL_EXEC, which would seal the contents of one that can be executed, too. Where this
-	 * node lets none be executed, it is sealed from the beginning.
+	 * Set the mode before F_SEAL_EXEC, which also seals the contents of an executable memfd.  If this
+	 * node forbids executable memfds, the seal is already set and the call may fail.
 	 */
 	SYS(fchmod, fd, (rec->mode & 0777) | 0600);
 	return fd;
 }
 
 /*
- * The one from which all others of it are opened can be read and written, wherever one likes: @other, if
- * not @fd
+ * Further open files of a memfd are reopened from one descriptor that allows reading and writing
+ * at any offset.  That is f->fd if its flags allow it, and f->other otherwise.
  */
 static void memfd_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
@@ -526,7 +526,7 @@ static void memfd_take(struct restore *r, struct file_obj *f, const struct ctm_r
 	f->huge = rec->u[4];
 	f->memfd = rec->u[1] < CTM_MEMFD_FILE;
 	f->fd = temp_move(r, rec->u[1] == CTM_MEMFD_NAMED ? named_make(r, rec) :
-			     rec->u[1] == CTM_MEMFD_FILE ? removed_make(r, rec) : memfd_make(r, rec));
+			     rec->u[1] == CTM_MEMFD_FILE ? unlinked_make(r, rec) : memfd_make(r, rec));
 	f->peer = rec->u[0];
 	if ((rec->oflags & (O_ACCMODE | O_APPEND | O_DIRECT)) == O_RDWR)
 		return;
@@ -559,7 +559,7 @@ static long timerfd_make(struct restore *r, const struct ctm_rec_file *rec)
 	return restore_must(r, SYS(timerfd_create, t->clock, 0), "timerfd");
 }
 
-/* Whose it was is gone: somebody else is, too, and nobody sees a difference. */
+/* The pidfd's process had exited.  A pidfd of any other exited process is equivalent. */
 static long pidfd_gone(struct restore *r)
 {
 	int fd = -1;
@@ -572,7 +572,7 @@ static long pidfd_gone(struct restore *r)
 	return fd;
 }
 
-/* The others are not there yet: files_pidfds() opens it. */
+/* The other processes do not exist yet, so files_pidfds() opens the pidfd later. */
 static void pidfd_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
 	f->nonblock = !!(rec->oflags & O_NONBLOCK);
@@ -652,7 +652,7 @@ static long obj_make(struct restore *r, const struct ctm_rec_file *rec)
 	restore_fail(r, EBADMSG, "file %u: kind %u", rec->id, rec->kind);
 }
 
-/* What is at the end there has another number here. */
+/* Go to the end of a directory by reading it: the end offset differs between nodes. */
 static void dir_end(struct restore *r, int fd, const char *path)
 {
 	char entries[2048];
@@ -673,7 +673,7 @@ static void flags_and_position(struct restore *r, int fd, const struct ctm_rec_f
 
 static void obj_settings(struct restore *r, const struct file_obj *f, const struct ctm_rec_file *rec)
 {
-	/* at home the file is the original, elsewhere the module knows its flags */
+	/* A file that stays at home is the original, or else the module knows its flags. */
 	if (rec->kind == CTM_FILE_HOME || rec->kind == CTM_FILE_MAPPED || proc_rec(r, f) ||
 	    rec->kind == CTM_FILE_SEGMENT || rec->kind == CTM_FILE_PIDFD || rec->oflags & O_PATH)
 		return;
@@ -688,12 +688,12 @@ static void obj_settings(struct restore *r, const struct file_obj *f, const stru
 	}
 }
 
-static void own(struct restore *r, const struct file_owner *o)
+static void set_owner(struct restore *r, const struct file_owner *o)
 {
 	int fd = obj_of(r, o->id)->fd;
 	long ret = o->owner ? SYS(fcntl, fd, F_SETOWN, o->owner) : 0;
 
-	if (ret != -ESRCH)		/* it is gone: nobody is told, as before */
+	if (ret != -ESRCH)		/* the owner has exited; it got no signals before either */
 		restore_must(r, ret, "file %u: owner", o->id);
 	if (o->oflags & FASYNC)
 		restore_must(r, SYS(fcntl, fd, F_SETFL, o->oflags & FLAGS_SET), "file %u: O_ASYNC",
@@ -703,7 +703,7 @@ static void own(struct restore *r, const struct file_owner *o)
 void files_own(struct restore *r)
 {
 	for (struct file_owner *o = r->owners; o; o = o->next)
-		own(r, o);
+		set_owner(r, o);
 }
 
 static void segment_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
@@ -714,9 +714,9 @@ static void segment_take(struct restore *r, struct file_obj *f, const struct ctm
 }
 
 /*
- * A file below /proc/PID is there when its process or thread is, and opened as early as that: one of the leader
- * as all others, one of another member by each who has it, one of a thread in the end.  Where reading stood is
- * looked for in the end, too, when the file tells of the program and not of us.
+ * A file below /proc/PID is opened as soon as its task exists: the leader's with all other files,
+ * another member's by each process that holds it, and a thread's at the end.  The position is
+ * also restored at the end, when the contents describe the program and not the restorer.
  */
 static bool is_proc(const struct ctm_rec_file *rec)
 {
@@ -741,14 +741,14 @@ static void proc_take(struct restore *r, struct file_obj *f, const struct ctm_re
 	struct ctm_rec_file *kept = restore_alloc(r, sizeof(*rec) + rec->path_len + 1);
 
 	memcpy(kept, rec, sizeof(*rec) + rec->path_len);
-	kept->isize = kept->mtime_ns = kept->u[1] = 0;		/* a checkpoint's: these are new with the process */
+	kept->isize = kept->mtime_ns = kept->u[1] = 0;		/* set by checkpoints; stale for a new task */
 	f->kind = CTM_FILE_PATH;
 	f->peer = (__u64)kept - r->land.hole;
 	r->proc_files = true;
 	proc_try(r, f);
 }
 
-/* Return: it cannot be opened yet */
+/* Remember a descriptor for files_proc().  Return true if the file cannot be opened yet. */
 bool proc_note(struct restore *r, struct file_obj *f, const struct ctm_rec_fd *rec)
 {
 	struct proc_fd *p = restore_alloc(r, sizeof(*p));

@@ -9,25 +9,25 @@
 
 #define NS			1000000000ull
 
-/** struct file_obj - an open file; its id is its place in r->files, plus 1 */
+/* An open file.  Its id is its index in r->files plus 1. */
 struct file_obj {
-	__s32 fd;		/* ours, -1: none */
-	__s32 other;		/* ours: the other end of a pipe or pair, see memfd_take(); -1: none */
-	__s32 mode;		/* MEMFD: when all have opened it; -1: none */
-	__s32 at;		/* the program's first, -1: none */
-	__u32 peer;		/* pipes and pairs; seals of a memfd; whose pidfd it is; the next watch; see proc_rec() */
+	__s32 fd;		/* temporary descriptor, or -1 */
+	__s32 other;		/* other end of a pipe or pair, or -1; see also memfd_take() */
+	__s32 mode;		/* MEMFD: mode to set after all opens, or -1 */
+	__s32 at;		/* the program's first descriptor for it, or -1 */
+	__u32 peer;		/* by kind: pipe or pair id, seals, pid, next watch, see proc_rec() */
 	__u8 kind;
 	__u8 other_free;	/* no FILE has claimed @other */
-	__u8 removed;		/* SEGMENT, the id of which is @peer: by the last who has it */
-	__u8 reachable;		/* SOCKET: its name leads to it */
+	__u8 removed;		/* SEGMENT (id in @peer): the last member removes it */
+	__u8 reachable;		/* SOCKET: can be reached by its name */
 	__u8 nonblock;		/* pidfds */
-	__u8 again;		/* pipes: @other is for both reading and writing */
-	__u8 memfd;		/* MEMFD: it is one, and no file */
+	__u8 again;		/* pipes: @other is open for reading and writing */
+	__u8 memfd;		/* MEMFD: a real memfd, not an unlinked or named file */
 	__u8 huge;		/* MEMFD: log2 of the size of its hugetlb pages, or 0 */
-	__u8 packets;		/* pipes: what was written at once is read at once */
+	__u8 packets;		/* pipes: packet mode (O_DIRECT) */
 };
 
-/** struct timerfd_arm - what is done when all else is */
+/* Timerfd settings, applied at the end of the restore. */
 struct timerfd_arm {
 	struct timerfd_arm *next;
 	__u32 id;
@@ -35,7 +35,7 @@ struct timerfd_arm {
 	__u64 interval, value, ticks, flags;
 };
 
-/** struct rights - FILEs that are to be in flight; @n is 0 once they are */
+/* FILEs to attach to the next socket message.  @n is reset to 0 when they are sent. */
 struct rights {
 	__u32 n;
 	__u32 id[CTM_RIGHTS_MAX];

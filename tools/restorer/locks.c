@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * locks.c - locks of files that are taken anew
+ * Reacquires file locks.
  *
- * When no descriptor is left that was only ours: to close one ends the POSIX locks of its file.
+ * This happens after the temporary descriptors are closed, because closing any descriptor of a
+ * file releases the process's POSIX locks on it.
  */
 #include "restore.h"
 #include <asm/errno.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * mm.c - memory: areas, pages, and the kernel's notes about them
+ * Restores memory: VMAs, page contents and the fields of mm_struct.
  *
- * An area is mapped as it is to be; one that may not be written is opened for
- * writing only when pages come for it, and closed again at the end.
+ * Each area is mapped with its final protection.  A read-only area is made writable only if pages
+ * arrive for it, and is protected again at the end.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -23,15 +23,15 @@
 #define PR_MDWE_NO_INHERIT	2ul	/* 6.7 */
 
 /*
- * There may be 65,530 of them, and the hole is small.
- * Late flags are CTM_VMA_*, shifted down.
+ * One VMA, with the CTM_VMA_* flags that are applied at the end.  Keep it small: there may be
+ * 65,530 of them, and they must fit in the hole.
  */
 struct area {
 	__u64 start;
 	__u32 pages;
 	__u8 prot : 3;
 	__u8 is_private : 1;
-	__u8 opened : 1;	/* writable for the time being */
+	__u8 opened : 1;	/* temporarily writable */
 	__u8 locked : 1;
 	__u8 onfault : 1;
 	__u8 huge : 1;
@@ -51,7 +51,7 @@ static __u64 area_len(const struct area *a)
 	return (__u64)a->pages * CTM_PAGE;
 }
 
-/* ---- the kernel's notes ----------------------------------------------------- */
+/* ---- mm_struct fields ------------------------------------------------------- */
 
 void mm_take(struct restore *r, const struct ctm_rec_mm *rec)
 {
@@ -60,7 +60,7 @@ void mm_take(struct restore *r, const struct ctm_rec_mm *rec)
 	r->mm = restore_keep(r, rec, sizeof(*rec) + rec->nauxv * 8);
 }
 
-/* bytes up to and with AT_NULL: a newer kernel keeps a longer vector than we may give */
+/* Size up to and including AT_NULL.  A newer kernel saves more than this one may accept. */
 static __u32 auxv_bytes(const struct ctm_rec_mm *mm)
 {
 	__u32 i;
@@ -87,12 +87,12 @@ void mm_exe(struct restore *r)
 	long fd = -1;
 
 	memcpy(path, r->task->paths + r->task->cwd_len, r->task->exe_len);
-	/* no path: this node does not have the program, it came by content */
+	/* An empty path means that this node lacks the executable and its contents were sent. */
 	creds_bare(r);
 	if (path[0])
 		fd = sys_open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 && path[0] && r->land.flags & CTM_ADOPT_HOMEFS)
-		fd = -1;		/* home has it no more; what is mapped came another way */
+		fd = -1;		/* deleted at home; its mappings were sent as contents */
 	else if (path[0])
 		restore_must(r, fd, "program %s", path);
 	creds_again(r);
@@ -103,13 +103,16 @@ void mm_exe(struct restore *r)
 		     "program %s: memory map", path);
 	r->exe_fd = fd;
 	r->exe = path;
-	if (r->me)			/* the leader has opened all files */
+	if (r->me)			/* the leader has already opened all files */
 		mm_exe_close(r);
-	/* a member begins with the leader's; an older kernel knows no exceptions, and has huge pages then */
+	/*
+	 * A member inherits the leader's setting.  An older kernel lacks the "except advised" mode, so
+	 * huge pages stay enabled there.
+	 */
 	if ((mm->thp_disable || r->me) &&
 	    (!(mm->thp_disable & 2) || sys_prctl(PR_SET_THP_DISABLE, 1, 2, 0, 0)))
 		restore_must(r, sys_prctl(PR_SET_THP_DISABLE, mm->thp_disable == 1, 0, 0, 0), "THP disable");
-	/* while there is one thread: more have to be waited for */
+	/* Register while single-threaded: with more threads the kernel has to wait for them. */
 	for (unsigned int command = 1; command <= mm->barriers; command <<= 1)
 		if (mm->barriers & command)
 			restore_must(r, SYS(membarrier, command, 0, 0), "membarrier %x", command);
@@ -162,7 +165,7 @@ static void area_advise(struct restore *r, const struct ctm_rec_vma *rec, __u32 
 			     "memory at %llx: madvise %d", rec->start, advice);
 }
 
-/* A kernel without guards (before 6.13) gives the same signal for memory without access. */
+/* Before 6.13 there are no guard regions.  PROT_NONE raises the same signal. */
 static void guard_install(struct restore *r, const struct ctm_rec_vma *rec)
 {
 	__u64 len = rec->end - rec->start;
@@ -192,7 +195,7 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 	flags |= rec->flags & CTM_VMA_GROWSDOWN ? MAP_GROWSDOWN : 0;
 	if (anon)
 		flags |= MAP_ANONYMOUS;
-	/* a kernel before 6.11 has no such memory: there it is wiped by a fork only */
+	/* MAP_DROPPABLE needs 6.11.  On older kernels the memory is only wiped on fork. */
 	if (rec->flags & CTM_VMA_DROPPABLE &&
 	    sys_mmap(rec->start, rec->end - rec->start, rec->prot,
 		     (flags & ~MAP_PRIVATE) | MAP_DROPPABLE, -1, 0) == (long)rec->start) {
@@ -217,7 +220,7 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 	area_advise(r, rec, CTM_VMA_WIPEONFORK, MADV_WIPEONFORK);
 	area_advise(r, rec, CTM_VMA_SEQ_READ, MADV_SEQUENTIAL);
 	area_advise(r, rec, CTM_VMA_RAND_READ, MADV_RANDOM);
-	/* a hint: a kernel without huge pages does not know it */
+	/* Only a hint, which a kernel without huge pages rejects. */
 	if (rec->flags & CTM_VMA_NOHUGEPAGE)
 		SYS(madvise, rec->start, rec->end - rec->start, MADV_NOHUGEPAGE);
 	if (rec->flags & CTM_VMA_GUARD)
@@ -242,7 +245,7 @@ static struct area *area_find(struct restore *r, __u64 addr)
 
 /* ---- pages ------------------------------------------------------------------ */
 
-/* every page from @start to @end lies in an area that takes pages: make it writable */
+/* Check that private areas cover @start to @end, and make them writable. */
 static void areas_open(struct restore *r, __u64 start, __u64 end)
 {
 	struct area *a;
@@ -266,7 +269,7 @@ void mm_pages(struct restore *r, const struct ctm_rec_pages *rec)
 	if (!rec->count || rec->count > CTM_PAGES_MAX || at % CTM_PAGE || end < at)
 		restore_fail(r, EBADMSG, "pages at %llx", at);
 	areas_open(r, at, end);
-	/* all at once, while they are under way: a fault each, in read(), costs a third more */
+	/* Populate the range while the data is in transit.  Faults in read() cost a third more. */
 	SYS(madvise, at, end - at, MADV_POPULATE_WRITE);
 	while (at < end) {
 		long n = SYS(read, r->dev, at, end - at);
@@ -282,12 +285,12 @@ void mm_pages(struct restore *r, const struct ctm_rec_pages *rec)
 	}
 }
 
-/* ---- the end ---------------------------------------------------------------- */
+/* ---- final protection ------------------------------------------------------- */
 
 /*
- * Keys are handed out in ascending order: take them up to the highest that it has, or that an
- * area has (by the kernel's choice, for what may only be executed).  What it may do with each
- * stands in the extended state of its threads.
+ * The kernel allocates protection keys in ascending order.  Allocate up to the highest key that
+ * the process owns or an area uses (the kernel picks one for execute-only memory), then free the
+ * unused ones.  The access rights for each key are in the threads' extended state.
  */
 static void pkeys_take(struct restore *r)
 {
@@ -324,7 +327,7 @@ static void area_close(struct restore *r, const struct area *a)
 	if (!a->locked)
 		return;
 	ret = SYS(mlock2, a->start, area_len(a), a->onfault ? MLOCK_ONFAULT : 0);
-	/* marked all the same: what cannot be touched cannot be filled */
+	/* Inaccessible memory cannot be populated, but mlock2() still marks it as locked. */
 	if (ret != -ENOMEM || (!a->guard && a->prot & PROT_READ))
 		restore_must(r, ret, "memory at %llx: mlock", a->start);
 }
@@ -339,7 +342,7 @@ void mm_finish(struct restore *r)
 
 /* ---- vDSO ------------------------------------------------------------------- */
 
-/* a range that must be free becomes @s's */
+/* Move @s to @to.  Fail if that range is in use. */
 static void special_place(struct restore *r, struct special *s, __u64 to)
 {
 	__u64 len = s->end - s->start;

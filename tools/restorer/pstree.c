@@ -1,20 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * pstree.c - several processes in one capsule
+ * Restores a capsule that has several processes.
  *
- * When all open files are there, which every member will have by being forked, and before any
- * of its own memory is, the leader clones its children, these theirs, and so on: each with a
- * copy of the restorer and of all that it knows.  They meet twice, so that process groups can
- * be joined; then each waits for its turn to read its records, in the order of the TREE.
+ * The leader opens all files first, so that every member inherits them.  Before it restores any
+ * memory it clones its children, which clone theirs.  Each gets a copy of the restorer's state.
+ * Two barriers let the members join their process groups.  Each member then waits for its turn
+ * to read its records, in the order of the TREE record.
  *
- * An orphan that is in another session than its parent is cloned by one of that session, who ends;
- * the parent is a subreaper until then.  A tree that has such meets a third time.
+ * An orphan whose session differs from its parent's is cloned by a helper task in that session.
+ * The helper exits, and the parent, a temporary subreaper, adopts the orphan.  This needs a third
+ * barrier.
  *
- * Of those that have one table of descriptors (CLONE_FILES) the last fills it, for the others need ours
- * in it as they are; these wait for that before they go on to their threads.
+ * If processes share a descriptor table (CLONE_FILES), the last one fills it, because the others
+ * still need the temporary descriptors.  They wait for that before they create their threads.
  *
- * What they share is struct tree_sync, in the hole.  Who fails ends the landing, and with it
- * the keeper and all that wait here.
+ * The members share struct tree_sync, in the hole.  A failure in any member aborts the restore,
+ * which ends the keeper and every process that waits here.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -22,9 +23,9 @@
 #include <linux/prctl.h>
 
 struct tree_sync {
-	__u32 made, joined, adopted, whole;	/* entries that have got there */
-	__u32 turn[CTM_TGROUPS_MAX];	/* 1: that entry may read.  A word each, or all would wake for each turn */
-	__u32 dev[CTM_TGROUPS_MAX];	/* of who has filled a table: his r->dev, plus 1 */
+	__u32 made, joined, adopted, whole;	/* arrivals at each barrier */
+	__u32 turn[CTM_TGROUPS_MAX];	/* 1: the entry may read; one futex each, to wake only one */
+	__u32 dev[CTM_TGROUPS_MAX];	/* r->dev + 1 of the entry that filled a descriptor table */
 };
 
 static const struct ctm_tgroup_entry *entry(const struct restore *r, unsigned int i)
@@ -32,7 +33,7 @@ static const struct ctm_tgroup_entry *entry(const struct restore *r, unsigned in
 	return &r->tree->member[i];
 }
 
-/* do we clone it?  The leader does for the keeper */
+/* Does this process clone entry @i?  The leader also clones the keeper's children. */
 static bool is_ours_to_make(const struct restore *r, unsigned int i)
 {
 	const struct ctm_tgroup_entry *e = entry(r, i);
@@ -40,7 +41,7 @@ static bool is_ours_to_make(const struct restore *r, unsigned int i)
 	return e->via ? e->via == r->me : e->ppid == r->pid || (e->ppid == 1 && !r->me);
 }
 
-/* is there an orphan that @parent adopts, or with 0: that anybody does? */
+/* Does @parent adopt an orphan?  A @parent of 0 matches any process. */
 static bool any_adopted(const struct restore *r, __u32 parent)
 {
 	for (unsigned int i = 1; i < r->tree->members; i++)
@@ -49,7 +50,7 @@ static bool any_adopted(const struct restore *r, __u32 parent)
 	return false;
 }
 
-/* the first entry with the table of descriptors that entry @i has; parents come before children */
+/* Find the first entry that shares entry @i's descriptor table.  Parents precede children. */
 static unsigned int table_first(const struct restore *r, unsigned int i)
 {
 	for (unsigned int k = i; k-- && entry(r, i)->shares & CTM_SHARES_FILES; )
@@ -74,7 +75,7 @@ void tree_take(struct restore *r, const struct ctm_rec_tree *rec)
 	r->tree = restore_keep(r, rec, sizeof(*rec) + rec->members * sizeof(rec->member[0]));
 }
 
-/* ---- meeting --------------------------------------------------------------------- */
+/* ---- barriers -------------------------------------------------------------------- */
 
 static void wake(__u32 *word)
 {
@@ -89,16 +90,16 @@ static void await(__u32 *word, __u32 value)
 		SYS(futex, word, FUTEX_WAIT, now, 0, 0, 0);
 }
 
-static void arrive(struct restore *r, __u32 *word)
+static void barrier_arrive(struct restore *r, __u32 *word)
 {
 	if (__atomic_add_fetch(word, 1, __ATOMIC_SEQ_CST) == r->tree->members)
 		wake(word);
 }
 
-/* until all entries are here */
-static void meet(struct restore *r, __u32 *word)
+/* Wait until all entries have reached the barrier. */
+static void barrier_wait(struct restore *r, __u32 *word)
 {
-	arrive(r, word);
+	barrier_arrive(r, word);
 	await(word, r->tree->members);
 }
 
@@ -111,11 +112,11 @@ static void sync_make(struct restore *r)
 	r->sync = (struct tree_sync *)at;
 }
 
-/* ---- becoming one ------------------------------------------------------------------ */
+/* ---- creating the members ---------------------------------------------------------- */
 
 static void member_start(void *arg);
 
-/* on a stack that is empty again, for the tree may be deep */
+/* The child restarts on an empty stack, because the tree may be deep. */
 static void member_clone(struct restore *r, unsigned int i)
 {
 	const struct ctm_tgroup_entry *e = entry(r, i);
@@ -124,7 +125,7 @@ static void member_clone(struct restore *r, unsigned int i)
 	struct clone_args args = {
 		.flags = (orphan ? CLONE_PARENT : 0) | (e->shares & CTM_SHARES_FILES ? CLONE_FILES : 0) |
 			 (e->shares & CTM_SHARES_FS ? CLONE_FS : 0),
-		.exit_signal = orphan ? 0 : e->exit_signal,	/* an orphan has its parent's */
+		.exit_signal = orphan ? 0 : e->exit_signal,	/* CLONE_PARENT inherits it */
 		.set_tid = (__u64)&pid,
 		.set_tid_size = 1,
 	};
@@ -135,7 +136,7 @@ static void member_clone(struct restore *r, unsigned int i)
 	stack_jump(r->stack, member_start, r);
 }
 
-/* is it cloned before our setsid(2): one of the keeper, or a child that we have left in our old session? */
+/* The keeper's children, and children that stay in the old session, precede setsid(2). */
 static bool is_early(const struct restore *r, const struct ctm_tgroup_entry *e)
 {
 	return (e->ppid == 1 && !e->via) || (e->sid != entry(r, r->me)->sid && e->sid != e->pid);
@@ -148,20 +149,20 @@ static void children_clone(struct restore *r, bool early)
 			member_clone(r, i);
 }
 
-/* as @status says, without a core file: the keeper lets none be written */
-static __attribute__((noreturn)) void end_as(struct restore *r, __u32 status)
+/* Exit with wait status @status.  The keeper's limit prevents a core file. */
+static __attribute__((noreturn)) void exit_with_status(struct restore *r, __u32 status)
 {
 	__u64 none = 0;
 
 	if (status & 0x7f) {
-		sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);		/* a core_pattern with a pipe asks for no limit */
+		sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);		/* a piped core_pattern ignores the limit */
 		SYS(rt_sigprocmask, SIG_SETMASK, &none, 0, 8);
 		SYS(kill, r->pid, status & 0x7f);
 	}
 	sys_exit(status >> 8 & 0xff);
 }
 
-/* Those that are to be zombies are; that they ended is no news to anybody. */
+/* Wait until the children that must be zombies have exited, and discard their exit signals. */
 static void children_await(struct restore *r, bool adopted)
 {
 	__u64 news = 0, now[2] = { 0, 0 };
@@ -181,17 +182,17 @@ static void children_await(struct restore *r, bool adopted)
 		;
 }
 
-/* Those that made orphans have ended when all have awaited their children. */
+/* Once every member has waited for its children, all helper tasks have exited. */
 static void adoptions_await(struct restore *r)
 {
-	meet(r, &r->sync->adopted);
+	barrier_wait(r, &r->sync->adopted);
 	if (SYS(getppid) != entry(r, r->me)->ppid)
 		restore_fail(r, EBADMSG, "process %u: not adopted by its parent", r->pid);
 	children_await(r, true);
 }
 
-/* Return: it is one that goes on, and all others are there */
-static bool become(struct restore *r)
+/* Create this entry's children, session and group.  Return false if it must exit. */
+static bool member_setup(struct restore *r)
 {
 	const struct ctm_tgroup_entry *e = entry(r, r->me);
 
@@ -208,10 +209,10 @@ static bool become(struct restore *r)
 		restore_must(r, SYS(setpgid, 0, 0), "process group %u", e->pgid);
 	}
 	children_clone(r, false);
-	meet(r, &r->sync->made);
+	barrier_wait(r, &r->sync->made);
 	if (e->pgid != e->pid)
 		restore_must(r, SYS(setpgid, 0, e->pgid), "process group %u", e->pgid);
-	meet(r, &r->sync->joined);
+	barrier_wait(r, &r->sync->joined);
 	ptys_foreground(r);
 	if (e->kind != CTM_TGROUP_LIVE)
 		return false;
@@ -225,10 +226,10 @@ static void member_start(void *arg)
 {
 	struct restore *r = arg;
 
-	if (!become(r)) {
-		arrive(r, &r->sync->adopted);
-		arrive(r, &r->sync->whole);
-		end_as(r, entry(r, r->me)->status);
+	if (!member_setup(r)) {
+		barrier_arrive(r, &r->sync->adopted);
+		barrier_arrive(r, &r->sync->whole);
+		exit_with_status(r, entry(r, r->me)->status);
 	}
 	if (r->threads > r->land.threads)
 		restore_fail(r, EBADMSG, "process %u: %u threads", r->pid, r->threads);
@@ -241,7 +242,7 @@ static void member_start(void *arg)
 void tree_make(struct restore *r)
 {
 	sync_make(r);
-	become(r);
+	member_setup(r);
 }
 
 /* ---- turns --------------------------------------------------------------------------- */
@@ -275,7 +276,7 @@ void tree_table(struct restore *r)
 
 void tree_whole(struct restore *r)
 {
-	meet(r, &r->sync->whole);
+	barrier_wait(r, &r->sync->whole);
 }
 
 bool tree_last(const struct restore *r)

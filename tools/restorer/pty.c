@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * pty.c - a pseudo terminal: making it, and its state
+ * Creates a pseudoterminal, and saves and restores its state.
  *
- * The line discipline keeps input as cooked bytes: lines, the line being edited,
- * and an end of file as a NUL.  It is read raw and put back byte by byte with
- * TIOCSTI, through settings that keep lines but change and echo nothing.
+ * The line discipline holds input as cooked bytes: complete lines, the line being edited, and a
+ * NUL for each end of file.  The input is read in raw mode.  It is put back byte by byte with
+ * TIOCSTI, under settings that keep line boundaries but translate and echo nothing.
  */
 #include "pty.h"
 #include "str.h"
@@ -13,7 +13,7 @@
 #include <asm/termbits.h>
 #include <asm/termios.h>
 
-#define COOKED_MAX	4095u		/* what the line discipline holds; more waits before it */
+#define COOKED_MAX	4095u		/* line discipline capacity; more input queues before it */
 #define IFLAG_CHANGES	(IGNBRK | BRKINT | PARMRK | ISTRIP | INLCR | IGNCR | ICRNL | IUCLC | \
 			 IXON | IXANY | IXOFF)
 #define LFLAG_SHOWS	(ISIG | ECHO | ECHOE | ECHOK | ECHONL | ECHOCTL | ECHOPRT | ECHOKE)
@@ -80,7 +80,7 @@ long pty_termios(int slave, const void *bytes)
 
 /* ---- saving ------------------------------------------------------------------ */
 
-/* all input, by ourselves in the foreground: the background may not read */
+/* Read all pending input.  The caller must be in the foreground process group. */
 static long input_take(int slave, __u8 *buf, size_t max)
 {
 	size_t have = 0;
@@ -105,7 +105,7 @@ long pty_save(int slave, struct ctm_tty_state *state, size_t max)
 	int pgrp = 0;
 	long ret, n;
 
-	/* what was typed just now passes the line discipline under the program's settings */
+	/* Let recent input pass through the line discipline under the program's settings. */
 	SYS(poll, &settle, 1, 0);
 	sys_nap(1000);
 	memset(state, 0, sizeof(*state));
@@ -140,9 +140,9 @@ long pty_save(int slave, struct ctm_tty_state *state, size_t max)
 	return ret;
 }
 
-/* ---- putting back ------------------------------------------------------------ */
+/* ---- restoring --------------------------------------------------------------- */
 
-/* a byte that @state's input does not have: it stands for the end of file */
+/* Find a byte that the input does not contain, to use as the end-of-file character. */
 static int unused_byte(const struct ctm_tty_state *state, __u32 len)
 {
 	bool used[256] = { false };
@@ -181,7 +181,7 @@ long pty_refill(int master, int slave, const struct ctm_tty_state *state)
 	}
 	if (!ret)
 		ret = SYS(ioctl, slave, TCSETS2, &t);
-	/* it had not passed the line discipline yet: it does so when there is room */
+	/* The rest had not reached the line discipline.  It gets there when there is room. */
 	while (ret >= 0 && i < state->in_len) {
 		ret = SYS(write, master, state->in + i, state->in_len - i);
 		i += ret > 0 ? ret : 0;
@@ -200,7 +200,7 @@ long pty_load(int master, int slave, const struct ctm_tty_state *state)
 		ret = pty_refill(master, slave, state);
 	if (!ret && state->fg_pgrp > 0) {
 		ret = pty_foreground(slave, state->fg_pgrp);
-		if (ret == -ESRCH || ret == -EPERM)	/* that group has ended since */
+		if (ret == -ESRCH || ret == -EPERM)	/* the group has exited since */
 			ret = 0;
 	}
 	return ret;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * ptys.c - pseudo terminals that the program has made
+ * Restores the pseudoterminals that the program created itself.
  *
- * A PTY record makes both ends, with settings and contents, and the FILE records are openings of
- * these. Whoever leads the session that has it takes it as its terminal of control, in pstree.c.  Our
- * own openings are closed before the program's descriptors come.
+ * A PTY record creates both ends with their settings and contents.  FILE records then open those
+ * ends.  A session leader acquires its controlling terminal in pstree.c.  The restorer closes its
+ * own descriptors before it installs the program's.
  */
 #include "restore.h"
 #include "pty.h"
@@ -13,21 +13,24 @@
 #include <asm/termbits.h>
 #include <asm/termios.h>
 
-#define PIECE	256u		/* written in such, most fits into the kernel's buffers */
-#define TRIES	500u		/* 1 ms each, until there is room */
+#define PIECE	256u		/* this write size fits the most data in the kernel's buffers */
+#define TRIES	500u		/* waits for buffer space, 1 ms each */
 
-/** struct pty_obj - one of them; its number is that of its record */
+/* One pty.  @number is the position of its PTY record, from 1. */
 struct pty_obj {
 	struct pty_obj *next;
 	__u32 number, flags, session;
 	__s32 pgrp;
-	int master, slave;	/* -1: nobody has opened it */
-	bool claimed;		/* the master's FILE has come */
+	int master, slave;	/* -1: never opened */
+	bool claimed;		/* the master's FILE record has been seen */
 };
 
-/* ---- making one ---------------------------------------------------------------- */
+/* ---- creation ------------------------------------------------------------------ */
 
-/* Numbers are given from below: those before @index are held meanwhile.  It may be taken, if /dev/pts is not ours. */
+/*
+ * The kernel allocates the lowest free index, so hold the lower ones until it reaches @index.
+ * If /dev/pts is shared, @index may be taken and the pty gets a higher one.
+ */
 static int master_make(struct restore *r, __u32 index)
 {
 	int held[CTM_PTYS_MAX], fd;
@@ -46,8 +49,8 @@ static int master_make(struct restore *r, __u32 index)
 	return fd;
 }
 
-/* what was there had room: so has this, as soon as the kernel has passed it on */
-static void push(struct restore *r, int fd, const __u8 *bytes, __u32 len)
+/* The data fitted on the source, so it fits here once the kernel has flushed its buffers. */
+static void write_all(struct restore *r, int fd, const __u8 *bytes, __u32 len)
 {
 	unsigned int tries = TRIES;
 	long n;
@@ -64,7 +67,7 @@ static void push(struct restore *r, int fd, const __u8 *bytes, __u32 len)
 	}
 }
 
-/* bytes for the master: as they came out, not as they went in */
+/* Queue the master's unread data.  It has been through output processing already. */
 static void output_fill(struct restore *r, const struct pty_obj *p, const struct ctm_rec_pty *rec)
 {
 	struct termios2 raw;
@@ -74,10 +77,10 @@ static void output_fill(struct restore *r, const struct pty_obj *p, const struct
 	memcpy(&raw, rec->tty.termios, sizeof(raw));
 	raw.c_oflag = 0;
 	restore_must(r, pty_termios(p->master, &raw), "terminal: settings");
-	push(r, p->slave, rec->tty.in + rec->tty.in_len, rec->out_len);
+	write_all(r, p->slave, rec->tty.in + rec->tty.in_len, rec->out_len);
 }
 
-/* ^S, which no ioctl says; the kernel looks for it even where there is no room for more */
+/* No ioctl has the effect of ^S, so send it.  The kernel sees it even behind a full buffer. */
 static void output_stop(struct restore *r, const struct pty_obj *p, const struct ctm_rec_pty *rec)
 {
 	bool full = rec->tty.in_len > rec->cooked;
@@ -87,7 +90,7 @@ static void output_stop(struct restore *r, const struct pty_obj *p, const struct
 	memcpy(&t, rec->tty.termios, sizeof(t));
 	stop = t.c_cc[VSTOP];
 	if (rec->flags & CTM_PTY_STOPPED && t.c_iflag & IXON && stop && full)
-		push(r, p->master, &stop, 1);
+		write_all(r, p->master, &stop, 1);
 	else if (rec->flags & CTM_PTY_STOPPED && t.c_iflag & IXON && stop)
 		restore_must(r, SYS(ioctl, p->slave, TIOCSTI, &stop), "terminal: stop");
 	else if (rec->flags & (CTM_PTY_STOPPED | CTM_PTY_HELD))
@@ -105,7 +108,7 @@ static void input_fill(struct restore *r, const struct pty_obj *p, const struct 
 	cooked.tty.in_len = rec->cooked;
 	restore_must(r, pty_refill(p->master, p->slave, &cooked.tty), "terminal: input");
 	output_stop(r, p, rec);
-	push(r, p->master, rec->tty.in + rec->cooked, rec->tty.in_len - rec->cooked);
+	write_all(r, p->master, rec->tty.in + rec->cooked, rec->tty.in_len - rec->cooked);
 	if (rec->flags & CTM_PTY_EXCL)
 		restore_must(r, SYS(ioctl, p->slave, TIOCEXCL), "terminal: exclusive");
 }
@@ -122,7 +125,7 @@ static void settings_fill(struct restore *r, const struct pty_obj *p, const stru
 	restore_must(r, SYS(ioctl, p->master, TIOCSWINSZ, &w), "terminal: size");
 	if (p->slave >= 0)
 		input_fill(r, p, rec);
-	if (rec->flags & CTM_PTY_PACKET)	/* last: what we have done is no news */
+	if (rec->flags & CTM_PTY_PACKET)	/* last, so that the restore queues no status packet */
 		restore_must(r, SYS(ioctl, p->master, TIOCPKT, &on), "terminal: packet mode");
 }
 
@@ -148,7 +151,7 @@ void ptys_take(struct restore *r, const struct ctm_rec_pty *rec)
 	settings_fill(r, p, rec);
 }
 
-/* ---- its ends ------------------------------------------------------------------- */
+/* ---- opening the ends ----------------------------------------------------------- */
 
 static struct pty_obj *pty_of(struct restore *r, __u32 number)
 {
@@ -173,7 +176,7 @@ int ptys_open(struct restore *r, const struct ctm_rec_file *rec)
 	return restore_must(r, SYS(fcntl, p->master, F_DUPFD_CLOEXEC, 0), "terminal: master");
 }
 
-/* ---- whose terminal it is --------------------------------------------------------- */
+/* ---- controlling terminals -------------------------------------------------------- */
 
 void ptys_control(struct restore *r)
 {
@@ -187,7 +190,7 @@ void ptys_foreground(struct restore *r)
 	for (struct pty_obj *p = r->ptys; p; p = p->next) {
 		long ret = p->session == r->pid && p->pgrp ? pty_foreground(p->slave, p->pgrp) : 0;
 
-		if (ret != -ESRCH && ret != -EPERM)	/* that group has ended */
+		if (ret != -ESRCH && ret != -EPERM)	/* otherwise the group has exited */
 			restore_must(r, ret, "terminal of session %u: foreground", r->pid);
 	}
 }
@@ -197,7 +200,7 @@ void ptys_finish(struct restore *r)
 	int lock = 1;
 
 	for (struct pty_obj *p = r->ptys; p; p = p->next) {
-		if (p->flags & CTM_PTY_LOCKED && !r->me)	/* not sooner: it could not be opened */
+		if (p->flags & CTM_PTY_LOCKED && !r->me)	/* last: it blocks opens */
 			restore_must(r, SYS(ioctl, p->master, TIOCSPTLCK, &lock), "terminal: lock");
 		if (!restore_fills_table(r))
 			continue;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * restore.c - moving into the hole, and from record to record
+ * Moves the restorer into the hole, then reads and dispatches the image's records.
  *
- * The hole, from its start: a copy of this program, the main thread's stack, our own
- * vDSO and vvar (moved there so that they survive), a buffer for records, then
- * memory for tables; behind CTM_HOLE_BYTES a slot for each thread.
+ * The hole contains, in order: a copy of this program, the main thread's stack, the vDSO and vvar
+ * areas (moved here to survive the unmapping), the record buffer, and memory for tables.  One
+ * slot per thread follows at offset CTM_HOLE_BYTES.
  */
 #include "restore.h"
 #include "pty.h"
@@ -12,12 +12,12 @@
 
 #define STACK_BYTES	(64u << 10)
 #define SPECIAL_BYTES	(128u << 10)
-#define TEMP_FD		256		/* where descriptors stay that are not the program's */
+#define TEMP_FD		256		/* first temporary descriptor */
 
-/* keeper.lds */
+/* Defined in keeper.lds. */
 extern char image_start[], image_data[], image_end[] __attribute__((visibility("hidden")));
 
-/* In .bss: the copy of the program in the hole has its own, found by its own code. */
+/* The copy of the program in the hole has its own instance, which it finds PC-relatively. */
 static struct restore restore_state;
 
 void restore_fail(struct restore *r, int err, const char *fmt, ...)
@@ -41,7 +41,7 @@ void *restore_alloc(struct restore *r, size_t len)
 	if (len > r->high - r->low)
 		restore_fail(r, ENOMEM, "image: more records than the hole has room for");
 	r->high -= len;
-	return (void *)r->high;		/* fresh anonymous memory: zero */
+	return (void *)r->high;		/* fresh anonymous memory is zeroed */
 }
 
 __u64 restore_pages(struct restore *r, size_t len)
@@ -96,7 +96,7 @@ static bool ends_with(const char *line, const char *end, const char *what)
 	return (size_t)(end - line) >= n && !memcmp(end - n, what, n);
 }
 
-/* one line of /proc/self/maps, which ends at @end */
+/* Parse one line of /proc/self/maps, which ends at @end. */
 static void special_line(struct restore *r, const char *line, const char *end)
 {
 	bool vdso = ends_with(line, end, " [vdso]");
@@ -113,7 +113,7 @@ static void special_line(struct restore *r, const char *line, const char *end)
 	r->nspecial++;
 }
 
-/* Where the kernel put our vDSO and vvar.  They differ in number between kernels. */
+/* Find the vDSO and vvar areas.  Their number depends on the kernel version. */
 static void special_find(struct restore *r)
 {
 	char buf[4096];
@@ -132,7 +132,7 @@ static void special_find(struct restore *r)
 			from = i + 1;
 		}
 		if (!from && have == sizeof(buf))
-			from = have;	/* a path too long to be one of ours */
+			from = have;	/* too long to be a vDSO or vvar line */
 		memmove(buf, buf + from, have - from);
 		have -= from;
 	}
@@ -144,7 +144,7 @@ static void special_find(struct restore *r)
 		r->special[i].off = r->special[i].start - vdso;
 }
 
-/* into the hole, one behind the other */
+/* Move the vDSO and vvar areas into the hole, back to back. */
 static void special_move(struct restore *r, __u64 to, __u64 room)
 {
 	for (unsigned int i = 0; i < r->nspecial; i++) {
@@ -165,8 +165,8 @@ static void special_move(struct restore *r, __u64 to, __u64 room)
 static void restore_run(void *arg);
 
 /*
- * The code, from where all restorers have it, if the zygote made that: then there is nothing to copy, and
- * one copy in memory for all.  Else ours.
+ * Put the code in the hole.  If the zygote provided it as a file, map that, so that all restorers
+ * share one copy.  Otherwise copy it.
  */
 static void code_place(__u64 hole, __u64 len, int fd)
 {
@@ -186,7 +186,7 @@ static void hole_make(struct restore *r, int code_fd)
 	restore_must(r, sys_mmap(hole, r->land.hole_len, PROT_READ | PROT_WRITE,
 				 MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE | MAP_NORESERVE,
 				 -1, 0), "hole: mmap at %llx", hole);
-	/* a huge page would be cleared for the few of it that are used */
+	/* Little of the hole is used, so clearing a huge page would waste time. */
 	SYS(madvise, hole, CTM_HOLE_BYTES, MADV_NOHUGEPAGE);
 	code_place(hole, code, code_fd);
 	r->base = hole;
@@ -199,7 +199,7 @@ static void hole_make(struct restore *r, int code_fd)
 	restore_must(r, SYS(mprotect, hole, code, PROT_READ | PROT_EXEC), "hole: mprotect");
 }
 
-/* The rest of the program is of no use in the copy: only code, data and `r` are. */
+/* Copy the data, which includes *@r, and continue in the copy on a new stack. */
 static __attribute__((noreturn)) void hole_enter(struct restore *r)
 {
 	__u64 hole = r->land.hole;
@@ -209,7 +209,7 @@ static __attribute__((noreturn)) void hole_enter(struct restore *r)
 	stack_jump(r->stack, (void (*)(void *))((char *)restore_run - image_start + hole), copy);
 }
 
-/* descriptors: ours go out of the way of the program's */
+/* Duplicate @fd into the temporary range. */
 static int fd_away(struct restore *r, int fd)
 {
 	if (fd < 0)
@@ -230,12 +230,12 @@ static void fds_clear(struct restore *r)
 	r->temp_fd = TEMP_FD;
 }
 
-/* clones have the areas at the same addresses, and of all else what we have */
+/* Clones inherit everything that is set up here, including the addresses of the vDSO areas. */
 void restore_prepare(void)
 {
 	struct restore *r = &restore_state;
 
-	r->dev = -1;			/* there is nobody to be told of an error, but by the end */
+	r->dev = -1;			/* errors can only be reported by exiting */
 	special_find(r);
 	creds_bounds(r);
 	sig_own(r);
@@ -262,7 +262,7 @@ void restore_enter(int dev, int master, int slave, int code, int host, const str
 
 /* ---- records --------------------------------------------------------------- */
 
-/* The order in which records come: core/image.h.  0: may not come here. */
+/* Position of a record type in the order that core/image.h defines, or 0 if it is unknown. */
 static unsigned int rec_stage(struct restore *r, unsigned int type)
 {
 	switch (type) {
@@ -299,7 +299,7 @@ static unsigned int rec_stage(struct restore *r, unsigned int type)
 	}
 }
 
-/* the least payload of each, without what follows it */
+/* Size of the fixed part of a record's payload. */
 static size_t rec_min(unsigned int type)
 {
 	switch (type) {
@@ -335,7 +335,7 @@ static size_t rec_min(unsigned int type)
 	}
 }
 
-/* what follows a payload's fixed part, by its own count */
+/* Size of the variable part, according to the counts in the fixed part. */
 static size_t rec_tail(const struct ctm_rec *rec)
 {
 	const void *p = rec + 1;
@@ -373,7 +373,7 @@ static size_t rec_tail(const struct ctm_rec *rec)
 	}
 }
 
-/* as many as have come, at least one */
+/* Read all available records, waiting for at least one. */
 static void recs_get(struct restore *r)
 {
 	struct ctm_record q = {
@@ -399,11 +399,11 @@ static bool in_order(const struct restore *r, unsigned int type, unsigned int st
 		return r->stage == 1 && !r->tree;
 	if (stage <= 5)
 		return stage == r->stage + 1;
-	/* the open files of all members are made by the leader */
+	/* The leader opens the files of all members. */
 	return r->stage >= 5 && stage >= r->stage && (stage != 6 || !r->me);
 }
 
-/* the next record that we know, in r->rec; a path at its end has a NUL behind it */
+/* Point r->rec at the next record of a known type.  A trailing path is NUL-terminated. */
 static void rec_next(struct restore *r)
 {
 	struct ctm_rec *rec;
@@ -441,7 +441,7 @@ static void head_take(struct restore *r, const struct ctm_rec_head *head)
 		restore_fail(r, EBADMSG, "image: not the one that was announced");
 }
 
-/* Work that falls due between two kinds of records. */
+/* Do the work that belongs between two stages. */
 static void stage_enter(struct restore *r, unsigned int stage)
 {
 	if (r->stage <= 5 && stage > 5) {
@@ -450,17 +450,17 @@ static void stage_enter(struct restore *r, unsigned int stage)
 		task_settle(r);
 		mm_exe(r);
 	}
-	if (r->stage <= 6 && stage > 6 && !r->me) {	/* all open files are there */
+	if (r->stage <= 6 && stage > 6 && !r->me) {	/* all files are open */
 		mm_exe_close(r);
 		files_sockets(r);
-		files_seal(r);		/* once: members begin with what is in memory here */
+		files_seal(r);		/* only once: members inherit this state */
 		if (r->tree)
 			tree_make(r);
 		ptys_finish(r);
 		files_pidfds(r);
 		files_own(r);
 	}
-	if (r->stage < 15 && stage >= 15) {	/* memory is whole */
+	if (r->stage < 15 && stage >= 15) {	/* memory is complete */
 		mm_finish(r);
 		files_finish(r);
 	}
@@ -474,7 +474,7 @@ static void tty_take(struct restore *r, const struct ctm_tty_state *tty)
 	restore_must(r, pty_load(r->master, r->slave, tty), "terminal");
 }
 
-/* Return: false at the end of what is ours */
+/* Apply the current record.  Return false after this process's last one. */
 static bool rec_do(struct restore *r)
 {
 	const void *p = r->rec + 1;
@@ -521,7 +521,7 @@ static bool rec_do(struct restore *r)
 	return true;
 }
 
-/* what the records say, then on into the program */
+/* Apply all records, then enter the program. */
 static __attribute__((noreturn)) void restore_build(struct restore *r)
 {
 	do
@@ -542,7 +542,7 @@ static __attribute__((noreturn)) void restore_build(struct restore *r)
 	threads_finish(r);
 }
 
-/* what is in memory is the leader's, as far as it had come when it cloned us */
+/* The state is a copy of the leader's at the time of the clone.  Reset the per-process parts. */
 void restore_member(struct restore *r)
 {
 	r->stage = 2;
@@ -557,7 +557,7 @@ void restore_member(struct restore *r)
 	restore_build(r);
 }
 
-/* on the stack in the hole, in the copied program */
+/* Runs in the copied program, on the stack in the hole. */
 static void restore_run(void *arg)
 {
 	struct restore *r = arg;

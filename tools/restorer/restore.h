@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * restore.h - the restorer: a process builds itself from an image
+ * The restorer: a process that rebuilds itself from an image.
  *
- * The keeper clones the leader-to-be; that child calls restore_enter() and never
- * returns.  It moves into the image's hole, empties its address space, reads the
- * records and does what each says, one file a kind of state, as in
- * module/resource/.  If the capsule has several processes it clones the others (pstree.c),
- * each with a `struct restore` of its own.  Each is single-threaded until threads_start(); the
- * other threads then touch their own slot and `struct restore` only as threads.c says.
+ * The keeper clones the future leader, which calls restore_enter() and never returns.  It moves
+ * into the hole (an address range that the image leaves free), unmaps everything else, and applies
+ * the records.  There is one source file per kind of state, as in module/dump/.
  *
- * Whatever goes wrong ends in restore_fail(), which tells the module and exits:
- * so the functions here return nothing that must be checked.
+ * If the capsule has several processes, the leader clones the others (pstree.c), and each has its
+ * own struct restore.  A process is single-threaded until threads_start().  threads.c describes
+ * what the other threads may access.
+ *
+ * Every error ends in restore_fail(), which informs the module and exits.  Callers therefore have
+ * no error returns to check.
  */
 #ifndef RESTORER_RESTORE_H
 #define RESTORER_RESTORE_H
@@ -29,27 +30,27 @@ struct rights;
 struct shut;
 struct tree_sync;
 
-/** struct special - one of our own vDSO and vvar areas */
+/* One of the restorer's vDSO and vvar areas. */
 struct special {
-	__u64 start, end;	/* at present */
-	__s64 off;		/* from the start of the vDSO */
+	__u64 start, end;	/* current location */
+	__s64 off;		/* offset from the start of the vDSO */
 	bool vdso;
 };
 #define SPECIALS_MAX	8
 
 /*
- * A thread's part of the hole.  Its stack is the upper half; a frame for
- * rt_sigreturn, with extended state, is made in the lower one.
+ * A thread's part of the hole.  The upper half is its stack.  The lower half holds this struct,
+ * the rt_sigreturn frame and the extended state.
  */
 struct slot {
 	struct ctm_rec_thread rec;
 	struct restore *r;
 	struct ctm_usage used;
-	__u32 xstate_len;	/* 0: none came */
+	__u32 xstate_len;	/* 0 until the XSTATE record arrives */
 	struct ctm_rec_confined confined;
-	__u32 filter;		/* the latest that it has by now */
+	__u32 filter;		/* newest seccomp filter installed so far */
 	struct ctm_last_wait wait;
-	char rseq[128] __attribute__((aligned(128)));	/* stands in for the program's rseq area */
+	char rseq[128] __attribute__((aligned(128)));	/* substitute for the program's area */
 };
 #define SLOT_FRAME	1536	/* offsets into the slot */
 #define SLOT_XSTATE	2048
@@ -58,32 +59,32 @@ _Static_assert(sizeof(struct slot) <= SLOT_FRAME, "slot");
 _Static_assert(SLOT_XSTATE + SLOT_XSTATE_MAX + 64 <= CTM_HOLE_PER_THREAD / 2, "xstate");
 
 struct restore {
-	int dev;		/* the landing */
-	int master, slave;	/* of the pty, -1: none */
-	int host;		/* the host's tree, where ours is home's (homefs.c); -1: it is ours */
+	int dev;		/* /dev/continuum, bound to this restore */
+	int master, slave;	/* the pty, or -1 */
+	int host;		/* the host's root if the capsule sees home's files, or -1 */
 	struct ctm_land land;
-	unsigned int stage;	/* order of the last record: restore.c */
+	unsigned int stage;	/* stage of the last record; see rec_stage() */
 
-	/* our place in the hole */
-	__u64 base;		/* of the copied program */
-	void *stack;		/* its upper end */
-	char *recs;		/* CTM_REC_ROOM bytes: records that were given */
-	__u32 recs_at, recs_end;	/* those not yet looked at */
-	struct ctm_rec *rec;	/* the present one */
-	__u64 low, high;	/* free memory: tables grow from low, the rest from high */
+	/* Layout of the hole */
+	__u64 base;		/* start of the copied program */
+	void *stack;		/* top of the stack */
+	char *recs;		/* record buffer, CTM_REC_ROOM bytes */
+	__u32 recs_at, recs_end;	/* unprocessed part of the buffer */
+	struct ctm_rec *rec;	/* current record */
+	__u64 low, high;	/* free memory: arrays grow from low, the rest from high */
 	__u64 slots;
 	struct special special[SPECIALS_MAX];
 	unsigned int nspecial;
 
-	/* which process of the capsule we are: pstree.c */
-	struct ctm_rec_tree *tree;	/* NULL: there is but one */
+	/* This process's place in the capsule; see pstree.c */
+	struct ctm_rec_tree *tree;	/* NULL for a single process */
 	struct tree_sync *sync;
-	unsigned int me;		/* our entry; 0: the leader */
-	unsigned int table;		/* that of the last who shares our table of descriptors, and fills it */
+	unsigned int me;		/* own entry; 0 is the leader */
+	unsigned int table;		/* entry that fills this process's descriptor table */
 	__u32 pid;
-	unsigned int threads;		/* that we are to have */
+	unsigned int threads;		/* expected number of threads */
 
-	/* records kept for later */
+	/* Records saved for later */
 	struct ctm_rec_head head;
 	struct ctm_rec_creds *creds;
 	struct ctm_rec_task *task;
@@ -91,42 +92,42 @@ struct restore {
 	struct ctm_rec_mm *mm;
 	struct ctm_rec_itimers *itimers;
 	bool have_sighand;
-	bool have_usage;	/* else it begins anew */
+	bool have_usage;	/* if false, the usage counters start afresh */
 	struct ctm_usage usage[2];	/* CTM_USAGE_GONE, CTM_USAGE_CHILDREN */
 
-	/* what the keeper's clone has; found out before there is a record */
-	bool prepared;		/* bounds, limits and handlers have been seen to by the zygote */
-	__u64 cap_own;		/* what this node lets us have */
+	/* State inherited from the keeper, read before the first record */
+	bool prepared;		/* the zygote has handled bounds, limits and handlers */
+	__u64 cap_own;		/* capabilities available on this node */
 	__u64 cap_inheritable, cap_bounds;
 	struct ctm_rec_rlimits limits;
 	int oom_adj;		/* /proc/self/oom_score_adj */
 	int dump_filter;	/* /proc/self/coredump_filter */
 
-	int exe_fd;		/* the program, open until its FILE has come; -1: none */
+	int exe_fd;		/* the executable, until its FILE record claims it, or -1 */
 	const char *exe;	/* its path */
-	struct file_obj *files;	/* by id - 1 */
+	struct file_obj *files;	/* indexed by id - 1 */
 	unsigned int nfiles;
-	int temp_fd;		/* next place to try for a descriptor that is not the program's */
+	int temp_fd;		/* next number to try for a temporary descriptor */
 	struct timerfd_arm *timerfds;
 	struct file_owner *owners;
 	struct sock_later *socks;
 	struct lock *locks;
 	struct proc_fd *proc_fds;
-	bool proc_files;	/* somebody in the tree has a file below /proc/PID */
-	struct rights *rights;	/* for what is written into a socket next */
-	struct pty_obj *ptys;	/* the latest first */
+	bool proc_files;	/* some member has a file below /proc/PID open */
+	struct rights *rights;	/* descriptors for the next socket message */
+	struct pty_obj *ptys;	/* newest first */
 
-	struct attachment *attachments;	/* of System V shared memory: sysv.c */
-	struct area *areas;	/* ascending */
+	struct attachment *attachments;	/* System V shared memory; see sysv.c */
+	struct area *areas;	/* sorted by address */
 	unsigned int nareas;
 
 	struct ctm_rec_posix_timer *timers;
 	unsigned int ntimers;
-	struct ctm_rec_pending *pending;	/* of single threads: each queues its own */
+	struct ctm_rec_pending *pending;	/* per-thread signals; each thread queues its own */
 	unsigned int npending;
 
-	struct filter *filters;	/* by id; NULL: none came */
-	void *trapdoor;		/* <linux/continuum.h> */
+	struct filter *filters;	/* indexed by id; NULL if there are none */
+	void *bypass_page;	/* seccomp bypass page; see <linux/continuum.h> */
 
 	unsigned int nthreads;	/* THREAD records seen */
 	bool threads_run;
@@ -138,84 +139,94 @@ static inline bool restore_fills_table(const struct restore *r)
 	return r->table == r->me;
 }
 
-/** restore_enter() - become the process; the leader-to-be calls it in its own memory.  @code: our code as a file, or -1; @host: as in struct restore */
+/**
+ * restore_enter() - turn the calling process into the image's leader
+ * @dev: /dev/continuum, bound to this restore
+ * @master: master of the capsule's pty, or -1
+ * @slave: slave of that pty, or -1
+ * @code: a file that holds this program's code, or -1
+ * @host: the host's root directory if the capsule sees home's files, or -1
+ * @land: the module's description of the restore
+ *
+ * Context: The caller must not share its address space.
+ */
 __attribute__((noreturn)) void restore_enter(int dev, int master, int slave, int code, int host,
 					      const struct ctm_land *land);
 
-/** restore_prepare() - for clones that will call that: what is the same in all of them; optional */
+/* Optional: do the setup that is common to all future callers of restore_enter() in advance. */
 void restore_prepare(void);
 
-/** restore_member() - read the records of a member other than the leader, and become it */
+/* Read the records of a member other than the leader, and become that member. */
 __attribute__((noreturn)) void restore_member(struct restore *r);
 
-/** restore_fail() - abort the landing: "restore WHAT: strerror(err)", then exit.  @err: positive */
+/* Abort the restore with the reason "restore WHAT: strerror(err)" and exit.  @err is positive. */
 __attribute__((noreturn, format(printf, 3, 4)))
 void restore_fail(struct restore *r, int err, const char *fmt, ...);
 
-/** restore_must() - @ret when it is no error, else restore_fail() */
+/* Evaluate to @ret, or call restore_fail() if @ret is an error. */
 #define restore_must(r, ret, ...) ({				\
 	long ret_ = (ret);					\
 	if (sys_failed(ret_))					\
 		restore_fail(r, -(int)ret_, __VA_ARGS__);	\
 	ret_; })
 
-/** restore_alloc() - zeroed memory in the hole that stays until the end */
+/* Allocate zeroed memory in the hole.  It is never freed. */
 void *restore_alloc(struct restore *r, size_t len);
-/** restore_pages() - the address of whole pages of that, for @len bytes to be mapped over them */
+/* Reserve whole pages in the hole for a mapping of @len bytes, and return their address. */
 __u64 restore_pages(struct restore *r, size_t len);
-/** restore_keep() - a copy of @len bytes */
+/* Copy @len bytes into memory from restore_alloc(). */
 void *restore_keep(struct restore *r, const void *data, size_t len);
-/** restore_grow() - @len more bytes, zeroed, adjacent to those that the last call gave */
+/* Allocate @len zeroed bytes directly after those from the previous call. */
 void *restore_grow(struct restore *r, size_t len);
 
-/** restore_elapsed() - ns since the capture, on the process's own clock */
+/* Nanoseconds since the dump, on the process's own clock. */
 __s64 restore_elapsed(struct restore *r);
 
 /*
- * The functions *_own() come before the first record, while the process still runs
- * at the source: what they do need not be done while it stands still.
+ * creds_own() and sig_own() run before the first record, while the process still runs on the
+ * source.  Their work therefore does not add to the time for which it is frozen.
  */
 
-/* creds.c: each may only lower */
-void creds_bounds(struct restore *r);	/* of the capabilities, as the zygote has them, too */
+/* creds.c: none of these grants more than the keeper has */
+void creds_bounds(struct restore *r);	/* read the bounding set; the zygote may do it */
 void creds_own(struct restore *r);
 void creds_take(struct restore *r, const struct ctm_rec_creds *rec);
-void creds_assume(struct restore *r);	/* ids and file privileges of the process */
-/** creds_bare() - nothing but what the process has, while a path of the image is opened; creds_again() ends that */
+void creds_assume(struct restore *r);	/* switch to the process's ids and file capabilities */
+/* Use only the process's capabilities, until creds_again().  Needed for any path in the image. */
 void creds_bare(struct restore *r);
 void creds_again(struct restore *r);
-void creds_full(struct restore *r);	/* all that the keeper has, until creds_again() */
-void creds_drop(struct restore *r);	/* all that is left, in each thread */
+void creds_full(struct restore *r);	/* use all the keeper's, until creds_again() */
+void creds_drop(struct restore *r);	/* drop the keeper's for good; once per thread */
 
 /* task.c */
-void task_limits(struct restore *r);	/* and two more in /proc: as the zygote has them, too */
+void task_limits(struct restore *r);	/* read inherited limits; the zygote may do it */
 void task_dump_filter(struct restore *r, int value);
 void task_take(struct restore *r, const struct ctm_rec_task *rec);
-void task_settle(struct restore *r);	/* with the process's credentials: cwd, umask */
-void task_finish(struct restore *r);	/* limits, personality, whether it wants orphans */
+void task_settle(struct restore *r);	/* set cwd and umask, with the process's credentials */
+void task_finish(struct restore *r);	/* set limits, personality and the subreaper flag */
 
 /* mm.c */
 #define NO_HUGE_PAGES	"huge pages (are enough of them free? sysctl vm.nr_hugepages)"
 void mm_take(struct restore *r, const struct ctm_rec_mm *rec);
 void mm_exe(struct restore *r);
-void mm_exe_close(struct restore *r);	/* no FILE has taken it */
+void mm_exe_close(struct restore *r);	/* close the executable if no FILE claimed it */
 void mm_vma(struct restore *r, const struct ctm_rec_vma *rec);
 void mm_pages(struct restore *r, const struct ctm_rec_pages *rec);
-void mm_finish(struct restore *r);	/* protection, locks */
+void mm_finish(struct restore *r);	/* apply final protections and locks */
 void mm_vdso(struct restore *r);
-void mm_modes(struct restore *r);	/* when nothing more is mapped */
+void mm_modes(struct restore *r);	/* call after the last mapping */
 
 /* files.c */
 void files_take(struct restore *r, const struct ctm_rec_file *rec);
 void files_watch(struct restore *r, const struct ctm_rec_watch *rec);
-int files_map(struct restore *r, __u32 id);	/* a descriptor of a FILE that can be mapped */
-void files_name_made(struct restore *r, const char *path);	/* a pipe or socket: it goes if the landing fails */
-void files_pidfds(struct restore *r);		/* all members are there */
-void files_proc(struct restore *r);		/* all threads of all members are there */
-void files_own(struct restore *r);		/* who is told of what happens to them */
-void files_sockets(struct restore *r);		/* they have their contents: connected, shut down */
+int files_map(struct restore *r, __u32 id);	/* descriptor of a mappable FILE */
+void files_name_made(struct restore *r, const char *path);	/* remove @path if the restore fails */
+void files_pidfds(struct restore *r);		/* call when all members exist */
+void files_proc(struct restore *r);		/* call when all threads of all members exist */
+void files_own(struct restore *r);		/* apply F_SETOWN and O_ASYNC */
+void files_sockets(struct restore *r);		/* connect and shut down the filled sockets */
 
-/** files_segment() - the System V id behind a FILE, -1: it is something else */
+/* Return the System V id of a FILE, or -1 if it is not a segment. */
 int files_segment(struct restore *r, __u32 id);
 
 /* file_data.c */
@@ -225,9 +236,9 @@ void files_data(struct restore *r, const struct ctm_rec_filedata *rec);
 /* fdtable.c */
 void files_fd(struct restore *r, const struct ctm_rec_fd *rec);
 void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec);
-void files_seal(struct restore *r);		/* memfds that may not be written: after their contents */
-void files_finish(struct restore *r);		/* only the program's descriptors, and dev, are left */
-void files_arm(struct restore *r);		/* timerfds */
+void files_seal(struct restore *r);		/* write-seal the memfds, once they are filled */
+void files_finish(struct restore *r);		/* close all but the program's descriptors and dev */
+void files_arm(struct restore *r);		/* arm the timerfds */
 
 /* locks.c */
 void locks_take(struct restore *r, const struct ctm_rec_lock *rec);
@@ -237,7 +248,7 @@ void locks_finish(struct restore *r);		/* after files_finish() */
 void sysv_segment(struct restore *r, const struct ctm_rec_file *rec);
 void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec);
 void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec);
-void sysv_remove(struct restore *r, __u32 id);	/* as soon as nobody has it attached */
+void sysv_remove(struct restore *r, __u32 id);	/* takes effect at the last detach */
 void sysv_semaphores(struct restore *r, const struct ctm_rec_semaphores *rec);
 
 /* unix.c */
@@ -247,75 +258,78 @@ struct unix_name {
 };
 void unix_name_of(struct restore *r, int fd, struct unix_name *name);
 bool unix_listens_for(struct restore *r, int fd, const struct ctm_rec_file *rec);
-int unix_socket(struct restore *r, const struct ctm_rec_file *rec);		/* a SOCKET, bound and listening */
-/** unix_connection() - @fds: who has connected, who was accepted.  @listener: -1: there is none yet, or any more */
+int unix_socket(struct restore *r, const struct ctm_rec_file *rec);		/* create, bind, listen */
+/*
+ * Recreate a connection to a named socket.  @fds[0] is the client and @fds[1] the accepted end.
+ * If @listener is -1, a temporary listener is used.
+ */
 void unix_connection(struct restore *r, const struct ctm_rec_file *rec, int listener, int fds[2]);
 void unix_connect(struct restore *r, int fd, int to);
 
 /* ptys.c */
 void ptys_take(struct restore *r, const struct ctm_rec_pty *rec);
-int ptys_open(struct restore *r, const struct ctm_rec_file *rec);	/* an end of one */
-void ptys_control(struct restore *r);		/* we lead a session: take what is its terminal */
-void ptys_foreground(struct restore *r);	/* all process groups are there */
-void ptys_finish(struct restore *r);		/* all FILEs are there, and the sessions: ours are closed */
+int ptys_open(struct restore *r, const struct ctm_rec_file *rec);	/* open one end */
+void ptys_control(struct restore *r);		/* as session leader, acquire the terminal */
+void ptys_foreground(struct restore *r);	/* call when all process groups exist */
+void ptys_finish(struct restore *r);		/* call when all FILEs and sessions exist */
 
 /* sig.c */
-void sig_own(struct restore *r);	/* no handlers: SIGHAND needs to set only what is one */
+void sig_own(struct restore *r);	/* reset all handlers, so SIGHAND can skip defaults */
 void sig_actions(struct restore *r, const struct ctm_rec_sighand *rec);
 void sig_pending(struct restore *r, const struct ctm_rec_pending *rec);
-void sig_pending_own(struct restore *r, __u32 tid);	/* by thread @tid */
+void sig_pending_own(struct restore *r, __u32 tid);	/* called by thread @tid */
 
 /* timers.c */
 void timers_take(struct restore *r, const struct ctm_rec_posix_timer *rec);
 void timers_arm(struct restore *r);
-/** timers_left() - of @ns at capture, 0 for disarmed; else at least 1 */
+/* Time left on a timer that had @ns left at the dump: 0 if disarmed, otherwise at least 1. */
 __u64 timers_left(struct restore *r, int clock, __u64 ns);
-/** timers_due() - the same for timer_settime(2) and timerfd_settime(2), with their @flags */
+/* Likewise, as a value and @flags for timer_settime(2) or timerfd_settime(2). */
 __u64 timers_due(struct restore *r, int clock, __u64 ns, int *flags);
 
 /* usage.c */
 void usage_take(struct restore *r, const struct ctm_usage *rec);
-void usage_finish(struct restore *r);	/* behind threads_await(), before limits and timers */
+void usage_finish(struct restore *r);	/* after threads_await(), before limits and timers */
 
 /* seccomp.c */
 void seccomp_take(struct restore *r, const struct ctm_rec_filter *rec);
-/** seccomp_toward() - the filter behind @from in the chain that ends with @to; 0: none */
+/* Return the filter that follows @from in the chain that ends at @to, or 0. */
 __u32 seccomp_toward(const struct restore *r, __u32 from, __u32 to);
-/** seccomp_claim() - true for the first who asks: one thread installs a filter, the others inherit it */
+/* Return true for the first caller only.  One thread installs a filter; others inherit it. */
 bool seccomp_claim(struct restore *r, __u32 id);
 void seccomp_install(struct restore *r, __u32 id);
-void seccomp_suspend(const struct restore *r);	/* a new thread's first deed */
+void seccomp_suspend(const struct restore *r);	/* a new thread must call this first */
 
 /* pstree.c */
 void tree_take(struct restore *r, const struct ctm_rec_tree *rec);
-/** tree_make() - clone the other members.  Returns in the leader only, when all have been made */
+/* Clone the other members.  Returns only in the leader, once all members exist. */
 void tree_make(struct restore *r);
-/** tree_next() - we have all of our records: let the next member read its own */
+/* This member has read all its records.  Let the next one read. */
 void tree_next(struct restore *r, const struct ctm_rec_next *rec);
-/** tree_table() - until our table of descriptors is the program's; r->dev may be another then */
+/* Wait until the descriptor table is filled.  This may change r->dev. */
 void tree_table(struct restore *r);
-/** tree_whole() - until all members have their memory and their threads */
+/* Wait until all members have their memory and threads. */
 void tree_whole(struct restore *r);
-bool tree_last(const struct restore *r);	/* is no member behind us? */
+bool tree_last(const struct restore *r);	/* is this the last live member? */
 
 /* threads.c */
 void threads_take(struct restore *r, const struct ctm_rec_thread *rec);
 void threads_xstate(struct restore *r, const struct ctm_rec_xstate *rec);
 void threads_usage(struct restore *r, const struct ctm_usage *rec);
 void threads_confined(struct restore *r, const struct ctm_rec_confined *rec);
-/** threads_used() - of the main thread; those of the others stand CTM_HOLE_PER_THREAD apart */
+/* The main thread's usage.  The other threads' follow at steps of CTM_HOLE_PER_THREAD. */
 const struct ctm_usage *threads_used(struct restore *r);
-void threads_start(struct restore *r);	/* all but the main one */
-void threads_await(struct restore *r);	/* they have nothing more to do but wait */
-__attribute__((noreturn)) void threads_finish(struct restore *r);	/* the main one: last of all */
+void threads_start(struct restore *r);	/* create all threads but the main one */
+void threads_await(struct restore *r);	/* wait until they are ready for the final wait */
+__attribute__((noreturn)) void threads_finish(struct restore *r);	/* main thread's last step */
 
-/* start.S; hidden: no detour through a table of addresses */
+/* entry.S.  Hidden visibility avoids calls through the GOT. */
 #pragma GCC visibility push(hidden)
 __attribute__((noreturn)) void stack_jump(void *top, void (*fn)(void *), void *arg);
 long thread_clone(struct clone_args *args, size_t size, void (*fn)(void *), void *arg);
 __attribute__((noreturn)) void thread_sigreturn(void *ucontext);
 void thread_last_wait(void);
-void thread_trapdoor(void *page);
+void thread_seccomp_bypass(void *page);
 #pragma GCC visibility pop
 
 #endif /* RESTORER_RESTORE_H */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * seccomp.c - the program's filters of system calls
+ * Restores the program's seccomp filters.
  *
- * They are installed by seccomp(2), as they were, on top of any that this node has given its
- * keepers.  They are not meant for us, so each time the module is told to let them rest until
- * the program runs.  Which thread installs which is threads.c's business.
+ * They are installed with seccomp(2), on top of any filters that the keeper inherited on this
+ * node.  They must not apply to the restorer, so after each one the module is asked to suspend
+ * them until the program runs.  threads.c decides which thread installs which filter.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -13,7 +13,7 @@
 
 struct filter {
 	struct ctm_rec_filter *rec;
-	bool claimed;		/* only who has installed the one before it looks */
+	bool claimed;		/* accessed only by the thread that installed the previous filter */
 };
 
 void seccomp_take(struct restore *r, const struct ctm_rec_filter *rec)
@@ -22,9 +22,9 @@ void seccomp_take(struct restore *r, const struct ctm_rec_filter *rec)
 		restore_fail(r, EBADMSG, "seccomp filter %u", rec->id);
 	if (!r->filters) {
 		r->filters = restore_alloc(r, (CTM_FILTERS_MAX + 1) * sizeof(*r->filters));
-		r->trapdoor = (void *)restore_must(r, sys_mmap(restore_pages(r, CTM_PAGE), CTM_PAGE, PROT_READ,
+		r->bypass_page = (void *)restore_must(r, sys_mmap(restore_pages(r, CTM_PAGE), CTM_PAGE, PROT_READ,
 							       MAP_PRIVATE | MAP_FIXED, r->dev, 0),
-						   "seccomp: trapdoor");
+						   "seccomp: bypass page");
 	}
 	r->filters[rec->id].rec = restore_keep(r, rec, sizeof(*rec) + rec->len * sizeof(rec->insn[0]));
 }
@@ -46,11 +46,11 @@ bool seccomp_claim(struct restore *r, __u32 id)
 
 void seccomp_suspend(const struct restore *r)
 {
-	if (r->trapdoor)
-		thread_trapdoor(r->trapdoor);
+	if (r->bypass_page)
+		thread_seccomp_bypass(r->bypass_page);
 }
 
-/* SPEC_ALLOW: what the thread may speculate on stands in its own record */
+/* Use SPEC_ALLOW, because the THREAD record restores the speculation controls. */
 void seccomp_install(struct restore *r, __u32 id)
 {
 	struct ctm_rec_filter *f = r->filters[id].rec;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * sig.c - handlers, pending signals
+ * Restores signal handlers and pending signals.
  *
- * All signals are blocked from the keeper's clone on, until the module sets the
- * recorded masks: what is queued here waits until then.  Who was stopped is stopped by the module.
+ * All signals are blocked from the keeper's clone until the module sets the recorded masks, so
+ * signals queued here stay pending.  The module also stops a process that was stopped.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -13,7 +13,7 @@ static void action_set(struct restore *r, int sig, const void *act)
 	restore_must(r, SYS(rt_sigaction, sig, act, 0, 8), "handler of signal %d", sig);
 }
 
-/* Some may be ignored: that survives an exec, and so comes from who started continuumd. */
+/* SIG_IGN survives exec, so it may have been inherited from whatever started continuumd. */
 void sig_own(struct restore *r)
 {
 	struct sigaction none = { .sa_handler = SIG_DFL };
@@ -30,7 +30,7 @@ void sig_actions(struct restore *r, const struct ctm_rec_sighand *rec)
 
 		if (sig == SIGKILL || sig == SIGSTOP)
 			continue;
-		/* the record has the order of the kernel's struct; all zero: as it is */
+		/* The record is laid out like the kernel's struct.  All zeroes is the default. */
 		if (act[0] | act[1] | act[2] | act[3])
 			action_set(r, sig, act);
 	}
@@ -41,7 +41,7 @@ void sig_pending(struct restore *r, const struct ctm_rec_pending *rec)
 {
 	if (rec->signo < 1 || rec->signo > 64 || rec->signo == SIGKILL)
 		restore_fail(r, EBADMSG, "pending signal %u", rec->signo);
-	if (rec->signo == SIGSTOP)	/* it would not wait: the module sends it */
+	if (rec->signo == SIGSTOP)	/* cannot be blocked; the module sends it */
 		return;
 	if (rec->tid) {
 		struct ctm_rec_pending *own = restore_grow(r, sizeof(*own));
@@ -55,7 +55,7 @@ void sig_pending(struct restore *r, const struct ctm_rec_pending *rec)
 		     "pending signal %u", rec->signo);
 }
 
-/* Only the thread itself may say that tgkill() or the kernel sent it. */
+/* Only the thread itself may queue a signal that appears to come from tgkill() or the kernel. */
 void sig_pending_own(struct restore *r, __u32 tid)
 {
 	for (unsigned int i = 0; i < r->npending; i++) {

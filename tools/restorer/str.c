@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * str.c - strings and texts, and the four functions that gcc calls by itself
+ * String formatting, and the four mem*() functions that gcc may call in freestanding code.
  */
 #include <asm/errno.h>
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * str.h - strings and texts, as far as this program needs them
+ * The few string functions that the keeper and the restorer need.
  */
 #ifndef RESTORER_STR_H
 #define RESTORER_STR_H
@@ -10,14 +10,19 @@
 #include <string.h>
 
 /**
- * text_format() - a small snprintf: %s %d %u %x %c %%, and with l or ll
- * Always ends with a NUL when @room > 0.  Return: bytes written, without it.
+ * text_format() - a minimal snprintf()
+ * @buf: output, always NUL-terminated if @room > 0
+ * @room: size of @buf
+ * @fmt: format; supports the conversions s, d, u, x and c, and the modifiers l and ll
+ * @...: arguments for @fmt
+ *
+ * Return: The number of bytes written, excluding the NUL.
  */
 size_t text_format(char *buf, size_t room, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 size_t text_vformat(char *buf, size_t room, const char *fmt, va_list ap);
 
-/** text_errno() - strerror(3) for the usual ones, else "error" */
+/* strerror(3) for common errors, and "error" for the rest. */
 const char *text_errno(int err);
 
 #endif /* RESTORER_STR_H */

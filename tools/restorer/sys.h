@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * sys.h - system calls, bare
+ * Raw system calls.
  *
- * Each returns what the kernel returns: a result, or -errno.  There is no
- * errno, no libc and no vDSO in this program.
+ * Each returns the kernel's result, or -errno.  This program uses no libc, errno or vDSO.
  */
 #ifndef RESTORER_SYS_H
 #define RESTORER_SYS_H
@@ -22,7 +21,7 @@
 
 #include "core/image.h"
 
-/* newer than the oldest headers that we build with */
+/* Missing from the oldest supported headers. */
 #ifndef PR_TIMER_CREATE_RESTORE_IDS
 #define PR_TIMER_CREATE_RESTORE_IDS	77
 #endif
@@ -78,13 +77,13 @@ struct sys_cmsghdr {
 #define WNOHANG			1
 #define WUNTRACED		2
 #define WCONTINUED		8
-/* of waitid(2), in the words of linux/wait.h; that cannot be included beside asm/signal.h everywhere */
+/* For waitid(2).  Some versions of linux/wait.h conflict with asm/signal.h. */
 #define W_EXITED		0x00000004
 #define W_NOWAIT		0x01000000
 #define P_PID			1
-#define W_ALL			0x40000000	/* __WALL: whatever its exit signal is */
+#define W_ALL			0x40000000	/* __WALL: any exit signal */
 
-/* the first address that user space cannot have, four-level paging */
+/* End of the user address space with four-level paging. */
 #define TASK_TOP		0x7ffffffff000ull
 
 static inline long sys_call(long nr, long a, long b, long c, long d, long e, long f)
@@ -111,7 +110,7 @@ static inline long sys_call(long nr, long a, long b, long c, long d, long e, lon
 	sys_call(nr, (long)(a), (long)(b), (long)(c), (long)(d), (long)(e), 0)
 #define SYS_6(nr, a, b, c, d, e, f) \
 	sys_call(nr, (long)(a), (long)(b), (long)(c), (long)(d), (long)(e), (long)(f))
-/** SYS(name, args...) - the call of that name */
+/* SYS(name, args...) makes the system call of that name. */
 #define SYS(call, ...) \
 	SYS_PICK(call, ##__VA_ARGS__, SYS_6, SYS_5, SYS_4, SYS_3, SYS_2, SYS_1, SYS_0) \
 	(__NR_##call, ##__VA_ARGS__)
@@ -127,7 +126,7 @@ static inline long sys_open(const char *path, unsigned int flags)
 	return SYS(openat, AT_FDCWD, path, flags, 0);
 }
 
-/** sys_mmap() - the address, or -errno */
+/* Return the address, or -errno. */
 static inline long sys_mmap(__u64 at, size_t len, int prot, int flags, int fd, __u64 off)
 {
 	return SYS(mmap, at, len, prot, flags, fd, off);
@@ -144,7 +143,7 @@ static inline long sys_prctl(int what, unsigned long a, unsigned long b, unsigne
 	return SYS(prctl, what, a, b, c, d);
 }
 
-/** sys_nap() - sleep for about so long */
+/* Sleep for about @us microseconds. */
 static inline void sys_nap(unsigned int us)
 {
 	long long t[2] = { us / 1000000, us % 1000000 * 1000 };

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * sysv.c - System V shared memory and semaphores, in an IPC namespace that was made for them
+ * Restores System V shared memory and semaphores in a new IPC namespace.
  *
- * Each gets its id back: the next one that is given out can be chosen in /proc/sys/kernel.
+ * Each object gets its old id, which is requested through /proc/sys/kernel/{shm,sem}_next_id.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -22,7 +22,7 @@ static void id_choose(struct restore *r, const char *path, __u32 id)
 	SYS(close, fd);
 }
 
-/* an id is what it has to be; who owns it may be another than who makes it */
+/* Check that the new object got the requested id. */
 static void id_check(struct restore *r, const char *what, __u32 id, long got)
 {
 	if (restore_must(r, got, "%s %u", what, id) != (long)id)
@@ -64,12 +64,12 @@ void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec)
 	SYS(shmdt, at);
 }
 
-/** struct attachment - what one shmat(2) had made, as far as it is left; shmdt(2) takes it as one */
+/* The remaining VMAs of one shmat(2) call.  shmdt(2) must detach them together. */
 struct attachment {
 	struct attachment *next;
 	__u32 id;
-	__u64 base;		/* where its beginning is, or was */
-	__u64 start;		/* of its first part */
+	__u64 base;		/* address of offset 0, even if now unmapped */
+	__u64 start;		/* address of the first remaining VMA */
 };
 
 static struct attachment *attachment_find(struct restore *r, __u32 id, __u64 base)
@@ -90,7 +90,7 @@ static void attachment_add(struct restore *r, __u32 id, __u64 base, __u64 start)
 	r->attachments = a;
 }
 
-/* of @all bytes that begin at @at those behind @off become @rec's, the others go */
+/* Of the @all bytes mapped at @at, move the part at @off to @rec's address.  Unmap the rest. */
 static void part_place(struct restore *r, const struct ctm_rec_vma *rec, __u64 at, __u64 off, __u64 all)
 {
 	__u64 len = rec->end - rec->start;
@@ -105,14 +105,14 @@ static void part_place(struct restore *r, const struct ctm_rec_vma *rec, __u64 a
 	restore_must(r, SYS(mprotect, rec->start, len, rec->prot), "memory at %llx: protection", rec->start);
 }
 
-/* so that nothing comes to lie there that is to be moved there */
+/* Reserve @rec's range, so that the temporary mapping does not overlap it. */
 static void place_keep(struct restore *r, const struct ctm_rec_vma *rec)
 {
 	restore_must(r, sys_mmap(rec->start, rec->end - rec->start, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS |
 				 MAP_FIXED_NOREPLACE | MAP_NORESERVE, -1, 0), "memory at %llx", rec->start);
 }
 
-/* a further part of @a: mremap(2) of no bytes maps the same once more */
+/* Map another VMA of @a.  mremap(2) with an old size of 0 duplicates a shared mapping. */
 static void part_copy(struct restore *r, const struct attachment *a, const struct ctm_rec_vma *rec)
 {
 	__u64 off = rec->start - a->start, all = off + rec->end - rec->start;
@@ -122,7 +122,7 @@ static void part_copy(struct restore *r, const struct attachment *a, const struc
 					"memory at %llx: shared memory", rec->start), off, all);
 }
 
-/* All of it can be had only, at its place or, if there is no room around that, elsewhere. */
+/* shmat(2) maps a whole segment.  Attach it in place if there is room, or else move the part. */
 void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec)
 {
 	__u64 all = segment_bytes(r, id), base = rec->start - rec->off;
@@ -163,7 +163,7 @@ void sysv_semaphores(struct restore *r, const struct ctm_rec_semaphores *rec)
 	id_choose(r, "/proc/sys/kernel/sem_next_id", rec->id);
 	id_check(r, "semaphores", rec->id,
 		 SYS(semget, (int)rec->key, rec->n, IPC_CREAT | IPC_EXCL | (rec->mode & IPC_RIGHTS)));
-	if (rec->mode & CTM_SEMAPHORES_USED)	/* all are 0, so it does not wait */
+	if (rec->mode & CTM_SEMAPHORES_USED)	/* does not block: all values are 0 */
 		SYS(semop, rec->id, &zero, 1);
 	restore_must(r, SYS(semctl, rec->id, 0, SETALL, rec->value), "semaphores %u: values", rec->id);
 	restore_must(r, SYS(semctl, rec->id, 0, IPC_SET, &ds), "semaphores %u: owner", rec->id);

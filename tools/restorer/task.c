@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * task.c - what the thread group as a whole has: group, directory, limits
+ * Restores per-process state: the process group, working directory and resource limits.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -9,7 +9,7 @@
 #define OOM_ADJ		"/proc/self/oom_score_adj"
 #define DUMP_FILTER	"/proc/self/coredump_filter"
 
-/* the number in @path */
+/* Read a number from the file @path. */
 static int proc_number(struct restore *r, const char *path, int base)
 {
 	long n, fd = restore_must(r, sys_open(path, O_RDONLY | O_CLOEXEC), "%s", path);
@@ -32,7 +32,7 @@ void task_limits(struct restore *r)
 	r->dump_filter = proc_number(r, DUMP_FILTER, 16);
 }
 
-/* the files belong to root, or to the ids of before */
+/* These files belong to root or to the previous ids, so opening them needs capabilities. */
 static void proc_set(struct restore *r, const char *path, int value)
 {
 	char text[16];
@@ -50,10 +50,10 @@ void task_dump_filter(struct restore *r, int value)
 {
 	if (value != r->dump_filter)
 		proc_set(r, DUMP_FILTER, value);
-	r->dump_filter = value;			/* of members, too, that are cloned from now on */
+	r->dump_filter = value;			/* members cloned from now on inherit it */
 }
 
-/* members begin with that of the leader */
+/* Members inherit the leader's value. */
 static void oom_score_adj(struct restore *r, int value)
 {
 	if (value != r->oom_adj)
@@ -73,7 +73,7 @@ void task_take(struct restore *r, const struct ctm_rec_task *rec)
 	if (rec->cwd_len >= CTM_PATH_MAX || rec->exe_len >= CTM_PATH_MAX)
 		restore_fail(r, EBADMSG, "paths of the process");
 	r->task = restore_keep(r, rec, sizeof(*rec) + rec->cwd_len + rec->exe_len);
-	/* needs to be root, and the group must stand before a terminal is given to it */
+	/* This needs root.  The process group must exist before it is given a terminal. */
 	oom_score_adj(r, rec->oom_score_adj);
 	if (!r->tree)
 		restore_must(r, SYS(setpgid, 0, rec->pgid), "process group %u", rec->pgid);
@@ -98,7 +98,7 @@ void task_finish(struct restore *r)
 	if (!r->rlimits || !r->itimers || !r->have_sighand)
 		restore_fail(r, EBADMSG, "image: a record is missing");
 	restore_must(r, SYS(personality, r->task->personality), "personality");
-	/* not before the tree is made, whose orphans it would get */
+	/* Set this after the tree is built, or the process would adopt the wrong orphans. */
 	restore_must(r, sys_prctl(PR_SET_CHILD_SUBREAPER, !!r->task->child_subreaper, 0, 0, 0),
 		     "child subreaper");
 	for (i = 0; i < 16; i++)

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * threads.c - threads: ids, what each has for itself, and the way out
+ * Restores threads: their ids, their private state, and their entry into the final wait.
  *
- * Records fill a slot each; when memory is whole the main thread clones the others,
- * and each ends by itself: its own state, credentials, then rt_sigreturn into
- * the last wait.  The main thread goes last, when threads_done says that all others exist.
+ * Each THREAD record fills a slot.  When memory is complete, the main thread clones the others.
+ * Each thread restores its own state, drops its credentials, and enters the final wait in the
+ * module through rt_sigreturn.  The main thread goes last, once threads_done counts all others.
  *
- * No thread registers a pointer of the program with the kernel: see struct ctm_last_wait.
+ * No thread registers one of the program's pointers with the kernel; see struct ctm_last_wait.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -19,7 +19,7 @@
 #define IOPRIO_WHO_PROCESS	1
 #define USER_CS			0x33
 #define USER_DS			0x2b
-#define XFEATURE_DYNAMIC	(1ull << 18)	/* AMX tiles: need a permission of their own */
+#define XFEATURE_DYNAMIC	(1ull << 18)	/* AMX tiles, which need separate permission */
 #define XSTATE_MIN		576u		/* legacy area and header */
 
 static struct slot *slot_of(struct restore *r, unsigned int i)
@@ -71,7 +71,7 @@ static __u64 own_xfeatures(void)
 	return ((__u64)high << 32 | low) & ~XFEATURE_DYNAMIC;
 }
 
-/* end of component @i in the standard format */
+/* End offset of component @i in the standard XSAVE format. */
 static __u32 xfeature_end(unsigned int i)
 {
 	__u32 a = 0xd, b, c = i, d;
@@ -81,8 +81,8 @@ static __u32 xfeature_end(unsigned int i)
 }
 
 /*
- * Only as much as the components in use need: a state that is larger than this
- * thread's, or of which a component is unknown here, is dropped silently.
+ * Size needed for the components in use.  rt_sigreturn silently discards a state that is larger
+ * than this thread's, or that has a component unknown on this node.
  */
 static __u32 xstate_size(__u64 components)
 {
@@ -114,7 +114,7 @@ void threads_xstate(struct restore *r, const struct ctm_rec_xstate *rec)
 	memcpy((char *)s + SLOT_XSTATE, rec->data, s->xstate_len);
 }
 
-/* The frame that rt_sigreturn takes; sp at it when it does. */
+/* Build the rt_sigreturn frame, and return the stack pointer to use with it. */
 static void *frame_make(struct slot *s)
 {
 	struct ucontext *uc = (void *)((char *)s + SLOT_FRAME);
@@ -153,11 +153,11 @@ static void *frame_make(struct slot *s)
 	return uc;
 }
 
-/* ---- what each thread has for itself ---------------------------------------- */
+/* ---- per-thread state ------------------------------------------------------- */
 
 /*
- * To the CPUs it was bound to, if all of them are here and allowed; the kernel would
- * take a part of them, too.
+ * Restore the affinity only if all its CPUs exist and are allowed here.  The kernel would also
+ * accept a subset, so check the result.
  */
 static void cpus_set(const struct ctm_rec_thread *t)
 {
@@ -191,7 +191,7 @@ static void sched_set(struct restore *r, const struct ctm_rec_thread *t)
 			     "thread %u: ioprio", t->tid);
 }
 
-/* where it cannot be had the node's own settings hold, as for whatever runs there */
+/* If a control is unavailable, the node's default applies, as for any other task. */
 static void speculation_set(const struct ctm_rec_thread *t)
 {
 	unsigned int store = t->speculation & ((1u << CTM_SPECULATION_BITS) - 1);
@@ -210,11 +210,11 @@ static void altstack_set(struct restore *r, const struct ctm_rec_thread *t)
 		.ss_flags = t->altstack_flags,
 	};
 
-	/* rt_sigreturn does it again, but says nothing when it fails */
+	/* rt_sigreturn sets it again, but does not report errors. */
 	restore_must(r, SYS(sigaltstack, &st, 0), "thread %u: alternate stack", t->tid);
 }
 
-/* everything but credentials; after it, nothing touches the thread's own memory */
+/* Restore everything but credentials.  Afterwards, thread-local storage must not be used. */
 static void thread_settle(struct restore *r, struct slot *s)
 {
 	const struct ctm_rec_thread *t = &s->rec;
@@ -242,7 +242,7 @@ static void thread_drop(struct restore *r, const struct slot *s)
 	creds_drop(r);
 	if (r->creds->no_new_privs || s->confined.no_new_privs)
 		restore_must(r, sys_prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "thread %u: no_new_privs", t->tid);
-	if (t->pdeath_signal)	/* which a change of credentials forgets */
+	if (t->pdeath_signal)	/* a change of credentials clears it */
 		restore_must(r, sys_prctl(PR_SET_PDEATHSIG, t->pdeath_signal, 0, 0, 0),
 			     "thread %u: parent death signal", t->tid);
 }
@@ -281,9 +281,9 @@ static void thread_make(struct restore *r, struct slot *s)
 }
 
 /*
- * Threads share a seccomp filter by inheriting it.  So @s makes those that are to have what it has
- * now, and of those that go on from there in another way than itself one for each way.  Without
- * filters that is: the main thread makes all.
+ * Threads share a seccomp filter by inheriting it.  So @s creates the threads whose chain ends at
+ * its current filter, and one thread for each branch that it does not follow itself.  Without
+ * filters, the main thread creates all the others.
  */
 static void heirs_make(struct restore *r, const struct slot *s)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * timers.c - POSIX timers and interval timers
+ * Restores POSIX timers and interval timers.
  *
- * Time that passed since the capture counts, except for clocks of CPU time.
+ * The time since the dump counts towards expiry, except on CPU-time clocks.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -10,7 +10,7 @@
 #define NS		1000000000ull
 #define ID_TRIES	100000
 
-/* struct sigevent as the kernel has it */
+/* The kernel's struct sigevent. */
 struct event {
 	__u64 value;
 	__s32 signo, notify, tid;
@@ -32,8 +32,8 @@ __u64 timers_left(struct restore *r, int clock, __u64 ns)
 }
 
 /*
- * When it has become due since the capture, the kernel counts from then on, and no
- * period is lost.  By CLOCK_REALTIME that cannot be said: it may be set.
+ * Use an absolute expiry where possible.  If it has already passed, the kernel counts periods from
+ * that time and loses none.  This does not work for CLOCK_REALTIME, which can be set.
  */
 __u64 timers_due(struct restore *r, int clock, __u64 ns, int *flags)
 {
@@ -42,7 +42,7 @@ __u64 timers_due(struct restore *r, int clock, __u64 ns, int *flags)
 		return 0;
 	switch (clock) {
 	case CLOCK_MONOTONIC:
-		*flags = TIMER_ABSTIME;	/* as TFD_TIMER_ABSTIME */
+		*flags = TIMER_ABSTIME;	/* equals TFD_TIMER_ABSTIME */
 		return r->head.mono_ns + ns;
 	case CLOCK_BOOTTIME:
 		*flags = TIMER_ABSTIME;
@@ -70,7 +70,7 @@ static long timer_make(const struct ctm_rec_posix_timer *t, __s32 *id)
 	return SYS(timer_create, t->clock, &ev, id);
 }
 
-/* Kernels that do not let us choose count upwards: throw away what lies between. */
+/* If the kernel cannot @choose ids, it counts upwards.  Delete timers until the id matches. */
 static void timer_make_at(struct restore *r, const struct ctm_rec_posix_timer *t, bool choose)
 {
 	__s32 id = t->id;
@@ -86,7 +86,7 @@ static void timer_make_at(struct restore *r, const struct ctm_rec_posix_timer *t
 	restore_fail(r, EBUSY, "timer %d: its number", t->id);
 }
 
-/* the one with the least id of those not yet made */
+/* Find the timer with the lowest id greater than @above. */
 static struct ctm_rec_posix_timer *timer_next(struct restore *r, __s64 above)
 {
 	struct ctm_rec_posix_timer *best = NULL;

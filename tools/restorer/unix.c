@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * unix.c - unix sockets that have names
+ * Restores named unix sockets.
  *
- * All is done with the program's own rights.  A name is there for anybody on this node as soon as it
- * is bound: so nothing here waits for a socket, and who was accepted is looked at.
+ * Everything runs with the program's own privileges.  Any process on this node can reach a name
+ * once it is bound, so the sockets are non-blocking and each accepted peer is verified.
  */
 #include "restore.h"
 #include <asm/errno.h>
 #include <asm/socket.h>
 
-#define BIND_TRIES	50	/* an abstract name is held until the copy that has just left this node is gone */
+#define BIND_TRIES	50	/* a copy that just migrated away may still hold an abstract name */
 #define BIND_PAUSE_US	20000
 
 static long must(struct restore *r, long ret, const struct unix_name *name)
@@ -35,7 +35,7 @@ void unix_name_of(struct restore *r, int fd, struct unix_name *name)
 		name->len--;		/* the NUL */
 }
 
-static int option(int fd, int which)
+static int get_option(int fd, int which)
 {
 	int value = 0, len = sizeof(value);
 
@@ -48,7 +48,7 @@ static int socket_new(struct restore *r, int type)
 	return restore_must(r, SYS(socket, AF_UNIX, type | O_NONBLOCK, 0), "unix socket");
 }
 
-/* Is it the file of a socket that the same user has left?  To ask with datagrams disturbs no server. */
+/* Is this a dead socket of the same user?  A datagram probe does not disturb a live server. */
 static bool is_stale(struct restore *r, const struct unix_name *name)
 {
 	int probe = socket_new(r, SOCK_DGRAM);
@@ -75,7 +75,7 @@ static void name_take(struct restore *r, int fd, const struct unix_name *name, _
 	SYS(umask, before);
 }
 
-/* as the program has left it */
+/* Unlink the name again if the program had unlinked it. */
 static void name_settle(struct restore *r, const struct unix_name *name, __u32 mode)
 {
 	if (name->addr.path[0] && !mode)
@@ -106,7 +106,7 @@ bool unix_listens_for(struct restore *r, int fd, const struct ctm_rec_file *rec)
 	unix_name_of(r, fd, &has);
 	name_from(r, rec, &wanted);
 	return has.len == wanted.len && !memcmp(&has.addr, &wanted.addr, has.len) &&
-	       option(fd, SO_ACCEPTCONN) && option(fd, SO_TYPE) == (int)rec->u[0];
+	       get_option(fd, SO_ACCEPTCONN) && get_option(fd, SO_TYPE) == (int)rec->u[0];
 }
 
 void unix_connection(struct restore *r, const struct ctm_rec_file *rec, int listener, int fds[2])
@@ -124,7 +124,7 @@ void unix_connection(struct restore *r, const struct ctm_rec_file *rec, int list
 	fds[0] = socket_new(r, rec->u[0]);
 	must(r, SYS(connect, fds[0], &name.addr, name.len), &name);
 	fds[1] = must(r, SYS(poll, &door, 1, 0) == 1 ? SYS(accept, door.fd, 0, 0) : -EADDRINUSE, &name);
-	if (option(fds[1], SO_PEERCRED) != SYS(getpid))		/* struct ucred begins with the pid */
+	if (get_option(fds[1], SO_PEERCRED) != SYS(getpid))		/* struct ucred begins with the pid */
 		must(r, -EADDRINUSE, &name);
 	if (listener < 0) {
 		SYS(close, door.fd);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * usage.c - CPU time, faults, switches: the process goes on from what it had used
+ * Restores resource usage: CPU time, page faults and context switches.
  *
- * The module gives it that, at once for all threads, when these have nothing more to do but wait, and
- * before a limit or a timer of CPU time counts.  What building it took is forgotten.
+ * The module sets the counters of all threads at once, after the threads are ready and before CPU
+ * limits and timers take effect.  The cost of the restore itself is not counted.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -17,7 +17,7 @@ void usage_take(struct restore *r, const struct ctm_usage *rec)
 	r->have_usage = true;
 }
 
-static void set(struct restore *r, const struct ctm_usage *first, __u32 count, __u32 step)
+static void set_counters(struct restore *r, const struct ctm_usage *first, __u32 count, __u32 step)
 {
 	struct ctm_land_usage arg = {
 		.size = sizeof(arg), .first = (__u64)first, .count = count, .step = step,
@@ -31,6 +31,6 @@ void usage_finish(struct restore *r)
 	if (!r->have_usage)
 		return;
 	r->usage[CTM_USAGE_CHILDREN].who = CTM_USAGE_CHILDREN;
-	set(r, threads_used(r), r->nthreads, CTM_HOLE_PER_THREAD);
-	set(r, r->usage, 2, sizeof(r->usage[0]));
+	set_counters(r, threads_used(r), r->nthreads, CTM_HOLE_PER_THREAD);
+	set_counters(r, r->usage, 2, sizeof(r->usage[0]));
 }

@@ -1,20 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * start.S - what C cannot say: entry, changes of stack, the last wait
+ * The restorer's assembly routines: stack switches, thread creation and the final wait.
  *
- * Position-independent: the restorer runs a copy of this at another address.
+ * The code is position-independent, because the restorer runs a copy at another address.
  */
 	.text
-
-	.globl	_start
-	.type	_start, @function
-_start:
-	xorl	%ebp, %ebp
-	movq	%rsp, %rdi
-	andq	$-16, %rsp
-	call	keeper_main
-	ud2
-	.size	_start, . - _start
 
 /* void stack_jump(void *top, void (*fn)(void *), void *arg): fn never returns */
 	.globl	stack_jump
@@ -29,7 +19,7 @@ stack_jump:
 
 /*
  * long thread_clone(struct clone_args *, size_t, void (*fn)(void *), void *arg)
- * clone3 with a stack of the child's own; fn never returns.
+ * Calls clone3.  The child runs fn, which never returns, on its own stack.
  */
 	.globl	thread_clone
 	.type	thread_clone, @function
@@ -47,17 +37,20 @@ thread_clone:
 1:	ret
 	.size	thread_clone, . - thread_clone
 
-/* void thread_trapdoor(void *page): into the module without a system call; see <linux/continuum.h> */
-	.globl	thread_trapdoor
-	.type	thread_trapdoor, @function
-thread_trapdoor:
+/*
+ * void thread_seccomp_bypass(void *page)
+ * Enters the module through a page fault, not a system call; see <linux/continuum.h>.
+ */
+	.globl	thread_seccomp_bypass
+	.type	thread_seccomp_bypass, @function
+thread_seccomp_bypass:
 	leaq	1f(%rip), %rax
 	cmpb	$0, (%rdi)
 	ud2
 1:	ret
-	.size	thread_trapdoor, . - thread_trapdoor
+	.size	thread_seccomp_bypass, . - thread_seccomp_bypass
 
-/* void thread_sigreturn(struct ucontext *): loads the frame, and with it all registers */
+/* void thread_sigreturn(struct ucontext *): loads all registers from the frame */
 	.globl	thread_sigreturn
 	.type	thread_sigreturn, @function
 thread_sigreturn:
@@ -68,10 +61,10 @@ thread_sigreturn:
 	.size	thread_sigreturn, . - thread_sigreturn
 
 /*
- * Where the frame of thread_sigreturn() leads: rax, rdi, rsi, rdx hold an
- * lseek(2).  To a main thread it may return the number of a signal, which it is to
- * queue to its process; the siginfo stands below its stack.  Otherwise it
- * returns here only when the landing was aborted.
+ * The final wait.  The frame of thread_sigreturn() continues here, with an lseek(2) call set up
+ * in rax, rdi, rsi and rdx.  In a main thread the call may return a signal number.  The thread
+ * then queues that signal to its process, with the siginfo found below its stack pointer, and
+ * waits again.  Any other return means that the restore was aborted.
  */
 	.globl	thread_last_wait
 	.type	thread_last_wait, @function
