@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
-"""The programs that the demo moves, and their work.
+"""The programs that the demo migrates, and their inputs.
 
-How long they take depends on the computer, emulated machines being what they
-are, so that all sizes are functions of seconds on a machine of speed 1
-(work/speed.py).
+The speed of emulated machines varies widely, so every size is a function of the
+desired run time in seconds on a machine of speed 1 (see work/speed.py).
 """
 import fcntl
 import glob
@@ -20,17 +19,16 @@ from lab import LabError
 
 USER = "1000"
 SHARED = "/shared/demo"
-WAIT = 240  # seconds until a program that gives no answer is given up
+WAIT = 240  # timeout for a program, in seconds
 
 
 class Program:
     """One program.
 
-    command: a line for the shell, run on n1; {run} is the place of
-        `continuumctl run --`, {n} the size of the work, {tag} tells the two
-        runs' files from each other.
-    work: that size for a number of seconds, on a machine of speed 1.
-    output: a file that it leaves on n1, looked at beside its standard output.
+    command: a shell command, run on n1. {run} stands for `continuumctl run --`,
+        {n} for the workload size, and {tag} distinguishes the two runs' files.
+    work: maps seconds on a machine of speed 1 to the workload size.
+    output: a file that it writes on n1, compared along with its standard output.
     at_home: it reads a file that only n1 has.
     """
 
@@ -45,7 +43,7 @@ class Program:
 
     def run(self, demo, node, tag, run, started):
         """Runs the program; started(popen) starts it. Returns its exit status
-        and what it put out."""
+        and output."""
         with open(demo.log / f"{self.name}.{tag}.err", "wb") as errors:
             child = started(lambda: subprocess.Popen(
                 demo.lab.exec(node, "sh", "-c", self.line(demo, tag, run), user=USER),
@@ -61,7 +59,7 @@ class Program:
 
 
 class Dialogue(Program):
-    """A program on a terminal: somebody types a line whenever it prompts."""
+    """An interactive program on a terminal. The demo types a line at each prompt."""
 
     def __init__(self, name, what, command, prompt, lines, work):
         super().__init__(name, what, command, work)
@@ -70,10 +68,10 @@ class Dialogue(Program):
     def run(self, demo, node, tag, run, started):
         typed = [t.format(n=int(self.work(demo.work))) for t in self.lines]
         master, slave = pty.openpty()
-        # Lines and columns, as struct winsize; the widths in pixels stay 0.
+        # struct winsize: rows, columns, and two unused pixel sizes.
         fcntl.ioctl(slave, termios.TIOCSWINSZ, struct.pack("4H", 24, 80, 0, 0))
         try:
-            # In a session of its own, so that it does not find our terminal.
+            # Use a new session, so that it cannot reach the demo's own terminal.
             child = started(lambda: subprocess.Popen(
                 demo.lab.exec(node, "sh", "-c", self.line(demo, tag, run), user=USER, tty=True),
                 stdin=slave, stdout=slave, stderr=slave, start_new_session=True,
@@ -88,7 +86,7 @@ class Dialogue(Program):
                 os.close(slave)
 
     def talk(self, master, child, typed):
-        """Types until nothing is left, returns all that was drawn."""
+        """Types all the lines and returns everything that the terminal displayed."""
         screen, seen, heard = b"", 0, time.monotonic()
         while True:
             if not select.select([master], [], [], 1)[0]:
@@ -146,8 +144,8 @@ PROGRAMS = [
              ], work=lambda seconds: 100000 * seconds),
 ]
 
-# What they read: where it comes from on any Debian machine, how many bytes for
-# a number of seconds, and where it goes.
+# Input files: sources that exist on any Debian machine, the size in bytes for a
+# number of seconds, and the destination.
 TEXT = ("/usr/lib/python3*/*.py", "/usr/share/common-licenses/*")
 INPUTS = [
     (TEXT, lambda seconds: 0.42 * MB * seconds, SHARED + "/text"),
@@ -163,8 +161,8 @@ def digits_of_pi(seconds):
 
 
 def gather(patterns, count):
-    """The first count bytes of these files, from the beginning again if they
-    are not enough."""
+    """Returns the first count bytes of these files, repeating them if they are
+    too short."""
     files = sorted(f for p in patterns for f in glob.glob(p) if os.path.isfile(f))
     data = bytearray()
     while len(data) < count and files:

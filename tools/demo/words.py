@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-"""The demo's last part: word count over the cluster, twice, the second time with a
-node that loses its power half way. FULL=1: 1 GiB and 1,000 workers."""
+"""The last part of the demo: two word counts across the cluster. During the second,
+a node loses power. FULL=1 selects 1 GiB and 1,000 workers."""
 import glob
 import gzip
 import os
@@ -25,7 +25,7 @@ SOURCE = "linux-source-6.1"
 
 
 def documents():
-    """What is to be read on this machine, unpacked."""
+    """Yields this machine's documentation and source files, decompressed."""
     for pattern in DOCUMENTATION:
         for name in sorted(glob.glob(pattern, recursive=True)):
             if os.path.isfile(name):
@@ -37,7 +37,7 @@ def documents():
 
 
 def sources():
-    """Files of a source package of Debian."""
+    """Yields the files of Debian's kernel source package."""
     done = subprocess.run([TOP / "tools/kernels/kernel", "package", "bookworm", SOURCE], check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     if done.returncode:
@@ -49,7 +49,7 @@ def sources():
 
 
 def text():
-    """A file of BYTES of real text below build/, which the nodes see, too; made once."""
+    """Returns a cached file of BYTES of real text in build/, visible to the nodes."""
     path = TOP / f"build/demo-text-{BYTES >> 20}"
     if path.exists() and path.stat().st_size == BYTES:
         return path
@@ -69,7 +69,7 @@ def text():
 
 
 class Count:
-    """One word count, and what came of it."""
+    """One word count and its result."""
 
     def __init__(self, demo, path, want):
         self.demo, self.path, self.want = demo, path, want
@@ -97,7 +97,7 @@ class Count:
 
 
 def crash(demo, say, after):
-    """n3 loses its power @after seconds, with the count in the middle."""
+    """Returns a callback that crashes n3 `after` seconds into the count."""
     def beside(child):
         try:
             child.wait(after)
@@ -112,7 +112,7 @@ def crash(demo, say, after):
 
 
 def count_words(demo, say, stamp):
-    """Return: is all well"""
+    """Returns True if both counts match wc -w."""
     path = text()
     want = int(subprocess.run(["wc", "-w"], stdin=open(path, "rb"), env={**os.environ, "LC_ALL": "C"},
                               stdout=subprocess.PIPE, check=True).stdout)

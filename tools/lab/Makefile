@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# The lab's programs go to build/lab/; `lab up` runs this by itself.
+# Builds the lab's programs into build/lab/. `lab up` runs this automatically.
 
 here := $(dir $(abspath $(lastword $(MAKEFILE_LIST))))
 top := $(abspath $(here)../..)
@@ -9,7 +9,7 @@ CFLAGS ?= -O2 -g
 flags := -std=gnu11 -Wall -Wextra $(CFLAGS)
 headers := $(wildcard $(here)*.h)
 
-# Run on the computer: labd, labc. In the guests, before any library: init, agent.
+# labd and labc run on the host. init and agent start from the initramfs, so they are static.
 labd_parts := labd vm relay control switch fresh loop buf wire
 labd_libs := -lsystemd
 labc_parts := client buf wire

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * agent - runs commands in a lab node for the clients outside.
+ * The agent runs inside a lab node and executes commands for clients on the host.
  *
- * One thread, one poll loop: the virtio-serial port on one side, the pipes (or
- * the pty) of each session's command on the other. A session ends when its
- * command does; what is then in its pipes is still sent, but what background
- * children write later is not waited for. The protocol is in wire.h.
+ * One thread polls the virtio-serial port and the pipes (or pty) of each session.  A session ends
+ * when its command exits.  Output that is already in the pipes is still sent, but the agent does
+ * not wait for background children.  wire.h describes the protocol.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -32,7 +31,7 @@
 #define EXTRA_ENV 64
 
 struct out {
-	int fd;			/* -1: at its end */
+	int fd;			/* -1 after EOF */
 	int64_t credit;
 	bool closing;		/* command ended: `left` bytes remain to be sent */
 	int left;
@@ -45,9 +44,9 @@ struct session {
 	int in_fd;		/* -1: closed */
 	struct buf in;
 	bool in_eof;
-	uint32_t in_done;	/* bytes passed on but not yet credited */
+	uint32_t in_done;	/* bytes written but not yet credited */
 	struct out out[2];	/* stdout or pty, stderr */
-	int slave_fd;		/* of the pty: held so that the master sees no early end */
+	int slave_fd;		/* kept open so that the master sees no early EOF */
 	int exec_fd;		/* becomes readable with errno if exec fails */
 	bool tty, orphan;	/* orphan: the client is gone */
 	int status;
@@ -97,7 +96,7 @@ static void send_hello(void)
 	frame_put(&tx, LAB_HELLO, 0, 0, text, n);
 }
 
-static struct session *find(uint32_t id)
+static struct session *find_session(uint32_t id)
 {
 	struct session *s = sessions;
 
@@ -113,7 +112,7 @@ static void close_fd(int *fd)
 	*fd = -1;
 }
 
-static void destroy(struct session *s)
+static void destroy_session(struct session *s)
 {
 	struct session **p = &sessions;
 
@@ -131,7 +130,7 @@ static void destroy(struct session *s)
 	free(s);
 }
 
-static void fail(uint32_t id, uint32_t status, const char *fmt, const char *what, const char *why)
+static void send_failure(uint32_t id, uint32_t status, const char *fmt, const char *what, const char *why)
 {
 	char text[1024];
 	int n = sizeof(status);
@@ -150,7 +149,7 @@ struct request {
 	char **argv;
 };
 
-/* Points into the payload, which must outlive the request; false if malformed. */
+/* Return false if malformed.  The request points into the payload, which must outlive it. */
 static bool parse_open(struct request *r, const struct lab_frame *f, const char *payload)
 {
 	const char *p = payload + sizeof(r->open), *end = payload + f->len;
@@ -186,7 +185,7 @@ static int open_pty(const struct lab_winsize *size, int *slave)
 	return *slave < 0 ? -1 : master;
 }
 
-/* The child's ends go to std[], the agent's into the session. */
+/* Store the child's ends in std[] and the agent's in the session. */
 static bool open_streams(struct session *s, const struct request *r, int std[3])
 {
 	int p[3][2];
@@ -216,7 +215,7 @@ static bool open_streams(struct session *s, const struct request *r, int std[3])
 	return true;
 }
 
-static void child(const struct request *r, const int std[3], int report)
+static void exec_command(const struct request *r, const int std[3], int report)
 {
 	struct user u;
 	sigset_t none;
@@ -253,7 +252,7 @@ out:
 	_exit(127);
 }
 
-static void adopt_oom(pid_t pid)
+static void reset_oom_score(pid_t pid)
 {
 	char path[64];
 	int fd;
@@ -267,7 +266,7 @@ static void adopt_oom(pid_t pid)
 	}
 }
 
-static bool start(struct session *s, const struct request *r)
+static bool start_command(struct session *s, const struct request *r)
 {
 	int std[3] = { -1, -1, -1 }, report[2];
 
@@ -277,8 +276,8 @@ static bool start(struct session *s, const struct request *r)
 	if (s->pid < 0)
 		return false;
 	if (s->pid == 0)
-		child(r, std, report[1]);
-	adopt_oom(s->pid);
+		exec_command(r, std, report[1]);
+	reset_oom_score(s->pid);
 	s->exec_fd = report[0];
 	close(report[1]);
 	if (s->tty) {
@@ -296,12 +295,12 @@ static void open_session(const struct lab_frame *f, const char *payload)
 	struct session *s;
 
 	if (!parse_open(&r, f, payload)) {
-		fail(f->session, LAB_FAILED, "%s%s", "malformed request", "");
+		send_failure(f->session, LAB_FAILED, "%s%s", "malformed request", "");
 		free(r.argv);
 		return;
 	}
 	if (nr_sessions == MAX_SESSIONS) {
-		fail(f->session, LAB_FAILED, "%s%s", "too many commands at once", "");
+		send_failure(f->session, LAB_FAILED, "%s%s", "too many commands at once", "");
 		free(r.argv);
 		return;
 	}
@@ -317,25 +316,25 @@ static void open_session(const struct lab_frame *f, const char *payload)
 		free(s->command);
 		s->command = strdup(r.argv[0]);
 	}
-	if (start(s, &r)) {
+	if (start_command(s, &r)) {
 		frame_put(&tx, LAB_OPENED, 0, s->id, NULL, 0);
 	} else {
-		fail(s->id, LAB_FAILED, "cannot start %s: %s", s->command, strerror(errno));
-		destroy(s);
+		send_failure(s->id, LAB_FAILED, "cannot start %s: %s", s->command, strerror(errno));
+		destroy_session(s);
 	}
 	free(r.argv);
 }
 
 /* ---- streams ---- */
 
-static void feed(struct session *s)
+static void write_stdin(struct session *s)
 {
 	while (s->in_fd >= 0 && buf_used(&s->in)) {
 		long n = buf_write(&s->in, s->in_fd, LAB_CHUNK);
 
 		if (n < 0 && errno == EAGAIN)
 			break;
-		if (n < 0) {	/* the command closed its input: swallow the rest */
+		if (n < 0) {	/* the command closed its input: discard the rest */
 			n = buf_used(&s->in);
 			buf_drop(&s->in, n);
 			if (!s->tty)
@@ -364,7 +363,7 @@ static void stdin_data(struct session *s, const struct lab_frame *f, const char 
 		if (s->tty)
 			buf_add(&s->in, "\004", 1);	/* VEOF */
 	}
-	feed(s);
+	write_stdin(s);
 }
 
 static bool wants_output(const struct out *o)
@@ -372,7 +371,7 @@ static bool wants_output(const struct out *o)
 	return o->fd >= 0 && o->credit > 0 && (!o->closing || o->left > 0);
 }
 
-static void drain(struct session *s, int i)
+static void forward_output(struct session *s, int i)
 {
 	struct out *o = &s->out[i];
 	char chunk[LAB_CHUNK];
@@ -395,17 +394,17 @@ static void drain(struct session *s, int i)
 }
 
 /* The command has ended: send what its pipes hold, then its status. */
-static void finish(struct session *s)
+static void finish_session(struct session *s)
 {
 	for (int i = 0; i < 2; i++)
 		if (s->out[i].fd >= 0 && s->out[i].left > 0 && !s->orphan)
 			return;
 	if (!s->orphan)
 		frame_put_u32(&tx, LAB_EXIT, 0, s->id, s->status);
-	destroy(s);
+	destroy_session(s);
 }
 
-static void ended(struct session *s, int status)
+static void command_exited(struct session *s, int status)
 {
 	int err;
 
@@ -413,10 +412,10 @@ static void ended(struct session *s, int status)
 	s->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 	if (s->exec_fd >= 0 && read(s->exec_fd, &err, sizeof(err)) == sizeof(err)) {
 		if (!s->orphan && err == -1)
-			fail(s->id, LAB_FAILED, "no user \"%s\" here%s", s->command, "");
+			send_failure(s->id, LAB_FAILED, "no user \"%s\" here%s", s->command, "");
 		else if (!s->orphan)
-			fail(s->id, err == ENOENT ? 127 : 126, "%s: %s", s->command, strerror(err));
-		destroy(s);
+			send_failure(s->id, err == ENOENT ? 127 : 126, "%s: %s", s->command, strerror(err));
+		destroy_session(s);
 		return;
 	}
 	for (int i = 0; i < 2; i++) {
@@ -425,12 +424,12 @@ static void ended(struct session *s, int status)
 		o->closing = true;
 		if (o->fd >= 0 && ioctl(o->fd, FIONREAD, &o->left) < 0)
 			o->left = 0;
-		if (s->tty)	/* FIONREAD sees only part of a pty: read until it is dry */
+		if (s->tty)	/* FIONREAD undercounts on a pty, so read until it is empty */
 			o->left = 1 << 30;
 	}
 }
 
-static void reap(int sigfd)
+static void reap_children(int sigfd)
 {
 	struct signalfd_siginfo info;
 	int status;
@@ -441,7 +440,7 @@ static void reap(int sigfd)
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
 		for (struct session *s = sessions; s; s = s->next)
 			if (s->pid == pid) {
-				ended(s, status);
+				command_exited(s, status);
 				break;
 			}
 }
@@ -469,23 +468,23 @@ static void signal_session(struct session *s, int sig)
 }
 
 /*
- * Programs have changed outside, and their pages may be cached here: a remount
- * drops what the root file system has cached and nobody uses.
+ * Executables changed on the host, and this node may have cached their pages.  A remount drops
+ * the root file system's unused cache entries.
  */
-static void refresh(void)
+static void drop_root_cache(void)
 {
 	if (mount(NULL, "/", NULL, MS_REMOUNT, NULL) < 0)
 		perror("lab-agent: remount");
 }
 
-static void handle(const struct lab_frame *f, const char *payload)
+static void handle_frame(const struct lab_frame *f, const char *payload)
 {
-	struct session *s = find(f->session);
+	struct session *s = find_session(f->session);
 	struct winsize w = {};
 	struct lab_winsize size;
 
 	if (f->type == LAB_REFRESH)
-		refresh();
+		drop_root_cache();
 	if (f->type == LAB_OPEN && !s)
 		open_session(f, payload);
 	if (!s || s->orphan)
@@ -515,7 +514,7 @@ static void handle(const struct lab_frame *f, const char *payload)
 	}
 }
 
-static void receive(void)
+static void receive_frames(void)
 {
 	struct lab_frame f;
 	const char *payload;
@@ -524,7 +523,7 @@ static void receive(void)
 	if (buf_read(&rx, port, 64 << 10) == 0)
 		usleep(10000);	/* the host side is closed for the moment */
 	while ((r = frame_get(&rx, &f, &payload)) > 0) {
-		handle(&f, payload);
+		handle_frame(&f, payload);
 		frame_drop(&rx, &f);
 	}
 	if (r < 0)
@@ -535,7 +534,7 @@ static void receive(void)
 
 static struct pollfd polled[3 + MAX_SESSIONS * 3];
 
-static int watch(int n, int fd, short events)
+static int add_pollfd(int n, int fd, short events)
 {
 	polled[n].fd = fd;
 	polled[n].events = events;
@@ -543,44 +542,44 @@ static int watch(int n, int fd, short events)
 	return n + 1;
 }
 
-static void turn(int sigfd)
+static void poll_once(int sigfd)
 {
 	struct session *s, *next;
 	bool send_more = buf_used(&tx);
 	int n = 0, k;
 
-	n = watch(n, port, POLLIN | (send_more ? POLLOUT : 0));
-	n = watch(n, sigfd, POLLIN);
+	n = add_pollfd(n, port, POLLIN | (send_more ? POLLOUT : 0));
+	n = add_pollfd(n, sigfd, POLLIN);
 	for (s = sessions; s; s = s->next) {
-		n = watch(n, buf_used(&s->in) ? s->in_fd : -1, POLLOUT);
+		n = add_pollfd(n, buf_used(&s->in) ? s->in_fd : -1, POLLOUT);
 		for (int i = 0; i < 2; i++)
-			n = watch(n, wants_output(&s->out[i]) ? s->out[i].fd : -1, POLLIN);
+			n = add_pollfd(n, wants_output(&s->out[i]) ? s->out[i].fd : -1, POLLIN);
 	}
 	if (poll(polled, n, -1) < 0)
 		return;
 	for (s = sessions, k = 2; s && k < n; s = s->next, k += 3) {
 		if (polled[k].revents)
-			feed(s);
+			write_stdin(s);
 		for (int i = 0; i < 2; i++) {
 			struct out *o = &s->out[i];
 
 			if (polled[k + 1 + i].revents && o->fd >= 0)
-				drain(s, i);
+				forward_output(s, i);
 		}
 	}
 	if (polled[1].revents)
-		reap(sigfd);
+		reap_children(sigfd);
 	for (s = sessions; s; s = next) {
 		next = s->next;
 		while (s->out[0].closing && wants_output(&s->out[0]))
-			drain(s, 0);
+			forward_output(s, 0);
 		while (s->out[1].closing && wants_output(&s->out[1]))
-			drain(s, 1);
+			forward_output(s, 1);
 		if (s->pid == 0 && (s->out[0].closing || s->orphan))
-			finish(s);
+			finish_session(s);
 	}
 	if (polled[0].revents & POLLIN)
-		receive();
+		receive_frames();
 	else if (polled[0].revents & POLLHUP)
 		usleep(10000);
 	if (buf_used(&tx))
@@ -609,5 +608,5 @@ int main(void)
 	}
 	send_hello();
 	for (;;)
-		turn(sigfd);
+		poll_once(sigfd);
 }

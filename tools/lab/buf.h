@@ -20,8 +20,9 @@ static inline char *buf_head(const struct buf *b)
 	return b->p + b->head;
 }
 
-/* Room for at least n more bytes at the tail; the caller then adds to b->tail.
- * Out of memory ends the program.
+/*
+ * Return space for at least @n bytes at the tail.  The caller then advances b->tail.
+ * Exits the program if memory runs out.
  */
 char *buf_room(struct buf *b, size_t n);
 void buf_add(struct buf *b, const void *data, size_t n);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * labc - the compiled half of `lab`: talks to a lab's daemon.
+ * labc, the client that the `lab` script uses to talk to a lab's daemon.
  *
  *	labc DIR exec [-u USER] [-t] [-F] [-e NAME=VALUE]... NODE [--] COMMAND...
- *	labc DIR ask WORD...	one request; prints the answer
- *	labc DIR wait NODE	until it is up (0) or has failed (1)
- *	labc DIR daemon		prints the daemon's pid, or fails: nobody holds the lock
+ *	labc DIR ask WORD...	send one request and print the reply
+ *	labc DIR wait NODE	wait until the node is up (exit 0) or has failed (exit 1)
+ *	labc DIR daemon		print the daemon's pid; fail if no process holds the lock
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -29,7 +29,7 @@
 #include "wire.h"
 
 #define OPEN_TIMEOUT_MS		60000	/* for the agent to start a command */
-#define SIGNAL_TIMEOUT_MS	3000	/* for a command to heed SIGINT and its kin */
+#define SIGNAL_TIMEOUT_MS	3000	/* for a command to react to a signal */
 
 static const char *dir;
 static int sock = -1;
@@ -65,7 +65,7 @@ static const char *lab_name(void)
 	return slash ? slash + 1 : dir;
 }
 
-/* Through /proc/self/fd, because a socket address holds only 107 bytes of path. */
+/* Connect through /proc/self/fd, because a socket address holds only 107 bytes of path. */
 static bool try_connect(void)
 {
 	struct sockaddr_un a = { .sun_family = AF_UNIX };
@@ -114,7 +114,7 @@ struct exec {
 	int nr_env;
 
 	struct output out[2];
-	int64_t credit;			/* of standard input */
+	int64_t credit;			/* for standard input */
 	bool in_eof, opened, ended;
 	int status;
 	uint64_t deadline;		/* ms; 0: none */
@@ -224,7 +224,7 @@ static void read_stdin(struct exec *x)
 	frame_put(&tx, LAB_DATA, LAB_STDIN, 0, chunk, n);
 }
 
-/* Never blocks where poll said "writable": a pipe then takes PIPE_BUF bytes. */
+/* Write at most PIPE_BUF bytes to a pipe, which cannot block after POLLOUT. */
 static void write_output(struct exec *x, int i)
 {
 	struct output *o = &x->out[i];
@@ -232,7 +232,7 @@ static void write_output(struct exec *x, int i)
 	long n = before ? buf_write(&o->b, o->fd, o->fifo ? 4096 : LAB_CHUNK) : 0;
 
 	if (n < 0 && errno != EAGAIN && errno != EINTR) {
-		/* Nobody reads our output: let the command learn it as by SIGPIPE. */
+		/* The reader has gone.  Pass that on to the command as SIGPIPE. */
 		o->broken = true;
 		buf_drop(&o->b, before);
 		n = before;
@@ -298,7 +298,7 @@ static void on_frame(struct exec *x, const struct lab_frame *f, const char *payl
 	}
 }
 
-static void receive(struct exec *x)
+static void receive_frames(struct exec *x)
 {
 	struct lab_frame f;
 	const char *payload;
@@ -326,7 +326,7 @@ static void timed_out(struct exec *x)
 	fail("%s does not answer (see: lab console %s)", x->node, x->node);
 }
 
-static void turn(struct exec *x)
+static void poll_once(struct exec *x)
 {
 	bool read_in = x->opened && !x->in_eof && !x->ended && x->credit > 0;
 	struct pollfd p[5] = {
@@ -351,7 +351,7 @@ static void turn(struct exec *x)
 		if (p[3 + i].revents)
 			write_output(x, i);
 	if (p[0].revents & ~POLLOUT)
-		receive(x);
+		receive_frames(x);
 	if (buf_used(&tx) && !x->ended && buf_write(&tx, sock, buf_used(&tx)) < 0 &&
 	    errno != EAGAIN && errno != EPIPE)
 		fail("cannot write to the lab's daemon: %s", strerror(errno));
@@ -388,15 +388,15 @@ static int cmd_exec(int argc, char **argv)
 	if (x.tty)
 		make_raw();
 	while (!x.ended || buf_used(&x.out[0].b) || buf_used(&x.out[1].b))
-		turn(&x);
+		poll_once(&x);
 	restore_tty();
 	return x.status;
 }
 
 /* ---- requests ---- */
 
-/* Send the words, put the answer's text into `answer`; its exit status. */
-static int request(int argc, char **argv, struct buf *answer)
+/* Send a request, store the reply's text in @answer, and return its exit status. */
+static int send_request(int argc, char **argv, struct buf *answer)
 {
 	struct buf words = {};
 	struct lab_frame f;
@@ -432,7 +432,7 @@ static int cmd_ask(int argc, char **argv)
 	if (argc < 2)
 		fail("ask what?");
 	must_connect();
-	status = request(argc - 1, argv + 1, &answer);
+	status = send_request(argc - 1, argv + 1, &answer);
 	if (status && buf_used(&answer))
 		fprintf(stderr, "lab: ");
 	fwrite(buf_head(&answer), 1, buf_used(&answer), status ? stderr : stdout);
@@ -448,7 +448,7 @@ static int cmd_wait(int argc, char **argv)
 	must_connect();
 	for (;;) {
 		char *words[] = { "state", argv[1], NULL };
-		int status = request(2, words, &answer);
+		int status = send_request(2, words, &answer);
 		bool down = buf_used(&answer) >= 4 && !memcmp(buf_head(&answer), "down", 4);
 		bool booting = buf_used(&answer) >= 4 && !memcmp(buf_head(&answer), "boot", 4);
 

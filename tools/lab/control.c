@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the daemon is asked to do, other than to run commands: words in, text out. */
+/* The daemon's control requests (all but exec).  Each takes arguments and returns text. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <stdarg.h>
@@ -101,7 +101,7 @@ static int cmd_status(struct lab *lab, int argc, char **argv, struct buf *out)
 	return 0;
 }
 
-/* One word of state for `lab up` and `lab boot`, who wait for it. */
+/* Report a node's state, which `lab up` and `lab boot` poll. */
 static int cmd_state(struct lab *lab, int argc, char **argv, struct buf *out)
 {
 	struct node *n = argc > 1 ? node_find(lab, argv[1]) : NULL;

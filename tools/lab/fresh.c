@@ -13,10 +13,10 @@
 
 #define MASK (IN_CLOSE_WRITE | IN_MOVED_TO | IN_CREATE | IN_ATTRIB | IN_ONLYDIR | IN_EXCL_UNLINK)
 
-/* By watch descriptor: these count up from 1 and are not reused. */
+/* Indexed by inotify watch descriptor.  Descriptors start at 1 and are not reused. */
 static struct watched {
-	char *dir;		/* NULL: no longer */
-	bool tree;		/* and all below it */
+	char *dir;		/* NULL: no longer watched */
+	bool tree;		/* includes subdirectories */
 } *watched;
 static int nr_watched;
 static int fd = -1;
@@ -27,7 +27,7 @@ void fresh_init(void)
 	fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
 }
 
-static struct watched *find(int wd)
+static struct watched *find_watch(int wd)
 {
 	return wd >= 0 && wd < nr_watched && watched[wd].dir ? &watched[wd] : NULL;
 }
@@ -48,15 +48,15 @@ static bool make_room(int wd)
 	return true;
 }
 
-/* Watch one directory; false if that changes nothing, or cannot be done. */
-static bool watch(const char *dir, bool tree)
+/* Watch one directory.  Return false if it was already watched, or on error. */
+static bool watch_dir(const char *dir, bool tree)
 {
 	int wd = inotify_add_watch(fd, dir, MASK);
-	struct watched *w = find(wd);
+	struct watched *w = find_watch(wd);
 
 	if (wd < 0 || (w && (!tree || w->tree) && !strcmp(w->dir, dir)) || !make_room(wd))
 		return false;
-	/* New, or now with what is below it, or renamed. */
+	/* The directory is new, was renamed, or is now watched recursively. */
 	w = &watched[wd];
 	free(w->dir);
 	w->dir = strdup(dir);
@@ -70,7 +70,7 @@ void fresh_watch_tree(const char *dir)
 	struct dirent *e;
 	DIR *d;
 
-	if (!watch(dir, true))
+	if (!watch_dir(dir, true))
 		return;
 	d = opendir(dir);
 	while (d && (e = readdir(d)))
@@ -93,13 +93,13 @@ void fresh_watch_named(const char *s, size_t n)
 			continue;
 		memcpy(dir, s, len);
 		dir[len] = 0;
-		watch(dir, false);
+		watch_dir(dir, false);
 	}
 }
 
 static void on_event(const struct inotify_event *e)
 {
-	struct watched *w = find(e->wd);
+	struct watched *w = find_watch(e->wd);
 	char path[4096];
 	struct stat st;
 
@@ -118,7 +118,7 @@ static void on_event(const struct inotify_event *e)
 	if (e->mask & IN_ISDIR) {
 		if (w->tree && e->name[0] != '.')
 			fresh_watch_tree(path);
-		/* What was put into it before it was watched is not known. */
+		/* Files may have been added before the watch was. */
 		if (e->mask & (IN_CREATE | IN_MOVED_TO))
 			changes++;
 	} else if (stat(path, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & 0111)) {

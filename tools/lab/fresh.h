@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Guests read files uncached, so they see what changes outside at once; but
- * pages of a program or library stay cached where it was mapped, and a guest
- * cannot learn that it was built anew. So the daemon watches executable files,
- * and a node that has not heard of the latest change drops such caches before
- * its next command.
+ * Detects executables that were rebuilt on the host.
  *
- * Watched: the source tree with build/, and directories that commands name.
+ * Guests read files uncached and see changes at once.  Mapped pages of programs and libraries are
+ * the exception: they stay cached.  The daemon therefore watches executable files, and after a
+ * change it tells each node to drop its cache before the node's next command.
+ *
+ * It watches the source tree, including build/, and the directories that commands mention.
  */
 #ifndef LAB_FRESH_H
 #define LAB_FRESH_H
@@ -15,9 +15,9 @@
 
 void fresh_init(void);
 void fresh_watch_tree(const char *dir);
-/* Directories of the full paths among n bytes of NUL-terminated strings. */
+/* Watch the directory of each absolute path in @n bytes of NUL-terminated strings. */
 void fresh_watch_named(const char *strings, size_t n);
-/* Counts the changes up to now. */
+/* Return the number of changes seen so far. */
 unsigned int fresh_changes(void);
 
 #endif

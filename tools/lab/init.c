@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * init - PID 1 of a lab node.
+ * PID 1 of a lab node.
  *
- * Starts from the initramfs: loads the modules listed in /modules, mounts the
- * computer's file tree (9p, read-only) under a tmpfs layer, makes that the
- * root, gives the node its identity and network, starts the agent and from
- * then on reaps orphans. What cannot be done is said on the console after
- * "lab-init:", where the daemon looks for it, and the machine is switched off.
+ * It starts from the initramfs and loads the modules listed in /modules.  It mounts the host's
+ * file tree (9p, read-only) under a tmpfs overlay as the root, sets up the node's identity and
+ * network, starts the agent, and then reaps orphans.  On a fatal error it prints a "lab-init:"
+ * line to the console, where the daemon finds it, and shuts the machine down.
  *
- * With root= in /lab.conf that tree is a system of its own, whose /sbin/init then becomes
- * PID 1 in this one's place, beside the agent.
+ * If /lab.conf sets root=, the tree is a complete system.  This program then starts the agent and
+ * executes that system's /sbin/init.
  *
- * /lab.conf, written by `lab up`, has lines KEY=VALUE; the kernel command line
- * has lab.node=N.
+ * `lab up` writes /lab.conf as KEY=VALUE lines, and puts lab.node=N on the kernel command line.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -125,7 +123,7 @@ static void write_file(const char *path, int flags, const char *fmt, ...)
 		close(fd);
 }
 
-/* A new file in place of the computer's own. */
+/* Replace one of the host's files in the overlay. */
 #define REPLACE (O_CREAT | O_TRUNC)
 #define replace_file(path, ...) (unlink(path), write_file(path, REPLACE, __VA_ARGS__))
 
@@ -159,13 +157,12 @@ static void load_modules(void)
 }
 
 /*
- * Uncached, so that what changes outside, or what another node writes to
- * /shared, is seen at once (cache=mmap caches reads from 6.4 on). Pages that
- * are mapped are cached all the same; see fresh.h.
+ * Uncached, so that changes on the host and other nodes' writes to /shared are visible at once
+ * (since 6.4, cache=mmap also caches reads).  Mapped pages are still cached; see fresh.h.
  */
 static const char nine[] = "trans=virtio,version=9p2000.L,cache=none,msize=512000";
 
-/* For a tree that is not changed from outside while it runs: --cached, or a system in a directory of its own. */
+/* For a tree that does not change while the node runs: --cached or --root. */
 static const char nine_loose[] = "trans=virtio,version=9p2000.L,cache=loose,msize=512000";
 
 static bool own_root(void)
@@ -195,7 +192,7 @@ static void mount_tree(void)
 	if (mount("root", "/new", "overlay", 0,
 		  "lowerdir=/host,upperdir=/rw/upper,workdir=/rw/work") < 0)
 		die("cannot mount the overlay");
-	/* The overlay holds its layers by itself. */
+	/* The overlay keeps its own references to the layers. */
 	umount2("/host", MNT_DETACH);
 	umount2("/rw", MNT_DETACH);
 }
@@ -212,7 +209,7 @@ static void switch_root(void)
 		warn("make / shared");
 }
 
-static void keep(const char *path)
+static void keep_visible(const char *path)
 {
 	if (!path || nr_kept == MAX_KEPT)
 		return;
@@ -225,19 +222,19 @@ static void keep(const char *path)
 		nr_kept++;
 }
 
-static void attach(int tree, const char *path)
+static void attach_mount(int tree, const char *path)
 {
 	mkdirs(path);
 	if (syscall(SYS_move_mount, tree, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH) < 0)
 		warn(path);
 }
 
-/* Show again what the mounts below have hidden. */
+/* Mount the kept directories again where new mounts have hidden them. */
 static void restore_kept(void)
 {
 	for (int i = 0; i < nr_kept; i++) {
 		if (access(kept[i].path, F_OK) < 0)
-			attach(kept[i].tree, kept[i].path);
+			attach_mount(kept[i].tree, kept[i].path);
 		close(kept[i].tree);
 	}
 }
@@ -249,7 +246,7 @@ static void try_mount(const char *type, const char *path, unsigned long flags, c
 		warn(path);
 }
 
-/* access(2) would ask this kernel; the computer's may know better. */
+/* access(2) checks only the guest's permissions.  The host may still refuse the open. */
 static bool readable(const char *dir)
 {
 	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -294,7 +291,7 @@ static void mount_shared(void)
 		warn("/shared");
 }
 
-/* Every controller for every cgroup, as systemd does on demand. */
+/* Enable all controllers.  systemd would enable them on demand. */
 static void enable_controllers(void)
 {
 	char list[512], *save;
@@ -310,7 +307,7 @@ static void mount_modules(int tree)
 	char path[512];
 
 	snprintf(path, sizeof(path), "/lib/modules/%s", release ? release : "none");
-	attach(tree, path);
+	attach_mount(tree, path);
 	close(tree);
 }
 
@@ -327,7 +324,7 @@ static bool user_taken(void)
 	return taken;
 }
 
-/* "user" has uid 1000, even if that uid has another name on this computer, too. */
+/* "user" always has uid 1000, even if the host has another name for that uid. */
 static void add_user(void)
 {
 	if (user_taken())
@@ -394,7 +391,7 @@ static void set_network(void)
 	close(sock);
 }
 
-/* What systemd would have set. */
+/* Use systemd's defaults. */
 static void set_limits(void)
 {
 	struct rlimit files = { 1024, 524288 };
@@ -418,7 +415,7 @@ static pid_t start_agent(int exe)
 	snprintf(lab_node, sizeof(lab_node), "LAB_NODE=n%d", node);
 	snprintf(lab_nodes, sizeof(lab_nodes), "LAB_NODES=%s", conf_get("nodes", 0));
 	snprintf(lab_repo, sizeof(lab_repo), "LAB_REPO=%s", repo ? repo : "");
-	/* the tree's own programs first: they belong to the module that is loaded */
+	/* The source tree's programs come first, because they match the loaded module. */
 	snprintf(path, sizeof(path), "PATH=%s%s%s", repo ? repo : "", repo ? "/build/tools:" : "",
 		 "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
 	setsid();
@@ -428,8 +425,8 @@ static pid_t start_agent(int exe)
 }
 
 /*
- * The tree's own init, as PID 1.  The agent stays in the root cgroup, where systemd leaves
- * alone what it has not started.
+ * Execute the tree's own init as PID 1.  The agent stays in the root cgroup, where systemd
+ * ignores processes that it did not start.
  */
 static void become_init(int agent)
 {
@@ -481,7 +478,7 @@ int main(void)
 	if (path)
 		modules = syscall(SYS_open_tree, AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
 	for (int i = 0; i < MAX_KEPT; i++)
-		keep(conf_get("keep", i));
+		keep_visible(conf_get("keep", i));
 	mount_system();
 	restore_kept();
 	mount_modules(modules);
@@ -490,7 +487,7 @@ int main(void)
 	set_identity();
 	set_network();
 	set_limits();
-	/* What the kernel says after this line is not about booting. */
+	/* This line marks the end of the boot messages in the kernel log. */
 	write_file("/dev/kmsg", 0, "<6>lab: n%d is up\n", node);
 	for (pid = start_agent(agent); ; ) {
 		dead = wait(NULL);

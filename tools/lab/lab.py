@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
-"""The laboratory, as the demo and the benchmarks use it: tools/lab/lab and
-continuumctl on its nodes.
+"""Python interface to tools/lab/lab, and to continuumctl on the lab's nodes,
+for the demo and the benchmarks.
 
-A Lab belongs to the script that made it. Use it in a `with` statement: it ends
-its machines however the statement is left.
+Use a Lab in a `with` statement, which always shuts its machines down.
 """
 import json
 import os
@@ -23,7 +22,7 @@ class LabError(Exception):
 
 
 class Move:
-    """What continuumctl migrate printed: times in seconds."""
+    """The parsed output of continuumctl migrate. Times are in seconds."""
 
     LINE = re.compile(r"^(\S+) (\S+) downtime_us=(\d+) total_us=(\d+) bytes=(\d+)$", re.M)
 
@@ -62,7 +61,7 @@ class Lab:
             raise LabError(f"a lab of the name {self.name} is up already; to end it: "
                            f"tools/lab/lab -L {self.name} down")
         self.booted = True
-        # what is shown and measured here is moved by hand
+        # The scripts migrate explicitly, so turn the load balancer off.
         done = subprocess.run(self.command("up", *args), text=True, check=False,
                               env={**os.environ, "LAB_CONF": "valve = no"},
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
@@ -123,10 +122,10 @@ class Lab:
         for node in nodes:
             self.run(node, CTL, "set", "encrypt", "on" if on else "off")
 
-    # ---- what the kernels said ----
+    # ---- kernel logs ----
 
     def complaints(self, node):
-        """Lines of the kernel log that no healthy kernel writes."""
+        """Returns the kernel log lines that indicate a bug."""
         done = self.run(node, "dmesg", check=False)
         if done.returncode:
             return [done.stderr.strip()]
@@ -134,7 +133,7 @@ class Lab:
                           r"|general protection|refcount_t).*$", done.stdout, re.M)
 
     def keep_kernel_logs(self):
-        """For who wants to know why: what became of the nodes, what they said."""
+        """Saves the nodes' status, consoles and kernel logs for debugging."""
         status = subprocess.run(self.command("status"), stdout=subprocess.PIPE,
                                 stderr=subprocess.STDOUT, check=False)
         (self.log / "status").write_bytes(status.stdout)

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * labd DIR - run the lab described by DIR/lab.conf.
+ * labd DIR runs the lab that DIR/lab.conf describes.
  *
- * Returns once the socket DIR/ctl answers; the daemon stays behind. It holds a
- * record lock on DIR/lock for as long as it lives: a DIR whose lock is free
- * was left behind by a crash.
+ * It goes into the background once the socket DIR/ctl accepts connections.  The daemon holds a
+ * record lock on DIR/lock while it runs, so an unlocked DIR was left behind by a crash.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -143,7 +142,7 @@ static void watch_signals(void)
 	watch_add(&w, EPOLLIN);
 }
 
-/* The caller waits for a byte that says: the socket is there. */
+/* Fork.  The parent exits when the child writes a byte to the returned descriptor. */
 static int detach(void)
 {
 	int p[2];
@@ -185,7 +184,7 @@ int main(int argc, char **argv)
 		fprintf(stderr, "usage: labd DIR (lab up starts it)\n");
 		return 2;
 	}
-	/* Whoever waits for the end of a pipe shall not wait for the daemon. */
+	/* Do not keep inherited pipes open: their readers would wait for the daemon to exit. */
 	close_range(3, ~0U, 0);
 	set_text(lab.dir, sizeof(lab.dir), argv[1]);
 	read_conf();

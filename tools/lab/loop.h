@@ -28,7 +28,7 @@ uint64_t now_ns(void);
 void watch_add(struct watch *w, uint32_t events);
 void watch_set(struct watch *w, uint32_t events);
 void watch_del(struct watch *w);	/* does not close the descriptor */
-void timer_arm(struct timer *t, uint64_t due);	/* @due: as now_ns() counts */
+void timer_arm(struct timer *t, uint64_t due);	/* @due: a now_ns() value */
 void timer_cancel(struct timer *t);
 void loop_init(void);
 void loop_turn(void);			/* wait for one event and handle it */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Clients on the unix socket, agents on virtio-serial, and the frames between
- * them. Windows (wire.h) bound what is queued here, so nothing is ever held
- * back or dropped.
+ * Relays frames between clients on the unix socket and agents on virtio-serial.
+ *
+ * The flow control windows (wire.h) bound the queues, so the relay never blocks or drops a frame.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -25,7 +25,7 @@ struct client {
 	struct lab *lab;
 	struct watch w;
 	struct buf rx, tx;
-	struct node *node;		/* of its session, if it has one */
+	struct node *node;		/* the session's node, or NULL */
 	uint32_t session;
 	bool ended;			/* the last frame is in tx */
 };
@@ -82,7 +82,7 @@ static void refuse(struct client *c, const char *fmt, ...)
 	c->ended = true;
 }
 
-static void attach(struct client *c, const struct lab_frame *f, const char *name)
+static void attach_client(struct client *c, const struct lab_frame *f, const char *name)
 {
 	char word[64];
 	struct node *n;
@@ -102,7 +102,7 @@ static void attach(struct client *c, const struct lab_frame *f, const char *name
 		c->session = ++c->lab->sessions;
 }
 
-static void carry_out(struct client *c, const struct lab_frame *f, const char *payload)
+static void run_control_request(struct client *c, const struct lab_frame *f, const char *payload)
 {
 	char *argv[MAX_WORDS + 1], *text = malloc(f->len + 1);
 	struct buf answer = {};
@@ -123,8 +123,8 @@ static void carry_out(struct client *c, const struct lab_frame *f, const char *p
 	free(text);
 }
 
-/* A command is about to start: have its node forget programs that were replaced. */
-static void refresh(struct node *n, const struct lab_frame *f, const char *payload)
+/* Before a command starts, make the node drop its cache if executables have changed. */
+static void refresh_node(struct node *n, const struct lab_frame *f, const char *payload)
 {
 	unsigned int changes = fresh_changes();
 
@@ -138,11 +138,11 @@ static void refresh(struct node *n, const struct lab_frame *f, const char *paylo
 static void from_client(struct client *c, const struct lab_frame *f, const char *payload)
 {
 	if (f->type == LAB_ATTACH && !c->node)
-		attach(c, f, payload);
+		attach_client(c, f, payload);
 	else if (f->type == LAB_TEXT && !c->node)
-		carry_out(c, f, payload);
+		run_control_request(c, f, payload);
 	if (c->node && f->type == LAB_OPEN)
-		refresh(c->node, f, payload);
+		refresh_node(c->node, f, payload);
 	if (c->node && f->type >= LAB_OPEN && f->type <= LAB_SIGNAL)
 		frame_put(&c->node->tx, f->type, f->stream, c->session, payload, f->len);
 }
@@ -212,7 +212,7 @@ void relay_listen(struct lab *lab, int fd)
 
 /* ---- from agents ---- */
 
-static void hello(struct node *n, const struct lab_frame *f, const char *payload)
+static void handle_hello(struct node *n, const struct lab_frame *f, const char *payload)
 {
 	size_t len = strnlen(payload, f->len);
 
@@ -225,7 +225,7 @@ static void from_agent(struct node *n, const struct lab_frame *f, const char *pa
 	struct client *c = n->lab->clients;
 
 	if (f->type == LAB_HELLO) {
-		hello(n, f, payload);
+		handle_hello(n, f, payload);
 		return;
 	}
 	while (c && (c->node != n || c->session != f->session))
@@ -255,7 +255,7 @@ static void on_agent(struct watch *w, uint32_t events)
 		from_agent(n, &f, payload);
 		frame_drop(&n->rx, &f);
 	}
-	if (r < 0) {	/* QEMU is ending, or the guest wrote nonsense */
+	if (r < 0) {	/* QEMU is exiting, or the stream is corrupt */
 		watch_del(w);
 		close(w->fd);
 		w->fd = -1;

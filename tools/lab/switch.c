@@ -14,16 +14,16 @@
 
 #define IN_SIZE		(512u << 10)
 #define FRAME_MAX	(80u << 10)	/* QEMU's own limit is 68 KiB */
-#define QUEUE_MAX	(1u << 20)	/* of a port, without delay */
-#define DELAYED_MAX	(32u << 20)	/* with it */
+#define QUEUE_MAX	(1u << 20)	/* per port without a delay */
+#define DELAYED_MAX	(32u << 20)	/* per port with a delay */
 #define STALL_NS	(200 * MSEC)
 #define RUN_MAX		(128u << 10)
 #define MAC_SLOTS	1024
 #define MAC_LEN		6
 #define ETH_HEADER	14
-#define PREFIX		4		/* a frame's length, before it */
+#define PREFIX		4		/* size of the length before each frame */
 
-/* Bytes that wait for a port: whole frames, of the first blob perhaps the rest. */
+/* Whole frames queued for a port.  The first blob may be partly sent. */
 struct blob {
 	struct blob *next;
 	uint64_t due;
@@ -69,7 +69,7 @@ struct pcap_packet {
 
 int switch_capture(struct ether_switch *sw, const char *path)
 {
-	/* The magic number says nanoseconds; 1 is Ethernet. */
+	/* The magic number selects nanosecond timestamps.  Link type 1 is Ethernet. */
 	struct pcap_header h = { 0xa1b23c4d, 2, 4, 0, 0, FRAME_MAX, 1 };
 
 	if (sw->capture)
@@ -107,7 +107,7 @@ static void want_output(struct port *p, bool want)
 		watch_set(&p->w, want ? p->w.events | EPOLLOUT : p->w.events & ~EPOLLOUT);
 }
 
-/* Sorted by time due, except that a blob that has begun to leave stays first. */
+/* Keep the queue sorted by due time, except that a partly sent blob stays first. */
 static void enqueue(struct port *p, const char *data, uint32_t len, uint64_t due)
 {
 	struct blob *b = malloc(sizeof(*b) + len), **at = &p->out;
@@ -158,8 +158,8 @@ static void written(struct port *p, size_t n)
 	}
 }
 
-/* Let those go on who were held back by this port. */
-static void release(struct port *p)
+/* Resume the senders that were waiting for this port. */
+static void resume_senders(struct port *p)
 {
 	if (port_full(p) && !p->stalled)
 		return;
@@ -205,7 +205,7 @@ static void on_delay(struct timer *t)
 	struct port *p = container_of(t, struct port, delay);
 
 	flush(p);
-	release(p);
+	resume_senders(p);
 }
 
 static void on_stall(struct timer *t)
@@ -213,7 +213,7 @@ static void on_stall(struct timer *t)
 	struct port *p = container_of(t, struct port, stall);
 
 	p->stalled = true;
-	release(p);
+	resume_senders(p);
 }
 
 static void send_now(struct port *p, const char *data, uint32_t len)
@@ -297,7 +297,7 @@ static void learn(const unsigned char *mac, int port)
 	learned[slot].port = port;
 }
 
-/* The next whole frame of a port's input with its prefix, or 0; -1: damaged. */
+/* Return the next frame's length with its prefix, 0 if incomplete, or -1 if corrupt. */
 static int next_frame(const struct port *from, const char **p)
 {
 	uint32_t len, have = from->in_tail - from->in_head;
@@ -324,8 +324,8 @@ static bool held_back(struct port *from, struct port *to)
 	return true;
 }
 
-/* To one port, or to all others; p and len include the prefix. */
-static void spread(struct port *from, struct port *to, const char *p, uint32_t len, struct run *r)
+/* Send to @to, or flood if it is NULL.  @p and @len include the prefix. */
+static void switch_frame(struct port *from, struct port *to, const char *p, uint32_t len, struct run *r)
 {
 	struct ether_switch *sw = the_switch;
 
@@ -350,12 +350,12 @@ static void forward(struct port *from)
 		if (len >= PREFIX + ETH_HEADER) {
 			struct port *to = lookup((const unsigned char *)p + PREFIX);
 
-			/* What the run adds to a queue must show before it is judged. */
+			/* Flush a long run first, so that the queue check counts it. */
 			if (r.len >= RUN_MAX)
 				run_end(&r);
 			if (held_back(from, to))
 				break;
-			spread(from, to, p, len, &r);
+			switch_frame(from, to, p, len, &r);
 		}
 		from->in_head += len;
 	}
@@ -390,7 +390,7 @@ static void on_port(struct watch *w, uint32_t events)
 
 	if (events & EPOLLOUT) {
 		flush(p);
-		release(p);
+		resume_senders(p);
 	}
 	if (w->fd >= 0 && (events & (EPOLLIN | EPOLLHUP | EPOLLERR)) && !p->waits_for)
 		receive(p);
@@ -447,5 +447,5 @@ void switch_detach(struct ether_switch *sw, int port)
 	p->stalled = false;
 	timer_cancel(&p->delay);
 	timer_cancel(&p->stall);
-	release(p);
+	resume_senders(p);
 }

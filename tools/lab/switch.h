@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A learning Ethernet switch between the nodes. Each port is a stream socket
- * to a QEMU (-netdev stream): frames with their length, 32 bits big-endian,
- * before them.
+ * A learning Ethernet switch between the nodes.  Each port is a stream socket to a QEMU
+ * (-netdev stream), on which a 32-bit big-endian length precedes each frame.
  *
- * A sender is held back while the receiver's queue is full (so TCP sees a slow
- * link, not a lossy one), but never by a receiver that has stopped reading:
- * after STALL_NS its frames are dropped. Faults apply to what enters and to
- * what leaves a port.
+ * A sender is paused while the receiver's queue is full, so TCP sees a slow link and not a lossy
+ * one.  If a receiver stops reading for STALL_NS, frames to it are dropped instead.  Injected
+ * faults apply to both directions of a port.
  */
 #ifndef LAB_SWITCH_H
 #define LAB_SWITCH_H
@@ -23,12 +21,12 @@
 struct blob;
 
 struct port {
-	struct watch w;			/* fd -1: nobody connected */
+	struct watch w;			/* fd is -1 if not connected */
 	char *in;			/* bytes received, not yet forwarded */
 	uint32_t in_head, in_tail;
 	struct blob *out, *last;	/* sorted by time due */
 	uint64_t queued;
-	struct port *waits_for;		/* a full port: nothing is read meanwhile */
+	struct port *waits_for;		/* the full port that pauses this one's input */
 	struct timer delay, stall;
 	bool stalled;
 
@@ -49,7 +47,7 @@ struct ether_switch {
 void switch_init(struct ether_switch *sw, int nr_ports);
 void switch_attach(struct ether_switch *sw, int port, int fd);
 void switch_detach(struct ether_switch *sw, int port);
-/* NULL ends the capture; -1 with errno if the file cannot be written. */
+/* A NULL @path ends the capture.  Returns -1 with errno if the file cannot be opened. */
 int switch_capture(struct ether_switch *sw, const char *path);
 
 #endif

@@ -12,10 +12,10 @@ struct user {
 	gid_t gid;
 };
 
-/* By name, or by number (which need not be in the file); -1 if there is none. */
+/* Look up a name or a uid; a uid need not be in the file.  Returns -1 if not found. */
 int user_find(struct user *u, const char *who);
 bool user_exists(const char *who);
-/* Take on groups, gid and uid; 0 or -1 with errno. */
+/* Switch to the user's groups, gid and uid.  Returns 0, or -1 with errno. */
 int user_become(const struct user *u);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A node's virtual machine: its QEMU is started, watched and killed here. */
+/* Starts, monitors and kills the QEMU process of each node. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -42,9 +42,8 @@ static void arg2(struct args *a, const char *option, const char *value)
 }
 
 /*
- * How fast the emulated time-stamp counter runs: it is the computer's.  A guest
- * that measures it while the computer is busy may find a twentieth of it, and
- * its clock then runs twenty times too fast.
+ * Measure the host's TSC frequency, which the emulated TSC shares.  A guest that calibrates it on
+ * a busy host may get a twentieth of the true value, and its clock then runs 20 times too fast.
  */
 static unsigned long tsc_khz(void)
 {
@@ -65,8 +64,8 @@ static unsigned long tsc_khz(void)
 	return khz;
 }
 
-/* "lab boot --cpu" has left a line for this node, which is added to the CPU's model. */
-static const char *cpu_less(const struct node *n, char *text, size_t room)
+/* Read the CPU flags that "lab boot --cpu" saved for this node. */
+static const char *read_cpu_flags(const struct node *n, char *text, size_t room)
 {
 	char path[32];
 	FILE *f;
@@ -90,23 +89,25 @@ static void machine_args(struct args *a, const struct node *n)
 	arg(a, "qemu-system-x86_64");
 	arg(a, "-name");
 	arg(a, "lab-%s-%s", lab->name, n->name);
-	/* the older PC's ACPI tables take a kernel seconds to interpret, the debug kernel minutes */
+	/*
+	 * Parsing the i440FX machine's ACPI tables takes seconds, or minutes on the debug kernel.
+	 */
 	arg2(a, "-machine", "q35");
 	/*
-	 * QEMU translates a program anew wherever it is loaded. When a page that held one is
-	 * cleared, all of its translations are thrown away, which took minutes in nodes that
-	 * had run for long; so they do not get the gigabyte that QEMU has for them.
+	 * Limit the translation cache (1 GiB by default).  QEMU translates a program again for
+	 * every load address, and discards all translations of a page when it is cleared.  With a
+	 * large cache that took minutes on long-running nodes.
 	 */
 	arg2(a, "-accel", kvm ? "kvm" : icount ? "tcg,thread=single" : "tcg,thread=multi,tb-size=64");
-	if (icount)			/* an instruction is a nanosecond, and so is a tick of the TSC */
+	if (icount)			/* one instruction = 1 ns = one TSC tick */
 		arg2(a, "-icount", "shift=0,sleep=off");
 	/*
-	 * Without -cx16, QEMU 7.2's multi-threaded emulation makes 6.12 panic now and then.
-	 * With erms the kernel clears and copies pages byte by byte, as emulation does it:
-	 * two to five times as slow, and much more where code has lain.
+	 * With cx16, QEMU 7.2's multi-threaded emulation occasionally makes 6.12 panic.  With erms,
+	 * the kernel clears and copies pages with instructions that QEMU emulates byte by byte.
+	 * That is two to five times slower, and far worse for pages that held code.
 	 */
 	arg(a, "-cpu");
-	arg(a, "%s%s", kvm ? "host" : "max,-cx16,-la57,-erms,-fsrm", cpu_less(n, less, sizeof(less)));
+	arg(a, "%s%s", kvm ? "host" : "max,-cx16,-la57,-erms,-fsrm", read_cpu_flags(n, less, sizeof(less)));
 	arg(a, "-smp");
 	arg(a, "%d", lab->cpus);
 	arg(a, "-m");
@@ -119,9 +120,9 @@ static void machine_args(struct args *a, const struct node *n)
 	arg2(a, "-initrd", lab->initrd);
 	arg(a, "-append");
 	/*
-	 * On a busy computer the tests that the first ones skip fail for want of time, and
-	 * a machine that does not get its turn for 20 s says that its CPU is locked up, in
-	 * whatever function it was: most often where pages are cleared.
+	 * On a busy host, the timer checks that these options skip would time out.  A guest that is
+	 * not scheduled for 20 s would also report a false soft lockup, usually while clearing
+	 * pages.
 	 */
 	snprintf(timing, sizeof(timing), "no_timer_check tsc=reliable tsc_early_khz=%lu "
 		 "watchdog_thresh=30 rcupdate.rcu_cpu_stall_timeout=60 cryptomgr.notests",
@@ -137,7 +138,7 @@ static void device_args(struct args *a, const struct node *n, int agent_fd, int 
 {
 	arg(a, "-chardev");
 	arg(a, "socket,id=agent,fd=%d", agent_fd);
-	/* each port has two descriptors, all of which QEMU polls whenever anything happens; 31 by default */
+	/* QEMU polls two descriptors per port on every event, and the default is 31 ports. */
 	arg2(a, "-device", "virtio-serial-pci,max_ports=2");
 	arg2(a, "-device", "virtserialport,chardev=agent,name=lab.agent");
 	arg(a, "-netdev");
@@ -147,7 +148,7 @@ static void device_args(struct args *a, const struct node *n, int agent_fd, int 
 	arg(a, "-fsdev");
 	arg(a, "local,id=host,path=%s/,security_model=none,readonly=on,multidevs=remap", n->lab->root);
 	arg2(a, "-device", "virtio-9p-pci,fsdev=host,mount_tag=host");
-	/* Only root can give files away; others keep owners in a file beside. */
+	/* Only root can chown files.  For other users, QEMU stores the owners in separate files. */
 	arg(a, "-fsdev");
 	arg(a, "local,id=shared,path=shared,multidevs=remap,security_model=%s",
 	    geteuid() ? "mapped-file" : "none");
@@ -192,8 +193,8 @@ static long file_size(const char *path)
 	return stat(path, &st) < 0 ? 0 : st.st_size;
 }
 
-/* A cable: both ends of a socket, with room for a few large frames. */
-static int cable(int fd[2])
+/* Create a network link: a socket pair with room for a few large frames. */
+static int make_link(int fd[2])
 {
 	int size = 1 << 20;
 
@@ -204,15 +205,15 @@ static int cable(int fd[2])
 	return 0;
 }
 
-/* fd[1] is for QEMU; fd[0] for the switch, or -1: the other machine has it. */
+/* fd[1] is for QEMU.  fd[0] is for the switch, or -1 with --pair. */
 static int connect_net(struct node *n, int fd[2])
 {
 	struct lab *lab = n->lab;
 	int i = n->number - 1;
 
 	if (!lab->pair)
-		return cable(fd);
-	if (i == 0 && cable(lab->pair_fd) < 0)
+		return make_link(fd);
+	if (i == 0 && make_link(lab->pair_fd) < 0)
 		return -1;
 	fd[0] = -1;
 	fd[1] = lab->pair_fd[i];
@@ -258,13 +259,13 @@ void vm_hello(struct node *n, const char *boot_id, const char *release)
 {
 	snprintf(n->boot_id, sizeof(n->boot_id), "%s", boot_id);
 	snprintf(n->release, sizeof(n->release), "%s", release);
-	if (n->state == NODE_BOOTING)	/* else only the agent is new */
+	if (n->state == NODE_BOOTING)	/* otherwise only the agent restarted */
 		n->boot_ms = (now_ns() - n->boot_started) / MSEC;
 	n->state = NODE_UP;
 	timer_cancel(&n->deadline);
 }
 
-/* The line of text that begins with `mark` in the console log of this boot, or NULL. */
+/* Return the text of @log from @mark to the end of that line, or NULL. */
 static const char *console_find(const char *log, const char *mark, char *line, size_t size)
 {
 	const char *p = strstr(log, mark);
@@ -295,7 +296,7 @@ static char *read_tail(const char *path, long from)
 	return text;
 }
 
-/* Why the machine went, from its console and from QEMU's last words. */
+/* Find out why the machine stopped, from its console and QEMU's output. */
 static void diagnose(struct node *n, int status)
 {
 	char path[32], line[160];
@@ -323,7 +324,7 @@ static void diagnose(struct node *n, int status)
 	}
 }
 
-static void gone(struct node *n, int status)
+static void mark_down(struct node *n, int status)
 {
 	bool again = n->state == NODE_BOOTING && !n->retried && !n->stopping && !n->lab->pair;
 
@@ -347,7 +348,7 @@ void vm_exited(struct lab *lab, pid_t pid, int status)
 {
 	for (int i = 0; i < lab->nr_nodes; i++)
 		if (lab->nodes[i].pid == pid)
-			gone(&lab->nodes[i], status);
+			mark_down(&lab->nodes[i], status);
 }
 
 void vm_kill(struct node *n, const char *why)
@@ -360,7 +361,7 @@ void vm_kill(struct node *n, const char *why)
 	snprintf(n->why, sizeof(n->why), "%s", why);
 	kill(n->pid, SIGKILL);
 	if (waitpid(n->pid, &status, 0) == n->pid)
-		gone(n, status);
+		mark_down(n, status);
 }
 
 static void on_deadline(struct timer *t)
@@ -368,7 +369,7 @@ static void on_deadline(struct timer *t)
 	struct node *n = container_of(t, struct node, deadline);
 
 	n->late = true;
-	/* Not vm_kill(): it ends as a failed boot does, and may be tried again. */
+	/* Do not use vm_kill(): this counts as a failed boot, which may be retried. */
 	if (n->pid)
 		kill(n->pid, SIGKILL);
 }

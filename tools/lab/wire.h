@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What travels between the lab's client, its daemon and the agents in the
- * guests: frames on a byte stream (a unix socket, then virtio-serial).
+ * The protocol between the lab's client, its daemon and the agents in the guests.  It consists of
+ * frames on a byte stream: a unix socket to the daemon, and virtio-serial from there.
  *
- * A session is one command on one node. The client opens it with ATTACH (names
- * the node, read by the daemon) and OPEN (read by the agent); from then on the
- * daemon only relays and puts its own session number into each frame.
+ * A session is one command on one node.  The client opens it with ATTACH, which tells the daemon
+ * the node, and OPEN, which goes to the agent.  After that the daemon only relays frames and
+ * fills in the session number.
  *
- * Flow control: the sender of a stream may have at most LAB_WINDOW bytes
- * under way; the receiver returns CREDIT for what it has passed on. So no hop
- * ever has to hold more than a window for each stream.
+ * Flow control: a sender may have at most LAB_WINDOW bytes in flight per stream, and the receiver
+ * returns CREDIT for bytes that it has written out.  No hop buffers more than one window.
  */
 #ifndef LAB_WIRE_H
 #define LAB_WIRE_H
@@ -29,15 +28,15 @@ enum lab_frame_type {
 	LAB_ATTACH,	/* client: node name */
 	LAB_OPEN,	/* client: struct lab_open, then strings */
 	LAB_OPENED,	/* agent: the command was started */
-	LAB_DATA,	/* bytes of a stream; an empty frame is its end */
+	LAB_DATA,	/* stream data; an empty frame means EOF */
 	LAB_CREDIT,	/* uint32_t: bytes of a stream that were passed on */
 	LAB_WINCH,	/* client: struct lab_winsize */
 	LAB_SIGNAL,	/* client: uint32_t signal for the command's process group */
 	LAB_CLOSE,	/* daemon to agent: the client is gone, kill the command */
 	LAB_EXIT,	/* uint32_t exit status, 128+N for signal N; ends the session */
 	LAB_FAIL,	/* uint32_t exit status, then text; ends the session */
-	LAB_REFRESH,	/* daemon to agent: programs have changed outside */
-	LAB_TEXT,	/* client: words for the daemon, "\0" after each; daemon: text */
+	LAB_REFRESH,	/* daemon to agent: executables changed on the host */
+	LAB_TEXT,	/* client: NUL-terminated arguments; daemon: reply text */
 };
 
 enum lab_stream { LAB_STDIN, LAB_STDOUT, LAB_STDERR };
@@ -54,7 +53,7 @@ struct lab_winsize {
 };
 
 #define LAB_OPEN_TTY	1u
-#define LAB_OPEN_FIXED	2u	/* no random addresses */
+#define LAB_OPEN_FIXED	2u	/* disable address space randomization */
 
 /* Followed by strings: the user ("" is root), NAME=VALUE..., "", ARGV... */
 struct lab_open {
@@ -67,9 +66,9 @@ void frame_put(struct buf *b, int type, int stream, uint32_t session,
 void frame_put_u32(struct buf *b, int type, int stream, uint32_t session, uint32_t value);
 
 /*
- * The first whole frame of a buffer: 1 and its header and payload (valid until
- * the buffer is touched; then drop it with frame_drop), 0 if there is none
- * yet, -1 if the stream is damaged.
+ * Peek at the first frame in a buffer.  Returns 1 and sets @f and @payload, 0 if the frame is
+ * incomplete, or -1 if the stream is corrupt.  @payload is valid until the buffer changes.
+ * Remove the frame with frame_drop().
  */
 int frame_get(const struct buf *b, struct lab_frame *f, const char **payload);
 void frame_drop(struct buf *b, const struct lab_frame *f);

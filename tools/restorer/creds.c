@@ -119,7 +119,9 @@ void creds_assume(struct restore *r)
 	};
 
 	ids_set(r);
-	/* With fs.suid_dumpable=1 the owner could trace a thread that has dropped its capabilities. */
+	/*
+	 * With fs.suid_dumpable=1 the owner could trace a thread that has dropped its capabilities.
+	 */
 	restore_must(r, sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0), "credentials: dumpable");
 	sys_prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
 	restore_must(r, caps_set(&caps), "credentials: capset");

@@ -500,8 +500,8 @@ static long memfd_make(struct restore *r, const struct ctm_rec_file *rec)
 	restore_must(r, SYS(ftruncate, fd, rec->size), "memfd %s: %llu bytes", rec->path,
 		     rec->size);
 	/*
-	 * Set the mode before F_SEAL_EXEC, which also seals the contents of an executable memfd.  If this
-	 * node forbids executable memfds, the seal is already set and the call may fail.
+	 * Set the mode before F_SEAL_EXEC, which also seals the contents of an executable memfd.
+	 * If this node forbids executable memfds, the seal is already set and the call may fail.
 	 */
 	SYS(fchmod, fd, (rec->mode & 0777) | 0600);
 	return fd;
@@ -741,7 +741,8 @@ static void proc_take(struct restore *r, struct file_obj *f, const struct ctm_re
 	struct ctm_rec_file *kept = restore_alloc(r, sizeof(*rec) + rec->path_len + 1);
 
 	memcpy(kept, rec, sizeof(*rec) + rec->path_len);
-	kept->isize = kept->mtime_ns = kept->u[1] = 0;		/* set by checkpoints; stale for a new task */
+	/* set by checkpoints; stale for a new task */
+	kept->isize = kept->mtime_ns = kept->u[1] = 0;
 	f->kind = CTM_FILE_PATH;
 	f->peer = (__u64)kept - r->land.hole;
 	r->proc_files = true;

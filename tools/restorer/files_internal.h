@@ -15,7 +15,7 @@ struct file_obj {
 	__s32 other;		/* other end of a pipe or pair, or -1; see also memfd_take() */
 	__s32 mode;		/* MEMFD: mode to set after all opens, or -1 */
 	__s32 at;		/* the program's first descriptor for it, or -1 */
-	__u32 peer;		/* by kind: pipe or pair id, seals, pid, next watch, see proc_rec() */
+	__u32 peer; /* by kind: pipe or pair id, seals, pid, next watch, see proc_rec() */
 	__u8 kind;
 	__u8 other_free;	/* no FILE has claimed @other */
 	__u8 removed;		/* SEGMENT (id in @peer): the last member removes it */

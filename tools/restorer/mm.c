@@ -106,8 +106,8 @@ void mm_exe(struct restore *r)
 	if (r->me)			/* the leader has already opened all files */
 		mm_exe_close(r);
 	/*
-	 * A member inherits the leader's setting.  An older kernel lacks the "except advised" mode, so
-	 * huge pages stay enabled there.
+	 * A member inherits the leader's setting.  An older kernel lacks the "except advised" mode,
+	 * so huge pages stay enabled there.
 	 */
 	if ((mm->thp_disable || r->me) &&
 	    (!(mm->thp_disable & 2) || sys_prctl(PR_SET_THP_DISABLE, 1, 2, 0, 0)))

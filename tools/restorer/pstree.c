@@ -24,7 +24,7 @@
 
 struct tree_sync {
 	__u32 made, joined, adopted, whole;	/* arrivals at each barrier */
-	__u32 turn[CTM_TGROUPS_MAX];	/* 1: the entry may read; one futex each, to wake only one */
+	__u32 turn[CTM_TGROUPS_MAX]; /* 1: the entry may read; one futex each, to wake only one */
 	__u32 dev[CTM_TGROUPS_MAX];	/* r->dev + 1 of the entry that filled a descriptor table */
 };
 
@@ -155,7 +155,7 @@ static __attribute__((noreturn)) void exit_with_status(struct restore *r, __u32 
 	__u64 none = 0;
 
 	if (status & 0x7f) {
-		sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);		/* a piped core_pattern ignores the limit */
+		sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* a piped core_pattern ignores the limit */
 		SYS(rt_sigprocmask, SIG_SETMASK, &none, 0, 8);
 		SYS(kill, r->pid, status & 0x7f);
 	}

@@ -125,7 +125,7 @@ static void settings_fill(struct restore *r, const struct pty_obj *p, const stru
 	restore_must(r, SYS(ioctl, p->master, TIOCSWINSZ, &w), "terminal: size");
 	if (p->slave >= 0)
 		input_fill(r, p, rec);
-	if (rec->flags & CTM_PTY_PACKET)	/* last, so that the restore queues no status packet */
+	if (rec->flags & CTM_PTY_PACKET) /* last, so that the restore queues no status packet */
 		restore_must(r, SYS(ioctl, p->master, TIOCPKT, &on), "terminal: packet mode");
 }
 

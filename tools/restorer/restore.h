@@ -220,7 +220,7 @@ void mm_modes(struct restore *r);	/* call after the last mapping */
 void files_take(struct restore *r, const struct ctm_rec_file *rec);
 void files_watch(struct restore *r, const struct ctm_rec_watch *rec);
 int files_map(struct restore *r, __u32 id);	/* descriptor of a mappable FILE */
-void files_name_made(struct restore *r, const char *path);	/* remove @path if the restore fails */
+void files_name_made(struct restore *r, const char *path); /* remove @path if the restore fails */
 void files_pidfds(struct restore *r);		/* call when all members exist */
 void files_proc(struct restore *r);		/* call when all threads of all members exist */
 void files_own(struct restore *r);		/* apply F_SETOWN and O_ASYNC */
@@ -237,7 +237,7 @@ void files_data(struct restore *r, const struct ctm_rec_filedata *rec);
 void files_fd(struct restore *r, const struct ctm_rec_fd *rec);
 void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec);
 void files_seal(struct restore *r);		/* write-seal the memfds, once they are filled */
-void files_finish(struct restore *r);		/* close all but the program's descriptors and dev */
+void files_finish(struct restore *r); /* close all but the program's descriptors and dev */
 void files_arm(struct restore *r);		/* arm the timerfds */
 
 /* locks.c */
@@ -258,7 +258,7 @@ struct unix_name {
 };
 void unix_name_of(struct restore *r, int fd, struct unix_name *name);
 bool unix_listens_for(struct restore *r, int fd, const struct ctm_rec_file *rec);
-int unix_socket(struct restore *r, const struct ctm_rec_file *rec);		/* create, bind, listen */
+int unix_socket(struct restore *r, const struct ctm_rec_file *rec); /* create, bind, listen */
 /*
  * Recreate a connection to a named socket.  @fds[0] is the client and @fds[1] the accepted end.
  * If @listener is -1, a temporary listener is used.
@@ -321,7 +321,7 @@ void threads_confined(struct restore *r, const struct ctm_rec_confined *rec);
 const struct ctm_usage *threads_used(struct restore *r);
 void threads_start(struct restore *r);	/* create all threads but the main one */
 void threads_await(struct restore *r);	/* wait until they are ready for the final wait */
-__attribute__((noreturn)) void threads_finish(struct restore *r);	/* main thread's last step */
+__attribute__((noreturn)) void threads_finish(struct restore *r); /* main thread's last step */
 
 /* entry.S.  Hidden visibility avoids calls through the GOT. */
 #pragma GCC visibility push(hidden)

@@ -124,7 +124,7 @@ void unix_connection(struct restore *r, const struct ctm_rec_file *rec, int list
 	fds[0] = socket_new(r, rec->u[0]);
 	must(r, SYS(connect, fds[0], &name.addr, name.len), &name);
 	fds[1] = must(r, SYS(poll, &door, 1, 0) == 1 ? SYS(accept, door.fd, 0, 0) : -EADDRINUSE, &name);
-	if (get_option(fds[1], SO_PEERCRED) != SYS(getpid))		/* struct ucred begins with the pid */
+	if (get_option(fds[1], SO_PEERCRED) != SYS(getpid)) /* struct ucred begins with the pid */
 		must(r, -EADDRINUSE, &name);
 	if (listener < 0) {
 		SYS(close, door.fd);

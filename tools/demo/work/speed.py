@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Prints how fast this machine is; 1.0 is an emulated one on a common core."""
+"""Prints this machine's relative speed. 1.0 is an emulated node on a typical core."""
 import statistics
 import time
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 """Floating point in four threads: coupled oscillators, each thread its own set.
 
-usage: waves.py STEPS. Prints every thousandth of the way, and the last digits.
+usage: waves.py STEPS. Prints the state after every tenth of the steps, and at the end.
 """
 import math
 import sys

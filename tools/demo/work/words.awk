@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-# How often does which word come, over several readings of the text (standard
-# input holds it several times)? gawk with hashes, strings and regular expressions.
+# Counts word frequencies in standard input. Exercises gawk's hashes, strings and
+# regular expressions.
 {
 	gsub(/[^A-Za-z]+/, " ")
 	n = split(tolower($0), word, " ")
