@@ -92,7 +92,7 @@ class Count:
             if child.poll() is None:
                 child.kill()
         if child.returncode or out != f"{self.want} {self.path}\n":
-            self.problem = f"exit {child.returncode}, it says {out.strip() or 'nothing'}"
+            self.problem = f"exit {child.returncode}, output: {out.strip() or 'nothing'}"
         return err
 
 
@@ -102,11 +102,11 @@ def crash(demo, say, after):
         try:
             child.wait(after)
         except subprocess.TimeoutExpired:
-            say("          now n3 loses its power")
+            say("          n3 now loses power")
             subprocess.run(demo.lab.command("crash", "n3"), check=True, stdout=subprocess.DEVNULL)
             if child.poll() is None:
                 return
-        raise LabError("the count had ended before n3 did")
+        raise LabError("the word count finished before n3 could be crashed")
 
     return beside
 

@@ -319,7 +319,7 @@ static void timed_out(struct exec *x)
 {
 	if (x->signalled) {
 		restore_tty();
-		fprintf(stderr, "lab: the command on %s did not end by signal %d; it is killed and left\n",
+		fprintf(stderr, "lab: the command on %s did not exit after signal %d; killing it\n",
 			x->node, x->signalled);
 		exit(128 + x->signalled);
 	}
@@ -430,7 +430,7 @@ static int cmd_ask(int argc, char **argv)
 	int status;
 
 	if (argc < 2)
-		fail("ask what?");
+		fail("usage: labc DIR ask WORD...");
 	must_connect();
 	status = send_request(argc - 1, argv + 1, &answer);
 	if (status && buf_used(&answer))
@@ -444,7 +444,7 @@ static int cmd_wait(int argc, char **argv)
 	struct buf answer = {};
 
 	if (argc != 2)
-		fail("wait for which node?");
+		fail("usage: labc DIR wait NODE");
 	must_connect();
 	for (;;) {
 		char *words[] = { "state", argv[1], NULL };
@@ -492,5 +492,5 @@ int main(int argc, char **argv)
 		return cmd_wait(argc - 2, argv + 2);
 	if (!strcmp(argv[2], "daemon"))
 		return cmd_daemon(argc - 2, argv + 2);
-	fail("labc does not know \"%s\"", argv[2]);
+	fail("unknown labc command \"%s\"", argv[2]);
 }

@@ -140,7 +140,7 @@ static int cmd_boot(struct lab *lab, int argc, char **argv, struct buf *out)
 	if (n->pid)
 		return say(out, "%s is running already\n", n->name);
 	if (lab->pair)
-		return say(out, "a pair's direct link ends with either machine: use down, then up\n");
+		return say(out, "cannot boot one node of a --pair lab: use lab down, then lab up\n");
 	n->retried = false;
 	if (vm_start(n) < 0)
 		return say(out, "%s: %s\n", n->name, n->why);
@@ -234,12 +234,12 @@ static int cmd_net(struct lab *lab, int argc, char **argv, struct buf *out)
 		p->delay_ns = 0;
 	} else if (!strcmp(what, "loss")) {
 		if (!parse_loss(p, value))
-			return say(out, "loss wants a percentage, such as 20%%\n");
+			return say(out, "loss needs a percentage, such as 20%%\n");
 	} else if (!strcmp(what, "delay")) {
 		if (!parse_delay(p, value))
-			return say(out, "delay wants a time up to 60 s, such as 5ms\n");
+			return say(out, "delay needs a time up to 60 s, such as 5ms\n");
 	} else {
-		return say(out, "lab net knows loss, delay, cut, heal, show and capture, not \"%s\"\n", what);
+		return say(out, "lab net takes loss, delay, cut, heal, show or capture, not \"%s\"\n", what);
 	}
 	return 0;
 }
@@ -261,5 +261,5 @@ int control(struct lab *lab, int argc, char **argv, struct buf *out)
 	for (size_t i = 0; argc && i < sizeof(commands) / sizeof(commands[0]); i++)
 		if (!strcmp(argv[0], commands[i].word))
 			return commands[i].run(lab, argc, argv, out);
-	return say(out, "the lab does not know \"%s\"\n", argc ? argv[0] : "");
+	return say(out, "unknown request \"%s\"\n", argc ? argv[0] : "");
 }

@@ -58,7 +58,7 @@ class Lab:
     def up(self, *args):
         """Boots the nodes; returns what `lab up` printed."""
         if subprocess.run(self.command("status"), capture_output=True, check=False).returncode == 0:
-            raise LabError(f"a lab of the name {self.name} is up already; to end it: "
+            raise LabError(f"lab {self.name} is already up; to stop it: "
                            f"tools/lab/lab -L {self.name} down")
         self.booted = True
         # The scripts migrate explicitly, so turn the load balancer off.
@@ -113,7 +113,7 @@ class Lab:
                 if child.poll() is not None:
                     break
                 time.sleep(0.1)
-        raise LabError(f"{comm} did not become a process of the cluster")
+        raise LabError(f"{comm} did not appear in continuumctl ps")
 
     def migrate(self, gpid, to, user=None, node="n1"):
         return Move(self.run(node, CTL, "migrate", gpid, to, user=user, timeout=120).stdout)

@@ -50,7 +50,7 @@ struct proc_fd {
 /* Move @fd to the temporary range. */
 static int temp_move(struct restore *r, long fd)
 {
-	long to = restore_must(r, SYS(fcntl, fd, F_DUPFD_CLOEXEC, r->temp_fd), "fd: out of numbers");
+	long to = restore_must(r, SYS(fcntl, fd, F_DUPFD_CLOEXEC, r->temp_fd), "fd: no free descriptor number");
 
 	SYS(close, fd);
 	r->temp_fd = to + 1;
@@ -69,7 +69,7 @@ void temp_evict(struct restore *r, int fd)
 	if (SYS(fcntl, fd, F_GETFD) < 0)
 		return;
 	to = SYS(fcntl, fd, F_DUPFD_CLOEXEC, r->temp_fd);
-	restore_must(r, to, "fd: out of numbers");
+	restore_must(r, to, "fd: no free descriptor number");
 	r->temp_fd = to + 1;
 	if (r->dev == fd)
 		r->dev = to;
@@ -109,7 +109,7 @@ static struct file_obj *obj_new(struct restore *r, __u32 id)
 	struct file_obj *f;
 
 	if (!id || id > CTM_FILES_MAX || (id <= r->nfiles && r->files[id - 1].kind))
-		restore_fail(r, EBADMSG, "file %u: its id", id);
+		restore_fail(r, EBADMSG, "file %u: invalid id", id);
 	while (r->nfiles < id) {
 		f = restore_grow(r, sizeof(*f));
 		if (!r->nfiles++)
@@ -414,7 +414,7 @@ static void socket_take(struct restore *r, struct file_obj *f, const struct ctm_
 int socket_named(struct restore *r, __u64 id)
 {
 	if (id > r->nfiles || !obj_of(r, id)->reachable)
-		restore_fail(r, EBADMSG, "file %llu: no socket with a name", id);
+		restore_fail(r, EBADMSG, "file %llu: not a named socket", id);
 	return obj_of(r, id)->fd;
 }
 
@@ -445,8 +445,8 @@ static long create_and_unlink(struct restore *r)
 	SYS(getrandom, &nr, sizeof(nr), 0);
 	text_format(name, sizeof(name), "/tmp/.continuum.%llx", nr);
 	fd = restore_must(r, SYS(openat, AT_FDCWD, name, O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, 0600),
-			  "a file that was removed: %s", name);
-	restore_must(r, SYS(unlinkat, AT_FDCWD, name, 0), "a file that was removed: %s", name);
+			  "unlinked file: %s", name);
+	restore_must(r, SYS(unlinkat, AT_FDCWD, name, 0), "unlinked file: %s", name);
 	return fd;
 }
 
@@ -472,7 +472,7 @@ static long unlinked_make(struct restore *r, const struct ctm_rec_file *rec)
 	/* Only root may change the owner.  Otherwise the program owns the file. */
 	SYS(fchown, fd, rec->u[2], rec->u[3]);
 	creds_again(r);
-	restore_must(r, SYS(ftruncate, fd, rec->size), "a file that was removed: %llu bytes", rec->size);
+	restore_must(r, SYS(ftruncate, fd, rec->size), "unlinked file: %llu bytes", rec->size);
 	return fd;
 }
 
@@ -517,7 +517,7 @@ static void memfd_take(struct restore *r, struct file_obj *f, const struct ctm_r
 
 	if (first) {
 		if (first->kind != CTM_FILE_MEMFD)
-			restore_fail(r, EBADMSG, "file %u: another opening of no memfd", rec->id);
+			restore_fail(r, EBADMSG, "file %u: its peer is not a memfd", rec->id);
 		open_again(r, f, first->other >= 0 ? first->other : first->fd, rec->oflags);
 		f->peer = 0;
 		return;
@@ -785,7 +785,7 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec)
 	struct file_obj *f = obj_new(r, rec->id);
 
 	if (rec->path_len >= CTM_PATH_MAX)
-		restore_fail(r, EBADMSG, "file %u: its path", rec->id);
+		restore_fail(r, EBADMSG, "file %u: path too long", rec->id);
 	f->peer = rec->kind == CTM_FILE_PATH ? 0 : rec->peer;
 	if (rec->kind == CTM_FILE_PIPE_R || rec->kind == CTM_FILE_PIPE_W)
 		pipe_take(r, f, rec);

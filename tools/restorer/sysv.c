@@ -26,7 +26,7 @@ static void id_choose(struct restore *r, const char *path, __u32 id)
 static void id_check(struct restore *r, const char *what, __u32 id, long got)
 {
 	if (restore_must(r, got, "%s %u", what, id) != (long)id)
-		restore_fail(r, EBUSY, "%s %u: its id", what, id);
+		restore_fail(r, EBUSY, "%s %u: cannot get this id", what, id);
 }
 
 /* ---- segments ---------------------------------------------------------------- */
@@ -58,7 +58,7 @@ void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec)
 	long at;
 
 	if (rec->off > len || rec->len > len - rec->off)
-		restore_fail(r, EBADMSG, "shared memory %u: contents behind its end", id);
+		restore_fail(r, EBADMSG, "shared memory %u: contents past its end", id);
 	at = restore_must(r, SYS(shmat, id, 0, 0), "shared memory %u: contents", id);
 	memcpy((char *)at + rec->off, rec->data, rec->len);
 	SYS(shmdt, at);
@@ -131,7 +131,7 @@ void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec)
 	long at = -EINVAL;
 
 	if (rec->off > all || rec->end - rec->start > all - rec->off)
-		restore_fail(r, EBADMSG, "memory at %llx: behind the end of shared memory %u", rec->start, id);
+		restore_fail(r, EBADMSG, "memory at %llx: past the end of shared memory %u", rec->start, id);
 	if (a) {
 		part_copy(r, a, rec);
 		return;

@@ -45,7 +45,7 @@ void threads_usage(struct restore *r, const struct ctm_usage *rec)
 	struct slot *s = r->nthreads ? slot_of(r, r->nthreads - 1) : NULL;
 
 	if (!s || s->rec.tid != rec->who)
-		restore_fail(r, EBADMSG, "what thread %u has used", rec->who);
+		restore_fail(r, EBADMSG, "resource usage of thread %u", rec->who);
 	s->used = *rec;
 }
 

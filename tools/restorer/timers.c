@@ -83,7 +83,7 @@ static void timer_make_at(struct restore *r, const struct ctm_rec_posix_timer *t
 		if (choose || id > t->id)
 			break;
 	}
-	restore_fail(r, EBUSY, "timer %d: its number", t->id);
+	restore_fail(r, EBUSY, "timer %d: cannot get this id", t->id);
 }
 
 /* Find the timer with the lowest id greater than @above. */

@@ -22,7 +22,7 @@ static long must(struct restore *r, long ret, const struct unix_name *name)
 static void name_from(struct restore *r, const struct ctm_rec_file *rec, struct unix_name *name)
 {
 	if (rec->path_len > CTM_SOCKET_NAME_MAX)
-		restore_fail(r, EBADMSG, "file %u: its name", rec->id);
+		restore_fail(r, EBADMSG, "file %u: socket name too long", rec->id);
 	*name = (struct unix_name){ .addr.family = AF_UNIX, .len = sizeof(name->addr.family) + rec->path_len };
 	memcpy(name->addr.path, rec->path, rec->path_len);
 }
@@ -30,7 +30,7 @@ static void name_from(struct restore *r, const struct ctm_rec_file *rec, struct 
 void unix_name_of(struct restore *r, int fd, struct unix_name *name)
 {
 	*name = (struct unix_name){ .len = sizeof(name->addr) };
-	restore_must(r, SYS(getsockname, fd, &name->addr, &name->len), "unix socket: its name");
+	restore_must(r, SYS(getsockname, fd, &name->addr, &name->len), "unix socket: getsockname");
 	if (name->addr.path[0])
 		name->len--;		/* the NUL */
 }

@@ -23,7 +23,7 @@ static void set_counters(struct restore *r, const struct ctm_usage *first, __u32
 		.size = sizeof(arg), .first = (__u64)first, .count = count, .step = step,
 	};
 
-	restore_must(r, SYS(ioctl, r->dev, CTM_IOC_LAND_USAGE, &arg), "what it has used");
+	restore_must(r, SYS(ioctl, r->dev, CTM_IOC_LAND_USAGE, &arg), "resource usage");
 }
 
 void usage_finish(struct restore *r)
