@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * deputy.c - the deputy's loop: terminal bytes, events, signals
+ * The deputy's main loop, which relays terminal data, events and signals.
  *
- * One thread polls; deputy_threads.c has the threads that make the calls of remote
- * files, deputy_signals.c the one that sends signals, for both may block.
+ * One thread polls.  Work that may block has its own threads: operations on remote files
+ * (deputy_threads.c) and sending signals (deputy_signals.c).
  */
 #include <errno.h>
 #include <poll.h>
@@ -24,7 +24,7 @@
 #include "tty.h"
 
 #define CHUNK		4096
-#define BACKGROUND_MS	250	/* how soon it is noticed that the job came to the foreground */
+#define BACKGROUND_MS	250	/* how often a background job checks for the foreground */
 #define FAILED		125
 #define CTRL_C		3
 
@@ -32,28 +32,30 @@ static const int passed_on[] = {
 	SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCONT, SIGTSTP,
 };
 
-/** struct buffer - bytes between @start and @end wait to be written */
+/* The bytes from @start to @end are waiting to be written. */
 struct buffer {
 	size_t start, end;
 	char bytes[CHUNK + 1];
 };
 
-/** struct session - the state of the loop */
+/* State of the main loop. */
 struct session {
 	struct deputy *deputy;
 	struct tty *tty;
 	int signals;
-	bool interrupted;	/* Ctrl-C was typed, and nobody but the process has seen it */
-	bool resized;		/* since the process last came to another host */
+	bool interrupted;	/* Ctrl-C was typed, and only the process has seen it */
+	bool resized;		/* the window size changed since the last migration */
 	bool ended;		/* the device has hung up, all output was read */
 	bool have_status;
-	int status;		/* wait(2)'s */
+	int status;		/* wait(2) status */
 	struct buffer input;	/* from the terminal, for the process */
 	struct buffer output;	/* from the process, for the terminal */
 };
 
-/* What was ignored when this program started (nohup, a background job of a script)
- * means the process as well. */
+/*
+ * A signal that was ignored at startup (under nohup, or in a script's background job) must not
+ * reach the process either.
+ */
 static bool is_ignored(int sig)
 {
 	struct sigaction action;
@@ -93,7 +95,7 @@ static bool is_empty(const struct buffer *buffer)
 
 /* ---- terminal ---- */
 
-static void tell_window(struct session *s)
+static void send_window_size(struct session *s)
 {
 	struct ctm_event event = {
 		.size = sizeof(event),
@@ -130,7 +132,7 @@ static void write_input(struct session *s)
 	if (put >= 0)
 		s->input.start += (size_t)put;
 	else if (errno != EAGAIN && errno != EINTR)
-		s->input.start = s->input.end;	/* nobody will read it */
+		s->input.start = s->input.end;	/* no reader: discard it */
 }
 
 static void read_output(struct session *s)
@@ -159,21 +161,20 @@ static void write_output(struct session *s)
 
 /* ---- stops ---- */
 
-/* In the foreground, or back in the background: the process goes on. */
+/* Continue the process, in the foreground or the background. */
 static void resume(struct session *s)
 {
 	courier_send(SIGCONT, true);
 	if (!s->tty)
 		return;
 	tty_take(s->tty);
-	tell_window(s);
+	send_window_size(s);
 }
 
 /*
- * The process has stopped, so this job stops, as the shell expects.  Ctrl-Z on a
- * terminal stops the whole job, but it was raw, so only the process has seen it:
- * the rest of the job is stopped here.  In an orphaned process group SIGTSTP
- * does nothing, and the process goes on at once.
+ * The process has stopped, so stop the deputy too, as the shell expects.  Ctrl-Z normally stops
+ * the whole job, but on a raw terminal only the process has seen it, so stop the rest of the job
+ * here.  In an orphaned process group SIGTSTP has no effect, and the process continues at once.
  */
 static void stop_self(struct session *s, int sig)
 {
@@ -197,7 +198,7 @@ static void stop_self(struct session *s, int sig)
 
 /* ---- events and signals ---- */
 
-static void take_event(struct session *s, const struct ctm_event *event)
+static void handle_event(struct session *s, const struct ctm_event *event)
 {
 	switch (event->type) {
 	case CTM_EV_EXITED:
@@ -208,9 +209,9 @@ static void take_event(struct session *s, const struct ctm_event *event)
 		if (s->deputy->gpid)
 			stop_self(s, (int)event->value);
 		return;
-	case CTM_EV_MOVED:	/* a size that was told in the middle of the move is the old host's */
+	case CTM_EV_MOVED:	/* a size sent during the migration went to the old host */
 		if (s->resized && s->tty)
-			tell_window(s);
+			send_window_size(s);
 		s->resized = false;
 		return;
 	case CTM_EV_WORKER:
@@ -219,17 +220,17 @@ static void take_event(struct session *s, const struct ctm_event *event)
 	}
 }
 
-static void take_events(struct session *s)
+static void handle_events(struct session *s)
 {
 	struct ctm_event event = { .size = sizeof(event) };
 
 	while (!ioctl(s->deputy->device, CTM_IOC_EVENT, &event)) {
-		take_event(s, &event);
+		handle_event(s, &event);
 		event = (struct ctm_event){ .size = sizeof(event) };
 	}
 }
 
-static void take_signals(struct session *s)
+static void handle_signals(struct session *s)
 {
 	struct signalfd_siginfo info;
 
@@ -238,11 +239,11 @@ static void take_signals(struct session *s)
 
 		if (sig == SIGWINCH && s->tty) {
 			s->resized = true;
-			tell_window(s);
+			send_window_size(s);
 		} else if (sig == SIGCONT) {
 			resume(s);
 		} else if (sig == SIGTERM && !s->deputy->gpid && info.ssi_pid == 1) {
-			_exit(0);	/* detached: the machine goes down, and would wait for us */
+			_exit(0);	/* a detached deputy must not delay a shutdown */
 		} else if (sig != SIGWINCH) {
 			courier_send(sig, info.ssi_code == SI_KERNEL);
 		}
@@ -274,7 +275,7 @@ static void choose_polls(const struct session *s, struct pollfd polls[POLLED])
 static void device_ready(struct session *s, short events)
 {
 	if (events & POLLPRI)
-		take_events(s);
+		handle_events(s);
 	if (events & POLLOUT && !is_empty(&s->input))
 		write_input(s);
 	if (!s->tty) {
@@ -285,7 +286,7 @@ static void device_ready(struct session *s, short events)
 		read_output(s);
 }
 
-/* It may have come to the foreground; no signal tells. */
+/* No signal reports that a running job has moved to the foreground, so poll for it. */
 static bool watches_foreground(const struct session *s)
 {
 	return s->tty && s->tty->in >= 0 && !s->tty->raw && !s->ended;
@@ -300,7 +301,9 @@ static void run_once(struct session *s)
 	if (poll(polls, POLLED, watches_foreground(s) ? BACKGROUND_MS : -1) < 0)
 		return;
 	device = polls[DEVICE].revents;
-	/* A hang-up is reported also while output waits: without this, a busy loop. */
+	/*
+	 * POLLHUP stays set while output is pending.  Wait for the terminal to avoid a busy loop.
+	 */
 	if (device & POLLHUP && s->tty && !is_empty(&s->output) && !(device & POLLPRI))
 		poll(&polls[TTY_OUT], 1, -1);
 	if (polls[TTY_OUT].revents)
@@ -310,10 +313,10 @@ static void run_once(struct session *s)
 	if (polls[TTY_IN].revents)
 		read_terminal(s);
 	if (polls[SIGNALS].revents)
-		take_signals(s);
+		handle_signals(s);
 	if (watches_foreground(s) && tty_in_foreground(s->tty)) {
 		tty_take(s->tty);
-		tell_window(s);
+		send_window_size(s);
 	}
 }
 
@@ -323,7 +326,7 @@ static void write_pending_cr(struct session *s)
 		return;
 }
 
-/* ---- the end ---- */
+/* ---- exit ---- */
 
 static const char *end_text(unsigned int end)
 {
@@ -336,7 +339,7 @@ static const char *end_text(unsigned int end)
 	}
 }
 
-/* What the exit record says beyond what the event said. */
+/* Prefer the module's exit record, which also says why the process ended. */
 static int exit_status(struct session *s)
 {
 	struct ctm_wait record;
@@ -353,10 +356,11 @@ static int exit_status(struct session *s)
 }
 
 /*
- * Who started us acts on how we end: a loop or a script goes on after a program that has exited, and not
- * after one that Ctrl-C has killed.  While the terminal was raw the rest of the job has not seen that.
+ * Die from the same signal as the process.  A shell loop or script continues after a normal exit,
+ * but not after death by Ctrl-C.  If the terminal was raw, the rest of the job has not seen the
+ * Ctrl-C, so signal it too.
  */
-static int end_alike(const struct session *s, int status, bool whole_job)
+static int reraise_exit_signal(const struct session *s, int status, bool whole_job)
 {
 	int sig = s->have_status && WIFSIGNALED(s->status) ? WTERMSIG(s->status) : 0;
 	sigset_t set;
@@ -368,7 +372,7 @@ static int end_alike(const struct session *s, int status, bool whole_job)
 	sigemptyset(&set);
 	sigaddset(&set, sig);
 	kill(whole_job && sig == SIGINT ? 0 : getpid(), sig);
-	sigprocmask(SIG_UNBLOCK, &set, NULL);	/* ends here */
+	sigprocmask(SIG_UNBLOCK, &set, NULL);	/* dies here */
 	return status;
 }
 
@@ -396,10 +400,10 @@ int deputy_run(struct deputy *deputy)
 		tty_take(s.tty);
 	while (!s.ended || !is_empty(&s.output))
 		run_once(&s);
-	take_events(&s);
+	handle_events(&s);
 	write_pending_cr(&s);
 	whole_job = s.tty && s.tty->raw && !s.tty->shared && s.interrupted;
 	if (s.tty)
 		tty_restore(s.tty);
-	return end_alike(&s, exit_status(&s), whole_job);
+	return reraise_exit_signal(&s, exit_status(&s), whole_job);
 }

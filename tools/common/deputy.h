@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * deputy.h - the ordinary process that stays at home for a Continuum process
+ * The deputy: an ordinary process that represents a Continuum process on its home node.
  *
- * It owns the terminal, serves the descriptors that could not travel, passes
- * signals on, and ends as the process ends.  continuumctl run is one in the
- * foreground; continuumd starts one for each process of run -d.
+ * It owns the terminal, serves the descriptors that cannot migrate, forwards signals, and exits
+ * with the process's status.  "continuumctl run" becomes a deputy itself.  For "run -d",
+ * continuumd starts one.
  */
 #ifndef COMMON_DEPUTY_H
 #define COMMON_DEPUTY_H
@@ -13,24 +13,20 @@
 
 struct tty;
 
-/** struct deputy - what it works with */
+/* Parameters of deputy_run(). */
 struct deputy {
 	int device;		/* /dev/continuum, bound by CTM_IOC_DEPUTY, O_NONBLOCK */
-	uint64_t gpid;		/* 0: not known (detached); then no signals are passed on */
+	uint64_t gpid;		/* 0 if detached; signals are then not forwarded */
 	struct tty *tty;	/* NULL: the process has no terminal */
 };
 
-/**
- * deputy_block_signals() - from now on signals wait for deputy_run()
- *
- * Threads started later inherit this.
- */
+/* Block the forwarded signals until deputy_run() reads them.  New threads inherit the mask. */
 void deputy_block_signals(void);
 
-/** deputy_run() - until the process has ended.  Return: exit status, see deputy_status() */
+/* Serve the process until it ends.  Returns an exit status; see deputy_status(). */
 int deputy_run(struct deputy *deputy);
 
-/** deputy_status() - exit status for a wait(2) status: its own, or 128 + N for signal N */
+/* Convert a wait(2) status to an exit status, with 128 + N for signal N. */
 int deputy_status(int status);
 
 #endif /* COMMON_DEPUTY_H */

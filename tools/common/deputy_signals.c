@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * deputy_signals.c - a thread that takes signal numbers from a pipe
+ * The signal relay thread.  It reads signal numbers from a pipe and sends them to the process.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -18,19 +18,19 @@ static struct {
 	int device;
 	uint64_t gpid;
 	int to, from;		/* the pipe */
-} courier = { .to = -1 };
+} relay = { .to = -1 };
 
-#define JOB	0x80		/* in a byte of the pipe, beside the signal's number */
+#define JOB	0x80		/* flag in a pipe byte: signal the whole process group */
 
 static void deliver(int sig, bool job)
 {
 	char reason[CTM_REASON_MAX];
-	int error = continuum_signal(courier.device, courier.gpid, sig,
+	int error = continuum_signal(relay.device, relay.gpid, sig,
 				     job ? CTM_SIGNAL_GROUP : 0, 0, reason);
 
-	if (error == -EINVAL && job)	/* a module that does not know of groups yet */
-		error = continuum_signal(courier.device, courier.gpid, sig, 0, 0, reason);
-	if (!error || error == -ESRCH)	/* ended: the deputy is about to hear it */
+	if (error == -EINVAL && job)	/* older module without CTM_SIGNAL_GROUP */
+		error = continuum_signal(relay.device, relay.gpid, sig, 0, 0, reason);
+	if (!error || error == -ESRCH)	/* on ESRCH, the exit event is on its way */
 		return;
 	text_clean(reason);
 	fprintf(stderr, "continuumctl: signal %s: %s\n", sigabbrev_np(sig),
@@ -42,7 +42,7 @@ static void *run(void *argument)
 	unsigned char byte;
 
 	(void)argument;
-	while (read(courier.from, &byte, 1) == 1)
+	while (read(relay.from, &byte, 1) == 1)
 		deliver(byte & ~JOB, byte & JOB);
 	return NULL;
 }
@@ -58,10 +58,10 @@ int courier_start(int device, uint64_t gpid)
 	if (pipe2(ends, O_CLOEXEC))
 		return -1;
 	fcntl(ends[1], F_SETFL, O_NONBLOCK);
-	courier.device = device;
-	courier.gpid = gpid;
-	courier.from = ends[0];
-	courier.to = ends[1];
+	relay.device = device;
+	relay.gpid = gpid;
+	relay.from = ends[0];
+	relay.to = ends[1];
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &old);
 	errno = pthread_create(&thread, NULL, run, NULL);
@@ -73,7 +73,7 @@ void courier_send(int sig, bool job)
 {
 	unsigned char byte = (unsigned char)(sig | (job ? JOB : 0));
 
-	/* A pipe full of signals that nobody takes: one more changes nothing. */
-	if (courier.to >= 0 && write(courier.to, &byte, 1) < 0)
+	/* If the pipe is full the relay is stuck, and dropping a signal makes no difference. */
+	if (relay.to >= 0 && write(relay.to, &byte, 1) < 0)
 		return;
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * deputy_threads.c - threads in CTM_IOC_SERVE
+ * The deputy's threads that run CTM_IOC_SERVE.
  *
- * They block there, in the calls themselves (a read of the terminal, of a pipe),
- * and end with the program.  All signals are blocked in them.
+ * They block in that ioctl, or in the operations that it performs, such as reading a pipe.  They
+ * block all signals and run until the program exits.
  */
 #include <errno.h>
 #include <pthread.h>
@@ -17,7 +17,7 @@
 
 #define SERVERS_MAX	64
 #define STACK_SIZE	(64 * 1024)
-#define LENT		(16 * 1024)	/* memory in which ioctls of the process are made */
+#define LENT		(16 * 1024)	/* scratch memory for the arguments of forwarded ioctls */
 
 static unsigned int servers;	/* only the main thread starts them */
 

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * deputy_threads.h - the deputy's threads that make the calls of remote files
+ * The deputy's threads that perform file operations for a process on a remote host.
  */
 #ifndef COMMON_DEPUTY_THREADS_H
 #define COMMON_DEPUTY_THREADS_H
 
 /**
- * servers_start() - one more thread in CTM_IOC_SERVE, up to a bound
+ * servers_start() - start another thread in CTM_IOC_SERVE, unless the limit is reached
+ * @device: the deputy's descriptor of /dev/continuum
  *
- * The first is started with the deputy, each other when the kernel says that
- * all are busy (CTM_EV_WORKER).  Return: 0 or -1 with errno.
+ * The first thread starts with the deputy.  Another starts whenever the module reports that all
+ * are busy (CTM_EV_WORKER).
+ *
+ * Return: 0, or -1 with errno.
  */
 int servers_start(int device);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * key.c - the cluster key's file
+ * Reads the cluster key file.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -12,7 +12,7 @@
 #include "lib/base64.h"
 #include "key.h"
 
-/* Who may read the key may speak for the whole cluster. */
+/* Anyone who can read the key can impersonate any node of the cluster. */
 static int check_mode(int fd, const char *path, char *error, size_t room)
 {
 	struct stat st;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * tty.c - the caller's terminal: raw and back
+ * Switches the caller's terminal to raw mode and back, and adapts the process's output to it.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,19 +15,19 @@
 
 #include "tty.h"
 
-/* struct termios2 cannot be included beside <termios.h>: 44 bytes, see asm/termbits.h. */
+/* struct termios2 (asm/termbits.h) conflicts with <termios.h>, so use its size. */
 #define TERMIOS2_SIZE	44
 #define GET_TERMIOS2	_IOC(_IOC_READ, 'T', 0x2a, TERMIOS2_SIZE)
 
-/* For the handlers below, which know no struct tty: what to put back, and where. */
+/* The original settings.  They are global because exit and signal handlers need them. */
 static struct {
 	volatile sig_atomic_t raw;
 	int fd;
 	struct termios settings;
 } saved;
 
-/* Async-signal-safe.  With SIGTTOU blocked, a change from the background is let pass. */
-static void put_back(void)
+/* Async-signal-safe.  Blocking SIGTTOU allows the change from the background. */
+static void restore_settings(void)
 {
 	sigset_t set, old;
 
@@ -43,7 +43,7 @@ static void put_back(void)
 
 static void crashed(int sig)
 {
-	put_back();
+	restore_settings();
 	signal(sig, SIG_DFL);
 	raise(sig);
 }
@@ -56,12 +56,12 @@ static void guard_exits(void)
 	if (guarded)
 		return;
 	guarded = true;
-	atexit(put_back);
+	atexit(restore_settings);
 	for (size_t i = 0; i < sizeof(crashes) / sizeof(crashes[0]); i++)
 		signal(crashes[i], crashed);
 }
 
-/* A description of its own may be O_NONBLOCK without that showing elsewhere. */
+/* Open the terminal again, so that O_NONBLOCK does not affect its other users. */
 static int open_output(int fd)
 {
 	char path[32];
@@ -123,7 +123,7 @@ uint64_t tty_window(const struct tty *tty)
 	return (uint64_t)size.ws_row << 16 | size.ws_col;
 }
 
-/* A terminal that is not the controlling one knows no foreground. */
+/* Job control applies only to the controlling terminal.  Any other counts as foreground. */
 bool tty_in_foreground(const struct tty *tty)
 {
 	pid_t group = tcgetpgrp(tty->terminal);
@@ -139,7 +139,7 @@ static void note_newlines(struct tty *tty)
 			    (now.c_oflag & (OPOST | ONLCR)) == (OPOST | ONLCR);
 }
 
-/* Another program of the job has made it raw, and will put it back. */
+/* Has another program of the job made the terminal raw?  That program will restore it. */
 static bool is_taken(const struct tty *tty)
 {
 	return tty->shared && !tty->was_raw && !(saved.settings.c_lflag & (ICANON | ECHO));
@@ -169,9 +169,9 @@ void tty_take(struct tty *tty)
 
 void tty_restore(struct tty *tty)
 {
-	/* In the background it belongs to a shell that has its own idea of it. */
+	/* In the background, the shell owns the terminal and has applied its own settings. */
 	if (tty_in_foreground(tty))
-		put_back();
+		restore_settings();
 	saved.raw = 0;
 	tty->raw = false;
 	note_newlines(tty);
@@ -186,8 +186,8 @@ static bool has_bare_newline(const struct tty *tty, const char *from, size_t len
 }
 
 /*
- * The rest of the job may write to the terminal, too, and wants its newlines made;
- * a program that paints the whole screen has had that turned off.
+ * Turn output processing off.  It was left on for the job's other programs, but a bare LF shows
+ * that the process is a full-screen program that has turned it off.
  */
 static void pass_newlines(struct tty *tty)
 {

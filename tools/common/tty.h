@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * tty.h - the caller's terminal, as a deputy uses it
+ * The caller's terminal, as a deputy uses it.
  *
- * One a program.  While it is raw, whatever way the program ends (but SIGKILL)
- * puts it back as it was.
+ * A program can have only one.  If it is raw when the program exits or crashes, its settings are
+ * restored.  SIGKILL prevents that.
  */
 #ifndef COMMON_TTY_H
 #define COMMON_TTY_H
@@ -13,48 +13,56 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/** struct tty - found by tty_find() */
+/* Filled in by tty_find(). */
 struct tty {
 	int terminal;		/* one of the descriptors 0 to 2 */
-	int in;			/* where its keys are read, or -1: see tty_find() */
-	int out;		/* a description of its own, O_NONBLOCK where it could be had */
+	int in;			/* descriptor for input, or -1; see tty_find() */
+	int out;		/* private open file, O_NONBLOCK if possible */
 	uint32_t fds;		/* bit n: descriptor n (0 to 2) is the terminal */
-	bool keys_only;		/* standard input is something else */
-	bool shared;		/* that or standard output: others of the job use the terminal, too */
-	bool was_raw;		/* before we came: the caller wants its keys so */
+	bool keys_only;		/* standard input is not the terminal */
+	bool shared;		/* stdin or stdout is redirected, so others may use it too */
+	bool was_raw;		/* it was raw already, by the caller's choice */
 	bool raw;
-	bool own_newlines;	/* the terminal makes CR LF of LF */
+	bool own_newlines;	/* the terminal translates LF to CR LF */
 	bool cr_pending;	/* see tty_filter() */
 };
 
 /**
- * tty_find() - the terminal among descriptors 0 to 2.  Return: whether there is one
+ * tty_find() - find the terminal among descriptors 0 to 2
+ * @tty: filled in
  *
- * It gives input if standard input is the terminal, or if standard output is: less
- * in a pipeline takes its keys from /dev/tty.  In a pipeline Ctrl-C and its kin stay signals
- * for the whole job, whose other programs have their part in the work, and newlines
- * are made by the terminal until the process writes some without CR.
+ * Input is relayed if standard input is the terminal.  It is also relayed if only standard output
+ * is, because programs such as less read /dev/tty at the end of a pipeline.
+ *
+ * In a pipeline, keys such as Ctrl-C still signal the whole job.  The terminal also keeps
+ * translating newlines, until the process writes an LF without a CR.
+ *
+ * Return: true if there is a terminal.
  */
 bool tty_find(struct tty *tty);
 
-/** tty_settings() - struct termios2 and window size for the new pty */
+/* Get the struct termios2 and the window size for the process's pty.  Returns 0 or -errno. */
 int tty_settings(const struct tty *tty, uint8_t termios[64], uint16_t *rows, uint16_t *cols);
 uint64_t tty_window(const struct tty *tty);	/* rows << 16 | cols */
 
-/** tty_in_foreground() - may input be read and settings be changed */
+/* May this process read input and change the settings? */
 bool tty_in_foreground(const struct tty *tty);
 
-/** tty_take() - make it raw, if it gives input and this is the foreground; tty_restore() - put it back */
+/* Make the terminal raw, if it supplies input and the job is in the foreground; and undo that. */
 void tty_take(struct tty *tty);
 void tty_restore(struct tty *tty);
 
 /**
- * tty_filter() - output of the process's pty as this terminal wants it
- * @to: room for @length + 1
+ * tty_filter() - adapt output from the process's pty to this terminal
+ * @tty: the terminal
+ * @from: the output
+ * @length: bytes in @from
+ * @to: receives the result; must have room for @length + 1 bytes
  *
- * Such a terminal adds a CR to each LF by itself; the one that the
- * pty has added is taken away.  A CR at the end waits for what comes next.
- * Return: bytes at @to.
+ * If the terminal adds a CR to each LF itself, remove the CR that the pty added.  A trailing CR
+ * is held back until the next call.
+ *
+ * Return: The number of bytes in @to.
  */
 size_t tty_filter(struct tty *tty, const char *from, size_t length, char *to);
 

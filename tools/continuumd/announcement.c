@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * announcement.c - what a node says of itself on the local network
+ * Builds and validates the datagrams with which a node announces itself on the local network.
  */
 #include <arpa/inet.h>
 #include <string.h>
@@ -15,7 +15,7 @@
 
 _Static_assert(sizeof(struct announcement) == 64 + CTM_NAME_MAX, "no padding");
 
-static void tag(unsigned char out[BLAKE2S_OUTBYTES], const struct announcement *a,
+static void compute_tag(unsigned char out[BLAKE2S_OUTBYTES], const struct announcement *a,
 		const unsigned char key[CTM_KEY_LEN])
 {
 	blake2s(out, a, key, BLAKE2S_OUTBYTES, offsetof(struct announcement, tag), CTM_KEY_LEN);
@@ -30,9 +30,9 @@ void announcement_make(struct announcement *a, const struct config *config, uint
 	a->port = htons(config->port);
 	a->id = htonl(id);
 	if (getrandom(a->nonce, sizeof(a->nonce), GRND_NONBLOCK) < 0)
-		memset(a->nonce, 0, sizeof(a->nonce));	/* it is only there to tell them apart */
+		memset(a->nonce, 0, sizeof(a->nonce));	/* it only makes announcements distinct */
 	strcpy(a->cluster, config->cluster);
-	tag(a->tag, a, key);
+	compute_tag(a->tag, a, key);
 }
 
 bool announcement_check(const void *bytes, size_t length, const struct config *config,
@@ -45,7 +45,7 @@ bool announcement_check(const void *bytes, size_t length, const struct config *c
 	memcpy(a, bytes, sizeof(*a));
 	if (a->magic != htonl(MAGIC) || a->version != htons(VERSION))
 		return false;
-	tag(right, a, key);
+	compute_tag(right, a, key);
 	for (size_t i = 0; i < sizeof(right); i++)
 		differs |= right[i] ^ a->tag[i];
 	return !differs && a->id && a->port && memchr(a->cluster, '\0', sizeof(a->cluster)) &&

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * discover.c - nodes on the local network find each other
+ * Discovers other nodes on the local network.
  *
- * Each node announces itself to a multicast group, often at first, then rarely, and joins the
- * first few that it hears of, which become seeds; the others it learns from them.  How many
- * announcements are looked at in a second is bounded, and so is what an old one that
- * somebody plays again can do: a greeting to whoever sent it, who could
- * pass it on, as whoever stands between two nodes can.
+ * Each node announces itself to a multicast group, often at first and then rarely.  It uses the
+ * first few nodes that it hears as seeds, and learns the others from them.
+ *
+ * Announcements are processed at a limited rate.  Replaying an old one only triggers a handshake
+ * with the sender.  The sender could relay that handshake, but so can any on-path attacker.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -24,14 +24,14 @@
 #include "machine.h"
 #include "node.h"
 
-#define EARLY		5		/* announcements, every */
+#define EARLY		5		/* announcements sent at the short interval */
 #define EARLY_MS	2000u
 #define LATER_MS	30000u
-#define LOOKED_AT	32		/* in a second */
+#define LOOKED_AT	32		/* announcements processed per second */
 #define FOUND_MAX	8
 
-static void heard(struct source *source, uint32_t events);
-static void speak(struct timer *timer);
+static void receive_announcement(struct source *source, uint32_t events);
+static void send_announcement(struct timer *timer);
 static void next_second(struct timer *timer);
 
 static struct {
@@ -42,12 +42,12 @@ static struct {
 	uint32_t id, found[FOUND_MAX];
 	unsigned int nfound;
 } discover = {
-	.source = { .fd = -1, .ready = heard },
-	.speaks = { .expired = speak },
+	.source = { .fd = -1, .ready = receive_announcement },
+	.speaks = { .expired = send_announcement },
 	.second = { .expired = next_second },
 };
 
-static void speak(struct timer *timer)
+static void send_announcement(struct timer *timer)
 {
 	struct sockaddr_in to = {
 		.sin_family = AF_INET, .sin_port = htons((uint16_t)(discover.config->port + 1)),
@@ -59,7 +59,7 @@ static void speak(struct timer *timer)
 	if (!key_read(CONFIG_KEY_FILE, key, error, sizeof(error))) {
 		announcement_make(&a, discover.config, discover.id, key);
 		inet_pton(AF_INET, DISCOVER_GROUP, &to.sin_addr);
-		/* a network that is not there yet: next time */
+		/* Ignore errors: the network may be up by the next announcement. */
 		(void)!sendto(discover.source.fd, &a, sizeof(a), MSG_NOSIGNAL,
 			      (struct sockaddr *)&to, sizeof(to));
 	}
@@ -67,7 +67,7 @@ static void speak(struct timer *timer)
 	timer_set(timer, ++discover.spoken < EARLY ? EARLY_MS : LATER_MS);
 }
 
-static bool authentic(const void *bytes, size_t length, struct announcement *a)
+static bool is_authentic(const void *bytes, size_t length, struct announcement *a)
 {
 	static const char *const files[] = { CONFIG_KEY_FILE, CONFIG_KEY_FILE ".old" };
 	unsigned char key[CTM_KEY_LEN];
@@ -81,7 +81,7 @@ static bool authentic(const void *bytes, size_t length, struct announcement *a)
 	return right;
 }
 
-static void found(const struct announcement *a, const struct sockaddr_in *from)
+static void join_announcer(const struct announcement *a, const struct sockaddr_in *from)
 {
 	struct address address = { .length = 4, .port = ntohs(a->port) };
 	uint32_t id = ntohl(a->id);
@@ -111,7 +111,7 @@ static void next_second(struct timer *timer)
 		loop_add(&discover.source, EPOLLIN);
 }
 
-static void heard(struct source *source, uint32_t events)
+static void receive_announcement(struct source *source, uint32_t events)
 {
 	unsigned char bytes[sizeof(struct announcement) + 1];
 	struct sockaddr_in from;
@@ -125,9 +125,9 @@ static void heard(struct source *source, uint32_t events)
 		return;
 	if (!discover.looked_at++)
 		timer_set(&discover.second, 1000);
-	if (size == sizeof(from) && authentic(bytes, (size_t)length, &a))
-		found(&a, &from);
-	/* that is enough for this second; what comes meanwhile waits, and is lost */
+	if (size == sizeof(from) && is_authentic(bytes, (size_t)length, &a))
+		join_announcer(&a, &from);
+	/* Rate limit reached.  Until the next second, datagrams queue up or are dropped. */
 	if (discover.looked_at >= LOOKED_AT && discover.config)
 		loop_remove(source);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * discover.h - nodes on the local network find each other ("discover = yes")
+ * Discovery of other nodes on the local network ("discover = yes").
  */
 #ifndef CONTINUUMD_DISCOVER_H
 #define CONTINUUMD_DISCOVER_H
@@ -13,15 +13,20 @@
 
 #include "common/config.h"
 
-#define DISCOVER_GROUP	"239.255.71.17"		/* within a site; its port is the node's plus one */
+#define DISCOVER_GROUP	"239.255.71.17"		/* site-local; uses the node's port + 1 */
 
 /**
- * struct announcement - "I am here", to the group, in network byte order
- * @port: where the node listens; its address is the datagram's
- * @tag:  keyed BLAKE2s of all before it, with the cluster key
+ * struct announcement - a node's multicast datagram, in network byte order
+ * @magic: "CTMA"
+ * @version: format version
+ * @port: the node's listening port; its address is the datagram's source
+ * @id: the node's id
+ * @nonce: random bytes
+ * @cluster: the cluster's name
+ * @tag: BLAKE2s of the preceding fields, keyed with the cluster key
  *
- * That it is authentic says only that some node of the cluster has sent it at some time: whoever is
- * found is joined by a hello, which proves the rest.
+ * A valid tag proves only that some node of the cluster sent this at some time.  The handshake
+ * that follows authenticates the sender.
  */
 struct announcement {
 	uint32_t magic;
@@ -35,11 +40,11 @@ struct announcement {
 
 void announcement_make(struct announcement *a, const struct config *config, uint32_t id,
 		       const unsigned char key[CTM_KEY_LEN]);
-/** announcement_check() - is it one of @config's cluster, and authentic by @key? */
+/* Is this an announcement for @config's cluster, with a valid tag under @key? */
 bool announcement_check(const void *bytes, size_t length, const struct config *config,
 			const unsigned char key[CTM_KEY_LEN], struct announcement *a);
 
-/** discover_start() - or stop, as @config says, which stays valid until discover_stop() */
+/* Start or stop discovery as @config says.  @config must stay valid until discover_stop(). */
 void discover_start(const struct config *config);
 void discover_stop(void);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * log.c - lines for the journal or a file, each written at once
+ * Formats log lines for the journal or a file.  Each line is a single write.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -23,7 +23,7 @@ static int print_head(char *line, size_t room, int priority)
 	return snprintf(line, room, "%s continuumd: ", when);
 }
 
-static void say(int priority, const char *format, va_list args)
+static void write_line(int priority, const char *format, va_list args)
 {
 	char line[1024];
 	int head = print_head(line, sizeof(line), priority);
@@ -39,7 +39,7 @@ void name(const char *format, ...)		\
 	va_list args;				\
 						\
 	va_start(args, format);			\
-	say(priority, format, args);		\
+	write_line(priority, format, args);		\
 	va_end(args);				\
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * log.h - what continuumd says: one line each, on standard error
+ * continuumd's log: one line per message, on standard error.
  *
- * Under systemd the lines carry a priority (sd-daemon(3)), otherwise the time.
+ * Under systemd each line starts with a priority (sd-daemon(3)), otherwise with the time.
  */
 #ifndef CONTINUUMD_LOG_H
 #define CONTINUUMD_LOG_H

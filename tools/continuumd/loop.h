@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * loop.h - the event loop of continuumd: descriptors and timers
+ * The event loop of continuumd: descriptors and timers.
  *
  * The loop runs in one thread and must be created after the --daemon fork. A source or timer is
  * embedded in the object that it serves and starts out zeroed. It may be removed or cancelled at
@@ -12,14 +12,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/** struct source - a descriptor that is watched; @ready gets EPOLL* bits */
+/* A watched descriptor.  @ready receives EPOLL* bits. */
 struct source {
 	int fd;
 	void (*ready)(struct source *source, uint32_t events);
 	struct sd_event_source *handle;	/* NULL: not watched */
 };
 
-/** struct timer - calls @expired once, when its time has come */
+/* A one-shot timer that calls @expired. */
 struct timer {
 	struct sd_event_source *handle;	/* NULL: not armed */
 	bool requeued;			/* see dispatch_timer() */
@@ -30,20 +30,20 @@ struct timer {
 	((type *)((char *)(pointer) - offsetof(type, member)))
 
 int loop_init(void);
-/** loop_room() - as many descriptors as this program may have */
+/* Raise RLIMIT_NOFILE to its hard limit. */
 void loop_room(void);
-/** loop_add() - watch source->fd for @events.  Return: 0 or -errno */
+/* Watch source->fd for @events.  Returns 0 or -errno. */
 int loop_add(struct source *source, uint32_t events);
 void loop_remove(struct source *source);
 
-/** timer_set() - (re)arm; timer_cancel() - disarm; the daemon exits if memory runs out */
+/* Arm or rearm a timer.  The daemon exits if memory runs out. */
 void timer_set(struct timer *timer, unsigned int ms);
 void timer_cancel(struct timer *timer);
 
-/** loop_now_ms() - CLOCK_MONOTONIC, as timers count */
+/* CLOCK_MONOTONIC, the timers' clock. */
 uint64_t loop_now_ms(void);
 
-/** loop_run() - until loop_stop() */
+/* Run until loop_stop() is called. */
 void loop_run(void);
 void loop_stop(void);
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * machine.c - the machine id, hashed
+ * Hashes the machine id.
  *
- * machine-id(5) asks that the id itself stays on the machine, so what the cluster
- * sees is a hash of it: two 64-bit FNV-1a sums over the digits and a word of ours,
- * mixed.  It needs to be stable and well spread, not secret.
+ * machine-id(5) says that the id must not leave the machine, so the cluster sees a hash: two mixed
+ * 64-bit FNV-1a sums over a fixed string and the id's digits.  The hash must be stable and well
+ * distributed, but need not be secret.
  */
 #include <ctype.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * machine.h - who this machine is: machine-id(5), and the node id made of it
+ * This machine's identity: a hash of machine-id(5), and the node id derived from it.
  */
 #ifndef CONTINUUMD_MACHINE_H
 #define CONTINUUMD_MACHINE_H
@@ -9,13 +9,13 @@
 
 #include <linux/continuum_netlink.h>
 
-/** machine_read() - a hash of /etc/machine-id, which itself is confidential.  Return: 0 or -errno */
+/* Read and hash /etc/machine-id.  Returns 0 or -errno. */
 int machine_read(unsigned char id[CTM_MACHINE_ID_LEN]);
 
-/** machine_parse() - the same from the file's text (32 hex digits); pure.  Return: 0 or -EINVAL */
+/* Hash the file's text (32 hex digits).  Returns 0 or -EINVAL. */
 int machine_parse(const char *text, unsigned char id[CTM_MACHINE_ID_LEN]);
 
-/** machine_node_id() - 32 bits, not 0, the same at each boot; pure */
+/* Derive a nonzero node id that is stable across boots. */
 uint32_t machine_node_id(const unsigned char id[CTM_MACHINE_ID_LEN]);
 
 #endif /* CONTINUUMD_MACHINE_H */

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * ninep.c - a server of 9P2000.L: this machine's files for one client, over one stream
+ * A 9P2000.L server that exports this machine's files to one client over one stream.
  *
- * The client is the kernel of the node that a process with --home-fs is on.  A fid is a place in
- * the tree (O_PATH), and perhaps an open file beside it: so a file that was renamed or removed is
- * still the same one, and mounted file systems are seen as here.  One request after another; none
- * waits for anybody but a disk, for pipes, sockets and devices are opened by the client alone.
+ * The client is the kernel of the node that hosts a --home-fs process.  A fid is an O_PATH
+ * descriptor, plus an open file if needed.  A renamed or unlinked file therefore keeps its
+ * identity, and mounts look as they do here.  Requests are served one at a time.  They block only
+ * on disk I/O, because the client opens pipes, sockets and devices locally.
  *
- * File numbers are as here, lest a program that comes home, or is moved on, takes a file for another
- * one.  The client adds two to what it is told.  Those of file systems other than the root's have
- * in their upper 16 bits which one it is, as 9P has no word for that.
+ * Inode numbers match the local ones, so that a program still recognizes its files after another
+ * migration.  The client adds 2 to the number that it receives.  9P has no device numbers, so
+ * outside the root file system the upper 16 bits identify the file system.
  *
- * Without a version (0) the client does not keep what it has read (see restorer/homefs.c).
+ * A qid version of 0 stops the client from caching what it reads (see keeper/homefs.c).
  */
 #include <dirent.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * node.c - NODE_UP, NODE_SET, NODE_DOWN, PEER_JOIN
+ * Controls the node over netlink: NODE_UP, NODE_SET, NODE_DOWN and PEER_JOIN.
  */
 #include <errno.h>
 #include <stdint.h>
@@ -20,8 +20,10 @@
 
 #define SEED_RETRY_MS	5000
 
-/* Some kernels take TLS keys only from user memory: a page for them, for as long
- * as this daemon lives.  See CTM_NODE_A_PAGE. */
+/*
+ * Some kernels accept TLS keys only from user memory.  The module uses this page for them for as
+ * long as the daemon runs.  See CTM_NODE_A_PAGE.
+ */
 static void *key_page;
 
 /* Seeds whose names could not be resolved yet. */
@@ -49,8 +51,8 @@ static int prepare_page(void)
 	return 0;
 }
 
-/* Sends @request and turns an error into a line. */
-static int talk(struct netlink *nl, struct nlmsghdr *request, char *error, size_t room)
+/* Send @request.  On failure, write a message to @error. */
+static int send_request(struct netlink *nl, struct nlmsghdr *request, char *error, size_t room)
 {
 	int result = netlink_send(nl, request, NULL, NULL);
 
@@ -79,12 +81,12 @@ static struct netlink *connect_kernel(char *error, size_t room)
 
 static void disconnect_kernel(struct netlink *nl)
 {
-	explicit_bzero(nl->buffer, sizeof(nl->buffer));	/* keys went through it */
+	explicit_bzero(nl->buffer, sizeof(nl->buffer));	/* it has held keys */
 	netlink_close(nl);
 	free(nl);
 }
 
-/* The key, and the one before it while a cluster rotates. */
+/* Add the cluster key, and the previous key during a rotation. */
 static int put_keys(struct nlmsghdr *request, char *error, size_t room)
 {
 	unsigned char key[CTM_KEY_LEN] = { 0 };
@@ -140,7 +142,7 @@ static int put_address(struct nlmsghdr *request, const struct config *config, ch
 	return 0;
 }
 
-/* What may also change while the node is up. */
+/* Add the settings that can also change while the node is up. */
 static void put_settings(struct nlmsghdr *request, const struct config *config)
 {
 	mnl_attr_put_u8(request, CTM_NODE_A_ENCRYPT, config->encrypt);
@@ -163,7 +165,7 @@ static int send_set(struct netlink *nl, const struct config *config, char *error
 	int result = put_keys(request, error, room);
 
 	put_settings(request, config);
-	return result ? result : talk(nl, request, error, room);
+	return result ? result : send_request(nl, request, error, room);
 }
 
 static int send_up(struct netlink *nl, const struct config *config, char *error, size_t room)
@@ -176,7 +178,7 @@ static int send_up(struct netlink *nl, const struct config *config, char *error,
 	if (!result)
 		result = put_address(request, config, error, room);
 	put_settings(request, config);
-	return result ? result : talk(nl, request, error, room);
+	return result ? result : send_request(nl, request, error, room);
 }
 
 static int send_join(struct netlink *nl, const struct address *address, char *error, size_t room)
@@ -186,7 +188,7 @@ static int send_join(struct netlink *nl, const struct address *address, char *er
 	mnl_attr_put(request, CTM_PEER_A_ADDR, address->length, address->bytes);
 	mnl_attr_put_u16(request, CTM_PEER_A_PORT, address->port);
 	mnl_attr_put(request, CTM_PEER_A_BACKGROUND, 0, NULL);
-	return talk(nl, request, error, room);
+	return send_request(nl, request, error, room);
 }
 
 int node_join(const struct address *address, char *error, size_t room)
@@ -201,8 +203,8 @@ int node_join(const struct address *address, char *error, size_t room)
 	return result;
 }
 
-/* The kernel retries on its own; only a name that does not resolve is ours to retry. */
-static bool join(struct netlink *nl, const char *seed)
+/* Return false if the name did not resolve and needs a retry.  The module retries connections. */
+static bool join_seed(struct netlink *nl, const char *seed)
 {
 	struct address address;
 	char error[256];
@@ -217,7 +219,7 @@ static bool join(struct netlink *nl, const char *seed)
 	return true;
 }
 
-/* A name may take seconds to resolve, or not to: one a turn, for others wait for us, too. */
+/* Resolving a name can block for seconds, so handle one seed per pass of the event loop. */
 static void join_waiting(struct timer *timer)
 {
 	static unsigned int at;
@@ -233,7 +235,7 @@ static void join_waiting(struct timer *timer)
 	while (at < count && !seeds.waiting[at])
 		at++;
 	if (at < count) {
-		seeds.waiting[at] = !join(nl, seeds.config->seeds[at]);
+		seeds.waiting[at] = !join_seed(nl, seeds.config->seeds[at]);
 		at++;
 	}
 	disconnect_kernel(nl);
@@ -255,7 +257,7 @@ static void join_seeds(const struct config *config)
 		timer_cancel(&seeds.timer);
 }
 
-/* Structures of another version would be misread, by us and by whatever lands here. */
+/* The daemon and its restorers would misread the structures of another ABI version. */
 static int check_version(struct netlink *nl, char *error, size_t room)
 {
 	struct node node;
@@ -325,9 +327,10 @@ int node_drain(bool on, bool *done, char *error, size_t room)
 	if (!result && node.up && (!on || strcmp(node.mode, "draining"))) {
 		request = netlink_begin(nl, CTM_CMD_NODE_SET, false);
 		mnl_attr_put_u8(request, CTM_NODE_A_DRAIN, on);
-		if (!on)	/* we end, and nobody lands where no daemon is; the next one sets it anew */
+		/* The daemon is exiting, so refuse migrations.  The next daemon sets this again. */
+		if (!on)
 			mnl_attr_put_u8(request, CTM_NODE_A_ACCEPTING, 0);
-		result = talk(nl, request, error, room);
+		result = send_request(nl, request, error, room);
 	}
 	if (done)
 		*done = result || !node.up || !node.load.processes || node.drained;
@@ -342,7 +345,7 @@ int node_down(char *error, size_t room)
 
 	if (!nl)
 		return -errno;
-	result = talk(nl, netlink_begin(nl, CTM_CMD_NODE_DOWN, false), error, room);
+	result = send_request(nl, netlink_begin(nl, CTM_CMD_NODE_DOWN, false), error, room);
 	disconnect_kernel(nl);
 	if (!result) {
 		timer_cancel(&seeds.timer);

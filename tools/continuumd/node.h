@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * node.h - brings this node up and down, and keeps it joined
+ * Brings this node up and down, and joins it to the cluster.
  *
- * The kernel keeps the seeds and goes on trying them; what is done here is to
- * read configuration and keys, and to resolve names.
+ * The module stores the seeds and keeps retrying them.  The daemon only reads the configuration
+ * and the keys, and resolves names.
  */
 #ifndef CONTINUUMD_NODE_H
 #define CONTINUUMD_NODE_H
@@ -14,30 +14,36 @@
 #include "common/config.h"
 
 /**
- * node_up() - bring it up with @config, or take over a node that is up already
- * @error: on failure, one line with cause and next step
+ * node_up() - bring the node up, or take over a node that is already up
+ * @config: the node's configuration
+ * @error: on failure, receives one line with the cause and the remedy
+ * @room: size of @error
  *
  * Return: 0 or -errno.
  */
 int node_up(const struct config *config, char *error, size_t room);
 
-/** node_reload() - pass on what may change while the node is up, and new seeds.  Return: 0 or -errno */
+/* Apply new seeds and the settings that can change at run time.  Returns 0 or -errno. */
 int node_reload(const struct config *config, char *error, size_t room);
 
 /**
- * node_drain() - let the kernel move away what lives here, or stop that
- * @done: nothing lives here any more, or nothing more can be done; NULL: no matter
- * Does not wait.  Return: 0 or -errno
+ * node_drain() - start or stop migrating all processes away, without waiting
+ * @on: true to start
+ * @done: if not NULL, set to true when the node is empty or nothing more can be migrated
+ * @error: on failure, receives a message
+ * @room: size of @error
+ *
+ * Return: 0 or -errno.
  */
 int node_drain(bool on, bool *done, char *error, size_t room);
 struct address;
-/** node_join() - through a node that was found, in the background.  Return: 0 or -errno with @error */
+/* Join through a discovered node, in the background.  Returns 0, or -errno with @error set. */
 int node_join(const struct address *address, char *error, size_t room);
 
-/** node_down() - Return: 0, or -EBUSY and a list when processes live here, or -errno */
+/* Returns 0 or -errno.  If processes remain, returns -EBUSY and lists them in @error. */
 int node_down(char *error, size_t room);
 
-/** node_away() - how many processes whose home this node is run elsewhere; 0, too, if nobody knows */
+/* Count this node's own processes that run on remote hosts.  Returns 0 on error. */
 unsigned int node_away(void);
 
 #endif /* CONTINUUMD_NODE_H */

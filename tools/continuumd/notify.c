@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * notify.c - READY, to systemd or to the waiting parent
+ * Reports readiness to systemd, or to the waiting parent of --daemon.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -20,7 +20,7 @@ static void tell_parent(const char *word)
 	if (parent < 0)
 		return;
 	if (write(parent, word, strlen(word)) < 0) {
-		/* it has gone: nobody to tell */
+		/* the parent has exited */
 	}
 	close(parent);
 	parent = -1;
@@ -47,7 +47,7 @@ void notify_failed(const char *error)
 	tell_parent(error);
 }
 
-/* The parent: an error's text goes to standard error. */
+/* Runs in the parent.  Exits with the child's result, and prints its error message if any. */
 static void wait_for_child(int pipe)
 {
 	char text[512] = "";

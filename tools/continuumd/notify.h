@@ -1,31 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * notify.h - tells who started continuumd that it is ready, or why not
+ * Reports that continuumd is ready, or why it failed to start.
  *
- * That is systemd (sd_notify(3)'s protocol), or the parent that --daemon left
- * behind, which waits on a pipe.
+ * The report goes to systemd (sd_notify(3)), or through a pipe to the parent of --daemon.
  */
 #ifndef CONTINUUMD_NOTIFY_H
 #define CONTINUUMD_NOTIFY_H
 
-/** notify() - "READY=1", "STOPPING=1", "EXTEND_TIMEOUT_USEC=N" */
+/* Send a state such as "READY=1", "STOPPING=1" or "EXTEND_TIMEOUT_USEC=N". */
 void notify(const char *state);
 
-/**
- * notify_watchdog_ms() - how often "WATCHDOG=1" is wanted of this process; 0: never
- *
- * It is a third of systemd's limit (WATCHDOG_USEC).
- */
+/* Interval for "WATCHDOG=1": a third of systemd's WATCHDOG_USEC, or 0 if that is not set. */
 unsigned int notify_watchdog_ms(void);
 
-/** notify_failed() - the start failed with this line */
+/* Report that startup failed with this message. */
 void notify_failed(const char *error);
 
 /**
- * notify_daemonize() - fork; the parent waits for the child's word and exits with 0 or 1
+ * notify_daemonize() - fork; the parent waits for the child's report and exits with 0 or 1
+ * @log_dir: directory of the child's log file
  *
- * The child gets a session of its own and a log file below @log_dir.  Return: 0
- * in the child, -1 on an error (said on standard error).
+ * The child runs in a new session.
+ *
+ * Return: 0 in the child, or -1 after printing an error.
  */
 int notify_daemonize(const char *log_dir);
 

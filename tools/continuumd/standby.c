@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * standby.c - the pool of waiting landers
+ * The pool of standby keepers.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -11,38 +11,38 @@
 #include "log.h"
 #include "standby.h"
 
-#define MAX_LANDERS	64
+#define MAX_STANDBY	64
 #define FIRST_RETRY_MS	500
 #define LAST_RETRY_MS	30000
 /*
- * A lander that was taken is replaced when it has landed: making one costs the
- * processor more than the restorer does, and the process stands still meanwhile.
+ * A used keeper is replaced only after its restore has finished.  Creating one takes more CPU time
+ * than the restore, and would prolong the time for which the process is frozen.
  */
 #define REFILL_MS	200
-#define LANDING_MS	5000	/* of one that takes longer */
+#define RESTORE_MS	5000	/* refill anyway if a restore takes this long */
 /*
- * But when the last is taken, more are wanted at once.  If that happens again and
- * again, many land (a distributed fork): then more are made at a time, until it is over.
+ * An empty pool is refilled at once.  If it empties repeatedly, there is a burst of restores (a
+ * distributed fork), and the pool grows until the burst is over.
  */
-#define MANY		16
+#define EXTRA_MAX	16
 #define AGAIN_MS	1000
-#define OVER_MS		10000	/* since the last landing: one that is about to begin must not be killed */
+#define OVER_MS		10000	/* idle time before shrinking, to spare an imminent restore */
 
 static struct {
 	const struct config *config;
-	struct keeper *waiting[MAX_LANDERS];
+	struct keeper *waiting[MAX_STANDBY];
 	unsigned int count;
 	unsigned int wanted;
-	unsigned int extra;	/* beyond what is wanted, while many land */
-	uint64_t emptied;	/* when it last was, ms */
-	uint64_t landing;	/* when a process last began or ended to land, ms */
-	unsigned int retry_ms;	/* 0 while all goes well */
+	unsigned int extra;	/* added to @wanted during a burst */
+	uint64_t emptied;	/* when the pool last became empty, in ms */
+	uint64_t last_restore;	/* when a restore last began or ended, in ms */
+	unsigned int retry_ms;	/* backoff after a failure, otherwise 0 */
 	struct timer timer;
-	struct timer over;	/* no more @extra */
+	struct timer over;	/* resets @extra */
 } pool;
 
-/* Return: whether it was in the pool */
-static bool take_out(const struct keeper *keeper)
+/* Return true if the keeper was in the pool. */
+static bool pool_remove(const struct keeper *keeper)
 {
 	for (unsigned int i = 0; i < pool.count; i++) {
 		if (pool.waiting[i] != keeper)
@@ -61,39 +61,39 @@ static void retry_later(void)
 	timer_set(&pool.timer, pool.retry_ms);
 }
 
-static void fill(void);
+static void pool_fill(void);
 
-static void emptied(void)
+static void pool_emptied(void)
 {
 	uint64_t now = loop_now_ms();
 
 	if (now - pool.emptied < AGAIN_MS) {
 		pool.extra = pool.extra ? pool.extra * 2 : 2;
-		if (pool.extra > MANY)
-			pool.extra = MANY;
+		if (pool.extra > EXTRA_MAX)
+			pool.extra = EXTRA_MAX;
 		timer_set(&pool.over, OVER_MS);
 	}
 	pool.emptied = now;
-	fill();
+	pool_fill();
 }
 
-static void heard(struct keeper *keeper, const struct keeper_msg *message)
+static void handle_message(struct keeper *keeper, const struct keeper_msg *message)
 {
 	if (message->type == KEEPER_LANDING || message->type == KEEPER_LANDED)
-		pool.landing = loop_now_ms();
+		pool.last_restore = loop_now_ms();
 	switch (message->type) {
 	case KEEPER_READY:
 		pool.retry_ms = 0;
 		return;
 	case KEEPER_LANDING:
-		if (!take_out(keeper) || pool.retry_ms)
+		if (!pool_remove(keeper) || pool.retry_ms)
 			return;
 		if (!pool.count)
-			emptied();
+			pool_emptied();
 		else if (pool.extra && pool.count <= (pool.wanted + pool.extra) / 2)
-			fill();
+			pool_fill();
 		else
-			timer_set(&pool.timer, LANDING_MS);
+			timer_set(&pool.timer, RESTORE_MS);
 		return;
 	case KEEPER_LANDED:
 		if (!pool.retry_ms && pool.count < pool.wanted)
@@ -105,17 +105,17 @@ static void heard(struct keeper *keeper, const struct keeper_msg *message)
 	}
 }
 
-static void ended(struct keeper *keeper)
+static void handle_exit(struct keeper *keeper)
 {
-	if (take_out(keeper) && pool.count < pool.wanted)
+	if (pool_remove(keeper) && pool.count < pool.wanted)
 		retry_later();
 }
 
-static const struct keeper_owner owner = { .heard = heard, .ended = ended };
+static const struct keeper_owner owner = { .heard = handle_message, .ended = handle_exit };
 
-static void fill(void)
+static void pool_fill(void)
 {
-	while (pool.count < pool.wanted + pool.extra && pool.count < MAX_LANDERS) {
+	while (pool.count < pool.wanted + pool.extra && pool.count < MAX_STANDBY) {
 		struct keeper *keeper = keeper_spawn(pool.config, "land", &owner, NULL);
 
 		if (!keeper) {
@@ -136,8 +136,9 @@ static bool is_waiting(const struct keeper *keeper)
 }
 
 /*
- * To kill one could fail a landing that was accepted this moment: so the module has the last
- * word.  Who does not wait has not come so far yet, or has landed and we have not heard of it.
+ * Killing a keeper could fail a restore that was just accepted, so ask the module to dismiss it.
+ * If the module does not know it as waiting, it is either still starting or has already been used.
+ * Its pending messages tell which.
  */
 static void dismiss(struct keeper *keeper)
 {
@@ -150,7 +151,7 @@ static void dismiss(struct keeper *keeper)
 		keeper_kill(keeper);
 }
 
-static void trim(void)
+static void pool_trim(void)
 {
 	for (unsigned int i = pool.count; i-- > pool.wanted;)
 		if (i < pool.count)
@@ -160,17 +161,17 @@ static void trim(void)
 static void retry(struct timer *timer)
 {
 	(void)timer;
-	fill();
+	pool_fill();
 }
 
-static void many_over(struct timer *timer)
+static void end_burst(struct timer *timer)
 {
-	if (loop_now_ms() - pool.landing < OVER_MS) {
+	if (loop_now_ms() - pool.last_restore < OVER_MS) {
 		timer_set(timer, OVER_MS);
 		return;
 	}
 	pool.extra = 0;
-	trim();
+	pool_trim();
 }
 
 void landers_keep(const struct config *config)
@@ -178,9 +179,9 @@ void landers_keep(const struct config *config)
 	pool.config = config;
 	pool.wanted = config->spare_landers;
 	pool.timer.expired = retry;
-	pool.over.expired = many_over;
-	trim();
-	fill();
+	pool.over.expired = end_burst;
+	pool_trim();
+	pool_fill();
 }
 
 void landers_stop(void)
@@ -189,7 +190,7 @@ void landers_stop(void)
 	pool.extra = 0;
 	timer_cancel(&pool.over);
 	timer_cancel(&pool.timer);
-	trim();
+	pool_trim();
 }
 
 unsigned int landers_waiting(void)

@@ -38,7 +38,7 @@ void keeper_fail(struct keeper *k, int err, const char *fmt, ...)
 	sys_exit(1);
 }
 
-static void *memory(struct keeper *k, size_t len)
+static void *map_buffer(struct keeper *k, size_t len)
 {
 	long at = sys_mmap(0, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
@@ -64,7 +64,7 @@ void keeper_pty(struct keeper *k, __u32 uid)
 
 	if (ret)
 		keeper_fail(k, -ret, "terminal");
-	k->out.buf = memory(k, RELAY_BYTES);
-	k->in.buf = memory(k, RELAY_BYTES);
-	k->saved = memory(k, RELAY_BYTES);
+	k->out.buf = map_buffer(k, RELAY_BYTES);
+	k->in.buf = map_buffer(k, RELAY_BYTES);
+	k->saved = map_buffer(k, RELAY_BYTES);
 }

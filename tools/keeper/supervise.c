@@ -1,29 +1,29 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * supervise.c - the keeper minds its process until it has ended or left
+ * Supervises the capsule until its process has exited or migrated away.
  *
- * It relays the terminal, tells what becomes of the leader, and reaps.  Its
- * file's POLLHUP means that nothing here is wanted any more; that it exits, as
- * PID 1, ends whatever is left in the capsule.
+ * The keeper relays the terminal, reports the leader's state changes, and reaps children.  POLLHUP
+ * on the device means that the capsule is no longer needed.  The keeper is PID 1, so its exit
+ * kills whatever remains.
  */
 #include "restorer/pty.h"
 #include "restorer/str.h"
 #include "keeper.h"
 #include <asm/errno.h>
 
-#define TTY_SAVE_MS	3000		/* for the output before it, to leave */
+#define TTY_SAVE_MS	3000		/* time allowed for draining pending output */
 #define LAST_REAP_MS	1000
 #define W_STOPPED(s)	(((s) & 0xff) == 0x7f)
 #define W_CONTINUED(s)	((s) == 0xffff)
 
-static __attribute__((noreturn)) void leave(struct keeper *k)
+static __attribute__((noreturn)) void exit_capsule(struct keeper *k)
 {
 	(void)k;
 	SYS(kill, -1, SIGKILL);
 	sys_exit(0);
 }
 
-static long tell(struct keeper *k, __u32 type, __u64 value, __u64 cpu_ns, const void *data,
+static long send_event(struct keeper *k, __u32 type, __u64 value, __u64 cpu_ns, const void *data,
 		 __u32 len)
 {
 	struct ctm_event ev = {
@@ -35,19 +35,19 @@ static long tell(struct keeper *k, __u32 type, __u64 value, __u64 cpu_ns, const 
 	return SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_TELL, &ev);
 }
 
-/* ---- the terminal's bytes ------------------------------------------------------ */
+/* ---- terminal relay ------------------------------------------------------------ */
 
-static __u32 waiting(const struct relay *r)
+static __u32 relay_pending(const struct relay *r)
 {
 	return r->to - r->from;
 }
 
-/* Each moves what can be moved now.  Return: bytes, 0 or -errno when none could be */
+/* These two do not block.  They return the bytes transferred, 0 or -errno. */
 static long relay_read(struct relay *r, int fd, __u32 most)
 {
 	long n;
 
-	if (waiting(r))
+	if (relay_pending(r))
 		return 0;
 	n = SYS(read, fd, r->buf, most);
 	r->from = 0;
@@ -59,17 +59,17 @@ static long relay_write(struct relay *r, int fd)
 {
 	long n;
 
-	if (!waiting(r))
+	if (!relay_pending(r))
 		return 0;
-	n = SYS(write, fd, r->buf + r->from, waiting(r));
+	n = SYS(write, fd, r->buf + r->from, relay_pending(r));
 	if (n > 0)
 		r->from += n;
 	return n;
 }
 
 /*
- * All that the terminal has for the reader goes out.  @ms: no longer than that,
- * -1: as long as it takes.  Return: 0, or -ETIMEDOUT with the rest kept
+ * Forward all pending terminal output, for at most @ms, or without limit if @ms is -1.
+ * Return 0, or -ETIMEDOUT with the rest still queued.
  */
 static long output_drain(struct keeper *k, int ms)
 {
@@ -77,12 +77,12 @@ static long output_drain(struct keeper *k, int ms)
 	__s64 until = sys_clock_ns(CLOCK_MONOTONIC) + ms * 1000000ll;
 
 	for (;;) {
-		if (!waiting(&k->out) && relay_read(&k->out, k->master, RELAY_BYTES) <= 0)
+		if (!relay_pending(&k->out) && relay_read(&k->out, k->master, RELAY_BYTES) <= 0)
 			return 0;
 		p.revents = 0;
 		SYS(poll, &p, 1, ms < 0 ? -1 : 100);
 		if (p.revents & (POLLHUP | POLLERR))
-			leave(k);
+			exit_capsule(k);
 		if (p.revents & POLLOUT)
 			relay_write(&k->out, KEEPER_DEVICE_FD);
 		if (ms >= 0 && sys_clock_ns(CLOCK_MONOTONIC) > until)
@@ -90,26 +90,26 @@ static long output_drain(struct keeper *k, int ms)
 	}
 }
 
-/* ---- a terminal that moves ------------------------------------------------------ */
+/* ---- terminal migration --------------------------------------------------------- */
 
-/* Its users are frozen.  When it fails the module hears nothing, and gives up. */
+/* The terminal's users are frozen.  On failure, send nothing; the module then gives up. */
 static void terminal_save(struct keeper *k)
 {
 	struct ctm_tty_state *s = k->saved;
-	__u32 rest = waiting(&k->in);
+	__u32 rest = relay_pending(&k->in);
 
 	if (k->master < 0 || output_drain(k, TTY_SAVE_MS))
 		return;
 	if (pty_save(k->slave, s, PTY_IN_MAX))
 		return;
-	/* input that the pty had no room for */
+	/* Append the input that the pty had no room for. */
 	if (rest > PTY_IN_MAX - s->in_len)
 		rest = PTY_IN_MAX - s->in_len;
 	memcpy(s->in + s->in_len, k->in.buf + k->in.from, rest);
 	s->in_len += rest;
 	k->in.from = k->in.to = 0;
 	k->paused = true;
-	tell(k, CTM_EV_TTY_STATE, 0, 0, s, sizeof(*s) + s->in_len);
+	send_event(k, CTM_EV_TTY_STATE, 0, 0, s, sizeof(*s) + s->in_len);
 }
 
 static void terminal_keep(struct keeper *k)
@@ -122,7 +122,7 @@ static void terminal_keep(struct keeper *k)
 
 /* ---- events ---------------------------------------------------------------------- */
 
-static void landed(struct keeper *k)
+static void restore_finished(struct keeper *k)
 {
 	if (!k->landing)
 		return;
@@ -131,7 +131,7 @@ static void landed(struct keeper *k)
 		keeper_tell(k, KEEPER_LANDED);
 }
 
-static void event(struct keeper *k, const struct ctm_event *ev)
+static void handle_event(struct keeper *k, const struct ctm_event *ev)
 {
 	switch (ev->type) {
 	case CTM_EV_WINSIZE:
@@ -145,13 +145,13 @@ static void event(struct keeper *k, const struct ctm_event *ev)
 		terminal_keep(k);
 		break;
 	case CTM_EV_LANDED:
-		landed(k);
+		restore_finished(k);
 		break;
 	}
 }
 
-/* Return: why there is no more: -EAGAIN, or -EINVAL before the COMMIT of a landing */
-static long events(struct keeper *k)
+/* Handle all events.  Return the final error: -EAGAIN, or -EINVAL before a restore's COMMIT. */
+static long handle_events(struct keeper *k)
 {
 	long ret;
 
@@ -161,24 +161,24 @@ static long events(struct keeper *k)
 		ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_EVENT, &ev);
 		if (ret)
 			return ret;
-		event(k, &ev);
+		handle_event(k, &ev);
 	}
 }
 
 /*
- * The threads leave at COMMIT, before CTM_EV_LANDED is there: what the leader
- * does at once may be heard of first.
+ * The threads resume at COMMIT, before CTM_EV_LANDED is queued.  A state change of the leader can
+ * therefore arrive before that event.
  */
-static bool is_landing(struct keeper *k)
+static bool is_restoring(struct keeper *k)
 {
-	if (k->landing && events(k) == -EAGAIN)
-		landed(k);
+	if (k->landing && handle_events(k) == -EAGAIN)
+		restore_finished(k);
 	return k->landing;
 }
 
 /* ---- children -------------------------------------------------------------------- */
 
-/* ns, of the whole capsule: cpu.stat counts also who ended unreaped by us */
+/* The capsule's CPU time in ns.  cpu.stat includes processes that the keeper did not reap. */
 static __u64 cpu_total(void)
 {
 	char text[256], *p;
@@ -202,7 +202,7 @@ static __u64 cpu_total(void)
 	return (ru.utime[0] + ru.stime[0]) * 1000000000ull + (ru.utime[1] + ru.stime[1]) * 1000ull;
 }
 
-/* since the last time: of the process that has just ended */
+/* CPU time since the previous call, which is that of the process that just exited. */
 static __u64 cpu_time(struct keeper *k)
 {
 	__u64 total = cpu_total(), before = k->cpu_before;
@@ -217,45 +217,45 @@ static void leader_ended(struct keeper *k, int status)
 	long left = 0;
 
 	k->leader_ended = true;
-	if (is_landing(k) && !status)	/* the source aborted */
-		leave(k);
+	if (is_restoring(k) && !status)	/* the source aborted */
+		exit_capsule(k);
 	if (k->landing)
 		keeper_fail(k, 0, "process %d ended while it was built (status %x)", k->leader,
 			    status);
 	if (!(k->flags & CTM_ADOPT_LINGER)) {
-		/* nobody may go on writing: then the output has an end */
+		/* Kill all remaining writers, so that the output ends. */
 		SYS(kill, -1, SIGKILL);
 		while ((left = SYS(wait4, -1, 0, WNOHANG, 0)) >= 0 && sys_clock_ns(CLOCK_MONOTONIC) < until)
 			sys_nap(1000);
 	}
 	if (k->master >= 0)
 		output_drain(k, k->flags & CTM_ADOPT_LINGER ? LAST_REAP_MS : -1);
-	tell(k, CTM_EV_EXITED, (__u32)status, cpu_time(k), NULL, 0);
+	send_event(k, CTM_EV_EXITED, (__u32)status, cpu_time(k), NULL, 0);
 	if (k->flags & CTM_ADOPT_LINGER) {
-		/* what is left is nobody's process any more, and needs neither the module nor us */
+		/* The remaining tasks belong to no Continuum process and do not need the module. */
 		SYS(close, KEEPER_DEVICE_FD);
 		return;
 	}
-	if (left == -ECHILD)		/* nobody is left here but us */
+	if (left == -ECHILD)		/* only the keeper remains */
 		keeper_land_again(k);
 	if (k->leader_ended)
-		leave(k);
+		exit_capsule(k);
 }
 
 static void leader_changed(struct keeper *k, int status)
 {
 	if (W_CONTINUED(status)) {
-		if (!is_landing(k))
-			tell(k, CTM_EV_CONTINUED, 0, 0, NULL, 0);
+		if (!is_restoring(k))
+			send_event(k, CTM_EV_CONTINUED, 0, 0, NULL, 0);
 	} else if (W_STOPPED(status)) {
-		if (!is_landing(k))
-			tell(k, CTM_EV_STOPPED, status >> 8 & 0xff, 0, NULL, 0);
+		if (!is_restoring(k))
+			send_event(k, CTM_EV_STOPPED, status >> 8 & 0xff, 0, NULL, 0);
 	} else {
 		leader_ended(k, status);
 	}
 }
 
-static void reap(struct keeper *k)
+static void reap_children(struct keeper *k)
 {
 	int status;
 	long pid;
@@ -264,22 +264,22 @@ static void reap(struct keeper *k)
 		if (pid == k->leader && !k->leader_ended)
 			leader_changed(k, status);
 	if (pid == -ECHILD && k->leader_ended)
-		leave(k);
+		exit_capsule(k);
 }
 
-static void children(struct keeper *k)
+static void handle_sigchld(struct keeper *k)
 {
 	char info[128 * 8];
 
 	while (SYS(read, k->sigfd, info, sizeof(info)) > 0)
 		;
-	reap(k);
+	reap_children(k);
 }
 
 /* ---- the loop ------------------------------------------------------------------------ */
 
-/* what comes on fd 3 now is of no interest, except its end */
-static void daemon_hears(struct keeper *k)
+/* Discard messages from continuumd.  Only EOF matters now. */
+static void drain_daemon_socket(struct keeper *k)
 {
 	char buf[64];
 
@@ -303,30 +303,30 @@ void keeper_mind(struct keeper *k)
 			{ .fd = relay ? k->master : -1 },
 		};
 
-		/* no more is taken from the one side than the other is known to take */
-		p[3].events = waiting(&k->out) ? 0 : POLLIN;
-		p[3].events |= waiting(&k->in) ? POLLOUT : 0;
-		p[0].events |= relay && waiting(&k->out) ? POLLOUT : 0;
-		p[0].events |= relay && !waiting(&k->in) ? POLLIN : 0;
+		/* Read from one side only when the previous data has been written to the other. */
+		p[3].events = relay_pending(&k->out) ? 0 : POLLIN;
+		p[3].events |= relay_pending(&k->in) ? POLLOUT : 0;
+		p[0].events |= relay && relay_pending(&k->out) ? POLLOUT : 0;
+		p[0].events |= relay && !relay_pending(&k->in) ? POLLIN : 0;
 		SYS(poll, p, 4, -1);
 		if (p[2].revents)
-			daemon_hears(k);
+			drain_daemon_socket(k);
 		if (p[0].revents & POLLPRI)
-			events(k);
+			handle_events(k);
 		if (relay && p[3].revents & POLLIN)
 			relay_read(&k->out, k->master, RELAY_BYTES);
-		if (k->leader_ended)		/* lingerers have a terminal at which nobody sits */
+		if (k->leader_ended)		/* discard the output of lingering tasks */
 			k->out.from = k->out.to;
 		if (relay && p[0].revents & POLLOUT)
 			relay_write(&k->out, KEEPER_DEVICE_FD);
 		if (is_relaying(k) && p[0].revents & POLLIN)
 			relay_read(&k->in, KEEPER_DEVICE_FD, 256);
-		if (is_relaying(k) && waiting(&k->in))
+		if (is_relaying(k) && relay_pending(&k->in))
 			relay_write(&k->in, k->master);
 		k->gone = p[0].revents & (POLLHUP | POLLERR);
 		if (p[1].revents)
-			children(k);
+			handle_sigchld(k);
 		if (k->gone)
-			leave(k);
+			exit_capsule(k);
 	}
 }

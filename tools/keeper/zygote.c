@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * zygote.c - makes keepers, by a clone each
+ * The zygote creates keepers by cloning itself.
  *
- * One for each continuumd, whose child it is; so are the keepers that it makes (CLONE_PARENT). A
- * clone of it is a keeper at once: nothing is executed, opened or relocated, and little is
- * copied.  All share one copy of the restorer's code in memory (KEEPER_CODE_FD), which each
- * maps into the hole of its process instead of making another.
+ * Each continuumd has one zygote as its child.  The keepers are continuumd's children too
+ * (CLONE_PARENT).  A clone is ready at once, because it needs no exec, open or relocation.  All
+ * keepers share one copy of the restorer's code (KEEPER_CODE_FD), which each maps into its hole.
  */
 #include "restorer/restore.h"
 #include "keeper.h"
@@ -14,19 +13,19 @@
 #include <linux/prctl.h>
 
 #ifndef MFD_NOEXEC_SEAL
-#define MFD_NOEXEC_SEAL		0x0008U		/* 6.3; of the file's mode: it may still be mapped */
+#define MFD_NOEXEC_SEAL		0x0008U		/* 6.3; still allows PROT_EXEC mappings */
 #endif
 
-/* keeper.lds */
+/* Defined in keeper.lds. */
 extern char image_start[], image_data[] __attribute__((visibility("hidden")));
 
-/** struct wish - one keeper, as KEEPER_MAKE has it */
-struct wish {
+/* A parsed KEEPER_MAKE message. */
+struct make_request {
 	bool land;
 	int fds[KEEPER_MAKE_FDS];
 };
 
-/* What is read in the file is what runs here.  Without one, each restorer copies it.  Return: -1 */
+/* Copy the code into a sealed memfd.  Return it, or -1; each restorer then makes a copy. */
 static int code_make(void)
 {
 	size_t len = image_data - image_start;
@@ -43,8 +42,8 @@ static int code_make(void)
 	return code < 0 ? -1 : code;
 }
 
-/* false: no message that we know */
-static bool wish_receive(struct wish *w)
+/* Return false if the message is malformed. */
+static bool receive_request(struct make_request *w)
 {
 	struct keeper_msg m;
 	union {
@@ -60,7 +59,7 @@ static bool wish_receive(struct wish *w)
 	do
 		n = SYS(recvmsg, KEEPER_SOCKET_FD, &msg, MSG_CMSG_CLOEXEC);
 	while (n == -EINTR);
-	if (n <= 0)			/* continuumd has gone */
+	if (n <= 0)			/* continuumd has exited */
 		sys_exit(0);
 	if (n != sizeof(m) || m.type != KEEPER_MAKE || msg.controllen < sizeof(control) ||
 	    control.h.level != SOL_SOCKET || control.h.type != SCM_RIGHTS ||
@@ -71,8 +70,8 @@ static bool wish_receive(struct wish *w)
 	return true;
 }
 
-/* a keeper's descriptors, as if it had been executed with them */
-static bool keeper_dress(const struct wish *w)
+/* Put the descriptors at the numbers that an executed keeper would find them at. */
+static bool install_fds(const struct make_request *w)
 {
 	return SYS(dup3, w->fds[0], KEEPER_SOCKET_FD, 0) >= 0 &&
 	       SYS(dup3, w->fds[1], KEEPER_CGROUP_FD, 0) >= 0 &&
@@ -80,8 +79,8 @@ static bool keeper_dress(const struct wish *w)
 	       !SYS(close_range, KEEPER_CODE_FD + 1, ~0u, 0);
 }
 
-/* Return: its pid, or -errno */
-static long keeper_clone(struct keeper *k, const struct wish *w)
+/* Return the new keeper's pid, or -errno. */
+static long keeper_clone(struct keeper *k, const struct make_request *w)
 {
 	struct clone_args args = {
 		.flags = CLONE_NEWPID | CLONE_NEWNS | CLONE_PARENT | CLONE_INTO_CGROUP,
@@ -92,7 +91,7 @@ static long keeper_clone(struct keeper *k, const struct wish *w)
 	if (pid)
 		return pid;
 	sys_prctl(PR_SET_NAME, (unsigned long)"keeper", 0, 0, 0);
-	if (!keeper_dress(w))
+	if (!install_fds(w))
 		sys_exit(127);
 	keeper_begin(k, w->land);
 }
@@ -100,7 +99,7 @@ static long keeper_clone(struct keeper *k, const struct wish *w)
 void keeper_zygote(struct keeper *k)
 {
 	struct keeper_msg m = { .type = KEEPER_MADE };
-	struct wish w;
+	struct make_request w;
 	unsigned int i;
 	long pid;
 
@@ -108,7 +107,7 @@ void keeper_zygote(struct keeper *k)
 	k->code = code_make();
 	restore_prepare();
 	for (;;) {
-		if (!wish_receive(&w))
+		if (!receive_request(&w))
 			sys_exit(1);
 		pid = keeper_clone(k, &w);
 		for (i = 0; i < KEEPER_MAKE_FDS; i++)
