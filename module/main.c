@@ -15,14 +15,11 @@
 #include "dump/landlock.h"
 #include "fork/parent.h"
 #include "lifecycle/init.h"
-#include "lifecycle/keeper.h"
-#include "lifecycle/members.h"
-#include "lifecycle/property.h"
 #include "lifecycle/ttl.h"
 #include "migrate/balance.h"
 #include "migrate/dest.h"
 #include "migrate/frame.h"
-#include "migrate/recover.h"
+#include "migrate/request.h"
 #include "migrate/source.h"
 #include "process/route.h"
 #include "remote/file.h"
@@ -34,6 +31,33 @@
 #include "signal/deliver.h"
 #include "signal/probe.h"
 #include "store/index.h"
+
+static const struct ctm_rpc_handler *const rpc_tables[] = {
+	ctm_process_rpcs,
+	ctm_remote_rpcs,
+	ctm_lifecycle_rpcs,
+	ctm_migrate_rpcs,
+	ctm_fork_rpcs,
+	ctm_store_rpcs,
+};
+
+static int register_rpcs(void)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(rpc_tables); i++)
+		ctm_rpc_register(rpc_tables[i]);
+	return 0;
+}
+
+/* Runs after the network has stopped, and before any subsystem that a handler uses is stopped. */
+static void unregister_rpcs(void)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(rpc_tables); i++)
+		ctm_rpc_unregister(rpc_tables[i]);
+}
 
 struct part {
 	const char *name;
@@ -60,16 +84,12 @@ static const struct part parts[] = {
 	{ "landlock",	ctm_landlock_init,	ctm_landlock_exit },
 	{ "term",	ctm_term_init,		ctm_term_exit },
 	{ "homefs",	ctm_homefs_init,	ctm_homefs_exit },
-	{ "keeper",	ctm_keeper_init,	ctm_keeper_exit },
-	{ "route",	ctm_courier_init,	ctm_courier_exit },
-	{ "property",	ctm_property_init,	ctm_property_exit },
-	{ "tree",	ctm_tree_init,		ctm_tree_exit },
 	{ "handoff",	ctm_handoff_io_init,	ctm_handoff_io_exit },
 	{ "source",	ctm_journey_init,	ctm_journey_exit },
 	{ "dest",	ctm_land_init,		ctm_land_exit },
 	{ "fork",	ctm_fork_init,		ctm_fork_exit },
 	{ "balance",	ctm_balance_init,	ctm_balance_exit },
-	{ "recover",	ctm_recover_init,	ctm_recover_exit },
+	{ "rpc",	register_rpcs,		unregister_rpcs },
 	{ "net",	ctm_net_init,		ctm_net_exit },
 	{ "netlink",	ctm_netlink_init,	ctm_netlink_exit },
 	{ "device",	ctm_chardev_init,	ctm_chardev_exit },

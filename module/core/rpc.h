@@ -170,4 +170,97 @@ struct ctm_explain_answer {
 };
 static_assert(sizeof(struct ctm_explain_answer) == 16, "wire");
 
+/* CTM_CALL_WAIT; the reply is a struct ctm_wait. */
+struct ctm_wait_call {
+	struct ctm_route route;
+	__u32 slice_ms;
+	__u32 pad;
+};
+static_assert(sizeof(struct ctm_wait_call) == 32, "wire");
+
+/* CTM_CALL_EVENT: a CTM_EV_* event for the deputy or the keeper. */
+struct ctm_event_call {
+	__u64 gpid;
+	__u64 value;
+	__u32 type;
+	__u32 epoch;
+};
+static_assert(sizeof(struct ctm_event_call) == 24, "wire");
+
+/* CTM_CALL_SET; the reply is a reason of CTM_REASON_MAX bytes. */
+struct ctm_set_call {
+	struct ctm_route route;
+	__u32 property;
+	__u32 pad;
+	__u64 value;
+};
+static_assert(sizeof(struct ctm_set_call) == 40, "wire");
+
+/* The reply to CTM_CALL_TREE, whose request is a struct ctm_route. */
+struct ctm_tree_answer {
+	__u32 count;			/* includes members that do not fit in the list */
+	__u32 pad;
+	struct ctm_tree_process list[];
+};
+static_assert(sizeof(struct ctm_tree_answer) == 8, "wire");
+
+/* CTM_CALL_RECOVER; the reply is a reason of CTM_REASON_MAX bytes. */
+struct ctm_recover_call {
+	struct ctm_route route;		/* route.hops is unused */
+	__u32 which;			/* enum which of migrate/recover.c */
+	__u32 pad;
+};
+static_assert(sizeof(struct ctm_recover_call) == 32, "wire");
+
+/* CTM_CALL_FORK_RESERVE; the reply is the GPID of the first child. */
+struct ctm_fork_reserve_call {
+	__u64 parent;
+	__u64 boot;			/* of the node that forks */
+	__u32 epoch;
+	__u32 count;
+};
+static_assert(sizeof(struct ctm_fork_reserve_call) == 24, "wire");
+
+/* CTM_CALL_FORK_START: a child's host asks the home node whether the child may run. */
+struct ctm_fork_start_call {
+	__u64 gpid;
+	__u64 boot;			/* of the node where it would run */
+};
+static_assert(sizeof(struct ctm_fork_start_call) == 16, "wire");
+
+/* CTM_CALL_FORK_CLOSE; the reply has one bit for each child, set if it exists. */
+struct ctm_fork_close_call {
+	__u64 parent;
+	__u64 first;
+	__u32 count;
+	__u32 pad;
+};
+static_assert(sizeof(struct ctm_fork_close_call) == 24, "wire");
+
+/* CTM_CALL_FORK_WAIT; the reply is a struct ctm_wait. */
+struct ctm_fork_child_call {
+	__u64 parent;
+	__u64 child;			/* 0: any */
+	__u32 slice_ms;
+	__u32 pad;
+};
+static_assert(sizeof(struct ctm_fork_child_call) == 24, "wire");
+
+/*
+ * TAKE hands a child's exit record to its parent exactly once.
+ *
+ * Each TAKE has a sequence number whose high bits are the parent's epoch, so the numbers keep
+ * rising across migrations. A TAKE also carries the number of the last one that was answered,
+ * which migrates with the parent. The home node remembers which child it offered last. That child
+ * counts as taken when a later TAKE confirms that the reply arrived. Otherwise it can be offered
+ * again.
+ */
+struct ctm_fork_take_call {
+	__u64 parent;
+	__u64 child;			/* 0: any */
+	__u64 nr;			/* not 0 */
+	__u64 took;			/* 0: none */
+};
+static_assert(sizeof(struct ctm_fork_take_call) == 32, "wire");
+
 #endif /* CTM_CORE_RPC_H */

@@ -103,14 +103,7 @@ static bool family_has_ended(struct ctm_process *p)
 
 /* ---- RESERVE ---- */
 
-struct reserve_call {
-	__u64 parent;
-	__u64 boot;			/* of the node that forks */
-	__u32 epoch;
-	__u32 count;
-};
-
-static int may_fork(struct ctm_process *p, const struct reserve_call *c, u32 from)
+static int may_fork(struct ctm_process *p, const struct ctm_fork_reserve_call *c, u32 from)
 {
 	int err = 0;
 
@@ -123,8 +116,8 @@ static int may_fork(struct ctm_process *p, const struct reserve_call *c, u32 fro
 	return err;
 }
 
-static int reserve_children(struct ctm_process *parent, const struct reserve_call *c, u32 from,
-			    u64 *first)
+static int reserve_children(struct ctm_process *parent, const struct ctm_fork_reserve_call *c,
+			    u32 from, u64 *first)
 {
 	struct family_tally t = { .family = parent->family };
 	struct ctm_process *p;
@@ -179,13 +172,13 @@ static DEFINE_MUTEX(reserve_lock);
 
 static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	const struct reserve_call *c = req;
+	const struct ctm_fork_reserve_call *c = req;
 	struct ctm_process *parent;
 	u64 first = 0;
 	int err;
 
 	*resp_len = 0;
-	if (len != sizeof(*c) || !c->count || c->count > CTM_FORK_MAX)
+	if (!c->count || c->count > CTM_FORK_MAX)
 		return -EBADMSG;
 	parent = ctm_process_find(c->parent);
 	if (!parent)
@@ -210,7 +203,7 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 
 int ctm_fork_reserve(struct ctm_process *p, u32 n, u64 *first)
 {
-	struct reserve_call c = { .parent = p->gpid, .boot = ctm_node_boot(), .count = n };
+	struct ctm_fork_reserve_call c = { .parent = p->gpid, .boot = ctm_node_boot(), .count = n };
 	size_t len = sizeof(*first);
 	int err;
 
@@ -223,11 +216,6 @@ int ctm_fork_reserve(struct ctm_process *p, u32 n, u64 *first)
 }
 
 /* ---- START ---- */
-
-struct start_call {
-	__u64 gpid;
-	__u64 boot;			/* of the node where it would run */
-};
 
 static int start_child(struct ctm_process *p, u32 host, u64 boot)
 {
@@ -250,13 +238,11 @@ static int start_child(struct ctm_process *p, u32 host, u64 boot)
 
 static int serve_start(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	const struct start_call *c = req;
+	const struct ctm_fork_start_call *c = req;
 	struct ctm_process *p;
 	int err;
 
 	*resp_len = 0;
-	if (len != sizeof(*c))
-		return -EBADMSG;
 	p = ctm_process_find(c->gpid);
 	if (!p || !ctm_process_is_home(p) || !p->parent) {
 		ctm_process_put(p);
@@ -272,7 +258,7 @@ static int serve_start(u32 from, const void *req, size_t len, void *resp, size_t
 
 int ctm_fork_start(u64 gpid)
 {
-	struct start_call c = { .gpid = gpid, .boot = ctm_node_boot() };
+	struct ctm_fork_start_call c = { .gpid = gpid, .boot = ctm_node_boot() };
 	size_t none = 0;
 
 	return ctm_call(CTM_GPID_NODE(gpid), CTM_CALL_FORK_START, &c, sizeof(c), NULL, &none, CALL_MS);
@@ -287,22 +273,15 @@ u64 ctm_fork_home_boot(u64 gpid)
 
 /* ---- CLOSE ---- */
 
-struct close_call {
-	__u64 parent;
-	__u64 first;
-	__u32 count;
-	__u32 pad;
-};
-
 static int serve_close(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	const struct close_call *c = req;
+	const struct ctm_fork_close_call *c = req;
 	struct ctm_process *p;
 	u8 *made = resp;
 	u32 i;
 
 	*resp_len = 0;
-	if (len != sizeof(*c) || !c->count || c->count > CTM_FORK_MAX)
+	if (!c->count || c->count > CTM_FORK_MAX)
 		return -EBADMSG;
 	memset(made, 0, DIV_ROUND_UP(c->count, 8));
 	for (i = 0; i < c->count; i++) {
@@ -317,7 +296,7 @@ static int serve_close(u32 from, const void *req, size_t len, void *resp, size_t
 
 int ctm_fork_close(u64 parent, u64 first, u32 n, unsigned long *made)
 {
-	struct close_call c = { .parent = parent, .first = first, .count = n };
+	struct ctm_fork_close_call c = { .parent = parent, .first = first, .count = n };
 	size_t len = DIV_ROUND_UP(n, 8);
 	int err = ctm_call(CTM_GPID_NODE(parent), CTM_CALL_FORK_CLOSE, &c, sizeof(c), made, &len,
 			   CALL_MS);
@@ -418,15 +397,8 @@ static void on_end(struct ctm_process *p)
 
 /* ---- waiting for a child ---- */
 
-struct child_call {
-	__u64 parent;
-	__u64 child;			/* 0: any */
-	__u32 slice_ms;
-	__u32 pad;
-};
-
 struct child_search {
-	const struct child_call *c;
+	const struct ctm_fork_child_call *c;
 	struct ctm_process *ended;	/* the child that ended first, with a reference held */
 	bool any;			/* a matching child exists */
 };
@@ -451,7 +423,7 @@ static bool match_child(struct ctm_process *p, void *arg)
  * Get the exit record of a child that was not yet waited for. Returns 0, -EAGAIN if the matching
  * children are all running, or -ECHILD if there are none.
  */
-static int find_ended_child(const struct child_call *c, struct ctm_wait *out)
+static int find_ended_child(const struct ctm_fork_child_call *c, struct ctm_wait *out)
 {
 	struct child_search o = { .c = c };
 
@@ -468,13 +440,11 @@ static int find_ended_child(const struct child_call *c, struct ctm_wait *out)
 
 static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	const struct child_call *c = req;
+	const struct ctm_fork_child_call *c = req;
 	struct ctm_process *parent;
 	unsigned int seen;
 	int err;
 
-	if (len != sizeof(*c) || *resp_len < sizeof(struct ctm_wait))
-		return -EBADMSG;
 	*resp_len = 0;
 	parent = ctm_process_find(c->parent);
 	if (!parent)
@@ -490,22 +460,6 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 	ctm_process_put(parent);
 	return err;
 }
-
-/*
- * TAKE hands a child's exit record to its parent exactly once.
- *
- * Each TAKE has a sequence number whose high bits are the parent's epoch, so the numbers keep
- * rising across migrations. A TAKE also carries the number of the last one that was answered,
- * which migrates with the parent. The home node remembers which child it offered last. That child
- * counts as taken when a later TAKE confirms that the reply arrived. Otherwise it can be offered
- * again.
- */
-struct take_call {
-	__u64 parent;
-	__u64 child;			/* 0: any */
-	__u64 nr;			/* not 0 */
-	__u64 took;			/* 0: none */
-};
 
 /* Serializes TAKE, so that a delayed request cannot race with a newer one for ->offered. */
 static DEFINE_MUTEX(take_lock);
@@ -523,10 +477,10 @@ static void mark_taken(u64 child)
 	ctm_process_put(p);
 }
 
-static int offer_exit_record(struct ctm_process *parent, const struct take_call *t,
+static int offer_exit_record(struct ctm_process *parent, const struct ctm_fork_take_call *t,
 			     struct ctm_wait *out)
 {
-	struct child_call c = { .parent = t->parent, .child = t->child };
+	struct ctm_fork_child_call c = { .parent = t->parent, .child = t->child };
 	int err;
 
 	if (t->nr < parent->take_nr)
@@ -543,12 +497,10 @@ static int offer_exit_record(struct ctm_process *parent, const struct take_call 
 
 static int serve_take(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	const struct take_call *t = req;
+	const struct ctm_fork_take_call *t = req;
 	struct ctm_process *parent;
 	int err;
 
-	if (len != sizeof(*t) || *resp_len < sizeof(struct ctm_wait))
-		return -EBADMSG;
 	*resp_len = 0;
 	parent = ctm_process_find(t->parent);
 	if (!parent)
@@ -564,7 +516,7 @@ static int serve_take(u32 from, const void *req, size_t len, void *resp, size_t 
 
 static int take_exit_record(struct ctm_process *p, u64 child, struct ctm_wait *out)
 {
-	struct take_call t = { .parent = p->gpid, .child = child };
+	struct ctm_fork_take_call t = { .parent = p->gpid, .child = child };
 	size_t len = sizeof(*out);
 	int err;
 
@@ -586,7 +538,7 @@ static int take_exit_record(struct ctm_process *p, u64 child, struct ctm_wait *o
 /* Wait one time slice for a child to end. Returns 0, -EAGAIN on timeout, or another -errno. */
 static int wait_for_child_exit(u64 parent, u64 child)
 {
-	struct child_call c = {
+	struct ctm_fork_child_call c = {
 		.parent = parent, .child = child,
 		.slice_ms = CTM_GPID_NODE(parent) == ctm_node_id() ?
 			    WAIT_SLICE_MS : REMOTE_SLICE_MS,
@@ -642,17 +594,21 @@ int ctm_result(struct ctm_result *arg)
 
 /* ---- init and exit ---- */
 
+const struct ctm_rpc_handler ctm_fork_rpcs[] = {
+	{ CTM_CALL_FORK_RESERVE,	sizeof(struct ctm_fork_reserve_call),	serve_reserve },
+	{ CTM_CALL_FORK_START,		sizeof(struct ctm_fork_start_call),	serve_start },
+	{ CTM_CALL_FORK_CLOSE,		sizeof(struct ctm_fork_close_call),	serve_close },
+	{ CTM_CALL_FORK_WAIT,		sizeof(struct ctm_fork_child_call),	serve_wait },
+	{ CTM_CALL_FORK_TAKE,		sizeof(struct ctm_fork_take_call),	serve_take },
+	{ }
+};
+
 int ctm_fork_home_init(void)
 {
 	clean_wq = alloc_workqueue("ctm_family", WQ_UNBOUND, 1);
 	if (!clean_wq)
 		return -ENOMEM;
 	ctm_process_on_end(on_end);
-	ctm_call_handler(CTM_CALL_FORK_RESERVE, serve_reserve);
-	ctm_call_handler(CTM_CALL_FORK_START, serve_start);
-	ctm_call_handler(CTM_CALL_FORK_CLOSE, serve_close);
-	ctm_call_handler(CTM_CALL_FORK_WAIT, serve_wait);
-	ctm_call_handler(CTM_CALL_FORK_TAKE, serve_take);
 	ctm_node_on_peer_change(on_peer_change);
 	return 0;
 }
@@ -660,11 +616,6 @@ int ctm_fork_home_init(void)
 /* The peer change callback is not removed here. Process cleanup removes all of them together. */
 void ctm_fork_home_exit(void)
 {
-	ctm_call_handler(CTM_CALL_FORK_TAKE, NULL);
-	ctm_call_handler(CTM_CALL_FORK_WAIT, NULL);
-	ctm_call_handler(CTM_CALL_FORK_CLOSE, NULL);
-	ctm_call_handler(CTM_CALL_FORK_START, NULL);
-	ctm_call_handler(CTM_CALL_FORK_RESERVE, NULL);
 	ctm_process_on_end(NULL);
 	cancel_delayed_work_sync(&clean_work);
 	destroy_workqueue(clean_wq);

@@ -23,6 +23,7 @@
 #ifndef CTM_FORK_H
 #define CTM_FORK_H
 
+#include "net/transport.h"
 #include "process/registry.h"
 
 /**
@@ -54,5 +55,7 @@ int ctm_result(struct ctm_result *arg);
 
 int ctm_fork_init(void);
 void ctm_fork_exit(void);
+
+extern const struct ctm_rpc_handler ctm_fork_rpcs[];
 
 #endif /* CTM_FORK_H */

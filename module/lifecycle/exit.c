@@ -85,8 +85,6 @@ int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *
 	int err = 0;
 
 	*resp_len = 0;
-	if (len != sizeof(*r))
-		return -EBADMSG;
 	p = ctm_process_find(r->gpid);
 	if (!p)
 		return 0;		/* already forgotten; confirm anyway */

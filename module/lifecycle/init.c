@@ -57,6 +57,20 @@ static const struct ctm_process_ops process_ops = {
 	.free = free_process,
 };
 
+const struct ctm_rpc_handler ctm_lifecycle_rpcs[] = {
+	{ CTM_CALL_CONSENT,	sizeof(struct ctm_consent_call),	ctm_serve_consent },
+	{ CTM_CALL_MOVED,	sizeof(struct ctm_moved_call),		ctm_serve_moved },
+	{ CTM_CALL_HANDED,	sizeof(struct ctm_handed_call),		ctm_serve_handed },
+	{ CTM_CALL_RECLAIM,	sizeof(struct ctm_reclaim_call),	ctm_serve_reclaim },
+	{ CTM_CALL_VOID,	sizeof(struct ctm_void_call),		ctm_serve_void },
+	{ CTM_CALL_EXITED,	sizeof(struct ctm_exit_report),		ctm_serve_exited },
+	{ CTM_CALL_LIST,	sizeof(struct ctm_list_call),		ctm_serve_list },
+	{ CTM_CALL_EVENT,	sizeof(struct ctm_event_call),		ctm_serve_event },
+	{ CTM_CALL_SET,		sizeof(struct ctm_set_call),		ctm_serve_set },
+	{ CTM_CALL_TREE,	sizeof(struct ctm_route),		ctm_serve_tree },
+	{ }
+};
+
 int ctm_process_init(void)
 {
 	int err;
@@ -70,13 +84,6 @@ int ctm_process_init(void)
 		return err;
 	}
 	ctm_exit_sweeper_start();
-	ctm_call_handler(CTM_CALL_EXITED, ctm_serve_exited);
-	ctm_call_handler(CTM_CALL_LIST, ctm_serve_list);
-	ctm_call_handler(CTM_CALL_VOID, ctm_serve_void);
-	ctm_call_handler(CTM_CALL_CONSENT, ctm_serve_consent);
-	ctm_call_handler(CTM_CALL_MOVED, ctm_serve_moved);
-	ctm_call_handler(CTM_CALL_HANDED, ctm_serve_handed);
-	ctm_call_handler(CTM_CALL_RECLAIM, ctm_serve_reclaim);
 	ctm_node_on_peer_change(ctm_location_peer_changed);
 	return 0;
 }
@@ -90,13 +97,6 @@ void ctm_process_exit(void)
 	struct ctm_process *p;
 
 	ctm_node_on_peer_change(NULL);
-	ctm_call_handler(CTM_CALL_RECLAIM, NULL);
-	ctm_call_handler(CTM_CALL_HANDED, NULL);
-	ctm_call_handler(CTM_CALL_MOVED, NULL);
-	ctm_call_handler(CTM_CALL_CONSENT, NULL);
-	ctm_call_handler(CTM_CALL_VOID, NULL);
-	ctm_call_handler(CTM_CALL_LIST, NULL);
-	ctm_call_handler(CTM_CALL_EXITED, NULL);
 	ctm_exit_sweeper_stop();
 	while ((p = ctm_process_first())) {
 		if (cancel_delayed_work_sync(&p->report))

@@ -62,5 +62,8 @@ int ctm_serve_reclaim(u32 from, const void *req, size_t len, void *resp, size_t 
 int ctm_serve_void(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_event(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_set(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_tree(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 
 #endif /* CTM_LIFECYCLE_INTERNAL_H */

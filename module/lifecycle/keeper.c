@@ -15,6 +15,7 @@
 
 #include "compat/compat.h"
 #include "lifecycle/exit.h"
+#include "lifecycle/internal.h"
 #include "lifecycle/keeper.h"
 #include "lifecycle/ttl.h"
 #include "net/transport.h"
@@ -213,30 +214,23 @@ __poll_t ctm_keeper_poll(struct ctm_keeper *k, struct file *f, struct poll_table
 
 /* ---- events between home and host: CTM_CALL_EVENT ---- */
 
-struct event_call {
-	__u64 gpid;
-	__u64 value;
-	__u32 type;
-	__u32 epoch;
-};
-
 static int send_event(u32 node, struct ctm_process *p, u32 type, u64 value)
 {
-	struct event_call c = { .gpid = p->gpid, .value = value, .type = type, .epoch = p->epoch };
+	struct ctm_event_call c = {
+		.gpid = p->gpid, .value = value, .type = type, .epoch = p->epoch,
+	};
 	size_t none = 0;
 
 	return ctm_call(node, CTM_CALL_EVENT, &c, sizeof(c), NULL, &none, EVENT_CALL_MS);
 }
 
-static int serve_event(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+int ctm_serve_event(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	const struct event_call *c = req;
+	const struct ctm_event_call *c = req;
 	struct ctm_process *p;
 	int err = 0;
 
 	*resp_len = 0;
-	if (len != sizeof(*c))
-		return -EBADMSG;
 	p = ctm_process_find(c->gpid);
 	if (!p)
 		return -ESRCH;
@@ -365,15 +359,4 @@ int ctm_keeper_save_tty(struct ctm_process *p, void **state, size_t *len, unsign
 	k->tty = NULL;
 	spin_unlock(&k->lock);
 	return *state ? 0 : -ETIMEDOUT;
-}
-
-int ctm_keeper_init(void)
-{
-	ctm_call_handler(CTM_CALL_EVENT, serve_event);
-	return 0;
-}
-
-void ctm_keeper_exit(void)
-{
-	ctm_call_handler(CTM_CALL_EVENT, NULL);
 }

@@ -89,7 +89,4 @@ int ctm_keeper_winsize(struct ctm_process *p, u64 value);
  */
 int ctm_keeper_save_tty(struct ctm_process *p, void **state, size_t *len, unsigned int timeout_ms);
 
-int ctm_keeper_init(void);
-void ctm_keeper_exit(void);
-
 #endif /* CTM_KEEPER_H */

@@ -41,8 +41,6 @@ int ctm_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *re
 	unsigned int n, i, room = min_t(size_t, *resp_len / sizeof(struct ctm_info), LIST_BATCH);
 
 	*resp_len = 0;
-	if (len != sizeof(r))
-		return -EBADMSG;
 	memcpy(&r, req, sizeof(r));
 	n = ctm_process_collect(is_listed, &r, &v);
 	if (!v)

@@ -44,8 +44,6 @@ int ctm_serve_consent(u32 from, const void *req, size_t len, void *resp, size_t 
 	int err;
 
 	*resp_len = 0;
-	if (len != sizeof(*c))
-		return -EBADMSG;
 	p = ctm_process_find(c->gpid);
 	if (!p)
 		return -ESRCH;
@@ -84,8 +82,6 @@ int ctm_serve_moved(u32 from, const void *req, size_t len, void *resp, size_t *r
 	int err = 0;
 
 	*resp_len = 0;
-	if (len != sizeof(*c))
-		return -EBADMSG;
 	p = ctm_process_find(c->gpid);
 	if (!p)
 		return 0;		/* already forgotten */
@@ -103,8 +99,6 @@ int ctm_serve_handed(u32 from, const void *req, size_t len, void *resp, size_t *
 	struct ctm_process *p;
 
 	*resp_len = 0;
-	if (len != sizeof(*c))
-		return -EBADMSG;
 	m = (struct ctm_moved_call){
 		.gpid = c->gpid, .boot = c->boot, .epoch = c->epoch, .hops = c->hops,
 	};
@@ -122,8 +116,6 @@ int ctm_serve_reclaim(u32 from, const void *req, size_t len, void *resp, size_t 
 	bool here;
 
 	*resp_len = 0;
-	if (len != sizeof(*c))
-		return -EBADMSG;
 	p = ctm_process_find(c->gpid);
 	here = p && READ_ONCE(p->here);
 	if (here)
@@ -315,8 +307,6 @@ int ctm_serve_void(u32 from, const void *req, size_t len, void *resp, size_t *re
 	int err = 0;
 
 	*resp_len = 0;
-	if (len != sizeof(*c))
-		return -EBADMSG;
 	if (from != CTM_GPID_NODE(c->gpid))
 		return -EPERM;		/* only home decides */
 	p = ctm_process_find(c->gpid);

@@ -14,18 +14,14 @@
 #include <linux/uaccess.h>
 
 #include "compat/compat.h"
+#include "lifecycle/internal.h"
 #include "lifecycle/members.h"
 #include "process/route.h"
 #include "process/usage.h"
 
-struct tree_answer {
-	__u32 count;			/* includes members that do not fit in the list */
-	__u32 pad;
-	struct ctm_tree_process list[];
-};
-
 static_assert(sizeof(struct ctm_tree_process) == 56);
-static_assert(sizeof(struct tree_answer) + CTM_TREE_MAX * sizeof(struct ctm_tree_process) <= CTM_CALL_MAX);
+static_assert(sizeof(struct ctm_tree_answer) + CTM_TREE_MAX * sizeof(struct ctm_tree_process) <=
+	      CTM_CALL_MAX);
 
 /* ---- at the host ---- */
 
@@ -60,7 +56,7 @@ static void describe_member(struct ctm_tree_process *m, struct task_struct *t, s
 	get_task_comm(m->comm, t);
 }
 
-static int list_members(struct ctm_process *p, struct tree_answer *out)
+static int list_members(struct ctm_process *p, struct ctm_tree_answer *out)
 {
 	struct pid *leader, *pid;
 	struct pid_namespace *ns;
@@ -89,17 +85,16 @@ static int list_members(struct ctm_process *p, struct tree_answer *out)
 
 static size_t answer_len(u32 count)
 {
-	return sizeof(struct tree_answer) + min(count, CTM_TREE_MAX) * sizeof(struct ctm_tree_process);
+	return sizeof(struct ctm_tree_answer) +
+	       min(count, CTM_TREE_MAX) * sizeof(struct ctm_tree_process);
 }
 
-static int serve_tree(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+int ctm_serve_tree(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	struct tree_answer *out = resp;
+	struct ctm_tree_answer *out = resp;
 	struct ctm_process *p;
 	int err;
 
-	if (len != sizeof(struct ctm_route) || *resp_len < answer_len(CTM_TREE_MAX))
-		return -EBADMSG;
 	err = ctm_route_pass(CTM_CALL_TREE, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
 	if (err != 1)
 		return err;
@@ -113,7 +108,7 @@ static int serve_tree(u32 from, const void *req, size_t len, void *resp, size_t 
 /* ---- at the requesting node ---- */
 
 /* Validate and sanitise the reply, which is untrusted input. */
-static bool answer_ok(struct tree_answer *a, size_t len)
+static bool answer_ok(struct ctm_tree_answer *a, size_t len)
 {
 	u32 i;
 
@@ -133,7 +128,7 @@ static bool answer_ok(struct tree_answer *a, size_t len)
 int ctm_tree(struct ctm_tree *arg)
 {
 	struct ctm_route r = { .gpid = arg->gpid };
-	struct tree_answer *a;
+	struct ctm_tree_answer *a;
 	size_t len = CTM_CALL_MAX, n;
 	int err;
 
@@ -154,15 +149,4 @@ int ctm_tree(struct ctm_tree *arg)
 out:
 	kvfree(a);
 	return err;
-}
-
-int ctm_tree_init(void)
-{
-	ctm_call_handler(CTM_CALL_TREE, serve_tree);
-	return 0;
-}
-
-void ctm_tree_exit(void)
-{
-	ctm_call_handler(CTM_CALL_TREE, NULL);
 }

@@ -15,7 +15,4 @@
  */
 int ctm_tree(struct ctm_tree *arg);
 
-int ctm_tree_init(void);
-void ctm_tree_exit(void);
-
 #endif /* CTM_TREE_H */

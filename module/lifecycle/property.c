@@ -6,17 +6,11 @@
  */
 #include <linux/string.h>
 
+#include "lifecycle/internal.h"
 #include "lifecycle/property.h"
 #include "lifecycle/ttl.h"
 #include "process/access.h"
 #include "process/route.h"
-
-struct set_call {
-	struct ctm_route route;
-	__u32 property;
-	__u32 pad;
-	__u64 value;
-};
 
 static int out_of_range(char *why, const char *text)
 {
@@ -68,15 +62,13 @@ static int set_here(struct ctm_process *p, u32 property, u64 value, char *why)
 	return out_of_range(why, "no such property");
 }
 
-static int serve_set(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+int ctm_serve_set(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	const struct set_call *c = req;
+	const struct ctm_set_call *c = req;
 	struct ctm_process *p;
 	char *why = resp;
 	int err;
 
-	if (len != sizeof(*c) || *resp_len < CTM_REASON_MAX)
-		return -EBADMSG;
 	err = ctm_route_pass(CTM_CALL_SET, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
 	if (err != 1)
 		return err;
@@ -93,7 +85,7 @@ static int serve_set(u32 from, const void *req, size_t len, void *resp, size_t *
 
 int ctm_property_set(struct ctm_set *arg)
 {
-	struct set_call c = {
+	struct ctm_set_call c = {
 		.route.gpid = arg->gpid, .property = arg->property, .value = arg->value,
 	};
 	size_t len = sizeof(arg->reason);
@@ -104,15 +96,4 @@ int ctm_property_set(struct ctm_set *arg)
 	err = ctm_route(CTM_CALL_SET, &c, sizeof(c), arg->reason, &len, 2 * CTM_ROUTE_MS);
 	arg->reason[CTM_REASON_MAX - 1] = 0;
 	return err;
-}
-
-int ctm_property_init(void)
-{
-	ctm_call_handler(CTM_CALL_SET, serve_set);
-	return 0;
-}
-
-void ctm_property_exit(void)
-{
-	ctm_call_handler(CTM_CALL_SET, NULL);
 }

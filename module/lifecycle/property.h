@@ -15,7 +15,4 @@
  */
 int ctm_property_set(struct ctm_set *arg);
 
-int ctm_property_init(void);
-void ctm_property_exit(void);
-
 #endif /* CTM_PROPERTY_H */

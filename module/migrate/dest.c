@@ -634,14 +634,12 @@ void ctm_landing_released(const struct ctm_ho_id *id)
 
 /* ---- requests from an operator or the home node ---- */
 
-static int serve_held(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+int ctm_serve_held(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	struct ctm_landing *l;
 	__u64 gpid;
 
 	*resp_len = 0;
-	if (len != sizeof(gpid))
-		return -EBADMSG;
 	memcpy(&gpid, req, sizeof(gpid));
 	l = ctm_pool_find_held(gpid);
 	if (!l)
@@ -693,7 +691,6 @@ out:
 
 int ctm_land_init(void)
 {
-	ctm_call_handler(CTM_CALL_HELD, serve_held);
 	ctm_channel_serve(CTM_CHANNEL_HANDOFF, serve_handoff);
 	return 0;
 }
@@ -701,5 +698,4 @@ int ctm_land_init(void)
 void ctm_land_exit(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_HANDOFF, NULL);
-	ctm_call_handler(CTM_CALL_HELD, NULL);
 }

@@ -10,7 +10,6 @@
 
 #include "base/fault.h"
 #include "migrate/frame.h"
-#include "migrate/internal.h"
 
 #define OUTCOMES	4096
 #define QUERY_MS	2000
@@ -284,14 +283,10 @@ int ctm_handoff_io_init(void)
 	if (!outcomes.slot)
 		return -ENOMEM;
 	outcomes.nr = OUTCOMES;
-	ctm_call_handler(CTM_CALL_QUERY, ctm_serve_query);
-	ctm_call_handler(CTM_CALL_RELEASED, ctm_serve_released);
 	return 0;
 }
 
 void ctm_handoff_io_exit(void)
 {
-	ctm_call_handler(CTM_CALL_RELEASED, NULL);
-	ctm_call_handler(CTM_CALL_QUERY, NULL);
 	kvfree(outcomes.slot);
 }

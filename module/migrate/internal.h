@@ -19,5 +19,7 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 int ctm_serve_explain(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_query(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_released(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_held(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_recover(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 
 #endif /* CTM_MIGRATE_INTERNAL_H */

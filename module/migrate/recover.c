@@ -12,6 +12,7 @@
 
 #include "lifecycle/location.h"
 #include "migrate/dest.h"
+#include "migrate/internal.h"
 #include "migrate/recover.h"
 #include "migrate/source.h"
 #include "net/peers.h"
@@ -22,12 +23,6 @@
 #define NODES_MAX	4096u
 
 enum which { AT_SOURCE, AT_DESTINATION, AT_HOME, WHICH_MAX };
-
-struct recover_call {
-	struct ctm_route route;		/* route.hops is unused */
-	__u32 which;			/* enum which */
-	__u32 pad;
-};
 
 /* No copy was found, so the home node declares the process lost. */
 static int declare_lost(struct ctm_process *p, const struct ctm_caller *by, char *why)
@@ -46,15 +41,15 @@ static int declare_lost(struct ctm_process *p, const struct ctm_caller *by, char
 	return err;
 }
 
-static int serve_recover(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+int ctm_serve_recover(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	const struct recover_call *c = req;
+	const struct ctm_recover_call *c = req;
 	const struct ctm_caller *by = &c->route.by;
 	struct ctm_process *p;
 	char *why = resp;
 	int err;
 
-	if (len != sizeof(*c) || *resp_len < CTM_REASON_MAX || c->which >= WHICH_MAX)
+	if (c->which >= WHICH_MAX)
 		return -EBADMSG;
 	memset(why, 0, CTM_REASON_MAX);
 	*resp_len = CTM_REASON_MAX;
@@ -69,7 +64,8 @@ static int serve_recover(u32 from, const void *req, size_t len, void *resp, size
 }
 
 /* The first node that has the requested kind of copy decides the result. */
-static int recover_on_any_node(struct recover_call *c, const u32 *ids, unsigned int n, char *why)
+static int recover_on_any_node(struct ctm_recover_call *c, const u32 *ids, unsigned int n,
+			       char *why)
 {
 	unsigned int i;
 	size_t len;
@@ -88,7 +84,7 @@ static int recover_on_any_node(struct recover_call *c, const u32 *ids, unsigned 
 
 int ctm_recover(struct ctm_target *arg)
 {
-	struct recover_call c = { .route.gpid = arg->gpid };
+	struct ctm_recover_call c = { .route.gpid = arg->gpid };
 	u32 home = CTM_GPID_NODE(arg->gpid);
 	unsigned int n;
 	u32 *ids;
@@ -129,15 +125,4 @@ int ctm_recover(struct ctm_target *arg)
 			sizeof(arg->reason));
 	}
 	return err;
-}
-
-int ctm_recover_init(void)
-{
-	ctm_call_handler(CTM_CALL_RECOVER, serve_recover);
-	return 0;
-}
-
-void ctm_recover_exit(void)
-{
-	ctm_call_handler(CTM_CALL_RECOVER, NULL);
 }

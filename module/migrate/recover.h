@@ -13,7 +13,4 @@
  */
 int ctm_recover(struct ctm_target *arg);
 
-int ctm_recover_init(void);
-void ctm_recover_exit(void);
-
 #endif /* CTM_RECOVER_H */

@@ -195,8 +195,6 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 	struct ctm_process *p;
 	int err;
 
-	if (len != sizeof(c) || *resp_len < sizeof(*out))
-		return -EBADMSG;
 	memcpy(&c, req, sizeof(c));
 	c.node[CTM_NAME_MAX - 1] = 0;
 	if (c.flags & ~CTM_MIGRATE_CLUSTER)
@@ -302,8 +300,6 @@ int ctm_serve_explain(u32 from, const void *req, size_t len, void *resp, size_t 
 	struct ctm_process *p;
 	int err;
 
-	if (len != sizeof(c) || *resp_len < sizeof(*out))
-		return -EBADMSG;
 	memcpy(&c, req, sizeof(c));
 	c.node[CTM_NAME_MAX - 1] = 0;
 	err = ctm_route_pass(CTM_CALL_EXPLAIN, req, len, resp, resp_len, &p, CTM_ROUTE_MS);

@@ -5,6 +5,7 @@
 #ifndef CTM_MIGRATE_REQUEST_H
 #define CTM_MIGRATE_REQUEST_H
 
+#include "net/transport.h"
 #include "process/registry.h"
 
 struct ctm_explain_ctx;
@@ -67,5 +68,7 @@ struct ctm_journey_policy {
  * @policy: the hooks, or NULL to unregister them
  */
 void ctm_journey_policy(const struct ctm_journey_policy *policy);
+
+extern const struct ctm_rpc_handler ctm_migrate_rpcs[];
 
 #endif /* CTM_MIGRATE_REQUEST_H */

@@ -1253,14 +1253,10 @@ int ctm_journey_init(void)
 	workers = alloc_workqueue("continuum", WQ_UNBOUND | WQ_HIGHPRI, ATTEMPTS_MAX);
 	if (!workers)
 		return -ENOMEM;
-	ctm_call_handler(CTM_CALL_MIGRATE, ctm_serve_migrate);
-	ctm_call_handler(CTM_CALL_EXPLAIN, ctm_serve_explain);
 	return 0;
 }
 
 void ctm_journey_exit(void)
 {
-	ctm_call_handler(CTM_CALL_EXPLAIN, NULL);
-	ctm_call_handler(CTM_CALL_MIGRATE, NULL);
 	destroy_workqueue(workers);	/* waits for the attempts in progress */
 }

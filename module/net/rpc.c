@@ -27,7 +27,7 @@
 DEFINE_SRCU(ctm_handlers);
 
 /* File scope: one table a module, filled at init. */
-static ctm_call_fn handlers[CTM_CALL_TYPES];
+static const struct ctm_rpc_handler *handlers[CTM_CALL_TYPES];
 
 struct pooled {
 	struct list_head list;
@@ -206,16 +206,18 @@ int ctm_call_on(struct ctm_conn *c, enum ctm_call_type type, const void *req, si
 static int run_handler(u32 from, unsigned int type, const void *req, size_t req_len,
 		       void *resp, size_t *resp_len)
 {
+	const struct ctm_rpc_handler *h;
 	size_t room = *resp_len;
-	ctm_call_fn fn;
-	int idx, ret = -EOPNOTSUPP;
+	int idx, ret;
 
 	idx = srcu_read_lock(&ctm_handlers);
-	fn = type < CTM_CALL_TYPES ? READ_ONCE(handlers[type]) : NULL;
-	if (fn)
-		ret = fn(from, req, req_len, resp, resp_len);
+	h = type < CTM_CALL_TYPES ? READ_ONCE(handlers[type]) : NULL;
+	if (!h)
+		ret = -EOPNOTSUPP;
+	else if (h->size != CTM_RPC_ANY_SIZE && h->size != req_len)
+		ret = -EBADMSG;
 	else
-		*resp_len = 0;
+		ret = h->fn(from, req, req_len, resp, resp_len);
 	/* The handler failed without setting a length. Do not send the uninitialized buffer. */
 	if (ret < 0 && *resp_len == room)
 		*resp_len = 0;
@@ -342,13 +344,23 @@ static void serve_calls(struct ctm_conn *c)
 
 /* ---- registration ---- */
 
-void ctm_call_handler(enum ctm_call_type type, ctm_call_fn fn)
+void ctm_rpc_register(const struct ctm_rpc_handler *table)
 {
-	if (WARN_ON(type >= CTM_CALL_TYPES))
-		return;
-	WRITE_ONCE(handlers[type], fn);
-	if (!fn)
-		synchronize_srcu(&ctm_handlers);
+	const struct ctm_rpc_handler *h;
+
+	for (h = table; h->fn; h++)
+		if (!WARN_ON(h->type >= CTM_CALL_TYPES || handlers[h->type]))
+			WRITE_ONCE(handlers[h->type], h);
+}
+
+void ctm_rpc_unregister(const struct ctm_rpc_handler *table)
+{
+	const struct ctm_rpc_handler *h;
+
+	for (h = table; h->fn; h++)
+		if (h->type < CTM_CALL_TYPES && handlers[h->type] == h)
+			WRITE_ONCE(handlers[h->type], NULL);
+	synchronize_srcu(&ctm_handlers);
 }
 
 void ctm_call_init(void)

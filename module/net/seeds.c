@@ -349,18 +349,24 @@ void ctm_targets_flush(void)
 	flush_workqueue(greet_wq);
 }
 
+/* The handler checks the length itself, because it answers a wrong one with -EINVAL. */
+static const struct ctm_rpc_handler peer_rpcs[] = {
+	{ CTM_CALL_PEERS,	CTM_RPC_ANY_SIZE,	peers_call },
+	{ }
+};
+
 int ctm_targets_init(void)
 {
 	greet_wq = alloc_workqueue("ctm_greet", WQ_UNBOUND, GREETS_MAX);
 	if (!greet_wq)
 		return -ENOMEM;
-	ctm_call_handler(CTM_CALL_PEERS, peers_call);
+	ctm_rpc_register(peer_rpcs);
 	return 0;
 }
 
 void ctm_targets_exit(void)
 {
-	ctm_call_handler(CTM_CALL_PEERS, NULL);
+	ctm_rpc_unregister(peer_rpcs);
 	if (greet_wq)
 		destroy_workqueue(greet_wq);
 }

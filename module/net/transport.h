@@ -17,6 +17,7 @@
 #define CTM_NET_TRANSPORT_H
 
 #include <linux/bvec.h>
+#include <linux/limits.h>
 #include <linux/types.h>
 #include <linux/uio.h>
 
@@ -265,7 +266,37 @@ int ctm_call(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
  * Return: 0 or -errno, which ctm_call() returns.
  */
 typedef int (*ctm_call_fn)(u32 from, const void *req, size_t req_len, void *resp, size_t *resp_len);
-void ctm_call_handler(enum ctm_call_type type, ctm_call_fn fn);	/* NULL takes back */
+
+#define CTM_RPC_ANY_SIZE	SIZE_MAX
+
+/**
+ * struct ctm_rpc_handler - one row of a subsystem's RPC table; an empty row ends the table
+ * @type: the RPC
+ * @size: the length of its request in bytes. A request of any other length fails with -EBADMSG
+ *	and does not reach @fn. With CTM_RPC_ANY_SIZE, @fn must check the length itself.
+ * @fn: the handler
+ */
+struct ctm_rpc_handler {
+	enum ctm_call_type type;
+	size_t size;
+	ctm_call_fn fn;
+};
+
+/**
+ * ctm_rpc_register() - serve the RPCs of a table
+ * @table: must stay valid until ctm_rpc_unregister()
+ *
+ * Context: module load.
+ */
+void ctm_rpc_register(const struct ctm_rpc_handler *table);
+
+/**
+ * ctm_rpc_unregister() - stop serving the RPCs of a table, and wait for running handlers
+ * @table: a table that was passed to ctm_rpc_register(); its RPCs now fail with -EOPNOTSUPP
+ *
+ * Context: process, sleeps.
+ */
+void ctm_rpc_unregister(const struct ctm_rpc_handler *table);
 
 /* ---- datagrams: authenticated, never duplicated, but may be lost or reordered ---- */
 

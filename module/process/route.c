@@ -125,8 +125,6 @@ static int serve_info(u32 from, const void *req, size_t len, void *resp, size_t 
 	struct ctm_process *p;
 	int err;
 
-	if (len != sizeof(struct ctm_route) || *resp_len < sizeof(struct ctm_info))
-		return -EBADMSG;
 	err = ctm_route_pass(CTM_CALL_INFO, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
 	if (!err || err == -ESRCH || err == -EBADMSG)
 		return err;
@@ -165,20 +163,12 @@ int ctm_info(struct ctm_info *arg)
 
 /* ---- wait: asks the home node in time slices, so that no connection is held forever ---- */
 
-struct wait_call {
-	struct ctm_route route;
-	__u32 slice_ms;
-	__u32 pad;
-};
-
 static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	const struct wait_call *c = req;
+	const struct ctm_wait_call *c = req;
 	struct ctm_process *p;
 	long left;
 
-	if (len != sizeof(*c) || *resp_len < sizeof(struct ctm_wait))
-		return -EBADMSG;
 	p = ctm_process_find(c->route.gpid);
 	if (!p || !ctm_process_is_home(p)) {
 		ctm_process_put(p);
@@ -202,7 +192,7 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 
 int ctm_wait(struct ctm_wait *arg)
 {
-	struct wait_call c = { .route.gpid = arg->gpid };
+	struct ctm_wait_call c = { .route.gpid = arg->gpid };
 	struct ctm_wait out;
 	size_t len;
 	int err;
@@ -229,15 +219,8 @@ int ctm_wait(struct ctm_wait *arg)
 	return 0;
 }
 
-int ctm_courier_init(void)
-{
-	ctm_call_handler(CTM_CALL_INFO, serve_info);
-	ctm_call_handler(CTM_CALL_WAIT, serve_wait);
-	return 0;
-}
-
-void ctm_courier_exit(void)
-{
-	ctm_call_handler(CTM_CALL_WAIT, NULL);
-	ctm_call_handler(CTM_CALL_INFO, NULL);
-}
+const struct ctm_rpc_handler ctm_process_rpcs[] = {
+	{ CTM_CALL_INFO,	sizeof(struct ctm_route),	serve_info },
+	{ CTM_CALL_WAIT,	sizeof(struct ctm_wait_call),	serve_wait },
+	{ }
+};

@@ -43,7 +43,6 @@ int ctm_wait(struct ctm_wait *arg);
 /* The timeout for routed RPCs that are answered at once. */
 #define CTM_ROUTE_MS	5000
 
-int ctm_courier_init(void);
-void ctm_courier_exit(void);
+extern const struct ctm_rpc_handler ctm_process_rpcs[];
 
 #endif /* CTM_COURIER_H */

@@ -24,6 +24,7 @@
 #include <linux/fs.h>
 #include <linux/magic.h>
 
+#include "net/transport.h"
 #include "process/registry.h"
 
 struct ctm_rfiles_known;
@@ -222,5 +223,7 @@ static inline umode_t ctm_home_type(const struct file *f)
 {
 	return file_inode(f)->i_sb->s_magic == ANON_INODE_FS_MAGIC ? S_IFIFO : file_inode(f)->i_mode & S_IFMT;
 }
+
+extern const struct ctm_rpc_handler ctm_remote_rpcs[];
 
 #endif /* CTM_RFILE_H */

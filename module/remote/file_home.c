@@ -406,8 +406,6 @@ static int serve_files(u32 from, const void *req, size_t len, void *resp, size_t
 	u64 gpid, after = 0;
 
 	*resp_len = 0;
-	if (len != sizeof(gpid))
-		return -EBADMSG;
 	memcpy(&gpid, req, sizeof(gpid));
 	p = ctm_process_find(gpid);
 	rf = p ? smp_load_acquire(&p->rfiles) : NULL;
@@ -1075,9 +1073,13 @@ static void serve_rfile_conn(struct ctm_conn *conn)
 	ctm_process_put(l.p);
 }
 
+const struct ctm_rpc_handler ctm_remote_rpcs[] = {
+	{ CTM_CALL_FORK_FILES,	sizeof(u64),	serve_files },
+	{ }
+};
+
 int ctm_home_init(void)
 {
-	ctm_call_handler(CTM_CALL_FORK_FILES, serve_files);
 	ctm_channel_serve(CTM_CHANNEL_RFILE, serve_rfile_conn);
 	return 0;
 }
@@ -1085,5 +1087,4 @@ int ctm_home_init(void)
 void ctm_home_exit(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_RFILE, NULL);
-	ctm_call_handler(CTM_CALL_FORK_FILES, NULL);
 }

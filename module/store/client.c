@@ -1039,14 +1039,12 @@ int ctm_store_init(void)
 	if (err)
 		goto err_data;
 	ctm_link_init();
-	ctm_list_init();
 	err = ctm_keep_init();
 	if (err)
 		goto err_link;
 	return 0;
 
 err_link:
-	ctm_list_exit();
 	ctm_link_exit();
 	ctm_index_exit();
 err_data:
@@ -1057,7 +1055,6 @@ err_data:
 void ctm_store_exit(void)
 {
 	ctm_keep_exit();
-	ctm_list_exit();
 	ctm_link_exit();
 	ctm_index_exit();
 	ctm_data_exit();

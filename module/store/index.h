@@ -10,6 +10,7 @@
 
 #include <linux/continuum.h>
 #include "core/bwire.h"
+#include "net/transport.h"
 
 /**
  * ctm_store_call() - handle CTM_IOC_PUT, CTM_IOC_GET, CTM_IOC_PIN or CTM_IOC_DROP
@@ -151,5 +152,7 @@ void ctm_store_set_quota(const struct ctm_store_quota *q);
 
 int ctm_store_init(void);
 void ctm_store_exit(void);
+
+extern const struct ctm_rpc_handler ctm_store_rpcs[];
 
 #endif /* CTM_STORE_H */

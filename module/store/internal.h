@@ -504,8 +504,8 @@ void ctm_link_exit(void);
 
 /* ---- list.c ---- */
 
-void ctm_list_init(void);
-void ctm_list_exit(void);
+/* The handler of CTM_CALL_BLOCK_LIST; see ctm_call_fn. */
+int ctm_serve_block_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 
 /* ---- repair.c ---- */
 

@@ -17,7 +17,7 @@
 
 /* ---- server ---- */
 
-static int serve_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+int ctm_serve_block_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	size_t room = *resp_len;
 
@@ -28,16 +28,6 @@ static int serve_list(u32 from, const void *req, size_t len, void *resp, size_t 
 	ctm_index_sync();
 	*resp_len = ctm_block_list(req, resp, room);
 	return 0;
-}
-
-void ctm_list_init(void)
-{
-	ctm_call_handler(CTM_CALL_BLOCK_LIST, serve_list);
-}
-
-void ctm_list_exit(void)
-{
-	ctm_call_handler(CTM_CALL_BLOCK_LIST, NULL);
 }
 
 /* ---- iterator ---- */

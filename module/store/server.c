@@ -470,9 +470,6 @@ static int serve_status(u32 from, const void *req, size_t len, void *resp, size_
 {
 	struct ctm_bw_status *s = resp;
 
-	*resp_len = 0;
-	if (len)
-		return -EBADMSG;
 	ctm_index_sync();
 	memset(s, 0, sizeof(*s));
 	ctm_index_status(s);
@@ -508,22 +505,22 @@ int ctm_store_rows(struct ctm_store_row **out, bool here)
 	return rows ? rows_n : -ENOMEM;
 }
 
+const struct ctm_rpc_handler ctm_store_rpcs[] = {
+	{ CTM_CALL_BLOCK_HAVE,		CTM_RPC_ANY_SIZE,	serve_have },
+	{ CTM_CALL_BLOCK_CHANGE,	CTM_RPC_ANY_SIZE,	serve_change },
+	{ CTM_CALL_BLOCK_MERGE,		CTM_RPC_ANY_SIZE,	serve_merge },
+	{ CTM_CALL_BLOCK_FAMILY,	CTM_RPC_ANY_SIZE,	serve_family },
+	{ CTM_CALL_BLOCK_STATUS,	0,			serve_status },
+	{ CTM_CALL_BLOCK_LIST,		CTM_RPC_ANY_SIZE,	ctm_serve_block_list },
+	{ }
+};
+
 void ctm_link_init(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_BLOCK, serve_blocks);
-	ctm_call_handler(CTM_CALL_BLOCK_HAVE, serve_have);
-	ctm_call_handler(CTM_CALL_BLOCK_CHANGE, serve_change);
-	ctm_call_handler(CTM_CALL_BLOCK_MERGE, serve_merge);
-	ctm_call_handler(CTM_CALL_BLOCK_FAMILY, serve_family);
-	ctm_call_handler(CTM_CALL_BLOCK_STATUS, serve_status);
 }
 
 void ctm_link_exit(void)
 {
-	ctm_call_handler(CTM_CALL_BLOCK_STATUS, NULL);
-	ctm_call_handler(CTM_CALL_BLOCK_FAMILY, NULL);
-	ctm_call_handler(CTM_CALL_BLOCK_MERGE, NULL);
-	ctm_call_handler(CTM_CALL_BLOCK_CHANGE, NULL);
-	ctm_call_handler(CTM_CALL_BLOCK_HAVE, NULL);
 	ctm_channel_serve(CTM_CHANNEL_BLOCK, NULL);
 }
