@@ -26,6 +26,7 @@
 
 #include "compat/compat.h"	/* for struct file_lock */
 #include "core/rwire.h"
+#include "net/link.h"
 #include "net/transport.h"
 #include "remote/file.h"
 
@@ -403,6 +404,7 @@ void ctm_deputy_drain(struct ctm_rfiles *rf);
  * struct ctm_rhost - remote file state of one process on a remote host
  * @ref: held by struct ctm_rfiles, by each struct ctm_rnode and by the link thread
  * @gpid: the process; constant
+ * @link: the reconnecting link; constant
  * @lock: protects every field that names no other rule
  * @live: the process runs here under @epoch
  * @stop: the process has left or exited
@@ -439,6 +441,7 @@ void ctm_deputy_drain(struct ctm_rfiles *rf);
 struct ctm_rhost {
 	struct kref ref;
 	u64 gpid;
+	struct ctm_link link;
 	spinlock_t lock;
 	bool live;
 	bool stop;

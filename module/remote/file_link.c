@@ -10,9 +10,7 @@
  * The link thread starts with the first operation, or with ctm_rhost_expect(), and runs until
  * ctm_rhost_stop(). It holds a reference to the module.
  */
-#include <linux/kthread.h>
 #include <linux/mm.h>
-#include <linux/module.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
@@ -292,12 +290,10 @@ static void push_op(struct ctm_rhost *host, struct ctm_rop *op)
 	wake_up(&host->wake);		/* the link thread connects if necessary */
 }
 
-static int link_main(void *arg);
-
 static int start_link(struct ctm_rhost *host)
 {
-	struct task_struct *t;
 	bool start;
+	int err;
 
 	spin_lock(&host->lock);
 	start = !host->thread && !host->stop && !host->dead;
@@ -306,16 +302,14 @@ static int start_link(struct ctm_rhost *host)
 	if (!start)
 		return 0;
 	kref_get(&host->ref);
-	__module_get(THIS_MODULE);
-	t = kthread_run(link_main, host, "ctm-rfile/%x", CTM_GPID_SEQ(host->gpid));
-	if (!IS_ERR(t))
+	err = ctm_link_thread_start(&host->link, "ctm-rfile", CTM_GPID_SEQ(host->gpid));
+	if (!err)
 		return 0;
 	spin_lock(&host->lock);
 	host->thread = false;
 	spin_unlock(&host->lock);
-	module_put(THIS_MODULE);
 	ctm_rhost_put(host);
-	return PTR_ERR(t);
+	return err;
 }
 
 /* Assigns an ID and adds @op to host->ops. Returns false if the list is full or home is lost. */
@@ -691,36 +685,60 @@ static bool over(struct ctm_rhost *host)
 	return yes;
 }
 
-static int link_main(void *arg)
+static bool await_link_needed(struct ctm_link *link, u32 *node)
 {
-	struct ctm_rhost *host = arg;
-	unsigned int retry = RETRY_FIRST_MS;
-	struct ctm_conn *conn;
+	struct ctm_rhost *host = container_of(link, struct ctm_rhost, link);
 
+	*node = CTM_GPID_NODE(host->gpid);
 	while (!over(host)) {
 		wait_event_idle(host->wake, wanted(host));
-		if (link_lost(host))
-			continue;
-		conn = ctm_conn_open(CTM_GPID_NODE(host->gpid), CTM_CHANNEL_RFILE, CONNECT_MS, NULL);
-		if (!IS_ERR(conn) && same_home(host, conn)) {
-			run_session(host, conn);
-			retry = RETRY_FIRST_MS;
-		}
-		ctm_conn_close(conn);
-		if (home_gone(host)) {
-			fail_all(host);
-			ctm_rnodes_wake(host);
-		}
-		if (IS_ERR(conn))
-			retry = min(2 * retry, RETRY_MAX_MS);
-		wait_event_idle_timeout(host->wake, READ_ONCE(host->stop), msecs_to_jiffies(retry));
+		if (!link_lost(host))
+			return true;
 	}
+	return false;
+}
+
+static bool use_connection(struct ctm_link *link, struct ctm_conn *conn, u32 node)
+{
+	struct ctm_rhost *host = container_of(link, struct ctm_rhost, link);
+
+	if (!same_home(host, conn))
+		return false;
+	run_session(host, conn);
+	return true;
+}
+
+static void pause_link(struct ctm_link *link, u32 node, unsigned int delay_ms)
+{
+	struct ctm_rhost *host = container_of(link, struct ctm_rhost, link);
+
+	if (home_gone(host)) {
+		fail_all(host);
+		ctm_rnodes_wake(host);
+	}
+	wait_event_idle_timeout(host->wake, READ_ONCE(host->stop), msecs_to_jiffies(delay_ms));
+}
+
+static void finish_link(struct ctm_link *link)
+{
+	struct ctm_rhost *host = container_of(link, struct ctm_rhost, link);
+
 	fail_all(host);
 	wake_up_all(&host->room);
 	ctm_rnodes_wake(host);
 	ctm_rhost_put(host);
-	module_put_and_kthread_exit(0);
 }
+
+static const struct ctm_link_ops link_ops = {
+	.channel = CTM_CHANNEL_RFILE,
+	.connect_ms = CONNECT_MS,
+	.retry_ms = RETRY_FIRST_MS,
+	.retry_max_ms = RETRY_MAX_MS,
+	.get_target = await_link_needed,
+	.session = use_connection,
+	.pause = pause_link,
+	.finish = finish_link,
+};
 
 /* ---- lifetime ---- */
 
@@ -732,6 +750,7 @@ struct ctm_rhost *ctm_rhost_new(struct ctm_process *p)
 		return NULL;
 	kref_init(&host->ref);
 	host->gpid = p->gpid;
+	host->link.ops = &link_ops;
 	spin_lock_init(&host->lock);
 	mutex_init(&host->send);
 	mutex_init(&host->owner_lock);

@@ -423,6 +423,7 @@ int ctm_term_create(struct ctm_process *p)
 	if (!t)
 		return -ENOMEM;
 	t->p = p;
+	t->link.ops = &ctm_term_link_ops;
 	t->home = ctm_process_is_home(p);
 	spin_lock_init(&t->lock);
 	mutex_init(&t->conn_lock);

@@ -11,6 +11,7 @@
 #include <linux/wait.h>
 
 #include "core/rwire.h"
+#include "net/link.h"
 #include "net/transport.h"
 #include "remote/tty.h"
 
@@ -38,6 +39,7 @@ struct ctm_stream {
  * struct ctm_term - terminal state of a process (p->term), freed with the process
  * @p: the process; constant, holds no reference
  * @home: this node is the process's home; constant
+ * @link: the reconnecting link; constant
  * @lock: protects every field below that names no other rule
  * @wait: woken on every change of state
  * @in: at home, input that the deputy has written and the keeper has not read; on a remote host,
@@ -64,6 +66,7 @@ struct ctm_stream {
 struct ctm_term {
 	struct ctm_process *p;
 	bool home;
+	struct ctm_link link;
 	spinlock_t lock;
 	wait_queue_head_t wait;
 	struct ctm_stream in, out;
@@ -114,6 +117,8 @@ u32 ctm_stream_put(struct ctm_term *t, struct ctm_stream *s, const u8 *data, u32
  * Context: Takes no lock. The caller ensures that the range is in the ring and stays there.
  */
 void ctm_stream_peek(const struct ctm_stream *s, u64 from, u8 *data, u32 len);
+
+extern const struct ctm_link_ops ctm_term_link_ops;
 
 /**
  * ctm_term_link_start() - at home, start the link thread unless it is running

@@ -11,7 +11,6 @@
  * interfere.
  */
 #include <linux/kthread.h>
-#include <linux/module.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
@@ -398,30 +397,49 @@ static bool over(struct ctm_term *t)
 	return yes;
 }
 
-static int link_main(void *arg)
+static bool find_host(struct ctm_link *link, u32 *node)
 {
-	struct ctm_term *t = arg;
-	struct ctm_process *p = t->p;
-	struct ctm_conn *conn;
-	u32 node;
+	struct ctm_term *t = container_of(link, struct ctm_term, link);
 
-	while (!over(t)) {
-		node = READ_ONCE(p->host);
-		conn = ctm_conn_open(node, CTM_CHANNEL_TERM, CONNECT_MS, NULL);
-		if (!IS_ERR(conn))
-			session(t, conn, node);
-		ctm_conn_close(conn);
-		wait_event_idle_timeout(t->wait, READ_ONCE(t->ended) || !READ_ONCE(t->remote) ||
-					READ_ONCE(p->host) != node, msecs_to_jiffies(RETRY_MS));
-	}
-	ctm_process_put(p);
-	module_put_and_kthread_exit(0);
+	if (over(t))
+		return false;
+	*node = READ_ONCE(t->p->host);
+	return true;
 }
+
+static bool use_connection(struct ctm_link *link, struct ctm_conn *conn, u32 node)
+{
+	return !session(container_of(link, struct ctm_term, link), conn, node);
+}
+
+static void pause_link(struct ctm_link *link, u32 node, unsigned int delay_ms)
+{
+	struct ctm_term *t = container_of(link, struct ctm_term, link);
+
+	wait_event_idle_timeout(t->wait, READ_ONCE(t->ended) || !READ_ONCE(t->remote) ||
+				READ_ONCE(t->p->host) != node, msecs_to_jiffies(delay_ms));
+}
+
+static void finish_link(struct ctm_link *link)
+{
+	ctm_process_put(container_of(link, struct ctm_term, link)->p);
+}
+
+const struct ctm_link_ops ctm_term_link_ops = {
+	.channel = CTM_CHANNEL_TERM,
+	.connect_ms = CONNECT_MS,
+	.retry_ms = RETRY_MS,
+	.retry_max_ms = RETRY_MS,
+	.get_target = find_host,
+	.session = use_connection,
+	.pause = pause_link,
+	.finish = finish_link,
+};
 
 void ctm_term_link_start(struct ctm_term *t)
 {
-	struct task_struct *task;
 	bool start;
+	int err;
 
 	spin_lock(&t->lock);
 	start = !t->thread && !t->ended;
@@ -430,16 +448,14 @@ void ctm_term_link_start(struct ctm_term *t)
 	if (!start)
 		return;
 	ctm_process_get(t->p);
-	__module_get(THIS_MODULE);
-	task = kthread_run(link_main, t, "ctm-tlink/%x", CTM_GPID_SEQ(t->p->gpid));
-	if (!IS_ERR(task))
+	err = ctm_link_thread_start(&t->link, "ctm-tlink", CTM_GPID_SEQ(t->p->gpid));
+	if (!err)
 		return;
-	pr_err("continuum: process %s: cannot start the terminal relay thread: %ld\n",
-	       ctm_gpid_words(t->p->gpid), PTR_ERR(task));
+	pr_err("continuum: process %s: cannot start the terminal relay thread: %d\n",
+	       ctm_gpid_words(t->p->gpid), err);
 	spin_lock(&t->lock);
 	t->thread = false;
 	spin_unlock(&t->lock);
-	module_put(THIS_MODULE);
 	ctm_process_put(t->p);
 }
 
