@@ -75,7 +75,7 @@ int ctm_process_init(void)
 {
 	int err;
 
-	works = alloc_workqueue("continuum_process", WQ_UNBOUND, 0);
+	works = alloc_workqueue("ctm_process", WQ_UNBOUND, 0);
 	if (!works)
 		return -ENOMEM;
 	err = ctm_registry_init(&process_ops);

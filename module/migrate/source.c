@@ -1250,7 +1250,7 @@ out:
 int ctm_journey_init(void)
 {
 	/* High priority: the process is frozen while a worker runs, and this node may be busy. */
-	workers = alloc_workqueue("continuum", WQ_UNBOUND | WQ_HIGHPRI, ATTEMPTS_MAX);
+	workers = alloc_workqueue("ctm_migrate", WQ_UNBOUND | WQ_HIGHPRI, ATTEMPTS_MAX);
 	if (!workers)
 		return -ENOMEM;
 	return 0;

@@ -389,7 +389,7 @@ int ctm_rfile_init(void)
 {
 	int err;
 
-	ctm_rfile_wq = alloc_workqueue("continuum_rfile", WQ_UNBOUND, 0);
+	ctm_rfile_wq = alloc_workqueue("ctm_rfile", WQ_UNBOUND, 0);
 	if (!ctm_rfile_wq)
 		return -ENOMEM;
 	err = ctm_remote_init();

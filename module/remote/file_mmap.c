@@ -460,7 +460,7 @@ int ctm_rfile_mmap(struct file *f, struct vm_area_struct *vma)
 
 int ctm_rfile_map_init(void)
 {
-	writers = alloc_workqueue("continuum_map", WQ_UNBOUND, 0);
+	writers = alloc_workqueue("ctm_map", WQ_UNBOUND, 0);
 	return writers ? 0 : -ENOMEM;
 }
 

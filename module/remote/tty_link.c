@@ -585,7 +585,7 @@ static void serve_tty_conn(struct ctm_conn *conn)
 
 int ctm_term_init(void)
 {
-	watch_wq = alloc_workqueue("continuum_term", WQ_UNBOUND, 0);
+	watch_wq = alloc_workqueue("ctm_term", WQ_UNBOUND, 0);
 	if (!watch_wq)
 		return -ENOMEM;
 	ctm_channel_serve(CTM_CHANNEL_TERM, serve_tty_conn);
