@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * census NODE... - who is there? Forks itself onto every node that is named; census.asm in C
+ * census NODE...
+ *
+ * Forks a child onto each named node and prints where the children ran. This is the C version of
+ * census.asm.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -13,8 +16,8 @@
 static char names[NODES][CTM_NAME_MAX];
 static struct ctm_fork_child children[NODES];
 
-/* what a child does: it leaves the name of the node on which it finds itself */
-static int answer(int fd)
+/* Runs in a child: return the name of the current node as the result. */
+static int report_host(int fd)
 {
 	struct ctm_info info;
 	int error = continuum_info(fd, 0, &info);
@@ -40,7 +43,7 @@ int main(int argc, char **argv)
 		snprintf(names[i], CTM_NAME_MAX, "%s", argv[1 + i]);
 	made = continuum_dist_fork(fd, children, (uint32_t)nodes, names, (uint32_t)nodes, NULL, reason);
 	if (!made)
-		return answer(fd);
+		return report_host(fd);
 	if (made < 0)
 		return printf("nobody could be sent: %s %s\n", strerror(-made), reason), 1;
 	for (int i = 0; i < nodes; i++)

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * healing TARGET [NODE...] - a counter that goes on when the node that counts dies;
- * healing.asm in C, where it is explained
+ * healing TARGET [NODE...]
+ *
+ * A counter that survives the crash of the node that is counting. This is the C version of
+ * healing.asm, which explains the method.
  */
 #include <errno.h>
 #include <stdint.h>
@@ -18,7 +20,7 @@
 
 static char names[NODES][CTM_NAME_MAX];
 
-static int work(int fd, uint64_t counter, uint64_t target)
+static int count_up(int fd, uint64_t counter, uint64_t target)
 {
 	for (int i = 0; i < TERM && counter < target; i++) {
 		usleep(100000);
@@ -29,8 +31,8 @@ static int work(int fd, uint64_t counter, uint64_t target)
 	return 0;
 }
 
-/* Until it has ended, or its host does not answer.  Return: did it end by itself */
-static int await(int fd, uint64_t gpid, uint64_t *counter, struct ctm_wait *record)
+/* Wait until the worker ends or its host stops answering. Return: true if it exited normally. */
+static int wait_for_worker(int fd, uint64_t gpid, uint64_t *counter, struct ctm_wait *record)
 {
 	struct ctm_info info;
 
@@ -64,10 +66,10 @@ int main(int argc, char **argv)
 		int made = continuum_dist_fork(fd, &child, 1, &names[node], nodes > 0, NULL, reason);
 
 		if (!made)
-			return work(fd, counter, target);
+			return count_up(fd, counter, target);
 		if (made < 0 && !--tries)
 			return printf("cannot fork: %s %s\n", strerror(-made), reason), 1;
-		if (made > 0 && await(fd, child.gpid, &counter, &record)) {
+		if (made > 0 && wait_for_worker(fd, child.gpid, &counter, &record)) {
 			printf("%s %llu\n", record.host_name, (unsigned long long)counter);
 			tries = TRIES;
 		} else {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pingpong COUNT NODE... - a counter that hops from node to node; pingpong.asm in C
+ * pingpong COUNT NODE...
+ *
+ * A counter that migrates itself from node to node. This is the C version of pingpong.asm.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -15,7 +17,7 @@ static int hop(int fd, const char *node)
 	struct ctm_migrate m;
 	int error;
 
-	/* busy: the last hop is not quite over */
+	/* EBUSY means that the previous migration is still finishing. */
 	while ((error = continuum_migrate(fd, 0, node, &m)) == -EBUSY)
 		usleep(10000);
 	if (error)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * main.c - continuumctl: the table of commands, and help
+ * The entry point of continuumctl: the command table and the help texts.
  */
 #include <stdio.h>
 #include <string.h>
@@ -14,8 +14,8 @@
 	"  --family GPID    that process and all that descend from it\n" \
 	"  --all            all processes; without being root: all of one's own\n"
 
-#define ACTS	true	/* -j gives the outcome: see outcome.h */
-#define SHOWS	false	/* it has an output of its own */
+#define ACTS	true	/* -j prints an outcome object; see outcome.h */
+#define SHOWS	false	/* the command has its own output format */
 
 static const struct command commands[] = {
 	{ "up", "[-j] [--module FILE] [ADDR[:PORT]...]", "load the module, start the daemon, join the configured seeds",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * address.c - addresses of nodes as people write them
+ * Parses and formats node addresses.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -11,8 +11,8 @@
 
 #include "cluster.h"
 
-/* "[host]:port", "host:port", "host", or a bare IPv6 address: several colons. */
-static int split(const char *text, char *host, size_t room, const char **port)
+/* Split "[host]:port", "host:port", "host", or a bare IPv6 address (several colons). */
+static int split_host_port(const char *text, char *host, size_t room, const char **port)
 {
 	const char *end = text + strlen(text);
 	const char *colon = strrchr(text, ':');
@@ -51,7 +51,7 @@ static int parse_port(const char *text, uint16_t *port)
 	return 0;
 }
 
-static int resolve(const char *host, struct address *address)
+static int resolve_host(const char *host, struct address *address)
 {
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
 	struct addrinfo *found;
@@ -76,9 +76,9 @@ int address_parse(const char *text, struct address *address)
 	char host[256];
 
 	memset(address, 0, sizeof(*address));
-	if (split(text, host, sizeof(host), &port) || parse_port(port, &address->port))
+	if (split_host_port(text, host, sizeof(host), &port) || parse_port(port, &address->port))
 		return -EINVAL;
-	return resolve(host, address);
+	return resolve_host(host, address);
 }
 
 const char *address_print(const struct address *address, char text[64])

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * base64.c - RFC 4648, strict: one text for each key
+ * Base64 (RFC 4648). Decoding is strict, so each key has exactly one encoding.
  */
 #include <errno.h>
 #include <string.h>
@@ -35,7 +35,7 @@ static int digit_value(char c)
 	return at ? (int)(at - digits) : -1;
 }
 
-/* Up to three bytes of four characters; bits beyond them must be zero. */
+/* Decode four characters into @n bytes, at most three. The unused bits must be zero. */
 static int decode_group(const char *text, unsigned char *data, size_t n)
 {
 	unsigned int v = 0;

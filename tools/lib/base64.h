@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * base64.h - the form in which a cluster key is stored (RFC 4648, padded)
+ * Base64 with padding (RFC 4648), the format of cluster key files.
  */
 #ifndef CONTINUUM_BASE64_H
 #define CONTINUUM_BASE64_H
@@ -9,10 +9,22 @@
 
 #define BASE64_LENGTH(bytes)	(((bytes) + 2) / 3 * 4)
 
-/** base64_encode() - @text has room for BASE64_LENGTH(@length) + 1 */
+/**
+ * base64_encode() - encode bytes
+ * @data: the bytes
+ * @length: number of bytes
+ * @text: output buffer of BASE64_LENGTH(@length) + 1 bytes
+ */
 void base64_encode(const unsigned char *data, size_t length, char *text);
 
-/** base64_decode() - exactly @length bytes from exactly @text.  Return: 0 or -EINVAL */
+/**
+ * base64_decode() - decode a whole string
+ * @text: the string
+ * @data: output buffer
+ * @length: exact number of bytes that @text must encode
+ *
+ * Return: 0 or -EINVAL.
+ */
 int base64_decode(const char *text, unsigned char *data, size_t length);
 
 #endif /* CONTINUUM_BASE64_H */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * blocks.c - the calls of /dev/continuum for blocks, and their names as text
+ * Wrappers for the block store ioctls, and conversion of block names to and from text.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -33,7 +33,7 @@ int continuum_put(int fd, uint32_t flags, const void *data, size_t length,
 	int error;
 
 	if (length > CTM_BLOCK_MAX)
-		b.len = CTM_BLOCK_MAX + 1;	/* which the kernel refuses, in its words */
+		b.len = CTM_BLOCK_MAX + 1;	/* let the kernel reject it with its own message */
 	error = continuum_blocks(fd, CTM_IOC_PUT, flags, &b, 1, 0, reason);
 	memcpy(name, b.name, CTM_BLOCK_NAME);
 	return error;
@@ -79,7 +79,7 @@ int continuum_locate(int fd, struct ctm_locate *l, struct ctm_holder *holders, u
 	return ioctl(fd, CTM_IOC_LOCATE, l) < 0 ? -errno : 0;
 }
 
-static int digit(char c)
+static int hex_value(char c)
 {
 	if (c >= '0' && c <= '9')
 		return c - '0';
@@ -95,7 +95,7 @@ int continuum_block_parse(const char *text, uint8_t name[CTM_BLOCK_NAME])
 	if (strlen(text) != 2 * CTM_BLOCK_NAME)
 		return -EINVAL;
 	for (int i = 0; i < CTM_BLOCK_NAME; i++) {
-		int high = digit(text[2 * i]), low = digit(text[2 * i + 1]);
+		int high = hex_value(text[2 * i]), low = hex_value(text[2 * i + 1]);
 
 		if (high < 0 || low < 0)
 			return -EINVAL;

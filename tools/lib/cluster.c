@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * cluster.c - attributes to structures
+ * Queries the module over netlink and converts the attributes to structures.
  */
 #include <errno.h>
 #include <linux/genetlink.h>
@@ -91,12 +91,12 @@ int cluster_node(struct netlink *nl, struct node *node)
 	return netlink_send(nl, netlink_begin(nl, CTM_CMD_NODE_GET, false), take_node, node);
 }
 
-/* One more element, zeroed, or NULL. */
+/* Append a zeroed element. Return: the element, or NULL. */
 static void *list_grow(struct list *list, size_t size)
 {
 	char *items = list->items;
 
-	if (!(list->count & (list->count - 1))) {	/* 0 and each power of two */
+	if (!(list->count & (list->count - 1))) {	/* full at 0 and at each power of two */
 		items = realloc(items, (list->count ? 2 * list->count : 1) * size);
 		if (!items)
 			return NULL;
@@ -163,7 +163,7 @@ static int take_process(const struct nlmsghdr *message, void *data)
 	return 0;
 }
 
-static int fetch(struct netlink *nl, struct nlmsghdr *request,
+static int fetch_list(struct netlink *nl, struct nlmsghdr *request,
 		 int (*answer)(const struct nlmsghdr *message, void *data), struct list *list)
 {
 	int result;
@@ -179,7 +179,7 @@ static int fetch(struct netlink *nl, struct nlmsghdr *request,
 
 int cluster_peers(struct netlink *nl, struct list *peers)
 {
-	return fetch(nl, netlink_begin(nl, CTM_CMD_PEER_GET, true), take_peer, peers);
+	return fetch_list(nl, netlink_begin(nl, CTM_CMD_PEER_GET, true), take_peer, peers);
 }
 
 int cluster_processes(struct netlink *nl, bool ended, struct list *processes)
@@ -188,7 +188,7 @@ int cluster_processes(struct netlink *nl, bool ended, struct list *processes)
 
 	if (ended)
 		mnl_attr_put(request, CTM_PROCESS_A_ENDED, 0, NULL);
-	return fetch(nl, request, take_process, processes);
+	return fetch_list(nl, request, take_process, processes);
 }
 
 static int take_store(const struct nlmsghdr *message, void *data)
@@ -218,7 +218,7 @@ static int take_store(const struct nlmsghdr *message, void *data)
 
 int cluster_stores(struct netlink *nl, struct list *stores)
 {
-	return fetch(nl, netlink_begin(nl, CTM_CMD_BLOCKS_GET, true), take_store, stores);
+	return fetch_list(nl, netlink_begin(nl, CTM_CMD_BLOCKS_GET, true), take_store, stores);
 }
 
 static int take_node_name(const struct nlattr *const *a, struct list *nodes)
@@ -227,7 +227,7 @@ static int take_node_name(const struct nlattr *const *a, struct list *nodes)
 	uint32_t id = netlink_u32(a[CTM_BLOCK_A_NODE]);
 	struct node_name *node;
 
-	/* one that has many is announced more than once */
+	/* A node with many blocks is announced more than once. */
 	if (nodes->count && last->id == id)
 		return 0;
 	node = list_grow(nodes, sizeof(*node));
@@ -306,7 +306,7 @@ int cluster_store(struct netlink *nl, struct store *store)
 	int error;
 
 	mnl_attr_put(request, CTM_BLOCKS_A_HERE, 0, NULL);
-	error = fetch(nl, request, take_store, &stores);
+	error = fetch_list(nl, request, take_store, &stores);
 	if (!error && !stores.count)
 		error = -ENODATA;
 	if (!error)
@@ -346,5 +346,5 @@ int cluster_events(struct netlink *nl, const uint64_t *since, struct list *event
 
 	if (since)
 		mnl_attr_put_u64(request, CTM_EVENT_A_SEQ, *since);
-	return fetch(nl, request, take_event, events);
+	return fetch_list(nl, request, take_event, events);
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * cluster.h - what the kernel knows of this node, its peers and the processes
+ * The kernel's view of this node, its peers, processes, blocks and events.
  *
- * Copies of what CTM_CMD_NODE_GET, PEER_GET and PROCESS_GET answer; see
- * <linux/continuum_netlink.h> for the meaning and the units of each value.
+ * The structures are copies of netlink replies. <linux/continuum_netlink.h> documents the meaning
+ * and the unit of each value.
  */
 #ifndef CONTINUUM_LIB_CLUSTER_H
 #define CONTINUUM_LIB_CLUSTER_H
@@ -16,14 +16,14 @@
 
 #define CLUSTER_COUNTERS_MAX	64
 
-/** struct address - as attributes carry it: 4 or 16 bytes, 0 for none */
+/* A node address. @length is 4 (IPv4), 16 (IPv6) or 0 (none). */
 struct address {
 	uint8_t bytes[16];
 	uint8_t length;
 	uint16_t port;
 };
 
-/** struct load - thousandths, see CTM_NODE_A_LOAD */
+/* The load of a node. All but the last two are in thousandths; see CTM_NODE_A_LOAD. */
 struct load {
 	uint32_t load, pressure, cpu, mem, runnable, free_mib, processes;
 };
@@ -68,7 +68,7 @@ struct peer {
 	char mode[16];			/* normal, ejecting, draining */
 };
 
-/** struct store - of one node; struct ctm_bw_status of the module */
+/* Block store statistics of one node; struct ctm_bw_status in the module. */
 struct store {
 	uint32_t id;
 	char name[CTM_NAME_MAX];
@@ -76,17 +76,17 @@ struct store {
 		 corrupt, repaired;
 };
 
-/** struct holding - that a node holds a block, or, with @error, does not say what it holds */
+/* One copy of a block on a node. If @error is set, the node could not be queried instead. */
 struct holding {
 	uint32_t node;
 	int error;			/* -errno */
 	uint8_t name[CTM_BLOCK_NAME];
 	uint32_t len, copies;
 	bool corrupt;
-	size_t first, owners;		/* of the list of owners */
+	size_t first, owners;		/* start and length of a range in holdings.owners */
 };
 
-/** struct block_owner - @family 0: @uid has pinned it; else @uid stored it for that */
+/* If @family is 0, user @uid has pinned the block. Otherwise @uid stored it for that family. */
 struct block_owner {
 	uint32_t uid;
 	uint64_t family;
@@ -97,7 +97,7 @@ struct node_name {
 	char name[CTM_NAME_MAX];
 };
 
-/** struct event - see CTM_CMD_EVENT; what an event does not have is 0 or "" */
+/* An event; see CTM_CMD_EVENT. Absent fields are 0 or "". */
 struct event {
 	uint32_t type;			/* enum ctm_nl_event */
 	uint64_t time_ns;
@@ -105,53 +105,113 @@ struct event {
 	uint32_t node;
 	char node_name[CTM_NAME_MAX];
 	char text[CTM_REASON_MAX];
-	uint64_t seq, stream;		/* 0: of a module that does not number them */
+	uint64_t seq, stream;		/* 0 if the module does not number its events */
 };
 
-/** struct list - @count elements of the called function's kind; free(list->items) */
+/* An array whose element type depends on the function that filled it. The caller frees @items. */
 struct list {
 	void *items;
 	size_t count;
 };
 
 int cluster_node(struct netlink *nl, struct node *node);
-/** cluster_peers() - struct peer, without this node */
+
+/**
+ * cluster_peers() - list the other nodes
+ * @nl: an open netlink socket
+ * @peers: receives a list of &struct peer
+ *
+ * Return: 0 or -errno.
+ */
 int cluster_peers(struct netlink *nl, struct list *peers);
-/** cluster_processes() - struct ctm_info; @ended: exit records too */
+
+/**
+ * cluster_processes() - list the processes of the cluster
+ * @nl: an open netlink socket
+ * @ended: include exit records
+ * @processes: receives a list of &struct ctm_info
+ *
+ * Return: 0 or -errno.
+ */
 int cluster_processes(struct netlink *nl, bool ended, struct list *processes);
-/** cluster_stores() - struct store, this node's, too */
+
+/**
+ * cluster_stores() - get the block store statistics of all nodes, including this one
+ * @nl: an open netlink socket
+ * @stores: receives a list of &struct store
+ *
+ * Return: 0 or -errno.
+ */
 int cluster_stores(struct netlink *nl, struct list *stores);
-/** cluster_store() - this node's alone: nobody else is asked */
+
+/**
+ * cluster_store() - get the block store statistics of this node, without contacting peers
+ * @nl: an open netlink socket
+ * @store: receives the statistics
+ *
+ * Return: 0 or -errno.
+ */
 int cluster_store(struct netlink *nl, struct store *store);
 
-/** struct holdings - struct holding, struct block_owner, struct node_name of those that were asked */
+/* Lists of struct holding, of struct block_owner, and of struct node_name for the queried nodes. */
 struct holdings {
 	struct list items, owners, nodes;
 };
 
 /**
- * cluster_holdings() - of node @node, or, when it is 0, of all: blocks that the caller may read
- * -EOPNOTSUPP: the module is too old for that.  holdings_free() in either case
+ * cluster_holdings() - list the copies of the blocks that the caller may read
+ * @nl: an open netlink socket
+ * @node: id of the node to query, or 0 for all
+ * @holdings: receives the lists; call holdings_free() even after a failure
+ *
+ * Return: 0, -EOPNOTSUPP if the module is too old, or another -errno.
  */
 int cluster_holdings(struct netlink *nl, uint32_t node, struct holdings *holdings);
 void holdings_free(struct holdings *holdings);
 
-/** cluster_event() - from a message that netlink_events() hands over */
+/**
+ * cluster_event() - decode an event
+ * @message: a message from netlink_events()
+ * @event: receives the event
+ */
 void cluster_event(const struct nlmsghdr *message, struct event *event);
 
 /**
- * cluster_events() - struct event: the kept ones behind number *@since, or only the newest (NULL)
- * -EOPNOTSUPP: the module is too old for that
+ * cluster_events() - fetch events from the module's history
+ * @nl: an open netlink socket
+ * @since: fetch all after this number; NULL for only the newest
+ * @events: receives a list of &struct event
+ *
+ * Return: 0, -EOPNOTSUPP if the module is too old, or another -errno.
  */
 int cluster_events(struct netlink *nl, const uint64_t *since, struct list *events);
 
-/** names_find_id() - of this node or a peer.  Return: 0, -ESRCH, or -errno */
+/**
+ * names_find_id() - look up this node or a peer by name
+ * @name: the name
+ * @id: receives the node id
+ *
+ * Return: 0, -ESRCH if there is no such node, or another -errno.
+ */
 int names_find_id(const char *name, uint32_t *id);
 int names_find_name(uint32_t id, char name[CTM_NAME_MAX]);
 
-/** address_parse() - "ADDR", "ADDR:PORT", "[ADDR6]:PORT", or a host name in place of ADDR; without a port: CTM_PORT */
+/**
+ * address_parse() - parse and resolve an address
+ * @text: "ADDR", "ADDR:PORT" or "[ADDR6]:PORT"; ADDR may be a host name
+ * @address: receives the address; the port defaults to CTM_PORT
+ *
+ * Return: 0 or -errno.
+ */
 int address_parse(const char *text, struct address *address);
-/** address_print() - "10.0.0.1:7117".  Return: @text */
+
+/**
+ * address_print() - format an address, as in "10.0.0.1:7117"
+ * @address: the address
+ * @text: output buffer
+ *
+ * Return: @text.
+ */
 const char *address_print(const struct address *address, char text[64]);
 
 #endif /* CONTINUUM_LIB_CLUSTER_H */

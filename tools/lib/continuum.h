@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * continuum.h - the C library of Continuum
+ * libcontinuum, the C library of Continuum.
  *
- * Thin wrappers of the calls of /dev/continuum, which <linux/continuum.h>
- * documents, and the printed form of GPIDs.  Nothing here keeps state: a caller
- * opens the device once and passes the descriptor.
+ * It has thin wrappers for the ioctls of /dev/continuum, which <linux/continuum.h> documents, and
+ * converts GPIDs to and from text. The library has no state: open the device once and pass the
+ * descriptor to each call.
  *
- * Unless said otherwise, a function returns 0 or a negative errno.  Those that
- * take @reason (CTM_REASON_MAX bytes, or NULL) leave there what the kernel said
- * about an error, or an empty string.
+ * Unless stated otherwise, functions return 0 or a negative errno. @reason is NULL or a buffer of
+ * CTM_REASON_MAX bytes. It receives the kernel's error message, or an empty string.
  *
  * Link with -lcontinuum -lmnl.
  */
@@ -24,140 +23,305 @@
 extern "C" {
 #endif
 
-/** CONTINUUM_GPID_MAX - a printed GPID with its NUL: node name, dot, sequence */
+/* Buffer size for a printed GPID: node name, dot, sequence number and NUL. */
 #define CONTINUUM_GPID_MAX	(CTM_NAME_MAX + 11)
 
-/** continuum_open() - open /dev/continuum, close-on-exec.  Return: fd or -errno (ENOENT: module not loaded) */
+/**
+ * continuum_open() - open /dev/continuum with close-on-exec
+ *
+ * Return: a descriptor, -ENOENT if the module is not loaded, or another -errno.
+ */
 int continuum_open(void);
 
-/** continuum_info() - what is known of @gpid (0: the caller) */
+/**
+ * continuum_info() - get the state of a process
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process, or 0 for the caller
+ * @info: receives the state
+ */
 int continuum_info(int fd, uint64_t gpid, struct ctm_info *info);
 
 /**
- * continuum_migrate() - move a process, or with @gpid 0 the calling process itself
- * @node:   name of a node, "any" or "home"
- * @result: receives node, times, bytes and reason; may be NULL
+ * continuum_migrate() - migrate a process
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process, or 0 for the caller
+ * @node: a node name, "any" or "home"
+ * @result: receives the node, times, size and error message; may be NULL
  *
- * Returns when the process runs at its new host.  Who moves itself must have no other threads and
- * no children: of these others can move it, with its GPID.
+ * The call returns when the process is running on the destination. A process that migrates itself
+ * must have no other threads and no children. Another process can migrate it by its GPID even
+ * then.
  */
 int continuum_migrate(int fd, uint64_t gpid, const char *node, struct ctm_migrate *result);
 
-/** continuum_migrate_as() - with @flags: 0 or CTM_MIGRATE_CLUSTER */
+/**
+ * continuum_migrate_as() - like continuum_migrate(), with flags
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process, or 0 for the caller
+ * @node: a node name, "any" or "home"
+ * @flags: 0 or CTM_MIGRATE_CLUSTER
+ * @result: receives the result; may be NULL
+ */
 int continuum_migrate_as(int fd, uint64_t gpid, const char *node, uint32_t flags,
 			 struct ctm_migrate *result);
 
-/** continuum_worked() - the caller does useful work; @ttl, if not NULL: what that gives it */
+/**
+ * continuum_worked() - report that the caller has done useful work
+ * @fd: descriptor from continuum_open()
+ * @ttl: receives the caller's new time to live; may be NULL
+ */
 int continuum_worked(int fd, uint32_t *ttl);
 
-/** continuum_wait() - wait for the end of a process; @flags: CTM_WAIT_NOHANG, CTM_WAIT_CHILD */
+/**
+ * continuum_wait() - wait for a process to end
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process
+ * @flags: CTM_WAIT_NOHANG, CTM_WAIT_CHILD
+ * @result: receives the exit record
+ */
 int continuum_wait(int fd, uint64_t gpid, uint32_t flags, struct ctm_wait *result);
 
 /**
- * continuum_dist_fork() - fork the caller onto nodes of the cluster; its own children stay with it
- * @children: @count of them, filled in the parent
- * @nodes:    @nnodes names: child i goes to node i modulo @nnodes; none: the cluster chooses
- * @index:    in a child, which it is; may be NULL
+ * continuum_dist_fork() - fork the caller onto nodes of the cluster
+ * @fd: descriptor from continuum_open()
+ * @children: array of @count entries, filled in the parent
+ * @count: number of children
+ * @nodes: node names; child i starts on node i modulo @nnodes
+ * @nnodes: number of @nodes, or 0 to let the cluster choose
+ * @index: in a child, receives its index; may be NULL
+ * @reason: receives the kernel's error message; may be NULL
  *
- * Return: in the parent the number of children that exist; 0 in a child; -errno: none does.
+ * The caller's existing children are not copied.
+ *
+ * Return: the number of children created in the parent, 0 in a child, or -errno if no child was
+ * created.
  */
 int continuum_dist_fork(int fd, struct ctm_fork_child *children, uint32_t count,
 			const char (*nodes)[CTM_NAME_MAX], uint32_t nnodes, uint32_t *index,
 			char *reason);
 
-/** continuum_result() - what the caller leaves behind when it ends, up to CTM_RESULT_MAX bytes */
+/**
+ * continuum_result() - set the result that is stored in the caller's exit record
+ * @fd: descriptor from continuum_open()
+ * @data: the result
+ * @length: its size, at most CTM_RESULT_MAX bytes
+ */
 int continuum_result(int fd, const void *data, size_t length);
 
-/** continuum_signal() - send @sig to a process; @flags: 0 or CTM_SIGNAL_GROUP; @timeout_ms 0: 10 s */
+/**
+ * continuum_signal() - send a signal to a process
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process
+ * @sig: the signal
+ * @flags: 0 or CTM_SIGNAL_GROUP
+ * @timeout_ms: how long to wait for confirmation; 0 means 10 s
+ * @reason: receives the kernel's error message; may be NULL
+ */
 int continuum_signal(int fd, uint64_t gpid, int sig, uint32_t flags, uint32_t timeout_ms,
 		     char *reason);
 
+/**
+ * continuum_destroy() - destroy a process
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process
+ * @reason: receives the kernel's error message; may be NULL
+ */
 int continuum_destroy(int fd, uint64_t gpid, char *reason);
-int continuum_suspend(int fd, uint64_t gpid, char *reason);
-int continuum_resume(int fd, uint64_t gpid, char *reason);
-int continuum_recover(int fd, uint64_t gpid, char *reason);	/* reason: also on success */
 
 /**
- * continuum_checkpoint() - the image of a process, to be read from @fd, on which nothing else was done
- * @result: receives what is known of it, and reason
+ * continuum_suspend() - freeze a process until continuum_resume()
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process
+ * @reason: receives the kernel's error message; may be NULL
+ */
+int continuum_suspend(int fd, uint64_t gpid, char *reason);
+
+/**
+ * continuum_resume() - resume a suspended process
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process
+ * @reason: receives the kernel's error message; may be NULL
+ */
+int continuum_resume(int fd, uint64_t gpid, char *reason);
+
+/**
+ * continuum_recover() - resolve the limbo of a process
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process
+ * @reason: receives the kernel's error message; may be NULL
+ */
+int continuum_recover(int fd, uint64_t gpid, char *reason);	/* @reason is also set on success */
+
+/**
+ * continuum_checkpoint() - dump a process; the image can then be read from @fd
+ * @fd: a descriptor from continuum_open() that was not used for anything else
+ * @gpid: the process
+ * @result: receives the description of the image and the error message
  */
 int continuum_checkpoint(int fd, uint64_t gpid, struct ctm_checkpoint *result);
-/** continuum_checkpoint_to() - the same, written to @file: see CTM_CHECKPOINT_FILE */
-int continuum_checkpoint_to(int fd, uint64_t gpid, int file, struct ctm_checkpoint *result);
+
 /**
- * continuum_restore() - one of the two calls of CTM_IOC_RESTORE
- * @r: all but its size is set; receives gpid and reason
+ * continuum_checkpoint_to() - dump a process directly into a file; see CTM_CHECKPOINT_FILE
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process
+ * @file: descriptor of the file
+ * @result: receives the description of the image and the error message
+ */
+int continuum_checkpoint_to(int fd, uint64_t gpid, int file, struct ctm_checkpoint *result);
+
+/**
+ * continuum_restore() - make one of the two CTM_IOC_RESTORE calls
+ * @fd: descriptor from continuum_open()
+ * @r: the arguments, except for the size; receives the GPID and the error message
  */
 int continuum_restore(int fd, struct ctm_restore *r);
 
-/** continuum_set() - change a property of a process; @property: enum ctm_property */
+/**
+ * continuum_set() - change a property of a process
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process
+ * @property: an &enum ctm_property
+ * @value: the new value
+ * @reason: receives the kernel's error message; may be NULL
+ */
 int continuum_set(int fd, uint64_t gpid, uint32_t property, uint64_t value, char *reason);
 
 /**
- * continuum_explain() - what would stop or slow a move
- * @node:   target to check against, or "" for none
- * @text:   receives the findings, one a line, always NUL terminated
- * @length: room at @text
+ * continuum_explain() - find out what would prevent or slow down a migration
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process
+ * @node: destination to check against, or "" for none
+ * @text: receives the findings, one per line, always NUL-terminated
+ * @length: size of @text
  * @result: receives the counts; may be NULL
  */
 int continuum_explain(int fd, uint64_t gpid, const char *node, char *text, size_t length,
 		      struct ctm_explain *result);
 
 /**
- * continuum_tree() - what a process consists of
- * @list:  receives up to @room of them, which is at most CTM_TREE_MAX
- * @count: receives how many there are
+ * continuum_tree() - list the members of a process
+ * @fd: descriptor from continuum_open()
+ * @gpid: the process
+ * @list: receives up to @room members
+ * @room: capacity of @list, at most CTM_TREE_MAX
+ * @count: receives the total number of members
  */
 int continuum_tree(int fd, uint64_t gpid, struct ctm_tree_process *list, uint32_t room,
 		   uint32_t *count);
 
 /* ---- blocks ---- */
 
-/** CONTINUUM_BLOCK_TEXT - a printed name with its NUL */
+/* Buffer size for a printed block name, including the NUL. */
 #define CONTINUUM_BLOCK_TEXT	(2 * CTM_BLOCK_NAME + 1)
 
 /**
- * continuum_blocks() - one of CTM_IOC_PUT, GET, PIN, DROP, with many blocks
- * @flags:  CTM_BLOCKS_*
- * @copies: PUT, PIN: 0 for 2; else 0
+ * continuum_blocks() - operate on several blocks in one call
+ * @fd: descriptor from continuum_open()
+ * @request: CTM_IOC_PUT, CTM_IOC_GET, CTM_IOC_PIN or CTM_IOC_DROP
+ * @flags: CTM_BLOCKS_*
+ * @list: the blocks; each receives its own error
+ * @count: number of blocks
+ * @copies: number of copies for PUT and PIN, where 0 means 2; otherwise 0
+ * @reason: receives the kernel's error message; may be NULL
  *
- * Each block has its own error; what is returned is that of the first that failed.
+ * Return: 0, or the error of the first block that failed.
  */
 int continuum_blocks(int fd, unsigned long request, uint32_t flags, struct ctm_block *list,
 		     uint32_t count, uint32_t copies, char *reason);
 
-/** continuum_put() - one block; for the family of the caller, or with CTM_BLOCKS_PIN for its user */
+/**
+ * continuum_put() - store one block
+ * @fd: descriptor from continuum_open()
+ * @flags: 0 if the caller's family owns it, CTM_BLOCKS_PIN if the caller's user does
+ * @data: the content
+ * @length: its size
+ * @name: receives the name of the block
+ * @reason: receives the kernel's error message; may be NULL
+ */
 int continuum_put(int fd, uint32_t flags, const void *data, size_t length,
 		  uint8_t name[CTM_BLOCK_NAME], char *reason);
-/** continuum_get() - one block; @length: in: room, out: its length, also with -EMSGSIZE */
+
+/**
+ * continuum_get() - fetch one block
+ * @fd: descriptor from continuum_open()
+ * @name: name of the block
+ * @data: receives the content
+ * @length: size of @data on entry; length of the block on return, also with -EMSGSIZE
+ * @reason: receives the kernel's error message; may be NULL
+ */
 int continuum_get(int fd, const uint8_t name[CTM_BLOCK_NAME], void *data, size_t *length,
 		  char *reason);
+
+/**
+ * continuum_pin() - pin one block for the caller's user
+ * @fd: descriptor from continuum_open()
+ * @name: name of the block
+ * @reason: receives the kernel's error message; may be NULL
+ */
 int continuum_pin(int fd, const uint8_t name[CTM_BLOCK_NAME], char *reason);
+
+/**
+ * continuum_drop() - give up ownership of one block
+ * @fd: descriptor from continuum_open()
+ * @flags: CTM_BLOCKS_*
+ * @name: name of the block
+ * @reason: receives the kernel's error message; may be NULL
+ */
 int continuum_drop(int fd, uint32_t flags, const uint8_t name[CTM_BLOCK_NAME], char *reason);
-/** continuum_locate() - @l: name: in, the rest out; @holders has @room places */
+
+/**
+ * continuum_locate() - find the nodes that hold a block
+ * @fd: descriptor from continuum_open()
+ * @l: has the name on entry, and receives the other fields
+ * @holders: receives the nodes
+ * @room: capacity of @holders
+ */
 int continuum_locate(int fd, struct ctm_locate *l, struct ctm_holder *holders, uint32_t room);
 
-/** continuum_block_parse() - 64 hexadecimal digits; pure.  Return: 0 or -EINVAL */
+/**
+ * continuum_block_parse() - parse a block name
+ * @text: 64 hexadecimal digits
+ * @name: receives the name
+ *
+ * Return: 0 or -EINVAL.
+ */
 int continuum_block_parse(const char *text, uint8_t name[CTM_BLOCK_NAME]);
-/** continuum_block_print() - Return: @text */
+
+/**
+ * continuum_block_print() - format a block name
+ * @name: name of the block
+ * @text: output buffer
+ *
+ * Return: @text.
+ */
 const char *continuum_block_print(const uint8_t name[CTM_BLOCK_NAME], char text[CONTINUUM_BLOCK_TEXT]);
 
 /**
- * continuum_gpid_split() - take "NODE.SEQ" apart at its last dot; pure
+ * continuum_gpid_split() - split "NODE.SEQ" at its last dot, without querying the kernel
+ * @text: the printed GPID
+ * @node: receives the node name
+ * @sequence: receives the sequence number
  *
- * Return: 0, or -EINVAL when @text has not that form.
+ * Return: 0, or -EINVAL if @text is malformed.
  */
 int continuum_gpid_split(const char *text, char node[CTM_NAME_MAX], uint32_t *sequence);
 
 /**
- * continuum_gpid_parse() - the GPID that "NODE.SEQ" or "#HEXID.SEQ" names
+ * continuum_gpid_parse() - parse a GPID, asking the kernel for the id of the node
+ * @text: "NODE.SEQ" or "#HEXID.SEQ"
+ * @gpid: receives the GPID
  *
- * Asks the kernel for the id of the node.  Return: 0, -EINVAL for a text of
- * another form, -ESRCH when the cluster knows no node of that name.
+ * Return: 0, -EINVAL if @text is malformed, or -ESRCH if the cluster has no such node.
  */
 int continuum_gpid_parse(const char *text, uint64_t *gpid);
 
-/** continuum_gpid_print() - "NODE.SEQ", or "#HEXID.SEQ" when the node is unknown.  Return: @text */
+/**
+ * continuum_gpid_print() - format a GPID as "NODE.SEQ", or "#HEXID.SEQ" if the node is unknown
+ * @gpid: the process
+ * @text: output buffer
+ *
+ * Return: @text.
+ */
 const char *continuum_gpid_print(uint64_t gpid, char text[CONTINUUM_GPID_MAX]);
 
 #ifdef __cplusplus

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * gpid.c - the printed form of a GPID, NODE.SEQ
+ * Converts GPIDs to and from their printed form, NODE.SEQ.
  *
- * Node names may have dots, so the last one separates.  A node that the cluster
- * does not know any more is printed, and may be written, as "#" and its id in hex.
+ * Node names may contain dots, so the last dot is the separator. A node that the cluster no longer
+ * knows is written as "#" followed by its id in hexadecimal.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -40,7 +40,7 @@ int continuum_gpid_split(const char *text, char node[CTM_NAME_MAX], uint32_t *se
 	return parse_sequence(dot + 1, sequence);
 }
 
-/* "#1a2b3c4d" */
+/* Parse the digits of a node id such as "#1a2b3c4d". */
 static int parse_id(const char *text, uint32_t *id)
 {
 	size_t digits = strspn(text, "0123456789abcdefABCDEF");

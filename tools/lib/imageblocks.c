@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * imageblocks.c - a checkpoint in blocks of the cluster
+ * Stores a checkpoint in the cluster's block store.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -25,7 +25,7 @@ static uint64_t index_sum(struct image_index *index)
 	return sum;
 }
 
-static const char *cause(int error, const char *reason)
+static const char *describe_error(int error, const char *reason)
 {
 	return reason[0] ? reason : error == -ENETDOWN ? "the node is not up (continuumctl up)" :
 	       strerror(-error);
@@ -50,7 +50,7 @@ void image_blocks_free(struct image_blocks *b)
 	b->first = b->block = NULL;
 }
 
-/* how many bytes of the file piece @number has */
+/* Return the number of file bytes in piece @number. */
 static uint32_t piece_length(const struct image_index *index, uint32_t number)
 {
 	uint64_t left = index->length - (uint64_t)number * IMAGE_PIECE_MAX;
@@ -66,7 +66,7 @@ static int blocks_size(struct image_place *p, uint64_t *size)
 
 /* ---- writing ---- */
 
-static int put(struct image_blocks *b, const char *what, const void *data, size_t length,
+static int put_block(struct image_blocks *b, const char *what, const void *data, size_t length,
 	       uint8_t name[CTM_BLOCK_NAME])
 {
 	struct ctm_block block = { .buf = (uintptr_t)data, .len = (uint32_t)length };
@@ -77,7 +77,7 @@ static int put(struct image_blocks *b, const char *what, const void *data, size_
 		return image_place_bad(&b->place, -EINTR, "%s", strerror(EINTR));
 	error = continuum_blocks(b->device, CTM_IOC_PUT, CTM_BLOCKS_PIN, &block, 1, 0, reason);
 	if (error)
-		return image_place_bad(&b->place, error, "%s: %s", what, cause(error, reason));
+		return image_place_bad(&b->place, error, "%s: %s", what, describe_error(error, reason));
 	b->degraded |= block.flags & CTM_BLOCK_DEGRADED;
 	memcpy(name, block.name, CTM_BLOCK_NAME);
 	return 0;
@@ -91,11 +91,11 @@ static int put_piece(struct image_blocks *b, char *block, uint32_t number)
 	*piece = (struct image_piece){ .number = number };
 	memcpy(piece->own_id, b->index->own_id, sizeof(piece->own_id));
 	snprintf(what, sizeof(what), "block %u", number + 1);
-	return put(b, what, block, sizeof(*piece) + piece_length(b->index, number),
+	return put_block(b, what, block, sizeof(*piece) + piece_length(b->index, number),
 		   b->index->name[number]);
 }
 
-/* the one before is full */
+/* Store the current block, which is full, and start block @number. */
 static int next_block(struct image_blocks *b, uint32_t number)
 {
 	int error = b->current ? put_piece(b, b->block, b->current) : 0;
@@ -107,7 +107,10 @@ static int next_block(struct image_blocks *b, uint32_t number)
 	return 0;
 }
 
-/* one behind the other, but for the head, which comes last and is kept until then */
+/*
+ * Writes must be sequential, except in the first piece. It contains the header, which is written
+ * last, so it stays in memory until the end.
+ */
 static int blocks_write(struct image_place *p, const void *from, size_t length, uint64_t at)
 {
 	struct image_blocks *b = (struct image_blocks *)p;
@@ -170,20 +173,20 @@ int image_blocks_finish(struct image_blocks *b, uint8_t name[CTM_BLOCK_NAME])
 	index->piece = IMAGE_PIECE_MAX;
 	index->count = b->stored + 1;
 	index->sum = index_sum(index);
-	return put(b, "index", index, sizeof(*index) + (size_t)index->count * CTM_BLOCK_NAME, name);
+	return put_block(b, "index", index, sizeof(*index) + (size_t)index->count * CTM_BLOCK_NAME, name);
 }
 
 /* ---- dropping ---- */
 
 /*
- * One call.  Return: how many could not be dropped; *@error: why the first could not.  One that
- * is gone already is as good as dropped.
+ * Drop a batch of blocks with one ioctl. A block that no longer exists counts as dropped. Return:
+ * the number of failures. The first error is stored in *@error.
  */
 static uint32_t drop_some(struct image_blocks *b, uint32_t flags, uint32_t from, uint32_t count, int *error)
 {
 	struct ctm_block *list = calloc(count, sizeof(*list));
 	char reason[CTM_REASON_MAX] = "";
-	bool single = false;	/* blocks have failed, not the call as such */
+	bool single = false;	/* individual blocks failed, not the whole call */
 	uint32_t left = 0;
 	int all = -ENOMEM;
 
@@ -199,10 +202,10 @@ static uint32_t drop_some(struct image_blocks *b, uint32_t flags, uint32_t from,
 
 		if (!e || e == -ENOENT)
 			continue;
-		/* the reason is that of the first block that failed, which may be one that is gone */
+		/* @reason belongs to the first failure, which may have been an ignored ENOENT. */
 		if (!left++)
 			*error = image_place_bad(&b->place, e, "block %u: %s", from + i + 1,
-						 cause(e, e == all ? reason : ""));
+						 describe_error(e, e == all ? reason : ""));
 	}
 	free(list);
 	return left;
@@ -238,7 +241,7 @@ uint32_t image_blocks_abandon(struct image_blocks *b)
 
 /* ---- reading ---- */
 
-static int get(struct image_blocks *b, const char *what, const uint8_t name[CTM_BLOCK_NAME], void *to,
+static int get_block(struct image_blocks *b, const char *what, const uint8_t name[CTM_BLOCK_NAME], void *to,
 	       uint32_t *length)
 {
 	struct ctm_block block = { .buf = (uintptr_t)to, .len = CTM_BLOCK_MAX };
@@ -248,7 +251,7 @@ static int get(struct image_blocks *b, const char *what, const uint8_t name[CTM_
 	memcpy(block.name, name, CTM_BLOCK_NAME);
 	error = continuum_blocks(b->device, CTM_IOC_GET, 0, &block, 1, 0, reason);
 	if (error)
-		return image_place_bad(&b->place, error, "%s: %s", what, cause(error, reason));
+		return image_place_bad(&b->place, error, "%s: %s", what, describe_error(error, reason));
 	*length = block.len;
 	return 0;
 }
@@ -263,7 +266,7 @@ static int get_piece(struct image_blocks *b, uint32_t number)
 	snprintf(what, sizeof(what), "block %u of %u, %s", number + 1, b->index->count,
 		 continuum_block_print(b->index->name[number], text));
 	b->current = NONE;
-	error = get(b, what, b->index->name[number], b->block, &length);
+	error = get_block(b, what, b->index->name[number], b->block, &length);
 	if (error)
 		return error;
 	if (length != sizeof(*piece) + piece_length(b->index, number) || piece->number != number ||
@@ -296,7 +299,7 @@ static int blocks_read(struct image_place *p, void *to, size_t length, uint64_t 
 	return 0;
 }
 
-/* whoever puts blocks can put one that looks like an index */
+/* The index is untrusted input: any user can store a block that looks like one. */
 static int check_index(struct image_blocks *b, uint32_t length)
 {
 	struct image_index *index = b->index;
@@ -328,7 +331,7 @@ int image_blocks_open(struct image_blocks *b, int device, const uint8_t name[CTM
 	};
 	error = blocks_begin(b, device);
 	if (!error)
-		error = get(b, "index", name, b->index, &length);
+		error = get_block(b, "index", name, b->index, &length);
 	return error ? error : check_index(b, length);
 }
 
@@ -340,5 +343,5 @@ int image_blocks_drop(struct image_blocks *b, uint32_t flags, const uint8_t name
 	if (drop_names(b, flags, 0, b->index->count, &error))
 		return error;
 	error = continuum_drop(b->device, flags, name, reason);
-	return error ? image_place_bad(&b->place, error, "index: %s", cause(error, reason)) : 0;
+	return error ? image_place_bad(&b->place, error, "index: %s", describe_error(error, reason)) : 0;
 }

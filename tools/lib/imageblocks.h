@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * imageblocks.h - a checkpoint in blocks of the cluster
+ * Stores a checkpoint in the cluster's block store.
  *
- * The file of imagefile.h, cut: each block has a struct image_piece, and behind it up to
- * IMAGE_PIECE_MAX bytes of the file, the next ones.  One more block, the index, names them in their
- * order; its own name is the id of the checkpoint.
+ * The file format of imagefile.h is split into pieces of up to IMAGE_PIECE_MAX bytes, one per
+ * block. An index block lists the pieces in order. Its name is the id of the checkpoint.
  *
- *   the index	struct image_index, then the names
- *   a piece	struct image_piece, then bytes of the file
+ *   index   struct image_index, then the names of the pieces
+ *   piece   struct image_piece, then bytes of the file
  *
- * A block has its owners once, however often they put it: so that a drop of one checkpoint takes
- * nothing of another one with the same memory, every piece says to which it belongs, and
- * no two checkpoints have a block in common.
+ * The store does not count how often one owner has stored a block. If two checkpoints shared a
+ * block, dropping one would damage the other. Each piece therefore contains a random id of its
+ * checkpoint, which makes the block unique.
  */
 #ifndef CONTINUUM_IMAGEBLOCKS_H
 #define CONTINUUM_IMAGEBLOCKS_H
@@ -25,7 +24,7 @@
 #define IMAGE_INDEX_VERSION	1u
 #define IMAGE_OWN_ID		16
 
-/** struct image_piece - @number: from 0; @pad: 0 */
+/* The header of a piece. @number counts from 0, and @pad is zero. */
 struct image_piece {
 	uint8_t own_id[IMAGE_OWN_ID];
 	uint32_t number;
@@ -34,11 +33,13 @@ struct image_piece {
 
 #define IMAGE_PIECE_MAX		(CTM_BLOCK_MAX - (uint32_t)sizeof(struct image_piece))
 
-/**
- * struct image_index - @size: of this, and so where the names begin
- * @length: of the file
- * @own_id: at random
- * @sum: image_sum() of the whole block, with 0 in its place
+/*
+ * The header of the index block.
+ *
+ * @size: size of this structure, which is the offset of the names
+ * @length: length of the file
+ * @own_id: random id of the checkpoint
+ * @sum: image_sum() of the whole block, computed with this field set to 0
  */
 struct image_index {
 	char magic[8];
@@ -55,39 +56,68 @@ struct image_index {
 
 #define IMAGE_PIECES_MAX	((CTM_BLOCK_MAX - (uint32_t)sizeof(struct image_index)) / CTM_BLOCK_NAME)
 
-/** struct image_blocks - one that is written, read or dropped; errors are told in place.why */
+/* A checkpoint that is being written, read or dropped. Error messages are in @place.why. */
 struct image_blocks {
 	struct image_place place;
 	int device;
 	struct image_index *index;	/* CTM_BLOCK_MAX bytes */
-	char *first, *block;		/* CTM_BLOCK_MAX bytes each; while reading only block */
-	uint32_t current;		/* in block; none: 0 while writing, UINT32_MAX while reading */
-	uint32_t stored;		/* the last that was put, but for first, which is at the end */
+	char *first, *block;		/* CTM_BLOCK_MAX bytes each; @first is only for writing */
+	/* the piece in @block; if none, 0 when writing and UINT32_MAX when reading */
+	uint32_t current;
+	uint32_t stored;		/* the last piece stored; piece 0 is stored at the end */
 	bool first_stored;
-	bool degraded;			/* some have fewer copies than they should */
-	const volatile sig_atomic_t *stop;	/* not 0: give up, with EINTR; or NULL */
+	bool degraded;			/* some blocks have too few copies */
+	const volatile sig_atomic_t *stop;	/* optional; if non-zero, fail with EINTR */
 };
 
 /**
- * image_blocks_create() - to be written by an image_writer; blocks are put as they become full
- * @device: an open /dev/continuum of its own, which stays the caller's
+ * image_blocks_create() - start a checkpoint for a &struct image_writer to fill
+ * @b: the checkpoint
+ * @device: a dedicated descriptor of /dev/continuum; the caller closes it
  *
- * Blocks are pinned for the caller's user.  These return 0 or -errno.
+ * Each block is stored as soon as it is full, and is pinned for the caller's user.
+ *
+ * Return: 0 or -errno.
  */
 int image_blocks_create(struct image_blocks *b, int device);
-/** image_blocks_finish() - what is left is put, and the index; @name is its */
+
+/**
+ * image_blocks_finish() - store the remaining pieces and the index
+ * @b: the checkpoint
+ * @name: receives the name of the index block
+ *
+ * Return: 0 or -errno.
+ */
 int image_blocks_finish(struct image_blocks *b, uint8_t name[CTM_BLOCK_NAME]);
-/** image_blocks_abandon() - drops what was put.  Return: how many blocks could not be */
+
+/**
+ * image_blocks_abandon() - drop the blocks that were stored so far
+ * @b: the checkpoint
+ *
+ * Return: the number of blocks that could not be dropped.
+ */
 uint32_t image_blocks_abandon(struct image_blocks *b);
 
-/** image_blocks_open() - gets and judges the index; then an image_reader may read */
-int image_blocks_open(struct image_blocks *b, int device, const uint8_t name[CTM_BLOCK_NAME]);
 /**
- * image_blocks_drop() - after image_blocks_open(): all of them, and the index at last
- * @flags: CTM_BLOCKS_*
+ * image_blocks_open() - fetch and validate the index, for a &struct image_reader to use
+ * @b: the checkpoint
+ * @device: a dedicated descriptor of /dev/continuum; the caller closes it
+ * @name: name of the index block
  *
- * Blocks that are gone already are none of its errors.  After another one the index is still there, so
- * that it can be said again.
+ * Return: 0 or -errno.
+ */
+int image_blocks_open(struct image_blocks *b, int device, const uint8_t name[CTM_BLOCK_NAME]);
+
+/**
+ * image_blocks_drop() - drop all pieces of an open checkpoint, then its index
+ * @b: the checkpoint
+ * @flags: CTM_BLOCKS_*
+ * @name: name of the index block
+ *
+ * Missing pieces are not an error. After any other error the index remains, so the operation can
+ * be repeated.
+ *
+ * Return: 0 or -errno.
  */
 int image_blocks_drop(struct image_blocks *b, uint32_t flags, const uint8_t name[CTM_BLOCK_NAME]);
 

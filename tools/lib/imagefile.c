@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * imagefile.c - a checkpoint in a file
+ * Reads and writes the checkpoint file format.
  */
 #include <errno.h>
 #include <stdarg.h>
@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define XXH_INLINE_ALL		/* from libxxhash's header: nothing to be linked with */
+#define XXH_INLINE_ALL		/* header-only, so there is no library to link */
 #include <xxhash.h>
 
 #include "imagefile.h"
@@ -26,7 +26,7 @@ uint64_t image_sum(const void *data, size_t length)
 	return XXH64(data, length, 0);
 }
 
-/* ---- a file ---- */
+/* ---- the file backend ---- */
 
 int image_place_bad(struct image_place *p, int error, const char *format, ...)
 {
@@ -109,7 +109,7 @@ void image_write_begin(struct image_writer *w, struct image_place *place)
 	*w = (struct image_writer){ .place = place };
 }
 
-static int append(struct image_writer *w, const void *from, size_t length)
+static int append_bytes(struct image_writer *w, const void *from, size_t length)
 {
 	int error = w->place->write(w->place, from, length, sizeof(struct image_head) + w->at);
 
@@ -143,7 +143,7 @@ int image_write_record(struct image_writer *w, const struct ctm_rec *rec)
 		return -EBADMSG;
 	entry.sum = image_sum(rec, entry.length);
 	error = add_entry(w, &entry);
-	return error ? error : append(w, rec, entry.length);
+	return error ? error : append_bytes(w, rec, entry.length);
 }
 
 int image_write_pages(struct image_writer *w, const void *pages, size_t length)
@@ -154,7 +154,7 @@ int image_write_pages(struct image_writer *w, const void *pages, size_t length)
 		return -EINVAL;
 	entry->pages = (uint32_t)(length / CTM_PAGE);
 	entry->pages_sum = length ? image_sum(pages, length) : 0;
-	return append(w, pages, length);
+	return append_bytes(w, pages, length);
 }
 
 int image_written(struct image_writer *w, const struct ctm_checkpoint_sum *sum)
@@ -167,7 +167,7 @@ int image_write_end(struct image_writer *w, struct image_head *head)
 {
 	uint64_t bytes = w->at;
 	size_t table = w->count * sizeof(*w->table);
-	int error = append(w, w->table, table);
+	int error = append_bytes(w, w->table, table);
 
 	memcpy(head->magic, IMAGE_FILE_MAGIC, sizeof(head->magic));
 	head->version = IMAGE_FILE_VERSION;
@@ -192,7 +192,7 @@ void image_write_free(struct image_writer *w)
 
 /* ---- reading ---- */
 
-static __attribute__((format(printf, 3, 4))) int bad(struct image_reader *r, int error,
+static __attribute__((format(printf, 3, 4))) int reader_error(struct image_reader *r, int error,
 						     const char *format, ...)
 {
 	va_list args;
@@ -207,7 +207,7 @@ static int read_at(struct image_reader *r, void *to, size_t length, uint64_t at)
 {
 	int error = r->place->read(r->place, to, length, at);
 
-	return error ? bad(r, error, "%s", r->place->why) : 0;
+	return error ? reader_error(r, error, "%s", r->place->why) : 0;
 }
 
 static bool is_text(const char *text, size_t room)
@@ -220,20 +220,20 @@ static int check_head(struct image_reader *r)
 	const struct image_head *h = &r->head;
 
 	if (memcmp(h->magic, IMAGE_FILE_MAGIC, sizeof(h->magic)))
-		return bad(r, -EBADMSG, "it is no checkpoint");
+		return reader_error(r, -EBADMSG, "it is no checkpoint");
 	if (h->version != IMAGE_FILE_VERSION)
-		return bad(r, -EBADMSG, "it is of version %u of the format, this program knows %u",
+		return reader_error(r, -EBADMSG, "it is of version %u of the format, this program knows %u",
 			   h->version, IMAGE_FILE_VERSION);
 	if (h->size != sizeof(*h) || h->sum != image_sum(h, SUMMED))
-		return bad(r, -EBADMSG, "its head is damaged");
+		return reader_error(r, -EBADMSG, "its head is damaged");
 	if (!is_text(h->comm, sizeof(h->comm)) || !is_text(h->home, sizeof(h->home)) ||
 	    !is_text(h->host, sizeof(h->host)) || !is_text(h->kernel, sizeof(h->kernel)) ||
 	    !is_text(h->machine, sizeof(h->machine)) || h->abi_len > sizeof(h->abi) || !h->gpid)
-		return bad(r, -EBADMSG, "its head makes no sense");
+		return reader_error(r, -EBADMSG, "its head makes no sense");
 	if (strcmp(h->machine, IMAGE_MACHINE))
-		return bad(r, -EBADMSG, "it was made on another CPU (%s)", h->machine);
+		return reader_error(r, -EBADMSG, "it was made on another CPU (%s)", h->machine);
 	if (h->image_version != CTM_IMAGE_VERSION)
-		return bad(r, -EBADMSG, "its image is of version %u, this program knows %u",
+		return reader_error(r, -EBADMSG, "its image is of version %u, this program knows %u",
 			   h->image_version, CTM_IMAGE_VERSION);
 	return 0;
 }
@@ -245,11 +245,11 @@ static int check_size(struct image_reader *r)
 	int error = r->place->size(r->place, &size);
 
 	if (error)
-		return bad(r, error, "%s", r->place->why);
+		return reader_error(r, error, "%s", r->place->why);
 	if (h->records > IMAGE_RECORDS_MAX || h->bytes > INT64_MAX / 2)
-		return bad(r, -EBADMSG, "its head makes no sense");
+		return reader_error(r, -EBADMSG, "its head makes no sense");
 	if (size != sizeof(*h) + h->bytes + h->records * sizeof(*r->table))
-		return bad(r, -EBADMSG, "it is cut short, or something was added");
+		return reader_error(r, -EBADMSG, "it is cut short, or something was added");
 	return 0;
 }
 
@@ -262,12 +262,12 @@ static int check_table(struct image_reader *r)
 
 		if (entry->length < sizeof(struct ctm_rec) || entry->length > CTM_REC_MAX ||
 		    entry->pages > CTM_PAGES_MAX)
-			return bad(r, -EBADMSG, "record %llu: its length", (unsigned long long)i);
+			return reader_error(r, -EBADMSG, "record %llu: its length", (unsigned long long)i);
 		bytes += entry->length + (uint64_t)entry->pages * CTM_PAGE;
 		pages += entry->pages;
 	}
 	if (bytes != r->head.bytes || pages != r->head.pages)
-		return bad(r, -EBADMSG, "its table and its head differ");
+		return reader_error(r, -EBADMSG, "its table and its head differ");
 	return 0;
 }
 
@@ -278,10 +278,10 @@ static int read_table(struct image_reader *r)
 
 	r->table = malloc(length ? length : 1);
 	if (!r->table)
-		return bad(r, -ENOMEM, "%s", strerror(ENOMEM));
+		return reader_error(r, -ENOMEM, "%s", strerror(ENOMEM));
 	error = read_at(r, r->table, length, sizeof(r->head) + r->head.bytes);
 	if (!error && image_sum(r->table, length) != r->head.table_sum)
-		error = bad(r, -EBADMSG, "its table is damaged");
+		error = reader_error(r, -EBADMSG, "its table is damaged");
 	return error ? error : check_table(r);
 }
 
@@ -310,13 +310,13 @@ static int check_record(struct image_reader *r, const struct ctm_rec *rec, const
 	const char *why = "";
 
 	if (image_sum(rec, entry->length) != entry->sum)
-		return bad(r, -EBADMSG, "record %llu is damaged", nr);
+		return reader_error(r, -EBADMSG, "record %llu is damaged", nr);
 	if (rec->len != entry->length - sizeof(*rec) || rec->type == CTM_REC_ABORT)
-		return bad(r, -EBADMSG, "record %llu: not one of a checkpoint", nr);
+		return reader_error(r, -EBADMSG, "record %llu: not one of a checkpoint", nr);
 	if (ctm_image_check(&r->check, rec, entry->length, &why))
-		return bad(r, -EBADMSG, "record %llu: %s", nr, why);
+		return reader_error(r, -EBADMSG, "record %llu: %s", nr, why);
 	if (entry->pages != (rec->type == CTM_REC_PAGES ? pages->count : 0))
-		return bad(r, -EBADMSG, "record %llu: its pages", nr);
+		return reader_error(r, -EBADMSG, "record %llu: its pages", nr);
 	return 0;
 }
 
@@ -326,7 +326,7 @@ int image_next(struct image_reader *r, void *buffer)
 	int error;
 
 	if (r->next == r->head.records)
-		return r->check.ended ? 0 : bad(r, -EBADMSG, "it has no end");
+		return r->check.ended ? 0 : reader_error(r, -EBADMSG, "it has no end");
 	error = read_at(r, buffer, entry->length, sizeof(r->head) + r->at);
 	if (!error)
 		error = check_record(r, buffer, entry);
@@ -334,7 +334,7 @@ int image_next(struct image_reader *r, void *buffer)
 		return error;
 	if (!r->next && ((const struct ctm_rec_head *)((struct ctm_rec *)buffer + 1))->gpid !=
 			r->head.gpid)
-		return bad(r, -EBADMSG, "its image is of another process");
+		return reader_error(r, -EBADMSG, "its image is of another process");
 	r->at += entry->length + (uint64_t)entry->pages * CTM_PAGE;
 	r->next++;
 	return 1;
@@ -349,7 +349,7 @@ long image_pages(struct image_reader *r, void *buffer)
 	if (error)
 		return error;
 	if (length && image_sum(buffer, length) != entry->pages_sum)
-		return bad(r, -EBADMSG, "the pages of record %llu are damaged",
+		return reader_error(r, -EBADMSG, "the pages of record %llu are damaged",
 			   (unsigned long long)r->next - 1);
 	return (long)length;
 }

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * imagefile.h - a checkpoint in a file
+ * The checkpoint file format.
  *
- *   struct image_head	512 bytes
- *   the stream		records of module/core/image.h, one behind the other, each of pages
- *			followed by these
- *   the table		a struct image_entry for each record
+ *   header   struct image_head, 512 bytes
+ *   stream   the records of module/core/image.h; page data follows each PAGES record
+ *   table    one struct image_entry per record
  *
- * Nothing else: the lengths make up the size of the file.  The head has a checksum of the table
- * and one of itself, the table those of each record and of the pages behind it.  They find
- * accidents; whoever writes an image can write checksums, so ctm_image_check() judges
- * every record as well.  All numbers are little-endian.
+ * These three parts add up to exactly the size of the file. The header has checksums of itself and
+ * of the table. The table has checksums of each record and of its pages. Checksums detect only
+ * accidental damage, so ctm_image_check() also validates every record. All numbers are
+ * little-endian.
  */
 #ifndef CONTINUUM_IMAGEFILE_H
 #define CONTINUUM_IMAGEFILE_H
@@ -27,14 +26,16 @@
 #define IMAGE_MACHINE		"x86_64"
 #define IMAGE_RECORDS_MAX	(1u << 24)
 #define IMAGE_WHY_MAX		256
-/* room for any record, and for the pages behind one */
+/* Large enough for any record, and for the pages that follow one. */
 #define IMAGE_BUFFER		((size_t)CTM_PAGES_MAX * CTM_PAGE)
 
-/**
- * struct image_head - @sum is image_sum() of all before it
- * @made_ns: when, since 1970
- * @abi: as CTM_IOC_CHECKPOINT gave it
- * @kernel, @machine: as uname(2) has them, where it was made
+/*
+ * The file header.
+ *
+ * @made_ns: creation time, in nanoseconds since 1970
+ * @abi: as returned by CTM_IOC_CHECKPOINT
+ * @kernel, @machine: from uname(2) on the node that made the checkpoint
+ * @sum: image_sum() of all preceding fields
  */
 struct image_head {
 	char magic[8];
@@ -58,7 +59,7 @@ struct image_head {
 	uint64_t sum;
 };
 
-/** struct image_entry - @length: of the record with its header; @pages: behind it */
+/* A table entry. @length includes the record's header. @pages counts the pages that follow it. */
 struct image_entry {
 	uint32_t length;
 	uint32_t pages;
@@ -66,14 +67,20 @@ struct image_entry {
 	uint64_t pages_sum;
 };
 
-/** image_sum() - XXH64 with seed 0: finds accidents, not enemies */
+/**
+ * image_sum() - compute XXH64 with seed 0, which detects damage but not tampering
+ * @data: the bytes
+ * @length: number of bytes
+ *
+ * Return: the checksum.
+ */
 uint64_t image_sum(const void *data, size_t length);
 
-/* ---- where it is ---- */
+/* ---- storage backends ---- */
 
-/**
- * struct image_place - what keeps the bytes: a file, or blocks (imageblocks.h)
- * @read, @write: all of @length.  The three return 0, or -errno with @why
+/*
+ * A storage backend: a file, or blocks (see imageblocks.h). @read and @write transfer all of
+ * @length. Each operation returns 0, or -errno with a message in @why.
  */
 struct image_place {
 	int (*read)(struct image_place *p, void *to, size_t length, uint64_t at);
@@ -87,10 +94,22 @@ struct image_file {
 	int fd;
 };
 
-/** image_file_init() - @fd stays the caller's */
+/**
+ * image_file_init() - set up a file as a storage backend
+ * @f: the backend
+ * @fd: the open file; the caller closes it
+ */
 void image_file_init(struct image_file *f, int fd);
 
-/** image_place_bad() - sets p->why.  Return: @error */
+/**
+ * image_place_bad() - store an error message in a backend
+ * @p: the backend
+ * @error: negative errno
+ * @format: printf(3) format
+ * @...: arguments for @format
+ *
+ * Return: @error.
+ */
 int image_place_bad(struct image_place *p, int error, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
@@ -104,17 +123,47 @@ struct image_writer {
 };
 
 /**
- * image_write_begin() - into what is empty; its first bytes, the head, are written last
- *
- * The next four return 0 or -errno.
+ * image_write_begin() - start writing to an empty backend; the header is written last
+ * @w: the writer
+ * @place: the storage backend
  */
 void image_write_begin(struct image_writer *w, struct image_place *place);
+
+/**
+ * image_write_record() - append a record
+ * @w: the writer
+ * @rec: the record
+ *
+ * Return: 0 or -errno.
+ */
 int image_write_record(struct image_writer *w, const struct ctm_rec *rec);
-/** image_write_pages() - those of the last record, all of them */
+
+/**
+ * image_write_pages() - append all pages of the last record
+ * @w: the writer
+ * @pages: the page data
+ * @length: its size in bytes
+ *
+ * Return: 0 or -errno.
+ */
 int image_write_pages(struct image_writer *w, const void *pages, size_t length);
-/** image_written() - instead of these two: the module has put the next record and its pages there */
+
+/**
+ * image_written() - account for a record and its pages that the module wrote directly
+ * @w: the writer
+ * @sum: their lengths and checksums
+ *
+ * Return: 0 or -errno.
+ */
 int image_written(struct image_writer *w, const struct ctm_checkpoint_sum *sum);
-/** image_write_end() - @head: what is known of the process; the rest of it is filled in */
+
+/**
+ * image_write_end() - write the table and the header
+ * @w: the writer
+ * @head: the fields that describe the process; the others are filled in here
+ *
+ * Return: 0 or -errno.
+ */
 int image_write_end(struct image_writer *w, struct image_head *head);
 void image_write_free(struct image_writer *w);
 
@@ -124,23 +173,44 @@ struct image_reader {
 	struct image_place *place;
 	struct image_head head;
 	struct image_entry *table;
-	uint64_t next;			/* entry */
-	uint64_t at;			/* in the stream */
+	uint64_t next;			/* index of the next table entry */
+	uint64_t at;			/* offset in the stream */
 	struct ctm_image_state check;
-	char why[IMAGE_WHY_MAX];	/* of an error */
+	char why[IMAGE_WHY_MAX];	/* message for the last error */
 };
 
-/** image_open() - head and table, judged.  Return: 0, -EBADMSG or another -errno, with r->why */
-int image_open(struct image_reader *r, struct image_place *place);
 /**
- * image_next() - the next record into @buffer (IMAGE_BUFFER), judged
- * Return: 1; 0: that was all, and it is whole; -errno with r->why
+ * image_open() - read and validate the header and the table
+ * @r: the reader
+ * @place: the storage backend
+ *
+ * Return: 0, or -EBADMSG or another -errno with a message in @r->why.
+ */
+int image_open(struct image_reader *r, struct image_place *place);
+
+/**
+ * image_next() - read and validate the next record
+ * @r: the reader
+ * @buffer: IMAGE_BUFFER bytes
+ *
+ * Return: 1 for a record, 0 at the end of a complete image, or -errno with a message in @r->why.
  */
 int image_next(struct image_reader *r, void *buffer);
-/** image_pages() - those behind the record that image_next() gave.  Return: bytes, maybe 0, or -errno */
+
+/**
+ * image_pages() - read the pages that follow the record from image_next()
+ * @r: the reader
+ * @buffer: IMAGE_BUFFER bytes
+ *
+ * Return: the number of bytes, which may be 0, or -errno.
+ */
 long image_pages(struct image_reader *r, void *buffer);
-/** image_rewind() - from the first record again */
+
+/**
+ * image_rewind() - go back to the first record
+ * @r: the reader
+ */
 void image_rewind(struct image_reader *r);
-void image_close(struct image_reader *r);	/* not its place */
+void image_close(struct image_reader *r);	/* does not close the backend */
 
 #endif /* CONTINUUM_IMAGEFILE_H */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * libcontinuum.c - the calls of /dev/continuum
+ * Wrappers for the process ioctls of /dev/continuum.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -9,14 +9,14 @@
 
 #include "continuum.h"
 
-#define EXPLAIN_MAX	65536u	/* the most text that the kernel gives */
+#define EXPLAIN_MAX	65536u	/* maximum text that the kernel returns */
 
-static int call(int fd, unsigned long request, void *argument)
+static int do_ioctl(int fd, unsigned long request, void *argument)
 {
 	return ioctl(fd, request, argument) < 0 ? -errno : 0;
 }
 
-/* "" when it does not fit: the kernel has no node of such a name. */
+/* Copy a node name. A name that is too long cannot belong to any node. */
 static int set_node(char to[CTM_NAME_MAX], const char *from)
 {
 	size_t length = strlen(from);
@@ -49,7 +49,7 @@ int continuum_info(int fd, uint64_t gpid, struct ctm_info *info)
 	memset(info, 0, sizeof(*info));
 	info->size = sizeof(*info);
 	info->gpid = gpid;
-	return call(fd, CTM_IOC_INFO, info);
+	return do_ioctl(fd, CTM_IOC_INFO, info);
 }
 
 int continuum_migrate(int fd, uint64_t gpid, const char *node, struct ctm_migrate *result)
@@ -69,13 +69,13 @@ int continuum_migrate_as(int fd, uint64_t gpid, const char *node, uint32_t flags
 	m->flags = flags;
 	m->gpid = gpid;
 	error = set_node(m->node, node);
-	return error ? error : call(fd, CTM_IOC_MIGRATE, m);
+	return error ? error : do_ioctl(fd, CTM_IOC_MIGRATE, m);
 }
 
 int continuum_worked(int fd, uint32_t *ttl)
 {
 	struct ctm_worked w = { .size = sizeof(w) };
-	int error = call(fd, CTM_IOC_WORKED, &w);
+	int error = do_ioctl(fd, CTM_IOC_WORKED, &w);
 
 	if (ttl)
 		*ttl = w.ttl;
@@ -88,7 +88,7 @@ int continuum_wait(int fd, uint64_t gpid, uint32_t flags, struct ctm_wait *resul
 	result->size = sizeof(*result);
 	result->flags = flags;
 	result->gpid = gpid;
-	return call(fd, CTM_IOC_WAIT, result);
+	return do_ioctl(fd, CTM_IOC_WAIT, result);
 }
 
 int continuum_dist_fork(int fd, struct ctm_fork_child *children, uint32_t count,
@@ -119,7 +119,7 @@ int continuum_result(int fd, const void *data, size_t length)
 	if (length > sizeof(r.data))
 		return -EINVAL;
 	memcpy(r.data, data, length);
-	return call(fd, CTM_IOC_RESULT, &r);
+	return do_ioctl(fd, CTM_IOC_RESULT, &r);
 }
 
 int continuum_signal(int fd, uint64_t gpid, int sig, uint32_t flags, uint32_t timeout_ms,
@@ -132,7 +132,7 @@ int continuum_signal(int fd, uint64_t gpid, int sig, uint32_t flags, uint32_t ti
 		.sig = (uint32_t)sig,
 		.timeout_ms = timeout_ms,
 	};
-	int error = call(fd, CTM_IOC_SIGNAL, &s);
+	int error = do_ioctl(fd, CTM_IOC_SIGNAL, &s);
 
 	copy_reason(reason, s.reason);
 	return error;
@@ -141,7 +141,7 @@ int continuum_signal(int fd, uint64_t gpid, int sig, uint32_t flags, uint32_t ti
 static int call_target(int fd, unsigned long request, uint64_t gpid, char *reason)
 {
 	struct ctm_target t = { .size = sizeof(t), .gpid = gpid };
-	int error = call(fd, request, &t);
+	int error = do_ioctl(fd, request, &t);
 
 	copy_reason(reason, t.reason);
 	return error;
@@ -165,7 +165,7 @@ int continuum_resume(int fd, uint64_t gpid, char *reason)
 int continuum_set(int fd, uint64_t gpid, uint32_t property, uint64_t value, char *reason)
 {
 	struct ctm_set s = { .size = sizeof(s), .gpid = gpid, .property = property, .value = value };
-	int error = call(fd, CTM_IOC_SET, &s);
+	int error = do_ioctl(fd, CTM_IOC_SET, &s);
 
 	copy_reason(reason, s.reason);
 	return error;
@@ -181,7 +181,7 @@ int continuum_checkpoint(int fd, uint64_t gpid, struct ctm_checkpoint *result)
 	memset(result, 0, sizeof(*result));
 	result->size = sizeof(*result);
 	result->gpid = gpid;
-	return call(fd, CTM_IOC_CHECKPOINT, result);
+	return do_ioctl(fd, CTM_IOC_CHECKPOINT, result);
 }
 
 int continuum_checkpoint_to(int fd, uint64_t gpid, int file, struct ctm_checkpoint *result)
@@ -189,13 +189,13 @@ int continuum_checkpoint_to(int fd, uint64_t gpid, int file, struct ctm_checkpoi
 	*result = (struct ctm_checkpoint){
 		.size = sizeof(*result), .flags = CTM_CHECKPOINT_FILE, .gpid = gpid, .fd = file,
 	};
-	return call(fd, CTM_IOC_CHECKPOINT, result);
+	return do_ioctl(fd, CTM_IOC_CHECKPOINT, result);
 }
 
 int continuum_restore(int fd, struct ctm_restore *r)
 {
 	r->size = sizeof(*r);
-	return call(fd, CTM_IOC_RESTORE, r);
+	return do_ioctl(fd, CTM_IOC_RESTORE, r);
 }
 
 int continuum_explain(int fd, uint64_t gpid, const char *node, char *text, size_t length,
@@ -216,7 +216,7 @@ int continuum_explain(int fd, uint64_t gpid, const char *node, char *text, size_
 	e->buf = (uintptr_t)text;
 	e->buf_len = (uint32_t)room;
 	error = set_node(e->node, node);
-	return error ? error : call(fd, CTM_IOC_EXPLAIN, e);
+	return error ? error : do_ioctl(fd, CTM_IOC_EXPLAIN, e);
 }
 
 int continuum_tree(int fd, uint64_t gpid, struct ctm_tree_process *list, uint32_t room,
@@ -225,7 +225,7 @@ int continuum_tree(int fd, uint64_t gpid, struct ctm_tree_process *list, uint32_
 	struct ctm_tree t = {
 		.size = sizeof(t), .gpid = gpid, .list = (uintptr_t)list, .room = room,
 	};
-	int error = call(fd, CTM_IOC_TREE, &t);
+	int error = do_ioctl(fd, CTM_IOC_TREE, &t);
 
 	*count = error ? 0 : t.count;
 	return error;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * names.c - names and ids of nodes, by asking the kernel each time
+ * Maps node names to ids and back.
  *
- * A command asks once or twice, so nothing is kept.
+ * A command needs only one or two lookups, so each one queries the kernel and nothing is cached.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 
 #include "cluster.h"
 
-/* Whom to look for: a name, or, when it is NULL, an id. */
+/* The search key: @name, or @id if @name is NULL. */
 struct wanted {
 	const char *name;
 	uint32_t id;
@@ -31,7 +31,7 @@ static int find_peer(struct netlink *nl, const struct wanted *wanted, uint32_t *
 		return result;
 	result = -ESRCH;
 	for (peer = peers.items; peer < (const struct peer *)peers.items + peers.count; peer++) {
-		/* as in the kernel: of two with one name the one that is there */
+		/* Like the kernel, prefer the live node if two have the same name. */
 		if (!matches(wanted, peer->name, peer->id) || (!result && peer->state > CTM_NL_PEER_SUSPECT))
 			continue;
 		*id = peer->id;
@@ -42,7 +42,7 @@ static int find_peer(struct netlink *nl, const struct wanted *wanted, uint32_t *
 	return result;
 }
 
-static int find(const struct wanted *wanted, uint32_t *id, char *name)
+static int find_node(const struct wanted *wanted, uint32_t *id, char *name)
 {
 	struct netlink *nl = malloc(sizeof(*nl));
 	struct node *node = malloc(sizeof(*node));
@@ -71,7 +71,7 @@ int names_find_id(const char *name, uint32_t *id)
 	const struct wanted wanted = { .name = name };
 	char found[CTM_NAME_MAX];
 
-	return find(&wanted, id, found);
+	return find_node(&wanted, id, found);
 }
 
 int names_find_name(uint32_t id, char name[CTM_NAME_MAX])
@@ -79,5 +79,5 @@ int names_find_name(uint32_t id, char name[CTM_NAME_MAX])
 	const struct wanted wanted = { .id = id };
 	uint32_t found;
 
-	return find(&wanted, &found, name);
+	return find_node(&wanted, &found, name);
 }

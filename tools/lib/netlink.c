@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * netlink.c - libmnl, and the error texts that it does not look at
+ * A generic netlink client on top of libmnl, with support for extended ACK messages.
  */
 #include <errno.h>
 #include <linux/genetlink.h>
@@ -12,7 +12,7 @@
 #include "netlink.h"
 #include "text.h"
 
-static struct nlmsghdr *begin(struct netlink *nl, uint16_t type, uint8_t command, uint8_t version,
+static struct nlmsghdr *begin_message(struct netlink *nl, uint16_t type, uint8_t command, uint8_t version,
 			      uint16_t flags)
 {
 	struct nlmsghdr *message = mnl_nlmsg_put_header(nl->buffer);
@@ -29,10 +29,10 @@ static struct nlmsghdr *begin(struct netlink *nl, uint16_t type, uint8_t command
 
 struct nlmsghdr *netlink_begin(struct netlink *nl, uint8_t command, bool dump)
 {
-	return begin(nl, nl->family, command, CTM_GENL_VERSION, dump ? NLM_F_DUMP : NLM_F_ACK);
+	return begin_message(nl, nl->family, command, CTM_GENL_VERSION, dump ? NLM_F_DUMP : NLM_F_ACK);
 }
 
-static void store(const struct nlattr *attr, const struct nlattr **table, unsigned int max)
+static void store_attr(const struct nlattr *attr, const struct nlattr **table, unsigned int max)
 {
 	if (mnl_attr_get_type(attr) <= max)
 		table[mnl_attr_get_type(attr)] = attr;
@@ -44,7 +44,7 @@ void netlink_parse(const struct nlmsghdr *message, const struct nlattr **table, 
 
 	memset(table, 0, (max + 1) * sizeof(*table));
 	mnl_attr_for_each(attr, message, sizeof(struct genlmsghdr))
-		store(attr, table, max);
+		store_attr(attr, table, max);
 }
 
 void netlink_parse_nested(const struct nlattr *nest, const struct nlattr **table, unsigned int max)
@@ -53,10 +53,10 @@ void netlink_parse_nested(const struct nlattr *nest, const struct nlattr **table
 
 	memset(table, 0, (max + 1) * sizeof(*table));
 	mnl_attr_for_each_nested(attr, nest)
-		store(attr, table, max);
+		store_attr(attr, table, max);
 }
 
-static void get(const struct nlattr *attr, void *value, size_t size)
+static void get_value(const struct nlattr *attr, void *value, size_t size)
 {
 	memset(value, 0, size);
 	if (attr && mnl_attr_get_payload_len(attr) >= size)
@@ -67,7 +67,7 @@ uint8_t netlink_u8(const struct nlattr *attr)
 {
 	uint8_t value;
 
-	get(attr, &value, sizeof(value));
+	get_value(attr, &value, sizeof(value));
 	return value;
 }
 
@@ -75,7 +75,7 @@ uint16_t netlink_u16(const struct nlattr *attr)
 {
 	uint16_t value;
 
-	get(attr, &value, sizeof(value));
+	get_value(attr, &value, sizeof(value));
 	return value;
 }
 
@@ -83,7 +83,7 @@ uint32_t netlink_u32(const struct nlattr *attr)
 {
 	uint32_t value;
 
-	get(attr, &value, sizeof(value));
+	get_value(attr, &value, sizeof(value));
 	return value;
 }
 
@@ -91,7 +91,7 @@ uint64_t netlink_u64(const struct nlattr *attr)
 {
 	uint64_t value;
 
-	get(attr, &value, sizeof(value));
+	get_value(attr, &value, sizeof(value));
 	return value;
 }
 
@@ -107,7 +107,7 @@ void netlink_text(const struct nlattr *attr, char *text, size_t room)
 	text_clean(text);
 }
 
-/* The attributes of an acknowledgement stand after the request that it echoes. */
+/* The attributes of an acknowledgement follow the echoed request. */
 static void keep_error_text(struct netlink *nl, const struct nlmsghdr *message)
 {
 	const struct nlmsgerr *ack = mnl_nlmsg_get_payload(message);
@@ -123,7 +123,7 @@ static void keep_error_text(struct netlink *nl, const struct nlmsghdr *message)
 			netlink_text(attr, nl->error, sizeof(nl->error));
 }
 
-/* The end of a dump has an error number and, maybe, a text. */
+/* NLMSG_DONE carries an error number and optionally a message. */
 static void keep_done_text(struct netlink *nl, const struct nlmsghdr *message)
 {
 	const struct nlattr *attr;
@@ -142,7 +142,7 @@ struct exchange {
 	int result;
 };
 
-static void take(struct netlink *nl, struct exchange *x, const struct nlmsghdr *message)
+static void handle_reply(struct netlink *nl, struct exchange *x, const struct nlmsghdr *message)
 {
 	const int *number = mnl_nlmsg_get_payload(message);
 	int result;
@@ -169,7 +169,7 @@ static void take(struct netlink *nl, struct exchange *x, const struct nlmsghdr *
 		x->result = result;
 }
 
-static int receive(struct netlink *nl, struct exchange *x)
+static int receive_replies(struct netlink *nl, struct exchange *x)
 {
 	ssize_t got = mnl_socket_recvfrom(nl->socket, nl->buffer, sizeof(nl->buffer));
 	const struct nlmsghdr *message = (const void *)nl->buffer;
@@ -179,7 +179,7 @@ static int receive(struct netlink *nl, struct exchange *x)
 		return errno == EINTR ? 0 : -errno;
 	for (; mnl_nlmsg_ok(message, left); message = mnl_nlmsg_next(message, &left))
 		if (message->nlmsg_seq == nl->sequence)
-			take(nl, x, message);
+			handle_reply(nl, x, message);
 	return 0;
 }
 
@@ -192,7 +192,7 @@ int netlink_send(struct netlink *nl, struct nlmsghdr *request,
 	if (mnl_socket_sendto(nl->socket, request, request->nlmsg_len) < 0)
 		return -errno;
 	while (!x.done) {
-		int result = receive(nl, &x);
+		int result = receive_replies(nl, &x);
 
 		if (result)
 			return result;
@@ -228,7 +228,7 @@ static int take_family(const struct nlmsghdr *message, void *data)
 
 static int find_family(struct netlink *nl)
 {
-	struct nlmsghdr *request = begin(nl, GENL_ID_CTRL, CTRL_CMD_GETFAMILY, 1, NLM_F_ACK);
+	struct nlmsghdr *request = begin_message(nl, GENL_ID_CTRL, CTRL_CMD_GETFAMILY, 1, NLM_F_ACK);
 	int result;
 
 	mnl_attr_put_strz(request, CTRL_ATTR_FAMILY_NAME, CTM_GENL_NAME);
@@ -271,7 +271,7 @@ void netlink_close(struct netlink *nl)
 
 /* ---- events ---- */
 
-/* The controller's own group has its family's number: it tells of families that go. */
+/* Also join the controller's group, whose id is GENL_ID_CTRL, to learn of a module unload. */
 int netlink_listen(struct netlink *nl)
 {
 	unsigned int groups[] = { nl->events, GENL_ID_CTRL };
@@ -285,7 +285,7 @@ int netlink_listen(struct netlink *nl)
 	return 0;
 }
 
-static bool is_our_end(const struct nlmsghdr *message, const struct netlink *nl)
+static bool is_family_removed(const struct nlmsghdr *message, const struct netlink *nl)
 {
 	const struct genlmsghdr *generic = mnl_nlmsg_get_payload(message);
 	const struct nlattr *table[CTRL_ATTR_FAMILY_ID + 1];
@@ -313,7 +313,7 @@ int netlink_events(struct netlink *nl, void (*handle)(const struct nlmsghdr *mes
 	for (; mnl_nlmsg_ok(message, left); message = mnl_nlmsg_next(message, &left)) {
 		if (mnl_nlmsg_get_payload_len(message) < sizeof(struct genlmsghdr))
 			continue;
-		if (is_our_end(message, nl))
+		if (is_family_removed(message, nl))
 			return -ENODEV;
 		if (message->nlmsg_type == nl->family)
 			handle(message, data);

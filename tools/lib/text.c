@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * text.c - texts that others have written, fit to be shown
+ * Sanitises untrusted strings for display.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -8,8 +8,8 @@
 
 #include "text.h"
 
-/* Bytes of the well-formed UTF-8 character at @text that is no control character; 0: it is none */
-static size_t good_char(const unsigned char *text)
+/* Return the length of the UTF-8 character at @text, or 0 if it is malformed or a control. */
+static size_t printable_length(const unsigned char *text)
 {
 	static const uint32_t least[] = { 0, 0, 0x80, 0x800, 0x10000 };
 	size_t length = *text < 0x80 ? 1 : *text < 0xc0 ? 0 : *text < 0xe0 ? 2 : *text < 0xf0 ? 3 :
@@ -23,7 +23,7 @@ static size_t good_char(const unsigned char *text)
 	}
 	if (length && (ch < least[length] || ch < 0x20 || (ch >= 0x7f && ch < 0xa0) ||
 		       (ch >= 0xd800 && ch < 0xe000) || ch > 0x10ffff ||
-		       (ch & ~1u) == 0xfffe))		/* no characters, and XML refuses them */
+		       (ch & ~1u) == 0xfffe))		/* noncharacters, which XML forbids */
 		return 0;
 	return length;
 }
@@ -31,7 +31,7 @@ static size_t good_char(const unsigned char *text)
 void text_clean(char *text)
 {
 	while (*text) {
-		size_t length = good_char((unsigned char *)text);
+		size_t length = printable_length((unsigned char *)text);
 
 		if (!length)
 			*text = '?';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * chunks.c - a file as blocks in the cluster
+ * Splits a file into chunks and stores them as blocks in the cluster.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -13,13 +13,13 @@
 #include "chunks.h"
 #include "frames.h"
 
-#define BATCH_BYTES	(8u << 20)	/* read and put at a time, ... */
-#define BATCH_MAX	128u		/* ... and so many blocks */
-#define TRIES		6		/* of a put, while nodes come and go */
-#define FULL_TRIES	20		/* until there is room for a single block */
+#define BATCH_BYTES	(8u << 20)	/* maximum bytes per batch */
+#define BATCH_MAX	128u		/* maximum blocks per batch */
+#define TRIES		6		/* retries of a put while nodes join or leave */
+#define FULL_TRIES	20		/* retries while not even one block fits */
 #define AGAIN_MAX	1000u
 
-static int said(const struct chunks *c, int error, const char *what)
+static int report_error(const struct chunks *c, int error, const char *what)
 {
 	voice_tell("%s: %s", c->path, what ? what : strerror(-error));
 	return error;
@@ -34,33 +34,33 @@ int chunks_open(struct chunks *c)
 	} else {
 		c->fd = open(c->path, O_RDONLY | O_CLOEXEC);
 		if (c->fd < 0)
-			return said(c, -errno, NULL);
+			return report_error(c, -errno, NULL);
 	}
 	if (fstat(c->fd, &c->before))
-		return said(c, -errno, NULL);
+		return report_error(c, -errno, NULL);
 	if (S_ISDIR(c->before.st_mode))
-		return said(c, -EISDIR, NULL);
+		return report_error(c, -EISDIR, NULL);
 	c->seekable = S_ISREG(c->before.st_mode) && c->fd != STDIN_FILENO;
 	c->total = S_ISREG(c->before.st_mode) ? (uint64_t)c->before.st_size : 0;
 	if (c->fd == STDIN_FILENO) {
-		/* where children will look for theirs */
+		/* Move the input away from descriptor 0, which the workers inherit. */
 		c->fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
 		null = open("/dev/null", O_RDONLY | O_CLOEXEC);
 		if (c->fd < 0 || null < 0 || dup2(null, STDIN_FILENO) < 0)
-			return said(c, -errno, NULL);
+			return report_error(c, -errno, NULL);
 		close(null);
 	}
 	c->buffer_size = BATCH_BYTES + CTM_BLOCK_MAX;
 	c->buffer = mmap(NULL, c->buffer_size, PROT_READ | PROT_WRITE,
 			 MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (c->buffer == MAP_FAILED || madvise(c->buffer, c->buffer_size, MADV_DONTFORK))
-		return said(c, -errno, NULL);
+		return report_error(c, -errno, NULL);
 	return 0;
 }
 
 /* ---- reading ---- */
 
-/* The descriptor is closed while children are made, for they would have it too. */
+/* Reopen the file. It is closed during forks, so that the workers do not inherit it. */
 static int reopen(struct chunks *c)
 {
 	struct stat now;
@@ -69,28 +69,28 @@ static int reopen(struct chunks *c)
 		return 0;
 	c->fd = open(c->path, O_RDONLY | O_CLOEXEC);
 	if (c->fd < 0 || fstat(c->fd, &now))
-		return said(c, -errno, NULL);
+		return report_error(c, -errno, NULL);
 	if (now.st_dev != c->before.st_dev || now.st_ino != c->before.st_ino)
-		return said(c, -ESTALE, "changed while it was read");
+		return report_error(c, -ESTALE, "changed while it was read");
 	return 0;
 }
 
-/* Before children are made: what they would be sized by, and the file, are let go. */
-static void rest(struct chunks *c)
+/* Before forking, free the buffer, which would count towards a child's size, and close the file. */
+static void release_for_fork(struct chunks *c)
 {
 	size_t keep = c->seekable ? 0 : (c->held + 4095) & ~(size_t)4095;
 
 	madvise(c->buffer + keep, c->buffer_size - keep, MADV_DONTNEED);
 	if (!c->seekable || c->fd < 0)
 		return;
-	c->held = 0;		/* read again */
+	c->held = 0;		/* these bytes will be read again */
 	c->at_end = false;
 	close(c->fd);
 	c->fd = -1;
 }
 
-/* fills the buffer up to @want bytes, if there are so many */
-static int fill(struct chunks *c, size_t want)
+/* Read until the buffer has @want bytes or the file ends. */
+static int fill_buffer(struct chunks *c, size_t want)
 {
 	while (c->held < want && !c->at_end) {
 		ssize_t n = c->seekable ?
@@ -100,15 +100,15 @@ static int fill(struct chunks *c, size_t want)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
-			return said(c, -errno, NULL);
+			return report_error(c, -errno, NULL);
 		c->at_end = !n;
 		c->held += (size_t)n;
 	}
 	return 0;
 }
 
-/* how many of the @left bytes at @from are a chunk; 0: a line is longer than a block */
-static size_t cut(const struct chunks *c, const char *from, size_t left)
+/* Return the length of the next chunk at @from, or 0 if a line is longer than a block. */
+static size_t next_chunk_length(const struct chunks *c, const char *from, size_t left)
 {
 	size_t length = left < c->size ? left : c->size;
 	const char *end;
@@ -123,9 +123,9 @@ static size_t cut(const struct chunks *c, const char *from, size_t left)
 	return (size_t)(end + 1 - from);
 }
 
-/* ---- putting ---- */
+/* ---- storing ---- */
 
-static struct chunk *add(struct chunks *c)
+static struct chunk *add_chunk(struct chunks *c)
 {
 	if (c->count == c->slots) {
 		uint32_t slots = c->slots ? 2 * c->slots : 256;
@@ -139,7 +139,7 @@ static struct chunk *add(struct chunks *c)
 	return &c->list[c->count++];
 }
 
-static bool is_passing(uint32_t error)
+static bool is_transient(uint32_t error)
 {
 	return error == EHOSTUNREACH || error == ETIMEDOUT || error == EAGAIN || error == ECONNRESET ||
 	       error == EINTR;
@@ -155,10 +155,10 @@ static uint32_t first_failed(const struct ctm_block *blocks, uint32_t count)
 }
 
 /*
- * All in order, as far as there is room: those behind the first that failed are put again with
- * it, later.  Return: how many, or -errno.
+ * Store the blocks in order until the store is full. After a transient error, retry from the first
+ * block that failed. Return: the number stored, or -errno.
  */
-static int put(struct chunks *c, struct ctm_block *blocks, uint32_t count)
+static int put_blocks(struct chunks *c, struct ctm_block *blocks, uint32_t count)
 {
 	char reason[CTM_REASON_MAX] = "";
 	uint32_t done = 0;
@@ -173,39 +173,42 @@ static int put(struct chunks *c, struct ctm_block *blocks, uint32_t count)
 		more = first_failed(blocks + done, count - done);
 		done += more;
 		if (done == count)	/* the call itself failed */
-			return said(c, error, reason[0] ? reason : NULL);
+			return report_error(c, error, reason[0] ? reason : NULL);
 		if (blocks[done].error == ENOSPC)
 			return (int)done;
-		if (!is_passing(blocks[done].error) || try >= TRIES)
-			return said(c, -(int)blocks[done].error, reason[0] ? reason : NULL);
+		if (!is_transient(blocks[done].error) || try >= TRIES)
+			return report_error(c, -(int)blocks[done].error, reason[0] ? reason : NULL);
 		if (more)
 			try = 0;
 		for (uint32_t i = done; i < count; i++)
-			blocks[i].flags = 0;		/* they were answers */
+			blocks[i].flags = 0;		/* clear the kernel's output flags */
 		sleep(1);
 	}
 	return (int)done;
 }
 
-/* what fits into one call.  Return: how many, or -errno */
+/* Prepare the blocks for one ioctl. Return: their number, or -errno. */
 static int next_batch(struct chunks *c, struct ctm_block *blocks)
 {
 	uint64_t in_wave = c->count ? c->bytes - c->list[0].at : 0;
 	size_t at = 0, length;
 	uint32_t count = 0;
-	int error = fill(c, BATCH_BYTES);
+	int error = fill_buffer(c, BATCH_BYTES);
 
 	if (!error && c->lines && c->held)
-		error = fill(c, c->buffer_size);	/* so that any line that is allowed is there */
+		error = fill_buffer(c, c->buffer_size);	/* buffer the longest allowed line */
 	if (error)
 		return error;
 	while (at < c->held && count < BATCH_MAX) {
-		/* lines: exactly a block may be left, and more of its last line come */
+		/*
+		 * In line mode, exactly one block of data is not enough: its last line may
+		 * continue.
+		 */
 		if (!c->at_end && c->held - at < (c->lines ? CTM_BLOCK_MAX + 1 : c->size) && count)
 			break;
-		length = cut(c, c->buffer + at, c->held - at);
+		length = next_chunk_length(c, c->buffer + at, c->held - at);
 		if (!length)
-			return said(c, -EMSGSIZE, "a line is longer than 4 MiB");
+			return report_error(c, -EMSGSIZE, "a line is longer than 4 MiB");
 		if (in_wave + at + length > c->room && (c->count || count))
 			break;
 		blocks[count++] = (struct ctm_block){
@@ -216,16 +219,16 @@ static int next_batch(struct chunks *c, struct ctm_block *blocks)
 	return (int)count;
 }
 
-/* the first @count are in the cluster now */
-static int take(struct chunks *c, const struct ctm_block *blocks, uint32_t count)
+/* Record that the first @count blocks are stored, and remove them from the buffer. */
+static int record_chunks(struct chunks *c, const struct ctm_block *blocks, uint32_t count)
 {
 	size_t length = 0;
 
 	for (uint32_t i = 0; i < count; i++) {
-		struct chunk *chunk = add(c);
+		struct chunk *chunk = add_chunk(c);
 
 		if (!chunk)
-			return said(c, -ENOMEM, NULL);
+			return report_error(c, -ENOMEM, NULL);
 		*chunk = (struct chunk){ .at = c->bytes, .length = blocks[i].len };
 		memcpy(chunk->name, blocks[i].name, CTM_BLOCK_NAME);
 		c->bytes += blocks[i].len;
@@ -236,8 +239,8 @@ static int take(struct chunks *c, const struct ctm_block *blocks, uint32_t count
 	return 0;
 }
 
-/* Return: 1: the wave is full, 0: there may be more, or -errno */
-static int grow(struct chunks *c)
+/* Store one batch. Return: 1 if the wave is complete, 0 if more may fit, or -errno. */
+static int grow_wave(struct chunks *c)
 {
 	struct ctm_block blocks[BATCH_MAX];
 	int count = next_batch(c, blocks), done, error;
@@ -246,10 +249,10 @@ static int grow(struct chunks *c)
 		c->over = !count && c->at_end && !c->held;
 		return count < 0 ? count : 1;
 	}
-	done = put(c, blocks, (uint32_t)count);
+	done = put_blocks(c, blocks, (uint32_t)count);
 	if (done < 0)
 		return done;
-	error = take(c, blocks, (uint32_t)done);
+	error = record_chunks(c, blocks, (uint32_t)done);
 	if (error)
 		return error;
 	c->over = c->at_end && !c->held;
@@ -285,20 +288,20 @@ int chunks_next(struct chunks *c)
 	chunks_drop(c->device, c->list, c->count);
 	c->first += c->count;
 	c->count = 0;
-	/* room may come with what others, or the wave before, have given back just now */
+	/* Retry when the store is full: the previous wave or other users may be freeing space. */
 	for (int tries = 0; !full && !c->over;) {
-		full = grow(c);
+		full = grow_wave(c);
 		voice_progress(VOICE_PUT, c->bytes, c->total);
 		if (full != 1 || c->count || c->over)
 			continue;
 		if (++tries > FULL_TRIES)
-			return said(c, -ENOSPC, "the cluster has no room for a single block");
+			return report_error(c, -ENOSPC, "the cluster has no room for a single block");
 		full = 0;
 		sleep(1);
 	}
 	if (full < 0)
 		return full;
-	rest(c);
+	release_for_fork(c);
 	return 0;
 }
 
@@ -310,22 +313,22 @@ int chunks_again(struct chunks *c, uint32_t index)
 	int error, done;
 
 	if (!c->seekable || c->repaired++ > AGAIN_MAX)
-		return said(c, -EIO, "a block of it got lost");
+		return report_error(c, -EIO, "a block of it got lost");
 	error = reopen(c);
 	if (error)
 		return error;
 	data = mmap(NULL, CTM_BLOCK_MAX, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (data == MAP_FAILED)
-		return said(c, -errno, NULL);
+		return report_error(c, -errno, NULL);
 	block.buf = (uintptr_t)data;
 	if (pread(c->fd, data, chunk->length, (off_t)chunk->at) != (ssize_t)chunk->length)
-		error = said(c, -ESTALE, "changed while it was read");
-	else if ((done = put(c, &block, 1)) != 1)
-		error = done < 0 ? done : said(c, -ENOSPC, "no room in the cluster for a block of it that got lost");
+		error = report_error(c, -ESTALE, "changed while it was read");
+	else if ((done = put_blocks(c, &block, 1)) != 1)
+		error = done < 0 ? done : report_error(c, -ENOSPC, "no room in the cluster for a block of it that got lost");
 	else if (memcmp(block.name, chunk->name, CTM_BLOCK_NAME))
-		error = said(c, -ESTALE, "changed while it was read");
+		error = report_error(c, -ESTALE, "changed while it was read");
 	munmap(data, CTM_BLOCK_MAX);
-	rest(c);
+	release_for_fork(c);
 	return error;
 }
 
@@ -342,13 +345,13 @@ int chunks_close(struct chunks *c)
 	if (error)
 		return error;
 	if (fstat(c->fd, &now))
-		return said(c, -errno, NULL);
+		return report_error(c, -errno, NULL);
 	close(c->fd);
 	if (!S_ISREG(now.st_mode))
 		return 0;
-	/* files of /proc have no size */
+	/* Files in /proc report a size of 0. */
 	if (now.st_size != c->before.st_size || !same_time(&now.st_mtim, &c->before.st_mtim) ||
 	    (now.st_size && c->seekable && c->bytes != (uint64_t)now.st_size))
-		return said(c, -ESTALE, "changed while it was read");
+		return report_error(c, -ESTALE, "changed while it was read");
 	return 0;
 }

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * chunks.h - a file as blocks in the cluster
+ * Splits a file into chunks and stores them as blocks in the cluster.
  *
- * The file is read piece by piece, and the pieces put as blocks of the caller's family, many a
- * call. When the cluster has no room for more, what is there is a *wave*: it is worked on and
- * dropped, and the next begins where it ended. A file that changes meanwhile is an error.
+ * The blocks belong to the caller's family and are stored in batches. The chunks that fit into the
+ * store at one time form a wave. A wave is processed and dropped, and the next wave continues
+ * where it ended. It is an error if the file changes meanwhile.
+ *
+ * The functions here report their errors to continuumctl before they return them.
  */
 #ifndef WORDCOUNT_CHUNKS_H
 #define WORDCOUNT_CHUNKS_H
@@ -17,27 +19,27 @@
 
 #include "../lib/continuum.h"
 
-/** struct chunk - a piece of the file, as a block */
+/* A piece of the file that is stored as one block. */
 struct chunk {
 	uint8_t name[CTM_BLOCK_NAME];
-	uint64_t at;			/* its place in the file */
+	uint64_t at;			/* offset in the file */
 	uint32_t length;
 	uint32_t pad;
 };
 
-/**
- * struct chunks - a file and the wave that is in the cluster
- * @size:  of a chunk, bytes; with @lines a chunk ends with a line, and is longer than that
- *         where a line is
- * @room:  bytes of a wave, at most
- * @total: bytes of the file, 0: not known
- * @list, @count: chunks of this wave
- * @first: number of its first chunk in the file
- * @bytes: read so far, chunks of earlier waves and this one
- * @over:  the file was read to its end
+/*
+ * The input file and its current wave.
  *
- * The rest is this file's: @buffer, which children do not get, holds @held bytes that were
- * read and not put yet, from place @bytes of the file on.
+ * @size: chunk size in bytes; with @lines, a chunk ends at a newline and grows for a long line
+ * @room: maximum bytes per wave
+ * @total: size of the file, or 0 if unknown
+ * @list, @count: the chunks of this wave
+ * @first: number of the wave's first chunk within the file
+ * @bytes: bytes stored so far, in all waves
+ * @over: the whole file has been stored
+ *
+ * The other fields are private. @buffer is not inherited by children. It has @held bytes, starting
+ * at file offset @bytes, that were read but not yet stored.
  */
 struct chunks {
 	int device, fd;
@@ -57,26 +59,57 @@ struct chunks {
 	uint32_t repaired;
 };
 
-/** chunks_open() - @path, "-" for standard input.  Return: 0 or -errno, said */
+/**
+ * chunks_open() - open the file @c->path, or standard input for "-"
+ * @c: the file
+ *
+ * Return: 0 or -errno.
+ */
 int chunks_open(struct chunks *c);
 
 /**
- * chunks_next() - the next wave, in place of the last one, which is dropped
+ * chunks_next() - drop the current wave and store the next one
+ * @c: the file
  *
- * Empty when the file is.  Return: 0 or -errno, said.
+ * The wave is empty if the file is empty.
+ *
+ * Return: 0 or -errno.
  */
 int chunks_next(struct chunks *c);
 
-/** chunks_again() - put chunk @index of the wave once more, which got lost.  Return: 0 or -errno, said */
+/**
+ * chunks_again() - store a lost chunk again
+ * @c: the file
+ * @index: its index in the wave
+ *
+ * Return: 0 or -errno.
+ */
 int chunks_again(struct chunks *c, uint32_t index);
 
-/** chunks_bytes() - of @count chunks of the wave from @first on */
+/**
+ * chunks_bytes() - add up the lengths of a range of chunks
+ * @c: the file
+ * @first: index in the wave
+ * @count: number of chunks
+ *
+ * Return: the number of bytes.
+ */
 uint64_t chunks_bytes(const struct chunks *c, uint32_t first, uint32_t count);
 
-/** chunks_drop() - @count blocks of the family, whatever becomes of it */
+/**
+ * chunks_drop() - drop blocks of the caller's family, ignoring errors
+ * @device: descriptor of /dev/continuum
+ * @list: the blocks
+ * @count: their number
+ */
 void chunks_drop(int device, const struct chunk *list, uint32_t count);
 
-/** chunks_close() - Return: 0, or -ESTALE, said: the file has changed */
+/**
+ * chunks_close() - close the file and check that it has not changed
+ * @c: the file
+ *
+ * Return: 0, -ESTALE if it has changed, or another -errno.
+ */
 int chunks_close(struct chunks *c);
 
 #endif /* WORDCOUNT_CHUNKS_H */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * filter.c - a shell command with bytes for its input, and what it puts out
+ * Runs a shell command on a buffer and collects its output.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +16,7 @@
 
 extern char **environ;
 
-/* our ends of the pipes; -1: closed */
+/* Our ends of the command's pipes; -1 once closed. */
 struct ends {
 	int in, out, err;
 	char *piece;
@@ -45,7 +45,7 @@ static int make_pipes(int pipes[3][2])
 	return 0;
 }
 
-static int spawn(const char *command, int pipes[3][2], pid_t *pid)
+static int spawn_shell(const char *command, int pipes[3][2], pid_t *pid)
 {
 	char *const argv[] = { (char *)"sh", (char *)"-c", (char *)command, NULL };
 	posix_spawn_file_actions_t actions;
@@ -68,7 +68,7 @@ static int spawn(const char *command, int pipes[3][2], pid_t *pid)
 	return -error;
 }
 
-static int start(struct filter *f, struct ends *e, pid_t *pid)
+static int start_command(struct filter *f, struct ends *e, pid_t *pid)
 {
 	int pipes[3][2], error = make_pipes(pipes);
 	char number[24];
@@ -77,7 +77,7 @@ static int start(struct filter *f, struct ends *e, pid_t *pid)
 		return error;
 	snprintf(number, sizeof(number), "%llu", (unsigned long long)f->chunk);
 	setenv("CONTINUUM_CHUNK", number, 1);
-	error = spawn(f->command, pipes, pid);
+	error = spawn_shell(f->command, pipes, pid);
 	close(pipes[0][0]);
 	close(pipes[1][1]);
 	close(pipes[2][1]);
@@ -90,13 +90,13 @@ static int start(struct filter *f, struct ends *e, pid_t *pid)
 	return error;
 }
 
-static void feed(struct filter *f, struct ends *e)
+static void feed_input(struct filter *f, struct ends *e)
 {
 	ssize_t n = write(e->in, (const char *)f->input + e->written, f->input_bytes - e->written);
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
-	/* it need not read all */
+	/* The command may close its input early. */
 	e->written = n < 0 ? f->input_bytes : e->written + (size_t)n;
 	if (e->written == f->input_bytes)
 		close_end(&e->in);
@@ -131,14 +131,14 @@ static void drain_errors(struct filter *f, struct ends *e)
 		close_end(&e->err);
 }
 
-static int serve(struct filter *f, struct ends *e)
+static int pump_pipes(struct filter *f, struct ends *e)
 {
 	int error = 0;
 
 	if (!f->input_bytes)
 		close_end(&e->in);
 	while (!error && (e->out >= 0 || e->err >= 0)) {
-		/* poll(2) leaves out what is -1 */
+		/* poll(2) ignores negative descriptors. */
 		struct pollfd fds[] = {
 			{ e->in, POLLOUT, 0 }, { e->out, POLLIN, 0 }, { e->err, POLLIN, 0 },
 		};
@@ -146,7 +146,7 @@ static int serve(struct filter *f, struct ends *e)
 		if (poll(fds, 3, -1) < 0 && errno != EINTR)
 			return -errno;
 		if (fds[0].revents)
-			feed(f, e);
+			feed_input(f, e);
 		if (fds[1].revents)
 			error = drain_output(f, e);
 		if (fds[2].revents)
@@ -165,9 +165,9 @@ int filter_run(struct filter *f)
 	f->errors = malloc(FILTER_ERRORS);
 	e.piece = malloc(FILTER_PIECE);
 	signal(SIGPIPE, SIG_IGN);
-	error = f->errors && e.piece ? start(f, &e, &pid) : -ENOMEM;
+	error = f->errors && e.piece ? start_command(f, &e, &pid) : -ENOMEM;
 	if (!error)
-		error = serve(f, &e);
+		error = pump_pipes(f, &e);
 	close_end(&e.in);
 	close_end(&e.out);
 	close_end(&e.err);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * filter.h - a shell command with bytes for its input, and what it puts out
+ * Runs a shell command on a buffer and collects its output.
  */
 #ifndef WORDCOUNT_FILTER_H
 #define WORDCOUNT_FILTER_H
@@ -8,14 +8,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define FILTER_PIECE	(1u << 20)	/* of output that is handed on at a time */
-#define FILTER_ERRORS	(64u << 10)	/* of standard error that is kept */
+#define FILTER_PIECE	(1u << 20)	/* bytes of output per callback */
+#define FILTER_ERRORS	(64u << 10)	/* bytes of standard error that are kept */
 
-/**
- * struct filter - to be filled in but for the last two
- * @output: gets standard output, in pieces of FILTER_PIECE, the last may be shorter.  0 or -errno,
- *          which ends the command
- * @errors, @error_bytes: what it wrote to standard error, the first FILTER_ERRORS bytes
+/*
+ * One run of a command. The caller sets all fields but the last two.
+ *
+ * @output receives standard output in pieces of FILTER_PIECE bytes; the last may be shorter. It
+ * returns 0, or -errno to kill the command. @errors and @error_bytes receive the first
+ * FILTER_ERRORS bytes of standard error.
  */
 struct filter {
 	const char *command;
@@ -28,7 +29,12 @@ struct filter {
 	size_t error_bytes;
 };
 
-/** filter_run() - sh -c.  Return: the exit status, 128 + N for signal N, or -errno */
+/**
+ * filter_run() - run the command with "sh -c"
+ * @f: the command, its input and its callback
+ *
+ * Return: the exit status, 128 + N if signal N killed it, or -errno.
+ */
 int filter_run(struct filter *f);
 
 #endif /* WORDCOUNT_FILTER_H */

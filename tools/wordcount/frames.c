@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * frames.c - frames to continuumctl
+ * Sends frames to continuumctl.
  */
 #include <errno.h>
 #include <stdarg.h>
@@ -30,7 +30,7 @@ static void write_all(const void *data, size_t length)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n <= 0)
-			_exit(1);		/* nobody listens any more */
+			_exit(1);		/* continuumctl has gone */
 		at += n;
 		length -= (size_t)n;
 	}

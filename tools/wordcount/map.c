@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * map.c - a command over the chunks of a file: the process that continuumctl map starts
+ * The controller that continuumctl map starts. It runs a command on each chunk of a file.
  *
- * A worker runs the command for each chunk of its job, puts what comes out as blocks, and
- * leaves the name of one more block, which lists them. The controller fetches them, job by
- * job, in the order of the file. Of the output of a job that is done twice, one is taken.
+ * A worker runs the command for each chunk of its job and stores the output as blocks. Its result
+ * is the name of one more block, which lists the output blocks. The controller fetches and prints
+ * them in file order. If a job runs twice, only one output is used.
  *
- * Exit status: the highest of the commands; 125 when Continuum failed.
+ * The exit status is the highest status of the commands, or 125 if Continuum failed.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -24,10 +24,10 @@
 enum kind {
 	KIND_OUTPUT,
 	KIND_ERRORS,
-	KIND_END,		/* of a chunk, with the status */
+	KIND_END,		/* end of a chunk, with the command's status */
 };
 
-/** struct entry - of the list of a job's output */
+/* One entry in the list of a job's output. */
 struct entry {
 	uint32_t kind;
 	uint32_t status;
@@ -41,7 +41,7 @@ struct map {
 	struct chunks chunks;
 	struct crew crew;
 	const char *command;
-	struct chunk *used;	/* blocks of output of this wave */
+	struct chunk *used;	/* output blocks of this wave */
 	uint32_t used_count, used_slots;
 	int status;
 };
@@ -55,7 +55,7 @@ struct output {
 	uint64_t chunk, bytes;
 };
 
-static struct entry *add(struct output *o, enum kind kind)
+static struct entry *add_entry(struct output *o, enum kind kind)
 {
 	if (o->count == ENTRIES_MAX)
 		return NULL;
@@ -72,9 +72,9 @@ static struct entry *add(struct output *o, enum kind kind)
 	return &o->list[o->count++];
 }
 
-static int put(struct output *o, enum kind kind, const void *data, size_t length)
+static int put_entry(struct output *o, enum kind kind, const void *data, size_t length)
 {
-	struct entry *entry = add(o, kind);
+	struct entry *entry = add_entry(o, kind);
 
 	if (!entry)
 		return -ENOMEM;
@@ -87,7 +87,7 @@ static int put_output(void *context, const void *data, size_t length)
 	struct output *o = context;
 
 	o->bytes += length;
-	return put(o, KIND_OUTPUT, data, length);
+	return put_entry(o, KIND_OUTPUT, data, length);
 }
 
 static int run_command(struct output *o, const void *data, size_t length)
@@ -100,11 +100,11 @@ static int run_command(struct output *o, const void *data, size_t length)
 	struct entry *end;
 
 	if (status >= 0 && f.error_bytes)
-		error = put(o, KIND_ERRORS, f.errors, f.error_bytes);
+		error = put_entry(o, KIND_ERRORS, f.errors, f.error_bytes);
 	free(f.errors);
 	if (status < 0 || error)
 		return status < 0 ? status : error;
-	end = add(o, KIND_END);
+	end = add_entry(o, KIND_END);
 	if (!end)
 		return -ENOMEM;
 	end->status = (uint32_t)status;
@@ -118,7 +118,7 @@ static void work(void *context, const struct crew_job *job, struct crew_result *
 	char *buffer = mmap(NULL, CTM_BLOCK_MAX, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	int error = buffer == MAP_FAILED ? -errno : 0;
 
-	/* commands are processes of its own: it could not be moved with them */
+	/* Pin the worker: it could not migrate together with the commands that it spawns. */
 	continuum_set(m->crew.device, 0, CTM_SET_PIN, 1, NULL);
 	for (uint32_t i = 0; i < job->count && !error; i++) {
 		size_t length = CTM_BLOCK_MAX;
@@ -132,7 +132,7 @@ static void work(void *context, const struct crew_job *job, struct crew_result *
 		if (error)
 			break;
 		error = run_command(&o, buffer, length);
-		/* a block of its output that was not found is no chunk that got lost */
+		/* An error in storing output must not be mistaken for a lost input chunk. */
 		if (error == -ENOENT || error == -EUCLEAN)
 			error = -EIO;
 		result->work_ns += clock_ns() - middle;
@@ -144,7 +144,7 @@ static void work(void *context, const struct crew_job *job, struct crew_result *
 
 /* ---- the controller ---- */
 
-static int get(struct map *m, const uint8_t name[CTM_BLOCK_NAME], void *data, size_t *length)
+static int get_block(struct map *m, const uint8_t name[CTM_BLOCK_NAME], void *data, size_t *length)
 {
 	char reason[CTM_REASON_MAX] = "";
 	size_t room = *length;
@@ -161,7 +161,7 @@ static int get(struct map *m, const uint8_t name[CTM_BLOCK_NAME], void *data, si
 	return error;
 }
 
-/* to be dropped at the end of the wave; one that is forgotten goes with the family */
+/* Remember to drop a block after the wave. If this fails, it is freed when the family ends. */
 static void note_used(struct map *m, const uint8_t name[CTM_BLOCK_NAME])
 {
 	if (m->used_count == m->used_slots) {
@@ -185,7 +185,7 @@ static int print_entry(struct map *m, const struct entry *entry, void *buffer)
 		m->status = (int)entry->status > m->status ? (int)entry->status : m->status;
 		return 0;
 	}
-	error = get(m, entry->name, buffer, &length);
+	error = get_block(m, entry->name, buffer, &length);
 	if (error)
 		return error;
 	note_used(m, entry->name);
@@ -196,8 +196,8 @@ static int print_entry(struct map *m, const struct entry *entry, void *buffer)
 }
 
 /*
- * All output of a job. Its blocks stay until the end of the wave: the same content is the same
- * block, and may be another job's output, too.
+ * Print the output of a job. Its blocks are kept until the end of the wave, because another job
+ * with identical output shares them.
  */
 static int print_job(void *context, const struct crew_job *job)
 {
@@ -205,7 +205,7 @@ static int print_job(void *context, const struct crew_job *job)
 	char *buffer = malloc(CTM_BLOCK_MAX), *table = malloc(CTM_BLOCK_MAX);
 	size_t length = CTM_BLOCK_MAX, count;
 	const struct entry *list = (const struct entry *)table;
-	int error = buffer && table ? get(m, job->result.name, table, &length) : -ENOMEM;
+	int error = buffer && table ? get_block(m, job->result.name, table, &length) : -ENOMEM;
 
 	count = error ? 0 : length / sizeof(*list);
 	if (!error)

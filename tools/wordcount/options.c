@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * options.c - arguments of wordcount and map
+ * Parses the arguments of wordcount and map.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include "../lib/continuum.h"
 #include "options.h"
 
-static int number(const char *text, uint64_t min, uint64_t max, uint64_t *value)
+static int parse_number(const char *text, uint64_t min, uint64_t max, uint64_t *value)
 {
 	char *end;
 
@@ -22,10 +22,10 @@ int options_parse(struct options *o, int argc, char **argv)
 {
 	uint64_t chunk, workers;
 
-	if (argc != 7 || number(argv[1], 1, CTM_BLOCK_MAX, &chunk) ||
-	    number(argv[2], 1, CTM_FORK_MAX, &workers) ||
-	    number(argv[3], 0, UINT64_MAX / 1000000, &o->timeout_ms) ||
-	    number(argv[4], 1, UINT64_MAX, &o->room)) {
+	if (argc != 7 || parse_number(argv[1], 1, CTM_BLOCK_MAX, &chunk) ||
+	    parse_number(argv[2], 1, CTM_FORK_MAX, &workers) ||
+	    parse_number(argv[3], 0, UINT64_MAX / 1000000, &o->timeout_ms) ||
+	    parse_number(argv[4], 1, UINT64_MAX, &o->room)) {
 		fputs("started by continuumctl wordcount and continuumctl map, not by hand\n", stderr);
 		return -EINVAL;
 	}

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * options.h - what continuumctl says to wordcount and map, as their arguments
+ * The arguments that continuumctl passes to wordcount and map.
  *
  *   wordcount CHUNK WORKERS TIMEOUT_MS ROOM FILE RULE
  *   map       CHUNK WORKERS TIMEOUT_MS ROOM FILE COMMAND
  *
- * CHUNK in bytes; TIMEOUT_MS 0: none; ROOM: bytes of a wave. They are no programs for
- * users: continuumctl has checked all of it.
+ * CHUNK is in bytes. A TIMEOUT_MS of 0 means no timeout. ROOM is the maximum size of a wave in
+ * bytes. Users do not run these programs directly, and continuumctl has checked the values.
  */
 #ifndef WORDCOUNT_OPTIONS_H
 #define WORDCOUNT_OPTIONS_H
@@ -19,10 +19,24 @@ struct options {
 	const char *file, *what;
 };
 
-/** options_parse() - Return: 0 or -EINVAL */
+/**
+ * options_parse() - parse the command line
+ * @o: receives the values
+ * @argc: number of arguments
+ * @argv: the arguments
+ *
+ * Return: 0 or -EINVAL.
+ */
 int options_parse(struct options *o, int argc, char **argv);
 
-/** options_share() - of all @workers, those for a wave of @count chunks out of @total (0: not known) */
+/**
+ * options_share() - compute a wave's proportional share of the workers
+ * @o: the options
+ * @count: chunks in the wave
+ * @total: chunks in the file, or 0 if unknown
+ *
+ * Return: the number of workers, at least 1.
+ */
 uint32_t options_share(const struct options *o, uint64_t count, uint64_t total);
 
 #endif /* WORDCOUNT_OPTIONS_H */

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * wordcount.c - word count over the cluster: the process that continuumctl wordcount starts
+ * The controller that continuumctl wordcount starts.
  *
- * It stays small and has one thread, few descriptors and no timers, for all of it is copied
- * to each worker. A worker counts the chunks of its job and leaves a struct words_span; the
- * controller joins these in the order of the file.
+ * Each worker is a copy of this process, so it stays small and has one thread, few descriptors and
+ * no timers. A worker counts the chunks of its job and returns a struct words_span. The controller
+ * joins the spans in file order.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 #include "workers.h"
 #include "words.h"
 
-#define FETCH_BYTES	(1u << 20)	/* got in one call, but at least a chunk */
+#define FETCH_BYTES	(1u << 20)	/* bytes per ioctl, but at least one chunk */
 #define FETCH_MAX	64u
 
 struct wordcount {
@@ -34,7 +34,7 @@ struct fetcher {
 	uint32_t room;			/* chunks that fit */
 };
 
-static int fetch(struct fetcher *f, const struct chunk *list, uint32_t count, struct ctm_block *blocks)
+static int fetch_chunks(struct fetcher *f, const struct chunk *list, uint32_t count, struct ctm_block *blocks)
 {
 	for (uint32_t i = 0; i < count; i++) {
 		blocks[i] = (struct ctm_block){
@@ -57,13 +57,13 @@ static void find_error(const struct ctm_block *blocks, uint32_t count, uint32_t 
 		}
 }
 
-/* @count chunks from @first on.  Return: false after an error, which is in @result */
-static bool count_some(struct fetcher *f, uint32_t first, uint32_t count, struct words_span *span,
+/* Fetch and count @count chunks from @first on. Return: false after setting an error in @result. */
+static bool count_chunks(struct fetcher *f, uint32_t first, uint32_t count, struct words_span *span,
 		       struct crew_result *result)
 {
 	struct ctm_block blocks[FETCH_MAX];
 	uint64_t begin = clock_ns(), middle;
-	int error = fetch(f, f->w->chunks.list + first, count, blocks);
+	int error = fetch_chunks(f, f->w->chunks.list + first, count, blocks);
 
 	middle = clock_ns();
 	result->fetch_ns += middle - begin;
@@ -94,7 +94,7 @@ static void work(void *context, const struct crew_job *job, struct crew_result *
 	}
 	for (; done < job->count; done += n) {
 		n = job->count - done < f.room ? job->count - done : f.room;
-		if (!count_some(&f, job->first + done, n, &span, result))
+		if (!count_chunks(&f, job->first + done, n, &span, result))
 			return;
 	}
 	result->words = span.words;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * words.c - which bytes make words, the loop in C, and the choice between it and words.asm
+ * Word counting: the byte classes, the C loop, and the choice between it and words.asm.
  */
 #include <cpuid.h>
 
@@ -42,7 +42,7 @@ struct words_span words_join(struct words_span a, struct words_span b)
 	return both;
 }
 
-/* the bits of XCR0; only where CPUID says OSXSAVE */
+/* Read XCR0. This is valid only if CPUID reports OSXSAVE. */
 static uint64_t xcr0(void)
 {
 	uint32_t low, high;
@@ -51,7 +51,7 @@ static uint64_t xcr0(void)
 	return (uint64_t)high << 32 | low;
 }
 
-/* AVX2 and POPCNT in the CPU, and a kernel that keeps the upper halves of registers */
+/* True if the CPU has AVX2 and POPCNT, and the kernel saves the YMM registers. */
 static bool has_avx2(void)
 {
 	const unsigned int wanted = bit_OSXSAVE | bit_AVX | bit_POPCNT;

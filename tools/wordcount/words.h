@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * words.h - counting words, as wc -w does in the C locale
+ * Counts words like "wc -w" in the C locale.
  *
- * A byte is a space, or makes words, or is neutral: it neither begins a word nor ends one.
- * Which bytes are which, wc has changed: see enum words_rule.
+ * Each byte is a space, a word character, or neutral. A neutral byte neither starts nor ends a
+ * word. The classification depends on the version of wc; see enum words_rule.
  *
- * Stretches that were counted apart are put together by words_join(), so that a word across
- * their border counts once, also when there is nothing but neutral bytes at it.
+ * words_join() combines spans that were counted separately. A word that crosses their boundary
+ * counts once, even if only neutral bytes surround the boundary.
  */
 #ifndef WORDCOUNT_WORDS_H
 #define WORDCOUNT_WORDS_H
@@ -15,13 +15,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/**
- * enum words_rule - the C locale of which wc; spaces are \t \n \v \f \r and the blank
- * @WORDS_OLD:   coreutils before 9.5 (Debian 12): 0x21 to 0x7e make words, the rest is neutral
- * @WORDS_POSIX: all that is no space makes words: POSIXLY_CORRECT, and other wc
- * @WORDS_NEW:   coreutils since then (Debian 13): as POSIX, but 0xa0 is a space, too
+/*
+ * The variants of wc. In all of them, \t \n \v \f \r and the blank are spaces.
  *
- * The numbers are what that wc says of WORDS_PROBE, less one.
+ * WORDS_OLD: coreutils before 9.5 (Debian 12); 0x21 to 0x7e form words, the rest is neutral
+ * WORDS_POSIX: every other byte forms words; POSIXLY_CORRECT and other implementations
+ * WORDS_NEW: coreutils 9.5 and later (Debian 13); like POSIX, but 0xa0 is also a space
+ *
+ * Each value is one less than the count that this wc prints for WORDS_PROBE.
  */
 enum words_rule {
 	WORDS_OLD	= 0,
@@ -37,15 +38,20 @@ enum words_class {
 	WORDS_NEUTRAL	= 2,
 };
 
-/** words_classes() - enum words_class of each byte; a table of 256.  Pure */
+/**
+ * words_classes() - get the byte classes of a rule
+ * @rule: the variant of wc
+ *
+ * Return: a table of 256 &enum words_class values.
+ */
 const uint8_t *words_classes(enum words_rule rule);
 
-/**
- * struct words_span - a stretch of bytes, counted
- * @words: words that begin in it, if a space stands before it
- * @bytes: its length
- * @head, @tail: enum words_class of its first and last byte that is not neutral;
- *         WORDS_NEUTRAL: there is none
+/*
+ * The count of a range of bytes.
+ *
+ * @words: words that start in the range, assuming that a space precedes it
+ * @bytes: length of the range
+ * @head, @tail: class of the first and last non-neutral byte, or WORDS_NEUTRAL if there is none
  */
 struct words_span {
 	uint64_t words;
@@ -54,27 +60,47 @@ struct words_span {
 };
 #define WORDS_NOTHING	((struct words_span){ .head = WORDS_NEUTRAL, .tail = WORDS_NEUTRAL })
 
-/** words_join() - @a and then @b.  Pure */
+/**
+ * words_join() - combine two adjacent spans
+ * @a: the first span
+ * @b: the span that follows it
+ *
+ * Return: the span that covers both.
+ */
 struct words_span words_join(struct words_span a, struct words_span b);
 
-/** enum words_method - how to count */
+/* The implementations of the counting loop. */
 enum words_method {
 	WORDS_C,
 	WORDS_SCASB,
 	WORDS_AVX2,
 };
 
-/** words_best() - the fastest that this CPU and its kernel can do; ask where it is to run */
+/**
+ * words_best() - choose the fastest method that this CPU and kernel support
+ *
+ * Call it on the node that does the counting.
+ *
+ * Return: the method.
+ */
 enum words_method words_best(void);
 const char *words_method_name(enum words_method method);
 
-/** words_count() - of @length bytes.  Pure; any alignment */
+/**
+ * words_count() - count the words in a buffer
+ * @method: the implementation
+ * @rule: the variant of wc
+ * @data: the bytes, with any alignment
+ * @length: number of bytes
+ *
+ * Return: the span.
+ */
 struct words_span words_count(enum words_method method, enum words_rule rule, const uint8_t *data,
 			      size_t length);
 
 /*
- * The loops themselves: words that begin in @data, where *@in_word (0, 1) says whether one is
- * going on before it, and afterwards, behind it.
+ * The counting loops. Each returns the number of words that start in @data. *@in_word (0 or 1)
+ * tells whether a word is in progress, before @data on entry and after it on return.
  */
 uint64_t words_c(const uint8_t *data, size_t length, uint32_t *in_word, const uint8_t *classes);
 uint64_t words_scasb(const uint8_t *data, size_t length, uint32_t *in_word, const uint8_t *classes);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * workers.c - workers all over the cluster, each with a job of its own
+ * Distributes jobs to workers across the cluster, and retries the jobs that fail.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -14,12 +14,13 @@
 #define SEC		1000000000ull
 #define MS		1000000ull
 
-#define AT_ONCE		4000u		/* workers that live: a family may have 4,096 processes */
-#define TRIES		8u		/* of a job, before all is given up */
-#define FORK_PATIENCE	(90 * SEC)	/* while no child can be made and none lives */
+/* maximum live workers; a family may have 4,096 processes */
+#define AT_ONCE		4000u
+#define TRIES		8u		/* attempts per job before the whole run fails */
+#define FORK_PATIENCE	(90 * SEC)	/* give up if forks fail this long with no live worker */
 #define FORK_PAUSE	(1 * SEC)
-#define LOOK_EVERY	(2 * SEC)	/* at nodes whose workers are silent */
-#define LONG_SILENCE	(300 * SEC)	/* of all workers */
+#define LOOK_EVERY	(2 * SEC)	/* interval for probing nodes with silent workers */
+#define LONG_SILENCE	(300 * SEC)	/* suggest --timeout if no worker ends this long */
 
 static void show_progress(const struct crew *crew, enum voice_phase phase)
 {
@@ -28,20 +29,20 @@ static void show_progress(const struct crew *crew, enum voice_phase phase)
 
 /* ---- jobs ---- */
 
-static int said(int error, const char *what, const char *reason)
+static int report_error(int error, const char *what, const char *reason)
 {
 	voice_tell("%s: %s", what, reason && reason[0] ? reason : strerror(-error));
 	return error;
 }
 
-static int share_out(struct crew *crew, uint32_t count, uint32_t workers)
+static int create_jobs(struct crew *crew, uint32_t count, uint32_t workers)
 {
 	uint32_t jobs = workers < count ? workers : count;
 
 	crew->jobs = calloc(jobs, sizeof(*crew->jobs));
 	crew->todo = calloc(jobs, sizeof(*crew->todo));
 	if (!crew->jobs || !crew->todo)
-		return said(-ENOMEM, "jobs", NULL);
+		return report_error(-ENOMEM, "jobs", NULL);
 	for (uint32_t i = 0; i < jobs; i++) {
 		uint32_t first = (uint32_t)((uint64_t)i * count / jobs);
 
@@ -53,7 +54,7 @@ static int share_out(struct crew *crew, uint32_t count, uint32_t workers)
 	return 0;
 }
 
-static int again(struct crew *crew, uint32_t number, const char *why)
+static int requeue_job(struct crew *crew, uint32_t number, const char *why)
 {
 	struct crew_job *job = &crew->jobs[number];
 
@@ -85,7 +86,7 @@ static struct crew_worker *add_worker(struct crew *crew)
 	return &crew->workers[crew->worker_count++];
 }
 
-static void __attribute__((noreturn)) be_worker(struct crew *crew, uint32_t number)
+static void __attribute__((noreturn)) run_worker(struct crew *crew, uint32_t number)
 {
 	struct crew_result result = { .magic = CREW_MAGIC, .job = number };
 
@@ -94,13 +95,13 @@ static void __attribute__((noreturn)) be_worker(struct crew *crew, uint32_t numb
 	_exit(continuum_result(crew->device, &result, sizeof(result)) || result.error);
 }
 
-static bool is_hopeless(int error)
+static bool is_permanent_error(int error)
 {
 	return error == -EOPNOTSUPP || error == -ESRCH || error == -ETIME || error == -EINVAL ||
 	       error == -EPERM || error == -ENOTTY || error == -E2BIG || error == -EFAULT;
 }
 
-static uint32_t choose(struct crew *crew)
+static uint32_t choose_jobs(struct crew *crew)
 {
 	uint32_t room = crew->running < AT_ONCE ? AT_ONCE - crew->running : 0, count = 0;
 
@@ -112,7 +113,7 @@ static uint32_t choose(struct crew *crew)
 	return count;
 }
 
-static int enter(struct crew *crew, const struct ctm_fork_child *children, uint32_t count)
+static int register_workers(struct crew *crew, const struct ctm_fork_child *children, uint32_t count)
 {
 	uint64_t now = clock_ns();
 
@@ -123,7 +124,7 @@ static int enter(struct crew *crew, const struct ctm_fork_child *children, uint3
 			continue;
 		worker = add_worker(crew);
 		if (!worker)
-			return said(-ENOMEM, "workers", NULL);
+			return report_error(-ENOMEM, "workers", NULL);
 		*worker = (struct crew_worker){
 			.gpid = children[i].gpid, .node = children[i].node, .since = now,
 			.job = crew->todo[i],
@@ -136,11 +137,11 @@ static int enter(struct crew *crew, const struct ctm_fork_child *children, uint3
 	return 0;
 }
 
-/* Workers for all jobs that have none, as far as that goes.  Return: 0 or -errno */
-static int fork_some(struct crew *crew)
+/* Fork workers for as many unassigned jobs as possible. Return: 0 or -errno. */
+static int fork_workers(struct crew *crew)
 {
 	char reason[CTM_REASON_MAX] = "";
-	uint32_t count = choose(crew), index = 0;
+	uint32_t count = choose_jobs(crew), index = 0;
 	struct ctm_fork_child *children;
 	uint64_t begin = clock_ns();
 	int made, error;
@@ -149,12 +150,12 @@ static int fork_some(struct crew *crew)
 		return 0;
 	children = calloc(count, sizeof(*children));
 	if (!children)
-		return said(-ENOMEM, "fork", NULL);
+		return report_error(-ENOMEM, "fork", NULL);
 	show_progress(crew, VOICE_FORK);
 	made = continuum_dist_fork(crew->device, children, count, NULL, 0, &index, reason);
 	if (!made)
-		be_worker(crew, crew->todo[index]);
-	error = made > 0 ? enter(crew, children, count) : 0;
+		run_worker(crew, crew->todo[index]);
+	error = made > 0 ? register_workers(crew, children, count) : 0;
 	free(children);
 	crew->totals.phase_ns[VOICE_FORK] += clock_ns() - begin;
 	if (made > 0 && (uint32_t)made == count) {
@@ -169,12 +170,12 @@ static int fork_some(struct crew *crew)
 		crew->fork_failed = clock_ns();
 	if (error || made > 0)
 		return error;
-	if (is_hopeless(made) || (!crew->running && clock_ns() - crew->fork_failed > FORK_PATIENCE))
-		return said(made, "fork", reason);
+	if (is_permanent_error(made) || (!crew->running && clock_ns() - crew->fork_failed > FORK_PATIENCE))
+		return report_error(made, "fork", reason);
 	return 0;
 }
 
-/* ---- ends ---- */
+/* ---- collecting results ---- */
 
 static struct crew_worker *find_worker(struct crew *crew, uint64_t gpid)
 {
@@ -199,7 +200,7 @@ static struct voice_node *find_node(struct crew *crew, const char *name)
 	return &crew->nodes[i];
 }
 
-/* Results are taken in the order of the file, as far as they have come. */
+/* Deliver the available results in file order. */
 static int take_in_order(struct crew *crew)
 {
 	int error = 0;
@@ -229,7 +230,7 @@ static int take_result(struct crew *crew, struct crew_job *job, const struct cre
 	return take_in_order(crew);
 }
 
-/* It is in no node any more, a worker says. */
+/* A worker has reported that no node holds this chunk any more. */
 static int put_again(struct crew *crew, uint32_t chunk)
 {
 	return chunk < crew->chunks->count ? chunks_again(crew->chunks, chunk) : -EIO;
@@ -247,8 +248,8 @@ static const char *end_text(const struct ctm_wait *record)
 	       "it ended";
 }
 
-/* A worker has ended: with a result that counts, or its job is for another. */
-static int take_end(struct crew *crew, const struct ctm_wait *record)
+/* Handle the exit of a worker: accept its result, or requeue its job. */
+static int handle_exit(struct crew *crew, const struct ctm_wait *record)
 {
 	struct crew_worker *worker = find_worker(crew, record->gpid);
 	struct crew_result result;
@@ -267,20 +268,20 @@ static int take_end(struct crew *crew, const struct ctm_wait *record)
 		return 0;
 	memcpy(&result, record->result, sizeof(result));
 	if (record->result_len != sizeof(result) || result.magic != CREW_MAGIC || result.job != worker->job)
-		return was_gone ? 0 : again(crew, worker->job, end_text(record));
+		return was_gone ? 0 : requeue_job(crew, worker->job, end_text(record));
 	if (!result.error)
 		return take_result(crew, job, &result, record->host_name);
 	if (result.error == ENOENT || result.error == EUCLEAN) {
 		error = put_again(crew, result.chunk);
 		if (error)
 			return error;
-		job->tries = 0;		/* it gets on, and chunks_again() has a bound of its own */
+		job->tries = 0;		/* this is progress; chunks_again() has its own limit */
 	}
-	return was_gone ? 0 : again(crew, worker->job, strerror((int)result.error));
+	return was_gone ? 0 : requeue_job(crew, worker->job, strerror((int)result.error));
 }
 
-/* All ends that are known.  Return: how many, or -errno */
-static int take_ends(struct crew *crew)
+/* Handle all available exit records. Return: their number, or -errno. */
+static int collect_exits(struct crew *crew)
 {
 	struct ctm_wait record;
 	int error, count = 0;
@@ -289,13 +290,13 @@ static int take_ends(struct crew *crew)
 		error = continuum_wait(crew->device, 0, CTM_WAIT_CHILD | CTM_WAIT_NOHANG, &record);
 		if (error == -EINTR)
 			continue;
-		/* home does not answer just now: nothing is lost, and it is asked again soon */
+		/* If the home node does not answer, nothing is lost. The caller retries soon. */
 		if (error == -EAGAIN || error == -ECHILD || error == -EHOSTUNREACH ||
 		    error == -ETIMEDOUT || error == -ECONNRESET)
 			return count;
 		if (error)
-			return said(error, "wait", NULL);
-		error = take_end(crew, &record);
+			return report_error(error, "wait", NULL);
+		error = handle_exit(crew, &record);
 		if (error)
 			return error;
 		crew->last_end = clock_ns();
@@ -303,44 +304,44 @@ static int take_ends(struct crew *crew)
 	}
 }
 
-/* ---- those from which nothing is heard ---- */
+/* ---- unresponsive workers ---- */
 
-static int give_up(struct crew *crew, struct crew_worker *worker, const char *why)
+static int abandon_worker(struct crew *crew, struct crew_worker *worker, const char *why)
 {
 	worker->gone = true;
 	crew->running--;
-	return again(crew, worker->job, why);
+	return requeue_job(crew, worker->job, why);
 }
 
-/* Its node does not answer: neither do the others that it has. */
-static int give_up_node(struct crew *crew, uint32_t node)
+/* A node does not answer, so give up on all of its workers. */
+static int abandon_node(struct crew *crew, uint32_t node)
 {
 	uint32_t count = 0;
 	int error = 0;
 
 	for (uint32_t i = 0; i < crew->worker_count && !error; i++)
 		if (!crew->workers[i].gone && crew->workers[i].node == node) {
-			error = give_up(crew, &crew->workers[i], "its node does not answer");
+			error = abandon_worker(crew, &crew->workers[i], "its node does not answer");
 			count++;
 		}
 	voice_tell("a node does not answer: what its %u workers had to do is done by others", count);
 	return error;
 }
 
-static int look_at(struct crew *crew, struct crew_worker *worker)
+static int probe_worker(struct crew *crew, struct crew_worker *worker)
 {
 	struct ctm_info info;
 	int error = continuum_info(crew->device, worker->gpid, &info);
 
 	if (error == -ESRCH)
-		return give_up(crew, worker, "it is gone");
+		return abandon_worker(crew, worker, "it is gone");
 	if (error == -EHOSTUNREACH || error == -ETIMEDOUT || (!error && info.state == CTM_STATE_LIMBO))
-		return give_up_node(crew, worker->node);
+		return abandon_node(crew, worker->node);
 	return 0;
 }
 
-/* One worker of each node, when none has ended for a while. */
-static int look_at_nodes(struct crew *crew)
+/* If no worker has ended for a while, probe one worker on each node. */
+static int probe_nodes(struct crew *crew)
 {
 	uint32_t seen[CREW_NODES], count = 0, i, k;
 	uint64_t now = clock_ns();
@@ -358,13 +359,13 @@ static int look_at_nodes(struct crew *crew)
 		if (k < count || count == CREW_NODES)
 			continue;
 		seen[count++] = worker->node;
-		error = look_at(crew, worker);
+		error = probe_worker(crew, worker);
 	}
 	crew->last_look = clock_ns();
 	return error;
 }
 
-/* How long a job takes only the user knows: nobody is ended for it unless he says so. */
+/* Only the user knows how long a job may take, so suggest --timeout instead of killing workers. */
 static void hint_at_timeout(struct crew *crew)
 {
 	if (crew->hinted || !crew->running || clock_ns() - crew->last_end < LONG_SILENCE)
@@ -374,7 +375,7 @@ static void hint_at_timeout(struct crew *crew)
 		   LONG_SILENCE / SEC / 60);
 }
 
-static int end_the_late(struct crew *crew)
+static int destroy_overdue(struct crew *crew)
 {
 	uint64_t now = clock_ns();
 	int error = 0;
@@ -391,12 +392,12 @@ static int end_the_late(struct crew *crew)
 		voice_tell("a worker has not answered for %llu s: it is destroyed, and its work done by another",
 			   (unsigned long long)((now - worker->since) / SEC));
 		continuum_destroy(crew->device, worker->gpid, NULL);
-		error = give_up(crew, worker, "it did not answer in time");
+		error = abandon_worker(crew, worker, "it did not answer in time");
 	}
 	return error;
 }
 
-/* ---- all of it ---- */
+/* ---- main loop ---- */
 
 static void pause_for(uint64_t ns)
 {
@@ -411,17 +412,17 @@ static int run_jobs(struct crew *crew)
 	int error, ends;
 
 	while (crew->done_count < crew->job_count) {
-		error = fork_some(crew);
-		ends = error ? error : take_ends(crew);
+		error = fork_workers(crew);
+		ends = error ? error : collect_exits(crew);
 		if (ends < 0)
 			return ends;
 		if (ends) {
 			pause = 2 * MS;
 			continue;
 		}
-		error = look_at_nodes(crew);
+		error = probe_nodes(crew);
 		if (!error)
-			error = end_the_late(crew);
+			error = destroy_overdue(crew);
 		if (error)
 			return error;
 		pause_for(pause);
@@ -444,7 +445,7 @@ static int run_wave(struct crew *crew, uint32_t workers)
 	crew->fork_failed = 0;
 	crew->batch = CTM_FORK_MAX;
 	crew->last_end = crew->last_look = begin;
-	error = share_out(crew, count, workers);
+	error = create_jobs(crew, count, workers);
 	if (!error)
 		error = run_jobs(crew);
 	free(crew->jobs);

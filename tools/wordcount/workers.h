@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * workers.h - workers all over the cluster, each with a job of its own
+ * Distributes jobs to workers across the cluster.
  *
- * A job is a range of chunks of the wave. Each is given to a worker, a child made by DIST_FORK,
- * which leaves a struct crew_result. Whatever becomes of workers and nodes, each job is done
- * once: the first result counts. One that was lost, with its worker or its node, is given to
- * another, so many times.
+ * A job is a range of chunks of the current wave. A worker is a child created by DIST_FORK, and
+ * returns a struct crew_result. Only the first result of a job is used. If a worker or its node is
+ * lost, the job goes to another worker, up to a limited number of attempts.
  */
 #ifndef WORDCOUNT_WORKERS_H
 #define WORDCOUNT_WORKERS_H
@@ -20,13 +19,14 @@
 
 #define CREW_NODES	256u
 
-/**
- * struct crew_result - what a worker leaves, 64 bytes
- * @job:   which
- * @error: 0, or a positive errno of what failed, at chunk @chunk of the wave
- * @fetch_ns, @work_ns: spent on getting blocks, on the rest
- * @words, @bytes, @head, @tail: struct words_span (word count)
- * @name:  of a block that lists the output (map)
+/*
+ * The result of a worker, 64 bytes.
+ *
+ * @job: index of the job
+ * @error: 0, or the positive errno of a failure at chunk @chunk of the wave
+ * @fetch_ns, @work_ns: time spent fetching blocks and processing them
+ * @words, @bytes, @head, @tail: for wordcount, a struct words_span
+ * @name: for map, the block that lists the output
  */
 struct crew_result {
 	uint32_t magic;
@@ -46,7 +46,7 @@ struct crew_result {
 
 enum crew_state { CREW_TODO, CREW_RUNNING, CREW_DONE };
 
-/** struct crew_job - chunks @first to @first + @count - 1 of the wave */
+/* A job covers chunks @first to @first + @count - 1 of the wave. */
 struct crew_job {
 	uint32_t first, count;
 	uint32_t state;			/* enum crew_state */
@@ -58,17 +58,18 @@ struct crew_worker {
 	uint64_t gpid;
 	uint64_t since;			/* clock_ns() of its start */
 	uint32_t node, job;
-	bool gone;			/* has ended, or is not waited for any more */
+	bool gone;			/* it has ended or was abandoned */
 };
 
-/**
- * struct crew - all of it
- * @work: in a worker: does job @job, fills in the result
- * @done: in the controller, in the order of the file: a job's result is there.  0 or -errno, said
- * @over: in the controller: so is the wave; may be NULL
- * @chunks: of what; to be opened
- * @timeout_ns: a worker that takes longer is destroyed, 0: none is
- * @total: chunks of all, for the progress; the rest is workers.c's
+/*
+ * A pool of workers. The fields from @jobs on are private.
+ *
+ * @work: runs in a worker; does @job and fills in @result
+ * @done: runs in the controller for each result, in file order; returns 0 or a reported -errno
+ * @over: runs in the controller after each wave; may be NULL
+ * @chunks: the input, not yet opened
+ * @timeout_ns: a worker that takes longer is destroyed; 0 for no limit
+ * @total: number of chunks in the file, for progress reports
  */
 struct crew {
 	int device;
@@ -81,14 +82,14 @@ struct crew {
 
 	struct crew_job *jobs;
 	uint32_t job_count, done_count;
-	uint32_t next;			/* job whose result is wanted next */
-	uint32_t batch;			/* children of a fork, at most: fewer where nodes have no room */
-	uint32_t *todo;			/* jobs of the fork under way, by index of the child */
+	uint32_t next;			/* the job whose result is delivered next */
+	uint32_t batch;			/* maximum children per fork; reduced when forks fail */
+	uint32_t *todo;			/* job of each child of the current fork */
 	struct crew_worker *workers;
 	uint32_t worker_count, worker_slots, running;
 	uint64_t last_end, last_look, fork_failed, fork_tried;
 	uint64_t chunks_done;
-	bool hinted;			/* that there is a timeout */
+	bool hinted;			/* --timeout has been suggested */
 
 	struct voice_node nodes[CREW_NODES];
 	uint32_t node_count;
@@ -96,13 +97,20 @@ struct crew {
 };
 
 /**
- * crew_run() - the whole file, wave by wave
+ * crew_run() - process the whole file, one wave at a time
+ * @crew: the pool
+ * @o: the options
  *
- * Returns in the controller alone: 0 when all jobs are done, or -errno, said.
+ * This returns only in the controller.
+ *
+ * Return: 0 when all jobs are done, or -errno after reporting the error.
  */
 int crew_run(struct crew *crew, const struct options *o);
 
-/** crew_report() - VOICE_NODE frames and VOICE_TOTALS */
+/**
+ * crew_report() - send the VOICE_NODE and VOICE_TOTALS frames
+ * @crew: the pool
+ */
 void crew_report(struct crew *crew);
 
 #endif /* WORDCOUNT_WORKERS_H */

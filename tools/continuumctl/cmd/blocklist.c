@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * blocklist.c - blocks --list: which blocks there are
+ * continuumctl blocks --list.
  *
- * Each node tells what it holds; here the copies of a block become one line.  Copies agree
- * on their owners but for a few seconds after a change: whoever is named by one of them is shown.
+ * Each node reports the copies that it holds, and this file merges the copies of a block into one
+ * line. Copies can disagree about their owners for a few seconds after a change, so the line shows
+ * every owner that any copy names.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -12,11 +13,11 @@
 
 #include "continuumctl/util/output.h"
 
-/** struct block - @count holdings of the same name, sorted by node */
+/* One block: @count holdings with the same name, sorted by node. */
 struct block {
 	const struct holding *copies;
 	size_t count;
-	struct block_owner *owners;	/* of all of them, families first, each once */
+	struct block_owner *owners;	/* union over all copies, families first */
 	size_t owner_count;
 };
 
@@ -37,7 +38,10 @@ static const char *name_of_node(const struct holdings *all, uint32_t id, char te
 	return node_text(node ? node->name : "", id, text);
 }
 
-/* a home that was not asked is asked for by name; mostly the same as that of the block before */
+/*
+ * If the family's home node is not in the list, ask the kernel for its name. Consecutive blocks
+ * usually belong to the same family, so cache the last answer.
+ */
 static const char *family_text(const struct holdings *all, uint64_t gpid, char text[CONTINUUM_GPID_MAX])
 {
 	const struct node_name *home = find_node(all, CTM_GPID_NODE(gpid));
@@ -96,13 +100,13 @@ static bool is_pinned(const struct block *block)
 
 /* ---- text ---- */
 
-/** struct words - a cell that grows */
-struct words {
+/* A growing comma-separated list for one table cell. */
+struct cell_list {
 	char *text;
 	size_t length, room;
 };
 
-static void add_word(struct words *words, const char *word, const char *after)
+static void add_word(struct cell_list *words, const char *word, const char *after)
 {
 	size_t more = strlen(word) + strlen(after) + 2;
 
@@ -120,7 +124,7 @@ static void add_word(struct words *words, const char *word, const char *after)
 					 words->length ? "," : "", word, after);
 }
 
-static void add_words(struct table *table, struct words *words)
+static void add_words(struct table *table, struct cell_list *words)
 {
 	table_add(table, "%s", words->text ? words->text : "");
 	free(words->text);
@@ -128,7 +132,7 @@ static void add_words(struct table *table, struct words *words)
 
 static void add_block(void *data, const struct holdings *all, const struct block *block)
 {
-	struct words nodes = { 0 }, families = { 0 }, users = { 0 };
+	struct cell_list nodes = { 0 }, families = { 0 }, users = { 0 };
 	char text[CONTINUUM_GPID_MAX], name[CONTINUUM_BLOCK_TEXT];
 	struct table *table = data;
 
@@ -194,8 +198,8 @@ static int by_block(const void *a, const void *b, void *all)
 	return order ? order : strverscmp(name_of_node(all, x->node, text), name_of_node(all, y->node, other));
 }
 
-/* Nodes that do not answer are said, and leave the list.  Return: DONE or FAILED */
-static int take_errors(struct holdings *all)
+/* Report the nodes that did not answer and remove their entries. Return: DONE or FAILED. */
+static int report_node_errors(struct holdings *all)
 {
 	struct holding *items = all->items.items;
 	char text[CTM_NAME_MAX];
@@ -291,7 +295,7 @@ int list_blocks(const char *node, bool json)
 		status = error == -EOPNOTSUPP ? fail(error, "the module is too old for --list") :
 			 fail(error, "%s", netlink_text_of(nl, error));
 	} else {
-		unknown = take_errors(&all);
+		unknown = report_node_errors(&all);
 		if (all.items.count)
 			qsort_r(all.items.items, all.items.count, sizeof(struct holding), by_block, &all);
 		status = print_blocks(&all, json);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * blocks.c - put, cat (and get), pin, drop, locate, blocks
+ * The block store commands: put, cat (also used by get), pin, drop, locate and blocks.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,7 +22,7 @@ bool is_block_name(const char *text)
 	return !continuum_block_parse(text, name);
 }
 
-/* The names that follow the options.  Return: DONE, or an exit status */
+/* Parse the block names that follow the options. Return: DONE or an exit status. */
 static int parse_names(int argc, char **argv, struct ctm_block **out, uint32_t *count)
 {
 	struct ctm_block *list;
@@ -67,21 +67,21 @@ int parse_amount(const char *text, uint64_t max, bool units, uint32_t *value)
 	return 0;
 }
 
-/* open_device() without the module is a failure, nothing that was not found */
+/* A missing module is reported as FAILED, not as NOT_FOUND. */
 static int device_status(int error)
 {
 	return exit_status_of(error) == DENIED ? DENIED : FAILED;
 }
 
-static const char *why(const char *reason, int error)
+static const char *describe_error(const char *reason, int error)
 {
 	if (reason[0])
 		return reason;
 	return error == -ENETDOWN ? "the node is not up (continuumctl up)" : strerror(-error);
 }
 
-/* a line for each that failed.  Return: the exit status of the first */
-static int tell_failures(const struct ctm_block *list, uint32_t count, const char *reason, int error)
+/* Print an error for each block that failed. Return: the exit status for the first one. */
+static int report_failures(const struct ctm_block *list, uint32_t count, const char *reason, int error)
 {
 	char text[CONTINUUM_BLOCK_TEXT];
 	int status = DONE;
@@ -91,13 +91,13 @@ static int tell_failures(const struct ctm_block *list, uint32_t count, const cha
 
 		if (!e)
 			continue;
-		/* the text is that of the first one */
+		/* @reason describes only the first failure. */
 		fail(e, "%s: %s", continuum_block_print(list[i].name, text),
-		     status ? strerror(-e) : why(reason, e));
+		     status ? strerror(-e) : describe_error(reason, e));
 		if (!status)
 			status = exit_status_of(e);
 	}
-	return status || !error ? status : fail(error, "%s", why(reason, error));
+	return status || !error ? status : fail(error, "%s", describe_error(reason, error));
 }
 
 /* ---- put ---- */
@@ -119,7 +119,7 @@ static int put_block(struct put *p, const char *file, size_t length)
 
 	if (error)
 		return fail(error, "%s: %s", file, error == -ESRCH && !reason[0] ? strerror(ESRCH) :
-			    why(reason, error));
+			    describe_error(reason, error));
 	continuum_block_print(b.name, text);
 	if (b.flags & CTM_BLOCK_DEGRADED)
 		fprintf(stderr, "continuumctl: %s: degraded: %u %s, there are no more nodes\n", file,
@@ -217,7 +217,7 @@ int command_put(int argc, char **argv)
 
 /* ---- cat ---- */
 
-/* the blocks that the arguments name, and the device to ask.  Return: DONE or an exit status */
+/* Parse the block names and open the device. Return: DONE or an exit status. */
 static int open_names(int argc, char **argv, struct ctm_block **list, uint32_t *count, int *device)
 {
 	int status = parse_names(argc, argv, list, count);
@@ -248,7 +248,7 @@ int cat_blocks(int argc, char **argv)
 		list[i].len = CTM_BLOCK_MAX;
 		error = continuum_blocks(device, CTM_IOC_GET, 0, &list[i], 1, 0, reason);
 		if (error) {
-			status = tell_failures(&list[i], 1, reason, error);
+			status = report_failures(&list[i], 1, reason, error);
 			continue;
 		}
 		error = write_full(STDOUT_FILENO, buffer, list[i].len);
@@ -272,7 +272,7 @@ int command_cat(int argc, char **argv)
 
 /* ---- pin, drop ---- */
 
-static int change(int argc, char **argv, unsigned long request, uint32_t flags, uint32_t copies)
+static int change_ownership(int argc, char **argv, unsigned long request, uint32_t flags, uint32_t copies)
 {
 	struct ctm_block *list;
 	char reason[CTM_REASON_MAX];
@@ -283,7 +283,7 @@ static int change(int argc, char **argv, unsigned long request, uint32_t flags, 
 	if (status)
 		return status;
 	error = continuum_blocks(device, request, flags, list, count, copies, reason);
-	status = tell_failures(list, count, reason, error);
+	status = report_failures(list, count, reason, error);
 	free(list);
 	close(device);
 	return status;
@@ -303,10 +303,13 @@ int command_pin(int argc, char **argv)
 			return usage_error("--copies: 1 to %u", CTM_BLOCK_COPIES_MAX);
 	if (option < 0)
 		return USAGE;
-	return change(argc, argv, CTM_IOC_PIN, 0, copies);
+	return change_ownership(argc, argv, CTM_IOC_PIN, 0, copies);
 }
 
-/* what `checkpoint --blocks` has put; an index alone does not say that it is one */
+/*
+ * Drop all blocks of checkpoints made by "checkpoint --blocks". The user must ask for this
+ * explicitly, because an index is an ordinary block to the store.
+ */
 static int drop_checkpoints(int argc, char **argv, uint32_t flags)
 {
 	struct ctm_block *list;
@@ -354,7 +357,7 @@ int command_drop(int argc, char **argv)
 		return usage_error("--all or --family");
 	if (checkpoint && flags & CTM_BLOCKS_FAMILY)
 		return usage_error("a checkpoint is a user's, not a family's");
-	return checkpoint ? drop_checkpoints(argc, argv, flags) : change(argc, argv, CTM_IOC_DROP, flags, 0);
+	return checkpoint ? drop_checkpoints(argc, argv, flags) : change_ownership(argc, argv, CTM_IOC_DROP, flags, 0);
 }
 
 /* ---- locate ---- */
@@ -403,7 +406,7 @@ int command_locate(int argc, char **argv)
 		return fail(-ENOMEM, "%s", strerror(ENOMEM));
 	error = continuum_locate(device, &l, holders, HOLDERS);
 	if (error)
-		status = fail(error, "%s: %s", argv[optind], why(l.reason, error));
+		status = fail(error, "%s: %s", argv[optind], describe_error(l.reason, error));
 	else
 		status = print_location(&l, holders, json);
 	free(holders);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * check.c - continuumctl check: is this machine fit to be a node
+ * continuumctl check: tests whether this machine meets the requirements for a node.
  *
- * Each check is a function that fills in a verdict; a new one is a row below.
+ * Each check is a function that fills in a verdict. To add one, add a row to checks[].
  */
 #include <errno.h>
 #include <limits.h>
@@ -26,28 +26,28 @@
 #include "continuumctl/util/module.h"
 #include "continuumctl/util/output.h"
 
-#define ENOUGH_MIB	256	/* available, for what lands here */
+#define ENOUGH_MIB	256	/* available memory recommended for incoming processes */
 
-/** struct machine - what more than one check looks at */
+/* State that several checks need, collected once. */
 struct machine {
 	struct config config;
-	char config_error[512];		/* "": it was read */
+	char config_error[512];		/* empty if the file was read */
 	struct node node;
-	char node_error[256];		/* "": the module answered */
+	char node_error[256];		/* empty if the module answered */
 	struct list peers;		/* struct peer */
 };
 
-/** struct verdict - @fix: what to do when it is not good */
+/* The result of a check. If it failed, @fix tells the user what to do. */
 struct verdict {
 	bool good;
 	char text[512], fix[256];
 };
 
-static void good(struct verdict *v, const char *format, ...) __attribute__((format(printf, 2, 3)));
-static void lacks(struct verdict *v, const char *fix, const char *format, ...)
+static void pass_check(struct verdict *v, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void fail_check(struct verdict *v, const char *fix, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-static void good(struct verdict *v, const char *format, ...)
+static void pass_check(struct verdict *v, const char *format, ...)
 {
 	va_list args;
 
@@ -57,7 +57,7 @@ static void good(struct verdict *v, const char *format, ...)
 	v->good = true;
 }
 
-static void lacks(struct verdict *v, const char *fix, const char *format, ...)
+static void fail_check(struct verdict *v, const char *fix, const char *format, ...)
 {
 	va_list args;
 
@@ -67,7 +67,7 @@ static void lacks(struct verdict *v, const char *fix, const char *format, ...)
 	snprintf(v->fix, sizeof(v->fix), "%s", fix);
 }
 
-static void look(struct machine *m)
+static void probe_machine(struct machine *m)
 {
 	struct netlink *nl = malloc(sizeof(*nl));
 
@@ -96,20 +96,20 @@ static void check_kernel(const struct machine *m, struct verdict *v)
 	uname(&name);
 	sscanf(name.release, "%u.%u", &major, &minor);
 	if (strcmp(name.machine, "x86_64"))
-		lacks(v, "there is none: only x86_64 is supported", "%s", name.machine);
+		fail_check(v, "there is none: only x86_64 is supported", "%s", name.machine);
 	else if (major < 6 || (major == 6 && minor < 1))
-		lacks(v, "install a kernel of 6.1 or newer", "%s is too old", name.release);
+		fail_check(v, "install a kernel of 6.1 or newer", "%s is too old", name.release);
 	else
-		good(v, "%s", name.release);
+		pass_check(v, "%s", name.release);
 }
 
 static void check_module(const struct machine *m, struct verdict *v)
 {
 	(void)m;
 	if (module_is_loaded())
-		good(v, "loaded");
+		pass_check(v, "loaded");
 	else
-		lacks(v, "continuumctl up", "not loaded");
+		fail_check(v, "continuumctl up", "not loaded");
 }
 
 static void check_daemon(const struct machine *m, struct verdict *v)
@@ -118,9 +118,9 @@ static void check_daemon(const struct machine *m, struct verdict *v)
 
 	(void)m;
 	if (socket < 0)
-		lacks(v, "continuumctl up", "not running");
+		fail_check(v, "continuumctl up", "not running");
 	else
-		good(v, "running");
+		pass_check(v, "running");
 	if (socket >= 0)
 		close(socket);
 }
@@ -128,23 +128,23 @@ static void check_daemon(const struct machine *m, struct verdict *v)
 static void check_node(const struct machine *m, struct verdict *v)
 {
 	if (m->node_error[0])
-		lacks(v, "continuumctl up", "down: %s", m->node_error);
+		fail_check(v, "continuumctl up", "down: %s", m->node_error);
 	else if (m->node.abi_version != CTM_ABI_VERSION)
-		lacks(v, "install tools and module of one version; continuumctl down, up",
+		fail_check(v, "install tools and module of one version; continuumctl down, up",
 		      "the module is of version %u, these tools of %u", m->node.abi_version, CTM_ABI_VERSION);
 	else if (!m->node.up)
-		lacks(v, "continuumctl up", "down");
+		fail_check(v, "continuumctl up", "down");
 	else
-		good(v, "%s is up, %u live %s", m->node.name, m->node.peers,
+		pass_check(v, "%s is up, %u live %s", m->node.name, m->node.peers,
 		     m->node.peers == 1 ? "node" : "nodes");
 }
 
 static void check_config(const struct machine *m, struct verdict *v)
 {
 	if (m->config_error[0])
-		lacks(v, "continuum.conf(5) has the keys", "%s", m->config_error);
+		fail_check(v, "continuum.conf(5) has the keys", "%s", m->config_error);
 	else
-		good(v, "node %s, cluster %s", m->config.name, m->config.cluster);
+		pass_check(v, "node %s, cluster %s", m->config.name, m->config.cluster);
 }
 
 static void check_key(const struct machine *m, struct verdict *v)
@@ -156,17 +156,17 @@ static void check_key(const struct machine *m, struct verdict *v)
 	(void)m;
 	explicit_bzero(key, sizeof(key));
 	if (result == -EACCES && geteuid())
-		good(v, "only root can tell");
+		pass_check(v, "only root can tell");
 	else if (result == -ENOENT)
-		lacks(v, "continuumctl genkey on one node, and the same file on all, mode 0600",
+		fail_check(v, "continuumctl genkey on one node, and the same file on all, mode 0600",
 		      "%s is missing", CONFIG_KEY_FILE);
 	else if (result)
-		lacks(v, "continuumctl genkey on one node, and the same file on all, mode 0600", "%s", error);
+		fail_check(v, "continuumctl genkey on one node, and the same file on all, mode 0600", "%s", error);
 	else
-		good(v, "%s", CONFIG_KEY_FILE);
+		pass_check(v, "%s", CONFIG_KEY_FILE);
 }
 
-/* Return: 0 or -errno of taking the port, for a moment */
+/* Bind the port briefly to see whether it is free. Return: 0 or -errno. */
 static int try_port(int type, uint16_t port)
 {
 	struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons(port) };
@@ -186,16 +186,16 @@ static void check_port(const struct machine *m, struct verdict *v)
 	int udp, tcp;
 
 	if (m->node.up) {
-		good(v, "UDP and TCP %u are open here", m->node.address.port);
+		pass_check(v, "UDP and TCP %u are open here", m->node.address.port);
 		return;
 	}
 	udp = try_port(SOCK_DGRAM, port);
 	tcp = try_port(SOCK_STREAM, port);
 	if (udp || tcp)
-		lacks(v, "stop what uses it (ss -lunt -p), or another \"port\" in continuum.conf on all nodes",
+		fail_check(v, "stop what uses it (ss -lunt -p), or another \"port\" in continuum.conf on all nodes",
 		      "%s %u: %s", udp ? "UDP" : "TCP", port, strerror(udp ? -udp : -tcp));
 	else
-		good(v, "UDP and TCP %u are free", port);
+		pass_check(v, "UDP and TCP %u are free", port);
 }
 
 static void check_cgroup(const struct machine *m, struct verdict *v)
@@ -211,33 +211,33 @@ static void check_cgroup(const struct machine *m, struct verdict *v)
 	if (mounts)
 		endmntent(mounts);
 	if (where[0])
-		good(v, "%s", where);
+		pass_check(v, "%s", where);
 	else
-		lacks(v, "mount -t cgroup2 none /sys/fs/cgroup", "not mounted");
+		fail_check(v, "mount -t cgroup2 none /sys/fs/cgroup", "not mounted");
 }
 
 static void check_namespaces(const struct machine *m, struct verdict *v)
 {
 	(void)m;
 	if (!access("/proc/self/ns/time", F_OK) && !access("/proc/self/ns/pid", F_OK))
-		good(v, "time and pid");
+		pass_check(v, "time and pid");
 	else
-		lacks(v, "a kernel with CONFIG_TIME_NS and CONFIG_PID_NS", "this kernel lacks them");
+		fail_check(v, "a kernel with CONFIG_TIME_NS and CONFIG_PID_NS", "this kernel lacks them");
 }
 
-/* What a process that lands gets its address space's bounds with; any user may ask. */
+/* Restore sets the address space bounds with PR_SET_MM_MAP. Any user may probe for it. */
 static void check_mm_map(const struct machine *m, struct verdict *v)
 {
 	unsigned int size = 0;
 
 	(void)m;
 	if (!prctl(PR_SET_MM, PR_SET_MM_MAP_SIZE, &size, 0, 0) && size)
-		good(v, "PR_SET_MM_MAP");
+		pass_check(v, "PR_SET_MM_MAP");
 	else
-		lacks(v, "a kernel with CONFIG_CHECKPOINT_RESTORE", "no PR_SET_MM_MAP: nothing can land here");
+		fail_check(v, "a kernel with CONFIG_CHECKPOINT_RESTORE", "no PR_SET_MM_MAP: nothing can land here");
 }
 
-/* @module: below kernel/, such as "net/tls/tls" */
+/* @module is a path relative to the kernel's module directory, such as "net/tls/tls". */
 static bool can_be_loaded(const char *module)
 {
 	static const char *const ends[] = { "", ".xz", ".zst" };
@@ -256,13 +256,13 @@ static bool can_be_loaded(const char *module)
 static void check_tls(const struct machine *m, struct verdict *v)
 {
 	if (!access("/proc/net/tls_stat", F_OK) || !access("/sys/module/tls", F_OK))
-		good(v, "available");
+		pass_check(v, "available");
 	else if (!module_is_loaded() && can_be_loaded("net/tls/tls"))
-		good(v, "will be loaded with the module");
+		pass_check(v, "will be loaded with the module");
 	else if (!m->config_error[0] && !m->config.encrypt)
-		good(v, "not loaded, and not needed: encrypt is off");
+		pass_check(v, "not loaded, and not needed: encrypt is off");
 	else
-		lacks(v, can_be_loaded("net/tls/tls") ? "modprobe tls" :
+		fail_check(v, can_be_loaded("net/tls/tls") ? "modprobe tls" :
 		      "a kernel with CONFIG_TLS, or \"encrypt = no\" in continuum.conf on all nodes",
 		      "not loaded: connections are encrypted with it");
 }
@@ -272,15 +272,15 @@ static void check_tls(const struct machine *m, struct verdict *v)
 static void check_seeds(const struct machine *m, struct verdict *v)
 {
 	if (m->config.seed_count)
-		good(v, "%u", m->config.seed_count);
+		pass_check(v, "%u", m->config.seed_count);
 	else if (m->config.discover)
-		good(v, "none: nodes on the local network are discovered");
+		pass_check(v, "none: nodes on the local network are discovered");
 	else
-		lacks(v, "\"seeds\" in continuum.conf, or continuumctl join ADDR",
+		fail_check(v, "\"seeds\" in continuum.conf, or continuumctl join ADDR",
 		      "none: this node waits until another joins it");
 }
 
-/* Can a process go from here to each peer? It takes the same CPU features and vDSO. */
+/* A process can migrate to a peer only if the CPU features and the vDSO match. */
 static void check_peers(const struct machine *m, struct verdict *v)
 {
 	const struct peer *p = m->peers.items;
@@ -298,14 +298,14 @@ static void check_peers(const struct machine *m, struct verdict *v)
 						   length ? ", " : "", p->name, p->why[0] ? p->why : "not compatible");
 	}
 	if (length)
-		lacks(v, "the same kernel version and CPU features on all (continuumctl peers shows more)",
+		fail_check(v, "the same kernel version and CPU features on all (continuumctl peers shows more)",
 		      "%u of %u live peers cannot take processes from here: %s", alive - fit, alive, unfit);
 	else if (!m->node.up)
-		good(v, "not known while the node is down");
+		pass_check(v, "not known while the node is down");
 	else if (!alive)
-		lacks(v, "continuumctl join ADDR says why: another key, a firewall (UDP and TCP of the port, both ways)", "no live peers");
+		fail_check(v, "continuumctl join ADDR says why: another key, a firewall (UDP and TCP of the port, both ways)", "no live peers");
 	else
-		good(v, "%u of %u can take processes from here", fit, alive);
+		pass_check(v, "%u of %u can take processes from here", fit, alive);
 }
 
 static void check_ftrace(const struct machine *m, struct verdict *v)
@@ -318,27 +318,27 @@ static void check_ftrace(const struct machine *m, struct verdict *v)
 	if (file)
 		fclose(file);
 	if (m->node.up && m->node.tick_why[0])
-		lacks(v, !strcmp(m->node.tick_why, "tick=hrtimer") ?
+		fail_check(v, !strcmp(m->node.tick_why, "tick=hrtimer") ?
 		      "no \"tick=hrtimer\" in /etc/modprobe.d/continuum.conf; continuumctl down, up" :
 		      "sysctl kernel.ftrace_enabled=1; continuumctl down, up",
 		      "a timer (%s) stands in for the tick hook: %s", m->node.tick, m->node.tick_why);
 	else if (on[0] == '1')
-		good(v, "enabled");
+		pass_check(v, "enabled");
 	else
-		lacks(v, "sysctl kernel.ftrace_enabled=1", "not enabled: a timer stands in for the tick hook");
+		fail_check(v, "sysctl kernel.ftrace_enabled=1", "not enabled: a timer stands in for the tick hook");
 }
 
-/* CLOCK_REALTIME is the host's, so a process that moves sees the difference. */
+/* A process reads its host's CLOCK_REALTIME, so it sees any offset when it migrates. */
 static void check_clock(const struct machine *m, struct verdict *v)
 {
 	struct timex t = { 0 };
 
 	(void)m;
 	if (adjtimex(&t) < 0 || t.status & STA_UNSYNC)
-		lacks(v, "systemctl enable --now systemd-timesyncd (or chrony)",
+		fail_check(v, "systemctl enable --now systemd-timesyncd (or chrony)",
 		      "not synchronised: a process that moves would see the time jump");
 	else
-		good(v, "synchronised, within %ld ms", t.maxerror / 1000);
+		pass_check(v, "synchronised, within %ld ms", t.maxerror / 1000);
 }
 
 static void check_memory(const struct machine *m, struct verdict *v)
@@ -355,12 +355,12 @@ static void check_memory(const struct machine *m, struct verdict *v)
 		fclose(file);
 	available >>= 10;
 	if (available >= ENOUGH_MIB)
-		good(v, "%llu MiB available", available);
+		pass_check(v, "%llu MiB available", available);
 	else
-		lacks(v, "end programs, or continuumctl set accept off", "%llu MiB available", available);
+		fail_check(v, "end programs, or continuumctl set accept off", "%llu MiB available", available);
 }
 
-/* As continuumd finds it. */
+/* Find the keeper program in the same way as continuumd. */
 static const char *keeper_path(const struct machine *m, char path[PATH_MAX])
 {
 	if (m->config.keeper[0])
@@ -374,16 +374,16 @@ static void check_restorers(const struct machine *m, struct verdict *v)
 	const char *keeper = keeper_path(m, path);
 
 	if (access(keeper, X_OK))
-		lacks(v, "install the package continuum again, or set \"keeper\" in continuum.conf",
+		fail_check(v, "install the package continuum again, or set \"keeper\" in continuum.conf",
 		      "%s: %s: nothing can be started or land here", keeper, strerror(errno));
 	else if (!m->config.spare_landers)
-		lacks(v, "\"spare_landers\" in continuum.conf", "none kept ready: each landing waits for its own");
+		fail_check(v, "\"spare_landers\" in continuum.conf", "none kept ready: each landing waits for its own");
 	else if (!m->node.up)
-		good(v, "%u will be kept ready", m->config.spare_landers);
+		pass_check(v, "%u will be kept ready", m->config.spare_landers);
 	else if (m->node.restorers)
-		good(v, "%u ready, %u wanted", m->node.restorers, m->config.spare_landers);
+		pass_check(v, "%u ready, %u wanted", m->node.restorers, m->config.spare_landers);
 	else
-		lacks(v, "again in a second; if there are still none, continuumd says why (journalctl -u continuumd)",
+		fail_check(v, "again in a second; if there are still none, continuumd says why (journalctl -u continuumd)",
 		      "none ready, %u wanted: nothing can land here now", m->config.spare_landers);
 }
 
@@ -393,9 +393,9 @@ static void check_btf(const struct machine *m, struct verdict *v)
 {
 	(void)m;
 	if (!access("/sys/kernel/btf/vmlinux", R_OK))
-		good(v, "of the kernel");
+		pass_check(v, "of the kernel");
 	else
-		lacks(v, "a kernel with CONFIG_DEBUG_INFO_BTF", "none: continuumctl trace does not work");
+		fail_check(v, "a kernel with CONFIG_DEBUG_INFO_BTF", "none: continuumctl trace does not work");
 }
 
 static void check_9p(const struct machine *m, struct verdict *v)
@@ -410,9 +410,9 @@ static void check_9p(const struct machine *m, struct verdict *v)
 	if (file)
 		fclose(file);
 	if (found || can_be_loaded("fs/9p/9p"))
-		good(v, found ? "available" : "will be loaded when it is needed");
+		pass_check(v, found ? "available" : "will be loaded when it is needed");
 	else
-		lacks(v, "a kernel with CONFIG_9P_FS", "none: what runs with --home-fs cannot land here");
+		fail_check(v, "a kernel with CONFIG_9P_FS", "none: what runs with --home-fs cannot land here");
 }
 
 enum grade { REQUIRED, RECOMMENDED, OPTIONAL };
@@ -490,7 +490,7 @@ int command_check(int argc, char **argv)
 	m = malloc(sizeof(*m));
 	if (!m)
 		return FAILED;
-	look(m);
+	probe_machine(m);
 	for (size_t i = 0; i < CHECKS; i++) {
 		checks[i].check(m, &verdicts[i]);
 		fit &= verdicts[i].good || checks[i].grade != REQUIRED;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * checkpoint.c - continuumctl checkpoint, continuumctl image
+ * continuumctl checkpoint and continuumctl image.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,8 +21,8 @@
 #include "lib/imageblocks.h"
 #include "image_info.h"
 
-/* of signals that end this program: something is to be taken away before */
-static void on_end(void (*handler)(int))
+/* Install a cleanup handler for the terminating signals that are not ignored. */
+static void catch_fatal_signals(void (*handler)(int))
 {
 	static const int ends[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE };
 
@@ -31,12 +31,12 @@ static void on_end(void (*handler)(int))
 			signal(ends[i], handler);
 }
 
-/* ---- a file that is there whole, or not at all ---- */
+/* ---- atomic file creation ---- */
 
-/* written beside the one that it will be; one a program, for a signal takes it away */
+/* The temporary file next to the target. It is global because a signal handler removes it. */
 static char unfinished[PATH_MAX];
 
-static void tidy_up(int sig)
+static void remove_unfinished(int sig)
 {
 	unlink(unfinished);
 	signal(sig, SIG_DFL);
@@ -53,11 +53,11 @@ static int file_create(const char *path)
 	fd = mkostemp(unfinished, O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
-	on_end(tidy_up);
+	catch_fatal_signals(remove_unfinished);
 	return fd;
 }
 
-/* the name of it has to last, too */
+/* Make the new directory entry durable too. */
 static int sync_directory(const char *path)
 {
 	char copy[PATH_MAX];
@@ -88,7 +88,7 @@ static int file_finish(int fd, const char *path, int error)
 	return error;
 }
 
-/* ---- the image, from the kernel to where it is kept ---- */
+/* ---- copying the image from the kernel ---- */
 
 static int read_whole(int fd, void *to, size_t length)
 {
@@ -180,8 +180,11 @@ static const char *place_cause(const struct image_place *place, int error)
 	return place->why[0] ? place->why : strerror(-error);
 }
 
-/* straight into @fd, behind the room for its head; or, where that cannot be, into the module's memory */
-static int make_for_file(int device, uint64_t gpid, int fd, struct ctm_checkpoint *c)
+/*
+ * Let the module write the dump directly into @fd, after the space for the header. If it cannot,
+ * fall back to a dump into the module's memory.
+ */
+static int dump_to_file(int device, uint64_t gpid, int fd, struct ctm_checkpoint *c)
 {
 	int error = -EXDEV;
 
@@ -190,7 +193,7 @@ static int make_for_file(int device, uint64_t gpid, int fd, struct ctm_checkpoin
 	return error == -EXDEV ? continuum_checkpoint(device, gpid, c) : error;
 }
 
-static bool is_of_file(int error, const struct ctm_checkpoint *c)
+static bool is_file_error(int error, const struct ctm_checkpoint *c)
 {
 	return !c->reason[0] && (error == -ENOSPC || error == -EDQUOT || error == -EFBIG || error == -EIO);
 }
@@ -207,8 +210,8 @@ static int save_file(int device, uint64_t gpid, const char *name, const char *pa
 	if (fd < 0)
 		return fail(fd, "%s: %s", path, strerror(-fd));
 	image_file_init(&file, fd);
-	error = make_for_file(device, gpid, fd, c);
-	if (error && !is_of_file(error, c)) {
+	error = dump_to_file(device, gpid, fd, c);
+	if (error && !is_file_error(error, c)) {
 		file_finish(fd, path, error);
 		return fail(error, "%s: %s", name, process_cause(error, c->reason));
 	}
@@ -216,16 +219,16 @@ static int save_file(int device, uint64_t gpid, const char *name, const char *pa
 	return error ? fail(error, "%s: %s", path, place_cause(&file.place, error)) : DONE;
 }
 
-/* ---- blocks that are all there, or none ---- */
+/* ---- storing in blocks, all or nothing ---- */
 
-static volatile sig_atomic_t stopped;	/* by this signal */
+static volatile sig_atomic_t stopped;	/* the signal that interrupted us, or 0 */
 
 static void on_stop(int sig)
 {
 	stopped = sig;
 }
 
-static int give_up(struct image_blocks *blocks, const char *gpid, int error)
+static int abandon_blocks(struct image_blocks *blocks, const char *gpid, int error)
 {
 	int status = fail(error, "%s: %s", gpid, place_cause(&blocks->place, error));
 	uint32_t left = image_blocks_abandon(blocks);
@@ -242,14 +245,15 @@ static int give_up(struct image_blocks *blocks, const char *gpid, int error)
 
 static int save_blocks(int device, const struct ctm_checkpoint *c, const char *gpid)
 {
-	int store = open_device(), error, status = DONE;	/* the other one is being read */
+	/* the first descriptor is busy with the image */
+	int store = open_device(), error, status = DONE;
 	char text[CONTINUUM_BLOCK_TEXT];
 	uint8_t name[CTM_BLOCK_NAME];
 	struct image_blocks blocks;
 
 	if (store < 0)
 		return FAILED;
-	on_end(on_stop);
+	catch_fatal_signals(on_stop);
 	error = image_blocks_create(&blocks, store);
 	blocks.stop = &stopped;
 	if (!error)
@@ -257,7 +261,7 @@ static int save_blocks(int device, const struct ctm_checkpoint *c, const char *g
 	if (!error)
 		error = image_blocks_finish(&blocks, name);
 	if (error)
-		status = give_up(&blocks, gpid, error);
+		status = abandon_blocks(&blocks, gpid, error);
 	else if (outcome())
 		json_add_text(outcome(), "blocks", continuum_block_print(name, text));
 	else
@@ -271,7 +275,7 @@ static int save_blocks(int device, const struct ctm_checkpoint *c, const char *g
 
 /* ---- checkpoint ---- */
 
-/* GPID FILE, GPID --blocks, --blocks GPID; @path: NULL for blocks.  Return: DONE or USAGE */
+/* Parse "GPID FILE" or "GPID --blocks". @path is NULL for blocks. Return: DONE or USAGE. */
 static int parse_checkpoint(int argc, char **argv, const char **gpid, const char **path)
 {
 	static const struct option longs[] = {
@@ -294,7 +298,7 @@ static int parse_checkpoint(int argc, char **argv, const char **gpid, const char
 	return DONE;
 }
 
-static void say_saved(const struct ctm_checkpoint *c, const char *gpid, const char *path)
+static void print_saved(const struct ctm_checkpoint *c, const char *gpid, const char *path)
 {
 	struct json_object *object = outcome();
 
@@ -332,14 +336,14 @@ int command_checkpoint(int argc, char **argv)
 		status = save_blocks(device, &c, name);
 	close(device);
 	if (!status)
-		say_saved(&c, name, path);
+		print_saved(&c, name, path);
 	return status;
 }
 
 /* ---- image ---- */
 
-/* every record and every page is looked at */
-static int digest(struct image_reader *r, struct digest *d)
+/* Read and validate every record and every page, and summarise them in @d. */
+static int digest_image(struct image_reader *r, struct digest *d)
 {
 	void *buffer = aligned_alloc(CTM_PAGE, IMAGE_BUFFER);
 	int more = buffer ? 1 : -ENOMEM;
@@ -455,7 +459,7 @@ static void print_image(const struct image_head *h, const struct digest *d)
 	print_files(d->files);
 }
 
-/* A file may come from anybody. */
+/* The file is untrusted input, so sanitise its strings before printing them. */
 static void clean_head(struct image_head *h)
 {
 	text_clean(h->comm);
@@ -486,7 +490,7 @@ int command_image(int argc, char **argv)
 	error = kept_open(&kept, name, blocks);
 	digest_init(&d);
 	if (!error)
-		error = digest(&kept.reader, &d);
+		error = digest_image(&kept.reader, &d);
 	if (!error)
 		clean_head(&kept.reader.head);
 	if (error)

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * drain.c - continuumctl drain: empty this node, and say what stays and what stays behind
+ * continuumctl drain: migrates all processes off this node and reports what remains.
  *
- * The kernel moves the processes; this watches until nothing is left, or it says that
- * it has done what it can.  The node goes on draining (and accepts nothing) until
- * "drain off", also when this is interrupted.
+ * The kernel does the migrations. This command polls until the node is empty or the kernel reports
+ * that it can do no more. The node keeps draining, and refuses incoming processes, until "drain
+ * off", even if the command is interrupted.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -18,7 +18,7 @@
 #define LOOK_MS		200
 #define EXPLAIN_ROOM	65537
 
-static int ask(struct netlink *nl, unsigned int what)
+static int set_drain_mode(struct netlink *nl, unsigned int what)
 {
 	struct nlmsghdr *request = netlink_begin(nl, CTM_CMD_NODE_SET, false);
 	int error;
@@ -28,16 +28,16 @@ static int ask(struct netlink *nl, unsigned int what)
 	return error ? fail(error, "drain: %s", netlink_text_of(nl, error)) : DONE;
 }
 
-static bool lives_on(const struct ctm_info *p, uint32_t node)
+static bool is_hosted_on(const struct ctm_info *p, uint32_t node)
 {
 	return p->host == node && p->state != CTM_STATE_ENDED;
 }
 
 /*
- * One line about a process.  For -j, an object in the list @key: "moved" to a node, stays
- * "behind" or is "left" for a reason.
+ * Print one line about a process. With -j, append an object to the array @key instead: "moved"
+ * objects have a node, "behind" and "left" objects have a reason.
  */
-static void tell(const struct ctm_info *p, const char *key, const char *words, const char *detail)
+static void report_process(const struct ctm_info *p, const char *key, const char *words, const char *detail)
 {
 	struct json_object *object, *list = NULL;
 	char name[CONTINUUM_GPID_MAX];
@@ -57,8 +57,8 @@ static void tell(const struct ctm_info *p, const char *key, const char *words, c
 	json_object_array_add(list, object);
 }
 
-/* Findings that begin with @kind ("stop: ") about a process, one a line; tells them.  Return: how many */
-static unsigned int findings(int device, const struct ctm_info *p, const char *kind, const char *key,
+/* Report the explain findings that start with @kind, such as "stop: ". Return: their number. */
+static unsigned int report_findings(int device, const struct ctm_info *p, const char *kind, const char *key,
 			     const char *words)
 {
 	static char text[EXPLAIN_ROOM];
@@ -70,20 +70,20 @@ static unsigned int findings(int device, const struct ctm_info *p, const char *k
 	text_clean_lines(text);
 	for (line = strtok_r(text, "\n", &state); line; line = strtok_r(NULL, "\n", &state))
 		if (!strncmp(line, kind, strlen(kind))) {
-			tell(p, key, words, strstr(line, ": ") + 2);
+			report_process(p, key, words, strstr(line, ": ") + 2);
 			count++;
 		}
 	return count;
 }
 
-/* Descriptors that stay at home stay here only if this is home. */
-static void name_what_stays_behind(int device, const struct list *list, uint32_t node)
+/* Home descriptors keep a process dependent on this node only if this node is its home. */
+static void report_home_descriptors(int device, const struct list *list, uint32_t node)
 {
 	const struct ctm_info *p = list->items;
 
 	for (size_t i = 0; i < list->count; i++)
-		if (lives_on(&p[i], node) && p[i].home == node)
-			findings(device, &p[i], "home: ", "behind", "stays behind: ");
+		if (is_hosted_on(&p[i], node) && p[i].home == node)
+			report_findings(device, &p[i], "home: ", "behind", "stays behind: ");
 }
 
 static int wait_drained(struct netlink *nl)
@@ -105,7 +105,7 @@ static int wait_drained(struct netlink *nl)
 	return DONE;
 }
 
-static const struct ctm_info *find(const struct list *list, uint64_t gpid)
+static const struct ctm_info *find_process(const struct list *list, uint64_t gpid)
 {
 	const struct ctm_info *p = list->items;
 
@@ -115,8 +115,8 @@ static const struct ctm_info *find(const struct list *list, uint64_t gpid)
 	return NULL;
 }
 
-/* Return: DONE, or FAILED when something is left */
-static int report(int device, const struct list *before, const struct list *after, uint32_t node)
+/* Return: DONE, or FAILED if processes remain on this node. */
+static int report_result(int device, const struct list *before, const struct list *after, uint32_t node)
 {
 	const struct ctm_info *p = before->items, *now;
 	char host[CTM_NAME_MAX];
@@ -124,23 +124,23 @@ static int report(int device, const struct list *before, const struct list *afte
 	bool pinned = false;
 
 	for (size_t i = 0; i < before->count; i++) {
-		if (!lives_on(&p[i], node))
+		if (!is_hosted_on(&p[i], node))
 			continue;
-		now = find(after, p[i].gpid);
+		now = find_process(after, p[i].gpid);
 		if (now && now->host != node)
-			tell(now, "moved", "moved to ", node_text(now->host_name, now->host, host));
+			report_process(now, "moved", "moved to ", node_text(now->host_name, now->host, host));
 	}
 	p = after->items;
 	for (size_t i = 0; i < after->count; i++) {
-		if (!lives_on(&p[i], node))
+		if (!is_hosted_on(&p[i], node))
 			continue;
 		left++;
-		if (findings(device, &p[i], "stop: ", "left", "is left: "))
+		if (report_findings(device, &p[i], "stop: ", "left", "is left: "))
 			continue;
-		if (findings(device, &p[i], "note: it is pinned", "left", "is left: "))
+		if (report_findings(device, &p[i], "note: it is pinned", "left", "is left: "))
 			pinned = true;
 		else
-			tell(&p[i], "left", "is left: ", "no other node has taken it (continuumctl peers)");
+			report_process(&p[i], "left", "is left: ", "no other node has taken it (continuumctl peers)");
 	}
 	if (!left)
 		return DONE;
@@ -164,16 +164,16 @@ static int drain(struct netlink *nl, bool force)
 		status = fail(error, "%s", netlink_text_of(nl, error));
 		goto out;
 	}
-	status = ask(nl, force ? 2 : 1);
+	status = set_drain_mode(nl, force ? 2 : 1);
 	if (status)
 		goto out;
-	name_what_stays_behind(device, &before, node.id);
+	report_home_descriptors(device, &before, node.id);
 	fflush(stdout);
 	status = wait_drained(nl);
 	if (!status) {
 		error = cluster_processes(nl, false, &after);
 		status = error ? fail(error, "%s", netlink_text_of(nl, error)) :
-			 report(device, &before, &after, node.id);
+			 report_result(device, &before, &after, node.id);
 	}
 out:
 	free(before.items);
@@ -203,7 +203,7 @@ int command_drain(int argc, char **argv)
 	nl = open_netlink(&status);
 	if (!nl)
 		return status;
-	status = off ? ask(nl, 0) : drain(nl, force);
+	status = off ? set_drain_mode(nl, 0) : drain(nl, force);
 	close_netlink(nl);
 	return status;
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * events.c - continuumctl events
+ * continuumctl events.
  *
- * Two sockets: one only listens, the other asks: for names, and for events that were missed.
- * Events are numbered without gaps; where one shows, what is between is asked for, and only
- * what the module does not keep any more is lost.
+ * One netlink socket receives events. A second one queries node names and missed events. Events
+ * are numbered consecutively, so a gap can be detected and filled from the module's history. An
+ * event is lost only if it has already left that history.
  */
 #include <errno.h>
 #include <poll.h>
@@ -20,7 +20,7 @@
 
 #define NAMES	64u
 
-/* A GPID has its home's id, whose name is asked for once; by id, the newest stays. */
+/* @names caches node names for printing GPIDs. It is indexed by node id; the newest entry wins. */
 struct listener {
 	bool json;
 	struct netlink *ask;
@@ -32,7 +32,7 @@ struct listener {
 	} names[NAMES];
 };
 
-static void learn(struct listener *l, uint32_t id, const char *name)
+static void cache_name(struct listener *l, uint32_t id, const char *name)
 {
 	if (!id || !*name)
 		return;
@@ -45,11 +45,11 @@ static const char *name_of(struct listener *l, uint32_t id, char text[CTM_NAME_M
 	char name[CTM_NAME_MAX];
 
 	if (l->names[id % NAMES].id != id && !names_find_name(id, name))
-		learn(l, id, name);
+		cache_name(l, id, name);
 	return node_text(l->names[id % NAMES].id == id ? l->names[id % NAMES].name : "", id, text);
 }
 
-/* What it is about: a process, or a node. */
+/* Format the subject of an event: a process or a node. */
 static const char *subject_of(struct listener *l, const struct event *event,
 			      char text[CONTINUUM_GPID_MAX])
 {
@@ -78,11 +78,11 @@ static void print_text(struct listener *l, const struct event *event)
 	       detail);
 }
 
-static void print(struct listener *l, const struct event *event)
+static void print_event(struct listener *l, const struct event *event)
 {
 	char subject[CONTINUUM_GPID_MAX];
 
-	learn(l, event->node, event->node_name);
+	cache_name(l, event->node, event->node_name);
 	if (l->json)
 		json_print(event_json(event, event->gpid ? subject_of(l, event, subject) : ""));
 	else
@@ -101,22 +101,22 @@ static void print_missed(struct listener *l, const char *format, ...)
 	va_start(args, format);
 	vsnprintf(event.text, sizeof(event.text), format, args);
 	va_end(args);
-	print(l, &event);
+	print_event(l, &event);
 }
 
-/* Numbers of another load of the module: they are not the next of those before. */
-static void begin_anew(struct listener *l, uint64_t stream)
+/* The module was reloaded, so event numbers start again. */
+static void restart_stream(struct listener *l, uint64_t stream)
 {
 	l->stream = stream;
 	l->last = 0;
 	print_missed(l, "the module was loaded anew: what was between is lost, and numbers begin with 1");
 }
 
-/* In order; what comes twice is left out, and what is missing before it told. */
-static void take(struct listener *l, const struct event *event)
+/* Print an event unless it is a duplicate, and report any gap before it. */
+static void handle_event(struct listener *l, const struct event *event)
 {
 	if (l->counting && event->stream != l->stream)
-		begin_anew(l, event->stream);
+		restart_stream(l, event->stream);
 	if (l->counting && event->seq && event->seq <= l->last)
 		return;
 	if (l->counting && event->seq > l->last + 1) {
@@ -129,10 +129,10 @@ static void take(struct listener *l, const struct event *event)
 	l->counting = true;
 	l->stream = event->stream;
 	l->last = event->seq;
-	print(l, event);
+	print_event(l, event);
 }
 
-/* What came since the last one that was printed.  Return: 0 or -errno */
+/* Fetch and print the events since the last printed one. Return: 0 or -errno. */
 static int catch_up(struct listener *l)
 {
 	struct list list = { 0 };
@@ -140,7 +140,7 @@ static int catch_up(struct listener *l)
 	const struct event *events = list.items;
 
 	for (size_t i = 0; !error && i < list.count; i++)
-		take(l, &events[i]);
+		handle_event(l, &events[i]);
 	free(list.items);
 	return error;
 }
@@ -152,12 +152,12 @@ static void take_message(const struct nlmsghdr *message, void *data)
 
 	cluster_event(message, &event);
 	if (l->counting && event.stream == l->stream && event.seq > l->last + 1)
-		catch_up(l);		/* if it fails, the gap is told */
-	take(l, &event);
+		catch_up(l);		/* if this fails, the gap is reported below */
+	handle_event(l, &event);
 }
 
-/* From the newest on, or from where the caller was.  Return: 0 or -errno */
-static int begin(struct listener *l, bool since)
+/* Start at the newest event, or at the one given with --since. Return: 0 or -errno. */
+static int find_start(struct listener *l, bool since)
 {
 	struct list list = { 0 };
 	const struct event *newest;
@@ -171,14 +171,14 @@ static int begin(struct listener *l, bool since)
 		if (!since)
 			l->last = newest->seq;
 		else if ((stream && stream != newest->stream) || l->last > newest->seq)
-			begin_anew(l, newest->stream);
+			restart_stream(l, newest->stream);
 	}
 	free(list.items);
 	return error;
 }
 
-/* Until a signal, or nobody reads what is written.  Return: 0 or -errno */
-static int follow(struct listener *l, struct netlink *nl, int signals)
+/* Print events until a signal arrives or standard output is closed. Return: 0 or -errno. */
+static int follow_events(struct listener *l, struct netlink *nl, int signals)
 {
 	struct pollfd fds[] = {
 		{ .fd = mnl_socket_get_fd(nl->socket), .events = POLLIN },
@@ -197,25 +197,25 @@ static int follow(struct listener *l, struct netlink *nl, int signals)
 			if (error == -ENOBUFS && catch_up(l))
 				print_missed(l, "events came faster than they were read; some before this are lost");
 			if (ferror(stdout))
-				return 0;	/* main() says so */
+				return 0;	/* main() reports the error */
 		} while (!error || error == -ENOBUFS);
 		if (error != -EAGAIN)
 			return error;
 	}
 }
 
-/* To begin and to listen are two steps; what comes between shows as a gap, or here. */
+/* Events can occur between finding the start and subscribing, so catch up afterwards. */
 static int listen_to(struct netlink *nl, struct listener *l, bool since)
 {
 	int signals = end_signals();
-	int error = signals < 0 ? -errno : begin(l, since);
+	int error = signals < 0 ? -errno : find_start(l, since);
 
 	if (!error)
 		error = netlink_listen(nl);
 	if (!error)
 		error = catch_up(l);
 	if (!error)
-		error = follow(l, nl, signals);
+		error = follow_events(l, nl, signals);
 	if (signals >= 0)
 		close(signals);
 	if (error == -ENODEV)
@@ -225,7 +225,7 @@ static int listen_to(struct netlink *nl, struct listener *l, bool since)
 	return error ? fail(error, "events: %s", strerror(-error)) : DONE;
 }
 
-/* "N", or "STREAM:N" with the stream in hex, as -j has them */
+/* Parse "N" or "STREAM:N", where STREAM is hexadecimal as in the output of -j. */
 static bool parse_since(const char *text, struct listener *l)
 {
 	const char *number = strchr(text, ':');

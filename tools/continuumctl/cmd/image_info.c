@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * image_info.c - what "image" says of the records of a checkpoint
+ * Summarises the records of a checkpoint for continuumctl image.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -120,7 +120,7 @@ static const char *text_of(struct json_object *object, const char *key)
 	return json_object_object_get_ex(object, key, &value) ? json_object_get_string(value) : "";
 }
 
-/* its number may be that of no entry: who builds a tree refuses that, the judge does not */
+/* The pid may match no member. Restore rejects that, but the image validator does not. */
 static void take_next(struct digest *d, const struct ctm_rec_next *n)
 {
 	d->nexts++;

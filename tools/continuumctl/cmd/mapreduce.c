@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * mapreduce.c - wordcount and map: starts the program that does it, as run would, and shows
- * what that says (wordcount/frames.h): a thread reads it while this program is the deputy
+ * continuumctl wordcount and continuumctl map.
+ *
+ * Both start a controller program in the same way as run. The main thread acts as its deputy,
+ * while a second thread reads and displays its frames (see wordcount/frames.h).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -26,18 +28,18 @@
 #define BAR_WIDTH	30u
 #define ROOM_LEAST	(64ull << 20)
 
-/** struct job - what to do, and what has been said about it */
+/* The parameters of a job and the results received so far. */
 struct job {
 	const char *program, *file, *what;
 	uint32_t chunk, workers, timeout_ms;
 	uint64_t room;
 	bool verbose, json;
-	int out;		/* -1: data goes nowhere */
+	int out;		/* descriptor for data frames, or -1 */
 
 	int pipe;
 	atomic_bool over;	/* the process has ended */
 	bool bar, bar_shown, write_failed;
-	bool finished;		/* totals have come */
+	bool finished;		/* the totals have arrived */
 	struct voice_totals totals;
 	struct voice_node *nodes;
 	size_t node_count;
@@ -45,7 +47,7 @@ struct job {
 
 /* ---- arguments ---- */
 
-static int parse(struct job *job, int argc, char **argv, bool map)
+static int parse_job(struct job *job, int argc, char **argv, bool map)
 {
 	static const struct option longs[] = {
 		{ "chunk", required_argument, NULL, 'k' },
@@ -86,7 +88,7 @@ static int parse(struct job *job, int argc, char **argv, bool map)
 	return DONE;
 }
 
-/* Before anything is started.  Return: DONE or an exit status */
+/* Check the input file before starting anything. Return: DONE or an exit status. */
 static int check_file(const char *file)
 {
 	struct stat st;
@@ -95,7 +97,7 @@ static int check_file(const char *file)
 	if (!strcmp(file, "-"))
 		return isatty(STDIN_FILENO) ? usage_error("standard input is a terminal") : DONE;
 	if (!stat(file, &st) && S_ISFIFO(st.st_mode))
-		return DONE;		/* to open and close it would take its writer away */
+		return DONE;		/* opening and closing it would disconnect its writer */
 	fd = open(file, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0)
 		return fail(-errno, "%s: %s", file, strerror(errno));
@@ -105,7 +107,7 @@ static int check_file(const char *file)
 	return S_ISDIR(st.st_mode) ? fail(-EISDIR, "%s: %s", file, strerror(EISDIR)) : DONE;
 }
 
-/* of programs that are not for users: installed, or, in a build tree, beside this */
+/* Find an internal program in its installed directory or, in a build tree, next to this one. */
 static int find_program(const char *name, char path[PATH_MAX])
 {
 	char place[64];
@@ -117,10 +119,10 @@ static int find_program(const char *name, char path[PATH_MAX])
 }
 
 /*
- * Which bytes make words has changed in wc; this machine's is asked. Return: enum words_rule;
- * POSIX's where there is no wc.
+ * Versions of wc disagree about which bytes form words, so probe the local one. Return: its rule,
+ * or the POSIX rule if there is no wc.
  */
-static enum words_rule ask_wc(void)
+static enum words_rule probe_wc(void)
 {
 	FILE *wc = popen("exec 2>/dev/null; printf '\\1 a\\240b\\n' | LC_ALL=C wc -w", "r");
 	int words = 0;
@@ -133,8 +135,8 @@ static enum words_rule ask_wc(void)
 }
 
 /*
- * What one wave may take of the cluster's store, two copies of each block: the part @percent
- * of the quotas for one owner. It is no promise; when there is less, the wave ends earlier.
+ * Estimate how many bytes one wave may store: @percent of the per-owner quotas of all nodes, with
+ * two copies of each block. If less space is available, the wave just ends earlier.
  */
 static int find_room(uint64_t *room, unsigned int percent)
 {
@@ -159,7 +161,7 @@ static int find_room(uint64_t *room, unsigned int percent)
 	return status;
 }
 
-/* ---- what it says ---- */
+/* ---- frames from the controller ---- */
 
 static void clear_bar(struct job *job)
 {
@@ -196,7 +198,7 @@ static void add_node(struct job *job, const void *data)
 	job->nodes = nodes;
 }
 
-/* Return: false: there is no point in going on */
+/* Return: false if there is no point in reading further frames. */
 static bool take_frame(struct job *job, const struct voice_frame *frame, const char *data)
 {
 	int error;
@@ -236,7 +238,7 @@ static bool take_frame(struct job *job, const struct voice_frame *frame, const c
 	}
 }
 
-/* Return: false at its end; also when nothing more comes, and the process has ended */
+/* Return: false at end of file, or if the pipe is idle and the process has ended. */
 static bool frame_read(struct job *job, void *to, size_t length)
 {
 	struct pollfd poll_pipe = { .fd = job->pipe, .events = POLLIN };
@@ -274,11 +276,11 @@ static void *listen_thread(void *argument)
 			break;
 	free(data);
 	clear_bar(job);
-	close(job->pipe);	/* which ends it, if it has not */
+	close(job->pipe);	/* this ends the controller if it is still running */
 	return NULL;
 }
 
-/* ---- the run ---- */
+/* ---- running the job ---- */
 
 static int by_name(const void *a, const void *b)
 {
@@ -292,7 +294,7 @@ static int run_with(struct job *job, char **argv, const int fds[3])
 	int status;
 
 	job->bar = isatty(STDERR_FILENO);
-	deputy_block_signals();		/* in the thread, too: they are the deputy's to pass on */
+	deputy_block_signals();		/* before creating the thread: the deputy forwards them */
 	errno = pthread_create(&thread, NULL, listen_thread, job);
 	if (errno)
 		return fail(-errno, "%s", strerror(errno)), RUN_FAILED;
@@ -322,7 +324,7 @@ static int run_job(struct job *job)
 	if (pipe2(pipes, O_CLOEXEC))
 		return fail(-errno, "%s", strerror(errno)), RUN_FAILED;
 	job->pipe = pipes[0];
-	/* numbers above 2: run_wish() gives them away and closes them */
+	/* Use descriptors above 2, because run_wish() passes them on and closes them. */
 	fds[0] = strcmp(job->file, "-") ? open("/dev/null", O_RDONLY | O_CLOEXEC) :
 		 fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
 	fds[1] = pipes[1];
@@ -332,14 +334,14 @@ static int run_job(struct job *job)
 	return run_with(job, argv, fds);
 }
 
-/* ---- the end ---- */
+/* ---- results ---- */
 
 static double seconds(uint64_t ns)
 {
 	return (double)ns / 1e9;
 }
 
-/* MB/s while @ns passed */
+/* Return the throughput in MB/s. */
 static double speed(uint64_t bytes, uint64_t ns)
 {
 	return ns ? (double)bytes / 1e6 / seconds(ns) : 0;
@@ -402,7 +404,7 @@ static void print_json(const struct job *job)
 int command_wordcount(int argc, char **argv)
 {
 	struct job job = { .program = "wordcount", .out = -1, .chunk = 1u << 20, .workers = 1000, .timeout_ms = 300000 };
-	int status = parse(&job, argc, argv, false);
+	int status = parse_job(&job, argc, argv, false);
 	char rule[2];
 
 	if (!status)
@@ -411,7 +413,7 @@ int command_wordcount(int argc, char **argv)
 		status = find_room(&job.room, 80);
 	if (status)
 		return status;
-	snprintf(rule, sizeof(rule), "%d", (int)ask_wc());
+	snprintf(rule, sizeof(rule), "%d", (int)probe_wc());
 	job.what = rule;
 	status = run_job(&job);
 	if (status)
@@ -430,19 +432,21 @@ int command_wordcount(int argc, char **argv)
 int command_map(int argc, char **argv)
 {
 	struct job job = { .program = "map", .chunk = 1u << 20, .workers = 100 };
-	int status = parse(&job, argc, argv, true);
+	int status = parse_job(&job, argc, argv, true);
 
 	if (!status)
 		status = check_file(job.file);
-	if (!status)		/* the output wants room, too */
+	if (!status)		/* leave space for the output */
 		status = find_room(&job.room, 40);
-	if (status && status != USAGE)		/* the others are the command's */
+	if (status && status != USAGE)		/* other statuses are reserved for the command */
 		status = RUN_FAILED;
 	if (status)
 		return status;
 	job.out = STDOUT_FILENO;
 	status = run_job(&job);
-	/* a status that came from a command comes with totals; Ctrl-C is the user's */
+	/*
+	 * A command's own status comes with totals. Without them we failed, unless it was Ctrl-C.
+	 */
 	if (job.write_failed || (!job.finished && status != 128 + SIGINT))
 		return RUN_FAILED;
 	if (job.verbose && job.finished)

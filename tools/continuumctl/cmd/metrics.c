@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * metrics.c - continuumctl metrics
+ * continuumctl metrics.
  *
- * A node that is down, or has no module, is no failure here: that is what is measured.
+ * A node that is down or has no module loaded is not an error. It is reported as continuum_up 0.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +15,7 @@
 #include "continuumctl/util/output.h"
 #include "metrics.h"
 
-/* A node that was set up anew has its name twice: the one that is there counts, else the later one. */
+/* A reinstalled node appears twice under one name. Keep the live entry, else the later one. */
 static void drop_replaced(struct list *peers)
 {
 	struct peer *p = peers->items;
@@ -33,8 +33,8 @@ static void drop_replaced(struct list *peers)
 	peers->count = kept;
 }
 
-/* What the kernel knows.  Return: 0 or -errno */
-static int gather(struct netlink *nl, struct node *node, struct list *peers, struct list *processes,
+/* Query the kernel. Return: 0 or -errno. */
+static int gather_metrics(struct netlink *nl, struct node *node, struct list *peers, struct list *processes,
 		  struct store *store)
 {
 	int error = cluster_node(nl, node);
@@ -48,7 +48,7 @@ static int gather(struct netlink *nl, struct node *node, struct list *peers, str
 		error = cluster_processes(nl, false, processes);
 	if (!error)
 		error = cluster_store(nl, store);
-	if (error == -ENETDOWN) {	/* just now */
+	if (error == -ENETDOWN) {	/* the node has just gone down */
 		node->up = false;
 		error = 0;
 	}
@@ -61,7 +61,7 @@ static int print_to(FILE *to, struct netlink *nl, bool each)
 	struct metrics metrics = { .each_process = each };
 	struct store store;
 	struct node node;
-	int error = nl ? gather(nl, &node, &peers, &processes, &store) : 0;
+	int error = nl ? gather_metrics(nl, &node, &peers, &processes, &store) : 0;
 
 	if (!error) {
 		metrics.node = nl ? &node : NULL;
@@ -78,8 +78,8 @@ static int print_to(FILE *to, struct netlink *nl, bool each)
 }
 
 /*
- * A collector may read at any moment, so a new file takes the place of the old one
- * when it is whole.  Its name does not end in ".prom" before.
+ * A collector may read the file at any time, so replace it atomically. The temporary name does not
+ * end in ".prom".
  */
 static int print_file(const char *path, struct netlink *nl, bool each)
 {

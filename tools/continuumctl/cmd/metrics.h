@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * metrics.h - this node and what it knows of others, in Prometheus's text format
+ * Metrics of this node and its peers, in the Prometheus text format.
  */
 #ifndef CONTINUUMCTL_METRICS_H
 #define CONTINUUMCTL_METRICS_H
@@ -9,7 +9,7 @@
 
 #include "continuumctl/util/ctl.h"
 
-/** struct metrics - what is shown */
+/* The data to export. */
 struct metrics {
 	const struct node *node;	/* NULL: the module is not loaded */
 	const struct peer *peers;
@@ -17,10 +17,14 @@ struct metrics {
 	const struct ctm_info *processes;
 	size_t process_count;
 	const struct store *store;	/* of this node; NULL: not known */
-	bool each_process;		/* of those that are here: a line for each */
+	bool each_process;		/* also export a sample for each local process */
 };
 
-/** metrics_print() - a document of the format's version 0.0.4; pure */
+/**
+ * metrics_print() - write a document in version 0.0.4 of the text format
+ * @to: the stream
+ * @metrics: the data
+ */
 void metrics_print(FILE *to, const struct metrics *metrics);
 
 #endif /* CONTINUUMCTL_METRICS_H */

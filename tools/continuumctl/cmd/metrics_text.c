@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * metrics_text.c - what of a node becomes which metric
+ * Maps the state of a node to Prometheus metrics.
  *
- * Names by the conventions of Prometheus: base units (seconds, bytes, ratios from 0
- * to 1), "_total" for what only grows.  Counters begin anew when the module is loaded.
- * A metric's lines have to stand together, so the outer loop is over metrics.
+ * Names follow the Prometheus conventions: base units (seconds, bytes, ratios from 0 to 1) and
+ * "_total" for counters. Counters reset when the module is loaded. The samples of a metric must be
+ * adjacent, so the outer loops iterate over metrics.
  */
 #include <inttypes.h>
 #include <string.h>
@@ -14,12 +14,12 @@
 
 /* ---- the format ---- */
 
-static void family(FILE *to, const char *name, const char *type, const char *help)
+static void put_family(FILE *to, const char *name, const char *type, const char *help)
 {
 	fprintf(to, "# HELP continuum_%s %s\n# TYPE continuum_%s %s\n", name, help, name, type);
 }
 
-/* In a label's value \, " and newlines are escaped; what is no text has no place there. */
+/* Write a label value. Escape \, " and newline, and replace other unprintable bytes. */
 static void put_value(FILE *to, const char *text)
 {
 	for (; *text; text++) {
@@ -32,8 +32,8 @@ static void put_value(FILE *to, const char *text)
 	}
 }
 
-/* A sample's name and labels: pairs of name and value, up to NULL. */
-static void sample(FILE *to, const char *name, const char *const *labels)
+/* Write the name and labels of a sample. @labels has name and value pairs and ends in NULL. */
+static void put_sample(FILE *to, const char *name, const char *const *labels)
 {
 	fprintf(to, "continuum_%s", name);
 	for (size_t i = 0; labels && labels[i]; i += 2) {
@@ -56,7 +56,7 @@ static void put_milli(FILE *to, uint64_t value)
 	fprintf(to, "%" PRIu64 ".%03u\n", value / 1000, (unsigned int)(value % 1000));
 }
 
-/* ---- load: the same of this node and of peers ---- */
+/* ---- load metrics, for this node and for peers ---- */
 
 enum unit { COUNT, MILLI, RATIO, MIB };
 
@@ -81,7 +81,7 @@ static const struct load_metric {
 
 #define LOAD_METRICS	(sizeof(load_metrics) / sizeof(load_metrics[0]))
 
-/* Percents come in thousandths: 100000 is all. */
+/* Percentages are in thousandths of a percent, so 100000 is a ratio of 1. */
 static void put_load(FILE *to, const struct load_metric *metric, const struct load *load)
 {
 	uint32_t value = *(const uint32_t *)((const char *)load + metric->offset);
@@ -106,8 +106,8 @@ static void put_load(FILE *to, const struct load_metric *metric, const struct lo
 
 static void put_switch(FILE *to, const char *name, bool on, const char *help)
 {
-	family(to, name, "gauge", help);
-	sample(to, name, NULL);
+	put_family(to, name, "gauge", help);
+	put_sample(to, name, NULL);
 	put_count(to, on);
 }
 
@@ -117,8 +117,8 @@ static void put_identity(FILE *to, const struct node *node)
 
 	snprintf(id, sizeof(id), "%08x", node->id);
 	snprintf(module, sizeof(module), "%u", node->abi_version);
-	family(to, "node_info", "gauge", "This node; the value is always 1.");
-	sample(to, "node_info", LABELS("node", node->name, "id", id, "cluster", node->cluster,
+	put_family(to, "node_info", "gauge", "This node; the value is always 1.");
+	put_sample(to, "node_info", LABELS("node", node->name, "id", id, "cluster", node->cluster,
 				       "interface", module, "tick", node->tick));
 	put_count(to, 1);
 }
@@ -127,9 +127,9 @@ static void put_mode(FILE *to, const struct node *node)
 {
 	static const char *const modes[] = { "normal", "ejecting", "draining" };
 
-	family(to, "mode", "gauge", "What the node does with its processes: 1 for the one that is so.");
+	put_family(to, "mode", "gauge", "What the node does with its processes: 1 for the one that is so.");
 	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
-		sample(to, "mode", LABELS("mode", modes[i]));
+		put_sample(to, "mode", LABELS("mode", modes[i]));
 		put_count(to, !strcmp(modes[i], node->mode));
 	}
 }
@@ -142,17 +142,17 @@ static void put_node(FILE *to, const struct node *node)
 	put_switch(to, "accepting", node->accepting, "Whether processes may land here.");
 	put_switch(to, "encrypted", node->encrypt, "Whether what travels on TCP is encrypted.");
 	put_switch(to, "valve", node->valve, "Whether the node may send processes away by itself.");
-	family(to, "pressure_threshold", "gauge", "Above high a process is sent away, to a node below low.");
-	sample(to, "pressure_threshold", LABELS("threshold", "high"));
+	put_family(to, "pressure_threshold", "gauge", "Above high a process is sent away, to a node below low.");
+	put_sample(to, "pressure_threshold", LABELS("threshold", "high"));
 	put_milli(to, node->t_high);
-	sample(to, "pressure_threshold", LABELS("threshold", "low"));
+	put_sample(to, "pressure_threshold", LABELS("threshold", "low"));
 	put_milli(to, node->t_low);
-	family(to, "live_nodes", "gauge", "Live nodes of the cluster, this one included.");
-	sample(to, "live_nodes", NULL);
+	put_family(to, "live_nodes", "gauge", "Live nodes of the cluster, this one included.");
+	put_sample(to, "live_nodes", NULL);
 	put_count(to, node->peers);
 	for (const struct load_metric *m = load_metrics; m < load_metrics + LOAD_METRICS; m++) {
-		family(to, m->name, "gauge", m->help);
-		sample(to, m->name, NULL);
+		put_family(to, m->name, "gauge", m->help);
+		put_sample(to, m->name, NULL);
 		put_load(to, m, &node->load);
 	}
 }
@@ -205,7 +205,7 @@ static const char *counter_help(const char *name)
 	return "A counter of the module that is newer than this program.";
 }
 
-/* What counts microseconds says seconds. */
+/* Counters in microseconds are exported in seconds. */
 static void put_counter(FILE *to, const char *name, const char *help, uint64_t value)
 {
 	int length = (int)strlen(name);
@@ -213,15 +213,15 @@ static void put_counter(FILE *to, const char *name, const char *help, uint64_t v
 	char full[64];
 
 	snprintf(full, sizeof(full), "%.*s%s_total", us ? length - 3 : length, name, us ? "_seconds" : "");
-	family(to, full, "counter", help);
-	sample(to, full, NULL);
+	put_family(to, full, "counter", help);
+	put_sample(to, full, NULL);
 	if (us)
 		fprintf(to, "%" PRIu64 ".%06u\n", value / 1000000, (unsigned int)(value % 1000000));
 	else
 		put_count(to, value);
 }
 
-/* A name that comes from the module is a part of a metric's name: letters, digits, _ only. */
+/* Counter names from the module become part of metric names, so restrict their characters. */
 static bool is_name(const char *text)
 {
 	return *text && !text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789_")];
@@ -245,13 +245,13 @@ static const char *peer_name(const struct peer *peer, char text[CTM_NAME_MAX])
 
 static void put_peer_states(FILE *to, const struct metrics *m)
 {
-	family(to, "peers", "gauge", "Other nodes, by state.");
+	put_family(to, "peers", "gauge", "Other nodes, by state.");
 	for (uint32_t state = CTM_NL_PEER_ALIVE; state <= CTM_NL_PEER_LEFT; state++) {
 		uint64_t count = 0;
 
 		for (size_t i = 0; i < m->peer_count; i++)
 			count += m->peers[i].state == state;
-		sample(to, "peers", LABELS("state", peer_state_text(state)));
+		put_sample(to, "peers", LABELS("state", peer_state_text(state)));
 		put_count(to, count);
 	}
 }
@@ -261,9 +261,9 @@ static void put_peer_switch(FILE *to, const struct metrics *m, const char *name,
 {
 	char text[CTM_NAME_MAX];
 
-	family(to, name, "gauge", help);
+	put_family(to, name, "gauge", help);
 	for (const struct peer *p = m->peers; p < m->peers + m->peer_count; p++) {
-		sample(to, name, LABELS("peer", peer_name(p, text)));
+		put_sample(to, name, LABELS("peer", peer_name(p, text)));
 		put_count(to, is(p));
 	}
 }
@@ -288,9 +288,9 @@ static void put_peer_load(FILE *to, const struct metrics *m, const struct load_m
 	char name[64], text[CTM_NAME_MAX];
 
 	snprintf(name, sizeof(name), "peer_%s", metric->name);
-	family(to, name, "gauge", metric->help);
+	put_family(to, name, "gauge", metric->help);
 	for (const struct peer *p = m->peers; p < m->peers + m->peer_count; p++) {
-		sample(to, name, LABELS("peer", peer_name(p, text)));
+		put_sample(to, name, LABELS("peer", peer_name(p, text)));
 		put_load(to, metric, &p->load);
 	}
 }
@@ -306,16 +306,16 @@ static void put_peers(FILE *to, const struct metrics *m)
 	put_peer_switch(to, m, "peer_accepting", "Whether processes may land there.", is_accepting);
 	put_peer_switch(to, m, "peer_compatible", "Whether processes can go from here to there.",
 			is_compatible);
-	family(to, "peer_last_heard_seconds", "gauge", "Time since something new was heard of it.");
+	put_family(to, "peer_last_heard_seconds", "gauge", "Time since something new was heard of it.");
 	for (const struct peer *p = m->peers; p < m->peers + m->peer_count; p++) {
-		sample(to, "peer_last_heard_seconds", LABELS("peer", peer_name(p, text)));
+		put_sample(to, "peer_last_heard_seconds", LABELS("peer", peer_name(p, text)));
 		put_milli(to, p->age_ms);
 	}
 	for (const struct load_metric *metric = load_metrics; metric < load_metrics + LOAD_METRICS; metric++)
 		put_peer_load(to, m, metric);
 }
 
-/* ---- blocks: of this node, so that sums over nodes count copies ---- */
+/* ---- blocks: only this node's, so a sum over nodes counts copies ---- */
 
 static void put_store(FILE *to, const struct store *s)
 {
@@ -333,15 +333,15 @@ static void put_store(FILE *to, const struct store *s)
 	};
 
 	for (size_t i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++) {
-		family(to, gauges[i].name, "gauge", gauges[i].help);
-		sample(to, gauges[i].name, NULL);
+		put_family(to, gauges[i].name, "gauge", gauges[i].help);
+		put_sample(to, gauges[i].name, NULL);
 		put_count(to, gauges[i].value);
 	}
 	put_counter(to, "blocks_copied", "Copies that repair and rebalancing have made elsewhere.", s->copied);
 	put_counter(to, "blocks_dropped", "Copies here that repair and rebalancing have given up.", s->dropped);
 }
 
-/* ---- processes: each node shows its own, so that sums over nodes are right ---- */
+/* ---- processes: only local ones, so a sum over nodes counts each once ---- */
 
 static bool is_here(const struct metrics *m, const struct ctm_info *process)
 {
@@ -350,13 +350,13 @@ static bool is_here(const struct metrics *m, const struct ctm_info *process)
 
 static void put_process_states(FILE *to, const struct metrics *m)
 {
-	family(to, "processes", "gauge", "Continuum processes whose host is this node, by state.");
+	put_family(to, "processes", "gauge", "Continuum processes whose host is this node, by state.");
 	for (uint32_t state = CTM_STATE_RUNNING; state < CTM_STATE_ENDED; state++) {
 		uint64_t count = 0;
 
 		for (size_t i = 0; i < m->process_count; i++)
 			count += is_here(m, &m->processes[i]) && m->processes[i].state == state;
-		sample(to, "processes", LABELS("state", process_state_text(state)));
+		put_sample(to, "processes", LABELS("state", process_state_text(state)));
 		put_count(to, count);
 	}
 }
@@ -397,18 +397,18 @@ static void put_each(FILE *to, const struct metrics *m)
 	char gpid[CONTINUUM_GPID_MAX], uid[16];
 
 	for (size_t i = 0; i < sizeof(each) / sizeof(each[0]); i++) {
-		family(to, each[i].name, each[i].type, each[i].help);
+		put_family(to, each[i].name, each[i].type, each[i].help);
 		for (const struct ctm_info *p = m->processes; p < m->processes + m->process_count; p++) {
 			if (!is_here(m, p) || p->state == CTM_STATE_ENDED)
 				continue;
 			snprintf(uid, sizeof(uid), "%u", p->uid);
-			sample(to, each[i].name, LABELS("gpid", gpid_text(p, gpid), "uid", uid, "comm", p->comm));
+			put_sample(to, each[i].name, LABELS("gpid", gpid_text(p, gpid), "uid", uid, "comm", p->comm));
 			each[i].put(to, p);
 		}
 	}
 }
 
-/* ---- all of it ---- */
+/* ---- the whole document ---- */
 
 void metrics_print(FILE *to, const struct metrics *m)
 {

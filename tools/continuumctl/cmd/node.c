@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * node.c - commands that act on this node: join, leave, reload, genkey, version
+ * Commands that act on this node: join, leave, reload, genkey and version.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -21,8 +21,8 @@ static int no_options(int argc, char **argv)
 	return next_option(argc, argv, "", NULL) < 0 ? USAGE : DONE;
 }
 
-/* Send a request that has no answer but success.  Return: an exit status */
-static int talk(struct netlink *nl, struct nlmsghdr *request, const char *what)
+/* Send a request whose only reply is an acknowledgement. Return: an exit status. */
+static int send_request(struct netlink *nl, struct nlmsghdr *request, const char *what)
 {
 	int error = netlink_send(nl, request, NULL, NULL);
 
@@ -49,7 +49,7 @@ static int join_one(struct netlink *nl, const char *text)
 	request = netlink_begin(nl, CTM_CMD_PEER_JOIN, false);
 	mnl_attr_put(request, CTM_PEER_A_ADDR, address.length, address.bytes);
 	mnl_attr_put_u16(request, CTM_PEER_A_PORT, address.port);
-	return talk(nl, request, text);
+	return send_request(nl, request, text);
 }
 
 int join_all(int argc, char **argv)
@@ -77,8 +77,8 @@ int command_join(int argc, char **argv)
 	return optind == argc ? usage_error("no address") : join_all(argc, argv);
 }
 
-/* one that is gone, even if another has its name by now; 0: none */
-static uint32_t gone_peer(struct netlink *nl, const char *name)
+/* Find a dead or departed peer, even if a live node now has its name. Return: its id, or 0. */
+static uint32_t find_gone_peer(struct netlink *nl, const char *name)
 {
 	struct list peers;
 	const struct peer *p;
@@ -108,13 +108,13 @@ int command_leave(int argc, char **argv)
 	nl = open_netlink(&status);
 	if (!nl)
 		return status;
-	id = optind < argc ? gone_peer(nl, argv[optind]) : 0;
+	id = optind < argc ? find_gone_peer(nl, argv[optind]) : 0;
 	request = netlink_begin(nl, CTM_CMD_PEER_LEAVE, false);
 	if (id)
 		mnl_attr_put_u32(request, CTM_PEER_A_ID, id);
 	else if (optind < argc)
 		mnl_attr_put_strz(request, CTM_PEER_A_NAME, argv[optind]);
-	status = talk(nl, request, argv[0]);
+	status = send_request(nl, request, argv[0]);
 	close_netlink(nl);
 	return status;
 }

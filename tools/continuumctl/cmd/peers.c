@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * peers.c - continuumctl peers
+ * continuumctl peers.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -43,7 +43,7 @@ static void print_json(const void *items, size_t count)
 	json_print(array);
 }
 
-/* One that is alive: its mode says more, unless it is the usual one. */
+/* For a live peer, show its mode instead of "alive" unless the mode is "normal". */
 static const char *state_text(const struct peer *peer)
 {
 	if (peer->state == CTM_NL_PEER_ALIVE && peer->mode[0] && strcmp(peer->mode, "normal"))
@@ -51,12 +51,12 @@ static const char *state_text(const struct peer *peer)
 	return peer_state_text(peer->state);
 }
 
-static bool is_there(const struct peer *peer)
+static bool is_member(const struct peer *peer)
 {
 	return peer->state == CTM_NL_PEER_ALIVE || peer->state == CTM_NL_PEER_SUSPECT;
 }
 
-/* Nearly all have the usual port: only another one is worth its room. */
+/* Omit the default port to save space. */
 static const char *address_text(const struct address *address, char text[64])
 {
 	char *port = strrchr(address_print(address, text), ':');
@@ -90,7 +90,7 @@ static void print_text(const void *items, size_t count)
 	}
 	table_print(&table);
 	for (const struct peer *p = peers; p < peers + count; p++)
-		if (is_there(p) && !p->compatible)
+		if (is_member(p) && !p->compatible)
 			printf("%s: %s\n", node_text(p->name, p->id, text), p->why[0] ? p->why : "not compatible");
 	if (!count)
 		fputs("no other nodes (continuumctl join ADDR, or check to see what is in the way)\n", stderr);

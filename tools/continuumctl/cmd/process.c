@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * process.c - commands that act on processes by GPID
+ * Commands that act on processes by GPID.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -41,7 +41,7 @@ const char *process_cause(int error, const char *reason)
 	}
 }
 
-/* Options of a command that has at most -j.  Return: DONE or USAGE */
+/* Parse the options of a command whose only option is -j. Return: DONE or USAGE. */
 static int parse_json_option(int argc, char **argv, const char *options, bool *json)
 {
 	int option;
@@ -51,7 +51,7 @@ static int parse_json_option(int argc, char **argv, const char *options, bool *j
 	return option < 0 ? USAGE : DONE;
 }
 
-/* One GPID, and up to @more arguments after it.  Opens the device. */
+/* Parse one GPID, allow up to @more further operands, and open the device. */
 static int parse_one(int argc, char **argv, int more, uint64_t *gpid, int *device)
 {
 	int status;
@@ -88,7 +88,7 @@ static void print_migration(const struct ctm_migrate *m, const char *gpid, bool 
 	json_print(object);
 }
 
-/* A name that nobody has, or a node that does not answer? */
+/* Distinguish an unknown node name from a node that does not answer. */
 static bool is_unknown(const char *node)
 {
 	uint32_t id;
@@ -138,43 +138,43 @@ int command_migrate(int argc, char **argv)
 
 /* ---- kill, suspend, resume ---- */
 
-struct deed {
+struct operation {
 	int device;
-	const char *name;	/* of the command */
+	const char *name;	/* name of the command */
 	int sig;
 };
 
-static void do_to(struct target *t, void *data)
+static void apply_to_target(struct target *t, void *data)
 {
-	const struct deed *deed = data;
+	const struct operation *operation = data;
 
-	if (!strcmp(deed->name, "suspend"))
-		t->error = continuum_suspend(deed->device, t->gpid, t->reason);
-	else if (!strcmp(deed->name, "resume"))
-		t->error = continuum_resume(deed->device, t->gpid, t->reason);
+	if (!strcmp(operation->name, "suspend"))
+		t->error = continuum_suspend(operation->device, t->gpid, t->reason);
+	else if (!strcmp(operation->name, "resume"))
+		t->error = continuum_resume(operation->device, t->gpid, t->reason);
 	else
-		t->error = continuum_signal(deed->device, t->gpid, deed->sig, 0, 0, t->reason);
+		t->error = continuum_signal(operation->device, t->gpid, operation->sig, 0, 0, t->reason);
 }
 
-/* All are tried; the first failure gives the exit status. */
-static int do_to_each(struct deed *deed, const struct selection *selection, char **names)
+/* Try every target. The first failure determines the exit status. */
+static int apply_to_selection(struct operation *operation, const struct selection *selection, char **names)
 {
 	struct targets targets;
 	int found = targets_find(selection, names, &targets);
 	int status = found;
 
-	deed->device = status == USAGE || !targets.count ? -1 : open_device();
-	if (deed->device >= 0) {
-		status = targets_each(&targets, do_to, deed);
-		close(deed->device);
+	operation->device = status == USAGE || !targets.count ? -1 : open_device();
+	if (operation->device >= 0) {
+		status = targets_each(&targets, apply_to_target, operation);
+		close(operation->device);
 	} else if (!status) {
-		status = exit_status_of(deed->device) == DENIED ? DENIED : FAILED;
+		status = exit_status_of(operation->device) == DENIED ? DENIED : FAILED;
 	}
 	targets_free(&targets);
 	return found ? found : status;
 }
 
-static int kill_and_kin(int argc, char **argv, const char *options)
+static int run_signal_command(int argc, char **argv, const char *options)
 {
 	static const struct option longs[] = {
 		{ "user", required_argument, NULL, 'u' },
@@ -183,7 +183,7 @@ static int kill_and_kin(int argc, char **argv, const char *options)
 		{ 0 }
 	};
 	struct selection selection = { 0 };
-	struct deed deed = { .name = argv[0], .sig = SIGTERM };
+	struct operation operation = { .name = argv[0], .sig = SIGTERM };
 	int option;
 
 	while ((option = next_option(argc, argv, options, longs)) > 0) {
@@ -193,29 +193,29 @@ static int kill_and_kin(int argc, char **argv, const char *options)
 			selection.family = optarg;
 		else if (option == 'a')
 			selection.all = true;
-		else if (option == 's' && (deed.sig = signal_parse(optarg)) < 0)
+		else if (option == 's' && (operation.sig = signal_parse(optarg)) < 0)
 			return usage_error("no signal \"%s\" (kill -l lists them)", optarg);
 	}
 	if (option < 0)
 		return USAGE;
 	if (optind == argc && !selection.all && !selection.user && !selection.family)
 		return usage_error("no GPID");
-	return do_to_each(&deed, &selection, argv + optind);
+	return apply_to_selection(&operation, &selection, argv + optind);
 }
 
 int command_kill(int argc, char **argv)
 {
-	return kill_and_kin(argc, argv, "s:u:");
+	return run_signal_command(argc, argv, "s:u:");
 }
 
 int command_suspend(int argc, char **argv)
 {
-	return kill_and_kin(argc, argv, "u:");
+	return run_signal_command(argc, argv, "u:");
 }
 
 int command_resume(int argc, char **argv)
 {
-	return kill_and_kin(argc, argv, "u:");
+	return run_signal_command(argc, argv, "u:");
 }
 
 /* ---- recover ---- */
@@ -350,7 +350,7 @@ static int copy_out(int fd, const char *path)
 		if (got < 0 && errno != EINTR)
 			return fail(-errno, "%s: %s", path, strerror(errno));
 		if (got > 0 && fwrite(bytes, 1, (size_t)got, stdout) != (size_t)got)
-			return FAILED;	/* said by main() */
+			return FAILED;	/* main() reports the error */
 	}
 	return DONE;
 }

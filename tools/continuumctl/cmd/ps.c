@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * ps.c - continuumctl ps
+ * continuumctl ps.
  *
- * With --tree each process is followed by its members; a host is asked for those when
- * the process is printed, one after another.
+ * With --tree, each process is followed by its members. They are fetched from its host while the
+ * process is printed, one process at a time.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -13,9 +13,9 @@
 #include "continuumctl/util/output.h"
 #include "ps_tree.h"
 
-#define BLANK	" "	/* a cell; an empty one is shown as "-" */
+#define BLANK	" "	/* a blank cell; an empty string would be shown as "-" */
 
-static struct tree tree;	/* of the process that is being printed: too large for the stack */
+static struct tree tree;	/* of the process being printed; too large for the stack */
 
 static struct json_object *to_json(const struct ctm_info *p, struct tree_source *trees)
 {
@@ -84,7 +84,7 @@ static void add_blanks(struct table *table, unsigned int count)
 		table_add(table, BLANK);
 }
 
-/* @line: what stands below COMMAND */
+/* @line is the text for the COMMAND column. */
 static void add_member(void *data, const struct ctm_tree_process *member, const char *line)
 {
 	struct table *table = data;
@@ -149,7 +149,7 @@ static int by_gpid(const void *a, const void *b)
 	return order ? order : (x->gpid > y->gpid) - (x->gpid < y->gpid);
 }
 
-/* Keeps those that are named.  Return: DONE, or NOT_FOUND when one is missing */
+/* Filter the list down to the named processes. Return: DONE, or NOT_FOUND if one is missing. */
 static int keep_named(struct list *list, char **names)
 {
 	struct ctm_info *processes = list->items;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * ps_tree.c - the members of a process, for ps --tree
+ * Fetches and formats the members of a process for ps --tree.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -8,11 +8,11 @@
 
 #include "ps_tree.h"
 
-#define STEP	4		/* columns a generation */
+#define STEP	4		/* columns of indentation per level */
 
-/* ---- asking ---- */
+/* ---- fetching ---- */
 
-static int silence(const struct tree_source *s, const struct ctm_info *p)
+static int find_cached_error(const struct tree_source *s, const struct ctm_info *p)
 {
 	for (unsigned int i = 0; i < s->silent_count; i++)
 		if (s->silent[i].home == p->home && s->silent[i].host == p->host)
@@ -20,7 +20,7 @@ static int silence(const struct tree_source *s, const struct ctm_info *p)
 	return 0;
 }
 
-static void remember_silence(struct tree_source *s, const struct ctm_info *p, int error)
+static void cache_error(struct tree_source *s, const struct ctm_info *p, int error)
 {
 	if (s->silent_count == TREE_SILENT_MAX)
 		return;
@@ -33,15 +33,15 @@ void tree_fetch(struct tree_source *source, const struct ctm_info *process, stru
 {
 	tree->count = 0;
 	tree->listed = 0;
-	tree->error = silence(source, process);
+	tree->error = find_cached_error(source, process);
 	if (tree->error || process->state == CTM_STATE_ENDED || process->state == CTM_STATE_LIMBO)
 		return;
 	tree->error = continuum_tree(source->device, process->gpid, tree->list, CTM_TREE_MAX,
 				     &tree->count);
 	if (tree->error == -ESRCH)
-		tree->error = 0;	/* it has ended meanwhile */
+		tree->error = 0;	/* it has just ended */
 	else if (tree->error)
-		remember_silence(source, process, tree->error);
+		cache_error(source, process, tree->error);
 	tree->listed = tree->count < CTM_TREE_MAX ? tree->count : CTM_TREE_MAX;
 	for (uint32_t i = 0; i < tree->listed; i++)
 		text_clean(tree->list[i].comm);
@@ -59,7 +59,7 @@ struct drawing {
 	char text[STEP * CTM_TREE_MAX + STEP + CTM_COMM_MAX];
 };
 
-/* -1: none in the list has that pid */
+/* Return the index of the member with that pid, or -1. */
 static int index_of(const struct tree *tree, uint32_t pid)
 {
 	for (uint32_t i = 0; pid && i < tree->listed; i++)
@@ -68,7 +68,7 @@ static int index_of(const struct tree *tree, uint32_t pid)
 	return -1;
 }
 
-/* the first from @at on that is to be drawn below @parent; tree->listed: none */
+/* Return the first undrawn child of @parent at or after @at, or tree->listed if there is none. */
 static uint32_t next_child(const struct drawing *d, int parent, uint32_t at)
 {
 	while (at < d->tree->listed && (d->drawn[at] || d->parent[at] != parent))
@@ -78,7 +78,7 @@ static uint32_t next_child(const struct drawing *d, int parent, uint32_t at)
 
 static void draw_below(struct drawing *d, int parent, size_t depth);
 
-static void draw(struct drawing *d, uint32_t i, size_t depth, bool last)
+static void draw_member(struct drawing *d, uint32_t i, size_t depth, bool last)
 {
 	const struct ctm_tree_process *member = &d->tree->list[i];
 	int length = (int)(STEP * depth);
@@ -99,7 +99,7 @@ static void draw_below(struct drawing *d, int parent, size_t depth)
 
 	for (i = next_child(d, parent, 0); i < d->tree->listed; i = next) {
 		next = next_child(d, parent, i + 1);
-		draw(d, i, depth, next == d->tree->listed);
+		draw_member(d, i, depth, next == d->tree->listed);
 	}
 }
 
@@ -118,7 +118,7 @@ void tree_draw(const struct tree *tree,
 		d.parent[i] = index_of(tree, tree->list[i].ppid);
 	draw_below(&d, -1, 0);
 	for (uint32_t i = 0; i < tree->listed; i++)
-		draw(&d, i, 0, true);	/* a host that says nonsense: each its own ancestor */
+		draw_member(&d, i, 0, true);	/* left over only if the host reported a parent cycle */
 	if (tree->count == tree->listed)
 		return;
 	snprintf(text, sizeof(text), " \\_ (and %u more)", tree->count - tree->listed);

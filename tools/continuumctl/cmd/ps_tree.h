@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * ps_tree.h - the members of a process, for ps --tree: asked of its host, drawn, or as JSON
+ * Fetches and formats the members of a process for ps --tree.
  */
 #ifndef CONTINUUMCTL_PS_TREE_H
 #define CONTINUUMCTL_PS_TREE_H
@@ -9,14 +9,14 @@
 
 #define TREE_SILENT_MAX	32
 
-/** struct tree_source - @silent: ways on which somebody has not answered; the first TREE_SILENT_MAX */
+/* @silent remembers the first TREE_SILENT_MAX pairs of home and host whose query failed. */
 struct tree_source {
 	int device;
 	unsigned int silent_count;
 	struct { uint32_t home, host; int error; } silent[TREE_SILENT_MAX];
 };
 
-/** struct tree - @count of them, of which @listed are in @list; @error: -errno, and it is empty */
+/* @count members, of which @listed are in @list. If @error is set (-errno), it is empty. */
 struct tree {
 	int error;
 	uint32_t count, listed;
@@ -24,20 +24,31 @@ struct tree {
 };
 
 /**
- * tree_fetch() - of a process that cluster_processes() has told of
- * Nobody is waited for twice.  One that has ended, or is in limbo, has an empty tree.
+ * tree_fetch() - fetch the members of a process from its host
+ * @source: the device and the failures so far
+ * @process: an entry from cluster_processes()
+ * @tree: receives the members
+ *
+ * Nodes that failed before are not queried again. A process that has ended or is in limbo has an
+ * empty tree.
  */
 void tree_fetch(struct tree_source *source, const struct ctm_info *process, struct tree *tree);
 
 /**
- * tree_draw() - a line for each member, children below their parents; pure
- * @row: called with each; @member is NULL for the line that says how many are left out
+ * tree_draw() - produce one line per member, with children below their parents
+ * @tree: the members
+ * @row: called for each line; @member is NULL for the line that counts omitted members
+ * @data: passed to @row
  */
 void tree_draw(const struct tree *tree,
 	       void (*row)(void *data, const struct ctm_tree_process *member, const char *text),
 	       void *data);
 
-/** tree_json() - adds "members" and "members_total" */
+/**
+ * tree_json() - add the keys "members" and "members_total"
+ * @object: the JSON object of the process
+ * @tree: the members
+ */
 void tree_json(struct json_object *object, const struct tree *tree);
 
 #endif /* CONTINUUMCTL_PS_TREE_H */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * report.c - continuumctl report: watches the cluster, or reads a record, and draws it
+ * continuumctl report: watches the cluster or reads a record, and draws a timeline.
  */
 #include <errno.h>
 #include <poll.h>
@@ -22,8 +22,8 @@ struct watch {
 	int error;
 };
 
-/* Into the report, and the record if there is one; frees it. */
-static void take(struct watch *w, struct json_object *line)
+/* Add a line to the report and to the record file, if any. This frees @line. */
+static void add_line(struct watch *w, struct json_object *line)
 {
 	int error = report_take(&w->report, line);
 
@@ -53,10 +53,10 @@ static void take_load(struct watch *w, const char *node, const struct load *load
 	json_add_milli(line, "pressure", load->pressure);
 	json_add_milli(line, "cpu_pct", load->cpu);
 	json_add_milli(line, "mem_pct", load->mem);
-	take(w, line);
+	add_line(w, line);
 }
 
-static void take_place(struct watch *w, const struct ctm_info *p)
+static void take_location(struct watch *w, const struct ctm_info *p)
 {
 	char gpid[CONTINUUM_GPID_MAX], node[CTM_NAME_MAX];
 	bool ended = p->state == CTM_STATE_ENDED;
@@ -68,11 +68,11 @@ static void take_place(struct watch *w, const struct ctm_info *p)
 	line = sample_line(ended ? "gone" : "at", node_text(p->host_name, p->host, node));
 	json_add_text(line, "gpid", gpid);
 	json_add_text(line, "text", ended ? end_text(p->end) : p->comm);
-	take(w, line);
+	add_line(w, line);
 }
 
 /* Return: 0 or -errno */
-static int sample(struct watch *w)
+static int sample_cluster(struct watch *w)
 {
 	struct list peers = { 0 }, processes = { 0 };
 	const struct ctm_info *process;
@@ -94,7 +94,7 @@ static int sample(struct watch *w)
 			take_load(w, peer[i].name, &peer[i].load);
 	process = processes.items;
 	for (size_t i = 0; !error && i < processes.count; i++)
-		take_place(w, &process[i]);
+		take_location(w, &process[i]);
 	free(peers.items);
 	free(processes.items);
 	return error ? error : w->error;
@@ -108,11 +108,11 @@ static void take_event(const struct nlmsghdr *message, void *data)
 	cluster_event(message, &event);
 	if (event.gpid)
 		continuum_gpid_print(event.gpid, subject);
-	take(data, event_json(&event, subject));
+	add_line(data, event_json(&event, subject));
 }
 
-/* Until a signal, or @until.  Return: 0 or -errno */
-static int watch(struct watch *w, int64_t until, int signals)
+/* Watch until a signal arrives or the time @until is reached. Return: 0 or -errno. */
+static int watch_loop(struct watch *w, int64_t until, int signals)
 {
 	struct pollfd fds[] = {
 		{ .fd = mnl_socket_get_fd(w->listen->socket), .events = POLLIN },
@@ -124,7 +124,7 @@ static int watch(struct watch *w, int64_t until, int signals)
 	while (!fds[1].revents) {
 		now = clock_ms(CLOCK_MONOTONIC);
 		if (now >= next || (until && now >= until)) {
-			error = sample(w);
+			error = sample_cluster(w);
 			next = now + SAMPLE_MS;
 		}
 		if (error || (until && now >= until))
@@ -133,12 +133,13 @@ static int watch(struct watch *w, int64_t until, int signals)
 			return -errno;
 		do {
 			error = netlink_events(w->listen, take_event, w);
-		} while (!error || error == -ENOBUFS);	/* samples tell where processes are */
+		/* the next sample makes up for lost moves */
+		} while (!error || error == -ENOBUFS);
 		if (error != -EAGAIN)
 			return error;
 		error = 0;
 	}
-	return sample(w);
+	return sample_cluster(w);
 }
 
 static int watch_cluster(struct watch *w, uint32_t duration_ms)
@@ -151,9 +152,9 @@ static int watch_cluster(struct watch *w, uint32_t duration_ms)
 		signals = end_signals();
 		error = signals < 0 ? -errno : netlink_listen(w->listen);
 		if (!error)
-			error = watch(w, duration_ms ? clock_ms(CLOCK_MONOTONIC) + duration_ms : 0, signals);
+			error = watch_loop(w, duration_ms ? clock_ms(CLOCK_MONOTONIC) + duration_ms : 0, signals);
 		if (error == -ENODEV || (error == -ENETDOWN && w->report.until))
-			error = 0;	/* unloaded, or down: the end of the period */
+			error = 0;	/* module unloaded or node down: end the period here */
 		if (error)
 			status = fail(error, "%s", netlink_text_of(w->ask, error));
 		if (signals >= 0)
@@ -198,7 +199,7 @@ static int read_record(struct watch *w, const char *path)
 
 /* ---- the command ---- */
 
-static int draw(struct watch *w, const char *output)
+static int write_svg(struct watch *w, const char *output)
 {
 	FILE *to = output ? fopen(output, "we") : stdout;
 	int error;
@@ -253,7 +254,7 @@ int command_report(int argc, char **argv)
 	if (!status && !w.report.until)
 		status = fail(-ENODATA, "nothing is recorded: no picture");
 	if (!status)
-		status = draw(&w, output);
+		status = write_svg(&w, output);
 	report_free(&w.report);
 	return status;
 }

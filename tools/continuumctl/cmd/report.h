@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * report.h - a period of a cluster: what was recorded, as lanes, and drawn; pure
+ * The data model of continuumctl report: a timeline of nodes and processes.
  *
- * A record is JSON lines: those of events -j, and three more kinds of event:
+ * A record consists of JSON lines. They are those of "events -j", plus three more kinds:
  *
- *   sample  a node's load: node, pressure, cpu_pct, mem_pct
- *   at      where a process is: gpid, node, text (its name); for those that ran before
- *   gone    it has ended: gpid, node, text (how); for those whose home is elsewhere
+ *   sample  the load of a node: node, pressure, cpu_pct, mem_pct
+ *   at      the location of a process that was already running: gpid, node, text (its name)
+ *   gone    the end of a process whose home is another node: gpid, node, text (how it ended)
  *
- * report.c makes them; report_data.c takes them in; report_svg.c draws.
+ * report.c produces the lines, report_data.c parses them, and report_svg.c draws the result.
  */
 #ifndef CONTINUUMCTL_REPORT_H
 #define CONTINUUMCTL_REPORT_H
@@ -23,7 +23,7 @@
 
 #include "lib/continuum.h"
 
-#define REPORT_LANES	12		/* processes side by side; more are counted only */
+#define REPORT_LANES	12		/* processes drawn at a time; the rest are only counted */
 
 struct report_sample {
 	int64_t ms;
@@ -39,7 +39,7 @@ struct report_node {
 
 enum report_mark { MARK_START, MARK_END, MARK_SIGNAL, MARK_FAILED, MARK_NODE, MARK_MISSED };
 
-/** struct report_event - something that is marked; @process, @node: -1 for none */
+/* An event that is drawn as a mark. @process and @node are -1 if they do not apply. */
 struct report_event {
 	enum report_mark mark;
 	int64_t ms;
@@ -47,7 +47,7 @@ struct report_event {
 	char text[CTM_REASON_MAX + 32];
 };
 
-/** struct report_stay - a process on a node; @until 0: still */
+/* The time that a process spent on one node. @until is 0 while it is still there. */
 struct report_stay {
 	int process, node;
 	int64_t from, until;
@@ -55,12 +55,12 @@ struct report_stay {
 
 struct report_process {
 	char gpid[CONTINUUM_GPID_MAX], comm[32];
-	int lane;			/* -1: there was none free */
-	int stay;			/* the present one, or -1 */
+	int lane;			/* -1 if no lane was free */
+	int stay;			/* index of the current stay, or -1 */
 	int64_t from, until;		/* 0: not ended */
 };
 
-/** struct report_gap - a node was not there */
+/* A period in which a node was dead or had left. */
 struct report_gap {
 	int node;
 	int64_t from, until;
@@ -77,11 +77,28 @@ struct report {
 	unsigned int laneless;
 };
 
-/** report_take() - one line of a record.  Return: 0, -EINVAL when it is none, -ENOMEM */
+/**
+ * report_take() - add one line of a record
+ * @report: the report
+ * @line: the parsed line
+ *
+ * Return: 0, -EINVAL if it is not an event, or -ENOMEM.
+ */
 int report_take(struct report *report, struct json_object *line);
-/** report_follows() - is that a process whose end is still to come */
+
+/**
+ * report_follows() - check whether a process is in the report and has not ended
+ * @report: the report
+ * @gpid: its printed GPID
+ *
+ * Return: true if so.
+ */
 bool report_follows(const struct report *report, const char *gpid);
-/** report_finish() - what is open lasts to the end; nodes by name */
+
+/**
+ * report_finish() - close all open stays and gaps at the end of the period
+ * @report: the report
+ */
 void report_finish(struct report *report);
 void report_free(struct report *report);
 

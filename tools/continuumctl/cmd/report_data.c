@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * report_data.c - lines of a record become nodes with loads, and processes with stays
+ * Turns the lines of a record into nodes with load samples and processes with stays.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -11,8 +11,8 @@
 
 #define ARRAY_STEP	64
 
-/* Room for one more, zeroed.  Return: it, or NULL */
-static void *grow(void **array, size_t *count, size_t size)
+/* Append a zeroed element. Return: the element, or NULL. */
+static void *append_element(void **array, size_t *count, size_t size)
 {
 	if (*count % ARRAY_STEP == 0) {
 		void *more = reallocarray(*array, *count + ARRAY_STEP, size);
@@ -24,7 +24,7 @@ static void *grow(void **array, size_t *count, size_t size)
 	return memset((char *)*array + size * (*count)++, 0, size);
 }
 
-#define GROW(array, count)	grow((void **)&(array), &(count), sizeof(*(array)))
+#define GROW(array, count)	append_element((void **)&(array), &(count), sizeof(*(array)))
 
 static const char *text_of(struct json_object *line, const char *key)
 {
@@ -59,7 +59,7 @@ static int find_node(struct report *r, const char *text)
 	return (int)r->node_count - 1;
 }
 
-/* The lowest lane that nobody else has now. */
+/* Return the lowest lane that no running process uses, or -1. */
 static int free_lane(const struct report *r)
 {
 	for (int lane = 0; lane < REPORT_LANES; lane++) {
@@ -98,7 +98,7 @@ static int find_process(struct report *r, const char *text, int64_t ms)
 	return (int)r->process_count - 1;
 }
 
-static void leave(struct report *r, int process, int64_t ms)
+static void end_stay(struct report *r, int process, int64_t ms)
 {
 	struct report_process *p = &r->processes[process];
 
@@ -107,14 +107,14 @@ static void leave(struct report *r, int process, int64_t ms)
 	p->stay = -1;
 }
 
-static int arrive(struct report *r, int process, int node, int64_t ms)
+static int begin_stay(struct report *r, int process, int node, int64_t ms)
 {
 	struct report_process *p = &r->processes[process];
 	struct report_stay *stay;
 
 	if (p->until || node < 0 || (p->stay >= 0 && r->stays[p->stay].node == node))
 		return 0;
-	leave(r, process, ms);
+	end_stay(r, process, ms);
 	stay = GROW(r->stays, r->stay_count);
 	if (!stay)
 		return -ENOMEM;
@@ -123,7 +123,7 @@ static int arrive(struct report *r, int process, int node, int64_t ms)
 	return 0;
 }
 
-static int mark(struct report *r, enum report_mark mark, int64_t ms, int process, int node,
+static int add_mark(struct report *r, enum report_mark mark, int64_t ms, int process, int node,
 		const char *text)
 {
 	struct report_event *event = GROW(r->events, r->event_count);
@@ -144,7 +144,7 @@ static int take_sample(struct report *r, struct json_object *line, int node, int
 	if (node < 0)
 		return -EINVAL;
 	n = &r->nodes[node];
-	sample = grow((void **)&n->samples, &n->count, sizeof(*sample));
+	sample = append_element((void **)&n->samples, &n->count, sizeof(*sample));
 	if (!sample)
 		return -ENOMEM;
 	*sample = (struct report_sample){
@@ -181,29 +181,29 @@ static int take_node(struct report *r, const char *kind, int node, int64_t ms)
 	} else if (!strcmp(kind, "alive")) {
 		error = end_gap(r, node, ms);
 	}
-	return error ? error : mark(r, MARK_NODE, ms, -1, node, kind);
+	return error ? error : add_mark(r, MARK_NODE, ms, -1, node, kind);
 }
 
-/* What the process did not choose, nor a person for it; as ps -a has it in brackets. */
+/* True for an end that neither the process nor a user asked for. The names are those of ps -a. */
 static bool is_loss(const char *how)
 {
 	return !strcmp(how, "host lost") || !strcmp(how, "ttl") || !strcmp(how, "lease");
 }
 
-static int end(struct report *r, int process, int node, int64_t ms, const char *how)
+static int end_process(struct report *r, int process, int node, int64_t ms, const char *how)
 {
 	struct report_process *p = &r->processes[process];
-	int error = p->stay < 0 ? arrive(r, process, node, p->from) : 0;
+	int error = p->stay < 0 ? begin_stay(r, process, node, p->from) : 0;
 	char text[64] = "ended";
 
 	if (error || p->until)
 		return error;
 	node = p->stay >= 0 ? r->stays[p->stay].node : node;
-	leave(r, process, ms);
+	end_stay(r, process, ms);
 	p->until = ms;
 	if (*how && strcmp(how, "ended"))
 		snprintf(text, sizeof(text), "ended: %s", how);
-	return mark(r, is_loss(how) ? MARK_FAILED : MARK_END, ms, process, node, text);
+	return add_mark(r, is_loss(how) ? MARK_FAILED : MARK_END, ms, process, node, text);
 }
 
 static int take_process(struct report *r, const char *kind, int process, int node, int64_t ms,
@@ -214,21 +214,21 @@ static int take_process(struct report *r, const char *kind, int process, int nod
 
 	if (!strcmp(kind, "at")) {
 		snprintf(p->comm, sizeof(p->comm), "%s", text);
-		text_clean(p->comm);	/* XML cannot have all that a process may call itself */
-		return arrive(r, process, node, ms);
+		text_clean(p->comm);	/* a process name may contain bytes that XML forbids */
+		return begin_stay(r, process, node, ms);
 	}
 	if (!strcmp(kind, "started")) {
-		error = arrive(r, process, node, ms);
-		return error ? error : mark(r, MARK_START, ms, process, node, "started");
+		error = begin_stay(r, process, node, ms);
+		return error ? error : add_mark(r, MARK_START, ms, process, node, "started");
 	}
 	if (!strcmp(kind, "moved"))
-		return arrive(r, process, node, ms);
+		return begin_stay(r, process, node, ms);
 	if (!strcmp(kind, "ended") || !strcmp(kind, "gone"))
-		return end(r, process, node, ms, text);
-	/* marked where the process is, not where it was told from */
+		return end_process(r, process, node, ms, text);
+	/* Put the mark on the node that hosts the process, not on the node named in the event. */
 	if (p->stay >= 0)
 		node = r->stays[p->stay].node;
-	return mark(r, !strcmp(kind, "signal") ? MARK_SIGNAL : MARK_FAILED, ms, process, node, text);
+	return add_mark(r, !strcmp(kind, "signal") ? MARK_SIGNAL : MARK_FAILED, ms, process, node, text);
 }
 
 static bool is_node_kind(const char *kind)
@@ -256,7 +256,7 @@ int report_take(struct report *r, struct json_object *line)
 	if (!strcmp(kind, "sample"))
 		return take_sample(r, line, node, ms);
 	if (!strcmp(kind, "missed"))
-		return mark(r, MARK_MISSED, ms, -1, -1, text);
+		return add_mark(r, MARK_MISSED, ms, -1, -1, text);
 	if (is_node_kind(kind))
 		return take_node(r, kind, node, ms);
 	return process < 0 ? 0 : take_process(r, kind, process, node, ms, text);
@@ -273,7 +273,7 @@ bool report_follows(const struct report *r, const char *gpid)
 void report_finish(struct report *r)
 {
 	for (size_t i = 0; i < r->process_count; i++)
-		leave(r, (int)i, r->until);
+		end_stay(r, (int)i, r->until);
 	for (size_t i = 0; i < r->node_count; i++)
 		end_gap(r, (int)i, r->until);
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * report_svg.c - the picture: a band for each node, its load above, its processes below
+ * Draws a report as SVG. Each node has a band, with its load above and its processes below.
  *
- * A process keeps its lane and its colour wherever it is, so that a move is a line from a
- * band to the same place in another one. Nothing is fetched from elsewhere, no script.
+ * A process has the same lane and colour on every node, so a migration is a line from one band to
+ * the same position in another. The SVG has no scripts and no external resources.
  */
 #include <string.h>
 #include <time.h>
@@ -11,7 +11,7 @@
 #include "report.h"
 
 #define WIDTH		1200
-#define LEFT		110		/* at least, and as much as names need */
+#define LEFT		110		/* minimum; grows to fit the node names */
 #define RIGHT		30
 #define TOP		64
 #define LOAD_HEIGHT	56
@@ -21,12 +21,12 @@
 #define LEGEND		66
 #define LEGEND_LINE	22
 #define PRESSURE_MAX	300.0
-#define NODES_MAX	64		/* drawn */
+#define NODES_MAX	64		/* maximum number drawn */
 #define LABEL_MAX	24		/* characters of a node's name */
-#define LABEL_PX	9.2		/* a character of it, as wide as usual fonts have it */
-#define NAME_PX		6.3		/* of a process's */
+#define LABEL_PX	9.2		/* typical width of a character in a node label */
+#define NAME_PX		6.3		/* the same for a process name */
 
-/* Told apart by people who do not tell red from green (Okabe and Ito's, without yellow). */
+/* A colour-blind safe palette, after Okabe and Ito, without yellow. */
 static const char *const colours[] = {
 	"#0072b2", "#d55e00", "#009e73", "#cc79a7", "#56b4e9", "#e69f00", "#5b4a9c", "#7a5c1e",
 };
@@ -35,7 +35,7 @@ struct view {
 	const struct report *r;
 	FILE *to;
 	int order[NODES_MAX];		/* nodes by name; more are left out */
-	int top[NODES_MAX], band[NODES_MAX];	/* of a node: where its band is, and how high */
+	int top[NODES_MAX], band[NODES_MAX];	/* position and height of each node's band */
 	char label[NODES_MAX][LABEL_MAX + 4];
 	int shown, left, height;
 	int64_t span;
@@ -103,7 +103,7 @@ static void draw_gap(const struct view *v, const struct report_gap *gap)
 	fputs(" is not there</title></rect>\n", v->to);
 }
 
-/* Over the processes that were there: nobody knows how they are. */
+/* Grey out the processes of an absent node, because their state is unknown. */
 static void draw_veil(const struct view *v, const struct report_gap *gap)
 {
 	double x = x_of(v, gap->from);
@@ -160,7 +160,7 @@ static void draw_node(const struct view *v, int node)
 
 /* ---- time ---- */
 
-/* A day's first label names the day. */
+/* The label at midnight shows the date. */
 static const char *time_format(int64_t at, int64_t step)
 {
 	if (at % 86400 == 0)
@@ -219,7 +219,7 @@ static void draw_stay(const struct view *v, const struct report_stay *stay, cons
 	fprintf(v->to, ", %.1f s</title></path>\n", (double)(stay->until - stay->from) / 1000);
 }
 
-/* Characters from the middle of a long text are left out; it is ASCII, or cut after whole characters. */
+/* Shorten a long string by replacing its middle with an ellipsis, at UTF-8 boundaries. */
 static void shorten(char *to, size_t size, const char *text)
 {
 	size_t length = strlen(text), half = (LABEL_MAX - 1) / 2, last = length - half, first = half + 1;
@@ -235,7 +235,7 @@ static void shorten(char *to, size_t size, const char *text)
 	snprintf(to, size, "%.*s\u2026%s", (int)first, text, text + last);
 }
 
-/* Its node as that is labelled, if it is: names of nodes may be long. */
+/* Format the name of a process. Node names can be long, so use the home node's label if any. */
 static void name_of(const struct view *v, const struct report_process *p, char *to, size_t size)
 {
 	const char *dot = strrchr(p->gpid, '.');
@@ -252,7 +252,7 @@ static void name_of(const struct view *v, const struct report_process *p, char *
 	snprintf(to, size, "%s %s", node, p->comm);
 }
 
-/* Over the line: where it is first seen, and wherever it stays for long enough. */
+/* Label the line of a process at its first stay, and at each stay that is wide enough. */
 static void draw_name(const struct view *v, int process, const struct report_stay *stay, bool first)
 {
 	const struct report_process *p = &v->r->processes[process];
@@ -361,7 +361,7 @@ static void draw_mark(const struct view *v, const struct report_event *e)
 	fprintf(v->to, "</title></%s>\n", shape_ends[e->mark]);
 }
 
-/* What a node has become, in a word, if there is room before the next. */
+/* Label a change of node state, if the label fits before the next change. */
 static void draw_change(const struct view *v, const struct report_event *e)
 {
 	const struct report_event *next = e + 1, *end = v->r->events + v->r->event_count;
@@ -411,9 +411,9 @@ static void draw_legend(const struct view *v)
 			x + (v->r->laneless ? 360 : 0), y, v->r->node_count - NODES_MAX, NODES_MAX);
 }
 
-/* ---- all of it ---- */
+/* ---- layout ---- */
 
-/* Up to the first dot, if that is enough to tell it from all others. */
+/* Cut the name at its first dot if the result is still unique. */
 static void label_node(struct view *v, int node)
 {
 	const char *name = v->r->nodes[node].name;
@@ -430,8 +430,8 @@ static void label_node(struct view *v, int node)
 	shorten(v->label[node], sizeof(v->label[node]), text);
 }
 
-/* From above by name, each as high as the lanes need that are used there. */
-static void arrange(struct view *v)
+/* Stack the bands in name order, each tall enough for the lanes that it uses. */
+static void arrange_bands(struct view *v)
 {
 	const struct report *r = v->r;
 	int lanes[NODES_MAX] = { 0 }, y = TOP;
@@ -496,7 +496,7 @@ void report_draw(const struct report *report, FILE *to)
 	struct view v = { .r = report, .to = to };
 	int height;
 
-	arrange(&v);
+	arrange_bands(&v);
 	height = v.height + LEGEND + (report->laneless || report->node_count > NODES_MAX ? LEGEND_LINE : 0);
 	draw_head(&v, height);
 	for (int i = 0; i < v.shown; i++)

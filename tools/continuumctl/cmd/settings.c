@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * settings.c - set and get: what may change of this node, or of a process
+ * continuumctl set and get: the settings of this node and of a process.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -11,15 +11,15 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/suggest.h"
 
-/* ---- of this node ---- */
+/* ---- node settings ---- */
 
-enum kind { SWITCH, PRESSURE, NUMBER, QUOTA };	/* QUOTA: a number, or 0 */
+enum kind { SWITCH, PRESSURE, NUMBER, QUOTA };	/* unlike NUMBER, QUOTA may be 0 */
 
 static const struct setting {
 	const char *key;
 	enum kind kind;
 	uint16_t attribute;
-	size_t offset;			/* in struct node: bool, uint32_t in thousandths, uint32_t */
+	size_t offset;			/* in struct node, of a bool (SWITCH) or a uint32_t */
 } settings[] = {
 	{ "accept", SWITCH, CTM_NODE_A_ACCEPTING, offsetof(struct node, accepting) },
 	{ "allow_root", SWITCH, CTM_NODE_A_ALLOW_ROOT, offsetof(struct node, allow_root) },
@@ -56,7 +56,7 @@ static int no_setting(const char *key)
 	return usage_error("no setting \"%s\" (continuumctl get lists them)", key);
 }
 
-/* on, off, 1, 0.  Return: false for anything else */
+/* Accept on, off, 1 and 0. Return: false for anything else. */
 static bool parse_switch(const char *text, bool *on)
 {
 	*on = !strcmp(text, "on") || !strcmp(text, "1");
@@ -72,7 +72,9 @@ static int parse_count(const char *text, uint64_t *value)
 	return errno || *end || *text < '0' || *text > '9' ? -EINVAL : 0;
 }
 
-/* KEY VALUE: one or more of them, so that both thresholds can change at once */
+/*
+ * Add one setting to the request. A request takes several, so both thresholds can change at once.
+ */
 static int put_setting(struct nlmsghdr *request, const char *key, const char *value)
 {
 	const struct setting *setting = find_setting(key);
@@ -125,7 +127,7 @@ static int set_node(char **words, int count)
 	return status;
 }
 
-/* ---- of a process ---- */
+/* ---- process settings ---- */
 
 static int set_process(const char *name, const char *key, const char *text)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * status.c - continuumctl status
+ * continuumctl status.
  */
 #include <stdio.h>
 #include <string.h>
@@ -54,7 +54,7 @@ static void print_load(const struct load *load)
 	       size_text((uint64_t)load->free_mib << 20, memory));
 }
 
-/* "handoff_bytes 12.3M", "handoff_downtime 0.25 s": the unit that a name ends with is in the value */
+/* Format a counter in the unit that its name implies: "handoff_bytes 12.3M". */
 static void counter_text(const char *name, uint64_t value, char text[64])
 {
 	int length = (int)strlen(name);
@@ -68,7 +68,7 @@ static void counter_text(const char *name, uint64_t value, char text[64])
 		snprintf(text, 64, "%s %llu", name, (unsigned long long)value);
 }
 
-/* What has been counted, as many on a line as fit */
+/* Print the non-zero counters, as many per line as fit. */
 static void print_counters(const struct node *node)
 {
 	size_t column = 0;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * top.c - continuumctl top: the terminal, the clock, and the kernel's answers
+ * continuumctl top: terminal handling, the main loop and the kernel queries.
  *
- * One dump of the peers and one of the processes a second, whatever else happens.
- * Signals come as a descriptor, so that the terminal is put back by one way only;
- * but for SIGTSTP, which ncurses knows how to handle.
+ * Peers and processes are fetched once per second, regardless of input and events. Signals are
+ * read from a signalfd, so that a single code path restores the terminal. The exception is
+ * SIGTSTP, which ncurses handles.
  */
 #include <errno.h>
 #include <langinfo.h>
@@ -29,7 +29,7 @@
 struct screen {
 	struct top top;
 	SCREEN *terminal;
-	struct netlink *ask, *listen;	/* NULL: to be opened anew */
+	struct netlink *ask, *listen;	/* NULL if it must be reopened */
 	int signals;
 	attr_t tones[TONES];
 	short pairs[TONES];
@@ -72,11 +72,11 @@ static void open_sockets(struct screen *s, int *error)
 		s->listen = open_one(error);
 		if (s->listen && netlink_listen(s->listen))
 			close_one(&s->listen);
-		*error = 0;		/* it goes without */
+		*error = 0;		/* top also works without events */
 	}
 }
 
-static int sample(struct screen *s, char why[256])
+static int sample_cluster(struct screen *s, char why[256])
 {
 	struct list peers = { 0 }, processes = { 0 };
 	struct node node;
@@ -97,7 +97,7 @@ static int sample(struct screen *s, char why[256])
 	return error;
 }
 
-/* A family that was there once may be another after the module was loaded again. */
+/* Reopen the sockets after an error: the netlink family id can change with a module reload. */
 static void sample_again(struct screen *s)
 {
 	char why[256] = "the module is not loaded on this machine (continuumctl up)";
@@ -105,7 +105,7 @@ static void sample_again(struct screen *s)
 
 	open_sockets(s, &error);
 	if (!error && s->ask)
-		error = sample(s, why);
+		error = sample_cluster(s, why);
 	if (!error)
 		return;
 	top_trouble(&s->top, why, time(NULL));
@@ -188,8 +188,8 @@ static void terminal_end(struct screen *s)
 	delscreen(s->terminal);
 }
 
-/* Cells of one tone at a time: ncurses sends only what has changed. */
-static void show(const struct screen *s, const struct canvas *c)
+/* Draw runs of cells with the same tone. ncurses sends only the changes to the terminal. */
+static void show_canvas(const struct screen *s, const struct canvas *c)
 {
 	wchar_t text[512];
 
@@ -213,14 +213,14 @@ static void show(const struct screen *s, const struct canvas *c)
 	wrefresh(stdscr);
 }
 
-static int draw(struct screen *s)
+static int draw_screen(struct screen *s)
 {
 	struct canvas canvas;
 
 	if (canvas_init(&canvas, LINES, COLS))
 		return -ENOMEM;
 	top_draw(&s->top, &canvas);
-	show(s, &canvas);
+	show_canvas(s, &canvas);
 	canvas_free(&canvas);
 	return 0;
 }
@@ -254,7 +254,7 @@ static int key_of(int key)
 	}
 }
 
-/* Return: whether it goes on */
+/* Return: false if the user wants to quit. */
 static bool take_keys(struct screen *s)
 {
 	int key;
@@ -282,7 +282,7 @@ static int signals_begin(void)
 	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* Return: the signal that ends it, or 0 */
+/* Return: a terminating signal that has arrived, or 0. */
 static int take_signals(int fd)
 {
 	struct signalfd_siginfo info;
@@ -295,8 +295,8 @@ static int take_signals(int fd)
 	return 0;
 }
 
-/* With the terminal as it was, end of the signal itself, as others expect it. */
-static void die_of(int sig)
+/* The terminal has been restored. Die from the signal, so that the parent sees the real cause. */
+static void die_from_signal(int sig)
 {
 	sigset_t set;
 
@@ -307,7 +307,7 @@ static void die_of(int sig)
 	sigprocmask(SIG_UNBLOCK, &set, NULL);
 }
 
-/* ---- all of it ---- */
+/* ---- main loop ---- */
 
 static int wait_until(struct screen *s, uint64_t due, struct pollfd fds[3])
 {
@@ -321,8 +321,8 @@ static int wait_until(struct screen *s, uint64_t due, struct pollfd fds[3])
 	return poll(fds, 3, ms) < 0 && errno != EINTR ? -errno : 0;
 }
 
-/* Return: the signal that ended it, or 0, or -errno */
-static int run(struct screen *s)
+/* Return: the terminating signal, 0 if the user quit, or -errno. */
+static int run_main_loop(struct screen *s)
 {
 	uint64_t due = 0;
 	struct pollfd fds[3];
@@ -334,7 +334,7 @@ static int run(struct screen *s)
 			sample_again(s);
 			due = clock_ns() + SECOND_NS;
 		}
-		error = draw(s);
+		error = draw_screen(s);
 		if (!error)
 			error = wait_until(s, due, fds);
 		if (error)
@@ -371,12 +371,12 @@ int command_top(int argc, char **argv)
 	status = terminal_begin(&screen);
 	if (status)
 		return status;
-	result = run(&screen);
+	result = run_main_loop(&screen);
 	terminal_end(&screen);
 	close_one(&screen.ask);
 	close_one(&screen.listen);
 	top_free(&screen.top);
 	if (result > 0 && result != SIGINT)
-		die_of(result);
+		die_from_signal(result);
 	return result < 0 ? fail(result, "top: %s", strerror(-result)) : DONE;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * top.h - continuumctl top: what it knows, and how that looks
+ * The state of continuumctl top.
  *
- * top_data.c makes of one dump after the other what changes; top_view.c puts that on
- * a canvas; both are pure.  top.c has the terminal and asks the kernel.
+ * top_data.c derives changes from consecutive samples, and top_view.c draws the state on a canvas.
+ * Neither does I/O. top.c drives the terminal and queries the kernel.
  */
 #ifndef CONTINUUMCTL_TOP_H
 #define CONTINUUMCTL_TOP_H
@@ -15,24 +15,25 @@
 
 #define TOP_HISTORY	64u	/* samples of a node's pressure */
 #define TOP_EVENTS	64u
-#define TOP_PRESSURE	300000u	/* the most that there is */
+#define TOP_PRESSURE	300000u	/* the maximum pressure, in thousandths */
 
-/** struct top_node - this node or a peer */
+/* This node or a peer. */
 struct top_node {
 	uint32_t id;
 	char name[CTM_NAME_MAX];
 	uint32_t state, age_ms;			/* as in struct peer */
 	bool self, accepting;
 	struct load load;
-	unsigned int samples;			/* taken, also those that are forgotten */
+	unsigned int samples;			/* total, including those no longer in @history */
 	uint32_t history[TOP_HISTORY];		/* pressure; sample n is at n % TOP_HISTORY */
 };
 
-/** struct top_process - with its share of a CPU, from one dump to the other */
+/* A process, with its CPU usage between samples in @permille. */
 struct top_process {
 	struct ctm_info info;
 	uint32_t permille;
-	uint64_t changed_ns, period_ns;		/* when cpu_ns changed last; how long that took */
+	/* time of the last change of cpu_ns; interval before it */
+	uint64_t changed_ns, period_ns;
 };
 
 struct top_event {
@@ -48,43 +49,67 @@ struct top {
 	struct node node;
 	struct top_node *nodes;			/* this one first, then by name */
 	size_t node_count;
-	struct top_process *processes;		/* by GPID between samples, as sorted when drawn */
+	/* sorted by GPID for sampling, by @sort for drawing */
+	struct top_process *processes;
 	size_t process_count;
-	unsigned int events;			/* seen, also those that are forgotten */
+	unsigned int events;			/* total, including those no longer in @event */
 	struct top_event event[TOP_EVENTS];
-	bool begun;				/* there was a sample: from now on what is new has begun */
+	bool begun;				/* a sample exists, so differences are events */
 	char trouble[256];			/* why there is nothing to show, or "" */
 	time_t now;
-	bool utf8;				/* what the terminal can show */
+	bool utf8;				/* the terminal supports UTF-8 */
 	enum top_sort sort;
 	bool reverse;
-	size_t first;				/* of the processes, the first that is shown */
-	int page;				/* how many were, the last time */
+	size_t first;				/* index of the first visible process */
+	int page;				/* number of process rows at the last redraw */
 };
 
 /**
- * top_sample() - what the kernel says now
- * @peers: struct peer, @processes: struct ctm_info, ended ones left out; reordered
- * @at_ns: of a clock that does not jump
+ * top_sample() - update the state from a new sample
+ * @top: the state
+ * @node: this node
+ * @peers: list of &struct peer
+ * @processes: list of &struct ctm_info without ended processes; it is reordered
+ * @at_ns: monotonic time
+ * @now: wall-clock time
  *
- * Return: 0 or -ENOMEM
+ * Return: 0 or -ENOMEM.
  */
 int top_sample(struct top *top, const struct node *node, struct list *peers,
 	       struct list *processes, uint64_t at_ns, time_t now);
 
-/** top_trouble() - nothing could be had, and why */
+/**
+ * top_trouble() - record that sampling failed
+ * @top: the state
+ * @why: the message to display
+ * @now: wall-clock time
+ */
 void top_trouble(struct top *top, const char *why, time_t now);
 
-/** top_take_event() - from the kernel; those that the next sample shows anyhow are left out */
+/**
+ * top_take_event() - add a kernel event, unless the next sample will reveal it anyway
+ * @top: the state
+ * @event: the event
+ */
 void top_take_event(struct top *top, const struct event *event);
 
-/** enum top_key - what is no character */
+/* Keys that are not characters. */
 enum top_key { TOP_UP = 256, TOP_DOWN, TOP_PAGE_UP, TOP_PAGE_DOWN, TOP_HOME, TOP_END };
 
-/** top_key() - a key was pressed.  Return: false when that ends it */
+/**
+ * top_key() - handle a key press
+ * @top: the state
+ * @key: a character or an &enum top_key
+ *
+ * Return: false if the user wants to quit.
+ */
 bool top_key(struct top *top, int key);
 
-/** top_draw() - all of it; sorts the processes */
+/**
+ * top_draw() - sort the processes and draw the whole screen
+ * @top: the state
+ * @canvas: where to draw
+ */
 void top_draw(struct top *top, struct canvas *canvas);
 
 void top_free(struct top *top);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * top_data.c - what changes from one sample to the next
+ * Derives the changes between consecutive samples for continuumctl top.
  *
- * Processes of other nodes are known as last heard, so their CPU time does not grow
- * with every sample: a share holds until the next change is overdue.
+ * The CPU time of remote processes is not updated in every sample. A computed CPU share therefore
+ * stays valid until the next update is overdue.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -13,7 +13,7 @@
 #include "continuumctl/util/output.h"
 #include "top.h"
 
-#define IDLE_NS	10000000000ull	/* what was idle for longer does not make a share smaller */
+#define IDLE_NS	10000000000ull	/* longest interval over which CPU usage is averaged */
 
 /* ---- events ---- */
 
@@ -27,8 +27,8 @@ static struct top_event *new_event(struct top *top, uint32_t type, time_t at)
 	return event;
 }
 
-/* About a process that a dump has shown; @from: where it was before, or NULL. */
-static void tell_process(struct top *top, uint32_t type, const struct ctm_info *info,
+/* Add an event derived from a sample. @from is the process before it migrated, or NULL. */
+static void add_process_event(struct top *top, uint32_t type, const struct ctm_info *info,
 			 const struct ctm_info *from)
 {
 	struct top_event *event;
@@ -46,7 +46,7 @@ static void tell_process(struct top *top, uint32_t type, const struct ctm_info *
 		snprintf(event->detail, sizeof(event->detail), "on %s  %s", host, info->comm);
 }
 
-static void tell_node(struct top *top, const struct top_node *node)
+static void add_node_event(struct top *top, const struct top_node *node)
 {
 	static const uint32_t types[] = {
 		[CTM_NL_PEER_ALIVE] = CTM_NL_EV_PEER_ALIVE,
@@ -136,7 +136,7 @@ static int sample_nodes(struct top *top, const struct node *node, const struct l
 			memcpy(n->history, old->history, sizeof(n->history));
 		}
 		if (!n->self && (!old || old->state != n->state))
-			tell_node(top, n);
+			add_node_event(top, n);
 		n->history[n->samples++ % TOP_HISTORY] = n->load.pressure;
 	}
 	free(top->nodes);
@@ -161,7 +161,7 @@ static int processes_by_gpid(const void *a, const void *b)
 			     &((const struct top_process *)b)->info);
 }
 
-static void take_share(struct top_process *p, const struct top_process *old, uint64_t at_ns)
+static void update_cpu_share(struct top_process *p, const struct top_process *old, uint64_t at_ns)
 {
 	uint64_t since = at_ns - old->changed_ns, share;
 
@@ -178,25 +178,25 @@ static void take_share(struct top_process *p, const struct top_process *old, uin
 }
 
 /* Both lists are ordered by GPID. */
-static void compare(struct top *top, struct top_process *now, size_t count, uint64_t at_ns)
+static void diff_processes(struct top *top, struct top_process *now, size_t count, uint64_t at_ns)
 {
 	const struct top_process *old = top->processes, *end = old + top->process_count;
 
 	for (struct top_process *p = now; p < now + count; p++) {
 		for (; old < end && old->info.gpid < p->info.gpid; old++)
-			tell_process(top, CTM_NL_EV_PROCESS_ENDED, &old->info, NULL);
+			add_process_event(top, CTM_NL_EV_PROCESS_ENDED, &old->info, NULL);
 		p->changed_ns = at_ns;
 		if (old == end || old->info.gpid != p->info.gpid) {
-			tell_process(top, CTM_NL_EV_PROCESS_STARTED, &p->info, NULL);
+			add_process_event(top, CTM_NL_EV_PROCESS_STARTED, &p->info, NULL);
 			continue;
 		}
-		take_share(p, old, at_ns);
+		update_cpu_share(p, old, at_ns);
 		if (old->info.host != p->info.host)
-			tell_process(top, CTM_NL_EV_PROCESS_MOVED, &p->info, &old->info);
+			add_process_event(top, CTM_NL_EV_PROCESS_MOVED, &p->info, &old->info);
 		old++;
 	}
 	for (; old < end; old++)
-		tell_process(top, CTM_NL_EV_PROCESS_ENDED, &old->info, NULL);
+		add_process_event(top, CTM_NL_EV_PROCESS_ENDED, &old->info, NULL);
 }
 
 static int sample_processes(struct top *top, struct list *processes, uint64_t at_ns)
@@ -212,7 +212,7 @@ static int sample_processes(struct top *top, struct list *processes, uint64_t at
 		qsort(top->processes, top->process_count, sizeof(*now), processes_by_gpid);
 	for (size_t i = 0; i < processes->count; i++)
 		now[i].info = infos[i];
-	compare(top, now, processes->count, at_ns);
+	diff_processes(top, now, processes->count, at_ns);
 	free(top->processes);
 	top->processes = now;
 	top->process_count = processes->count;

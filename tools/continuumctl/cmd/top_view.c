@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * top_view.c - continuumctl top, on a canvas of any size
+ * Draws continuumctl top on a canvas of any size.
  *
- * From above: a title, nodes, processes, events, keys.  Columns that do not fit are
- * left out, the least important first.
+ * From top to bottom: the title, nodes, processes, events and key help. Columns that do not fit
+ * are dropped, the least important first.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,15 +14,15 @@
 
 /* ---- columns ---- */
 
-/* @rank: 0 is always there; the highest goes first.  @most: what it may grow to. */
+/* Columns with the highest @rank are dropped first, rank 0 never. @most is the maximum width. */
 struct column {
 	const char *head;
 	bool right;
 	int width, most, rank;
-	int at;			/* where it is, or -1; by place() */
+	int at;			/* position, or -1 if hidden; set by place_columns() */
 };
 
-static int widths(const struct column *columns, int count)
+static int total_width(const struct column *columns, int count)
 {
 	int sum = -1;
 
@@ -32,7 +32,7 @@ static int widths(const struct column *columns, int count)
 	return sum;
 }
 
-static void drop_one(struct column *columns, int count)
+static void drop_column(struct column *columns, int count)
 {
 	struct column *worst = NULL;
 
@@ -43,7 +43,7 @@ static void drop_one(struct column *columns, int count)
 		worst->at = -1;
 }
 
-static int present(const struct column *columns, int count)
+static int count_visible(const struct column *columns, int count)
 {
 	int n = 0;
 
@@ -52,32 +52,32 @@ static int present(const struct column *columns, int count)
 	return n;
 }
 
-/* A name alone says nothing: beside it the most important one that fits. */
-static void add_one(struct column *columns, int count, int cols)
+/* A name alone is useless, so add the most important other column that fits. */
+static void add_column(struct column *columns, int count, int cols)
 {
 	struct column *best = NULL;
 
 	for (int i = 0; i < count; i++)
-		if (columns[i].at < 0 && widths(columns, count) + columns[i].width + 1 <= cols &&
+		if (columns[i].at < 0 && total_width(columns, count) + columns[i].width + 1 <= cols &&
 		    (!best || columns[i].rank < best->rank))
 			best = &columns[i];
 	if (best)
 		best->at = 0;
 }
 
-/* Which columns there are in @cols, how wide, and where. */
-static void place(struct column *columns, int count, int cols)
+/* Choose the columns that fit into @cols, and their widths and positions. */
+static void place_columns(struct column *columns, int count, int cols)
 {
 	int at = 0;
 
 	for (int i = 0; i < count; i++)
 		columns[i].at = 0;
-	while (widths(columns, count) > cols && present(columns, count) > 1)
-		drop_one(columns, count);
-	if (present(columns, count) == 1)
-		add_one(columns, count, cols);
+	while (total_width(columns, count) > cols && count_visible(columns, count) > 1)
+		drop_column(columns, count);
+	if (count_visible(columns, count) == 1)
+		add_column(columns, count, cols);
 	for (int i = 0; i < count; i++) {
-		int room = cols - widths(columns, count);
+		int room = cols - total_width(columns, count);
 		int grow = columns[i].most - columns[i].width;
 
 		if (columns[i].at >= 0 && room > 0 && grow > 0)
@@ -91,7 +91,7 @@ static void place(struct column *columns, int count, int cols)
 	}
 }
 
-static void put(struct canvas *c, int row, const struct column *column, enum tone tone, const char *text)
+static void put_cell(struct canvas *c, int row, const struct column *column, enum tone tone, const char *text)
 {
 	if (column->at < 0)
 		return;
@@ -105,7 +105,7 @@ static void put_heads(struct canvas *c, int row, const struct column *columns, i
 {
 	canvas_text(c, row, 0, c->cols, TONE_HEAD, "");
 	for (int i = 0; i < count; i++)
-		put(c, row, &columns[i], TONE_HEAD, columns[i].head);
+		put_cell(c, row, &columns[i], TONE_HEAD, columns[i].head);
 	if (sorted >= 0 && columns[sorted].at >= 0)
 		for (int i = 0; i < columns[sorted].width; i++) {
 			int col = columns[sorted].at + i;
@@ -193,7 +193,7 @@ static void put_number(struct canvas *c, int row, const struct column *column, c
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
 	snprintf(text, sizeof(text), format, value);
 #pragma GCC diagnostic pop
-	put(c, row, column, TONE_PLAIN, text);
+	put_cell(c, row, column, TONE_PLAIN, text);
 }
 
 static void draw_absent(struct canvas *c, int row, const struct column *columns, const struct top_node *node)
@@ -205,8 +205,8 @@ static void draw_absent(struct canvas *c, int row, const struct column *columns,
 	if (columns[N_BAR].at >= 0)
 		canvas_text(c, row, columns[N_BAR].at, c->cols - columns[N_BAR].at,
 			    node->state == CTM_NL_PEER_LEFT ? TONE_DIM : TONE_BAD, text);
-	else		/* no room for words */
-		put(c, row, &columns[N_PRESSURE], TONE_BAD, node->state == CTM_NL_PEER_SUSPECT ? "?" : "-");
+	else		/* no room for the description */
+		put_cell(c, row, &columns[N_PRESSURE], TONE_BAD, node->state == CTM_NL_PEER_SUSPECT ? "?" : "-");
 }
 
 static void draw_node(const struct top *top, struct canvas *c, int row, const struct column *columns,
@@ -214,7 +214,7 @@ static void draw_node(const struct top *top, struct canvas *c, int row, const st
 {
 	char text[CTM_NAME_MAX];
 
-	put(c, row, &columns[N_NAME], node->self ? TONE_BOLD : TONE_PLAIN,
+	put_cell(c, row, &columns[N_NAME], node->self ? TONE_BOLD : TONE_PLAIN,
 	    node_text(node->name, node->id, text));
 	if (node->state != CTM_NL_PEER_ALIVE) {
 		draw_absent(c, row, columns, node);
@@ -227,11 +227,11 @@ static void draw_node(const struct top *top, struct canvas *c, int row, const st
 	put_number(c, row, &columns[N_MEM], "%.0f", node->load.mem / 1e3);
 	put_number(c, row, &columns[N_RUN], "%.1f", node->load.runnable / 1e3);
 	put_number(c, row, &columns[N_PROCS], "%.0f", node->load.processes);
-	put(c, row, &columns[N_FREE], TONE_PLAIN,
+	put_cell(c, row, &columns[N_FREE], TONE_PLAIN,
 	    node->accepting ? size_text((uint64_t)node->load.free_mib << 20, text) : "closed");
 }
 
-/* Trouble first, then the hottest: what is shown when not all can be. */
+/* If not all nodes fit, show suspect nodes first, then those with the highest pressure. */
 static int by_heat(const void *a, const void *b)
 {
 	const struct top_node *x = *(const struct top_node *const *)a, *y = *(const struct top_node *const *)b;
@@ -271,7 +271,7 @@ static void draw_nodes(const struct top *top, struct canvas *c, int row, int row
 
 	if (!order)
 		return;
-	place(columns, N_COLUMNS, c->cols);
+	place_columns(columns, N_COLUMNS, c->cols);
 	put_heads(c, row, columns, N_COLUMNS, -1);
 	for (size_t i = 0; i < top->node_count; i++)
 		order[i] = &top->nodes[i];
@@ -294,7 +294,7 @@ enum { P_GPID, P_USER, P_STATE, P_HOST, P_HOPS, P_CPU, P_TIME, P_MEMORY, P_COMMA
 
 static int order_of(uint64_t x, uint64_t y)
 {
-	return (x < y) - (x > y);		/* the greatest first */
+	return (x < y) - (x > y);		/* descending */
 }
 
 static int compare_processes(const void *a, const void *b, void *data)
@@ -350,16 +350,16 @@ static void draw_process(struct canvas *c, int row, const struct column *columns
 	const struct ctm_info *i = &p->info;
 	char text[CONTINUUM_GPID_MAX];
 
-	put(c, row, &columns[P_GPID], TONE_PLAIN, gpid_text(i, text));
-	put(c, row, &columns[P_USER], TONE_PLAIN, user_text(i->uid, text));
-	put(c, row, &columns[P_STATE], state_tone(i->state), process_state_text(i->state));
-	put(c, row, &columns[P_HOST], i->host == i->home ? TONE_PLAIN : TONE_BOLD,
+	put_cell(c, row, &columns[P_GPID], TONE_PLAIN, gpid_text(i, text));
+	put_cell(c, row, &columns[P_USER], TONE_PLAIN, user_text(i->uid, text));
+	put_cell(c, row, &columns[P_STATE], state_tone(i->state), process_state_text(i->state));
+	put_cell(c, row, &columns[P_HOST], i->host == i->home ? TONE_PLAIN : TONE_BOLD,
 	    node_text(i->host_name, i->host, text));
 	put_number(c, row, &columns[P_HOPS], "%.0f", i->hops);
 	put_number(c, row, &columns[P_CPU], p->permille < 10000 ? "%.1f" : "%.0f", p->permille / 10.0);
-	put(c, row, &columns[P_TIME], TONE_PLAIN, cpu_text(i->cpu_ns, text));
-	put(c, row, &columns[P_MEMORY], TONE_PLAIN, size_text(i->rss, text));
-	put(c, row, &columns[P_COMMAND], TONE_PLAIN, i->comm);
+	put_cell(c, row, &columns[P_TIME], TONE_PLAIN, cpu_text(i->cpu_ns, text));
+	put_cell(c, row, &columns[P_MEMORY], TONE_PLAIN, size_text(i->rss, text));
+	put_cell(c, row, &columns[P_COMMAND], TONE_PLAIN, i->comm);
 }
 
 static int gpid_width(const struct top *top)
@@ -395,7 +395,7 @@ static void draw_processes(struct top *top, struct canvas *c, int row, int rows)
 	last = top->process_count > (size_t)top->page ? top->process_count - (size_t)top->page : 0;
 	if (top->first > last)
 		top->first = last;
-	place(columns, P_COLUMNS, c->cols);
+	place_columns(columns, P_COLUMNS, c->cols);
 	put_heads(c, row, columns, P_COLUMNS, sorted[top->sort]);
 	if (top->process_count)
 		qsort_r(top->processes, top->process_count, sizeof(*top->processes), compare_processes, top);
@@ -431,13 +431,13 @@ static void draw_event(struct canvas *c, int row, const struct column *columns, 
 	struct tm tm;
 
 	strftime(clock, sizeof(clock), "%T", localtime_r(&event->at, &tm));
-	put(c, row, &columns[0], TONE_DIM, clock);
-	put(c, row, &columns[1], event_tone(event->type), event_kind(event->type, kind));
-	put(c, row, &columns[2], TONE_PLAIN, event->subject);
-	put(c, row, &columns[3], TONE_PLAIN, event->detail);
+	put_cell(c, row, &columns[0], TONE_DIM, clock);
+	put_cell(c, row, &columns[1], event_tone(event->type), event_kind(event->type, kind));
+	put_cell(c, row, &columns[2], TONE_PLAIN, event->subject);
+	put_cell(c, row, &columns[3], TONE_PLAIN, event->detail);
 }
 
-/* The newest is the lowest, as in a log. */
+/* The newest event is at the bottom, as in a log. */
 static void draw_events(const struct top *top, struct canvas *c, int row, int rows)
 {
 	struct column columns[] = {
@@ -455,7 +455,7 @@ static void draw_events(const struct top *top, struct canvas *c, int row, int ro
 
 		columns[2].width = longest(columns[2].width, 18, length);
 	}
-	place(columns, 4, c->cols);
+	place_columns(columns, 4, c->cols);
 	put_heads(c, row, columns, 4, -1);
 	canvas_text(c, row, 0, 6, TONE_HEAD, "EVENTS");
 	for (unsigned int i = 0; i < count; i++)
@@ -485,9 +485,9 @@ static void draw_keys(const struct top *top, struct canvas *c, int row)
 	}
 }
 
-/* ---- all of it ---- */
+/* ---- the whole screen ---- */
 
-/* A long text over several rows, broken anywhere. */
+/* Wrap a long message over several rows, without regard to word boundaries. */
 static void draw_trouble(struct canvas *c, int row, const char *text)
 {
 	while (*text && row < c->rows && c->cols > 0) {
@@ -510,7 +510,7 @@ static int at_most(int value, int limit)
 void top_draw(struct top *top, struct canvas *c)
 {
 	int room = c->rows - 2;			/* without title and keys */
-	int blank = c->rows >= 24;		/* between the parts */
+	int blank = c->rows >= 24;		/* blank rows between the sections */
 	int nodes, events;
 
 	if (c->rows < 1 || c->cols < 1)

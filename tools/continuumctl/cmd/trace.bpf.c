@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * trace.bpf.c - reads the module's tracepoints (module/trace.h), in the kernel
+ * The BPF program of continuumctl trace. It attaches to the module's tracepoints.
  *
- * Phases are few and go to continuumctl as they are; ticks and signals are many and are
- * counted here. Bytes are noted as they are sent, for the phase after them.
+ * Phase events are rare and are passed to user space one by one. Ticks and signals are frequent
+ * and are aggregated here. The number of bytes sent is stored and reported with the next phase.
  *
- * The module has no BTF where it was built without vmlinux, so that its records are read by
- * their documented places. Only where these begin is the kernel's own affair: the size of
- * struct trace_entry is relocated (CO-RE) to what the running kernel's BTF says.
+ * The module has no BTF if it was built without vmlinux, so its records are read at their
+ * documented offsets. Only the size of the common header, struct trace_entry, depends on the
+ * kernel. CO-RE relocates it from the running kernel's BTF.
  */
 #include <linux/bpf.h>
 #include <bpf/bpf_core_read.h>
@@ -21,7 +21,7 @@ struct trace_entry {
 	int pid;
 } __attribute__((preserve_access_index));
 
-/* as in module/trace.h */
+/* These layouts must match the module's tracepoint definitions. */
 struct phase_record {
 	__u64 gpid, ns;
 	__u32 epoch, attempt, phase;
@@ -51,7 +51,7 @@ struct {
 	__uint(max_entries, 256 * 1024);
 } phases SEC(".maps");
 
-/* by the task that carries a handoff: what its connection has sent */
+/* Bytes sent on the handoff connection, keyed by the task that runs the handoff. */
 struct {
 	__uint(type, BPF_MAP_TYPE_LRU_HASH);
 	__uint(max_entries, 1024);
@@ -61,7 +61,7 @@ struct {
 
 __u64 phases_lost;
 
-/* Fields are aligned to eight, whatever the header's size. */
+/* The fields start at the next multiple of 8 after the header. */
 static __always_inline const void *record_of(const void *context)
 {
 	return context + ((bpf_core_type_size(struct trace_entry) + 7) & ~7UL);
@@ -72,7 +72,7 @@ static __always_inline int read_record(void *to, __u32 size, const void *context
 	return bpf_probe_read_kernel(to, size, record_of(context));
 }
 
-static __always_inline void count(__u32 which, __u64 ns)
+static __always_inline void count_sample(__u32 which, __u64 ns)
 {
 	struct trace_histogram *h;
 	__u32 bucket = 0;
@@ -86,7 +86,7 @@ static __always_inline void count(__u32 which, __u64 ns)
 	__sync_fetch_and_add(&h->sum, ns);
 	if (bucket < TRACE_BUCKETS)
 		__sync_fetch_and_add(&h->buckets[bucket], 1);
-	/* two at once may lose one of them: it is the edge of a histogram */
+	/* Concurrent updates can lose a minimum or maximum, which is acceptable here. */
 	if (ns > h->max)
 		h->max = ns;
 	if (!h->min || ns < h->min)
@@ -142,7 +142,7 @@ int on_signal(void *context)
 	struct signal_record r;
 
 	if (!read_record(&r, sizeof(r), context) && wanted(r.gpid))
-		count(r.error ? TRACE_SIGNAL_FAILED : TRACE_SIGNAL, r.took_ns);
+		count_sample(r.error ? TRACE_SIGNAL_FAILED : TRACE_SIGNAL, r.took_ns);
 	return 0;
 }
 
@@ -154,9 +154,9 @@ int on_tick(void *context)
 	if (read_record(&r, sizeof(r), context))
 		return 0;
 	if (!r.gpid && !only_gpid)
-		count(TRACE_TICK_MISS, r.cost_ns);
+		count_sample(TRACE_TICK_MISS, r.cost_ns);
 	else if (r.gpid && wanted(r.gpid))
-		count(TRACE_TICK_HIT, r.cost_ns);
+		count_sample(TRACE_TICK_HIT, r.cost_ns);
 	return 0;
 }
 

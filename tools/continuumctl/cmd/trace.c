@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * trace.c - continuumctl trace: loads trace.bpf.c and looks at what it says
+ * continuumctl trace: loads trace.bpf.c and displays its results.
  *
- * The build embeds the program if clang, bpftool and libbpf were there (HAVE_BPF).
+ * The BPF program is embedded if clang, bpftool and libbpf were available at build time
+ * (HAVE_BPF).
  */
 #include <errno.h>
 #include <poll.h>
@@ -25,12 +26,12 @@
 
 struct viewer {
 	bool json;
-	unsigned int moves_left;	/* 0: no end */
+	unsigned int moves_left;	/* 0: unlimited */
 	bool ended;
 	struct trace trace;
 };
 
-/* A line for each move; the histograms come at the end. */
+/* Print a line for each migration. The histograms follow at the end. */
 static void show_handoff(const struct trace_handoff *h, void *data)
 {
 	char gpid[CONTINUUM_GPID_MAX];
@@ -66,14 +67,14 @@ static int take_phase(void *data, void *record, size_t size)
 	return 0;
 }
 
-static int quiet(enum libbpf_print_level level, const char *format, va_list args)
+static int print_libbpf_message(enum libbpf_print_level level, const char *format, va_list args)
 {
 	if (level != LIBBPF_WARN || !getenv("CONTINUUM_TRACE_DEBUG"))
 		return 0;
 	return vfprintf(stderr, format, args);
 }
 
-/* What libbpf would say in other words, or not at all. */
+/* Check the prerequisites first, because libbpf reports them obscurely or not at all. */
 static int check_machine(void)
 {
 	if (geteuid())
@@ -89,7 +90,7 @@ static int check_machine(void)
 	return DONE;
 }
 
-static struct trace_bpf *load(uint64_t gpid, int *status)
+static struct trace_bpf *load_program(uint64_t gpid, int *status)
 {
 	struct trace_bpf *skeleton = trace_bpf__open();
 	int error = skeleton ? 0 : -errno;
@@ -111,8 +112,8 @@ static struct trace_bpf *load(uint64_t gpid, int *status)
 	return NULL;
 }
 
-/* Until a signal, the end of the time, or so many moves. */
-static int watch(struct viewer *v, struct ring_buffer *ring, int64_t until_ms)
+/* Run until a signal arrives, the time is up, or enough migrations were seen. */
+static int watch_ring(struct viewer *v, struct ring_buffer *ring, int64_t until_ms)
 {
 	struct pollfd fds[] = {
 		{ .fd = ring_buffer__epoll_fd(ring), .events = POLLIN },
@@ -154,20 +155,20 @@ static void show_all(const struct viewer *v, const struct trace_bpf *skeleton)
 	json_print(object);
 }
 
-static int trace(struct viewer *v, uint64_t gpid, int64_t until_ms)
+static int run_trace(struct viewer *v, uint64_t gpid, int64_t until_ms)
 {
 	struct trace_bpf *skeleton;
 	struct ring_buffer *ring;
 	int status = DONE, error;
 
-	skeleton = load(gpid, &status);
+	skeleton = load_program(gpid, &status);
 	if (!skeleton)
 		return status;
 	ring = ring_buffer__new(bpf_map__fd(skeleton->maps.phases), take_phase, v, NULL);
 	error = ring ? 0 : -errno;
 	if (!error) {
 		fputs("tracing\n", stderr);
-		error = watch(v, ring, until_ms);
+		error = watch_ring(v, ring, until_ms);
 	}
 	if (!error)
 		show_all(v, skeleton);
@@ -208,7 +209,7 @@ int command_trace(int argc, char **argv)
 	if (argc > optind + 1)
 		return usage_error("\"%s\" is too much", argv[optind + 1]);
 #ifdef HAVE_BPF
-	libbpf_set_print(quiet);
+	libbpf_set_print(print_libbpf_message);
 	status = check_machine();
 	if (!status && optind < argc)
 		status = parse_gpid(argv[optind], &gpid);
@@ -221,7 +222,7 @@ int command_trace(int argc, char **argv)
 		v->moves_left = (unsigned int)moves;
 		v->trace.done = show_handoff;
 		v->trace.data = v;
-		status = trace(v, gpid, duration_ms ? clock_ms(CLOCK_MONOTONIC) + duration_ms : -1);
+		status = run_trace(v, gpid, duration_ms ? clock_ms(CLOCK_MONOTONIC) + duration_ms : -1);
 		free(v);
 	}
 	return status;

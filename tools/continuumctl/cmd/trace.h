@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * trace.h - handoffs put together of their phases, and histograms of what these take; pure
+ * Assembles handoffs from their phase events and keeps histograms of the durations.
  */
 #ifndef CONTINUUMCTL_TRACE_H
 #define CONTINUUMCTL_TRACE_H
@@ -12,9 +12,9 @@
 
 #define TRACE_PHASE_MAX		48
 #define TRACE_SPAN_MAX		24
-#define TRACE_UNDER_WAY		256	/* handoffs that are looked at at once; then the oldest goes */
+#define TRACE_UNDER_WAY		256	/* handoffs tracked at once; the oldest is evicted */
 
-/** struct trace_span - what passes from one phase to another (module/trace.h) */
+/* The interval between two phases of the handoff_phase tracepoint. */
 struct trace_span {
 	const char *name, *meaning;
 	uint32_t from, to;
@@ -22,7 +22,7 @@ struct trace_span {
 
 extern const struct trace_span trace_spans[TRACE_SPAN_MAX + 1];	/* ends with a NULL name */
 
-/** struct trace_handoff - one attempt, as one node sees it; @ns 0: that phase was not seen */
+/* One handoff attempt as seen by one node. An entry of @ns is 0 if that phase was not seen. */
 struct trace_handoff {
 	uint64_t gpid, bytes;
 	uint32_t epoch, attempt;
@@ -34,8 +34,8 @@ struct trace {
 	struct trace_handoff under_way[TRACE_UNDER_WAY];
 	unsigned int used, next;
 	struct trace_histogram spans[TRACE_SPAN_MAX];
-	struct trace_histogram bytes;	/* of handoffs that were done; not ns */
-	/* a handoff is done: its source's copy has started elsewhere, or it runs here */
+	struct trace_histogram bytes;	/* sizes of completed handoffs, in bytes */
+	/* Called when a handoff has completed on this node, as source or as destination. */
 	void (*done)(const struct trace_handoff *handoff, void *data);
 	void *data;
 };
@@ -43,9 +43,22 @@ struct trace {
 void trace_count(struct trace_histogram *h, uint64_t value);
 void trace_take(struct trace *trace, const struct trace_phase *phase);
 
-/** trace_handoff_json() - an object of its own; @gpid: as text */
+/**
+ * trace_handoff_json() - convert a handoff to JSON
+ * @handoff: the handoff
+ * @gpid: its printed GPID
+ *
+ * Return: a new object, owned by the caller.
+ */
 struct json_object *trace_handoff_json(const struct trace_handoff *handoff, const char *gpid);
-/** trace_json() - all histograms; @kernel: those of trace.bpf.c */
+
+/**
+ * trace_json() - convert all histograms to JSON
+ * @trace: the state
+ * @kernel: the histograms of trace.bpf.c
+ *
+ * Return: a new array, owned by the caller.
+ */
 struct json_object *trace_json(const struct trace *trace, const struct trace_histogram *kernel);
 void trace_print(const struct trace *trace, const struct trace_histogram *kernel);
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * trace_data.c - from phases to handoffs, spans and histograms
+ * Turns phase events into handoffs, spans and histograms.
  *
- * The numbers of phases are those of module/trace.h, which is an interface.
+ * The phase numbers are those of the handoff_phase tracepoint, which are a stable interface.
  */
 #include <stdio.h>
 #include <string.h>
@@ -57,7 +57,7 @@ void trace_count(struct trace_histogram *h, uint64_t value)
 		h->min = value;
 }
 
-static struct trace_handoff *find(struct trace *t, const struct trace_phase *p)
+static struct trace_handoff *find_handoff(struct trace *t, const struct trace_phase *p)
 {
 	bool source = p->phase < OFFERED;
 	struct trace_handoff *h;
@@ -84,10 +84,10 @@ void trace_take(struct trace *t, const struct trace_phase *p)
 {
 	struct trace_handoff *h;
 
-	if (p->phase >= TRACE_PHASE_MAX)	/* of a newer module */
+	if (p->phase >= TRACE_PHASE_MAX)	/* from a newer module */
 		return;
-	h = find(t, p);
-	if (h->ns[p->phase])			/* said twice: the first counts, as for the downtime */
+	h = find_handoff(t, p);
+	if (h->ns[p->phase])			/* repeated: keep the first, as the downtime does */
 		return;
 	h->ns[p->phase] = p->ns;
 	if (p->bytes)
@@ -169,7 +169,7 @@ struct json_object *trace_json(const struct trace *t, const struct trace_histogr
 	return all;
 }
 
-/* ---- for people ---- */
+/* ---- as text ---- */
 
 static const char *time_text(uint64_t ns, char text[16])
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * up.c - continuumctl up and down
+ * continuumctl up and down.
  *
- * Both may be repeated: what is done already is left alone.
+ * Both are idempotent: they skip the steps that are already done.
  */
 #include <errno.h>
 #include <limits.h>
@@ -23,7 +23,7 @@ extern char **environ;
 
 /* ---- up ---- */
 
-/* The daemon beside this program (build tree), its place when installed, or PATH. */
+/* Look for continuumd next to this program (build tree), then in ../sbin, then in PATH. */
 static const char *daemon_path(char path[PATH_MAX])
 {
 	static const char *const beside[] = { "continuumd", "../sbin/continuumd" };
@@ -34,7 +34,7 @@ static const char *daemon_path(char path[PATH_MAX])
 	return "continuumd";
 }
 
-/* systemd keeps the daemon, where it is in charge and has the unit. */
+/* True if systemd is running and the unit is installed. */
 static bool has_unit(void)
 {
 	return !access("/run/systemd/system", F_OK) &&
@@ -53,7 +53,7 @@ static int run_program(char *const arguments[])
 	while (waitpid(pid, &status, 0) < 0)
 		if (errno != EINTR)
 			return FAILED;
-	return status ? FAILED : DONE;	/* it has said why */
+	return status ? FAILED : DONE;	/* the program has printed its own error */
 }
 
 static int start_daemon(void)
@@ -74,7 +74,7 @@ static int start_daemon(void)
 	return run_program(has_unit() ? by_systemd : directly);
 }
 
-/* The unit would be skipped without a word. */
+/* Without a key, systemd would skip the unit silently. */
 static int check_key(void)
 {
 	if (!has_unit() || !access(CONFIG_KEY_FILE, F_OK) || errno != ENOENT)
@@ -83,7 +83,7 @@ static int check_key(void)
 		    CONFIG_KEY_FILE);
 }
 
-/* The daemon runs: is the node up. */
+/* The daemon is running. Check that it has brought the node up. */
 static int check_node(void)
 {
 	struct netlink *nl;
@@ -134,12 +134,12 @@ int command_up(int argc, char **argv)
 
 /* ---- down ---- */
 
-static bool lives_here(const struct ctm_info *process, uint32_t node)
+static bool is_hosted_on(const struct ctm_info *process, uint32_t node)
 {
 	return process->host == node && process->state != CTM_STATE_ENDED;
 }
 
-/* Return: DONE, or FAILED after a list of what lives here */
+/* Return: DONE if no processes run here, else FAILED after listing them. */
 static int refuse_with_list(const struct list *list, uint32_t node)
 {
 	const struct ctm_info *processes = list->items;
@@ -147,13 +147,13 @@ static int refuse_with_list(const struct list *list, uint32_t node)
 	unsigned int count = 0;
 
 	for (size_t i = 0; i < list->count; i++)
-		count += lives_here(&processes[i], node);
+		count += is_hosted_on(&processes[i], node);
 	if (!count)
 		return DONE;
 	fail(-EBUSY, "%u process%s live%s here (continuumctl migrate or kill):", count,
 	     count == 1 ? "" : "es", count == 1 ? "s" : "");
 	for (size_t i = 0; i < list->count; i++)
-		if (lives_here(&processes[i], node))
+		if (is_hosted_on(&processes[i], node))
 			fprintf(stderr, "  %s %s\n", gpid_text(&processes[i], text), processes[i].comm);
 	return FAILED;
 }
@@ -176,7 +176,7 @@ static int check_empty(struct netlink *nl)
 	return status;
 }
 
-/* Without a daemon, the node is taken down from here. */
+/* Ask the daemon to stop. If it is not running, take the node down directly. */
 static int take_down(struct netlink *nl)
 {
 	struct daemon_reply reply;

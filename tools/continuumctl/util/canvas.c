@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * canvas.c - what is to be on a screen, as cells
+ * An off-screen grid of character cells.
  */
 #include <errno.h>
 #include <stdlib.h>

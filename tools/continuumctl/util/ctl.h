@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * ctl.h - what the files of continuumctl share: commands, exit statuses, errors
+ * Declarations shared by all of continuumctl: commands, exit statuses and error reporting.
  */
 #ifndef CONTINUUMCTL_CTL_H
 #define CONTINUUMCTL_CTL_H
@@ -16,26 +16,26 @@
 #include "lib/cluster.h"
 #include "lib/continuum.h"
 
-/* Exit statuses. run and wait give the process's own, and these: */
+/* Exit statuses. run and wait exit with the status of the process, or with one of RUN_*. */
 enum {
 	DONE		= 0,
 	FAILED		= 1,
 	USAGE		= 2,
 	NOT_FOUND	= 3,
 	DENIED		= 4,
-	RUN_FAILED	= 125,	/* Continuum failed, as env(1) */
+	RUN_FAILED	= 125,	/* Continuum itself failed, as in env(1) */
 	RUN_NOT_EXEC	= 126,	/* the command cannot be executed */
-	RUN_NOT_FOUND	= 127,	/* there is no such command */
+	RUN_NOT_FOUND	= 127,	/* the command was not found */
 };
 
-/** struct command - one row of the table in main.c */
+/* One entry of the command table in main.c. */
 struct command {
 	const char *name;
-	const char *arguments;	/* grammar, after the name */
+	const char *arguments;	/* synopsis that follows the name */
 	const char *summary;
-	const char *help;	/* lines about options, or NULL */
+	const char *help;	/* description of the options, or NULL */
 	int (*run)(int argc, char **argv);	/* argv[0] is the command's name; returns an exit status */
-	bool acts;		/* next_option() takes -j for it, and main() prints the outcome */
+	bool acts;		/* next_option() accepts -j, and main() prints the outcome object */
 };
 
 /* The command that is running. main() sets it before it calls the command. */
@@ -54,13 +54,31 @@ void print_grammar(FILE *to, const struct command *command);
  */
 void print_help(const struct command *command);
 
-/** usage_error() - says what is wrong, and the grammar of the command under way.  Return: USAGE */
+/**
+ * usage_error() - print an error and the usage line of the running command
+ * @format: printf(3) format
+ * @...: arguments for @format
+ *
+ * Return: USAGE.
+ */
 int usage_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/** fail() - "continuumctl: ..." on standard error.  Return: the exit status for -errno @error */
+/**
+ * fail() - print "continuumctl: ..." on standard error
+ * @error: negative errno
+ * @format: printf(3) format
+ * @...: arguments for @format
+ *
+ * Return: the exit status for @error.
+ */
 int fail(int error, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/** exit_status_of() - for a negative errno; pure */
+/**
+ * exit_status_of() - map an error to an exit status
+ * @error: 0 or a negative errno
+ *
+ * Return: the exit status.
+ */
 int exit_status_of(int error);
 
 /**
@@ -76,25 +94,61 @@ int exit_status_of(int error);
  */
 int next_option(int argc, char **argv, const char *options, const struct option *longs);
 
-/** json_option() - of a command with -j and no other option.  Return: DONE or USAGE */
+/**
+ * json_option() - parse the options of a command whose only option is -j
+ * @argc: number of arguments
+ * @argv: the arguments
+ * @json: set if -j was given
+ *
+ * Return: DONE or USAGE.
+ */
 int json_option(int argc, char **argv, bool *json);
-/** only_json() - the same, and no argument behind it */
-int only_json(int argc, char **argv, bool *json);
-
-/** other_version() - is the module of another version than this program; says so */
-bool other_version(void);
-/** open_device() - /dev/continuum, or a line and -errno */
-int open_device(void);
-/** open_netlink() - or a line and NULL; close_netlink() frees */
-struct netlink *open_netlink(int *status);
-void close_netlink(struct netlink *nl);
-/** netlink_text_of() - what the kernel said about @error, or what strerror(3) says */
-const char *netlink_text_of(const struct netlink *nl, int error);
 
 /**
- * struct listing - a command that prints one of cluster.h's lists
- * @size:  of an item
- * @order: of items, as qsort(3) has it
+ * only_json() - like json_option(), but also reject operands
+ * @argc: number of arguments
+ * @argv: the arguments
+ * @json: set if -j was given
+ *
+ * Return: DONE or USAGE.
+ */
+int only_json(int argc, char **argv, bool *json);
+
+/**
+ * other_version() - check whether the module's ABI version differs from this program's
+ *
+ * Return: true, after printing an error, if it differs.
+ */
+bool other_version(void);
+
+/**
+ * open_device() - open /dev/continuum and check the ABI version
+ *
+ * Return: a descriptor, or -errno after printing an error.
+ */
+int open_device(void);
+
+/**
+ * open_netlink() - allocate and open a netlink socket to the module
+ * @status: receives the exit status on failure
+ *
+ * Return: a socket for close_netlink() to free, or NULL after printing an error.
+ */
+struct netlink *open_netlink(int *status);
+void close_netlink(struct netlink *nl);
+
+/**
+ * netlink_text_of() - describe the error of a netlink request
+ * @nl: an open netlink socket
+ * @error: negative errno of the request
+ *
+ * Return: the kernel's message if there is one, else a generic one.
+ */
+const char *netlink_text_of(const struct netlink *nl, int error);
+
+/*
+ * A command that prints one of the lists of lib/cluster.h. @size is the size of an item, and
+ * @order is its comparison function for qsort(3).
  */
 struct listing {
 	int (*fetch)(struct netlink *nl, struct list *list);
@@ -104,25 +158,60 @@ struct listing {
 	void (*print_json)(const void *items, size_t count);
 };
 
-/** run_listing() - the whole command.  Return: its exit status */
+/**
+ * run_listing() - parse the options of a listing command, then print the list
+ * @argc: number of arguments
+ * @argv: the arguments
+ * @listing: how to fetch and print the list
+ *
+ * Return: an exit status.
+ */
 int run_listing(int argc, char **argv, const struct listing *listing);
-/** print_listing() - the same, when the options were looked at.  Return: an exit status */
+
+/**
+ * print_listing() - fetch, sort and print a list
+ * @listing: how to fetch and print the list
+ * @json: print JSON instead of text
+ *
+ * Return: an exit status.
+ */
 int print_listing(const struct listing *listing, bool json);
 
-/** parse_gpid() - or a line.  Return: DONE or an exit status */
+/**
+ * parse_gpid() - parse a GPID operand
+ * @text: the operand
+ * @gpid: receives the GPID
+ *
+ * Return: DONE, or an exit status after printing an error.
+ */
 int parse_gpid(const char *text, uint64_t *gpid);
 
-/** parse_time() - "500ms", "10s", "5m", "1h", "10" for seconds; pure.  Return: 0 or -EINVAL */
+/**
+ * parse_time() - parse a duration
+ * @text: such as "500ms", "10s", "5m" or "1h"; a bare number is in seconds
+ * @ms: receives the duration in milliseconds
+ *
+ * Return: 0 or -EINVAL.
+ */
 int parse_time(const char *text, uint32_t *ms);	/* run.c */
 
-/** parse_amount() - 1 to @max, with K or M behind it where @units; pure.  Return: 0 or -EINVAL */
+/**
+ * parse_amount() - parse a number from 1 to @max
+ * @text: the number
+ * @max: largest allowed value
+ * @units: accept the suffixes K and M
+ * @value: receives the number
+ *
+ * Return: 0 or -EINVAL.
+ */
 int parse_amount(const char *text, uint64_t max, bool units, uint32_t *value);	/* blocks.c */
 
-/* commands, by file */
+/* The commands, grouped by their file in cmd/. */
 int command_up(int argc, char **argv);			/* up.c */
 int command_down(int argc, char **argv);
 int command_join(int argc, char **argv);		/* node.c */
-int join_all(int argc, char **argv);			/* through the addresses from optind on */
+/* joins through the addresses from optind on */
+int join_all(int argc, char **argv);
 int command_leave(int argc, char **argv);
 int command_reload(int argc, char **argv);
 int command_genkey(int argc, char **argv);
@@ -160,14 +249,39 @@ int command_blocks(int argc, char **argv);
 int command_wordcount(int argc, char **argv);		/* mapreduce.c */
 int command_map(int argc, char **argv);
 
-/** process_cause() - what the kernel said (@reason), or what the errno means for a process */
+/**
+ * process_cause() - describe the error of an operation on a process
+ * @error: negative errno
+ * @reason: the kernel's message; may be empty or NULL
+ *
+ * Return: @reason if there is one, else what @error means for a process.
+ */
 const char *process_cause(int error, const char *reason);
 
-/** is_block_name() - 64 hexadecimal digits; pure.  cat_blocks(): the names from optind on, on standard output */
+/**
+ * is_block_name() - check the syntax of a block name
+ * @text: the string
+ *
+ * Return: true if it consists of 64 hexadecimal digits.
+ */
 bool is_block_name(const char *text);
+
+/**
+ * cat_blocks() - write the blocks named from optind on to standard output
+ * @argc: number of arguments
+ * @argv: the arguments
+ *
+ * Return: an exit status.
+ */
 int cat_blocks(int argc, char **argv);
 
-/** list_blocks() - blocks --list; @node: NULL for all.  Return: an exit status (blocklist.c) */
+/**
+ * list_blocks() - implement "blocks --list"
+ * @node: list only the blocks on this node; NULL for all nodes
+ * @json: print JSON instead of text
+ *
+ * Return: an exit status.
+ */
 int list_blocks(const char *node, bool json);
 
 #endif /* CONTINUUMCTL_CTL_H */

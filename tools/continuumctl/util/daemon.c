@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * daemon.c - continuumd's unix socket, from this side
+ * The client side of continuumd's unix socket.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -91,7 +91,7 @@ int daemon_receive(int socket, struct daemon_reply *reply, int *fd)
 	if (header && header->cmsg_type == SCM_RIGHTS && header->cmsg_len == CMSG_LEN(sizeof(int)))
 		memcpy(fd, CMSG_DATA(header), sizeof(int));
 	if (got != sizeof(*reply))
-		return -ECONNRESET;	/* it died, or is of another version */
+		return -ECONNRESET;	/* continuumd died, or its version differs */
 	reply->text[sizeof(reply->text) - 1] = '\0';
 	return 0;
 }

@@ -1,25 +1,61 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * daemon.h - asking continuumd
+ * Requests to continuumd.
  */
 #ifndef CONTINUUMCTL_DAEMON_H
 #define CONTINUUMCTL_DAEMON_H
 
 #include "common/daemon_proto.h"
 
-/** daemon_connect() - Return: a socket, -ENOENT or -ECONNREFUSED when no continuumd runs, or -errno */
+/**
+ * daemon_connect() - connect to continuumd
+ *
+ * Return: a socket, -ENOENT or -ECONNREFUSED if continuumd is not running, or another -errno.
+ */
 int daemon_connect(void);
 
-/** daemon_send() - a request with descriptors.  Return: 0 or -errno */
+/**
+ * daemon_send() - send a request with descriptors
+ * @socket: from daemon_connect()
+ * @request: the request
+ * @fds: descriptors to pass
+ * @count: number of @fds
+ *
+ * Return: 0 or -errno.
+ */
 int daemon_send(int socket, const struct daemon_request *request, const int *fds, unsigned int count);
 
-/** daemon_receive() - the answer; @fd: a descriptor that came with it, or -1.  Return: 0 or -errno */
+/**
+ * daemon_receive() - receive a reply
+ * @socket: from daemon_connect()
+ * @reply: receives the reply
+ * @fd: receives the descriptor passed with the reply, or -1
+ *
+ * Return: 0 or -errno.
+ */
 int daemon_receive(int socket, struct daemon_reply *reply, int *fd);
 
-/** daemon_ask_with() - all of these */
+/**
+ * daemon_ask_with() - connect, send a request, receive the reply and disconnect
+ * @request: the request
+ * @fds: descriptors to pass
+ * @count: number of @fds
+ * @reply: receives the reply
+ * @fd: receives the descriptor passed with the reply, or -1
+ *
+ * Return: 0 or -errno.
+ */
 int daemon_ask_with(const struct daemon_request *request, const int *fds, unsigned int count,
 		    struct daemon_reply *reply, int *fd);
-/** daemon_ask() - the same for a request without descriptors */
+
+/**
+ * daemon_ask() - like daemon_ask_with(), for a request without descriptors
+ * @type: request type
+ * @flags: request flags
+ * @reply: receives the reply
+ *
+ * Return: 0 or -errno.
+ */
 int daemon_ask(__u32 type, __u32 flags, struct daemon_reply *reply);
 
 #endif /* CONTINUUMCTL_DAEMON_H */

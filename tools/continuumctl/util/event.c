@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * event.c - an event in words
+ * Formats cluster events as text and as JSON.
  */
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 static const struct {
 	uint32_t type;
 	const char *kind;
-	const char *where;	/* what the event's node is to the process; NULL: it is about the node */
+	const char *where;	/* preposition before the node's name; NULL for node events */
 } kinds[] = {
 	{ CTM_NL_EV_PROCESS_STARTED, "started", "on" },
 	{ CTM_NL_EV_PROCESS_MOVED, "moved", "to" },
@@ -36,8 +36,8 @@ const char *event_kind(uint32_t type, char text[16])
 	return text;
 }
 
-/* The kernel's text is often no more than the kind: "moved". */
-static bool tells_more(const struct event *event)
+/* The kernel's text often only repeats the kind, such as "moved". */
+static bool has_extra_text(const struct event *event)
 {
 	char kind[16];
 
@@ -52,11 +52,11 @@ const char *event_detail(const struct event *event, char text[EVENT_DETAIL_MAX])
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
 		if (kinds[i].type == event->type)
 			where = kinds[i].where;
-	if (!event->node)		/* a move that never had a destination */
+	if (!event->node)		/* no destination was ever chosen */
 		where = NULL;
 	snprintf(text, EVENT_DETAIL_MAX, "%s%s%s%s%s", where ? where : "", where ? " " : "",
 		 where ? node_text(event->node_name, event->node, node) : "",
-		 where && tells_more(event) ? ": " : "", tells_more(event) ? event->text : "");
+		 where && has_extra_text(event) ? ": " : "", has_extra_text(event) ? event->text : "");
 	return text;
 }
 

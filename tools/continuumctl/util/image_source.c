@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * image_source.c - a checkpoint that was made, in a file or in blocks, to be read
+ * Opens a checkpoint for reading, from a file or from the block store.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -10,7 +10,7 @@
 #include "ctl.h"
 #include "image_source.h"
 
-static int tell(struct kept *k, int error, const char *why)
+static int set_error(struct kept *k, int error, const char *why)
 {
 	snprintf(k->reader.why, sizeof(k->reader.why), "%s", why);
 	return error;
@@ -20,7 +20,7 @@ static int open_file(struct kept *k)
 {
 	k->fd = open(k->name, O_RDONLY | O_CLOEXEC);
 	if (k->fd < 0)
-		return tell(k, -errno, strerror(errno));
+		return set_error(k, -errno, strerror(errno));
 	image_file_init(&k->file, k->fd);
 	return image_open(&k->reader, &k->file.place);
 }
@@ -31,14 +31,14 @@ static int open_blocks(struct kept *k)
 	int error = continuum_block_parse(k->name, name);
 
 	if (error)
-		return tell(k, error, "it is not the name of a block (64 hexadecimal digits)");
+		return set_error(k, error, "it is not the name of a block (64 hexadecimal digits)");
 	k->fd = continuum_open();
 	if (k->fd == -ENOENT)
-		return tell(k, -ENODEV, "the module is not loaded (continuumctl up)");
+		return set_error(k, -ENODEV, "the module is not loaded (continuumctl up)");
 	if (k->fd < 0)
-		return tell(k, k->fd, strerror(-k->fd));
+		return set_error(k, k->fd, strerror(-k->fd));
 	error = image_blocks_open(&k->blocks, k->fd, name);
-	return error ? tell(k, error, k->blocks.place.why) : image_open(&k->reader, &k->blocks.place);
+	return error ? set_error(k, error, k->blocks.place.why) : image_open(&k->reader, &k->blocks.place);
 }
 
 int kept_open(struct kept *k, const char *name, bool in_blocks)

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * image_source.h - a checkpoint that was made, in a file or in blocks, to be read
+ * Opens a checkpoint for reading, from a file or from the block store.
  */
 #ifndef CONTINUUMCTL_IMAGE_SOURCE_H
 #define CONTINUUMCTL_IMAGE_SOURCE_H
 
 #include "lib/imageblocks.h"
 
-/**
- * struct kept
- * @name: of the file, or of the index block
- * @reader: why: of an error, also one of kept_open()
+/*
+ * An open checkpoint. @name is the path of the file or the name of the index block. @reader.why
+ * describes the last error, including one from kept_open().
  */
 struct kept {
 	const char *name;
@@ -21,11 +20,28 @@ struct kept {
 	struct image_reader reader;
 };
 
-/** kept_open() - Return: 0, or -errno with reader.why; kept_close() also then */
+/**
+ * kept_open() - open a checkpoint and validate its header
+ * @k: the source to initialise
+ * @name: path, or name of the index block
+ * @in_blocks: read from the block store
+ *
+ * Call kept_close() even after a failure.
+ *
+ * Return: 0, or -errno with a message in reader.why.
+ */
 int kept_open(struct kept *k, const char *name, bool in_blocks);
 void kept_close(struct kept *k);
 
-/** kept_argument() - the file behind the options, or @blocks of --blocks.  Return: DONE or USAGE */
+/**
+ * kept_argument() - get the name of the checkpoint from the command line
+ * @argc: number of arguments
+ * @argv: the arguments
+ * @blocks: the value of --blocks, or NULL to use the file operand
+ * @name: receives the name
+ *
+ * Return: DONE or USAGE.
+ */
 int kept_argument(int argc, char **argv, const char *blocks, const char **name);
 
 #endif /* CONTINUUMCTL_IMAGE_SOURCE_H */

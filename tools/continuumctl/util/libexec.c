@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * libexec.c - the other programs of Continuum, found from where this one is
+ * Finds Continuum's other programs relative to this executable.
  */
 #include <stdio.h>
 #include <string.h>

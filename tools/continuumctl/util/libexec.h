@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * libexec.h - the other programs of Continuum, found from where this one is
+ * Finds Continuum's other programs relative to this executable.
  */
 #ifndef CONTINUUMCTL_LIBEXEC_H
 #define CONTINUUMCTL_LIBEXEC_H
@@ -8,7 +8,13 @@
 #include <limits.h>
 #include <stdbool.h>
 
-/** find_beside() - the program at @place, from this program's directory.  Return: is there one? */
+/**
+ * find_beside() - find a program relative to the directory of this executable
+ * @place: relative path
+ * @path: receives the full path
+ *
+ * Return: true if it exists and is executable.
+ */
 bool find_beside(const char *place, char path[PATH_MAX]);
 
 #endif /* CONTINUUMCTL_LIBEXEC_H */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * module.c - loading and unloading continuum.ko
+ * Loads and unloads continuum.ko.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * module.h - loading and unloading continuum.ko
+ * Loads and unloads continuum.ko.
  */
 #ifndef CONTINUUMCTL_MODULE_H
 #define CONTINUUMCTL_MODULE_H
@@ -9,10 +9,19 @@
 
 bool module_is_loaded(void);
 
-/** module_load() - @path: a file, or NULL for the installed module.  Return: DONE or an exit status, said why */
+/**
+ * module_load() - load the module
+ * @path: module file, or NULL for the installed module
+ *
+ * Return: DONE, or an exit status after printing an error.
+ */
 int module_load(const char *path);
 
-/** module_unload() - waits a little for the last users.  Return: DONE or an exit status, said why */
+/**
+ * module_unload() - unload the module, waiting briefly for its last users
+ *
+ * Return: DONE, or an exit status after printing an error.
+ */
 int module_unload(void);
 
 #endif /* CONTINUUMCTL_MODULE_H */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * outcome.c - what -j prints of a command that acts
+ * The JSON object that -j prints for a command that changes something.
  */
 #include "outcome.h"
 #include "output.h"

@@ -1,22 +1,39 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * outcome.h - what -j prints of a command that acts: one object, at its end
+ * With -j, a command that changes something prints one JSON object when it ends:
  *
- * {"command": "kill", "status": 3, "errors": ["n1.7: no such process"]}; some commands add
- * keys of their own.  What is in "errors" is on standard error, too.
+ *   {"command": "kill", "status": 3, "errors": ["n1.7: no such process"]}
+ *
+ * Some commands add their own keys. The errors are also printed on standard error.
  */
 #ifndef CONTINUUMCTL_OUTCOME_H
 #define CONTINUUMCTL_OUTCOME_H
 
 #include <json-c/json.h>
 
-/** outcome_begin() - -j was given to this command; from here on outcome() is not NULL */
+/**
+ * outcome_begin() - create the outcome object, because -j was given
+ * @command: name of the command
+ */
 void outcome_begin(const char *command);
-/** outcome() - the object, for keys of one's own; NULL without -j */
+
+/**
+ * outcome() - get the outcome object, in order to add keys
+ *
+ * Return: the object, or NULL without -j.
+ */
 struct json_object *outcome(void);
-/** outcome_error() - a line that went to standard error; nothing without -j */
+
+/**
+ * outcome_error() - add an error message to the outcome object, if there is one
+ * @text: the message
+ */
 void outcome_error(const char *text);
-/** outcome_end() - prints it, if there is one */
+
+/**
+ * outcome_end() - print and free the outcome object, if there is one
+ * @status: exit status of the command
+ */
 void outcome_end(int status);
 
 #endif /* CONTINUUMCTL_OUTCOME_H */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * output.c - tables, units and JSON
+ * Output helpers: tables, units and JSON.
  */
 #include <errno.h>
 #include <pwd.h>
@@ -105,7 +105,7 @@ static void print_cell(const struct table *table, unsigned int index, const int 
 	fputs(last ? "\n" : table->gap, stdout);
 }
 
-/* Of the terminal; what is no terminal may be shown on one of the usual size. */
+/* Return the width of the terminal, or 80 if standard output is not a terminal. */
 static int screen_width(void)
 {
 	struct winsize size;
@@ -166,27 +166,28 @@ const char *age_text(uint32_t ms, char text[16])
 	return text;
 }
 
-static const char *pick(const char *const *texts, size_t count, uint32_t value)
+static const char *lookup_text(const char *const *texts, size_t count, uint32_t value)
 {
 	return value < count && texts[value] ? texts[value] : "unknown";
 }
 
-/* Most belong to a few, and getpwuid() reads files: those asked for last are kept. */
+/* getpwuid() reads files, and most processes belong to a few users, so cache the names. */
 const char *user_text(uint32_t uid, char text[16])
 {
-	static struct { uint32_t uid; char name[16]; } kept[64];	/* by the last bits of the uid */
-	size_t place = uid % (sizeof(kept) / sizeof(kept[0]));
+	/* indexed by the low bits of the uid */
+	static struct { uint32_t uid; char name[16]; } cache[64];
+	size_t place = uid % (sizeof(cache) / sizeof(cache[0]));
 
-	if (!*kept[place].name || kept[place].uid != uid) {
+	if (!*cache[place].name || cache[place].uid != uid) {
 		const struct passwd *user = getpwuid(uid);
 
-		if (user && *user->pw_name && strlen(user->pw_name) < sizeof(kept[place].name))
-			strcpy(kept[place].name, user->pw_name);
+		if (user && *user->pw_name && strlen(user->pw_name) < sizeof(cache[place].name))
+			strcpy(cache[place].name, user->pw_name);
 		else
-			snprintf(kept[place].name, sizeof(kept[place].name), "%u", uid);
-		kept[place].uid = uid;
+			snprintf(cache[place].name, sizeof(cache[place].name), "%u", uid);
+		cache[place].uid = uid;
 	}
-	return strcpy(text, kept[place].name);
+	return strcpy(text, cache[place].name);
 }
 
 const char *process_state_text(uint32_t state)
@@ -199,7 +200,7 @@ const char *process_state_text(uint32_t state)
 		[CTM_STATE_ENDED] = "ended",
 	};
 
-	return pick(texts, sizeof(texts) / sizeof(texts[0]), state);
+	return lookup_text(texts, sizeof(texts) / sizeof(texts[0]), state);
 }
 
 const char *end_text(uint32_t end)
@@ -214,7 +215,7 @@ const char *end_text(uint32_t end)
 		[CTM_END_DESTROYED] = "destroyed",
 	};
 
-	return pick(texts, sizeof(texts) / sizeof(texts[0]), end);
+	return lookup_text(texts, sizeof(texts) / sizeof(texts[0]), end);
 }
 
 const char *end_cause(uint32_t end)
@@ -242,7 +243,7 @@ const char *peer_state_text(uint32_t state)
 		[CTM_NL_PEER_LEFT] = "left",
 	};
 
-	return pick(texts, sizeof(texts) / sizeof(texts[0]), state);
+	return lookup_text(texts, sizeof(texts) / sizeof(texts[0]), state);
 }
 
 const char *node_text(const char *name, uint32_t id, char text[CTM_NAME_MAX])

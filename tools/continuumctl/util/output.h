@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * output.h - tables, units and JSON, the same in every listing
+ * Output helpers shared by all listings: tables, units and JSON.
  */
 #ifndef CONTINUUMCTL_OUTPUT_H
 #define CONTINUUMCTL_OUTPUT_H
@@ -13,66 +13,145 @@
 #include "lib/text.h"
 #include "ctl.h"
 
-/** struct table - cells are collected, then printed in columns as wide as needed */
+/* A table collects its cells first, so that each column can be as wide as it needs. */
 struct table {
 	unsigned int columns;
-	const char *align;	/* a character a column: l or r; s: a state, as l */
+	const char *align;	/* per column: l (left), r (right) or s (a state: left, coloured) */
 	unsigned int count;
 	char **cells;
-	const char *gap;	/* between columns; table_print() makes it narrow if need be */
+	const char *gap;	/* column separator; table_print() narrows it if necessary */
 };
 
-/** table_init() - @heads: the first row */
+/**
+ * table_init() - start a table
+ * @table: the table
+ * @columns: number of columns
+ * @align: see &struct table
+ * @heads: the column headings
+ */
 void table_init(struct table *table, unsigned int columns, const char *align, const char *const *heads);
 void table_add(struct table *table, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/** table_print() - and free */
+
+/**
+ * table_print() - print a table and free its cells
+ * @table: the table
+ */
 void table_print(struct table *table);
 
 /**
- * state_colour() - what a terminal is told before the word for a state, and state_plain() behind it;
- * "" for what is as usual, for what is no terminal, and where NO_COLOR is set
+ * state_colour() - get the escape sequence that colours a state
+ * @state: name of the state
+ *
+ * Print state_plain() after the name to reset the colour.
+ *
+ * Return: the sequence, or "" for a normal state, if standard output is not a terminal, or if
+ * NO_COLOR is set.
  */
 const char *state_colour(const char *state);
 const char *state_plain(const char *colour);
 
-/* Texts of values, in @text (16 bytes).  Return: @text */
+/* These format a value into @text and return @text. */
 const char *size_text(uint64_t bytes, char text[16]);		/* 512K, 12.3M, 1.5G */
 const char *cpu_text(uint64_t ns, char text[16]);		/* 0.12s, 3:04, 2:03:04 */
 const char *age_text(uint32_t ms, char text[16]);
-const char *user_text(uint32_t uid, char text[16]);		/* a number when the name is too long, or none */
+/* the uid if the name is unknown or too long */
+const char *user_text(uint32_t uid, char text[16]);
 
 const char *process_state_text(uint32_t state);
-/** end_text() - of an exit record, in a word; "" for 0.  end_cause(): for people, NULL when the status says it all */
+
+/**
+ * end_text() - get the short name of the way a process ended
+ * @end: CTM_END_*, or 0
+ *
+ * Return: the name, or "" for 0.
+ */
 const char *end_text(uint32_t end);
+
+/**
+ * end_cause() - explain to the user why a process ended
+ * @end: CTM_END_*
+ *
+ * Return: the explanation, or NULL if the exit status says enough.
+ */
 const char *end_cause(uint32_t end);
 const char *peer_state_text(uint32_t state);
 
-/** gpid_text() - by the name of its home in @info, without asking */
+/**
+ * gpid_text() - format a GPID without querying the kernel
+ * @info: the process, with the name of its home node
+ * @text: output buffer
+ *
+ * Return: @text.
+ */
 const char *gpid_text(const struct ctm_info *info, char text[CONTINUUM_GPID_MAX]);
-/** print_gpid() - of a process that was started and is not waited for, alone on a line */
+
+/**
+ * print_gpid() - print the GPID of a detached process on a line of its own
+ * @gpid: the process
+ * @json: print JSON instead of text
+ */
 void print_gpid(uint64_t gpid, bool json);
-/** node_text() - @name, or "#id" in hex when it is empty */
+
+/**
+ * node_text() - format a node
+ * @name: its name, or "" if unknown
+ * @id: its id, printed as "#" and hex digits if @name is empty
+ * @text: output buffer
+ *
+ * Return: @text.
+ */
 const char *node_text(const char *name, uint32_t id, char text[CTM_NAME_MAX]);
 
-/** read_full() - as many as there are, up to @length.  Return: how many, or -errno */
+/**
+ * read_full() - read until the buffer is full or the file ends
+ * @fd: the descriptor
+ * @to: the buffer
+ * @length: number of bytes
+ *
+ * Return: the number of bytes read, or -errno.
+ */
 ssize_t read_full(int fd, void *to, size_t length);
-/** write_full() - all of it, whatever interrupts.  Return: 0 or -errno */
+
+/**
+ * write_full() - write a whole buffer, retrying after interruptions
+ * @fd: the descriptor
+ * @from: the buffer
+ * @length: number of bytes
+ *
+ * Return: 0 or -errno.
+ */
 int write_full(int fd, const void *from, size_t length);
 
-/** irreplaceable() - why a new file must not be renamed to @path, or NULL: it may */
+/**
+ * irreplaceable() - check whether a new file may be renamed over @path
+ * @path: the target
+ *
+ * Return: NULL if it may, else the reason why not.
+ */
 const char *irreplaceable(const char *path);
 
 int64_t clock_ms(clockid_t clock);
 
-/* JSON: json_add_*() puts a key into an object. */
+/* Each json_add_*() function adds one key to an object. */
 void json_add_text(struct json_object *object, const char *key, const char *value);
-void json_add_path(struct json_object *object, const char *key, const char *path);	/* which may be no UTF-8 */
+/* @path need not be valid UTF-8 */
+void json_add_path(struct json_object *object, const char *key, const char *path);
 void json_add_number(struct json_object *object, const char *key, uint64_t value);
 void json_add_bool(struct json_object *object, const char *key, bool value);
 void json_add_hex(struct json_object *object, const char *key, uint64_t value);
-/** json_add_milli() - thousandths as a decimal fraction */
+
+/**
+ * json_add_milli() - add a fixed-point number as a decimal fraction
+ * @object: a JSON object
+ * @key: the key
+ * @value: the number, in thousandths
+ */
 void json_add_milli(struct json_object *object, const char *key, uint32_t value);
-/** json_print() - one document on standard output; frees it */
+
+/**
+ * json_print() - print a document on standard output and free it
+ * @object: a JSON object
+ */
 void json_print(struct json_object *object);
 
 #endif /* CONTINUUMCTL_OUTPUT_H */

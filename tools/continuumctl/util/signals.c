@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * signals.c - signals by name or number, and those that end a program that watches
+ * Parses signal names, and catches the signals that end a monitoring command.
  *
- * Real-time signals count from what the C library leaves to programs, as kill(1)
- * does.
+ * As in kill(1), RTMIN is the first real-time signal that the C library does not reserve.
  */
 #include <ctype.h>
 #include <signal.h>

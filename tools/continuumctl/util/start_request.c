@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * start_request.c - struct keeper_start from what this process is
+ * Builds a start request (struct keeper_start) from the state of the calling process.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -39,7 +39,7 @@ static int add_fd(struct order *order, struct keeper_start *start, int number, i
 	return 0;
 }
 
-/* All that an exec would leave open, but those in @without. */
+/* Add each descriptor that would survive an exec, except those in the bit mask @without. */
 static int add_inherited(struct order *order, struct keeper_start *start, uint32_t without)
 {
 	DIR *directory = opendir("/proc/self/fd");
@@ -62,8 +62,8 @@ static int add_inherited(struct order *order, struct keeper_start *start, uint32
 }
 
 /*
- * A terminal, and also a pipe: whoever reads the GPID from it, as a shell does in
- * $(continuumctl run -d ...), would otherwise wait for the end of the process.
+ * Output to a terminal, pipe or socket goes to the log. Otherwise a reader of the GPID, such as
+ * the shell in $(continuumctl run -d ...), would block until the process ends.
  */
 static bool goes_to_log(int fd)
 {
@@ -74,7 +74,7 @@ static bool goes_to_log(int fd)
 	return S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode) || isatty(fd);
 }
 
-/* Detached: input from /dev/null, output to the log unless it goes to a file. */
+/* A detached process reads /dev/null, and writes to its log unless output goes to a file. */
 static int add_detached(struct order *order, struct keeper_start *start)
 {
 	int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -91,7 +91,7 @@ static int add_detached(struct order *order, struct keeper_start *start)
 static int add_descriptors(struct order *order, struct keeper_start *start,
 			   const struct wish *wish, const struct tty *tty)
 {
-	order->count = 1;		/* the memfd's place */
+	order->count = 1;		/* slot 0 is for the memfd */
 	order->log_fds = 0;
 	if (wish->fds) {
 		int error = 0;
@@ -127,7 +127,7 @@ static void add_limits(struct keeper_start *start)
 	}
 }
 
-/** struct text - the strings, one after another */
+/* A write cursor into the request's packed strings. */
 struct text {
 	char *at, *end;
 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * start_request.h - what to start and how, as continuumd wants it told
+ * The start request, which tells continuumd what to start and how.
  */
 #ifndef CONTINUUMCTL_START_REQUEST_H
 #define CONTINUUMCTL_START_REQUEST_H
@@ -12,40 +12,54 @@ struct tty;
 
 #define ORDER_FDS_MAX	250
 
-/** struct wish - the options of run */
+/* The options of the run command. */
 struct wish {
-	const char *to;		/* node to move to at once, or NULL */
+	const char *to;		/* node to migrate to immediately, or NULL */
 	bool pin, linger, ipc, sockets, homefs, detach, json;
 	uint32_t ttl, lease_ms;	/* 0: the default */
-	const int *fds;		/* three that become 0, 1 and 2, and no other; NULL: all that are inherited */
+	/* three descriptors to pass as 0, 1 and 2, or NULL to pass all inherited ones */
+	const int *fds;
 };
 
-/** struct order - what daemon_send() needs */
+/* A start request in the form that daemon_send() needs. */
 struct order {
-	int fds[ORDER_FDS_MAX + 1];	/* the memfd, then the command's */
+	int fds[ORDER_FDS_MAX + 1];	/* the memfd, then the command's descriptors */
 	unsigned int count;
-	uint32_t log_fds;	/* bit n: descriptor n becomes the log (detached) */
-	const char *cause;	/* on an error: what could not be told */
+	uint32_t log_fds;	/* bit n: redirect descriptor n to the log (detached only) */
+	const char *cause;	/* after an error: the part that could not be encoded */
 };
 
 /**
- * order_make() - everything about this process that the command inherits
- * @tty: the caller's terminal, or NULL when it has none
- * @argv: the command, NULL terminated
+ * order_make() - collect everything that the command inherits from this process
+ * @order: receives the request
+ * @wish: options of the run command
+ * @tty: the caller's terminal, or NULL if it has none
+ * @argv: the command, NULL-terminated
  *
  * Return: 0 or -errno.
  */
 int order_make(struct order *order, const struct wish *wish, const struct tty *tty, char **argv);
 
 /**
- * run_wish() - start a process, and be its deputy unless it is detached (run.c)
+ * run_wish() - start a process and, unless it is detached, act as its deputy
+ * @wish: options of the run command
+ * @tty: the caller's terminal, or NULL if it has none
+ * @argv: the command, NULL-terminated
  *
- * Signals of this program are blocked, and @wish->fds closed, from then on.  Return: its exit
- * status, or one that says that it did not start.
+ * This blocks the caller's signals and closes the descriptors that it passes to the process. It is
+ * defined in cmd/run.c.
+ *
+ * Return: the exit status of the process, or one of RUN_* if it did not start.
  */
 int run_wish(const struct wish *wish, struct tty *tty, char **argv);
 
-/** run_release() - descriptors that are the process's now are closed here, as far as may be (run.c) */
+/**
+ * run_release() - close our copies of the descriptors that were passed to the process
+ * @fds: the descriptors
+ * @count: number of @fds
+ *
+ * Standard error stays usable for our own messages. This is defined in cmd/run.c.
+ */
 void run_release(const int *fds, unsigned int count);
 
 #endif /* CONTINUUMCTL_START_REQUEST_H */

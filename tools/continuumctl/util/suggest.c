@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * suggest.c - the nearest of some words
+ * Finds the closest match for a mistyped word.
  */
 #include <stdbool.h>
 #include <string.h>
 
 #include "suggest.h"
 
-#define WORD_MAX	32u	/* all of ours are shorter */
+#define WORD_MAX	32u	/* all commands, options and settings are shorter */
 
 static size_t least(size_t a, size_t b)
 {
 	return a < b ? a : b;
 }
 
-/* Optimal string alignment: three rows of the table, the newest is written. */
+/* Optimal string alignment distance. Only the last three rows of the matrix are stored. */
 size_t words_apart(const char *a, const char *b)
 {
 	size_t rows[3][WORD_MAX + 1];
@@ -42,8 +42,8 @@ size_t words_apart(const char *a, const char *b)
 	return last[lb];
 }
 
-/* A third of the word may be wrong: one letter of two to four, two of five to seven. */
-static bool helps(const char *word, const char *candidate, size_t apart)
+/* Allow one edit per three letters: one in words of 2 to 4 letters, two in words of 5 to 7. */
+static bool is_close_enough(const char *word, const char *candidate, size_t apart)
 {
 	size_t longer = strlen(word) > strlen(candidate) ? strlen(word) : strlen(candidate);
 
@@ -56,8 +56,8 @@ void nearest_try(struct nearest *nearest, const char *candidate)
 	size_t apart = words_apart(nearest->word, candidate);
 
 	if (length > 1 && !strncmp(nearest->word, candidate, length))
-		apart = 1;		/* only begun */
-	if (!helps(nearest->word, candidate, apart) || (nearest->best && apart >= nearest->apart))
+		apart = 1;		/* the word is a prefix of the candidate */
+	if (!is_close_enough(nearest->word, candidate, apart) || (nearest->best && apart >= nearest->apart))
 		return;
 	nearest->best = candidate;
 	nearest->apart = apart;

@@ -1,23 +1,33 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * suggest.h - what somebody may have meant who wrote a word that there is not
+ * "Did you mean" suggestions for mistyped commands, options and settings.
  */
 #ifndef CONTINUUMCTL_SUGGEST_H
 #define CONTINUUMCTL_SUGGEST_H
 
 #include <stddef.h>
 
-/** words_apart() - edits (insert, drop, change, swap neighbours) from one word to the other; pure */
+/**
+ * words_apart() - compute the edit distance between two words
+ * @a: one word
+ * @b: the other word
+ *
+ * Return: the number of insertions, deletions, substitutions and swaps of adjacent letters.
+ */
 size_t words_apart(const char *a, const char *b);
 
-/** struct nearest - the best so far; begins with the word that is looked for, and zeros */
+/* The best match so far. Set @word to the mistyped word and zero the rest. */
 struct nearest {
 	const char *word;
-	const char *best;	/* NULL: none is near enough to be of help */
+	const char *best;	/* NULL if no candidate is close enough */
 	size_t apart;
 };
 
-/** nearest_try() - one more candidate; pure.  Of equals the first stays */
+/**
+ * nearest_try() - consider one more candidate; on a tie the earlier one wins
+ * @nearest: state of the search
+ * @candidate: a valid word
+ */
 void nearest_try(struct nearest *nearest, const char *candidate);
 
 #endif /* CONTINUUMCTL_SUGGEST_H */

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * targets.c - which processes kill, suspend and resume mean, and doing it to each
+ * Selects the processes for kill, suspend and resume, and applies the operation to each.
  *
- * A signal to a process that nobody answers for takes ten seconds to fail, so a few
- * threads share the work.  Each takes the next target; what came of it is shown at
- * the end, in order.
+ * A signal to a process on an unresponsive node takes ten seconds to fail, so several threads
+ * share the targets. Errors are printed at the end, in the order of the targets.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -19,9 +18,9 @@
 
 #define THREADS_MAX	16
 
-/* ---- finding ---- */
+/* ---- selecting targets ---- */
 
-static int add(struct targets *targets, uint64_t gpid, const char *name)
+static int add_target(struct targets *targets, uint64_t gpid, const char *name)
 {
 	struct target *list;
 
@@ -55,7 +54,7 @@ static int parse_user(const char *text, uint32_t *uid)
 	return DONE;
 }
 
-/* GPID of the caller, if it is such a process itself: --all spares it, as kill -1 does. */
+/* Return the caller's GPID, or 0 if it has none. Like kill -1, --all skips the caller. */
 static uint64_t own_gpid(void)
 {
 	struct ctm_info info;
@@ -74,7 +73,7 @@ struct filter {
 	uint64_t self;
 };
 
-/* Whoever is not root means his own processes by "all". */
+/* For users other than root, --all selects only their own processes. */
 static int make_filter(const struct selection *s, struct filter *f)
 {
 	int status = DONE;
@@ -91,7 +90,7 @@ static int make_filter(const struct selection *s, struct filter *f)
 	return status;
 }
 
-static bool passes(const struct filter *f, const struct ctm_info *p)
+static bool filter_matches(const struct filter *f, const struct ctm_info *p)
 {
 	return p->state != CTM_STATE_ENDED && (!f->by_user || p->uid == f->uid) &&
 	       (!f->by_family || p->family == f->family) && p->gpid != f->self;
@@ -118,8 +117,8 @@ static int find_selected(const struct selection *selection, struct targets *targ
 	for (size_t i = 0; !error && i < list.count; i++) {
 		const struct ctm_info *p = (const struct ctm_info *)list.items + i;
 
-		if (passes(&filter, p))
-			error = add(targets, p->gpid, NULL);
+		if (filter_matches(&filter, p))
+			error = add_target(targets, p->gpid, NULL);
 	}
 	if (error == -ENOMEM)
 		status = fail(error, "%s", strerror(ENOMEM));
@@ -138,7 +137,7 @@ int targets_find(const struct selection *selection, char **names, struct targets
 		uint64_t gpid;
 		int status = parse_gpid(*names, &gpid);
 
-		if (!status && add(targets, gpid, *names))
+		if (!status && add_target(targets, gpid, *names))
 			status = fail(-ENOMEM, "%s", strerror(ENOMEM));
 		if (!result)
 			result = status;
@@ -160,26 +159,26 @@ void targets_free(struct targets *targets)
 	*targets = (struct targets){ 0 };
 }
 
-/* ---- doing ---- */
+/* ---- applying the operation ---- */
 
-struct crew {
+struct pool {
 	struct targets *targets;
 	void (*act)(struct target *target, void *data);
 	void *data;
-	size_t next;		/* taken with an atomic add */
+	size_t next;		/* index of the next target, incremented atomically */
 };
 
-static void *labour(void *argument)
+static void *pool_thread(void *argument)
 {
-	struct crew *crew = argument;
+	struct pool *pool = argument;
 	size_t i;
 
-	while ((i = __atomic_fetch_add(&crew->next, 1, __ATOMIC_RELAXED)) < crew->targets->count)
-		crew->act(&crew->targets->list[i], crew->data);
+	while ((i = __atomic_fetch_add(&pool->next, 1, __ATOMIC_RELAXED)) < pool->targets->count)
+		pool->act(&pool->targets->list[i], pool->data);
 	return NULL;
 }
 
-static const char *cause(const struct target *t)
+static const char *describe_error(const struct target *t)
 {
 	if (t->reason[0])
 		return t->reason;
@@ -199,15 +198,15 @@ static const char *cause(const struct target *t)
 
 int targets_each(struct targets *targets, void (*act)(struct target *target, void *data), void *data)
 {
-	struct crew crew = { .targets = targets, .act = act, .data = data };
+	struct pool pool = { .targets = targets, .act = act, .data = data };
 	pthread_t threads[THREADS_MAX];
 	size_t started = 0;
 	int result = DONE;
 
 	while (started < THREADS_MAX && started + 1 < targets->count &&
-	       !pthread_create(&threads[started], NULL, labour, &crew))
+	       !pthread_create(&threads[started], NULL, pool_thread, &pool))
 		started++;
-	labour(&crew);
+	pool_thread(&pool);
 	while (started)
 		pthread_join(threads[--started], NULL);
 	for (size_t i = 0; i < targets->count; i++) {
@@ -218,7 +217,7 @@ int targets_each(struct targets *targets, void (*act)(struct target *target, voi
 		if (!t->error)
 			continue;
 		status = fail(t->error, "%s: %s",
-			      t->name ? t->name : continuum_gpid_print(t->gpid, text), cause(t));
+			      t->name ? t->name : continuum_gpid_print(t->gpid, text), describe_error(t));
 		if (!result)
 			result = status;
 	}

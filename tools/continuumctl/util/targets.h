@@ -1,27 +1,27 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * targets.h - which processes kill, suspend and resume mean, and doing it to each
+ * Selects the processes for kill, suspend and resume, and applies the operation to each.
  */
 #ifndef CONTINUUMCTL_TARGETS_H
 #define CONTINUUMCTL_TARGETS_H
 
 #include "ctl.h"
 
-/** struct target - one process, and what became of it */
+/* One selected process and the result of the operation on it. */
 struct target {
 	uint64_t gpid;
-	const char *name;		/* as the caller wrote it, or NULL */
+	const char *name;		/* as given on the command line, or NULL */
 	int error;			/* 0 or -errno */
 	char reason[CTM_REASON_MAX];
 };
 
-/** struct targets - made by targets_find(), freed by targets_free() */
+/* A list filled by targets_find() and freed by targets_free(). */
 struct targets {
 	struct target *list;
 	size_t count;
 };
 
-/** struct selection - what the options say */
+/* The options that select processes. */
 struct selection {
 	bool all;
 	const char *user;		/* name or number, or NULL */
@@ -29,16 +29,23 @@ struct selection {
 };
 
 /**
- * targets_find() - those that are named, and those that the selection means
- * Return: DONE, or the exit status after a line; then there may still be targets
+ * targets_find() - collect the named processes and those that match a selection
+ * @selection: the options
+ * @names: GPID operands, NULL-terminated
+ * @targets: receives the list, which may have entries even after an error
+ *
+ * Return: DONE, or an exit status after printing an error.
  */
 int targets_find(const struct selection *selection, char **names, struct targets *targets);
 void targets_free(struct targets *targets);
 
 /**
- * targets_each() - call @act for each, some side by side, since each may wait for long
- * @act: fills error and reason.  Then there is a line for each that failed.
- * Return: DONE, or the exit status of the first that failed
+ * targets_each() - apply an operation to all targets in parallel, and print the failures
+ * @targets: the list
+ * @act: the operation; it sets the target's error and reason
+ * @data: passed to @act
+ *
+ * Return: DONE, or the exit status for the first target that failed.
  */
 int targets_each(struct targets *targets, void (*act)(struct target *target, void *data), void *data);
 
