@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# The examples, each in NASM (NAME) and in C (NAME-c), into build/examples. Where Continuum is
-# installed, they need nothing else of this tree:
+# Builds each example from NASM (NAME) and from C (NAME-c) into build/examples. If Continuum is
+# installed, the examples also build without this tree:
 #
 #	nasm -f elf64 -I /usr/include/ pingpong.asm && ld -o pingpong pingpong.o
 #	cc -o pingpong-c pingpong.c -lcontinuum

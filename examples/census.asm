@@ -1,8 +1,9 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; census NODE... - who is there? Forks itself onto every node that is named
+; census NODE...
 ;
-; Each child leaves the name of the node on which it finds itself; the parent reports.
+; Forks a child onto each named node. Each child returns the name of the node that it runs on, and
+; the parent prints the results.
 
 %include "continuum.inc"
 %include "common.inc"
@@ -33,7 +34,7 @@ _start:
 	cmp rbx, NODES
 	ja .usage
 	xor r12d, r12d
-.name:					; the arguments, as the call wants them
+.name:					; copy the arguments into an array of names
 	mov rsi, [rsp + 16 + 8 * r12]
 	mov rdi, r12
 	shl rdi, 6
@@ -55,7 +56,7 @@ _start:
 	js give_up
 	jz .child
 
-	mov r14, rax			; so many exist
+	mov r14, rax			; number of children created
 	xor r12d, r12d
 .made:
 	mov r13, r12

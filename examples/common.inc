@@ -1,9 +1,10 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; common.inc - lines of text for the examples, and what else they share
+; Text output and other helpers for the examples.
 ;
-; put_text (rsi: NUL terminated) and put_number (rax) add to a line, put_end writes it to
-; standard output. They keep rbx, rbp, r12 to r15, as the routines of continuum.inc do.
+; put_text (rsi: NUL-terminated string) and put_number (rax) append to the current line. put_end
+; writes the line to standard output. Like the routines of continuum.inc, they preserve rbx, rbp
+; and r12 to r15.
 
 section .bss
 line:		resb 512
@@ -59,7 +60,7 @@ put_end:
 	mov qword [rel line_at], 0
 	ret
 
-; rsi: text of decimal digits; rax: the number
+; Parse the decimal string at rsi into rax.
 get_number:
 	xor eax, eax
 .next:
@@ -74,14 +75,14 @@ get_number:
 .done:
 	ret
 
-; rdi: struct timespec
+; Sleep for the struct timespec at rdi.
 pause_for:
 	xor esi, esi
 	mov eax, 35			; nanosleep
 	syscall
 	ret
 
-; rsi: an argument; rdi: CTM_NAME_MAX bytes for it, as the call wants it
+; Copy the argument at rsi into the node name buffer at rdi (CTM_NAME_MAX bytes).
 copy_name:
 	mov ecx, CTM_NAME_MAX - 1
 .next:
@@ -91,19 +92,19 @@ copy_name:
 	loopnz .next
 	ret
 
-; rsi: how it is to be started; exit status 2
+; Print the usage text at rsi and exit with status 2.
 give_usage:
 	call put_text
 	call put_end
 	mov edi, 2
 	jmp leave_with
 
-; rdi: exit status
+; Exit with the status in rdi.
 leave_with:
 	mov eax, 231			; exit_group
 	syscall
 
-; what failed (rsi), with the kernel's reason, or the number in rax; exit status 1
+; Print the message at rsi with the kernel's reason or the error in rax, and exit with status 1.
 give_up:
 	push rax
 	call put_text

@@ -1,11 +1,12 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; healing TARGET [NODE...] - a counter that goes on when the node that counts dies
+; healing TARGET [NODE...]
 ;
-; The parent forks a worker onto a node, which counts TERM steps and leaves the counter as its
-; result, after every step. However it ends, the next one goes on from the last counter that
-; has come home; after a death, on the next node. What the worker does is useful work, and it
-; says so, which gives it back its time to live.
+; A counter that survives the crash of the node that is counting. The parent forks a worker onto a
+; node. The worker counts TERM steps and stores the counter as its result after each step. When it
+; ends, the next worker continues from the last value that reached the home node. If it died, the
+; next worker starts on the next node. The worker reports useful work, which refills its time to
+; live.
 
 %include "continuum.inc"
 %include "common.inc"
@@ -56,7 +57,7 @@ _start:
 	jmp .name
 
 .begin:
-	xor ebx, ebx			; the node whose turn it is
+	xor ebx, ebx			; index of the current node
 	mov r13d, TRIES
 .fork:
 	cmp [counter], r14
@@ -68,7 +69,7 @@ _start:
 	add rdx, names
 	xor ecx, ecx
 	test r12, r12
-	setnz cl			; one node, or the cluster chooses
+	setnz cl			; 1 node, or 0 to let the cluster choose
 	xor r8d, r8d
 	mov r9, reason
 	call sys_dist_fork
@@ -96,7 +97,7 @@ _start:
 	test rax, rax
 	jnz .pause
 	cmp dword [info + ctm_info.state], CTM_STATE_LIMBO
-	je .lost			; its host does not answer: it does not count any more
+	je .lost			; its host does not answer: treat it as lost
 .pause:
 	mov rdi, step
 	call pause_for

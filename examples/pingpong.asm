@@ -1,8 +1,9 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; pingpong COUNT NODE... - a counter that hops from node to node
+; pingpong COUNT NODE...
 ;
-; It lives in a register, and says after each hop where it is.
+; Migrates itself from node to node. After each hop it prints the name of the node and a counter
+; that it keeps in a register.
 
 %include "continuum.inc"
 %include "common.inc"
@@ -39,7 +40,7 @@ _start:
 	mov rsi, r15
 	mov rdx, reason
 	call sys_migrate
-	cmp rax, -16			; EBUSY: the last hop is not quite over
+	cmp rax, -16			; EBUSY: the previous hop is still finishing
 	je .busy
 	mov rsi, cannot
 	test rax, rax

@@ -1,32 +1,32 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; continuum.inc - the calls of /dev/continuum for programs in NASM (x86-64)
+; The ioctls of /dev/continuum for NASM programs (x86-64).
 ;
 ;	%include "continuum.inc"
 ;	...
 ;	section .text
 ;	ctm_routines		; once in a program: the routines themselves
 ;
-; <linux/continuum.h> is the manual: what each call does, its errors, who may. Here it
-; stands as constants, as strucs with the names of the fields, and as routines.
+; <linux/continuum.h> documents what each call does, its errors and its permissions. This file
+; provides the same constants, the structures as strucs, and wrapper routines.
 ;
 ; Calling convention
 ; ------------------
-; System V: arguments in rdi, rsi, rdx, rcx, r8, r9; the result in rax: what the routine
-; says, or -errno (-1 to -4095). Clobbered: rax, rcx, rdx, rsi, rdi, r8 to r11, the flags.
-; Kept: rbx, rbp, rsp, r12 to r15, vector registers, the direction flag, which has to be
-; clear. rsp needs no alignment. No libc is needed, and none disturbed.
+; The routines follow the System V ABI. Arguments are in rdi, rsi, rdx, rcx, r8 and r9. rax
+; returns the value listed below, or -errno (-1 to -4095). They clobber rax, rcx, rdx, rsi, rdi,
+; r8 to r11 and the flags. They preserve rbx, rbp, rsp, r12 to r15, the vector registers and the
+; direction flag, which must be clear. rsp needs no alignment. They work with or without libc.
 ;
-; Memory: the structure of a call is built below rsp, up to 512 bytes. One variable,
-; ctm_device (dd, in .data), is the descriptor of /dev/continuum: opened, close-on-exec, by
-; the first call that needs it, and kept; threads that make their first call at the same time
-; may open it twice. It travels with a process, and children of sys_dist_fork have it.
+; A routine builds its ioctl argument on the stack, in up to 512 bytes. The only variable is
+; ctm_device (dd, in .data), the descriptor of /dev/continuum. The first call that needs it opens
+; it with close-on-exec, and it stays open. Threads that make their first calls concurrently may
+; open it twice. It migrates with the process, and children of sys_dist_fork inherit it.
 ;
-; "reason" is the address of CTM_REASON_MAX bytes, or 0. They receive, NUL terminated, what
-; the kernel says of an error; nothing is written there when the routine fails before the
-; call. "node" is the address of a NUL terminated name. "gpid" 0: the caller, where
-; the call allows it. Structures that a caller hands over are filled by the routine, their
-; size and flags, too; ctm_wait of sys_wait is an output only.
+; "reason" is 0 or the address of CTM_REASON_MAX bytes, which receive the kernel's NUL-terminated
+; error message. They are unchanged if the routine fails before the ioctl. "node" is the address
+; of a NUL-terminated name. A "gpid" of 0 means the caller, where the ioctl allows that. The
+; routines initialise the structures passed to them, including size and flags. The ctm_wait of
+; sys_wait is output only.
 ;
 ;	routine			arguments				rax
 ;	sys_info		gpid, ctm_info *			0
@@ -50,11 +50,12 @@
 ;	sys_locate_block	name, ctm_holder *, room, reason	nodes that hold it
 ;	sys_log			text, length				0
 ;
-; sys_dist_fork: children is an array of ctm_fork_child; nodes one of char[CTM_NAME_MAX], or 0
-; with nnodes 0; index the address of a dword, or 0. sys_yield gives its place on this node
-; away: it moves the caller to the best peer, and where there is none, only lets others run
-; (sched_yield(2)). sys_log writes all of a text to standard error. With sys_get_block,
-; -EMSGSIZE means that room is too small.
+; sys_dist_fork: children is an array of ctm_fork_child. nodes is an array of char[CTM_NAME_MAX],
+; or 0 if nnodes is 0. index is the address of a dword, or 0.
+;
+; sys_yield migrates the caller to the best peer. If there is none, it calls sched_yield(2).
+; sys_log writes the whole text to standard error. sys_get_block returns -EMSGSIZE if room is too
+; small.
 
 %ifndef CONTINUUM_INC
 %define CONTINUUM_INC
@@ -265,8 +266,8 @@ endstruc
 
 ; ---- the routines ----
 
-; a structure of %1 bytes at rsp, zeros but for its size, and %2 zeros behind it; clobbers
-; rax, r10, r11
+; Allocate a structure of %1 bytes at rsp, followed by %2 more bytes. Zero them all and set the
+; size field. Clobbers rax, r10 and r11.
 %macro ctm__begin 1-2 0
 	push rbp
 	mov rbp, rsp
@@ -283,14 +284,14 @@ endstruc
 	mov dword [rsp], %1
 %endmacro
 
-; the call with that structure: rax; the structure is at rsp still
+; Issue the ioctl on that structure. The result is in rax; the structure stays at rsp.
 %macro ctm__call 1
 	mov esi, %1
 	mov rdx, rsp
 	call ctm__ioctl
 %endmacro
 
-; the text at offset %1 of the structure goes to the address in rbx, if there is one
+; Copy the string at offset %1 of the structure to the address in rbx, unless rbx is 0.
 %macro ctm__reason 1
 	lea rsi, [rsp + %1]
 	call ctm__copy_reason
@@ -302,7 +303,7 @@ endstruc
 	ret
 %endmacro
 
-; %1: a routine with the arguments gpid, reason; %2: its request
+; Define routine %1, with the arguments gpid and reason, for the ioctl %2.
 %macro ctm__target 2
 	global %1:function
 %1:
@@ -351,7 +352,7 @@ ctm__ioctl:
 	cdqe
 	ret
 
-; rsi: a reason, rbx: where it goes, or 0; keeps rax
+; Copy the reason at rsi to rbx, unless rbx is 0. Preserves rax.
 ctm__copy_reason:
 	test rbx, rbx
 	jz .none
@@ -361,7 +362,7 @@ ctm__copy_reason:
 .none:
 	ret
 
-; a name from rsi to the CTM_NAME_MAX zeros at rdi: CF is set when it does not fit
+; Copy the name at rsi to the zeroed CTM_NAME_MAX bytes at rdi. Sets CF if it does not fit.
 ctm__copy_name:
 	mov ecx, CTM_NAME_MAX
 .next:
@@ -514,7 +515,7 @@ sys_worked:
 .end:
 	ctm__end
 
-; a call with one block: ctm_blocks at rsp, ctm_block behind it
+; Set up a call for one block: ctm_blocks at rsp, followed by a ctm_block.
 %assign ctm__one	ctm_blocks_size
 
 	global sys_put_block:function
@@ -577,7 +578,7 @@ sys_drop_block:
 	call ctm__block
 	ctm__end
 
-; the name at rdi into the block; called, so that the structures are at rsp + 8
+; Copy the name at rdi into the block. This is a subroutine, so the structures are at rsp + 8.
 ctm__name_block:
 	mov rsi, rdi
 	lea rdi, [rsp + 8 + ctm__one + ctm_block.name]
@@ -585,7 +586,7 @@ ctm__name_block:
 	rep movsb
 	ret
 
-; eax: the request; also the reason goes where it belongs. Keeps r8
+; Issue the request in eax and copy out the reason. Preserves r8.
 ctm__block:
 	lea rdx, [rsp + 8]
 	lea rcx, [rdx + ctm__one]

@@ -1,16 +1,16 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; Words in a stretch of bytes, with AVX2 and with string instructions. See words.h for what
-; a word is, words.c for the twin in C.
+; Word counting loops that use AVX2 and string instructions. words.h defines what a word is, and
+; words.c has the equivalent in C.
 ;
-; The AVX2 version has no branch that depends on the data. 64 bytes give two masks:
+; The AVX2 version has no data-dependent branches. It reduces each 64 bytes to two masks:
 ;
-;   W  bytes that make words          V  bytes that are no space: W and what is neutral
+;   W  word characters                V  non-spaces: W and the neutral bytes
 ;
-; Being inside of a word is a carry: a byte of W sets it, a space clears it, a neutral byte
-; passes it on. That is what the adder does with V + W, so one addition finds for all bytes
-; at once whether a word was going on before them (V + W differs from V xor W where a carry
-; came in), and its carry goes on to the next 64. A word begins where W is and no carry.
+; "Inside a word" behaves like a carry: a byte of W generates it, a space clears it, and a neutral
+; byte propagates it. The addition V + W therefore computes this state for all 64 bytes at once. V
+; + W differs from V xor W wherever a carry came in, and the carry out continues into the next 64
+; bytes. A word starts at each byte of W that has no incoming carry.
 
 default rel
 bits 64
@@ -23,7 +23,7 @@ align 64
 
 section .rodata align=64
 
-; by its low four bits, the space that a byte would have to be; no space ends in another
+; Indexed by the low four bits of a byte: the only space character with those bits.
 spaces:		times 2 db 0x20, 0, 0, 0, 0, 0, 0, 0, 0, 9, 10, 11, 12, 13, 0, 0
 ones:		times 32 db 1
 blank:		times 32 db 0x21
@@ -35,7 +35,7 @@ nbsp:		times 32 db 0xa0
 
 section .text
 
-; masks RULE: of the 64 bytes at rdi: V into rcx, W into r11. Uses ymm0 to ymm4, r9.
+; masks RULE: classify the 64 bytes at rdi. V goes to rcx, W to r11. Uses ymm0 to ymm4 and r9.
 %macro MASKS 1
 	vmovdqu ymm0, [rdi]
 	vmovdqu ymm1, [rdi + 32]
@@ -69,8 +69,8 @@ section .text
 %endif
 %endmacro
 
-; begins: adds the words that begin in V (rcx), W (r11) to rax. r10b: the carry, in and out.
-; r9: afterwards, where a carry came in
+; begins: add the words that start in V (rcx) and W (r11) to rax. r10b is the carry, in and out.
+; On exit, r9 has the positions with an incoming carry.
 %macro BEGINS 0
 	mov r9, rcx
 	add r10b, -1
@@ -113,7 +113,7 @@ align 32
 .rest:
 	test esi, esi
 	jz .done
-	; the last bytes, in memory that may be read as a whole
+	; Copy the remaining bytes to a buffer that is safe to read in full.
 	mov r8d, esi
 	mov ecx, esi
 	mov rsi, rdi
@@ -129,7 +129,7 @@ align 32
 	and rcx, r9
 	and r11, r9
 	BEGINS
-	bt r9, r8			; the carry into the first byte that is not there
+	bt r9, r8			; the carry into the first byte past the end
 	setc r10b
 .done:
 	movzx r10d, r10b
@@ -147,8 +147,8 @@ WORDS words_avx2_new, NEW
 ; uint64_t words_scasb(const uint8_t *data, size_t length, uint32_t *in_word,
 ;		       const uint8_t *classes)
 ;
-; scasb looks for one byte, and there are several spaces: so a piece is translated first,
-; every space to 0, what makes words to 1; what is neutral is left out.
+; scasb searches for a single value, but there are several space characters. Each piece is
+; therefore translated first: spaces to 0, word characters to 1, and neutral bytes removed.
 
 %define PIECE	4096
 %define NEUTRAL	2
@@ -162,7 +162,7 @@ FUNC words_scasb
 	mov rbx, rcx
 	mov r8, rsi			; bytes that are left
 	mov rsi, rdi
-	mov r10d, [rdx]			; is a word going on
+	mov r10d, [rdx]			; inside a word?
 	xor r11d, r11d			; words
 .piece:
 	mov r12d, PIECE

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# continuumctl.bash - completion for bash: commands, options, nodes, GPIDs, signals
+# Bash completion for continuumctl: commands, options, nodes, GPIDs and signals.
 #
-# Needs nothing but bash. Nodes and processes are those that the cluster has at the
-# moment; where it cannot be asked, there are none.
+# It does not need the bash-completion package. Nodes and processes come from the live
+# cluster; if the query fails, none are offered.
 
-# The first column of a listing, without its head.
+# Print the first column of a listing, without the heading.
 _continuumctl_column() {
 	local first rest head=true
 
@@ -26,7 +26,7 @@ _continuumctl_nodes() {
 	done
 }
 
-# As kill takes them: without SIG; real-time ones are seldom meant.
+# Print the signal names without SIG. Real-time signals are rarely wanted and are omitted.
 _continuumctl_signals() {
 	local name
 
@@ -40,7 +40,7 @@ _continuumctl_commands="up down join leave reload drain set get genkey status pe
 	wordcount map check version help"
 _continuumctl_settings="accept allow_root blocks_node_mib blocks_owner_mib encrypt family_budget t_high t_low valve watchdog watchdog_contention"
 
-# The options of a command
+# Print the options of a command.
 _continuumctl_options() {
 	case $1 in
 	up) echo -j --json --module ;;
@@ -70,7 +70,7 @@ _continuumctl_options() {
 	echo --help
 }
 
-# What comes after an option: words, or "file"; fails when it takes no value.
+# Print the values of an option, or "file". Fail if the option takes no value.
 _continuumctl_value() {
 	case $1:$2 in
 	up:--module|report:-o|report:--output|report:-r|report:--record|metrics:-o|metrics:--output) echo file ;;
@@ -86,7 +86,7 @@ _continuumctl_value() {
 	esac
 }
 
-# _continuumctl_argument COMMAND NUMBER BEFORE: argument NUMBER (from 0) of a command
+# _continuumctl_argument COMMAND NUMBER BEFORE: print candidates for operand NUMBER (from 0).
 _continuumctl_argument() {
 	case $1:$2 in
 	leave:0) _continuumctl_nodes ;;
@@ -114,7 +114,7 @@ _continuumctl_argument() {
 	esac
 }
 
-# All that goes into COMPREPLY begins with what is there.
+# Add only the candidates that start with the current word to COMPREPLY.
 _continuumctl_reply() {
 	local word
 
@@ -142,7 +142,7 @@ _continuumctl() {
 		if $options && [ "$before" = -- ]; then
 			options=false
 		elif $options && [[ $before == -* ]]; then
-			# a value is not an argument; an unfinished one is completed below
+			# An option value is not an operand. A partial value is completed below.
 			! value=$(_continuumctl_value "$command" "$before") || i=$((i + 1))
 		else
 			options=false arguments=$((arguments + 1))
