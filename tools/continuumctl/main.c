@@ -11,214 +11,279 @@
 
 #define SELECTION_HELP \
 	"  -u, --user USER  all processes of a user\n" \
-	"  --family GPID    that process and all that descend from it\n" \
-	"  --all            all processes; without being root: all of one's own\n"
+	"  --family GPID    that process and all its descendants\n" \
+	"  --all            all processes (for root), or all of your own\n"
 
 #define ACTS	true	/* -j prints an outcome object; see outcome.h */
 #define SHOWS	false	/* the command has its own output format */
 
 static const struct command commands[] = {
-	{ "up", "[-j] [--module FILE] [ADDR[:PORT]...]", "load the module, start the daemon, join the configured seeds",
-	  "  --module FILE   load this file instead of the installed module;\n"
-	  "                  also CONTINUUM_MODULE in the environment\n"
-	  "  ADDR[:PORT]     join the cluster through these nodes, too\n", command_up, ACTS },
-	{ "down", "[-j] [--keep]", "leave the cluster, stop the daemon, unload the module",
+	{ "up", "[-j] [--module FILE] [ADDR[:PORT]...]",
+	  "load the module, start the daemon and join the configured seeds",
+	  "  --module FILE   load FILE instead of the installed module\n"
+	  "                  (default: $CONTINUUM_MODULE)\n"
+	  "  ADDR[:PORT]     also join the cluster through these nodes\n",
+	  command_up, ACTS },
+	{ "down", "[-j] [--keep]",
+	  "leave the cluster, stop the daemon and unload the module",
 	  "  --keep          leave the module loaded\n"
 	  "\n"
-	  "Refuses with a list while processes live here.\n", command_down, ACTS },
+	  "If processes are still running on this node, it lists them and fails.\n",
+	  command_down, ACTS },
 	{ "join", "[-j] ADDR[:PORT]...", "join the cluster through these nodes", NULL, command_join, ACTS },
-	{ "leave", "[-j] [NODE]", "leave the cluster; the node stays up, alone",
-	  "With NODE: forget this peer, which must be dead or have left.\n", command_leave, ACTS },
-	{ "reload", "[-j]", "read continuum.conf and the keys again", NULL, command_reload, ACTS },
-	{ "drain", "[-j] [--force] [off]", "move away what runs here, accept nothing",
-	  "  --force         also processes that are pinned\n"
-	  "  off             no more of that\n"
+	{ "leave", "[-j] [NODE]",
+	  "leave the cluster but keep the node up",
+	  "With NODE, forget that peer instead. It must be dead or have left.\n",
+	  command_leave, ACTS },
+	{ "reload", "[-j]",
+	  "reload continuum.conf and the keys",
+	  NULL, command_reload, ACTS },
+	{ "drain", "[-j] [--force] [off]",
+	  "migrate all processes off this node and accept no new ones",
+	  "  --force         also migrate pinned processes\n"
+	  "  off             stop draining and accept processes again\n"
 	  "\n"
-	  "Names descriptors that stay behind here, says where the processes went, and\n"
-	  "fails with a list when some are left.\n", command_drain, ACTS },
-	{ "set", "[-j] KEY VALUE... | GPID pin|ttl|lease VALUE", "change settings of this node until the next up or reload, or of a process",
-	  "  accept on|off      may processes land here\n"
-	  "  allow_root on|off  may processes of root land here\n"
-	  "  blocks_node_mib N  MiB of blocks that it holds (0: as the module was told, else a\n"
-	  "                     quarter of its memory), and of these ...\n"
-	  "  blocks_owner_mib N   ... for each family and each user (0: the same, else half)\n"
-	  "  encrypt on|off     must be the same in the whole cluster\n"
-	  "  family_budget N    processes of a family that began here, in the cluster (4096)\n"
-	  "  t_high P, t_low P  pressures, 0 to 300: above t_high (180) the node sends a\n"
-	  "                     process away, to one that is below t_low (100)\n"
-	  "  valve on|off       may it do that, or what the watchdog says, by itself\n"
-	  "  watchdog on|off    also when its CPUs are more than 90 % busy, and ...\n"
-	  "  watchdog_contention on|off   ... more tasks are runnable than it has CPUs\n"
+	  "Prints where each process went and which descriptors stay on this node.\n"
+	  "If some processes cannot leave, it lists them and fails.\n",
+	  command_drain, ACTS },
+	{ "set", "[-j] KEY VALUE... | GPID pin|ttl|lease VALUE",
+	  "change settings of this node or of a process",
+	  "Node settings last until the next \"up\" or \"reload\":\n"
+	  "  accept on|off       accept incoming processes\n"
+	  "  allow_root on|off   accept incoming processes of root\n"
+	  "  blocks_node_mib N   block store quota of this node in MiB (0: the module\n"
+	  "                      parameter, or else a quarter of the memory)\n"
+	  "  blocks_owner_mib N  quota for each family and each user in MiB (0: the module\n"
+	  "                      parameter, or else half of the node quota)\n"
+	  "  encrypt on|off      encrypt connections; must be the same on all nodes\n"
+	  "  family_budget N     cluster-wide process limit of a family started here (4096)\n"
+	  "  t_high P, t_low P   pressure thresholds, 0 to 300: a node above t_high (180)\n"
+	  "                      migrates a process to a node below t_low (100)\n"
+	  "  valve on|off        balance the load automatically (thresholds and watchdog)\n"
+	  "  watchdog on|off     also migrate when the CPUs are more than 90 % busy\n"
+	  "  watchdog_contention on|off\n"
+	  "                      the watchdog also requires more runnable tasks than CPUs\n"
 	  "\n"
-	  "  GPID pin on|off    the cluster does not move it by itself\n"
-	  "  GPID ttl N         hops without useful work\n"
-	  "  GPID lease T|off   CPU time without useful work\n", command_set, ACTS },
-	{ "get", "[-j] [KEY] | NAME...", "show the settings of this node, or the content of blocks",
-	  "Of blocks, as cat.\n", command_get, SHOWS },
+	  "Process settings:\n"
+	  "  GPID pin on|off     exclude the process from automatic migration\n"
+	  "  GPID ttl N          hops allowed without useful work\n"
+	  "  GPID lease T|off    CPU time allowed without useful work\n",
+	  command_set, ACTS },
+	{ "get", "[-j] [KEY] | NAME...",
+	  "show the settings of this node, or the content of blocks",
+	  "With block names, it does the same as \"cat\".\n",
+	  command_get, SHOWS },
 	{ "genkey", "", "print a new cluster key", NULL, command_genkey, SHOWS },
-	{ "status", "[-j]", "this node", NULL, command_status, SHOWS },
-	{ "peers", "[-j]", "the other nodes of the cluster", NULL, command_peers, SHOWS },
-	{ "ps", "[-a] [--tree] [-j] [GPID...]", "the processes of the cluster",
-	  "  -a      with those that have ended\n"
-	  "  --tree  with what each consists of: its first process, and what that has forked;\n"
-	  "          PID is on the host, NSPID what they see themselves\n", command_ps, SHOWS },
-	{ "top", "", "nodes, processes and what happens, on a screen",
-	  "  q, Ctrl-C          the end\n"
-	  "  c m t g h o        sort by CPU, memory, CPU time, GPID, host, hops\n"
-	  "  r                  the other way round\n"
-	  "  arrows, page keys  through the processes\n", command_top, SHOWS },
-	{ "events", "[-j] [--since [STREAM:]N]", "what happens, as it happens",
-	  "  -s, --since N  first those behind number N, as far as the module keeps them\n"
-	  "                 (1,024); 0: all of these. STREAM, as -j has it: if the module was\n"
-	  "                 loaded anew since then, that is told\n"
+	{ "status", "[-j]",
+	  "show the state of this node",
+	  NULL, command_status, SHOWS },
+	{ "peers", "[-j]",
+	  "list the other nodes of the cluster",
+	  NULL, command_peers, SHOWS },
+	{ "ps", "[-a] [--tree] [-j] [GPID...]",
+	  "list the processes of the cluster",
+	  "  -a      include processes that have ended\n"
+	  "  --tree  show the members of each: its first process and the descendants;\n"
+	  "          PID is the pid on the host, NSPID the pid that a member sees itself\n",
+	  command_ps, SHOWS },
+	{ "top", "",
+	  "show nodes, processes and events on a live screen",
+	  "  q, Ctrl-C          quit\n"
+	  "  c m t g h o        sort by CPU, memory, CPU time, GPID, host or hops\n"
+	  "  r                  reverse the sort order\n"
+	  "  arrows, page keys  scroll through the processes\n",
+	  command_top, SHOWS },
+	{ "events", "[-j] [--since [STREAM:]N]",
+	  "print cluster events as they happen",
+	  "  -s, --since N  first replay the events after number N from the module's history\n"
+	  "                 (the last 1,024); 0 replays all of it. With STREAM, as printed\n"
+	  "                 by -j, a reload of the module since then is reported\n"
 	  "\n"
-	  "A line an event, until Ctrl-C: moves that begin here, ends of processes that are\n"
-	  "at home here, changes of peers, as this node learns of them.  -j: a JSON object a\n"
-	  "line.  \"missed\" says which are lost.\n",
+	  "Prints one line per event until Ctrl-C: migrations from this node, exits of\n"
+	  "processes whose home is this node, and state changes of peers. With -j, each line\n"
+	  "is a JSON object. A \"missed\" event reports that events were lost.\n",
 	  command_events, SHOWS },
-	{ "trace", "[-j] [-d TIME] [-n MOVES] [GPID]", "what moves, signals and ticks cost, in histograms",
-	  "  -d, --duration TIME  so long: 10s, 5m; else until Ctrl-C\n"
-	  "  -n, --moves N        until so many moves were done, that leave or land here\n"
-	  "  GPID                 only of this process\n"
+	{ "trace", "[-j] [-d TIME] [-n MOVES] [GPID]",
+	  "measure migrations, signals and ticks, and print histograms",
+	  "  -d, --duration TIME  stop after TIME, such as 10s or 5m (default: at Ctrl-C)\n"
+	  "  -n, --moves N        stop after N migrations from or to this node\n"
+	  "  GPID                 trace only this process\n"
 	  "\n"
-	  "Of what happens on this node: a line for each move, with the time of each of its\n"
-	  "phases, and at the end histograms of them all.  Needs root, and a kernel with BTF.\n",
+	  "Prints the duration of each phase of each migration on this node, and histograms\n"
+	  "at the end. Requires root and a kernel with BTF.\n",
 	  command_trace, SHOWS },
-	{ "metrics", "[-p] [-o FILE]", "this node and its peers, for Prometheus",
-	  "  -p, --processes    a line, too, for each process that is here\n"
-	  "  -o, --output FILE  into this file, which is replaced as a whole\n"
+	{ "metrics", "[-p] [-o FILE]",
+	  "print Prometheus metrics of this node and its peers",
+	  "  -p, --processes    include metrics for each process on this node\n"
+	  "  -o, --output FILE  replace FILE atomically instead of printing\n"
 	  "\n"
-	  "The text exposition format.  A node that is down is continuum_up 0, no failure.\n",
+	  "Uses the text exposition format. A node that is down is not an error: it is\n"
+	  "reported as continuum_up 0.\n",
 	  command_metrics, SHOWS },
-	{ "report", "[-d TIME] [-o FILE] [-r FILE] [RECORD...]", "a picture of what happened (SVG)",
-	  "  -d, --duration TIME  watch so long: 10s, 5m; else until Ctrl-C\n"
-	  "  -o, --output FILE    the picture; else on standard output\n"
-	  "  -r, --record FILE    what it was made of, too, as JSON lines\n"
-	  "  RECORD               do not watch, draw this: of --record, or of events -j, which\n"
-	  "                       has no loads; -: standard input\n"
+	{ "report", "[-d TIME] [-o FILE] [-r FILE] [RECORD...]",
+	  "draw a timeline of the cluster as SVG",
+	  "  -d, --duration TIME  watch for TIME, such as 10s or 5m (default: until Ctrl-C)\n"
+	  "  -o, --output FILE    write the SVG to FILE instead of standard output\n"
+	  "  -r, --record FILE    also save the data to FILE as JSON lines\n"
+	  "  RECORD               draw saved data instead of watching: a file from --record,\n"
+	  "                       or from \"events -j\" (no load graphs); - is standard input\n"
 	  "\n"
-	  "The load of each node, and processes as lines that go from node to node.  Moves\n"
-	  "and signals that this node is not told of show within a second, or not.\n", command_report, SHOWS },
+	  "Shows the load of each node, and each process as a line from node to node. This\n"
+	  "node is not notified of everything: other migrations appear within a second, and\n"
+	  "other signals may be missing.\n",
+	  command_report, SHOWS },
 	{ "run", "[--to NODE] [--pin] [--ttl N] [--lease T] [--linger] [--ipc] [--home-fs]\n                           [--own-sockets] [-d [-j]] [--] COMMAND...",
-	  "start a process",
-	  "  --to NODE     move it there at once (a node, any)\n"
-	  "  --pin         the cluster does not move it by itself\n"
-	  "  --ttl N       hops without useful work (32)\n"
-	  "  --lease T     CPU time without useful work: 500ms, 10s, 5m, 1h\n"
-	  "  --linger      what the command leaves behind lives on after it\n"
-	  "  --ipc         it has System V shared memory and semaphores, and a /dev/shm, of its\n"
-	  "                own, which move\n"
-	  "  --own-sockets unix sockets that it binds are for itself, and move; else they\n"
-	  "                stay here, for the programs of this node\n"
-	  "  --home-fs     paths are those of this node, wherever it is moved\n"
-	  "  -d, --detach  do not wait: print the GPID; input is /dev/null, output that\n"
-	  "                would go to the terminal or a pipe goes to \"logs\"\n"
-	  "  -j, --json    with -d: the GPID as JSON\n"
+	  "start a command as a Continuum process",
+	  "  --to NODE     migrate it immediately to NODE, or to \"any\" node\n"
+	  "  --pin         exclude it from automatic migration\n"
+	  "  --ttl N       hops allowed without useful work (32)\n"
+	  "  --lease T     CPU time allowed without useful work: 500ms, 10s, 5m, 1h\n"
+	  "  --linger      let its descendants keep running after the command exits\n"
+	  "  --ipc         give it private System V shared memory and semaphores and a\n"
+	  "                private /dev/shm, which migrate with it\n"
+	  "  --own-sockets make the unix sockets that it binds private, so that they migrate\n"
+	  "                with it; by default they stay here for local programs\n"
+	  "  --home-fs     resolve its paths on this node, wherever it runs\n"
+	  "  -d, --detach  print the GPID and do not wait; input is /dev/null, and output to\n"
+	  "                a terminal or pipe goes to a log (see \"logs\")\n"
+	  "  -j, --json    with -d, print the GPID as JSON\n"
 	  "\n"
-	  "The exit status is the command's, 128+N for signal N, 125 when Continuum\n"
-	  "failed, 126 and 127 when the command could not be executed or found.\n", command_run, SHOWS },
-	{ "migrate", "[-j] [--cluster] GPID [NODE|any|home]", "move a process",
-	  "  --cluster   count it as a hop that the cluster decided: for schedulers (root)\n"
+	  "The exit status is that of the command, or 128+N if signal N killed it. It is 125\n"
+	  "if Continuum failed, 126 if the command cannot be executed, 127 if it is not found.\n",
+	  command_run, SHOWS },
+	{ "migrate", "[-j] [--cluster] GPID [NODE|any|home]",
+	  "migrate a process to another node",
+	  "  --cluster   count it as an automatic hop; for external schedulers (root only)\n"
 	  "\n"
-	  "Prints GPID NODE downtime_us=N total_us=N bytes=N when it runs at its new host.\n",
+	  "When the process is running on the destination, it prints\n"
+	  "GPID NODE downtime_us=N total_us=N bytes=N.\n",
 	  command_migrate, SHOWS },
 	{ "kill", "[-j] [-s SIG] [-u USER] [--family GPID] [--all] [GPID...]",
-	  "send a signal to processes, wherever they are",
-	  "  -s SIG           name or number (TERM); 0 only checks\n"
+	  "send a signal to processes on any node",
+	  "  -s SIG           signal name or number (TERM); 0 only checks that they exist\n"
 	  SELECTION_HELP
 	  "\n"
-	  "Fails with \"unconfirmed\" when no acknowledgement comes within 10 s: it may or\n"
-	  "may not have arrived.\n", command_kill, ACTS },
-	{ "wait", "[-j] GPID", "wait for the end of a process",
-	  "The exit status is the process's, as that of run.\n", command_wait, SHOWS },
-	{ "explain", "[-j] GPID [NODE]", "what would stop or slow a move", NULL, command_explain, SHOWS },
+	  "Fails with \"unconfirmed\" if no acknowledgement arrives within 10 s. The signal may\n"
+	  "or may not have been delivered in that case.\n",
+	  command_kill, ACTS },
+	{ "wait", "[-j] GPID",
+	  "wait for a process to end",
+	  "Exits with the status of the process, in the same way as \"run\".\n",
+	  command_wait, SHOWS },
+	{ "explain", "[-j] GPID [NODE]",
+	  "show what would prevent or slow down a migration",
+	  NULL, command_explain, SHOWS },
 	{ "suspend", "[-j] [-u USER] [--family GPID] [--all] [GPID...]", "freeze processes",
 	  SELECTION_HELP, command_suspend, ACTS },
-	{ "resume", "[-j] [-u USER] [--family GPID] [--all] [GPID...]", "let suspended processes go on",
+	{ "resume", "[-j] [-u USER] [--family GPID] [--all] [GPID...]",
+	  "resume suspended processes",
 	  SELECTION_HELP, command_resume, ACTS },
-	{ "recover", "[-j] GPID", "end a limbo: this copy is the one that counts",
-	  "For a process that ps shows in limbo: its host was lost in the middle of a move,\n"
-	  "or does not answer. The copy at the source runs on from where it was stopped; if\n"
-	  "the source does not answer, the one that has landed does; if there is none, the\n"
-	  "process ends as \"host lost\". Work done elsewhere since then may be done twice:\n"
-	  "first try to bring back the node that does not answer.\n", command_recover, ACTS },
-	{ "checkpoint", "[-j] GPID FILE | GPID --blocks", "keep a process in a file, or in the cluster",
-	  "  --blocks  in blocks of the cluster: prints an id for restore --blocks, image --blocks\n"
-	  "            and drop --checkpoint. They are pinned by the caller's user until then\n"
+	{ "recover", "[-j] GPID",
+	  "resolve a process that is in limbo",
+	  "A process is in limbo if its host was lost during a migration or does not answer.\n"
+	  "The copy on the source resumes where it was frozen. If the source does not answer,\n"
+	  "the copy on the destination runs instead. If there is none, the process ends as\n"
+	  "\"host lost\". Work done elsewhere in the meantime may be repeated, so first try to\n"
+	  "bring back the node that does not answer.\n",
+	  command_recover, ACTS },
+	{ "checkpoint", "[-j] GPID FILE | GPID --blocks",
+	  "save a process to a file or to the block store",
+	  "  --blocks  save it in the block store and print an id for restore --blocks,\n"
+	  "            image --blocks and drop --checkpoint; the blocks stay pinned for the\n"
+	  "            calling user until they are dropped\n"
 	  "\n"
-	  "The process runs on. FILE is written whole or not at all; who can read it can read\n"
-	  "the memory of the process. Open files are named in it, not kept (but for removed ones): they have to be\n"
-	  "there when it is restored. Run it on the node that has the process.\n", command_checkpoint, ACTS },
-	{ "restore", "[--as-new] [-d [-j]] FILE | --blocks ID", "a process of a checkpoint runs on",
-	  "  --blocks ID   of one that checkpoint --blocks has made, on any node\n"
-	  "  --as-new      another process, with a GPID of its own, even if the first one lives\n"
-	  "  -d, --detach  do not wait: print the GPID; input is /dev/null, output that went to\n"
-	  "                a terminal or a pipe goes to \"logs\"\n"
-	  "  -j, --json    with -d: the GPID as JSON\n"
+	  "Run this on the node that hosts the process. The process keeps running. FILE is\n"
+	  "replaced atomically, and anyone who can read it can read the memory of the process.\n"
+	  "Open files, except deleted ones, are saved by path and must exist at restore time.\n",
+	  command_checkpoint, ACTS },
+	{ "restore", "[--as-new] [-d [-j]] FILE | --blocks ID",
+	  "start a process from a checkpoint",
+	  "  --blocks ID   restore a checkpoint made with checkpoint --blocks on any node\n"
+	  "  --as-new      give it a new GPID; this works while the original still runs\n"
+	  "  -d, --detach  print the GPID and do not wait; input is /dev/null, and output to\n"
+	  "                a terminal or pipe goes to a log (see \"logs\")\n"
+	  "  -j, --json    with -d, print the GPID as JSON\n"
 	  "\n"
-	  "Its home is this node, its streams are those of this command where they were a\n"
-	  "pipe or a terminal. The exit status is that of the process, 125 when Continuum failed.\n",
+	  "This node becomes its home. Standard streams that were pipes or terminals are\n"
+	  "connected to those of this command. The exit status is that of the process, or 125\n"
+	  "if Continuum failed.\n",
 	  command_restore, SHOWS },
-	{ "image", "[-j] FILE | --blocks ID", "is a checkpoint whole, and what is in it", NULL, command_image, SHOWS },
-	{ "logs", "GPID", "what a process that was started with run -d has written", NULL,
-	  command_logs, SHOWS },
+	{ "image", "[-j] FILE | --blocks ID",
+	  "verify a checkpoint and show its contents",
+	  NULL, command_image, SHOWS },
+	{ "logs", "GPID",
+	  "print the output of a process started with run -d",
+	  NULL, command_logs, SHOWS },
 	{ "put", "[-j] [--copies N] [--chunk SIZE] [--family] FILE...",
-	  "store files as blocks in the cluster, and print their names",
-	  "  --copies N     nodes that hold each block (2)\n"
-	  "  --chunk SIZE   cut files into blocks of that size: 64K, 1M; without it a file is\n"
-	  "                 one block, of up to 4 MiB\n"
-	  "  --family       they belong to the process in which this runs, and go with it;\n"
-	  "                 else they are pinned by the caller's user until drop\n"
+	  "store files as blocks in the cluster and print their names",
+	  "  --copies N     number of nodes that hold each block (2)\n"
+	  "  --chunk SIZE   split files into blocks of SIZE, such as 64K or 1M; by default\n"
+	  "                 each file is one block of up to 4 MiB\n"
+	  "  --family       make the calling process's family the owner, so that the blocks\n"
+	  "                 end with it; by default they are pinned for the user until \"drop\"\n"
 	  "\n"
 	  "FILE - is standard input. The name of a block is the BLAKE2s hash of its content.\n",
 	  command_put, SHOWS },
-	{ "cat", "NAME...", "the content of blocks, one after another", NULL, command_cat, SHOWS },
-	{ "pin", "[-j] [--copies N] NAME...", "keep blocks until drop, whoever else owns them", NULL, command_pin, ACTS },
-	{ "drop", "[-j] [--family | --all] [--checkpoint] NAME...", "give up what put and pin keep for this user",
-	  "  --family       what the process in which this runs owns\n"
-	  "  --all          whoever owns it (root)\n"
-	  "  --checkpoint   each NAME is the id of one: all of its blocks\n"
+	{ "cat", "NAME...",
+	  "print the content of blocks",
+	  NULL, command_cat, SHOWS },
+	{ "pin", "[-j] [--copies N] NAME...",
+	  "keep blocks for this user until they are dropped",
+	  NULL, command_pin, ACTS },
+	{ "drop", "[-j] [--family | --all] [--checkpoint] NAME...",
+	  "release blocks that this user has stored or pinned",
+	  "  --family       release them for the calling process's family instead\n"
+	  "  --all          release them for all owners (root only)\n"
+	  "  --checkpoint   each NAME is a checkpoint id; release all of its blocks\n"
 	  "\n"
-	  "A block is gone when nobody owns it any more.\n", command_drop, ACTS },
-	{ "locate", "[-j] NAME", "the nodes that hold a block", NULL, command_locate, SHOWS },
-	{ "blocks", "[-j] [--list [--node NODE]]", "what the nodes hold of blocks, or which blocks there are",
-	  "  -l, --list     the blocks that the caller may read, root: all\n"
-	  "  --node NODE    those of which this node has a copy\n"
+	  "A block is deleted when it has no owner left.\n",
+	  command_drop, ACTS },
+	{ "locate", "[-j] NAME",
+	  "list the nodes that hold a block",
+	  NULL, command_locate, SHOWS },
+	{ "blocks", "[-j] [--list [--node NODE]]",
+	  "show block store usage, or list blocks",
+	  "  -l, --list     list the blocks that the caller may read (root: all)\n"
+	  "  --node NODE    list only the blocks that have a copy on NODE\n"
 	  "\n"
-	  "A block of the list has its size, the NODES that hold it, the processes that it goes\n"
-	  "with (FAMILY), and the users that have PINNED it: each of these may drop it.\n"
+	  "The list shows the size of each block, the NODES that hold it, and its owners:\n"
+	  "families (FAMILY) and users (PINNED). Each owner can drop it.\n"
 	  "\n"
-	  "USED counts whole pages, QUOTA is for all blocks of a node, OWNER of that for each\n"
-	  "family and each user. UNDER: blocks that a node which should hold them does not,\n"
-	  "yet. MOVING: being sent or received. COPIED, DROPPED: by repair and rebalancing.\n",
+	  "In the usage table, USED counts whole pages. QUOTA is the limit of the node, and\n"
+	  "OWNER the limit for each family and each user. UNDER counts blocks that still lack\n"
+	  "a copy, and MOVING counts blocks that are being sent or received.\n",
 	  command_blocks, SHOWS },
 	{ "wordcount", "[-v] [-j] [--chunk SIZE] [--workers N] [--timeout T] FILE",
-	  "count the words of a file, all over the cluster",
-	  "  --chunk SIZE   of the blocks into which the file is cut (1M), up to 4M\n"
-	  "  --workers N    processes that count them (1000), up to 4096\n"
-	  "  --timeout T    a worker that takes longer is destroyed, and its work done by\n"
-	  "                 another (5m): 500ms, 10s, 5m, 1h\n"
-	  "  -v, --verbose  on standard error, the time of each phase and each node's share\n"
+	  "count the words of a file in parallel on the cluster",
+	  "  --chunk SIZE   size of the blocks that the file is split into (1M), up to 4M\n"
+	  "  --workers N    number of worker processes (1000), up to 4096\n"
+	  "  --timeout T    destroy a worker that takes longer and give its job to another\n"
+	  "                 (5m): 500ms, 10s, 5m, 1h\n"
+	  "  -v, --verbose  print statistics per phase and per node on standard error\n"
 	  "\n"
-	  "Prints what \"wc -w FILE\" prints in the C locale. FILE - is standard input.\n",
+	  "The output is that of \"wc -w FILE\" in the C locale. FILE - is standard input.\n",
 	  command_wordcount, SHOWS },
 	{ "map", "[-v] --command CMD [--chunk SIZE] [--workers N] [--timeout T] FILE",
-	  "run a command over the pieces of a file, all over the cluster",
-	  "  --command CMD  run by a shell for each piece, which is its standard input\n"
-	  "  --chunk SIZE   of a piece (1M), up to 4M; it ends with a line, and is longer\n"
-	  "                 where a line is, up to 4 MiB\n"
-	  "  --workers N    processes that share the pieces (100), up to 4096\n"
-	  "  --timeout T    a worker that takes longer is destroyed, and its work done by\n"
-	  "                 another (never): 500ms, 10s, 5m, 1h\n"
-	  "  -v, --verbose  on standard error, the time of each phase and each node's share\n"
+	  "run a command on the chunks of a file in parallel on the cluster",
+	  "  --command CMD  shell command to run with each chunk as its standard input\n"
+	  "  --chunk SIZE   chunk size (1M), up to 4M; chunks end at a newline and can grow\n"
+	  "                 to 4 MiB for a long line\n"
+	  "  --workers N    number of worker processes (100), up to 4096\n"
+	  "  --timeout T    destroy a worker that takes longer and give its job to another\n"
+	  "                 (default: no limit): 500ms, 10s, 5m, 1h\n"
+	  "  -v, --verbose  print statistics per phase and per node on standard error\n"
 	  "\n"
-	  "Prints what the commands put out, in the order of the file. What they write to\n"
-	  "standard error follows a line that names the piece; CONTINUUM_CHUNK is its number.\n"
-	  "The exit status is the highest of the commands (a grep that finds nothing in one of\n"
-	  "the pieces: 1), 125 when Continuum failed. A command whose node dies runs again.\n",
+	  "Prints the output of the commands in file order. Their standard error follows a line\n"
+	  "that names the chunk. $CONTINUUM_CHUNK is the number of the chunk. A command runs\n"
+	  "again if its node dies. The exit status is 125 if Continuum failed, else the highest\n"
+	  "status of the commands (so 1 if grep finds nothing in one chunk).\n",
 	  command_map, SHOWS },
-	{ "check", "[-j]", "is this machine fit to be a node", NULL, command_check, SHOWS },
-	{ "version", "[-j]", "of this program and of the module", NULL, command_version, SHOWS },
+	{ "check", "[-j]",
+	  "check that this machine can be a node",
+	  NULL, command_check, SHOWS },
+	{ "version", "[-j]",
+	  "show the versions of this program and of the module",
+	  NULL, command_version, SHOWS },
 };
 
 #define COMMANDS	(sizeof(commands) / sizeof(commands[0]))
@@ -228,7 +293,7 @@ static void print_usage(FILE *to)
 	fputs("usage: continuumctl COMMAND [ARGUMENT...]\n\n", to);
 	for (size_t i = 0; i < COMMANDS; i++)
 		fprintf(to, "  %-10s %s\n", commands[i].name, commands[i].summary);
-	fputs("\n\"continuumctl COMMAND --help\" says more. -j, --json gives JSON.\n"
+	fputs("\n\"continuumctl COMMAND --help\" describes a command. -j, --json prints JSON.\n"
 	      "Options may follow operands, except in run. \"--\" ends the options.\n", to);
 }
 
@@ -246,10 +311,10 @@ static int unknown_command(const char *name)
 
 	for (size_t i = 0; i < COMMANDS; i++)
 		nearest_try(&nearest, commands[i].name);
-	fprintf(stderr, "continuumctl: no command \"%s\"", name);
+	fprintf(stderr, "continuumctl: unknown command \"%s\"", name);
 	if (nearest.best)
 		fprintf(stderr, "; did you mean \"%s\"?", nearest.best);
-	fputs("\n\"continuumctl --help\" lists them.\n", stderr);
+	fputs("\n\"continuumctl --help\" lists the commands.\n", stderr);
 	return USAGE;
 }
 

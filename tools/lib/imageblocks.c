@@ -27,7 +27,7 @@ static uint64_t index_sum(struct image_index *index)
 
 static const char *describe_error(int error, const char *reason)
 {
-	return reason[0] ? reason : error == -ENETDOWN ? "the node is not up (continuumctl up)" :
+	return reason[0] ? reason : error == -ENETDOWN ? "the node is not up (run continuumctl up)" :
 	       strerror(-error);
 }
 
@@ -122,7 +122,7 @@ static int blocks_write(struct image_place *p, const void *from, size_t length, 
 
 		part = part < length ? part : length;
 		if (number >= IMAGE_PIECES_MAX)
-			return image_place_bad(p, -EFBIG, "it is too large for an index");
+			return image_place_bad(p, -EFBIG, "the checkpoint is too large for the block store");
 		if (number && number != b->current) {
 			error = number == b->current + 1ull ? next_block(b, (uint32_t)number) :
 				image_place_bad(p, -ESPIPE, "%s", strerror(ESPIPE));
@@ -153,7 +153,7 @@ int image_blocks_create(struct image_blocks *b, int device)
 	if (!b->first)
 		return image_place_bad(&b->place, -ENOMEM, "%s", strerror(ENOMEM));
 	if (getrandom(b->index->own_id, sizeof(b->index->own_id), 0) != sizeof(b->index->own_id))
-		return image_place_bad(&b->place, -EIO, "no random numbers");
+		return image_place_bad(&b->place, -EIO, "cannot get random bytes");
 	return 0;
 }
 
@@ -271,7 +271,7 @@ static int get_piece(struct image_blocks *b, uint32_t number)
 		return error;
 	if (length != sizeof(*piece) + piece_length(b->index, number) || piece->number != number ||
 	    memcmp(piece->own_id, b->index->own_id, sizeof(piece->own_id)))
-		return image_place_bad(&b->place, -EBADMSG, "%s: it is none of this checkpoint's", what);
+		return image_place_bad(&b->place, -EBADMSG, "%s: the block does not belong to this checkpoint", what);
 	b->current = number;
 	return 0;
 }
@@ -306,16 +306,16 @@ static int check_index(struct image_blocks *b, uint32_t length)
 	uint64_t pieces;
 
 	if (length < sizeof(*index) || memcmp(index->magic, IMAGE_INDEX_MAGIC, sizeof(index->magic)))
-		return image_place_bad(&b->place, -EBADMSG, "it is no checkpoint's index");
+		return image_place_bad(&b->place, -EBADMSG, "the block is not a checkpoint index");
 	if (index->version != IMAGE_INDEX_VERSION)
 		return image_place_bad(&b->place, -EBADMSG,
-				       "its index is of version %u of the format, this program knows %u",
+				       "its index has format version %u, but this program supports %u",
 				       index->version, IMAGE_INDEX_VERSION);
 	pieces = index->length / IMAGE_PIECE_MAX + !!(index->length % IMAGE_PIECE_MAX);
 	if (index->size != sizeof(*index) || index->piece != IMAGE_PIECE_MAX || !index->count ||
 	    index->count > IMAGE_PIECES_MAX || index->count != pieces ||
 	    length != sizeof(*index) + (size_t)index->count * CTM_BLOCK_NAME)
-		return image_place_bad(&b->place, -EBADMSG, "its index makes no sense");
+		return image_place_bad(&b->place, -EBADMSG, "its index is invalid");
 	if (index->sum != index_sum(index))
 		return image_place_bad(&b->place, -EBADMSG, "its index is damaged");
 	return 0;

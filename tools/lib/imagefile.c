@@ -220,20 +220,20 @@ static int check_head(struct image_reader *r)
 	const struct image_head *h = &r->head;
 
 	if (memcmp(h->magic, IMAGE_FILE_MAGIC, sizeof(h->magic)))
-		return reader_error(r, -EBADMSG, "it is no checkpoint");
+		return reader_error(r, -EBADMSG, "it is not a checkpoint");
 	if (h->version != IMAGE_FILE_VERSION)
-		return reader_error(r, -EBADMSG, "it is of version %u of the format, this program knows %u",
+		return reader_error(r, -EBADMSG, "it has format version %u, but this program supports %u",
 			   h->version, IMAGE_FILE_VERSION);
 	if (h->size != sizeof(*h) || h->sum != image_sum(h, SUMMED))
-		return reader_error(r, -EBADMSG, "its head is damaged");
+		return reader_error(r, -EBADMSG, "its header is damaged");
 	if (!is_text(h->comm, sizeof(h->comm)) || !is_text(h->home, sizeof(h->home)) ||
 	    !is_text(h->host, sizeof(h->host)) || !is_text(h->kernel, sizeof(h->kernel)) ||
 	    !is_text(h->machine, sizeof(h->machine)) || h->abi_len > sizeof(h->abi) || !h->gpid)
-		return reader_error(r, -EBADMSG, "its head makes no sense");
+		return reader_error(r, -EBADMSG, "its header is invalid");
 	if (strcmp(h->machine, IMAGE_MACHINE))
 		return reader_error(r, -EBADMSG, "it was made on another CPU (%s)", h->machine);
 	if (h->image_version != CTM_IMAGE_VERSION)
-		return reader_error(r, -EBADMSG, "its image is of version %u, this program knows %u",
+		return reader_error(r, -EBADMSG, "its image has version %u, but this program supports %u",
 			   h->image_version, CTM_IMAGE_VERSION);
 	return 0;
 }
@@ -247,9 +247,9 @@ static int check_size(struct image_reader *r)
 	if (error)
 		return reader_error(r, error, "%s", r->place->why);
 	if (h->records > IMAGE_RECORDS_MAX || h->bytes > INT64_MAX / 2)
-		return reader_error(r, -EBADMSG, "its head makes no sense");
+		return reader_error(r, -EBADMSG, "its header is invalid");
 	if (size != sizeof(*h) + h->bytes + h->records * sizeof(*r->table))
-		return reader_error(r, -EBADMSG, "it is cut short, or something was added");
+		return reader_error(r, -EBADMSG, "it is cut short or has extra data at the end");
 	return 0;
 }
 
@@ -262,12 +262,12 @@ static int check_table(struct image_reader *r)
 
 		if (entry->length < sizeof(struct ctm_rec) || entry->length > CTM_REC_MAX ||
 		    entry->pages > CTM_PAGES_MAX)
-			return reader_error(r, -EBADMSG, "record %llu: its length", (unsigned long long)i);
+			return reader_error(r, -EBADMSG, "record %llu: invalid length", (unsigned long long)i);
 		bytes += entry->length + (uint64_t)entry->pages * CTM_PAGE;
 		pages += entry->pages;
 	}
 	if (bytes != r->head.bytes || pages != r->head.pages)
-		return reader_error(r, -EBADMSG, "its table and its head differ");
+		return reader_error(r, -EBADMSG, "its table does not match its header");
 	return 0;
 }
 
@@ -312,11 +312,11 @@ static int check_record(struct image_reader *r, const struct ctm_rec *rec, const
 	if (image_sum(rec, entry->length) != entry->sum)
 		return reader_error(r, -EBADMSG, "record %llu is damaged", nr);
 	if (rec->len != entry->length - sizeof(*rec) || rec->type == CTM_REC_ABORT)
-		return reader_error(r, -EBADMSG, "record %llu: not one of a checkpoint", nr);
+		return reader_error(r, -EBADMSG, "record %llu: not valid in a checkpoint", nr);
 	if (ctm_image_check(&r->check, rec, entry->length, &why))
 		return reader_error(r, -EBADMSG, "record %llu: %s", nr, why);
 	if (entry->pages != (rec->type == CTM_REC_PAGES ? pages->count : 0))
-		return reader_error(r, -EBADMSG, "record %llu: its pages", nr);
+		return reader_error(r, -EBADMSG, "record %llu: wrong number of pages", nr);
 	return 0;
 }
 
@@ -326,7 +326,7 @@ int image_next(struct image_reader *r, void *buffer)
 	int error;
 
 	if (r->next == r->head.records)
-		return r->check.ended ? 0 : reader_error(r, -EBADMSG, "it has no end");
+		return r->check.ended ? 0 : reader_error(r, -EBADMSG, "it has no end record");
 	error = read_at(r, buffer, entry->length, sizeof(r->head) + r->at);
 	if (!error)
 		error = check_record(r, buffer, entry);
@@ -334,7 +334,7 @@ int image_next(struct image_reader *r, void *buffer)
 		return error;
 	if (!r->next && ((const struct ctm_rec_head *)((struct ctm_rec *)buffer + 1))->gpid !=
 			r->head.gpid)
-		return reader_error(r, -EBADMSG, "its image is of another process");
+		return reader_error(r, -EBADMSG, "its image belongs to another process than its header");
 	r->at += entry->length + (uint64_t)entry->pages * CTM_PAGE;
 	r->next++;
 	return 1;

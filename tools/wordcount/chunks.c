@@ -313,7 +313,7 @@ int chunks_again(struct chunks *c, uint32_t index)
 	int error, done;
 
 	if (!c->seekable || c->repaired++ > AGAIN_MAX)
-		return report_error(c, -EIO, "a block of it got lost");
+		return report_error(c, -EIO, "one of its blocks was lost and cannot be stored again");
 	error = reopen(c);
 	if (error)
 		return error;
@@ -324,7 +324,7 @@ int chunks_again(struct chunks *c, uint32_t index)
 	if (pread(c->fd, data, chunk->length, (off_t)chunk->at) != (ssize_t)chunk->length)
 		error = report_error(c, -ESTALE, "changed while it was read");
 	else if ((done = put_blocks(c, &block, 1)) != 1)
-		error = done < 0 ? done : report_error(c, -ENOSPC, "no room in the cluster for a block of it that got lost");
+		error = done < 0 ? done : report_error(c, -ENOSPC, "no room in the cluster to store a lost block again");
 	else if (memcmp(block.name, chunk->name, CTM_BLOCK_NAME))
 		error = report_error(c, -ESTALE, "changed while it was read");
 	munmap(data, CTM_BLOCK_MAX);

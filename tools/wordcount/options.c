@@ -26,7 +26,7 @@ int options_parse(struct options *o, int argc, char **argv)
 	    parse_number(argv[2], 1, CTM_FORK_MAX, &workers) ||
 	    parse_number(argv[3], 0, UINT64_MAX / 1000000, &o->timeout_ms) ||
 	    parse_number(argv[4], 1, UINT64_MAX, &o->room)) {
-		fputs("started by continuumctl wordcount and continuumctl map, not by hand\n", stderr);
+		fputs("this is an internal program; use continuumctl wordcount or continuumctl map\n", stderr);
 		return -EINVAL;
 	}
 	o->chunk = (uint32_t)chunk;

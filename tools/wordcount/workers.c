@@ -240,7 +240,7 @@ static const char *end_text(const struct ctm_wait *record)
 {
 	static const char *const ends[] = {
 		[CTM_END_EXIT] = "it ended without a result", [CTM_END_SIGNAL] = "killed by a signal",
-		[CTM_END_HOST_LOST] = "its host was lost", [CTM_END_TTL] = "its time to live was over",
+		[CTM_END_HOST_LOST] = "its host was lost", [CTM_END_TTL] = "its time to live expired",
 		[CTM_END_LEASE] = "its lease ran out", [CTM_END_DESTROYED] = "destroyed",
 	};
 
@@ -324,7 +324,7 @@ static int abandon_node(struct crew *crew, uint32_t node)
 			error = abandon_worker(crew, &crew->workers[i], "its node does not answer");
 			count++;
 		}
-	voice_tell("a node does not answer: what its %u workers had to do is done by others", count);
+	voice_tell("a node does not answer: the jobs of its %u workers are given to others", count);
 	return error;
 }
 
@@ -371,7 +371,7 @@ static void hint_at_timeout(struct crew *crew)
 	if (crew->hinted || !crew->running || clock_ns() - crew->last_end < LONG_SILENCE)
 		return;
 	crew->hinted = true;
-	voice_tell("no worker has ended for %llu minutes; with --timeout T, what one that hangs had to do is done by another",
+	voice_tell("no worker has ended for %llu minutes; use --timeout T to give the jobs of hung workers to others",
 		   LONG_SILENCE / SEC / 60);
 }
 
@@ -389,7 +389,7 @@ static int destroy_overdue(struct crew *crew)
 
 		if (worker->gone || now - worker->since < crew->timeout_ns)
 			continue;
-		voice_tell("a worker has not answered for %llu s: it is destroyed, and its work done by another",
+		voice_tell("a worker has not answered for %llu s: it is destroyed, and its job is given to another",
 			   (unsigned long long)((now - worker->since) / SEC));
 		continuum_destroy(crew->device, worker->gpid, NULL);
 		error = abandon_worker(crew, worker, "it did not answer in time");

@@ -243,10 +243,10 @@ test_image_spoilt() {
 	spoil "$bad" 'f[len(f) // 2] ^= 1' && refused n1 'damaged' "$bad" || return
 	spoil "$bad" 'del f[-100:]' && refused n1 'cut short' "$bad" || return
 	spoil "$bad" 'del f[100:]' && refused n1 'cut short' "$bad" || return
-	spoil "$bad" 'f += b"x"' && refused n1 'something was added' "$bad" || return
-	spoil "$bad" 'f[0:4] = b"\x7fELF"' && refused n1 'no checkpoint' "$bad" || return
-	spoil "$bad" 'f[8] = 9' && refused n1 'version 9 of the format' "$bad" || return
-	spoil "$bad" 'f[40] ^= 1' && refused n1 'head is damaged' "$bad" || return
+	spoil "$bad" 'f += b"x"' && refused n1 'extra data at the end' "$bad" || return
+	spoil "$bad" 'f[0:4] = b"\x7fELF"' && refused n1 'not a checkpoint' "$bad" || return
+	spoil "$bad" 'f[8] = 9' && refused n1 'format version 9' "$bad" || return
+	spoil "$bad" 'f[40] ^= 1' && refused n1 'header is damaged' "$bad" || return
 	as n1 "$ctl" image "$bad" >"$work/said" 2>&1 && { echo "image finds nothing"; return 1; }
 	nothing_left && bring_back n1 && stop
 }
@@ -262,7 +262,7 @@ test_image_hostile() {
 		refused n1 "$pattern" "$bad" || { echo "$how"; return 1; }
 	done <<-'END'
 		machine:another CPU
-		image_version:image is of version
+		image_version:image has version
 		cpu:CPU
 		vdso:kernel build
 		root:another user
@@ -361,7 +361,7 @@ test_blocks_missing() {
 	says_status 3 image --blocks "$nothing" && says_status 3 drop --checkpoint "$nothing" || return
 	start ballast 12 && keep_in_blocks && put_down || return
 	piece=${PIECES[1]}
-	refused n1 "no checkpoint's index" --blocks "$piece" || return
+	refused n1 "not a checkpoint index" --blocks "$piece" || return
 	(USER=daemon; refused n1 "$ID: index: " --blocks "$ID") || return
 	as n2 "$ctl" drop "$piece" || return
 	refused n2 "$ID: block 2 of ${#PIECES[@]}, $piece: " --blocks "$ID" || return

@@ -104,7 +104,7 @@ test_events_since() {
 	stream=$(sed -n 's/.*"stream": *"\([^"]*\)".*/\1/p' "$work/since" | tail -n 1)
 	[ "$first $said" = "1 " ] && ((newest >= 2)) || { cat "$work/since"; return 1; }
 	[ "$(since n1 "$stream:$((newest - 1))")" = "$newest $newest" ] || { cat "$work/since"; return 1; }
-	since n1 "1234:$((newest - 1))" | grep -q '^1 .*loaded anew' || { cat "$work/since"; return 1; }
+	since n1 "1234:$((newest - 1))" | grep -q '^1 .*was reloaded' || { cat "$work/since"; return 1; }
 	says_status 2 events --since x && says_status 2 events --since 1:2:3 || return
 	# Reload the module so that it keeps only 16 events.
 	ctl "$last" down || return
@@ -307,7 +307,7 @@ test_trace_text() {
 	local out=$SHARED/trace.$count
 
 	start counter busy && on n1 sh -c '"$1" trace -d 3s >"$0" 2>&1' "$out" "$ctl" &&
-		says "$out" 'tick.s hook, at a Continuum process' && says "$out" '[0-9] \|#' && stop || return
+		says "$out" 'tick hook, on a Continuum process' && says "$out" '[0-9] \|#' && stop || return
 	as n1 "$ctl" trace >"$work/said" 2>&1
 	[ $? = 4 ] && grep -q 'only root' "$work/said" || { cat "$work/said"; return 1; }
 	on n1 unshare -m sh -c 'mount -t tmpfs none /sys/kernel/btf && exec "$0" trace' "$ctl" >"$work/said" 2>&1

@@ -211,9 +211,9 @@ static int report_node_errors(struct holdings *all)
 			items[kept++] = items[i];
 			continue;
 		}
-		fail(items[i].error, "node %s: %s: what it holds is not in the list",
+		fail(items[i].error, "node %s: %s: its blocks are missing from the list",
 		     name_of_node(all, items[i].node, text), items[i].error == -EOPNOTSUPP ?
-		     "its module is too old to be asked" : strerror(-items[i].error));
+		     "its module is too old for --list" : strerror(-items[i].error));
 		status = FAILED;
 	}
 	all->items.count = kept;
@@ -269,7 +269,7 @@ static int node_id(const char *name, uint32_t *id)
 	case -ESRCH:
 		return fail(error, "%s: no such node in the cluster", name);
 	case -ENETDOWN:
-		return fail(error, "the node is not up (continuumctl up)");
+		return fail(error, "the node is not up (run continuumctl up)");
 	default:
 		return fail(error, "%s: %s", name, strerror(-error));
 	}

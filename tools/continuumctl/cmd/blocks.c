@@ -29,9 +29,9 @@ static int parse_names(int argc, char **argv, struct ctm_block **out, uint32_t *
 	int n = argc - optind;
 
 	if (n < 1)
-		return usage_error("no block named");
+		return usage_error("missing block name");
 	if (n > (int)CTM_BLOCKS_MAX)
-		return usage_error("more than %u names", CTM_BLOCKS_MAX);
+		return usage_error("too many block names (at most %u)", CTM_BLOCKS_MAX);
 	list = calloc((size_t)n, sizeof(*list));
 	if (!list)
 		return fail(-ENOMEM, "%s", strerror(ENOMEM));
@@ -77,7 +77,7 @@ static const char *describe_error(const char *reason, int error)
 {
 	if (reason[0])
 		return reason;
-	return error == -ENETDOWN ? "the node is not up (continuumctl up)" : strerror(-error);
+	return error == -ENETDOWN ? "the node is not up (run continuumctl up)" : strerror(-error);
 }
 
 /* Print an error for each block that failed. Return: the exit status for the first one. */
@@ -122,7 +122,7 @@ static int put_block(struct put *p, const char *file, size_t length)
 			    describe_error(reason, error));
 	continuum_block_print(b.name, text);
 	if (b.flags & CTM_BLOCK_DEGRADED)
-		fprintf(stderr, "continuumctl: %s: degraded: %u %s, there are no more nodes\n", file,
+		fprintf(stderr, "continuumctl: %s: degraded: %u %s, because there are not enough nodes\n", file,
 			b.copies, b.copies == 1 ? "copy" : "copies");
 	if (!p->json) {
 		puts(text);
@@ -150,7 +150,7 @@ static int put_open_file(struct put *p, const char *file, int fd)
 		if (n < 0)
 			return fail((int)n, "%s: %s", file, strerror((int)-n));
 		if (n > (ssize_t)CTM_BLOCK_MAX)
-			return fail(-E2BIG, "%s: longer than a block can be, %u bytes: put it in pieces (--chunk 1M)",
+			return fail(-E2BIG, "%s: larger than the maximum block size of %u bytes; split it with --chunk 1M",
 				    file, CTM_BLOCK_MAX);
 		if (!n && !first)
 			return DONE;
@@ -188,9 +188,9 @@ int command_put(int argc, char **argv)
 
 	while ((option = next_option(argc, argv, "j", longs)) > 0) {
 		if (option == 'c' && parse_amount(optarg, CTM_BLOCK_COPIES_MAX, false, &p.copies))
-			return usage_error("--copies: 1 to %u", CTM_BLOCK_COPIES_MAX);
+			return usage_error("--copies must be 1 to %u", CTM_BLOCK_COPIES_MAX);
 		if (option == 'k' && parse_amount(optarg, CTM_BLOCK_MAX, true, &p.chunk))
-			return usage_error("--chunk: 1 to %uM", CTM_BLOCK_MAX >> 20);
+			return usage_error("--chunk must be 1 to %uM", CTM_BLOCK_MAX >> 20);
 		if (option == 'f')
 			p.flags = 0;
 		p.json |= option == 'j';
@@ -198,7 +198,7 @@ int command_put(int argc, char **argv)
 	if (option < 0)
 		return USAGE;
 	if (optind == argc)
-		return usage_error("no file");
+		return usage_error("missing file");
 	p.device = open_device();
 	if (p.device < 0)
 		return device_status(p.device);
@@ -300,7 +300,7 @@ int command_pin(int argc, char **argv)
 
 	while ((option = next_option(argc, argv, "", longs)) > 0)
 		if (parse_amount(optarg, CTM_BLOCK_COPIES_MAX, false, &copies))
-			return usage_error("--copies: 1 to %u", CTM_BLOCK_COPIES_MAX);
+			return usage_error("--copies must be 1 to %u", CTM_BLOCK_COPIES_MAX);
 	if (option < 0)
 		return USAGE;
 	return change_ownership(argc, argv, CTM_IOC_PIN, 0, copies);
@@ -354,9 +354,9 @@ int command_drop(int argc, char **argv)
 	if (option < 0)
 		return USAGE;
 	if (flags == (CTM_BLOCKS_ALL | CTM_BLOCKS_FAMILY))
-		return usage_error("--all or --family");
+		return usage_error("--all and --family cannot be combined");
 	if (checkpoint && flags & CTM_BLOCKS_FAMILY)
-		return usage_error("a checkpoint is a user's, not a family's");
+		return usage_error("--checkpoint and --family cannot be combined: checkpoints belong to users");
 	return checkpoint ? drop_checkpoints(argc, argv, flags) : change_ownership(argc, argv, CTM_IOC_DROP, flags, 0);
 }
 
@@ -395,7 +395,7 @@ int command_locate(int argc, char **argv)
 	if (status)
 		return status;
 	if (argc - optind != 1)
-		return usage_error("the name of one block is wanted");
+		return usage_error("expected exactly one block name");
 	if (continuum_block_parse(argv[optind], l.name))
 		return usage_error("\"%s\" is not the name of a block (64 hexadecimal digits)", argv[optind]);
 	device = open_device();
@@ -497,6 +497,6 @@ int command_blocks(int argc, char **argv)
 	if (optind < argc)
 		return usage_error("too many arguments");
 	if (node && !list)
-		return usage_error("--node is for --list");
+		return usage_error("--node requires --list");
 	return list ? list_blocks(node, json) : print_listing(&listing, json);
 }

@@ -96,7 +96,7 @@ static void check_kernel(const struct machine *m, struct verdict *v)
 	uname(&name);
 	sscanf(name.release, "%u.%u", &major, &minor);
 	if (strcmp(name.machine, "x86_64"))
-		fail_check(v, "there is none: only x86_64 is supported", "%s", name.machine);
+		fail_check(v, "use an x86_64 machine; no other architecture is supported", "%s", name.machine);
 	else if (major < 6 || (major == 6 && minor < 1))
 		fail_check(v, "install a kernel of 6.1 or newer", "%s is too old", name.release);
 	else
@@ -130,8 +130,8 @@ static void check_node(const struct machine *m, struct verdict *v)
 	if (m->node_error[0])
 		fail_check(v, "continuumctl up", "down: %s", m->node_error);
 	else if (m->node.abi_version != CTM_ABI_VERSION)
-		fail_check(v, "install tools and module of one version; continuumctl down, up",
-		      "the module is of version %u, these tools of %u", m->node.abi_version, CTM_ABI_VERSION);
+		fail_check(v, "install matching tools and module, then run continuumctl down and up",
+		      "the module has interface version %u, these tools have %u", m->node.abi_version, CTM_ABI_VERSION);
 	else if (!m->node.up)
 		fail_check(v, "continuumctl up", "down");
 	else
@@ -142,7 +142,7 @@ static void check_node(const struct machine *m, struct verdict *v)
 static void check_config(const struct machine *m, struct verdict *v)
 {
 	if (m->config_error[0])
-		fail_check(v, "continuum.conf(5) has the keys", "%s", m->config_error);
+		fail_check(v, "correct the file; continuum.conf(5) lists the keys", "%s", m->config_error);
 	else
 		pass_check(v, "node %s, cluster %s", m->config.name, m->config.cluster);
 }
@@ -156,12 +156,12 @@ static void check_key(const struct machine *m, struct verdict *v)
 	(void)m;
 	explicit_bzero(key, sizeof(key));
 	if (result == -EACCES && geteuid())
-		pass_check(v, "only root can tell");
+		pass_check(v, "not checked: only root can read the key");
 	else if (result == -ENOENT)
-		fail_check(v, "continuumctl genkey on one node, and the same file on all, mode 0600",
+		fail_check(v, "run continuumctl genkey once and install that key on all nodes with mode 0600",
 		      "%s is missing", CONFIG_KEY_FILE);
 	else if (result)
-		fail_check(v, "continuumctl genkey on one node, and the same file on all, mode 0600", "%s", error);
+		fail_check(v, "run continuumctl genkey once and install that key on all nodes with mode 0600", "%s", error);
 	else
 		pass_check(v, "%s", CONFIG_KEY_FILE);
 }
@@ -192,7 +192,7 @@ static void check_port(const struct machine *m, struct verdict *v)
 	udp = try_port(SOCK_DGRAM, port);
 	tcp = try_port(SOCK_STREAM, port);
 	if (udp || tcp)
-		fail_check(v, "stop what uses it (ss -lunt -p), or another \"port\" in continuum.conf on all nodes",
+		fail_check(v, "stop the program that uses it (ss -lunt -p), or set another \"port\" in continuum.conf on all nodes",
 		      "%s %u: %s", udp ? "UDP" : "TCP", port, strerror(udp ? -udp : -tcp));
 	else
 		pass_check(v, "UDP and TCP %u are free", port);
@@ -222,7 +222,7 @@ static void check_namespaces(const struct machine *m, struct verdict *v)
 	if (!access("/proc/self/ns/time", F_OK) && !access("/proc/self/ns/pid", F_OK))
 		pass_check(v, "time and pid");
 	else
-		fail_check(v, "a kernel with CONFIG_TIME_NS and CONFIG_PID_NS", "this kernel lacks them");
+		fail_check(v, "use a kernel with CONFIG_TIME_NS and CONFIG_PID_NS", "this kernel lacks them");
 }
 
 /* Restore sets the address space bounds with PR_SET_MM_MAP. Any user may probe for it. */
@@ -234,7 +234,7 @@ static void check_mm_map(const struct machine *m, struct verdict *v)
 	if (!prctl(PR_SET_MM, PR_SET_MM_MAP_SIZE, &size, 0, 0) && size)
 		pass_check(v, "PR_SET_MM_MAP");
 	else
-		fail_check(v, "a kernel with CONFIG_CHECKPOINT_RESTORE", "no PR_SET_MM_MAP: nothing can land here");
+		fail_check(v, "use a kernel with CONFIG_CHECKPOINT_RESTORE", "no PR_SET_MM_MAP: this node cannot receive processes");
 }
 
 /* @module is a path relative to the kernel's module directory, such as "net/tls/tls". */
@@ -263,8 +263,8 @@ static void check_tls(const struct machine *m, struct verdict *v)
 		pass_check(v, "not loaded, and not needed: encrypt is off");
 	else
 		fail_check(v, can_be_loaded("net/tls/tls") ? "modprobe tls" :
-		      "a kernel with CONFIG_TLS, or \"encrypt = no\" in continuum.conf on all nodes",
-		      "not loaded: connections are encrypted with it");
+		      "use a kernel with CONFIG_TLS, or set \"encrypt = no\" in continuum.conf on all nodes",
+		      "not loaded, but needed to encrypt connections");
 }
 
 /* ---- recommended ---- */
@@ -276,7 +276,7 @@ static void check_seeds(const struct machine *m, struct verdict *v)
 	else if (m->config.discover)
 		pass_check(v, "none: nodes on the local network are discovered");
 	else
-		fail_check(v, "\"seeds\" in continuum.conf, or continuumctl join ADDR",
+		fail_check(v, "set \"seeds\" in continuum.conf, or run continuumctl join ADDR",
 		      "none: this node waits until another joins it");
 }
 
@@ -298,12 +298,12 @@ static void check_peers(const struct machine *m, struct verdict *v)
 						   length ? ", " : "", p->name, p->why[0] ? p->why : "not compatible");
 	}
 	if (length)
-		fail_check(v, "the same kernel version and CPU features on all (continuumctl peers shows more)",
+		fail_check(v, "use the same kernel version and CPU features on all nodes (see continuumctl peers)",
 		      "%u of %u live peers cannot take processes from here: %s", alive - fit, alive, unfit);
 	else if (!m->node.up)
 		pass_check(v, "not known while the node is down");
 	else if (!alive)
-		fail_check(v, "continuumctl join ADDR says why: another key, a firewall (UDP and TCP of the port, both ways)", "no live peers");
+		fail_check(v, "run continuumctl join ADDR to see why; check the key and the firewall (UDP and TCP, both ways)", "no live peers");
 	else
 		pass_check(v, "%u of %u can take processes from here", fit, alive);
 }
@@ -319,8 +319,8 @@ static void check_ftrace(const struct machine *m, struct verdict *v)
 		fclose(file);
 	if (m->node.up && m->node.tick_why[0])
 		fail_check(v, !strcmp(m->node.tick_why, "tick=hrtimer") ?
-		      "no \"tick=hrtimer\" in /etc/modprobe.d/continuum.conf; continuumctl down, up" :
-		      "sysctl kernel.ftrace_enabled=1; continuumctl down, up",
+		      "remove \"tick=hrtimer\" from /etc/modprobe.d/continuum.conf, then run continuumctl down and up" :
+		      "sysctl kernel.ftrace_enabled=1, then run continuumctl down and up",
 		      "a timer (%s) stands in for the tick hook: %s", m->node.tick, m->node.tick_why);
 	else if (on[0] == '1')
 		pass_check(v, "enabled");
@@ -336,7 +336,7 @@ static void check_clock(const struct machine *m, struct verdict *v)
 	(void)m;
 	if (adjtimex(&t) < 0 || t.status & STA_UNSYNC)
 		fail_check(v, "systemctl enable --now systemd-timesyncd (or chrony)",
-		      "not synchronised: a process that moves would see the time jump");
+		      "not synchronised: a migrating process would see the time jump");
 	else
 		pass_check(v, "synchronised, within %ld ms", t.maxerror / 1000);
 }
@@ -357,7 +357,7 @@ static void check_memory(const struct machine *m, struct verdict *v)
 	if (available >= ENOUGH_MIB)
 		pass_check(v, "%llu MiB available", available);
 	else
-		fail_check(v, "end programs, or continuumctl set accept off", "%llu MiB available", available);
+		fail_check(v, "free some memory, or run continuumctl set accept off", "%llu MiB available", available);
 }
 
 /* Find the keeper program in the same way as continuumd. */
@@ -374,17 +374,17 @@ static void check_restorers(const struct machine *m, struct verdict *v)
 	const char *keeper = keeper_path(m, path);
 
 	if (access(keeper, X_OK))
-		fail_check(v, "install the package continuum again, or set \"keeper\" in continuum.conf",
-		      "%s: %s: nothing can be started or land here", keeper, strerror(errno));
+		fail_check(v, "reinstall the package continuum, or set \"keeper\" in continuum.conf",
+		      "%s: %s: this node cannot start or receive processes", keeper, strerror(errno));
 	else if (!m->config.spare_landers)
-		fail_check(v, "\"spare_landers\" in continuum.conf", "none kept ready: each landing waits for its own");
+		fail_check(v, "set \"spare_landers\" in continuum.conf", "no standby keepers: each incoming process must wait for one");
 	else if (!m->node.up)
 		pass_check(v, "%u will be kept ready", m->config.spare_landers);
 	else if (m->node.restorers)
 		pass_check(v, "%u ready, %u wanted", m->node.restorers, m->config.spare_landers);
 	else
-		fail_check(v, "again in a second; if there are still none, continuumd says why (journalctl -u continuumd)",
-		      "none ready, %u wanted: nothing can land here now", m->config.spare_landers);
+		fail_check(v, "retry in a second; if there are still none, see journalctl -u continuumd",
+		      "none ready, %u wanted: this node cannot receive processes now", m->config.spare_landers);
 }
 
 /* ---- optional ---- */
@@ -393,9 +393,9 @@ static void check_btf(const struct machine *m, struct verdict *v)
 {
 	(void)m;
 	if (!access("/sys/kernel/btf/vmlinux", R_OK))
-		pass_check(v, "of the kernel");
+		pass_check(v, "available");
 	else
-		fail_check(v, "a kernel with CONFIG_DEBUG_INFO_BTF", "none: continuumctl trace does not work");
+		fail_check(v, "use a kernel with CONFIG_DEBUG_INFO_BTF", "none: continuumctl trace does not work");
 }
 
 static void check_9p(const struct machine *m, struct verdict *v)
@@ -412,7 +412,7 @@ static void check_9p(const struct machine *m, struct verdict *v)
 	if (found || can_be_loaded("fs/9p/9p"))
 		pass_check(v, found ? "available" : "will be loaded when it is needed");
 	else
-		fail_check(v, "a kernel with CONFIG_9P_FS", "none: what runs with --home-fs cannot land here");
+		fail_check(v, "use a kernel with CONFIG_9P_FS", "none: this node cannot receive processes that use --home-fs");
 }
 
 enum grade { REQUIRED, RECOMMENDED, OPTIONAL };

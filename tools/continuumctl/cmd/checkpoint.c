@@ -234,7 +234,7 @@ static int abandon_blocks(struct image_blocks *blocks, const char *gpid, int err
 	uint32_t left = image_blocks_abandon(blocks);
 
 	if (left)
-		fprintf(stderr, "continuumctl: %s: %u %s could not be dropped again\n", gpid, left,
+		fprintf(stderr, "continuumctl: %s: %u %s could not be removed after the failure\n", gpid, left,
 			left == 1 ? "block" : "blocks");
 	if (stopped) {
 		signal(stopped, SIG_DFL);
@@ -267,7 +267,7 @@ static int save_blocks(int device, const struct ctm_checkpoint *c, const char *g
 	else
 		puts(continuum_block_print(name, text));
 	if (!error && blocks.degraded)
-		fprintf(stderr, "continuumctl: %s: degraded: there are no more nodes for as many copies\n", text);
+		fprintf(stderr, "continuumctl: %s: degraded: there are not enough nodes for all copies\n", text);
 	image_blocks_free(&blocks);
 	close(store);
 	return status;
@@ -291,9 +291,9 @@ static int parse_checkpoint(int argc, char **argv, const char **gpid, const char
 		return USAGE;
 	*gpid = argv[optind];
 	if (argc - optind < 2 - blocks)
-		return usage_error(argc == optind ? "no GPID" : "a file is wanted, or --blocks");
+		return usage_error(argc == optind ? "missing GPID" : "missing file or --blocks");
 	if (argc - optind > 2 - blocks)
-		return usage_error("\"%s\" is too much", argv[optind + 2 - blocks]);
+		return usage_error("unexpected argument \"%s\"", argv[optind + 2 - blocks]);
 	*path = blocks ? NULL : argv[optind + 1];
 	return DONE;
 }

@@ -98,9 +98,9 @@ static int wait_drained(struct netlink *nl)
 		if (error)
 			return fail(error, "%s", netlink_text_of(nl, error));
 		if (!node.up)
-			return fail(-ENETDOWN, "the node went down meanwhile");
+			return fail(-ENETDOWN, "the node went down during the drain");
 		if (strcmp(node.mode, "draining"))
-			return fail(-ECANCELED, "the drain was called off meanwhile");
+			return fail(-ECANCELED, "the drain was cancelled");
 	} while (node.load.processes && !node.drained);
 	return DONE;
 }
@@ -140,7 +140,7 @@ static int report_result(int device, const struct list *before, const struct lis
 		if (report_findings(device, &p[i], "note: it is pinned", "left", "is left: "))
 			pinned = true;
 		else
-			report_process(&p[i], "left", "is left: ", "no other node has taken it (continuumctl peers)");
+			report_process(&p[i], "left", "is left: ", "no other node has accepted it (see continuumctl peers)");
 	}
 	if (!left)
 		return DONE;
@@ -199,7 +199,7 @@ int command_drain(int argc, char **argv)
 		return USAGE;
 	off = optind < argc && !strcmp(argv[optind], "off");
 	if (argc > optind + off)
-		return usage_error("\"%s\" is too much", argv[optind + off]);
+		return usage_error("unexpected argument \"%s\"", argv[optind + off]);
 	nl = open_netlink(&status);
 	if (!nl)
 		return status;

@@ -109,7 +109,7 @@ static void restart_stream(struct listener *l, uint64_t stream)
 {
 	l->stream = stream;
 	l->last = 0;
-	print_missed(l, "the module was loaded anew: what was between is lost, and numbers begin with 1");
+	print_missed(l, "the module was reloaded: earlier events are lost, and numbering restarts at 1");
 }
 
 /* Print an event unless it is a duplicate, and report any gap before it. */
@@ -123,7 +123,7 @@ static void handle_event(struct listener *l, const struct event *event)
 		uint64_t first = l->last + 1;
 
 		l->last = event->seq - 1;
-		print_missed(l, "%llu to %llu are lost: the module does not keep them any more",
+		print_missed(l, "%llu to %llu are lost: they are no longer in the module's history",
 			     (unsigned long long)first, (unsigned long long)l->last);
 	}
 	l->counting = true;
@@ -265,7 +265,7 @@ int command_events(int argc, char **argv)
 	if (option < 0)
 		return USAGE;
 	if (optind < argc)
-		return usage_error("\"%s\" is too much", argv[optind]);
+		return usage_error("unexpected argument \"%s\"", argv[optind]);
 	nl = open_netlink(&status);
 	l.ask = nl ? open_netlink(&status) : NULL;
 	if (l.ask) {

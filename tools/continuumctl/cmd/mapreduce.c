@@ -70,20 +70,20 @@ static int parse_job(struct job *job, int argc, char **argv, bool map)
 		if (option == 'c')
 			job->what = optarg;
 		else if (option == 'k' && parse_amount(optarg, CTM_BLOCK_MAX, true, &job->chunk))
-			return usage_error("--chunk: 1 to %uM, not \"%s\"", CTM_BLOCK_MAX >> 20, optarg);
+			return usage_error("--chunk must be 1 to %uM, not \"%s\"", CTM_BLOCK_MAX >> 20, optarg);
 		else if (option == 'w' && parse_amount(optarg, CTM_FORK_MAX, false, &job->workers))
-			return usage_error("--workers: 1 to %u, not \"%s\"", CTM_FORK_MAX, optarg);
+			return usage_error("--workers must be 1 to %u, not \"%s\"", CTM_FORK_MAX, optarg);
 		else if (option == 't' && parse_time(optarg, &job->timeout_ms))
-			return usage_error("--timeout wants a time as 500ms, 10s, 5m or 1h, not \"%s\"", optarg);
+			return usage_error("--timeout needs a time such as 500ms, 10s, 5m or 1h, not \"%s\"", optarg);
 		job->verbose |= option == 'v';
 		job->json |= option == 'j';
 	}
 	if (option < 0)
 		return USAGE;
 	if (map && !job->what)
-		return usage_error("no --command");
+		return usage_error("missing --command");
 	if (argc - optind != 1)
-		return usage_error(optind == argc ? "no file" : "one file is wanted");
+		return usage_error(optind == argc ? "missing file" : "expected exactly one file");
 	job->file = argv[optind];
 	return DONE;
 }
@@ -95,7 +95,7 @@ static int check_file(const char *file)
 	int fd;
 
 	if (!strcmp(file, "-"))
-		return isatty(STDIN_FILENO) ? usage_error("standard input is a terminal") : DONE;
+		return isatty(STDIN_FILENO) ? usage_error("standard input is a terminal; give a file or use a pipe") : DONE;
 	if (!stat(file, &st) && S_ISFIFO(st.st_mode))
 		return DONE;		/* opening and closing it would disconnect its writer */
 	fd = open(file, O_RDONLY | O_NONBLOCK | O_CLOEXEC);

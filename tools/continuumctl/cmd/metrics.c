@@ -135,7 +135,7 @@ int command_metrics(int argc, char **argv)
 	if (option < 0)
 		return USAGE;
 	if (optind < argc)
-		return usage_error("\"%s\" is too much", argv[optind]);
+		return usage_error("unexpected argument \"%s\"", argv[optind]);
 	if (module_is_loaded()) {
 		nl = open_netlink(&status);
 		if (!nl)

@@ -67,15 +67,15 @@ static const struct load_metric {
 } load_metrics[] = {
 	{ "load", "Load: the pressure, divided by the live nodes of the cluster.",
 	  offsetof(struct load, load), MILLI },
-	{ "pressure", "CPU % and twice the share of memory in use, 0 to 300.",
+	{ "pressure", "CPU % plus twice the memory use in %, 0 to 300.",
 	  offsetof(struct load, pressure), MILLI },
 	{ "cpu_busy_ratio", "Share of CPU time in use.", offsetof(struct load, cpu), RATIO },
 	{ "memory_used_ratio", "Share of memory that is not available.",
 	  offsetof(struct load, mem), RATIO },
 	{ "memory_available_bytes", "Memory that is available.",
 	  offsetof(struct load, free_mib), MIB },
-	{ "runnable_per_cpu", "Runnable tasks for each CPU.", offsetof(struct load, runnable), MILLI },
-	{ "processes_hosted", "Continuum processes that run there.",
+	{ "runnable_per_cpu", "Runnable tasks per CPU.", offsetof(struct load, runnable), MILLI },
+	{ "processes_hosted", "Continuum processes running on the node.",
 	  offsetof(struct load, processes), COUNT },
 };
 
@@ -127,7 +127,7 @@ static void put_mode(FILE *to, const struct node *node)
 {
 	static const char *const modes[] = { "normal", "ejecting", "draining" };
 
-	put_family(to, "mode", "gauge", "What the node does with its processes: 1 for the one that is so.");
+	put_family(to, "mode", "gauge", "Mode of the node: 1 for the current mode, else 0.");
 	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
 		put_sample(to, "mode", LABELS("mode", modes[i]));
 		put_count(to, !strcmp(modes[i], node->mode));
@@ -139,10 +139,10 @@ static void put_node(FILE *to, const struct node *node)
 	put_identity(to, node);
 	put_mode(to, node);
 	put_switch(to, "daemon_up", node->daemon, "Whether continuumd serves the module.");
-	put_switch(to, "accepting", node->accepting, "Whether processes may land here.");
-	put_switch(to, "encrypted", node->encrypt, "Whether what travels on TCP is encrypted.");
-	put_switch(to, "valve", node->valve, "Whether the node may send processes away by itself.");
-	put_family(to, "pressure_threshold", "gauge", "Above high a process is sent away, to a node below low.");
+	put_switch(to, "accepting", node->accepting, "Whether this node accepts incoming processes.");
+	put_switch(to, "encrypted", node->encrypt, "Whether TCP traffic is encrypted.");
+	put_switch(to, "valve", node->valve, "Whether automatic load balancing is enabled.");
+	put_family(to, "pressure_threshold", "gauge", "A node above high migrates processes to nodes below low.");
 	put_sample(to, "pressure_threshold", LABELS("threshold", "high"));
 	put_milli(to, node->t_high);
 	put_sample(to, "pressure_threshold", LABELS("threshold", "low"));
@@ -164,39 +164,39 @@ static const char *counter_help(const char *name)
 	static const struct { const char *name, *help; } helps[] = {
 		{ "bad_hello", "Hellos with a wrong cluster key, or none." },
 		{ "bad_tag", "Datagrams with a wrong authentication tag." },
-		{ "replayed", "Datagrams that came a second time." },
+		{ "replayed", "Datagrams that were replayed." },
 		{ "truncated", "Datagrams that were too short." },
 		{ "oversized", "Datagrams that were too long." },
-		{ "garbage", "Datagrams that are not of Continuum." },
-		{ "handoff_out", "Processes that moved away from here." },
-		{ "handoff_in", "Processes that moved here." },
-		{ "handoff_aborted", "Moves from here that failed on the way." },
-		{ "handoff_refused", "Moves that were refused before they began." },
-		{ "handoff_downtime_us", "Time for which processes that moved away stood still, together." },
-		{ "handoff_bytes", "Bytes sent for processes that moved away." },
+		{ "garbage", "Datagrams that are not in the Continuum format." },
+		{ "handoff_out", "Processes migrated from this node." },
+		{ "handoff_in", "Processes migrated to this node." },
+		{ "handoff_aborted", "Outgoing migrations that were aborted." },
+		{ "handoff_refused", "Migrations that were refused before they began." },
+		{ "handoff_downtime_us", "Total downtime of outgoing migrations." },
+		{ "handoff_bytes", "Bytes sent for outgoing migrations." },
 		{ "signals", "Signals delivered to Continuum processes." },
 		{ "bad_image", "Process images that were refused as malformed." },
-		{ "unknown_sender", "Datagrams that name no hello that is known." },
-		{ "valve_moved", "Moves that the pressure valve began, and that succeeded." },
-		{ "valve_refused", "Moves of the pressure valve that the destination refused." },
-		{ "valve_failed", "Moves of the pressure valve, or of a drain, that failed." },
-		{ "drain_moved", "Processes that a drain moved away." },
-		{ "not_admitted", "Processes of other nodes' valves that were not admitted." },
-		{ "reaped", "Processes destroyed here at the end of time to live or lease." },
-		{ "signals_relayed", "Rounds in which news of a signal was passed on." },
-		{ "signals_dropped", "News of signals for which there was no room." },
-		{ "signals_late", "Signals that came to an old copy and were sent after the process." },
-		{ "flooded", "Datagrams of peers that send too many." },
-		{ "bad_gossip", "Authentic gossip that no node of ours writes." },
+		{ "unknown_sender", "Datagrams from a sender without a known handshake." },
+		{ "valve_moved", "Successful migrations by the load balancer." },
+		{ "valve_refused", "Load balancer migrations that the destination refused." },
+		{ "valve_failed", "Failed migrations by the load balancer or a drain." },
+		{ "drain_moved", "Processes migrated by a drain." },
+		{ "not_admitted", "Incoming load balancer migrations that were refused." },
+		{ "reaped", "Processes destroyed here because their TTL or lease expired." },
+		{ "signals_relayed", "Rounds in which a signal was relayed to other nodes." },
+		{ "signals_dropped", "Relayed signals dropped for lack of space." },
+		{ "signals_late", "Signals forwarded after they reached an old copy of a process." },
+		{ "flooded", "Datagrams from peers that exceeded the rate limit." },
+		{ "bad_gossip", "Gossip messages that were authentic but malformed." },
 		{ "blocks_corrupt", "Copies of blocks here that did not match their names." },
 		{ "blocks_repaired", "Copies of blocks here that were replaced." },
 		{ "forked_out", "Children that processes here made by distributed fork." },
 		{ "forked_in", "Children of a distributed fork that were made here." },
 		{ "peers_lost", "Peers that were found dead." },
-		{ "names_refused", "Hellos of nodes that have the name or id of another." },
+		{ "names_refused", "Handshakes refused for a duplicate node name or id." },
 		{ "signals_nobody", "Signals sent from here to processes that do not exist." },
-		{ "settings_refused", "Settings of the valve that were refused, as thresholds out of order." },
-		{ "clock_jumps", "How often somebody has set the clock of this node by more than a second." },
+		{ "settings_refused", "Invalid load balancer settings, such as thresholds out of order." },
+		{ "clock_jumps", "Times that this node's clock was stepped by more than a second." },
 	};
 
 	for (size_t i = 0; i < sizeof(helps) / sizeof(helps[0]); i++)
@@ -303,10 +303,10 @@ static void put_peers(FILE *to, const struct metrics *m)
 	if (!m->peer_count)
 		return;
 	put_peer_switch(to, m, "peer_up", "Whether the peer is alive.", is_alive);
-	put_peer_switch(to, m, "peer_accepting", "Whether processes may land there.", is_accepting);
-	put_peer_switch(to, m, "peer_compatible", "Whether processes can go from here to there.",
+	put_peer_switch(to, m, "peer_accepting", "Whether the peer accepts incoming processes.", is_accepting);
+	put_peer_switch(to, m, "peer_compatible", "Whether processes can migrate from this node to the peer.",
 			is_compatible);
-	put_family(to, "peer_last_heard_seconds", "gauge", "Time since something new was heard of it.");
+	put_family(to, "peer_last_heard_seconds", "gauge", "Time since the last news of the peer.");
 	for (const struct peer *p = m->peers; p < m->peers + m->peer_count; p++) {
 		put_sample(to, "peer_last_heard_seconds", LABELS("peer", peer_name(p, text)));
 		put_milli(to, p->age_ms);
@@ -328,7 +328,7 @@ static void put_store(FILE *to, const struct store *s)
 		{ "blocks_used_bytes", "Bytes that count against the quota of this node.", s->used },
 		{ "blocks_limit_bytes", "Quota of this node for blocks.", s->limit },
 		{ "blocks_pinned", "Blocks here that a user has pinned.", s->pinned },
-		{ "blocks_under_replicated", "Blocks with too few copies, which this node is to copy.", s->under },
+		{ "blocks_under_replicated", "Blocks with too few copies that this node must repair.", s->under },
 		{ "blocks_in_flight", "Blocks being sent or received.", s->in_flight },
 	};
 
@@ -391,8 +391,8 @@ static void put_each(FILE *to, const struct metrics *m)
 	} each[] = {
 		{ "process_cpu_seconds_total", "counter", "CPU time on all nodes.", put_cpu },
 		{ "process_resident_memory_bytes", "gauge", "Memory in use.", put_rss },
-		{ "process_hops_total", "counter", "Moves.", put_hops },
-		{ "process_ttl_hops", "gauge", "Hops without useful work that are left.", put_ttl },
+		{ "process_hops_total", "counter", "Migrations of the process.", put_hops },
+		{ "process_ttl_hops", "gauge", "Remaining hops allowed without useful work.", put_ttl },
 	};
 	char gpid[CONTINUUM_GPID_MAX], uid[16];
 

@@ -43,7 +43,7 @@ static int join_one(struct netlink *nl, const char *text)
 		return usage_error("\"%s\" is not an address (ADDR[:PORT])", text);
 	if (error) {
 		fail(error, "%s: %s", text, error == -ENOMEM ? strerror(-error) :
-		     "no address is known for that name (DNS, /etc/hosts): give the address itself");
+		     "cannot resolve the host name; check DNS and /etc/hosts, or give an IP address");
 		return FAILED;
 	}
 	request = netlink_begin(nl, CTM_CMD_PEER_JOIN, false);
@@ -74,7 +74,7 @@ int command_join(int argc, char **argv)
 
 	if (result)
 		return result;
-	return optind == argc ? usage_error("no address") : join_all(argc, argv);
+	return optind == argc ? usage_error("missing address") : join_all(argc, argv);
 }
 
 /* Find a dead or departed peer, even if a live node now has its name. Return: its id, or 0. */
@@ -104,7 +104,7 @@ int command_leave(int argc, char **argv)
 	if (status)
 		return status;
 	if (argc > optind + 1)
-		return usage_error("\"%s\" is too much", argv[optind + 1]);
+		return usage_error("unexpected argument \"%s\"", argv[optind + 1]);
 	nl = open_netlink(&status);
 	if (!nl)
 		return status;
@@ -130,10 +130,10 @@ int command_reload(int argc, char **argv)
 	if (status)
 		return status;
 	if (optind < argc)
-		return usage_error("\"%s\" is too much", argv[optind]);
+		return usage_error("unexpected argument \"%s\"", argv[optind]);
 	error = daemon_ask(DAEMON_RELOAD, 0, &reply);
 	if (error == -ENOENT || error == -ECONNREFUSED) {
-		fail(error, "continuumd is not running on this machine (continuumctl up)");
+		fail(error, "continuumd is not running on this machine (run continuumctl up)");
 		return FAILED;
 	}
 	if (error)
@@ -152,9 +152,9 @@ int command_genkey(int argc, char **argv)
 	if (status)
 		return status;
 	if (optind < argc)
-		return usage_error("\"%s\" is too much", argv[optind]);
+		return usage_error("unexpected argument \"%s\"", argv[optind]);
 	if (getrandom(key, sizeof(key), 0) != sizeof(key))
-		return fail(-EIO, "no random bytes: %s", strerror(errno));
+		return fail(-EIO, "cannot get random bytes: %s", strerror(errno));
 	base64_encode(key, sizeof(key), text);
 	puts(text);
 	explicit_bzero(key, sizeof(key));

@@ -93,7 +93,7 @@ static void print_text(const void *items, size_t count)
 		if (is_member(p) && !p->compatible)
 			printf("%s: %s\n", node_text(p->name, p->id, text), p->why[0] ? p->why : "not compatible");
 	if (!count)
-		fputs("no other nodes (continuumctl join ADDR, or check to see what is in the way)\n", stderr);
+		fputs("no other nodes (run continuumctl join ADDR, or see continuumctl check)\n", stderr);
 }
 
 static int by_name(const void *a, const void *b)

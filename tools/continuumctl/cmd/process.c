@@ -27,11 +27,11 @@ const char *process_cause(int error, const char *reason)
 	case ESRCH:
 		return "no such process";
 	case EPERM:
-		return "not yours";
+		return "permission denied: only its owner and root may do this";
 	case ENETDOWN:
-		return "the node is not up (continuumctl up)";
+		return "the node is not up (run continuumctl up)";
 	case EHOSTUNREACH:
-		return "the node that is needed does not answer, or is unknown";
+		return "a required node does not answer or is unknown (see continuumctl peers)";
 	case EBUSY:
 		return "it is already being migrated";
 	case EINPROGRESS:
@@ -57,9 +57,9 @@ static int parse_one(int argc, char **argv, int more, uint64_t *gpid, int *devic
 	int status;
 
 	if (optind == argc)
-		return usage_error("no GPID");
+		return usage_error("missing GPID");
 	if (argc - optind > 1 + more)
-		return usage_error("\"%s\" is too much", argv[optind + 1 + more]);
+		return usage_error("unexpected argument \"%s\"", argv[optind + 1 + more]);
 	status = parse_gpid(argv[optind], gpid);
 	if (status)
 		return status;
@@ -127,9 +127,9 @@ int command_migrate(int argc, char **argv)
 	error = continuum_migrate_as(device, gpid, node, flags, &m);
 	close(device);
 	if (error == -EHOSTUNREACH && is_unknown(node))
-		return fail(-ENOENT, "no node \"%s\" in the cluster (continuumctl peers)", node);
+		return fail(-ENOENT, "no node \"%s\" in the cluster (see continuumctl peers)", node);
 	if (error == -EPERM && flags && !m.reason[0] && geteuid())
-		return fail(error, "only root may speak for the cluster (--cluster)");
+		return fail(error, "only root may use --cluster");
 	if (error)
 		return fail(error, "%s: %s", argv[optind], process_cause(error, m.reason));
 	print_migration(&m, argv[optind], json);
@@ -194,12 +194,12 @@ static int run_signal_command(int argc, char **argv, const char *options)
 		else if (option == 'a')
 			selection.all = true;
 		else if (option == 's' && (operation.sig = signal_parse(optarg)) < 0)
-			return usage_error("no signal \"%s\" (kill -l lists them)", optarg);
+			return usage_error("unknown signal \"%s\" (kill -l lists them)", optarg);
 	}
 	if (option < 0)
 		return USAGE;
 	if (optind == argc && !selection.all && !selection.user && !selection.family)
-		return usage_error("no GPID");
+		return usage_error("missing GPID");
 	return apply_to_selection(&operation, &selection, argv + optind);
 }
 
@@ -368,7 +368,7 @@ int command_logs(int argc, char **argv)
 	if (next_option(argc, argv, "", NULL) < 0)
 		return USAGE;
 	if (optind + 1 != argc)
-		return usage_error("one GPID is wanted");
+		return usage_error("expected exactly one GPID");
 	if (continuum_gpid_split(argv[optind], node, &sequence) || strchr(node, '/'))
 		return usage_error("\"%s\" is not a GPID (NODE.SEQ, as ps shows it)", argv[optind]);
 	if (config_read(CONFIG_FILE, &config, error, sizeof(error)))
@@ -376,9 +376,9 @@ int command_logs(int argc, char **argv)
 	snprintf(path, sizeof(path), "%s/%s.%u", config.log_dir, node, sequence);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 && errno == ENOENT && strcmp(node, config.name))
-		return fail(-ENOENT, "%s: its log is on %s", argv[optind], node);
+		return fail(-ENOENT, "%s: its log is on %s; run this command there", argv[optind], node);
 	if (fd < 0 && errno == ENOENT)
-		return fail(-ENOENT, "%s: no log (run -d keeps one when its output would not go to a file)",
+		return fail(-ENOENT, "%s: no log (only run -d creates one, and only if the output does not go to a file)",
 			    argv[optind]);
 	if (fd < 0)
 		return fail(-errno, "%s: %s", path, strerror(errno));

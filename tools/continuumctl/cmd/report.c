@@ -185,10 +185,10 @@ static int read_record(struct watch *w, const char *path)
 		number++;
 		json_object_put(line);
 		if (error == -EINVAL && number > 1 && !strchr(text, '\n'))
-			fprintf(stderr, "continuumctl: %s: its last line is cut short, and left out\n", path);
+			fprintf(stderr, "continuumctl: %s: its last line is cut short and was ignored\n", path);
 		else if (error && text[strspn(text, " \t\n")])
 			status = fail(error, "%s: line %u: %s", path, number, error == -EINVAL ?
-				      "not an event (a record has the lines of events -j, or of report --record)" :
+				      "not an event (expected the output of events -j or report --record)" :
 				      strerror(-error));
 	}
 	free(text);
@@ -238,7 +238,7 @@ int command_report(int argc, char **argv)
 	if (option < 0)
 		return USAGE;
 	if (optind < argc && (duration_ms || record))
-		return usage_error("a record is drawn as it is: no --duration, no --record");
+		return usage_error("--duration and --record cannot be used when drawing a saved record");
 	if (record) {
 		w.record = fopen(record, "we");
 		if (!w.record)
@@ -252,7 +252,7 @@ int command_report(int argc, char **argv)
 	if (w.record && fclose(w.record) && !status)
 		status = fail(-errno, "%s: %s", record, strerror(errno));
 	if (!status && !w.report.until)
-		status = fail(-ENODATA, "nothing is recorded: no picture");
+		status = fail(-ENODATA, "nothing is recorded, so there is nothing to draw");
 	if (!status)
 		status = write_svg(&w, output);
 	report_free(&w.report);

@@ -123,7 +123,7 @@ static int give(struct restoring *r)
 
 static const char *cause(int error, const char *reason)
 {
-	return error == -EEXIST && !reason[0] ? "it lives" : process_cause(error, reason);
+	return error == -EEXIST && !reason[0] ? "the process is still running" : process_cause(error, reason);
 }
 
 static int begin(struct restoring *r)
@@ -142,7 +142,7 @@ static int begin(struct restoring *r)
 	return failed(error, "%s.%u: %s%s", head->home, CTM_GPID_SEQ(head->gpid),
 		      cause(error, r->call.reason),
 		      error == -EEXIST || error == -EHOSTUNREACH ?
-		      " (--as-new makes another process of it)" : "");
+		      " (use --as-new to restore it under a new GPID)" : "");
 }
 
 static int run_it(struct restoring *r)
@@ -177,7 +177,7 @@ static int ask_daemon(uint32_t type, uint32_t number, uint32_t owner, const int 
 	int error = daemon_ask_with(&request, fds, count, &reply, fd);
 
 	if (error == -ENOENT || error == -ECONNREFUSED)
-		return failed(error, "continuumd is not running on this machine (continuumctl up)");
+		return failed(error, "continuumd is not running on this machine (run continuumctl up)");
 	if (error)
 		return failed(error, "continuumd: %s", strerror(-error));
 	return reply.error ? failed(-(int)reply.error, "%s", reply.text) : DONE;
@@ -191,7 +191,7 @@ static int get_log(struct restoring *r)
 
 	/* of a process that root brings back: its owner reads it */
 	if (!status && r->detach && !geteuid() && fchown(r->log, head->uid, head->gid))
-		return failed(-errno, "its log: %s", strerror(errno));
+		return failed(-errno, "cannot change the owner of its log: %s", strerror(errno));
 	return status;
 }
 
@@ -215,7 +215,7 @@ static void tell_id(const struct restoring *r)
 		return;
 	fprintf(stderr, "continuumctl: %s.%u is %s now%s\n", head->home, CTM_GPID_SEQ(head->gpid),
 		continuum_gpid_print(r->call.gpid, text),
-		r->as_new ? "" : ": that number is not of this node, or was a child's");
+		r->as_new ? "" : ": the old GPID belongs to another node or to a forked child");
 }
 
 static int finish(struct restoring *r, struct tty *tty)
@@ -240,7 +240,7 @@ static int restore(struct restoring *r)
 	if (error)
 		return bad_file(r, error);
 	if (r->terminal && (r->detach || !tty_find(&tty)))
-		return failed(-EINVAL, "%s: it has a terminal: restore it on one, and without -d", r->path);
+		return failed(-EINVAL, "%s: the process has a terminal: restore it from a terminal, without -d", r->path);
 	r->device = open_device();
 	if (r->device < 0)
 		return RUN_FAILED;
@@ -295,7 +295,7 @@ int command_restore(int argc, char **argv)
 	}
 	status = option < 0 ? USAGE : kept_argument(argc, argv, blocks, &r.path);
 	if (!status && r.json && !r.detach)
-		status = usage_error("-j is for -d: else the output is the process's");
+		status = usage_error("-j requires -d: without it, standard output belongs to the process");
 	if (!status)
 		status = prepare(&r);
 	if (status)

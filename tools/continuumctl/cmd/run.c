@@ -93,17 +93,17 @@ static int parse(int argc, char **argv, struct wish *wish)
 		else if (option == 'j')
 			wish->json = true;
 		else if (option == 'l' && (parse_number(optarg, &wish->ttl) || !wish->ttl))
-			return usage_error("--ttl wants a number above 0, not \"%s\"", optarg);
+			return usage_error("--ttl needs a number above 0, not \"%s\"", optarg);
 		else if (option == 'L' && parse_time(optarg, &wish->lease_ms))
-			return usage_error("--lease wants a time as 500ms, 10s, 5m or 1h, not \"%s\"", optarg);
+			return usage_error("--lease needs a time such as 500ms, 10s, 5m or 1h, not \"%s\"", optarg);
 	}
 	if (option < 0)
 		return USAGE;
 	if (wish->sockets && wish->homefs)
-		return usage_error("--own-sockets and --home-fs do not go together: with the latter, names stay at home");
+		return usage_error("--own-sockets and --home-fs cannot be combined: with --home-fs, socket names stay on the home node");
 	if (wish->json && !wish->detach)
-		return usage_error("-j is for -d: else the output is the command's");
-	return optind < argc ? DONE : usage_error("no command");
+		return usage_error("-j requires -d: without it, standard output belongs to the command");
+	return optind < argc ? DONE : usage_error("missing command");
 }
 
 /* Before anything is started: is there such a node.  Return: DONE or an exit status */
@@ -116,11 +116,11 @@ static int check_target(const char *node)
 		return DONE;
 	error = names_find_id(node, &id);
 	if (error == -ESRCH)
-		return failed(error, "no node \"%s\" in the cluster (continuumctl peers)", node);
+		return failed(error, "no node \"%s\" in the cluster (see continuumctl peers)", node);
 	if (error == -ENOENT)
-		return failed(error, "the module is not loaded on this machine (continuumctl up)");
+		return failed(error, "the module is not loaded on this machine (run continuumctl up)");
 	if (error == -ENETDOWN)
-		return failed(error, "the node is not up (continuumctl up)");
+		return failed(error, "the node is not up (run continuumctl up)");
 	return error ? failed(error, "%s: %s", node, strerror(-error)) : DONE;
 }
 
@@ -131,7 +131,7 @@ static int connect_daemon(void)
 	int socket = daemon_connect();
 
 	if (socket == -ENOENT || socket == -ECONNREFUSED)
-		fail(socket, "continuumd is not running on this machine (continuumctl up)");
+		fail(socket, "continuumd is not running on this machine (run continuumctl up)");
 	else if (socket < 0)
 		fail(socket, "continuumd: %s", strerror(-socket));
 	return socket;
@@ -238,7 +238,7 @@ static void move_now(const struct move *move)
 	if (!error || error == -ESRCH)		/* moved, or has ended already */
 		return;
 	text_clean(m.reason);
-	fprintf(stderr, "continuumctl: it runs at home, not on %s: %s\n", move->node,
+	fprintf(stderr, "continuumctl: cannot migrate to %s, so the process runs at home: %s\n", move->node,
 		m.reason[0] ? m.reason : strerror(-error));
 }
 
@@ -313,7 +313,7 @@ static int finish_ended(uint64_t gpid)
 	int fd = open_device();
 	int error = fd < 0 ? fd : continuum_wait(fd, gpid, 0, &record);
 
-	return error ? failed(error, "the process ended: %s", strerror(-error)) :
+	return error ? failed(error, "the process has ended, but its exit status cannot be read: %s", strerror(-error)) :
 	       deputy_status(record.status);
 }
 

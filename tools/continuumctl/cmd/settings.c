@@ -52,8 +52,8 @@ static int no_setting(const char *key)
 	for (size_t i = 0; i < SETTINGS; i++)
 		nearest_try(&nearest, settings[i].key);
 	if (nearest.best)
-		return usage_error("no setting \"%s\"; did you mean \"%s\"?", key, nearest.best);
-	return usage_error("no setting \"%s\" (continuumctl get lists them)", key);
+		return usage_error("unknown setting \"%s\"; did you mean \"%s\"?", key, nearest.best);
+	return usage_error("unknown setting \"%s\" (continuumctl get lists them)", key);
 }
 
 /* Accept on, off, 1 and 0. Return: false for anything else. */
@@ -86,7 +86,7 @@ static int put_setting(struct nlmsghdr *request, const char *key, const char *va
 		return no_setting(key);
 	if (setting->kind == SWITCH) {
 		if (!parse_switch(value, &on))
-			return usage_error("%s is on or off, not \"%s\"", key, value);
+			return usage_error("%s must be on or off, not \"%s\"", key, value);
 		mnl_attr_put_u8(request, setting->attribute, on);
 		return DONE;
 	}
@@ -94,13 +94,13 @@ static int put_setting(struct nlmsghdr *request, const char *key, const char *va
 		uint64_t count;
 
 		if (parse_count(value, &count) || (!count && setting->kind == NUMBER) || count > UINT32_MAX)
-			return usage_error("%s is a number, not \"%s\"", key, value);
+			return usage_error("%s must be a number, not \"%s\"", key, value);
 		mnl_attr_put_u32(request, setting->attribute, (uint32_t)count);
 		return DONE;
 	}
 	wanted = config_parse_pressure(value, &number);
 	if (wanted)
-		return usage_error("%s is %s, not \"%s\"", key, wanted, value);
+		return usage_error("%s must be %s, not \"%s\"", key, wanted, value);
 	mnl_attr_put_u32(request, setting->attribute, number);
 	return DONE;
 }
@@ -139,22 +139,22 @@ static int set_process(const char *name, const char *key, const char *text)
 
 	if (!strcmp(key, "pin")) {
 		if (!parse_switch(text, &on))
-			return usage_error("pin is on or off, not \"%s\"", text);
+			return usage_error("pin must be on or off, not \"%s\"", text);
 		property = CTM_SET_PIN;
 		value = on;
 	} else if (!strcmp(key, "ttl")) {
 		if (parse_count(text, &value) || !value)
-			return usage_error("ttl is a number above 0, not \"%s\"", text);
+			return usage_error("ttl must be a number above 0, not \"%s\"", text);
 		property = CTM_SET_TTL;
 	} else if (!strcmp(key, "lease")) {
 		uint32_t ms = 0;
 
 		if (strcmp(text, "off") && parse_time(text, &ms))
-			return usage_error("lease is off, or a time as 500ms, 10s, 5m or 1h, not \"%s\"", text);
+			return usage_error("lease must be off or a time such as 500ms, 10s, 5m or 1h, not \"%s\"", text);
 		property = CTM_SET_LEASE;
 		value = ms;
 	} else {
-		return usage_error("a process has no setting \"%s\": pin, ttl, lease", key);
+		return usage_error("a process has no setting \"%s\"; use pin, ttl or lease", key);
 	}
 	status = parse_gpid(name, &gpid);
 	if (status)
@@ -180,7 +180,7 @@ int command_set(int argc, char **argv)
 	if (count == 3)
 		return set_process(argv[optind], argv[optind + 1], argv[optind + 2]);
 	if (!count || count % 2)
-		return usage_error("KEY and VALUE are wanted");
+		return usage_error("expected pairs of KEY and VALUE");
 	return set_node(argv + optind, count);
 }
 
@@ -244,7 +244,7 @@ int command_get(int argc, char **argv)
 	if (optind < argc && !json && is_block_name(argv[optind]))
 		return cat_blocks(argc, argv);
 	if (argc - optind > 1)
-		return usage_error("\"%s\" is too much", argv[optind + 1]);
+		return usage_error("unexpected argument \"%s\"", argv[optind + 1]);
 	if (optind < argc)
 		only = find_setting(argv[optind]);
 	if (optind < argc && !only)

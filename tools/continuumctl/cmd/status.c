@@ -49,7 +49,7 @@ static void print_load(const struct load *load)
 	char memory[16];
 
 	printf("load       %.2f (pressure %.0f of 300)\n", load->load / 1e3, load->pressure / 1e3);
-	printf("cpu        %.0f %%, %.1f runnable a CPU\n", load->cpu / 1e3, load->runnable / 1e3);
+	printf("cpu        %.0f %%, %.1f runnable per CPU\n", load->cpu / 1e3, load->runnable / 1e3);
 	printf("memory     %.0f %% used, %s available\n", load->mem / 1e3,
 	       size_text((uint64_t)load->free_mib << 20, memory));
 }
@@ -104,9 +104,9 @@ static void print_text(const struct node *node)
 	       node->tick_why, node->tick_why[0] ? ")" : "");
 	print_counters(node);
 	if (!node->encrypt)
-		puts("warning    encrypt is off: what travels between nodes is not protected");
+		puts("warning    encrypt is off: traffic between nodes is not protected");
 	if (!node->daemon)
-		puts("warning    continuumd is not running: nothing can be started or land here");
+		puts("warning    continuumd is not running: cannot start or receive processes");
 	if (node->abi_version != CTM_ABI_VERSION)
 		puts("warning    tools and module: different versions (continuumctl down, then up)");
 }
@@ -132,7 +132,7 @@ int command_status(int argc, char **argv)
 	else if (node.up)
 		print_text(&node);
 	else
-		puts("the node is not up (continuumctl up)");
+		puts("the node is not up (run continuumctl up)");
 	close_netlink(nl);
 	return status;
 }

@@ -100,7 +100,7 @@ static int sample_cluster(struct screen *s, char why[256])
 /* Reopen the sockets after an error: the netlink family id can change with a module reload. */
 static void sample_again(struct screen *s)
 {
-	char why[256] = "the module is not loaded on this machine (continuumctl up)";
+	char why[256] = "the module is not loaded on this machine (run continuumctl up)";
 	int error;
 
 	open_sockets(s, &error);
@@ -170,7 +170,7 @@ static int terminal_begin(struct screen *s)
 	s->top.utf8 = !strcmp(nl_langinfo(CODESET), "UTF-8");
 	s->terminal = newterm(NULL, stdout, stdin);
 	if (!s->terminal)
-		return fail(-ENOTTY, "top: the terminal \"%s\" is not known, or can too little (TERM)",
+		return fail(-ENOTTY, "top: the terminal \"%s\" is not known or lacks required features; check TERM",
 			    name ? name : "");
 	cbreak();
 	noecho();
@@ -359,7 +359,7 @@ int command_top(int argc, char **argv)
 	if (next_option(argc, argv, "", NULL) < 0)
 		return USAGE;
 	if (optind < argc)
-		return usage_error("\"%s\" is too much", argv[optind]);
+		return usage_error("unexpected argument \"%s\"", argv[optind]);
 	if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
 		return fail(-ENOTTY, "top needs a terminal; \"continuumctl peers\" and \"ps\" list the same");
 	screen.ask = open_netlink(&status);

@@ -80,7 +80,7 @@ static int check_machine(void)
 	if (geteuid())
 		return fail(-EPERM, "only root may trace");
 	if (access("/sys/module/continuum", F_OK))
-		return fail(-ENODEV, "the module is not loaded on this machine (continuumctl up)");
+		return fail(-ENODEV, "the module is not loaded on this machine (run continuumctl up)");
 	if (access(KERNEL_BTF, R_OK))
 		return fail(-ENOTSUP, "this kernel has no BTF (%s, CONFIG_DEBUG_INFO_BTF), which trace needs; the tracepoints themselves are in /sys/kernel/tracing/events/continuum",
 			    KERNEL_BTF);
@@ -105,9 +105,9 @@ static struct trace_bpf *load_program(uint64_t gpid, int *status)
 		return skeleton;
 	trace_bpf__destroy(skeleton);
 	if (error == -ENOENT)
-		*status = fail(-EPROTO, "the module has other tracepoints than these tools know: are they of one version?");
+		*status = fail(-EPROTO, "the module lacks a tracepoint that these tools need; install matching versions");
 	else
-		*status = fail(error, "the kernel does not take the program: %s (CONTINUUM_TRACE_DEBUG=1 in the environment says more)",
+		*status = fail(error, "the kernel rejected the BPF program: %s (set CONTINUUM_TRACE_DEBUG=1 for details)",
 			       strerror(-error));
 	return NULL;
 }
@@ -207,7 +207,7 @@ int command_trace(int argc, char **argv)
 	if (option < 0)
 		return USAGE;
 	if (argc > optind + 1)
-		return usage_error("\"%s\" is too much", argv[optind + 1]);
+		return usage_error("unexpected argument \"%s\"", argv[optind + 1]);
 #ifdef HAVE_BPF
 	libbpf_set_print(print_libbpf_message);
 	status = check_machine();
@@ -230,6 +230,6 @@ int command_trace(int argc, char **argv)
 	(void)json;
 	(void)gpid;
 	(void)status;
-	return fail(-ENOTSUP, "built without trace, for clang, bpftool or libbpf-dev were missing then (apt install clang bpftool libbpf-dev, make tools)");
+	return fail(-ENOTSUP, "built without trace support; install clang, bpftool and libbpf-dev, then run make tools");
 #endif
 }

@@ -17,21 +17,21 @@ enum {
 const struct trace_span trace_spans[TRACE_SPAN_MAX + 1] = {
 	{ "offer", "source: offer, until it is accepted", OFFER, ACCEPTED },
 	{ "begin", "source: the destination gets ready, before the freeze", BEGIN, READY },
-	{ "freeze", "source: until all threads stand", FREEZE, FROZEN },
-	{ "records", "source: all that is not memory", FROZEN, PAGES },
+	{ "freeze", "source: until all threads are frozen", FREEZE, FROZEN },
+	{ "records", "source: all state except memory", FROZEN, PAGES },
 	{ "pages", "source: memory", PAGES, END },
-	{ "prepare", "source: until the copy is whole", END, PREPARED },
-	{ "decide", "source: until COMMIT leaves", PREPARED, COMMIT },
+	{ "prepare", "source: until the copy is complete", END, PREPARED },
+	{ "decide", "source: until COMMIT is sent", PREPARED, COMMIT },
 	{ "commit", "source: until the copy has started", COMMIT, STARTED },
 	{ "downtime", "source: freeze to started", FREEZE, STARTED },
 	{ "release", "source: until the old copy is gone", STARTED, RELEASED },
-	{ "accept", "destination: judges the offer", OFFERED, ACCEPT },
+	{ "accept", "destination: validates the offer", OFFERED, ACCEPT },
 	{ "keeper", "destination: a keeper wakes", BEGUN, WOKEN },
-	{ "leader", "destination: the first process is made", WOKEN, LEADER },
+	{ "leader", "destination: the first process is created", WOKEN, LEADER },
 	{ "build", "destination: until the first thread waits", LEADER, WAITING },
 	{ "threads", "destination: the other threads", WAITING, BUILT },
-	{ "wait", "destination: whole, waits for COMMIT", BUILT, COMMITTED },
-	{ "settle", "destination: signals that came since", COMMITTED, GO },
+	{ "wait", "destination: complete, waits for COMMIT", BUILT, COMMITTED },
+	{ "settle", "destination: signals that arrived meanwhile", COMMITTED, GO },
 	{ "run", "destination: until the last thread runs", GO, RUNNING },
 };
 
@@ -40,8 +40,8 @@ static const struct {
 } kernel_names[TRACE_HISTOGRAMS] = {
 	[TRACE_SIGNAL] = { "signal", "signals from here, until they are confirmed" },
 	[TRACE_SIGNAL_FAILED] = { "signal_failed", "signals from here that failed" },
-	[TRACE_TICK_HIT] = { "tick_hit", "the tick's hook, at a Continuum process" },
-	[TRACE_TICK_MISS] = { "tick_miss", "the tick's hook, at another one" },
+	[TRACE_TICK_HIT] = { "tick_hit", "tick hook, on a Continuum process" },
+	[TRACE_TICK_MISS] = { "tick_miss", "tick hook, on any other process" },
 };
 
 void trace_count(struct trace_histogram *h, uint64_t value)

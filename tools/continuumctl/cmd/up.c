@@ -100,7 +100,7 @@ static int check_node(void)
 	else if (!node.up)
 		status = fail(-ENETDOWN, "continuumd runs, but the node is not up (continuumctl down, then up)");
 	else if (node.abi_version != CTM_ABI_VERSION)
-		status = fail(-EPROTO, "tools and module are of different versions (interface %u and %u): continuumctl down, then up, loads the one that is installed",
+		status = fail(-EPROTO, "tools and module have different versions (interface %u and %u): run continuumctl down, then up, to load the installed module",
 			      CTM_ABI_VERSION, node.abi_version);
 	close_netlink(nl);
 	return status;
@@ -150,7 +150,7 @@ static int refuse_with_list(const struct list *list, uint32_t node)
 		count += is_hosted_on(&processes[i], node);
 	if (!count)
 		return DONE;
-	fail(-EBUSY, "%u process%s live%s here (continuumctl migrate or kill):", count,
+	fail(-EBUSY, "%u process%s live%s here (use continuumctl drain, migrate or kill first):", count,
 	     count == 1 ? "" : "es", count == 1 ? "s" : "");
 	for (size_t i = 0; i < list->count; i++)
 		if (is_hosted_on(&processes[i], node))
@@ -206,7 +206,7 @@ int command_down(int argc, char **argv)
 	if (option < 0)
 		return USAGE;
 	if (optind < argc)
-		return usage_error("\"%s\" is too much", argv[optind]);
+		return usage_error("unexpected argument \"%s\"", argv[optind]);
 	if (geteuid())
 		return fail(-EPERM, "only root may take the node down");
 	if (!module_is_loaded())

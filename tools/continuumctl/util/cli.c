@@ -164,7 +164,7 @@ int only_json(int argc, char **argv, bool *json)
 	int status = json_option(argc, argv, json);
 
 	if (!status && optind < argc)
-		status = usage_error("\"%s\" is too much", argv[optind]);
+		status = usage_error("unexpected argument \"%s\"", argv[optind]);
 	return status;
 }
 
@@ -181,7 +181,7 @@ bool other_version(void)
 	}
 	free(nl);
 	if (node.abi_version != CTM_ABI_VERSION)
-		fail(0, "the module speaks version %u, these tools %u: install both anew, then "
+		fail(0, "the module speaks version %u, these tools %u: install matching versions, then run "
 		     "continuumctl down and up", node.abi_version, CTM_ABI_VERSION);
 	return node.abi_version != CTM_ABI_VERSION;
 }
@@ -195,7 +195,7 @@ int open_device(void)
 		return -EPROTO;
 	}
 	if (fd == -ENOENT || fd == -ENXIO || fd == -ENODEV)
-		fail(fd, "the module is not loaded on this machine (continuumctl up)");
+		fail(fd, "the module is not loaded on this machine (run continuumctl up)");
 	else if (fd < 0)
 		fail(fd, "/dev/continuum: %s", strerror(-fd));
 	return fd;
@@ -210,9 +210,9 @@ struct netlink *open_netlink(int *status)
 		return nl;
 	free(nl);
 	if (error == -ENOENT && module_is_loaded())
-		fail(error, "the module answers only in the machine's own network namespace");
+		fail(error, "the module answers only in the machine's own network namespace; run this outside the container");
 	else if (error == -ENOENT)
-		fail(error, "the module is not loaded on this machine (continuumctl up)");
+		fail(error, "the module is not loaded on this machine (run continuumctl up)");
 	else
 		fail(error, "netlink: %s", strerror(-error));
 	*status = FAILED;
@@ -229,7 +229,7 @@ const char *netlink_text_of(const struct netlink *nl, int error)
 {
 	if (nl->error[0])
 		return nl->error;
-	return error == -ENETDOWN ? "the node is not up (continuumctl up)" : strerror(-error);
+	return error == -ENETDOWN ? "the node is not up (run continuumctl up)" : strerror(-error);
 }
 
 int run_listing(int argc, char **argv, const struct listing *listing)
@@ -274,10 +274,10 @@ int parse_gpid(const char *text, uint64_t *gpid)
 	case -ESRCH:
 		return fail(error, "%s: no such node in the cluster", text);
 	case -ENOENT:
-		fail(error, "the module is not loaded on this machine (continuumctl up)");
+		fail(error, "the module is not loaded on this machine (run continuumctl up)");
 		return FAILED;
 	case -ENETDOWN:
-		return fail(error, "the node is not up (continuumctl up)");
+		return fail(error, "the node is not up (run continuumctl up)");
 	default:
 		return fail(error, "%s: %s", text, strerror(-error));
 	}

@@ -34,7 +34,7 @@ static int open_blocks(struct kept *k)
 		return set_error(k, error, "it is not the name of a block (64 hexadecimal digits)");
 	k->fd = continuum_open();
 	if (k->fd == -ENOENT)
-		return set_error(k, -ENODEV, "the module is not loaded (continuumctl up)");
+		return set_error(k, -ENODEV, "the module is not loaded (run continuumctl up)");
 	if (k->fd < 0)
 		return set_error(k, k->fd, strerror(-k->fd));
 	error = image_blocks_open(&k->blocks, k->fd, name);
@@ -61,7 +61,7 @@ int kept_argument(int argc, char **argv, const char *blocks, const char **name)
 	uint8_t parsed[CTM_BLOCK_NAME];
 
 	if (argc - optind != (blocks ? 0 : 1))
-		return usage_error(blocks ? "a file, or --blocks" : "one file is wanted");
+		return usage_error(blocks ? "give either a file or --blocks, not both" : "expected exactly one file");
 	*name = blocks ? blocks : argv[optind];
 	if (blocks && continuum_block_parse(blocks, parsed))
 		return usage_error("\"%s\" is not the name of a block (64 hexadecimal digits)", blocks);

@@ -27,14 +27,14 @@ static const char *load_hint(int error)
 {
 	switch (-error) {
 	case ENOEXEC:
-		return "it was built for another kernel (make; see dmesg)";
+		return "it was built for another kernel; rebuild it (dmesg has details)";
 	case EKEYREJECTED:
 	case ENOKEY:
-		return "this kernel wants signed modules (Secure Boot)";
+		return "this kernel requires signed modules (Secure Boot); sign the module";
 	case EPERM:
-		return "only root may, and not under kernel lockdown";
+		return "loading requires root and is blocked by kernel lockdown";
 	case ENOENT:
-		return "it needs something that this kernel does not have (see dmesg)";
+		return "it needs a symbol that this kernel does not provide (see dmesg)";
 	default:
 		return strerror(-error);
 	}

@@ -16,7 +16,7 @@
 
 static void out_of_memory(void)
 {
-	fputs("continuumctl: no memory\n", stderr);
+	fputs("continuumctl: out of memory\n", stderr);
 	exit(FAILED);
 }
 
@@ -224,9 +224,9 @@ const char *end_cause(uint32_t end)
 	case CTM_END_HOST_LOST:
 		return "host lost";
 	case CTM_END_TTL:
-		return "destroyed: its time to live was over (ttl)";
+		return "destroyed: its time to live expired (ttl)";
 	case CTM_END_LEASE:
-		return "destroyed: its lease was over (lease)";
+		return "destroyed: its lease expired (lease)";
 	case CTM_END_DESTROYED:
 		return "destroyed";
 	default:
@@ -321,7 +321,7 @@ const char *irreplaceable(const char *path)
 	if (lstat(path, &st))
 		return errno == ENOENT ? NULL : strerror(errno);
 	return S_ISREG(st.st_mode) ? NULL : S_ISDIR(st.st_mode) ? strerror(EISDIR) :
-	       "not an ordinary file, and a new file would take its place";
+	       "not an ordinary file, so it will not be replaced; choose another path";
 }
 
 int64_t clock_ms(clockid_t clock)

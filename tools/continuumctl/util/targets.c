@@ -49,7 +49,7 @@ static int parse_user(const char *text, uint32_t *uid)
 	errno = 0;
 	number = strtoul(text, &end, 10);
 	if (!isdigit((unsigned char)*text) || *end || errno || number >= UINT32_MAX)
-		return usage_error("no user \"%s\"", text);
+		return usage_error("unknown user \"%s\"", text);
 	*uid = (uint32_t)number;
 	return DONE;
 }
@@ -123,7 +123,7 @@ static int find_selected(const struct selection *selection, struct targets *targ
 	if (error == -ENOMEM)
 		status = fail(error, "%s", strerror(ENOMEM));
 	if (!status && targets->count == before)
-		status = fail(-ESRCH, "no such process: none is selected");
+		status = fail(-ESRCH, "no such process: nothing matches the selection");
 	free(list.items);
 	return status;
 }
@@ -184,13 +184,13 @@ static const char *describe_error(const struct target *t)
 		return t->reason;
 	switch (-t->error) {
 	case ESRCH:
-		return "no such process (continuumctl ps)";
+		return "no such process (see continuumctl ps)";
 	case EPERM:
-		return "not yours: only its user and root may";
+		return "permission denied: only its owner and root may do this";
 	case ETIMEDOUT:
-		return "unconfirmed: its host does not answer, so it may not have arrived";
+		return "unconfirmed: its host does not answer, so the request may or may not have arrived";
 	case ENETDOWN:
-		return "the node is not up (continuumctl up)";
+		return "the node is not up (run continuumctl up)";
 	default:
 		return strerror(-t->error);
 	}
