@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * restore.c - continuumctl restore
+ * continuumctl restore.
  *
- * A checkpoint is read twice: first all of it is looked at, and only then is anything begun.
+ * The checkpoint is read twice. The first pass validates all of it, and the second pass sends it
+ * to the kernel.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -20,20 +21,21 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 
-/* As fail(), for a command whose exit status is the process's. */
+/* Like fail(), but evaluates to RUN_FAILED, since the other statuses belong to the process. */
 #define failed(error, ...)	(fail(error, __VA_ARGS__), RUN_FAILED)
 
 #define NO_FD	UINT32_MAX
 
-/** struct restoring - the command under way */
+/* The state of the restore command. */
 struct restoring {
-	const char *path;		/* of the file, or the name of the index block */
+	const char *path;		/* the file, or the name of the index block */
 	bool as_new, detach, json;
 	struct kept kept;
 	void *buffer;
 	char log_dir[PATH_MAX];
-	bool terminal;			/* it has one */
-	uint32_t files;			/* FILE records, and of each the first descriptor */
+	bool terminal;			/* the process has a terminal */
+	/* number of FILE records; @first_fd has the lowest fd of each */
+	uint32_t files;
 	uint32_t *first_fd;
 	int device;
 	struct ctm_restore call;
@@ -45,9 +47,9 @@ static int bad_file(struct restoring *r, int error)
 	return failed(error, "%s: %s", r->path, r->kept.reader.why);
 }
 
-/* ---- the first time ---- */
+/* ---- first pass: validation ---- */
 
-static void look_at(struct restoring *r, const struct ctm_rec *rec)
+static void scan_record(struct restoring *r, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_head *head = (const void *)(rec + 1);
 	const struct ctm_rec_fd *fd = (const void *)(rec + 1);
@@ -60,15 +62,15 @@ static void look_at(struct restoring *r, const struct ctm_rec *rec)
 		r->first_fd[fd->id - 1] = fd->fd;
 }
 
-/* ids and their number have been judged: CTM_FILES_MAX is the most */
-static int look(struct restoring *r)
+/* The validator has checked the file ids, and that there are at most CTM_FILES_MAX. */
+static int scan_image(struct restoring *r)
 {
 	int more;
 
 	while ((more = image_next(&r->kept.reader, r->buffer)) > 0) {
 		long pages;
 
-		look_at(r, r->buffer);
+		scan_record(r, r->buffer);
 		pages = image_pages(&r->kept.reader, r->buffer);
 		if (pages < 0)
 			return (int)pages;
@@ -76,9 +78,9 @@ static int look(struct restoring *r)
 	return more;
 }
 
-/* ---- the second time: into the kernel ---- */
+/* ---- second pass: sending to the kernel ---- */
 
-/* The log of the first process is its own; what wrote there has a stream instead. */
+/* The log belongs to the original process. Turn a standard descriptor for it into a stream. */
 static void redirect_log(struct restoring *r, struct ctm_rec *rec)
 {
 	struct ctm_rec_file *f = (void *)(rec + 1);
@@ -96,8 +98,8 @@ static void redirect_log(struct restoring *r, struct ctm_rec *rec)
 	rec->len = sizeof(*f);
 }
 
-/* Return: 0 or -errno; what was wrong with a record is told by the next call */
-static int give(struct restoring *r)
+/* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
+static int send_image(struct restoring *r)
 {
 	struct ctm_rec *rec = r->buffer;
 	int more, error;
@@ -121,12 +123,12 @@ static int give(struct restoring *r)
 	return more;
 }
 
-static const char *cause(int error, const char *reason)
+static const char *describe_error(int error, const char *reason)
 {
 	return error == -EEXIST && !reason[0] ? "the process is still running" : process_cause(error, reason);
 }
 
-static int begin(struct restoring *r)
+static int begin_restore(struct restoring *r)
 {
 	const struct image_head *head = &r->kept.reader.head;
 	int error;
@@ -140,12 +142,12 @@ static int begin(struct restoring *r)
 	if (!error)
 		return DONE;
 	return failed(error, "%s.%u: %s%s", head->home, CTM_GPID_SEQ(head->gpid),
-		      cause(error, r->call.reason),
+		      describe_error(error, r->call.reason),
 		      error == -EEXIST || error == -EHOSTUNREACH ?
 		      " (use --as-new to restore it under a new GPID)" : "");
 }
 
-static int run_it(struct restoring *r)
+static int commit_restore(struct restoring *r)
 {
 	const struct image_head *head = &r->kept.reader.head;
 	struct ctm_restore *c = &r->call;
@@ -162,12 +164,12 @@ static int run_it(struct restoring *r)
 	error = continuum_restore(r->device, c);
 	if (null > STDERR_FILENO)
 		close(null);
-	return error ? failed(error, "%s: %s", r->path, cause(error, c->reason)) : DONE;
+	return error ? failed(error, "%s: %s", r->path, describe_error(error, c->reason)) : DONE;
 }
 
-/* ---- continuumd's part in a detached one ---- */
+/* ---- continuumd's part in a detached restore ---- */
 
-/* @number, @owner: of a log; only root asks for that of another */
+/* @number and @owner identify a log. Only root may ask for the log of another user. */
 static int ask_daemon(uint32_t type, uint32_t number, uint32_t owner, const int *fds, unsigned int count, int *fd)
 {
 	const struct daemon_request request = {
@@ -189,7 +191,7 @@ static int get_log(struct restoring *r)
 	int status = r->detach ? ask_daemon(DAEMON_LOG, CTM_GPID_SEQ(r->call.gpid), geteuid() ? 0 : head->uid, NULL, 0,
 					      &r->log) : DONE;
 
-	/* of a process that root brings back: its owner reads it */
+	/* If root restores another user's process, that user must be able to read the log. */
 	if (!status && r->detach && !geteuid() && fchown(r->log, head->uid, head->gid))
 		return failed(-errno, "cannot change the owner of its log: %s", strerror(errno));
 	return status;
@@ -206,7 +208,7 @@ static int finish_detached(struct restoring *r)
 
 /* ---- the command ---- */
 
-static void tell_id(const struct restoring *r)
+static void report_new_gpid(const struct restoring *r)
 {
 	const struct image_head *head = &r->kept.reader.head;
 	char text[CONTINUUM_GPID_MAX];
@@ -218,12 +220,12 @@ static void tell_id(const struct restoring *r)
 		r->as_new ? "" : ": the old GPID belongs to another node or to a forked child");
 }
 
-static int finish(struct restoring *r, struct tty *tty)
+static int finish_restore(struct restoring *r, struct tty *tty)
 {
 	static const int streams[] = { STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO };
 	struct deputy deputy = { .device = r->device, .gpid = r->call.gpid, .tty = tty };
 
-	tell_id(r);
+	report_new_gpid(r);
 	if (r->detach)
 		return finish_detached(r);
 	if (!tty)
@@ -235,7 +237,7 @@ static int finish(struct restoring *r, struct tty *tty)
 static int restore(struct restoring *r)
 {
 	struct tty tty;
-	int error = look(r), status;
+	int error = scan_image(r), status;
 
 	if (error)
 		return bad_file(r, error);
@@ -244,23 +246,23 @@ static int restore(struct restoring *r)
 	r->device = open_device();
 	if (r->device < 0)
 		return RUN_FAILED;
-	status = begin(r);
+	status = begin_restore(r);
 	if (status)
 		return status;
-	error = give(r);
-	kept_close(&r->kept);		/* what is in the foreground may live for days */
+	error = send_image(r);
+	kept_close(&r->kept);		/* a foreground process may run for days */
 	if (error && r->kept.reader.why[0])
 		return bad_file(r, error);
-	/* an image that was refused is told of by the next call, and needs no log */
+	/* If the image was rejected, the next ioctl reports why, and no log is needed. */
 	status = error ? DONE : get_log(r);
 	if (status)
 		return status;
 	deputy_block_signals();
-	status = run_it(r);
-	return status ? status : finish(r, r->terminal ? &tty : NULL);
+	status = commit_restore(r);
+	return status ? status : finish_restore(r, r->terminal ? &tty : NULL);
 }
 
-static int prepare(struct restoring *r)
+static int prepare_restore(struct restoring *r)
 {
 	struct config config;
 	char error[512];
@@ -297,7 +299,7 @@ int command_restore(int argc, char **argv)
 	if (!status && r.json && !r.detach)
 		status = usage_error("-j requires -d: without it, standard output belongs to the process");
 	if (!status)
-		status = prepare(&r);
+		status = prepare_restore(&r);
 	if (status)
 		return status;
 	error = kept_open(&r.kept, r.path, blocks);

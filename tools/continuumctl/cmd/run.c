@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * run.c - continuumctl run
+ * continuumctl run.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,9 +21,9 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 
-#define HANG_UP_MS	5000	/* for continuumd to hear that a start is to end */
+#define HANG_UP_MS	5000	/* how long continuumd may take to cancel a start */
 
-/* As fail(), for run: 125. */
+/* Like fail(), but evaluates to RUN_FAILED. */
 #define failed(error, ...)	(fail(error, __VA_ARGS__), RUN_FAILED)
 
 static int parse_number(const char *text, uint32_t *number)
@@ -59,7 +59,7 @@ int parse_time(const char *text, uint32_t *ms)
 }
 
 /* Return: DONE or USAGE */
-static int parse(int argc, char **argv, struct wish *wish)
+static int parse_run_options(int argc, char **argv, struct wish *wish)
 {
 	static const struct option longs[] = {
 		{ "to", required_argument, NULL, 't' },
@@ -106,7 +106,7 @@ static int parse(int argc, char **argv, struct wish *wish)
 	return optind < argc ? DONE : usage_error("missing command");
 }
 
-/* Before anything is started: is there such a node.  Return: DONE or an exit status */
+/* Check that the node exists before starting anything. Return: DONE or an exit status. */
 static int check_target(const char *node)
 {
 	uint32_t id;
@@ -124,7 +124,7 @@ static int check_target(const char *node)
 	return error ? failed(error, "%s: %s", node, strerror(-error)) : DONE;
 }
 
-/* ---- the start ---- */
+/* ---- starting the process ---- */
 
 static int connect_daemon(void)
 {
@@ -137,7 +137,7 @@ static int connect_daemon(void)
 	return socket;
 }
 
-static int refused(const struct daemon_reply *reply)
+static int report_refusal(const struct daemon_reply *reply)
 {
 	const char *text = reply->text[0] ? reply->text : strerror((int)reply->error);
 
@@ -149,8 +149,8 @@ static int refused(const struct daemon_reply *reply)
 	return reply->error == ENOENT ? RUN_NOT_FOUND : RUN_NOT_EXEC;
 }
 
-/* Has a signal come that would have ended this program?  Return: its number or 0 */
-static int pending_end(void)
+/* Return a blocked, pending signal that would terminate this program, or 0. */
+static int pending_fatal_signal(void)
 {
 	static const int ends[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
 	sigset_t pending;
@@ -162,21 +162,21 @@ static int pending_end(void)
 	return 0;
 }
 
-/* @sig waits still; as a program that it had ended, for who started us looks at that (deputy.c) */
-static int end_by(int sig)
+/* Die from the pending signal @sig, because our parent distinguishes that from a normal exit. */
+static int die_from_signal(int sig)
 {
 	sigset_t set;
 
 	sigemptyset(&set);
 	sigaddset(&set, sig);
-	sigprocmask(SIG_UNBLOCK, &set, NULL);	/* ends here */
+	sigprocmask(SIG_UNBLOCK, &set, NULL);	/* the signal is delivered here */
 	return 128 + sig;
 }
 
 /*
- * Signals are blocked: they are looked for now and then.  One that would end this
- * program hangs up, which ends the start; but the answer may be under way by then,
- * and a process that has started needs its deputy, who will pass the signal on.
+ * Signals are blocked, so poll for them. On a terminating signal, shut down the socket to cancel
+ * the start, but keep waiting: the reply may already be on its way. A process that did start needs
+ * its deputy, which then forwards the signal.
  */
 static int await_reply(int socket, struct daemon_reply *reply, int *device)
 {
@@ -184,21 +184,21 @@ static int await_reply(int socket, struct daemon_reply *reply, int *device)
 	int error, sig = 0;
 
 	while (poll(&poll_socket, 1, sig ? HANG_UP_MS : 200) <= 0) {
-		if (sig)		/* continuumd itself is stuck */
-			return end_by(sig);
-		sig = pending_end();
+		if (sig)		/* continuumd does not respond */
+			return die_from_signal(sig);
+		sig = pending_fatal_signal();
 		if (sig)
 			shutdown(socket, SHUT_WR);
 	}
 	error = daemon_receive(socket, reply, device);
 	if (error && sig)
-		return end_by(sig);
+		return die_from_signal(sig);
 	if (error)
 		return failed(error, "continuumd: %s", strerror(-error));
-	return reply->error ? refused(reply) : DONE;
+	return reply->error ? report_refusal(reply) : DONE;
 }
 
-static int start(const struct order *order, const struct wish *wish, struct daemon_reply *reply,
+static int request_start(const struct order *order, const struct wish *wish, struct daemon_reply *reply,
 		 int *device)
 {
 	const struct daemon_request request = {
@@ -223,7 +223,7 @@ static int start(const struct order *order, const struct wish *wish, struct daem
 
 /* ---- --to ---- */
 
-/** struct move - --to, in a thread: the deputy serves the process meanwhile */
+/* The migration for --to. It runs in a thread, because the deputy must serve the process. */
 struct move {
 	int device;
 	uint64_t gpid;
@@ -235,7 +235,7 @@ static void move_now(const struct move *move)
 	struct ctm_migrate m;
 	int error = continuum_migrate(move->device, move->gpid, move->node, &m);
 
-	if (!error || error == -ESRCH)		/* moved, or has ended already */
+	if (!error || error == -ESRCH)		/* migrated, or already ended */
 		return;
 	text_clean(m.reason);
 	fprintf(stderr, "continuumctl: cannot migrate to %s, so the process runs at home: %s\n", move->node,
@@ -248,7 +248,7 @@ static void *move_thread(void *argument)
 	return NULL;
 }
 
-static void move_beside(struct move *move)
+static void move_in_background(struct move *move)
 {
 	pthread_t thread;
 
@@ -277,9 +277,9 @@ static int finish_detached(const struct wish *wish, uint64_t gpid)
 }
 
 /*
- * The command's descriptors are the command's now: an open file that somebody
- * else holds too cannot travel, and a pipe held here would not end.  Only where
- * our own messages go stays open: a file is opened once more, a pipe is kept.
+ * A file that another process also has open cannot migrate, and a pipe that we hold never reaches
+ * end of file. Only standard error stays usable for our own messages: a regular file is reopened,
+ * and anything else is kept.
  */
 void run_release(const int *fds, unsigned int count)
 {
@@ -306,7 +306,7 @@ void run_release(const int *fds, unsigned int count)
 		close(null);
 }
 
-/* It ended before it had a deputy: its exit record is all there is. */
+/* The process ended before it got a deputy, so read its exit record. */
 static int finish_ended(uint64_t gpid)
 {
 	struct ctm_wait record;
@@ -320,11 +320,11 @@ static int finish_ended(uint64_t gpid)
 static int finish_deputy(const struct wish *wish, uint64_t gpid, int device, struct tty *tty)
 {
 	struct deputy deputy = { .device = device, .gpid = gpid, .tty = tty };
-	static struct move move;	/* outlives this function's callers: a thread has it */
+	static struct move move;	/* static because the thread outlives this call */
 
 	move = (struct move){ .device = device, .gpid = gpid, .node = wish->to };
 	if (wish->to)
-		move_beside(&move);
+		move_in_background(&move);
 	return deputy_run(&deputy);
 }
 
@@ -341,7 +341,7 @@ int run_wish(const struct wish *wish, struct tty *tty, char **argv)
 	if (status)
 		return failed(status, "%s: %s", order.cause, strerror(-status));
 	deputy_block_signals();
-	status = start(&order, wish, &reply, &device);
+	status = request_start(&order, wish, &reply, &device);
 	if (status)
 		return status;
 	close(order.fds[0]);
@@ -357,7 +357,7 @@ int command_run(int argc, char **argv)
 {
 	struct wish wish = { 0 };
 	struct tty tty;
-	int status = parse(argc, argv, &wish);
+	int status = parse_run_options(argc, argv, &wish);
 
 	if (!status)
 		status = check_target(wish.to);

@@ -32,8 +32,8 @@ void print_help(const struct command *command)
 		printf("\n%s", command->help);
 }
 
-/* one line on standard error; for -j, too */
-static void complain(const char *who, const char *format, va_list args)
+/* Print an error on standard error, and add it to the outcome object of -j. */
+static void print_error(const char *who, const char *format, va_list args)
 {
 	char *text = NULL;
 
@@ -53,7 +53,7 @@ int usage_error(const char *format, ...)
 
 	snprintf(who, sizeof(who), "continuumctl %s", current_command->name);
 	va_start(args, format);
-	complain(who, format, args);
+	print_error(who, format, args);
 	va_end(args);
 	print_grammar(stderr, current_command);
 	return USAGE;
@@ -80,12 +80,12 @@ int fail(int error, const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	complain("continuumctl", format, args);
+	print_error("continuumctl", format, args);
 	va_end(args);
 	return exit_status_of(error);
 }
 
-/* @word as it was written: "--nonsense=1"; or "-xyz", of which getopt does not know optopt */
+/* @word is the whole argument, such as "--nonsense=1". For short options, optopt has the letter. */
 static void unknown_option(const char *word, const struct option *longs)
 {
 	char name[64];
@@ -109,7 +109,7 @@ static void unknown_option(const char *word, const struct option *longs)
 		usage_error("unknown option \"--%s\"", name);
 }
 
-/* @own, and --json in front of them where there is -j */
+/* Return the long options @own, preceded by --json if the command has -j. */
 static const struct option *long_options(const struct option *own, bool json)
 {
 	static struct option all[16] = { { "json", no_argument, NULL, 'j' } };
@@ -168,7 +168,7 @@ int only_json(int argc, char **argv, bool *json)
 	return status;
 }
 
-/* Structures of another version would be misread.  Where the module does not say, that is no obstacle. */
+/* Structures of another ABI version would be misread. If the query fails, assume a match. */
 bool other_version(void)
 {
 	struct netlink *nl = malloc(sizeof(*nl));
