@@ -343,20 +343,20 @@ static void test_announcement(void)
 static const char *meant(const char *word)
 {
 	static const char *const words[] = { "up", "down", "ps", "peers", "status", "top", "migrate", "set" };
-	struct nearest nearest = { .word = word };
+	struct suggestion nearest = { .word = word };
 
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-		nearest_try(&nearest, words[i]);
+		suggestion_try(&nearest, words[i]);
 	return nearest.best ? nearest.best : "";
 }
 
 static void test_nearest(void)
 {
-	CHECK(words_apart("", "") == 0 && words_apart("", "abc") == 3 && words_apart("abc", "") == 3);
-	CHECK(words_apart("kitten", "sitting") == 3 && words_apart("sitting", "kitten") == 3);
-	CHECK(words_apart("status", "stauts") == 1 && words_apart("ab", "ba") == 1);
-	CHECK(words_apart("ca", "abc") == 3);		/* no letter is edited twice */
-	CHECK(words_apart("a word that is much longer than all of the table", "ps") == 48);
+	CHECK(edit_distance("", "") == 0 && edit_distance("", "abc") == 3 && edit_distance("abc", "") == 3);
+	CHECK(edit_distance("kitten", "sitting") == 3 && edit_distance("sitting", "kitten") == 3);
+	CHECK(edit_distance("status", "stauts") == 1 && edit_distance("ab", "ba") == 1);
+	CHECK(edit_distance("ca", "abc") == 3);		/* no letter is edited twice */
+	CHECK(edit_distance("a word that is much longer than all of the table", "ps") == 48);
 	CHECK(!strcmp(meant("stauts"), "status") && !strcmp(meant("migrat"), "migrate"));
 	CHECK(!strcmp(meant("mig"), "migrate") && !strcmp(meant("tpo"), "top"));
 	CHECK(!strcmp(meant("pers"), "peers") && !strcmp(meant("Ps"), "ps"));

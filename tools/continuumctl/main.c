@@ -307,13 +307,13 @@ static const struct command *find_command(const char *name)
 
 static int unknown_command(const char *name)
 {
-	struct nearest nearest = { .word = name };
+	struct suggestion suggestion = { .word = name };
 
 	for (size_t i = 0; i < COMMANDS; i++)
-		nearest_try(&nearest, commands[i].name);
+		suggestion_try(&suggestion, commands[i].name);
 	fprintf(stderr, "continuumctl: unknown command \"%s\"", name);
-	if (nearest.best)
-		fprintf(stderr, "; did you mean \"%s\"?", nearest.best);
+	if (suggestion.best)
+		fprintf(stderr, "; did you mean \"%s\"?", suggestion.best);
 	fputs("\n\"continuumctl --help\" lists the commands.\n", stderr);
 	return USAGE;
 }

@@ -164,7 +164,7 @@ static int take_process(const struct nlmsghdr *message, void *data)
 }
 
 static int fetch_list(struct netlink *nl, struct nlmsghdr *request,
-		 int (*answer)(const struct nlmsghdr *message, void *data), struct list *list)
+		      int (*answer)(const struct nlmsghdr *message, void *data), struct list *list)
 {
 	int result;
 

@@ -67,7 +67,7 @@ static int blocks_size(struct image_place *p, uint64_t *size)
 /* ---- writing ---- */
 
 static int put_block(struct image_blocks *b, const char *what, const void *data, size_t length,
-	       uint8_t name[CTM_BLOCK_NAME])
+		     uint8_t name[CTM_BLOCK_NAME])
 {
 	struct ctm_block block = { .buf = (uintptr_t)data, .len = (uint32_t)length };
 	char reason[CTM_REASON_MAX];
@@ -92,7 +92,7 @@ static int put_piece(struct image_blocks *b, char *block, uint32_t number)
 	memcpy(piece->own_id, b->index->own_id, sizeof(piece->own_id));
 	snprintf(what, sizeof(what), "block %u", number + 1);
 	return put_block(b, what, block, sizeof(*piece) + piece_length(b->index, number),
-		   b->index->name[number]);
+			 b->index->name[number]);
 }
 
 /* Store the current block, which is full, and start block @number. */
@@ -242,7 +242,7 @@ uint32_t image_blocks_abandon(struct image_blocks *b)
 /* ---- reading ---- */
 
 static int get_block(struct image_blocks *b, const char *what, const uint8_t name[CTM_BLOCK_NAME], void *to,
-	       uint32_t *length)
+		     uint32_t *length)
 {
 	struct ctm_block block = { .buf = (uintptr_t)to, .len = CTM_BLOCK_MAX };
 	char reason[CTM_REASON_MAX];

@@ -193,7 +193,7 @@ void image_write_free(struct image_writer *w)
 /* ---- reading ---- */
 
 static __attribute__((format(printf, 3, 4))) int reader_error(struct image_reader *r, int error,
-						     const char *format, ...)
+							      const char *format, ...)
 {
 	va_list args;
 
@@ -223,7 +223,7 @@ static int check_head(struct image_reader *r)
 		return reader_error(r, -EBADMSG, "it is not a checkpoint");
 	if (h->version != IMAGE_FILE_VERSION)
 		return reader_error(r, -EBADMSG, "it has format version %u, but this program supports %u",
-			   h->version, IMAGE_FILE_VERSION);
+				    h->version, IMAGE_FILE_VERSION);
 	if (h->size != sizeof(*h) || h->sum != image_sum(h, SUMMED))
 		return reader_error(r, -EBADMSG, "its header is damaged");
 	if (!is_text(h->comm, sizeof(h->comm)) || !is_text(h->home, sizeof(h->home)) ||
@@ -234,7 +234,7 @@ static int check_head(struct image_reader *r)
 		return reader_error(r, -EBADMSG, "it was made on another CPU (%s)", h->machine);
 	if (h->image_version != CTM_IMAGE_VERSION)
 		return reader_error(r, -EBADMSG, "its image has version %u, but this program supports %u",
-			   h->image_version, CTM_IMAGE_VERSION);
+				    h->image_version, CTM_IMAGE_VERSION);
 	return 0;
 }
 
@@ -350,7 +350,7 @@ long image_pages(struct image_reader *r, void *buffer)
 		return error;
 	if (length && image_sum(buffer, length) != entry->pages_sum)
 		return reader_error(r, -EBADMSG, "the pages of record %llu are damaged",
-			   (unsigned long long)r->next - 1);
+				    (unsigned long long)r->next - 1);
 	return (long)length;
 }
 

@@ -13,7 +13,7 @@
 #include "text.h"
 
 static struct nlmsghdr *begin_message(struct netlink *nl, uint16_t type, uint8_t command, uint8_t version,
-			      uint16_t flags)
+				      uint16_t flags)
 {
 	struct nlmsghdr *message = mnl_nlmsg_put_header(nl->buffer);
 	struct genlmsghdr *generic;
@@ -29,7 +29,8 @@ static struct nlmsghdr *begin_message(struct netlink *nl, uint16_t type, uint8_t
 
 struct nlmsghdr *netlink_begin(struct netlink *nl, uint8_t command, bool dump)
 {
-	return begin_message(nl, nl->family, command, CTM_GENL_VERSION, dump ? NLM_F_DUMP : NLM_F_ACK);
+	return begin_message(nl, nl->family, command, CTM_GENL_VERSION,
+			     dump ? NLM_F_DUMP : NLM_F_ACK);
 }
 
 static void store_attr(const struct nlattr *attr, const struct nlattr **table, unsigned int max)
@@ -228,7 +229,8 @@ static int take_family(const struct nlmsghdr *message, void *data)
 
 static int find_family(struct netlink *nl)
 {
-	struct nlmsghdr *request = begin_message(nl, GENL_ID_CTRL, CTRL_CMD_GETFAMILY, 1, NLM_F_ACK);
+	struct nlmsghdr *request = begin_message(nl, GENL_ID_CTRL, CTRL_CMD_GETFAMILY, 1,
+						 NLM_F_ACK);
 	int result;
 
 	mnl_attr_put_strz(request, CTRL_ATTR_FAMILY_NAME, CTM_GENL_NAME);

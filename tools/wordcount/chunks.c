@@ -21,7 +21,7 @@
 
 static int report_error(const struct chunks *c, int error, const char *what)
 {
-	voice_tell("%s: %s", c->path, what ? what : strerror(-error));
+	frame_message("%s: %s", c->path, what ? what : strerror(-error));
 	return error;
 }
 
@@ -291,7 +291,7 @@ int chunks_next(struct chunks *c)
 	/* Retry when the store is full: the previous wave or other users may be freeing space. */
 	for (int tries = 0; !full && !c->over;) {
 		full = grow_wave(c);
-		voice_progress(VOICE_PUT, c->bytes, c->total);
+		frame_send_progress(PHASE_PUT, c->bytes, c->total);
 		if (full != 1 || c->count || c->over)
 			continue;
 		if (++tries > FULL_TRIES)

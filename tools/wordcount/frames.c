@@ -36,14 +36,14 @@ static void write_all(const void *data, size_t length)
 	}
 }
 
-void voice_say(enum voice_type type, const void *data, size_t length)
+void frame_send(enum frame_type type, const void *data, size_t length)
 {
 	const char *at = data;
 
 	do {
-		struct voice_frame frame = {
+		struct frame_header frame = {
 			.type = type,
-			.length = length > VOICE_MAX ? VOICE_MAX : (uint32_t)length,
+			.length = length > FRAME_PAYLOAD_MAX ? FRAME_PAYLOAD_MAX : (uint32_t)length,
 		};
 
 		write_all(&frame, sizeof(frame));
@@ -53,7 +53,7 @@ void voice_say(enum voice_type type, const void *data, size_t length)
 	} while (length);
 }
 
-void voice_tell(const char *format, ...)
+void frame_message(const char *format, ...)
 {
 	char text[1024];
 	va_list args;
@@ -64,18 +64,18 @@ void voice_tell(const char *format, ...)
 	va_end(args);
 	if (n >= (int)sizeof(text))
 		n = sizeof(text) - 1;
-	voice_say(VOICE_MESSAGE, text, (size_t)n);
+	frame_send(FRAME_MESSAGE, text, (size_t)n);
 }
 
-void voice_progress(enum voice_phase phase, uint64_t done, uint64_t total)
+void frame_send_progress(enum frame_phase phase, uint64_t done, uint64_t total)
 {
-	static uint64_t last, last_phase = VOICE_PHASES;
-	const struct voice_progress progress = { .phase = phase, .done = done, .total = total };
+	static uint64_t last, last_phase = PHASE_COUNT;
+	const struct frame_progress progress = { .phase = phase, .done = done, .total = total };
 	uint64_t now = clock_ns();
 
 	if (phase == last_phase && now - last < PROGRESS_NS)
 		return;
 	last = now;
 	last_phase = phase;
-	voice_say(VOICE_PROGRESS, &progress, sizeof(progress));
+	frame_send(FRAME_PROGRESS, &progress, sizeof(progress));
 }

@@ -39,7 +39,7 @@ struct entry {
 
 struct map {
 	struct chunks chunks;
-	struct crew crew;
+	struct pool pool;
 	const char *command;
 	struct chunk *used;	/* output blocks of this wave */
 	uint32_t used_count, used_slots;
@@ -79,7 +79,7 @@ static int put_entry(struct output *o, enum kind kind, const void *data, size_t 
 	if (!entry)
 		return -ENOMEM;
 	entry->length = (uint32_t)length;
-	return continuum_put(o->m->crew.device, 0, data, length, entry->name, NULL);
+	return continuum_put(o->m->pool.device, 0, data, length, entry->name, NULL);
 }
 
 static int put_output(void *context, const void *data, size_t length)
@@ -111,7 +111,7 @@ static int run_command(struct output *o, const void *data, size_t length)
 	return 0;
 }
 
-static void work(void *context, const struct crew_job *job, struct crew_result *result)
+static void work(void *context, const struct pool_job *job, struct pool_result *result)
 {
 	const struct map *m = context;
 	struct output o = { .m = m };
@@ -119,13 +119,14 @@ static void work(void *context, const struct crew_job *job, struct crew_result *
 	int error = buffer == MAP_FAILED ? -errno : 0;
 
 	/* Pin the worker: it could not migrate together with the commands that it spawns. */
-	continuum_set(m->crew.device, 0, CTM_SET_PIN, 1, NULL);
+	continuum_set(m->pool.device, 0, CTM_SET_PIN, 1, NULL);
 	for (uint32_t i = 0; i < job->count && !error; i++) {
 		size_t length = CTM_BLOCK_MAX;
 		uint64_t begin = clock_ns(), middle;
 
 		o.chunk = m->chunks.first + job->first + i;
-		error = continuum_get(m->crew.device, m->chunks.list[job->first + i].name, buffer, &length, NULL);
+		error = continuum_get(m->pool.device, m->chunks.list[job->first + i].name, buffer,
+				      &length, NULL);
 		middle = clock_ns();
 		result->fetch_ns += middle - begin;
 		result->chunk = job->first + i;
@@ -138,7 +139,8 @@ static void work(void *context, const struct crew_job *job, struct crew_result *
 		result->work_ns += clock_ns() - middle;
 	}
 	if (!error)
-		error = continuum_put(m->crew.device, 0, o.list, o.count * sizeof(*o.list), result->name, NULL);
+		error = continuum_put(m->pool.device, 0, o.list, o.count * sizeof(*o.list),
+				      result->name, NULL);
 	result->error = (uint32_t)-error;
 }
 
@@ -154,10 +156,10 @@ static int get_block(struct map *m, const uint8_t name[CTM_BLOCK_NAME], void *da
 		if (try)
 			sleep(1);
 		*length = room;
-		error = continuum_get(m->crew.device, name, data, length, reason);
+		error = continuum_get(m->pool.device, name, data, length, reason);
 	}
 	if (error)
-		voice_tell("output of a worker: %s", reason[0] ? reason : strerror(-error));
+		frame_message("output of a worker: %s", reason[0] ? reason : strerror(-error));
 	return error;
 }
 
@@ -190,8 +192,8 @@ static int print_entry(struct map *m, const struct entry *entry, void *buffer)
 		return error;
 	note_used(m, entry->name);
 	if (entry->kind == KIND_ERRORS)
-		voice_tell("chunk %llu, standard error:", (unsigned long long)entry->chunk);
-	voice_say(entry->kind == KIND_ERRORS ? VOICE_ERRORS : VOICE_DATA, buffer, length);
+		frame_message("chunk %llu, standard error:", (unsigned long long)entry->chunk);
+	frame_send(entry->kind == KIND_ERRORS ? FRAME_ERRORS : FRAME_DATA, buffer, length);
 	return 0;
 }
 
@@ -199,7 +201,7 @@ static int print_entry(struct map *m, const struct entry *entry, void *buffer)
  * Print the output of a job. Its blocks are kept until the end of the wave, because another job
  * with identical output shares them.
  */
-static int print_job(void *context, const struct crew_job *job)
+static int print_job(void *context, const struct pool_job *job)
 {
 	struct map *m = context;
 	char *buffer = malloc(CTM_BLOCK_MAX), *table = malloc(CTM_BLOCK_MAX);
@@ -221,7 +223,7 @@ static void wave_over(void *context)
 {
 	struct map *m = context;
 
-	chunks_drop(m->crew.device, m->used, m->used_count);
+	chunks_drop(m->pool.device, m->used, m->used_count);
 	m->used_count = 0;
 }
 
@@ -232,23 +234,23 @@ int main(int argc, char **argv)
 
 	if (options_parse(&o, argc, argv))
 		return MAP_FAILED_STATUS;
-	m.crew.device = continuum_open();
-	if (m.crew.device < 0) {
-		voice_tell("/dev/continuum: %s", strerror(-m.crew.device));
+	m.pool.device = continuum_open();
+	if (m.pool.device < 0) {
+		frame_message("/dev/continuum: %s", strerror(-m.pool.device));
 		return MAP_FAILED_STATUS;
 	}
 	m.command = o.what;
 	m.chunks = (struct chunks){
-		.device = m.crew.device, .fd = -1, .path = o.file, .size = o.chunk, .lines = true, .room = o.room,
+		.device = m.pool.device, .fd = -1, .path = o.file, .size = o.chunk, .lines = true, .room = o.room,
 	};
-	m.crew.context = &m;
-	m.crew.work = work;
-	m.crew.done = print_job;
-	m.crew.over = wave_over;
-	m.crew.chunks = &m.chunks;
-	m.crew.timeout_ns = o.timeout_ms * 1000000;
-	if (crew_run(&m.crew, &o))
+	m.pool.context = &m;
+	m.pool.work = work;
+	m.pool.done = print_job;
+	m.pool.over = wave_over;
+	m.pool.chunks = &m.chunks;
+	m.pool.timeout_ns = o.timeout_ms * 1000000;
+	if (pool_run(&m.pool, &o))
 		return MAP_FAILED_STATUS;
-	crew_report(&m.crew);
+	pool_report(&m.pool);
 	return m.status;
 }

@@ -20,7 +20,7 @@
 
 struct wordcount {
 	struct chunks chunks;
-	struct crew crew;
+	struct pool pool;
 	enum words_rule rule;
 	struct words_span all;
 };
@@ -34,7 +34,8 @@ struct fetcher {
 	uint32_t room;			/* chunks that fit */
 };
 
-static int fetch_chunks(struct fetcher *f, const struct chunk *list, uint32_t count, struct ctm_block *blocks)
+static int fetch_chunks(struct fetcher *f, const struct chunk *list, uint32_t count,
+			struct ctm_block *blocks)
 {
 	for (uint32_t i = 0; i < count; i++) {
 		blocks[i] = (struct ctm_block){
@@ -42,11 +43,11 @@ static int fetch_chunks(struct fetcher *f, const struct chunk *list, uint32_t co
 		};
 		memcpy(blocks[i].name, list[i].name, CTM_BLOCK_NAME);
 	}
-	return continuum_blocks(f->w->crew.device, CTM_IOC_GET, 0, blocks, count, 0, NULL);
+	return continuum_blocks(f->w->pool.device, CTM_IOC_GET, 0, blocks, count, 0, NULL);
 }
 
 static void find_error(const struct ctm_block *blocks, uint32_t count, uint32_t first, int error,
-		       struct crew_result *result)
+		       struct pool_result *result)
 {
 	result->error = (uint32_t)-error;
 	result->chunk = first;
@@ -59,7 +60,7 @@ static void find_error(const struct ctm_block *blocks, uint32_t count, uint32_t 
 
 /* Fetch and count @count chunks from @first on. Return: false after setting an error in @result. */
 static bool count_chunks(struct fetcher *f, uint32_t first, uint32_t count, struct words_span *span,
-		       struct crew_result *result)
+			 struct pool_result *result)
 {
 	struct ctm_block blocks[FETCH_MAX];
 	uint64_t begin = clock_ns(), middle;
@@ -78,7 +79,7 @@ static bool count_chunks(struct fetcher *f, uint32_t first, uint32_t count, stru
 	return true;
 }
 
-static void work(void *context, const struct crew_job *job, struct crew_result *result)
+static void work(void *context, const struct pool_job *job, struct pool_result *result)
 {
 	const struct wordcount *w = context;
 	struct fetcher f = { .w = w, .method = words_best(), .room = FETCH_BYTES / w->chunks.size };
@@ -105,7 +106,7 @@ static void work(void *context, const struct crew_job *job, struct crew_result *
 
 /* ---- the controller ---- */
 
-static int done(void *context, const struct crew_job *job)
+static int done(void *context, const struct pool_job *job)
 {
 	struct wordcount *w = context;
 
@@ -118,12 +119,12 @@ static int done(void *context, const struct crew_job *job)
 
 static int count_all(struct wordcount *w, const struct options *o)
 {
-	int error = crew_run(&w->crew, o);
+	int error = pool_run(&w->pool, o);
 
 	if (error || w->all.bytes == w->chunks.bytes)
 		return error;
-	voice_tell("%s: %llu bytes were read, %llu counted", o->file,
-		   (unsigned long long)w->chunks.bytes, (unsigned long long)w->all.bytes);
+	frame_message("%s: %llu bytes were read, %llu counted", o->file,
+		      (unsigned long long)w->chunks.bytes, (unsigned long long)w->all.bytes);
 	return -EIO;
 }
 
@@ -137,18 +138,18 @@ int main(int argc, char **argv)
 		return 2;
 	device = continuum_open();
 	if (device < 0) {
-		voice_tell("/dev/continuum: %s", strerror(-device));
+		frame_message("/dev/continuum: %s", strerror(-device));
 		return 1;
 	}
 	w.rule = (enum words_rule)(*o.what - '0');
 	w.chunks = (struct chunks){ .device = device, .fd = -1, .path = o.file, .size = o.chunk, .room = o.room };
-	w.crew = (struct crew){
+	w.pool = (struct pool){
 		.device = device, .context = &w, .work = work, .done = done, .chunks = &w.chunks,
 		.timeout_ns = o.timeout_ms * 1000000,
 	};
 	if (count_all(&w, &o))
 		return 1;
-	w.crew.totals.words = w.all.words;
-	crew_report(&w.crew);
+	w.pool.totals.words = w.all.words;
+	pool_report(&w.pool);
 	return 0;
 }

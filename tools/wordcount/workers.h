@@ -3,7 +3,7 @@
  * Distributes jobs to workers across the cluster.
  *
  * A job is a range of chunks of the current wave. A worker is a child created by DIST_FORK, and
- * returns a struct crew_result. Only the first result of a job is used. If a worker or its node is
+ * returns a struct pool_result. Only the first result of a job is used. If a worker or its node is
  * lost, the job goes to another worker, up to a limited number of attempts.
  */
 #ifndef WORDCOUNT_WORKERS_H
@@ -17,7 +17,7 @@
 #include "options.h"
 #include "frames.h"
 
-#define CREW_NODES	256u
+#define POOL_NODES	256u
 
 /*
  * The result of a worker, 64 bytes.
@@ -28,7 +28,7 @@
  * @words, @bytes, @head, @tail: for wordcount, a struct words_span
  * @name: for map, the block that lists the output
  */
-struct crew_result {
+struct pool_result {
 	uint32_t magic;
 	uint32_t job;
 	uint32_t error;
@@ -42,19 +42,19 @@ struct crew_result {
 		uint8_t name[CTM_BLOCK_NAME];
 	};
 };
-#define CREW_MAGIC	0x6b726f77u
+#define POOL_MAGIC	0x6b726f77u
 
-enum crew_state { CREW_TODO, CREW_RUNNING, CREW_DONE };
+enum pool_state { JOB_TODO, JOB_RUNNING, JOB_DONE };
 
 /* A job covers chunks @first to @first + @count - 1 of the wave. */
-struct crew_job {
+struct pool_job {
 	uint32_t first, count;
-	uint32_t state;			/* enum crew_state */
+	uint32_t state;			/* enum pool_state */
 	uint32_t tries;
-	struct crew_result result;
+	struct pool_result result;
 };
 
-struct crew_worker {
+struct pool_worker {
 	uint64_t gpid;
 	uint64_t since;			/* clock_ns() of its start */
 	uint32_t node, job;
@@ -71,46 +71,46 @@ struct crew_worker {
  * @timeout_ns: a worker that takes longer is destroyed; 0 for no limit
  * @total: number of chunks in the file, for progress reports
  */
-struct crew {
+struct pool {
 	int device;
 	void *context;
-	void (*work)(void *context, const struct crew_job *job, struct crew_result *result);
-	int (*done)(void *context, const struct crew_job *job);
+	void (*work)(void *context, const struct pool_job *job, struct pool_result *result);
+	int (*done)(void *context, const struct pool_job *job);
 	void (*over)(void *context);
 	struct chunks *chunks;
 	uint64_t timeout_ns, total;
 
-	struct crew_job *jobs;
+	struct pool_job *jobs;
 	uint32_t job_count, done_count;
 	uint32_t next;			/* the job whose result is delivered next */
 	uint32_t batch;			/* maximum children per fork; reduced when forks fail */
 	uint32_t *todo;			/* job of each child of the current fork */
-	struct crew_worker *workers;
+	struct pool_worker *workers;
 	uint32_t worker_count, worker_slots, running;
 	uint64_t last_end, last_look, fork_failed, fork_tried;
 	uint64_t chunks_done;
 	bool hinted;			/* --timeout has been suggested */
 
-	struct voice_node nodes[CREW_NODES];
+	struct frame_node nodes[POOL_NODES];
 	uint32_t node_count;
-	struct voice_totals totals;
+	struct frame_totals totals;
 };
 
 /**
- * crew_run() - process the whole file, one wave at a time
- * @crew: the pool
+ * pool_run() - process the whole file, one wave at a time
+ * @pool: the pool
  * @o: the options
  *
  * This returns only in the controller.
  *
  * Return: 0 when all jobs are done, or -errno after reporting the error.
  */
-int crew_run(struct crew *crew, const struct options *o);
+int pool_run(struct pool *pool, const struct options *o);
 
 /**
- * crew_report() - send the VOICE_NODE and VOICE_TOTALS frames
- * @crew: the pool
+ * pool_report() - send the FRAME_NODE and FRAME_TOTALS frames
+ * @pool: the pool
  */
-void crew_report(struct crew *crew);
+void pool_report(struct pool *pool);
 
 #endif /* WORDCOUNT_WORKERS_H */

@@ -81,7 +81,8 @@ static const char *describe_error(const char *reason, int error)
 }
 
 /* Print an error for each block that failed. Return: the exit status for the first one. */
-static int report_failures(const struct ctm_block *list, uint32_t count, const char *reason, int error)
+static int report_failures(const struct ctm_block *list, uint32_t count, const char *reason,
+			   int error)
 {
 	char text[CONTINUUM_BLOCK_TEXT];
 	int status = DONE;
@@ -272,7 +273,8 @@ int command_cat(int argc, char **argv)
 
 /* ---- pin, drop ---- */
 
-static int change_ownership(int argc, char **argv, unsigned long request, uint32_t flags, uint32_t copies)
+static int change_ownership(int argc, char **argv, unsigned long request, uint32_t flags,
+			    uint32_t copies)
 {
 	struct ctm_block *list;
 	char reason[CTM_REASON_MAX];
@@ -357,7 +359,8 @@ int command_drop(int argc, char **argv)
 		return usage_error("--all and --family cannot be combined");
 	if (checkpoint && flags & CTM_BLOCKS_FAMILY)
 		return usage_error("--checkpoint and --family cannot be combined: checkpoints belong to users");
-	return checkpoint ? drop_checkpoints(argc, argv, flags) : change_ownership(argc, argv, CTM_IOC_DROP, flags, 0);
+	return checkpoint ? drop_checkpoints(argc, argv, flags) : change_ownership(argc, argv,
+										   CTM_IOC_DROP, flags, 0);
 }
 
 /* ---- locate ---- */

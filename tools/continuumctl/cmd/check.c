@@ -43,7 +43,8 @@ struct verdict {
 	char text[512], fix[256];
 };
 
-static void pass_check(struct verdict *v, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void pass_check(struct verdict *v, const char *format,
+		       ...) __attribute__((format(printf, 2, 3)));
 static void fail_check(struct verdict *v, const char *fix, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
@@ -131,12 +132,12 @@ static void check_node(const struct machine *m, struct verdict *v)
 		fail_check(v, "continuumctl up", "down: %s", m->node_error);
 	else if (m->node.abi_version != CTM_ABI_VERSION)
 		fail_check(v, "install matching tools and module, then run continuumctl down and up",
-		      "the module has interface version %u, these tools have %u", m->node.abi_version, CTM_ABI_VERSION);
+			   "the module has interface version %u, these tools have %u", m->node.abi_version, CTM_ABI_VERSION);
 	else if (!m->node.up)
 		fail_check(v, "continuumctl up", "down");
 	else
 		pass_check(v, "%s is up, %u live %s", m->node.name, m->node.peers,
-		     m->node.peers == 1 ? "node" : "nodes");
+			   m->node.peers == 1 ? "node" : "nodes");
 }
 
 static void check_config(const struct machine *m, struct verdict *v)
@@ -159,7 +160,7 @@ static void check_key(const struct machine *m, struct verdict *v)
 		pass_check(v, "not checked: only root can read the key");
 	else if (result == -ENOENT)
 		fail_check(v, "run continuumctl genkey once and install that key on all nodes with mode 0600",
-		      "%s is missing", CONFIG_KEY_FILE);
+			   "%s is missing", CONFIG_KEY_FILE);
 	else if (result)
 		fail_check(v, "run continuumctl genkey once and install that key on all nodes with mode 0600", "%s", error);
 	else
@@ -193,7 +194,7 @@ static void check_port(const struct machine *m, struct verdict *v)
 	tcp = try_port(SOCK_STREAM, port);
 	if (udp || tcp)
 		fail_check(v, "stop the program that uses it (ss -lunt -p), or set another \"port\" in continuum.conf on all nodes",
-		      "%s %u: %s", udp ? "UDP" : "TCP", port, strerror(udp ? -udp : -tcp));
+			   "%s %u: %s", udp ? "UDP" : "TCP", port, strerror(udp ? -udp : -tcp));
 	else
 		pass_check(v, "UDP and TCP %u are free", port);
 }
@@ -277,7 +278,7 @@ static void check_seeds(const struct machine *m, struct verdict *v)
 		pass_check(v, "none: nodes on the local network are discovered");
 	else
 		fail_check(v, "set \"seeds\" in continuum.conf, or run continuumctl join ADDR",
-		      "none: this node waits until another joins it");
+			   "none: this node waits until another joins it");
 }
 
 /* A process can migrate to a peer only if the CPU features and the vDSO match. */
@@ -299,7 +300,7 @@ static void check_peers(const struct machine *m, struct verdict *v)
 	}
 	if (length)
 		fail_check(v, "use the same kernel version and CPU features on all nodes (see continuumctl peers)",
-		      "%u of %u live peers cannot take processes from here: %s", alive - fit, alive, unfit);
+			   "%u of %u live peers cannot take processes from here: %s", alive - fit, alive, unfit);
 	else if (!m->node.up)
 		pass_check(v, "not known while the node is down");
 	else if (!alive)
@@ -336,7 +337,7 @@ static void check_clock(const struct machine *m, struct verdict *v)
 	(void)m;
 	if (adjtimex(&t) < 0 || t.status & STA_UNSYNC)
 		fail_check(v, "systemctl enable --now systemd-timesyncd (or chrony)",
-		      "not synchronised: a migrating process would see the time jump");
+			   "not synchronised: a migrating process would see the time jump");
 	else
 		pass_check(v, "synchronised, within %ld ms", t.maxerror / 1000);
 }
@@ -365,7 +366,7 @@ static const char *keeper_path(const struct machine *m, char path[PATH_MAX])
 {
 	if (m->config.keeper[0])
 		return m->config.keeper;
-	return find_beside("keeper", path) ? path : KEEPER_PATH;
+	return libexec_find("keeper", path) ? path : KEEPER_PATH;
 }
 
 static void check_restorers(const struct machine *m, struct verdict *v)
@@ -375,7 +376,7 @@ static void check_restorers(const struct machine *m, struct verdict *v)
 
 	if (access(keeper, X_OK))
 		fail_check(v, "reinstall the package continuum, or set \"keeper\" in continuum.conf",
-		      "%s: %s: this node cannot start or receive processes", keeper, strerror(errno));
+			   "%s: %s: this node cannot start or receive processes", keeper, strerror(errno));
 	else if (!m->config.spare_landers)
 		fail_check(v, "set \"spare_landers\" in continuum.conf", "no standby keepers: each incoming process must wait for one");
 	else if (!m->node.up)
@@ -384,7 +385,7 @@ static void check_restorers(const struct machine *m, struct verdict *v)
 		pass_check(v, "%u ready, %u wanted", m->node.restorers, m->config.spare_landers);
 	else
 		fail_check(v, "retry in a second; if there are still none, see journalctl -u continuumd",
-		      "none ready, %u wanted: this node cannot receive processes now", m->config.spare_landers);
+			   "none ready, %u wanted: this node cannot receive processes now", m->config.spare_landers);
 }
 
 /* ---- optional ---- */

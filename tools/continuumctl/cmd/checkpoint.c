@@ -476,7 +476,7 @@ int command_image(int argc, char **argv)
 	};
 	const char *name, *blocks = NULL;
 	struct digest d;
-	struct kept kept;
+	struct image_source source;
 	bool json = false;
 	int option, error, status;
 
@@ -484,20 +484,20 @@ int command_image(int argc, char **argv)
 		json |= option == 'j';
 		blocks = option == 'b' ? optarg : blocks;
 	}
-	status = option < 0 ? USAGE : kept_argument(argc, argv, blocks, &name);
+	status = option < 0 ? USAGE : image_source_argument(argc, argv, blocks, &name);
 	if (status)
 		return status;
-	error = kept_open(&kept, name, blocks);
+	error = image_source_open(&source, name, blocks);
 	digest_init(&d);
 	if (!error)
-		error = digest_image(&kept.reader, &d);
+		error = digest_image(&source.reader, &d);
 	if (!error)
-		clean_head(&kept.reader.head);
+		clean_head(&source.reader.head);
 	if (error)
-		status = fail(error, "%s: %s", name, kept.reader.why);
+		status = fail(error, "%s: %s", name, source.reader.why);
 	else
-		(json ? print_image_json : print_image)(&kept.reader.head, &d);
-	kept_close(&kept);
+		(json ? print_image_json : print_image)(&source.reader.head, &d);
+	image_source_close(&source);
 	digest_free(&d);
 	return status;
 }

@@ -37,7 +37,8 @@ static bool is_hosted_on(const struct ctm_info *p, uint32_t node)
  * Print one line about a process. With -j, append an object to the array @key instead: "moved"
  * objects have a node, "behind" and "left" objects have a reason.
  */
-static void report_process(const struct ctm_info *p, const char *key, const char *words, const char *detail)
+static void report_process(const struct ctm_info *p, const char *key, const char *words,
+			   const char *detail)
 {
 	struct json_object *object, *list = NULL;
 	char name[CONTINUUM_GPID_MAX];
@@ -59,7 +60,7 @@ static void report_process(const struct ctm_info *p, const char *key, const char
 
 /* Report the explain findings that start with @kind, such as "stop: ". Return: their number. */
 static unsigned int report_findings(int device, const struct ctm_info *p, const char *kind, const char *key,
-			     const char *words)
+				    const char *words)
 {
 	static char text[EXPLAIN_ROOM];
 	char *line, *state = NULL;
@@ -116,7 +117,8 @@ static const struct ctm_info *find_process(const struct list *list, uint64_t gpi
 }
 
 /* Return: DONE, or FAILED if processes remain on this node. */
-static int report_result(int device, const struct list *before, const struct list *after, uint32_t node)
+static int report_result(int device, const struct list *before, const struct list *after,
+			 uint32_t node)
 {
 	const struct ctm_info *p = before->items, *now;
 	char host[CTM_NAME_MAX];

@@ -40,8 +40,8 @@ struct job {
 	atomic_bool over;	/* the process has ended */
 	bool bar, bar_shown, write_failed;
 	bool finished;		/* the totals have arrived */
-	struct voice_totals totals;
-	struct voice_node *nodes;
+	struct frame_totals totals;
+	struct frame_node *nodes;
 	size_t node_count;
 };
 
@@ -113,7 +113,7 @@ static int find_program(const char *name, char path[PATH_MAX])
 	char place[64];
 
 	snprintf(place, sizeof(place), INSTALLED "/%s", name);
-	if (find_beside(place, path) || (find_beside("keeper", path) && find_beside(name, path)))
+	if (libexec_find(place, path) || (libexec_find("keeper", path) && libexec_find(name, path)))
 		return DONE;
 	return fail(-ENOENT, "the program \"%s\" of Continuum is not installed", name), RUN_FAILED;
 }
@@ -170,13 +170,13 @@ static void clear_bar(struct job *job)
 	job->bar_shown = false;
 }
 
-static void show_progress(struct job *job, const struct voice_progress *p)
+static void show_progress(struct job *job, const struct frame_progress *p)
 {
-	static const char *const phases[VOICE_PHASES] = { "storing", "forking", "working" };
+	static const char *const phases[PHASE_COUNT] = { "storing", "forking", "working" };
 	uint64_t done = p->done < p->total ? p->done : p->total;
 	unsigned int full = p->total ? (unsigned int)(BAR_WIDTH * done / p->total) : 0;
 
-	if (!job->bar || p->phase >= VOICE_PHASES)
+	if (!job->bar || p->phase >= PHASE_COUNT)
 		return;
 	fprintf(stderr, "\r%s [%.*s%*s] ", phases[p->phase], (int)full, "##############################",
 		(int)(BAR_WIDTH - full), "");
@@ -190,7 +190,7 @@ static void show_progress(struct job *job, const struct voice_progress *p)
 
 static void add_node(struct job *job, const void *data)
 {
-	struct voice_node *nodes = reallocarray(job->nodes, job->node_count + 1, sizeof(*nodes));
+	struct frame_node *nodes = reallocarray(job->nodes, job->node_count + 1, sizeof(*nodes));
 
 	if (!nodes)
 		return;
@@ -199,35 +199,35 @@ static void add_node(struct job *job, const void *data)
 }
 
 /* Return: false if there is no point in reading further frames. */
-static bool take_frame(struct job *job, const struct voice_frame *frame, const char *data)
+static bool take_frame(struct job *job, const struct frame_header *frame, const char *data)
 {
 	int error;
 
 	switch (frame->type) {
-	case VOICE_DATA:
+	case FRAME_DATA:
 		clear_bar(job);
 		error = write_full(job->out, data, frame->length);
 		job->write_failed = error;
 		if (error)
 			fail(error, "standard output: %s", strerror(-error));
 		return !error;
-	case VOICE_MESSAGE:
+	case FRAME_MESSAGE:
 		clear_bar(job);
 		fprintf(stderr, "continuumctl: %.*s\n", (int)frame->length, data);
 		return true;
-	case VOICE_ERRORS:
+	case FRAME_ERRORS:
 		clear_bar(job);
 		write_full(STDERR_FILENO, data, frame->length);
 		return true;
-	case VOICE_PROGRESS:
-		if (frame->length == sizeof(struct voice_progress))
-			show_progress(job, (const struct voice_progress *)data);
+	case FRAME_PROGRESS:
+		if (frame->length == sizeof(struct frame_progress))
+			show_progress(job, (const struct frame_progress *)data);
 		return true;
-	case VOICE_NODE:
-		if (frame->length == sizeof(struct voice_node))
+	case FRAME_NODE:
+		if (frame->length == sizeof(struct frame_node))
 			add_node(job, data);
 		return true;
-	case VOICE_TOTALS:
+	case FRAME_TOTALS:
 		if (frame->length == sizeof(job->totals)) {
 			memcpy(&job->totals, data, sizeof(job->totals));
 			job->finished = true;
@@ -267,10 +267,10 @@ static bool frame_read(struct job *job, void *to, size_t length)
 static void *listen_thread(void *argument)
 {
 	struct job *job = argument;
-	struct voice_frame frame;
-	uint64_t *data = malloc(VOICE_MAX);
+	struct frame_header frame;
+	uint64_t *data = malloc(FRAME_PAYLOAD_MAX);
 
-	while (data && frame_read(job, &frame, sizeof(frame)) && frame.length <= VOICE_MAX &&
+	while (data && frame_read(job, &frame, sizeof(frame)) && frame.length <= FRAME_PAYLOAD_MAX &&
 	       frame_read(job, data, frame.length))
 		if (!take_frame(job, &frame, (const char *)data))
 			break;
@@ -284,12 +284,13 @@ static void *listen_thread(void *argument)
 
 static int by_name(const void *a, const void *b)
 {
-	return strverscmp(((const struct voice_node *)a)->name, ((const struct voice_node *)b)->name);
+	return strverscmp(((const struct frame_node *)a)->name,
+			  ((const struct frame_node *)b)->name);
 }
 
 static int run_with(struct job *job, char **argv, const int fds[3])
 {
-	const struct wish wish = { .pin = true, .fds = fds };
+	const struct run_options opts = { .pin = true, .fds = fds };
 	pthread_t thread;
 	int status;
 
@@ -298,7 +299,7 @@ static int run_with(struct job *job, char **argv, const int fds[3])
 	errno = pthread_create(&thread, NULL, listen_thread, job);
 	if (errno)
 		return fail(-errno, "%s", strerror(errno)), RUN_FAILED;
-	status = run_wish(&wish, NULL, argv);
+	status = run_process(&opts, NULL, argv);
 	atomic_store(&job->over, true);
 	pthread_join(thread, NULL);
 	if (job->node_count)
@@ -324,7 +325,7 @@ static int run_job(struct job *job)
 	if (pipe2(pipes, O_CLOEXEC))
 		return fail(-errno, "%s", strerror(errno)), RUN_FAILED;
 	job->pipe = pipes[0];
-	/* Use descriptors above 2, because run_wish() passes them on and closes them. */
+	/* Use descriptors above 2, because run_process() passes them on and closes them. */
 	fds[0] = strcmp(job->file, "-") ? open("/dev/null", O_RDONLY | O_CLOEXEC) :
 		 fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
 	fds[1] = pipes[1];
@@ -349,7 +350,7 @@ static double speed(uint64_t bytes, uint64_t ns)
 
 static void print_table(const struct job *job)
 {
-	const struct voice_totals *t = &job->totals;
+	const struct frame_totals *t = &job->totals;
 	char text[16];
 
 	fprintf(stderr, "%s in %llu chunks, %llu %s", size_text(t->bytes, text), (unsigned long long)t->chunks,
@@ -359,12 +360,12 @@ static void print_table(const struct job *job)
 	if (t->again)
 		fprintf(stderr, ", %llu jobs done again", (unsigned long long)t->again);
 	fprintf(stderr, "\n\nPHASE            SECONDS      MB/s\n");
-	fprintf(stderr, "read and store  %8.2f  %8.1f\n", seconds(t->phase_ns[VOICE_PUT]), speed(t->bytes, t->phase_ns[VOICE_PUT]));
-	fprintf(stderr, "fork            %8.2f\n", seconds(t->phase_ns[VOICE_FORK]));
-	fprintf(stderr, "work            %8.2f  %8.1f\n", seconds(t->phase_ns[VOICE_WORK]), speed(t->bytes, t->phase_ns[VOICE_WORK]));
+	fprintf(stderr, "read and store  %8.2f  %8.1f\n", seconds(t->phase_ns[PHASE_PUT]), speed(t->bytes, t->phase_ns[PHASE_PUT]));
+	fprintf(stderr, "fork            %8.2f\n", seconds(t->phase_ns[PHASE_FORK]));
+	fprintf(stderr, "work            %8.2f  %8.1f\n", seconds(t->phase_ns[PHASE_WORK]), speed(t->bytes, t->phase_ns[PHASE_WORK]));
 	fprintf(stderr, "all             %8.2f  %8.1f\n", seconds(t->total_ns), speed(t->bytes, t->total_ns));
 	fprintf(stderr, "\n%-16s %7s %7s  %12s  %12s\n", "NODE", "WORKERS", "CHUNKS", "FETCHED MB/s", "WORKED MB/s");
-	for (const struct voice_node *n = job->nodes; n < job->nodes + job->node_count; n++)
+	for (const struct frame_node *n = job->nodes; n < job->nodes + job->node_count; n++)
 		fprintf(stderr, "%-16.63s %7llu %7llu  %12.1f  %12.1f\n", n->name,
 			(unsigned long long)n->workers, (unsigned long long)n->chunks,
 			speed(n->bytes, n->fetch_ns), speed(n->bytes, n->work_ns));
@@ -372,7 +373,7 @@ static void print_table(const struct job *job)
 
 static void print_json(const struct job *job)
 {
-	const struct voice_totals *t = &job->totals;
+	const struct frame_totals *t = &job->totals;
 	struct json_object *object = json_object_new_object(), *nodes = json_object_new_array();
 
 	json_add_path(object, "file", job->file);
@@ -382,11 +383,11 @@ static void print_json(const struct job *job)
 	json_add_number(object, "workers", t->workers);
 	json_add_number(object, "again", t->again);
 	json_add_number(object, "waves", t->waves);
-	json_add_number(object, "put_us", t->phase_ns[VOICE_PUT] / 1000);
-	json_add_number(object, "fork_us", t->phase_ns[VOICE_FORK] / 1000);
-	json_add_number(object, "work_us", t->phase_ns[VOICE_WORK] / 1000);
+	json_add_number(object, "put_us", t->phase_ns[PHASE_PUT] / 1000);
+	json_add_number(object, "fork_us", t->phase_ns[PHASE_FORK] / 1000);
+	json_add_number(object, "work_us", t->phase_ns[PHASE_WORK] / 1000);
 	json_add_number(object, "total_us", t->total_ns / 1000);
-	for (const struct voice_node *n = job->nodes; n < job->nodes + job->node_count; n++) {
+	for (const struct frame_node *n = job->nodes; n < job->nodes + job->node_count; n++) {
 		struct json_object *node = json_object_new_object();
 
 		json_add_text(node, "name", n->name);

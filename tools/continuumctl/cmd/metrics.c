@@ -35,7 +35,7 @@ static void drop_replaced(struct list *peers)
 
 /* Query the kernel. Return: 0 or -errno. */
 static int gather_metrics(struct netlink *nl, struct node *node, struct list *peers, struct list *processes,
-		  struct store *store)
+			  struct store *store)
 {
 	int error = cluster_node(nl, node);
 

@@ -153,11 +153,13 @@ static void apply_to_target(struct target *t, void *data)
 	else if (!strcmp(operation->name, "resume"))
 		t->error = continuum_resume(operation->device, t->gpid, t->reason);
 	else
-		t->error = continuum_signal(operation->device, t->gpid, operation->sig, 0, 0, t->reason);
+		t->error = continuum_signal(operation->device, t->gpid, operation->sig, 0, 0,
+					    t->reason);
 }
 
 /* Try every target. The first failure determines the exit status. */
-static int apply_to_selection(struct operation *operation, const struct selection *selection, char **names)
+static int apply_to_selection(struct operation *operation, const struct selection *selection,
+			      char **names)
 {
 	struct targets targets;
 	int found = targets_find(selection, names, &targets);

@@ -152,7 +152,8 @@ static int watch_cluster(struct watch *w, uint32_t duration_ms)
 		signals = end_signals();
 		error = signals < 0 ? -errno : netlink_listen(w->listen);
 		if (!error)
-			error = watch_loop(w, duration_ms ? clock_ms(CLOCK_MONOTONIC) + duration_ms : 0, signals);
+			error = watch_loop(w,
+					   duration_ms ? clock_ms(CLOCK_MONOTONIC) + duration_ms : 0, signals);
 		if (error == -ENODEV || (error == -ENETDOWN && w->report.until))
 			error = 0;	/* module unloaded or node down: end the period here */
 		if (error)

@@ -124,7 +124,7 @@ static int begin_stay(struct report *r, int process, int node, int64_t ms)
 }
 
 static int add_mark(struct report *r, enum report_mark mark, int64_t ms, int process, int node,
-		const char *text)
+		    const char *text)
 {
 	struct report_event *event = GROW(r->events, r->event_count);
 

@@ -30,7 +30,7 @@
 struct restoring {
 	const char *path;		/* the file, or the name of the index block */
 	bool as_new, detach, json;
-	struct kept kept;
+	struct image_source source;
 	void *buffer;
 	char log_dir[PATH_MAX];
 	bool terminal;			/* the process has a terminal */
@@ -44,7 +44,7 @@ struct restoring {
 
 static int bad_file(struct restoring *r, int error)
 {
-	return failed(error, "%s: %s", r->path, r->kept.reader.why);
+	return failed(error, "%s: %s", r->path, r->source.reader.why);
 }
 
 /* ---- first pass: validation ---- */
@@ -67,11 +67,11 @@ static int scan_image(struct restoring *r)
 {
 	int more;
 
-	while ((more = image_next(&r->kept.reader, r->buffer)) > 0) {
+	while ((more = image_next(&r->source.reader, r->buffer)) > 0) {
 		long pages;
 
 		scan_record(r, r->buffer);
-		pages = image_pages(&r->kept.reader, r->buffer);
+		pages = image_pages(&r->source.reader, r->buffer);
 		if (pages < 0)
 			return (int)pages;
 	}
@@ -104,8 +104,8 @@ static int send_image(struct restoring *r)
 	struct ctm_rec *rec = r->buffer;
 	int more, error;
 
-	image_rewind(&r->kept.reader);
-	while ((more = image_next(&r->kept.reader, rec)) > 0) {
+	image_rewind(&r->source.reader);
+	while ((more = image_next(&r->source.reader, rec)) > 0) {
 		long pages;
 
 		if (rec->type == CTM_REC_FILE)
@@ -113,7 +113,7 @@ static int send_image(struct restoring *r)
 		error = write_full(r->device, rec, sizeof(*rec) + rec->len);
 		if (error)
 			return error;
-		pages = image_pages(&r->kept.reader, r->buffer);
+		pages = image_pages(&r->source.reader, r->buffer);
 		if (pages < 0)
 			return (int)pages;
 		error = write_full(r->device, r->buffer, (size_t)pages);
@@ -130,7 +130,7 @@ static const char *describe_error(int error, const char *reason)
 
 static int begin_restore(struct restoring *r)
 {
-	const struct image_head *head = &r->kept.reader.head;
+	const struct image_head *head = &r->source.reader.head;
 	int error;
 
 	r->call = (struct ctm_restore){
@@ -149,7 +149,7 @@ static int begin_restore(struct restoring *r)
 
 static int commit_restore(struct restoring *r)
 {
-	const struct image_head *head = &r->kept.reader.head;
+	const struct image_head *head = &r->source.reader.head;
 	struct ctm_restore *c = &r->call;
 	int null = open("/dev/null", O_RDWR | O_CLOEXEC), error;
 
@@ -187,7 +187,7 @@ static int ask_daemon(uint32_t type, uint32_t number, uint32_t owner, const int 
 
 static int get_log(struct restoring *r)
 {
-	const struct image_head *head = &r->kept.reader.head;
+	const struct image_head *head = &r->source.reader.head;
 	int status = r->detach ? ask_daemon(DAEMON_LOG, CTM_GPID_SEQ(r->call.gpid), geteuid() ? 0 : head->uid, NULL, 0,
 					      &r->log) : DONE;
 
@@ -210,7 +210,7 @@ static int finish_detached(struct restoring *r)
 
 static void report_new_gpid(const struct restoring *r)
 {
-	const struct image_head *head = &r->kept.reader.head;
+	const struct image_head *head = &r->source.reader.head;
 	char text[CONTINUUM_GPID_MAX];
 
 	if (r->call.gpid == head->gpid)
@@ -250,8 +250,8 @@ static int restore(struct restoring *r)
 	if (status)
 		return status;
 	error = send_image(r);
-	kept_close(&r->kept);		/* a foreground process may run for days */
-	if (error && r->kept.reader.why[0])
+	image_source_close(&r->source);		/* a foreground process may run for days */
+	if (error && r->source.reader.why[0])
 		return bad_file(r, error);
 	/* If the image was rejected, the next ioctl reports why, and no log is needed. */
 	status = error ? DONE : get_log(r);
@@ -295,16 +295,16 @@ int command_restore(int argc, char **argv)
 		r.json |= option == 'j';
 		blocks = option == 'b' ? optarg : blocks;
 	}
-	status = option < 0 ? USAGE : kept_argument(argc, argv, blocks, &r.path);
+	status = option < 0 ? USAGE : image_source_argument(argc, argv, blocks, &r.path);
 	if (!status && r.json && !r.detach)
 		status = usage_error("-j requires -d: without it, standard output belongs to the process");
 	if (!status)
 		status = prepare_restore(&r);
 	if (status)
 		return status;
-	error = kept_open(&r.kept, r.path, blocks);
+	error = image_source_open(&r.source, r.path, blocks);
 	status = error ? bad_file(&r, error) : restore(&r);
-	kept_close(&r.kept);
+	image_source_close(&r.source);
 	free(r.first_fd);
 	free(r.buffer);
 	return status;

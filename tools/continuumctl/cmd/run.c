@@ -59,7 +59,7 @@ int parse_time(const char *text, uint32_t *ms)
 }
 
 /* Return: DONE or USAGE */
-static int parse_run_options(int argc, char **argv, struct wish *wish)
+static int parse_run_options(int argc, char **argv, struct run_options *opts)
 {
 	static const struct option longs[] = {
 		{ "to", required_argument, NULL, 't' },
@@ -77,31 +77,31 @@ static int parse_run_options(int argc, char **argv, struct wish *wish)
 
 	while ((option = next_option(argc, argv, "+dj", longs)) > 0) {
 		if (option == 't')
-			wish->to = optarg;
+			opts->to = optarg;
 		else if (option == 'p')
-			wish->pin = true;
+			opts->pin = true;
 		else if (option == 'g')
-			wish->linger = true;
+			opts->linger = true;
 		else if (option == 'i')
-			wish->ipc = true;
+			opts->ipc = true;
 		else if (option == 's')
-			wish->sockets = true;
+			opts->sockets = true;
 		else if (option == 'f')
-			wish->homefs = true;
+			opts->homefs = true;
 		else if (option == 'd')
-			wish->detach = true;
+			opts->detach = true;
 		else if (option == 'j')
-			wish->json = true;
-		else if (option == 'l' && (parse_number(optarg, &wish->ttl) || !wish->ttl))
+			opts->json = true;
+		else if (option == 'l' && (parse_number(optarg, &opts->ttl) || !opts->ttl))
 			return usage_error("--ttl needs a number above 0, not \"%s\"", optarg);
-		else if (option == 'L' && parse_time(optarg, &wish->lease_ms))
+		else if (option == 'L' && parse_time(optarg, &opts->lease_ms))
 			return usage_error("--lease needs a time such as 500ms, 10s, 5m or 1h, not \"%s\"", optarg);
 	}
 	if (option < 0)
 		return USAGE;
-	if (wish->sockets && wish->homefs)
+	if (opts->sockets && opts->homefs)
 		return usage_error("--own-sockets and --home-fs cannot be combined: with --home-fs, socket names stay on the home node");
-	if (wish->json && !wish->detach)
+	if (opts->json && !opts->detach)
 		return usage_error("-j requires -d: without it, standard output belongs to the command");
 	return optind < argc ? DONE : usage_error("missing command");
 }
@@ -198,8 +198,8 @@ static int await_reply(int socket, struct daemon_reply *reply, int *device)
 	return reply->error ? report_refusal(reply) : DONE;
 }
 
-static int request_start(const struct order *order, const struct wish *wish, struct daemon_reply *reply,
-		 int *device)
+static int request_start(const struct start_request *order, const struct run_options *wish,
+			 struct daemon_reply *reply, int *device)
 {
 	const struct daemon_request request = {
 		.version = DAEMON_VERSION,
@@ -261,13 +261,13 @@ static void move_in_background(struct move *move)
 
 /* ---- after the start ---- */
 
-static int finish_detached(const struct wish *wish, uint64_t gpid)
+static int finish_detached(const struct run_options *opts, uint64_t gpid)
 {
-	struct move move = { .gpid = gpid, .node = wish->to };
+	struct move move = { .gpid = gpid, .node = opts->to };
 
-	print_gpid(gpid, wish->json);
+	print_gpid(gpid, opts->json);
 	fflush(stdout);
-	if (!wish->to)
+	if (!opts->to)
 		return DONE;
 	move.device = open_device();
 	if (move.device < 0)
@@ -317,51 +317,51 @@ static int finish_ended(uint64_t gpid)
 	       deputy_status(record.status);
 }
 
-static int finish_deputy(const struct wish *wish, uint64_t gpid, int device, struct tty *tty)
+static int finish_deputy(const struct run_options *opts, uint64_t gpid, int device, struct tty *tty)
 {
 	struct deputy deputy = { .device = device, .gpid = gpid, .tty = tty };
 	static struct move move;	/* static because the thread outlives this call */
 
-	move = (struct move){ .device = device, .gpid = gpid, .node = wish->to };
-	if (wish->to)
+	move = (struct move){ .device = device, .gpid = gpid, .node = opts->to };
+	if (opts->to)
 		move_in_background(&move);
 	return deputy_run(&deputy);
 }
 
-int run_wish(const struct wish *wish, struct tty *tty, char **argv)
+int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 {
 	struct daemon_reply reply;
-	struct order order;
+	struct start_request req;
 	int device = -1;
 	int status;
 
 	if (other_version())
 		return RUN_FAILED;
-	status = order_make(&order, wish, tty, argv);
+	status = start_request_build(&req, opts, tty, argv);
 	if (status)
-		return failed(status, "%s: %s", order.cause, strerror(-status));
+		return failed(status, "%s: %s", req.cause, strerror(-status));
 	deputy_block_signals();
-	status = request_start(&order, wish, &reply, &device);
+	status = request_start(&req, opts, &reply, &device);
 	if (status)
 		return status;
-	close(order.fds[0]);
-	if (wish->detach)
-		return finish_detached(wish, reply.gpid);
-	run_release(order.fds + 1, order.count - 1);
+	close(req.fds[0]);
+	if (opts->detach)
+		return finish_detached(opts, reply.gpid);
+	run_release(req.fds + 1, req.count - 1);
 	if (device < 0)
 		return finish_ended(reply.gpid);
-	return finish_deputy(wish, reply.gpid, device, tty);
+	return finish_deputy(opts, reply.gpid, device, tty);
 }
 
 int command_run(int argc, char **argv)
 {
-	struct wish wish = { 0 };
+	struct run_options opts = { 0 };
 	struct tty tty;
-	int status = parse_run_options(argc, argv, &wish);
+	int status = parse_run_options(argc, argv, &opts);
 
 	if (!status)
-		status = check_target(wish.to);
+		status = check_target(opts.to);
 	if (status)
 		return status;
-	return run_wish(&wish, tty_find(&tty) ? &tty : NULL, argv + optind);
+	return run_process(&opts, tty_find(&tty) ? &tty : NULL, argv + optind);
 }

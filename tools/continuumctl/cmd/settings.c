@@ -47,12 +47,12 @@ static const struct setting *find_setting(const char *key)
 
 static int no_setting(const char *key)
 {
-	struct nearest nearest = { .word = key };
+	struct suggestion suggestion = { .word = key };
 
 	for (size_t i = 0; i < SETTINGS; i++)
-		nearest_try(&nearest, settings[i].key);
-	if (nearest.best)
-		return usage_error("unknown setting \"%s\"; did you mean \"%s\"?", key, nearest.best);
+		suggestion_try(&suggestion, settings[i].key);
+	if (suggestion.best)
+		return usage_error("unknown setting \"%s\"; did you mean \"%s\"?", key, suggestion.best);
 	return usage_error("unknown setting \"%s\" (continuumctl get lists them)", key);
 }
 

@@ -29,7 +29,7 @@ static struct top_event *new_event(struct top *top, uint32_t type, time_t at)
 
 /* Add an event derived from a sample. @from is the process before it migrated, or NULL. */
 static void add_process_event(struct top *top, uint32_t type, const struct ctm_info *info,
-			 const struct ctm_info *from)
+			      const struct ctm_info *from)
 {
 	struct top_event *event;
 	char host[CTM_NAME_MAX], before[CTM_NAME_MAX];

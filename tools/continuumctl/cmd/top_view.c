@@ -91,7 +91,8 @@ static void place_columns(struct column *columns, int count, int cols)
 	}
 }
 
-static void put_cell(struct canvas *c, int row, const struct column *column, enum tone tone, const char *text)
+static void put_cell(struct canvas *c, int row, const struct column *column, enum tone tone,
+		     const char *text)
 {
 	if (column->at < 0)
 		return;
@@ -215,7 +216,7 @@ static void draw_node(const struct top *top, struct canvas *c, int row, const st
 	char text[CTM_NAME_MAX];
 
 	put_cell(c, row, &columns[N_NAME], node->self ? TONE_BOLD : TONE_PLAIN,
-	    node_text(node->name, node->id, text));
+		 node_text(node->name, node->id, text));
 	if (node->state != CTM_NL_PEER_ALIVE) {
 		draw_absent(c, row, columns, node);
 		return;
@@ -228,7 +229,7 @@ static void draw_node(const struct top *top, struct canvas *c, int row, const st
 	put_number(c, row, &columns[N_RUN], "%.1f", node->load.runnable / 1e3);
 	put_number(c, row, &columns[N_PROCS], "%.0f", node->load.processes);
 	put_cell(c, row, &columns[N_FREE], TONE_PLAIN,
-	    node->accepting ? size_text((uint64_t)node->load.free_mib << 20, text) : "closed");
+		 node->accepting ? size_text((uint64_t)node->load.free_mib << 20, text) : "closed");
 }
 
 /* If not all nodes fit, show suspect nodes first, then those with the highest pressure. */
@@ -354,7 +355,7 @@ static void draw_process(struct canvas *c, int row, const struct column *columns
 	put_cell(c, row, &columns[P_USER], TONE_PLAIN, user_text(i->uid, text));
 	put_cell(c, row, &columns[P_STATE], state_tone(i->state), process_state_text(i->state));
 	put_cell(c, row, &columns[P_HOST], i->host == i->home ? TONE_PLAIN : TONE_BOLD,
-	    node_text(i->host_name, i->host, text));
+		 node_text(i->host_name, i->host, text));
 	put_number(c, row, &columns[P_HOPS], "%.0f", i->hops);
 	put_number(c, row, &columns[P_CPU], p->permille < 10000 ? "%.1f" : "%.0f", p->permille / 10.0);
 	put_cell(c, row, &columns[P_TIME], TONE_PLAIN, cpu_text(i->cpu_ns, text));

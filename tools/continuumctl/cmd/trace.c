@@ -222,7 +222,8 @@ int command_trace(int argc, char **argv)
 		v->moves_left = (unsigned int)moves;
 		v->trace.done = show_handoff;
 		v->trace.data = v;
-		status = run_trace(v, gpid, duration_ms ? clock_ms(CLOCK_MONOTONIC) + duration_ms : -1);
+		status = run_trace(v, gpid,
+				   duration_ms ? clock_ms(CLOCK_MONOTONIC) + duration_ms : -1);
 		free(v);
 	}
 	return status;

@@ -29,7 +29,7 @@ static const char *daemon_path(char path[PATH_MAX])
 	static const char *const beside[] = { "continuumd", "../sbin/continuumd" };
 
 	for (size_t i = 0; i < sizeof(beside) / sizeof(beside[0]); i++)
-		if (find_beside(beside[i], path))
+		if (libexec_find(beside[i], path))
 			return path;
 	return "continuumd";
 }

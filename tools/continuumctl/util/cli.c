@@ -89,7 +89,7 @@ int fail(int error, const char *format, ...)
 static void unknown_option(const char *word, const struct option *longs)
 {
 	char name[64];
-	struct nearest nearest = { .word = name };
+	struct suggestion suggestion = { .word = name };
 
 	if (strncmp(word, "--", 2)) {
 		usage_error("unknown option \"-%c\"", optopt);
@@ -101,10 +101,10 @@ static void unknown_option(const char *word, const struct option *longs)
 			usage_error("\"--%s\" takes no value", name);
 			return;
 		}
-		nearest_try(&nearest, longs->name);
+		suggestion_try(&suggestion, longs->name);
 	}
-	if (nearest.best)
-		usage_error("unknown option \"--%s\"; did you mean \"--%s\"?", name, nearest.best);
+	if (suggestion.best)
+		usage_error("unknown option \"--%s\"; did you mean \"--%s\"?", name, suggestion.best);
 	else
 		usage_error("unknown option \"--%s\"", name);
 }

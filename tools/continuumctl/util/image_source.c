@@ -10,13 +10,13 @@
 #include "ctl.h"
 #include "image_source.h"
 
-static int set_error(struct kept *k, int error, const char *why)
+static int set_error(struct image_source *k, int error, const char *why)
 {
 	snprintf(k->reader.why, sizeof(k->reader.why), "%s", why);
 	return error;
 }
 
-static int open_file(struct kept *k)
+static int open_file(struct image_source *k)
 {
 	k->fd = open(k->name, O_RDONLY | O_CLOEXEC);
 	if (k->fd < 0)
@@ -25,7 +25,7 @@ static int open_file(struct kept *k)
 	return image_open(&k->reader, &k->file.place);
 }
 
-static int open_blocks(struct kept *k)
+static int open_blocks(struct image_source *k)
 {
 	uint8_t name[CTM_BLOCK_NAME];
 	int error = continuum_block_parse(k->name, name);
@@ -38,16 +38,17 @@ static int open_blocks(struct kept *k)
 	if (k->fd < 0)
 		return set_error(k, k->fd, strerror(-k->fd));
 	error = image_blocks_open(&k->blocks, k->fd, name);
-	return error ? set_error(k, error, k->blocks.place.why) : image_open(&k->reader, &k->blocks.place);
+	return error ? set_error(k, error, k->blocks.place.why) : image_open(&k->reader,
+									     &k->blocks.place);
 }
 
-int kept_open(struct kept *k, const char *name, bool in_blocks)
+int image_source_open(struct image_source *k, const char *name, bool in_blocks)
 {
-	*k = (struct kept){ .name = name, .in_blocks = in_blocks, .fd = -1 };
+	*k = (struct image_source){ .name = name, .in_blocks = in_blocks, .fd = -1 };
 	return in_blocks ? open_blocks(k) : open_file(k);
 }
 
-void kept_close(struct kept *k)
+void image_source_close(struct image_source *k)
 {
 	image_close(&k->reader);
 	image_blocks_free(&k->blocks);
@@ -56,7 +57,7 @@ void kept_close(struct kept *k)
 	k->fd = -1;
 }
 
-int kept_argument(int argc, char **argv, const char *blocks, const char **name)
+int image_source_argument(int argc, char **argv, const char *blocks, const char **name)
 {
 	uint8_t parsed[CTM_BLOCK_NAME];
 

@@ -9,9 +9,9 @@
 
 /*
  * An open checkpoint. @name is the path of the file or the name of the index block. @reader.why
- * describes the last error, including one from kept_open().
+ * describes the last error, including one from image_source_open().
  */
-struct kept {
+struct image_source {
 	const char *name;
 	bool in_blocks;
 	int fd;				/* the file, or the device */
@@ -21,20 +21,20 @@ struct kept {
 };
 
 /**
- * kept_open() - open a checkpoint and validate its header
+ * image_source_open() - open a checkpoint and validate its header
  * @k: the source to initialise
  * @name: path, or name of the index block
  * @in_blocks: read from the block store
  *
- * Call kept_close() even after a failure.
+ * Call image_source_close() even after a failure.
  *
  * Return: 0, or -errno with a message in reader.why.
  */
-int kept_open(struct kept *k, const char *name, bool in_blocks);
-void kept_close(struct kept *k);
+int image_source_open(struct image_source *k, const char *name, bool in_blocks);
+void image_source_close(struct image_source *k);
 
 /**
- * kept_argument() - get the name of the checkpoint from the command line
+ * image_source_argument() - get the name of the checkpoint from the command line
  * @argc: number of arguments
  * @argv: the arguments
  * @blocks: the value of --blocks, or NULL to use the file operand
@@ -42,6 +42,6 @@ void kept_close(struct kept *k);
  *
  * Return: DONE or USAGE.
  */
-int kept_argument(int argc, char **argv, const char *blocks, const char **name);
+int image_source_argument(int argc, char **argv, const char *blocks, const char **name);
 
 #endif /* CONTINUUMCTL_IMAGE_SOURCE_H */

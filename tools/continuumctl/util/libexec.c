@@ -8,7 +8,7 @@
 
 #include "libexec.h"
 
-bool find_beside(const char *place, char path[PATH_MAX])
+bool libexec_find(const char *place, char path[PATH_MAX])
 {
 	char own[PATH_MAX] = "";
 	char *slash;

@@ -9,12 +9,12 @@
 #include <stdbool.h>
 
 /**
- * find_beside() - find a program relative to the directory of this executable
+ * libexec_find() - find a program relative to the directory of this executable
  * @place: relative path
  * @path: receives the full path
  *
  * Return: true if it exists and is executable.
  */
-bool find_beside(const char *place, char path[PATH_MAX]);
+bool libexec_find(const char *place, char path[PATH_MAX]);
 
 #endif /* CONTINUUMCTL_LIBEXEC_H */

@@ -30,17 +30,17 @@ static bool is_inherited(int fd)
 	return flags >= 0 && !(flags & FD_CLOEXEC);
 }
 
-static int add_fd(struct order *order, struct keeper_start *start, int number, int fd)
+static int add_fd(struct start_request *req, struct keeper_start *start, int number, int fd)
 {
-	if (start->nfds == ORDER_FDS_MAX)
+	if (start->nfds == START_FDS_MAX)
 		return -EMFILE;
 	start->fds[start->nfds++] = number;
-	order->fds[order->count++] = fd;
+	req->fds[req->count++] = fd;
 	return 0;
 }
 
 /* Add each descriptor that would survive an exec, except those in the bit mask @without. */
-static int add_inherited(struct order *order, struct keeper_start *start, uint32_t without)
+static int add_inherited(struct start_request *req, struct keeper_start *start, uint32_t without)
 {
 	DIR *directory = opendir("/proc/self/fd");
 	struct dirent *entry;
@@ -55,7 +55,7 @@ static int add_inherited(struct order *order, struct keeper_start *start, uint32
 			continue;
 		if (fd < 32 && without & 1u << fd)
 			continue;
-		result = add_fd(order, start, fd, fd);
+		result = add_fd(req, start, fd, fd);
 	}
 	closedir(directory);
 	return result;
@@ -75,7 +75,7 @@ static bool goes_to_log(int fd)
 }
 
 /* A detached process reads /dev/null, and writes to its log unless output goes to a file. */
-static int add_detached(struct order *order, struct keeper_start *start)
+static int add_detached(struct start_request *req, struct keeper_start *start)
 {
 	int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	int result;
@@ -83,32 +83,32 @@ static int add_detached(struct order *order, struct keeper_start *start)
 	if (null < 0)
 		return -errno;
 	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
-		order->log_fds |= goes_to_log(fd) ? 1u << fd : 0;
-	result = add_fd(order, start, STDIN_FILENO, null);
-	return result ? result : add_inherited(order, start, order->log_fds | 1);
+		req->log_fds |= goes_to_log(fd) ? 1u << fd : 0;
+	result = add_fd(req, start, STDIN_FILENO, null);
+	return result ? result : add_inherited(req, start, req->log_fds | 1);
 }
 
-static int add_descriptors(struct order *order, struct keeper_start *start,
-			   const struct wish *wish, const struct tty *tty)
+static int add_descriptors(struct start_request *req, struct keeper_start *start,
+			   const struct run_options *opts, const struct tty *tty)
 {
-	order->count = 1;		/* slot 0 is for the memfd */
-	order->log_fds = 0;
-	if (wish->fds) {
+	req->count = 1;		/* slot 0 is for the memfd */
+	req->log_fds = 0;
+	if (opts->fds) {
 		int error = 0;
 
 		for (int i = 0; i < 3 && !error; i++)
-			error = add_fd(order, start, i, wish->fds[i]);
+			error = add_fd(req, start, i, opts->fds[i]);
 		return error;
 	}
-	if (wish->detach)
-		return add_detached(order, start);
+	if (opts->detach)
+		return add_detached(req, start);
 	if (!tty)
-		return add_inherited(order, start, 0);
+		return add_inherited(req, start, 0);
 	start->flags |= CTM_ADOPT_TTY;
 	start->tty_fds = tty->fds;
 	if (tty_settings(tty, start->termios, &start->rows, &start->cols))
 		memset(start->termios, 0, sizeof(start->termios));
-	return add_inherited(order, start, tty->fds);
+	return add_inherited(req, start, tty->fds);
 }
 
 static void add_limits(struct keeper_start *start)
@@ -153,17 +153,17 @@ static int put_strings(struct text *text, char **strings, __u32 *count)
 	return 0;
 }
 
-static int add_strings(struct order *order, struct keeper_start *start, char **argv)
+static int add_strings(struct start_request *req, struct keeper_start *start, char **argv)
 {
 	struct text text = { start->strings, (char *)start + KEEPER_MSG_MAX };
 	char directory[PATH_MAX];
 
-	order->cause = "the current directory";
+	req->cause = "the current directory";
 	if (!getcwd(directory, sizeof(directory)))
 		return -errno;
 	if (directory[0] != '/')
 		return -ENOENT;
-	order->cause = "arguments and environment";
+	req->cause = "arguments and environment";
 	if (put_string(&text, directory) || put_strings(&text, argv, &start->argc) ||
 	    put_strings(&text, environ, &start->envc))
 		return -E2BIG;
@@ -188,32 +188,33 @@ static int make_memfd(const struct keeper_start *start)
 	return fcntl(fd, F_ADD_SEALS, SEALS) ? -errno : fd;
 }
 
-int order_make(struct order *order, const struct wish *wish, const struct tty *tty, char **argv)
+int start_request_build(struct start_request *req, const struct run_options *opts,
+			const struct tty *tty, char **argv)
 {
 	struct keeper_start *start = calloc(1, KEEPER_MSG_MAX);
 	int result = -ENOMEM;
 
-	order->cause = "memory";
+	req->cause = "memory";
 	if (!start)
 		return result;
 	start->size = sizeof(*start);
-	start->flags = (wish->pin ? CTM_ADOPT_PIN : 0) | (wish->linger ? CTM_ADOPT_LINGER : 0) |
-		       (wish->ipc ? CTM_ADOPT_IPC : 0) | (wish->homefs ? CTM_ADOPT_HOMEFS : 0) |
-		       (wish->sockets ? CTM_ADOPT_SOCKETS : 0);
-	start->ttl = wish->ttl;
-	start->lease_ms = wish->lease_ms;
+	start->flags = (opts->pin ? CTM_ADOPT_PIN : 0) | (opts->linger ? CTM_ADOPT_LINGER : 0) |
+		       (opts->ipc ? CTM_ADOPT_IPC : 0) | (opts->homefs ? CTM_ADOPT_HOMEFS : 0) |
+		       (opts->sockets ? CTM_ADOPT_SOCKETS : 0);
+	start->ttl = opts->ttl;
+	start->lease_ms = opts->lease_ms;
 	add_limits(start);
-	result = add_strings(order, start, argv);
+	result = add_strings(req, start, argv);
 	if (result)
 		goto out;
-	order->cause = "descriptors";
-	result = add_descriptors(order, start, wish, tty);
+	req->cause = "descriptors";
+	result = add_descriptors(req, start, opts, tty);
 	if (result)
 		goto out;
-	order->cause = "memory";
+	req->cause = "memory";
 	result = make_memfd(start);
 	if (result >= 0) {
-		order->fds[0] = result;
+		req->fds[0] = result;
 		result = 0;
 	}
 out:

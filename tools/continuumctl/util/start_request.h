@@ -10,10 +10,10 @@
 
 struct tty;
 
-#define ORDER_FDS_MAX	250
+#define START_FDS_MAX	250
 
 /* The options of the run command. */
-struct wish {
+struct run_options {
 	const char *to;		/* node to migrate to immediately, or NULL */
 	bool pin, linger, ipc, sockets, homefs, detach, json;
 	uint32_t ttl, lease_ms;	/* 0: the default */
@@ -22,27 +22,28 @@ struct wish {
 };
 
 /* A start request in the form that daemon_send() needs. */
-struct order {
-	int fds[ORDER_FDS_MAX + 1];	/* the memfd, then the command's descriptors */
+struct start_request {
+	int fds[START_FDS_MAX + 1];	/* the memfd, then the command's descriptors */
 	unsigned int count;
 	uint32_t log_fds;	/* bit n: redirect descriptor n to the log (detached only) */
 	const char *cause;	/* after an error: the part that could not be encoded */
 };
 
 /**
- * order_make() - collect everything that the command inherits from this process
- * @order: receives the request
- * @wish: options of the run command
+ * start_request_build() - collect everything that the command inherits from this process
+ * @req: receives the request
+ * @opts: options of the run command
  * @tty: the caller's terminal, or NULL if it has none
  * @argv: the command, NULL-terminated
  *
  * Return: 0 or -errno.
  */
-int order_make(struct order *order, const struct wish *wish, const struct tty *tty, char **argv);
+int start_request_build(struct start_request *req, const struct run_options *opts,
+			const struct tty *tty, char **argv);
 
 /**
- * run_wish() - start a process and, unless it is detached, act as its deputy
- * @wish: options of the run command
+ * run_process() - start a process and, unless it is detached, act as its deputy
+ * @opts: options of the run command
  * @tty: the caller's terminal, or NULL if it has none
  * @argv: the command, NULL-terminated
  *
@@ -51,7 +52,7 @@ int order_make(struct order *order, const struct wish *wish, const struct tty *t
  *
  * Return: the exit status of the process, or one of RUN_* if it did not start.
  */
-int run_wish(const struct wish *wish, struct tty *tty, char **argv);
+int run_process(const struct run_options *opts, struct tty *tty, char **argv);
 
 /**
  * run_release() - close our copies of the descriptors that were passed to the process

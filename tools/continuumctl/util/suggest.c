@@ -15,7 +15,7 @@ static size_t least(size_t a, size_t b)
 }
 
 /* Optimal string alignment distance. Only the last three rows of the matrix are stored. */
-size_t words_apart(const char *a, const char *b)
+size_t edit_distance(const char *a, const char *b)
 {
 	size_t rows[3][WORD_MAX + 1];
 	size_t *before = rows[0], *last = rows[1], *now = rows[2];
@@ -50,15 +50,15 @@ static bool is_close_enough(const char *word, const char *candidate, size_t apar
 	return apart <= (longer + 1) / 3;
 }
 
-void nearest_try(struct nearest *nearest, const char *candidate)
+void suggestion_try(struct suggestion *suggestion, const char *candidate)
 {
-	size_t length = strlen(nearest->word);
-	size_t apart = words_apart(nearest->word, candidate);
+	size_t length = strlen(suggestion->word);
+	size_t apart = edit_distance(suggestion->word, candidate);
 
-	if (length > 1 && !strncmp(nearest->word, candidate, length))
+	if (length > 1 && !strncmp(suggestion->word, candidate, length))
 		apart = 1;		/* the word is a prefix of the candidate */
-	if (!is_close_enough(nearest->word, candidate, apart) || (nearest->best && apart >= nearest->apart))
+	if (!is_close_enough(suggestion->word, candidate, apart) || (suggestion->best && apart >= suggestion->apart))
 		return;
-	nearest->best = candidate;
-	nearest->apart = apart;
+	suggestion->best = candidate;
+	suggestion->apart = apart;
 }

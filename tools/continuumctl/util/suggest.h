@@ -8,26 +8,26 @@
 #include <stddef.h>
 
 /**
- * words_apart() - compute the edit distance between two words
+ * edit_distance() - compute the edit distance between two words
  * @a: one word
  * @b: the other word
  *
  * Return: the number of insertions, deletions, substitutions and swaps of adjacent letters.
  */
-size_t words_apart(const char *a, const char *b);
+size_t edit_distance(const char *a, const char *b);
 
 /* The best match so far. Set @word to the mistyped word and zero the rest. */
-struct nearest {
+struct suggestion {
 	const char *word;
 	const char *best;	/* NULL if no candidate is close enough */
 	size_t apart;
 };
 
 /**
- * nearest_try() - consider one more candidate; on a tie the earlier one wins
- * @nearest: state of the search
+ * suggestion_try() - consider one more candidate; on a tie the earlier one wins
+ * @suggestion: state of the search
  * @candidate: a valid word
  */
-void nearest_try(struct nearest *nearest, const char *candidate);
+void suggestion_try(struct suggestion *suggestion, const char *candidate);
 
 #endif /* CONTINUUMCTL_SUGGEST_H */

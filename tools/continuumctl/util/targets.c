@@ -217,7 +217,8 @@ int targets_each(struct targets *targets, void (*act)(struct target *target, voi
 		if (!t->error)
 			continue;
 		status = fail(t->error, "%s: %s",
-			      t->name ? t->name : continuum_gpid_print(t->gpid, text), describe_error(t));
+			      t->name ? t->name : continuum_gpid_print(t->gpid,
+								       text), describe_error(t));
 		if (!result)
 			result = status;
 	}
