@@ -29,7 +29,7 @@ image := imagefile imageblocks
 # linked into both continuumd and continuumctl
 common := config key deputy deputy_signals deputy_threads tty
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
-	      detach notify discover announcement homefs ninep
+	      cgroup placement confine detach notify discover announcement homefs ninep
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg

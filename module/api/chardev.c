@@ -32,6 +32,7 @@
 #include "migrate/request.h"
 #include "migrate/source.h"
 #include "process/access.h"
+#include "process/origin.h"
 #include "process/route.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
@@ -40,7 +41,7 @@
 #include "signal/deliver.h"
 #include "store/index.h"
 
-enum role { ROLE_NONE, ROLE_KEEPER, ROLE_LANDING, ROLE_DEPUTY, ROLE_SAVED, ROLE_HOMEFS };
+enum role { ROLE_NONE, ROLE_KEEPER, ROLE_LANDING, ROLE_DEPUTY, ROLE_SAVED, ROLE_HOMEFS, ROLE_TICKET };
 
 struct ctm_file {
 	struct mutex lock;
@@ -50,6 +51,7 @@ struct ctm_file {
 	struct ctm_deputy_file *deputy;	/* ROLE_DEPUTY */
 	struct ctm_process *p;		/* ROLE_DEPUTY: a reference */
 	struct ctm_homefs_server *homefs;	/* ROLE_HOMEFS */
+	struct ctm_ticket *ticket;	/* ROLE_TICKET */
 	struct ctm_saved *saved;	/* ROLE_SAVED, and ROLE_DEPUTY after RESTORE */
 };
 
@@ -106,6 +108,8 @@ union arg {
 	struct ctm_checkpoint checkpoint;
 	struct ctm_restore restore;
 	struct ctm_homefs homefs;
+	struct ctm_origin origin;
+	struct ctm_land_cgroup land_cgroup;
 };
 
 /* The kernel copy of an ioctl argument, and the user address that it came from. */
@@ -227,6 +231,27 @@ static int call_locate(struct ctm_file *cf, void *arg)
 	return ctm_store_locate(arg);
 }
 
+static int call_origin(struct ctm_file *cf, void *arg)
+{
+	struct ctm_origin *a = arg;
+	int err = -EINVAL;
+
+	if (a->pad)
+		return -EINVAL;
+	if (a->flags & CTM_ORIGIN_READ)
+		return ctm_ticket_read(a);
+	if (mutex_lock_interruptible(&cf->lock))
+		return -ERESTARTSYS;
+	if (cf->role == ROLE_NONE) {
+		cf->ticket = ctm_ticket_issue(a);
+		err = PTR_ERR_OR_ZERO(cf->ticket);
+	}
+	if (!err)
+		set_role(cf, ROLE_TICKET);
+	mutex_unlock(&cf->lock);
+	return err;
+}
+
 static int call_adopt(struct ctm_file *cf, void *arg)
 {
 	struct ctm_keeper *k;
@@ -299,6 +324,11 @@ static int call_land_usage(struct ctm_file *cf, void *arg)
 	return get_role(cf) == ROLE_LANDING ? ctm_landing_usage(cf->landing, arg) : -EINVAL;
 }
 
+static int call_land_cgroup(struct ctm_file *cf, void *arg)
+{
+	return get_role(cf) == ROLE_LANDING ? ctm_landing_cgroup(cf->landing, arg) : -EINVAL;
+}
+
 static int call_land_name(struct ctm_file *cf, void *arg)
 {
 	return get_role(cf) == ROLE_LANDING ? ctm_landing_name(cf->landing, arg) : -EINVAL;
@@ -355,7 +385,7 @@ static int call_deputy(struct ctm_file *cf, void *arg)
 	err = cf->role == ROLE_NONE ? check_deputy_access(p) : -EINVAL;
 	if (err)
 		goto out;
-	cf->deputy = ctm_deputy_bind(p);
+	cf->deputy = ctm_deputy_bind(p, a->flags & CTM_DEPUTY_FOREGROUND);
 	err = PTR_ERR_OR_ZERO(cf->deputy);
 	if (err)
 		goto out;
@@ -492,8 +522,10 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LOCATE,	ctm_locate,	copies,		call_locate),
 	CALL(CTM_IOC_CHECKPOINT, ctm_checkpoint, reason,	call_checkpoint),
 	CALL(CTM_IOC_RESTORE,	ctm_restore,	reason,		call_restore),
-	CALL(CTM_IOC_ADOPT,	ctm_adopt,	gpid,		call_adopt),
-	CALL(CTM_IOC_LAND,	ctm_land,	hole_len,	call_land),
+	CALL(CTM_IOC_ORIGIN,	ctm_origin,	reason,		call_origin),
+	CALL(CTM_IOC_ADOPT,	ctm_adopt,	confinement,	call_adopt),
+	CALL(CTM_IOC_LAND,	ctm_land,	pad,		call_land),
+	CALL(CTM_IOC_LAND_CGROUP, ctm_land_cgroup, confinement,	call_land_cgroup),
 	CALL(CTM_IOC_DISMISS,	ctm_dismiss,	pad,		call_dismiss),
 	CALL(CTM_IOC_RECORD,	ctm_record,	len,		call_record),
 	CALL(CTM_IOC_LAND_FILE,	ctm_land_file,	fd,		call_land_file),
@@ -538,7 +570,11 @@ static bool flags_supported(const struct call *c, __u32 flags)
 	case CTM_IOC_CHECKPOINT:
 		return !(flags & ~CTM_CHECKPOINT_FILE);
 	case CTM_IOC_RESTORE:
-		return !(flags & ~(CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW));
+		return !(flags & ~(CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW | CTM_RESTORE_FOREGROUND));
+	case CTM_IOC_ORIGIN:
+		return !(flags & ~CTM_ORIGIN_READ);
+	case CTM_IOC_DEPUTY:
+		return !(flags & ~CTM_DEPUTY_FOREGROUND);
 	case CTM_IOC_ADOPT:
 		return !(flags & ~CTM_ADOPT_FLAGS);
 	case CTM_IOC_HOMEFS:
@@ -653,10 +689,19 @@ static __poll_t ctm_poll(struct file *file, struct poll_table_struct *pt)
 	}
 }
 
+/* This is checked here and not by the device node's mode, which udev may reset at any time. */
+static unsigned int allow_gid = UINT_MAX;
+module_param(allow_gid, uint, 0644);
+MODULE_PARM_DESC(allow_gid, "Group that may open /dev/continuum; continuumd sets it from allow_group (default 4294967295: everyone)");
+
 static int ctm_open(struct inode *inode, struct file *file)
 {
-	struct ctm_file *cf = kzalloc(sizeof(*cf), GFP_KERNEL_ACCOUNT);
+	kgid_t group = make_kgid(&init_user_ns, READ_ONCE(allow_gid));
+	struct ctm_file *cf;
 
+	if (gid_valid(group) && !in_group_p(group) && !capable(CAP_SYS_ADMIN))
+		return -EACCES;
+	cf = kzalloc(sizeof(*cf), GFP_KERNEL_ACCOUNT);
 	if (!cf)
 		return -ENOMEM;
 	mutex_init(&cf->lock);
@@ -681,6 +726,9 @@ static int ctm_release(struct inode *inode, struct file *file)
 		break;
 	case ROLE_HOMEFS:
 		ctm_homefs_unbind(cf->homefs);
+		break;
+	case ROLE_TICKET:
+		ctm_ticket_free(cf->ticket);
 		break;
 	case ROLE_SAVED:
 	case ROLE_NONE:

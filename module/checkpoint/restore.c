@@ -30,6 +30,7 @@
 #include "process/clock.h"
 #include "process/format.h"
 #include "process/gpid.h"
+#include "process/origin.h"
 #include "process/route.h"
 #include "remote/file.h"
 #include "signal/deliver.h"
@@ -401,32 +402,17 @@ static int choose_gpid(struct ctm_saved *s, const struct ctm_restore *arg, char 
 	return err;
 }
 
-/*
- * The restored process inherits none of the caller's confinement, so a confined caller could
- * escape through it. continuumd makes a similar check (start_request.c).
- */
-static bool is_confined(void)
-{
-	bool ret = task_no_new_privs(current) || current_user_ns() != &init_user_ns;
-
-#ifdef CONFIG_SECCOMP
-	ret |= current->seccomp.mode != 0;
-#endif
-	return ret && !capable(CAP_SYS_ADMIN);
-}
-
 struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg)
 {
+	struct ctm_confinement confinement;
 	struct ctm_saved *s;
 	int err;
 
 	arg->reason[0] = 0;
-	if (is_confined()) {
-		strscpy(arg->reason,
-			"cannot restore: the process would escape the caller's no_new_privs, seccomp filter or user namespace; run it from an unconfined shell",
-			CTM_REASON_MAX);
-		return ERR_PTR(-EACCES);
-	}
+	/* This only refuses early. The call that starts the process checks its own caller. */
+	err = ctm_origin_validate(&confinement, arg->reason);
+	if (err)
+		return ERR_PTR(err);
 	if (!arg->gpid)
 		return ERR_PTR(-EINVAL);
 	s = ctm_saved_new();
@@ -465,6 +451,7 @@ struct restore_ctx {
 	struct file *stream[CTM_STREAMS];
 	struct ctm_process *p, *old;	/* the new entry, and the exit record it replaces */
 	struct ctm_deputy_file *deputy;
+	bool foreground;		/* the process ends with its deputy */
 };
 
 static bool restore_is_wanted(const struct ctm_land_order *o)
@@ -574,7 +561,7 @@ static int register_process(struct restore_ctx *r, const struct ctm_saved *s, ch
 	r->p->uid = s->uid;
 	memcpy(r->p->comm, s->comm, sizeof(r->p->comm));
 	spin_unlock(&r->p->lock);
-	r->deputy = ctm_deputy_bind(r->p);
+	r->deputy = ctm_deputy_bind(r->p, r->foreground);
 	if (!IS_ERR(r->deputy))
 		return old ? inherit_applied_signals(r) : 0;
 	r->deputy = NULL;
@@ -652,7 +639,7 @@ static int restore_image(struct restore_ctx *r, struct ctm_saved *s, struct ctm_
 			sizeof(arg->reason));
 		return -EAGAIN;
 	}
-	err = get_streams(r, arg);
+	err = ctm_origin_validate(&r->offer.confinement, arg->reason) ?: get_streams(r, arg);
 	return err ?: start_process(r, s, arg, arg->reason);
 }
 
@@ -666,6 +653,7 @@ struct ctm_deputy_file *ctm_restore(struct ctm_saved *s, struct ctm_restore *arg
 
 	if (!r)
 		return ERR_PTR(-ENOMEM);
+	r->foreground = arg->flags & CTM_RESTORE_FOREGROUND;
 	err = mutex_lock_killable(&s->lock);
 	if (err)
 		goto out;

@@ -583,6 +583,7 @@ struct ctm_ho_abi {
  * @lease_used_ms: part of the lease that is already used
  * @pad: must be 0
  * @family: GPID of the first process of the family
+ * @confinement: the restrictions of the task that started it, little-endian like an image record
  * @idents: sequence of struct ctm_file_ident
  */
 struct ctm_ho_offer {
@@ -605,9 +606,10 @@ struct ctm_ho_offer {
 	__le32 lease_used_ms;
 	__le32 pad;
 	__le64 family;
+	struct ctm_confinement confinement;
 	__u8 idents[];
 };
-static_assert(sizeof(struct ctm_ho_offer) == 176, "wire");
+static_assert(sizeof(struct ctm_ho_offer) == 240, "wire");
 
 /**
  * struct ctm_ho_accept - ACCEPT payload

@@ -28,7 +28,7 @@
 #include "env.h"
 
 #define CTM_WIRE_MAGIC		0x314d5443u	/* "CTM1" */
-#define CTM_WIRE_VERSION	3
+#define CTM_WIRE_VERSION	4
 
 #define CTM_WIRE_TAG		32u
 #define CTM_WIRE_DGRAM_TAG	16u

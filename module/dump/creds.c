@@ -131,16 +131,6 @@ static void explain_sandbox(struct ctm_explain_ctx *x)
 		ctm_stop(x, "may be in the sandbox (Landlock) that a process in its capsule created: cannot move");
 }
 
-static bool same_profile(struct task_struct *a, struct task_struct *b)
-{
-	struct lsm_prop prop[2];
-
-	memset(prop, 0, sizeof(prop));
-	security_task_getlsmprop_obj(a, &prop[0]);
-	security_task_getlsmprop_obj(b, &prop[1]);
-	return !memcmp(&prop[0], &prop[1], sizeof(prop[0]));
-}
-
 #ifdef CONFIG_KEYS
 /* Per-user keyrings belong to the node, like its files, and do not prevent a migration. */
 static bool holds_keys(const struct key *ring)
@@ -175,7 +165,7 @@ static void explain_profile_and_keys(struct ctm_explain_ctx *x)
 	for_each_thread(x->leader, t) {
 		if (!keeper || t->flags & PF_EXITING || (x->fork && t != x->leader))
 			continue;
-		confined = confined || !same_profile(t, keeper);
+		confined = confined || !ctm_same_label(t, keeper);
 		keys = keys || has_own_keys(__task_cred(t), __task_cred(keeper), x->fork);
 	}
 	rcu_read_unlock();

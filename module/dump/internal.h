@@ -19,6 +19,7 @@
 #include <linux/sched/signal.h>
 #include "dump/dump.h"
 #include "dump/file_id.h"
+#include "process/origin.h"
 
 struct files_struct;
 struct super_block;
@@ -619,14 +620,6 @@ const struct super_block *ctm_home_tree(struct ctm_process *p, struct task_struc
  * Return: a pointer into @buf, or an ERR_PTR().
  */
 char *ctm_path(const struct path *path, char *buf);
-/**
- * ctm_root_of() - get a task's root directory
- * @t: task
- * @root: receives the path; release it with path_put()
- *
- * Return: false if the task has exited.
- */
-bool ctm_root_of(struct task_struct *t, struct path *root);
 /**
  * ctm_open_as() - open a file below a task's root directory, with the caller's credentials
  * @t: task

@@ -6,7 +6,6 @@
  * and UTS namespaces and, unless it was started with "run --ipc", in the host's IPC namespace.
  */
 #include <linux/cgroup.h>
-#include <linux/fs_struct.h>
 #include <linux/nsproxy.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/task.h>
@@ -14,50 +13,11 @@
 
 #include "dump/internal.h"
 
-/* Copy the namespace pointers of @t, for comparison only. Returns false if @t has exited. */
-static bool copy_ns_pointers(struct task_struct *t, struct nsproxy *ns)
-{
-	bool there;
-
-	task_lock(t);
-	there = t->nsproxy;
-	if (there)
-		*ns = *t->nsproxy;
-	task_unlock(t);
-	return there;
-}
-
-bool ctm_root_of(struct task_struct *t, struct path *root)
-{
-	bool there;
-
-	task_lock(t);
-	there = t->fs;
-	if (there)
-		get_fs_root(t->fs, root);
-	task_unlock(t);
-	return there;
-}
-
-static void check_root(struct ctm_explain_ctx *x, struct task_struct *keeper)
-{
-	struct path a, b;
-
-	if (!ctm_root_of(x->leader, &a))
-		return;
-	if (ctm_root_of(keeper, &b)) {
-		if (!path_equal(&a, &b))
-			ctm_stop(x, "has another root directory (chroot): cannot move");
-		path_put(&b);
-	}
-	path_put(&a);
-}
-
 static void check_capsule(struct ctm_explain_ctx *x, struct nsproxy *ns, struct task_struct *keeper)
 {
 	struct nsproxy k;
 
-	if (!copy_ns_pointers(keeper, &k))
+	if (!ctm_ns_of(keeper, &k))
 		return;
 	if (ns->mnt_ns != k.mnt_ns)
 		ctm_stop(x, "is in a mount namespace of its own: cannot move");
@@ -70,7 +30,8 @@ static void check_capsule(struct ctm_explain_ctx *x, struct nsproxy *ns, struct 
 		ctm_stop(x, "is in a cgroup namespace of its own: cannot move");
 	if (ns->time_ns != k.time_ns_for_children || ns->time_ns_for_children != ns->time_ns)
 		ctm_stop(x, "is in a time namespace of its own: cannot move");
-	check_root(x, keeper);
+	if (!ctm_same_root(x->leader, keeper))
+		ctm_stop(x, "has another root directory (chroot): cannot move");
 }
 
 static void check_threads(struct ctm_explain_ctx *x)
@@ -97,7 +58,7 @@ void ctm_explain_ns(struct ctm_explain_ctx *x)
 	struct task_struct *keeper;
 	struct nsproxy ns, host;
 
-	if (!copy_ns_pointers(x->leader, &ns) || !copy_ns_pointers(&init_task, &host))
+	if (!ctm_ns_of(x->leader, &ns) || !ctm_ns_of(&init_task, &host))
 		return;
 	if (ns.net_ns != &init_net)
 		ctm_stop(x, "is in a network namespace of its own: cannot move");

@@ -106,6 +106,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg)
 	if (err)
 		goto err_leader;
 	p->flags = arg->flags;
+	p->confinement = arg->confinement;
 	err = arg->flags & CTM_ADOPT_TTY ? ctm_term_create(p) : 0;
 	if (err)
 		goto err_process;

@@ -157,6 +157,7 @@ static void do_release(struct ctm_landing *l)
 		p->cpu_before_ns = le64_to_cpu(c ? c->cpu_ns : l->offer.cpu_ns);
 	p->hops = le32_to_cpu(l->offer.hops) + 1;
 	inherit_ttl(l);
+	p->confinement = l->offer.confinement;
 	p->attempt = 0;
 	p->arriving = true;
 	p->leaving_to = 0;

@@ -73,6 +73,8 @@ int ctm_landing_name(struct ctm_landing *l, const struct ctm_land_name *arg);
  * Return: 0 or a negative errno.
  */
 int ctm_landing_homefs(struct ctm_landing *l, struct ctm_homefs *arg);
+/* CTM_IOC_LAND_CGROUP */
+int ctm_landing_cgroup(struct ctm_landing *l, const struct ctm_land_cgroup *arg);
 int ctm_landing_fail(struct ctm_landing *l, struct ctm_land_fail *arg);
 int ctm_landing_usage(struct ctm_landing *l, const struct ctm_land_usage *arg);
 struct vm_area_struct;

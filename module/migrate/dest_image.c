@@ -591,6 +591,31 @@ int ctm_landing_homefs(struct ctm_landing *l, struct ctm_homefs *arg)
 	return 0;
 }
 
+int ctm_landing_cgroup(struct ctm_landing *l, const struct ctm_land_cgroup *arg)
+{
+	struct ctm_capsule capsule;
+	int err;
+
+	if (!capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	err = arg->pad ? -EINVAL : ctm_capsule_open(arg->cgroup_fd, &capsule);
+	if (err)
+		return err;
+	/* Nothing uses the capsule before COMMIT, and there is no COMMIT before the image is read. */
+	err = mutex_lock_killable(&l->turn);
+	if (!err) {
+		if (l->ready) {
+			err = -EINVAL;
+		} else {
+			swap(l->capsule, capsule);
+			l->offer.confinement = arg->confinement;
+		}
+		mutex_unlock(&l->turn);
+	}
+	ctm_capsule_close(&capsule);
+	return err;
+}
+
 int ctm_landing_fail(struct ctm_landing *l, struct ctm_land_fail *arg)
 {
 	arg->reason[CTM_REASON_MAX - 1] = 0;

@@ -222,6 +222,9 @@ struct ctm_landing *ctm_land_wait(struct ctm_land *arg)
 	arg->hole_len = le64_to_cpu(l->begin.hole_len);
 	arg->threads = (arg->hole_len - CTM_HOLE_BYTES) / CTM_HOLE_PER_THREAD;
 	arg->fork = l->order ? l->order->id : 0;
+	arg->confinement = l->offer.confinement;
+	arg->rss = le64_to_cpu(l->offer.rss);
+	arg->at_home = ctm_process_is_home(l->p);
 	return l;
 
 out_put:

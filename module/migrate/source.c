@@ -10,6 +10,7 @@
  * The thread holds p->journey from START to the end. It drops the lock in limbo, so that other
  * users of the lock do not wait for an unreachable peer.
  */
+#include <linux/audit.h>
 #include <linux/delay.h>
 #include <linux/fdtable.h>
 #include <linux/mm.h>
@@ -254,6 +255,8 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	o->cpu_ns = cpu_to_le64(info.cpu_ns);
 	memcpy(o->comm, info.comm, sizeof(o->comm));
 	o->family = cpu_to_le64(p->family);
+	o->confinement = p->confinement;
+	o->confinement.loginuid = from_kuid(&init_user_ns, audit_get_loginuid(leader));
 }
 
 static void fill_offer(struct journey *j, struct ctm_ho_offer *o)

@@ -17,6 +17,7 @@
 #include <linux/mutex.h>
 #include <linux/net.h>
 #include <linux/sched/mm.h>
+#include <linux/sched/signal.h>
 #include <linux/sockptr.h>
 #include <linux/tcp.h>
 #include <linux/uaccess.h>
@@ -32,10 +33,11 @@ MODULE_SOFTDEP("pre: tls aesni_intel gcm");
 #define TLS_ULP "tls"
 
 static struct workqueue_struct *borrow_wq;
-/* continuumd's page; a node has one daemon. page_lock protects both variables. */
+/* continuumd's page; a node has one daemon. page_lock protects the three variables. */
 static DEFINE_MUTEX(page_lock);
 static struct mm_struct *page_mm;
 static unsigned long page_addr;
+static struct pid *daemon_pid;
 
 int ctm_ktls_register(unsigned long addr)
 {
@@ -52,6 +54,8 @@ int ctm_ktls_register(unsigned long addr)
 	old = page_mm;
 	page_mm = current->mm;
 	page_addr = addr;
+	put_pid(daemon_pid);
+	daemon_pid = get_pid(task_tgid(current));
 	mutex_unlock(&page_lock);
 	if (old)
 		mmdrop(old);
@@ -64,7 +68,19 @@ void ctm_ktls_unregister(void)
 	if (page_mm)
 		mmdrop(page_mm);
 	page_mm = NULL;
+	put_pid(daemon_pid);
+	daemon_pid = NULL;
 	mutex_unlock(&page_lock);
+}
+
+struct task_struct *ctm_daemon_task(void)
+{
+	struct task_struct *t;
+
+	mutex_lock(&page_lock);
+	t = get_pid_task(daemon_pid, PIDTYPE_TGID);
+	mutex_unlock(&page_lock);
+	return t;
 }
 
 bool ctm_ktls_daemon(void)

@@ -7,6 +7,8 @@
 
 #include <linux/types.h>
 
+struct task_struct;
+
 /**
  * ctm_ktls_register() - register a page of the calling process, replacing any earlier one
  * @addr: user address of the page
@@ -22,5 +24,11 @@ void ctm_ktls_unregister(void);
  * Return: true if a page is registered and its process is still alive.
  */
 bool ctm_ktls_daemon(void);
+/**
+ * ctm_daemon_task() - find continuumd, the process that registered the page
+ *
+ * Return: its task, with a reference, or NULL.
+ */
+struct task_struct *ctm_daemon_task(void);
 
 #endif /* CTM_NET_KTLS_H */

@@ -55,6 +55,7 @@ struct ctm_process {
 	u32 hops;
 	struct ctm_life life;		/* lifecycle/ttl.c */
 	u32 flags;			/* CTM_ADOPT_* */
+	struct ctm_confinement confinement;	/* of the task that started it; constant while here */
 	enum ctm_state state;
 	u32 uid;
 	char comm[CTM_COMM_MAX];

@@ -21,6 +21,7 @@
 struct ctm_deputy_file {
 	struct ctm_process *p;		/* a reference */
 	struct ctm_rfiles *rf;		/* lives as long as @p */
+	bool foreground;
 };
 
 /* ---- events ---- */
@@ -92,7 +93,7 @@ int ctm_deputy_event(struct ctm_deputy_file *d, struct ctm_event *ev)
 
 /* ---- the deputy's file ---- */
 
-struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p)
+struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p, bool foreground)
 {
 	struct ctm_deputy_file *d = kzalloc(sizeof(*d), GFP_KERNEL_ACCOUNT);
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
@@ -117,6 +118,7 @@ struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p)
 	ctm_process_get(p);
 	d->p = p;
 	d->rf = rf;
+	d->foreground = foreground;
 	return d;
 }
 
@@ -135,7 +137,9 @@ void ctm_deputy_unbind(struct ctm_deputy_file *d)
 	spin_lock(&p->lock);
 	ended = p->ended;
 	spin_unlock(&p->lock);
-	if (!ended && p->flags & CTM_ADOPT_TTY)
+	if (!ended && d->foreground)
+		ctm_signals_send(p->gpid, SIGKILL);
+	else if (!ended && p->flags & CTM_ADOPT_TTY)
 		ctm_signals_send(p->gpid, SIGHUP);
 	kfree(d);
 	ctm_process_put(p);

@@ -202,10 +202,11 @@ void ctm_rfiles_free(struct ctm_process *p);
 
 /*
  * CTM_IOC_DEPUTY binds an open /dev/continuum to a process, and closing the file unbinds it.
+ * Unbinding a foreground deputy kills the process.
  * Binding fails with -EBUSY if the process has, or ever had, a deputy.
  */
 struct ctm_deputy_file;
-struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p);
+struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p, bool foreground);
 void ctm_deputy_unbind(struct ctm_deputy_file *d);
 
 int ctm_rfile_init(void);

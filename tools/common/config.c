@@ -4,6 +4,7 @@
  */
 #include <ctype.h>
 #include <errno.h>
+#include <grp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -225,6 +226,72 @@ static const char *set_blocks_owner_mib(struct config *config, const char *value
 	return set_quota(&config->blocks_owner_mib, value);
 }
 
+static const char *set_size(uint64_t *bytes, const char *value)
+{
+	static const char units[] = "KMGT";
+	const char *unit;
+	char *end;
+	double number = strtod(value, &end);
+
+	if (!strcmp(value, "max")) {
+		*bytes = CTM_UNLIMITED;
+		return NULL;
+	}
+	unit = *end ? strchr(units, toupper((unsigned char)*end)) : NULL;
+	if (unit) {
+		number *= (double)(1ull << (10 * (unit - units + 1)));
+		end++;
+	}
+	if (*end || !isdigit((unsigned char)*value) || number < 1 << 20 || number > 0x1p62)
+		return "a size of at least 1M, such as 512M or 8G, or max";
+	*bytes = (uint64_t)number;
+	return NULL;
+}
+
+static const char *set_job_memory_max(struct config *config, const char *value)
+{
+	return set_size(&config->job_memory_max, value);
+}
+
+static const char *set_user_memory_max(struct config *config, const char *value)
+{
+	return set_size(&config->user_memory_max, value);
+}
+
+static const char *set_job_cpu_max(struct config *config, const char *value)
+{
+	char *end;
+	double cpus = strtod(value, &end);
+
+	if (!strcmp(value, "max")) {
+		config->job_cpu_max = CTM_UNLIMITED;
+		return NULL;
+	}
+	if (*end == '%') {
+		cpus /= 100;
+		end++;
+	}
+	if (*end || !isdigit((unsigned char)*value) || cpus < 0.01 || cpus > 65536)
+		return "a number of CPUs, such as 4, 0.5 or 50%, or max";
+	config->job_cpu_max = (uint64_t)(cpus * 1000 + 0.5);
+	return NULL;
+}
+
+static const char *set_allow_group(struct config *config, const char *value)
+{
+	const struct group *group;
+	unsigned long gid;
+
+	if (parse_number(value, CONFIG_EVERYONE - 1, &gid)) {
+		group = getgrnam(value);
+		if (!group)
+			return "the name or number of a group";
+		gid = group->gr_gid;
+	}
+	config->allow_group = (uint32_t)gid;
+	return NULL;
+}
+
 static const char *set_path(char *to, const char *value)
 {
 	if (*value != '/')
@@ -266,6 +333,10 @@ static const struct {
 	{ "family_budget", set_family_budget },
 	{ "blocks_node_mib", set_blocks_node_mib },
 	{ "blocks_owner_mib", set_blocks_owner_mib },
+	{ "job_memory_max", set_job_memory_max },
+	{ "job_cpu_max", set_job_cpu_max },
+	{ "user_memory_max", set_user_memory_max },
+	{ "allow_group", set_allow_group },
 	{ "keeper", set_keeper },
 	{ "log_dir", set_log_dir },
 };
@@ -336,6 +407,10 @@ static int set_defaults(struct config *config, char *error, size_t room)
 	config->drain_seconds = 60;
 	config->spare_landers = 2;
 	config->family_budget = 4096;
+	config->job_memory_max = CTM_UNLIMITED;
+	config->job_cpu_max = CTM_UNLIMITED;
+	config->user_memory_max = CTM_UNLIMITED;
+	config->allow_group = CONFIG_EVERYONE;
 	strcpy(config->cluster, "continuum");
 	strcpy(config->log_dir, LOG_DIR);
 	gethostname(host, sizeof(host) - 1);

@@ -18,6 +18,7 @@
 #define KEEPER_PATH		"/usr/lib/continuum/keeper"	/* where it is installed */
 #define CONFIG_KEY_FILE		"/etc/continuum/cluster.key"
 #define STATE_DIR		"/var/lib/continuum"	/* the module has its numbers there */
+#define CONFIG_EVERYONE		UINT32_MAX
 #define CONFIG_PORT		7117
 #define CONFIG_SEEDS_MAX	64
 #define CONFIG_SEED_LENGTH	128
@@ -38,6 +39,9 @@ struct config {
 	unsigned int spare_landers;
 	unsigned int blocks_node_mib, blocks_owner_mib;	/* 0: as the module's parameters say */
 	unsigned int family_budget;	/* processes and threads of a family on this node */
+	uint64_t job_memory_max, user_memory_max;	/* bytes, or CTM_UNLIMITED */
+	uint64_t job_cpu_max;		/* thousandths of a CPU, or CTM_UNLIMITED */
+	uint32_t allow_group;		/* a gid, or CONFIG_EVERYONE */
 	unsigned int seed_count;
 	char seeds[CONFIG_SEEDS_MAX][CONFIG_SEED_LENGTH];	/* ADDR[:PORT] */
 	char keeper[PATH_MAX];		/* "": the one that continuumd finds */

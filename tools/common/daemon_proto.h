@@ -31,7 +31,7 @@
 
 #define DAEMON_SOCKET		"/run/continuum/continuumd.sock"
 #define DAEMON_SOCKET_ENV	"CONTINUUM_SOCKET"
-#define DAEMON_VERSION		1
+#define DAEMON_VERSION		2
 
 enum daemon_request_type {
 	DAEMON_START	= 1,
@@ -43,12 +43,14 @@ enum daemon_request_type {
 
 #define DAEMON_DETACH	(1u << 0)
 #define DAEMON_KEEP	(1u << 1)
+#define DAEMON_HOMEFS	(1u << 2)	/* the start request has CTM_ADOPT_HOMEFS */
 
 struct daemon_request {
 	__u32 version;
 	__u32 type;
 	__u32 flags;
 	__u32 log_fds;
+	__u64 ticket;		/* START, DEPUTY: from CTM_IOC_ORIGIN, on a file that is still open */
 };
 
 /**

@@ -31,6 +31,7 @@
 #ifndef COMMON_KEEPER_PROTO_H
 #define COMMON_KEEPER_PROTO_H
 
+#include <linux/continuum.h>
 #include <linux/types.h>
 
 #define KEEPER_SOCKET_FD	3
@@ -42,6 +43,9 @@
 #define KEEPER_GROUPS_MAX	1024
 #define KEEPER_MAKE_FDS		4
 
+/* This file exists while the node has limits of its own, so that every job needs KEEPER_PLACE. */
+#define KEEPER_LIMITS_FILE	"/run/continuum/limits"
+
 enum keeper_msg_type {
 	KEEPER_START	= 1,	/* to the keeper */
 	KEEPER_STARTED	= 2,	/* from it: gpid */
@@ -52,6 +56,26 @@ enum keeper_msg_type {
 	KEEPER_MAKE	= 7,	/* to the zygote: error 0: run, 1: land; with KEEPER_MAKE_FDS descriptors,
 				 * fds 3 to 5 of the keeper and the directory of its own cgroup */
 	KEEPER_MADE	= 8,	/* from it: error, or the pid in gpid */
+	KEEPER_PLACE	= 9,	/* from a keeper: place */
+	KEEPER_PLACED	= 10,	/* to it: error and text, or place; with the new cgroup if there is one */
+};
+
+/**
+ * struct keeper_place - a job that needs a cgroup with limits
+ * @caller: the restrictions of the task that started it; the reply has them as measured
+ * @rss: bytes of memory that it brings
+ * @uid: its owner
+ * @home: id of its home node
+ * @at_home: 1 if that is this node
+ * @pad: 0
+ */
+struct keeper_place {
+	struct ctm_confinement caller;
+	__u64 rss;
+	__u32 uid;
+	__u32 home;
+	__u32 at_home;
+	__u32 pad;
 };
 
 /** struct keeper_msg - every datagram on fd 3, both ways */
@@ -60,6 +84,7 @@ struct keeper_msg {
 	__u32 error;
 	__u64 gpid;
 	char text[240];
+	struct keeper_place place;
 };
 
 /**
@@ -86,6 +111,7 @@ struct keeper_start {
 	__u32 argc, envc;
 	__u32 bytes;
 	__u32 pad;		/* 0; strings begin where the structure ends */
+	struct ctm_origin origin;	/* filled in by continuumd */
 	__u32 groups[KEEPER_GROUPS_MAX];
 	char strings[];
 };

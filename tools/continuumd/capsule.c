@@ -10,21 +10,23 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <limits.h>
-#include <mntent.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "capsule.h"
+#include "cgroup.h"
 #include "log.h"
 #include "loop.h"
+#include "placement.h"
 
 #define FIRST_TRY_MS	20
-#define PROCESS_EVENTS	"/process/cgroup.events"
-#define KEEPER_EVENTS	"/keeper/cgroup.events"
+/* An attribute of cap-N: the path of the job's cgroup, if that is not cap-N/process. */
+#define PLACED_XATTR	"trusted.continuum.process"
 #define LAST_TRY_MS	5000
 #define LAST_WORDS	60	/* tries: for a keeper that has the end of its process, and output, to tell */
 #define LEFTOVER_MS	2000	/* an ending keeper of an earlier daemon needs no longer */
@@ -78,36 +80,68 @@ static int remove_groups(unsigned int number)
 	return 0;
 }
 
+/* Return: whether the job has a cgroup outside its capsule's directory; that is then in @path */
+static bool find_placed(unsigned int number, char path[PATH_ROOM])
+{
+	char capsule[PATH_ROOM];
+	struct stat st;
+	ssize_t length;
+
+	capsule_path(number, "", capsule);
+	length = getxattr(capsule, PLACED_XATTR, path, PATH_MAX - 1);
+	if (length <= 0)
+		return false;
+	path[length] = '\0';
+	/* The owner of a delegated cgroup can remove ours while it is empty, and create another. */
+	return stat(path, &st) || !st.st_uid;
+}
+
 static void kill_all(unsigned int number)
 {
 	char path[PATH_ROOM];
-	int fd;
 
-	capsule_path(number, "/cgroup.kill", path);
-	fd = open(path, O_WRONLY | O_CLOEXEC);
-	if (fd < 0)
-		return;
-	if (write(fd, "1", 1) < 0)
-		log_warning("%s: %s", path, strerror(errno));
-	close(fd);
+	if (find_placed(number, path))
+		control_write(path, "cgroup.kill", "1");
+	capsule_path(number, "", path);
+	control_write(path, "cgroup.kill", "1");
 }
 
-/* @events: PROCESS_EVENTS or KEEPER_EVENTS */
-static bool has_process(unsigned int number, const char *events)
+static bool is_populated(const char *cgroup)
+{
+	char text[128];
+
+	return !control_read(cgroup, "cgroup.events", text, sizeof(text)) && strstr(text, "populated 1");
+}
+
+static bool has_process(unsigned int number)
 {
 	char path[PATH_ROOM];
-	char line[64];
-	bool found = false;
-	FILE *file;
 
-	capsule_path(number, events, path);
-	file = fopen(path, "re");
-	if (!file)
-		return false;
-	while (fgets(line, sizeof(line), file))
-		found |= !strcmp(line, "populated 1\n");
-	fclose(file);
-	return found;
+	if (!find_placed(number, path))
+		capsule_path(number, "/process", path);
+	return is_populated(path);
+}
+
+static bool has_keeper(unsigned int number)
+{
+	char path[PATH_ROOM];
+
+	capsule_path(number, "/keeper", path);
+	return is_populated(path);
+}
+
+/* Return: 0 or a positive errno */
+static int remove_placed(unsigned int number)
+{
+	char path[PATH_ROOM];
+	int result;
+
+	if (!find_placed(number, path))
+		return 0;
+	result = rmdir(path) ? remove_tree(path) : 0;
+	if (!result)
+		placement_prune(path);
+	return result;
 }
 
 static void try_removal(struct timer *timer)
@@ -116,12 +150,12 @@ static void try_removal(struct timer *timer)
 	char path[PATH_ROOM];
 
 	if (removal->keeper_lives) {
-		if (has_process(removal->number, PROCESS_EVENTS)) {
+		if (has_process(removal->number)) {
 			removal->patience = LAST_WORDS;
 			timer_set(timer, LAST_TRY_MS);
 			return;
 		}
-		if (removal->patience && has_process(removal->number, KEEPER_EVENTS)) {
+		if (removal->patience && has_keeper(removal->number)) {
 			removal->patience--;
 			timer_set(timer, LAST_TRY_MS);
 			return;
@@ -131,8 +165,8 @@ static void try_removal(struct timer *timer)
 	}
 	/* what has groups of its own below, or some left of an earlier daemon, is looked through */
 	capsule_path(removal->number, "", path);
-	if (!remove_groups(removal->number) ||
-	    (removal->wait_ms > FIRST_TRY_MS && !remove_tree(path))) {
+	if (!remove_placed(removal->number) &&
+	    (!remove_groups(removal->number) || (removal->wait_ms > FIRST_TRY_MS && !remove_tree(path)))) {
 		free(removal);
 		return;
 	}
@@ -154,7 +188,7 @@ static void begin_removal(unsigned int number, bool keeper_lives)
 	removal->number = number;
 	removal->wait_ms = FIRST_TRY_MS;
 	removal->keeper_lives = keeper_lives;
-	removal->patience = keeper_lives && has_process(number, PROCESS_EVENTS) ? LAST_WORDS : 0;
+	removal->patience = keeper_lives && has_process(number) ? LAST_WORDS : 0;
 	if (keeper_lives)
 		timer_set(&removal->timer, LEFTOVER_MS);
 	else
@@ -164,22 +198,6 @@ static void begin_removal(unsigned int number, bool keeper_lives)
 void capsule_remove(unsigned int number)
 {
 	begin_removal(number, false);
-}
-
-static int find_mount(char *path, size_t room)
-{
-	FILE *mounts = setmntent("/proc/self/mounts", "re");
-	struct mntent *mount;
-	int result = -ENOENT;
-
-	if (!mounts)
-		return -errno;
-	while (result && (mount = getmntent(mounts)))
-		if (!strcmp(mount->mnt_type, "cgroup2"))
-			result = (size_t)snprintf(path, room, "%s/continuum", mount->mnt_dir) < room ?
-				 0 : -ENAMETOOLONG;
-	endmntent(mounts);
-	return result;
 }
 
 static void find_leftovers(void)
@@ -200,33 +218,15 @@ static void find_leftovers(void)
 	closedir(directory);
 }
 
-static int write_text(const char *path, const char *text)
-{
-	int fd = open(path, O_WRONLY | O_CLOEXEC);
-	int result = 0;
-
-	if (fd < 0)
-		return -errno;
-	if (write(fd, text, strlen(text)) < 0)
-		result = -errno;
-	close(fd);
-	return result;
-}
-
 /* Without the pids controller there is no budget: said once, by capsules_init(). */
 static bool budgets;
 
 /* the pids controller, from the root of the file system down to the capsules */
 static void enable_budgets(void)
 {
-	char path[PATH_ROOM];
-	int result;
+	int result = control_write(cgroup_mount(), "cgroup.subtree_control", "+pids") ?:
+		     control_write(root.path, "cgroup.subtree_control", "+pids");
 
-	snprintf(path, sizeof(path), "%s/../cgroup.subtree_control", root.path);
-	result = write_text(path, "+pids");
-	snprintf(path, sizeof(path), "%s/cgroup.subtree_control", root.path);
-	if (!result)
-		result = write_text(path, "+pids");
 	budgets = !result;
 	if (result)
 		log_warning("no pids controller (%s): nothing bounds how many processes a family has",
@@ -235,12 +235,13 @@ static void enable_budgets(void)
 
 int capsules_init(char *error, size_t room)
 {
-	int result = find_mount(root.path, sizeof(root.path));
+	int result;
 
-	if (result) {
+	if (!cgroup_mount()) {
 		snprintf(error, room, "no cgroup v2 file system is mounted (mount -t cgroup2 none /sys/fs/cgroup)");
-		return result;
+		return -ENOENT;
 	}
+	snprintf(root.path, sizeof(root.path), "%s/continuum", cgroup_mount());
 	if (mkdir(root.path, 0755) && errno != EEXIST) {
 		result = -errno;
 		snprintf(error, room, "%s: %s", root.path, strerror(errno));
@@ -267,17 +268,13 @@ static int make_group(unsigned int number, const char *below)
 static void set_budget(unsigned int number, unsigned int budget)
 {
 	char path[PATH_ROOM];
-	char text[16];
 	int result;
 
 	if (!budgets)
 		return;
-	capsule_path(number, "/cgroup.subtree_control", path);
-	result = write_text(path, "+pids");
-	capsule_path(number, "/process/pids.max", path);
-	snprintf(text, sizeof(text), "%u", budget);
-	if (!result)
-		result = write_text(path, text);
+	capsule_path(number, "", path);
+	result = control_write(path, "cgroup.subtree_control", "+pids") ?:
+		 control_write(path, "process/pids.max", "%u", budget);
 	if (result)
 		log_warning("%s: %s", path, strerror(-result));
 }
@@ -311,6 +308,33 @@ err_close:
 	close(capsule->keeper_fd);
 err_remove:
 	capsule_remove(capsule->number);
+	return result;
+}
+
+int capsule_place(const struct config *config, unsigned int number, struct keeper_place *job, int *fd,
+		  char *error, size_t room)
+{
+	char path[PATH_MAX], capsule[PATH_ROOM];
+	struct stat st;
+	int result = placement_make(config, number, job, path, error, room);
+
+	*fd = -1;
+	if (result || !path[0])
+		return result;
+	capsule_path(number, "", capsule);
+	*fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (*fd < 0 || fstat(*fd, &st) || setxattr(capsule, PLACED_XATTR, path, strlen(path), XATTR_CREATE))
+		result = -errno;
+	else if (st.st_uid)
+		result = -EEXIST;
+	if (!result)
+		return 0;
+	snprintf(error, room, "cannot use the cgroup %.150s", path);
+	if (*fd >= 0)
+		close(*fd);
+	*fd = -1;
+	rmdir(path);
+	placement_prune(path);
 	return result;
 }
 

@@ -10,6 +10,9 @@
 
 #include <stddef.h>
 
+#include "common/config.h"
+#include "common/keeper_proto.h"
+
 /** struct capsule - both descriptors are open directories, close-on-exec */
 struct capsule {
 	unsigned int number;
@@ -26,6 +29,22 @@ int capsules_init(char *error, size_t room);
 
 /** capsule_create() - @budget: processes and threads that it may have.  Return: 0 or -errno */
 int capsule_create(struct capsule *capsule, unsigned int budget);
+
+/**
+ * capsule_place() - give a capsule's job a cgroup under the limits that apply to it
+ * @config: for this node's limits
+ * @number: of the capsule
+ * @job: see placement_make()
+ * @fd: receives the new cgroup, or -1 if the job keeps cap-N/process
+ * @error: receives one line that names the cause of a failure
+ * @room: size of @error
+ *
+ * The new cgroup is removed with the capsule.
+ *
+ * Return: 0 or -errno.
+ */
+int capsule_place(const struct config *config, unsigned int number, struct keeper_place *job, int *fd,
+		  char *error, size_t room);
 
 /** capsule_close() - close the descriptors; the keeper has its own */
 void capsule_close(struct capsule *capsule);

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * client.c - the listening socket and its connections
+ * The listening socket and its connections.
  *
- * Anyone may connect, so nothing here waits for a client, and all of them
- * together may hold only so many connections.
+ * Any user may connect, so the daemon never waits for a client, and connections have quotas.
+ *
+ * The daemon also never holds a descriptor that a client has sent.  fstat(2) or close(2) of one can
+ * block for as long as the client likes, for example on a FUSE server or a lingering socket, and
+ * every child of the daemon would inherit it.  The daemon only peeks at a request.  A helper
+ * process receives the descriptors, and counts against its user's quota until it has exited.
  */
 #include <errno.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +18,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
+#include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -29,61 +32,124 @@
 
 static struct {
 	struct source source;
-	void (*request)(struct client *client, struct request *request);
+	void (*request)(struct client *client);
 	struct client *clients[CLIENTS_MAX];
 	unsigned int count;
 } server;
 
-/*
- * close(2) of what a client has sent may wait for as long as he likes: for a file system of his own,
- * say.  So it is a child that closes, in the descriptor table that it shares with us; what
- * each uid has of such children is counted with its clients.
- */
 static struct {
 	pid_t pid;
 	uid_t uid;
-} closing[CLIENTS_MAX];
+} helpers[CLIENTS_MAX];
 
-static void close_fds(const struct request *request)
+/* Close all descriptors above standard error, except the @count in @keep. */
+static void close_others(const int *keep, unsigned int count)
 {
-	for (unsigned int i = 0; i < request->count; i++)
-		if (request->fds[i] >= 0)
-			close(request->fds[i]);
+	unsigned int from = STDERR_FILENO + 1;
+
+	for (;;) {
+		unsigned int next = ~0u;
+
+		for (unsigned int i = 0; i < count; i++)
+			if (keep[i] >= (int)from && (unsigned int)keep[i] < next)
+				next = (unsigned int)keep[i];
+		if (next > from)
+			close_range(from, next - 1, 0);
+		if (next == ~0u)
+			return;
+		from = next + 1;
+	}
 }
 
-void request_close(struct request *request)
+/* Like fork(2), but the child has only the descriptors in @keep, and counts against @uid. */
+static pid_t fork_helper(uid_t uid, const int *keep, unsigned int count)
 {
-	unsigned int i = 0;
-	pid_t pid;
+	pid_t pid = fork();
 
-	while (i < CLIENTS_MAX && closing[i].pid)
-		i++;
-	if (!request->count || i == CLIENTS_MAX) {
-		if (request->count)
-			log_error("%u descriptors of uid %u stay open: too many do not close", request->count,
-				  request->uid);
-		request->count = 0;
-		return;
+	if (!pid)
+		close_others(keep, count);
+	for (unsigned int i = 0; pid > 0 && i < CLIENTS_MAX; i++) {
+		if (!helpers[i].pid) {
+			helpers[i].pid = pid;
+			helpers[i].uid = uid;
+			break;
+		}
 	}
-	pid = (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD, 0, 0, 0, 0);
-	if (!pid) {
-		close_fds(request);
-		_exit(0);
-	}
-	if (pid > 0) {
-		closing[i].pid = pid;
-		closing[i].uid = request->uid;
-	} else {
-		log_error("descriptors of uid %u stay open: %s", request->uid, strerror(errno));
-	}
-	request->count = 0;
+	return pid;
 }
 
-void request_closed(pid_t pid)
+void client_helper_reaped(pid_t pid)
 {
 	for (unsigned int i = 0; i < CLIENTS_MAX; i++)
-		if (closing[i].pid == pid)
-			closing[i].pid = 0;
+		if (helpers[i].pid == pid)
+			helpers[i].pid = 0;
+}
+
+enum packet { NO_PACKET, PLAIN, WITH_DESCRIPTORS };
+
+/*
+ * Look at the next packet and install none of its descriptors.  The socket has SO_PASSCRED, so each
+ * packet has credentials.  They tell an empty packet from the end of the connection, and they fill
+ * the control buffer, so descriptors show as MSG_CTRUNC.
+ */
+static enum packet peek(int fd, struct daemon_request *head, bool *whole)
+{
+	union {
+		struct cmsghdr align;
+		char space[CMSG_SPACE(sizeof(struct ucred))];
+	} control;
+	struct iovec data = { .iov_base = head, .iov_len = sizeof(*head) };
+	struct msghdr packet = {
+		.msg_iov = &data, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control),
+	};
+	ssize_t got = recvmsg(fd, &packet, MSG_PEEK | MSG_DONTWAIT);
+
+	*whole = got == sizeof(*head) && !(packet.msg_flags & MSG_TRUNC);
+	if (got < 0 || !packet.msg_controllen)
+		return NO_PACKET;
+	return packet.msg_flags & MSG_CTRUNC ? WITH_DESCRIPTORS : PLAIN;
+}
+
+static void interrupt_only(int sig)
+{
+	(void)sig;
+}
+
+/* Descriptors that are not received are released.  A pending signal keeps a socket from lingering. */
+static _Noreturn void discard_packets(int fd)
+{
+	const struct itimerval often = { { 0, 10000 }, { 0, 10000 } };
+	struct daemon_request head;
+	bool whole;
+
+	signal(SIGALRM, interrupt_only);
+	setitimer(ITIMER_REAL, &often, NULL);
+	while (peek(fd, &head, &whole) != NO_PACKET)
+		recv(fd, NULL, 0, MSG_DONTWAIT);
+	_exit(0);
+}
+
+/* Closing a socket releases the descriptors in its queue, so a helper empties such a queue. */
+static void close_connection(int fd, uid_t uid)
+{
+	struct daemon_request head;
+	enum packet next;
+	bool whole;
+
+	shutdown(fd, SHUT_RD);
+	while ((next = peek(fd, &head, &whole)) == PLAIN)
+		recv(fd, NULL, 0, MSG_DONTWAIT);
+	if (next == WITH_DESCRIPTORS) {
+		pid_t pid = fork_helper(uid, &fd, 1);
+
+		if (!pid)
+			discard_packets(fd);
+		if (pid < 0) {
+			log_error("a connection of uid %u stays open: %s", uid, strerror(errno));
+			return;
+		}
+	}
+	close(fd);
 }
 
 static void client_end(struct client *client)
@@ -97,7 +163,7 @@ static void client_end(struct client *client)
 		client->gone(client->waiting);
 	timer_cancel(&client->timer);
 	loop_remove(&client->source);
-	close(client->source.fd);
+	close_connection(client->source.fd, client->peer.uid);
 	free(client);
 }
 
@@ -123,6 +189,8 @@ int client_answer(struct client *client, const struct daemon_reply *reply, int f
 	}
 	if (sendmsg(client->source.fd, &packet, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
 		result = -errno;
+	if (client->in_helper)
+		return result;
 	client->gone = NULL;
 	client_end(client);
 	return result;
@@ -156,60 +224,80 @@ static void take_descriptors(struct msghdr *packet, struct request *request)
 	}
 }
 
-/* Return: 0, -EAGAIN when nothing has come, or -errno: no request */
+/* Return: 0 or -errno */
 static int receive(int fd, struct request *request)
 {
 	union {
 		struct cmsghdr align;
-		char space[CMSG_SPACE(CLIENT_FDS_MAX * sizeof(int))];
+		char space[CMSG_SPACE(sizeof(struct ucred)) + CMSG_SPACE(CLIENT_FDS_MAX * sizeof(int))];
 	} control;
-	struct iovec data = { .iov_base = &request->head, .iov_len = sizeof(request->head) };
-	struct msghdr packet = {
-		.msg_iov = &data,
-		.msg_iovlen = 1,
-		.msg_control = &control,
-		.msg_controllen = sizeof(control.space),
-	};
-	ssize_t got = recvmsg(fd, &packet, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+	struct msghdr packet = { .msg_control = &control, .msg_controllen = sizeof(control.space) };
 
-	request->count = 0;
-	if (got < 0)
-		return errno == EINTR ? -EAGAIN : -errno;
+	if (recvmsg(fd, &packet, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) < 0)
+		return -errno;
 	take_descriptors(&packet, request);
-	if (got != sizeof(request->head) || (packet.msg_flags & (MSG_TRUNC | MSG_CTRUNC))) {
-		request_close(request);
-		return -EPROTO;
-	}
-	return 0;
+	return packet.msg_flags & MSG_CTRUNC ? -EMFILE : 0;
+}
+
+int client_delegate(struct client *client, const int keep[CLIENT_KEEP_FDS],
+		    void (*work)(struct client *client, struct request *request))
+{
+	const int fds[] = { client->source.fd, keep[0], keep[1] };
+	struct request request = { 0 };
+	pid_t pid = fork_helper(client->peer.uid, fds, sizeof(fds) / sizeof(*fds));
+	int result;
+
+	if (pid)
+		return pid < 0 ? -errno : 0;
+	client->in_helper = true;
+	result = receive(client->source.fd, &request);
+	if (result)
+		client_refuse(client, -result, "cannot receive the request: %s", strerror(-result));
+	else
+		work(client, &request);
+	/* Nothing else must stay open if the client's descriptors block the exit. */
+	close_others(request.fds, request.count);
+	_exit(0);
 }
 
 static void client_ready(struct source *source, uint32_t events)
 {
 	struct client *client = container_of(source, struct client, source);
-	struct request request = { .uid = client->peer.uid };
-	int result = receive(source->fd, &request);
+	bool whole;
 
 	(void)events;
-	if (result == -EAGAIN)
-		return;
-	if (result || client->gone) {		/* hung up, or talks too much */
-		if (!result)
-			request_close(&request);
+	if (client->head.version || peek(source->fd, &client->head, &whole) == NO_PACKET) {
 		client_end(client);
 		return;
 	}
-	timer_cancel(&client->timer);
-	if (request.head.version == DAEMON_VERSION) {
-		server.request(client, &request);
+	if (!whole || client->head.version != DAEMON_VERSION) {
+		client_refuse(client, EPROTO, "continuumd and continuumctl are of different versions");
 		return;
 	}
-	request_close(&request);
-	client_refuse(client, EPROTO, "continuumd and continuumctl are of different versions");
+	/* The request stays in the queue, so from now on only a hangup is of interest. */
+	loop_remove(source);
+	if (loop_add(source, EPOLLRDHUP)) {
+		client_end(client);
+		return;
+	}
+	server.request(client);
 }
 
 static void client_silent(struct timer *timer)
 {
-	client_end(container_of(timer, struct client, timer));
+	struct client *client = container_of(timer, struct client, timer);
+
+	/* Whoever works on an answer has a deadline of its own. */
+	if (!client->gone)
+		client_end(client);
+}
+
+bool client_in_group(const struct client *client, gid_t gid)
+{
+	for (unsigned int i = 0; i < client->group_count; i++)
+		if (client->groups[i] == gid)
+			return true;
+	return client->peer.gid == gid;
 }
 
 static int identify(struct client *client)
@@ -232,7 +320,7 @@ static bool has_room(uid_t uid)
 	for (unsigned int i = 0; i < server.count; i++)
 		own += server.clients[i]->peer.uid == uid;
 	for (unsigned int i = 0; i < CLIENTS_MAX; i++)
-		own += closing[i].pid && closing[i].uid == uid;
+		own += helpers[i].pid && helpers[i].uid == uid;
 	return server.count < CLIENTS_MAX - (uid ? CLIENTS_OF_ROOT : 0) && (!uid || own < CLIENTS_PER_USER);
 }
 
@@ -242,7 +330,10 @@ static void accept_client(struct source *source, uint32_t events)
 	int fd = accept4(source->fd, NULL, NULL, SOCK_CLOEXEC);
 
 	(void)events;
-	if (fd < 0 || !client)
+	if (fd < 0)
+		goto err_free;
+	setsockopt(fd, SOL_SOCKET, SO_PASSCRED, &(int){ 1 }, sizeof(int));
+	if (!client)
 		goto err_close;
 	client->source.fd = fd;
 	client->source.ready = client_ready;
@@ -254,12 +345,12 @@ static void accept_client(struct source *source, uint32_t events)
 	return;
 
 err_close:
-	if (fd >= 0)
-		close(fd);
+	close_connection(fd, client ? client->peer.uid : 0);
+err_free:
 	free(client);
 }
 
-int clients_listen(const char *path, void (*request)(struct client *client, struct request *request))
+int clients_listen(const char *path, void (*request)(struct client *client))
 {
 	struct sockaddr_un address = { .sun_family = AF_UNIX };
 	int fd;

@@ -13,12 +13,16 @@
 #include "common/keeper_proto.h"
 #include "loop.h"
 
+#define CLIENT_KEEP_FDS	2
 #define CLIENT_FDS_MAX	253	/* SCM_MAX_FD of the kernel */
 
 /** struct client - freed when it has been answered, or hangs up: then @gone is called first */
 struct client {
 	struct source source;
 	struct timer timer;		/* until its request has come */
+	struct daemon_request head;	/* its request; version 0 until that has come */
+	struct ctm_origin origin;	/* START, DEPUTY: its restrictions, from confine_read() */
+	bool in_helper;			/* this is a helper's copy */
 	struct ucred peer;		/* as it was when it connected */
 	unsigned int group_count;
 	gid_t groups[KEEPER_GROUPS_MAX];
@@ -26,18 +30,37 @@ struct client {
 	void *waiting;
 };
 
-/** struct request - one request with its descriptors, all close-on-exec */
+/* The descriptors of a request, all close-on-exec.  Only a helper has them. */
 struct request {
-	struct daemon_request head;
-	uid_t uid;			/* whose it is */
 	unsigned int count;
 	int fds[CLIENT_FDS_MAX];
 };
 
-/** request_close() - have the descriptors closed that are left (>= 0), soon */
-void request_close(struct request *request);
-/** request_closed() - a child has ended: it may be one that did this */
-void request_closed(pid_t pid);
+/**
+ * client_delegate() - have a helper process work on the descriptors of a request
+ * @client: stays connected until it hangs up or the daemon answers it
+ * @keep: descriptors of the daemon that the helper needs, or -1
+ * @work: runs in the helper, and may answer the client
+ *
+ * Return: 0 or -errno.
+ */
+int client_delegate(struct client *client, const int keep[CLIENT_KEEP_FDS],
+		    void (*work)(struct client *client, struct request *request));
+
+/**
+ * client_helper_reaped() - account for the end of a child
+ * @pid: the child, which may have been a helper
+ */
+void client_helper_reaped(pid_t pid);
+
+/**
+ * client_in_group() - check a client's groups
+ * @client: the client
+ * @gid: the group
+ *
+ * Return: true if the client was a member when it connected.
+ */
+bool client_in_group(const struct client *client, gid_t gid);
 
 /** client_answer() - send @reply, with @fd unless it is -1, and end the client.  Return: 0 or -errno: it has gone */
 int client_answer(struct client *client, const struct daemon_reply *reply, int fd);
@@ -46,7 +69,7 @@ int client_answer(struct client *client, const struct daemon_reply *reply, int f
 void client_refuse(struct client *client, int error, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-/** clients_listen() - open the socket.  @request is called for each; it owns the descriptors.  Return: 0 or -errno */
-int clients_listen(const char *path, void (*request)(struct client *client, struct request *request));
+/** clients_listen() - open the socket.  @request is called for each.  Return: 0 or -errno */
+int clients_listen(const char *path, void (*request)(struct client *client));
 
 #endif /* CONTINUUMD_CLIENT_H */

@@ -23,6 +23,7 @@
 
 #include "capsule.h"
 #include "client.h"
+#include "confine.h"
 #include "detach.h"
 #include "homefs.h"
 #include "keeper.h"
@@ -30,6 +31,7 @@
 #include "node.h"
 #include "notify.h"
 #include "standby.h"
+#include "placement.h"
 #include "start.h"
 
 #define RUN_DIR		"/run/continuum"
@@ -90,6 +92,16 @@ static int read_config(struct config *config, char *error, size_t room)
 	return result;
 }
 
+/* Return: 0 or -errno with a line in @error */
+static int apply_restrictions(const struct config *config, char *error, size_t room)
+{
+	int result = confine_device(config->allow_group) ?: placement_configure(config);
+
+	if (result)
+		snprintf(error, room, "cannot apply allow_group and the job limits: %s", strerror(-result));
+	return result;
+}
+
 static int reload(char *error, size_t room)
 {
 	struct config fresh;
@@ -107,7 +119,7 @@ static int reload(char *error, size_t room)
 	memcpy(fresh.address, daemon_state.config.address, sizeof(fresh.address));
 	fresh.port = daemon_state.config.port;
 	daemon_state.config = fresh;
-	result = node_reload(&daemon_state.config, error, room);
+	result = apply_restrictions(&fresh, error, room) ?: node_reload(&daemon_state.config, error, room);
 	landers_keep(&daemon_state.config);
 	return result;
 }
@@ -200,7 +212,7 @@ static void reap(void)
 
 	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
 		keeper_reaped(pid);
-		request_closed(pid);
+		client_helper_reaped(pid);
 	}
 	finish_if_quiet();
 }
@@ -258,12 +270,12 @@ static void request_reload(struct client *client)
 		client_answer(client, &reply, -1);
 }
 
-static void request_log(struct client *client, const struct request *request)
+static void request_log(struct client *client)
 {
 	struct daemon_reply reply = { 0 };
 	int fd = process_log_open(&daemon_state.config, &client->peer,
-				  client->peer.uid ? client->peer.uid : request->head.flags,
-				  request->head.log_fds);
+				  client->peer.uid ? client->peer.uid : client->head.flags,
+				  client->head.log_fds);
 
 	if (fd < 0) {
 		client_refuse(client, -fd, "its log: %s", strerror(-fd));
@@ -273,50 +285,57 @@ static void request_log(struct client *client, const struct request *request)
 	close(fd);
 }
 
-static void request_deputy(struct client *client, struct request *request)
+/* Runs in a helper. */
+static void start_deputy(struct client *client, struct request *request)
 {
 	struct daemon_reply reply = { 0 };
 	int result = request->count == 1 && is_deputy_file(request->fds[0]) ? 0 : -EINVAL;
 
 	if (!result)
-		result = detach_deputy(&client->peer, client->groups, client->group_count,
-				       request->fds[0]);
-	request_close(request);
+		result = detach_deputy(client, request->fds[0]);
 	if (result)
 		client_refuse(client, -result, "its deputy: %s", strerror(-result));
 	else
 		client_answer(client, &reply, -1);
 }
 
-static void take_request(struct client *client, struct request *request)
+/* START and DEPUTY create processes that belong to the client. */
+static void request_process(struct client *client)
 {
-	if (daemon_state.stopping || daemon_state.draining) {
-		request_close(request);
+	static const int none[CLIENT_KEEP_FDS] = { -1, -1 };
+	int result = confine_read(client);
+
+	if (!result && client->head.type == DAEMON_START)
+		start_begin(&daemon_state.config, client);
+	else if (!result)
+		result = client_delegate(client, none, start_deputy);
+	if (result)
+		client_refuse(client, -result, "cannot take the request: %s", strerror(-result));
+}
+
+static void take_request(struct client *client)
+{
+	uint32_t type = client->head.type, group = daemon_state.config.allow_group;
+
+	if (daemon_state.stopping || daemon_state.draining)
 		client_refuse(client, ESHUTDOWN, "continuumd is stopping");
-		return;
-	}
-	if (request->head.type == DAEMON_START) {
-		start_begin(&daemon_state.config, client, request);
-		return;
-	}
-	if (request->head.type == DAEMON_DEPUTY) {
-		request_deputy(client, request);
-		return;
-	}
-	request_close(request);
-	if (request->head.type == DAEMON_LOG)
-		request_log(client, request);
+	else if (client->peer.uid && group != CONFIG_EVERYONE && !client_in_group(client, group))
+		client_refuse(client, EACCES, "only members of group %u may use Continuum here (allow_group)", group);
+	else if (type == DAEMON_START || type == DAEMON_DEPUTY)
+		request_process(client);
+	else if (type == DAEMON_LOG)
+		request_log(client);
 	else if (client->peer.uid)
 		client_refuse(client, EPERM, "only root may do that to the node");
-	else if (request->head.type == DAEMON_STOP)
-		request_stop(client, request->head.flags);
-	else if (request->head.type == DAEMON_RELOAD)
+	else if (type == DAEMON_STOP)
+		request_stop(client, client->head.flags);
+	else if (type == DAEMON_RELOAD)
 		request_reload(client);
 	else
 		client_refuse(client, EINVAL, "unknown request");
 }
 
-/* A child that closes a client's files (client.c) may hold the lock of a continuumd that has died. */
+/* A child that has just been forked may hold the lock of a continuumd that has died. */
 static bool is_left_over(void)
 {
 	char pid[16] = "";
@@ -406,7 +425,8 @@ static int prepare(char *error, size_t room)
 		return -1;
 	}
 	if (take_pid_file(error, room) || capsules_init(error, room) ||
-	    node_up(&daemon_state.config, error, room))
+	    node_up(&daemon_state.config, error, room) ||
+	    apply_restrictions(&daemon_state.config, error, room))
 		return -1;
 	result = clients_listen(socket_path(), take_request);
 	if (result) {

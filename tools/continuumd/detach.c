@@ -11,12 +11,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "common/deputy.h"
+#include "confine.h"
 #include "detach.h"
 #include "log.h"
 
@@ -121,23 +121,10 @@ void process_log_drop(struct process_log *log)
 	log->fd = -1;
 }
 
-/*
- * His, not ours: he may do with his deputy as he likes.  Read while he waits for an answer, for then he is
- * there.  Return: 0 or -errno
- */
-static int read_limits(const struct ucred *peer, struct rlimit limits[RLIM_NLIMITS])
+/* The owner can trace the deputy, so the deputy gets all of the owner's restrictions. */
+static void become_deputy(const struct client *client, int device)
 {
-	for (int i = 0; peer->uid && i < RLIM_NLIMITS; i++) {
-		if (prlimit(peer->pid, i, NULL, &limits[i]))
-			return -errno;
-		limits[i].rlim_cur = limits[i].rlim_max;
-	}
-	return 0;
-}
-
-static void become_deputy(const struct ucred *peer, const gid_t *groups, unsigned int group_count,
-			  int device, const struct rlimit limits[RLIM_NLIMITS])
-{
+	const struct ucred *peer = &client->peer;
 	char *const arguments[] = { (char *)"continuumd", (char *)"--deputy", NULL };
 	char *const environment[] = { NULL };
 	sigset_t none;
@@ -151,31 +138,22 @@ static void become_deputy(const struct ucred *peer, const gid_t *groups, unsigne
 	if (dup2(null, STDIN_FILENO) < 0 || dup2(null, STDOUT_FILENO) < 0 ||
 	    dup2(device, DEPUTY_FD) < 0 || syscall(SYS_close_range, DEPUTY_FD + 1, ~0U, CLOSE_RANGE_CLOEXEC))
 		_exit(125);
-	for (int i = 0; peer->uid && i < RLIM_NLIMITS; i++)
-		if (setrlimit(i, &limits[i]))
-			_exit(125);
-	if (setgroups(group_count, groups) || setresgid(peer->gid, peer->gid, peer->gid) ||
+	if (confine_cgroup(&client->origin) || confine_process(&client->origin))
+		_exit(125);
+	if (setgroups(client->group_count, client->groups) || setresgid(peer->gid, peer->gid, peer->gid) ||
 	    setresuid(peer->uid, peer->uid, peer->uid))
 		_exit(125);
 	execve("/proc/self/exe", arguments, environment);
 	_exit(125);
 }
 
-int detach_deputy(const struct ucred *peer, const gid_t *groups, unsigned int group_count,
-		  int device)
+int detach_deputy(const struct client *client, int device)
 {
-	struct rlimit limits[RLIM_NLIMITS];
-	int result = read_limits(peer, limits);
-	pid_t pid;
+	pid_t pid = fork();
 
-	if (result)
-		return result;
-	pid = fork();
-	if (pid < 0)
-		return -errno;
 	if (!pid)
-		become_deputy(peer, groups, group_count, device, limits);
-	return 0;
+		become_deputy(client, device);
+	return pid < 0 ? -errno : 0;
 }
 
 bool is_deputy_file(int fd)

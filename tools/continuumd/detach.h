@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
+#include "client.h"
 #include "common/config.h"
 
 /** struct process_log - LOG_DIR/NODE.SEQ, readable by the process's owner; @fd -1: none */
@@ -36,12 +37,12 @@ void process_log_drop(struct process_log *log);
 
 /**
  * detach_deputy() - start the deputy's program as the process's owner
+ * @client: the owner
  * @device: /dev/continuum, already bound to the process
  *
  * The deputy outlives this daemon.  Return: 0 or -errno.
  */
-int detach_deputy(const struct ucred *peer, const gid_t *groups, unsigned int group_count,
-		  int device);
+int detach_deputy(const struct client *client, int device);
 
 /** is_deputy_file() - is that /dev/continuum, and a deputy's? */
 bool is_deputy_file(int fd);

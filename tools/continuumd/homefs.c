@@ -24,6 +24,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "confine.h"
 #include "homefs.h"
 #include "log.h"
 #include "loop.h"
@@ -31,9 +32,9 @@
 
 #define DEVICE_FD	3
 
-static void become_server(const struct ucred *peer, const gid_t *groups, unsigned int group_count,
-			  int device)
+static void become_server(const struct client *client, int device)
 {
+	const struct ucred *peer = &client->peer;
 	char uid[16];
 	char *const arguments[] = { (char *)"continuumd", (char *)"--homefs", uid, NULL };
 	char *const environment[] = { NULL };
@@ -46,17 +47,18 @@ static void become_server(const struct ucred *peer, const gid_t *groups, unsigne
 	device = fcntl(device, F_DUPFD_CLOEXEC, DEVICE_FD + 1);
 	if (setsid() < 0 || chdir("/") || dup2(null, STDIN_FILENO) < 0 || dup2(null, STDOUT_FILENO) < 0 ||
 	    dup2(device, DEVICE_FD) < 0 || syscall(SYS_close_range, DEVICE_FD + 1, ~0U, CLOSE_RANGE_CLOEXEC) ||
-	    setgroups(group_count, groups) || setresgid(peer->gid, peer->gid, peer->gid))
+	    confine_cgroup(&client->origin) || setgroups(client->group_count, client->groups) ||
+	    setresgid(peer->gid, peer->gid, peer->gid))
 		_exit(125);
 	execve("/proc/self/exe", arguments, environment);
 	_exit(125);
 }
 
-int homefs_start(const struct ucred *peer, const gid_t *groups, unsigned int group_count, __u64 gpid)
+int homefs_start(const struct client *client, __u64 gpid)
 {
 	struct ctm_homefs bind = {
 		.size = sizeof(bind), .flags = CTM_HOMEFS_BIND, .gpid = gpid,
-		.uid = peer->uid, .gid = peer->gid,
+		.uid = client->peer.uid, .gid = client->peer.gid,
 	};
 	int device = open("/dev/continuum", O_RDWR | O_CLOEXEC);
 	pid_t pid = 0;
@@ -68,7 +70,7 @@ int homefs_start(const struct ucred *peer, const gid_t *groups, unsigned int gro
 	if (!result)
 		pid = fork();
 	if (!result && !pid)
-		become_server(peer, groups, group_count, device);
+		become_server(client, device);
 	if (pid < 0)
 		result = -errno;
 	close(device);

@@ -241,6 +241,18 @@ static void hang_up(struct keeper *keeper)
 	keeper->source.fd = -1;
 }
 
+static void place_job(struct keeper *keeper, struct keeper_msg *message)
+{
+	int fd;
+
+	message->type = KEEPER_PLACED;
+	message->error = (__u32)-capsule_place(keeper->config, keeper->capsule, &message->place, &fd,
+					       message->text, sizeof(message->text));
+	keeper_send(keeper, message, &fd, fd >= 0);
+	if (fd >= 0)
+		close(fd);
+}
+
 static void ready(struct source *source, uint32_t events)
 {
 	struct keeper *keeper = container_of(source, struct keeper, source);
@@ -255,7 +267,9 @@ static void ready(struct source *source, uint32_t events)
 		return;
 	}
 	message.text[sizeof(message.text) - 1] = '\0';
-	if (keeper->owner)
+	if (message.type == KEEPER_PLACE)
+		place_job(keeper, &message);
+	else if (keeper->owner)
 		keeper->owner->heard(keeper, &message);
 }
 
@@ -316,6 +330,7 @@ static struct keeper *spawn(const struct config *config, const char *mode,
 	}
 	close_outfit(&outfit);
 	keeper->capsule = outfit.capsule.number;
+	keeper->config = config;
 	keeper->owner = owner;
 	keeper->data = data;
 	keeper->next = keepers;

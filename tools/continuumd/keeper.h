@@ -28,6 +28,7 @@ struct keeper {
 	struct keeper *next;
 	pid_t pid;
 	unsigned int capsule;
+	const struct config *config;
 	const struct keeper_owner *owner;	/* NULL: nobody asks any more */
 	void *data;			/* the owner's */
 };

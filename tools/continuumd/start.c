@@ -32,7 +32,6 @@ struct start {
 	struct keeper *keeper;
 	struct timer timer;
 	unsigned int flags;		/* DAEMON_* */
-	bool homefs;
 	struct process_log log;
 };
 
@@ -65,9 +64,11 @@ static void client_gone(void *waiting)
 }
 
 /* Return: /dev/continuum as the deputy of the process, or -errno */
-static int open_deputy(__u64 gpid)
+static int open_deputy(__u64 gpid, bool foreground)
 {
-	struct ctm_deputy deputy = { .size = sizeof(deputy), .gpid = gpid };
+	struct ctm_deputy deputy = {
+		.size = sizeof(deputy), .flags = foreground ? CTM_DEPUTY_FOREGROUND : 0, .gpid = gpid,
+	};
 	int fd = open("/dev/continuum", O_RDWR | O_CLOEXEC | O_NONBLOCK);
 	int result;
 
@@ -84,16 +85,15 @@ static int open_deputy(__u64 gpid)
 static void start_done(struct start *start, __u64 gpid)
 {
 	struct daemon_reply reply = { .gpid = gpid };
-	int fd = open_deputy(gpid);
+	int fd = open_deputy(gpid, !(start->flags & DAEMON_DETACH));
 
 	if (fd < 0 && fd != -ESRCH) {
 		keeper_kill(start->keeper);
 		start_fail(start, -fd, DAEMON_STAGE_CONTINUUM, "the process could get no deputy");
 		return;
 	}
-	if (start->homefs && fd >= 0) {
-		int error = homefs_start(&start->client->peer, start->client->groups,
-					 start->client->group_count, gpid);
+	if (start->flags & DAEMON_HOMEFS && fd >= 0) {
+		int error = homefs_start(start->client, gpid);
 
 		if (error && error != -ESRCH) {
 			close(fd);
@@ -104,8 +104,7 @@ static void start_done(struct start *start, __u64 gpid)
 	}
 	process_log_name(&start->log, start->config, gpid);
 	if (start->flags & DAEMON_DETACH && fd >= 0) {
-		int error = detach_deputy(&start->client->peer, start->client->groups,
-					  start->client->group_count, fd);
+		int error = detach_deputy(start->client, fd);
 
 		if (error)
 			log_error("process %s.%u: no deputy: %s", start->config->name,
@@ -155,12 +154,9 @@ static void timed_out(struct timer *timer)
 }
 
 /* Descriptors of the log come after those of the client.  Return: 0 or -errno */
-static int add_log(struct start *start, const struct client *client, unsigned int log_fds,
-		   struct order *order, struct request *request)
+static int add_log(struct start *start, unsigned int log_fds, struct order *order, struct request *request)
 {
-	int result = process_log_create(&start->log, start->config, &client->peer);
-
-	for (int fd = 1; !result && fd <= 2; fd++) {
+	for (int fd = 1; fd <= 2; fd++) {
 		int copy;
 
 		if (!(log_fds & (1u << fd)))
@@ -173,90 +169,91 @@ static int add_log(struct start *start, const struct client *client, unsigned in
 		order->start->fds[order->start->nfds++] = fd;
 		request->fds[request->count++] = copy;
 	}
-	return result;
+	return 0;
 }
 
-/* request->fds[0], the client's memfd, is replaced by one of ours.  @what: has failed, if anything has */
-static int prepare(struct start *start, const struct client *client, struct request *request, const char **what)
+static unsigned int log_fds_of(const struct client *client)
 {
-	unsigned int log_fds = request->head.flags & DAEMON_DETACH ? request->head.log_fds & 6 : 0;
-	struct order order;
-	int result;
+	return client->head.flags & DAEMON_DETACH ? client->head.log_fds & 6 : 0;
+}
 
-	if (!request->count)
-		return -EINVAL;
-	result = order_read(request->fds[0], request->count - 1, &order);
+/* Replace the client's memfd, request->fds[0], by one with the client's real credentials. */
+static int rewrite_request(struct start *start, const struct client *client, struct request *request)
+{
+	struct order order;
+	int result = request->count ? order_read(request->fds[0], request->count - 1, &order) : -EINVAL;
+
 	if (result)
 		return result;
-	start->homefs = order.start->flags & CTM_ADOPT_HOMEFS;
-	result = order_set_owner(&order, client);
-	if (!result && log_fds) {
-		*what = "its log cannot be written";
-		result = add_log(start, client, log_fds, &order, request);
-	}
-	if (!result) {
-		*what = "its order cannot be passed on";
-		result = order_memfd(&order);
-	}
+	order_set_owner(&order, client);
+	if (!(order.start->flags & CTM_ADOPT_HOMEFS) != !(start->flags & DAEMON_HOMEFS))
+		result = -EINVAL;
+	else
+		result = add_log(start, log_fds_of(client), &order, request) ?: order_memfd(&order);
 	order_free(&order);
 	if (result < 0)
 		return result;
-	close(request->fds[0]);
 	request->fds[0] = result;
 	return 0;
 }
 
-static int hand_over(struct start *start, const struct request *request)
+/* Runs in a helper.  After a refusal the client hangs up, and the daemon kills the keeper. */
+static void pass_to_keeper(struct client *client, struct request *request)
 {
 	const struct keeper_msg message = { .type = KEEPER_START };
+	struct start *start = client->waiting;
+	int result = rewrite_request(start, client, request) ?:
+		     keeper_send(start->keeper, &message, request->fds, request->count);
 
+	if (result)
+		client_refuse(client, -result, "%s: %s", result == -E2BIG ? "arguments and environment are too long" :
+			      "cannot pass the request to a keeper", strerror(-result));
+}
+
+/* Return: 0, or -errno with the step that failed in @what */
+static int launch(struct start *start, struct client *client, const char **what)
+{
+	int result;
+
+	*what = "root's files are served to no other node (--home-fs)";
+	if (start->flags & DAEMON_HOMEFS && !client->peer.uid)
+		return -EPERM;
+	*what = "its log cannot be written";
+	result = log_fds_of(client) ? process_log_create(&start->log, start->config, &client->peer) : 0;
+	if (result)
+		return result;
+	*what = "a keeper could not be started";
 	start->keeper = keeper_spawn(start->config, "run", &owner, start);
 	if (!start->keeper)
 		return -errno;
-	return keeper_send(start->keeper, &message, request->fds, request->count);
+	client->waiting = start;
+	return client_delegate(client, (int[]){ start->keeper->source.fd, start->log.fd }, pass_to_keeper);
 }
 
-void start_begin(const struct config *config, struct client *client, struct request *request)
+void start_begin(const struct config *config, struct client *client)
 {
 	struct start *start = calloc(1, sizeof(*start));
-	const char *what = "the request is not well formed";
-	int result = -ENOMEM;
+	char text[sizeof(((struct daemon_reply *)0)->text)];
+	const char *what;
+	int result;
 
-	if (!start)
-		goto out;
+	if (!start) {
+		client_refuse(client, ENOMEM, "%s", strerror(ENOMEM));
+		return;
+	}
 	start->config = config;
+	start->client = client;
 	start->log.fd = -1;
-	start->flags = request->head.flags;
+	start->flags = client->head.flags;
 	start->timer.expired = timed_out;
-	result = prepare(start, client, request, &what);
-	if (result)
-		goto out;
-	what = "root's files are served to no other node (--home-fs)";
-	result = start->homefs && !client->peer.uid ? -EPERM : 0;
-	if (result)
-		goto out;
-	what = "a keeper could not be started";
-	result = hand_over(start, request);
-out:
-	request_close(request);
+	result = launch(start, client, &what);
 	if (!result) {
-		start->client = client;
 		client->gone = client_gone;
-		client->waiting = start;
 		timer_set(&start->timer, START_MS);
 		return;
 	}
-	if (result == -EACCES)
-		what = "who runs with no_new_privs or a seccomp filter would get rid of it that way";
-	if (result == -E2BIG)
-		what = "arguments and environment are too long";
-	client_refuse(client, -result, "%s: %s", what, strerror(-result));
-	if (!start)
-		return;
-	if (start->keeper) {
-		start->keeper->owner = NULL;
+	if (start->keeper)
 		keeper_kill(start->keeper);
-	}
-	process_log_drop(&start->log);
-	free(start);
+	snprintf(text, sizeof(text), "%s: %s", what, strerror(-result));
+	start_fail(start, -result, DAEMON_STAGE_CONTINUUM, text);
 }

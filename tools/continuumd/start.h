@@ -9,6 +9,6 @@
 #include "client.h"
 
 /** start_begin() - begin what @request asks; answers @client now or later; takes the descriptors */
-void start_begin(const struct config *config, struct client *client, struct request *request);
+void start_begin(const struct config *config, struct client *client);
 
 #endif /* CONTINUUMD_START_H */

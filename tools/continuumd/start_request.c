@@ -110,86 +110,25 @@ int order_read(int memfd, unsigned int fds, struct order *order)
 	return result;
 }
 
-/* The pid may have been given to another process since the client connected; one
- * of the same user is as good, for it could have asked itself. */
-static bool is_still(const struct ucred *peer)
+void order_set_owner(struct order *order, const struct client *client)
 {
-	char path[32];
-	struct stat st;
-
-	snprintf(path, sizeof(path), "/proc/%d", peer->pid);
-	return !stat(path, &st) && st.st_uid == peer->uid;
-}
-
-static int bound_limits(struct keeper_start *start, const struct ucred *peer)
-{
-	for (int i = 0; i < RLIMITS; i++) {
-		struct rlimit own;
-
-		if (prlimit(peer->pid, i, NULL, &own))
-			return -errno;
-		if (start->rlimits[i].max > own.rlim_max)
-			start->rlimits[i].max = own.rlim_max;
-		if (start->rlimits[i].cur > start->rlimits[i].max)
-			start->rlimits[i].cur = start->rlimits[i].max;
-	}
-	return 0;
-}
-
-static int bound_nice(struct keeper_start *start, const struct ucred *peer)
-{
-	int own;
-
-	errno = 0;
-	own = getpriority(PRIO_PROCESS, (id_t)peer->pid);
-	if (errno)
-		return -errno;
-	if (start->nice < own)
-		start->nice = own;
-	return 0;
-}
-
-/*
- * What we start has neither no_new_privs nor a filter of system calls: who was given them is not to
- * get rid of them here.
- */
-static bool is_confined(const struct ucred *peer)
-{
-	char path[64], line[128];
-	bool confined = false;
-	unsigned int value;
-	FILE *status;
-
-	snprintf(path, sizeof(path), "/proc/%d/status", peer->pid);
-	status = fopen(path, "re");
-	if (!status)
-		return true;		/* it has gone, and so has its request */
-	while (fgets(line, sizeof(line), status))
-		if (sscanf(line, "NoNewPrivs: %u", &value) == 1 || sscanf(line, "Seccomp: %u", &value) == 1)
-			confined |= value != 0;
-	fclose(status);
-	return confined;
-}
-
-int order_set_owner(struct order *order, const struct client *client)
-{
+	const struct ctm_origin *origin = &client->origin;
 	struct keeper_start *start = order->start;
-	int result = 0;
 
+	start->origin = *origin;
 	start->uid = client->peer.uid;
 	start->gid = client->peer.gid;
 	start->ngroups = client->group_count;
 	memset(start->groups, 0, sizeof(start->groups));
 	memcpy(start->groups, client->groups, client->group_count * sizeof(gid_t));
-	if (start->uid)
-		result = bound_limits(start, &client->peer);
-	if (start->uid && !result)
-		result = bound_nice(start, &client->peer);
-	if (start->uid && !result && is_confined(&client->peer))
-		result = -EACCES;
-	if (!result && start->uid && !is_still(&client->peer))
-		result = -ESRCH;
-	return result;
+	if (start->nice < origin->nice)
+		start->nice = origin->nice;
+	for (int i = 0; i < RLIMITS; i++) {
+		if (start->rlimits[i].max > origin->rlimit_max[i])
+			start->rlimits[i].max = origin->rlimit_max[i];
+		if (start->rlimits[i].cur > start->rlimits[i].max)
+			start->rlimits[i].cur = start->rlimits[i].max;
+	}
 }
 
 int order_memfd(const struct order *order)

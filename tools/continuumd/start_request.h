@@ -24,7 +24,7 @@ int order_read(int memfd, unsigned int fds, struct order *order);
 int order_check(const struct keeper_start *start, size_t length);
 
 /** order_set_owner() - the peer's credentials; limits and niceness no better than the peer's own */
-int order_set_owner(struct order *order, const struct client *client);
+void order_set_owner(struct order *order, const struct client *client);
 
 /** order_memfd() - a sealed memfd with the order.  Return: fd or -errno */
 int order_memfd(const struct order *order);

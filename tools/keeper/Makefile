@@ -19,7 +19,7 @@ flags += -fno-stack-protector -fcf-protection=none -fno-asynchronous-unwind-tabl
 flags += -fno-strict-aliasing -Wa,--noexecstack
 ldflags := -nostdlib -static -T $(here)keeper.lds -Wl,--defsym=BASE=$(base),--build-id=none
 
-keeper := start main common zygote run standby homefs supervise
+keeper := start main common confine zygote run standby homefs supervise
 restorer := entry str pty restore creds task mm files file_data fdtable ptys sig timers usage \
 	    locks seccomp sysv unix pstree threads
 objects := $(restorer:%=$(obj)/restorer/%.o) $(keeper:%=$(obj)/keeper/%.o)

@@ -26,6 +26,7 @@ struct keeper {
 	__u64 fork;		/* struct ctm_land has it: more children of that may come; 0: none */
 	__u64 cpu_before;	/* ns that those before it have used in this capsule */
 	__u32 flags;		/* CTM_ADOPT_* */
+	__u32 loginuid;		/* its own, which the job inherits */
 	bool landing;		/* built here, not committed yet */
 	bool leader_ended;
 	bool again;		/* it has had a process before, of which continuumd knows */
@@ -45,6 +46,27 @@ void keeper_pty(struct keeper *k, __u32 uid);
 
 /** keeper_ipc() - and an IPC namespace of its own, with a /dev/shm */
 void keeper_ipc(struct keeper *k);
+
+/** keeper_read_loginuid() - Return: the keeper's login uid, or -1 if it has none */
+__u32 keeper_read_loginuid(void);
+
+/**
+ * keeper_confine() - prepare the cgroup and the login uid with which the job is cloned
+ * @k: the keeper; it exits on failure
+ * @job: the job; its limits may be updated
+ *
+ * Return: true if KEEPER_CGROUP_FD is another cgroup now.
+ */
+bool keeper_confine(struct keeper *k, struct keeper_place *job);
+
+/**
+ * keeper_write_number() - write a decimal number to a file in /proc
+ * @path: the file
+ * @value: the number
+ *
+ * Return: 0 or -errno.
+ */
+long keeper_write_number(const char *path, long value);
 
 /* run.c: start a command.  standby.c: let a process land.  Both return when it is there */
 void keeper_run(struct keeper *k);

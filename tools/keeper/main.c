@@ -76,6 +76,7 @@ __attribute__((noreturn, used)) void keeper_main(unsigned long *stack)
 	sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
 	SYS(rt_sigprocmask, SIG_SETMASK, &all, 0, 8);
 	limits_raise();
+	k->loginuid = keeper_read_loginuid();
 	if (argv[1][0] == 'z')
 		keeper_zygote(k);
 	keeper_begin(k, argv[1][0] == 'l');

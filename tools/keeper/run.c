@@ -10,7 +10,9 @@
 #include "restorer/str.h"
 #include "keeper.h"
 #include <asm/errno.h>
+#include <linux/capability.h>
 #include <linux/close_range.h>
+#include <linux/prctl.h>
 
 #define FDS_MAX		251		/* the memfd and the command's */
 #define DEFAULT_PATH	"/usr/local/bin:/bin:/usr/bin"
@@ -24,6 +26,7 @@ struct order {
 	unsigned int nfds;
 	char **argv, **envp;
 	const char *cwd;
+	struct keeper_place place;
 	int go[2], status[2];		/* pipes: to the child, from it */
 };
 
@@ -171,6 +174,30 @@ static void child_signals(struct order *o)
 	child_must(o, SYS(rt_sigprocmask, SIG_SETMASK, &none, 0, 8), "signal mask");
 }
 
+static void child_restrict(struct order *o)
+{
+	const struct ctm_origin *origin = &o->start->origin;
+
+	child_must(o, keeper_write_number("/proc/self/oom_score_adj", origin->oom_score_adj), "oom_score_adj");
+	for (unsigned int cap = 0; cap < 64; cap++) {
+		long ret = origin->cap_bset >> cap & 1 ? 0 : sys_prctl(PR_CAPBSET_DROP, cap, 0, 0, 0);
+
+		if (ret == -EINVAL)	/* beyond the last capability */
+			break;
+		child_must(o, ret, "bounding set");
+	}
+	child_must(o, sys_prctl(PR_SET_SECUREBITS, origin->securebits, 0, 0, 0), "securebits");
+}
+
+/* With SECBIT_NO_SETUID_FIXUP the change of uid has dropped nothing. */
+static void child_drop_capabilities(struct order *o)
+{
+	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+	struct __user_cap_data_struct none[2] = { 0 };
+
+	child_must(o, SYS(capset, &header, none), "capabilities");
+}
+
 /* The order matters: what needs root first; a change of uid from 0 drops all capabilities. */
 static void child_credentials(struct order *o)
 {
@@ -181,9 +208,12 @@ static void child_credentials(struct order *o)
 		child_must(o, SYS(prlimit64, 0, i, &s->rlimits[i], 0), "resource limits");
 	child_must(o, SYS(setpriority, 0, 0, s->nice), "nice");
 	SYS(umask, s->umask & 0777);
+	child_restrict(o);
 	child_must(o, SYS(setgroups, s->ngroups, s->groups), "groups");
 	child_must(o, SYS(setresgid, s->gid, s->gid, s->gid), "gid");
 	child_must(o, SYS(setresuid, s->uid, s->uid, s->uid), "uid");
+	if (s->uid)
+		child_drop_capabilities(o);
 	ret = SYS(chdir, o->cwd);
 	if (ret)
 		child_fail(o, -(int)ret, "chdir %s", o->cwd);
@@ -309,6 +339,7 @@ static void leader_adopt(struct keeper *k, struct order *o)
 	struct ctm_adopt q = {
 		.size = sizeof(q), .flags = o->start->flags, .pid = k->leader,
 		.cgroup_fd = KEEPER_CGROUP_FD, .ttl = o->start->ttl, .lease_ms = o->start->lease_ms,
+		.confinement = o->place.caller,
 	};
 	long ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_ADOPT, &q);
 
@@ -352,6 +383,11 @@ void keeper_run(struct keeper *k)
 	order_receive(k, &o);
 	order_map(k, &o);
 	order_strings(k, &o);
+	o.place = (struct keeper_place){
+		.caller = o.start->origin.confinement, .uid = o.start->uid, .home = o.start->origin.node,
+		.at_home = 1,
+	};
+	keeper_confine(k, &o.place);
 	if (o.start->flags & CTM_ADOPT_IPC)
 		keeper_ipc(k);
 	if (o.start->flags & CTM_ADOPT_TTY)

@@ -60,6 +60,23 @@ static void leader_clone(struct keeper *k, const struct ctm_land *land, int host
 	k->leader = ret;
 }
 
+static void confine_job(struct keeper *k, const struct ctm_land *land)
+{
+	struct keeper_place job = {
+		.caller = land->confinement, .rss = land->rss, .uid = land->uid,
+		.home = CTM_GPID_NODE(land->gpid), .at_home = land->at_home,
+	};
+	struct ctm_land_cgroup arg = { .size = sizeof(arg), .cgroup_fd = KEEPER_CGROUP_FD };
+	long ret;
+
+	if (!keeper_confine(k, &job))
+		return;
+	arg.confinement = job.caller;
+	ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_LAND_CGROUP, &arg);
+	if (ret)
+		keeper_fail(k, -ret, "cgroup");
+}
+
 void keeper_land(struct keeper *k)
 {
 	struct ctm_land land = { .size = sizeof(land), .cgroup_fd = KEEPER_CGROUP_FD, .fork = k->fork };
@@ -81,10 +98,12 @@ void keeper_land(struct keeper *k)
 	k->gpid = land.gpid;
 	k->flags = land.flags;
 	k->fork = land.fork;
-	if (!k->again)
+	/* The children of one fork have the same limits and the same clocks. */
+	if (!k->again) {
+		confine_job(k, &land);
 		keeper_tell(k, KEEPER_LANDING);
-	if (!k->again)			/* children of one fork have the same clocks */
 		clocks_set(k, &land);
+	}
 	if (k->flags & CTM_ADOPT_IPC)
 		keeper_ipc(k);
 	if (k->flags & CTM_ADOPT_TTY)

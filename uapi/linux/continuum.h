@@ -48,7 +48,7 @@
 
 /* Version of this interface. The tools and the module must have the same version. */
 #ifndef CTM_ABI_VERSION		/* a test overrides it */
-#define CTM_ABI_VERSION		1
+#define CTM_ABI_VERSION		2
 #endif
 
 #define CTM_IOC_MAGIC		'C'
@@ -804,6 +804,85 @@ struct ctm_restore {
 };
 #define CTM_RESTORE_BEGIN	(1u << 0)
 #define CTM_RESTORE_AS_NEW	(1u << 1)
+#define CTM_RESTORE_FOREGROUND	(1u << 2)	/* as CTM_DEPUTY_FOREGROUND */
+
+#define CTM_UNLIMITED		(~0ull)
+
+/**
+ * struct ctm_limits - effective cgroup limits; each may be CTM_UNLIMITED
+ * @memory_max: memory.max, in bytes
+ * @memory_high: memory.high, in bytes
+ * @swap_max: memory.swap.max, in bytes
+ * @cpu_max: cpu.max, in thousandths of a CPU
+ * @cpus: number of CPUs in the cpuset
+ * @pids_max: pids.max
+ */
+struct ctm_limits {
+	__u64 memory_max;
+	__u64 memory_high;
+	__u64 swap_max;
+	__u64 cpu_max;
+	__u64 cpus;
+	__u64 pids_max;
+};
+#define CTM_LIMITS_NONE		((struct ctm_limits){ CTM_UNLIMITED, CTM_UNLIMITED, CTM_UNLIMITED, \
+						      CTM_UNLIMITED, CTM_UNLIMITED, CTM_UNLIMITED })
+
+/**
+ * struct ctm_confinement - the caller's restrictions that travel with a process
+ * @limits: of the caller's cgroup, as continuumd last measured them on the home node
+ * @cgroup: id of the caller's cgroup; valid on the home node, until that reboots
+ * @loginuid: the audit login uid, or -1
+ * @flags: CTM_CONFINEMENT_MEASURED: @limits has been filled in
+ */
+struct ctm_confinement {
+	struct ctm_limits limits;
+	__u64 cgroup;
+	__u32 loginuid;
+	__u32 flags;
+};
+#define CTM_CONFINEMENT_MEASURED	(1u << 0)
+
+/**
+ * struct ctm_origin - CTM_IOC_ORIGIN: record the calling thread's restrictions for continuumd
+ * @size: sizeof(struct ctm_origin)
+ * @flags: 0, or CTM_ORIGIN_READ to read the record of @ticket (CAP_SYS_ADMIN)
+ * @ticket: out, or in with CTM_ORIGIN_READ: a random number that names the record
+ * @confinement: out: the thread's cgroup and login uid
+ * @cap_bset: out: its capability bounding set
+ * @rlimit_max: out: its hard resource limits, by RLIMIT_*
+ * @uid: out: its effective uid
+ * @securebits: out: its securebits
+ * @nice: out: its nice value
+ * @oom_score_adj: out: its OOM score adjustment
+ * @node: out: id of this node
+ * @pad: must be 0
+ * @reason: out: error text
+ *
+ * continuumd starts a process for a client only with a ticket. The ticket is valid until the file
+ * is closed. The file must be newly opened, and serves no other purpose afterwards.
+ *
+ * EACCES means that the caller has a restriction that a process cannot take over: no_new_privs, or
+ * a namespace, root directory, security label or seccomp filter that continuumd does not have.
+ * CTM_IOC_RESTORE makes the same check. ENETDOWN means that continuumd is not running, and ENOENT
+ * that @ticket is not valid.
+ */
+struct ctm_origin {
+	__u32 size;
+	__u32 flags;
+	__u64 ticket;
+	struct ctm_confinement confinement;
+	__u64 cap_bset;
+	__u64 rlimit_max[16];
+	__u32 uid;
+	__u32 securebits;
+	__s32 nice;
+	__s32 oom_score_adj;
+	__u32 node;
+	__u32 pad;
+	char reason[CTM_REASON_MAX];
+};
+#define CTM_ORIGIN_READ		(1u << 0)
 
 /* ---- for continuumd, keepers and restorers (CAP_SYS_ADMIN in the initial user namespace) ---- */
 
@@ -817,6 +896,7 @@ struct ctm_restore {
  *       of 32
  * @lease_ms: CPU time that the whole capsule may use without useful work; 0 for no limit
  * @gpid: out: GPID of the new process
+ * @confinement: the restrictions of the task that asked for the process
  *
  * Flags:
  *
@@ -839,6 +919,7 @@ struct ctm_adopt {
 	__u32 ttl;
 	__u32 lease_ms;
 	__u64 gpid;
+	struct ctm_confinement confinement;
 };
 #define CTM_ADOPT_TTY		(1u << 0)
 #define CTM_ADOPT_PIN		(1u << 1)
@@ -865,6 +946,10 @@ struct ctm_adopt {
  * @fork: in: normally 0. out: a nonzero batch id if the process is a DIST_FORK child and more
  *        children will come to this node. When the child has ended and the capsule is empty, the
  *        keeper may pass this id on a new file to wait for another child of the batch.
+ * @confinement: out: the restrictions that the keeper must apply
+ * @rss: out: estimated size of the process's memory, in bytes
+ * @at_home: out: 1 if this node is the process's home, else 0
+ * @pad: must be 0
  *
  * The call blocks, interruptibly, until this node has accepted a handoff and received its BEGIN.
  * The process is usually still running on the source at that time.
@@ -889,6 +974,28 @@ struct ctm_land {
 	__u64 hole;
 	__u64 hole_len;
 	__u64 fork;
+	struct ctm_confinement confinement;
+	__u64 rss;
+	__u32 at_home;
+	__u32 pad;
+};
+
+/**
+ * struct ctm_land_cgroup - CTM_IOC_LAND_CGROUP: restore into another cgroup (standby keeper)
+ * @size: sizeof(struct ctm_land_cgroup)
+ * @flags: must be 0
+ * @cgroup_fd: open directory of an empty cgroup, which replaces that of CTM_IOC_LAND
+ * @pad: must be 0
+ * @confinement: replaces the process's restrictions
+ *
+ * The call must come before the first CTM_IOC_RECORD, or it fails with EINVAL.
+ */
+struct ctm_land_cgroup {
+	__u32 size;
+	__u32 flags;
+	__s32 cgroup_fd;
+	__u32 pad;
+	struct ctm_confinement confinement;
 };
 
 /**
@@ -1244,7 +1351,7 @@ struct ctm_tty_state {
 /**
  * struct ctm_deputy - CTM_IOC_DEPUTY: become the deputy of a process on its home node
  * @size: sizeof(struct ctm_deputy)
- * @flags: must be 0
+ * @flags: 0, or CTM_DEPUTY_FOREGROUND: the process gets SIGKILL when the file is closed
  * @gpid: the process; this node must be its home, and it must not have a deputy yet
  *
  * The caller must be the owner or have CAP_SYS_ADMIN. If the file is closed before the process
@@ -1255,6 +1362,7 @@ struct ctm_deputy {
 	__u32 flags;
 	__u64 gpid;
 };
+#define CTM_DEPUTY_FOREGROUND	(1u << 0)
 
 /**
  * struct ctm_serve - CTM_IOC_SERVE: execute remote file operations (deputy thread)
@@ -1333,6 +1441,7 @@ struct ctm_homefs {
 #define CTM_IOC_SET		CTM_IOC(0x22)
 #define CTM_IOC_RECOVER		CTM_IOC(0x23)
 #define CTM_IOC_TREE		CTM_IOC(0x24)
+#define CTM_IOC_ORIGIN		CTM_IOC(0x25)
 
 #define CTM_IOC_ADOPT		CTM_IOC(0x40)
 #define CTM_IOC_LAND		CTM_IOC(0x41)
@@ -1347,5 +1456,6 @@ struct ctm_homefs {
 #define CTM_IOC_LAND_USAGE	CTM_IOC(0x4a)
 #define CTM_IOC_HOMEFS		CTM_IOC(0x4b)
 #define CTM_IOC_LAND_NAME	CTM_IOC(0x4c)
+#define CTM_IOC_LAND_CGROUP	CTM_IOC(0x4d)
 
 #endif /* _UAPI_LINUX_CONTINUUM_H */

@@ -153,7 +153,7 @@ static int commit_restore(struct restoring *r)
 	struct ctm_restore *c = &r->call;
 	int null = open("/dev/null", O_RDWR | O_CLOEXEC), error;
 
-	c->flags = r->as_new ? CTM_RESTORE_AS_NEW : 0;
+	c->flags = (r->as_new ? CTM_RESTORE_AS_NEW : 0) | (r->detach ? 0 : CTM_RESTORE_FOREGROUND);
 	c->ttl = head->ttl;
 	c->lease_ms = head->lease_ms;
 	for (int fd = 0; fd < CTM_STREAMS; fd++) {
@@ -172,12 +172,16 @@ static int commit_restore(struct restoring *r)
 /* @number and @owner identify a log. Only root may ask for the log of another user. */
 static int ask_daemon(uint32_t type, uint32_t number, uint32_t owner, const int *fds, unsigned int count, int *fd)
 {
-	const struct daemon_request request = {
+	struct daemon_request request = {
 		.version = DAEMON_VERSION, .type = type, .log_fds = number, .flags = owner,
 	};
 	struct daemon_reply reply;
-	int error = daemon_ask_with(&request, fds, count, &reply, fd);
+	int error, ticket = open_ticket(&request.ticket);
 
+	if (ticket < 0)
+		return RUN_FAILED;
+	error = daemon_ask_with(&request, fds, count, &reply, fd);
+	close(ticket);
 	if (error == -ENOENT || error == -ECONNREFUSED)
 		return failed(error, "continuumd is not running on this machine (run continuumctl up)");
 	if (error)

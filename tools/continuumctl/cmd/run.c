@@ -198,25 +198,31 @@ static int await_reply(int socket, struct daemon_reply *reply, int *device)
 	return reply->error ? report_refusal(reply) : DONE;
 }
 
-static int request_start(const struct start_request *order, const struct run_options *wish,
+static int request_start(const struct start_request *req, const struct run_options *opts,
 			 struct daemon_reply *reply, int *device)
 {
-	const struct daemon_request request = {
+	struct daemon_request request = {
 		.version = DAEMON_VERSION,
 		.type = DAEMON_START,
-		.flags = wish->detach ? DAEMON_DETACH : 0,
-		.log_fds = order->log_fds,
+		.flags = (opts->detach ? DAEMON_DETACH : 0) | (opts->homefs ? DAEMON_HOMEFS : 0),
+		.log_fds = req->log_fds,
 	};
 	int socket = connect_daemon();
-	int status;
+	int status, ticket;
 
 	if (socket < 0)
 		return RUN_FAILED;
-	status = daemon_send(socket, &request, order->fds, order->count);
+	ticket = open_ticket(&request.ticket);
+	if (ticket < 0) {
+		close(socket);
+		return RUN_FAILED;
+	}
+	status = daemon_send(socket, &request, req->fds, req->count);
 	if (status)
 		status = failed(status, "continuumd: %s", strerror(-status));
 	else
 		status = await_reply(socket, reply, device);
+	close(ticket);
 	close(socket);
 	return status;
 }

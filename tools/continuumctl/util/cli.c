@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "lib/text.h"
 #include "arguments.h"
@@ -186,6 +188,23 @@ bool other_version(void)
 	return node.abi_version != CTM_ABI_VERSION;
 }
 
+int open_ticket(__u64 *ticket)
+{
+	struct ctm_origin origin = { .size = sizeof(origin) };
+	int error, fd = open_device();
+
+	if (fd < 0)
+		return fd;
+	if (!ioctl(fd, CTM_IOC_ORIGIN, &origin)) {
+		*ticket = origin.ticket;
+		return fd;
+	}
+	error = -errno;
+	close(fd);
+	fail(error, "%s", origin.reason[0] ? origin.reason : strerror(-error));
+	return error;
+}
+
 int open_device(void)
 {
 	int fd = continuum_open();
@@ -196,6 +215,8 @@ int open_device(void)
 	}
 	if (fd == -ENOENT || fd == -ENXIO || fd == -ENODEV)
 		fail(fd, "the module is not loaded on this machine (run continuumctl up)");
+	else if (fd == -EACCES)
+		fail(fd, "/dev/continuum: permission denied; ask the administrator to add you to allow_group (continuum.conf)");
 	else if (fd < 0)
 		fail(fd, "/dev/continuum: %s", strerror(-fd));
 	return fd;

@@ -129,6 +129,14 @@ bool other_version(void);
 int open_device(void);
 
 /**
+ * open_ticket() - have the kernel record this thread's restrictions for continuumd
+ * @ticket: receives the number to send; it is valid until the descriptor is closed
+ *
+ * Return: a descriptor, or -errno after printing an error.
+ */
+int open_ticket(__u64 *ticket);
+
+/**
  * open_netlink() - allocate and open a netlink socket to the module
  * @status: receives the exit status on failure
  *

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The restrictions of a task that starts or restores a job.
+ *
+ * continuumd starts jobs and deputies on behalf of a client.  It cannot learn the client's
+ * restrictions from /proc: the pid may have been reused, and threads differ.  So the calling thread
+ * has the kernel record them in a ticket, and sends the ticket's random number to continuumd.
+ */
+#include <linux/audit.h>
+#include <linux/cgroup.h>
+#include <linux/fs_struct.h>
+#include <linux/hashtable.h>
+#include <linux/nsproxy.h>
+#include <linux/pid_namespace.h>
+#include <linux/random.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task.h>
+#include <linux/security.h>
+#include <linux/slab.h>
+
+#include "base/node.h"
+#include "compat/compat.h"
+#include "net/ktls.h"
+#include "process/origin.h"
+
+struct ctm_ticket {
+	struct hlist_node node;		/* tickets_lock */
+	struct ctm_origin origin;	/* constant */
+};
+
+/* Each ticket belongs to an open file, which bounds their number. */
+static DEFINE_HASHTABLE(tickets, 8);
+static DEFINE_MUTEX(tickets_lock);
+
+bool ctm_ns_of(struct task_struct *t, struct nsproxy *ns)
+{
+	bool alive;
+
+	task_lock(t);
+	alive = t->nsproxy;
+	if (alive)
+		*ns = *t->nsproxy;
+	task_unlock(t);
+	return alive;
+}
+
+bool ctm_root_of(struct task_struct *t, struct path *root)
+{
+	bool alive;
+
+	task_lock(t);
+	alive = t->fs;
+	if (alive)
+		get_fs_root(t->fs, root);
+	task_unlock(t);
+	return alive;
+}
+
+bool ctm_same_root(struct task_struct *a, struct task_struct *b)
+{
+	struct path root[2];
+	bool same = true;
+
+	if (!ctm_root_of(a, &root[0]))
+		return true;
+	if (ctm_root_of(b, &root[1])) {
+		same = path_equal(&root[0], &root[1]);
+		path_put(&root[1]);
+	}
+	path_put(&root[0]);
+	return same;
+}
+
+bool ctm_same_label(struct task_struct *a, struct task_struct *b)
+{
+	struct lsm_prop prop[2];
+
+	memset(prop, 0, sizeof(prop));
+	security_task_getlsmprop_obj(a, &prop[0]);
+	security_task_getlsmprop_obj(b, &prop[1]);
+	return !memcmp(&prop[0], &prop[1], sizeof(prop[0]));
+}
+
+/* Return: the restriction that a child of @daemon would escape, or NULL */
+static const char *find_restriction(struct task_struct *daemon, const struct nsproxy *its)
+{
+	const struct nsproxy *own = current->nsproxy;
+
+	if (current_user_ns() != &init_user_ns)
+		return "user namespace";
+	if (own->mnt_ns != its->mnt_ns)
+		return "mount namespace";
+	if (own->net_ns != its->net_ns)
+		return "network namespace";
+	if (own->pid_ns_for_children != its->pid_ns_for_children)
+		return "PID namespace";
+	if (own->ipc_ns != its->ipc_ns)
+		return "IPC namespace";
+	if (own->uts_ns != its->uts_ns)
+		return "UTS namespace";
+	if (own->cgroup_ns != its->cgroup_ns)
+		return "cgroup namespace";
+	if (own->time_ns_for_children != its->time_ns_for_children)
+		return "time namespace";
+	if (!ctm_same_root(current, daemon))
+		return "root directory (chroot)";
+	if (!ctm_same_label(current, daemon))
+		return "security label (AppArmor, SELinux)";
+	/* This also catches Landlock, which an unprivileged task can enter only with no_new_privs. */
+	if (task_no_new_privs(current))
+		return "no_new_privs flag";
+	if (current->seccomp.mode && current->seccomp.filter != READ_ONCE(daemon->seccomp.filter))
+		return "seccomp filter";
+	return NULL;
+}
+
+int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
+{
+	struct task_struct *daemon = ctm_daemon_task();
+	const char *restriction = NULL;
+	struct nsproxy ns;
+	bool running = daemon && ctm_ns_of(daemon, &ns);
+
+	if (running)
+		restriction = find_restriction(daemon, &ns);
+	if (daemon)
+		put_task_struct(daemon);
+	if (!running) {
+		strscpy(why, "continuumd is not running; start it with \"continuumctl up\"", CTM_REASON_MAX);
+		return -ENETDOWN;
+	}
+	if (restriction) {
+		snprintf(why, CTM_REASON_MAX,
+			 "the job would escape the caller's %s; start it from an unconfined shell", restriction);
+		return -EACCES;
+	}
+	*confinement = (struct ctm_confinement){
+		.limits = CTM_LIMITS_NONE,
+		.loginuid = from_kuid(&init_user_ns, audit_get_loginuid(current)),
+	};
+	rcu_read_lock();
+	confinement->cgroup = cgroup_id(task_dfl_cgroup(current));
+	rcu_read_unlock();
+	return 0;
+}
+
+struct ctm_ticket *ctm_ticket_issue(struct ctm_origin *arg)
+{
+	const struct cred *cred = current_cred();
+	struct ctm_ticket *ticket;
+	unsigned int i;
+	int err = ctm_origin_validate(&arg->confinement, arg->reason);
+
+	if (err)
+		return ERR_PTR(err);
+	ticket = kmalloc(sizeof(*ticket), GFP_KERNEL_ACCOUNT);
+	if (!ticket)
+		return ERR_PTR(-ENOMEM);
+	arg->ticket = get_random_u64();
+	arg->uid = from_kuid(&init_user_ns, cred->euid);
+	arg->securebits = cred->securebits;
+	arg->cap_bset = ctm_cap_u64(cred->cap_bset);
+	arg->node = ctm_node_id();
+	arg->nice = task_nice(current);
+	arg->oom_score_adj = READ_ONCE(current->signal->oom_score_adj);
+	BUILD_BUG_ON(ARRAY_SIZE(arg->rlimit_max) != RLIM_NLIMITS);
+	for (i = 0; i < RLIM_NLIMITS; i++)
+		arg->rlimit_max[i] = rlimit_max(i);
+	ticket->origin = *arg;
+	mutex_lock(&tickets_lock);
+	hash_add(tickets, &ticket->node, arg->ticket);
+	mutex_unlock(&tickets_lock);
+	return ticket;
+}
+
+int ctm_ticket_read(struct ctm_origin *arg)
+{
+	struct ctm_ticket *ticket;
+
+	if (!capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	mutex_lock(&tickets_lock);
+	hash_for_each_possible(tickets, ticket, node, arg->ticket) {
+		if (ticket->origin.ticket == arg->ticket) {
+			*arg = ticket->origin;
+			break;
+		}
+	}
+	mutex_unlock(&tickets_lock);
+	return ticket ? 0 : -ENOENT;
+}
+
+void ctm_ticket_free(struct ctm_ticket *ticket)
+{
+	mutex_lock(&tickets_lock);
+	hash_del(&ticket->node);
+	mutex_unlock(&tickets_lock);
+	kfree(ticket);
+}

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The restrictions of a task that starts or restores a job. */
+#ifndef CTM_ORIGIN_H
+#define CTM_ORIGIN_H
+
+#include <linux/continuum.h>
+
+struct ctm_ticket;
+struct nsproxy;
+struct path;
+struct task_struct;
+
+/**
+ * ctm_origin_validate() - check that a job would have no more than the current task has
+ * @confinement: receives the restrictions that the job takes over
+ * @why: receives the reason for a refusal; CTM_REASON_MAX bytes
+ *
+ * A job descends from continuumd.  It cannot take over namespaces, a root directory, a security
+ * label or a seccomp filter, so a caller that differs from continuumd in one of them is refused.
+ *
+ * Context: process, may sleep.
+ * Return: 0, -EACCES, or -ENETDOWN if continuumd is not running.
+ */
+int ctm_origin_validate(struct ctm_confinement *confinement, char *why);
+
+/**
+ * ctm_ticket_issue() - CTM_IOC_ORIGIN: record the current task's restrictions
+ * @arg: receives them, and the number under which continuumd can read them
+ *
+ * Return: the ticket, or an ERR_PTR() as from ctm_origin_validate().
+ */
+struct ctm_ticket *ctm_ticket_issue(struct ctm_origin *arg);
+
+/**
+ * ctm_ticket_read() - CTM_IOC_ORIGIN with CTM_ORIGIN_READ
+ * @arg: names the ticket, and receives its contents
+ *
+ * Return: 0, -EPERM or -ENOENT.
+ */
+int ctm_ticket_read(struct ctm_origin *arg);
+
+/**
+ * ctm_ticket_free() - invalidate a ticket when its file is closed
+ * @ticket: from ctm_ticket_issue()
+ */
+void ctm_ticket_free(struct ctm_ticket *ticket);
+
+/**
+ * ctm_ns_of() - copy the namespace pointers of a task, for comparison only
+ * @t: the task
+ * @ns: receives the pointers
+ *
+ * Return: false if the task is exiting.
+ */
+bool ctm_ns_of(struct task_struct *t, struct nsproxy *ns);
+
+/**
+ * ctm_root_of() - get the root directory of a task
+ * @t: the task
+ * @root: receives the directory, with a reference
+ *
+ * Return: false if the task is exiting.
+ */
+bool ctm_root_of(struct task_struct *t, struct path *root);
+
+/**
+ * ctm_same_root() - compare the root directories of two tasks
+ * @a: one task
+ * @b: the other
+ *
+ * Return: false if they differ; true if they are equal or a task is exiting.
+ */
+bool ctm_same_root(struct task_struct *a, struct task_struct *b);
+
+/**
+ * ctm_same_label() - compare the security labels (AppArmor, SELinux) of two tasks
+ * @a: one task
+ * @b: the other
+ *
+ * Return: true if they are equal.
+ */
+bool ctm_same_label(struct task_struct *a, struct task_struct *b);
+
+#endif /* CTM_ORIGIN_H */

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Access to the cgroup v2 file system. */
+#ifndef CONTINUUMD_CGROUP_H
+#define CONTINUUMD_CGROUP_H
+
+#include <limits.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The root cgroup has this id. */
+#define CGROUP_ROOT_ID	1
+
+/** cgroup_mount() - Return: where the file system is mounted, or NULL if it is not */
+const char *cgroup_mount(void);
+
+/**
+ * cgroup_find() - look up a cgroup by its id
+ * @id: as the kernel's cgroup_id() returns it
+ * @path: receives the cgroup's path
+ *
+ * Return: 0, -ESTALE if the cgroup is gone, or another -errno.
+ */
+int cgroup_find(uint64_t id, char path[PATH_MAX]);
+
+/**
+ * control_read() - read a control file
+ * @directory: a cgroup, or a directory in /proc or /sys
+ * @file: name of the file
+ * @text: receives the contents, with a NUL
+ * @room: size of @text
+ *
+ * Return: 0 or -errno.
+ */
+int control_read(const char *directory, const char *file, char *text, size_t room);
+
+/**
+ * control_write() - write a control file
+ * @directory: a cgroup, or a directory in /proc or /sys
+ * @file: name of the file
+ * @format: of the value, as for printf()
+ *
+ * Return: 0 or -errno.
+ */
+__attribute__((format(printf, 3, 4)))
+int control_write(const char *directory, const char *file, const char *format, ...);
+
+#endif /* CONTINUUMD_CGROUP_H */

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Applies a client's restrictions to the processes that the daemon starts for it. */
+#ifndef CONTINUUMD_CONFINE_H
+#define CONTINUUMD_CONFINE_H
+
+#include <stdint.h>
+
+#include "client.h"
+
+/**
+ * confine_device() - limit who may open /dev/continuum
+ * @group: a gid, or CONFIG_EVERYONE
+ *
+ * Return: 0 or -errno.
+ */
+int confine_device(uint32_t group);
+
+/**
+ * confine_read() - fill in client->origin from the ticket in the client's request
+ * @client: the client
+ *
+ * Return: 0, -EPERM if the ticket is not the client's, or another -errno.
+ */
+int confine_read(struct client *client);
+
+/**
+ * confine_cgroup() - move the calling process into the client's cgroup
+ * @origin: the client's restrictions
+ *
+ * Return: 0 or -errno.
+ */
+int confine_cgroup(const struct ctm_origin *origin);
+
+/**
+ * confine_process() - give the calling process the client's other restrictions
+ * @origin: the client's restrictions
+ *
+ * The caller is still root, and goes on to change its ids and to execute a program.
+ *
+ * Return: 0 or -errno.
+ */
+int confine_process(const struct ctm_origin *origin);
+
+#endif /* CONTINUUMD_CONFINE_H */

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Puts a job under the cgroup limits of its caller and of this node. */
+#ifndef CONTINUUMD_PLACEMENT_H
+#define CONTINUUMD_PLACEMENT_H
+
+#include <limits.h>
+#include <stddef.h>
+
+#include "common/config.h"
+#include "common/keeper_proto.h"
+
+/**
+ * placement_configure() - tell keepers whether this node has limits of its own
+ * @config: the new configuration
+ *
+ * Return: 0 or -errno.
+ */
+int placement_configure(const struct config *config);
+
+/**
+ * placement_make() - make the cgroup in which a job runs
+ * @config: for this node's limits
+ * @number: of the job's capsule
+ * @job: the job.  At home, its limits are measured and updated
+ * @path: receives the path of the new cgroup, or "" if the capsule's own cgroup will do
+ * @error: receives one line that names the cause of a failure
+ * @room: size of @error
+ *
+ * Return: 0 or -errno.  After a failure no cgroup is left.
+ */
+int placement_make(const struct config *config, unsigned int number, struct keeper_place *job,
+		   char path[PATH_MAX], char *error, size_t room);
+
+/**
+ * placement_prune() - remove the cgroups above a job's that no other job uses
+ * @path: from placement_make(); that cgroup is gone
+ */
+void placement_prune(const char *path);
+
+#endif /* CONTINUUMD_PLACEMENT_H */

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Gives a job the cgroup limits and the login uid of the task that started it.
+ *
+ * A keeper gets its cgroup before its job is known.  If the job or this node has limits, the keeper
+ * asks continuumd for another cgroup.
+ */
+#include "restorer/str.h"
+#include "keeper.h"
+#include <asm/errno.h>
+
+#define LOGINUID_FILE	"/proc/self/loginuid"
+#define ROOT_CGROUP	1
+
+__u32 keeper_read_loginuid(void)
+{
+	long n, fd = sys_open(LOGINUID_FILE, O_RDONLY | O_CLOEXEC);
+	char text[16];
+	__u32 uid = 0;
+
+	if (fd < 0)
+		return -1;
+	n = SYS(read, fd, text, sizeof(text));
+	SYS(close, fd);
+	for (long i = 0; i < n; i++)
+		uid = uid * 10 + (text[i] - '0');
+	return uid;
+}
+
+long keeper_write_number(const char *path, long value)
+{
+	long ret, fd = sys_open(path, O_WRONLY | O_CLOEXEC);
+	char text[24];
+
+	if (fd < 0)
+		return fd;
+	ret = SYS(write, fd, text, text_format(text, sizeof(text), "%ld", value));
+	SYS(close, fd);
+	return ret < 0 ? ret : 0;
+}
+
+static void set_loginuid(struct keeper *k, __u32 uid)
+{
+	long ret = uid == k->loginuid ? 0 : keeper_write_number(LOGINUID_FILE, uid);
+
+	/* A kernel without audit has no login uids. */
+	if (ret && ret != -ENOENT)
+		keeper_fail(k, -ret, "cannot set login uid %u (start continuumd as a service)", uid);
+	k->loginuid = uid;
+}
+
+static bool needs_placing(const struct keeper_place *job)
+{
+	const struct ctm_limits *l = &job->caller.limits;
+
+	return (job->at_home && job->caller.cgroup != ROOT_CGROUP) ||
+	       (l->memory_max & l->memory_high & l->swap_max & l->cpu_max & l->cpus & l->pids_max) != CTM_UNLIMITED ||
+	       !SYS(access, KEEPER_LIMITS_FILE, 0);
+}
+
+bool keeper_confine(struct keeper *k, struct keeper_place *job)
+{
+	struct keeper_msg m = { .type = KEEPER_PLACE, .place = *job };
+	union {
+		struct sys_cmsghdr h;
+		char room[sizeof(struct sys_cmsghdr) + 2 * sizeof(int)];
+	} control;
+	struct sys_iovec iov = { &m, sizeof(m) };
+	struct sys_msghdr msg = {
+		.iov = &iov, .iovlen = 1, .control = &control, .controllen = sizeof(control),
+	};
+	long n;
+	int fd;
+
+	set_loginuid(k, job->caller.loginuid);
+	if (!needs_placing(job))
+		return false;
+	SYS(sendto, KEEPER_SOCKET_FD, &m, sizeof(m), MSG_NOSIGNAL, 0, 0);
+	do
+		n = SYS(recvmsg, KEEPER_SOCKET_FD, &msg, MSG_CMSG_CLOEXEC);
+	while (n == -EINTR);
+	if (n != sizeof(m) || m.type != KEEPER_PLACED)
+		keeper_fail(k, 0, "continuumd has stopped, so the job's limits cannot be set; try again");
+	if (m.error)
+		keeper_fail(k, m.error, "%s", m.text);
+	*job = m.place;
+	if (!msg.controllen)
+		return false;
+	memcpy(&fd, &control.h + 1, sizeof(fd));
+	n = SYS(dup3, fd, KEEPER_CGROUP_FD, 0);
+	if (n < 0)
+		keeper_fail(k, -n, "cgroup");
+	SYS(close, fd);
+	return true;
+}
