@@ -11,12 +11,19 @@
 #include <fcntl.h>
 #include <linux/capability.h>
 #include <linux/rseq.h>
+#include <netinet/in.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/un.h>
 #include <sys/wait.h>
+
+#include <linux/continuum.h>
+#include "../../tools/common/daemon_proto.h"
 
 /* Wait for the file STOP.@suffix, by which the test lets the program go on. */
 static void await_step(const char *suffix)
@@ -217,6 +224,91 @@ static void lock_outlives_taker(char **args)
 	work_idle();
 }
 
+/* ---- limits ---- */
+
+static void eat_memory(char **args)
+{
+	size_t bytes = (size_t)atoi(args[0]) << 20;
+	volatile char *p = malloc(bytes);
+
+	work_ready();
+	await_step("eat");
+	for (size_t at = 0; at < bytes; at += 4096)
+		p[at] = 1;
+	report("eaten");
+	work_idle();
+}
+
+/* ---- descriptors that block, sent to continuumd ---- */
+
+static int connect_daemon(void)
+{
+	struct sockaddr_un address = { AF_UNIX, DAEMON_SOCKET };
+	int fd = socket(AF_UNIX, SOCK_SEQPACKET, 0);
+
+	MUST(!connect(fd, (struct sockaddr *)&address, sizeof(address)));
+	return fd;
+}
+
+static void send_descriptor(int to, const void *data, size_t length, int fd)
+{
+	union {
+		struct cmsghdr head;
+		char room[CMSG_SPACE(sizeof(fd))];
+	} control = { .head = { CMSG_LEN(sizeof(fd)), SOL_SOCKET, SCM_RIGHTS } };
+	struct iovec iov = { (void *)data, length };
+	struct msghdr packet = {
+		.msg_iov = &iov, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control),
+	};
+
+	memcpy(CMSG_DATA(&control.head), &fd, sizeof(fd));
+	MUST(sendmsg(to, &packet, MSG_NOSIGNAL) >= 0 || errno == EPIPE);
+}
+
+/* The last close of this socket blocks for an hour, because its peer does not read. */
+static int lingering_socket(void)
+{
+	struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
+	int server = socket(AF_INET, SOCK_STREAM, 0), fd = socket(AF_INET, SOCK_STREAM, 0);
+	const struct linger linger = { 1, 3600 };
+	socklen_t length = sizeof(address);
+	static char data[65536];
+
+	MUST(!bind(server, (struct sockaddr *)&address, length) && !listen(server, 1));
+	MUST(!getsockname(server, (struct sockaddr *)&address, &length));
+	MUST(!connect(fd, (struct sockaddr *)&address, length));
+	while (send(fd, data, sizeof(data), MSG_DONTWAIT) > 0)
+		;
+	MUST(!setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger)));
+	return fd;
+}
+
+/*
+ * The test stops the daemon while this runs, so the packets hold the last references.  Each kind
+ * of request has a second packet behind it, which the daemon has no reason to read.
+ */
+static void send_lingering(char **args)
+{
+	struct ctm_origin origin = { .size = sizeof(origin) };
+	static const __u32 types[] = { DAEMON_START, DAEMON_DEPUTY, DAEMON_LOG, 99 };
+
+	(void)args;
+	ioctl(open("/dev/continuum", O_RDWR), CTM_IOC_ORIGIN, &origin);
+	for (size_t i = 0; i < sizeof(types) / sizeof(*types); i++) {
+		struct daemon_request request = { DAEMON_VERSION, types[i], 0, 0, origin.ticket };
+		int to = connect_daemon();
+
+		for (int packet = 0; packet < 2; packet++) {
+			int fd = lingering_socket();
+
+			send_descriptor(to, &request, packet ? 0 : sizeof(request), fd);
+			close(fd);
+		}
+	}
+	work_ready();
+	work_idle();
+}
+
 static const struct {
 	const char *name;
 	int args;
@@ -226,6 +318,8 @@ static const struct {
 	{ "rseq-attacker", 1, rseq_attacker },
 	{ "lock-closed-by-sibling", 1, lock_closed_by_sibling },
 	{ "lock-outlives-taker", 1, lock_outlives_taker },
+	{ "eat", 1, eat_memory },
+	{ "send-lingering", 0, send_lingering },
 };
 
 int main(int argc, char **argv)

@@ -122,24 +122,21 @@ sys.exit(p.wait())' "$ctl" >"$work/said" 2>&1 &
 	[ "$(grep -c 'another process' <<<"$said")" -ge 2 ] || { echo "$said"; return 1; }
 }
 
-# The deputy, which waits on a terminal, is killed. The remote process gets SIGHUP, and its files on
-# the home node return EIO.
+# The deputy of a detached job is killed. The job goes on, and its files on the home node return EIO.
 test_deputy_dies() {
-	local dir=/tmp/deputy.$count out=$SHARED/deputy.$count
+	local file=/tmp/deputy.$count out=$SHARED/deputy.$count
 
-	on n1 sh -c 'mkdir -m 777 "$0"; date >"$0/file"; chmod 666 "$0/file"' "$dir" || return
-	as n1 env SHELL=/bin/sh script -qc "$ctl run python3 -c 'import os, signal, sys, time
-f = open(\"$dir/file\", \"r+b\", 0)
-heard = []
-signal.signal(signal.SIGHUP, lambda *a: heard.append(1))
-open(\"$out.up\", \"w\").close()
-while not heard: time.sleep(.1)
-try: f.write(b\"x\"); said = \"written\"
+	GPID=$(as n1 "$ctl" run -d python3 -c 'import os, sys, time
+f, out = open(sys.argv[1], "wb", 0), sys.argv[2]
+open(out + ".up", "w").close()
+while not os.path.exists(out + ".go"): time.sleep(.1)
+try: f.write(b"x"); said = "written"
 except OSError as e: said = e.strerror
-print(said, file=open(\"$out\", \"w\"))'" /dev/null >/dev/null 2>&1 &
-	appears "$out.up" || return
-	GPID=$(ctl n1 ps | awk '$NF ~ /^python3/ { print $1 }')
-	move n2 && on n1 sh -c 'kill -9 $(pgrep -f "^$0 run python3")' "$ctl" || return
+print(said, file=open(out, "w"))' "$file" "$out") || return
+	appears "$out.up" && move n2 || return
+	on n1 sh -c 'pkill -9 -f "^continuumd --deputy"
+		while pgrep -f "^continuumd --deputy"; do sleep 0.1; done' || return
+	touch "$(here "$out.go")"
 	says "$out" 'Input/output error'
 }
 
@@ -280,7 +277,7 @@ files_tests() {
 	add -                "tail -f hears of its home" test_watches
 	add -                "an eventfd shared with somebody at home" test_eventfd_shared
 	add -                "refused memory shared with another" test_memory_shared
-	add -                "who waits for it is killed" test_deputy_dies
+	add -                "the deputy of a detached job is killed" test_deputy_dies
 	add -                "home over connections that are renewed" test_home_renewed
 	add -                "talk with somebody at home" test_talk
 	add -                "home pipes and files static" test_home home.static

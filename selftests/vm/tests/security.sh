@@ -41,6 +41,181 @@ test_lock_outlives_taker() {
 	step close && says "$OUT" '^closed' && move n1 && stop && no_locks_at_home
 }
 
+# ---- the caller's restrictions ----
+
+# limited_cgroup FILE=VALUE...: make a cgroup with these limits on n1, and set CGROUP.
+limited_cgroup() {
+	CGROUP=/sys/fs/cgroup/limited.$count
+	on n1 sh -c 'echo "+memory +cpu +pids" >/sys/fs/cgroup/cgroup.subtree_control && mkdir "$0" &&
+		for limit; do echo "${limit#*=}" >"$0/${limit%%=*}" || exit; done' "$CGROUP" "$@"
+}
+
+# in_cgroup COMMAND...: on n1 in $CGROUP as $USER, with login uid 4711 and only CAP_CHOWN in the bounding set.
+in_cgroup() {
+	on n1 sh -c 'echo $$ >"$0/cgroup.procs" && echo 4711 >/proc/self/loginuid && exec "$@"' "$CGROUP" \
+		setpriv --reuid "$USER" --regid "$(id -g "$USER")" --init-groups --bounding-set -all,+chown "$@"
+}
+
+# start_limited ARGUMENT...: as start, for hostile, from $CGROUP.
+start_limited() {
+	OUT=$SHARED/limited.$count.$((run_nr = ${run_nr:-0} + 1))
+	STOP=$OUT.stop
+	GPID=$(in_cgroup "$ctl" run -d -- sh -c 'exec "$@" >>"$0" 2>&1' "$OUT" "$bin/hostile" "$STOP" "$@") &&
+		says "$OUT" '^ready'
+}
+
+# job_has FILE PATTERN: a line of that file in /proc of the job $GPID matches.
+job_has() {
+	local node
+
+	node=$(host)
+	on "$node" sh -c 'grep -qE "$2" "/proc/$0/$1" || { echo "$1:"; cat "/proc/$0/$1"; exit 1; }' \
+		"$(field pid "$node")" "$1" "$2"
+}
+
+# job_limit FILE VALUE: the job's cgroup, or one above it, has this limit.
+job_limit() {
+	local node
+
+	node=$(host)
+	on "$node" sh -c 'cd "/sys/fs/cgroup$(sed -n "s/^0:://p" "/proc/$0/cgroup")" || exit
+		until grep -qsx "$2" "$1"; do [ -e cgroup.type ] || { echo "no $1 of $2"; exit 1; }; cd ..; done' \
+		"$(field pid "$node")" "$1" "$2"
+}
+
+is_killed() {
+	as n1 "$ctl" wait "$GPID" >"$work/wait" 2>&1
+	[ $? = 137 ] || { echo "not killed: $(cat "$work/wait" "$(here "$OUT")")"; return 1; }
+}
+
+# runs_out_of_memory: the job eats, and the kernel kills it.  The kernel's report of that has a call
+# trace, so it is kept off the console.
+runs_out_of_memory() {
+	local node level status=0
+
+	node=$(host)
+	level=$(on "$node" sh -c 'cut -f 1 /proc/sys/kernel/printk && dmesg -n err') || return
+	step eat && is_killed && on "$node" dmesg | grep -q 'Memory cgroup out of memory' || status=1
+	on "$node" sh -c 'echo "$0" >/proc/sys/kernel/printk' "$level" && rm "$(here "$STOP.eat")" && return $status
+}
+
+# leaves_no_cgroup: $CGROUP can be removed, and no node keeps a cgroup of a limited job.
+leaves_no_cgroup() {
+	local n
+
+	for n in "${NODES[@]}"; do
+		LIMIT=$((60 * SLOW)) on "$n" sh -c 'while [ -e /sys/fs/cgroup/continuum-limited ] ||
+			{ [ -e "$0" ] && ! rmdir "$0" 2>/dev/null; }; do sleep 0.2; done' "${CGROUP:-/none}" ||
+			{ on "$n" find /sys/fs/cgroup -mindepth 1 -type d; return 1; }
+	done
+}
+
+test_limits_travel() {
+	local below
+
+	limited_cgroup memory.max=40M pids.max=50 "cpu.max=70000 100000" && start_limited eat 150 || return
+	below="^0::${CGROUP#/sys/fs/cgroup}/"
+	job_has cgroup "$below" && job_has loginuid '^4711$' && job_has status '^CapBnd:.0*1$' || return
+	move n2 && job_limit pids.max 50 && job_limit cpu.max '70000 100000' && job_has loginuid '^4711$' &&
+		move n1 && job_has cgroup "$below" && keep || return
+	runs_out_of_memory || return
+	GPID=$(in_cgroup "$ctl" restore -d "$IMAGE") && job_has cgroup "$below" && move n2 &&
+		runs_out_of_memory && leaves_no_cgroup
+}
+
+test_limits_hold_for_forks() {
+	local said
+
+	limited_cgroup memory.max=200M || return
+	said=$(in_cgroup "$ctl" map --chunk 1K --workers 6 --command 'cat /proc/self/cgroup' /etc/services) || return
+	grep -q continuum-limited <<<"$said" && ! grep -vE "^0::(/continuum-limited|${CGROUP#/sys/fs/cgroup})/" <<<"$said" ||
+		{ echo "$said"; return 1; }
+	leaves_no_cgroup
+}
+
+# configured NODE LINES COMMAND...: run COMMAND while NODE has LINES in its configuration.
+configured() {
+	local conf=/etc/continuum/continuum.conf status=0
+
+	on "$1" sh -c 'cp "$0" "$0.kept" && echo "$1" >>"$0"' $conf "$2" && ctl "$1" reload && "${@:3}" || status=1
+	on "$1" mv $conf.kept $conf && ctl "$1" reload && return $status
+}
+
+meets_limits_of_host() {
+	start hostile eat 60 && move n2 && job_limit cpu.max '50000 100000' && job_limit memory.max $((100 << 20)) &&
+		runs_out_of_memory || return
+	start hostile eat 60 && step eat && says "$OUT" '^eaten' || return
+	fails as n1 "$ctl" migrate "$GPID" n2 2>"$work/said" && grep -q job_memory_max "$work/said" ||
+		{ cat "$work/said"; return 1; }
+	stop && leaves_no_cgroup
+}
+
+test_limits_of_host() {
+	configured n2 $'job_memory_max = 40M\njob_cpu_max = 0.5\nuser_memory_max = 100M' meets_limits_of_host
+}
+
+# escapes_not WORDS WRAPPER...: run and restore refuse a caller under WRAPPER, and say WORDS.
+escapes_not() {
+	local command user=(setpriv --reuid "$USER" --regid "$(id -g "$USER")" --init-groups)
+
+	for command in "run true" "restore -d $IMAGE"; do
+		# shellcheck disable=SC2086
+		on n1 "${@:2}" "${user[@]}" "$ctl" $command >"$work/said" 2>&1
+		[ $? = 125 ] && grep -q "$1" "$work/said" || { echo "${*:2} $command: $(cat "$work/said")"; return 1; }
+	done
+}
+
+test_confined_callers() {
+	start counter && keep && put_down || return
+	escapes_not 'mount namespace' unshare -m && escapes_not 'network namespace' unshare -n &&
+		escapes_not 'IPC namespace' unshare -i && escapes_not 'PID namespace' unshare -pf &&
+		escapes_not no_new_privs setpriv --no-new-privs
+}
+
+test_foreground_ends_with_deputy() {
+	local deputy
+
+	OUT=$SHARED/foreground.$count
+	as n1 "$ctl" run -- sh -c 'trap "" HUP TERM; echo ready >"$0"; exec sleep 1000' "$OUT" &
+	deputy=$!
+	says "$OUT" '^ready' && GPID=$(ctl n1 ps | awk 'NR == 2 { print $1 }') && move n2 || return
+	on n1 pkill -9 -f "^$ctl run"
+	wait $deputy
+	LIMIT=$((60 * SLOW)) is_killed
+}
+
+only_members_may() {
+	local command
+
+	for command in "run true" "put /etc/passwd"; do
+		# shellcheck disable=SC2086
+		! as n1 "$ctl" $command 2>"$work/said" && grep -q allow_group "$work/said" ||
+			{ cat "$work/said"; return 1; }
+	done
+	USER=daemon as n1 "$ctl" run true && ctl n1 run true
+}
+
+test_allow_group() { configured n1 'allow_group = daemon' only_members_may && as n1 "$ctl" run true; }
+
+# ---- nothing of root's waits for a user ----
+
+test_lingering_descriptors() {
+	local attacker status=0 signal='kill -$0 "$(cat /run/continuum/continuumd.pid)"'
+
+	OUT=$SHARED/linger.$count
+	STOP=$OUT.stop
+	on n1 sh -c "$signal" STOP || return
+	as n1 "$bin/hostile" "$STOP" send-lingering >"$(here "$OUT")" &
+	attacker=$!
+	says "$OUT" '^ready' || status=1
+	on n1 sh -c "$signal" CONT
+	for _ in 1 2; do
+		USER=daemon LIMIT=$((60 * SLOW)) as n1 "$ctl" run true || status=1
+	done
+	touch "$(here "$STOP")"
+	wait $attacker && return $status
+}
+
 security_tests() {
 	add gate,debug       "security: rseq does not steer the restorer" \
 		test_rseq_in_restorer
@@ -48,4 +223,13 @@ security_tests() {
 		test_lock_closed_by_sibling
 	add gate,debug       "security: a lock outlives the process that took it" \
 		test_lock_outlives_taker
+	add gate,debug       "security: a job keeps its caller's limits" test_limits_travel
+	add -                "security: forked children keep the caller's limits" test_limits_hold_for_forks
+	add -                "security: a host has limits of its own" test_limits_of_host
+	add gate             "security: confined callers are refused" test_confined_callers
+	add gate             "security: a foreground job ends with its deputy" \
+		test_foreground_ends_with_deputy
+	add -                "security: allow_group" test_allow_group
+	add gate             "security: lingering descriptors do not block continuumd" \
+		test_lingering_descriptors
 }
