@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * config.c - one table of keys; each has a function that takes its value
+ * The parser for continuum.conf.  A table maps each key to a function that sets its value.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -14,7 +14,7 @@
 
 #define LOG_DIR		"/var/log/continuum"
 
-/* A setter returns NULL, or what it wants instead. */
+/* A setter returns NULL on success, or a description of the expected value. */
 typedef const char *(*setter)(struct config *config, const char *value);
 
 static const char *copy(char *to, size_t room, const char *value)
@@ -132,7 +132,7 @@ static const char *set_encrypt(struct config *config, const char *value)
 	return parse_bool(value, &config->encrypt);
 }
 
-/* A pressure: 0 to 300, with up to three digits behind the point */
+/* A pressure is 0 to 300, with up to three decimal places. */
 const char *config_parse_pressure(const char *value, uint32_t *thousandths)
 {
 	char *end;
@@ -360,8 +360,8 @@ static char *trim(char *text)
 	return text;
 }
 
-/* @line is taken apart.  Return: 0 or -EINVAL with the cause in @error */
-static int take_line(struct config *config, char *line, char *error, size_t room)
+/* Modifies @line.  Returns 0, or -EINVAL with a message in @error. */
+static int parse_line(struct config *config, char *line, char *error, size_t room)
 {
 	const char *key, *value, *wanted;
 	char *equals;
@@ -434,7 +434,7 @@ static int read_lines(FILE *file, const char *path, struct config *config, char 
 
 		if (head >= (int)room)
 			head = (int)room - 1;
-		result = take_line(config, line, error + head, room - (size_t)head);
+		result = parse_line(config, line, error + head, room - (size_t)head);
 	}
 	free(line);
 	if (!result)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * config.h - /etc/continuum/continuum.conf
+ * The node's configuration, /etc/continuum/continuum.conf.
  *
- * Lines "key = value"; "#" begins a comment.  See continuum.conf for the keys.
+ * Lines have the form "key = value", and "#" starts a comment.  continuum.conf(5) lists the keys.
  */
 #ifndef COMMON_CONFIG_H
 #define COMMON_CONFIG_H
@@ -15,9 +15,9 @@
 #include <linux/continuum.h>
 
 #define CONFIG_FILE		"/etc/continuum/continuum.conf"
-#define KEEPER_PATH		"/usr/lib/continuum/keeper"	/* where it is installed */
+#define KEEPER_PATH		"/usr/lib/continuum/keeper"	/* installed location */
 #define CONFIG_KEY_FILE		"/etc/continuum/cluster.key"
-#define STATE_DIR		"/var/lib/continuum"	/* the module has its numbers there */
+#define STATE_DIR		"/var/lib/continuum"	/* holds the module's sequence numbers */
 #define CONFIG_EVERYONE		UINT32_MAX
 #define CONFIG_PORT		7117
 #define CONFIG_SEEDS_MAX	64
@@ -28,35 +28,38 @@ struct config {
 	char cluster[CTM_NAME_MAX];
 	char address[CONFIG_SEED_LENGTH];
 	uint16_t port;
-	uint32_t id;			/* 0: from the machine id */
+	uint32_t id;			/* 0: derive it from the machine id */
 	bool allow_root;
 	bool accept;
 	bool encrypt;
-	uint32_t t_high, t_low;		/* pressures, thousandths */
+	uint32_t t_high, t_low;		/* pressures, in thousandths */
 	bool valve, watchdog, watchdog_contention;
-	unsigned int drain_seconds;	/* at a stop; 0: no drain then */
+	unsigned int drain_seconds;	/* time limit for draining at shutdown; 0: do not drain */
 	bool discover;
 	unsigned int spare_landers;
-	unsigned int blocks_node_mib, blocks_owner_mib;	/* 0: as the module's parameters say */
-	unsigned int family_budget;	/* processes and threads of a family on this node */
+	unsigned int blocks_node_mib, blocks_owner_mib;	/* 0: use the module parameters */
+	unsigned int family_budget;	/* most tasks of one family on this node */
 	uint64_t job_memory_max, user_memory_max;	/* bytes, or CTM_UNLIMITED */
 	uint64_t job_cpu_max;		/* thousandths of a CPU, or CTM_UNLIMITED */
 	uint32_t allow_group;		/* a gid, or CONFIG_EVERYONE */
 	unsigned int seed_count;
 	char seeds[CONFIG_SEEDS_MAX][CONFIG_SEED_LENGTH];	/* ADDR[:PORT] */
-	char keeper[PATH_MAX];		/* "": the one that continuumd finds */
+	char keeper[PATH_MAX];		/* "": let continuumd find it */
 	char log_dir[PATH_MAX];
 };
 
 /**
- * config_read() - fill @config from @path, defaults where it says nothing
- * @error: on failure, one line that names file, line and cause
+ * config_read() - read a configuration file
+ * @path: the file; a missing file counts as empty
+ * @config: receives the settings, with defaults for keys that are absent
+ * @error: on failure, receives one line that names the file, the line and the cause
+ * @room: size of @error
  *
- * A file that does not exist is an empty one.  Return: 0 or -errno.
+ * Return: 0 or -errno.
  */
 int config_read(const char *path, struct config *config, char *error, size_t room);
 
-/** config_parse_pressure() - "180", "92.5", in thousandths.  Return: NULL, or what is wanted instead */
+/* Parse "180" or "92.5" into thousandths.  Returns NULL, or a description of a valid value. */
 const char *config_parse_pressure(const char *value, uint32_t *thousandths);
 
 #endif /* COMMON_CONFIG_H */

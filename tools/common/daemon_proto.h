@@ -1,28 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * daemon_proto.h - what continuumctl and continuumd say to each other
+ * The protocol between continuumctl and continuumd.
  *
- * A SOCK_SEQPACKET unix socket, mode 0666: who asks is known by SO_PEERCRED.
- * One connection carries one request and its answer.
+ * It runs over a SOCK_SEQPACKET unix socket with mode 0666.  SO_PEERCRED identifies the client.
+ * Each connection carries one request and its reply.
  *
- * DAEMON_START: the first descriptor (SCM_RIGHTS) is a memfd with a struct
- * keeper_start (keeper_proto.h) and its strings, made by the caller; continuumd
- * copies it, checks every length, and puts the peer's credentials and limits in
- * place of what stands there.  The descriptors after it become the command's,
- * in the order of keeper_start.fds.  With DAEMON_DETACH, the descriptors whose
- * bits are set in @log_fds (1, 2) are a log that continuumd opens, and a deputy
- * is started for the process.  Without it the answer carries one descriptor:
- * /dev/continuum, already the deputy of the process (CTM_IOC_DEPUTY).  An
- * answer of no error without that descriptor: the process has ended already.
+ * DAEMON_START starts a command.  The first descriptor (SCM_RIGHTS) is a memfd with a struct
+ * keeper_start (keeper_proto.h) and its strings.  continuumd copies it, validates every length,
+ * and overwrites the credentials and limits with the client's real ones.  The other descriptors
+ * become the command's, in the order of keeper_start.fds.
  *
- * DAEMON_LOG: the answer carries the log of the process of this node with the sequence number
- * @log_fds, opened for more; the peer's, or its to be.
+ * With DAEMON_DETACH, continuumd starts a deputy, and connects the descriptors whose bits are set
+ * in @log_fds (1, 2) to a log file.  Otherwise the reply carries a descriptor of /dev/continuum
+ * that is already bound as the deputy (CTM_IOC_DEPUTY).  A successful reply without that
+ * descriptor means that the process has already exited.
  *
- * DAEMON_DEPUTY: the only descriptor is a /dev/continuum that is a process's deputy; a program is
- * started for it, as START does with DAEMON_DETACH.
+ * DAEMON_LOG returns a descriptor for appending to the log of this node's process with the
+ * sequence number @log_fds.  The log must belong to the client.  A missing log is created.
  *
- * DAEMON_RELOAD and DAEMON_STOP: root only.  STOP is answered when the node is
- * down; @flags DAEMON_KEEP: stop the daemon, leave the node up.
+ * DAEMON_DEPUTY starts a detached deputy.  The only descriptor is a /dev/continuum that is bound
+ * as a process's deputy.
+ *
+ * DAEMON_RELOAD and DAEMON_STOP need root.  The reply to STOP comes when the node is down.  With
+ * DAEMON_KEEP in @flags, the daemon stops but the node stays up.
  */
 #ifndef COMMON_DAEMON_PROTO_H
 #define COMMON_DAEMON_PROTO_H
@@ -50,14 +50,15 @@ struct daemon_request {
 	__u32 type;
 	__u32 flags;
 	__u32 log_fds;
-	__u64 ticket;		/* START, DEPUTY: from CTM_IOC_ORIGIN, on a file that is still open */
+	__u64 ticket; /* START, DEPUTY: from CTM_IOC_ORIGIN, on a file that is still open */
 };
 
 /**
- * struct daemon_reply - the answer
- * @error: positive errno, 0 for done
- * @stage: enum daemon_stage: where a START failed
- * @text:  what went wrong, one line
+ * struct daemon_reply - the reply to any request
+ * @error: a positive errno, or 0 on success
+ * @stage: where a START failed; an enum daemon_stage
+ * @gpid: the process that a START created
+ * @text: a one-line error message
  */
 struct daemon_reply {
 	__u32 error;
@@ -68,8 +69,8 @@ struct daemon_reply {
 
 enum daemon_stage {
 	DAEMON_STAGE_NONE	= 0,
-	DAEMON_STAGE_CONTINUUM	= 1,	/* run: 125 */
-	DAEMON_STAGE_COMMAND	= 2,	/* the command could not be executed: 126, 127 */
+	DAEMON_STAGE_CONTINUUM	= 1,	/* Continuum failed; "run" exits with 125 */
+	DAEMON_STAGE_COMMAND	= 2,	/* exec failed; "run" exits with 126 or 127 */
 };
 
 #endif /* COMMON_DAEMON_PROTO_H */

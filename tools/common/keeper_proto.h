@@ -1,32 +1,36 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * keeper_proto.h - what continuumd and a keeper say to each other
+ * The protocol between continuumd and a keeper.
  *
- * continuumd starts a keeper (PID 1 of a new PID, mount and time namespace, in
- * the cgroup of the capsule but not in the capsule's process cgroup) with
+ * continuumd starts a keeper as PID 1 of new PID and mount namespaces.  The keeper runs in its
+ * capsule's cgroup, but outside the cgroup of the process.  It receives:
+ *
  *   argv: keeper run  |  keeper land  |  keeper zygote
+ *   fds 0 and 1: /dev/null
+ *   fd 2: continuumd's standard error
  *   fd 3: a SOCK_SEQPACKET unix socket to continuumd
- *   fd 4: the directory of the cgroup that the process will live in
+ *   fd 4: the cgroup directory for the process
  *   fd 5: /dev/continuum, opened for this keeper alone
- *   fd 6: the code of this program in a sealed memfd, if the zygote could make one
- * fds 0 to 2 are /dev/null, /dev/null, and continuumd's error output.
- * The time namespace is the keeper's own work: after its exec (an exec enters a
- * time namespace that was unshared before it, from 6.3 on) it calls
- * unshare(CLONE_NEWTIME), so that its children will be in a new one whose
- * offsets may still be written (/proc/self/timens_offsets).
+ *   fd 6: this program's code in a sealed memfd, if the zygote could create one
  *
- * "run": the keeper waits for one KEEPER_START, starts the command stopped before
- * its exec, ADOPTs it, lets it exec and answers KEEPER_STARTED with the GPID (or
- * KEEPER_FAILED with errno).  "land": it mounts /proc, says KEEPER_READY, and
- * waits in CTM_IOC_LAND; then KEEPER_LANDING (so that continuumd can prepare
- * another).  In both the keeper then minds the process until it ends or leaves,
- * and exits, or lands another child of the same fork, of which continuumd need not hear; when it is the last thing in the capsule, continuumd removes the
- * cgroup.
+ * The keeper calls unshare(CLONE_NEWTIME) itself, so that its children get a time namespace whose
+ * offsets it can still write.  This must follow the exec, because since 6.3 an exec enters an
+ * unshared time namespace.
  *
- * "zygote": started first, in continuumd's own namespaces and with fd 3 alone (4 to 6 are
- * /dev/null), it answers each KEEPER_MAKE with KEEPER_MADE, and what it has made is a keeper
- * as above and continuumd's own child.  It ends with continuumd.  Where there is no
- * zygote, continuumd starts keepers itself.
+ * "run": The keeper waits for one KEEPER_START.  It forks the command, holds it before the exec,
+ * calls CTM_IOC_ADOPT and lets it continue.  It replies KEEPER_STARTED with the GPID, or
+ * KEEPER_FAILED with an errno.
+ *
+ * "land" (a standby keeper): The keeper mounts /proc, sends KEEPER_READY and waits in
+ * CTM_IOC_LAND.  When a process arrives it sends KEEPER_LANDING, so that continuumd can replace it.
+ *
+ * In both modes the keeper then supervises the process until it exits or migrates away.  The
+ * keeper then exits, or restores another child of the same fork without telling continuumd.
+ * continuumd removes the cgroup when the capsule is empty.
+ *
+ * "zygote": This starts first, in continuumd's namespaces, with fds 4 to 6 on /dev/null.  For each
+ * KEEPER_MAKE it creates a keeper as a child of continuumd, and replies KEEPER_MADE.  It exits
+ * with continuumd.  Without a zygote, continuumd starts the keepers itself.
  */
 #ifndef COMMON_KEEPER_PROTO_H
 #define COMMON_KEEPER_PROTO_H
@@ -39,7 +43,7 @@
 #define KEEPER_DEVICE_FD	5
 #define KEEPER_CODE_FD		6
 
-#define KEEPER_MSG_MAX		(1u << 20)	/* START travels in a memfd: see below */
+#define KEEPER_MSG_MAX		(1u << 20)	/* size limit of the KEEPER_START memfd */
 #define KEEPER_GROUPS_MAX	1024
 #define KEEPER_MAKE_FDS		4
 
@@ -48,16 +52,19 @@
 
 enum keeper_msg_type {
 	KEEPER_START	= 1,	/* to the keeper */
-	KEEPER_STARTED	= 2,	/* from it: gpid */
+	KEEPER_STARTED	= 2,	/* from the keeper: gpid */
 	KEEPER_FAILED	= 3,	/* error (positive errno), text */
 	KEEPER_READY	= 4,
 	KEEPER_LANDING	= 5,	/* gpid */
 	KEEPER_LANDED	= 6,	/* gpid */
-	KEEPER_MAKE	= 7,	/* to the zygote: error 0: run, 1: land; with KEEPER_MAKE_FDS descriptors,
-				 * fds 3 to 5 of the keeper and the directory of its own cgroup */
-	KEEPER_MADE	= 8,	/* from it: error, or the pid in gpid */
+	/*
+	 * To the zygote.  @error is the mode: 0 for "run", 1 for "land".  The KEEPER_MAKE_FDS
+	 * descriptors are the keeper's fds 3 to 5 and the directory of its own cgroup.
+	 */
+	KEEPER_MAKE	= 7,
+	KEEPER_MADE	= 8,	/* from the zygote: error, or the pid in gpid */
 	KEEPER_PLACE	= 9,	/* from a keeper: place */
-	KEEPER_PLACED	= 10,	/* to it: error and text, or place; with the new cgroup if there is one */
+	KEEPER_PLACED	= 10,	/* reply: error and text, or place and any new cgroup */
 };
 
 /**
@@ -78,7 +85,7 @@ struct keeper_place {
 	__u32 pad;
 };
 
-/** struct keeper_msg - every datagram on fd 3, both ways */
+/* Every datagram on fd 3, in both directions. */
 struct keeper_msg {
 	__u32 type;
 	__u32 error;
@@ -87,12 +94,12 @@ struct keeper_msg {
 	struct keeper_place place;
 };
 
-/**
- * struct keeper_start - the command to start
- * Travels in a sealed memfd, the first descriptor (SCM_RIGHTS) of KEEPER_START;
- * the descriptors after it become the command's descriptors @fds[i].
- * Strings follow the structure, each with its NUL: cwd, then argc arguments,
- * then envc environment entries; @bytes is their total.
+/*
+ * A start request: the command to run.
+ *
+ * It is passed in a sealed memfd, the first descriptor (SCM_RIGHTS) of KEEPER_START.  The other
+ * descriptors become the command's descriptors @fds[i].  NUL-terminated strings follow the
+ * structure: the cwd, @argc arguments and @envc environment entries.  @bytes is their total size.
  */
 struct keeper_start {
 	__u32 size;		/* sizeof(struct keeper_start) */
@@ -103,10 +110,10 @@ struct keeper_start {
 	__s32 nice;
 	__u32 ttl, lease_ms;
 	__u32 nfds;		/* at most 250 */
-	__s32 fds[250];		/* number in the command; the passed descriptors in this order */
+	__s32 fds[250];		/* the command's number for each passed descriptor */
 	__u32 tty_fds;		/* bit n: fd n (0 to 2) is the pty's slave */
 	__u16 rows, cols;
-	__u8 termios[64];	/* struct termios2 for the new pty, of the caller's terminal */
+	__u8 termios[64];	/* the caller's struct termios2, for the new pty */
 	struct { __u64 cur, max; } rlimits[16];
 	__u32 argc, envc;
 	__u32 bytes;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * capsule.c - makes and removes the cgroups of capsules
+ * Creates and removes the cgroups of capsules.
  *
- * A cgroup can be removed only some time after its last task has ended, so a
- * removal is tried again until it succeeds.
+ * A cgroup can be removed only some time after its last task has exited, so removal is retried
+ * until it succeeds.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -28,8 +28,8 @@
 /* An attribute of cap-N: the path of the job's cgroup, if that is not cap-N/process. */
 #define PLACED_XATTR	"trusted.continuum.process"
 #define LAST_TRY_MS	5000
-#define LAST_WORDS	60	/* tries: for a keeper that has the end of its process, and output, to tell */
-#define LEFTOVER_MS	2000	/* an ending keeper of an earlier daemon needs no longer */
+#define EXIT_RETRIES	60	/* retries that let a keeper report the exit and output */
+#define LEFTOVER_MS	2000	/* enough for an earlier daemon's keeper to finish exiting */
 #define PATH_ROOM	(PATH_MAX + 64)
 
 static struct {
@@ -37,13 +37,13 @@ static struct {
 	unsigned int next;	/* number of the next capsule */
 } root;
 
-/** struct removal - a capsule that is to go; frees itself */
+/* A pending removal.  It frees itself when it is done. */
 struct removal {
 	struct timer timer;
 	unsigned int number;
 	unsigned int wait_ms;
-	bool keeper_lives;	/* an earlier daemon's: goes only when it holds no process */
-	unsigned int patience;	/* it held one, and its keeper leaves by itself: so often we look */
+	bool keeper_lives;	/* left by an earlier daemon; keep it while it has a process */
+	unsigned int patience;	/* remaining retries before its keeper is killed */
 };
 
 static void capsule_path(unsigned int number, const char *below, char path[PATH_ROOM])
@@ -66,7 +66,7 @@ static int remove_tree(const char *path)
 	return result < 0 ? errno == ENOENT ? 0 : errno : result;
 }
 
-/* The three groups that are made here, by name.  Return: 0 or a positive errno */
+/* Remove the three standard cgroups of a capsule.  Return 0 or a positive errno. */
 static int remove_groups(unsigned int number)
 {
 	static const char *const groups[] = { "/process", "/keeper", "" };
@@ -151,7 +151,7 @@ static void try_removal(struct timer *timer)
 
 	if (removal->keeper_lives) {
 		if (has_process(removal->number)) {
-			removal->patience = LAST_WORDS;
+			removal->patience = EXIT_RETRIES;
 			timer_set(timer, LAST_TRY_MS);
 			return;
 		}
@@ -163,7 +163,7 @@ static void try_removal(struct timer *timer)
 		kill_all(removal->number);
 		removal->keeper_lives = false;
 	}
-	/* what has groups of its own below, or some left of an earlier daemon, is looked through */
+	/* Walk the whole tree if the capsule has other cgroups, its own or an earlier daemon's. */
 	capsule_path(removal->number, "", path);
 	if (!remove_placed(removal->number) &&
 	    (!remove_groups(removal->number) || (removal->wait_ms > FIRST_TRY_MS && !remove_tree(path)))) {
@@ -188,7 +188,7 @@ static void begin_removal(unsigned int number, bool keeper_lives)
 	removal->number = number;
 	removal->wait_ms = FIRST_TRY_MS;
 	removal->keeper_lives = keeper_lives;
-	removal->patience = keeper_lives && has_process(number) ? LAST_WORDS : 0;
+	removal->patience = keeper_lives && has_process(number) ? EXIT_RETRIES : 0;
 	if (keeper_lives)
 		timer_set(&removal->timer, LEFTOVER_MS);
 	else
@@ -218,10 +218,10 @@ static void find_leftovers(void)
 	closedir(directory);
 }
 
-/* Without the pids controller there is no budget: said once, by capsules_init(). */
+/* Budgets need the pids controller.  capsules_init() warns once if it is missing. */
 static bool budgets;
 
-/* the pids controller, from the root of the file system down to the capsules */
+/* Enable the pids controller from the root cgroup down to the capsules. */
 static void enable_budgets(void)
 {
 	int result = control_write(cgroup_mount(), "cgroup.subtree_control", "+pids") ?:
@@ -252,7 +252,7 @@ int capsules_init(char *error, size_t room)
 	return 0;
 }
 
-/* Makes a cgroup and opens it.  Return: fd or -errno */
+/* Create and open a cgroup.  Return the descriptor or -errno. */
 static int make_group(unsigned int number, const char *below)
 {
 	char path[PATH_ROOM];

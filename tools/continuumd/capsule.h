@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * capsule.h - the cgroups of capsules
+ * The cgroups of capsules.
  *
- * <cgroup v2>/continuum/cap-N/keeper holds the keeper, cap-N/process the process:
- * the latter is what is frozen.  Capsules outlive continuumd.
+ * <cgroup v2>/continuum/cap-N/keeper holds the keeper, and cap-N/process holds the process.  Only
+ * the latter is frozen.  Capsules outlive continuumd.
  */
 #ifndef CONTINUUMD_CAPSULE_H
 #define CONTINUUMD_CAPSULE_H
@@ -13,7 +13,7 @@
 #include "common/config.h"
 #include "common/keeper_proto.h"
 
-/** struct capsule - both descriptors are open directories, close-on-exec */
+/* Both descriptors are cgroup directories, opened close-on-exec. */
 struct capsule {
 	unsigned int number;
 	int keeper_fd;
@@ -21,13 +21,17 @@ struct capsule {
 };
 
 /**
- * capsules_init() - find the cgroup file system, look after what an earlier
- * continuumd left: capsules with a process live on, others are removed
- * @error: on failure, one line
+ * capsules_init() - find the cgroup file system and clean up after an earlier continuumd
+ * @error: on failure, receives a message
+ * @room: size of @error
+ *
+ * Capsules that still have a process are kept.  The others are removed.
+ *
+ * Return: 0 or -errno.
  */
 int capsules_init(char *error, size_t room);
 
-/** capsule_create() - @budget: processes and threads that it may have.  Return: 0 or -errno */
+/* Create a capsule for at most @budget tasks.  Returns 0 or -errno. */
 int capsule_create(struct capsule *capsule, unsigned int budget);
 
 /**
@@ -46,10 +50,10 @@ int capsule_create(struct capsule *capsule, unsigned int budget);
 int capsule_place(const struct config *config, unsigned int number, struct keeper_place *job, int *fd,
 		  char *error, size_t room);
 
-/** capsule_close() - close the descriptors; the keeper has its own */
+/* Close the descriptors.  The keeper has its own copies. */
 void capsule_close(struct capsule *capsule);
 
-/** capsule_remove() - its keeper has ended: kill what is left in it, remove it, now or soon; cannot fail */
+/* After its keeper has exited, kill what remains in a capsule and remove it, now or later. */
 void capsule_remove(unsigned int number);
 
 #endif /* CONTINUUMD_CAPSULE_H */

@@ -10,7 +10,7 @@
 /* The root cgroup has this id. */
 #define CGROUP_ROOT_ID	1
 
-/** cgroup_mount() - Return: where the file system is mounted, or NULL if it is not */
+/* Return the mount point of the file system, or NULL if it is not mounted. */
 const char *cgroup_mount(void);
 
 /**

@@ -25,10 +25,10 @@
 #include "client.h"
 #include "log.h"
 
-#define CLIENTS_MAX	1024	/* a start has a connection until the program runs */
+#define CLIENTS_MAX	1024	/* a start holds its connection until the exec */
 #define CLIENTS_PER_USER 256
-#define CLIENTS_OF_ROOT	16	/* places that nobody else gets */
-#define REQUEST_MS	10000	/* a client sends its request at once */
+#define CLIENTS_OF_ROOT	16	/* connections reserved for root */
+#define REQUEST_MS	10000	/* timeout for a client to send its request */
 
 static struct {
 	struct source source;
@@ -115,7 +115,9 @@ static void interrupt_only(int sig)
 	(void)sig;
 }
 
-/* Descriptors that are not received are released.  A pending signal keeps a socket from lingering. */
+/*
+ * Descriptors that are not received are released.  A pending signal keeps a socket from lingering.
+ */
 static _Noreturn void discard_packets(int fd)
 {
 	const struct itimerval often = { { 0, 10000 }, { 0, 10000 } };
@@ -287,7 +289,7 @@ static void client_silent(struct timer *timer)
 {
 	struct client *client = container_of(timer, struct client, timer);
 
-	/* Whoever works on an answer has a deadline of its own. */
+	/* A request that is being processed has its own timeout. */
 	if (!client->gone)
 		client_end(client);
 }

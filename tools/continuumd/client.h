@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * client.h - a continuumctl that has connected: who it is, what it asks
+ * A connected client: its credentials and its request.
  */
 #ifndef CONTINUUMD_CLIENT_H
 #define CONTINUUMD_CLIENT_H
@@ -16,17 +16,17 @@
 #define CLIENT_KEEP_FDS	2
 #define CLIENT_FDS_MAX	253	/* SCM_MAX_FD of the kernel */
 
-/** struct client - freed when it has been answered, or hangs up: then @gone is called first */
+/* Freed after the reply, or when the client hangs up.  A hangup calls @gone first. */
 struct client {
 	struct source source;
-	struct timer timer;		/* until its request has come */
-	struct daemon_request head;	/* its request; version 0 until that has come */
+	struct timer timer;		/* timeout for the request */
+	struct daemon_request head;	/* its request; version is 0 until it arrives */
 	struct ctm_origin origin;	/* START, DEPUTY: its restrictions, from confine_read() */
 	bool in_helper;			/* this is a helper's copy */
-	struct ucred peer;		/* as it was when it connected */
+	struct ucred peer;		/* credentials at connect time */
 	unsigned int group_count;
 	gid_t groups[KEEPER_GROUPS_MAX];
-	void (*gone)(void *waiting);	/* set while somebody works on an answer */
+	void (*gone)(void *waiting);	/* set while the request is being processed */
 	void *waiting;
 };
 
@@ -62,14 +62,14 @@ void client_helper_reaped(pid_t pid);
  */
 bool client_in_group(const struct client *client, gid_t gid);
 
-/** client_answer() - send @reply, with @fd unless it is -1, and end the client.  Return: 0 or -errno: it has gone */
+/* Send @reply, with @fd unless it is -1, and close the connection.  Returns 0 or -errno. */
 int client_answer(struct client *client, const struct daemon_reply *reply, int fd);
 
-/** client_refuse() - answer with a positive errno and a line */
+/* Reply with a positive errno and a message. */
 void client_refuse(struct client *client, int error, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-/** clients_listen() - open the socket.  @request is called for each.  Return: 0 or -errno */
+/* Listen on @path, and call @request for each request.  Returns 0 or -errno. */
 int clients_listen(const char *path, void (*request)(struct client *client));
 
 #endif /* CONTINUUMD_CLIENT_H */

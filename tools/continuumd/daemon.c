@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * daemon.c - continuumd: options, start, signals, stop
+ * continuumd's main program: options, startup, signals, requests and shutdown.
  *
- * Capsules, keepers and the deputies of detached processes outlive this daemon;
- * the next one takes over the node as it is.
+ * Capsules, keepers and the deputies of detached processes outlive the daemon.  The next daemon
+ * takes over the running node.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -36,17 +36,17 @@
 
 #define RUN_DIR		"/run/continuum"
 #define PID_FILE	RUN_DIR "/continuumd.pid"
-#define STOP_MS		3000	/* for waiting landers to end */
+#define STOP_MS		3000	/* time for the standby keepers to exit */
 #define DRAIN_LOOK_MS	200
-#define DRAIN_EXTEND	"EXTEND_TIMEOUT_USEC=15000000"	/* and so is what one look may take */
+#define DRAIN_EXTEND	"EXTEND_TIMEOUT_USEC=15000000"	/* systemd's limit for one drain poll */
 
 static struct {
 	const char *config_path;
 	struct config config;
 	struct source signals;
-	struct client *stopper;		/* who waits for the end of a STOP */
+	struct client *stopper;		/* waits for the reply to STOP */
 	struct timer stop_timer;
-	struct timer drain_timer;	/* at a stop, while processes leave */
+	struct timer drain_timer;	/* polls the drain during shutdown */
 	struct timer watchdog;
 	unsigned int drain_left_ms;
 	bool draining;
@@ -62,7 +62,7 @@ static const char usage[] =
 	"  --config FILE   instead of " CONFIG_FILE "\n"
 	"  --daemon        go to the background once the node is up\n";
 
-/* A keeper beside this program, as in a build tree, is used when none is configured. */
+/* If no keeper is configured, prefer one beside this program, as in a build tree. */
 static void find_keeper(struct config *config)
 {
 	const char *chosen = getenv("CONTINUUM_KEEPER");
@@ -143,7 +143,7 @@ static void stop_late(struct timer *timer)
 	loop_stop();
 }
 
-static void stop_landers_and_finish(void)
+static void stop_standby_and_finish(void)
 {
 	daemon_state.stopping = true;
 	notify("STOPPING=1");
@@ -153,13 +153,13 @@ static void stop_landers_and_finish(void)
 	finish_if_quiet();
 }
 
-/* What could not leave is named by node_down(); the node stays up for the next daemon. */
+/* If processes remain, node_down() lists them, and the node stays up for the next daemon. */
 static void finish_terminating(void)
 {
 	unsigned int away = node_away();
 	char error[256];
 
-	/* their terminals and files here would end with the node, and the next daemon takes it over */
+	/* Processes on remote hosts need this node for their terminals and files. */
 	if (away)
 		snprintf(error, sizeof(error), "%u of its processes %s elsewhere, and need it", away,
 			 away == 1 ? "is" : "are");
@@ -167,7 +167,7 @@ static void finish_terminating(void)
 		log_warning("the node stays up: %s", error);
 		node_drain(false, NULL, error, sizeof(error));
 	}
-	stop_landers_and_finish();
+	stop_standby_and_finish();
 }
 
 static void look_at_drain(struct timer *timer)
@@ -187,8 +187,8 @@ static void look_at_drain(struct timer *timer)
 }
 
 /*
- * SIGTERM comes from an init that stops the service, or the machine: processes that live
- * here are moved away first, within a bounded time.  A second one does not wait for that.
+ * SIGTERM means that init is stopping the service or the machine.  First migrate the local
+ * processes away, for a limited time.  A second SIGTERM skips the wait.
  */
 static void terminate(void)
 {
@@ -206,7 +206,7 @@ static void terminate(void)
 	look_at_drain(&daemon_state.drain_timer);
 }
 
-static void reap(void)
+static void reap_children(void)
 {
 	pid_t pid;
 
@@ -226,7 +226,7 @@ static void signalled(struct source *source, uint32_t events)
 	while (read(source->fd, &info, sizeof(info)) == sizeof(info)) {
 		switch (info.ssi_signo) {
 		case SIGCHLD:
-			reap();
+			reap_children();
 			break;
 		case SIGHUP:
 			if (reload(error, sizeof(error)))
@@ -255,7 +255,7 @@ static void request_stop(struct client *client, unsigned int flags)
 	}
 	daemon_state.stopper = client;
 	client->gone = stopper_gone;
-	stop_landers_and_finish();
+	stop_standby_and_finish();
 }
 
 static void request_reload(struct client *client)
@@ -335,7 +335,7 @@ static void take_request(struct client *client)
 		client_refuse(client, EINVAL, "unknown request");
 }
 
-/* A child that has just been forked may hold the lock of a continuumd that has died. */
+/* A newly forked child of a dead continuumd may still hold the lock. */
 static bool is_left_over(void)
 {
 	char pid[16] = "";
@@ -344,7 +344,7 @@ static bool is_left_over(void)
 	       kill(atoi(pid), 0) && errno == ESRCH;
 }
 
-/* One continuumd a machine: it holds a lock on its pid file. */
+/* The lock on the pid file allows only one continuumd per machine. */
 static int lock_pid_file(char *error, size_t room)
 {
 	char pid[16];
@@ -376,7 +376,7 @@ static int lock_pid_file(char *error, size_t room)
 	return 0;
 }
 
-/* One at a time: who comes second must not take for left over what the first has just made. */
+/* Serialize startup, so that a second daemon does not take the first one's new file as stale. */
 static int take_pid_file(char *error, size_t room)
 {
 	int guard = open(RUN_DIR "/start.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -413,7 +413,7 @@ static const char *socket_path(void)
 	return path ? path : DAEMON_SOCKET;
 }
 
-/* Everything up to serving.  Return: 0, or -1 with a line in @error */
+/* Set up everything needed to serve.  Return 0, or -1 with a message in @error. */
 static int prepare(char *error, size_t room)
 {
 	int result = loop_init();
@@ -436,7 +436,7 @@ static int prepare(char *error, size_t room)
 	return 0;
 }
 
-/* That the loop turns, for who restarts it if it does not. */
+/* Tell systemd that the event loop is still running. */
 static void tell_watchdog(struct timer *timer)
 {
 	notify("WATCHDOG=1");
@@ -448,7 +448,7 @@ static int serve(void)
 	char error[512];
 
 	loop_room();
-	setenv("RES_OPTIONS", "timeout:1 attempts:1", 0);	/* seeds are tried again anyway */
+	setenv("RES_OPTIONS", "timeout:1 attempts:1", 0);	/* seeds are retried anyway */
 	if (prepare(error, sizeof(error))) {
 		log_error("%s", error);
 		notify_failed(error);
@@ -507,12 +507,12 @@ int main(int argc, char **argv)
 		return 4;
 	}
 	close_range(STDERR_FILENO + 1, ~0U, 0);
-	personality(PER_LINUX);		/* programs are to have random addresses, whoever started us */
+	personality(PER_LINUX);		/* undo an inherited ADDR_NO_RANDOMIZE */
 	if (read_config(&daemon_state.config, error, sizeof(error))) {
 		fprintf(stderr, "continuumd: %s\n", error);
 		return 1;
 	}
-	mkdir(STATE_DIR, 0755);		/* the module reserves process numbers there */
+	mkdir(STATE_DIR, 0755);		/* the module reserves sequence numbers there */
 	mkdir(RUN_DIR, 0755);
 	mkdir(daemon_state.config.log_dir, 0755);
 	if (background && notify_daemonize(daemon_state.config.log_dir))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * detach.c - logs and deputies of processes that nobody waits for
+ * Log files and deputies of detached processes.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -70,10 +70,10 @@ static int log_open_again(const char *path, const struct ucred *peer)
 	return result;
 }
 
-/* Did a process ever get that number?  Else logs without end could be asked for. */
+/* Accept only allocated sequence numbers, or a client could create any number of logs. */
 static bool number_is_known(__u32 sequence)
 {
-	FILE *file = fopen(STATE_DIR "/sequence", "re");	/* module/sequence.c */
+	FILE *file = fopen(STATE_DIR "/sequence", "re"); /* written by module/process/gpid.c */
 	unsigned int limit = 0;
 
 	if (file && fscanf(file, "%u", &limit) != 1)
@@ -95,7 +95,7 @@ int process_log_open(const struct config *config, const struct ucred *peer, uid_
 		return -errno;
 	snprintf(path, sizeof(path), "%s/%s.%u", config->log_dir, config->name, sequence);
 	fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	/* somebody else has asked for that number before: this output is not for him */
+	/* Another user created this log first, and must not receive the process's output. */
 	if (fd < 0 && errno == EEXIST && !peer->uid && !lstat(path, &st) && st.st_uid != owner) {
 		snprintf(old, sizeof(old), "%s.old", path);
 		if (rename(path, old))
@@ -161,7 +161,7 @@ bool is_deputy_file(int fd)
 	struct pollfd poll_fd = { .fd = fd, .events = POLLPRI };
 	struct stat own, device;
 
-	/* a file without such a role answers POLLERR */
+	/* A file that is not bound to a process reports POLLERR. */
 	return !fstat(fd, &own) && !stat("/dev/continuum", &device) && S_ISCHR(own.st_mode) &&
 	       own.st_rdev == device.st_rdev && poll(&poll_fd, 1, 0) >= 0 &&
 	       !(poll_fd.revents & POLLERR);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * detach.h - what a process has that was started with -d: a log and a deputy
+ * The log file and the deputy of a process that was started with "run -d".
  */
 #ifndef CONTINUUMD_DETACH_H
 #define CONTINUUMD_DETACH_H
@@ -12,27 +12,31 @@
 #include "client.h"
 #include "common/config.h"
 
-/** struct process_log - LOG_DIR/NODE.SEQ, readable by the process's owner; @fd -1: none */
+/* The file LOG_DIR/NODE.SEQ, readable by the process's owner.  @fd is -1 if there is none. */
 struct process_log {
 	int fd;
-	char path[PATH_MAX + 32];	/* its name for now; empty once it has its own */
+	char path[PATH_MAX + 32];	/* temporary name; empty after the rename */
 };
 
-/** process_log_create() - under a name for now, for the GPID is not known yet.  Return: 0 or -errno */
+/* Create a log under a temporary name, since the GPID is not yet known.  Returns 0 or -errno. */
 int process_log_create(struct process_log *log, const struct config *config,
 		       const struct ucred *peer);
 
-/** process_log_name() - give it the name of its process */
+/* Rename the log after its process. */
 void process_log_name(struct process_log *log, const struct config *config, __u64 gpid);
 
 /**
- * process_log_open() - of the process with that number, or a new one
- * @owner: whose process that is
- * Return: a descriptor or -errno
+ * process_log_open() - open a process's log for appending, creating it if necessary
+ * @config: for the log directory and the node's name
+ * @peer: the client
+ * @owner: the process's owner
+ * @sequence: the process's sequence number
+ *
+ * Return: A descriptor or -errno.
  */
 int process_log_open(const struct config *config, const struct ucred *peer, uid_t owner, __u32 sequence);
 
-/** process_log_drop() - close it, and remove it unless it has its name */
+/* Close the log, and remove it if it still has its temporary name. */
 void process_log_drop(struct process_log *log);
 
 /**
@@ -44,10 +48,10 @@ void process_log_drop(struct process_log *log);
  */
 int detach_deputy(const struct client *client, int device);
 
-/** is_deputy_file() - is that /dev/continuum, and a deputy's? */
+/* Is @fd a /dev/continuum that is bound as a deputy? */
 bool is_deputy_file(int fd);
 
-/** detach_main() - the deputy's program (continuumd --deputy); does not return */
+/* The main function of "continuumd --deputy". */
 _Noreturn void detach_main(int device);
 
 #endif /* CONTINUUMD_DETACH_H */

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * homefs.c - who serves this node's files to a process that is away (run --home-fs)
+ * Serves this node's files to a process on a remote host (run --home-fs).
  *
- * One program for each such process, and a child of it for each host that the process is on or
- * lands on.  It has the ids and groups of the process's owner, and no more: what the process may do to a
- * file is decided by this kernel, as if the process were here.  But it does not belong to
- * the owner: what it says goes into the kernel of another node, so nobody may speak for it.
- * Hence it takes the owner's uid after its last exec, which leaves it undumpable: the owner can
- * kill it, not trace it.
+ * Each such process has one server, which forks a child for each host that the process runs on or
+ * migrates to.  The server has only the owner's ids and groups, so this kernel checks permissions
+ * as if the process were local.
+ *
+ * The owner must not control the server, because another node's kernel parses its replies.  The
+ * server therefore changes its uid after its last exec, which leaves it undumpable.  The owner can
+ * kill it but not trace it.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -77,7 +78,7 @@ int homefs_start(const struct client *client, __u64 gpid)
 	return result;
 }
 
-/* the owner's files, and no way to look into this program or to take its descriptors */
+/* Switch to the owner's uid without letting the owner trace this process. */
 static int take_owner(const char *uid)
 {
 	uid_t id = (uid_t)strtoul(uid, NULL, 10);
@@ -97,10 +98,10 @@ void homefs_main(int device, const char *uid)
 		exit(1);
 	}
 	prctl(PR_SET_NAME, "continuum-files");
-	umask(0);			/* the process's own has been applied */
+	umask(0);			/* the client has applied the process's umask */
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGCHLD, SIG_IGN);
-	loop_room();			/* for each file that the process, or its kernel, knows of */
+	loop_room();			/* each fid needs a descriptor */
 	for (;;) {
 		if (ioctl(device, CTM_IOC_HOMEFS, &next)) {
 			if (errno == EINTR)

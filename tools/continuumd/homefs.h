@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * homefs.h - who serves this node's files to a process that is away (run --home-fs)
+ * The server that exports this node's files to a process on a remote host (run --home-fs).
  */
 #ifndef CONTINUUMD_HOMEFS_H
 #define CONTINUUMD_HOMEFS_H
@@ -8,12 +8,17 @@
 #include "client.h"
 
 /**
- * homefs_start() - start the server of a process, with its owner's ids and groups
- * It outlives this daemon, and ends with the process.  Return: 0, -ESRCH: that has ended; or -errno
+ * homefs_start() - start a process's file server, with the owner's ids and groups
+ * @client: the owner
+ * @gpid: the process
+ *
+ * The server outlives this daemon, and exits with the process.
+ *
+ * Return: 0, -ESRCH if the process has exited, or another -errno.
  */
 int homefs_start(const struct client *client, __u64 gpid);
 
-/** homefs_main() - the server's program (continuumd --homefs UID); does not return */
+/* The main function of "continuumd --homefs UID". */
 _Noreturn void homefs_main(int device, const char *uid);
 
 #endif /* CONTINUUMD_HOMEFS_H */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * keeper.c - starts a keeper with its namespaces, cgroup and descriptors
+ * Starts a keeper with its namespaces, cgroup and descriptors.
  *
- * It is made by the zygote (tools/keeper/zygote.c), which costs a third of what a clone of this
- * program and an exec do; by these where there is none, so nothing depends on it.
+ * The zygote (tools/keeper/zygote.c) normally creates it, at a third of the cost of a clone and
+ * an exec.  Without a working zygote, the daemon falls back to those.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -30,16 +30,16 @@
 #include "log.h"
 
 #define FDS_MAX		253	/* SCM_MAX_FD of the kernel */
-#define FIRST_FREE_FD	16	/* above all that a keeper is given */
+#define FIRST_FREE_FD	16	/* above every descriptor that a keeper receives */
 
 static struct keeper *keepers;
 
-/** struct outfit - what a new keeper is given */
-struct outfit {
+/* What a new keeper receives. */
+struct keeper_setup {
 	const char *path;
 	const char *mode;
 	struct capsule capsule;
-	int socket;		/* its end */
+	int socket;		/* the keeper's end */
 	int device;
 };
 
@@ -58,7 +58,7 @@ static int move_high(int fd)
 	return moved;
 }
 
-/* @fds: of KEEPER_SOCKET_FD and those that follow; -1: /dev/null */
+/* Install @fds from KEEPER_SOCKET_FD upwards, with /dev/null for each -1. */
 static void place_descriptors(const int *fds, int given)
 {
 	int null = open("/dev/null", O_RDWR);
@@ -122,17 +122,17 @@ static int send_message(int socket, const struct keeper_msg *message, const int 
 /* ---- the zygote ---- */
 
 #define ZYGOTE_ANSWER_S	5
-#define ZYGOTE_AGAIN_MS	30000	/* one that failed is not tried again before */
+#define ZYGOTE_AGAIN_MS	30000	/* delay before a failed zygote is replaced */
 
 static struct {
-	pid_t pid;		/* 0: none, or not reaped yet */
-	int socket;		/* -1: none that answers */
-	char path[PATH_MAX];	/* the program that it is */
-	uint64_t failed;	/* when, ms; 0: never */
+	pid_t pid;		/* 0 if there is none; stays set until it is reaped */
+	int socket;		/* -1 if there is no working zygote */
+	char path[PATH_MAX];	/* its executable */
+	uint64_t failed;	/* time of the last failure in ms, or 0 */
 } zygote = { .socket = -1 };
 
-/* it ends by itself when nobody listens any more */
-static void zygote_leave(void)
+/* The zygote exits when its socket is closed. */
+static void zygote_disconnect(void)
 {
 	if (zygote.socket >= 0)
 		close(zygote.socket);
@@ -143,7 +143,7 @@ static void zygote_failed(const char *what)
 {
 	log_warning("the zygote: %s: keepers are started without one", what);
 	zygote.failed = loop_now_ms();
-	zygote_leave();
+	zygote_disconnect();
 }
 
 static void zygote_start(const char *path)
@@ -172,21 +172,21 @@ static void zygote_start(const char *path)
 }
 
 /*
- * Return: pid, -errno of its making, or 0: there is no zygote.  -ETIMEDOUT: it has the outfit and
- * does not answer: it may make one yet, so nobody else must use that
+ * Return the keeper's pid, 0 if there is no zygote, or -errno.  After -ETIMEDOUT the zygote may
+ * still create the keeper, so the descriptors and the capsule must not be reused.
  */
-static pid_t zygote_make(const struct outfit *outfit)
+static pid_t zygote_make(const struct keeper_setup *setup)
 {
 	const int fds[KEEPER_MAKE_FDS] = {
-		outfit->socket, outfit->capsule.process_fd, outfit->device, outfit->capsule.keeper_fd,
+		setup->socket, setup->capsule.process_fd, setup->device, setup->capsule.keeper_fd,
 	};
-	struct keeper_msg message = { .type = KEEPER_MAKE, .error = !strcmp(outfit->mode, "land") };
+	struct keeper_msg message = { .type = KEEPER_MAKE, .error = !strcmp(setup->mode, "land") };
 	ssize_t got;
 
-	if (strcmp(zygote.path, outfit->path))
-		zygote_leave();
+	if (strcmp(zygote.path, setup->path))
+		zygote_disconnect();
 	if (zygote.socket < 0)
-		zygote_start(outfit->path);
+		zygote_start(setup->path);
 	if (zygote.socket < 0)
 		return 0;
 	if (send_message(zygote.socket, &message, fds, KEEPER_MAKE_FDS)) {
@@ -205,30 +205,30 @@ static pid_t zygote_make(const struct outfit *outfit)
 
 void keepers_end(void)
 {
-	zygote_leave();
+	zygote_disconnect();
 	if (!zygote.pid)
 		return;
-	kill(zygote.pid, SIGKILL);	/* whatever state it is in */
+	kill(zygote.pid, SIGKILL);	/* it may be stuck */
 	waitpid(zygote.pid, NULL, 0);
 	zygote.pid = 0;
 }
 
 /* Return: pid or -errno */
-static pid_t clone_keeper(const struct outfit *outfit)
+static pid_t clone_keeper(const struct keeper_setup *setup)
 {
-	const int fds[] = { outfit->socket, outfit->capsule.process_fd, outfit->device };
+	const int fds[] = { setup->socket, setup->capsule.process_fd, setup->device };
 	struct clone_args args = {
 		.flags = CLONE_NEWPID | CLONE_NEWNS | CLONE_INTO_CGROUP,
 		.exit_signal = SIGCHLD,
-		.cgroup = (unsigned int)outfit->capsule.keeper_fd,
+		.cgroup = (unsigned int)setup->capsule.keeper_fd,
 	};
-	pid_t pid = zygote_make(outfit);
+	pid_t pid = zygote_make(setup);
 
 	if (pid)
 		return pid;
 	pid = (pid_t)syscall(SYS_clone3, &args, sizeof(args));
 	if (!pid)
-		become_keeper(outfit->path, outfit->mode, fds, sizeof(fds) / sizeof(fds[0]));
+		become_keeper(setup->path, setup->mode, fds, sizeof(fds) / sizeof(fds[0]));
 	return pid < 0 ? -errno : pid;
 }
 
@@ -253,7 +253,7 @@ static void place_job(struct keeper *keeper, struct keeper_msg *message)
 		close(fd);
 }
 
-static void ready(struct source *source, uint32_t events)
+static void receive_message(struct source *source, uint32_t events)
 {
 	struct keeper *keeper = container_of(source, struct keeper, source);
 	struct keeper_msg message;
@@ -273,22 +273,22 @@ static void ready(struct source *source, uint32_t events)
 		keeper->owner->heard(keeper, &message);
 }
 
-static int open_outfit(const struct config *config, struct outfit *outfit, int *socket_here)
+static int open_setup(const struct config *config, struct keeper_setup *setup, int *socket_here)
 {
 	int pair[2];
 	int result;
 
-	outfit->device = open("/dev/continuum", O_RDWR | O_CLOEXEC);
-	if (outfit->device < 0)
+	setup->device = open("/dev/continuum", O_RDWR | O_CLOEXEC);
+	if (setup->device < 0)
 		return -errno;
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair)) {
 		result = -errno;
 		goto err_device;
 	}
-	result = capsule_create(&outfit->capsule, config->family_budget);
+	result = capsule_create(&setup->capsule, config->family_budget);
 	if (result)
 		goto err_sockets;
-	outfit->socket = pair[1];
+	setup->socket = pair[1];
 	*socket_here = pair[0];
 	return 0;
 
@@ -296,40 +296,40 @@ err_sockets:
 	close(pair[0]);
 	close(pair[1]);
 err_device:
-	close(outfit->device);
+	close(setup->device);
 	return result;
 }
 
-static void close_outfit(struct outfit *outfit)
+static void close_setup(struct keeper_setup *setup)
 {
-	capsule_close(&outfit->capsule);
-	close(outfit->socket);
-	close(outfit->device);
+	capsule_close(&setup->capsule);
+	close(setup->socket);
+	close(setup->device);
 }
 
 static struct keeper *spawn(const struct config *config, const char *mode,
 			    const struct keeper_owner *owner, void *data)
 {
-	struct outfit outfit = { .path = config->keeper, .mode = mode };
+	struct keeper_setup setup = { .path = config->keeper, .mode = mode };
 	struct keeper *keeper = calloc(1, sizeof(*keeper));
 	int result;
 
 	if (!keeper)
 		return NULL;
-	result = open_outfit(config, &outfit, &keeper->source.fd);
+	result = open_setup(config, &setup, &keeper->source.fd);
 	if (result)
 		goto err_free;
-	keeper->source.ready = ready;
+	keeper->source.ready = receive_message;
 	result = loop_add(&keeper->source, EPOLLIN);
 	if (result)
-		goto err_outfit;
-	keeper->pid = clone_keeper(&outfit);
+		goto err_setup;
+	keeper->pid = clone_keeper(&setup);
 	if (keeper->pid < 0) {
 		result = keeper->pid;
 		goto err_loop;
 	}
-	close_outfit(&outfit);
-	keeper->capsule = outfit.capsule.number;
+	close_setup(&setup);
+	keeper->capsule = setup.capsule.number;
 	keeper->config = config;
 	keeper->owner = owner;
 	keeper->data = data;
@@ -339,10 +339,10 @@ static struct keeper *spawn(const struct config *config, const char *mode,
 
 err_loop:
 	loop_remove(&keeper->source);
-err_outfit:
+err_setup:
 	close(keeper->source.fd);
-	close_outfit(&outfit);
-	capsule_remove(outfit.capsule.number);
+	close_setup(&setup);
+	capsule_remove(setup.capsule.number);
 err_free:
 	free(keeper);
 	errno = -result;
@@ -354,7 +354,7 @@ struct keeper *keeper_spawn(const struct config *config, const char *mode,
 {
 	struct keeper *keeper = spawn(config, mode, owner, data);
 
-	/* what the zygote may yet make has nobody, and goes with its capsule */
+	/* Retry with a new capsule.  A late keeper from the zygote is killed with the old one. */
 	return keeper || errno != ETIMEDOUT ? keeper : spawn(config, mode, owner, data);
 }
 
@@ -390,7 +390,7 @@ void keeper_hear(struct keeper *keeper)
 
 		if (got <= 0)
 			return;
-		ready(&keeper->source, EPOLLIN);
+		receive_message(&keeper->source, EPOLLIN);
 	}
 }
 

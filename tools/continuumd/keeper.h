@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * keeper.h - keepers as continuumd starts and reaps them
+ * Starts and reaps keepers.
  *
- * A keeper is the first process of a capsule; see tools/common/keeper_proto.h
- * for what it is given.  The struct is continuumd's memory of one that it
- * started itself; those of an earlier continuumd go on without.
+ * A keeper is the first process of a capsule; see tools/common/keeper_proto.h.  struct keeper
+ * tracks only those that this daemon started.  Keepers of an earlier daemon run on untracked.
  */
 #ifndef CONTINUUMD_KEEPER_H
 #define CONTINUUMD_KEEPER_H
@@ -17,46 +16,54 @@
 
 struct keeper;
 
-/** struct keeper_owner - who is told what a keeper says, and of its end (the struct is gone after that) */
+/* Callbacks for a keeper's messages and its exit.  The keeper is freed after @ended. */
 struct keeper_owner {
 	void (*heard)(struct keeper *keeper, const struct keeper_msg *message);
 	void (*ended)(struct keeper *keeper);
 };
 
 struct keeper {
-	struct source source;		/* its socket; fd -1 when it hung up */
+	struct source source;		/* its socket; fd is -1 after a hangup */
 	struct keeper *next;
 	pid_t pid;
 	unsigned int capsule;
 	const struct config *config;
-	const struct keeper_owner *owner;	/* NULL: nobody asks any more */
-	void *data;			/* the owner's */
+	const struct keeper_owner *owner;	/* NULL: no callbacks */
+	void *data;			/* private to the owner */
 };
 
 /**
- * keeper_spawn() - make a capsule and start a keeper in it
+ * keeper_spawn() - create a capsule and start a keeper in it
+ * @config: must stay valid while the keeper runs
  * @mode: "run" or "land"
+ * @owner: the callbacks
+ * @data: stored in the keeper for @owner
  *
- * Return: the keeper, or NULL with errno.
+ * Return: The keeper, or NULL with errno.
  */
 struct keeper *keeper_spawn(const struct config *config, const char *mode,
 			    const struct keeper_owner *owner, void *data);
 
-/** keeper_send() - a message with up to 253 descriptors.  Return: 0 or -errno */
+/* Send a message with up to 253 descriptors.  Returns 0 or -errno. */
 int keeper_send(struct keeper *keeper, const struct keeper_msg *message, const int *fds,
 		unsigned int count);
 
-/** keeper_kill() - its end is told as any other */
+/* Kill the keeper.  The owner's ended() is called as usual. */
 void keeper_kill(struct keeper *keeper);
-/** keeper_dismiss() - a lander that waits ends.  0, -EBUSY: a process lands with it; or -errno, -ESRCH: it does not wait */
+/**
+ * keeper_dismiss() - make a waiting standby keeper exit
+ * @keeper: the keeper
+ *
+ * Return: 0, -EBUSY if it is restoring a process, -ESRCH if it is not waiting, or another -errno.
+ */
 int keeper_dismiss(struct keeper *keeper);
-/** keeper_hear() - what it has said, now: its owner's heard() is called */
+/* Pass the keeper's pending messages to its owner now. */
 void keeper_hear(struct keeper *keeper);
 
-/** keepers_end() - no more of them are started; those that there are go on */
+/* Stop the zygote.  Existing keepers keep running. */
 void keepers_end(void);
 
-/** keeper_reaped() - @pid has ended.  Return: whether it was a keeper, or what makes them */
+/* Handle the exit of child @pid.  Returns true if it was a keeper or the zygote. */
 bool keeper_reaped(pid_t pid);
 
 #endif /* CONTINUUMD_KEEPER_H */

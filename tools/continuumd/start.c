@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * start.c - starts processes
+ * Starts processes for clients.
  *
- * A start lives from a client's request until its keeper has said STARTED or
- * FAILED, or has died.  Then the client is answered; the keeper goes on by
- * itself and nobody here asks for it any more.
+ * A struct start exists from the client's request until the keeper reports KEEPER_STARTED or
+ * KEEPER_FAILED, or dies.  The client then gets its reply, and the keeper continues on its own.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -28,7 +27,7 @@
 
 struct start {
 	const struct config *config;
-	struct client *client;		/* NULL when it has gone */
+	struct client *client;		/* NULL after a hangup */
 	struct keeper *keeper;
 	struct timer timer;
 	unsigned int flags;		/* DAEMON_* */
@@ -59,11 +58,11 @@ static void client_gone(void *waiting)
 	struct start *start = waiting;
 
 	start->client = NULL;
-	/* Nobody would know of it. */
+	/* No one would learn that the process exists. */
 	keeper_kill(start->keeper);
 }
 
-/* Return: /dev/continuum as the deputy of the process, or -errno */
+/* Return /dev/continuum, bound as the process's deputy, or -errno. */
 static int open_deputy(__u64 gpid, bool foreground)
 {
 	struct ctm_deputy deputy = {
@@ -81,7 +80,7 @@ static int open_deputy(__u64 gpid, bool foreground)
 	return result;
 }
 
-/* ESRCH: it has ended before it could have a deputy, and needs none. */
+/* ESRCH is not an error here: the process has already exited and needs no deputy. */
 static void start_done(struct start *start, __u64 gpid)
 {
 	struct daemon_reply reply = { .gpid = gpid };
@@ -117,7 +116,7 @@ static void start_done(struct start *start, __u64 gpid)
 		close(fd);
 }
 
-static void heard(struct keeper *keeper, const struct keeper_msg *message)
+static void handle_message(struct keeper *keeper, const struct keeper_msg *message)
 {
 	struct start *start = keeper->data;
 
@@ -134,7 +133,7 @@ static void heard(struct keeper *keeper, const struct keeper_msg *message)
 	}
 }
 
-static void ended(struct keeper *keeper)
+static void handle_exit(struct keeper *keeper)
 {
 	struct start *start = keeper->data;
 
@@ -143,7 +142,7 @@ static void ended(struct keeper *keeper)
 		   "the keeper ended before the process started (see continuumd's log)");
 }
 
-static const struct keeper_owner owner = { .heard = heard, .ended = ended };
+static const struct keeper_owner owner = { .heard = handle_message, .ended = handle_exit };
 
 static void timed_out(struct timer *timer)
 {
@@ -153,7 +152,7 @@ static void timed_out(struct timer *timer)
 	start_fail(start, ETIMEDOUT, DAEMON_STAGE_CONTINUUM, "the process did not start in time");
 }
 
-/* Descriptors of the log come after those of the client.  Return: 0 or -errno */
+/* Append the log's descriptors to the client's.  Return 0 or -errno. */
 static int add_log(struct start *start, unsigned int log_fds, struct order *order, struct request *request)
 {
 	for (int fd = 1; fd <= 2; fd++) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * start.h - a process on its way from a client's request to its first instruction
+ * Starts a process at a client's request.
  */
 #ifndef CONTINUUMD_START_H
 #define CONTINUUMD_START_H
@@ -8,7 +8,7 @@
 #include "common/config.h"
 #include "client.h"
 
-/** start_begin() - begin what @request asks; answers @client now or later; takes the descriptors */
+/* Handle the client's DAEMON_START request.  The reply is sent now or later. */
 void start_begin(const struct config *config, struct client *client);
 
 #endif /* CONTINUUMD_START_H */

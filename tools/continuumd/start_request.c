@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * start_request.c - checks and rewrites what a client wants to have started
+ * Validates and rewrites a client's start request.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -24,7 +24,7 @@
 
 _Static_assert(RLIM_NLIMITS == RLIMITS, "a limit more than keeper_proto.h knows");
 
-/* cwd, arguments and environment: as many strings as announced, to the last byte. */
+/* The cwd, arguments and environment must match the counts and fill the buffer exactly. */
 static int check_strings(const struct keeper_start *start)
 {
 	size_t strings = 0;

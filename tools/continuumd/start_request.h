@@ -1,32 +1,31 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * start_request.h - a struct keeper_start: checked, and made the daemon's own
+ * The daemon's validated copy of a struct keeper_start.
  *
- * What a client sends is input from an enemy.  The client's memfd is copied into
- * one of our own, with credentials and limits that are the peer's, not what it
- * claims.
+ * A client's request is untrusted input.  The daemon copies it into a memfd of its own, and
+ * replaces the claimed credentials and limits with the client's real ones.
  */
 #ifndef CONTINUUMD_START_REQUEST_H
 #define CONTINUUMD_START_REQUEST_H
 
 #include "client.h"
 
-/** struct order - owned by who reads it; order_free() */
+/* Release with start_request_free(). */
 struct order {
 	struct keeper_start *start;
 	size_t length;
 };
 
-/** order_read() - @memfd must be sealed against writing and resizing; @fds: descriptors that came with it */
+/* Read and validate @memfd, which must be sealed.  @fds descriptors came with it. */
 int order_read(int memfd, unsigned int fds, struct order *order);
 
-/** order_check() - are all lengths and values as keeper_proto.h says; pure.  Return: 0, -EINVAL, -E2BIG */
+/* Validate all lengths and values.  Returns 0, -EINVAL or -E2BIG. */
 int order_check(const struct keeper_start *start, size_t length);
 
-/** order_set_owner() - the peer's credentials; limits and niceness no better than the peer's own */
+/* Set the client's credentials, and cap the limits and priority at the client's own. */
 void order_set_owner(struct order *order, const struct client *client);
 
-/** order_memfd() - a sealed memfd with the order.  Return: fd or -errno */
+/* Write the request to a new sealed memfd.  Returns the descriptor or -errno. */
 int order_memfd(const struct order *order);
 
 void order_free(struct order *order);

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * homefs.c - the keeper gives a process that is away its home's tree of files (run --home-fs)
+ * Gives a process on a remote host its home node's file tree (run --home-fs).
  *
- * That becomes the root directory of the capsule, with this node's /dev, /sys and the capsule's
- * /proc in it.  The host's own tree goes, but for a copy of which only the restorer knows: programs and
- * libraries that are the same here are mapped from there, where nobody has to fetch them, and
- * where they stay when home is lost.
+ * That tree becomes the capsule's root, with this node's /dev and /sys and the capsule's /proc
+ * mounted in it.  Only the restorer keeps a reference to the host's own tree.  It maps identical
+ * programs and libraries from there, so they need no transfer and survive the loss of home.
  */
 #include "restorer/str.h"
 #include "keeper.h"
@@ -15,9 +14,9 @@
 #define DETACH		2	/* MNT_DETACH */
 
 /*
- * What is read and written is not cached: it is home's at once, and others there are seen.  The server
- * sees to it, by telling no versions, where "readahead" is known (6.4 on); there the older word would
- * hold back writes.  What is mapped is.
+ * What is read and written is not cached: it is home's at once, and others there are seen.  The
+ * server sees to it, by telling no versions, where "readahead" is known (6.4 on); there the older
+ * word would hold back writes.  What is mapped is.
  */
 static const char caches[][16] = { "readahead", "mmap" };
 static const char options[] = "trans=fd,rfdno=%d,wfdno=%d,version=9p2000.L,access=any,msize=65536,aname=/,locktimeout=1,cache=%s";
@@ -67,7 +66,7 @@ int homefs_enter(struct keeper *k)
 	int home = connect_home(k), trees[OWN], host;
 	size_t i;
 
-	if (home < 0)		/* it is here */
+	if (home < 0)		/* the process is at home */
 		return -1;
 	must(k, SYS(chdir, "/"), "chdir");
 	host = must(k, SYS(open_tree, AT_FDCWD, "/", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * keeper.h - the keeper: PID 1 of a capsule, parent of the process in it
+ * The keeper: PID 1 of a capsule, and the parent of the process in it.
  */
 #ifndef KEEPER_KEEPER_H
 #define KEEPER_KEEPER_H
@@ -10,7 +10,7 @@
 
 #define RELAY_BYTES	(64u << 10)
 
-/** struct relay - bytes on their way, between @from and @to in @buf */
+/* One direction of the terminal relay.  The bytes from @from to @to in @buf are pending. */
 struct relay {
 	__u8 *buf;
 	__u32 from, to;
@@ -18,36 +18,36 @@ struct relay {
 
 struct keeper {
 	int sigfd;
-	int master, slave;	/* the pty, -1: none */
-	int code;		/* KEEPER_CODE_FD, -1: none */
-	bool daemon;		/* continuumd still listens */
-	int leader;		/* pid in our namespace */
+	int master, slave;	/* the pty, or -1 */
+	int code;		/* KEEPER_CODE_FD, or -1 */
+	bool daemon;		/* continuumd is still connected */
+	int leader;		/* pid in the capsule's namespace */
 	__u64 gpid;
-	__u64 fork;		/* struct ctm_land has it: more children of that may come; 0: none */
-	__u64 cpu_before;	/* ns that those before it have used in this capsule */
+	__u64 fork;		/* from struct ctm_land: the fork that may send more, or 0 */
+	__u64 cpu_before;	/* ns of CPU time used by the capsule's earlier processes */
 	__u32 flags;		/* CTM_ADOPT_* */
 	__u32 loginuid;		/* its own, which the job inherits */
-	bool landing;		/* built here, not committed yet */
+	bool landing;		/* a restore is in progress and not yet committed */
 	bool leader_ended;
-	bool again;		/* it has had a process before, of which continuumd knows */
-	bool gone;		/* the module wants nothing of this file any more */
-	bool paused;		/* the terminal was saved: its input waits */
-	struct relay out, in;	/* of the terminal */
-	struct ctm_tty_state *saved;	/* RELAY_BYTES */
+	bool again;		/* reused for another child; continuumd knows only the first */
+	bool gone;		/* the device reported a hangup */
+	bool paused;		/* the terminal state was saved, so input is held back */
+	struct relay out, in;	/* terminal output and input */
+	struct ctm_tty_state *saved;	/* buffer of RELAY_BYTES */
 };
 
-/** keeper_fail() - tell continuumd, and the module when a landing fails by it; then exit.  @err: 0: none to be named */
+/* Report a failure to continuumd, and to the module during a restore; exit.  @err may be 0. */
 __attribute__((noreturn, format(printf, 3, 4)))
 void keeper_fail(struct keeper *k, int err, const char *fmt, ...);
-bool keeper_tell(struct keeper *k, __u32 type);	/* to continuumd; false: it has gone */
+bool keeper_tell(struct keeper *k, __u32 type);	/* message continuumd; false if it is gone */
 
-/** keeper_pty() - give this capsule a terminal */
+/* Give the capsule a terminal. */
 void keeper_pty(struct keeper *k, __u32 uid);
 
-/** keeper_ipc() - and an IPC namespace of its own, with a /dev/shm */
+/* Give the capsule its own IPC namespace and /dev/shm. */
 void keeper_ipc(struct keeper *k);
 
-/** keeper_read_loginuid() - Return: the keeper's login uid, or -1 if it has none */
+/* Return the keeper's login uid, or -1 if it has none. */
 __u32 keeper_read_loginuid(void);
 
 /**
@@ -68,21 +68,23 @@ bool keeper_confine(struct keeper *k, struct keeper_place *job);
  */
 long keeper_write_number(const char *path, long value);
 
-/* run.c: start a command.  standby.c: let a process land.  Both return when it is there */
+/* Start a command (run.c), or wait for a process to restore (standby.c).  Both set k->leader. */
 void keeper_run(struct keeper *k);
 void keeper_land(struct keeper *k);
-/** keeper_land_again() - the capsule is empty: another child of the same fork.  Returns when it is there, or cannot be */
+/* Reuse the empty capsule for another child of the same fork, if that is possible. */
 void keeper_land_again(struct keeper *k);
 /**
- * homefs_enter() - homefs.c: home's tree of files instead of this node's, for a process that is away
- * Return: the host's tree, a directory, or -1: the process is at home
+ * homefs_enter() - make the home node's file tree the capsule's root
+ * @k: the keeper; it exits on failure
+ *
+ * Return: A descriptor of the host's own root, or -1 if the process is at home.
  */
 int homefs_enter(struct keeper *k);
-/** keeper_begin() - main.c: PID 1 of a capsule, with its descriptors, becomes its keeper */
+/* Run as a capsule's keeper.  The caller is its PID 1 and has the keeper's descriptors. */
 __attribute__((noreturn)) void keeper_begin(struct keeper *k, bool land);
-/** keeper_zygote() - zygote.c: make keepers until continuumd ends */
+/* Create keepers until continuumd exits. */
 __attribute__((noreturn)) void keeper_zygote(struct keeper *k);
-/** keeper_mind() - supervise.c: until it has ended or left */
+/* Supervise the process until it exits or migrates away. */
 __attribute__((noreturn)) void keeper_mind(struct keeper *k);
 
 #endif /* KEEPER_KEEPER_H */

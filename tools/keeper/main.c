@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * main.c - PID 1 of a capsule
+ * Startup of the keeper, PID 1 of a capsule.
  *
- * keeper run | land | zygote, started by continuumd as keeper_proto.h says.  All
- * signals stay blocked; children are heard of through a signalfd.
+ * continuumd runs it as "keeper run|land|zygote"; see keeper_proto.h.  All signals stay blocked,
+ * and SIGCHLD is read from a signalfd.
  */
 #include "restorer/str.h"
 #include "keeper.h"
@@ -14,10 +14,10 @@
 
 #define FDS_WANTED	(1u << 20)
 
-/* one keeper a process; the restorer forgets it */
+/* One instance per process.  The restorer does not use it. */
 static struct keeper keeper;
 
-static void children_hear(struct keeper *k)
+static void open_signalfd(struct keeper *k)
 {
 	__u64 child = 1ull << (SIGCHLD - 1);
 	long fd;
@@ -28,7 +28,7 @@ static void children_hear(struct keeper *k)
 	k->sigfd = fd;
 }
 
-/* A limit of ours is a limit of what can be restored; the command gets its own. */
+/* The keeper's limits cap what it can restore.  The program gets its own limits later. */
 static void limits_raise(void)
 {
 	__u64 files[2] = { FDS_WANTED, FDS_WANTED }, limit[2];
@@ -44,7 +44,7 @@ static void limits_raise(void)
 	}
 }
 
-/* Its own view: children get a new time namespace, /proc and /dev/pts show what is ours. */
+/* Give children a new time namespace, and mount a private /proc and /dev/pts. */
 static void namespaces_enter(struct keeper *k)
 {
 	long ret = SYS(unshare, CLONE_NEWTIME);
@@ -57,7 +57,7 @@ static void namespaces_enter(struct keeper *k)
 	ret = SYS(mount, "proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, 0);
 	if (ret)
 		keeper_fail(k, -ret, "mount /proc");
-	/* Terminals keep their numbers when they move.  Where that cannot be, they are the node's. */
+	/* A private devpts lets ptys keep their numbers.  If this fails, the node's is used. */
 	SYS(mount, "devpts", "/dev/pts", "devpts", MS_NOSUID | MS_NOEXEC, "gid=5,mode=620,ptmxmode=666,max=1024");
 }
 
@@ -72,7 +72,7 @@ __attribute__((noreturn, used)) void keeper_main(unsigned long *stack)
 	if (stack[0] != 2 || (memcmp(argv[1], "run", 4) && memcmp(argv[1], "land", 5) &&
 			      memcmp(argv[1], "zygote", 7)))
 		keeper_fail(k, EINVAL, "usage: keeper run|land|zygote, started by continuumd");
-	/* clones of a zygote have all this from it */
+	/* Clones of the zygote inherit all of this. */
 	sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
 	SYS(rt_sigprocmask, SIG_SETMASK, &all, 0, 8);
 	limits_raise();
@@ -86,7 +86,7 @@ void keeper_begin(struct keeper *k, bool land)
 {
 	long ret;
 
-	children_hear(k);
+	open_signalfd(k);
 	namespaces_enter(k);
 	ret = SYS(setsid);
 	if (ret < 0)

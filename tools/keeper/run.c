@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * run.c - the keeper starts a command
+ * Starts a command in the capsule.
  *
- * The child makes itself ready, says so by closing nothing: it waits on a pipe
- * until the process is adopted, then execs; what goes wrong in it comes back
- * through a second pipe, which a successful exec closes.
+ * The child sets itself up, waits on a pipe until the module has adopted it, and then calls exec.
+ * It reports errors through a second pipe, which a successful exec closes.
  */
 #include "restorer/pty.h"
 #include "restorer/str.h"
@@ -14,12 +13,12 @@
 #include <linux/close_range.h>
 #include <linux/prctl.h>
 
-#define FDS_MAX		251		/* the memfd and the command's */
+#define FDS_MAX		251		/* the memfd and the command's descriptors */
 #define DEFAULT_PATH	"/usr/local/bin:/bin:/usr/bin"
 
 _Static_assert(offsetof(struct keeper_start, strings) == sizeof(struct keeper_start), "strings");
 
-/** struct order - what KEEPER_START asked for */
+/* A parsed KEEPER_START message. */
 struct order {
 	const struct keeper_start *start;
 	int fds[FDS_MAX];		/* the memfd first */
@@ -30,13 +29,13 @@ struct order {
 	int go[2], status[2];		/* pipes: to the child, from it */
 };
 
-/** struct child_error - what the child could not do */
+/* The child's error report. */
 struct child_error {
 	__s32 err;
 	char what[200];
 };
 
-/* ---- the order ---------------------------------------------------------------- */
+/* ---- the start request -------------------------------------------------------- */
 
 static void order_receive(struct keeper *k, struct order *o)
 {
@@ -54,7 +53,7 @@ static void order_receive(struct keeper *k, struct order *o)
 	do
 		n = SYS(recvmsg, KEEPER_SOCKET_FD, &msg, MSG_CMSG_CLOEXEC);
 	while (n == -EINTR);
-	if (n <= 0)			/* continuumd has gone */
+	if (n <= 0)			/* continuumd has exited */
 		sys_exit(1);
 	if (n != sizeof(m) || m.type != KEEPER_START || msg.controllen < sizeof(control.h) ||
 	    control.h.level != SOL_SOCKET || control.h.type != SCM_RIGHTS)
@@ -83,7 +82,7 @@ static void order_map(struct keeper *k, struct order *o)
 		keeper_fail(k, EBADMSG, "order: counts");
 }
 
-/* cwd, arguments, environment: pointers to each */
+/* Set up cwd, argv and envp from the strings. */
 static void order_strings(struct keeper *k, struct order *o)
 {
 	const struct keeper_start *s = o->start;
@@ -100,7 +99,7 @@ static void order_strings(struct keeper *k, struct order *o)
 	at += strlen(at) + 1;
 	for (i = 0; i < want - 1; i++) {
 		if (i == s->argc)
-			continue;	/* the NULL between */
+			continue;	/* argv's terminating NULL */
 		if (at >= end)
 			keeper_fail(k, EBADMSG, "order: strings");
 		o->argv[i] = (char *)at;
@@ -130,7 +129,7 @@ static long child_must(struct order *o, long ret, const char *what)
 	return ret;
 }
 
-/* above every number that the command has */
+/* Duplicate @fd above all of the command's descriptor numbers. */
 static int child_move(struct order *o, int fd)
 {
 	int least = 3;
@@ -153,7 +152,7 @@ static void child_fds(struct keeper *k, struct order *o)
 		o->fds[i + 1] = child_move(o, o->fds[i + 1]);
 	if (s->tty_fds)
 		tty = child_move(o, child_must(o, pty_slave(k->master, O_RDWR), "terminal"));
-	/* the exec closes all that is not placed now */
+	/* The exec closes every descriptor that is not installed below. */
 	child_must(o, SYS(close_range, 0, ~0u, CLOSE_RANGE_CLOEXEC), "descriptors");
 	for (i = 0; i < s->nfds; i++)
 		child_must(o, SYS(dup3, o->fds[i + 1], s->fds[i], 0), "descriptors");
@@ -198,7 +197,7 @@ static void child_drop_capabilities(struct order *o)
 	child_must(o, SYS(capset, &header, none), "capabilities");
 }
 
-/* The order matters: what needs root first; a change of uid from 0 drops all capabilities. */
+/* Do the steps that need root first, because leaving uid 0 drops all capabilities. */
 static void child_credentials(struct order *o)
 {
 	const struct keeper_start *s = o->start;
@@ -219,7 +218,7 @@ static void child_credentials(struct order *o)
 		child_fail(o, -(int)ret, "chdir %s", o->cwd);
 }
 
-/* a script without a first line of its own, as execvp(3) does it */
+/* Run a script that has no "#!" line with /bin/sh, as execvp(3) does. */
 static long child_script(struct order *o, const char *path)
 {
 	unsigned int argc = o->start->argc, i;
@@ -251,7 +250,7 @@ static const char *child_path(struct order *o)
 	return DEFAULT_PATH;
 }
 
-/* Return: why it is not running */
+/* Search PATH and exec.  Returns only on failure, with -errno. */
 static long child_exec(struct order *o)
 {
 	const char *name = o->argv[0], *p, *end;
@@ -278,7 +277,7 @@ static long child_exec(struct order *o)
 		}
 		if (ret != -ENOENT && ret != -ENOTDIR && ret != -EACCES && ret != -ENAMETOOLONG)
 			return ret;
-		if (ret == -EACCES)	/* remembered: something of that name is there */
+		if (ret == -EACCES)	/* report this rather than ENOENT */
 			first = ret;
 		if (!*end)
 			return first;
@@ -293,7 +292,7 @@ static __attribute__((noreturn)) void child_run(struct keeper *k, struct order *
 	child_fds(k, o);
 	child_credentials(o);
 	child_signals(o);
-	/* end of file: the keeper could not adopt us */
+	/* EOF means that the adoption failed. */
 	if (SYS(read, o->go[0], &byte, 1) != 1)
 		sys_exit(125);
 	child_fail(o, -(int)child_exec(o), "exec %s", o->argv[0]);
@@ -329,7 +328,7 @@ static void leader_clone(struct keeper *k, struct order *o)
 	SYS(setpgid, ret, ret);
 	SYS(close, o->go[0]);
 	SYS(close, o->status[1]);
-	/* who holds a copy of the command's descriptors decides how they travel */
+	/* Keep no copies: other holders of a file affect how the module migrates it. */
 	for (unsigned int i = 0; i < o->nfds; i++)
 		SYS(close, o->fds[i]);
 }
@@ -349,7 +348,7 @@ static void leader_adopt(struct keeper *k, struct order *o)
 	k->flags = q.flags;
 }
 
-/* the exec, or why not */
+/* Let the child exec, and report its error if that fails. */
 static void leader_await(struct keeper *k, struct order *o)
 {
 	struct child_error e;
@@ -372,7 +371,7 @@ static void terminal_make(struct keeper *k, const struct keeper_start *s)
 	keeper_pty(k, s->uid);
 	pty_size(k->master, s->rows, s->cols);
 	memcpy(&cflag, s->termios + 8, 4);
-	if (cflag)		/* all zero: the caller's terminal is none */
+	if (cflag)		/* all zeroes: the caller has no terminal */
 		pty_termios(k->slave, s->termios);
 }
 
@@ -399,6 +398,6 @@ void keeper_run(struct keeper *k)
 		pty_foreground(k->slave, k->leader);
 	leader_adopt(k, &o);
 	leader_await(k, &o);
-	if (!keeper_tell(k, KEEPER_STARTED))	/* and whoever asked was told that it failed */
+	if (!keeper_tell(k, KEEPER_STARTED))	/* the client has already seen a failure */
 		sys_exit(1);
 }

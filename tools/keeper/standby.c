@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * standby.c - the keeper waits for a process to land, and clones who builds it
+ * A standby keeper waits for an incoming process, then clones the restorer that rebuilds it.
  */
 #include "restorer/restore.h"
 #include "keeper.h"
 #include <asm/errno.h>
 
 #define NS		1000000000ll
-#define NICE_LANDING	(-20)
+#define NICE_RESTORE	(-20)
 #define KEEPER_DEVICE_PATH	"/proc/self/fd/5"	/* KEEPER_DEVICE_FD */
 
 static void clock_text(char *buf, size_t room, const char *name, __s64 off)
@@ -21,7 +21,7 @@ static void clock_text(char *buf, size_t room, const char *name, __s64 off)
 	text_format(buf, room, "%s %ld %ld\n", name, (long)s, (long)ns);
 }
 
-/* only before the first child */
+/* The offsets can be written only before the first child exists. */
 static void clocks_set(struct keeper *k, const struct ctm_land *land)
 {
 	char text[128];
@@ -83,7 +83,7 @@ void keeper_land(struct keeper *k)
 	int host = -1;
 	long ret;
 
-	if (!k->again)			/* continuumd counts keepers, not landings */
+	if (!k->again)			/* continuumd counts keepers, not restores */
 		keeper_tell(k, KEEPER_READY);
 	do
 		ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_LAND, &land);
@@ -92,8 +92,10 @@ void keeper_land(struct keeper *k)
 		sys_exit(0);
 	if (ret)
 		keeper_fail(k, -ret, "waiting for a landing");
-	/* The process stands still: what builds it goes first, until it gets its own nice. */
-	SYS(setpriority, 0, 0, NICE_LANDING);
+	/*
+	 * The process is frozen, so the restorer runs at top priority until it sets the real nice.
+	 */
+	SYS(setpriority, 0, 0, NICE_RESTORE);
 	k->landing = true;
 	k->gpid = land.gpid;
 	k->flags = land.flags;
@@ -122,7 +124,7 @@ void keeper_land_again(struct keeper *k)
 
 	if (!k->fork || k->gone || k->master >= 0)
 		return;
-	/* a file has one landing */
+	/* Each open file of the device serves one restore. */
 	fd = sys_open(KEEPER_DEVICE_PATH, O_RDWR | O_CLOEXEC);
 	if (fd < 0 || SYS(dup3, fd, KEEPER_DEVICE_FD, 0) < 0)
 		return;
