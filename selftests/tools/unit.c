@@ -154,33 +154,33 @@ static struct keeper_start *make_start(size_t *length)
 	return start;
 }
 
-#define expect_order(change, expected) do {				\
+#define expect_request(change, expected) do {				\
 	size_t length;							\
 	struct keeper_start *s = make_start(&length);			\
 									\
 	change;								\
-	CHECK(order_check(s, length) == (expected));			\
+	CHECK(start_request_check(s, length) == (expected));			\
 	free(s);							\
 } while (0)
 
-static void test_order(void)
+static void test_start_request(void)
 {
-	expect_order((void)0, 0);
-	expect_order(length--, -EINVAL);
-	expect_order(length = sizeof(*s) - 1, -EINVAL);
-	expect_order(s->bytes++, -EINVAL);
-	expect_order(s->argc = 3, -EINVAL);
-	expect_order(s->argc = 0, -EINVAL);
-	expect_order(s->envc = UINT32_MAX, -E2BIG);
-	expect_order(s->nfds = 251, -EINVAL);
-	expect_order(s->fds[0] = -1, -EINVAL);
-	expect_order(s->strings[s->bytes - 1] = 'x', -EINVAL);
-	expect_order(s->strings[0] = 'x', -EINVAL);
-	expect_order(s->nice = 20, -EINVAL);
-	expect_order(s->flags = 1u << 31, -EINVAL);
-	expect_order(s->tty_fds = 1, -EINVAL);
-	expect_order(s->flags = CTM_ADOPT_TTY, -EINVAL);
-	expect_order((s->flags = CTM_ADOPT_TTY, s->tty_fds = 7), 0);
+	expect_request((void)0, 0);
+	expect_request(length--, -EINVAL);
+	expect_request(length = sizeof(*s) - 1, -EINVAL);
+	expect_request(s->bytes++, -EINVAL);
+	expect_request(s->argc = 3, -EINVAL);
+	expect_request(s->argc = 0, -EINVAL);
+	expect_request(s->envc = UINT32_MAX, -E2BIG);
+	expect_request(s->nfds = 251, -EINVAL);
+	expect_request(s->fds[0] = -1, -EINVAL);
+	expect_request(s->strings[s->bytes - 1] = 'x', -EINVAL);
+	expect_request(s->strings[0] = 'x', -EINVAL);
+	expect_request(s->nice = 20, -EINVAL);
+	expect_request(s->flags = 1u << 31, -EINVAL);
+	expect_request(s->tty_fds = 1, -EINVAL);
+	expect_request(s->flags = CTM_ADOPT_TTY, -EINVAL);
+	expect_request((s->flags = CTM_ADOPT_TTY, s->tty_fds = 7), 0);
 }
 
 static void test_signals(void)
@@ -1176,7 +1176,7 @@ static const struct ktap_test tests[] = {
 	{ "base64", test_base64 },
 	{ "config", test_config },
 	{ "machine", test_machine },
-	{ "order", test_order },
+	{ "order", test_start_request },
 	{ "signals", test_signals },
 	{ "filter", test_filter },
 	{ "address", test_address },

@@ -164,7 +164,7 @@ static void write_output(struct session *s)
 /* Continue the process, in the foreground or the background. */
 static void resume(struct session *s)
 {
-	courier_send(SIGCONT, true);
+	signal_relay_send(SIGCONT, true);
 	if (!s->tty)
 		return;
 	tty_take(s->tty);
@@ -245,7 +245,7 @@ static void handle_signals(struct session *s)
 		} else if (sig == SIGTERM && !s->deputy->gpid && info.ssi_pid == 1) {
 			_exit(0);	/* a detached deputy must not delay a shutdown */
 		} else if (sig != SIGWINCH) {
-			courier_send(sig, info.ssi_code == SI_KERNEL);
+			signal_relay_send(sig, info.ssi_code == SI_KERNEL);
 		}
 	}
 }
@@ -391,7 +391,7 @@ int deputy_run(struct deputy *deputy)
 
 	deputy_block_signals();
 	s.signals = open_signals();
-	if (s.signals < 0 || courier_start(deputy->device, deputy->gpid) ||
+	if (s.signals < 0 || signal_relay_start(deputy->device, deputy->gpid) ||
 	    servers_start(deputy->device)) {
 		fprintf(stderr, "continuumctl: deputy: %s\n", strerror(errno));
 		return FAILED;

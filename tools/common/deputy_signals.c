@@ -47,7 +47,7 @@ static void *run(void *argument)
 	return NULL;
 }
 
-int courier_start(int device, uint64_t gpid)
+int signal_relay_start(int device, uint64_t gpid)
 {
 	sigset_t all, old;
 	pthread_t thread;
@@ -69,7 +69,7 @@ int courier_start(int device, uint64_t gpid)
 	return errno ? -1 : 0;
 }
 
-void courier_send(int sig, bool job)
+void signal_relay_send(int sig, bool job)
 {
 	unsigned char byte = (unsigned char)(sig | (job ? JOB : 0));
 

@@ -12,9 +12,9 @@
 #include <stdint.h>
 
 /* Start the thread.  If @gpid is 0, signals are dropped.  Returns 0, or -1 with errno. */
-int courier_start(int device, uint64_t gpid);
+int signal_relay_start(int device, uint64_t gpid);
 
 /* Queue a signal without blocking.  If @job, send it to the process group, like a terminal. */
-void courier_send(int sig, bool job);
+void signal_relay_send(int sig, bool job);
 
 #endif /* COMMON_DEPUTY_SIGNALS_H */

@@ -22,7 +22,8 @@
  * KEEPER_FAILED with an errno.
  *
  * "land" (a standby keeper): The keeper mounts /proc, sends KEEPER_READY and waits in
- * CTM_IOC_LAND.  When a process arrives it sends KEEPER_LANDING, so that continuumd can replace it.
+ * CTM_IOC_LAND.  When a process arrives it sends KEEPER_RESTORING, so that continuumd can replace
+ * it.
  *
  * In both modes the keeper then supervises the process until it exits or migrates away.  The
  * keeper then exits, or restores another child of the same fork without telling continuumd.
@@ -55,8 +56,8 @@ enum keeper_msg_type {
 	KEEPER_STARTED	= 2,	/* from the keeper: gpid */
 	KEEPER_FAILED	= 3,	/* error (positive errno), text */
 	KEEPER_READY	= 4,
-	KEEPER_LANDING	= 5,	/* gpid */
-	KEEPER_LANDED	= 6,	/* gpid */
+	KEEPER_RESTORING = 5,	/* gpid */
+	KEEPER_RESTORED	= 6,	/* gpid */
 	/*
 	 * To the zygote.  @error is the mode: 0 for "run", 1 for "land".  The KEEPER_MAKE_FDS
 	 * descriptors are the keeper's fds 3 to 5 and the directory of its own cgroup.

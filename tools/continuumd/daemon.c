@@ -120,7 +120,7 @@ static int reload(char *error, size_t room)
 	fresh.port = daemon_state.config.port;
 	daemon_state.config = fresh;
 	result = apply_restrictions(&fresh, error, room) ?: node_reload(&daemon_state.config, error, room);
-	landers_keep(&daemon_state.config);
+	standby_configure(&daemon_state.config);
 	return result;
 }
 
@@ -128,7 +128,7 @@ static void finish_if_quiet(void)
 {
 	struct daemon_reply reply = { 0 };
 
-	if (!daemon_state.stopping || landers_waiting())
+	if (!daemon_state.stopping || standby_count())
 		return;
 	if (daemon_state.stopper)
 		client_answer(daemon_state.stopper, &reply, -1);
@@ -147,7 +147,7 @@ static void stop_standby_and_finish(void)
 {
 	daemon_state.stopping = true;
 	notify("STOPPING=1");
-	landers_stop();
+	standby_stop();
 	daemon_state.stop_timer.expired = stop_late;
 	timer_set(&daemon_state.stop_timer, STOP_MS);
 	finish_if_quiet();
@@ -156,7 +156,7 @@ static void stop_standby_and_finish(void)
 /* If processes remain, node_down() lists them, and the node stays up for the next daemon. */
 static void finish_terminating(void)
 {
-	unsigned int away = node_away();
+	unsigned int away = node_count_remote();
 	char error[256];
 
 	/* Processes on remote hosts need this node for their terminals and files. */
@@ -454,7 +454,7 @@ static int serve(void)
 		notify_failed(error);
 		return 1;
 	}
-	landers_keep(&daemon_state.config);
+	standby_configure(&daemon_state.config);
 	notify("READY=1");
 	daemon_state.watchdog.expired = tell_watchdog;
 	if (notify_watchdog_ms())

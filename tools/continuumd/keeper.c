@@ -382,7 +382,7 @@ int keeper_dismiss(struct keeper *keeper)
 	return result;
 }
 
-void keeper_hear(struct keeper *keeper)
+void keeper_read_messages(struct keeper *keeper)
 {
 	while (keeper->source.fd >= 0) {
 		char byte;
@@ -411,7 +411,7 @@ bool keeper_reaped(pid_t pid)
 	if (!keeper)
 		return false;
 	*at = keeper->next;
-	keeper_hear(keeper);
+	keeper_read_messages(keeper);
 	hang_up(keeper);
 	capsule_remove(keeper->capsule);
 	if (keeper->owner)

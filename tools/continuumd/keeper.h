@@ -58,7 +58,7 @@ void keeper_kill(struct keeper *keeper);
  */
 int keeper_dismiss(struct keeper *keeper);
 /* Pass the keeper's pending messages to its owner now. */
-void keeper_hear(struct keeper *keeper);
+void keeper_read_messages(struct keeper *keeper);
 
 /* Stop the zygote.  Existing keepers keep running. */
 void keepers_end(void);

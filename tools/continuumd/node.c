@@ -354,7 +354,7 @@ int node_down(char *error, size_t room)
 	return result;
 }
 
-unsigned int node_away(void)
+unsigned int node_count_remote(void)
 {
 	char error[256];
 	struct netlink *nl = connect_kernel(error, sizeof(error));

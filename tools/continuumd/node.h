@@ -44,6 +44,6 @@ int node_join(const struct address *address, char *error, size_t room);
 int node_down(char *error, size_t room);
 
 /* Count this node's own processes that run on remote hosts.  Returns 0 on error. */
-unsigned int node_away(void);
+unsigned int node_count_remote(void);
 
 #endif /* CONTINUUMD_NODE_H */

@@ -79,13 +79,13 @@ static void pool_emptied(void)
 
 static void handle_message(struct keeper *keeper, const struct keeper_msg *message)
 {
-	if (message->type == KEEPER_LANDING || message->type == KEEPER_LANDED)
+	if (message->type == KEEPER_RESTORING || message->type == KEEPER_RESTORED)
 		pool.last_restore = loop_now_ms();
 	switch (message->type) {
 	case KEEPER_READY:
 		pool.retry_ms = 0;
 		return;
-	case KEEPER_LANDING:
+	case KEEPER_RESTORING:
 		if (!pool_remove(keeper) || pool.retry_ms)
 			return;
 		if (!pool.count)
@@ -95,7 +95,7 @@ static void handle_message(struct keeper *keeper, const struct keeper_msg *messa
 		else
 			timer_set(&pool.timer, RESTORE_MS);
 		return;
-	case KEEPER_LANDED:
+	case KEEPER_RESTORED:
 		if (!pool.retry_ms && pool.count < pool.wanted)
 			timer_set(&pool.timer, REFILL_MS);
 		return;
@@ -146,7 +146,7 @@ static void dismiss(struct keeper *keeper)
 
 	if (!result || result == -EBUSY)
 		return;
-	keeper_hear(keeper);
+	keeper_read_messages(keeper);
 	if (is_waiting(keeper))
 		keeper_kill(keeper);
 }
@@ -174,7 +174,7 @@ static void end_burst(struct timer *timer)
 	pool_trim();
 }
 
-void landers_keep(const struct config *config)
+void standby_configure(const struct config *config)
 {
 	pool.config = config;
 	pool.wanted = config->spare_landers;
@@ -184,7 +184,7 @@ void landers_keep(const struct config *config)
 	pool_fill();
 }
 
-void landers_stop(void)
+void standby_stop(void)
 {
 	pool.wanted = 0;
 	pool.extra = 0;
@@ -193,7 +193,7 @@ void landers_stop(void)
 	pool_trim();
 }
 
-unsigned int landers_waiting(void)
+unsigned int standby_count(void)
 {
 	return pool.count;
 }

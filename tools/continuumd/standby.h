@@ -11,12 +11,12 @@
 #include "common/config.h"
 
 /* Keep config->spare_landers standby keepers ready.  @config must stay valid. */
-void landers_keep(const struct config *config);
+void standby_configure(const struct config *config);
 
 /* Stop the waiting keepers.  Those that have a process keep running. */
-void landers_stop(void);
+void standby_stop(void);
 
 /* Count the standby keepers.  Stopped ones count until they are reaped. */
-unsigned int landers_waiting(void);
+unsigned int standby_count(void);
 
 #endif /* CONTINUUMD_STANDBY_H */

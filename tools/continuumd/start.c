@@ -153,19 +153,19 @@ static void timed_out(struct timer *timer)
 }
 
 /* Append the log's descriptors to the client's.  Return 0 or -errno. */
-static int add_log(struct start *start, unsigned int log_fds, struct order *order, struct request *request)
+static int add_log(struct start *start, unsigned int log_fds, struct start_request *req, struct request *request)
 {
 	for (int fd = 1; fd <= 2; fd++) {
 		int copy;
 
 		if (!(log_fds & (1u << fd)))
 			continue;
-		if (order->start->nfds == 250 || request->count == CLIENT_FDS_MAX)
+		if (req->start->nfds == 250 || request->count == CLIENT_FDS_MAX)
 			return -EMFILE;
 		copy = fcntl(start->log.fd, F_DUPFD_CLOEXEC, 3);
 		if (copy < 0)
 			return -errno;
-		order->start->fds[order->start->nfds++] = fd;
+		req->start->fds[req->start->nfds++] = fd;
 		request->fds[request->count++] = copy;
 	}
 	return 0;
@@ -179,17 +179,17 @@ static unsigned int log_fds_of(const struct client *client)
 /* Replace the client's memfd, request->fds[0], by one with the client's real credentials. */
 static int rewrite_request(struct start *start, const struct client *client, struct request *request)
 {
-	struct order order;
-	int result = request->count ? order_read(request->fds[0], request->count - 1, &order) : -EINVAL;
+	struct start_request req;
+	int result = request->count ? start_request_read(request->fds[0], request->count - 1, &req) : -EINVAL;
 
 	if (result)
 		return result;
-	order_set_owner(&order, client);
-	if (!(order.start->flags & CTM_ADOPT_HOMEFS) != !(start->flags & DAEMON_HOMEFS))
+	start_request_set_owner(&req, client);
+	if (!(req.start->flags & CTM_ADOPT_HOMEFS) != !(start->flags & DAEMON_HOMEFS))
 		result = -EINVAL;
 	else
-		result = add_log(start, log_fds_of(client), &order, request) ?: order_memfd(&order);
-	order_free(&order);
+		result = add_log(start, log_fds_of(client), &req, request) ?: start_request_memfd(&req);
+	start_request_free(&req);
 	if (result < 0)
 		return result;
 	request->fds[0] = result;

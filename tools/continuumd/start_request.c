@@ -46,7 +46,7 @@ static int check_descriptors(const struct keeper_start *start)
 	return 0;
 }
 
-int order_check(const struct keeper_start *start, size_t length)
+int start_request_check(const struct keeper_start *start, size_t length)
 {
 	if (length < sizeof(*start) || start->size != sizeof(*start))
 		return -EINVAL;
@@ -83,7 +83,7 @@ static int read_all(int fd, void *buffer, size_t length)
 	return 0;
 }
 
-int order_read(int memfd, unsigned int fds, struct order *order)
+int start_request_read(int memfd, unsigned int fds, struct start_request *req)
 {
 	struct stat st;
 	int seals = fcntl(memfd, F_GET_SEALS);
@@ -92,28 +92,28 @@ int order_read(int memfd, unsigned int fds, struct order *order)
 	/* Only a memfd has seals, so reading it cannot block. */
 	if (seals < 0 || (seals & NEEDED_SEALS) != NEEDED_SEALS || fstat(memfd, &st))
 		return -EINVAL;
-	if (st.st_size < (off_t)sizeof(*order->start))
+	if (st.st_size < (off_t)sizeof(*req->start))
 		return -EINVAL;
 	if (st.st_size > KEEPER_MSG_MAX)
 		return -E2BIG;
-	order->length = (size_t)st.st_size;
-	order->start = malloc(order->length);
-	if (!order->start)
+	req->length = (size_t)st.st_size;
+	req->start = malloc(req->length);
+	if (!req->start)
 		return -ENOMEM;
-	result = read_all(memfd, order->start, order->length);
+	result = read_all(memfd, req->start, req->length);
 	if (!result)
-		result = order_check(order->start, order->length);
-	if (!result && order->start->nfds != fds)
+		result = start_request_check(req->start, req->length);
+	if (!result && req->start->nfds != fds)
 		result = -EINVAL;
 	if (result)
-		order_free(order);
+		start_request_free(req);
 	return result;
 }
 
-void order_set_owner(struct order *order, const struct client *client)
+void start_request_set_owner(struct start_request *req, const struct client *client)
 {
 	const struct ctm_origin *origin = &client->origin;
-	struct keeper_start *start = order->start;
+	struct keeper_start *start = req->start;
 
 	start->origin = *origin;
 	start->uid = client->peer.uid;
@@ -131,15 +131,15 @@ void order_set_owner(struct order *order, const struct client *client)
 	}
 }
 
-int order_memfd(const struct order *order)
+int start_request_memfd(const struct start_request *req)
 {
 	int fd = memfd_create("continuum-start", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 	int result;
 
 	if (fd < 0)
 		return -errno;
-	for (size_t done = 0; done < order->length;) {
-		ssize_t put = write(fd, (char *)order->start + done, order->length - done);
+	for (size_t done = 0; done < req->length;) {
+		ssize_t put = write(fd, (char *)req->start + done, req->length - done);
 
 		if (put < 0 && errno == EINTR)
 			continue;
@@ -158,8 +158,8 @@ err_close:
 	return result;
 }
 
-void order_free(struct order *order)
+void start_request_free(struct start_request *req)
 {
-	free(order->start);
-	order->start = NULL;
+	free(req->start);
+	req->start = NULL;
 }

@@ -11,23 +11,23 @@
 #include "client.h"
 
 /* Release with start_request_free(). */
-struct order {
+struct start_request {
 	struct keeper_start *start;
 	size_t length;
 };
 
 /* Read and validate @memfd, which must be sealed.  @fds descriptors came with it. */
-int order_read(int memfd, unsigned int fds, struct order *order);
+int start_request_read(int memfd, unsigned int fds, struct start_request *req);
 
 /* Validate all lengths and values.  Returns 0, -EINVAL or -E2BIG. */
-int order_check(const struct keeper_start *start, size_t length);
+int start_request_check(const struct keeper_start *start, size_t length);
 
 /* Set the client's credentials, and cap the limits and priority at the client's own. */
-void order_set_owner(struct order *order, const struct client *client);
+void start_request_set_owner(struct start_request *req, const struct client *client);
 
 /* Write the request to a new sealed memfd.  Returns the descriptor or -errno. */
-int order_memfd(const struct order *order);
+int start_request_memfd(const struct start_request *req);
 
-void order_free(struct order *order);
+void start_request_free(struct start_request *req);
 
 #endif /* CONTINUUMD_START_REQUEST_H */

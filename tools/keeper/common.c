@@ -28,7 +28,7 @@ void keeper_fail(struct keeper *k, int err, const char *fmt, ...)
 	va_end(ap);
 	if (err)
 		text_format(m.text + at, sizeof(m.text) - at, ": %s", text_errno(err));
-	if (k->landing) {
+	if (k->restoring) {
 		text_format(f.reason, sizeof(f.reason), "keeper: %s", m.text);
 		SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_LAND_FAIL, &f);
 	}

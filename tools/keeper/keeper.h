@@ -27,7 +27,7 @@ struct keeper {
 	__u64 cpu_before;	/* ns of CPU time used by the capsule's earlier processes */
 	__u32 flags;		/* CTM_ADOPT_* */
 	__u32 loginuid;		/* its own, which the job inherits */
-	bool landing;		/* a restore is in progress and not yet committed */
+	bool restoring;		/* a restore is in progress and not yet committed */
 	bool leader_ended;
 	bool again;		/* reused for another child; continuumd knows only the first */
 	bool gone;		/* the device reported a hangup */
@@ -70,9 +70,9 @@ long keeper_write_number(const char *path, long value);
 
 /* Start a command (run.c), or wait for a process to restore (standby.c).  Both set k->leader. */
 void keeper_run(struct keeper *k);
-void keeper_land(struct keeper *k);
+void keeper_standby(struct keeper *k);
 /* Reuse the empty capsule for another child of the same fork, if that is possible. */
-void keeper_land_again(struct keeper *k);
+void keeper_standby_again(struct keeper *k);
 /**
  * homefs_enter() - make the home node's file tree the capsule's root
  * @k: the keeper; it exits on failure
@@ -85,6 +85,6 @@ __attribute__((noreturn)) void keeper_begin(struct keeper *k, bool land);
 /* Create keepers until continuumd exits. */
 __attribute__((noreturn)) void keeper_zygote(struct keeper *k);
 /* Supervise the process until it exits or migrates away. */
-__attribute__((noreturn)) void keeper_mind(struct keeper *k);
+__attribute__((noreturn)) void keeper_supervise(struct keeper *k);
 
 #endif /* KEEPER_KEEPER_H */

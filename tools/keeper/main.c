@@ -92,8 +92,8 @@ void keeper_begin(struct keeper *k, bool land)
 	if (ret < 0)
 		keeper_fail(k, -ret, "session");
 	if (land)
-		keeper_land(k);
+		keeper_standby(k);
 	else
 		keeper_run(k);
-	keeper_mind(k);
+	keeper_supervise(k);
 }

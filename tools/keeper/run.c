@@ -19,7 +19,7 @@
 _Static_assert(offsetof(struct keeper_start, strings) == sizeof(struct keeper_start), "strings");
 
 /* A parsed KEEPER_START message. */
-struct order {
+struct start_request {
 	const struct keeper_start *start;
 	int fds[FDS_MAX];		/* the memfd first */
 	unsigned int nfds;
@@ -37,7 +37,7 @@ struct child_error {
 
 /* ---- the start request -------------------------------------------------------- */
 
-static void order_receive(struct keeper *k, struct order *o)
+static void start_request_receive(struct keeper *k, struct start_request *req)
 {
 	struct keeper_msg m;
 	union {
@@ -58,34 +58,34 @@ static void order_receive(struct keeper *k, struct order *o)
 	if (n != sizeof(m) || m.type != KEEPER_START || msg.controllen < sizeof(control.h) ||
 	    control.h.level != SOL_SOCKET || control.h.type != SCM_RIGHTS)
 		keeper_fail(k, EBADMSG, "order");
-	o->nfds = (control.h.len - sizeof(control.h)) / sizeof(int);
-	if (!o->nfds || o->nfds > FDS_MAX)
-		keeper_fail(k, EBADMSG, "order: %u descriptors", o->nfds);
-	memcpy(o->fds, &control.h + 1, o->nfds * sizeof(int));
+	req->nfds = (control.h.len - sizeof(control.h)) / sizeof(int);
+	if (!req->nfds || req->nfds > FDS_MAX)
+		keeper_fail(k, EBADMSG, "order: %u descriptors", req->nfds);
+	memcpy(req->fds, &control.h + 1, req->nfds * sizeof(int));
 }
 
-static void order_map(struct keeper *k, struct order *o)
+static void start_request_map(struct keeper *k, struct start_request *req)
 {
 	struct stat st;
-	long ret = SYS(fstat, o->fds[0], &st), at;
+	long ret = SYS(fstat, req->fds[0], &st), at;
 	const struct keeper_start *s;
 
 	if (ret || st.st_size < (long)sizeof(*s) || st.st_size > KEEPER_MSG_MAX * 8l)
 		keeper_fail(k, EBADMSG, "order: size");
-	at = sys_mmap(0, st.st_size, PROT_READ, MAP_PRIVATE, o->fds[0], 0);
+	at = sys_mmap(0, st.st_size, PROT_READ, MAP_PRIVATE, req->fds[0], 0);
 	if (sys_failed(at))
 		keeper_fail(k, -at, "order: map");
-	o->start = s = (const void *)at;
+	req->start = s = (const void *)at;
 	if (s->size != sizeof(*s) || s->bytes > st.st_size - sizeof(*s) || !s->bytes ||
-	    s->strings[s->bytes - 1] || s->nfds != o->nfds - 1 || s->ngroups > KEEPER_GROUPS_MAX ||
+	    s->strings[s->bytes - 1] || s->nfds != req->nfds - 1 || s->ngroups > KEEPER_GROUPS_MAX ||
 	    !s->argc || s->argc > s->bytes || s->envc > s->bytes)
 		keeper_fail(k, EBADMSG, "order: counts");
 }
 
 /* Set up cwd, argv and envp from the strings. */
-static void order_strings(struct keeper *k, struct order *o)
+static void start_request_strings(struct keeper *k, struct start_request *req)
 {
-	const struct keeper_start *s = o->start;
+	const struct keeper_start *s = req->start;
 	size_t want = s->argc + s->envc + 2, i;
 	const char *at = s->strings, *end = at + s->bytes;
 	long table = sys_mmap(0, want * sizeof(char *), PROT_READ | PROT_WRITE,
@@ -93,16 +93,16 @@ static void order_strings(struct keeper *k, struct order *o)
 
 	if (sys_failed(table))
 		keeper_fail(k, -table, "order: memory");
-	o->cwd = at;
-	o->argv = (char **)table;
-	o->envp = o->argv + s->argc + 1;
+	req->cwd = at;
+	req->argv = (char **)table;
+	req->envp = req->argv + s->argc + 1;
 	at += strlen(at) + 1;
 	for (i = 0; i < want - 1; i++) {
 		if (i == s->argc)
 			continue;	/* argv's terminating NULL */
 		if (at >= end)
 			keeper_fail(k, EBADMSG, "order: strings");
-		o->argv[i] = (char *)at;
+		req->argv[i] = (char *)at;
 		at += strlen(at) + 1;
 	}
 }
@@ -110,7 +110,7 @@ static void order_strings(struct keeper *k, struct order *o)
 /* ---- the child ---------------------------------------------------------------- */
 
 static __attribute__((noreturn, format(printf, 3, 4)))
-void child_fail(struct order *o, int err, const char *fmt, ...)
+void child_fail(struct start_request *req, int err, const char *fmt, ...)
 {
 	struct child_error e = { .err = err };
 	va_list ap;
@@ -118,50 +118,50 @@ void child_fail(struct order *o, int err, const char *fmt, ...)
 	va_start(ap, fmt);
 	text_vformat(e.what, sizeof(e.what), fmt, ap);
 	va_end(ap);
-	SYS(write, o->status[1], &e, sizeof(e));
+	SYS(write, req->status[1], &e, sizeof(e));
 	sys_exit(126);
 }
 
-static long child_must(struct order *o, long ret, const char *what)
+static long child_must(struct start_request *req, long ret, const char *what)
 {
 	if (sys_failed(ret))
-		child_fail(o, -(int)ret, "%s", what);
+		child_fail(req, -(int)ret, "%s", what);
 	return ret;
 }
 
 /* Duplicate @fd above all of the command's descriptor numbers. */
-static int child_move(struct order *o, int fd)
+static int child_move(struct start_request *req, int fd)
 {
 	int least = 3;
 
-	for (unsigned int i = 0; i < o->start->nfds; i++)
-		if (o->start->fds[i] >= least)
-			least = o->start->fds[i] + 1;
-	return child_must(o, SYS(fcntl, fd, F_DUPFD_CLOEXEC, least), "descriptors");
+	for (unsigned int i = 0; i < req->start->nfds; i++)
+		if (req->start->fds[i] >= least)
+			least = req->start->fds[i] + 1;
+	return child_must(req, SYS(fcntl, fd, F_DUPFD_CLOEXEC, least), "descriptors");
 }
 
-static void child_fds(struct keeper *k, struct order *o)
+static void child_fds(struct keeper *k, struct start_request *req)
 {
-	const struct keeper_start *s = o->start;
-	int status = child_move(o, o->status[1]), go = child_move(o, o->go[0]), tty = -1;
+	const struct keeper_start *s = req->start;
+	int status = child_move(req, req->status[1]), go = child_move(req, req->go[0]), tty = -1;
 	unsigned int i;
 
-	o->status[1] = status;
-	o->go[0] = go;
+	req->status[1] = status;
+	req->go[0] = go;
 	for (i = 0; i < s->nfds; i++)
-		o->fds[i + 1] = child_move(o, o->fds[i + 1]);
+		req->fds[i + 1] = child_move(req, req->fds[i + 1]);
 	if (s->tty_fds)
-		tty = child_move(o, child_must(o, pty_slave(k->master, O_RDWR), "terminal"));
+		tty = child_move(req, child_must(req, pty_slave(k->master, O_RDWR), "terminal"));
 	/* The exec closes every descriptor that is not installed below. */
-	child_must(o, SYS(close_range, 0, ~0u, CLOSE_RANGE_CLOEXEC), "descriptors");
+	child_must(req, SYS(close_range, 0, ~0u, CLOSE_RANGE_CLOEXEC), "descriptors");
 	for (i = 0; i < s->nfds; i++)
-		child_must(o, SYS(dup3, o->fds[i + 1], s->fds[i], 0), "descriptors");
+		child_must(req, SYS(dup3, req->fds[i + 1], s->fds[i], 0), "descriptors");
 	for (i = 0; i < 3; i++)
 		if (s->tty_fds >> i & 1)
-			child_must(o, SYS(dup3, tty, i, 0), "descriptors");
+			child_must(req, SYS(dup3, tty, i, 0), "descriptors");
 }
 
-static void child_signals(struct order *o)
+static void child_signals(struct start_request *req)
 {
 	struct sigaction act = { .sa_handler = SIG_DFL };
 	__u64 none = 0;
@@ -170,58 +170,58 @@ static void child_signals(struct order *o)
 	for (sig = 1; sig <= 64; sig++)
 		if (sig != SIGKILL && sig != SIGSTOP)
 			SYS(rt_sigaction, sig, &act, 0, 8);
-	child_must(o, SYS(rt_sigprocmask, SIG_SETMASK, &none, 0, 8), "signal mask");
+	child_must(req, SYS(rt_sigprocmask, SIG_SETMASK, &none, 0, 8), "signal mask");
 }
 
-static void child_restrict(struct order *o)
+static void child_restrict(struct start_request *req)
 {
-	const struct ctm_origin *origin = &o->start->origin;
+	const struct ctm_origin *origin = &req->start->origin;
 
-	child_must(o, keeper_write_number("/proc/self/oom_score_adj", origin->oom_score_adj), "oom_score_adj");
+	child_must(req, keeper_write_number("/proc/self/oom_score_adj", origin->oom_score_adj), "oom_score_adj");
 	for (unsigned int cap = 0; cap < 64; cap++) {
 		long ret = origin->cap_bset >> cap & 1 ? 0 : sys_prctl(PR_CAPBSET_DROP, cap, 0, 0, 0);
 
 		if (ret == -EINVAL)	/* beyond the last capability */
 			break;
-		child_must(o, ret, "bounding set");
+		child_must(req, ret, "bounding set");
 	}
-	child_must(o, sys_prctl(PR_SET_SECUREBITS, origin->securebits, 0, 0, 0), "securebits");
+	child_must(req, sys_prctl(PR_SET_SECUREBITS, origin->securebits, 0, 0, 0), "securebits");
 }
 
 /* With SECBIT_NO_SETUID_FIXUP the change of uid has dropped nothing. */
-static void child_drop_capabilities(struct order *o)
+static void child_drop_capabilities(struct start_request *req)
 {
 	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
 	struct __user_cap_data_struct none[2] = { 0 };
 
-	child_must(o, SYS(capset, &header, none), "capabilities");
+	child_must(req, SYS(capset, &header, none), "capabilities");
 }
 
 /* Do the steps that need root first, because leaving uid 0 drops all capabilities. */
-static void child_credentials(struct order *o)
+static void child_credentials(struct start_request *req)
 {
-	const struct keeper_start *s = o->start;
+	const struct keeper_start *s = req->start;
 	long ret;
 
 	for (int i = 0; i < 16; i++)
-		child_must(o, SYS(prlimit64, 0, i, &s->rlimits[i], 0), "resource limits");
-	child_must(o, SYS(setpriority, 0, 0, s->nice), "nice");
+		child_must(req, SYS(prlimit64, 0, i, &s->rlimits[i], 0), "resource limits");
+	child_must(req, SYS(setpriority, 0, 0, s->nice), "nice");
 	SYS(umask, s->umask & 0777);
-	child_restrict(o);
-	child_must(o, SYS(setgroups, s->ngroups, s->groups), "groups");
-	child_must(o, SYS(setresgid, s->gid, s->gid, s->gid), "gid");
-	child_must(o, SYS(setresuid, s->uid, s->uid, s->uid), "uid");
+	child_restrict(req);
+	child_must(req, SYS(setgroups, s->ngroups, s->groups), "groups");
+	child_must(req, SYS(setresgid, s->gid, s->gid, s->gid), "gid");
+	child_must(req, SYS(setresuid, s->uid, s->uid, s->uid), "uid");
 	if (s->uid)
-		child_drop_capabilities(o);
-	ret = SYS(chdir, o->cwd);
+		child_drop_capabilities(req);
+	ret = SYS(chdir, req->cwd);
 	if (ret)
-		child_fail(o, -(int)ret, "chdir %s", o->cwd);
+		child_fail(req, -(int)ret, "chdir %s", req->cwd);
 }
 
 /* Run a script that has no "#!" line with /bin/sh, as execvp(3) does. */
-static long child_script(struct order *o, const char *path)
+static long child_script(struct start_request *req, const char *path)
 {
-	unsigned int argc = o->start->argc, i;
+	unsigned int argc = req->start->argc, i;
 	long table = sys_mmap(0, (argc + 2) * sizeof(char *), PROT_READ | PROT_WRITE,
 			      MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	char **argv = (char **)table;
@@ -231,38 +231,38 @@ static long child_script(struct order *o, const char *path)
 	argv[0] = (char *)"/bin/sh";
 	argv[1] = (char *)path;
 	for (i = 1; i < argc; i++)
-		argv[i + 1] = o->argv[i];
-	return SYS(execve, argv[0], argv, o->envp);
+		argv[i + 1] = req->argv[i];
+	return SYS(execve, argv[0], argv, req->envp);
 }
 
-static long child_try(struct order *o, const char *path)
+static long child_try(struct start_request *req, const char *path)
 {
-	long ret = SYS(execve, path, o->argv, o->envp);
+	long ret = SYS(execve, path, req->argv, req->envp);
 
-	return ret == -ENOEXEC ? child_script(o, path) : ret;
+	return ret == -ENOEXEC ? child_script(req, path) : ret;
 }
 
-static const char *child_path(struct order *o)
+static const char *child_path(struct start_request *req)
 {
-	for (char **e = o->envp; *e; e++)
+	for (char **e = req->envp; *e; e++)
 		if (!memcmp(*e, "PATH=", 5))
 			return *e + 5;
 	return DEFAULT_PATH;
 }
 
 /* Search PATH and exec.  Returns only on failure, with -errno. */
-static long child_exec(struct order *o)
+static long child_exec(struct start_request *req)
 {
-	const char *name = o->argv[0], *p, *end;
+	const char *name = req->argv[0], *p, *end;
 	char path[CTM_PATH_MAX];
 	long ret, first = -ENOENT;
 
 	for (p = name; *p; p++)
 		if (*p == '/')
-			return child_try(o, name);
+			return child_try(req, name);
 	if (!*name)
 		return -ENOENT;
-	for (p = child_path(o); ; p = end + 1) {
+	for (p = child_path(req); ; p = end + 1) {
 		size_t len;
 
 		for (end = p; *end && *end != ':'; end++)
@@ -273,7 +273,7 @@ static long child_exec(struct order *o)
 		} else {
 			memcpy(path, p, len);
 			text_format(path + len, sizeof(path) - len, "%s%s", len ? "/" : "./", name);
-			ret = child_try(o, path);
+			ret = child_try(req, path);
 		}
 		if (ret != -ENOENT && ret != -ENOTDIR && ret != -EACCES && ret != -ENAMETOOLONG)
 			return ret;
@@ -284,18 +284,18 @@ static long child_exec(struct order *o)
 	}
 }
 
-static __attribute__((noreturn)) void child_run(struct keeper *k, struct order *o)
+static __attribute__((noreturn)) void child_run(struct keeper *k, struct start_request *req)
 {
 	char byte;
 
 	SYS(setpgid, 0, 0);
-	child_fds(k, o);
-	child_credentials(o);
-	child_signals(o);
+	child_fds(k, req);
+	child_credentials(req);
+	child_signals(req);
 	/* EOF means that the adoption failed. */
-	if (SYS(read, o->go[0], &byte, 1) != 1)
+	if (SYS(read, req->go[0], &byte, 1) != 1)
 		sys_exit(125);
-	child_fail(o, -(int)child_exec(o), "exec %s", o->argv[0]);
+	child_fail(req, -(int)child_exec(req), "exec %s", req->argv[0]);
 }
 
 /* ---- the keeper ---------------------------------------------------------------- */
@@ -308,7 +308,7 @@ static void pipe_make(struct keeper *k, int *fds)
 		keeper_fail(k, -ret, "pipe");
 }
 
-static void leader_clone(struct keeper *k, struct order *o)
+static void leader_clone(struct keeper *k, struct start_request *req)
 {
 	struct clone_args args = {
 		.flags = CLONE_INTO_CGROUP,
@@ -317,28 +317,28 @@ static void leader_clone(struct keeper *k, struct order *o)
 	};
 	long ret;
 
-	pipe_make(k, o->go);
-	pipe_make(k, o->status);
+	pipe_make(k, req->go);
+	pipe_make(k, req->status);
 	ret = SYS(clone3, &args, sizeof(args));
 	if (!ret)
-		child_run(k, o);
+		child_run(k, req);
 	if (ret < 0)
 		keeper_fail(k, -ret, "clone");
 	k->leader = ret;
 	SYS(setpgid, ret, ret);
-	SYS(close, o->go[0]);
-	SYS(close, o->status[1]);
+	SYS(close, req->go[0]);
+	SYS(close, req->status[1]);
 	/* Keep no copies: other holders of a file affect how the module migrates it. */
-	for (unsigned int i = 0; i < o->nfds; i++)
-		SYS(close, o->fds[i]);
+	for (unsigned int i = 0; i < req->nfds; i++)
+		SYS(close, req->fds[i]);
 }
 
-static void leader_adopt(struct keeper *k, struct order *o)
+static void leader_adopt(struct keeper *k, struct start_request *req)
 {
 	struct ctm_adopt q = {
-		.size = sizeof(q), .flags = o->start->flags, .pid = k->leader,
-		.cgroup_fd = KEEPER_CGROUP_FD, .ttl = o->start->ttl, .lease_ms = o->start->lease_ms,
-		.confinement = o->place.caller,
+		.size = sizeof(q), .flags = req->start->flags, .pid = k->leader,
+		.cgroup_fd = KEEPER_CGROUP_FD, .ttl = req->start->ttl, .lease_ms = req->start->lease_ms,
+		.confinement = req->place.caller,
 	};
 	long ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_ADOPT, &q);
 
@@ -349,17 +349,17 @@ static void leader_adopt(struct keeper *k, struct order *o)
 }
 
 /* Let the child exec, and report its error if that fails. */
-static void leader_await(struct keeper *k, struct order *o)
+static void leader_await(struct keeper *k, struct start_request *req)
 {
 	struct child_error e;
 	long n;
 
-	SYS(write, o->go[1], "", 1);
-	SYS(close, o->go[1]);
+	SYS(write, req->go[1], "", 1);
+	SYS(close, req->go[1]);
 	do
-		n = SYS(read, o->status[0], &e, sizeof(e));
+		n = SYS(read, req->status[0], &e, sizeof(e));
 	while (n == -EINTR);
-	SYS(close, o->status[0]);
+	SYS(close, req->status[0]);
 	if (n == sizeof(e))
 		keeper_fail(k, e.err, "%s", e.what);
 }
@@ -377,27 +377,27 @@ static void terminal_make(struct keeper *k, const struct keeper_start *s)
 
 void keeper_run(struct keeper *k)
 {
-	struct order o = { 0 };
+	struct start_request req = { 0 };
 
-	order_receive(k, &o);
-	order_map(k, &o);
-	order_strings(k, &o);
-	o.place = (struct keeper_place){
-		.caller = o.start->origin.confinement, .uid = o.start->uid, .home = o.start->origin.node,
+	start_request_receive(k, &req);
+	start_request_map(k, &req);
+	start_request_strings(k, &req);
+	req.place = (struct keeper_place){
+		.caller = req.start->origin.confinement, .uid = req.start->uid, .home = req.start->origin.node,
 		.at_home = 1,
 	};
-	keeper_confine(k, &o.place);
-	if (o.start->flags & CTM_ADOPT_IPC)
+	keeper_confine(k, &req.place);
+	if (req.start->flags & CTM_ADOPT_IPC)
 		keeper_ipc(k);
-	if (o.start->flags & CTM_ADOPT_TTY)
-		terminal_make(k, o.start);
-	else if (o.start->tty_fds)
+	if (req.start->flags & CTM_ADOPT_TTY)
+		terminal_make(k, req.start);
+	else if (req.start->tty_fds)
 		keeper_fail(k, EBADMSG, "order: terminal");
-	leader_clone(k, &o);
+	leader_clone(k, &req);
 	if (k->slave >= 0)
 		pty_foreground(k->slave, k->leader);
-	leader_adopt(k, &o);
-	leader_await(k, &o);
+	leader_adopt(k, &req);
+	leader_await(k, &req);
 	if (!keeper_tell(k, KEEPER_STARTED))	/* the client has already seen a failure */
 		sys_exit(1);
 }

@@ -77,7 +77,7 @@ static void confine_job(struct keeper *k, const struct ctm_land *land)
 		keeper_fail(k, -ret, "cgroup");
 }
 
-void keeper_land(struct keeper *k)
+void keeper_standby(struct keeper *k)
 {
 	struct ctm_land land = { .size = sizeof(land), .cgroup_fd = KEEPER_CGROUP_FD, .fork = k->fork };
 	int host = -1;
@@ -96,14 +96,14 @@ void keeper_land(struct keeper *k)
 	 * The process is frozen, so the restorer runs at top priority until it sets the real nice.
 	 */
 	SYS(setpriority, 0, 0, NICE_RESTORE);
-	k->landing = true;
+	k->restoring = true;
 	k->gpid = land.gpid;
 	k->flags = land.flags;
 	k->fork = land.fork;
 	/* The children of one fork have the same limits and the same clocks. */
 	if (!k->again) {
 		confine_job(k, &land);
-		keeper_tell(k, KEEPER_LANDING);
+		keeper_tell(k, KEEPER_RESTORING);
 		clocks_set(k, &land);
 	}
 	if (k->flags & CTM_ADOPT_IPC)
@@ -118,7 +118,7 @@ void keeper_land(struct keeper *k)
 	SYS(setpriority, 0, 0, 0);
 }
 
-void keeper_land_again(struct keeper *k)
+void keeper_standby_again(struct keeper *k)
 {
 	long fd;
 
@@ -131,5 +131,5 @@ void keeper_land_again(struct keeper *k)
 	SYS(close, fd);
 	k->leader_ended = false;
 	k->again = true;
-	keeper_land(k);
+	keeper_standby(k);
 }

@@ -124,11 +124,11 @@ static void terminal_keep(struct keeper *k)
 
 static void restore_finished(struct keeper *k)
 {
-	if (!k->landing)
+	if (!k->restoring)
 		return;
-	k->landing = false;
+	k->restoring = false;
 	if (!k->again)
-		keeper_tell(k, KEEPER_LANDED);
+		keeper_tell(k, KEEPER_RESTORED);
 }
 
 static void handle_event(struct keeper *k, const struct ctm_event *ev)
@@ -171,9 +171,9 @@ static long handle_events(struct keeper *k)
  */
 static bool is_restoring(struct keeper *k)
 {
-	if (k->landing && handle_events(k) == -EAGAIN)
+	if (k->restoring && handle_events(k) == -EAGAIN)
 		restore_finished(k);
-	return k->landing;
+	return k->restoring;
 }
 
 /* ---- children -------------------------------------------------------------------- */
@@ -219,7 +219,7 @@ static void leader_ended(struct keeper *k, int status)
 	k->leader_ended = true;
 	if (is_restoring(k) && !status)	/* the source aborted */
 		exit_capsule(k);
-	if (k->landing)
+	if (k->restoring)
 		keeper_fail(k, 0, "process %d ended while it was built (status %x)", k->leader,
 			    status);
 	if (!(k->flags & CTM_ADOPT_LINGER)) {
@@ -237,7 +237,7 @@ static void leader_ended(struct keeper *k, int status)
 		return;
 	}
 	if (left == -ECHILD)		/* only the keeper remains */
-		keeper_land_again(k);
+		keeper_standby_again(k);
 	if (k->leader_ended)
 		exit_capsule(k);
 }
@@ -289,10 +289,10 @@ static void drain_daemon_socket(struct keeper *k)
 
 static bool is_relaying(const struct keeper *k)
 {
-	return k->master >= 0 && !k->paused && !k->landing;
+	return k->master >= 0 && !k->paused && !k->restoring;
 }
 
-void keeper_mind(struct keeper *k)
+void keeper_supervise(struct keeper *k)
 {
 	for (;;) {
 		bool relay = is_relaying(k);
