@@ -181,7 +181,7 @@ static void begin_removal(unsigned int number, bool keeper_lives)
 	struct removal *removal = calloc(1, sizeof(*removal));
 
 	if (!removal) {
-		log_error("cap-%u stays: no memory", number);
+		log_error("cannot remove cap-%u: out of memory", number);
 		return;
 	}
 	removal->timer.expired = try_removal;
@@ -229,7 +229,7 @@ static void enable_budgets(void)
 
 	budgets = !result;
 	if (result)
-		log_warning("no pids controller (%s): nothing bounds how many processes a family has",
+		log_warning("no pids controller (%s): family_budget is not enforced by cgroups",
 			    strerror(-result));
 }
 

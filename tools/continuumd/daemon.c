@@ -139,7 +139,7 @@ static void finish_if_quiet(void)
 static void stop_late(struct timer *timer)
 {
 	(void)timer;
-	log_warning("some landers did not end");
+	log_warning("some standby keepers did not exit");
 	loop_stop();
 }
 
@@ -161,7 +161,7 @@ static void finish_terminating(void)
 
 	/* Processes on remote hosts need this node for their terminals and files. */
 	if (away)
-		snprintf(error, sizeof(error), "%u of its processes %s elsewhere, and need it", away,
+		snprintf(error, sizeof(error), "%u of its processes %s on remote hosts", away,
 			 away == 1 ? "is" : "are");
 	if (away || node_down(error, sizeof(error))) {
 		log_warning("the node stays up: %s", error);
@@ -278,7 +278,7 @@ static void request_log(struct client *client)
 				  client->head.log_fds);
 
 	if (fd < 0) {
-		client_refuse(client, -fd, "its log: %s", strerror(-fd));
+		client_refuse(client, -fd, "cannot open the log: %s", strerror(-fd));
 		return;
 	}
 	client_answer(client, &reply, fd);
@@ -294,7 +294,7 @@ static void start_deputy(struct client *client, struct request *request)
 	if (!result)
 		result = detach_deputy(client, request->fds[0]);
 	if (result)
-		client_refuse(client, -result, "its deputy: %s", strerror(-result));
+		client_refuse(client, -result, "cannot start the deputy: %s", strerror(-result));
 	else
 		client_answer(client, &reply, -1);
 }
@@ -326,7 +326,7 @@ static void take_request(struct client *client)
 	else if (type == DAEMON_LOG)
 		request_log(client);
 	else if (client->peer.uid)
-		client_refuse(client, EPERM, "only root may do that to the node");
+		client_refuse(client, EPERM, "only root may stop or reload the node");
 	else if (type == DAEMON_STOP)
 		request_stop(client, client->head.flags);
 	else if (type == DAEMON_RELOAD)

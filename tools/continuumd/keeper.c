@@ -141,7 +141,7 @@ static void zygote_disconnect(void)
 
 static void zygote_failed(const char *what)
 {
-	log_warning("the zygote: %s: keepers are started without one", what);
+	log_warning("zygote failed (%s); starting keepers directly", what);
 	zygote.failed = loop_now_ms();
 	zygote_disconnect();
 }

@@ -264,7 +264,7 @@ static int check_version(struct netlink *nl, char *error, size_t room)
 	int result = cluster_node(nl, &node);
 
 	if (result) {
-		snprintf(error, room, "the module does not tell its version: %s",
+		snprintf(error, room, "cannot get the module's version: %s",
 			 nl->error[0] ? nl->error : strerror(-result));
 		return result;
 	}
@@ -281,7 +281,7 @@ int node_up(const struct config *config, char *error, size_t room)
 	int result = prepare_page();
 
 	if (result) {
-		snprintf(error, room, "a page for keys: %s", strerror(-result));
+		snprintf(error, room, "cannot allocate the key page: %s", strerror(-result));
 		return result;
 	}
 	nl = connect_kernel(error, room);

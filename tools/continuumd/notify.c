@@ -62,7 +62,7 @@ static void wait_for_child(int pipe)
 	}
 	if (!strcmp(text, "+"))
 		_exit(0);
-	fprintf(stderr, "continuumd: %s\n", text[0] ? text : "ended at its start");
+	fprintf(stderr, "continuumd: %s\n", text[0] ? text : "exited during startup");
 	_exit(1);
 }
 

@@ -100,7 +100,7 @@ static void handle_message(struct keeper *keeper, const struct keeper_msg *messa
 			timer_set(&pool.timer, REFILL_MS);
 		return;
 	case KEEPER_FAILED:
-		log_warning("a lander failed: %s: %s", message->text, strerror((int)message->error));
+		log_warning("a standby keeper failed: %s: %s", message->text, strerror((int)message->error));
 		return;
 	}
 }
@@ -119,7 +119,7 @@ static void pool_fill(void)
 		struct keeper *keeper = keeper_spawn(pool.config, "land", &owner, NULL);
 
 		if (!keeper) {
-			log_error("cannot start a lander: %s", strerror(errno));
+			log_error("cannot start a standby keeper: %s", strerror(errno));
 			retry_later();
 			return;
 		}

@@ -88,7 +88,7 @@ static void start_done(struct start *start, __u64 gpid)
 
 	if (fd < 0 && fd != -ESRCH) {
 		keeper_kill(start->keeper);
-		start_fail(start, -fd, DAEMON_STAGE_CONTINUUM, "the process could get no deputy");
+		start_fail(start, -fd, DAEMON_STAGE_CONTINUUM, "cannot create a deputy for the process");
 		return;
 	}
 	if (start->flags & DAEMON_HOMEFS && fd >= 0) {
@@ -97,7 +97,7 @@ static void start_done(struct start *start, __u64 gpid)
 		if (error && error != -ESRCH) {
 			close(fd);
 			keeper_kill(start->keeper);
-			start_fail(start, -error, DAEMON_STAGE_CONTINUUM, "its files cannot be served (--home-fs)");
+			start_fail(start, -error, DAEMON_STAGE_CONTINUUM, "cannot start the file server (--home-fs)");
 			return;
 		}
 	}
@@ -217,7 +217,7 @@ static int launch(struct start *start, struct client *client, const char **what)
 	*what = "root's files are served to no other node (--home-fs)";
 	if (start->flags & DAEMON_HOMEFS && !client->peer.uid)
 		return -EPERM;
-	*what = "its log cannot be written";
+	*what = "cannot create the log file";
 	result = log_fds_of(client) ? process_log_create(&start->log, start->config, &client->peer) : 0;
 	if (result)
 		return result;

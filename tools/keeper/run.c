@@ -57,10 +57,10 @@ static void start_request_receive(struct keeper *k, struct start_request *req)
 		sys_exit(1);
 	if (n != sizeof(m) || m.type != KEEPER_START || msg.controllen < sizeof(control.h) ||
 	    control.h.level != SOL_SOCKET || control.h.type != SCM_RIGHTS)
-		keeper_fail(k, EBADMSG, "order");
+		keeper_fail(k, EBADMSG, "start request");
 	req->nfds = (control.h.len - sizeof(control.h)) / sizeof(int);
 	if (!req->nfds || req->nfds > FDS_MAX)
-		keeper_fail(k, EBADMSG, "order: %u descriptors", req->nfds);
+		keeper_fail(k, EBADMSG, "start request: %u descriptors", req->nfds);
 	memcpy(req->fds, &control.h + 1, req->nfds * sizeof(int));
 }
 
@@ -71,15 +71,15 @@ static void start_request_map(struct keeper *k, struct start_request *req)
 	const struct keeper_start *s;
 
 	if (ret || st.st_size < (long)sizeof(*s) || st.st_size > KEEPER_MSG_MAX * 8l)
-		keeper_fail(k, EBADMSG, "order: size");
+		keeper_fail(k, EBADMSG, "start request: size");
 	at = sys_mmap(0, st.st_size, PROT_READ, MAP_PRIVATE, req->fds[0], 0);
 	if (sys_failed(at))
-		keeper_fail(k, -at, "order: map");
+		keeper_fail(k, -at, "start request: map");
 	req->start = s = (const void *)at;
 	if (s->size != sizeof(*s) || s->bytes > st.st_size - sizeof(*s) || !s->bytes ||
 	    s->strings[s->bytes - 1] || s->nfds != req->nfds - 1 || s->ngroups > KEEPER_GROUPS_MAX ||
 	    !s->argc || s->argc > s->bytes || s->envc > s->bytes)
-		keeper_fail(k, EBADMSG, "order: counts");
+		keeper_fail(k, EBADMSG, "start request: counts");
 }
 
 /* Set up cwd, argv and envp from the strings. */
@@ -92,7 +92,7 @@ static void start_request_strings(struct keeper *k, struct start_request *req)
 			      MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
 	if (sys_failed(table))
-		keeper_fail(k, -table, "order: memory");
+		keeper_fail(k, -table, "start request: memory");
 	req->cwd = at;
 	req->argv = (char **)table;
 	req->envp = req->argv + s->argc + 1;
@@ -101,7 +101,7 @@ static void start_request_strings(struct keeper *k, struct start_request *req)
 		if (i == s->argc)
 			continue;	/* argv's terminating NULL */
 		if (at >= end)
-			keeper_fail(k, EBADMSG, "order: strings");
+			keeper_fail(k, EBADMSG, "start request: strings");
 		req->argv[i] = (char *)at;
 		at += strlen(at) + 1;
 	}
@@ -392,7 +392,7 @@ void keeper_run(struct keeper *k)
 	if (req.start->flags & CTM_ADOPT_TTY)
 		terminal_make(k, req.start);
 	else if (req.start->tty_fds)
-		keeper_fail(k, EBADMSG, "order: terminal");
+		keeper_fail(k, EBADMSG, "start request: terminal");
 	leader_clone(k, &req);
 	if (k->slave >= 0)
 		pty_foreground(k->slave, k->leader);

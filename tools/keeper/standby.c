@@ -91,7 +91,7 @@ void keeper_standby(struct keeper *k)
 	if (ret == -ECANCELED)		/* dismissed */
 		sys_exit(0);
 	if (ret)
-		keeper_fail(k, -ret, "waiting for a landing");
+		keeper_fail(k, -ret, "waiting for a process to restore");
 	/*
 	 * The process is frozen, so the restorer runs at top priority until it sets the real nice.
 	 */

@@ -220,7 +220,7 @@ static void leader_ended(struct keeper *k, int status)
 	if (is_restoring(k) && !status)	/* the source aborted */
 		exit_capsule(k);
 	if (k->restoring)
-		keeper_fail(k, 0, "process %d ended while it was built (status %x)", k->leader,
+		keeper_fail(k, 0, "process %d exited during its restore (status %x)", k->leader,
 			    status);
 	if (!(k->flags & CTM_ADOPT_LINGER)) {
 		/* Kill all remaining writers, so that the output ends. */

@@ -113,7 +113,7 @@ goes_on() { move n2 && move n1 && stop; }
 goes() { move n2 && stop; }
 
 test_restorer_dies() {
-	failed_move 'kill -9 "$leader"' "while it was built|n2" && goes_on
+	failed_move 'kill -9 "$leader"' "during its restore|n2" && goes_on
 }
 
 # Without a zygote, continuumd starts keepers itself, and each restorer copies its own code.

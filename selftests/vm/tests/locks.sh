@@ -61,7 +61,7 @@ test_locks_aborted() {
 
 	lock_dir && with_rival || return
 	ballast=(locks "$dir" 12)
-	failed_move 'kill -9 "$leader"' "while it was built|n2" || return
+	failed_move 'kill -9 "$leader"' "during its restore|n2" || return
 	pid=$(as n1 "$bin/locks" - who "$dir")
 	[ "$pid" = "$(field pid)" ] || { echo "the lock is $pid's, not $(field pid)'s"; return 1; }
 	! grep FAIL "$(here "$OUT")" "$(here "$rival_out")" && goes_on && rival_content
