@@ -26,6 +26,7 @@
 #include <linux/uaccess.h>
 #include <linux/workqueue.h>
 
+#include "base/quota.h"
 #include "dump/dump.h"
 #include "fork/internal.h"
 #include "lifecycle/ttl.h"
@@ -46,7 +47,7 @@
 #define QUIET_MS	180000	/* after this long without a report, the home node decides */
 #define POLL_MS		20
 #define CLOSE_RETRY_MS	500
-#define FORKS_MAX	64
+#define FORKS_MAX	128	/* one user gets half */
 #define IDENTS_ROOM	(256u << 10)
 
 struct dist_fork;
@@ -73,6 +74,7 @@ struct fork_dest {
 
 struct dist_fork {
 	struct kref ref;
+	struct ctm_slot slot;
 	struct ctm_process *p;
 	struct task_struct *caller;
 	u64 index_at;
@@ -100,7 +102,7 @@ struct dist_fork {
 };
 
 static struct workqueue_struct *workers;
-static atomic_t forks = ATOMIC_INIT(0);
+static CTM_DEFINE_POOL(forks, FORKS_MAX, FORKS_MAX);
 
 static void fork_free(struct kref *ref)
 {
@@ -124,8 +126,8 @@ static void fork_free(struct kref *ref)
 	kvfree(f->by_seq);
 	put_task_struct(f->caller);
 	ctm_process_put(f->p);
+	ctm_slot_put(&f->slot);
 	kfree(f);
-	atomic_dec(&forks);
 }
 
 static void fork_put(struct dist_fork *f)
@@ -866,15 +868,10 @@ static int check_forkable(struct dist_fork *f)
 
 static struct dist_fork *fork_new(struct ctm_process *p, const struct ctm_dist_fork *arg)
 {
-	struct dist_fork *f;
+	struct dist_fork *f = kzalloc(sizeof(*f), GFP_KERNEL_ACCOUNT);
 
-	if (atomic_inc_return(&forks) > FORKS_MAX) {
-		atomic_dec(&forks);
-		return NULL;
-	}
-	f = kzalloc(sizeof(*f), GFP_KERNEL_ACCOUNT);
-	if (!f) {
-		atomic_dec(&forks);
+	if (!f || !ctm_slot_take(&forks, &f->slot, 0, from_kuid(&init_user_ns, current_uid()))) {
+		kfree(f);
 		return NULL;
 	}
 	kref_init(&f->ref);

@@ -66,6 +66,9 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	int err;
 
 	*again = false;
+	if (j == ERR_PTR(-EBUSY))
+		strscpy(out->reason, "too many of its owner's processes are leaving this node: try again",
+			sizeof(out->reason));
 	if (IS_ERR(j))
 		return PTR_ERR(j);
 	j->self = self;

@@ -67,7 +67,7 @@ static struct workqueue_struct *workers;
 #define PACE_BASE_US	50000u
 #define PACE_MIB_US	10000u
 static atomic_t pace_base_us, pace_mib_us;	/* 0: no sample yet; a race loses a sample */
-static atomic_t attempts = ATOMIC_INIT(0);
+static CTM_DEFINE_POOL(attempts, ATTEMPTS_MAX, ATTEMPTS_MAX);
 
 static void source_free(struct kref *ref)
 {
@@ -88,8 +88,8 @@ static void source_free(struct kref *ref)
 	kvfree(j->commit);
 	kfree(j->result);
 	ctm_process_put(j->p);
+	ctm_slot_put(&j->slot);
 	kfree(j);
-	atomic_dec(&attempts);
 }
 
 void ctm_source_put(struct journey *j)
@@ -1087,14 +1087,12 @@ struct journey *ctm_source_new(struct ctm_process *p, const struct ctm_caller *b
 	struct journey *j;
 	int err = -ENOMEM;
 
-	if (atomic_inc_return(&attempts) > ATTEMPTS_MAX) {
-		atomic_dec(&attempts);
-		return ERR_PTR(-EBUSY);
-	}
 	j = kzalloc(sizeof(*j), GFP_KERNEL_ACCOUNT);
-	if (!j) {
-		atomic_dec(&attempts);
+	if (!j)
 		return ERR_PTR(-ENOMEM);
+	if (!ctm_slot_take(&attempts, &j->slot, 0, READ_ONCE(p->uid))) {
+		kfree(j);
+		return ERR_PTR(-EBUSY);
 	}
 	kref_init(&j->ref);
 	ctm_process_get(p);

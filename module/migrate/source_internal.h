@@ -9,6 +9,7 @@
 #include <linux/kref.h>
 #include <linux/workqueue.h>
 
+#include "base/quota.h"
 #include "dump/dump.h"
 #include "migrate/frame.h"
 #include "migrate/source.h"
@@ -17,6 +18,7 @@
 
 struct journey {
 	struct kref ref;
+	struct ctm_slot slot;		/* charged to the owner of @p */
 	struct ctm_process *p;
 	struct ctm_caller by;
 	struct ctm_peer_info target;

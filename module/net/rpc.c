@@ -9,6 +9,7 @@
  *
  * The server side runs in the connection's own thread (see tcp.c).
  */
+#include <linux/cred.h>
 #include <linux/jiffies.h>
 #include <linux/list.h>
 #include <linux/mm.h>
@@ -16,6 +17,7 @@
 #include <linux/spinlock.h>
 #include <linux/srcu.h>
 #include "base/fault.h"
+#include "base/quota.h"
 #include "net/net.h"
 
 #define POOL_MAX	256u
@@ -25,6 +27,9 @@
 #define SERVE_SEND_MS	10000u
 
 DEFINE_SRCU(ctm_handlers);
+
+/* RPCs that users other than root wait for. Each occupies a connection and a thread on the peer. */
+static CTM_DEFINE_POOL(user_calls, 16384, 512);
 
 /* File scope: one table a module, filled at init. */
 static const struct ctm_rpc_handler *handlers[CTM_CALL_TYPES];
@@ -247,21 +252,13 @@ static int call_self(unsigned int type, const void *req, size_t req_len,
 	return ret;
 }
 
-int ctm_call(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
-	     void *resp, size_t *resp_len, unsigned int timeout_ms)
+static int call_peer(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
+		     void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	unsigned long deadline = jiffies + msecs_to_jiffies(timeout_ms);
 	int status = 0, err;
 	struct ctm_conn *c;
 
-	if (req_len > CTM_CALL_MAX)
-		return -EMSGSIZE;
-	if (!ctm_node_is_up())
-		return -ENETDOWN;
-	if (ctm_fault_call("send", type) == CTM_FAULT_DROP)
-		return -ETIMEDOUT;
-	if (node == ctm_node_id())
-		return call_self(type, req, req_len, resp, resp_len);
 	c = ctm_conn_borrow(node, CTM_CHANNEL_CALL, timeout_ms);
 	if (IS_ERR(c))
 		return PTR_ERR(c);
@@ -273,6 +270,28 @@ int ctm_call(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
 	}
 	ctm_conn_keep(c);
 	return status;
+}
+
+int ctm_call(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
+	     void *resp, size_t *resp_len, unsigned int timeout_ms)
+{
+	u32 uid = from_kuid(&init_user_ns, current_uid());
+	struct ctm_slot slot = {};
+	int err;
+
+	if (req_len > CTM_CALL_MAX)
+		return -EMSGSIZE;
+	if (!ctm_node_is_up())
+		return -ENETDOWN;
+	if (ctm_fault_call("send", type) == CTM_FAULT_DROP)
+		return -ETIMEDOUT;
+	if (node == ctm_node_id())
+		return call_self(type, req, req_len, resp, resp_len);
+	if (uid && !ctm_slot_take(&user_calls, &slot, node, uid))
+		return -EBUSY;
+	err = call_peer(node, type, req, req_len, resp, resp_len, timeout_ms);
+	ctm_slot_put(&slot);
+	return err;
 }
 
 /* ---- server ---- */

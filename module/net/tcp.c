@@ -27,6 +27,7 @@
 #include <net/net_namespace.h>
 #include <net/sock.h>
 #include <net/tls.h>
+#include "base/quota.h"
 #include "base/strerror.h"
 #include "base/trace.h"
 #include "compat/compat.h"
@@ -36,7 +37,8 @@
 #define HELLO_MS	5000u	/* receive and send timeout in an incoming handshake */
 #define HALF_OPEN_MAX	64u	/* concurrent incoming handshakes; the oldest is evicted */
 #define INCOMING_MAX	16384u
-#define PER_PEER_MAX	512u	/* incoming, per channel; migrated processes each need some */
+#define PER_PEER_MAX	2048u	/* incoming, per channel; migrated processes each need some */
+#define PER_USER_MAX	1024u	/* incoming from one peer, on all channels that charge a user */
 
 /*
  * One AES-GCM key is safe for about 2^24 records of up to 16 KiB (RFC 8446, section 5.5). There is
@@ -79,7 +81,10 @@ struct ctm_conn {
 	u64 records;			/* TLS records sent; cipher blocks for ctm_conn_write() */
 	u8 *ahead;			/* read-ahead buffer or NULL; owned by the receiver */
 	u32 ahead_from, ahead_to;	/* the unread part of @ahead */
+	struct ctm_slot slot;		/* owned by the serving thread */
 };
+
+static CTM_DEFINE_POOL(user_conns, INCOMING_MAX, PER_USER_MAX);
 
 static void join_finished_threads(struct work_struct *work);
 
@@ -258,9 +263,15 @@ static void conn_free(struct kref *ref)
 {
 	struct ctm_conn *c = container_of(ref, struct ctm_conn, ref);
 
+	ctm_slot_put(&c->slot);
 	sock_release(c->sock);
 	kfree(c->ahead);
 	kfree(c);
+}
+
+bool ctm_conn_charge(struct ctm_conn *c, u32 uid)
+{
+	return ctm_slot_take(&user_conns, &c->slot, c->peer, uid);
 }
 
 /* Add @c to the list, where ctm_tcp_down() finds it. Fails if the node is down. */

@@ -184,6 +184,15 @@ void ctm_conn_put(struct ctm_conn *c);
 bool ctm_conn_aborted(const struct ctm_conn *c);
 
 /**
+ * ctm_conn_charge() - count an incoming connection against a user's quota until it is freed
+ * @c: connection that the current thread serves; it is charged only once
+ * @uid: owner of the process that the connection is for
+ *
+ * Return: False if the user has too many connections from this peer.
+ */
+bool ctm_conn_charge(struct ctm_conn *c, u32 uid);
+
+/**
  * ctm_conn_set_patience() - set TCP_USER_TIMEOUT
  * @c: connection
  * @ms: the connection fails if the peer's kernel does not acknowledge sent data within this time
