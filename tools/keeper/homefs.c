@@ -14,11 +14,12 @@
 #define DETACH		2	/* MNT_DETACH */
 
 /*
- * What is read and written is not cached: it is home's at once, and others there are seen.  The
- * server sees to it, by telling no versions, where "readahead" is known (6.4 on); there the older
- * word would hold back writes.  What is mapped is.
+ * Reads and writes are not cached, so they are coherent with other processes at home. From Linux
+ * 6.4 on, "readahead" does that, because the server reports no file versions. Older kernels get
+ * "none". Both modes refuse shared mappings that could become writable. Do not use "mmap": before
+ * 6.4, a write to a shared mapping that mprotect() made writable then hits a BUG() in the client.
  */
-static const char caches[][16] = { "readahead", "mmap" };
+static const char caches[][16] = { "readahead", "none" };
 static const char options[] = "trans=fd,rfdno=%d,wfdno=%d,version=9p2000.L,access=any,msize=65536,aname=/,locktimeout=1,cache=%s";
 
 static const struct {

@@ -54,8 +54,8 @@ time.sleep(1000)' "$said") || return
 	alive_again "$last" && [ $status = 0 ]
 }
 
-# Locks and shared mappings on the home file system prevent a migration and are named as the reason.
-# Once they are released, the process migrates.
+# A lock on the home file system prevents a migration and is named as the reason. Once it is
+# released, the process migrates. A shared writable mapping cannot be made on a remote host.
 test_homefs_refusals() {
 	local what said dir=/var/tmp/homefs.$count
 	local run_options=(--home-fs)
@@ -75,7 +75,7 @@ gone = open("gone", "w+b"); os.remove("gone"); gone.write(b"gone" * 50000); gone
 f = open("kept", "w+b"); fcntl.flock(f, fcntl.LOCK_EX); await_next("lock"); f.close()
 f = open("kept", "w+b"); f.truncate(4096)
 try: m = mmap.mmap(f.fileno(), 4096)
-except OSError: m = None		# from Linux 6.4 on; the file alone may move
+except OSError: m = None		# the mount refuses it; the file alone may move
 if m: f.close()
 await_next("shared" if m else "unmapped")
 f.close()
@@ -83,8 +83,7 @@ if m: m.close()
 await_next("end")
 gone.seek(0)
 sys.exit(gone.read() != b"gone" * 50000)' "$dir") && move n2 || return
-	for what in start lock shared end; do
-		[ $what != shared ] || [[ $kernel != trixie && $kernel != sid ]] || what=unmapped
+	for what in start lock unmapped end; do
 		NODE=n1 says "$dir/at.$what" here || return
 		as n2 "$ctl" explain "$GPID" "${NODES[-1]}" >"$work/said" || { cat "$work/said"; return 1; }
 		case $what in
