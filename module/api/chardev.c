@@ -364,9 +364,9 @@ static int check_deputy_access(struct ctm_process *p)
 	if (!ctm_process_is_home(p))
 		return -EXDEV;
 	ctm_caller_current(&by);
-	/* While it runs on a remote host, compare with its last known UID. */
+	/* The credentials and the dumpable flag of a process on a remote host are not known. */
 	if (!READ_ONCE(p->here))
-		return by.flags & CTM_CALLER_ADMIN || by.uid == p->uid ? 0 : -EPERM;
+		return by.flags & CTM_CALLER_ADMIN ? 0 : -EPERM;
 	return ctm_may_act(p, &by);
 }
 

@@ -17,6 +17,7 @@
 #include <linux/socket.h>
 #include <linux/uio.h>
 #include <net/genetlink.h>
+#include <net/sock.h>
 
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 19, 0)
 /* "lib/crypto: blake2s: Rename blake2s_state to blake2s_ctx", and
@@ -78,9 +79,21 @@ static inline int ctm_sock_getsockopt(struct socket *sock, int level, int name, 
 {
 	return sock->ops->getsockopt ? sock->ops->getsockopt(sock, level, name, value, len) : -EOPNOTSUPP;
 }
+
+static inline int ctm_sock_setsockopt(struct socket *sock, int level, int name, sockptr_t value,
+				      int len)
+{
+	if (level == SOL_SOCKET)
+		return sock_setsockopt(sock, level, name, value, len);
+	if (!sock->ops->setsockopt)
+		return -EOPNOTSUPP;
+	return sock->ops->setsockopt(sock, level, name, value, len);
+}
 #else
 #define ctm_sock_getsockopt(sock, level, name, value, len) \
 	do_sock_getsockopt(sock, false, level, name, USER_SOCKPTR(value), USER_SOCKPTR(len))
+#define ctm_sock_setsockopt(sock, level, name, value, len) \
+	do_sock_setsockopt(sock, false, level, name, value, len)
 #endif
 
 /*
@@ -587,6 +600,15 @@ static inline void hrtimer_setup(struct hrtimer *t, enum hrtimer_restart (*fn)(s
 	hrtimer_init(t, clock, mode);
 	t->function = fn;
 }
+#endif
+
+/* ---- dump/file_id.c ---- */
+
+#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 7, 0)
+/* 077c212f0344 "fs: new accessor methods for atime and mtime" */
+#define ctm_inode_mtime(inode)	((inode)->i_mtime)
+#else
+#define ctm_inode_mtime(inode)	inode_get_mtime(inode)
 #endif
 
 #endif /* CTM_COMPAT_H */

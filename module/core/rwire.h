@@ -37,7 +37,7 @@
 
 #include "env.h"
 
-#define CTM_RW_VERSION		2u
+#define CTM_RW_VERSION		3u
 #define CTM_RW_DATA_MAX		(128u * 1024)	/* data bytes in one OP or RESULT */
 #define CTM_RW_OPS_MAX		4352u		/* open OPs per process: one a thread, plus spare */
 #define CTM_RW_FULL_MAX		256u		/* of these, large ones; see ctm_rw_is_full() */
@@ -125,6 +125,8 @@ struct ctm_rw_welcome {
  * @CTM_RW_SOCK_CREATE: takes no handle; a is CTM_RW_PARTS(family, type), b the protocol; returns
  *                      the same as ACCEPT
  * @CTM_RW_LOCK: the data is struct ctm_rw_lock; only CTM_RW_LOCK_GET returns one
+ * @CTM_RW_PATCH: the data is a bytes for position pos, then a bitmap of the ones to write (see
+ *                ctm_rw_patch_size()); returns how many of the a bytes were dealt with
  * @CTM_RW_OP_END: one more than the highest value
  *
  * The socket operations that can block do not do so if MSG_DONTWAIT is set in field a.
@@ -155,10 +157,28 @@ enum ctm_rw_op_code {
 	CTM_RW_SOCK_ERROR = 23,
 	CTM_RW_SOCK_CREATE = 24,
 	CTM_RW_LOCK	 = 25,
+	CTM_RW_PATCH	 = 26,
 	CTM_RW_OP_END
 };
 
 #define CTM_RW_POS_CURRENT	(~0ull)	/* use the file position on the home node */
+
+/**
+ * struct ctm_rw_cred - credentials of the task that requests an operation
+ * @uid: file system user ID
+ * @gid: file system group ID
+ * @caps: effective capabilities in the initial user namespace
+ */
+struct ctm_rw_cred {
+	__le32 uid;
+	__le32 gid;
+	__le64 caps;
+};
+
+/* In @pos of CTM_RW_SOCK_CREATE: the task holds other IDs or capabilities in reserve. */
+#define CTM_RW_SETID		1u
+/* Result of CTM_RW_SOCK_CREATE: the task must not depend on this deputy. */
+#define CTM_RW_STAY_LOCAL	(-EREMOTE)
 
 /**
  * struct ctm_rw_op - OP payload
@@ -170,6 +190,7 @@ enum ctm_rw_op_code {
  * @b: second argument; depends on @op
  * @len: number of data bytes that follow
  * @room: maximum number of data bytes in the result
+ * @by: credentials of the requesting task
  */
 struct ctm_rw_op {
 	__le32 op;
@@ -180,8 +201,9 @@ struct ctm_rw_op {
 	__le64 b;
 	__le32 len;
 	__le32 room;
+	struct ctm_rw_cred by;
 };
-static_assert(sizeof(struct ctm_rw_op) == 48, "wire");
+static_assert(sizeof(struct ctm_rw_op) == 64, "wire");
 
 /**
  * struct ctm_rw_result - RESULT payload
@@ -307,6 +329,12 @@ static inline bool ctm_rw_parts_ok(u64 b, u32 len)
 
 	return name <= CTM_RW_NAME_MAX && control <= CTM_RW_CONTROL_MAX &&
 	       ctm_rw_part(name) + ctm_rw_part(control) <= len;
+}
+
+/* Returns the size of the data of a CTM_RW_PATCH that covers @bytes of the file. */
+static inline u32 ctm_rw_patch_size(u32 bytes)
+{
+	return ctm_rw_part(bytes) + ctm_rw_part((bytes + 7) / 8);
 }
 
 /**
@@ -475,6 +503,9 @@ static inline int ctm_rw_op_check(const struct ctm_rw_op *o, u32 len)
 		return data ? -EBADMSG : 0;
 	case CTM_RW_WRITE:
 		return room ? -EBADMSG : 0;
+	case CTM_RW_PATCH:
+		return room || le64_to_cpu(o->a) > data ||
+		       data != ctm_rw_patch_size(le64_to_cpu(o->a)) ? -EBADMSG : 0;
 	case CTM_RW_GETATTR:
 	case CTM_RW_INFO:
 		return data || room != sizeof(struct ctm_rw_attr) ? -EBADMSG : 0;

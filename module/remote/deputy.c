@@ -7,6 +7,7 @@
  * pointers to it. A thread in CTM_IOC_SERVE is such a call, so none is left when the file is
  * released. Events are queued in struct ctm_rfiles, so they can be posted before a deputy is bound.
  */
+#include <linux/memcontrol.h>
 #include <linux/poll.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
@@ -334,6 +335,8 @@ long ctm_deputy_serve_ioctl(struct ctm_deputy_file *d, unsigned long uarg)
 	spin_lock(&rf->lock);
 	rf->servers++;
 	rf->asked = 0;
+	if (!rf->memcg)
+		WRITE_ONCE(rf->memcg, get_mem_cgroup_from_mm(current->mm));
 	spin_unlock(&rf->lock);
 	do {
 		op = next_op(rf, &of);

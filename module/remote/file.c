@@ -7,6 +7,7 @@
  * home accesses its files directly.
  */
 #include <linux/file.h>
+#include <linux/memcontrol.h>
 #include <linux/slab.h>
 #include <linux/sockios.h>
 #include <linux/termios.h>
@@ -131,6 +132,7 @@ void ctm_rfiles_free(struct ctm_process *p)
 	ctm_home_drop(rf);
 	ctm_process_put(rf->root);
 	ctm_hlock_forget(rf);
+	mem_cgroup_put(rf->memcg);
 	kfree(rf);
 	p->rfiles = NULL;
 }

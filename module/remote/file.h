@@ -21,6 +21,7 @@
 #ifndef CTM_RFILE_H
 #define CTM_RFILE_H
 
+#include <linux/cred.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 
@@ -49,7 +50,7 @@ int ctm_rfile_export(struct ctm_process *p, struct file *f, u64 *handle);
  * ctm_rfile_sync() - write the dirty mapped pages of a remote file back to home
  * @f: any open file; nothing happens unless it is a remote file
  *
- * Context: May sleep for a few seconds.
+ * Context: May sleep; a task outside the process for a limited time.
  * Return: 0 or -errno.
  */
 int ctm_rfile_sync(struct file *f);
@@ -226,5 +227,17 @@ static inline umode_t ctm_home_type(const struct file *f)
 }
 
 extern const struct ctm_rpc_handler ctm_remote_rpcs[];
+
+/**
+ * ctm_cred_one_identity() - check that credentials have a single user ID and a single group ID
+ * @c: the credentials
+ *
+ * Return: False for a set-user-ID or set-group-ID program that has not given up its privilege.
+ */
+static inline bool ctm_cred_one_identity(const struct cred *c)
+{
+	return uid_eq(c->uid, c->euid) && uid_eq(c->uid, c->suid) && uid_eq(c->uid, c->fsuid) &&
+	       gid_eq(c->gid, c->egid) && gid_eq(c->gid, c->sgid) && gid_eq(c->gid, c->fsgid);
+}
 
 #endif /* CTM_RFILE_H */

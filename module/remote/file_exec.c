@@ -2,15 +2,19 @@
 /*
  * Remote files on the home node: performing one operation on an open file.
  *
- * This code runs in a thread of the deputy, with the deputy's credentials, as if that thread had
- * made the system call. It does not wait for readiness: a file that can block is polled first, and
- * the operation is parked if the file is not ready. One race remains on kernels whose pipes lack
- * IOCB_NOWAIT. If another reader or writer gets there first, this thread blocks like any process.
+ * This code runs in a thread of the deputy, as if that thread had made the system call. The thread
+ * first gives up any privilege that the requesting task does not have.
+ *
+ * It does not wait for readiness: a file that can block is polled first, and the operation is
+ * parked if the file is not ready. One race remains on kernels whose pipes lack IOCB_NOWAIT. If
+ * another reader or writer gets there first, this thread blocks like any process.
  */
 #include <linux/capability.h>
+#include <linux/cred.h>
 #include <linux/falloc.h>
 #include <linux/mount.h>
 #include <linux/sched/signal.h>
+#include <linux/security.h>
 #include <linux/termios.h>
 #include <linux/uaccess.h>
 #include <linux/uio.h>
@@ -116,19 +120,17 @@ static struct timespec64 get_time(struct ctm_rw_time t)
 	return ts;
 }
 
-/* Truncation by an unprivileged process clears the setuid and setgid bits. */
+/* Returns the ATTR_KILL_* flags that clear a file's setuid and setgid bits and its capabilities. */
 static unsigned int kill_privileges(const struct inode *inode)
 {
 	umode_t mode = READ_ONCE(inode->i_mode);
-	unsigned int valid = 0;
+	unsigned int valid = ATTR_KILL_PRIV;
 
-	if (capable(CAP_FSETID))
-		return 0;
 	if (mode & S_ISUID)
 		valid |= ATTR_KILL_SUID;
 	if ((mode & (S_ISGID | 0010)) == (S_ISGID | 0010))
 		valid |= ATTR_KILL_SGID;
-	return valid ? valid | ATTR_FORCE : 0;
+	return valid;
 }
 
 static s64 decode_setattr(struct ctm_hop *op, struct iattr *ia)
@@ -146,6 +148,14 @@ static s64 decode_setattr(struct ctm_hop *op, struct iattr *ia)
 	 */
 	if (valid & CTM_RW_SET_SIZE)
 		valid = CTM_RW_SET_SIZE;
+	ia->ia_valid = ATTR_CTIME;
+	if (valid & (CTM_RW_SET_UID | CTM_RW_SET_GID)) {	/* the same holds for chown(2) */
+		valid &= ~CTM_RW_SET_MODE;
+		ia->ia_valid |= kill_privileges(file_inode(op->hf->file));
+	}
+	if (valid & (CTM_RW_SET_ATIME | CTM_RW_SET_MTIME))	/* selects the permission check */
+		ia->ia_valid |= valid == (CTM_RW_SET_ATIME | CTM_RW_SET_MTIME) ?
+				ATTR_TOUCH : ATTR_TIMES_SET;
 	if (valid & CTM_RW_SET_MODE) {
 		ia->ia_valid |= ATTR_MODE;
 		ia->ia_mode = (file_inode(op->hf->file)->i_mode & S_IFMT) |
@@ -177,8 +187,9 @@ static s64 decode_setattr(struct ctm_hop *op, struct iattr *ia)
 			return -EINVAL;
 		if (IS_APPEND(file_inode(op->hf->file)))	/* as ftruncate(2) does */
 			return -EPERM;
-		ia->ia_valid |= ATTR_SIZE | ATTR_FILE | ATTR_MTIME | ATTR_CTIME |
-				kill_privileges(file_inode(op->hf->file));
+		ia->ia_valid |= ATTR_SIZE | ATTR_FILE | ATTR_MTIME | ATTR_KILL_PRIV;
+		if (!capable(CAP_FSETID))
+			ia->ia_valid |= kill_privileges(file_inode(op->hf->file)) | ATTR_FORCE;
 		ia->ia_size = le64_to_cpu(s->size);
 		ia->ia_file = op->hf->file;
 	}
@@ -247,6 +258,9 @@ static s64 rw_user(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, 
 	len = min(len, sc->len);
 	if (!len)
 		return -EINVAL;
+	n = rw_verify_area(op->op == CTM_RW_READ ? READ : WRITE, op->hf->file, ppos, len);
+	if (n < 0)
+		return n;
 	if (op->op == CTM_RW_READ) {
 		if (!fop->read)
 			return -EINVAL;
@@ -353,6 +367,27 @@ static enum ctm_hexec do_write(struct ctm_hop *op, const struct ctm_hscratch *sc
 	return CTM_HEXEC_DONE;
 }
 
+/* Writes each run of changed bytes by itself, because the bytes in between may have changed here. */
+static s64 do_patch(struct ctm_hop *op, const struct ctm_hscratch *sc)
+{
+	const void *bits = op->data + ctm_rw_part(op->a);
+	u32 len = op->a, at = 0;
+	loff_t pos;
+	s64 n;
+
+	if (!S_ISREG(ctm_home_type(op->hf->file)) || op->pos > LLONG_MAX - len)
+		return -EINVAL;
+	while ((at = find_next_bit_le(bits, len, at)) < len) {
+		pos = op->pos + at;
+		n = rw_once(op, sc, op->data + at, find_next_zero_bit_le(bits, len, at) - at, &pos, 0);
+		if (n <= 0)
+			return at >= PAGE_SIZE && !ctm_interrupted(n) ? at : n;
+		at += n;
+		cond_resched();
+	}
+	return len;
+}
+
 /* ---- other operations ---- */
 
 static s64 do_lseek(struct ctm_hop *op)
@@ -398,7 +433,7 @@ static s64 do_ioctl(struct ctm_hop *op, const struct ctm_hscratch *sc)
 			return -ENOTTY;
 		arg = (unsigned long)sc->buf;
 	}
-	ret = f->f_op->unlocked_ioctl(f, op->a, arg);
+	ret = security_file_ioctl(f, op->a, arg) ?: f->f_op->unlocked_ioctl(f, op->a, arg);
 	if (ret == -ENOIOCTLCMD)
 		return -ENOTTY;
 	if (ret >= 0 && op->room) {
@@ -416,6 +451,9 @@ static enum ctm_hexec dispatch_op(struct ctm_hop *op, const struct ctm_hscratch 
 		return do_read(op, sc);
 	case CTM_RW_WRITE:
 		return do_write(op, sc);
+	case CTM_RW_PATCH:
+		op->ret = do_patch(op, sc);
+		break;
 	case CTM_RW_LSEEK:
 		op->ret = do_lseek(op);
 		break;
@@ -458,6 +496,87 @@ static u32 take_signal(void)
 	return sig;
 }
 
+/* ---- credentials ---- */
+
+static bool can_assume_ids(const struct cred *c)
+{
+	return c->user_ns == &init_user_ns && cap_raised(c->cap_effective, CAP_SETUID) &&
+	       cap_raised(c->cap_effective, CAP_SETGID);
+}
+
+static int assume_ids(struct cred *new, kuid_t uid, kgid_t gid)
+{
+	struct group_info *none = groups_alloc(0);
+
+	if (!none)
+		return -ENOMEM;
+	set_groups(new, none);
+	put_group_info(none);
+	new->euid = new->fsuid = uid;
+	new->egid = new->fsgid = gid;
+	return uid_valid(uid) && gid_valid(gid) ? 0 : -EINVAL;
+}
+
+/*
+ * Returns the deputy's credentials, reduced to those of the task that requested @op. Returns NULL
+ * if there is nothing to give up, or an ERR_PTR(). Sets op->stronger.
+ */
+static struct cred *reduce_creds(struct ctm_hop *op)
+{
+	const struct cred *own = current_cred();
+	kuid_t uid = make_kuid(&init_user_ns, le32_to_cpu(op->by.uid));
+	kgid_t gid = make_kgid(&init_user_ns, le32_to_cpu(op->by.gid));
+	u64 caps = le64_to_cpu(op->by.caps), own_caps = ctm_cap_u64(own->cap_effective);
+	bool other = !uid_eq(uid, own->fsuid) || !gid_eq(gid, own->fsgid);
+	bool setid = op->op == CTM_RW_SOCK_CREATE && op->pos & CTM_RW_SETID;
+	bool privileged = can_assume_ids(own);
+	struct cred *new;
+	int cap, err;
+
+	op->stronger = !privileged &&
+		       (other || setid || caps & ~(own->user_ns == &init_user_ns ? own_caps : 0));
+	if (!(own_caps & ~caps) && !(other && privileged))
+		return NULL;
+	new = prepare_creds();
+	if (!new)
+		return ERR_PTR(-ENOMEM);
+	for (cap = 0; cap <= CAP_LAST_CAP; cap++)
+		if (!(caps & BIT_ULL(cap)))
+			cap_lower(new->cap_effective, cap);
+	err = other && privileged ? assume_ids(new, uid, gid) : 0;
+	if (!err)
+		return new;
+	abort_creds(new);
+	return ERR_PTR(err);
+}
+
+static enum ctm_hexec dispatch_as_caller(struct ctm_hop *op, const struct ctm_hscratch *sc)
+{
+	static const struct ctm_hscratch none;
+	struct cred *reduced = reduce_creds(op);
+	const struct cred *own;
+	enum ctm_hexec how;
+
+	if (IS_ERR(reduced)) {
+		op->ret = op->done ? op->done : PTR_ERR(reduced);
+		return CTM_HEXEC_DONE;
+	}
+	/*
+	 * The user controls the deputy's memory. Data of a file that a set-user-ID program has
+	 * opened must not pass through it. Ioctls must, because root opens the user's terminal.
+	 */
+	if (op->stronger && op->hf && op->op != CTM_RW_IOCTL &&
+	    !uid_eq(op->hf->file->f_cred->fsuid, current_fsuid()))
+		sc = &none;
+	if (!reduced)
+		return dispatch_op(op, sc);
+	own = override_creds(reduced);
+	how = dispatch_op(op, sc);
+	revert_creds(own);
+	put_cred(reduced);
+	return how;
+}
+
 enum ctm_hexec ctm_hop_exec(struct ctm_hop *op, const struct ctm_hscratch *scratch)
 {
 	enum ctm_hexec how;
@@ -470,7 +589,7 @@ enum ctm_hexec ctm_hop_exec(struct ctm_hop *op, const struct ctm_hscratch *scrat
 	/* Block these signals, so that they stay pending for take_signal() and spare the deputy. */
 	siginitset(&block, sigmask(SIGPIPE) | sigmask(SIGXFSZ));
 	sigprocmask(SIG_BLOCK, &block, &old);
-	how = dispatch_op(op, scratch);
+	how = dispatch_as_caller(op, scratch);
 	op->sig = take_signal();
 	sigprocmask(SIG_SETMASK, &old, NULL);
 	return how;

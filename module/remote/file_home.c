@@ -16,6 +16,7 @@
 #include <linux/mm.h>
 #include <linux/module.h>
 #include <linux/poll.h>
+#include <linux/sched/mm.h>
 #include <linux/slab.h>
 
 #include "compat/compat.h"
@@ -771,6 +772,9 @@ static int on_hello(struct hlink *l, const struct ctm_rw_hello *h)
 	}
 	if (l->p && l->p->gpid != le64_to_cpu(h->gpid))
 		return -EBADMSG;
+	/* Send no WELCOME: the host would take an error in it as final. */
+	if (l->p && !ctm_conn_charge(l->conn, READ_ONCE(l->p->uid)))
+		return -EDQUOT;
 	err = check_hello(l, h);
 	w.error = cpu_to_le32(-err);
 	if (!l->rf)
@@ -793,6 +797,7 @@ static void decode_op(struct ctm_hop *op, const struct ctm_rw_op *w, u64 id)
 	op->pos = le64_to_cpu(w->pos);
 	op->a = le64_to_cpu(w->a);
 	op->b = le64_to_cpu(w->b);
+	op->by = w->by;
 	op->len = le32_to_cpu(w->len);
 	op->room = le32_to_cpu(w->room);
 	INIT_LIST_HEAD(&op->all);
@@ -803,11 +808,32 @@ static bool is_query(const struct ctm_hop *op)
 	return op->op == CTM_RW_INFO || op->op == CTM_RW_SOCK_INFO;
 }
 
+/* This runs in a kernel thread, so the memory is charged to the deputy explicitly. */
+static struct ctm_hop *alloc_op(struct ctm_rfiles *rf, const struct ctm_rw_op *w, u64 id)
+{
+	struct mem_cgroup *old = set_active_memcg(READ_ONCE(ctm_home_server(rf)->memcg));
+	struct ctm_hop *op = kzalloc(sizeof(*op), GFP_KERNEL_ACCOUNT);
+	size_t bytes = 0;
+
+	if (op) {
+		decode_op(op, w, id);
+		op->rf = rf;
+		/* Without request data, the buffer is allocated later, in alloc_reply(). */
+		bytes = op->len || is_query(op) ? max(op->len, op->room) : 0;
+	}
+	if (bytes)
+		op->data = kvzalloc(bytes, GFP_KERNEL_ACCOUNT);
+	set_active_memcg(old);
+	if (!bytes || op->data)
+		return op;
+	kfree(op);
+	return NULL;
+}
+
 static struct ctm_hop *recv_op(struct hlink *l, u64 id, u32 frame)
 {
 	struct ctm_rw_op w;
 	struct ctm_hop *op;
-	size_t bytes;
 	int err;
 
 	err = ctm_conn_recv(l->conn, &w, sizeof(w));
@@ -815,17 +841,10 @@ static struct ctm_hop *recv_op(struct hlink *l, u64 id, u32 frame)
 		err = ctm_rw_op_check(&w, frame);
 	if (err)
 		return ERR_PTR(err);
-	op = kzalloc(sizeof(*op), GFP_KERNEL);
+	op = alloc_op(l->rf, &w, id);
 	if (!op)
 		return ERR_PTR(-ENOMEM);
-	decode_op(op, &w, id);
-	op->rf = l->rf;
-	/* Without request data, the buffer is allocated later, in alloc_reply(). */
-	bytes = op->len || is_query(op) ? max(op->len, op->room) : 0;
-	if (bytes)
-		op->data = kvzalloc(bytes, GFP_KERNEL);
-	err = bytes && !op->data ? -ENOMEM : 0;
-	if (!err && op->len)
+	if (op->len)
 		err = ctm_conn_recv(l->conn, op->data, op->len);
 	if (err) {
 		free_op(op);

@@ -110,7 +110,7 @@ static ssize_t rfile_read(struct kiocb *iocb, struct iov_iter *to)
 	ssize_t ret = 0;
 	u32 len;
 
-	if (ctm_rnode_sync(n, 0) == -EINTR)
+	if (ctm_rnode_sync(n) == -EINTR)
 		return -EINTR;
 	while (iov_iter_count(to)) {
 		len = min_t(size_t, iov_iter_count(to), CTM_RW_DATA_MAX);
@@ -199,7 +199,7 @@ static loff_t rfile_llseek(struct file *f, loff_t off, int whence)
 	struct ctm_rop *op;
 
 	if (whence == SEEK_DATA || whence == SEEK_HOLE)
-		ctm_rnode_sync(ctm_rnode_of(f), 0);
+		ctm_rnode_sync(ctm_rnode_of(f));
 	op = new_op(CTM_RW_LSEEK, f, 0, 0);
 	if (op) {
 		op->w.a = cpu_to_le64(off);
@@ -210,7 +210,7 @@ static loff_t rfile_llseek(struct file *f, loff_t off, int whence)
 
 static int rfile_fsync(struct file *f, loff_t start, loff_t end, int datasync)
 {
-	int err = ctm_rnode_sync(ctm_rnode_of(f), 0);
+	int err = ctm_rnode_sync(ctm_rnode_of(f));
 	struct ctm_rop *op;
 
 	if (err)
@@ -441,7 +441,7 @@ static int fetch_attr(struct ctm_rhost *host, u64 handle, enum ctm_rw_op_code co
 
 	if (!op)
 		return -ENOMEM;
-	ret = ctm_rop_call(host, op, code == CTM_RW_INFO);
+	ret = ctm_rop_call(host, op, !READ_ONCE(host->live));
 	if (!ret && op->got != sizeof(*a))
 		ret = -EIO;
 	if (!ret)
@@ -450,11 +450,9 @@ static int fetch_attr(struct ctm_rhost *host, u64 handle, enum ctm_rw_op_code co
 	return ret;
 }
 
-#define SYNC_TIME	(2 * HZ)	/* the process is frozen during these waits */
-
 int ctm_rfile_sync(struct file *f)
 {
-	return is_remote(f) ? ctm_rnode_sync(ctm_rnode_of(f), SYNC_TIME) : 0;
+	return is_remote(f) ? ctm_rnode_sync(ctm_rnode_of(f)) : 0;
 }
 
 u64 ctm_rfile_size(struct file *f)
@@ -463,7 +461,7 @@ u64 ctm_rfile_size(struct file *f)
 
 	if (!is_remote(f))
 		return size;
-	return ctm_rnode_size(ctm_rnode_of(f), &now, SYNC_TIME) ? size - CTM_RFILE_END : now;
+	return ctm_rnode_size(ctm_rnode_of(f), &now) ? size - CTM_RFILE_END : now;
 }
 
 static int rfile_getattr(struct ctm_idmap *idmap, const struct path *path, struct kstat *st,
@@ -474,8 +472,11 @@ static int rfile_getattr(struct ctm_idmap *idmap, const struct path *path, struc
 	struct ctm_rw_attr a;
 	int err;
 
-	/* Until the restore commits, home accepts only INFO. */
-	err = fetch_attr(n->host, n->handle, READ_ONCE(n->host->live) ?
+	/*
+	 * Until the restore commits, home accepts only INFO. Other processes use it too, because it
+	 * does not depend on the deputy.
+	 */
+	err = fetch_attr(n->host, n->handle, READ_ONCE(n->host->live) && ctm_rhost_member(n->host) ?
 			 CTM_RW_GETATTR : CTM_RW_INFO, &a);
 	if (err)
 		return err;
@@ -524,9 +525,8 @@ static void encode_setattr(struct ctm_rw_setattr *s, const struct iattr *ia)
 }
 
 /*
- * The deputy applies the change at home, with the credentials of the user who started the process.
- * The process may have dropped privileges since, so also check its current credentials against the
- * file's current attributes.
+ * Home does not know all of the task's credentials, so also check them here, against the file's
+ * current attributes.
  */
 static int check_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct iattr *ia)
 {
@@ -543,6 +543,15 @@ static int check_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct 
 	return setattr_prepare(idmap, dentry, ia);
 }
 
+/* Home gets no supplementary groups, so name the one that matters for this change. */
+static void choose_group(struct ctm_rop *op, const struct inode *inode, const struct iattr *ia)
+{
+	kgid_t gid = ia->ia_valid & ATTR_GID ? ia->ia_gid : inode->i_gid;
+
+	if (in_group_p(gid))
+		op->w.by.gid = cpu_to_le32(from_kgid(&init_user_ns, gid));
+}
+
 static int rfile_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct iattr *ia)
 {
 	struct inode *inode = d_inode(dentry);
@@ -554,11 +563,12 @@ static int rfile_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct 
 	if (!op)
 		return -ENOMEM;
 	err = check_setattr(idmap, dentry, ia);	/* may clear S_ISGID in ia->ia_mode */
-	if (!err)
+	if (!err) {
 		encode_setattr(op->data, ia);
-	if (!err)
+		choose_group(op, inode, ia);
 		err = ia->ia_valid & ATTR_SIZE ?
 			modify_file(inode, op) : ctm_rop_call(n->host, op, false);
+	}
 	ctm_rop_put(op);
 	if (err)
 		return err;
@@ -618,8 +628,7 @@ void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 
 static int rfile_release(struct inode *inode, struct file *f)
 {
-	ctm_rnode_unmapped(ctm_rnode_of(f));
-	ctm_rnode_close(ctm_rnode_of(f), f->f_flags);
+	ctm_rnode_release(ctm_rnode_of(f), f->f_flags);
 	return 0;
 }
 

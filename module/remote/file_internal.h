@@ -74,6 +74,7 @@ enum ctm_deputy_state { CTM_DEPUTY_NONE, CTM_DEPUTY_BOUND, CTM_DEPUTY_GONE };
  * @deputy_tgid: PID that is reported as the holder of the process's locks; set once
  * @lockers: migrating processes that hold POSIX locks; protected by @send
  * @nlockers: length of @lockers; protected by @send
+ * @memcg: memory cgroup of the deputy, which pays for queued operations; a reference, set once
  * @locks_left: the module has taken over the locks of @lockers; protected by @send
  * @host: state on a remote host; a reference, NULL until first needed
  */
@@ -113,6 +114,7 @@ struct ctm_rfiles {
 	pid_t deputy_tgid;
 	struct ctm_locker *lockers;
 	unsigned int nlockers;
+	struct mem_cgroup *memcg;
 	bool locks_left;
 
 	/* host */
@@ -194,6 +196,8 @@ enum ctm_hop_state { CTM_HOP_QUEUED, CTM_HOP_RUNNING, CTM_HOP_PARKED, CTM_HOP_DO
  * @pos: file position
  * @a: first argument; see enum ctm_rw_op_code
  * @b: second argument
+ * @by: credentials of the task that requested it
+ * @stronger: that task has IDs or capabilities that the serving thread cannot assume
  * @len: bytes of request data
  * @room: most bytes of reply data
  * @data: kvmalloc'ed buffer for the request data and then the reply data
@@ -219,6 +223,8 @@ struct ctm_hop {
 	u64 id;
 	u32 op, oflags;
 	u64 pos, a, b;
+	struct ctm_rw_cred by;
+	bool stronger;
 	u32 len, room;
 	u8 *data;
 	u32 done;
@@ -490,7 +496,9 @@ struct ctm_rhost {
  * @cancel: home should cancel it, protected by host->lock
  * @cancel_sent: CANCEL was sent, protected by host->lock
  * @nowait: the caller does not wait for the result
- * @left: the caller was killed and has stopped waiting, protected by host->lock
+ * @left: the caller has stopped waiting, protected by host->lock
+ * @overdue: a wait for it has timed out, protected by host->lock
+ * @since: when it was submitted, in jiffies
  * @ret: return value
  * @flags: result flags (CTM_RW_CANCELLED)
  * @sig: signal to raise in the caller, or 0
@@ -508,6 +516,8 @@ struct ctm_rop {
 	bool cancel, cancel_sent;
 	bool nowait;
 	bool left;
+	bool overdue;
+	unsigned long since;
 	s64 ret;
 	u32 flags, sig, got;
 };
@@ -546,6 +556,30 @@ void ctm_rhost_live(struct ctm_rhost *host, u32 epoch, bool keep);
 void ctm_rhost_drain(struct ctm_rhost *host);
 void ctm_rhost_stop(struct ctm_rhost *host);
 /**
+ * ctm_rhost_member() - check whether the current task belongs to the process
+ * @host: the host state
+ *
+ * Return: False for kernel threads, and for other processes that have got hold of a remote file.
+ */
+bool ctm_rhost_member(const struct ctm_rhost *host);
+/**
+ * ctm_rhost_patience() - get how long the current task may wait for the deputy
+ * @host: the host state
+ *
+ * The user can stop the deputy. Only the process's own tasks wait for it without a limit, and only
+ * while they can be killed. For all others the time runs from the oldest overdue operation, so that
+ * a stopped deputy costs them one timeout rather than one for each call.
+ *
+ * Return: Jiffies, possibly 0, or MAX_SCHEDULE_TIMEOUT.
+ */
+long ctm_rhost_patience(struct ctm_rhost *host);
+/**
+ * ctm_rw_cred_current() - get the credentials of the current task
+ *
+ * Return: The credentials in wire format.
+ */
+struct ctm_rw_cred ctm_rw_cred_current(void);
+/**
  * ctm_rop_new() - allocate an operation
  * @code: what to do
  * @handle: handle of the file
@@ -565,8 +599,8 @@ void ctm_rop_put(struct ctm_rop *op);
  * @intr: let a signal or the freezer cancel the operation. Home then either drops it before it has
  *   any effect, or completes it.
  *
- * Return: The result from home, -ERESTARTSYS if cancelled, -EINTR if the caller was killed, or
- * -EIO.
+ * Return: The result from home, -ERESTARTSYS if cancelled, -EINTR if the caller was killed,
+ * -ETIMEDOUT as described at ctm_rhost_patience(), or -EIO.
  */
 s64 ctm_rop_call(struct ctm_rhost *host, struct ctm_rop *op, bool intr);
 /**
@@ -593,6 +627,14 @@ void ctm_rop_disown(struct ctm_rhost *host, struct ctm_rop *op);
  * Return: 0 or -errno.
  */
 int ctm_rop_start(struct ctm_rhost *host, struct ctm_rop *op);
+/**
+ * ctm_rop_await() - wait for an operation, without cancelling it
+ * @host: the host state
+ * @op: submitted operation
+ *
+ * Return: 0 once the result is in @op, -EINTR if the caller was killed, or -ETIMEDOUT.
+ */
+int ctm_rop_await(struct ctm_rhost *host, struct ctm_rop *op);
 /**
  * ctm_rop_post() - queue an operation whose result is not needed
  * @host: the host state
@@ -681,12 +723,11 @@ int ctm_rfile_mmap(struct file *f, struct vm_area_struct *vma);
 /**
  * ctm_rnode_sync() - write dirty mapped pages back to home
  * @n: the node
- * @timeout: jiffies for each operation, or 0 to wait until home replies or is lost
  *
- * Context: Sleeps, killable.
+ * Context: Sleeps, killable and limited by ctm_rhost_patience().
  * Return: 0 or -errno. Pages that were not written stay dirty.
  */
-int ctm_rnode_sync(struct ctm_rnode *n, long timeout);
+int ctm_rnode_sync(struct ctm_rnode *n);
 /**
  * ctm_rnode_change_begin() - prepare for an operation that modifies the file at home
  * @inode: inode of the remote file
@@ -695,7 +736,7 @@ int ctm_rnode_sync(struct ctm_rnode *n, long timeout);
  * memory until it has called ctm_rnode_change_end(), which invalidates the cached pages.
  *
  * Return: The argument for ctm_rnode_change_end(): NULL for a stream, ERR_PTR(-EINTR) if the caller
- * was killed, or ERR_PTR(-ENOMEM).
+ * was killed, ERR_PTR(-ETIMEDOUT) or ERR_PTR(-ENOMEM).
  */
 struct ctm_rmap *ctm_rnode_change_begin(struct inode *inode);
 void ctm_rnode_change_end(struct ctm_rmap *m);
@@ -703,18 +744,25 @@ void ctm_rnode_change_end(struct ctm_rmap *m);
  * ctm_rnode_size() - ask home for the size of a file
  * @n: the node
  * @size: receives the size in bytes
- * @timeout: as for ctm_rnode_sync()
  *
  * Return: 0 or -errno.
  */
-int ctm_rnode_size(struct ctm_rnode *n, u64 *size, long timeout);
+int ctm_rnode_size(struct ctm_rnode *n, u64 *size);
 /**
- * ctm_rnode_unmapped() - write dirty pages back at the last close
+ * ctm_rnode_unmapped() - write dirty pages back when a descriptor is closed
  * @n: the node
  *
- * Context: Waits for home even if the caller was killed.
+ * Context: Waits for home, for a limited time even if the caller was killed.
  */
 void ctm_rnode_unmapped(struct ctm_rnode *n);
+/**
+ * ctm_rnode_release() - write dirty pages back, then call ctm_rnode_close()
+ * @n: node of a file whose last reference is gone
+ * @oflags: flags of the open file
+ *
+ * Context: A task that does not belong to the process leaves the waiting to a worker.
+ */
+void ctm_rnode_release(struct ctm_rnode *n, unsigned int oflags);
 void ctm_rnode_map_free(struct ctm_rnode *n);
 /**
  * ctm_rhost_sync() - write back files that are still open after the process has exited

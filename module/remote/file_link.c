@@ -23,6 +23,10 @@
 #define RETRY_MAX_MS	2000u
 #define ACK_AT		16u	/* send an ACK once this many results are unacknowledged */
 #define DRAIN_MS	5000u
+/* How long tasks wait for the deputy; see ctm_rhost_patience(). */
+#define OUTSIDER_MS	10000u
+#define EXITING_MS	30000u
+#define KILLED_MS	5000u
 
 /* ---- operations ---- */
 
@@ -38,6 +42,17 @@ void ctm_rop_put(struct ctm_rop *op)
 {
 	if (op)
 		kref_put(&op->ref, release_rop);
+}
+
+struct ctm_rw_cred ctm_rw_cred_current(void)
+{
+	const struct cred *c = current_cred();
+
+	return (struct ctm_rw_cred){
+		.uid = cpu_to_le32(from_kuid(&init_user_ns, c->fsuid)),
+		.gid = cpu_to_le32(from_kgid(&init_user_ns, c->fsgid)),
+		.caps = cpu_to_le64(c->user_ns == &init_user_ns ? ctm_cap_u64(c->cap_effective) : 0),
+	};
 }
 
 struct ctm_rop *ctm_rop_new(enum ctm_rw_op_code code, u64 handle, unsigned int oflags,
@@ -63,6 +78,7 @@ struct ctm_rop *ctm_rop_new(enum ctm_rw_op_code code, u64 handle, unsigned int o
 	op->w.handle = cpu_to_le64(handle);
 	op->w.len = cpu_to_le32(len);
 	op->w.room = cpu_to_le32(room);
+	op->w.by = ctm_rw_cred_current();
 	return op;
 }
 
@@ -253,6 +269,61 @@ static int send_all(struct ctm_rhost *host)
 
 /* ---- submitting and waiting ---- */
 
+bool ctm_rhost_member(const struct ctm_rhost *host)
+{
+	struct ctm_process *p;
+	bool ret;
+
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	ret = p && p->gpid == host->gpid;
+	rcu_read_unlock();
+	return ret;
+}
+
+static unsigned int wait_limit_ms(const struct ctm_rhost *host)
+{
+	/* Before the commit the restorer waits, and the migration has its own deadlines. */
+	if (!READ_ONCE(host->live))
+		return 0;
+	if (!ctm_rhost_member(host))
+		return OUTSIDER_MS;
+	if (!(current->flags & PF_EXITING))
+		return 0;
+	/* No signal reaches a task that is already exiting. */
+	return (current->exit_code & 0x7f) == SIGKILL ? KILLED_MS : EXITING_MS;
+}
+
+long ctm_rhost_patience(struct ctm_rhost *host)
+{
+	long left = msecs_to_jiffies(wait_limit_ms(host));
+	struct ctm_rop *op;
+
+	if (!left)
+		return MAX_SCHEDULE_TIMEOUT;
+	spin_lock(&host->lock);
+	list_for_each_entry(op, &host->ops, link)
+		if (op->overdue) {
+			left -= jiffies - op->since;
+			break;
+		}
+	spin_unlock(&host->lock);
+	return max(left, 0L);
+}
+
+/* Home answers these itself, so a stopped deputy does not delay them. */
+static bool is_answered_inline(const struct ctm_rop *op)
+{
+	return op->w.op == cpu_to_le32(CTM_RW_INFO) || op->w.op == cpu_to_le32(CTM_RW_POLL);
+}
+
+static long op_patience(struct ctm_rhost *host, const struct ctm_rop *op)
+{
+	if (is_answered_inline(op))
+		return msecs_to_jiffies(wait_limit_ms(host)) ?: MAX_SCHEDULE_TIMEOUT;
+	return ctm_rhost_patience(host);
+}
+
 static void kick(struct work_struct *work)
 {
 	struct ctm_rhost *host = container_of(work, struct ctm_rhost, kick);
@@ -322,6 +393,7 @@ static bool try_add_op(struct ctm_rhost *host, struct ctm_rop *op)
 		(op->nowait || (host->nops < CTM_RW_OPS_MAX && (!ctm_rw_is_full(op->len) || host->nfull < CTM_RW_FULL_MAX)));
 	if (added) {
 		op->id = ++host->next_id;
+		op->since = jiffies;
 		kref_get(&op->ref);
 		list_add_tail(&op->link, &host->ops);
 		host->nops++;
@@ -335,6 +407,7 @@ static bool try_add_op(struct ctm_rhost *host, struct ctm_rop *op)
 static int submit_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr)
 {
 	bool added = false;
+	long left = 1;
 	int err;
 
 	/* Allow only queries during the restore: the process may still run on the source. */
@@ -342,18 +415,23 @@ static int submit_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr)
 	    op->w.op != cpu_to_le32(CTM_RW_SOCK_INFO))
 		return -EIO;
 	err = start_link(host);
-	if (!err && op->nowait)
-		added = try_add_op(host, op);
-	else if (!err && intr)
-		err = wait_event_interruptible(host->room, (added = try_add_op(host, op)) ||
-					       link_lost(host));
-	else if (!err)
-		err = wait_event_killable(host->room, (added = try_add_op(host, op)) ||
-					  link_lost(host));
 	if (err)
-		return err == -ERESTARTSYS && !intr ? -EINTR : err;
+		return err;
+	if (op->nowait) {
+		added = try_add_op(host, op);
+	} else if (intr) {
+		if (wait_event_interruptible(host->room, (added = try_add_op(host, op)) ||
+					     link_lost(host)))
+			return -ERESTARTSYS;
+	} else {
+		left = op_patience(host, op);
+		if (left)
+			left = wait_event_killable_timeout(host->room, added ||
+							   (added = try_add_op(host, op)) ||
+							   link_lost(host), left);
+	}
 	if (!added)
-		return -EIO;
+		return left < 0 ? -EINTR : left ? -EIO : -ETIMEDOUT;
 	push_op(host, op);
 	return 0;
 }
@@ -366,7 +444,7 @@ static void cancel_op(struct ctm_rhost *host, struct ctm_rop *op)
 	push_op(host, op);
 }
 
-/* The caller was killed. Either this function or finish_op() closes a socket that @op created. */
+/* The caller stops waiting. Either this function or finish_op() closes a socket that @op created. */
 static void abandon_op(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	bool over;
@@ -379,9 +457,22 @@ static void abandon_op(struct ctm_rhost *host, struct ctm_rop *op)
 		ctm_rop_disown(host, op);
 }
 
+int ctm_rop_await(struct ctm_rhost *host, struct ctm_rop *op)
+{
+	long left = wait_for_completion_killable_timeout(&op->done, op_patience(host, op));
+
+	if (left)
+		return left < 0 ? -EINTR : 0;
+	spin_lock(&host->lock);
+	op->overdue = true;
+	spin_unlock(&host->lock);
+	return -ETIMEDOUT;
+}
+
 /*
  * A killed caller leaves the operation behind. Home is told to cancel it, so that it does not keep
- * waiting for data on the caller's behalf.
+ * waiting for data on the caller's behalf. An overdue operation is not cancelled, because its
+ * result shows when the deputy works again.
  */
 static int wait_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long timeout)
 {
@@ -400,15 +491,15 @@ static int wait_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long t
 		if (left < 0)
 			set_thread_flag(TIF_SIGPENDING);
 	}
-	err = wait_for_completion_killable(&op->done);
+	err = ctm_rop_await(host, op);
 	if (!err)
 		return 0;
-	if (!intr)
-		cancel_op(host, op);
-	else
+	if (intr)
 		queue_kick(host);
+	else if (err == -EINTR)
+		cancel_op(host, op);
 	abandon_op(host, op);
-	return -EINTR;
+	return err;
 }
 
 static s64 call_home(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long timeout)

@@ -669,7 +669,7 @@ static int send_lock_op(struct file *f, struct ctm_rw_lock *w, struct file_lock 
 		return -ENOMEM;
 	/* whoever has the lock next sees what was changed in memory, and so do we what others have */
 	if (!get && unlock)
-		ctm_rnode_sync(ctm_rnode_of(f), 0);
+		ctm_rnode_sync(ctm_rnode_of(f));
 	ret = ctm_rop_call(ctm_rnode_of(f)->host, op, le16_to_cpu(w->cmd) == CTM_RW_LOCK_WAIT);
 	if (!ret && get)
 		ret = get_answer(op, fl);

@@ -6,6 +6,9 @@
  * second, or earlier: on msync(2) and fsync(2), before I/O on the open file, when there are too
  * many of them, on the last close or unmap, and before the process migrates.
  *
+ * Only the bytes that changed are written back, so that writes at home to the same page survive.
+ * For this, each dirty page has a twin, a copy of its contents before the changes.
+ *
  * Coherence is as weak as on NFS: cached pages do not show what other processes write to the file
  * at home. The dump accepts a mapped file only if no other process has it open at home and the
  * capsule has opened it once (dump/classify.c).
@@ -23,6 +26,7 @@
 #include <linux/rwsem.h>
 #include <linux/workqueue.h>
 
+#include "process/format.h"
 #include "remote/file_internal.h"
 
 #define SOON		HZ
@@ -31,13 +35,20 @@
 #define CHANGED_MAX	4096u
 #define FULL_MAX	256u		/* failed writes before writeback gives up on a full disk */
 #define ENDING		(2 * HZ)
+#define RUN_PAGES	16u		/* pages in one CTM_RW_PATCH */
+#define WRITEBACK_MAX	(60 * HZ)	/* for one file, unless the caller may wait indefinitely */
 
 /* Writeback state of a remote file. It lives as long as the inode. */
 struct ctm_rmap {
 	struct inode *inode;		/* no reference: the inode owns this structure */
 	struct rw_semaphore lock;
 	unsigned int changed;		/* approximate number of dirty pages; 0 if none */
+	struct xarray twins;		/* by page index; changed under the folio lock or @lock */
+	struct ctm_rw_cred by;		/* of the last task that dirtied a page */
+	struct ctm_rop *patch;		/* write whose result is outstanding; protected by @lock */
 	struct delayed_work soon;	/* holds a reference to the inode while pending */
+	struct work_struct release;	/* likewise */
+	unsigned int oflags;		/* for @release */
 };
 
 /*
@@ -124,17 +135,12 @@ const struct address_space_operations ctm_rfile_aops = {
 	.dirty_folio	= map_dirty_folio,
 };
 
-/* ---- writeback; @timeout is in jiffies per operation, 0 for none ---- */
+/* ---- writeback ---- */
 
-static s64 call_with_timeout(struct ctm_rnode *n, struct ctm_rop *op, long timeout)
-{
-	return timeout ? ctm_rop_call_for(n->host, op, timeout) : ctm_rop_call(n->host, op, false);
-}
-
-int ctm_rnode_size(struct ctm_rnode *n, u64 *size, long timeout)
+int ctm_rnode_size(struct ctm_rnode *n, u64 *size)
 {
 	struct ctm_rop *op = ctm_rop_new(CTM_RW_GETATTR, n->handle, 0, 0, sizeof(struct ctm_rw_attr));
-	s64 ret = op ? call_with_timeout(n, op, timeout) : -ENOMEM;
+	s64 ret = op ? ctm_rop_call(n->host, op, false) : -ENOMEM;
 
 	if (!ret && op->got != sizeof(struct ctm_rw_attr))
 		ret = -EIO;
@@ -197,33 +203,107 @@ static void redirty_page(struct folio *folio)
 }
 
 /*
+ * Copies a locked page that is about to become writable. A pinned page can change without a fault,
+ * so it keeps its twin.
+ */
+static int make_twin(struct ctm_rmap *m, struct folio *folio)
+{
+	void *twin = xa_load(&m->twins, folio->index);
+
+	if (folio_test_dirty(folio) || (twin && folio_maybe_dma_pinned(folio)))
+		return 0;
+	if (!twin) {
+		twin = (void *)__get_free_page(GFP_KERNEL_ACCOUNT);
+		if (!twin || xa_insert(&m->twins, folio->index, twin, GFP_KERNEL_ACCOUNT)) {
+			free_page((unsigned long)twin);
+			return -ENOMEM;
+		}
+	}
+	memcpy(twin, folio_address(folio), PAGE_SIZE);
+	return 0;
+}
+
+/* Appends the bitmap of changed bytes to the @len bytes in @op, which start at page @at. */
+static void mark_changes(struct ctm_rmap *m, struct ctm_rop *op, pgoff_t at, u32 len)
+{
+	const u8 *now = op->data, *twin = NULL;
+	u8 *bits = op->data + ctm_rw_part(len);
+	u32 i;
+
+	op->len = ctm_rw_patch_size(len);
+	memset(op->data + len, 0, op->len - len);
+	for (i = 0; i < len; i++) {
+		if (!offset_in_page(i))
+			twin = xa_load(&m->twins, at++);
+		if (!twin || twin[offset_in_page(i)] != now[i])
+			bits[i / 8] |= 1 << i % 8;
+	}
+	op->w.len = cpu_to_le32(op->len);
+	op->w.a = cpu_to_le64(len);
+}
+
+/*
+ * Waits for m->patch, and updates the twins with what home has accepted. A write is never
+ * cancelled, and the next one starts only after its result, so writes cannot overtake each other.
+ * Returns the result from home. If the wait fails, m->patch stays set.
+ */
+static s64 finish_patch(struct ctm_rnode *n, struct ctm_rmap *m)
+{
+	struct ctm_rop *op = m->patch;
+	pgoff_t at = le64_to_cpu(op->w.pos) >> PAGE_SHIFT;
+	s64 ret = ctm_rop_await(n->host, op), i;
+	void *twin;
+
+	if (ret)
+		return ret;
+	ret = op->ret > (s64)le64_to_cpu(op->w.a) ? -EIO : op->ret;
+	for (i = 0; i < ret; i += PAGE_SIZE) {
+		twin = xa_load(&m->twins, at++);
+		if (twin)
+			memcpy(twin, op->data + i, min_t(s64, ret - i, PAGE_SIZE));
+	}
+	m->patch = NULL;
+	ctm_rop_put(op);
+	return ret;
+}
+
+/*
  * Writes a run of consecutive dirty pages that starts at *@at. Advances *@at past the pages that
  * home accepted, or past the first page if it accepted none. Returns 0 or -errno.
  */
-static int write_run(struct ctm_rnode *n, struct inode *inode, pgoff_t *at, u64 size, long timeout)
+static int write_run(struct ctm_rnode *n, struct ctm_rmap *m, pgoff_t *at, u64 size)
 {
 	u64 pos = (u64)*at << PAGE_SHIFT;
-	u32 room = min_t(u64, size - pos, CTM_RW_DATA_MAX), pages = DIV_ROUND_UP(room, PAGE_SIZE);
-	struct ctm_rop *op = ctm_rop_new(CTM_RW_WRITE, n->handle, n->oflags & ~O_APPEND, pages * PAGE_SIZE, 0);
-	struct folio *f[CTM_RW_DATA_MAX / PAGE_SIZE];
+	u32 room = min_t(u64, size - pos, RUN_PAGES * PAGE_SIZE), pages = DIV_ROUND_UP(room, PAGE_SIZE);
+	struct ctm_rop *op = ctm_rop_new(CTM_RW_PATCH, n->handle, n->oflags & ~O_APPEND,
+					 ctm_rw_patch_size(pages * PAGE_SIZE), 0);
+	struct folio *f[RUN_PAGES];
 	u32 i, len, done, k = 0;
 	s64 ret;
 
 	if (!op)
 		return -ENOMEM;
-	while (k < pages && (f[k] = take_page(inode, *at + k, op->data + k * PAGE_SIZE)))
+	while (k < pages && (f[k] = take_page(m->inode, *at + k, op->data + k * PAGE_SIZE)))
 		k++;
-	op->len = len = min_t(u32, k * PAGE_SIZE, room);
-	op->w.len = cpu_to_le32(len);
+	len = min_t(u32, k * PAGE_SIZE, room);
+	mark_changes(m, op, *at, len);
 	op->w.pos = cpu_to_le64(pos);
-	ret = k ? call_with_timeout(n, op, timeout) : 0;
-	ctm_rop_put(op);
+	op->w.by = m->by;
+	ret = k ? ctm_rop_start(n->host, op) : 0;
+	if (k && !ret) {
+		m->patch = op;
+		ret = finish_patch(n, m);
+	} else {
+		ctm_rop_put(op);
+	}
 	done = ret == len ? k : ret > 0 ? (u32)ret >> PAGE_SHIFT : 0;
 	if (ret >= 0 && ret < len && !done)
 		ret = -ENOSPC;
 	for (i = 0; i < k; i++) {
 		if (i >= done)
 			redirty_page(f[i]);
+		else if (!folio_maybe_dma_pinned(f[i]) && !folio_test_dirty(f[i]))
+			free_page((unsigned long)xa_erase(&m->twins, f[i]->index));
 		folio_put(f[i]);
 	}
 	*at += done ?: 1;
@@ -237,19 +317,26 @@ static bool is_disk_full(int err)
 }
 
 /* The caller holds m->lock for writing. */
-static int write_back(struct ctm_rnode *n, struct ctm_rmap *m, long timeout)
+static int write_back(struct ctm_rnode *n, struct ctm_rmap *m)
 {
-	unsigned int was = xchg(&m->changed, 0), failed = 0;
+	bool limited = ctm_rhost_patience(n->host) != MAX_SCHEDULE_TIMEOUT;
+	unsigned long end = jiffies + WRITEBACK_MAX;
+	unsigned int was, failed = 0;
 	int err, first = 0;
 	pgoff_t at = 0;
 	u64 size = 0;
 
+	/* The pages of an unfinished write are dirty again, so its result does not matter. */
+	err = m->patch ? finish_patch(n, m) : 0;
+	if (m->patch)
+		return err;
+	was = xchg(&m->changed, 0);
 	if (!was)
 		return 0;
-	err = ctm_rnode_size(n, &size, timeout);
+	err = ctm_rnode_size(n, &size);
 	while ((!err || (is_disk_full(err) && ++failed < FULL_MAX)) &&
 	       next_dirty_page(m->inode, &at) && (u64)at << PAGE_SHIFT < size) {
-		err = write_run(n, m->inode, &at, size, timeout);
+		err = limited && time_after(jiffies, end) ? -ETIMEDOUT : write_run(n, m, &at, size);
 		first = first ?: err;
 	}
 	if (err && !is_disk_full(err))	/* otherwise redirty_page() has counted the failed pages */
@@ -258,6 +345,7 @@ static int write_back(struct ctm_rnode *n, struct ctm_rmap *m, long timeout)
 }
 
 static void write_soon(struct work_struct *work);
+static void release_later(struct work_struct *work);
 
 static struct ctm_rmap *get_rmap(struct ctm_rnode *n, struct inode *inode)
 {
@@ -270,14 +358,36 @@ static struct ctm_rmap *get_rmap(struct ctm_rnode *n, struct inode *inode)
 		return NULL;
 	m->inode = inode;
 	init_rwsem(&m->lock);
+	xa_init(&m->twins);
 	INIT_DELAYED_WORK(&m->soon, write_soon);
+	INIT_WORK(&m->release, release_later);
 	old = cmpxchg(&n->map, NULL, m);	/* two tasks can map the file concurrently */
 	if (old)
 		kfree(m);
 	return old ?: m;
 }
 
-int ctm_rnode_sync(struct ctm_rnode *n, long timeout)
+/* The holder of m->lock may be waiting for the deputy, so the same limits apply to the lock. */
+static int lock_rmap(struct ctm_rnode *n, struct ctm_rmap *m)
+{
+	unsigned long start = jiffies;
+	long limit;
+
+	if (down_write_trylock(&m->lock))
+		return 0;
+	limit = ctm_rhost_patience(n->host);
+	if (limit == MAX_SCHEDULE_TIMEOUT)
+		return down_write_killable(&m->lock);
+	while (!down_write_trylock(&m->lock)) {
+		if (time_after_eq(jiffies, start + limit))
+			return -ETIMEDOUT;
+		if (schedule_timeout_killable(HZ / 100))
+			return -EINTR;
+	}
+	return 0;
+}
+
+int ctm_rnode_sync(struct ctm_rnode *n)
 {
 	struct ctm_rmap *m = smp_load_acquire(&n->map);
 	int err;
@@ -285,9 +395,10 @@ int ctm_rnode_sync(struct ctm_rnode *n, long timeout)
 	/* Do not test m->changed here: it is 0 while a writeback is still in flight. */
 	if (!m)
 		return 0;
-	if (down_write_killable(&m->lock))
-		return -EINTR;
-	err = write_back(n, m, timeout);
+	err = lock_rmap(n, m);
+	if (err)
+		return err;
+	err = write_back(n, m);
 	up_write(&m->lock);
 	return err;
 }
@@ -297,12 +408,14 @@ struct ctm_rmap *ctm_rnode_change_begin(struct inode *inode)
 	struct ctm_rnode *n = inode->i_private;
 	/* Take the lock even if the file is not mapped yet: it can be mapped at any time. */
 	struct ctm_rmap *m = n->stream ? NULL : get_rmap(n, inode);
+	int err;
 
 	if (!m)
 		return n->stream ? NULL : ERR_PTR(-ENOMEM);
-	if (down_write_killable(&m->lock))
-		return ERR_PTR(-EINTR);
-	write_back(n, m, 0);		/* fsync() retries and reports any error */
+	err = lock_rmap(n, m);
+	if (err)
+		return ERR_PTR(err);
+	write_back(n, m);		/* fsync() retries and reports any error */
 	return m;
 }
 
@@ -318,13 +431,21 @@ static void write_soon(struct work_struct *work)
 {
 	struct ctm_rmap *m = container_of(to_delayed_work(work), struct ctm_rmap, soon);
 	struct inode *inode = m->inode;
+	bool again = true;
 
-	/* After an error, the next write fault or the last close retries. */
-	ctm_rnode_sync(inode->i_private, 0);
-	iput(inode);
+	/*
+	 * Do not occupy a shared worker while another task holds the lock. After an error from
+	 * home, the next write fault or the last close retries.
+	 */
+	if (down_write_trylock(&m->lock)) {
+		again = write_back(inode->i_private, m) == -ETIMEDOUT;
+		up_write(&m->lock);
+	}
+	if (!again || !queue_delayed_work(writers, &m->soon, SOON))
+		iput(inode);
 }
 
-/* The final writeback runs in a worker, because a killed caller cannot wait for home. */
+/* A killed task cannot wait for home, so a worker does it. */
 struct final_writeback {
 	struct work_struct work;
 	struct ctm_rnode *n;
@@ -332,27 +453,64 @@ struct final_writeback {
 
 static void write_last(struct work_struct *work)
 {
-	ctm_rnode_sync(container_of(work, struct final_writeback, work)->n, 0);
+	ctm_rnode_sync(container_of(work, struct final_writeback, work)->n);
+}
+
+static bool was_mapped(const struct ctm_rmap *m)
+{
+	return m && m->inode->i_mapping->nrpages;
 }
 
 void ctm_rnode_unmapped(struct ctm_rnode *n)
 {
-	struct ctm_rmap *m = smp_load_acquire(&n->map);
 	struct final_writeback l = { .n = n };
 
-	if (!m)
+	if (!was_mapped(smp_load_acquire(&n->map)) || ctm_rnode_sync(n) != -EINTR)
 		return;
-	if (cancel_delayed_work_sync(&m->soon))
-		iput(m->inode);		/* not the last: the open file holds one */
-	if (!m->inode->i_mapping->nrpages)
-		return;			/* it was never mapped */
 	INIT_WORK_ONSTACK(&l.work, write_last);
 	queue_work(writers, &l.work);
 	flush_work(&l.work);
 	destroy_work_on_stack(&l.work);
 }
 
-/* Returns an inode with dirty pages, referenced, or NULL. */
+static void write_and_close(struct ctm_rnode *n, struct ctm_rmap *m)
+{
+	ctm_rnode_unmapped(n);
+	if (cancel_delayed_work(&m->soon))
+		iput(m->inode);		/* not the last: the caller holds one */
+	if (READ_ONCE(m->changed) && !READ_ONCE(n->host->stop))
+		pr_warn_ratelimited("continuum: process %s: changes to a mapped file are lost: its home did not accept them\n",
+				    ctm_gpid_words(n->host->gpid));
+	ctm_rnode_close(n, m->oflags);
+}
+
+static void release_later(struct work_struct *work)
+{
+	struct ctm_rmap *m = container_of(work, struct ctm_rmap, release);
+	struct inode *inode = m->inode;
+
+	write_and_close(inode->i_private, m);
+	iput(inode);
+}
+
+void ctm_rnode_release(struct ctm_rnode *n, unsigned int oflags)
+{
+	struct ctm_rmap *m = smp_load_acquire(&n->map);
+
+	if (!was_mapped(m)) {
+		ctm_rnode_close(n, oflags);
+		return;
+	}
+	m->oflags = oflags;
+	if (ctm_rhost_member(n->host)) {
+		write_and_close(n, m);
+		return;
+	}
+	ihold(m->inode);
+	queue_work(writers, &m->release);
+}
+
+/* Returns an inode with dirty pages or with a writeback in progress, referenced, or NULL. */
 static struct inode *find_dirty_inode(struct ctm_rhost *host)
 {
 	struct inode *found = NULL;
@@ -363,7 +521,7 @@ static struct inode *find_dirty_inode(struct ctm_rhost *host)
 	list_for_each_entry(n, &host->nodes, link) {
 		struct ctm_rmap *m = smp_load_acquire(&n->map);
 
-		if (m && READ_ONCE(m->changed)) {
+		if (was_mapped(m) && (READ_ONCE(m->changed) || rwsem_is_locked(&m->lock))) {
 			found = m->inode;
 			ihold(found);
 			break;
@@ -380,14 +538,24 @@ void ctm_rhost_sync(struct ctm_rhost *host)
 	int err = 0;
 
 	while (!err && time_before(jiffies, end) && (inode = find_dirty_inode(host))) {
-		err = ctm_rnode_sync(inode->i_private, ENDING);
+		err = ctm_rnode_sync(inode->i_private);
 		iput(inode);
 	}
 }
 
 void ctm_rnode_map_free(struct ctm_rnode *n)
 {
-	kfree(n->map);
+	struct ctm_rmap *m = n->map;
+	unsigned long i;
+	void *twin;
+
+	if (!m)
+		return;
+	xa_for_each(&m->twins, i, twin)
+		free_page((unsigned long)twin);
+	xa_destroy(&m->twins);
+	ctm_rop_put(m->patch);
+	kfree(m);
 }
 
 /* ---- mapping ---- */
@@ -400,7 +568,7 @@ static vm_fault_t map_mkwrite(struct vm_fault *vmf)
 	struct ctm_rmap *m = n->map;
 
 	if (READ_ONCE(m->changed) > CHANGED_MAX)
-		ctm_rnode_sync(n, 0);
+		ctm_rnode_sync(n);
 	if (READ_ONCE(m->changed) > CHANGED_MAX)
 		return VM_FAULT_SIGBUS;		/* writeback is failing */
 	if (down_read_killable(&m->lock))
@@ -411,6 +579,12 @@ static vm_fault_t map_mkwrite(struct vm_fault *vmf)
 		up_read(&m->lock);
 		return VM_FAULT_NOPAGE;
 	}
+	if (make_twin(m, folio)) {
+		folio_unlock(folio);
+		up_read(&m->lock);
+		return VM_FAULT_OOM;
+	}
+	m->by = ctm_rw_cred_current();
 	folio_mark_dirty(folio);
 	up_read(&m->lock);		/* take_page() waits for the folio lock, then unmaps */
 	ihold(inode);

@@ -10,7 +10,8 @@
  *
  * The 9P client waits for the server's reply even if the calling task was killed. The server may be
  * stopped, or blocked in an unresponsive file system. A watchdog therefore aborts a mount's stream
- * when a task of the capsule is unable to exit.
+ * when a task of the capsule is unable to exit, or when the server leaves a request unanswered
+ * during a migration, whose worker may be the one that waits.
  *
  * servers_lock protects the list of servers and each server's list of waiting streams.
  */
@@ -61,10 +62,13 @@ struct stream {
 	struct kref ref;
 	struct ctm_conn *conn;		/* a reference; an outgoing connection is also owned */
 	bool outgoing;
-	struct delayed_work watch;	/* watchdog on the host; owns the next three fields */
+	struct delayed_work watch;	/* watchdog on the host; owns the next four fields */
+	unsigned int stalls;		/* consecutive checks that found a migration without a reply */
 	struct pid *keeper;
 	struct pid *dying;		/* exiting task found by the last check */
 	unsigned int looks;		/* consecutive earlier checks that found it too */
+	u64 gpid;			/* on the host; constant */
+	bool asked, heard;		/* a write came last; a read came since the last check */
 	bool taken, closed;		/* at home */
 	wait_queue_head_t wait;		/* woken when @taken or @closed is set */
 	struct list_head waiting;	/* servers_lock */
@@ -107,6 +111,16 @@ static struct pid *find_dying(struct pid *keeper)
 	return pid;
 }
 
+static bool stalls_migration(struct stream *s)
+{
+	struct ctm_process *p = ctm_process_find(s->gpid);
+	bool ret = p && READ_ONCE(p->under_way) && READ_ONCE(s->asked) && !READ_ONCE(s->heard);
+
+	WRITE_ONCE(s->heard, false);
+	ctm_process_put(p);
+	return ret;
+}
+
 static void check_stuck_tasks(struct work_struct *work)
 {
 	struct stream *s = container_of(to_delayed_work(work), struct stream, watch);
@@ -115,7 +129,8 @@ static void check_stuck_tasks(struct work_struct *work)
 	s->looks = pid && pid == s->dying ? s->looks + 1 : 0;
 	put_pid(s->dying);
 	s->dying = pid;
-	if (s->looks < WATCH_LOOKS)
+	s->stalls = stalls_migration(s) ? s->stalls + 1 : 0;
+	if (s->looks < WATCH_LOOKS && s->stalls <= WATCH_LOOKS)
 		schedule_delayed_work(&s->watch, msecs_to_jiffies(WATCH_MS));
 	else
 		ctm_conn_abort(s->conn);
@@ -178,14 +193,20 @@ static bool may_block(const struct kiocb *iocb)
 static ssize_t stream_read(struct kiocb *iocb, struct iov_iter *to)
 {
 	struct stream *s = iocb->ki_filp->private_data;
+	ssize_t n = iov_iter_count(to) ? map_io_result(ctm_conn_read(s->conn, to, may_block(iocb))) : 0;
 
-	return iov_iter_count(to) ? map_io_result(ctm_conn_read(s->conn, to, may_block(iocb))) : 0;
+	if (n > 0) {
+		WRITE_ONCE(s->asked, false);
+		WRITE_ONCE(s->heard, true);
+	}
+	return n;
 }
 
 static ssize_t stream_write(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct stream *s = iocb->ki_filp->private_data;
 
+	WRITE_ONCE(s->asked, true);
 	return iov_iter_count(from) ?
 		map_io_result(ctm_conn_write(s->conn, from, may_block(iocb))) : 0;
 }
@@ -380,6 +401,8 @@ static int queue_stream(struct stream *s, const struct homefs_hello *h)
 	struct ctm_homefs_server *server;
 	int err = p ? check_peer(p, ctm_conn_peer(s->conn)) : -ESRCH;
 
+	if (!err && !ctm_conn_charge(s->conn, le32_to_cpu(h->uid)))
+		err = -EDQUOT;
 	if (err)
 		goto out;
 	spin_lock(&servers_lock);
@@ -472,6 +495,7 @@ int ctm_homefs_open(struct ctm_process *p, u32 uid, u32 gid)
 	fd = -ENOMEM;
 	if (!s)
 		goto err_close;
+	s->gpid = p->gpid;
 	fd = stream_install(s);
 	if (fd < 0)
 		kref_put(&s->ref, stream_free);

@@ -82,7 +82,7 @@ struct file *ctm_rsock_open(struct ctm_rhost *host, u64 handle, unsigned int ofl
  * @res: receives the proxy
  *
  * Context: Waits for home, interruptibly.
- * Return: 0 or -errno.
+ * Return: 0, CTM_RW_STAY_LOCAL if the task is more privileged than the deputy, or another -errno.
  */
 int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol, struct socket **res);
 /**

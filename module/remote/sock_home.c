@@ -2,7 +2,7 @@
 /*
  * Remote sockets on the home node: performing one operation on a socket.
  *
- * As in file_exec.c, this code runs in a thread of the deputy, with the deputy's credentials. A
+ * As in file_exec.c, this code runs in a thread of the deputy, with reduced credentials. A
  * blocking operation is tried with MSG_DONTWAIT and parked until the socket's next wakeup. Trying
  * before polling means that a socket in the wrong state returns its error immediately. Received
  * data is kept with the result until the host acknowledges it, so no byte, message or connection is
@@ -15,6 +15,7 @@
 #include <linux/in.h>
 #include <linux/in6.h>
 #include <linux/net.h>
+#include <linux/nsproxy.h>
 #include <linux/poll.h>
 #include <linux/socket.h>
 #include <linux/tcp.h>
@@ -277,6 +278,11 @@ static s64 create_socket(struct ctm_hop *op)
 	if ((family != AF_INET && family != AF_INET6) || (type != SOCK_STREAM && type != SOCK_DGRAM) ||
 	    op->b > IPPROTO_MAX)
 		return -EINVAL;
+	if (op->stronger)
+		return CTM_RW_STAY_LOCAL;
+	/* The user can move the deputy into a network that the user administers. */
+	if (!net_eq(current->nsproxy->net_ns, &init_net))
+		return -EPERM;
 	err = sock_create(family, type, op->b, &new);
 	if (err)
 		return err;
@@ -348,11 +354,7 @@ static s64 do_set(struct ctm_hop *op, struct socket *sock)
 
 	if (!option_allowed(op->a, op->b))
 		return -ENOPROTOOPT;
-	if (op->a == SOL_SOCKET)
-		return sock_setsockopt(sock, SOL_SOCKET, op->b, value, op->len);
-	if (!sock->ops->setsockopt)
-		return -EOPNOTSUPP;
-	return sock->ops->setsockopt(sock, op->a, op->b, value, op->len);
+	return ctm_sock_setsockopt(sock, op->a, op->b, value, op->len);
 }
 
 /* Uses the deputy's bounce buffer, because not every protocol accepts kernel pointers. */

@@ -286,8 +286,8 @@ static int rsock_release(struct socket *sock)
 	if (!sk)
 		return 0;
 	n = sock_node(sk);
-	if (READ_ONCE(n->host->live))
-		sync_options(sock);		/* SO_LINGER affects the close */
+	if (READ_ONCE(n->host->live))		/* SO_LINGER affects the close */
+		send_changes(sock, ctm_rhost_member(n->host));
 	ctm_rnode_close(n, 0);
 	sk->sk_user_data = NULL;
 	sock_orphan(sk);
@@ -336,6 +336,15 @@ struct file *ctm_rsock_open(struct ctm_rhost *host, u64 handle, unsigned int ofl
 	return sock_alloc_file(sock, oflags & O_NONBLOCK, NULL);
 }
 
+/* Returns true if the current task can switch to other IDs or raise capabilities. */
+static bool has_reserves(void)
+{
+	const struct cred *c = current_cred();
+
+	return !ctm_cred_one_identity(c) || (c->user_ns == &init_user_ns &&
+					     !cap_issubset(c->cap_permitted, c->cap_effective));
+}
+
 int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol, struct socket **res)
 {
 	struct ctm_rop *op = ctm_rop_new(CTM_RW_SOCK_CREATE, 0, 0, 0, sizeof(struct ctm_rw_sock));
@@ -346,6 +355,7 @@ int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol,
 		goto out;
 	op->w.a = cpu_to_le64(CTM_RW_PARTS(family, type));
 	op->w.b = cpu_to_le64(protocol);
+	op->w.pos = cpu_to_le64(has_reserves() ? CTM_RW_SETID : 0);
 	sock->type = type;
 	ret = attach_new_socket(sock, host, op, ctm_rop_call(host, op, true));
 out:

@@ -7,6 +7,10 @@
  * at home too (sock_host.c). Otherwise it could not migrate again. Unix sockets stay local to the
  * host, as paths do.
  *
+ * Two kinds of task get a socket of the host instead. One is in another network namespace, and must
+ * stay confined to it. The other has IDs or capabilities that the deputy lacks (a set-user-ID
+ * program), and must not depend on a process that the user controls.
+ *
  * The kernel has no hook for this. A kprobe at the entry of __sock_create() redirects such calls by
  * changing the instruction pointer, as error injection does. The probe sees every socket on the
  * machine, and returns early based on the address family or the task.
@@ -41,17 +45,24 @@ static int create_local(struct net *net, int family, int type, int protocol, str
 	return fn(net, family, type, protocol, res, PASS << 32);
 }
 
-/* Runs in place of __sock_create(), with the same arguments and context. */
+/*
+ * Runs in place of __sock_create(), with the same arguments and context. The local socket is always
+ * created, because only that lets the host's security modules refuse the call.
+ */
 static int remote_create(struct net *net, int family, int type, int protocol, struct socket **res, int kern)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
 	struct ctm_rhost *host = p ? ctm_rfiles_live(p) : NULL;
-	int err;
+	int err = create_local(net, family, type, protocol, res), remote = CTM_RW_STAY_LOCAL;
+	struct socket *local = err ? NULL : *res;
 
-	if (host)
-		err = ctm_rsock_create(host, family, type, protocol, res);
-	else
-		err = create_local(net, family, type, protocol, res);
+	if (host && err != -EACCES && err != -EPERM)
+		remote = ctm_rsock_create(host, family, type, protocol, res);
+	if (remote != CTM_RW_STAY_LOCAL) {
+		if (local)
+			sock_release(local);
+		err = remote;
+	}
 	ctm_rhost_put(host);
 	ctm_process_put(p);
 	module_put(THIS_MODULE);
@@ -78,6 +89,8 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 	if ((int)regs->r9 || regs->r9 >> 32 == PASS)
 		return 0;
 	if ((family != AF_INET && family != AF_INET6) || (type != SOCK_STREAM && type != SOCK_DGRAM))
+		return 0;
+	if ((struct net *)regs->di != &init_net)
 		return 0;
 	if (!on_remote_host() || !try_module_get(THIS_MODULE))
 		return 0;

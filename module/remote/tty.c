@@ -9,7 +9,9 @@
 #include <linux/fs.h>
 #include <linux/mm.h>
 #include <linux/poll.h>
+#include <linux/sched/signal.h>
 #include <linux/slab.h>
+#include <linux/uaccess.h>
 #include <linux/uio.h>
 
 #include "compat/compat.h"
@@ -75,8 +77,11 @@ static u32 stream_used(struct ctm_term *t, struct ctm_stream *s)
 	return n;
 }
 
-/* Returns the number of bytes read, 0 if the stream is empty, or -EFAULT. */
-static ssize_t stream_read(struct ctm_term *t, struct ctm_stream *s, struct iov_iter *to)
+/*
+ * Kernel threads take the locks of the streams, and the user can delay a page fault indefinitely.
+ * The copies below therefore take no faults; their callers resolve them without the lock.
+ */
+static ssize_t read_resident(struct ctm_term *t, struct ctm_stream *s, struct iov_iter *to)
 {
 	size_t n, done = 0;
 	u64 tail, head;
@@ -90,7 +95,9 @@ static ssize_t stream_read(struct ctm_term *t, struct ctm_stream *s, struct iov_
 		u32 at = (tail + done) & (s->size - 1);
 
 		n = min_t(u64, head - tail - done, s->size - at);
+		pagefault_disable();
 		n = copy_to_iter(s->buf + at, n, to);
+		pagefault_enable();
 		if (!n)
 			break;
 		done += n;
@@ -101,8 +108,20 @@ static ssize_t stream_read(struct ctm_term *t, struct ctm_stream *s, struct iov_
 	return !done && tail < head && iov_iter_count(to) ? -EFAULT : done;
 }
 
-/* Fills the stream up to CTM_TERM_WINDOW. Returns the bytes written, 0 if full, or -EFAULT. */
-static ssize_t stream_write(struct ctm_term *t, struct ctm_stream *s, struct iov_iter *from)
+/* Returns the number of bytes read, 0 if the stream is empty, or -EFAULT. */
+static ssize_t stream_read(struct ctm_term *t, struct ctm_stream *s, struct iov_iter *to)
+{
+	size_t len = min_t(size_t, iov_iter_count(to), CTM_TERM_WINDOW);
+	ssize_t n;
+
+	do
+		n = read_resident(t, s, to);
+	while (n == -EFAULT && !fatal_signal_pending(current) &&
+	       fault_in_iov_iter_writeable(to, len) < len);
+	return n;
+}
+
+static ssize_t write_resident(struct ctm_term *t, struct ctm_stream *s, struct iov_iter *from)
 {
 	size_t n, room, done = 0;
 	u64 head;
@@ -115,7 +134,9 @@ static ssize_t stream_write(struct ctm_term *t, struct ctm_stream *s, struct iov
 		u32 at = (head + done) & (s->size - 1);
 
 		n = min_t(size_t, room - done, s->size - at);
+		pagefault_disable();
 		n = copy_from_iter(s->buf + at, n, from);
+		pagefault_enable();
 		if (!n)
 			break;
 		done += n;
@@ -124,6 +145,19 @@ static ssize_t stream_write(struct ctm_term *t, struct ctm_stream *s, struct iov
 		publish_offset(t, &s->head, head + done);
 	mutex_unlock(&s->wr);
 	return !done && room && iov_iter_count(from) ? -EFAULT : done;
+}
+
+/* Fills the stream up to CTM_TERM_WINDOW. Returns the bytes written, 0 if full, or -EFAULT. */
+static ssize_t stream_write(struct ctm_term *t, struct ctm_stream *s, struct iov_iter *from)
+{
+	size_t len = min_t(size_t, iov_iter_count(from), CTM_TERM_WINDOW);
+	ssize_t n;
+
+	do
+		n = write_resident(t, s, from);
+	while (n == -EFAULT && !fatal_signal_pending(current) &&
+	       fault_in_iov_iter_readable(from, len) < len);
+	return n;
 }
 
 static bool is_nonblocking(const struct file *f)

@@ -155,13 +155,17 @@ static int sender_main(void *arg)
 
 /* ---- receiving ---- */
 
-/* Appends received data. This waits for room only if the peer exceeded the window to flush. */
+/*
+ * Appends received data. This waits for room only if the peer exceeded the window to flush. If the
+ * deputy makes no room, the connection ends, and the peer sends the rest again on the next one.
+ */
 static int store_received(struct ctm_term *t, struct ctm_conn *conn, const u8 *data, u32 len)
 {
 	struct ctm_stream *rx = ctm_term_rx(t);
+	unsigned long end = jiffies + msecs_to_jiffies(IO_MS);
 	u32 n;
 
-	while (len && is_current_conn(t, conn)) {
+	while (len && is_current_conn(t, conn) && time_before(jiffies, end)) {
 		mutex_lock(&rx->wr);
 		n = is_current_conn(t, conn) ? ctm_stream_put(t, rx, data, len) : 0;
 		mutex_unlock(&rx->wr);
@@ -550,6 +554,8 @@ static int admit_home(struct ctm_process *p, struct ctm_conn *conn, const struct
 	    CTM_GPID_NODE(p->gpid) != ctm_conn_peer(conn) ||
 	    le32_to_cpu(h->epoch) < READ_ONCE(p->epoch))
 		return -ESRCH;
+	if (!ctm_conn_charge(conn, READ_ONCE(p->uid)))
+		return -EDQUOT;
 	ctm_term_cut(t);
 	mutex_lock(&t->conn_lock);
 	err = t->conn ? -EBUSY : accept_home(t, conn, h, reply);

@@ -41,6 +41,15 @@ static int op(u32 code, u32 len, u32 room, u32 frame_data)
 	return ctm_rw_op_check(&o, sizeof(o) + frame_data);
 }
 
+static int patch(u64 bytes, u32 len)
+{
+	struct ctm_rw_op o = {
+		.op = cpu_to_le32(CTM_RW_PATCH), .a = cpu_to_le64(bytes), .len = cpu_to_le32(len),
+	};
+
+	return ctm_rw_op_check(&o, sizeof(o) + len);
+}
+
 static void ops(void)
 {
 	u32 code;
@@ -73,6 +82,10 @@ static void ops(void)
 	CHECK(op(CTM_RW_SOCK_SET, CTM_RW_SOCKOPT_MAX + 1, 0, CTM_RW_SOCKOPT_MAX + 1));
 	CHECK(op(CTM_RW_SOCK_GET, 4, 8, 4));
 	CHECK(op(CTM_RW_SOCK_ERROR, 0, 4, 0));
+	CHECK(!patch(4096, 4096 + 512));
+	CHECK(!patch(1, 16));
+	CHECK(patch(4096, 4096));
+	CHECK(patch(1ull << 32 | 1, 16));
 	CHECK(op(0, 0, 0, 0));
 	for (code = CTM_RW_OP_END; code < 1000; code++)
 		CHECK(op(code, 0, 0, 0));
