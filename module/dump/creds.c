@@ -16,6 +16,7 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "remote/file.h"
 
 static bool creds_equal(const struct cred *a, const struct cred *b)
 {
@@ -196,6 +197,10 @@ void ctm_explain_creds(struct ctm_explain_ctx *x)
 			 CTM_GROUPS_MAX);
 	if (!x->fork && !threads_share_creds(x->leader, cred))
 		ctm_stop(x, "its threads have different credentials: cannot move");
+	/* On a remote host, all its files would come from a server that runs as the user. */
+	if (ctm_homefs(x->p, x->fork, x->checkpoint) && x->at_home &&
+	    (!ctm_cred_one_identity(cred) || !cap_isclear(cred->cap_permitted)))
+		ctm_stop(x, "is set-user-ID or has capabilities, and was started with --home-fs: cannot move");
 	if (x->leader != x->top)
 		explain_member(x, cred);
 	explain_sandbox(x);

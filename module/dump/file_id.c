@@ -19,6 +19,7 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "remote/file.h"
 
 /* Is this a network or cluster file system that several machines can mount? */
 bool ctm_fs_shared(const struct super_block *sb)
@@ -84,16 +85,40 @@ static s64 ns_of(struct timespec64 t)
 	return timespec64_to_ns(&t);
 }
 
-static int identify_file(const struct path *path, struct ctm_file_ident *id)
+/*
+ * With @cached, the file's server belongs to a user and may never answer, so do not ask it. The 9P
+ * client ignores AT_STATX_DONT_SYNC; its inode has the attributes of the last lookup.
+ */
+static int get_attributes(const struct path *path, bool cached, struct kstat *st, struct kstatfs *fs)
 {
+	struct inode *inode = d_inode(path->dentry);
+	int err;
+
+	if (cached && inode->i_sb->s_magic == V9FS_MAGIC) {
+		st->ino = inode->i_ino;
+		st->size = i_size_read(inode);
+		st->mtime = ctm_inode_mtime(inode);
+		st->mode = inode->i_mode;
+		st->uid = inode->i_uid;
+		return 0;
+	}
+	err = vfs_getattr(path, st, STATX_BASIC_STATS,
+			  cached ? AT_STATX_DONT_SYNC : AT_STATX_SYNC_AS_STAT);
+	if (err || cached)
+		return err;
+	err = vfs_statfs(path, fs);
+	return S_ISLNK(st->mode) ? 0 : err;	/* not every server answers statfs for a link */
+}
+
+static int identify_file(const struct path *path, const struct super_block *home_tree,
+			 struct ctm_file_ident *id)
+{
+	const struct super_block *sb = path->dentry->d_sb;
 	struct kstatfs fs = {};
-	struct kstat st;
-	int err = vfs_getattr(path, &st, STATX_BASIC_STATS, AT_STATX_SYNC_AS_STAT);
+	struct kstat st = {};
+	int err = get_attributes(path, sb == home_tree || ctm_fs_users(sb), &st, &fs);
 
 	if (err)
-		return err;
-	err = vfs_statfs(path, &fs);
-	if (err && !S_ISLNK(st.mode))	/* some servers fail statfs on a symlink */
 		return err;
 	id->ino = st.ino;
 	id->isize = st.size;
@@ -171,7 +196,7 @@ static void list_path(struct ident_list *l, const struct path *path, u32 flags)
 	if (l->room - l->len < ident_size(len) || is_listed(l, name, len))
 		return;
 	memset(id, 0, ident_size(len));
-	if (identify_file(path, id))
+	if (identify_file(path, l->home_tree, id))
 		return;
 	/* The destination looks in its own file tree, not in homefs, so compare by content. */
 	if (path->dentry->d_sb == l->home_tree && id->flags & CTM_IDENT_SHARED_FS)
@@ -181,6 +206,13 @@ static void list_path(struct ident_list *l, const struct path *path, u32 flags)
 	memcpy(id->path, name, len);
 	l->len += ident_size(len);
 	l->n++;
+}
+
+/* A remote file has no path that the destination could look up. */
+static void list_file(struct ident_list *l, struct file *f)
+{
+	if (!ctm_rfile_handle(f))
+		list_path(l, file_user_path(f), 0);
 }
 
 static void list_cwd(struct ident_list *l, struct task_struct *t)
@@ -209,7 +241,7 @@ static void list_areas(struct ident_list *l, struct task_struct *t)
 		return;
 	exe = ctm_mm_exe_file(as.mm);
 	if (exe) {
-		list_path(l, file_user_path(exe), 0);
+		list_file(l, exe);
 		fput(exe);
 	}
 	for (i = 0; i < as.n; i++) {
@@ -217,7 +249,7 @@ static void list_areas(struct ident_list *l, struct task_struct *t)
 		    ctm_is_shmem(as.a[i].file))
 			continue;
 		last = as.a[i].file;
-		list_path(l, file_user_path(last), 0);
+		list_file(l, last);
 	}
 	ctm_areas_put(&as);
 }
@@ -236,7 +268,7 @@ static void list_all(struct ident_list *l, struct ctm_tgroups *tree, bool frozen
 	if (!ctm_files_get(&files, tree))
 		for (i = 0; i < files.n; i++)
 			if (ctm_by_path(files.o[i].file))
-				list_path(l, file_user_path(files.o[i].file), 0);
+				list_file(l, files.o[i].file);
 	ctm_files_put(&files);
 }
 
@@ -293,9 +325,12 @@ static bool exists_here(const struct ctm_file_ident *want, char *name)
 
 	memcpy(name, want->path, want->path_len);
 	name[want->path_len] = 0;
-	if (name[0] != '/' || strlen(name) != want->path_len || kern_path(name, 0, &path))
+	if (name[0] != '/' || strlen(name) != want->path_len)
 		return false;
-	ret = !identify_file(&path, &have) && idents_match(want, &have);
+	/* A link into /proc/PID/root could lead to file systems that the user has mounted. */
+	if (kern_path(name, LOOKUP_NO_MAGICLINKS, &path))
+		return false;
+	ret = !identify_file(&path, NULL, &have) && idents_match(want, &have);
 	path_put(&path);
 	return ret;
 }

@@ -117,7 +117,9 @@ static int fill_inode(struct ctm_capture *c, const struct ctm_open *o, struct ct
 	int err = 0;
 
 	if (ctm_process_is_home(c->p))
-		err = vfs_getattr(file_user_path(o->file), &st, STATX_INO | STATX_TYPE, AT_STATX_SYNC_AS_STAT);
+		err = vfs_getattr(file_user_path(o->file), &st, STATX_INO | STATX_TYPE,
+				  ctm_fs_users(file_inode(o->file)->i_sb) ?
+				  AT_STATX_DONT_SYNC : AT_STATX_SYNC_AS_STAT);
 	if (err)
 		return ctm_fail(c, err, "fd %d (%pD): cannot get its inode number: error %d",
 				o->fd, o->file, err);
