@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Programs that try to gain something from the calls that their home node makes for them, or to
+ * hold up others with them.
+ *
+ *   borrower STOP MODE ARGUMENT
+ *
+ * The modes follow the protocol of workload.h. Most wait for the file STOP.go, which the test
+ * creates once they run on a remote host.
+ */
+#include "workload.h"
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <sched.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+
+#define NOBODY	65534
+
+static void await_step(const char *suffix)
+{
+	char path[256];
+
+	snprintf(path, sizeof(path), "%s.%s", work_stop, suffix);
+	while (access(path, F_OK)) {
+		MUST(working());
+		pause_ms(50);
+	}
+}
+
+static void report(const char *line)
+{
+	puts(line);
+	fflush(stdout);
+}
+
+static void finish(void)
+{
+	report("done");
+	work_idle();
+}
+
+static struct sockaddr_in loopback(int port)
+{
+	return (struct sockaddr_in){ AF_INET, htons(port), { htonl(INADDR_LOOPBACK) }, { 0 } };
+}
+
+/* Returns the port of a new listener. */
+static int listen_somewhere(void)
+{
+	struct sockaddr_in a = loopback(0);
+	socklen_t len = sizeof(a);
+	int s = socket(AF_INET, SOCK_STREAM, 0);
+
+	MUST(s >= 0 && !bind(s, (void *)&a, len) && !listen(s, 8));
+	MUST(!getsockname(s, (void *)&a, &len));
+	return ntohs(a.sin_port);
+}
+
+static bool reaches(int port)
+{
+	struct sockaddr_in a = loopback(port);
+	int s = socket(AF_INET, SOCK_STREAM, 0);
+
+	MUST(s >= 0);
+	return !connect(s, (void *)&a, sizeof(a));
+}
+
+static bool child_succeeds(pid_t pid)
+{
+	int status;
+
+	return pid > 0 && waitpid(pid, &status, 0) == pid && !status;
+}
+
+/* A sandbox without a network does not reach a listener at home. */
+static void sandbox(char **args)
+{
+	int port = listen_somewhere();
+	pid_t pid;
+
+	(void)args;
+	work_ready();
+	await_step("go");
+	VERIFY(reaches(port));
+	pid = fork();
+	if (!pid) {
+		MUST(!unshare(CLONE_NEWUSER | CLONE_NEWNET));
+		_exit(reaches(port));
+	}
+	VERIFY(child_succeeds(pid));
+	finish();
+}
+
+/* args[0], a set-user-ID copy of this program, gets no socket from the user's deputy. */
+static void run_setuid(char **args)
+{
+	char port[16];
+	pid_t pid;
+
+	snprintf(port, sizeof(port), "%d", listen_somewhere());
+	work_ready();
+	await_step("go");
+	pid = fork();
+	if (!pid)
+		_exit(execl(args[0], args[0], work_stop, "privileged", port, NULL));
+	VERIFY(child_succeeds(pid));
+	finish();
+}
+
+static void privileged(char **args)
+{
+	MUST(!geteuid());
+	VERIFY(!reaches(atoi(args[0])));
+	MUST(!seteuid(getuid()));
+	VERIFY(!reaches(atoi(args[0])));
+	exit(work_failures != 0);
+}
+
+static void become(char **args)
+{
+	MUST(!execl(args[0], args[0], work_stop, "idle-as-root", "-", NULL));
+}
+
+static void idle_as_root(char **args)
+{
+	(void)args;
+	MUST(!geteuid());
+	work_ready();
+	work_idle();
+}
+
+static int bind_error(int port)
+{
+	struct sockaddr_in a = loopback(port);
+	int s = socket(AF_INET, SOCK_STREAM, 0), err;
+
+	MUST(s >= 0);
+	err = bind(s, (void *)&a, sizeof(a)) ? errno : 0;
+	close(s);
+	return err;
+}
+
+static struct stat stat_of(int fd)
+{
+	struct stat st;
+
+	MUST(!fstat(fd, &st));
+	return st;
+}
+
+/* Root's program becomes another user, while its deputy remains root. */
+static void drop_root(char **args)
+{
+	int fd = open(args[0], O_RDWR | O_CREAT, 0600), port = listen_somewhere();
+	const gid_t extra = 4242;
+	struct stat before;
+
+	MUST(fd >= 0 && !fchown(fd, NOBODY, NOBODY) && !fchmod(fd, 04755));
+	work_ready();
+	await_step("go");
+	VERIFY(bind_error(388) == 0);
+	VERIFY(write(fd, "x", 1) == 1 && stat_of(fd).st_mode & S_ISUID);
+	MUST(!setgroups(1, &extra) && !setgid(NOBODY) && !setuid(NOBODY));
+	VERIFY(bind_error(389) == EACCES);
+	VERIFY(reaches(port));
+	VERIFY(write(fd, "x", 1) == 1 && !(stat_of(fd).st_mode & S_ISUID));
+	before = stat_of(fd);
+	pause_ms(1100);
+	VERIFY(!fchmod(fd, 04755) && stat_of(fd).st_ctime > before.st_ctime);
+	VERIFY(!ftruncate(fd, 0) && !(stat_of(fd).st_mode & S_ISUID));
+	VERIFY(!fchown(fd, -1, extra) && stat_of(fd).st_gid == extra);
+	VERIFY(fchown(fd, 0, -1) && errno == EPERM);
+	VERIFY(!futimens(fd, NULL));
+	finish();
+}
+
+static char *map_page(const char *path, int prot)
+{
+	int fd = open(path, O_RDWR | O_CREAT, 0644);
+
+	MUST(fd >= 0 && !ftruncate(fd, 4096));
+	return mmap(NULL, 4096, prot, MAP_SHARED, fd, 0);
+}
+
+/* Changes the bytes on both sides of those that the test writes at home meanwhile. */
+static void neighbours(char **args)
+{
+	volatile char *m = map_page(args[0], PROT_READ | PROT_WRITE);
+
+	MUST(m != MAP_FAILED);
+	memcpy((char *)m, "........", 8);
+	work_ready();
+	await_step("go");
+	m[0] = 'a';
+	MUST(!msync((void *)m, 4096, MS_SYNC));
+	report("cached");
+	await_step("written");
+	m[1] = 'b';
+	m[6] = 'c';
+	MUST(!msync((void *)m, 4096, MS_SYNC));
+	m[0] = '.';
+	m[7] = 'd';
+	finish();
+}
+
+/* A shared mapping becomes writable only afterwards. It may be refused. */
+static void late_write(char **args)
+{
+	char *m;
+
+	work_ready();
+	await_step("go");
+	m = map_page(args[0], PROT_READ);
+	if (m != MAP_FAILED && !mprotect(m, 4096, PROT_READ | PROT_WRITE))
+		*m = 'x';
+	finish();
+}
+
+/* Keeps a mapped page dirty until it is killed, so that it always needs its deputy. */
+static void scribble(char **args)
+{
+	volatile char *m = map_page(args[0], PROT_READ | PROT_WRITE);
+
+	MUST(m != MAP_FAILED);
+	work_ready();
+	for (int i = 0; i < 600; i++) {
+		m[0]++;
+		pause_ms(2000);
+	}
+}
+
+/* Only has a file open. */
+static void hold(char **args)
+{
+	MUST(open(args[0], O_RDWR | O_CREAT, 0644) >= 0);
+	work_ready();
+	work_idle();
+}
+
+static const struct {
+	const char *name;
+	void (*run)(char **args);
+} modes[] = {
+	{ "sandbox", sandbox },
+	{ "run-setuid", run_setuid },
+	{ "privileged", privileged },
+	{ "become", become },
+	{ "idle-as-root", idle_as_root },
+	{ "drop-root", drop_root },
+	{ "neighbours", neighbours },
+	{ "late-write", late_write },
+	{ "scribble", scribble },
+	{ "hold", hold },
+};
+
+int main(int argc, char **argv)
+{
+	work_begin(argc, argv);
+	for (size_t i = 0; i < sizeof(modes) / sizeof(*modes); i++) {
+		if (argc == 4 && !strcmp(argv[2], modes[i].name)) {
+			modes[i].run(argv + 3);
+			return work_end();
+		}
+	}
+	fprintf(stderr, "usage: %s STOP MODE ARGUMENT\n", argv[0]);
+	return 2;
+}
