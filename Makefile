@@ -14,8 +14,8 @@ build-module := tools/kernels/module
 top := $(CURDIR)
 include tools/quiet.mk
 
-.PHONY: all module modules-all tools setup demo check check-full check-debug fuzz sim bench \
-	install install-headers dkms dkms-source deb compile_commands.json clean help
+.PHONY: all module modules-all tools setup demo check check-full check-debug fuzz fuzz-kernel sim \
+	bench install install-headers dkms dkms-source deb compile_commands.json clean help
 
 all: module tools
 
@@ -52,6 +52,11 @@ check-debug: setup
 # Ten million mutated images, then the other parsers of untrusted input. SEED=n repeats a run.
 fuzz: setup
 	$(Q)$(MAKE) -s -C selftests/fuzz run
+
+# A hostile user on the debug kernel. See selftests/vm/fuzz for FUZZ_SECONDS, SEED and REPLAY.
+fuzz-kernel: setup
+	$(Q)$(MAKE) -C selftests vm kernel-fuzz kcov-debug
+	selftests/vm/fuzz -t fuzz debug
 
 # Clusters of thousands of nodes, and one million handoffs under random faults.
 sim: setup
@@ -128,10 +133,13 @@ help:
 	@echo '     programs        about sixty Debian programs, migrated continuously'
 	@echo '     races           the workloads, unmigrated, with random delays'
 	@echo '     matrix          every kind of state through every kind of migration'
+	@echo '     hostile         fuzz-kernel, and a failure of each allocation in turn'
 	@echo '     deb             the packages, installed on Debian systems (needs root)'
 	@echo '     soak            200 migrations under load on 6.1, 20 on the other kernels'
 	@echo 'make check-debug   cluster tests on a kernel with KASAN, lockdep and kmemleak'
 	@echo 'make fuzz          ten million mutated images, and the other parsers (minutes)'
+	@echo 'make fuzz-kernel   fuzz the device, netlink and continuumd as an ordinary user on'
+	@echo '                   the debug kernel: FUZZ_SECONDS=600, SEED=N, REPLAY=DIR'
 	@echo 'make sim           clusters of up to 4,096 nodes, and a million handoffs, in'
 	@echo '                   virtual time (minutes)'
 	@echo 'make bench         measurements'

@@ -12,7 +12,7 @@ include $(top)/tools/quiet.mk
 TARGETS ?= check
 programs := unit workloads sim fuzz model
 
-all: $(programs) tools-unit vm
+all: $(programs) tools-unit vm kernel-fuzz
 
 run_tests:
 	@./run -k $(TARGETS)
@@ -37,6 +37,9 @@ workloads: tools
 vm: tools workloads
 	$(Q)$(MAKE) -C $(top)/tools/lab
 
+kernel-fuzz:
+	$(Q)$(MAKE) -C fuzz/kernel
+
 # The same directory and compiler flags as in build/run, so the module is compiled only once.
 module-%:
 	$(top)/tools/kernels/module -d check $* W=1
@@ -49,7 +52,11 @@ module-debug: kernel-debug
 
 faults-debug: kernel-debug
 
+kcov-debug: kernel-debug
+	$(top)/tools/kernels/module -d kcov debug CTM_KCOV=y
+
 kernel-debug:
 	$(top)/tools/kernels/kernel image debug
 
-.PHONY: all run_tests clean $(programs) tools tools-unit vm module-debug kernel-debug
+.PHONY: all run_tests clean $(programs) tools tools-unit vm module-debug kernel-debug \
+	kernel-fuzz kcov-debug

@@ -381,6 +381,33 @@ huge_pages() {
 	for n in "${@:2}"; do on "$n" sh -c 'echo "$0" >/proc/sys/vm/nr_hugepages' "$1" || return; done
 }
 
+# ---- checks that end a run ----
+
+# kmemleak (debug kernel) reports no object of the module. It scans twice, because an object
+# that is just being linked into a list looks like a leak.
+test_kmemleak() {
+	local n status=0
+
+	for n in "${NODES[@]}"; do
+		on "$n" sh -c 'cd /sys/kernel/debug && echo scan >kmemleak && sleep 6 &&
+			echo scan >kmemleak && cat kmemleak' >"$work/leaks" || return
+		! grep -q '\[continuum\]' "$work/leaks" || { echo "$n:"; head -n 60 "$work/leaks"; status=1; }
+	done
+	return $status
+}
+
+# Every node shuts down cleanly: the module unloads and no daemon or keeper is left.
+test_down() {
+	local n
+
+	sweep
+	for n in "${NODES[@]}"; do
+		ctl "$n" down || return
+		! on "$n" grep -q '^continuum ' /proc/modules || { echo "$n: the module is still there"; return 1; }
+		! on "$n" pgrep -l 'continuumd|keeper' || { echo "$n: left behind"; return 1; }
+	done
+}
+
 # ---- processes ----
 
 # start PROGRAM [ARGUMENT...]: run a workload detached on n1 as $USER, and wait until it prints
