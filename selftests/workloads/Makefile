@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# The programs that are moved, each linked dynamically and statically (NAME and
-# NAME.static). "make native" runs them unmoved, where they must pass, too;
-# "make races" here does that RUNS times each, held up at random: for whoever changes one.
+# The programs that the tests migrate, each linked dynamically and statically (NAME and
+# NAME.static). "make native" runs them without migration, where they must also pass. "make races"
+# in this directory runs each RUNS times with random delays; use it after changing a workload.
 
 top := ../..
 include $(top)/tools/quiet.mk
@@ -44,7 +44,7 @@ examples:
 native: all
 	@./native $(addprefix $(out)/,$(moved) $(addsuffix .static,$(moved)) $(modes) sandbox:threads,shared,deadly)
 
-# the deadly filter allows no pause
+# sandbox:deadly is left out, because its filter forbids the injected sleeps.
 races: all $(out)/delay.so
 	@./native -d $(RUNS) $(addprefix $(out)/,$(moved) $(modes) sandbox:threads,shared \
 		shares:sysv shares:names shares:terminals tree:punctual=2)

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * bad_input.c - nonsense for /dev/continuum and for the netlink family
+ * Send invalid input to /dev/continuum and to the netlink family.
  *
  *   bad_input [SECONDS]          SEED=n repeats a run
  *   bad_input capsules           as root: descriptors that are no capsule's, for ADOPT and LAND
  *
- * To be run on a node as an ordinary user, with Continuum up: whatever is asked,
- * the node must answer with an error or do nothing, and say nothing in its log.
- * Calls that would really do something have a process that does not exist.
+ * Run it as an ordinary user on a node where Continuum is up. The node must fail each request or
+ * ignore it, and must log nothing. Requests that would have an effect name a process that does not
+ * exist.
  */
 #include "workload.h"
 #include "../unit/random.h"
@@ -31,7 +31,7 @@ static const unsigned int calls[] = {
 #define CALLS (sizeof(calls) / sizeof(calls[0]))
 
 static struct rng rng;
-static char *page;		/* writable, then nothing */
+static char *page;		/* writable, followed by an inaccessible page */
 static char *readonly;
 static char *nowhere;
 
@@ -56,13 +56,13 @@ static void *odd_pointer(size_t need)
 	case 3:
 		return readonly;
 	case 4:
-		return page + 4096 - rng_below(&rng, need + 1);	/* ends in nothing */
+		return page + 4096 - rng_below(&rng, need + 1);	/* runs past the page */
 	default:
 		return page + (rng_below(&rng, 16) & ~7u);
 	}
 }
 
-/* sizes beside the right one, wild ones, and the right one with odd contents */
+/* Issue an ioctl with a nearly correct size, a random size, or random contents. */
 static void one_ioctl(int fd)
 {
 	unsigned int cmd = calls[rng_below(&rng, CALLS)];
@@ -121,7 +121,7 @@ static void fuzz_device(uint64_t until)
 			fd = open("/dev/continuum", O_RDWR | O_NONBLOCK);
 			MUST(fd >= 0);
 		}
-		alarm(2);		/* some wait by right */
+		alarm(2);		/* some calls block legitimately */
 		if (rng_percent(&rng, 90))
 			one_ioctl(fd);
 		else
@@ -163,7 +163,7 @@ static int family_id(int fd)
 	return -1;
 }
 
-/* attributes of odd types and lengths, some nested in others */
+/* Generate attributes of random types and lengths, some of them nested. */
 static size_t odd_attributes(char *p, size_t room, unsigned int depth)
 {
 	size_t len = 0;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * ballast.c - memory that takes a while to be sent
+ * Workload with enough memory to make a migration take a while.
  *
  *   ballast STOP MIB
  *
- * Nobody can compress it, a part of it changes all the time, and at the end every
- * word is what was written last.
+ * The memory is incompressible and part of it changes constantly. At the end, every word must hold
+ * the value that was written last.
  */
 #include "workload.h"
 #include <sys/mman.h>

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * blocks.c - puts blocks into the cluster, and has them back
+ * Put blocks into the block store and read them back.
  *
- *   blocks write ACKED STOP SEED MAX   until STOP exists: blocks of up to MAX bytes, some a call,
- *                                      and reads of those before; a line in ACKED for each
- *                                      that was acknowledged
- *   blocks verify ACKED SEED           all of these are there
- *   blocks batch COUNT SEED MAX        COUNT blocks in one call, and back in one
- *   blocks small COUNT SEED            COUNT blocks of 8 bytes, pinned
- *   blocks crowd COUNT LEN             so many users put the same block at once: for root
- *   blocks errors                      what is refused, and how
- *   blocks speed put|get LEN BATCH MS  MiB/s of random blocks, pinned, dropped afterwards
+ *   blocks write ACKED STOP SEED MAX   until STOP exists, put blocks of up to MAX bytes, several
+ *                                      per call, and read earlier ones; add a line to ACKED for
+ *                                      each acknowledged block
+ *   blocks verify ACKED SEED           check that all those blocks exist
+ *   blocks batch COUNT SEED MAX        put COUNT blocks in one call and get them in one call
+ *   blocks small COUNT SEED            put COUNT pinned blocks of 8 bytes
+ *   blocks crowd COUNT LEN             as root: COUNT users put the same block at once
+ *   blocks errors                      check the error codes of invalid requests
+ *   blocks speed put|get LEN BATCH MS  measure MiB/s with random pinned blocks, then drop them
  *
- * Contents come from the seed and the number of the block, and are compared byte by
- * byte, whatever the module says of them.  Prints PASS, or FAIL lines.
+ * Contents derive from the seed and the block number. They are compared byte by byte, whatever the
+ * module reports. Prints PASS, or FAIL lines.
  */
 #include "workload.h"
 #include "../unit/random.h"
@@ -41,7 +41,7 @@ static uint32_t length_of(uint64_t seed, uint64_t nr, uint32_t max)
 {
 	struct rng r = { seed ^ nr * 0x9e3779b97f4a7c15ull };
 
-	/* 8 bytes at least: no two are the same */
+	/* Use at least 8 bytes, so that no two blocks are equal. */
 	switch (rng_below(&r, 4)) {
 	case 0:
 		return 8 + rng_below(&r, 200);
@@ -64,7 +64,7 @@ static void content(char *to, uint64_t seed, uint64_t nr, uint32_t len)
 	}
 }
 
-/* not aligned to anything */
+/* Allocate a deliberately unaligned buffer. */
 static char *buffer(uint32_t len)
 {
 	char *p = malloc(len + 4096u);
@@ -93,7 +93,7 @@ static void check(const char *got, uint64_t seed, uint64_t nr, uint32_t len, uin
 
 /* ---- write, verify ---- */
 
-/** struct acked - what was acknowledged so far */
+/* The blocks acknowledged so far. */
 struct acked {
 	struct { uint8_t name[CTM_BLOCK_NAME]; uint64_t nr; uint32_t len; } *v;
 	unsigned int n;
@@ -250,7 +250,10 @@ static int one(unsigned long nr, uint32_t flags, struct ctm_block *b)
 {
 	int err = call(nr, flags, b, 1);
 
-	/* with one block, its error is the call's; but where the call itself is wrong */
+	/*
+	 * With a single block, the call returns the block's error, unless the call itself is
+	 * invalid.
+	 */
 	if (err != EINVAL && err != EFAULT && err != ESRCH && b->error != (uint32_t)err)
 		fail("call %lx: %s, and the block's error is %u", nr & 0xff, strerror(err), b->error);
 	return err;
@@ -264,7 +267,7 @@ static void errors_of_blocks(char *page)
 	wants("put over the limit", one(CTM_IOC_PUT, CTM_BLOCKS_PIN, &b), E2BIG);
 	b.len = ~0u;
 	wants("put of 4 GiB", one(CTM_IOC_PUT, CTM_BLOCKS_PIN, &b), E2BIG);
-	b.len = 8192;			/* the second page is not there */
+	b.len = 8192;			/* the second page is inaccessible */
 	wants("put from nowhere", one(CTM_IOC_PUT, CTM_BLOCKS_PIN, &b), EFAULT);
 	b.buf = ~0ull << 12;
 	wants("put from the kernel", one(CTM_IOC_PUT, CTM_BLOCKS_PIN, &b), EFAULT);
@@ -332,7 +335,7 @@ static void errors_of_calls(char *page)
 	      geteuid() ? EPERM : ENOENT);
 }
 
-/* two pages, the second of which is not there */
+/* The buffer has two pages, and the second is inaccessible. */
 static int errors(void)
 {
 	char *page = mmap(NULL, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -375,7 +378,7 @@ static int put_as(uid_t uid, const char *bytes, uint32_t len)
 	if (setgid(uid) || setuid(uid))
 		return 1;
 	err = call(CTM_IOC_PUT, CTM_BLOCKS_PIN, &b, 1);
-	if (err && err != ENOSPC)		/* it has no room for so many owners */
+	if (err && err != ENOSPC)		/* ENOSPC: the block has too many owners */
 		fail("put of user %u: %s (%s)", uid, strerror(err), reason);
 	return work_failures;
 }
@@ -397,7 +400,7 @@ static int crowd(unsigned int count, uint32_t len)
 			fflush(stdout);
 			_exit(status);
 		}
-	close(go[1]);			/* now */
+	close(go[1]);			/* release all children */
 	while (wait(&status) > 0)
 		if (status)
 			fail("one of them: status %x", status);

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * bound.c - unix sockets with names, by which a program talks to itself
+ * Workload that talks to itself over named unix sockets.
  *
  *   bound STOP [later]
  *
- * Of each type one in /tmp and an abstract one: listeners with connections, and datagrams that wait.
- * "later": they are made when STOP.more exists, for at home they would stay there.
+ * For each socket type there is one name in /tmp and one abstract name. Listeners have connections,
+ * and datagram sockets have queued messages. With "later", the sockets are created once STOP.more
+ * exists, because sockets created on the home node would stay there.
  */
 #include "tree.h"
 #include <stddef.h>
@@ -21,13 +22,19 @@ struct bound {
 	socklen_t len;
 };
 
-/** struct server - @client[i] is connected to @end[i]: one that comes before its listener, one behind, one closed */
+/*
+ * A listener and its connections. client[i] is connected to end[i]. One client is older than the
+ * listener, one is newer, and one is closed.
+ */
 struct server {
 	struct bound at;
 	int client[3], end[3];
 };
 
-/** struct mailbox - with datagrams @from a name, and of @nameless, which is connected to it */
+/*
+ * A datagram socket with messages from the bound socket @from and from @nameless, which is unbound
+ * and connected to it.
+ */
 struct mailbox {
 	struct bound at, from;
 	int nameless;
@@ -60,7 +67,7 @@ static void says(int fd, const char *text)
 	SURE(send(fd, text, strlen(text), 0) == (ssize_t)strlen(text));
 }
 
-/* @from NULL: who has no name */
+/* @from is NULL if the sender is unbound. */
 static bool hears(int fd, const char *text, const struct bound *from)
 {
 	struct sockaddr_un addr;
@@ -95,7 +102,7 @@ static void connections_verify(const struct server *s)
 	SURE(hears(s->end[2], "", NULL));
 }
 
-/* a backlog of one has room for two */
+/* A backlog of one admits two connections. */
 static void listener_verify(const struct bound *at)
 {
 	for (int i = 0; i < 2; i++)

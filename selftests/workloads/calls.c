@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * calls.c - blocking calls do not notice
+ * Check that a migration is invisible to blocking system calls.
  *
- * A thread sits in each kind of call that waits.  None may return EINTR, since
- * no signal comes, nor before its time, nor without what it waits for.  With
- * "still" also in calls on what cannot move, but can be suspended: a semaphore of
- * System V, a socket with a timeout.
+ * One thread blocks in each kind of call. No call may return EINTR, because no signal is sent. None
+ * may return early or without its event. "still" adds calls on objects that can be suspended but
+ * not migrated: a System V semaphore and a socket with a timeout.
  *
- * With "left" each makes one long call, which ends when it should: what was done
- * to the process in the middle of it has not made the time begin anew.
+ * With "left", each thread makes one long call, which must end on time. Freezing the process during
+ * the call must not restart the timeout.
  */
 #include "workload.h"
 #include <linux/futex.h>
@@ -25,12 +24,12 @@
 
 #define SHORT_MS	150
 #define LONG_MS		4000
-#define LEFT_MS		40000		/* "left": the call */
-#define LATE_MS		14000		/* and how late it may be, however slow the computer */
+#define LEFT_MS		40000		/* "left": duration of the call */
+#define LATE_MS		14000		/* allowed lateness, enough for a slow machine */
 
 struct call {
 	const char *name;
-	int (*fn)(unsigned int ms);	/* what the call returned: 0 timeout, 1 it came, -1 errno */
+	int (*fn)(unsigned int ms);	/* returns 0 on timeout, 1 on the event, -1 on error */
 	bool timed;
 	uint64_t times;
 	pthread_t thread;
@@ -103,7 +102,7 @@ static int call_pselect(unsigned int ms)
 
 	FD_ZERO(&r);
 	FD_SET(quiet_pipe[0], &r);
-	/* the call itself cannot write there what is left */
+	/* A read-only timeout keeps the kernel from writing back the remaining time. */
 	return syscall(SYS_pselect6, quiet_pipe[0] + 1, &r, NULL, NULL, left ? &fixed : &t, NULL);
 }
 
@@ -149,7 +148,7 @@ static int call_recv(unsigned int ms)
 	return recv(quiet_pair[0], &c, 1, 0) == -1 && errno == EAGAIN ? 0 : -1;
 }
 
-/* these wait for a byte that comes every SHORT_MS */
+/* These calls wait for a byte that arrives every SHORT_MS. */
 static int call_read_pipe(unsigned int ms)
 {
 	char c;
@@ -197,13 +196,13 @@ static struct call calls[] = {
 	{ .name = "read pipe", .fn = call_read_pipe },
 	{ .name = "read eventfd", .fn = call_read_eventfd },
 	{ .name = "futex woken", .fn = call_futex_woken },
-	/* the last two only with "still" */
+	/* The last two run only with "still". */
 	{ .name = "recv with timeout", .fn = call_recv, .timed = true },
 	{ .name = "semtimedop", .fn = call_semtimedop, .timed = true },
 };
 #define CALLS (sizeof(calls) / sizeof(calls[0]))
 
-/* Short and long waits in turn: the long ones span a whole move. */
+/* Alternate short and long waits. A long wait spans a whole migration. */
 static void *sit(void *arg)
 {
 	struct call *c = arg;
@@ -226,7 +225,7 @@ static void *sit(void *arg)
 	return NULL;
 }
 
-/* One call; its lateness is that of the process, which did not run meanwhile. */
+/* Make a single call. It may be late by the time for which the process was frozen. */
 static void *sit_once(void *arg)
 {
 	struct call *c = arg;
@@ -293,7 +292,7 @@ static int main_left(void)
 	return work_end();
 }
 
-/* It has been executed by a program with an alternate stack: of that the flags are left. */
+/* Re-execute with an alternate signal stack installed. Only the stack's flags survive the exec. */
 static void exec_once(char **argv)
 {
 	static char stack[65536];

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * counter.c - counts, and remembers
+ * The basic workload: compute a chain of numbers and verify it.
  *
- * A chain of numbers is computed in steps; every link is written into a ring in
- * memory, and the whole ring is recomputed from its oldest link now and then.
- * It rests between these, for most tests only want something to move, and an emulated
- * node has little time; with any argument, such as "busy", it does not.
- * With "vdso" it asks for the time all the while, so that it is mostly inside the
- * vDSO when it is stopped; with "deep" it counts at the bottom of a recursion.
- * Prints the names of the nodes that it saw.
+ * Each link of the chain is stored in a ring buffer, and the ring is periodically recomputed from
+ * its oldest link. The program sleeps between rounds, because most tests only need something to
+ * migrate and emulated nodes are slow. Any argument, such as "busy", disables the sleep.
+ *
+ * With "vdso" it reads the clock constantly, so that it is usually frozen inside the vDSO. With
+ * "deep" it counts at the bottom of a recursion. It prints the names of the nodes that it ran on.
  */
 #include "workload.h"
 

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * crew.c - eight threads that need each other, for as long as they are moved
+ * Workload with eight threads that depend on each other, for repeated migrations.
  *
  *   crew STOP [SECONDS]
  *
- * Two producers and two consumers on a bounded queue (mutex, two condition
- * variables); one that waits on a condition with a deadline; one that sends
- * signals to the others with pthread_kill and waits until each was handled; one
- * that makes threads which block in various calls and cancels them; one that makes
- * threads which compute and joins them.  All that was sent, handled, cancelled and
- * computed is counted on both sides, and the counts must agree exactly.
+ * Two producers and two consumers share a bounded queue (a mutex and two condition variables). One
+ * thread waits on a condition with a deadline. One signals the others with pthread_kill() and waits
+ * until each signal is handled. One creates threads that block in various calls, and cancels them.
+ * One creates threads that compute, and joins them. Both sides count every operation, and the
+ * counts must agree exactly.
  */
 #include "workload.h"
 #include <pthread.h>
@@ -22,8 +21,8 @@
 struct member {
 	pthread_t thread;
 	unsigned int nr;
-	uint64_t done;			/* whatever it does, so often */
-	volatile uint64_t handled;	/* signals */
+	uint64_t done;			/* operations completed */
+	volatile uint64_t handled;	/* signals handled */
 };
 
 static struct member member[MEMBERS];
@@ -71,7 +70,7 @@ static void consume(void)
 			pthread_cond_wait(&not_empty, &lock);
 		if (!count)
 			break;
-		/* each producer's numbers come in order, none is missing */
+		/* Each producer's numbers must arrive in order and without gaps. */
 		if (queue[head].nr != consumed[queue[head].by])
 			fail("producer %u: %llu came, not %llu", queue[head].by,
 			     (unsigned long long)queue[head].nr,
@@ -86,7 +85,7 @@ static void consume(void)
 	pthread_mutex_unlock(&lock);
 }
 
-/* ---- a deadline that nobody anticipates ---- */
+/* ---- timed waits that always time out ---- */
 
 static void wait_deadlines(void)
 {
@@ -106,7 +105,7 @@ static void wait_deadlines(void)
 		t.tv_sec = until / SEC;
 		t.tv_nsec = until % SEC;
 		while (!(err = pthread_cond_timedwait(&never, &own, &t)))
-			;		/* it may wake for nothing */
+			;		/* spurious wakeup */
 		VERIFY(err == ETIMEDOUT);
 		VERIFY(clock_ns(CLOCK_MONOTONIC) >= until);
 		self->done++;
@@ -128,7 +127,7 @@ static void on_signal(int sig)
 	errno = saved;
 }
 
-/* Only a signal that was handled may end the wait before its time. */
+/* Only a handled signal may end the wait early. */
 static void wait_for(sem_t *sem)
 {
 	uint64_t before = self->handled;
@@ -263,11 +262,11 @@ static void make_threads(void)
 	}
 }
 
-/* ---- together ---- */
+/* ---- running all threads ---- */
 
 static pthread_barrier_t all;
 
-/* A signal may still be sent to one that is done: each stays until all are. */
+/* A finished thread may still be sent a signal, so each thread stays until all have finished. */
 static void *run(void *arg)
 {
 	static void (*const roles[MEMBERS])(void) = {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * delay.c - holds a program up at random, as a busy computer does; for LD_PRELOAD
+ * An LD_PRELOAD library that delays a program at random, as a busy machine does.
  *
- * A workload has to pass whenever its processes and threads get their turn, or it blames a move for a
- * race of its own, once in hundreds of runs.  With pauses before and after the calls by which they
- * meet it takes a few runs (Edelstein et al., "Multithreaded Java program test generation", 2002).
+ * A workload must pass under any schedule. Otherwise a race of its own looks like a migration bug
+ * once in hundreds of runs. Delays around synchronizing calls expose such a race within a few runs
+ * (Edelstein et al., "Multithreaded Java program test generation", 2002).
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -12,10 +12,10 @@
 #include <sys/syscall.h>
 #include <time.h>
 
-/* unistd.h and its like would declare what is defined below, with other types */
+/* unistd.h and similar headers would conflict with the wrappers defined below. */
 long syscall(long number, ...);
 
-/* Often a little, seldom long.  Safe in a signal handler, and no cancellation point. */
+/* Sleep, usually briefly. This is async-signal-safe and not a cancellation point. */
 static void delay(void)
 {
 	struct timespec t = {};
@@ -29,7 +29,7 @@ static void delay(void)
 	errno = err;
 }
 
-/* Each takes no more than six integers or pointers, and returns one. */
+/* A wrapped function takes at most six integers or pointers and returns one. */
 #define DELAYED(name)									\
 static long (*next_##name)(long, long, long, long, long, long);				\
 __attribute__((constructor)) static void find_##name(void)				\

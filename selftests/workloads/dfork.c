@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dfork.c - forks itself over the cluster
+ * Workload for the distributed fork.
  *
  *   dfork STOP MODE [COUNT [NODE...]]
  *
- *   each      children verify what they are, and leave results; all are waited for
- *   time      the same with children that end at once, and how long it took
- *   move_MODE the same as MODE, on the first of the nodes, to which it moves before
- *   crash     as each, while a node may go: what became of each child is told, and true
- *   unheard   as each; at STOP it waits, and is told that this failed; then it moves to the
- *             first of the nodes, where all records must come, once
- *   spawn     the same by fork and exec of this program
- *   threads   from a program whose other threads change memory all the time
- *   print     children print to the standard output that they have from their parent
- *   errors    calls that must fail, or fail in part
- *   refuse X  the program holds X, which a child cannot have; "nothing": it is started so
- *   sleep     children live until they are ended, the program until STOP
- *   lost      the same, and how each child ended is printed
- *   bomb      everybody forks, until the call says why not
- *   mixed     children fork, and these, until fork says no; then so does the call
+ *   each      children verify their state and leave results; the parent waits for all
+ *   time      time the same with children that exit at once
+ *   move_MODE migrate to the first NODE, then run MODE
+ *   crash     like each, while a node may fail; every child's fate must be reported correctly
+ *   unheard   like each, but the wait at STOP must fail; the parent then migrates to the first
+ *             NODE, where every exit record must arrive exactly once
+ *   spawn     the same with fork and exec of this program
+ *   threads   fork while other threads constantly change memory
+ *   print     children print to the standard output that they inherited
+ *   errors    calls that must fail completely or in part
+ *   refuse X  hold X, which a child cannot inherit; "nothing": X is held from the start
+ *   sleep     children live until they are killed, the parent until STOP
+ *   lost      like sleep, and print how each child ended
+ *   bomb      every process forks until the call fails with a reason
+ *   mixed     descendants use fork() until it fails; the distributed fork must then fail too
  *   nest      children fork
  */
 #include "workload.h"
@@ -44,7 +44,7 @@ static uint32_t nnodes;
 static struct ctm_fork_child child[CTM_FORK_MAX];
 static struct ctm_dist_fork call;
 
-/* Return: as the call; in a child 0, and call.index is which */
+/* Returns the result of the ioctl. In a child it returns 0, and call.index identifies the child. */
 static int dist_fork(uint32_t count)
 {
 	int ret;
@@ -102,7 +102,7 @@ static unsigned int pattern_errors(void)
 
 struct result {
 	uint32_t index;
-	uint32_t wrong;			/* a bit for each */
+	uint32_t wrong;			/* one bit per failed check */
 	int32_t pid;
 	char host[40];
 };
@@ -125,7 +125,7 @@ static __attribute__((noreturn)) void child_checks(void)
 
 	gethostname(r.host, sizeof(r.host) - 1);
 	r.wrong |= pattern_errors() ? 1 : 0;
-	pattern[call.index] = 0;			/* a copy: nobody else sees that */
+	pattern[call.index] = 0;			/* must not affect any other process */
 	r.wrong |= getitimer(ITIMER_REAL, &it) || it.it_value.tv_sec || it.it_value.tv_usec ? 2 : 0;
 	r.wrong |= sigpending(&pending) || sigismember(&pending, SIGUSR1) ? 4 : 0;
 	r.wrong |= mincore(dont, 4096, &in_core) == 0 || errno != ENOMEM ? 8 : 0;
@@ -133,7 +133,7 @@ static __attribute__((noreturn)) void child_checks(void)
 	r.wrong |= ioctl(device, CTM_IOC_INFO, &info) || !info.gpid || info.family == info.gpid ? 32 : 0;
 	r.wrong |= nnodes && strcmp(r.host, nodes[call.index % nnodes]) ? 64 : 0;
 	r.wrong |= strcmp(info.host_name, r.host) ? 128 : 0;
-	fd = socket(AF_INET, SOCK_DGRAM, 0);		/* at home, where it has nothing else */
+	fd = socket(AF_INET, SOCK_DGRAM, 0);		/* its only file on the home node */
 	r.wrong |= fd < 0 || close(fd) ? 256 : 0;
 	leave_result(&r, sizeof(r));
 	_exit(call.index & 63);
@@ -192,7 +192,7 @@ static void each(uint32_t count)
 	for (i = 0; i < count; i++)
 		if (child[i].error || !child[i].gpid)
 			fail("child %u: error %u", i, child[i].error);
-	/* one of them by name, the others as they come */
+	/* Wait for one child by GPID, and for the others in any order. */
 	if (n > 0 && !wait_child(child[count / 2].gpid, 0, &w))
 		check_child(&w, count, seen);
 	for (i = 1; (int)i < n; i++) {
@@ -213,7 +213,7 @@ static void each(uint32_t count)
 
 /* ---- crash ---- */
 
-/* any child; home may be cut off meanwhile, which is an error that passes */
+/* Wait for any child. Retry while the home node is temporarily unreachable. */
 static int wait_at_last(struct ctm_wait *w)
 {
 	uint64_t end = clock_ns(CLOCK_MONOTONIC) + 120 * SEC;
@@ -440,7 +440,7 @@ static void print(uint32_t count)
 
 /* ---- errors ---- */
 
-/* nobody could hear of children whose numbers have nowhere to go: there are none */
+/* If the children's GPIDs cannot be written back, no children may be left behind. */
 static void unheard_of(void)
 {
 	struct ctm_wait w;
@@ -507,7 +507,7 @@ static void refuse(const char *what)
 	printf("reason: %s\n", call.reason);
 }
 
-/* ---- the others ---- */
+/* ---- other modes ---- */
 
 static void sleepers(uint32_t count, bool wait)
 {

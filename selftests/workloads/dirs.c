@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dirs.c - reading directories that each node has for itself
+ * Workload that reads directories of which each node has its own copy.
  *
- * One at its beginning, and one that has been read in part: so it is until the file STOP.more
- * exists, and then it is read to its end. What is there afterwards has to be seen once.
+ * One directory is at its start and one is partly read. Once the file STOP.more exists, the program
+ * reads to the end. Each entry that exists at that point must be seen exactly once.
  */
 #include "workload.h"
 #include <dirent.h>
@@ -21,7 +21,7 @@ static long entries(int fd, size_t room)
 	return count;
 }
 
-/* however long its name is */
+/* Read exactly one entry, whatever the length of its name. */
 static bool read_one(int fd)
 {
 	static char buf[512];

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * files.c - files by path, on a file system that all nodes share
+ * Workload with files that are reopened by path, on a file system shared by all nodes.
  *
  *   files STOP DIRECTORY [fresh]
  *
- * Offsets, append, shared open files, flags, places; and after the moves: create, rename,
- * unlink, open anew.
+ * It checks offsets, append mode, shared open file descriptions, flags and O_PATH descriptors.
+ * After the migrations it creates, renames, unlinks and reopens files.
  */
 #include "workload.h"
 #include <dirent.h>
@@ -34,7 +34,7 @@ static void fill(char *block, uint64_t nr)
 		block[i] = (char)(nr * 31 + i * 7 + (i >> 8));
 }
 
-/* Block after block is written at the file's own offset, and read back by another. */
+/* Blocks are written at the file offset of one descriptor and read back through another. */
 static uint64_t written;
 
 static void write_block(int w, int r)
@@ -92,7 +92,7 @@ static void check_blocks(void)
 	close(fd);
 }
 
-/* What is done with paths after the moves. */
+/* Path operations after the migrations. */
 static void paths(void)
 {
 	char text[16] = "";
@@ -114,7 +114,7 @@ static void paths(void)
 	VERIFY(!mkdir(in_dir("sub"), 0700) && !rmdir(in_dir("sub")));
 }
 
-/* When it is frozen it has a file open that was not there a moment ago, and renames it afterwards. */
+/* Make sure that a newly created file is open when the process is frozen, then rename it. */
 static void fresh_files(void)
 {
 	char name[32];
@@ -133,7 +133,7 @@ static void fresh_files(void)
 	}
 }
 
-/* O_PATH: places, of which nothing is open; a link itself is one, too. */
+/* O_PATH descriptors, including one for a symbolic link itself. */
 static int place, file_place, link_place;
 
 static void take_places(void)
@@ -169,15 +169,15 @@ static void check_flags(int log, int dup_a, int dup_b, int dir_fd)
 	VERIFY((fcntl(log, F_GETFL) & (O_APPEND | O_ACCMODE)) == (O_APPEND | O_WRONLY));
 	VERIFY(fcntl(log, F_GETFD) == FD_CLOEXEC);
 	VERIFY(fcntl(dup_a, F_GETFD) == 0);
-	/* one open file, two descriptors: a move of one moves the other */
+	/* Two descriptors share an open file description, so seeking one moves the other. */
 	VERIFY(lseek(dup_a, 1234, SEEK_SET) == 1234 && lseek(dup_b, 0, SEEK_CUR) == 1234);
 	VERIFY(!fstat(dup_a, &a) && !stat(in_dir("data"), &b) && a.st_ino == b.st_ino);
 	VERIFY(!fstatat(dir_fd, "data", &b, 0) && a.st_ino == b.st_ino);
 }
 
 /*
- * A directory goes on where its reading stood.  (It is not rewound: 9p, as QEMU
- * serves it, gives nothing to a descriptor that was first read at the end.)
+ * Reading a directory must continue at its old position. The test does not rewind it: QEMU's 9p
+ * server returns nothing for a descriptor whose first read was at the end.
  */
 static void check_directory(DIR *d, unsigned int seen)
 {
@@ -228,7 +228,7 @@ int main(int argc, char **argv)
 	while (working()) {
 		write_block(w, r);
 		append_line(log);
-		if (written % 10 == 0)	/* on whatever node this is */
+		if (written % 10 == 0)	/* on the current node */
 			paths();
 		pause_ms(20);
 	}

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * forks.c - a fork bomb: it and all its children fork as fast as they can
+ * A fork bomb: the program and all its children fork as fast as they can.
  *
- * The first says once why a fork failed.  It ends when it is killed, or at STOP.
+ * The first process reports once why a fork failed. It runs until it is killed or STOP exists.
  */
 #include "workload.h"
 #include <signal.h>

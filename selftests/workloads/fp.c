@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * fp.c - floating point and vector registers that are live while it is moved
+ * Workload with live floating-point and vector registers.
  *
- * The registers are loaded, a loop of some milliseconds runs that touches none
- * of them, and they are stored again: the stop comes inside the loop as good as
- * always.  Also: rounding modes of both units, the direction flag, fs and gs.
+ * It loads the registers, spins for a few milliseconds without touching them, and stores them
+ * again. The freeze nearly always happens inside that loop. It also checks the x87 and SSE rounding
+ * modes, the direction flag, fs and gs.
  */
 #include "workload.h"
 #include <asm/prctl.h>
@@ -78,7 +78,7 @@ static void vectors(uint64_t seed, bool avx)
 			fail("%cmm%u changed", avx ? 'y' : 'x', i);
 }
 
-/* The whole x87 stack, in the order in which it was loaded. */
+/* Check the whole x87 stack, including its order. */
 static void x87(uint64_t seed)
 {
 	double in[8], out[8];
@@ -97,7 +97,7 @@ static void x87(uint64_t seed)
 	VERIFY(!memcmp(in, out, sizeof(in)));
 }
 
-/* General registers, and the flags that a loop leaves alone. */
+/* Check the general registers and the flags that the loop does not change. */
 static void general(uint64_t seed)
 {
 	uint64_t in[10], out[10], n = SPIN, flags;
@@ -124,7 +124,7 @@ static void general(uint64_t seed)
 	VERIFY(flags & 0x400);
 }
 
-/* A sum that every rounding mode makes another: both units keep theirs. */
+/* The result depends on the rounding mode, which both x87 and SSE must keep. */
 static void rounding(int mode, uint32_t mxcsr, double want_sse, long double want_x87)
 {
 	volatile double a = 1.0, b = 3.0;

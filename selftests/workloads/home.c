@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * home.c - descriptors that stay at home: every byte once, in order
+ * Check that descriptors that stay on the home node pass every byte once and in order.
  *
  *   home STOP [FILE] <numbers >copy
  *
- * Standard input gives the lines 0, 1, 2, ... (a pipe from another program); each
- * is checked, and written to standard output.  FILE, only at home, is written,
- * read back, copied, locked and appended to.  When STOP exists it writes no more, and says how
- * it went on standard error.
+ * Standard input is a pipe that delivers the lines 0, 1, 2, ... Each line is checked and copied to
+ * standard output. FILE exists only on the home node; it is written, read back, copied, locked and
+ * appended to. When STOP exists, the program stops writing and reports on standard error.
  */
 #include "workload.h"
 #include <fcntl.h>
@@ -59,7 +58,7 @@ static void use_file(int fd, uint64_t n)
 	CHECKED(lseek(fd, 0, SEEK_CUR) == at + len);
 }
 
-/* out of the file, by way of a pipe, and into it again */
+/* Splice from the file into a pipe and back into the file. */
 static void splice_file(int fd, uint64_t n)
 {
 	char want[64], back[64];
@@ -81,7 +80,10 @@ static void splice_file(int fd, uint64_t n)
 	close(p[1]);
 }
 
-/* abroad it has to copy by itself; what it must not hear is that there is nothing to copy */
+/*
+ * On a remote host the call may fail and require a manual copy. It must never report that there is
+ * nothing to copy.
+ */
 static void copy_file(int fd, int copy, uint64_t n)
 {
 	off_t at = n * 32;
@@ -92,7 +94,7 @@ static void copy_file(int fd, int copy, uint64_t n)
 	CHECKED(got == 8 || (got == -1 && errno == EINVAL));
 }
 
-/* the same file, opened twice: by way of one it grows, by way of the other its end is locked */
+/* The file is open twice. Grow it through one descriptor and lock its end through the other. */
 static void lock_end(int fd, int again, uint64_t n)
 {
 	struct flock mine = { .l_type = F_WRLCK, .l_whence = SEEK_END, .l_start = -1, .l_len = 1 };

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * huge.c - memory in hugetlb pages of 2 MiB, of which it needs five
+ * Workload with 2 MiB hugetlb pages. It needs five of them.
  *
  *   huge STOP MODE,...
  *
  *   private   two pages, one of them untouched until the end
- *   shared    one with a child, and two of a sealed memfd
+ *   shared    one page shared with a child, and two pages of a sealed memfd
  */
 #include "tree.h"
 #include <sys/mman.h>
@@ -27,7 +27,10 @@ static void fill(char *page, int seed)
 		page[i] = seed + i / STEP;
 }
 
-/* Asked, not tried: to split such an area is a warning of Linux 6.1.195's own where it has lockdep. */
+/*
+ * Read the page size from smaps. Probing it by splitting the VMA would trigger a warning in Linux
+ * 6.1.195 itself when lockdep is enabled.
+ */
 static unsigned long page_kib(const char *at)
 {
 	unsigned long from, to, kib = 0;
@@ -45,7 +48,7 @@ static unsigned long page_kib(const char *at)
 	return kib;
 }
 
-/* @seed 0: zeros */
+/* A @seed of 0 expects zeros. */
 static void verify(char *page, int seed)
 {
 	for (unsigned int i = 0; i < HUGE; i++)

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * late.c - signals that come while the process is on its way
+ * Check signals that arrive during a migration.
  *
- *   late STOP             waits in one call after another, whose answers it knows
- *   late send PID US N    queues signals to PID, numbered from N, one every US us, until
- *                         it is gone; prints the number of the next
+ *   late STOP             block in a series of calls with known results
+ *   late send PID US N    queue a signal to PID every US microseconds, numbered from N, until
+ *                         PID is gone; print the next number
  *
- * SIGRTMIN interrupts: its handler runs and the call answers EINTR.  SIGRTMIN + 1
- * restarts (SA_RESTART), where the call is of the kind that can be.  Whether the
- * kernel did so is seen in the handler: it returns behind the system call or to
- * it.  SIGRTMIN + 2 is sent to the second thread, which waits for it.  No signal is
- * lost or doubled, each has the value it was sent with, and those of a number come in
- * the order in which they were sent.
+ * SIGRTMIN interrupts: its handler runs and the call returns EINTR. SIGRTMIN + 1 has SA_RESTART and
+ * restarts the calls that allow it. The handler tells the two cases apart by whether it returns to
+ * the syscall instruction or past it. SIGRTMIN + 2 goes to the second thread, which waits for it.
+ *
+ * No signal may be lost or duplicated. Each must carry the value that it was sent with, and signals
+ * of the same number must arrive in order.
  */
 #include "workload.h"
 #include <dirent.h>
@@ -22,7 +22,7 @@
 #include <sys/syscall.h>
 #include <sys/ucontext.h>
 
-enum kind { RESTARTS, INTERRUPTED };	/* by SA_RESTART */
+enum kind { RESTARTS, INTERRUPTED };	/* under SA_RESTART */
 
 struct call {
 	const char *name;
@@ -53,9 +53,9 @@ extern char call_at[], call_done[];
 static const struct call *volatile in;
 #define KINDS	3
 static volatile unsigned int got, next_value[KINDS], answered, restarted, early;
-static volatile bool disturbed;		/* the call, by a signal: the next may find it where that left it */
+static volatile bool disturbed;		/* a signal hit the call; this may affect the next */
 
-/* the instruction behind the label is the system call itself */
+/* The instruction after the label is the system call itself. */
 asm(".text\n"
     "raw_call:\n"
     "	movq 8(%rdi), %rax\n"
@@ -71,13 +71,13 @@ asm(".text\n"
     "	ret\n");
 long raw_call(const struct call *c);
 
-/* by which it is known that none is missing, twice there or too early */
+/* Check the sequence number to detect lost, duplicated and reordered signals. */
 static void count(const siginfo_t *info)
 {
 	unsigned int which = info->si_signo - SIGRTMIN, value = info->si_value.sival_int;
 
 	if (info->si_code == SI_USER)
-		return;			/* the test's, to wake us */
+		return;			/* a wakeup sent by the test */
 	if (info->si_code != SI_QUEUE)
 		fail("signal with code %d", info->si_code);
 	if (info->si_pid || info->si_uid)
@@ -131,7 +131,7 @@ static void on_signal(int sig, siginfo_t *info, void *context)
 	disturbed = true;
 }
 
-/* the second thread of @pid, as its node calls it */
+/* Return the ID of the second thread of @pid, as seen on its node. */
 static pid_t second_of(pid_t pid)
 {
 	struct dirent *d;
@@ -174,7 +174,7 @@ static int send(pid_t pid, unsigned int us, unsigned int n)
 	return errno != ESRCH;
 }
 
-/* how many of a kind are there of @n */
+/* Return how many of @n signals are of kind @which. */
 static unsigned int of_kind(unsigned int which, unsigned int n)
 {
 	return (n + KINDS - 1 - which) / KINDS;
@@ -217,7 +217,7 @@ int main(int argc, char **argv)
 	MUST(!pipe(quiet));
 	epoll = epoll_create1(0);
 	MUST(epoll >= 0);
-	/* the second does not interrupt the handler of the first: their order stays */
+	/* Block each signal during the other's handler to preserve their order. */
 	sigaddset(&sa.sa_mask, SIGRTMIN);
 	sigaddset(&sa.sa_mask, SIGRTMIN + 1);
 	MUST(!sigaction(SIGRTMIN, &sa, NULL));
@@ -255,7 +255,7 @@ int main(int argc, char **argv)
 			break;
 	}
 	want = sent();
-	/* the last of them may still be looking for us */
+	/* The last signals may still be in transit. */
 	for (i = 0; i < 600 && !all_came(want); i++)
 		pause_ms(50);
 	printf("%u signals sent, %u, %u and %u came; %u calls answered, %u made again, %u besides\n", want,

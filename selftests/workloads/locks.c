@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * locks.c - locks on files that stay at home, and somebody there who wants them
+ * Workload with locks on files that stay on the home node, and a rival that contends for them.
  *
- *   locks STOP DIR [MIB]    take locks in DIR, which is only at home, and new ones all the
- *                           time; with so much memory
- *   locks - rival DIR       at home, unmoved: hold some that the first wants, and try all that
- *                           the first has.  Ends, with PASS, when it gets them
- *   locks - try DIR         at home: wait some seconds for all that the first has
- *   locks - who DIR         at home: whose is its POSIX lock?
+ *   locks STOP DIR [MIB]    the holder: take locks in DIR, which exists only on the home node,
+ *                           and keep taking new ones; use MIB of memory
+ *   locks - rival DIR       on the home node: hold some locks that the holder wants, and keep
+ *                           trying all of the holder's; print PASS and exit on getting them
+ *   locks - try DIR         on the home node: wait a few seconds for all of the holder's locks
+ *   locks - who DIR         on the home node: report the owner of the holder's POSIX lock
  *
- * The first tells by a byte in DIR/state what it has: H, it holds them; R, it is letting go of
- * them; F, they are free.  The second answers in DIR/rival: r, ready; G, it has them.
+ * The holder publishes its state as a byte in DIR/state: H (held), R (releasing) or F (free). The
+ * rival answers in DIR/rival: r (ready) or G (got the locks).
  */
 #include "workload.h"
 #include <fcntl.h>
@@ -54,7 +54,7 @@ static void say(int fd, char c)
 	MUST(pwrite(fd, &c, 1, 0) == 1);
 }
 
-/* what stands in the way of a write lock; l_type F_UNLCK: nothing */
+/* Return the lock that conflicts with a write lock. l_type is F_UNLCK if there is none. */
 static struct flock in_way(int fd, off_t start, off_t len)
 {
 	struct flock l = { .l_type = F_WRLCK, .l_start = start, .l_len = len };
@@ -63,7 +63,7 @@ static struct flock in_way(int fd, off_t start, off_t len)
 	return l;
 }
 
-/* ---- what the first holds, as the others try it ---- */
+/* ---- the holder's locks, as other processes try them ---- */
 
 static int posix_fd, ofd_fd, flock_fd;
 
@@ -82,7 +82,7 @@ static const struct held {
 #define OFD	4u
 #define ALL	6u
 
-/* it keeps what it gets */
+/* Try lock @i and keep it on success. */
 static bool try(unsigned int i)
 {
 	if (i < POSIX)
@@ -109,13 +109,13 @@ static void use_all(void)
 	flock_fd = use("flock");
 }
 
-/* ---- the first ---- */
+/* ---- the holder ---- */
 
 static int state_fd, rival_fd, theirs_fd, whole_fd, drop_fd, drop_too_fd;
 static pid_t child;
 static int ask_child[2], child_says[2];
 
-/* the child is another process: to it, its parent's locks are in the way */
+/* The child is a separate process, so its parent's locks conflict with its own. */
 static void child_main(void)
 {
 	off_t at[2];
@@ -131,7 +131,7 @@ static void child_main(void)
 		l = in_way(fd, at[1], 1);
 		MUST(write(child_says[1], &l, sizeof(l)) == sizeof(l));
 	}
-	exit(0);	/* its locks go with it */
+	exit(0);	/* releases its locks */
 }
 
 static struct flock child_sees(int fd, off_t at)
@@ -144,7 +144,7 @@ static struct flock child_sees(int fd, off_t at)
 	return l;
 }
 
-/* it waits: until they are held, the rival has each for a moment now and then */
+/* Use blocking calls: until the locks are held, the rival takes each one briefly now and then. */
 static void take_all(void)
 {
 	char c;
@@ -171,7 +171,9 @@ static void on_alarm(int sig)
 	alarm_count++;
 }
 
-/* a signal ends the wait for a lock that the rival never gives; a move does not */
+/*
+ * Wait for a lock that the rival never releases. A signal must end the wait; a migration must not.
+ */
 static void be_interrupted(void)
 {
 	struct sigaction a = { .sa_handler = on_alarm };	/* no SA_RESTART */
@@ -186,7 +188,7 @@ static void be_interrupted(void)
 	VERIFY(err[0] == EINTR && err[1] == EINTR && alarm_count >= before + 2);
 }
 
-/* those of the rival, for which it would have to wait, and for one it does */
+/* Check that the rival's locks conflict, and wait for one of them. */
 static void meet_rival(void)
 {
 	struct flock l = in_way(theirs_fd, 5, 100);
@@ -221,7 +223,7 @@ static void use_own(void)
 	VERIFY(range(posix_fd, F_SETLK, F_WRLCK, 1099, 1) && errno == EAGAIN);
 	l = in_way(ofd_fd, 0, 1);
 	VERIFY(l.l_type == F_WRLCK && l.l_pid == -1);
-	/* from the position that it has, wherever that is kept */
+	/* lockf() starts at the file offset, whichever node keeps that offset. */
 	VERIFY(lseek(posix_fd, 700, SEEK_SET) == 700 && !lockf(posix_fd, F_TLOCK, 10));
 	l = child_sees(posix_fd, 709);
 	VERIFY(l.l_type == F_WRLCK && l.l_start == 700 && l.l_len == 10);
@@ -230,12 +232,12 @@ static void use_own(void)
 	VERIFY(child_sees(posix_fd, 705).l_type == F_WRLCK);
 	VERIFY(!lockf(posix_fd, F_ULOCK, 0));
 	VERIFY(child_sees(posix_fd, 705).l_type == F_UNLCK);
-	/* whichever descriptor of a file is closed, its locks are gone */
+	/* Closing any descriptor of a file releases the process's locks on it. */
 	VERIFY(!range(drop_fd, F_SETLK, F_WRLCK, 0, 0));
 	VERIFY(child_sees(drop_fd, 7).l_pid == getpid());
 	close(dup(drop_too_fd));
 	VERIFY(child_sees(drop_fd, 7).l_type == F_UNLCK);
-	/* from one kind to the other, and back */
+	/* Convert between shared and exclusive locks. */
 	VERIFY(!flock(drop_fd, LOCK_SH) && !flock(drop_fd, LOCK_EX) && !flock(drop_fd, LOCK_SH));
 	VERIFY(!flock(drop_too_fd, LOCK_SH) && flock(drop_too_fd, LOCK_EX | LOCK_NB));
 	VERIFY(!flock(drop_fd, LOCK_UN) && !flock(drop_too_fd, LOCK_EX | LOCK_NB));
@@ -253,7 +255,7 @@ static void give_all(void)
 	close(ask_child[1]);
 	VERIFY(waitpid(child, &status, 0) == child && !status);
 	VERIFY(in_way(posix_fd, 1000, 1).l_type == F_UNLCK);
-	close(dup(posix_fd));		/* and with it all of the process */
+	close(dup(posix_fd));		/* releases all POSIX locks on the file */
 	say(state_fd, 'F');
 }
 
@@ -293,7 +295,7 @@ static int first(int argc, char **argv)
 	return work_end();
 }
 
-/* ---- the others ---- */
+/* ---- the other processes ---- */
 
 static int rival(void)
 {
@@ -327,12 +329,17 @@ static int rival(void)
 				got = i + 1;
 				continue;
 			}
-			/* it was held before, and is now: then it was all the time */
+			/*
+			 * If the state is H before and after, the lock should have been held
+			 * throughout.
+			 */
 			if (before == 'H' && look(state_fd) == 'H')
 				fail("%s: got it in turn %llu", held[i].name, (unsigned long long)turn);
 			let_go(i);
 		}
-		/* in another order, too: the first one that is held ends the loop above */
+		/*
+		 * Try the remaining locks too: the loop above ends at the first one that is held.
+		 */
 		for (i = 0; i < ALL && before == 'H'; i++)
 			if (try(i)) {
 				if (look(state_fd) == 'H')
@@ -349,7 +356,7 @@ static int rival(void)
 			}
 		if (look(state_fd) == 'F' && !since)
 			since = clock_ns(CLOCK_MONOTONIC);
-		/* the lock for which the first waits comes and goes */
+		/* Periodically take and release the lock that the holder waits for. */
 		if (turn++ % 100 == 0 && !have)
 			have = !range(theirs_fd, F_SETLK, F_WRLCK, 20, 10);
 		else if (turn % 100 == 50 && have)

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * mapped.c - shared memory in files that exist only at home
+ * Workload with shared mappings of files that exist only on the home node.
  *
  *   mapped STOP FILE
  *
- * Counts in the memory of FILE and of FILE.closed, which it has no descriptor of.  What memory
- * says is what calls on the descriptor say, and back; at the end it tells the last number, which
- * both files begin with then.
+ * It counts in mappings of FILE and of FILE.closed, whose descriptor it has closed. The mapping and
+ * I/O on the descriptor must agree in both directions. At the end it prints the last number, with
+ * which both files must then begin.
  */
 #include "workload.h"
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 
-#define PAGE	512			/* numbers */
-#define SIZE	(3 * 4096 + 100)	/* its last page is not whole */
+#define PAGE	512			/* 64-bit words per page */
+#define SIZE	(3 * 4096 + 100)	/* the last page is partial */
 
 static uint64_t *map(int fd)
 {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * memory.c - areas of every kind, and what can still be done with them
+ * Workload with every kind of VMA.
  *
  *   memory STOP DIRECTORY      (on the file system that all nodes share)
  *
- * Huge pages, locked memory, shared anonymous memory, private and shared file
- * mappings, heap and stack that grow after a move, protections and keys that still
- * protect; /proc/self/smaps names the same areas with the same flags.
+ * It covers huge pages, locked memory, shared anonymous memory, and private and shared file
+ * mappings. After a migration the heap and stack must still grow, protections and protection keys
+ * must still apply, and /proc/self/smaps must show the same VMAs with the same flags.
  */
 #include "workload.h"
 #include <fcntl.h>
@@ -18,7 +18,7 @@
 
 static char *huge, *locked, *shared, *guarded, *advised, *file_shared, *file_private, *heap_end;
 static char *executable, *keyed;
-static int key, unused_key;		/* protection keys, -1: this CPU has none */
+static int key, unused_key;		/* protection keys, or -1 if the CPU has none */
 static sigjmp_buf jump;
 
 static void on_segv(int sig)
@@ -92,7 +92,7 @@ static void prepare(const char *dir)
 	file_private = map(8 * 4096, rw, MAP_PRIVATE, fd);
 	file_shared = mmap(NULL, 4 * 4096, rw, MAP_SHARED, fd, 0);
 	if (file_shared == MAP_FAILED)
-		file_shared = NULL;		/* not every file system can */
+		file_shared = NULL;		/* some file systems do not support this */
 	else
 		memcpy(file_shared, "shared with the file", 20);
 	memcpy(file_private + 6 * 4096, "a private page", 14);
@@ -138,7 +138,7 @@ static void check_protection(void)
 	VERIFY(all(guarded + 4096, 4096, 0x44));
 }
 
-/* the number behind "ProtectionKey:" of the area that holds @p */
+/* Return the "ProtectionKey:" value of the VMA that contains @p. */
 static int key_of(const char *p)
 {
 	unsigned long start, end;
@@ -159,8 +159,9 @@ static int key_of(const char *p)
 }
 
 /*
- * Areas have their keys, and these forbid what they did; they are as they were given out. In the
- * end they are given back: a handler of SIGSEGV that is left by a jump leaves others behind.
+ * Check that the VMAs keep their keys, that the keys forbid the same accesses, and that the same
+ * keys are allocated. Free the keys at the end, because jumping out of a SIGSEGV
+ * handler leaves other rights in effect.
  */
 static void check_keys(void)
 {
@@ -209,7 +210,7 @@ static void check_growth(void)
 	VERIFY(p != MAP_FAILED && all(p, 16 * 4096, 0x22));
 }
 
-/* VmFlags of the area that holds @p, without those that come and go by themselves. */
+/* Get the VmFlags of the VMA that contains @p, without those that change spontaneously. */
 static void area_flags(const char *p, char *out)
 {
 	unsigned long start, end;
@@ -224,7 +225,9 @@ static void area_flags(const char *p, char *out)
 		if (!inside || strncmp(line, "VmFlags:", 8))
 			continue;
 		for (flag = strtok(line + 8, " \n"); flag; flag = strtok(NULL, " \n"))
-			/* soft-dirty; accounted: not after NORESERVE or with another overcommit */
+			/*
+			 * Ignore soft-dirty, and accounting, which depends on the overcommit mode.
+			 */
 			if (strcmp(flag, "sd") && strcmp(flag, "ac") && strcmp(flag, "nr"))
 				strcat(strcat(out, flag), " ");
 	}

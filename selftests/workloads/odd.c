@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * odd.c - a process with one that cannot be carried among its members
+ * A process tree with one member that cannot be migrated.
  *
  *   odd STOP KIND
  *
- * The odd one is called "odd-one" and is two generations down. All of them have to be
- * refused, with its name, before they are frozen, and run on undisturbed. "odd - kinds"
- * lists the kinds with the words that the refusal has to have.
+ * That member is a grandchild named "odd-one". The migration must be refused before the tree is
+ * frozen, the refusal must name the member, and the tree must keep running. "odd - kinds" lists
+ * each kind with the pattern that its refusal must match.
  */
 #include "tree.h"
 #include <linux/filter.h>
@@ -14,7 +14,7 @@
 #include <sys/ptrace.h>
 #include <sys/socket.h>
 
-#define CANNOT_TRY 4	/* this kernel or user does not let us: exit status */
+#define CANNOT_TRY 4	/* exit status: the kernel or user does not allow the setup */
 
 static __attribute__((noreturn)) void cannot(const char *what)
 {
@@ -77,7 +77,7 @@ static void do_traced(void)
 		cannot("ptrace");
 }
 
-/* Return: in a child of the caller, who has left it behind in its session and ends when it does */
+/* Returns in a child. The caller leaves that child in its old session and exits when it does. */
 static void left_behind(void)
 {
 	pid_t parent = getpid(), child = member();
@@ -89,7 +89,7 @@ static void left_behind(void)
 	SOON(getsid(parent) == parent);
 }
 
-/* Both its parent and its grandparent have begun sessions since it was born. */
+/* Both the parent and the grandparent of the member start new sessions after it is forked. */
 static void do_session(void)
 {
 	left_behind();
@@ -99,7 +99,7 @@ static void do_session(void)
 static const struct kind {
 	const char *name;
 	void (*fn)(void);
-	unsigned long shared;		/* flags of clone for what it shares with who makes it */
+	unsigned long shared;		/* clone flags: what it shares with its creator */
 	const char *words;		/* extended regular expression */
 } kinds[] = {
 	{ "uid", do_uid, 0, "odd-one" },
@@ -124,7 +124,7 @@ static void odd_one(const struct kind *kind)
 	prctl(PR_SET_NAME, "odd-one");
 	if (kind->fn)
 		kind->fn();
-	if (kind->shared == CLONE_FILES)	/* its brother needs the pipe, too */
+	if (kind->shared == CLONE_FILES)	/* its sibling still needs the pipe */
 		SURE(write(gathering[1], "", 1) == 1);
 	else
 		gathered();
@@ -133,7 +133,7 @@ static void odd_one(const struct kind *kind)
 	work_idle();
 }
 
-/* One that shares memory has a stack of its own, and must not fail. */
+/* A member that shares memory runs on its own stack and must not fail. */
 static int shares_memory(void *arg)
 {
 	(void)arg;
@@ -154,7 +154,7 @@ static pid_t odd_made(const struct kind *kind)
 		return pid;
 	}
 	if (kind->shared) {
-		/* as fork: no stack of its own.  A brother, for a child could move */
+		/* Use no new stack, like fork. Create a sibling: a child could be migrated. */
 		pid = syscall(SYS_clone, kind->shared | CLONE_PARENT | SIGCHLD, 0, 0, 0, 0);
 		SURE(pid >= 0);
 	} else {

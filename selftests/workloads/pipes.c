@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pipes.c - descriptors that live inside the process
+ * Workload with descriptors that are internal to the process.
  *
- * A pipe with bytes in it, eventfd, timerfd, signalfd, epoll over them, which may have told
- * once and for all (EPOLLONESHOT), memfd with seals and a shared mapping, socket pairs with bytes and messages in them; their
- * flags, sizes and numbers.  A thread polls what nobody else has.
+ * It holds a pipe with data, an eventfd, a timerfd, a signalfd, epoll instances over them
+ * (including fired EPOLLONESHOT entries), sealed and mapped memfds, and socket pairs with queued
+ * bytes and messages. It checks their flags, sizes and descriptor numbers. One thread polls files
+ * that no other process has.
  */
 #include "workload.h"
 #include <fcntl.h>
@@ -27,15 +28,15 @@
 #endif
 
 static int pipe_r, pipe_w, dead_r, event, semaphore, timer, sigfd, epoll, memory, pair[2];
-static int again, lone;			/* memory, opened again; memory of which that is all */
+static int again, lone;			/* second opens of memfds; @lone has no first */
 static int packets[2], quiet[2], half[2], quiet_event;
-static int once, told, untold;		/* an epoll, and what it has told of once; @told is ready still */
-static int plain, sealed;		/* memfds: not to be executed (-1: an old kernel), not to be written */
+static int once, told, untold;		/* epoll, one-shot entries; @told is still ready */
+static int plain, sealed;		/* memfds: no-exec (-1 on old kernels), write-sealed */
 static const char *sealed_text;
 static uint64_t put, got;
 static uint64_t *shared;
 
-/* Numbers go in at one end and come out at the other, KEPT bytes later. */
+/* Numbers pass through the pipe with a lag of KEPT bytes. */
 static void through_pipe(void)
 {
 	uint64_t n;
@@ -62,7 +63,7 @@ static void through_pair(void)
 	VERIFY(n == ++received);
 }
 
-/* Both ways, some always on their way, each of another length. */
+/* Send packets of varying length in both directions, and always leave some queued. */
 static void through_packets(void)
 {
 	static uint64_t sent, received;
@@ -79,7 +80,7 @@ static void through_packets(void)
 	received++;
 }
 
-/* It holds the files that it waits for, as somebody outside would. */
+/* poll() holds references to the files, which look like references from another process. */
 static void *poller(void *arg)
 {
 	struct pollfd p[3] = {
@@ -102,7 +103,7 @@ static void through_epoll(void)
 		if (ev[i].data.u64 == 0x1122334455667788ull)
 			found = 1;
 		else
-			/* the pipe that is never empty, and the end of the one without writer */
+			/* The pipe that is never empty, or EOF on the pipe without a writer. */
 			VERIFY(ev[i].data.u64 == 99 || ev[i].data.u64 == 98);
 	VERIFY(found);
 	VERIFY(read(event, &n, sizeof(n)) == sizeof(n) && n == 1);
@@ -116,7 +117,7 @@ static void through_memory(void)
 	VERIFY(pread(memory, &n, sizeof(n), 5 * sizeof(n)) == sizeof(n) && n == shared[5]);
 }
 
-/* A stream that is full, from portions of all sizes, and half read. */
+/* A stream socket that is filled with writes of all sizes and then half read. */
 static int full[2];
 static uint32_t in_full, out_of_full;
 
@@ -223,11 +224,11 @@ static void prepare(void)
 	int p[2];
 
 	MUST(!pipe2(p, O_CLOEXEC | O_NONBLOCK));
-	pipe_r = dup2(p[0], 100);		/* numbers with gaps */
+	pipe_r = dup2(p[0], 100);		/* leave gaps in the descriptor table */
 	pipe_w = p[1];
 	close(p[0]);
 	MUST(fcntl(pipe_w, F_SETPIPE_SZ, 16384) == 16384);
-	MUST(!pipe(p));				/* its writer is gone, bytes are left */
+	MUST(!pipe(p));				/* data but no writer */
 	MUST(write(p[1], "left behind", 11) == 11);
 	close(p[1]);
 	dead_r = p[0];
@@ -249,7 +250,7 @@ static void prepare(void)
 	snprintf(name, sizeof(name), "/proc/self/fd/%d", memory);
 	again = open(name, O_RDONLY | O_CLOEXEC);
 	MUST(again >= 0 && lseek(again, 4096, SEEK_SET) == 4096);
-	/* of the other, only the second opening is left */
+	/* Of this memfd, only the second open file description remains. */
 	lone = memfd_create("read only", 0);
 	MUST(write(lone, "reread", 6) == 6);
 	snprintf(name, sizeof(name), "/proc/self/fd/%d", lone);
@@ -278,7 +279,7 @@ static void prepare(void)
 	prepare_sealed();
 }
 
-/* two openings of one memfd: places and rights of their own, the same contents */
+/* Two opens of one memfd have separate offsets and access modes, but the same contents. */
 static void check_again(void)
 {
 	struct stat a, b;
@@ -295,7 +296,7 @@ static void check_again(void)
 	VERIFY(lseek(lone, 5, SEEK_SET) == 5 && read(lone, &c, 1) == 1 && c == 'd');
 }
 
-/* one end has said all that it will, and both know how long they wait */
+/* One end is shut down for writing, and both ends have timeouts. */
 static void check_half(void)
 {
 	struct timeval t = { 0 }, u = { 0 };

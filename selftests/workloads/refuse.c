@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * refuse.c - holds something that cannot be carried, and counts
+ * Workload that holds a resource that cannot be migrated, and counts.
  *
  *   refuse STOP KIND [DIRECTORY]
  *
- * It must be refused by name before it is frozen, and run on undisturbed.
- * "refuse - kinds" lists the kinds with the words that the refusal has to have.
+ * The migration must be refused before the process is frozen, the refusal must name the resource,
+ * and the process must keep running. "refuse - kinds" lists each kind with the pattern that its
+ * refusal must match.
  */
 #include "workload.h"
 #include <asm/ldt.h>
@@ -34,7 +35,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
-#define CANNOT_TRY 4	/* this kernel or user does not let us: exit status */
+#define CANNOT_TRY 4	/* exit status: the kernel or user does not allow the setup */
 
 static const char *dir = "/tmp";
 
@@ -89,7 +90,7 @@ static void do_lock(void)
 	char path[1024];
 	int fd;
 
-	snprintf(path, sizeof(path), "%s.lock", work_stop);	/* on the file system that nodes share */
+	snprintf(path, sizeof(path), "%s.lock", work_stop);	/* on the shared file system */
 	fd = open(path, O_CREAT | O_RDWR, 0600);
 	MUST(fd >= 0 && !fcntl(fd, F_SETLK, &l));
 }
@@ -193,7 +194,7 @@ static void do_landlock_net(void)
 	landlock(0, 2 /* LANDLOCK_ACCESS_NET_CONNECT_TCP */);
 }
 
-/* A new namespace of AppArmor has a profile, though no policy is loaded. */
+/* A new AppArmor namespace has a profile even if no policy is loaded. */
 static void do_apparmor(void)
 {
 	static const char change[] = "changeprofile :refuse:unconfined";
@@ -225,7 +226,7 @@ static void do_shm(void)
 	int id = shmget(IPC_PRIVATE, 4096, 0600);
 
 	MUST(id >= 0 && shmat(id, NULL, 0) != (void *)-1);
-	shmctl(id, IPC_RMID, NULL);	/* goes with the last user */
+	shmctl(id, IPC_RMID, NULL);	/* removed at the last detach */
 }
 
 static void do_semundo(void)
@@ -244,7 +245,7 @@ static void do_sem(void)
 	MUST(id >= 0 && !semop(id, &op, 1));
 }
 
-/* A file that is mapped, shared and writable, and only here. */
+/* A shared writable mapping of a file that exists only on this node. */
 static void do_mapping(void)
 {
 	int fd = file("map");
@@ -252,7 +253,7 @@ static void do_mapping(void)
 	MUST(!ftruncate(fd, 4096));
 	MUST(mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0) != MAP_FAILED);
 	close(fd);
-	file("map");			/* once more: what is read there is not what memory says */
+	file("map");			/* reads of this would disagree with the mapping */
 }
 
 static void do_hugetlb(void)
@@ -265,7 +266,7 @@ static void do_hugetlb(void)
 	MUST(openat(root, "named", O_CREAT | O_RDWR, 0600) >= 0 && !close(root) && !close(fs));
 }
 
-/* One that shares memory, in the vfork way but without waiting. */
+/* A child that shares memory as with vfork, but without blocking the parent. */
 static int sharing(void *arg)
 {
 	while (getppid() == *(pid_t *)arg)
@@ -282,7 +283,7 @@ static void do_shared_vm(void)
 	MUST(clone(sharing, stack + sizeof(stack), CLONE_VM | SIGCHLD, &parent) > 0);
 }
 
-/* It is traced by its own child. */
+/* The process is traced by its own child. */
 static void do_traced(void)
 {
 	int ready[2];
@@ -310,7 +311,7 @@ static void do_traced(void)
 	}
 }
 
-/* ---- namespaces of its own, and another root ---- */
+/* ---- private namespaces and chroot ---- */
 
 static void apart(int flag, const char *name)
 {
@@ -340,7 +341,7 @@ static void do_chroot(void)
 static const struct {
 	const char *name;
 	void (*fn)(void);
-	const char *words;	/* extended regular expression, of which "stop:" lines are told */
+	const char *words;	/* extended regular expression for the "stop:" lines */
 } kinds[] = {
 	{ "io_uring", do_io_uring, "io_uring" },
 	{ "socket", do_socket, "SO_ZEROCOPY" },

@@ -1,6 +1,6 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; refuse32.asm - a 32-bit program: refused by name; otherwise as workload.h says
+; A 32-bit workload, which must be refused by name. It follows the protocol of workload.h.
 ;
 ;   refuse32 STOP
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rights.c - descriptors that are in flight in unix sockets (SCM_RIGHTS)
+ * Workload with descriptors in flight in unix sockets (SCM_RIGHTS).
  *
  *   rights STOP MODE,...
  *
- *   queued   in sockets of all three types, between plain and empty messages, for the whole time
- *   nested   a socket that is itself in flight, and whose other end is closed, has many
- *   relay    two processes pass a pipe and the program's own file to and fro
+ *   queued   descriptors stay queued in all three socket types, between plain and empty messages
+ *   nested   a socket that is itself in flight, and whose peer is closed, holds many descriptors
+ *   relay    two processes pass a pipe and the program's own file back and forth
  */
 #include "tree.h"
 #include <sys/eventfd.h>
@@ -20,7 +20,7 @@ struct control {
 	int fd[MOST];
 };
 
-/* they are closed here */
+/* Send the descriptors and close them. */
 static void give(int sock, const char *text, const int *fds, size_t n)
 {
 	struct control c = { .head = { CMSG_LEN(n * sizeof(int)), SOL_SOCKET, SCM_RIGHTS } };
@@ -34,7 +34,7 @@ static void give(int sock, const char *text, const int *fds, size_t n)
 		close(fds[n]);
 }
 
-/* just that text comes, with just so many */
+/* Receive a message, which must have exactly @text and @n descriptors. */
 static void take(int sock, const char *text, int *fds, size_t n)
 {
 	struct control c;
@@ -73,7 +73,7 @@ static void queued(int unused)
 		take(pair[i][1], "before", NULL, 0);
 		take(pair[i][1], "two", fds, 2);
 		SURE(write(ends[i][1], "c", 1) == 1 && read(fds[0], got, sizeof(got)) == 3 && !memcmp(got, "abc", 3));
-		SURE(write(fds[1], "x", 1) == 1 && lseek(kept, 0, SEEK_CUR) == i + 1);	/* one open file still */
+		SURE(write(fds[1], "x", 1) == 1 && lseek(kept, 0, SEEK_CUR) == i + 1);	/* shared offset */
 		take(pair[i][1], "one", fds, 1);
 		SURE(!eventfd_read(fds[0], &count) && count == 7u + i);
 		if (i) {
@@ -105,7 +105,7 @@ static void nested(int unused)
 	SURE(read(inner[1], &count, 1) == 0);
 }
 
-/* the pipe has the number of the turn in it, 0 at the end, and the file that for its offset */
+/* The turn number (0 to finish) is written to the pipe and used as the file offset. */
 static void pass_on(int sock, const int *fds, long turn)
 {
 	SURE(write(fds[1], &turn, sizeof(turn)) == sizeof(turn) && lseek(fds[2], turn, SEEK_SET) == turn);

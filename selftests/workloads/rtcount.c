@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * rtcount.c - counts signals: each must come as often as it was sent
+ * Count signals, to check that each is delivered as often as it was sent.
  *
  *   rtcount STOP COUNTS
  *
- * Handles SIGRTMIN to SIGRTMAX and SIGUSR1.  What came is written to COUNTS when
- * the process is told to by SIGUSR2, and at the end: a line "NUMBER TIMES" for each
- * signal.  Verifies that what a signal queued by itself carries is right, too.
+ * The program handles SIGRTMIN to SIGRTMAX and SIGUSR1. On SIGUSR2 and at exit it writes a line
+ * "NUMBER TIMES" for each signal to COUNTS. It also checks the values of the signals that it queues
+ * to itself.
  */
 #include "workload.h"
 #include <signal.h>

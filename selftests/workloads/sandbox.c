@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sandbox.c - seccomp filters, and no_new_privs
+ * Workload with seccomp filters and no_new_privs.
  *
  *   sandbox STOP MODE,...
  *
- *   threads   each has another chain of filters, or none
- *   shared    threads that have one filter in common can still be given another, all at once
- *   deadly    a child whose filter kills it for any call that a restorer would make
- *   node=1    it ends on a node whose own filter forbids getsid(2), and has both; =0: on another
+ *   threads   each thread has a different filter chain, or none
+ *   shared    threads that share a filter can still install another one on all of them at once
+ *   deadly    a child's filter kills it for any call that a restorer would make
+ *   node=1    the program ends on a node whose own filter forbids getsid(2), and must have both
+ *             filters; with node=0 it ends on another node
  */
 #include "tree.h"
 #include <linux/filter.h>
@@ -20,7 +21,7 @@
 #define IF_IS(k, skip)	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, k, 0, skip)
 #define ANSWER(what)	BPF_STMT(BPF_RET | BPF_K, what)
 #define MARKS		6
-#define MARK_PID	0x7000000	/* nobody's */
+#define MARK_PID	0x7000000	/* no process has this PID */
 
 static long install(struct sock_filter *insn, size_t bytes, unsigned int flags)
 {
@@ -30,7 +31,7 @@ static long install(struct sock_filter *insn, size_t bytes, unsigned int flags)
 	return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &prog);
 }
 
-/* a filter that can be told from others: getpgid(MARK_PID + @n) fails with EDOM */
+/* Install a recognizable filter: getpgid(MARK_PID + @n) fails with EDOM. */
 static void mark(int n, unsigned int flags)
 {
 	struct sock_filter insn[] = {
@@ -41,7 +42,7 @@ static void mark(int n, unsigned int flags)
 	SURE(install(insn, sizeof(insn), flags) == 0);
 }
 
-/* those that this thread has, a bit each */
+/* Return a bit mask of the marks that this thread has. */
 static unsigned int marks(void)
 {
 	unsigned int bits = 0;
@@ -79,7 +80,7 @@ static void join(void)
 		SURE(!pthread_join(others[--nothers], NULL));
 }
 
-/* with a mark of its own, if that is not 0, and then with an heir */
+/* Install mark @n, unless it is 0, and then start a thread that inherits it. */
 static void *branch(void *n)
 {
 	if (n) {
@@ -116,7 +117,7 @@ static void *follow(void *unused)
 	return unused;
 }
 
-/* neither of the two is the main thread, which has no filter */
+/* Neither the leader nor the follower is the main thread, which has no filter. */
 static void *lead(void *unused)
 {
 	mark(1, 0);
@@ -138,7 +139,7 @@ static void shared(int unused)
 
 static void deadly(int unused)
 {
-	struct sock_filter insn[BPF_MAXINSNS];	/* as long as one can be */
+	struct sock_filter insn[BPF_MAXINSNS];	/* the maximum length */
 	const struct sock_filter end[] = {
 		IF_IS(SYS_read, 1), ANSWER(SECCOMP_RET_ALLOW), IF_IS(SYS_write, 1), ANSWER(SECCOMP_RET_ALLOW),
 		IF_IS(SYS_exit_group, 1), ANSWER(SECCOMP_RET_ALLOW), ANSWER(SECCOMP_RET_KILL_PROCESS),
@@ -173,7 +174,7 @@ static void deadly(int unused)
 	SURE(WIFSIGNALED(status) && WTERMSIG(status) == SIGSYS);
 }
 
-/* @there: it is on that node when it ends */
+/* @there is set if the program ends on the node that has a filter. */
 static void node(int there)
 {
 	mark(1, 0);
@@ -182,7 +183,7 @@ static void node(int there)
 	SURE((getsid(MARK_PID) < 0 && errno == EDOM) == there);
 }
 
-/* sandbox - COMMAND...: as root, under the filter of such a node */
+/* sandbox - COMMAND...: as root, run COMMAND under the filter of such a node. */
 static int confine(char **command)
 {
 	struct sock_filter insn[] = {

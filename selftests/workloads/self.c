@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * self.c - moves itself
+ * Workload that migrates itself.
  *
  *   self STOP NODE...
  *
- * Calls MIGRATE for itself to one node after another, then, with an impossible
- * target, sees the error and runs on.  Single-threaded, as that call wants.
+ * It calls MIGRATE on itself for each node in turn. It then names an invalid destination, checks
+ * the error and keeps running. It is single-threaded, as that call requires.
  */
 #include "workload.h"
 #include <fcntl.h>
@@ -21,7 +21,7 @@ static void move(int fd, const char *node)
 
 	strncpy(m.node, node, sizeof(m.node) - 1);
 	asm volatile("" : "+m"(live));
-	/* busy: its last journey is not quite over */
+	/* EBUSY means that the previous migration is still finishing. */
 	while ((err = ioctl(fd, CTM_IOC_MIGRATE, &m)) && errno == EBUSY && tries--)
 		pause_ms(10);
 	if (err) {

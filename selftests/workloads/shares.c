@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * shares.c - what processes of a tree have in common
+ * Workload with resources that the processes of a tree share.
  *
  *   shares STOP MODE[=NUMBER],...
  *
- *   pipes     between members: full, blocked in a write, left by the writer
- *   sockets   pairs with bytes and messages in them, both ways
- *   events    an eventfd of two, its flags, and epoll: over what a child writes, and
- *             over what is the child's, too; pidfds, of the child and of one that is gone;
- *             an inotify that has nothing to watch yet
- *   offset    one position in a file for three (STOP.offset)
- *   memory    shared memory with locks in it, a memfd, a POSIX semaphore whose name is gone, and
- *             what is not shared
- *   sysv      memory and semaphores of System V, which have to be the capsule's own (run --ipc)
- *   names     memory and semaphores in /dev/shm, which has to be the capsule's own, too
- *   proc      files below /proc/PID: of a child and of its thread, read in part
- *   terminals pseudo terminals: of a session with a job, full of output, and with something
- *             in them both ways that nobody touches
+ *   pipes     pipes between members: full, with a blocked writer, and with no writer
+ *   sockets   socket pairs with bytes and messages queued in both directions
+ *   events    a shared eventfd and its flags; epoll over a file that a child writes, and epoll
+ *             shared with the child; pidfds of the child and of a reaped process; an inotify
+ *             instance without watches
+ *   offset    one file offset shared by three processes (STOP.offset)
+ *   memory    shared memory that contains locks, a memfd, an unlinked POSIX semaphore, and
+ *             private memory
+ *   sysv      System V memory and semaphores; needs a private IPC namespace (run --ipc)
+ *   names     memory and semaphores in /dev/shm, which must also be private to the capsule
+ *   proc      partly read files under /proc/PID of a child and of its thread
+ *   terminals pseudo terminals: one with a session and a job, one full of output, and an idle
+ *             one with data queued in both directions
  */
 #include "tree.h"
 #include <poll.h>
@@ -48,7 +48,10 @@ static void stream_make(uint8_t *bytes, uint32_t at, size_t len)
 		bytes[i] = stream_byte(at + i);
 }
 
-/* Return: the bytes at hand, 0 at the end; they follow those before @at. Without any: waits */
+/*
+ * Read and verify the stream from offset @at, blocking if it is empty. Returns the number of bytes
+ * read, or 0 at EOF.
+ */
 static ssize_t stream_read(int fd, uint32_t at, size_t len)
 {
 	static uint8_t bytes[65536];
@@ -73,8 +76,8 @@ static uint32_t stream_rest(int fd, uint32_t at)
 }
 
 /*
- * Writes all the time, more than is read: mostly it waits in the middle of a write, which says
- * how far it has come when the move interrupts it.
+ * Write faster than the reader reads. The process is usually blocked in the middle of a write,
+ * which returns a short count when a migration interrupts it.
  */
 static void pours(int fd, int count)
 {
@@ -93,7 +96,7 @@ static void pours(int fd, int count)
 	SURE(write(count, &at, sizeof(at)) == sizeof(at));
 }
 
-/* As much as goes in. */
+/* Write as much as fits. */
 static uint32_t fill(int fd)
 {
 	uint8_t bytes[3001];
@@ -151,7 +154,7 @@ static void pipes(int number)
 	close(stream[1]);
 	close(count[1]);
 	close(full[0]);
-	/* a pipe whose writer has written, and ended */
+	/* A pipe whose writer has written and exited. */
 	if (!(grandchild = member())) {
 		SURE(write(left[1], "left behind", 11) == 11);
 		_exit(0);
@@ -179,7 +182,7 @@ static void pipes(int number)
 
 /* ---- sockets ---- */
 
-/* Both hear numbers, 0, 1, 2, ... until the other one says no more. Return: it does */
+/* Each side receives 0, 1, 2, ... until its peer stops. Returns true if a number arrived. */
 static bool hear_bytes(int fd, uint64_t heard)
 {
 	ssize_t len;
@@ -215,7 +218,7 @@ static bool hear_message(int fd, uint64_t heard)
 	return len;
 }
 
-/* What is said to the other one stays some turns on its way. */
+/* Exchange numbers, leaving each one queued for several turns. */
 static void converse(int bytes, int messages, bool child)
 {
 	uint64_t said = 0, told = 0, heard = 0, got = 0;
@@ -301,7 +304,7 @@ static void watch(int epoll, int fd, uint32_t events, uint64_t data)
 	SURE(!epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &ev));
 }
 
-/* Adds to the eventfd, and writes to the pipe when it has. */
+/* Increment the eventfd, then write to the pipe. */
 static void adds(int event, int pipe, int both, int quiet)
 {
 	uint64_t one = 1, i;
@@ -315,7 +318,7 @@ static void adds(int event, int pipe, int both, int quiet)
 	}
 	i = ~0ull;
 	SURE(write(pipe, &i, 8) == 8);
-	/* the parent makes the one not block, and the other ready */
+	/* The parent makes one eventfd non-blocking and the other one readable. */
 	SOON(fcntl(event, F_GETFL) & O_NONBLOCK);
 	SURE(ready(both, 3, SOON_S * 1000));
 	SURE(read(quiet, &one, 8) == 8 && one == 5);
@@ -330,7 +333,7 @@ static int pidfd_of(pid_t pid)
 	return fd;
 }
 
-/* Return: a pidfd of one that has ended, and for whom somebody has waited */
+/* Return a pidfd of a process that has exited and been reaped. */
 static int pidfd_gone(void)
 {
 	pid_t pid = member();
@@ -379,7 +382,7 @@ static void events(int number)
 	gather(1);
 	mode_ready();
 	for (;; i++) {
-		/* long enough to be on its way when it moves */
+		/* Leave the data queued long enough for a migration to find it. */
 		SURE(ready(own, 1, SOON_S * 1000));
 		read_all(fd[0], &n, 8);
 		if (n == ~0ull)
@@ -387,7 +390,7 @@ static void events(int number)
 		SURE(n == i && (!has_ended(of_child) || !working()));
 		SURE(read(event, &n, 8) == 8 && n >= 1);
 		sum += n;
-		for (; n > 1; n--) {	/* they were in the pipe, too, or will be */
+		for (; n > 1; n--) {	/* these are in the pipe too, or will be */
 			uint64_t other;
 
 			read_all(fd[0], &other, 8);
@@ -403,7 +406,7 @@ static void events(int number)
 	SURE(read(idle, &n, 8) < 0 && errno == EAGAIN && inotify_add_watch(idle, "/", IN_CREATE) > 0);
 	SURE(status_of(child) == 0 && has_ended(gone));
 	SURE(syscall(SYS_pidfd_send_signal, gone, 0, NULL, 0) < 0 && errno == ESRCH);
-	SURE(ready(own, 1, SOON_S * 1000));	/* the end of the pipe */
+	SURE(ready(own, 1, SOON_S * 1000));	/* EOF on the pipe */
 }
 
 /* ---- offset ---- */
@@ -444,7 +447,7 @@ static void offset(int number)
 	for (who = 1; who < WRITERS; who++) {
 		pid[who] = member();
 		if (!pid[who]) {
-			other = dup2(fd, 200 + who);	/* another number, one file */
+			other = dup2(fd, 200 + who);	/* same file, other descriptor */
 			close(fd);
 			gathered();
 			writes_lines(other, who, count[1]);
@@ -485,13 +488,13 @@ struct common {
 	uint64_t count, turn, own[SHARERS];
 	uint32_t ended;
 	volatile uint64_t word[SHARERS];
-	volatile uint64_t passed;		/* the gate */
+	volatile uint64_t passed;		/* times that the gate was passed */
 };
 
 static struct common *common;
 static uint64_t *private;
 static int memory_fd;
-static sem_t *gate;			/* in /dev/shm, as a file that was removed */
+static sem_t *gate;			/* an unlinked file in /dev/shm */
 
 static void gate_make(void)
 {
@@ -533,7 +536,7 @@ static uint64_t pattern(int who, int i)
 	return (who + 1) * 0x9e3779b97f4a7c15ull ^ i;
 }
 
-/* Everybody's turn, one after the other; who has ended is passed over. */
+/* The processes take turns, skipping those that have finished. */
 static void takes_turns(int who)
 {
 	uint64_t own = 0;
@@ -565,7 +568,7 @@ static void takes_turns(int who)
 
 static void sharer(int who)
 {
-	/* of the same pages: elsewhere, some of them, not to be written */
+	/* Map the same pages again: at another address, in part, and read-only. */
 	uint64_t *part, *file;
 	uint64_t n;
 	int i;
@@ -573,7 +576,7 @@ static void sharer(int who)
 	for (i = who; i < WORDS; i += 3)
 		private[i] = pattern(who, i);
 	part = mremap(common, PAGES * 4096, PAGES * 4096, MREMAP_MAYMOVE | MREMAP_DONTUNMAP);
-	if (part == MAP_FAILED)		/* kernels that do it for private memory only */
+	if (part == MAP_FAILED)		/* some kernels support this only for private memory */
 		part = (uint64_t *)common;
 	else
 		common = (struct common *)part;
@@ -660,8 +663,9 @@ static struct shmid_ds segment(int id)
 }
 
 /*
- * By turns, each of which the other has to grant.  Who ends leaves the number of its turns, and by that
- * the other one knows that no more will be granted.  @gone, @view: the segment, at different places
+ * Two processes take turns, each granted by the other. A process that finishes stores its number of
+ * turns, which tells the other that no more will be granted. @gone and @view map the same segment
+ * at different addresses.
  */
 static void counts_on(int set, int who, volatile uint64_t *gone, const uint64_t *view)
 {
@@ -694,7 +698,10 @@ static void sysv(int number)
 
 	(void)number;
 	SURE(kept >= 0 && gone >= 0 && set >= 0 && !semctl(set, 0, SETALL, values));
-	/* one that nobody has attached, and one that only those have who have it */
+	/*
+	 * One segment is not attached anywhere. The other is removed and exists only while
+	 * attached.
+	 */
 	p = shmat(kept, NULL, 0);
 	SURE(p != (void *)-1);
 	for (i = 0; i < BYTES_KEPT / 8; i++)
@@ -704,7 +711,7 @@ static void sysv(int number)
 	SURE(p != (void *)-1 && !shmctl(gone, IPC_RMID, NULL));
 	for (i = 512; i < PAGES_GONE * 512; i++)
 		p[i] = pattern(2, i);
-	/* a second view cannot be written, and the first has a hole, and a part that cannot */
+	/* The second mapping is read-only. The first has a hole and a read-only part. */
 	view = shmat(gone, NULL, SHM_RDONLY);
 	SURE(view != (void *)-1 && mprotect(view, 4096, PROT_READ | PROT_WRITE) && errno == EACCES);
 	SURE(!munmap(p + 8 * 512, 4 * 4096) && !mprotect(p + 20 * 512, 4096, PROT_READ));
@@ -725,7 +732,7 @@ static void sysv(int number)
 	for (i = 512; i < PAGES_GONE * 512; i++)
 		SURE(view[i] == pattern(2, i) && ((unsigned int)(i / 512 - 8) < 4 || p[i] == view[i]));
 	SURE(mprotect(view, 4096, PROT_READ | PROT_WRITE) && errno == EACCES);
-	/* half of them were the child's */
+	/* Half of the attachments were the child's. */
 	SURE(segment(gone).shm_nattch * 2 == attached && segment(gone).shm_perm.mode & SHM_DEST);
 	SURE(!shmdt(view) && !shmdt(p));
 	SURE(shmctl(gone, IPC_STAT, &(struct shmid_ds){}) && errno == EINVAL);
@@ -754,7 +761,7 @@ static uint64_t *named(const char *name, int flags, mode_t mode)
 	return p;
 }
 
-/* by turns, as counts_on() */
+/* Take turns, as in counts_on(). */
 static void adds_on(sem_t *mine, sem_t *other, volatile uint64_t *count, int who)
 {
 	uint64_t turns = 0;
@@ -790,11 +797,11 @@ static void names(int number)
 	SURE(first != SEM_FAILED && second != SEM_FAILED && fd >= 0 && write(fd, "open", 4) == 4);
 	for (i = 0; i < BYTES_NAMED / 8; i++)
 		kept[i] = pattern(3, i);
-	SURE(!munmap(kept, BYTES_NAMED));	/* nobody has it now */
+	SURE(!munmap(kept, BYTES_NAMED));	/* now it is not mapped anywhere */
 	both = named("/shares.both", O_CREAT | O_EXCL, 0600);
 	gather_begin();
 	child = member();
-	if (!child) {		/* has opened all for itself */
+	if (!child) {		/* opens everything again by name */
 		sem_t *mine = sem_open("/shares.second", 0), *other = sem_open("/shares.first", 0);
 
 		gone = sem_open("/shares.gone", 0);
@@ -825,7 +832,7 @@ static void names(int number)
 
 /* ---- terminals ---- */
 
-/** struct terminal - as its master's holder knows it */
+/* A pseudo terminal, as seen by the holder of its master. */
 struct terminal {
 	int master;
 	char name[32];
@@ -838,7 +845,7 @@ static struct terminal terminal_make(tcflag_t lflag)
 
 	SURE(t.master >= 0 && !grantpt(t.master) && !unlockpt(t.master));
 	SURE(!ptsname_r(t.master, t.name, sizeof(t.name)));
-	SURE(!tcgetattr(t.master, &s));		/* they are the slave's */
+	SURE(!tcgetattr(t.master, &s));		/* these are the slave's settings */
 	s.c_lflag = lflag;
 	if (!lflag)
 		s.c_oflag = s.c_iflag = 0;
@@ -862,7 +869,7 @@ static void interrupted(int sig)
 	interrupts++;
 }
 
-/* The job in the foreground: says of each line how long it was, until there are no more. */
+/* The foreground job: print the length of each input line until EOF. */
 static void answers(void)
 {
 	struct sigaction on_int = { .sa_handler = interrupted, .sa_flags = SA_RESTART };
@@ -879,7 +886,7 @@ static void answers(void)
 	SURE(n == 0 && interrupts == 1 && tcgetpgrp(0) == getpid());
 }
 
-/* What leads the session, as a shell does. */
+/* The session leader, which acts like a shell. */
 static void session(const struct terminal *t)
 {
 	pid_t job, own = getpid();
@@ -887,7 +894,7 @@ static void session(const struct terminal *t)
 
 	SURE(setsid() == own);
 	fd = slave_open(t, 0);
-	SURE(dup2(fd, 0) == 0 && !close(fd) && !close(t->master));	/* failures are told on 1 */
+	SURE(dup2(fd, 0) == 0 && !close(fd) && !close(t->master));	/* keep stdout for errors */
 	signal(SIGTTOU, SIG_IGN);
 	job = member();
 	if (!job) {
@@ -898,7 +905,7 @@ static void session(const struct terminal *t)
 	SURE(!tcsetpgrp(0, job));
 	gathered();
 	SURE(status_of(job) == 0);
-	fd = open("/dev/tty", O_RDWR);		/* it has it still */
+	fd = open("/dev/tty", O_RDWR);		/* still its controlling terminal */
 	SURE(fd >= 0 && tcgetsid(fd) == own && !tcsetpgrp(fd, own));
 }
 
@@ -913,7 +920,7 @@ static void line_say(int master, unsigned int n)
 	SURE(write(master, line, line_len(n) + 1) == (ssize_t)line_len(n) + 1);
 }
 
-/* As stream_read(), but 0 when the slave is closed; its last bytes may still come after that. */
+/* Like stream_read(), but returns 0 once the slave is closed. Its last bytes may arrive later. */
 static size_t drain(int master, uint32_t at, size_t len)
 {
 	ssize_t n = stream_read(master, at, len);
@@ -922,7 +929,7 @@ static size_t drain(int master, uint32_t at, size_t len)
 	return n > 0 ? n : 0;
 }
 
-/* Some lines are always on their way there, and some answers back. */
+/* Keep some lines queued towards the job, and some answers queued in the other direction. */
 static void questions(int master, int pours, uint32_t *poured)
 {
 	FILE *in = fdopen(dup(master), "r");
@@ -940,11 +947,11 @@ static void questions(int master, int pours, uint32_t *poured)
 		pause_ms(5);
 	}
 	fclose(in);
-	SURE(write(master, "\003", 1) == 1);	/* to the job alone: the others would die of it */
+	SURE(write(master, "\003", 1) == 1);	/* only for the job; it would kill the others */
 	SURE(write(master, "\004", 1) == 1);
 }
 
-/* In packets, of which the first byte says what they are. */
+/* Use packet mode, in which the first byte gives the type of each packet. */
 static void quiet_say(const struct terminal *t, int slave)
 {
 	struct winsize size = { 33, 77, 5, 6 };
@@ -1011,9 +1018,9 @@ static void terminals(int number)
 	mode_ready();
 	questions(job.master, full.master, &poured);
 	SURE(status_of(shell) == 0);
-	SURE(read(job.master, &byte, 1) < 0 && errno == EIO);		/* nobody has it any more */
+	SURE(read(job.master, &byte, 1) < 0 && errno == EIO);		/* the slave is closed */
 	p = (struct pollfd){ .fd = count[0], .events = POLLIN };
-	while (!poll(&p, 1, 0))		/* it may wait for us */
+	while (!poll(&p, 1, 0))		/* the writer may be blocked */
 		poured += drain(full.master, poured, 5000);
 	read_all(count[0], &want, sizeof(want));
 	while (poured < want)

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * signals.c - handlers, masks, alternate stacks and what is pending
+ * Workload with signal handlers, masks, alternate stacks and pending signals.
  *
- * Queued real-time signals with their values wait, blocked, through the moves,
- * for the process and for one thread, and are then taken in order.  A thread
- * sits in a handler on its alternate stack meanwhile, another in sigsuspend.
+ * Real-time signals with values are queued to the process and to one thread. They stay blocked
+ * during the migrations and must then arrive in order. Meanwhile one thread stays in a handler on
+ * its alternate stack, and another in sigsuspend().
  */
 #include "workload.h"
 #include <pthread.h>
@@ -48,7 +48,7 @@ static void on_tick(int sig)
 	ticks++;
 }
 
-/* Its handler runs all through the moves. */
+/* This thread stays in its signal handler during all migrations. */
 static void *handler_thread(void *arg)
 {
 	stack_t ss = { .ss_sp = on_alternate, .ss_size = sizeof(on_alternate) }, now;
@@ -61,7 +61,7 @@ static void *handler_thread(void *arg)
 	return arg;
 }
 
-/* Waits with another mask than it has. */
+/* This thread waits with a temporary signal mask. */
 static void *suspend_thread(void *arg)
 {
 	sigset_t mask, before, after;
@@ -77,7 +77,7 @@ static void *suspend_thread(void *arg)
 	pthread_sigmask(SIG_BLOCK, NULL, &after);
 	VERIFY(sigismember(&after, SIGUSR2) && sigismember(&after, SIGHUP) &&
 	       !sigismember(&after, SIGINT));
-	sigpending(&after);			/* this thread's own, by pthread_kill() */
+	sigpending(&after);			/* sent to this thread by pthread_kill() */
 	VERIFY(sigismember(&after, SIGHUP));
 	return arg;
 }

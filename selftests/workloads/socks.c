@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * socks.c - sockets that stay at home: every byte, message and connection once
+ * Check that sockets that stay on the home node deliver every byte, message and connection once.
  *
- *   socks STOP DIR        the one that is moved: serves, and is a client itself
- *   socks peer STOP DIR   its counterpart outside, at home, from before to the end
+ *   socks STOP DIR        the migrated program, which is both a server and a client
+ *   socks peer STOP DIR   its peer, which runs on the home node for the whole test
  *
- * DIR is at home only, but for what both tell each other of their ports at the start.  The
- * peer echoes what the client sends; it makes connections to the server, one after the
- * other, and keeps one of them, TCP and unix, for the whole time; and it sends datagrams.
- * It waits a little between them, each time another while: so some come just when the server has
- * been told that there are none.
- * Bytes and messages are numbered, so nothing can be lost, doubled, or change places.
+ * DIR exists only on the home node. The two exchange their port numbers at startup. The peer echoes
+ * what the client sends. It also makes a series of connections to the server, keeps one TCP and one
+ * unix connection open throughout, and sends datagrams. It pauses for varying times, so that some
+ * arrive just after the server was told that none are pending.
+ *
+ * Bytes and messages are numbered to detect loss, duplication and reordering.
  */
 #include "workload.h"
 #include <arpa/inet.h>
@@ -99,7 +99,7 @@ static void hear(const char *dir, const char *name, struct ports *p)
 	close(fd);
 }
 
-/* STOP.done: the program has no use for its peer any more; STOP.peer: nor the peer for the program */
+/* STOP.done means that the program has finished with its peer, and STOP.peer the reverse. */
 static void say_done(const char *who)
 {
 	char path[256];
@@ -136,13 +136,13 @@ static void all(int fd, void *data, size_t len, bool out)
 	}
 }
 
-/* ---- outside ---- */
+/* ---- the peer ---- */
 
 static const char *peer_dir;
 static struct ports program;
 static uint64_t rounds[4];
 
-/* what comes goes back, for each of the program's connections */
+/* Echo the data on one of the program's connections. */
 static void *echo(void *arg)
 {
 	char buf[8192];
@@ -166,7 +166,7 @@ static void *echo_server(void *arg)
 	return NULL;
 }
 
-/* numbers, doubled by the server */
+/* Send a number, which the server doubles. */
 static bool ask(int fd, uint64_t n)
 {
 	uint64_t got = 0;
@@ -186,7 +186,7 @@ static void *one_by_one(void *arg)
 
 		ask(fd, ++rounds[0]);
 		VERIFY(!shutdown(fd, SHUT_WR));
-		VERIFY(recv(fd, &c, 1, 0) == 0);	/* it closes, too */
+		VERIFY(recv(fd, &c, 1, 0) == 0);	/* the server closes too */
 		close(fd);
 		pause_ms(10);
 	}
@@ -267,7 +267,7 @@ static int peer(const char *dir)
 	return work_end();
 }
 
-/* ---- the one that is moved ---- */
+/* ---- the migrated program ---- */
 
 static int epoll, tcp, udp, listener_un, spare[4];
 static struct ports own, other;
@@ -307,7 +307,7 @@ static void serve_packet(int fd)
 	close(fd);
 }
 
-/* with what recvmsg has beside the bytes: from where, and to which address */
+/* Also check the source and destination addresses that recvmsg() reports. */
 static void serve_datagram(void)
 {
 	struct sockaddr_in from;
@@ -387,7 +387,7 @@ static int option(int fd, int level, int name)
 	return value;
 }
 
-/* more than any buffer has room for, while nobody reads yet: two threads */
+/* A transfer that exceeds all socket buffers, so sending and receiving need separate threads. */
 static unsigned char bulk_out[BULK], bulk_in[BULK];
 static int bulk_fd;
 
@@ -412,7 +412,7 @@ static void bulk(int fd, unsigned int round)
 	VERIFY(!memcmp(bulk_in, bulk_out, BULK));
 }
 
-/* a new one is made where the program runs: connected there, it must say so, too */
+/* Check assorted calls and options on the connected socket @fd. */
 static void calls(int fd, unsigned int round)
 {
 	struct timeval tv = { 0, 30000 }, back;
@@ -429,15 +429,15 @@ static void calls(int fd, unsigned int round)
 	VERIFY(read(fd, got, n) == n && !memcmp(got, text, n));
 	VERIFY(!ioctl(fd, FIONREAD, &waiting) && !waiting);
 	VERIFY(recv(fd, got, 1, MSG_DONTWAIT) == -1 && errno == EAGAIN);
-	/* a time limit of its own */
+	/* A receive timeout. */
 	VERIFY(!setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &tv, sizeof(tv)));
 	VERIFY(!getsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &back, &len) && back.tv_usec >= 30000 && back.tv_usec < 50000);
-	before = clock_ns(CLOCK_MONOTONIC_COARSE);	/* it counts ticks, too */
+	before = clock_ns(CLOCK_MONOTONIC_COARSE);	/* the timeout counts ticks too */
 	VERIFY(recv(fd, got, 1, 0) == -1 && errno == EAGAIN);
 	VERIFY(clock_ns(CLOCK_MONOTONIC_COARSE) - before >= 26 * MS);
 	tv.tv_usec = 0;
 	VERIFY(!setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &tv, sizeof(tv)));
-	/* what the kernel keeps itself, and what the protocol does */
+	/* One option of the socket layer and one of the protocol. */
 	n = round & 1;
 	VERIFY(!setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &n, sizeof(n)) && option(fd, SOL_SOCKET, SO_KEEPALIVE) == n);
 	n = 100 + round % 100;
@@ -455,7 +455,7 @@ static void calls(int fd, unsigned int round)
 	VERIFY(lseek(fd, 0, SEEK_CUR) == -1 && errno == ESPIPE);
 }
 
-/* one that is made now, wherever the program is: it is of home's network, and its own for that long */
+/* A socket created on any host must belong to the home node's network. */
 static void fresh(unsigned int round)
 {
 	struct sockaddr_in a = loopback(other.refused);
@@ -483,7 +483,7 @@ static void on_pipe(int sig)
 	told = sig == SIGPIPE;
 }
 
-/* sockets that were made before any move, and are connected only now, wherever it is */
+/* Connect sockets that were created before the first migration. */
 static void late_ones(void)
 {
 	struct sockaddr_in a = loopback(other.echo);
@@ -495,7 +495,7 @@ static void late_ones(void)
 	VERIFY(!shutdown(spare[2], SHUT_WR) && recv(spare[2], &c, 1, 0) == 0);
 	signal(SIGPIPE, on_pipe);
 	VERIFY(write(spare[2], &c, 1) == -1 && errno == EPIPE && told);
-	/* nobody listens there; it does not wait for the answer */
+	/* A non-blocking connect to a port without a listener. */
 	a = loopback(other.refused);
 	VERIFY(!fcntl(spare[1], F_SETFL, O_NONBLOCK));
 	if (connect(spare[1], (struct sockaddr *)&a, sizeof(a)) == -1 && errno == EINPROGRESS) {
@@ -560,7 +560,7 @@ int main(int argc, char **argv)
 	}
 	late_ones();
 	say_done("done");
-	/* the peer ends first, and closes its connections, which are served to their ends */
+	/* The peer finishes first and closes its connections. Serve them until EOF. */
 	await_done("peer");
 	pause_ms(500);
 	VERIFY(write(pipes[1], "", 1) == 1);

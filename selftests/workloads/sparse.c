@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sparse.c - two tebibytes of address space, a few hundred pages of memory
+ * Workload with 2 TiB of address space and a few hundred resident pages.
  *
- * A reservation of PROT_NONE and one without reserve, touched here and there; the
- * pages are where they were, and there are not more of them than before.
+ * It has a PROT_NONE reservation and a MAP_NORESERVE mapping, touched sparsely. After a migration
+ * the pages must be at the same addresses, and their number must not have grown.
  */
 #include "workload.h"
 #include <sys/mman.h>
@@ -42,7 +42,7 @@ int main(int argc, char **argv)
 		    MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 	MUST(none != MAP_FAILED && lazy != MAP_FAILED);
 	madvise(lazy, TIB, MADV_NOHUGEPAGE);
-	/* a few usable pages in the middle of nothing */
+	/* Make a few pages usable in the middle of the reservation. */
 	middle = none + TIB / 2;
 	MUST(!mprotect(middle, 65536, PROT_READ | PROT_WRITE));
 	memset(middle, 0x77, 65536);

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * state.c - what the kernel knows of a process, asked before and after
+ * Compare the kernel's per-process state before and after the migrations.
  *
- * Everything is set to something unusual where the process may, asked for with
- * the ordinary calls, and asked for again after the moves: the two reports have
- * to be equal, line by line.
+ * The program sets every attribute that it can to an unusual value and reads it back with the
+ * ordinary calls. It reads everything again after the migrations. The two reports must be equal.
  */
 #include "workload.h"
 #include <fcntl.h>
@@ -25,7 +24,7 @@
 #include <sys/wait.h>
 
 #ifndef PR_SET_MDWE
-#define PR_SET_MDWE	65	/* 6.3 */
+#define PR_SET_MDWE	65	/* since Linux 6.3 */
 #define PR_GET_MDWE	66
 #endif
 
@@ -165,7 +164,7 @@ static void lists(struct report *r)
 	put(r, "alternate stack %p %zu %d\n", ss.ss_sp, ss.ss_size, ss.ss_flags);
 }
 
-/* glibc's registration with the kernel still works: the CPU is the one we run on. */
+/* Check that glibc's rseq registration still works: the area must show the current CPU. */
 static void check_rseq(void)
 {
 	extern const ptrdiff_t __rseq_offset __attribute__((weak));
@@ -186,7 +185,7 @@ static void check_rseq(void)
 	fail("rseq: the kernel does not tell the CPU any more (%u)", cpu);
 }
 
-/* ---- what it has used: that never becomes less ---- */
+/* ---- resource usage, which must never decrease ---- */
 
 enum { PROCESS_CLOCK, THREAD_CLOCK, USER, SYSTEM, TICKS, SWITCHES, FAULTS, MAXRSS,
        CHILDREN_TIME, CHILDREN_TICKS, CHILDREN_FAULTS, CHILDREN_MAXRSS, USED };
@@ -243,7 +242,7 @@ static void burn_until(uint64_t cpu_ns)
 		;
 }
 
-static volatile uint64_t limit_came;	/* when that much was used */
+static volatile uint64_t limit_came;	/* CPU time at which the limit signal arrived */
 
 static void on_limit(int sig)
 {
@@ -252,7 +251,10 @@ static void on_limit(int sig)
 		limit_came = clock_ns(CLOCK_PROCESS_CPUTIME_ID);
 }
 
-/* a child that uses something, and a limit of CPU time that is reached after the moves.  Return: that, ns */
+/*
+ * Run a child that uses some resources, and set a CPU time limit that is reached after the
+ * migrations. Returns the limit in nanoseconds.
+ */
 static uint64_t use(void)
 {
 	struct rlimit l;
@@ -272,7 +274,7 @@ static uint64_t use(void)
 	return l.rlim_cur * SEC;
 }
 
-/* the kernel counts ticks for it, which are samples */
+/* The kernel enforces the limit by sampling ticks, so it is inexact. */
 static void check_limit(uint64_t limit)
 {
 	while (!limit_came && clock_ns(CLOCK_PROCESS_CPUTIME_ID) < 2 * limit)
@@ -282,7 +284,7 @@ static void check_limit(uint64_t limit)
 		     (unsigned long long)(limit_came / MS));
 }
 
-/* what it has asked the kernel for still holds: a barrier works only for who has registered */
+/* Check that earlier requests still apply. For example, membarrier() requires registration. */
 static void promises(struct report *r)
 {
 	char *p = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -290,7 +292,7 @@ static void promises(struct report *r)
 
 	put(r, "barrier %ld %ld\n", syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0),
 	    syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED_SYNC_CORE, 0, 0));
-	/* mlockall: locked memory is not for MADV_DONTNEED */
+	/* After mlockall(), MADV_DONTNEED fails on new memory. */
 	put(r, "new memory %d %d\n", madvise(p, 4096, MADV_DONTNEED), mincore(p, 4096, &there));
 	munmap(p, 4096);
 }

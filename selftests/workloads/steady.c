@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * steady.c - one thread that uses a bit of everything, for as long as it is moved
+ * Single-threaded workload that uses a little of everything, for repeated migrations.
  *
  *   steady STOP [SECONDS]
  *
- * What it has done after n steps is known in closed form, so the end is checked
- * exactly, however many there were: a generator that can jump, words of memory
- * that are added to in turn, exact sums in floating point, bytes through a pipe, a
- * socket pair and a file, ticks of a timer, signals to itself, memory that comes
- * and goes, waits that may not end early.
+ * Its state after n steps is known in closed form, so the result can be checked exactly for any n.
+ * It uses a random generator that can jump ahead, words of memory that are incremented in turn,
+ * exact floating-point sums, a pipe, a socket pair, a file, timer ticks, signals to itself,
+ * short-lived mappings, and waits that must not end early.
  */
 #include "workload.h"
 #include <fcntl.h>
@@ -21,12 +20,12 @@
 #include <sys/time.h>
 
 #define WORDS	(1u << 18)		/* 2 MiB that are touched */
-#define STRIDE	12289u			/* odd: it visits them all */
-#define ROUNDS	2000u			/* of the generator, a step */
+#define STRIDE	12289u			/* odd, so that it visits every word */
+#define ROUNDS	2000u			/* generator rounds per step */
 #define MUL	6364136223846793005ull
 #define ADD	1442695040888963407ull
 #define SEED	88172645463325252ull
-#define IN_PIPE	100u			/* numbers that are always on their way */
+#define IN_PIPE	100u			/* numbers that stay queued in the pipe */
 
 static uint64_t steps, generator = SEED, *words, maps_sum;
 static double halves;
@@ -65,7 +64,7 @@ static void compute(void)
 	}
 }
 
-/* @n rounds of the generator from its seed, by squaring */
+/* Return the generator's state after @n rounds, computed by repeated squaring. */
 static uint64_t jump(uint64_t n)
 {
 	uint64_t mul = 1, add = 0, m = MUL, a = ADD;
@@ -111,7 +110,7 @@ static void through_pipe(void)
 	got++;
 }
 
-/* Seven bytes go in, five come out, until some hundred wait. */
+/* Write seven bytes and read five, until a few hundred are queued. */
 static void through_pair(void)
 {
 	static uint64_t put, got;
@@ -185,7 +184,7 @@ static void signal_oneself(void)
 	VERIFY(signals == before + 1);
 }
 
-/* ---- memory that comes and goes ---- */
+/* ---- short-lived mappings ---- */
 
 static void map_and_unmap(void)
 {

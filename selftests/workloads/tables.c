@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * tables.c - processes with one table of descriptors (CLONE_FILES), or one directory (CLONE_FS)
+ * Workload whose processes share a descriptor table (CLONE_FILES) or a directory (CLONE_FS).
  *
  *   tables STOP MODE,...
  *
- *   family    the first process changes both all the time, and each of the others sees just
- *             what it shares
- *   stopped   one of two that share is stopped
- *   lock      a lock of fcntl(2) belongs to both
+ *   family    the first process keeps changing both; each other process must see the changes
+ *             only in what it shares
+ *   stopped   one of two sharing processes is stopped
+ *   lock      an fcntl(2) lock belongs to both processes
  */
 #include "tree.h"
 #include <sys/mman.h>
 
-#define MOVING_FD	260		/* where a restorer has its own */
+#define MOVING_FD	260		/* in the range of the restorer's own descriptors */
 
 static volatile struct {
 	unsigned int round, seen;
@@ -35,7 +35,7 @@ static unsigned int open_fds(void)
 	return n;
 }
 
-/* in odd rounds there is a descriptor more, and the directory is /usr; round 0 is the end */
+/* In odd rounds there is one more descriptor and the directory is /usr. Round 0 means exit. */
 static void watch(unsigned long shares)
 {
 	unsigned int round = 2;
@@ -52,7 +52,7 @@ static void watch(unsigned long shares)
 	}
 }
 
-/* a child that shares @flags, and its child, that shares the table with it */
+/* Create a child that shares @flags, and a grandchild that shares the child's table. */
 static pid_t branch(unsigned long flags)
 {
 	pid_t pid = sharer(flags);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * temps.c - temporary files: without a name from the beginning, or removed as soon as they are open
+ * Workload with temporary files, created with O_TMPFILE or unlinked right after opening.
  *
- * Some are made at the start, others when the file STOP.more exists, or at the end. Each has
- * contents at three places and holes between them, and a growing list of numbers behind its
- * position. A child has them, too.
+ * Some are created at startup, and others once STOP.more exists or at the end. Each has data at
+ * three offsets with holes between them, and a list of numbers that grows at the file offset. A
+ * child shares the files.
  */
 #include "workload.h"
 #include <fcntl.h>
@@ -14,16 +14,16 @@
 
 #define SIZE	(1ll << 30)
 #define PIECE	100000
-#define LIST	(SIZE / 4)	/* where the numbers are */
+#define LIST	(SIZE / 4)	/* offset of the list of numbers */
 #define SETS	2
 
 static struct temps {
 	int plain;		/* O_TMPFILE */
-	int removed, again;	/* two openings of one */
+	int removed, again;	/* two opens of one unlinked file */
 	int added;		/* write only, O_APPEND */
-	int reader;		/* of that, from the start if it will stay at home; else 0 */
+	int reader;		/* early reader of @added if that stays on the home node, else 0 */
 	uint64_t lines;		/* in @added */
-	uint64_t *map;		/* of @plain, the second page */
+	uint64_t *map;		/* the second page of @plain */
 } temps[SETS];
 static unsigned int sets;
 
@@ -73,12 +73,12 @@ static void make(struct temps *t)
 	snprintf(name, sizeof(name), "/proc/self/fd/%d", t->removed);
 	t->again = open(name, O_RDONLY);
 	MUST(t->again >= 0 && lseek(t->again, 77, SEEK_SET) == 77);
-	MUST(!fchmod(t->removed, 0400));	/* nobody could open it like that now */
+	MUST(!fchmod(t->removed, 0400));	/* the same open would now fail */
 	t->added = removed_file(O_WRONLY | O_APPEND);
 	sets++;
 }
 
-/* one more number, at the file's own position */
+/* Append a number at the current file offset. */
 static void add(int fd)
 {
 	uint64_t n = (lseek(fd, 0, SEEK_CUR) - LIST) / 8;
@@ -127,7 +127,7 @@ static void work(struct temps *t)
 	add(t->removed);
 	VERIFY(write(t->added, &t->lines, 8) == 8);
 	t->lines++;
-	if (t->map) {		/* memory and file are one */
+	if (t->map) {		/* the mapping and the file must agree */
 		uint64_t n = ++*t->map, got;
 
 		VERIFY(pread(t->plain, &got, 8, LIST - 4096) == 8 && got == n);
@@ -169,7 +169,7 @@ static void make_more(void)
 	fflush(stdout);
 }
 
-/* has them, and what the other writes moves its position, too */
+/* The child shares the files, so the parent's writes move its offsets too. */
 static pid_t child(void)
 {
 	pid_t pid = fork();

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * threads.c - eight threads and everything with which they wait for each other
+ * Workload with eight threads that use every kind of synchronization.
  *
- * A mutex-guarded counter, a ring of condition variables, a barrier, a read-write
- * lock, a robust mutex whose owner dies after the moves, pthread_kill between
- * them, pthread_cancel of a thread that sleeps in read(); thread-local variables,
- * ids and names stay.
+ * It has a counter under a mutex, a ring of condition variables, a barrier, a read-write lock, and
+ * a robust mutex whose owner dies after the migrations. The threads signal each other, and one is
+ * cancelled while it blocks in read(). Thread-local variables, IDs and names must not change.
  */
 #include "workload.h"
 #include <pthread.h>
@@ -152,7 +151,7 @@ static void cancel(pthread_t t)
 	VERIFY(result == PTHREAD_CANCELED && cleaned);
 }
 
-/* ---- robust: its owner ends without unlocking ---- */
+/* ---- robust mutexes, whose owner exits without unlocking ---- */
 
 static void *die_with_lock(void *arg)
 {
@@ -171,7 +170,7 @@ static void owner_dies(void)
 	VERIFY(!pthread_mutex_unlock(&robust));
 }
 
-/* This one takes it before the moves and ends, without unlocking, after them. */
+/* This thread locks the mutex before the migrations and exits after them without unlocking. */
 static void *hold_robust(void *arg)
 {
 	pthread_mutex_lock(arg);
@@ -224,7 +223,7 @@ static int work(void)
 	return work_end();
 }
 
-/* The main thread ends before anything else is done: the process lives on as a zombie with threads. */
+/* The main thread exits first, so the process runs with a zombie leader. */
 static void *work_alone(void *main_thread)
 {
 	pthread_join(*(pthread_t *)main_thread, NULL);

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * timers.c - every kind of timer goes on, neither early nor twice
+ * Workload with every kind of timer.
  *
- * Time passes while a process moves: timers that became due then fire at once,
- * periodic ones catch up or count overruns.  What is checked is that none fires
- * early, that none is lost, and that clocks agree with each other and do not run
- * back.
+ * Time passes during a migration. Timers that become due meanwhile fire right after it, and
+ * periodic timers catch up or count overruns. The program checks that no timer fires early or
+ * twice, that none is lost, and that the clocks agree and never run backwards.
  */
 #include "workload.h"
 #include <poll.h>
@@ -34,7 +33,7 @@ static void on_posix(int sig, siginfo_t *info, void *context)
 	posix_overruns += info->si_overrun;
 }
 
-/* A relative sleep is never shorter than asked, and not as good as endless. */
+/* A relative sleep must be neither shorter than requested nor excessively long. */
 static void *sleeps(void *arg)
 {
 	uint64_t longest = 0;
@@ -56,7 +55,7 @@ static void *sleeps(void *arg)
 	return arg;
 }
 
-/* An absolute one ends when it should. */
+/* An absolute sleep must end on time. */
 static void *sleeps_until(void *arg)
 {
 	while (working()) {
@@ -72,8 +71,9 @@ static void *sleeps_until(void *arg)
 }
 
 /*
- * A thread may be held up between a call and its look at the clock.  So a timer has run for no longer than
- * from before it was set to after it was read, and no shorter than from after the one to before the other.
+ * A thread can be delayed between a call and reading the clock, so only bounds are known. A timer
+ * has run for at most the time from before it was set to after it was read. It has run for at least
+ * the time from after it was set to before it was read.
  */
 static uint64_t periods_since(uint64_t then)
 {
@@ -98,12 +98,12 @@ static void *reads_timerfd(void *arg)
 		}
 		total += n;
 	}
-	/* to look whether it is to stop may have taken many periods */
+	/* The check for STOP may have taken many periods. */
 	least = periods_since(armed);
 	VERIFY(read(fd, &n, sizeof(n)) == sizeof(n));
 	total += n;
 	passed = periods_since(begin);
-	/* one may be under way; a move may shift the phase by its own downtime, once each */
+	/* One expiration may be pending. Each migration may shift the phase by its downtime. */
 	if (total > passed + 1)
 		fail("timerfd: %llu expirations in %llu periods", (unsigned long long)total,
 		     (unsigned long long)passed);
@@ -114,13 +114,13 @@ static void *reads_timerfd(void *arg)
 	return arg;
 }
 
-/* Many timerfds, so that some are due at the moment of a move: none falls silent. */
+/* Use many timerfds, so that some are due during a migration. All must keep firing. */
 #define MANY	24
 
 static const struct itimerspec each_40_ms = { { 0, 40 * MS }, { 0, 40 * MS } };
 static const struct itimerspec in_40_ms = { { 0, 0 }, { 0, 40 * MS } };
 
-/* every other one is set anew each time; a mask of those that had fired */
+/* Return a mask of the timers that have fired. Every second timer is rearmed each time. */
 static unsigned int read_many(const struct pollfd *p)
 {
 	unsigned int i, fired = 0;
@@ -162,7 +162,7 @@ static void *reads_many(void *arg)
 	return arg;
 }
 
-/* A timer on this thread's own CPU time fires as often as that says, wherever it is spent. */
+/* A timer on this thread's CPU clock must count the time spent on all nodes. */
 static volatile unsigned int cpu_ticks, cpu_overruns;
 
 static void on_cpu_timer(int sig, siginfo_t *info, void *context)
@@ -204,9 +204,9 @@ static void *burns(void *arg)
 	return arg;
 }
 
-static bool kept;	/* in a checkpoint: CLOCK_REALTIME is the only one that goes on meanwhile */
+static bool kept;	/* checkpointed: only CLOCK_REALTIME advances until the restore */
 
-/* How far @clock is ahead of CLOCK_MONOTONIC; read again if the thread was held up meanwhile. */
+/* Return how far @clock is ahead of CLOCK_MONOTONIC. Retry if the thread was delayed. */
 static int64_t lead_of(clockid_t clock)
 {
 	uint64_t before, other;
@@ -218,7 +218,7 @@ static int64_t lead_of(clockid_t clock)
 	return other - before;
 }
 
-/* CLOCK_MONOTONIC, BOOTTIME and REALTIME walk side by side. */
+/* CLOCK_MONOTONIC, CLOCK_BOOTTIME and CLOCK_REALTIME must advance together. */
 static void *compares_clocks(void *arg)
 {
 	int64_t boot0 = lead_of(CLOCK_BOOTTIME), real0 = lead_of(CLOCK_REALTIME), off;
@@ -236,14 +236,14 @@ static void *compares_clocks(void *arg)
 	}
 	if (kept)
 		return arg;
-	/* nodes of the lab have one clock behind them; real ones have NTP */
+	/* Lab nodes share the host's clock. Real nodes use NTP. */
 	off = lead_of(CLOCK_REALTIME) - real0;
 	if (off < -3 * (int64_t)SEC || off > 3 * (int64_t)SEC)
 		fail("CLOCK_REALTIME is off by %lld ms", (long long)off / (int64_t)MS);
 	return arg;
 }
 
-/* Far timers: what is left of them is what it was, less the time that passed. */
+/* For distant timers, the remaining time must shrink by the time that has passed. */
 static int64_t ns(const struct timespec *t)
 {
 	return t->tv_sec * (int64_t)SEC + t->tv_nsec;
@@ -259,7 +259,7 @@ static void check_left(const char *what, int64_t left, uint64_t begin)
 		     (long long)(want / (int64_t)MS));
 }
 
-/* Until it is to stop.  However long it stands still, that is one period: SIGALRM does not queue. */
+/* Count periods until STOP. A freeze of any length counts as one, as SIGALRM does not queue. */
 static uint64_t periods_awake(void)
 {
 	uint64_t sum = 0, last = clock_ns(CLOCK_MONOTONIC), now;
@@ -295,7 +295,7 @@ int main(int argc, char **argv)
 	sigaction(SIGALRM, &alarm_sa, NULL);
 	sigaction(SIGRTMIN, &posix_sa, NULL);
 	sigaction(SIGRTMIN + 1, &cpu_sa, NULL);
-	/* the threads are not to be disturbed */
+	/* Keep these signals away from the other threads. */
 	sigemptyset(&set);
 	sigaddset(&set, SIGALRM);
 	sigaddset(&set, SIGRTMIN);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * tokens.c - a named pipe with tokens in it, which children find by its name
+ * Workload with a FIFO of tokens, like make's jobserver.
  *
- * As make does it: the first process has both ends, children open the pipe, take a token and
- * put it back. A second pipe is made when the file STOP.more exists, or at the end.
+ * The first process holds both ends. Children open the FIFO by name, take a token and put it back.
+ * A second FIFO is created once STOP.more exists, or at the end.
  */
 #include "workload.h"
 #include <fcntl.h>
@@ -31,7 +31,7 @@ static void make(void)
 	made++;
 }
 
-/* has the pipe open by itself for a while, in which all may be moved */
+/* The child keeps its own descriptors open long enough for a migration to find them. */
 static void child(const struct jobs *j)
 {
 	int r = open(j->name, O_RDONLY), w = open(j->name, O_WRONLY);
@@ -59,7 +59,7 @@ static void round_of(unsigned int nr)
 		VERIFY(waitpid(pid[i], &status, 0) == pid[i] && !status);
 }
 
-/* each is there once, and the name leads to the pipe that is open */
+/* Each token must exist exactly once, and the name must refer to the open FIFO. */
 static void check(const struct jobs *j)
 {
 	unsigned int i, seen = 0;

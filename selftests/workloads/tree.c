@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * tree.c - processes, what they are to each other, and how they end
+ * Workload for the relationships between processes, and for how processes exit.
  *
  *   tree STOP MODE[=NUMBER],...
  *
- *   zombies   children that ended and were not waited for, and the SIGCHLD of each
- *   groups    process groups and sessions, whose leaders live, are zombies, or gone
- *   stopped   children that are stopped
- *   later     children that exec, and that are made, after the moves
- *   orphan    children of ended members; NUMBER: whose they are then
- *   reaper    orphans of one that wants them; a signal when the parent ends
- *   daemons   members that are in another session than their parents
- *   heirs     children that would hear of the end of their parent, in several ways
- *   churn     members that fork, vfork and make threads all the time
- *   threads   members with threads, timers of both kinds
- *   punctual  timers of a child, whose parent has NUMBER MiB that are sent before it
- *   many      NUMBER processes, a binary tree
+ *   zombies   children that have exited but are not reaped, and their SIGCHLD signals
+ *   groups    process groups and sessions whose leaders are alive, zombies or gone
+ *   stopped   stopped children
+ *   later     children that exec or are forked after the migrations
+ *   orphan    children of members that have exited; NUMBER is their expected new parent
+ *   reaper    orphans of a subreaper, and the parent-death signal
+ *   daemons   members in a different session from their parents
+ *   heirs     children that would notice the death of their parent in several ways
+ *   churn     members that constantly fork, vfork and create threads
+ *   threads   members with threads and both kinds of timers
+ *   punctual  timers of a child whose parent has NUMBER MiB, which are transferred first
+ *   many      a binary tree of NUMBER processes
  *   ballast   members with NUMBER MiB each
- *   victim    the same; the test kills one of them
- *   leaves    the first process ends with 3 and leaves its children
+ *   victim    like ballast, but the test kills one member
+ *   leaves    the first process exits with status 3 and leaves its children running
  */
 #include "tree.h"
 #include "../unit/random.h"
@@ -39,7 +39,7 @@ static void block(int sig)
 	SURE(!sigprocmask(SIG_BLOCK, &set, NULL));
 }
 
-/* Return: @sig came within @ms, and @info says of whom */
+/* Return true if @sig arrives within @ms. @info then identifies the sender. */
 static bool came(int sig, siginfo_t *info, unsigned int ms)
 {
 	struct timespec t = { ms / 1000, ms % 1000 * MS };
@@ -73,7 +73,7 @@ static bool child_pending(void)
 	return sigismember(&set, SIGCHLD);
 }
 
-/* Its child has ended, and the signal that says so waits until the moves are over. */
+/* A child has exited, and its SIGCHLD stays pending until after the migrations. */
 static void keeps_signal(void)
 {
 	siginfo_t info = {};
@@ -160,11 +160,11 @@ static void zombies(int number)
 /* ---- groups ---- */
 
 #define GROUPS	6
-#define END	15			/* the signal behind those of the groups */
+#define END	15			/* the signal after those of the groups */
 
 static sigset_t group_signals;
 
-/* Until END comes its ids are what they were, and it gets its group's signal, once. */
+/* Until END arrives, the process must keep its IDs and get its group's signal exactly once. */
 static void belongs(pid_t group, pid_t session, int index)
 {
 	const struct timespec turn = { 0, 30 * MS };
@@ -198,7 +198,7 @@ static pid_t group_joins(pid_t group, int index)
 	_exit(0);
 }
 
-/* One that only founds a group, and is killed when that has another member. */
+/* Create a process that only starts a group. It is killed once the group has another member. */
 static pid_t group_founder(void)
 {
 	pid_t pid = member();
@@ -214,7 +214,7 @@ static pid_t group_founder(void)
 	return pid;
 }
 
-/* Leads a group, with a child in it. */
+/* Create a group leader with a child in its group. */
 static pid_t group_pair(void)
 {
 	pid_t pid = member(), child;
@@ -235,7 +235,7 @@ static pid_t group_pair(void)
 	_exit(0);
 }
 
-/* Leads a session, with a child in it that leads a group. */
+/* Create a session leader with a child that leads a group. */
 static pid_t session_pair(void)
 {
 	pid_t pid = member(), child;
@@ -299,7 +299,7 @@ static void groups(int number)
 
 /* ---- stopped ---- */
 
-/* the letter of its state */
+/* Return the state letter of @pid. */
 static char state_of(pid_t pid)
 {
 	char name[64], text[512], *p;
@@ -318,7 +318,7 @@ static char state_of(pid_t pid)
 	return p[2];
 }
 
-/* Says that it runs, for ever. */
+/* Create a child that keeps writing to @fd to show that it runs. */
 static pid_t blinks(int fd)
 {
 	pid_t pid = member();
@@ -385,7 +385,7 @@ static void stopped(int number)
 
 /* ---- later ---- */
 
-/* At SIGUSR1 it becomes another program. */
+/* Create a child that calls exec on SIGUSR1. */
 static pid_t execs(void)
 {
 	pid_t pid = member();
@@ -443,7 +443,7 @@ static void later(int number)
 
 /* ---- orphans ---- */
 
-/* Its parent ends; then @whose is, if that is not 0. It has a child itself. */
+/* When the parent exits, @whose must become the parent, unless it is 0. The orphan has a child. */
 static void orphan_lives(pid_t was, pid_t whose, int tell)
 {
 	pid_t now, child, pid = getpid();
@@ -520,7 +520,7 @@ static void orphan(int whose)
 	read_all(tell[0], &again, sizeof(again));
 	SURE(again == lives && read(tell[0], &byte, 1) == 0);
 	SURE(!kill(waits, SIGTERM));
-	/* who is PID 1 elsewhere may not wait for them */
+	/* An unknown PID 1 might not reap them. */
 	if (whose)
 		SOON(kill(waits, 0) && errno == ESRCH);
 	if (whose)
@@ -529,7 +529,7 @@ static void orphan(int whose)
 
 /* ---- reaper ---- */
 
-/* Its parent ends after the moves, which it hears by SIGUSR2; then it is the reaper's. */
+/* The parent exits after the migrations. This process gets SIGUSR2 and passes to the subreaper. */
 static void hears_of_death(pid_t parent, pid_t reaper)
 {
 	siginfo_t info;
@@ -543,7 +543,7 @@ static void hears_of_death(pid_t parent, pid_t reaper)
 	_exit(12);
 }
 
-/* Its parent ends before. */
+/* The parent exits before the migrations. */
 static void is_reapers(pid_t parent, pid_t reaper)
 {
 	SOON(getppid() != parent);
@@ -594,9 +594,9 @@ static void reaper(int number)
 
 /* ---- daemons ---- */
 
-static int unchanged[2];	/* a pipe: a byte of each that is at the end what it was */
+static int unchanged[2];	/* pipe: each member that is unchanged at the end writes a byte */
 
-/* It keeps its parent, group and session. */
+/* The process must keep its parent, group and session. */
 static void stays(void)
 {
 	pid_t parent = getppid(), group = getpgrp(), session = getsid(0);
@@ -610,7 +610,10 @@ static void stays(void)
 	SURE(getpgrp() == group && getsid(0) == session && write(unchanged[1], "", 1) == 1);
 }
 
-/* An orphan in our session, in a group that has lost its leader if @apart.  Return: its parent, who ends */
+/*
+ * Create an orphan in our session. With @apart, its group has lost its leader. Returns the orphan's
+ * parent, which exits.
+ */
 static pid_t orphan_made(bool apart, void (*life)(void))
 {
 	pid_t middle = member();
@@ -626,7 +629,7 @@ static pid_t orphan_made(bool apart, void (*life)(void))
 	_exit(0);
 }
 
-/* A child that leads a session with an orphan in it, and then ends, or @lives. */
+/* Create a child that leads a session containing an orphan. The child exits unless @lives. */
 static pid_t session_made(bool lives, bool apart, void (*life)(void))
 {
 	pid_t pid = member();
@@ -644,7 +647,7 @@ static void ends_at_once(void)
 	_exit(21);
 }
 
-/* It adopts: one of a session that is gone, one of a session that lives, and a zombie. */
+/* A subreaper that adopts a member of a dead session, a member of a live one, and a zombie. */
 static void daemons_reaper(void)
 {
 	int status, wants = 0, sum = 0, n = 0;
@@ -666,7 +669,7 @@ static void daemons_reaper(void)
 	SURE(n == 4 && sum == 21);
 }
 
-/* It leaves its child behind in the session from which it comes. */
+/* Start a new session and leave a child in the old one. */
 static void daemons_parent(void)
 {
 	pid_t self = getpid(), child = member();
@@ -734,7 +737,7 @@ static void forks_on(void)
 		if (!pid)
 			_exit(i & 127);
 		SURE(WEXITSTATUS(status_of(pid)) == (i & 127));
-		/* told before it could be waited for, and once */
+		/* SIGCHLD must arrive exactly once, before the wait returns. */
 		if (children_ended != i + 1 || child_ended.si_pid != pid)
 			fail("SIGCHLD %d, of %d; it was child %d, pid %d", children_ended, child_ended.si_pid, i + 1, pid);
 		SURE(children_ended == i + 1 && child_ended.si_pid == pid);
@@ -804,7 +807,7 @@ struct ring {
 static struct ring ring = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, 0, false, {} };
 static __thread unsigned int own_count;
 
-/* Turns go round: nobody is left out, and nobody has two. */
+/* The threads take turns in a ring. None may miss a turn or get two. */
 static void *rings(void *arg)
 {
 	unsigned int i = (uintptr_t)arg;
@@ -917,8 +920,8 @@ static void threads(int number)
 /* ---- many ---- */
 
 /*
- * The @i-th of @n: its children are 2i + 1 and 2i + 2. All wait for the end of a pipe
- * that the first one holds; then sums go up.
+ * Process @i of @n, whose children are 2i + 1 and 2i + 2. All wait for EOF on a pipe that the first
+ * process holds. Each then passes the sum of its subtree to its parent.
  */
 static int node(int i, int n, const int *gate, pid_t parent)
 {
@@ -967,7 +970,7 @@ static void many(int number)
 	SURE(node(0, number, gate, 0) == number * (number - 1) / 2);
 }
 
-/* ---- with memory, to be disturbed ---- */
+/* ---- members with memory, for disrupted migrations ---- */
 
 static void holds(int index, size_t words)
 {
@@ -991,7 +994,7 @@ static void holds(int index, size_t words)
 	fflush(stdout);
 }
 
-/* Return: the signal that ended the second of them, or 0 */
+/* Return the signal that killed the second member, or 0. */
 static int held(int mib)
 {
 	pid_t pid[MEMBERS];
@@ -1059,7 +1062,7 @@ static void leaves(int number)
 		if (member())
 			continue;
 		if (i == 1 && member())
-			_exit(0);		/* what it leaves is an orphan */
+			_exit(0);		/* its child becomes an orphan */
 		gathered();
 		for (;;)
 			pause();
@@ -1084,8 +1087,8 @@ static void heir(void)
 }
 
 /*
- * The copy that a move leaves behind dies one member after the other.  This one leads a session on a terminal,
- * and with root's priority it has ended before its child is killed.
+ * After a migration, the members of the source copy die one at a time. This member leads a session
+ * on a terminal. Given root's real-time priority, it exits before its child is killed.
  */
 static void testator(void)
 {

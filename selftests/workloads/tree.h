@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * tree.h - what programs of several processes have in common
+ * Helpers for workloads with several processes.
  *
  *   PROGRAM STOP MODE[=NUMBER],...
  *
- * The first process makes the others, which work and verify by themselves, and waits
- * for them. Of several modes each is a child of the first process, with its own
- * members. What anybody finds wrong is told and ends the first process, not with 0.
+ * The first process creates the other members and waits for them. Each member works and verifies on
+ * its own. With several modes, each mode runs in a child of the first process and has its own
+ * members. Any failure is reported and makes the first process exit with a nonzero status.
  */
 #ifndef CTM_TREE_H
 #define CTM_TREE_H
@@ -19,10 +19,10 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
-#define SOON_S	120		/* what has to happen does within that, on any computer */
+#define SOON_S	120		/* timeout in seconds, long enough for any machine */
 
 static pid_t first;
-static int modes_ready = -1;	/* one of several modes says so here */
+static int modes_ready = -1;	/* with several modes, each reports readiness here */
 
 __attribute__((unused, noreturn))
 static void wrong(const char *file, int line, const char *what)
@@ -40,7 +40,7 @@ static void wrong(const char *file, int line, const char *what)
 		wrong(__FILE__, __LINE__, #cond);	\
 } while (0)
 
-/* It becomes true while others work. */
+/* Wait until other processes make @cond true. */
 #define SOON(cond) do {							\
 	uint64_t end_ = clock_ns(CLOCK_MONOTONIC) + SOON_S * SEC;	\
 	while (!(cond)) {						\
@@ -61,7 +61,7 @@ static pid_t member(void)
 	return pid;
 }
 
-/* Waits for a child. Return: as waitpid's status */
+/* Wait for a child and return its waitpid() status. */
 __attribute__((unused))
 static int status_of(pid_t pid)
 {
@@ -89,7 +89,7 @@ static void read_all(int fd, void *to, size_t len)
 	}
 }
 
-/* ---- members that are ready: of a pipe that is closed before anything moves ---- */
+/* ---- members report readiness on a pipe that is closed before any migration ---- */
 
 static int gathering[2];
 
@@ -99,7 +99,7 @@ static void gather_begin(void)
 	SURE(!pipe(gathering));
 }
 
-/* In the member. */
+/* Called by a member when it is ready. */
 __attribute__((unused))
 static void gathered(void)
 {
@@ -119,7 +119,7 @@ static void gather(unsigned int n)
 	close(gathering[1]);
 }
 
-/* The mode is ready, and with the others the program. */
+/* Report that this mode is ready. The program is ready once all modes are. */
 __attribute__((unused))
 static void mode_ready(void)
 {
@@ -131,7 +131,7 @@ static void mode_ready(void)
 	close(modes_ready);
 }
 
-/* It is ready, and does nothing until it is to verify. */
+/* Report readiness, then idle until it is time to verify. */
 __attribute__((unused))
 static void mode_idle(void)
 {

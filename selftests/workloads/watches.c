@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * watches.c - an inotify that is made anew
+ * Workload with an inotify instance that is recreated on the destination.
  *
  *   watches STOP DIRECTORY
  *
- * DIRECTORY is on each node, and has a directory "sub dir" and a file "file".  The watches are added when
- * STOP.more exists: at home they would stay there.  Numbers with gaps, masks, one that tells once.
+ * DIRECTORY exists on each node and contains a directory "sub dir" and a file "file". The watches
+ * are added once STOP.more exists, because watches added on the home node would stay there. The
+ * test covers gaps in the watch descriptors, masks and a one-shot watch.
  */
 #include "workload.h"
 #include <fcntl.h>
@@ -13,7 +14,7 @@
 
 static int fd;
 
-/* @wd 0: nothing */
+/* A @wd of 0 expects no event. */
 static bool hears(int wd, uint32_t mask, const char *name)
 {
 	_Alignas(struct inotify_event) char buf[2 * sizeof(struct inotify_event)];

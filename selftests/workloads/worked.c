@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * worked.c - sleeps; SIGUSR1: says that it does useful work; SIGTERM: ends
- */
+/* Workload that sleeps, reports useful work on SIGUSR1 and exits on SIGTERM. */
 #include "workload.h"
 #include <fcntl.h>
 #include <signal.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * workload.h - what the programs that are moved have in common
+ * The protocol and helpers of the workloads, the programs that the tests migrate.
  *
  *   PROGRAM STOP [ARGUMENT...]
  *
- * It prepares, prints "ready", works while it is moved about, and when the file
- * STOP exists it verifies, prints "PASS", or "FAIL" and what is wrong, and exits
- * 0 or 1.  It knows nothing of Continuum: unmoved it does the same.  A program
- * that does not see STOP for ten minutes gives up.
+ * A workload sets up its state, prints "ready" and works while it is migrated. Once the file STOP
+ * exists, it verifies its state. It prints "PASS" and exits with 0, or prints "FAIL" with the
+ * reason and exits with 1. It behaves the same without Continuum. It gives up if STOP does not
+ * appear within ten minutes.
  */
 #ifndef CTM_WORKLOAD_H
 #define CTM_WORKLOAD_H
@@ -42,7 +42,7 @@ static uint64_t clock_ns(clockid_t clock)
 	return t.tv_sec * SEC + t.tv_nsec;
 }
 
-/* Sleeps as long as it says, whatever signals come. */
+/* Sleep for the full time, even if signals arrive. */
 __attribute__((unused))
 static void pause_ms(unsigned int ms)
 {
@@ -71,7 +71,7 @@ static void fail(const char *fmt, ...)
 
 #define VERIFY(cond) ((cond) ? 1 : (fail("%s:%d: %s", __FILE__, __LINE__, #cond), 0))
 
-/* for preparations: without them there is no test */
+/* For setup steps: exit on failure, because the test cannot run. */
 #define MUST(cond) do {								\
 	if (!(cond)) {								\
 		fail("%s:%d: %s: %s", __FILE__, __LINE__, #cond, strerror(errno)); \
@@ -97,7 +97,7 @@ static void work_ready(void)
 	fflush(stdout);
 }
 
-/* Is there more to do?  Costs a system call: not for inner loops. */
+/* Return true until STOP exists. This makes a system call, so keep it out of inner loops. */
 __attribute__((unused))
 static bool working(void)
 {
@@ -108,7 +108,7 @@ static bool working(void)
 	return access(work_stop, F_OK) != 0;
 }
 
-/* Until it is to stop.  Each look at a shared file takes an emulated node a millisecond or two. */
+/* Idle until STOP exists. Each check of a shared file takes 1-2 ms on an emulated node. */
 __attribute__((unused))
 static void work_idle(void)
 {
