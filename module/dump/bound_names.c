@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Unlink the names of FIFOs and unix sockets on the node where their process does not run.
+ * Unlinks the names of a process's FIFOs and unix sockets: on the source after a migration, and on
+ * the destination after a failed one.
  */
 #include <linux/cred.h>
 #include <linux/dcache.h>

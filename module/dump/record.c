@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The output of a dump: the records of the image, the reason for a failure, and the findings of
- * explain.
+ * "continuumctl explain".
  */
 #include <linux/string.h>
 

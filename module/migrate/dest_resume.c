@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The last step of a restore: the restored threads wait for the verdict, and then return to the
- * program with its registers, signals and timeouts.
+ * The last step of a restore: the restored threads wait for the verdict (run or abort), and then
+ * return to the program with its registers, signals and timeouts.  This file also enforces the
+ * restore invariant, which is stated at "the last wait" below.
  */
 #include <linux/delay.h>
 #include <linux/fdtable.h>
@@ -70,7 +71,7 @@ int ctm_landing_mmap(struct ctm_landing *l, struct vm_area_struct *vma)
  *    has nothing registered that the image or its owner can steer.  The restore is PREPARED when
  *    all threads of all members have been admitted.
  * 2. await_go() holds every thread until no thread will return to the restorer again.
- * 3. resume_thread() removes the restorer and ends the seccomp exemption.  Only then does it
+ * 3. resume_thread() ends the seccomp exemption and removes the restorer.  Only then does it
  *    install the program's pointers, registers and signal mask, and make the process dumpable.
  */
 

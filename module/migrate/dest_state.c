@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The state that all parts of a restore share: its lifetime, its state machine and its verdict.
+ * The state that all parts of a restore share: its lifetime, its state machine and its verdict,
+ * which tells the restored threads whether to run or to abort.
  */
 #include <linux/pid_namespace.h>
 #include <linux/sched/signal.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The thread of a reconnecting link. Remote files and the terminal relay each use one.
+ * The thread of a link, a connection between a process's host and its home that is reopened when
+ * it breaks. Remote files and the terminal relay each use one.
  */
 #include <linux/err.h>
 #include <linux/kthread.h>

@@ -3,7 +3,7 @@
  * Puts a job under the cgroup limits of its caller and of this node.
  *
  * At home, the job's cgroup is a child of the caller's cgroup.  The job counts against the
- * caller's limits like any other child, and a scheduler that kills that cgroup kills the job.
+ * caller's limits like any other child, and a batch scheduler that kills that cgroup kills the job.
  *
  * On another node, and at home if the caller's cgroup is the root or is gone, a job with limits
  * runs in this tree:

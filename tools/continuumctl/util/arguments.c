@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Command lines in which options may follow operands.
+ * Parses command lines in which options may follow operands.
  */
 #include <ctype.h>
 #include <stdbool.h>
