@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# Fuzzing of what the pure core takes from others, with the sanitizers watching.
+# Fuzz the parsers of untrusted input in module/core/, with sanitizers.
 #
-#   make run      RUNS images, then SECONDS of everything else
-#   make check-T  the target T, for SECONDS; KTAP
-#   make brief    every target, about 80 seconds in all; KTAP
-#   make cut      what make_seeds wants
+#   make run      fuzz RUNS images, then each other target for SECONDS
+#   make check-T  fuzz target T for SECONDS; prints KTAP
+#   make brief    fuzz every target, about 80 seconds in all; prints KTAP
+#   make cut      build the helper of make_seeds
 #
-# SEED=n repeats a run, AT=n one execution of it (plain.c). An input that goes wrong is left in
-# this build's directory.
+# SEED=n repeats a run, and AT=n a single execution of it (see plain.c). A failing input is saved
+# in the build directory.
 
 top := ../..
 include $(top)/tools/quiet.mk
@@ -31,7 +31,7 @@ $(out)/seeds: seeds.c $(sources) $(headers)
 	@mkdir -p $(out)
 	$(call quiet,CC)$(CC) $(CPPFLAGS) $(warn) -o $@ seeds.c $(sources)
 
-# what all fuzzers have
+# Objects that all fuzzers link.
 objects := $(addprefix $(out)/obj/,$(notdir $(sources:.c=.o)))
 
 $(objects): $(out)/obj/%.o: $(core)/%.c $(headers)
@@ -47,7 +47,7 @@ $(out)/cut: cut.c $(top)/tools/lib/imagefile.c $(core)/image.c $(headers)
 
 cut: $(out)/cut
 
-# what is built to be right, and for images what programs were
+# The corpus has generated valid inputs and, for images, dumps of real programs.
 $(out)/corpus: $(out)/seeds
 	@rm -rf $@
 	@mkdir -p $(addprefix $@/,$(targets))

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * blocks.c - any bytes, read as what a node says of blocks
+ * Fuzz target for the block store's messages.
  *
- * The first byte says as what.  What is found right is walked to its end, as the module does, so
- * that a count or length that was believed too soon shows; and all of it is copied to memory of
- * just its size before.
+ * The first byte selects the message type. The rest is copied to a buffer of exactly its size. An
+ * accepted message is walked to its end, as the module does, which exposes any count or length that
+ * was not validated.
  */
 #include <stdlib.h>
 #include "fuzz.h"
@@ -75,7 +75,7 @@ static bool calls(const void *p, size_t len)
 	       ctm_bw_merge_ok(m, len);
 }
 
-/* a question, and what came for it */
+/* The input is a list request followed by its reply. */
 static bool listed(const void *p, size_t len)
 {
 	const struct ctm_bw_list *q = p;

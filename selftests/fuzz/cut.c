@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * cut.c - cut CHECKPOINT SEED: the records of a checkpoint, for fuzz/image.c
+ * Turn a checkpoint into a seed for fuzz/image.c.
  *
- * Without its pages; of what files contain and of the extended state only the first bytes. Each
- * record begins at a multiple of 8 (../unit/sample.h).
+ *   cut CHECKPOINT SEED
+ *
+ * The seed has the checkpoint's records without the pages. File contents and extended CPU state are
+ * truncated. Each record is aligned to 8 bytes, as in ../unit/sample.h.
  */
 #include <errno.h>
 #include <fcntl.h>

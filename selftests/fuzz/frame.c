@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* frame.c - any bytes, read as one frame of the handoff channel */
+/* Fuzz target that reads its input as one frame of the handoff channel. */
 #include <stdlib.h>
 #include "fuzz.h"
 #include "../../module/core/handoff.h"

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * image.c - streams of records that somebody has made wrong, read as an image
+ * Fuzz target for the image validator.
  *
- * An input is a stream as ../unit/sample.h has it: records, each at a multiple of 8, without pages.
- * Of a seed, records are left out, doubled, swapped, taken from another one; types, lengths, counts,
- * ids and addresses become what they might be.  What ctm_image_check() lets pass is
- * held against what image.h promises, which is written down here once more, without its code.
+ * An input is a stream of records as in ../unit/sample.h, aligned to 8 bytes and without pages. The
+ * mutator drops, duplicates and swaps records, splices them from other seeds, and changes types,
+ * lengths, counts, IDs and addresses. Whatever ctm_image_check() accepts is checked against the
+ * guarantees of image.h, which this file implements independently.
  *
- * A new type of record is a row in kinds[], and maybe a function for what it promises.
+ * To add a record type, add a row to kinds[] and, if needed, a function that checks its guarantees.
  */
 #include <sanitizer/asan_interface.h>
 #include <sys/wait.h>
@@ -18,26 +18,26 @@
 #define PIECES_MAX	1024u
 #define ADDRESSES_MAX	64u
 #define SCRATCH		(1u << 20)
-#define POISON		1024u	/* behind each record; at most FUZZ_MAX */
+#define POISON		1024u	/* bytes after each record; at most FUZZ_MAX */
 
-/* ---- what is promised ---- */
+/* ---- the validator's guarantees ---- */
 
-/** struct seen - of the records that were accepted so far */
+/* State built from the records accepted so far. */
 struct seen {
 	u64 records, pages;
-	u32 rank;			/* of the last one */
-	u64 once;			/* a bit each of those that came */
+	u32 rank;			/* of the last record */
+	u64 once;			/* one bit per record type seen */
 	u32 files, threads, filters, applied;
-	u64 used;			/* ns, by the present member */
+	u64 used;			/* CPU time of the current member, in ns */
 	u32 ptys, next_pty;
 	u64 vma_end;
 	s64 timer;
 	u32 tid;
 	bool xstate_due;
-	struct { u64 start, len; } away[4];	/* from these everything keeps: keeper, hole, vDSO, vvar */
-	struct ctm_rec_head head;		/* leader and threads: of the present member */
-	const struct ctm_rec_tree *tree;	/* NULL: of one process */
-	u32 member, all_threads;		/* NEXTs, and threads of those that are whole */
+	struct { u64 start, len; } away[4];	/* reserved: keeper, hole, vDSO, vvar */
+	struct ctm_rec_head head;		/* leader and threads are the current member's */
+	const struct ctm_rec_tree *tree;	/* NULL for a single process */
+	u32 member, all_threads;		/* NEXT records; threads of finished members */
 };
 
 typedef const char *(*promise_fn)(struct seen *s, const void *data, u32 len);
@@ -51,7 +51,7 @@ static bool apart(const struct seen *s, u64 start, u64 end, unsigned int from, u
 	return true;
 }
 
-/* whole pages of the user's, away from what is not the process's */
+/* Return true if the range is whole user pages outside the reserved ranges. */
 static bool area(const struct seen *s, u64 start, u64 end)
 {
 	return start < end && start >= CTM_PAGE && end <= USER_LAST && !(start % CTM_PAGE) &&
@@ -154,7 +154,7 @@ static bool whole(const struct seen *s)
 	return s->threads == s->head.threads && !s->xstate_due;
 }
 
-/* what each process has begins anew */
+/* Reset the per-process state for the next member. */
 static const char *next(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_rec_next *n = data;
@@ -371,7 +371,7 @@ static const char *thread(struct seen *s, const void *data, u32 len)
 	PROMISED(!s->xstate_due && s->threads < s->head.threads);
 	PROMISED(t->tid > 1 && t->tid <= CTM_TID_MAX);
 	PROMISED(s->threads ? t->tid != s->head.leader : t->tid == s->head.leader);
-	/* user mode, and nothing that IRET or WRMSR would fault on */
+	/* The registers must be for user mode, and must not make IRET or WRMSR fault. */
 	PROMISED((r->cs & 3) == 3 && (r->ss & 3) == 3 && !(r->flags & 0x3000) && r->flags & 0x200);
 	PROMISED(r->ip < USER_LAST && r->fs_base < USER_LAST && r->gs_base < USER_LAST);
 	PROMISED(!t->comm[sizeof(t->comm) - 1]);
@@ -491,7 +491,7 @@ static const char *given_up(struct seen *s, const void *data, u32 len)
 
 enum what { NUMBER, COUNT, ID, ADDRESS };
 
-/** struct field - @unit: bytes of payload for each that a COUNT counts; 0: none */
+/* A record field. For a COUNT, @unit is the payload bytes per counted item, or 0. */
 struct field { u16 at; u8 width, what, unit; };
 
 #define FIELD(type, member, what, unit) \
@@ -499,14 +499,14 @@ struct field { u16 at; u8 width, what, unit; };
 
 #define ONCE	1u
 #define NEEDED	2u	/* in every image */
-#define LATE	4u	/* also behind the threads */
-#define OF_ALL	8u	/* of all members of a tree: once before their own */
+#define LATE	4u	/* may also follow the threads */
+#define OF_ALL	8u	/* common to a tree; comes once, before the members' own records */
 #define R_CREDS		3
 #define R_THREADS	16
 #define R_LATE		17
 #define R_NEXT		19
 
-/** struct kind - @rank: records come in the order of these, those of one rank in any */
+/* A record type. Records are ordered by @rank; those of equal rank may come in any order. */
 static const struct kind {
 	u16 type;
 	u8 rank, flags;
@@ -686,7 +686,10 @@ static void promises(struct seen *s, const struct ctm_rec *rec, u32 size)
 
 /* ---- one execution ---- */
 
-/* as a receiver: it sees bytes, and may run out of them anywhere.  Those behind a record are not its. */
+/*
+ * Validate a record as the destination does. The stream may end anywhere, and the validator must
+ * not read past the record.
+ */
 static int judge(struct ctm_image_state *st, const u8 *at, u32 size)
 {
 	const char *why = NULL;
@@ -723,9 +726,9 @@ bool fuzz_one(const u8 *data, size_t len)
 	return true;
 }
 
-/* ---- changes ---- */
+/* ---- mutations ---- */
 
-/** struct piece - a record; the payload that is there may be another than the one its header tells */
+/* A record. Its actual size may differ from the length in its header. */
 struct piece { const struct ctm_rec *rec; u32 size; };
 
 static struct stream {
@@ -746,7 +749,7 @@ static void note_address(struct stream *s, u64 value)
 		s->address[s->naddresses++] = value;
 }
 
-/* what addresses there are in an image, and so what others might be near */
+/* Collect the addresses in an image, so that mutations can pick nearby ones. */
 static void note(struct stream *s, const struct ctm_rec *rec)
 {
 	const struct kind *k = kind_of(rec->type);
@@ -801,7 +804,7 @@ static size_t put_together(const struct stream *s, u8 *bytes)
 	return at;
 }
 
-/* a copy of piece @i that may be changed, with @size bytes; NULL: there is no more room */
+/* Return a writable copy of piece @i with @size bytes, or NULL if the scratch space is full. */
 static struct ctm_rec *own(struct stream *s, unsigned int i, u32 size)
 {
 	struct piece *p = &s->piece[i];
@@ -814,7 +817,7 @@ static struct ctm_rec *own(struct stream *s, unsigned int i, u32 size)
 		return NULL;
 	scratch_used += (size + 7) & ~7u;
 	memcpy(copy, p->rec, keep);
-	/* more of what is there already, or of a path */
+	/* Extend it by repeating the existing data, or with path characters. */
 	for (u32 at = keep; at < size; at++)
 		copy[at] = period ? copy[at - period] : 'a';
 	p->rec = (void *)copy;
@@ -889,7 +892,7 @@ static u64 value_for(const struct stream *s, struct rng *r, const struct field *
 	}
 }
 
-/* a field becomes another; a count mostly with what it counts */
+/* Mutate a field. For a count, usually resize the counted data to match. */
 static void change_field(struct stream *s, struct rng *r, unsigned int i)
 {
 	const struct kind *k = kind_of(s->piece[i].rec->type);
@@ -918,7 +921,7 @@ static void change_field(struct stream *s, struct rng *r, unsigned int i)
 	memcpy((u8 *)(rec + 1) + f->at, &value, f->width);
 }
 
-/* the length that is told, and mostly the one that is there */
+/* Mutate the length in the header, and usually the actual size too. */
 static void change_length(struct stream *s, struct rng *r, unsigned int i)
 {
 	const struct kind *k = kind_of(s->piece[i].rec->type);
@@ -973,7 +976,7 @@ static void noise(struct stream *s, struct rng *r, unsigned int i)
 	}
 }
 
-/* a record of another seed */
+/* Insert a record from another seed. */
 static void splice(struct stream *s, struct rng *r, unsigned int where)
 {
 	size_t len, at = 0, pick = rng_below(r, 60);
@@ -986,13 +989,13 @@ static void splice(struct stream *s, struct rng *r, unsigned int where)
 	}
 	if (!rec || at > len)
 		return;
-	/* in its place: the same type is likely to fit */
+	/* Prefer a position next to a record of the same type, where it is likely to fit. */
 	while (where + 1 < s->n && s->piece[where].rec->type != rec->type && rng_percent(r, 97))
 		where++;
 	insert(s, where, (struct piece){ rec, sizeof(*rec) + rec->len });
 }
 
-/* one that nobody has written: of any type, zeros, and of the right size mostly */
+/* Insert a zero-filled record of a random type, usually with the correct size. */
 static void invent(struct stream *s, struct rng *r, unsigned int where)
 {
 	static const struct ctm_rec nothing;
@@ -1016,7 +1019,7 @@ static void invent(struct stream *s, struct rng *r, unsigned int where)
 	rec->len = size - sizeof(*rec);
 }
 
-/* Return: where the TREE is; s->n: there is none, or it is too short */
+/* Return the index of the TREE record, or s->n if it is missing or too short. */
 static unsigned int tree_at(const struct stream *s)
 {
 	unsigned int i;
@@ -1034,7 +1037,7 @@ static u32 entries_there(const struct stream *s, unsigned int i)
 	       sizeof(struct ctm_tgroup_entry);
 }
 
-/* what could be the number of a process in @t, and what a status */
+/* Pick a plausible PID for an entry of @t. */
 static u32 relative(struct rng *r, const struct ctm_rec_tree *t, u32 n)
 {
 	const struct ctm_tgroup_entry *e = &t->member[rng_below(r, n)];
@@ -1048,7 +1051,7 @@ static u32 some_status(struct rng *r)
 	       number(r, 0);
 }
 
-/* @e becomes a child of another, and is in its session; maybe in a group of its own, even the other, too */
+/* Make @e a child of @parent, in the same session. Either may also get its own group. */
 static void adopt(struct rng *r, struct ctm_tgroup_entry *e, struct ctm_tgroup_entry *parent)
 {
 	e->ppid = parent->pid;
@@ -1058,7 +1061,7 @@ static void adopt(struct rng *r, struct ctm_tgroup_entry *e, struct ctm_tgroup_e
 		parent->pgid = e->pgid;
 }
 
-/* one entry is another's relative, or something else */
+/* Mutate one TREE entry, often by relating it to another. */
 static void change_entry(struct stream *s, struct rng *r, unsigned int i)
 {
 	struct ctm_rec *rec = own(s, i, s->piece[i].size);
@@ -1089,7 +1092,7 @@ static void change_entry(struct stream *s, struct rng *r, unsigned int i)
 	}
 }
 
-/* the @nr-th NEXT from @i on, or s->n */
+/* Return the index of the @nr-th NEXT from @i on, or s->n. */
 static unsigned int next_at(const struct stream *s, unsigned int i, unsigned int nr)
 {
 	for (; i < s->n; i++)
@@ -1098,7 +1101,7 @@ static unsigned int next_at(const struct stream *s, unsigned int i, unsigned int
 	return i;
 }
 
-/* a member's records are there twice, or no more */
+/* Duplicate or remove the records of one member. */
 static void change_member(struct stream *s, struct rng *r)
 {
 	unsigned int from = next_at(s, 0, rng_below(r, 4)), to = next_at(s, from + 1, 0), n;
@@ -1179,7 +1182,7 @@ static void change(struct stream *s, struct rng *r)
 	}
 }
 
-/* ---- what was left out or put in shall not be all that is wrong ---- */
+/* ---- fix-ups, so that a mutation is not rejected just for its counts ---- */
 
 static struct ctm_rec *own_of(struct stream *s, unsigned int i, u16 type, u32 size)
 {
@@ -1205,7 +1208,7 @@ static void number_files(struct stream *s)
 	}
 }
 
-/* THREADs from @i on, up to the next member's */
+/* Count the THREAD records from @i up to the next member. */
 static u32 threads_from(const struct stream *s, unsigned int i)
 {
 	u32 n = 0;
@@ -1215,7 +1218,7 @@ static u32 threads_from(const struct stream *s, unsigned int i)
 	return n;
 }
 
-/* the entries that live are those of which there are records, as long as there are */
+/* Match the live TREE entries to the members that have records, as far as possible. */
 static void count_entries(struct stream *s)
 {
 	unsigned int i = tree_at(s), at = 0;
@@ -1286,15 +1289,15 @@ size_t fuzz_change(struct rng *r, u8 *bytes, size_t len)
 		count_threads(&stream);
 	if (rng_percent(r, 90))
 		count_all(&stream);
-	/* records of the input are still being pointed to */
+	/* The pieces still point into the input, so assemble elsewhere first. */
 	len = put_together(&stream, scratch_out);
 	memcpy(bytes, scratch_out, len);
 	return len;
 }
 
-/* ---- before ---- */
+/* ---- startup checks ---- */
 
-/* Is each type that ctm_image_check() knows in the table? */
+/* Check that the table has every type that ctm_image_check() knows. */
 static void know_all_types(void)
 {
 	for (u32 type = 0; type <= 0xffff; type++) {
@@ -1318,7 +1321,7 @@ void fuzz_begin(void)
 	for (unsigned int i = 0; fuzz_each_seed(i, &bytes, &len, &name); i++) {
 		struct ctm_rec_head *h = (void *)((struct ctm_rec *)bytes + 1);
 
-		/* a version may have come to which the records of this seed mean the same */
+		/* The seed may be older than the current format version and still be valid. */
 		h->version = CTM_IMAGE_VERSION;
 		if (!fuzz_one(bytes, len))
 			fuzz_wrong("seed %s is not accepted: selftests/fuzz/make_seeds makes those that "

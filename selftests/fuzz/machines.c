@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * machines.c - any bytes, read as events for both machines of a handoff
+ * Fuzz target that reads its input as events for the two handoff state machines.
  *
- * Whatever comes, a machine that is over stays over, a commit is never taken
- * back but by the destination's word or an operator, and no more actions come
- * out than fit.
+ * A finished state machine must stay finished. Only the destination's answer or an operator may
+ * undo a commit. The action list must never overflow.
  */
 #include <stdlib.h>
 #include "fuzz.h"

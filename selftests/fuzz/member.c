@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * member.c - any bytes, read as what the peers of a node send it
+ * Fuzz target that reads its input as membership datagrams from peers.
  *
- * An input is a row of datagrams, each behind four bytes: from whom, how much later
- * (quarters of a second), its length.  Whatever comes, this node stays alive in its own eyes,
- * no more actions come out than fit, and what it writes is well-formed.
+ * Each datagram has a four-byte prefix with its sender, its delay in quarter seconds, and its
+ * length. The node must always consider itself alive, must not overflow its action list, and must
+ * only send well-formed datagrams.
  */
 #include <stdlib.h>
 #include "fuzz.h"
@@ -61,7 +61,7 @@ static u64 datagram(struct ctm_mb *m, u64 now, const u8 *data, size_t len)
 	memcpy(copy, data + 4, len - 4);
 	ctm_mb_datagram(m, now, data[0] % (PEERS + 2), copy, len - 4, &out);
 	free(copy);
-	if (out.more)		/* what one datagram asks for always fits */
+	if (out.more)		/* the actions for one datagram always fit */
 		abort();
 	check(m, now, &out);
 	return now;

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * plain.c - the loop that all targets have: change a seed at random, look what happens
+ * The fuzzing loop of all targets: mutate a random seed input, run it, and print KTAP.
  *
- *   TARGET [-n EXECUTIONS] [-t SECONDS] DIRECTORY...      KTAP
+ *   TARGET [-n EXECUTIONS] [-t SECONDS] DIRECTORY...
  *
- * The seeds are the files of the directories.  It ends when both are over (one that is not
- * given is 0).  Execution N depends on SEED and N alone: SEED=n in the environment repeats a run, and
- * with AT=n, too, only execution n of it.  The input of one that goes wrong is kept, too.
+ * The seed inputs are the files in the directories. The run ends when both limits are reached; each
+ * defaults to 0. Execution N depends only on SEED and N. SEED=n in the environment repeats a run,
+ * and adding AT=n repeats only execution n. A failing input is saved.
  *
- * libFuzzer would find its way by what is executed, but its runtime is not everywhere
- * where there is clang, and what it has found cannot be found again by a seed alone.
+ * libFuzzer would add coverage guidance, but its runtime is not always installed with clang, and
+ * its findings cannot be reproduced from a seed alone.
  */
 #include <dirent.h>
 #include <sanitizer/asan_interface.h>
@@ -125,7 +125,7 @@ static int visible(const struct dirent *e)
 	return e->d_name[0] != '.';
 }
 
-/* in the order of their names: a run is to be repeated */
+/* Read the seeds in name order, so that runs are reproducible. */
 static void read_seeds(const char *dir)
 {
 	struct dirent **list;
@@ -171,7 +171,7 @@ static bool execute(void)
 	struct rng r = { seed };
 	const u8 *from;
 
-	/* neighbours have nothing in common */
+	/* Decorrelate consecutive executions. */
 	r.state = rng_next(&r) ^ at * 0xd1342543de82ef95ull;
 	rng_next(&r);
 	from = fuzz_seed(&r, &input_len);

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * seeds.c - right inputs to begin with: seeds DIR writes DIR/{image,frame,machines,member,blocks}/
- */
+/* Generate valid seed inputs. "seeds DIR" writes DIR/{image,frame,machines,member,blocks}/. */
 #include <stdio.h>
 #include "../unit/frames.h"
 #include "../unit/sample.h"
@@ -22,7 +20,7 @@ static int put(const char *dir, const char *kind, unsigned int nr, const void *b
 	return 0;
 }
 
-/* one whole handoff, source and destination in turn */
+/* A complete handoff, with the events of the source and the destination interleaved. */
 static const u8 machines[] = {
 	CTM_HO_EV_START, 0, 64, 1, CTM_HO_EV_CONSENTED, 0, 64, 1, CTM_HO_EV_OFFER, 0, 8, 1,
 	CTM_HO_EV_ACCEPT, 0, 64, 1, CTM_HO_EV_FROZEN, 0, 64, 1, CTM_HO_EV_BEGIN, 0, 0, 1,
@@ -37,7 +35,7 @@ static bool address(void *owner, u32 id, struct ctm_mb_addr *out)
 	return true;
 }
 
-/* each kind of datagram, by a node that knows others and suspects, for the one of fuzz/member.c */
+/* For fuzz/member.c: each kind of datagram, from a node that has peers and a suspicion. */
 static u32 member(u8 *bytes)
 {
 	static const struct ctm_wire_card card = { .name = "seed" };
@@ -67,7 +65,7 @@ static u32 member(u8 *bytes)
 	return at;
 }
 
-/* one of each kind, behind the byte that says which, for fuzz/blocks.c */
+/* For fuzz/blocks.c: one message of each kind, preceded by its type byte. */
 static int blocks(const char *dir)
 {
 	static struct { u8 kind, pad[7]; u8 at[4096]; } in;

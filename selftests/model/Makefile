@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# The handoff for Spin. "make run" (KTAP): the table of the code is the one in the
-# tree, and the properties hold for all of the model's bounds. "make table" takes
-# over a table that was meant to change.
+# A Spin model of the handoff. "make run" checks that the code's transition table equals the
+# committed one and that the properties hold within the model's bounds, and prints KTAP. "make
+# table" updates the committed table after an intended change.
 
 top := ../..
 include $(top)/tools/quiet.mk

@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * handoff.pml - one attempt at a handoff, for Spin
+ * A Spin model of one handoff attempt.
  *
- * The two machines are not written down here: table.pml is made from the code
- * (table.c), and its inlines source_step() and dest_step() are all that decides.
- * What is modelled here is their world: a network that loses, doubles and reorders
- * (LOSSES, DUPS, REORDERS times, and whatever does not fit into a channel of ROOM),
- * connections that break (CUTS), clocks that are early (EARLY), steps that fail,
- * copies that are killed (KILLS), nodes that crash and come back with another boot
- * id (CRASHES each), and, with -DOPERATOR, somebody who says RECOVER.
+ * The two state machines are not defined here. table.c generates table.pml from the code, and its
+ * inlines source_step() and dest_step() make all decisions. This file models their environment:
+ *   - a network that loses, duplicates and reorders messages (LOSSES, DUPS and REORDERS times),
+ *     and drops whatever exceeds a channel's capacity (ROOM);
+ *   - connections that break (CUTS), timers that fire early (EARLY), and steps that fail;
+ *   - copies that are killed (KILLS), and nodes that reboot with a new boot ID (CRASHES each);
+ *   - with -DOPERATOR, an operator who issues RECOVER.
  *
- * What the machines do not know, but the checkers do: s_copy and d_copy, the copies
- * themselves.
+ * s_copy and d_copy are the true states of the two copies. Only the checkers see them.
  */
 #ifndef ROOM
 #define ROOM 2
@@ -44,29 +43,28 @@
 #define RUNNING	1
 #define FROZEN	2	/* source */
 #define BUILDING 3	/* destination */
-#define WAITING	4	/* destination: whole */
+#define WAITING	4	/* destination: fully restored */
 
-#define E_IMAGE	100	/* a message to the destination: BEGIN has come before it, RECORD, then BUILT */
+#define E_IMAGE	100	/* to the destination, after BEGIN: RECORD, then BUILT */
 
 chan s2d = [ROOM] of { byte, byte, bit };	/* event, outcome and boot of the sender */
 chan d2s = [ROOM] of { byte, byte, bit };
 
 byte s_state = S_RUNNING, d_state = D_IDLE;
-bit s_boot, d_boot;		/* 0: that of the attempt */
+bit s_boot, d_boot;		/* 0: the boot in which the attempt began */
 bit frozen, consented, recovered;
 byte tries;
 byte s_copy = RUNNING, d_copy = NONE;
 bit s_dying, d_dying;
-byte s_todo, d_todo;		/* a local event that is to come, 0: none (OFFER is none) */
-bit s_conn, d_conn;		/* connected, and not yet told otherwise */
-bit conn;			/* frames pass */
+byte s_todo, d_todo;		/* pending local event, or 0 (OFFER is never local) */
+bit s_conn, d_conn;		/* the side still believes that it is connected */
+bit conn;			/* the true connection state */
 bit aborted, started, killed, operated, lost, s_limbo, d_limbo, superseded, s_crashed, d_crashed, s_told, d_told;
 byte asks, losses, dups, reorders, cuts, early, kills;
 
 /*
- * Clocks are slow: they strike when nothing else is left to happen (or EARLY times).
- * And the source's deadline for PREPARED is an absolute one: the destination does not
- * ask more than ASKS times before it has passed.
+ * Timers fire only when no other event is possible, except for EARLY times. The source's deadline
+ * for PREPARED is absolute, so the destination sends at most ASKS queries before it passes.
  */
 #define QUIET	(len(s2d) == 0 && len(d2s) == 0 && !s_todo && !d_todo && \
 		 !(s_conn && !conn) && !(d_conn && !conn))
@@ -113,8 +111,8 @@ inline d_outcome() {
 }
 
 /*
- * What a machine says is in `acts`, as bits.  The order in which things are done in
- * one step is not seen by anybody, for a step is atomic.
+ * `acts` is a bit mask of the state machine's actions. A step is atomic, so their order is not
+ * observable.
  */
 #define on(a)	acts & a
 
@@ -133,7 +131,7 @@ inline source_act() {
 	if :: on(A_SEND_RELEASED) -> call(s2d, E_RELEASED, 0, 0) :: else fi;
 	if
 	:: on(A_THAW) ->
-		assert(!started || operated);		/* it runs elsewhere */
+		assert(!started || operated);		/* never thaw if it runs elsewhere */
 		aborted = 1;
 		s_copy = (s_copy != FROZEN -> s_copy : (s_dying -> NONE : RUNNING))
 	:: else
@@ -152,7 +150,7 @@ inline dest_act() {
 	if
 	:: on(A_RELEASE) ->
 		assert(d_copy == WAITING);
-		assert(!aborted || operated);		/* the source runs on */
+		assert(!aborted || operated);		/* never start if the source resumed */
 		started = 1;
 		d_copy = RUNNING
 	:: else
@@ -161,7 +159,7 @@ inline dest_act() {
 	if
 	:: on(A_DISCARD) ->
 		assert(d_copy != RUNNING);
-		/* the last copy is thrown away only if it is dying itself */
+		/* The last copy may be discarded only if it is already dying. */
 		assert(d_copy != WAITING || s_copy != NONE || d_dying || lost || killed || operated || aborted);
 		d_copy = NONE
 	:: else
@@ -173,18 +171,20 @@ inline dest_act() {
 	if :: on(A_SEND_ANSWER) -> d_outcome(); call(d2s, E_ANSWER, mine, 0) :: else fi
 }
 
-/* ---- what has to hold after every step ---- */
+/* ---- invariants, checked after every step ---- */
 
 #define two_run		(s_copy == RUNNING && d_copy == RUNNING)
 #define no_copy		(s_copy == NONE && (d_copy == NONE || d_copy == BUILDING))
 
-/* never two running, unless an operator said so; never lost, but by a kill or with its node */
+/*
+ * Two copies run only after an operator's RECOVER. The process is lost only by a kill or a crash.
+ */
 inline check() {
 	assert(!two_run || operated);
 	assert(!no_copy || lost || killed || operated)
 }
 
-/* ---- receiving: as it should be, or not ---- */
+/* ---- receiving, with and without faults ---- */
 
 #define TAKE	0
 #define DROP	1
@@ -202,12 +202,12 @@ inline receive(ch) {
 }
 
 /*
- * Each process chooses an event (`ev`, NO_EVENT: none after all) and then asks the
- * table, once: as an inline it is large.
+ * Each process chooses an event (`ev`, possibly NO_EVENT) and then calls the table in one place,
+ * because the inline is large.
  */
 #define NO_EVENT 99
 
-/* tries: counted by timers, begun anew with each state and by the source's word */
+/* Timers increment tries. A state change or an answer from the source resets it. */
 inline count_tries() {
 	if
 	:: d_state != was && !(was == D_PREPARED && d_state == D_LIMBO) -> tries = 0
@@ -283,7 +283,7 @@ end:	do
 				call(d2s, E_ANSWER, O_UNKNOWN, 1); ev = NO_EVENT
 			:: fate == TAKE && d_gone && ev != E_QUERY -> ev = NO_EVENT
 			:: fate == TAKE && !d_gone && d_state == D_IDLE && ev == E_QUERY ->
-				call(d2s, E_ANSWER, O_UNKNOWN, 0); ev = NO_EVENT /* never heard of it */
+				call(d2s, E_ANSWER, O_UNKNOWN, 0); ev = NO_EVENT /* unknown attempt */
 			:: fate == TAKE && !d_gone && ev == E_IMAGE && d_state == D_INCOMING ->
 				ev = E_RECORD; d_todo = E_BUILT
 			:: fate == TAKE && !d_gone && ev == E_IMAGE && d_state != D_INCOMING ->
@@ -339,13 +339,13 @@ end:	do
 	od
 }
 
-/* ---- what has to come ---- */
+/* ---- liveness ---- */
 
 #define at_rest		((s_over || s_limbo) && (d_over || d_limbo))
 #define no_crash	(!s_crashed && !d_crashed)
 
-/* it ends, or is visibly in limbo */
+/* The handoff ends or is visibly in limbo. */
 ltl ends	{ <> at_rest }
-/* and limbo has an end where nobody crashed; and so has a doubling by an operator */
+/* Without a crash, limbo ends, and so does a duplication caused by an operator. */
 ltl limbo_ends	{ (<> !no_crash) || (<> (s_over && d_over)) }
 ltl one_again	{ (<> !no_crash) || (<> [] !two_run) }

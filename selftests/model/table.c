@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * table.c - the machines of core/handoff.c, asked what they do about everything
+ * Generate the transition table of the state machines in core/handoff.c.
  *
- *   table       one line a transition: what handoff.table holds, for people and for diff
- *   table -p    the same in Promela, which handoff.pml includes
+ *   table       print one line per transition, as in handoff.table, for review and diff
+ *   table -p    print the same in Promela, for handoff.pml to include
  *
- * Each machine is put into each state and gets each event, with every value of what
- * it can look at (the guards).  A guard that makes no difference in a cell is left
- * out of its lines.  Cells in which nothing ever happens have no line.
+ * Each state machine is put into each state and given each event, with every value of the inputs
+ * that it can test (the guards). A guard that makes no difference to a state and event is omitted
+ * from their lines. Combinations that never have an effect are omitted too.
  */
 #include <ctype.h>
 #include <stdbool.h>
@@ -35,7 +35,7 @@ static const char *const outcomes[CTM_HO_OUTCOME_MAX] = {
 	"started", "discarded",
 };
 
-/* what a step did */
+/* The result of one step. */
 struct result {
 	int state;
 	bool frozen, consented, recovered, timed;
@@ -100,7 +100,7 @@ static struct result ask(bool source, int state, int type, const int *v)
 	return source ? ask_source(state, type, v) : ask_dest(state, type, v);
 }
 
-/* both leave their flag alone, or both give it the same value */
+/* Return true if both steps leave the flag unchanged or set it to the same value. */
 static bool same_flag(bool a, int before_a, bool b, int before_b)
 {
 	return a == b || (a == before_a && b == before_b);
@@ -121,7 +121,7 @@ static bool nothing(const struct result *r, int state, const int *v)
 	       r->consented == v[CONSENTED] && r->recovered == v[RECOVERED];
 }
 
-/* the guards' values counted through; false after the last */
+/* Advance to the next combination of guard values. Returns false after the last. */
 static bool next(int *v, const bool *used)
 {
 	int g;
@@ -157,7 +157,7 @@ static const char *state_name(bool source, int state)
 	return source ? ctm_ho_source_state_name(state) : ctm_ho_dest_state_name(state);
 }
 
-/* a name as Promela has it */
+/* Convert a name to its Promela form. */
 static const char *word(const char *prefix, const char *name)
 {
 	static char buf[4][64];
@@ -228,7 +228,7 @@ static void print_text(bool source, int state, int type, const int *v, const boo
 	printf("\n");
 }
 
-/* flags that are no guards here get the value that shows a change, if there is one */
+/* Run a step. Flags that are not guards here get the initial value that reveals any change. */
 static struct result ask_loud(bool source, int state, int type, int *v, const bool *used)
 {
 	static const enum guard flags[] = { FROZEN, CONSENTED, RECOVERED };
@@ -272,7 +272,7 @@ static void cell(bool source, int state, int type)
 	} while (next(v, used));
 }
 
-/* states in which a clock runs: what the steps that enter them say; all have to agree */
+/* Find the states in which a timer runs. All steps that enter a state must agree on that. */
 static void timers(bool source)
 {
 	int state, type, max = source ? CTM_HO_SRC_MAX : CTM_HO_DST_MAX;

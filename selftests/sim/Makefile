@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# Programs of the simulator: PROGRAM [-b] prints KTAP, and tables in its comments.
+# Cluster simulations. Each program prints KTAP, with tables in its diagnostic lines.
 #
-#   make run     the whole of all programs (minutes)
-#   make brief   what "make check-full" runs (seconds); PROGRAM -b
+#   make run     run all programs in full (minutes)
+#   make brief   run each with -b, as "make check-full" does (seconds)
 #
-# A program is NAME.c, with the files of core/ that NAME-core names; sim.c is linked
-# to all. SEED=n repeats a run.
+# A program consists of NAME.c, sim.c, and the files of core/ listed in NAME-core. SEED=n repeats a
+# run.
 
 top := ../..
 include $(top)/tools/quiet.mk

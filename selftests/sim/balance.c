@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * balance.c - many nodes with core/policy.c, and jobs of which a few are very long
+ * Simulate the load balancer (core/policy.c) on many nodes, with heavy-tailed job lengths.
  *
- * The world: nodes with CPUs that are shared evenly, memory, heartbeats that are late,
- * old and sometimes lost, and handoffs during which a job does not run.  Each node
- * decides for itself, every 100 ms of its own phase, from what it has heard.
+ * Nodes have memory and evenly shared CPUs. Heartbeats are delayed, stale and sometimes lost. A job
+ * does not run during its handoff. Each node decides independently every 100 ms, with its own
+ * phase, from the heartbeats that it has received.
  *
- * What is asked of it: the makespan, moves a job, and that nothing is sent back to where
- * it has just come from.  The makespan is held against
- *   offline  the best schedule: LPT (the longest job first, which takes all lengths to be
- *            known) where all jobs are there at once, else a bound that none can beat;
- *   sharing  what perfect sharing makes of it: all jobs of the cluster get the same share of
- *            all its CPUs, at no cost.
- * Beside it, where all jobs are there at once, and against offline, too:
- *   queue    one queue for the cluster, each job alone on a CPU until it ends, at no cost.  Where the
- *            job that has run longest may be expected to run longest still, nobody who does not know
- *            the lengths does better (R. R. Weber: Scheduling Jobs with Stochastic Processing Requirements
- *            on Parallel Machines to Minimize Makespan or Flowtime, J. Appl. Prob. 19, 1982).
+ * The tests measure the makespan and the migrations per job, and check that no job returns to the
+ * node that it has just left. The makespan is compared with:
+ *   offline  the best schedule. If all jobs arrive at once, this is LPT (longest job first, which
+ *            needs all lengths in advance). Otherwise it is a lower bound.
+ *   sharing  perfect sharing: every job gets an equal share of all CPUs, at no cost.
+ * If all jobs arrive at once, one more schedule is compared with offline:
+ *   queue    one queue for the cluster; each job runs alone on a CPU to completion, at no cost.
+ *            If the job that has run longest has the longest expected remaining time, no
+ *            scheduler does better without knowing the lengths (R. R. Weber: Scheduling Jobs with
+ *            Stochastic Processing Requirements on Parallel Machines to Minimize Makespan or
+ *            Flowtime, J. Appl. Prob. 19, 1982).
  *
- * SEED=n repeats one; -b: fewer worlds.
+ * SEED=n repeats a run. -b runs fewer simulations.
  */
 #include <math.h>
 #include <stdio.h>
@@ -33,22 +33,22 @@
 #define STEP		(50 * MS)
 #define SAMPLE		(100 * MS)
 #define HEARTBEAT	(1000 * MS)
-#define HEARD		4		/* heartbeats that may still be on their way */
+#define HEARD		4		/* heartbeats that may be in flight */
 #define MIB_TOTAL	65536u
-#define MIB_USED	8192u		/* by others */
+#define MIB_USED	8192u		/* used by other programs */
 #define NET_MIB_S	100.0
 #define HANDOFF_MS	150u
-#define BACK_MS		10000u		/* to and fro within that is ping-pong */
+#define BACK_MS		10000u		/* a return within this time is ping-pong */
 
 struct job {
 	u64 arrives;			/* time */
 	double size, left;		/* CPU ms */
 	u32 node;
 	u32 mib;
-	u64 since;			/* on this node */
-	u64 lands;			/* while it moves: when; else 0 */
+	u64 since;			/* time of arrival on this node */
+	u64 lands;			/* end of the current migration, or 0 */
 	u32 moves;
-	u32 from;			/* the node before, + 1 */
+	u32 from;			/* previous node + 1 */
 	double got;			/* CPU ms in the last second, decaying */
 	bool here, done;
 	struct ctm_po_cooling cooling;
@@ -64,11 +64,11 @@ struct node {
 	u32 cpus;
 	u32 running;			/* jobs */
 	u32 mib;
-	double others;			/* tasks of others, for a moment */
+	double others;			/* short-lived unrelated tasks */
 	struct beat beats[HEARD];
 	u64 phase, beat_phase;
-	u32 job;			/* of the move under way */
-	int landing;			/* jobs */
+	u32 job;			/* the job being migrated */
+	int landing;			/* number of incoming jobs */
 };
 
 struct world {
@@ -82,7 +82,7 @@ struct world {
 	struct ctm_po_peer *peers;
 	struct ctm_po_process *procs;
 	u32 *proc_job;
-	/* what came of it */
+	/* results */
 	u32 moves, refused, ping_pong, done;
 	u64 last_move;
 };
@@ -92,7 +92,7 @@ static double uniform(struct rng *r)
 	return (double)(rng_next(r) >> 11) / 9007199254740992.0;
 }
 
-/* a hash of a few numbers: the same heartbeat is late for one and lost for another */
+/* Hash three numbers, so that one heartbeat can be late for one receiver and lost for another. */
 static u64 mix(u64 a, u64 b, u64 c)
 {
 	struct rng r = { a * 0x9e3779b97f4a7c15ull ^ b * 0xc2b2ae3d27d4eb4full ^ c };
@@ -100,7 +100,7 @@ static u64 mix(u64 a, u64 b, u64 c)
 	return rng_next(&r);
 }
 
-/* ---- load, and what is heard of it ---- */
+/* ---- load and heartbeats ---- */
 
 static void load_of(struct world *w, u32 i, struct ctm_po_load *l)
 {
@@ -116,7 +116,7 @@ static void load_of(struct world *w, u32 i, struct ctm_po_load *l)
 	l->pressure = l->cpu + 2 * l->mem;
 }
 
-/* the newest heartbeat of @j that has reached @i */
+/* Return the newest heartbeat of node @j that has reached node @i. */
 static const struct beat *heard(struct world *w, u32 i, u32 j)
 {
 	const struct beat *best = NULL;
@@ -168,7 +168,7 @@ static u32 procs_of(struct world *w, u32 i)
 	return n;
 }
 
-/* ---- moves ---- */
+/* ---- migrations ---- */
 
 static void take(struct node *n, const struct job *job, int sign)
 {
@@ -287,7 +287,7 @@ static void step(struct world *w)
 static void world_new(struct world *w, u32 nnodes, u32 njobs, u32 cpus, u64 seed)
 {
 	memset(w, 0, sizeof(*w));
-	w->now = SEC;			/* 0 is "never" here and there */
+	w->now = SEC;			/* 0 sometimes means "never" */
 	w->nnodes = nnodes;
 	w->njobs = njobs;
 	w->seed = seed;
@@ -314,7 +314,7 @@ static void world_free(struct world *w)
 	free(w->proc_job);
 }
 
-/* ---- what cannot be beaten, and what is hard to beat ---- */
+/* ---- reference schedules ---- */
 
 static int by_arrival(const void *a, const void *b)
 {
@@ -323,8 +323,9 @@ static int by_arrival(const void *a, const void *b)
 	return x->arrives < y->arrives ? -1 : x->arrives > y->arrives;
 }
 
-/* ms from the start: no job ends before its arrival and length, and after any moment the
- * work that comes still has to be done by all CPUs
+/*
+ * A lower bound on the makespan, in ms. No job ends before its arrival time plus its length. Work
+ * that arrives after any given moment must still be done by the available CPUs.
  */
 static double lower_bound(struct world *w, u64 start, u32 cpus)
 {
@@ -351,7 +352,7 @@ static int by_size(const void *a, const void *b)
 	return x > y ? -1 : x < y;
 }
 
-/* each to the CPU that is free first; for @longest_first all lengths have to be known */
+/* Give each job to the first free CPU. @longest_first needs all lengths in advance. */
 static double list_schedule(const struct world *w, u32 cpus, bool longest_first)
 {
 	double *size = calloc(w->njobs, sizeof(*size)), *busy = calloc(cpus, sizeof(*busy)), most = 0;
@@ -377,7 +378,7 @@ static double list_schedule(const struct world *w, u32 cpus, bool longest_first)
 
 /* ---- mixes ---- */
 
-/* Pareto, bounded: many short ones, and half of the work in a few */
+/* Bounded Pareto distribution: most jobs are short, and a few hold half of the work. */
 static double pareto(struct rng *r, double alpha, double least, double most)
 {
 	double u = uniform(r), ratio = pow(least / most, alpha);
@@ -387,14 +388,14 @@ static double pareto(struct rng *r, double alpha, double least, double most)
 
 enum placing { ONE_NODE, RANDOM_NODE, FEW_NODES };
 
-/* all times in s.  @crowded: offline knows too much to be compared with */
+/* Times are in seconds. With @crowded, offline knows too much to be a fair comparison. */
 struct mix {
 	const char *name;
 	u32 nodes, cpus, jobs;
 	double alpha, least, most;
-	double spread;			/* arrivals, evenly at random over that time; 0: all at once */
+	double spread;			/* jobs arrive uniformly over this time; 0: all at once */
 	enum placing placing;
-	u32 mib;			/* up to */
+	u32 mib;			/* maximum */
 	bool crowded;
 };
 
@@ -420,13 +421,13 @@ static void make_jobs(struct world *w, const struct mix *m)
 	}
 }
 
-/* ms.  @jobs are sorted by arrival */
+/* Return the makespan under perfect sharing, in ms. The jobs are sorted by arrival. */
 static double sharing(const struct world *w, u64 start, u32 cpus)
 {
 	double t = 0, served = 0, *until = calloc(w->njobs, sizeof(*until));
 	u32 come = 0, gone = 0;
 
-	/* a job ends when each of those that are there has been served so much */
+	/* A job ends when the service per running job reaches its until[] value. */
 	while (gone < w->njobs) {
 		double rate, next = INFINITY, arrival = INFINITY, dt;
 		u32 first = 0;
@@ -458,7 +459,7 @@ static double sharing(const struct world *w, u64 start, u32 cpus)
 
 struct outcome {
 	double makespan, offline, sharing, queue;	/* s */
-	double moves;				/* a job */
+	double moves;				/* per job */
 	u32 ping_pong, refused;
 	bool finished;
 };
@@ -562,11 +563,14 @@ static void makespan(void)
 		one_mix(&mixes[i], seed);
 }
 
-/* on three nodes two each within ten seconds, none moved more than twice; then nothing for two minutes */
+/*
+ * Six jobs on three nodes must reach two per node within ten seconds, with at most two migrations
+ * each. Nothing may migrate in the next two minutes.
+ */
 static void six_on_three(void)
 {
 	u64 seed = rng_seed(1);
-	u64 start = 6 * SEC;		/* all have heard of each other */
+	u64 start = 6 * SEC;		/* all nodes have exchanged heartbeats */
 	struct world w;
 	u32 before;
 

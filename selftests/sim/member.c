@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * member.c - core/member with thousands of nodes, beside what the papers say
+ * Simulate membership with thousands of nodes, and compare with the SWIM and Lifeguard papers.
  *
- * The nodes run module/core/member.c.  What the kernel adds is modelled: a hello is a
- * pair of ctm_mb_met() after a round trip or two, if both ends are up, awake and reach
- * each other; it ends with a look into the other's table, whose unknown or dead
- * members are greeted in turn (net/peers.c, net/target.c).
+ * The nodes run module/core/member.c. The kernel's part is modelled. A handshake is a pair of
+ * ctm_mb_met() calls after one or two round trips, if both nodes are up, running and connected. It
+ * ends by fetching the peer's table and starting a handshake with each member that is unknown or
+ * believed dead (net/peers.c, net/seeds.c).
  *
- * The checkers know the truth, which no node does.  A false positive is a node that is up
- * and held for DEAD by one that is up.
+ * The checkers know the true state, which no node does. A false positive is a live node that
+ * another live node considers DEAD.
  */
 #include <math.h>
 #include <stdio.h>
@@ -18,7 +18,7 @@
 #include "sim.h"
 
 #define PERIOD		CTM_MB_SEC
-#define GREET_EVERY	(5 * SIM_MS)	/* hellos of one node, about as fast as the kernel's */
+#define GREET_EVERY	(5 * SIM_MS)	/* handshake interval, similar to the kernel's */
 #define HELLO_TIME	(4 * SIM_MS)
 
 enum { T_TICK, T_HELLO, T_LEARN, T_GREET };
@@ -26,15 +26,15 @@ enum { T_TICK, T_HELLO, T_LEARN, T_GREET };
 struct node {
 	void *mem;
 	struct ctm_mb *mb;
-	u64 wake;			/* by its clock; when the timer that counts expires */
+	u64 wake;			/* expiry of the current timer, by the node's clock */
 	u32 generation;			/* of that timer */
 	u32 incarnations;		/* boots so far */
-	u8 *todo;			/* whom to greet: a flag for each node */
+	u8 *todo;			/* pending handshakes: one flag per node */
 	u32 ntodo, todo_at;
 	bool greeting;
-	u64 crashed_at;			/* the truth */
+	u64 crashed_at;			/* true time of the crash */
 	u64 first_ping, first_suspect, first_dead, last_dead;
-	u32 dead_at;			/* how many hold it for dead, after its crash */
+	u32 dead_at;			/* nodes that declared it dead after the crash */
 	bool slow;
 };
 
@@ -52,7 +52,7 @@ static u32 id_of(u32 node)
 	return node + 1;
 }
 
-/* ---- what the owner of a view does ---- */
+/* ---- the kernel's side of a view ---- */
 
 static bool address(void *owner, u32 id, struct ctm_mb_addr *out)
 {
@@ -106,7 +106,7 @@ static void act_state(struct sim *s, u32 i, const struct ctm_mb_action *a)
 		}
 		return;
 	}
-	/* its own, not what it heard */
+	/* Count only the node's own suspicions, not gossip. */
 	w->false_suspects += a->state == CTM_MB_SUSPECT &&
 		ctm_mb_find(w->node[i].mb, a->id)->from[0] == id_of(i);
 	if (a->state != CTM_MB_DEAD || of->slow)
@@ -160,7 +160,7 @@ static void carry_out(struct sim *s, u32 i, const struct ctm_mb_actions *out)
 				sim_timer(s, i, HELLO_TIME, T_HELLO, a->id - 1);
 			break;
 		case CTM_MB_DO_LEARN:
-			/* all hear it at the same time: not all at once */
+			/* All nodes learn this at once, so spread their handshakes out. */
 			if (w->hellos)
 				sim_timer(s, i, rng_below(&s->rng, ctm_mb_live(w->node[i].mb) * SIM_SEC / 8),
 					  T_LEARN, a->id - 1);
@@ -172,7 +172,7 @@ static void carry_out(struct sim *s, u32 i, const struct ctm_mb_actions *out)
 	schedule(s, i, out->more);
 }
 
-/* ---- hellos ---- */
+/* ---- handshakes ---- */
 
 static void met(struct sim *s, u32 i, u32 whom, bool news)
 {
@@ -195,7 +195,7 @@ static bool hello(struct sim *s, u32 i, u32 whom)
 	return true;
 }
 
-/* whom @from knows and I do not, or hold for dead */
+/* Queue handshakes with the members that @from knows and that @i does not, or considers dead. */
 static void fetch(struct sim *s, u32 i, u32 from)
 {
 	struct world *w = s->owner;
@@ -257,7 +257,7 @@ static void start(struct sim *s, u32 i)
 	n->mb = ctm_mb_init(n->mem, s->nodes, w->cfg, id_of(i), s->node[i].boot, rng_next(&s->rng),
 			    sim_clock(s, i), address, NULL);
 	schedule(s, i, false);
-	/* the cluster is there already: nobody is news */
+	/* Start with an established cluster, so that there is nothing to gossip. */
 	for (k = 0; w->preload && k < s->nodes; k++)
 		if (s->node[k].up && k != i) {
 			struct ctm_mb_actions out = { .n = 0 };
@@ -276,7 +276,7 @@ static void message(struct sim *s, u32 i, u32 from, const void *buf, size_t len)
 
 	out.n = 0;
 	out.more = false;
-	/* keys are of one boot */
+	/* Session keys are valid for one boot only. */
 	if (!p || p->boot != s->node[from].boot)
 		return;
 	if (ctm_mb_datagram(w->node[i].mb, sim_clock(s, i), id_of(from), buf, len, &out))
@@ -353,9 +353,9 @@ static void world_free(struct sim *s)
 	sim_free(s);
 }
 
-/* ---- the truth ---- */
+/* ---- checkers ---- */
 
-/* how many pairs of nodes that are up do not see each other as alive */
+/* Count the pairs of live nodes that do not see each other as alive. */
 static u64 blind(const struct sim *s)
 {
 	const struct world *w = s->owner;
@@ -368,7 +368,7 @@ static u64 blind(const struct sim *s)
 	return n;
 }
 
-/* until all see all, at most until @until.  Return: when, or 0 */
+/* Run until all nodes see each other. Returns that time, or 0 if @until comes first. */
 static u64 until_seen(struct sim *s, u64 until)
 {
 	while (s->now < until) {
@@ -412,7 +412,7 @@ static void crash_some(struct sim *s, struct detection *d, u32 victims)
 		sim_run(s, s->now + rng_below(&s->rng, SIM_SEC / victims + 1));
 		sim_crash(s, first + v);
 	}
-	/* the longest suspicion, and half a minute for the news */
+	/* Allow the longest suspicion timeout, plus 30 seconds for dissemination. */
 	limit = s->now + 30 * SIM_SEC +
 		ctm_mb_suspicion(w->node[(first + victims) % s->nodes].mb, 0);
 	while (s->now < limit && !all_know(w, first, victims, live))
@@ -423,7 +423,7 @@ static void crash_some(struct sim *s, struct detection *d, u32 victims)
 		d->victims++;
 		d->missed += n->dead_at < live;
 		d->rounds += ceil((double)(n->first_ping - n->crashed_at) / PERIOD);
-		/* one that was suspected already when it crashed is no first detection */
+		/* Skip nodes that were already suspected when they crashed. */
 		if (n->first_suspect) {
 			d->suspect += sim_seconds(n->first_suspect - n->crashed_at);
 			d->suspected++;
@@ -471,14 +471,15 @@ static void detect(u32 nodes, u32 loss, u32 runs, u32 victims)
 		  d.bytes / runs, (unsigned long long)seed);
 	CHECK(!d.missed);
 	/*
-	 * SWIM, section 3.1: e / (e - 1) periods to the first ping are expected; 3 sigma of
-	 * that geometric.  With loss, Lifeguard lets those who fail probe less often.
+	 * SWIM, section 3.1: the first ping is expected after e / (e - 1) periods. Allow 3 sigma of
+	 * that geometric distribution. Under loss, Lifeguard makes nodes whose probes fail probe
+	 * less often.
 	 */
 	if (!loss)
 		CHECK(fabs(d.rounds / d.victims - 1.582) < 3 * 0.96 / sqrt(d.victims));
 	CHECK(d.rounds / d.victims < 1.582 + 0.06 * loss + 3 * 0.96 / sqrt(d.victims));
 	CHECK(d.false_dead <= (loss < 20 ? 0 : d.node_minutes / 500));
-	/* bounded for any n: ping, ack, two pushes, and what loss adds */
+	/* Traffic is bounded for any n: a ping, an ack, two pushes, and extra under loss. */
 	CHECK(d.messages / runs < 4.2 + 0.25 * loss);
 }
 
@@ -573,7 +574,7 @@ static void false_positives(void)
 		  (unsigned long long)sum[1], (unsigned long long)healthy[1],
 		  (unsigned long long)sum[2], (unsigned long long)healthy[2]);
 	CHECK(sum[0] > 100);
-	CHECK(sum[1] * 50 < sum[0]);		/* "more than 50 times", its authors say */
+	CHECK(sum[1] * 50 < sum[0]);		/* the paper reports "more than 50 times" */
 	CHECK(sum[2] * 50 < sum[0]);
 }
 
@@ -605,7 +606,7 @@ static void busy_node(void)
 	}
 }
 
-/* clocks that run at different rates, and one that is set back and forth */
+/* Clocks run at different rates, and one alternates between fast and slow. */
 static void jump(struct sim *s, void *arg)
 {
 	sim_drift(s, 5, rng_below(&s->rng, 2) ? 20000 : -20000);
@@ -652,7 +653,7 @@ static void heal_once(u32 nodes, u32 loss, u64 cut, u64 limit)
 		  healed ? sim_seconds(healed - at) : -1.0, (unsigned long long)seed);
 	CHECK(i);
 	CHECK(healed);
-	/* and it stays so */
+	/* The cluster must stay healed. */
 	w.false_dead = 0;
 	sim_run(s, s->now + 60 * SIM_SEC);
 	CHECK(!w.false_dead && !blind(s));
@@ -696,7 +697,7 @@ static void join_one(u32 nodes, u32 loss)
 	ktap_note("%5u %4u %% one joins      %8.1f s  %llu", nodes, loss,
 		  seen ? sim_seconds(seen - at) : -1.0, (unsigned long long)seed);
 	CHECK(seen);
-	/* it is restarted: the new boot supersedes the old one everywhere */
+	/* Reboot the node. The new boot must replace the old one everywhere. */
 	sim_run(s, s->now + 20 * SIM_SEC);
 	sim_boot(s, nodes - 1);
 	at = s->now;
@@ -742,7 +743,7 @@ static void joins(void)
 
 /* ---- loads ---- */
 
-/* how old is what a node knows of others' loads? */
+/* Measure the age of a node's information about the other nodes' loads. */
 static void load_age(u32 nodes)
 {
 	struct world w;
@@ -795,7 +796,7 @@ static void nobody_is_lost_for_good(void)
 	u64 seed = rng_seed(4711);
 	u32 run, i;
 
-	/* crashes, boots, pauses and cuts at random; then peace, in which all find each other */
+	/* After random crashes, reboots, pauses and partitions, all nodes must find each other. */
 	for (run = 0; run < (brief ? 10 : 100); run++) {
 		struct world w;
 		struct sim *s = world_new(&w, 12, seed + run, &ctm_mb_default);
@@ -837,7 +838,7 @@ static void nobody_is_lost_for_good(void)
 		for (i = 0; i < 12; i++) {
 			if (!s->node[i].up)
 				sim_boot(s, i);
-			/* seeds are retried for ever */
+			/* Seed nodes are retried forever. */
 			sim_timer(s, i, SIM_SEC, T_HELLO, 0);
 		}
 		if (!CHECK(until_seen(s, s->now + 120 * SIM_SEC)))
@@ -891,7 +892,10 @@ static void one_row(void)
 
 static const struct ktap_test row[] = { { "member: detection of crashes", one_row } };
 
-/* member [-b]: all, or briefly; member NODES LOSS: one row of the table of detection */
+/*
+ * "member [-b]" runs all tests, briefly with -b. "member NODES LOSS" prints one row of the
+ * detection table.
+ */
 int main(int argc, char **argv)
 {
 	brief = argc > 1 && !strcmp(argv[1], "-b");

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * network.c - does the simulated world do what sim.h says?
- */
+/* Test that the simulator behaves as sim.h describes. */
 #include "../lib/ktap.h"
 #include "sim.h"
 
@@ -11,7 +9,7 @@ struct world {
 	u64 got[NODES], boots[NODES], timers[NODES], broken[NODES];
 	u64 last[NODES][NODES];		/* number of the last message of a stream */
 	u64 disorder, doubled, stale, late_timers;
-	u64 resumed;			/* first thing that node 1 did after its pause */
+	u64 resumed;			/* time of node 1's first event after its pause */
 	bool streams;
 };
 
@@ -106,7 +104,7 @@ static u64 bad_run(u64 seed, u64 *steps)
 	sim_start_all(s);
 	sim_run(s, 20 * SIM_SEC);
 	CHECK(w.disorder && w.doubled);
-	/* 20 % lost, 5 % of the rest doubled */
+	/* 20% are lost, and 5% of the rest are duplicated. */
 	CHECK(total(w.got) > NODES * 2000 * 80 / 100 && total(w.got) < NODES * 2000 * 88 / 100);
 	trace = s->trace;
 	*steps = s->steps;
@@ -163,7 +161,7 @@ static void a_pause(void)
 	sim_start_all(s);
 	sim_run(s, 4 * SIM_SEC);
 	CHECK(w.resumed == 3 * SIM_SEC);
-	CHECK(w.got[1] >= 248 && w.got[1] <= 251);	/* 150 of 200 were too many */
+	CHECK(w.got[1] >= 248 && w.got[1] <= 251);	/* 150 of 200 overflowed the buffer */
 	CHECK(w.timers[1] >= 199 && w.timers[1] <= 201);
 	sim_free(s);
 }
@@ -229,7 +227,7 @@ static void two_halves(void)
 	sim_start_all(s);
 	sim_run(s, 3 * SIM_SEC);
 	CHECK(w.got[1] >= 298);
-	CHECK(w.got[2] >= 98 && w.got[2] <= 101);	/* the link: until the heal */
+	CHECK(w.got[2] >= 98 && w.got[2] <= 101);	/* the link is down until the heal */
 	CHECK(w.got[4] >= 198 && w.got[4] <= 201);	/* between the halves */
 	CHECK(w.got[0] >= 198 && w.got[0] <= 201);
 	sim_free(s);
@@ -246,7 +244,7 @@ static void streams(void)
 	CHECK(sim_run(s, 10 * SIM_SEC));
 	CHECK(!w.disorder && !w.doubled && !total(w.broken));
 	CHECK(total(w.got) > NODES * 800);
-	/* a cut that heals in time breaks nothing */
+	/* A partition that heals in time breaks no stream. */
 	partition(s, NULL);
 	sim_run(s, 15 * SIM_SEC);
 	sim_heal(s);

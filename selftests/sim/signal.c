@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * signal.c - do signals find their process, once, and what does it cost?
+ * Simulate signal delivery: does each signal reach its process exactly once, and at what cost?
  *
- * Runs core/signal.c at every node, as module/signals.c does.
+ * Every node runs core/signal.c, as module/signal/deliver.c does.
  *
- * Rumours: home is dead, so only hearsay reaches the host.  A round is counted as
- * what is worse: the hops of the copy that arrived, or the rounds of time that had
- * begun since the rumour did.  What a kill may take is log2(N)+6 rounds in 99.9 % of
- * runs; and no node may send more than CTM_SIG_FANOUT * CTM_SIG_ROUNDS copies a wave.
+ * Gossip: the home node is dead, so only gossip can reach the host. The number of rounds is the
+ * larger of the delivered copy's hop count and the rounds begun since the gossip started. A kill
+ * must take at most log2(N)+6 rounds in 99.9% of runs. No node may send more than CTM_SIG_FANOUT *
+ * CTM_SIG_ROUNDS copies per wave.
  *
- * Moves: the process wanders from host to host while it is signalled, on a network that
- * loses, doubles and delays; home knows of a move only after a while.  Whatever
- * happens, it is applied once at most, and exactly once if it was confirmed.
+ * Migrations: the process keeps migrating while it is signalled, on a network that loses,
+ * duplicates and delays messages. The home node learns of each migration late. A signal must be
+ * applied at most once, and exactly once if it was confirmed.
  *
- *   signal [-b]      SEED=n repeats; RUNS=n for each row of the table
+ *   signal [-b]      SEED=n repeats a run; RUNS=n sets the runs per row of the table
  */
 #include <math.h>
 #include <stdio.h>
@@ -38,13 +38,13 @@ struct message {
 
 struct node {
 	struct ctm_sig_heard slot[SLOTS];
-	u64 timer;			/* when its ROUND_TIMER comes, 0: none */
-	u32 copies;			/* rumours sent */
+	u64 timer;			/* expiry of its ROUND_TIMER, or 0 */
+	u32 copies;			/* gossip messages sent */
 };
 
 struct world {
 	struct node *node;
-	u32 host;			/* where the process is; NOWHERE: under way */
+	u32 host;			/* current host, or NOWHERE during a migration */
 	u32 home_thinks;
 	bool home_dead;
 	struct ctm_sig_applied applied;
@@ -52,9 +52,9 @@ struct world {
 	struct ctm_sig sig;
 	bool over;			/* confirmed or given up */
 	u64 began, spread_at, arrived_at;
-	u32 times, hops;		/* applied; hops of the first that was */
+	u32 times, hops;		/* times applied; hop count of the first */
 	u64 sent;			/* copies and acknowledgements, all nodes */
-	u32 acks;			/* that came to the origin */
+	u32 acks;			/* received by the origin */
 };
 #define NOWHERE		(~0u)
 
@@ -280,7 +280,7 @@ static void step_out(struct sim *s)
 	sim_timer(s, ORIGIN, w->out.due - now, OUT_TIMER, 0);
 }
 
-/* ---- the process wanders: what was applied to it comes along ---- */
+/* ---- migration, which carries the record of applied signals along ---- */
 
 static void learn(struct sim *s, void *arg)
 {
@@ -369,7 +369,7 @@ static struct sim *begin(struct world *w, u32 nodes, u64 seed)
 	return s;
 }
 
-/* ---- rumours ---- */
+/* ---- gossip ---- */
 
 #define ROUNDS_SEEN	400u
 
@@ -377,9 +377,9 @@ struct row {
 	u32 nodes, runs;
 	u32 histogram[ROUNDS_SEEN];
 	u32 worst, late, unconfirmed;
-	double messages;		/* a node, mean over the runs */
+	double messages;		/* per node, mean over the runs */
 	u32 copies;			/* of the busiest node */
-	u32 acks;			/* to an origin, at most */
+	u32 acks;			/* maximum received by an origin */
 };
 
 static u32 rounds_taken(const struct world *w)
@@ -475,7 +475,7 @@ static void rumours_10000(void)
 	rumours(10000, brief ? 4 : 1000);
 }
 
-/* ---- moves ---- */
+/* ---- migrations ---- */
 
 static void moves(void)
 {

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sim.c - the queue of events, the network, the clocks
+ * The simulator's event queue, network and clocks.
  *
- * Events are taken in the order of their times, and those of one time in the order in
- * which they were made, so that nothing depends on the heap.  What a paused node
- * should do is put off until it runs again and keeps its place in that order.
+ * Events run in time order. Simultaneous events run in creation order, so that no result depends on
+ * the heap's layout. The events of a paused node are deferred until it resumes, and keep their
+ * order.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include "sim.h"
 
-#define RETRY_MIN	(20 * SIM_MS)	/* streams, as TCP does */
+#define RETRY_MIN	(20 * SIM_MS)	/* TCP-like retransmission for streams */
 #define RETRY_MAX	(5 * SIM_SEC)
 
 enum event_type { EV_DGRAM, EV_STREAM, EV_TIMER, EV_CALL, EV_BROKEN };
@@ -19,26 +19,26 @@ struct event {
 	u64 at, order;
 	enum event_type type;
 	u32 node, from;
-	u64 boot, from_boot;		/* that it is meant for, that it came from */
-	u64 arg;			/* timer; stream: first sent at */
-	u32 kind;			/* timer; stream: generation */
+	u64 boot, from_boot;		/* boot IDs of the receiver and the sender */
+	u64 arg;			/* timer: argument; stream: first send time */
+	u32 kind;			/* timer: kind; stream: generation */
 	u32 tries;
 	bool waits;			/* counted in node.waiting */
-	bool arrived;			/* stream: only the order is not right yet */
-	u64 number;			/* stream: place in the order */
+	bool arrived;			/* stream: waiting for earlier messages */
+	u64 number;			/* stream: sequence number */
 	void (*fn)(struct sim *s, void *arg);
 	void *fn_arg;
 	size_t len;
 	u8 buf[];
 };
 
-/* What is known of a pair (from, to); in a hash of open addresses. */
+/* State of a (from, to) pair, kept in an open-addressing hash table. */
 struct pair {
 	u64 key;			/* 0: free */
 	bool down;
-	u32 generation;			/* of the stream: counts its breaks */
-	u64 sent, received;		/* numbers of the stream's messages */
-	u64 last;			/* when the last one is to come */
+	u32 generation;			/* incremented when the stream breaks */
+	u64 sent, received;		/* stream sequence numbers */
+	u64 last;			/* arrival time of the last message */
 };
 
 struct sim_private {
@@ -284,7 +284,7 @@ static void tell_broken(struct sim *s, u32 node, u64 boot, u32 peer)
 	put(s->private, ev);
 }
 
-/* both directions are one connection */
+/* Break both directions, which form one connection. */
 static void stream_break(struct sim *s, const struct event *ev)
 {
 	struct pair *p = pair_get(s->private, ev->from, ev->node);
@@ -309,7 +309,7 @@ static void retry(struct sim *s, struct event *ev)
 	put(s->private, ev);
 }
 
-/* Return: deliver @ev now.  Otherwise it was put off, or is void: *gone. */
+/* Return true to deliver @ev now. Otherwise it was deferred, or it is void and *gone is set. */
 static bool stream_arrives(struct sim *s, struct event *ev, bool *gone)
 {
 	struct pair *p = pair_get(s->private, ev->from, ev->node);
@@ -331,7 +331,7 @@ static bool stream_arrives(struct sim *s, struct event *ev, bool *gone)
 		return false;
 	}
 	ev->arrived = true;
-	if (ev->number != p->received + 1) {	/* one before it is being sent again */
+	if (ev->number != p->received + 1) {	/* an earlier message is being resent */
 		ev->at = s->now + SIM_MS;
 		put(s->private, ev);
 		return false;
@@ -340,7 +340,7 @@ static bool stream_arrives(struct sim *s, struct event *ev, bool *gone)
 	return true;
 }
 
-/* ---- what happens ---- */
+/* ---- running events ---- */
 
 static void note(struct sim *s, const struct event *ev)
 {
@@ -356,7 +356,7 @@ static void note(struct sim *s, const struct event *ev)
 	s->steps++;
 }
 
-/* is the node asleep?  Then @ev waits, or, when it is one too many, is lost */
+/* If the node is paused, defer @ev, or drop it if the node's buffer is full. */
 static bool put_off(struct sim *s, struct event *ev)
 {
 	struct sim_node *n = &s->node[ev->node];
@@ -524,7 +524,7 @@ void sim_heal(struct sim *s)
 		s->private->pairs[i].down = false;
 }
 
-/* ---- the world ---- */
+/* ---- setup and teardown ---- */
 
 struct sim *sim_new(u32 nodes, u64 seed, const struct sim_ops *ops, void *owner)
 {

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# The pure core in user space, with the sanitizers watching. "make run" runs all.
+# Unit tests of module/core/, built in user space with sanitizers. "make run" runs them all.
 
 top := ../..
 include $(top)/tools/quiet.mk
@@ -11,7 +11,7 @@ CFLAGS := -std=gnu11 -O1 -g -Wall -Wextra -Wno-unused-parameter -Wno-missing-fie
 	-fsanitize=address,undefined -fno-sanitize-recover=all
 CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 
-# of the tools' pure parts
+# Tests of the tools' code that needs no cluster.
 tool-tests := words inc imagefile imageblocks chunked
 tests := call image handoff frame replay wire rwire sim policy signal ttl member place
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
@@ -51,7 +51,7 @@ $(out)/imagefile: imagefile.c $(image-file) $(wildcard $(top)/tools/lib/*.h *.h 
 	@mkdir -p $(out)
 	$(call quiet,CC)$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^)
 
-# core/signal.h is not <signal.h>
+# Keep core/ off the include path: core/signal.h would hide <signal.h>.
 image-blocks := $(addprefix $(top)/tools/lib/,imageblocks.c blocks.c)
 $(out)/imageblocks: imageblocks.c $(image-blocks) $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
@@ -61,11 +61,11 @@ $(out)/inc.o: inc.asm $(top)/tools/lib/continuum.inc
 	@mkdir -p $(out)
 	$(call quiet,NASM)nasm -f elf64 -g -F dwarf -I $(top)/tools/lib/ -o $@ $<
 
-# its routines are called with whatever, so without prototypes
+# The test calls the routines with arbitrary arguments, so it declares no prototypes.
 $(out)/inc: inc.c $(out)/inc.o $(top)/uapi/linux/continuum.h ../lib/ktap.h
 	$(call quiet,CC)$(CC) $(CPPFLAGS) -D_GNU_SOURCE $(CFLAGS) -Wno-strict-prototypes -o $@ $(filter %.c %.o,$^)
 
-# wordcount and map on a cluster that is made up; forks are slow with the address sanitizer
+# wordcount and map on a simulated cluster. The address sanitizer makes forks slow.
 comma := ,
 tool := $(top)/tools/wordcount
 fake := fake_cluster.c $(addprefix $(tool)/,chunks.c workers.c options.c frames.c)
@@ -86,7 +86,7 @@ run: all
 clean:
 	rm -rf $(out)
 
-# More than "run" tries, and without the sanitizers: HANDOFFS=n, SEED=n.
+# A longer simulation than "run" does, without sanitizers. Takes HANDOFFS=n and SEED=n.
 sim: $(out)/sim-fast
 	$(out)/sim-fast -n $(or $(HANDOFFS),1000000)
 

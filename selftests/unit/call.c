@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * call.c - the table of calls against the computer's own numbers, and times
- */
+/* Test the table of system calls against the system's own numbers, and the timeout conversions. */
 #include <sys/syscall.h>
 #include "../../module/core/call.h"
 #include "../lib/ktap.h"
@@ -59,7 +57,7 @@ static void milliseconds(void)
 	CHECK(ctm_timeout_ms(INT64_MAX) == INT32_MAX);
 }
 
-/* what is put is what is got, but for parts that have no room: then it is later */
+/* A timeout must survive a round trip. Any part below the format's resolution is rounded up. */
 static void there_and_back(void)
 {
 	static const s64 ns[] = { 0, 1, 999, 1000, 1001, 999999999, 1000000000, 1000000001,

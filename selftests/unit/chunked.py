@@ -1,7 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""chunked.py DIRECTORY [TEST...]: wordcount and map on a cluster that is made up (fake_cluster.c),
-in which workers die, nodes fall silent, blocks get lost and the store is too small. KTAP."""
+"""Test wordcount and map on a simulated cluster (fake_cluster.c), and print KTAP.
+
+    chunked.py DIRECTORY [TEST...]
+
+Workers die, nodes stop responding, blocks get lost, and the store is too small.
+"""
 import os
 import pathlib
 import random
@@ -24,7 +28,7 @@ KEYS = "words bytes chunks workers again waves put fork work total".split()
 
 
 class Said:
-    """What a run has said in frames."""
+    """The frames that a run has emitted."""
 
     def __init__(self, status, raw):
         self.status, self.out, self.messages, self.errors = status, b"", [], b""
@@ -62,7 +66,7 @@ def run(program, path, what, chunk=1000, workers=20, timeout=0, room=2**40, stdi
 
 
 def until_end(child, timer):
-    """Children that hang keep the pipe open: read until the first has ended."""
+    """Read until the first process exits. Hanging children keep the pipe open."""
     raw = b""
     os.set_blocking(child.stdout.fileno(), False)
     while child.poll() is None and time.monotonic() < timer:
@@ -113,7 +117,7 @@ def counted(data, rule=0, **options):
     want = count(data, rule)
     check(said.totals["words"] == want, f"{said.totals['words']} words, not {want}; {said.messages}")
     check(said.totals["bytes"] == len(data), f"{said.totals}")
-    # each chunk once, however often it was tried
+    # Each chunk must count once, however often it was retried.
     check(sum(n[2] for n in said.nodes) == said.totals["chunks"], f"{said.nodes} {said.totals}")
     return said
 
@@ -190,7 +194,7 @@ def test_full():
 
 
 def test_changes():
-    """Appended to, or written over, after it was read and before it was counted."""
+    """The file changes after it was read and before it was counted."""
     for change in ("append", "rewrite", "truncate"):
         path = file(content("text", 50000))
         child = subprocess.Popen([f"{BIN}/fake-wordcount", "1000", "5", "1500", str(2**40), path, "0"],
@@ -224,7 +228,7 @@ def test_map():
 
 
 def test_map_output():
-    """More output than input, none, and none of the input read."""
+    """Commands that write more than they read, write nothing, or read nothing."""
     data = content("text", 20000)
     said = run("map", file(data), "cat; head -c 3000000 /dev/zero", chunk=10000, workers=3)
     check(len(said.out) == len(data) + 3000000 * said.totals["chunks"], f"{len(said.out)}")

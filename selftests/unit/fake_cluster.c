@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * fake_cluster.c - libcontinuum for one computer: children are forked here, blocks are in memory
- * that they share, and what goes wrong is told by the environment
+ * A fake libcontinuum for one machine. Children are forked locally and blocks are kept in shared
+ * memory. Environment variables inject faults:
  *
- *   FAKE_ROOM=BYTES     the store's size                 FAKE_NODES=N   that children are on (3)
- *   FAKE_KILL=N         every Nth child dies at once     FAKE_REFUSE=N  every Nth is not made
- *   FAKE_SILENT=NODE    children made there before the first second is over hang, and are in
- *                       limbo                            FAKE_HANG=N    child N (from 1) hangs
- *   FAKE_LOSE=N         the Nth block put is forgotten once
- *   FAKE_TWICE=1        silent children wake up in the end, and leave their result, too
+ *   FAKE_ROOM=BYTES     size of the store
+ *   FAKE_NODES=N        number of nodes for children (default 3)
+ *   FAKE_KILL=N         every Nth child dies at once
+ *   FAKE_REFUSE=N       every Nth child is not created
+ *   FAKE_SILENT=NODE    children created on NODE in the first second hang and are in limbo
+ *   FAKE_HANG=N         child N (counted from 1) hangs
+ *   FAKE_LOSE=N         the Nth block that is put is lost once
+ *   FAKE_TWICE=1        silent children eventually wake up and also leave their result
  */
 #include <blake2.h>
 #include <errno.h>
@@ -47,7 +49,7 @@ static struct shared {
 	int lock;
 	uint64_t begin;
 	uint32_t block_count, child_count, puts;
-	size_t used, bytes;		/* of the arena, of blocks that are there */
+	size_t used, bytes;		/* bytes used in the arena; bytes in live blocks */
 	struct block blocks[BLOCKS];
 	struct child children[CHILDREN];
 	uint8_t arena[STORE];
@@ -202,7 +204,7 @@ static void hang(bool silent)
 			pause();
 }
 
-/* Return: true in the child */
+/* Returns true in the child. */
 static bool make_child(struct ctm_fork_child *out, uint32_t number)
 {
 	struct child *c = &s->children[number];

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * frame.c - does ctm_ho_frame_check() pass what is right, and refuse all else?
- */
+/* Test that ctm_ho_frame_check() accepts valid frames and rejects all others. */
 #include "../../module/core/handoff.h"
 #include "../lib/ktap.h"
 #include "random.h"
 #include "frames.h"
 
-/* in memory of exactly its size */
+/* Validate a copy of exactly @len bytes, so that the sanitizer catches overreads. */
 static int check(const struct frame *f, u32 len, const char **why)
 {
 	void *copy = malloc(len ? len : 1);
@@ -54,14 +52,14 @@ static void wrong_lengths(void)
 
 	for (i = 0; i < FRAMES; i++) {
 		frame_build(&f, i);
-		for (n = 0; n < f.len; n++)	/* less came than the header says */
+		for (n = 0; n < f.len; n++)	/* shorter than the header says */
 			CHECK(check(&f, n, &why) == -EBADMSG);
 		g = f;
-		g.len = f.len + 1;		/* more came */
+		g.len = f.len + 1;		/* longer than the header says */
 		refused(&g, "a byte too many");
-		if (f.text)			/* any length is right */
+		if (f.text)			/* any length is valid */
 			continue;
-		for (n = 0; n < 64; n++) {	/* the header agrees, the type does not */
+		for (n = 0; n < 64; n++) {	/* matches the header, but not the type */
 			if (n == f.len - sizeof(struct ctm_ho_frame))
 				continue;
 			g = f;
@@ -95,7 +93,7 @@ static void headers(void)
 	}
 }
 
-/* A field of the payload takes a value that cannot be. */
+/* Set a payload field to an invalid value. */
 #define SET(which, type, expr, val) do {				\
 	struct frame f_;						\
 	frame_build(&f_, which);					\
@@ -129,7 +127,7 @@ static void payloads(void)
 	AC(pad, 1);
 	AC(bits[1], 8);			/* beyond the last identity */
 	AC(mono_rx, 1ull << 62);
-	AC(mono_tx, 0);			/* before it came */
+	AC(mono_tx, 0);			/* sent before it was received */
 	AC(boot_tx, 1ull << 63);
 #define TX(expr, val) SET(FRAME_REFUSE, struct ctm_ho_text, expr, val); \
 		      SET(FRAME_ABORT, struct ctm_ho_text, expr, val)
@@ -168,7 +166,7 @@ static void payloads(void)
 	SET(FRAME_QUERY, struct ctm_ho_query, from_source, 2);
 	SET(FRAME_QUERY, struct ctm_ho_query, outcome, CTM_HO_OUTCOME_MAX);
 #define AN(expr, val) SET(FRAME_ANSWER_COMMITTED, struct ctm_ho_answer, expr, val)
-	AN(outcome, CTM_HO_ABORTED);	/* with a commit behind it */
+	AN(outcome, CTM_HO_ABORTED);	/* but a commit follows */
 	AN(outcome, CTM_HO_OUTCOME_MAX);
 	AN(commit_len, 0);
 	AN(commit_len, 1);
@@ -182,13 +180,13 @@ static void payloads(void)
 	CH(count, 0xffffffff);
 	CH(pad, 1);
 	CH(child[0].gpid, 0);
-	CH(child[1].gpid, CTM_GPID(4, 19));	/* another home than its parent's */
+	CH(child[1].gpid, CTM_GPID(4, 19));	/* home differs from the parent's */
 	CH(child[1].gpid, CTM_GPID(3, 0));
 	CH(child[1].index, CTM_FORK_MAX);
 	CH(child[0].pad, 1);
 }
 
-/* Whatever is thrown at it, it must answer, and touch nothing outside. */
+/* The validator must return for any input and must stay within the buffer. */
 static void random_damage(void)
 {
 	u64 seed = rng_seed(11);

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/*
- * frames.h - one right frame of each type
- */
+/* One valid handoff frame of each type. */
 #ifndef CTM_TEST_FRAMES_H
 #define CTM_TEST_FRAMES_H
 

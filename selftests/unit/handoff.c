@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * handoff.c - every state of the handoff's machines against every event
+ * Test every state of the handoff state machines against every event.
  *
- * The two tables below say what is wanted, cell by cell, independently of the
- * tables in core/handoff.c.  What they do not name must change nothing.
+ * The two tables below specify each transition independently of the tables in core/handoff.c. A
+ * combination that they do not list must change nothing.
  */
 #include "../../module/core/handoff.h"
 #include "../lib/ktap.h"
@@ -13,7 +13,7 @@ static const struct ctm_ho_id the_id = {
 };
 #define NOW (1000 * CTM_HO_SEC)
 
-/* what distinguishes several cells of one state and event */
+/* Conditions that distinguish transitions with the same state and event. */
 enum with { PLAIN, DYING, NOT_OK, OTHER_BOOT, OPERATED };
 
 struct cell {
@@ -29,7 +29,7 @@ struct cell {
 #define E(e) CTM_HO_EV_##e
 #define A(a) CTM_HO_##a
 
-/* the actions of an abort, by what was taken before */
+/* The actions of an abort, depending on how far the handoff got. */
 #define UNDO_CONSENT	A(GIVE_BACK), A(REPORT_FAILED)
 #define UNDO_FROZEN	A(THAW), A(GIVE_BACK), A(REPORT_FAILED)
 #define DONE		A(DESTROY_COPY), A(SEND_RELEASED), A(REPORT_DONE)
@@ -40,7 +40,7 @@ struct cell {
 	{ state, E(CANCEL), PLAIN, 0, S(ABORTED), { __VA_ARGS__ } },	\
 	{ state, E(TIMER), PLAIN, 0, S(ABORTED), { __VA_ARGS__ } }
 
-/* once there is a destination */
+/* Aborts after a destination has received the offer. */
 #define GIVES_UP_OFFERED(state, ...)							\
 	GIVES_UP(state, A(SEND_ABORT), __VA_ARGS__),					\
 	{ state, E(CONN_LOST), PLAIN, 0, S(ABORTED), { A(SEND_ABORT), __VA_ARGS__ } },	\
@@ -368,7 +368,7 @@ static void dest_other_cells(void)
 			}
 }
 
-/* A message with another id changes nothing, whatever differs. */
+/* A message whose ID differs in any field must change nothing. */
 static void stale_messages(void)
 {
 	struct ctm_ho_id other[5];
@@ -428,7 +428,7 @@ static void early_timers(void)
 	}
 }
 
-/* Queries come at growing intervals; a destination without answers is in limbo. */
+/* The destination sends queries at growing intervals, and enters limbo if none is answered. */
 static void silence(void)
 {
 	struct ctm_ho_dest d = dest_in(D(PREPARED), false);
@@ -556,7 +556,7 @@ static void outcomes_full(void)
 		ctm_ho_outcome_set(&t, &id, false, CTM_HO_STARTED);
 	}
 	CHECK(ctm_ho_outcome_reserve(&t, &more, false) == -ENOSPC);
-	/* the source says RELEASED: that one may go, but is known until then */
+	/* After RELEASED the slot may be reused, but the outcome is known until then. */
 	CHECK(ctm_ho_outcome_query(&t, &id, false, CTM_HO_RELEASED) == CTM_HO_STARTED);
 	CHECK(ctm_ho_outcome_query(&t, &id, false, CTM_HO_COMMITTED) == CTM_HO_STARTED);
 	CHECK(ctm_ho_outcome_reserve(&t, &more, false) == 0);
@@ -585,9 +585,9 @@ static void outcomes_of_both_roles(void)
 
 static void clock_offsets(void)
 {
-	/* clock A is 1000 ahead of B, 10 under way each */
+	/* Clock A is 1000 ahead of clock B, and each message takes 10. */
 	CHECK(ctm_ho_clock_offset(5000, 4010, 4020, 5030) == 1000);
-	/* the error is at most half the time under way */
+	/* The error is at most half the round-trip time. */
 	CHECK(ctm_ho_clock_offset(5000, 4020, 4020, 5020) == 990);
 	CHECK(ctm_ho_clock_offset(100, 5100, 5100, 100) == -5000);
 	CHECK(ctm_ho_clock_offset((1ull << 62) - 1, 0, 0, (1ull << 62) - 1) == (1ll << 62) - 1);

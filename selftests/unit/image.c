@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * image.c - does ctm_image_check() pass what is right, and refuse all else?
+ * Test that ctm_image_check() accepts valid images and rejects all others.
  *
- * Each case takes a right image and makes one thing wrong.
+ * Each case takes a valid image and corrupts one thing.
  */
 #include "../lib/ktap.h"
 #include "random.h"
@@ -22,7 +22,7 @@ static void fresh_tree(void)
 	s = good;
 }
 
-/* @sm must be refused; shows what was refused, or that nothing was */
+/* Check that @sm is rejected. @what names the case in the diagnostics. */
 static void refused(const struct sample *sm, const char *what)
 {
 	const char *why = "(nothing)";
@@ -49,7 +49,7 @@ static void right_image(void)
 	passes(&s, "the sample of a tree");
 }
 
-/* A field of a record takes a value that cannot be. */
+/* Set a field of a record to an invalid value. */
 #define SET(type, rec, skip, expr, val) do {						\
 	type *p_;									\
 	s = good;									\
@@ -73,11 +73,11 @@ static void head(void)
 	H(magic, 0);
 	H(version, 1);
 	H(flags, 16);
-	H(flags, CTM_ADOPT_TTY);	/* and System V has objects */
+	H(flags, CTM_ADOPT_TTY);	/* but the image has System V objects */
 	H(gpid, 0);
 	H(leader, 0);
 	H(leader, 1);
-	H(leader, 3);		/* the first thread is another */
+	H(leader, 3);		/* differs from the first thread */
 	H(leader, 5 << 20);
 	H(threads, 0);
 	H(threads, 1);
@@ -96,7 +96,7 @@ static void head(void)
 	H(hole, -4096ull);
 	H(hole_len, CTM_HOLE_BYTES);
 	H(hole_len, 0);
-	H(hole_len, CTM_HOLE_BYTES + CTM_HOLE_PER_THREAD);	/* one thread has no place */
+	H(hole_len, CTM_HOLE_BYTES + CTM_HOLE_PER_THREAD);	/* one thread short */
 	H(hole_len, CTM_HOLE_BYTES + (CTM_THREADS_MAX + 1ull) * CTM_HOLE_PER_THREAD);
 	H(hole_len, -4096ull);
 	H(xfeatures, 1);
@@ -144,7 +144,7 @@ static void process(void)
 	T(stopped, 9);
 	T(stopped, 23);
 	T(pgid, -1);
-	T(stop_told, 1);		/* and is not stopped */
+	T(stop_told, 1);		/* but it is not stopped */
 	SET(struct ctm_rec_rlimits, CTM_REC_RLIMITS, 0, lim[15].cur, 1);
 #define M(expr, val) SET(struct ctm_rec_mm, CTM_REC_MM, 0, expr, val)
 	M(nauxv, 5);
@@ -157,7 +157,7 @@ static void process(void)
 	M(env_end, -1ull);
 	M(start_stack, 0x7ffffffff000ull);
 	M(thp_disable, 4);
-	M(barriers, 1);			/* not one that registers */
+	M(barriers, 1);			/* not a registration command */
 	M(modes, 1 << 13);
 	M(pkeys, 1);
 	M(pkeys, 0x10000);
@@ -170,7 +170,7 @@ static void process(void)
 	M(vdso_len, 1 << 30);
 	M(vdso_len, -4096ull);
 	M(vvar, 0x7ffff7fc2000ull);	/* overlaps the vDSO */
-	M(vdso, 0x7ffff0000000ull);	/* overlaps an area */
+	M(vdso, 0x7ffff0000000ull);	/* overlaps a VMA */
 	SET(struct ctm_rec_sighand, CTM_REC_SIGHAND, 0, act[8].handler, 1);
 	SET(struct ctm_rec_sighand, CTM_REC_SIGHAND, 0, act[18].handler, 0x400000);
 	SET(struct ctm_rec_sighand, CTM_REC_SIGHAND, 0, act[3].handler, -1ull);
@@ -188,7 +188,7 @@ static void files(void)
 	F(1, id, 1);
 	F(1, id, 3);
 	F(10, u[4], 4);
-	F(8, u[4], 21);		/* no whole huge page */
+	F(8, u[4], 21);		/* not a whole huge page */
 	F(10, u[2], 1ull << 32);
 	F(11, id, 0xffffffff);
 	F(0, kind, 0);
@@ -209,7 +209,7 @@ static void files(void)
 	F(0, u[0], 2);
 	F(0, kind, CTM_FILE_HOME);	/* with a path */
 	F(1, handle, 0);
-	F(1, mode, 0100644);		/* at home: a format, no more */
+	F(1, mode, 0100644);		/* a file on the home node has only a file type */
 	F(2, peer, 0);
 	F(2, size, (1ull << 30) + 1);
 	F(4, u[0], -1ull);
@@ -227,7 +227,7 @@ static void files(void)
 	F(10, size, 2);
 	F(10, path[0], 't');
 	F(10, path[2], 0);
-	F(10, kind, CTM_FILE_SOCKET);	/* a stream, and connected */
+	F(10, kind, CTM_FILE_SOCKET);	/* a connected stream */
 	OK(struct ctm_rec_file, CTM_REC_FILE, 10, path[0], 0);
 	F(10, u[1], 1ull << 31);
 	F(12, size, 0);
@@ -259,7 +259,7 @@ static void files(void)
 	SE(value[2], 32768);
 	OK(struct ctm_rec_semaphores, CTM_REC_SEMAPHORES, 0, key, -1);
 	F(13, peer, 0);
-	F(14, peer, 2);			/* of no such terminal */
+	F(14, peer, 2);			/* no such terminal */
 	F(15, path[0], 'x');
 	F(15, u[0], 1);
 	F(15, u[1], 3);
@@ -268,7 +268,7 @@ static void files(void)
 #define PTY(expr, val) SET(struct ctm_rec_pty, CTM_REC_PTY, 0, expr, val)
 	PTY(index, CTM_PTYS_MAX);
 	PTY(flags, CTM_PTY_HELD << 1);
-	PTY(flags, CTM_PTY_FRESH);	/* and has something in it */
+	PTY(flags, CTM_PTY_FRESH);	/* but it holds data */
 	PTY(session, CTM_TID_MAX + 1);
 	PTY(mode, 01000);
 	PTY(cooked, 3);
@@ -278,13 +278,13 @@ static void files(void)
 	PTY(pad, 1);
 	PTY(tty.in_len, 1);
 	PTY(tty.in_len, -3);
-	PTY(tty.fg_pgrp, 2);		/* of nobody's session */
+	PTY(tty.fg_pgrp, 2);		/* the terminal has no session */
 	PTY(tty.pad, 1);
 	OK(struct ctm_rec_pty, CTM_REC_PTY, 0, session, 43);
 	OK(struct ctm_rec_pty, CTM_REC_PTY, 0, flags, CTM_PTY_PACKET | CTM_PTY_LOCKED);
 #define FD(expr, val) SET(struct ctm_rec_filedata, CTM_REC_FILEDATA, 0, expr, val)
 	FD(id, 0);
-	FD(id, 5);			/* comes later */
+	FD(id, 5);			/* defined later */
 	FD(len, 0);
 	FD(len, 99);
 	FD(len, 101);
@@ -335,21 +335,21 @@ static void memory(void)
 	V(0, off, 1ull << 63);
 	V(0, pkey, 16);
 	V(1, huge, 12);
-	V(1, huge, 21);			/* not at the beginning of one */
+	V(1, huge, 21);			/* not aligned to a huge page */
 	V(1, huge, 64);
 	OK(struct ctm_rec_vma, CTM_REC_VMA, 3, flags, CTM_VMA_GROWSDOWN);
 #define P(expr, val) SET(struct ctm_rec_pages, CTM_REC_PAGES, 0, expr, val)
 	P(vaddr, 0x401001);
 	P(vaddr, 0);
 	P(vaddr, 0x7ffffffff000ull);
-	P(vaddr, 0x7ffffff00000ull);	/* its end is outside */
+	P(vaddr, 0x7ffffff00000ull);	/* ends outside user space */
 	P(vaddr, -4096ull);
 	P(vaddr, 0x100000000000ull - 4096);
 	P(vaddr, 0x100000000000ull + CTM_HOLE_BYTES);
 	P(vaddr, 0x7ffff7fc0000ull);
 	P(count, 0);
 	P(count, CTM_PAGES_MAX + 1);
-	P(count, 511);			/* the end counts 513 */
+	P(count, 511);			/* END counts 513 pages */
 	P(from, CTM_TID_MAX + 1);
 	SET(struct ctm_rec_end, CTM_REC_END, 0, records, 1);
 	SET(struct ctm_rec_end, CTM_REC_END, 0, pages, 1);
@@ -366,7 +366,7 @@ static void threads(void)
 	TH1(tid, 1);
 	TH1(tid, 5 << 20);
 	TH(wait.regs.cs, 0x23);		/* 32 bits */
-	TH(wait.regs.cs, 0x10);		/* the kernel's */
+	TH(wait.regs.cs, 0x10);		/* the kernel's code segment */
 	TH(wait.regs.ss, 0x18);
 	TH(wait.regs.ds, 0x18);
 	TH(wait.regs.fs, 0x3);
@@ -381,7 +381,7 @@ static void threads(void)
 	TH(wait.regs.gs_base, 0xffff888000000000ull);
 	TH(wait.regs.orig_ax, 1);	/* in a call, but no restart code */
 	TH(wait.regs.orig_ax, -2);
-	TH(wait.restart, 1);		/* in no call */
+	TH(wait.restart, 1);		/* not in a call */
 	TH(wait.restart, 5);
 	TH(wait.flags, 1);
 	TH(wait.flags, 2);
@@ -423,14 +423,14 @@ static void threads(void)
 	X(data[575], 1);
 	OK(struct ctm_rec_xstate, CTM_REC_XSTATE, 0, data[512], 7);
 #define US(skip, expr, val) SET(struct ctm_usage, CTM_REC_USAGE, skip, expr, val)
-	US(0, who, 2);			/* the main thread, which has not come */
-	US(1, who, CTM_USAGE_GONE);	/* a second time */
+	US(0, who, 2);			/* the main thread, before its record */
+	US(1, who, CTM_USAGE_GONE);	/* duplicate */
 	US(2, who, 40);
 	US(2, who, CTM_USAGE_CHILDREN);
 	US(3, who, 2);
 	US(3, pad, 1);
 	US(0, runtime, CTM_USAGE_MAX);
-	US(0, runtime, CTM_USAGE_MAX - 4000000);	/* with the others */
+	US(0, runtime, CTM_USAGE_MAX - 4000000);	/* the sum is too large */
 	US(1, maxrss_kib, -1ull);
 	US(3, told_system, CTM_USAGE_MAX);
 	OK(struct ctm_usage, CTM_REC_USAGE, 2, system, CTM_USAGE_MAX / 2);
@@ -438,7 +438,7 @@ static void threads(void)
 	PT(0, id, -1);
 	PT(1, id, 0);
 	PT(0, clock, 16);
-	PT(0, clock, -6);		/* of the process, by its number */
+	PT(0, clock, -6);		/* a process CPU clock by PID */
 	OK(struct ctm_rec_posix_timer, CTM_REC_POSIX_TIMER, 0, clock, -48 | 6);	/* of thread 5 */
 	PT(0, notify, 2);
 	PT(0, signo, 0);
@@ -448,7 +448,7 @@ static void threads(void)
 	PT(0, overrun, -1);
 	PT(0, interval, 1ull << 62);
 	OK(struct ctm_rec_posix_timer, CTM_REC_POSIX_TIMER, 1, id, 0x7fffffff);
-	SET(struct ctm_rec_file, CTM_REC_FILE, 8, peer, 10);	/* a memfd, opened before it was made */
+	SET(struct ctm_rec_file, CTM_REC_FILE, 8, peer, 10);	/* reopens a later memfd */
 	OK(struct ctm_rec_file, CTM_REC_FILE, 8, peer, 9);
 	SET(struct ctm_rec_pending, CTM_REC_PENDING, 0, signo, 0);
 	SET(struct ctm_rec_pending, CTM_REC_PENDING, 0, signo, 65);
@@ -488,7 +488,7 @@ static void filters(void)
 	OK(struct ctm_rec_confined, CTM_REC_CONFINED, 0, filter, 0);
 }
 
-/* An image without its i-th record, or with it twice, is right only where that may be. */
+/* Only some types of record may be missing from a valid image, or appear twice. */
 static bool may_miss(u16 type)
 {
 	return type == CTM_REC_FD || type == CTM_REC_EPOLL || type == CTM_REC_TTY ||
@@ -506,7 +506,7 @@ static bool may_repeat(u16 type)
 	       type == CTM_REC_WATCH || type == CTM_REC_LOCK || type == CTM_REC_PAGES;
 }
 
-/* @order: indices of good's records */
+/* @order holds indices of the records of the valid image. */
 static void assemble(const unsigned int *order, unsigned int n)
 {
 	struct ctm_rec_end *e;
@@ -586,7 +586,9 @@ static void repeated_records(void)
 	each_repeated();
 }
 
-/* Two records of different types change places: never right, content and what has no id aside. */
+/*
+ * Swapping two records of different types is invalid, except for content and records without an ID.
+ */
 static void each_swapped(void)
 {
 	unsigned int order[SAMPLE_RECORDS], i, j;
@@ -629,7 +631,7 @@ static void each_length(void)
 		before = st;
 		len = sample_record(&good, i)->len;
 		for (delta = 1; delta <= 16; delta++) {
-			/* header and buffer agree: the type's own length is wrong */
+			/* The header matches the buffer, but the length is wrong for the type. */
 			s = good;
 			sample_record(&s, i)->len = len + delta;
 			CHECK(ctm_image_check(&st, sample_record(&s, i), len + delta + 8, &why) ==
@@ -639,14 +641,14 @@ static void each_length(void)
 				CHECK(ctm_image_check(&st, sample_record(&s, i), len - delta + 8,
 						      &why) == -EBADMSG);
 			}
-			/* header and buffer differ */
+			/* The header does not match the buffer. */
 			sample_record(&s, i)->len = len;
 			CHECK(ctm_image_check(&st, sample_record(&s, i), len + delta + 8, &why) ==
 			      -EBADMSG);
 			CHECK(ctm_image_check(&st, sample_record(&s, i), len + 8 - delta, &why) ==
 			      -EBADMSG);
 		}
-		/* what was refused left no trace */
+		/* A rejected record must not change the state. */
 		CHECK(!memcmp(&st, &before, sizeof(st)));
 	}
 }
@@ -681,7 +683,7 @@ static void cut_anywhere(void)
 	each_cut();
 }
 
-/* of a reader that has seen what is before @end in s */
+/* Compute the validator's state after the records of s that precede @end. */
 static void state_before(struct ctm_image_state *st, const struct ctm_rec *end)
 {
 	const char *why = "";
@@ -719,7 +721,7 @@ static void too_many_origins(void)
 
 /* ---- trees ---- */
 
-/* @n fields of entries of the TREE become others: refused, or not */
+/* Changes to fields of TREE entries. */
 struct entry_change { unsigned int entry, at, value, size; };
 
 static void change_entries(const struct entry_change *c, unsigned int n)
@@ -751,7 +753,7 @@ static void tree_entries(void)
 	WRONG(CHILD, pid, 1);
 	WRONG(CHILD, pid, CTM_TID_MAX + 1);
 	WRONG(CHILD, pid, 2);
-	WRONG(ZOMBIE, pid, 41);			/* twice */
+	WRONG(ZOMBIE, pid, 41);			/* duplicate PID */
 	WRONG(ZOMBIE, pid, 43);
 	WRONG(ZOMBIE, pid, 45);
 	WRONG(GHOST, pid, 45);
@@ -760,11 +762,11 @@ static void tree_entries(void)
 	WRONG(LEADER, ppid, 2);
 	WRONG(LEADER, ppid, 0);
 	WRONG(CHILD, ppid, 0);
-	WRONG(CHILD, ppid, 7);			/* of nobody */
+	WRONG(CHILD, ppid, 7);			/* no such parent */
 	WRONG(CHILD, ppid, 41);			/* its own parent */
-	WRONG(CHILD, ppid, 43);			/* a cycle: of its child */
-	WRONG(CHILD, ppid, 45);			/* of one that comes later */
-	WRONG(GHOST, ppid, 42);			/* of a zombie */
+	WRONG(CHILD, ppid, 43);			/* a cycle through its child */
+	WRONG(CHILD, ppid, 45);			/* the parent comes later */
+	WRONG(GHOST, ppid, 42);			/* the parent is a zombie */
 	RIGHT(GHOST, ppid, 45);
 	ENTRIES(refused, "the zombie's child", AT(ORPHAN, ppid, 42));
 	ENTRIES(refused, "the ghost's child", AT(GHOST, ppid, 46));
@@ -776,16 +778,16 @@ static void tree_entries(void)
 	WRONG(GRANDCHILD, sid, 2);
 	WRONG(GRANDCHILD, sid, 41);
 	WRONG(ORPHAN, sid, 43);
-	WRONG(GHOST, sid, 46);			/* the orphan would be in a group of another session */
+	WRONG(GHOST, sid, 46);			/* puts the orphan's group in another session */
 	ENTRIES(passes, "the grandchild has no session of its own", AT(GRANDCHILD, sid, 1));
 	ENTRIES(passes, "nor a group", AT(GRANDCHILD, sid, 1), AT(GRANDCHILD, pgid, 2));
 	WRONG(CHILD, pgid, 0);
 	WRONG(CHILD, pgid, 7);			/* there is no such entry */
-	WRONG(CHILD, pgid, 42);			/* it leads none */
-	WRONG(CHILD, pgid, 43);			/* of another session */
+	WRONG(CHILD, pgid, 42);			/* not a group leader */
+	WRONG(CHILD, pgid, 43);			/* a group of another session */
 	WRONG(GRANDCHILD, pgid, 1);
 	WRONG(GRANDCHILD, pgid, 2);
-	WRONG(LEADER, pgid, 46);		/* and others are in its group */
+	WRONG(LEADER, pgid, 46);		/* but its group has other members */
 	WRONG(GHOST, pgid, 2);
 	RIGHT(CHILD, pgid, 1);
 	RIGHT(CHILD, pgid, 41);
@@ -795,7 +797,7 @@ static void tree_entries(void)
 	ENTRIES(refused, "a ghost in a group", AT(GHOST, pgid, 2), AT(ORPHAN, pgid, 2));
 }
 
-/* the zombie leads a session, in which the orphan is its child until it ends */
+/* The zombie leads a session. The orphan was its child in that session. */
 #define DAEMON	AT(ZOMBIE, sid, 42), AT(ZOMBIE, pgid, 42), AT(ORPHAN, sid, 42), AT(ORPHAN, pgid, 42), \
 		AT(ORPHAN, via, SAMPLE_ZOMBIE)
 
@@ -808,9 +810,9 @@ static void tree_sessions(void)
 	ENTRIES(refused, "but shares nothing with", DAEMON, AT(ORPHAN, ppid, 2), AT(ORPHAN, shares, CTM_SHARES_FS));
 	ENTRIES(refused, "made by nobody of its session", DAEMON, AT(ORPHAN, via, 0));
 	ENTRIES(refused, "made by one of another", DAEMON, AT(ORPHAN, sid, 1), AT(ORPHAN, pgid, 1));
-	WRONG(ORPHAN, via, SAMPLE_CHILD);	/* who does not end */
+	WRONG(ORPHAN, via, SAMPLE_CHILD);	/* does not exit */
 	WRONG(ORPHAN, via, SAMPLE_ORPHAN);
-	WRONG(ORPHAN, via, SAMPLE_GHOST);	/* who comes later */
+	WRONG(ORPHAN, via, SAMPLE_GHOST);	/* comes later */
 	WRONG(ORPHAN, via, 0xffff);
 	WRONG(GHOST, via, SAMPLE_ZOMBIE);
 	ENTRIES(passes, "a child from before its parent's setsid", AT(ORPHAN, ppid, 43));
@@ -828,7 +830,7 @@ static void tree_values(void)
 	WRONG(ZOMBIE, kind, CTM_TGROUP_GHOST);	/* with a status */
 	WRONG(GHOST, kind, CTM_TGROUP_LIVE);
 	RIGHT(GHOST, kind, CTM_TGROUP_ZOMBIE);
-	WRONG(CHILD, status, 1 << 8);		/* it lives */
+	WRONG(CHILD, status, 1 << 8);		/* it is alive */
 	WRONG(GHOST, status, 9);
 	WRONG(ZOMBIE, status, 1 << 16);
 	WRONG(ZOMBIE, status, 0x309);		/* a code and a signal */
@@ -837,7 +839,7 @@ static void tree_values(void)
 	WRONG(ZOMBIE, status, 0x7f);		/* stopped */
 	WRONG(ZOMBIE, status, 0x137f);
 	WRONG(ZOMBIE, status, 65);
-	WRONG(ZOMBIE, status, 17);		/* signals of which nobody ends */
+	WRONG(ZOMBIE, status, 17);		/* signals that do not terminate */
 	WRONG(ZOMBIE, status, 18);
 	WRONG(ZOMBIE, status, 19);
 	WRONG(ZOMBIE, status, 22);
@@ -864,7 +866,7 @@ static void tree_values(void)
 	WRONG(LEADER, nthreads, 1);
 	WRONG(LEADER, nthreads, 3);
 	WRONG(CHILD, nthreads, 0);
-	WRONG(CHILD, nthreads, 2);		/* and all together? */
+	WRONG(CHILD, nthreads, 2);		/* does not match the total */
 	WRONG(ZOMBIE, nthreads, 1);
 	WRONG(GHOST, nthreads, 1);
 	ENTRIES(refused, "threads, though the sum is right", AT(ZOMBIE, nthreads, 1),
@@ -880,11 +882,11 @@ static void tree_values(void)
 	TR(members, 1);
 	TR(members, SAMPLE_MEMBERS - 1);
 	TR(members, SAMPLE_MEMBERS + 1);
-	TR(members, 0x08000000 + SAMPLE_MEMBERS);	/* the length is right in 32 bits */
+	TR(members, 0x08000000 + SAMPLE_MEMBERS);	/* the length wraps in 32 bits */
 	TR(members, 0xffffffff);
 }
 
-/* a child behind its parent, which comes later */
+/* Reorder the entries. A child must not precede its parent. */
 static void tree_order(void)
 {
 	struct ctm_rec_tree *t;
@@ -901,12 +903,12 @@ static void tree_order(void)
 			t->member[k] = e;
 			if (!i || (i == SAMPLE_CHILD && k > SAMPLE_ZOMBIE))
 				refused(&s, "entries in another order");
-			else	/* of members, it keeps only how many threads they have together */
+			else	/* only the members' total thread count is kept */
 				passes(&s, "entries in another order");
 		}
 }
 
-/* the head, and a TREE of @n entries, of which @live live and have @threads together */
+/* Validate a head and a TREE of @n entries, of which @live are alive with @threads in total. */
 static int verdict_on(u32 n, u32 live, u32 threads, struct ctm_image_state *st, const char **why)
 {
 	struct ctm_rec *r;
@@ -945,10 +947,10 @@ static void tree_sizes(void)
 	CHECK(verdict_on(CTM_TGROUPS_MAX + 1, 3, 5, &st, &why) == -EBADMSG);
 	CHECK(!verdict_on(3, 2, CTM_THREADS_MAX, &st, &why) && st.threads_left == CTM_THREADS_MAX - 2);
 	CHECK(verdict_on(3, 2, CTM_THREADS_MAX + 1, &st, &why) == -EBADMSG);
-	CHECK(!st.members && !st.threads_left);	/* what was refused leaves no trace */
+	CHECK(!st.members && !st.threads_left);	/* a rejection changes no state */
 }
 
-/* the index of the @skip-th record of a type behind the @nr-th NEXT */
+/* Return the index of the @skip-th record of a type after the @nr-th NEXT. */
 static unsigned int in_member(unsigned int nr, u16 type, unsigned int skip)
 {
 	unsigned int i;
@@ -968,7 +970,10 @@ static unsigned int in_member(unsigned int nr, u16 type, unsigned int skip)
 	return 0;
 }
 
-/* s: good, with its record @what once more before that of index @before; @keep: also where it was */
+/*
+ * Build s from the valid image, with record @what inserted before record @before. With @keep, the
+ * record also stays in its old place.
+ */
 static void put_before(unsigned int what, unsigned int before, bool keep)
 {
 	unsigned int order[SAMPLE_RECORDS], i, n = 0;
@@ -982,7 +987,7 @@ static void put_before(unsigned int what, unsigned int before, bool keep)
 	assemble(order, n);
 }
 
-/* s: good without [from, to), or with it twice */
+/* Build s from the valid image, with the records [from, to) left out or duplicated. */
 static void leave_out(unsigned int from, unsigned int to)
 {
 	unsigned int order[SAMPLE_RECORDS], i, n = 0;
@@ -1004,7 +1009,7 @@ static void put_twice(unsigned int from, unsigned int to)
 	assemble(order, n);
 }
 
-#define LIVE_MEMBERS	3	/* beside the leader */
+#define LIVE_MEMBERS	3	/* not counting the leader */
 
 static void tree_members(void)
 {
@@ -1079,7 +1084,7 @@ static void tree_places(void)
 	refused(&s, "descriptors, and no files at all");
 }
 
-/* what is one process's begins anew, the rest is as it was */
+/* Per-process memory state is reset for each member. The rest of the state carries over. */
 static void tree_memory(void)
 {
 	fresh_tree();
@@ -1099,7 +1104,7 @@ static void tree_memory(void)
 	SET(struct ctm_rec_fd, CTM_REC_FD, 14, id, 17);
 	SET(struct ctm_rec_posix_timer, CTM_REC_POSIX_TIMER, 3, id, 0);
 	OK(struct ctm_rec_posix_timer, CTM_REC_POSIX_TIMER, 1, id, 0x7fffffff);
-	/* the leader's vDSO is nothing to the others, whose own is elsewhere */
+	/* Each member has its own vDSO, and may map something where the leader's is. */
 	s = good;
 	((struct ctm_rec_mm *)(sample_find(&s, CTM_REC_MM, 1) + 1))->vdso = 0x7ffff7000000ull;
 	((struct ctm_rec_vma *)(sample_find(&s, CTM_REC_VMA, 5) + 1))->start = 0x7ffff7fc5000ull;
@@ -1110,7 +1115,7 @@ static void tree_memory(void)
 	refused(&s, "an area where its own is");
 }
 
-/* NEXT, when all before it has come */
+/* Validate a NEXT record after all the records that precede it. */
 static bool next_passes(unsigned int nr, u32 pid, u32 nthreads)
 {
 	const struct ctm_rec *at = sample_find(&s, CTM_REC_NEXT, nr);
@@ -1137,26 +1142,26 @@ static void tree_next(void)
 	CHECK(next_passes(0, 41, 1));
 	CHECK(next_passes(0, 41, 2));
 	CHECK(!next_passes(0, 41, 0));
-	CHECK(!next_passes(0, 41, 3));		/* two more are to come, of four */
+	CHECK(!next_passes(0, 41, 3));		/* of four threads, two are for later members */
 	CHECK(!next_passes(0, 41, 4));
 	CHECK(!next_passes(0, 41, 5));
 	CHECK(!next_passes(0, 41, 0xffffffff));
 	CHECK(!next_passes(0, 0, 1));
 	CHECK(!next_passes(0, 1, 1));
-	CHECK(!next_passes(0, 2, 1));		/* the leader once more */
+	CHECK(!next_passes(0, 2, 1));		/* the leader again */
 	CHECK(!next_passes(0, CTM_TID_MAX + 1, 1));
 	CHECK(next_passes(0, CTM_TID_MAX, 1));
 	CHECK(next_passes(1, 43, 1) && next_passes(1, 43, 2) && !next_passes(1, 43, 3));
 	CHECK(!next_passes(1, 41, 2));
 	CHECK(next_passes(2, 45, 1) && !next_passes(2, 45, 0) && !next_passes(2, 45, 2));
-	/* the main thread is who was announced */
+	/* The main thread must have the PID that NEXT announced. */
 	SET(struct ctm_rec_next, CTM_REC_NEXT, 0, pid, 44);
 	SET(struct ctm_rec_thread, CTM_REC_THREAD, 2, tid, 2);
 	SET(struct ctm_rec_thread, CTM_REC_THREAD, 4, tid, 43);
 	SET(struct ctm_rec_next, CTM_REC_NEXT, 0, nthreads, 2);
 	SET(struct ctm_rec_next, CTM_REC_NEXT, 1, nthreads, 1);
 	SET(struct ctm_rec_next, CTM_REC_NEXT, 2, nthreads, 2);
-	/* for more than the head says there may be no room in the hole */
+	/* The hole may have no room for more threads than the head declares. */
 	s = good;
 	change_entries((struct entry_change[]){ AT(GRANDCHILD, nthreads, 3) }, 1);
 	((struct ctm_rec_tree *)(sample_find(&s, CTM_REC_TREE, 0) + 1))->threads = 7;
@@ -1165,7 +1170,7 @@ static void tree_next(void)
 	CHECK(next_passes(1, 43, 3));
 }
 
-/* the last threads are nobody's: two members have one less than the TREE says */
+/* The members have fewer threads than the TREE declares. */
 static void tree_threads_left(void)
 {
 	fresh_tree();
@@ -1183,12 +1188,12 @@ static void unknown_records(void)
 	for (i = 0; i < good.n; i++)
 		order[i] = i;
 	assemble(order, good.n);
-	r = sample_record(&s, 8);		/* some FILE: becomes an unknown type */
+	r = sample_record(&s, 8);		/* give a FILE record an unknown type */
 	r->type = 999;
 	refused(&s, "unknown, must be understood");
 	r->flags = 0;
 	refused(&s, "unknown, skipped: the next file's id has a gap");
-	/* one that nothing refers to */
+	/* An unknown record that nothing refers to. */
 	s = good;
 	r = sample_find(&s, CTM_REC_EPOLL, 0);
 	r->type = 999;
@@ -1207,7 +1212,7 @@ static void unknown_records(void)
 	refused(&s, "type 0");
 }
 
-/* The source may give up anywhere; its text is one harmless line. */
+/* The source may abort at any point. Its reason must be a single harmless line. */
 static void aborts(void)
 {
 	struct {
@@ -1254,7 +1259,7 @@ static void aborts(void)
 	}
 }
 
-/* Whatever is thrown at it, it must answer, and touch nothing outside. */
+/* The validator must return for any input and must stay within the buffer. */
 static void each_damage(void)
 {
 	u64 seed = rng_seed(7), passed = 0;

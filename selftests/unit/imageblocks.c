@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * imageblocks.c - does a checkpoint in blocks come back, or go without a trace?
+ * Test that a checkpoint in the block store can be read back, and that it can be removed
+ * completely.
  *
- * The store is a list in memory, behind ioctl(2), which is told to fail.
+ * The store is an in-memory list behind a fake ioctl(2), into which the tests inject failures.
  */
 #include <blake2.h>
 #include <errno.h>
@@ -23,7 +24,7 @@
 /* ---- the store ---- */
 
 static struct { u8 name[CTM_BLOCK_NAME]; u8 *bytes; u32 len; bool corrupt; } store[STORED];
-static int fail_in = -1, fail_with;	/* the call after so many */
+static int fail_in = -1, fail_with;	/* fail after this many calls, with this error */
 
 static unsigned int stored(void)
 {
@@ -116,14 +117,14 @@ static void clear(void)
 	fail_in = -1;
 }
 
-/* ---- what is kept there ---- */
+/* ---- the checkpoint data ---- */
 
 static u8 byte_at(size_t at)
 {
 	return (u8)(at * 7 + at / 4096 + at / 1000003);
 }
 
-/* as an image_writer: from 512 on, and its first bytes at last */
+/* Write like an image_writer: from offset 512 on, and the first bytes last. */
 static int write_all(struct image_blocks *b)
 {
 	static u8 bytes[65536];
@@ -189,7 +190,7 @@ static void comes_back(void)
 	REQUIRE(!made(one) && stored() == 4);
 	CHECK(!read_all(&b, one) && b.index->length == LENGTH);
 	image_blocks_free(&b);
-	/* the same again has no block in common with it */
+	/* A second checkpoint with the same data shares no block with the first. */
 	REQUIRE(!made(two) && stored() == 8);
 	REQUIRE(!image_blocks_open(&b, DEVICE, one));
 	CHECK(!image_blocks_drop(&b, 0, one) && stored() == 4);
@@ -199,7 +200,7 @@ static void comes_back(void)
 	clear();
 }
 
-/* whichever put fails: nothing stays, and the block is named */
+/* If any put fails, no block may remain, and the error must name the block. */
 static void put_fails(void)
 {
 	static const char *const names[] = { "block 2: ", "block 3: ", "block 1: ", "index: " };
@@ -215,7 +216,7 @@ static void put_fails(void)
 		CHECK(!image_blocks_abandon(&b) && !stored());
 		image_blocks_free(&b);
 	}
-	/* and what cannot be dropped again is told */
+	/* Blocks that cannot be dropped during cleanup are reported. */
 	fail_in = 2;
 	CHECK(make(&b, name) == -ENOSPC);
 	fail_in = 1;
@@ -237,7 +238,7 @@ static void stopped(void)
 	image_blocks_free(&b);
 }
 
-/* each block missing, and each spoilt */
+/* Remove each block in turn, and corrupt each in turn. */
 static void get_fails(void)
 {
 	u8 name[CTM_BLOCK_NAME];
@@ -246,7 +247,7 @@ static void get_fails(void)
 
 	for (unsigned int i = 0; i < 4; i++) {
 		REQUIRE(!made(name) && stored() == 4);
-		/* they were put in this order: 2, 3, 1, index */
+		/* The blocks were put in the order 2, 3, 1, index. */
 		snprintf(what, sizeof(what), i == 3 ? "index: " : "block %u of 3, ", (i + 1) % 3 + 1);
 		store[i].corrupt = true;
 		CHECK(read_all(&b, name) == -EUCLEAN && !strncmp(b.place.why, what, strlen(what)));
@@ -254,7 +255,7 @@ static void get_fails(void)
 		store[i].corrupt = false;
 		drop_block(memcpy(&(struct ctm_block){ 0 }, store[i].name, CTM_BLOCK_NAME));
 		CHECK(read_all(&b, name) == -ENOENT && !strncmp(b.place.why, what, strlen(what)));
-		/* what is left of it can be dropped, if there is the index */
+		/* The remaining blocks can be dropped if the index exists. */
 		if (i < 3)
 			CHECK(!image_blocks_drop(&b, 0, name) && !stored());
 		image_blocks_free(&b);
@@ -262,7 +263,7 @@ static void get_fails(void)
 	}
 }
 
-/* a drop that fails leaves the index, to be said again */
+/* A failed drop keeps the index, so that it can be retried. */
 static void drop_fails(void)
 {
 	u8 name[CTM_BLOCK_NAME];
@@ -278,7 +279,7 @@ static void drop_fails(void)
 	image_blocks_free(&b);
 }
 
-/* the index of store[3] becomes @bytes.  Return: of opening and reading it */
+/* Replace the index in store[3] with @bytes. Returns the result of opening and reading it. */
 static int verdict(const u8 *bytes, u32 len, bool seal)
 {
 	struct image_index *index = malloc(CTM_BLOCK_MAX);
@@ -323,14 +324,14 @@ static void index_spoilt(void)
 		CHECK(verdict(bad, len, false) == -EBADMSG);
 		CHECK(verdict(good, i, false) == -EBADMSG);
 	}
-	/* with a checksum that is right */
+	/* Invalid fields under a correct checksum. */
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		memcpy(bad, good, len);
 		memcpy(bad + cases[i].at, &cases[i].value, cases[i].width);
 		if (!CHECK(verdict(bad, len, true) == -EBADMSG))
 			ktap_note("case %zu", i);
 	}
-	/* two pieces in each other's place */
+	/* Two pieces in the wrong order. */
 	memcpy(bad, good, len);
 	memcpy(bad + sizeof(struct image_index), good + sizeof(struct image_index) + CTM_BLOCK_NAME, CTM_BLOCK_NAME);
 	CHECK(verdict(bad, len, true) == -EBADMSG);

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * imagefile.c - does a checkpoint's file give back what was written, and nothing else?
- */
+/* Test that a checkpoint file returns exactly what was written, and that corruption is detected. */
 #include <errno.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -14,7 +12,7 @@
 
 #define FILE_MAX	(1u << 20)
 
-/* in a file it stands anywhere */
+/* Entries in a file are unaligned. */
 typedef struct image_entry __attribute__((aligned(1))) entry_in_file;
 
 static struct sample s;
@@ -23,7 +21,7 @@ static u8 good[FILE_MAX], spoilt[FILE_MAX];
 static size_t good_len;
 static u8 *buffer;			/* IMAGE_BUFFER */
 
-/* fewer pages than the sample has: every byte is to be flipped */
+/* Use fewer pages than the full sample, because the test flips every byte. */
 static void sample_small(void)
 {
 	struct ctm_rec_end *e;
@@ -65,7 +63,7 @@ static void fill_head(struct image_head *h)
 	h->abi_len = 72;
 }
 
-/* Return: a descriptor of a file with the sample, or -1 */
+/* Return a descriptor of a file that holds the sample, or -1. */
 static int make(struct image_head *head)
 {
 	int fd = memfd_create("image", 0), err = 0;
@@ -131,7 +129,7 @@ static void fresh(void)
 	close(fd);
 }
 
-/* of @len bytes of spoilt[]: 0 or -errno */
+/* Read the first @len bytes of spoilt[] as a checkpoint. Returns 0 or -errno. */
 static int verdict(size_t len, struct image_reader *r)
 {
 	int fd = memfd_create("spoilt", 0), err;
@@ -158,7 +156,7 @@ static void comes_back(void)
 	close(fd);
 }
 
-/* whose members all have pages */
+/* A tree in which every member has pages. */
 static void tree_comes_back(void)
 {
 	build = sample_tree;
@@ -196,7 +194,7 @@ static void cut(void)
 	CHECK(verdict(good_len + 1, &r) == -EBADMSG);
 }
 
-/* checksums that are right, and nothing else is */
+/* Recompute the checksums, so that only the contents are invalid. */
 static void seal(size_t len)
 {
 	struct image_head *h = (void *)spoilt;
@@ -261,7 +259,10 @@ static void sealed_table(void)
 	}
 }
 
-/* whoever can make checksums may write anything: it is refused, or right, and the sanitizers are silent */
+/*
+ * An attacker can compute checksums. Any input must be either rejected or valid, and must not
+ * trigger a sanitizer.
+ */
 static void sealed_noise(void)
 {
 	struct image_head *h = (void *)spoilt;

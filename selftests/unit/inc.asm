@@ -1,7 +1,7 @@
 ; SPDX-License-Identifier: GPL-2.0
 ;
-; inc.asm - what continuum.inc says, as a table for inc.c: names and values, by structure;
-; and its routines, for inc.c to call
+; Export the names and values of continuum.inc to inc.c as a table, grouped by structure.
+; Also export its routines, so that inc.c can call them.
 
 %include "continuum.inc"
 
@@ -9,7 +9,7 @@ section .rodata
 	global inc_table
 	align 8
 
-; entries of 48 bytes: the value, the name
+; Each entry has 48 bytes: the value, then the name.
 %macro entry 2
 	dq %1
 %%name:	db %2, 0
@@ -74,7 +74,7 @@ inc_table:
 section .text
 
 ; uint64_t inc_preserves(void (*routine)(), const uint64_t arguments[6], long *result)
-; calls it with what it must keep set to known values.  0: all kept
+; Call the routine with known values in the registers that it must preserve. Returns 0 if it did.
 	global inc_preserves:function
 inc_preserves:
 	push rbx

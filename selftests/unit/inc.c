@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * inc.c - continuum.inc says what <linux/continuum.h> says, and its routines call what they
- * should, by the calling convention that it promises
+ * Test that continuum.inc agrees with <linux/continuum.h>, and that its routines make the right
+ * calls and follow the documented calling convention.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +25,7 @@ extern int ctm_device;
 
 uint64_t inc_preserves(long (*routine)(), const uint64_t arguments[6], long *result);
 
-/* structures that continuum.inc does not have are for continuumd and its kin */
+/* continuum.inc omits the structures that only continuumd and similar tools use. */
 #define CONST(name)		{ name, 0, #name },
 #define SIZE(type)		{ sizeof(struct type), 0, #type },
 #define FIELD(type, field)	{ offsetof(struct type, field), sizeof(((struct type *)0)->field), \
@@ -129,7 +129,7 @@ static void values(void)
 	CHECK(have == WANTED);
 }
 
-/* Fields follow each other without a hole: none was forgotten above. */
+/* The fields must leave no gaps. A gap means that one is missing from the list above. */
 static void no_field_is_missing(void)
 {
 	uint64_t size = 0, end = 0;
@@ -158,7 +158,7 @@ long sys_info(), sys_migrate(), sys_yield(), sys_dist_fork(), sys_wait(), sys_re
 static const struct {
 	const char *name;
 	long (*routine)();
-	long error;		/* with a descriptor that knows no such calls */
+	long error;		/* result on a descriptor without these ioctls */
 } routines[] = {
 #define ROUTINE(name, error)	{ #name, name, error }
 	ROUTINE(sys_info, -ENOTTY), ROUTINE(sys_migrate, -ENOTTY), ROUTINE(sys_yield, 0),
@@ -170,7 +170,7 @@ static const struct {
 	ROUTINE(sys_locate_block, -ENOTTY), ROUTINE(sys_log, 0),
 };
 
-/* a page for each argument, and numbers where these have limits */
+/* Pass a page for each argument, or a small number where the argument has a limit. */
 static void registers(void)
 {
 	static char room[6][4096];
@@ -215,7 +215,7 @@ static void limits(void)
 	CHECK(sys_log("", 0ull) == 0);
 }
 
-/* Without the module the device is not there, which every call says. */
+/* Without the module the device does not exist, and every call must report that. */
 static void no_device(void)
 {
 	struct ctm_info info;

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * member.c - core/member, rule by rule; what many nodes make of them is in ../sim
- */
+/* Test each rule of core/member.c on one node. ../sim/member.c tests whole clusters. */
 #include "../../module/core/member.h"
 #include "../lib/ktap.h"
 #include "random.h"
@@ -84,7 +82,7 @@ static u32 inc(const struct view *v, u32 id)
 	return ctm_mb_find(v->mb, id)->inc;
 }
 
-/* until a tick has made an action for which @found() is so, at most @limit; the rest is not done */
+/* Tick until an action satisfies @found(), for at most @limit. Other actions are ignored. */
 static bool until(struct view *v, u64 limit, bool (*found)(void))
 {
 	u64 end = v->now + limit;
@@ -206,18 +204,18 @@ static void decode_values(void)
 	bad = d;
 	bad.head.addrs = 1;
 	bad.len += sizeof(struct ctm_wire_mb_addr);
-	CHECK(ctm_mb_decode(&bad, bad.len, &m));	/* an address of what? */
+	CHECK(ctm_mb_decode(&bad, bad.len, &m));	/* an address without an update */
 	bad = d;
 	memset(bad.head.card.name, 'x', sizeof(bad.head.card.name));
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));
 	bad = d;
 	strcpy(bad.head.card.name, "not a name");
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));
-	/* loads that cannot be */
+	/* Invalid loads. */
 	bad = d;
 	bad.head.card.pressure = cpu_to_le32(300000);
 	bad.head.card.load = cpu_to_le32(300000);
-	CHECK(ctm_mb_decode(&bad, bad.len, &m));	/* of what? */
+	CHECK(ctm_mb_decode(&bad, bad.len, &m));	/* no CPU or memory load to match */
 	bad.head.card.cpu = cpu_to_le32(100000);
 	bad.head.card.mem = cpu_to_le32(100000);
 	CHECK(!ctm_mb_decode(&bad, bad.len, &m));
@@ -234,7 +232,7 @@ static void decode_values(void)
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));
 }
 
-/* What is encoded is decoded, and fits, whatever there is to say. */
+/* Whatever is encoded must fit in a datagram and must decode again. */
 static void encode_fits(void)
 {
 	struct view v = view_of(ME, MAX, &ctm_mb_default);
@@ -286,7 +284,7 @@ static void full(void)
 	done(&v);
 }
 
-/* against a plain list of who is there */
+/* Compare the table with a simple list of members. */
 static void come_and_go(void)
 {
 	struct view v = view_of(ME, MAX, &ctm_mb_default);
@@ -334,7 +332,7 @@ end:
 
 /* ---- probing ---- */
 
-/* SWIM, section 4.3: within 2n - 1 periods everybody was probed, also whoever came late */
+/* SWIM, section 4.3: every member, even a late joiner, is probed within 2n - 1 periods. */
 static void ring_is_complete(void)
 {
 	struct view v = view_of(ME, MAX, &ctm_mb_lifeguard);
@@ -375,12 +373,12 @@ static void probe_steps(void)
 	for (i = 0; i < out.n; i++)
 		CHECK(out.a[i].type == CTM_MB_DO_GREET ||
 		      (out.a[i].target == victim && out.a[i].seq == seq && out.a[i].id != victim));
-	/* an answer to something else, and from somebody else, is none */
+	/* An ACK with the wrong sequence number or from the wrong node does not count. */
 	d = dgram(CTM_MB_ACK, 1, seq + 1, victim);
 	CHECK(!deliver(&v, victim, &d));
 	d = dgram(CTM_MB_ACK, 1, seq, victim % 5 + 1);
 	CHECK(!deliver(&v, victim % 5 + 1, &d));
-	/* two of three say that they heard nothing: the third does not answer us either */
+	/* Two of the three relays send a NACK. The third does not answer at all. */
 	d = dgram(CTM_MB_NACK, 1, seq, victim);
 	deliver(&v, victim % 5 + 1, &d);
 	deliver(&v, (victim + 1) % 5 + 1, &d);
@@ -408,7 +406,7 @@ static void pinged_again(void)
 		until(&v, 100 * MS, is_ping);
 		pings += sent(CTM_MB_PING, i) && sent(CTM_MB_PING, i)->seq == seq;
 	}
-	/* three, and one when others are asked */
+	/* Three pings, and one more together with the indirect probes. */
 	CHECK(pings == 4 && is_request() && v.now == begun + 500 * MS);
 	done(&v);
 }
@@ -456,20 +454,20 @@ static void pings_for_others(void)
 
 	meet(&v, 1);
 	meet(&v, 2);
-	/* answered */
+	/* The target answers. */
 	d = dgram(CTM_MB_PING_REQ, 1, 77, 2);
 	CHECK(!deliver(&v, 1, &d));
 	REQUIRE(!!sent(CTM_MB_PING, 2));
 	seq = sent(CTM_MB_PING, 2)->seq;
 	d = dgram(CTM_MB_ACK, 1, seq, 2);
 	deliver(&v, 1, &d);
-	CHECK(!out.n || !sent(CTM_MB_ACK, 0));		/* it was not 1 who was asked */
+	CHECK(!out.n || !sent(CTM_MB_ACK, 0));		/* node 1 was not the target */
 	deliver(&v, 2, &d);
 	REQUIRE(!!sent(CTM_MB_ACK, 1));
 	CHECK(sent(CTM_MB_ACK, 1)->seq == 77 && sent(CTM_MB_ACK, 1)->target == 2);
 	deliver(&v, 2, &d);
 	CHECK(!sent(CTM_MB_ACK, 1));			/* once */
-	/* not answered, then late */
+	/* The target answers only after the NACK. */
 	d = dgram(CTM_MB_PING_REQ, 1, 78, 2);
 	deliver(&v, 1, &d);
 	seq = sent(CTM_MB_PING, 2)->seq;
@@ -478,7 +476,7 @@ static void pings_for_others(void)
 	d = dgram(CTM_MB_ACK, 1, seq, 2);
 	deliver(&v, 2, &d);
 	CHECK(!!sent(CTM_MB_ACK, 1));
-	/* whom I do not know, and myself */
+	/* An unknown target, and this node as the target. */
 	d = dgram(CTM_MB_PING_REQ, 1, 79, 33);
 	deliver(&v, 1, &d);
 	CHECK(!!sent(CTM_MB_NACK, 1));
@@ -495,7 +493,7 @@ static void suspicion_times(void)
 	struct view v = view_of(ME, 2000, &ctm_mb_default);
 	u32 i;
 
-	/* alone, or two: nobody could confirm; three: one can */
+	/* With one or two nodes, no other node can confirm a suspicion. With three, one can. */
 	CHECK(ctm_mb_suspicion(v.mb, 0) == 5 * SEC);
 	meet(&v, 1);
 	CHECK(ctm_mb_suspicion(v.mb, 0) == 5 * SEC);
@@ -520,7 +518,7 @@ static bool is_dead(void)
 	return a && a->state == CTM_MB_DEAD;
 }
 
-/* a view of ten in which 9 is suspected by 2 */
+/* Return a view of ten nodes in which node 2 suspects node 9. */
 static struct view suspicious(void)
 {
 	struct view v = view_of(ME, MAX, &ctm_mb_lifeguard);
@@ -538,11 +536,11 @@ static void unconfirmed(void)
 	struct view v = suspicious();
 	u64 begun = v.now;
 
-	/* the same accuser again and again is one */
+	/* The same accuser counts only once. */
 	say(&v, 3, 9, 1, CTM_MB_SUSPECT, 2);
 	say(&v, 4, 9, 1, CTM_MB_SUSPECT, 2);
 	CHECK(ctm_mb_find(v.mb, 9)->confirmed == 0);
-	/* our own probes confirm it, so keep it from being probed: a small ring would */
+	/* Skip ahead in one step: in a small ring, our own probes would confirm the suspicion. */
 	v.now = begun + ctm_mb_suspicion(v.mb, 0) - 1;
 	clear();
 	ctm_mb_tick(v.mb, v.now, &out);
@@ -581,16 +579,16 @@ static void refuted_by_itself(void)
 	CHECK(state(&v, 9) == CTM_MB_SUSPECT);
 	say(&v, 3, 9, 2, CTM_MB_ALIVE, 0);
 	CHECK(state(&v, 9) == CTM_MB_ALIVE && inc(&v, 9) == 2);
-	/* an old suspicion suspects nobody */
+	/* A suspicion of an old incarnation is ignored. */
 	say(&v, 3, 9, 1, CTM_MB_SUSPECT, 4);
 	CHECK(state(&v, 9) == CTM_MB_ALIVE);
 	say(&v, 3, 9, 2, CTM_MB_SUSPECT, 4);
 	CHECK(state(&v, 9) == CTM_MB_SUSPECT);
-	/* directly, in any datagram of its own */
+	/* Any datagram from the suspect itself can refute the suspicion. */
 	d = dgram(CTM_MB_ACK, 3, 12345, 9);
 	deliver(&v, 9, &d);
 	CHECK(state(&v, 9) == CTM_MB_ALIVE && inc(&v, 9) == 3);
-	/* death wins over an incarnation that is as old, life by a newer one */
+	/* DEAD overrides the same incarnation. ALIVE needs a newer one. */
 	say(&v, 3, 9, 3, CTM_MB_DEAD, 0);
 	CHECK(state(&v, 9) == CTM_MB_DEAD && is_dead());
 	say(&v, 3, 9, 3, CTM_MB_ALIVE, 0);
@@ -601,7 +599,7 @@ static void refuted_by_itself(void)
 	done(&v);
 }
 
-/* Whoever has not heard of a refutation is told, even after everybody has stopped saying it. */
+/* A node that missed a refutation is told of it, even after the gossip has ended. */
 static void corrected(void)
 {
 	struct view v = view_of(ME, MAX, &ctm_mb_default);
@@ -636,7 +634,7 @@ static void suspected_anew(void)
 	say(&v, 3, 9, 1, CTM_MB_SUSPECT, 3);
 	v.now += 4 * SEC;
 	later = v.now;
-	/* it has refuted that, and is suspected again: from the beginning */
+	/* A new suspicion after a refutation starts from scratch. */
 	say(&v, 3, 9, 2, CTM_MB_SUSPECT, 4);
 	CHECK(ctm_mb_find(v.mb, 9)->confirmed == 0 && ctm_mb_find(v.mb, 9)->from[0] == 4);
 	CHECK(ctm_mb_find(v.mb, 9)->since == later);
@@ -664,7 +662,7 @@ static void we_refute(void)
 	say(&v, 1, ME, before + 5, CTM_MB_DEAD, 0);
 	CHECK(inc(&v, ME) == before + 6);
 	CHECK(!action(CTM_MB_DO_STATE, ME) && state(&v, ME) == CTM_MB_ALIVE);
-	/* and say so */
+	/* The node announces its new incarnation. */
 	len = ctm_mb_encode(v.mb, v.now, &a, &card, buf);
 	REQUIRE(!ctm_mb_decode(buf, len, &m));
 	CHECK(le32_to_cpu(m.head->inc) == before + 6);
@@ -673,7 +671,7 @@ static void we_refute(void)
 			break;
 	REQUIRE(i < m.head->updates);
 	CHECK(m.update[i].state == CTM_MB_ALIVE && le32_to_cpu(m.update[i].inc) == before + 6);
-	/* what a hello gave in our name is adopted; the last number of all is nobody's */
+	/* An incarnation assigned by a peer's handshake is adopted. The maximum is ignored. */
 	say(&v, 1, ME, before + 9, CTM_MB_ALIVE, 0);
 	CHECK(inc(&v, ME) == before + 9);
 	say(&v, 1, ME, ~0u, CTM_MB_SUSPECT, 0);
@@ -692,7 +690,7 @@ static void health(void)
 	for (i = 0; i < 20; i++)
 		say(&v, 1, ME, i + 1, CTM_MB_SUSPECT, 2);
 	CHECK(ctm_mb_health(v.mb) == 8);
-	/* nine times as patient */
+	/* The timeout is now nine times as long. */
 	until(&v, 2 * SEC, is_ping);
 	begun = v.now;
 	REQUIRE(until(&v, 20 * SEC, is_request));
@@ -708,7 +706,7 @@ static void health(void)
 	done(&v);
 }
 
-/* The buddy system: the first thing that a suspect hears from us is that it is one. */
+/* Lifeguard's buddy system: a datagram to a suspect reports the suspicion first. */
 static void buddies(void)
 {
 	static const struct { enum ctm_mb_state said; } states[] = {
@@ -727,7 +725,7 @@ static void buddies(void)
 		for (i = 1; i <= 40; i++)
 			meet(&v, i);
 		say(&v, 1, 9, 3, states[k].said, 2);
-		/* long after everybody else has heard it */
+		/* This holds long after the gossip has ended. */
 		for (i = 0; i < 2000; i++) {
 			a.id = 1 + i % 8;
 			ctm_mb_encode(v.mb, v.now, &a, &card, buf);
@@ -738,7 +736,7 @@ static void buddies(void)
 		for (j = 0; j < m.head->updates; j++)
 			found |= le32_to_cpu(m.update[j].id) == 9 && m.update[j].state == states[k].said;
 		CHECK(found);
-		/* and it gets something if it writes to us */
+		/* The node also gets a reply if it sends us anything. */
 		if (states[k].said != CTM_MB_LEFT) {
 			struct dgram d = dgram(CTM_MB_PUSH, 1, 0, 0);
 
@@ -767,10 +765,10 @@ static void sent_so_often(void)
 		REQUIRE(!ctm_mb_decode(buf, len, &m));
 		for (k = 0; k < m.head->updates; k++)
 			seen[le32_to_cpu(m.update[k].id)]++;
-		/* news has an address, and comes before the rest */
+		/* New updates carry an address and come first. */
 		CHECK(m.head->addrs <= m.head->updates);
 		CHECK(m.head->updates == 0 || m.head->addrs > 0);
-		/* the least sent first: nobody is ahead by more than one datagram's worth */
+		/* The least-sent updates go first, so none is more than one datagram ahead. */
 		for (k = 2; k <= 50 && i < 10; k++)
 			CHECK(seen[k] <= seen[1] + 1 && seen[1] <= seen[k] + 1);
 	}
@@ -808,17 +806,17 @@ static void loads_travel(void)
 	l = &ctm_mb_find(b.mb, 3)->load;
 	CHECK(l->pressure == 123456 && l->load == 4567 && l->cpu == 6543 && l->free_mib == 987654);
 	CHECK(l->runnable == 0xffff && l->flags == CTM_WIRE_CARD_ACCEPTING && l->seq == 10);
-	/* the same is not news */
+	/* The same status again is ignored. */
 	deliver(&b, 1, &first);
 	CHECK(!action(CTM_MB_DO_CARD, 3));
-	/* an older one neither, in whatever way it comes; the count may wrap */
+	/* So is an older status, by any route. The sequence number may wrap. */
 	d.head.card_seq = cpu_to_le32(9);
 	deliver(&b, 3, &d);
 	CHECK(!action(CTM_MB_DO_CARD, 3));
 	d.head.card_seq = cpu_to_le32(11);
 	deliver(&b, 3, &d);
 	CHECK(!!action(CTM_MB_DO_CARD, 3));
-	/* another boot counts anew */
+	/* A new boot restarts the sequence. */
 	clear();
 	ctm_mb_met(b.mb, b.now, 3, 99, true, &out);
 	CHECK(!ctm_mb_find(b.mb, 3)->load.seq);
@@ -828,7 +826,7 @@ static void loads_travel(void)
 	done(&b);
 }
 
-/* ---- boots, coming and going ---- */
+/* ---- reboots, joins and leaves ---- */
 
 static void boots(void)
 {
@@ -842,25 +840,25 @@ static void boots(void)
 	meet(&v, 1);
 	meet(&v, 2);
 	CHECK(action(CTM_MB_DO_STATE, 2)->state == CTM_MB_ALIVE);
-	/* hearsay of another boot: a reason to ask, no more */
+	/* Gossip about another boot only triggers a handshake. */
 	d.head.updates = 1;
 	memcpy(d.rest, &u, sizeof(u));
 	d.len += sizeof(u);
 	CHECK(!deliver(&v, 1, &d));
 	REQUIRE(!!action(CTM_MB_DO_LEARN, 2));
 	CHECK(action(CTM_MB_DO_LEARN, 2)->boot == 4711 && ctm_mb_find(v.mb, 2)->boot == 9);
-	/* that the other boot is dead is no news of this one */
+	/* The death of another boot says nothing about this one. */
 	((struct ctm_wire_mb_update *)d.rest)->state = CTM_MB_DEAD;
 	deliver(&v, 1, &d);
 	CHECK(!action(CTM_MB_DO_LEARN, 2) && state(&v, 2) == CTM_MB_ALIVE);
-	/* a hello proves it */
+	/* A handshake confirms the new boot. */
 	say(&v, 1, 2, 3, CTM_MB_SUSPECT, 1);
 	clear();
 	CHECK(!ctm_mb_met(v.mb, v.now, 2, 4711, true, &out));
 	REQUIRE(!!action(CTM_MB_DO_STATE, 2));
 	CHECK(action(CTM_MB_DO_STATE, 2)->boot == 4711);
 	CHECK(state(&v, 2) == CTM_MB_ALIVE && inc(&v, 2) == 4 && ctm_mb_live(v.mb) == 3);
-	/* the old boot's suspicion and death do not concern it */
+	/* Suspicion or death of the old boot does not affect the new one. */
 	say(&v, 1, 2, 99, CTM_MB_DEAD, 0);
 	CHECK(state(&v, 2) == CTM_MB_ALIVE);
 	done(&v);
@@ -880,8 +878,8 @@ static void strangers(void)
 	CHECK(!deliver(&v, 1, &d));
 	REQUIRE(!!action(CTM_MB_DO_LEARN, 5));
 	CHECK(action(CTM_MB_DO_LEARN, 5)->addr.port == 7117 && action(CTM_MB_DO_LEARN, 5)->addr.addr[15] == 5);
-	CHECK(state(&v, 5) == CTM_MB_NONE);		/* known only by a hello */
-	/* without an address it is of no use */
+	CHECK(state(&v, 5) == CTM_MB_NONE);		/* only a handshake adds a member */
+	/* An update without an address cannot trigger a handshake. */
 	say(&v, 1, 6, 1, CTM_MB_ALIVE, 0);
 	CHECK(!action(CTM_MB_DO_LEARN, 6));
 	done(&v);
@@ -903,20 +901,22 @@ static void leaving(void)
 	REQUIRE(!!sent(CTM_MB_PUSH, 1));
 	d.len = ctm_mb_encode(v.mb, v.now, sent(CTM_MB_PUSH, 1), &card, &d);
 	CHECK(!deliver(&w, 1, &d) || true);
-	/* taken for alive again by a late hello, of which it did not hear: it leaves all the same */
+	/*
+	 * A late handshake marks the node alive again without its knowledge. It must still leave.
+	 */
 	ctm_mb_left(w.mb, w.now, ME, &out);
 	ctm_mb_met(w.mb, w.now, ME, ME + 7, true, &out);
 	CHECK(!deliver(&w, ME, &d));
 	CHECK(state(&w, ME) == CTM_MB_LEFT && action(CTM_MB_DO_STATE, ME)->state == CTM_MB_LEFT);
 	left = inc(&v, ME);
 	CHECK(left > before);
-	/* no refutation, no probe, no greeting of those who left */
+	/* A node that has left does not refute, is not probed, and gets no handshake. */
 	say(&v, 1, ME, left + 9, CTM_MB_DEAD, 0);
 	CHECK(!sent(CTM_MB_PUSH, 0) && !sent(CTM_MB_ACK, 0) && inc(&v, ME) == left);
 	CHECK(ctm_mb_next(v.mb) == ~0ull);
 	CHECK(!until(&w, 20 * SEC, is_dead));
 	CHECK(state(&w, ME) == CTM_MB_LEFT);
-	/* it comes back */
+	/* The node rejoins. */
 	clear();
 	ctm_mb_met(w.mb, w.now, ME, ME + 7, true, &out);
 	CHECK(state(&w, ME) == CTM_MB_ALIVE && inc(&w, ME) == left + 1);
@@ -946,7 +946,7 @@ static void the_dead_are_greeted(void)
 		CHECK(action(CTM_MB_DO_GREET, 9) && !action(CTM_MB_DO_GREET, 8));
 	}
 	CHECK(d.now <= begun + 21 * SEC);
-	/* and when one answers it is alive for all who hear of it */
+	/* Once a node answers, it is announced as alive. */
 	meet(&d, 9);
 	CHECK(state(&d, 9) == CTM_MB_ALIVE && inc(&d, 9) == 2);
 	done(&d);
@@ -968,7 +968,7 @@ static void we_slept(void)
 	v.now += 100 * SEC;
 	clear();
 	ctm_mb_tick(v.mb, v.now, &out);
-	/* what was due meanwhile is not done: nobody could have told us */
+	/* Deadlines that passed during the stall are not acted on: we could not receive. */
 	CHECK(state(&v, 9) == CTM_MB_SUSPECT && ctm_mb_stats(v.mb)->failed == 0);
 	CHECK(ctm_mb_stats(v.mb)->stalls == 1 && ctm_mb_health(v.mb) == 1);
 	REQUIRE(until(&v, 20 * SEC, is_dead));
@@ -986,7 +986,7 @@ static void everybody_dies_at_once(void)
 		say(&v, 1, i, 1, CTM_MB_SUSPECT, 0);
 	v.now += 100 * SEC;
 	clear();
-	ctm_mb_tick(v.mb, v.now, &out);			/* we have slept */
+	ctm_mb_tick(v.mb, v.now, &out);			/* detects the stall */
 	v.now += 100 * SEC - 1;
 	do {
 		clear();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * place.c - rendezvous hashing: even, minimal, the same everywhere; and the frames of blocks
+ * Test rendezvous hashing (balance, minimal movement, agreement between nodes) and the block
+ * store's frames.
  */
 #include "../../module/core/bwire.h"
 #include "../../module/core/place.h"
@@ -26,7 +27,7 @@ static void members(struct rng *r, struct ctm_member *m, unsigned int n)
 		m[i] = (struct ctm_member){ .id = 1 + i, .boot = rng_next(r) };
 }
 
-/* the slow and obvious way */
+/* A slow, simple reference implementation. */
 static unsigned int rank_of(const u8 *name, const struct ctm_member *m, unsigned int n,
 			    unsigned int which)
 {
@@ -59,7 +60,7 @@ static void order(void)
 	}
 }
 
-/* the order in which a node knows the others does not matter */
+/* The order of the member list must not matter. */
 static void agreed(void)
 {
 	struct rng r = { rng_seed(12) };
@@ -81,18 +82,18 @@ static void agreed(void)
 	}
 }
 
-/* a weight, once and for all */
+/* A known-answer test for the weight. */
 static void known(void)
 {
 	static const u8 name[CTM_PLACE_NAME] = { 1, 2, 3 };
 	struct ctm_member m = { .id = 7, .boot = 0x1122334455667788ull };
 
-	/* other versions of the module have to come to the same */
+	/* Every version of the module must compute the same value. */
 	CHECK(ctm_place_weight(name, &m) == 0xa8f4f7fb3ced83feull);
 	CHECK(!ctm_place_above(name, &m, &m));
 }
 
-/* each rank is spread evenly: within 5 standard deviations of a fair share */
+/* Each rank must be spread evenly, within 5 standard deviations of a fair share. */
 static void balance(void)
 {
 	struct rng r = { rng_seed(13) };
@@ -113,7 +114,7 @@ static void balance(void)
 			CHECK(count[k][i] > fair - 5 * 35 && count[k][i] < fair + 5 * 35);
 }
 
-/* names that differ in little, ids and boots that count up: still even */
+/* The spread must also be even for similar names and for sequential node and boot IDs. */
 static void balance_dull(void)
 {
 	unsigned int count[NODES] = { 0 };
@@ -140,7 +141,7 @@ static bool among(const struct ctm_member *m, const unsigned int *out, unsigned 
 	return false;
 }
 
-/* One leaves: whoever else held a block holds it still.  (Read backwards, a join.) */
+/* When a node leaves, all other nodes keep their blocks. In reverse, this tests a join. */
 static void leave(void)
 {
 	struct rng r = { rng_seed(14) };
@@ -164,7 +165,7 @@ static void leave(void)
 	CHECK(had > 2 * NAMES / NODES * 9 / 10 && had < 2 * NAMES / NODES * 11 / 10);
 }
 
-/* A restart makes another node of it: its share is a new one. */
+/* A rebooted node counts as a new node and gets a different share. */
 static void restart(void)
 {
 	struct rng r = { rng_seed(15) };
@@ -237,7 +238,7 @@ static void answers(void)
 	CHECK(!ctm_bw_answer_ok(&a, false));
 }
 
-/* every length but the right one is refused, for every count */
+/* For every count, only the exact length is accepted. */
 static void calls(void)
 {
 	struct ctm_bw_have *h = calloc(1, 65536);
@@ -287,7 +288,9 @@ static void calls(void)
 	free(f);
 }
 
-/* a page of @n rows, @owners each, names of one byte from 1 on.  Return: its length */
+/*
+ * Build a page of @n rows with @owners owners each, and one-byte names from 1. Returns its length.
+ */
 static size_t make_page(struct ctm_bw_listed *l, u32 n, u32 owners)
 {
 	size_t at = sizeof(*l);
@@ -318,7 +321,10 @@ static struct ctm_bw_row *row(struct ctm_bw_listed *l, u32 n)
 	return r;
 }
 
-/* pages ascend and end; whatever does not is refused, before anything behind what came is looked at */
+/*
+ * Pages of a listing must ascend and terminate. Any other page must be rejected without reading
+ * past the received bytes.
+ */
 static void pages(void)
 {
 	struct ctm_bw_listed *l = malloc(65536), *exact;
@@ -333,7 +339,7 @@ static void pages(void)
 
 	len = make_page(l, 0, 0);
 	CHECK(ctm_bw_listed_ok(&q, l, len) && !ctm_bw_listed_ok(&q, l, len + 1));
-	/* none to see, but more to look at: only forward */
+	/* An empty page with MORE set must advance the cursor. */
 	l->flags = cpu_to_le32(CTM_BW_MORE);
 	CHECK(!ctm_bw_listed_ok(&q, l, len));
 	l->next[31] = 1;
@@ -391,7 +397,7 @@ static void pages(void)
 	free(l);
 }
 
-/* which owner is which has to show in the sum, and in which order they are must not */
+/* The checksum must depend on the owners, but not on their order. */
 static void sums(void)
 {
 	struct rng r = { rng_seed(16) };
@@ -404,7 +410,7 @@ static void sums(void)
 		if (a == b)
 			continue;
 		CHECK(ctm_bw_owner_sum(CTM_BW_USER, a) != ctm_bw_owner_sum(CTM_BW_USER, b));
-		/* two that are replaced by their neighbours, as families come and go */
+		/* Replace two owners by their neighbours, as happens when families come and go. */
 		CHECK(ctm_bw_owner_sum(CTM_BW_FAMILY, a) + ctm_bw_owner_sum(CTM_BW_FAMILY, b) !=
 		      ctm_bw_owner_sum(CTM_BW_FAMILY, a + 1) + ctm_bw_owner_sum(CTM_BW_FAMILY, b - 1) ||
 		      a + 1 == b);

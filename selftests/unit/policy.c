@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * policy.c - the pressure valve's decisions, one at a time, and under nonsense
- */
+/* Test the load balancer's decisions one at a time, and with invalid input. */
 #include <string.h>
 
 #include "../../module/core/policy.h"
@@ -10,7 +8,7 @@
 
 #define SEC	1000000000ull
 
-/* A node of @tasks on one CPU; memory in % of 1000 MiB. */
+/* The load of a node with @tasks on one CPU. @mem is a percentage of 1000 MiB. */
 static struct ctm_po_load load(u32 tasks, u32 mem)
 {
 	u32 cpu = tasks ? 98000 : 2000;
@@ -28,7 +26,7 @@ static struct ctm_po_peer peer(u32 id, u32 tasks, u32 mem)
 
 static struct ctm_po_cooling cool[8];
 
-/* one that gets its share of a CPU with @tasks on it */
+/* A process that gets its share of a CPU with @tasks on it. */
 static struct ctm_po_process process(u32 nr, u32 tasks, u32 mib)
 {
 	cool[nr] = (struct ctm_po_cooling){ 0 };
@@ -38,7 +36,7 @@ static struct ctm_po_process process(u32 nr, u32 tasks, u32 mib)
 	};
 }
 
-/* one of @own tasks of the @tasks there are */
+/* A process with @own of the node's @tasks. */
 static struct ctm_po_process many(u32 nr, u32 own, u32 tasks, u32 mib)
 {
 	struct ctm_po_process p = process(nr, tasks, mib);
@@ -62,7 +60,7 @@ static void fresh(const struct ctm_po_load *self, u32 samples)
 	hot(self, samples);
 }
 
-/* @n peers, @m processes from their arrays at @now */
+/* Choose among the arrays @peers and @procs at time @now. */
 #define CHOOSE(now, self, peers, procs, out) \
 	ctm_po_choose(&po, (now), &(self), (peers), ARRAY_SIZE(peers), (procs), ARRAY_SIZE(procs), (out))
 
@@ -75,7 +73,7 @@ static void thresholds(void)
 	CHECK(!!ctm_po_config_wrong(&c));
 	c.t_low = c.t_high + 1;
 	CHECK(!!ctm_po_config_wrong(&c));
-	c.t_low = c.t_high - 1000;		/* what one is rid of the next could not keep */
+	c.t_low = c.t_high - 1000;		/* the destination would have to shed it again */
 	CHECK(!!ctm_po_config_wrong(&c));
 	c.t_low = 0;
 	CHECK(!ctm_po_config_wrong(&c));
@@ -109,9 +107,9 @@ static void watchdog(void)
 {
 	struct ctm_po_load alone = load(1, 10), two = load(2, 10), almost = load(2, 10);
 
-	fresh(&alone, 10);			/* a CPU that is used by one is well used */
+	fresh(&alone, 10);			/* one task on a CPU is not overload */
 	CHECK(ctm_po_mode(&po) == CTM_PO_NORMAL);
-	alone.runnable = 1400;			/* and by a passing second one */
+	alone.runnable = 1400;			/* nor is a short-lived second one */
 	hot(&alone, 10);
 	CHECK(ctm_po_mode(&po) == CTM_PO_NORMAL);
 	hot(&two, 3);
@@ -120,7 +118,7 @@ static void watchdog(void)
 	fresh(&almost, 10);
 	CHECK(ctm_po_mode(&po) == CTM_PO_NORMAL);
 	ctm_po_init(&po, &ctm_po_default, 1);
-	po.cfg.contention = false;		/* the literal rule */
+	po.cfg.contention = false;		/* thresholds only */
 	alone.runnable = 1000;
 	hot(&alone, 3);
 	CHECK(ctm_po_mode(&po) == CTM_PO_EJECTING);
@@ -143,7 +141,7 @@ static void whom(void)
 	};
 	struct ctm_po_move m;
 
-	p[1].used_ms = 50000;			/* the one: old, and small */
+	p[1].used_ms = 50000;			/* the best candidate: old and small */
 	p[2].pinned = p[3].busy = true;
 	p[2].used_ms = p[3].used_ms = p[4].used_ms = 100000;
 	p[4].here_ms = 900;			/* younger than a second */
@@ -155,7 +153,7 @@ static void whom(void)
 	CHECK(m.process == 1 && m.peer == 0 && m.cause == CTM_PO_WATCHDOG);
 	CHECK(!CHOOSE(10 * SEC, self, peers, p, &m));	/* one at a time */
 	ctm_po_done(&po, 10 * SEC, CTM_PO_FAILED);
-	CHECK(!CHOOSE(10 * SEC, self, peers, p, &m));	/* and not at once */
+	CHECK(!CHOOSE(10 * SEC, self, peers, p, &m));	/* no immediate retry */
 	peers[0].age_ms = 0;
 	REQUIRE(CHOOSE(13 * SEC, self, peers, p, &m));	/* cooled down now */
 	CHECK(m.process == 6);
@@ -173,21 +171,21 @@ static void where(void)
 
 	peers[2].usable = false;
 	peers[3].age_ms = 20000;
-	/* 5 has no room; 7 would be above t_high with it; 6 is better than 2 */
+	/* Node 5 has no room, node 7 would exceed t_high, and node 6 is better than node 2. */
 	fresh(&self, 3);
 	REQUIRE(CHOOSE(SEC, self, peers, p, &m));
 	CHECK(peers[m.peer].id == 6);
 	ctm_po_done(&po, SEC, CTM_PO_REFUSED);
 	REQUIRE(CHOOSE(SEC + SEC / 4, self, peers, p, &m));
-	CHECK(peers[m.peer].id == 2);		/* 3 on it: no more than on us without it */
+	CHECK(peers[m.peer].id == 2);		/* it would have 3 tasks, no more than we keep */
 	ctm_po_done(&po, SEC + SEC / 4, CTM_PO_REFUSED);
-	CHECK(!CHOOSE(SEC + SEC / 2, self, peers, p, &m));	/* 1 is no better: suffer */
+	CHECK(!CHOOSE(SEC + SEC / 2, self, peers, p, &m));	/* node 1 is no better */
 	CHECK(!cool[0].failed && !cool[0].until);	/* a refusal is not the process's fault */
 	REQUIRE(CHOOSE(4 * SEC, self, peers, p, &m));
 	CHECK(peers[m.peer].id == 6);
 }
 
-/* Nobody takes the one that would be the best choice: the others leave all the same, and a drain ends. */
+/* If every peer refuses the best candidate, the others must still leave and a drain must end. */
 static void refused_by_all(void)
 {
 	struct ctm_po_load self = load(4, 10);
@@ -214,7 +212,7 @@ static void refused_by_all(void)
 	ctm_po_drain(&po, false, false);
 }
 
-/* What was done for one reason may not be undone by the same. */
+/* The rule that migrated a process must not migrate it back. */
 static void no_way_back_of(u32 tasks)
 {
 	for (u32 here = tasks + 1; here < 12; here++)
@@ -278,12 +276,12 @@ static void pressure(void)
 	struct ctm_po_process p[] = { process(0, 1, 20), process(1, 1, 300), process(2, 1, 500) };
 	struct ctm_po_move m;
 
-	p[0].cpu = p[1].cpu = p[2].cpu = 0;	/* memory is not a matter of running */
+	p[0].cpu = p[1].cpu = p[2].cpu = 0;	/* idle processes use memory too */
 	fresh(&self, 3);
 	REQUIRE(CHOOSE(SEC, self, peers, p, &m));
 	CHECK(m.cause == CTM_PO_PRESSURE && peers[m.peer].id == 4);
-	CHECK(m.process == 2);			/* most of it for the price of a handoff */
-	peers[2].load.free_mib = 400;		/* no room for that one there: the next */
+	CHECK(m.process == 2);			/* frees the most memory per handoff */
+	peers[2].load.free_mib = 400;		/* that one no longer fits; take the next */
 	fresh(&self, 3);
 	REQUIRE(CHOOSE(SEC, self, peers, p, &m));
 	CHECK(m.process == 1);
@@ -292,7 +290,7 @@ static void pressure(void)
 	CHECK(!CHOOSE(SEC, self, peers, p, &m));	/* the others are not below t_low */
 }
 
-/* Of many that are alike not all take the same; what was sent counts before it shows. */
+/* Spread processes over equal peers. A migration counts before it shows in the peer's load. */
 static void promises(void)
 {
 	struct ctm_po_load self = load(9, 10);
@@ -313,7 +311,7 @@ static void promises(void)
 		now += SEC / 4;
 		ctm_po_done(&po, now, CTM_PO_MOVED);
 		for (u32 k = 0; k < 3; k++)
-			peers[k].age_ms += 750;	/* nothing was heard since */
+			peers[k].age_ms += 750;	/* no heartbeat since */
 	}
 	CHECK(got[2] == 2 && got[3] == 2 && got[4] == 2);
 	memset(got, 0, sizeof(got));
@@ -344,7 +342,7 @@ static void failures(void)
 		while (!CHOOSE(now, self, peers, p, &m))
 			now += SEC / 10;
 		wait = now - begin;
-		CHECK(i < 2 || wait > last);	/* each time longer */
+		CHECK(i < 2 || wait > last);	/* the backoff grows */
 		last = wait;
 		ctm_po_done(&po, now, CTM_PO_FAILED);
 		CHECK(cool[0].failed == i + 1);
@@ -361,9 +359,9 @@ static void landing(void)
 	fresh(&calm, 3);
 	CHECK(!ctm_po_admit(&po, now, &calm, 2, 10));
 	CHECK(!!ctm_po_admit(&po, now, &calm, 3, 10));	/* one at a time ... */
-	CHECK(!ctm_po_admit(&po, now, &calm, 2, 10));	/* ... but of one node it knows */
+	CHECK(!ctm_po_admit(&po, now, &calm, 2, 10));	/* ... except from the same source */
 	ctm_po_landed(&po, now, true);
-	CHECK(!!ctm_po_admit(&po, now + SEC, &calm, 3, 10));	/* others do not know of it yet */
+	CHECK(!!ctm_po_admit(&po, now + SEC, &calm, 3, 10));	/* not announced yet */
 	CHECK(!ctm_po_admit(&po, now + 3 * SEC, &calm, 3, 10));
 	ctm_po_landed(&po, now + 3 * SEC, false);
 	CHECK(!ctm_po_admit(&po, now + 3 * SEC, &calm, 4, 10));
@@ -384,7 +382,7 @@ static void drain(void)
 	struct ctm_po_move m;
 	u64 now = SEC;
 
-	p[0].here_ms = 10;			/* no rest before the flood */
+	p[0].here_ms = 10;			/* a drain ignores age and cooldown */
 	cool[0].until = 100 * SEC;
 	p[1].pinned = true;
 	fresh(&self, 3);
@@ -423,7 +421,7 @@ static void any(void)
 	CHECK(ctm_po_best(&po, SEC, peers, 0, &p) == -1);
 }
 
-/* A peer may say what it likes: nothing overflows, and what comes out is in range. */
+/* Peers are untrusted. No value may cause an overflow or a result that is out of range. */
 static u32 odd(struct rng *r)
 {
 	static const u32 v[] = { 0, 1, 999, 1000, 100000, 100001, 300000, 0x7fffffff, 0xffffffff };
@@ -436,7 +434,7 @@ static struct ctm_po_load odd_load(struct rng *r)
 	return (struct ctm_po_load){ odd(r), odd(r), odd(r), odd(r), odd(r) & 0xfff, odd(r) };
 }
 
-/* What is said beforehand is what is done. */
+/* The prediction must match the actual decision. */
 static void foretold(struct ctm_policy before, u64 now, const struct ctm_po_load *self,
 		     const struct ctm_po_peer *peer, const struct ctm_po_process *p, enum ctm_po_cause cause)
 {
@@ -501,14 +499,14 @@ static void nonsense(void)
 			CHECK(po.force || !p[m.process].pinned);
 			ctm_po_done(&po, now, rng_below(&r, 3));
 		}
-		ctm_po_done(&po, now, CTM_PO_MOVED);	/* none is under way: nothing */
+		ctm_po_done(&po, now, CTM_PO_MOVED);	/* no effect without a migration */
 		if (!ctm_po_admit(&po, now, &self, odd(&r), odd(&r)))
 			ctm_po_landed(&po, now, rng_percent(&r, 50));
 		ctm_po_best(&po, now, peers, 5, &p[0]);
 	}
 }
 
-/* Children go round the usable nodes, the emptiest first; the order is the same everywhere. */
+/* Children go round-robin to the usable nodes, least loaded first. All nodes agree on the order. */
 static void spread(void)
 {
 	struct ctm_po_peer peers[5] = {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * random.h - a small generator whose whole state is a seed that can be printed
+ * A small random generator (splitmix64) whose whole state is a printable seed.
  *
- * splitmix64.  SEED=n in the environment repeats a run.
+ * Set SEED=n in the environment to repeat a run.
  */
 #ifndef CTM_TEST_RANDOM_H
 #define CTM_TEST_RANDOM_H
@@ -22,7 +22,7 @@ static inline uint64_t rng_next(struct rng *r)
 	return z ^ (z >> 31);
 }
 
-/* 0 to n - 1; 0 for n = 0 */
+/* Return a number from 0 to n - 1, or 0 if n is 0. */
 static inline uint64_t rng_below(struct rng *r, uint64_t n)
 {
 	return n ? rng_next(r) % n : 0;

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * replay.c - the replay window against a list of all that was seen
- */
+/* Test the replay window against a list of all counters seen. */
 #include "../../module/core/replay.h"
 #include "../lib/ktap.h"
 #include "random.h"
@@ -49,7 +47,7 @@ static void last_counter(void)
 
 	ctm_replay_init(&r);
 	CHECK(ctm_replay_accept(&r, UINT64_MAX - 1));
-	CHECK(!ctm_replay_accept(&r, UINT64_MAX));	/* nobody may wrap */
+	CHECK(!ctm_replay_accept(&r, UINT64_MAX));	/* the counter must not wrap */
 	CHECK(!ctm_replay_accept(&r, UINT64_MAX - 1));
 	CHECK(!ctm_replay_accept(&r, 0));
 	CHECK(!ctm_replay_accept(&r, 1));

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * rwire.c - the judgement of frames of remote files and of the terminal
- */
+/* Test the validation of remote file frames and terminal frames. */
 #include "../../module/core/rwire.h"
 #include "../lib/ktap.h"
 
@@ -101,7 +99,7 @@ static int with_parts(u32 code, u64 b, u32 len, u32 room)
 	return ctm_rw_op_check(&o, sizeof(o) + len);
 }
 
-/* no part is larger than may be, and all are within what came, or has room */
+/* Each part must be within its own limit, and all parts must fit in the frame or buffer. */
 static void socket_parts(void)
 {
 	const u32 head = sizeof(struct ctm_rw_recv);
@@ -175,7 +173,7 @@ static void results(void)
 	CHECK(result(-4096, 0, 0, 0, 0));
 }
 
-/* every truncated frame is refused, whatever it says of itself */
+/* Every truncated frame must be rejected, whatever length it claims. */
 static void truncated(void)
 {
 	struct ctm_rw_op o = { .op = cpu_to_le32(CTM_RW_POLL) };

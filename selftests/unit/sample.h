@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * sample.h - small images: of a process, and of a tree, in which every kind of record occurs
+ * Small sample images of a process and of a tree, which contain every kind of record.
  *
- * sample_build(), sample_tree() write them; sample_check() reads it as a receiver does, which
- * sees the bytes one record after the other and may run out of them anywhere.
+ * sample_build() and sample_tree() write them. sample_check() reads one as the destination does:
+ * record by record, from a stream that may end anywhere.
  */
 #ifndef CTM_TEST_SAMPLE_H
 #define CTM_TEST_SAMPLE_H
@@ -23,7 +23,7 @@ struct sample {
 	u64 pages;
 };
 
-/* records begin at multiples of 8 here; on the wire they follow each other */
+/* Records are aligned to 8 bytes here. On the wire they are not padded. */
 static inline u32 sample_align(u32 n)
 {
 	return (n + 7) & ~7u;
@@ -282,7 +282,7 @@ static inline void sample_thread(struct sample *s, u32 tid)
 	sample_usage(s, tid);
 }
 
-/* two filters, one on top of the other, for the second thread */
+/* Two stacked filters for the second thread. */
 static inline void sample_seccomp(struct sample *s)
 {
 	struct ctm_rec_confined *c;
@@ -315,7 +315,7 @@ static inline void sample_pending(struct sample *s, u32 tid)
 	p->siginfo[0] = 10;
 }
 
-/* the leader, from its TASK on: two threads, all kinds of files */
+/* The leader's records, starting with TASK: two threads and every kind of file. */
 static inline void sample_leader(struct sample *s)
 {
 	sample_process(s, 2);
@@ -368,7 +368,7 @@ static inline void sample_build(struct sample *s)
 enum { SAMPLE_LEADER, SAMPLE_CHILD, SAMPLE_ZOMBIE, SAMPLE_GRANDCHILD, SAMPLE_ORPHAN, SAMPLE_GHOST,
        SAMPLE_MEMBERS };
 
-/* the grandchild has a session; the orphan's group is that of nobody any more */
+/* The grandchild has its own session. The leader of the orphan's group is gone. */
 static const struct ctm_tgroup_entry sample_entries[SAMPLE_MEMBERS] = {
 	[SAMPLE_LEADER]	    = { 2, 1, 2, 1, CTM_TGROUP_LIVE, 0, 0, 17, 0, 2 },
 	[SAMPLE_CHILD]	    = { 41, 2, 2, 1, CTM_TGROUP_LIVE, 0, 0, 17, 0, 1 },
@@ -378,7 +378,7 @@ static const struct ctm_tgroup_entry sample_entries[SAMPLE_MEMBERS] = {
 	[SAMPLE_GHOST]	    = { 46, 41, 46, 1, CTM_TGROUP_GHOST, 0, 0, 17, 0, 0 },
 };
 
-/* of the files of the leader it has two; its areas begin below those of the one before it */
+/* A member shares two of the leader's files. Its VMAs start below those of the previous member. */
 static inline void sample_member(struct sample *s, const struct ctm_tgroup_entry *e)
 {
 	struct ctm_rec_next *n = sample_add(s, CTM_REC_NEXT, sizeof(*n));
@@ -433,7 +433,7 @@ static inline struct ctm_rec *sample_record(struct sample *s, unsigned int i)
 	return (void *)(s->bytes + s->at[i]);
 }
 
-/* the first record of a type (or the one after @skip of them) */
+/* Return the first record of a type, after skipping @skip of them. */
 static inline struct ctm_rec *sample_find(struct sample *s, u16 type, unsigned int skip)
 {
 	unsigned int i;
@@ -445,9 +445,9 @@ static inline struct ctm_rec *sample_find(struct sample *s, u16 type, unsigned i
 }
 
 /*
- * Reads up to @len bytes.  0: whole and right; -ENODATA: ends too soon; -EBADMSG.
- * Each record is checked in memory of exactly its size, so that the sanitizer
- * sees the first byte too many.
+ * Validate up to @len bytes. Returns 0 if the image is complete and valid, -ENODATA if it is
+ * truncated, or -EBADMSG. Each record is copied to a buffer of exactly its size, so that the
+ * sanitizer catches any overread.
  */
 static inline int sample_check(const u8 *bytes, u32 len, const char **why)
 {

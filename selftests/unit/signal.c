@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * signal.c - signals on their way: frames, retries, rumours, what was applied
- */
+/* Test the core of signal delivery: frames, retries, gossip and duplicate detection. */
 #include "../../module/core/signal.h"
 #include "../lib/ktap.h"
 #include "random.h"
@@ -38,7 +36,7 @@ static void there_and_back(void)
 	CHECK(b.uid == 1000 && b.euid == 1001 && b.gid == 1002 && b.left_ms == 10000);
 }
 
-/* one that reached an old copy: of which node, with which value, for which thread */
+/* A signal that reached an old copy of the process, and so carries a siginfo and a thread ID. */
 static struct ctm_sig sample_info(u64 seq)
 {
 	struct ctm_sig s = sample(seq);
@@ -158,7 +156,7 @@ static void acks(void)
 	w->text[0] = 033;
 	CHECK(ctm_sig_ack_get(&b, buf, n) == -EBADMSG);
 	w->text[0] = 'a';
-	w->outcome = cpu_to_le16(CTM_SIG_DELIVERED);	/* with an error? */
+	w->outcome = cpu_to_le16(CTM_SIG_DELIVERED);	/* but an error is set */
 	CHECK(ctm_sig_ack_get(&b, buf, n) == -EBADMSG);
 	memset(a.text, 'x', sizeof(a.text));		/* no NUL: cut, not overrun */
 	n = ctm_sig_ack_put(buf, &a);
@@ -201,7 +199,7 @@ static void retries(void)
 	CHECK(ctm_sig_out_ack(&o, CTM_SIG_GONE) && o.outcome == CTM_SIG_DELIVERED);
 }
 
-/* ---- rumours ---- */
+/* ---- gossip ---- */
 
 static void passes_on(void)
 {
@@ -232,7 +230,7 @@ static void passes_on(void)
 	CHECK(ctm_sig_recall(&t, &s.id, &again) == CTM_SIG_OPEN);
 	CHECK(ctm_sig_echo(&t, &ack, &from) == (CTM_SIG_TO_ORIGIN | CTM_SIG_TO_FROM));
 	CHECK(from == 42 && ack.hops == 1);
-	CHECK(!ctm_sig_due(&t));			/* no more of it */
+	CHECK(!ctm_sig_due(&t));			/* no longer forwarded */
 	CHECK(ctm_sig_echo(&t, &ack, &from) == CTM_SIG_TO_FROM && ack.hops == 2);
 	CHECK(ctm_sig_recall(&t, &s.id, &again) == CTM_SIG_DELIVERED);
 	CHECK(again.hops == CTM_SIG_ACK_STOP && ctm_sig_id_equal(&again.id, &s.id));
@@ -261,7 +259,7 @@ static void stops_by_itself(void)
 	s.left_ms = 60;
 	CHECK(ctm_sig_hear(&t, &s, 1, SECOND) == CTM_SIG_FIRST);
 	CHECK(ctm_sig_pass(&t, SECOND, &out, &from));
-	CHECK(!ctm_sig_pass(&t, 2 * SECOND, &out, &from));	/* its time is over */
+	CHECK(!ctm_sig_pass(&t, 2 * SECOND, &out, &from));	/* expired */
 	CHECK(!ctm_sig_due(&t));
 }
 
@@ -273,13 +271,13 @@ static void bounded(void)
 	unsigned int i, taken = 0;
 	struct ctm_sig_ack ack;
 
-	for (i = 1; i <= 16; i++) {			/* a flood of one origin */
+	for (i = 1; i <= 16; i++) {			/* a flood from one origin */
 		s = sample(i);
 		s.wave = 1;
 		taken += ctm_sig_hear(&t, &s, 1, SECOND) == CTM_SIG_FIRST;
 	}
 	CHECK(taken == 4);
-	for (i = 1; i <= 16; i++) {			/* of many */
+	for (i = 1; i <= 16; i++) {			/* a flood from many origins */
 		s = sample(i);
 		s.id.node = 100 + i;
 		s.wave = 1;
@@ -318,7 +316,7 @@ static void answers(void)
 	CHECK(ctm_sig_hear(&t, &s, 1, 10 * SECOND) == CTM_SIG_ANSWERED);
 }
 
-/* ---- what was applied ---- */
+/* ---- duplicate detection ---- */
 
 static void applied_once(void)
 {
@@ -374,13 +372,13 @@ static void many_origins(void)
 	s.id.node = i;
 	CHECK(ctm_sig_applied_judge(&a, &s, SECOND) == CTM_SIG_CROWDED);
 	CHECK(ctm_sig_applied_judge(&a, &s, 11 * SECOND) == CTM_SIG_CROWDED);
-	/* nobody forgets before the last copy must be gone */
+	/* An entry is kept until every copy of the signal has expired. */
 	CHECK(ctm_sig_applied_judge(&a, &s, 11 * SECOND + CTM_SIG_SLACK) == CTM_SIG_NEW);
 }
 
 /*
- * Against a list of all that was applied: numbers out of order, doubled, late, and
- * the process moves now and then.
+ * Compare with a list of all applied signals. Sequence numbers arrive out of order, duplicated and
+ * late, and the process migrates now and then.
  */
 #define NUMBERS	20000u
 

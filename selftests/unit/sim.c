@@ -1,24 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sim.c - two nodes, one process, and everything that can go wrong
+ * Simulate handoffs of one process between two nodes, with every kind of fault.
  *
- * Runs the machines of core/handoff.c in virtual time: messages are lost,
- * doubled, late and out of order, connections break, nodes crash and come back
- * with another boot id, restorers fail, copies are killed, attempts follow each
- * other at once.  After a while the faults stop and the world comes to rest.
+ * The state machines of core/handoff.c run in virtual time. Messages are lost, duplicated, delayed
+ * and reordered. Connections break, nodes crash and reboot with a new boot ID, restorers fail,
+ * copies are killed, and attempts follow each other immediately. After a while the faults stop and
+ * the system settles. One such run is called a world.
  *
- * The checkers know the truth about both nodes, which the machines do not:
- *   - at most one copy runs, after every step;
- *   - a source whose process has started elsewhere never thaws, even if that copy
- *     is gone again;
- *   - a prepared copy is thrown away only if the source aborted, or still has its own;
- *   - at rest, everything has ended, or is in limbo, and then a crash is to blame;
- *   - a process is lost only by a kill, or by the crash of the node that alone had it.
- * An operator's RECOVER may double a process (it warns), so worlds with it check
- * only that the doubling ends.
+ * The checkers see the true state of both nodes, which the state machines do not. They check that:
+ *   - at most one copy runs after every step;
+ *   - the source never thaws a process that has started elsewhere, even if that copy is gone;
+ *   - a prepared copy is discarded only if the source aborted or still has its own copy;
+ *   - once settled, every handoff has ended, or is in limbo because of a crash;
+ *   - a process is lost only if it is killed or the only node that has it crashes.
+ * An operator's RECOVER may duplicate a process, and warns of that. Worlds with RECOVER only check
+ * that the duplication ends.
  *
- *   sim [WORLDS]     SEED=n repeats a run, WORLD=n a single world, VERBOSE=1 tells
- *   sim -n HANDOFFS  as many worlds as it takes for so many handoffs
+ *   sim [WORLDS]     SEED=n repeats a run, WORLD=n runs one world, VERBOSE=1 prints a trace
+ *   sim -n HANDOFFS  run as many worlds as needed for that many handoffs
  */
 #include "../../module/core/handoff.h"
 #include "../lib/ktap.h"
@@ -47,20 +46,20 @@ struct node {
 	struct ctm_ho_source src;
 	struct ctm_ho_dest dst;
 	bool conn[2];			/* as source, as destination: still connected */
-	bool dst_settled;		/* may move on */
+	bool dst_settled;		/* may migrate again */
 	bool suspended_limbo;		/* shown as limbo */
 	struct ctm_ho_outcome slots[NR_OUTCOMES];
 	struct ctm_ho_outcomes outcomes;
 };
 
-/* something that will happen at a node */
+/* A scheduled event on a node. */
 struct item {
 	bool used;
 	u64 at;
 	u64 order;
 	int node;
-	u64 boot;			/* of the node it was meant for; 0: any */
-	bool as_source;			/* which machine of the node */
+	u64 boot;			/* boot ID of the target node, or 0 for any */
+	bool as_source;			/* selects the node's state machine */
 	bool image;			/* EV_RECORD as a message: the image itself */
 	struct ctm_ho_event ev;
 };
@@ -75,15 +74,15 @@ struct world {
 	unsigned int attempts;
 	u32 next_attempt;
 	bool crashed, killed, operated, restart_at_once;
-	bool lost;			/* a crash took the only copy: nobody's fault */
-	u32 aborted, started;		/* bit n: attempt n; the truth */
+	bool lost;			/* a crash destroyed the only copy; not a bug */
+	u32 aborted, started;		/* true outcomes; bit n is attempt n */
 	const char *violation;
 	bool verbose;
 };
 
 static struct {
 	u64 worlds, attempts, done, aborted, limbo, recovered, killed, crashed, steps;
-	u64 lost, doubled;		/* handoffs that a checker stopped, by what it saw */
+	u64 lost, doubled;		/* handoffs that a checker stopped, by violation */
 } total;
 
 static void violate(struct world *w, const char *what)
@@ -106,7 +105,7 @@ static void post(struct world *w, const struct item *it)
 		w->item[i].order = w->order++;
 		return;
 	}
-	/* full: one more message lost */
+	/* The queue is full. Treat the message as lost. */
 }
 
 static u64 soon(struct world *w)
@@ -128,7 +127,7 @@ static void local(struct world *w, struct node *n, bool as_source, enum ctm_ho_e
 	post(w, &it);
 }
 
-/* A message from @n's machine to the other node; calls do not need the connection. */
+/* Send a message from @n's state machine to the other node. RPCs do not need the connection. */
 static void message(struct world *w, struct node *n, bool from_source,
 		    enum ctm_ho_event_type type, const struct ctm_ho_id *id,
 		    enum ctm_ho_outcome_type outcome, bool call, bool image)
@@ -153,7 +152,7 @@ static void message(struct world *w, struct node *n, bool from_source,
 	}
 }
 
-/* ---- doing what a machine says ---- */
+/* ---- executing the state machines' actions ---- */
 
 static struct node *other(struct world *w, struct node *n)
 {
@@ -394,7 +393,7 @@ static void step_dest(struct world *w, struct node *n, struct ctm_ho_event *ev)
 		n->has_dst = false;
 }
 
-/* ---- what a node does beside its machines ---- */
+/* ---- node behaviour outside the state machines ---- */
 
 static void start_attempt(struct world *w, struct node *n)
 {
@@ -421,7 +420,7 @@ static bool may_start(struct world *w, struct node *n)
 	       w->attempts < ATTEMPTS_MAX;
 }
 
-/* An OFFER that has no machine yet. */
+/* Handle an OFFER for which no state machine exists yet. */
 static void offered(struct world *w, struct node *n, struct ctm_ho_event *ev)
 {
 	struct ctm_ho_event sup = { .type = CTM_HO_EV_SUPERSEDED };
@@ -441,7 +440,7 @@ static void offered(struct world *w, struct node *n, struct ctm_ho_event *ev)
 	step_dest(w, n, ev);
 }
 
-/* A message for an attempt that has no machine here (any more). */
+/* Handle a message for an attempt that has no state machine on this node. */
 static void stray(struct world *w, struct node *n, bool as_source, const struct ctm_ho_event *ev)
 {
 	enum ctm_ho_outcome_type mine;
@@ -460,11 +459,11 @@ static bool mine(const struct node *n, bool as_source, const struct ctm_ho_id *i
 			   n->has_dst && ctm_ho_id_equal(&n->dst.id, id);
 }
 
-/* The image came: some records, then, a while later, all threads wait. */
+/* The image has arrived. Deliver some records, and later report that all threads are waiting. */
 static void image_came(struct world *w, struct node *n, struct ctm_ho_event *ev)
 {
 	if (n->dst.state != CTM_HO_DST_INCOMING) {
-		if (n->dst.state == CTM_HO_DST_ACCEPTED) {	/* BEGIN comes after it */
+		if (n->dst.state == CTM_HO_DST_ACCEPTED) {	/* it overtook BEGIN */
 			struct item it = { .at = soon(w) + MS, .node = n->nr, .boot = n->boot,
 					   .image = true, .ev = *ev };
 			post(w, &it);
@@ -475,7 +474,7 @@ static void image_came(struct world *w, struct node *n, struct ctm_ho_event *ev)
 	local(w, n, false, rng_percent(&w->rng, 5) ? CTM_HO_EV_FAILED : CTM_HO_EV_BUILT, soon(w));
 }
 
-/* A machine does not take what was meant for another attempt. */
+/* A state machine must reject events of another attempt. */
 static void check_stale(struct world *w, struct node *n, const struct item *it)
 {
 	struct ctm_ho_actions acts;
@@ -596,7 +595,7 @@ static void operate(struct world *w, struct node *n)
 	both(w, n, CTM_HO_EV_RECOVER, w->now);
 }
 
-/* Others' handoffs, so that places for outcomes are won and lost. */
+/* Add unrelated handoffs, which compete for the slots of the outcome table. */
 static void others_outcome(struct world *w, struct node *n)
 {
 	struct ctm_ho_id id = { .gpid = 99, .attempt = 1000 + w->order };
@@ -605,7 +604,7 @@ static void others_outcome(struct world *w, struct node *n)
 		ctm_ho_outcome_set(&n->outcomes, &id, true, CTM_HO_ABORTED);
 }
 
-/* chances in 1000, at each step while there are faults */
+/* Fault probabilities per step, in units of 1/1000. */
 struct plan { unsigned int crash, cut, kill, cancel, operate; };
 
 static void mischief(struct world *w, const struct plan *p)
@@ -631,7 +630,7 @@ static void mischief(struct world *w, const struct plan *p)
 
 /* ---- a world ---- */
 
-/* The next thing in time: an item, a timer of a machine, a reboot. */
+/* Advance to the next event: a queued item, a state machine's timer or a reboot. */
 static bool advance(struct world *w)
 {
 	struct item *first = NULL;

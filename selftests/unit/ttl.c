@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * ttl.c - time to live and leases
- */
+/* Test TTLs and leases. */
 #include "../../module/core/ttl.h"
 #include "../lib/ktap.h"
 #include "random.h"
@@ -15,7 +13,7 @@ static void hops(void)
 
 	ctm_life_start(&l, 0, 0);
 	CHECK(l.ttl == CTM_TTL_DEFAULT);
-	for (i = 0; i < CTM_TTL_DEFAULT; i++) {		/* from node to node, without any work */
+	for (i = 0; i < CTM_TTL_DEFAULT; i++) {		/* migrate without doing any work */
 		CHECK(ctm_life_look(&l, 99 * MS, 0) && l.ttl == CTM_TTL_DEFAULT - i);
 		ctm_life_land(&next, l.ttl - 1, l.ttl_max, 0, 0);
 		l = next;
@@ -23,7 +21,7 @@ static void hops(void)
 	CHECK(l.ttl == 0);
 	CHECK(ctm_life_ttl(&l, 99 * MS) == 0 && ctm_life_ttl(&l, 100 * MS) == CTM_TTL_DEFAULT);
 	CHECK(ctm_life_look(&l, 100 * MS, 0) && l.ttl == CTM_TTL_DEFAULT);
-	l.ttl = 3;					/* only once at each host */
+	l.ttl = 3;					/* only once per host */
 	CHECK(ctm_life_look(&l, 500 * MS, 0) && l.ttl == 3);
 	CHECK(ctm_life_look(&l, 501 * MS, 7) && l.ttl == CTM_TTL_DEFAULT);
 }
@@ -48,7 +46,7 @@ static void own_word(void)
 	CHECK(l.ttl == 9 && l.ttl_max == 9);
 }
 
-/* Spins: ends when its lease is over, not before, not a quarter later. */
+/* A spinning process expires no earlier than its lease ends, and less than a quarter later. */
 static void spinning(void)
 {
 	struct ctm_life l;
@@ -69,7 +67,7 @@ static void spinning(void)
 	CHECK(looks == CTM_LEASE_LOOKS || looks == CTM_LEASE_LOOKS + 1);
 }
 
-/* Writes now and then: how long it may spin after that is a lease and a look at most. */
+/* After its last output, a process may spin for at most one lease plus one check interval. */
 static void writing(void)
 {
 	u64 seed = rng_seed(2), cpu = 0, output = 0, last = 0;
@@ -96,7 +94,7 @@ static void writing(void)
 	}
 }
 
-/* What was used goes along. */
+/* The used part of a lease migrates with the process. */
 static void leases_move(void)
 {
 	struct ctm_life l, next;
@@ -106,7 +104,7 @@ static void leases_move(void)
 	ctm_life_land(&next, l.ttl, l.ttl_max, l.lease, l.used);
 	CHECK(ctm_life_look(&next, 399 * MS, 0));
 	CHECK(!ctm_life_look(&next, 400 * MS, 0));
-	ctm_life_land(&next, 100, 7, l.lease, l.used);	/* more left than there can be */
+	ctm_life_land(&next, 100, 7, l.lease, l.used);	/* TTL above the maximum */
 	CHECK(next.ttl == 7);
 }
 

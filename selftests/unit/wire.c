@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * wire.c - the first look at a frame, and the judgement of names
- */
+/* Test the validation of frame headers and of names. */
 #include "../../module/core/wire.h"
 #include "../lib/ktap.h"
 #include "random.h"
@@ -42,7 +40,7 @@ static void wrong_heads(void)
 	CHECK(look(&h) == CTM_WIRE_GARBAGE);
 }
 
-/* every bit of magic, version and type counts */
+/* Flipping any bit of the magic, version or type must be detected. */
 static void changed_bits(void)
 {
 	struct ctm_wire_head h;
@@ -70,7 +68,7 @@ static void names(void)
 	CHECK(name_ok("a-b_c.7", 7));
 	CHECK(!name_ok("", 0));
 	CHECK(!name_ok("12345678", 8));		/* no room for a NUL */
-	CHECK(!name_ok("a\0b", 3));		/* something behind the NUL */
+	CHECK(!name_ok("a\0b", 3));		/* data after the NUL */
 	CHECK(!name_ok("a b", 3));
 	CHECK(!name_ok("a/b", 3));
 	CHECK(!name_ok("a%n", 3));
@@ -78,7 +76,7 @@ static void names(void)
 	CHECK(!name_ok("\xc3\xa4", 2));
 }
 
-/* a name that passes is a string, whatever came */
+/* Any name that is accepted must be a terminated string. */
 static void random_names(void)
 {
 	struct rng r = { rng_seed(7) };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * words.c - the word counter's loops against each other, against an automaton that is told
- * what wc says of single bytes, and against wc itself
+ * Test the word counter's loops against each other, against a reference that uses wc's
+ * classification of single bytes, and against wc itself.
  */
 #include <string.h>
 #include <unistd.h>
@@ -21,7 +21,7 @@ static bool can(enum words_method method)
 	return method != WORDS_AVX2 || words_best() == WORDS_AVX2;
 }
 
-/* What wc says of @length bytes, by a file, in the C locale; -1: there is none */
+/* Run wc in the C locale on a file with @length bytes. Returns -1 if wc is not available. */
 static int64_t ask_wc(const uint8_t *data, size_t length)
 {
 	char name[] = "/tmp/continuum-words-XXXXXX", command[128];
@@ -47,7 +47,7 @@ static int wc_rule(void)
 	return (int)ask_wc((const uint8_t *)WORDS_PROBE, sizeof(WORDS_PROBE) - 1) - 1;
 }
 
-/* Exactly @length bytes on the heap, so that the sanitizer sees what lies beyond. */
+/* Allocate exactly @length bytes, so that the sanitizer catches overreads. */
 static uint8_t *random_bytes(size_t length, unsigned int kind)
 {
 	static const char mix[] = "a \n\t\xa0\x80\x01z\x7f\v ~!";
@@ -58,7 +58,7 @@ static uint8_t *random_bytes(size_t length, unsigned int kind)
 		case 0:		/* binary */
 			data[i] = (uint8_t)rng_next(&rng);
 			break;
-		case 1:		/* the borders of classes */
+		case 1:		/* bytes at class boundaries */
 			data[i] = (uint8_t)mix[rng_below(&rng, sizeof(mix) - 1)];
 			break;
 		case 2:		/* text */
@@ -71,7 +71,7 @@ static uint8_t *random_bytes(size_t length, unsigned int kind)
 	return data;
 }
 
-/* Another way to say it: neutral bytes go first, then borders are counted. */
+/* An independent implementation: remove the neutral bytes, then count the word boundaries. */
 static struct words_span reference(enum words_rule rule, const uint8_t *data, size_t length)
 {
 	struct words_span span = WORDS_NOTHING;
@@ -144,7 +144,7 @@ static void large(void)
 	}
 }
 
-/* A word that goes on before counts no more; what is left behind is right. */
+/* A word that continues from earlier data is not counted again, and the final state is correct. */
 static void carried_in(void)
 {
 	for (unsigned int i = 0; i < 3000; i++) {
@@ -161,7 +161,7 @@ static void carried_in(void)
 	}
 }
 
-/* Every split in two, and many in three: together they are the whole. */
+/* For every split in two and many splits in three, the parts must add up to the whole. */
 static void splits(void)
 {
 	for (unsigned int i = 0; i < 48; i++) {
