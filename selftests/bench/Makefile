@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 #
-# What is measured on the computer itself. "make run" measures.
+# Benchmarks that run on this machine, without virtual machines. "make run" runs them.
 
 top := ../..
 include $(top)/tools/quiet.mk
@@ -15,7 +15,7 @@ $(out)/words.o: $(words)/words.asm
 	@mkdir -p $(out)
 	$(call quiet,NASM)nasm -f elf64 -o $@ $<
 
-# the loops that the word counter is compared with
+# The reference loops that the word counter is compared with.
 $(out)/plain.o: plain.c plain.h
 	@mkdir -p $(out)
 	$(call quiet,CC)$(CC) $(CFLAGS) -O3 -march=native -c -o $@ $<

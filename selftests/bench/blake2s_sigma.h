@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * blake2s_sigma.h - the message schedule of BLAKE2s (RFC 7693, 2.7), a row a round
+ * The BLAKE2s message schedule (RFC 7693, 2.7), one row per round.
  *
- * A constant in each file that has it, for rounds that are unrolled.
+ * The table is a constant in each file that includes it, so that the rounds can be unrolled.
  */
 #ifndef CONTINUUM_BLAKE2S_SIGMA_H
 #define CONTINUUM_BLAKE2S_SIGMA_H

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * chatter.c - a connection that is asked how fast it is, again and again
+ * Repeatedly measure the latency and throughput of one connection.
  *
- *   chatter serve PORT         echoes messages of 100 bytes; what is longer it takes
- *   chatter ADDRESS PORT LOG   measures over one connection, and says so in LOG, a line each:
- *                              host, round trip in ns (median of 200), MiB/s sent in pieces of 64 KiB
+ *   chatter serve PORT         echo 100-byte messages and discard longer ones
+ *   chatter ADDRESS PORT LOG   write one line per measurement to LOG: the host, the round-trip
+ *                              time in ns (median of 200), and MiB/s with 64 KiB writes
  *
- * A message begins with its length. A negative one asks for an answer when all has come.
+ * A message starts with its length. A negative length requests a reply once all data has arrived.
  */
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""What the measurements on virtual machines have in common."""
+"""Helpers for the benchmarks that use virtual machines."""
 import os
 import pathlib
 import subprocess
@@ -26,7 +26,7 @@ def line(name, values):
 
 
 def build(*names):
-    """Programs of this directory, static."""
+    """Build programs of this directory, statically linked."""
     OUT.mkdir(parents=True, exist_ok=True)
     gcc = ["gcc", "-std=gnu11", "-D_GNU_SOURCE", "-Wall"]
     subprocess.run([*gcc, "-O3", "-mssse3", "-c", "-o", OUT / "hash.o", HERE / "hash.c"], check=True)
@@ -36,8 +36,11 @@ def build(*names):
 
 
 class Debian:
-    """Programs of Debian packages, unpacked and not installed: nothing starts on this computer,
-    and no root is needed. Nodes see them where they are."""
+    """Programs from Debian packages that are unpacked but not installed.
+
+    This needs no root and starts no service on the host. The nodes see the programs at the same
+    path.
+    """
 
     def __init__(self, *packages):
         self.root = OUT / "debian"
@@ -55,7 +58,7 @@ class Debian:
             subprocess.run(["dpkg-deb", "-x", archive, self.root], check=True)
 
     def argv(self, program, *args):
-        """Command line, for a node."""
+        """Return the command line that runs the program on a node."""
         found = [self.root / d / program for d in ("usr/sbin", "usr/bin")]
         path = next(p for p in found if p.is_symlink() or p.exists())
         return ["env", f"LD_LIBRARY_PATH={self.root}/usr/lib/{os.uname().machine}-linux-gnu", path, *args]

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * grove - memory and descriptors, of one process or of many
+ * Hold memory and descriptors in one process or in many.
  *
  *   grove PROCESSES MIB FDS READY
  *
- * As many processes, the first the parent of all others, share evenly MIB of memory that nobody can
- * compress, none of it common to two, and FDS open descriptors (eventfds, one after the other: an
- * open file each). When all have what they are to have the file READY appears. SIGTERM to the first
- * ends them; each checks its memory, and the exit status is that of the worst.
+ * The first process is the parent of all others. MIB of incompressible private memory and FDS
+ * descriptors (separate eventfds) are divided evenly among the processes. The file READY appears
+ * when all are set up. SIGTERM to the first process ends them all. Each checks its memory, and the
+ * exit status is the worst of theirs.
  */
 #include <fcntl.h>
 #include <signal.h>
@@ -37,7 +37,7 @@ static void must(int good, const char *what)
 	exit(1);
 }
 
-/* one of them; it says on @ready that it stands, and waits for SIGTERM */
+/* The body of each process: set up, report on @ready, and wait for SIGTERM. */
 static int stand(uint64_t seed, size_t bytes, int fds, int ready)
 {
 	uint64_t state = seed, *memory;
@@ -98,7 +98,7 @@ int main(int argc, char **argv)
 		if (!child[i])
 			return stand(i + 1, bytes, fds, ready[1]);
 	}
-	/* it waits as its children do, when all are there */
+	/* A helper announces readiness, so that the parent can wait just like its children. */
 	if (!fork()) {
 		announce(ready[0], processes, argv[4]);
 		_exit(0);

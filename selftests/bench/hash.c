@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * hash.c - BLAKE2s (RFC 7693), the four columns of its state side by side in vectors
+ * BLAKE2s (RFC 7693), vectorized over the four columns of its state.
  *
- * To be built with -O3 -mssse3: then rounds are unrolled, and rotations by bytes are shuffles.
+ * Build with -O3 -mssse3, so that the rounds are unrolled and byte rotations become shuffles.
  */
 #include "hash.h"
 #include "blake2s_sigma.h"
@@ -42,7 +42,7 @@ static inline void half(row v[4], row x, row y)
 	v[1] = v[1] >> 7 | v[1] << 25;
 }
 
-/* columns become diagonals, and with the opposite numbers columns again */
+/* Turn columns into diagonals. The inverse masks turn them back. */
 static inline void turn(row v[4], const row a, const row b, const row c)
 {
 	v[1] = __builtin_shuffle(v[1], a);

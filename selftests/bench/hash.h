@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * hash.h - BLAKE2s with vectors of SSSE3, as Linux on x86-64 computes it
+ * BLAKE2s with SSSE3 vectors, as in Linux on x86-64.
  *
- * What is compared with the module shall not lose by a slower hash than the kernel's.
+ * A fair comparison with the module needs a hash that is no slower than the kernel's.
  */
 #ifndef CTM_BENCH_HASH_H
 #define CTM_BENCH_HASH_H
@@ -11,7 +11,7 @@
 
 #define HASH_BYTES	32
 
-/** hash() - unkeyed BLAKE2s-256 of @data */
+/* Compute the unkeyed BLAKE2s-256 of @data. */
 void hash(unsigned char out[HASH_BYTES], const void *data, size_t length);
 
 #endif /* CTM_BENCH_HASH_H */

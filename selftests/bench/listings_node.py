@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0
-"""listings_node.py PEERS PROCESSES SLEEPERS RUNS COMMANDS CTL: the part of listings on the node
+"""The part of the listings benchmark that runs on the node.
 
-COMMANDS is JSON: name -> command line. Prints JSON: name -> seconds of CPU, one each run; "top": of a
-refresh.
+    listings_node.py PEERS PROCESSES SLEEPERS RUNS COMMANDS CTL
+
+COMMANDS is a JSON object that maps names to command lines. The output is a JSON object that maps
+each name to its CPU seconds in each run. For "top" the values are per refresh.
 """
 import fcntl
 import json
@@ -23,7 +25,7 @@ NULL = os.open("/dev/null", os.O_RDWR)
 
 
 def cpu_of(argv):
-    """Of one run, which has to succeed."""
+    """Return the CPU seconds of one run of the command, which must succeed."""
     pid = os.posix_spawn(argv[0], argv, os.environ, file_actions=[
         (os.POSIX_SPAWN_DUP2, NULL, 0), (os.POSIX_SPAWN_DUP2, NULL, 1)])
     _, status, used = os.wait4(pid, 0)
@@ -33,13 +35,13 @@ def cpu_of(argv):
 
 
 def ran(pid):
-    """Seconds that the task has run for."""
+    """Return the seconds that the task has run for."""
     with open(f"/proc/{pid}/schedstat", encoding="ascii") as file:
         return int(file.read().split()[0]) / 1e9
 
 
 def take(fd, seconds):
-    """What comes from the terminal in that time, or until nobody has it any more."""
+    """Read from the terminal for that long, or until it is closed."""
     end, got = time.monotonic() + seconds, b""
     while (left := end - time.monotonic()) > 0:
         if select.select([fd], [], [], left)[0]:
@@ -51,14 +53,17 @@ def take(fd, seconds):
 
 
 def refresh_of_top(ctl, processes):
-    """Of each refresh, one sample: it rests for a second after each, so in T seconds there are
-    T / (1 + c) of them when one takes c."""
+    """Return one sample of the CPU time per refresh.
+
+    top sleeps for a second after each refresh. If a refresh takes c seconds, there are T / (1 +
+    c) refreshes in T seconds.
+    """
     pid, fd = pty.fork()
     if not pid:
         os.environ.update(TERM="xterm", LANG="C.UTF-8")
         os.execv(ctl, [ctl, "top"])
     fcntl.ioctl(fd, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 80, 0, 0))
-    screen = take(fd, 5)		# its start
+    screen = take(fd, 5)		# skip the startup
     if f"{processes} processes".encode() not in screen:
         sys.exit(f"top does not show {processes} processes: {screen[:2000]!r}")
     cpu, begin = ran(pid), time.monotonic()
@@ -86,7 +91,7 @@ def main():
     asleep = [os.posix_spawn("/bin/sleep", ["sleep", "100000"], os.environ) for _ in range(sleepers)]
     found = {name: [] for name in [*commands, "top"]}
     for name, argv in commands.items():
-        cpu_of(argv)		# its pages come from afar
+        cpu_of(argv)		# warm-up: load it into the page cache
     for run in range(runs):
         for name, argv in commands.items():
             found[name].append(cpu_of(argv))

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * mapper.c - how fast words are counted on this computer: vectors, string instructions, C
+ * Compare the speed of word counting with vectors, with string instructions and in plain C.
  *
  *   mapper [--json FILE] [--mib N] [FILE...]
  *
- * Text is taken from FILEs, or made. All ways count the same bytes in turn, several times
- * over; the best time of each counts, for what disturbs a run only makes it slower. Once with
- * 1 MiB that stays in the cache, as a block is that has just been received, once with N MiB.
+ * The text comes from the FILEs or is generated. The methods count the same bytes in turn, several
+ * times. The best time of each is used, because interference only slows a run down. One pass uses 1
+ * MiB that stays in the cache, like a block that was just received. The other uses N MiB.
  *
- * Exits 1 when the numbers of words differ, or the AVX2 version is slower than the faster
- * loop in C.
+ * The exit status is 1 if the counts differ or if AVX2 is slower than the faster C loop.
  */
 #include <errno.h>
 #include <stdbool.h>
@@ -22,9 +21,9 @@
 #include "plain.h"
 
 #define ROUNDS		9
-#define SLOW_ROUNDS	2		/* of what takes a thousand times as long */
+#define SLOW_ROUNDS	2		/* for methods that are a thousand times slower */
 #define HOT		(1u << 20)
-#define PASS_BYTES	(32u << 20)	/* counted in a round, at least */
+#define PASS_BYTES	(32u << 20)	/* minimum bytes per round */
 
 enum way { AVX2, SCASB, STATE, BORDERS, WAYS };
 
@@ -45,7 +44,7 @@ static double now(void)
 	return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
 }
 
-/* Words of 1 to 12 letters, lines of some 70. */
+/* Generate words of 1 to 12 letters, in lines of about 70 columns. */
 static void make_text(struct text *text)
 {
 	uint64_t seed = 1;
@@ -61,7 +60,7 @@ static void make_text(struct text *text)
 	}
 }
 
-/* The files, over and over until it is full.  Return: false: there is nothing in them */
+/* Fill the buffer by repeating the files. Returns false if they are empty. */
 static bool read_text(struct text *text, char **files, int count)
 {
 	size_t have = 0;
@@ -97,7 +96,7 @@ static uint64_t count(enum way way, enum words_rule rule, const uint8_t *data, s
 	}
 }
 
-/* MB/s of each way; 0: it cannot be run here.  Return: false when they do not agree */
+/* Measure each method in MB/s, or 0 if it cannot run here. Returns false if the counts differ. */
 static bool measure(enum words_rule rule, const struct text *text, double speed[WAYS])
 {
 	unsigned int passes = PASS_BYTES > text->length ? (unsigned int)(PASS_BYTES / text->length) : 1;

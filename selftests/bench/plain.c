@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * plain.c - counting words as one writes it down, for the compiler to make the best of
+ * Straightforward word counting in C, left to the compiler to optimize.
  *
- * Built with -O3 -march=native. Two ways, for compilers like one better than the other; the
- * word counter has to be as fast as the faster.
+ * This file is built with -O3 -march=native. It has two versions, because compilers differ in which
+ * they optimize better. The word counter must match the faster one.
  */
 #include <stddef.h>
 #include <stdint.h>
 
 #include "plain.h"
 
-/* in a word or not: one table, one state */
+/* A state machine with a class table and one state: inside a word or not. */
 uint64_t plain_state(const uint8_t *data, size_t length, const uint8_t *classes)
 {
 	uint64_t words = 0;
@@ -32,7 +32,7 @@ static inline int is_space(uint8_t c)
 	return c == ' ' || (uint8_t)(c - 9) < 5;
 }
 
-/* spaces with something else behind them: no state, so that it can be made vectors */
+/* Count spaces that are followed by a non-space. This has no state, so it can be vectorized. */
 uint64_t plain_borders(const uint8_t *data, size_t length)
 {
 	uint64_t words = length && !is_space(data[0]);

@@ -1,21 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * stream - what the wire between two nodes gives, and their clocks
+ * Measure the raw link between two nodes, and synchronize their clocks.
  *
- *   stream sink PORT [tls|hash]         takes a stream
- *   stream source HOST PORT MIB [tls|hash]  sends MIB as fast as it goes, prints
- *                                       bytes a second, by the time at which the
- *                                       sink says that it has all
- *   stream get PORT                     what comes goes to standard output
- *   stream put HOST PORT                sends standard input
- *   stream clock PORT                   tells the time to one who asks
- *   stream set-clock HOST PORT          asks, and sets the clock accordingly;
- *                                       prints the offset that there was, in us
+ *   stream sink PORT [tls|hash]             receive a stream
+ *   stream source HOST PORT MIB [tls|hash]  send MIB at full speed and print bytes per second,
+ *                                           timed until the sink confirms receipt
+ *   stream get PORT                         copy a stream to standard output
+ *   stream put HOST PORT                    send standard input
+ *   stream clock PORT                       serve the time to one client
+ *   stream set-clock HOST PORT              set the clock from HOST; print the old offset in us
  *
- * tls: kernel TLS 1.3 records, AES-GCM-128, with keys that everybody knows: what
- * encryption costs, not what it hides.
- * hash: both ends compute the BLAKE2s of each MiB (hash.h): before it is sent, and when it
- * has come.
+ * tls: use kernel TLS 1.3 with AES-GCM-128. The keys are public, since only the cost matters.
+ * hash: both ends compute the BLAKE2s of each MiB (hash.h), before sending and after receiving.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -75,7 +71,7 @@ static int accept_one(const char *port)
 	return no_delay(conn);
 }
 
-/* The other node may not listen yet. */
+/* Retry, because the other node may not be listening yet. */
 static int connect_to(const char *host, const char *port)
 {
 	struct sockaddr_in addr = { .sin_family = AF_INET, .sin_port = htons(atoi(port)) };
@@ -204,7 +200,7 @@ static void tell_clock(int fd)
 	}
 }
 
-/* The quickest answer is the one to believe. */
+/* Use the sample with the shortest round trip. */
 static void set_clock(int fd)
 {
 	int64_t offset = 0, best = INT64_MAX, now;

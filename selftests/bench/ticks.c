@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * ticks - how long a timer interrupt keeps a program from running
+ * Measure how long a timer interrupt keeps a program from running.
  *
  *   ticks COUNT
  *
- * Looks at the TSC without end and notes the gaps. Prints the median of COUNT of them,
- * and quartiles, as JSON. On a machine that counts instructions (LAB_ACCEL=icount) that
- * is the number of instructions that an interrupt takes, the same for each but for those
- * in which something else happened, too.
+ * The program polls the TSC and records the gaps. It prints the median and quartiles of COUNT gaps
+ * as JSON. With LAB_ACCEL=icount, a gap is the number of instructions in one interrupt. That number
+ * is constant unless the interrupt did other work too.
  */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#define LONGER	500		/* than any turn of the loop */
+#define LONGER	500		/* longer than any loop iteration */
 #define MAX	100000
 
 static uint64_t gaps[MAX];

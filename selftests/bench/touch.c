@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * touch - a process with memory, which notices when it does not run
+ * A process that holds memory and measures its own downtime.
  *
  *   touch MIB FILE [zero]
  *
- * Fills MIB of memory with what nobody can compress (zero: with nothing, but
- * every page is touched), then writes to it and looks at the clock without end.
- * SIGUSR1: note the longest gap since the last one. SIGTERM: the same, check the
- * memory, write one line of JSON to FILE and exit 0, or 1 if a bit is not as it
- * was written.
+ * It fills MIB of memory with incompressible data ("zero": it touches every page but leaves it
+ * zero). It then keeps writing to the memory and reading the clock. On SIGUSR1 it records the
+ * longest gap since the previous SIGUSR1. On SIGTERM it does the same, verifies the memory, writes
+ * a line of JSON to FILE, and exits with 0, or with 1 if the memory is corrupt.
  *
- * CLOCK_REALTIME, because after a move by other tools it is the only clock that
- * goes on; the nodes' clocks have been set to each other before (stream.c).
+ * It uses CLOCK_REALTIME, the only clock that keeps advancing across a migration by other tools.
+ * The nodes' clocks are synchronized beforehand (stream.c).
  */
 #include <signal.h>
 #include <stdint.h>
@@ -59,7 +58,7 @@ static uint64_t sum(const uint64_t *memory, size_t words)
 	return total;
 }
 
-/* Writes that keep the sum known without reading all memory again. */
+/* Write to memory and track the change of the checksum, to avoid reading it all again. */
 static uint64_t touch(uint64_t *memory, size_t pages, uint64_t *random, int zero)
 {
 	uint64_t change = 0;

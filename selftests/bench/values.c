@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * values - one client that stores values on the other node, or has them back
+ * A client that stores values on the other node, or fetches them.
  *
- *   values blocks    put|get NODE LEN MS BATCH   blocks of one copy that belong to NODE
- *   values redis     put|get HOST LEN MS         by the protocols of these, on one
- *   values memcached put|get HOST LEN MS         connection, one after another
- *   values bare      put|get HOST LEN MS         the same way there and back, and nothing
- *                                                stored: what the network and two programs
- *                                                that wait for each other take
- *   values serve                                 the other end of that
+ *   values blocks    put|get NODE LEN MS BATCH   single-copy blocks that are placed on NODE
+ *   values redis     put|get HOST LEN MS         sequential requests on one Redis connection
+ *   values memcached put|get HOST LEN MS         the same for memcached
+ *   values bare      put|get HOST LEN MS         the same round trips with no storage, to measure
+ *                                                the network and the wakeups alone
+ *   values serve                                 the server for "bare"
  *
- * For MS milliseconds; prints how many there were, and the nanoseconds spent in calls.  What
- * is not timed: each value is another one and cannot be compressed; it is compared after a get,
- * and deleted afterwards.
+ * The client runs for MS milliseconds, and prints the number of operations and the nanoseconds
+ * spent in calls. Values are distinct and incompressible. Generating, comparing and deleting them
+ * is not timed.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -100,7 +99,7 @@ static bool is_at(const struct ctm_block *b, const char *node)
 	return !strcmp(h.name, node);
 }
 
-/* the name decides where it is: tried, until it is that node's; it is stored then */
+/* A block's name determines its node. Try new contents until a block is stored on @node. */
 static void place(struct ctm_block *b, const char *node)
 {
 	for (;;) {
@@ -291,7 +290,7 @@ static void server_round(bool redis, bool get)
 
 #define BARE_PORT	7005
 
-/** struct bare - what comes first: so many bytes follow, so many are wanted */
+/* Request header: the number of bytes that follow, and the number wanted in reply. */
 struct bare {
 	uint32_t follow, want;
 };
@@ -401,7 +400,7 @@ int main(int argc, char **argv)
 		blocks_begin();
 	else
 		server_begin(argv[3], bare ? BARE_PORT : redis ? 6379 : 11211);
-	/* the first opens connections and has pages to be had */
+	/* The first round is a warm-up that opens connections and faults pages in. */
 	for (end = 0; !end || now_ns() < end;) {
 		if (store)
 			blocks_round(get, argv[3]);

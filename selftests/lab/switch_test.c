@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * switch_test - the lab's switch alone, with sockets in place of machines.
- * KTAP. Prints nothing else unless a check fails.
+ * Test the lab's network switch, with sockets in place of machines. The output is KTAP, with
+ * diagnostics only for failed checks.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -134,7 +134,7 @@ static void start(void)
 		sw.ports[i].cut = false;
 		sw.ports[i].dropped = 0;
 	}
-	for (int i = 0; i < PORTS; i++) {	/* so that it knows where everybody is */
+	for (int i = 0; i < PORTS; i++) {	/* let the switch learn all addresses */
 		send_frame(i, -1, 0, FRAME);
 		spin(3);
 	}
@@ -153,7 +153,7 @@ static bool expect(const char *what, unsigned int got, unsigned int low, unsigne
 	return false;
 }
 
-/* To one port only; then many large ones through small sockets, whole and in order. */
+/* A unicast reaches one port only. Large frames pass through small sockets whole and in order. */
 static bool test_unicast(void)
 {
 	uint64_t end = now_ns() + 20 * SEC;
@@ -175,7 +175,7 @@ static bool test_unicast(void)
 	       expect("dropped", sw.ports[1].dropped, 0, 0);
 }
 
-/* A receiver that does not read holds the others back for a moment only. */
+/* A receiver that does not read may delay the others only briefly. */
 static bool test_stall(void)
 {
 	unsigned int to_1 = 0;
@@ -196,7 +196,7 @@ static bool test_stall(void)
 	    !expect("dropped for the other", sw.ports[2].dropped, 10, 1 << 30) ||
 	    !expect("received", received[1], to_1 - 2, to_1))
 		return false;
-	/* It reads again: so it is served again. */
+	/* Once it reads again, it must get frames again. */
 	for (int i = 0; i < 50; i++) {
 		read_frames(2);
 		spin(2);

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""terminal.py [PROGRAM...]: does a command under PROGRAM behave in a shell as without it?
+"""Check that a command behaves the same in an interactive shell with and without PROGRAM.
 
-To be run on a node; PROGRAM is "continuumctl run" unless given.  Each test types into an
-interactive bash on a terminal; one that fails is made again without PROGRAM, to see whether the
-test itself is right here.  KTAP on standard output.
+    terminal.py [PROGRAM...]
+
+Run this on a node. PROGRAM defaults to "continuumctl run". Each test types into an interactive
+bash on a terminal. A test that fails is also run without PROGRAM, to show whether the test
+itself works here. Prints KTAP.
 """
 import fcntl, os, pathlib, pty, re, select, signal, struct, sys, tempfile, termios, time
 
@@ -24,7 +26,8 @@ class Shell:
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
             os.chdir(directory)
-            signal.signal(signal.SIGPIPE, signal.SIG_DFL)   # Python ignores it, and that is inherited
+            signal.signal(signal.SIGPIPE, signal.SIG_DFL)   # Python ignores it; do not inherit
+							    # that
             os.environ.update(PS1=PROMPT, PS2="", TERM="dumb", HISTFILE="/dev/null", RUN=prefix)
             os.execvp("bash", ["bash", "--norc", "--noprofile", "--noediting", "-i"])
         self.resize(40, 200)
@@ -44,7 +47,7 @@ class Shell:
         return bool(data)
 
     def wait(self, what):
-        """Reads until the regular expression, or text, was seen; returns and forgets all before its end."""
+        """Read until the text or pattern appears. Consume and return the output up to its end."""
         pattern = what if hasattr(what, "search") else re.compile(re.escape(what))
         end = time.monotonic() + SLOW
         while True:
@@ -60,7 +63,7 @@ class Shell:
         os.write(self.fd, text.encode())
 
     def line(self, command):
-        """A command; returns what it wrote, without its echo."""
+        """Run a command and return its output, without the echo."""
         self.type(command + "\n")
         self.wait("\n")
         return self.wait(PROMPT)[:-len(PROMPT)].replace("\r", "")
@@ -69,7 +72,7 @@ class Shell:
         return int(self.line("echo $?"))
 
     def started(self):
-        """Waits until the shell has started a command. Between its fork and its exec bash loses a Ctrl-C."""
+        """Wait until the shell has started a command: bash loses a Ctrl-C between fork and exec."""
         end = time.monotonic() + SLOW
         while time.monotonic() < end:
             group = os.tcgetpgrp(self.fd)
@@ -213,8 +216,8 @@ def test_ctrl_c_at_start(s):
 
 
 def test_ctrl_c_redirected(s):
-    # Who says "go" is who waits: a shell that is about to start the next program
-    # notes SIGINT, and acts on it when that program, which has not got it, ends.
+    # The program that prints "go" must also be the one that blocks. A shell that gets SIGINT just
+    # before it starts the next program defers the signal until that program ends.
     s.line("mkfifo never; echo go >go")
     s.type("$RUN sh -c 'cat go never; echo after' </dev/null 2>&1 | cat\n")
     s.wait("go\r\n")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * unit.c - tests of the tools' pure parts; KTAP on standard output
+ * Unit tests of the tools' code that needs no cluster. Prints KTAP.
  *
  * "unit metrics COUNTER..." prints all metrics instead, for selftests/tools/dashboard.
  */
@@ -138,7 +138,7 @@ static void test_machine(void)
 	CHECK(machine_node_id(a) == 1);
 }
 
-/* A good one, with two arguments and one variable. */
+/* Build a valid start request with two arguments and one environment variable. */
 static struct keeper_start *make_start(size_t *length)
 {
 	static const char strings[] = "/home\0echo\0hello\0A=b";
@@ -240,7 +240,7 @@ static void test_address(void)
 
 static void test_blake2s(void)
 {
-	/* of 0, 1, 2, ...; keyed with 0 to 31, and not: the first bytes */
+	/* Leading hash bytes for the input 0, 1, 2, ..., with the key 0 to 31 and without a key. */
 	static const struct { size_t length; unsigned char keyed[8], plain[8]; } known[] = {
 		{ 0, { 0x48, 0xa8, 0x99, 0x7d, 0xa4, 0x07, 0x87, 0x6b }, { 0x69, 0x21, 0x7a, 0x30, 0x79, 0x90, 0x80, 0x94 } },
 		{ 1, { 0x40, 0xd1, 0x5f, 0xee, 0x7c, 0x32, 0x88, 0x30 }, { 0xe3, 0x4d, 0x74, 0xdb, 0xaf, 0x4f, 0xf4, 0xc6 } },
@@ -389,7 +389,7 @@ static void test_event(void)
 	CHECK(details(99, 7, "beta", "news", "news"));
 }
 
-/* As text; to be freed. */
+/* Render the metrics as text. The caller frees it. */
 static char *metrics_text(const struct metrics *metrics)
 {
 	size_t length;
@@ -407,7 +407,7 @@ static size_t sample_name(const char *line)
 	return strspn(line, "abcdefghijklmnopqrstuvwxyz0123456789_");
 }
 
-/* Labels, if there are any, then a space and a number that ends the line. */
+/* Expect optional labels, a space, and a number that ends the line. */
 static bool sample_rest(const char *rest)
 {
 	char *end;
@@ -433,7 +433,7 @@ static bool sample_rest(const char *rest)
 	return *end == '\n';
 }
 
-/* Every family once, with its help and type before its samples, which stand together. */
+/* Each metric family must appear once: its help and type first, then all its samples. */
 static bool is_exposition(const char *text)
 {
 	char seen[16384] = "\n", name[128] = "", key[140];
@@ -542,7 +542,7 @@ static void test_metrics(void)
 	free(text);
 }
 
-/* ---- top: a cluster that is made up, and its picture ---- */
+/* ---- top, rendered for a fake cluster ---- */
 
 static struct node make_node(uint32_t peers)
 {
@@ -553,7 +553,7 @@ static struct node make_node(uint32_t peers)
 	};
 }
 
-/* @count peers; the first is hot, the second, if there is one, does not answer. */
+/* Make @count peers. The first is overloaded, and the second, if any, does not answer. */
 static struct list make_peers(size_t count)
 {
 	struct peer *peers = calloc(count + 1, sizeof(*peers));
@@ -584,7 +584,7 @@ static struct list make_processes(size_t count, uint32_t host, uint64_t cpu_ns)
 	return (struct list){ .items = infos, .count = count };
 }
 
-/* The next second: @processes on @host, each with 0.1 s more than the one before. */
+/* Add the next second's sample: @processes on @host, each with 0.1 s more than the one before. */
 static void next_sample(struct top *top, size_t peers, size_t processes, uint32_t host, unsigned int second)
 {
 	struct node node = make_node((uint32_t)peers + 1);
@@ -595,7 +595,7 @@ static void next_sample(struct top *top, size_t peers, size_t processes, uint32_
 	free(q.items);
 }
 
-/* As lines without the blanks at their ends; to be freed. */
+/* Render the screen as lines without trailing blanks. The caller frees it. */
 static char *picture(struct top *top, int rows, int cols)
 {
 	char *text = malloc((size_t)rows * (size_t)(cols + 1) + 1), *to = text;
@@ -701,7 +701,7 @@ static void test_top_picture(void)
 	top_free(&top);
 }
 
-/* Any size, few and many: nothing but printable cells, which picture() looks at. */
+/* At any screen and cluster size, every cell must be printable. picture() checks that. */
 static void test_top_sizes(void)
 {
 	static const struct { size_t peers, processes; } clusters[] = { { 0, 0 }, { 2, 3 }, { 300, 2000 } };
@@ -721,7 +721,7 @@ static void test_top_sizes(void)
 	}
 }
 
-/* Long names in 20 columns: what a node does is there all the same. */
+/* A node's activity must stay visible with long names in 20 columns. */
 static void test_top_narrow(void)
 {
 	static struct top top;
@@ -809,14 +809,14 @@ static void test_top_events(void)
 	struct top top = { 0 };
 
 	next_sample(&top, 1, 2, 1, 1);
-	CHECK(!top.events);					/* what was there before is no news */
+	CHECK(!top.events);					/* the first sample has no events */
 	next_sample(&top, 2, 3, 1, 2);
 	CHECK(top.events == 2 && has_event(&top, CTM_NL_EV_PEER_SUSPECT, "beta2", "") &&
 	      has_event(&top, CTM_NL_EV_PROCESS_STARTED, "alpha.3", "on alpha  simulate\x1b[2J"));
 	next_sample(&top, 2, 2, 2, 3);
 	CHECK(top.events == 5 && has_event(&top, CTM_NL_EV_PROCESS_MOVED, "alpha.1", "alpha -> beta1"));
 	CHECK(has_event(&top, CTM_NL_EV_PROCESS_ENDED, "alpha.3", "on alpha  simulate\x1b[2J"));
-	top_take_event(&top, &moved);				/* the dump has shown it */
+	top_take_event(&top, &moved);				/* already shown by the sample */
 	CHECK(top.events == 5);
 	top_take_event(&top, &failed);
 	CHECK(top.events == 6 && has_event(&top, CTM_NL_EV_PROCESS_FAILED, "alpha.2", "to beta1: no room"));
@@ -842,12 +842,12 @@ static void test_clean(void)
 	CHECK(cleans("", "") && cleans("sh -c~", "sh -c~"));
 	CHECK(cleans(good, good));
 	CHECK(cleans("\x1b[2J\r\n\x7f", "?[2J???"));
-	CHECK(cleans("a\xc2\x9b", "a??"));			/* a control character of 8 bits */
+	CHECK(cleans("a\xc2\x9b", "a??"));			/* a C1 control character */
 	CHECK(cleans("cut \xe2\x82", "cut ??") && cleans("\xffz\xbf", "?z?"));
 	CHECK(cleans("\xc0\xaf", "??") && cleans("\xed\xa0\x80", "???") && cleans("\xf4\x90\x80\x80", "????"));
 }
 
-/* What the kernel sends of a process that calls itself "\n\x1b[2J\xff". */
+/* The kernel's event for a process that names itself "\n\x1b[2J\xff". */
 static void test_hostile_event(void)
 {
 	char buffer[1024], lines[] = "stop: a\x1b[2J\nnote: \xff\n";
@@ -865,7 +865,7 @@ static void test_hostile_event(void)
 
 /* ---- peers ---- */
 
-/* What command_peers() is to print. */
+/* The peers for command_peers() to print. */
 static struct peer shown[] = {
 	{ .name = "worker-1", .address = { .bytes = { 192, 168, 10, 11 }, .length = 4, .port = CTM_PORT },
 	  .state = CTM_NL_PEER_ALIVE, .mode = "draining", .accepting = true, .compatible = true,
@@ -875,7 +875,7 @@ static struct peer shown[] = {
 	  .state = CTM_NL_PEER_SUSPECT, .accepting = true, .compatible = true },
 };
 
-/* In place of that of main.c, which would ask the kernel. */
+/* A stub for the real function, which would query the kernel. */
 int run_listing(int argc, char **argv, const struct listing *listing)
 {
 	(void)argc;
@@ -884,7 +884,7 @@ int run_listing(int argc, char **argv, const struct listing *listing)
 	return DONE;
 }
 
-/* In a file, so that no terminal has a say. */
+/* Print to a file, so that the terminal's width has no effect. */
 static void test_peers_fit(void)
 {
 	FILE *file = tmpfile();
@@ -946,7 +946,7 @@ static void test_tree(void)
 
 	CHECK(!strcmp(drawn(plain, 6), " \\_ 2\n |   \\_ 3\n |   |   \\_ 5\n |   |   \\_ 6\n"
 		      " |   \\_ 4\n \\_ 9\n"));
-	/* nonsense is drawn, too: each once */
+	/* An invalid tree is drawn too, with each process once. */
 	CHECK(!strcmp(drawn(circle, 5), " \\_ 0\n \\_ 2\n     \\_ 3\n \\_ 4\n     \\_ 4\n"));
 	CHECK(!strcmp(drawn(circle, 0), ""));
 	family.listed = 1;
@@ -954,7 +954,7 @@ static void test_tree(void)
 	lines[0] = '\0';
 	tree_draw(&family, add_line, lines);
 	CHECK(!strcmp(lines, " \\_ 2\n \\_ (and 4 more)\n"));
-	/* as deep as can be */
+	/* The maximum depth. */
 	for (uint32_t i = 0; i < CTM_TREE_MAX; i++)
 		family.list[i] = (struct ctm_tree_process){ .pid = i + 1, .ppid = i, .comm = "c" };
 	family.count = family.listed = CTM_TREE_MAX;
@@ -1019,7 +1019,7 @@ static void test_image_of_tree(void)
 	CHECK(is_json(json_object_array_get_idx(d.members, SAMPLE_ZOMBIE),
 		      "{\"pid\":42,\"ppid\":2,\"pgid\":2,\"sid\":1,\"kind\":\"zombie\",\"status\":768,"
 		      "\"threads\":0,\"exe\":\"\",\"areas\":0,\"fds\":[]}"));
-	/* of the files those of the leader alone, of the rest all */
+	/* Files are listed for the leader only. Everything else covers all members. */
 	json_object_object_get_ex(json_object_array_get_idx(d.files, 0), "fds", &fds);
 	CHECK(is_json(fds, "[0]"));
 	CHECK(d.areas == 4 + 3 * 2 && d.signals == 4 && d.terminal && !strcmp(d.cwd, "/home"));
@@ -1035,7 +1035,7 @@ static void test_image(void)
 	digest_sample(&d, sample_build);
 	CHECK(!json_object_array_length(d.members) && json_object_array_length(d.files) == 16 && d.semaphores == 1);
 	CHECK(!strcmp(d.exe, "/bin/prg") && d.areas == 4 && d.signals == 1 && d.cpu_ns == 12000000);
-	/* NEXT of nobody; a name that is for the terminal */
+	/* A NEXT record for an unknown PID, and a name with terminal escapes. */
 	n = (void *)(sample_add(&sample, CTM_REC_NEXT, sizeof(*n)));
 	n->pid = 7;
 	digest_record(&d, sample_record(&sample, sample.n - 1));
@@ -1069,7 +1069,7 @@ static void take_line(struct report *report, const char *event, const char *gpid
 	json_object_put(line);
 }
 
-/* As text; to be freed. */
+/* Render the report as text. The caller frees it. */
 static char *report_text(struct report *report)
 {
 	size_t length;
@@ -1082,7 +1082,7 @@ static char *report_text(struct report *report)
 	return text;
 }
 
-/* How often @what is there. */
+/* Count the occurrences of @what. */
 static unsigned int times(const char *text, const char *what)
 {
 	unsigned int n = 0;
@@ -1099,7 +1099,7 @@ static void test_report(void)
 	char node[CTM_NAME_MAX], gpid[CONTINUUM_GPID_MAX];
 	char *text;
 
-	/* labels tell nodes apart, names are harmless, and are there again after a long stay */
+	/* Labels must distinguish nodes. Names must be escaped, and repeated after a long stay. */
 	take_line(&report, "sample", "", "a.example.org", noon, "");
 	take_line(&report, "sample", "", "b.example.org", noon, "");
 	take_line(&report, "sample", "", "b.example.com", noon + 1000, "");
@@ -1111,7 +1111,7 @@ static void test_report(void)
 	text = report_text(&report);
 	CHECK(strstr(text, ">a<title>a.example.org</title>"));
 	CHECK(strstr(text, ">b.example.org<title>") && strstr(text, ">b.example.com<title>"));
-	CHECK(times(text, ">a.1 &lt;&amp;?" "?" "?" "?" "?</text>") == 2);	/* the noncharacter is three */
+	CHECK(times(text, ">a.1 &lt;&amp;?" "?" "?" "?" "?</text>") == 2);	/* 3-byte noncharacter */
 	CHECK(strstr(text, "2026-09-22 12:00:00 to 2026-09-23 12:00:00 UTC"));
 	CHECK(strstr(text, ">Sep 23</text>") && !strstr(text, ">00:00</text>"));
 	CHECK(times(text, "class=\"signal\"") == 2 && !strstr(text, "Not drawn"));
@@ -1119,7 +1119,10 @@ static void test_report(void)
 	free(text);
 	report_free(&report);
 
-	/* ends: as its home tells, and as a sample finds; a host that died with one of them */
+	/*
+	 * Exits reported by the home node or found by a sample, and a host that dies with a
+	 * process.
+	 */
 	take_line(&report, "at", "a.1", "a", noon, "sh");
 	take_line(&report, "at", "a.2", "b", noon, "sh");
 	take_line(&report, "dead", "", "b", noon + 1000, "");
@@ -1135,7 +1138,7 @@ static void test_report(void)
 	free(text);
 	report_free(&report);
 
-	/* more than can be drawn; long names without a dot */
+	/* More nodes than can be drawn, with long names that have no dot. */
 	for (unsigned int i = 0; i < 70; i++) {
 		snprintf(node, sizeof(node), "a-very-long-name-of-a-node-%02u", i);
 		snprintf(gpid, sizeof(gpid), "%s.1", node);
@@ -1149,7 +1152,7 @@ static void test_report(void)
 	report_free(&report);
 }
 
-/* All metrics that there are, with these counters: what selftests/tools/dashboard looks for. */
+/* Print all metrics, with these counters, for selftests/tools/dashboard. */
 static int print_metrics(char **counters)
 {
 	struct node node = { .up = true, .name = "alpha", .id = 1, .mode = "normal" };

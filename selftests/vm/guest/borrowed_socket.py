@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""borrowed_socket UID: a netlink socket that root has opened does not list blocks for UID,
-and one that UID has opened not for root, to whom all are shown."""
+"""borrowed_socket UID: check that a netlink socket lists blocks only for the user who opened it.
+
+UID must not be able to list through root's socket. Root, who sees all blocks, must not be able
+to list through UID's socket.
+"""
 import errno
 import os
 import socket
@@ -14,7 +17,7 @@ CTM_CMD_BLOCK_GET = 12
 
 
 def ask(sock, family, command, flags=0, payload=b""):
-    """The first message of the answer: type, and what is behind its header."""
+    """Send a request. Return the type and payload of the first reply message."""
     body = struct.pack("BBH", command, 1, 0) + payload
     sock.send(struct.pack("=IHHII", 16 + len(body), family, NLM_F_REQUEST | flags, 1, 0) + body)
     answer = sock.recv(65536)
@@ -35,7 +38,7 @@ def family_of(sock):
 
 
 def listed(sock, family):
-    """0, or the errno by which a list is refused."""
+    """Request the block list. Return 0, or the errno of the refusal."""
     kind, body = ask(sock, family, CTM_CMD_BLOCK_GET, NLM_F_ROOT_MATCH)
     code = struct.unpack_from("=i", body)[0] if kind in (NLMSG_ERROR, NLMSG_DONE) else 0
     return -code

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Generic netlink for tests that know the family "continuum" from uapi/continuum.yaml alone."""
+"""Generic netlink helpers for tests that use only uapi/continuum.yaml to talk to the module."""
 import pathlib
 import socket
 import struct
@@ -12,7 +12,7 @@ FAMILY_ID, FAMILY_NAME, GROUPS, GROUP_NAME, GROUP_ID = 1, 2, 7, 1, 2
 
 
 def attributes(data):
-    """Type and payload of each."""
+    """Return the payload of each attribute, by type."""
     found = {}
     while len(data) >= 4:
         size, kind = struct.unpack_from("HH", data)
@@ -22,12 +22,12 @@ def attributes(data):
 
 
 def message(family, command, payload=b"", flags=1):
-    """A request (NLM_F_REQUEST, and maybe more) of that family."""
+    """Build a request for that family."""
     return struct.pack("IHHIIBBH", 20 + len(payload), family, flags, 1, 0, command, 1, 0) + payload
 
 
 def family():
-    """What the kernel says of the family."""
+    """Ask the kernel for the family's attributes."""
     with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, GENERIC) as s:
         name = SPEC["name"].encode() + b"\0"
         attribute = struct.pack("HH", 4 + len(name), FAMILY_NAME) + name

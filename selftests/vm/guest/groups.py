@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
-"""groups.py OUT SECONDS: who joins a multicast group for one kind of event gets that kind, and no other
+"""Check that each netlink multicast group delivers only its own kind of event.
 
-Knows the family "continuum" from uapi/continuum.yaml alone. Writes "listening" into OUT, and is
-content when a process has ended and a peer has left.
-Exit status: 0, or 1 with the cause on standard output.
+    groups.py OUT SECONDS
+
+The test uses only uapi/continuum.yaml. It writes "listening" to OUT, and passes once it has seen
+a process exit and a peer leave. It exits with 0, or with 1 and the cause on standard output.
 """
 import pathlib
 import select
@@ -26,7 +27,7 @@ def main():
     ids, sockets, seen = group_ids(), {}, {"events-proc": [], "events-nodes": []}
     for name in seen:
         s = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, GENERIC)
-        s.bind((0, 0))		# who has no address counts as the kernel, which does not hear itself
+        s.bind((0, 0))		# unbound, it would have the kernel's port ID and get no events
         s.setsockopt(SOL_NETLINK, ADD_MEMBERSHIP, ids[name])
         sockets[s] = name
     pathlib.Path(sys.argv[1]).write_text("listening\n")

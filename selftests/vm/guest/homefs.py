@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
 #
-# homefs.py DIRECTORY: does what programs do by path, each time that go.N appears there, on
-# whatever node it is then; done.N says that all was as it should be.
+# homefs.py DIRECTORY: each time the file go.N appears in DIRECTORY, run common path operations on
+# the current host. Create done.N if they all succeed.
 
 import fcntl
 import importlib
@@ -39,24 +39,25 @@ def step(n):
     assert "twin." + n in names and "made." + n not in names, names
     refused(lambda: open("roots/x", "w"))
     refused(lambda: open("secret"))
-    # what only home has is executed, and is who we are
+    # Execute a program that exists only on the home node. It must run with our UID.
     ran = subprocess.run(["./tool", n], stdout=subprocess.PIPE, check=True).stdout.decode()
     assert ran == f"{text} {os.getuid()}\n", ran
-    # and a library is loaded that the program did not have before
+    # Load a library that was not loaded before.
     assert importlib.import_module("_json")
-    # a removed file is there as long as it is open
+    # An unlinked file remains usable while it is open.
     with open("gone", "w+") as f:
         os.remove("gone")
         f.write(text)
         f.seek(0)
         assert f.read() == text and os.fstat(f.fileno()).st_nlink == 0
-    # locks are home's: two openings of one process are no two parties, and flock(1) opens to read
+    # The home node keeps the locks. Two opens by one process must not conflict, and flock(1) opens
+    # its file read-only.
     with open("kept." + n, "r+") as f, open("kept." + n, "r+") as g:
         fcntl.lockf(f, fcntl.LOCK_SH | fcntl.LOCK_NB)
         fcntl.lockf(g, fcntl.LOCK_EX | fcntl.LOCK_NB)
         fcntl.lockf(g, fcntl.LOCK_UN)
         subprocess.run(["flock", "-n", "kept." + n, "true"], check=True)
-    # removed while it is read, as rm -r does
+    # Remove entries while reading the directory, as rm -r does.
     with os.scandir("many." + n) as entries:
         for e in entries:
             os.remove(e.path)

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
-"""idioms.py STOP: what programs do with sockets and threads, once STOP.go is there.
+"""idioms.py STOP: once STOP.go exists, run common patterns of sockets and threads.
 
-Says PASS when all of it went as it does at home.
+Prints PASS if they all behave as they do on the home node.
 """
 import os
 import signal
@@ -30,7 +30,7 @@ def in_thread(what, *args):
     def run():
         try:
             what(*args)
-        except Exception as e:			# its thread would say it, and nobody would fail
+        except Exception as e:			# otherwise the thread would only print it
             failed.append(f"{what.__name__}: {e!r}")
     t = threading.Thread(target=run, daemon=True)
     t.start()
@@ -51,7 +51,7 @@ def receive(s, want):
 
 
 def signals_wake_receivers():
-    """A signal for the process comes to any thread; who waits in a call goes on waiting."""
+    """A process-directed signal may reach any thread. Blocked calls must keep waiting."""
     signal.signal(signal.SIGALRM, lambda *_: None)
     sockets = [udp() for _ in range(4)]
     threads = [in_thread(receive, s, b"late") for s in sockets]
@@ -71,7 +71,7 @@ def shutdown_wakes():
     try:
         s.shutdown(socket.SHUT_RDWR)
     except OSError:
-        pass					# not connected; it is shut down all the same
+        pass					# not connected, but shut down anyway
     end("shutdown", [t])
 
 
@@ -88,7 +88,8 @@ def port_is_free_again():
 
 
 def many_wait():
-    """More than there are operations with bytes on the way, and others are served."""
+    """More threads block than there are slots for data operations. Other sockets must still work.
+    """
     s, other = udp(), udp()
     threads = [in_thread(receive, s, b"one") for _ in range(MANY)]
     time.sleep(2)
@@ -96,7 +97,7 @@ def many_wait():
     receive(other, b"at once")
     for _ in threads:
         s.sendto(b"one", s.getsockname())
-        time.sleep(.002)			# there is not room for all of them at once
+        time.sleep(.002)			# the buffer cannot hold them all at once
     end("many", threads)
 
 

@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""jobs.py CTL NODE...: an interactive bash on a terminal, with its jobs, moves to each NODE in turn
+"""Migrate an interactive bash and its jobs to each NODE in turn.
 
-To be run on the node where it starts. Each step types into the shell, and between
-steps, and in the middle of them, it moves. Without NODE it does not; ALONE=1 runs bash
-without Continuum, too, which shows that the steps are right. With IN=script or IN=tmux it is
-that program which runs under Continuum, and bash is on a terminal that is made by it.
+    jobs.py CTL NODE...
+
+Run this on the node where the shell starts. Each step types into the shell, which migrates
+between and during the steps. Without NODE it does not migrate. ALONE=1 also runs bash without
+Continuum, to validate the steps. With IN=script or IN=tmux, that program runs under Continuum
+and provides the terminal for bash.
+
 Exit status: 0, or 1 with the cause on standard output.
 """
 import json, os, re, signal, subprocess, sys, time
@@ -62,7 +65,7 @@ class MovingShell(Shell):
         assert said.returncode == 0, "to %s: %s" % (node, said.stdout)
 
     def until(self, key, what):
-        """Types the key until the shell says so: what the job does with it may need its time."""
+        """Type the key until the expected output appears. The job may need time to react."""
         pattern = re.compile(what)
         end = time.monotonic() + terminal.SLOW
         while not pattern.search(self.text):
@@ -75,9 +78,10 @@ class MovingShell(Shell):
         self.wait(pattern)
 
     def settle(self):
-        """A prompt that is the last thing, whatever was typed before.
+        """Wait for a fresh prompt, whatever was typed before.
 
-        What is typed while bash takes the terminal back from a job that was stopped may be lost: again, then.
+        Input can be lost while bash takes the terminal back from a stopped job, so type it again
+        if needed.
         """
         for n in range(8):
             self.type("echo set''tled%d\n" % n)
@@ -94,7 +98,7 @@ class MovingShell(Shell):
 
 
 def foreground(s):
-    """Ctrl-C gets what runs in the foreground, and the prompt is back."""
+    """Ctrl-C kills the foreground job, and the prompt returns."""
     s.type("sh -c 'echo g''o; exec sleep 1000'\n")
     s.wait("go\r\n")
     s.move()
@@ -103,7 +107,7 @@ def foreground(s):
 
 
 def background(s):
-    """A job that runs, is brought to the foreground, stopped, goes on and is killed."""
+    """A running job is brought to the foreground, stopped, continued and killed."""
     s.line("sleep 1000 &")
     s.move()
     equal(s.jobs(), ["1 Running"])
@@ -123,7 +127,7 @@ def background(s):
 
 
 def reader(s):
-    """Who reads the terminal in the background is stopped, and reads in the foreground."""
+    """A background job that reads the terminal is stopped, and can read in the foreground."""
     s.line("cat &")
     end = time.monotonic() + terminal.SLOW
     while s.jobs() != ["1 Stopped"]:
@@ -161,8 +165,8 @@ def pipeline(s):
 
 
 def panes(s):
-    """What tmux draws is not what bash has put out, but it shows it; a new pane is a new terminal."""
-    first, second = (r"\d+",) * 2 if alone else ("1", "2")     # that of tmux itself is 0
+    """tmux must display the output of bash, and a new pane must get a new terminal."""
+    first, second = (r"\d+",) * 2 if alone else ("1", "2")     # tmux itself has number 0
     for i in range(len(nodes) or 1):
         s.type("echo a$((%d * 7))z; tty\n" % i)
         s.wait(re.compile("a%dz.*/dev/pts/%s\\b" % (i * 7, first), re.S))

@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""What a node does with frames from an enemy.
+"""Test how a node handles hostile frames.
 
     tools/lab/lab up -n 1
     tools/lab/lab exec n1 -- python3 selftests/vm/guest/net_hostile.py
 
-Runs as root on a node that is up. It speaks the wire format (module/core/wire.h)
-to that node's own address: first as a stranger, who does not have the cluster
-key, then as a member, whose old frames are played again. Each attack must leave
-its mark in one counter of `continuumctl status`, and nothing else. KTAP output;
-exit status 0 all right, 1 failures, 4 not run.
+Run this as root on a node that is up. It speaks the wire format (module/core/wire.h) to the
+node's own address: first as an outsider without the cluster key, then as a member whose old
+frames are replayed. Each attack must increase one counter of `continuumctl status` and have no
+other effect. Prints KTAP. The exit status is 0 on success, 1 on failure, and 4 if the tests did
+not run.
 """
 import base64
 import hashlib
@@ -35,8 +35,8 @@ OK, BAD_KEY, CLUSTER, SELF, SAME_ID, SAME_NAME, CHANNEL = 0, 1, 3, 4, 5, 6, 11
 ENCRYPT, SESSION = 1, 2
 CALL = 1            # channel
 MEMBER = 8          # datagram
-PING, PUSH = 1, 5   # kinds of it
-LEAVING = 2         # flag of a card
+PING, PUSH = 1, 5   # kinds of membership datagram
+LEAVING = 2         # flag in the node status
 
 BUILT = pathlib.Path(__file__).resolve().parents[3] / "build/tools/continuumctl"
 CTL = str(BUILT) if BUILT.exists() else shutil.which("continuumctl") or "continuumctl"
@@ -91,7 +91,7 @@ class Victim:
         return next((p for p in self.ctl("peers", "-j") if p["name"] == name), None)
 
     def sees(self, mallory, state, load=None, flags=1):
-        """Says so until the victim shows it: it answers no probes, and computers are slow."""
+        """Repeat the status until the victim shows it. Mallory does not answer probes."""
         for _ in range(20):
             mallory.send(mallory.says(load=load or 0, flags=flags))
             time.sleep(0.2)
@@ -102,7 +102,7 @@ class Victim:
 
 
 class Mallory:
-    """A node that exists only here. With the right key it is a member."""
+    """A fake node. With the right key it is a cluster member."""
 
     def __init__(self, victim, key=None, cluster=None, ident=0x0BAD0001, name=b"mallory",
                  flags=SESSION):
@@ -114,7 +114,7 @@ class Mallory:
         self.channel = CALL
         self.counter = 0
         self.incarnation = 1
-        self.abi = (b"", 0, 0, 0, 0, 0, 0, 0)	# what processes from there may come to
+        self.abi = (b"", 0, 0, 0, 0, 0, 0, 0)	# the ABI that it offers to processes
 
     def card(self, load=0, flags=1, pressure=300000):
         return CARD.pack(self.name, flags, 0, 1000, load, pressure,
@@ -134,7 +134,7 @@ class Mallory:
 
     @staticmethod
     def receive(sock, size):
-        """A whole frame; what has come when the other end closes."""
+        """Read a whole frame, or as much as arrives before the peer closes."""
         data = b""
         while len(data) < size:
             try:
@@ -147,7 +147,7 @@ class Mallory:
         return data
 
     def ask(self, hello):
-        """Sends a HELLO; (socket, answer, status), status None when there was none."""
+        """Send a HELLO. Return (socket, answer, status); status is None without an answer."""
         s = self.connect()
         s.sendall(hello)
         answer = self.receive(s, HELLO_LEN)
@@ -160,7 +160,7 @@ class Mallory:
         return head + mac(self.key, "proof", head, digest), digest
 
     def join(self):
-        """A whole hello. Keeps its frames and the keys for datagrams."""
+        """Complete a handshake, and keep its frames and the datagram keys."""
         self.said = self.hello()
         s, answer, status = self.ask(self.said)
         if status != OK:
@@ -189,8 +189,10 @@ class Mallory:
         return m + mac(key or self.tx, "datagram", m, payload, size=16) + payload
 
     def gossip(self, kind=PUSH, updates=(), **card):
-        """What a member says of itself. A new incarnation each time: whatever was said of
-        it because it answers to nobody is refuted."""
+        """Build a gossip message with this node's status.
+
+        Each has a new incarnation, which refutes any suspicion caused by unanswered probes.
+        """
         self.incarnation += 1
         return GOSSIP.pack(kind, 0, len(updates), 0, 0, self.incarnation, 1, 0,
                            self.incarnation) + self.card(**card) + b"".join(updates)
@@ -209,7 +211,7 @@ class Suite:
         self.victim, self.tests = victim, []
 
     def test(self, name, **marks):
-        """Decorator: after the test each counter has grown by its mark, the others not at all."""
+        """Decorator: the test must increase each counter by its mark, and no other counter."""
         def add(fn):
             self.tests.append((name, fn, marks))
             return fn
@@ -223,11 +225,11 @@ class Suite:
                 for k, n in grown.items())
 
     def settle(self, before, marks):
-        """Counting happens in another thread: a moment's patience."""
+        """Wait briefly for the counters, which another thread updates."""
         deadline = time.monotonic() + 8
         while True:
             now = self.victim.counters()
-            # it may lose one of those that are made up here at any time
+            # The victim may lose a fake peer at any time.
             grown = {k: now[k] - before[k] for k in now if now[k] != before[k] and k != "peers_lost"}
             if self.matches(grown, marks) or time.monotonic() > deadline:
                 return grown
@@ -253,7 +255,7 @@ def expect(got, wanted, what):
 
 
 def stranger(t, victim):
-    """Who does not have the key."""
+    """Attacks without the cluster key."""
     wrong = Mallory(victim, key=b"\x22" * 32)
 
     @t.test("a hello with a wrong key is refused", bad_hello=1)
@@ -341,7 +343,7 @@ def stranger(t, victim):
 
 
 def member(t, victim):
-    """Who has the key, but not the right to everything."""
+    """Attacks by a member that has the cluster key."""
     m = Mallory(victim)
 
     @t.test("a right hello is answered, and the peer is listed")
@@ -359,7 +361,7 @@ def member(t, victim):
     @t.test("an old hello alone changes nothing")
     def _():
         old = Mallory(victim)
-        wrong = victim.sees(m, "alive")         # still there, however slow this computer is
+        wrong = victim.sees(m, "alive")         # still there, even on a slow machine
         s, _, status = old.ask(old.hello())     # another boot id, and no proof
         s.close()
         return wrong + victim.sees(m, "alive", load=222)    # the old session still counts
@@ -405,8 +407,8 @@ def member(t, victim):
         head, card = m.gossip()[:GOSSIP.size], m.card()
         m.send(*map(m.datagram, (
             b"", head + card + b"x", head + b"\xff" * 168, b"\0" + head[1:] + card,
-            m.gossip(updates=[UPDATE.pack(1, 2, 3, 4, 9)]),     # a state that is none
-            head[:2] + b"\7" + head[3:] + card)))               # seven updates that are not there
+            m.gossip(updates=[UPDATE.pack(1, 2, 3, 4, 9)]),     # an invalid state
+            head[:2] + b"\7" + head[3:] + card)))               # claims seven missing updates
         return expect(victim.peer("mallory")["name"], "mallory", "name")
 
     @t.test("loads that cannot be", bad_gossip=2)
@@ -422,7 +424,7 @@ def member(t, victim):
             m.send(*[m.says() for _ in range(4000)])
         wrong += victim.sees(other, "alive", load=777)
         other.send(other.says(flags=LEAVING))
-        # Until a second is over in which little came, mallory goes unheard.
+        # The victim ignores mallory until a second has passed with little traffic.
         before = None
         while before != victim.counters()["flooded"] and time.monotonic() < deadline:
             before = victim.counters()["flooded"]
@@ -484,7 +486,7 @@ def member(t, victim):
         done = subprocess.run([CTL, "migrate", gpid, "otherbuild"], capture_output=True, text=True)
         state = [p["state"] for p in victim.ctl("ps", "-j") if p["gpid"] == gpid]
         subprocess.run([CTL, "kill", "-s", "KILL", gpid], check=False)
-        other.send(other.says(flags=LEAVING))   # or others wait for what it may have
+        other.send(other.says(flags=LEAVING))   # or other requests would wait for this peer
         return [] if "other kernel build" in why and "other kernel build" in done.stderr and done.returncode == 1 \
             and state == ["running"] else [why, done.stderr, state]
 

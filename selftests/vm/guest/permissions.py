@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
-"""permissions.py: who is not root gets EPERM for every command that uapi/continuum.yaml has as admin-perm
+"""Check that every admin-perm command in uapi/continuum.yaml fails with EPERM for other users.
 
-And a text that says so. Says what was not as it should be, and nothing else.
+The error must also have an explanatory message. Only failures are printed.
 """
 import errno
 import socket
@@ -20,7 +20,7 @@ TEXT = 1			# NLMSGERR_ATTR_MSG
 
 
 def answer(family, command):
-    """errno, 0 for success, and the text."""
+    """Return the errno (0 on success) and the error message."""
     with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, GENERIC) as s:
         s.setsockopt(NETLINK, EXT_ACK, 1)
         s.send(message(family, command, flags=REQUEST_ACK))
@@ -28,7 +28,7 @@ def answer(family, command):
     size, kind, flags = struct.unpack_from("IHH", data)
     if kind != ERROR:
         return 0, ""
-    # behind the error number is the request, or its head alone, and then attributes
+    # The error number is followed by the request, or just its header, and then by attributes.
     behind = 20 + (16 if flags & CAPPED else struct.unpack_from("I", data, 20)[0])
     found = attributes(data[behind:size]) if flags & TLVS else {}
     return -struct.unpack_from("i", data, 16)[0], found.get(TEXT, b"").rstrip(b"\0").decode()

@@ -1,14 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""screen.py CTL PROGRAM NODE...: a full-screen program keeps its screen while it moves
+"""Check that a full-screen program keeps its screen across migrations.
 
-To be run on the node where it starts; PROGRAM is vim, less, vim- or less- (which
-read a pipe, and their keys from /dev/tty) or htop; it goes to each NODE in turn.  tmux is
-the terminal, and interprets what is written to it.  The screen and the cursor have
-to be the same before and after each move; keys work on every node; the window
-changes its size while the program is away; at the end the shell's screen, its
-terminal's settings and the exit status are what they are without Continuum, which
-ALONE=1 shows: it moves nothing.
+    screen.py CTL PROGRAM NODE...
+
+Run this on the node where the program starts. PROGRAM is vim, less, htop, vim- or less-; the
+last two read a pipe and take their keys from /dev/tty. It migrates to each NODE in turn, with
+tmux as its terminal emulator.
+
+The screen and cursor must be the same before and after each migration, and keys must work on
+every node. The window is resized while the program is on a remote host. At the end, the shell's
+screen, the terminal settings and the exit status must be the same as without Continuum. ALONE=1
+runs that reference case, without migrations.
+
 Exit status: 0, or 1 with the cause on standard output.
 """
 import json, os, re, subprocess, sys, tempfile, time
@@ -49,9 +53,9 @@ class Vim:
         screen.tmux("send-keys", "-l", "iline %d: grüße" % n)
         screen.keys("Enter", "Escape")
         screen.shows("^line %d: grüße" % n)
-        screen.lacks("-- INSERT --")    # it looks for a second whether more keys follow Escape
+        screen.lacks("-- INSERT --")    # vim waits a second for more keys after Escape
 
-    def away(self, screen):     # a command line half typed, which a move must not finish
+    def away(self, screen):     # a migration must not submit a half-typed command line
         screen.keys(":")
         screen.tmux("send-keys", "-l", "set nu")
         screen.shows("^:set nu$")
@@ -124,7 +128,7 @@ class Pipe(Less):
 
 
 class Htop:
-    """Its meters change; below them is the setup, which does not."""
+    """The meters keep changing, so compare only the setup screen below them."""
     name = "htop"
     start = "htop -d 20 --no-mouse"
     status = 0
@@ -147,8 +151,8 @@ class Htop:
         screen.shows("F1Help")
 
     def sized(self, screen, rows):
-        # The keys alone say nothing: tmux puts them on the last line of a window that shrinks,
-        # and drops the meters.  Only htop, having seen the size, draws these again.
+        # The function key bar proves nothing: when the window shrinks, tmux moves it to the last
+        # line and drops the meters. The meters return only once htop has seen the new size.
         screen.shows(r"\A(?=(?s:.*)Mem\[)(.*\n){%d}F1Help" % (rows - 1))
 
     def quit(self, screen):
@@ -164,7 +168,7 @@ def journey(screen, kind, prefix, nodes, directory):
     p = kind(screen)
     process = gpid(p.name) if prefix else None
     for n, node in enumerate(nodes):
-        if n == 1:              # it is away
+        if n == 1:              # on a remote host
             screen.resize(30, 100)
             screen.settled()
             screen.resize(24, 80)
@@ -177,7 +181,7 @@ def journey(screen, kind, prefix, nodes, directory):
             move(process, node)
         same(before, screen.settled(), "moved to " + node)
     p.back(screen)
-    if process:                 # a new size in the middle of a move
+    if process:                 # resize during a migration
         mover = subprocess.Popen([ctl, "migrate", process, nodes[0]], stdout=subprocess.DEVNULL)
         time.sleep(.1)
         screen.resize(18, 70)
@@ -198,7 +202,7 @@ def journey(screen, kind, prefix, nodes, directory):
 
 
 def stops(screen, node):
-    """Ctrl-Z and fg, while it is away."""
+    """Test Ctrl-Z and fg while the program is on a remote host."""
     screen.line(ctl + " run less -N lines")
     screen.shows("^ +1 the line 1$")
     move(gpid("less"), node)

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0
-"""tmux.py: a shell on a terminal that is tmux's, which interprets what is written to it"""
+"""Run a shell in tmux, which serves as a terminal emulator whose screen tests can read."""
 import os, re, subprocess, time
 
 SLOW = float(os.environ.get("SLOW", "60"))     # seconds that a change may take
-QUIET = 1.0                                    # ... after which nothing more is expected
-PAUSE = 1 / 3                                  # between two looks, each of which takes an emulated CPU 0.1 s
+QUIET = 1.0                                    # seconds without change until the screen is settled
+PAUSE = 1 / 3                                  # between polls; each takes an emulated CPU 0.1 s
 
 
 def command(*words, **more):
@@ -13,11 +13,11 @@ def command(*words, **more):
 
 
 class Screen:
-    """A shell on a terminal that is tmux's."""
+    """A shell in a tmux window."""
 
     def __init__(self, directory):
         self.changing = 0
-        self.socket = "/tmp/tmux.%d" % os.getpid()      # a socket is for one node
+        self.socket = "/tmp/tmux.%d" % os.getpid()      # a socket is local to one node
         with open(directory + "/conf", "w") as f:
             f.write("set -g status off\nset -g default-terminal screen\nset -s escape-time 0\n")
         os.environ.update(HISTFILE="/dev/null", SHELL="/bin/bash", LC_ALL="C.UTF-8", HOME=directory)
@@ -31,7 +31,7 @@ class Screen:
         return command("tmux", "-S", self.socket, *words).stdout
 
     def now(self):
-        """The lines, with their colours, and where the cursor is; not the first @changing."""
+        """Return the lines with their colours, and the cursor. Skip the first `changing` lines."""
         cursor = "#{alternate_on} #{cursor_flag}" + ("" if self.changing else " #{cursor_y},#{cursor_x}")
         return self.tmux("capture-pane", "-p", "-e", "-S", str(self.changing), ";", "display", "-p", cursor)
 
@@ -61,13 +61,13 @@ class Screen:
             time.sleep(PAUSE)
 
     def job(self):
-        """The pid of what the shell runs."""
+        """Return the PID of the command that the shell runs."""
         shell = self.tmux("display", "-p", "#{pane_pid}").strip()
         with open("/proc/%s/task/%s/children" % (shell, shell)) as f:
             return int(f.read().split()[0])
 
     def settled(self):
-        """The screen, when it has been the same for a while."""
+        """Return the screen once it has stopped changing."""
         end = time.monotonic() + SLOW
         last, since = self.now(), time.monotonic()
         while time.monotonic() - since < QUIET:

@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""top.py CTL GPID NODE: continuumctl top on a terminal
+"""Test continuumctl top on a terminal.
 
-To be run on the node where the process GPID is; it is moved to NODE while top shows
-it.  The window becomes small and large again; top ends by its key and by a signal,
-and leaves the terminal as it was.
+    top.py CTL GPID NODE
+
+Run this on the node that hosts GPID. The process migrates to NODE while top shows it. The window
+shrinks and grows again. top is ended once by its quit key and once by a signal, and must restore
+the terminal each time.
+
 Exit status: 0, or 1 with the cause on standard output.
 """
 import os, re, signal, subprocess, sys, tempfile
@@ -20,7 +23,7 @@ def start(screen):
 
 
 def ended(screen, status):
-    """The shell's screen again, with the same settings of its terminal."""
+    """Check that the shell's screen and terminal settings are restored."""
     screen.shows("^status %d$" % status)
     screen.shows("^READY\\$$")
     settings = re.findall("^[0-9a-f:]{40,}\n?[0-9a-f:]*", screen.text(), re.M)
