@@ -52,7 +52,7 @@ enum ctm_call_type {
 	CTM_CALL_TYPES		= 64
 };
 
-/**
+/*
  * struct ctm_caller - on whose behalf something is done to a process
  * Filled on the node where the call was made, and believed by the others: root
  * on one node is trusted by all.
@@ -67,7 +67,7 @@ struct ctm_caller {
 #define CTM_CALLER_KILL		(1u << 1)	/* CAP_KILL */
 static_assert(sizeof(struct ctm_caller) == 16, "wire");
 
-/**
+/*
  * struct ctm_route - how such a call begins
  * The node that gets it acts when the process is here; home passes it on to
  * the host; every other node answers -ESRCH.
@@ -86,7 +86,7 @@ struct ctm_consent_call {
 };
 static_assert(sizeof(struct ctm_consent_call) == 16, "wire");
 
-/**
+/*
  * struct ctm_moved_call - CTM_CALL_MOVED: host to home, "it runs here now"
  * Answer: 0; -ESTALE when home knows of a later owner, or of its end: the copy
  * that was told of is void.

@@ -87,13 +87,13 @@ unsigned int ctm_peers(u32 *ids, unsigned int max);
 /** ctm_members() - the own node, and all peers that are alive or suspect.  Return: how many, up to @max */
 unsigned int ctm_members(struct ctm_member *out, unsigned int max);
 
-/**
+/*
  * ctm_peers_random() - up to @n different peers at random that are alive
  * @not: @nnot that shall not be among them.  Return: how many.  Context: any
  */
 unsigned int ctm_peers_random(u32 *ids, unsigned int n, const u32 *not, unsigned int nnot);
 
-/**
+/*
  * struct ctm_peer_load - what is known of a peer's load; units as struct ctm_load
  * @age_ms: since something new was heard of it.  In large clusters that takes longer than
  *          between few nodes: a second among ten, a minute among thousands
