@@ -29,9 +29,11 @@ def build(*names):
     """Build programs of this directory, statically linked."""
     OUT.mkdir(parents=True, exist_ok=True)
     gcc = ["gcc", "-std=gnu11", "-D_GNU_SOURCE", "-Wall"]
-    subprocess.run([*gcc, "-O3", "-mssse3", "-c", "-o", OUT / "hash.o", HERE / "hash.c"], check=True)
+    subprocess.run([*gcc, "-O3", "-mssse3", "-c", "-o", OUT / "hash.o", HERE / "hash.c"],
+                   check=True)
     for name in names:
-        subprocess.run([*gcc, "-O2", f"-I{TOP}/uapi", "-static", "-o", OUT / name, HERE / f"{name}.c",
+        subprocess.run([*gcc, "-O2", f"-I{TOP}/uapi", "-static", "-o", OUT / name,
+                        HERE / f"{name}.c",
                         OUT / "hash.o"], check=True)
 
 
@@ -48,7 +50,8 @@ class Debian:
         (archives / "partial").mkdir(parents=True, exist_ok=True)
         done = subprocess.run(
             ["apt-get", "-q", "-y", "--download-only", "--reinstall", "--no-install-recommends",
-             "-o", "Debug::NoLocking=1", "-o", f"Dir::Cache::archives={archives}", "install", *packages],
+             "-o", "Debug::NoLocking=1", "-o", f"Dir::Cache::archives={archives}", "install",
+             *packages],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         self.here = done.returncode == 0
         if not self.here:
@@ -61,4 +64,5 @@ class Debian:
         """Return the command line that runs the program on a node."""
         found = [self.root / d / program for d in ("usr/sbin", "usr/bin")]
         path = next(p for p in found if p.is_symlink() or p.exists())
-        return ["env", f"LD_LIBRARY_PATH={self.root}/usr/lib/{os.uname().machine}-linux-gnu", path, *args]
+        return ["env", f"LD_LIBRARY_PATH={self.root}/usr/lib/{os.uname().machine}-linux-gnu", path,
+                *args]

@@ -20,7 +20,7 @@ import time
 
 PARAMETER = "/sys/module/continuum/parameters/crowd"
 TOP_SECONDS = 20
-REFRESH = 1.0	# seconds of rest between two refreshes
+REFRESH = 1.0  # seconds of rest between two refreshes
 NULL = os.open("/dev/null", os.O_RDWR)
 
 
@@ -63,7 +63,7 @@ def refresh_of_top(ctl, processes):
         os.environ.update(TERM="xterm", LANG="C.UTF-8")
         os.execv(ctl, [ctl, "top"])
     fcntl.ioctl(fd, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 80, 0, 0))
-    screen = take(fd, 5)		# skip the startup
+    screen = take(fd, 5)  # skip the startup
     if f"{processes} processes".encode() not in screen:
         sys.exit(f"top does not show {processes} processes: {screen[:2000]!r}")
     cpu, begin = ran(pid), time.monotonic()
@@ -88,10 +88,11 @@ def main():
     for what, n in (("peers", peers), ("ps", processes)):
         if (have := counted([ctl, what, "-j"])) != n:
             sys.exit(f"{what} -j lists {have}, not {n}")
-    asleep = [os.posix_spawn("/bin/sleep", ["sleep", "100000"], os.environ) for _ in range(sleepers)]
+    asleep = [os.posix_spawn("/bin/sleep", ["sleep", "100000"], os.environ)
+              for _ in range(sleepers)]
     found = {name: [] for name in [*commands, "top"]}
     for name, argv in commands.items():
-        cpu_of(argv)		# warm-up: load it into the page cache
+        cpu_of(argv)  # warm-up: load it into the page cache
     for run in range(runs):
         for name, argv in commands.items():
             found[name].append(cpu_of(argv))

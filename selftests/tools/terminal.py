@@ -8,7 +8,18 @@ Run this on a node. PROGRAM defaults to "continuumctl run". Each test types into
 bash on a terminal. A test that fails is also run without PROGRAM, to show whether the test
 itself works here. Prints KTAP.
 """
-import fcntl, os, pathlib, pty, re, select, signal, struct, sys, tempfile, termios, time
+import fcntl
+import os
+import pathlib
+import pty
+import re
+import select
+import signal
+import struct
+import sys
+import tempfile
+import termios
+import time
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
@@ -26,8 +37,8 @@ class Shell:
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
             os.chdir(directory)
-            signal.signal(signal.SIGPIPE, signal.SIG_DFL)   # Python ignores it; do not inherit
-							    # that
+            # Python ignores it; do not inherit that
+            signal.signal(signal.SIGPIPE, signal.SIG_DFL)
             os.environ.update(PS1=PROMPT, PS2="", TERM="dumb", HISTFILE="/dev/null", RUN=prefix)
             os.execvp("bash", ["bash", "--norc", "--noprofile", "--noediting", "-i"])
         self.resize(40, 200)
@@ -297,12 +308,14 @@ def test_killed_from_outside(s):
 
 
 def test_nohup(s):
-    out = s.line("nohup $RUN sh -c 'sleep 2; echo done >file' >/dev/null 2>&1 & sleep 1; kill -HUP $!; wait $!")
+    s.line("nohup $RUN sh -c 'sleep 2; echo done >file' >/dev/null 2>&1 & sleep 1; "
+           "kill -HUP $!; wait $!")
     equal(s.line("cat file"), "done\n")
 
 
 def test_deputy_signalled(s):
-    s.type("$RUN sh -c 'trap \"echo term; exit 4\" TERM; echo go; while :; do sleep .1; done' & p=$!\n")
+    s.type("$RUN sh -c 'trap \"echo term; exit 4\" TERM; echo go; while :; do sleep .1; "
+           "done' & p=$!\n")
     s.wait("go\r\n")
     s.line("")
     s.line("kill $p; wait $p; echo st=$? >file")
@@ -335,7 +348,9 @@ def run_test(name, function, prefix, directory):
 def main():
     program = " ".join(sys.argv[1:]) or "continuumctl run"
     only = os.environ.get("ONLY", "").split()
-    tests = [(n[5:], f) for n, f in sorted(globals().items(), key=lambda x: getattr(x[1], "__code__", main.__code__).co_firstlineno)
+    in_order = sorted(globals().items(),
+                      key=lambda x: getattr(x[1], "__code__", main.__code__).co_firstlineno)
+    tests = [(n[5:], f) for n, f in in_order
              if n.startswith("test_") and (not only or n[5:] in only)]
     report = ktap.Report(len(tests))
     for name, function in tests:

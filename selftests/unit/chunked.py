@@ -49,14 +49,17 @@ class Said:
         assert not raw, "half a frame"
 
 
-def run(program, path, what, chunk=1000, workers=20, timeout=0, room=2**40, stdin=None, limit=30, **fake):
+def run(program, path, what, chunk=1000, workers=20, timeout=0, room=2**40, stdin=None, limit=30,
+        **fake):
     env = {**os.environ, **{"FAKE_" + k.upper(): str(v) for k, v in fake.items()}}
-    child = subprocess.Popen([f"{BIN}/fake-{program}", *map(str, (chunk, workers, timeout, room, path, what))],
+    child = subprocess.Popen([f"{BIN}/fake-{program}",
+                              *map(str, (chunk, workers, timeout, room, path, what))],
                              stdin=stdin or subprocess.DEVNULL, stdout=subprocess.PIPE, env=env,
                              start_new_session=True)
     timer = time.monotonic() + limit
     try:
-        raw = child.communicate(timeout=limit)[0] if not fake.get("silent") else until_end(child, timer)
+        raw = (child.communicate(timeout=limit)[0] if not fake.get("silent")
+               else until_end(child, timer))
     finally:
         try:
             os.killpg(child.pid, signal.SIGKILL)
@@ -115,7 +118,8 @@ def counted(data, rule=0, **options):
     said = run("wordcount", file(data), rule, **options)
     check(said.status == 0, f"status {said.status}: {said.messages}")
     want = count(data, rule)
-    check(said.totals["words"] == want, f"{said.totals['words']} words, not {want}; {said.messages}")
+    check(said.totals["words"] == want,
+          f"{said.totals['words']} words, not {want}; {said.messages}")
     check(said.totals["bytes"] == len(data), f"{said.totals}")
     # Each chunk must count once, however often it was retried.
     check(sum(n[2] for n in said.nodes) == said.totals["chunks"], f"{said.nodes} {said.totals}")
@@ -149,7 +153,8 @@ def test_killed():
 
 def test_killed_always():
     said = run("wordcount", file(content("text", 5000)), 0, kill=1)
-    check(said.status == 1 and any("tried 8 times" in m for m in said.messages), f"{said.status} {said.messages}")
+    check(said.status == 1 and any("tried 8 times" in m for m in said.messages),
+          f"{said.status} {said.messages}")
 
 
 def test_refused():
@@ -179,7 +184,8 @@ def test_waves():
         said = counted(data, room=2**40)
         check(said.totals["waves"] == 1, f"{said.totals}")
         said = run("wordcount", file(data), 0, **{"room": 30000})
-        check(said.totals["words"] == count(data, 0) and said.totals["waves"] == -(-len(data) // 30000), f"{said.totals}")
+        check(said.totals["words"] == count(data, 0) and
+              said.totals["waves"] == -(-len(data) // 30000), f"{said.totals}")
 
 
 def test_full():
@@ -197,7 +203,8 @@ def test_changes():
     """The file changes after it was read and before it was counted."""
     for change in ("append", "rewrite", "truncate"):
         path = file(content("text", 50000))
-        child = subprocess.Popen([f"{BIN}/fake-wordcount", "1000", "5", "1500", str(2**40), path, "0"],
+        child = subprocess.Popen([f"{BIN}/fake-wordcount", "1000", "5", "1500", str(2**40), path,
+                                  "0"],
                                  stdout=subprocess.PIPE, env={**os.environ, "FAKE_HANG": "1"},
                                  start_new_session=True)
         time.sleep(0.7)
@@ -216,11 +223,14 @@ def test_changes():
 def test_map():
     data = content("text", 50000)
     said = run("map", file(data), "cat")
-    check(said.out == data and said.status == 0, f"cat: {len(said.out)} of {len(data)} bytes, {said.messages}")
+    check(said.out == data and said.status == 0,
+          f"cat: {len(said.out)} of {len(data)} bytes, {said.messages}")
     lines = data.split(b"\n")
     said = run("map", file(data), "grep -c abc", kill=4)
-    check(sum(map(int, said.out.split())) == sum(b"abc" in x for x in lines), f"grep -c: {said.out} {said.messages}")
-    said = run("map", file(data), "tr a-z A-Z; echo out of $CONTINUUM_CHUNK >&2; exit $((CONTINUUM_CHUNK % 4))")
+    check(sum(map(int, said.out.split())) == sum(b"abc" in x for x in lines),
+          f"grep -c: {said.out} {said.messages}")
+    said = run("map", file(data),
+               "tr a-z A-Z; echo out of $CONTINUUM_CHUNK >&2; exit $((CONTINUUM_CHUNK % 4))")
     check(said.out == data.upper() and said.status == 3, f"{said.status}")
     check(said.errors.count(b"out of") == said.totals["chunks"], f"{said.errors}")
     said = run("map", file(data), "kill -9 $$")
@@ -233,7 +243,8 @@ def test_map_output():
     said = run("map", file(data), "cat; head -c 3000000 /dev/zero", chunk=10000, workers=3)
     check(len(said.out) == len(data) + 3000000 * said.totals["chunks"], f"{len(said.out)}")
     said = run("map", file(content("text", 3 << 20)), "echo x", chunk=1 << 20)
-    check(said.out == b"x\n" * said.totals["chunks"] and said.status == 0, f"{said.out} {said.status}")
+    check(said.out == b"x\n" * said.totals["chunks"] and said.status == 0,
+          f"{said.out} {said.status}")
     said = run("map", file(data), "cat >/dev/null")
     check(said.out == b"" and said.status == 0, f"{said.status}")
     said = run("map", file(b""), "cat")
@@ -247,7 +258,8 @@ def test_map_lines():
     said = run("map", file(long), "cat", chunk=100)
     check(said.out == long, "cat")
     said = run("map", file(b"z" * (5 << 20)), "cat", chunk=100)
-    check(said.status == 125 and any("longer than 4 MiB" in m for m in said.messages), f"{said.messages}")
+    check(said.status == 125 and any("longer than 4 MiB" in m for m in said.messages),
+          f"{said.messages}")
 
 
 def test_map_waves():

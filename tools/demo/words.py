@@ -38,7 +38,8 @@ def documents():
 
 def sources():
     """Yields the files of Debian's kernel source package."""
-    done = subprocess.run([TOP / "tools/kernels/kernel", "package", "bookworm", SOURCE], check=False,
+    done = subprocess.run([TOP / "tools/kernels/kernel", "package", "bookworm", SOURCE],
+                          check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     if done.returncode:
         raise LabError(f"no {SOURCE}: {done.stderr.strip()}")
@@ -114,10 +115,12 @@ def crash(demo, say, after):
 def count_words(demo, say, stamp):
     """Returns True if both counts match wc -w."""
     path = text()
-    want = int(subprocess.run(["wc", "-w"], stdin=open(path, "rb"), env={**os.environ, "LC_ALL": "C"},
+    want = int(subprocess.run(["wc", "-w"], stdin=open(path, "rb"),
+                              env={**os.environ, "LC_ALL": "C"},
                               stdout=subprocess.PIPE, check=True).stdout)
     say()
-    say(f"Word count: {BYTES >> 20} MiB of Debian's documentation and sources, in blocks of {CHUNK},\n"
+    say(f"Word count: {BYTES >> 20} MiB of Debian's documentation and sources, "
+        f"in blocks of {CHUNK},\n"
         f"up to {WORKERS} workers forked over the cluster. wc -w says {want}.")
     good = True
     took = 0

@@ -26,7 +26,8 @@ def ask(sock, family, command, flags=0, payload=b""):
 
 def family_of(sock):
     name = b"continuum\0"
-    payload = struct.pack("=HH", 4 + len(name), CTRL_ATTR_FAMILY_NAME) + name + b"\0" * (-len(name) % 4)
+    payload = (struct.pack("=HH", 4 + len(name), CTRL_ATTR_FAMILY_NAME) + name +
+               b"\0" * (-len(name) % 4))
     _, body = ask(sock, GENL_ID_CTRL, CTRL_CMD_GETFAMILY, payload=payload)
     at = 4
     while at < len(body):

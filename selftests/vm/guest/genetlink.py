@@ -6,8 +6,9 @@ import struct
 
 import yaml
 
-SPEC = yaml.safe_load((pathlib.Path(__file__).resolve().parents[3] / "uapi/continuum.yaml").read_text())
-GENERIC, CTRL, GETFAMILY = 16, 16, 3		# NETLINK_GENERIC, GENL_ID_CTRL, CTRL_CMD_GETFAMILY
+SPEC = yaml.safe_load(
+    (pathlib.Path(__file__).resolve().parents[3] / "uapi/continuum.yaml").read_text())
+GENERIC, CTRL, GETFAMILY = 16, 16, 3  # NETLINK_GENERIC, GENL_ID_CTRL, CTRL_CMD_GETFAMILY
 FAMILY_ID, FAMILY_NAME, GROUPS, GROUP_NAME, GROUP_ID = 1, 2, 7, 1, 2
 
 
@@ -41,4 +42,5 @@ def family_id():
 
 def group_ids():
     groups = [attributes(g) for g in attributes(family()[GROUPS]).values()]
-    return {g[GROUP_NAME].rstrip(b"\0").decode(): struct.unpack("I", g[GROUP_ID])[0] for g in groups}
+    return {g[GROUP_NAME].rstrip(b"\0").decode(): struct.unpack("I", g[GROUP_ID])[0]
+            for g in groups}

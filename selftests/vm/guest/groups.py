@@ -23,11 +23,12 @@ SOL_NETLINK, ADD_MEMBERSHIP = 270, 1
 def main():
     event = next(a for a in SPEC["attribute-sets"] if a["name"] == "event")["attributes"]
     kind = next(a["value"] for a in event if a["name"] == "type")
-    kinds = {e["value"]: e["name"] for d in SPEC["definitions"] if d["name"] == "nl-event" for e in d["entries"]}
+    kinds = {e["value"]: e["name"] for d in SPEC["definitions"] if d["name"] == "nl-event"
+             for e in d["entries"]}
     ids, sockets, seen = group_ids(), {}, {"events-proc": [], "events-nodes": []}
     for name in seen:
         s = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, GENERIC)
-        s.bind((0, 0))		# unbound, it would have the kernel's port ID and get no events
+        s.bind((0, 0))  # unbound, it would have the kernel's port ID and get no events
         s.setsockopt(SOL_NETLINK, ADD_MEMBERSHIP, ids[name])
         sockets[s] = name
     pathlib.Path(sys.argv[1]).write_text("listening\n")

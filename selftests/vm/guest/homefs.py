@@ -73,6 +73,6 @@ for n in "123":
     while not os.path.exists("go." + n):
         time.sleep(0.1)
     step(n)
-    log = log or open("log", "a")	# opened on the first host
+    log = log or open("log", "a")  # opened on the first host
     print(n, file=log, flush=True)
     open("done." + n, "w").close()

@@ -30,7 +30,7 @@ def in_thread(what, *args):
     def run():
         try:
             what(*args)
-        except Exception as e:			# otherwise the thread would only print it
+        except Exception as e:  # otherwise the thread would only print it
             failed.append(f"{what.__name__}: {e!r}")
     t = threading.Thread(target=run, daemon=True)
     t.start()
@@ -71,7 +71,7 @@ def shutdown_wakes():
     try:
         s.shutdown(socket.SHUT_RDWR)
     except OSError:
-        pass					# not connected, but shut down anyway
+        pass  # not connected, but shut down anyway
     end("shutdown", [t])
 
 
@@ -97,7 +97,7 @@ def many_wait():
     receive(other, b"at once")
     for _ in threads:
         s.sendto(b"one", s.getsockname())
-        time.sleep(.002)			# the buffer cannot hold them all at once
+        time.sleep(.002)  # the buffer cannot hold them all at once
     end("many", threads)
 
 

@@ -11,11 +11,17 @@ and provides the terminal for bash.
 
 Exit status: 0, or 1 with the cause on standard output.
 """
-import json, os, re, signal, subprocess, sys, time
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tools"))
-import terminal
-from terminal import PROMPT, Shell, equal
+import terminal  # noqa: E402
+from terminal import PROMPT, Shell, equal  # noqa: E402
 
 ctl, nodes, alone = sys.argv[1], sys.argv[2:], bool(os.environ.get("ALONE"))
 inside = os.environ.get("IN") or None
@@ -23,7 +29,8 @@ BASH = ["bash", "--norc", "--noprofile", "--noediting", "-i"]
 COMMANDS = {
     None: BASH,
     "script": ["script", "-q", "-e", "-c", " ".join(BASH), "/dev/null"],
-    "tmux": ["tmux", "-S", "/tmp/jobs.%d" % os.getpid(), "-f", "/dev/null", "new-session", " ".join(BASH)],
+    "tmux": ["tmux", "-S", "/tmp/jobs.%d" % os.getpid(), "-f", "/dev/null", "new-session",
+             " ".join(BASH)],
 }
 
 
@@ -48,11 +55,13 @@ class MovingShell(Shell):
 
     @staticmethod
     def command(*words):
-        return subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
+        return subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              stdin=subprocess.DEVNULL,
                               text=True, timeout=4 * terminal.SLOW)
 
     def find(self):
-        found = [p["gpid"] for p in json.loads(self.command(ctl, "ps", "-j").stdout) if p["comm"].startswith(inside or "bash")]
+        found = [p["gpid"] for p in json.loads(self.command(ctl, "ps", "-j").stdout)
+                 if p["comm"].startswith(inside or "bash")]
         equal(len(found), 1)
         return found[0]
 
@@ -94,7 +103,8 @@ class MovingShell(Shell):
         self.wait(PROMPT)
 
     def jobs(self):
-        return [re.sub(r"^\[(\d+)\]. *(\w+).*", r"\1 \2", job) for job in self.line("jobs").splitlines()]
+        return [re.sub(r"^\[(\d+)\]. *(\w+).*", r"\1 \2", job)
+                for job in self.line("jobs").splitlines()]
 
 
 def foreground(s):
@@ -186,7 +196,8 @@ def main():
             panes(s)
             return 0
         before, pid = s.settings(), s.line("echo $$ $PPID")
-        for step in (background, pipeline) if inside else (foreground, background, reader, pipeline):
+        for step in ((background, pipeline) if inside
+                     else (foreground, background, reader, pipeline)):
             step(s)
         s.settle()
         equal(s.settings(), before)

@@ -114,7 +114,7 @@ class Mallory:
         self.channel = CALL
         self.counter = 0
         self.incarnation = 1
-        self.abi = (b"", 0, 0, 0, 0, 0, 0, 0)	# the ABI that it offers to processes
+        self.abi = (b"", 0, 0, 0, 0, 0, 0, 0)  # the ABI that it offers to processes
 
     def card(self, load=0, flags=1, pressure=300000):
         return CARD.pack(self.name, flags, 0, 1000, load, pressure,
@@ -230,7 +230,8 @@ class Suite:
         while True:
             now = self.victim.counters()
             # The victim may lose a fake peer at any time.
-            grown = {k: now[k] - before[k] for k in now if now[k] != before[k] and k != "peers_lost"}
+            grown = {k: now[k] - before[k] for k in now
+                     if now[k] != before[k] and k != "peers_lost"}
             if self.matches(grown, marks) or time.monotonic() > deadline:
                 return grown
             time.sleep(0.2)
@@ -482,13 +483,14 @@ def member(t, victim):
         if other.join() != OK:
             return ["it may not join"]
         why = (victim.peer("otherbuild") or {}).get("why", "")
-        gpid = subprocess.run([CTL, "run", "-d", "sleep", "600"], capture_output=True, text=True).stdout.strip()
+        gpid = subprocess.run([CTL, "run", "-d", "sleep", "600"], capture_output=True,
+                              text=True).stdout.strip()
         done = subprocess.run([CTL, "migrate", gpid, "otherbuild"], capture_output=True, text=True)
         state = [p["state"] for p in victim.ctl("ps", "-j") if p["gpid"] == gpid]
         subprocess.run([CTL, "kill", "-s", "KILL", gpid], check=False)
         other.send(other.says(flags=LEAVING))   # or other requests would wait for this peer
-        return [] if "other kernel build" in why and "other kernel build" in done.stderr and done.returncode == 1 \
-            and state == ["running"] else [why, done.stderr, state]
+        return [] if "other kernel build" in why and "other kernel build" in done.stderr \
+            and done.returncode == 1 and state == ["running"] else [why, done.stderr, state]
 
     @t.test("a member that leaves is gone")
     def _():
@@ -499,8 +501,8 @@ def aftermath(t, victim):
     @t.test("the kernel log is clean")
     def _():
         log = subprocess.run(["dmesg"], capture_output=True, text=True).stdout
-        return [l for l in log.splitlines()
-                if re.search(r"BUG|WARNING|Oops|Call Trace|field-spanning|hung task", l)]
+        return [line for line in log.splitlines()
+                if re.search(r"BUG|WARNING|Oops|Call Trace|field-spanning|hung task", line)]
 
 
 def main():

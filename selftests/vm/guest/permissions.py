@@ -12,11 +12,11 @@ import sys
 sys.dont_write_bytecode = True
 from genetlink import GENERIC, SPEC, attributes, family_id, message  # noqa: E402
 
-REQUEST_ACK = 5			# NLM_F_REQUEST | NLM_F_ACK
-CAPPED, TLVS = 0x100, 0x200	# NLM_F_CAPPED, NLM_F_ACK_TLVS
-ERROR = 2			# NLMSG_ERROR
-NETLINK, EXT_ACK = 270, 11	# SOL_NETLINK, NETLINK_EXT_ACK
-TEXT = 1			# NLMSGERR_ATTR_MSG
+REQUEST_ACK = 5  # NLM_F_REQUEST | NLM_F_ACK
+CAPPED, TLVS = 0x100, 0x200  # NLM_F_CAPPED, NLM_F_ACK_TLVS
+ERROR = 2  # NLMSG_ERROR
+NETLINK, EXT_ACK = 270, 11  # SOL_NETLINK, NETLINK_EXT_ACK
+TEXT = 1  # NLMSGERR_ATTR_MSG
 
 
 def answer(family, command):

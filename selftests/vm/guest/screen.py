@@ -15,7 +15,13 @@ runs that reference case, without migrations.
 
 Exit status: 0, or 1 with the cause on standard output.
 """
-import json, os, re, subprocess, sys, tempfile, time
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import time
 from tmux import SLOW, Screen, command
 
 ctl, program, nodes = sys.argv[1], sys.argv[2], sys.argv[3:]
@@ -23,7 +29,8 @@ ctl, program, nodes = sys.argv[1], sys.argv[2], sys.argv[3:]
 
 def gpid(name):
     for _ in range(int(SLOW * 5)):
-        found = [p["gpid"] for p in json.loads(command(ctl, "ps", "-j").stdout) if p["comm"] == name]
+        found = [p["gpid"] for p in json.loads(command(ctl, "ps", "-j").stdout)
+                 if p["comm"] == name]
         if found:
             return found[-1]
         time.sleep(.2)
@@ -32,7 +39,8 @@ def gpid(name):
 
 def move(process, node):
     moved = command(ctl, "migrate", process, node)
-    assert moved.returncode == 0, "to %s: %s%s" % (node, moved.stdout, command(ctl, "explain", process, node).stdout)
+    assert moved.returncode == 0, "to %s: %s%s" % (node, moved.stdout,
+                                                   command(ctl, "explain", process, node).stdout)
 
 
 def same(before, after, when):
@@ -66,7 +74,8 @@ class Vim:
 
     def sized(self, screen, rows):
         screen.shows("^ +1 line 0")
-        assert len(re.findall("^~", screen.text(), re.M)) >= rows - len(self.wanted) - 2, screen.text()
+        assert len(re.findall("^~", screen.text(), re.M)) >= rows - len(self.wanted) - 2, \
+            screen.text()
 
     def quit(self, screen):
         screen.keys(":", "w", "Enter", ":", "3", "c", "q", "Enter")
@@ -198,7 +207,8 @@ def journey(screen, kind, prefix, nodes, directory):
     screen.shows("^READY\\$$")
     settings = re.findall("^[0-9a-f:]{40,}\n?[0-9a-f:]*", screen.text(), re.M)
     assert len(settings) == 2 and settings[0] == settings[1], "terminal settings:\n" + screen.text()
-    assert screen.tmux("display", "-p", "#{alternate_on}").strip() == "0", "still the program's screen"
+    assert screen.tmux("display", "-p", "#{alternate_on}").strip() == "0", \
+        "still the program's screen"
 
 
 def stops(screen, node):
@@ -225,7 +235,8 @@ def main():
         try:
             if program == "less" and not os.environ.get("ALONE"):
                 stops(screen, nodes[0])
-            journey(screen, kind, "" if os.environ.get("ALONE") else ctl + " run ", nodes, directory)
+            journey(screen, kind, "" if os.environ.get("ALONE") else ctl + " run ", nodes,
+                    directory)
         except (AssertionError, subprocess.TimeoutExpired) as error:
             print(error)
             print(screen.text() + screen.tmux("list-panes"))

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
 """Run a shell in tmux, which serves as a terminal emulator whose screen tests can read."""
-import os, re, subprocess, time
+import os
+import re
+import subprocess
+import time
 
 SLOW = float(os.environ.get("SLOW", "60"))     # seconds that a change may take
 QUIET = 1.0                                    # seconds without change until the screen is settled
@@ -32,8 +35,10 @@ class Screen:
 
     def now(self):
         """Return the lines with their colours, and the cursor. Skip the first `changing` lines."""
-        cursor = "#{alternate_on} #{cursor_flag}" + ("" if self.changing else " #{cursor_y},#{cursor_x}")
-        return self.tmux("capture-pane", "-p", "-e", "-S", str(self.changing), ";", "display", "-p", cursor)
+        cursor = "#{alternate_on} #{cursor_flag}" + ("" if self.changing
+                                                     else " #{cursor_y},#{cursor_x}")
+        return self.tmux("capture-pane", "-p", "-e", "-S", str(self.changing), ";", "display", "-p",
+                         cursor)
 
     def text(self):
         return self.tmux("capture-pane", "-p")

@@ -10,7 +10,12 @@ the terminal each time.
 
 Exit status: 0, or 1 with the cause on standard output.
 """
-import os, re, signal, subprocess, sys, tempfile
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
 from tmux import Screen, command
 
 ctl, gpid, node = sys.argv[1:]
@@ -28,7 +33,8 @@ def ended(screen, status):
     screen.shows("^READY\\$$")
     settings = re.findall("^[0-9a-f:]{40,}\n?[0-9a-f:]*", screen.text(), re.M)
     assert len(settings) == 2 and settings[0] == settings[1], "terminal settings:\n" + screen.text()
-    assert screen.tmux("display", "-p", "#{alternate_on} #{cursor_flag}").strip() == "0 1", "still top's screen"
+    assert screen.tmux("display", "-p", "#{alternate_on} #{cursor_flag}").strip() == "0 1", \
+        "still top's screen"
 
 
 def fits(screen, rows, cols):
