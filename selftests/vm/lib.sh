@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
+# shellcheck shell=bash
 #
 # Helpers for the tests that run on a cluster of virtual machines. To be sourced by bash.
 #
@@ -530,7 +531,7 @@ sends() {
 }
 
 sent() {
-	wait $sender || { echo "the sender failed"; return 1; }
+	wait "$sender" || { echo "the sender failed"; return 1; }
 	sent_before=$(cat "$work/sent")
 	on n1 sh -c 'echo "$1" >"$0.sent"' "$STOP" "$sent_before"
 }

@@ -34,8 +34,8 @@ spread() {
 hops() { ctl n1 ps -j | tr '{' '\n' | sed -n 's/.*"hops": *\([0-9]*\).*/\1/p' | sort -n; }
 
 # counter NODE KEY, word NODE KEY: print a number or a string from "status -j".
-counter() { ctl "$1" status -j | tr ',{}' '\n\n\n' | sed -n "s/^ *\"$2\": *\([0-9.]*\).*/\1/p" | head -n 1; }
-word() { ctl "$1" status -j | tr ',{}' '\n\n\n' | sed -n "s/^ *\"$2\": *\"\(.*\)\".*/\1/p" | head -n 1; }
+counter() { ctl "$1" status -j | tr ',{}' '[\n*]' | sed -n "s/^ *\"$2\": *\([0-9.]*\).*/\1/p" | head -n 1; }
+word() { ctl "$1" status -j | tr ',{}' '[\n*]' | sed -n "s/^ *\"$2\": *\"\(.*\)\".*/\1/p" | head -n 1; }
 counter_exceeds() { (($(counter "$1" "$2") > $3)); }
 
 # hogs N: start N CPU-bound programs on n1. Sets GPIDS.

@@ -190,7 +190,7 @@ open(sys.argv[1], "w").write("ready\n"); time.sleep(600)' "$SHARED/socket.$count
 	as n1 "$ctl" checkpoint "$GPID" "/tmp/no.$count" >"$work/said" 2>&1 || status=$?
 	[ $status = 4 ] && grep -q 'only root may read' "$work/said" ||
 		{ echo "what cannot be read: $status, $(cat "$work/said")"; return 1; }
-	[ "$(state)" = running ] || { echo "$(state)"; return 1; }
+	[ "$(state)" = running ] || { state; return 1; }
 	on n1 sh -c '[ -z "$(ls /tmp/no.* 2>/dev/null)" ]' || { echo "something is left"; return 1; }
 	put_down
 }

@@ -50,7 +50,7 @@ test_denied() {
 
 	start counter || return
 	for c in "kill -s TERM" suspend migrate explain; do
-		# shellcheck disable=SC2086
+		# shellcheck disable=SC2046,SC2086
 		USER=daemon as n1 "$ctl" $c "$GPID" $([ "$c" != migrate ] || echo n2) >"$work/said" 2>&1
 		status=$?
 		[ $status = 4 ] || { echo "$c: exit status $status, not 4: $(cat "$work/said")"; return 1; }

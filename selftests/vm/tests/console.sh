@@ -386,6 +386,7 @@ family() {
 
 # family_fits NODE: the tree in $work/json agrees with /proc on NODE.
 family_fits() {
+	# shellcheck disable=SC2046 # one argument for each pid
 	on "$1" sh -c 'for p in "$@"; do
 		echo "$p $(tr "\0" " " <"/proc/$p/cmdline" | cut -d" " -f1) $(awk "/^NSpid/ { print \$NF }" "/proc/$p/status")"
 		done' - $(tr '{' '\n' <"$work/json" | sed -n 's/.*"host_pid": *\([0-9]*\).*/\1/p') >"$work/proc" || return

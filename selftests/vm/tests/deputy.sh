@@ -48,6 +48,7 @@ timed_move() {
 	local said
 
 	said=$(as n2 "$ctl" migrate "$GPID" n1 2>&1) || { echo "$said" >&2; return 1; }
+	# shellcheck disable=SC2001 # the pattern needs a group
 	sed 's/.*total_us=\([0-9]*\).*/\1/' <<<"$said"
 }
 

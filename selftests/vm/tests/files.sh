@@ -207,7 +207,7 @@ test_home_renewed() { renew=true; test_home home; }
 renew=false
 
 test_home() {
-	local dir=/tmp/home.$count stop=$SHARED/home.$count.stop gpid= i
+	local dir=/tmp/home.$count stop=$SHARED/home.$count.stop gpid='' i
 
 	on n1 mkdir -m 777 "$dir" || return
 	# The cwd and the stop file are looked up on the host, so they must be shared paths.

@@ -233,8 +233,8 @@ test_ttl_worked() {
 }
 
 stop_by_term() {
-	as n1 "$ctl" kill "$GPID" && as n1 "$ctl" wait "$GPID"
-	[ $? = 0 ] && on n1 grep -q '^PASS$' "$OUT" || { on n1 cat "$OUT"; return 1; }
+	as n1 "$ctl" kill "$GPID" && as n1 "$ctl" wait "$GPID" &&
+		on n1 grep -q '^PASS$' "$OUT" || { on n1 cat "$OUT"; return 1; }
 }
 
 budget() { on n1 sh -c 'sed -i /family_budget/d /etc/continuum/continuum.conf

@@ -15,7 +15,7 @@ with_peer() {
 
 # Wait for the peer, which must pass too.
 peer_ends() {
-	wait $peer || { echo "the peer: exit status $?"; cat "$work/peer"; return 1; }
+	wait "$peer" || { echo "the peer: exit status $?"; cat "$work/peer"; return 1; }
 	note "$(sed -n 1p "$work/peer")"
 }
 
@@ -92,6 +92,7 @@ print("PASS" if os.waitstatus_to_exitcode(os.wait()[1]) == 3 else "FAIL", flush=
 	OUT=$SHARED/new.$count STOP=$SHARED/new.$count.stop
 	says "$OUT" ready && move n2 && touch "$(here "$OUT.go")" && says "$OUT" 'parent port' &&
 		says "$OUT" 'child port' && move "${NODES[-1]}" || { cat "$(here "$OUT")"; return 1; }
+	# shellcheck disable=SC2013 # each line is one word
 	for n in $(sed -n 's/.* port //p' "$(here "$OUT")"); do
 		as n1 python3 -c 'import socket, sys
 c = socket.create_connection(("127.0.0.1", int(sys.argv[1])), 60)
@@ -130,7 +131,7 @@ test_sockets_killed() {
 	[ $? = 137 ] || return
 	touch "$(here "$STOP")" "$(here "$STOP.done")"
 	on n1 pkill -x socks	# the peer, whose connections were cut
-	wait $peer
+	wait "$peer"
 	becomes 20 1 sockets_as "$before"
 }
 
