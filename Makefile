@@ -14,8 +14,8 @@ build-module := tools/kernels/module
 top := $(CURDIR)
 include tools/quiet.mk
 
-.PHONY: all module modules-all tools setup demo check check-full check-debug fuzz fuzz-kernel sim \
-	bench install install-headers dkms dkms-source deb compile_commands.json clean help
+.PHONY: all module modules-all tools setup demo check check-full check-debug lint fuzz fuzz-kernel \
+	sim bench install install-headers dkms dkms-source deb compile_commands.json clean help
 
 all: module tools
 
@@ -38,7 +38,7 @@ demo: setup
 	$(Q)$(MAKE) tools
 	tools/demo/demo
 
-# selftests/suites is the table of what these three targets run.
+# selftests/suites is the table of what these four targets run.
 check: setup
 	selftests/run check
 
@@ -48,6 +48,9 @@ check-full: setup
 
 check-debug: setup
 	selftests/run debug
+
+lint: setup
+	selftests/run lint
 
 # Ten million mutated images, then the other parsers of untrusted input. SEED=n repeats a run.
 fuzz: setup
@@ -137,6 +140,7 @@ help:
 	@echo '     deb             the packages, installed on Debian systems (needs root)'
 	@echo '     soak            200 migrations under load on 6.1, 20 on the other kernels'
 	@echo 'make check-debug   cluster tests on a kernel with KASAN, lockdep and kmemleak'
+	@echo 'make lint          kernel-doc, shellcheck and flake8; also part of make check'
 	@echo 'make fuzz          ten million mutated images, and the other parsers (minutes)'
 	@echo 'make fuzz-kernel   fuzz the device, netlink and continuumd as an ordinary user on'
 	@echo '                   the debug kernel: FUZZ_SECONDS=600, SEED=N, REPLAY=DIR'
