@@ -1,26 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Restores credentials.
+ * Credentials and capabilities of the restorer.
  *
- * creds_own() records the keeper's capabilities.  They are then given up in two steps:
- *
- * 1. creds_assume() runs before any file is opened.  It switches to the process's ids and
- *    file-related capabilities, and keeps the others for restoring thread ids, limits and
- *    priorities.  creds_bare() and creds_again() disable those around every use of a path.
- * 2. creds_drop() drops the rest, in each thread, just before the final wait.
- *
- * Neither step grants a capability that the keeper lacks.
+ * The restorer starts with the keeper's credentials. As soon as it has the CREDS record, it takes
+ * the program's IDs and effective capabilities, so the kernel checks permissions, quotas and
+ * limits as the program's own. Only CAPS_KEPT stay permitted beyond that, and creds_raise() makes
+ * one of them effective for the calls that need it. Each thread gives them up with creds_drop()
+ * before the last wait. The program never gets a capability that the keeper lacks.
  */
 #include "restore.h"
 #include <asm/errno.h>
-#include <linux/capability.h>
 #include <linux/prctl.h>
 #include <linux/securebits.h>
 
 #define CAP(c)		(1ull << (c))
-#define CAP_FILES	(CAP(CAP_CHOWN) | CAP(CAP_DAC_OVERRIDE) | CAP(CAP_DAC_READ_SEARCH) | \
-			 CAP(CAP_FOWNER) | CAP(CAP_FSETID) | CAP(CAP_MKNOD) | \
-			 CAP(CAP_LINUX_IMMUTABLE) | CAP(CAP_MAC_OVERRIDE))
+#define CAPS_KEPT ( \
+	CAP(CAP_CHECKPOINT_RESTORE) |	/* PIDs, System V IDs, /proc/PID/exe */ \
+	CAP(CAP_DAC_OVERRIDE) |		/* two files of a non-dumpable process in /proc */ \
+	CAP(CAP_IPC_OWNER) |		/* its own System V objects, whatever their mode */ \
+	CAP(CAP_SYS_ADMIN) |		/* seccomp filters, terminal input */ \
+	CAP(CAP_SYS_NICE) |		/* priorities */ \
+	CAP(CAP_SYS_RESOURCE))		/* hard limits, oom_score_adj */
 
 struct caps {
 	__u64 effective, permitted, inheritable;
@@ -75,13 +75,6 @@ void creds_own(struct restore *r)
 		     "credentials: securebits");
 }
 
-void creds_take(struct restore *r, const struct ctm_rec_creds *rec)
-{
-	if (rec->ngroups > CTM_GROUPS_MAX)
-		restore_fail(r, EBADMSG, "credentials: %u groups", rec->ngroups);
-	r->creds = restore_keep(r, rec, sizeof(*rec) + rec->ngroups * 4);
-}
-
 /* Shrink the bounding set to the image's, and return what remains. */
 static __u64 bounds_drop(struct restore *r)
 {
@@ -108,66 +101,61 @@ static void ids_set(struct restore *r)
 		restore_fail(r, EPERM, "credentials: file system ids");
 }
 
-void creds_assume(struct restore *r)
+static void effective_set(struct restore *r, __u64 kept, __u64 raised)
+{
+	struct caps caps = {
+		.permitted = (r->creds->cap_permitted | kept) & r->cap_own,
+		.inheritable = r->cap_inheritable,
+	};
+
+	caps.effective = (r->creds->cap_effective | raised) & caps.permitted;
+	restore_must(r, caps_set(&caps), "credentials: capset");
+}
+
+void creds_raise(struct restore *r, unsigned int cap)
+{
+	effective_set(r, CAPS_KEPT, CAP(cap));
+}
+
+void creds_lower(struct restore *r)
+{
+	effective_set(r, CAPS_KEPT, 0);
+}
+
+void creds_drop(struct restore *r)
+{
+	effective_set(r, 0, 0);
+}
+
+static void inherited_set(struct restore *r, __u64 bounds)
 {
 	const struct ctm_rec_creds *c = r->creds;
-	__u64 bounds = bounds_drop(r);
 	struct caps caps = {
 		.permitted = r->cap_own,
-		.effective = r->cap_own & (~CAP_FILES | c->cap_effective),
+		.effective = r->cap_own,
 		.inheritable = c->cap_inheritable & (bounds | r->cap_inheritable),
 	};
 
-	ids_set(r);
-	/*
-	 * With fs.suid_dumpable=1 the owner could trace a thread that has dropped its capabilities.
-	 */
-	restore_must(r, sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0), "credentials: dumpable");
 	sys_prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
-	restore_must(r, caps_set(&caps), "credentials: capset");
+	if (caps.inheritable != r->cap_inheritable)
+		restore_must(r, caps_set(&caps), "credentials: capset");
+	r->cap_inheritable = caps.inheritable;
 	for (unsigned int cap = 0; cap < 64; cap++)
 		if (c->cap_ambient & caps.inheritable & c->cap_permitted & r->cap_own & CAP(cap))
 			restore_must(r, sys_prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, cap, 0, 0),
 				     "credentials: ambient capability %u", cap);
 }
 
-/*
- * Permission checks on open must see the process's capabilities only.  Some files, such as
- * /proc/PID/mem, check capabilities outside CAP_FILES.
- */
-static void effective_set(struct restore *r, __u64 effective)
+void creds_take(struct restore *r, const struct ctm_rec_creds *rec)
 {
-	struct caps caps;
-
-	restore_must(r, caps_get(&caps), "credentials: capget");
-	caps.effective = effective & caps.permitted;
-	restore_must(r, caps_set(&caps), "credentials: capset");
-}
-
-void creds_bare(struct restore *r)
-{
-	effective_set(r, r->creds->cap_effective);
-}
-
-void creds_full(struct restore *r)
-{
-	effective_set(r, r->cap_own);
-}
-
-void creds_again(struct restore *r)
-{
-	effective_set(r, r->cap_own & (~CAP_FILES | r->creds->cap_effective));
-}
-
-void creds_drop(struct restore *r)
-{
-	const struct ctm_rec_creds *c = r->creds;
-	struct caps caps;
-
-	restore_must(r, caps_get(&caps), "credentials: capget");
-	restore_must(r, sys_prctl(PR_SET_SECUREBITS, c->securebits, 0, 0, 0),
-		     "credentials: securebits %x", c->securebits);
-	caps.permitted = c->cap_permitted & r->cap_own;
-	caps.effective = c->cap_effective & caps.permitted;
-	restore_must(r, caps_set(&caps), "credentials: capset");
+	if (rec->ngroups > CTM_GROUPS_MAX)
+		restore_fail(r, EBADMSG, "credentials: %u groups", rec->ngroups);
+	r->creds = restore_keep(r, rec, sizeof(*rec) + rec->ngroups * 4);
+	inherited_set(r, bounds_drop(r));
+	ids_set(r);
+	/* With fs.suid_dumpable=1 the owner could trace a thread that has dropped its capabilities. */
+	restore_must(r, sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0), "credentials: dumpable");
+	restore_must(r, sys_prctl(PR_SET_SECUREBITS, rec->securebits, 0, 0, 0),
+		     "credentials: securebits %x", rec->securebits);
+	creds_lower(r);
 }

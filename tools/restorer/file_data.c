@@ -31,10 +31,7 @@ void files_rights(struct restore *r, const struct ctm_rec_rights *rec)
 	memcpy(r->rights->id, rec->id, rec->n * sizeof(rec->id[0]));
 }
 
-/*
- * Send one message.  Use the process's own capabilities, so that the per-user limit on
- * descriptors in flight applies.
- */
+/* Send the data and its descriptors in one message. */
 static void send_message(struct restore *r, int fd, struct unix_name *to, const struct ctm_rec_filedata *rec)
 {
 	unsigned int n = r->rights ? r->rights->n : 0;
@@ -56,11 +53,9 @@ static void send_message(struct restore *r, int fd, struct unix_name *to, const 
 	}
 	if (n)
 		r->rights->n = 0;
-	creds_bare(r);
 	sent = SYS(sendmsg, fd, &msg, MSG_DONTWAIT | MSG_NOSIGNAL);
 	restore_must(r, sent >= 0 && sent != rec->len ? -ENOBUFS : sent, "unix socket: %s",
 		     n ? "descriptors in flight" : "contents");
-	creds_again(r);
 }
 
 /*

@@ -171,13 +171,11 @@ static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 
 	if (fd >= 0)
 		return fd;
-	creds_bare(r);
 	if (from_host)
 		fd = open_host(r, rec->path, flags);
 	else
 		fd = sys_open(rec->path, flags);
 	restore_must(r, fd, "file %s", rec->path);
-	creds_again(r);
 	obj_verify(r, rec, fd);
 	return fd;
 }
@@ -304,10 +302,8 @@ static void pipe_again(struct restore *r, struct file_obj *f, const struct ctm_r
 	if (first) {
 		f->other = first->other;
 	} else {
-		creds_bare(r);
 		if (rec->path_len)
 			fd = fifo_open(r, rec);
-		creds_again(r);
 		f->other = temp_move(r, fd < 0 ? pipe_open(r) : fd);
 		f->other_free = 1;
 		pipe_size(r, f->other, rec->size);
@@ -463,7 +459,6 @@ static long unlinked_make(struct restore *r, const struct ctm_rec_file *rec)
 	while (--end && dir[end] != '/')
 		;
 	dir[end ? end : 1] = 0;
-	creds_bare(r);
 	fd = open_tmpfile(dir);
 	if (fd < 0)
 		fd = open_tmpfile("/tmp");
@@ -471,7 +466,6 @@ static long unlinked_make(struct restore *r, const struct ctm_rec_file *rec)
 		fd = create_and_unlink(r);
 	/* Only root may change the owner.  Otherwise the program owns the file. */
 	SYS(fchown, fd, rec->u[2], rec->u[3]);
-	creds_again(r);
 	restore_must(r, SYS(ftruncate, fd, rec->size), "unlinked file: %llu bytes", rec->size);
 	return fd;
 }
@@ -483,10 +477,8 @@ static long named_make(struct restore *r, const struct ctm_rec_file *rec)
 	long fd;
 
 	text_format(name, sizeof(name), "/dev/shm/%s", rec->path);
-	creds_bare(r);
 	fd = restore_must(r, SYS(openat, AT_FDCWD, name, O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, 0600), "%s", name);
 	SYS(fchown, fd, rec->u[2], rec->u[3]);
-	creds_again(r);
 	restore_must(r, SYS(ftruncate, fd, rec->size), "%s: %llu bytes", name, rec->size);
 	return fd;
 }
@@ -617,9 +609,7 @@ void files_watch(struct restore *r, const struct ctm_rec_watch *rec)
 	if (f->kind != CTM_FILE_INOTIFY)
 		restore_fail(r, EBADMSG, "file %u: not an inotify", rec->id);
 	watch_number(r, f, rec->wd);
-	creds_bare(r);
 	wd = SYS(inotify_add_watch, f->fd, rec->path, rec->mask | IN_DONT_FOLLOW | IN_MASK_CREATE);
-	creds_again(r);
 	if (restore_must(r, wd, "inotify: watch of %s", rec->path) != rec->wd)
 		restore_fail(r, EBADMSG, "inotify: watch number %d twice", rec->wd);
 	watch_number(r, f, f->peer);
@@ -727,11 +717,8 @@ static bool is_proc(const struct ctm_rec_file *rec)
 static void proc_try(struct restore *r, struct file_obj *f)
 {
 	const struct ctm_rec_file *rec = proc_rec(r, f);
-	long fd;
+	long fd = sys_open(rec->path, open_flags(rec));
 
-	creds_bare(r);
-	fd = sys_open(rec->path, open_flags(rec));
-	creds_again(r);
 	if (fd >= 0)
 		f->fd = temp_move(r, fd);
 }

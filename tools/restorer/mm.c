@@ -88,18 +88,18 @@ void mm_exe(struct restore *r)
 
 	memcpy(path, r->task->paths + r->task->cwd_len, r->task->exe_len);
 	/* An empty path means that this node lacks the executable and its contents were sent. */
-	creds_bare(r);
 	if (path[0])
 		fd = sys_open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 && path[0] && r->land.flags & CTM_ADOPT_HOMEFS)
 		fd = -1;		/* deleted at home; its mappings were sent as contents */
 	else if (path[0])
 		restore_must(r, fd, "program %s", path);
-	creds_again(r);
 	map.exe_fd = fd;
 	if (!map.auxv_size)
 		map.auxv = NULL;
-	restore_must(r, sys_prctl(PR_SET_MM, PR_SET_MM_MAP, (long)&map, sizeof(map), 0),
+	/* The kernel accepts only a file that the program's user may execute. */
+	restore_must(r, with_cap(r, CAP_CHECKPOINT_RESTORE,
+				 sys_prctl(PR_SET_MM, PR_SET_MM_MAP, (long)&map, sizeof(map), 0)),
 		     "program %s: memory map", path);
 	r->exe_fd = fd;
 	r->exe = path;

@@ -130,7 +130,8 @@ static void member_clone(struct restore *r, unsigned int i)
 		.set_tid_size = 1,
 	};
 
-	if (restore_must(r, SYS(clone3, &args, sizeof(args)), "process %d", pid))
+	if (restore_must(r, with_cap(r, CAP_CHECKPOINT_RESTORE, SYS(clone3, &args, sizeof(args))),
+			 "process %d", pid))
 		return;
 	r->me = i;
 	stack_jump(r->stack, member_start, r);

@@ -92,7 +92,8 @@ static void output_stop(struct restore *r, const struct pty_obj *p, const struct
 	if (rec->flags & CTM_PTY_STOPPED && t.c_iflag & IXON && stop && full)
 		write_all(r, p->master, &stop, 1);
 	else if (rec->flags & CTM_PTY_STOPPED && t.c_iflag & IXON && stop)
-		restore_must(r, SYS(ioctl, p->slave, TIOCSTI, &stop), "terminal: stop");
+		restore_must(r, with_cap(r, CAP_SYS_ADMIN, SYS(ioctl, p->slave, TIOCSTI, &stop)),
+			     "terminal: stop");
 	else if (rec->flags & (CTM_PTY_STOPPED | CTM_PTY_HELD))
 		restore_must(r, SYS(ioctl, p->slave, TCXONC, TCOOFF), "terminal: stop");
 }
@@ -106,7 +107,8 @@ static void input_fill(struct restore *r, const struct pty_obj *p, const struct 
 
 	memcpy(&cooked, &rec->tty, sizeof(rec->tty) + rec->cooked);
 	cooked.tty.in_len = rec->cooked;
-	restore_must(r, pty_refill(p->master, p->slave, &cooked.tty), "terminal: input");
+	restore_must(r, with_cap(r, CAP_SYS_ADMIN, pty_refill(p->master, p->slave, &cooked.tty)),
+		     "terminal: input");
 	output_stop(r, p, rec);
 	write_all(r, p->master, rec->tty.in + rec->cooked, rec->tty.in_len - rec->cooked);
 	if (rec->flags & CTM_PTY_EXCL)
@@ -168,8 +170,9 @@ int ptys_open(struct restore *r, const struct ctm_rec_file *rec)
 {
 	struct pty_obj *p = pty_of(r, rec->peer);
 
-	if (rec->kind == CTM_FILE_PTS)
-		return restore_must(r, pty_slave(p->master, rec->oflags), "terminal: slave");
+	if (rec->kind == CTM_FILE_PTS)		/* the capability overrides TIOCEXCL */
+		return restore_must(r, retry_with_cap(r, CAP_SYS_ADMIN, pty_slave(p->master, rec->oflags)),
+				    "terminal: slave");
 	if (p->claimed)
 		restore_fail(r, EBADMSG, "file %u: second master of a terminal", rec->id);
 	p->claimed = true;

@@ -445,8 +445,6 @@ static void head_take(struct restore *r, const struct ctm_rec_head *head)
 static void stage_enter(struct restore *r, unsigned int stage)
 {
 	if (r->stage <= 5 && stage > 5) {
-		if (!r->me)
-			creds_assume(r);
 		task_settle(r);
 		mm_exe(r);
 	}
@@ -471,7 +469,7 @@ static void tty_take(struct restore *r, const struct ctm_tty_state *tty)
 {
 	if (r->master < 0)
 		restore_fail(r, EBADMSG, "terminal: the process was announced without one");
-	restore_must(r, pty_load(r->master, r->slave, tty), "terminal");
+	restore_must(r, with_cap(r, CAP_SYS_ADMIN, pty_load(r->master, r->slave, tty)), "terminal");
 }
 
 /* Apply the current record.  Return false after this process's last one. */

@@ -18,6 +18,7 @@
 
 #include "str.h"
 #include "sys.h"
+#include <linux/capability.h>
 
 struct file_obj;
 struct area;
@@ -190,13 +191,23 @@ __s64 restore_elapsed(struct restore *r);
 /* creds.c: none of these grants more than the keeper has */
 void creds_bounds(struct restore *r);	/* read the bounding set; the zygote may do it */
 void creds_own(struct restore *r);
-void creds_take(struct restore *r, const struct ctm_rec_creds *rec);
-void creds_assume(struct restore *r);	/* switch to the process's ids and file capabilities */
-/* Use only the process's capabilities, until creds_again().  Needed for any path in the image. */
-void creds_bare(struct restore *r);
-void creds_again(struct restore *r);
-void creds_full(struct restore *r);	/* use all the keeper's, until creds_again() */
-void creds_drop(struct restore *r);	/* drop the keeper's for good; once per thread */
+void creds_take(struct restore *r, const struct ctm_rec_creds *rec);	/* become the program's user */
+void creds_raise(struct restore *r, unsigned int cap);	/* in this thread, until creds_lower() */
+void creds_lower(struct restore *r);
+void creds_drop(struct restore *r);	/* for good; each thread calls it */
+
+/* Evaluate @call with the capability @cap. A task that @call clones lowers it, too. */
+#define with_cap(r, cap, call) ({				\
+	long result_;						\
+	creds_raise(r, cap);					\
+	result_ = (call);					\
+	creds_lower(r);						\
+	result_; })
+
+/* Evaluate @call, and again with the capability @cap if it fails. */
+#define retry_with_cap(r, cap, call) ({				\
+	long first_ = (call);					\
+	sys_failed(first_) ? with_cap(r, cap, call) : first_; })
 
 /* task.c */
 void task_limits(struct restore *r);	/* read inherited limits; the zygote may do it */

@@ -22,9 +22,11 @@ void seccomp_take(struct restore *r, const struct ctm_rec_filter *rec)
 		restore_fail(r, EBADMSG, "seccomp filter %u", rec->id);
 	if (!r->filters) {
 		r->filters = restore_alloc(r, (CTM_FILTERS_MAX + 1) * sizeof(*r->filters));
+		creds_raise(r, CAP_SYS_ADMIN);
 		r->bypass_page = (void *)restore_must(r, sys_mmap(restore_pages(r, CTM_PAGE), CTM_PAGE, PROT_READ,
 							       MAP_PRIVATE | MAP_FIXED, r->dev, 0),
 						   "seccomp: bypass page");
+		creds_lower(r);
 	}
 	r->filters[rec->id].rec = restore_keep(r, rec, sizeof(*rec) + rec->len * sizeof(rec->insn[0]));
 }
@@ -55,9 +57,12 @@ void seccomp_install(struct restore *r, __u32 id)
 {
 	struct ctm_rec_filter *f = r->filters[id].rec;
 	struct sock_fprog prog = { .len = f->len, .filter = (void *)f->insn };
-	long ret = SYS(seccomp, SECCOMP_SET_MODE_FILTER,
-		       SECCOMP_FILTER_FLAG_SPEC_ALLOW | (f->log ? SECCOMP_FILTER_FLAG_LOG : 0), &prog);
+	long ret;
 
+	creds_raise(r, CAP_SYS_ADMIN);		/* no_new_privs is not set yet */
+	ret = SYS(seccomp, SECCOMP_SET_MODE_FILTER,
+		  SECCOMP_FILTER_FLAG_SPEC_ALLOW | (f->log ? SECCOMP_FILTER_FLAG_LOG : 0), &prog);
 	seccomp_suspend(r);
+	creds_lower(r);
 	restore_must(r, ret, "seccomp filter %u", id);
 }

@@ -12,13 +12,19 @@
 
 #define IPC_RIGHTS	0777u
 
+/* A call on an object of the program. Its mode may deny access even to its creator. */
+#define OWN_IPC(r, ...)	retry_with_cap(r, CAP_IPC_OWNER, SYS(__VA_ARGS__))
+
 static void id_choose(struct restore *r, const char *path, __u32 id)
 {
 	char text[16];
-	long fd = restore_must(r, sys_open(path, O_WRONLY | O_CLOEXEC), "%s", path);
+	long fd;
 
+	creds_raise(r, CAP_CHECKPOINT_RESTORE);
+	fd = restore_must(r, sys_open(path, O_WRONLY | O_CLOEXEC), "%s", path);
 	text_format(text, sizeof(text), "%u", id);
 	restore_must(r, SYS(write, fd, text, strlen(text)), "%s", path);
+	creds_lower(r);
 	SYS(close, fd);
 }
 
@@ -48,7 +54,7 @@ static __u64 segment_bytes(struct restore *r, __u32 id)
 {
 	struct shmid64_ds ds;
 
-	restore_must(r, SYS(shmctl, id, IPC_STAT, &ds), "shared memory %u", id);
+	restore_must(r, OWN_IPC(r, shmctl, id, IPC_STAT, &ds), "shared memory %u", id);
 	return (ds.shm_segsz + CTM_PAGE - 1) & ~(__u64)(CTM_PAGE - 1);
 }
 
@@ -59,7 +65,7 @@ void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec)
 
 	if (rec->off > len || rec->len > len - rec->off)
 		restore_fail(r, EBADMSG, "shared memory %u: contents past its end", id);
-	at = restore_must(r, SYS(shmat, id, 0, 0), "shared memory %u: contents", id);
+	at = restore_must(r, OWN_IPC(r, shmat, id, 0, 0), "shared memory %u: contents", id);
 	memcpy((char *)at + rec->off, rec->data, rec->len);
 	SYS(shmdt, at);
 }
@@ -137,10 +143,10 @@ void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec)
 		return;
 	}
 	if (rec->off < rec->start)
-		at = SYS(shmat, id, base, flags);
+		at = OWN_IPC(r, shmat, id, base, flags);
 	if (sys_failed(at)) {
 		place_keep(r, rec);
-		at = restore_must(r, SYS(shmat, id, 0, flags), "memory at %llx: shared memory %u", rec->start, id);
+		at = restore_must(r, OWN_IPC(r, shmat, id, 0, flags), "memory at %llx: shared memory %u", rec->start, id);
 	}
 	part_place(r, rec, at, rec->off, all);
 	attachment_add(r, id, base, rec->start);
@@ -164,7 +170,8 @@ void sysv_semaphores(struct restore *r, const struct ctm_rec_semaphores *rec)
 	id_check(r, "semaphores", rec->id,
 		 SYS(semget, (int)rec->key, rec->n, IPC_CREAT | IPC_EXCL | (rec->mode & IPC_RIGHTS)));
 	if (rec->mode & CTM_SEMAPHORES_USED)	/* does not block: all values are 0 */
-		SYS(semop, rec->id, &zero, 1);
-	restore_must(r, SYS(semctl, rec->id, 0, SETALL, rec->value), "semaphores %u: values", rec->id);
+		OWN_IPC(r, semop, rec->id, &zero, 1);
+	restore_must(r, OWN_IPC(r, semctl, rec->id, 0, SETALL, rec->value),
+		     "semaphores %u: values", rec->id);
 	restore_must(r, SYS(semctl, rec->id, 0, IPC_SET, &ds), "semaphores %u: owner", rec->id);
 }

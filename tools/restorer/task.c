@@ -4,10 +4,11 @@
  */
 #include "restore.h"
 #include <asm/errno.h>
+#include <linux/openat2.h>
 #include <linux/prctl.h>
 
-#define OOM_ADJ		"/proc/self/oom_score_adj"
-#define DUMP_FILTER	"/proc/self/coredump_filter"
+#define OOM_ADJ		"oom_score_adj"
+#define DUMP_FILTER	"coredump_filter"
 
 /* Read a number from the file @path. */
 static int proc_number(struct restore *r, const char *path, int base)
@@ -28,21 +29,26 @@ void task_limits(struct restore *r)
 {
 	for (unsigned int i = 0; i < 16; i++)
 		restore_must(r, SYS(prlimit64, 0, i, 0, &r->limits.lim[i]), "limit %u", i);
-	r->oom_adj = proc_number(r, OOM_ADJ, 10);
-	r->dump_filter = proc_number(r, DUMP_FILTER, 16);
+	r->oom_adj = proc_number(r, "/proc/self/" OOM_ADJ, 10);
+	r->dump_filter = proc_number(r, "/proc/self/" DUMP_FILTER, 16);
 }
 
-/* These files belong to root or to the previous ids, so opening them needs capabilities. */
-static void proc_set(struct restore *r, const char *path, int value)
+/*
+ * The files of a non-dumpable process belong to root. With --home-fs the user serves the root
+ * directory, so follow no symbolic link while the capability is raised.
+ */
+static void proc_set(struct restore *r, const char *name, int value)
 {
-	char text[16];
+	struct open_how how = { .flags = O_WRONLY | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS };
+	char path[48], text[16];
 	size_t n = text_format(text, sizeof(text), "%d", value);
 	long fd;
 
-	creds_full(r);
-	fd = restore_must(r, sys_open(path, O_WRONLY | O_CLOEXEC), "%s", path);
-	creds_again(r);
-	restore_must(r, SYS(write, fd, text, n), "%s: %d", path, value);
+	text_format(path, sizeof(path), "/proc/%u/%s", r->pid, name);
+	fd = with_cap(r, CAP_DAC_OVERRIDE, SYS(openat2, AT_FDCWD, path, &how, sizeof(how)));
+	restore_must(r, fd, "%s", path);
+	restore_must(r, retry_with_cap(r, CAP_SYS_RESOURCE, SYS(write, fd, text, n)), "%s: %d", path,
+		     value);
 	SYS(close, fd);
 }
 
@@ -61,11 +67,28 @@ static void oom_score_adj(struct restore *r, int value)
 	r->oom_adj = value;
 }
 
-static void limit_set(struct restore *r, unsigned int i)
+static void limit_set(struct restore *r, unsigned int i, __u64 cur, __u64 max)
 {
-	if (r->limits.lim[i].cur != r->rlimits->lim[i].cur ||
-	    r->limits.lim[i].max != r->rlimits->lim[i].max)
-		restore_must(r, SYS(prlimit64, 0, i, &r->rlimits->lim[i], 0), "limit %u", i);
+	typeof(r->limits.lim[0]) *now = &r->limits.lim[i];
+
+	if (now->cur == cur && now->max == max)
+		return;
+	now->cur = cur;
+	now->max = max;
+	restore_must(r, retry_with_cap(r, CAP_SYS_RESOURCE, SYS(prlimit64, 0, i, now, 0)), "limit %u", i);
+}
+
+/*
+ * Let the restorer go as far as the program could, up to its hard limits. Sandboxes lower
+ * RLIMIT_NPROC below the number of their tasks, so that limit is only raised for now.
+ */
+static void limits_prepare(struct restore *r)
+{
+	__u64 locked = r->rlimits->lim[RLIMIT_MEMLOCK].max, tasks = r->rlimits->lim[RLIMIT_NPROC].max;
+
+	limit_set(r, RLIMIT_MEMLOCK, locked, locked);
+	if (tasks > r->limits.lim[RLIMIT_NPROC].cur)
+		limit_set(r, RLIMIT_NPROC, tasks, tasks);
 }
 
 void task_take(struct restore *r, const struct ctm_rec_task *rec)
@@ -73,8 +96,8 @@ void task_take(struct restore *r, const struct ctm_rec_task *rec)
 	if (rec->cwd_len >= CTM_PATH_MAX || rec->exe_len >= CTM_PATH_MAX)
 		restore_fail(r, EBADMSG, "paths of the process");
 	r->task = restore_keep(r, rec, sizeof(*rec) + rec->cwd_len + rec->exe_len);
-	/* This needs root.  The process group must exist before it is given a terminal. */
 	oom_score_adj(r, rec->oom_score_adj);
+	/* The group must exist before a terminal is given to it. */
 	if (!r->tree)
 		restore_must(r, SYS(setpgid, 0, rec->pgid), "process group %u", rec->pgid);
 }
@@ -84,11 +107,10 @@ void task_settle(struct restore *r)
 	char *path = restore_alloc(r, r->task->cwd_len + 1);
 
 	memcpy(path, r->task->paths, r->task->cwd_len);
-	creds_bare(r);
 	if (path[0])
 		restore_must(r, SYS(chdir, path), "working directory %s", path);
-	creds_again(r);
 	SYS(umask, r->task->umask & 0777);
+	limits_prepare(r);
 }
 
 void task_finish(struct restore *r)
@@ -102,5 +124,5 @@ void task_finish(struct restore *r)
 	restore_must(r, sys_prctl(PR_SET_CHILD_SUBREAPER, !!r->task->child_subreaper, 0, 0, 0),
 		     "child subreaper");
 	for (i = 0; i < 16; i++)
-		limit_set(r, i);
+		limit_set(r, i, r->rlimits->lim[i].cur, r->rlimits->lim[i].max);
 }

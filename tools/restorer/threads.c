@@ -182,12 +182,14 @@ static void sched_set(struct restore *r, const struct ctm_rec_thread *t)
 {
 	int prio = t->rt_priority;
 
-	restore_must(r, SYS(setpriority, 0, 0, t->nice), "thread %u: nice %d", t->tid, t->nice);
-	restore_must(r, SYS(sched_setscheduler, 0, t->policy, &prio),
+	restore_must(r, retry_with_cap(r, CAP_SYS_NICE, SYS(setpriority, 0, 0, t->nice)),
+		     "thread %u: nice %d", t->tid, t->nice);
+	restore_must(r, retry_with_cap(r, CAP_SYS_NICE, SYS(sched_setscheduler, 0, t->policy, &prio)),
 		     "thread %u: scheduling policy %u", t->tid, t->policy);
 	cpus_set(t);
 	if (t->ioprio)
-		restore_must(r, SYS(ioprio_set, IOPRIO_WHO_PROCESS, 0, t->ioprio),
+		restore_must(r, retry_with_cap(r, CAP_SYS_NICE,
+					       SYS(ioprio_set, IOPRIO_WHO_PROCESS, 0, t->ioprio)),
 			     "thread %u: ioprio", t->tid);
 }
 
@@ -255,6 +257,7 @@ static void thread_run(void *arg)
 	struct restore *r = s->r;
 
 	seccomp_suspend(r);
+	creds_lower(r);		/* inherited from heirs_make() */
 	thread_confine(r, s);
 	restore_must(r, SYS(personality, r->task->personality), "personality");
 	thread_settle(r, s);
@@ -288,6 +291,9 @@ static void thread_make(struct restore *r, struct slot *s)
 static void heirs_make(struct restore *r, const struct slot *s)
 {
 	seccomp_claim(r, seccomp_toward(r, s->filter, s->confined.filter));
+	if (r->nthreads == 1)
+		return;
+	creds_raise(r, CAP_CHECKPOINT_RESTORE);
 	for (unsigned int i = 1; i < r->nthreads; i++) {
 		struct slot *heir = slot_of(r, i);
 		__u32 last = heir->confined.filter;
@@ -297,6 +303,7 @@ static void heirs_make(struct restore *r, const struct slot *s)
 			thread_make(r, heir);
 		}
 	}
+	creds_lower(r);
 }
 
 static void thread_confine(struct restore *r, struct slot *s)

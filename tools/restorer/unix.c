@@ -90,12 +90,10 @@ int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
 	if (!rec->path_len)
 		return fd;
 	name_from(r, rec, &name);
-	creds_bare(r);
 	name_take(r, fd, &name, rec->mode);
 	if (rec->size)
 		must(r, SYS(listen, fd, rec->size - 1), &name);
 	name_settle(r, &name, rec->mode);
-	creds_again(r);
 	return fd;
 }
 
@@ -115,7 +113,6 @@ void unix_connection(struct restore *r, const struct ctm_rec_file *rec, int list
 	struct unix_name name;
 
 	name_from(r, rec, &name);
-	creds_bare(r);
 	if (listener < 0) {
 		door.fd = socket_new(r, rec->u[0]);
 		name_take(r, door.fd, &name, rec->mode);
@@ -130,7 +127,6 @@ void unix_connection(struct restore *r, const struct ctm_rec_file *rec, int list
 		SYS(close, door.fd);
 		name_settle(r, &name, rec->mode);
 	}
-	creds_again(r);
 }
 
 void unix_connect(struct restore *r, int fd, int to)
@@ -138,7 +134,5 @@ void unix_connect(struct restore *r, int fd, int to)
 	struct unix_name name;
 
 	unix_name_of(r, to, &name);
-	creds_bare(r);
 	must(r, SYS(connect, fd, &name.addr, name.len), &name);
-	creds_again(r);
 }
