@@ -15,11 +15,16 @@
  * @written: user space writes this image for a restore; the fields below apply only then
  * @cred: credentials of the caller of CTM_RESTORE_BEGIN
  * @admin: that caller had CAP_SYS_ADMIN
+ * @no_new_privs: that caller's no_new_privs
+ * @nice: its nice value
+ * @oom_min: its lowest oom_score_adj
+ * @rlim: its resource limits
  * @of: GPID of the process that the image must be from
  * @gpid: GPID that the restored process will get
  * @abi: ABI of the node that made the image
  * @due: bytes of page data expected before the next record
  * @locked: bytes of locked memory that the current member claims
+ * @makes_files: the image contains a removed file or a file in /dev/shm
  * @threads: threads seen so far, in all members
  * @head: the HEAD record
  * @uid: real UID from the last CREDS record
@@ -37,11 +42,15 @@ struct ctm_saved {
 	bool written;
 	const struct cred *cred;
 	bool admin;
+	bool no_new_privs;
+	int nice, oom_min;
+	struct rlimit rlim[RLIM_NLIMITS];
 	u64 of;
 	u64 gpid;
 	struct ctm_ho_abi abi;
 	u64 due;
 	u64 locked;
+	bool makes_files;
 	u32 threads;
 	struct ctm_rec_head head;
 	u32 uid, gid;

@@ -41,13 +41,14 @@
 #define PIPE_MAX	(1u << 20)	/* the default of fs.pipe-max-size */
 #define ASK_MS		2000
 #define SIGNAL_MS	12000		/* longer than a signal is retried (signal/deliver.c) */
+#define TOO_LARGE	"a file that is larger than the user may write (ulimit -f)"
 
 /* ---- privilege checks for unprivileged callers ---- */
 
 static const char *check_ids(const struct cred *own, const struct ctm_rec_creds *c)
 {
 	u32 uid = from_kuid(&init_user_ns, own->uid), gid = from_kgid(&init_user_ns, own->gid);
-	u32 i, k;
+	u32 i;
 
 	if (c->ruid != uid || c->euid != uid || c->suid != uid || c->fsuid != uid)
 		return "another user";
@@ -56,18 +57,15 @@ static const char *check_ids(const struct cred *own, const struct ctm_rec_creds 
 	/* Dropping a group is refused too, because a file's mode can deny access to a group. */
 	if (c->ngroups != own->group_info->ngroups)
 		return "supplementary groups that differ from the user's";
-	for (i = 0; i < c->ngroups; i++) {
-		for (k = 0; k < c->ngroups; k++)
-			if (from_kgid(&init_user_ns, own->group_info->gid[k]) == c->groups[i])
-				break;
-		if (k == c->ngroups)
+	for (i = 0; i < c->ngroups; i++)	/* the kernel keeps both lists sorted */
+		if (from_kgid(&init_user_ns, own->group_info->gid[i]) != c->groups[i])
 			return "supplementary groups that differ from the user's";
-	}
 	return NULL;
 }
 
-static const char *check_creds(const struct cred *own, const struct ctm_rec_creds *c)
+static const char *check_creds(const struct ctm_saved *s, const struct ctm_rec_creds *c)
 {
+	const struct cred *own = s->cred;
 	const char *bad = check_ids(own, c);
 
 	if (bad)
@@ -75,17 +73,17 @@ static const char *check_creds(const struct cred *own, const struct ctm_rec_cred
 	if (c->cap_permitted || c->cap_effective || c->cap_inheritable || c->cap_ambient ||
 	    c->cap_bset & ~ctm_cap_u64(own->cap_bset))
 		return "a capability";
-	if (c->securebits != own->securebits || (task_no_new_privs(current) && !c->no_new_privs))
+	if (c->securebits != own->securebits || (s->no_new_privs && !c->no_new_privs))
 		return "securebits or no_new_privs that differ from the user's";
 	return NULL;
 }
 
-static const char *check_rlimits(const struct ctm_rec_rlimits *r)
+static const char *check_rlimits(const struct ctm_saved *s, const struct ctm_rec_rlimits *r)
 {
 	unsigned int i;
 
 	for (i = 0; i < ARRAY_SIZE(r->lim) && i < RLIM_NLIMITS; i++)
-		if (r->lim[i].max > rlimit_max(i))
+		if (r->lim[i].max > s->rlim[i].rlim_max)
 			return "a resource limit above the user's";
 	return NULL;
 }
@@ -95,30 +93,42 @@ static bool is_alarm(u64 clock)
 	return clock == CLOCK_REALTIME_ALARM || clock == CLOCK_BOOTTIME_ALARM;
 }
 
-static const char *check_file(const struct ctm_rec_file *f)
+static const char *check_file(struct ctm_saved *s, const struct ctm_rec_file *f)
 {
 	if ((f->kind == CTM_FILE_PIPE_R || f->kind == CTM_FILE_PIPE_W) && f->size > PIPE_MAX)
 		return "a pipe that is too large";
 	if (f->kind == CTM_FILE_TIMERFD && is_alarm(f->u[0]))
 		return "a timer that wakes the machine";
+	if (f->kind == CTM_FILE_MEMFD && f->u[1] >= CTM_MEMFD_FILE) {
+		if (f->size > s->rlim[RLIMIT_FSIZE].rlim_max)
+			return TOO_LARGE;
+		s->makes_files = true;
+	}
 	return NULL;
+}
+
+/* Data beyond the end of a file would extend it. */
+static const char *check_filedata(const struct ctm_saved *s, const struct ctm_rec_filedata *d)
+{
+	return s->makes_files && d->off + d->len > s->rlim[RLIMIT_FSIZE].rlim_max ? TOO_LARGE : NULL;
 }
 
 static const char *check_vma(struct ctm_saved *s, const struct ctm_rec_vma *v)
 {
 	if (v->flags & (CTM_VMA_LOCKED | CTM_VMA_LOCKONFAULT))
 		s->locked += v->end - v->start;
-	return s->locked > rlimit(RLIMIT_MEMLOCK) ? "more locked memory than the user may have" : NULL;
+	return s->locked > s->rlim[RLIMIT_MEMLOCK].rlim_cur ?
+		"more locked memory than the user may have" : NULL;
 }
 
-static const char *check_thread(const struct ctm_rec_thread *t)
+static const char *check_thread(const struct ctm_saved *s, const struct ctm_rec_thread *t)
 {
-	bool nicer = t->nice < task_nice(current);
+	bool nicer = t->nice < s->nice;
 	u32 policy = t->policy & ~CTM_SCHED_RESET_ON_FORK;
 
 	if (policy != SCHED_NORMAL && policy != SCHED_BATCH && policy != SCHED_IDLE)
 		return "a real-time priority";
-	if (nicer && (u64)(MAX_NICE - t->nice + 1) > rlimit(RLIMIT_NICE))
+	if (nicer && (u64)(MAX_NICE - t->nice + 1) > s->rlim[RLIMIT_NICE].rlim_cur)
 		return "a nice value below the user's";
 	return IOPRIO_PRIO_CLASS(t->ioprio) == IOPRIO_CLASS_RT ? "a real-time I/O priority" : NULL;
 }
@@ -136,23 +146,24 @@ static const char *check_privileges(struct ctm_saved *s, const struct ctm_rec *r
 
 	switch (rec->type) {
 	case CTM_REC_TREE:
-		return ((const struct ctm_rec_tree *)p)->threads > rlimit(RLIMIT_NPROC) ?
+		return ((const struct ctm_rec_tree *)p)->threads > s->rlim[RLIMIT_NPROC].rlim_cur ?
 			"more processes than the user may have" : NULL;
 	case CTM_REC_NEXT:		/* RLIMIT_MEMLOCK applies to each process separately */
 		s->locked = 0;
 		return NULL;
 	case CTM_REC_CREDS:
-		return check_creds(s->cred, p);
+		return check_creds(s, p);
 	case CTM_REC_TASK:
-		return ((const struct ctm_rec_task *)p)->oom_score_adj <
-			current->signal->oom_score_adj_min ?
+		return ((const struct ctm_rec_task *)p)->oom_score_adj < s->oom_min ?
 			"an oom_score_adj below the user's minimum" : NULL;
 	case CTM_REC_RLIMITS:
-		return check_rlimits(p);
+		return check_rlimits(s, p);
 	case CTM_REC_FILE:
-		return check_file(p);
+		return check_file(s, p);
+	case CTM_REC_FILEDATA:
+		return check_filedata(s, p);
 	case CTM_REC_FD:
-		return ((const struct ctm_rec_fd *)p)->fd >= rlimit_max(RLIMIT_NOFILE) ?
+		return ((const struct ctm_rec_fd *)p)->fd >= s->rlim[RLIMIT_NOFILE].rlim_max ?
 			"more descriptors than the user may have" : NULL;
 	case CTM_REC_VMA:
 		return check_vma(s, p);
@@ -160,7 +171,7 @@ static const char *check_privileges(struct ctm_saved *s, const struct ctm_rec *r
 		return is_alarm(((const struct ctm_rec_posix_timer *)p)->clock) ?
 			"a timer that wakes the machine" : NULL;
 	case CTM_REC_THREAD:
-		return check_thread(p);
+		return check_thread(s, p);
 	case CTM_REC_CONFINED:
 		return check_seccomp(p);
 	default:
@@ -387,6 +398,19 @@ static int check_abi(const struct ctm_restore *arg, struct ctm_ho_abi *out, char
 	return ctm_abi_compatible(&abi, ctm_abi_self(), why);
 }
 
+/* Another task may write the image, such as a set-user-ID program that inherits the descriptor. */
+static void record_caller(struct ctm_saved *s)
+{
+	s->cred = get_current_cred();
+	s->admin = capable(CAP_SYS_ADMIN);
+	s->no_new_privs = task_no_new_privs(current);
+	s->nice = task_nice(current);
+	s->oom_min = current->signal->oom_score_adj_min;
+	task_lock(current->group_leader);
+	memcpy(s->rlim, current->signal->rlim, sizeof(s->rlim));
+	task_unlock(current->group_leader);
+}
+
 static int choose_gpid(struct ctm_saved *s, const struct ctm_restore *arg, char *why)
 {
 	bool as_new = arg->flags & CTM_RESTORE_AS_NEW;
@@ -419,8 +443,7 @@ struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg)
 	if (IS_ERR(s))
 		return s;
 	s->written = true;
-	s->cred = get_current_cred();
-	s->admin = capable(CAP_SYS_ADMIN);
+	record_caller(s);
 	s->buf = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
 	s->image = ctm_stored_new(current_uid());
 	err = s->buf ? PTR_ERR_OR_ZERO(s->image) : -ENOMEM;
@@ -632,9 +655,9 @@ static int restore_image(struct restore_ctx *r, struct ctm_saved *s, struct ctm_
 		return -ENETDOWN;
 	if (from_kuid(&init_user_ns, current_uid()) != from_kuid(&init_user_ns, s->cred->uid))
 		return -EPERM;
-	/* The restorer is exempt from RLIMIT_NPROC, so check the limit here. */
+	/* The restorer runs with the keeper's RLIMIT_NPROC, so check the caller's here. */
 	if (!s->admin && get_rlimit_value(s->cred->ucounts, UCOUNT_RLIMIT_NPROC) + s->threads >
-			 rlimit(RLIMIT_NPROC)) {
+			 s->rlim[RLIMIT_NPROC].rlim_cur) {
 		strscpy(arg->reason, "the user would have too many processes (ulimit -u)",
 			sizeof(arg->reason));
 		return -EAGAIN;
