@@ -234,6 +234,7 @@ static inline unsigned int ctm_task_dumpable(struct task_struct *t, struct mm_st
 static inline void ctm_make_dumpable(void)
 {
 	/* SUID_DUMP_USER is bit 0 of mm->flags, whether that is a long or a bitmap. */
+	BUILD_BUG_ON(SUID_DUMP_USER != 1 || MMF_DUMPABLE_MASK != 3);
 	set_bit(0, (unsigned long *)&current->mm->flags);
 }
 #endif

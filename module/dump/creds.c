@@ -6,6 +6,7 @@
  * stable.
  */
 #include <linux/cred.h>
+#include <linux/fs.h>
 #include <linux/fs_struct.h>
 #include <linux/key.h>
 #include <linux/mount.h>
@@ -16,6 +17,7 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "dump/landlock.h"
 #include "remote/file.h"
 
 static bool creds_equal(const struct cred *a, const struct cred *b)
@@ -102,7 +104,7 @@ static bool perhaps_in_sandbox(const struct ctm_explain_ctx *x)
 	struct task_struct *t;
 	bool any = READ_ONCE(x->p->landlock_used_by_admin);
 
-	if (any || !READ_ONCE(x->p->landlock_used))
+	if (any || !(READ_ONCE(x->p->landlock_used) || ctm_landlock_blind()))
 		return any;
 	rcu_read_lock();
 	for_each_thread(x->leader, t)
@@ -129,7 +131,9 @@ static void explain_sandbox(struct ctm_explain_ctx *x)
 	if (any)
 		ctm_stop(x, "is in a sandbox (Landlock): cannot move");
 	else if (perhaps_in_sandbox(x))
-		ctm_stop(x, "may be in the sandbox (Landlock) that a process in its capsule created: cannot move");
+		ctm_stop(x, "may be in %s: cannot move", ctm_landlock_blind() ?
+			 "a sandbox (Landlock), which cannot be detected without kprobes" :
+			 "the sandbox (Landlock) that a process in its capsule created");
 }
 
 #ifdef CONFIG_KEYS
@@ -206,6 +210,28 @@ void ctm_explain_creds(struct ctm_explain_ctx *x)
 	explain_sandbox(x);
 	explain_profile_and_keys(x);
 	put_cred(cred);
+}
+
+bool ctm_may_read(const struct ctm_files *t, const struct file *f)
+{
+	struct ctm_idmap *idmap = ctm_mnt_idmap(f->f_path.mnt);
+	struct inode *inode = file_inode(f);
+	const struct cred *cred, *own;
+	unsigned int i;
+	bool ret;
+
+	if (f->f_mode & FMODE_READ)
+		return true;
+	for (i = 0; i < t->n; i++)
+		if (file_inode(t->o[i].file) == inode && t->o[i].file->f_mode & FMODE_READ)
+			return true;
+	cred = get_task_cred(t->tree->m[0].leader);
+	own = override_creds(cred);
+	ret = inode_owner_or_capable(idmap, inode) ||
+	      (!ctm_fs_users(inode->i_sb) && !inode_permission(idmap, inode, MAY_READ));
+	revert_creds(own);
+	put_cred(cred);
+	return ret;
 }
 
 static u32 uid_of(kuid_t uid)

@@ -296,6 +296,18 @@ struct ctm_files {
 };
 
 /**
+ * ctm_may_read() - check whether the program could read the contents of a file
+ * @t: the members' open files
+ * @f: one of them
+ *
+ * The user can read an image, and owns the files that are restored from it. An image must
+ * therefore contain nothing that the program could not have read.
+ *
+ * Return: true if a member has the file open for reading, or could reopen it that way.
+ */
+bool ctm_may_read(const struct ctm_files *t, const struct file *f);
+
+/**
  * ctm_by_path() - check whether a file is identified by its path on other nodes
  * @f: file
  *

@@ -49,9 +49,14 @@ int ctm_landlock_init(void)
 	err = register_kprobe(&hook);
 	hooked = !err;
 	if (err)
-		pr_notice("continuum: cannot probe landlock_restrict_self(2) (error %d): a migration will drop sandboxes that do not restrict files\n",
+		pr_notice("continuum: cannot probe landlock_restrict_self(2) (error %d): processes with no_new_privs cannot migrate\n",
 			  err);
 	return 0;
+}
+
+bool ctm_landlock_blind(void)
+{
+	return IS_ENABLED(CONFIG_SECURITY_LANDLOCK) && !hooked;
 }
 
 void ctm_landlock_exit(void)

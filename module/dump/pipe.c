@@ -89,6 +89,8 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 		t->unsure = true;	/* a member may be opening or closing an end */
 		return false;
 	}
+	if (!ctm_may_read(t, o->file))	/* it may hold what others have written */
+		return false;
 	o->named = fifo && !ctm_is_removed(&o->file->f_path);
 	if (fifo && !fifo_can_migrate(t, o)) {
 		o->named = false;

@@ -187,7 +187,7 @@ int ctm_shmem_data(struct ctm_capture *c, const struct ctm_open *o)
 	int err;
 
 	count_opens(&ctm_state(c)->files, o->file, &f);
-	/* Reopen the file if it is write-only or would need aligned buffers. */
+	/* Reopen the file if it is write-only (see ctm_may_read()) or needs aligned buffers. */
 	if (!f || (o->removed && f->f_flags & O_DIRECT)) {
 		own = dentry_open(file_user_path(o->file), O_RDONLY | O_LARGEFILE, current_cred());
 		if (IS_ERR(own))
