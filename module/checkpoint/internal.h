@@ -5,6 +5,7 @@
 
 #include "checkpoint/save.h"
 #include "core/handoff.h"
+#include "dump/dump.h"
 #include "migrate/image_buf.h"
 
 /**
@@ -26,6 +27,8 @@
  * @locked: bytes of locked memory that the current member claims
  * @makes_files: the image contains a removed file or a file in /dev/shm
  * @threads: threads seen so far, in all members
+ * @usage: digest of the USAGE records so far
+ * @sealed: a valid SEAL record covers them
  * @head: the HEAD record
  * @uid: real UID from the last CREDS record
  * @gid: real GID from the last CREDS record
@@ -52,6 +55,8 @@ struct ctm_saved {
 	u64 locked;
 	bool makes_files;
 	u32 threads;
+	struct ctm_usage_digest usage;
+	bool sealed;
 	struct ctm_rec_head head;
 	u32 uid, gid;
 	char comm[CTM_COMM_MAX];

@@ -233,6 +233,14 @@ static int accept_record(struct ctm_saved *s, const struct ctm_rec *rec)
 			return reject_image(s, -EBADMSG, "bad image: it refers to a file at %s",
 					    "its home node");
 		return 0;
+	case CTM_REC_USAGE:
+		ctm_usage_digest_add(&s->usage, p);
+		s->sealed = false;
+		return 0;
+	case CTM_REC_SEAL:
+		s->usage.uid = s->uid;
+		s->sealed = rec->len == CTM_SEAL_BYTES && ctm_usage_sealed(&s->usage, p);
+		return 0;
 	case CTM_REC_PAGES:
 		s->due = (u64)((const struct ctm_rec_pages *)p)->count * CTM_PAGE;
 		return 0;
@@ -524,6 +532,7 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_saved *
 		.image = s->image, .offer = &r->offer, .begin = &r->begin, .parent = s->of,
 		.source = ctm_node_id(), .source_boot = ctm_node_boot(), .restore = true,
 		.stream = r->stream, .may_start = may_start, .wanted = restore_is_wanted,
+		.no_usage = !s->admin && !s->sealed,
 	};
 }
 
@@ -620,6 +629,9 @@ static int start_process(struct restore_ctx *r, struct ctm_saved *s, const struc
 		err = ctm_land_child(&r->order, s->gpid, 0, why);
 	if (err)
 		unregister_process(r);
+	else if (r->order.no_usage)
+		pr_notice_ratelimited("continuum: restore by user %u: CPU times restart at 0, because the checkpoint was edited or made with another cluster key\n",
+				      s->uid);
 	ctm_process_put(r->old);
 	return err;
 }

@@ -104,8 +104,11 @@ enum ctm_rec_type {
 	CTM_REC_RIGHTS		= 30,	/* descriptors in flight on a unix socket */
 	CTM_REC_WATCH		= 31,	/* one watch of an inotify FILE */
 	CTM_REC_LOCK		= 32,	/* a file lock; after the FDs */
+	CTM_REC_SEAL		= 33,	/* optional; CTM_SEAL_BYTES that authenticate the USAGE records */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
+
+#define CTM_SEAL_BYTES		32
 
 #define CTM_REC_F_MUST		(1u << 0)
 

@@ -377,7 +377,9 @@ static int put_all(struct ctm_capture *c)
 		ctm_capture_usage, ctm_capture_threads, ctm_capture_seccomp, ctm_capture_pages,
 		ctm_capture_pending,
 	};
-	static const step_fn last[] = { put_applied, put_result, put_waits, put_end };
+	static const step_fn last[] = {
+		put_applied, put_result, put_waits, ctm_capture_seal, put_end,
+	};
 	struct ctm_capture_state *s = ctm_state(c);
 	struct ctm_tgroup *m;
 	int err = put_steps(c, first, ARRAY_SIZE(first));

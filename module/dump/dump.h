@@ -187,6 +187,35 @@ int ctm_nocldstop(struct task_struct *t, bool on);
  */
 int ctm_usage_set(const struct ctm_usage *u);
 
+/**
+ * struct ctm_usage_digest - what the SEAL record of a checkpoint authenticates; initially zero
+ * @hash: hash chain over the USAGE records
+ * @uid: real UID of the process
+ *
+ * A user can edit a checkpoint. The seal shows that its usage counters are those that a node of
+ * this cluster has read.
+ */
+struct ctm_usage_digest {
+	u8 hash[CTM_SEAL_BYTES];
+	u32 uid;
+};
+
+/**
+ * ctm_usage_digest_add() - add a USAGE record to a digest
+ * @d: the digest
+ * @u: the payload of the record
+ */
+void ctm_usage_digest_add(struct ctm_usage_digest *d, const struct ctm_usage *u);
+
+/**
+ * ctm_usage_sealed() - verify a SEAL record with the current and the old cluster key
+ * @d: the digest of all USAGE records
+ * @seal: CTM_SEAL_BYTES bytes
+ *
+ * Return: true if the seal is authentic.
+ */
+bool ctm_usage_sealed(const struct ctm_usage_digest *d, const u8 *seal);
+
 struct ctm_explain_ctx {
 	struct ctm_process *p;
 	struct task_struct *leader;	/* the leader; during the walk, the current member's */

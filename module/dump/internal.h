@@ -701,6 +701,7 @@ void ctm_cpu_times(struct task_struct *leader, u64 *user, u64 *all, u64 *runtime
 
 /* ---- usage.c ---- */
 int ctm_capture_usage(struct ctm_capture *c);
+int ctm_capture_seal(struct ctm_capture *c);
 int ctm_capture_thread_usage(struct ctm_capture *c, struct task_struct *t, u32 tid);
 
 /* ---- regs_x86.c ---- */
@@ -748,6 +749,7 @@ struct ctm_capture_state {
 	struct ctm_files files;
 	struct pid_namespace *ns;	/* the leader's; valid as long as its tasks are */
 	u64 head_ns;			/* ktime_get_ns() when the clocks in HEAD were read */
+	struct ctm_usage_digest usage;	/* of the USAGE records so far; only for a checkpoint */
 	struct xarray sent;		/* pages.c: first sender of each shared page, by pfn */
 };
 

@@ -6,6 +6,7 @@
  * before any CPU timer is armed. The scheduler owns a running thread's counters, so they are
  * written only while the thread sleeps and cannot be woken.
  */
+#include <crypto/algapi.h>
 #include <linux/completion.h>
 #include <linux/delay.h>
 #include <linux/mm.h>
@@ -18,10 +19,47 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "net/transport.h"
 
 #define KIB_PER_PAGE	(PAGE_SIZE / 1024)
 
+/* ---- the seal of a checkpoint ---- */
+
+void ctm_usage_digest_add(struct ctm_usage_digest *d, const struct ctm_usage *u)
+{
+	blake2s(d->hash, sizeof(d->hash), (const u8 *)u, sizeof(*u), d->hash, sizeof(d->hash));
+}
+
+bool ctm_usage_sealed(const struct ctm_usage_digest *d, const u8 *seal)
+{
+	u8 want[CTM_SEAL_BYTES];
+	unsigned int key;
+
+	for (key = 0; ctm_auth_seal(key, d, sizeof(*d), want, sizeof(want)); key++)
+		if (!crypto_memneq(want, seal, sizeof(want)))
+			return true;
+	return false;
+}
+
+int ctm_capture_seal(struct ctm_capture *c)
+{
+	struct ctm_usage_digest *d = &ctm_state(c)->usage;
+	u8 seal[CTM_SEAL_BYTES];
+
+	d->uid = from_kuid(&init_user_ns, task_uid(c->leader));
+	if (!c->checkpoint || !ctm_auth_seal(0, d, sizeof(*d), seal, sizeof(seal)))
+		return 0;
+	return ctm_put_spare(c, CTM_REC_SEAL, seal, sizeof(seal));
+}
+
 /* ---- dump ---- */
+
+static int put_usage(struct ctm_capture *c, const struct ctm_usage *u)
+{
+	if (c->checkpoint)
+		ctm_usage_digest_add(&ctm_state(c)->usage, u);
+	return ctm_put_spare(c, CTM_REC_USAGE, u, sizeof(*u));
+}
 
 static void read_exited_threads(const struct signal_struct *sig, struct ctm_usage *u)
 {
@@ -67,8 +105,8 @@ int ctm_capture_usage(struct ctm_capture *c)
 	read_children(c->leader->signal, &children);
 	ctm_unlock_sighand(h, &flags);
 	gone.maxrss_kib = max_t(u64, gone.maxrss_kib, get_mm_hiwater_rss(mm) * KIB_PER_PAGE);
-	err = ctm_put_spare(c, CTM_REC_USAGE, &gone, sizeof(gone));
-	return err ?: ctm_put_spare(c, CTM_REC_USAGE, &children, sizeof(children));
+	err = put_usage(c, &gone);
+	return err ?: put_usage(c, &children);
 }
 
 int ctm_capture_thread_usage(struct ctm_capture *c, struct task_struct *t, u32 tid)
@@ -82,7 +120,7 @@ int ctm_capture_thread_usage(struct ctm_capture *c, struct task_struct *t, u32 t
 	};
 
 	/* A forked child starts with zero usage. */
-	return c->fork ? 0 : ctm_put_spare(c, CTM_REC_USAGE, &u, sizeof(u));
+	return c->fork ? 0 : put_usage(c, &u);
 }
 
 /* ---- restore ---- */

@@ -130,6 +130,7 @@ void ctm_landing_close(struct ctm_landing *l);
  * @id: set by ctm_land_order_open(), otherwise 0
  * @list: entry in the list of open batches
  * @restore: this is the restore of a checkpoint, which is handled as a batch of one
+ * @no_usage: with @restore, ignore the USAGE records, which may be forged
  * @epoch: with @restore, the process gets the epoch after this one
  * @stream: with @restore, the files that CTM_STREAM() handles stand for; entries may be NULL
  * @may_start: called when a child is complete. If it returns 0, the child exists from then on.
@@ -147,6 +148,7 @@ struct ctm_land_order {
 	u64 id;
 	struct list_head list;
 	bool restore;
+	bool no_usage;
 	u32 epoch;
 	struct file **stream;
 	int (*may_start)(const struct ctm_land_order *o, u64 gpid);

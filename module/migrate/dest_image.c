@@ -637,6 +637,8 @@ int ctm_landing_usage(struct ctm_landing *l, const struct ctm_land_usage *arg)
 	if (!arg->count || arg->count > CTM_THREADS_MAX || arg->step < sizeof(u) || arg->step % 8 ||
 	    !thread_group_leader(current) || READ_ONCE(l->verdict) != UNDECIDED)
 		return -EINVAL;
+	if (l->order && l->order->no_usage)
+		return 0;
 	for (i = 0; !err && i < arg->count; i++) {
 		if (copy_from_user(&u, u64_to_user_ptr(arg->first + (u64)i * arg->step), sizeof(u)))
 			return -EFAULT;

@@ -118,6 +118,17 @@ bool ctm_auth_knows(const u8 by[CTM_KEY_MARK])
 	return ret;
 }
 
+bool ctm_auth_seal(unsigned int nr, const void *data, size_t len, u8 *out, size_t outlen)
+{
+	struct ctm_key key;
+
+	if (!ring_get(nr, &key))
+		return false;
+	ctm_mac(out, outlen, &key, "seal", data, len, NULL, 0);
+	memzero_explicit(&key, sizeof(key));
+	return true;
+}
+
 unsigned int ctm_auth_turn(void)
 {
 	return READ_ONCE(turn);

@@ -334,4 +334,16 @@ int ctm_dgram_send(u32 node, enum ctm_dgram_type type, const void *buf, size_t l
 typedef void (*ctm_dgram_fn)(u32 from, const void *buf, size_t len);
 void ctm_dgram_handler(enum ctm_dgram_type type, ctm_dgram_fn fn);
 
+/**
+ * ctm_auth_seal() - authenticate data that a user keeps and later hands back to some node
+ * @nr: 0 for the current cluster key, 1 for the old one
+ * @data: the data
+ * @len: its size in bytes
+ * @out: receives the authentication code
+ * @outlen: its size, at most 32 bytes
+ *
+ * Return: false if there is no such key.
+ */
+bool ctm_auth_seal(unsigned int nr, const void *data, size_t len, u8 *out, size_t outlen);
+
 #endif /* CTM_NET_TRANSPORT_H */
