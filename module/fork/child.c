@@ -10,6 +10,7 @@
 #include <linux/slab.h>
 #include <linux/workqueue.h>
 
+#include "base/quota.h"
 #include "fork/internal.h"
 #include "migrate/dest.h"
 #include "migrate/frame.h"
@@ -21,11 +22,13 @@
 #define LOOK_MS		500
 #define START_RETRY_MS	300
 #define WORKERS		8u	/* most concurrent restores for one fork */
-#define WORKERS_MAX	32	/* most concurrent restores for all forks */
+#define WORKERS_MAX	64	/* most concurrent restores for all forks; one user gets half */
+#define SLOT_RETRY_MS	20
 #define PIECE		(256u << 10)
 
 struct restore_worker {
-	struct work_struct work;
+	struct delayed_work work;
+	struct ctm_slot slot;
 	struct ctm_fork_land *f;
 };
 
@@ -47,6 +50,7 @@ struct ctm_fork_land {
 };
 
 static struct workqueue_struct *restore_wq;
+static CTM_DEFINE_POOL(restores, WORKERS_MAX, WORKERS_MAX);
 
 /* ---- children ---- */
 
@@ -97,11 +101,19 @@ static void restore_child(struct ctm_fork_land *f, const struct ctm_ho_child *c)
 
 static void restore_work(struct work_struct *work)
 {
-	struct ctm_fork_land *f = container_of(work, struct restore_worker, work)->f;
+	struct restore_worker *w = container_of(to_delayed_work(work), struct restore_worker, work);
+	struct ctm_fork_land *f = w->f;
 	unsigned int i;
 
+	/* A user can stall a restore. One who is over the quota waits without occupying a worker. */
+	if (fork_is_wanted(&f->order) && atomic_read(&f->next) < f->n &&
+	    !ctm_slot_take(&restores, &w->slot, 0, le32_to_cpu(f->offer.uid))) {
+		queue_delayed_work(restore_wq, &w->work, msecs_to_jiffies(SLOT_RETRY_MS));
+		return;
+	}
 	while ((i = atomic_inc_return(&f->next) - 1) < f->n)
 		restore_child(f, &f->child[i]);
+	ctm_slot_put(&w->slot);
 	if (!atomic_dec_and_test(&f->working))
 		return;
 	ctm_land_order_close(&f->order);
@@ -145,8 +157,8 @@ struct ctm_fork_land *ctm_fork_land_begin(struct ctm_stored *image, const struct
 	atomic_set(&f->working, workers);
 	for (i = 0; i < workers; i++) {
 		f->lander[i].f = f;
-		INIT_WORK(&f->lander[i].work, restore_work);
-		queue_work(restore_wq, &f->lander[i].work);
+		INIT_DELAYED_WORK(&f->lander[i].work, restore_work);
+		queue_delayed_work(restore_wq, &f->lander[i].work, 0);
 	}
 	return f;
 }
@@ -167,7 +179,7 @@ void ctm_fork_land_end(struct ctm_fork_land *f)
 
 	wait_event(f->wait, !atomic_read(&f->working));
 	for (i = 0; i < WORKERS && f->lander[i].f; i++)
-		flush_work(&f->lander[i].work);
+		flush_delayed_work(&f->lander[i].work);
 	ctm_stored_put(f->order.image);
 	kvfree(f->files);
 	kvfree(f);
@@ -368,7 +380,7 @@ out:
 
 int ctm_fork_land_init(void)
 {
-	restore_wq = alloc_workqueue("ctm_fork_land", WQ_UNBOUND | WQ_HIGHPRI, WORKERS_MAX);
+	restore_wq = alloc_workqueue("ctm_fork_land", WQ_UNBOUND | WQ_HIGHPRI, 2 * WORKERS_MAX);
 	if (!restore_wq)
 		return -ENOMEM;
 	ctm_channel_serve(CTM_CHANNEL_FORK, serve_fork);

@@ -8,7 +8,7 @@
  * decides. A fork needs no other state, and every RPC can be repeated.
  *
  * A child's exit record is kept for an hour, like any other. When a family has more than
- * RECORDS_MAX of them, the oldest are dropped.
+ * RECORDS_MAX of them, or a user more than USER_RECORDS_MAX, the oldest are dropped.
  */
 #include <linux/mm.h>
 #include <linux/slab.h>
@@ -26,6 +26,8 @@
 #define WAIT_SLICE_MS	20000	/* on the home node; only SIGKILL interrupts a remote wait */
 #define REMOTE_SLICE_MS	1000
 #define RECORDS_MAX	16384u	/* exit records per family */
+#define USER_RECORDS_MAX (CTM_PROCESSES_MAX * 3 / 8)
+#define USER_LIVE_MAX	(CTM_PROCESSES_MAX / 4)	/* in all families, unless the budget is larger */
 #define CLEAN_STEP	(HZ)
 #define CLEAN_MS	2000	/* timeout for destroying one member of an ended family */
 
@@ -41,9 +43,16 @@ static bool is_exit_record(struct ctm_process *p, void *arg)
 	return p->family == *(u64 *)arg && p->parent && p->ended;
 }
 
+static bool is_user_record(struct ctm_process *p, void *arg)
+{
+	return p->uid == *(u32 *)arg && p->parent && p->ended;
+}
+
 struct family_tally {
 	u64 family;
+	u32 uid;
 	unsigned int live, records;
+	unsigned int user_live, user_records;
 };
 
 static bool count_member(struct ctm_process *p, void *arg)
@@ -52,6 +61,8 @@ static bool count_member(struct ctm_process *p, void *arg)
 
 	t->live += is_live_member(p, &t->family);
 	t->records += is_exit_record(p, &t->family);
+	t->user_live += p->uid == t->uid && !p->ended;
+	t->user_records += is_user_record(p, &t->uid);
 	return true;
 }
 
@@ -62,14 +73,15 @@ static int cmp_drop_order(const void *a, const void *b)
 	return ctm_process_goes_first(y, x) - ctm_process_goes_first(x, y);
 }
 
-/* Drop a quarter of the family's exit records at once, so that this runs rarely. */
-static void trim_records(u64 family)
+/* Drop a quarter of the matching exit records at once, so that this runs rarely. */
+static void trim_records(bool (*match)(struct ctm_process *p, void *arg), void *arg,
+			 unsigned int limit)
 {
 	struct ctm_process **v;
-	unsigned int i, n = ctm_process_collect(is_exit_record, &family, &v);
+	unsigned int i, n = ctm_process_collect(match, arg, &v);
 
 	sort(v, n, sizeof(*v), cmp_drop_order, NULL);
-	for (i = 0; i + RECORDS_MAX * 3 / 4 < n; i++)
+	for (i = 0; i + limit * 3 / 4 < n; i++)
 		ctm_process_forget(v[i]);
 	ctm_process_collect_put(v, n);
 }
@@ -119,16 +131,20 @@ static int may_fork(struct ctm_process *p, const struct ctm_fork_reserve_call *c
 static int reserve_children(struct ctm_process *parent, const struct ctm_fork_reserve_call *c,
 			    u32 from, u64 *first)
 {
-	struct family_tally t = { .family = parent->family };
+	struct family_tally t = { .family = parent->family, .uid = READ_ONCE(parent->uid) };
 	struct ctm_process *p;
 	u32 i, seq;
 	int err;
 
 	ctm_process_each(count_member, &t);
 	if (t.records > RECORDS_MAX)
-		trim_records(parent->family);
+		trim_records(is_exit_record, &t.family, RECORDS_MAX);
+	if (t.user_records > USER_RECORDS_MAX)
+		trim_records(is_user_record, &t.uid, USER_RECORDS_MAX);
 	if (t.live + c->count > ctm_fork_budget())
 		return -EAGAIN;
+	if (t.user_live + c->count > max(USER_LIVE_MAX, ctm_fork_budget()))
+		return -EUSERS;
 	err = ctm_sequence_many(c->count, &seq);
 	if (err)
 		return err;
@@ -185,6 +201,7 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 		return -ESRCH;
 	err = may_fork(parent, c, from);
 	if (!err) {
+		ctm_process_refresh(parent);		/* its user is charged for the children */
 		mutex_lock(&reserve_lock);
 		WRITE_ONCE(parent->forked, true);	/* before reading ->ended; see on_end() */
 		close_leftovers(parent->gpid);

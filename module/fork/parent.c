@@ -344,7 +344,7 @@ static int reserve_gpids(struct dist_fork *f)
 	if (err == -EAGAIN)
 		snprintf(f->why, sizeof(f->why), "the family has used up its budget of processes (see continuumctl set family_budget)");
 	else if (err == -EUSERS)
-		snprintf(f->why, sizeof(f->why), "%s has too many processes and exit records",
+		snprintf(f->why, sizeof(f->why), "%s has too many processes, or too many of this user",
 			 home);
 	else
 		snprintf(f->why, sizeof(f->why),

@@ -29,7 +29,7 @@ struct ctm_stored {
 static atomic64_t stored_bytes = ATOMIC64_INIT(0);
 
 /*
- * Each user except root may have IMAGES_MAX buffers, and half of the byte limit. images_lock
+ * Each user except root may have IMAGES_MAX buffers, and half of what the others leave. images_lock
  * protects the list and each buffer's len.
  */
 #define IMAGES_MAX	128u
@@ -108,15 +108,16 @@ u64 ctm_stored_share(const struct ctm_stored *s)
 static bool charge_bytes(struct ctm_stored *s, size_t len)
 {
 	struct ctm_stored *o;
-	u64 own = len;
+	u64 own = len, total = atomic64_add_return(len, &stored_bytes);
 
-	if (atomic64_add_return(len, &stored_bytes) > s->most)
+	if (total > s->most)
 		goto no;
 	spin_lock(&images_lock);
 	list_for_each_entry(o, &images, all)
 		if (uid_eq(o->owner, s->owner))
 			own += o->len;
-	if (own <= ctm_stored_share(s)) {
+	/* A user gets no more than remains free, which leaves room for root and for other users. */
+	if (uid_eq(s->owner, GLOBAL_ROOT_UID) || own <= s->most - total) {
 		s->len += len;
 		spin_unlock(&images_lock);
 		return true;

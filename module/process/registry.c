@@ -19,6 +19,7 @@
 #include <linux/slab.h>
 #include <linux/uidgid.h>
 
+#include "base/tally.h"
 #include "compat/compat.h"
 #include "net/peers.h"
 #include "process/capsule.h"
@@ -160,14 +161,23 @@ bool ctm_process_goes_first(const struct ctm_process *a, const struct ctm_proces
 	return a->taken == b->taken ? time_before(a->ended_at, b->ended_at) : a->taken;
 }
 
-/* Remove the most expendable exit record and return it with its reference, or return NULL. */
+/*
+ * Remove the most expendable exit record of the user who has the most. Return it with its
+ * reference, or return NULL.
+ */
 static struct ctm_process *take_oldest_record(void)
 {
 	struct ctm_process *p, *old = NULL;
+	struct ctm_tally records = {};
+	unsigned int most;
 
 	lockdep_assert_held(&registry_lock);
 	list_for_each_entry(p, &registry_list, all)
-		if (p->ended && (!old || ctm_process_goes_first(p, old)))
+		*ctm_tally_of(&records, p->uid) += p->ended;
+	most = ctm_tally_max(&records);
+	list_for_each_entry(p, &registry_list, all)
+		if (p->ended && *ctm_tally_of(&records, p->uid) == most &&
+		    (!old || ctm_process_goes_first(p, old)))
 			old = p;
 	return old && remove_entry(old) ? old : NULL;
 }

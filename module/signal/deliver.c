@@ -22,6 +22,7 @@
 #include <linux/slab.h>
 #include <linux/workqueue.h>
 
+#include "base/quota.h"
 #include "base/trace.h"
 #include "net/peers.h"
 #include "net/transport.h"
@@ -35,7 +36,8 @@
 #define HEARD		512u		/* gossip messages and answers remembered */
 #define REQUESTS_MAX	512u		/* outstanding from this node; below CTM_SIG_WINDOW */
 #define REQUESTS_USER	128u		/* outstanding per user */
-#define CONTROL_MAX	64
+#define CONTROL_MAX	256		/* queued suspends, resumes and destroys */
+#define CONTROL_USER	64		/* of these, per sender */
 #define DIRECT_HOPS	3u		/* origin, home, host, and a new host after a migration */
 #define DEFAULT_MS	10000u
 #define FREEZE_MS	8000u		/* short enough to answer before the sender gives up */
@@ -52,6 +54,7 @@ struct signal_request {
 /* A suspend, resume or destroy. These may sleep, so they run on a workqueue. */
 struct control_work {
 	struct work_struct work;
+	struct ctm_slot slot;
 	struct ctm_sig sig;
 	u32 from;
 };
@@ -72,7 +75,7 @@ static struct {
 static struct workqueue_struct *workers;
 static void next_round(struct work_struct *work);
 static DECLARE_DELAYED_WORK(round_work, next_round);
-static atomic_t control_works = ATOMIC_INIT(0);
+static CTM_DEFINE_POOL(control_works, CONTROL_MAX, CONTROL_USER);
 
 /* ---- applying signals ---- */
 
@@ -513,27 +516,23 @@ static void run_control_work(struct work_struct *work)
 	ctm_process_put(p);
 	if (o != CTM_SIG_OPEN)
 		answer_signal(&e->sig, e->from, o, o == CTM_SIG_FAILED ? error : 0, why);
+	ctm_slot_put(&e->slot);
 	kfree(e);
-	atomic_dec(&control_works);
 }
 
-/* If the queue is full or the allocation fails, drop the request. The sender retries. */
+/* If the sender is over its quota or the allocation fails, drop the request. It is retried. */
 static void queue_control_work(const struct ctm_sig *s, u32 from)
 {
-	struct control_work *e;
+	struct control_work *e = kzalloc(sizeof(*e), GFP_KERNEL);
 
-	if (atomic_inc_return(&control_works) > CONTROL_MAX)
-		goto err;
-	e = kmalloc(sizeof(*e), GFP_KERNEL);
-	if (!e)
-		goto err;
+	if (!e || !ctm_slot_take(&control_works, &e->slot, 0, s->uid)) {
+		kfree(e);
+		return;
+	}
 	e->sig = *s;
 	e->from = from;
 	INIT_WORK(&e->work, run_control_work);
 	queue_work(workers, &e->work);
-	return;
-err:
-	atomic_dec(&control_works);
 }
 
 /* ---- handling a signal, from a peer or from this node ---- */

@@ -5,7 +5,8 @@
  * A block stays in the index as long as it has an owner. The index and each reader hold a
  * reference, and the last reference frees the contents. An account records what one family or one
  * user owns on this node, and exists while it owns something. A block is charged in
- * ctm_block_begin(), before any of its data is received.
+ * ctm_block_begin(), before any of its data is received. Each user also has an account for the
+ * total of its pinned blocks and those of its families, in which a block counts once.
  *
  * A tombstone records for a while that an owner has dropped a block, whether or not the block was
  * here. It keeps out a replica that another node sent before it learned of the drop.
@@ -20,12 +21,14 @@
 #include <linux/slab.h>
 #include <linux/sort.h>
 
+#include "base/tally.h"
 #include "process/registry.h"
 #include "store/internal.h"
 
 #define TOMBS_MAX	16384u
 #define TOMB_KEPT	(30 * HZ)
 #define LIST_LOOK_MAX	1024u		/* blocks examined for one page of a listing */
+#define USER_TOTAL	U32_MAX		/* account kind, beside enum ctm_bw_kind */
 #define OVERHEAD	1024u		/* approximate bytes of metadata per block */
 
 static unsigned int blocks_node_mib;
@@ -48,9 +51,9 @@ struct ctm_account {
 
 /* Links a block to the account of one of its owners. Protected by store_lock. */
 struct ownership {
-	struct list_head by_block, by_account;
+	struct list_head by_block, by_account, by_total;
 	struct ctm_block_here *b;
-	struct ctm_account *a;
+	struct ctm_account *a, *total;
 	u32 uid;
 };
 
@@ -59,6 +62,7 @@ struct tombstone {
 	struct list_head all;
 	u8 name[CTM_BLOCK_NAME];
 	u32 kind;
+	u32 uid;			/* the user who is charged for it */
 	u64 who;
 	unsigned long until;
 };
@@ -78,6 +82,7 @@ static DEFINE_HASHTABLE(accounts, 8);
 static DEFINE_HASHTABLE(tombs, 10);
 static LIST_HEAD(tomb_list);		/* oldest first */
 static unsigned int tombs_n;
+static struct ctm_tally tombs_by_user;
 static u64 boot;			/* the node's boot ID when the blocks were stored */
 static u64 memory_bytes;
 /* Totals of the indexed blocks. */
@@ -179,7 +184,7 @@ static struct ctm_account *account_get(u32 kind, u64 who)
 
 static void account_put(struct ctm_account *a)
 {
-	if (!list_empty(&a->owns))
+	if (!a || !list_empty(&a->owns))
 		return;
 	hash_del(&a->hash);
 	kfree(a);
@@ -213,55 +218,83 @@ static void count_pinned(const struct ctm_block_here *b, bool add)
 		pinned_n += add ? 1 : -1;
 }
 
+/* Return what @b adds to the total of @uid: nothing if another ownership already counts it. */
+static u64 total_share(const struct ctm_block_here *b, u32 uid)
+{
+	struct ownership *o;
+
+	list_for_each_entry(o, &b->owners, by_block)
+		if (o->uid == uid)
+			return 0;
+	return charged_bytes(b->data.len);
+}
+
+static void link_to_block(struct ownership *o, struct ctm_block_here *b)
+{
+	o->b = b;
+	o->total->used += total_share(b, o->uid);
+	count_pinned(b, false);
+	list_add_tail(&o->by_block, &b->owners);
+	b->owned++;
+	count_pinned(b, true);
+}
+
+static void unlink_from_block(struct ownership *o)
+{
+	struct ctm_block_here *b = o->b;
+
+	count_pinned(b, false);
+	list_del(&o->by_block);
+	b->owned--;
+	count_pinned(b, true);
+	o->total->used -= total_share(b, o->uid);
+}
+
 /* Returns 0 if @by was added, 1 if it already was an owner, or -errno. */
 static int add_ownership(struct ctm_block_here *b, const struct ctm_owner *by,
 			 struct ctm_short *what)
 {
-	struct ctm_account *a;
+	struct ctm_account *a, *total;
 	struct ownership *o;
+	int err = 0;
 
 	if (find_ownership(b, by->kind, owner_id(by)))
 		return 1;
 	if (b->owned >= CTM_BW_OWNERS_MAX)
 		return quota_exceeded(what, CTM_BW_OF_BLOCK, CTM_BW_OWNERS_MAX);
 	a = account_get(by->kind, owner_id(by));
-	if (!a)
-		return -ENOMEM;
-	if (a->used + charged_bytes(b->data.len) > owner_limit()) {
-		account_put(a);
-		return quota_exceeded(what,
-				      by->kind == CTM_BW_FAMILY ? CTM_BW_OF_FAMILY : CTM_BW_OF_USER,
-				      owner_limit());
-	}
+	total = account_get(USER_TOTAL, by->uid);
 	o = kzalloc(sizeof(*o), GFP_KERNEL);
-	if (!o) {
+	if (!a || !total || !o)
+		err = -ENOMEM;
+	else if (by->kind == CTM_BW_FAMILY && a->used + charged_bytes(b->data.len) > owner_limit())
+		err = quota_exceeded(what, CTM_BW_OF_FAMILY, owner_limit());
+	else if (total->used + total_share(b, by->uid) > owner_limit())
+		err = quota_exceeded(what, CTM_BW_OF_USER, owner_limit());
+	if (err) {
+		kfree(o);
+		account_put(total);
 		account_put(a);
-		return -ENOMEM;
+		return err;
 	}
-	o->b = b;
 	o->a = a;
+	o->total = total;
 	o->uid = by->uid;
 	a->used += charged_bytes(b->data.len);
-	count_pinned(b, false);
-	list_add_tail(&o->by_block, &b->owners);
 	list_add_tail(&o->by_account, &a->owns);
-	b->owned++;
-	count_pinned(b, true);
+	list_add_tail(&o->by_total, &total->owns);
+	link_to_block(o, b);
 	return 0;
 }
 
 static void del_ownership(struct ownership *o)
 {
-	struct ctm_block_here *b = o->b;
-	struct ctm_account *a = o->a;
-
-	count_pinned(b, false);
-	list_del(&o->by_block);
+	unlink_from_block(o);
 	list_del(&o->by_account);
-	b->owned--;
-	count_pinned(b, true);
-	a->used -= charged_bytes(b->data.len);
-	account_put(a);
+	list_del(&o->by_total);
+	o->a->used -= charged_bytes(o->b->data.len);
+	account_put(o->a);
+	account_put(o->total);
 	kfree(o);
 }
 
@@ -290,11 +323,26 @@ static void free_tombstone(struct tombstone *t)
 	hash_del(&t->hash);
 	list_del(&t->all);
 	tombs_n--;
+	--*ctm_tally_of(&tombs_by_user, t->uid);
 	kfree(t);
 }
 
+/* Anyone can drop any name, so evict the oldest tombstone of the user who has the most. */
+static void evict_tombstone(void)
+{
+	unsigned int most = ctm_tally_max(&tombs_by_user);
+	struct tombstone *t;
+
+	list_for_each_entry(t, &tomb_list, all) {
+		if (*ctm_tally_of(&tombs_by_user, t->uid) == most) {
+			free_tombstone(t);
+			return;
+		}
+	}
+}
+
 /* If the allocation fails, a replica that is in flight may bring the block back. */
-static void add_tombstone(const u8 *name, u32 kind, u64 who)
+static void add_tombstone(const u8 *name, u32 kind, u64 who, u32 uid)
 {
 	struct tombstone *t = find_tombstone(name, kind, who);
 
@@ -307,14 +355,16 @@ static void add_tombstone(const u8 *name, u32 kind, u64 who)
 	if (!t)
 		return;
 	if (tombs_n >= TOMBS_MAX)
-		free_tombstone(list_first_entry(&tomb_list, struct tombstone, all));
+		evict_tombstone();
 	memcpy(t->name, name, CTM_BLOCK_NAME);
 	t->kind = kind;
+	t->uid = uid;
 	t->who = who;
 	t->until = jiffies + TOMB_KEPT;
 	hash_add(tombs, &t->hash, tombstone_key(name));
 	list_add_tail(&t->all, &tomb_list);
 	tombs_n++;
+	++*ctm_tally_of(&tombs_by_user, uid);
 }
 
 static void del_tombstone(const u8 *name, const struct ctm_owner *o)
@@ -547,14 +597,8 @@ static void move_owners(struct ctm_block_here *to, struct ctm_block_here *from)
 			del_ownership(o);
 			continue;
 		}
-		count_pinned(from, false);
-		count_pinned(to, false);
-		list_move_tail(&o->by_block, &to->owners);
-		from->owned--;
-		to->owned++;
-		o->b = to;
-		count_pinned(from, true);
-		count_pinned(to, true);
+		unlink_from_block(o);
+		link_to_block(o, to);
 	}
 	to->copies = max(to->copies, from->copies);
 }
@@ -713,11 +757,11 @@ int ctm_block_may_read(struct ctm_block_here *b, const struct ctm_bw_by *by)
 	return err;
 }
 
-static int drop_owner(const u8 *name, struct ctm_block_here *b, u32 kind, u64 who)
+static int drop_owner(const u8 *name, struct ctm_block_here *b, u32 kind, u64 who, u32 uid)
 {
 	struct ownership *o = b ? find_ownership(b, kind, who) : NULL;
 
-	add_tombstone(name, kind, who);
+	add_tombstone(name, kind, who, uid);
 	if (!o)
 		return -ENOENT;
 	del_ownership(o);
@@ -731,7 +775,7 @@ static int drop_all_owners(struct ctm_block_here *b)
 	if (!b)
 		return -ENOENT;
 	list_for_each_entry(o, &b->owners, by_block)
-		add_tombstone(b->name, o->a->kind, o->a->who);
+		add_tombstone(b->name, o->a->kind, o->a->who, o->uid);
 	block_disown(b);
 	return 0;
 }
@@ -753,16 +797,18 @@ static int pin_block(struct ctm_block_here *b, const struct ctm_bw_by *by, u32 c
 static int change_locked(enum ctm_bw_change_op op, const u8 *name, struct ctm_block_here *b,
 			 const struct ctm_bw_by *by, u32 copies, struct ctm_short *what)
 {
+	u32 uid = le32_to_cpu(by->uid);
+
 	switch (op) {
 	case CTM_BW_LOCATE:
 		return b && !b->bad ? may_read(b, by) : -ENOENT;
 	case CTM_BW_PIN:
 		return b ? pin_block(b, by, copies, what) : -ENOENT;
 	case CTM_BW_DROP:
-		return drop_owner(name, b, CTM_BW_USER, le32_to_cpu(by->uid));
+		return drop_owner(name, b, CTM_BW_USER, uid, uid);
 	case CTM_BW_DROP_FAMILY:
 		return by->family ? drop_owner(name, b, CTM_BW_FAMILY,
-					       le64_to_cpu(by->family)) : -ENOENT;
+					       le64_to_cpu(by->family), uid) : -ENOENT;
 	case CTM_BW_DROP_ALL:
 		return le32_to_cpu(by->flags) & CTM_BW_BY_ADMIN ? drop_all_owners(b) : -EPERM;
 	}
