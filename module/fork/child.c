@@ -63,11 +63,12 @@ static bool fork_is_wanted(const struct ctm_land_order *o)
 
 /*
  * The home node may have granted a START whose reply was lost. Retry until it answers, unless it
- * has restarted and forgotten the child.
+ * has restarted and forgotten the child. After the deadline, the outcome stays unknown.
  */
 static int may_start(const struct ctm_land_order *o, u64 gpid)
 {
 	const struct ctm_fork_land *f = container_of(o, struct ctm_fork_land, order);
+	unsigned long deadline = jiffies + CTM_FORK_RETRY;
 	struct ctm_peer_info home;
 	int err;
 
@@ -84,6 +85,8 @@ static int may_start(const struct ctm_land_order *o, u64 gpid)
 			return -ENETDOWN;
 		if (ctm_fork_home_boot(gpid) != f->home_boot)
 			return -EHOSTUNREACH;
+		if (time_after(jiffies, deadline))
+			return -ETIME;
 		msleep(START_RETRY_MS);
 	}
 }

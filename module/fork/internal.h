@@ -14,6 +14,9 @@
 #include "migrate/image_buf.h"
 #include "net/transport.h"
 
+/* How long START and CLOSE are retried while the home node does not answer. */
+#define CTM_FORK_RETRY	(120 * HZ)
+
 /* ---- home.c ---- */
 
 /**

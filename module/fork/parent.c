@@ -771,16 +771,23 @@ static void fail_unreported_child(struct dist_fork *f, u32 i, struct fork_dest *
 
 /*
  * The home node decides which children exist, so retry until it answers. Give up if it has
- * restarted, because it has then forgotten the fork, or if this node goes down.
+ * restarted, because it has then forgotten the fork, if this node goes down, or at the deadline.
+ * The home node cancels the unstarted children of a node that it has declared dead.
  */
 static int close_at_home(struct dist_fork *f, unsigned long *made)
 {
+	unsigned long deadline = jiffies + CTM_FORK_RETRY;
 	int err;
 
 	for (;;) {
 		err = ctm_fork_close(f->p->gpid, f->first, f->reserved, made);
 		if (!err || !ctm_node_is_up() || ctm_fork_home_boot(f->p->gpid) != f->home_boot)
 			return err;
+		if (time_after(jiffies, deadline)) {
+			strscpy(f->why, "the home node does not answer; unreported children may exist",
+				sizeof(f->why));
+			return err;
+		}
 		msleep(CLOSE_RETRY_MS);
 	}
 }

@@ -12,6 +12,7 @@
  * (lifecycle/budget.c), and reports the first hit.
  */
 #include <linux/cgroup.h>
+#include <linux/delay.h>
 #include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/sched/signal.h>
@@ -25,6 +26,7 @@
 #include "process/freeze.h"
 #include "sched/tick.h"
 
+#define LOCK_MS		10000
 #define KILL_MS		10000
 #define NS_PER_MS	1000000ull
 #define BUDGET_LOOK	(500 * NS_PER_MS)
@@ -126,16 +128,29 @@ static const char *end_text(enum ctm_end why)
 	return why == CTM_END_TTL ? "its time to live is over" : "its lease is over";
 }
 
+/* A checkpoint or a fork holds the lock while it reads user memory, which the user can stall. */
+static bool lock_with_deadline(struct ctm_process *p)
+{
+	unsigned long deadline = jiffies + msecs_to_jiffies(LOCK_MS);
+
+	while (!mutex_trylock(&p->journey)) {
+		if (time_after(jiffies, deadline))
+			return false;
+		msleep(20);
+	}
+	return true;
+}
+
 /*
- * Wait for any migration in progress. If the process leaves this node, its limits go with it and
- * it is not killed here.
+ * Wait a limited time for any operation in progress. If the process leaves this node, its limits
+ * go with it and it is not killed here. An operation that takes longer sees the process die, as
+ * after an OOM kill.
  */
 static void kill_expired(struct ctm_process *p, enum ctm_end why)
 {
 	char home[CTM_NAME_MAX];
-	bool here;
+	bool here, locked = lock_with_deadline(p);
 
-	mutex_lock(&p->journey);
 	spin_lock(&p->lock);
 	here = p->here && !p->committed;
 	if (here)
@@ -151,7 +166,8 @@ static void kill_expired(struct ctm_process *p, enum ctm_end why)
 				home,
 				CTM_GPID_SEQ(p->gpid));
 	}
-	mutex_unlock(&p->journey);
+	if (locked)
+		mutex_unlock(&p->journey);
 }
 
 void ctm_reaper_work(struct work_struct *work)

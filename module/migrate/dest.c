@@ -545,6 +545,15 @@ static void run_child_until(struct ctm_landing *l, enum ctm_ho_dest_state state)
 	}
 }
 
+static void report_child_exit(struct ctm_landing *l)
+{
+	l->p_is_new = false;		/* keep the entry until the exit is reported */
+	spin_lock(&l->p->lock);
+	l->p->epoch = l->m.id.epoch + 1;
+	spin_unlock(&l->p->lock);
+	ctm_process_stillborn(l->p);
+}
+
 /* Start the child. It exists from now on, so any failure is reported to home as its exit. */
 static void start_child(struct ctm_landing *l)
 {
@@ -552,13 +561,8 @@ static void start_child(struct ctm_landing *l)
 	run_child_until(l, CTM_HO_DST_STARTED);
 	ctm_dest_event(l, CTM_HO_EV_RELEASED, 0);
 	run_child_until(l, CTM_HO_DST_SETTLED);
-	if (l->verdict == GO)
-		return;
-	l->p_is_new = false;		/* keep the entry until the exit is reported */
-	spin_lock(&l->p->lock);
-	l->p->epoch = l->m.id.epoch + 1;
-	spin_unlock(&l->p->lock);
-	ctm_process_stillborn(l->p);
+	if (l->verdict != GO)
+		report_child_exit(l);
 }
 
 int ctm_land_child(const struct ctm_land_order *o, u64 gpid, u32 index, char *why)
@@ -592,6 +596,8 @@ int ctm_land_child(const struct ctm_land_order *o, u64 gpid, u32 index, char *wh
 	} else if (!ctm_ho_dest_over(&l->m)) {
 		ctm_dest_event(l, CTM_HO_EV_ABORT, -err);
 		run_child_until(l, CTM_HO_DST_DISCARDED);
+		if (err == -ETIME)
+			report_child_exit(l);
 	}
 	if (err)
 		strscpy(why, l->why[0] ? l->why : "the restore failed", CTM_REASON_MAX);

@@ -134,6 +134,7 @@ void ctm_landing_close(struct ctm_landing *l);
  * @epoch: with @restore, the process gets the epoch after this one
  * @stream: with @restore, the files that CTM_STREAM() handles stand for; entries may be NULL
  * @may_start: called when a child is complete. If it returns 0, the child exists from then on.
+ *	-ETIME means that the home node may believe so.
  * @wanted: returns false once the batch is cancelled, which ends the wait for standby keepers
  */
 struct ctm_land_order {
