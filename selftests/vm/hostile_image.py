@@ -11,6 +11,7 @@ M = (1 << 64) - 1
 P1, P2, P3 = 0x9E3779B185EBCA87, 0xC2B2AE3D27D4EB4F, 0x165667B19E3779F9
 P4, P5 = 0x85EBCA77C2B2AE63, 0x27D4EB2F165667C5
 HEAD, CREDS, TASK, RLIMITS, FILE, VMA, THREAD, CONFINED = 1, 2, 3, 4, 6, 10, 14, 29
+USAGE = 25
 HEAD_SIZE, SUM, TABLE_SUM = 512, 504, 440
 
 
@@ -126,7 +127,36 @@ def be_root(image):
     put(image.of(CREDS)[0], "8I", 0, *[0] * 8)
 
 
+def repeat_group(image):
+    creds = image.of(CREDS)[0]
+    creds[-4:] = creds[-8:-4]
+
+
+def map_low_page(image):
+    area = image.of(VMA)[0]
+    image.records.insert(next(i for i, r in enumerate(image.records) if r[2] is area),
+                         [VMA, 1, bytearray(len(area)), b"", 0])
+    put(image.of(VMA)[0], "QQQII", 0, 0x20000, 0x21000, 0, 1, 3)
+    end = image.records[-1][2]
+    put(end, "Q", 0, get(end, "Q", 0) + 1)
+    put(image.head, "Q", 40, len(image.records))
+
+
+def name_exe(image):
+    task, path = image.of(TASK)[0], b"/etc/passwd"
+    task[40 + get(task, "I", 28):] = path
+    put(task, "I", 32, len(path))
+
+
+def claim_hours(image):
+    put(image.of(USAGE)[-1], "QQ", 8, 36000 * 10**9, 36000 * 10**9)
+
+
 HOWS = {
+    "groups": repeat_group,
+    "low": map_low_page,
+    "exe": name_exe,
+    "usage": claim_hours,
     "machine": lambda i: put(i.head, "16s", 296, b"aarch64"),
     "image_version": lambda i: put(i.head, "I", 16, 99),
     "cpu": lambda i: put(i.head, "4Q", 352, M, M, M, M),

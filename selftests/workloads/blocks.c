@@ -9,6 +9,7 @@
  *   blocks batch COUNT SEED MAX        put COUNT blocks in one call and get them in one call
  *   blocks small COUNT SEED            put COUNT pinned blocks of 8 bytes
  *   blocks crowd COUNT LEN             as root: COUNT users put the same block at once
+ *   blocks own LEN                     put one block that belongs to the caller's family
  *   blocks errors                      check the error codes of invalid requests
  *   blocks speed put|get LEN BATCH MS  measure MiB/s with random pinned blocks, then drop them
  *
@@ -445,6 +446,18 @@ static int speed(bool get, uint32_t len, unsigned int count, unsigned int ms)
 	return 0;
 }
 
+static int put_owned(uint32_t len)
+{
+	struct ctm_block b = { .len = len, .buf = (uintptr_t)buffer(len) };
+	int err;
+
+	content((char *)(uintptr_t)b.buf, 1, 0, len);
+	err = call(CTM_IOC_PUT, 0, &b, 1);
+	if (err)
+		fail("put: %s (%s)", strerror(err), reason);
+	return 0;
+}
+
 int main(int argc, char **argv)
 {
 	int status = 2;
@@ -466,6 +479,8 @@ int main(int argc, char **argv)
 			       strtoul(argv[4], NULL, 0));
 	} else if (argc == 4 && !strcmp(argv[1], "small")) {
 		status = small(strtoul(argv[2], NULL, 0), strtoull(argv[3], NULL, 0));
+	} else if (argc == 3 && !strcmp(argv[1], "own")) {
+		status = put_owned(strtoul(argv[2], NULL, 0));
 	} else if (argc == 2 && !strcmp(argv[1], "errors")) {
 		status = errors();
 	} else if (argc == 6 && !strcmp(argv[1], "speed")) {

@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# An image gives its user nothing: no data that the program may not read, and no state that the
+# program could not have created. The helpers are those of checkpoint.sh and blocks.sh.
+
+# start_after SCRIPT [WRAPPER...]: as "start counter", after a shell script in the same process.
+start_after() {
+	OUT=$SHARED/after.$count.out STOP=$SHARED/after.$count.stop
+	GPID=$(as n1 "${@:2}" "$ctl" run -d -- sh -c 'exec >"$0" 2>&1; '"$1"'; exec "$@"' \
+		"$OUT" "$bin/counter" "$STOP") && says "$OUT" '^ready'
+}
+
+# no_checkpoint PATTERN: the checkpoint of $GPID is refused with this message.
+no_checkpoint() {
+	fails as n1 "$ctl" checkpoint "$GPID" "$SHARED/no.$count" 2>"$work/said" &&
+		grep -q "$1" "$work/said" || { cat "$work/said"; return 1; }
+}
+
+# forge HOW: replace $IMAGE by an edited copy.
+forge() {
+	python3 "$top/selftests/vm/hostile_image.py" "$(here "$IMAGE")" "$(here "$IMAGE.$1")" "$1" &&
+		IMAGE=$IMAGE.$1 && chmod 644 "$(here "$IMAGE")"
+}
+
+test_unreadable_file() {
+	local file=/tmp/secret.$count
+
+	on n1 sh -c 'echo secret >"$0" && chmod 622 "$0"' "$file" &&
+		start_after "exec 3>>$file" && on n1 rm "$file" &&
+		no_checkpoint 'fd 3.*a removed file that it may not read' || return
+	# Once the program could reopen the file for reading, the file is saved.
+	on n1 chmod 666 "/proc/$(field pid)/fd/3" && keep && stop
+}
+
+# Root's reader has gone and left data in a FIFO that the program has open for writing.
+test_unreadable_pipe() {
+	local fifo=/tmp/fifo.$count
+
+	on n1 mkfifo -m 622 "$fifo" || return
+	on n1 sh -c 'exec 3<>"$0"; echo secret >&3; echo ready >"$1"
+		until [ -e "$1.close" ]; do sleep 0.2; done' "$fifo" "$SHARED/reader.$count" &
+	says "$SHARED/reader.$count" ready && start_after "exec 3>$fifo"
+	touch "$(here "$SHARED/reader.$count.close")"
+	wait
+	no_checkpoint 'fd 3.*a pipe' && stop
+}
+
+test_image_claims() {
+	local lowest status=0
+
+	start counter && keep && put_down && lowest=$(on n1 cat /proc/sys/vm/mmap_min_addr) || return
+	on n1 sh -c 'echo 1048576 >/proc/sys/vm/mmap_min_addr' || return
+	(forge low && refused n1 'memory at 20000.*(not permitted|denied)' "$IMAGE") || status=1
+	on n1 sh -c 'echo "$0" >/proc/sys/vm/mmap_min_addr' "$lowest"
+	[ $status = 0 ] && forge exe && refused n1 'program /etc/passwd.*denied' "$IMAGE" && nothing_left
+}
+
+test_image_usage() {
+	local ticks
+
+	start counter && keep && put_down && forge usage && bring_back n1 || return
+	ticks=$(on n1 cut -d ' ' -f 14 "/proc/$(field pid)/stat") || return
+	put_down || return
+	((ticks < 360000)) || { echo "it has a user time of $ticks ticks"; return 1; }
+}
+
+test_image_groups() {
+	local two=(setpriv --reuid "$USER" --regid nogroup --groups 1,2)
+
+	USER=root start_after : "${two[@]}" && keep && put_down && forge groups || return
+	! on n1 "${two[@]}" "$ctl" restore -d "$IMAGE" 2>"$work/said" &&
+		grep -q 'supplementary groups' "$work/said" || { cat "$work/said"; return 1; }
+	GPID=$(on n1 "${two[@]}" "$ctl" restore -d "${IMAGE%.groups}") && stop
+}
+
+# The program has a sparse file of 1 GiB, and has lowered its limit since.
+test_image_file_size() {
+	local file=/tmp/large.$count limit=$((64 << 20))
+
+	start_after "truncate -s 1G $file; exec 3<>$file; rm $file; prlimit --fsize=$limit --pid \$\$" &&
+		keep && put_down || return
+	! as n1 prlimit --fsize=$limit "$ctl" restore -d "$IMAGE" 2>"$work/said" &&
+		grep -q 'larger than the user may write' "$work/said" || { cat "$work/said"; return 1; }
+	bring_back n1 && stop
+}
+
+# The blocks of a family and the pinned blocks of its user share one quota.
+test_blocks_user_total() {
+	local status=0
+
+	quota 64 1
+	random_file n1 block.pinned 600000 && as n1 "$ctl" put --copies "${#NODES[@]}" "$FILE" >/dev/null &&
+		fails as n1 "$ctl" run -- "$bin/blocks" own 600000 >"$work/said" 2>&1 &&
+		grep -q 'quota of user' "$work/said" || { cat "$work/said"; status=1; }
+	quota 0 0
+	drop_everything
+	[ $status = 0 ] && none_left
+}
+
+images_tests() {
+	add gate "security: a checkpoint omits a file that may not be read" test_unreadable_file
+	add -    "security: a checkpoint omits a pipe that may not be read" test_unreadable_pipe
+	add gate "security: the kernel checks a restore as the program's own" test_image_claims
+	add -    "security: an image cannot forge CPU time" test_image_usage
+	add -    "security: an image cannot drop a group" test_image_groups
+	add -    "security: a restored file obeys the limit of file size" test_image_file_size
+	add gate "security: a user's families share the quota for blocks" test_blocks_user_total
+}
