@@ -65,7 +65,7 @@ test_image_usage() {
 }
 
 test_image_groups() {
-	local two=(setpriv --reuid "$USER" --regid nogroup --groups 1,2)
+	local two=(setpriv --reuid "$USER" --regid nogroup --groups '1,2')
 
 	USER=root start_after : "${two[@]}" && keep && put_down && forge groups || return
 	! on n1 "${two[@]}" "$ctl" restore -d "$IMAGE" 2>"$work/said" &&
