@@ -33,15 +33,19 @@ int confine_read(struct client *client)
 	return result;
 }
 
-int confine_cgroup(const struct ctm_origin *origin)
+static int enter_cgroup(const struct ctm_origin *origin)
 {
 	char path[PATH_MAX];
 
 	return cgroup_find(origin->confinement.cgroup, path) ?: control_write(path, "cgroup.procs", "0");
 }
 
-int confine_process(const struct ctm_origin *origin)
+int confine_limits(const struct ctm_origin *origin)
 {
+	int result = enter_cgroup(origin);
+
+	if (result)
+		return result;
 	/* This fails if the kernel has no audit support, or if the login uid cannot be changed. */
 	control_write("/proc/self", "loginuid", "%u", origin->confinement.loginuid);
 	if (control_write("/proc/self", "oom_score_adj", "%d", origin->oom_score_adj) ||
@@ -53,6 +57,11 @@ int confine_process(const struct ctm_origin *origin)
 		if (setrlimit(i, &limit))
 			return -errno;
 	}
+	return 0;
+}
+
+int confine_capabilities(const struct ctm_origin *origin)
+{
 	for (unsigned int cap = 0; cap < 64; cap++)
 		if (!(origin->cap_bset >> cap & 1) && prctl(PR_CAPBSET_DROP, cap) && errno != EINVAL)
 			return -errno;

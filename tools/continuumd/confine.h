@@ -24,21 +24,21 @@ int confine_device(uint32_t group);
 int confine_read(struct client *client);
 
 /**
- * confine_cgroup() - move the calling process into the client's cgroup
+ * confine_limits() - take the client's cgroup, resource limits, priorities and login uid
  * @origin: the client's restrictions
  *
  * Return: 0 or -errno.
  */
-int confine_cgroup(const struct ctm_origin *origin);
+int confine_limits(const struct ctm_origin *origin);
 
 /**
- * confine_process() - give the calling process the client's other restrictions
+ * confine_capabilities() - take the client's bounding set and securebits
  * @origin: the client's restrictions
  *
  * The caller is still root, and goes on to change its ids and to execute a program.
  *
  * Return: 0 or -errno.
  */
-int confine_process(const struct ctm_origin *origin);
+int confine_capabilities(const struct ctm_origin *origin);
 
 #endif /* CONTINUUMD_CONFINE_H */

@@ -138,7 +138,7 @@ static void become_deputy(const struct client *client, int device)
 	if (dup2(null, STDIN_FILENO) < 0 || dup2(null, STDOUT_FILENO) < 0 ||
 	    dup2(device, DEPUTY_FD) < 0 || syscall(SYS_close_range, DEPUTY_FD + 1, ~0U, CLOSE_RANGE_CLOEXEC))
 		_exit(125);
-	if (confine_cgroup(&client->origin) || confine_process(&client->origin))
+	if (confine_limits(&client->origin) || confine_capabilities(&client->origin))
 		_exit(125);
 	if (setgroups(client->group_count, client->groups) || setresgid(peer->gid, peer->gid, peer->gid) ||
 	    setresuid(peer->uid, peer->uid, peer->uid))

@@ -48,7 +48,7 @@ static void become_server(const struct client *client, int device)
 	device = fcntl(device, F_DUPFD_CLOEXEC, DEVICE_FD + 1);
 	if (setsid() < 0 || chdir("/") || dup2(null, STDIN_FILENO) < 0 || dup2(null, STDOUT_FILENO) < 0 ||
 	    dup2(device, DEVICE_FD) < 0 || syscall(SYS_close_range, DEVICE_FD + 1, ~0U, CLOSE_RANGE_CLOEXEC) ||
-	    confine_cgroup(&client->origin) || setgroups(client->group_count, client->groups) ||
+	    confine_limits(&client->origin) || setgroups(client->group_count, client->groups) ||
 	    setresgid(peer->gid, peer->gid, peer->gid))
 		_exit(125);
 	execve("/proc/self/exe", arguments, environment);
@@ -100,6 +100,7 @@ void homefs_main(int device, const char *uid)
 	prctl(PR_SET_NAME, "continuum-files");
 	umask(0);			/* the client has applied the process's umask */
 	signal(SIGPIPE, SIG_IGN);
+	signal(SIGXFSZ, SIG_IGN);
 	signal(SIGCHLD, SIG_IGN);
 	loop_room();			/* each fid needs a descriptor */
 	for (;;) {
