@@ -142,6 +142,8 @@ struct ctm_hwait {
  * @ref: held by the table, by each operation on the file and by each queued work item
  * @rf: owner of the table
  * @link: entry in rf->files, protected by rf->lock
+ * @transfer_node: scratch space of a lock transfer, under rf->lock
+ * @new_owner_has: the same; the new owner of the locks has this file open
  * @handle: number by which the host refers to the file
  * @file: the open file
  * @pollable: reads and writes can block
@@ -161,6 +163,8 @@ struct ctm_hfile {
 	struct kref ref;
 	struct ctm_rfiles *rf;
 	struct list_head link;
+	struct hlist_node transfer_node;
+	bool new_owner_has;
 	u64 handle;
 	struct file *file;
 	bool pollable;

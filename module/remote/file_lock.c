@@ -18,6 +18,7 @@
  */
 #include <linux/fdtable.h>
 #include <linux/fs.h>
+#include <linux/hashtable.h>
 #include <linux/pid.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
@@ -74,52 +75,31 @@ static bool has_lock(struct file_lock_context *ctx, const void *owner)
 	return false;
 }
 
-/* Return: @f if @table has it open, else another file of its inode that @table has, else NULL */
-static struct file *find_in_table(struct files_struct *table, struct file *f)
-{
-	struct file *other = NULL, *each;
-	unsigned int fd;
-
-	lockdep_assert_held(&table->file_lock);
-	for (fd = 0; fd < files_fdtable(table)->max_fds; fd++) {
-		each = files_lookup_fd_locked(table, fd);
-		if (each == f)
-			return f;
-		if (each && file_inode(each) == file_inode(f) && !(each->f_mode & FMODE_PATH))
-			other = each;
-	}
-	return other;
-}
-
-/* Return: @f if it is in @rf's table, else another file of its inode that is, else NULL */
-static struct file *find_at_home(struct ctm_rfiles *rf, struct file *f)
-{
-	struct file *other = NULL;
-	struct ctm_hfile *hf;
-
-	lockdep_assert_held(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link) {
-		if (hf->file == f)
-			return f;
-		if (file_inode(hf->file) == file_inode(f))
-			other = hf->file;
-	}
-	return other;
-}
-
 /**
  * struct transfer - a change of owner for POSIX locks
  * @from: the present owner
  * @to: the new owner
- * @table: @to if that is a descriptor table; NULL if it is a numbered owner
+ * @numbered: @to is a numbered owner, which has all files that stay at home; else it is a table
  * @pid: what F_GETLK reports from now on
+ * @files: the files that stay at home, by the address of their struct file
  */
 struct transfer {
 	const void *from;
 	void *to;
-	struct files_struct *table;
+	bool numbered;
 	pid_t pid;
+	DECLARE_HASHTABLE(files, 6);
 };
+
+static struct ctm_hfile *find_hfile(struct transfer *t, const struct file *f)
+{
+	struct ctm_hfile *hf;
+
+	hash_for_each_possible(t->files, hf, transfer_node, (unsigned long)f)
+		if (hf->file == f)
+			return hf;
+	return NULL;
+}
 
 /*
  * A lock has no reference to its file, and only a close by its owner removes it.  So a lock may
@@ -130,11 +110,11 @@ struct transfer {
  * fs/locks.c expects the locks of one owner to be adjacent in the list.  So all locks of an owner
  * on an inode move together, and only to an owner that has none there.
  */
-static void transfer_inode(struct ctm_rfiles *rf, struct inode *inode, const struct transfer *t)
+static void transfer_inode(struct transfer *t, struct file *f)
 {
-	struct file_lock_context *ctx = locks_inode_context(inode);
-	struct file *old = NULL, *new = NULL;
+	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
 	struct file_lock_core *l;
+	struct ctm_hfile *hf;
 
 	if (!ctx)
 		return;
@@ -144,15 +124,11 @@ static void transfer_inode(struct ctm_rfiles *rf, struct inode *inode, const str
 	list_for_each_entry(l, &ctx->flc_posix, flc_list) {
 		if (l->flc_owner != t->from)
 			continue;
-		if (l->flc_file != old) {
-			old = l->flc_file;
-			new = t->table ? find_in_table(t->table, old) : find_at_home(rf, old);
-		}
-		if (!new)
-			break;
+		hf = find_hfile(t, l->flc_file);
+		if (!hf || !hf->new_owner_has)
+			l->flc_file = f;
 		/* Deadlock detection on another file reads the owner without this lock. */
 		WRITE_ONCE(l->flc_owner, t->to);
-		l->flc_file = new;
 		l->flc_pid = t->pid;
 	}
 out:
@@ -160,14 +136,26 @@ out:
 }
 
 /* The two locks keep files from being closed meanwhile; a later close finds the new owner. */
-static void transfer_locks(struct ctm_rfiles *rf, struct files_struct *table, const struct transfer *t)
+static void transfer_locks(struct ctm_rfiles *rf, struct files_struct *table, struct transfer *t)
 {
 	struct ctm_hfile *hf;
+	unsigned int fd;
 
 	spin_lock(&rf->lock);
 	spin_lock(&table->file_lock);
+	list_for_each_entry(hf, &rf->files, link) {
+		hf->new_owner_has = t->numbered;
+		hash_add(t->files, &hf->transfer_node, (unsigned long)hf->file);
+	}
+	for (fd = 0; !t->numbered && fd < files_fdtable(table)->max_fds; fd++) {
+		hf = find_hfile(t, files_lookup_fd_locked(table, fd));
+		if (hf)
+			hf->new_owner_has = true;
+	}
+	/* Closing an O_PATH descriptor removes no locks. */
 	list_for_each_entry(hf, &rf->files, link)
-		transfer_inode(rf, file_inode(hf->file), t);
+		if (hf->new_owner_has && !(hf->file->f_mode & FMODE_PATH))
+			transfer_inode(t, hf->file);
 	spin_unlock(&table->file_lock);
 	spin_unlock(&rf->lock);
 }
@@ -241,16 +229,14 @@ static void hand_over(struct ctm_rfiles *rf, const struct ctm_locker *m, bool le
 {
 	struct task_struct *task = thread_of(m->tgid);
 	void *number = owner_of(rf, m->pid);
-	struct transfer t;
+	struct transfer t = { .numbered = leave };
 
 	if (!task)
 		return;
 	task_lock(task);
-	if (leave)
-		t = (struct transfer){ task->files, number, NULL,
-				       READ_ONCE(ctm_home_server(rf)->deputy_tgid) };
-	else
-		t = (struct transfer){ number, task->files, task->files, pid_nr(m->tgid) };
+	t.from = leave ? task->files : number;
+	t.to = leave ? number : task->files;
+	t.pid = leave ? READ_ONCE(ctm_home_server(rf)->deputy_tgid) : pid_nr(m->tgid);
 	if (task->files)
 		transfer_locks(rf, task->files, &t);
 	task_unlock(task);
@@ -667,7 +653,7 @@ static int send_lock_op(struct file *f, struct ctm_rw_lock *w, struct file_lock 
 
 	if (!op)
 		return -ENOMEM;
-	/* whoever has the lock next sees what was changed in memory, and so do we what others have */
+	/* The next holder of the lock must see this holder's changes to mapped memory. */
 	if (!get && unlock)
 		ctm_rnode_sync(ctm_rnode_of(f));
 	ret = ctm_rop_call(ctm_rnode_of(f)->host, op, le16_to_cpu(w->cmd) == CTM_RW_LOCK_WAIT);
@@ -703,7 +689,10 @@ int ctm_rfile_lock(struct file *f, int cmd, struct file_lock *fl)
 		WRITE_ONCE(ctm_rnode_of(f)->locks, true);
 	put_range(&w, f, fl);
 	ret = send_lock_op(f, &w, fl);
-	/* Another thread may have closed the file before there was a claim to end. */
+	/* Another thread may have ended the claim meanwhile, by closing a duplicate descriptor. */
+	if (locking && !ret)
+		add_claim(f, le32_to_cpu(w.owner), GFP_KERNEL_ACCOUNT | __GFP_NOFAIL);
+	/* If it has closed the last one, no flush will end the claim. */
 	if (locking && !iterate_fd(current->files, 0, is_file, f))
 		ctm_rfile_flush(f, current->files);
 	return ret;
