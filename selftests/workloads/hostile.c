@@ -12,6 +12,7 @@
 #include <linux/capability.h>
 #include <linux/rseq.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -283,6 +284,19 @@ static int lingering_socket(void)
 	return fd;
 }
 
+/* A close with an unread reply puts ECONNRESET ahead of the packets in the daemon's queue. */
+static void send_behind_reset(__u64 ticket)
+{
+	const struct daemon_request request = { DAEMON_VERSION, DAEMON_DEPUTY, 0, 0, ticket };
+	struct pollfd reply = { .fd = connect_daemon(), .events = POLLIN };
+	int fd = lingering_socket();
+
+	MUST(send(reply.fd, &request, sizeof(request), 0) > 0 && poll(&reply, 1, -1) == 1);
+	send_descriptor(reply.fd, &request, 0, fd);
+	close(fd);
+	close(reply.fd);
+}
+
 /*
  * The test stops the daemon while this runs, so the packets hold the last references.  Each kind
  * of request has a second packet behind it, which the daemon has no reason to read.
@@ -306,6 +320,9 @@ static void send_lingering(char **args)
 		}
 	}
 	work_ready();
+	await_step("reset");
+	send_behind_reset(origin.ticket);
+	report("reset");
 	work_idle();
 }
 

@@ -29,7 +29,7 @@ const char *cgroup_mount(void)
 	return path;
 }
 
-static int open_by_id(uint64_t id)
+int cgroup_open(uint64_t id)
 {
 	union {
 		struct file_handle head;
@@ -49,7 +49,7 @@ static int open_by_id(uint64_t id)
 
 int cgroup_find(uint64_t id, char path[PATH_MAX])
 {
-	int result = 0, fd = open_by_id(id);
+	int result = 0, fd = cgroup_open(id);
 	char link[32];
 	ssize_t length;
 

@@ -14,6 +14,14 @@
 const char *cgroup_mount(void);
 
 /**
+ * cgroup_open() - open a cgroup by its id
+ * @id: as the kernel's cgroup_id() returns it
+ *
+ * Return: a directory descriptor, -ESTALE if the cgroup is gone, or another -errno.
+ */
+int cgroup_open(uint64_t id);
+
+/**
  * cgroup_find() - look up a cgroup by its id
  * @id: as the kernel's cgroup_id() returns it
  * @path: receives the cgroup's path

@@ -102,8 +102,12 @@ static enum packet peek(int fd, struct daemon_request *head, bool *whole)
 	struct msghdr packet = {
 		.msg_iov = &data, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control),
 	};
-	ssize_t got = recvmsg(fd, &packet, MSG_PEEK | MSG_DONTWAIT);
+	ssize_t got;
 
+	/* A peer that closes with unread data leaves this error once, ahead of the queue. */
+	do
+		got = recvmsg(fd, &packet, MSG_PEEK | MSG_DONTWAIT);
+	while (got < 0 && (errno == ECONNRESET || errno == EINTR));
 	*whole = got == sizeof(*head) && !(packet.msg_flags & MSG_TRUNC);
 	if (got < 0 || !packet.msg_controllen)
 		return NO_PACKET;
@@ -131,17 +135,21 @@ static _Noreturn void discard_packets(int fd)
 	_exit(0);
 }
 
-/* Closing a socket releases the descriptors in its queue, so a helper empties such a queue. */
-static void close_connection(int fd, uid_t uid)
+/*
+ * Closing a socket releases the descriptors in its queue, so a helper empties such a queue.  If an
+ * earlier helper has the socket (@shared), a read here might not take the packet
+ * that was seen.
+ */
+static void close_connection(int fd, uid_t uid, bool shared)
 {
 	struct daemon_request head;
 	enum packet next;
 	bool whole;
 
 	shutdown(fd, SHUT_RD);
-	while ((next = peek(fd, &head, &whole)) == PLAIN)
+	while ((next = peek(fd, &head, &whole)) == PLAIN && !shared)
 		recv(fd, NULL, 0, MSG_DONTWAIT);
-	if (next == WITH_DESCRIPTORS) {
+	if (next != NO_PACKET) {
 		pid_t pid = fork_helper(uid, &fd, 1);
 
 		if (!pid)
@@ -165,7 +173,7 @@ static void client_end(struct client *client)
 		client->gone(client->waiting);
 	timer_cancel(&client->timer);
 	loop_remove(&client->source);
-	close_connection(client->source.fd, client->peer.uid);
+	close_connection(client->source.fd, client->peer.uid, client->delegated);
 	free(client);
 }
 
@@ -249,6 +257,7 @@ int client_delegate(struct client *client, const int keep[CLIENT_KEEP_FDS],
 	pid_t pid = fork_helper(client->peer.uid, fds, sizeof(fds) / sizeof(*fds));
 	int result;
 
+	client->delegated = true;
 	if (pid)
 		return pid < 0 ? -errno : 0;
 	client->in_helper = true;
@@ -347,7 +356,7 @@ static void accept_client(struct source *source, uint32_t events)
 	return;
 
 err_close:
-	close_connection(fd, client ? client->peer.uid : 0);
+	close_connection(fd, client ? client->peer.uid : 0, false);
 err_free:
 	free(client);
 }

@@ -22,6 +22,7 @@ struct client {
 	struct timer timer;		/* timeout for the request */
 	struct daemon_request head;	/* its request; version is 0 until it arrives */
 	struct ctm_origin origin;	/* START, DEPUTY: its restrictions, from confine_read() */
+	bool delegated;			/* a helper has been given the socket */
 	bool in_helper;			/* this is a helper's copy */
 	struct ucred peer;		/* credentials at connect time */
 	unsigned int group_count;

@@ -5,9 +5,12 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sched.h>
+#include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "cgroup.h"
@@ -31,6 +34,22 @@ int confine_read(struct client *client)
 	result = ioctl(device, CTM_IOC_ORIGIN, origin) || origin->uid != client->peer.uid ? -EPERM : 0;
 	close(device);
 	return result;
+}
+
+pid_t confine_fork(const struct ctm_origin *origin)
+{
+	struct clone_args args = { .flags = CLONE_INTO_CGROUP | CLONE_VFORK, .exit_signal = SIGCHLD };
+	int cgroup = cgroup_open(origin->confinement.cgroup);
+	pid_t pid;
+
+	if (cgroup < 0) {
+		errno = -cgroup;
+		return -1;
+	}
+	args.cgroup = (unsigned int)cgroup;
+	pid = (pid_t)syscall(SYS_clone3, &args, sizeof(args));
+	close(cgroup);
+	return pid;
 }
 
 static int enter_cgroup(const struct ctm_origin *origin)

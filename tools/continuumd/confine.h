@@ -24,6 +24,17 @@ int confine_device(uint32_t group);
 int confine_read(struct client *client);
 
 /**
+ * confine_fork() - fork(2) into the client's cgroup, and wait until the child executes a program
+ * @origin: the client's restrictions
+ *
+ * This is for requests that a client can repeat at will.  Unlike a later move, it obeys pids.max.
+ * The client can freeze its cgroup and so block the call: only a helper may make it.
+ *
+ * Return: as fork(2).
+ */
+pid_t confine_fork(const struct ctm_origin *origin);
+
+/**
  * confine_limits() - take the client's cgroup, resource limits, priorities and login uid
  * @origin: the client's restrictions
  *

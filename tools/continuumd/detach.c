@@ -5,14 +5,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <linux/close_range.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "common/deputy.h"
@@ -136,7 +134,7 @@ static void become_deputy(const struct client *client, int device)
 		_exit(125);
 	device = fcntl(device, F_DUPFD_CLOEXEC, DEPUTY_FD + 1);
 	if (dup2(null, STDIN_FILENO) < 0 || dup2(null, STDOUT_FILENO) < 0 ||
-	    dup2(device, DEPUTY_FD) < 0 || syscall(SYS_close_range, DEPUTY_FD + 1, ~0U, CLOSE_RANGE_CLOEXEC))
+	    dup2(device, DEPUTY_FD) < 0 || close_range(DEPUTY_FD + 1, ~0U, 0))
 		_exit(125);
 	if (confine_limits(&client->origin) || confine_capabilities(&client->origin))
 		_exit(125);
@@ -149,7 +147,7 @@ static void become_deputy(const struct client *client, int device)
 
 int detach_deputy(const struct client *client, int device)
 {
-	pid_t pid = fork();
+	pid_t pid = client->in_helper ? confine_fork(&client->origin) : fork();
 
 	if (!pid)
 		become_deputy(client, device);

@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <linux/close_range.h>
 #include <linux/continuum.h>
 #include <signal.h>
 #include <stdio.h>
@@ -22,7 +21,6 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "confine.h"
@@ -47,7 +45,7 @@ static void become_server(const struct client *client, int device)
 	snprintf(uid, sizeof(uid), "%u", peer->uid);
 	device = fcntl(device, F_DUPFD_CLOEXEC, DEVICE_FD + 1);
 	if (setsid() < 0 || chdir("/") || dup2(null, STDIN_FILENO) < 0 || dup2(null, STDOUT_FILENO) < 0 ||
-	    dup2(device, DEVICE_FD) < 0 || syscall(SYS_close_range, DEVICE_FD + 1, ~0U, CLOSE_RANGE_CLOEXEC) ||
+	    dup2(device, DEVICE_FD) < 0 || close_range(DEVICE_FD + 1, ~0U, 0) ||
 	    confine_limits(&client->origin) || setgroups(client->group_count, client->groups) ||
 	    setresgid(peer->gid, peer->gid, peer->gid))
 		_exit(125);

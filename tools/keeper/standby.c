@@ -102,8 +102,8 @@ void keeper_standby(struct keeper *k)
 	k->fork = land.fork;
 	/* The children of one fork have the same limits and the same clocks. */
 	if (!k->again) {
-		confine_job(k, &land);
 		keeper_tell(k, KEEPER_RESTORING);
+		confine_job(k, &land);
 		clocks_set(k, &land);
 	}
 	if (k->flags & CTM_ADOPT_IPC)

@@ -209,6 +209,7 @@ test_lingering_descriptors() {
 	attacker=$!
 	says "$OUT" '^ready' || status=1
 	on n1 sh -c "$signal" CONT
+	step reset && says "$OUT" '^reset' || status=1
 	for _ in 1 2; do
 		USER=daemon LIMIT=$((60 * SLOW)) as n1 "$ctl" run true || status=1
 	done
