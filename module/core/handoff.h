@@ -609,7 +609,7 @@ struct ctm_ho_offer {
 	struct ctm_confinement confinement;
 	__u8 idents[];
 };
-static_assert(sizeof(struct ctm_ho_offer) == 240, "wire");
+static_assert(sizeof(struct ctm_ho_offer) == 424, "wire");
 
 /**
  * struct ctm_ho_accept - ACCEPT payload

@@ -135,7 +135,7 @@ int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
 		return -EACCES;
 	}
 	*confinement = (struct ctm_confinement){
-		.limits = CTM_LIMITS_NONE,
+		.boot = ctm_node_boot(),
 		.loginuid = from_kuid(&init_user_ns, audit_get_loginuid(current)),
 	};
 	rcu_read_lock();

@@ -10,8 +10,9 @@
  *
  *   continuum-limited/
  *     user-UID/              user_memory_max
- *       from-NODE-CGROUP/    the caller's limits, shared by all jobs from that cgroup
- *         cap-NUMBER/        job_memory_max, job_cpu_max, family_budget
+ *       from-NODE-CGROUP/    a copy of each cgroup with limits above the caller, nested as at home,
+ *         ...                so that jobs share here what they share there
+ *           cap-NUMBER/      job_memory_max, job_cpu_max, family_budget
  *
  * A controller is enabled only where a limit needs it.  A job without any limit stays in the
  * cgroup that its keeper was started with.
@@ -40,7 +41,15 @@ static const char *const controllers[] = { "memory", "cpu", "cpuset", "pids" };
 struct level {
 	char name[64];
 	struct ctm_limits limits;
+	__u64 seed;		/* spreads cpusets over the CPUs */
 };
+
+static unsigned int controllers_for(const struct ctm_limits *l)
+{
+	return ((l->memory_max & l->memory_high & l->swap_max) != CTM_UNLIMITED ? MEMORY : 0) |
+	       (l->cpu_max != CTM_UNLIMITED ? CPU : 0) | (l->cpus != CTM_UNLIMITED ? CPUSET : 0) |
+	       (l->pids_max != CTM_UNLIMITED ? PIDS : 0);
+}
 
 /* ---- the caller's limits ---- */
 
@@ -78,7 +87,8 @@ static unsigned int read_cpus(const char *cgroup, cpu_set_t *set)
 	return (unsigned int)CPU_COUNT(set);
 }
 
-static void measure_one(const char *cgroup, unsigned int all_cpus, struct ctm_limits *limits)
+/* Lower @limits to those of @cgroup.  @cpus_above is the size of its parent's cpuset, and is updated. */
+static void measure_one(const char *cgroup, unsigned int *cpus_above, struct ctm_limits *limits)
 {
 	unsigned long long quota, period;
 	unsigned int cpus;
@@ -93,31 +103,36 @@ static void measure_one(const char *cgroup, unsigned int all_cpus, struct ctm_li
 	    sscanf(text, "%llu %llu", &quota, &period) == 2 && period)
 		lower(&limits->cpu_max, quota * 1000 / period);
 	cpus = read_cpus(cgroup, &set);
-	if (cpus && cpus < all_cpus)
+	if (cpus && cpus < *cpus_above) {
 		lower(&limits->cpus, cpus);
+		*cpus_above = cpus;
+	}
 }
 
-/* The effective limit is the lowest one on the way to the root. */
-static void measure(const char *cgroup, struct ctm_limits *limits)
+/* Record the cgroups with limits from the root down to @cgroup. */
+static void measure(const char *cgroup, struct ctm_limit_level level[CTM_LIMIT_LEVELS])
 {
+	size_t end = strlen(cgroup_mount());
+	unsigned int count = 0;
 	char path[PATH_MAX];
 	cpu_set_t set;
-	unsigned int all_cpus = read_cpus(cgroup_mount(), &set);
+	unsigned int cpus = read_cpus(cgroup_mount(), &set);
 
-	*limits = CTM_LIMITS_NONE;
-	strcpy(path, cgroup);
-	for (; strlen(path) > strlen(cgroup_mount()); *strrchr(path, '/') = '\0')
-		measure_one(path, all_cpus, limits);
+	memset(level, 0, CTM_LIMIT_LEVELS * sizeof(*level));
+	while (cgroup[end]) {
+		struct ctm_limits limits = CTM_LIMITS_NONE;
+		struct stat st;
+
+		end += 1 + strcspn(cgroup + end + 1, "/");
+		snprintf(path, sizeof(path), "%.*s", (int)end, cgroup);
+		measure_one(path, &cpus, count == CTM_LIMIT_LEVELS ? &level[count - 1].limits : &limits);
+		/* A cgroup's id is its inode number. */
+		if (controllers_for(&limits) && !stat(path, &st))
+			level[count++] = (struct ctm_limit_level){ st.st_ino, limits };
+	}
 }
 
 /* ---- the tree of limited jobs ---- */
-
-static unsigned int controllers_for(const struct ctm_limits *l)
-{
-	return ((l->memory_max & l->memory_high & l->swap_max) != CTM_UNLIMITED ? MEMORY : 0) |
-	       (l->cpu_max != CTM_UNLIMITED ? CPU : 0) | (l->cpus != CTM_UNLIMITED ? CPUSET : 0) |
-	       (l->pids_max != CTM_UNLIMITED ? PIDS : 0);
-}
 
 /* Return: NULL, or the controller that @cgroup cannot give its children */
 static const char *enable(const char *cgroup, unsigned int wanted)
@@ -137,14 +152,17 @@ static int write_limit(const char *cgroup, const char *file, __u64 limit)
 	return 0;
 }
 
-/* Take @count of this node's CPUs.  @seed spreads different callers over them. */
+/* Take @count of the parent's CPUs. */
 static int write_cpus(const char *cgroup, __u64 count, __u64 seed)
 {
 	char list[CPU_LIST_MAX] = "\n";
 	size_t length = 0;
 	cpu_set_t set;
-	unsigned int all = read_cpus(cgroup_mount(), &set), index = 0;
+	unsigned int all, index = 0;
+	char parent[PATH_MAX + 4];
 
+	snprintf(parent, sizeof(parent), "%s/..", cgroup);
+	all = read_cpus(parent, &set);
 	for (unsigned int cpu = 0; count < all && cpu < CPU_SETSIZE; cpu++)
 		if (CPU_ISSET(cpu, &set) && (index++ + seed % all) % all < count)
 			length += (size_t)sprintf(list + length, "%u,", cpu);
@@ -169,7 +187,7 @@ static int write_limits(const char *cgroup, const struct ctm_limits *l, __u64 se
 	       write_limit(cgroup, "cpu.max", quota) ?: write_cpus(cgroup, l->cpus, seed);
 }
 
-static int make_levels(const struct level *level, unsigned int count, __u64 seed, char path[PATH_MAX],
+static int make_levels(const struct level *level, unsigned int count, char path[PATH_MAX],
 		       char *error, size_t room)
 {
 	strcpy(path, cgroup_mount());
@@ -189,7 +207,7 @@ static int make_levels(const struct level *level, unsigned int count, __u64 seed
 		strcat(path, level[i].name);
 		result = mkdir(path, 0755) && errno != EEXIST ? -errno : 0;
 		if (!result && i)
-			result = write_limits(path, &level[i].limits, seed);
+			result = write_limits(path, &level[i].limits, level[i].seed);
 		if (result) {
 			snprintf(error, room, "cannot set the job's limits in %.150s", path);
 			return result;
@@ -207,29 +225,44 @@ static int check_size(__u64 rss, __u64 limit, const char *key, char *error, size
 	return -EDQUOT;
 }
 
+static bool node_has_limits(const struct config *config)
+{
+	return (config->job_memory_max & config->job_cpu_max & config->user_memory_max) != CTM_UNLIMITED;
+}
+
 static int place_limited(const struct config *config, unsigned int number, const struct keeper_place *job,
 			 char path[PATH_MAX], char *error, size_t room)
 {
-	struct level top = { LIMITED_TREE, CTM_LIMITS_NONE }, levels[] = { top, top, top, top };
-	struct level *user = &levels[1], *caller = &levels[2], *own = &levels[3];
+	struct level levels[CTM_LIMIT_LEVELS + 3] = {
+		{ LIMITED_TREE, CTM_LIMITS_NONE, 0 }, { "", CTM_LIMITS_NONE, 0 },
+	};
+	unsigned int count = 2;
+	struct level *own;
 	int result;
 
-	sprintf(user->name, "/user-%u", job->uid);
-	user->limits.memory_max = config->user_memory_max;
-	sprintf(caller->name, "/from-%08x-%llu", job->home, job->caller.cgroup);
-	caller->limits = job->caller.limits;
+	if (!job->caller.level[0].cgroup && !node_has_limits(config))
+		return 0;
+	sprintf(levels[1].name, "/user-%u", job->uid);
+	levels[1].limits.memory_max = config->user_memory_max;
+	for (unsigned int i = 0; i < CTM_LIMIT_LEVELS && job->caller.level[i].cgroup; i++, count++) {
+		const struct ctm_limit_level *from = &job->caller.level[i];
+
+		sprintf(levels[count].name, "/from-%08x-%llu", job->home, from->cgroup);
+		levels[count].limits = from->limits;
+		levels[count].seed = from->cgroup;
+	}
+	own = &levels[count++];
 	sprintf(own->name, "/cap-%u", number);
+	own->limits = CTM_LIMITS_NONE;
 	own->limits.memory_max = config->job_memory_max;
 	own->limits.cpu_max = config->job_cpu_max;
-	if (!(controllers_for(&user->limits) | controllers_for(&caller->limits) | controllers_for(&own->limits)))
-		return 0;
 	own->limits.pids_max = config->family_budget;
 
 	result = check_size(job->rss, config->job_memory_max, "job_memory_max", error, room) ?:
 		 check_size(job->rss, config->user_memory_max, "user_memory_max", error, room);
 	if (result)
 		return result;
-	result = make_levels(levels, sizeof(levels) / sizeof(*levels), job->caller.cgroup, path, error, room);
+	result = make_levels(levels, count, path, error, room);
 	if (result && strstr(path, LIMITED_TREE)) {
 		rmdir(path);
 		placement_prune(path);
@@ -269,7 +302,7 @@ int placement_make(const struct config *config, unsigned int number, struct keep
 		snprintf(error, room, "cannot find the caller's cgroup");
 		return result;
 	}
-	measure(path, &caller->limits);
+	measure(path, caller->level);
 	caller->flags |= CTM_CONFINEMENT_MEASURED;
 	sprintf(path + strlen(path), "/continuum-%u", number);
 	if (!mkdir(path, 0755))
@@ -283,7 +316,7 @@ int placement_configure(const struct config *config)
 {
 	int fd;
 
-	if ((config->job_memory_max & config->job_cpu_max & config->user_memory_max) == CTM_UNLIMITED)
+	if (!node_has_limits(config))
 		return unlink(KEEPER_LIMITS_FILE) && errno != ENOENT ? -errno : 0;
 	fd = open(KEEPER_LIMITS_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
 	return fd < 0 ? -errno : close(fd);

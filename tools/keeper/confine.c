@@ -51,10 +51,7 @@ static void set_loginuid(struct keeper *k, __u32 uid)
 
 static bool needs_placing(const struct keeper_place *job)
 {
-	const struct ctm_limits *l = &job->caller.limits;
-
-	return (job->at_home && job->caller.cgroup != ROOT_CGROUP) ||
-	       (l->memory_max & l->memory_high & l->swap_max & l->cpu_max & l->cpus & l->pids_max) != CTM_UNLIMITED ||
+	return (job->at_home && job->caller.cgroup != ROOT_CGROUP) || job->caller.level[0].cgroup ||
 	       !SYS(access, KEEPER_LIMITS_FILE, 0);
 }
 

@@ -36,6 +36,9 @@
  * EBADMSG       the image is invalid; see reason
  * EEXIST        a process with that GPID is alive
  * ENOSPC        a quota is exhausted; the reason names the quota and the node
+ * EDQUOT        the user's share of a resource is exhausted; see reason
+ * EUSERS        the node has too many processes
+ * EACCES        the process would escape a restriction of the caller; see reason
  *
  * Where a structure has a reason field, a failed call stores a one-line description of the cause
  * there, for example "fd 7: io_uring: cannot move".
@@ -809,7 +812,7 @@ struct ctm_restore {
 #define CTM_UNLIMITED		(~0ull)
 
 /**
- * struct ctm_limits - effective cgroup limits; each may be CTM_UNLIMITED
+ * struct ctm_limits - the limits of a cgroup; each may be CTM_UNLIMITED
  * @memory_max: memory.max, in bytes
  * @memory_high: memory.high, in bytes
  * @swap_max: memory.swap.max, in bytes
@@ -828,16 +831,30 @@ struct ctm_limits {
 #define CTM_LIMITS_NONE		((struct ctm_limits){ CTM_UNLIMITED, CTM_UNLIMITED, CTM_UNLIMITED, \
 						      CTM_UNLIMITED, CTM_UNLIMITED, CTM_UNLIMITED })
 
+#define CTM_LIMIT_LEVELS	4
+
+/**
+ * struct ctm_limit_level - a cgroup with limits on the way from the root to the caller
+ * @cgroup: its id; 0 marks the end of the list
+ * @limits: its own limits. The last level also has those of all cgroups below it.
+ */
+struct ctm_limit_level {
+	__u64 cgroup;
+	struct ctm_limits limits;
+};
+
 /**
  * struct ctm_confinement - the caller's restrictions that travel with a process
- * @limits: of the caller's cgroup, as continuumd last measured them on the home node
- * @cgroup: id of the caller's cgroup; valid on the home node, until that reboots
+ * @level: the limits, topmost first, as continuumd last measured them on the home node
+ * @cgroup: id of the caller's cgroup
+ * @boot: boot id of the home node; cgroup ids mean nothing to a later boot
  * @loginuid: the audit login uid, or -1
- * @flags: CTM_CONFINEMENT_MEASURED: @limits has been filled in
+ * @flags: CTM_CONFINEMENT_MEASURED: @level has been filled in
  */
 struct ctm_confinement {
-	struct ctm_limits limits;
+	struct ctm_limit_level level[CTM_LIMIT_LEVELS];
 	__u64 cgroup;
+	__u64 boot;
 	__u32 loginuid;
 	__u32 flags;
 };
@@ -948,7 +965,7 @@ struct ctm_adopt {
  *        keeper may pass this id on a new file to wait for another child of the batch.
  * @confinement: out: the restrictions that the keeper must apply
  * @rss: out: estimated size of the process's memory, in bytes
- * @at_home: out: 1 if this node is the process's home, else 0
+ * @at_home: out: 1 if this node is the process's home and has not rebooted since, else 0
  * @pad: must be 0
  *
  * The call blocks, interruptibly, until this node has accepted a handoff and received its BEGIN.

@@ -123,6 +123,23 @@ test_limits_travel() {
 		runs_out_of_memory && leaves_no_cgroup
 }
 
+# Each job has room by itself.  Their callers' cgroups have a parent whose limit they share.
+test_limit_of_parent_is_shared() {
+	local parent child jobs=() status=0
+
+	limited_cgroup memory.max=100M && parent=$CGROUP || return
+	for child in a b; do
+		CGROUP=$parent/$child
+		on n1 mkdir "$CGROUP" && start_limited eat 1 && move n2 || return
+		jobs+=("$GPID")
+	done
+	[ "$(on n2 sh -c "grep -rlx --include=memory.max $((100 << 20)) /sys/fs/cgroup | wc -l")" = 1 ] ||
+		{ echo "the jobs do not share one limit"; status=1; }
+	for GPID in "${jobs[@]}"; do put_down || status=1; done
+	for CGROUP in "$parent"/{a,b} "$parent"; do leaves_no_cgroup || status=1; done
+	return $status
+}
+
 test_limits_hold_for_forks() {
 	local said
 
@@ -226,6 +243,8 @@ security_tests() {
 		test_lock_outlives_taker
 	add gate,debug       "security: a job keeps its caller's limits" test_limits_travel
 	add -                "security: forked children keep the caller's limits" test_limits_hold_for_forks
+	add -                "security: jobs share the limit of a parent cgroup" \
+		test_limit_of_parent_is_shared
 	add -                "security: a host has limits of its own" test_limits_of_host
 	add gate             "security: confined callers are refused" test_confined_callers
 	add gate             "security: a foreground job ends with its deputy" \
