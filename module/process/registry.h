@@ -95,6 +95,7 @@ struct ctm_process {
 	unsigned long reaping;		/* CTM_REAPING: @reap is active and has a reference */
 	struct work_struct reap;
 	enum ctm_end end_wanted;	/* the reason for @reap to use; no lock */
+	bool killed;			/* it was sent SIGKILL or DESTROY here; wakes @wait */
 	enum ctm_end end_why;		/* why the module killed it, or 0 */
 	struct file *budget_file;	/* pids.events, or NULL; constant while here */
 	u64 budget_hits;		/* refused forks seen so far on this host */

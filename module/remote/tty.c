@@ -183,6 +183,15 @@ ssize_t ctm_term_keeper_read(struct ctm_process *p, struct file *f, struct iov_i
 	}
 }
 
+/* Output is discarded if there is no deputy, or if a killed process would have to wait for it. */
+static bool drops_output(struct ctm_process *p)
+{
+	struct ctm_term *t = p->term;
+
+	return READ_ONCE(t->hungup) ||
+	       (READ_ONCE(p->killed) && stream_used(t, &t->out) >= CTM_TERM_WINDOW);
+}
+
 ssize_t ctm_term_keeper_write(struct ctm_process *p, struct file *f, struct iov_iter *from)
 {
 	struct ctm_term *t = p->term;
@@ -190,7 +199,7 @@ ssize_t ctm_term_keeper_write(struct ctm_process *p, struct file *f, struct iov_
 	ssize_t n;
 
 	for (;;) {
-		if (READ_ONCE(t->hungup)) {	/* discard the output */
+		if (drops_output(p)) {
 			iov_iter_advance(from, all);
 			return all;
 		}
@@ -211,9 +220,10 @@ __poll_t ctm_term_keeper_poll(struct ctm_process *p, struct file *f, struct poll
 	__poll_t mask = 0;
 
 	poll_wait(f, &t->wait, pt);
+	poll_wait(f, &p->wait, pt);	/* for p->killed */
 	if (stream_used(t, &t->in))
 		mask |= EPOLLIN | EPOLLRDNORM;
-	if (stream_used(t, &t->out) < CTM_TERM_WINDOW || READ_ONCE(t->hungup))
+	if (stream_used(t, &t->out) < CTM_TERM_WINDOW || drops_output(p))
 		mask |= EPOLLOUT | EPOLLWRNORM;
 	return mask;
 }

@@ -192,12 +192,25 @@ static int send_info(struct task_struct *leader, int sig, const struct ctm_sig_i
 	return i->tid && err == -ESRCH ? 0 : err;
 }
 
+/*
+ * The keeper reports the end only after it has passed on the terminal's output. The owner can delay
+ * that for ever by stopping the deputy, so a killed process drops the output that does not fit.
+ */
+static void mark_killed(struct ctm_process *p)
+{
+	WRITE_ONCE(p->killed, true);
+	wake_up_all(&p->wait);
+}
+
 /* The caller holds p->signal_lock. The process is on this node and accepts signals. */
 static enum ctm_sig_outcome deliver_signal(struct ctm_process *p, const struct ctm_sig *s)
 {
 	struct task_struct *leader = ctm_process_leader(p);
 	int err = leader ? may_signal(leader, s) : -ESRCH;
+	bool allowed = leader ? !err : s->caller & CTM_CALLER_KILL || s->uid == p->uid;
 
+	if (allowed && s->what == SIGKILL && !s->has_info)
+		mark_killed(p);
 	if (!err && s->has_info)
 		err = send_info(leader, s->what, &s->info);
 	else if (!err)
@@ -460,6 +473,7 @@ static int destroy_process(struct ctm_process *p)
 	const struct ctm_sig kill = { .what = SIGKILL };
 	int err;
 
+	mark_killed(p);
 	if (!leader)
 		return -ESRCH;
 	spin_lock(&p->lock);

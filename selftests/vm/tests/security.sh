@@ -234,6 +234,23 @@ test_lingering_descriptors() {
 	wait $attacker && return $status
 }
 
+# The job fills its terminal's buffers, because the deputy does not read them.
+test_kill_with_unread_terminal() {
+	local deputy status=0
+
+	OUT=$SHARED/unread.$count
+	"${lab_exec[@]}" -t -u "$USER" n1 -- "$ctl" run -- sh -c 'echo ready >"$0"
+		until [ -e "$0.go" ]; do sleep 0.2; done
+		timeout 3 yes; echo full >>"$0"; exec sleep 1000' "$OUT" </dev/null >/dev/null &
+	deputy=$!
+	says "$OUT" '^ready' && GPID=$(ctl n1 ps | awk 'NR == 2 { print $1 }') &&
+		on n1 pkill -STOP -f "^$ctl run" && touch "$(here "$OUT").go" && says "$OUT" '^full' &&
+		ctl n1 kill -s KILL "$GPID" && LIMIT=$((30 * SLOW)) is_killed || status=1
+	on n1 pkill -9 -f "^$ctl run"
+	wait $deputy
+	return $status
+}
+
 security_tests() {
 	add gate,debug       "security: rseq does not steer the restorer" \
 		test_rseq_in_restorer
@@ -252,4 +269,6 @@ security_tests() {
 	add -                "security: allow_group" test_allow_group
 	add gate             "security: lingering descriptors do not block continuumd" \
 		test_lingering_descriptors
+	add -                "security: a stopped deputy does not delay the end of a killed job" \
+		test_kill_with_unread_terminal
 }
