@@ -252,6 +252,17 @@ static void handle_signals(struct session *s)
 
 /* ---- the loop ---- */
 
+/*
+ * A client can hand continuumd the deputy file of a process that has a terminal. POLLHUP does not
+ * come until that terminal's output has been read.
+ */
+static void discard_output(struct session *s)
+{
+	char bytes[CHUNK];
+
+	s->ended |= !read(s->deputy->device, bytes, sizeof(bytes));
+}
+
 enum { DEVICE, SIGNALS, TTY_IN, TTY_OUT, POLLED };
 
 static void choose_polls(const struct session *s, struct pollfd polls[POLLED])
@@ -260,7 +271,7 @@ static void choose_polls(const struct session *s, struct pollfd polls[POLLED])
 		     (s->tty->raw || (!s->tty->shared && tty_in_foreground(s->tty)));
 
 	polls[DEVICE] = (struct pollfd){ .fd = s->ended ? -1 : s->deputy->device, .events = POLLPRI };
-	if (s->tty && is_empty(&s->output))
+	if (is_empty(&s->output))
 		polls[DEVICE].events |= POLLIN;
 	if (!is_empty(&s->input))
 		polls[DEVICE].events |= POLLOUT;
@@ -279,6 +290,8 @@ static void device_ready(struct session *s, short events)
 	if (events & POLLOUT && !is_empty(&s->input))
 		write_input(s);
 	if (!s->tty) {
+		if (events & POLLIN)
+			discard_output(s);
 		s->ended |= !!(events & (POLLHUP | POLLERR));
 		return;
 	}
