@@ -397,13 +397,20 @@ test_kmemleak() {
 	return $status
 }
 
+# module_users NODE: print the module's reference count, and the tasks that may hold it.
+module_users() {
+	on "$1" sh -c 'grep ^continuum /proc/modules
+		find /proc/[0-9]*/fd -lname "*continuum*" -printf "%p %l\n" 2>/dev/null
+		ps -N --ppid 2 -o pid,ppid,user,stat,wchan:24,args'
+}
+
 # Every node shuts down cleanly: the module unloads and no daemon or keeper is left.
 test_down() {
 	local n
 
 	sweep
 	for n in "${NODES[@]}"; do
-		ctl "$n" down || return
+		ctl "$n" down || { echo "$n:"; module_users "$n"; return 1; }
 		! on "$n" grep -q '^continuum ' /proc/modules || { echo "$n: the module is still there"; return 1; }
 		! on "$n" pgrep -l 'continuumd|keeper' || { echo "$n: left behind"; return 1; }
 	done
