@@ -41,18 +41,18 @@
 #include "signal/deliver.h"
 #include "store/index.h"
 
-enum role { ROLE_NONE, ROLE_KEEPER, ROLE_LANDING, ROLE_DEPUTY, ROLE_SAVED, ROLE_HOMEFS, ROLE_TICKET };
+enum role { ROLE_NONE, ROLE_KEEPER, ROLE_RESTORE, ROLE_DEPUTY, ROLE_IMAGE, ROLE_HOMEFS, ROLE_TICKET };
 
 struct ctm_file {
 	struct mutex lock;
 	enum role role;
 	struct ctm_keeper *keeper;	/* ROLE_KEEPER */
-	struct ctm_landing *landing;	/* ROLE_LANDING */
+	struct ctm_mig_dst *dst;	/* ROLE_RESTORE */
 	struct ctm_deputy_file *deputy;	/* ROLE_DEPUTY */
 	struct ctm_process *p;		/* ROLE_DEPUTY: a reference */
 	struct ctm_homefs_server *homefs;	/* ROLE_HOMEFS */
 	struct ctm_ticket *ticket;	/* ROLE_TICKET */
-	struct ctm_saved *saved;	/* ROLE_SAVED, and ROLE_DEPUTY after RESTORE */
+	struct ctm_image_file *saved;	/* ROLE_IMAGE, and ROLE_DEPUTY after RESTORE */
 };
 
 static enum role get_role(struct ctm_file *cf)
@@ -71,8 +71,8 @@ static struct ctm_keeper *get_keeper(struct ctm_file *cf)
 	switch (get_role(cf)) {
 	case ROLE_KEEPER:
 		return cf->keeper;
-	case ROLE_LANDING:
-		return ctm_landing_keeper(cf->landing);
+	case ROLE_RESTORE:
+		return ctm_mig_dst_keeper(cf->dst);
 	default:
 		return NULL;
 	}
@@ -274,7 +274,7 @@ out:
 
 static int call_land(struct ctm_file *cf, void *arg)
 {
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 	int err = -EINVAL;
 
 	if (!capable(CAP_SYS_ADMIN))
@@ -284,12 +284,12 @@ static int call_land(struct ctm_file *cf, void *arg)
 		return -ERESTARTSYS;
 	if (cf->role != ROLE_NONE)
 		goto out;
-	l = ctm_land_wait(arg);
+	l = ctm_dest_wait(arg);
 	err = PTR_ERR_OR_ZERO(l);
 	if (err)
 		goto out;
-	cf->landing = l;
-	set_role(cf, ROLE_LANDING);
+	cf->dst = l;
+	set_role(cf, ROLE_RESTORE);
 out:
 	mutex_unlock(&cf->lock);
 	return err;
@@ -301,37 +301,37 @@ static int call_dismiss(struct ctm_file *cf, void *arg)
 
 	if (!capable(CAP_SYS_ADMIN))
 		return -EPERM;
-	return d->pad || d->pid <= 0 ? -EINVAL : ctm_land_dismiss(d->pid);
+	return d->pad || d->pid <= 0 ? -EINVAL : ctm_dest_dismiss(d->pid);
 }
 
 static int call_record(struct ctm_file *cf, void *arg)
 {
-	return get_role(cf) == ROLE_LANDING ? ctm_landing_record(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_record(cf->dst, arg) : -EINVAL;
 }
 
 static int call_land_file(struct ctm_file *cf, void *arg)
 {
-	return get_role(cf) == ROLE_LANDING ? ctm_landing_file(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_file(cf->dst, arg) : -EINVAL;
 }
 
 static int call_land_fail(struct ctm_file *cf, void *arg)
 {
-	return get_role(cf) == ROLE_LANDING ? ctm_landing_fail(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_fail(cf->dst, arg) : -EINVAL;
 }
 
 static int call_land_usage(struct ctm_file *cf, void *arg)
 {
-	return get_role(cf) == ROLE_LANDING ? ctm_landing_usage(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_usage(cf->dst, arg) : -EINVAL;
 }
 
 static int call_land_cgroup(struct ctm_file *cf, void *arg)
 {
-	return get_role(cf) == ROLE_LANDING ? ctm_landing_cgroup(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_cgroup(cf->dst, arg) : -EINVAL;
 }
 
 static int call_land_name(struct ctm_file *cf, void *arg)
 {
-	return get_role(cf) == ROLE_LANDING ? ctm_landing_name(cf->landing, arg) : -EINVAL;
+	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_name(cf->dst, arg) : -EINVAL;
 }
 
 static int call_event(struct ctm_file *cf, void *arg)
@@ -398,13 +398,13 @@ out:
 	return err;
 }
 
-/* Gives the file ROLE_SAVED. @s may be an ERR_PTR(). */
-static int hold_saved(struct ctm_file *cf, struct ctm_saved *s)
+/* Gives the file ROLE_IMAGE. @s may be an ERR_PTR(). */
+static int hold_saved(struct ctm_file *cf, struct ctm_image_file *s)
 {
 	if (IS_ERR(s))
 		return PTR_ERR(s);
 	cf->saved = s;
-	set_role(cf, ROLE_SAVED);
+	set_role(cf, ROLE_IMAGE);
 	return 0;
 }
 
@@ -430,7 +430,7 @@ static int restore_process(struct ctm_file *cf, struct ctm_restore *a)
 	struct ctm_deputy_file *d;
 	struct ctm_process *p;
 
-	if (cf->role != ROLE_SAVED)
+	if (cf->role != ROLE_IMAGE)
 		return -EINVAL;
 	d = ctm_restore(cf->saved, a, &p);
 	if (IS_ERR(d))
@@ -483,8 +483,8 @@ static int call_homefs(struct ctm_file *cf, void *arg)
 		return bind_homefs(cf, a);
 	if (a->gpid || a->uid || a->gid)
 		return -EINVAL;
-	if (get_role(cf) == ROLE_LANDING)
-		return ctm_landing_homefs(cf->landing, a);
+	if (get_role(cf) == ROLE_RESTORE)
+		return ctm_mig_dst_homefs(cf->dst, a);
 	return get_role(cf) == ROLE_HOMEFS ? ctm_homefs_next(cf->homefs, a) : -EINVAL;
 }
 
@@ -634,12 +634,12 @@ static ssize_t ctm_read_iter(struct kiocb *iocb, struct iov_iter *to)
 
 	if (k)
 		return k->p->term ? ctm_term_keeper_read(k->p, iocb->ki_filp, to) : -EINVAL;
-	if (get_role(cf) == ROLE_LANDING)
-		return ctm_landing_read(cf->landing, to);
+	if (get_role(cf) == ROLE_RESTORE)
+		return ctm_mig_dst_read(cf->dst, to);
 	if (get_role(cf) == ROLE_DEPUTY)
 		return ctm_deputy_read(cf->deputy, iocb->ki_filp, to);
-	if (get_role(cf) == ROLE_SAVED)
-		return ctm_saved_read(cf->saved, to);
+	if (get_role(cf) == ROLE_IMAGE)
+		return ctm_image_file_read(cf->saved, to);
 	return -EINVAL;
 }
 
@@ -652,8 +652,8 @@ static ssize_t ctm_write_iter(struct kiocb *iocb, struct iov_iter *from)
 		return k->p->term ? ctm_term_keeper_write(k->p, iocb->ki_filp, from) : -EINVAL;
 	if (get_role(cf) == ROLE_DEPUTY)
 		return ctm_deputy_write(cf->deputy, iocb->ki_filp, from);
-	if (get_role(cf) == ROLE_SAVED)
-		return ctm_saved_write(cf->saved, from);
+	if (get_role(cf) == ROLE_IMAGE)
+		return ctm_image_file_write(cf->saved, from);
 	return -EINVAL;
 }
 
@@ -661,16 +661,16 @@ static loff_t ctm_llseek(struct file *file, loff_t off, int whence)
 {
 	struct ctm_file *cf = file->private_data;
 
-	if (whence != CTM_SEEK_WAIT || get_role(cf) != ROLE_LANDING)
+	if (whence != CTM_SEEK_WAIT || get_role(cf) != ROLE_RESTORE)
 		return -EINVAL;
-	return ctm_landing_seek(cf->landing, file, off);
+	return ctm_mig_dst_seek(cf->dst, file, off);
 }
 
 static int ctm_mmap(struct file *file, struct vm_area_struct *vma)
 {
 	struct ctm_file *cf = file->private_data;
 
-	return get_role(cf) == ROLE_LANDING ? ctm_landing_mmap(cf->landing, vma) : -ENODEV;
+	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_mmap(cf->dst, vma) : -ENODEV;
 }
 
 static __poll_t ctm_poll(struct file *file, struct poll_table_struct *pt)
@@ -680,8 +680,8 @@ static __poll_t ctm_poll(struct file *file, struct poll_table_struct *pt)
 	switch (get_role(cf)) {
 	case ROLE_KEEPER:
 		return ctm_keeper_poll(cf->keeper, file, pt);
-	case ROLE_LANDING:
-		return ctm_landing_poll(cf->landing, file, pt);
+	case ROLE_RESTORE:
+		return ctm_mig_dst_poll(cf->dst, file, pt);
 	case ROLE_DEPUTY:
 		return ctm_deputy_poll(cf->deputy, file, pt);
 	default:
@@ -717,8 +717,8 @@ static int ctm_release(struct inode *inode, struct file *file)
 	case ROLE_KEEPER:
 		ctm_keeper_free(cf->keeper);
 		break;
-	case ROLE_LANDING:
-		ctm_landing_close(cf->landing);
+	case ROLE_RESTORE:
+		ctm_mig_dst_close(cf->dst);
 		break;
 	case ROLE_DEPUTY:
 		ctm_deputy_unbind(cf->deputy);
@@ -730,12 +730,12 @@ static int ctm_release(struct inode *inode, struct file *file)
 	case ROLE_TICKET:
 		ctm_ticket_free(cf->ticket);
 		break;
-	case ROLE_SAVED:
+	case ROLE_IMAGE:
 	case ROLE_NONE:
 		break;
 	}
 	if (cf->saved)
-		ctm_saved_free(cf->saved);
+		ctm_image_file_free(cf->saved);
 	kfree(cf);
 	return 0;
 }

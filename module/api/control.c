@@ -171,7 +171,7 @@ int ctm_net_init(void)
 	err = ctm_peers_init();
 	if (err)
 		goto err_ktls;
-	ctm_call_init();
+	ctm_rpc_init();
 	return 0;
 
 err_ktls:
@@ -185,7 +185,7 @@ void ctm_net_exit(void)
 	char why[CTM_REASON_MAX];
 
 	ctm_node_down(true, why);
-	ctm_call_exit();
+	ctm_rpc_exit();
 	ctm_peers_exit();
 	ctm_tcp_exit();
 	ctm_ktls_exit();

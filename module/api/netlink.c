@@ -303,7 +303,7 @@ static int do_node_down(struct sk_buff *skb, struct genl_info *info)
 	err = ctm_node_down(nla_get_flag(info->attrs[CTM_NODE_A_FORCE]), why);
 	if (err)
 		return refuse(info, err, why);
-	ctm_land_dismiss_all();
+	ctm_dest_dismiss_all();
 	return 0;
 }
 
@@ -351,7 +351,7 @@ static int do_node_set(struct sk_buff *skb, struct genl_info *info)
 	if ((a[CTM_NODE_A_KEY] || a[CTM_NODE_A_KEY_OLD]) &&
 	    ctm_auth_rotate(get_key(a[CTM_NODE_A_KEY]), get_key(a[CTM_NODE_A_KEY_OLD]))) {
 		ctm_conn_abort_stale();
-		ctm_peers_greet();
+		ctm_peers_handshake();
 	}
 	for (i = 0; i < ARRAY_SIZE(flags); i++)
 		if (a[flags[i].attr])
@@ -471,7 +471,7 @@ static int put_state(struct sk_buff *skb)
 	ctm_load_get(&l);
 	if (nla_put_u32(skb, CTM_NODE_A_PEERS, ctm_peers_live()) ||
 	    nla_put_u32(skb, CTM_NODE_A_PROCESSES, ctm_process_count_here()) ||
-	    nla_put_u32(skb, CTM_NODE_A_RESTORERS, ctm_landers_waiting()) ||
+	    nla_put_u32(skb, CTM_NODE_A_RESTORERS, ctm_standby_count()) ||
 	    nla_put_u32(skb, CTM_NODE_A_LOAD, l.load) ||
 	    nla_put_u32(skb, CTM_NODE_A_PRESSURE, l.pressure) ||
 	    nla_put_u32(skb, CTM_NODE_A_CPU, l.cpu) ||

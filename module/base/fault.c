@@ -138,14 +138,14 @@ enum ctm_fault ctm_fault_frame(const char *way, unsigned int type)
 
 enum ctm_fault ctm_fault_call(const char *way, unsigned int type)
 {
-	static const char *const names[CTM_CALL_TYPES] = {
-		[CTM_CALL_CONSENT] = "CONSENT", [CTM_CALL_MOVED] = "MOVED",
-		[CTM_CALL_EXITED] = "EXITED", [CTM_CALL_QUERY] = "QUERY",
-		[CTM_CALL_RELEASED] = "RELEASED", [CTM_CALL_HANDED] = "HANDED",
-		[CTM_CALL_HELD] = "HELD", [CTM_CALL_VOID] = "VOID", [CTM_CALL_RECLAIM] = "RECLAIM",
-		[CTM_CALL_FORK_START] = "START", [CTM_CALL_FORK_CLOSE] = "CLOSE",
-		[CTM_CALL_FORK_TAKE] = "TAKE",
-		[CTM_CALL_FORK_FILES] = "FILES",
+	static const char *const names[CTM_RPC_TYPES] = {
+		[CTM_RPC_CONSENT] = "CONSENT", [CTM_RPC_MOVED] = "MOVED",
+		[CTM_RPC_EXITED] = "EXITED", [CTM_RPC_QUERY] = "QUERY",
+		[CTM_RPC_RELEASED] = "RELEASED", [CTM_RPC_HANDED] = "HANDED",
+		[CTM_RPC_HELD] = "HELD", [CTM_RPC_VOID] = "VOID", [CTM_RPC_RECLAIM] = "RECLAIM",
+		[CTM_RPC_FORK_START] = "START", [CTM_RPC_FORK_CLOSE] = "CLOSE",
+		[CTM_RPC_FORK_TAKE] = "TAKE",
+		[CTM_RPC_FORK_FILES] = "FILES",
 	};
 
 	return type < ARRAY_SIZE(names) && names[type] ? ctm_fault(way, names[type]) : CTM_FAULT_NONE;

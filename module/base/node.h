@@ -126,19 +126,19 @@ void ctm_node_set_config(const struct ctm_node_config *cfg);
  */
 void ctm_node_set_up(bool up);
 
-struct ctm_wire_card;
+struct ctm_wire_report;
 
 /**
- * ctm_node_set_card() - set the status that this node reports to its peers
- * @card: the measured values; the name, the mode and the accepting flag are added here
+ * ctm_node_set_report() - set the status that this node reports to its peers
+ * @report: the measured values; the name, the mode and the accepting flag are added here
  */
-void ctm_node_set_card(const struct ctm_wire_card *card);
+void ctm_node_set_report(const struct ctm_wire_report *report);
 
 /**
- * ctm_peer_card() - get the status that this node reports to its peers
- * @card: receives the status
+ * ctm_peer_report() - get the status that this node reports to its peers
+ * @report: receives the status
  */
-void ctm_peer_card(struct ctm_wire_card *card);
+void ctm_peer_report(struct ctm_wire_report *report);
 
 enum ctm_node_flag { CTM_NODE_ENCRYPT, CTM_NODE_ALLOW_ROOT, CTM_NODE_ACCEPTING };
 void ctm_node_set_flag(enum ctm_node_flag flag, bool on);

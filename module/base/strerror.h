@@ -2,7 +2,7 @@
 /*
  * Turns an errno into text for messages.
  *
- * ctm_error_words() brings its own buffer, which lasts until the end of the enclosing block.
+ * ctm_error_string() brings its own buffer, which lasts until the end of the enclosing block.
  */
 #ifndef CTM_BASE_STRERROR_H
 #define CTM_BASE_STRERROR_H
@@ -18,6 +18,6 @@
  */
 const char *ctm_error_text(int err, char buf[CTM_ERROR_TEXT]);
 
-#define ctm_error_words(err)	ctm_error_text(err, (char[CTM_ERROR_TEXT]){ })
+#define ctm_error_string(err)	ctm_error_text(err, (char[CTM_ERROR_TEXT]){ })
 
 #endif /* CTM_BASE_STRERROR_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* State shared by checkpoint/save.c and checkpoint/restore.c. */
-#ifndef CTM_SAVED_H
-#define CTM_SAVED_H
+#ifndef CTM_CHECKPOINT_INTERNAL_H
+#define CTM_CHECKPOINT_INTERNAL_H
 
 #include "checkpoint/save.h"
 #include "core/handoff.h"
@@ -9,7 +9,7 @@
 #include "migrate/image_buf.h"
 
 /**
- * struct ctm_saved - a checkpoint that user space is reading or writing
+ * struct ctm_image_file - a checkpoint that user space is reading or writing
  * @lock: protects all fields; the file operations take it
  * @image: the image buffer; NULL after a successful restore
  * @at: the read offset
@@ -37,9 +37,9 @@
  * @error: -errno once the image has been rejected
  * @why: the reason for @error
  */
-struct ctm_saved {
+struct ctm_image_file {
 	struct mutex lock;
-	struct ctm_stored *image;
+	struct ctm_image_buf *image;
 	u64 at;
 
 	bool written;
@@ -66,10 +66,10 @@ struct ctm_saved {
 };
 
 /**
- * ctm_saved_new() - allocate an empty checkpoint
+ * ctm_image_file_new() - allocate an empty checkpoint
  *
  * Return: The checkpoint, ERR_PTR(-ENETDOWN) or ERR_PTR(-ENOMEM).
  */
-struct ctm_saved *ctm_saved_new(void);
+struct ctm_image_file *ctm_image_file_new(void);
 
-#endif /* CTM_SAVED_H */
+#endif /* CTM_CHECKPOINT_INTERNAL_H */

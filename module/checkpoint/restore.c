@@ -63,7 +63,7 @@ static const char *check_ids(const struct cred *own, const struct ctm_rec_creds 
 	return NULL;
 }
 
-static const char *check_creds(const struct ctm_saved *s, const struct ctm_rec_creds *c)
+static const char *check_creds(const struct ctm_image_file *s, const struct ctm_rec_creds *c)
 {
 	const struct cred *own = s->cred;
 	const char *bad = check_ids(own, c);
@@ -78,7 +78,7 @@ static const char *check_creds(const struct ctm_saved *s, const struct ctm_rec_c
 	return NULL;
 }
 
-static const char *check_rlimits(const struct ctm_saved *s, const struct ctm_rec_rlimits *r)
+static const char *check_rlimits(const struct ctm_image_file *s, const struct ctm_rec_rlimits *r)
 {
 	unsigned int i;
 
@@ -93,7 +93,7 @@ static bool is_alarm(u64 clock)
 	return clock == CLOCK_REALTIME_ALARM || clock == CLOCK_BOOTTIME_ALARM;
 }
 
-static const char *check_file(struct ctm_saved *s, const struct ctm_rec_file *f)
+static const char *check_file(struct ctm_image_file *s, const struct ctm_rec_file *f)
 {
 	if ((f->kind == CTM_FILE_PIPE_R || f->kind == CTM_FILE_PIPE_W) && f->size > PIPE_MAX)
 		return "a pipe that is too large";
@@ -108,12 +108,12 @@ static const char *check_file(struct ctm_saved *s, const struct ctm_rec_file *f)
 }
 
 /* Data beyond the end of a file would extend it. */
-static const char *check_filedata(const struct ctm_saved *s, const struct ctm_rec_filedata *d)
+static const char *check_filedata(const struct ctm_image_file *s, const struct ctm_rec_filedata *d)
 {
 	return s->makes_files && d->off + d->len > s->rlim[RLIMIT_FSIZE].rlim_max ? TOO_LARGE : NULL;
 }
 
-static const char *check_vma(struct ctm_saved *s, const struct ctm_rec_vma *v)
+static const char *check_vma(struct ctm_image_file *s, const struct ctm_rec_vma *v)
 {
 	if (v->flags & (CTM_VMA_LOCKED | CTM_VMA_LOCKONFAULT))
 		s->locked += v->end - v->start;
@@ -121,7 +121,7 @@ static const char *check_vma(struct ctm_saved *s, const struct ctm_rec_vma *v)
 		"more locked memory than the user may have" : NULL;
 }
 
-static const char *check_thread(const struct ctm_saved *s, const struct ctm_rec_thread *t)
+static const char *check_thread(const struct ctm_image_file *s, const struct ctm_rec_thread *t)
 {
 	bool nicer = t->nice < s->nice;
 	u32 policy = t->policy & ~CTM_SCHED_RESET_ON_FORK;
@@ -140,7 +140,7 @@ static const char *check_seccomp(const struct ctm_rec_confined *c)
 }
 
 /* Returns a description of what @rec claims beyond the caller's privileges, or NULL. */
-static const char *check_privileges(struct ctm_saved *s, const struct ctm_rec *rec)
+static const char *check_privileges(struct ctm_image_file *s, const struct ctm_rec *rec)
 {
 	const void *p = rec + 1;
 
@@ -181,14 +181,14 @@ static const char *check_privileges(struct ctm_saved *s, const struct ctm_rec *r
 
 /* ---- receiving records ---- */
 
-static int reject_image(struct ctm_saved *s, int err, const char *fmt, const char *what)
+static int reject_image(struct ctm_image_file *s, int err, const char *fmt, const char *what)
 {
 	s->error = err;
 	snprintf(s->why, sizeof(s->why), fmt, what);
 	return err;
 }
 
-static int accept_head(struct ctm_saved *s, const struct ctm_rec_head *h)
+static int accept_head(struct ctm_image_file *s, const struct ctm_rec_head *h)
 {
 	s->head = *h;
 	if (h->gpid != s->of)
@@ -204,7 +204,7 @@ static int accept_head(struct ctm_saved *s, const struct ctm_rec_head *h)
 	return 0;
 }
 
-static int accept_record(struct ctm_saved *s, const struct ctm_rec *rec)
+static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 {
 	const void *p = rec + 1;
 	const struct ctm_rec_creds *creds = p;
@@ -248,14 +248,14 @@ static int accept_record(struct ctm_saved *s, const struct ctm_rec *rec)
 	return 0;
 }
 
-static int write_record(struct ctm_saved *s, size_t n)
+static int write_record(struct ctm_image_file *s, size_t n)
 {
 	const struct ctm_rec *rec = s->buf;
 	const char *why = "not a record";
 	int err = -EBADMSG;
 
 	if (n >= sizeof(*rec) && rec->len == n - sizeof(*rec) && rec->type != CTM_REC_ABORT)
-		err = ctm_stored_record(s->image, rec, n, &why);
+		err = ctm_image_buf_record(s->image, rec, n, &why);
 	if (err == -EBADMSG) {
 		ctm_count(CTM_CNT_BAD_IMAGE);
 		return reject_image(s, err, "bad image: %s", why);
@@ -265,7 +265,7 @@ static int write_record(struct ctm_saved *s, size_t n)
 	return accept_record(s, rec);
 }
 
-static ssize_t write_some(struct ctm_saved *s, struct iov_iter *from)
+static ssize_t write_some(struct ctm_image_file *s, struct iov_iter *from)
 {
 	size_t n = iov_iter_count(from);
 	int err;
@@ -282,14 +282,14 @@ static ssize_t write_some(struct ctm_saved *s, struct iov_iter *from)
 		return -EFAULT;
 	if (!s->due)
 		return write_record(s, n) ?: n;
-	err = ctm_stored_bytes(s->image, s->buf, n);
+	err = ctm_image_buf_bytes(s->image, s->buf, n);
 	if (err)
 		return reject_image(s, err, "there is no room for the image%s", "");
 	s->due -= n;
 	return n;
 }
 
-ssize_t ctm_saved_write(struct ctm_saved *s, struct iov_iter *from)
+ssize_t ctm_image_file_write(struct ctm_image_file *s, struct iov_iter *from)
 {
 	size_t left = iov_iter_count(from);
 	ssize_t n, done = 0;
@@ -336,7 +336,7 @@ static int query_peer(const struct ctm_peer_info *peer, u64 gpid, char *why)
 		return 0;
 	ctm_caller_current(&r.by);
 	err = peer->state == CTM_PEER_ALIVE ?
-		ctm_call(peer->id, CTM_CALL_INFO, &r, sizeof(r), &info, &len, ASK_MS) : -EHOSTUNREACH;
+		ctm_rpc(peer->id, CTM_RPC_INFO, &r, sizeof(r), &info, &len, ASK_MS) : -EHOSTUNREACH;
 	if (err == -ESRCH)
 		return 0;
 	if (err || len != sizeof(info))
@@ -407,7 +407,7 @@ static int check_abi(const struct ctm_restore *arg, struct ctm_ho_abi *out, char
 }
 
 /* Another task may write the image, such as a set-user-ID program that inherits the descriptor. */
-static void record_caller(struct ctm_saved *s)
+static void record_caller(struct ctm_image_file *s)
 {
 	s->cred = get_current_cred();
 	s->admin = capable(CAP_SYS_ADMIN);
@@ -419,7 +419,7 @@ static void record_caller(struct ctm_saved *s)
 	task_unlock(current->group_leader);
 }
 
-static int choose_gpid(struct ctm_saved *s, const struct ctm_restore *arg, char *why)
+static int choose_gpid(struct ctm_image_file *s, const struct ctm_restore *arg, char *why)
 {
 	bool as_new = arg->flags & CTM_RESTORE_AS_NEW;
 	int err = as_new ? 0 : check_gpid_free(arg->gpid, why);
@@ -434,10 +434,10 @@ static int choose_gpid(struct ctm_saved *s, const struct ctm_restore *arg, char 
 	return err;
 }
 
-struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg)
+struct ctm_image_file *ctm_restore_begin(struct ctm_restore *arg)
 {
 	struct ctm_confinement confinement;
-	struct ctm_saved *s;
+	struct ctm_image_file *s;
 	int err;
 
 	arg->reason[0] = 0;
@@ -447,13 +447,13 @@ struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg)
 		return ERR_PTR(err);
 	if (!arg->gpid)
 		return ERR_PTR(-EINVAL);
-	s = ctm_saved_new();
+	s = ctm_image_file_new();
 	if (IS_ERR(s))
 		return s;
 	s->written = true;
 	record_caller(s);
 	s->buf = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
-	s->image = ctm_stored_new(current_uid());
+	s->image = ctm_image_buf_new(current_uid());
 	err = s->buf ? PTR_ERR_OR_ZERO(s->image) : -ENOMEM;
 	if (IS_ERR(s->image))
 		s->image = NULL;
@@ -468,7 +468,7 @@ struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg)
 		arg->gpid = s->gpid;
 		return s;
 	}
-	ctm_saved_free(s);
+	ctm_image_file_free(s);
 	return ERR_PTR(err);
 }
 
@@ -476,7 +476,7 @@ struct ctm_saved *ctm_restore_begin(struct ctm_restore *arg)
 
 /* The state of one CTM_IOC_RESTORE. */
 struct restore_ctx {
-	struct ctm_land_order order;
+	struct ctm_restore_batch order;
 	struct ctm_ho_offer offer;
 	struct ctm_ho_begin begin;
 	struct file *stream[CTM_STREAMS];
@@ -485,12 +485,12 @@ struct restore_ctx {
 	bool foreground;		/* the process ends with its deputy */
 };
 
-static bool restore_is_wanted(const struct ctm_land_order *o)
+static bool restore_is_wanted(const struct ctm_restore_batch *o)
 {
 	return !fatal_signal_pending(current);
 }
 
-static int may_start(const struct ctm_land_order *o, u64 gpid)
+static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 {
 	struct ctm_process *p = container_of(o, struct restore_ctx, order)->p;
 
@@ -505,7 +505,7 @@ static int may_start(const struct ctm_land_order *o, u64 gpid)
 	return 0;
 }
 
-static void fill_restore_request(struct restore_ctx *r, const struct ctm_saved *s,
+static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_file *s,
 				 const struct ctm_restore *arg)
 {
 	struct ctm_ho_offer *o = &r->offer;
@@ -519,7 +519,7 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_saved *
 	o->ttl = cpu_to_le32(arg->ttl ?: CTM_TTL_DEFAULT);
 	o->ttl_max = o->ttl;
 	o->lease_ms = cpu_to_le32(arg->lease_ms);
-	o->rss = cpu_to_le64(ctm_stored_pages(s->image) * CTM_PAGE);
+	o->rss = cpu_to_le64(ctm_image_buf_pages(s->image) * CTM_PAGE);
 	memcpy(o->comm, s->comm, sizeof(o->comm));
 	o->family = cpu_to_le64(s->gpid);
 	r->begin.leader = cpu_to_le32(s->head.leader);
@@ -528,7 +528,7 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_saved *
 	/* The process's clocks continue from their values at the checkpoint. */
 	r->begin.mono_off_ns = cpu_to_le64(s->head.mono_ns - ktime_get_ns());
 	r->begin.boot_off_ns = cpu_to_le64(s->head.boot_ns - ktime_get_boottime_ns());
-	r->order = (struct ctm_land_order){
+	r->order = (struct ctm_restore_batch){
 		.image = s->image, .offer = &r->offer, .begin = &r->begin, .parent = s->of,
 		.source = ctm_node_id(), .source_boot = ctm_node_boot(), .restore = true,
 		.stream = r->stream, .may_start = may_start, .wanted = restore_is_wanted,
@@ -563,7 +563,7 @@ static int inherit_applied_signals(struct restore_ctx *r)
 }
 
 /* Create the registry entry. Only its owner or an administrator may replace an exit record. */
-static int register_process(struct restore_ctx *r, const struct ctm_saved *s, char *why)
+static int register_process(struct restore_ctx *r, const struct ctm_image_file *s, char *why)
 {
 	struct ctm_process *old = s->gpid == s->of ? ctm_process_find(s->gpid) : NULL;
 
@@ -614,19 +614,19 @@ static void unregister_process(struct restore_ctx *r)
 	ctm_process_put(r->p);
 }
 
-static int start_process(struct restore_ctx *r, struct ctm_saved *s, const struct ctm_restore *arg,
+static int start_process(struct restore_ctx *r, struct ctm_image_file *s, const struct ctm_restore *arg,
 			 char *why)
 {
 	int err;
 
 	fill_restore_request(r, s, arg);
-	err = ctm_land_judge(&r->offer, 1, why);
+	err = ctm_dest_validate(&r->offer, 1, why);
 	if (!err && s->gpid != s->of && !(arg->flags & CTM_RESTORE_AS_NEW))
 		err = check_gpid_free(s->of, why);	/* again: the writes took time */
 	if (!err)
 		err = register_process(r, s, why);
 	if (!err)
-		err = ctm_land_child(&r->order, s->gpid, 0, why);
+		err = ctm_dest_child(&r->order, s->gpid, 0, why);
 	if (err)
 		unregister_process(r);
 	else if (r->order.no_usage)
@@ -650,7 +650,7 @@ static int get_streams(struct restore_ctx *r, const struct ctm_restore *arg)
 	return 0;
 }
 
-static int restore_image(struct restore_ctx *r, struct ctm_saved *s, struct ctm_restore *arg)
+static int restore_image(struct restore_ctx *r, struct ctm_image_file *s, struct ctm_restore *arg)
 {
 	int err = s->error;
 
@@ -659,7 +659,7 @@ static int restore_image(struct restore_ctx *r, struct ctm_saved *s, struct ctm_
 		return err;
 	if (!s->written || !s->image)
 		return -EINVAL;
-	if (!ctm_stored_whole(s->image)) {
+	if (!ctm_image_buf_whole(s->image)) {
 		strscpy(arg->reason, "bad image: it is incomplete", sizeof(arg->reason));
 		return -EBADMSG;
 	}
@@ -678,7 +678,7 @@ static int restore_image(struct restore_ctx *r, struct ctm_saved *s, struct ctm_
 	return err ?: start_process(r, s, arg, arg->reason);
 }
 
-struct ctm_deputy_file *ctm_restore(struct ctm_saved *s, struct ctm_restore *arg,
+struct ctm_deputy_file *ctm_restore(struct ctm_image_file *s, struct ctm_restore *arg,
 				    struct ctm_process **p)
 {
 	struct restore_ctx *r = kzalloc(sizeof(*r), GFP_KERNEL_ACCOUNT);
@@ -695,7 +695,7 @@ struct ctm_deputy_file *ctm_restore(struct ctm_saved *s, struct ctm_restore *arg
 	err = restore_image(r, s, arg);
 	if (!err) {
 		arg->gpid = s->gpid;
-		ctm_stored_put(s->image);
+		ctm_image_buf_put(s->image);
 		s->image = NULL;
 		ctm_event_process(CTM_NL_EV_PROCESS_STARTED, s->gpid, ctm_node_id(), NULL);
 	}

@@ -35,14 +35,14 @@
 #define TTY_MS		10000
 #define IDENTS_ROOM	(256u << 10)
 
-/* The state of one CTM_IOC_CHECKPOINT. The dump runs with p->journey held. */
+/* The state of one CTM_IOC_CHECKPOINT. The dump runs with p->op_lock held. */
 struct checkpoint_ctx {
 	struct ctm_process *p;
 	struct task_struct *leader;
 	struct ctm_caller by;
-	struct ctm_stored *image;
+	struct ctm_image_buf *image;
 	struct ctm_sink sink;
-	struct ctm_capture cap;
+	struct ctm_dump cap;
 	void *idents;
 	unsigned long *bits;
 	void *tty;
@@ -65,7 +65,7 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 
 	if (fatal_signal_pending(current))
 		return -EINTR;
-	err = ctm_stored_record(m->image, rec, len, &why);
+	err = ctm_image_buf_record(m->image, rec, len, &why);
 	if (err == -EBADMSG)
 		snprintf(m->why, CTM_REASON_MAX, "bad image: record of type %u: %s", rec->type, why);
 	if (err == -ENOSPC)
@@ -80,7 +80,7 @@ static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 	int err = 0;
 
 	for (i = 0; i < nr && !err; i++)
-		err = ctm_stored_bytes(m->image, page_address(bv[i].bv_page), PAGE_SIZE);
+		err = ctm_image_buf_bytes(m->image, page_address(bv[i].bv_page), PAGE_SIZE);
 	if (err == -ENOSPC)
 		strscpy(m->why, "this node has no room for the image", CTM_REASON_MAX);
 	return err;
@@ -93,7 +93,7 @@ static int write_all(struct checkpoint_ctx *m, const void *data, size_t len)
 	ssize_t n;
 
 	/* A restore loads the whole image into memory. Refuse one that could never be restored. */
-	if (m->pos - m->begin + len > ctm_stored_share(m->image)) {
+	if (m->pos - m->begin + len > ctm_image_buf_share(m->image)) {
 		strscpy(m->why, "this node would have no room to restore the image", CTM_REASON_MAX);
 		return -ENOSPC;
 	}
@@ -110,7 +110,7 @@ static int write_all(struct checkpoint_ctx *m, const void *data, size_t len)
 
 static int append_checksum(struct checkpoint_ctx *m)
 {
-	int err = ctm_stored_append(m->image, &m->sum, sizeof(m->sum));
+	int err = ctm_image_buf_append(m->image, &m->sum, sizeof(m->sum));
 
 	if (err)
 		strscpy(m->why, "this node has no room for the checksums", CTM_REASON_MAX);
@@ -160,7 +160,7 @@ static int file_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 }
 
 /*
- * The process stays frozen, with p->journey held, while the image is written. Accept only files
+ * The process stays frozen, with p->op_lock held, while the image is written. Accept only files
  * whose write latency an unprivileged user cannot control.
  */
 static bool is_trusted_file(const struct file *f)
@@ -209,7 +209,7 @@ static int check_dumpable(struct checkpoint_ctx *m)
 /* Treat all files as present at the destination. The restore checks them again. */
 static int collect_idents(struct checkpoint_ctx *m)
 {
-	struct ctm_capture *c = &m->cap;
+	struct ctm_dump *c = &m->cap;
 	ssize_t n;
 
 	m->idents = kvmalloc(IDENTS_ROOM, GFP_KERNEL_ACCOUNT);
@@ -280,10 +280,10 @@ static int dump_tasks(struct checkpoint_ctx *m)
 	m->cap.ntasks = n;
 	err = check_memory_access(m, tasks, n);
 	if (!err)
-		err = ctm_capture_hole(&m->cap);
+		err = ctm_dump_hole(&m->cap);
 	if (!err)
-		err = ctm_capture_process(&m->cap);
-	ctm_capture_done(&m->cap);
+		err = ctm_dump_process(&m->cap);
+	ctm_dump_done(&m->cap);
 	ctm_tasks_put(tasks, n);
 	return err;
 }
@@ -309,7 +309,7 @@ static int freeze_and_dump(struct checkpoint_ctx *m)
 
 static int make_image(struct checkpoint_ctx *m)
 {
-	struct ctm_capture *c = &m->cap;
+	struct ctm_dump *c = &m->cap;
 	int err;
 
 	c->p = m->p;
@@ -318,7 +318,7 @@ static int make_image(struct checkpoint_ctx *m)
 	c->sink = &m->sink;
 	c->why = m->why;
 	c->buf = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
-	m->image = ctm_stored_new(current_uid());
+	m->image = ctm_image_buf_new(current_uid());
 	err = c->buf ? PTR_ERR_OR_ZERO(m->image) : -ENOMEM;
 	if (IS_ERR(m->image))
 		m->image = NULL;
@@ -347,13 +347,13 @@ static void fill_result(struct checkpoint_ctx *m, struct ctm_checkpoint *arg)
 	struct ctm_info info;
 
 	ctm_process_info(m->p, &info);
-	ctm_reaper_look(m->p, &life);
+	ctm_expiry_look(m->p, &life);
 	ctm_ho_abi_put(&abi, ctm_abi_self());
 	BUILD_BUG_ON(sizeof(abi) > sizeof(arg->abi));
 	memcpy(arg->abi, &abi, sizeof(abi));
 	arg->abi_len = sizeof(abi);
 	arg->gpid = m->p->gpid;
-	arg->bytes = m->file ? m->pos - m->begin : ctm_stored_len(m->image);
+	arg->bytes = m->file ? m->pos - m->begin : ctm_image_buf_len(m->image);
 	arg->records = m->cap.records;
 	arg->pages = m->cap.pages;
 	arg->epoch = info.epoch;
@@ -377,7 +377,7 @@ static int report_host(struct ctm_process *p, char *why)
 	return -EREMOTE;
 }
 
-/* The caller holds p->journey. */
+/* The caller holds p->op_lock. */
 static int checkpoint_here(struct checkpoint_ctx *m, struct ctm_checkpoint *arg)
 {
 	int err;
@@ -435,20 +435,20 @@ static int checkpoint_process(struct checkpoint_ctx *m, struct ctm_checkpoint *a
 		strscpy(m->why, "a process cannot make its own checkpoint", CTM_REASON_MAX);
 		goto out;
 	}
-	err = mutex_lock_killable(&m->p->journey);
+	err = mutex_lock_killable(&m->p->op_lock);
 	if (err)
 		goto out;
 	err = checkpoint_here(m, arg);
-	mutex_unlock(&m->p->journey);
+	mutex_unlock(&m->p->op_lock);
 out:
 	ctm_process_put(m->p);
 	return err;
 }
 
-struct ctm_saved *ctm_checkpoint(struct ctm_checkpoint *arg)
+struct ctm_image_file *ctm_checkpoint(struct ctm_checkpoint *arg)
 {
 	struct checkpoint_ctx m = { .why = arg->reason };
-	struct ctm_saved *s = ctm_saved_new();
+	struct ctm_image_file *s = ctm_image_file_new();
 	int err;
 
 	if (IS_ERR(s))
@@ -464,15 +464,15 @@ struct ctm_saved *ctm_checkpoint(struct ctm_checkpoint *arg)
 	s->image = m.image;
 	if (!err)
 		return s;
-	ctm_saved_free(s);
+	ctm_image_file_free(s);
 	return ERR_PTR(err);
 }
 
 /* ---- the file interface ---- */
 
-struct ctm_saved *ctm_saved_new(void)
+struct ctm_image_file *ctm_image_file_new(void)
 {
-	struct ctm_saved *s;
+	struct ctm_image_file *s;
 
 	if (!ctm_node_is_up())
 		return ERR_PTR(-ENETDOWN);
@@ -483,25 +483,25 @@ struct ctm_saved *ctm_saved_new(void)
 	return s;
 }
 
-ssize_t ctm_saved_read(struct ctm_saved *s, struct iov_iter *to)
+ssize_t ctm_image_file_read(struct ctm_image_file *s, struct iov_iter *to)
 {
 	ssize_t ret = -EINVAL;
 
 	if (mutex_lock_interruptible(&s->lock))
 		return -ERESTARTSYS;
 	if (s->image && !s->written) {
-		iov_iter_truncate(to, ctm_stored_len(s->image) - s->at);
+		iov_iter_truncate(to, ctm_image_buf_len(s->image) - s->at);
 		ret = iov_iter_count(to);
 		if (ret)
-			ret = ctm_stored_read_iter(s->image, &s->at, to) ?: ret;
+			ret = ctm_image_buf_read_iter(s->image, &s->at, to) ?: ret;
 	}
 	mutex_unlock(&s->lock);
 	return ret;
 }
 
-void ctm_saved_free(struct ctm_saved *s)
+void ctm_image_file_free(struct ctm_image_file *s)
 {
-	ctm_stored_put(s->image);
+	ctm_image_buf_put(s->image);
 	if (s->cred)
 		put_cred(s->cred);
 	kvfree(s->buf);

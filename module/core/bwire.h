@@ -13,12 +13,12 @@
  *
  * Everything else uses RPCs (net/rpc.c), most of which carry many names:
  *
- *   CTM_CALL_BLOCK_HAVE    ask whether the peer holds these blocks, with the same owners
- *   CTM_CALL_BLOCK_CHANGE  pin, drop or locate these blocks on behalf of a requester
- *   CTM_CALL_BLOCK_MERGE   add owners to a block
- *   CTM_CALL_BLOCK_FAMILY  ask whether these families are alive
- *   CTM_CALL_BLOCK_STATUS  get the peer's usage statistics
- *   CTM_CALL_BLOCK_LIST    list the peer's blocks that a requester may read
+ *   CTM_RPC_BLOCK_HAVE    ask whether the peer holds these blocks, with the same owners
+ *   CTM_RPC_BLOCK_CHANGE  pin, drop or locate these blocks on behalf of a requester
+ *   CTM_RPC_BLOCK_MERGE   add owners to a block
+ *   CTM_RPC_BLOCK_FAMILY  ask whether these families are alive
+ *   CTM_RPC_BLOCK_STATUS  get the peer's usage statistics
+ *   CTM_RPC_BLOCK_LIST    list the peer's blocks that a requester may read
  *
  * The functions at the end of this file validate received messages.
  */

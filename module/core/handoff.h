@@ -70,8 +70,8 @@
  * with a CTM_REC_ABORT record. Inside the page data of a PAGES record it must first pad the data,
  * or close the connection. A connection that closes without an abort causes CONN_LOST.
  *
- * QUERY and ANSWER travel in the RPC CTM_CALL_QUERY. RELEASED can also travel in the RPC
- * CTM_CALL_RELEASED. Both RPCs use the same frame format.
+ * QUERY and ANSWER travel in the RPC CTM_RPC_QUERY. RELEASED can also travel in the RPC
+ * CTM_RPC_RELEASED. Both RPCs use the same frame format.
  *
  * CTM_CHANNEL_FORK uses these frames to create many children from one image (fork/parent.h). The
  * sequence is OFFER and CHILDREN, then ACCEPT or REFUSE, then BEGIN and the image. The destination
@@ -229,7 +229,7 @@ struct ctm_ho_event {
 
 /**
  * enum ctm_ho_action - output of the source (S) or destination (D) state machine
- * @CTM_HO_ASK_HOME: S: send CTM_CALL_CONSENT; leads to CONSENTED or FAILED
+ * @CTM_HO_ASK_HOME: S: send CTM_RPC_CONSENT; leads to CONSENTED or FAILED
  * @CTM_HO_SEND_OFFER: S: connect and send OFFER; leads to ACCEPT, REFUSE or CONN_LOST
  * @CTM_HO_FREEZE: S: freeze the process; leads to FROZEN or FAILED
  * @CTM_HO_SEND_IMAGE: S: send BEGIN and the records; leads to IMAGE_SENT, FAILED or CONN_LOST
@@ -250,7 +250,7 @@ struct ctm_ho_event {
  * @CTM_HO_RELEASE: D: take the pending signals and terminal positions from the COMMIT (or the
  *                  ANSWER), then let all threads run
  * @CTM_HO_SEND_STARTED: D: send STARTED
- * @CTM_HO_TELL_HOME: D: send CTM_CALL_MOVED until the home node has received it
+ * @CTM_HO_TELL_HOME: D: send CTM_RPC_MOVED until the home node has received it
  * @CTM_HO_DISCARD: D: make the restored tasks exit
  * @CTM_HO_KILL_COPY: D: kill the running copy, because the source's copy runs instead
  * @CTM_HO_QUERY_SOURCE: D: send QUERY with outcome PREPARED or STARTED; may lead to ANSWER

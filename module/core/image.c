@@ -156,7 +156,7 @@ static bool via_ok(const struct ctm_rec_tree *t, u32 i)
 	const struct ctm_tgroup_entry *e = &t->member[i];
 
 	return e->via < i && t->member[e->via].kind != CTM_TGROUP_LIVE && !t->member[e->via].via &&
-	       e->kind != CTM_TGROUP_GHOST && !e->shares;
+	       e->kind != CTM_TGROUP_HELPER && !e->shares;
 }
 
 /* A process leads its own session, or inherited it before or after its parent's setsid(2). */
@@ -185,13 +185,13 @@ static const char *check_tree_entry(const struct ctm_rec_tree *t, u32 i, u32 lea
 		if (!parent || parent->kind != CTM_TGROUP_LIVE)
 			return "tree: no such parent";
 	}
-	if (!e->kind || e->kind > CTM_TGROUP_GHOST || (e->kind != CTM_TGROUP_LIVE && e->ppid == 1))
+	if (!e->kind || e->kind > CTM_TGROUP_HELPER || (e->kind != CTM_TGROUP_LIVE && e->ppid == 1))
 		return "tree: invalid kind of entry";
 	if (e->via && !via_ok(t, i))
 		return "tree: invalid former parent of an orphan";
 	if (!session_ok(t, i, parent))
 		return "tree: invalid session";
-	if (e->kind == CTM_TGROUP_GHOST && e->pgid != e->pid)
+	if (e->kind == CTM_TGROUP_HELPER && e->pgid != e->pid)
 		return "tree: helper task does not lead its group";
 	if (e->kind == CTM_TGROUP_LIVE ?
 	    !e->nthreads || e->nthreads > CTM_THREADS_MAX : e->nthreads)
@@ -726,7 +726,7 @@ static bool call_ok(const struct ctm_land_thread *w)
 {
 	if (w->regs.orig_ax == ~0ull)
 		return w->restart == CTM_RESTART_NONE && !(w->flags & CTM_LAND_WAITMASK);
-	return w->regs.orig_ax < CTM_CALLS_MAX && ((s64)w->regs.ax == CTM_RESTARTSYS ||
+	return w->regs.orig_ax < CTM_RPCS_MAX && ((s64)w->regs.ax == CTM_RESTARTSYS ||
 	       (s64)w->regs.ax == CTM_RESTARTNOINTR || (s64)w->regs.ax == CTM_RESTARTNOHAND);
 }
 

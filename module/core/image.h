@@ -178,14 +178,14 @@ struct ctm_rec_head {
  * enum ctm_tgroup_kind - kind of a TREE entry
  * @CTM_TGROUP_LIVE: a live process; the records of these follow in the order of their entries
  * @CTM_TGROUP_ZOMBIE: a process that has exited and that its parent has not reaped
- * @CTM_TGROUP_GHOST: a helper task, which exists only during the restore. It either creates a
+ * @CTM_TGROUP_HELPER: a helper task, which exists only during the restore. It either creates a
  *                    process group or session whose leader has exited, so that others can join,
  *                    or uses a spare pid to stand in for the dead parent of orphans.
  */
 enum ctm_tgroup_kind {
 	CTM_TGROUP_LIVE		= 1,
 	CTM_TGROUP_ZOMBIE	= 2,
-	CTM_TGROUP_GHOST	= 3,
+	CTM_TGROUP_HELPER	= 3,
 };
 
 #define CTM_SHARES_FILES	(1u << 0)	/* CLONE_FILES */
@@ -597,7 +597,7 @@ struct ctm_rec_posix_timer {
 #define CTM_RESTARTSYS		(-512)
 #define CTM_RESTARTNOINTR	(-513)
 #define CTM_RESTARTNOHAND	(-514)
-#define CTM_CALLS_MAX		4096u	/* limit for system call numbers */
+#define CTM_RPCS_MAX		4096u	/* limit for system call numbers */
 
 #define CTM_SCHED_RESET_ON_FORK	0x40000000u	/* ORed into a policy; sched_setscheduler(2) */
 

@@ -38,7 +38,7 @@ struct ctm_mb {
 	u32 max;
 	u32 live, dead;			/* member counts, excluding this node */
 	u32 next_seq;
-	u32 card_seq;
+	u32 report_seq;
 	u32 health;
 	bool leaving;
 
@@ -590,7 +590,7 @@ static void handle_load(struct ctm_mb *m, u64 now, const struct ctm_wire_mb_load
 		.runnable = le16_to_cpu(w->runnable), .processes = le16_to_cpu(w->processes),
 		.flags = le32_to_cpu(w->flags),
 	};
-	add_action(out, CTM_MB_DO_CARD, p->id);
+	add_action(out, CTM_MB_DO_REPORT, p->id);
 }
 
 static u16 clamp16(u32 n)
@@ -602,8 +602,8 @@ static u16 clamp16(u32 n)
 static void handle_status(struct ctm_mb *m, struct ctm_mb_peer *p, u64 now,
 			  const struct ctm_wire_mb *h, struct ctm_mb_actions *out)
 {
-	u32 seq = le32_to_cpu(h->card_seq);
-	const struct ctm_wire_card *c = &h->card;
+	u32 seq = le32_to_cpu(h->report_seq);
+	const struct ctm_wire_report *c = &h->report;
 
 	if (p->load.seq && seq_is_newer(p->load.seq, seq))
 		return;
@@ -617,7 +617,7 @@ static void handle_status(struct ctm_mb *m, struct ctm_mb_peer *p, u64 now,
 		.processes = clamp16(le32_to_cpu(c->processes)),
 		.flags = le32_to_cpu(c->flags),
 	};
-	add_action(out, CTM_MB_DO_CARD, p->id);
+	add_action(out, CTM_MB_DO_REPORT, p->id);
 }
 
 /* ---- receiving datagrams ---- */
@@ -646,9 +646,9 @@ int ctm_mb_decode(const void *buf, size_t len, struct ctm_mb_dgram *out)
 	    h->updates > CTM_MB_UPDATES || h->addrs > h->updates || h->loads > CTM_MB_LOADS ||
 	    len != sizeof(*h) + h->updates * sizeof(*out->update) +
 		   h->addrs * sizeof(*out->addr) + h->loads * sizeof(*out->load) ||
-	    !ctm_wire_name_ok(h->card.name, sizeof(h->card.name)) ||
-	    !load_ok(le32_to_cpu(h->card.load), le32_to_cpu(h->card.pressure),
-		     le32_to_cpu(h->card.cpu), le32_to_cpu(h->card.mem)))
+	    !ctm_wire_name_ok(h->report.name, sizeof(h->report.name)) ||
+	    !load_ok(le32_to_cpu(h->report.load), le32_to_cpu(h->report.pressure),
+		     le32_to_cpu(h->report.cpu), le32_to_cpu(h->report.mem)))
 		return -EINVAL;
 	if ((h->kind == CTM_MB_PING_REQ || h->kind == CTM_MB_ACK || h->kind == CTM_MB_NACK) &&
 	    !h->target)
@@ -679,7 +679,7 @@ static void handle_sender(struct ctm_mb *m, struct ctm_mb_peer *p, u64 now,
 {
 	u32 inc = le32_to_cpu(h->inc);
 
-	if (le32_to_cpu(h->card.flags) & CTM_WIRE_CARD_LEAVING) {
+	if (le32_to_cpu(h->report.flags) & CTM_WIRE_REPORT_LEAVING) {
 		if (inc >= p->inc && p->state != CTM_MB_LEFT) {
 			p->inc = inc;
 			set_state(m, p, CTM_MB_LEFT, now, out);
@@ -911,7 +911,7 @@ static u32 write_loads(struct ctm_mb *m, u32 to, u64 now, struct ctm_wire_mb_loa
 }
 
 size_t ctm_mb_encode(struct ctm_mb *m, u64 now, const struct ctm_mb_action *a,
-		     const struct ctm_wire_card *card, void *buf)
+		     const struct ctm_wire_report *report, void *buf)
 {
 	struct ctm_wire_mb *h = buf;
 	struct ctm_wire_mb_load *w;
@@ -922,10 +922,10 @@ size_t ctm_mb_encode(struct ctm_mb *m, u64 now, const struct ctm_mb_action *a,
 	h->inc = cpu_to_le32(m->peer->inc);
 	h->seq = cpu_to_le32(a->seq);
 	h->target = cpu_to_le32(a->target);
-	h->card_seq = cpu_to_le32(m->card_seq);
-	h->card = *card;
+	h->report_seq = cpu_to_le32(m->report_seq);
+	h->report = *report;
 	if (m->leaving)
-		h->card.flags |= cpu_to_le32(CTM_WIRE_CARD_LEAVING);
+		h->report.flags |= cpu_to_le32(CTM_WIRE_REPORT_LEAVING);
 	w = write_updates(m, find_member(m, a->id), h);
 	h->loads = write_loads(m, a->id, now, w);
 	return (u8 *)(w + h->loads) - (u8 *)buf;
@@ -987,7 +987,7 @@ static void ask_proxies(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 		queue_send(out, to[i], CTM_MB_PING_REQ, m->probe.seq, m->probe.id);
 	if (m->cfg.pings > 1)
 		queue_send(out, m->probe.id, CTM_MB_PING, m->probe.seq, 0);
-	add_action(out, CTM_MB_DO_GREET, m->probe.id);
+	add_action(out, CTM_MB_DO_HANDSHAKE, m->probe.id);
 	m->probe.asked = true;
 	m->probe.again_at = now + ping_interval(m);
 	m->probe.nacks_due = n;
@@ -1119,7 +1119,7 @@ static void check_dead(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out)
 
 		if (p->state != CTM_MB_DEAD)
 			continue;
-		add_action(out, CTM_MB_DO_GREET, p->id);
+		add_action(out, CTM_MB_DO_HANDSHAKE, p->id);
 		return;
 	}
 }
@@ -1206,7 +1206,7 @@ struct ctm_mb *ctm_mb_init(void *mem, u32 max, const struct ctm_mb_config *cfg, 
 	m->hash = m->suspects + max + 1;
 	m->hash_mask = hash_buckets(max) - 1;
 	m->slots = 1;
-	m->card_seq = 1;
+	m->report_seq = 1;
 	m->peer->id = id;
 	m->peer->boot = boot;
 	m->peer->inc = 1;
@@ -1223,8 +1223,8 @@ struct ctm_mb *ctm_mb_init(void *mem, u32 max, const struct ctm_mb_config *cfg, 
 
 void ctm_mb_measured(struct ctm_mb *m)
 {
-	if (!++m->card_seq)
-		m->card_seq = 1;
+	if (!++m->report_seq)
+		m->report_seq = 1;
 }
 
 const struct ctm_mb_peer *ctm_mb_find(const struct ctm_mb *m, u32 id)

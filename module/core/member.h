@@ -78,8 +78,8 @@ enum ctm_mb_kind {
  * @inc: the sender's incarnation
  * @seq: probe number, chosen by the node that started the probe
  * @target: id of the node being probed; 0 for PING and PUSH
- * @card_seq: sequence number of @card
- * @card: the sender's node status
+ * @report_seq: sequence number of @report
+ * @report: the sender's node status
  */
 struct ctm_wire_mb {
 	__u8 kind;
@@ -91,8 +91,8 @@ struct ctm_wire_mb {
 	__le32 inc;
 	__le32 seq;
 	__le32 target;
-	__le32 card_seq;
-	struct ctm_wire_card card;
+	__le32 report_seq;
+	struct ctm_wire_report report;
 };
 static_assert(sizeof(struct ctm_wire_mb) == 192, "wire format");
 
@@ -135,7 +135,7 @@ static_assert(sizeof(struct ctm_wire_mb_addr) == 20, "wire format");
  * @mem: memory usage, in hundredths of a percent
  * @runnable: runnable tasks per CPU, in hundredths
  * @processes: number of Continuum processes
- * @flags: CTM_WIRE_CARD_*
+ * @flags: CTM_WIRE_REPORT_*
  */
 struct ctm_wire_mb_load {
 	__le32 id;
@@ -260,18 +260,18 @@ struct ctm_mb_addr {
  * enum ctm_mb_action_type - what the caller must do for the node named in an action
  * @CTM_MB_DO_SEND: build a datagram with ctm_mb_encode() and send it to the node
  * @CTM_MB_DO_STATE: note that the member has changed state
- * @CTM_MB_DO_CARD: note that the member has a newer load report
+ * @CTM_MB_DO_REPORT: note that the member has a newer load report
  * @CTM_MB_DO_LEARN: a peer reports an unknown node, or a new boot of a member. Start a handshake,
  *                   but not necessarily at once, because other nodes get the same report. An
  *                   all-zero address means the address that is already known.
- * @CTM_MB_DO_GREET: start a handshake now, because the member does not answer or is dead
+ * @CTM_MB_DO_HANDSHAKE: start a handshake now, because the member does not answer or is dead
  */
 enum ctm_mb_action_type {
 	CTM_MB_DO_SEND,
 	CTM_MB_DO_STATE,
-	CTM_MB_DO_CARD,
+	CTM_MB_DO_REPORT,
 	CTM_MB_DO_LEARN,
-	CTM_MB_DO_GREET,
+	CTM_MB_DO_HANDSHAKE,
 };
 
 struct ctm_mb_action {
@@ -405,13 +405,13 @@ void ctm_mb_leave(struct ctm_mb *m, u64 now, struct ctm_mb_actions *out);
  * @m: the view
  * @now: current time
  * @a: the action
- * @card: this node's status
+ * @report: this node's status
  * @buf: output buffer of CTM_MB_DGRAM_MAX bytes
  *
  * Return: the size of the datagram.
  */
 size_t ctm_mb_encode(struct ctm_mb *m, u64 now, const struct ctm_mb_action *a,
-		     const struct ctm_wire_card *card, void *buf);
+		     const struct ctm_wire_report *report, void *buf);
 
 /**
  * ctm_mb_measured() - advance the sequence number after this node's status has changed

@@ -175,7 +175,7 @@ static bool promise_unreported(const struct ctm_po_promise *p, u64 now,
 {
 	if (p->refused)
 		return false;
-	return !p->landed || now - peer->age_ms * CTM_PO_MS < p->at + GOSSIP_MS * CTM_PO_MS;
+	return !p->ended || now - peer->age_ms * CTM_PO_MS < p->at + GOSSIP_MS * CTM_PO_MS;
 }
 
 /* Derive the total memory in MiB from the free amount and the used percentage. */
@@ -415,7 +415,7 @@ static void start_migration(struct ctm_policy *po, u64 now, const struct ctm_po_
 	/* If the peer's report does not show the previous process yet, count both. */
 	if (r->refused || !r->at || !promise_unreported(r, now, peer))
 		r->tasks = r->mib = 0;
-	r->refused = r->landed = false;
+	r->refused = r->ended = false;
 	r->at = now;
 	r->until = now + UNDER_WAY_MS * CTM_PO_MS;
 	r->tasks += p->cpu > TASK / 20 ? tasks_in(p) : 0;
@@ -544,7 +544,7 @@ void ctm_po_done(struct ctm_policy *po, u64 now, enum ctm_po_result result)
 		return;
 	p->at = now;
 	if (result == CTM_PO_MOVED) {
-		p->landed = true;
+		p->ended = true;
 		p->until = now + PROMISE_MS * CTM_PO_MS;
 	} else {
 		/* Whatever went wrong, try other peers first. */
@@ -608,16 +608,16 @@ const char *ctm_po_admit(struct ctm_policy *po, u64 now, const struct ctm_po_loa
 	if (mem > MEM_TIGHT)
 		return "it is low on memory";
 	/* A source accounts for what it has sent itself, but not for what other nodes send. */
-	if (now < po->landing_until && from != po->landing_from)
+	if (now < po->restoring_until && from != po->restoring_from)
 		return "it has just accepted a process from another node";
-	po->landing_from = from;
-	po->landing_until = now + UNDER_WAY_MS * CTM_PO_MS;
+	po->restoring_from = from;
+	po->restoring_until = now + UNDER_WAY_MS * CTM_PO_MS;
 	return NULL;
 }
 
-void ctm_po_landed(struct ctm_policy *po, u64 now, bool here)
+void ctm_po_migration_ended(struct ctm_policy *po, u64 now, bool here)
 {
-	po->landing_until = here ? now + SETTLE_MS * CTM_PO_MS : 0;
+	po->restoring_until = here ? now + SETTLE_MS * CTM_PO_MS : 0;
 }
 
 void ctm_po_arrived(struct ctm_po_cooling *c, u64 now, u32 hops, u32 rss_mib)

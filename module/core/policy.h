@@ -5,7 +5,7 @@
  * Each node has one struct ctm_policy. This code does no I/O, and its caller (migrate/balance.c or
  * the simulator) serializes all calls. The caller invokes ctm_po_sample() for each load sample,
  * ctm_po_choose() whenever it could start a migration, and ctm_po_done() when that has ended. For
- * processes that other nodes send here, it invokes ctm_po_admit() and ctm_po_landed().
+ * processes that other nodes send here, it invokes ctm_po_admit() and ctm_po_migration_ended().
  *
  * Times are in ns, from a monotonic clock. Percentages, pressures and task counts are in
  * thousandths, as in struct ctm_load.
@@ -142,7 +142,7 @@ enum ctm_po_result { CTM_PO_MOVED, CTM_PO_REFUSED, CTM_PO_FAILED };
  * struct ctm_po_promise - load sent to a peer that its reports may not show yet, or a refusal
  * @id: the peer
  * @refused: the peer refused the last process, or the attempt failed
- * @landed: the migration has completed
+ * @ended: the migration has completed
  * @at: time of the last change; 0 marks a free entry
  * @until: when the entry expires
  * @tasks: runnable tasks sent, in thousandths
@@ -151,7 +151,7 @@ enum ctm_po_result { CTM_PO_MOVED, CTM_PO_REFUSED, CTM_PO_FAILED };
 struct ctm_po_promise {
 	u32 id;
 	bool refused;
-	bool landed;
+	bool ended;
 	u64 at;
 	u64 until;
 	u32 tasks;
@@ -173,8 +173,8 @@ struct ctm_policy {
 	u64 pause;		/* wait until then, so that the load shows the last migration */
 	struct ctm_po_promise promises[CTM_PO_PROMISES];
 
-	u32 landing_from;	/* source node of the last process admitted */
-	u64 landing_until;	/* refuse all other source nodes until then */
+	u32 restoring_from;	/* source node of the last process admitted */
+	u64 restoring_until;	/* refuse all other source nodes until then */
 };
 
 /**
@@ -321,18 +321,18 @@ u32 ctm_po_left(const struct ctm_policy *po, const struct ctm_po_process *procs,
  * @rss_mib: the process's resident memory, in MiB
  *
  * Return: the reason for refusing, or NULL if the process is admitted. The caller then reports
- * the result with ctm_po_landed().
+ * the result with ctm_po_migration_ended().
  */
 const char *ctm_po_admit(struct ctm_policy *po, u64 now, const struct ctm_po_load *self, u32 from,
 			 u32 rss_mib);
 
 /**
- * ctm_po_landed() - report the result for the process that was admitted last
+ * ctm_po_migration_ended() - report the result for the process that was admitted last
  * @po: the state
  * @now: current time
  * @here: true if it has arrived, false if it will not come
  */
-void ctm_po_landed(struct ctm_policy *po, u64 now, bool here);
+void ctm_po_migration_ended(struct ctm_policy *po, u64 now, bool here);
 
 /**
  * ctm_po_arrived() - start the cooldown of a process that has migrated here

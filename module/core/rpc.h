@@ -13,43 +13,43 @@
 
 #include "env.h"
 
-#define CTM_CALL_MAX	(64u * 1024)	/* bytes of a request or answer */
+#define CTM_RPC_MAX	(64u * 1024)	/* bytes of a request or answer */
 
-enum ctm_call_type {
-	CTM_CALL_PEERS		= 1,	/* net/seeds.c: fetch the peer table, or leave */
-	CTM_CALL_CONSENT	= 10,	/* source -> home: may the process migrate? */
-	CTM_CALL_MOVED		= 11,	/* new host -> home: the process runs here now */
-	CTM_CALL_EXITED		= 12,	/* host -> home: exit record */
+enum ctm_rpc_type {
+	CTM_RPC_PEERS		= 1,	/* net/seeds.c: fetch the peer table, or leave */
+	CTM_RPC_CONSENT	= 10,	/* source -> home: may the process migrate? */
+	CTM_RPC_MOVED		= 11,	/* new host -> home: the process runs here now */
+	CTM_RPC_EXITED		= 12,	/* host -> home: exit record */
 	/* 13 is reserved: signals, which are now datagrams */
-	CTM_CALL_INFO		= 14,
-	CTM_CALL_LIST		= 15,
-	CTM_CALL_WAIT		= 16,
-	CTM_CALL_EXPLAIN	= 17,
-	CTM_CALL_MIGRATE	= 18,
+	CTM_RPC_INFO		= 14,
+	CTM_RPC_LIST		= 15,
+	CTM_RPC_WAIT		= 16,
+	CTM_RPC_EXPLAIN	= 17,
+	CTM_RPC_MIGRATE	= 18,
 	/* 19 is reserved: destroy, suspend and resume, which are now datagrams */
-	CTM_CALL_QUERY		= 20,	/* destination -> source: outcome of the handoff? */
-	CTM_CALL_RELEASED	= 21,
-	CTM_CALL_EVENT		= 22,	/* host <-> home: deputy events (stop, continue, ...) */
-	CTM_CALL_SET		= 30,	/* lifecycle/property.c */
-	CTM_CALL_TREE		= 31,	/* lifecycle/members.c */
-	CTM_CALL_RECOVER	= 40,	/* operator's request: resume a copy that is in limbo */
-	CTM_CALL_HELD		= 41,	/* home -> destination: do you hold a copy? */
-	CTM_CALL_VOID		= 42,	/* home -> host: your copy is no longer valid */
-	CTM_CALL_RECLAIM	= 43,	/* destination -> source: your copy is the valid one */
-	CTM_CALL_HANDED		= 44,	/* old host -> home: the process has a new host */
-	CTM_CALL_BLOCK_HAVE	= 50,	/* block store: see core/bwire.h */
-	CTM_CALL_BLOCK_CHANGE	= 51,
-	CTM_CALL_BLOCK_MERGE	= 52,
-	CTM_CALL_BLOCK_FAMILY	= 53,
-	CTM_CALL_BLOCK_STATUS	= 54,
-	CTM_CALL_FORK_RESERVE	= 55,	/* forking node -> home: reserve GPIDs */
-	CTM_CALL_FORK_START	= 56,	/* child's host -> home: may the child run? */
-	CTM_CALL_FORK_CLOSE	= 57,	/* forking node -> home: which children exist? */
-	CTM_CALL_FORK_WAIT	= 58,	/* host -> home: wait for a child to exit */
-	CTM_CALL_FORK_TAKE	= 59,	/* host -> home: take a child's exit record */
-	CTM_CALL_BLOCK_LIST	= 60,	/* store/list.c */
-	CTM_CALL_FORK_FILES	= 61,	/* children's host -> home: describe their files */
-	CTM_CALL_TYPES		= 64
+	CTM_RPC_QUERY		= 20,	/* destination -> source: outcome of the handoff? */
+	CTM_RPC_RELEASED	= 21,
+	CTM_RPC_EVENT		= 22,	/* host <-> home: deputy events (stop, continue, ...) */
+	CTM_RPC_SET		= 30,	/* lifecycle/property.c */
+	CTM_RPC_TREE		= 31,	/* lifecycle/members.c */
+	CTM_RPC_RECOVER	= 40,	/* operator's request: resume a copy that is in limbo */
+	CTM_RPC_HELD		= 41,	/* home -> destination: do you hold a copy? */
+	CTM_RPC_VOID		= 42,	/* home -> host: your copy is no longer valid */
+	CTM_RPC_RECLAIM	= 43,	/* destination -> source: your copy is the valid one */
+	CTM_RPC_HANDED		= 44,	/* old host -> home: the process has a new host */
+	CTM_RPC_BLOCK_HAVE	= 50,	/* block store: see core/bwire.h */
+	CTM_RPC_BLOCK_CHANGE	= 51,
+	CTM_RPC_BLOCK_MERGE	= 52,
+	CTM_RPC_BLOCK_FAMILY	= 53,
+	CTM_RPC_BLOCK_STATUS	= 54,
+	CTM_RPC_FORK_RESERVE	= 55,	/* forking node -> home: reserve GPIDs */
+	CTM_RPC_FORK_START	= 56,	/* child's host -> home: may the child run? */
+	CTM_RPC_FORK_CLOSE	= 57,	/* forking node -> home: which children exist? */
+	CTM_RPC_FORK_WAIT	= 58,	/* host -> home: wait for a child to exit */
+	CTM_RPC_FORK_TAKE	= 59,	/* host -> home: take a child's exit record */
+	CTM_RPC_BLOCK_LIST	= 60,	/* store/list.c */
+	CTM_RPC_FORK_FILES	= 61,	/* children's host -> home: describe their files */
+	CTM_RPC_TYPES		= 64
 };
 
 /*
@@ -78,7 +78,7 @@ struct ctm_route {
 };
 static_assert(sizeof(struct ctm_route) == 24, "wire");
 
-/* CTM_CALL_CONSENT: the source asks the home node to allow a migration. */
+/* CTM_RPC_CONSENT: the source asks the home node to allow a migration. */
 struct ctm_consent_call {
 	__u64 gpid;
 	__u32 epoch;
@@ -87,7 +87,7 @@ struct ctm_consent_call {
 static_assert(sizeof(struct ctm_consent_call) == 16, "wire");
 
 /*
- * struct ctm_moved_call - CTM_CALL_MOVED: host to home, "it runs here now"
+ * struct ctm_moved_call - CTM_RPC_MOVED: host to home, "it runs here now"
  * Answer: 0; -ESTALE when home knows of a later owner, or of its end: the copy
  * that was told of is void.
  */
@@ -99,7 +99,7 @@ struct ctm_moved_call {
 };
 static_assert(sizeof(struct ctm_moved_call) == 24, "wire");
 
-/** struct ctm_handed_call - CTM_CALL_HANDED: the old host to home, the same of @host */
+/** struct ctm_handed_call - CTM_RPC_HANDED: the old host to home, the same of @host */
 struct ctm_handed_call {
 	__u64 gpid;
 	__u64 boot;			/* of @host */
@@ -110,7 +110,7 @@ struct ctm_handed_call {
 };
 static_assert(sizeof(struct ctm_handed_call) == 32, "wire");
 
-/* CTM_CALL_RECLAIM: the destination tells the source that the source's copy is the valid one. */
+/* CTM_RPC_RECLAIM: the destination tells the source that the source's copy is the valid one. */
 struct ctm_reclaim_call {
 	__u64 gpid;
 	__u32 epoch;
@@ -118,7 +118,7 @@ struct ctm_reclaim_call {
 };
 static_assert(sizeof(struct ctm_reclaim_call) == 16, "wire");
 
-/* CTM_CALL_VOID: the home node tells a host to destroy its copy, unless that has a later epoch. */
+/* CTM_RPC_VOID: the home node tells a host to destroy its copy, unless that has a later epoch. */
 struct ctm_void_call {
 	__u64 gpid;
 	__u32 epoch;
@@ -126,7 +126,7 @@ struct ctm_void_call {
 };
 static_assert(sizeof(struct ctm_void_call) == 16, "wire");
 
-/* what travels to home in CTM_CALL_EXITED */
+/* what travels to home in CTM_RPC_EXITED */
 struct ctm_exit_report {
 	__u64 gpid;
 	__u64 cpu_ns;
@@ -138,7 +138,7 @@ struct ctm_exit_report {
 };
 static_assert(sizeof(struct ctm_exit_report) == 32 + CTM_RESULT_MAX, "wire");
 
-/* CTM_CALL_LIST: asks for the processes whose GPID is greater than @after. */
+/* CTM_RPC_LIST: asks for the processes whose GPID is greater than @after. */
 struct ctm_list_call {
 	__u64 after;
 	__u32 ended;
@@ -146,7 +146,7 @@ struct ctm_list_call {
 };
 static_assert(sizeof(struct ctm_list_call) == 16, "wire");
 
-/* CTM_CALL_MIGRATE; the reply is a struct ctm_migrate. */
+/* CTM_RPC_MIGRATE; the reply is a struct ctm_migrate. */
 struct ctm_migrate_call {
 	struct ctm_route route;
 	char node[CTM_NAME_MAX];
@@ -155,7 +155,7 @@ struct ctm_migrate_call {
 };
 static_assert(sizeof(struct ctm_migrate_call) == 32 + CTM_NAME_MAX, "wire");
 
-/* CTM_CALL_EXPLAIN and its reply. */
+/* CTM_RPC_EXPLAIN and its reply. */
 struct ctm_explain_call {
 	struct ctm_route route;
 	char node[CTM_NAME_MAX];
@@ -170,7 +170,7 @@ struct ctm_explain_answer {
 };
 static_assert(sizeof(struct ctm_explain_answer) == 16, "wire");
 
-/* CTM_CALL_WAIT; the reply is a struct ctm_wait. */
+/* CTM_RPC_WAIT; the reply is a struct ctm_wait. */
 struct ctm_wait_call {
 	struct ctm_route route;
 	__u32 slice_ms;
@@ -178,7 +178,7 @@ struct ctm_wait_call {
 };
 static_assert(sizeof(struct ctm_wait_call) == 32, "wire");
 
-/* CTM_CALL_EVENT: a CTM_EV_* event for the deputy or the keeper. */
+/* CTM_RPC_EVENT: a CTM_EV_* event for the deputy or the keeper. */
 struct ctm_event_call {
 	__u64 gpid;
 	__u64 value;
@@ -187,7 +187,7 @@ struct ctm_event_call {
 };
 static_assert(sizeof(struct ctm_event_call) == 24, "wire");
 
-/* CTM_CALL_SET; the reply is a reason of CTM_REASON_MAX bytes. */
+/* CTM_RPC_SET; the reply is a reason of CTM_REASON_MAX bytes. */
 struct ctm_set_call {
 	struct ctm_route route;
 	__u32 property;
@@ -196,7 +196,7 @@ struct ctm_set_call {
 };
 static_assert(sizeof(struct ctm_set_call) == 40, "wire");
 
-/* The reply to CTM_CALL_TREE, whose request is a struct ctm_route. */
+/* The reply to CTM_RPC_TREE, whose request is a struct ctm_route. */
 struct ctm_tree_answer {
 	__u32 count;			/* includes members that do not fit in the list */
 	__u32 pad;
@@ -204,7 +204,7 @@ struct ctm_tree_answer {
 };
 static_assert(sizeof(struct ctm_tree_answer) == 8, "wire");
 
-/* CTM_CALL_RECOVER; the reply is a reason of CTM_REASON_MAX bytes. */
+/* CTM_RPC_RECOVER; the reply is a reason of CTM_REASON_MAX bytes. */
 struct ctm_recover_call {
 	struct ctm_route route;		/* route.hops is unused */
 	__u32 which;			/* enum which of migrate/recover.c */
@@ -212,7 +212,7 @@ struct ctm_recover_call {
 };
 static_assert(sizeof(struct ctm_recover_call) == 32, "wire");
 
-/* CTM_CALL_FORK_RESERVE; the reply is the GPID of the first child. */
+/* CTM_RPC_FORK_RESERVE; the reply is the GPID of the first child. */
 struct ctm_fork_reserve_call {
 	__u64 parent;
 	__u64 boot;			/* of the node that forks */
@@ -221,14 +221,14 @@ struct ctm_fork_reserve_call {
 };
 static_assert(sizeof(struct ctm_fork_reserve_call) == 24, "wire");
 
-/* CTM_CALL_FORK_START: a child's host asks the home node whether the child may run. */
+/* CTM_RPC_FORK_START: a child's host asks the home node whether the child may run. */
 struct ctm_fork_start_call {
 	__u64 gpid;
 	__u64 boot;			/* of the node where it would run */
 };
 static_assert(sizeof(struct ctm_fork_start_call) == 16, "wire");
 
-/* CTM_CALL_FORK_CLOSE; the reply has one bit for each child, set if it exists. */
+/* CTM_RPC_FORK_CLOSE; the reply has one bit for each child, set if it exists. */
 struct ctm_fork_close_call {
 	__u64 parent;
 	__u64 first;
@@ -237,7 +237,7 @@ struct ctm_fork_close_call {
 };
 static_assert(sizeof(struct ctm_fork_close_call) == 24, "wire");
 
-/* CTM_CALL_FORK_WAIT; the reply is a struct ctm_wait. */
+/* CTM_RPC_FORK_WAIT; the reply is a struct ctm_wait. */
 struct ctm_fork_child_call {
 	__u64 parent;
 	__u64 child;			/* 0: any */

@@ -19,7 +19,7 @@
  * Ids count up from 1 in each epoch. After a reconnect, the host resends every OP that has no
  * RESULT yet. The home node answers those that it has already executed from its saved results.
  *
- * A HELLO with CTM_RW_LANDING comes from a host that is still restoring the process, and permits
+ * A HELLO with CTM_RW_RESTORING comes from a host that is still restoring the process, and permits
  * only INFO operations. A second HELLO without the flag, on the same connection, permits all.
  *
  * For the terminal, the home node connects to the process's host:
@@ -70,7 +70,7 @@ static_assert(sizeof(struct ctm_rw_head) == 16, "wire");
  * @below: the home node may forget the results of all lower ids
  * @version: CTM_RW_VERSION
  * @epoch: the process's epoch on this host
- * @flags: 0 or CTM_RW_LANDING
+ * @flags: 0 or CTM_RW_RESTORING
  * @pad: zero
  */
 struct ctm_rw_hello {
@@ -81,7 +81,7 @@ struct ctm_rw_hello {
 	__le32 flags;
 	__le32 pad;
 };
-#define CTM_RW_LANDING	(1u << 0)
+#define CTM_RW_RESTORING	(1u << 0)
 static_assert(sizeof(struct ctm_rw_hello) == 32, "wire");
 
 /**
@@ -255,7 +255,7 @@ struct ctm_rw_attr {
 static_assert(sizeof(struct ctm_rw_attr) == 136, "wire");
 #define CTM_RW_LOCKED		(1u << 30)	/* the file has a POSIX lock on it */
 
-/* One entry in the reply to CTM_CALL_FORK_FILES. */
+/* One entry in the reply to CTM_RPC_FORK_FILES. */
 struct ctm_rw_known {
 	__le64 handle;
 	struct ctm_rw_attr attr;

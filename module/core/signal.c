@@ -432,7 +432,7 @@ static void raise_floor(struct ctm_sig_origin *o, u64 floor)
 		o->bits[o->floor % CTM_SIG_WINDOW / 64] &= ~(1ull << (o->floor % 64));
 }
 
-enum ctm_sig_verdict ctm_sig_applied_judge(struct ctm_sig_applied *a, const struct ctm_sig *s,
+enum ctm_sig_verdict ctm_sig_applied_check(struct ctm_sig_applied *a, const struct ctm_sig *s,
 					   u64 now)
 {
 	struct ctm_sig_origin *o = find_origin(a, s->id.node, s->id.boot);

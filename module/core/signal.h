@@ -457,14 +457,14 @@ enum ctm_sig_verdict {
 };
 
 /**
- * ctm_sig_applied_judge() - decide whether to apply a signal to a process
+ * ctm_sig_applied_check() - decide whether to apply a signal to a process
  * @a: the process's record
  * @s: the signal
  * @now: current time
  *
  * Return: the decision.
  */
-enum ctm_sig_verdict ctm_sig_applied_judge(struct ctm_sig_applied *a, const struct ctm_sig *s,
+enum ctm_sig_verdict ctm_sig_applied_check(struct ctm_sig_applied *a, const struct ctm_sig *s,
 					   u64 now);
 
 /**

@@ -11,7 +11,7 @@ void ctm_life_start(struct ctm_life *l, u32 ttl, u64 lease)
 	l->lease = lease;
 }
 
-void ctm_life_land(struct ctm_life *l, u32 ttl, u32 ttl_max, u64 lease, u64 used)
+void ctm_life_arrive(struct ctm_life *l, u32 ttl, u32 ttl_max, u64 lease, u64 used)
 {
 	ctm_life_start(l, ttl_max, lease);
 	l->ttl = ttl < l->ttl_max ? ttl : l->ttl_max;

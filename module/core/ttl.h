@@ -50,14 +50,14 @@ struct ctm_life {
 void ctm_life_start(struct ctm_life *l, u32 ttl, u64 lease);
 
 /**
- * ctm_life_land() - initialize the state for a process that has migrated here
+ * ctm_life_arrive() - initialize the state for a process that has migrated here
  * @l: the state
  * @ttl: hops left
  * @ttl_max: value to which useful work resets the TTL
  * @lease: lease in ns; 0 for none
  * @used: part of the lease that is already used
  */
-void ctm_life_land(struct ctm_life *l, u32 ttl, u32 ttl_max, u64 lease, u64 used);
+void ctm_life_arrive(struct ctm_life *l, u32 ttl, u32 ttl_max, u64 lease, u64 used);
 
 /**
  * ctm_life_look() - account for CPU time and output since the last check

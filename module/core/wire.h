@@ -108,9 +108,9 @@ struct ctm_wire_abi {
 static_assert(sizeof(struct ctm_wire_abi) == 72, "wire format");
 
 /**
- * struct ctm_wire_card - node status, sent in handshakes and heartbeats
+ * struct ctm_wire_report - node status, sent in handshakes and heartbeats
  * @name: node name, padded with NULs
- * @flags: CTM_WIRE_CARD_*
+ * @flags: CTM_WIRE_REPORT_*
  * @processes: number of Continuum processes on the node
  * @free_mib: available memory, in MiB
  * @load: the load figure L, in thousandths
@@ -120,7 +120,7 @@ static_assert(sizeof(struct ctm_wire_abi) == 72, "wire format");
  * @runnable: runnable tasks per CPU, in thousandths
  * @abi: the node's CPU and kernel ABI
  */
-struct ctm_wire_card {
+struct ctm_wire_report {
 	char name[CTM_WIRE_NAME];
 	__le32 flags;
 	__le32 processes;
@@ -132,13 +132,13 @@ struct ctm_wire_card {
 	__le32 runnable;
 	struct ctm_wire_abi abi;
 };
-static_assert(sizeof(struct ctm_wire_card) == 168, "wire format");
-#define CTM_WIRE_CARD_ACCEPTING	(1u << 0)
-#define CTM_WIRE_CARD_LEAVING	(1u << 1)
-#define CTM_WIRE_CARD_MODE	(3u << 2)	/* enum ctm_po_mode */
-#define CTM_WIRE_CARD_MODE_SHIFT 2
-#define CTM_WIRE_CARD_CPUS	(0xfffu << 4)	/* number of CPUs; 0 if unknown */
-#define CTM_WIRE_CARD_CPUS_SHIFT 4
+static_assert(sizeof(struct ctm_wire_report) == 168, "wire format");
+#define CTM_WIRE_REPORT_ACCEPTING	(1u << 0)
+#define CTM_WIRE_REPORT_LEAVING	(1u << 1)
+#define CTM_WIRE_REPORT_MODE	(3u << 2)	/* enum ctm_po_mode */
+#define CTM_WIRE_REPORT_MODE_SHIFT 2
+#define CTM_WIRE_REPORT_CPUS	(0xfffu << 4)	/* number of CPUs; 0 if unknown */
+#define CTM_WIRE_REPORT_CPUS_SHIFT 4
 
 /**
  * struct ctm_wire_hello - HELLO and ANSWER frame
@@ -154,7 +154,7 @@ static_assert(sizeof(struct ctm_wire_card) == 168, "wire format");
  * @flags: CTM_WIRE_HELLO_*
  * @port: port on which the sender listens
  * @pad: zero
- * @card: the sender's node status
+ * @report: the sender's node status
  * @tag: authentication tag
  */
 struct ctm_wire_hello {
@@ -170,7 +170,7 @@ struct ctm_wire_hello {
 	__le16 flags;
 	__le16 port;
 	__le16 pad;
-	struct ctm_wire_card card;
+	struct ctm_wire_report report;
 	__u8 tag[CTM_WIRE_TAG];
 };
 static_assert(sizeof(struct ctm_wire_hello) == 360, "wire format");
@@ -215,7 +215,7 @@ static_assert(sizeof(struct ctm_wire_dgram) == 64, "wire format");
 /**
  * struct ctm_wire_request - header of an RPC request
  * @len: number of payload bytes that follow
- * @type: RPC number, CTM_CALL_*
+ * @type: RPC number, CTM_RPC_*
  * @pad: zero
  * @id: request id, repeated in the reply
  */
@@ -241,7 +241,7 @@ struct ctm_wire_reply {
 static_assert(sizeof(struct ctm_wire_reply) == 16, "wire format");
 
 /**
- * struct ctm_wire_peers_req - CTM_CALL_PEERS request: fetch the peer table, or leave the cluster
+ * struct ctm_wire_peers_req - CTM_RPC_PEERS request: fetch the peer table, or leave the cluster
  * @op: CTM_WIRE_PEERS_GET or CTM_WIRE_PEERS_LEAVE
  * @start: list the peers after this node id; 0 to start with the first
  */

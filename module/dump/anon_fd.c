@@ -265,7 +265,7 @@ static int recheck_timerfd(struct ctm_rec_file *r, struct file *f)
 	return err;
 }
 
-static int fill_timerfd(struct ctm_capture *c, struct ctm_rec_file *r, struct file *f, const char *info)
+static int fill_timerfd(struct ctm_dump *c, struct ctm_rec_file *r, struct file *f, const char *info)
 {
 	int err = parse_timerfd(r, info);
 
@@ -289,7 +289,7 @@ static int fill_signalfd(struct ctm_rec_file *r, const char *info)
 	return 0;
 }
 
-int ctm_anon_fill(struct ctm_capture *c, const struct ctm_open *o, struct ctm_rec_file *r)
+int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
 	char *info;
 	int err;
@@ -334,7 +334,7 @@ static bool is_watched(struct file *f)
 	return ret;
 }
 
-static int put_epoll_entry(struct ctm_capture *c, const struct ctm_open *o, const char *line,
+static int put_epoll_entry(struct ctm_dump *c, const struct ctm_open *o, const char *line,
 			   bool fired)
 {
 	struct ctm_rec_epoll r = { .id = o->id };
@@ -363,7 +363,7 @@ static int put_epoll_entry(struct ctm_capture *c, const struct ctm_open *o, cons
 	return ctm_put(c, CTM_REC_EPOLL, &r, sizeof(r));
 }
 
-int ctm_epoll_entries(struct ctm_capture *c, const struct ctm_open *o)
+int ctm_epoll_entries(struct ctm_dump *c, const struct ctm_open *o)
 {
 	char *info = read_fdinfo(o->file);
 	const char *line;

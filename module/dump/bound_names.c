@@ -21,7 +21,7 @@ struct created_name {
 	const struct cred *by;
 };
 
-void ctm_rendezvous_remove(const struct path *path, const struct cred *as)
+void ctm_bound_names_remove(const struct path *path, const struct cred *as)
 {
 	struct dentry *dentry = path->dentry, *parent;
 	const struct cred *own;
@@ -43,9 +43,9 @@ void ctm_rendezvous_remove(const struct path *path, const struct cred *as)
 	mnt_drop_write(path->mnt);
 }
 
-void ctm_rendezvous_init(struct ctm_rendezvous *r)
+void ctm_bound_names_init(struct ctm_bound_names *r)
 {
-	*r = (struct ctm_rendezvous){};
+	*r = (struct ctm_bound_names){};
 	spin_lock_init(&r->lock);
 	INIT_LIST_HEAD(&r->made);
 }
@@ -58,7 +58,7 @@ static void free_created_name(struct created_name *m)
 }
 
 /* The restorer may still be working through its records after the restore has been aborted. */
-static int record_name(struct ctm_rendezvous *r, const struct path *path)
+static int record_name(struct ctm_bound_names *r, const struct path *path)
 {
 	struct created_name *m = kmalloc(sizeof(*m), GFP_KERNEL_ACCOUNT);
 	int err = 0;
@@ -83,7 +83,7 @@ static int record_name(struct ctm_rendezvous *r, const struct path *path)
 	return err;
 }
 
-int ctm_rendezvous_add(struct ctm_rendezvous *r, int fd)
+int ctm_bound_names_add(struct ctm_bound_names *r, int fd)
 {
 	struct file *f = fget_raw(fd);
 	int err = -EINVAL;
@@ -93,13 +93,13 @@ int ctm_rendezvous_add(struct ctm_rendezvous *r, int fd)
 	if (S_ISFIFO(file_inode(f)->i_mode) || S_ISSOCK(file_inode(f)->i_mode)) {
 		err = ctm_fs_local(f->f_path.dentry->d_sb) ? record_name(r, &f->f_path) : 0;
 		if (err)
-			ctm_rendezvous_remove(&f->f_path, current_cred());
+			ctm_bound_names_remove(&f->f_path, current_cred());
 	}
 	fput(f);
 	return err;
 }
 
-void ctm_rendezvous_settle(struct ctm_rendezvous *r, bool keep)
+void ctm_bound_names_settle(struct ctm_bound_names *r, bool keep)
 {
 	struct created_name *m, *next;
 	LIST_HEAD(all);
@@ -110,7 +110,7 @@ void ctm_rendezvous_settle(struct ctm_rendezvous *r, bool keep)
 	spin_unlock(&r->lock);
 	list_for_each_entry_safe(m, next, &all, list) {
 		if (!keep)
-			ctm_rendezvous_remove(&m->path, m->by);
+			ctm_bound_names_remove(&m->path, m->by);
 		free_created_name(m);
 	}
 }

@@ -7,8 +7,8 @@
  * the restorer may already be dead. Only names on local file systems are unlinked: on a shared file
  * system the name belongs to the copy that is running.
  */
-#ifndef CTM_RENDEZVOUS_H
-#define CTM_RENDEZVOUS_H
+#ifndef CTM_BOUND_NAMES_H
+#define CTM_BOUND_NAMES_H
 
 #include <linux/list.h>
 #include <linux/spinlock.h>
@@ -17,31 +17,31 @@ struct cred;
 struct path;
 
 /**
- * ctm_rendezvous_remove() - unlink a name if it still exists and is on a local file system
+ * ctm_bound_names_remove() - unlink a name if it still exists and is on a local file system
  * @path: the name
  * @as: credentials to unlink it with. Errors are ignored.
  *
  * Context: May sleep.
  */
-void ctm_rendezvous_remove(const struct path *path, const struct cred *as);
+void ctm_bound_names_remove(const struct path *path, const struct cred *as);
 
 /**
- * struct ctm_rendezvous - the names created during one restore
+ * struct ctm_bound_names - the names created during one restore
  * @lock: protects the other members
  * @made: list of the names
  * @count: number of names added
- * @settled: ctm_rendezvous_settle() has been called
+ * @settled: ctm_bound_names_settle() has been called
  */
-struct ctm_rendezvous {
+struct ctm_bound_names {
 	spinlock_t lock;
 	struct list_head made;
 	unsigned int count;
 	bool settled;
 };
 
-void ctm_rendezvous_init(struct ctm_rendezvous *r);
+void ctm_bound_names_init(struct ctm_bound_names *r);
 /**
- * ctm_rendezvous_add() - record a name that the current task has created
+ * ctm_bound_names_add() - record a name that the current task has created
  * @r: names of this restore
  * @fd: descriptor that refers to the FIFO or socket file
  *
@@ -51,9 +51,9 @@ void ctm_rendezvous_init(struct ctm_rendezvous *r);
  * Return: 0, -EBADF, -EINVAL (not a FIFO or socket), -ENOMEM, -EMFILE, or -ECONNABORTED (@r is
  * already settled).
  */
-int ctm_rendezvous_add(struct ctm_rendezvous *r, int fd);
+int ctm_bound_names_add(struct ctm_bound_names *r, int fd);
 /**
- * ctm_rendezvous_settle() - release the recorded names at the end of a restore
+ * ctm_bound_names_settle() - release the recorded names at the end of a restore
  * @r: names of this restore
  * @keep: leave the names in the file system instead of unlinking them
  *
@@ -61,6 +61,6 @@ int ctm_rendezvous_add(struct ctm_rendezvous *r, int fd);
  *
  * Context: May sleep.
  */
-void ctm_rendezvous_settle(struct ctm_rendezvous *r, bool keep);
+void ctm_bound_names_settle(struct ctm_bound_names *r, bool keep);
 
-#endif /* CTM_RENDEZVOUS_H */
+#endif /* CTM_BOUND_NAMES_H */

@@ -245,7 +245,7 @@ static u32 gid_of(kgid_t gid)
 }
 
 /* If only some threads have no_new_privs, seccomp.c records it per thread. */
-static bool all_no_new_privs(const struct ctm_capture *c)
+static bool all_no_new_privs(const struct ctm_dump *c)
 {
 	unsigned int i;
 
@@ -255,7 +255,7 @@ static bool all_no_new_privs(const struct ctm_capture *c)
 	return true;
 }
 
-int ctm_capture_creds(struct ctm_capture *c)
+int ctm_dump_creds(struct ctm_dump *c)
 {
 	struct ctm_rec_creds *r = c->buf + sizeof(struct ctm_rec);
 	const struct cred *cred = get_task_cred(c->leader);

@@ -25,7 +25,7 @@
 
 static void explain_budget(struct ctm_explain_ctx *x)
 {
-	u64 hits = x->frozen ? 0 : ctm_reaper_budget_hits(x->p);
+	u64 hits = x->frozen ? 0 : ctm_expiry_budget_hits(x->p);
 
 	if (hits)
 		ctm_note(x, "note", "its budget of processes is used up: %llu forks failed (EAGAIN)", hits);
@@ -99,7 +99,7 @@ int ctm_explain_frozen(struct ctm_explain_ctx *x)
 }
 
 /* The process has run since it was explained, so check it again now that it is frozen. */
-static int check_again(struct ctm_capture *c)
+static int check_again(struct ctm_dump *c)
 {
 	struct ctm_explain_ctx x = {
 		.p = c->p, .leader = c->leader, .at_home = ctm_process_is_home(c->p), .frozen = true,
@@ -124,7 +124,7 @@ static unsigned int spare_threads(unsigned int threads)
 	return min(threads / 4 + 4, CTM_THREADS_MAX - min(threads, CTM_THREADS_MAX));
 }
 
-int ctm_capture_hole(struct ctm_capture *c)
+int ctm_dump_hole(struct ctm_dump *c)
 {
 	unsigned int threads = 1;
 	struct ctm_tgroups tree;
@@ -150,7 +150,7 @@ int ctm_capture_hole(struct ctm_capture *c)
 /* ---- the tasks to dump ---- */
 
 /* Add the threads of @m to @s->tasks, main thread first. The process is frozen. */
-static int hold_member(struct ctm_capture *c, struct ctm_capture_state *s, struct ctm_tgroup *m)
+static int hold_member(struct ctm_dump *c, struct ctm_dump_state *s, struct ctm_tgroup *m)
 {
 	unsigned int i;
 
@@ -170,7 +170,7 @@ static int hold_member(struct ctm_capture *c, struct ctm_capture_state *s, struc
 }
 
 /* Frozen tasks cannot fork, but those that were exiting go on, so wait for them. */
-static int get_tree(struct ctm_capture *c, struct ctm_tgroups *tree)
+static int get_tree(struct ctm_dump *c, struct ctm_tgroups *tree)
 {
 	unsigned int tries = UNSURE_TRIES;
 	int err;
@@ -186,7 +186,7 @@ static int get_tree(struct ctm_capture *c, struct ctm_tgroups *tree)
 	}
 }
 
-static int hold_members(struct ctm_capture *c, struct ctm_capture_state *s)
+static int hold_members(struct ctm_dump *c, struct ctm_dump_state *s)
 {
 	struct ctm_tgroup *m;
 	int err = get_tree(c, &s->tree);
@@ -213,13 +213,13 @@ static int hold_members(struct ctm_capture *c, struct ctm_capture_state *s)
 }
 
 /* Make @m the member whose records are written. */
-static void select_member(struct ctm_capture *c, struct ctm_tgroup *m)
+static void select_member(struct ctm_dump *c, struct ctm_tgroup *m)
 {
 	ctm_state(c)->now = m;
 	c->leader = m->leader;
 }
 
-static int check_hole(struct ctm_capture *c, struct ctm_tgroup *m)
+static int check_hole(struct ctm_dump *c, struct ctm_tgroup *m)
 {
 	if (ctm_hole_ok(c->hole, c->hole_len, ctm_tgroup_threads(m)) &&
 	    ctm_areas_free(&m->areas, c->hole, c->hole_len))
@@ -228,7 +228,7 @@ static int check_hole(struct ctm_capture *c, struct ctm_tgroup *m)
 	return ctm_fail(c, -EAGAIN, "it has outgrown the space reserved for the restorer: try again");
 }
 
-static int gather_member(struct ctm_capture *c, struct ctm_tgroup *m)
+static int gather_member(struct ctm_dump *c, struct ctm_tgroup *m)
 {
 	int err = check_hole(c, m);
 
@@ -242,7 +242,7 @@ static int gather_member(struct ctm_capture *c, struct ctm_tgroup *m)
 	return err;
 }
 
-static int gather_state(struct ctm_capture *c, struct ctm_capture_state *s)
+static int gather_state(struct ctm_dump *c, struct ctm_dump_state *s)
 {
 	struct ctm_tgroup *m;
 	int err = ctm_tgroups_areas(&s->tree, true);
@@ -270,7 +270,7 @@ static int gather_state(struct ctm_capture *c, struct ctm_capture_state *s)
 
 /* ---- the records ---- */
 
-static int put_head(struct ctm_capture *c, struct ctm_capture_state *s)
+static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 {
 	struct ctm_rec_head h = {
 		.magic = CTM_IMAGE_MAGIC, .version = CTM_IMAGE_VERSION,
@@ -300,13 +300,13 @@ static int put_head(struct ctm_capture *c, struct ctm_capture_state *s)
 	return ctm_put(c, CTM_REC_HEAD, &h, sizeof(h));
 }
 
-static int put_tty(struct ctm_capture *c)
+static int put_tty(struct ctm_dump *c)
 {
 	return c->tty ? ctm_put(c, CTM_REC_TTY, c->tty, c->tty_len) : 0;
 }
 
 /* Record the ids of the signals applied or pending so far. Later ones go with the COMMIT. */
-static int put_applied(struct ctm_capture *c)
+static int put_applied(struct ctm_dump *c)
 {
 	struct ctm_rec_applied *a = c->buf + sizeof(struct ctm_rec);
 	/* A process restored from a checkpoint does not receive the same signals again. */
@@ -315,7 +315,7 @@ static int put_applied(struct ctm_capture *c)
 	return n ? ctm_put_record(c, CTM_REC_APPLIED, 0, n * sizeof(*a)) : 0;
 }
 
-static int put_result(struct ctm_capture *c)
+static int put_result(struct ctm_dump *c)
 {
 	struct ctm_rec_result *r = c->buf + sizeof(struct ctm_rec);
 
@@ -327,23 +327,23 @@ static int put_result(struct ctm_capture *c)
 	return r->len ? ctm_put_record(c, CTM_REC_RESULT, 0, sizeof(*r)) : 0;
 }
 
-static int put_waits(struct ctm_capture *c)
+static int put_waits(struct ctm_dump *c)
 {
 	struct ctm_rec_waits w = { .took = c->p->took };
 
 	return w.took ? ctm_put(c, CTM_REC_WAITS, &w, sizeof(w)) : 0;
 }
 
-static int put_end(struct ctm_capture *c)
+static int put_end(struct ctm_dump *c)
 {
 	struct ctm_rec_end end = { .records = c->records, .pages = c->pages };
 
 	return ctm_put(c, CTM_REC_END, &end, sizeof(end));
 }
 
-typedef int (*step_fn)(struct ctm_capture *c);
+typedef int (*step_fn)(struct ctm_dump *c);
 
-static int put_steps(struct ctm_capture *c, const step_fn *step, unsigned int n)
+static int put_steps(struct ctm_dump *c, const step_fn *step, unsigned int n)
 {
 	int err = 0;
 
@@ -353,41 +353,41 @@ static int put_steps(struct ctm_capture *c, const step_fn *step, unsigned int n)
 }
 
 /* A child inherits no running timers, pending signals, result or children. */
-static int put_fork(struct ctm_capture *c)
+static int put_fork(struct ctm_dump *c)
 {
 	static const step_fn steps[] = {
-		ctm_capture_creds, ctm_capture_task, ctm_capture_rlimits, ctm_capture_mm,
-		ctm_capture_files, ctm_capture_fds, ctm_capture_vmas, ctm_capture_sighand,
-		ctm_capture_timers, ctm_capture_threads, ctm_capture_seccomp, ctm_capture_pages, put_end,
+		ctm_dump_creds, ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm,
+		ctm_dump_files, ctm_dump_fds, ctm_dump_vmas, ctm_dump_sighand,
+		ctm_dump_timers, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages, put_end,
 	};
 
 	return put_steps(c, steps, ARRAY_SIZE(steps));
 }
 
-static int put_all(struct ctm_capture *c)
+static int put_all(struct ctm_dump *c)
 {
-	static const step_fn first[] = { ctm_capture_tree, ctm_capture_creds };
-	static const step_fn task[] = { ctm_capture_task, ctm_capture_rlimits, ctm_capture_mm };
+	static const step_fn first[] = { ctm_dump_tree, ctm_dump_creds };
+	static const step_fn task[] = { ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm };
 	static const step_fn files[] = {
-		ctm_capture_files, ctm_capture_semaphores, ctm_capture_fds, put_tty,
+		ctm_dump_files, ctm_dump_semaphores, ctm_dump_fds, put_tty,
 	};
-	static const step_fn other_files[] = { ctm_capture_fds };
+	static const step_fn other_files[] = { ctm_dump_fds };
 	static const step_fn memory[] = {
-		ctm_capture_vmas, ctm_capture_sighand, ctm_timers_take, ctm_capture_timers,
-		ctm_capture_usage, ctm_capture_threads, ctm_capture_seccomp, ctm_capture_pages,
-		ctm_capture_pending,
+		ctm_dump_vmas, ctm_dump_sighand, ctm_timers_take, ctm_dump_timers,
+		ctm_dump_usage, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages,
+		ctm_dump_pending,
 	};
 	static const step_fn last[] = {
-		put_applied, put_result, put_waits, ctm_capture_seal, put_end,
+		put_applied, put_result, put_waits, ctm_dump_seal, put_end,
 	};
-	struct ctm_capture_state *s = ctm_state(c);
+	struct ctm_dump_state *s = ctm_state(c);
 	struct ctm_tgroup *m;
 	int err = put_steps(c, first, ARRAY_SIZE(first));
 
 	for (m = s->tree.m; !err && m; m = ctm_tgroups_next(&s->tree, m)) {
 		select_member(c, m);
 		if (m != s->tree.m)
-			err = ctm_capture_next(c);
+			err = ctm_dump_next(c);
 		if (!err)
 			err = put_steps(c, task, ARRAY_SIZE(task));
 		if (!err && m == s->tree.m)
@@ -406,9 +406,9 @@ static bool is_ending(struct task_struct *t)
 	return t->flags & PF_EXITING || t->exit_state || fatal_signal_pending(t);
 }
 
-int ctm_capture_process(struct ctm_capture *c)
+int ctm_dump_process(struct ctm_dump *c)
 {
-	struct ctm_capture_state *s;
+	struct ctm_dump_state *s;
 	int err;
 
 	if (WARN_ON_ONCE(c->priv || !c->buf || !c->why))
@@ -435,9 +435,9 @@ int ctm_capture_process(struct ctm_capture *c)
 	return err;
 }
 
-void ctm_capture_done(struct ctm_capture *c)
+void ctm_dump_done(struct ctm_dump *c)
 {
-	struct ctm_capture_state *s = c->priv;
+	struct ctm_dump_state *s = c->priv;
 
 	if (!s)
 		return;

@@ -6,13 +6,13 @@
  *
  *   ctm_explain_X()  reports what would stop a migration. The process may be running, so the
  *                    result is not final.
- *   ctm_capture_X()  writes the records. The process is frozen, or is dumping itself.
+ *   ctm_dump_X()  writes the records. The process is frozen, or is dumping itself.
  *
  * All of them may sleep. The process can be killed at any time, so every access to a task's
  * sighand, mm or files must cope with their being gone.
  */
-#ifndef CTM_CAPTURE_H
-#define CTM_CAPTURE_H
+#ifndef CTM_DUMP_H
+#define CTM_DUMP_H
 
 #include <linux/bvec.h>
 #include "core/image.h"
@@ -49,7 +49,7 @@ struct ctm_file_ident {
 #define CTM_IDENT_DIR		(1u << 2)	/* a directory */
 #define CTM_IDENT_CWD		(1u << 3)	/* a working directory, which must exist */
 
-struct ctm_capture;
+struct ctm_dump;
 /**
  * ctm_idents_collect() - list, before the freeze, the files that a destination might also have
  * @c: the dump; for a fork only the caller's files are listed, otherwise those of all members
@@ -59,7 +59,7 @@ struct ctm_capture;
  *
  * Return: the number of bytes used, or a negative errno.
  */
-ssize_t ctm_idents_collect(const struct ctm_capture *c, void *buf, size_t room, unsigned int *count);
+ssize_t ctm_idents_collect(const struct ctm_dump *c, void *buf, size_t room, unsigned int *count);
 /**
  * ctm_idents_check() - check, at the destination, which of the listed files exist
  * @buf: the list from ctm_idents_collect()
@@ -73,7 +73,7 @@ ssize_t ctm_idents_collect(const struct ctm_capture *c, void *buf, size_t room, 
 int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned long *bits,
 		     char *why);
 
-struct ctm_capture {
+struct ctm_dump {
 	struct ctm_process *p;
 	struct ctm_sink *sink;
 	struct task_struct *leader;	/* the leader; during the dump, the current member's */
@@ -89,7 +89,7 @@ struct ctm_capture {
 	const unsigned long *ident_bits;
 	bool may_retry;			/* a failure because of @unasked will be retried */
 	unsigned int unasked;		/* needed files that were opened after the OFFER */
-	/* The address range announced for the restorer; see ctm_capture_hole(). */
+	/* The address range announced for the restorer; see ctm_dump_hole(). */
 	u64 hole, hole_len;
 	bool outgrown;			/* that range is now in use, or too small */
 	char *why;			/* CTM_REASON_MAX bytes for the reason of an error */
@@ -97,58 +97,58 @@ struct ctm_capture {
 	size_t tty_len;
 	u64 records, pages;		/* counted by ctm_put_* */
 	void *buf;			/* CTM_REC_MAX bytes of scratch for records */
-	void *priv;			/* struct ctm_capture_state, until ctm_capture_done() */
+	void *priv;			/* struct ctm_dump_state, until ctm_dump_done() */
 };
 
 /* Write a record. For ctm_put_buf(), the payload is already in c->buf after the header. */
-int ctm_put(struct ctm_capture *c, enum ctm_rec_type type, const void *data, u32 len);
-int ctm_put_buf(struct ctm_capture *c, enum ctm_rec_type type, u32 len);
+int ctm_put(struct ctm_dump *c, enum ctm_rec_type type, const void *data, u32 len);
+int ctm_put_buf(struct ctm_dump *c, enum ctm_rec_type type, u32 len);
 /* Like ctm_put(), for an optional record that a reader may skip if it does not know the type. */
-int ctm_put_spare(struct ctm_capture *c, enum ctm_rec_type type, const void *data, u32 len);
+int ctm_put_spare(struct ctm_dump *c, enum ctm_rec_type type, const void *data, u32 len);
 
 /**
- * ctm_capture_hole() - choose the address range for the restorer, with room for some more threads
+ * ctm_dump_hole() - choose the address range for the restorer, with room for some more threads
  * @c: the dump; receives the range in c->hole and c->hole_len
  *
  * The process may still be running. The dump checks later that the range is still free.
  *
  * Return: 0, or a negative errno with c->why set.
  */
-int ctm_capture_hole(struct ctm_capture *c);
+int ctm_dump_hole(struct ctm_dump *c);
 /**
- * ctm_capture_process() - write the whole image, from HEAD to END, to c->sink
+ * ctm_dump_process() - write the whole image, from HEAD to END, to c->sink
  * @c: the dump; the process must be frozen unless c->self is set
  *
  * Return: 0, or a negative errno with c->why set.
  */
-int ctm_capture_process(struct ctm_capture *c);
+int ctm_dump_process(struct ctm_dump *c);
 /**
- * ctm_capture_done() - drop the dump's references to files, memory, tasks and signal marks
+ * ctm_dump_done() - drop the dump's references to files, memory, tasks and signal marks
  * @c: the dump
  *
  * This may be called after a failed dump, and more than once. While the old copy is alive it holds
  * its own references, so the call has no visible effect.
  */
-void ctm_capture_done(struct ctm_capture *c);
+void ctm_dump_done(struct ctm_dump *c);
 
 /**
- * ctm_capture_left() - remove the names of sockets and pipes that have migrated with the process
+ * ctm_dump_left() - remove the names of sockets and pipes that have migrated with the process
  * @c: the dump
  *
- * Call this once the process runs elsewhere, before ctm_capture_done().
+ * Call this once the process runs elsewhere, before ctm_dump_done().
  */
-void ctm_capture_left(struct ctm_capture *c);
+void ctm_dump_left(struct ctm_dump *c);
 
 struct ctm_pending_mark;		/* dump/sig.c: the signals that the image contains */
 struct ctm_sigwatch;
 /**
- * ctm_capture_watch() - point a signal watch at the dumped thread groups
+ * ctm_dump_watch() - point a signal watch at the dumped thread groups
  * @c: the dump
  * @w: the watch
  *
  * Return: 0 or -ENOMEM.
  */
-int ctm_capture_watch(struct ctm_capture *c, struct ctm_sigwatch *w);
+int ctm_dump_watch(struct ctm_dump *c, struct ctm_sigwatch *w);
 /**
  * ctm_pending_new() - collect the signals that were queued since the dump
  * @c: the dump
@@ -159,7 +159,7 @@ int ctm_capture_watch(struct ctm_capture *c, struct ctm_sigwatch *w);
  *
  * Return: the number of signals, -ESRCH if a task is dying, or -EAGAIN if there are too many.
  */
-int ctm_pending_new(struct ctm_capture *c, struct ctm_rec_pending *out, unsigned int max,
+int ctm_pending_new(struct ctm_dump *c, struct ctm_rec_pending *out, unsigned int max,
 		    struct ctm_sigwatch *rest);
 
 /**
@@ -256,4 +256,4 @@ int ctm_explain_frozen(struct ctm_explain_ctx *x);
  */
 void ctm_dump_set_device_check(bool (*fn)(const struct file *f));
 
-#endif /* CTM_CAPTURE_H */
+#endif /* CTM_DUMP_H */

@@ -207,7 +207,7 @@ void ctm_files_put(struct ctm_files *t)
 	ctm_names_put(t);
 }
 
-void ctm_capture_left(struct ctm_capture *c)
+void ctm_dump_left(struct ctm_dump *c)
 {
 	struct ctm_files *t = c->priv ? &ctm_state(c)->files : NULL;
 	const struct cred *cred;
@@ -220,7 +220,7 @@ void ctm_capture_left(struct ctm_capture *c)
 		const struct path *name = t->o[i].named ? &t->o[i].file->f_path : ctm_sock_file(&t->o[i]);
 
 		if (name)
-			ctm_rendezvous_remove(name, cred);
+			ctm_bound_names_remove(name, cred);
 	}
 	put_cred(cred);
 }

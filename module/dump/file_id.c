@@ -272,7 +272,7 @@ static void list_all(struct ident_list *l, struct ctm_tgroups *tree, bool frozen
 	ctm_files_put(&files);
 }
 
-ssize_t ctm_idents_collect(const struct ctm_capture *c, void *buf, size_t room, unsigned int *count)
+ssize_t ctm_idents_collect(const struct ctm_dump *c, void *buf, size_t room, unsigned int *count)
 {
 	struct ident_list l = {
 		.buf = buf, .room = room,
@@ -363,7 +363,7 @@ int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned l
 
 /* ---- using the answer, on the source ---- */
 
-static const struct ctm_file_ident *find_ident(struct ctm_capture *c, const char *name)
+static const struct ctm_file_ident *find_ident(struct ctm_dump *c, const char *name)
 {
 	const struct ctm_file_ident *id;
 	u32 len = strlen(name);
@@ -381,7 +381,7 @@ static const struct ctm_file_ident *find_ident(struct ctm_capture *c, const char
 	return NULL;
 }
 
-const struct ctm_file_ident *ctm_ident_have(struct ctm_capture *c, const struct path *path)
+const struct ctm_file_ident *ctm_ident_have(struct ctm_dump *c, const struct path *path)
 {
 	const struct ctm_file_ident *id = NULL;
 	char *buf, *name;

@@ -31,7 +31,7 @@ static void fill_owner(const struct file *f, struct pid_namespace *ns, struct ct
 	read_unlock_irq(&own->lock);
 }
 
-static void fill_common(struct ctm_capture *c, const struct ctm_open *o, struct ctm_rec_file *r)
+static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
 	const struct file *f = o->file;
 
@@ -67,7 +67,7 @@ static void fill_common(struct ctm_capture *c, const struct ctm_open *o, struct 
 	}
 }
 
-static int fill_kind(struct ctm_capture *c, struct ctm_open *o, struct ctm_rec_file *r, const char **name)
+static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file *r, const char **name)
 {
 	switch (o->kind) {
 	case CTM_FILE_PATH:
@@ -111,7 +111,7 @@ static int fill_kind(struct ctm_capture *c, struct ctm_open *o, struct ctm_rec_f
  * The inode number is the same at home and on a remote host (tools/continuumd/ninep.c). A remote
  * host uses the cached number, because home might not answer while the process is frozen.
  */
-static int fill_inode(struct ctm_capture *c, const struct ctm_open *o, struct ctm_rec_file *r)
+static int fill_inode(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
 	struct kstat st = { .mode = file_inode(o->file)->i_mode, .ino = file_inode(o->file)->i_ino };
 	int err = 0;
@@ -128,7 +128,7 @@ static int fill_inode(struct ctm_capture *c, const struct ctm_open *o, struct ct
 	return 0;
 }
 
-static int put_file(struct ctm_capture *c, struct ctm_open *o, char *scratch)
+static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 {
 	struct ctm_rec_file *r = c->buf + sizeof(struct ctm_rec);
 	const char *name = NULL;
@@ -186,7 +186,7 @@ static void number_peers(struct ctm_files *t)
 }
 
 /* The destination will ask home for the state of sockets, so bring home up to date first. */
-static void flush_remote_socks(struct ctm_capture *c, struct ctm_files *t)
+static void flush_remote_socks(struct ctm_dump *c, struct ctm_files *t)
 {
 	bool told = false;
 	unsigned int i;
@@ -197,7 +197,7 @@ static void flush_remote_socks(struct ctm_capture *c, struct ctm_files *t)
 		ctm_rfiles_flush(c->p);
 }
 
-static int put_files(struct ctm_capture *c, struct ctm_files *t)
+static int put_files(struct ctm_dump *c, struct ctm_files *t)
 {
 	char *scratch = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
 	unsigned int i;
@@ -216,7 +216,7 @@ static int put_files(struct ctm_capture *c, struct ctm_files *t)
  * or with its first open file. inotify watches also come here, after the files, so that they do not
  * report the restorer's opens.
  */
-static int put_channels(struct ctm_capture *c, struct ctm_files *t)
+static int put_channels(struct ctm_dump *c, struct ctm_files *t)
 {
 	unsigned int i;
 	int err = 0;
@@ -235,7 +235,7 @@ static int put_channels(struct ctm_capture *c, struct ctm_files *t)
 	return err;
 }
 
-static int put_fds(struct ctm_capture *c, struct ctm_files *t)
+static int put_fds(struct ctm_dump *c, struct ctm_files *t)
 {
 	unsigned int i;
 	int err = 0;
@@ -258,7 +258,7 @@ static int put_fds(struct ctm_capture *c, struct ctm_files *t)
 }
 
 /* Classify the files with the destination's answer, which can reveal new refusals. */
-static int classify_or_fail(struct ctm_capture *c, struct ctm_files *t)
+static int classify_or_fail(struct ctm_dump *c, struct ctm_files *t)
 {
 	const struct ctm_areas *as;
 	struct ctm_tgroup *m;
@@ -289,7 +289,7 @@ static int classify_or_fail(struct ctm_capture *c, struct ctm_files *t)
 	return err;
 }
 
-int ctm_capture_files(struct ctm_capture *c)
+int ctm_dump_files(struct ctm_dump *c)
 {
 	struct ctm_files *t = &ctm_state(c)->files;
 	int err = classify_or_fail(c, t);
@@ -305,7 +305,7 @@ int ctm_capture_files(struct ctm_capture *c)
 	return err ?: put_channels(c, t);
 }
 
-int ctm_capture_fds(struct ctm_capture *c)
+int ctm_dump_fds(struct ctm_dump *c)
 {
 	return put_fds(c, &ctm_state(c)->files);
 }

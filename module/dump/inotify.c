@@ -23,7 +23,7 @@
 
 /* State of a walk over the watches of one inotify instance. */
 struct walk {
-	struct ctm_capture *c;
+	struct ctm_dump *c;
 	struct fsnotify_group *group;
 	struct file *mount;		/* root of the mount that was tried last, or NULL */
 	char path[CTM_PATH_MAX];
@@ -191,7 +191,7 @@ static int put_watch_records(struct walk *w, const struct ctm_open *o)
 	return err ? ctm_fail(w->c, err, "fd %d: an inotify watch is being removed", o->fd) : 0;
 }
 
-static int put_watches(struct ctm_capture *c, const struct ctm_open *o)
+static int put_watches(struct ctm_dump *c, const struct ctm_open *o)
 {
 	struct walk *w = kvmalloc(sizeof(*w), GFP_KERNEL);
 	int err;
@@ -210,7 +210,7 @@ static int put_watches(struct ctm_capture *c, const struct ctm_open *o)
 }
 
 /* Queued events cannot be restored. Fail with -EAGAIN: the program may read them before a retry. */
-int ctm_inotify_watches(struct ctm_capture *c, const struct ctm_open *o)
+int ctm_inotify_watches(struct ctm_dump *c, const struct ctm_open *o)
 {
 	int err = has_watches(o) ? put_watches(c, o) : 0;
 

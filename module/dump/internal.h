@@ -4,7 +4,7 @@
  *
  * Each file handles one kind of state. ctm_explain_X() reports what would block a migration. It
  * runs first on the running process, where its result is provisional, and again on the frozen
- * process, so each check is written only once. ctm_capture_X() writes the image records and may
+ * process, so each check is written only once. ctm_dump_X() writes the image records and may
  * assume that ctm_explain_X() has just passed.
  *
  * A member is a process (thread group) of the capsule. An area is a copy of a VMA.
@@ -75,8 +75,8 @@ int ctm_tgroups_hole(const struct ctm_tgroups *tree, u64 len, u64 *hole);
  */
 void ctm_areas_fork(struct ctm_areas *as);
 bool ctm_areas_free(const struct ctm_areas *as, u64 start, u64 len);	/* is the range unmapped? */
-int ctm_capture_mm(struct ctm_capture *c);
-int ctm_capture_vmas(struct ctm_capture *c);
+int ctm_dump_mm(struct ctm_dump *c);
+int ctm_dump_vmas(struct ctm_dump *c);
 
 /* ---- pstree.c: the processes of a capsule ---- */
 
@@ -184,12 +184,12 @@ int ctm_tgroups_areas(struct ctm_tgroups *tree, bool still);
  */
 struct task_struct *ctm_keeper_rcu(struct task_struct *t);
 void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree);
-int ctm_capture_tree(struct ctm_capture *c);
-int ctm_capture_next(struct ctm_capture *c);
+int ctm_dump_tree(struct ctm_dump *c);
+int ctm_dump_next(struct ctm_dump *c);
 
 /* ---- pages.c ---- */
 u64 ctm_next_guard(struct mm_struct *mm, u64 addr, u64 end, u64 *len);
-int ctm_capture_pages(struct ctm_capture *c);
+int ctm_dump_pages(struct ctm_dump *c);
 
 /* ---- fdtable.c, classify.c, files.c: open file descriptions and their references ---- */
 
@@ -281,7 +281,7 @@ struct ctm_files {
 	bool homefs;			/* paths refer to the home node on every host */
 	bool paths;			/* only ctm_by_path() files; members may close others */
 	const struct super_block *home_tree;	/* from ctm_home_tree() */
-	struct ctm_capture *c;	/* has the file identities; NULL when only explaining */
+	struct ctm_dump *c;	/* has the file identities; NULL when only explaining */
 	struct ctm_open *o;
 	unsigned int n, room;
 	u32 *hash;			/* ids hashed by file, except for mapping-only entries */
@@ -385,8 +385,8 @@ struct ctm_fdent *ctm_files_by_fd(struct ctm_files *t, const struct ctm_tgroup *
  */
 bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o);
 void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree);
-int ctm_capture_files(struct ctm_capture *c);	/* FILE and FILEDATA records of all members */
-int ctm_capture_fds(struct ctm_capture *c);	/* FD and EPOLL records */
+int ctm_dump_files(struct ctm_dump *c);	/* FILE and FILEDATA records of all members */
+int ctm_dump_fds(struct ctm_dump *c);	/* FD and EPOLL records */
 #define CTM_FILEDATA_MAX	(128u << 10)
 /**
  * ctm_filedata_buf() - get the buffer for the payload of the next ctm_put_filedata()
@@ -394,8 +394,8 @@ int ctm_capture_fds(struct ctm_capture *c);	/* FD and EPOLL records */
  *
  * Return: a buffer of CTM_FILEDATA_MAX bytes.
  */
-void *ctm_filedata_buf(struct ctm_capture *c);
-int ctm_put_filedata(struct ctm_capture *c, u32 id, u64 off, u32 len);
+void *ctm_filedata_buf(struct ctm_dump *c);
+int ctm_put_filedata(struct ctm_dump *c, u32 id, u64 off, u32 len);
 
 /* ---- files that the restorer recreates: anonymous inodes, pipes, sockets, memfds, ptys ---- */
 /* Each classifier returns false if the file is not of its kind. */
@@ -446,7 +446,7 @@ bool ctm_is_anon_shmem(const struct file *f);	/* created by mmap(2) for MAP_ANON
 bool ctm_shmem_outside(const struct ctm_files *t, struct inode *inode);
 bool ctm_shmem_same(const struct file *a, const struct file *b);	/* same inode? */
 /* Each fill function completes a FILE record whose common fields are already set. */
-int ctm_anon_fill(struct ctm_capture *c, const struct ctm_open *o, struct ctm_rec_file *r);
+int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
 void ctm_pipe_fill(const struct ctm_open *o, struct ctm_rec_file *r);
 void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r);	/* also sets the path */
 int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char **name);
@@ -473,10 +473,10 @@ const struct path *ctm_sock_file(const struct ctm_open *o);
  * Return: true if they are ends of the same pipe or socket pair.
  */
 bool ctm_same_channel(const struct ctm_open *a, const struct ctm_open *b);
-int ctm_pipe_data(struct ctm_capture *c, const struct ctm_open *o);
-int ctm_sock_data(struct ctm_capture *c, const struct ctm_open *o);	/* unread data of one end */
-int ctm_shmem_data(struct ctm_capture *c, const struct ctm_open *o);
-int ctm_epoll_entries(struct ctm_capture *c, const struct ctm_open *o);
+int ctm_pipe_data(struct ctm_dump *c, const struct ctm_open *o);
+int ctm_sock_data(struct ctm_dump *c, const struct ctm_open *o);	/* unread data of one end */
+int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o);
+int ctm_epoll_entries(struct ctm_dump *c, const struct ctm_open *o);
 /**
  * ctm_inotify_classify() - decide how an inotify instance migrates
  * @t: file table
@@ -493,7 +493,7 @@ void ctm_inotify_fill(const struct ctm_open *o, struct ctm_rec_file *r);
  *
  * Return: 0, -EAGAIN if it has unread events, or another -errno.
  */
-int ctm_inotify_watches(struct ctm_capture *c, const struct ctm_open *o);
+int ctm_inotify_watches(struct ctm_dump *c, const struct ctm_open *o);
 /**
  * ctm_ptys_put() - write the PTY records, which precede all FILE records
  * @c: dump
@@ -501,7 +501,7 @@ int ctm_inotify_watches(struct ctm_capture *c, const struct ctm_open *o);
  *
  * Return: 0 or -errno.
  */
-int ctm_ptys_put(struct ctm_capture *c, struct ctm_files *t);
+int ctm_ptys_put(struct ctm_dump *c, struct ctm_files *t);
 /**
  * ctm_tty_of() - get the terminal behind a file
  * @f: any file
@@ -567,7 +567,7 @@ int ctm_segments_get(struct ctm_files *t);
 void ctm_segments_put(struct ctm_files *t);
 void ctm_segment_classify(struct ctm_files *t, struct ctm_open *o);
 void ctm_segment_fill(const struct ctm_open *o, struct ctm_rec_file *r);
-int ctm_capture_semaphores(struct ctm_capture *c);
+int ctm_dump_semaphores(struct ctm_dump *c);
 void ctm_explain_sysv(struct ctm_explain_ctx *x);
 
 /* ---- locks.c ---- */
@@ -579,7 +579,7 @@ void ctm_explain_sysv(struct ctm_explain_ctx *x);
  *
  * Return: 0 or -errno.
  */
-int ctm_put_locks(struct ctm_capture *c, const struct ctm_open *o, const struct ctm_fdent *e);
+int ctm_put_locks(struct ctm_dump *c, const struct ctm_open *o, const struct ctm_fdent *e);
 /**
  * ctm_file_locked() - find the kinds of lock that members hold on a file
  * @f: file
@@ -600,7 +600,7 @@ unsigned int ctm_file_locked(struct file *f, const struct ctm_tgroups *tree, boo
  *
  * Return: 0 or -ENOMEM.
  */
-int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t);
+int ctm_put_lockers(struct ctm_dump *c, struct ctm_files *t);
 
 /* ---- file_id.c ---- */
 /**
@@ -610,7 +610,7 @@ int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t);
  *
  * Return: its entry in the identity list if the destination has it, otherwise NULL.
  */
-const struct ctm_file_ident *ctm_ident_have(struct ctm_capture *c, const struct path *path);
+const struct ctm_file_ident *ctm_ident_have(struct ctm_dump *c, const struct path *path);
 /* Will paths on the destination refer to the home node's files (--home-fs)? */
 static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool checkpoint)
 {
@@ -663,7 +663,7 @@ void ctm_pending_mark_free(struct ctm_pending_mark *m);
  * Context: The caller holds the siglock.
  * Return: 0, or -ENOBUFS if the queues have outgrown @m and the dump must be retried.
  */
-int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_capture *c);
+int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_dump *c);
 /**
  * ctm_pending_overruns() - store the timers' overrun counts in their copied signals
  * @m: copied signals
@@ -674,8 +674,8 @@ int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_capture *c);
  * to its timer.
  */
 void ctm_pending_overruns(struct ctm_pending_mark *m, const struct ctm_rec_posix_timer *t, unsigned int n);
-int ctm_capture_sighand(struct ctm_capture *c);
-int ctm_capture_pending(struct ctm_capture *c);
+int ctm_dump_sighand(struct ctm_dump *c);
+int ctm_dump_pending(struct ctm_dump *c);
 
 /* ---- timers.c ---- */
 void ctm_explain_timers(struct ctm_explain_ctx *x);
@@ -685,8 +685,8 @@ void ctm_explain_timers(struct ctm_explain_ctx *x);
  *
  * Return: 0 or -errno.
  */
-int ctm_timers_take(struct ctm_capture *c);
-int ctm_capture_timers(struct ctm_capture *c);
+int ctm_timers_take(struct ctm_dump *c);
+int ctm_dump_timers(struct ctm_dump *c);
 
 /**
  * ctm_cpu_times() - sum the CPU time of a thread group, in nanoseconds
@@ -700,24 +700,24 @@ int ctm_capture_timers(struct ctm_capture *c);
 void ctm_cpu_times(struct task_struct *leader, u64 *user, u64 *all, u64 *runtime);
 
 /* ---- usage.c ---- */
-int ctm_capture_usage(struct ctm_capture *c);
-int ctm_capture_seal(struct ctm_capture *c);
-int ctm_capture_thread_usage(struct ctm_capture *c, struct task_struct *t, u32 tid);
+int ctm_dump_usage(struct ctm_dump *c);
+int ctm_dump_seal(struct ctm_dump *c);
+int ctm_dump_thread_usage(struct ctm_dump *c, struct task_struct *t, u32 tid);
 
 /* ---- regs_x86.c ---- */
 void ctm_explain_regs(struct ctm_explain_ctx *x, struct task_struct *t);
-int ctm_capture_threads(struct ctm_capture *c);
+int ctm_dump_threads(struct ctm_dump *c);
 int ctm_xstate_get(struct task_struct *t, void **data, u32 *len);	/* kvfree() *data */
 u64 ctm_xstate_features(const void *data, u32 len);
 /**
- * ctm_capture_regs() - read a thread's registers, signal mask and system call restart state
+ * ctm_dump_regs() - read a thread's registers, signal mask and system call restart state
  * @c: dump
  * @t: thread
  * @w: receives the state
  *
  * Return: 0 or -errno.
  */
-int ctm_capture_regs(struct ctm_capture *c, struct task_struct *t, struct ctm_land_thread *w);
+int ctm_dump_regs(struct ctm_dump *c, struct task_struct *t, struct ctm_land_thread *w);
 
 /* ---- seccomp.c ---- */
 /**
@@ -728,20 +728,20 @@ int ctm_capture_regs(struct ctm_capture *c, struct task_struct *t, struct ctm_la
  * Return: the reason why it cannot, or NULL.
  */
 const char *ctm_seccomp_stop(struct task_struct *t);
-int ctm_capture_seccomp(struct ctm_capture *c);	/* FILTER and CONFINED records */
+int ctm_dump_seccomp(struct ctm_dump *c);	/* FILTER and CONFINED records */
 
 /* ---- task.c, creds.c, ns.c ---- */
 void ctm_explain_task(struct ctm_explain_ctx *x);
-int ctm_capture_task(struct ctm_capture *c);
-int ctm_capture_rlimits(struct ctm_capture *c);
-void ctm_thread_fill(struct ctm_capture *c, struct task_struct *t, struct ctm_rec_thread *r);
+int ctm_dump_task(struct ctm_dump *c);
+int ctm_dump_rlimits(struct ctm_dump *c);
+void ctm_thread_fill(struct ctm_dump *c, struct task_struct *t, struct ctm_rec_thread *r);
 void ctm_explain_creds(struct ctm_explain_ctx *x);
-int ctm_capture_creds(struct ctm_capture *c);
+int ctm_dump_creds(struct ctm_dump *c);
 void ctm_explain_ns(struct ctm_explain_ctx *x);
 
 /* ---- the state of a dump, c->priv ---- */
 
-struct ctm_capture_state {
+struct ctm_dump_state {
 	struct task_struct **tasks;	/* referenced; grouped by member */
 	unsigned int ntasks;
 	struct ctm_tgroups tree;
@@ -753,12 +753,12 @@ struct ctm_capture_state {
 	struct xarray sent;		/* pages.c: first sender of each shared page, by pfn */
 };
 
-static inline struct ctm_capture_state *ctm_state(const struct ctm_capture *c)
+static inline struct ctm_dump_state *ctm_state(const struct ctm_dump *c)
 {
 	return c->priv;
 }
 
-static inline struct ctm_tgroup *ctm_present(const struct ctm_capture *c)
+static inline struct ctm_tgroup *ctm_present(const struct ctm_dump *c)
 {
 	return ctm_state(c)->now;
 }
@@ -772,7 +772,7 @@ static inline struct ctm_tgroup *ctm_present(const struct ctm_capture *c)
  *
  * Return: the time that remained at HEAD, or 0 if disarmed.
  */
-static inline u64 ctm_from_head(const struct ctm_capture *c, u64 left)
+static inline u64 ctm_from_head(const struct ctm_dump *c, u64 left)
 {
 	return left ? left + (ktime_get_ns() - ctm_state(c)->head_ns) : 0;
 }
@@ -786,7 +786,7 @@ static inline u64 ctm_from_head(const struct ctm_capture *c, u64 left)
  *
  * Return: @err.
  */
-__printf(3, 4) int ctm_fail(struct ctm_capture *c, int err, const char *fmt, ...);
+__printf(3, 4) int ctm_fail(struct ctm_dump *c, int err, const char *fmt, ...);
 
 /**
  * ctm_put_record() - write the record whose payload is in c->buf, after the room for its header
@@ -797,6 +797,6 @@ __printf(3, 4) int ctm_fail(struct ctm_capture *c, int err, const char *fmt, ...
  *
  * Return: 0 or a negative errno.
  */
-int ctm_put_record(struct ctm_capture *c, enum ctm_rec_type type, u16 flags, u32 len);
+int ctm_put_record(struct ctm_dump *c, enum ctm_rec_type type, u16 flags, u32 len);
 
 #endif /* CTM_RESOURCE_H */

@@ -76,7 +76,7 @@ static bool holds_posix(const struct ctm_files *t, const void *owner)
 }
 
 /* The destination gives a table the locks that home holds under the pid of its first member. */
-static int validate_remote_owners(struct ctm_capture *c, const struct ctm_tgroups *tree)
+static int validate_remote_owners(struct ctm_dump *c, const struct ctm_tgroups *tree)
 {
 	struct ctm_tgroup *m;
 
@@ -89,7 +89,7 @@ static int validate_remote_owners(struct ctm_capture *c, const struct ctm_tgroup
 	return 0;
 }
 
-int ctm_put_lockers(struct ctm_capture *c, struct ctm_files *t)
+int ctm_put_lockers(struct ctm_dump *c, struct ctm_files *t)
 {
 	struct ctm_tgroup *m;
 	int err = 0;
@@ -132,7 +132,7 @@ static void collect_locks(struct held_locks *to, struct list_head *list, const v
 	}
 }
 
-int ctm_put_locks(struct ctm_capture *c, const struct ctm_open *o, const struct ctm_fdent *e)
+int ctm_put_locks(struct ctm_dump *c, const struct ctm_open *o, const struct ctm_fdent *e)
 {
 	struct file_lock_context *ctx = locks_inode_context(file_inode(o->file));
 	struct held_locks *all = kvmalloc(sizeof(*all), GFP_KERNEL);

@@ -431,7 +431,7 @@ static u16 dump_filter(struct mm_struct *mm)
 }
 
 /* As in fork(2), a child inherits MDWE (unless NO_INHERIT is set) but not mlockall(). */
-static u16 modes_of(const struct ctm_capture *c, struct mm_struct *mm)
+static u16 modes_of(const struct ctm_dump *c, struct mm_struct *mm)
 {
 	u16 mdwe = ctm_mm_mdwe(mm), ret = dump_filter(mm);
 
@@ -445,7 +445,7 @@ static u16 modes_of(const struct ctm_capture *c, struct mm_struct *mm)
 	return ret;
 }
 
-int ctm_capture_mm(struct ctm_capture *c)
+int ctm_dump_mm(struct ctm_dump *c)
 {
 	struct ctm_rec_mm *r = c->buf + sizeof(struct ctm_rec);
 	const struct ctm_areas *as = &ctm_present(c)->areas;
@@ -478,7 +478,7 @@ int ctm_capture_mm(struct ctm_capture *c)
 	return ctm_put_buf(c, CTM_REC_MM, struct_size(r, auxv, r->nauxv));
 }
 
-static int put_piece(struct ctm_capture *c, const struct ctm_area *a, u64 start, u64 end, u32 flags)
+static int put_piece(struct ctm_dump *c, const struct ctm_area *a, u64 start, u64 end, u32 flags)
 {
 	struct ctm_rec_vma r = {
 		.start = start, .end = end, .kind = a->kind, .prot = a->prot,
@@ -490,7 +490,7 @@ static int put_piece(struct ctm_capture *c, const struct ctm_area *a, u64 start,
 }
 
 /* Write a record for each guard region and each piece in between. The kernel merges them again. */
-static int put_area(struct ctm_capture *c, const struct ctm_area *a)
+static int put_area(struct ctm_dump *c, const struct ctm_area *a)
 {
 	struct mm_struct *mm = ctm_present(c)->areas.mm;
 	u64 at = a->start, guard, len;
@@ -508,7 +508,7 @@ static int put_area(struct ctm_capture *c, const struct ctm_area *a)
 	return err;
 }
 
-int ctm_capture_vmas(struct ctm_capture *c)
+int ctm_dump_vmas(struct ctm_dump *c)
 {
 	const struct ctm_areas *as = &ctm_present(c)->areas;
 	unsigned int i;

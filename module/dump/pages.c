@@ -25,7 +25,7 @@
 
 /* Pages that have been collected and not yet sent. */
 struct batch {
-	struct ctm_capture *c;
+	struct ctm_dump *c;
 	struct mm_struct *mm;
 	unsigned int n;
 	u64 at[CTM_PAGES_MAX];		/* addresses, ascending */
@@ -159,7 +159,7 @@ static bool still_maps_page(const struct ctm_tgroup *m, u64 at, const struct pag
  */
 static u32 find_first_sender(struct batch *b, unsigned int i)
 {
-	struct ctm_capture_state *s = ctm_state(b->c);
+	struct ctm_dump_state *s = ctm_state(b->c);
 	unsigned long frame = page_to_pfn(b->page[i]), at = b->at[i] >> PAGE_SHIFT, was;
 	unsigned long me = s->now - s->tree.m;
 	const struct ctm_tgroup *m;
@@ -334,7 +334,7 @@ static int send_area(struct batch *b, const struct ctm_area *a)
 	return err;
 }
 
-static bool has_contents(const struct ctm_capture *c, const struct ctm_area *a)
+static bool has_contents(const struct ctm_dump *c, const struct ctm_area *a)
 {
 	if (a->vdso || a->vvar || (c->fork && a->flags & CTM_VMA_WIPEONFORK))
 		return false;
@@ -345,7 +345,7 @@ static bool has_contents(const struct ctm_capture *c, const struct ctm_area *a)
 	       (a->kind == CTM_VMA_FILE_PRIVATE && a->has_anon);
 }
 
-int ctm_capture_pages(struct ctm_capture *c)
+int ctm_dump_pages(struct ctm_dump *c)
 {
 	const struct ctm_areas *as = &ctm_present(c)->areas;
 	struct batch *b = kvmalloc(sizeof(*b), GFP_KERNEL);

@@ -163,7 +163,7 @@ static int copy_buffer(struct pipe_inode_info *pipe, unsigned int i, u32 off, vo
 }
 
 /* Never merge buffers into one record, so that O_DIRECT packets keep their boundaries. */
-int ctm_pipe_data(struct ctm_capture *c, const struct ctm_open *o)
+int ctm_pipe_data(struct ctm_dump *c, const struct ctm_open *o)
 {
 	struct pipe_inode_info *pipe = file_inode(o->file)->i_pipe;
 	unsigned int i = 0;

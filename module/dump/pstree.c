@@ -173,7 +173,7 @@ static struct ctm_tgroup *add_helper_task(struct ctm_tgroups *tree, u32 pid, u32
 	tree->m[tree->n] = (struct ctm_tgroup){
 		.e = {
 			.pid = pid, .pgid = pid, .sid = sid, .ppid = ppid,
-			.kind = CTM_TGROUP_GHOST, .exit_signal = SIGCHLD,
+			.kind = CTM_TGROUP_HELPER, .exit_signal = SIGCHLD,
 		},
 	};
 	return &tree->m[tree->n++];
@@ -229,7 +229,7 @@ static int plan_session(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 	if (!via)
 		via = add_helper_task(tree, sid, sid, m->e.ppid == KEEPER ? tree->m[0].e.pid : m->e.ppid);
 	else if (via->e.kind == CTM_TGROUP_LIVE)
-		via = find_in_session(tree, sid, CTM_TGROUP_GHOST) ?: add_helper_task(tree, spare_pid(tree), sid, sid);
+		via = find_in_session(tree, sid, CTM_TGROUP_HELPER) ?: add_helper_task(tree, spare_pid(tree), sid, sid);
 	if (!via)
 		return -ENOSPC;
 	m->via = via->e.pid;
@@ -477,7 +477,7 @@ void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 
 /* ---- records ---- */
 
-int ctm_capture_tree(struct ctm_capture *c)
+int ctm_dump_tree(struct ctm_dump *c)
 {
 	const struct ctm_tgroups *tree = &ctm_state(c)->tree;
 	struct ctm_rec_tree *r = c->buf + sizeof(struct ctm_rec);
@@ -497,7 +497,7 @@ int ctm_capture_tree(struct ctm_capture *c)
 	return ctm_put_buf(c, CTM_REC_TREE, struct_size(r, member, tree->n));
 }
 
-int ctm_capture_next(struct ctm_capture *c)
+int ctm_dump_next(struct ctm_dump *c)
 {
 	const struct ctm_tgroup *m = ctm_present(c);
 	struct ctm_rec_next r = { .pid = m->e.pid, .nthreads = ctm_tgroup_threads(m) };

@@ -291,7 +291,7 @@ static u32 flags_of(const struct tty_struct *master)
 	       (slave->flow.tco_stopped ? CTM_PTY_HELD : slave->flow.stopped ? CTM_PTY_STOPPED : 0);
 }
 
-static void fill_settings(struct ctm_capture *c, struct tty_struct *master, struct ctm_rec_pty *r)
+static void fill_settings(struct ctm_dump *c, struct tty_struct *master, struct ctm_rec_pty *r)
 {
 	struct tty_struct *slave = master->link;
 
@@ -341,7 +341,7 @@ static void packet_set(struct tty_struct *master, bool packet)
 	spin_unlock_irq(&master->ctrl.lock);
 }
 
-static int fill_pty_record(struct ctm_capture *c, const struct ctm_open *o, struct tty_struct *master,
+static int fill_pty_record(struct ctm_dump *c, const struct ctm_open *o, struct tty_struct *master,
 			   struct ctm_rec_pty *r)
 {
 	const char *why = check_pty_state(master);
@@ -392,7 +392,7 @@ static struct ctm_open *next_master(struct ctm_files *t)
 	return next;
 }
 
-int ctm_ptys_put(struct ctm_capture *c, struct ctm_files *t)
+int ctm_ptys_put(struct ctm_dump *c, struct ctm_files *t)
 {
 	struct ctm_rec_pty *r = c->buf + sizeof(struct ctm_rec);
 	struct ctm_open *o;

@@ -75,9 +75,9 @@ void ctm_note(struct ctm_explain_ctx *x, const char *kind, const char *fmt, ...)
 
 /* ---- records ---- */
 
-int ctm_fail(struct ctm_capture *c, int err, const char *fmt, ...)
+int ctm_fail(struct ctm_dump *c, int err, const char *fmt, ...)
 {
-	const struct ctm_capture_state *s = c->priv;
+	const struct ctm_dump_state *s = c->priv;
 	va_list args;
 	int n = 0;
 
@@ -92,7 +92,7 @@ int ctm_fail(struct ctm_capture *c, int err, const char *fmt, ...)
 	return err;
 }
 
-int ctm_put_record(struct ctm_capture *c, enum ctm_rec_type type, u16 flags, u32 len)
+int ctm_put_record(struct ctm_dump *c, enum ctm_rec_type type, u16 flags, u32 len)
 {
 	struct ctm_rec *rec = c->buf;
 	int err;
@@ -108,12 +108,12 @@ int ctm_put_record(struct ctm_capture *c, enum ctm_rec_type type, u16 flags, u32
 	return err;
 }
 
-int ctm_put_buf(struct ctm_capture *c, enum ctm_rec_type type, u32 len)
+int ctm_put_buf(struct ctm_dump *c, enum ctm_rec_type type, u32 len)
 {
 	return ctm_put_record(c, type, CTM_REC_F_MUST, len);
 }
 
-static int put_copy(struct ctm_capture *c, enum ctm_rec_type type, u16 flags, const void *data, u32 len)
+static int put_copy(struct ctm_dump *c, enum ctm_rec_type type, u16 flags, const void *data, u32 len)
 {
 	if (WARN_ON_ONCE(len > CTM_REC_MAX - sizeof(struct ctm_rec)))
 		return -EMSGSIZE;
@@ -121,22 +121,22 @@ static int put_copy(struct ctm_capture *c, enum ctm_rec_type type, u16 flags, co
 	return ctm_put_record(c, type, flags, len);
 }
 
-int ctm_put(struct ctm_capture *c, enum ctm_rec_type type, const void *data, u32 len)
+int ctm_put(struct ctm_dump *c, enum ctm_rec_type type, const void *data, u32 len)
 {
 	return put_copy(c, type, CTM_REC_F_MUST, data, len);
 }
 
-int ctm_put_spare(struct ctm_capture *c, enum ctm_rec_type type, const void *data, u32 len)
+int ctm_put_spare(struct ctm_dump *c, enum ctm_rec_type type, const void *data, u32 len)
 {
 	return put_copy(c, type, 0, data, len);
 }
 
-void *ctm_filedata_buf(struct ctm_capture *c)
+void *ctm_filedata_buf(struct ctm_dump *c)
 {
 	return c->buf + sizeof(struct ctm_rec) + sizeof(struct ctm_rec_filedata);
 }
 
-int ctm_put_filedata(struct ctm_capture *c, u32 id, u64 off, u32 len)
+int ctm_put_filedata(struct ctm_dump *c, u32 id, u64 off, u32 len)
 {
 	struct ctm_rec_filedata *r = c->buf + sizeof(struct ctm_rec);
 

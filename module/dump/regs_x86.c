@@ -112,7 +112,7 @@ u64 ctm_xstate_features(const void *data, u32 len)
 	return features;
 }
 
-static int put_xstate(struct ctm_capture *c, struct task_struct *t, u32 tid)
+static int put_xstate(struct ctm_dump *c, struct task_struct *t, u32 tid)
 {
 	struct ctm_rec_xstate *r = c->buf + sizeof(struct ctm_rec);
 	void *data;
@@ -211,7 +211,7 @@ static void set_deadline(struct ctm_land_thread *w, u32 clock, s64 host_ns, stru
 		w->deadline_ns += boot;
 }
 
-static int dump_restart_block(struct ctm_capture *c, struct task_struct *t,
+static int dump_restart_block(struct ctm_dump *c, struct task_struct *t,
 			      struct ctm_land_thread *w)
 {
 	struct restart_block *rb = &t->restart_block;
@@ -243,7 +243,7 @@ static int dump_restart_block(struct ctm_capture *c, struct task_struct *t,
 	return 0;
 }
 
-static int dump_syscall_state(struct ctm_capture *c, struct task_struct *t,
+static int dump_syscall_state(struct ctm_dump *c, struct task_struct *t,
 			      struct ctm_land_thread *w)
 {
 	struct ctm_regs *r = &w->regs;
@@ -271,7 +271,7 @@ static int dump_syscall_state(struct ctm_capture *c, struct task_struct *t,
 /* ---- restartable sequences ---- */
 
 /* In a critical section, go to the abort handler, as the kernel would on return to user mode. */
-static int abort_rseq(struct ctm_capture *c, struct task_struct *t, struct ctm_land_thread *w)
+static int abort_rseq(struct ctm_dump *c, struct task_struct *t, struct ctm_land_thread *w)
 {
 #ifdef CONFIG_RSEQ
 	unsigned long at = (unsigned long)ctm_task_rseq(t);
@@ -293,7 +293,7 @@ static int abort_rseq(struct ctm_capture *c, struct task_struct *t, struct ctm_l
 	return 0;
 }
 
-int ctm_capture_regs(struct ctm_capture *c, struct task_struct *t, struct ctm_land_thread *w)
+int ctm_dump_regs(struct ctm_dump *c, struct task_struct *t, struct ctm_land_thread *w)
 {
 	int err;
 
@@ -335,7 +335,7 @@ static u64 find_vdso_syscall(const struct mm_struct *mm)
  * Dump a main thread that has exited while other threads live. The restorer must create it, because
  * its tid is the process's pid. Its registers make it call exit(2) as soon as the process resumes.
  */
-static int put_exited_leader(struct ctm_capture *c, const struct ctm_tgroup *m)
+static int put_exited_leader(struct ctm_dump *c, const struct ctm_tgroup *m)
 {
 	struct ctm_rec_thread r = {};
 	int err;
@@ -357,10 +357,10 @@ static int put_exited_leader(struct ctm_capture *c, const struct ctm_tgroup *m)
 	err = ctm_put(c, CTM_REC_THREAD, &r, sizeof(r));
 	if (!err)
 		err = put_xstate(c, m->leader, r.tid);
-	return err ?: ctm_capture_thread_usage(c, m->ended, r.tid);
+	return err ?: ctm_dump_thread_usage(c, m->ended, r.tid);
 }
 
-int ctm_capture_threads(struct ctm_capture *c)
+int ctm_dump_threads(struct ctm_dump *c)
 {
 	const struct ctm_tgroup *m = ctm_present(c);
 	struct ctm_rec_thread r;
@@ -370,13 +370,13 @@ int ctm_capture_threads(struct ctm_capture *c)
 	for (i = 0; !err && i < m->ntasks; i++) {
 		memset(&r, 0, sizeof(r));
 		ctm_thread_fill(c, m->tasks[i], &r);
-		err = ctm_capture_regs(c, m->tasks[i], &r.wait);
+		err = ctm_dump_regs(c, m->tasks[i], &r.wait);
 		if (!err)
 			err = ctm_put(c, CTM_REC_THREAD, &r, sizeof(r));
 		if (!err)
 			err = put_xstate(c, m->tasks[i], r.tid);
 		if (!err)
-			err = ctm_capture_thread_usage(c, m->tasks[i], r.tid);
+			err = ctm_dump_thread_usage(c, m->tasks[i], r.tid);
 	}
 	return err;
 }

@@ -122,7 +122,7 @@ static const struct filter *read_next_filter(struct task_struct *t, struct filte
 	return next;
 }
 
-static int put_filters(struct ctm_capture *c, struct task_struct *t, struct filter_ids *known)
+static int put_filters(struct ctm_dump *c, struct task_struct *t, struct filter_ids *known)
 {
 	struct ctm_rec_filter *r = c->buf + sizeof(struct ctm_rec);
 	const struct filter *f;
@@ -141,7 +141,7 @@ static int put_filters(struct ctm_capture *c, struct task_struct *t, struct filt
 	return PTR_ERR_OR_ZERO(f);
 }
 
-static int put_confined(struct ctm_capture *c, struct task_struct *t, u32 place,
+static int put_confined(struct ctm_dump *c, struct task_struct *t, u32 place,
 			struct filter_ids *known)
 {
 	struct ctm_rec_confined r = {
@@ -154,7 +154,7 @@ static int put_confined(struct ctm_capture *c, struct task_struct *t, u32 place,
 }
 
 /* A main thread that has exited takes index 0. It needs no filter, because it only exits again. */
-int ctm_capture_seccomp(struct ctm_capture *c)
+int ctm_dump_seccomp(struct ctm_dump *c)
 {
 	const struct ctm_tgroup *m = ctm_present(c);
 	struct filter_ids known = {};

@@ -141,7 +141,7 @@ int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char 
 	return 0;
 }
 
-static int put_range(struct ctm_capture *c, const struct ctm_open *o, struct file *f, loff_t at,
+static int put_range(struct ctm_dump *c, const struct ctm_open *o, struct file *f, loff_t at,
 		     loff_t end)
 {
 	ssize_t n;
@@ -160,7 +160,7 @@ static int put_range(struct ctm_capture *c, const struct ctm_open *o, struct fil
 }
 
 /* Seeking changes f_pos, which is restored afterwards. The process is not running meanwhile. */
-static int put_data(struct ctm_capture *c, const struct ctm_open *o, struct file *f)
+static int put_data(struct ctm_dump *c, const struct ctm_open *o, struct file *f)
 {
 	loff_t pos = f->f_pos, size = i_size_read(file_inode(o->file)), at = 0, end;
 	int err = 0;
@@ -181,7 +181,7 @@ static int put_data(struct ctm_capture *c, const struct ctm_open *o, struct file
 	return err;
 }
 
-int ctm_shmem_data(struct ctm_capture *c, const struct ctm_open *o)
+int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o)
 {
 	struct file *f, *own = NULL;
 	int err;

@@ -200,7 +200,7 @@ static int gather_all(struct gather *g, struct ctm_tgroup *of, u32 mark, struct 
 	return err;
 }
 
-int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_capture *c)
+int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_dump *c)
 {
 	struct gather g = { .m = m, .out = m->rec, .max = m->room };
 	int err;
@@ -225,7 +225,7 @@ void ctm_pending_overruns(struct ctm_pending_mark *m, const struct ctm_rec_posix
 	}
 }
 
-int ctm_capture_pending(struct ctm_capture *c)
+int ctm_dump_pending(struct ctm_dump *c)
 {
 	struct ctm_pending_mark *m = ctm_present(c)->mark;
 	unsigned int i;
@@ -273,9 +273,9 @@ static int gather_new(struct gather *g, struct ctm_tgroup *of, struct pid_namesp
 	return err ? -EAGAIN : 0;
 }
 
-int ctm_capture_watch(struct ctm_capture *c, struct ctm_sigwatch *w)
+int ctm_dump_watch(struct ctm_dump *c, struct ctm_sigwatch *w)
 {
-	struct ctm_capture_state *s = c->priv;
+	struct ctm_dump_state *s = c->priv;
 	struct ctm_tgroup *m;
 	unsigned int n = 0;
 
@@ -293,10 +293,10 @@ int ctm_capture_watch(struct ctm_capture *c, struct ctm_sigwatch *w)
 	return 0;
 }
 
-int ctm_pending_new(struct ctm_capture *c, struct ctm_rec_pending *out, unsigned int max,
+int ctm_pending_new(struct ctm_dump *c, struct ctm_rec_pending *out, unsigned int max,
 		    struct ctm_sigwatch *rest)
 {
-	struct ctm_capture_state *s = c->priv;
+	struct ctm_dump_state *s = c->priv;
 	struct gather g = { .out = out, .max = max, .late = true };
 	struct ctm_sigwatch_group *watched = rest->group;
 	struct sighand_struct *h;
@@ -324,7 +324,7 @@ int ctm_pending_new(struct ctm_capture *c, struct ctm_rec_pending *out, unsigned
 	return g.n;
 }
 
-int ctm_capture_sighand(struct ctm_capture *c)
+int ctm_dump_sighand(struct ctm_dump *c)
 {
 	struct ctm_rec_sighand *r = c->buf + sizeof(struct ctm_rec);
 	struct sighand_struct *h;

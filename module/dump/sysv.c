@@ -230,7 +230,7 @@ void ctm_segment_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 /* ---- semaphores ---- */
 
 /* Read the next set from index *@at on into @r. Returns its size, 0 at the end, or -errno. */
-static int read_set(struct ctm_capture *c, struct ctm_rec_semaphores *r, int *at)
+static int read_set(struct ctm_dump *c, struct ctm_rec_semaphores *r, int *at)
 {
 	struct ipc_namespace *ns = ipc_enter(c->leader);
 	const struct semaphore_set *s;
@@ -261,7 +261,7 @@ static int read_set(struct ctm_capture *c, struct ctm_rec_semaphores *r, int *at
 	return err;
 }
 
-int ctm_capture_semaphores(struct ctm_capture *c)
+int ctm_dump_semaphores(struct ctm_dump *c)
 {
 	int at = 0, n;
 

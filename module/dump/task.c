@@ -168,7 +168,7 @@ static u32 stop_signal(struct signal_struct *sig)
 }
 
 /* Store the executable's path if the destination has that file. Returns its length, or 0. */
-static u32 put_exe(struct ctm_capture *c, char *buf, char *scratch)
+static u32 put_exe(struct ctm_dump *c, char *buf, char *scratch)
 {
 	struct file *exe = ctm_mm_exe_file(ctm_present(c)->areas.mm);
 	char *path;
@@ -188,7 +188,7 @@ static u32 put_exe(struct ctm_capture *c, char *buf, char *scratch)
 	return len;
 }
 
-static int put_cwd(struct ctm_capture *c, char *buf, char *scratch, u32 *umask)
+static int put_cwd(struct ctm_dump *c, char *buf, char *scratch, u32 *umask)
 {
 	struct path pwd;
 	char *path;
@@ -213,7 +213,7 @@ static int put_cwd(struct ctm_capture *c, char *buf, char *scratch, u32 *umask)
 	return len;
 }
 
-int ctm_capture_task(struct ctm_capture *c)
+int ctm_dump_task(struct ctm_dump *c)
 {
 	struct ctm_rec_task *r = c->buf + sizeof(struct ctm_rec);
 	struct signal_struct *sig = c->leader->signal;
@@ -246,7 +246,7 @@ int ctm_capture_task(struct ctm_capture *c)
 	return ctm_put_buf(c, CTM_REC_TASK, sizeof(*r) + r->cwd_len + r->exe_len);
 }
 
-int ctm_capture_rlimits(struct ctm_capture *c)
+int ctm_dump_rlimits(struct ctm_dump *c)
 {
 	struct ctm_rec_rlimits r;
 	unsigned int i;
@@ -302,7 +302,7 @@ static u32 speculation_of(struct task_struct *t)
 }
 
 /* Fill in a THREAD record, except for the registers and the signal mask. */
-void ctm_thread_fill(struct ctm_capture *c, struct task_struct *t, struct ctm_rec_thread *r)
+void ctm_thread_fill(struct ctm_dump *c, struct task_struct *t, struct ctm_rec_thread *r)
 {
 	r->tid = task_pid_nr_ns(t, ctm_state(c)->ns);
 #ifdef CONFIG_RSEQ

@@ -208,7 +208,7 @@ static clockid_t thread_clock(pid_t tid)
 	return (clockid_t)((u32)~tid << 3 | CPUCLOCK_PERTHREAD_MASK | CPUCLOCK_SCHED);
 }
 
-static u64 thread_timer_left(const struct ctm_capture *c, struct k_itimer *tmr, s32 *clock, s32 *missed)
+static u64 thread_timer_left(const struct ctm_dump *c, struct k_itimer *tmr, s32 *clock, s32 *missed)
 {
 	struct task_struct *t;
 	u64 left = 0;
@@ -223,7 +223,7 @@ static u64 thread_timer_left(const struct ctm_capture *c, struct k_itimer *tmr, 
 	return left;
 }
 
-static void read_timer(const struct ctm_capture *c, struct k_itimer *tmr, u64 runtime,
+static void read_timer(const struct ctm_dump *c, struct k_itimer *tmr, u64 runtime,
 		       struct ctm_rec_posix_timer *r)
 {
 	s32 missed = 0;
@@ -256,7 +256,7 @@ static void read_timer(const struct ctm_capture *c, struct k_itimer *tmr, u64 ru
 	r->overrun = clamp_t(s64, tmr->it_overrun + missed, 0, S32_MAX);
 }
 
-static int read_all_timers(struct ctm_capture *c, struct ctm_timer_snap *snap)
+static int read_all_timers(struct ctm_dump *c, struct ctm_timer_snap *snap)
 {
 	struct k_itimer *tmr;
 	u64 user, all, runtime;
@@ -273,7 +273,7 @@ static int read_all_timers(struct ctm_capture *c, struct ctm_timer_snap *snap)
 	return 0;
 }
 
-int ctm_timers_take(struct ctm_capture *c)
+int ctm_timers_take(struct ctm_dump *c)
 {
 	struct ctm_tgroup *m = ctm_present(c);
 	struct sighand_struct *h;
@@ -305,7 +305,7 @@ static int by_id(const void *a, const void *b)
 	return x->id < y->id ? -1 : x->id > y->id;
 }
 
-int ctm_capture_timers(struct ctm_capture *c)
+int ctm_dump_timers(struct ctm_dump *c)
 {
 	static const struct ctm_rec_itimers none;
 	struct ctm_timer_snap *s = ctm_present(c)->timers;

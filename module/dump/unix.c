@@ -106,7 +106,7 @@ static const struct sk_buff *nth_skb(struct sock *sk, unsigned int nr)
 }
 
 /* Write a RIGHTS record if skb @nr needs one. Returns its unread bytes, 0 at the end, or -errno. */
-static int put_rights(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
+static int put_rights(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
 {
 	struct ctm_rec_rights *r = c->buf + sizeof(struct ctm_rec);
 	bool known = take_iolock(sk);
@@ -347,7 +347,7 @@ void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 }
 
 /* Peek at the next bytes of the stream. Returns their number, 0 at the end, or -errno. */
-static int peek_stream(struct ctm_capture *c, const struct ctm_open *o, size_t room)
+static int peek_stream(struct ctm_dump *c, const struct ctm_open *o, size_t room)
 {
 	struct kvec v = { .iov_base = ctm_filedata_buf(c), .iov_len = room };
 	struct msghdr msg = {};
@@ -359,7 +359,7 @@ static int peek_stream(struct ctm_capture *c, const struct ctm_open *o, size_t r
 }
 
 /* Keep descriptors with exactly the bytes that they were sent with. Returns as peek_stream(). */
-static int read_next_chunk(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk,
+static int read_next_chunk(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk,
 			   unsigned int nr)
 {
 	int len = o->carries ? put_rights(c, o, sk, nr) : CTM_FILEDATA_MAX;
@@ -370,7 +370,7 @@ static int read_next_chunk(struct ctm_capture *c, const struct ctm_open *o, stru
 	return len <= 0 ? len : peek_stream(c, o, len);
 }
 
-static int put_stream(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk)
+static int put_stream(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk)
 {
 	unsigned int nr = 0;
 	int n, err = 0;
@@ -387,7 +387,7 @@ static int put_stream(struct ctm_capture *c, const struct ctm_open *o, struct so
 	return err ?: n;
 }
 
-static int put_message(struct ctm_capture *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
+static int put_message(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
 {
 	int len = o->carries ? put_rights(c, o, sk, nr) : 0;
 	const struct ctm_open *from = NULL;
@@ -420,7 +420,7 @@ static int put_message(struct ctm_capture *c, const struct ctm_open *o, struct s
  * reader: only members have the socket, and they are frozen or are making this call. Data that an
  * outside process sends to a named socket after this point is not migrated.
  */
-int ctm_sock_data(struct ctm_capture *c, const struct ctm_open *o)
+int ctm_sock_data(struct ctm_dump *c, const struct ctm_open *o)
 {
 	struct sock *sk = sock_from_file(o->file)->sk;
 	unsigned int nr, n = skb_queue_len_lockless(&sk->sk_receive_queue);

@@ -41,7 +41,7 @@ bool ctm_usage_sealed(const struct ctm_usage_digest *d, const u8 *seal)
 	return false;
 }
 
-int ctm_capture_seal(struct ctm_capture *c)
+int ctm_dump_seal(struct ctm_dump *c)
 {
 	struct ctm_usage_digest *d = &ctm_state(c)->usage;
 	u8 seal[CTM_SEAL_BYTES];
@@ -54,7 +54,7 @@ int ctm_capture_seal(struct ctm_capture *c)
 
 /* ---- dump ---- */
 
-static int put_usage(struct ctm_capture *c, const struct ctm_usage *u)
+static int put_usage(struct ctm_dump *c, const struct ctm_usage *u)
 {
 	if (c->checkpoint)
 		ctm_usage_digest_add(&ctm_state(c)->usage, u);
@@ -90,7 +90,7 @@ static void read_children(const struct signal_struct *sig, struct ctm_usage *u)
 	u->maxrss_kib = sig->cmaxrss * KIB_PER_PAGE;
 }
 
-int ctm_capture_usage(struct ctm_capture *c)
+int ctm_dump_usage(struct ctm_dump *c)
 {
 	struct ctm_usage gone = { .who = CTM_USAGE_GONE }, children = { .who = CTM_USAGE_CHILDREN };
 	struct mm_struct *mm = ctm_present(c)->areas.mm;
@@ -109,7 +109,7 @@ int ctm_capture_usage(struct ctm_capture *c)
 	return err ?: put_usage(c, &children);
 }
 
-int ctm_capture_thread_usage(struct ctm_capture *c, struct task_struct *t, u32 tid)
+int ctm_dump_thread_usage(struct ctm_dump *c, struct task_struct *t, u32 tid)
 {
 	struct ctm_usage u = {
 		.who = tid, .runtime = t->se.sum_exec_runtime, .user = t->utime, .system = t->stime,

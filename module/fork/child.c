@@ -29,11 +29,11 @@
 struct restore_worker {
 	struct delayed_work work;
 	struct ctm_slot slot;
-	struct ctm_fork_land *f;
+	struct ctm_fork_batch *f;
 };
 
-struct ctm_fork_land {
-	struct ctm_land_order order;
+struct ctm_fork_batch {
+	struct ctm_restore_batch order;
 	struct ctm_ho_offer offer;
 	struct ctm_ho_begin begin;
 	u64 home_boot;
@@ -44,7 +44,7 @@ struct ctm_fork_land {
 	atomic_t next;			/* index of the next child to restore */
 	atomic_t working;
 	wait_queue_head_t wait;		/* woken when working reaches 0 */
-	struct restore_worker lander[WORKERS];
+	struct restore_worker worker[WORKERS];
 	u32 n;
 	struct ctm_ho_child child[];
 };
@@ -54,9 +54,9 @@ static CTM_DEFINE_POOL(restores, WORKERS_MAX, WORKERS_MAX);
 
 /* ---- children ---- */
 
-static bool fork_is_wanted(const struct ctm_land_order *o)
+static bool fork_is_wanted(const struct ctm_restore_batch *o)
 {
-	const struct ctm_fork_land *f = container_of(o, struct ctm_fork_land, order);
+	const struct ctm_fork_batch *f = container_of(o, struct ctm_fork_batch, order);
 
 	return !READ_ONCE(f->stop);
 }
@@ -65,9 +65,9 @@ static bool fork_is_wanted(const struct ctm_land_order *o)
  * The home node may have granted a START whose reply was lost. Retry until it answers, unless it
  * has restarted and forgotten the child. After the deadline, the outcome stays unknown.
  */
-static int may_start(const struct ctm_land_order *o, u64 gpid)
+static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 {
-	const struct ctm_fork_land *f = container_of(o, struct ctm_fork_land, order);
+	const struct ctm_fork_batch *f = container_of(o, struct ctm_fork_batch, order);
 	unsigned long deadline = jiffies + CTM_FORK_RETRY;
 	struct ctm_peer_info home;
 	int err;
@@ -91,21 +91,21 @@ static int may_start(const struct ctm_land_order *o, u64 gpid)
 	}
 }
 
-static void restore_child(struct ctm_fork_land *f, const struct ctm_ho_child *c)
+static void restore_child(struct ctm_fork_batch *f, const struct ctm_ho_child *c)
 {
 	char why[CTM_REASON_MAX] = "";
 	u64 gpid = le64_to_cpu(c->gpid);
 	int err = -ECANCELED;
 
 	if (fork_is_wanted(&f->order))
-		err = ctm_land_child(&f->order, gpid, le32_to_cpu(c->index), why);
+		err = ctm_dest_child(&f->order, gpid, le32_to_cpu(c->index), why);
 	f->report(f->arg, gpid, err, why);
 }
 
 static void restore_work(struct work_struct *work)
 {
 	struct restore_worker *w = container_of(to_delayed_work(work), struct restore_worker, work);
-	struct ctm_fork_land *f = w->f;
+	struct ctm_fork_batch *f = w->f;
 	unsigned int i;
 
 	/* A user can stall a restore. One who is over the quota waits without occupying a worker. */
@@ -119,7 +119,7 @@ static void restore_work(struct work_struct *work)
 	ctm_slot_put(&w->slot);
 	if (!atomic_dec_and_test(&f->working))
 		return;
-	ctm_land_order_close(&f->order);
+	ctm_restore_batch_close(&f->order);
 	wake_up_all(&f->wait);
 }
 
@@ -129,21 +129,21 @@ static unsigned int workers_for(u32 children)
 	return min(children, clamp(2 * num_online_cpus() + 1, 3u, WORKERS));
 }
 
-struct ctm_fork_land *ctm_fork_land_begin(struct ctm_stored *image, const struct ctm_ho_offer *o,
+struct ctm_fork_batch *ctm_fork_batch_begin(struct ctm_image_buf *image, const struct ctm_ho_offer *o,
 					  const struct ctm_ho_begin *b, u64 parent, u32 source,
 					  u64 source_boot, u64 index_at,
 					  const struct ctm_ho_child *children, u32 n,
 					  ctm_fork_report report, void *arg)
 {
-	struct ctm_fork_land *f = kvzalloc(struct_size(f, child, n), GFP_KERNEL_ACCOUNT);
+	struct ctm_fork_batch *f = kvzalloc(struct_size(f, child, n), GFP_KERNEL_ACCOUNT);
 	unsigned int i, workers = workers_for(n);
 
 	if (!f)
 		return ERR_PTR(-ENOMEM);
-	ctm_stored_get(image);
+	ctm_image_buf_get(image);
 	f->offer = *o;
 	f->begin = *b;
-	f->order = (struct ctm_land_order){
+	f->order = (struct ctm_restore_batch){
 		.image = image, .offer = &f->offer, .begin = &f->begin, .parent = parent,
 		.source = source, .source_boot = source_boot, .index_at = index_at,
 		.may_start = may_start, .wanted = fork_is_wanted,
@@ -155,35 +155,35 @@ struct ctm_fork_land *ctm_fork_land_begin(struct ctm_stored *image, const struct
 	f->arg = arg;
 	f->n = n;
 	memcpy(f->child, children, n * sizeof(*children));
-	ctm_land_order_open(&f->order);
+	ctm_restore_batch_open(&f->order);
 	init_waitqueue_head(&f->wait);
 	atomic_set(&f->working, workers);
 	for (i = 0; i < workers; i++) {
-		f->lander[i].f = f;
-		INIT_DELAYED_WORK(&f->lander[i].work, restore_work);
-		queue_delayed_work(restore_wq, &f->lander[i].work, 0);
+		f->worker[i].f = f;
+		INIT_DELAYED_WORK(&f->worker[i].work, restore_work);
+		queue_delayed_work(restore_wq, &f->worker[i].work, 0);
 	}
 	return f;
 }
 
-void ctm_fork_land_stop(struct ctm_fork_land *f)
+void ctm_fork_batch_stop(struct ctm_fork_batch *f)
 {
 	WRITE_ONCE(f->stop, true);
 }
 
-bool ctm_fork_land_over(struct ctm_fork_land *f, unsigned int ms)
+bool ctm_fork_batch_over(struct ctm_fork_batch *f, unsigned int ms)
 {
 	return wait_event_timeout(f->wait, !atomic_read(&f->working), msecs_to_jiffies(ms));
 }
 
-void ctm_fork_land_end(struct ctm_fork_land *f)
+void ctm_fork_batch_end(struct ctm_fork_batch *f)
 {
 	unsigned int i;
 
 	wait_event(f->wait, !atomic_read(&f->working));
-	for (i = 0; i < WORKERS && f->lander[i].f; i++)
-		flush_delayed_work(&f->lander[i].work);
-	ctm_stored_put(f->order.image);
+	for (i = 0; i < WORKERS && f->worker[i].f; i++)
+		flush_delayed_work(&f->worker[i].work);
+	ctm_image_buf_put(f->order.image);
 	kvfree(f->files);
 	kvfree(f);
 }
@@ -195,7 +195,7 @@ struct remote_fork {
 	struct ctm_conn *c;
 	struct ctm_ho_id id;		/* identifies the parent */
 	struct ctm_ho_frame *offer, *children, *begin;
-	struct ctm_stored *image;
+	struct ctm_image_buf *image;
 	struct mutex send;		/* serializes reports */
 	bool broken;			/* sending a report has failed */
 };
@@ -242,9 +242,9 @@ static int admit_fork(struct remote_fork *g)
 	if (g->id.src_boot != ctm_conn_peer_boot(g->c) || g->id.dst_boot != ctm_node_boot())
 		err = -ESTALE;
 	if (!err)
-		err = ctm_land_judge(offer_of(g), le32_to_cpu(children_of(g)->count), why);
+		err = ctm_dest_validate(offer_of(g), le32_to_cpu(children_of(g)->count), why);
 	if (!err)
-		err = ctm_land_accept(g->c, &g->id, offer_of(g), mono_rx, boot_rx, why);
+		err = ctm_dest_accept(g->c, &g->id, offer_of(g), mono_rx, boot_rx, why);
 	if (err) {
 		ctm_count(CTM_CNT_HANDOFF_REFUSED);
 		ctm_ho_send_text(g->c, CTM_HO_FRAME_REFUSE, &g->id, -err, why[0] ? why : "refused");
@@ -262,7 +262,7 @@ static int recv_pages(struct remote_fork *g, const struct ctm_rec_pages *r, void
 
 		err = ctm_conn_recv(g->c, buf, n);
 		if (!err)
-			err = ctm_stored_bytes(g->image, buf, n);
+			err = ctm_image_buf_bytes(g->image, buf, n);
 		left -= n;
 	}
 	return err;
@@ -290,7 +290,7 @@ static int recv_record(struct remote_fork *g, struct ctm_rec *rec, void *pages, 
 		*why = "bad image: several processes";
 		return -EBADMSG;
 	}
-	err = ctm_stored_record(g->image, rec, sizeof(*rec) + rec->len, why);
+	err = ctm_image_buf_record(g->image, rec, sizeof(*rec) + rec->len, why);
 	if (err == -EBADMSG)
 		ctm_count(CTM_CNT_BAD_IMAGE);
 	if (err == -ENOSPC)
@@ -308,14 +308,14 @@ static int recv_image(struct remote_fork *g)
 	void *pages = kvmalloc(PIECE, GFP_KERNEL_ACCOUNT);
 	int err = rec && pages ? 0 : -ENOMEM;
 
-	g->image = err ? NULL : ctm_stored_new(make_kuid(&init_user_ns, le32_to_cpu(offer_of(g)->uid)));
+	g->image = err ? NULL : ctm_image_buf_new(make_kuid(&init_user_ns, le32_to_cpu(offer_of(g)->uid)));
 	if (IS_ERR_OR_NULL(g->image)) {
 		err = g->image ? PTR_ERR(g->image) : -ENOMEM;
 		g->image = NULL;
 	}
 	if (err == -EDQUOT)
 		why = "the user has too many images in memory on that node";
-	while (!err && !ctm_stored_whole(g->image))
+	while (!err && !ctm_image_buf_whole(g->image))
 		err = recv_record(g, rec, pages, &why);
 	kvfree(pages);
 	kvfree(rec);
@@ -342,9 +342,9 @@ static void send_report(void *arg, u64 gpid, int err, const char *why)
 static void restore_children(struct remote_fork *g)
 {
 	const struct ctm_ho_children *l = children_of(g);
-	struct ctm_fork_land *f;
+	struct ctm_fork_batch *f;
 
-	f = ctm_fork_land_begin(g->image, offer_of(g), (const void *)(g->begin + 1), g->id.gpid,
+	f = ctm_fork_batch_begin(g->image, offer_of(g), (const void *)(g->begin + 1), g->id.gpid,
 				ctm_conn_peer(g->c), g->id.src_boot, le64_to_cpu(l->index_at), l->child,
 				le32_to_cpu(l->count), send_report, g);
 	if (IS_ERR(f)) {
@@ -352,10 +352,10 @@ static void restore_children(struct remote_fork *g)
 		return;
 	}
 	/* The parent's node sends nothing more. It closes the connection to cancel. */
-	while (!ctm_fork_land_over(f, LOOK_MS))
+	while (!ctm_fork_batch_over(f, LOOK_MS))
 		if (ctm_conn_poll(g->c, 0) || READ_ONCE(g->broken))
-			ctm_fork_land_stop(f);
-	ctm_fork_land_end(f);
+			ctm_fork_batch_stop(f);
+	ctm_fork_batch_end(f);
 }
 
 static void serve_fork(struct ctm_conn *c)
@@ -375,22 +375,22 @@ static void serve_fork(struct ctm_conn *c)
 	if (!ctm_ho_send(c, CTM_HO_FRAME_READY, &g.id, NULL, 0, NULL, 0))
 		restore_children(&g);
 out:
-	ctm_stored_put(g.image);
+	ctm_image_buf_put(g.image);
 	kvfree(g.begin);
 	kvfree(g.children);
 	kvfree(g.offer);
 }
 
-int ctm_fork_land_init(void)
+int ctm_fork_batch_init(void)
 {
-	restore_wq = alloc_workqueue("ctm_fork_land", WQ_UNBOUND | WQ_HIGHPRI, 2 * WORKERS_MAX);
+	restore_wq = alloc_workqueue("ctm_fork_batch", WQ_UNBOUND | WQ_HIGHPRI, 2 * WORKERS_MAX);
 	if (!restore_wq)
 		return -ENOMEM;
 	ctm_channel_serve(CTM_CHANNEL_FORK, serve_fork);
 	return 0;
 }
 
-void ctm_fork_land_exit(void)
+void ctm_fork_batch_exit(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_FORK, NULL);
 	destroy_workqueue(restore_wq);

@@ -227,7 +227,7 @@ int ctm_fork_reserve(struct ctm_process *p, u32 n, u64 *first)
 	spin_lock(&p->lock);
 	c.epoch = p->epoch;
 	spin_unlock(&p->lock);
-	err = ctm_call(CTM_GPID_NODE(p->gpid), CTM_CALL_FORK_RESERVE, &c, sizeof(c), first, &len,
+	err = ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_FORK_RESERVE, &c, sizeof(c), first, &len,
 		       CALL_MS);
 	return err ?: len == sizeof(*first) ? 0 : -EPROTO;
 }
@@ -278,7 +278,7 @@ int ctm_fork_start(u64 gpid)
 	struct ctm_fork_start_call c = { .gpid = gpid, .boot = ctm_node_boot() };
 	size_t none = 0;
 
-	return ctm_call(CTM_GPID_NODE(gpid), CTM_CALL_FORK_START, &c, sizeof(c), NULL, &none, CALL_MS);
+	return ctm_rpc(CTM_GPID_NODE(gpid), CTM_RPC_FORK_START, &c, sizeof(c), NULL, &none, CALL_MS);
 }
 
 u64 ctm_fork_home_boot(u64 gpid)
@@ -315,7 +315,7 @@ int ctm_fork_close(u64 parent, u64 first, u32 n, unsigned long *made)
 {
 	struct ctm_fork_close_call c = { .parent = parent, .first = first, .count = n };
 	size_t len = DIV_ROUND_UP(n, 8);
-	int err = ctm_call(CTM_GPID_NODE(parent), CTM_CALL_FORK_CLOSE, &c, sizeof(c), made, &len,
+	int err = ctm_rpc(CTM_GPID_NODE(parent), CTM_RPC_FORK_CLOSE, &c, sizeof(c), made, &len,
 			   CALL_MS);
 
 	return err ?: len == DIV_ROUND_UP(n, 8) ? 0 : -EPROTO;
@@ -543,7 +543,7 @@ static int take_exit_record(struct ctm_process *p, u64 child, struct ctm_wait *o
 	t.nr = (u64)p->epoch << 32 | ++p->takes;
 	spin_unlock(&p->lock);
 	t.took = p->took;
-	err = ctm_call(CTM_GPID_NODE(p->gpid), CTM_CALL_FORK_TAKE, &t, sizeof(t), out, &len, CALL_MS);
+	err = ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_FORK_TAKE, &t, sizeof(t), out, &len, CALL_MS);
 	if (!err && len != sizeof(*out))
 		err = -EPROTO;
 	if (!err)
@@ -563,7 +563,7 @@ static int wait_for_child_exit(u64 parent, u64 child)
 	struct ctm_wait w;
 	size_t len = sizeof(w);
 
-	return ctm_call(CTM_GPID_NODE(parent), CTM_CALL_FORK_WAIT, &c, sizeof(c), &w, &len,
+	return ctm_rpc(CTM_GPID_NODE(parent), CTM_RPC_FORK_WAIT, &c, sizeof(c), &w, &len,
 			c.slice_ms + CALL_MS);
 }
 
@@ -612,11 +612,11 @@ int ctm_result(struct ctm_result *arg)
 /* ---- init and exit ---- */
 
 const struct ctm_rpc_handler ctm_fork_rpcs[] = {
-	{ CTM_CALL_FORK_RESERVE,	sizeof(struct ctm_fork_reserve_call),	serve_reserve },
-	{ CTM_CALL_FORK_START,		sizeof(struct ctm_fork_start_call),	serve_start },
-	{ CTM_CALL_FORK_CLOSE,		sizeof(struct ctm_fork_close_call),	serve_close },
-	{ CTM_CALL_FORK_WAIT,		sizeof(struct ctm_fork_child_call),	serve_wait },
-	{ CTM_CALL_FORK_TAKE,		sizeof(struct ctm_fork_take_call),	serve_take },
+	{ CTM_RPC_FORK_RESERVE,	sizeof(struct ctm_fork_reserve_call),	serve_reserve },
+	{ CTM_RPC_FORK_START,		sizeof(struct ctm_fork_start_call),	serve_start },
+	{ CTM_RPC_FORK_CLOSE,		sizeof(struct ctm_fork_close_call),	serve_close },
+	{ CTM_RPC_FORK_WAIT,		sizeof(struct ctm_fork_child_call),	serve_wait },
+	{ CTM_RPC_FORK_TAKE,		sizeof(struct ctm_fork_take_call),	serve_take },
 	{ }
 };
 

@@ -26,7 +26,7 @@
  * @first: receives the first of @count consecutive GPIDs
  *
  * Return: 0, -EAGAIN if the family's budget is exhausted, -EUSERS, -ESTALE, -ESRCH, or an error of
- * ctm_call().
+ * ctm_rpc().
  */
 int ctm_fork_reserve(struct ctm_process *p, u32 count, u64 *first);
 
@@ -48,7 +48,7 @@ int ctm_fork_start(u64 gpid);
  * @count: the number of reserved GPIDs
  * @made: bitmap that receives one set bit for each child that exists
  *
- * Return: 0 or an error of ctm_call().
+ * Return: 0 or an error of ctm_rpc().
  */
 int ctm_fork_close(u64 parent, u64 first, u32 count, unsigned long *made);
 
@@ -65,11 +65,11 @@ void ctm_fork_home_exit(void);
 
 /* ---- child.c ---- */
 
-struct ctm_fork_land;
+struct ctm_fork_batch;
 
 /**
  * typedef ctm_fork_report - callback that reports the outcome for one child
- * @arg: the argument given to ctm_fork_land_begin()
+ * @arg: the argument given to ctm_fork_batch_begin()
  * @gpid: the child
  * @err: 0 if the child runs, or -errno if it was not created
  * @why: the reason for @err; may be empty
@@ -79,7 +79,7 @@ struct ctm_fork_land;
 typedef void (*ctm_fork_report)(void *arg, u64 gpid, int err, const char *why);
 
 /**
- * ctm_fork_land_begin() - start restoring children in the background
+ * ctm_fork_batch_begin() - start restoring children in the background
  * @image: a complete image; the function takes its own reference
  * @o: the OFFER payload, which is copied
  * @b: the BEGIN payload, which is copied
@@ -92,36 +92,36 @@ typedef void (*ctm_fork_report)(void *arg, u64 gpid, int err, const char *why);
  * @report: called once for each child
  * @arg: passed to @report
  *
- * Return: A handle for ctm_fork_land_end(), or ERR_PTR(-ENOMEM).
+ * Return: A handle for ctm_fork_batch_end(), or ERR_PTR(-ENOMEM).
  */
-struct ctm_fork_land *ctm_fork_land_begin(struct ctm_stored *image, const struct ctm_ho_offer *o,
+struct ctm_fork_batch *ctm_fork_batch_begin(struct ctm_image_buf *image, const struct ctm_ho_offer *o,
 					  const struct ctm_ho_begin *b, u64 parent, u32 source,
 					  u64 source_boot, u64 index_at,
 					  const struct ctm_ho_child *children, u32 n,
 					  ctm_fork_report report, void *arg);
 
 /**
- * ctm_fork_land_stop() - start no more children, and report the rest as cancelled
+ * ctm_fork_batch_stop() - start no more children, and report the rest as cancelled
  * @f: the handle
  */
-void ctm_fork_land_stop(struct ctm_fork_land *f);
+void ctm_fork_batch_stop(struct ctm_fork_batch *f);
 
 /**
- * ctm_fork_land_over() - wait a limited time for all children to be reported
+ * ctm_fork_batch_over() - wait a limited time for all children to be reported
  * @f: the handle
  * @ms: timeout in milliseconds
  *
  * Return: True if all have been reported.
  */
-bool ctm_fork_land_over(struct ctm_fork_land *f, unsigned int ms);
+bool ctm_fork_batch_over(struct ctm_fork_batch *f, unsigned int ms);
 
 /**
- * ctm_fork_land_end() - wait until all children are reported, then free the handle
+ * ctm_fork_batch_end() - wait until all children are reported, then free the handle
  * @f: the handle
  */
-void ctm_fork_land_end(struct ctm_fork_land *f);
+void ctm_fork_batch_end(struct ctm_fork_batch *f);
 
-int ctm_fork_land_init(void);
-void ctm_fork_land_exit(void);
+int ctm_fork_batch_init(void);
+void ctm_fork_batch_exit(void);
 
 #endif /* CTM_FORK_PRIV_H */

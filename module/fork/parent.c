@@ -13,7 +13,7 @@
  * The process is dumped once for each destination. The file records depend on which files that
  * node has, and pages are sent in place, without a copy.
  *
- * The caller holds p->journey throughout, which excludes migration, freezing and suspension.
+ * The caller holds p->op_lock throughout, which excludes migration, freezing and suspension.
  */
 #include <linux/delay.h>
 #include <linux/mm.h>
@@ -66,8 +66,8 @@ struct fork_dest {
 	struct ctm_ho_begin begin;
 	unsigned long *ident_bits;
 	u64 mono_tx, boot_tx;
-	struct ctm_stored *image;	/* only for the local node */
-	struct ctm_fork_land *land;
+	struct ctm_image_buf *image;	/* only for the local node */
+	struct ctm_fork_batch *land;
 	struct ctm_sink sink;
 	unsigned long heard;		/* jiffies at the last report */
 };
@@ -89,7 +89,7 @@ struct dist_fork {
 	u32 nplaces;
 	struct ctm_ho_offer *offer;	/* followed by the file identities */
 	s64 mono_ns, boot_ns;
-	struct ctm_capture cap;
+	struct ctm_dump cap;
 	bool cancel;			/* the caller was killed */
 	struct mutex lock;		/* protects child[], why_of and why during reports */
 	u32 why_of;			/* index of the failed child that why describes */
@@ -113,7 +113,7 @@ static void fork_free(struct kref *ref)
 		struct fork_dest *l = &f->place[i];
 
 		ctm_conn_close(l->c);
-		ctm_stored_put(l->image);
+		ctm_image_buf_put(l->image);
 		kvfree(l->ident_bits);
 		kvfree(l->list);
 		kfree(l->why);
@@ -367,7 +367,7 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 		err = ctm_conn_poll(l->c, 0) ? -ECONNABORTED : 0;
 		return err ?: ctm_conn_send(l->c, rec, len, rec->type != CTM_REC_END);
 	}
-	err = ctm_stored_record(l->image, rec, len, &why);
+	err = ctm_image_buf_record(l->image, rec, len, &why);
 	if (err == -EBADMSG)
 		dest_failed(l, err, "bad image: record of type %u: %s", rec->type, why);
 	return err;
@@ -382,7 +382,7 @@ static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 	if (!l->local)
 		return ctm_conn_send_bvec(l->c, bv, nr, (size_t)nr * PAGE_SIZE, true);
 	for (i = 0; i < nr && !err; i++)
-		err = ctm_stored_bytes(l->image, page_address(bv[i].bv_page), PAGE_SIZE);
+		err = ctm_image_buf_bytes(l->image, page_address(bv[i].bv_page), PAGE_SIZE);
 	return err;
 }
 
@@ -402,7 +402,7 @@ static int make_offer(struct dist_fork *f)
 	unsigned int n = 0;
 	ssize_t len;
 
-	ctm_reaper_look(f->p, &life);
+	ctm_expiry_look(f->p, &life);
 	if (life.ttl < 2)
 		return set_fork_reason(f, -ETIME, "its time to live does not allow children");
 	f->offer = kvzalloc(sizeof(*f->offer) + IDENTS_ROOM, GFP_KERNEL_ACCOUNT);
@@ -504,13 +504,13 @@ static void offer_remote(struct fork_dest *l)
 static void offer_local(struct fork_dest *l)
 {
 	char why[CTM_REASON_MAX] = "";
-	int err = ctm_land_judge(l->f->offer, l->n, why);
+	int err = ctm_dest_validate(l->f->offer, l->n, why);
 
 	if (err) {
 		dest_failed(l, err, "%s", why);
 		return;
 	}
-	l->image = ctm_stored_new(task_uid(l->f->caller));
+	l->image = ctm_image_buf_new(task_uid(l->f->caller));
 	if (IS_ERR(l->image)) {
 		err = PTR_ERR(l->image);
 		l->image = NULL;
@@ -556,8 +556,8 @@ static void send_image(struct fork_dest *l)
 		f->cap.sink = &l->sink;
 		f->cap.ident_bits = l->ident_bits;
 		f->cap.why = why;
-		err = ctm_capture_process(&f->cap);
-		ctm_capture_done(&f->cap);
+		err = ctm_dump_process(&f->cap);
+		ctm_dump_done(&f->cap);
 	}
 	if (!err)
 		return;
@@ -602,7 +602,7 @@ static int send_images(struct dist_fork *f)
 	int err;
 
 	f->cap.why = why;
-	err = ctm_capture_hole(&f->cap);
+	err = ctm_dump_hole(&f->cap);
 	if (err)
 		return set_fork_reason(f, err, why);
 	for (i = 0; i < f->nplaces; i++)
@@ -715,7 +715,7 @@ static void restore_local_children(struct fork_dest *l)
 {
 	if (!l->local || l->err || !l->n)
 		return;
-	l->land = ctm_fork_land_begin(l->image, l->f->offer, &l->begin, l->f->p->gpid, ctm_node_id(),
+	l->land = ctm_fork_batch_begin(l->image, l->f->offer, &l->begin, l->f->p->gpid, ctm_node_id(),
 				      ctm_node_boot(), l->f->index_at, l->list->child, l->n,
 				      local_report, l);
 	if (IS_ERR(l->land)) {
@@ -739,9 +739,9 @@ static void collect_reports(struct dist_fork *f)
 			struct fork_dest *l = &f->place[i];
 
 			if (l->land && (READ_ONCE(f->cancel) || !ctm_node_is_up()))
-				ctm_fork_land_stop(l->land);
-			if (l->land && ctm_fork_land_over(l->land, POLL_MS)) {
-				ctm_fork_land_end(l->land);
+				ctm_fork_batch_stop(l->land);
+			if (l->land && ctm_fork_batch_over(l->land, POLL_MS)) {
+				ctm_fork_batch_end(l->land);
 				l->land = NULL;
 			}
 			more += poll_reports(l, POLL_MS);
@@ -749,8 +749,8 @@ static void collect_reports(struct dist_fork *f)
 	} while (more && ctm_node_is_up() && !READ_ONCE(f->cancel));
 	for (i = 0; i < f->nplaces; i++)
 		if (f->place[i].land) {
-			ctm_fork_land_stop(f->place[i].land);
-			ctm_fork_land_end(f->place[i].land);
+			ctm_fork_batch_stop(f->place[i].land);
+			ctm_fork_batch_end(f->place[i].land);
 			f->place[i].land = NULL;
 		}
 }
@@ -919,7 +919,7 @@ static int prepare_fork(struct dist_fork *f, const struct ctm_dist_fork *arg)
 	return err;
 }
 
-/* Run the fork and wait for it. The caller holds p->journey. */
+/* Run the fork and wait for it. The caller holds p->op_lock. */
 static int run_fork(struct dist_fork *f)
 {
 	int err = 0;
@@ -971,10 +971,10 @@ static int fork_process(struct ctm_process *p, struct ctm_dist_fork *arg, u64 in
 	err = copy_to_user(u64_to_user_ptr(arg->children), f->child, f->count * sizeof(*f->child)) ?
 	      -EFAULT : prepare_fork(f, arg);
 	if (!err) {
-		err = mutex_lock_killable(&p->journey);
+		err = mutex_lock_killable(&p->op_lock);
 		if (!err) {
 			err = wait_for_arrival(p, f->why) ?: run_fork(f);
-			mutex_unlock(&p->journey);
+			mutex_unlock(&p->op_lock);
 		}
 	}
 	if (err)
@@ -1032,7 +1032,7 @@ int ctm_fork_init(void)
 	err = ctm_fork_home_init();
 	if (err)
 		goto err_workers;
-	err = ctm_fork_land_init();
+	err = ctm_fork_batch_init();
 	if (err)
 		goto err_home;
 	return 0;
@@ -1047,6 +1047,6 @@ err_workers:
 void ctm_fork_exit(void)
 {
 	destroy_workqueue(workers);	/* waits for running forks */
-	ctm_fork_land_exit();
+	ctm_fork_batch_exit();
 	ctm_fork_home_exit();
 }

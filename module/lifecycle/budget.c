@@ -63,10 +63,10 @@ static bool enforce_budget(struct ctm_process **v, unsigned int n, unsigned int 
 		return false;
 	for (i = 0; i < n; i++) {
 		/* A migrating process cannot fork. The next sample tries again. */
-		if (!mutex_trylock(&v[i]->journey))
+		if (!mutex_trylock(&v[i]->op_lock))
 			continue;
 		ctm_process_bar(v[i], bar);
-		mutex_unlock(&v[i]->journey);
+		mutex_unlock(&v[i]->op_lock);
 	}
 	return true;
 }

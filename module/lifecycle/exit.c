@@ -77,7 +77,7 @@ void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32
 	ctm_event_process(CTM_NL_EV_PROCESS_ENDED, p->gpid, host, text);
 }
 
-/* Handle CTM_CALL_EXITED on the home node. */
+/* Handle CTM_RPC_EXITED on the home node. */
 int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_exit_report *r = req;
@@ -121,7 +121,7 @@ static int send_exit_report(struct ctm_process *p)
 	size_t none = 0;
 
 	copy_result(p, &r);
-	return ctm_call(CTM_GPID_NODE(p->gpid), CTM_CALL_EXITED, &r, sizeof(r), NULL, &none, 2000);
+	return ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_EXITED, &r, sizeof(r), NULL, &none, 2000);
 }
 
 /* Retry while the home node is a known peer. After a reboot it confirms and drops the report. */
@@ -171,7 +171,7 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 		.epoch = p->epoch,
 	};
 
-	mutex_lock(&p->journey);
+	mutex_lock(&p->op_lock);
 	if (!p->here || p->committed) {	/* it has migrated; only the old copy ended */
 		/* In limbo this copy may still count. Keep the first end, not the keeper's. */
 		if (p->here && !p->copy_end) {
@@ -179,7 +179,7 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 			p->copy_status = status;
 			p->copy_cpu_ns = cpu_ns;
 		}
-		mutex_unlock(&p->journey);
+		mutex_unlock(&p->op_lock);
 		return;
 	}
 	if (p->end_why && end != CTM_END_EXIT)
@@ -189,7 +189,7 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 	while (p->flags & CTM_ADOPT_LINGER && p->freezers)
 		ctm_thaw(p);
 	ctm_process_unhost(p);
-	mutex_unlock(&p->journey);
+	mutex_unlock(&p->op_lock);
 	report_end(p, &r);
 }
 

@@ -35,7 +35,7 @@ void ctm_process_work_queue(struct ctm_process *p, struct delayed_work *work, un
 static void init_process(struct ctm_process *p)
 {
 	INIT_DELAYED_WORK(&p->report, ctm_exit_report_work);
-	INIT_WORK(&p->reap, ctm_reaper_work);
+	INIT_WORK(&p->reap, ctm_expiry_work);
 	INIT_DELAYED_WORK(&p->settle, ctm_location_settle_work);
 }
 
@@ -58,16 +58,16 @@ static const struct ctm_process_ops process_ops = {
 };
 
 const struct ctm_rpc_handler ctm_lifecycle_rpcs[] = {
-	{ CTM_CALL_CONSENT,	sizeof(struct ctm_consent_call),	ctm_serve_consent },
-	{ CTM_CALL_MOVED,	sizeof(struct ctm_moved_call),		ctm_serve_moved },
-	{ CTM_CALL_HANDED,	sizeof(struct ctm_handed_call),		ctm_serve_handed },
-	{ CTM_CALL_RECLAIM,	sizeof(struct ctm_reclaim_call),	ctm_serve_reclaim },
-	{ CTM_CALL_VOID,	sizeof(struct ctm_void_call),		ctm_serve_void },
-	{ CTM_CALL_EXITED,	sizeof(struct ctm_exit_report),		ctm_serve_exited },
-	{ CTM_CALL_LIST,	sizeof(struct ctm_list_call),		ctm_serve_list },
-	{ CTM_CALL_EVENT,	sizeof(struct ctm_event_call),		ctm_serve_event },
-	{ CTM_CALL_SET,		sizeof(struct ctm_set_call),		ctm_serve_set },
-	{ CTM_CALL_TREE,	sizeof(struct ctm_route),		ctm_serve_tree },
+	{ CTM_RPC_CONSENT,	sizeof(struct ctm_consent_call),	ctm_serve_consent },
+	{ CTM_RPC_MOVED,	sizeof(struct ctm_moved_call),		ctm_serve_moved },
+	{ CTM_RPC_HANDED,	sizeof(struct ctm_handed_call),		ctm_serve_handed },
+	{ CTM_RPC_RECLAIM,	sizeof(struct ctm_reclaim_call),	ctm_serve_reclaim },
+	{ CTM_RPC_VOID,	sizeof(struct ctm_void_call),		ctm_serve_void },
+	{ CTM_RPC_EXITED,	sizeof(struct ctm_exit_report),		ctm_serve_exited },
+	{ CTM_RPC_LIST,	sizeof(struct ctm_list_call),		ctm_serve_list },
+	{ CTM_RPC_EVENT,	sizeof(struct ctm_event_call),		ctm_serve_event },
+	{ CTM_RPC_SET,		sizeof(struct ctm_set_call),		ctm_serve_set },
+	{ CTM_RPC_TREE,	sizeof(struct ctm_route),		ctm_serve_tree },
 	{ }
 };
 
@@ -103,9 +103,9 @@ void ctm_process_exit(void)
 			ctm_process_work_done(p);
 		if (cancel_delayed_work_sync(&p->settle))
 			ctm_process_work_done(p);
-		mutex_lock(&p->journey);
+		mutex_lock(&p->op_lock);
 		ctm_process_unhost(p);
-		mutex_unlock(&p->journey);
+		mutex_unlock(&p->op_lock);
 		ctm_process_forget(p);
 		ctm_process_put(p);
 	}
@@ -113,5 +113,5 @@ void ctm_process_exit(void)
 		msleep(20);
 	destroy_workqueue(works);
 	ctm_registry_exit();
-	ctm_crowd_exit();
+	ctm_mock_exit();
 }

@@ -54,7 +54,7 @@ void ctm_location_settle_work(struct work_struct *work);
  */
 void ctm_location_peer_changed(u32 id, enum ctm_peer_state state, u64 boot);
 
-/* The RPC handlers; see ctm_call_fn. */
+/* The RPC handlers; see ctm_rpc_fn. */
 int ctm_serve_consent(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_moved(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_handed(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);

@@ -115,7 +115,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg)
 	if (!k)
 		goto err_process;
 	ctm_process_host(p, leader, &capsule, k);
-	ctm_reaper_adopted(p, arg->ttl, arg->lease_ms);
+	ctm_expiry_adopted(p, arg->ttl, arg->lease_ms);
 	arg->gpid = p->gpid;
 	ctm_event_process(CTM_NL_EV_PROCESS_STARTED, p->gpid, ctm_node_id(), NULL);
 	ctm_process_put(p);
@@ -213,7 +213,7 @@ __poll_t ctm_keeper_poll(struct ctm_keeper *k, struct file *f, struct poll_table
 	return mask;
 }
 
-/* ---- events between home and host: CTM_CALL_EVENT ---- */
+/* ---- events between home and host: CTM_RPC_EVENT ---- */
 
 static int send_event(u32 node, struct ctm_process *p, u32 type, u64 value)
 {
@@ -222,7 +222,7 @@ static int send_event(u32 node, struct ctm_process *p, u32 type, u64 value)
 	};
 	size_t none = 0;
 
-	return ctm_call(node, CTM_CALL_EVENT, &c, sizeof(c), NULL, &none, EVENT_CALL_MS);
+	return ctm_rpc(node, CTM_RPC_EVENT, &c, sizeof(c), NULL, &none, EVENT_CALL_MS);
 }
 
 int ctm_serve_event(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
@@ -338,10 +338,10 @@ int ctm_keeper_save_tty(struct ctm_process *p, void **state, size_t *len, unsign
 	struct ctm_keeper *k;
 
 	/*
-	 * The keeper's file may be closed meanwhile. Freeing k then needs p->journey, which the
+	 * The keeper's file may be closed meanwhile. Freeing k then needs p->op_lock, which the
 	 * caller holds, so k stays valid until we return.
 	 */
-	lockdep_assert_held(&p->journey);
+	lockdep_assert_held(&p->op_lock);
 	spin_lock(&p->lock);
 	k = p->keeper;
 	if (k)

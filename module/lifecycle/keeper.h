@@ -80,7 +80,7 @@ void ctm_keeper_gone(struct ctm_keeper *k);
 int ctm_keeper_winsize(struct ctm_process *p, u64 value);
 /**
  * ctm_keeper_save_tty() - have the keeper drain and save the pty of a frozen capsule
- * @p: the process; the caller holds p->journey
+ * @p: the process; the caller holds p->op_lock
  * @state: receives the state; free it with kvfree()
  * @len: receives its length
  * @timeout_ms: how long to wait for the keeper

@@ -14,7 +14,7 @@
 #include "process/usage.h"
 
 #define LIST_TIMEOUT_MS		2000
-#define LIST_BATCH	(CTM_CALL_MAX / sizeof(struct ctm_info))
+#define LIST_BATCH	(CTM_RPC_MAX / sizeof(struct ctm_info))
 
 /* List processes that run here or wait in limbo, and those whose home is this node. */
 static bool is_listed(struct ctm_process *p, void *arg)
@@ -144,9 +144,9 @@ static int request_list(u32 node, const struct ctm_list_call *r, struct ctm_info
 	size_t len = LIST_BATCH * sizeof(*batch);
 	int err;
 
-	if (ctm_crowd_list(node, r->after, batch, LIST_BATCH, n))
+	if (ctm_mock_list(node, r->after, batch, LIST_BATCH, n))
 		return 0;
-	err = ctm_call(node, CTM_CALL_LIST, r, sizeof(*r), batch, &len, LIST_TIMEOUT_MS);
+	err = ctm_rpc(node, CTM_RPC_LIST, r, sizeof(*r), batch, &len, LIST_TIMEOUT_MS);
 	*n = len / sizeof(*batch);
 	return err;
 }

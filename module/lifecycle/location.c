@@ -135,7 +135,7 @@ int ctm_process_tell_home(struct ctm_process *p)
 	c.epoch = p->epoch;
 	c.hops = p->hops;
 	spin_unlock(&p->lock);
-	return ctm_call(CTM_GPID_NODE(p->gpid), CTM_CALL_MOVED, &c, sizeof(c), NULL, &none, 2000);
+	return ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_MOVED, &c, sizeof(c), NULL, &none, 2000);
 }
 
 void ctm_process_settle(struct ctm_process *p, unsigned long delay)
@@ -170,7 +170,7 @@ void ctm_process_void(struct ctm_process *p)
 {
 	bool was;
 
-	mutex_lock(&p->journey);
+	mutex_lock(&p->op_lock);
 	was = p->here;
 	if (was) {
 		ctm_signals_hold(p);
@@ -178,14 +178,14 @@ void ctm_process_void(struct ctm_process *p)
 		ctm_rfiles_ended(p);
 		ctm_disown_locks(p);
 		if (ctm_kill_copy(p, VOID_KILL_MS))
-			pr_warn("continuum: process %s: timed out killing an outdated copy\n", ctm_gpid_words(p->gpid));
+			pr_warn("continuum: process %s: timed out killing an outdated copy\n", ctm_gpid_string(p->gpid));
 		ctm_process_unhost(p);
 		ctm_signals_forget(p);
 	}
-	mutex_unlock(&p->journey);
+	mutex_unlock(&p->op_lock);
 	if (!was)
 		return;
-	pr_warn("continuum: process %s: the copy here was outdated and has been killed\n", ctm_gpid_words(p->gpid));
+	pr_warn("continuum: process %s: the copy here was outdated and has been killed\n", ctm_gpid_string(p->gpid));
 	if (!ctm_process_is_home(p))
 		ctm_process_forget(p);
 }
@@ -198,7 +198,7 @@ static int query_held_copy(struct ctm_process *p)
 	__u64 gpid = p->gpid;
 	size_t none = 0;
 
-	return p->leaving_to ? ctm_call(p->leaving_to, CTM_CALL_HELD, &gpid, sizeof(gpid), NULL, &none,
+	return p->leaving_to ? ctm_rpc(p->leaving_to, CTM_RPC_HELD, &gpid, sizeof(gpid), NULL, &none,
 					2000) : -ESRCH;
 }
 
@@ -238,7 +238,7 @@ static int settle_void(struct ctm_process *p)
 	if (ctm_peer_by_id(p->exit.host, &host) || host.boot != p->host_boot ||
 	    host.state == CTM_PEER_DEAD || host.state == CTM_PEER_LEFT)
 		return 0;		/* checked again when the host returns */
-	err = ctm_call(p->exit.host, CTM_CALL_VOID, &c, sizeof(c), NULL, &none, 2 * VOID_KILL_MS);
+	err = ctm_rpc(p->exit.host, CTM_RPC_VOID, &c, sizeof(c), NULL, &none, 2 * VOID_KILL_MS);
 	return err == -ESRCH ? 0 : err;
 }
 

@@ -21,7 +21,7 @@ int ctm_process_consent(struct ctm_process *p, u32 target, u32 from);
  * ctm_process_tell_home() - report to the home node, once, that a process runs here
  * @p: the process
  *
- * Return: 0, -ESTALE if this copy is outdated, or an error of ctm_call().
+ * Return: 0, -ESTALE if this copy is outdated, or an error of ctm_rpc().
  */
 int ctm_process_tell_home(struct ctm_process *p);
 

@@ -21,7 +21,7 @@
 
 static_assert(sizeof(struct ctm_tree_process) == 56);
 static_assert(sizeof(struct ctm_tree_answer) + CTM_TREE_MAX * sizeof(struct ctm_tree_process) <=
-	      CTM_CALL_MAX);
+	      CTM_RPC_MAX);
 
 /* ---- at the host ---- */
 
@@ -95,7 +95,7 @@ int ctm_serve_tree(u32 from, const void *req, size_t len, void *resp, size_t *re
 	struct ctm_process *p;
 	int err;
 
-	err = ctm_route_pass(CTM_CALL_TREE, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
+	err = ctm_route_pass(CTM_RPC_TREE, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
 	if (err != 1)
 		return err;
 	memset(out, 0, sizeof(*out));
@@ -129,7 +129,7 @@ int ctm_tree(struct ctm_tree *arg)
 {
 	struct ctm_route r = { .gpid = arg->gpid };
 	struct ctm_tree_answer *a;
-	size_t len = CTM_CALL_MAX, n;
+	size_t len = CTM_RPC_MAX, n;
 	int err;
 
 	if (arg->room > CTM_TREE_MAX)
@@ -137,7 +137,7 @@ int ctm_tree(struct ctm_tree *arg)
 	a = kvzalloc(len, GFP_KERNEL_ACCOUNT);
 	if (!a)
 		return -ENOMEM;
-	err = ctm_route(CTM_CALL_TREE, &r, sizeof(r), a, &len, CTM_ROUTE_MS);
+	err = ctm_route(CTM_RPC_TREE, &r, sizeof(r), a, &len, CTM_ROUTE_MS);
 	if (err)
 		goto out;
 	err = -EPROTO;

@@ -35,7 +35,7 @@ static int set_ttl(struct ctm_process *p, u64 ttl, char *why)
 {
 	if (!ttl || ttl > CTM_TTL_MAX)
 		return out_of_range(why, "ttl: 1 to 1000000");
-	ctm_reaper_set_ttl(p, ttl);
+	ctm_expiry_set_ttl(p, ttl);
 	return 0;
 }
 
@@ -43,7 +43,7 @@ static int set_lease(struct ctm_process *p, u64 ms, char *why)
 {
 	if (ms > U32_MAX)
 		return out_of_range(why, "lease: up to 4294967295 ms, or 0 for none");
-	ctm_reaper_set_lease(p, ms);
+	ctm_expiry_set_lease(p, ms);
 	return 0;
 }
 
@@ -69,7 +69,7 @@ int ctm_serve_set(u32 from, const void *req, size_t len, void *resp, size_t *res
 	char *why = resp;
 	int err;
 
-	err = ctm_route_pass(CTM_CALL_SET, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
+	err = ctm_route_pass(CTM_RPC_SET, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
 	if (err != 1)
 		return err;
 	why[0] = 0;
@@ -93,7 +93,7 @@ int ctm_property_set(struct ctm_set *arg)
 
 	if (arg->pad)
 		return -EINVAL;
-	err = ctm_route(CTM_CALL_SET, &c, sizeof(c), arg->reason, &len, 2 * CTM_ROUTE_MS);
+	err = ctm_route(CTM_RPC_SET, &c, sizeof(c), arg->reason, &len, 2 * CTM_ROUTE_MS);
 	arg->reason[CTM_REASON_MAX - 1] = 0;
 	return err;
 }

@@ -5,7 +5,7 @@
  * p->lock protects p->life (core/ttl.h). Updating it requires a walk over the process's tasks, so
  * that happens only when a decision depends on it: before a hop, and when the tick shows that part
  * of the lease may be used up. The tick handler only compares the CPU time with p->lease_due and
- * queues p->reap. CTM_REAPING stays set until that work has run, so the work is never queued twice
+ * queues p->reap. CTM_EXPIRING stays set until that work has run, so the work is never queued twice
  * and holds exactly one reference to the process.
  *
  * The same work checks whether the process has hit the pids.max of its capsule
@@ -93,7 +93,7 @@ static void arm_check(struct ctm_process *p)
 	spin_unlock(&p->lock);
 }
 
-void ctm_reaper_look(struct ctm_process *p, struct ctm_life *out)
+void ctm_expiry_look(struct ctm_process *p, struct ctm_life *out)
 {
 	update_life(p);
 	spin_lock(&p->lock);
@@ -106,7 +106,7 @@ void ctm_reaper_look(struct ctm_process *p, struct ctm_life *out)
 /* The program has already seen EAGAIN. Tell the operator too, but only once. */
 static void check_budget(struct ctm_process *p)
 {
-	u64 hits = ctm_reaper_budget_hits(p);
+	u64 hits = ctm_expiry_budget_hits(p);
 	char home[CTM_NAME_MAX];
 	bool first;
 
@@ -133,7 +133,7 @@ static bool lock_with_deadline(struct ctm_process *p)
 {
 	unsigned long deadline = jiffies + msecs_to_jiffies(LOCK_MS);
 
-	while (!mutex_trylock(&p->journey)) {
+	while (!mutex_trylock(&p->op_lock)) {
 		if (time_after(jiffies, deadline))
 			return false;
 		msleep(20);
@@ -167,10 +167,10 @@ static void kill_expired(struct ctm_process *p, enum ctm_end why)
 				CTM_GPID_SEQ(p->gpid));
 	}
 	if (locked)
-		mutex_unlock(&p->journey);
+		mutex_unlock(&p->op_lock);
 }
 
-void ctm_reaper_work(struct work_struct *work)
+void ctm_expiry_work(struct work_struct *work)
 {
 	struct ctm_process *p = container_of(work, struct ctm_process, reap);
 	enum ctm_end why = READ_ONCE(p->end_wanted);
@@ -182,7 +182,7 @@ void ctm_reaper_work(struct work_struct *work)
 		kill_expired(p, why);
 	if (!why || READ_ONCE(p->here))		/* a process in limbo was not killed */
 		arm_check(p);
-	clear_bit(CTM_REAPING, &p->reaping);
+	clear_bit(CTM_EXPIRING, &p->reaping);
 	ctm_process_put(p);
 }
 
@@ -194,7 +194,7 @@ static void on_tick(const struct ctm_tick *tick)
 
 	if (likely(!due) || atomic64_read(&p->charged_ns) < due)
 		return;
-	if (test_and_set_bit(CTM_REAPING, &p->reaping))
+	if (test_and_set_bit(CTM_EXPIRING, &p->reaping))
 		return;
 	if (!kref_get_unless_zero(&p->ref))
 		return;
@@ -204,7 +204,7 @@ static void on_tick(const struct ctm_tick *tick)
 
 /* ---- entry points ---- */
 
-void ctm_reaper_adopted(struct ctm_process *p, u32 ttl, u32 lease_ms)
+void ctm_expiry_adopted(struct ctm_process *p, u32 ttl, u32 lease_ms)
 {
 	spin_lock(&p->lock);
 	ctm_life_start(&p->life, ttl, lease_ms * NS_PER_MS);
@@ -213,7 +213,7 @@ void ctm_reaper_adopted(struct ctm_process *p, u32 ttl, u32 lease_ms)
 	arm_check(p);
 }
 
-void ctm_reaper_landed(struct ctm_process *p)
+void ctm_expiry_arrived(struct ctm_process *p)
 {
 	u64 output = count_output(p);	/* do not count the restorer's output */
 
@@ -226,7 +226,7 @@ void ctm_reaper_landed(struct ctm_process *p)
 	arm_check(p);
 }
 
-int ctm_reaper_hop(struct ctm_process *p)
+int ctm_expiry_hop(struct ctm_process *p)
 {
 	u32 ttl;
 
@@ -236,7 +236,7 @@ int ctm_reaper_hop(struct ctm_process *p)
 	spin_unlock(&p->lock);
 	if (ttl)
 		return 0;
-	if (test_and_set_bit(CTM_REAPING, &p->reaping))
+	if (test_and_set_bit(CTM_EXPIRING, &p->reaping))
 		return -ETIME;		/* a check is running; the next hop tries again */
 	ctm_process_get(p);
 	WRITE_ONCE(p->end_wanted, CTM_END_TTL);
@@ -259,14 +259,14 @@ int ctm_worked(struct ctm_worked *arg)
 	return 0;
 }
 
-void ctm_reaper_set_ttl(struct ctm_process *p, u32 ttl)
+void ctm_expiry_set_ttl(struct ctm_process *p, u32 ttl)
 {
 	spin_lock(&p->lock);
 	ctm_life_set_ttl(&p->life, ttl);
 	spin_unlock(&p->lock);
 }
 
-void ctm_reaper_set_lease(struct ctm_process *p, u32 lease_ms)
+void ctm_expiry_set_lease(struct ctm_process *p, u32 lease_ms)
 {
 	update_life(p);
 	spin_lock(&p->lock);
@@ -277,7 +277,7 @@ void ctm_reaper_set_lease(struct ctm_process *p, u32 lease_ms)
 
 /* ---- init and exit ---- */
 
-int ctm_reaper_init(void)
+int ctm_expiry_init(void)
 {
 	workers = alloc_workqueue("ctm_reaper", WQ_UNBOUND, 0);
 	if (!workers)
@@ -286,7 +286,7 @@ int ctm_reaper_init(void)
 	return 0;
 }
 
-void ctm_reaper_exit(void)
+void ctm_expiry_exit(void)
 {
 	ctm_tick_register(CTM_TICK_LEASE, NULL);
 	destroy_workqueue(workers);

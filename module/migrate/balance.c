@@ -342,7 +342,7 @@ static void explain_peer(const struct ctm_po_load *self, const struct ctm_po_pee
 			 enum ctm_po_cause cause)
 {
 	bool measured;
-	u32 ms = ctm_journey_estimate_ms((u64)proc->rss_mib << 20, &measured);
+	u32 ms = ctm_source_estimate_ms((u64)proc->rss_mib << 20, &measured);
 	const char *why = open ? ctm_po_spares(&policy, ktime_get_ns(), self, peer, proc, cause) :
 				 peer->usable ? NULL : "it cannot accept processes from this node";
 
@@ -377,7 +377,7 @@ static void explain_policy(struct ctm_process *p, struct ctm_explain_ctx *x)
 	view_free(&v);
 }
 
-static const struct ctm_journey_policy journey_policy = { .choose = choose_any,
+static const struct ctm_source_policy migration_policy = { .choose = choose_any,
 .advise = explain_policy };
 
 static int admit_process(u32 from, u64 rss, char *why)
@@ -401,11 +401,11 @@ static int admit_process(u32 from, u64 rss, char *why)
 static void on_restore_end(bool here)
 {
 	mutex_lock(&balance_mutex);
-	ctm_po_landed(&policy, ktime_get_ns(), here);
+	ctm_po_migration_ended(&policy, ktime_get_ns(), here);
 	mutex_unlock(&balance_mutex);
 }
 
-static const struct ctm_land_gate gate = { .admit = admit_process, .landed = on_restore_end };
+static const struct ctm_dest_gate gate = { .admit = admit_process, .ended = on_restore_end };
 
 void ctm_balance_config(struct ctm_po_config *out)
 {
@@ -477,9 +477,9 @@ int ctm_balance_init(void)
 {
 	ctm_po_init(&policy, &ctm_po_default, get_random_u64());
 	last_sample = ktime_get_ns();
-	ctm_land_gate(&gate);
-	ctm_journey_policy(&journey_policy);
-	ctm_tick_register(CTM_TICK_VALVE, on_tick);
+	ctm_dest_gate(&gate);
+	ctm_source_policy(&migration_policy);
+	ctm_tick_register(CTM_TICK_BALANCE, on_tick);
 	ctm_load_on_sample(on_sample);
 	return 0;
 }
@@ -488,8 +488,8 @@ int ctm_balance_init(void)
 void ctm_balance_exit(void)
 {
 	ctm_load_on_sample(NULL);
-	ctm_tick_register(CTM_TICK_VALVE, NULL);
+	ctm_tick_register(CTM_TICK_BALANCE, NULL);
 	cancel_work_sync(&start_work);
-	ctm_journey_policy(NULL);
-	ctm_land_gate(NULL);
+	ctm_source_policy(NULL);
+	ctm_dest_gate(NULL);
 }

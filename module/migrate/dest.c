@@ -2,7 +2,7 @@
 /*
  * The destination side of a handoff.
  *
- * A struct ctm_landing represents one restore. The keeper's file holds a reference from
+ * A struct ctm_mig_dst represents one restore. The keeper's file holds a reference from
  * CTM_IOC_LAND until it is released, and the connection's serve thread holds one from the OFFER to
  * the end. The state machine in core/handoff.c, stepped under todo.lock, decides what to do, and
  * the serve thread executes its actions.
@@ -41,25 +41,25 @@
 
 /* ---- the keeper's file ---- */
 
-struct ctm_keeper *ctm_landing_keeper(struct ctm_landing *l)
+struct ctm_keeper *ctm_mig_dst_keeper(struct ctm_mig_dst *l)
 {
 	return smp_load_acquire(&l->keeper);
 }
 
-__poll_t ctm_landing_poll(struct ctm_landing *l, struct file *f, struct poll_table_struct *pt)
+__poll_t ctm_mig_dst_poll(struct ctm_mig_dst *l, struct file *f, struct poll_table_struct *pt)
 {
-	struct ctm_keeper *k = ctm_landing_keeper(l);
+	struct ctm_keeper *k = ctm_mig_dst_keeper(l);
 
 	if (k)
 		return ctm_keeper_poll(k, f, pt);
 	poll_wait(f, &l->wait, pt);
-	k = ctm_landing_keeper(l);
+	k = ctm_mig_dst_keeper(l);
 	if (k)
 		return ctm_keeper_poll(k, f, pt);
 	return READ_ONCE(l->verdict) == ABORTED ? EPOLLHUP : 0;
 }
 
-void ctm_landing_close(struct ctm_landing *l)
+void ctm_mig_dst_close(struct ctm_mig_dst *l)
 {
 	struct ctm_keeper *k;
 
@@ -80,7 +80,7 @@ void ctm_landing_close(struct ctm_landing *l)
  * Wait until the restorer has stopped using the connection. Normally the source closes it after
  * our ABORT, which ends the read. If that takes too long, abort the connection.
  */
-static void expel_reader(struct ctm_landing *l)
+static void expel_reader(struct ctm_mig_dst *l)
 {
 	if (l->conn && !wait_event_timeout(l->read, !atomic_read(&l->reading),
 					   msecs_to_jiffies(ABORT_DRAIN_MS)))
@@ -89,7 +89,7 @@ static void expel_reader(struct ctm_landing *l)
 }
 
 /* Supply a reason if the state machine aborted by itself and none is set. */
-static void set_default_reason(struct ctm_landing *l)
+static void set_default_reason(struct ctm_mig_dst *l)
 {
 	mutex_lock(&l->todo.lock);
 	if (!l->error)
@@ -99,17 +99,17 @@ static void set_default_reason(struct ctm_landing *l)
 			 ctm_node_name());
 	else if (!l->why[0])
 		snprintf(l->why, sizeof(l->why), "%s gave up: %s", ctm_node_name(),
-			 ctm_error_words(l->error));
+			 ctm_error_string(l->error));
 	mutex_unlock(&l->todo.lock);
 }
 
-static int send_abort(struct ctm_landing *l)
+static int send_abort(struct ctm_mig_dst *l)
 {
 	set_default_reason(l);
 	return ctm_ho_send_text(l->conn, CTM_HO_FRAME_ABORT, &l->m.id, l->error, l->why);
 }
 
-static void do_discard(struct ctm_landing *l)
+static void do_discard(struct ctm_mig_dst *l)
 {
 	ctm_dest_set_verdict(l, ABORTED);
 	if (l->conn && atomic_read(&l->reading))
@@ -118,13 +118,13 @@ static void do_discard(struct ctm_landing *l)
 	if (l->leader)
 		kill_pid(l->leader, SIGKILL, 1);
 	if (l->why[0])
-		pr_info_ratelimited("continuum: process %s: restore aborted: %s\n", ctm_gpid_words(l->m.id.gpid),
+		pr_info_ratelimited("continuum: process %s: restore aborted: %s\n", ctm_gpid_string(l->m.id.gpid),
 				    l->why);
 	ctm_count(CTM_CNT_HANDOFF_ABORTED);
 }
 
 /* Take over the TTL and the lease. A migration that the cluster decided costs one hop. */
-static void inherit_ttl(struct ctm_landing *l)
+static void inherit_ttl(struct ctm_mig_dst *l)
 {
 	const struct ctm_ho_offer *o = &l->offer;
 	u32 ttl = le32_to_cpu(o->ttl);
@@ -132,14 +132,14 @@ static void inherit_ttl(struct ctm_landing *l)
 	if (ttl && le32_to_cpu(o->flags) & CTM_HO_OFFER_CLUSTER)
 		ttl--;
 	spin_lock(&l->p->lock);
-	ctm_life_land(&l->p->life, ttl, le32_to_cpu(o->ttl_max),
+	ctm_life_arrive(&l->p->life, ttl, le32_to_cpu(o->ttl_max),
 		      (u64)le32_to_cpu(o->lease_ms) * NSEC_PER_MSEC,
 		      (u64)le32_to_cpu(o->lease_used_ms) * NSEC_PER_MSEC);
 	spin_unlock(&l->p->lock);
 }
 
 /* Handle COMMIT: from now on the process runs here. */
-static void do_release(struct ctm_landing *l)
+static void do_release(struct ctm_mig_dst *l)
 {
 	struct ctm_process *p = l->p;
 	struct ctm_keeper *k = l->next_keeper;
@@ -173,13 +173,13 @@ static void do_release(struct ctm_landing *l)
 	ctm_process_host(p, l->leader, &l->capsule, k);
 	ctm_term_moved(p);		/* before the keeper writes any output */
 	ctm_process_brought(p);
-	ctm_reaper_landed(p);
+	ctm_expiry_arrived(p);
 	ctm_dest_assign_tables(l);
 	ctm_rfiles_here(p);
 	ctm_dest_assign_signals(l);
 
 	mutex_lock(&l->todo.lock);
-	orphan = l->closed;		/* if not, ctm_landing_close() frees k */
+	orphan = l->closed;		/* if not, ctm_mig_dst_close() frees k */
 	smp_store_release(&l->keeper, k);
 	mutex_unlock(&l->todo.lock);
 	trace_handoff_phase(&l->m.id, CTM_PHASE_GO);
@@ -196,7 +196,7 @@ static void do_release(struct ctm_landing *l)
 }
 
 /* Signals and exits are routed by the home node. If it does not answer, retry in the background. */
-static void do_tell_home(struct ctm_landing *l)
+static void do_tell_home(struct ctm_mig_dst *l)
 {
 	struct ctm_process *p = l->p;
 	int err;
@@ -213,7 +213,7 @@ static void do_tell_home(struct ctm_landing *l)
 }
 
 /* An operator started this copy, but the source's copy turns out to be the valid one. */
-static void do_kill_copy(struct ctm_landing *l)
+static void do_kill_copy(struct ctm_mig_dst *l)
 {
 	struct ctm_reclaim_call c = { .gpid = l->m.id.gpid, .epoch = l->m.id.epoch + 2 };
 	size_t none;
@@ -223,13 +223,13 @@ static void do_kill_copy(struct ctm_landing *l)
 	WRITE_ONCE(l->p->arriving, false);
 	do {				/* home points to this node; the source must correct that */
 		none = 0;
-		err = ctm_call(l->source, CTM_CALL_RECLAIM, &c, sizeof(c), NULL, &none, 2000);
+		err = ctm_rpc(l->source, CTM_RPC_RECLAIM, &c, sizeof(c), NULL, &none, 2000);
 		if (err && err != -ESRCH)
 			schedule_timeout_interruptible(HZ);
 	} while (err && err != -ESRCH && ctm_node_is_up());
 }
 
-static void set_limbo(struct ctm_landing *l, bool on)
+static void set_limbo(struct ctm_mig_dst *l, bool on)
 {
 	if (!l->p || READ_ONCE(l->p->limbo) == on)
 		return;
@@ -243,7 +243,7 @@ static void set_limbo(struct ctm_landing *l, bool on)
 	spin_unlock(&l->p->lock);
 }
 
-static bool leader_dying(struct ctm_landing *l)
+static bool leader_dying(struct ctm_mig_dst *l)
 {
 	struct task_struct *t = l->leader ? get_pid_task(l->leader, PIDTYPE_PID) : NULL;
 	bool dying = !t || fatal_signal_pending(t);
@@ -253,7 +253,7 @@ static bool leader_dying(struct ctm_landing *l)
 	return dying;
 }
 
-static void do_query(struct ctm_landing *l)
+static void do_query(struct ctm_mig_dst *l)
 {
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_ANSWER, .id = l->m.id };
 	void *commit = NULL;
@@ -272,7 +272,7 @@ static void do_query(struct ctm_landing *l)
 	ctm_dest_step(l, &ev);
 }
 
-static void do_send_abort(struct ctm_landing *l)
+static void do_send_abort(struct ctm_mig_dst *l)
 {
 	char sink[256];
 
@@ -285,7 +285,7 @@ static void do_send_abort(struct ctm_landing *l)
 		;
 }
 
-static void dest_do_action(struct ctm_landing *l, enum ctm_ho_action a)
+static void dest_do_action(struct ctm_mig_dst *l, enum ctm_ho_action a)
 {
 	switch (a) {
 	case CTM_HO_SEND_ACCEPT:
@@ -328,7 +328,7 @@ static void dest_do_action(struct ctm_landing *l, enum ctm_ho_action a)
 		break;
 	case CTM_HO_ENTER_LIMBO:
 		pr_warn("continuum: process %s: restored copy in limbo: the source does not answer\n",
-			ctm_gpid_words(l->m.id.gpid));
+			ctm_gpid_string(l->m.id.gpid));
 		set_limbo(l, true);
 		break;
 	case CTM_HO_LEAVE_LIMBO:
@@ -341,14 +341,14 @@ static void dest_do_action(struct ctm_landing *l, enum ctm_ho_action a)
 
 /* ---- the serve thread: main loop ---- */
 
-static void handle_begin(struct ctm_landing *l, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
+static void handle_begin(struct ctm_mig_dst *l, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
 {
 	l->begin = *(const struct ctm_ho_begin *)(f + 1);
 	l->noted = jiffies;
 	ctm_dest_step(l, ev);
 }
 
-static void handle_commit(struct ctm_landing *l, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
+static void handle_commit(struct ctm_mig_dst *l, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
 {
 	size_t len = le32_to_cpu(f->len);
 
@@ -362,7 +362,7 @@ static void handle_commit(struct ctm_landing *l, const struct ctm_ho_frame *f, s
 	ctm_dest_step(l, ev);
 }
 
-static void dest_handle_frame(struct ctm_landing *l, const struct ctm_ho_frame *f)
+static void dest_handle_frame(struct ctm_mig_dst *l, const struct ctm_ho_frame *f)
 {
 	struct ctm_ho_event ev = {};
 
@@ -393,17 +393,17 @@ static void dest_handle_frame(struct ctm_landing *l, const struct ctm_ho_frame *
 	ctm_dest_step(l, &ev);
 }
 
-static bool has_actions(struct ctm_landing *l)
+static bool has_actions(struct ctm_mig_dst *l)
 {
 	return READ_ONCE(l->todo.count);
 }
 
-static bool ready_is_due(struct ctm_landing *l)
+static bool ready_is_due(struct ctm_mig_dst *l)
 {
 	return READ_ONCE(l->ready) && !l->ready_told;
 }
 
-static void wait_input(struct ctm_landing *l)
+static void wait_input(struct ctm_mig_dst *l)
 {
 	struct ctm_ho_frame *f;
 	int ready = 0;
@@ -441,7 +441,7 @@ static void wait_input(struct ctm_landing *l)
 			       ENETDOWN);	/* forced down; the operator was warned */
 }
 
-static void dest_loop(struct ctm_landing *l)
+static void dest_loop(struct ctm_mig_dst *l)
 {
 	enum ctm_ho_action a;
 	bool over;
@@ -459,7 +459,7 @@ static void dest_loop(struct ctm_landing *l)
 }
 
 /* Clean up after a restore, whatever its outcome. */
-static void finish_restore(struct ctm_landing *l)
+static void finish_restore(struct ctm_mig_dst *l)
 {
 	ctm_dest_set_verdict(l, ABORTED);	/* no effect after GO */
 	ctm_dest_leave_gate(l, false);		/* no effect if the process runs here */
@@ -480,7 +480,7 @@ static void finish_restore(struct ctm_landing *l)
 
 static void serve_handoff(struct ctm_conn *c)
 {
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 	struct ctm_ho_frame *f;
 	u64 mono_rx, boot_rx;
 
@@ -502,7 +502,7 @@ static void serve_handoff(struct ctm_conn *c)
 /* ---- a child of a fork ---- */
 
 /* Step the state machine as if an OFFER and a BEGIN had arrived for this child. */
-static int child_begin(struct ctm_landing *l, const struct ctm_land_order *o, u32 index)
+static int child_begin(struct ctm_mig_dst *l, const struct ctm_restore_batch *o, u32 index)
 {
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_OFFER, .ok = true, .id = l->m.id };
 	int err;
@@ -528,7 +528,7 @@ static int child_begin(struct ctm_landing *l, const struct ctm_land_order *o, u3
 }
 
 /* Execute actions until the state machine reaches @state or ends. */
-static void run_child_until(struct ctm_landing *l, enum ctm_ho_dest_state state)
+static void run_child_until(struct ctm_mig_dst *l, enum ctm_ho_dest_state state)
 {
 	enum ctm_ho_action a;
 	bool over;
@@ -545,7 +545,7 @@ static void run_child_until(struct ctm_landing *l, enum ctm_ho_dest_state state)
 	}
 }
 
-static void report_child_exit(struct ctm_landing *l)
+static void report_child_exit(struct ctm_mig_dst *l)
 {
 	l->p_is_new = false;		/* keep the entry until the exit is reported */
 	spin_lock(&l->p->lock);
@@ -555,7 +555,7 @@ static void report_child_exit(struct ctm_landing *l)
 }
 
 /* Start the child. It exists from now on, so any failure is reported to home as its exit. */
-static void start_child(struct ctm_landing *l)
+static void start_child(struct ctm_mig_dst *l)
 {
 	ctm_dest_event(l, CTM_HO_EV_COMMIT, 0);
 	run_child_until(l, CTM_HO_DST_STARTED);
@@ -565,12 +565,12 @@ static void start_child(struct ctm_landing *l)
 		report_child_exit(l);
 }
 
-int ctm_land_child(const struct ctm_land_order *o, u64 gpid, u32 index, char *why)
+int ctm_dest_child(const struct ctm_restore_batch *o, u64 gpid, u32 index, char *why)
 {
 	struct ctm_ho_id id = {
 		.gpid = gpid, .epoch = o->epoch, .attempt = 1, .src_boot = o->source_boot, .dst_boot = ctm_node_boot(),
 	};
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 	int err;
 
 	do {
@@ -607,14 +607,14 @@ int ctm_land_child(const struct ctm_land_order *o, u64 gpid, u32 index, char *wh
 
 /* ---- QUERY and RELEASED from the source ---- */
 
-int ctm_landing_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
+int ctm_mig_dst_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 		      enum ctm_ho_outcome_type *outcome)
 {
 	struct ctm_ho_event ev = {
 		.type = CTM_HO_EV_QUERY, .id = *id,
 		.outcome = le32_to_cpu(q->outcome), .boot = le64_to_cpu(q->boot),
 	};
-	struct ctm_landing *l = ctm_pool_find_attempt(id);
+	struct ctm_mig_dst *l = ctm_pool_find_attempt(id);
 
 	if (!l)
 		return -ENOENT;
@@ -626,10 +626,10 @@ int ctm_landing_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 	return 0;
 }
 
-void ctm_landing_released(const struct ctm_ho_id *id)
+void ctm_mig_dst_released(const struct ctm_ho_id *id)
 {
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_RELEASED, .id = *id };
-	struct ctm_landing *l = ctm_pool_find_attempt(id);
+	struct ctm_mig_dst *l = ctm_pool_find_attempt(id);
 
 	if (l) {
 		ctm_dest_step(l, &ev);
@@ -643,7 +643,7 @@ void ctm_landing_released(const struct ctm_ho_id *id)
 
 int ctm_serve_held(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 	__u64 gpid;
 
 	*resp_len = 0;
@@ -655,7 +655,7 @@ int ctm_serve_held(u32 from, const void *req, size_t len, void *resp, size_t *re
 	return 0;
 }
 
-static int may_recover(struct ctm_landing *l, const struct ctm_caller *by)
+static int may_recover(struct ctm_mig_dst *l, const struct ctm_caller *by)
 {
 	struct task_struct *t = get_pid_task(l->leader, PIDTYPE_PID);
 	int err = t ? ctm_owned_by(t, by) : -ESRCH;
@@ -667,10 +667,10 @@ static int may_recover(struct ctm_landing *l, const struct ctm_caller *by)
 
 #define RECOVER_MS	10000
 
-int ctm_landing_recover(u64 gpid, const struct ctm_caller *by, char *why)
+int ctm_mig_dst_recover(u64 gpid, const struct ctm_caller *by, char *why)
 {
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_RECOVER };
-	struct ctm_landing *l = ctm_pool_find_held(gpid);
+	struct ctm_mig_dst *l = ctm_pool_find_held(gpid);
 	int err = -ENOENT;
 
 	if (!l)
@@ -696,13 +696,13 @@ out:
 	return err;
 }
 
-int ctm_land_init(void)
+int ctm_dest_init(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_HANDOFF, serve_handoff);
 	return 0;
 }
 
-void ctm_land_exit(void)
+void ctm_dest_exit(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_HANDOFF, NULL);
 }

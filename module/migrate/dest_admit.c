@@ -18,7 +18,7 @@
 #define CLEAR_STEP_MS	100
 #define CLEAR_MS	5000
 
-static const struct ctm_land_gate *land_gate;
+static const struct ctm_dest_gate *dest_gate;
 
 static int check_memory(u64 rss, char *why)
 {
@@ -31,7 +31,7 @@ static int check_memory(u64 rss, char *why)
 	return -EXDEV;
 }
 
-int ctm_land_judge(const struct ctm_ho_offer *o, u32 n, char *why)
+int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
 {
 	struct ctm_abi abi;
 
@@ -55,7 +55,7 @@ int ctm_land_judge(const struct ctm_ho_offer *o, u32 n, char *why)
 }
 
 /* A process that returns home already has an entry. */
-int ctm_dest_register(struct ctm_landing *l)
+int ctm_dest_register(struct ctm_mig_dst *l)
 {
 	struct ctm_process *p = ctm_process_find(l->m.id.gpid);
 
@@ -86,7 +86,7 @@ int ctm_dest_register(struct ctm_landing *l)
  */
 int ctm_dest_await_previous(const struct ctm_ho_id *id, char *why)
 {
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 	unsigned int ms;
 
 	for (ms = 0; ms < CLEAR_MS; ms += CLEAR_STEP_MS) {
@@ -108,7 +108,7 @@ static void send_refuse(struct ctm_conn *c, const struct ctm_ho_id *id, int err,
 	ctm_ho_send_text(c, CTM_HO_FRAME_REFUSE, id, -err, why);
 }
 
-int ctm_land_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct ctm_ho_offer *o,
+int ctm_dest_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct ctm_ho_offer *o,
 		    u64 mono_rx, u64 boot_rx, char *why)
 {
 	unsigned int n = le32_to_cpu(o->nidents);
@@ -140,12 +140,12 @@ out:
 	return err;
 }
 
-struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame *f, u64 mono_rx,
+struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame *f, u64 mono_rx,
 				   u64 boot_rx)
 {
 	const struct ctm_ho_offer *o = (const void *)(f + 1);
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_OFFER, .ok = true };
-	struct ctm_landing *l = NULL;
+	struct ctm_mig_dst *l = NULL;
 	struct ctm_peer_info from;
 	char why[CTM_REASON_MAX] = "";
 	int err;
@@ -156,7 +156,7 @@ struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 	if (!err && (ev.id.src_boot != ctm_conn_peer_boot(c) || ev.id.dst_boot != ctm_node_boot()))
 		err = -ESTALE;
 	if (!err)
-		err = ctm_land_judge(o, 1, why);
+		err = ctm_dest_validate(o, 1, why);
 	if (err)
 		goto no;
 	do {				/* another OFFER of this process may also be waiting */
@@ -167,8 +167,8 @@ struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 		err = ctm_pool_empty_error(why);
 	if (err)
 		goto no;
-	if (land_gate && le32_to_cpu(o->flags) & CTM_HO_OFFER_CLUSTER) {
-		err = land_gate->admit(from.id, le64_to_cpu(o->rss), l->why);
+	if (dest_gate && le32_to_cpu(o->flags) & CTM_HO_OFFER_CLUSTER) {
+		err = dest_gate->admit(from.id, le64_to_cpu(o->rss), l->why);
 		l->admitted = !err;
 	}
 	l->conn = c;
@@ -183,7 +183,7 @@ struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 	if (!err)
 		err = ctm_conn_read_ahead(c);
 	if (!err)
-		err = ctm_land_accept(c, &ev.id, o, mono_rx, boot_rx, l->why);
+		err = ctm_dest_accept(c, &ev.id, o, mono_rx, boot_rx, l->why);
 	if (!err)
 		ctm_rfiles_expect(l->p);
 	strscpy(why, l->why[0] ? l->why : "cannot restore the process", sizeof(why));
@@ -197,14 +197,14 @@ no:
 	return l;
 }
 
-void ctm_dest_leave_gate(struct ctm_landing *l, bool here)
+void ctm_dest_leave_gate(struct ctm_mig_dst *l, bool here)
 {
 	if (l->admitted)
-		land_gate->landed(here);
+		dest_gate->ended(here);
 	l->admitted = false;
 }
 
-void ctm_land_gate(const struct ctm_land_gate *gate)
+void ctm_dest_gate(const struct ctm_dest_gate *gate)
 {
-	WRITE_ONCE(land_gate, gate);
+	WRITE_ONCE(dest_gate, gate);
 }

@@ -26,7 +26,7 @@
 #include "signal/deliver.h"
 
 /* A read failed: either the restorer was killed, or the connection broke. */
-static void reading_failed(struct ctm_landing *l, int err)
+static void reading_failed(struct ctm_mig_dst *l, int err)
 {
 	if (fatal_signal_pending(current))
 		ctm_dest_fail(l, ECANCELED, "the restorer died");
@@ -34,14 +34,14 @@ static void reading_failed(struct ctm_landing *l, int err)
 		ctm_dest_event(l, CTM_HO_EV_CONN_LOST, -err);
 }
 
-static void reader_leave(struct ctm_landing *l)
+static void reader_leave(struct ctm_mig_dst *l)
 {
 	if (atomic_dec_and_test(&l->reading))
 		wake_up_all(&l->read);
 }
 
 /* Start using the connection. Return false if the restorer no longer owns it. */
-static bool reader_enter(struct ctm_landing *l)
+static bool reader_enter(struct ctm_mig_dst *l)
 {
 	atomic_inc(&l->reading);
 	smp_mb__after_atomic();		/* the serve thread sets verdict, then checks reading */
@@ -52,7 +52,7 @@ static bool reader_enter(struct ctm_landing *l)
 }
 
 /* The image is untrusted: its credentials must match the OFFER and this node's policy. */
-static int check_image_creds(struct ctm_landing *l, const struct ctm_rec_creds *c)
+static int check_image_creds(struct ctm_mig_dst *l, const struct ctm_rec_creds *c)
 {
 	u32 uid = le32_to_cpu(l->offer.uid), gid = le32_to_cpu(l->offer.gid);
 	bool root = !c->ruid || !c->euid || !c->suid || !c->fsuid || c->cap_permitted ||
@@ -70,7 +70,7 @@ static int check_image_creds(struct ctm_landing *l, const struct ctm_rec_creds *
 	return 0;
 }
 
-static int handle_abort(struct ctm_landing *l, const struct ctm_rec *rec)
+static int handle_abort(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_abort *a = (const void *)(rec + 1);
 	size_t n = rec->len - sizeof(*a);
@@ -85,7 +85,7 @@ static int handle_abort(struct ctm_landing *l, const struct ctm_rec *rec)
 }
 
 /* Load the list of signals already applied on other hosts. The restorer does not need it. */
-static int handle_applied(struct ctm_landing *l, const struct ctm_rec *rec)
+static int handle_applied(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 {
 	int err = ctm_signals_load(l->p, (void *)(rec + 1), rec->len / sizeof(struct ctm_rec_applied));
 
@@ -94,7 +94,7 @@ static int handle_applied(struct ctm_landing *l, const struct ctm_rec *rec)
 	return err;
 }
 
-static void handle_result(struct ctm_landing *l, const struct ctm_rec *rec)
+static void handle_result(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_result *r = (const void *)(rec + 1);
 
@@ -104,7 +104,7 @@ static void handle_result(struct ctm_landing *l, const struct ctm_rec *rec)
 	spin_unlock(&l->p->lock);
 }
 
-static void handle_waits(struct ctm_landing *l, const struct ctm_rec *rec)
+static void handle_waits(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 {
 	const struct ctm_rec_waits *w = (const void *)(rec + 1);
 
@@ -114,7 +114,7 @@ static void handle_waits(struct ctm_landing *l, const struct ctm_rec *rec)
 }
 
 /* Grow l->buf, which holds a record header, to fit the payload. NULL: the restore has failed. */
-static struct ctm_rec *make_room(struct ctm_landing *l)
+static struct ctm_rec *make_room(struct ctm_mig_dst *l)
 {
 	struct ctm_rec *rec = l->buf;
 
@@ -133,10 +133,10 @@ static struct ctm_rec *make_room(struct ctm_landing *l)
 }
 
 /* Read the next record from an image buffer, which was validated when it was received. */
-static int read_buffered_record(struct ctm_landing *l)
+static int read_buffered_record(struct ctm_mig_dst *l)
 {
 	struct ctm_rec *rec = l->buf;
-	int err = ctm_stored_read(l->order->image, &l->image_at, rec, sizeof(*rec));
+	int err = ctm_image_buf_read(l->order->image, &l->image_at, rec, sizeof(*rec));
 
 	if (!err) {
 		rec = make_room(l);
@@ -144,7 +144,7 @@ static int read_buffered_record(struct ctm_landing *l)
 			return -ENOMEM;
 	}
 	if (!err && rec->len)
-		err = ctm_stored_read(l->order->image, &l->image_at, rec + 1, rec->len);
+		err = ctm_image_buf_read(l->order->image, &l->image_at, rec + 1, rec->len);
 	if (!err && rec->type == CTM_REC_CREDS)
 		err = check_image_creds(l, (void *)(rec + 1));
 	if (!err && rec->type == CTM_REC_RESULT)
@@ -155,7 +155,7 @@ static int read_buffered_record(struct ctm_landing *l)
 }
 
 /* Read and validate one record into l->buf. Return its size or a negative errno. */
-static int next_record(struct ctm_landing *l)
+static int next_record(struct ctm_mig_dst *l)
 {
 	struct ctm_rec *rec = l->buf;
 	const char *why;
@@ -208,7 +208,7 @@ lost:
 }
 
 /* HEAD must agree with OFFER and BEGIN, because the restorer relies on it. */
-static int handle_head(struct ctm_landing *l)
+static int handle_head(struct ctm_mig_dst *l)
 {
 	const struct ctm_rec *rec = l->buf;
 
@@ -226,10 +226,10 @@ static int handle_head(struct ctm_landing *l)
 	return -EBADMSG;
 }
 
-static int handle_task(struct ctm_landing *l)
+static int handle_task(struct ctm_mig_dst *l)
 {
 	const struct ctm_rec_task *t = (const void *)((const struct ctm_rec *)l->buf + 1);
-	struct landed_group *g = kzalloc(sizeof(*g), GFP_KERNEL_ACCOUNT);
+	struct restored_group *g = kzalloc(sizeof(*g), GFP_KERNEL_ACCOUNT);
 
 	if (!g) {
 		ctm_dest_fail(l, ENOMEM, "out of memory");
@@ -247,16 +247,16 @@ static int handle_task(struct ctm_landing *l)
 }
 
 /* Return the process whose records are being read. Only the reader adds to the list. */
-static struct landed_group *current_group(struct ctm_landing *l)
+static struct restored_group *current_group(struct ctm_mig_dst *l)
 {
-	return list_last_entry(&l->groups, struct landed_group, list);
+	return list_last_entry(&l->groups, struct restored_group, list);
 }
 
 /*
  * Refuse a named pipe if a pipe of that name exists here and is open or being opened. Only the
  * kernel can check this without disturbing its users. The lookup runs in the restorer's context.
  */
-static int check_named_pipe(struct ctm_landing *l, const struct ctm_rec_file *f)
+static int check_named_pipe(struct ctm_mig_dst *l, const struct ctm_rec_file *f)
 {
 	const struct cred *own;
 	struct cred *owner;
@@ -298,7 +298,7 @@ static int check_named_pipe(struct ctm_landing *l, const struct ctm_rec_file *f)
 }
 
 /* Process the parts of a record that the module needs itself. Return 0 or a negative errno. */
-static int handle_record(struct ctm_landing *l)
+static int handle_record(struct ctm_mig_dst *l)
 {
 	const struct ctm_rec *rec = l->buf;
 	const void *p = rec + 1;
@@ -326,7 +326,7 @@ static int handle_record(struct ctm_landing *l)
 }
 
 /* Report progress once a second, which is enough for the state machine's one-minute timeout. */
-static void note_progress(struct ctm_landing *l)
+static void note_progress(struct ctm_mig_dst *l)
 {
 	if (time_before(jiffies, l->noted + HZ))
 		return;
@@ -334,7 +334,7 @@ static void note_progress(struct ctm_landing *l)
 	ctm_dest_event(l, CTM_HO_EV_RECORD, 0);
 }
 
-static void note_record(struct ctm_landing *l)
+static void note_record(struct ctm_mig_dst *l)
 {
 	const struct ctm_rec *rec = l->buf;
 	const struct ctm_rec_pages *pages = (const void *)(rec + 1);
@@ -350,7 +350,7 @@ static void note_record(struct ctm_landing *l)
 }
 
 /* Append the next record to the arg->len bytes in the user buffer. */
-static int put_record(struct ctm_landing *l, struct ctm_record *arg)
+static int put_record(struct ctm_mig_dst *l, struct ctm_record *arg)
 {
 	const struct ctm_rec *rec;
 	size_t room;
@@ -374,7 +374,7 @@ static int put_record(struct ctm_landing *l, struct ctm_record *arg)
 }
 
 /* Check whether another complete record is buffered and fits, so that it can be batched. */
-static bool has_more(struct ctm_landing *l, const struct ctm_record *arg)
+static bool has_more(struct ctm_mig_dst *l, const struct ctm_record *arg)
 {
 	struct ctm_rec rec;
 	const void *ahead;
@@ -386,7 +386,7 @@ static bool has_more(struct ctm_landing *l, const struct ctm_record *arg)
 		u64 at = l->image_at;
 
 		have = CTM_REC_MAX;
-		if (ctm_stored_read(l->order->image, &at, &rec, sizeof(rec)))
+		if (ctm_image_buf_read(l->order->image, &at, &rec, sizeof(rec)))
 			return false;
 	} else {
 		ahead = ctm_conn_ahead(l->conn, &have);
@@ -398,7 +398,7 @@ static bool has_more(struct ctm_landing *l, const struct ctm_record *arg)
 	       ctm_rec_room(sizeof(rec) + (size_t)rec.len) <= arg->buf_len - arg->len;
 }
 
-static int read_records(struct ctm_landing *l, struct ctm_record *arg)
+static int read_records(struct ctm_mig_dst *l, struct ctm_record *arg)
 {
 	int err;
 
@@ -424,7 +424,7 @@ static int read_records(struct ctm_landing *l, struct ctm_record *arg)
 }
 
 /* Restorers take turns by themselves, but another task could obtain the file, so lock. */
-int ctm_landing_record(struct ctm_landing *l, struct ctm_record *arg)
+int ctm_mig_dst_record(struct ctm_mig_dst *l, struct ctm_record *arg)
 {
 	int err = mutex_lock_killable(&l->turn);
 
@@ -436,10 +436,10 @@ int ctm_landing_record(struct ctm_landing *l, struct ctm_record *arg)
 }
 
 /* Get the mm of a member that is already restored and waiting. NULL if it is unknown or dead. */
-static struct mm_struct *mm_of_member(struct ctm_landing *l, u32 nr)
+static struct mm_struct *mm_of_member(struct ctm_mig_dst *l, u32 nr)
 {
 	struct task_struct *t = NULL;
-	struct landed_group *g;
+	struct restored_group *g;
 	struct mm_struct *mm;
 
 	rcu_read_lock();
@@ -459,7 +459,7 @@ static struct mm_struct *mm_of_member(struct ctm_landing *l, u32 nr)
 #define COPY_MAX	32
 
 /* Copy up to COPY_MAX pages of @mm at l->copy_at to @to. Return bytes or a negative errno. */
-static ssize_t copy_some(struct ctm_landing *l, struct mm_struct *mm, struct iov_iter *to)
+static ssize_t copy_some(struct ctm_mig_dst *l, struct mm_struct *mm, struct iov_iter *to)
 {
 	size_t off = offset_in_page(l->copy_at), done = 0, n;
 	struct page *page[COPY_MAX];
@@ -482,7 +482,7 @@ static ssize_t copy_some(struct ctm_landing *l, struct mm_struct *mm, struct iov
 	return got <= 0 ? -ENODATA : done ?: -EFAULT;
 }
 
-static int copy_member(struct ctm_landing *l, struct iov_iter *to)
+static int copy_member(struct ctm_mig_dst *l, struct iov_iter *to)
 {
 	struct mm_struct *mm = mm_of_member(l, l->copy_of);
 	ssize_t n = mm ? 1 : -ENODATA;
@@ -496,15 +496,15 @@ static int copy_member(struct ctm_landing *l, struct iov_iter *to)
 	return min_t(ssize_t, n, 0);
 }
 
-static int receive_pages(struct ctm_landing *l, struct iov_iter *to)
+static int receive_pages(struct ctm_mig_dst *l, struct iov_iter *to)
 {
 	if (l->copy_of)
 		return copy_member(l, to);
-	return l->order ? ctm_stored_read_iter(l->order->image, &l->image_at, to) :
+	return l->order ? ctm_image_buf_read_iter(l->order->image, &l->image_at, to) :
 	       ctm_conn_recv_iter(l->conn, to);
 }
 
-static ssize_t read_pages(struct ctm_landing *l, struct iov_iter *to)
+static ssize_t read_pages(struct ctm_mig_dst *l, struct iov_iter *to)
 {
 	size_t n = min_t(u64, iov_iter_count(to), l->raw_left);
 	int err;
@@ -527,7 +527,7 @@ static ssize_t read_pages(struct ctm_landing *l, struct iov_iter *to)
 	return err ? err : n;
 }
 
-ssize_t ctm_landing_read(struct ctm_landing *l, struct iov_iter *to)
+ssize_t ctm_mig_dst_read(struct ctm_mig_dst *l, struct iov_iter *to)
 {
 	ssize_t ret = mutex_lock_killable(&l->turn);
 
@@ -539,7 +539,7 @@ ssize_t ctm_landing_read(struct ctm_landing *l, struct iov_iter *to)
 }
 
 /* A restored checkpoint has no files at home, only the streams of the caller that restores it. */
-static int install_stream(const struct ctm_land_order *o, u64 handle)
+static int install_stream(const struct ctm_restore_batch *o, u64 handle)
 {
 	u64 i = handle - CTM_STREAM(0);
 	int fd;
@@ -552,7 +552,7 @@ static int install_stream(const struct ctm_land_order *o, u64 handle)
 	return fd;
 }
 
-int ctm_landing_file(struct ctm_landing *l, struct ctm_land_file *arg)
+int ctm_mig_dst_file(struct ctm_mig_dst *l, struct ctm_land_file *arg)
 {
 	int fd = -ECONNABORTED;
 
@@ -572,12 +572,12 @@ int ctm_landing_file(struct ctm_landing *l, struct ctm_land_file *arg)
 	return 0;
 }
 
-int ctm_landing_name(struct ctm_landing *l, const struct ctm_land_name *arg)
+int ctm_mig_dst_name(struct ctm_mig_dst *l, const struct ctm_land_name *arg)
 {
-	return arg->pad ? -EINVAL : ctm_rendezvous_add(&l->names, arg->fd);
+	return arg->pad ? -EINVAL : ctm_bound_names_add(&l->names, arg->fd);
 }
 
-int ctm_landing_homefs(struct ctm_landing *l, struct ctm_homefs *arg)
+int ctm_mig_dst_homefs(struct ctm_mig_dst *l, struct ctm_homefs *arg)
 {
 	int fd;
 
@@ -591,7 +591,7 @@ int ctm_landing_homefs(struct ctm_landing *l, struct ctm_homefs *arg)
 	return 0;
 }
 
-int ctm_landing_cgroup(struct ctm_landing *l, const struct ctm_land_cgroup *arg)
+int ctm_mig_dst_cgroup(struct ctm_mig_dst *l, const struct ctm_land_cgroup *arg)
 {
 	struct ctm_capsule capsule;
 	int err;
@@ -616,7 +616,7 @@ int ctm_landing_cgroup(struct ctm_landing *l, const struct ctm_land_cgroup *arg)
 	return err;
 }
 
-int ctm_landing_fail(struct ctm_landing *l, struct ctm_land_fail *arg)
+int ctm_mig_dst_fail(struct ctm_mig_dst *l, struct ctm_land_fail *arg)
 {
 	arg->reason[CTM_REASON_MAX - 1] = 0;
 	if (!arg->error || arg->error > 4095 || arg->pad)
@@ -627,7 +627,7 @@ int ctm_landing_fail(struct ctm_landing *l, struct ctm_land_fail *arg)
 }
 
 /* The counters come from user space, so validate them again: their sums must not overflow. */
-int ctm_landing_usage(struct ctm_landing *l, const struct ctm_land_usage *arg)
+int ctm_mig_dst_usage(struct ctm_mig_dst *l, const struct ctm_land_usage *arg)
 {
 	struct ctm_usage u;
 	u64 sum = 0;

@@ -18,7 +18,7 @@
 enum verdict { UNDECIDED, GO, ABORTED };
 
 /* One process of the capsule. It is created when its TASK record is read. */
-struct landed_group {
+struct restored_group {
 	struct list_head list;		/* in the restore's groups; todo.lock; fixed after GO */
 	u32 pid;			/* in its capsule */
 	u32 stops;			/* the signal that stopped it, or 0 */
@@ -29,19 +29,19 @@ struct landed_group {
 	bool queueing;			/* its main thread queues the COMMIT's signals; todo.lock */
 	unsigned int queued;		/* position in those signals; main thread only */
 	const void *files;		/* its descriptor table; never dereferenced */
-	struct landed_group *table;	/* after COMMIT: the first group with that table */
+	struct restored_group *table;	/* after COMMIT: the first group with that table */
 	struct mutex remove_lock;	/* table->remove_lock protects the two flags below */
 	bool closed;			/* in @table only: the restorer's descriptor is closed */
 	bool unmapped;			/* the restorer is unmapped from this process */
 };
 
-struct ctm_landing {
+struct ctm_mig_dst {
 	struct kref ref;
 	struct list_head list;		/* in standby_keepers or active_restores; pool_lock */
 	u64 fork;			/* the fork batch it is reserved for, or 0 */
 	struct ctm_capsule capsule;
 	struct pid *keeper_pid;
-	struct ctm_rendezvous names;	/* names that restorers created; see the verdict */
+	struct ctm_bound_names names;	/* names that restorers created; see the verdict */
 
 	struct ctm_todo todo;		/* its lock protects the fields up to the blank line */
 	struct ctm_ho_dest m;
@@ -61,7 +61,7 @@ struct ctm_landing {
 	bool taken;			/* an OFFER took this keeper, and BEGIN has arrived */
 	bool dismissed;			/* dismissed on standby; written under pool_lock */
 	struct ctm_conn *conn;		/* the serve thread's connection */
-	const struct ctm_land_order *order;	/* the fork batch, used instead of conn */
+	const struct ctm_restore_batch *order;	/* the fork batch, used instead of conn */
 	u64 image_at;			/* read position in the batch's image; restorer only */
 	u32 index;
 	atomic_t reading;
@@ -100,7 +100,7 @@ struct ctm_landing {
  * ctm_dest_put() - drop a reference to a restore
  * @l: the restore
  */
-void ctm_dest_put(struct ctm_landing *l);
+void ctm_dest_put(struct ctm_mig_dst *l);
 
 /**
  * ctm_dest_step() - feed an event to the destination's state machine and queue its actions
@@ -110,7 +110,7 @@ void ctm_dest_put(struct ctm_landing *l);
  * Context: takes todo.lock.
  * Return: 0, or a negative errno if the state machine rejects the event.
  */
-int ctm_dest_step(struct ctm_landing *l, struct ctm_ho_event *ev);
+int ctm_dest_step(struct ctm_mig_dst *l, struct ctm_ho_event *ev);
 
 /**
  * ctm_dest_event() - call ctm_dest_step() with an event that carries only an error
@@ -118,7 +118,7 @@ int ctm_dest_step(struct ctm_landing *l, struct ctm_ho_event *ev);
  * @type: the kind of event
  * @error: positive errno, or 0
  */
-void ctm_dest_event(struct ctm_landing *l, enum ctm_ho_event_type type, int error);
+void ctm_dest_event(struct ctm_mig_dst *l, enum ctm_ho_event_type type, int error);
 
 /**
  * ctm_dest_fail() - report a local failure to the state machine; the first reason is kept
@@ -126,14 +126,14 @@ void ctm_dest_event(struct ctm_landing *l, enum ctm_ho_event_type type, int erro
  * @error: positive errno
  * @why: the reason, which other nodes display too
  */
-void ctm_dest_fail(struct ctm_landing *l, int error, const char *why);
+void ctm_dest_fail(struct ctm_mig_dst *l, int error, const char *why);
 
 /**
  * ctm_dest_set_verdict() - decide whether the restored threads run, and wake them
  * @l: the restore
  * @v: GO or ABORTED; only the first verdict counts
  */
-void ctm_dest_set_verdict(struct ctm_landing *l, enum verdict v);
+void ctm_dest_set_verdict(struct ctm_mig_dst *l, enum verdict v);
 
 /**
  * ctm_dest_member_alive() - check one process of the capsule
@@ -142,7 +142,7 @@ void ctm_dest_set_verdict(struct ctm_landing *l, enum verdict v);
  *
  * Return: false if it has exited or has been killed.
  */
-bool ctm_dest_member_alive(const struct ctm_landing *l, u32 pid);
+bool ctm_dest_member_alive(const struct ctm_mig_dst *l, u32 pid);
 
 /**
  * ctm_dest_restorer_alive() - check the restorer whose records are being read
@@ -150,7 +150,7 @@ bool ctm_dest_member_alive(const struct ctm_landing *l, u32 pid);
  *
  * Return: false if it has exited or has been killed.
  */
-bool ctm_dest_restorer_alive(const struct ctm_landing *l);
+bool ctm_dest_restorer_alive(const struct ctm_mig_dst *l);
 
 /**
  * ctm_dest_restorer_died() - fail the restore because no restorer is left to read on
@@ -158,7 +158,7 @@ bool ctm_dest_restorer_alive(const struct ctm_landing *l);
  *
  * Return: -ECONNABORTED.
  */
-int ctm_dest_restorer_died(struct ctm_landing *l);
+int ctm_dest_restorer_died(struct ctm_mig_dst *l);
 
 /* ---- dest_pool.c ---- */
 
@@ -169,7 +169,7 @@ int ctm_dest_restorer_died(struct ctm_landing *l);
  * Return: a restore with a reference, NULL if no keeper came, or ERR_PTR(-EBUSY) if the process is
  * already being restored here.
  */
-struct ctm_landing *ctm_pool_take(const struct ctm_ho_id *id);
+struct ctm_mig_dst *ctm_pool_take(const struct ctm_ho_id *id);
 
 /**
  * ctm_pool_take_for_child() - take a standby keeper for a child of a fork, waiting for one
@@ -179,7 +179,7 @@ struct ctm_landing *ctm_pool_take(const struct ctm_ho_id *id);
  * Return: a restore with a reference, NULL if no keeper came, or ERR_PTR(-EBUSY) if the process is
  * already being restored here.
  */
-struct ctm_landing *ctm_pool_take_for_child(const struct ctm_land_order *o,
+struct ctm_mig_dst *ctm_pool_take_for_child(const struct ctm_restore_batch *o,
 					    const struct ctm_ho_id *id);
 
 /**
@@ -196,7 +196,7 @@ int ctm_pool_empty_error(char *why);
  *
  * Return: the sum of their resident sizes, in bytes.
  */
-u64 ctm_pool_promised_bytes(const struct ctm_landing *but);
+u64 ctm_pool_promised_bytes(const struct ctm_mig_dst *but);
 
 /**
  * ctm_pool_find_process() - find the restore of a process
@@ -204,7 +204,7 @@ u64 ctm_pool_promised_bytes(const struct ctm_landing *but);
  *
  * Return: the restore with a reference, or NULL.
  */
-struct ctm_landing *ctm_pool_find_process(u64 gpid);
+struct ctm_mig_dst *ctm_pool_find_process(u64 gpid);
 
 /**
  * ctm_pool_find_attempt() - find the restore of one handoff attempt
@@ -212,7 +212,7 @@ struct ctm_landing *ctm_pool_find_process(u64 gpid);
  *
  * Return: the restore with a reference, or NULL.
  */
-struct ctm_landing *ctm_pool_find_attempt(const struct ctm_ho_id *id);
+struct ctm_mig_dst *ctm_pool_find_attempt(const struct ctm_ho_id *id);
 
 /**
  * ctm_pool_find_held() - find a complete copy of a process: prepared, in limbo or started
@@ -220,13 +220,13 @@ struct ctm_landing *ctm_pool_find_attempt(const struct ctm_ho_id *id);
  *
  * Return: the restore with a reference, or NULL.
  */
-struct ctm_landing *ctm_pool_find_held(u64 gpid);
+struct ctm_mig_dst *ctm_pool_find_held(u64 gpid);
 
 /**
  * ctm_pool_remove() - remove a finished restore from the list of those in progress
  * @l: the restore
  */
-void ctm_pool_remove(struct ctm_landing *l);
+void ctm_pool_remove(struct ctm_mig_dst *l);
 
 /* ---- dest_admit.c ---- */
 
@@ -239,7 +239,7 @@ void ctm_pool_remove(struct ctm_landing *l);
  *
  * Return: a restore with a reference, even after a refusal; NULL if no keeper was taken.
  */
-struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame *f, u64 mono_rx,
+struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame *f, u64 mono_rx,
 				   u64 boot_rx);
 
 /**
@@ -248,7 +248,7 @@ struct ctm_landing *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
  *
  * Return: 0, -EEXIST if the process runs or has ended here, or another negative errno.
  */
-int ctm_dest_register(struct ctm_landing *l);
+int ctm_dest_register(struct ctm_mig_dst *l);
 
 /**
  * ctm_dest_await_previous() - wait until an earlier restore of the same process has ended
@@ -264,7 +264,7 @@ int ctm_dest_await_previous(const struct ctm_ho_id *id, char *why);
  * @l: the restore
  * @here: whether the process now runs here
  */
-void ctm_dest_leave_gate(struct ctm_landing *l, bool here);
+void ctm_dest_leave_gate(struct ctm_mig_dst *l, bool here);
 
 /* ---- dest_resume.c ---- */
 
@@ -272,24 +272,24 @@ void ctm_dest_leave_gate(struct ctm_landing *l, bool here);
  * ctm_dest_assign_tables() - find which processes share a descriptor table, and pass on its locks
  * @l: the restore
  */
-void ctm_dest_assign_tables(struct ctm_landing *l);
+void ctm_dest_assign_tables(struct ctm_mig_dst *l);
 
 /**
  * ctm_dest_assign_signals() - note which processes must queue the COMMIT's signals, or stop
  * @l: the restore
  */
-void ctm_dest_assign_signals(struct ctm_landing *l);
+void ctm_dest_assign_signals(struct ctm_mig_dst *l);
 
 /**
  * ctm_dest_resume() - let the restored threads run; stopped processes stop again first
  * @l: the restore
  */
-void ctm_dest_resume(struct ctm_landing *l);
+void ctm_dest_resume(struct ctm_mig_dst *l);
 
 /**
  * ctm_dest_await_resumed() - wait up to ten seconds until all threads have left the last wait
  * @l: the restore
  */
-void ctm_dest_await_resumed(struct ctm_landing *l);
+void ctm_dest_await_resumed(struct ctm_mig_dst *l);
 
 #endif /* CTM_MIGRATE_DEST_INTERNAL_H */

@@ -2,7 +2,7 @@
 /*
  * The standby keepers that wait for a process, and the restores that are in progress.
  *
- * A struct ctm_landing is in standby_keepers until an offer or a fork takes it, and then in
+ * A struct ctm_mig_dst is in standby_keepers until an offer or a fork takes it, and then in
  * active_restores until the restore is over.
  */
 #include <linux/pid.h>
@@ -26,9 +26,9 @@ static u64 last_batch;				/* id of the latest batch; pool_lock */
 static DEFINE_MUTEX(pool_lock);	/* protects the three lists */
 static unsigned long last_taken;		/* jiffies of the last take; pool_lock */
 
-static struct ctm_landing *alloc_restore(int cgroup_fd, u64 fork)
+static struct ctm_mig_dst *alloc_restore(int cgroup_fd, u64 fork)
 {
-	struct ctm_landing *l = kzalloc(sizeof(*l), GFP_KERNEL_ACCOUNT);
+	struct ctm_mig_dst *l = kzalloc(sizeof(*l), GFP_KERNEL_ACCOUNT);
 	int err;
 
 	if (!l)
@@ -37,7 +37,7 @@ static struct ctm_landing *alloc_restore(int cgroup_fd, u64 fork)
 	INIT_LIST_HEAD(&l->list);
 	INIT_LIST_HEAD(&l->groups);
 	ctm_todo_init(&l->todo);
-	ctm_rendezvous_init(&l->names);
+	ctm_bound_names_init(&l->names);
 	init_waitqueue_head(&l->wait);
 	init_waitqueue_head(&l->read);
 	mutex_init(&l->turn);
@@ -53,7 +53,7 @@ static struct ctm_landing *alloc_restore(int cgroup_fd, u64 fork)
 }
 
 /* Leave the standby list. Return false if an OFFER has already taken the keeper. */
-static bool stop_waiting(struct ctm_landing *l)
+static bool stop_waiting(struct ctm_mig_dst *l)
 {
 	bool was;
 
@@ -65,13 +65,13 @@ static bool stop_waiting(struct ctm_landing *l)
 	return was;
 }
 
-static bool standby_is_over(const struct ctm_landing *l)
+static bool standby_is_over(const struct ctm_mig_dst *l)
 {
 	return READ_ONCE(l->taken) || READ_ONCE(l->dismissed) || READ_ONCE(l->verdict) == ABORTED;
 }
 
 /* Dismiss a standby keeper. Pass the result to wake_dismissed() after dropping pool_lock. */
-static struct ctm_landing *dismiss_keeper(struct ctm_landing *l)
+static struct ctm_mig_dst *dismiss_keeper(struct ctm_mig_dst *l)
 {
 	lockdep_assert_held(&pool_lock);
 	kref_get(&l->ref);
@@ -80,16 +80,16 @@ static struct ctm_landing *dismiss_keeper(struct ctm_landing *l)
 	return l;
 }
 
-static void wake_dismissed(struct ctm_landing *l)
+static void wake_dismissed(struct ctm_mig_dst *l)
 {
 	wake_up_all(&l->wait);
 	ctm_dest_put(l);
 }
 
-int ctm_land_dismiss(pid_t nr)
+int ctm_dest_dismiss(pid_t nr)
 {
 	struct pid *pid = find_get_pid(nr);
-	struct ctm_landing *l, *found = NULL;
+	struct ctm_mig_dst *l, *found = NULL;
 	int err = -ESRCH;
 
 	if (!pid)
@@ -111,13 +111,13 @@ int ctm_land_dismiss(pid_t nr)
 	return err;
 }
 
-void ctm_land_dismiss_all(void)
+void ctm_dest_dismiss_all(void)
 {
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 
 	do {
 		mutex_lock(&pool_lock);
-		l = list_first_entry_or_null(&standby_keepers, struct ctm_landing, list);
+		l = list_first_entry_or_null(&standby_keepers, struct ctm_mig_dst, list);
 		if (l)
 			dismiss_keeper(l);
 		mutex_unlock(&pool_lock);
@@ -126,7 +126,7 @@ void ctm_land_dismiss_all(void)
 	} while (l);
 }
 
-void ctm_land_order_open(struct ctm_land_order *o)
+void ctm_restore_batch_open(struct ctm_restore_batch *o)
 {
 	mutex_lock(&pool_lock);
 	o->id = ++last_batch;
@@ -134,9 +134,9 @@ void ctm_land_order_open(struct ctm_land_order *o)
 	mutex_unlock(&pool_lock);
 }
 
-void ctm_land_order_close(struct ctm_land_order *o)
+void ctm_restore_batch_close(struct ctm_restore_batch *o)
 {
-	struct ctm_landing *l, *found;
+	struct ctm_mig_dst *l, *found;
 
 	mutex_lock(&pool_lock);
 	list_del(&o->list);
@@ -158,7 +158,7 @@ void ctm_land_order_close(struct ctm_land_order *o)
 /* The caller holds pool_lock. */
 static bool batch_is_open(u64 fork)
 {
-	struct ctm_land_order *o;
+	struct ctm_restore_batch *o;
 
 	list_for_each_entry(o, &batches, list)
 		if (o->id == fork)
@@ -167,7 +167,7 @@ static bool batch_is_open(u64 fork)
 }
 
 /* Join the standby list. Return false if the keeper's fork batch is closed. */
-static bool begin_waiting(struct ctm_landing *l)
+static bool begin_waiting(struct ctm_mig_dst *l)
 {
 	bool ret;
 
@@ -183,9 +183,9 @@ static bool begin_waiting(struct ctm_landing *l)
 	return ret;
 }
 
-struct ctm_landing *ctm_land_wait(struct ctm_land *arg)
+struct ctm_mig_dst *ctm_dest_wait(struct ctm_land *arg)
 {
-	struct ctm_landing *l = alloc_restore(arg->cgroup_fd, arg->fork);
+	struct ctm_mig_dst *l = alloc_restore(arg->cgroup_fd, arg->fork);
 	int err;
 
 	if (IS_ERR(l))
@@ -232,9 +232,9 @@ out_put:
 	return ERR_PTR(err);
 }
 
-unsigned int ctm_landers_waiting(void)
+unsigned int ctm_standby_count(void)
 {
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 	unsigned int n = 0;
 
 	mutex_lock(&pool_lock);
@@ -245,9 +245,9 @@ unsigned int ctm_landers_waiting(void)
 }
 
 /* Return the active restore of @gpid, or NULL. */
-static struct ctm_landing *find_restore(u64 gpid)
+static struct ctm_mig_dst *find_restore(u64 gpid)
 {
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 
 	lockdep_assert_held(&pool_lock);
 	list_for_each_entry(l, &active_restores, list)
@@ -257,9 +257,9 @@ static struct ctm_landing *find_restore(u64 gpid)
 }
 
 /* Prefer a keeper reserved for batch @fork to an unreserved one. The caller holds pool_lock. */
-static struct ctm_landing *find_standby(u64 fork)
+static struct ctm_mig_dst *find_standby(u64 fork)
 {
-	struct ctm_landing *l, *any = NULL;
+	struct ctm_mig_dst *l, *any = NULL;
 
 	list_for_each_entry(l, &standby_keepers, list) {
 		if (fork && l->fork == fork)
@@ -274,9 +274,9 @@ static struct ctm_landing *find_standby(u64 fork)
  * Take a standby keeper for a child of batch @fork, or for a handoff if @fork is 0. Return NULL if
  * none is waiting, or ERR_PTR(-EBUSY) if the process is already being restored.
  */
-static struct ctm_landing *take_standby(const struct ctm_ho_id *id, u64 fork)
+static struct ctm_mig_dst *take_standby(const struct ctm_ho_id *id, u64 fork)
 {
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 
 	mutex_lock(&pool_lock);
 	l = find_standby(fork);
@@ -301,10 +301,10 @@ int ctm_pool_empty_error(char *why)
 }
 
 /* continuumd replaces each keeper that is taken, so wait briefly before refusing an OFFER. */
-struct ctm_landing *ctm_pool_take(const struct ctm_ho_id *id)
+struct ctm_mig_dst *ctm_pool_take(const struct ctm_ho_id *id)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(STANDBY_SOON_MS);
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 	unsigned int come;
 
 	for (;;) {
@@ -317,11 +317,11 @@ struct ctm_landing *ctm_pool_take(const struct ctm_ho_id *id)
 	}
 }
 
-struct ctm_landing *ctm_pool_take_for_child(const struct ctm_land_order *o,
+struct ctm_mig_dst *ctm_pool_take_for_child(const struct ctm_restore_batch *o,
 					    const struct ctm_ho_id *id)
 {
 	unsigned long begun = jiffies, last;
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 	unsigned int come;
 
 	for (;;) {
@@ -339,9 +339,9 @@ struct ctm_landing *ctm_pool_take_for_child(const struct ctm_land_order *o,
 }
 
 /* This overestimates: these restores have already allocated part of their memory. */
-u64 ctm_pool_promised_bytes(const struct ctm_landing *but)
+u64 ctm_pool_promised_bytes(const struct ctm_mig_dst *but)
 {
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 	u64 rss = 0;
 
 	mutex_lock(&pool_lock);
@@ -352,9 +352,9 @@ u64 ctm_pool_promised_bytes(const struct ctm_landing *but)
 	return rss;
 }
 
-struct ctm_landing *ctm_pool_find_process(u64 gpid)
+struct ctm_mig_dst *ctm_pool_find_process(u64 gpid)
 {
-	struct ctm_landing *l;
+	struct ctm_mig_dst *l;
 
 	mutex_lock(&pool_lock);
 	l = find_restore(gpid);
@@ -364,9 +364,9 @@ struct ctm_landing *ctm_pool_find_process(u64 gpid)
 	return l;
 }
 
-struct ctm_landing *ctm_pool_find_attempt(const struct ctm_ho_id *id)
+struct ctm_mig_dst *ctm_pool_find_attempt(const struct ctm_ho_id *id)
 {
-	struct ctm_landing *l, *found = NULL;
+	struct ctm_mig_dst *l, *found = NULL;
 
 	mutex_lock(&pool_lock);
 	list_for_each_entry(l, &active_restores, list)
@@ -379,9 +379,9 @@ struct ctm_landing *ctm_pool_find_attempt(const struct ctm_ho_id *id)
 	return found;
 }
 
-struct ctm_landing *ctm_pool_find_held(u64 gpid)
+struct ctm_mig_dst *ctm_pool_find_held(u64 gpid)
 {
-	struct ctm_landing *l, *found = NULL;
+	struct ctm_mig_dst *l, *found = NULL;
 
 	mutex_lock(&pool_lock);
 	list_for_each_entry(l, &active_restores, list) {
@@ -398,7 +398,7 @@ struct ctm_landing *ctm_pool_find_held(u64 gpid)
 	return found;
 }
 
-void ctm_pool_remove(struct ctm_landing *l)
+void ctm_pool_remove(struct ctm_mig_dst *l)
 {
 	mutex_lock(&pool_lock);
 	list_del_init(&l->list);

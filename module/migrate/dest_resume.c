@@ -38,7 +38,7 @@
  */
 static vm_fault_t bypass_page_fault(struct vm_fault *vmf)
 {
-	struct ctm_landing *l = vmf->vma->vm_private_data;	/* pinned by the VMA's file */
+	struct ctm_mig_dst *l = vmf->vma->vm_private_data;	/* pinned by the VMA's file */
 	struct pt_regs *regs = task_pt_regs(current);
 
 	if (!(vmf->flags & FAULT_FLAG_USER) || READ_ONCE(l->verdict) == GO ||
@@ -49,7 +49,7 @@ static vm_fault_t bypass_page_fault(struct vm_fault *vmf)
 	return VM_FAULT_NOPAGE;
 }
 
-int ctm_landing_mmap(struct ctm_landing *l, struct vm_area_struct *vma)
+int ctm_mig_dst_mmap(struct ctm_mig_dst *l, struct vm_area_struct *vma)
 {
 	static const struct vm_operations_struct bypass_ops = { .fault = bypass_page_fault };
 
@@ -75,13 +75,13 @@ int ctm_landing_mmap(struct ctm_landing *l, struct vm_area_struct *vma)
  *    install the program's pointers, registers and signal mask, and make the process dumpable.
  */
 
-static bool in_hole(const struct ctm_landing *l, const void __user *p)
+static bool in_hole(const struct ctm_mig_dst *l, const void __user *p)
 {
 	return (unsigned long)p - l->head.hole < l->head.hole_len;
 }
 
 /* Return: how the current thread violates the restore invariant, or NULL */
-static const char *validate_thread(const struct ctm_landing *l)
+static const char *validate_thread(const struct ctm_mig_dst *l)
 {
 	const void __user *rseq = ctm_task_rseq(current);
 	sigset_t open;
@@ -268,7 +268,7 @@ static sigset_t signal_set(u64 bits)
  * A process that must stop blocks all other signals until it has. Afterwards the kernel restores
  * its saved mask and restarts its system call.
  */
-static void set_mask(const struct landed_group *g, const struct ctm_land_thread *t)
+static void set_mask(const struct restored_group *g, const struct ctm_land_thread *t)
 {
 	bool waits = t->flags & CTM_LAND_WAITMASK || g->stops;
 	sigset_t mask = signal_set(g->stops ? ~0ull : waits ? t->waitmask : t->sigmask);
@@ -281,14 +281,14 @@ static void set_mask(const struct landed_group *g, const struct ctm_land_thread 
 }
 
 /* Return the COMMIT's signals. There are none after an operator's RECOVER. */
-static const struct ctm_rec_pending *commit_pending(const struct ctm_landing *l, unsigned int *n)
+static const struct ctm_rec_pending *commit_pending(const struct ctm_mig_dst *l, unsigned int *n)
 {
 	*n = l->commit ? le32_to_cpu(l->commit->npending) : 0;
 	return l->commit ? l->commit->pending : NULL;
 }
 
 /* Queue the COMMIT's signals that are directed at the current thread. */
-static void queue_thread_signals(struct ctm_landing *l)
+static void queue_thread_signals(struct ctm_mig_dst *l)
 {
 	unsigned int n;
 	const struct ctm_rec_pending *v = commit_pending(l, &n), *end = v + n;
@@ -304,12 +304,12 @@ static void queue_thread_signals(struct ctm_landing *l)
 	}
 }
 
-static u32 pending_tid_of(const struct ctm_landing *l, const struct landed_group *g)
+static u32 pending_tid_of(const struct ctm_mig_dst *l, const struct restored_group *g)
 {
 	return g->pid == le32_to_cpu(l->begin.leader) ? 0 : CTM_PENDING_GROUP | g->pid;
 }
 
-static void end_queueing(struct ctm_landing *l, struct landed_group *g)
+static void end_queueing(struct ctm_mig_dst *l, struct restored_group *g)
 {
 	lockdep_assert_held(&l->todo.lock);
 	if (!g->queueing)
@@ -321,9 +321,9 @@ static void end_queueing(struct ctm_landing *l, struct landed_group *g)
 }
 
 /* A member that was killed while it queued signals must not hold up the others. */
-static void drop_dead_queuers(struct ctm_landing *l)
+static void drop_dead_queuers(struct ctm_mig_dst *l)
 {
-	struct landed_group *g;
+	struct restored_group *g;
 
 	mutex_lock(&l->todo.lock);
 	list_for_each_entry(g, &l->groups, list)
@@ -336,7 +336,7 @@ static void drop_dead_queuers(struct ctm_landing *l)
  * Return the next process-wide signal that the main thread must queue, or 0. Only the process
  * itself can queue a signal with the original sender. If it fails to, send one without siginfo.
  */
-static int next_shared_signal(struct ctm_landing *l, struct landed_group *g)
+static int next_shared_signal(struct ctm_mig_dst *l, struct restored_group *g)
 {
 	unsigned int n;
 	const struct ctm_rec_pending *v = commit_pending(l, &n);
@@ -362,7 +362,7 @@ static int next_shared_signal(struct ctm_landing *l, struct landed_group *g)
 }
 
 /* The first thread to leave does this for its process, so the program never sees the restorer. */
-static void remove_restorer(struct ctm_landing *l, struct landed_group *g, struct file *file)
+static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, struct file *file)
 {
 	mutex_lock(&g->table->remove_lock);
 	if (!g->table->closed) {
@@ -379,7 +379,7 @@ static void remove_restorer(struct ctm_landing *l, struct landed_group *g, struc
 	mutex_unlock(&g->table->remove_lock);
 }
 
-static loff_t resume_thread(struct ctm_landing *l, struct landed_group *g, struct file *file,
+static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, struct file *file,
 		 struct last_wait *w)
 {
 	struct ctm_land_thread *t = &w->arg.thread;
@@ -414,9 +414,9 @@ static loff_t resume_thread(struct ctm_landing *l, struct landed_group *g, struc
 }
 
 /* Return current's process, or NULL if it is not in the capsule. The caller holds todo.lock. */
-static struct landed_group *group_of(struct ctm_landing *l)
+static struct restored_group *group_of(struct ctm_mig_dst *l)
 {
-	struct landed_group *g;
+	struct restored_group *g;
 
 	if (task_active_pid_ns(current) != ns_of_pid(l->keeper_pid))
 		return NULL;
@@ -427,9 +427,9 @@ static struct landed_group *group_of(struct ctm_landing *l)
 }
 
 /* Count a thread into the last wait; the last one triggers PREPARED. NULL: not a member. */
-static struct landed_group *enter_last_wait(struct ctm_landing *l)
+static struct restored_group *enter_last_wait(struct ctm_mig_dst *l)
 {
-	struct landed_group *g;
+	struct restored_group *g;
 	bool built = false;
 
 	mutex_lock(&l->todo.lock);
@@ -454,13 +454,13 @@ static struct landed_group *enter_last_wait(struct ctm_landing *l)
 }
 
 /* Check whether current is the leader's main thread. */
-static bool is_leader_thread(struct ctm_landing *l)
+static bool is_leader_thread(struct ctm_mig_dst *l)
 {
 	return task_pid_vnr(current) == le32_to_cpu(l->begin.leader);
 }
 
 /* Validate the thread and confirm the leader's remote files before the thread is counted. */
-static bool admit_thread(struct ctm_landing *l)
+static bool admit_thread(struct ctm_mig_dst *l)
 {
 	const char *violation = validate_thread(l);
 	char why[CTM_REASON_MAX];
@@ -474,13 +474,13 @@ static bool admit_thread(struct ctm_landing *l)
 	err = is_leader_thread(l) && !l->order ? ctm_rfiles_settle(l->p) : 0;
 	if (!err)
 		return true;
-	snprintf(why, sizeof(why), "a file that stays at home: %s", ctm_error_words(err));
+	snprintf(why, sizeof(why), "a file that stays at home: %s", ctm_error_string(err));
 	ctm_dest_fail(l, -err, why);
 	return false;
 }
 
 /* No thread leaves while a main thread still returns to the restorer to queue signals. */
-static bool may_leave(struct ctm_landing *l, struct landed_group *g)
+static bool may_leave(struct ctm_mig_dst *l, struct restored_group *g)
 {
 	return (g->stops || READ_ONCE(l->stopped)) && !READ_ONCE(l->queuers);
 }
@@ -489,7 +489,7 @@ static bool may_leave(struct ctm_landing *l, struct landed_group *g)
  * Return 0 if the thread may resume, a signal that it must queue first, -ECONNABORTED, or
  * -ERESTARTSYS if it was killed.
  */
-static int await_go(struct ctm_landing *l, struct landed_group *g)
+static int await_go(struct ctm_mig_dst *l, struct restored_group *g)
 {
 	/* Pairs with ctm_dest_set_verdict(), to see the changes made to the groups before GO. */
 	int ret = wait_event_killable(l->wait, smp_load_acquire(&l->verdict) != UNDECIDED);
@@ -527,9 +527,9 @@ static int read_last_wait(struct last_wait *w, const void __user *arg)
 	return copy_from_user(&w->rseq, own, RSEQ_MIN_LEN) ? -EFAULT : 0;
 }
 
-loff_t ctm_landing_seek(struct ctm_landing *l, struct file *file, loff_t arg)
+loff_t ctm_mig_dst_seek(struct ctm_mig_dst *l, struct file *file, loff_t arg)
 {
-	struct landed_group *g = NULL;
+	struct restored_group *g = NULL;
 	struct last_wait w;
 	loff_t ret = read_last_wait(&w, u64_to_user_ptr((u64)arg));
 
@@ -558,11 +558,11 @@ loff_t ctm_landing_seek(struct ctm_landing *l, struct file *file, loff_t arg)
 /* ---- the serve thread's side ---- */
 
 /* The threads must run to queue the COMMIT's signals, so they stop only afterwards. */
-void ctm_dest_assign_signals(struct ctm_landing *l)
+void ctm_dest_assign_signals(struct ctm_mig_dst *l)
 {
 	unsigned int i, n;
 	const struct ctm_rec_pending *v = commit_pending(l, &n);
-	struct landed_group *g;
+	struct restored_group *g;
 
 	list_for_each_entry(g, &l->groups, list) {
 		for (i = 0; i < n; i++)
@@ -574,7 +574,7 @@ void ctm_dest_assign_signals(struct ctm_landing *l)
 }
 
 /* Wait for the stop. The parent sees it only if it had not before, or is the new keeper. */
-static void await_stop(const struct ctm_landing *l, const struct landed_group *g, unsigned long until)
+static void await_stop(const struct ctm_mig_dst *l, const struct restored_group *g, unsigned long until)
 {
 	struct task_struct *t = get_pid_task(g->tgid, PIDTYPE_TGID);
 
@@ -588,7 +588,7 @@ static void await_stop(const struct ctm_landing *l, const struct landed_group *g
 }
 
 /* Suppress SIGCHLD for children that stop again. The parents are waiting and cannot do it. */
-static void suppress_sigchld(struct landed_group *g, bool on)
+static void suppress_sigchld(struct restored_group *g, bool on)
 {
 	struct task_struct *t;
 
@@ -604,10 +604,10 @@ static void suppress_sigchld(struct landed_group *g, bool on)
 	put_task_struct(t);
 }
 
-void ctm_dest_resume(struct ctm_landing *l)
+void ctm_dest_resume(struct ctm_mig_dst *l)
 {
 	unsigned long until = jiffies + msecs_to_jiffies(STOP_MS);
-	struct landed_group *g;
+	struct restored_group *g;
 	bool any = false;
 
 	list_for_each_entry(g, &l->groups, list)
@@ -626,9 +626,9 @@ void ctm_dest_resume(struct ctm_landing *l)
 }
 
 /* POSIX locks belong to a descriptor table, so handle each shared table only once. */
-void ctm_dest_assign_tables(struct ctm_landing *l)
+void ctm_dest_assign_tables(struct ctm_mig_dst *l)
 {
-	struct landed_group *g;
+	struct restored_group *g;
 
 	list_for_each_entry(g, &l->groups, list) {
 		list_for_each_entry(g->table, &l->groups, list)
@@ -639,7 +639,7 @@ void ctm_dest_assign_tables(struct ctm_landing *l)
 	}
 }
 
-void ctm_dest_await_resumed(struct ctm_landing *l)
+void ctm_dest_await_resumed(struct ctm_mig_dst *l)
 {
 	wait_event_timeout(l->wait, READ_ONCE(l->gone) == l->threads || READ_ONCE(l->killed),
 			   msecs_to_jiffies(GO_MS));

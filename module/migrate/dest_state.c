@@ -14,14 +14,14 @@
 
 static void free_restore(struct kref *ref)
 {
-	struct ctm_landing *l = container_of(ref, struct ctm_landing, ref);
-	struct landed_group *g, *next;
+	struct ctm_mig_dst *l = container_of(ref, struct ctm_mig_dst, ref);
+	struct restored_group *g, *next;
 
 	list_for_each_entry_safe(g, next, &l->groups, list) {
 		put_pid(g->tgid);
 		kfree(g);
 	}
-	ctm_rendezvous_settle(&l->names, false);
+	ctm_bound_names_settle(&l->names, false);
 	ctm_capsule_close(&l->capsule);
 	put_pid(l->keeper_pid);
 	put_pid(l->leader);
@@ -31,12 +31,12 @@ static void free_restore(struct kref *ref)
 	kfree(l);
 }
 
-void ctm_dest_put(struct ctm_landing *l)
+void ctm_dest_put(struct ctm_mig_dst *l)
 {
 	kref_put(&l->ref, free_restore);
 }
 
-int ctm_dest_step(struct ctm_landing *l, struct ctm_ho_event *ev)
+int ctm_dest_step(struct ctm_mig_dst *l, struct ctm_ho_event *ev)
 {
 	struct ctm_ho_actions a;
 	int err;
@@ -55,14 +55,14 @@ int ctm_dest_step(struct ctm_landing *l, struct ctm_ho_event *ev)
 	return err;
 }
 
-void ctm_dest_event(struct ctm_landing *l, enum ctm_ho_event_type type, int error)
+void ctm_dest_event(struct ctm_mig_dst *l, enum ctm_ho_event_type type, int error)
 {
 	struct ctm_ho_event ev = { .type = type, .error = error, .id = l->m.id };
 
 	ctm_dest_step(l, &ev);
 }
 
-void ctm_dest_fail(struct ctm_landing *l, int error, const char *why)
+void ctm_dest_fail(struct ctm_mig_dst *l, int error, const char *why)
 {
 	mutex_lock(&l->todo.lock);
 	if (!l->why[0]) {
@@ -73,17 +73,17 @@ void ctm_dest_fail(struct ctm_landing *l, int error, const char *why)
 	ctm_dest_event(l, CTM_HO_EV_FAILED, error);
 }
 
-void ctm_dest_set_verdict(struct ctm_landing *l, enum verdict v)
+void ctm_dest_set_verdict(struct ctm_mig_dst *l, enum verdict v)
 {
 	mutex_lock(&l->todo.lock);
 	if (l->verdict == UNDECIDED)
 		smp_store_release(&l->verdict, v);
 	mutex_unlock(&l->todo.lock);
 	wake_up_all(&l->wait);
-	ctm_rendezvous_settle(&l->names, READ_ONCE(l->verdict) == GO);
+	ctm_bound_names_settle(&l->names, READ_ONCE(l->verdict) == GO);
 }
 
-bool ctm_dest_member_alive(const struct ctm_landing *l, u32 pid)
+bool ctm_dest_member_alive(const struct ctm_mig_dst *l, u32 pid)
 {
 	struct task_struct *t;
 	bool ret;
@@ -95,12 +95,12 @@ bool ctm_dest_member_alive(const struct ctm_landing *l, u32 pid)
 	return ret;
 }
 
-bool ctm_dest_restorer_alive(const struct ctm_landing *l)
+bool ctm_dest_restorer_alive(const struct ctm_mig_dst *l)
 {
 	return ctm_dest_member_alive(l, READ_ONCE(l->building));
 }
 
-int ctm_dest_restorer_died(struct ctm_landing *l)
+int ctm_dest_restorer_died(struct ctm_mig_dst *l)
 {
 	ctm_dest_fail(l, ECANCELED, "the restorer of a process died");
 	return -ECONNABORTED;

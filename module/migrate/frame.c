@@ -244,18 +244,18 @@ int ctm_ho_ask(u32 node, const struct ctm_ho_id *id, bool from_source,
 {
 	struct { struct ctm_ho_frame f; struct ctm_ho_query q; } req;
 	struct { struct ctm_ho_frame f; struct ctm_ho_answer a; } __packed *resp;
-	size_t len = CTM_CALL_MAX, extra;
+	size_t len = CTM_RPC_MAX, extra;
 	const char *why;
 	int err;
 
-	resp = kvmalloc(CTM_CALL_MAX, GFP_KERNEL_ACCOUNT);
+	resp = kvmalloc(CTM_RPC_MAX, GFP_KERNEL_ACCOUNT);
 	if (!resp)
 		return -ENOMEM;
 	ctm_ho_frame_fill(&req.f, CTM_HO_FRAME_QUERY, id, sizeof(req.q));
 	req.q.from_source = cpu_to_le32(from_source);
 	req.q.outcome = cpu_to_le32(mine);
 	req.q.boot = cpu_to_le64(ctm_node_boot());
-	err = ctm_call(node, CTM_CALL_QUERY, &req, sizeof(req), resp, &len, QUERY_MS);
+	err = ctm_rpc(node, CTM_RPC_QUERY, &req, sizeof(req), resp, &len, QUERY_MS);
 	if (!err)
 		err = len < sizeof(*resp) ? -EBADMSG : ctm_ho_frame_check(resp, len, &why);
 	if (err)

@@ -15,7 +15,7 @@
 
 #define STORED_PART	4	/* all buffers together may use 1/4 of RAM */
 
-struct ctm_stored {
+struct ctm_image_buf {
 	struct kref ref;
 	struct file *file;
 	u64 len;
@@ -39,7 +39,7 @@ static DEFINE_SPINLOCK(images_lock);
 /* The count is limited because every append walks the list. The caller holds images_lock. */
 static bool at_image_limit(kuid_t owner)
 {
-	const struct ctm_stored *s;
+	const struct ctm_image_buf *s;
 	unsigned int n = 0;
 
 	list_for_each_entry(s, &images, all)
@@ -47,9 +47,9 @@ static bool at_image_limit(kuid_t owner)
 	return n >= IMAGES_MAX && !uid_eq(owner, GLOBAL_ROOT_UID);
 }
 
-struct ctm_stored *ctm_stored_new(kuid_t owner)
+struct ctm_image_buf *ctm_image_buf_new(kuid_t owner)
 {
-	struct ctm_stored *s = kzalloc(sizeof(*s), GFP_KERNEL_ACCOUNT);
+	struct ctm_image_buf *s = kzalloc(sizeof(*s), GFP_KERNEL_ACCOUNT);
 	struct sysinfo si;
 	bool many;
 
@@ -78,7 +78,7 @@ struct ctm_stored *ctm_stored_new(kuid_t owner)
 
 static void stored_free(struct kref *ref)
 {
-	struct ctm_stored *s = container_of(ref, struct ctm_stored, ref);
+	struct ctm_image_buf *s = container_of(ref, struct ctm_image_buf, ref);
 
 	spin_lock(&images_lock);
 	list_del(&s->all);
@@ -88,26 +88,26 @@ static void stored_free(struct kref *ref)
 	kfree(s);
 }
 
-void ctm_stored_get(struct ctm_stored *s)
+void ctm_image_buf_get(struct ctm_image_buf *s)
 {
 	kref_get(&s->ref);
 }
 
-void ctm_stored_put(struct ctm_stored *s)
+void ctm_image_buf_put(struct ctm_image_buf *s)
 {
 	if (s)
 		kref_put(&s->ref, stored_free);
 }
 
-u64 ctm_stored_share(const struct ctm_stored *s)
+u64 ctm_image_buf_share(const struct ctm_image_buf *s)
 {
 	return uid_eq(s->owner, GLOBAL_ROOT_UID) ? s->most : s->most / 2;
 }
 
 /* Charge @len bytes to the global and per-user limits, until the buffer is freed. */
-static bool charge_bytes(struct ctm_stored *s, size_t len)
+static bool charge_bytes(struct ctm_image_buf *s, size_t len)
 {
-	struct ctm_stored *o;
+	struct ctm_image_buf *o;
 	u64 own = len, total = atomic64_add_return(len, &stored_bytes);
 
 	if (total > s->most)
@@ -128,7 +128,7 @@ no:
 	return false;
 }
 
-int ctm_stored_append(struct ctm_stored *s, const void *data, size_t len)
+int ctm_image_buf_append(struct ctm_image_buf *s, const void *data, size_t len)
 {
 	loff_t pos = s->len;
 	ssize_t n;
@@ -139,7 +139,7 @@ int ctm_stored_append(struct ctm_stored *s, const void *data, size_t len)
 	return n == len ? 0 : n < 0 ? n : -EIO;
 }
 
-int ctm_stored_record(struct ctm_stored *s, const struct ctm_rec *rec, u32 len, const char **why)
+int ctm_image_buf_record(struct ctm_image_buf *s, const struct ctm_rec *rec, u32 len, const char **why)
 {
 	const struct ctm_rec_pages *pages = (const void *)(rec + 1);
 	int err;
@@ -156,33 +156,33 @@ int ctm_stored_record(struct ctm_stored *s, const struct ctm_rec *rec, u32 len, 
 	}
 	if (rec->type == CTM_REC_PAGES)
 		s->due = (u64)pages->count * CTM_PAGE;
-	return ctm_stored_append(s, rec, len);
+	return ctm_image_buf_append(s, rec, len);
 }
 
-int ctm_stored_bytes(struct ctm_stored *s, const void *data, size_t len)
+int ctm_image_buf_bytes(struct ctm_image_buf *s, const void *data, size_t len)
 {
 	if (len > s->due)
 		return -EBADMSG;
 	s->due -= len;
-	return ctm_stored_append(s, data, len);
+	return ctm_image_buf_append(s, data, len);
 }
 
-u64 ctm_stored_len(const struct ctm_stored *s)
+u64 ctm_image_buf_len(const struct ctm_image_buf *s)
 {
 	return s->len;
 }
 
-u64 ctm_stored_pages(const struct ctm_stored *s)
+u64 ctm_image_buf_pages(const struct ctm_image_buf *s)
 {
 	return s->check.pages;
 }
 
-bool ctm_stored_whole(const struct ctm_stored *s)
+bool ctm_image_buf_whole(const struct ctm_image_buf *s)
 {
 	return s->check.ended && !s->due;
 }
 
-int ctm_stored_read(struct ctm_stored *s, u64 *at, void *buf, size_t len)
+int ctm_image_buf_read(struct ctm_image_buf *s, u64 *at, void *buf, size_t len)
 {
 	loff_t pos = *at;
 	ssize_t n = len <= s->len - *at ? kernel_read(s->file, buf, len, &pos) : -ENODATA;
@@ -193,7 +193,7 @@ int ctm_stored_read(struct ctm_stored *s, u64 *at, void *buf, size_t len)
 	return 0;
 }
 
-int ctm_stored_read_iter(struct ctm_stored *s, u64 *at, struct iov_iter *to)
+int ctm_image_buf_read_iter(struct ctm_image_buf *s, u64 *at, struct iov_iter *to)
 {
 	size_t want = iov_iter_count(to);
 	loff_t pos = *at;

@@ -8,13 +8,13 @@
 #include "core/handoff.h"
 
 /* Pass a QUERY or RELEASED to the state machine of an attempt. -ENOENT: it is not active here. */
-int ctm_journey_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
+int ctm_source_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 		      enum ctm_ho_outcome_type *outcome, void *commit, size_t *commit_len);
-int ctm_landing_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
+int ctm_mig_dst_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 		      enum ctm_ho_outcome_type *outcome);
-void ctm_landing_released(const struct ctm_ho_id *id);
+void ctm_mig_dst_released(const struct ctm_ho_id *id);
 
-/* The RPC handlers; see ctm_call_fn. */
+/* The RPC handlers; see ctm_rpc_fn. */
 int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_explain(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_query(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);

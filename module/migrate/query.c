@@ -25,9 +25,9 @@ int ctm_serve_query(u32 from, const void *req, size_t len, void *resp, size_t *r
 	to_source = !le32_to_cpu(q->from_source);
 	if (to_source) {
 		commit_len = *resp_len - sizeof(*out);
-		err = ctm_journey_query(&id, q, &o, out + 1, &commit_len);
+		err = ctm_source_query(&id, q, &o, out + 1, &commit_len);
 	} else {
-		err = ctm_landing_query(&id, q, &o);
+		err = ctm_mig_dst_query(&id, q, &o);
 	}
 	if (err == -ENOENT)
 		o = ctm_outcome_query(&id, to_source, le32_to_cpu(q->outcome));
@@ -49,6 +49,6 @@ int ctm_serve_released(u32 from, const void *req, size_t len, void *resp, size_t
 	if (ctm_ho_frame_check(req, len, &why) || le16_to_cpu(f->type) != CTM_HO_FRAME_RELEASED)
 		return -EBADMSG;
 	ctm_ho_frame_id(f, &id);
-	ctm_landing_released(&id);
+	ctm_mig_dst_released(&id);
 	return 0;
 }

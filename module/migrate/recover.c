@@ -54,11 +54,11 @@ int ctm_serve_recover(u32 from, const void *req, size_t len, void *resp, size_t 
 	memset(why, 0, CTM_REASON_MAX);
 	*resp_len = CTM_REASON_MAX;
 	if (c->which == AT_DESTINATION)
-		return ctm_landing_recover(c->route.gpid, by, why);
+		return ctm_mig_dst_recover(c->route.gpid, by, why);
 	p = ctm_process_find(c->route.gpid);
 	if (!p)
 		return -ENOENT;
-	err = c->which == AT_SOURCE ? ctm_journey_recover(p, by, why) : declare_lost(p, by, why);
+	err = c->which == AT_SOURCE ? ctm_source_recover(p, by, why) : declare_lost(p, by, why);
 	ctm_process_put(p);
 	return err;
 }
@@ -73,7 +73,7 @@ static int recover_on_any_node(struct ctm_recover_call *c, const u32 *ids, unsig
 
 	for (i = 0; i < n; i++) {
 		len = CTM_REASON_MAX;
-		err = ctm_call(ids[i], CTM_CALL_RECOVER, c, sizeof(*c), why, &len, RECOVER_MS);
+		err = ctm_rpc(ids[i], CTM_RPC_RECOVER, c, sizeof(*c), why, &len, RECOVER_MS);
 		if (!err || err == -EPERM || err == -EINVAL || err == -ETIMEDOUT || err == -EBUSY)
 			return err;
 		if (fatal_signal_pending(current))

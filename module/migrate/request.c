@@ -23,7 +23,7 @@
 #define RETRY_MS		150	/* the delay grows by this with each retry */
 #define ARRIVAL_MS		10000	/* wait for RELEASED from the previous source */
 
-static const struct ctm_journey_policy *policy;	/* set at module init */
+static const struct ctm_source_policy *policy;	/* set at module init */
 
 static int choose_target(struct ctm_process *p, const char *name, struct ctm_peer_info *out, char *why)
 {
@@ -61,7 +61,7 @@ found:
 static int try_migrate(struct ctm_process *p, const char *node, const struct ctm_caller *by, bool self,
 		       bool late, struct ctm_migrate *out, bool *again)
 {
-	struct journey *j = ctm_source_new(p, by);
+	struct ctm_mig_src *j = ctm_source_new(p, by);
 	bool killed;
 	int err;
 
@@ -81,7 +81,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	err = choose_target(p, node, &j->target, out->reason);
 	if (err)
 		goto out_put;
-	err = j->cluster ? ctm_reaper_hop(p) : 0;
+	err = j->cluster ? ctm_expiry_hop(p) : 0;
 	if (err) {
 		strscpy(out->reason, "its time to live is over: it is destroyed", sizeof(out->reason));
 		goto out_put;
@@ -159,10 +159,10 @@ static int migrate_here(struct ctm_process *p, const char *node, const struct ct
 int ctm_depart(struct ctm_process *p, const struct ctm_departure *d)
 {
 	struct ctm_caller by = { .flags = CTM_CALLER_ADMIN };
-	struct journey *j;
+	struct ctm_mig_src *j;
 	int err;
 
-	err = d->cluster ? ctm_reaper_hop(p) : 0;
+	err = d->cluster ? ctm_expiry_hop(p) : 0;
 	if (err)
 		return err;
 	j = ctm_source_new(p, &by);
@@ -184,7 +184,7 @@ int ctm_depart(struct ctm_process *p, const struct ctm_departure *d)
 	return 0;
 }
 
-void ctm_journey_policy(const struct ctm_journey_policy *p)
+void ctm_source_policy(const struct ctm_source_policy *p)
 {
 	WRITE_ONCE(policy, p);
 }
@@ -202,7 +202,7 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 	c.node[CTM_NAME_MAX - 1] = 0;
 	if (c.flags & ~CTM_MIGRATE_CLUSTER)
 		return -EBADMSG;
-	err = ctm_route_pass(CTM_CALL_MIGRATE, req, len, resp, resp_len, &p, MIGRATE_CALL_MS);
+	err = ctm_route_pass(CTM_RPC_MIGRATE, req, len, resp, resp_len, &p, MIGRATE_CALL_MS);
 	if (err != 1)
 		return err;
 	memset(out, 0, sizeof(*out));
@@ -243,7 +243,7 @@ int ctm_migrate(struct ctm_migrate *arg)
 	if (!out)
 		return -ENOMEM;
 	memcpy(c.node, arg->node, sizeof(c.node));
-	err = ctm_route(CTM_CALL_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_CALL_MS);
+	err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_CALL_MS);
 	if (len == sizeof(*out)) {
 		arg->downtime_ns = out->downtime_ns;
 		arg->total_ns = out->total_ns;
@@ -273,9 +273,9 @@ static int explain_here(struct ctm_process *p, const char *node, struct ctm_expl
 	if (!x.leader)
 		return -ESRCH;
 	/* Do not wait for a migration in progress; examine the process without freezing it. */
-	if (mutex_trylock(&p->journey)) {
+	if (mutex_trylock(&p->op_lock)) {
 		err = ctm_source_explain(&x);
-		mutex_unlock(&p->journey);
+		mutex_unlock(&p->op_lock);
 	} else {
 		err = ctm_explain_process(&x);
 	}
@@ -305,7 +305,7 @@ int ctm_serve_explain(u32 from, const void *req, size_t len, void *resp, size_t 
 
 	memcpy(&c, req, sizeof(c));
 	c.node[CTM_NAME_MAX - 1] = 0;
-	err = ctm_route_pass(CTM_CALL_EXPLAIN, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
+	err = ctm_route_pass(CTM_RPC_EXPLAIN, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
 	if (err != 1)
 		return err;
 	memset(out, 0, sizeof(*out));
@@ -321,17 +321,17 @@ int ctm_explain(struct ctm_explain *arg)
 {
 	struct ctm_explain_call c = { .route.gpid = arg->gpid };
 	struct ctm_explain_answer *out;
-	size_t len = CTM_CALL_MAX, text;
+	size_t len = CTM_RPC_MAX, text;
 	int err;
 
-	if (arg->buf_len > CTM_CALL_MAX)
+	if (arg->buf_len > CTM_RPC_MAX)
 		return -EINVAL;
 	arg->node[CTM_NAME_MAX - 1] = 0;
 	memcpy(c.node, arg->node, sizeof(c.node));
 	out = kvzalloc(len, GFP_KERNEL_ACCOUNT);
 	if (!out)
 		return -ENOMEM;
-	err = ctm_route(CTM_CALL_EXPLAIN, &c, sizeof(c), out, &len, CTM_ROUTE_MS);
+	err = ctm_route(CTM_RPC_EXPLAIN, &c, sizeof(c), out, &len, CTM_ROUTE_MS);
 	if (err || len < sizeof(*out))
 		goto out;
 	text = min_t(size_t, len - sizeof(*out), arg->buf_len);

@@ -54,20 +54,20 @@ struct ctm_departure {
 int ctm_depart(struct ctm_process *p, const struct ctm_departure *d);
 
 /**
- * struct ctm_journey_policy - the load balancer's hooks for requests that name no destination
+ * struct ctm_source_policy - the load balancer's hooks for requests that name no destination
  * @choose: return the id of the node to use for the target "any", or 0
  * @advise: add the load balancer's view of a local process, and the cost of a migration to each
  * peer, to an explanation. Called in process context; may sleep.
  */
-struct ctm_journey_policy {
+struct ctm_source_policy {
 	u32 (*choose)(struct ctm_process *p);
 	void (*advise)(struct ctm_process *p, struct ctm_explain_ctx *x);
 };
 /**
- * ctm_journey_policy() - register the load balancer's hooks at module init
+ * ctm_source_policy() - register the load balancer's hooks at module init
  * @policy: the hooks, or NULL to unregister them
  */
-void ctm_journey_policy(const struct ctm_journey_policy *policy);
+void ctm_source_policy(const struct ctm_source_policy *policy);
 
 extern const struct ctm_rpc_handler ctm_migrate_rpcs[];
 

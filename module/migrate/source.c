@@ -2,12 +2,12 @@
 /*
  * The source side of a handoff.
  *
- * A struct journey represents one attempt. The state machine in core/handoff.c decides what to
+ * A struct ctm_mig_src represents one attempt. The state machine in core/handoff.c decides what to
  * do, and this file executes its actions in order, in one thread. That thread is a worker, or the
  * caller if a process migrates itself. Other threads (a QUERY from the destination, an operator's
  * recover) only step the state machine under todo.lock and wake that thread.
  *
- * The thread holds p->journey from START to the end. It drops the lock in limbo, so that other
+ * The thread holds p->op_lock from START to the end. It drops the lock in limbo, so that other
  * users of the lock do not wait for an unreachable peer.
  */
 #include <linux/audit.h>
@@ -71,10 +71,10 @@ static CTM_DEFINE_POOL(attempts, ATTEMPTS_MAX, ATTEMPTS_MAX);
 
 static void source_free(struct kref *ref)
 {
-	struct journey *j = container_of(ref, struct journey, ref);
+	struct ctm_mig_src *j = container_of(ref, struct ctm_mig_src, ref);
 
 	ctm_conn_close(j->conn);
-	ctm_capture_done(&j->cap);
+	ctm_dump_done(&j->cap);
 	if (j->leader)
 		put_task_struct(j->leader);
 	kvfree(j->tty);
@@ -92,14 +92,14 @@ static void source_free(struct kref *ref)
 	kfree(j);
 }
 
-void ctm_source_put(struct journey *j)
+void ctm_source_put(struct ctm_mig_src *j)
 {
 	kref_put(&j->ref, source_free);
 }
 
 /* ---- stepping the state machine ---- */
 
-static int source_step(struct journey *j, struct ctm_ho_event *ev)
+static int source_step(struct ctm_mig_src *j, struct ctm_ho_event *ev)
 {
 	struct ctm_ho_actions a;
 	unsigned int was;
@@ -124,7 +124,7 @@ static int source_step(struct journey *j, struct ctm_ho_event *ev)
 	return err;
 }
 
-static void source_event(struct journey *j, enum ctm_ho_event_type type, int error)
+static void source_event(struct ctm_mig_src *j, enum ctm_ho_event_type type, int error)
 {
 	struct ctm_ho_event ev = { .type = type, .error = error, .id = j->m.id };
 
@@ -132,7 +132,7 @@ static void source_event(struct journey *j, enum ctm_ho_event_type type, int err
 }
 
 /* Report a local failure. @err is negative. @fallback is the reason unless j->why is set. */
-static void source_fail(struct journey *j, int err, const char *fallback)
+static void source_fail(struct ctm_mig_src *j, int err, const char *fallback)
 {
 	if (!j->why[0])
 		strscpy(j->why, fallback, sizeof(j->why));
@@ -142,7 +142,7 @@ static void source_fail(struct journey *j, int err, const char *fallback)
 /* ---- the dump sink: writes records and pages to the connection ---- */
 
 /* Return an error if the destination has aborted or the process has been killed. */
-static int check_sink(struct journey *j)
+static int check_sink(struct ctm_mig_src *j)
 {
 	if (!j->self && (j->leader->flags & PF_EXITING || fatal_signal_pending(j->leader))) {
 		strscpy(j->why, "the process was killed", sizeof(j->why));
@@ -153,7 +153,7 @@ static int check_sink(struct journey *j)
 
 static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 {
-	struct journey *j = container_of(s, struct journey, sink);
+	struct ctm_mig_src *j = container_of(s, struct ctm_mig_src, sink);
 	int err = check_sink(j);
 
 	if (rec->type == CTM_REC_PAGES && !j->cap.pages)
@@ -169,7 +169,7 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 
 static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 {
-	struct journey *j = container_of(s, struct journey, sink);
+	struct ctm_mig_src *j = container_of(s, struct ctm_mig_src, sink);
 	int err;
 
 	ctm_fault("send", "IMAGE");
@@ -181,7 +181,7 @@ static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 
 /* ---- actions ---- */
 
-static int request_consent(struct journey *j, u32 target)
+static int request_consent(struct ctm_mig_src *j, u32 target)
 {
 	struct ctm_consent_call c = { .gpid = j->p->gpid, .epoch = j->p->epoch, .target = target };
 	u32 home = CTM_GPID_NODE(c.gpid);
@@ -190,17 +190,17 @@ static int request_consent(struct journey *j, u32 target)
 
 	if (ctm_process_is_home(j->p))
 		return ctm_process_consent(j->p, target, ctm_node_id());
-	err = ctm_call(home, CTM_CALL_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
+	err = ctm_rpc(home, CTM_RPC_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
 	/*
 	 * The home node may not know of a recovery yet, so update it and retry. It rejects the
 	 * update if this copy is the stale one.
 	 */
 	if (err == -ESTALE && !ctm_process_tell_home(j->p))
-		err = ctm_call(home, CTM_CALL_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
+		err = ctm_rpc(home, CTM_RPC_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
 	return err;
 }
 
-static void do_ask_home(struct journey *j)
+static void do_ask_home(struct ctm_mig_src *j)
 {
 	char home[CTM_NAME_MAX];
 	int err = request_consent(j, j->target.id);
@@ -211,13 +211,13 @@ static void do_ask_home(struct journey *j)
 	}
 	ctm_peer_name(CTM_GPID_NODE(j->p->gpid), home);
 	snprintf(j->why, sizeof(j->why), "its home %s does not agree to the move: %s", home,
-		 ctm_error_words(err));
+		 ctm_error_string(err));
 	source_fail(j, err, "");
 }
 
 #define IDENTS_ROOM	(256u << 10)
 
-static int collect_idents(struct journey *j)
+static int collect_idents(struct ctm_mig_src *j)
 {
 	ssize_t n;
 
@@ -246,7 +246,7 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	o->gid = cpu_to_le32(from_kgid(&init_user_ns, task_cred_xxx(leader, gid)));
 	o->threads = cpu_to_le32(min_t(u32, get_nr_threads(leader), CTM_THREADS_MAX));
 	o->hops = cpu_to_le32(p->hops);
-	ctm_reaper_look(p, &life);
+	ctm_expiry_look(p, &life);
 	o->ttl = cpu_to_le32(life.ttl);
 	o->ttl_max = cpu_to_le32(life.ttl_max);
 	o->lease_ms = cpu_to_le32(div_u64(life.lease, NSEC_PER_MSEC));
@@ -259,7 +259,7 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	o->confinement.loginuid = from_kuid(&init_user_ns, audit_get_loginuid(leader));
 }
 
-static void fill_offer(struct journey *j, struct ctm_ho_offer *o)
+static void fill_offer(struct ctm_mig_src *j, struct ctm_ho_offer *o)
 {
 	ctm_offer_fill(j->p, j->leader, o);
 	o->flags |= cpu_to_le32((j->self ? CTM_HO_OFFER_SELF : 0) |
@@ -273,7 +273,7 @@ static void fill_offer(struct journey *j, struct ctm_ho_offer *o)
 }
 
 /* TCP waits for seconds if an early packet is lost, so retry while the peer is alive. */
-static struct ctm_conn *connect_target(struct journey *j, char *why)
+static struct ctm_conn *connect_target(struct ctm_mig_src *j, char *why)
 {
 	unsigned int tries = CONNECT_TRIES;
 	struct ctm_peer_info now;
@@ -286,7 +286,7 @@ static struct ctm_conn *connect_target(struct journey *j, char *why)
 	return c;
 }
 
-static void do_send_offer(struct journey *j)
+static void do_send_offer(struct ctm_mig_src *j)
 {
 	char why[CTM_REASON_MAX];
 	struct ctm_ho_offer o;
@@ -315,7 +315,7 @@ static void do_send_offer(struct journey *j)
 		source_event(j, CTM_HO_EV_CONN_LOST, -err);
 }
 
-static void handle_accept(struct journey *j, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
+static void handle_accept(struct ctm_mig_src *j, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
 {
 	const struct ctm_ho_accept *a = (const void *)(f + 1);
 	u64 mono_rx = ktime_get_ns() + j->mono_ns;
@@ -333,13 +333,13 @@ static void handle_accept(struct journey *j, const struct ctm_ho_frame *f, struc
 							       le64_to_cpu(a->boot_tx), boot_rx));
 }
 
-static void wait_input(struct journey *j, unsigned int ms);
+static void wait_input(struct ctm_mig_src *j, unsigned int ms);
 
 /* Send BEGIN, which has all that the destination's keeper needs to create the leader. */
-static int send_begin(struct journey *j)
+static int send_begin(struct ctm_mig_src *j)
 {
 	struct ctm_ho_begin *b = &j->begin;
-	int err = ctm_capture_hole(&j->cap);
+	int err = ctm_dump_hole(&j->cap);
 
 	if (err)
 		return err;
@@ -355,7 +355,7 @@ static int send_begin(struct journey *j)
 }
 
 /* Wait up to @ms for READY. Return false if the state machine has left @state. */
-static bool await_ready(struct journey *j, enum ctm_ho_source_state state, unsigned int ms)
+static bool await_ready(struct ctm_mig_src *j, enum ctm_ho_source_state state, unsigned int ms)
 {
 	ktime_t deadline = ktime_add_ms(ktime_get(), ms);
 
@@ -364,7 +364,7 @@ static bool await_ready(struct journey *j, enum ctm_ho_source_state state, unsig
 	return j->m.state == state;
 }
 
-static bool begin_and_await_ready(struct journey *j)
+static bool begin_and_await_ready(struct ctm_mig_src *j)
 {
 	int err = send_begin(j);
 
@@ -373,7 +373,7 @@ static bool begin_and_await_ready(struct journey *j)
 	return !err && await_ready(j, CTM_HO_SRC_FREEZING, READY_MS);
 }
 
-static void do_freeze(struct journey *j)
+static void do_freeze(struct ctm_mig_src *j)
 {
 	struct ctm_process *p = j->p;
 	int err;
@@ -410,7 +410,7 @@ static void do_freeze(struct journey *j)
 		source_event(j, CTM_HO_EV_FROZEN, 0);
 }
 
-static int dump_tasks(struct journey *j)
+static int dump_tasks(struct ctm_mig_src *j)
 {
 	struct task_struct **tasks;
 	int n, err;
@@ -419,7 +419,7 @@ static int dump_tasks(struct journey *j)
 		get_task_struct(current);
 		j->cap.tasks = &j->leader;
 		j->cap.ntasks = 1;
-		err = ctm_capture_process(&j->cap);
+		err = ctm_dump_process(&j->cap);
 		put_task_struct(current);
 		return err;
 	}
@@ -428,14 +428,14 @@ static int dump_tasks(struct journey *j)
 		return n;
 	j->cap.tasks = tasks;
 	j->cap.ntasks = n;
-	err = ctm_capture_process(&j->cap);
+	err = ctm_dump_process(&j->cap);
 	ctm_tasks_put(tasks, n);
 	j->cap.tasks = NULL;
 	return err;
 }
 
 /* The destination has broken off the transfer. Read the reason from its ABORT, if it sent one. */
-static void receive_abort(struct journey *j, int err)
+static void receive_abort(struct ctm_mig_src *j, int err)
 {
 	struct ctm_ho_frame *f;
 
@@ -449,11 +449,11 @@ static void receive_abort(struct journey *j, int err)
 	}
 	if (!j->why[0])
 		snprintf(j->why, sizeof(j->why), "the connection to %s broke: %s",
-			 j->target.name, ctm_error_words(err));
+			 j->target.name, ctm_error_string(err));
 	source_event(j, CTM_HO_EV_ABORT, -err);	/* same connection, so the same attempt */
 }
 
-static void do_send_image(struct journey *j)
+static void do_send_image(struct ctm_mig_src *j)
 {
 	int err;
 
@@ -479,7 +479,7 @@ static void do_send_image(struct journey *j)
 /* Collect the signals that arrived since the dump. No signal is applied while this runs. */
 static int gather_signals(void *arg)
 {
-	struct journey *j = arg;
+	struct ctm_mig_src *j = arg;
 	struct ctm_process *p = j->p;
 	int n = ctm_pending_new(&j->cap, j->pending, CTM_HO_PENDING_MAX, &j->after);
 
@@ -491,14 +491,14 @@ static int gather_signals(void *arg)
 }
 
 /* Handle PREPARED: check that the handoff can be committed, and build the COMMIT payload. */
-static void handle_prepared(struct journey *j, struct ctm_ho_event *ev)
+static void handle_prepared(struct ctm_mig_src *j, struct ctm_ho_event *ev)
 {
 	struct ctm_ho_commit *c = j->commit;
 	struct ctm_term_pos pos = {};
 	struct ctm_info info;
 	int n;
 
-	n = ctm_capture_watch(&j->cap, &j->after);
+	n = ctm_dump_watch(&j->cap, &j->after);
 	if (!n) {
 		ctm_sigwatch_add(&j->after);
 		n = ctm_signals_close(j->p, gather_signals, j);
@@ -525,7 +525,7 @@ static void handle_prepared(struct journey *j, struct ctm_ho_event *ev)
 	j->commit_len = sizeof(*c) + n * sizeof(*j->pending) + j->napplied * sizeof(*j->applied);
 }
 
-static void do_send_abort(struct journey *j)
+static void do_send_abort(struct ctm_mig_src *j)
 {
 	if (!j->conn || j->stream_broken)
 		return;
@@ -535,23 +535,23 @@ static void do_send_abort(struct journey *j)
 		ctm_ho_send_text(j->conn, CTM_HO_FRAME_ABORT, &j->m.id, j->m.error, j->why);
 }
 
-static void do_destroy_copy(struct journey *j)
+static void do_destroy_copy(struct ctm_mig_src *j)
 {
 	struct ctm_process *p = j->p;
 
 	if (!j->holds) {
-		mutex_lock(&p->journey);
+		mutex_lock(&p->op_lock);
 		j->holds = true;
 	}
 	ctm_rfiles_ended(p);		/* or the copy's exit would close files at home */
-	ctm_capture_left(&j->cap);
-	ctm_capture_done(&j->cap);
+	ctm_dump_left(&j->cap);
+	ctm_dump_done(&j->cap);
 	ctm_disown_locks(p);
 	WRITE_ONCE(j->after.ending, true);
 	if (j->self)
 		j->killed = true;
 	else if (ctm_kill_copy(p, KILL_MS))
-		pr_warn("continuum: process %s: timed out killing its old copy\n", ctm_gpid_words(p->gpid));
+		pr_warn("continuum: process %s: timed out killing its old copy\n", ctm_gpid_string(p->gpid));
 	ctm_process_unhost(p);
 	ctm_signals_forget(p);
 	spin_lock(&p->lock);
@@ -569,12 +569,12 @@ static void do_destroy_copy(struct journey *j)
 		ctm_process_settle(p, 0);
 }
 
-static void do_thaw(struct journey *j)
+static void do_thaw(struct ctm_mig_src *j)
 {
 	if (j->m.state == CTM_HO_SRC_RECOVERED)	/* exceed the other copy's epoch */
 		ctm_process_claim(j->p, j->m.id.epoch + 2);
 	ctm_rfiles_here(j->p);		/* before any thread can use a remote file */
-	ctm_capture_done(&j->cap);	/* drop the dump's references, so close() works again */
+	ctm_dump_done(&j->cap);	/* drop the dump's references, so close() works again */
 	if (!j->self && j->p->freezers)
 		ctm_thaw(j->p);
 	if (j->tty)
@@ -583,7 +583,7 @@ static void do_thaw(struct journey *j)
 	ctm_signals_open(j->p);
 }
 
-static void do_query(struct journey *j)
+static void do_query(struct ctm_mig_src *j)
 {
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_ANSWER, .id = j->m.id };
 	size_t none = 0;
@@ -594,7 +594,7 @@ static void do_query(struct journey *j)
 }
 
 /* Notify the callback and all waiters that the attempt has ended or is in limbo. */
-static void notify_end(struct journey *j)
+static void notify_end(struct ctm_mig_src *j)
 {
 	void (*ended)(struct ctm_process *, int, bool, const char *) = j->ended;
 
@@ -604,21 +604,21 @@ static void notify_end(struct journey *j)
 	complete_all(&j->done);
 }
 
-static void do_limbo(struct journey *j)
+static void do_limbo(struct ctm_mig_src *j)
 {
 	pr_warn("continuum: process %s: in limbo: %s has not said whether it started\n",
-		ctm_gpid_words(j->p->gpid), j->target.name);
+		ctm_gpid_string(j->p->gpid), j->target.name);
 	spin_lock(&j->p->lock);
 	j->p->state = CTM_STATE_LIMBO;
 	spin_unlock(&j->p->lock);
 	strscpy(j->why, "the outcome is not known: the process is in limbo", sizeof(j->why));
 	j->err = -EINPROGRESS;
-	mutex_unlock(&j->p->journey);
+	mutex_unlock(&j->p->op_lock);
 	j->holds = false;
 	notify_end(j);
 }
 
-static void do_released(struct journey *j)
+static void do_released(struct ctm_mig_src *j)
 {
 	struct ctm_ho_frame f;
 	size_t none = 0;
@@ -626,18 +626,18 @@ static void do_released(struct journey *j)
 	if (!ctm_ho_send(j->conn, CTM_HO_FRAME_RELEASED, &j->m.id, NULL, 0, NULL, 0))
 		return;
 	ctm_ho_frame_fill(&f, CTM_HO_FRAME_RELEASED, &j->m.id, 0);
-	ctm_call(j->target.id, CTM_CALL_RELEASED, &f, sizeof(f), NULL, &none, 2000);
+	ctm_rpc(j->target.id, CTM_RPC_RELEASED, &f, sizeof(f), NULL, &none, 2000);
 }
 
-static unsigned int spent_ms(const struct journey *j, unsigned int state)
+static unsigned int spent_ms(const struct ctm_mig_src *j, unsigned int state)
 {
 	return div_u64(j->spent[state], NSEC_PER_MSEC);
 }
 
-static void report_slow(const struct journey *j)
+static void report_slow(const struct ctm_mig_src *j)
 {
 	pr_info("continuum: process %s: slow migration to %s: %llu ms; consent %u, offer %u, freeze %u, image %u, restore %u, start %u ms\n",
-		ctm_gpid_words(j->p->gpid), j->target.name, div_u64(j->result->total_ns, NSEC_PER_MSEC),
+		ctm_gpid_string(j->p->gpid), j->target.name, div_u64(j->result->total_ns, NSEC_PER_MSEC),
 		spent_ms(j, CTM_HO_SRC_CONSENT), spent_ms(j, CTM_HO_SRC_OFFERED),
 		spent_ms(j, CTM_HO_SRC_FREEZING), spent_ms(j, CTM_HO_SRC_SENDING),
 		spent_ms(j, CTM_HO_SRC_WAIT_PREPARED), spent_ms(j, CTM_HO_SRC_COMMITTED));
@@ -647,7 +647,7 @@ static void report_slow(const struct journey *j)
  * The new host reports to the home node itself. If it died before doing so, the home node would
  * regard this node as the host forever, so the source also reports the new host.
  */
-static void tell_home_of_host(struct journey *j)
+static void tell_home_of_host(struct ctm_mig_src *j)
 {
 	struct ctm_handed_call c = {
 		.gpid = j->p->gpid, .boot = j->m.id.dst_boot, .epoch = j->m.id.epoch + 1,
@@ -657,7 +657,7 @@ static void tell_home_of_host(struct journey *j)
 	size_t none = 0;
 
 	while (tries-- && ctm_node_is_up() &&
-	       ctm_call(CTM_GPID_NODE(c.gpid), CTM_CALL_HANDED, &c, sizeof(c), NULL, &none, 2000))
+	       ctm_rpc(CTM_GPID_NODE(c.gpid), CTM_RPC_HANDED, &c, sizeof(c), NULL, &none, 2000))
 		schedule_timeout_interruptible(HZ);
 }
 
@@ -679,7 +679,7 @@ static void pace_learn(u64 total_ns, u64 bytes)
 		pace_add(&pace_mib_us, div64_u64((us > base ? us - base : 0) << 10, kib));
 }
 
-u32 ctm_journey_estimate_ms(u64 bytes, bool *measured)
+u32 ctm_source_estimate_ms(u64 bytes, bool *measured)
 {
 	u32 base = atomic_read(&pace_base_us), mib = atomic_read(&pace_mib_us);
 	u64 kib = min_t(u64, bytes >> 10, U32_MAX);
@@ -688,12 +688,12 @@ u32 ctm_journey_estimate_ms(u64 bytes, bool *measured)
 	return div_u64((base ?: PACE_BASE_US) + (kib * (mib ?: PACE_MIB_US) >> 10), USEC_PER_MSEC);
 }
 
-bool ctm_source_will_retry(const struct journey *j)
+bool ctm_source_will_retry(const struct ctm_mig_src *j)
 {
 	return j->more && ((j->err == -EOPNOTSUPP && j->cap.unasked) || j->err == -EAGAIN);
 }
 
-static void report_result(struct journey *j, int err)
+static void report_result(struct ctm_mig_src *j, int err)
 {
 	struct ctm_migrate *r = j->result;
 
@@ -710,10 +710,10 @@ static void report_result(struct journey *j, int err)
 		report_slow(j);
 	ctm_count(err ? CTM_CNT_HANDOFF_ABORTED : CTM_CNT_HANDOFF_OUT);
 	if (err && !ctm_source_will_retry(j))
-		pr_info("continuum: process %s: not migrated: %s\n", ctm_gpid_words(j->p->gpid), j->why);
+		pr_info("continuum: process %s: not migrated: %s\n", ctm_gpid_string(j->p->gpid), j->why);
 }
 
-static void source_do_action(struct journey *j, enum ctm_ho_action a)
+static void source_do_action(struct ctm_mig_src *j, enum ctm_ho_action a)
 {
 	switch (a) {
 	case CTM_HO_ASK_HOME:
@@ -765,7 +765,7 @@ static void source_do_action(struct journey *j, enum ctm_ho_action a)
 		break;
 	case CTM_HO_LEAVE_LIMBO:
 		if (!j->holds) {
-			mutex_lock(&j->p->journey);
+			mutex_lock(&j->p->op_lock);
 			j->holds = true;
 		}
 		break;
@@ -776,7 +776,7 @@ static void source_do_action(struct journey *j, enum ctm_ho_action a)
 
 /* ---- the main loop ---- */
 
-static void source_handle_frame(struct journey *j, const struct ctm_ho_frame *f)
+static void source_handle_frame(struct ctm_mig_src *j, const struct ctm_ho_frame *f)
 {
 	struct ctm_ho_event ev = {};
 
@@ -821,23 +821,23 @@ static void source_handle_frame(struct journey *j, const struct ctm_ho_frame *f)
 	source_step(j, &ev);
 }
 
-static void lose_connection(struct journey *j, int err)
+static void lose_connection(struct ctm_mig_src *j, int err)
 {
 	if (!j->why[0] && j->m.state < CTM_HO_SRC_COMMITTED)
 		snprintf(j->why, sizeof(j->why), "the connection to %s broke: %s",
-			 j->target.name, ctm_error_words(err));
+			 j->target.name, ctm_error_string(err));
 	ctm_conn_close(j->conn);
 	j->conn = NULL;
 	source_event(j, CTM_HO_EV_CONN_LOST, -err);
 }
 
-static bool has_actions(struct journey *j)
+static bool has_actions(struct ctm_mig_src *j)
 {
 	return READ_ONCE(j->todo.count);
 }
 
 /* Wait up to @ms for a frame or, without a connection, for a step by another thread. */
-static void wait_input(struct journey *j, unsigned int ms)
+static void wait_input(struct ctm_mig_src *j, unsigned int ms)
 {
 	struct ctm_ho_frame *f;
 	int ready;
@@ -892,13 +892,13 @@ int ctm_source_explain(struct ctm_explain_ctx *x)
 }
 
 /* Check for obstacles before the migration affects the process. */
-static int preflight(struct journey *j)
+static int preflight(struct ctm_mig_src *j)
 {
 	struct ctm_explain_ctx x = { .p = j->p, .leader = j->leader, .at_home = ctm_process_is_home(j->p),
 				     .frozen = j->self };
 	int err;
 
-	x.room = CTM_CALL_MAX;
+	x.room = CTM_RPC_MAX;
 	x.buf = kvmalloc(x.room, GFP_KERNEL_ACCOUNT);
 	if (!x.buf)
 		return -ENOMEM;
@@ -919,7 +919,7 @@ static void set_state(struct ctm_process *p, enum ctm_state state)
 	spin_unlock(&p->lock);
 }
 
-static void source_loop(struct journey *j)
+static void source_loop(struct ctm_mig_src *j)
 {
 	enum ctm_ho_action a;
 	bool over;
@@ -941,7 +941,7 @@ static void source_loop(struct journey *j)
 /* ---- forwarding signals that reached the old copy after the COMMIT ---- */
 
 /* Wait until the old copy is reaped. From then on, senders of signals get ESRCH. */
-static void await_reaped(struct journey *j)
+static void await_reaped(struct ctm_mig_src *j)
 {
 	ktime_t deadline = ktime_add_ms(ktime_get(), REAP_MS);
 
@@ -950,7 +950,7 @@ static void await_reaped(struct journey *j)
 }
 
 /* -ESRCH means that the process has ended. After other errors, delivery is uncertain. */
-static int forward_signal(struct journey *j, const struct ctm_rec_pending *r, ktime_t deadline)
+static int forward_signal(struct ctm_mig_src *j, const struct ctm_rec_pending *r, ktime_t deadline)
 {
 	s64 left;
 	int err;
@@ -968,7 +968,7 @@ static int forward_signal(struct journey *j, const struct ctm_rec_pending *r, kt
 
 static void forward_late(struct work_struct *work)
 {
-	struct journey *j = container_of(work, struct journey, late_work);
+	struct ctm_mig_src *j = container_of(work, struct ctm_mig_src, late_work);
 	ktime_t deadline = ktime_add_ms(ktime_get(), REAP_MS + LATE_MS);
 	struct ctm_sigwatch *w = &j->after;
 	struct ctm_rec_pending bare;
@@ -987,12 +987,12 @@ static void forward_late(struct work_struct *work)
 	}
 	if (w->lost || (err && err != -ESRCH))
 		pr_warn("continuum: process %s: its old copy got %u signals, but only %u were forwarded: error %d\n",
-			ctm_gpid_words(j->p->gpid), w->n + w->lost, i, err);
+			ctm_gpid_string(j->p->gpid), w->n + w->lost, i, err);
 	ctm_source_put(j);
 }
 
 /* Use a worker: after a self-migration, the old copy is the caller and has yet to die. */
-static void queue_late_signals(struct journey *j)
+static void queue_late_signals(struct ctm_mig_src *j)
 {
 	if (j->m.state == CTM_HO_SRC_RELEASED) {
 		kref_get(&j->ref);
@@ -1004,7 +1004,7 @@ static void queue_late_signals(struct journey *j)
 }
 
 /* Take an extra freeze, unknown to the state machine, from before the OFFER to the end. */
-static int freeze_early(struct journey *j)
+static int freeze_early(struct ctm_mig_src *j)
 {
 	int err;
 
@@ -1016,13 +1016,13 @@ static int freeze_early(struct journey *j)
 	return err;
 }
 
-void ctm_source_run(struct journey *j)
+void ctm_source_run(struct ctm_mig_src *j)
 {
 	struct ctm_process *p = j->p;
 	bool moved = false;
 	int err;
 
-	mutex_lock(&p->journey);
+	mutex_lock(&p->op_lock);
 	j->holds = true;
 	err = p->here ? 0 : -ESRCH;
 	if (!err && READ_ONCE(p->state) == CTM_STATE_SUSPENDED) {	/* while we waited */
@@ -1037,7 +1037,7 @@ void ctm_source_run(struct journey *j)
 		err = ctm_outcome_reserve(&j->m.id, true);
 	if (err) {
 		if (!j->why[0])
-			snprintf(j->why, sizeof(j->why), "cannot begin: %s", ctm_error_words(err));
+			snprintf(j->why, sizeof(j->why), "cannot begin: %s", ctm_error_string(err));
 		report_result(j, err);
 	} else {
 		set_state(p, CTM_STATE_MOVING);
@@ -1048,7 +1048,7 @@ void ctm_source_run(struct journey *j)
 	if (j->held && j->holds && p->here && p->freezers)
 		ctm_thaw(p);
 	if (j->holds)
-		mutex_unlock(&p->journey);
+		mutex_unlock(&p->op_lock);
 	spin_lock(&p->lock);
 	p->under_way = NULL;
 	spin_unlock(&p->lock);
@@ -1069,22 +1069,22 @@ void ctm_source_run(struct journey *j)
 
 static void run_work(struct work_struct *work)
 {
-	struct journey *j = container_of(work, struct journey, work);
+	struct ctm_mig_src *j = container_of(work, struct ctm_mig_src, work);
 
 	ctm_source_run(j);
 	ctm_source_put(j);			/* the work's; it also backs p->under_way */
 }
 
-void ctm_source_queue(struct journey *j)
+void ctm_source_queue(struct ctm_mig_src *j)
 {
 	queue_work(workers, &j->work);
 }
 
 /* ---- starting an attempt ---- */
 
-struct journey *ctm_source_new(struct ctm_process *p, const struct ctm_caller *by)
+struct ctm_mig_src *ctm_source_new(struct ctm_process *p, const struct ctm_caller *by)
 {
-	struct journey *j;
+	struct ctm_mig_src *j;
 	int err = -ENOMEM;
 
 	j = kzalloc(sizeof(*j), GFP_KERNEL_ACCOUNT);
@@ -1129,7 +1129,7 @@ struct journey *ctm_source_new(struct ctm_process *p, const struct ctm_caller *b
 }
 
 /* An arrival that the previous source has not yet released counts as a migration in progress. */
-int ctm_source_claim(struct journey *j)
+int ctm_source_claim(struct ctm_mig_src *j)
 {
 	struct ctm_process *p = j->p;
 	struct ctm_ho_id id = {
@@ -1159,9 +1159,9 @@ int ctm_source_claim(struct journey *j)
 /* ---- a QUERY from the destination ---- */
 
 /* Return the attempt in progress for @p, with a reference, or NULL. */
-static struct journey *get_attempt(struct ctm_process *p)
+static struct ctm_mig_src *get_attempt(struct ctm_process *p)
 {
-	struct journey *j = NULL;
+	struct ctm_mig_src *j = NULL;
 
 	spin_lock(&p->lock);
 	if (p->under_way && kref_get_unless_zero(&p->under_way->ref))
@@ -1170,7 +1170,7 @@ static struct journey *get_attempt(struct ctm_process *p)
 	return j;
 }
 
-int ctm_journey_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
+int ctm_source_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 		      enum ctm_ho_outcome_type *outcome, void *commit, size_t *commit_len)
 {
 	struct ctm_ho_event ev = {
@@ -1179,7 +1179,7 @@ int ctm_journey_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 	};
 	size_t room = *commit_len;
 	struct ctm_process *p = ctm_process_find(id->gpid);
-	struct journey *j;
+	struct ctm_mig_src *j;
 	int err = -ENOENT;
 
 	*commit_len = 0;
@@ -1210,7 +1210,7 @@ out:
 #define RECOVER_MS	20000
 
 /* Wait for the attempt to end. Its thread may first have to finish a QUERY, which times out. */
-static bool await_attempt_end(struct journey *j)
+static bool await_attempt_end(struct ctm_mig_src *j)
 {
 	unsigned int i;
 
@@ -1222,10 +1222,10 @@ static bool await_attempt_end(struct journey *j)
 	return false;
 }
 
-int ctm_journey_recover(struct ctm_process *p, const struct ctm_caller *by, char *why)
+int ctm_source_recover(struct ctm_process *p, const struct ctm_caller *by, char *why)
 {
 	struct ctm_ho_event ev = { .type = CTM_HO_EV_RECOVER };
-	struct journey *j = get_attempt(p);
+	struct ctm_mig_src *j = get_attempt(p);
 	int err = -ENOENT;
 
 	if (!j)
@@ -1248,7 +1248,7 @@ out:
 	return err;
 }
 
-int ctm_journey_init(void)
+int ctm_source_init(void)
 {
 	/* High priority: the process is frozen while a worker runs, and this node may be busy. */
 	workers = alloc_workqueue("ctm_migrate", WQ_UNBOUND | WQ_HIGHPRI, ATTEMPTS_MAX);
@@ -1257,7 +1257,7 @@ int ctm_journey_init(void)
 	return 0;
 }
 
-void ctm_journey_exit(void)
+void ctm_source_exit(void)
 {
 	destroy_workqueue(workers);	/* waits for the attempts in progress */
 }

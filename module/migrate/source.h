@@ -2,8 +2,8 @@
 /*
  * The source side of a migration.
  */
-#ifndef CTM_JOURNEY_H
-#define CTM_JOURNEY_H
+#ifndef CTM_SOURCE_H
+#define CTM_SOURCE_H
 
 #include "process/registry.h"
 
@@ -18,25 +18,25 @@ struct ctm_ho_offer;
 void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ctm_ho_offer *o);
 
 /**
- * ctm_journey_estimate_ms() - estimate the duration of a migration from this node
+ * ctm_source_estimate_ms() - estimate the duration of a migration from this node
  * @bytes: the amount of memory to migrate
  * @measured: set to false if no such migration has been measured yet and the result is a guess
  *
  * Return: the duration in milliseconds.
  */
-u32 ctm_journey_estimate_ms(u64 bytes, bool *measured);
+u32 ctm_source_estimate_ms(u64 bytes, bool *measured);
 
 /**
- * ctm_journey_recover() - resume the source's copy of a process in limbo, and wait until it runs
+ * ctm_source_recover() - resume the source's copy of a process in limbo, and wait until it runs
  * @p: the process
  * @by: the operator who has chosen this copy
  * @why: buffer of CTM_REASON_MAX bytes; receives a message on success
  *
  * Return: 0, -ENOENT if no copy is in limbo here, -EBUSY if one may be soon, -EPERM or -ETIMEDOUT.
  */
-int ctm_journey_recover(struct ctm_process *p, const struct ctm_caller *by, char *why);
+int ctm_source_recover(struct ctm_process *p, const struct ctm_caller *by, char *why);
 
-int ctm_journey_init(void);
-void ctm_journey_exit(void);
+int ctm_source_init(void);
+void ctm_source_exit(void);
 
-#endif /* CTM_JOURNEY_H */
+#endif /* CTM_SOURCE_H */

@@ -16,7 +16,7 @@
 #include "net/peers.h"
 #include "signal/probe.h"
 
-struct journey {
+struct ctm_mig_src {
 	struct kref ref;
 	struct ctm_slot slot;		/* charged to the owner of @p */
 	struct ctm_process *p;
@@ -35,12 +35,12 @@ struct journey {
 	bool in_image;			/* between BEGIN and END */
 	bool ready;			/* READY has arrived */
 	bool stream_broken;		/* broke inside a record: no frame can follow */
-	bool holds;			/* the attempt's thread holds p->journey */
+	bool holds;			/* the attempt's thread holds p->op_lock */
 	bool held;			/* frozen by freeze_early() */
 	bool killed;			/* self-migration: the caller is the old copy */
 
 	struct ctm_sink sink;
-	struct ctm_capture cap;
+	struct ctm_dump cap;
 	struct task_struct *leader;
 	s64 mono_ns, boot_ns;		/* offsets of the process's time namespace */
 	u64 mono_tx, boot_tx;		/* the process's clocks when the OFFER was sent */
@@ -69,13 +69,13 @@ struct journey {
  *
  * Return: the attempt with one reference, or ERR_PTR(-EBUSY, -ENOMEM or -ESRCH).
  */
-struct journey *ctm_source_new(struct ctm_process *p, const struct ctm_caller *by);
+struct ctm_mig_src *ctm_source_new(struct ctm_process *p, const struct ctm_caller *by);
 
 /**
  * ctm_source_put() - drop a reference to an attempt
  * @j: the attempt
  */
-void ctm_source_put(struct journey *j);
+void ctm_source_put(struct ctm_mig_src *j);
 
 /**
  * ctm_source_claim() - make an attempt the only one in progress for its process
@@ -84,19 +84,19 @@ void ctm_source_put(struct journey *j);
  * Return: 0, -ESRCH if the process is not here, -EBUSY if another attempt is in progress or the
  * process is still arriving, or -EINVAL if it is suspended.
  */
-int ctm_source_claim(struct journey *j);
+int ctm_source_claim(struct ctm_mig_src *j);
 
 /**
  * ctm_source_run() - carry out a claimed attempt in the calling thread
  * @j: the attempt
  */
-void ctm_source_run(struct journey *j);
+void ctm_source_run(struct ctm_mig_src *j);
 
 /**
  * ctm_source_queue() - carry out a claimed attempt in a worker
  * @j: the attempt; the worker takes over one reference
  */
-void ctm_source_queue(struct journey *j);
+void ctm_source_queue(struct ctm_mig_src *j);
 
 /**
  * ctm_source_will_retry() - check whether another attempt follows a failed one
@@ -104,13 +104,13 @@ void ctm_source_queue(struct journey *j);
  *
  * Return: true if the failure is transient and the caller has attempts left.
  */
-bool ctm_source_will_retry(const struct journey *j);
+bool ctm_source_will_retry(const struct ctm_mig_src *j);
 
 /**
  * ctm_source_explain() - find what would stop a migration, freezing briefly if that is unclear
  * @x: the process to examine; receives the findings
  *
- * Context: the caller holds p->journey.
+ * Context: the caller holds p->op_lock.
  * Return: 0 or a negative errno.
  */
 int ctm_source_explain(struct ctm_explain_ctx *x);

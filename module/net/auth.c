@@ -192,7 +192,7 @@ static void write_hello(struct ctm_wire_hello *m, const struct ctm_node_config *
 	memcpy(m->machine, me->machine, sizeof(m->machine));
 	memcpy(m->cluster, me->cluster, sizeof(m->cluster));
 	m->port = cpu_to_le16(me->port);
-	ctm_peer_card(&m->card);
+	ctm_peer_report(&m->report);
 }
 
 /* Parse a frame whose tag has been verified. Returns false if it is malformed. */
@@ -200,13 +200,13 @@ static bool read_hello(const struct ctm_wire_hello *m, struct ctm_hello *h)
 {
 	if (!m->from || !m->from_boot || !m->port ||
 	    !ctm_wire_name_ok(m->cluster, sizeof(m->cluster)) ||
-	    !ctm_wire_name_ok(m->card.name, sizeof(m->card.name)))
+	    !ctm_wire_name_ok(m->report.name, sizeof(m->report.name)))
 		return false;
 	h->id = le32_to_cpu(m->from);
 	h->boot = le64_to_cpu(m->from_boot);
 	memcpy(h->machine, m->machine, sizeof(h->machine));
 	h->addr.port = le16_to_cpu(m->port);
-	h->card = m->card;
+	h->report = m->report;
 	return true;
 }
 
@@ -250,7 +250,7 @@ short_frame:
 static int explain_rejection(u32 status, const struct ctm_hello *h,
 			     const struct ctm_node_config *me, char *why)
 {
-	const char *name = h->card.name;
+	const char *name = h->report.name;
 
 	switch (status) {
 	case CTM_WIRE_BAD_KEY:
@@ -326,12 +326,12 @@ static int accept_answer(u32 want, const struct ctm_hello *h, const struct ctm_n
 {
 	if (want && h->id != want)
 		return explain_rejection(CTM_WIRE_NOT_ME, h, me, why);
-	switch (ctm_peer_judge(h)) {
+	switch (ctm_peer_validate(h)) {
 	case CTM_WIRE_SAME_ID:
-		snprintf(why, CTM_REASON_MAX, "%s has node id %08x, which collides with another machine's (a cloned machine id?)", h->card.name, h->id);
+		snprintf(why, CTM_REASON_MAX, "%s has node id %08x, which collides with another machine's (a cloned machine id?)", h->report.name, h->id);
 		return -EEXIST;
 	case CTM_WIRE_SAME_NAME:
-		snprintf(why, CTM_REASON_MAX, "two nodes have the name %s", h->card.name);
+		snprintf(why, CTM_REASON_MAX, "two nodes have the name %s", h->report.name);
 		return -EEXIST;
 	case CTM_WIRE_SELF:
 		return explain_rejection(CTM_WIRE_SELF, h, me, why);
@@ -430,7 +430,7 @@ static enum ctm_wire_status validate_hello(const struct ctm_wire_hello *m,
 
 	if (memcmp(m->cluster, me->cluster, sizeof(m->cluster)))
 		return CTM_WIRE_CLUSTER;
-	status = ctm_peer_judge(h);
+	status = ctm_peer_validate(h);
 	if (status)
 		return status;
 	if (m->to && le32_to_cpu(m->to) != me->id)

@@ -36,7 +36,7 @@ struct action_batch {
 static struct {
 	spinlock_t lock;
 	struct ctm_mb *mb;		/* @lock; NULL while the node is down */
-	struct ctm_wire_card card;	/* @lock; the node status last sent */
+	struct ctm_wire_report report;	/* @lock; the node status last sent */
 	struct ctm_mb_actions brief;	/* @lock; for calls that only change states */
 	u64 wake;			/* @lock; when the timer work is due, in ns */
 	struct workqueue_struct *wq;
@@ -85,7 +85,7 @@ static void update_peer_table(const struct ctm_mb_actions *out)
 			if (a->state == CTM_MB_DEAD)
 				ctm_count(CTM_CNT_PEERS_LOST);
 			changed = true;
-		} else if (a->type == CTM_MB_DO_CARD) {
+		} else if (a->type == CTM_MB_DO_REPORT) {
 			ctm_peer_set_load(a->id, &ctm_mb_find(view.mb, a->id)->load);
 		}
 	}
@@ -101,18 +101,18 @@ static void reset_actions(struct ctm_mb_actions *out)
 
 static void send_gossip(const struct ctm_mb_action *a, u8 *buf)
 {
-	struct ctm_wire_card card;
+	struct ctm_wire_report report;
 	struct ctm_addr addr;
 	size_t len = 0;
 
-	ctm_peer_card(&card);
+	ctm_peer_report(&report);
 	spin_lock(&view.lock);
 	if (view.mb) {
-		if (memcmp(&card, &view.card, sizeof(card))) {
-			view.card = card;
+		if (memcmp(&report, &view.report, sizeof(report))) {
+			view.report = report;
 			ctm_mb_measured(view.mb);
 		}
-		len = ctm_mb_encode(view.mb, ktime_get_ns(), a, &card, buf);
+		len = ctm_mb_encode(view.mb, ktime_get_ns(), a, &report, buf);
 	}
 	spin_unlock(&view.lock);
 	/* There are no datagram keys for this boot of the peer yet, so schedule a handshake. */
@@ -146,7 +146,7 @@ static void learn_member(const struct ctm_mb_action *a)
 
 static void run_actions(struct action_batch *t)
 {
-	bool greets = false;
+	bool handshakes = false;
 	u32 i;
 
 	for (i = 0; i < t->out.n; i++) {
@@ -154,9 +154,9 @@ static void run_actions(struct action_batch *t)
 		case CTM_MB_DO_SEND:
 			send_gossip(&t->out.a[i], t->buf);
 			break;
-		case CTM_MB_DO_GREET:
+		case CTM_MB_DO_HANDSHAKE:
 			schedule_handshake(&t->out.a[i]);
-			greets = true;
+			handshakes = true;
 			break;
 		case CTM_MB_DO_LEARN:
 			learn_member(&t->out.a[i]);
@@ -165,7 +165,7 @@ static void run_actions(struct action_batch *t)
 			break;
 		}
 	}
-	if (greets)
+	if (handshakes)
 		ctm_targets_start();
 }
 
@@ -209,7 +209,7 @@ static bool has_newer_status(const struct ctm_mb_actions *out, u32 from)
 	u32 i;
 
 	for (i = 0; i < out->n; i++)
-		if (out->a[i].type == CTM_MB_DO_CARD && out->a[i].id == from)
+		if (out->a[i].type == CTM_MB_DO_REPORT && out->a[i].id == from)
 			return true;
 	return false;
 }
@@ -227,7 +227,7 @@ static void handle_gossip(u32 from, const void *buf, size_t len)
 		update_peer_table(&t->out);
 		/* The sender's own status has more detail than the load that gossip relays. */
 		if (has_newer_status(&t->out, from))
-			ctm_peer_set_card(from, &((const struct ctm_wire_mb *)buf)->card);
+			ctm_peer_set_report(from, &((const struct ctm_wire_mb *)buf)->report);
 		set_alarm();
 	}
 	spin_unlock(&view.lock);

@@ -44,7 +44,7 @@ struct ctm_key {
  * @boot: the peer's boot id
  * @machine: the peer's machine id
  * @addr: address on which the peer listens
- * @card: the peer's node status
+ * @report: the peer's node status
  * @channel: purpose of the connection
  * @flags: CTM_WIRE_HELLO_*
  * @initiator: true if this node opened the connection
@@ -56,7 +56,7 @@ struct ctm_hello {
 	u64 boot;
 	u8 machine[CTM_WIRE_MACHINE];
 	struct ctm_addr addr;
-	struct ctm_wire_card card;
+	struct ctm_wire_report report;
 	enum ctm_channel channel;
 	u16 flags;
 	bool initiator;
@@ -171,7 +171,7 @@ void ctm_tcp_down(void);		/* aborts all connections and stops serving */
 void ctm_tcp_exit(void);
 
 /**
- * ctm_conn_greet() - connect to an address and run the handshake
+ * ctm_conn_handshake() - connect to an address and run the handshake
  * @addr: address to connect to
  * @want: expected node id, or 0 to accept any node
  * @channel: purpose of the connection
@@ -181,7 +181,7 @@ void ctm_tcp_exit(void);
  *
  * Return: the connection or an ERR_PTR().
  */
-struct ctm_conn *ctm_conn_greet(const struct ctm_addr *addr, u32 want,
+struct ctm_conn *ctm_conn_handshake(const struct ctm_addr *addr, u32 want,
 				enum ctm_channel channel, bool session,
 				unsigned int timeout_ms, char *why);
 /**
@@ -198,8 +198,8 @@ void ctm_conn_abort_streams(void);
  * homefs connections are kept, because they cannot be reopened.
  */
 void ctm_conn_abort_stale(void);
-/** ctm_conn_abort_greetings() - abort the outgoing connections that are still in the handshake */
-void ctm_conn_abort_greetings(void);
+/** ctm_conn_abort_handshakes() - abort the outgoing connections that are still in the handshake */
+void ctm_conn_abort_handshakes(void);
 /**
  * ctm_conn_crowded() - check a peer's limit of incoming connections
  * @id: node id
@@ -251,10 +251,10 @@ void ctm_addr_text(const struct ctm_addr *addr, char buf[CTM_ADDR_TEXT]);
 
 extern struct srcu_struct ctm_handlers;	/* held while an RPC or datagram handler runs */
 
-void ctm_call_init(void);
-void ctm_call_exit(void);
+void ctm_rpc_init(void);
+void ctm_rpc_exit(void);
 /**
- * ctm_call_on() - make an RPC on a connection that the caller owns
+ * ctm_rpc_on() - make an RPC on a connection that the caller owns
  * @c: connection on CTM_CHANNEL_CALL
  * @type: RPC number
  * @req: request
@@ -265,7 +265,7 @@ void ctm_call_exit(void);
  *
  * Return: the remote handler's result, or a transport error.
  */
-int ctm_call_on(struct ctm_conn *c, enum ctm_call_type type, const void *req, size_t req_len,
+int ctm_rpc_on(struct ctm_conn *c, enum ctm_rpc_type type, const void *req, size_t req_len,
 		void *resp, size_t *resp_len, unsigned int timeout_ms);
 /**
  * ctm_call_trim() - close pooled connections that are aborted or have been idle for long
@@ -286,14 +286,14 @@ int ctm_peers_up(void);
 void ctm_peers_down(void);
 
 /**
- * ctm_peer_judge() - check whether a node may become a peer
+ * ctm_peer_validate() - check whether a node may become a peer
  * @h: what the node sent in its handshake
  *
  * The peer table is not changed.
  *
  * Return: CTM_WIRE_OK, or the reason to reject the node.
  */
-enum ctm_wire_status ctm_peer_judge(const struct ctm_hello *h);
+enum ctm_wire_status ctm_peer_validate(const struct ctm_hello *h);
 /**
  * ctm_peers_left() - check whether this node has left its cluster
  *
@@ -308,12 +308,12 @@ bool ctm_peers_left(void);
  */
 int ctm_peer_met(const struct ctm_hello *h);
 /**
- * ctm_peers_greet() - schedule a new handshake with every live peer, a few per second
+ * ctm_peers_handshake() - schedule a new handshake with every live peer, a few per second
  *
  * This renews all datagram keys under the current cluster key, so that no session depends on the
  * old key by the time it is removed.
  */
-void ctm_peers_greet(void);
+void ctm_peers_handshake(void);
 /**
  * ctm_peer_addr() - look up the address of a reachable peer
  * @id: node id

@@ -151,30 +151,30 @@ static void fill_info(const struct peer *p, struct ctm_peer_info *out)
 	out->id = p->id;
 	out->state = p->state;
 	out->boot = p->boot;
-	memcpy(out->name, p->card.name, sizeof(out->name));
-	out->accepting = le32_to_cpu(p->card.flags) & CTM_WIRE_CARD_ACCEPTING;
-	out->mode = (le32_to_cpu(p->card.flags) & CTM_WIRE_CARD_MODE) >> CTM_WIRE_CARD_MODE_SHIFT;
-	out->processes = le32_to_cpu(p->card.processes);
-	out->free_mib = le32_to_cpu(p->card.free_mib);
-	out->cpus = (le32_to_cpu(p->card.flags) & CTM_WIRE_CARD_CPUS) >> CTM_WIRE_CARD_CPUS_SHIFT;
-	ctm_abi_from_wire(&out->abi, &p->card.abi);
+	memcpy(out->name, p->report.name, sizeof(out->name));
+	out->accepting = le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_ACCEPTING;
+	out->mode = (le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_MODE) >> CTM_WIRE_REPORT_MODE_SHIFT;
+	out->processes = le32_to_cpu(p->report.processes);
+	out->free_mib = le32_to_cpu(p->report.free_mib);
+	out->cpus = (le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_CPUS) >> CTM_WIRE_REPORT_CPUS_SHIFT;
+	ctm_abi_from_wire(&out->abi, &p->report.abi);
 }
 
 static void fill_own(struct ctm_peer_info *out)
 {
 	struct ctm_node_config me;
-	struct ctm_wire_card card;
+	struct ctm_wire_report report;
 
 	ctm_node_config(&me);
-	ctm_peer_card(&card);
+	ctm_peer_report(&report);
 	memset(out, 0, sizeof(*out));
 	out->id = me.id;
 	out->state = CTM_PEER_ALIVE;
 	out->boot = me.boot;
 	memcpy(out->name, me.name, sizeof(out->name));
 	out->accepting = me.accepting;
-	out->processes = le32_to_cpu(card.processes);
-	out->free_mib = le32_to_cpu(card.free_mib);
+	out->processes = le32_to_cpu(report.processes);
+	out->free_mib = le32_to_cpu(report.free_mib);
 	out->cpus = num_online_cpus();
 	out->abi = *ctm_abi_self();
 }
@@ -202,7 +202,7 @@ static struct peer *find_by_name_locked(const char *name)
 	struct peer *p, *found = NULL;
 
 	list_for_each_entry(p, &table.all, all)
-		if (!strcmp(p->card.name, name) && (!found || peer_is_present(p)))
+		if (!strcmp(p->report.name, name) && (!found || peer_is_present(p)))
 			found = p;
 	return found;
 }
@@ -236,7 +236,7 @@ void ctm_peer_name(u32 id, char buf[CTM_NAME_MAX])
 	spin_lock_irqsave(&table.lock, flags);
 	p = find_locked(id);
 	if (p)
-		strscpy(buf, p->card.name, CTM_NAME_MAX);
+		strscpy(buf, p->report.name, CTM_NAME_MAX);
 	spin_unlock_irqrestore(&table.lock, flags);
 	if (!p)
 		snprintf(buf, CTM_NAME_MAX, "#%08x", id);
@@ -261,9 +261,9 @@ unsigned int ctm_peers(u32 *ids, unsigned int max)
 	return n;
 }
 
-#define GREETS_A_SECOND	8
+#define HANDSHAKES_PER_SECOND	8
 
-void ctm_peers_greet(void)
+void ctm_peers_handshake(void)
 {
 	u32 *ids = kvmalloc_array(CTM_PEERS_MAX, sizeof(*ids), GFP_KERNEL);
 	unsigned int i, n = ids ? ctm_peers(ids, CTM_PEERS_MAX) : 0;
@@ -271,7 +271,7 @@ void ctm_peers_greet(void)
 
 	for (i = 0; i < n; i++)
 		if (!ctm_peer_addr(ids[i], &addr))
-			ctm_target_add(&addr, ids[i], CTM_TARGET_WANTED, i * HZ / GREETS_A_SECOND);
+			ctm_target_add(&addr, ids[i], CTM_TARGET_WANTED, i * HZ / HANDSHAKES_PER_SECOND);
 	kvfree(ids);
 }
 
@@ -331,15 +331,15 @@ static void fill_load(const struct peer *p, struct ctm_peer_load *out)
 	*out = (struct ctm_peer_load){
 		.id = p->id, .boot = p->boot,
 		.age_ms = jiffies_to_msecs(jiffies - READ_ONCE(p->heard)),
-		.accepting = le32_to_cpu(p->card.flags) & CTM_WIRE_CARD_ACCEPTING,
-		.flags = le32_to_cpu(p->card.flags),
-		.processes = le32_to_cpu(p->card.processes),
-		.free_mib = le32_to_cpu(p->card.free_mib),
-		.load = le32_to_cpu(p->card.load),
-		.pressure = le32_to_cpu(p->card.pressure),
-		.cpu = le32_to_cpu(p->card.cpu),
-		.mem = le32_to_cpu(p->card.mem),
-		.runnable = le32_to_cpu(p->card.runnable),
+		.accepting = le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_ACCEPTING,
+		.flags = le32_to_cpu(p->report.flags),
+		.processes = le32_to_cpu(p->report.processes),
+		.free_mib = le32_to_cpu(p->report.free_mib),
+		.load = le32_to_cpu(p->report.load),
+		.pressure = le32_to_cpu(p->report.pressure),
+		.cpu = le32_to_cpu(p->report.cpu),
+		.mem = le32_to_cpu(p->report.mem),
+		.runnable = le32_to_cpu(p->report.runnable),
 	};
 }
 
@@ -391,11 +391,11 @@ static void fill_row(const struct peer *p, struct ctm_peer_row *r)
 	fill_info(p, &r->info);
 	r->addr = p->addr;
 	r->age_ms = jiffies_to_msecs(jiffies - READ_ONCE(p->heard));
-	r->load = le32_to_cpu(p->card.load);
-	r->pressure = le32_to_cpu(p->card.pressure);
-	r->cpu = le32_to_cpu(p->card.cpu);
-	r->mem = le32_to_cpu(p->card.mem);
-	r->runnable = le32_to_cpu(p->card.runnable);
+	r->load = le32_to_cpu(p->report.load);
+	r->pressure = le32_to_cpu(p->report.pressure);
+	r->cpu = le32_to_cpu(p->report.cpu);
+	r->mem = le32_to_cpu(p->report.mem);
+	r->runnable = le32_to_cpu(p->report.runnable);
 }
 
 int ctm_peer_rows(struct ctm_peer_row **out)
@@ -434,9 +434,9 @@ static enum ctm_wire_status validate_peer_locked(const struct ctm_hello *h)
 	if (p && !same_machine(p, h))
 		return CTM_WIRE_SAME_ID;
 	if (p && p->state == CTM_PEER_ALIVE && p->boot != h->boot &&
-	    strcmp(p->card.name, h->card.name))
+	    strcmp(p->report.name, h->report.name))
 		return CTM_WIRE_SAME_ID;
-	other = find_by_name_locked(h->card.name);
+	other = find_by_name_locked(h->report.name);
 	if (other && other != p && peer_is_present(other))
 		return CTM_WIRE_SAME_NAME;
 	return table.alone ? CTM_WIRE_LEFT : CTM_WIRE_OK;
@@ -447,7 +447,7 @@ bool ctm_peers_left(void)
 	return READ_ONCE(table.alone);
 }
 
-enum ctm_wire_status ctm_peer_judge(const struct ctm_hello *h)
+enum ctm_wire_status ctm_peer_validate(const struct ctm_hello *h)
 {
 	struct ctm_node_config me;
 	enum ctm_wire_status ret;
@@ -456,7 +456,7 @@ enum ctm_wire_status ctm_peer_judge(const struct ctm_hello *h)
 	ctm_node_config(&me);
 	if (h->id == me.id) {
 		ret = h->boot == me.boot ? CTM_WIRE_SELF : CTM_WIRE_SAME_ID;
-	} else if (!strcmp(h->card.name, me.name)) {
+	} else if (!strcmp(h->report.name, me.name)) {
 		ret = CTM_WIRE_SAME_NAME;
 	} else {
 		spin_lock_irqsave(&table.lock, flags);
@@ -466,7 +466,7 @@ enum ctm_wire_status ctm_peer_judge(const struct ctm_hello *h)
 	if (ret == CTM_WIRE_SAME_ID || ret == CTM_WIRE_SAME_NAME) {
 		ctm_count(CTM_CNT_NAMES_REFUSED);
 		pr_notice_ratelimited("continuum: node %.*s is refused: its name or id is already in use\n",
-				      CTM_NAME_MAX - 1, h->card.name);
+				      CTM_NAME_MAX - 1, h->report.name);
 	}
 	return ret;
 }
@@ -506,7 +506,7 @@ static struct peer *insert_peer(const struct ctm_hello *h, struct peer *fresh)
 	}
 	p->boot = h->boot;
 	p->addr = h->addr;
-	p->card = h->card;
+	p->report = h->report;
 	p->state = CTM_PEER_ALIVE;
 	WRITE_ONCE(p->heard, jiffies);
 	kref_get(&p->ref);
@@ -561,7 +561,7 @@ out:
 
 #ifdef CTM_CROWD
 /* A mock peer is not added to the view, so it is never declared dead and never gossiped. */
-int ctm_peer_enter_crowd(const struct ctm_hello *h)
+int ctm_peer_enter_mock(const struct ctm_hello *h)
 {
 	struct peer *fresh = peer_new(h), *p;
 
@@ -624,7 +624,7 @@ static bool next_change(struct change *c)
 			.id = p->id, .from = p->told_state, .to = p->state,
 			.old_boot = p->told_boot, .boot = p->boot,
 		};
-		memcpy(c->name, p->card.name, sizeof(c->name));
+		memcpy(c->name, p->report.name, sizeof(c->name));
 		p->told_state = p->state;
 		p->told_boot = p->boot;
 		found = true;
@@ -688,7 +688,7 @@ void ctm_peer_set_state(u32 id, enum ctm_peer_state state)
 	spin_unlock_irqrestore(&table.lock, flags);
 }
 
-void ctm_peer_set_card(u32 id, const struct ctm_wire_card *card)
+void ctm_peer_set_report(u32 id, const struct ctm_wire_report *report)
 {
 	char name[CTM_WIRE_NAME];
 	unsigned long flags;
@@ -698,9 +698,9 @@ void ctm_peer_set_card(u32 id, const struct ctm_wire_card *card)
 	p = find_locked(id);
 	if (p) {
 		/* Keep the name that was validated in the handshake. */
-		memcpy(name, p->card.name, sizeof(name));
-		p->card = *card;
-		memcpy(p->card.name, name, sizeof(name));
+		memcpy(name, p->report.name, sizeof(name));
+		p->report = *report;
+		memcpy(p->report.name, name, sizeof(name));
 	}
 	spin_unlock_irqrestore(&table.lock, flags);
 }
@@ -713,14 +713,14 @@ void ctm_peer_set_load(u32 id, const struct ctm_mb_load *load)
 	spin_lock_irqsave(&table.lock, flags);
 	p = find_locked(id);
 	if (p) {
-		p->card.flags = cpu_to_le32(load->flags);
-		p->card.processes = cpu_to_le32(load->processes);
-		p->card.free_mib = cpu_to_le32(load->free_mib);
-		p->card.load = cpu_to_le32(load->load);
-		p->card.pressure = cpu_to_le32(load->pressure);
-		p->card.cpu = cpu_to_le32(load->cpu * 10);
-		p->card.mem = cpu_to_le32(load->mem * 10);
-		p->card.runnable = cpu_to_le32(load->runnable * 10);
+		p->report.flags = cpu_to_le32(load->flags);
+		p->report.processes = cpu_to_le32(load->processes);
+		p->report.free_mib = cpu_to_le32(load->free_mib);
+		p->report.load = cpu_to_le32(load->load);
+		p->report.pressure = cpu_to_le32(load->pressure);
+		p->report.cpu = cpu_to_le32(load->cpu * 10);
+		p->report.mem = cpu_to_le32(load->mem * 10);
+		p->report.runnable = cpu_to_le32(load->runnable * 10);
 		WRITE_ONCE(p->heard, jiffies);
 	}
 	spin_unlock_irqrestore(&table.lock, flags);
@@ -800,7 +800,7 @@ int ctm_peers_join(const struct ctm_addr *addr, bool wait, char *why)
 		return err;
 	}
 	if (wait) {
-		err = ctm_greet(addr, 0, true, &id, cause);
+		err = ctm_handshake(addr, 0, true, &id, cause);
 		if (err == -ELOOP)
 			err = 0;
 		if (is_permanent_error(err))
@@ -827,7 +827,7 @@ static void announce_leave(void)
 	n = ctm_peers(ids, CTM_PEERS_MAX);
 	ctm_gossip_farewell(ids, n);
 	for (i = 0; i < n && time_before(jiffies, deadline); i++)
-		ctm_call(ids[i], CTM_CALL_PEERS, &req, sizeof(req), NULL, NULL, LEAVE_MS);
+		ctm_rpc(ids[i], CTM_RPC_PEERS, &req, sizeof(req), NULL, NULL, LEAVE_MS);
 	ctm_gossip_farewell(ids, n);
 	kvfree(ids);
 }
@@ -869,7 +869,7 @@ void ctm_peers_leave(void)
 	/* Stop all handshakes first. One after the announcement would look like a rejoin. */
 	set_alone(true);
 	ctm_targets_drop(NULL);
-	ctm_conn_abort_greetings();
+	ctm_conn_abort_handshakes();
 	ctm_targets_flush();
 	ctm_conn_abort_streams();	/* they would end anyway, and delay the announcement */
 	announce_leave();

@@ -103,7 +103,7 @@ struct ctm_peer_load {
 	u64 boot;
 	u32 age_ms;
 	bool accepting;
-	u32 flags;			/* CTM_WIRE_CARD_* */
+	u32 flags;			/* CTM_WIRE_REPORT_* */
 	u32 processes;
 	u32 free_mib;
 	u32 load, pressure, cpu, mem, runnable;
@@ -129,12 +129,12 @@ void ctm_peers_on_heartbeat(void (*fn)(void));
 
 #ifdef CTM_CROWD
 /**
- * ctm_peer_enter_crowd() - add a mock peer for process/mock.c
+ * ctm_peer_enter_mock() - add a mock peer for process/mock.c
  * @h: made-up handshake result
  *
  * Return: 0, -ENETDOWN, -ENOSPC or -ENOMEM.
  */
-int ctm_peer_enter_crowd(const struct ctm_hello *h);
+int ctm_peer_enter_mock(const struct ctm_hello *h);
 #endif
 
 #endif /* CTM_NET_PEERS_H */

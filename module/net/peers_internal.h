@@ -99,7 +99,7 @@ struct peer {
 	u64 boot;
 	enum ctm_peer_state state;
 	struct ctm_addr addr;
-	struct ctm_wire_card card;
+	struct ctm_wire_report report;
 	unsigned long heard;		/* time of the last news, in jiffies; no lock */
 
 	enum ctm_peer_state told_state;	/* last state reported to watchers; 0 if none */
@@ -150,11 +150,11 @@ unsigned int ctm_peers_list(struct ctm_wire_peer *out, unsigned int max, u32 sta
 void ctm_peer_set_state(u32 id, enum ctm_peer_state state);
 void ctm_peers_tell(void);
 /**
- * ctm_peer_set_card() - store the status that a peer sent about itself
+ * ctm_peer_set_report() - store the status that a peer sent about itself
  * @id: node id
- * @card: node status. Its name is ignored: only a handshake sets the name.
+ * @report: node status. Its name is ignored: only a handshake sets the name.
  */
-void ctm_peer_set_card(u32 id, const struct ctm_wire_card *card);
+void ctm_peer_set_report(u32 id, const struct ctm_wire_report *report);
 /**
  * ctm_peer_set_load() - store a peer's load as relayed by gossip
  * @id: node id
@@ -195,7 +195,7 @@ void ctm_targets_drop(const struct ctm_addr *only);
 /** ctm_targets_flush() - wait for the background handshakes in progress */
 void ctm_targets_flush(void);
 /**
- * ctm_greet() - run a handshake that establishes datagram keys
+ * ctm_handshake() - run a handshake that establishes datagram keys
  * @addr: address to connect to
  * @want: expected node id, or 0 to accept any node
  * @table: also fetch the peer's table and add its unknown entries as targets
@@ -204,6 +204,6 @@ void ctm_targets_flush(void);
  *
  * Return: 0 or -errno.
  */
-int ctm_greet(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why);
+int ctm_handshake(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why);
 
 #endif /* CTM_NET_PEERS_PRIV_H */

@@ -3,7 +3,7 @@
  * RPCs: one request and one reply, over pooled connections.
  *
  * A connection carries one RPC at a time. Idle connections belong to the pool, which pool_lock
- * protects. ctm_call() takes one from the pool or opens a new one, and returns it afterwards. After
+ * protects. ctm_rpc() takes one from the pool or opens a new one, and returns it afterwards. After
  * a transport error the connection is closed, because data still in flight could be mistaken for
  * the next reply. Other request-and-reply channels share the pool.
  *
@@ -32,7 +32,7 @@ DEFINE_SRCU(ctm_handlers);
 static CTM_DEFINE_POOL(user_calls, 16384, 512);
 
 /* File scope: one table a module, filled at init. */
-static const struct ctm_rpc_handler *handlers[CTM_CALL_TYPES];
+static const struct ctm_rpc_handler *handlers[CTM_RPC_TYPES];
 
 struct pooled {
 	struct list_head list;
@@ -47,12 +47,12 @@ static atomic64_t next_id = ATOMIC64_INIT(1);
 
 /* ---- reply buffers ---- */
 
-/* One cached buffer of CTM_CALL_MAX bytes, or NULL. The kernel may zero every new allocation. */
+/* One cached buffer of CTM_RPC_MAX bytes, or NULL. The kernel may zero every new allocation. */
 static void *spare_room;
 
 static void *room_get(void)
 {
-	return xchg(&spare_room, NULL) ?: kvmalloc(CTM_CALL_MAX, GFP_KERNEL);
+	return xchg(&spare_room, NULL) ?: kvmalloc(CTM_RPC_MAX, GFP_KERNEL);
 }
 
 static void room_put(void *room)
@@ -168,7 +168,7 @@ static int recv_reply(struct ctm_conn *c, u64 id, void *resp, size_t *resp_len, 
 		return err;
 	len = le32_to_cpu(r.len);
 	errnum = le32_to_cpu(r.status);
-	if (le64_to_cpu(r.id) != id || errnum > MAX_ERRNO || len > CTM_CALL_MAX)
+	if (le64_to_cpu(r.id) != id || errnum > MAX_ERRNO || len > CTM_RPC_MAX)
 		return -EPROTO;
 	if (len > (resp_len ? *resp_len : 0))
 		return -EMSGSIZE;
@@ -179,7 +179,7 @@ static int recv_reply(struct ctm_conn *c, u64 id, void *resp, size_t *resp_len, 
 }
 
 /* Returns 0 if the RPC was made. *status is then the handler's result. */
-static int exchange(struct ctm_conn *c, enum ctm_call_type type, const void *req, size_t req_len,
+static int exchange(struct ctm_conn *c, enum ctm_rpc_type type, const void *req, size_t req_len,
 		    void *resp, size_t *resp_len, unsigned int timeout_ms, int *status)
 {
 	u64 id = atomic64_inc_return(&next_id);
@@ -199,7 +199,7 @@ static int exchange(struct ctm_conn *c, enum ctm_call_type type, const void *req
 	return err;
 }
 
-int ctm_call_on(struct ctm_conn *c, enum ctm_call_type type, const void *req, size_t req_len,
+int ctm_rpc_on(struct ctm_conn *c, enum ctm_rpc_type type, const void *req, size_t req_len,
 		void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	int status = 0, err;
@@ -216,7 +216,7 @@ static int run_handler(u32 from, unsigned int type, const void *req, size_t req_
 	int idx, ret;
 
 	idx = srcu_read_lock(&ctm_handlers);
-	h = type < CTM_CALL_TYPES ? READ_ONCE(handlers[type]) : NULL;
+	h = type < CTM_RPC_TYPES ? READ_ONCE(handlers[type]) : NULL;
 	if (!h)
 		ret = -EOPNOTSUPP;
 	else if (h->size != CTM_RPC_ANY_SIZE && h->size != req_len)
@@ -230,11 +230,11 @@ static int run_handler(u32 from, unsigned int type, const void *req, size_t req_
 	return ret;
 }
 
-/* A handler may rely on a reply buffer of CTM_CALL_MAX bytes; the caller's may be smaller. */
+/* A handler may rely on a reply buffer of CTM_RPC_MAX bytes; the caller's may be smaller. */
 static int call_self(unsigned int type, const void *req, size_t req_len,
 		     void *resp, size_t *resp_len)
 {
-	size_t len = CTM_CALL_MAX;
+	size_t len = CTM_RPC_MAX;
 	void *buf;
 	int ret;
 
@@ -252,7 +252,7 @@ static int call_self(unsigned int type, const void *req, size_t req_len,
 	return ret;
 }
 
-static int call_peer(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
+static int call_peer(u32 node, enum ctm_rpc_type type, const void *req, size_t req_len,
 		     void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	unsigned long deadline = jiffies + msecs_to_jiffies(timeout_ms);
@@ -272,14 +272,14 @@ static int call_peer(u32 node, enum ctm_call_type type, const void *req, size_t 
 	return status;
 }
 
-int ctm_call(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
+int ctm_rpc(u32 node, enum ctm_rpc_type type, const void *req, size_t req_len,
 	     void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	u32 uid = from_kuid(&init_user_ns, current_uid());
 	struct ctm_slot slot = {};
 	int err;
 
-	if (req_len > CTM_CALL_MAX)
+	if (req_len > CTM_RPC_MAX)
 		return -EMSGSIZE;
 	if (!ctm_node_is_up())
 		return -ENETDOWN;
@@ -313,7 +313,7 @@ static int send_reply(struct ctm_conn *c, __le64 id, int ret, const void *resp, 
 
 static int serve_one(struct ctm_conn *c, const struct ctm_wire_request *r)
 {
-	size_t req_len = le32_to_cpu(r->len), resp_len = CTM_CALL_MAX;
+	size_t req_len = le32_to_cpu(r->len), resp_len = CTM_RPC_MAX;
 	void *req = NULL, *resp;
 	int ret, err = -ENOMEM;
 
@@ -336,7 +336,7 @@ static int serve_one(struct ctm_conn *c, const struct ctm_wire_request *r)
 	if (ctm_fault_call("answer", le16_to_cpu(r->type)) == CTM_FAULT_DROP)
 		err = -ECONNRESET;
 	else
-		err = send_reply(c, r->id, ret, resp, min_t(size_t, resp_len, CTM_CALL_MAX));
+		err = send_reply(c, r->id, ret, resp, min_t(size_t, resp_len, CTM_RPC_MAX));
 out:
 	kvfree(req);
 	room_put(resp);
@@ -351,7 +351,7 @@ static void serve_calls(struct ctm_conn *c)
 		ctm_conn_set_timeout(c, SERVE_IDLE_MS);
 		if (ctm_conn_recv(c, &r, sizeof(r)))
 			return;
-		if (le32_to_cpu(r.len) > CTM_CALL_MAX) {
+		if (le32_to_cpu(r.len) > CTM_RPC_MAX) {
 			ctm_count(CTM_CNT_OVERSIZED);
 			return;
 		}
@@ -368,7 +368,7 @@ void ctm_rpc_register(const struct ctm_rpc_handler *table)
 	const struct ctm_rpc_handler *h;
 
 	for (h = table; h->fn; h++)
-		if (!WARN_ON(h->type >= CTM_CALL_TYPES || handlers[h->type]))
+		if (!WARN_ON(h->type >= CTM_RPC_TYPES || handlers[h->type]))
 			WRITE_ONCE(handlers[h->type], h);
 }
 
@@ -377,17 +377,17 @@ void ctm_rpc_unregister(const struct ctm_rpc_handler *table)
 	const struct ctm_rpc_handler *h;
 
 	for (h = table; h->fn; h++)
-		if (h->type < CTM_CALL_TYPES && handlers[h->type] == h)
+		if (h->type < CTM_RPC_TYPES && handlers[h->type] == h)
 			WRITE_ONCE(handlers[h->type], NULL);
 	synchronize_srcu(&ctm_handlers);
 }
 
-void ctm_call_init(void)
+void ctm_rpc_init(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_CALL, serve_calls);
 }
 
-void ctm_call_exit(void)
+void ctm_rpc_exit(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_CALL, NULL);
 	ctm_call_trim(true);

@@ -17,8 +17,8 @@
 #include "net/peers_internal.h"
 
 #define TARGETS_MAX	8192u
-#define GREET_MS	5000u
-#define GREETS_MAX	8		/* concurrent handshakes */
+#define HANDSHAKE_MS	5000u
+#define HANDSHAKES_MAX	8		/* concurrent handshakes */
 #define RETRY_MIN	(2 * HZ)
 #define RETRY_MAX	(20 * HZ)
 #define SELF_AGAIN	(60 * HZ)
@@ -52,7 +52,7 @@ static struct {
 	.list = LIST_HEAD_INIT(targets.list),
 };
 
-static struct workqueue_struct *greet_wq;
+static struct workqueue_struct *handshake_wq;
 
 static bool addr_equal(const struct ctm_addr *a, const struct ctm_addr *b)
 {
@@ -151,7 +151,7 @@ void ctm_targets_start(void)
 		if (!target_due(t))
 			continue;
 		t->busy = true;
-		queue_work(greet_wq, &t->work);
+		queue_work(handshake_wq, &t->work);
 	}
 	spin_unlock(&targets.lock);
 }
@@ -188,12 +188,12 @@ static int fetch_peer_table(struct ctm_conn *c)
 	u32 i, n;
 	int err;
 
-	resp = kvmalloc(CTM_CALL_MAX, GFP_KERNEL);
+	resp = kvmalloc(CTM_RPC_MAX, GFP_KERNEL);
 	if (!resp)
 		return -ENOMEM;
 	do {
-		len = CTM_CALL_MAX;
-		err = ctm_call_on(c, CTM_CALL_PEERS, &req, sizeof(req), resp, &len, GREET_MS);
+		len = CTM_RPC_MAX;
+		err = ctm_rpc_on(c, CTM_RPC_PEERS, &req, sizeof(req), resp, &len, HANDSHAKE_MS);
 		if (err)
 			break;
 		err = -EBADMSG;
@@ -213,7 +213,7 @@ static int fetch_peer_table(struct ctm_conn *c)
 
 static int handshake_once(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why)
 {
-	struct ctm_conn *c = ctm_conn_greet(addr, want, CTM_CHANNEL_CALL, true, GREET_MS, why);
+	struct ctm_conn *c = ctm_conn_handshake(addr, want, CTM_CHANNEL_CALL, true, HANDSHAKE_MS, why);
 	int err;
 
 	if (IS_ERR(c))
@@ -229,7 +229,7 @@ static int handshake_once(const struct ctm_addr *addr, u32 want, bool table, u32
 	return 0;
 }
 
-int ctm_greet(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why)
+int ctm_handshake(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why)
 {
 	int err = handshake_once(addr, want, table, id, why);
 
@@ -272,7 +272,7 @@ static void target_work(struct work_struct *work)
 	u32 id = 0;
 	int err;
 
-	err = ctm_greet(&t->addr, t->seed ? 0 : t->id, table, &id, why);
+	err = ctm_handshake(&t->addr, t->seed ? 0 : t->id, table, &id, why);
 	/* Do not log failed probes of dead peers, or the same error twice in a row. */
 	if (err && err != t->last_err && err != -ELOOP && err != -ENETDOWN && !t->wanted) {
 		ctm_addr_text(&t->addr, text);
@@ -328,7 +328,7 @@ static int peers_call(u32 from, const void *buf, size_t len, void *resp, size_t 
 	const struct ctm_wire_peers_req *req = buf;
 
 	BUILD_BUG_ON(sizeof(struct ctm_wire_peers) +
-		     CTM_WIRE_PEERS_MAX * sizeof(struct ctm_wire_peer) > CTM_CALL_MAX);
+		     CTM_WIRE_PEERS_MAX * sizeof(struct ctm_wire_peer) > CTM_RPC_MAX);
 	*resp_len = 0;
 	if (len != sizeof(*req))
 		return -EINVAL;
@@ -346,19 +346,19 @@ static int peers_call(u32 from, const void *buf, size_t len, void *resp, size_t 
 
 void ctm_targets_flush(void)
 {
-	flush_workqueue(greet_wq);
+	flush_workqueue(handshake_wq);
 }
 
 /* The handler checks the length itself, because it answers a wrong one with -EINVAL. */
 static const struct ctm_rpc_handler peer_rpcs[] = {
-	{ CTM_CALL_PEERS,	CTM_RPC_ANY_SIZE,	peers_call },
+	{ CTM_RPC_PEERS,	CTM_RPC_ANY_SIZE,	peers_call },
 	{ }
 };
 
 int ctm_targets_init(void)
 {
-	greet_wq = alloc_workqueue("ctm_greet", WQ_UNBOUND, GREETS_MAX);
-	if (!greet_wq)
+	handshake_wq = alloc_workqueue("ctm_handshake", WQ_UNBOUND, HANDSHAKES_MAX);
+	if (!handshake_wq)
 		return -ENOMEM;
 	ctm_rpc_register(peer_rpcs);
 	return 0;
@@ -367,6 +367,6 @@ int ctm_targets_init(void)
 void ctm_targets_exit(void)
 {
 	ctm_rpc_unregister(peer_rpcs);
-	if (greet_wq)
-		destroy_workqueue(greet_wq);
+	if (handshake_wq)
+		destroy_workqueue(handshake_wq);
 }

@@ -388,7 +388,7 @@ void ctm_conn_abort_stale(void)
 	abort_matching(match_stale, 0);
 }
 
-void ctm_conn_abort_greetings(void)
+void ctm_conn_abort_handshakes(void)
 {
 	abort_matching(match_handshaking, 0);
 }
@@ -765,7 +765,7 @@ static int set_conn_peer(struct ctm_conn *c, const struct ctm_hello *h)
 	return ctm_auth_knows(c->by) ? 0 : -EKEYREJECTED;
 }
 
-struct ctm_conn *ctm_conn_greet(const struct ctm_addr *addr, u32 want,
+struct ctm_conn *ctm_conn_handshake(const struct ctm_addr *addr, u32 want,
 				enum ctm_channel channel, bool session,
 				unsigned int timeout_ms, char *why)
 {
@@ -845,14 +845,14 @@ struct ctm_conn *ctm_conn_open(u32 node, enum ctm_channel channel, unsigned int 
 	int err;
 
 	err = ctm_node_is_up() ? ctm_peer_addr(node, &addr) : -ENETDOWN;
-	c = err ? ERR_PTR(err) : ctm_conn_greet(&addr, node, channel, false, timeout_ms, why);
+	c = err ? ERR_PTR(err) : ctm_conn_handshake(&addr, node, channel, false, timeout_ms, why);
 	if (!IS_ERR(c) && channel == CTM_CHANNEL_RFILE)
 		reclassify_locks(c);
 	if (IS_ERR(c) && said) {
 		if (why[0])
 			strscpy(said, why, CTM_REASON_MAX);
 		else
-			snprintf(said, CTM_REASON_MAX, "cannot connect: %s", ctm_error_words(PTR_ERR(c)));
+			snprintf(said, CTM_REASON_MAX, "cannot connect: %s", ctm_error_string(PTR_ERR(c)));
 	} else if (IS_ERR(c) && why[0]) {
 		ctm_peer_name(node, name);
 		pr_warn_ratelimited("continuum: node %s: %s\n", name, why);

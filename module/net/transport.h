@@ -247,11 +247,11 @@ void ctm_channel_serve(enum ctm_channel channel, void (*serve)(struct ctm_conn *
 /* ---- RPCs ---- */
 
 /**
- * ctm_call() - make an RPC
+ * ctm_rpc() - make an RPC
  * @node: node id. For this node's own id the handler runs directly, in the caller's context.
  * @type: RPC number
  * @req: request
- * @req_len: size of @req, at most CTM_CALL_MAX
+ * @req_len: size of @req, at most CTM_RPC_MAX
  * @resp: receives the reply
  * @resp_len: size of @resp on entry, size of the reply on return
  * @timeout_ms: time limit
@@ -260,21 +260,21 @@ void ctm_channel_serve(enum ctm_channel channel, void (*serve)(struct ctm_conn *
  * Return: the remote handler's result (0 or -errno), -ENETDOWN, -EHOSTUNREACH, -ETIMEDOUT or
  * -ECONNRESET. After the last two, the handler may or may not have run.
  */
-int ctm_call(u32 node, enum ctm_call_type type, const void *req, size_t req_len,
+int ctm_rpc(u32 node, enum ctm_rpc_type type, const void *req, size_t req_len,
 	     void *resp, size_t *resp_len, unsigned int timeout_ms);
 
 /**
- * typedef ctm_call_fn - RPC handler
+ * typedef ctm_rpc_fn - RPC handler
  * @from: the caller's node id
  * @req: request
  * @req_len: size of @req
  * @resp: receives the reply
- * @resp_len: CTM_CALL_MAX on entry. Set it to the size of the reply, which is sent on errors too.
+ * @resp_len: CTM_RPC_MAX on entry. Set it to the size of the reply, which is sent on errors too.
  *
  * Context: The connection's kernel thread, or the caller's context for a local RPC. May sleep.
- * Return: 0 or -errno, which ctm_call() returns.
+ * Return: 0 or -errno, which ctm_rpc() returns.
  */
-typedef int (*ctm_call_fn)(u32 from, const void *req, size_t req_len, void *resp, size_t *resp_len);
+typedef int (*ctm_rpc_fn)(u32 from, const void *req, size_t req_len, void *resp, size_t *resp_len);
 
 #define CTM_RPC_ANY_SIZE	SIZE_MAX
 
@@ -286,9 +286,9 @@ typedef int (*ctm_call_fn)(u32 from, const void *req, size_t req_len, void *resp
  * @fn: the handler
  */
 struct ctm_rpc_handler {
-	enum ctm_call_type type;
+	enum ctm_rpc_type type;
 	size_t size;
-	ctm_call_fn fn;
+	ctm_rpc_fn fn;
 };
 
 /**

@@ -84,7 +84,7 @@ void ctm_process_bar(struct ctm_process *p, bool bar)
 	loff_t pos = 0;
 	ssize_t n;
 
-	lockdep_assert_held(&p->journey);
+	lockdep_assert_held(&p->op_lock);
 	if (!p->here || bar == !!p->barred[0])
 		return;
 	dir.mnt = p->freeze_file->f_path.mnt;
@@ -105,7 +105,7 @@ void ctm_process_bar(struct ctm_process *p, bool bar)
 	fput(f);
 }
 
-u64 ctm_reaper_budget_hits(struct ctm_process *p)
+u64 ctm_expiry_budget_hits(struct ctm_process *p)
 {
 	struct file *f;
 	u64 hits;

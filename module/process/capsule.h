@@ -47,16 +47,16 @@ bool ctm_capsule_again(struct ctm_capsule *c);
  * @p: the process
  * @bar: true to make forks fail
  *
- * Context: may sleep. The caller holds p->journey.
+ * Context: may sleep. The caller holds p->op_lock.
  */
 void ctm_process_bar(struct ctm_process *p, bool bar);
 
 /**
- * ctm_reaper_budget_hits() - count the forks that the process budget has refused
+ * ctm_expiry_budget_hits() - count the forks that the process budget has refused
  * @p: the process
  *
  * Return: The number of failed forks in its capsule.
  */
-u64 ctm_reaper_budget_hits(struct ctm_process *p);
+u64 ctm_expiry_budget_hits(struct ctm_process *p);
 
 #endif /* CTM_PROCESS_CAPSULE_H */

@@ -2,10 +2,10 @@
 /*
  * Names a process in messages and events.
  *
- * ctm_gpid_words() brings its own buffer, which lasts until the end of the enclosing block.
+ * ctm_gpid_string() brings its own buffer, which lasts until the end of the enclosing block.
  */
-#ifndef CTM_WORDS_H
-#define CTM_WORDS_H
+#ifndef CTM_FORMAT_H
+#define CTM_FORMAT_H
 
 #include <linux/continuum.h>
 #include <linux/continuum_netlink.h>
@@ -22,7 +22,7 @@
  */
 const char *ctm_gpid_text(u64 gpid, char buf[CTM_GPID_TEXT]);
 
-#define ctm_gpid_words(gpid)	ctm_gpid_text(gpid, (char[CTM_GPID_TEXT]){ })
+#define ctm_gpid_string(gpid)	ctm_gpid_text(gpid, (char[CTM_GPID_TEXT]){ })
 
 /**
  * ctm_event_process() - publish an event about a process
@@ -35,4 +35,4 @@ const char *ctm_gpid_text(u64 gpid, char buf[CTM_GPID_TEXT]);
  */
 void ctm_event_process(u32 type, u64 gpid, u32 node, const char *text);
 
-#endif /* CTM_WORDS_H */
+#endif /* CTM_FORMAT_H */

@@ -3,7 +3,7 @@
  * Freezes, thaws and kills the tasks of a capsule.
  *
  * The cgroup v2 freezer stops each task at the boundary to user mode. p->freezers counts nested
- * freezes, under p->journey. The cgroup and its freezer file are fixed while a process is here.
+ * freezes, under p->op_lock. The cgroup and its freezer file are fixed while a process is here.
  *
  * Some system calls return EINTR after any interruption, including a freeze. While the task is
  * frozen, this file turns that result into a restart with the remaining time (timeouts.c), so that
@@ -174,7 +174,7 @@ static void thaw_capsule(struct ctm_process *p)
 	p->waits = NULL;
 	err = freezer_write(p, "0");
 	if (err)
-		pr_err("continuum: process %s: cannot be thawed: error %d\n", ctm_gpid_words(p->gpid), err);
+		pr_err("continuum: process %s: cannot be thawed: error %d\n", ctm_gpid_string(p->gpid), err);
 }
 
 int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
@@ -183,7 +183,7 @@ int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
 	unsigned int tries;
 	int err;
 
-	lockdep_assert_held(&p->journey);
+	lockdep_assert_held(&p->op_lock);
 	if (p->freezers) {
 		p->freezers++;
 		return 0;
@@ -220,7 +220,7 @@ err_thaw:
 
 void ctm_thaw(struct ctm_process *p)
 {
-	lockdep_assert_held(&p->journey);
+	lockdep_assert_held(&p->op_lock);
 	if (WARN_ON_ONCE(!p->freezers) || --p->freezers)
 		return;
 	thaw_capsule(p);

@@ -16,7 +16,7 @@
  * Freezes nest, and each needs a ctm_thaw(). System calls that the freeze interrupts with EINTR are
  * restarted.
  *
- * Context: may sleep. The caller holds p->journey.
+ * Context: may sleep. The caller holds p->op_lock.
  * Return: 0, -ETIMEDOUT, -ESRCH or an error of the freezer.
  */
 int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why);
@@ -24,7 +24,7 @@ void ctm_thaw(struct ctm_process *p);	/* cannot fail */
 /**
  * ctm_freeze_around() - like ctm_freeze(), but exempt one thread that waits in the module
  * @p: the process
- * @caller: the exempt thread, which holds p->journey until ctm_thaw_around()
+ * @caller: the exempt thread, which holds p->op_lock until ctm_thaw_around()
  * @timeout_ms: how long to wait for the other tasks
  * @why: buffer of CTM_REASON_MAX bytes for the reason of an error
  *

@@ -48,19 +48,19 @@ static int make_peer(unsigned int i)
 	struct ctm_hello h = {
 		.id = FIRST_ID + i, .boot = BOOT,
 		.addr.port = 9,
-		.card.flags = cpu_to_le32(CTM_WIRE_CARD_ACCEPTING),
-		.card.processes = cpu_to_le32(crowd->processes / crowd->peers),
-		.card.free_mib = cpu_to_le32(1024 + 7 * i),
-		.card.load = cpu_to_le32(37 * i % 30000), .card.pressure = cpu_to_le32(3701 * i % 300000),
-		.card.cpu = cpu_to_le32(1709 * i % 100000), .card.mem = cpu_to_le32(997 * i % 100000),
-		.card.runnable = cpu_to_le32(131 * i % 4000),
+		.report.flags = cpu_to_le32(CTM_WIRE_REPORT_ACCEPTING),
+		.report.processes = cpu_to_le32(crowd->processes / crowd->peers),
+		.report.free_mib = cpu_to_le32(1024 + 7 * i),
+		.report.load = cpu_to_le32(37 * i % 30000), .report.pressure = cpu_to_le32(3701 * i % 300000),
+		.report.cpu = cpu_to_le32(1709 * i % 100000), .report.mem = cpu_to_le32(997 * i % 100000),
+		.report.runnable = cpu_to_le32(131 * i % 4000),
 	};
 
 	memcpy(h.machine, &h.id, sizeof(h.id));
 	ipv6_addr_set_v4mapped(htonl(0x7f010000u + i), &h.addr.ip);
-	peer_name(i, h.card.name);
-	ctm_abi_to_wire(&h.card.abi, ctm_abi_self());
-	return ctm_peer_enter_crowd(&h);
+	peer_name(i, h.report.name);
+	ctm_abi_to_wire(&h.report.abi, ctm_abi_self());
+	return ctm_peer_enter_mock(&h);
 }
 
 static int make_process(unsigned int i)
@@ -127,7 +127,7 @@ static void fill_info(struct ctm_info *out, unsigned int i)
 	peer_name(peer, out->host_name);
 }
 
-bool ctm_crowd_list(u32 node, u64 after, struct ctm_info *out, unsigned int max, unsigned int *n)
+bool ctm_mock_list(u32 node, u64 after, struct ctm_info *out, unsigned int max, unsigned int *n)
 {
 	unsigned int i;
 
@@ -140,7 +140,7 @@ bool ctm_crowd_list(u32 node, u64 after, struct ctm_info *out, unsigned int max,
 	return true;
 }
 
-void ctm_crowd_exit(void)
+void ctm_mock_exit(void)
 {
 	kvfree(crowd);
 }

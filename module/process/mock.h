@@ -4,8 +4,8 @@
  *
  * They exist only in a module built with CTM_CROWD=y. Otherwise these functions are empty.
  */
-#ifndef CTM_CROWD_H
-#define CTM_CROWD_H
+#ifndef CTM_MOCK_H
+#define CTM_MOCK_H
 
 #include <linux/types.h>
 
@@ -13,7 +13,7 @@ struct ctm_info;
 
 #ifdef CTM_CROWD
 /**
- * ctm_crowd_list() - answer CTM_CALL_LIST on behalf of a mock peer
+ * ctm_mock_list() - answer CTM_RPC_LIST on behalf of a mock peer
  * @node: the peer
  * @after: list only GPIDs above this, in ascending order
  * @out: receives the entries
@@ -23,20 +23,20 @@ struct ctm_info;
  * Context: may sleep.
  * Return: false if @node is not a mock peer.
  */
-bool ctm_crowd_list(u32 node, u64 after, struct ctm_info *out, unsigned int max, unsigned int *n);
+bool ctm_mock_list(u32 node, u64 after, struct ctm_info *out, unsigned int max, unsigned int *n);
 /**
- * ctm_crowd_exit() - free the mock cluster at module exit, after the last listing
+ * ctm_mock_exit() - free the mock cluster at module exit, after the last listing
  */
-void ctm_crowd_exit(void);
+void ctm_mock_exit(void);
 #else
-static inline bool ctm_crowd_list(u32 node, u64 after, struct ctm_info *out, unsigned int max,
+static inline bool ctm_mock_list(u32 node, u64 after, struct ctm_info *out, unsigned int max,
 				  unsigned int *n)
 {
 	return false;
 }
-static inline void ctm_crowd_exit(void)
+static inline void ctm_mock_exit(void)
 {
 }
 #endif
 
-#endif /* CTM_CROWD_H */
+#endif /* CTM_MOCK_H */

@@ -118,7 +118,7 @@ static struct ctm_process *alloc_process(u64 gpid, u64 family)
 	ctm_life_start(&p->life, 0, 0);
 	p->state = CTM_STATE_RUNNING;
 	spin_lock_init(&p->lock);
-	mutex_init(&p->journey);
+	mutex_init(&p->op_lock);
 	mutex_init(&p->fork_lock);
 	mutex_init(&p->signal_lock);
 	mutex_init(&p->wait_lock);
@@ -330,11 +330,11 @@ void ctm_process_unhost(struct ctm_process *p)
 	struct file *freeze, *budget;
 	bool was;
 
-	lockdep_assert_held(&p->journey);
+	lockdep_assert_held(&p->op_lock);
 	if (current->nsproxy)		/* NULL: the keeper is exiting, and the capsule with it */
 		ctm_process_bar(p, false);
 	p->barred[0] = 0;
-	/* Users of leader and cgrp hold p->journey, registry_lock or p->lock. */
+	/* Users of leader and cgrp hold p->op_lock, registry_lock or p->lock. */
 	mutex_lock(&registry_lock);
 	spin_lock(&p->lock);
 	was = p->here;

@@ -5,7 +5,7 @@
  * A node has a struct ctm_process for each process that runs on it (the host part), was started on
  * it (the home part), or both.
  *
- * Lock order: ctm_process.journey, then the registry's lock, then ctm_process.lock. journey is a
+ * Lock order: ctm_process.op_lock, then the registry's lock, then ctm_process.lock. op_lock is a
  * mutex that serialises migration, suspend and destroy; lock is a spinlock.
  */
 #ifndef CTM_PROCESS_H
@@ -27,8 +27,8 @@
 struct cgroup;
 struct ctm_capsule;
 struct ctm_keeper;	/* lifecycle/keeper.h */
-struct journey;		/* migrate/source_internal.h */
-struct ctm_landing;	/* migrate/dest_internal.h */
+struct ctm_mig_src;		/* migrate/source_internal.h */
+struct ctm_mig_dst;	/* migrate/dest_internal.h */
 struct ctm_rfiles;	/* remote/file.c */
 struct ctm_sig_applied;	/* core/signal.h */
 struct ctm_term;	/* remote/tty.c */
@@ -66,10 +66,10 @@ struct ctm_process {
 	struct pid *leader;		/* constant while here */
 	struct cgroup *cgrp;		/* the capsule's, not the keeper's; constant while here */
 	struct file *freeze_file;	/* cgroup.freeze; constant while here */
-	unsigned int freezers;		/* freeze.c, under @journey */
-	struct ctm_waits *waits;	/* timeouts.c, under @journey; set while frozen */
-	struct mutex journey;
-	struct mutex fork_lock;		/* serialises its forks; taken before @journey */
+	unsigned int freezers;		/* freeze.c, under @op_lock */
+	struct ctm_waits *waits;	/* timeouts.c, under @op_lock; set while frozen */
+	struct mutex op_lock;
+	struct mutex fork_lock;		/* serialises its forks; taken before @op_lock */
 	u64 cpu_before_ns;		/* CPU time used on earlier hosts */
 	u64 cpu_brought_ns;		/* the part of its tasks' times restored from those */
 	atomic64_t charged_ns;		/* time charged by ticks on this host; no lock */
@@ -82,17 +82,17 @@ struct ctm_process {
 	u32 running;			/* balance.c: recent average of that, times 1000 */
 	struct ctm_keeper *keeper;	/* NULL once the keeper's file is closed */
 	bool committed;			/* its outgoing handoff has been committed */
-	enum ctm_end copy_end;		/* how the copy ended while @committed, or 0; @journey */
+	enum ctm_end copy_end;		/* how the copy ended while @committed, or 0; @op_lock */
 	int copy_status;		/* that copy's exit status */
 	u64 copy_cpu_ns;		/* that copy's CPU time */
 	bool arriving;			/* restored, but the source has not sent RELEASED */
 	u32 attempt;			/* handoffs tried in this epoch */
-	struct journey *under_way;	/* the outgoing handoff; holds no reference */
+	struct ctm_mig_src *under_way;	/* the outgoing handoff; holds no reference */
 	bool landlock_used;		/* landlock.c, no lock: by a task with no_new_privs */
 	bool landlock_used_by_admin;	/* by a privileged task without no_new_privs */
 	bool exit_told;			/* the keeper has reported EXITED */
 	u64 lease_due;			/* ttl.c: charged_ns at which the lease ends; no lock */
-	unsigned long reaping;		/* CTM_REAPING: @reap is active and has a reference */
+	unsigned long reaping;		/* CTM_EXPIRING: @reap is active and has a reference */
 	struct work_struct reap;
 	enum ctm_end end_wanted;	/* the reason for @reap to use; no lock */
 	bool killed;			/* it was sent SIGKILL or DESTROY here; wakes @wait */
@@ -133,7 +133,7 @@ struct ctm_process {
 	struct ctm_term *term;
 };
 
-#define CTM_REAPING	0
+#define CTM_EXPIRING	0
 
 /* These lookups return the process with a reference, or NULL. They work in any context. */
 struct ctm_process *ctm_process_find(u64 gpid);
@@ -213,7 +213,7 @@ bool ctm_process_goes_first(const struct ctm_process *a, const struct ctm_proces
 
 /**
  * ctm_process_unhost() - record that a process no longer runs on this node
- * @p: the process; the caller holds p->journey
+ * @p: the process; the caller holds p->op_lock
  */
 void ctm_process_unhost(struct ctm_process *p);
 

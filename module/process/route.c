@@ -23,7 +23,7 @@
 
 /* ---- routing ---- */
 
-int ctm_route(enum ctm_call_type type, void *req, size_t req_len, void *resp, size_t *resp_len,
+int ctm_route(enum ctm_rpc_type type, void *req, size_t req_len, void *resp, size_t *resp_len,
 	      unsigned int timeout_ms)
 {
 	struct ctm_route *r = req;
@@ -36,7 +36,7 @@ int ctm_route(enum ctm_call_type type, void *req, size_t req_len, void *resp, si
 	p = ctm_process_find(r->gpid);
 	node = p ? ctm_node_id() : CTM_GPID_NODE(r->gpid);
 	ctm_process_put(p);
-	return ctm_call(node, type, req, req_len, resp, resp_len, timeout_ms);
+	return ctm_rpc(node, type, req, req_len, resp, resp_len, timeout_ms);
 }
 
 /* Return 1 to handle the RPC here, 0 to forward it to *@node, or a negative errno. */
@@ -57,7 +57,7 @@ static int next_hop(struct ctm_process *p, u32 *node)
 	return where;
 }
 
-static int forward_rpc(struct ctm_process *p, enum ctm_call_type type, const void *req, size_t req_len,
+static int forward_rpc(struct ctm_process *p, enum ctm_rpc_type type, const void *req, size_t req_len,
 		   void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	unsigned long give_up = jiffies + msecs_to_jiffies(IN_TRANSIT_MS);
@@ -79,7 +79,7 @@ static int forward_rpc(struct ctm_process *p, enum ctm_call_type type, const voi
 		err = -EAGAIN;
 		if (node != ctm_node_id()) {
 			*resp_len = room;
-			err = ctm_call(node, type, copy, req_len, resp, resp_len, timeout_ms);
+			err = ctm_rpc(node, type, copy, req_len, resp, resp_len, timeout_ms);
 		}
 		if (err != -ESRCH && err != -EAGAIN)
 			break;
@@ -89,7 +89,7 @@ static int forward_rpc(struct ctm_process *p, enum ctm_call_type type, const voi
 	return err;
 }
 
-int ctm_route_pass(enum ctm_call_type type, const void *req, size_t req_len, void *resp,
+int ctm_route_pass(enum ctm_rpc_type type, const void *req, size_t req_len, void *resp,
 		   size_t *resp_len, struct ctm_process **out, unsigned int timeout_ms)
 {
 	const struct ctm_route *r = req;
@@ -125,7 +125,7 @@ static int serve_info(u32 from, const void *req, size_t len, void *resp, size_t 
 	struct ctm_process *p;
 	int err;
 
-	err = ctm_route_pass(CTM_CALL_INFO, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
+	err = ctm_route_pass(CTM_RPC_INFO, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
 	if (!err || err == -ESRCH || err == -EBADMSG)
 		return err;
 	/* If the host does not answer, the home node reports what it knows. */
@@ -157,7 +157,7 @@ int ctm_info(struct ctm_info *arg)
 		ctm_process_put(p);
 		return 0;
 	}
-	err = ctm_route(CTM_CALL_INFO, &r, sizeof(r), arg, &len, CTM_ROUTE_MS);
+	err = ctm_route(CTM_RPC_INFO, &r, sizeof(r), arg, &len, CTM_ROUTE_MS);
 	return err ? err : len == sizeof(*arg) ? 0 : -EPROTO;
 }
 
@@ -203,7 +203,7 @@ int ctm_wait(struct ctm_wait *arg)
 		     CTM_GPID_NODE(arg->gpid) == ctm_node_id() ? WAIT_SLICE_MS : REMOTE_SLICE_MS;
 	do {
 		len = sizeof(out);
-		err = ctm_call(CTM_GPID_NODE(arg->gpid), CTM_CALL_WAIT, &c, sizeof(c), &out, &len,
+		err = ctm_rpc(CTM_GPID_NODE(arg->gpid), CTM_RPC_WAIT, &c, sizeof(c), &out, &len,
 			       c.slice_ms + CTM_ROUTE_MS);
 		if (signal_pending(current))
 			return -EINTR;
@@ -220,7 +220,7 @@ int ctm_wait(struct ctm_wait *arg)
 }
 
 const struct ctm_rpc_handler ctm_process_rpcs[] = {
-	{ CTM_CALL_INFO,	sizeof(struct ctm_route),	serve_info },
-	{ CTM_CALL_WAIT,	sizeof(struct ctm_wait_call),	serve_wait },
+	{ CTM_RPC_INFO,	sizeof(struct ctm_route),	serve_info },
+	{ CTM_RPC_WAIT,	sizeof(struct ctm_wait_call),	serve_wait },
 	{ }
 };

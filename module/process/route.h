@@ -2,8 +2,8 @@
 /*
  * RPCs that are routed to a process on any node, such as info, wait and migrate.
  */
-#ifndef CTM_COURIER_H
-#define CTM_COURIER_H
+#ifndef CTM_ROUTE_H
+#define CTM_ROUTE_H
 
 #include "net/transport.h"
 #include "process/registry.h"
@@ -19,9 +19,9 @@
  *
  * The RPC is retried while the process is between two hosts.
  *
- * Return: as for ctm_call().
+ * Return: as for ctm_rpc().
  */
-int ctm_route(enum ctm_call_type type, void *req, size_t req_len, void *resp, size_t *resp_len,
+int ctm_route(enum ctm_rpc_type type, void *req, size_t req_len, void *resp, size_t *resp_len,
 	      unsigned int timeout_ms);
 /**
  * ctm_route_pass() - in an RPC handler, find the process or forward the RPC
@@ -35,7 +35,7 @@ int ctm_route(enum ctm_call_type type, void *req, size_t req_len, void *resp, si
  *
  * Return: 1 if the caller must act on *@p. Otherwise the RPC's result: 0 or a negative errno.
  */
-int ctm_route_pass(enum ctm_call_type type, const void *req, size_t req_len, void *resp,
+int ctm_route_pass(enum ctm_rpc_type type, const void *req, size_t req_len, void *resp,
 		   size_t *resp_len, struct ctm_process **p, unsigned int timeout_ms);
 
 int ctm_info(struct ctm_info *arg);
@@ -45,4 +45,4 @@ int ctm_wait(struct ctm_wait *arg);
 
 extern const struct ctm_rpc_handler ctm_process_rpcs[];
 
-#endif /* CTM_COURIER_H */
+#endif /* CTM_ROUTE_H */

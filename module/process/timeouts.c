@@ -33,7 +33,7 @@
  * Socket timeouts (SO_RCVTIMEO) are not handled. They use a jiffies timer, and the value is a
  * socket option that other tasks share and can read, so it cannot be shortened for one call.
  *
- * The process owns the list, under p->journey, from ctm_freeze() until it is thawed or leaves.
+ * The process owns the list, under p->op_lock, from ctm_freeze() until it is thawed or leaves.
  */
 #include <linux/delay.h>
 #include <linux/hrtimer.h>

@@ -208,7 +208,7 @@ struct ctm_rhost *ctm_rfiles_live(struct ctm_process *p)
 
 /* ---- attributes prefetched for the children of a fork ---- */
 
-#define KNOWN_MAX	(CTM_CALL_MAX / sizeof(struct ctm_rw_known))
+#define KNOWN_MAX	(CTM_RPC_MAX / sizeof(struct ctm_rw_known))
 #define ASK_MS		5000
 
 struct ctm_rfiles_known {
@@ -226,7 +226,7 @@ struct ctm_rfiles_known *ctm_rfiles_ask(u64 gpid)
 	k = kvmalloc(sizeof(*k), GFP_KERNEL_ACCOUNT);
 	if (!k)
 		return NULL;
-	if (ctm_call(CTM_GPID_NODE(gpid), CTM_CALL_FORK_FILES, &gpid, sizeof(gpid), k->v, &len, ASK_MS) ||
+	if (ctm_rpc(CTM_GPID_NODE(gpid), CTM_RPC_FORK_FILES, &gpid, sizeof(gpid), k->v, &len, ASK_MS) ||
 	    len % sizeof(k->v[0])) {
 		kvfree(k);
 		return NULL;

@@ -396,7 +396,7 @@ static struct ctm_hfile *next_hfile(struct ctm_rfiles *rf, u64 after)
 	return found;
 }
 
-/* Handles CTM_CALL_FORK_FILES. Each child asks separately for any file that the reply omits. */
+/* Handles CTM_RPC_FORK_FILES. Each child asks separately for any file that the reply omits. */
 static int serve_files(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	unsigned int n = 0, room = *resp_len / sizeof(struct ctm_rw_known);
@@ -715,7 +715,7 @@ static int check_hello(struct hlink *l, const struct ctm_rw_hello *h)
 	u32 epoch = le32_to_cpu(h->epoch);
 	int err = 0;
 
-	if (le32_to_cpu(h->version) != CTM_RW_VERSION || le32_to_cpu(h->flags) & ~CTM_RW_LANDING)
+	if (le32_to_cpu(h->version) != CTM_RW_VERSION || le32_to_cpu(h->flags) & ~CTM_RW_RESTORING)
 		return -EPROTO;
 	if (!p || !ctm_process_is_home(p) || !l->rf)
 		return -ESRCH;
@@ -723,7 +723,7 @@ static int check_hello(struct hlink *l, const struct ctm_rw_hello *h)
 	if (p->ended)
 		err = -ESRCH;
 	else if (h->flags)
-		;	/* CTM_RW_LANDING: the peer only queries and need not own the process */
+		;	/* CTM_RW_RESTORING: the peer only queries and need not own the process */
 	else if (epoch < p->epoch || epoch < READ_ONCE(l->rf->epoch))
 		err = -ESTALE;
 	/* A later epoch is accepted: the process runs there and home has yet to be told. */
@@ -1093,7 +1093,7 @@ static void serve_rfile_conn(struct ctm_conn *conn)
 }
 
 const struct ctm_rpc_handler ctm_remote_rpcs[] = {
-	{ CTM_CALL_FORK_FILES,	sizeof(u64),	serve_files },
+	{ CTM_RPC_FORK_FILES,	sizeof(u64),	serve_files },
 	{ }
 };
 

@@ -446,7 +446,7 @@ void ctm_deputy_drain(struct ctm_rfiles *rf);
  * @conn: connection to home, or NULL
  * @gen: generation number of @conn
  * @behind: earlier operations must be sent first; also set without @send
- * @hello_full: a HELLO without CTM_RW_LANDING was sent on @conn; also protected by @lock
+ * @hello_full: a HELLO without CTM_RW_RESTORING was sent on @conn; also protected by @lock
  */
 struct ctm_rhost {
 	struct kref ref;

@@ -186,7 +186,7 @@ static int send_hello(struct ctm_rhost *host, struct ctm_conn *conn, bool more)
 	spin_lock(&host->lock);
 	host->hello_full = host->live;
 	h.epoch = cpu_to_le32(host->epoch);
-	h.flags = cpu_to_le32(host->live ? 0 : CTM_RW_LANDING);
+	h.flags = cpu_to_le32(host->live ? 0 : CTM_RW_RESTORING);
 	first = list_first_entry_or_null(&host->ops, struct ctm_rop, link);
 	h.below = cpu_to_le64(first ? first->id : host->next_id + 1);
 	spin_unlock(&host->lock);

@@ -480,7 +480,7 @@ static void write_and_close(struct ctm_rnode *n, struct ctm_rmap *m)
 		iput(m->inode);		/* not the last: the caller holds one */
 	if (READ_ONCE(m->changed) && !READ_ONCE(n->host->stop))
 		pr_warn_ratelimited("continuum: process %s: changes to a mapped file are lost: its home did not accept them\n",
-				    ctm_gpid_words(n->host->gpid));
+				    ctm_gpid_string(n->host->gpid));
 	ctm_rnode_close(n, m->oflags);
 }
 

@@ -384,7 +384,7 @@ static int session(struct ctm_term *t, struct ctm_conn *conn, u32 node)
 		run(t, conn);
 	if (err == -EBADMSG)
 		pr_notice_ratelimited("continuum: terminal of process %s: node %08x sent inconsistent stream offsets\n",
-				      ctm_gpid_words(t->p->gpid), node);
+				      ctm_gpid_string(t->p->gpid), node);
 	return err;
 }
 
@@ -456,7 +456,7 @@ void ctm_term_link_start(struct ctm_term *t)
 	if (!err)
 		return;
 	pr_err("continuum: process %s: cannot start the terminal relay thread: %d\n",
-	       ctm_gpid_words(t->p->gpid), err);
+	       ctm_gpid_string(t->p->gpid), err);
 	spin_lock(&t->lock);
 	t->thread = false;
 	spin_unlock(&t->lock);

@@ -205,21 +205,21 @@ void ctm_load_on_sample(void (*fn)(const struct ctm_load *now))
 void ctm_node_refresh(void)
 {
 	unsigned int processes = ctm_process_count_here();
-	unsigned int cpus = min(num_online_cpus(), CTM_WIRE_CARD_CPUS >> CTM_WIRE_CARD_CPUS_SHIFT);
-	struct ctm_wire_card card = { };
+	unsigned int cpus = min(num_online_cpus(), CTM_WIRE_REPORT_CPUS >> CTM_WIRE_REPORT_CPUS_SHIFT);
+	struct ctm_wire_report report = { };
 	struct ctm_load l;
 
 	ctm_load_get(&l);
-	card.processes = cpu_to_le32(processes);
-	card.free_mib = cpu_to_le32(l.free_mib);
-	card.load = cpu_to_le32(l.load);
-	card.pressure = cpu_to_le32(l.pressure);
-	card.cpu = cpu_to_le32(l.cpu);
-	card.mem = cpu_to_le32(l.mem);
-	card.runnable = cpu_to_le32(l.runnable);
-	ctm_abi_to_wire(&card.abi, ctm_abi_self());
-	card.flags = cpu_to_le32(cpus << CTM_WIRE_CARD_CPUS_SHIFT);
-	ctm_node_set_card(&card);
+	report.processes = cpu_to_le32(processes);
+	report.free_mib = cpu_to_le32(l.free_mib);
+	report.load = cpu_to_le32(l.load);
+	report.pressure = cpu_to_le32(l.pressure);
+	report.cpu = cpu_to_le32(l.cpu);
+	report.mem = cpu_to_le32(l.mem);
+	report.runnable = cpu_to_le32(l.runnable);
+	ctm_abi_to_wire(&report.abi, ctm_abi_self());
+	report.flags = cpu_to_le32(cpus << CTM_WIRE_REPORT_CPUS_SHIFT);
+	ctm_node_set_report(&report);
 }
 
 int ctm_load_init(void)

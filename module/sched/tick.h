@@ -27,12 +27,12 @@ struct ctm_tick {
 /**
  * enum ctm_tick_slot - the tick callbacks, in calling order
  * @CTM_TICK_LEASE: lease checks (lifecycle/ttl.c)
- * @CTM_TICK_VALVE: starts the migration that the load balancer chose (migrate/balance.c)
+ * @CTM_TICK_BALANCE: starts the migration that the load balancer chose (migrate/balance.c)
  * @CTM_TICK_SLOTS: the number of slots
  */
 enum ctm_tick_slot {
 	CTM_TICK_LEASE,
-	CTM_TICK_VALVE,
+	CTM_TICK_BALANCE,
 	CTM_TICK_SLOTS
 };
 

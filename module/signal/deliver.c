@@ -13,7 +13,7 @@
  *
  * signals.lock protects the requests and the gossip table. The mutex p->signal_lock protects the
  * record of signals applied to a process, and makes checking, applying and recording one atomic
- * step. The lock order is p->journey, p->signal_lock, then signals.lock or p->lock.
+ * step. The lock order is p->op_lock, p->signal_lock, then signals.lock or p->lock.
  */
 #include <linux/cred.h>
 #include <linux/pid_namespace.h>
@@ -254,7 +254,7 @@ static enum ctm_sig_outcome classify_signal(struct ctm_process *p, const struct 
 		*why = "its host is out of memory";
 		return CTM_SIG_HELD;
 	}
-	switch (ctm_sig_applied_judge(p->applied, s, now)) {
+	switch (ctm_sig_applied_check(p->applied, s, now)) {
 	case CTM_SIG_DONE:
 		return CTM_SIG_DELIVERED;
 	case CTM_SIG_CROWDED:
@@ -484,7 +484,7 @@ static int destroy_process(struct ctm_process *p)
 	return err;
 }
 
-/* The caller holds p->journey. @why has room for CTM_REASON_MAX bytes. */
+/* The caller holds p->op_lock. @why has room for CTM_REASON_MAX bytes. */
 static enum ctm_sig_outcome apply_control(struct ctm_process *p, const struct ctm_sig *s, char *why,
 					  int *error)
 {
@@ -519,13 +519,13 @@ static void run_control_work(struct work_struct *work)
 	char why[CTM_REASON_MAX] = "";
 	int error = 0;
 
-	if (p && !mutex_trylock(&p->journey)) {
+	if (p && !mutex_trylock(&p->op_lock)) {
 		o = CTM_SIG_HELD;
 		strscpy(why, "a migration or another operation on it is in progress", sizeof(why));
 	} else if (p) {
 		if (p->here)
 			o = apply_control(p, &e->sig, why, &error);
-		mutex_unlock(&p->journey);
+		mutex_unlock(&p->op_lock);
 	}
 	ctm_process_put(p);
 	if (o != CTM_SIG_OPEN)

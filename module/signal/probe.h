@@ -35,7 +35,7 @@ struct ctm_sigwatch_group {
  * @list: entry in the list of active watches
  * @lock: protects @n, @v, @bare and @lost, and nests inside a group's siglock; not needed after
  *     ctm_sigwatch_del(), or once ctm_sigwatch_over() is true
- * @group: the thread groups; constant while the watch is active (see ctm_capture_watch())
+ * @group: the thread groups; constant while the watch is active (see ctm_dump_watch())
  * @ngroups: the number of entries in @group
  * @v: the recorded signals in order; the watch's owner allocates and frees the array
  * @n: the number of entries in @v

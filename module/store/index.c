@@ -25,8 +25,8 @@
 #include "process/registry.h"
 #include "store/internal.h"
 
-#define TOMBS_MAX	16384u
-#define TOMB_KEPT	(30 * HZ)
+#define TOMBSTONES_MAX	16384u
+#define TOMBSTONE_KEPT	(30 * HZ)
 #define LIST_LOOK_MAX	1024u		/* blocks examined for one page of a listing */
 #define USER_TOTAL	U32_MAX		/* account kind, beside enum ctm_bw_kind */
 #define OVERHEAD	1024u		/* approximate bytes of metadata per block */
@@ -79,9 +79,9 @@ static DEFINE_MUTEX(store_lock);
 static struct rhashtable table;
 static struct rb_root ordered;		/* the same blocks by name, for listings; store_lock */
 static DEFINE_HASHTABLE(accounts, 8);
-static DEFINE_HASHTABLE(tombs, 10);
-static LIST_HEAD(tomb_list);		/* oldest first */
-static unsigned int tombs_n;
+static DEFINE_HASHTABLE(tombstones, 10);
+static LIST_HEAD(tombstone_list);		/* oldest first */
+static unsigned int ntombstones;
 static struct ctm_tally tombs_by_user;
 static u64 boot;			/* the node's boot ID when the blocks were stored */
 static u64 memory_bytes;
@@ -312,7 +312,7 @@ static struct tombstone *find_tombstone(const u8 *name, u32 kind, u64 who)
 {
 	struct tombstone *t;
 
-	hash_for_each_possible(tombs, t, hash, tombstone_key(name))
+	hash_for_each_possible(tombstones, t, hash, tombstone_key(name))
 		if (t->kind == kind && t->who == who && !memcmp(t->name, name, CTM_BLOCK_NAME))
 			return t;
 	return NULL;
@@ -322,7 +322,7 @@ static void free_tombstone(struct tombstone *t)
 {
 	hash_del(&t->hash);
 	list_del(&t->all);
-	tombs_n--;
+	ntombstones--;
 	--*ctm_tally_of(&tombs_by_user, t->uid);
 	kfree(t);
 }
@@ -333,7 +333,7 @@ static void evict_tombstone(void)
 	unsigned int most = ctm_tally_max(&tombs_by_user);
 	struct tombstone *t;
 
-	list_for_each_entry(t, &tomb_list, all) {
+	list_for_each_entry(t, &tombstone_list, all) {
 		if (*ctm_tally_of(&tombs_by_user, t->uid) == most) {
 			free_tombstone(t);
 			return;
@@ -347,23 +347,23 @@ static void add_tombstone(const u8 *name, u32 kind, u64 who, u32 uid)
 	struct tombstone *t = find_tombstone(name, kind, who);
 
 	if (t) {
-		list_move_tail(&t->all, &tomb_list);
-		t->until = jiffies + TOMB_KEPT;
+		list_move_tail(&t->all, &tombstone_list);
+		t->until = jiffies + TOMBSTONE_KEPT;
 		return;
 	}
 	t = kmalloc(sizeof(*t), GFP_KERNEL);
 	if (!t)
 		return;
-	if (tombs_n >= TOMBS_MAX)
+	if (ntombstones >= TOMBSTONES_MAX)
 		evict_tombstone();
 	memcpy(t->name, name, CTM_BLOCK_NAME);
 	t->kind = kind;
 	t->uid = uid;
 	t->who = who;
-	t->until = jiffies + TOMB_KEPT;
-	hash_add(tombs, &t->hash, tombstone_key(name));
-	list_add_tail(&t->all, &tomb_list);
-	tombs_n++;
+	t->until = jiffies + TOMBSTONE_KEPT;
+	hash_add(tombstones, &t->hash, tombstone_key(name));
+	list_add_tail(&t->all, &tombstone_list);
+	ntombstones++;
 	++*ctm_tally_of(&tombs_by_user, uid);
 }
 
@@ -379,14 +379,14 @@ static void expire_tombstones(bool all)
 {
 	struct tombstone *t, *next;
 
-	list_for_each_entry_safe(t, next, &tomb_list, all) {
+	list_for_each_entry_safe(t, next, &tombstone_list, all) {
 		if (!all && time_before(jiffies, t->until))
 			break;
 		free_tombstone(t);
 	}
 }
 
-void ctm_tombs_sweep(void)
+void ctm_tombstones_sweep(void)
 {
 	mutex_lock(&store_lock);
 	expire_tombstones(false);

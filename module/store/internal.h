@@ -388,9 +388,9 @@ size_t ctm_block_list(const struct ctm_bw_list *q, struct ctm_bw_listed *l, size
 			 CTM_BW_OWNERS_MAX * sizeof(struct ctm_bw_owner))
 
 /**
- * ctm_tombs_sweep() - free expired tombstones
+ * ctm_tombstones_sweep() - free expired tombstones
  */
-void ctm_tombs_sweep(void);
+void ctm_tombstones_sweep(void);
 
 /**
  * ctm_index_sync() - empty the index if the node has gone down since it was filled
@@ -504,7 +504,7 @@ void ctm_link_exit(void);
 
 /* ---- list.c ---- */
 
-/* The handler of CTM_CALL_BLOCK_LIST; see ctm_call_fn. */
+/* The handler of CTM_RPC_BLOCK_LIST; see ctm_rpc_fn. */
 int ctm_serve_block_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 
 /* ---- repair.c ---- */

@@ -21,7 +21,7 @@ int ctm_serve_block_list(u32 from, const void *req, size_t len, void *resp, size
 {
 	size_t room = *resp_len;
 
-	BUILD_BUG_ON(CTM_BW_PAGE_MIN > CTM_CALL_MAX);
+	BUILD_BUG_ON(CTM_BW_PAGE_MIN > CTM_RPC_MAX);
 	*resp_len = 0;
 	if (!ctm_bw_list_ok(req, len))
 		return -EBADMSG;
@@ -40,7 +40,7 @@ struct ctm_lister *ctm_lister_new(u32 node, const u8 *from, bool admin, u32 uid)
 
 	if (!l)
 		return ERR_PTR(-ENOMEM);
-	l->page = kvmalloc(CTM_CALL_MAX, GFP_KERNEL_ACCOUNT);
+	l->page = kvmalloc(CTM_RPC_MAX, GFP_KERNEL_ACCOUNT);
 	if (!l->page)
 		goto err;
 	n = node ? 0 : ctm_members_all(&l->m);
@@ -121,9 +121,9 @@ void ctm_lister_next(struct ctm_lister *l)
 
 void ctm_lister_ask(struct ctm_lister *l)
 {
-	size_t len = CTM_CALL_MAX;
+	size_t len = CTM_RPC_MAX;
 
-	l->err = ctm_call(l->node, CTM_CALL_BLOCK_LIST, &l->q, sizeof(l->q), l->page, &len, CALL_MS);
+	l->err = ctm_rpc(l->node, CTM_RPC_BLOCK_LIST, &l->q, sizeof(l->q), l->page, &len, CALL_MS);
 	if (!l->err && !ctm_bw_listed_ok(&l->q, l->page, len))
 		l->err = -EPROTO;
 	if (l->err) {

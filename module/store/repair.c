@@ -507,7 +507,7 @@ static int repair_thread(void *arg)
 			again = ROUND_AGAIN;
 		}
 		ctm_index_sync();
-		ctm_tombs_sweep();
+		ctm_tombstones_sweep();
 		if (!ctm_node_is_up() || ctm_index_empty()) {
 			WRITE_ONCE(keep.under, 0);
 			if (time_after_eq(jiffies, due))

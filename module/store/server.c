@@ -330,11 +330,11 @@ out:
 
 /* ---- RPC clients ---- */
 
-static int call_exact(u32 node, enum ctm_call_type type, const void *req, size_t len, void *resp,
+static int call_exact(u32 node, enum ctm_rpc_type type, const void *req, size_t len, void *resp,
 		      size_t want)
 {
 	size_t got = want;
-	int err = ctm_call(node, type, req, len, resp, &got, CALL_MS);
+	int err = ctm_rpc(node, type, req, len, resp, &got, CALL_MS);
 
 	if (!err && got != want)
 		err = -EPROTO;
@@ -345,14 +345,14 @@ int ctm_ask_have(u32 node, const struct ctm_bw_have *h, u8 *held)
 {
 	u32 n = le32_to_cpu(h->count);
 
-	return call_exact(node, CTM_CALL_BLOCK_HAVE, h, struct_size(h, mark, n), held, n);
+	return call_exact(node, CTM_RPC_BLOCK_HAVE, h, struct_size(h, mark, n), held, n);
 }
 
 int ctm_ask_change(u32 node, const struct ctm_bw_change *c, struct ctm_bw_changed *out)
 {
 	u32 n = le32_to_cpu(c->count);
 
-	return call_exact(node, CTM_CALL_BLOCK_CHANGE, c, struct_size(c, name, n), out,
+	return call_exact(node, CTM_RPC_BLOCK_CHANGE, c, struct_size(c, name, n), out,
 			  n * sizeof(*out));
 }
 
@@ -360,7 +360,7 @@ int ctm_ask_families(u32 node, const struct ctm_bw_family *f, u8 *state)
 {
 	u32 n = le32_to_cpu(f->count);
 
-	return call_exact(node, CTM_CALL_BLOCK_FAMILY, f, struct_size(f, gpid, n), state, n);
+	return call_exact(node, CTM_RPC_BLOCK_FAMILY, f, struct_size(f, gpid, n), state, n);
 }
 
 int ctm_tell_merge(u32 node, struct ctm_block_here *b)
@@ -384,7 +384,7 @@ int ctm_tell_merge(u32 node, struct ctm_block_here *b)
 	m->copies = cpu_to_le32(copies);
 	for (i = 0; i < n; i++)
 		ctm_owner_put(&m->owner[i], &owners[i]);
-	err = call_exact(node, CTM_CALL_BLOCK_MERGE, m, struct_size(m, owner, n), NULL, 0);
+	err = call_exact(node, CTM_RPC_BLOCK_MERGE, m, struct_size(m, owner, n), NULL, 0);
 out:
 	kfree(m);
 	kfree(owners);
@@ -416,7 +416,7 @@ static int serve_change(u32 from, const void *req, size_t len, void *resp, size_
 	struct ctm_bw_changed *out = resp;
 	u32 i, n;
 
-	BUILD_BUG_ON(CTM_BW_NAMES_MAX * sizeof(*out) > CTM_CALL_MAX);
+	BUILD_BUG_ON(CTM_BW_NAMES_MAX * sizeof(*out) > CTM_RPC_MAX);
 	*resp_len = 0;
 	if (!ctm_bw_change_ok(c, len))
 		return -EBADMSG;
@@ -493,7 +493,7 @@ int ctm_store_rows(struct ctm_store_row **out, bool here)
 	rows = kvcalloc(n, sizeof(*rows), GFP_KERNEL_ACCOUNT);
 	for (i = 0; rows && i < n; i++) {
 		/* Skip nodes that do not answer. "continuumctl peers" shows why. */
-		if (call_exact(m[i].id, CTM_CALL_BLOCK_STATUS, NULL, 0, &rows[rows_n].s,
+		if (call_exact(m[i].id, CTM_RPC_BLOCK_STATUS, NULL, 0, &rows[rows_n].s,
 			       sizeof(rows->s)))
 			continue;
 		rows[rows_n].id = m[i].id;
@@ -506,12 +506,12 @@ int ctm_store_rows(struct ctm_store_row **out, bool here)
 }
 
 const struct ctm_rpc_handler ctm_store_rpcs[] = {
-	{ CTM_CALL_BLOCK_HAVE,		CTM_RPC_ANY_SIZE,	serve_have },
-	{ CTM_CALL_BLOCK_CHANGE,	CTM_RPC_ANY_SIZE,	serve_change },
-	{ CTM_CALL_BLOCK_MERGE,		CTM_RPC_ANY_SIZE,	serve_merge },
-	{ CTM_CALL_BLOCK_FAMILY,	CTM_RPC_ANY_SIZE,	serve_family },
-	{ CTM_CALL_BLOCK_STATUS,	0,			serve_status },
-	{ CTM_CALL_BLOCK_LIST,		CTM_RPC_ANY_SIZE,	ctm_serve_block_list },
+	{ CTM_RPC_BLOCK_HAVE,		CTM_RPC_ANY_SIZE,	serve_have },
+	{ CTM_RPC_BLOCK_CHANGE,	CTM_RPC_ANY_SIZE,	serve_change },
+	{ CTM_RPC_BLOCK_MERGE,		CTM_RPC_ANY_SIZE,	serve_merge },
+	{ CTM_RPC_BLOCK_FAMILY,	CTM_RPC_ANY_SIZE,	serve_family },
+	{ CTM_RPC_BLOCK_STATUS,	0,			serve_status },
+	{ CTM_RPC_BLOCK_LIST,		CTM_RPC_ANY_SIZE,	ctm_serve_block_list },
 	{ }
 };
 

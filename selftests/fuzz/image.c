@@ -105,11 +105,11 @@ static const char *entry(const struct ctm_rec_tree *t, u32 i)
 	const struct ctm_tgroup_entry *above = parent ? entry_of(t, parent->ppid, i) : NULL;
 	bool lives = e->kind == CTM_TGROUP_LIVE;
 
-	PROMISED(e->kind >= CTM_TGROUP_LIVE && e->kind <= CTM_TGROUP_GHOST);
+	PROMISED(e->kind >= CTM_TGROUP_LIVE && e->kind <= CTM_TGROUP_HELPER);
 	PROMISED(e->pid > 1 && e->pid <= CTM_TID_MAX && !entry_of(t, e->pid, i));
 	PROMISED(parent ? parent->kind == CTM_TGROUP_LIVE : e->ppid == 1 && lives);
 	if (e->via) {
-		PROMISED(e->via < i && e->kind != CTM_TGROUP_GHOST && !e->shares);
+		PROMISED(e->via < i && e->kind != CTM_TGROUP_HELPER && !e->shares);
 		PROMISED(t->member[e->via].kind != CTM_TGROUP_LIVE && !t->member[e->via].via);
 		PROMISED(e->sid == t->member[e->via].sid && e->sid != e->pid);
 	} else {
@@ -118,7 +118,7 @@ static const char *entry(const struct ctm_rec_tree *t, u32 i)
 	}
 	PROMISED(group ? group->pgid == group->pid && group->sid == e->sid : e->pgid == 1 && e->sid == 1);
 	PROMISED(e->sid != e->pid || e->pgid == e->pid);
-	PROMISED(e->kind != CTM_TGROUP_GHOST || e->pgid == e->pid);
+	PROMISED(e->kind != CTM_TGROUP_HELPER || e->pgid == e->pid);
 	PROMISED(lives ? e->nthreads && e->nthreads <= CTM_THREADS_MAX : !e->nthreads);
 	PROMISED(e->exit_signal <= 64);
 	PROMISED(!e->shares || (lives && parent && e->shares <= 3));

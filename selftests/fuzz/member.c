@@ -13,7 +13,7 @@
 #define PEERS	8u
 #define ME	100u
 
-static const struct ctm_wire_card card = { .name = "me" };
+static const struct ctm_wire_report report = { .name = "me" };
 
 static bool address(void *owner, u32 id, struct ctm_mb_addr *out)
 {
@@ -39,7 +39,7 @@ static void check(struct ctm_mb *m, u64 now, const struct ctm_mb_actions *out)
 			abort();
 		if (out->a[i].type != CTM_MB_DO_SEND)
 			continue;
-		len = ctm_mb_encode(m, now, &out->a[i], &card, buf);
+		len = ctm_mb_encode(m, now, &out->a[i], &report, buf);
 		if (len > CTM_MB_DGRAM_MAX || ctm_mb_decode(buf, len, &d))
 			abort();
 	}

@@ -38,7 +38,7 @@ static bool address(void *owner, u32 id, struct ctm_mb_addr *out)
 /* For fuzz/member.c: each kind of datagram, from a node that has peers and a suspicion. */
 static u32 member(u8 *bytes)
 {
-	static const struct ctm_wire_card card = { .name = "seed" };
+	static const struct ctm_wire_report report = { .name = "seed" };
 	static u64 mem[64 * 1024];
 	struct ctm_mb *m = ctm_mb_init(mem, 8, &ctm_mb_default, 1, 1, 1, 0, address, NULL);
 	struct ctm_mb_actions out = { .n = 0 };
@@ -52,7 +52,7 @@ static u32 member(u8 *bytes)
 		struct ctm_mb_action a = {
 			.type = CTM_MB_DO_SEND, .kind = kind, .id = 100, .seq = kind, .target = 3,
 		};
-		size_t len = ctm_mb_encode(m, now, &a, &card, bytes + at + 4);
+		size_t len = ctm_mb_encode(m, now, &a, &report, bytes + at + 4);
 
 		bytes[at] = 1;
 		bytes[at + 1] = 4;

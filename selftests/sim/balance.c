@@ -209,7 +209,7 @@ static void land(struct world *w, struct job *job)
 	job->since = w->now;
 	job->got = 0;
 	take(to, job, 1);
-	ctm_po_landed(&to->po, w->now, true);
+	ctm_po_migration_ended(&to->po, w->now, true);
 	ctm_po_arrived(&job->cooling, w->now, job->moves, job->mib);
 	from->job = 0;
 	ctm_po_done(&from->po, w->now, CTM_PO_MOVED);

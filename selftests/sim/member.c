@@ -18,7 +18,7 @@
 #include "sim.h"
 
 #define PERIOD		CTM_MB_SEC
-#define GREET_EVERY	(5 * SIM_MS)	/* handshake interval, similar to the kernel's */
+#define HANDSHAKE_EVERY	(5 * SIM_MS)	/* handshake interval, similar to the kernel's */
 #define HELLO_TIME	(4 * SIM_MS)
 
 enum { T_TICK, T_HELLO, T_LEARN, T_GREET };
@@ -86,7 +86,7 @@ static void todo_add(struct sim *s, u32 i, u32 whom)
 	if (n->greeting)
 		return;
 	n->greeting = true;
-	sim_timer(s, i, GREET_EVERY, T_GREET, 0);
+	sim_timer(s, i, HANDSHAKE_EVERY, T_GREET, 0);
 }
 
 static void act_state(struct sim *s, u32 i, const struct ctm_mb_action *a)
@@ -115,24 +115,24 @@ static void act_state(struct sim *s, u32 i, const struct ctm_mb_action *a)
 	w->false_dead_healthy += !w->node[i].slow;
 }
 
-static void card_of(u32 i, struct ctm_wire_card *card)
+static void report_of(u32 i, struct ctm_wire_report *report)
 {
-	memset(card, 0, sizeof(*card));
-	snprintf(card->name, sizeof(card->name), "n%u", i);
-	card->flags = cpu_to_le32(CTM_WIRE_CARD_ACCEPTING);
-	card->pressure = card->cpu = cpu_to_le32(i % 100000);
+	memset(report, 0, sizeof(*report));
+	snprintf(report->name, sizeof(report->name), "n%u", i);
+	report->flags = cpu_to_le32(CTM_WIRE_REPORT_ACCEPTING);
+	report->pressure = report->cpu = cpu_to_le32(i % 100000);
 }
 
 static void act_send(struct sim *s, u32 i, const struct ctm_mb_action *a)
 {
 	struct world *w = s->owner;
 	u64 buf[CTM_MB_DGRAM_MAX / 8];
-	struct ctm_wire_card card;
+	struct ctm_wire_report report;
 	struct node *to = &w->node[a->id - 1];
 	size_t len;
 
-	card_of(i, &card);
-	len = ctm_mb_encode(w->node[i].mb, sim_clock(s, i), a, &card, buf);
+	report_of(i, &report);
+	len = ctm_mb_encode(w->node[i].mb, sim_clock(s, i), a, &report, buf);
 	if (len > w->sent_most)
 		w->sent_most = len;
 	if (a->kind == CTM_MB_PING && to->crashed_at && !to->first_ping)
@@ -155,7 +155,7 @@ static void carry_out(struct sim *s, u32 i, const struct ctm_mb_actions *out)
 		case CTM_MB_DO_STATE:
 			act_state(s, i, a);
 			break;
-		case CTM_MB_DO_GREET:
+		case CTM_MB_DO_HANDSHAKE:
 			if (w->hellos)
 				sim_timer(s, i, HELLO_TIME, T_HELLO, a->id - 1);
 			break;
@@ -165,7 +165,7 @@ static void carry_out(struct sim *s, u32 i, const struct ctm_mb_actions *out)
 				sim_timer(s, i, rng_below(&s->rng, ctm_mb_live(w->node[i].mb) * SIM_SEC / 8),
 					  T_LEARN, a->id - 1);
 			break;
-		case CTM_MB_DO_CARD:
+		case CTM_MB_DO_REPORT:
 			break;
 		}
 	}
@@ -218,7 +218,7 @@ static bool alive_in(const struct world *w, u32 i, u32 whom, u64 boot)
 	return p && p->state == CTM_MB_ALIVE && p->boot == boot;
 }
 
-static void greet_next(struct sim *s, u32 i)
+static void handshake_next(struct sim *s, u32 i)
 {
 	struct world *w = s->owner;
 	struct node *n = &w->node[i];
@@ -232,7 +232,7 @@ static void greet_next(struct sim *s, u32 i)
 	n->ntodo--;
 	if (!alive_in(w, i, n->todo_at, s->node[n->todo_at].boot))
 		hello(s, i, n->todo_at);
-	sim_timer(s, i, GREET_EVERY, T_GREET, 0);
+	sim_timer(s, i, HANDSHAKE_EVERY, T_GREET, 0);
 }
 
 /* ---- events ---- */
@@ -313,7 +313,7 @@ static void timer(struct sim *s, u32 i, u32 kind, u64 arg)
 		todo_add(s, i, arg);
 		return;
 	case T_GREET:
-		greet_next(s, i);
+		handshake_next(s, i);
 		return;
 	}
 }

@@ -173,7 +173,7 @@ static void arrive(struct sim *s, u32 node, const struct ctm_sig *sig, u32 from)
 			send_direct(s, node, w->home_thinks, sig);
 		return;
 	}
-	switch (ctm_sig_applied_judge(&w->applied, sig, now)) {
+	switch (ctm_sig_applied_check(&w->applied, sig, now)) {
 	case CTM_SIG_NEW:
 		ctm_sig_applied_note(&w->applied, sig, now);
 		if (!w->times++) {

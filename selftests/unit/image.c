@@ -805,7 +805,7 @@ static void tree_sessions(void)
 {
 	fresh_tree();
 	ENTRIES(passes, "a daemon", DAEMON);
-	ENTRIES(passes, "by way of a ghost", DAEMON, AT(ZOMBIE, kind, CTM_TGROUP_GHOST), AT(ZOMBIE, status, 0));
+	ENTRIES(passes, "by way of a ghost", DAEMON, AT(ZOMBIE, kind, CTM_TGROUP_HELPER), AT(ZOMBIE, status, 0));
 	ENTRIES(passes, "that a member adopts", DAEMON, AT(ORPHAN, ppid, 2));
 	ENTRIES(refused, "but shares nothing with", DAEMON, AT(ORPHAN, ppid, 2), AT(ORPHAN, shares, CTM_SHARES_FS));
 	ENTRIES(refused, "made by nobody of its session", DAEMON, AT(ORPHAN, via, 0));
@@ -825,9 +825,9 @@ static void tree_values(void)
 	fresh_tree();
 	WRONG(LEADER, kind, CTM_TGROUP_ZOMBIE);
 	WRONG(CHILD, kind, 0);
-	WRONG(CHILD, kind, CTM_TGROUP_GHOST + 1);
+	WRONG(CHILD, kind, CTM_TGROUP_HELPER + 1);
 	WRONG(ZOMBIE, kind, CTM_TGROUP_LIVE);	/* without a thread */
-	WRONG(ZOMBIE, kind, CTM_TGROUP_GHOST);	/* with a status */
+	WRONG(ZOMBIE, kind, CTM_TGROUP_HELPER);	/* with a status */
 	WRONG(GHOST, kind, CTM_TGROUP_LIVE);
 	RIGHT(GHOST, kind, CTM_TGROUP_ZOMBIE);
 	WRONG(CHILD, status, 1 << 8);		/* it is alive */

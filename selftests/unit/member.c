@@ -10,7 +10,7 @@
 #define ME	1000u
 
 static struct ctm_mb_actions out;
-static const struct ctm_wire_card card = { .name = "node" };
+static const struct ctm_wire_report report = { .name = "node" };
 
 struct view {
 	struct ctm_mb *mb;
@@ -103,7 +103,7 @@ static bool is_ping(void) { return sent(CTM_MB_PING, 0); }
 static bool is_request(void) { return sent(CTM_MB_PING_REQ, 0); }
 static bool is_state(void) { return action(CTM_MB_DO_STATE, 0); }
 static bool is_nack(void) { return sent(CTM_MB_NACK, 0); }
-static bool is_greet(void) { return action(CTM_MB_DO_GREET, 0); }
+static bool is_greet(void) { return action(CTM_MB_DO_HANDSHAKE, 0); }
 
 struct dgram {
 	struct ctm_wire_mb head;
@@ -119,8 +119,8 @@ static struct dgram dgram(enum ctm_mb_kind kind, u32 inc, u32 seq, u32 target)
 	d.head.inc = cpu_to_le32(inc);
 	d.head.seq = cpu_to_le32(seq);
 	d.head.target = cpu_to_le32(target);
-	d.head.card_seq = cpu_to_le32(1);
-	strcpy(d.head.card.name, "other");
+	d.head.report_seq = cpu_to_le32(1);
+	strcpy(d.head.report.name, "other");
 	return d;
 }
 
@@ -206,29 +206,29 @@ static void decode_values(void)
 	bad.len += sizeof(struct ctm_wire_mb_addr);
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));	/* an address without an update */
 	bad = d;
-	memset(bad.head.card.name, 'x', sizeof(bad.head.card.name));
+	memset(bad.head.report.name, 'x', sizeof(bad.head.report.name));
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));
 	bad = d;
-	strcpy(bad.head.card.name, "not a name");
+	strcpy(bad.head.report.name, "not a name");
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));
 	/* Invalid loads. */
 	bad = d;
-	bad.head.card.pressure = cpu_to_le32(300000);
-	bad.head.card.load = cpu_to_le32(300000);
+	bad.head.report.pressure = cpu_to_le32(300000);
+	bad.head.report.load = cpu_to_le32(300000);
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));	/* no CPU or memory load to match */
-	bad.head.card.cpu = cpu_to_le32(100000);
-	bad.head.card.mem = cpu_to_le32(100000);
+	bad.head.report.cpu = cpu_to_le32(100000);
+	bad.head.report.mem = cpu_to_le32(100000);
 	CHECK(!ctm_mb_decode(&bad, bad.len, &m));
-	bad.head.card.load = cpu_to_le32(300001);
+	bad.head.report.load = cpu_to_le32(300001);
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));
 	bad = d;
-	bad.head.card.pressure = cpu_to_le32(300001);
+	bad.head.report.pressure = cpu_to_le32(300001);
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));
 	bad = d;
-	bad.head.card.cpu = cpu_to_le32(100001);
+	bad.head.report.cpu = cpu_to_le32(100001);
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));
 	bad = d;
-	bad.head.card.mem = cpu_to_le32(~0u);
+	bad.head.report.mem = cpu_to_le32(~0u);
 	CHECK(ctm_mb_decode(&bad, bad.len, &m));
 }
 
@@ -249,7 +249,7 @@ static void encode_fits(void)
 		for (id = 1; i % 16 == 0 && id <= i; id += 7) {
 			exact = malloc(CTM_MB_DGRAM_MAX);
 			a.id = id;
-			len = ctm_mb_encode(v.mb, v.now, &a, &card, exact);
+			len = ctm_mb_encode(v.mb, v.now, &a, &report, exact);
 			if (len > most)
 				most = len;
 			CHECK(len <= CTM_MB_DGRAM_MAX);
@@ -369,9 +369,9 @@ static void probe_steps(void)
 	seq = sent(CTM_MB_PING, 0)->seq;
 	REQUIRE(until(&v, 2 * SEC, is_request));
 	CHECK(v.now == begun + 500 * MS);
-	CHECK(action(CTM_MB_DO_GREET, victim) && out.n == 4);
+	CHECK(action(CTM_MB_DO_HANDSHAKE, victim) && out.n == 4);
 	for (i = 0; i < out.n; i++)
-		CHECK(out.a[i].type == CTM_MB_DO_GREET ||
+		CHECK(out.a[i].type == CTM_MB_DO_HANDSHAKE ||
 		      (out.a[i].target == victim && out.a[i].seq == seq && out.a[i].id != victim));
 	/* An ACK with the wrong sequence number or from the wrong node does not count. */
 	d = dgram(CTM_MB_ACK, 1, seq + 1, victim);
@@ -612,11 +612,11 @@ static void corrected(void)
 		meet(&v, i);
 	say(&v, 3, 9, 5, CTM_MB_ALIVE, 0);
 	for (i = 0; i < 100; i++)
-		ctm_mb_encode(v.mb, v.now, &a, &card, buf);
+		ctm_mb_encode(v.mb, v.now, &a, &report, buf);
 	say(&v, 3, 9, 2, CTM_MB_SUSPECT, 3);
 	CHECK(state(&v, 9) == CTM_MB_ALIVE);
 	for (i = 0; i < 100; i++) {
-		size_t len = ctm_mb_encode(v.mb, v.now, &a, &card, buf);
+		size_t len = ctm_mb_encode(v.mb, v.now, &a, &report, buf);
 
 		REQUIRE(!ctm_mb_decode(buf, len, &m));
 		for (k = 0; k < m.head->updates; k++)
@@ -663,7 +663,7 @@ static void we_refute(void)
 	CHECK(inc(&v, ME) == before + 6);
 	CHECK(!action(CTM_MB_DO_STATE, ME) && state(&v, ME) == CTM_MB_ALIVE);
 	/* The node announces its new incarnation. */
-	len = ctm_mb_encode(v.mb, v.now, &a, &card, buf);
+	len = ctm_mb_encode(v.mb, v.now, &a, &report, buf);
 	REQUIRE(!ctm_mb_decode(buf, len, &m));
 	CHECK(le32_to_cpu(m.head->inc) == before + 6);
 	for (i = 0; i < m.head->updates; i++)
@@ -728,10 +728,10 @@ static void buddies(void)
 		/* This holds long after the gossip has ended. */
 		for (i = 0; i < 2000; i++) {
 			a.id = 1 + i % 8;
-			ctm_mb_encode(v.mb, v.now, &a, &card, buf);
+			ctm_mb_encode(v.mb, v.now, &a, &report, buf);
 		}
 		a.id = 9;
-		len = ctm_mb_encode(v.mb, v.now, &a, &card, buf);
+		len = ctm_mb_encode(v.mb, v.now, &a, &report, buf);
 		REQUIRE(!ctm_mb_decode(buf, len, &m));
 		for (j = 0; j < m.head->updates; j++)
 			found |= le32_to_cpu(m.update[j].id) == 9 && m.update[j].state == states[k].said;
@@ -760,7 +760,7 @@ static void sent_so_often(void)
 	for (i = 1; i <= 50; i++)
 		meet(&v, i);
 	for (i = 0; i < 1000; i++) {
-		size_t len = ctm_mb_encode(v.mb, v.now, &a, &card, buf);
+		size_t len = ctm_mb_encode(v.mb, v.now, &a, &report, buf);
 
 		REQUIRE(!ctm_mb_decode(buf, len, &m));
 		for (k = 0; k < m.head->updates; k++)
@@ -792,36 +792,36 @@ static void loads_travel(void)
 		if (i != 2)
 			meet(&b, i);
 	/* 3 tells 1, 1 tells 2 */
-	d.head.card_seq = cpu_to_le32(10);
-	d.head.card.pressure = cpu_to_le32(123456);
-	d.head.card.load = cpu_to_le32(4567);
-	d.head.card.cpu = cpu_to_le32(65436);
-	d.head.card.mem = cpu_to_le32(29010);
-	d.head.card.runnable = cpu_to_le32(~0u);
-	d.head.card.free_mib = cpu_to_le32(987654);
-	d.head.card.flags = cpu_to_le32(CTM_WIRE_CARD_ACCEPTING);
-	CHECK(!deliver(&a, 3, &d) && action(CTM_MB_DO_CARD, 3));
-	first.len = ctm_mb_encode(a.mb, a.now, &to_b, &card, &first);
-	CHECK(!deliver(&b, 1, &first) && action(CTM_MB_DO_CARD, 3));
+	d.head.report_seq = cpu_to_le32(10);
+	d.head.report.pressure = cpu_to_le32(123456);
+	d.head.report.load = cpu_to_le32(4567);
+	d.head.report.cpu = cpu_to_le32(65436);
+	d.head.report.mem = cpu_to_le32(29010);
+	d.head.report.runnable = cpu_to_le32(~0u);
+	d.head.report.free_mib = cpu_to_le32(987654);
+	d.head.report.flags = cpu_to_le32(CTM_WIRE_REPORT_ACCEPTING);
+	CHECK(!deliver(&a, 3, &d) && action(CTM_MB_DO_REPORT, 3));
+	first.len = ctm_mb_encode(a.mb, a.now, &to_b, &report, &first);
+	CHECK(!deliver(&b, 1, &first) && action(CTM_MB_DO_REPORT, 3));
 	l = &ctm_mb_find(b.mb, 3)->load;
 	CHECK(l->pressure == 123456 && l->load == 4567 && l->cpu == 6543 && l->free_mib == 987654);
-	CHECK(l->runnable == 0xffff && l->flags == CTM_WIRE_CARD_ACCEPTING && l->seq == 10);
+	CHECK(l->runnable == 0xffff && l->flags == CTM_WIRE_REPORT_ACCEPTING && l->seq == 10);
 	/* The same status again is ignored. */
 	deliver(&b, 1, &first);
-	CHECK(!action(CTM_MB_DO_CARD, 3));
+	CHECK(!action(CTM_MB_DO_REPORT, 3));
 	/* So is an older status, by any route. The sequence number may wrap. */
-	d.head.card_seq = cpu_to_le32(9);
+	d.head.report_seq = cpu_to_le32(9);
 	deliver(&b, 3, &d);
-	CHECK(!action(CTM_MB_DO_CARD, 3));
-	d.head.card_seq = cpu_to_le32(11);
+	CHECK(!action(CTM_MB_DO_REPORT, 3));
+	d.head.report_seq = cpu_to_le32(11);
 	deliver(&b, 3, &d);
-	CHECK(!!action(CTM_MB_DO_CARD, 3));
+	CHECK(!!action(CTM_MB_DO_REPORT, 3));
 	/* A new boot restarts the sequence. */
 	clear();
 	ctm_mb_met(b.mb, b.now, 3, 99, true, &out);
 	CHECK(!ctm_mb_find(b.mb, 3)->load.seq);
 	deliver(&b, 1, &first);
-	CHECK(!action(CTM_MB_DO_CARD, 3));
+	CHECK(!action(CTM_MB_DO_REPORT, 3));
 	done(&a);
 	done(&b);
 }
@@ -874,7 +874,7 @@ static void strangers(void)
 	meet(&v, 1);
 	meet(&w, ME);
 	meet(&w, 5);
-	d.len = ctm_mb_encode(w.mb, w.now, &a, &card, &d);
+	d.len = ctm_mb_encode(w.mb, w.now, &a, &report, &d);
 	CHECK(!deliver(&v, 1, &d));
 	REQUIRE(!!action(CTM_MB_DO_LEARN, 5));
 	CHECK(action(CTM_MB_DO_LEARN, 5)->addr.port == 7117 && action(CTM_MB_DO_LEARN, 5)->addr.addr[15] == 5);
@@ -899,7 +899,7 @@ static void leaving(void)
 	clear();
 	ctm_mb_leave(v.mb, v.now, &out);
 	REQUIRE(!!sent(CTM_MB_PUSH, 1));
-	d.len = ctm_mb_encode(v.mb, v.now, sent(CTM_MB_PUSH, 1), &card, &d);
+	d.len = ctm_mb_encode(v.mb, v.now, sent(CTM_MB_PUSH, 1), &report, &d);
 	CHECK(!deliver(&w, 1, &d) || true);
 	/*
 	 * A late handshake marks the node alive again without its knowledge. It must still leave.
@@ -942,8 +942,8 @@ static void the_dead_are_greeted(void)
 	for (i = 0; i < 10; i++) {
 		do
 			REQUIRE(until(&d, 10 * SEC, is_greet));
-		while (!action(CTM_MB_DO_GREET, 9) && d.now < begun + 40 * SEC);
-		CHECK(action(CTM_MB_DO_GREET, 9) && !action(CTM_MB_DO_GREET, 8));
+		while (!action(CTM_MB_DO_HANDSHAKE, 9) && d.now < begun + 40 * SEC);
+		CHECK(action(CTM_MB_DO_HANDSHAKE, 9) && !action(CTM_MB_DO_HANDSHAKE, 8));
 	}
 	CHECK(d.now <= begun + 21 * SEC);
 	/* Once a node answers, it is announced as alive. */

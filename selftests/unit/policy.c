@@ -360,12 +360,12 @@ static void landing(void)
 	CHECK(!ctm_po_admit(&po, now, &calm, 2, 10));
 	CHECK(!!ctm_po_admit(&po, now, &calm, 3, 10));	/* one at a time ... */
 	CHECK(!ctm_po_admit(&po, now, &calm, 2, 10));	/* ... except from the same source */
-	ctm_po_landed(&po, now, true);
+	ctm_po_migration_ended(&po, now, true);
 	CHECK(!!ctm_po_admit(&po, now + SEC, &calm, 3, 10));	/* not announced yet */
 	CHECK(!ctm_po_admit(&po, now + 3 * SEC, &calm, 3, 10));
-	ctm_po_landed(&po, now + 3 * SEC, false);
+	ctm_po_migration_ended(&po, now + 3 * SEC, false);
 	CHECK(!ctm_po_admit(&po, now + 3 * SEC, &calm, 4, 10));
-	ctm_po_landed(&po, now + 3 * SEC, false);
+	ctm_po_migration_ended(&po, now + 3 * SEC, false);
 	CHECK(!!ctm_po_admit(&po, now + 4 * SEC, &tight, 4, 100));
 	fresh(&full, 3);
 	CHECK(!!ctm_po_admit(&po, now, &full, 2, 1));
@@ -501,7 +501,7 @@ static void nonsense(void)
 		}
 		ctm_po_done(&po, now, CTM_PO_MOVED);	/* no effect without a migration */
 		if (!ctm_po_admit(&po, now, &self, odd(&r), odd(&r)))
-			ctm_po_landed(&po, now, rng_percent(&r, 50));
+			ctm_po_migration_ended(&po, now, rng_percent(&r, 50));
 		ctm_po_best(&po, now, peers, 5, &p[0]);
 	}
 }

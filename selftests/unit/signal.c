@@ -327,34 +327,34 @@ static void applied_once(void)
 
 	memset(&a, 0, sizeof(a));
 	memset(&b, 0, sizeof(b));
-	CHECK(ctm_sig_applied_judge(&a, &s, 0) == CTM_SIG_NEW);
+	CHECK(ctm_sig_applied_check(&a, &s, 0) == CTM_SIG_NEW);
 	ctm_sig_applied_note(&a, &s, 0);
-	CHECK(ctm_sig_applied_judge(&a, &s, 0) == CTM_SIG_DONE);
+	CHECK(ctm_sig_applied_check(&a, &s, 0) == CTM_SIG_DONE);
 	s = sample(7);
 	s.floor = 5;
-	CHECK(ctm_sig_applied_judge(&a, &s, 0) == CTM_SIG_NEW);
+	CHECK(ctm_sig_applied_check(&a, &s, 0) == CTM_SIG_NEW);
 	n = ctm_sig_applied_save(&a, rec, true, 0);
 	CHECK(n == 1 && ctm_applied_ok(&rec[0]));
 	ctm_sig_applied_load(&b, rec, n, 0);
 	CHECK(!ctm_sig_applied_save(&a, rec, false, 0));	/* nothing new since */
 	ctm_sig_applied_note(&a, &s, 0);
-	CHECK(ctm_sig_applied_judge(&b, &s, 0) == CTM_SIG_NEW);
+	CHECK(ctm_sig_applied_check(&b, &s, 0) == CTM_SIG_NEW);
 	n = ctm_sig_applied_save(&a, rec, false, 0);
 	CHECK(n == 1);
 	ctm_sig_applied_load(&b, rec, n, 0);
-	CHECK(ctm_sig_applied_judge(&b, &s, 0) == CTM_SIG_DONE);
+	CHECK(ctm_sig_applied_check(&b, &s, 0) == CTM_SIG_DONE);
 	s.id.seq = 5;
-	CHECK(ctm_sig_applied_judge(&b, &s, 0) == CTM_SIG_DONE);
+	CHECK(ctm_sig_applied_check(&b, &s, 0) == CTM_SIG_DONE);
 	s.id.seq = 6;
-	CHECK(ctm_sig_applied_judge(&b, &s, 0) == CTM_SIG_NEW);
+	CHECK(ctm_sig_applied_check(&b, &s, 0) == CTM_SIG_NEW);
 	s = sample(2000);
 	ctm_sig_applied_note(&b, &s, 0);
 	s.id.seq = 1999;
-	CHECK(ctm_sig_applied_judge(&b, &s, 0) == CTM_SIG_SETTLED);
+	CHECK(ctm_sig_applied_check(&b, &s, 0) == CTM_SIG_SETTLED);
 	s.id.seq = 7;
-	CHECK(ctm_sig_applied_judge(&b, &s, 0) == CTM_SIG_SETTLED);
+	CHECK(ctm_sig_applied_check(&b, &s, 0) == CTM_SIG_SETTLED);
 	s.id.boot++;
-	CHECK(ctm_sig_applied_judge(&b, &s, 0) == CTM_SIG_NEW);
+	CHECK(ctm_sig_applied_check(&b, &s, 0) == CTM_SIG_NEW);
 }
 
 static void many_origins(void)
@@ -366,14 +366,14 @@ static void many_origins(void)
 	memset(&a, 0, sizeof(a));
 	for (i = 1; i <= CTM_SIG_ORIGINS; i++) {
 		s.id.node = i;
-		CHECK(ctm_sig_applied_judge(&a, &s, SECOND) == CTM_SIG_NEW);
+		CHECK(ctm_sig_applied_check(&a, &s, SECOND) == CTM_SIG_NEW);
 		ctm_sig_applied_note(&a, &s, SECOND);
 	}
 	s.id.node = i;
-	CHECK(ctm_sig_applied_judge(&a, &s, SECOND) == CTM_SIG_CROWDED);
-	CHECK(ctm_sig_applied_judge(&a, &s, 11 * SECOND) == CTM_SIG_CROWDED);
+	CHECK(ctm_sig_applied_check(&a, &s, SECOND) == CTM_SIG_CROWDED);
+	CHECK(ctm_sig_applied_check(&a, &s, 11 * SECOND) == CTM_SIG_CROWDED);
 	/* An entry is kept until every copy of the signal has expired. */
-	CHECK(ctm_sig_applied_judge(&a, &s, 11 * SECOND + CTM_SIG_SLACK) == CTM_SIG_NEW);
+	CHECK(ctm_sig_applied_check(&a, &s, 11 * SECOND + CTM_SIG_SLACK) == CTM_SIG_NEW);
 }
 
 /*
@@ -402,7 +402,7 @@ static void against_model(void)
 		s.id.seq = s.floor + rng_below(&rng, rng_percent(&rng, 3) ? CTM_SIG_WINDOW : 60);
 		if (s.id.seq >= NUMBERS)
 			break;
-		v = ctm_sig_applied_judge(&a[at], &s, i);
+		v = ctm_sig_applied_check(&a[at], &s, i);
 		if (v == CTM_SIG_NEW) {
 			twice += done[s.id.seq];
 			done[s.id.seq] = true;

@@ -15,7 +15,7 @@ static void hops(void)
 	CHECK(l.ttl == CTM_TTL_DEFAULT);
 	for (i = 0; i < CTM_TTL_DEFAULT; i++) {		/* migrate without doing any work */
 		CHECK(ctm_life_look(&l, 99 * MS, 0) && l.ttl == CTM_TTL_DEFAULT - i);
-		ctm_life_land(&next, l.ttl - 1, l.ttl_max, 0, 0);
+		ctm_life_arrive(&next, l.ttl - 1, l.ttl_max, 0, 0);
 		l = next;
 	}
 	CHECK(l.ttl == 0);
@@ -101,10 +101,10 @@ static void leases_move(void)
 
 	ctm_life_start(&l, 0, 1000 * MS);
 	CHECK(ctm_life_look(&l, 600 * MS, 0));
-	ctm_life_land(&next, l.ttl, l.ttl_max, l.lease, l.used);
+	ctm_life_arrive(&next, l.ttl, l.ttl_max, l.lease, l.used);
 	CHECK(ctm_life_look(&next, 399 * MS, 0));
 	CHECK(!ctm_life_look(&next, 400 * MS, 0));
-	ctm_life_land(&next, 100, 7, l.lease, l.used);	/* TTL above the maximum */
+	ctm_life_arrive(&next, 100, 7, l.lease, l.used);	/* TTL above the maximum */
 	CHECK(next.ttl == 7);
 }
 

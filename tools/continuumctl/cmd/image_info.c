@@ -80,7 +80,7 @@ static void take_fd(struct digest *d, const struct ctm_rec_fd *fd)
 static const char *member_kind(uint32_t kind)
 {
 	static const char *const texts[] = {
-		[CTM_TGROUP_LIVE] = "live", [CTM_TGROUP_ZOMBIE] = "zombie", [CTM_TGROUP_GHOST] = "ghost",
+		[CTM_TGROUP_LIVE] = "live", [CTM_TGROUP_ZOMBIE] = "zombie", [CTM_TGROUP_HELPER] = "ghost",
 	};
 
 	return kind < COUNT(texts) && texts[kind] ? texts[kind] : "unknown";
