@@ -41,7 +41,8 @@
 #include "signal/deliver.h"
 #include "store/index.h"
 
-enum role { ROLE_NONE, ROLE_KEEPER, ROLE_RESTORE, ROLE_DEPUTY, ROLE_IMAGE, ROLE_HOMEFS, ROLE_TICKET };
+enum role { ROLE_NONE, ROLE_KEEPER, ROLE_RESTORE, ROLE_DEPUTY, ROLE_IMAGE, ROLE_HOMEFS,
+	    ROLE_TICKET };
 
 struct ctm_file {
 	struct mutex lock;
@@ -570,7 +571,8 @@ static bool flags_supported(const struct call *c, __u32 flags)
 	case CTM_IOC_CHECKPOINT:
 		return !(flags & ~CTM_CHECKPOINT_FILE);
 	case CTM_IOC_RESTORE:
-		return !(flags & ~(CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW | CTM_RESTORE_FOREGROUND));
+		return !(flags & ~(CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW |
+				   CTM_RESTORE_FOREGROUND));
 	case CTM_IOC_ORIGIN:
 		return !(flags & ~CTM_ORIGIN_READ);
 	case CTM_IOC_DEPUTY:
@@ -692,7 +694,8 @@ static __poll_t ctm_poll(struct file *file, struct poll_table_struct *pt)
 /* This is checked here and not by the device node's mode, which udev may reset at any time. */
 static unsigned int allow_gid = UINT_MAX;
 module_param(allow_gid, uint, 0644);
-MODULE_PARM_DESC(allow_gid, "Group that may open /dev/continuum; continuumd sets it from allow_group (default 4294967295: everyone)");
+MODULE_PARM_DESC(allow_gid,
+		 "Group that may open /dev/continuum; continuumd sets it from allow_group (default 4294967295: everyone)");
 
 static int ctm_open(struct inode *inode, struct file *file)
 {

@@ -55,7 +55,8 @@ int ctm_node_up(const struct ctm_node_config *cfg, const u8 (*keys)[CTM_NODE_KEY
 	}
 	err = ctm_abi_probe();
 	if (err) {
-		snprintf(why, CTM_REASON_MAX, "the caller has no 64-bit vDSO: start continuumd as a 64-bit program, and the kernel without vdso=0");
+		snprintf(why, CTM_REASON_MAX,
+			 "the caller has no 64-bit vDSO: start continuumd as a 64-bit program, and the kernel without vdso=0");
 		goto out;
 	}
 	err = ctm_auth_set_keys(keys, nkeys);

@@ -234,7 +234,8 @@ static int read_keys(struct genl_info *info, u8 keys[CTM_NODE_KEYS][CTM_NODE_KEY
 	struct nlattr *old = info->attrs[CTM_NODE_A_KEY_OLD];
 
 	if (!key || !memchr_inv(nla_data(key), 0, CTM_NODE_KEY))
-		return refuse_attr(info, key, "key: the cluster key is missing (continuumctl genkey > /etc/continuum/cluster.key)");
+		return refuse_attr(info, key,
+				   "key: the cluster key is missing (continuumctl genkey > /etc/continuum/cluster.key)");
 	memcpy(keys[0], nla_data(key), CTM_NODE_KEY);
 	*n = 1;
 	if (old && memchr_inv(nla_data(old), 0, CTM_NODE_KEY)) {
@@ -271,7 +272,8 @@ static int do_node_up(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return err;
 	if (CTM_TLS_KEYS_FROM_USER && cfg.encrypt && !info->attrs[CTM_NODE_A_PAGE]) {
-		err = refuse(info, -EINVAL, "page: on this kernel, encryption needs a page of continuumd's memory for the TLS keys");
+		err = refuse(info, -EINVAL,
+			     "page: on this kernel, encryption needs a page of continuumd's memory for the TLS keys");
 		goto out;
 	}
 	if (ctm_node_is_up()) {
@@ -347,7 +349,8 @@ static int do_node_set(struct sk_buff *skb, struct genl_info *info)
 	ctm_store_quota(&quota);
 	set_quota(info, quota);
 	if (a[CTM_NODE_A_DRAIN])
-		ctm_balance_drain(nla_get_u8(a[CTM_NODE_A_DRAIN]), nla_get_u8(a[CTM_NODE_A_DRAIN]) == 2);
+		ctm_balance_drain(nla_get_u8(a[CTM_NODE_A_DRAIN]),
+				  nla_get_u8(a[CTM_NODE_A_DRAIN]) == 2);
 	if ((a[CTM_NODE_A_KEY] || a[CTM_NODE_A_KEY_OLD]) &&
 	    ctm_auth_rotate(get_key(a[CTM_NODE_A_KEY]), get_key(a[CTM_NODE_A_KEY_OLD]))) {
 		ctm_conn_abort_stale();
@@ -513,7 +516,8 @@ static int do_node_get(struct sk_buff *skb, struct genl_info *info)
 	    (up && (put_identity(msg) || put_state(msg) || put_balancer(msg) || put_seeds(msg))) ||
 	    put_counters(msg) || put_tick(msg)) {
 		nlmsg_free(msg);
-		return refuse(info, -EMSGSIZE, "cannot build the reply: out of memory, or the reply is too long");
+		return refuse(info, -EMSGSIZE,
+			      "cannot build the reply: out of memory, or the reply is too long");
 	}
 	genlmsg_end(msg, hdr);
 	return genlmsg_reply(msg, info);
@@ -534,7 +538,8 @@ static int do_peer_join(struct sk_buff *skb, struct genl_info *info)
 	if (!a[CTM_PEER_A_ADDR] || get_ip(a[CTM_PEER_A_ADDR], &addr.ip))
 		return refuse_attr(info, a[CTM_PEER_A_ADDR], "address: must be 4 or 16 bytes");
 	if (ipv6_addr_any(&addr.ip) || !memcmp(&addr.ip.s6_addr32[2], "\0\0\xff\xff\0\0\0\0", 8))
-		return refuse_attr(info, a[CTM_PEER_A_ADDR], "address: a wildcard address does not identify a node");
+		return refuse_attr(info, a[CTM_PEER_A_ADDR],
+				   "address: a wildcard address does not identify a node");
 	addr.port = get_port(a[CTM_PEER_A_PORT]);
 	err = ctm_node_join(&addr, !nla_get_flag(a[CTM_PEER_A_BACKGROUND]), why);
 	return err ? refuse(info, err, why) : 0;
@@ -802,7 +807,8 @@ static int block_start(struct netlink_callback *cb)
 		return dump_refuse(cb, -EPERM, "this socket was opened by another user");
 	l = ctm_lister_new(a[CTM_BLOCK_A_NODE] ? nla_get_u32(a[CTM_BLOCK_A_NODE]) : 0,
 			   a[CTM_BLOCK_A_FROM] ? nla_data(a[CTM_BLOCK_A_FROM]) : NULL,
-			   netlink_capable(cb->skb, CAP_SYS_ADMIN), from_kuid(&init_user_ns, opener));
+			   netlink_capable(cb->skb, CAP_SYS_ADMIN),
+			   from_kuid(&init_user_ns, opener));
 	if (IS_ERR(l))
 		return dump_failed(cb, PTR_ERR(l));
 	*lister_slot(cb) = l;
@@ -821,7 +827,8 @@ static int put_owner(struct sk_buff *skb, const struct ctm_bw_owner *owner)
 
 	if (!nest || nla_put_u32(skb, CTM_OWNER_A_UID, le32_to_cpu(owner->uid)) ||
 	    (le32_to_cpu(owner->kind) == CTM_BW_FAMILY &&
-	     nla_put_u64_64bit(skb, CTM_OWNER_A_FAMILY, le64_to_cpu(owner->family), CTM_OWNER_A_PAD)))
+	     nla_put_u64_64bit(skb, CTM_OWNER_A_FAMILY, le64_to_cpu(owner->family),
+			       CTM_OWNER_A_PAD)))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);
 	return 0;

@@ -205,7 +205,8 @@ int ctm_abi_compatible(const struct ctm_abi *from, const struct ctm_abi *to, cha
 	const char *name;
 
 	if (from->version != to->version) {
-		snprintf(why, CTM_REASON_MAX, "other image version (%u, here %u): update Continuum there",
+		snprintf(why, CTM_REASON_MAX,
+			 "other image version (%u, here %u): update Continuum there",
 			 to->version, from->version);
 		return -EXDEV;
 	}

@@ -66,8 +66,8 @@ static enum action check_point(const char *way, const char *name, unsigned int *
 	unsigned long flags;
 
 	spin_lock_irqsave(&lock, flags);
-	if (armed && !strncmp(point, way, len) && point[len] == ' ' && !strcmp(point + len + 1, name) &&
-	    (action == DELAY || !--count)) {
+	if (armed && !strncmp(point, way, len) && point[len] == ' ' &&
+	    !strcmp(point + len + 1, name) && (action == DELAY || !--count)) {
 		a = action;
 		*n = count;
 		armed = false;
@@ -133,7 +133,8 @@ enum ctm_fault ctm_fault_frame(const char *way, unsigned int type)
 		[CTM_HO_FRAME_ABORT] = "ABORT", [CTM_HO_FRAME_READY] = "READY",
 	};
 
-	return type < ARRAY_SIZE(names) && names[type] ? ctm_fault(way, names[type]) : CTM_FAULT_NONE;
+	return type < ARRAY_SIZE(names) && names[type] ?
+	       ctm_fault(way, names[type]) : CTM_FAULT_NONE;
 }
 
 enum ctm_fault ctm_fault_call(const char *way, unsigned int type)
@@ -148,7 +149,8 @@ enum ctm_fault ctm_fault_call(const char *way, unsigned int type)
 		[CTM_RPC_FORK_FILES] = "FILES",
 	};
 
-	return type < ARRAY_SIZE(names) && names[type] ? ctm_fault(way, names[type]) : CTM_FAULT_NONE;
+	return type < ARRAY_SIZE(names) && names[type] ?
+	       ctm_fault(way, names[type]) : CTM_FAULT_NONE;
 }
 
 bool ctm_fault_alloc(void)
@@ -224,8 +226,8 @@ static int get(char *buffer, const struct kernel_param *kp)
 	int n;
 
 	spin_lock_irqsave(&lock, flags);
-	n = sysfs_emit(buffer, "%s=%s,%u fired=%d held=%d\n", point, action_names[action] ?: "", count,
-		       fired, !!held);
+	n = sysfs_emit(buffer, "%s=%s,%u fired=%d held=%d\n", point, action_names[action] ?: "",
+		       count, fired, !!held);
 	spin_unlock_irqrestore(&lock, flags);
 	return n;
 }

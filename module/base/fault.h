@@ -43,10 +43,12 @@ static inline enum ctm_fault ctm_fault(const char *way, const char *name)
 {
 	return CTM_FAULT_NONE;
 }
+
 static inline enum ctm_fault ctm_fault_frame(const char *way, unsigned int type)
 {
 	return CTM_FAULT_NONE;
 }
+
 static inline enum ctm_fault ctm_fault_call(const char *way, unsigned int type)
 {
 	return CTM_FAULT_NONE;

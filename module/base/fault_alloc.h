@@ -22,7 +22,9 @@ static inline void *ctm_real_kvmalloc_array(size_t n, size_t s, gfp_t gfp)
 {
 	return kvmalloc_array(n, s, gfp);
 }
-static inline void *ctm_real_kmemdup(const void *p, size_t n, gfp_t gfp) { return kmemdup(p, n, gfp); }
+
+static inline void *ctm_real_kmemdup(const void *p, size_t n,
+				     gfp_t gfp) { return kmemdup(p, n, gfp); }
 
 #undef kmalloc
 #undef kzalloc

@@ -11,7 +11,7 @@
 
 static DEFINE_SPINLOCK(config_lock);
 static struct ctm_node_config config;		/* config_lock */
-static struct ctm_wire_report own_report;		/* config_lock; as last measured */
+static struct ctm_wire_report own_report;	/* config_lock; as last measured */
 static bool node_is_up;
 static bool draining;				/* a copy of the load balancer's state */
 static unsigned int own_mode;	/* enum ctm_po_mode */
@@ -148,7 +148,7 @@ void ctm_node_set_report(const struct ctm_wire_report *report)
 	own_report = *report;
 	memcpy(own_report.name, config.name, sizeof(own_report.name));
 	own_report.flags |= cpu_to_le32((ctm_node_accepting() ? CTM_WIRE_REPORT_ACCEPTING : 0) |
-				      READ_ONCE(own_mode) << CTM_WIRE_REPORT_MODE_SHIFT);
+					READ_ONCE(own_mode) << CTM_WIRE_REPORT_MODE_SHIFT);
 	spin_unlock_irqrestore(&config_lock, flags);
 }
 

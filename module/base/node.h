@@ -29,6 +29,7 @@ struct ctm_abi {
 	__u32 version;		/* CTM_IMAGE_VERSION */
 	__u64 cpu[4];		/* feature words that user programs can see */
 };
+
 const struct ctm_abi *ctm_abi_self(void);	/* abi.c */
 /**
  * ctm_abi_compatible() - check whether processes can migrate from one node to another
@@ -86,6 +87,7 @@ enum ctm_counter {
 	CTM_CNT_CLOCK_JUMPS,	/* the clock was set by more than a second */
 	CTM_CNT_MAX
 };
+
 void ctm_count(enum ctm_counter c);
 void ctm_count_add(enum ctm_counter c, u64 value);
 u64 ctm_counter(enum ctm_counter c);

@@ -110,7 +110,8 @@ static const char *check_file(struct ctm_image_file *s, const struct ctm_rec_fil
 /* Data beyond the end of a file would extend it. */
 static const char *check_filedata(const struct ctm_image_file *s, const struct ctm_rec_filedata *d)
 {
-	return s->makes_files && d->off + d->len > s->rlim[RLIMIT_FSIZE].rlim_max ? TOO_LARGE : NULL;
+	return s->makes_files && d->off + d->len > s->rlim[RLIMIT_FSIZE].rlim_max ?
+	       TOO_LARGE : NULL;
 }
 
 static const char *check_vma(struct ctm_image_file *s, const struct ctm_rec_vma *v)
@@ -614,8 +615,8 @@ static void unregister_process(struct restore_ctx *r)
 	ctm_process_put(r->p);
 }
 
-static int start_process(struct restore_ctx *r, struct ctm_image_file *s, const struct ctm_restore *arg,
-			 char *why)
+static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
+			 const struct ctm_restore *arg, char *why)
 {
 	int err;
 

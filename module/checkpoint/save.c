@@ -67,7 +67,8 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 		return -EINTR;
 	err = ctm_image_buf_record(m->image, rec, len, &why);
 	if (err == -EBADMSG)
-		snprintf(m->why, CTM_REASON_MAX, "bad image: record of type %u: %s", rec->type, why);
+		snprintf(m->why, CTM_REASON_MAX, "bad image: record of type %u: %s", rec->type,
+			 why);
 	if (err == -ENOSPC)
 		strscpy(m->why, "this node has no room for the image", CTM_REASON_MAX);
 	return err;
@@ -94,11 +95,13 @@ static int write_all(struct checkpoint_ctx *m, const void *data, size_t len)
 
 	/* A restore loads the whole image into memory. Refuse one that could never be restored. */
 	if (m->pos - m->begin + len > ctm_image_buf_share(m->image)) {
-		strscpy(m->why, "this node would have no room to restore the image", CTM_REASON_MAX);
+		strscpy(m->why, "this node would have no room to restore the image",
+			CTM_REASON_MAX);
 		return -ENOSPC;
 	}
 	for (; len; data += n, len -= n) {
-		n = fatal_signal_pending(current) ? -EINTR : kernel_write(m->file, data, len, &m->pos);
+		n = fatal_signal_pending(current) ? -EINTR :
+		    kernel_write(m->file, data, len, &m->pos);
 		if (n <= 0) {
 			m->unwritten = true;
 			/* No restart, because part of the image is already written.. */
@@ -124,7 +127,8 @@ static int file_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 	int err = ctm_image_check(m->check, rec, len, &why);
 
 	if (err) {
-		snprintf(m->why, CTM_REASON_MAX, "bad image: record of type %u: %s", rec->type, why);
+		snprintf(m->why, CTM_REASON_MAX, "bad image: record of type %u: %s", rec->type,
+			 why);
 		return err;
 	}
 	m->sum = (struct ctm_checkpoint_sum){ .length = len, .sum = xxh64(rec, len, 0) };
@@ -167,7 +171,8 @@ static bool is_trusted_file(const struct file *f)
 {
 	const struct super_block *sb = file_inode(f)->i_sb;
 
-	return S_ISREG(file_inode(f)->i_mode) && f->f_op->write_iter && !(f->f_flags & (O_DIRECT | O_APPEND)) &&
+	return S_ISREG(file_inode(f)->i_mode) && f->f_op->write_iter &&
+	       !(f->f_flags & (O_DIRECT | O_APPEND)) &&
 	       (ctm_fs_local(sb) || ctm_fs_shared(sb)) && !ctm_fs_users(sb);
 }
 
@@ -262,7 +267,8 @@ static int check_memory_access(struct checkpoint_ctx *m, struct task_struct **ta
 	for (i = 0; i < n; i++) {
 		if (!represents_member(tasks[i]) || !ctm_may_look(tasks[i], &m->by))
 			continue;
-		snprintf(m->why, CTM_REASON_MAX, "only root may read the memory of process %d (%.16s)",
+		snprintf(m->why, CTM_REASON_MAX,
+			 "only root may read the memory of process %d (%.16s)",
 			 task_tgid_nr(tasks[i]), tasks[i]->comm);
 		return -EPERM;
 	}

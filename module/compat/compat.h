@@ -77,7 +77,8 @@ static inline int ctm_compat_sendmsg(struct socket *sock, struct msghdr *msg)
 static inline int ctm_sock_getsockopt(struct socket *sock, int level, int name, char __user *value,
 				      int __user *len)
 {
-	return sock->ops->getsockopt ? sock->ops->getsockopt(sock, level, name, value, len) : -EOPNOTSUPP;
+	return sock->ops->getsockopt ?
+	       sock->ops->getsockopt(sock, level, name, value, len) : -EOPNOTSUPP;
 }
 
 static inline int ctm_sock_setsockopt(struct socket *sock, int level, int name, sockptr_t value,
@@ -223,7 +224,8 @@ static inline unsigned int ctm_task_dumpable(struct task_struct *t, struct mm_st
 /* prctl(PR_SET_DUMPABLE, 1) for a current task that is not dumpable; no setter is exported */
 static inline void ctm_make_dumpable(void)
 {
-	WRITE_ONCE(rcu_dereference_protected(current->exec_state, true)->dumpable, TASK_DUMPABLE_OWNER);
+	WRITE_ONCE(rcu_dereference_protected(current->exec_state, true)->dumpable,
+		   TASK_DUMPABLE_OWNER);
 }
 #else
 static inline unsigned int ctm_task_dumpable(struct task_struct *t, struct mm_struct *mm)
@@ -394,12 +396,13 @@ static inline bool ctm_sock_passes(const struct sock *sk)
 #else
 	const struct socket *sock = sk->sk_socket;
 
-	return sock && (test_bit(SOCK_PASSCRED, &sock->flags) || test_bit(SOCK_PASSSEC, &sock->flags)
+	return sock &&
+	       (test_bit(SOCK_PASSCRED, &sock->flags) || test_bit(SOCK_PASSSEC, &sock->flags)
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 5, 0)
 			/* 5e2ff6704a27 "scm: add SO_PASSPIDFD and SCM_PIDFD" */
-			|| test_bit(SOCK_PASSPIDFD, &sock->flags)
+		|| test_bit(SOCK_PASSPIDFD, &sock->flags)
 #endif
-			);
+		);
 #endif
 }
 

@@ -138,6 +138,7 @@ struct ctm_bw_have {
 	__le32 pad;
 	struct ctm_bw_mark mark[];
 };
+
 enum ctm_bw_held { CTM_BW_NO, CTM_BW_YES, CTM_BW_DIFFERS };
 
 /**

@@ -727,7 +727,8 @@ static bool call_ok(const struct ctm_land_thread *w)
 	if (w->regs.orig_ax == ~0ull)
 		return w->restart == CTM_RESTART_NONE && !(w->flags & CTM_LAND_WAITMASK);
 	return w->regs.orig_ax < CTM_RPCS_MAX && ((s64)w->regs.ax == CTM_RESTARTSYS ||
-	       (s64)w->regs.ax == CTM_RESTARTNOINTR || (s64)w->regs.ax == CTM_RESTARTNOHAND);
+						  (s64)w->regs.ax == CTM_RESTARTNOINTR ||
+						  (s64)w->regs.ax == CTM_RESTARTNOHAND);
 }
 
 static bool rseq_ok(const struct ctm_rec_thread *t)

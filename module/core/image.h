@@ -104,7 +104,8 @@ enum ctm_rec_type {
 	CTM_REC_RIGHTS		= 30,	/* descriptors in flight on a unix socket */
 	CTM_REC_WATCH		= 31,	/* one watch of an inotify FILE */
 	CTM_REC_LOCK		= 32,	/* a file lock; after the FDs */
-	CTM_REC_SEAL		= 33,	/* optional; CTM_SEAL_BYTES that authenticate the USAGE records */
+	/* optional; CTM_SEAL_BYTES that authenticate the USAGE records */
+	CTM_REC_SEAL		= 33,
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 
@@ -506,6 +507,7 @@ struct ctm_rec_pty {
 	__u32 pad;
 	struct ctm_tty_state tty;
 };
+
 /* Return the number of input and output bytes that follow the structure. */
 static inline u64 ctm_pty_len(const struct ctm_rec_pty *p)
 {

@@ -52,6 +52,7 @@ struct ctm_po_config {
 	bool watchdog;
 	bool contention;
 };
+
 extern const struct ctm_po_config ctm_po_default;
 
 /**

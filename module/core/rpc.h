@@ -17,25 +17,25 @@
 
 enum ctm_rpc_type {
 	CTM_RPC_PEERS		= 1,	/* net/seeds.c: fetch the peer table, or leave */
-	CTM_RPC_CONSENT	= 10,	/* source -> home: may the process migrate? */
+	CTM_RPC_CONSENT		= 10,	/* source -> home: may the process migrate? */
 	CTM_RPC_MOVED		= 11,	/* new host -> home: the process runs here now */
 	CTM_RPC_EXITED		= 12,	/* host -> home: exit record */
 	/* 13 is reserved: signals, which are now datagrams */
 	CTM_RPC_INFO		= 14,
 	CTM_RPC_LIST		= 15,
 	CTM_RPC_WAIT		= 16,
-	CTM_RPC_EXPLAIN	= 17,
-	CTM_RPC_MIGRATE	= 18,
+	CTM_RPC_EXPLAIN		= 17,
+	CTM_RPC_MIGRATE		= 18,
 	/* 19 is reserved: destroy, suspend and resume, which are now datagrams */
 	CTM_RPC_QUERY		= 20,	/* destination -> source: outcome of the handoff? */
 	CTM_RPC_RELEASED	= 21,
 	CTM_RPC_EVENT		= 22,	/* host <-> home: deputy events (stop, continue, ...) */
 	CTM_RPC_SET		= 30,	/* lifecycle/property.c */
 	CTM_RPC_TREE		= 31,	/* lifecycle/members.c */
-	CTM_RPC_RECOVER	= 40,	/* operator's request: resume a copy that is in limbo */
+	CTM_RPC_RECOVER		= 40,	/* operator's request: resume a copy that is in limbo */
 	CTM_RPC_HELD		= 41,	/* home -> destination: do you hold a copy? */
 	CTM_RPC_VOID		= 42,	/* home -> host: your copy is no longer valid */
-	CTM_RPC_RECLAIM	= 43,	/* destination -> source: your copy is the valid one */
+	CTM_RPC_RECLAIM		= 43,	/* destination -> source: your copy is the valid one */
 	CTM_RPC_HANDED		= 44,	/* old host -> home: the process has a new host */
 	CTM_RPC_BLOCK_HAVE	= 50,	/* block store: see core/bwire.h */
 	CTM_RPC_BLOCK_CHANGE	= 51,

@@ -265,7 +265,8 @@ static int recheck_timerfd(struct ctm_rec_file *r, struct file *f)
 	return err;
 }
 
-static int fill_timerfd(struct ctm_dump *c, struct ctm_rec_file *r, struct file *f, const char *info)
+static int fill_timerfd(struct ctm_dump *c, struct ctm_rec_file *r, struct file *f,
+			const char *info)
 {
 	int err = parse_timerfd(r, info);
 
@@ -352,9 +353,10 @@ static int put_epoll_entry(struct ctm_dump *c, const struct ctm_open *o, const c
 		return 0;
 	watched = ctm_files_by_fd(files, ctm_present(c), fd);
 	/* A second entry for one fd means a file that was closed but is still open elsewhere. */
-	if (!watched || file_inode(files->o[watched->open].file)->i_ino != ino || watched->watched_by == o ||
-	    !is_watched(files->o[watched->open].file))
-		return ctm_fail(c, -EOPNOTSUPP, "fd %d: epoll watches a file that was fd %d and has been closed: cannot move",
+	if (!watched || file_inode(files->o[watched->open].file)->i_ino != ino ||
+	    watched->watched_by == o || !is_watched(files->o[watched->open].file))
+		return ctm_fail(c, -EOPNOTSUPP,
+				"fd %d: epoll watches a file that was fd %d and has been closed: cannot move",
 				o->fd, fd);
 	watched->watched_by = o;
 	r.fd = fd;

@@ -156,7 +156,8 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 		return;
 	if (t->c)
 		asked = lookup_ident(t, o);
-	if (alone && (o->ident ? o->ident->flags & CTM_IDENT_SHARED_FS : !t->c && ctm_fs_shared(sb)))
+	if (alone &&
+	    (o->ident ? o->ident->flags & CTM_IDENT_SHARED_FS : !t->c && ctm_fs_shared(sb)))
 		o->kind = CTM_FILE_PATH;
 	else if (alone && read_only(o->file) && (o->ident || !t->c) &&
 		 (!t->at_home || is_elf(o->file)))
@@ -174,13 +175,15 @@ static void classify_place(struct ctm_files *t, struct ctm_open *o, const char *
 {
 	bool proc = file_inode(o->file)->i_sb->s_magic == PROC_SUPER_MAGIC;
 
-	o->home_path = t->homefs && !proc && (t->at_home || file_inode(o->file)->i_sb == t->home_tree);
+	o->home_path = t->homefs && !proc &&
+		       (t->at_home || file_inode(o->file)->i_sb == t->home_tree);
 	if (t->c && !proc && !o->home_path)
 		o->ident = ctm_ident_have(t->c, file_user_path(o->file));
 	if (d_unlinked(o->file->f_path.dentry))
 		snprintf(o->refused, sizeof(o->refused), "%s that was removed", what);
 	else if (t->c && !proc && !o->ident && !o->home_path)
-		snprintf(o->refused, sizeof(o->refused), "%s that the destination does not have", what);
+		snprintf(o->refused, sizeof(o->refused), "%s that the destination does not have",
+			 what);
 	else
 		o->kind = CTM_FILE_PATH;
 }
@@ -291,7 +294,8 @@ static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
  */
 static void validate_locks(struct ctm_files *t, struct ctm_open *o)
 {
-	if (o->relock && !(o->fds && (o->kind == CTM_FILE_MEMFD || (t->checkpoint && o->kind == CTM_FILE_PATH))))
+	if (o->relock &&
+	    !(o->fds && (o->kind == CTM_FILE_MEMFD || (t->checkpoint && o->kind == CTM_FILE_PATH))))
 		refuse_file(o, o->relock);
 }
 
@@ -321,7 +325,8 @@ static void validate_mapping(struct ctm_files *t, struct ctm_open *o)
 	else if (is_open_twice(t, o))
 		refuse_file(o, "shared memory in a file that it has open more than once");
 	else if (ctm_open_outside(t, o) ||
-		 atomic_read(&file_inode(o->file)->i_writecount) > !!(o->file->f_mode & FMODE_WRITE))
+		 atomic_read(&file_inode(o->file)->i_writecount) >
+		 !!(o->file->f_mode & FMODE_WRITE))
 		refuse_file(o, "shared memory in a file that somebody else has open, too");
 }
 
@@ -343,7 +348,8 @@ static void validate_owner(struct ctm_open *o)
 		refuse_file(o, "sends signals to one thread (F_SETOWN_EX)");
 	else if (o->kind == CTM_FILE_HOME && o->file->f_flags & FASYNC)
 		refuse_file(o, "sends signals (O_ASYNC), and would have to stay at home");
-	else if (o->kind == CTM_FILE_HOME && told && !o->handle && S_ISSOCK(file_inode(o->file)->i_mode))
+	else if (o->kind == CTM_FILE_HOME && told && !o->handle &&
+		 S_ISSOCK(file_inode(o->file)->i_mode))
 		refuse_file(o, "sends SIGURG (F_SETOWN), and would have to stay at home");
 	else if (told && S_ISDIR(file_inode(o->file)->i_mode))
 		refuse_file(o, "a directory that it watches (F_NOTIFY)");
@@ -372,7 +378,8 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 		if (t->checkpoint)
 			ctm_open_as_stream(t, o, "a file that is at its home");
 		else if (t->c && ctm_rfile_sync(o->file))	/* for the next host */
-			refuse_file(o, "a file at home, which does not take what was changed in memory");
+			refuse_file(o,
+				    "a file at home, which does not take what was changed in memory");
 		return;
 	}
 	if (o->file->f_mode & FMODE_PATH) {
@@ -420,8 +427,9 @@ static struct ctm_open *find_mapped(struct ctm_files *t, const struct file *f)
 	for (i = t->n; i--; ) {
 		const struct file *o = t->o[i].file;
 
-		if (t->o[i].mapped && (o == f || (path_equal(file_user_path(o), file_user_path(f)) &&
-						  !((o->f_flags ^ f->f_flags) & O_ACCMODE))))
+		if (t->o[i].mapped &&
+		    (o == f || (path_equal(file_user_path(o), file_user_path(f)) &&
+				!((o->f_flags ^ f->f_flags) & O_ACCMODE))))
 			return &t->o[i];
 	}
 	return NULL;
@@ -503,11 +511,13 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 	struct ctm_open *o = find_mapped(t, a->file);
 
 	/* A remote file has no meaningful path on this node. */
-	id = o ? o->ident : ctm_rfile_handle(a->file) ? NULL : ctm_ident_have(t->c, file_user_path(a->file));
+	id = o ? o->ident : ctm_rfile_handle(a->file) ? NULL :
+	     ctm_ident_have(t->c, file_user_path(a->file));
 	if (wants_home(t, a) && !(id && id->flags & CTM_IDENT_SHARED_FS))
 		map_home(t, a, fd_entry);
 	else if (writable && !(id && (id->flags & CTM_IDENT_SHARED_FS || t->checkpoint))) {
-		a->refused = "a shared writable mapping of a file that the destination does not share";
+		a->refused =
+			"a shared writable mapping of a file that the destination does not share";
 	} else if (id) {
 		if (!o) {
 			o = ctm_files_add(t, a->file, true);
@@ -522,7 +532,8 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 	} else if (may_copy(a)) {
 		copy_area(a);
 	} else {
-		a->refused = is_user_fs(a->file) ? "a mapping of a file that a user serves (FUSE), which the destination does not have" :
+		a->refused = is_user_fs(a->file) ?
+			     "a mapping of a file that a user serves (FUSE), which the destination does not have" :
 			     "a shared mapping of a file that the destination does not have";
 	}
 }
@@ -583,7 +594,8 @@ static bool is_carried(const struct ctm_files *t, const struct ctm_area *a)
 {
 	return ctm_is_shmem(a->file) || ctm_is_named_shm(t->own_shm, a->file) ||
 	       (a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
-		!ctm_rfile_handle(a->file) && ctm_removed_goes(a->file, t->at_home && !t->checkpoint, t->fork));
+		!ctm_rfile_handle(a->file) &&
+		ctm_removed_goes(a->file, t->at_home && !t->checkpoint, t->fork));
 }
 
 static void map_areas(struct ctm_files *t, struct ctm_areas *as)
@@ -665,7 +677,8 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 	x->leader = o->holder ? o->holder->leader : x->top;
 	/* A read in progress can make an eventfd look as if an outside process shared it. */
 	if (o->unsure && (o->refused[0] || (o->kind == CTM_FILE_HOME &&
-					    file_inode(o->file)->i_sb->s_magic == ANON_INODE_FS_MAGIC)))
+					    file_inode(o->file)->i_sb->s_magic ==
+					    ANON_INODE_FS_MAGIC)))
 		x->unsure = true;
 	if (o->refused[0] && o->fd < 0)
 		ctm_stop(x, "%s: %s", o->refused, ctm_refusal_text(x->checkpoint));
@@ -674,12 +687,17 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 	else if (o->kind == CTM_FILE_HOME && o->fd < 0 && o->flying)
 		ctm_note(x, "home", "%s, which is in flight in a socket", path);
 	else if (o->kind == CTM_FILE_HOME && o->fd < 0)
-		ctm_note(x, "home", "memory in %s: what is changed there goes home, others' changes do not come", path);
-	else if (o->kind == CTM_FILE_HOME && ctm_sock_awaits(o->file) && !ctm_homefs(x->p, x->fork, x->checkpoint))
-		ctm_note(x, "home", "fd %d (%s), whose name it will not find itself elsewhere (see run --own-sockets)",
+		ctm_note(x, "home",
+			 "memory in %s: what is changed there goes home, others' changes do not come",
+			 path);
+	else if (o->kind == CTM_FILE_HOME && ctm_sock_awaits(o->file) &&
+		 !ctm_homefs(x->p, x->fork, x->checkpoint))
+		ctm_note(x, "home",
+			 "fd %d (%s), whose name it will not find itself elsewhere (see run --own-sockets)",
 			 o->fd, path);
 	else if (o->kind == CTM_FILE_HOME)
-		ctm_note(x, "home", "fd %d (%s)%s", o->fd, path, o->locked ? ", which is locked" : "");
+		ctm_note(x, "home", "fd %d (%s)%s", o->fd, path,
+			 o->locked ? ", which is locked" : "");
 	x->leader = x->top;
 }
 
@@ -698,7 +716,8 @@ static void explain_names(struct ctm_explain_ctx *x, const struct ctm_files *t)
 		      ctm_name_refused(t, &t->name[i]);
 		if (why) {
 			x->unsure |= !t->fork;	/* a running member may be changing it */
-			ctm_stop(x, "%s (%pd): %s", why, t->name[i].dentry, ctm_refusal_text(x->checkpoint));
+			ctm_stop(x, "%s (%pd): %s", why, t->name[i].dentry,
+				 ctm_refusal_text(x->checkpoint));
 		}
 	}
 }
@@ -730,13 +749,16 @@ static void explain_paths(struct ctm_explain_ctx *x)
 {
 	if (!(READ_ONCE(x->p->flags) & CTM_ADOPT_HOMEFS)) {
 		if (!x->fork && !x->checkpoint)
-			ctm_note(x, "note", "paths that it uses after a move are those of the node where it is (run --home-fs: those of its home)");
+			ctm_note(x, "note",
+				 "paths that it uses after a move are those of the node where it is (run --home-fs: those of its home)");
 		return;
 	}
 	if (x->fork)
-		ctm_stop(x, "was started with --home-fs, which children on other nodes cannot have");
+		ctm_stop(x,
+			 "was started with --home-fs, which children on other nodes cannot have");
 	else if (x->checkpoint && !x->at_home)
-		ctm_stop(x, "sees its home's files (--home-fs): no checkpoint can be made before it is at home");
+		ctm_stop(x,
+			 "sees its home's files (--home-fs): no checkpoint can be made before it is at home");
 	else if (!x->checkpoint)
 		ctm_note(x, "note", "paths are its home's, wherever it is (--home-fs)");
 }
@@ -767,7 +789,8 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 	if (!err)
 		explain_names(x, &t);
 	if (err)
-		ctm_stop(x, err == -ESRCH ? "it is ending" : "its files cannot be read: error %d", err);
+		ctm_stop(x, err == -ESRCH ? "it is ending" : "its files cannot be read: error %d",
+			 err);
 	ctm_files_put(&t);
 	kvfree(buf);
 }

@@ -140,14 +140,16 @@ static void explain_sandbox(struct ctm_explain_ctx *x)
 /* Per-user keyrings belong to the node, like its files, and do not prevent a migration. */
 static bool holds_keys(const struct key *ring)
 {
-	return ring && !test_bit(KEY_FLAG_UID_KEYRING, &ring->flags) && READ_ONCE(ring->keys.nr_leaves_on_tree);
+	return ring && !test_bit(KEY_FLAG_UID_KEYRING, &ring->flags) &&
+	       READ_ONCE(ring->keys.nr_leaves_on_tree);
 }
 
 static bool has_own_keys(const struct cred *cred, const struct cred *keeper, bool fork)
 {
 	if (!fork && (holds_keys(cred->thread_keyring) || holds_keys(cred->process_keyring)))
 		return true;
-	return cred->session_keyring != keeper->session_keyring && holds_keys(cred->session_keyring);
+	return cred->session_keyring != keeper->session_keyring &&
+	       holds_keys(cred->session_keyring);
 }
 #else
 static bool has_own_keys(const struct cred *cred, const struct cred *keeper, bool fork)
@@ -204,7 +206,8 @@ void ctm_explain_creds(struct ctm_explain_ctx *x)
 	/* On a remote host, all its files would come from a server that runs as the user. */
 	if (ctm_homefs(x->p, x->fork, x->checkpoint) && x->at_home &&
 	    (!ctm_cred_one_identity(cred) || !cap_isclear(cred->cap_permitted)))
-		ctm_stop(x, "is set-user-ID or has capabilities, and was started with --home-fs: cannot move");
+		ctm_stop(x,
+			 "is set-user-ID or has capabilities, and was started with --home-fs: cannot move");
 	if (x->leader != x->top)
 		explain_member(x, cred);
 	explain_sandbox(x);

@@ -44,10 +44,12 @@ void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o)
 
 	if (!t->frozen)	/* a running process may still read to the end */
 		return;
-	if (o->refused[0] || o->home_path || !o->file->f_pos || !ctm_fs_local(file_inode(o->file)->i_sb))
+	if (o->refused[0] || o->home_path || !o->file->f_pos ||
+	    !ctm_fs_local(file_inode(o->file)->i_sb))
 		return;
 	left = has_unread_entries(o->file);
 	o->at_end = !left;
 	if (left > 0 && !t->checkpoint && !t->fork)
-		strscpy(o->refused, "a directory that it has read in part (try again)", sizeof(o->refused));
+		strscpy(o->refused, "a directory that it has read in part (try again)",
+			sizeof(o->refused));
 }

@@ -28,7 +28,8 @@ static void explain_budget(struct ctm_explain_ctx *x)
 	u64 hits = x->frozen ? 0 : ctm_expiry_budget_hits(x->p);
 
 	if (hits)
-		ctm_note(x, "note", "its budget of processes is used up: %llu forks failed (EAGAIN)", hits);
+		ctm_note(x, "note",
+			 "its budget of processes is used up: %llu forks failed (EAGAIN)", hits);
 }
 
 static void explain_member(struct ctm_explain_ctx *x)
@@ -102,7 +103,8 @@ int ctm_explain_frozen(struct ctm_explain_ctx *x)
 static int check_again(struct ctm_dump *c)
 {
 	struct ctm_explain_ctx x = {
-		.p = c->p, .leader = c->leader, .at_home = ctm_process_is_home(c->p), .frozen = true,
+		.p = c->p, .leader = c->leader, .at_home = ctm_process_is_home(c->p),
+		.frozen = true,
 		.fork = c->fork, .checkpoint = c->checkpoint,
 	};
 	unsigned int i;
@@ -111,7 +113,8 @@ static int check_again(struct ctm_dump *c)
 	for (i = 0; i < c->ntasks; i++) {
 		bad = c->self ? NULL : ctm_unsettled(c->tasks[i]);
 		if (bad)
-			return ctm_fail(c, -EAGAIN, "thread %.16s %s: try again", c->tasks[i]->comm, bad);
+			return ctm_fail(c, -EAGAIN, "thread %.16s %s: try again", c->tasks[i]->comm,
+					bad);
 	}
 	x.room = CTM_REASON_MAX;	/* only the first finding is needed */
 	x.buf = c->buf;
@@ -129,7 +132,8 @@ int ctm_dump_hole(struct ctm_dump *c)
 	unsigned int threads = 1;
 	struct ctm_tgroups tree;
 	struct ctm_tgroup *m;
-	int err = c->fork ? ctm_tgroups_one(&tree, c->leader) : ctm_tgroups_get(&tree, c->p, c->leader);
+	int err = c->fork ? ctm_tgroups_one(&tree, c->leader) :
+		  ctm_tgroups_get(&tree, c->p, c->leader);
 
 	if (err)
 		return ctm_fail(c, err, "its processes cannot be listed: error %d", err);
@@ -195,7 +199,8 @@ static int hold_members(struct ctm_dump *c, struct ctm_dump_state *s)
 		return err;
 	s->now = s->tree.m;
 	if (c->self && s->tree.n > 1)
-		return ctm_fail(c, -EOPNOTSUPP, "has child processes: it cannot move itself (continuumctl migrate can)");
+		return ctm_fail(c, -EOPNOTSUPP,
+				"has child processes: it cannot move itself (continuumctl migrate can)");
 	s->tasks = kvcalloc(c->ntasks, sizeof(*s->tasks), GFP_KERNEL);
 	if (!s->tasks)
 		return -ENOMEM;
@@ -225,7 +230,8 @@ static int check_hole(struct ctm_dump *c, struct ctm_tgroup *m)
 	    ctm_areas_free(&m->areas, c->hole, c->hole_len))
 		return 0;
 	c->outgrown = true;
-	return ctm_fail(c, -EAGAIN, "it has outgrown the space reserved for the restorer: try again");
+	return ctm_fail(c, -EAGAIN,
+			"it has outgrown the space reserved for the restorer: try again");
 }
 
 static int gather_member(struct ctm_dump *c, struct ctm_tgroup *m)

@@ -230,6 +230,7 @@ struct ctm_explain_ctx {
 	bool fork;			/* explain a fork by the thread @leader */
 	bool checkpoint;		/* explain a checkpoint */
 };
+
 /* Add a finding about x->leader: a "stop: " line, or a line that starts with @kind. */
 __printf(2, 3) void ctm_stop(struct ctm_explain_ctx *x, const char *fmt, ...);
 __printf(3, 4) void ctm_note(struct ctm_explain_ctx *x, const char *kind, const char *fmt, ...);

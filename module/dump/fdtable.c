@@ -217,7 +217,8 @@ void ctm_dump_left(struct ctm_dump *c)
 		return;
 	cred = get_task_cred(t->tree->m[0].leader);	/* remove only what the process could */
 	for (i = 0; i < t->n; i++) {
-		const struct path *name = t->o[i].named ? &t->o[i].file->f_path : ctm_sock_file(&t->o[i]);
+		const struct path *name = t->o[i].named ? &t->o[i].file->f_path :
+			ctm_sock_file(&t->o[i]);
 
 		if (name)
 			ctm_bound_names_remove(name, cred);
@@ -249,7 +250,8 @@ bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o)
  */
 void ctm_open_as_stream(const struct ctm_files *t, struct ctm_open *o, const char *what)
 {
-	if (o->fd >= 0 && o->fd < CTM_STREAMS && o->holder == ctm_tgroups_table(t->tree, t->tree->m)) {
+	if (o->fd >= 0 && o->fd < CTM_STREAMS &&
+	    o->holder == ctm_tgroups_table(t->tree, t->tree->m)) {
 		o->kind = CTM_FILE_HOME;
 		o->handle = CTM_STREAM(o->fd);
 	} else {

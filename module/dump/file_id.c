@@ -40,8 +40,9 @@ bool ctm_fs_shared(const struct super_block *sb)
 
 bool ctm_fs_local(const struct super_block *sb)
 {
-	return !ctm_fs_shared(sb) && (sb->s_type->fs_flags & FS_REQUIRES_DEV || sb->s_magic == TMPFS_MAGIC ||
-				      sb->s_magic == OVERLAYFS_SUPER_MAGIC);
+	return !ctm_fs_shared(sb) &&
+	       (sb->s_type->fs_flags & FS_REQUIRES_DEV || sb->s_magic == TMPFS_MAGIC ||
+		sb->s_magic == OVERLAYFS_SUPER_MAGIC);
 }
 
 bool ctm_fs_users(const struct super_block *sb)
@@ -54,7 +55,8 @@ const struct super_block *ctm_home_tree(struct ctm_process *p, struct task_struc
 	const struct super_block *sb;
 	struct path root;
 
-	if (!(READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS) || ctm_process_is_home(p) || !ctm_root_of(leader, &root))
+	if (!(READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS) || ctm_process_is_home(p) ||
+	    !ctm_root_of(leader, &root))
 		return NULL;
 	sb = root.dentry->d_sb;
 	path_put(&root);
@@ -89,7 +91,8 @@ static s64 ns_of(struct timespec64 t)
  * With @cached, the file's server belongs to a user and may never answer, so do not ask it. The 9P
  * client ignores AT_STATX_DONT_SYNC; its inode has the attributes of the last lookup.
  */
-static int get_attributes(const struct path *path, bool cached, struct kstat *st, struct kstatfs *fs)
+static int get_attributes(const struct path *path, bool cached, struct kstat *st,
+			  struct kstatfs *fs)
 {
 	struct inode *inode = d_inode(path->dentry);
 	int err;
@@ -280,7 +283,8 @@ ssize_t ctm_idents_collect(const struct ctm_dump *c, void *buf, size_t room, uns
 		.home_tree = ctm_home_tree(c->p, c->leader),
 	};
 	struct ctm_tgroups tree;
-	int err = c->fork ? ctm_tgroups_one(&tree, c->leader) : ctm_tgroups_get(&tree, c->p, c->leader);
+	int err = c->fork ? ctm_tgroups_one(&tree, c->leader) :
+		  ctm_tgroups_get(&tree, c->p, c->leader);
 
 	*count = 0;
 	if (err)
@@ -303,7 +307,8 @@ static bool idents_match(const struct ctm_file_ident *want, const struct ctm_fil
 	if (want->flags & CTM_IDENT_DIR)
 		return true;
 	if (want->flags & CTM_IDENT_SHARED_FS) {
-		if (have->ino != want->ino || have->fstype != want->fstype || have->fsid != want->fsid)
+		if (have->ino != want->ino || have->fstype != want->fstype ||
+		    have->fsid != want->fsid)
 			return false;
 		if (want->fsid)
 			return true;
@@ -335,7 +340,8 @@ static bool exists_here(const struct ctm_file_ident *want, char *name)
 	return ret;
 }
 
-int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned long *bits, char *why)
+int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned long *bits,
+		     char *why)
 {
 	const struct ctm_file_ident *id;
 	char *name = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
@@ -354,7 +360,8 @@ int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned l
 		if (exists_here(id, name))
 			__set_bit(i, bits);
 		else if (id->flags & CTM_IDENT_CWD && !why[0])
-			snprintf(why, CTM_REASON_MAX, "directory %.200s (its working directory) is not there", name);
+			snprintf(why, CTM_REASON_MAX,
+				 "directory %.200s (its working directory) is not there", name);
 		cond_resched();
 	}
 	kvfree(name);
@@ -395,7 +402,8 @@ const struct ctm_file_ident *ctm_ident_have(struct ctm_dump *c, const struct pat
 	if (!IS_ERR(name))
 		id = find_ident(c, name);
 	kvfree(buf);
-	if (id && c->may_retry && id->flags & CTM_IDENT_SHARED_FS && id->ino != d_inode(path->dentry)->i_ino) {
+	if (id && c->may_retry && id->flags & CTM_IDENT_SHARED_FS &&
+	    id->ino != d_inode(path->dentry)->i_ino) {
 		c->unasked++;		/* the file was replaced after the list was made */
 		return NULL;
 	}

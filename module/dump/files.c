@@ -43,7 +43,8 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 		r->oflags &= ~O_TMPFILE;
 	r->pos = f->f_pos;
 	r->handle = o->handle;
-	r->peer = o->kind == CTM_FILE_MEMFD || o->kind == CTM_FILE_PTM || o->kind == CTM_FILE_PTS ? o->peer : 0;
+	r->peer = o->kind == CTM_FILE_MEMFD || o->kind == CTM_FILE_PTM || o->kind == CTM_FILE_PTS ?
+		  o->peer : 0;
 	fill_owner(f, ctm_state(c)->ns, r);
 	if (o->kind == CTM_FILE_MAPPED)		/* no descriptor exposes its status flags */
 		r->oflags &= O_ACCMODE | O_LARGEFILE;
@@ -51,7 +52,8 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 		r->mode = ctm_home_type(f);
 	} else if (o->ident && c->checkpoint) {
 		/* A file that has no writer now must be unchanged at restore. */
-		bool same = !(o->ident->flags & CTM_IDENT_DIR) && !inode_is_open_for_write(file_inode(f));
+		bool same = !(o->ident->flags & CTM_IDENT_DIR) &&
+			    !inode_is_open_for_write(file_inode(f));
 
 		/* Omit the inode number, which may change after a reboot. */
 		r->mode = o->ident->mode;
@@ -67,7 +69,8 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 	}
 }
 
-static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file *r, const char **name)
+static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file *r,
+		     const char **name)
 {
 	switch (o->kind) {
 	case CTM_FILE_PATH:
@@ -113,7 +116,8 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
  */
 static int fill_inode(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
-	struct kstat st = { .mode = file_inode(o->file)->i_mode, .ino = file_inode(o->file)->i_ino };
+	struct kstat st = { .mode = file_inode(o->file)->i_mode,
+			    .ino = file_inode(o->file)->i_ino };
 	int err = 0;
 
 	if (ctm_process_is_home(c->p))
@@ -137,7 +141,8 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 	if (o->kind == CTM_FILE_HOME && !o->handle) {
 		err = ctm_rfile_export(c->p, o->file, &o->handle);
 		if (err)
-			return ctm_fail(c, err, "fd %d: cannot be kept at home: error %d", o->fd, err);
+			return ctm_fail(c, err, "fd %d: cannot be kept at home: error %d", o->fd,
+					err);
 	}
 	fill_common(c, o, r);
 	err = o->home_path ? fill_inode(c, o, r) : 0;
@@ -163,7 +168,8 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 
 static bool same_peer(const struct ctm_open *a, const struct ctm_open *b)
 {
-	return a->kind == CTM_FILE_MEMFD ? ctm_shmem_same(a->file, b->file) : ctm_same_channel(a, b);
+	return a->kind == CTM_FILE_MEMFD ? ctm_shmem_same(a->file, b->file) :
+	       ctm_same_channel(a, b);
 }
 
 /* Give the ends of a pipe or socket pair, and all open files of a memfd, the id of the first. */
@@ -242,7 +248,8 @@ static int put_fds(struct ctm_dump *c, struct ctm_files *t)
 
 	for (i = 0; !err && i < t->nfds; i++) {
 		struct ctm_rec_fd r = {
-			.fd = t->fd[i].fd, .id = t->o[t->fd[i].open].id, .cloexec = t->fd[i].cloexec,
+			.fd = t->fd[i].fd, .id = t->o[t->fd[i].open].id,
+			.cloexec = t->fd[i].cloexec,
 		};
 
 		if (t->fd[i].of == ctm_present(c))
@@ -281,7 +288,8 @@ static int classify_or_fail(struct ctm_dump *c, struct ctm_files *t)
 			ctm_state(c)->now = t->o[i].holder;	/* for the message; the dump ends */
 		if (t->o[i].refused[0] && t->o[i].fd >= 0)
 			err = ctm_fail(c, -EOPNOTSUPP, "fd %d (%pD): %s: %s", t->o[i].fd,
-				       t->o[i].file, t->o[i].refused, ctm_refusal_text(c->checkpoint));
+				       t->o[i].file, t->o[i].refused,
+				       ctm_refusal_text(c->checkpoint));
 		else if (t->o[i].refused[0])
 			err = ctm_fail(c, -EOPNOTSUPP, "%s: %s", t->o[i].refused,
 				       ctm_refusal_text(c->checkpoint));

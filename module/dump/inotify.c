@@ -50,7 +50,8 @@ void ctm_inotify_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	if (ctm_open_outside(t, o))
 		ctm_stay_home(t, o, "an inotify shared with another process");
-	else if ((has_watches(o) || has_events(o)) && ((t->at_home && !t->checkpoint) || !CTM_LAYOUTS_KNOWN))
+	else if ((has_watches(o) || has_events(o)) &&
+		 ((t->at_home && !t->checkpoint) || !CTM_LAYOUTS_KNOWN))
 		ctm_stay_home(t, o, "an inotify that watches files");
 }
 
@@ -128,7 +129,8 @@ static bool select_mount(struct walk *w, const char *line, dev_t dev)
 	struct file *root;
 
 	BUILD_BUG_ON(sizeof(w->path) <= 4095);
-	if (sscanf(line, "%*u %*u %u:%u %*s %4095s", &major, &minor, w->path) != 3 || MKDEV(major, minor) != dev)
+	if (sscanf(line, "%*u %*u %u:%u %*s %4095s", &major, &minor, w->path) != 3 ||
+	    MKDEV(major, minor) != dev)
 		return false;
 	string_unescape_inplace(w->path, UNESCAPE_OCTAL);
 	root = ctm_open_as(w->c->leader, w->path, O_PATH);
@@ -156,7 +158,8 @@ static int read_mounts(struct walk *w)
 	loff_t pos = 0;
 	ssize_t n;
 
-	snprintf(w->path, sizeof(w->path), "proc/%d/mountinfo", task_pid_nr_ns(w->c->leader, ctm_state(w->c)->ns));
+	snprintf(w->path, sizeof(w->path), "proc/%d/mountinfo",
+		 task_pid_nr_ns(w->c->leader, ctm_state(w->c)->ns));
 	f = ctm_open_as(w->c->leader, w->path, O_RDONLY);
 	if (IS_ERR(f))
 		return PTR_ERR(f);
@@ -178,7 +181,8 @@ static int put_watch_records(struct walk *w, const struct ctm_open *o)
 	while ((err = next_watch(w, &watch, &dev)) > 0) {
 		name = find_watch_path(w, watch.wd, dev);
 		if (!name)
-			return ctm_fail(w->c, -EOPNOTSUPP, "fd %d: inotify watches a file whose name is gone or no longer cached: cannot move",
+			return ctm_fail(w->c, -EOPNOTSUPP,
+					"fd %d: inotify watches a file whose name is gone or no longer cached: cannot move",
 					o->fd);
 		*r = watch;
 		r->path_len = strlen(name);
@@ -202,7 +206,8 @@ static int put_watches(struct ctm_dump *c, const struct ctm_open *o)
 	w->group = group_of(o);
 	w->mount = NULL;
 	err = read_mounts(w);
-	err = err ? ctm_fail(c, err, "its mounts cannot be read: error %d", err) : put_watch_records(w, o);
+	err = err ? ctm_fail(c, err, "its mounts cannot be read: error %d", err) :
+	      put_watch_records(w, o);
 	if (w->mount)
 		fput(w->mount);
 	kvfree(w);
@@ -215,6 +220,8 @@ int ctm_inotify_watches(struct ctm_dump *c, const struct ctm_open *o)
 	int err = has_watches(o) ? put_watches(c, o) : 0;
 
 	if (!err && has_events(o))
-		err = ctm_fail(c, -EAGAIN, "fd %d: inotify has events that the program has not read yet", o->fd);
+		err = ctm_fail(c, -EAGAIN,
+			       "fd %d: inotify has events that the program has not read yet",
+			       o->fd);
 	return err;
 }

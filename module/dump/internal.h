@@ -385,8 +385,8 @@ struct ctm_fdent *ctm_files_by_fd(struct ctm_files *t, const struct ctm_tgroup *
  */
 bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o);
 void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree);
-int ctm_dump_files(struct ctm_dump *c);	/* FILE and FILEDATA records of all members */
-int ctm_dump_fds(struct ctm_dump *c);	/* FD and EPOLL records */
+int ctm_dump_files(struct ctm_dump *c);		/* FILE and FILEDATA records of all members */
+int ctm_dump_fds(struct ctm_dump *c);		/* FD and EPOLL records */
 #define CTM_FILEDATA_MAX	(128u << 10)
 /**
  * ctm_filedata_buf() - get the buffer for the payload of the next ctm_put_filedata()
@@ -616,6 +616,7 @@ static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool check
 {
 	return READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !fork && !checkpoint;
 }
+
 /**
  * ctm_home_tree() - identify the homefs mount of a --home-fs process on a remote host
  * @p: capsule
@@ -673,7 +674,8 @@ int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_dump *c);
  * The kernel sets si_overrun when a signal is dequeued, but a restored signal is no longer linked
  * to its timer.
  */
-void ctm_pending_overruns(struct ctm_pending_mark *m, const struct ctm_rec_posix_timer *t, unsigned int n);
+void ctm_pending_overruns(struct ctm_pending_mark *m, const struct ctm_rec_posix_timer *t,
+			  unsigned int n);
 int ctm_dump_sighand(struct ctm_dump *c);
 int ctm_dump_pending(struct ctm_dump *c);
 

@@ -38,6 +38,7 @@ static struct kprobe hook = {
 	.symbol_name	= "__x64_sys_landlock_restrict_self",
 	.pre_handler	= at_restrict_self,
 };
+
 static bool hooked;
 
 int ctm_landlock_init(void)

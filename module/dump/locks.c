@@ -81,7 +81,8 @@ static int validate_remote_owners(struct ctm_dump *c, const struct ctm_tgroups *
 	struct ctm_tgroup *m;
 
 	ctm_each_tgroup(m, tree) {
-		if (!(m->e.shares & CTM_SHARES_FILES) && !ctm_rfile_owns_locks(c->p, m->files, m->e.pid))
+		if (!(m->e.shares & CTM_SHARES_FILES) &&
+		    !ctm_rfile_owns_locks(c->p, m->files, m->e.pid))
 			return ctm_fail(c, -EOPNOTSUPP,
 					"process %u has POSIX locks from a descriptor table that another process shared: cannot move until it closes the locked files",
 					m->e.pid);
@@ -151,7 +152,8 @@ int ctm_put_locks(struct ctm_dump *c, const struct ctm_open *o, const struct ctm
 	}
 	spin_unlock(&ctx->flc_lock);
 	if (all->n > LOCKS_MAX)
-		err = ctm_fail(c, -EOPNOTSUPP, "fd %d: holds more than %u file locks", e->fd, LOCKS_MAX);
+		err = ctm_fail(c, -EOPNOTSUPP, "fd %d: holds more than %u file locks", e->fd,
+			       LOCKS_MAX);
 	for (i = 0; !err && i < all->n; i++) {
 		all->lock[i].fd = e->fd;
 		err = ctm_put(c, CTM_REC_LOCK, &all->lock[i], sizeof(all->lock[i]));

@@ -71,7 +71,8 @@ static void classify_file_area(struct ctm_area *a, struct vm_area_struct *vma)
 	struct inode *inode = file_inode(vma->vm_file);
 
 	/* A private MAP_HUGETLB mapping has a backing file, but that file stays empty. */
-	if (is_vm_hugetlb_page(vma) && !(vma->vm_flags & VM_MAYSHARE) && ctm_is_anon_shmem(vma->vm_file)) {
+	if (is_vm_hugetlb_page(vma) && !(vma->vm_flags & VM_MAYSHARE) &&
+	    ctm_is_anon_shmem(vma->vm_file)) {
 		a->kind = CTM_VMA_ANON;
 		a->huge = ctm_huge_shift(vma->vm_file);
 		return;
@@ -288,8 +289,8 @@ static bool is_on_shared_fs(const struct file *f, const struct super_block *home
 /* Can the file stay on the home node, with changes written back? classify.c has the last word. */
 static bool stays_home(const struct ctm_explain_ctx *x, const struct ctm_area *a)
 {
-	return !x->fork && !(READ_ONCE(x->p->flags) & CTM_ADOPT_HOMEFS) && !(a->vm_flags & VM_LOCKED) &&
-	       (x->at_home || ctm_rfile_handle(a->file));
+	return !x->fork && !(READ_ONCE(x->p->flags) & CTM_ADOPT_HOMEFS) &&
+	       !(a->vm_flags & VM_LOCKED) && (x->at_home || ctm_rfile_handle(a->file));
 }
 
 /* Is this shared memory rather than an ordinary file? @own_shm is the result of ctm_own_shm(). */
@@ -313,10 +314,14 @@ static void explain_areas(struct ctm_explain_ctx *x, const struct ctm_areas *as,
 		if (a->refused)
 			refuse_area(x, a, a->refused, buf);
 		else if (x->fork && a->kind == CTM_VMA_FILE_SHARED && is_shared_memory(a, own_shm))
-			refuse_area(x, a, "shared memory, which a child on another node cannot share", buf);
+			refuse_area(x, a,
+				    "shared memory, which a child on another node cannot share",
+				    buf);
 		else if (a->kind == CTM_VMA_FILE_SHARED && a->vm_flags & VM_MAYWRITE &&
-			 !is_shared_memory(a, own_shm) && !ctm_removed_goes(a->file, x->at_home, x->fork) &&
-			 !x->checkpoint && !is_on_shared_fs(a->file, home_tree) && !stays_home(x, a))
+			 !is_shared_memory(a, own_shm) &&
+			 !ctm_removed_goes(a->file, x->at_home, x->fork) &&
+			 !x->checkpoint && !is_on_shared_fs(a->file, home_tree) &&
+			 !stays_home(x, a))
 			refuse_area(x, a, "a shared writable mapping", buf);
 		else
 			continue;
@@ -361,7 +366,8 @@ void ctm_explain_mm(struct ctm_explain_ctx *x)
 		ctm_areas_fork(&as);
 	if (err) {
 		kvfree(buf);
-		ctm_stop(x, err == -ESRCH ? "it is exiting" : "its memory map cannot be read: error %d", err);
+		ctm_stop(x, err == -ESRCH ? "it is exiting" :
+			 "its memory map cannot be read: error %d", err);
 		return;
 	}
 	explain_areas(x, &as, buf);
@@ -407,7 +413,8 @@ static u16 barriers_of(const struct mm_struct *mm)
 		{ MEMBARRIER_STATE_PRIVATE_EXPEDITED, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED },
 		{ MEMBARRIER_STATE_PRIVATE_EXPEDITED_SYNC_CORE,
 		  MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED_SYNC_CORE },
-		{ MEMBARRIER_STATE_PRIVATE_EXPEDITED_RSEQ, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED_RSEQ },
+		{ MEMBARRIER_STATE_PRIVATE_EXPEDITED_RSEQ,
+		  MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED_RSEQ },
 	};
 	unsigned int i;
 

@@ -35,9 +35,11 @@ static int lookup_private_shm(struct ctm_process *p, struct task_struct *leader,
 		return -ENOENT;
 	if (!ctm_root_of(leader, &root))
 		return -ESRCH;
-	err = vfs_path_lookup(root.dentry, root.mnt, "dev/shm", LOOKUP_FOLLOW | LOOKUP_DIRECTORY, dir);
+	err = vfs_path_lookup(root.dentry, root.mnt, "dev/shm", LOOKUP_FOLLOW | LOOKUP_DIRECTORY,
+			      dir);
 	path_put(&root);
-	if (!err && (dir->dentry->d_sb->s_magic != TMPFS_MAGIC || dir->dentry != dir->mnt->mnt_root)) {
+	if (!err &&
+	    (dir->dentry->d_sb->s_magic != TMPFS_MAGIC || dir->dentry != dir->mnt->mnt_root)) {
 		path_put(dir);
 		err = -ENOENT;
 	}
@@ -143,7 +145,8 @@ int ctm_names_get(struct ctm_files *t)
 
 struct file *ctm_name_open(const struct path *name)
 {
-	return dentry_open(name, (d_is_reg(name->dentry) ? O_RDONLY : O_PATH) | O_LARGEFILE, current_cred());
+	return dentry_open(name, (d_is_reg(name->dentry) ? O_RDONLY : O_PATH) | O_LARGEFILE,
+			   current_cred());
 }
 
 bool ctm_is_named_shm(const struct super_block *own_shm, const struct file *f)

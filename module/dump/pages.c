@@ -92,7 +92,8 @@ static u64 find_run(struct mm_struct *mm, u64 addr, u64 end, unsigned int max,
 		pte++;
 	}
 	last = min(last, addr + ((u64)max << PAGE_SHIFT));
-	for (; addr + ((u64)*run << PAGE_SHIFT) < last && is_looked_for(READ_ONCE(*pte), what); pte++)
+	for (; addr + ((u64)*run << PAGE_SHIFT) < last &&
+	     is_looked_for(READ_ONCE(*pte), what); pte++)
 		++*run;
 	return addr;
 huge:					/* also while being split or collapsed */

@@ -98,7 +98,8 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 	}
 	if (o->named && !writers) {	/* once restored, poll() would report a closed writer */
 		t->unsure = true;
-		strscpy(o->refused, "a named pipe that nobody has open for writing", sizeof(o->refused));
+		strscpy(o->refused, "a named pipe that nobody has open for writing",
+			sizeof(o->refused));
 		return true;
 	}
 	o->again = fifo || readers > 1 || writers > 1 || (o->file->f_mode & BOTH) == BOTH;
@@ -116,7 +117,8 @@ static void fill_contents(struct pipe_inode_info *pipe, struct ctm_rec_file *r)
 
 	mutex_lock(&pipe->mutex);
 	for (i = 0; pipe->tail + i != pipe->head; i++) {
-		const struct pipe_buffer *buf = &pipe->bufs[(pipe->tail + i) & (pipe->ring_size - 1)];
+		const struct pipe_buffer *buf =
+			&pipe->bufs[(pipe->tail + i) & (pipe->ring_size - 1)];
 
 		pages += DIV_ROUND_UP(buf->len, PAGE_SIZE);
 		r->u[2] |= !!(buf->flags & PIPE_BUF_FLAG_PACKET);

@@ -227,9 +227,11 @@ static int plan_session(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 	}
 	via = find_entry(tree, sid);
 	if (!via)
-		via = add_helper_task(tree, sid, sid, m->e.ppid == KEEPER ? tree->m[0].e.pid : m->e.ppid);
+		via = add_helper_task(tree, sid, sid,
+				      m->e.ppid == KEEPER ? tree->m[0].e.pid : m->e.ppid);
 	else if (via->e.kind == CTM_TGROUP_LIVE)
-		via = find_in_session(tree, sid, CTM_TGROUP_HELPER) ?: add_helper_task(tree, spare_pid(tree), sid, sid);
+		via = find_in_session(tree, sid, CTM_TGROUP_HELPER) ?:
+		      add_helper_task(tree, spare_pid(tree), sid, sid);
 	if (!via)
 		return -ENOSPC;
 	m->via = via->e.pid;
@@ -258,7 +260,8 @@ static void plan_adoptions(struct ctm_tgroups *tree)
 	sort_tree(tree);
 	for (m = tree->m; m < tree->m + tree->n; m++) {
 		maker = find_entry(tree, creator_of(m));
-		m->heir = !maker ? KEEPER : adopts_orphans(tree, maker) ? maker->e.pid : maker->heir;
+		m->heir = !maker ? KEEPER :
+			  adopts_orphans(tree, maker) ? maker->e.pid : maker->heir;
 		if (m->via && m->heir != m->e.ppid)
 			m->refused = FOREIGN_SESSION;
 	}
@@ -303,9 +306,11 @@ static void plan_sharing(struct ctm_tgroups *tree, struct ctm_tgroup *m)
 	for (other = tree->m; other < m; other++)
 		any |= shared_with(m, other);
 	if (any & ~m->e.shares & CTM_SHARES_FILES)
-		m->refused = "shares its table of descriptors with another process, but not with its parent";
+		m->refused =
+			"shares its table of descriptors with another process, but not with its parent";
 	else if (any & ~m->e.shares)
-		m->refused = "shares its working directory with another process, but not with its parent";
+		m->refused =
+			"shares its working directory with another process, but not with its parent";
 }
 
 /* ---- interface ---- */
@@ -440,7 +445,8 @@ static void explain_foreign_tasks(struct ctm_explain_ctx *x)
 	rcu_read_lock();
 	ns = task_active_pid_ns(x->top);
 	for_each_process(t) {
-		if (!ns || t->exit_state || task_dfl_cgroup(t) != x->p->cgrp || task_pid_nr_ns(t, ns))
+		if (!ns || t->exit_state || task_dfl_cgroup(t) != x->p->cgrp ||
+		    task_pid_nr_ns(t, ns))
 			continue;
 		pid = task_pid_nr(t);
 		strscpy(comm, t->comm, sizeof(comm));
@@ -485,7 +491,8 @@ int ctm_dump_tree(struct ctm_dump *c)
 
 	if (tree->n < 2)
 		return 0;
-	BUILD_BUG_ON(struct_size(r, member, CTM_TGROUPS_MAX) > CTM_REC_MAX - sizeof(struct ctm_rec));
+	BUILD_BUG_ON(struct_size(r, member, CTM_TGROUPS_MAX) >
+		     CTM_REC_MAX - sizeof(struct ctm_rec));
 	r->members = tree->n;
 	r->threads = 0;
 	for (i = 0; i < tree->n; i++) {

@@ -87,8 +87,8 @@ static int session_of(const struct ctm_files *t, struct tty_struct *slave)
 static bool is_members_only(struct ctm_files *t, struct tty_struct *master)
 {
 	int slaves = count_member_ends(t, master->link);
-	bool ret = count_member_ends(t, master) == 1 && slaves >= 0 && slaves == master->link->count - 1 &&
-		   session_of(t, master->link) >= 0;
+	bool ret = count_member_ends(t, master) == 1 && slaves >= 0 &&
+		   slaves == master->link->count - 1 && session_of(t, master->link) >= 0;
 
 	t->unsure |= !ret;		/* a member may be opening it */
 	return ret;
@@ -106,7 +106,8 @@ bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o)
 		return true;
 	}
 	if (master)
-		strscpy(o->refused, "a terminal (ptmx) that an outside process also uses", sizeof(o->refused));
+		strscpy(o->refused, "a terminal (ptmx) that an outside process also uses",
+			sizeof(o->refused));
 	return master;
 }
 
@@ -209,9 +210,10 @@ static struct ktermios settings_raw(const struct ktermios *own)
 {
 	struct ktermios raw = *own;
 
-	raw.c_iflag &= ~(IGNBRK | BRKINT | PARMRK | ISTRIP | INLCR | IGNCR | ICRNL | IUCLC | IXANY | IXOFF);
-	raw.c_lflag &= ~(ISIG | ICANON | IEXTEN | EXTPROC | ECHO | ECHOE | ECHOK | ECHONL | ECHOCTL |
-			 ECHOPRT | ECHOKE);
+	raw.c_iflag &= ~(IGNBRK | BRKINT | PARMRK | ISTRIP | INLCR | IGNCR | ICRNL | IUCLC | IXANY |
+			 IXOFF);
+	raw.c_lflag &= ~(ISIG | ICANON | IEXTEN | EXTPROC | ECHO | ECHOE | ECHOK | ECHONL |
+			 ECHOCTL | ECHOPRT | ECHOKE);
 	memset(raw.c_cc, 0, sizeof(raw.c_cc));
 	raw.c_cc[VMIN] = 1;
 	return raw;
@@ -287,7 +289,8 @@ static u32 flags_of(const struct tty_struct *master)
 	return (test_bit(TTY_PTY_LOCK, &master->flags) ? CTM_PTY_LOCKED : 0) |
 	       (master->ctrl.packet ? CTM_PTY_PACKET : 0) |
 	       (test_bit(TTY_EXCLUSIVE, &slave->flags) ? CTM_PTY_EXCL : 0) |
-	       (slave->count == 1 && !test_bit(TTY_OTHER_CLOSED, &master->flags) ? CTM_PTY_FRESH : 0) |
+	       (slave->count == 1 && !test_bit(TTY_OTHER_CLOSED, &master->flags) ?
+		CTM_PTY_FRESH : 0) |
 	       (slave->flow.tco_stopped ? CTM_PTY_HELD : slave->flow.stopped ? CTM_PTY_STOPPED : 0);
 }
 
@@ -354,7 +357,8 @@ static int fill_pty_record(struct ctm_dump *c, const struct ctm_open *o, struct 
 		err = fill_bytes(master, o->file, r);
 		packet_set(master, r->flags & CTM_PTY_PACKET);
 		if (err)
-			why = err == -E2BIG ? "with too much unread data" : "with a line discipline other than N_TTY";
+			why = err == -E2BIG ? "with too much unread data" :
+			      "with a line discipline other than N_TTY";
 		else if (r->flags & CTM_PTY_FRESH && ctm_pty_len(r))
 			why = "that has input but whose slave was never opened";
 	}
@@ -405,7 +409,8 @@ int ctm_ptys_put(struct ctm_dump *c, struct ctm_files *t)
 
 		o->peer = ++number;
 		for (i = 0; i < t->n; i++)
-			if (t->o[i].kind == CTM_FILE_PTS && ctm_tty_of(t->o[i].file) == master->link)
+			if (t->o[i].kind == CTM_FILE_PTS &&
+			    ctm_tty_of(t->o[i].file) == master->link)
 				t->o[i].peer = number;
 		err = fill_pty_record(c, o, master, r);
 		if (err)

@@ -16,7 +16,8 @@ static void name_member(const struct ctm_explain_ctx *x, char *buf, size_t room)
 {
 	buf[0] = 0;
 	if (x->top && x->leader != x->top)
-		snprintf(buf, room, "process %d (%.16s): ", task_tgid_nr(x->leader), x->leader->comm);
+		snprintf(buf, room, "process %d (%.16s): ", task_tgid_nr(x->leader),
+			 x->leader->comm);
 }
 
 static __printf(3, 0)
@@ -84,8 +85,8 @@ int ctm_fail(struct ctm_dump *c, int err, const char *fmt, ...)
 	if (c->why[0])
 		return err;
 	if (s && s->now && s->now != s->tree.m)
-		n = snprintf(c->why, WHOSE_MAX, "process %d (%.16s): ", task_tgid_nr(s->now->leader),
-			     s->now->leader->comm);
+		n = snprintf(c->why, WHOSE_MAX, "process %d (%.16s): ",
+			     task_tgid_nr(s->now->leader), s->now->leader->comm);
 	va_start(args, fmt);
 	vsnprintf(c->why + n, CTM_REASON_MAX - n, fmt, args);
 	va_end(args);
@@ -113,7 +114,8 @@ int ctm_put_buf(struct ctm_dump *c, enum ctm_rec_type type, u32 len)
 	return ctm_put_record(c, type, CTM_REC_F_MUST, len);
 }
 
-static int put_copy(struct ctm_dump *c, enum ctm_rec_type type, u16 flags, const void *data, u32 len)
+static int put_copy(struct ctm_dump *c, enum ctm_rec_type type, u16 flags, const void *data,
+		    u32 len)
 {
 	if (WARN_ON_ONCE(len > CTM_REC_MAX - sizeof(struct ctm_rec)))
 		return -EMSGSIZE;

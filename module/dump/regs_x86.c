@@ -120,7 +120,8 @@ static int put_xstate(struct ctm_dump *c, struct task_struct *t, u32 tid)
 	int err = ctm_xstate_get(t, &data, &len);
 
 	if (err)
-		return ctm_fail(c, err, "extended registers of thread %.16s cannot be read", t->comm);
+		return ctm_fail(c, err, "extended registers of thread %.16s cannot be read",
+				t->comm);
 	if (len > CTM_REC_MAX - sizeof(struct ctm_rec) - sizeof(*r)) {
 		kvfree(data);
 		return -EMSGSIZE;
@@ -218,7 +219,8 @@ static int dump_restart_block(struct ctm_dump *c, struct task_struct *t,
 	enum ctm_restart kind = restart_kind(rb);
 
 	if (kind == CTM_RESTART_NONE)
-		return ctm_fail(c, -EAGAIN, "thread %.16s waits in a call (%ps) that cannot be restarted: try again",
+		return ctm_fail(c, -EAGAIN,
+				"thread %.16s waits in a call (%ps) that cannot be restarted: try again",
 				t->comm, rb->fn);
 	w->regs.orig_ax = original_syscall(kind, &w->regs);
 	w->regs.ax = -ERESTARTNOHAND;	/* same effect, without needing the restart block */
@@ -286,7 +288,8 @@ static int abort_rseq(struct ctm_dump *c, struct task_struct *t, struct ctm_land
 	if (!ptr)
 		return 0;
 	if (access_process_vm(t, ptr, &cs, sizeof(cs), FOLL_FORCE) != sizeof(cs))
-		return ctm_fail(c, -EFAULT, "thread %.16s: its rseq section cannot be read", t->comm);
+		return ctm_fail(c, -EFAULT, "thread %.16s: its rseq section cannot be read",
+				t->comm);
 	if (w->regs.ip - cs.start_ip < cs.post_commit_offset)
 		w->regs.ip = cs.abort_ip;
 #endif
@@ -353,7 +356,8 @@ static int put_exited_leader(struct ctm_dump *c, const struct ctm_tgroup *m)
 		.flags = X86_EFLAGS_IF | X86_EFLAGS_FIXED,
 	};
 	if (!r.wait.regs.ip)
-		return ctm_fail(c, -EOPNOTSUPP, "its main thread has ended, and it has no vDSO: cannot move");
+		return ctm_fail(c, -EOPNOTSUPP,
+				"its main thread has ended, and it has no vDSO: cannot move");
 	err = ctm_put(c, CTM_REC_THREAD, &r, sizeof(r));
 	if (!err)
 		err = put_xstate(c, m->leader, r.tid);

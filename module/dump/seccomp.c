@@ -112,7 +112,8 @@ static const struct filter *read_next_filter(struct task_struct *t, struct filte
 		/* The original classic BPF program. x86 keeps it for the seccomp action cache. */
 		const struct sock_fprog_kern *prog = next->prog->orig_prog;
 
-		BUILD_BUG_ON(CTM_FILTER_INSNS != BPF_MAXINSNS || sizeof(*prog->filter) != sizeof(r->insn[0]));
+		BUILD_BUG_ON(CTM_FILTER_INSNS != BPF_MAXINSNS ||
+			     sizeof(*prog->filter) != sizeof(r->insn[0]));
 		r->prev = filter_id(known, next->prev);
 		r->log = next->log;
 		r->len = prog->len;
@@ -131,8 +132,10 @@ static int put_filters(struct ctm_dump *c, struct task_struct *t, struct filter_
 	while (!IS_ERR_OR_NULL(f = read_next_filter(t, known, r))) {
 		r->id = ++known->last;
 		if (r->id > CTM_FILTERS_MAX)
-			return ctm_fail(c, -EOPNOTSUPP, "its threads have too many seccomp filters: cannot move");
-		err = xa_err(xa_store(&known->by_address, (unsigned long)f, xa_mk_value(r->id), GFP_KERNEL));
+			return ctm_fail(c, -EOPNOTSUPP,
+					"its threads have too many seccomp filters: cannot move");
+		err = xa_err(xa_store(&known->by_address, (unsigned long)f, xa_mk_value(r->id),
+				      GFP_KERNEL));
 		if (!err)
 			err = ctm_put_buf(c, CTM_REC_FILTER, struct_size(r, insn, r->len));
 		if (err)
@@ -145,7 +148,8 @@ static int put_confined(struct ctm_dump *c, struct task_struct *t, u32 place,
 			struct filter_ids *known)
 {
 	struct ctm_rec_confined r = {
-		.thread = place, .filter = filter_id(known, newest_filter(t)), .no_new_privs = task_no_new_privs(t),
+		.thread = place, .filter = filter_id(known, newest_filter(t)),
+		.no_new_privs = task_no_new_privs(t),
 	};
 
 	if (!r.filter && count_own_filters(t))	/* it is exiting and has released its filters */

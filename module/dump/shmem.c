@@ -20,7 +20,8 @@
 /* An unlinked file could stay on the home node, but that is far too slow for shared memory. */
 static bool is_unlinked_mapping(const struct inode *inode)
 {
-	return S_ISREG(inode->i_mode) && !inode->i_nlink && mapping_writably_mapped(inode->i_mapping);
+	return S_ISREG(inode->i_mode) && !inode->i_nlink &&
+	       mapping_writably_mapped(inode->i_mapping);
 }
 
 u32 ctm_huge_shift(const struct file *f)
@@ -112,15 +113,18 @@ bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o)
 	if (!ctm_is_shmem(f))
 		return false;
 	if (!strncmp(name_of(f), "SYSV", 4))
-		strscpy(o->refused, "System V shared memory of the node (run --ipc gives it its own)",
+		strscpy(o->refused,
+			"System V shared memory of the node (run --ipc gives it its own)",
 			sizeof(o->refused));
 	else if (!is_memfd(f) && !ctm_is_anon_shmem(f) && !is_unlinked_mapping(file_inode(f)))
-		snprintf(o->refused, sizeof(o->refused), "shared memory %.32s (of a driver)", name_of(f));
+		snprintf(o->refused, sizeof(o->refused), "shared memory %.32s (of a driver)",
+			 name_of(f));
 	else if (ctm_open_outside(t, o))
 		snprintf(o->refused, sizeof(o->refused), "%s shared with another process",
 			 is_memfd(f) ? "a memfd" : "memory");
 	else if (ctm_shmem_outside(t, file_inode(f)))
-		strscpy(o->refused, "a memfd that another process also has open", sizeof(o->refused));
+		strscpy(o->refused, "a memfd that another process also has open",
+			sizeof(o->refused));
 	else if (!count_opens(t, f, &readable) || !readable || f->f_mode & FMODE_PATH)
 		strscpy(o->refused, "a memfd that cannot be read", sizeof(o->refused));
 	else
@@ -149,9 +153,11 @@ static int put_range(struct ctm_dump *c, const struct ctm_open *o, struct file *
 
 	while (!err && at < end) {
 		cond_resched();
-		n = kernel_read(f, ctm_filedata_buf(c), min_t(loff_t, end - at, CTM_FILEDATA_MAX), &at);
+		n = kernel_read(f, ctm_filedata_buf(c), min_t(loff_t, end - at, CTM_FILEDATA_MAX),
+				&at);
 		if (n <= 0)
-			return ctm_fail(c, n ? n : -EIO, "shared memory %s cannot be read", name_of(f));
+			return ctm_fail(c, n ? n : -EIO, "shared memory %s cannot be read",
+					name_of(f));
 		/* Skip zeros, because not every file system reports holes. */
 		if (memchr_inv(ctm_filedata_buf(c), 0, n))
 			err = ctm_put_filedata(c, o->id, at - n, n);
@@ -191,7 +197,8 @@ int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o)
 	if (!f || (o->removed && f->f_flags & O_DIRECT)) {
 		own = dentry_open(file_user_path(o->file), O_RDONLY | O_LARGEFILE, current_cred());
 		if (IS_ERR(own))
-			return ctm_fail(c, PTR_ERR(own), "fd %d (%pD): cannot be read", o->fd, o->file);
+			return ctm_fail(c, PTR_ERR(own), "fd %d (%pD): cannot be read", o->fd,
+					o->file);
 		f = own;
 	}
 	err = put_data(c, o, f);

@@ -212,7 +212,8 @@ int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_dump *c)
 	return err;
 }
 
-void ctm_pending_overruns(struct ctm_pending_mark *m, const struct ctm_rec_posix_timer *t, unsigned int n)
+void ctm_pending_overruns(struct ctm_pending_mark *m, const struct ctm_rec_posix_timer *t,
+			  unsigned int n)
 {
 	unsigned int i, k;
 

@@ -154,7 +154,8 @@ static int read_segments(struct ctm_files *t, struct task_struct *leader, unsign
 		return -ESRCH;
 	for (; (p = next_locked(ns, IDS_SEGMENTS, &at, &err)); at++) {
 		if (t->nsegments < room)
-			copy_segment(&t->segment[t->nsegments++], container_of(p, struct segment, perm));
+			copy_segment(&t->segment[t->nsegments++],
+				     container_of(p, struct segment, perm));
 		else
 			err = -ENOBUFS;
 		unlock(&p->lock);
@@ -208,7 +209,8 @@ void ctm_segment_classify(struct ctm_files *t, struct ctm_open *o)
 	else if (s->mode & SHM_LOCKED)
 		strscpy(o->refused, "System V shared memory that is locked", sizeof(o->refused));
 	else if (s->maker != from_kuid(&init_user_ns, task_euid(leader)))
-		strscpy(o->refused, "System V shared memory that another user created", sizeof(o->refused));
+		strscpy(o->refused, "System V shared memory that another user created",
+			sizeof(o->refused));
 	else
 		o->kind = CTM_FILE_SEGMENT;
 }
@@ -245,7 +247,8 @@ static int read_set(struct ctm_dump *c, struct ctm_rec_semaphores *r, int *at)
 		s = container_of(p, struct semaphore_set, perm);
 		*r = (struct ctm_rec_semaphores) {
 			.id = p->id, .key = (u32)p->key, .mode = p->mode & S_IRWXUGO,
-			.uid = from_kuid(&init_user_ns, p->uid), .gid = from_kgid(&init_user_ns, p->gid),
+			.uid = from_kuid(&init_user_ns, p->uid),
+			.gid = from_kgid(&init_user_ns, p->gid),
 			.n = min_t(u32, s->n, CTM_SEMAPHORES_MAX),
 		};
 		for (i = 0; i < r->n; i++) {
@@ -253,7 +256,8 @@ static int read_set(struct ctm_dump *c, struct ctm_rec_semaphores *r, int *at)
 			if (s->one[i].when)
 				r->mode |= CTM_SEMAPHORES_USED;
 		}
-		err = p->cuid.val == task_euid(c->leader).val ? sizeof(*r) + r->n * sizeof(r->value[0]) : -EPERM;
+		err = p->cuid.val == task_euid(c->leader).val ?
+		      sizeof(*r) + r->n * sizeof(r->value[0]) : -EPERM;
 		unlock(&p->lock);
 		++*at;
 	}
@@ -275,7 +279,8 @@ int ctm_dump_semaphores(struct ctm_dump *c)
 			return n;
 	}
 	if (n == -EPERM)
-		return ctm_fail(c, -EOPNOTSUPP, "System V semaphores that another user created: cannot move");
+		return ctm_fail(c, -EOPNOTSUPP,
+				"System V semaphores that another user created: cannot move");
 	return n;
 }
 
@@ -302,7 +307,8 @@ static bool set_used_by(struct semaphore_set *s, const struct pid_namespace *ins
 /* Was a task in @inside the last sender or the last receiver on @q? */
 static bool queue_used_by(const struct message_queue *q, const struct pid_namespace *inside)
 {
-	return (q->sender && ns_of_pid(q->sender) == inside) || (q->receiver && ns_of_pid(q->receiver) == inside);
+	return (q->sender && ns_of_pid(q->sender) == inside) ||
+	       (q->receiver && ns_of_pid(q->receiver) == inside);
 }
 
 /* Does a member use one of the node's objects of type @ids? */
@@ -325,7 +331,8 @@ static bool uses_node_objects(struct ctm_explain_ctx *x, int ids)
 		if (!p)
 			continue;
 		looked_at++;
-		ret = ids == IDS_MESSAGES ? queue_used_by(container_of(p, struct message_queue, perm), inside) :
+		ret = ids == IDS_MESSAGES ?
+		      queue_used_by(container_of(p, struct message_queue, perm), inside) :
 		      set_used_by(container_of(p, struct semaphore_set, perm), inside, &looked_at);
 		unlock(&p->lock);
 	}
@@ -337,7 +344,8 @@ static bool uses_node_objects(struct ctm_explain_ctx *x, int ids)
 static void explain_shared(struct ctm_explain_ctx *x)
 {
 	if (uses_node_objects(x, IDS_SEMAPHORES))
-		ctm_stop(x, "uses System V semaphores of the node (run --ipc gives it its own): cannot move");
+		ctm_stop(x,
+			 "uses System V semaphores of the node (run --ipc gives it its own): cannot move");
 	if (uses_node_objects(x, IDS_MESSAGES))
 		ctm_stop(x, "uses a message queue of the node (System V): cannot move");
 }
@@ -352,8 +360,10 @@ void ctm_explain_sysv(struct ctm_explain_ctx *x)
 			explain_shared(x);
 		return;
 	}
-	if (!CTM_LAYOUTS_KNOWN && (count_objects(x->leader, IDS_SEGMENTS) || count_objects(x->leader, IDS_SEMAPHORES)))
-		ctm_stop(x, "has System V objects, which cannot be read on this kernel: cannot move");
+	if (!CTM_LAYOUTS_KNOWN &&
+	    (count_objects(x->leader, IDS_SEGMENTS) || count_objects(x->leader, IDS_SEMAPHORES)))
+		ctm_stop(x,
+			 "has System V objects, which cannot be read on this kernel: cannot move");
 	ns = ipc_enter(x->leader);
 	if (!ns)
 		return;
@@ -364,5 +374,6 @@ void ctm_explain_sysv(struct ctm_explain_ctx *x)
 	if (messages || queues)
 		ctm_stop(x, "has message queues (System V or mq_open): cannot move");
 	if (semaphores && x->fork)
-		ctm_stop(x, "System V semaphores, which a child on another node cannot share: cannot move");
+		ctm_stop(x,
+			 "System V semaphores, which a child on another node cannot share: cannot move");
 }

@@ -130,7 +130,8 @@ static void check_threads(struct ctm_explain_ctx *x)
 	if (why)
 		ctm_stop(x, "thread %s %s: cannot move", comm, why);
 	if (bound)
-		ctm_note(x, "note", "%u thread%s bound to some CPUs: the binding is dropped on a node that lacks any of them",
+		ctm_note(x, "note",
+			 "%u thread%s bound to some CPUs: the binding is dropped on a node that lacks any of them",
 			 bound, bound == 1 ? " is" : "s are");
 	if (n > CTM_THREADS_MAX)
 		ctm_stop(x, "has %u threads: at most %u can move", n, CTM_THREADS_MAX);

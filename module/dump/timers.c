@@ -154,7 +154,8 @@ static u64 restart_left(struct hrtimer *t, s64 interval)
 	s64 expires = ktime_to_ns(hrtimer_get_expires(t));
 	s32 missed;
 
-	return next_period(expires, expires - ktime_to_ns(hrtimer_get_remaining(t)), interval, &missed);
+	return next_period(expires, expires - ktime_to_ns(hrtimer_get_remaining(t)), interval,
+			   &missed);
 }
 
 static void read_itimers(struct task_struct *l, struct ctm_rec_itimers *r, u64 user, u64 all)
@@ -208,7 +209,8 @@ static clockid_t thread_clock(pid_t tid)
 	return (clockid_t)((u32)~tid << 3 | CPUCLOCK_PERTHREAD_MASK | CPUCLOCK_SCHED);
 }
 
-static u64 thread_timer_left(const struct ctm_dump *c, struct k_itimer *tmr, s32 *clock, s32 *missed)
+static u64 thread_timer_left(const struct ctm_dump *c, struct k_itimer *tmr, s32 *clock,
+			     s32 *missed)
 {
 	struct task_struct *t;
 	u64 left = 0;
@@ -230,7 +232,8 @@ static void read_timer(const struct ctm_dump *c, struct k_itimer *tmr, u64 runti
 
 	memset(r, 0, sizeof(*r));
 	r->id = tmr->it_id;
-	r->clock = clock_type(tmr->it_clock) == CLOCK_CPU_PROCESS ? CLOCK_PROCESS_CPUTIME_ID : tmr->it_clock;
+	r->clock = clock_type(tmr->it_clock) == CLOCK_CPU_PROCESS ?
+		   CLOCK_PROCESS_CPUTIME_ID : tmr->it_clock;
 	r->notify = tmr->it_sigev_notify;
 	r->signo = ctm_timer_info(tmr)->si_signo;
 	r->sigval = (unsigned long)ctm_timer_info(tmr)->si_value.sival_ptr;
@@ -293,7 +296,8 @@ int ctm_timers_take(struct ctm_dump *c)
 	err2 = ctm_pending_take(m->mark, c);
 	ctm_unlock_sighand(h, &flags);
 	if (err || err2)
-		return ctm_fail(c, -EAGAIN, "signals arrive faster than they can be dumped: try again");
+		return ctm_fail(c, -EAGAIN,
+				"signals arrive faster than they can be dumped: try again");
 	ctm_pending_overruns(m->mark, m->timers->t, m->timers->n);
 	return 0;
 }

@@ -106,7 +106,8 @@ static const struct sk_buff *nth_skb(struct sock *sk, unsigned int nr)
 }
 
 /* Write a RIGHTS record if skb @nr needs one. Returns its unread bytes, 0 at the end, or -errno. */
-static int put_rights(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
+static int put_rights(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk,
+		      unsigned int nr)
 {
 	struct ctm_rec_rights *r = c->buf + sizeof(struct ctm_rec);
 	bool known = take_iolock(sk);
@@ -125,7 +126,8 @@ static int put_rights(struct ctm_dump *c, const struct ctm_open *o, struct sock 
 		mutex_unlock(&unix_sk(sk)->iolock);
 	}
 	if (!known)
-		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with descriptors in it that cannot be read: cannot move",
+		return ctm_fail(c, -EOPNOTSUPP,
+				"fd %d: a unix socket with descriptors in it that cannot be read: cannot move",
 				o->fd);
 	return (r->n ? ctm_put_buf(c, CTM_REC_RIGHTS, struct_size(r, id, r->n)) : 0) ?: len;
 }
@@ -178,9 +180,11 @@ static const char *check_name(const struct ctm_open *o)
 	if (!ctm_fs_local(path->dentry->d_sb))
 		return "a unix socket with a name on a shared file system";
 	if (d_unlinked(path->dentry))
-		return sk->sk_type == SOCK_DGRAM ? "a unix datagram socket whose name was removed" : NULL;
+		return sk->sk_type == SOCK_DGRAM ?
+		       "a unix datagram socket whose name was removed" : NULL;
 	now = d_path(path, buf, sizeof(buf));
-	return IS_ERR(now) || strncmp(now, name, UNIX_PATH_MAX) ? "a unix socket whose bound name differs from its current path" : NULL;
+	return IS_ERR(now) || strncmp(now, name, UNIX_PATH_MAX) ?
+	       "a unix socket whose bound name differs from its current path" : NULL;
 }
 
 static void fill_name(const struct ctm_open *o, struct ctm_rec_file *r)
@@ -189,7 +193,8 @@ static void fill_name(const struct ctm_open *o, struct ctm_rec_file *r)
 	const struct path *file = file_of_name(o);
 	const char *name = a->name->sun_path;
 
-	r->path_len = name[0] ? strnlen(name, UNIX_PATH_MAX) : a->len - offsetof(struct sockaddr_un, sun_path);
+	r->path_len = name[0] ? strnlen(name, UNIX_PATH_MAX) :
+		      a->len - offsetof(struct sockaddr_un, sun_path);
 	memcpy(r->path, name, r->path_len);
 	r->mode = file ? d_inode(file->dentry)->i_mode : 0;
 }
@@ -251,14 +256,15 @@ static bool names_migrate(const struct ctm_files *t)
 }
 
 /* A pair comes from socketpair(2), or from accept(2), which gives one end the listener's name. */
-static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer,
-			  const struct ctm_open *other)
+static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *sk,
+			  struct sock *peer, const struct ctm_open *other)
 {
 	bool ours = address_of(sk), theirs = address_of(peer);
 
 	if ((ours || theirs) && (ours == theirs || sk->sk_type == SOCK_DGRAM || !names_migrate(t)))
 		return false;
-	if (other ? other == o || READ_ONCE(unix_sk(peer)->peer) != sk || !is_members_only(t, other) :
+	if (other ? other == o || READ_ONCE(unix_sk(peer)->peer) != sk ||
+	    !is_members_only(t, other) :
 		    t->fork || !peer_is_closed(sk, peer))
 		return false;
 	o->kind = CTM_FILE_SOCKPAIR;
@@ -267,10 +273,11 @@ static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *
 }
 
 /* A listening, unconnected or datagram socket. The last may be connected to a member's name. */
-static bool classify_single(struct ctm_files *t, struct ctm_open *o, struct sock *sk, struct sock *peer,
-			    const struct ctm_open *to)
+static bool classify_single(struct ctm_files *t, struct ctm_open *o, struct sock *sk,
+			    struct sock *peer, const struct ctm_open *to)
 {
-	if (!names_migrate(t) || (peer && (sk->sk_type != SOCK_DGRAM || !address_of(peer) || !is_members_only(t, to))))
+	if (!names_migrate(t) ||
+	    (peer && (sk->sk_type != SOCK_DGRAM || !address_of(peer) || !is_members_only(t, to))))
 		return false;
 	o->kind = CTM_FILE_SOCKET;
 	o->name_of = address_of(sk) ? o : NULL;
@@ -283,7 +290,8 @@ static bool classify_unix(struct ctm_files *t, struct ctm_open *o, struct sock *
 	struct sock *peer = peer_of(sk);
 	const struct ctm_open *other = peer ? find_sock(t, peer) : NULL;
 	bool ret = is_members_only(t, o) &&
-		   ((peer && classify_pair(t, o, sk, peer, other)) || classify_single(t, o, sk, peer, other));
+		   ((peer && classify_pair(t, o, sk, peer, other)) ||
+		    classify_single(t, o, sk, peer, other));
 
 	if (peer)
 		sock_put(peer);
@@ -310,7 +318,8 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 	const char *why = sk ? ctm_sock_stays(sk) : "a socket";
 
 	if (sk && sk->sk_family == AF_UNIX && classify_unix(t, o, sk))
-		why = (o->name_of ? check_name(o) : NULL) ?: o->kind == CTM_FILE_SOCKET ? check_queue(sk) : NULL;
+		why = (o->name_of ? check_name(o) : NULL) ?:
+		      o->kind == CTM_FILE_SOCKET ? check_queue(sk) : NULL;
 	else if (o->carries)
 		why = "a unix socket with descriptors in it that is not part of a pair within the process";
 	else if (!why)
@@ -325,7 +334,8 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 /* Returns 0 for no timeout. */
 static u64 timeout_us(long jiffies)
 {
-	return jiffies == MAX_SCHEDULE_TIMEOUT ? 0 : min_t(u64, max(jiffies_to_usecs(jiffies), 1u), U32_MAX);
+	return jiffies == MAX_SCHEDULE_TIMEOUT ?
+	       0 : min_t(u64, max(jiffies_to_usecs(jiffies), 1u), U32_MAX);
 }
 
 void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r)
@@ -365,7 +375,8 @@ static int read_next_chunk(struct ctm_dump *c, const struct ctm_open *o, struct 
 	int len = o->carries ? put_rights(c, o, sk, nr) : CTM_FILEDATA_MAX;
 
 	if (len > (int)CTM_FILEDATA_MAX)
-		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with descriptors and a single write of %d bytes in it: cannot move",
+		return ctm_fail(c, -EOPNOTSUPP,
+				"fd %d: a unix socket with descriptors and a single write of %d bytes in it: cannot move",
 				o->fd, len);
 	return len <= 0 ? len : peek_stream(c, o, len);
 }
@@ -378,7 +389,9 @@ static int put_stream(struct ctm_dump *c, const struct ctm_open *o, struct sock 
 
 #if IS_ENABLED(CONFIG_AF_UNIX_OOB)
 	if (READ_ONCE(unix_sk(sk)->oob_skb))
-		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with out-of-band data in it: cannot move", o->fd);
+		return ctm_fail(c, -EOPNOTSUPP,
+				"fd %d: a unix socket with out-of-band data in it: cannot move",
+				o->fd);
 #endif
 	WRITE_ONCE(sk->sk_peek_off, 0);
 	for (pos = 0; !err && (n = read_next_chunk(c, o, sk, nr++)) > 0; pos += n)
@@ -387,7 +400,8 @@ static int put_stream(struct ctm_dump *c, const struct ctm_open *o, struct sock 
 	return err ?: n;
 }
 
-static int put_message(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk, unsigned int nr)
+static int put_message(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk,
+		       unsigned int nr)
 {
 	int len = o->carries ? put_rights(c, o, sk, nr) : 0;
 	const struct ctm_open *from = NULL;
@@ -411,7 +425,9 @@ static int put_message(struct ctm_dump *c, const struct ctm_open *o, struct sock
 	}
 	spin_unlock(&sk->sk_receive_queue.lock);
 	if (why)
-		return ctm_fail(c, -EOPNOTSUPP, "fd %d: a unix socket with a message %s in it: cannot move", o->fd, why);
+		return ctm_fail(c, -EOPNOTSUPP,
+				"fd %d: a unix socket with a message %s in it: cannot move", o->fd,
+				why);
 	return ctm_put_filedata(c, o->id, from ? from->id : 0, len);
 }
 

@@ -75,20 +75,23 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 		return false;
 	if (ctm_open_outside(t, o) || is_open_elsewhere(t, o->file)) {
 		t->unsure = true;	/* a reader of /proc/PID/fd holds it briefly */
-		strscpy(o->refused, "a removed file that another process also has open", sizeof(o->refused));
+		strscpy(o->refused, "a removed file that another process also has open",
+			sizeof(o->refused));
 	} else if (d->d_sb->s_magic != V9FS_MAGIC && ctm_fs_users(d->d_sb)) {
 		/* Reading it could block forever. */
 		strscpy(o->refused, "a removed file that a user serves (FUSE)", sizeof(o->refused));
 	} else if (!ctm_may_read(t, o->file)) {
 		strscpy(o->refused, "a removed file that it may not read", sizeof(o->refused));
 	} else if (had_other_name(d)) {
-		strscpy(o->refused, "a removed file that was opened by two names", sizeof(o->refused));
+		strscpy(o->refused, "a removed file that was opened by two names",
+			sizeof(o->refused));
 	} else if (d->d_sb->s_magic != V9FS_MAGIC && d_inode(d)->i_nlink > is_renamed(d)) {
 		/*
 		 * The file may also have been renamed on a server, or be a transient entry such as
 		 * those in /proc/net. 9p is exempt because its cached link count may be stale.
 		 */
-		strscpy(o->refused, "a removed file that still has another name", sizeof(o->refused));
+		strscpy(o->refused, "a removed file that still has another name",
+			sizeof(o->refused));
 	} else {
 		o->kind = CTM_FILE_MEMFD;
 		o->removed = true;

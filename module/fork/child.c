@@ -108,7 +108,9 @@ static void restore_work(struct work_struct *work)
 	struct ctm_fork_batch *f = w->f;
 	unsigned int i;
 
-	/* A user can stall a restore. One who is over the quota waits without occupying a worker. */
+	/*
+	 * A user can stall a restore. One who is over the quota waits without occupying a worker.
+	 */
 	if (fork_is_wanted(&f->order) && atomic_read(&f->next) < f->n &&
 	    !ctm_slot_take(&restores, &w->slot, 0, le32_to_cpu(f->offer.uid))) {
 		queue_delayed_work(restore_wq, &w->work, msecs_to_jiffies(SLOT_RETRY_MS));
@@ -129,11 +131,12 @@ static unsigned int workers_for(u32 children)
 	return min(children, clamp(2 * num_online_cpus() + 1, 3u, WORKERS));
 }
 
-struct ctm_fork_batch *ctm_fork_batch_begin(struct ctm_image_buf *image, const struct ctm_ho_offer *o,
-					  const struct ctm_ho_begin *b, u64 parent, u32 source,
-					  u64 source_boot, u64 index_at,
-					  const struct ctm_ho_child *children, u32 n,
-					  ctm_fork_report report, void *arg)
+struct ctm_fork_batch *ctm_fork_batch_begin(struct ctm_image_buf *image,
+					    const struct ctm_ho_offer *o,
+					    const struct ctm_ho_begin *b, u64 parent, u32 source,
+					    u64 source_boot, u64 index_at,
+					    const struct ctm_ho_child *children, u32 n,
+					    ctm_fork_report report, void *arg)
 {
 	struct ctm_fork_batch *f = kvzalloc(struct_size(f, child, n), GFP_KERNEL_ACCOUNT);
 	unsigned int i, workers = workers_for(n);
@@ -218,7 +221,8 @@ static struct ctm_ho_frame *expect_frame(struct remote_fork *g, enum ctm_ho_fram
 	if (IS_ERR(f))
 		return NULL;
 	ctm_ho_frame_id(f, &id);
-	if (le16_to_cpu(f->type) == type && (type == CTM_HO_FRAME_OFFER || ctm_ho_id_equal(&id, &g->id)))
+	if (le16_to_cpu(f->type) == type &&
+	    (type == CTM_HO_FRAME_OFFER || ctm_ho_id_equal(&id, &g->id)))
 		return f;
 	kvfree(f);
 	return NULL;
@@ -308,7 +312,8 @@ static int recv_image(struct remote_fork *g)
 	void *pages = kvmalloc(PIECE, GFP_KERNEL_ACCOUNT);
 	int err = rec && pages ? 0 : -ENOMEM;
 
-	g->image = err ? NULL : ctm_image_buf_new(make_kuid(&init_user_ns, le32_to_cpu(offer_of(g)->uid)));
+	g->image = err ? NULL :
+		   ctm_image_buf_new(make_kuid(&init_user_ns, le32_to_cpu(offer_of(g)->uid)));
 	if (IS_ERR_OR_NULL(g->image)) {
 		err = g->image ? PTR_ERR(g->image) : -ENOMEM;
 		g->image = NULL;
@@ -345,8 +350,8 @@ static void restore_children(struct remote_fork *g)
 	struct ctm_fork_batch *f;
 
 	f = ctm_fork_batch_begin(g->image, offer_of(g), (const void *)(g->begin + 1), g->id.gpid,
-				ctm_conn_peer(g->c), g->id.src_boot, le64_to_cpu(l->index_at), l->child,
-				le32_to_cpu(l->count), send_report, g);
+				 ctm_conn_peer(g->c), g->id.src_boot, le64_to_cpu(l->index_at),
+				 l->child, le32_to_cpu(l->count), send_report, g);
 	if (IS_ERR(f)) {
 		ctm_ho_send_text(g->c, CTM_HO_FRAME_ABORT, &g->id, -PTR_ERR(f), "out of memory");
 		return;

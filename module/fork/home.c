@@ -228,7 +228,7 @@ int ctm_fork_reserve(struct ctm_process *p, u32 n, u64 *first)
 	c.epoch = p->epoch;
 	spin_unlock(&p->lock);
 	err = ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_FORK_RESERVE, &c, sizeof(c), first, &len,
-		       CALL_MS);
+		      CALL_MS);
 	return err ?: len == sizeof(*first) ? 0 : -EPROTO;
 }
 
@@ -278,7 +278,8 @@ int ctm_fork_start(u64 gpid)
 	struct ctm_fork_start_call c = { .gpid = gpid, .boot = ctm_node_boot() };
 	size_t none = 0;
 
-	return ctm_rpc(CTM_GPID_NODE(gpid), CTM_RPC_FORK_START, &c, sizeof(c), NULL, &none, CALL_MS);
+	return ctm_rpc(CTM_GPID_NODE(gpid), CTM_RPC_FORK_START, &c, sizeof(c), NULL, &none,
+		       CALL_MS);
 }
 
 u64 ctm_fork_home_boot(u64 gpid)
@@ -316,7 +317,7 @@ int ctm_fork_close(u64 parent, u64 first, u32 n, unsigned long *made)
 	struct ctm_fork_close_call c = { .parent = parent, .first = first, .count = n };
 	size_t len = DIV_ROUND_UP(n, 8);
 	int err = ctm_rpc(CTM_GPID_NODE(parent), CTM_RPC_FORK_CLOSE, &c, sizeof(c), made, &len,
-			   CALL_MS);
+			  CALL_MS);
 
 	return err ?: len == DIV_ROUND_UP(n, 8) ? 0 : -EPROTO;
 }
@@ -470,7 +471,8 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 	err = find_ended_child(c, resp);
 	if (err == -EAGAIN && c->slice_ms &&
 	    wait_event_interruptible_timeout(parent->wait, READ_ONCE(parent->child_ends) != seen,
-			msecs_to_jiffies(min_t(u32, c->slice_ms, WAIT_SLICE_MS))) > 0)
+					     msecs_to_jiffies(min_t(u32, c->slice_ms,
+								    WAIT_SLICE_MS))) > 0)
 		err = find_ended_child(c, resp);
 	if (!err)
 		*resp_len = sizeof(struct ctm_wait);
@@ -564,7 +566,7 @@ static int wait_for_child_exit(u64 parent, u64 child)
 	size_t len = sizeof(w);
 
 	return ctm_rpc(CTM_GPID_NODE(parent), CTM_RPC_FORK_WAIT, &c, sizeof(c), &w, &len,
-			c.slice_ms + CALL_MS);
+		       c.slice_ms + CALL_MS);
 }
 
 int ctm_wait_child(struct ctm_wait *arg)
@@ -612,7 +614,7 @@ int ctm_result(struct ctm_result *arg)
 /* ---- init and exit ---- */
 
 const struct ctm_rpc_handler ctm_fork_rpcs[] = {
-	{ CTM_RPC_FORK_RESERVE,	sizeof(struct ctm_fork_reserve_call),	serve_reserve },
+	{ CTM_RPC_FORK_RESERVE,		sizeof(struct ctm_fork_reserve_call),	serve_reserve },
 	{ CTM_RPC_FORK_START,		sizeof(struct ctm_fork_start_call),	serve_start },
 	{ CTM_RPC_FORK_CLOSE,		sizeof(struct ctm_fork_close_call),	serve_close },
 	{ CTM_RPC_FORK_WAIT,		sizeof(struct ctm_fork_child_call),	serve_wait },

@@ -94,11 +94,12 @@ typedef void (*ctm_fork_report)(void *arg, u64 gpid, int err, const char *why);
  *
  * Return: A handle for ctm_fork_batch_end(), or ERR_PTR(-ENOMEM).
  */
-struct ctm_fork_batch *ctm_fork_batch_begin(struct ctm_image_buf *image, const struct ctm_ho_offer *o,
-					  const struct ctm_ho_begin *b, u64 parent, u32 source,
-					  u64 source_boot, u64 index_at,
-					  const struct ctm_ho_child *children, u32 n,
-					  ctm_fork_report report, void *arg);
+struct ctm_fork_batch *ctm_fork_batch_begin(struct ctm_image_buf *image,
+					    const struct ctm_ho_offer *o,
+					    const struct ctm_ho_begin *b, u64 parent, u32 source,
+					    u64 source_boot, u64 index_at,
+					    const struct ctm_ho_child *children, u32 n,
+					    ctm_fork_report report, void *arg);
 
 /**
  * ctm_fork_batch_stop() - start no more children, and report the rest as cancelled

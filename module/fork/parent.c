@@ -320,7 +320,8 @@ static void assign_gpids(struct dist_fork *f)
 
 		for (k = 0; k < l->n; k++)
 			l->list->child[k].gpid =
-				cpu_to_le64(f->first + f->seq[le32_to_cpu(l->list->child[k].index)]);
+				cpu_to_le64(f->first +
+					    f->seq[le32_to_cpu(l->list->child[k].index)]);
 		if (l->list)
 			l->list->index_at = cpu_to_le64(f->index_at);
 	}
@@ -342,10 +343,11 @@ static int reserve_gpids(struct dist_fork *f)
 	}
 	ctm_peer_name(CTM_GPID_NODE(f->p->gpid), home);
 	if (err == -EAGAIN)
-		snprintf(f->why, sizeof(f->why), "the family has used up its budget of processes (see continuumctl set family_budget)");
+		snprintf(f->why, sizeof(f->why),
+			 "the family has used up its budget of processes (see continuumctl set family_budget)");
 	else if (err == -EUSERS)
-		snprintf(f->why, sizeof(f->why), "%s has too many processes, or too many of this user",
-			 home);
+		snprintf(f->why, sizeof(f->why),
+			 "%s has too many processes, or too many of this user", home);
 	else
 		snprintf(f->why, sizeof(f->why),
 			 "cannot reserve children at the home node %s: error %d", home, err);
@@ -516,7 +518,8 @@ static void offer_local(struct fork_dest *l)
 		l->image = NULL;
 		dest_failed(l, err,
 			    err == -EDQUOT ?
-			    "the user has too many images in memory on this node" : "out of memory");
+			    "the user has too many images in memory on this node" :
+			    "out of memory");
 	}
 	memset(l->ident_bits, 0xff, BITS_TO_LONGS(l->f->cap.nidents + 1) * sizeof(long));
 	l->begin.mono_off_ns = cpu_to_le64(l->f->mono_ns);
@@ -529,7 +532,8 @@ static void send_offer(struct fork_dest *l)
 		return;
 	l->sink.record = sink_record;
 	l->sink.pages = sink_pages;
-	l->ident_bits = kvcalloc(BITS_TO_LONGS(l->f->cap.nidents + 1), sizeof(long), GFP_KERNEL_ACCOUNT);
+	l->ident_bits = kvcalloc(BITS_TO_LONGS(l->f->cap.nidents + 1), sizeof(long),
+				 GFP_KERNEL_ACCOUNT);
 	if (!l->ident_bits)
 		dest_failed(l, -ENOMEM, "out of memory");
 	else if (l->local)
@@ -551,7 +555,8 @@ static void send_image(struct fork_dest *l)
 	l->begin.hole = cpu_to_le64(f->cap.hole);
 	l->begin.hole_len = cpu_to_le64(f->cap.hole_len);
 	if (!l->local)
-		err = ctm_ho_send(l->c, CTM_HO_FRAME_BEGIN, &id, &l->begin, sizeof(l->begin), NULL, 0);
+		err = ctm_ho_send(l->c, CTM_HO_FRAME_BEGIN, &id, &l->begin, sizeof(l->begin), NULL,
+				  0);
 	if (!err) {
 		f->cap.sink = &l->sink;
 		f->cap.ident_bits = l->ident_bits;
@@ -562,7 +567,8 @@ static void send_image(struct fork_dest *l)
 	if (!err)
 		return;
 	if (!why[0])
-		snprintf(why, sizeof(why), "%s: the image could not be sent: error %d", l->node.name, err);
+		snprintf(why, sizeof(why), "%s: the image could not be sent: error %d",
+			 l->node.name, err);
 	dest_failed(l, err, "%s", why);
 	if (!l->local && err != -ECONNABORTED)
 		ctm_ho_send_break(l->c, why);
@@ -715,9 +721,10 @@ static void restore_local_children(struct fork_dest *l)
 {
 	if (!l->local || l->err || !l->n)
 		return;
-	l->land = ctm_fork_batch_begin(l->image, l->f->offer, &l->begin, l->f->p->gpid, ctm_node_id(),
-				      ctm_node_boot(), l->f->index_at, l->list->child, l->n,
-				      local_report, l);
+	l->land = ctm_fork_batch_begin(l->image, l->f->offer, &l->begin, l->f->p->gpid,
+				       ctm_node_id(),
+				       ctm_node_boot(), l->f->index_at, l->list->child, l->n,
+				       local_report, l);
 	if (IS_ERR(l->land)) {
 		dest_failed(l, PTR_ERR(l->land), "out of memory");
 		l->land = NULL;
@@ -784,7 +791,8 @@ static int close_at_home(struct dist_fork *f, unsigned long *made)
 		if (!err || !ctm_node_is_up() || ctm_fork_home_boot(f->p->gpid) != f->home_boot)
 			return err;
 		if (time_after(jiffies, deadline)) {
-			strscpy(f->why, "the home node does not answer; unreported children may exist",
+			strscpy(f->why,
+				"the home node does not answer; unreported children may exist",
 				sizeof(f->why));
 			return err;
 		}
@@ -962,7 +970,8 @@ static int fork_process(struct ctm_process *p, struct ctm_dist_fork *arg, u64 in
 	int err;
 
 	if (!f) {
-		strscpy(arg->reason, "too many forks are under way on this node, or it is out of memory",
+		strscpy(arg->reason,
+			"too many forks are under way on this node, or it is out of memory",
 			sizeof(arg->reason));
 		return -EAGAIN;
 	}

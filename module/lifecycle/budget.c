@@ -42,7 +42,8 @@ static bool is_here(struct ctm_process *p, void *arg)
 
 static int cmp_family(const void *a, const void *b)
 {
-	const struct ctm_process *x = *(struct ctm_process *const *)a, *y = *(struct ctm_process *const *)b;
+	const struct ctm_process *x = *(struct ctm_process *const *)a,
+		*y = *(struct ctm_process *const *)b;
 
 	return (x->family > y->family) - (x->family < y->family);
 }

@@ -41,7 +41,8 @@ static void end_text(const struct ctm_exit_report *r, char *text, size_t room)
 	else if (r->end == CTM_END_SIGNAL)
 		snprintf(text, room, "signal %u", r->status & 0x7f);
 	else
-		snprintf(text, room, "%s", r->end < ARRAY_SIZE(causes) && causes[r->end] ? causes[r->end] : "ended");
+		snprintf(text, room, "%s",
+			 r->end < ARRAY_SIZE(causes) && causes[r->end] ? causes[r->end] : "ended");
 }
 
 /* wait() returns this record, which is kept for an hour. */
@@ -131,8 +132,8 @@ void ctm_exit_report_work(struct work_struct *work)
 	struct ctm_peer_info home;
 	int err = send_exit_report(p);
 
-	if (err && err != -ESTALE && time_before(jiffies, p->ended_at + REPORT_KEPT) && ctm_node_is_up() &&
-	    !ctm_peer_by_id(CTM_GPID_NODE(p->gpid), &home))
+	if (err && err != -ESTALE && time_before(jiffies, p->ended_at + REPORT_KEPT) &&
+	    ctm_node_is_up() && !ctm_peer_by_id(CTM_GPID_NODE(p->gpid), &home))
 		ctm_process_work_queue(p, &p->report, EXIT_REPORT_RETRY);
 	else
 		ctm_process_forget(p);

@@ -62,12 +62,12 @@ const struct ctm_rpc_handler ctm_lifecycle_rpcs[] = {
 	{ CTM_RPC_MOVED,	sizeof(struct ctm_moved_call),		ctm_serve_moved },
 	{ CTM_RPC_HANDED,	sizeof(struct ctm_handed_call),		ctm_serve_handed },
 	{ CTM_RPC_RECLAIM,	sizeof(struct ctm_reclaim_call),	ctm_serve_reclaim },
-	{ CTM_RPC_VOID,	sizeof(struct ctm_void_call),		ctm_serve_void },
+	{ CTM_RPC_VOID,		sizeof(struct ctm_void_call),		ctm_serve_void },
 	{ CTM_RPC_EXITED,	sizeof(struct ctm_exit_report),		ctm_serve_exited },
-	{ CTM_RPC_LIST,	sizeof(struct ctm_list_call),		ctm_serve_list },
+	{ CTM_RPC_LIST,		sizeof(struct ctm_list_call),		ctm_serve_list },
 	{ CTM_RPC_EVENT,	sizeof(struct ctm_event_call),		ctm_serve_event },
 	{ CTM_RPC_SET,		sizeof(struct ctm_set_call),		ctm_serve_set },
-	{ CTM_RPC_TREE,	sizeof(struct ctm_route),		ctm_serve_tree },
+	{ CTM_RPC_TREE,		sizeof(struct ctm_route),		ctm_serve_tree },
 	{ }
 };
 

@@ -28,7 +28,8 @@ static bool is_listed(struct ctm_process *p, void *arg)
 
 static int compare_gpids(const void *a, const void *b)
 {
-	const struct ctm_process *x = *(struct ctm_process *const *)a, *y = *(struct ctm_process *const *)b;
+	const struct ctm_process *x = *(struct ctm_process *const *)a,
+		*y = *(struct ctm_process *const *)b;
 
 	return (x->gpid > y->gpid) - (x->gpid < y->gpid);
 }
@@ -139,7 +140,8 @@ static int snapshot_own(struct snapshot *s, bool ended)
 	return err;
 }
 
-static int request_list(u32 node, const struct ctm_list_call *r, struct ctm_info *batch, unsigned int *n)
+static int request_list(u32 node, const struct ctm_list_call *r, struct ctm_info *batch,
+			unsigned int *n)
 {
 	size_t len = LIST_BATCH * sizeof(*batch);
 	int err;

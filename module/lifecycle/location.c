@@ -103,7 +103,8 @@ int ctm_serve_handed(u32 from, const void *req, size_t len, void *resp, size_t *
 		.gpid = c->gpid, .boot = c->boot, .epoch = c->epoch, .hops = c->hops,
 	};
 	p = ctm_process_find(c->gpid);
-	if (p && ctm_process_is_home(p) && READ_ONCE(p->host) == from && !moved_at_home(p, c->host, &m))
+	if (p && ctm_process_is_home(p) && READ_ONCE(p->host) == from &&
+	    !moved_at_home(p, c->host, &m))
 		ctm_process_settle(p, 0);	/* the new host may have rebooted by now */
 	ctm_process_put(p);
 	return 0;
@@ -178,14 +179,16 @@ void ctm_process_void(struct ctm_process *p)
 		ctm_rfiles_ended(p);
 		ctm_disown_locks(p);
 		if (ctm_kill_copy(p, VOID_KILL_MS))
-			pr_warn("continuum: process %s: timed out killing an outdated copy\n", ctm_gpid_string(p->gpid));
+			pr_warn("continuum: process %s: timed out killing an outdated copy\n",
+				ctm_gpid_string(p->gpid));
 		ctm_process_unhost(p);
 		ctm_signals_forget(p);
 	}
 	mutex_unlock(&p->op_lock);
 	if (!was)
 		return;
-	pr_warn("continuum: process %s: the copy here was outdated and has been killed\n", ctm_gpid_string(p->gpid));
+	pr_warn("continuum: process %s: the copy here was outdated and has been killed\n",
+		ctm_gpid_string(p->gpid));
 	if (!ctm_process_is_home(p))
 		ctm_process_forget(p);
 }
@@ -198,8 +201,8 @@ static int query_held_copy(struct ctm_process *p)
 	__u64 gpid = p->gpid;
 	size_t none = 0;
 
-	return p->leaving_to ? ctm_rpc(p->leaving_to, CTM_RPC_HELD, &gpid, sizeof(gpid), NULL, &none,
-					2000) : -ESRCH;
+	return p->leaving_to ? ctm_rpc(p->leaving_to, CTM_RPC_HELD, &gpid, sizeof(gpid), NULL,
+				       &none, 2000) : -ESRCH;
 }
 
 int ctm_process_lost(struct ctm_process *p)
@@ -281,7 +284,7 @@ static bool settle_if_affected(struct ctm_process *p, void *arg)
 	if (!ctm_process_is_home(p) || p->here || !p->host_boot)
 		return true;
 	if (p->ended ? p->exit.end == CTM_END_HOST_LOST && p->host_boot == peer->boot &&
-		       p->exit.host == peer->id :
+	    p->exit.host == peer->id :
 		       p->host == peer->id && p->host_boot != peer->boot)
 		ctm_process_settle(p, 0);
 	return true;

@@ -40,8 +40,8 @@ static u64 rss_of(struct task_struct *leader)
 }
 
 /* The caller holds RCU and has found @t as pid @nr in @ns. */
-static void describe_member(struct ctm_tree_process *m, struct task_struct *t, struct ctm_process *p,
-		     struct pid_namespace *ns, int nr)
+static void describe_member(struct ctm_tree_process *m, struct task_struct *t,
+			    struct ctm_process *p, struct pid_namespace *ns, int nr)
 {
 	struct task_struct *parent = rcu_dereference(t->real_parent);
 
@@ -144,7 +144,8 @@ int ctm_tree(struct ctm_tree *arg)
 	if (!answer_ok(a, len))
 		goto out;
 	n = min3(a->count, arg->room, CTM_TREE_MAX);
-	err = copy_to_user(u64_to_user_ptr(arg->list), a->list, n * sizeof(a->list[0])) ? -EFAULT : 0;
+	err = copy_to_user(u64_to_user_ptr(arg->list), a->list, n * sizeof(a->list[0])) ?
+	      -EFAULT : 0;
 	arg->count = a->count;
 out:
 	kvfree(a);

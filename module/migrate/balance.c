@@ -195,7 +195,8 @@ static void fill_process(struct ctm_process *p, struct ctm_po_process *out)
 		.tasks = max(p->running, READ_ONCE(p->running_now) * 1000),
 		.rss_mib = DIV_ROUND_UP_ULL(rss, 1 << 20),
 		.used_ms = min_t(u64, div_u64(cpu_ns, NSEC_PER_MSEC), U32_MAX),
-		.here_ms = min_t(u64, div_u64(ktime_get_ns() - p->here_since, NSEC_PER_MSEC), U32_MAX),
+		.here_ms = min_t(u64, div_u64(ktime_get_ns() - p->here_since, NSEC_PER_MSEC),
+				 U32_MAX),
 		.pinned = READ_ONCE(p->flags) & CTM_ADOPT_PIN,
 		.busy = !here || is_busy(p),
 		.cooling = &p->cooling,
@@ -228,7 +229,8 @@ static void choose_migration(const struct ctm_po_load *self)
 	lockdep_assert_held(&balance_mutex);
 	if (view_peers(&v) || view_processes(&v))
 		goto out;
-	if (ctm_po_choose(&policy, ktime_get_ns(), self, v.peers, v.npeers, v.procs, v.nprocs, &m)) {
+	if (ctm_po_choose(&policy, ktime_get_ns(), self, v.peers, v.npeers, v.procs, v.nprocs,
+			  &m)) {
 		leaving = v.owners[m.process];
 		ctm_process_get(leaving);
 		departure = (struct ctm_departure){
@@ -250,7 +252,8 @@ static void choose_migration(const struct ctm_po_load *self)
 			WRITE_ONCE(armed, leaving);
 	}
 	if (draining && !leaving)
-		drained = ctm_po_left(&policy, v.procs, v.nprocs) == v.nprocs || ++idle >= DRAIN_IDLE;
+		drained = ctm_po_left(&policy, v.procs, v.nprocs) == v.nprocs ||
+			  ++idle >= DRAIN_IDLE;
 out:
 	view_free(&v);
 }
@@ -317,7 +320,8 @@ static void explain_balancer(const struct ctm_po_load *self, const struct ctm_po
 			     struct ctm_explain_ctx *x, bool open, enum ctm_po_cause cause)
 {
 	static const char * const causes[] = {
-		[CTM_PO_PRESSURE] = "its pressure is above t_high", [CTM_PO_WATCHDOG] = "its CPUs are contended",
+		[CTM_PO_PRESSURE] = "its pressure is above t_high",
+		[CTM_PO_WATCHDOG] = "its CPUs are contended",
 		[CTM_PO_DRAIN] = "it is draining",
 	};
 	const char *why;

@@ -118,8 +118,8 @@ static void do_discard(struct ctm_mig_dst *l)
 	if (l->leader)
 		kill_pid(l->leader, SIGKILL, 1);
 	if (l->why[0])
-		pr_info_ratelimited("continuum: process %s: restore aborted: %s\n", ctm_gpid_string(l->m.id.gpid),
-				    l->why);
+		pr_info_ratelimited("continuum: process %s: restore aborted: %s\n",
+				    ctm_gpid_string(l->m.id.gpid), l->why);
 	ctm_count(CTM_CNT_HANDOFF_ABORTED);
 }
 
@@ -133,8 +133,8 @@ static void inherit_ttl(struct ctm_mig_dst *l)
 		ttl--;
 	spin_lock(&l->p->lock);
 	ctm_life_arrive(&l->p->life, ttl, le32_to_cpu(o->ttl_max),
-		      (u64)le32_to_cpu(o->lease_ms) * NSEC_PER_MSEC,
-		      (u64)le32_to_cpu(o->lease_used_ms) * NSEC_PER_MSEC);
+			(u64)le32_to_cpu(o->lease_ms) * NSEC_PER_MSEC,
+			(u64)le32_to_cpu(o->lease_used_ms) * NSEC_PER_MSEC);
 	spin_unlock(&l->p->lock);
 }
 
@@ -259,8 +259,8 @@ static void do_query(struct ctm_mig_dst *l)
 	void *commit = NULL;
 	size_t len = 0;
 
-	if (ctm_ho_ask(l->source, &l->m.id, false, ctm_ho_dest_outcome(&l->m), &ev.outcome, &ev.boot,
-		       &commit, &len))
+	if (ctm_ho_ask(l->source, &l->m.id, false, ctm_ho_dest_outcome(&l->m), &ev.outcome,
+		       &ev.boot, &commit, &len))
 		return;
 	if (commit && !l->commit) {
 		l->commit = commit;
@@ -341,14 +341,16 @@ static void dest_do_action(struct ctm_mig_dst *l, enum ctm_ho_action a)
 
 /* ---- the serve thread: main loop ---- */
 
-static void handle_begin(struct ctm_mig_dst *l, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
+static void handle_begin(struct ctm_mig_dst *l, const struct ctm_ho_frame *f,
+			 struct ctm_ho_event *ev)
 {
 	l->begin = *(const struct ctm_ho_begin *)(f + 1);
 	l->noted = jiffies;
 	ctm_dest_step(l, ev);
 }
 
-static void handle_commit(struct ctm_mig_dst *l, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
+static void handle_commit(struct ctm_mig_dst *l, const struct ctm_ho_frame *f,
+			  struct ctm_ho_event *ev)
 {
 	size_t len = le32_to_cpu(f->len);
 
@@ -431,13 +433,15 @@ static void wait_input(struct ctm_mig_dst *l)
 			l->ready_told = true;
 			ctm_ho_send(l->conn, CTM_HO_FRAME_READY, &l->m.id, NULL, 0, NULL, 0);
 		}
-		if (l->m.state == CTM_HO_DST_INCOMING && READ_ONCE(l->building) && !ctm_dest_restorer_alive(l))
+		if (l->m.state == CTM_HO_DST_INCOMING && READ_ONCE(l->building) &&
+		    !ctm_dest_restorer_alive(l))
 			ctm_dest_restorer_died(l);
 	}
 	if (l->m.deadline && ktime_get_ns() >= l->m.deadline)
 		ctm_dest_event(l, CTM_HO_EV_TIMER, ETIMEDOUT);
 	if (!ctm_node_is_up())
-		ctm_dest_event(l, l->m.state == CTM_HO_DST_LIMBO ? CTM_HO_EV_DESTROY : CTM_HO_EV_CANCEL,
+		ctm_dest_event(l, l->m.state == CTM_HO_DST_LIMBO ? CTM_HO_EV_DESTROY :
+			       CTM_HO_EV_CANCEL,
 			       ENETDOWN);	/* forced down; the operator was warned */
 }
 
@@ -490,7 +494,8 @@ static void serve_handoff(struct ctm_conn *c)
 		return;
 	mono_rx = ktime_get_ns();
 	boot_rx = ktime_get_boottime_ns();
-	l = le16_to_cpu(f->type) == CTM_HO_FRAME_OFFER ? ctm_dest_admit(c, f, mono_rx, boot_rx) : NULL;
+	l = le16_to_cpu(f->type) == CTM_HO_FRAME_OFFER ?
+	    ctm_dest_admit(c, f, mono_rx, boot_rx) : NULL;
 	kvfree(f);
 	if (!l)
 		return;
@@ -568,7 +573,8 @@ static void start_child(struct ctm_mig_dst *l)
 int ctm_dest_child(const struct ctm_restore_batch *o, u64 gpid, u32 index, char *why)
 {
 	struct ctm_ho_id id = {
-		.gpid = gpid, .epoch = o->epoch, .attempt = 1, .src_boot = o->source_boot, .dst_boot = ctm_node_boot(),
+		.gpid = gpid, .epoch = o->epoch, .attempt = 1, .src_boot = o->source_boot,
+		.dst_boot = ctm_node_boot(),
 	};
 	struct ctm_mig_dst *l;
 	int err;
@@ -689,7 +695,8 @@ int ctm_mig_dst_recover(u64 gpid, const struct ctm_caller *by, char *why)
 	else if (READ_ONCE(l->verdict) != GO)
 		err = -ENOENT;		/* the source has just answered, or the copy died */
 	else
-		snprintf(why, CTM_REASON_MAX, "runs on %s from where it was when it left; what it has done elsewhere since may be done twice",
+		snprintf(why, CTM_REASON_MAX,
+			 "runs on %s from where it was when it left; what it has done elsewhere since may be done twice",
 			 ctm_node_name());
 out:
 	ctm_dest_put(l);

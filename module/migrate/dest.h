@@ -118,7 +118,8 @@ __poll_t ctm_mig_dst_poll(struct ctm_mig_dst *l, struct file *f, struct poll_tab
 void ctm_mig_dst_close(struct ctm_mig_dst *l);
 
 /**
- * struct ctm_restore_batch - a fork batch: what all children of one fork on this node have in common
+ * struct ctm_restore_batch - a fork batch: what all children of one fork on this node have in
+ * common
  * @image: the complete image; each restore reads it independently
  * @offer: the OFFER, as for a handoff of the parent
  * @begin: the BEGIN, likewise
@@ -155,6 +156,7 @@ struct ctm_restore_batch {
 	int (*may_start)(const struct ctm_restore_batch *o, u64 gpid);
 	bool (*wanted)(const struct ctm_restore_batch *o);
 };
+
 /**
  * ctm_restore_batch_open() - allow keepers to be reused within a fork batch
  * @o: the batch
@@ -218,6 +220,7 @@ struct ctm_dest_gate {
 	int (*admit)(u32 from, u64 rss, char *why);
 	void (*ended)(bool here);
 };
+
 /**
  * ctm_dest_gate() - register admission control before the network starts
  * @gate: the hooks, or NULL to unregister them after the network has stopped

@@ -87,7 +87,8 @@ static int handle_abort(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 /* Load the list of signals already applied on other hosts. The restorer does not need it. */
 static int handle_applied(struct ctm_mig_dst *l, const struct ctm_rec *rec)
 {
-	int err = ctm_signals_load(l->p, (void *)(rec + 1), rec->len / sizeof(struct ctm_rec_applied));
+	int err = ctm_signals_load(l->p, (void *)(rec + 1),
+				   rec->len / sizeof(struct ctm_rec_applied));
 
 	if (err)
 		ctm_dest_fail(l, ENOMEM, "out of memory");
@@ -213,7 +214,8 @@ static int handle_head(struct ctm_mig_dst *l)
 	const struct ctm_rec *rec = l->buf;
 
 	memcpy(&l->head, rec + 1, sizeof(l->head));
-	if (l->head.gpid == (l->order ? l->order->parent : l->m.id.gpid) && l->head.uid == le32_to_cpu(l->offer.uid) &&
+	if (l->head.gpid == (l->order ? l->order->parent : l->m.id.gpid) &&
+	    l->head.uid == le32_to_cpu(l->offer.uid) &&
 	    l->head.flags == l->p->flags && l->head.leader == le32_to_cpu(l->begin.leader) &&
 	    l->head.hole == le64_to_cpu(l->begin.hole) &&
 	    l->head.hole_len == le64_to_cpu(l->begin.hole_len) &&
@@ -286,7 +288,8 @@ static int check_named_pipe(struct ctm_mig_dst *l, const struct ctm_rec_file *f)
 	revert_creds(own);
 	put_cred(owner);
 	if (!err) {
-		used = S_ISFIFO(d_inode(path.dentry)->i_mode) && READ_ONCE(d_inode(path.dentry)->i_pipe);
+		used = S_ISFIFO(d_inode(path.dentry)->i_mode) &&
+		       READ_ONCE(d_inode(path.dentry)->i_pipe);
 		path_put(&path);
 		if (used) {
 			ctm_dest_fail(l, EBUSY, "others use a named pipe of that name there");
@@ -317,7 +320,8 @@ static int handle_record(struct ctm_mig_dst *l)
 		WRITE_ONCE(l->building, ((const struct ctm_rec_next *)p)->pid);
 		return ctm_dest_restorer_alive(l) ? 0 : ctm_dest_restorer_died(l);
 	case CTM_REC_PENDING:		/* a SIGSTOP would stop the restorer at once */
-		if (((const struct ctm_rec_pending *)p)->signo == SIGSTOP && !current_group(l)->stops)
+		if (((const struct ctm_rec_pending *)p)->signo == SIGSTOP &&
+		    !current_group(l)->stops)
 			current_group(l)->stops = SIGSTOP;
 		return 0;
 	default:
@@ -469,7 +473,8 @@ static ssize_t copy_some(struct ctm_mig_dst *l, struct mm_struct *mm, struct iov
 	if (mmap_read_lock_killable(mm))
 		return -EINTR;
 	got = get_user_pages_remote(mm, l->copy_at - off,
-				    min_t(size_t, COPY_MAX, DIV_ROUND_UP(off + iov_iter_count(to), PAGE_SIZE)),
+				    min_t(size_t, COPY_MAX,
+					  DIV_ROUND_UP(off + iov_iter_count(to), PAGE_SIZE)),
 				    FOLL_FORCE, page, &locked);
 	if (locked)
 		mmap_read_unlock(mm);
@@ -492,7 +497,8 @@ static int copy_member(struct ctm_mig_dst *l, struct iov_iter *to)
 	if (mm)
 		mmput(mm);
 	if (n == -ENODATA)
-		ctm_dest_fail(l, ECANCELED, "cannot copy common pages: the other member is gone or lacks them");
+		ctm_dest_fail(l, ECANCELED,
+			      "cannot copy common pages: the other member is gone or lacks them");
 	return min_t(ssize_t, n, 0);
 }
 
@@ -601,7 +607,9 @@ int ctm_mig_dst_cgroup(struct ctm_mig_dst *l, const struct ctm_land_cgroup *arg)
 	err = arg->pad ? -EINVAL : ctm_capsule_open(arg->cgroup_fd, &capsule);
 	if (err)
 		return err;
-	/* Nothing uses the capsule before COMMIT, and there is no COMMIT before the image is read. */
+	/*
+	 * Nothing uses the capsule before COMMIT, and there is no COMMIT before the image is read.
+	 */
 	err = mutex_lock_killable(&l->turn);
 	if (!err) {
 		if (l->ready) {

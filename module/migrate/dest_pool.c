@@ -313,7 +313,8 @@ struct ctm_mig_dst *ctm_pool_take(const struct ctm_ho_id *id)
 		if (l || time_after(jiffies, end) || !ctm_ktls_daemon() || !ctm_node_is_up())
 			return l;
 		/* Poll, because there is no wakeup when the node goes down. */
-		wait_event_timeout(standby_wait, READ_ONCE(standby_count) != come, msecs_to_jiffies(POLL_MS));
+		wait_event_timeout(standby_wait, READ_ONCE(standby_count) != come,
+				   msecs_to_jiffies(POLL_MS));
 	}
 }
 

@@ -90,7 +90,8 @@ static const char *validate_thread(const struct ctm_mig_dst *l)
 		return "the restorer has not dropped its capabilities";
 	if (ctm_task_dumpable(current, current->mm))
 		return "the restorer is dumpable";
-	if ((rseq && !in_hole(l, rseq)) || ctm_task_robust_list(current) || current->clear_child_tid)
+	if ((rseq && !in_hole(l, rseq)) || ctm_task_robust_list(current) ||
+	    current->clear_child_tid)
 		return "the restorer has registered a pointer of the program";
 	siginitsetinv(&open, sigmask(SIGKILL) | sigmask(SIGSTOP));
 	sigandnsets(&open, &open, &current->blocked);
@@ -342,7 +343,8 @@ static int next_shared_signal(struct ctm_mig_dst *l, struct restored_group *g)
 	const struct ctm_rec_pending *v = commit_pending(l, &n);
 	void __user *to = (void __user *)(task_pt_regs(current)->sp - CTM_SEEK_SIGINFO);
 
-	if (g->queued && !sigismember(&current->signal->shared_pending.signal, v[g->queued - 1].signo))
+	if (g->queued &&
+	    !sigismember(&current->signal->shared_pending.signal, v[g->queued - 1].signo))
 		kill_pid(g->tgid, v[g->queued - 1].signo, 1);
 	while (g->queued < n) {
 		const struct ctm_rec_pending *next = &v[g->queued++];
@@ -380,7 +382,7 @@ static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, str
 }
 
 static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, struct file *file,
-		 struct last_wait *w)
+			    struct last_wait *w)
 {
 	struct ctm_land_thread *t = &w->arg.thread;
 	bool all;
@@ -574,7 +576,8 @@ void ctm_dest_assign_signals(struct ctm_mig_dst *l)
 }
 
 /* Wait for the stop. The parent sees it only if it had not before, or is the new keeper. */
-static void await_stop(const struct ctm_mig_dst *l, const struct restored_group *g, unsigned long until)
+static void await_stop(const struct ctm_mig_dst *l, const struct restored_group *g,
+		       unsigned long until)
 {
 	struct task_struct *t = get_pid_task(g->tgid, PIDTYPE_TGID);
 

@@ -76,7 +76,8 @@ void ctm_ho_send_break(struct ctm_conn *c, const char *why)
 		.rec = { .type = CTM_REC_ABORT, .flags = CTM_REC_F_MUST }, .error = ECANCELED,
 	};
 
-	BUILD_BUG_ON(offsetof(typeof(r), text) != sizeof(r.rec) + offsetof(struct ctm_rec_abort, text));
+	BUILD_BUG_ON(offsetof(typeof(r), text) != sizeof(r.rec) + offsetof(struct ctm_rec_abort,
+									   text));
 	r.rec.len = sizeof(struct ctm_rec_abort) + ctm_reason_copy(r.text, why);
 	ctm_conn_send(c, &r, sizeof(r.rec) + r.rec.len, false);
 }

@@ -80,6 +80,7 @@ struct ctm_todo {
 	enum ctm_ho_action ring[CTM_TODO_MAX];
 	unsigned int first, count;
 };
+
 void ctm_todo_init(struct ctm_todo *t);
 void ctm_todo_add(struct ctm_todo *t, const struct ctm_ho_actions *a);	/* needs t->lock */
 /**

@@ -139,7 +139,8 @@ int ctm_image_buf_append(struct ctm_image_buf *s, const void *data, size_t len)
 	return n == len ? 0 : n < 0 ? n : -EIO;
 }
 
-int ctm_image_buf_record(struct ctm_image_buf *s, const struct ctm_rec *rec, u32 len, const char **why)
+int ctm_image_buf_record(struct ctm_image_buf *s, const struct ctm_rec *rec, u32 len,
+			 const char **why)
 {
 	const struct ctm_rec_pages *pages = (const void *)(rec + 1);
 	int err;

@@ -35,7 +35,8 @@ void ctm_image_buf_put(struct ctm_image_buf *s);	/* accepts NULL */
  *
  * Return: 0, -EBADMSG, -ENOSPC if a size limit is reached, or the error of the write.
  */
-int ctm_image_buf_record(struct ctm_image_buf *s, const struct ctm_rec *rec, u32 len, const char **why);
+int ctm_image_buf_record(struct ctm_image_buf *s, const struct ctm_rec *rec, u32 len,
+			 const char **why);
 
 /**
  * ctm_image_buf_bytes() - append part of the page data that the last record announced

@@ -9,7 +9,7 @@
 
 /* Pass a QUERY or RELEASED to the state machine of an attempt. -ENOENT: it is not active here. */
 int ctm_source_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
-		      enum ctm_ho_outcome_type *outcome, void *commit, size_t *commit_len);
+		     enum ctm_ho_outcome_type *outcome, void *commit, size_t *commit_len);
 int ctm_mig_dst_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
 		      enum ctm_ho_outcome_type *outcome);
 void ctm_mig_dst_released(const struct ctm_ho_id *id);

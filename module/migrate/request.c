@@ -25,7 +25,8 @@
 
 static const struct ctm_source_policy *policy;	/* set at module init */
 
-static int choose_target(struct ctm_process *p, const char *name, struct ctm_peer_info *out, char *why)
+static int choose_target(struct ctm_process *p, const char *name, struct ctm_peer_info *out,
+			 char *why)
 {
 	u32 id;
 
@@ -58,8 +59,8 @@ found:
 	return 0;
 }
 
-static int try_migrate(struct ctm_process *p, const char *node, const struct ctm_caller *by, bool self,
-		       bool late, struct ctm_migrate *out, bool *again)
+static int try_migrate(struct ctm_process *p, const char *node, const struct ctm_caller *by,
+		       bool self, bool late, struct ctm_migrate *out, bool *again)
 {
 	struct ctm_mig_src *j = ctm_source_new(p, by);
 	bool killed;
@@ -67,7 +68,8 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 
 	*again = false;
 	if (j == ERR_PTR(-EBUSY))
-		strscpy(out->reason, "too many of its owner's processes are leaving this node: try again",
+		strscpy(out->reason,
+			"too many of its owner's processes are leaving this node: try again",
 			sizeof(out->reason));
 	if (IS_ERR(j))
 		return PTR_ERR(j);
@@ -83,7 +85,8 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 		goto out_put;
 	err = j->cluster ? ctm_expiry_hop(p) : 0;
 	if (err) {
-		strscpy(out->reason, "its time to live is over: it is destroyed", sizeof(out->reason));
+		strscpy(out->reason, "its time to live is over: it is destroyed",
+			sizeof(out->reason));
 		goto out_put;
 	}
 	err = ctm_source_claim(j);
@@ -129,8 +132,8 @@ out_put:
  *
  * The last attempt freezes the process first. Its downtime is longer, but nothing can change.
  */
-static int migrate_here(struct ctm_process *p, const char *node, const struct ctm_caller *by, bool self,
-			struct ctm_migrate *out)
+static int migrate_here(struct ctm_process *p, const char *node, const struct ctm_caller *by,
+			bool self, struct ctm_migrate *out)
 {
 	unsigned int tries = TRIES;
 	bool again;
@@ -142,8 +145,9 @@ static int migrate_here(struct ctm_process *p, const char *node, const struct ct
 		return err;
 	}
 	/* The next request can come before the RELEASED of the previous migration. */
-	if (READ_ONCE(p->arriving) && wait_event_interruptible_timeout(p->wait, !READ_ONCE(p->arriving),
-								       msecs_to_jiffies(ARRIVAL_MS)) < 0)
+	if (READ_ONCE(p->arriving) &&
+	    wait_event_interruptible_timeout(p->wait, !READ_ONCE(p->arriving),
+					     msecs_to_jiffies(ARRIVAL_MS)) < 0)
 		return -EINTR;
 	for (;;) {
 		err = try_migrate(p, node, by, self, tries == 1, out, &again);
@@ -251,7 +255,8 @@ int ctm_migrate(struct ctm_migrate *arg)
 		strscpy(arg->node, out->node, sizeof(arg->node));
 		strscpy(arg->reason, out->reason, sizeof(arg->reason));
 	} else if (err == -ECONNRESET) {
-		strscpy(arg->reason, "lost contact with its host or home: continuumctl ps shows where it is",
+		strscpy(arg->reason,
+			"lost contact with its host or home: continuumctl ps shows where it is",
 			sizeof(arg->reason));
 	}
 	kfree(out);
@@ -260,7 +265,8 @@ int ctm_migrate(struct ctm_migrate *arg)
 
 /* ---- explain ---- */
 
-static int explain_here(struct ctm_process *p, const char *node, struct ctm_explain_answer *out, size_t room)
+static int explain_here(struct ctm_process *p, const char *node, struct ctm_explain_answer *out,
+			size_t room)
 {
 	struct ctm_explain_ctx x = { .p = p, .buf = out->text, .room = room - sizeof(*out),
 				     .at_home = ctm_process_is_home(p) };

@@ -43,6 +43,7 @@ struct ctm_departure {
 	bool frozen;
 	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);
 };
+
 /**
  * ctm_depart() - start an asynchronous migration
  * @p: the process, which runs here
@@ -63,6 +64,7 @@ struct ctm_source_policy {
 	u32 (*choose)(struct ctm_process *p);
 	void (*advise)(struct ctm_process *p, struct ctm_explain_ctx *x);
 };
+
 /**
  * ctm_source_policy() - register the load balancer's hooks at module init
  * @policy: the hooks, or NULL to unregister them

@@ -315,7 +315,8 @@ static void do_send_offer(struct ctm_mig_src *j)
 		source_event(j, CTM_HO_EV_CONN_LOST, -err);
 }
 
-static void handle_accept(struct ctm_mig_src *j, const struct ctm_ho_frame *f, struct ctm_ho_event *ev)
+static void handle_accept(struct ctm_mig_src *j, const struct ctm_ho_frame *f,
+			  struct ctm_ho_event *ev)
 {
 	const struct ctm_ho_accept *a = (const void *)(f + 1);
 	u64 mono_rx = ktime_get_ns() + j->mono_ns;
@@ -386,7 +387,8 @@ static void do_freeze(struct ctm_mig_src *j)
 	if (j->self) {
 		err = thread_group_empty(current) ? 0 : -EOPNOTSUPP;
 		if (err)
-			strscpy(j->why, "has several threads: it cannot move itself", sizeof(j->why));
+			strscpy(j->why, "has several threads: it cannot move itself",
+				sizeof(j->why));
 	} else {
 		err = ctm_freeze(p, FREEZE_MS, j->why);
 		if (!err) {
@@ -472,7 +474,8 @@ static void do_send_image(struct ctm_mig_src *j)
 		j->stream_broken = true;
 		receive_abort(j, err);
 	} else {
-		source_fail(j, err, j->ready ? "the dump failed" : "the destination's restorer did not start");
+		source_fail(j, err, j->ready ? "the dump failed" :
+			    "the destination's restorer did not start");
 	}
 }
 
@@ -507,7 +510,8 @@ static void handle_prepared(struct ctm_mig_src *j, struct ctm_ho_event *ev)
 		ev->dying = true;
 		ev->error = n == -EAGAIN ? EAGAIN : 0;
 		strscpy(j->why, n == -EAGAIN ? "too many signals are arriving: try again" :
-			n == -ENOMEM ? "out of memory" : "the process or one of its children was killed", sizeof(j->why));
+			n == -ENOMEM ? "out of memory" :
+			"the process or one of its children was killed", sizeof(j->why));
 		return;
 	}
 	ctm_process_info(j->p, &info);
@@ -551,7 +555,8 @@ static void do_destroy_copy(struct ctm_mig_src *j)
 	if (j->self)
 		j->killed = true;
 	else if (ctm_kill_copy(p, KILL_MS))
-		pr_warn("continuum: process %s: timed out killing its old copy\n", ctm_gpid_string(p->gpid));
+		pr_warn("continuum: process %s: timed out killing its old copy\n",
+			ctm_gpid_string(p->gpid));
 	ctm_process_unhost(p);
 	ctm_signals_forget(p);
 	spin_lock(&p->lock);
@@ -574,7 +579,7 @@ static void do_thaw(struct ctm_mig_src *j)
 	if (j->m.state == CTM_HO_SRC_RECOVERED)	/* exceed the other copy's epoch */
 		ctm_process_claim(j->p, j->m.id.epoch + 2);
 	ctm_rfiles_here(j->p);		/* before any thread can use a remote file */
-	ctm_dump_done(&j->cap);	/* drop the dump's references, so close() works again */
+	ctm_dump_done(&j->cap);		/* drop the dump's references, so close() works again */
 	if (!j->self && j->p->freezers)
 		ctm_thaw(j->p);
 	if (j->tty)
@@ -637,7 +642,8 @@ static unsigned int spent_ms(const struct ctm_mig_src *j, unsigned int state)
 static void report_slow(const struct ctm_mig_src *j)
 {
 	pr_info("continuum: process %s: slow migration to %s: %llu ms; consent %u, offer %u, freeze %u, image %u, restore %u, start %u ms\n",
-		ctm_gpid_string(j->p->gpid), j->target.name, div_u64(j->result->total_ns, NSEC_PER_MSEC),
+		ctm_gpid_string(j->p->gpid), j->target.name,
+		div_u64(j->result->total_ns, NSEC_PER_MSEC),
 		spent_ms(j, CTM_HO_SRC_CONSENT), spent_ms(j, CTM_HO_SRC_OFFERED),
 		spent_ms(j, CTM_HO_SRC_FREEZING), spent_ms(j, CTM_HO_SRC_SENDING),
 		spent_ms(j, CTM_HO_SRC_WAIT_PREPARED), spent_ms(j, CTM_HO_SRC_COMMITTED));
@@ -710,7 +716,8 @@ static void report_result(struct ctm_mig_src *j, int err)
 		report_slow(j);
 	ctm_count(err ? CTM_CNT_HANDOFF_ABORTED : CTM_CNT_HANDOFF_OUT);
 	if (err && !ctm_source_will_retry(j))
-		pr_info("continuum: process %s: not migrated: %s\n", ctm_gpid_string(j->p->gpid), j->why);
+		pr_info("continuum: process %s: not migrated: %s\n", ctm_gpid_string(j->p->gpid),
+			j->why);
 }
 
 static void source_do_action(struct ctm_mig_src *j, enum ctm_ho_action a)
@@ -730,7 +737,8 @@ static void source_do_action(struct ctm_mig_src *j, enum ctm_ho_action a)
 		break;
 	case CTM_HO_SEND_COMMIT:
 		trace_handoff_phase(&j->m.id, CTM_PHASE_COMMIT);
-		ctm_ho_send(j->conn, CTM_HO_FRAME_COMMIT, &j->m.id, j->commit, j->commit_len, NULL, 0);
+		ctm_ho_send(j->conn, CTM_HO_FRAME_COMMIT, &j->m.id, j->commit, j->commit_len, NULL,
+			    0);
 		break;
 	case CTM_HO_SEND_ABORT:
 		do_send_abort(j);
@@ -865,7 +873,8 @@ static void wait_input(struct ctm_mig_src *j, unsigned int ms)
 	}
 	if (j->m.deadline && ktime_get_ns() >= j->m.deadline) {
 		if (!j->why[0])
-			snprintf(j->why, sizeof(j->why), "%s did not answer in time", j->target.name);
+			snprintf(j->why, sizeof(j->why), "%s did not answer in time",
+				 j->target.name);
 		source_event(j, CTM_HO_EV_TIMER, ETIMEDOUT);
 	}
 	if (!ctm_node_is_up())
@@ -894,7 +903,8 @@ int ctm_source_explain(struct ctm_explain_ctx *x)
 /* Check for obstacles before the migration affects the process. */
 static int preflight(struct ctm_mig_src *j)
 {
-	struct ctm_explain_ctx x = { .p = j->p, .leader = j->leader, .at_home = ctm_process_is_home(j->p),
+	struct ctm_explain_ctx x = { .p = j->p, .leader = j->leader,
+				     .at_home = ctm_process_is_home(j->p),
 				     .frozen = j->self };
 	int err;
 
@@ -1059,8 +1069,8 @@ void ctm_source_run(struct ctm_mig_src *j)
 		moved = true;
 	}
 	if (!ctm_source_will_retry(j))
-		ctm_event_process(j->err ? CTM_NL_EV_PROCESS_FAILED : CTM_NL_EV_PROCESS_MOVED, p->gpid,
-				  j->target.id, j->err ? j->why : "moved");
+		ctm_event_process(j->err ? CTM_NL_EV_PROCESS_FAILED : CTM_NL_EV_PROCESS_MOVED,
+				  p->gpid, j->target.id, j->err ? j->why : "moved");
 	notify_end(j);
 	queue_late_signals(j);
 	if (moved)
@@ -1171,7 +1181,7 @@ static struct ctm_mig_src *get_attempt(struct ctm_process *p)
 }
 
 int ctm_source_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,
-		      enum ctm_ho_outcome_type *outcome, void *commit, size_t *commit_len)
+		     enum ctm_ho_outcome_type *outcome, void *commit, size_t *commit_len)
 {
 	struct ctm_ho_event ev = {
 		.type = CTM_HO_EV_QUERY, .id = *id,
@@ -1241,7 +1251,8 @@ int ctm_source_recover(struct ctm_process *p, const struct ctm_caller *by, char 
 	if (!err && j->m.state != CTM_HO_SRC_RECOVERED)
 		err = -ENOENT;		/* the destination has just answered */
 	if (!err)
-		snprintf(why, CTM_REASON_MAX, "runs again on %s; what it has done on %s since, if it was there, is void and may be done twice",
+		snprintf(why, CTM_REASON_MAX,
+			 "runs again on %s; what it has done on %s since, if it was there, is void and may be done twice",
 			 ctm_node_name(), j->target.name);
 out:
 	ctm_source_put(j);

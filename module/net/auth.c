@@ -254,38 +254,49 @@ static int explain_rejection(u32 status, const struct ctm_hello *h,
 
 	switch (status) {
 	case CTM_WIRE_BAD_KEY:
-		snprintf(why, CTM_REASON_MAX, "the peer does not have our cluster key: compare /etc/continuum/cluster.key");
+		snprintf(why, CTM_REASON_MAX,
+			 "the peer does not have our cluster key: compare /etc/continuum/cluster.key");
 		return -EKEYREJECTED;
 	case CTM_WIRE_CLUSTER:
-		snprintf(why, CTM_REASON_MAX, "%s belongs to another cluster than \"%s\": see cluster in continuum.conf", name, me->cluster);
+		snprintf(why, CTM_REASON_MAX,
+			 "%s belongs to another cluster than \"%s\": see cluster in continuum.conf",
+			 name, me->cluster);
 		return -EREMCHG;
 	case CTM_WIRE_SELF:
 		snprintf(why, CTM_REASON_MAX, "that address is this node's own");
 		return -ELOOP;
 	case CTM_WIRE_SAME_ID:
-		snprintf(why, CTM_REASON_MAX, "node id %08x collides: another machine uses it (a cloned machine id?): give one of them a new /etc/machine-id", me->id);
+		snprintf(why, CTM_REASON_MAX,
+			 "node id %08x collides: another machine uses it (a cloned machine id?): give one of them a new /etc/machine-id",
+			 me->id);
 		return -EEXIST;
 	case CTM_WIRE_SAME_NAME:
-		snprintf(why, CTM_REASON_MAX, "the name %s is another node's already: set name in continuum.conf", me->name);
+		snprintf(why, CTM_REASON_MAX,
+			 "the name %s is another node's already: set name in continuum.conf",
+			 me->name);
 		return -EEXIST;
 	case CTM_WIRE_NOT_ME:
 		snprintf(why, CTM_REASON_MAX, "another node (%s) has that address", name);
 		return -EHOSTUNREACH;
 	case CTM_WIRE_ENCRYPT:
-		snprintf(why, CTM_REASON_MAX, "%s has encrypt %s, this node %s: use the same setting on all nodes",
+		snprintf(why, CTM_REASON_MAX,
+			 "%s has encrypt %s, this node %s: use the same setting on all nodes",
 			 name, me->encrypt ? "off" : "on", me->encrypt ? "on" : "off");
 		return -EPROTO;
 	case CTM_WIRE_BUSY:
 		snprintf(why, CTM_REASON_MAX, "%s has too many connections", name);
 		return -EBUSY;
 	case CTM_WIRE_NO_TLS:
-		snprintf(why, CTM_REASON_MAX, "%s cannot encrypt (is continuumd running there, is the module tls loaded?)", name);
+		snprintf(why, CTM_REASON_MAX,
+			 "%s cannot encrypt (is continuumd running there, is the module tls loaded?)",
+			 name);
 		return -EPROTO;
 	case CTM_WIRE_CHANNEL:
 		snprintf(why, CTM_REASON_MAX, "%s does not serve channel %u", name, h->channel);
 		return -EPROTO;
 	case CTM_WIRE_LEFT:
-		snprintf(why, CTM_REASON_MAX, "%s has left the cluster: run continuumctl join on that node", name);
+		snprintf(why, CTM_REASON_MAX,
+			 "%s has left the cluster: run continuumctl join on that node", name);
 		return -EHOSTUNREACH;
 	}
 	snprintf(why, CTM_REASON_MAX, "the peer refused the handshake (status %u)", status);
@@ -328,7 +339,9 @@ static int accept_answer(u32 want, const struct ctm_hello *h, const struct ctm_n
 		return explain_rejection(CTM_WIRE_NOT_ME, h, me, why);
 	switch (ctm_peer_validate(h)) {
 	case CTM_WIRE_SAME_ID:
-		snprintf(why, CTM_REASON_MAX, "%s has node id %08x, which collides with another machine's (a cloned machine id?)", h->report.name, h->id);
+		snprintf(why, CTM_REASON_MAX,
+			 "%s has node id %08x, which collides with another machine's (a cloned machine id?)",
+			 h->report.name, h->id);
 		return -EEXIST;
 	case CTM_WIRE_SAME_NAME:
 		snprintf(why, CTM_REASON_MAX, "two nodes have the name %s", h->report.name);
@@ -404,7 +417,8 @@ int ctm_hello_ask(struct ctm_conn *c, u32 want, struct ctm_hello *h, char *why)
 out:
 	memzero_explicit(&key, sizeof(key));
 	if (err && !why[0])
-		snprintf(why, CTM_REASON_MAX, err == -ETIMEDOUT ? "the handshake timed out (slow network or overloaded peer?)" :
+		snprintf(why, CTM_REASON_MAX, err == -ETIMEDOUT ?
+			 "the handshake timed out (slow network or overloaded peer?)" :
 			 "the peer aborted the handshake (different version or overloaded?)");
 	return err;
 }

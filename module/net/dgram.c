@@ -141,7 +141,8 @@ static void handle_datagram(const u8 *buf, size_t got)
 	case -EDQUOT:
 		ctm_count(CTM_CNT_FLOODED);
 		ctm_peer_name(le32_to_cpu(d->from), name);
-		pr_notice_ratelimited("continuum: node %s sends too many datagrams: dropping some\n", name);
+		pr_notice_ratelimited("continuum: node %s sends too many datagrams: dropping some\n",
+				      name);
 		return;
 	default:
 		ctm_count(CTM_CNT_UNKNOWN);

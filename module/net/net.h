@@ -110,6 +110,7 @@ struct ctm_hello_state {
 	struct ctm_key key;	/* the cluster key that the peer used */
 	u8 hash[32];		/* hash of the HELLO and ANSWER frames */
 };
+
 int ctm_hello_answer(struct ctm_conn *c, struct ctm_hello *h, struct ctm_hello_state *st);
 int ctm_hello_welcome(struct ctm_conn *c, struct ctm_hello_state *st, enum ctm_wire_status status);
 
@@ -182,8 +183,8 @@ void ctm_tcp_exit(void);
  * Return: the connection or an ERR_PTR().
  */
 struct ctm_conn *ctm_conn_handshake(const struct ctm_addr *addr, u32 want,
-				enum ctm_channel channel, bool session,
-				unsigned int timeout_ms, char *why);
+				    enum ctm_channel channel, bool session,
+				    unsigned int timeout_ms, char *why);
 /**
  * ctm_conn_abort_peer() - abort the connections with a peer
  * @id: node id
@@ -266,7 +267,7 @@ void ctm_rpc_exit(void);
  * Return: the remote handler's result, or a transport error.
  */
 int ctm_rpc_on(struct ctm_conn *c, enum ctm_rpc_type type, const void *req, size_t req_len,
-		void *resp, size_t *resp_len, unsigned int timeout_ms);
+	       void *resp, size_t *resp_len, unsigned int timeout_ms);
 /**
  * ctm_call_trim() - close pooled connections that are aborted or have been idle for long
  * @all: close every pooled connection

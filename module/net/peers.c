@@ -153,10 +153,12 @@ static void fill_info(const struct peer *p, struct ctm_peer_info *out)
 	out->boot = p->boot;
 	memcpy(out->name, p->report.name, sizeof(out->name));
 	out->accepting = le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_ACCEPTING;
-	out->mode = (le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_MODE) >> CTM_WIRE_REPORT_MODE_SHIFT;
+	out->mode = (le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_MODE) >>
+		    CTM_WIRE_REPORT_MODE_SHIFT;
 	out->processes = le32_to_cpu(p->report.processes);
 	out->free_mib = le32_to_cpu(p->report.free_mib);
-	out->cpus = (le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_CPUS) >> CTM_WIRE_REPORT_CPUS_SHIFT;
+	out->cpus = (le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_CPUS) >>
+		    CTM_WIRE_REPORT_CPUS_SHIFT;
 	ctm_abi_from_wire(&out->abi, &p->report.abi);
 }
 
@@ -271,7 +273,8 @@ void ctm_peers_handshake(void)
 
 	for (i = 0; i < n; i++)
 		if (!ctm_peer_addr(ids[i], &addr))
-			ctm_target_add(&addr, ids[i], CTM_TARGET_WANTED, i * HZ / HANDSHAKES_PER_SECOND);
+			ctm_target_add(&addr, ids[i], CTM_TARGET_WANTED,
+				       i * HZ / HANDSHAKES_PER_SECOND);
 	kvfree(ids);
 }
 
@@ -734,7 +737,8 @@ static void resync_random_peer(void)
 	struct ctm_addr addr;
 	u32 id;
 
-	if (++beats % LOOK_BEATS == 0 && ctm_peers_random(&id, 1, NULL, 0) && !ctm_peer_addr(id, &addr))
+	if (++beats % LOOK_BEATS == 0 && ctm_peers_random(&id, 1, NULL, 0) &&
+	    !ctm_peer_addr(id, &addr))
 		ctm_target_add(&addr, 0, CTM_TARGET_WANTED, 0);
 }
 
@@ -753,7 +757,8 @@ static void watch_clock(void)
 
 	if (last && abs(by) > NSEC_PER_SEC) {
 		ctm_count(CTM_CNT_CLOCK_JUMPS);
-		pr_notice_ratelimited("continuum: the clock of %s was set %lld s %s\n", ctm_node_name(),
+		pr_notice_ratelimited("continuum: the clock of %s was set %lld s %s\n",
+				      ctm_node_name(),
 				      div_s64(abs(by), NSEC_PER_SEC), by < 0 ? "back" : "forward");
 	}
 	last = now;

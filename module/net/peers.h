@@ -54,6 +54,7 @@ struct ctm_peer_row {
 	u32 age_ms;
 	u32 load, pressure, cpu, mem, runnable;
 };
+
 /**
  * ctm_peer_rows() - list all peers
  * @out: receives an array, which the caller frees with kvfree()
@@ -84,7 +85,10 @@ void ctm_peer_name(u32 id, char buf[CTM_NAME_MAX]);
 /** ctm_peers() - alive peers, without the own node: up to @max ids.  Return: how many */
 unsigned int ctm_peers(u32 *ids, unsigned int max);
 
-/** ctm_members() - the own node, and all peers that are alive or suspect.  Return: how many, up to @max */
+/**
+ * ctm_members() - the own node, and all peers that are alive or suspect.  Return: how many, up to
+ * @max
+ */
 unsigned int ctm_members(struct ctm_member *out, unsigned int max);
 
 /*
@@ -108,6 +112,7 @@ struct ctm_peer_load {
 	u32 free_mib;
 	u32 load, pressure, cpu, mem, runnable;
 };
+
 /** ctm_peer_loads() - of all peers that are alive, up to @max.  Return: how many.  Context: any */
 unsigned int ctm_peer_loads(struct ctm_peer_load *out, unsigned int max);
 

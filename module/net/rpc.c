@@ -200,7 +200,7 @@ static int exchange(struct ctm_conn *c, enum ctm_rpc_type type, const void *req,
 }
 
 int ctm_rpc_on(struct ctm_conn *c, enum ctm_rpc_type type, const void *req, size_t req_len,
-		void *resp, size_t *resp_len, unsigned int timeout_ms)
+	       void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	int status = 0, err;
 
@@ -273,7 +273,7 @@ static int call_peer(u32 node, enum ctm_rpc_type type, const void *req, size_t r
 }
 
 int ctm_rpc(u32 node, enum ctm_rpc_type type, const void *req, size_t req_len,
-	     void *resp, size_t *resp_len, unsigned int timeout_ms)
+	    void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	u32 uid = from_kuid(&init_user_ns, current_uid());
 	struct ctm_slot slot = {};

@@ -213,7 +213,8 @@ static int fetch_peer_table(struct ctm_conn *c)
 
 static int handshake_once(const struct ctm_addr *addr, u32 want, bool table, u32 *id, char *why)
 {
-	struct ctm_conn *c = ctm_conn_handshake(addr, want, CTM_CHANNEL_CALL, true, HANDSHAKE_MS, why);
+	struct ctm_conn *c = ctm_conn_handshake(addr, want, CTM_CHANNEL_CALL, true, HANDSHAKE_MS,
+						why);
 	int err;
 
 	if (IS_ERR(c))
@@ -221,7 +222,8 @@ static int handshake_once(const struct ctm_addr *addr, u32 want, bool table, u32
 	*id = ctm_conn_peer(c);
 	err = table ? fetch_peer_table(c) : 0;
 	if (err) {
-		snprintf(why, CTM_REASON_MAX, "cannot fetch the peer's list of nodes (error %d)", -err);
+		snprintf(why, CTM_REASON_MAX, "cannot fetch the peer's list of nodes (error %d)",
+			 -err);
 		ctm_conn_close(c);
 		return err;
 	}

@@ -62,7 +62,8 @@ enum { CONN_ABORTED, CONN_HALF_OPEN, CONN_TLS };
 
 static unsigned int tls_records = RECORDS_MAX;	/* tests lower the limit */
 module_param(tls_records, uint, 0644);
-MODULE_PARM_DESC(tls_records, "TLS records that a connection may send before it is closed (default and maximum: 2^24)");
+MODULE_PARM_DESC(tls_records,
+		 "TLS records that a connection may send before it is closed (default and maximum: 2^24)");
 
 struct ctm_conn {
 	struct list_head all;		/* net.lock */
@@ -641,12 +642,14 @@ static bool key_limit_reached(struct ctm_conn *c, size_t len)
 	if (!test_bit(CONN_TLS, &c->bits))
 		return false;
 	c->records += 2 + len / CIPHER_BLOCK;
-	return c->records / (RECORD_BYTES / CIPHER_BLOCK) > min(READ_ONCE(tls_records), RECORDS_MAX);
+	return c->records / (RECORD_BYTES / CIPHER_BLOCK) > min(READ_ONCE(tls_records),
+								RECORDS_MAX);
 }
 
 ssize_t ctm_conn_write(struct ctm_conn *c, struct iov_iter *from, bool wait)
 {
-	struct msghdr msg = { .msg_iter = *from, .msg_flags = MSG_NOSIGNAL | (wait ? 0 : MSG_DONTWAIT) };
+	struct msghdr msg = { .msg_iter = *from,
+			      .msg_flags = MSG_NOSIGNAL | (wait ? 0 : MSG_DONTWAIT) };
 	int ret;
 
 	ret = sock_sendmsg(c->sock, &msg);
@@ -715,9 +718,11 @@ static struct ctm_conn *conn_connect(const struct ctm_addr *addr, unsigned long 
 
 err_close:
 	if (err == -ETIMEDOUT || err == -EHOSTUNREACH || err == -ENETUNREACH)
-		snprintf(why, CTM_REASON_MAX, "does not answer: is the node there, and TCP port %u open?", addr->port);
+		snprintf(why, CTM_REASON_MAX,
+			 "does not answer: is the node there, and TCP port %u open?", addr->port);
 	else if (err == -ECONNREFUSED)
-		snprintf(why, CTM_REASON_MAX, "refuses connections: is the node up (continuumctl up)?");
+		snprintf(why, CTM_REASON_MAX,
+			 "refuses connections: is the node up (continuumctl up)?");
 	else
 		snprintf(why, CTM_REASON_MAX, "cannot connect (error %d)", -err);
 	ctm_conn_close(c);
@@ -746,9 +751,11 @@ static int start_tls(struct ctm_conn *c, const struct ctm_hello *h, bool rx, boo
 static void explain_tls_error(int err, char *why)
 {
 	if (err == -ENOTCONN)
-		snprintf(why, CTM_REASON_MAX, "continuumd is not running: this kernel needs it for encrypted connections");
+		snprintf(why, CTM_REASON_MAX,
+			 "continuumd is not running: this kernel needs it for encrypted connections");
 	else if (err == -ENOENT)
-		snprintf(why, CTM_REASON_MAX, "the kernel cannot encrypt: modprobe tls gcm (or continuumctl set encrypt off, in the whole cluster)");
+		snprintf(why, CTM_REASON_MAX,
+			 "the kernel cannot encrypt: modprobe tls gcm (or continuumctl set encrypt off, in the whole cluster)");
 	else
 		snprintf(why, CTM_REASON_MAX, "kernel TLS failed (error %d)", -err);
 }
@@ -766,8 +773,8 @@ static int set_conn_peer(struct ctm_conn *c, const struct ctm_hello *h)
 }
 
 struct ctm_conn *ctm_conn_handshake(const struct ctm_addr *addr, u32 want,
-				enum ctm_channel channel, bool session,
-				unsigned int timeout_ms, char *why)
+				    enum ctm_channel channel, bool session,
+				    unsigned int timeout_ms, char *why)
 {
 	unsigned long deadline = jiffies + max(msecs_to_jiffies(timeout_ms), 1ul);
 	struct ctm_hello h = { .channel = channel, .addr = *addr };
@@ -785,7 +792,8 @@ struct ctm_conn *ctm_conn_handshake(const struct ctm_addr *addr, u32 want,
 		return ERR_PTR(-ENETDOWN);
 	}
 	ctm_node_config(&cfg);
-	h.flags = (cfg.encrypt ? CTM_WIRE_HELLO_ENCRYPT : 0) | (session ? CTM_WIRE_HELLO_SESSION : 0);
+	h.flags = (cfg.encrypt ? CTM_WIRE_HELLO_ENCRYPT : 0) |
+		  (session ? CTM_WIRE_HELLO_SESSION : 0);
 	c = conn_connect(addr, deadline, why);
 	if (IS_ERR(c))
 		return c;
@@ -852,7 +860,8 @@ struct ctm_conn *ctm_conn_open(u32 node, enum ctm_channel channel, unsigned int 
 		if (why[0])
 			strscpy(said, why, CTM_REASON_MAX);
 		else
-			snprintf(said, CTM_REASON_MAX, "cannot connect: %s", ctm_error_string(PTR_ERR(c)));
+			snprintf(said, CTM_REASON_MAX, "cannot connect: %s",
+				 ctm_error_string(PTR_ERR(c)));
 	} else if (IS_ERR(c) && why[0]) {
 		ctm_peer_name(node, name);
 		pr_warn_ratelimited("continuum: node %s: %s\n", name, why);
@@ -1100,11 +1109,16 @@ int ctm_bind_failed(const struct ctm_node_config *cfg, const char *proto, int er
 
 	ctm_addr_text(&addr, text);
 	if (err == -EADDRINUSE)
-		snprintf(why, CTM_REASON_MAX, "%s port %u is in use by another program: set port in continuum.conf", proto, cfg->port);
+		snprintf(why, CTM_REASON_MAX,
+			 "%s port %u is in use by another program: set port in continuum.conf",
+			 proto, cfg->port);
 	else if (err == -EADDRNOTAVAIL)
-		snprintf(why, CTM_REASON_MAX, "%s is not an address of this machine: set address in continuum.conf", text);
+		snprintf(why, CTM_REASON_MAX,
+			 "%s is not an address of this machine: set address in continuum.conf",
+			 text);
 	else
-		snprintf(why, CTM_REASON_MAX, "cannot listen on %s %s (error %d)", proto, text, -err);
+		snprintf(why, CTM_REASON_MAX, "cannot listen on %s %s (error %d)", proto, text,
+			 -err);
 	return err;
 }
 

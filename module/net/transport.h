@@ -50,7 +50,8 @@ struct poll_table_struct;
  * Return: the connection, or an ERR_PTR(): -ENETDOWN (this node is not up), -EHOSTUNREACH (unknown
  * or dead peer), -ETIMEDOUT, -EKEYREJECTED (the peer rejected the key), or another error.
  */
-struct ctm_conn *ctm_conn_open(u32 node, enum ctm_channel channel, unsigned int timeout_ms, char *said);
+struct ctm_conn *ctm_conn_open(u32 node, enum ctm_channel channel, unsigned int timeout_ms,
+			       char *said);
 
 /**
  * ctm_conn_borrow() - take a connection from the pool, or open a new one
@@ -261,7 +262,7 @@ void ctm_channel_serve(enum ctm_channel channel, void (*serve)(struct ctm_conn *
  * -ECONNRESET. After the last two, the handler may or may not have run.
  */
 int ctm_rpc(u32 node, enum ctm_rpc_type type, const void *req, size_t req_len,
-	     void *resp, size_t *resp_len, unsigned int timeout_ms);
+	    void *resp, size_t *resp_len, unsigned int timeout_ms);
 
 /**
  * typedef ctm_rpc_fn - RPC handler

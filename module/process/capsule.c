@@ -61,7 +61,8 @@ bool ctm_capsule_again(struct ctm_capsule *c)
 	if (taken)
 		return false;
 	/* Thaw it, in case it was killed while suspended. The next process would inherit hits. */
-	return kernel_write(c->freeze, "0", 1, &pos) == 1 && (!c->budget || !ctm_budget_hits(c->budget));
+	return kernel_write(c->freeze, "0", 1, &pos) == 1 &&
+	       (!c->budget || !ctm_budget_hits(c->budget));
 }
 
 void ctm_capsule_close(struct ctm_capsule *c)

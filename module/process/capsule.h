@@ -18,6 +18,7 @@ struct ctm_capsule {
 	struct file *freeze;
 	struct file *budget;
 };
+
 /**
  * ctm_capsule_open() - open the control files of a capsule
  * @cgroup_fd: the caller's descriptor of the cgroup directory

@@ -76,7 +76,8 @@ static int all_frozen(struct ctm_process *p, struct task_struct *caller, char *w
 	return ret && (caller || test_bit(CGRP_FROZEN, &p->cgrp->flags));
 }
 
-static int wait_frozen(struct ctm_process *p, struct task_struct *caller, ktime_t deadline, char *why)
+static int wait_frozen(struct ctm_process *p, struct task_struct *caller, ktime_t deadline,
+		       char *why)
 {
 	unsigned int us = 100;
 	int ret;
@@ -123,7 +124,8 @@ static void hide_interrupts(struct ctm_process *p)
 			continue;
 		regs = task_pt_regs(t);
 		if (user_64bit_mode(regs) &&
-		    (lock_interrupted(regs) || ((long)regs->ax == -EINTR && ctm_call_repeats((u32)regs->orig_ax))))
+		    (lock_interrupted(regs) ||
+		     ((long)regs->ax == -EINTR && ctm_call_repeats((u32)regs->orig_ax))))
 			regs->ax = -ERESTARTNOHAND;
 	}
 	rcu_read_unlock();
@@ -174,7 +176,8 @@ static void thaw_capsule(struct ctm_process *p)
 	p->waits = NULL;
 	err = freezer_write(p, "0");
 	if (err)
-		pr_err("continuum: process %s: cannot be thawed: error %d\n", ctm_gpid_string(p->gpid), err);
+		pr_err("continuum: process %s: cannot be thawed: error %d\n",
+		       ctm_gpid_string(p->gpid), err);
 }
 
 int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)

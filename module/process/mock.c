@@ -51,8 +51,10 @@ static int make_peer(unsigned int i)
 		.report.flags = cpu_to_le32(CTM_WIRE_REPORT_ACCEPTING),
 		.report.processes = cpu_to_le32(crowd->processes / crowd->peers),
 		.report.free_mib = cpu_to_le32(1024 + 7 * i),
-		.report.load = cpu_to_le32(37 * i % 30000), .report.pressure = cpu_to_le32(3701 * i % 300000),
-		.report.cpu = cpu_to_le32(1709 * i % 100000), .report.mem = cpu_to_le32(997 * i % 100000),
+		.report.load = cpu_to_le32(37 * i % 30000),
+		.report.pressure = cpu_to_le32(3701 * i % 300000),
+		.report.cpu = cpu_to_le32(1709 * i % 100000),
+		.report.mem = cpu_to_le32(997 * i % 100000),
 		.report.runnable = cpu_to_le32(131 * i % 4000),
 	};
 

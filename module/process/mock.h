@@ -30,10 +30,11 @@ bool ctm_mock_list(u32 node, u64 after, struct ctm_info *out, unsigned int max, 
 void ctm_mock_exit(void);
 #else
 static inline bool ctm_mock_list(u32 node, u64 after, struct ctm_info *out, unsigned int max,
-				  unsigned int *n)
+				 unsigned int *n)
 {
 	return false;
 }
+
 static inline void ctm_mock_exit(void)
 {
 }

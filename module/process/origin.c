@@ -106,7 +106,9 @@ static const char *find_restriction(struct task_struct *daemon, const struct nsp
 		return "root directory (chroot)";
 	if (!ctm_same_label(current, daemon))
 		return "security label (AppArmor, SELinux)";
-	/* This also catches Landlock, which an unprivileged task can enter only with no_new_privs. */
+	/*
+	 * This also catches Landlock, which an unprivileged task can enter only with no_new_privs.
+	 */
 	if (task_no_new_privs(current))
 		return "no_new_privs flag";
 	if (current->seccomp.mode && current->seccomp.filter != READ_ONCE(daemon->seccomp.filter))
@@ -126,12 +128,14 @@ int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
 	if (daemon)
 		put_task_struct(daemon);
 	if (!running) {
-		strscpy(why, "continuumd is not running; start it with \"continuumctl up\"", CTM_REASON_MAX);
+		strscpy(why, "continuumd is not running; start it with \"continuumctl up\"",
+			CTM_REASON_MAX);
 		return -ENETDOWN;
 	}
 	if (restriction) {
 		snprintf(why, CTM_REASON_MAX,
-			 "the job would escape the caller's %s; start it from an unconfined shell", restriction);
+			 "the job would escape the caller's %s; start it from an unconfined shell",
+			 restriction);
 		return -EACCES;
 	}
 	*confinement = (struct ctm_confinement){

@@ -27,7 +27,7 @@
 struct cgroup;
 struct ctm_capsule;
 struct ctm_keeper;	/* lifecycle/keeper.h */
-struct ctm_mig_src;		/* migrate/source_internal.h */
+struct ctm_mig_src;	/* migrate/source_internal.h */
 struct ctm_mig_dst;	/* migrate/dest_internal.h */
 struct ctm_rfiles;	/* remote/file.c */
 struct ctm_sig_applied;	/* core/signal.h */
@@ -55,7 +55,7 @@ struct ctm_process {
 	u32 hops;
 	struct ctm_life life;		/* lifecycle/ttl.c */
 	u32 flags;			/* CTM_ADOPT_* */
-	struct ctm_confinement confinement;	/* of the task that started it; constant while here */
+	struct ctm_confinement confinement; /* of the task that started it; constant while here */
 	enum ctm_state state;
 	u32 uid;
 	char comm[CTM_COMM_MAX];

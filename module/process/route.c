@@ -57,8 +57,8 @@ static int next_hop(struct ctm_process *p, u32 *node)
 	return where;
 }
 
-static int forward_rpc(struct ctm_process *p, enum ctm_rpc_type type, const void *req, size_t req_len,
-		   void *resp, size_t *resp_len, unsigned int timeout_ms)
+static int forward_rpc(struct ctm_process *p, enum ctm_rpc_type type, const void *req,
+		       size_t req_len, void *resp, size_t *resp_len, unsigned int timeout_ms)
 {
 	unsigned long give_up = jiffies + msecs_to_jiffies(IN_TRANSIT_MS);
 	size_t room = *resp_len;
@@ -175,7 +175,8 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 		return -ESRCH;
 	}
 	left = wait_event_interruptible_timeout(p->wait, READ_ONCE(p->ended),
-			msecs_to_jiffies(min_t(u32, c->slice_ms, WAIT_SLICE_MS)));
+						msecs_to_jiffies(min_t(u32, c->slice_ms,
+								       WAIT_SLICE_MS)));
 	if (READ_ONCE(p->ended)) {
 		spin_lock(&p->lock);
 		memcpy(resp, &p->exit, sizeof(p->exit));
@@ -204,7 +205,7 @@ int ctm_wait(struct ctm_wait *arg)
 	do {
 		len = sizeof(out);
 		err = ctm_rpc(CTM_GPID_NODE(arg->gpid), CTM_RPC_WAIT, &c, sizeof(c), &out, &len,
-			       c.slice_ms + CTM_ROUTE_MS);
+			      c.slice_ms + CTM_ROUTE_MS);
 		if (signal_pending(current))
 			return -EINTR;
 	} while (err == -EAGAIN && c.slice_ms);
@@ -220,7 +221,7 @@ int ctm_wait(struct ctm_wait *arg)
 }
 
 const struct ctm_rpc_handler ctm_process_rpcs[] = {
-	{ CTM_RPC_INFO,	sizeof(struct ctm_route),	serve_info },
-	{ CTM_RPC_WAIT,	sizeof(struct ctm_wait_call),	serve_wait },
+	{ CTM_RPC_INFO,		sizeof(struct ctm_route),	serve_info },
+	{ CTM_RPC_WAIT,		sizeof(struct ctm_wait_call),	serve_wait },
 	{ }
 };

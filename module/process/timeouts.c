@@ -210,7 +210,8 @@ static unsigned long *pt_reg(struct pt_regs *regs, enum ctm_timeout_reg reg)
 }
 
 /* Identify the interrupted call of @t. @arg receives its timeout argument. The caller holds RCU. */
-static const struct ctm_timeout *find_interrupted_call(struct task_struct *t, struct wait *w, u64 *arg)
+static const struct ctm_timeout *find_interrupted_call(struct task_struct *t, struct wait *w,
+						       u64 *arg)
 {
 	struct pt_regs *regs = saved_regs(t);
 	const struct ctm_timeout *to = NULL;

@@ -226,7 +226,8 @@ struct ctm_rfiles_known *ctm_rfiles_ask(u64 gpid)
 	k = kvmalloc(sizeof(*k), GFP_KERNEL_ACCOUNT);
 	if (!k)
 		return NULL;
-	if (ctm_rpc(CTM_GPID_NODE(gpid), CTM_RPC_FORK_FILES, &gpid, sizeof(gpid), k->v, &len, ASK_MS) ||
+	if (ctm_rpc(CTM_GPID_NODE(gpid), CTM_RPC_FORK_FILES, &gpid, sizeof(gpid), k->v, &len,
+		    ASK_MS) ||
 	    len % sizeof(k->v[0])) {
 		kvfree(k);
 		return NULL;

@@ -223,7 +223,8 @@ void ctm_rfile_exit(void);
  */
 static inline umode_t ctm_home_type(const struct file *f)
 {
-	return file_inode(f)->i_sb->s_magic == ANON_INODE_FS_MAGIC ? S_IFIFO : file_inode(f)->i_mode & S_IFMT;
+	return file_inode(f)->i_sb->s_magic == ANON_INODE_FS_MAGIC ? S_IFIFO :
+	       file_inode(f)->i_mode & S_IFMT;
 }
 
 extern const struct ctm_rpc_handler ctm_remote_rpcs[];

@@ -182,8 +182,8 @@ static s64 decode_setattr(struct ctm_hop *op, struct iattr *ia)
 		ia->ia_mtime = get_time(s->mtime);
 	}
 	if (valid & CTM_RW_SET_SIZE) {
-		if (!(op->hf->file->f_mode & FMODE_WRITE) || !S_ISREG(file_inode(op->hf->file)->i_mode) ||
-		    (s64)le64_to_cpu(s->size) < 0)
+		if (!(op->hf->file->f_mode & FMODE_WRITE) ||
+		    !S_ISREG(file_inode(op->hf->file)->i_mode) || (s64)le64_to_cpu(s->size) < 0)
 			return -EINVAL;
 		if (IS_APPEND(file_inode(op->hf->file)))	/* as ftruncate(2) does */
 			return -EPERM;
@@ -250,7 +250,8 @@ static void end_pos(struct ctm_hop *op, loff_t pos, s64 ret)
 }
 
 /* Bounces the data through user memory, for files without read_iter or write_iter. */
-static s64 rw_user(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u32 len, loff_t *ppos)
+static s64 rw_user(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u32 len,
+		   loff_t *ppos)
 {
 	const struct file_operations *fop = op->hf->file->f_op;
 	s64 n;
@@ -367,7 +368,9 @@ static enum ctm_hexec do_write(struct ctm_hop *op, const struct ctm_hscratch *sc
 	return CTM_HEXEC_DONE;
 }
 
-/* Writes each run of changed bytes by itself, because the bytes in between may have changed here. */
+/*
+ * Writes each run of changed bytes by itself, because the bytes in between may have changed here.
+ */
 static s64 do_patch(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
 	const void *bits = op->data + ctm_rw_part(op->a);
@@ -379,7 +382,8 @@ static s64 do_patch(struct ctm_hop *op, const struct ctm_hscratch *sc)
 		return -EINVAL;
 	while ((at = find_next_bit_le(bits, len, at)) < len) {
 		pos = op->pos + at;
-		n = rw_once(op, sc, op->data + at, find_next_zero_bit_le(bits, len, at) - at, &pos, 0);
+		n = rw_once(op, sc, op->data + at, find_next_zero_bit_le(bits, len, at) - at, &pos,
+			    0);
 		if (n <= 0)
 			return at >= PAGE_SIZE && !ctm_interrupted(n) ? at : n;
 		at += n;

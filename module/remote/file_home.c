@@ -145,7 +145,8 @@ static void hfile_work(struct work_struct *work)
 		/* Poll under rf->send, so that the last mask sent is the newest. */
 		ready.mask = cpu_to_le32((__force u32)vfs_poll(hf->file, NULL));
 		if (rf->conn)
-			ctm_rw_send(rf->conn, CTM_RW_READY, 0, &ready, sizeof(ready), NULL, 0, false);
+			ctm_rw_send(rf->conn, CTM_RW_READY, 0, &ready, sizeof(ready), NULL, 0,
+				    false);
 		mutex_unlock(&rf->send);
 	}
 	hfile_put(hf);
@@ -568,7 +569,8 @@ static void free_unused_reply(struct ctm_hop *op)
  */
 static void park_op(struct ctm_rfiles *rf, struct ctm_hop *op)
 {
-	unsigned int ms = op->by_clock ? min(RETRY_MIN_MS << min(op->tries++, 8u), RETRY_MAX_MS) : 0;
+	unsigned int ms = op->by_clock ?
+			  min(RETRY_MIN_MS << min(op->tries++, 8u), RETRY_MAX_MS) : 0;
 	struct ctm_hfile *hf = op->hf;
 	__poll_t want = ctm_hop_want(op);
 	int err = ms ? 0 : hfile_arm(hf);
@@ -778,7 +780,8 @@ static int on_hello(struct hlink *l, const struct ctm_rw_hello *h)
 	err = check_hello(l, h);
 	w.error = cpu_to_le32(-err);
 	if (!l->rf)
-		return ctm_rw_send(l->conn, CTM_RW_WELCOME, 0, &w, sizeof(w), NULL, 0, false) ?: err;
+		return ctm_rw_send(l->conn, CTM_RW_WELCOME, 0, &w, sizeof(w), NULL, 0, false) ?:
+		       err;
 	mutex_lock(&l->rf->send);
 	if (!err && !h->flags) {
 		take_over_conn(l, le32_to_cpu(h->epoch), le64_to_cpu(h->below));
@@ -981,7 +984,8 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 	mutex_lock(&rf->send);		/* keeps rf->conn from being replaced */
 	spin_lock(&rf->lock);
 	found = op->hf || op->op == CTM_RW_SOCK_CREATE;
-	gone = READ_ONCE(server->deputy) == CTM_DEPUTY_GONE || READ_ONCE(server->closed) || !found ||
+	gone = READ_ONCE(server->deputy) == CTM_DEPUTY_GONE || READ_ONCE(server->closed) ||
+	       !found ||
 	       (server == rf && rf->p->parent);		/* the family's first process is gone */
 	if (rf->closed || rf->conn != l->conn)
 		err = -ESRCH;

@@ -848,7 +848,8 @@ static struct inode *create_inode(struct ctm_rhost *host, u64 handle, umode_t fm
 		if (fmt && (fmt ^ le32_to_cpu(a.mode)) & S_IFMT)
 			return ERR_PTR(-EIO);
 	}
-	if (S_ISDIR(le32_to_cpu(a.mode)) || S_ISLNK(le32_to_cpu(a.mode)) || S_ISSOCK(le32_to_cpu(a.mode)))
+	if (S_ISDIR(le32_to_cpu(a.mode)) || S_ISLNK(le32_to_cpu(a.mode)) ||
+	    S_ISSOCK(le32_to_cpu(a.mode)))
 		return ERR_PTR(-EIO);
 	inode = new_remote_inode(host, handle, &a);
 	if (!inode)

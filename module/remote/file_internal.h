@@ -284,11 +284,13 @@ static inline bool ctm_hop_ready(const struct ctm_hop *op)
 
 	return !want || ctm_hfile_ready(op->hf, want);
 }
+
 /* Returns true if @ret means that a signal interrupted the call. */
 static inline bool ctm_interrupted(s64 ret)
 {
 	return ret == -EINTR || (ret <= -ERESTARTSYS && ret >= -ERESTART_RESTARTBLOCK);
 }
+
 /**
  * ctm_hfile_attr() - read the attributes of an exported file
  * @hf: the file
@@ -323,6 +325,7 @@ static inline struct ctm_rfiles *ctm_home_server(struct ctm_rfiles *rf)
 
 	return root ? root->rfiles : rf;
 }
+
 /**
  * ctm_home_file() - look up the original of an exported file
  * @rf: the process's state
@@ -692,6 +695,7 @@ static inline struct ctm_rnode *ctm_rnode_of(const struct file *f)
 {
 	return file_inode(f)->i_private;
 }
+
 /**
  * ctm_rnode_new() - allocate a node, without adding it to host->nodes
  * @host: the host state

@@ -51,7 +51,8 @@ struct ctm_rw_cred ctm_rw_cred_current(void)
 	return (struct ctm_rw_cred){
 		.uid = cpu_to_le32(from_kuid(&init_user_ns, c->fsuid)),
 		.gid = cpu_to_le32(from_kgid(&init_user_ns, c->fsgid)),
-		.caps = cpu_to_le64(c->user_ns == &init_user_ns ? ctm_cap_u64(c->cap_effective) : 0),
+		.caps = cpu_to_le64(c->user_ns == &init_user_ns ?
+				    ctm_cap_u64(c->cap_effective) : 0),
 	};
 }
 
@@ -125,7 +126,8 @@ void ctm_rop_disown(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	bool makes = op->w.op == cpu_to_le32(CTM_RW_SOCK_ACCEPT) ||
 		     op->w.op == cpu_to_le32(CTM_RW_SOCK_CREATE);
-	struct ctm_rop *close = makes && op->ret > 0 ? ctm_rop_new(CTM_RW_CLOSE, op->ret, 0, 0, 0) : NULL;
+	struct ctm_rop *close = makes && op->ret > 0 ?
+		ctm_rop_new(CTM_RW_CLOSE, op->ret, 0, 0, 0) : NULL;
 
 	if (close)
 		ctm_rop_post(host, close);
@@ -169,8 +171,8 @@ static int send_acks(struct ctm_rhost *host, bool more)
 			ids[i] = cpu_to_le64(host->acks[left + i]);
 		spin_unlock(&host->lock);
 		if (n)
-			err = ctm_rw_send(host->conn, CTM_RW_ACK, 0, ids, n * sizeof(ids[0]), NULL, 0,
-					  more || left);
+			err = ctm_rw_send(host->conn, CTM_RW_ACK, 0, ids, n * sizeof(ids[0]), NULL,
+					  0, more || left);
 	} while (!err && left);
 	return err;
 }
@@ -390,7 +392,8 @@ static bool try_add_op(struct ctm_rhost *host, struct ctm_rop *op)
 
 	spin_lock(&host->lock);
 	added = !host->stop && !host->dead &&
-		(op->nowait || (host->nops < CTM_RW_OPS_MAX && (!ctm_rw_is_full(op->len) || host->nfull < CTM_RW_FULL_MAX)));
+		(op->nowait || (host->nops < CTM_RW_OPS_MAX &&
+				(!ctm_rw_is_full(op->len) || host->nfull < CTM_RW_FULL_MAX)));
 	if (added) {
 		op->id = ++host->next_id;
 		op->since = jiffies;
@@ -444,7 +447,9 @@ static void cancel_op(struct ctm_rhost *host, struct ctm_rop *op)
 	push_op(host, op);
 }
 
-/* The caller stops waiting. Either this function or finish_op() closes a socket that @op created. */
+/*
+ * The caller stops waiting. Either this function or finish_op() closes a socket that @op created.
+ */
 static void abandon_op(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	bool over;
@@ -728,7 +733,8 @@ static int open_session(struct ctm_rhost *host, struct ctm_conn *conn)
 	if (!err)
 		err = ctm_conn_recv(conn, &head, sizeof(head));
 	if (!err)
-		err = ctm_rw_head_check(&head) == CTM_RW_WELCOME ? on_welcome(host, conn) : -EBADMSG;
+		err = ctm_rw_head_check(&head) == CTM_RW_WELCOME ?
+		      on_welcome(host, conn) : -EBADMSG;
 	if (err)
 		return err;
 	mutex_lock(&host->send);

@@ -202,7 +202,8 @@ void ctm_hlock_drop(struct ctm_hfile *hf)
 	void *owner;
 
 	/* This cannot fail: check_access() refuses file systems with their own lock method. */
-	while ((owner = next_owner(hf->rf, hf->file)) && !WARN_ON_ONCE(unlock_file(hf->file, owner)))
+	while ((owner = next_owner(hf->rf, hf->file)) &&
+	       !WARN_ON_ONCE(unlock_file(hf->file, owner)))
 		;
 }
 
@@ -384,7 +385,8 @@ static s64 set_lock(struct ctm_hop *op, struct file_lock *fl, u32 kind)
 	s64 err;
 
 	if (kind == CTM_RW_LOCK_FLOCK)
-		return f->f_op->flock ? f->f_op->flock(f, F_SETLK, fl) : locks_lock_file_wait(f, fl);
+		return f->f_op->flock ? f->f_op->flock(f, F_SETLK, fl) :
+		       locks_lock_file_wait(f, fl);
 	err = vfs_lock_file(f, F_SETLK, fl, NULL);
 	if (err || kind != CTM_RW_LOCK_POSIX)
 		return err;
@@ -439,7 +441,9 @@ static unsigned long key_of(const void *p)
 	return (unsigned long)p / sizeof(long);
 }
 
-/* Return: @table's number; for a table without one @wanted if that is free, else the highest free */
+/*
+ * Return: @table's number; for a table without one @wanted if that is free, else the highest free
+ */
 static u32 number_for(struct ctm_rhost *host, fl_owner_t table, u32 wanted)
 {
 	const struct lock_owner *o = xa_load(&host->owners, key_of(table));
@@ -524,7 +528,8 @@ static u32 first_sharer(const struct ctm_rhost *host)
 	u32 nr;
 
 	rcu_read_lock();
-	while ((parent = rcu_dereference(t->real_parent)) != t && READ_ONCE(parent->files) == current->files)
+	while ((parent = rcu_dereference(t->real_parent)) != t &&
+	       READ_ONCE(parent->files) == current->files)
 		t = parent;
 	tgid = task_tgid(t);
 	nr = tgid && tgid->level >= level ? tgid->numbers[level].nr : 0;

@@ -139,7 +139,8 @@ const struct address_space_operations ctm_rfile_aops = {
 
 int ctm_rnode_size(struct ctm_rnode *n, u64 *size)
 {
-	struct ctm_rop *op = ctm_rop_new(CTM_RW_GETATTR, n->handle, 0, 0, sizeof(struct ctm_rw_attr));
+	struct ctm_rop *op = ctm_rop_new(CTM_RW_GETATTR, n->handle, 0, 0,
+					 sizeof(struct ctm_rw_attr));
 	s64 ret = op ? ctm_rop_call(n->host, op, false) : -ENOMEM;
 
 	if (!ret && op->got != sizeof(struct ctm_rw_attr))
@@ -274,7 +275,8 @@ static s64 finish_patch(struct ctm_rnode *n, struct ctm_rmap *m)
 static int write_run(struct ctm_rnode *n, struct ctm_rmap *m, pgoff_t *at, u64 size)
 {
 	u64 pos = (u64)*at << PAGE_SHIFT;
-	u32 room = min_t(u64, size - pos, RUN_PAGES * PAGE_SIZE), pages = DIV_ROUND_UP(room, PAGE_SIZE);
+	u32 room = min_t(u64, size - pos, RUN_PAGES * PAGE_SIZE),
+		pages = DIV_ROUND_UP(room, PAGE_SIZE);
 	struct ctm_rop *op = ctm_rop_new(CTM_RW_PATCH, n->handle, n->oflags & ~O_APPEND,
 					 ctm_rw_patch_size(pages * PAGE_SIZE), 0);
 	struct folio *f[RUN_PAGES];

@@ -63,7 +63,7 @@ struct stream {
 	struct ctm_conn *conn;		/* a reference; an outgoing connection is also owned */
 	bool outgoing;
 	struct delayed_work watch;	/* watchdog on the host; owns the next four fields */
-	unsigned int stalls;		/* consecutive checks that found a migration without a reply */
+	unsigned int stalls;	/* consecutive checks that found a migration without a reply */
 	struct pid *keeper;
 	struct pid *dying;		/* exiting task found by the last check */
 	unsigned int looks;		/* consecutive earlier checks that found it too */
@@ -193,7 +193,8 @@ static bool may_block(const struct kiocb *iocb)
 static ssize_t stream_read(struct kiocb *iocb, struct iov_iter *to)
 {
 	struct stream *s = iocb->ki_filp->private_data;
-	ssize_t n = iov_iter_count(to) ? map_io_result(ctm_conn_read(s->conn, to, may_block(iocb))) : 0;
+	ssize_t n = iov_iter_count(to) ?
+		    map_io_result(ctm_conn_read(s->conn, to, may_block(iocb))) : 0;
 
 	if (n > 0) {
 		WRITE_ONCE(s->asked, false);
@@ -482,7 +483,8 @@ static int request_stream(struct ctm_conn *conn, u64 gpid, u32 uid, u32 gid)
 
 int ctm_homefs_open(struct ctm_process *p, u32 uid, u32 gid)
 {
-	struct ctm_conn *conn = ctm_conn_open(CTM_GPID_NODE(p->gpid), CTM_CHANNEL_HOMEFS, CONNECT_MS, NULL);
+	struct ctm_conn *conn = ctm_conn_open(CTM_GPID_NODE(p->gpid), CTM_CHANNEL_HOMEFS,
+					      CONNECT_MS, NULL);
 	struct stream *s;
 	int fd;
 

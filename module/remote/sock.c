@@ -33,7 +33,8 @@ const char *ctm_sock_stays(const struct sock *sk)
 	case AF_UNIX:
 		if (ctm_sock_passes(sk))
 			return "a unix socket that asks for credentials";
-		return READ_ONCE(sk->sk_peek_off) < 0 ? NULL : "a unix socket with an offset for peeking";
+		return READ_ONCE(sk->sk_peek_off) < 0 ? NULL :
+		       "a unix socket with an offset for peeking";
 	case AF_NETLINK:
 		return "a netlink socket";
 	case AF_PACKET:
@@ -115,6 +116,7 @@ void ctm_sock_set_opt(struct sock *sk, unsigned int i, int value)
 		break;
 	default:
 		sock_valbool_flag(sk, SOCK_LINGER, value >= 0);
-		WRITE_ONCE(sk->sk_lingertime, value < 0 ? 0 : min_t(unsigned long, value, INT_MAX / HZ) * HZ);
+		WRITE_ONCE(sk->sk_lingertime,
+			   value < 0 ? 0 : min_t(unsigned long, value, INT_MAX / HZ) * HZ);
 	}
 }

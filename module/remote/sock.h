@@ -84,7 +84,8 @@ struct file *ctm_rsock_open(struct ctm_rhost *host, u64 handle, unsigned int ofl
  * Context: Waits for home, interruptibly.
  * Return: 0, CTM_RW_STAY_LOCAL if the task is more privileged than the deputy, or another -errno.
  */
-int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol, struct socket **res);
+int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol,
+		     struct socket **res);
 /**
  * ctm_rsock_leaves() - queue a remote socket's pending option changes before a migration
  * @f: any open file of a frozen process

@@ -86,7 +86,8 @@ static bool is_stream(const struct socket *sock)
  */
 static enum ctm_hexec set_result(struct ctm_hop *op, s64 ret)
 {
-	struct sock *sk = op->done && ret < 0 && ret != -EPIPE && ret != -EAGAIN ? ctm_sock_of(op->hf->file) : NULL;
+	struct sock *sk = op->done && ret < 0 && ret != -EPIPE && ret != -EAGAIN ?
+			  ctm_sock_of(op->hf->file) : NULL;
 
 	if (sk)
 		cmpxchg(&sk->sk_err, 0, -(int)ret);
@@ -275,8 +276,8 @@ static s64 create_socket(struct ctm_hop *op)
 	struct socket *new;
 	int err;
 
-	if ((family != AF_INET && family != AF_INET6) || (type != SOCK_STREAM && type != SOCK_DGRAM) ||
-	    op->b > IPPROTO_MAX)
+	if ((family != AF_INET && family != AF_INET6) ||
+	    (type != SOCK_STREAM && type != SOCK_DGRAM) || op->b > IPPROTO_MAX)
 		return -EINVAL;
 	if (op->stronger)
 		return CTM_RW_STAY_LOCAL;
@@ -329,7 +330,8 @@ static bool option_allowed(u64 level, u64 name)
 		for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
 			if (name == ctm_sock_option(i))
 				return true;
-		return name == SO_RCVTIMEO_NEW || name == SO_SNDTIMEO_NEW || name == SO_BINDTODEVICE ||
+		return name == SO_RCVTIMEO_NEW || name == SO_SNDTIMEO_NEW ||
+		       name == SO_BINDTODEVICE ||
 		       name == SO_TIMESTAMP_OLD || name == SO_TIMESTAMP_NEW ||
 		       name == SO_TIMESTAMPNS_OLD || name == SO_TIMESTAMPNS_NEW;
 	case SOL_TCP:
@@ -367,7 +369,8 @@ static s64 do_get(struct ctm_hop *op, struct socket *sock, const struct ctm_hscr
 
 	if (op->a == SOL_SOCKET || !option_allowed(op->a, op->b))
 		return -ENOPROTOOPT;
-	if (sc->len < 8 + CTM_RW_SOCKOPT_MAX || put_user(len, ulen) || copy_to_user(value, op->data, op->len))
+	if (sc->len < 8 + CTM_RW_SOCKOPT_MAX || put_user(len, ulen) ||
+	    copy_to_user(value, op->data, op->len))
 		return -EFAULT;
 	ret = ctm_sock_getsockopt(sock, op->a, op->b, value, ulen);
 	if (ret)

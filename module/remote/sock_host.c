@@ -210,12 +210,14 @@ static bool is_supported_type(const struct ctm_rw_sock *info)
 	u16 family = le16_to_cpu(info->family), type = le16_to_cpu(info->type);
 
 	return (family == AF_INET || family == AF_INET6 || family == AF_UNIX) &&
-	       (type == SOCK_STREAM || type == SOCK_DGRAM || (type == SOCK_SEQPACKET && family == AF_UNIX));
+	       (type == SOCK_STREAM || type == SOCK_DGRAM ||
+		(type == SOCK_SEQPACKET && family == AF_UNIX));
 }
 
 static long decode_timeout(__le64 ms)
 {
-	return ms ? max(msecs_to_jiffies(min_t(u64, le64_to_cpu(ms), INT_MAX)), 1ul) : MAX_SCHEDULE_TIMEOUT;
+	return ms ? max(msecs_to_jiffies(min_t(u64, le64_to_cpu(ms), INT_MAX)), 1ul) :
+	       MAX_SCHEDULE_TIMEOUT;
 }
 
 /* Makes @sock a proxy for @handle. The caller provides the file. */
@@ -345,7 +347,8 @@ static bool has_reserves(void)
 					     !cap_issubset(c->cap_permitted, c->cap_effective));
 }
 
-int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol, struct socket **res)
+int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol,
+		     struct socket **res)
 {
 	struct ctm_rop *op = ctm_rop_new(CTM_RW_SOCK_CREATE, 0, 0, 0, sizeof(struct ctm_rw_sock));
 	struct socket *sock = sock_alloc();
@@ -497,7 +500,8 @@ static struct ctm_rop *new_send_op(struct socket *sock, struct msghdr *msg, u32 
 /* After a partial transfer, returns the byte count and leaves a socket error for the next call. */
 static int partial_result(struct socket *sock, size_t done, int ret)
 {
-	bool own = ret == -ECONNRESET || ret == -ETIMEDOUT || ret == -EHOSTUNREACH || ret == -ENETUNREACH;
+	bool own = ret == -ECONNRESET || ret == -ETIMEDOUT || ret == -EHOSTUNREACH ||
+		   ret == -ENETUNREACH;
 
 	if (done && own)
 		cmpxchg(&sock->sk->sk_err, 0, -ret);
@@ -521,7 +525,8 @@ static int send_once(struct socket *sock, struct msghdr *msg, u32 len)
 /* Stream data is sent in pieces. A message is sent whole or not at all. */
 static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 {
-	u32 front = ctm_rw_part(msg->msg_name ? msg->msg_namelen : 0) + ctm_rw_part(msg->msg_controllen);
+	u32 front = ctm_rw_part(msg->msg_name ? msg->msg_namelen : 0) +
+		    ctm_rw_part(msg->msg_controllen);
 	u32 room = CTM_RW_DATA_MAX - CTM_RW_NAME_MAX - CTM_RW_CONTROL_MAX;
 	size_t done = 0;
 	int ret = sock_error(sock->sk);
@@ -530,7 +535,8 @@ static int rsock_sendmsg(struct socket *sock, struct msghdr *msg, size_t len)
 		return ret;
 	if (msg->msg_namelen > (int)CTM_RW_NAME_MAX || msg->msg_namelen < 0)
 		return -EINVAL;
-	if (msg->msg_controllen > CTM_RW_CONTROL_MAX || front > CTM_RW_NAME_MAX + CTM_RW_CONTROL_MAX)
+	if (msg->msg_controllen > CTM_RW_CONTROL_MAX ||
+	    front > CTM_RW_NAME_MAX + CTM_RW_CONTROL_MAX)
 		return -ENOBUFS;
 	if (msg->msg_flags & MSG_ZEROCOPY && sock_flag(sock->sk, SOCK_ZEROCOPY))
 		return -ENOBUFS;	/* tells the program to send without MSG_ZEROCOPY */
@@ -680,7 +686,8 @@ static int rsock_ioctl(struct socket *sock, unsigned int cmd, unsigned long arg)
 		return -ENOMEM;
 	op->w.a = cpu_to_le64(cmd);
 	ret = ctm_rop_call(sock_node(sock->sk)->host, op, false);
-	if (ret >= 0 && (op->got != sizeof(int) || copy_to_user((void __user *)arg, op->data, sizeof(int))))
+	if (ret >= 0 &&
+	    (op->got != sizeof(int) || copy_to_user((void __user *)arg, op->data, sizeof(int))))
 		ret = -EFAULT;
 	ctm_rop_put(op);
 	return ret;
@@ -698,7 +705,8 @@ static bool is_mirrored_option(int name)
 	       name == SO_SNDTIMEO_NEW || name == SO_SNDBUFFORCE || name == SO_RCVBUFFORCE;
 }
 
-static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t value, unsigned int len)
+static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t value,
+			    unsigned int len)
 {
 	u8 small[64], *v = small;
 	int ret = -EFAULT;
@@ -720,7 +728,8 @@ static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t 
 	return ret;
 }
 
-static int rsock_getsockopt(struct socket *sock, int level, int name, char __user *value, int __user *ulen)
+static int rsock_getsockopt(struct socket *sock, int level, int name, char __user *value,
+			    int __user *ulen)
 {
 	struct ctm_rop *op;
 	int len;

@@ -36,7 +36,8 @@
  */
 #define PASS	0x43544d31ull
 
-typedef int create_fn(struct net *net, int family, int type, int protocol, struct socket **res, u64 kern);
+typedef int create_fn(struct net *net, int family, int type, int protocol, struct socket **res,
+		      u64 kern);
 
 static int create_local(struct net *net, int family, int type, int protocol, struct socket **res)
 {
@@ -49,7 +50,8 @@ static int create_local(struct net *net, int family, int type, int protocol, str
  * Runs in place of __sock_create(), with the same arguments and context. The local socket is always
  * created, because only that lets the host's security modules refuse the call.
  */
-static int remote_create(struct net *net, int family, int type, int protocol, struct socket **res, int kern)
+static int remote_create(struct net *net, int family, int type, int protocol, struct socket **res,
+			 int kern)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
 	struct ctm_rhost *host = p ? ctm_rfiles_live(p) : NULL;
@@ -88,7 +90,8 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 
 	if ((int)regs->r9 || regs->r9 >> 32 == PASS)
 		return 0;
-	if ((family != AF_INET && family != AF_INET6) || (type != SOCK_STREAM && type != SOCK_DGRAM))
+	if ((family != AF_INET && family != AF_INET6) ||
+	    (type != SOCK_STREAM && type != SOCK_DGRAM))
 		return 0;
 	if ((struct net *)regs->di != &init_net)
 		return 0;
@@ -110,6 +113,7 @@ static struct kprobe hook = {
 	.pre_handler	= create_pre_handler,
 	.post_handler	= create_post_handler,
 };
+
 static bool hooked;
 
 int ctm_sockhook_init(void)

@@ -209,7 +209,7 @@ ssize_t ctm_term_keeper_write(struct ctm_process *p, struct file *f, struct iov_
 		if (is_nonblocking(f))
 			return -EAGAIN;
 		if (wait_event_interruptible(t->wait, stream_used(t, &t->out) < CTM_TERM_WINDOW ||
-						      READ_ONCE(t->hungup)))
+					     READ_ONCE(t->hungup)))
 			return -ERESTARTSYS;
 	}
 }
@@ -263,7 +263,7 @@ ssize_t ctm_term_deputy_write(struct ctm_process *p, struct file *f, struct iov_
 		if (is_nonblocking(f))
 			return -EAGAIN;
 		if (wait_event_interruptible(t->wait, stream_used(t, &t->in) < CTM_TERM_WINDOW ||
-						      READ_ONCE(t->ended)))
+					     READ_ONCE(t->ended)))
 			return -ERESTARTSYS;
 	}
 }

@@ -173,7 +173,8 @@ static int store_received(struct ctm_term *t, struct ctm_conn *conn, const u8 *d
 		len -= n;
 		if (len)
 			wait_event_idle_timeout(t->wait, !is_current_conn(t, conn) ||
-						READ_ONCE(rx->head) - READ_ONCE(rx->tail) < rx->size, HZ);
+						READ_ONCE(rx->head) - READ_ONCE(rx->tail) <
+						rx->size, HZ);
 	}
 	return len ? -ESHUTDOWN : 0;
 }

@@ -205,7 +205,8 @@ void ctm_load_on_sample(void (*fn)(const struct ctm_load *now))
 void ctm_node_refresh(void)
 {
 	unsigned int processes = ctm_process_count_here();
-	unsigned int cpus = min(num_online_cpus(), CTM_WIRE_REPORT_CPUS >> CTM_WIRE_REPORT_CPUS_SHIFT);
+	unsigned int cpus = min(num_online_cpus(),
+				CTM_WIRE_REPORT_CPUS >> CTM_WIRE_REPORT_CPUS_SHIFT);
 	struct ctm_wire_report report = { };
 	struct ctm_load l;
 

@@ -50,6 +50,7 @@ struct tick_counts {
 	u64 ticks;
 	u64 hits;
 };
+
 static DEFINE_PER_CPU(struct tick_counts, seen);
 
 static void check_hook(struct work_struct *work);
@@ -224,7 +225,8 @@ static int attach_ftrace(void)
 	if (!err)
 		source = CTM_TICK_FTRACE;
 	else
-		snprintf(why, sizeof(why), "ftrace: cannot hook " CTM_SCHED_TICK ": error %d", -err);
+		snprintf(why, sizeof(why), "ftrace: cannot hook " CTM_SCHED_TICK ": error %d",
+			 -err);
 	return err;
 }
 

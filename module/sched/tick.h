@@ -81,6 +81,7 @@ struct ctm_tick_status {
 	u64 ticks;
 	u64 hits;
 };
+
 void ctm_tick_status(struct ctm_tick_status *out);
 const char *ctm_tick_source_name(enum ctm_tick_source source);
 

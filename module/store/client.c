@@ -232,7 +232,8 @@ static void format_quota_error(char *why, const struct block_item *it, const str
 	case CTM_BW_OF_FAMILY:
 		snprintf(why, CTM_REASON_MAX,
 			 "node %s: the quota of family #%08x.%u is used up: %llu MiB (blocks_owner_mib); to list the blocks: continuumctl blocks --list",
-			 node, CTM_GPID_NODE(op->owner.family), CTM_GPID_SEQ(op->owner.family), mib);
+			 node, CTM_GPID_NODE(op->owner.family), CTM_GPID_SEQ(op->owner.family),
+			 mib);
 		break;
 	case CTM_BW_OF_USER:
 		snprintf(why, CTM_REASON_MAX,
@@ -240,7 +241,8 @@ static void format_quota_error(char *why, const struct block_item *it, const str
 			 node, le32_to_cpu(op->by.uid), mib);
 		break;
 	case CTM_BW_OF_BLOCK:
-		snprintf(why, CTM_REASON_MAX, "node %s: the block has %u owners already", node, CTM_BW_OWNERS_MAX);
+		snprintf(why, CTM_REASON_MAX, "node %s: the block has %u owners already", node,
+			 CTM_BW_OWNERS_MAX);
 		break;
 	default:
 		snprintf(why, CTM_REASON_MAX,
@@ -320,7 +322,8 @@ static void item_end(struct block_item *it, struct ctm_blocks *arg, const struct
 	}
 }
 
-static int items_store(const struct ctm_blocks *arg, unsigned int at, const struct ctm_block *u, unsigned int n)
+static int items_store(const struct ctm_blocks *arg, unsigned int at, const struct ctm_block *u,
+		       unsigned int n)
 {
 	struct ctm_block __user *list = u64_to_user_ptr(arg->list);
 
@@ -496,7 +499,8 @@ static void put_retry(struct store_op *op, struct block_item *it)
 static void put_undo(struct store_op *op, struct block_item *it)
 {
 	struct { struct ctm_bw_change c; u8 name[CTM_BLOCK_NAME]; } q = {
-		.c.op = cpu_to_le16(op->owner.kind == CTM_BW_USER ? CTM_BW_DROP : CTM_BW_DROP_FAMILY),
+		.c.op = cpu_to_le16(op->owner.kind == CTM_BW_USER ? CTM_BW_DROP :
+				    CTM_BW_DROP_FAMILY),
 		.c.copies = cpu_to_le16(1), .c.count = cpu_to_le32(1), .c.by = op->by,
 	};
 	struct ctm_bw_changed out;
@@ -671,7 +675,8 @@ static void get_recv_reply(struct store_op *op, struct block_item *it)
 
 static bool get_is_finished(const struct store_op *op, const struct block_item *it)
 {
-	return it->done || op->stop || it->err == -EFAULT || it->err == -EMSGSIZE || it->err == -EINVAL;
+	return it->done || op->stop || it->err == -EFAULT || it->err == -EMSGSIZE ||
+	       it->err == -EINVAL;
 }
 
 static void get_try_members(struct store_op *op, struct block_item *it)
@@ -842,7 +847,8 @@ static void record_change(struct block_item *it, int err, u32 node, const struct
 	struct ctm_short what = {};
 
 	if (c)
-		what = (struct ctm_short){ .quota = le32_to_cpu(c->quota), .limit = le64_to_cpu(c->limit) };
+		what = (struct ctm_short){ .quota = le32_to_cpu(c->quota),
+					   .limit = le64_to_cpu(c->limit) };
 	if (err)
 		item_fail(it, err, node, &what);
 	else

@@ -59,7 +59,8 @@ static struct page *get_store_page(u64 at)
 {
 	struct address_space *m = memory->f_mapping;
 
-	return shmem_read_mapping_page_gfp(m, at, mapping_gfp_mask(m) | __GFP_RETRY_MAYFAIL | __GFP_NOWARN);
+	return shmem_read_mapping_page_gfp(m, at, mapping_gfp_mask(m) | __GFP_RETRY_MAYFAIL |
+					   __GFP_NOWARN);
 }
 
 static int get_store_pages(struct piece *p, u64 at, unsigned int n)
@@ -134,7 +135,8 @@ static int piece_get(struct piece *p, const struct ctm_span *s, u32 off, u32 max
 	for (i = 0, left = p->bytes; i < n; i++, first = 0) {
 		u32 len = min_t(u32, left, PAGE_SIZE - first);
 
-		p->bv[i] = (struct bio_vec){ .bv_page = p->page[i], .bv_offset = first, .bv_len = len };
+		p->bv[i] = (struct bio_vec){ .bv_page = p->page[i], .bv_offset = first,
+					     .bv_len = len };
 		left -= len;
 	}
 	return 0;

@@ -80,7 +80,7 @@ static struct rhashtable table;
 static struct rb_root ordered;		/* the same blocks by name, for listings; store_lock */
 static DEFINE_HASHTABLE(accounts, 8);
 static DEFINE_HASHTABLE(tombstones, 10);
-static LIST_HEAD(tombstone_list);		/* oldest first */
+static LIST_HEAD(tombstone_list);	/* oldest first */
 static unsigned int ntombstones;
 static struct ctm_tally tombs_by_user;
 static u64 boot;			/* the node's boot ID when the blocks were stored */
@@ -624,7 +624,8 @@ static bool too_many_owners(const struct ctm_block_here *a, const struct ctm_blo
 }
 
 /* Index @b, or merge it into a good copy that is already indexed. The caller puts *@gone. */
-static int commit_locked(struct ctm_block_here *b, struct ctm_short *what, struct ctm_block_here **gone)
+static int commit_locked(struct ctm_block_here *b, struct ctm_short *what,
+			 struct ctm_block_here **gone)
 {
 	struct ctm_block_here *there = find_locked(b->name);
 
@@ -1001,7 +1002,8 @@ size_t ctm_block_list(const struct ctm_bw_list *q, struct ctm_bw_listed *l, size
 		struct ctm_block_here *b = rb_entry(n, struct ctm_block_here, ordered);
 
 		if (looked++ == LIST_LOOK_MAX ||
-		    room - at < sizeof(struct ctm_bw_row) + b->owned * sizeof(struct ctm_bw_owner)) {
+		    room - at <
+		    sizeof(struct ctm_bw_row) + b->owned * sizeof(struct ctm_bw_owner)) {
 			l->flags = cpu_to_le32(CTM_BW_MORE);
 			memcpy(l->next, b->name, sizeof(l->next));
 			break;

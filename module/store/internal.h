@@ -360,6 +360,7 @@ void ctm_family_drop(u64 family);
 struct ctm_block_walk {
 	struct rhashtable_iter iter;
 };
+
 void ctm_block_walk_begin(struct ctm_block_walk *w);
 
 /**
@@ -370,7 +371,8 @@ void ctm_block_walk_begin(struct ctm_block_walk *w);
  *
  * Return: The number of blocks; 0 at the end.
  */
-unsigned int ctm_block_walk(struct ctm_block_walk *w, struct ctm_block_here **out, unsigned int max);
+unsigned int ctm_block_walk(struct ctm_block_walk *w, struct ctm_block_here **out,
+			    unsigned int max);
 void ctm_block_walk_end(struct ctm_block_walk *w);
 
 /**

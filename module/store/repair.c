@@ -155,7 +155,8 @@ static void query_members(struct repair_round *r, unsigned int n)
 
 	for (i = 0; i < n; i++) {
 		ctm_block_mark(t->b[i], &t->mark[i]);
-		t->tops[i] = ctm_place(t->b[i]->name, r->m, r->n, t->top[i], READ_ONCE(t->b[i]->copies));
+		t->tops[i] = ctm_place(t->b[i]->name, r->m, r->n, t->top[i],
+				       READ_ONCE(t->b[i]->copies));
 		for (at = 0; at < t->tops[i]; at++)
 			t->held[i][at] = t->top[i][at] ? UNKNOWN : HERE;
 	}

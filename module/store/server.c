@@ -423,7 +423,8 @@ static int serve_change(u32 from, const void *req, size_t len, void *resp, size_
 	ctm_index_sync();
 	n = le32_to_cpu(c->count);
 	for (i = 0; i < n; i++)
-		ctm_block_change(le16_to_cpu(c->op), c->name[i], &c->by, le16_to_cpu(c->copies), &out[i]);
+		ctm_block_change(le16_to_cpu(c->op), c->name[i], &c->by, le16_to_cpu(c->copies),
+				 &out[i]);
 	*resp_len = n * sizeof(*out);
 	return 0;
 }
@@ -507,10 +508,10 @@ int ctm_store_rows(struct ctm_store_row **out, bool here)
 
 const struct ctm_rpc_handler ctm_store_rpcs[] = {
 	{ CTM_RPC_BLOCK_HAVE,		CTM_RPC_ANY_SIZE,	serve_have },
-	{ CTM_RPC_BLOCK_CHANGE,	CTM_RPC_ANY_SIZE,	serve_change },
+	{ CTM_RPC_BLOCK_CHANGE,		CTM_RPC_ANY_SIZE,	serve_change },
 	{ CTM_RPC_BLOCK_MERGE,		CTM_RPC_ANY_SIZE,	serve_merge },
-	{ CTM_RPC_BLOCK_FAMILY,	CTM_RPC_ANY_SIZE,	serve_family },
-	{ CTM_RPC_BLOCK_STATUS,	0,			serve_status },
+	{ CTM_RPC_BLOCK_FAMILY,		CTM_RPC_ANY_SIZE,	serve_family },
+	{ CTM_RPC_BLOCK_STATUS,		0,			serve_status },
 	{ CTM_RPC_BLOCK_LIST,		CTM_RPC_ANY_SIZE,	ctm_serve_block_list },
 	{ }
 };
