@@ -58,11 +58,13 @@ struct ctm_file {
 
 static enum role get_role(struct ctm_file *cf)
 {
+	/* Pairs with set_role(). */
 	return smp_load_acquire(&cf->role);
 }
 
 static void set_role(struct ctm_file *cf, enum role role)
 {
+	/* Pairs with get_role(). */
 	smp_store_release(&cf->role, role);
 }
 

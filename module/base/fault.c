@@ -234,4 +234,4 @@ static int get(char *buffer, const struct kernel_param *kp)
 
 static const struct kernel_param_ops ops = { .set = set, .get = get };
 module_param_cb(fault, &ops, NULL, 0600);
-MODULE_PARM_DESC(fault, "fault to inject, see module/base/fault.c");
+MODULE_PARM_DESC(fault, "fault to inject, for tests");

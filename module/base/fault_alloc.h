@@ -23,8 +23,10 @@ static inline void *ctm_real_kvmalloc_array(size_t n, size_t s, gfp_t gfp)
 	return kvmalloc_array(n, s, gfp);
 }
 
-static inline void *ctm_real_kmemdup(const void *p, size_t n,
-				     gfp_t gfp) { return kmemdup(p, n, gfp); }
+static inline void *ctm_real_kmemdup(const void *p, size_t n, gfp_t gfp)
+{
+	return kmemdup(p, n, gfp);
+}
 
 #undef kmalloc
 #undef kzalloc
@@ -39,7 +41,8 @@ static inline void *ctm_real_kmemdup(const void *p, size_t n,
 #define kvmalloc(n, gfp)		(ctm_fault_alloc() ? NULL : ctm_real_kvmalloc(n, gfp))
 #define kvzalloc(n, gfp)		(ctm_fault_alloc() ? NULL : ctm_real_kvzalloc(n, gfp))
 #define kvcalloc(n, s, gfp)		(ctm_fault_alloc() ? NULL : ctm_real_kvcalloc(n, s, gfp))
-#define kvmalloc_array(n, s, gfp)	(ctm_fault_alloc() ? NULL : ctm_real_kvmalloc_array(n, s, gfp))
+#define kvmalloc_array(n, s, gfp) \
+	(ctm_fault_alloc() ? NULL : ctm_real_kvmalloc_array(n, s, gfp))
 #define kmemdup(p, n, gfp)		(ctm_fault_alloc() ? NULL : ctm_real_kmemdup(p, n, gfp))
 
 #endif /* CTM_FAULT_ALLOC_H */

@@ -119,7 +119,8 @@ static inline int ctm_sock_setsockopt(struct socket *sock, int level, int name, 
 #include <linux/wait.h>
 #include <net/sock.h>
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 3, 0)
-#include <linux/filelock.h>	/* 5970e15dbcfe "filelock: move file locking definitions to separate header file" */
+/* 5970e15dbcfe "filelock: move file locking definitions to separate header file" */
+#include <linux/filelock.h>
 #endif
 
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 5, 0)
@@ -371,7 +372,8 @@ static inline bool ctm_timerfd_active(const struct file *f, int clock)
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 19, 0)
 #include <linux/swap.h>
 #include <linux/leafops.h>
-#define ctm_pte_guard(pte)	(pte_is_marker(pte) && softleaf_is_guard_marker(softleaf_from_pte(pte)))
+#define ctm_pte_guard(pte) \
+	(pte_is_marker(pte) && softleaf_is_guard_marker(softleaf_from_pte(pte)))
 #else
 #define VM_MAYBE_GUARD		0
 #define ctm_pte_guard(pte)	false
@@ -571,7 +573,8 @@ static inline bool ctm_task_amx(struct task_struct *t)
  * raise the version limit. Where the layouts may differ, the module does not access these
  * structures and refuses to dump a process that has such state.
  */
-#define CTM_LAYOUTS_KNOWN	(!IS_ENABLED(CONFIG_RANDSTRUCT) && LINUX_VERSION_CODE < KERNEL_VERSION(7, 3, 0))
+#define CTM_LAYOUTS_KNOWN \
+	(!IS_ENABLED(CONFIG_RANDSTRUCT) && LINUX_VERSION_CODE < KERNEL_VERSION(7, 3, 0))
 
 /* ---- dump/inotify.c ---- */
 #include <linux/fsnotify_backend.h>

@@ -513,9 +513,9 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 	/* A remote file has no meaningful path on this node. */
 	id = o ? o->ident : ctm_rfile_handle(a->file) ? NULL :
 	     ctm_ident_have(t->c, file_user_path(a->file));
-	if (wants_home(t, a) && !(id && id->flags & CTM_IDENT_SHARED_FS))
+	if (wants_home(t, a) && !(id && id->flags & CTM_IDENT_SHARED_FS)) {
 		map_home(t, a, fd_entry);
-	else if (writable && !(id && (id->flags & CTM_IDENT_SHARED_FS || t->checkpoint))) {
+	} else if (writable && !(id && (id->flags & CTM_IDENT_SHARED_FS || t->checkpoint))) {
 		a->refused =
 			"a shared writable mapping of a file that the destination does not share";
 	} else if (id) {

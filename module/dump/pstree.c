@@ -454,7 +454,9 @@ static void explain_foreign_tasks(struct ctm_explain_ctx *x)
 	}
 	rcu_read_unlock();
 	if (pid)
-		ctm_stop(x, "pid %d (%s) is in its control group but not in its PID namespace: cannot move", pid, comm);
+		ctm_stop(x,
+			 "pid %d (%s) is in its control group but not in its PID namespace: cannot move",
+			 pid, comm);
 }
 
 void ctm_explain_tree(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)

@@ -120,7 +120,7 @@ bool ctm_pty_classify(struct ctm_files *t, struct ctm_open *o)
 static void port_hold(struct tty_port *port)
 {
 	atomic_inc(&port->buf.priority);
-	smp_mb__after_atomic();
+	smp_mb__after_atomic();	/* raise the count before waiting for the worker */
 	flush_work(&port->buf.work);
 }
 

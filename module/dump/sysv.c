@@ -224,7 +224,7 @@ void ctm_segment_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 	r->size = s->size;
 	r->u[0] = s->id;
 	r->u[1] = (u32)s->key;
-	r->u[2] = s->mode & (S_IRWXUGO | SHM_DEST);
+	r->u[2] = s->mode & (0777 | SHM_DEST);
 	r->u[3] = s->uid;
 	r->u[4] = s->gid;
 }
@@ -246,7 +246,7 @@ static int read_set(struct ctm_dump *c, struct ctm_rec_semaphores *r, int *at)
 	if (p) {
 		s = container_of(p, struct semaphore_set, perm);
 		*r = (struct ctm_rec_semaphores) {
-			.id = p->id, .key = (u32)p->key, .mode = p->mode & S_IRWXUGO,
+			.id = p->id, .key = (u32)p->key, .mode = p->mode & 0777,
 			.uid = from_kuid(&init_user_ns, p->uid),
 			.gid = from_kgid(&init_user_ns, p->gid),
 			.n = min_t(u32, s->n, CTM_SEMAPHORES_MAX),

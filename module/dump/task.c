@@ -178,7 +178,7 @@ static u32 put_exe(struct ctm_dump *c, char *buf, char *scratch)
 	if (!exe)
 		return 0;
 	if (ctm_homefs(c->p, c->fork, c->checkpoint) ? !d_unlinked(exe->f_path.dentry) :
-	    ctm_ident_have(c, file_user_path(exe)) != NULL) {
+	    !!ctm_ident_have(c, file_user_path(exe))) {
 		path = ctm_path(file_user_path(exe), scratch);
 		if (!IS_ERR(path)) {
 			len = strlen(path);

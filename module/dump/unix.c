@@ -140,6 +140,7 @@ static int put_rights(struct ctm_dump *c, const struct ctm_open *o, struct sock 
  */
 static const struct unix_address *address_of(struct sock *sk)
 {
+	/* Pairs with the release in bind(), which publishes the complete address. */
 	return smp_load_acquire(&unix_sk(sk)->addr);
 }
 
@@ -332,10 +333,10 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 /* ---- records ---- */
 
 /* Returns 0 for no timeout. */
-static u64 timeout_us(long jiffies)
+static u64 timeout_us(long timeout)
 {
-	return jiffies == MAX_SCHEDULE_TIMEOUT ?
-	       0 : min_t(u64, max(jiffies_to_usecs(jiffies), 1u), U32_MAX);
+	return timeout == MAX_SCHEDULE_TIMEOUT ?
+	       0 : min_t(u64, max(jiffies_to_usecs(timeout), 1u), U32_MAX);
 }
 
 void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r)

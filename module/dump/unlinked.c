@@ -37,7 +37,10 @@ bool ctm_removed_goes(const struct file *f, bool kept, bool fork)
 static unsigned int dentry_refs_per_open(const struct dentry *d)
 {
 	switch (d->d_sb->s_magic) {
-	case NFS_SUPER_MAGIC: case CIFS_SUPER_MAGIC: case SMB2_SUPER_MAGIC: case OVERLAYFS_SUPER_MAGIC:
+	case NFS_SUPER_MAGIC:
+	case CIFS_SUPER_MAGIC:
+	case SMB2_SUPER_MAGIC:
+	case OVERLAYFS_SUPER_MAGIC:
 		return 2;
 	}
 	return 1;

@@ -167,7 +167,7 @@ static bool set_usage_if_asleep(struct task_struct *t, const struct ctm_usage *u
 
 	raw_spin_lock_irqsave(&t->pi_lock, flags);
 	asleep = READ_ONCE(t->__state) & TASK_NORMAL && !task_is_runnable(t) &&
-		 !smp_load_acquire(&t->on_cpu);
+		 !smp_load_acquire(&t->on_cpu);	/* pairs with finish_task() */
 	if (asleep) {
 		t->se.sum_exec_runtime = u->runtime;
 		t->utime = u->user;

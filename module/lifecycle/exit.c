@@ -48,7 +48,7 @@ static void end_text(const struct ctm_exit_report *r, char *text, size_t room)
 /* wait() returns this record, which is kept for an hour. */
 void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32 host)
 {
-	void (*hook)(struct ctm_process *) = READ_ONCE(end_hook);
+	void (*hook)(struct ctm_process *p) = READ_ONCE(end_hook);
 	char name[CTM_NAME_MAX], text[32];
 
 	ctm_peer_name(host, name);

@@ -43,6 +43,7 @@
 
 struct ctm_keeper *ctm_mig_dst_keeper(struct ctm_mig_dst *l)
 {
+	/* Pairs with the release that sets l->keeper. */
 	return smp_load_acquire(&l->keeper);
 }
 

@@ -77,7 +77,7 @@ void ctm_dest_set_verdict(struct ctm_mig_dst *l, enum verdict v)
 {
 	mutex_lock(&l->todo.lock);
 	if (l->verdict == UNDECIDED)
-		smp_store_release(&l->verdict, v);
+		smp_store_release(&l->verdict, v);	/* publish earlier changes to the waiters */
 	mutex_unlock(&l->todo.lock);
 	wake_up_all(&l->wait);
 	ctm_bound_names_settle(&l->names, READ_ONCE(l->verdict) == GO);

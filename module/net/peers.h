@@ -86,8 +86,11 @@ void ctm_peer_name(u32 id, char buf[CTM_NAME_MAX]);
 unsigned int ctm_peers(u32 *ids, unsigned int max);
 
 /**
- * ctm_members() - the own node, and all peers that are alive or suspect.  Return: how many, up to
- * @max
+ * ctm_members() - list this node and all peers that are alive or suspect
+ * @out: receives the nodes
+ * @max: size of @out
+ *
+ * Return: the number of nodes stored.
  */
 unsigned int ctm_members(struct ctm_member *out, unsigned int max);
 

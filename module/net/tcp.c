@@ -768,7 +768,7 @@ static int set_conn_peer(struct ctm_conn *c, const struct ctm_hello *h)
 {
 	memcpy(c->by, h->by, sizeof(c->by));
 	c->boot = h->boot;
-	smp_store_release(&c->peer, h->id);
+	smp_store_release(&c->peer, h->id);	/* set it after the fields above */
 	return ctm_auth_knows(c->by) ? 0 : -EKEYREJECTED;
 }
 

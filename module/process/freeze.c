@@ -62,6 +62,7 @@ static int all_frozen(struct ctm_process *p, struct task_struct *caller, char *w
 		if (!in_capsule(t, p) || !is_live(t))
 			continue;
 		n++;
+		/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
 		if ((t->frozen || t == caller) && !smp_load_acquire(&t->on_cpu))
 			continue;
 		snprintf(why, CTM_REASON_MAX, "thread %d (%.16s) does not stop",
@@ -120,6 +121,7 @@ static void hide_interrupts(struct ctm_process *p)
 
 	rcu_read_lock();
 	for_each_process_thread(g, t) {
+		/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
 		if (!in_capsule(t, p) || !is_live(t) || !t->frozen || smp_load_acquire(&t->on_cpu))
 			continue;
 		regs = task_pt_regs(t);

@@ -101,7 +101,7 @@ static int make_crowd(unsigned int peers, unsigned int processes)
 		err = make_process(i);
 	if (err)
 		return err;
-	smp_store_release(&made, true);
+	smp_store_release(&made, true);	/* publish the mock peers and processes */
 	pr_info("continuum: crowd: %u peers, %u processes that do not exist\n", peers, processes);
 	return 0;
 }
@@ -133,6 +133,7 @@ bool ctm_mock_list(u32 node, u64 after, struct ctm_info *out, unsigned int max, 
 {
 	unsigned int i;
 
+	/* Pairs with the release that sets made. */
 	if (!smp_load_acquire(&made) || node < FIRST_ID || node - FIRST_ID >= crowd->peers)
 		return false;
 	*n = 0;
@@ -163,4 +164,4 @@ static int set(const char *value, const struct kernel_param *kp)
 
 static const struct kernel_param_ops ops = { .set = set };
 module_param_cb(crowd, &ops, NULL, 0200);
-MODULE_PARM_DESC(crowd, "number of mock peers and processes, see module/process/mock.c");
+MODULE_PARM_DESC(crowd, "number of mock peers and processes");

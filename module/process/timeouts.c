@@ -80,6 +80,7 @@ static struct pt_regs *saved_regs(struct task_struct *t)
 
 static bool asleep(struct task_struct *t)
 {
+	/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
 	return READ_ONCE(t->__state) & TASK_INTERRUPTIBLE && !smp_load_acquire(&t->on_cpu);
 }
 
@@ -137,7 +138,7 @@ static bool probe_task(struct task_struct *t, struct wait *w, struct pt_regs *re
 		w->marked = true;
 	smp_mb();	/* mark before reading the stack; a new entry discards both */
 	w->found = find_sleeper(t, regs, &w->deadline);
-	smp_rmb();
+	smp_rmb();	/* read the stack before checking that the task has not run */
 	if (asleep(t) && READ_ONCE(t->nvcsw) + READ_ONCE(t->nivcsw) == switches &&
 	    READ_ONCE(*saved) == (nr | MARK))
 		return true;
@@ -223,6 +224,7 @@ static const struct ctm_timeout *find_interrupted_call(struct task_struct *t, st
 	if (!w->marked || cmpxchg(&regs->orig_ax, nr | MARK, nr) != (nr | MARK))
 		w->found = false;
 	w->marked = false;
+	/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
 	if (t->frozen && !smp_load_acquire(&t->on_cpu) && interrupted(regs))
 		to = ctm_call_timeout(nr);
 	if (to)

@@ -159,6 +159,7 @@ static int hfile_wake(wait_queue_entry_t *entry, unsigned int mode, int sync, vo
 
 	if (key_to_poll(key) & POLLFREE) {
 		list_del_init(&entry->entry);
+		/* after the unlink; pairs with the acquire of head */
 		smp_store_release(&w->head, NULL);
 		return 1;
 	}

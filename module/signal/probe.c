@@ -213,6 +213,7 @@ bool ctm_sigwatch_over(const struct ctm_sigwatch *w)
 	unsigned int i;
 
 	for (i = 0; i < w->ngroups; i++)
+		/* Order the caller's later reads after this one. */
 		if (smp_load_acquire((void **)&w->group[i].leader->sighand))
 			return false;
 	return true;

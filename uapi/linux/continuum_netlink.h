@@ -522,7 +522,8 @@ enum ctm_nl_event {
 	CTM_NL_EV_PROCESS_FAILED	= 4,	/* a migration failed; the text says why */
 	CTM_NL_EV_PROCESS_BUDGET	= 5,	/* its process budget is exhausted; sent once */
 	CTM_NL_EV_PROCESS_SIGNALLED	= 7,	/* sent from this node; at most 20 per second;
-						 * the text names it, such as "signal 15" */
+						 * the text names it, such as "signal 15"
+						 */
 	CTM_NL_EV_PEER_ALIVE		= 16,
 	CTM_NL_EV_PEER_SUSPECT		= 17,
 	CTM_NL_EV_PEER_DEAD		= 18,
