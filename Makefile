@@ -140,7 +140,7 @@ help:
 	@echo '     deb             the packages, installed on Debian systems (needs root)'
 	@echo '     soak            200 migrations under load on 6.1, 20 on the other kernels'
 	@echo 'make check-debug   cluster tests on a kernel with KASAN, lockdep and kmemleak'
-	@echo 'make lint          kernel-doc, shellcheck and flake8; also part of make check'
+	@echo 'make lint          checkpatch, kernel-doc, shellcheck and flake8; part of make check'
 	@echo 'make fuzz          ten million mutated images, and the other parsers (minutes)'
 	@echo 'make fuzz-kernel   fuzz the device, netlink and continuumd as an ordinary user on'
 	@echo '                   the debug kernel: FUZZ_SECONDS=600, SEED=N, REPLAY=DIR'
