@@ -53,24 +53,22 @@ enum ctm_rpc_type {
 };
 
 /*
- * struct ctm_caller - on whose behalf something is done to a process
- * Filled on the node where the call was made, and believed by the others: root
- * on one node is trusted by all.
+ * The user on whose behalf a node acts on a process. The node that takes the request fills this in.
+ * The other nodes believe it, because all nodes trust root on every node.
  */
 struct ctm_caller {
 	__u32 uid;
 	__u32 gid;
 	__u32 flags;			/* CTM_CALLER_* */
-	__u32 hops;			/* forwarded so often */
+	__u32 hops;			/* number of times that the request was forwarded */
 };
 #define CTM_CALLER_ADMIN	(1u << 0)	/* CAP_SYS_ADMIN */
 #define CTM_CALLER_KILL		(1u << 1)	/* CAP_KILL */
 static_assert(sizeof(struct ctm_caller) == 16, "wire");
 
 /*
- * struct ctm_route - how such a call begins
- * The node that gets it acts when the process is here; home passes it on to
- * the host; every other node answers -ESRCH.
+ * The start of an RPC that is addressed to a process. The process's host handles the request, and
+ * its home node forwards it to the host. Every other node replies -ESRCH.
  */
 struct ctm_route {
 	__u64 gpid;
@@ -82,14 +80,13 @@ static_assert(sizeof(struct ctm_route) == 24, "wire");
 struct ctm_consent_call {
 	__u64 gpid;
 	__u32 epoch;
-	__u32 target;			/* 0: given back */
+	__u32 target;			/* 0: the source withdraws its request */
 };
 static_assert(sizeof(struct ctm_consent_call) == 16, "wire");
 
 /*
- * struct ctm_moved_call - CTM_RPC_MOVED: host to home, "it runs here now"
- * Answer: 0; -ESTALE when home knows of a later owner, or of its end: the copy
- * that was told of is void.
+ * CTM_RPC_MOVED: a host tells the home node that the process now runs there. The reply is -ESTALE
+ * if the home node knows of a later epoch or of the process's end. The host's copy is then invalid.
  */
 struct ctm_moved_call {
 	__u64 gpid;
@@ -99,7 +96,7 @@ struct ctm_moved_call {
 };
 static_assert(sizeof(struct ctm_moved_call) == 24, "wire");
 
-/** struct ctm_handed_call - CTM_RPC_HANDED: the old host to home, the same of @host */
+/* CTM_RPC_HANDED: the source tells the home node that the process now runs on @host. */
 struct ctm_handed_call {
 	__u64 gpid;
 	__u64 boot;			/* of @host */
@@ -126,7 +123,7 @@ struct ctm_void_call {
 };
 static_assert(sizeof(struct ctm_void_call) == 16, "wire");
 
-/* what travels to home in CTM_RPC_EXITED */
+/* CTM_RPC_EXITED: a host sends the exit record to the home node. */
 struct ctm_exit_report {
 	__u64 gpid;
 	__u64 cpu_ns;

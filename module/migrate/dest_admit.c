@@ -41,7 +41,7 @@ int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
 	}
 	if (!o->uid && !ctm_node_allow_root()) {
 		snprintf(why, CTM_REASON_MAX,
-			 "%s: processes of root may not land there (allow_root)", ctm_node_name());
+			 "%s: processes of root may not run there (allow_root)", ctm_node_name());
 		return -EXDEV;
 	}
 	if (le32_to_cpu(o->flags) & CTM_HO_OFFER_CLUSTER && !o->ttl) {

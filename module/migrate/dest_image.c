@@ -63,7 +63,7 @@ static int check_image_creds(struct ctm_mig_dst *l, const struct ctm_rec_creds *
 		return -EPERM;
 	}
 	if (root && !ctm_node_allow_root()) {
-		ctm_dest_fail(l, EPERM, "processes of root may not land here (allow_root)");
+		ctm_dest_fail(l, EPERM, "processes of root may not run here (allow_root)");
 		return -EPERM;
 	}
 	l->caps = c->cap_permitted;

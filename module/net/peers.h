@@ -33,14 +33,14 @@ void ctm_peers_leave(void);
  */
 int ctm_peer_forget(u32 id);
 
-/** struct ctm_peer_info - a copy, no references */
+/* A snapshot of a peer. It holds no references. */
 struct ctm_peer_info {
 	u32 id;
 	enum ctm_peer_state state;
 	u64 boot;
 	char name[CTM_NAME_MAX];
 	bool accepting;
-	unsigned int mode;		/* enum ctm_po_mode, as it says: maybe none of them */
+	unsigned int mode;		/* enum ctm_po_mode as the peer reports it; not validated */
 	u32 processes;
 	u32 free_mib;
 	u32 cpus;
@@ -77,12 +77,12 @@ unsigned int ctm_peers_live(void);
  */
 unsigned int ctm_peer_seeds(struct ctm_addr *out, unsigned int max);
 
-/** Finders fill @out.  Return: 0 or -ESRCH.  They know the own node too.  Context: any */
+/* Look up a node, including this one, and fill in @out. Return 0 or -ESRCH. Any context. */
 int ctm_peer_by_id(u32 id, struct ctm_peer_info *out);
 int ctm_peer_by_name(const char *name, struct ctm_peer_info *out);
-/** ctm_peer_name() - name of a node into @buf; "#id in hex" when unknown */
+/* Copy the name of a node to @buf, or "#" and its id in hexadecimal if the node is unknown. */
 void ctm_peer_name(u32 id, char buf[CTM_NAME_MAX]);
-/** ctm_peers() - alive peers, without the own node: up to @max ids.  Return: how many */
+/* Store the ids of up to @max live peers, without this node. Return their number. */
 unsigned int ctm_peers(u32 *ids, unsigned int max);
 
 /**
@@ -95,15 +95,14 @@ unsigned int ctm_peers(u32 *ids, unsigned int max);
 unsigned int ctm_members(struct ctm_member *out, unsigned int max);
 
 /*
- * ctm_peers_random() - up to @n different peers at random that are alive
- * @not: @nnot that shall not be among them.  Return: how many.  Context: any
+ * Store the ids of up to @n different live peers, chosen at random, and none of the @nnot in @not.
+ * Return their number. Any context.
  */
 unsigned int ctm_peers_random(u32 *ids, unsigned int n, const u32 *not, unsigned int nnot);
 
 /*
- * struct ctm_peer_load - what is known of a peer's load; units as struct ctm_load
- * @age_ms: since something new was heard of it.  In large clusters that takes longer than
- *          between few nodes: a second among ten, a minute among thousands
+ * The last known load of a peer, in the units of struct ctm_load. @age_ms is the age of the
+ * figures. It grows with the cluster: about a second with ten nodes, a minute with thousands.
  */
 struct ctm_peer_load {
 	u32 id;
@@ -116,14 +115,14 @@ struct ctm_peer_load {
 	u32 load, pressure, cpu, mem, runnable;
 };
 
-/** ctm_peer_loads() - of all peers that are alive, up to @max.  Return: how many.  Context: any */
+/* Store the loads of up to @max live peers. Return their number. Any context. */
 unsigned int ctm_peer_loads(struct ctm_peer_load *out, unsigned int max);
 
 /*
- * Called when a peer is found dead, left, or came (back): one call after another,
- * from a work queue of its own, and only after the connections with that boot of
- * the peer were aborted.  A peer with a new boot id: DEAD with the old one, then
- * ALIVE with the new.  At module init only; NULL takes all back, at module exit.
+ * Register a function that is called when a peer dies, leaves, joins or returns. The calls come one
+ * at a time from a workqueue, after the connections to that boot of the peer have been aborted. A
+ * peer that has rebooted is reported DEAD with its old boot id, then ALIVE with the new one.
+ * Register only at module load. NULL unregisters all functions, at module unload.
  */
 void ctm_node_on_peer_change(void (*fn)(u32 id, enum ctm_peer_state state, u64 boot));
 

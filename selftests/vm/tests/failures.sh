@@ -260,7 +260,7 @@ test_root_not_allowed() {
 
 	USER=root
 	start counter && ctl n2 set allow_root off || return
-	refused_by_target "processes of root may not land" || status=1
+	refused_by_target "processes of root may not run" || status=1
 	ctl n2 set allow_root on || return
 	[ $status = 0 ] && goes
 }
