@@ -51,7 +51,9 @@ void call_query(int fd, uint64_t gpid)
 
 void call_control(int fd, uint64_t gpid)
 {
-	static const int signals[] = { 0, SIGUSR1, SIGUSR1, SIGCONT, SIGCONT, SIGSTOP, SIGTSTP, 40 };
+	static const int signals[] = {
+		0, SIGUSR1, SIGUSR1, SIGCONT, SIGCONT, SIGSTOP, SIGTSTP, 40,
+	};
 	static const unsigned int targets[] = {
 		CTM_IOC_SUSPEND, CTM_IOC_RESUME, CTM_IOC_RESUME, CTM_IOC_RECOVER, CTM_IOC_DESTROY,
 	};
@@ -111,7 +113,9 @@ void call_blocks(int fd)
 		list[i].buf = ADDRESS(pick_buffer(list[i].len));
 	}
 	if (nr == CTM_IOC_LOCATE) {
-		struct ctm_locate locate = { .holders = ADDRESS(pick_buffer(256)), .room = below(4) };
+		struct ctm_locate locate = {
+			.holders = ADDRESS(pick_buffer(256)), .room = below(4),
+		};
 
 		memcpy(locate.name, list[0].name, CTM_BLOCK_NAME);
 		CALL(fd, nr, &locate);
@@ -165,7 +169,8 @@ static void add_attribute(struct message *m, unsigned int type, const void *data
 static unsigned int find_family(int fd)
 {
 	struct message m = {
-		{ NLMSG_LENGTH(GENL_HDRLEN), GENL_ID_CTRL, NLM_F_REQUEST }, { CTRL_CMD_GETFAMILY, 1 },
+		{ NLMSG_LENGTH(GENL_HDRLEN), GENL_ID_CTRL, NLM_F_REQUEST },
+		{ CTRL_CMD_GETFAMILY, 1 },
 	};
 
 	add_attribute(&m, CTRL_ATTR_FAMILY_NAME, CTM_GENL_NAME, sizeof(CTM_GENL_NAME));

@@ -99,7 +99,9 @@ void *pick_buffer(size_t size)
 
 void pick_node(char name[CTM_NAME_MAX])
 {
-	static const char *const names[] = { "n1", "n2", "n1", "n2", "any", "any", "home", "", "x" };
+	static const char *const names[] = {
+		"n1", "n2", "n1", "n2", "any", "any", "home", "", "x",
+	};
 
 	strcpy(name, PICK(names));
 	if (mutating && one_in(8))

@@ -175,7 +175,8 @@ static int receive_reply(int fd, struct daemon_reply *reply)
 }
 
 /* Makes one request. Returns the reply's GPID or 0, and stores the reply's descriptor. */
-static uint64_t ask_daemon(struct daemon_request *request, const int *fds, size_t count, int *passed)
+static uint64_t ask_daemon(struct daemon_request *request, const int *fds, size_t count,
+			   int *passed)
 {
 	struct sockaddr_un address = { AF_UNIX, DAEMON_SOCKET };
 	struct daemon_reply reply = { .error = EIO };
@@ -501,7 +502,7 @@ void run_program(const struct program *program)
 {
 	int null = open("/dev/null", O_RDWR);
 
-	/* Mutated descriptor numbers are often small. Keep them away from the supervisor's output. */
+	/* Mutated descriptor numbers are often small. Keep them off the supervisor's output. */
 	for (int fd = 0; fd < 3; fd++)
 		dup2(null, fd);
 	setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 });

@@ -196,7 +196,8 @@ static void find_tasks(const char *kind, pid_t caller)
 			tasks[task_count++] = info.pid;
 	} else if (!glob("/proc/[0-9]*/comm", 0, NULL, &found)) {
 		for (size_t i = 0; i < found.gl_pathc && task_count < TASKS_MAX; i++)
-			if (read_text(found.gl_pathv[i], name, sizeof(name)) && !fnmatch(kind, name, 0))
+			if (read_text(found.gl_pathv[i], name, sizeof(name)) &&
+			    !fnmatch(kind, name, 0))
 				tasks[task_count++] = atoi(found.gl_pathv[i] + strlen("/proc/"));
 		globfree(&found);
 	}

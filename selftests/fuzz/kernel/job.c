@@ -24,7 +24,7 @@
 #define FDS	10
 
 static int device;
-static unsigned int offspring = 2;	/* threads and children that this process may yet create */
+static unsigned int offspring = 2;	/* threads and children that it may yet create */
 
 static void run_steps(unsigned int count);
 
@@ -85,7 +85,8 @@ static void create_file(void)
 		pipe2(pair, O_NONBLOCK);
 		break;
 	case 1:
-		socketpair(AF_UNIX, (one_in(2) ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK, 0, pair);
+		socketpair(AF_UNIX, (one_in(2) ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK, 0,
+			   pair);
 		break;
 	case 2:
 		eventfd(1, EFD_NONBLOCK);
@@ -103,7 +104,8 @@ static void create_file(void)
 		inotify_add_watch(inotify_init1(IN_NONBLOCK), "/usr", IN_CREATE);
 		break;
 	case 7:
-		pair[0] = socket(AF_INET, (one_in(2) ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK, 0);
+		pair[0] = socket(AF_INET,
+				 (one_in(2) ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK, 0);
 		bind(pair[0], (void *)&any, sizeof(any));
 		listen(pair[0], 1);
 		break;

@@ -189,8 +189,9 @@ static void fuzz(unsigned int seconds, const char *log)
 			mutate_program(&program);
 		}
 		log_program(log, &program);
-		if (execute(&program))
-			corpus[corpus_count < CORPUS_MAX ? corpus_count++ : below(CORPUS_MAX)] = program;
+		if (!execute(&program))
+			continue;
+		corpus[corpus_count < CORPUS_MAX ? corpus_count++ : below(CORPUS_MAX)] = program;
 	}
 }
 
