@@ -74,8 +74,8 @@ class Vim:
 
     def sized(self, screen, rows):
         screen.shows("^ +1 line 0")
-        assert len(re.findall("^~", screen.text(), re.M)) >= rows - len(self.wanted) - 2, \
-            screen.text()
+        # tmux shows the old contents until vim has drawn the new rows.
+        screen.shows("(^~.*\n){%d}" % (rows - len(self.wanted) - 2))
 
     def quit(self, screen):
         screen.keys(":", "w", "Enter", ":", "3", "c", "q", "Enter")

@@ -542,14 +542,14 @@ test_other_version() {
 		cp "$built/continuumctl" "$(here "$out.ctl")" && cp "$built/continuumd" "$(here "$out.d")" || return
 	for c in "run true" "run -d true" "kill n1.1" "checkpoint n1.1 /tmp/no"; do
 		# shellcheck disable=SC2086
-		! on n1 "$out.ctl" $c >"$work/said" 2>&1 && grep -q 'speaks version 1, these tools 999:.*down and up' "$work/said" ||
+		! on n1 "$out.ctl" $c >"$work/said" 2>&1 && grep -q 'speaks version 2, these tools 999:.*down and up' "$work/said" ||
 			{ echo "$c: $(cat "$work/said")"; return 1; }
 	done
 	on n1 "$out.ctl" status | grep -q '^warning .*different versions' || { echo "status does not warn"; return 1; }
 	ctl "$last" down --keep || return
 	on "$last" "$out.d" >"$work/said" 2>&1 || status=$?
 	goes_up "$last" && alive_again "$last" || return
-	[ $status = 1 ] && grep -q 'speaks version 1, continuumd 999: continuumctl down, then up' "$work/said" ||
+	[ $status = 1 ] && grep -q 'speaks version 2, continuumd 999: continuumctl down, then up' "$work/said" ||
 		{ echo "continuumd: exit status $status: $(cat "$work/said")"; return 1; }
 }
 
