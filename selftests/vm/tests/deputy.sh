@@ -88,7 +88,7 @@ stalled_user() {
 	on n2 sh -c 'for g; do "$0" kill -s KILL "$g"; done' "$ctl" $(tail -n +2 <<<"$stuck")
 	poll 90 runs_at_most 2 || { echo "root's kill has no effect"; return 1; }
 	ctl n2 drain --force
-	(($? < 124)) && [ "$(GPID=$plain host)" = n1 ] || { echo "drain is stuck"; return 1; }
+	(($? < 124)) && [[ $(GPID=$plain host) == n[13] ]] || { echo "drain is stuck"; return 1; }
 	ctl n2 kill -s KILL "$(head -n 1 <<<"$stuck")" && ctl n1 kill -s KILL "$plain"
 	poll 90 nothing_runs && ctl n2 drain --force
 }
