@@ -246,7 +246,7 @@ static void format_quota_error(char *why, const struct block_item *it, const str
 		break;
 	default:
 		snprintf(why, CTM_REASON_MAX,
-			 "node %s: its quota for blocks is used up: %llu MiB (blocks_node_mib); see continuumctl blocks --list --node %s",
+			 "node %s: its quota for blocks is used up: %llu MiB (blocks_node_mib); list them: continuumctl blocks --list --node %s",
 			 node, mib, node);
 	}
 }
