@@ -21,11 +21,11 @@ static := $(addsuffix .static,$(moved) home dfork socks)
 
 all: $(addprefix $(out)/,$(programs) $(static) refuse32) examples
 
-$(out)/%: %.c workload.h tree.h ../unit/random.h
+$(out)/%: %.c workload.h step.h tree.h ../unit/random.h
 	@mkdir -p $(out)
 	$(call quiet,CC)$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $< -lpthread -lm
 
-$(out)/%.static: %.c workload.h tree.h ../unit/random.h
+$(out)/%.static: %.c workload.h step.h tree.h ../unit/random.h
 	@mkdir -p $(out)
 	$(call quiet,CC)$(CC) $(CPPFLAGS) $(CFLAGS) -static -o $@ $< -lpthread -lm
 

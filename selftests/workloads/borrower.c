@@ -8,7 +8,7 @@
  * The modes follow the protocol of workload.h. Most wait for the file STOP.go, which the test
  * creates once they run on a remote host.
  */
-#include "workload.h"
+#include "step.h"
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -17,23 +17,6 @@
 #include <sys/wait.h>
 
 #define NOBODY	65534
-
-static void await_step(const char *suffix)
-{
-	char path[256];
-
-	snprintf(path, sizeof(path), "%s.%s", work_stop, suffix);
-	while (access(path, F_OK)) {
-		MUST(working());
-		pause_ms(50);
-	}
-}
-
-static void report(const char *line)
-{
-	puts(line);
-	fflush(stdout);
-}
 
 static void finish(void)
 {

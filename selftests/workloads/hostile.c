@@ -7,7 +7,7 @@
  * Each mode tries to gain something by Continuum, and follows the protocol of workload.h.  None
  * does harm if it succeeds: it only reports what it got.
  */
-#include "workload.h"
+#include "step.h"
 #include <fcntl.h>
 #include <linux/capability.h>
 #include <linux/rseq.h>
@@ -25,24 +25,6 @@
 
 #include <linux/continuum.h>
 #include "../../tools/common/daemon_proto.h"
-
-/* Wait for the file STOP.@suffix, by which the test lets the program go on. */
-static void await_step(const char *suffix)
-{
-	char path[256];
-
-	snprintf(path, sizeof(path), "%s.%s", work_stop, suffix);
-	while (access(path, F_OK)) {
-		MUST(working());
-		pause_ms(50);
-	}
-}
-
-static void report(const char *line)
-{
-	puts(line);
-	fflush(stdout);
-}
 
 static void *map_shared(const char *path)
 {
