@@ -30,7 +30,7 @@ NODES=()
 : "${SLOW:=1}"
 
 lab() {
-	[[ $1 != @(crash|net) ]] || : >"$work/disturbed"
+	[[ $1 != @(crash|net|reboot|shutdown) ]] || : >"$work/disturbed"
 	"$top/tools/lab/lab" -L "$LAB" "$@"
 }
 
@@ -480,6 +480,38 @@ alive_again() {
 	done
 	ctl "${WATCH:-n1}" peers
 	return 1
+}
+
+# all_alive: wait until every node sees all others as alive.
+all_alive() {
+	local a b
+
+	for a in "${NODES[@]}"; do
+		for b in "${NODES[@]}"; do
+			[ "$a" = "$b" ] || WATCH=$a alive_again "$b" || return
+		done
+	done
+}
+
+# boots [-k KERNEL] NODE: start a node after "lab crash" or "lab shutdown". reboots [-k KERNEL]
+# NODE: shut it down in order first. Both wait until the cluster is whole again. The node keeps
+# KERNEL, so a test that changes it ends with: reboots -k "$KERNEL" NODE.
+boots() { lab boot "$@" && booted "${@: -1}"; }
+reboots() { lab reboot "$@" && booted "${@: -1}"; }
+booted() {
+	! $fixed || addresses fixed "$1"
+	all_alive
+}
+
+# needs_disks: skip the test unless the nodes have disks. Use as: needs_disks || return
+needs_disks() {
+	on n1 grep -q ' /local ext4 ' /proc/mounts || { echo "this kernel cannot mount a disk"; return 4; }
+}
+
+# needs_kernel KERNEL: skip the test unless the module is built for KERNEL too.
+needs_kernel() {
+	[ -r "$top/build/$("$top/tools/kernels/kernel" version "$1")/$BUILD/continuum.ko" ] ||
+		{ echo "the module is not built for $1"; return 4; }
 }
 
 # move NODE: migrate $GPID to NODE, and check that it is there.

@@ -71,6 +71,8 @@ static void status_json(struct lab *lab, struct buf *out)
 		    i ? "," : "", n->name, state_name(n), n->number, n->pid);
 		say(out, "\"boots\":%d,\"boot_ms\":%lu,\"retried\":%s,\"boot_id\":\"%s\",", n->boots,
 		    (unsigned long)n->boot_ms, n->retried ? "true" : "false", n->boot_id);
+		say_string(out, "kernel", n->release);
+		say(out, ",");
 		say_string(out, "reason", n->state == NODE_UP && !n->retried ? "" : n->why);
 		say(out, "}");
 	}
@@ -96,6 +98,8 @@ static int cmd_status(struct lab *lab, int argc, char **argv, struct buf *out)
 			    n->retried ? ", at the second try" : "");
 		else if (n->state == NODE_DOWN)
 			say(out, " %s", n->why);
+		if (n->state == NODE_UP && strcmp(n->release, lab->release))
+			say(out, ", kernel %s", n->release);
 		say(out, "\n");
 	}
 	return 0;

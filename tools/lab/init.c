@@ -7,8 +7,11 @@
  * network, starts the agent, and then reaps orphans.  On a fatal error it prints a "lab-init:"
  * line to the console, where the daemon finds it, and shuts the machine down.
  *
- * If /lab.conf sets root=, the tree is a complete system.  This program then starts the agent and
- * executes that system's /sbin/init.
+ * SIGUSR2 shuts the node down in the same order as systemd: it stops continuumd, ends all other
+ * processes, and writes the disk out.
+ *
+ * If /lab.conf sets root=, the tree is a complete system, and the overlay is on the node's disk.
+ * This program then starts the agent and executes that system's /sbin/init.
  *
  * `lab up` writes /lab.conf as KEY=VALUE lines, and puts lab.node=N on the kernel command line.
  */
@@ -18,11 +21,13 @@
 #include <fcntl.h>
 #include <net/if.h>
 #include <pwd.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/reboot.h>
@@ -35,6 +40,8 @@
 #include <unistd.h>
 
 #define MAX_KEPT 8
+#define DAEMON_PID_FILE "/run/continuum/continuumd.pid"
+#define KILL_WAIT_MS 5000	/* for processes to end after a signal */
 
 static char conf[16384];
 static int node;
@@ -172,6 +179,38 @@ static bool own_root(void)
 	return root && *root;
 }
 
+/* Mount the node's disk at /disk.  A kernel without the drivers gets a plain directory. */
+static void mount_disk(void)
+{
+	mkdir("/disk", 0755);
+	if (strcmp(conf_get("disk", 0), "1")) {
+		if (mount("disk", "/disk", "tmpfs", 0, "mode=0755,size=75%") < 0)
+			die("cannot mount tmpfs");
+		return;
+	}
+	for (int tries = 0; mount("/dev/vda", "/disk", "ext4", 0, "noinit_itable") < 0; tries++) {
+		if (tries == 100)
+			die("cannot mount the disk");
+		usleep(50000);
+	}
+}
+
+/* Show the disk's directory @name at @path of the new root. */
+static void bind_disk(const char *name, const char *path, mode_t mode)
+{
+	char from[64], to[64];
+
+	snprintf(from, sizeof(from), "/disk/%s", name);
+	snprintf(to, sizeof(to), "/new%s", path);
+	if (mkdir(from, mode) == 0) {
+		chmod(from, mode);
+		sync();
+	}
+	mkdirs(to);
+	if (mount(from, to, NULL, MS_BIND, NULL) < 0)
+		die("cannot mount %s", path);
+}
+
 static void mount_tree(void)
 {
 	const char *options = own_root() || !strcmp(conf_get("cached", 0), "1") ? nine_loose : nine;
@@ -185,14 +224,22 @@ static void mount_tree(void)
 			die("cannot mount the computer's file tree");
 		usleep(50000);
 	}
-	if (mount("rw", "/rw", "tmpfs", 0, "mode=0755,size=75%") < 0)
-		die("cannot mount tmpfs");
+	mount_disk();
+	if (own_root() ? mount("/disk", "/rw", NULL, MS_BIND, NULL) :
+			 mount("rw", "/rw", "tmpfs", 0, "mode=0755,size=75%"))
+		die("cannot mount the writable layer");
 	mkdir("/rw/upper", 0755);
 	mkdir("/rw/work", 0755);
 	if (mount("root", "/new", "overlay", 0,
 		  "lowerdir=/host,upperdir=/rw/upper,workdir=/rw/work") < 0)
 		die("cannot mount the overlay");
-	/* The overlay keeps its own references to the layers. */
+	bind_disk("local", "/local", 01777);
+	if (!own_root()) {
+		bind_disk("lib", "/var/lib/continuum", 0755);
+		bind_disk("log", "/var/log/continuum", 0755);
+	}
+	/* The new mounts keep their own references to the file systems. */
+	umount2("/disk", MNT_DETACH);
 	umount2("/host", MNT_DETACH);
 	umount2("/rw", MNT_DETACH);
 }
@@ -446,11 +493,77 @@ static void become_init(int agent)
 	die("cannot execute /sbin/init");
 }
 
+/* Reap children.  Return false if none is left. */
+static bool reap(void)
+{
+	pid_t pid;
+
+	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
+		;
+	return pid == 0;
+}
+
+/* The daemon holds a lock on its pid file, and limits the time of its own drain. */
+static void stop_daemon(void)
+{
+	int fd = open(DAEMON_PID_FILE, O_RDONLY | O_CLOEXEC);
+	char text[16] = "";
+
+	if (fd < 0)
+		return;
+	if (flock(fd, LOCK_SH | LOCK_NB) < 0 && read(fd, text, sizeof(text) - 1) > 0 &&
+	    atoi(text) > 1 && kill(atoi(text), SIGTERM) == 0)
+		while (reap() && kill(atoi(text), 0) == 0)
+			usleep(50000);
+	close(fd);
+}
+
+static void end_processes(int sig)
+{
+	kill(-1, sig);
+	kill(-1, SIGCONT);
+	for (int ms = 0; ms < KILL_WAIT_MS && reap(); ms += 50)
+		usleep(50000);
+}
+
+static void shut_down(void)
+{
+	fprintf(stderr, "lab-init: shutting down\n");
+	stop_daemon();
+	end_processes(SIGTERM);
+	end_processes(SIGKILL);
+	sync();
+	/* This fails if the kernel still has a file open for writing.  The journal covers that. */
+	mount(NULL, "/local", NULL, MS_REMOUNT | MS_RDONLY, NULL);
+	tcdrain(2);
+	reboot(RB_AUTOBOOT);
+}
+
+/* Keep the agent running and reap orphans, until SIGUSR2 arrives. */
+static void supervise(int agent)
+{
+	pid_t pid = start_agent(agent), dead;
+	sigset_t set;
+
+	sigemptyset(&set);
+	sigaddset(&set, SIGCHLD);
+	sigaddset(&set, SIGUSR2);
+	sigprocmask(SIG_BLOCK, &set, NULL);
+	do {
+		while ((dead = waitpid(-1, NULL, WNOHANG)) > 0) {
+			if (dead != pid)
+				continue;
+			fprintf(stderr, "lab-init: the agent ended; starting it again\n");
+			sleep(1);
+			pid = start_agent(agent);
+		}
+	} while (sigwaitinfo(&set, NULL) != SIGUSR2);
+}
+
 int main(void)
 {
 	int agent, modules = -1;
 	const char *path;
-	pid_t pid, dead;
 
 	umask(022);
 	mkdir("/proc", 0755);
@@ -489,12 +602,6 @@ int main(void)
 	set_limits();
 	/* This line marks the end of the boot messages in the kernel log. */
 	write_file("/dev/kmsg", 0, "<6>lab: n%d is up\n", node);
-	for (pid = start_agent(agent); ; ) {
-		dead = wait(NULL);
-		if (dead == pid) {
-			fprintf(stderr, "lab-init: the agent ended; starting it again\n");
-			sleep(1);
-			pid = start_agent(agent);
-		}
-	}
+	supervise(agent);
+	shut_down();
 }

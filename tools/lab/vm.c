@@ -80,6 +80,23 @@ static const char *read_cpu_flags(const struct node *n, char *text, size_t room)
 	return text;
 }
 
+/* "lab boot -k" gives a node a kernel of its own. */
+static void kernel_args(struct args *a, const struct node *n)
+{
+	char dir[32];
+
+	snprintf(dir, sizeof(dir), "kernel.%s", n->name);
+	if (access(dir, F_OK) < 0) {
+		arg2(a, "-kernel", n->lab->vmlinuz);
+		arg2(a, "-initrd", n->lab->initrd);
+		return;
+	}
+	arg(a, "-kernel");
+	arg(a, "%s/vmlinuz", dir);
+	arg(a, "-initrd");
+	arg(a, "%s/initrd", dir);
+}
+
 static void machine_args(struct args *a, const struct node *n)
 {
 	const struct lab *lab = n->lab;
@@ -116,8 +133,7 @@ static void machine_args(struct args *a, const struct node *n)
 	arg(a, "-no-user-config");
 	arg(a, "-no-reboot");
 	arg2(a, "-display", "none");
-	arg2(a, "-kernel", lab->vmlinuz);
-	arg2(a, "-initrd", lab->initrd);
+	kernel_args(a, n);
 	arg(a, "-append");
 	/*
 	 * On a busy host, the timer checks that these options skip would time out.  A guest that is
@@ -153,6 +169,10 @@ static void device_args(struct args *a, const struct node *n, int agent_fd, int 
 	arg(a, "local,id=shared,path=shared,multidevs=remap,security_model=%s",
 	    geteuid() ? "mapped-file" : "none");
 	arg2(a, "-device", "virtio-9p-pci,fsdev=shared,mount_tag=shared");
+	/* A crash kills only QEMU, so what it has written survives without a flush on the host. */
+	arg(a, "-drive");
+	arg(a, "if=none,id=disk,format=raw,cache=unsafe,file.locking=off,file=disk.%s", n->name);
+	arg2(a, "-device", "virtio-blk-pci,drive=disk");
 }
 
 static void keep_open(int fd)
