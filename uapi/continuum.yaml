@@ -61,6 +61,10 @@ definitions:
         value: 7
         doc: A signal was sent from this node. The text names it. At most 20 per second.
       -
+        name: process-outage
+        value: 8
+        doc: An outage of the home node made a call fail. The text says why.
+      -
         name: peer-alive
         value: 16
       -
@@ -343,6 +347,20 @@ attribute-sets:
         type: u32
         value: 47
         doc: Number of standby keepers that are waiting for an incoming process.
+      -
+        name: home-timeout
+        type: u32
+        value: 48
+        checks:
+          min: 1
+        doc: Seconds for which processes on this node wait for a home that is down or cut off.
+      -
+        name: pause
+        type: u8
+        value: 49
+        checks:
+          max: 1
+        doc: 1 pauses the remote files of this node's detached processes; 0 serves them again.
   -
     name: counters
     enum-name: ctm-counter-attr
@@ -801,7 +819,8 @@ operations:
         request:
           attributes: [name, id, machine-id, cluster, key, key-old, addr, port, encrypt,
             allow-root, accepting, page, t-high, t-low, valve,
-            watchdog, contention, family-budget, blocks-node-mib, blocks-owner-mib]
+            watchdog, contention, family-budget, blocks-node-mib, blocks-owner-mib,
+            home-timeout]
     -
       name: node-down
       value: 2
@@ -821,7 +840,7 @@ operations:
         request:
           attributes: [encrypt, allow-root, accepting, page, key, key-old, t-high, t-low,
             valve, watchdog, contention, family-budget, drain, blocks-node-mib,
-            blocks-owner-mib]
+            blocks-owner-mib, home-timeout, pause]
     -
       name: node-get
       value: 4
@@ -835,7 +854,7 @@ operations:
             xfeatures, xstate-size, daemon, counters, seeds, tick,
             tick-why, ticks, tick-hits, t-high, t-low, valve,
             watchdog, contention, family-budget, drained, blocks-node-mib,
-            blocks-owner-mib, restorers]
+            blocks-owner-mib, restorers, home-timeout]
     -
       name: peer-join
       value: 5

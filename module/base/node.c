@@ -5,6 +5,7 @@
  * api/control.c brings the node up and down. config_lock protects the configuration. The name and
  * the ids change only while the node is down, so a pointer to the name is valid while it is up.
  */
+#include <linux/moduleparam.h>
 #include <linux/spinlock.h>
 #include "base/node.h"
 #include "core/wire.h"
@@ -16,6 +17,20 @@ static bool node_is_up;
 static bool draining;				/* a copy of the load balancer's state */
 static unsigned int own_mode;	/* enum ctm_po_mode */
 static atomic64_t counters[CTM_CNT_MAX];
+
+static unsigned int home_timeout = CTM_HOME_TIMEOUT;
+module_param(home_timeout, uint, 0444);
+MODULE_PARM_DESC(home_timeout, "seconds that a process waits for its home; continuumd sets it");
+
+u32 ctm_home_timeout(void)
+{
+	return READ_ONCE(home_timeout);
+}
+
+void ctm_set_home_timeout(u32 seconds)
+{
+	WRITE_ONCE(home_timeout, seconds);
+}
 
 /* ---- counters ---- */
 

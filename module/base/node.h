@@ -48,6 +48,10 @@ const char *ctm_node_name(void);	/* "" while down; stable while up */
 bool ctm_node_allow_root(void);
 bool ctm_node_accepting(void);	/* false while it is draining */
 
+#define CTM_HOME_TIMEOUT	3600u	/* seconds, unless configured */
+u32 ctm_home_timeout(void);		/* how long a process waits for its home, in seconds */
+void ctm_set_home_timeout(u32 seconds);
+
 /* The counters that "continuumctl status" shows. */
 enum ctm_counter {
 	CTM_CNT_BAD_HELLO,	/* hello with a wrong key, or none */

@@ -47,6 +47,17 @@ static int set_lease(struct ctm_process *p, u64 ms, char *why)
 	return 0;
 }
 
+static int set_waiting(struct ctm_process *p, u64 on, char *why)
+{
+	if (on > 1)
+		return out_of_range(why, "waiting: 0 or 1");
+	spin_lock(&p->lock);
+	if (p->here)
+		assign_bit(CTM_AWAITS_RELAY, &p->awaits, on);
+	spin_unlock(&p->lock);
+	return 0;
+}
+
 static int set_here(struct ctm_process *p, u32 property, u64 value, char *why)
 {
 	if (p->ended || !READ_ONCE(p->here))
@@ -58,6 +69,8 @@ static int set_here(struct ctm_process *p, u32 property, u64 value, char *why)
 		return set_ttl(p, value, why);
 	case CTM_SET_LEASE:
 		return set_lease(p, value, why);
+	case CTM_SET_WAITING:
+		return set_waiting(p, value, why);
 	}
 	return out_of_range(why, "no such property");
 }
@@ -76,6 +89,8 @@ int ctm_serve_set(u32 from, const void *req, size_t len, void *resp, size_t *res
 	err = ctm_may_act(p, &c->route.by);
 	if (err == -EPERM)
 		strscpy(why, "only its owner or root may do that", CTM_REASON_MAX);
+	else if (!err && c->property == CTM_SET_WAITING && !(c->route.by.flags & CTM_CALLER_ADMIN))
+		err = -EPERM;
 	else if (!err)
 		err = set_here(p, c->property, c->value, why);
 	*resp_len = CTM_REASON_MAX;

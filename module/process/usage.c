@@ -123,6 +123,8 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 	if (p->ended)
 		out->cpu_ns = p->exit.cpu_ns;
 	memcpy(out->comm, p->comm, sizeof(out->comm));
+	if (p->here && p->state == CTM_STATE_RUNNING && READ_ONCE(p->awaits))
+		out->state = CTM_STATE_WAITING;
 	if (!p->ended && !p->here && p->limbo)
 		out->state = CTM_STATE_LIMBO;
 	spin_unlock(&p->lock);

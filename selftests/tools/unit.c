@@ -113,6 +113,11 @@ static void test_config(void)
 	CHECK(read_text("name = a/b\n", &c, error) == -EINVAL);
 	CHECK(read_text("name n1\n", &c, error) == -EINVAL);
 	CHECK(read_text("keeper = keeper\n", &c, error) == -EINVAL);
+	CHECK(!read_text("", &c, error) && c.home_timeout == 3600);
+	CHECK(!read_text("home_timeout = 90", &c, error) && c.home_timeout == 90);
+	CHECK(!read_text("home_timeout = 2h", &c, error) && c.home_timeout == 7200);
+	CHECK(read_text("home_timeout = 0", &c, error) && read_text("home_timeout = 1hr", &c, error) &&
+	      read_text("home_timeout = 99999d", &c, error));
 	CHECK(!read_text("t_high = 150.5\nt_low=20\nvalve = no\nwatchdog_contention = off\n"
 			 "drain_seconds = 0\n", &c, error));
 	CHECK(c.t_high == 150500 && c.t_low == 20000 && !c.valve && c.watchdog &&

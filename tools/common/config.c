@@ -196,6 +196,28 @@ static const char *set_spare_landers(struct config *config, const char *value)
 	return NULL;
 }
 
+const char *config_parse_seconds(const char *value, uint32_t *seconds)
+{
+	static const char units[] = "smhd";
+	static const unsigned int factors[] = { 1, 60, 3600, 86400 };
+	const char *unit;
+	unsigned long number;
+	char *end;
+
+	number = strtoul(value, &end, 10);
+	unit = strchr(units, *end ? *end : 's');
+	if (!isdigit((unsigned char)*value) || !number || !unit || (*end && end[1]) ||
+	    number > UINT32_MAX / factors[unit - units])
+		return "a time such as 90 (seconds), 30m, 1h or 2d";
+	*seconds = (uint32_t)number * factors[unit - units];
+	return NULL;
+}
+
+static const char *set_home_timeout(struct config *config, const char *value)
+{
+	return config_parse_seconds(value, &config->home_timeout);
+}
+
 static const char *set_family_budget(struct config *config, const char *value)
 {
 	unsigned long number;
@@ -331,6 +353,7 @@ static const struct {
 	{ "discover", set_discover },
 	{ "spare_landers", set_spare_landers },
 	{ "family_budget", set_family_budget },
+	{ "home_timeout", set_home_timeout },
 	{ "blocks_node_mib", set_blocks_node_mib },
 	{ "blocks_owner_mib", set_blocks_owner_mib },
 	{ "job_memory_max", set_job_memory_max },
@@ -407,6 +430,7 @@ static int set_defaults(struct config *config, char *error, size_t room)
 	config->drain_seconds = 60;
 	config->spare_landers = 2;
 	config->family_budget = 4096;
+	config->home_timeout = 3600;
 	config->job_memory_max = CTM_UNLIMITED;
 	config->job_cpu_max = CTM_UNLIMITED;
 	config->user_memory_max = CTM_UNLIMITED;

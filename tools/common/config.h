@@ -38,6 +38,7 @@ struct config {
 	bool discover;
 	unsigned int spare_landers;
 	unsigned int blocks_node_mib, blocks_owner_mib;	/* 0: use the module parameters */
+	unsigned int home_timeout;	/* seconds that a process here waits for its home */
 	unsigned int family_budget;	/* most tasks of one family on this node */
 	uint64_t job_memory_max, user_memory_max;	/* bytes, or CTM_UNLIMITED */
 	uint64_t job_cpu_max;		/* thousandths of a CPU, or CTM_UNLIMITED */
@@ -61,5 +62,8 @@ int config_read(const char *path, struct config *config, char *error, size_t roo
 
 /* Parse "180" or "92.5" into thousandths.  Returns NULL, or a description of a valid value. */
 const char *config_parse_pressure(const char *value, uint32_t *thousandths);
+
+/* Parse a time of at least a second.  Returns NULL, or a description of the expected value. */
+const char *config_parse_seconds(const char *value, uint32_t *seconds);
 
 #endif /* COMMON_CONFIG_H */

@@ -57,6 +57,7 @@ static const struct command commands[] = {
 	  "                      parameter, or else half of the node quota)\n"
 	  "  encrypt on|off      encrypt connections; must be the same on all nodes\n"
 	  "  family_budget N     cluster-wide process limit of a family started here (4096)\n"
+	  "  home_timeout T      how long processes here wait for an absent home (1h)\n"
 	  "  t_high P, t_low P   pressure thresholds, 0 to 300: a node above t_high (180)\n"
 	  "                      migrates a process to a node below t_low (100)\n"
 	  "  valve on|off        balance the load automatically (thresholds and watchdog)\n"

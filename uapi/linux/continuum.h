@@ -78,6 +78,8 @@
  *                   answered, or its host does not answer, or the host was lost during a
  *                   migration. See CTM_IOC_RECOVER.
  * @CTM_STATE_ENDED: only its exit record is left
+ * @CTM_STATE_WAITING: it is on a remote host, and one of its calls waits for its home node, which
+ *                     is down or cut off
  */
 enum ctm_state {
 	CTM_STATE_RUNNING	= 1,
@@ -85,6 +87,7 @@ enum ctm_state {
 	CTM_STATE_MOVING	= 3,
 	CTM_STATE_LIMBO		= 4,
 	CTM_STATE_ENDED		= 5,
+	CTM_STATE_WAITING	= 6,
 };
 
 /**
@@ -478,11 +481,14 @@ struct ctm_tree {
  * @CTM_SET_PIN: 1 forbids the cluster to migrate the process on its own; 0 allows it
  * @CTM_SET_TTL: time to live, 1 to CTM_TTL_MAX hops
  * @CTM_SET_LEASE: CPU time allowed without useful work, in ms, counted from now; 0 for no lease
+ * @CTM_SET_WAITING: 1 while a relay on the host holds a call of the process for its home node, then
+ *                   0. See CTM_STATE_WAITING. Needs CAP_SYS_ADMIN, and does not migrate.
  */
 enum ctm_property {
 	CTM_SET_PIN	= 1,
 	CTM_SET_TTL	= 2,
 	CTM_SET_LEASE	= 3,
+	CTM_SET_WAITING	= 4,
 };
 #define CTM_TTL_MAX	1000000u
 
@@ -1303,6 +1309,8 @@ struct ctm_last_wait {
  * @CTM_EV_LANDED: module to keeper: COMMIT has arrived, and the process now runs here
  * @CTM_EV_WORKER: module to deputy: start one more thread that calls CTM_IOC_SERVE
  * @CTM_EV_MOVED: module to deputy: the process has migrated; value is the new host's node id
+ * @CTM_EV_PAUSE: detached deputy to module: the system is stopping the deputy. The remote files of
+ *                the process wait for the next deputy, instead of failing.
  */
 enum ctm_event_type {
 	CTM_EV_EXITED		= 1,
@@ -1315,6 +1323,7 @@ enum ctm_event_type {
 	CTM_EV_LANDED		= 8,
 	CTM_EV_WORKER		= 9,
 	CTM_EV_MOVED		= 10,
+	CTM_EV_PAUSE		= 11,
 };
 
 /**
@@ -1373,6 +1382,7 @@ struct ctm_tty_state {
  *
  * The caller must be the owner or have CAP_SYS_ADMIN. If the file is closed before the process
  * ends, the process's remote files return EIO, and it gets SIGHUP if it has a terminal.
+ * If the files were paused (CTM_EV_PAUSE, CTM_NODE_A_PAUSE), they wait for a new deputy instead.
  */
 struct ctm_deputy {
 	__u32 size;

@@ -79,6 +79,8 @@
  *                           tasks than CPUs. With 0, CPU usage above 90 % is enough
  *   CTM_NODE_A_FAMILY_BUDGET: u32, not 0, default 4096. Maximum number of processes in each
  *                           family whose home is this node
+ *   CTM_NODE_A_HOME_TIMEOUT: u32, not 0, default 3600. Seconds for which the processes on this
+ *                           node wait for a home node that is down or cut off
  *   CTM_NODE_A_BLOCKS_NODE_MIB: u32. Quota for all blocks on this node. If absent or 0, the module
  *                           parameter of that name applies, where 0 means a quarter of the memory
  *   CTM_NODE_A_BLOCKS_OWNER_MIB: u32. Quota for each family and each user. If absent or 0, the
@@ -91,13 +93,17 @@
  *
  *   CTM_NODE_A_FORCE:       flag. Go down even if the node has processes; the cluster loses them
  *
- *   The command succeeds if the node is already down.
+ *   The command pauses remote files as CTM_NODE_A_PAUSE does, and kills the deputies of detached
+ *   processes. It succeeds if the node is already down.
  *
  * CTM_CMD_NODE_SET
  *
  *   CTM_NODE_A_ENCRYPT, _ALLOW_ROOT, _ACCEPTING, _PAGE, _KEY, _KEY_OLD, _T_HIGH,
  *   _T_LOW, _VALVE, _WATCHDOG, _CONTENTION, _FAMILY_BUDGET, _BLOCKS_NODE_MIB,
- *   _BLOCKS_OWNER_MIB: as for NODE_UP
+ *   _BLOCKS_OWNER_MIB, _HOME_TIMEOUT: as for NODE_UP
+ *   CTM_NODE_A_PAUSE:       u8. 1: prepare for a reboot. The node finishes the operations on the
+ *                           files of its detached processes, writes the files out, and tells their
+ *                           hosts to wait. This takes some seconds at most. 0: serve them again
  *   CTM_NODE_A_DRAIN:       u8. 1: migrate all unpinned processes away and accept no new ones;
  *                           2: also migrate pinned processes; 0: stop draining
  *
@@ -147,7 +153,7 @@
  *   CTM_NODE_A_TICKS:       u64 *     ticks seen on all CPUs
  *   CTM_NODE_A_TICK_HITS:   u64 *     ticks that interrupted a Continuum process
  *   CTM_NODE_A_T_HIGH, _T_LOW, _VALVE, _WATCHDOG, _CONTENTION, _FAMILY_BUDGET,
- *   _BLOCKS_NODE_MIB, _BLOCKS_OWNER_MIB: as for NODE_UP
+ *   _BLOCKS_NODE_MIB, _BLOCKS_OWNER_MIB, _HOME_TIMEOUT: as for NODE_UP
  *   CTM_NODE_A_RESTORERS:   u32       standby keepers that are waiting for an incoming process
  *   CTM_NODE_A_DRAINED:     u8        1 if the node is draining and every remaining process is
  *                                     pinned or has failed to migrate
@@ -365,6 +371,8 @@ enum ctm_node_attr {
 	CTM_NODE_A_BLOCKS_NODE_MIB,
 	CTM_NODE_A_BLOCKS_OWNER_MIB,
 	CTM_NODE_A_RESTORERS,
+	CTM_NODE_A_HOME_TIMEOUT,
+	CTM_NODE_A_PAUSE,
 	__CTM_NODE_A_LAST
 };
 #define CTM_NODE_A_MAX		(__CTM_NODE_A_LAST - 1)
@@ -524,6 +532,7 @@ enum ctm_nl_event {
 	CTM_NL_EV_PROCESS_SIGNALLED	= 7,	/* sent from this node; at most 20 per second;
 						 * the text names it, such as "signal 15"
 						 */
+	CTM_NL_EV_PROCESS_OUTAGE	= 8,	/* an outage of its home made a call fail */
 	CTM_NL_EV_PEER_ALIVE		= 16,
 	CTM_NL_EV_PEER_SUSPECT		= 17,
 	CTM_NL_EV_PEER_DEAD		= 18,

@@ -351,9 +351,11 @@ static bool is_here(const struct metrics *m, const struct ctm_info *process)
 static void put_process_states(FILE *to, const struct metrics *m)
 {
 	put_family(to, "processes", "gauge", "Continuum processes whose host is this node, by state.");
-	for (uint32_t state = CTM_STATE_RUNNING; state < CTM_STATE_ENDED; state++) {
+	for (uint32_t state = CTM_STATE_RUNNING; state <= CTM_STATE_WAITING; state++) {
 		uint64_t count = 0;
 
+		if (state == CTM_STATE_ENDED)
+			continue;
 		for (size_t i = 0; i < m->process_count; i++)
 			count += is_here(m, &m->processes[i]) && m->processes[i].state == state;
 		put_sample(to, "processes", LABELS("state", process_state_text(state)));

@@ -26,6 +26,8 @@ static struct json_object *to_json(const struct ctm_info *p, struct tree_source 
 	json_add_text(object, "comm", p->comm);
 	json_add_number(object, "uid", p->uid);
 	json_add_text(object, "state", process_state_text(p->state));
+	if (p->state == CTM_STATE_WAITING)
+		json_add_text(object, "waiting_for", node_text(p->home_name, p->home, text));
 	json_add_text(object, "home", node_text(p->home_name, p->home, text));
 	json_add_text(object, "host", node_text(p->host_name, p->host, text));
 	json_add_number(object, "pid", p->pid);
@@ -63,6 +65,8 @@ static void add_process(struct table *table, const struct ctm_info *p, bool with
 	table_add(table, "%s", user_text(p->uid, text));
 	if (p->end > CTM_END_EXIT)
 		table_add(table, "ended (%s)", end_text(p->end));
+	else if (p->state == CTM_STATE_WAITING)
+		table_add(table, "waiting (for %s)", node_text(p->home_name, p->home, text));
 	else
 		table_add(table, "%s", process_state_text(p->state));
 	table_add(table, "%s", node_text(p->host_name, p->host, text));

@@ -13,7 +13,7 @@
 
 /* ---- node settings ---- */
 
-enum kind { SWITCH, PRESSURE, NUMBER, QUOTA };	/* unlike NUMBER, QUOTA may be 0 */
+enum kind { SWITCH, PRESSURE, NUMBER, QUOTA, SECONDS };	/* unlike NUMBER, QUOTA may be 0 */
 
 static const struct setting {
 	const char *key;
@@ -27,6 +27,7 @@ static const struct setting {
 	{ "blocks_owner_mib", QUOTA, CTM_NODE_A_BLOCKS_OWNER_MIB, offsetof(struct node, blocks_owner_mib) },
 	{ "encrypt", SWITCH, CTM_NODE_A_ENCRYPT, offsetof(struct node, encrypt) },
 	{ "family_budget", NUMBER, CTM_NODE_A_FAMILY_BUDGET, offsetof(struct node, family_budget) },
+	{ "home_timeout", SECONDS, CTM_NODE_A_HOME_TIMEOUT, offsetof(struct node, home_timeout) },
 	{ "t_high", PRESSURE, CTM_NODE_A_T_HIGH, offsetof(struct node, t_high) },
 	{ "t_low", PRESSURE, CTM_NODE_A_T_LOW, offsetof(struct node, t_low) },
 	{ "valve", SWITCH, CTM_NODE_A_VALVE, offsetof(struct node, valve) },
@@ -90,7 +91,7 @@ static int put_setting(struct nlmsghdr *request, const char *key, const char *va
 		mnl_attr_put_u8(request, setting->attribute, on);
 		return DONE;
 	}
-	if (setting->kind != PRESSURE) {
+	if (setting->kind == NUMBER || setting->kind == QUOTA) {
 		uint64_t count;
 
 		if (parse_count(value, &count) || (!count && setting->kind == NUMBER) || count > UINT32_MAX)
@@ -98,7 +99,8 @@ static int put_setting(struct nlmsghdr *request, const char *key, const char *va
 		mnl_attr_put_u32(request, setting->attribute, (uint32_t)count);
 		return DONE;
 	}
-	wanted = config_parse_pressure(value, &number);
+	wanted = setting->kind == SECONDS ? config_parse_seconds(value, &number) :
+					    config_parse_pressure(value, &number);
 	if (wanted)
 		return usage_error("%s must be %s, not \"%s\"", key, wanted, value);
 	mnl_attr_put_u32(request, setting->attribute, number);

@@ -335,6 +335,7 @@ static enum tone state_tone(uint32_t state)
 {
 	switch (state) {
 	case CTM_STATE_MOVING:
+	case CTM_STATE_WAITING:
 		return TONE_WARM;
 	case CTM_STATE_LIMBO:
 		return TONE_BAD;

@@ -198,6 +198,7 @@ const char *process_state_text(uint32_t state)
 		[CTM_STATE_MOVING] = "moving",
 		[CTM_STATE_LIMBO] = "limbo",
 		[CTM_STATE_ENDED] = "ended",
+		[CTM_STATE_WAITING] = "waiting",
 	};
 
 	return lookup_text(texts, sizeof(texts) / sizeof(texts[0]), state);

@@ -38,7 +38,7 @@ _continuumctl_signals() {
 _continuumctl_commands="up down join leave reload drain set get genkey status peers ps top events trace
 	metrics report run migrate kill wait explain suspend resume recover checkpoint restore image logs put cat pin drop locate blocks
 	wordcount map check version help"
-_continuumctl_settings="accept allow_root blocks_node_mib blocks_owner_mib encrypt family_budget t_high t_low valve watchdog watchdog_contention"
+_continuumctl_settings="accept allow_root blocks_node_mib blocks_owner_mib encrypt family_budget home_timeout t_high t_low valve watchdog watchdog_contention"
 
 # Print the options of a command.
 _continuumctl_options() {
@@ -95,7 +95,7 @@ _continuumctl_argument() {
 	set:0) echo "$_continuumctl_settings"; _continuumctl_gpids ;;
 	set:1)
 		case $3 in
-		t_high|t_low|blocks_*_mib|family_budget) ;;
+		t_high|t_low|blocks_*_mib|family_budget|home_timeout) ;;
 		*.*|'#'*) echo pin ttl lease ;;
 		*) echo on off ;;
 		esac
