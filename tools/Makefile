@@ -27,7 +27,7 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 # checkpoints; what is in an image is judged by the module's own judge
 image := imagefile imageblocks
 # linked into both continuumd and continuumctl
-common := config key deputy deputy_signals deputy_threads tty
+common := config key deputy deputy_signals deputy_threads message tty
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement homefs ninep
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \

@@ -48,6 +48,9 @@
 #define KEEPER_GROUPS_MAX	1024
 #define KEEPER_MAKE_FDS		4
 
+/* The root cgroup has this id. */
+#define CGROUP_ROOT_ID		1
+
 /* This file exists while the node has limits of its own, so that every job needs KEEPER_PLACE. */
 #define KEEPER_LIMITS_FILE	"/run/continuum/limits"
 

@@ -7,9 +7,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The root cgroup has this id. */
-#define CGROUP_ROOT_ID	1
-
 /* Return the mount point of the file system, or NULL if it is not mounted. */
 const char *cgroup_mount(void);
 

@@ -22,6 +22,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/message.h"
 #include "client.h"
 #include "log.h"
 
@@ -179,26 +180,9 @@ static void client_end(struct client *client)
 
 int client_answer(struct client *client, const struct daemon_reply *reply, int fd)
 {
-	union {
-		struct cmsghdr align;
-		char space[CMSG_SPACE(sizeof(int))];
-	} control = { 0 };
-	struct iovec data = { .iov_base = (void *)reply, .iov_len = sizeof(*reply) };
-	struct msghdr packet = { .msg_iov = &data, .msg_iovlen = 1 };
-	struct cmsghdr *header;
-	int result = 0;
+	int result = message_send(client->source.fd, reply, sizeof(*reply), &fd, fd >= 0,
+				  MSG_DONTWAIT);
 
-	if (fd >= 0) {
-		packet.msg_control = &control;
-		packet.msg_controllen = sizeof(control.space);
-		header = CMSG_FIRSTHDR(&packet);
-		header->cmsg_level = SOL_SOCKET;
-		header->cmsg_type = SCM_RIGHTS;
-		header->cmsg_len = CMSG_LEN(sizeof(int));
-		memcpy(CMSG_DATA(header), &fd, sizeof(int));
-	}
-	if (sendmsg(client->source.fd, &packet, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-		result = -errno;
 	if (client->in_helper)
 		return result;
 	client->gone = NULL;

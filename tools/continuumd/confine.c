@@ -13,6 +13,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "common/bounding_set.h"
 #include "cgroup.h"
 #include "confine.h"
 
@@ -81,8 +82,6 @@ int confine_limits(const struct ctm_origin *origin)
 
 int confine_capabilities(const struct ctm_origin *origin)
 {
-	for (unsigned int cap = 0; cap < 64; cap++)
-		if (!(origin->cap_bset >> cap & 1) && prctl(PR_CAPBSET_DROP, cap) && errno != EINVAL)
-			return -errno;
-	return prctl(PR_SET_SECUREBITS, origin->securebits) ? -errno : 0;
+	return bounding_set_drop(~origin->cap_bset) ?:
+	       prctl(PR_SET_SECUREBITS, origin->securebits) ? -errno : 0;
 }

@@ -25,11 +25,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/message.h"
 #include "capsule.h"
 #include "keeper.h"
 #include "log.h"
 
-#define FDS_MAX		253	/* SCM_MAX_FD of the kernel */
 #define FIRST_FREE_FD	16	/* above every descriptor that a keeper receives */
 
 static struct keeper *keepers;
@@ -93,30 +93,6 @@ static void become_keeper(const char *path, const char *mode, const int *fds, in
 	place_descriptors(fds, count);
 	execv(path, arguments);
 	die(path);
-}
-
-static int send_message(int socket, const struct keeper_msg *message, const int *fds, unsigned int count)
-{
-	union {
-		struct cmsghdr align;
-		char space[CMSG_SPACE(FDS_MAX * sizeof(int))];
-	} control = { 0 };
-	struct iovec data = { .iov_base = (void *)message, .iov_len = sizeof(*message) };
-	struct msghdr packet = { .msg_iov = &data, .msg_iovlen = 1 };
-	struct cmsghdr *header;
-
-	if (count > FDS_MAX)
-		return -EINVAL;
-	if (count) {
-		packet.msg_control = &control;
-		packet.msg_controllen = CMSG_SPACE(count * sizeof(int));
-		header = CMSG_FIRSTHDR(&packet);
-		header->cmsg_level = SOL_SOCKET;
-		header->cmsg_type = SCM_RIGHTS;
-		header->cmsg_len = CMSG_LEN(count * sizeof(int));
-		memcpy(CMSG_DATA(header), fds, count * sizeof(int));
-	}
-	return sendmsg(socket, &packet, MSG_NOSIGNAL) < 0 ? -errno : 0;
 }
 
 /* ---- the zygote ---- */
@@ -189,7 +165,7 @@ static pid_t zygote_make(const struct keeper_setup *setup)
 		zygote_start(setup->path);
 	if (zygote.socket < 0)
 		return 0;
-	if (send_message(zygote.socket, &message, fds, KEEPER_MAKE_FDS)) {
+	if (message_send(zygote.socket, &message, sizeof(message), fds, KEEPER_MAKE_FDS, 0)) {
 		zygote_failed("it has ended");
 		return 0;
 	}
@@ -361,7 +337,7 @@ struct keeper *keeper_spawn(const struct config *config, const char *mode,
 int keeper_send(struct keeper *keeper, const struct keeper_msg *message, const int *fds,
 		unsigned int count)
 {
-	return send_message(keeper->source.fd, message, fds, count);
+	return message_send(keeper->source.fd, message, sizeof(*message), fds, count, 0);
 }
 
 void keeper_kill(struct keeper *keeper)

@@ -24,6 +24,7 @@ restorer := entry str pty restore creds task mm files file_data fdtable ptys sig
 	    locks seccomp sysv unix pstree threads
 objects := $(restorer:%=$(obj)/restorer/%.o) $(keeper:%=$(obj)/keeper/%.o)
 headers := $(wildcard $(here)*.h $(top)/tools/restorer/*.h) $(top)/tools/common/keeper_proto.h \
+	   $(top)/tools/common/bounding_set.h \
 	   $(top)/uapi/linux/continuum.h $(top)/module/core/image.h $(top)/module/core/env.h
 
 all: $(O)/keeper

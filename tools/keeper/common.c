@@ -16,6 +16,35 @@ bool keeper_tell(struct keeper *k, __u32 type)
 	return !sys_failed(SYS(sendto, KEEPER_SOCKET_FD, &m, sizeof(m), MSG_NOSIGNAL, 0, 0));
 }
 
+int keeper_receive(struct keeper_msg *m, int *fds, unsigned int room)
+{
+	union {
+		struct sys_cmsghdr h;
+		char space[sizeof(struct sys_cmsghdr) + KEEPER_RECEIVE_FDS * sizeof(int)];
+	} control;
+	struct sys_iovec iov = { m, sizeof(*m) };
+	struct sys_msghdr msg = {
+		.iov = &iov, .iovlen = 1, .control = &control, .controllen = sizeof(control),
+	};
+	unsigned int count = 0;
+	long n;
+
+	do
+		n = SYS(recvmsg, KEEPER_SOCKET_FD, &msg, MSG_CMSG_CLOEXEC);
+	while (n == -EINTR);
+	if (n <= 0)
+		return -EPIPE;
+	if (msg.controllen) {
+		if (control.h.level != SOL_SOCKET || control.h.type != SCM_RIGHTS)
+			return -EBADMSG;
+		count = (control.h.len - sizeof(control.h)) / sizeof(int);
+	}
+	if (n != sizeof(*m) || count > room)
+		return -EBADMSG;
+	memcpy(fds, control.space + sizeof(control.h), count * sizeof(int));
+	return count;
+}
+
 void keeper_fail(struct keeper *k, int err, const char *fmt, ...)
 {
 	struct keeper_msg m = { .type = KEEPER_FAILED, .error = err ? err : EIO, .gpid = k->gpid };

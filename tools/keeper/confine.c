@@ -10,7 +10,6 @@
 #include <asm/errno.h>
 
 #define LOGINUID_FILE	"/proc/self/loginuid"
-#define ROOT_CGROUP	1
 
 __u32 keeper_read_loginuid(void)
 {
@@ -51,21 +50,13 @@ static void set_loginuid(struct keeper *k, __u32 uid)
 
 static bool needs_placing(const struct keeper_place *job)
 {
-	return (job->at_home && job->caller.cgroup != ROOT_CGROUP) || job->caller.level[0].cgroup ||
-	       !SYS(access, KEEPER_LIMITS_FILE, 0);
+	return (job->at_home && job->caller.cgroup != CGROUP_ROOT_ID) ||
+	       job->caller.level[0].cgroup || !SYS(access, KEEPER_LIMITS_FILE, 0);
 }
 
 bool keeper_confine(struct keeper *k, struct keeper_place *job)
 {
 	struct keeper_msg m = { .type = KEEPER_PLACE, .place = *job };
-	union {
-		struct sys_cmsghdr h;
-		char room[sizeof(struct sys_cmsghdr) + 2 * sizeof(int)];
-	} control;
-	struct sys_iovec iov = { &m, sizeof(m) };
-	struct sys_msghdr msg = {
-		.iov = &iov, .iovlen = 1, .control = &control, .controllen = sizeof(control),
-	};
 	long n;
 	int fd;
 
@@ -73,17 +64,14 @@ bool keeper_confine(struct keeper *k, struct keeper_place *job)
 	if (!needs_placing(job))
 		return false;
 	SYS(sendto, KEEPER_SOCKET_FD, &m, sizeof(m), MSG_NOSIGNAL, 0, 0);
-	do
-		n = SYS(recvmsg, KEEPER_SOCKET_FD, &msg, MSG_CMSG_CLOEXEC);
-	while (n == -EINTR);
-	if (n != sizeof(m) || m.type != KEEPER_PLACED)
+	n = keeper_receive(&m, &fd, 1);
+	if (n < 0 || m.type != KEEPER_PLACED)
 		keeper_fail(k, 0, "continuumd has stopped, so the job's limits cannot be set; try again");
 	if (m.error)
 		keeper_fail(k, m.error, "%s", m.text);
 	*job = m.place;
-	if (!msg.controllen)
+	if (!n)
 		return false;
-	memcpy(&fd, &control.h + 1, sizeof(fd));
 	n = SYS(dup3, fd, KEEPER_CGROUP_FD, 0);
 	if (n < 0)
 		keeper_fail(k, -n, "cgroup");

@@ -9,6 +9,7 @@
 #include "restorer/sys.h"
 
 #define RELAY_BYTES	(64u << 10)
+#define KEEPER_RECEIVE_FDS 253	/* SCM_MAX_FD of the kernel */
 
 /* One direction of the terminal relay.  The bytes from @from to @to in @buf are pending. */
 struct relay {
@@ -40,6 +41,16 @@ struct keeper {
 __attribute__((noreturn, format(printf, 3, 4)))
 void keeper_fail(struct keeper *k, int err, const char *fmt, ...);
 bool keeper_tell(struct keeper *k, __u32 type);	/* message continuumd; false if it is gone */
+
+/**
+ * keeper_receive() - wait for a message from continuumd
+ * @m: receives the message
+ * @fds: receives its descriptors
+ * @room: size of @fds
+ *
+ * Return: the number of descriptors, -EPIPE if continuumd has exited, or -EBADMSG.
+ */
+int keeper_receive(struct keeper_msg *m, int *fds, unsigned int room);
 
 /* Give the capsule a terminal. */
 void keeper_pty(struct keeper *k, __u32 uid);

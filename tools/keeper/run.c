@@ -5,6 +5,7 @@
  * The child sets itself up, waits on a pipe until the module has adopted it, and then calls exec.
  * It reports errors through a second pipe, which a successful exec closes.
  */
+#include "common/bounding_set.h"
 #include "restorer/pty.h"
 #include "restorer/str.h"
 #include "keeper.h"
@@ -40,28 +41,13 @@ struct child_error {
 static void start_request_receive(struct keeper *k, struct start_request *req)
 {
 	struct keeper_msg m;
-	union {
-		struct sys_cmsghdr h;
-		char room[sizeof(struct sys_cmsghdr) + (FDS_MAX + 1) * sizeof(int)];
-	} control;
-	struct sys_iovec iov = { &m, sizeof(m) };
-	struct sys_msghdr msg = {
-		.iov = &iov, .iovlen = 1, .control = &control, .controllen = sizeof(control),
-	};
-	long n;
+	int n = keeper_receive(&m, req->fds, FDS_MAX);
 
-	do
-		n = SYS(recvmsg, KEEPER_SOCKET_FD, &msg, MSG_CMSG_CLOEXEC);
-	while (n == -EINTR);
-	if (n <= 0)			/* continuumd has exited */
+	if (n == -EPIPE)
 		sys_exit(1);
-	if (n != sizeof(m) || m.type != KEEPER_START || msg.controllen < sizeof(control.h) ||
-	    control.h.level != SOL_SOCKET || control.h.type != SCM_RIGHTS)
+	if (n <= 0 || m.type != KEEPER_START)
 		keeper_fail(k, EBADMSG, "start request");
-	req->nfds = (control.h.len - sizeof(control.h)) / sizeof(int);
-	if (!req->nfds || req->nfds > FDS_MAX)
-		keeper_fail(k, EBADMSG, "start request: %u descriptors", req->nfds);
-	memcpy(req->fds, &control.h + 1, req->nfds * sizeof(int));
+	req->nfds = n;
 }
 
 static void start_request_map(struct keeper *k, struct start_request *req)
@@ -178,13 +164,7 @@ static void child_restrict(struct start_request *req)
 	const struct ctm_origin *origin = &req->start->origin;
 
 	child_must(req, keeper_write_number("/proc/self/oom_score_adj", origin->oom_score_adj), "oom_score_adj");
-	for (unsigned int cap = 0; cap < 64; cap++) {
-		long ret = origin->cap_bset >> cap & 1 ? 0 : sys_prctl(PR_CAPBSET_DROP, cap, 0, 0, 0);
-
-		if (ret == -EINVAL)	/* beyond the last capability */
-			break;
-		child_must(req, ret, "bounding set");
-	}
+	child_must(req, bounding_set_drop(~origin->cap_bset), "bounding set");
 	child_must(req, sys_prctl(PR_SET_SECUREBITS, origin->securebits, 0, 0, 0), "securebits");
 }
 

@@ -46,26 +46,12 @@ static int code_make(void)
 static bool receive_request(struct make_request *w)
 {
 	struct keeper_msg m;
-	union {
-		struct sys_cmsghdr h;
-		char room[sizeof(struct sys_cmsghdr) + sizeof(w->fds)];
-	} control;
-	struct sys_iovec iov = { &m, sizeof(m) };
-	struct sys_msghdr msg = {
-		.iov = &iov, .iovlen = 1, .control = &control, .controllen = sizeof(control),
-	};
-	long n;
+	int n = keeper_receive(&m, w->fds, KEEPER_MAKE_FDS);
 
-	do
-		n = SYS(recvmsg, KEEPER_SOCKET_FD, &msg, MSG_CMSG_CLOEXEC);
-	while (n == -EINTR);
-	if (n <= 0)			/* continuumd has exited */
+	if (n == -EPIPE)
 		sys_exit(0);
-	if (n != sizeof(m) || m.type != KEEPER_MAKE || msg.controllen < sizeof(control) ||
-	    control.h.level != SOL_SOCKET || control.h.type != SCM_RIGHTS ||
-	    control.h.len != sizeof(control))
+	if (n != KEEPER_MAKE_FDS || m.type != KEEPER_MAKE)
 		return false;
-	memcpy(w->fds, control.room + sizeof(control.h), sizeof(w->fds));
 	w->land = m.error;
 	return true;
 }

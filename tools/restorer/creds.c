@@ -8,6 +8,7 @@
  * one of them effective for the calls that need it. Each thread gives them up with creds_drop()
  * before the last wait. The program never gets a capability that the keeper lacks.
  */
+#include "common/bounding_set.h"
 #include "restore.h"
 #include <asm/errno.h>
 #include <linux/prctl.h>
@@ -80,10 +81,7 @@ static __u64 bounds_drop(struct restore *r)
 {
 	__u64 drop = r->cap_bounds & ~r->creds->cap_bset;
 
-	for (unsigned int cap = 0; cap < 64; cap++)
-		if (drop & CAP(cap))
-			restore_must(r, sys_prctl(PR_CAPBSET_DROP, cap, 0, 0, 0),
-				     "credentials: bounding set");
+	restore_must(r, bounding_set_drop(drop), "credentials: bounding set");
 	return r->cap_bounds & ~drop;
 }
 

@@ -9,9 +9,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/message.h"
 #include "daemon.h"
-
-#define FDS_MAX		253	/* SCM_MAX_FD of the kernel */
 
 int daemon_connect(void)
 {
@@ -40,29 +39,7 @@ int daemon_connect(void)
 
 int daemon_send(int socket, const struct daemon_request *request, const int *fds, unsigned int count)
 {
-	union {
-		struct cmsghdr align;
-		char space[CMSG_SPACE(FDS_MAX * sizeof(int))];
-	} control = { 0 };
-	struct iovec data = { .iov_base = (void *)request, .iov_len = sizeof(*request) };
-	struct msghdr packet = { .msg_iov = &data, .msg_iovlen = 1 };
-	struct cmsghdr *header;
-
-	if (count > FDS_MAX)
-		return -EMFILE;
-	if (count) {
-		packet.msg_control = &control;
-		packet.msg_controllen = CMSG_SPACE(count * sizeof(int));
-		header = CMSG_FIRSTHDR(&packet);
-		header->cmsg_level = SOL_SOCKET;
-		header->cmsg_type = SCM_RIGHTS;
-		header->cmsg_len = CMSG_LEN(count * sizeof(int));
-		memcpy(CMSG_DATA(header), fds, count * sizeof(int));
-	}
-	while (sendmsg(socket, &packet, MSG_NOSIGNAL) < 0)
-		if (errno != EINTR)
-			return -errno;
-	return 0;
+	return message_send(socket, request, sizeof(*request), fds, count, 0);
 }
 
 int daemon_receive(int socket, struct daemon_reply *reply, int *fd)

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Messages with descriptors on unix sockets. */
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "message.h"
+
+#define FDS_MAX		253	/* SCM_MAX_FD of the kernel */
+
+int message_send(int socket, const void *data, size_t size, const int *fds, unsigned int count,
+		 int flags)
+{
+	union {
+		struct cmsghdr align;
+		char space[CMSG_SPACE(FDS_MAX * sizeof(int))];
+	} control = { 0 };
+	struct iovec vector = { .iov_base = (void *)data, .iov_len = size };
+	struct msghdr packet = { .msg_iov = &vector, .msg_iovlen = 1 };
+	struct cmsghdr *header;
+
+	if (count > FDS_MAX)
+		return -EMFILE;
+	if (count) {
+		packet.msg_control = &control;
+		packet.msg_controllen = CMSG_SPACE(count * sizeof(int));
+		header = CMSG_FIRSTHDR(&packet);
+		header->cmsg_level = SOL_SOCKET;
+		header->cmsg_type = SCM_RIGHTS;
+		header->cmsg_len = CMSG_LEN(count * sizeof(int));
+		memcpy(CMSG_DATA(header), fds, count * sizeof(int));
+	}
+	while (sendmsg(socket, &packet, MSG_NOSIGNAL | flags) < 0)
+		if (errno != EINTR)
+			return -errno;
+	return 0;
+}
