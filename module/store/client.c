@@ -383,7 +383,8 @@ static void put_send(struct store_op *op, struct block_item *it, unsigned int me
 	}
 	l = get_link(op, node, CTM_LINK_PUT_MS, &err);
 	if (l) {
-		err = ctm_link_put(l->c, it->u.name, &it->span, op->copies, &op->owner, 1, false);
+		err = ctm_store_send_put(l->c, it->u.name, &it->span, op->copies, &op->owner, 1,
+					 false);
 		if (!err) {
 			it->asked[it->asked_n].l = l;
 			it->asked[it->asked_n++].member = member;
@@ -405,7 +406,7 @@ static void put_recv_replies(struct store_op *op, struct block_item *it)
 		int err = -ECONNRESET;
 
 		if (l->c) {
-			err = ctm_link_answer(l->c, false, &said);
+			err = ctm_store_recv_reply(l->c, false, &said);
 			if (err)
 				close_broken_link(op, l, err);
 			else
@@ -637,7 +638,7 @@ static void get_send(struct store_op *op, struct block_item *it, unsigned int me
 
 	l = get_link(op, node, CTM_LINK_GET_MS, &err);
 	if (l) {
-		err = ctm_link_get(l->c, it->u.name, &op->by);
+		err = ctm_store_send_get(l->c, it->u.name, &op->by);
 		if (!err) {
 			it->asked[0].l = l;
 			it->asked[0].member = member;
@@ -661,7 +662,7 @@ static void get_recv_reply(struct store_op *op, struct block_item *it)
 	it->asked_n = 0;
 	node = l->node;
 	if (l->c) {
-		err = ctm_link_answer(l->c, true, &said);
+		err = ctm_store_recv_reply(l->c, true, &said);
 		if (!err && !said.err)
 			err = get_recv_data(l->c, it, &said);
 		else if (!err)
@@ -1044,14 +1045,14 @@ int ctm_store_init(void)
 	err = ctm_index_init();
 	if (err)
 		goto err_data;
-	ctm_link_init();
+	ctm_store_server_init();
 	err = ctm_keep_init();
 	if (err)
 		goto err_link;
 	return 0;
 
 err_link:
-	ctm_link_exit();
+	ctm_store_server_exit();
 	ctm_index_exit();
 err_data:
 	ctm_data_exit();
@@ -1061,7 +1062,7 @@ err_data:
 void ctm_store_exit(void)
 {
 	ctm_keep_exit();
-	ctm_link_exit();
+	ctm_store_server_exit();
 	ctm_index_exit();
 	ctm_data_exit();
 }

@@ -417,7 +417,7 @@ extern atomic_t ctm_blocks_moving;	/* blocks that this node is sending or receiv
 #define CTM_LINK_GET_MS	5000u
 #define CTM_LINK_PUT_MS	10000u
 /* A block up to this size is copied, not sent by reference. */
-#define CTM_LINK_SMALL	(16u << 10)
+#define CTM_STORE_SMALL	(16u << 10)
 
 /**
  * struct ctm_said - a decoded reply to PUT or GET
@@ -437,10 +437,10 @@ struct ctm_said {
  * Send a request or receive a reply. Requests can be pipelined on a connection, and the replies
  * arrive in the same order. These functions return 0 or the connection's error.
  */
-int ctm_link_put(struct ctm_conn *c, const u8 *name, const struct ctm_span *data, u32 copies,
-		 const struct ctm_owner *owners, unsigned int n, bool copy);
-int ctm_link_get(struct ctm_conn *c, const u8 *name, const struct ctm_bw_by *by);
-int ctm_link_answer(struct ctm_conn *c, bool get, struct ctm_said *said);
+int ctm_store_send_put(struct ctm_conn *c, const u8 *name, const struct ctm_span *data,
+		       u32 copies, const struct ctm_owner *owners, unsigned int n, bool copy);
+int ctm_store_send_get(struct ctm_conn *c, const u8 *name, const struct ctm_bw_by *by);
+int ctm_store_recv_reply(struct ctm_conn *c, bool get, struct ctm_said *said);
 
 /**
  * ctm_fetch() - fetch a block from another node and verify it against its name
@@ -501,8 +501,8 @@ int ctm_tell_merge(u32 node, struct ctm_block_here *b);
  */
 int ctm_ask_families(u32 node, const struct ctm_bw_family *f, u8 *state);
 
-void ctm_link_init(void);
-void ctm_link_exit(void);
+void ctm_store_server_init(void);
+void ctm_store_server_exit(void);
 
 /* ---- list.c ---- */
 

@@ -184,8 +184,8 @@ static int send_small_put(struct ctm_conn *c, const struct ctm_bw_request *r,
 	return err;
 }
 
-int ctm_link_put(struct ctm_conn *c, const u8 *name, const struct ctm_span *data, u32 copies,
-		 const struct ctm_owner *owners, unsigned int n, bool copy)
+int ctm_store_send_put(struct ctm_conn *c, const u8 *name, const struct ctm_span *data,
+		       u32 copies, const struct ctm_owner *owners, unsigned int n, bool copy)
 {
 	struct ctm_bw_request r = {
 		.op = cpu_to_le16(CTM_BW_PUT), .owners = cpu_to_le16(n),
@@ -197,7 +197,7 @@ int ctm_link_put(struct ctm_conn *c, const u8 *name, const struct ctm_span *data
 	int err;
 
 	memcpy(r.name, name, sizeof(r.name));
-	if (n == 1 && data->user && data->len <= CTM_LINK_SMALL)
+	if (n == 1 && data->user && data->len <= CTM_STORE_SMALL)
 		return send_small_put(c, &r, owners, data);
 	err = ctm_conn_send(c, &r, sizeof(r), true);
 	for (i = 0; i < n && !err; i++) {
@@ -207,7 +207,7 @@ int ctm_link_put(struct ctm_conn *c, const u8 *name, const struct ctm_span *data
 	return err ?: ctm_span_send(c, data, NULL);
 }
 
-int ctm_link_get(struct ctm_conn *c, const u8 *name, const struct ctm_bw_by *by)
+int ctm_store_send_get(struct ctm_conn *c, const u8 *name, const struct ctm_bw_by *by)
 {
 	struct ctm_bw_request r = { .op = cpu_to_le16(CTM_BW_GET), .by = *by };
 
@@ -215,7 +215,7 @@ int ctm_link_get(struct ctm_conn *c, const u8 *name, const struct ctm_bw_by *by)
 	return ctm_conn_send(c, &r, sizeof(r), false);
 }
 
-int ctm_link_answer(struct ctm_conn *c, bool get, struct ctm_said *said)
+int ctm_store_recv_reply(struct ctm_conn *c, bool get, struct ctm_said *said)
 {
 	struct ctm_bw_answer a;
 	int err;
@@ -264,7 +264,7 @@ struct ctm_block_here *ctm_fetch(u32 node, const u8 *name, u32 len)
 	}
 	ctm_conn_set_timeout(c, CTM_LINK_GET_MS);
 	atomic_inc(&ctm_blocks_moving);
-	err = ctm_link_get(c, name, &by) ?: ctm_link_answer(c, true, &said);
+	err = ctm_store_send_get(c, name, &by) ?: ctm_store_recv_reply(c, true, &said);
 	if (!err && said.err) {
 		ctm_conn_keep(c);
 		err = said.err;
@@ -308,8 +308,8 @@ int ctm_push(u32 node, struct ctm_block_here *b, struct ctm_short *what)
 		goto out;
 	ctm_conn_set_timeout(c, CTM_LINK_PUT_MS);
 	atomic_inc(&ctm_blocks_moving);
-	err = ctm_link_put(c, b->name, &b->data, copies, owners, n, true) ?:
-		ctm_link_answer(c, false, &said);
+	err = ctm_store_send_put(c, b->name, &b->data, copies, owners, n, true) ?:
+		ctm_store_recv_reply(c, false, &said);
 	atomic_dec(&ctm_blocks_moving);
 	if (err) {
 		ctm_conn_close(c);
@@ -516,12 +516,12 @@ const struct ctm_rpc_handler ctm_store_rpcs[] = {
 	{ }
 };
 
-void ctm_link_init(void)
+void ctm_store_server_init(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_BLOCK, serve_blocks);
 }
 
-void ctm_link_exit(void)
+void ctm_store_server_exit(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_BLOCK, NULL);
 }
