@@ -517,6 +517,22 @@ static inline void ctm_sock_take_options(struct socket *sock)
 #endif
 }
 
+/* The last parameters of proto_ops.accept: 92ef0fd55ac8 "net: change proto and proto_ops accept" */
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 10, 0)
+#define CTM_ACCEPT_PARAMS	struct proto_accept_arg *arg
+#define CTM_ACCEPT_FLAGS	(arg->flags)
+#else
+#define CTM_ACCEPT_PARAMS	int flags, bool kern
+#define CTM_ACCEPT_FLAGS	flags
+#endif
+
+/* dc97391e6610 "sock: Remove ->sendpage*() in favour of sendmsg(MSG_SPLICE_PAGES)" (6.5) */
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 5, 0)
+#define CTM_NO_SENDPAGE
+#else
+#define CTM_NO_SENDPAGE		.sendpage = sock_no_sendpage,
+#endif
+
 /* Older kernels export this function but may not declare it for modules. */
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 12, 0)
 int vfs_path_lookup(struct dentry *, struct vfsmount *, const char *, unsigned int, struct path *);

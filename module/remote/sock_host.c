@@ -446,18 +446,10 @@ static int accept_at_home(struct socket *sock, struct socket *new, int flags)
 	return ret;
 }
 
-#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 10, 0)
-/* 92ef0fd55ac8 "net: change proto and proto_ops accept type" */
-static int rsock_accept(struct socket *sock, struct socket *new, int flags, bool kern)
+static int rsock_accept(struct socket *sock, struct socket *new, CTM_ACCEPT_PARAMS)
 {
-	return accept_at_home(sock, new, flags);
+	return accept_at_home(sock, new, CTM_ACCEPT_FLAGS);
 }
-#else
-static int rsock_accept(struct socket *sock, struct socket *new, struct proto_accept_arg *arg)
-{
-	return accept_at_home(sock, new, arg->flags);
-}
-#endif
 
 static int rsock_getname(struct socket *sock, struct sockaddr *name, int peer)
 {
@@ -775,8 +767,5 @@ static const struct proto_ops rsock_ops = {
 	.sendmsg	= rsock_sendmsg,
 	.recvmsg	= rsock_recvmsg,
 	.mmap		= sock_no_mmap,
-#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 5, 0)
-	/* dc97391e6610 "sock: Remove ->sendpage*() in favour of sendmsg(MSG_SPLICE_PAGES)" */
-	.sendpage	= sock_no_sendpage,
-#endif
+	CTM_NO_SENDPAGE
 };
