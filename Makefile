@@ -138,6 +138,7 @@ help:
 	@echo '     matrix          every kind of state through every kind of migration'
 	@echo '     hostile         fuzz-kernel, and a failure of each allocation in turn'
 	@echo '     deb             the packages, installed on Debian systems (needs root)'
+	@echo '     outages         50 crashes of a home node, and 50 partitions of a minute'
 	@echo '     soak            200 migrations under load on 6.1, 20 on the other kernels'
 	@echo 'make check-debug   cluster tests on a kernel with KASAN, lockdep and kmemleak'
 	@echo 'make lint          checkpatch, kernel-doc, shellcheck and flake8; part of make check'

@@ -357,6 +357,8 @@ static int call_tell(struct ctm_file *cf, void *arg)
 		return ctm_keeper_tell(k, ev);
 	if (get_role(cf) == ROLE_DEPUTY && ev->type == CTM_EV_WINSIZE)
 		return ctm_keeper_winsize(cf->p, ev->value);
+	if (get_role(cf) == ROLE_DEPUTY && ev->type == CTM_EV_PAUSE)
+		return ctm_deputy_pause(cf->deputy);
 	return -EINVAL;
 }
 

@@ -14,6 +14,7 @@
 #include "net/ktls.h"
 #include "net/peers.h"
 #include "process/registry.h"
+#include "remote/deputy.h"
 #include "sched/load.h"
 
 static DEFINE_MUTEX(node_mutex);
@@ -75,6 +76,7 @@ int ctm_node_up(const struct ctm_node_config *cfg, const u8 (*keys)[CTM_NODE_KEY
 		ctm_auth_forget();
 		goto out;
 	}
+	ctm_deputies_unpause();
 	pr_info("continuum: node %s (id %08x) is up in cluster %s%s\n", mine.name, mine.id,
 		mine.cluster, mine.encrypt ? "" : ", not encrypted");
 out:
@@ -116,6 +118,8 @@ int ctm_node_down(bool force, char *why)
 		mutex_unlock(&node_mutex);
 		return -EBUSY;
 	}
+	if (!force)
+		ctm_deputies_pause(true);
 	ctm_peers_leave();
 	/* No new connections or RPCs are accepted from here on. */
 	ctm_node_set_up(false);

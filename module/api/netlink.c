@@ -23,6 +23,7 @@
 #include "net/ktls.h"
 #include "net/peers.h"
 #include "process/registry.h"
+#include "remote/deputy.h"
 #include "sched/load.h"
 #include "sched/tick.h"
 #include "store/index.h"
@@ -365,6 +366,10 @@ static int do_node_set(struct sk_buff *skb, struct genl_info *info)
 	for (i = 0; i < ARRAY_SIZE(flags); i++)
 		if (a[flags[i].attr])
 			ctm_node_set_flag(flags[i].flag, nla_get_u8(a[flags[i].attr]));
+	if (a[CTM_NODE_A_PAUSE] && nla_get_u8(a[CTM_NODE_A_PAUSE]))
+		ctm_deputies_pause(false);
+	else if (a[CTM_NODE_A_PAUSE])
+		ctm_deputies_unpause();
 	return 0;
 }
 

@@ -15,12 +15,18 @@
  *   ACK ids                             --->   may forget these results
  *   CANCEL id                           --->   still sends a RESULT
  *                                       <---   READY handle, poll mask (after a poll wakeup)
+ *                                       <---   FILE struct ctm_rw_file, path
  *
  * Ids count up from 1 in each epoch. After a reconnect, the host resends every OP that has no
  * RESULT yet. The home node answers those that it has already executed from its saved results.
  *
  * A HELLO with CTM_RW_RESTORING comes from a host that is still restoring the process, and permits
  * only INFO operations. A second HELLO without the flag, on the same connection, permits all.
+ *
+ * Home describes a regular file in a FILE frame before it answers an INFO, and each RESULT has the
+ * file's state. If a WELCOME names another table than before, home has rebooted. The host then
+ * sends the descriptions back, as REOPEN operations. A home that is stopping answers a HELLO with
+ * its saved results, the final descriptions, and a WELCOME with EAGAIN.
  *
  * For the terminal, the home node connects to the process's host:
  *
@@ -42,6 +48,8 @@
 #define CTM_RW_OPS_MAX		4352u		/* open OPs per process: one a thread, plus spare */
 #define CTM_RW_FULL_MAX		256u		/* of these, large ones; see ctm_rw_is_full() */
 #define CTM_RW_ACKS_MAX		64u		/* ids in one ACK */
+#define CTM_RW_PATH_MAX		4096u		/* with the NUL */
+#define CTM_RW_HANDLE_MAX	(1ull << 62)
 
 enum ctm_rw_kind {
 	CTM_RW_HELLO	= 1,
@@ -51,6 +59,7 @@ enum ctm_rw_kind {
 	CTM_RW_WELCOME	= 16,
 	CTM_RW_RESULT	= 17,
 	CTM_RW_READY	= 18,
+	CTM_RW_FILE	= 19,
 	CTM_RW_THELLO	= 32,
 	CTM_RW_TDATA	= 33,	/* terminal bytes; the id is their stream offset */
 	CTM_RW_TACK	= 34,
@@ -72,6 +81,8 @@ static_assert(sizeof(struct ctm_rw_head) == 16, "wire");
  * @epoch: the process's epoch on this host
  * @flags: 0 or CTM_RW_RESTORING
  * @pad: zero
+ * @table: the table that the last WELCOME named, or 0
+ * @handles: highest handle that the host has used; a new table assigns only higher ones
  */
 struct ctm_rw_hello {
 	__le64 gpid;
@@ -80,18 +91,23 @@ struct ctm_rw_hello {
 	__le32 epoch;
 	__le32 flags;
 	__le32 pad;
+	__le64 table;
+	__le64 handles;
 };
 #define CTM_RW_RESTORING	(1u << 0)
-static_assert(sizeof(struct ctm_rw_hello) == 32, "wire");
+static_assert(sizeof(struct ctm_rw_hello) == 48, "wire");
 
 /**
  * struct ctm_rw_welcome - WELCOME payload
- * @error: 0, or a positive errno: ESRCH, ESTALE or EPROTO
+ * @error: 0, or a positive errno. ESRCH, ESTALE and EPROTO are final. With EAGAIN (home is
+ *         stopping) and ENOENT (it has no record of the process), the host tries again.
  * @pad: zero
+ * @table: random ID of the table of open files that home has for the process
  */
 struct ctm_rw_welcome {
 	__le32 error;
 	__le32 pad;
+	__le64 table;
 };
 
 /**
@@ -127,6 +143,8 @@ struct ctm_rw_welcome {
  * @CTM_RW_LOCK: the data is struct ctm_rw_lock; only CTM_RW_LOCK_GET returns one
  * @CTM_RW_PATCH: the data is a bytes for position pos, then a bitmap of the ones to write (see
  *                ctm_rw_patch_size()); returns how many of the a bytes were dealt with
+ * @CTM_RW_REOPEN: the data is struct ctm_rw_file and the path; returns the size that the file had
+ *                 when it was first opened again
  * @CTM_RW_OP_END: one more than the highest value
  *
  * The socket operations that can block do not do so if MSG_DONTWAIT is set in field a.
@@ -158,6 +176,7 @@ enum ctm_rw_op_code {
 	CTM_RW_SOCK_CREATE = 24,
 	CTM_RW_LOCK	 = 25,
 	CTM_RW_PATCH	 = 26,
+	CTM_RW_REOPEN	 = 27,
 	CTM_RW_OP_END
 };
 
@@ -206,12 +225,34 @@ struct ctm_rw_op {
 static_assert(sizeof(struct ctm_rw_op) == 64, "wire");
 
 /**
+ * struct ctm_rw_state - what changes about an open regular file; all zero for other files
+ * @pos: the file position
+ * @size: the size
+ * @flags: CTM_RW_REGULAR and the flags after it
+ * @pad: zero
+ */
+struct ctm_rw_state {
+	__le64 pos;
+	__le64 size;
+	__le32 flags;
+	__le32 pad;
+};
+#define CTM_RW_REGULAR		(1u << 0)
+#define CTM_RW_WRITABLE		(1u << 1)
+#define CTM_RW_LOG		(1u << 2)	/* the log of a detached process */
+#define CTM_RW_SHARED		(1u << 3)	/* others have the same open file */
+#define CTM_RW_HAS_LOCKS	(1u << 4)
+#define CTM_RW_REWRITTEN	(1u << 5)	/* changed before its end since the last fsync */
+#define CTM_RW_CLEAN		(1u << 6)	/* final: no unanswered operation has run */
+
+/**
  * struct ctm_rw_result - RESULT payload
  * @ret: return value of the operation, or a negative errno
  * @flags: 0 or CTM_RW_CANCELLED
  * @sig: signal that the operation raised (SIGPIPE, SIGXFSZ), or 0
  * @len: number of data bytes that follow
  * @pad: zero
+ * @state: of the file, when the result was sent
  */
 struct ctm_rw_result {
 	__le64 ret;
@@ -219,9 +260,10 @@ struct ctm_rw_result {
 	__le32 sig;
 	__le32 len;
 	__le32 pad;
+	struct ctm_rw_state state;
 };
 #define CTM_RW_CANCELLED	(1u << 0)	/* the operation had no effect */
-static_assert(sizeof(struct ctm_rw_result) == 24, "wire");
+static_assert(sizeof(struct ctm_rw_result) == 48, "wire");
 
 /* READY payload. The id in the frame header is 0. */
 struct ctm_rw_ready {
@@ -235,6 +277,39 @@ struct ctm_rw_time {
 	__le32 nsec;
 	__le32 pad;
 };
+
+/**
+ * struct ctm_rw_file - description of an open regular file; its path and a NUL follow
+ * @state: its state
+ * @handle: its handle
+ * @share: the same for all processes that share the open file
+ * @ino: inode number
+ * @uuid: of the file system, or zero
+ * @btime: birth time, or zero
+ * @generation: of the inode, or zero
+ * @oflags: O_* flags
+ */
+struct ctm_rw_file {
+	struct ctm_rw_state state;
+	__le64 handle;
+	__le64 share;
+	__le64 ino;
+	__u8 uuid[16];
+	struct ctm_rw_time btime;
+	__le32 generation;
+	__le32 oflags;
+};
+static_assert(sizeof(struct ctm_rw_file) == 88, "wire");
+
+/* Validates a description of @len bytes, with its path. Returns 0 or -EBADMSG. */
+static inline int ctm_rw_file_check(const struct ctm_rw_file *f, u32 len)
+{
+	if (len < sizeof(*f) + 2 || len > sizeof(*f) + CTM_RW_PATH_MAX)
+		return -EBADMSG;
+	if (!f->handle || le64_to_cpu(f->handle) > CTM_RW_HANDLE_MAX)
+		return -EBADMSG;
+	return ((const char *)f)[len - 1] ? -EBADMSG : 0;
+}
 
 /* File attributes, as from statx(2). @mask holds STATX_* and CTM_RW_LOCKED. */
 struct ctm_rw_attr {
@@ -469,6 +544,10 @@ static inline int ctm_rw_head_check(const struct ctm_rw_head *h)
 	case CTM_RW_READY:
 		min = max = sizeof(struct ctm_rw_ready);
 		break;
+	case CTM_RW_FILE:
+		min = sizeof(struct ctm_rw_file) + 2;
+		max = sizeof(struct ctm_rw_file) + CTM_RW_PATH_MAX;
+		break;
 	case CTM_RW_THELLO:
 		min = max = sizeof(struct ctm_rw_thello);
 		break;
@@ -513,6 +592,9 @@ static inline int ctm_rw_op_check(const struct ctm_rw_op *o, u32 len)
 		return room || data != sizeof(struct ctm_rw_setattr) ? -EBADMSG : 0;
 	case CTM_RW_LOCK:
 		return data != sizeof(struct ctm_rw_lock) || (room && room != data) ? -EBADMSG : 0;
+	case CTM_RW_REOPEN:
+		return room || data < sizeof(struct ctm_rw_file) + 2 ||
+		       data > sizeof(struct ctm_rw_file) + CTM_RW_PATH_MAX ? -EBADMSG : 0;
 	case CTM_RW_IOCTL:
 		return data > 4096 || room > 4096 ? -EBADMSG : 0;
 	case CTM_RW_SOCK_INFO:

@@ -377,6 +377,8 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 		o->kind = CTM_FILE_HOME;
 		if (t->checkpoint)
 			ctm_open_as_stream(t, o, "a file that is at its home");
+		else if (ctm_rfile_lost(o->file))
+			refuse_file(o, "an open file that was lost when its home rebooted");
 		else if (t->c && ctm_rfile_sync(o->file))	/* for the next host */
 			refuse_file(o,
 				    "a file at home, which does not take what was changed in memory");

@@ -191,6 +191,8 @@ static void number_peers(struct ctm_files *t)
 	}
 }
 
+#define DELIVER_MS	5000
+
 /* The destination will ask home for the state of sockets, so bring home up to date first. */
 static void flush_remote_socks(struct ctm_dump *c, struct ctm_files *t)
 {
@@ -209,6 +211,9 @@ static int put_files(struct ctm_dump *c, struct ctm_files *t)
 	unsigned int i;
 	int err = scratch ? 0 : -ENOMEM;
 
+	if (!err && !t->checkpoint && !ctm_rfiles_delivered(c->p, DELIVER_MS))
+		err = ctm_fail(c, -EBUSY,
+			       "its home does not have all of its output yet; try again when home is back");
 	flush_remote_socks(c, t);
 
 	for (i = 0; !err && i < t->n; i++)

@@ -121,6 +121,8 @@ static int send_exit_report(struct ctm_process *p)
 	};
 	size_t none = 0;
 
+	if (!ctm_rfiles_delivered(p, 0))
+		return -EAGAIN;
 	copy_result(p, &r);
 	return ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_EXITED, &r, sizeof(r), NULL, &none, 2000);
 }

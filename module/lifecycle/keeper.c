@@ -283,8 +283,8 @@ static int handle_exited(struct ctm_keeper *k, struct ctm_event *ev)
 	spin_unlock(&p->lock);
 	if (!mine)
 		return 0;
-	if (p->term)
-		ctm_term_flush(p, TTY_FLUSH_MS);
+	while (ctm_term_flush(p, TTY_FLUSH_MS) == -ETIMEDOUT && ctm_term_awaits_home(p))
+		;
 	ctm_process_ended(p, status, status & 0x7f ? CTM_END_SIGNAL : CTM_END_EXIT, ev->cpu_ns);
 	return 0;
 }

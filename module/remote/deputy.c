@@ -23,6 +23,7 @@ struct ctm_deputy_file {
 	struct ctm_process *p;		/* a reference */
 	struct ctm_rfiles *rf;		/* lives as long as @p */
 	bool foreground;
+	bool relieves;			/* it was bound during a pause, which it ends */
 };
 
 /* ---- events ---- */
@@ -108,6 +109,7 @@ struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p, bool foreground)
 	if (rf->deputy == CTM_DEPUTY_NONE) {
 		rf->deputy = CTM_DEPUTY_BOUND;
 		rf->deputy_tgid = task_tgid_nr(current);
+		rf->foreground = foreground;
 	} else {
 		err = -EBUSY;
 	}
@@ -120,17 +122,27 @@ struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p, bool foreground)
 	d->p = p;
 	d->rf = rf;
 	d->foreground = foreground;
+	d->relieves = READ_ONCE(rf->pause);
 	return d;
 }
 
 void ctm_deputy_unbind(struct ctm_deputy_file *d)
 {
 	struct ctm_process *p = d->p;
-	bool ended;
+	bool ended, paused;
+	struct pid *pid;
 
 	spin_lock(&d->rf->lock);
-	d->rf->deputy = CTM_DEPUTY_GONE;	/* new operations now fail with -EIO */
+	paused = d->rf->pause && !d->foreground;
+	/* Without a pause, new operations now fail with -EIO. */
+	d->rf->deputy = paused ? CTM_DEPUTY_NONE : CTM_DEPUTY_GONE;
+	d->rf->asked = 0;
+	pid = d->rf->deputy_pid;
+	d->rf->deputy_pid = NULL;
 	spin_unlock(&d->rf->lock);
+	put_pid(pid);
+	if (paused)
+		goto out;
 	ctm_home_fail(d->rf);
 	ctm_deputy_drain(d->rf);
 	ctm_term_hangup(p);
@@ -142,8 +154,72 @@ void ctm_deputy_unbind(struct ctm_deputy_file *d)
 		ctm_signals_send(p->gpid, SIGKILL);
 	else if (!ended && p->flags & CTM_ADOPT_TTY)
 		ctm_signals_send(p->gpid, SIGHUP);
+out:
 	kfree(d);
 	ctm_process_put(p);
+}
+
+/* ---- an orderly stop ---- */
+
+/* Selects the detached processes of this node, or only those of the family that @arg names. */
+static bool is_detached(struct ctm_process *p, void *arg)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+	const struct ctm_process *root = arg;
+
+	return rf && ctm_process_is_home(p) && !READ_ONCE(p->ended) &&
+	       !READ_ONCE(ctm_home_server(rf)->foreground) && (!root || p->family == root->gpid);
+}
+
+static void kill_deputy(struct ctm_rfiles *rf)
+{
+	struct pid *pid;
+
+	spin_lock(&rf->lock);
+	pid = get_pid(rf->deputy_pid);
+	spin_unlock(&rf->lock);
+	if (pid)
+		kill_pid(pid, SIGKILL, 1);
+	put_pid(pid);
+}
+
+static void pause_processes(struct ctm_process *root, bool dismiss)
+{
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(is_detached, root, &v);
+
+	ctm_home_pause(v, n);
+	for (i = 0; dismiss && i < n; i++)
+		kill_deputy(v[i]->rfiles);
+	ctm_process_collect_put(v, n);
+}
+
+static void unpause_processes(struct ctm_process *root)
+{
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(is_detached, root, &v);
+
+	for (i = 0; i < n; i++)
+		ctm_home_unpause(v[i]->rfiles);
+	ctm_process_collect_put(v, n);
+}
+
+void ctm_deputies_pause(bool dismiss)
+{
+	pause_processes(NULL, dismiss);
+}
+
+void ctm_deputies_unpause(void)
+{
+	unpause_processes(NULL);
+}
+
+int ctm_deputy_pause(struct ctm_deputy_file *d)
+{
+	if (d->foreground)
+		return -EINVAL;
+	pause_processes(d->p, false);
+	return 0;
 }
 
 __poll_t ctm_deputy_poll(struct ctm_deputy_file *d, struct file *f, struct poll_table_struct *pt)
@@ -323,6 +399,7 @@ long ctm_deputy_serve_ioctl(struct ctm_deputy_file *d, unsigned long uarg)
 	struct ctm_serve arg;
 	struct ctm_hop *op;
 	int err = copy_arg(&arg, uarg);
+	bool first;
 
 	if (err)
 		return err;
@@ -337,7 +414,12 @@ long ctm_deputy_serve_ioctl(struct ctm_deputy_file *d, unsigned long uarg)
 	rf->asked = 0;
 	if (!rf->memcg)
 		WRITE_ONCE(rf->memcg, get_mem_cgroup_from_mm(current->mm));
+	first = !rf->deputy_pid && !d->foreground;
+	if (first)
+		rf->deputy_pid = get_pid(task_tgid(current));
 	spin_unlock(&rf->lock);
+	if (first && d->relieves)
+		unpause_processes(d->p);
 	do {
 		op = next_op(rf, &of);
 		err = PTR_ERR_OR_ZERO(op);

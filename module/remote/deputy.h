@@ -31,6 +31,19 @@ long ctm_deputy_serve_ioctl(struct ctm_deputy_file *d, unsigned long uarg);
  * Context: Process context, may sleep.
  */
 void ctm_deputy_post(struct ctm_process *p, u32 type, u64 value);
+/**
+ * ctm_deputies_pause() - prepare the files of this node's detached processes for a reboot
+ * @dismiss: also kill their deputies, so that the module can be unloaded
+ *
+ * Their hosts get the results of all operations that have run, and wait with the others. A deputy
+ * that exits during the pause can be replaced.
+ *
+ * Context: Sleeps for some seconds at most, and while the disks write the files.
+ */
+void ctm_deputies_pause(bool dismiss);
+void ctm_deputies_unpause(void);
+/* Pauses one family, until it has a new deputy (CTM_EV_PAUSE). Returns 0 or -EINVAL. */
+int ctm_deputy_pause(struct ctm_deputy_file *d);
 /*
  * Takes the next event, or returns -EAGAIN. The deputy reads terminal output and writes terminal
  * input.

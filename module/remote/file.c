@@ -8,6 +8,7 @@
  */
 #include <linux/file.h>
 #include <linux/memcontrol.h>
+#include <linux/random.h>
 #include <linux/slab.h>
 #include <linux/sockios.h>
 #include <linux/termios.h>
@@ -99,6 +100,7 @@ struct ctm_rfiles *ctm_rfiles_of(struct ctm_process *p)
 		return NULL;
 	rf->p = p;
 	rf->lock_id = ctm_hlock_id();
+	rf->table = get_random_u64() | 1;
 	spin_lock_init(&rf->lock);
 	init_waitqueue_head(&rf->ev_wait);
 	init_waitqueue_head(&rf->work_wait);
@@ -344,6 +346,17 @@ void ctm_rfiles_flush(struct ctm_process *p)
 	ctm_rhost_put(host);
 }
 
+bool ctm_rfiles_delivered(struct ctm_process *p, unsigned int timeout_ms)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? get_rhost(rf, false) : NULL;
+	bool ret = !host || wait_event_idle_timeout(host->room, ctm_rhost_settled(host),
+						    msecs_to_jiffies(timeout_ms));
+
+	ctm_rhost_put(host);
+	return ret;
+}
+
 void ctm_rfiles_leave(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
@@ -370,7 +383,9 @@ void ctm_rfiles_ended(struct ctm_process *p)
 		 */
 		if (!READ_ONCE(p->committed))
 			ctm_rhost_sync(host);
-		ctm_rhost_stop(host);
+		/* The log may have to be delivered or repaired until home has the exit status. */
+		if (READ_ONCE(p->committed) || !READ_ONCE(host->log.head))
+			ctm_rhost_stop(host);
 		ctm_rhost_put(host);
 	}
 	ctm_hlock_forget(rf);

@@ -70,6 +70,23 @@ u64 ctm_rfile_size(struct file *f);
  */
 u64 ctm_rfile_handle(struct file *f);
 /**
+ * ctm_rfile_lost() - check whether a remote file or socket was lost in a reboot of home
+ * @f: any open file
+ *
+ * Return: True if all calls on @f fail, and no other node could take it over.
+ */
+bool ctm_rfile_lost(struct file *f);
+/**
+ * ctm_rfiles_delivered() - check that home needs nothing more from this host
+ * @p: process that is frozen or has exited
+ * @timeout_ms: how long to wait for that
+ *
+ * Context: May sleep.
+ * Return: False while output to the log is buffered, or while home has rebooted and has not opened
+ * the files again.
+ */
+bool ctm_rfiles_delivered(struct ctm_process *p, unsigned int timeout_ms);
+/**
  * ctm_rfile_locker() - record that a dumped process holds POSIX locks on exported files
  * @p: capsule that is being dumped
  * @pid: PID of the lock holder inside the capsule
@@ -192,8 +209,9 @@ void ctm_rfiles_here(struct ctm_process *p);
  * ctm_rfiles_ended() - note that the process has left this node or has exited
  * @p: the process
  *
- * From now on its remote files on this node return -EIO and send nothing to home. At home, if
- * p->ended is set, the exported files are dropped and the deputy's threads return.
+ * From now on its remote files on this node return -EIO and send nothing to home. If it has exited
+ * and has written to its log, that begins only when home has its exit status. At home, if p->ended
+ * is set, the exported files are dropped and the deputy's threads return.
  *
  * Context: May sleep.
  */
@@ -204,7 +222,7 @@ void ctm_rfiles_free(struct ctm_process *p);
 /*
  * CTM_IOC_DEPUTY binds an open /dev/continuum to a process, and closing the file unbinds it.
  * Unbinding a foreground deputy kills the process.
- * Binding fails with -EBUSY if the process has, or ever had, a deputy.
+ * Binding fails with -EBUSY if the process has a deputy, or has lost one outside a pause.
  */
 struct ctm_deputy_file;
 struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p, bool foreground);

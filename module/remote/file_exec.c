@@ -409,6 +409,16 @@ static s64 do_lseek(struct ctm_hop *op)
 	return ret;
 }
 
+static s64 do_fsync(struct ctm_hop *op)
+{
+	bool covers = !op->a && op->pos == LLONG_MAX && xchg(&op->hf->rewritten, false);
+	int err = vfs_fsync_range(op->hf->file, op->a, op->pos, op->b);
+
+	if (err && covers)
+		WRITE_ONCE(op->hf->rewritten, true);
+	return err;
+}
+
 static s64 do_fallocate(struct ctm_hop *op)
 {
 	struct file *f = op->hf->file;
@@ -462,7 +472,7 @@ static enum ctm_hexec dispatch_op(struct ctm_hop *op, const struct ctm_hscratch 
 		op->ret = do_lseek(op);
 		break;
 	case CTM_RW_FSYNC:
-		op->ret = vfs_fsync_range(op->hf->file, op->a, op->pos, op->b);
+		op->ret = do_fsync(op);
 		break;
 	case CTM_RW_FALLOCATE:
 		op->ret = do_fallocate(op);
@@ -475,6 +485,9 @@ static enum ctm_hexec dispatch_op(struct ctm_hop *op, const struct ctm_hscratch 
 		break;
 	case CTM_RW_IOCTL:
 		op->ret = do_ioctl(op, sc);
+		break;
+	case CTM_RW_REOPEN:
+		op->ret = ctm_hop_reopen(op);
 		break;
 	case CTM_RW_LOCK:
 		return ctm_hlock_exec(op);
@@ -581,19 +594,36 @@ static enum ctm_hexec dispatch_as_caller(struct ctm_hop *op, const struct ctm_hs
 	return how;
 }
 
+/* As with a failed writeback, one call reports the data that a crash has lost. */
+static bool reports_loss(const struct ctm_hop *op)
+{
+	return op->hf && READ_ONCE(op->hf->lost) &&
+	       (op->op == CTM_RW_READ || op->op == CTM_RW_WRITE || op->op == CTM_RW_FSYNC) &&
+	       xchg(&op->hf->lost, false);
+}
+
 enum ctm_hexec ctm_hop_exec(struct ctm_hop *op, const struct ctm_hscratch *scratch)
 {
 	enum ctm_hexec how;
+	bool rewrites;
 	sigset_t block, old;
 
 	op->by_clock = false;
 	/* GETATTR and SETATTR come from inode operations, so they carry no file flags. */
-	if (op->hf && op->op != CTM_RW_GETATTR && op->op != CTM_RW_SETATTR)
+	if (op->hf && op->op != CTM_RW_GETATTR && op->op != CTM_RW_SETATTR &&
+	    op->op != CTM_RW_REOPEN)
 		ctm_hfile_flags(op->hf, op->oflags);
+	if (reports_loss(op)) {
+		op->ret = -EIO;
+		return CTM_HEXEC_DONE;
+	}
+	rewrites = op->hf && op->hf->regular && ctm_hop_rewrites(op);
 	/* Block these signals, so that they stay pending for take_signal() and spare the deputy. */
 	siginitset(&block, sigmask(SIGPIPE) | sigmask(SIGXFSZ));
 	sigprocmask(SIG_BLOCK, &block, &old);
 	how = dispatch_as_caller(op, scratch);
+	if (rewrites)
+		WRITE_ONCE(op->hf->rewritten, true);
 	op->sig = take_signal();
 	sigprocmask(SIG_SETMASK, &old, NULL);
 	return how;

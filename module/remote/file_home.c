@@ -13,6 +13,7 @@
  * Results are sent and operations are freed under rf->send. An ACK therefore finds only results
  * that were sent, and no result is freed while it is being sent.
  */
+#include <linux/delay.h>
 #include <linux/mm.h>
 #include <linux/module.h>
 #include <linux/poll.h>
@@ -25,6 +26,8 @@
 
 #define RETRY_MIN_MS	5u	/* first interval of timer retries */
 #define RETRY_MAX_MS	40u	/* the interval doubles up to this */
+#define PAUSE_MS	5000u	/* a pause waits this long for operations, and then for hosts */
+#define PAUSE_LOOK_MS	20u
 
 /* ---- exported files ---- */
 
@@ -92,6 +95,7 @@ static void hfile_drop(struct ctm_hfile *hf)
 	/* parked operations see hf->gone and drop their references */
 	unpark_ops(hf->rf, hf);
 	ctm_hlock_drop(hf);
+	ctm_hfile_unshare(hf);
 	hfile_put(hf);
 }
 
@@ -212,7 +216,7 @@ static void hfile_retry(struct ctm_hfile *hf, unsigned int ms)
 	mutex_unlock(&hf->watch_lock);
 }
 
-static struct ctm_hfile *hfile_new(struct ctm_rfiles *rf, struct file *f)
+struct ctm_hfile *ctm_hfile_new(struct ctm_rfiles *rf, struct file *f)
 {
 	umode_t mode = ctm_home_type(f);
 	struct ctm_hfile *hf = kzalloc(sizeof(*hf), GFP_KERNEL_ACCOUNT);
@@ -228,6 +232,7 @@ static struct ctm_hfile *hfile_new(struct ctm_rfiles *rf, struct file *f)
 	mutex_init(&hf->watch_lock);
 	INIT_WORK(&hf->work, hfile_work);
 	INIT_DELAYED_WORK(&hf->retry, retry_work);
+	ctm_hfile_classify(hf);
 	return hf;
 }
 
@@ -246,7 +251,7 @@ int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
 
 	if (S_ISDIR(mode) || f->f_mode & FMODE_PATH || !socket_exportable(f))
 		return -EOPNOTSUPP;
-	new = hfile_new(rf, f);
+	new = ctm_hfile_new(rf, f);
 	if (!new)
 		return -ENOMEM;
 	spin_lock(&rf->lock);
@@ -266,6 +271,33 @@ out:
 	spin_unlock(&rf->lock);
 	if (new)
 		hfile_put(new);
+	return err;
+}
+
+int ctm_home_insert(struct ctm_hop *op, struct ctm_hfile *hf)
+{
+	struct ctm_rfiles *rf = op->rf;
+	struct ctm_hfile *next;
+	int err;
+
+	spin_lock(&rf->lock);
+	err = op->dead || rf->closed ? -EIO : rf->nfiles == CTM_RFILES_MAX ? -EMFILE : 0;
+	list_for_each_entry(next, &rf->files, link) {
+		if (next->handle == hf->handle)
+			err = -ENOMEM;	/* an earlier attempt got there first: have it repeated */
+		if (next->handle >= hf->handle)
+			break;
+	}
+	if (!err) {
+		list_add_tail(&hf->link, &next->link);
+		rf->nfiles++;
+		rf->next_handle = max(rf->next_handle, hf->handle);
+		kref_get(&hf->ref);
+		op->hf = hf;
+	}
+	spin_unlock(&rf->lock);
+	if (err)
+		hfile_put(hf);
 	return err;
 }
 
@@ -316,7 +348,7 @@ static int inherit_one(struct ctm_rfiles *rf, const struct file_copy *c)
 		hfile_put(hf);
 		return 0;
 	}
-	new = hfile_new(rf, c->file);
+	new = ctm_hfile_new(rf, c->file);
 	if (!new)
 		return -ENOMEM;
 	new->handle = c->handle;
@@ -491,8 +523,15 @@ static void send_result(struct ctm_conn *conn, const struct ctm_hop *op)
 		.len = cpu_to_le32(op->out),
 	};
 
-	if (conn)
-		ctm_rw_send(conn, CTM_RW_RESULT, op->id, &r, sizeof(r), op->data, op->out, false);
+	if (!conn)
+		return;
+	if (op->hf)
+		ctm_hfile_state(op->hf, &r.state);
+	if (op->hf && op->op == CTM_RW_INFO)
+		ctm_hfile_describe(op->hf, conn, false);
+	ctm_rw_send(conn, CTM_RW_RESULT, op->id, &r, sizeof(r), op->data, op->out, false);
+	if (op->hf && op->op == CTM_RW_REOPEN)
+		ctm_hfile_describe(op->hf, conn, false);
 }
 
 /* Closes the socket that @op created, because the host will never learn its handle. */
@@ -696,6 +735,125 @@ void ctm_home_drop(struct ctm_rfiles *rf)
 	} while (hf);
 }
 
+/* ---- an orderly stop ---- */
+
+/* Advances the pause from @from to @to. A pause that was ended meanwhile stays ended. */
+static void step_pause(struct ctm_rfiles *rf, enum ctm_pause from, enum ctm_pause to)
+{
+	mutex_lock(&rf->send);
+	spin_lock(&rf->lock);
+	if (rf->pause == from || to == CTM_PAUSE_NONE)
+		WRITE_ONCE(rf->pause, to);
+	spin_unlock(&rf->lock);
+	/* The host learns of the change when it connects again. */
+	if (rf->conn && to != CTM_PAUSE_TOLD)
+		ctm_conn_abort(rf->conn);
+	mutex_unlock(&rf->send);
+}
+
+void ctm_home_unpause(struct ctm_rfiles *rf)
+{
+	if (READ_ONCE(rf->pause))
+		step_pause(rf, CTM_PAUSE_NONE, CTM_PAUSE_NONE);
+}
+
+/*
+ * Drops the operations on regular files that have not begun; the host sends them again. Returns
+ * true if none is left unfinished.
+ */
+static bool drop_waiting_ops(struct ctm_rfiles *rf)
+{
+	struct ctm_hop *op, *next;
+	bool quiet = true;
+	LIST_HEAD(free);
+
+	mutex_lock(&rf->send);
+	spin_lock(&rf->lock);
+	list_for_each_entry_safe(op, next, &rf->ops, all) {
+		if (!rf->pause || !op->hf || !op->hf->regular || op->state == CTM_HOP_DONE)
+			continue;
+		if (op->state == CTM_HOP_RUNNING || op->done) {
+			quiet = false;
+			continue;
+		}
+		forget_op(rf, op, &free);
+	}
+	spin_unlock(&rf->lock);
+	mutex_unlock(&rf->send);
+	free_ops(&free);
+	return quiet;
+}
+
+/* Only file systems on disks: a user's file server could block this thread forever. */
+static bool sync_files(struct ctm_rfiles *rf)
+{
+	struct ctm_hfile *hf;
+	bool ok = true;
+	u64 after = 0;
+
+	while ((hf = next_hfile(rf, after))) {
+		after = hf->handle;
+		if (hf->regular && hf->file->f_mode & FMODE_WRITE &&
+		    file_inode(hf->file)->i_sb->s_type->fs_flags & FS_REQUIRES_DEV)
+			ok &= !vfs_fsync(hf->file, 0);
+		hfile_put(hf);
+	}
+	return ok;
+}
+
+static bool awaits_host(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = p->rfiles;
+
+	/* A child of DIST_FORK connects only when it uses a file. */
+	return READ_ONCE(rf->pause) == CTM_PAUSE_QUIET && READ_ONCE(rf->nfiles) &&
+	       (!p->parent || READ_ONCE(rf->epoch)) && !ctm_process_host_gone(p, false);
+}
+
+/* Each step is taken for all processes, because they may share files. */
+void ctm_home_pause(struct ctm_process **v, unsigned int n)
+{
+	unsigned long end = jiffies + msecs_to_jiffies(PAUSE_MS);
+	unsigned int i;
+
+	for (i = 0; i < n; i++)
+		step_pause(v[i]->rfiles, CTM_PAUSE_NONE, CTM_PAUSE_HELD);
+	for (i = 0; i < n; i++)
+		while (!drop_waiting_ops(v[i]->rfiles) && time_before(jiffies, end))
+			msleep(PAUSE_LOOK_MS);
+	for (i = 0; i < n; i++)
+		if (drop_waiting_ops(v[i]->rfiles) && sync_files(v[i]->rfiles))
+			step_pause(v[i]->rfiles, CTM_PAUSE_HELD, CTM_PAUSE_QUIET);
+	end = jiffies + msecs_to_jiffies(PAUSE_MS);
+	for (i = 0; i < n; i++)
+		while (awaits_host(v[i]) && time_before(jiffies, end))
+			msleep(PAUSE_LOOK_MS);
+}
+
+/* The caller holds rf->send. */
+static void describe_files(struct ctm_rfiles *rf, struct ctm_conn *conn, bool clean)
+{
+	struct ctm_hfile *hf;
+	u64 after = 0;
+
+	while ((hf = next_hfile(rf, after))) {
+		after = hf->handle;
+		ctm_hfile_describe(hf, conn, clean);
+		hfile_put(hf);
+	}
+}
+
+/* The caller holds rf->send, so no operation is added to rf->ops or removed from it. */
+static void send_last_words(struct ctm_rfiles *rf, struct ctm_conn *conn)
+{
+	struct ctm_hop *op;
+
+	list_for_each_entry(op, &rf->ops, all)
+		if (READ_ONCE(op->state) == CTM_HOP_DONE)
+			send_result(conn, op);
+	describe_files(rf, conn, true);
+}
+
 /* ---- connections from hosts ---- */
 
 /**
@@ -720,7 +878,11 @@ static int check_hello(struct hlink *l, const struct ctm_rw_hello *h)
 
 	if (le32_to_cpu(h->version) != CTM_RW_VERSION || le32_to_cpu(h->flags) & ~CTM_RW_RESTORING)
 		return -EPROTO;
-	if (!p || !ctm_process_is_home(p) || !l->rf)
+	if (le64_to_cpu(h->handles) > CTM_RW_HANDLE_MAX)
+		return -EPROTO;
+	if (!p || !l->rf)
+		return -ENOENT;
+	if (!ctm_process_is_home(p))
 		return -ESRCH;
 	spin_lock(&p->lock);
 	if (p->ended)
@@ -737,8 +899,10 @@ static int check_hello(struct hlink *l, const struct ctm_rw_hello *h)
 }
 
 /* Makes this the connection of the process's current host. The caller holds rf->send. */
-static void take_over_conn(struct hlink *l, u32 epoch, u64 below)
+static void take_over_conn(struct hlink *l, const struct ctm_rw_hello *h)
 {
+	u64 below = le64_to_cpu(h->below);
+	u32 epoch = le32_to_cpu(h->epoch);
 	struct ctm_rfiles *rf = l->rf;
 	struct ctm_hop *op, *next;
 	LIST_HEAD(free);
@@ -750,9 +914,10 @@ static void take_over_conn(struct hlink *l, u32 epoch, u64 below)
 		forget_all_ops(rf);
 	rf->epoch = epoch;
 	spin_lock(&rf->lock);
+	rf->next_handle = max(rf->next_handle, le64_to_cpu(h->handles));
 	list_for_each_entry_safe(op, next, &rf->ops, all) {
 		op->old = true;
-		/* This includes pending ones, which the host gave up when it declared home dead. */
+		/* This includes pending ones, which the host gave up after home_timeout. */
 		if (op->id < below)
 			forget_op(rf, op, &free);
 	}
@@ -763,6 +928,7 @@ static void take_over_conn(struct hlink *l, u32 epoch, u64 below)
 static int on_hello(struct hlink *l, const struct ctm_rw_hello *h)
 {
 	struct ctm_rw_welcome w = {};
+	bool first = !l->p, last = false;
 	int err, sent;
 
 	if (!l->p) {
@@ -785,11 +951,23 @@ static int on_hello(struct hlink *l, const struct ctm_rw_hello *h)
 		       err;
 	mutex_lock(&l->rf->send);
 	if (!err && !h->flags) {
-		take_over_conn(l, le32_to_cpu(h->epoch), le64_to_cpu(h->below));
+		take_over_conn(l, h);
 		l->full = true;
+		last = l->rf->pause >= CTM_PAUSE_QUIET && le64_to_cpu(h->table) == l->rf->table;
+		if (last)
+			send_last_words(l->rf, l->conn);
+		if (l->rf->pause)
+			err = -EAGAIN;
 	}
+	w.error = cpu_to_le32(-err);
+	w.table = cpu_to_le64(l->rf->table);
 	sent = ctm_rw_send(l->conn, CTM_RW_WELCOME, 0, &w, sizeof(w), NULL, 0, false);
+	if (!err && !h->flags && !h->table)	/* a child of DIST_FORK has sent no INFO */
+		describe_files(l->rf, l->conn, false);
 	mutex_unlock(&l->rf->send);
+	/* The host closes the connection when it has read everything. */
+	if (last && !sent && ctm_conn_poll(l->conn, CTM_RFILE_IDLE_MS) && first)
+		step_pause(l->rf, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD);
 	return sent ?: err;
 }
 
@@ -984,11 +1162,11 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 	}
 	mutex_lock(&rf->send);		/* keeps rf->conn from being replaced */
 	spin_lock(&rf->lock);
-	found = op->hf || op->op == CTM_RW_SOCK_CREATE;
+	found = op->hf || op->op == CTM_RW_SOCK_CREATE || op->op == CTM_RW_REOPEN;
 	gone = READ_ONCE(server->deputy) == CTM_DEPUTY_GONE || READ_ONCE(server->closed) ||
 	       !found ||
 	       (server == rf && rf->p->parent);		/* the family's first process is gone */
-	if (rf->closed || rf->conn != l->conn)
+	if (rf->closed || rf->conn != l->conn || rf->pause)
 		err = -ESRCH;
 	else if (rf->nops >= 2 * CTM_RW_OPS_MAX || rf->nfull >= 2 * CTM_RW_FULL_MAX)
 		err = -ENOSPC;		/* a correct host stays below these limits */
@@ -1006,7 +1184,7 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 	if (err)
 		free_op(op);
 	else if (gone)
-		finish_cancelled(rf, op, found ? -EIO : -EBADF);
+		finish_cancelled(rf, op, -EIO);
 	else
 		ctm_deputy_need(rf);
 	return err;
@@ -1104,6 +1282,7 @@ const struct ctm_rpc_handler ctm_remote_rpcs[] = {
 
 int ctm_home_init(void)
 {
+	ctm_reopen_init();
 	ctm_channel_serve(CTM_CHANNEL_RFILE, serve_rfile_conn);
 	return 0;
 }

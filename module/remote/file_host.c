@@ -55,6 +55,13 @@ u64 ctm_rfile_handle(struct file *f)
 	return n ? n->handle : 0;
 }
 
+bool ctm_rfile_lost(struct file *f)
+{
+	struct ctm_rnode *n = is_remote(f) ? ctm_rnode_of(f) : ctm_rsock_node(f);
+
+	return n && ctm_rnode_lost(n);
+}
+
 static struct ctm_rop *new_op(enum ctm_rw_op_code code, struct file *f, u32 len, u32 room)
 {
 	return ctm_rop_new(code, ctm_rnode_of(f)->handle, f->f_flags, len, room);
@@ -153,6 +160,15 @@ static s64 modify_file(struct inode *inode, struct ctm_rop *op)
 	return ret;
 }
 
+/* Only plain appends by the process itself go through the buffer of the log. */
+static bool is_buffered(struct file *f, const struct ctm_rop *op)
+{
+	struct ctm_rnode *n = ctm_rnode_of(f);
+
+	return n->handle == READ_ONCE(n->host->log.handle) && f->f_flags & O_APPEND && !op->w.a &&
+	       READ_ONCE(n->host->live) && ctm_rhost_patience(n->host) == MAX_SCHEDULE_TIMEOUT;
+}
+
 static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, size_t done)
 {
 	struct ctm_rop *op = new_op(CTM_RW_WRITE, iocb->ki_filp, len, 0);
@@ -166,7 +182,12 @@ static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, si
 	got = copy_from_iter(op->data, len, from);
 	op->len = got;
 	op->w.len = cpu_to_le32(got);
-	ret = got ? modify_file(file_inode(iocb->ki_filp), op) : -EFAULT;
+	if (!got)
+		ret = -EFAULT;
+	else if (is_buffered(iocb->ki_filp, op))
+		ret = ctm_rlog_write(ctm_rnode_of(iocb->ki_filp)->host, op);
+	else
+		ret = modify_file(file_inode(iocb->ki_filp), op);
 	if (ret > (ssize_t)got)
 		ret = -EIO;
 	if (got > max_t(ssize_t, ret, 0))
@@ -365,10 +386,13 @@ __poll_t ctm_rnode_poll(struct ctm_rnode *n, struct file *f, struct poll_table_s
 	 */
 	if (!READ_ONCE(n->host->live))
 		return pt ? poll_requested_events(pt) & EPOLLMSG : 0;
+	/* Nothing is ready while home is away. The next connection wakes the pollers. */
+	if (READ_ONCE(n->host->away) && !READ_ONCE(n->host->expired))
+		return 0;
 	spin_lock(&n->host->lock);
 	mask = n->mask;
 	good = n->armed && n->armed == READ_ONCE(n->host->gen) && !(mask & want) &&
-	       !n->host->stop && !n->host->dead;
+	       !n->host->stop && !n->host->dead && !n->host->expired;
 	spin_unlock(&n->host->lock);
 	return good ? mask : poll_home(f, n);
 }
@@ -406,6 +430,7 @@ static void cache_attr(struct inode *inode, const struct ctm_rw_attr *a)
 	if (le32_to_cpu(a->mask) & CTM_RW_LOCKED)
 		WRITE_ONCE(n->locks, true);
 	set_size(inode, le64_to_cpu(a->size));
+	ctm_rlog_note_attr(n, a);
 }
 
 static dev_t get_rdev(const struct ctm_rw_attr *a)
@@ -472,6 +497,10 @@ static int rfile_getattr(struct ctm_idmap *idmap, const struct path *path, struc
 	struct ctm_rw_attr a;
 	int err;
 
+	if (ctm_rlog_guess_attr(n, &a)) {
+		fill_stat(st, &a);
+		return 0;
+	}
 	/*
 	 * Until the restore commits, home accepts only INFO. Other processes use it too, because it
 	 * does not depend on the deputy.
@@ -615,7 +644,8 @@ void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 	bool last;
 
 	spin_lock(&n->host->lock);
-	last = n->host->live && !n->host->stop;
+	/* The log stays open at home, for the output that is still buffered. */
+	last = n->host->live && !n->host->stop && n->handle != READ_ONCE(n->host->log.handle);
 	list_del_init(&n->link);
 	list_for_each_entry(other, &n->host->nodes, link)
 		last &= other->handle != n->handle;
@@ -800,6 +830,7 @@ void ctm_rnode_add(struct ctm_rnode *n)
 {
 	spin_lock(&n->host->lock);
 	list_add(&n->link, &n->host->nodes);
+	n->host->top_handle = max(n->host->top_handle, n->handle);
 	spin_unlock(&n->host->lock);
 }
 

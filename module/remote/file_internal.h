@@ -5,15 +5,18 @@
  *   file.c       struct ctm_rfiles: creation, installing descriptors, teardown
  *   file_home.c  home: exported files, pending operations, incoming connections
  *   file_exec.c  home: performing one operation on an open file
+ *   file_reopen.c home: describing regular files, and opening them again after a reboot
  *   file_lock.c  home and host: file locks
  *   deputy.c     home: the deputy's file, events and serving threads
  *   file_link.c  host: operations in flight and the connection to home
  *   file_host.c  host: the pseudo file system
+ *   file_outage.c host: waiting for home, and going on when it returns
+ *   file_log.c   host: the buffer of a detached process's log
  *   file_mmap.c  host: memory mappings
  *   sock*.c      the same for sockets (see sock.h)
  *
  * Lock order at home: ctm_rfiles.send, ctm_hfile.watch_lock, ctm_process.lock, ctm_rfiles.lock. On
- * the host: ctm_rhost.send, ctm_rhost.lock.
+ * the host: ctm_rlog.order, then ctm_rlog.lock or ctm_rhost.send, then ctm_rhost.lock.
  */
 #ifndef CTM_RFILE_PRIV_H
 #define CTM_RFILE_PRIV_H
@@ -41,10 +44,21 @@
 enum ctm_deputy_state { CTM_DEPUTY_NONE, CTM_DEPUTY_BOUND, CTM_DEPUTY_GONE };
 
 /**
+ * enum ctm_pause - how far home has stopped serving the files of a process
+ * @CTM_PAUSE_NONE: it serves them
+ * @CTM_PAUSE_HELD: it accepts no more operations
+ * @CTM_PAUSE_QUIET: no operation on a regular file is left, and the files are on disk
+ * @CTM_PAUSE_TOLD: the host has the final descriptions
+ */
+enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD };
+
+/**
  * struct ctm_rfiles - remote file state of a process (p->rfiles), freed with the process
  * @p: the process; constant, holds no reference
  * @lock: protects every field that names no other rule
  * @deputy: whether a deputy is bound, or was
+ * @foreground: the deputy is "continuumctl run" itself
+ * @deputy_pid: a detached deputy that has begun to serve; a reference, or NULL
  * @ev: ring of events for the deputy
  * @ev_first: index of the oldest event
  * @ev_count: number of queued events
@@ -59,6 +73,8 @@ enum ctm_deputy_state { CTM_DEPUTY_NONE, CTM_DEPUTY_BOUND, CTM_DEPUTY_GONE };
  * @root: for a child of DIST_FORK, the process whose deputy serves it; a reference, set once
  * @ready_link: entry in the root's @ready, protected by the root's @lock
  * @closed: the process has exited
+ * @table: random ID of this table of files; constant
+ * @pause: progress of an orderly stop; written under @send and @lock
  * @next_handle: highest handle assigned so far
  * @files: exported files (ctm_hfile.link)
  * @nfiles: length of @files
@@ -84,6 +100,8 @@ struct ctm_rfiles {
 
 	/* deputy */
 	enum ctm_deputy_state deputy;
+	bool foreground;
+	struct pid *deputy_pid;
 	struct { u32 type; u64 value; } ev[CTM_DEPUTY_EVENTS];
 	unsigned int ev_first, ev_count;
 	bool exit_posted;
@@ -100,6 +118,8 @@ struct ctm_rfiles {
 
 	/* home */
 	bool closed;
+	u64 table;
+	enum ctm_pause pause;
 	u64 next_handle;
 	struct list_head files;
 	unsigned int nfiles;
@@ -147,6 +167,13 @@ struct ctm_hwait {
  * @handle: number by which the host refers to the file
  * @file: the open file
  * @pollable: reads and writes can block
+ * @regular: it is a regular file
+ * @log: it is the log of a detached process
+ * @rewritten: see CTM_RW_REWRITTEN; accessed without a lock
+ * @lost: a crash has lost data, and no call has failed for that yet; accessed without a lock
+ * @reopened: entry in the list of files that were opened again (file_reopen.c)
+ * @was_share: for such a file, ctm_rw_file.share from before the reboot
+ * @found: for such a file, its size after the reboot
  * @oflags: flags last received from the host, protected by file->f_lock
  * @parked: operations that wait for the file to become ready, protected by rf->lock
  * @retry: retries operations that have ctm_hop.by_clock set
@@ -168,6 +195,10 @@ struct ctm_hfile {
 	u64 handle;
 	struct file *file;
 	bool pollable;
+	bool regular, log, rewritten, lost;
+	struct list_head reopened;
+	u64 was_share;
+	loff_t found;
 	unsigned int oflags;
 	struct list_head parked;
 	struct delayed_work retry;
@@ -362,8 +393,42 @@ void ctm_home_fail(struct ctm_rfiles *rf);
  * @rf: the process's state
  */
 void ctm_home_drop(struct ctm_rfiles *rf);
+/**
+ * ctm_home_pause() - stop serving the files of detached processes in order
+ * @v: the processes, which run on remote hosts
+ * @n: length of @v
+ *
+ * Context: Sleeps for some seconds at most, and while the disks write the files.
+ */
+void ctm_home_pause(struct ctm_process **v, unsigned int n);
+void ctm_home_unpause(struct ctm_rfiles *rf);
+struct ctm_hfile *ctm_hfile_new(struct ctm_rfiles *rf, struct file *f);
+/**
+ * ctm_home_insert() - add a file to the table under the handle that it had before a reboot
+ * @op: the running CTM_RW_REOPEN; @hf becomes its file
+ * @hf: the new file; freed on failure
+ *
+ * Return: 0 or -errno.
+ */
+int ctm_home_insert(struct ctm_hop *op, struct ctm_hfile *hf);
 int ctm_home_init(void);
 void ctm_home_exit(void);
+
+/* file_reopen.c */
+void ctm_reopen_init(void);
+void ctm_hfile_classify(struct ctm_hfile *hf);	/* fills in a new file's fields */
+void ctm_hfile_unshare(struct ctm_hfile *hf);	/* @hf leaves the table */
+void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out);
+/**
+ * ctm_hfile_describe() - send a FILE frame, if the file is regular
+ * @hf: the file
+ * @conn: connection to the host; the caller holds rf->send
+ * @clean: the state is final; see CTM_RW_CLEAN
+ */
+void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean);
+/* Returns true if @op changes a regular file in a way that its size would not show. */
+bool ctm_hop_rewrites(const struct ctm_hop *op);
+s64 ctm_hop_reopen(struct ctm_hop *op);
 
 /* file_lock.c, at home */
 /**
@@ -414,6 +479,43 @@ void ctm_deputy_drain(struct ctm_rfiles *rf);
 #define CTM_RHOST_ACKS	1024u
 
 /**
+ * struct ctm_rlog - the buffer of a detached process's log; see file_log.c
+ * @order: held for the whole of a write
+ * @lock: protects the other fields
+ * @handle: handle of the log, or 0; set once
+ * @buf: the bytes from @base to @head; changed under both locks
+ * @size: size of @buf
+ * @base: offset of the first byte in @buf
+ * @held: the bytes from here to @acked are the end of the file at home
+ * @acked: home has written the bytes before this offset
+ * @promised: the writes before this offset have returned
+ * @start: offset of the last write
+ * @head: offset after the last write
+ * @end: size of the file at home at @acked
+ * @op: the WRITE in flight, or NULL; host->ops holds the reference
+ * @by: credentials of the last writer
+ * @error: why home refused the bytes that were last dropped
+ * @sig: signal that came with @error, or 0
+ * @failed: output was lost, and no write has failed for that yet
+ * @attr: the last attributes from home, or zero
+ */
+struct ctm_rlog {
+	struct mutex order;
+	struct mutex lock;
+	u64 handle;
+	u8 *buf;
+	size_t size;
+	u64 base, held, acked, promised, start, head;
+	u64 end;
+	struct ctm_rop *op;
+	struct ctm_rw_cred by;
+	int error;
+	u32 sig;
+	bool failed;
+	struct ctm_rw_attr attr;
+};
+
+/**
  * struct ctm_rhost - remote file state of one process on a remote host
  * @ref: held by struct ctm_rfiles, by each struct ctm_rnode and by the link thread
  * @gpid: the process; constant
@@ -423,7 +525,18 @@ void ctm_deputy_drain(struct ctm_rfiles *rf);
  * @stop: the process has left or exited
  * @dead: home has rejected this host or no longer knows the process
  * @epoch: epoch that is sent in HELLO
- * @boot: boot ID of home, once known
+ * @boot: boot ID of home when the files were last open there
+ * @table: ID of home's table of files, once known
+ * @top_handle: highest handle of any node so far
+ * @stale: the handles up to this one date from before a reboot of home
+ * @kept: descriptions of the regular files (file_outage.c)
+ * @nkept: length of @kept
+ * @away: home is needed, and does not serve the files
+ * @away_since: when that began, in seconds
+ * @expired: that has lasted longer than home_timeout
+ * @unknown: home has said that it has no record of the process; link thread only
+ * @callers: tasks in a call that needs home
+ * @log: the buffer of the log
  * @next_id: highest operation ID assigned so far
  * @ops: operations in flight, by ascending ID (ctm_rop.link)
  * @nops: length of @ops
@@ -461,6 +574,16 @@ struct ctm_rhost {
 	bool dead;
 	u32 epoch;
 	u64 boot;
+	u64 table;
+	u64 top_handle, stale;
+	struct list_head kept;
+	unsigned int nkept;
+	bool away;
+	u64 away_since;
+	bool expired;
+	bool unknown;
+	atomic_t callers;
+	struct ctm_rlog log;
 	u64 next_id;
 	struct list_head ops;
 	unsigned int nops, nfull;
@@ -503,6 +626,7 @@ struct ctm_rhost {
  * @cancel: home should cancel it, protected by host->lock
  * @cancel_sent: CANCEL was sent, protected by host->lock
  * @nowait: the caller does not wait for the result
+ * @log: it writes from host->log
  * @left: the caller has stopped waiting, protected by host->lock
  * @overdue: a wait for it has timed out, protected by host->lock
  * @since: when it was submitted, in jiffies
@@ -510,6 +634,7 @@ struct ctm_rhost {
  * @flags: result flags (CTM_RW_CANCELLED)
  * @sig: signal to raise in the caller, or 0
  * @got: bytes of reply data
+ * @state: of the file after the operation
  */
 struct ctm_rop {
 	struct kref ref;
@@ -522,12 +647,20 @@ struct ctm_rop {
 	u32 gen;
 	bool cancel, cancel_sent;
 	bool nowait;
+	bool log;
 	bool left;
 	bool overdue;
 	unsigned long since;
 	s64 ret;
 	u32 flags, sig, got;
+	struct ctm_rw_state state;
 };
+
+/* Returns true if no operation will reach home any more. */
+static inline bool ctm_rhost_lost(struct ctm_rhost *host)
+{
+	return READ_ONCE(host->dead) || READ_ONCE(host->stop);
+}
 
 /**
  * ctm_rfiles_live() - get the active host state of the current task's process
@@ -649,6 +782,104 @@ int ctm_rop_await(struct ctm_rhost *host, struct ctm_rop *op);
  */
 void ctm_rop_post(struct ctm_rhost *host, struct ctm_rop *op);
 
+/*
+ * The two halves of ctm_rop_post(). The first does not sleep, and returns false if home is lost.
+ * The caller keeps its reference.
+ */
+bool ctm_rop_queue(struct ctm_rhost *host, struct ctm_rop *op);
+void ctm_rop_push(struct ctm_rhost *host, struct ctm_rop *op);
+/**
+ * ctm_rop_call_first() - perform an operation before those that are waiting
+ * @host: the host state
+ * @conn: a connection that is not in host->conn yet
+ * @op: the operation
+ *
+ * Context: The link thread.
+ * Return: 0 once the result is in @op, or the error that ends the connection.
+ */
+int ctm_rop_call_first(struct ctm_rhost *host, struct ctm_conn *conn, struct ctm_rop *op);
+/**
+ * ctm_rops_fail() - fail operations in flight with -EIO
+ * @host: the host state
+ * @which: selects them, under host->lock; NULL for all
+ * @arg: passed to @which
+ *
+ * Return: True if there were any.
+ */
+bool ctm_rops_fail(struct ctm_rhost *host, bool (*which)(const struct ctm_rop *op, void *arg),
+		   void *arg);
+
+/* ---- file_outage.c ---- */
+
+#define CTM_OUTAGE_LOST \
+	"may have lost data in the crash of its home; the next call on it fails with EIO"
+
+/**
+ * ctm_outage_report() - log that an outage has consequences for a process, and send an event
+ * @gpid: the process
+ * @path: the file that @what is about, or NULL
+ * @what: the message
+ */
+void ctm_outage_report(u64 gpid, const char *path, const char *what);
+/* The same for a file that could not be opened again, because of @err. */
+void ctm_outage_unopened(u64 gpid, const char *path, int err);
+/* Returns true if the link has to be connected. */
+bool ctm_rhost_needs_home(struct ctm_rhost *host);
+/* Returns true if home is away, or at least suspected. */
+bool ctm_rhost_cut_off(struct ctm_rhost *host);
+/* Returns true unless this host has output for home, or files to open again there. */
+bool ctm_rhost_settled(struct ctm_rhost *host);
+/* These bracket a call that waits for home, so that ps can show it. They may sleep. */
+void ctm_rhost_enter(struct ctm_rhost *host);
+void ctm_rhost_leave(struct ctm_rhost *host);
+void ctm_rkept_free(struct ctm_rhost *host);
+
+/* Only the link thread calls the following. */
+void ctm_outage_tick(struct ctm_rhost *host);	/* every few seconds while home does not serve */
+void ctm_outage_end(struct ctm_rhost *host);
+void ctm_outage_new_table(struct ctm_rhost *host, u64 table);
+/**
+ * ctm_outage_resume() - have home open again the files that its table lacks, and end the outage
+ * @host: the host state
+ * @conn: a connection that home has welcomed, and that is not in host->conn yet
+ *
+ * Return: 0, or the error that ends the connection.
+ */
+int ctm_outage_resume(struct ctm_rhost *host, struct ctm_conn *conn);
+int ctm_rkept_receive(struct ctm_rhost *host, struct ctm_conn *conn, u32 len);	/* a FILE frame */
+void ctm_rkept_update(struct ctm_rhost *host, const struct ctm_rop *op);	/* a result */
+
+/* ---- file_log.c; all but ctm_rlog_owes() may sleep ---- */
+
+/* Home has said that @handle is the log, and has @size bytes. */
+void ctm_rlog_found(struct ctm_rhost *host, u64 handle, u64 size);
+/* Has home write to disk what was logged on earlier hosts, which this one could not repeat. */
+void ctm_rlog_sync(struct ctm_rhost *host);
+/* Returns true if writes have returned whose data home does not have yet. */
+bool ctm_rlog_owes(struct ctm_rhost *host);
+/* Sends the next WRITE, unless one is in flight. */
+void ctm_rlog_send(struct ctm_rhost *host);
+void ctm_rlog_done(struct ctm_rhost *host, const struct ctm_rop *op);
+/**
+ * ctm_rlog_write() - append to the log
+ * @host: the host state
+ * @op: a WRITE with the data; it is not submitted
+ *
+ * Context: A task of the process. Sleeps, killable.
+ * Return: The number of bytes written or buffered, or -errno.
+ */
+s64 ctm_rlog_write(struct ctm_rhost *host, const struct ctm_rop *op);
+/**
+ * ctm_rlog_resume() - go on after home has opened the log again
+ * @host: the host state
+ * @was: the last state before the reboot
+ * @found: size of the log after the reboot
+ * @size: its size now
+ *
+ * Return: False if output is missing from the log.
+ */
+bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64 found, u64 size);
+
 /* file_lock.c, on the host: file_operations of remote files */
 int ctm_rfile_lock(struct file *f, int cmd, struct file_lock *fl);
 int ctm_rfile_flock(struct file *f, int cmd, struct file_lock *fl);
@@ -705,6 +936,11 @@ static inline struct ctm_rnode *ctm_rnode_of(const struct file *f)
  */
 struct ctm_rnode *ctm_rnode_new(struct ctm_rhost *host, u64 handle);
 void ctm_rnode_free(struct ctm_rnode *n);
+/* Returns true if the file has not survived a reboot of home. */
+bool ctm_rnode_lost(struct ctm_rnode *n);
+/* stdio calls fstat(2) before it writes, so the log has attributes even while home is away. */
+void ctm_rlog_note_attr(struct ctm_rnode *n, const struct ctm_rw_attr *a);
+bool ctm_rlog_guess_attr(struct ctm_rnode *n, struct ctm_rw_attr *a);
 /**
  * ctm_rnode_add() - add a node to host->nodes, so that it receives poll masks
  * @n: the node

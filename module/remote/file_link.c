@@ -7,6 +7,8 @@
  * host->send. The link thread connects, triggers the resend and receives. A caller that is killed
  * in the middle of a send breaks the connection, which only costs a reconnect.
  *
+ * While home is away, the operations stay where they are; see file_outage.c.
+ *
  * The link thread starts with the first operation, or with ctm_rhost_expect(), and runs until
  * ctm_rhost_stop(). It holds a reference to the module.
  */
@@ -16,6 +18,7 @@
 
 #include "compat/compat.h"
 #include "net/peers.h"
+#include "process/format.h"
 #include "remote/file_internal.h"
 
 #define CONNECT_MS	5000u
@@ -83,11 +86,6 @@ struct ctm_rop *ctm_rop_new(enum ctm_rw_op_code code, u64 handle, unsigned int o
 	return op;
 }
 
-static bool link_lost(struct ctm_rhost *host)
-{
-	return READ_ONCE(host->dead) || READ_ONCE(host->stop);
-}
-
 /*
  * Removes @op from host->ops. Returns false if it was already removed. Sets *@left if its caller
  * has stopped waiting.
@@ -118,6 +116,8 @@ static void finish_op(struct ctm_rhost *host, struct ctm_rop *op)
 		return;
 	if (left)
 		ctm_rop_disown(host, op);
+	if (op->log)
+		ctm_rlog_done(host, op);
 	complete_all(&op->done);
 	ctm_rop_put(op);		/* the reference of host->ops */
 }
@@ -133,24 +133,36 @@ void ctm_rop_disown(struct ctm_rhost *host, struct ctm_rop *op)
 		ctm_rop_post(host, close);
 }
 
-/* Fails every operation with -EIO, because home is gone or the process has left. */
-static void fail_all(struct ctm_rhost *host)
+bool ctm_rops_fail(struct ctm_rhost *host, bool (*which)(const struct ctm_rop *op, void *arg),
+		   void *arg)
 {
-	struct ctm_rop *op;
+	struct ctm_rop *op, *found;
+	bool any = false;
 
 	do {
+		found = NULL;
 		spin_lock(&host->lock);
-		op = list_first_entry_or_null(&host->ops, struct ctm_rop, link);
-		if (op) {
-			kref_get(&op->ref);
-			op->ret = -EIO;
-		}
+		list_for_each_entry(op, &host->ops, link)
+			if (!which || which(op, arg)) {
+				kref_get(&op->ref);
+				op->ret = -EIO;
+				found = op;
+				break;
+			}
 		spin_unlock(&host->lock);
-		if (op) {
-			finish_op(host, op);
-			ctm_rop_put(op);
+		if (found) {
+			finish_op(host, found);
+			ctm_rop_put(found);
+			any = true;
 		}
-	} while (op);
+	} while (found);
+	return any;
+}
+
+/* Fails every operation, because home has rejected this host or the process has left. */
+static void fail_all(struct ctm_rhost *host)
+{
+	ctm_rops_fail(host, NULL, NULL);
 }
 
 /* ---- sending; callers hold host->send ---- */
@@ -188,6 +200,8 @@ static int send_hello(struct ctm_rhost *host, struct ctm_conn *conn, bool more)
 	spin_lock(&host->lock);
 	host->hello_full = host->live;
 	h.epoch = cpu_to_le32(host->epoch);
+	h.table = cpu_to_le64(host->table);
+	h.handles = cpu_to_le64(host->top_handle);
 	h.flags = cpu_to_le32(host->live ? 0 : CTM_RW_RESTORING);
 	first = list_first_entry_or_null(&host->ops, struct ctm_rop, link);
 	h.below = cpu_to_le64(first ? first->id : host->next_id + 1);
@@ -331,6 +345,9 @@ static void kick(struct work_struct *work)
 	struct ctm_rhost *host = container_of(work, struct ctm_rhost, kick);
 
 	mutex_lock(&host->send);
+	/* Home has to know its host even before the first operation, in case it stops. */
+	if (host->conn && !host->hello_full && READ_ONCE(host->live))
+		send_hello(host, host->conn, false);
 	if (host->conn && !send_all(host))
 		send_acks(host, false);
 	mutex_unlock(&host->send);
@@ -345,9 +362,11 @@ static void queue_kick(struct ctm_rhost *host)
 		ctm_rhost_put(host);
 }
 
-static void push_op(struct ctm_rhost *host, struct ctm_rop *op)
+void ctm_rop_push(struct ctm_rhost *host, struct ctm_rop *op)
 {
-	if (fatal_signal_pending(current) || op->nowait) {
+	bool waits = op->log ? !(current->flags & PF_KTHREAD) : !op->nowait;
+
+	if (fatal_signal_pending(current) || !waits) {
 		/* Keep the order: a bind may need the port that a posted close frees. */
 		WRITE_ONCE(host->behind, true);
 		queue_kick(host);
@@ -385,15 +404,29 @@ static int start_link(struct ctm_rhost *host)
 	return err;
 }
 
-/* Assigns an ID and adds @op to host->ops. Returns false if the list is full or home is lost. */
+/* Returns true if a call must fail instead of waiting for home. */
+static bool gives_up(struct ctm_rhost *host)
+{
+	return ctm_rhost_lost(host) || READ_ONCE(host->expired);
+}
+
+/* Other calls on the log come after the buffered writes. */
+static bool has_room(struct ctm_rhost *host, const struct ctm_rop *op)
+{
+	if (le64_to_cpu(op->w.handle) == READ_ONCE(host->log.handle) && op->w.handle &&
+	    !is_answered_inline(op) && ctm_rlog_owes(host))
+		return false;
+	return !host->expired && host->nops < CTM_RW_OPS_MAX &&
+	       (!ctm_rw_is_full(op->len) || host->nfull < CTM_RW_FULL_MAX);
+}
+
+/* Assigns an ID and adds @op to host->ops. Returns false if it has to wait or home is lost. */
 static bool try_add_op(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	bool added;
 
 	spin_lock(&host->lock);
-	added = !host->stop && !host->dead &&
-		(op->nowait || (host->nops < CTM_RW_OPS_MAX &&
-				(!ctm_rw_is_full(op->len) || host->nfull < CTM_RW_FULL_MAX)));
+	added = !host->stop && !host->dead && (op->nowait || has_room(host, op));
 	if (added) {
 		op->id = ++host->next_id;
 		op->since = jiffies;
@@ -404,6 +437,13 @@ static bool try_add_op(struct ctm_rhost *host, struct ctm_rop *op)
 	}
 	spin_unlock(&host->lock);
 	return added;
+}
+
+bool ctm_rop_queue(struct ctm_rhost *host, struct ctm_rop *op)
+{
+	INIT_LIST_HEAD(&op->link);
+	op->nowait = true;
+	return try_add_op(host, op);
 }
 
 /* With @intr, any signal ends the wait for room in host->ops. */
@@ -424,27 +464,46 @@ static int submit_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr)
 		added = try_add_op(host, op);
 	} else if (intr) {
 		if (wait_event_interruptible(host->room, (added = try_add_op(host, op)) ||
-					     link_lost(host)))
+					     gives_up(host)))
 			return -ERESTARTSYS;
 	} else {
 		left = op_patience(host, op);
 		if (left)
 			left = wait_event_killable_timeout(host->room, added ||
 							   (added = try_add_op(host, op)) ||
-							   link_lost(host), left);
+							   gives_up(host), left);
 	}
 	if (!added)
 		return left < 0 ? -EINTR : left ? -EIO : -ETIMEDOUT;
-	push_op(host, op);
+	ctm_rop_push(host, op);
 	return 0;
+}
+
+/* Home need not agree to cancel an operation that was never sent. */
+static bool withdraw_op(struct ctm_rhost *host, struct ctm_rop *op)
+{
+	bool unsent;
+
+	if (!READ_ONCE(host->away))
+		return false;
+	mutex_lock(&host->send);
+	unsent = !host->conn && !op->gen && op_pending(host, op);
+	if (unsent) {
+		op->flags = CTM_RW_CANCELLED;
+		finish_op(host, op);
+	}
+	mutex_unlock(&host->send);
+	return unsent;
 }
 
 static void cancel_op(struct ctm_rhost *host, struct ctm_rop *op)
 {
+	if (withdraw_op(host, op))
+		return;
 	spin_lock(&host->lock);
 	op->cancel = true;
 	spin_unlock(&host->lock);
-	push_op(host, op);
+	ctm_rop_push(host, op);
 }
 
 /*
@@ -512,11 +571,13 @@ static s64 call_home(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long
 	s64 ret;
 
 	INIT_LIST_HEAD(&op->link);
+	ctm_rhost_enter(host);
 	ret = submit_op(host, op, intr);
 	if (ret == -ERESTARTSYS && timeout != MAX_SCHEDULE_TIMEOUT)
 		ret = -EINTR;
 	if (!ret)
 		ret = wait_op(host, op, intr, timeout);
+	ctm_rhost_leave(host);
 	if (ret)
 		return ret;
 	if (op->flags & CTM_RW_CANCELLED) {
@@ -623,7 +684,9 @@ static int on_result(struct ctm_rhost *host, struct ctm_conn *conn, u64 id, u32 
 	op->ret = le64_to_cpu(r.ret);
 	op->flags = le32_to_cpu(r.flags);
 	op->sig = le32_to_cpu(r.sig);
+	op->state = r.state;
 	WRITE_ONCE(host->silent, false);
+	ctm_rkept_update(host, op);
 	finish_op(host, op);
 out:
 	ctm_rop_put(op);
@@ -643,20 +706,38 @@ static int on_ready(struct ctm_rhost *host, struct ctm_conn *conn)
 	return err;
 }
 
-/* Home decides whether this host may act for the process. */
+/* Home decides whether this host may act for the process. Returns 1 if it may. */
 static int on_welcome(struct ctm_rhost *host, struct ctm_conn *conn)
 {
 	struct ctm_rw_welcome w;
 	int err = ctm_conn_recv(conn, &w, sizeof(w));
+	bool live = READ_ONCE(host->live);
+	u32 error = le32_to_cpu(w.error);
+	u64 table = le64_to_cpu(w.table);
 
-	if (err || !w.error)
+	if (err)
 		return err;
+	/* A restore does not outlast a reboot of home. */
+	if (!error && (live || !host->table || table == host->table)) {
+		if (table != host->table)
+			ctm_outage_new_table(host, table);
+		host->unknown = false;
+		return 1;
+	}
+	if (live && error == ENOENT && !host->unknown) {
+		host->unknown = true;
+		pr_notice_ratelimited("continuum: process %s: its home has no record of it; waiting\n",
+				      ctm_gpid_string(host->gpid));
+	}
+	if (live && (error == EAGAIN || error == ENOENT))
+		return -EAGAIN;
 	spin_lock(&host->lock);
 	host->dead = true;
 	spin_unlock(&host->lock);
 	return -ESTALE;
 }
 
+/* Returns 0, 1 for a WELCOME that accepts this host, or -errno. */
 static int on_frame(struct ctm_rhost *host, struct ctm_conn *conn)
 {
 	struct ctm_rw_head head;
@@ -669,6 +750,8 @@ static int on_frame(struct ctm_rhost *host, struct ctm_conn *conn)
 		return on_result(host, conn, le64_to_cpu(head.id), le32_to_cpu(head.len));
 	case CTM_RW_READY:
 		return on_ready(host, conn);
+	case CTM_RW_FILE:
+		return ctm_rkept_receive(host, conn, le32_to_cpu(head.len));
 	case CTM_RW_WELCOME:
 		return on_welcome(host, conn);
 	default:
@@ -677,15 +760,32 @@ static int on_frame(struct ctm_rhost *host, struct ctm_conn *conn)
 }
 
 /*
- * Returns true once home is declared dead or has left the cluster. Until then it may just be slow.
+ * Returns true once home is declared dead or has left the cluster, or is no longer the boot that
+ * @conn (if not NULL) leads to. Until then it may just be slow.
  */
-static bool home_gone(struct ctm_rhost *host)
+static bool home_gone(struct ctm_rhost *host, struct ctm_conn *conn)
 {
 	struct ctm_peer_info info;
 
 	if (!ctm_node_is_up() || ctm_peer_by_id(CTM_GPID_NODE(host->gpid), &info))
 		return true;
-	return info.state == CTM_PEER_DEAD || info.state == CTM_PEER_LEFT;
+	return info.state == CTM_PEER_DEAD || info.state == CTM_PEER_LEFT ||
+	       (conn && info.boot != ctm_conn_peer_boot(conn));
+}
+
+/* Handles one frame. Returns 0, -ETIME if none arrives for a while, or another -errno. */
+static int receive_one(struct ctm_rhost *host, struct ctm_conn *conn)
+{
+	int err = ctm_conn_poll(conn, CTM_RFILE_IDLE_MS);
+
+	if (err > 0)
+		err = min(on_frame(host, conn), 0);
+	else if (!err)
+		err = home_gone(host, conn) ? -EHOSTUNREACH : -ETIME;
+	if (err == -EBADMSG)
+		pr_notice_ratelimited("continuum: remote files: bad frame from node %08x\n",
+				      ctm_conn_peer(conn));
+	return ctm_rhost_lost(host) ? -ESHUTDOWN : err;
 }
 
 static void receive(struct ctm_rhost *host, struct ctm_conn *conn)
@@ -693,29 +793,26 @@ static void receive(struct ctm_rhost *host, struct ctm_conn *conn)
 	int err;
 
 	do {
-		err = ctm_conn_poll(conn, CTM_RFILE_IDLE_MS);
-		if (err > 0)
-			err = on_frame(host, conn);
-		else if (!err && home_gone(host))
-			err = -EHOSTUNREACH;
-	} while (!err && !link_lost(host));
-	if (err == -EBADMSG)
-		pr_notice_ratelimited("continuum: remote files: bad frame from node %08x\n",
-				      ctm_conn_peer(conn));
+		err = receive_one(host, conn);
+		if (err == -ETIME)
+			ctm_rlog_send(host);	/* if memory was short before */
+	} while (!err || err == -ETIME);
 }
 
-/* Checks the boot ID: after a reboot, home no longer knows the process. */
-static bool same_home(struct ctm_rhost *host, struct ctm_conn *conn)
+int ctm_rop_call_first(struct ctm_rhost *host, struct ctm_conn *conn, struct ctm_rop *op)
 {
-	u64 boot = ctm_conn_peer_boot(conn);
+	int err;
 
-	spin_lock(&host->lock);
-	if (!host->boot)
-		host->boot = boot;
-	if (host->boot != boot)
-		host->dead = true;
-	spin_unlock(&host->lock);
-	return host->boot == boot;
+	if (!ctm_rop_queue(host, op))
+		return -ESHUTDOWN;
+	err = ctm_rw_send(conn, CTM_RW_OP, op->id, &op->w, sizeof(op->w), op->data, op->len, false);
+	while ((!err || err == -ETIME) && op_pending(host, op)) {
+		err = receive_one(host, conn);
+		if (err == -ETIME)		/* the process has no deputy yet */
+			ctm_outage_tick(host);
+	}
+	finish_op(host, op);
+	return err;
 }
 
 /*
@@ -725,23 +822,21 @@ static bool same_home(struct ctm_rhost *host, struct ctm_conn *conn)
  */
 static int open_session(struct ctm_rhost *host, struct ctm_conn *conn)
 {
-	struct ctm_rw_head head;
 	int err;
 
 	ctm_conn_set_timeout(conn, CTM_RFILE_IO_MS);
 	err = send_hello(host, conn, false);
-	if (!err)
-		err = ctm_conn_recv(conn, &head, sizeof(head));
-	if (!err)
-		err = ctm_rw_head_check(&head) == CTM_RW_WELCOME ?
-		      on_welcome(host, conn) : -EBADMSG;
+	while (!err)			/* a home that is stopping sends other frames first */
+		err = on_frame(host, conn);
+	if (err > 0)
+		err = ctm_outage_resume(host, conn);
 	if (err)
 		return err;
 	mutex_lock(&host->send);
 	host->conn = conn;
 	host->gen++;
 	WRITE_ONCE(host->behind, true);
-	if (link_lost(host)) {
+	if (ctm_rhost_lost(host)) {
 		host->conn = NULL;
 		err = -ESHUTDOWN;
 	}
@@ -751,22 +846,26 @@ static int open_session(struct ctm_rhost *host, struct ctm_conn *conn)
 	return err;
 }
 
-static void run_session(struct ctm_rhost *host, struct ctm_conn *conn)
+/* Returns false if home has not accepted the connection. */
+static bool use_connection(struct ctm_link *link, struct ctm_conn *conn, u32 node)
 {
+	struct ctm_rhost *host = container_of(link, struct ctm_rhost, link);
+
 	if (open_session(host, conn))
-		return;
+		return false;
 	ctm_rnodes_wake(host);		/* pollers must subscribe again on the new connection */
+	wake_up_all(&host->room);
 	receive(host, conn);
 	ctm_conn_abort(conn);		/* unblocks a sender that holds host->send */
 	mutex_lock(&host->send);
 	host->conn = NULL;
 	mutex_unlock(&host->send);
+	return true;
 }
 
 static bool wanted(struct ctm_rhost *host)
 {
-	return READ_ONCE(host->stop) || READ_ONCE(host->watching) || READ_ONCE(host->nops) ||
-	       READ_ONCE(host->expected);
+	return READ_ONCE(host->stop) || host->away || ctm_rhost_needs_home(host);
 }
 
 /* Returns true if the link thread must exit. ctm_rhost_live() can allow a new one to start. */
@@ -789,30 +888,30 @@ static bool await_link_needed(struct ctm_link *link, u32 *node)
 	*node = CTM_GPID_NODE(host->gpid);
 	while (!over(host)) {
 		wait_event_idle(host->wake, wanted(host));
-		if (!link_lost(host))
+		if (!ctm_rhost_lost(host))
 			return true;
 	}
 	return false;
-}
-
-static bool use_connection(struct ctm_link *link, struct ctm_conn *conn, u32 node)
-{
-	struct ctm_rhost *host = container_of(link, struct ctm_rhost, link);
-
-	if (!same_home(host, conn))
-		return false;
-	run_session(host, conn);
-	return true;
 }
 
 static void pause_link(struct ctm_link *link, u32 node, unsigned int delay_ms)
 {
 	struct ctm_rhost *host = container_of(link, struct ctm_rhost, link);
 
-	if (home_gone(host)) {
-		fail_all(host);
-		ctm_rnodes_wake(host);
+	if (!ctm_node_is_up()) {
+		spin_lock(&host->lock);
+		host->dead = true;
+		spin_unlock(&host->lock);
 	}
+	if (ctm_rhost_lost(host))
+		return;
+	if (READ_ONCE(host->live))
+		ctm_outage_tick(host);
+	else if (home_gone(host, NULL))	/* a restore does not wait */
+		fail_all(host);
+	/* A home that is stopping accepts connections, so the delay would not grow. */
+	if (host->away && ktime_get_seconds() - host->away_since > 2)
+		delay_ms = max(delay_ms, CTM_RFILE_IDLE_MS);
 	wait_event_idle_timeout(host->wake, READ_ONCE(host->stop), msecs_to_jiffies(delay_ms));
 }
 
@@ -821,6 +920,7 @@ static void finish_link(struct ctm_link *link)
 	struct ctm_rhost *host = container_of(link, struct ctm_rhost, link);
 
 	fail_all(host);
+	ctm_outage_end(host);
 	wake_up_all(&host->room);
 	ctm_rnodes_wake(host);
 	ctm_rhost_put(host);
@@ -856,6 +956,9 @@ struct ctm_rhost *ctm_rhost_new(struct ctm_process *p)
 	INIT_LIST_HEAD(&host->ops);
 	INIT_LIST_HEAD(&host->nodes);
 	INIT_LIST_HEAD(&host->asked);
+	INIT_LIST_HEAD(&host->kept);
+	mutex_init(&host->log.order);
+	mutex_init(&host->log.lock);
 	init_waitqueue_head(&host->room);
 	init_waitqueue_head(&host->wake);
 	INIT_WORK(&host->kick, kick);
@@ -864,7 +967,11 @@ struct ctm_rhost *ctm_rhost_new(struct ctm_process *p)
 
 static void release_rhost(struct kref *ref)
 {
-	kfree(container_of(ref, struct ctm_rhost, ref));
+	struct ctm_rhost *host = container_of(ref, struct ctm_rhost, ref);
+
+	ctm_rkept_free(host);
+	kvfree(host->log.buf);
+	kfree(host);
 }
 
 void ctm_rhost_put(struct ctm_rhost *host)
@@ -882,9 +989,10 @@ void ctm_rhost_expect(struct ctm_rhost *host)
 
 void ctm_rhost_live(struct ctm_rhost *host, u32 epoch, bool keep)
 {
-	bool unused;
+	bool unused, arrives;
 
 	spin_lock(&host->lock);
+	arrives = !host->live;
 	unused = !keep && !host->live && list_empty(&host->nodes);
 	/* After recovery this copy is valid again, although home rejected its old epoch. */
 	if (host->epoch != epoch) {
@@ -895,10 +1003,18 @@ void ctm_rhost_live(struct ctm_rhost *host, u32 epoch, bool keep)
 	host->epoch = epoch;
 	WRITE_ONCE(host->expected, false);
 	spin_unlock(&host->lock);
-	if (unused)
+	if (unused) {
 		ctm_rhost_stop(host);	/* no remote files; socket(2) creates a new state */
-	else
-		ctm_rnodes_wake(host);	/* polls during the restore got no answer */
+		return;
+	}
+	ctm_rnodes_wake(host);		/* polls during the restore got no answer */
+	if (!READ_ONCE(host->table))
+		return;
+	if (!start_link(host))
+		wake_up(&host->wake);
+	queue_kick(host);
+	if (arrives)
+		ctm_rlog_sync(host);
 }
 
 /* Considers only operations without a waiter. The others can block at home indefinitely. */
@@ -909,14 +1025,14 @@ static bool has_posted(struct ctm_rhost *host)
 
 	spin_lock(&host->lock);
 	list_for_each_entry(op, &host->ops, link)
-		any |= op->nowait || op->left;
+		any |= (op->nowait && op->w.op != cpu_to_le32(CTM_RW_FSYNC)) || op->left;
 	spin_unlock(&host->lock);
 	return any;
 }
 
 void ctm_rhost_drain(struct ctm_rhost *host)
 {
-	wait_event_timeout(host->room, !has_posted(host) || link_lost(host),
+	wait_event_timeout(host->room, !has_posted(host) || ctm_rhost_lost(host),
 			   msecs_to_jiffies(DRAIN_MS));
 }
 

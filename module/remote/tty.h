@@ -57,6 +57,13 @@ void ctm_term_hangup(struct ctm_process *p);
  * Return: 0, -ETIMEDOUT, or -EINTR if the caller was killed.
  */
 int ctm_term_flush(struct ctm_process *p, unsigned int timeout_ms);
+/**
+ * ctm_term_awaits_home() - check whether a flush has timed out because home is cut off
+ * @p: process with a terminal, on a remote host
+ *
+ * Return: True while home may still come back for the output.
+ */
+bool ctm_term_awaits_home(struct ctm_process *p);
 
 /**
  * struct ctm_term_pos - stream offsets, which a migration carries in its handoff frames

@@ -52,7 +52,9 @@ struct ctm_stream {
  * @thread: at home, the link thread is running
  * @adrift: on a remote host, an operator started this copy and it waits for home's offsets
  * @watch: on a remote host, @home_lost is pending
- * @home_lost: checks whether home is dead; holds a reference to @p while pending
+ * @cut_at: when @watch was set, in seconds
+ * @home_boot: on a remote host, the boot of home that has the terminal
+ * @home_lost: checks whether home is gone; holds a reference to @p while pending
  * @conn_lock: keeps @conn from being closed while another thread aborts it
  * @conn: current connection; written under both locks
  * @sent: offset up to which the outgoing stream was sent on @conn
@@ -76,6 +78,8 @@ struct ctm_term {
 	bool thread;
 	bool adrift;
 	bool watch;
+	u64 cut_at;
+	u64 home_boot;
 	struct delayed_work home_lost;
 
 	struct mutex conn_lock;

@@ -467,30 +467,38 @@ void ctm_term_link_start(struct ctm_term *t)
 /* ---- host ---- */
 
 /*
- * Hangs up the terminal once home is declared dead. The work requeues itself while the process runs
- * here without a connection from home.
+ * Hangs up the terminal once home has rebooted, or has been away for longer than home_timeout. The
+ * work requeues itself while the process runs here without a connection from home.
  */
 void ctm_term_home_lost(struct work_struct *work)
 {
 	struct ctm_term *t = container_of(to_delayed_work(work), struct ctm_term, home_lost);
 	struct ctm_process *p = t->p;
 	struct ctm_peer_info home = { .state = CTM_PEER_DEAD };
-	bool dead, done;
+	bool rebooted, dead, done;
 
 	ctm_peer_by_id(CTM_GPID_NODE(p->gpid), &home);
-	dead = ctm_node_is_up() && (home.state == CTM_PEER_DEAD || home.state == CTM_PEER_LEFT);
 	spin_lock(&t->lock);
+	t->home_boot = t->home_boot ?: home.boot;
+	rebooted = home.boot && home.boot != t->home_boot;
+	dead = !t->conn && ctm_node_is_up() &&
+	       (rebooted || ktime_get_seconds() - t->cut_at > ctm_home_timeout());
 	done = t->conn || !READ_ONCE(p->here) || READ_ONCE(leaving) || dead;
 	if (done)
 		t->watch = false;
-	if (dead && !t->conn)
+	if (dead)
 		t->hungup = true;
+	assign_bit(CTM_AWAITS_TERMINAL, &p->awaits,
+		   !done && (t->flushing || t->out.head - t->out.tail >= CTM_TERM_WINDOW));
 	spin_unlock(&t->lock);
 	if (!done) {
 		queue_delayed_work(watch_wq, &t->home_lost, msecs_to_jiffies(HOME_LOST_MS));
 		return;
 	}
 	if (dead) {
+		ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, p->gpid, CTM_GPID_NODE(p->gpid),
+				  rebooted ? "its terminal was lost in the reboot of its home" :
+				  "its terminal was hung up after home_timeout");
 		spin_lock(&p->lock);
 		if (p->here)
 			kill_pid(p->leader, SIGHUP, 1);
@@ -509,12 +517,29 @@ static void watch_home(struct ctm_term *t)
 	spin_lock(&t->lock);
 	start = !t->watch && READ_ONCE(t->p->here);
 	t->watch |= start;
+	if (start)
+		t->cut_at = ktime_get_seconds();
 	spin_unlock(&t->lock);
 	if (!start)
 		return;
 	ctm_process_get(t->p);
 	atomic_inc(&watches);
 	queue_delayed_work(watch_wq, &t->home_lost, msecs_to_jiffies(HOME_LOST_MS));
+}
+
+bool ctm_term_awaits_home(struct ctm_process *p)
+{
+	struct ctm_term *t = p->term;
+	struct ctm_peer_info home;
+
+	if (READ_ONCE(t->hungup) || READ_ONCE(p->killed) || !READ_ONCE(p->here) ||
+	    !ctm_node_is_up())
+		return false;
+	if (!READ_ONCE(t->conn)) {
+		watch_home(t);
+		return true;
+	}
+	return ctm_peer_by_id(CTM_GPID_NODE(p->gpid), &home) || home.state != CTM_PEER_ALIVE;
 }
 
 /* Home's HELLO says how much output it has received and how much more it accepts. */
@@ -534,6 +559,7 @@ static int accept_home(struct ctm_term *t, struct ctm_conn *conn, const struct c
 		err = -EBADMSG;
 	} else {
 		t->out.tail = got;
+		t->home_boot = ctm_conn_peer_boot(conn);
 		set_current_conn(t, conn, got, le64_to_cpu(h->limit));
 		reply->in = cpu_to_le64(t->in.tail);
 		reply->in_got = cpu_to_le64(t->in.head);

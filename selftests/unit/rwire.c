@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Test the validation of remote file frames and terminal frames. */
-#include "../../module/core/rwire.h"
+#include "../../module/core/reopen.h"
 #include "../lib/ktap.h"
 
 static int head(u16 kind, u32 len)
@@ -186,6 +186,83 @@ static void truncated(void)
 		CHECK(ctm_rw_result_check(&r, len, 0));
 }
 
+static void descriptions(void)
+{
+	struct { struct ctm_rw_file file; char path[CTM_RW_PATH_MAX + 8]; } d = { .path = "/a" };
+	const u32 fixed = sizeof(d.file);
+
+	CHECK(ctm_rw_file_check(&d.file, fixed + 3));		/* no handle */
+	d.file.handle = cpu_to_le64(1);
+	CHECK(!ctm_rw_file_check(&d.file, fixed + 3));
+	CHECK(ctm_rw_file_check(&d.file, fixed + 2));		/* no NUL */
+	CHECK(ctm_rw_file_check(&d.file, 0) && ctm_rw_file_check(&d.file, fixed));
+	CHECK(ctm_rw_file_check(&d.file, fixed + CTM_RW_PATH_MAX + 1));
+	CHECK(!op(CTM_RW_REOPEN, fixed + 2, 0, fixed + 2) && op(CTM_RW_REOPEN, fixed, 0, fixed));
+	CHECK(head(CTM_RW_FILE, fixed) == -EBADMSG && head(CTM_RW_FILE, fixed + 2) == CTM_RW_FILE);
+}
+
+static void identity(void)
+{
+	const struct ctm_rw_file was = {
+		.ino = cpu_to_le64(12), .generation = cpu_to_le32(7), .uuid = { 1 },
+		.btime = { .sec = cpu_to_le64(100), .nsec = cpu_to_le32(5) },
+	}, bare = { .ino = was.ino };
+	struct ctm_rw_file other[4] = { was, was, was, was };
+
+	CHECK(ctm_reopen_is_same(&was, &was));
+	CHECK(ctm_reopen_is_same(&was, &bare) && ctm_reopen_is_same(&bare, &was));
+	other[0].ino = cpu_to_le64(13);
+	other[1].generation = cpu_to_le32(8);
+	other[2].uuid[15] = 1;
+	other[3].btime.nsec = cpu_to_le32(6);
+	for (unsigned int i = 0; i < 4; i++)
+		CHECK(!ctm_reopen_is_same(&was, &other[i]));
+}
+
+#define STATE(p, s, f) \
+	(&(struct ctm_rw_state){ .pos = cpu_to_le64(p), .size = cpu_to_le64(s), .flags = cpu_to_le32(f) })
+
+static bool repeats(u32 code, const struct ctm_rw_state *was, bool exact, u64 found)
+{
+	struct ctm_rw_op o = { .op = cpu_to_le32(code), .pos = cpu_to_le64(CTM_RW_POS_CURRENT) };
+
+	return ctm_reopen_may_repeat(&o, false, was, exact, found);
+}
+
+static void reopened_files(void)
+{
+	const u32 w = CTM_RW_WRITABLE;
+
+	CHECK(ctm_reopen_has_lost(STATE(50, 50, w), 49) && !ctm_reopen_has_lost(STATE(50, 50, w), 50));
+	CHECK(ctm_reopen_has_lost(STATE(5, 50, w | CTM_RW_REWRITTEN), 50));
+	CHECK(!ctm_reopen_has_lost(STATE(50, 50, w | CTM_RW_REWRITTEN | CTM_RW_CLEAN), 0));
+	CHECK(!ctm_reopen_has_lost(STATE(50, 50, 0), 0));
+	CHECK(ctm_reopen_pos(STATE(50, 50, w), 60) == 60 && ctm_reopen_pos(STATE(50, 50, w), 40) == 50);
+	CHECK(ctm_reopen_pos(STATE(50, 50, 0), 60) == 50 && ctm_reopen_pos(STATE(5, 50, w), 60) == 5);
+	CHECK(repeats(CTM_RW_WRITE, STATE(50, 50, w), true, 50));
+	CHECK(!repeats(CTM_RW_WRITE, STATE(50, 50, w), true, 51));
+	CHECK(!repeats(CTM_RW_WRITE, STATE(50, 50, w), false, 50));
+	CHECK(!repeats(CTM_RW_WRITE, STATE(5, 50, w), true, 50));
+	CHECK(repeats(CTM_RW_WRITE, STATE(5, 50, w | CTM_RW_CLEAN), false, 99));
+	CHECK(repeats(CTM_RW_READ, STATE(5, 50, 0), true, 50));
+	CHECK(!repeats(CTM_RW_READ, STATE(5, 50, 0), false, 50));
+	CHECK(!repeats(CTM_RW_FALLOCATE, STATE(50, 50, w), true, 50));
+}
+
+static void reopened_logs(void)
+{
+	const struct ctm_reopen_log log = { .end = 100, .held = 30, .sent = 10 };
+	bool whole;
+
+	/* Wherever the crash cuts the file, the log goes on at that byte. */
+	for (u64 found = 70; found <= 110; found++)
+		CHECK(ctm_reopen_log(&log, STATE(0, 100, 0), found, &whole) == (s64)found - 100 && whole);
+	CHECK(ctm_reopen_log(&log, STATE(0, 100, 0), 69, &whole) == -30 && !whole);
+	CHECK(ctm_reopen_log(&log, STATE(0, 100, 0), 111, &whole) == 10 && !whole);
+	CHECK(ctm_reopen_log(&log, STATE(0, 100, CTM_RW_SHARED), 105, &whole) == 10 && !whole);
+	CHECK(ctm_reopen_log(&log, STATE(0, 100, CTM_RW_CLEAN), 0, &whole) == 0 && whole);
+}
+
 static const struct ktap_test tests[] = {
 	{ "rwire: heads", heads },
 	{ "rwire: operations", ops },
@@ -193,6 +270,10 @@ static const struct ktap_test tests[] = {
 	{ "rwire: locks", locks },
 	{ "rwire: results", results },
 	{ "rwire: truncated frames", truncated },
+	{ "rwire: descriptions of files", descriptions },
+	{ "reopen: identity of a file", identity },
+	{ "reopen: regular files", reopened_files },
+	{ "reopen: logs", reopened_logs },
 };
 
 KTAP_MAIN(tests)

@@ -230,6 +230,15 @@ static void handle_events(struct session *s)
 	}
 }
 
+/* Init is stopping a detached deputy.  The process waits for the next one. */
+static _Noreturn void leave(struct session *s)
+{
+	struct ctm_event event = { .size = sizeof(event), .type = CTM_EV_PAUSE };
+
+	ioctl(s->deputy->device, CTM_IOC_TELL, &event);
+	_exit(0);
+}
+
 static void handle_signals(struct session *s)
 {
 	struct signalfd_siginfo info;
@@ -243,7 +252,7 @@ static void handle_signals(struct session *s)
 		} else if (sig == SIGCONT) {
 			resume(s);
 		} else if (sig == SIGTERM && !s->deputy->gpid && info.ssi_pid == 1) {
-			_exit(0);	/* a detached deputy must not delay a shutdown */
+			leave(s);
 		} else if (sig != SIGWINCH) {
 			signal_relay_send(sig, info.ssi_code == SI_KERNEL);
 		}

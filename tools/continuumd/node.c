@@ -166,6 +166,7 @@ static int send_set(struct netlink *nl, const struct config *config, char *error
 	int result = put_keys(request, error, room);
 
 	put_settings(request, config);
+	mnl_attr_put_u8(request, CTM_NODE_A_PAUSE, 0);
 	return result ? result : send_request(nl, request, error, room);
 }
 
@@ -328,9 +329,14 @@ int node_drain(bool on, bool *done, char *error, size_t room)
 	if (!result && node.up && (!on || strcmp(node.mode, "draining"))) {
 		request = netlink_begin(nl, CTM_CMD_NODE_SET, false);
 		mnl_attr_put_u8(request, CTM_NODE_A_DRAIN, on);
-		/* The daemon is exiting, so refuse migrations.  The next daemon sets this again. */
-		if (!on)
+		/*
+		 * The daemon is exiting, and a reboot may follow.  Refuse migrations, and have the
+		 * hosts of detached processes wait.  The next daemon undoes both.
+		 */
+		if (!on) {
 			mnl_attr_put_u8(request, CTM_NODE_A_ACCEPTING, 0);
+			mnl_attr_put_u8(request, CTM_NODE_A_PAUSE, 1);
+		}
 		result = send_request(nl, request, error, room);
 	}
 	if (done)

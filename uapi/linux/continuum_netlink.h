@@ -93,8 +93,8 @@
  *
  *   CTM_NODE_A_FORCE:       flag. Go down even if the node has processes; the cluster loses them
  *
- *   The command pauses remote files as CTM_NODE_A_PAUSE does, and kills the deputies of detached
- *   processes. It succeeds if the node is already down.
+ *   Without FORCE, the command pauses remote files as CTM_NODE_A_PAUSE does, and kills the
+ *   deputies of detached processes. It succeeds if the node is already down.
  *
  * CTM_CMD_NODE_SET
  *

@@ -1,0 +1,345 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Remote files on the host: waiting for a home node that is away, and going on when it returns.
+ *
+ * After a partition home still has its table of files, and the link only sends again. After a
+ * reboot the table has another ID. The link thread then has home open each regular file again,
+ * before any other operation is sent. core/reopen.h decides about the operations in flight.
+ *
+ * Only the link thread changes host->kept, so it reads the list without the lock.
+ */
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "core/reopen.h"
+#include "net/peers.h"
+#include "process/format.h"
+#include "remote/file_internal.h"
+
+/**
+ * struct ctm_rkept - what the host needs to have a regular file opened again
+ * @link: entry in host->kept
+ * @table: ID of the table at home that has the file
+ * @told_at: highest operation ID when the state arrived; it may include the effects of those
+ * @len: bytes of the description
+ * @file: the description, with the latest state
+ * @path: its path; follows @file without a gap
+ */
+struct ctm_rkept {
+	struct list_head link;
+	u64 table, told_at;
+	u32 len;
+	struct ctm_rw_file file;
+	char path[];
+};
+
+/* ---- messages ---- */
+
+/* All users can read events, so only the kernel's log has the path. */
+void ctm_outage_report(u64 gpid, const char *path, const char *what)
+{
+	char text[CTM_REASON_MAX];
+
+	pr_warn_ratelimited("continuum: process %s: %*pE%s%s\n", ctm_gpid_string(gpid),
+			    path ? (int)strnlen(path, 200) : 0, path ?: "", path ? " " : "", what);
+	snprintf(text, sizeof(text), "%s%s", path ? "an open file " : "", what);
+	ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, gpid, CTM_GPID_NODE(gpid), text);
+}
+
+void ctm_outage_unopened(u64 gpid, const char *path, int err)
+{
+	char text[CTM_REASON_MAX], other[48];
+
+	snprintf(other, sizeof(other), "could not be opened again (error %d)", -err);
+	snprintf(text, sizeof(text), "%s while its home was down; calls on it fail with EIO",
+		 err == -ESTALE || err == -EISDIR || err == -ENXIO ? "was replaced" :
+		 err == -ENOENT || err == -ENOTDIR ? "was removed or renamed" :
+		 err == -EACCES || err == -EPERM ? "became inaccessible to the user" :
+		 err == -ENOLCK ? "lost its lock" :
+		 err == -EIO ? "lost its deputy" : other);
+	ctm_outage_report(gpid, path, text);
+}
+
+/* ---- waiting ---- */
+
+bool ctm_rhost_needs_home(struct ctm_rhost *host)
+{
+	if (READ_ONCE(host->watching) || READ_ONCE(host->nops) || READ_ONCE(host->expected))
+		return true;
+	/* Stay connected, to hear of an orderly stop and to open the files again early. */
+	return READ_ONCE(host->table) && READ_ONCE(host->live) &&
+	       (!list_empty(&host->nodes) || READ_ONCE(host->log.head));
+}
+
+bool ctm_rhost_cut_off(struct ctm_rhost *host)
+{
+	struct ctm_peer_info home;
+
+	return READ_ONCE(host->away) || ctm_peer_by_id(CTM_GPID_NODE(host->gpid), &home) ||
+	       home.state != CTM_PEER_ALIVE;
+}
+
+static void show_waiting(struct ctm_rhost *host)
+{
+	struct ctm_process *p = ctm_process_find(host->gpid);
+
+	if (!p)
+		return;
+	spin_lock(&host->lock);
+	assign_bit(CTM_AWAITS_FILES, &p->awaits,
+		   host->away && !host->expired && !host->stop && atomic_read(&host->callers));
+	spin_unlock(&host->lock);
+	ctm_process_put(p);
+}
+
+void ctm_rhost_enter(struct ctm_rhost *host)
+{
+	if (atomic_inc_return(&host->callers) == 1 && READ_ONCE(host->away))
+		show_waiting(host);
+}
+
+void ctm_rhost_leave(struct ctm_rhost *host)
+{
+	if (atomic_dec_and_test(&host->callers) && READ_ONCE(host->away))
+		show_waiting(host);
+}
+
+void ctm_outage_end(struct ctm_rhost *host)
+{
+	if (!host->away)
+		return;
+	spin_lock(&host->lock);
+	host->away = false;
+	host->expired = false;
+	spin_unlock(&host->lock);
+	show_waiting(host);
+}
+
+static bool has_caller(const struct ctm_rop *op, void *arg)
+{
+	return !op->nowait;
+}
+
+void ctm_outage_tick(struct ctm_rhost *host)
+{
+	u64 now = ktime_get_seconds();
+	bool expires;
+
+	if (!ctm_rhost_needs_home(host)) {
+		ctm_outage_end(host);
+		return;
+	}
+	spin_lock(&host->lock);
+	if (!host->away)
+		host->away_since = now;
+	host->away = true;
+	expires = !host->expired && now - host->away_since > ctm_home_timeout();
+	host->expired |= expires;
+	spin_unlock(&host->lock);
+	if (expires) {
+		ctm_outage_report(host->gpid, NULL,
+				  "its home has been away for longer than home_timeout; calls that need it fail with EIO");
+		ctm_rops_fail(host, has_caller, NULL);
+		ctm_rnodes_wake(host);
+	}
+	wake_up_all(&host->room);
+	show_waiting(host);
+}
+
+bool ctm_rhost_settled(struct ctm_rhost *host)
+{
+	struct ctm_peer_info home;
+
+	if (ctm_rhost_lost(host))
+		return true;
+	if (ctm_rlog_owes(host))
+		return false;
+	if (!READ_ONCE(host->table) || READ_ONCE(host->expired) || !ctm_rhost_needs_home(host))
+		return true;
+	return !ctm_peer_by_id(CTM_GPID_NODE(host->gpid), &home) &&
+	       home.boot == READ_ONCE(host->boot);
+}
+
+/* ---- descriptions ---- */
+
+static struct ctm_rkept *find_kept(struct ctm_rhost *host, __le64 handle)
+{
+	struct ctm_rkept *k;
+
+	list_for_each_entry(k, &host->kept, link)
+		if (k->file.handle == handle)
+			return k;
+	return NULL;
+}
+
+static void drop_kept(struct ctm_rhost *host, struct ctm_rkept *k)
+{
+	if (!k)
+		return;
+	spin_lock(&host->lock);
+	list_del(&k->link);
+	host->nkept--;
+	spin_unlock(&host->lock);
+	kfree(k);
+}
+
+void ctm_rkept_free(struct ctm_rhost *host)
+{
+	while (host->nkept)
+		drop_kept(host, list_first_entry(&host->kept, struct ctm_rkept, link));
+}
+
+int ctm_rkept_receive(struct ctm_rhost *host, struct ctm_conn *conn, u32 len)
+{
+	struct ctm_rkept *old, *k = kzalloc(offsetof(struct ctm_rkept, file) + len, GFP_KERNEL);
+	int err;
+
+	if (!k)
+		return -ENOMEM;
+	err = ctm_conn_recv(conn, (u8 *)k + offsetof(struct ctm_rkept, file), len) ?:
+	      ctm_rw_file_check(&k->file, len);
+	old = err ? NULL : find_kept(host, k->file.handle);
+	if (err || (old ? old->table != host->table : host->nkept >= CTM_RFILES_MAX)) {
+		kfree(k);
+		return err;
+	}
+	k->len = len;
+	k->table = host->table;
+	spin_lock(&host->lock);
+	k->told_at = host->next_id;
+	list_add_tail(&k->link, &host->kept);
+	host->nkept++;
+	spin_unlock(&host->lock);
+	drop_kept(host, old);
+	if (ctm_rw_has(&k->file.state, CTM_RW_LOG))
+		ctm_rlog_found(host, le64_to_cpu(k->file.handle), le64_to_cpu(k->file.state.size));
+	return 0;
+}
+
+void ctm_rkept_update(struct ctm_rhost *host, const struct ctm_rop *op)
+{
+	struct ctm_rkept *k = find_kept(host, op->w.handle);
+
+	if (!k || k->table != host->table)
+		return;
+	if (op->w.op == cpu_to_le32(CTM_RW_CLOSE)) {
+		drop_kept(host, k);
+	} else if (ctm_rw_has(&op->state, CTM_RW_REGULAR)) {
+		k->file.state = op->state;
+		k->told_at = READ_ONCE(host->next_id);
+	}
+}
+
+bool ctm_rnode_lost(struct ctm_rnode *n)
+{
+	struct ctm_rhost *host = n->host;
+	bool lost;
+
+	spin_lock(&host->lock);
+	lost = n->handle <= host->stale && !find_kept(host, cpu_to_le64(n->handle));
+	spin_unlock(&host->lock);
+	return lost;
+}
+
+/* ---- home has rebooted ---- */
+
+void ctm_outage_new_table(struct ctm_rhost *host, u64 table)
+{
+	struct ctm_rnode *n;
+	bool streams = false;
+
+	spin_lock(&host->lock);
+	if (host->table) {
+		list_for_each_entry(n, &host->nodes, link)
+			streams |= n->handle > host->stale &&
+				   !find_kept(host, cpu_to_le64(n->handle));
+		host->stale = host->top_handle;
+	}
+	host->table = table;
+	spin_unlock(&host->lock);
+	if (streams)
+		ctm_outage_report(host->gpid, NULL,
+				  "its home has rebooted; calls on its pipes, sockets and devices there fail with EIO");
+}
+
+struct verdict {
+	const struct ctm_rkept *kept;
+	u64 found;
+};
+
+static bool is_in_doubt(const struct ctm_rop *op, void *arg)
+{
+	const struct verdict *v = arg;
+	const struct ctm_rkept *k = v->kept;
+	bool append = le32_to_cpu(op->w.oflags) & O_APPEND ||
+		      le64_to_cpu(op->w.a) & (__force u32)RWF_APPEND;
+
+	return op->gen && !op->log && op->w.handle == k->file.handle &&
+	       !ctm_reopen_may_repeat(&op->w, append, &k->file.state, op->id > k->told_at,
+				      v->found);
+}
+
+static void resume_file(struct ctm_rhost *host, struct ctm_rkept *k, const struct ctm_rop *op)
+{
+	struct verdict v = { .kept = k, .found = op->ret };
+
+	if (le64_to_cpu(k->file.handle) == host->log.handle ?
+	    !ctm_rlog_resume(host, &k->file.state, v.found, le64_to_cpu(op->state.size)) :
+	    ctm_reopen_has_lost(&k->file.state, v.found))
+		ctm_outage_report(host->gpid, k->path, CTM_OUTAGE_LOST);
+	if (ctm_rops_fail(host, is_in_doubt, &v))
+		ctm_outage_report(host->gpid, k->path,
+				  "was in use when its home crashed; the outcome of that call is unknown, so it fails with EIO");
+	k->file.state = op->state;
+	k->table = host->table;
+}
+
+static int reopen_file(struct ctm_rhost *host, struct ctm_conn *conn, struct ctm_rkept *k)
+{
+	struct ctm_rop *op = ctm_rop_new(CTM_RW_REOPEN, le64_to_cpu(k->file.handle), 0, k->len, 0);
+	int err;
+
+	if (!op)
+		return -ENOMEM;
+	memcpy(op->data, (u8 *)k + offsetof(struct ctm_rkept, file), k->len);
+	/* No frame replaces or drops @k meanwhile, because it belongs to another table. */
+	err = ctm_rop_call_first(host, conn, op);
+	if (!err && op->ret == -ENOMEM)
+		err = -ENOMEM;
+	if (!err && op->ret >= 0) {
+		resume_file(host, k, op);
+	} else if (!err) {
+		ctm_outage_unopened(host->gpid, k->path, op->ret);
+		drop_kept(host, k);
+	}
+	ctm_rop_put(op);
+	return err;
+}
+
+static struct ctm_rkept *next_closed(struct ctm_rhost *host)
+{
+	struct ctm_rkept *k;
+
+	list_for_each_entry(k, &host->kept, link)
+		if (k->table != host->table)
+			return k;
+	return NULL;
+}
+
+int ctm_outage_resume(struct ctm_rhost *host, struct ctm_conn *conn)
+{
+	struct ctm_rkept *k;
+	int err;
+
+	while ((k = next_closed(host))) {
+		err = READ_ONCE(host->hello_full) ? reopen_file(host, conn, k) : -ESTALE;
+		if (err)
+			return err;
+	}
+	/* Operations follow, so the states of an orderly stop are no longer final. */
+	list_for_each_entry(k, &host->kept, link)
+		k->file.state.flags &= ~cpu_to_le32(CTM_RW_CLEAN);
+	WRITE_ONCE(host->boot, ctm_conn_peer_boot(conn));
+	ctm_outage_end(host);
+	return 0;
+}

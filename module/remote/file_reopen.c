@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Remote files on the home node: describing regular files, and opening them again after a reboot.
+ *
+ * Home stores nothing on disk. The host keeps each description, and sends it back in a
+ * CTM_RW_REOPEN. A thread of the deputy opens the path, so the user's own rights apply.
+ */
+#include <linux/file.h>
+#include <linux/pagemap.h>
+#include <linux/random.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "core/reopen.h"
+#include "process/format.h"
+#include "remote/file_internal.h"
+
+#define REOPEN_FLAGS	(O_ACCMODE | O_APPEND | O_DSYNC | O_SYNC | O_NOATIME | O_LARGEFILE)
+
+/* Files that were opened again (ctm_hfile.reopened). Processes that shared one share it again. */
+static LIST_HEAD(reopened);
+static DEFINE_MUTEX(reopened_lock);
+static u64 share_salt;
+
+void ctm_reopen_init(void)
+{
+	share_salt = get_random_u64();
+}
+
+void ctm_hfile_classify(struct ctm_hfile *hf)
+{
+	struct file *f = hf->file;
+	char name[CTM_GPID_TEXT + 1];
+
+	INIT_LIST_HEAD(&hf->reopened);
+	hf->regular = S_ISREG(ctm_home_type(f));
+	if (!hf->regular || !(f->f_mode & FMODE_WRITE))
+		return;
+	if (f->f_flags & O_APPEND) {
+		/* continuumd names the log of "run -d" after the process. */
+		snprintf(name, sizeof(name), "%pd", f->f_path.dentry);
+		hf->log = !(f->f_mode & FMODE_READ) &&
+			  !strcmp(name, ctm_gpid_string(hf->rf->p->family));
+	} else {
+		hf->rewritten = f->f_mode & FMODE_READ || f->f_pos != i_size_read(file_inode(f));
+	}
+}
+
+bool ctm_hop_rewrites(const struct ctm_hop *op)
+{
+	const struct file *f = op->hf->file;
+
+	switch (op->op) {
+	case CTM_RW_WRITE:
+		return !(f->f_flags & O_APPEND) && !(op->a & (__force u32)RWF_APPEND) &&
+		       (op->pos == CTM_RW_POS_CURRENT ? READ_ONCE(f->f_pos) : op->pos) <
+		       i_size_read(file_inode(f));
+	case CTM_RW_SETATTR:
+		return !READ_ONCE(op->hf->log);
+	default:
+		return op->op == CTM_RW_PATCH || op->op == CTM_RW_FALLOCATE;
+	}
+}
+
+/* A POSIX lock belongs to all open files of the inode, and the others to one open file. */
+static bool is_locked(struct file *f)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	struct file_lock_core *l;
+	bool locked;
+
+	if (!ctx)
+		return false;
+	spin_lock(&ctx->flc_lock);
+	locked = !list_empty(&ctx->flc_posix);
+	list_for_each_entry(l, &ctx->flc_flock, flc_list)
+		locked |= l->flc_file == f;
+	spin_unlock(&ctx->flc_lock);
+	return locked;
+}
+
+void ctm_hfile_state(struct ctm_hfile *hf, struct ctm_rw_state *out)
+{
+	struct file *f = hf->file;
+
+	if (!hf->regular)
+		return;
+	out->pos = cpu_to_le64(READ_ONCE(f->f_pos));
+	out->size = cpu_to_le64(i_size_read(file_inode(f)));
+	out->flags = cpu_to_le32(CTM_RW_REGULAR | (hf->log ? CTM_RW_LOG : 0) |
+				 (f->f_mode & FMODE_WRITE ? CTM_RW_WRITABLE : 0) |
+				 (READ_ONCE(hf->rewritten) ? CTM_RW_REWRITTEN : 0) |
+				 (file_count(f) > 1 ? CTM_RW_SHARED : 0) |
+				 (is_locked(f) ? CTM_RW_HAS_LOCKS : 0));
+}
+
+static int identify(struct file *f, struct ctm_rw_file *out, unsigned int sync)
+{
+	const struct inode *inode = file_inode(f);
+	struct kstat st;
+	int err = vfs_getattr(&f->f_path, &st, STATX_INO | STATX_SIZE | STATX_BTIME, sync);
+
+	if (err)
+		return err;
+	out->ino = cpu_to_le64(st.ino);
+	out->generation = cpu_to_le32(inode->i_generation);
+	memcpy(out->uuid, &inode->i_sb->s_uuid, sizeof(out->uuid));
+	if (st.result_mask & STATX_BTIME) {
+		out->btime.sec = cpu_to_le64(st.btime.tv_sec);
+		out->btime.nsec = cpu_to_le32(st.btime.tv_nsec);
+	}
+	return 0;
+}
+
+void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
+{
+	struct ctm_rw_file d = {
+		.handle = cpu_to_le64(hf->handle),
+		.share = cpu_to_le64((unsigned long)hf->file ^ share_salt),
+		.oflags = cpu_to_le32(hf->file->f_flags & REOPEN_FLAGS),
+	};
+	char *buf, *path;
+
+	lockdep_assert_held(&hf->rf->send);
+	if (!hf->regular || identify(hf->file, &d, AT_STATX_DONT_SYNC))
+		return;
+	ctm_hfile_state(hf, &d.state);
+	if (clean)
+		d.state.flags |= cpu_to_le32(CTM_RW_CLEAN);
+	buf = kmalloc(CTM_RW_PATH_MAX, GFP_KERNEL);
+	path = buf ? d_path(&hf->file->f_path, buf, CTM_RW_PATH_MAX) : ERR_PTR(-ENOMEM);
+	if (!IS_ERR(path))
+		ctm_rw_send(conn, CTM_RW_FILE, 0, &d, sizeof(d), path, strlen(path) + 1, false);
+	kfree(buf);
+}
+
+/* O_NONBLOCK, because the path may name a FIFO by now. Each operation sets that flag anew. */
+static struct file *open_same(const struct ctm_rw_file *was)
+{
+	struct file *f = filp_open((const char *)(was + 1),
+				   (le32_to_cpu(was->oflags) & REOPEN_FLAGS) | O_NONBLOCK |
+				   O_NOCTTY, 0);
+	struct ctm_rw_file now = {};
+	int err;
+
+	if (IS_ERR(f))
+		return f;
+	err = S_ISREG(file_inode(f)->i_mode) ? identify(f, &now, AT_STATX_SYNC_AS_STAT) : -ESTALE;
+	if (!err && !ctm_reopen_is_same(was, &now))
+		err = -ESTALE;
+	if (err) {
+		fput(f);
+		return ERR_PTR(err);
+	}
+	spin_lock(&f->f_lock);
+	f->f_flags &= ~O_NONBLOCK;
+	spin_unlock(&f->f_lock);
+	return f;
+}
+
+/* Returns the file that a process which shared @was has opened already, or NULL. */
+static struct ctm_hfile *find_shared(const struct ctm_rw_file *was, const struct file *f)
+{
+	struct ctm_hfile *hf;
+
+	lockdep_assert_held(&reopened_lock);
+	list_for_each_entry(hf, &reopened, reopened)
+		if (hf->was_share == le64_to_cpu(was->share) &&
+		    file_inode(hf->file) == file_inode(f) && hf->file->f_mode == f->f_mode)
+			return hf;
+	return NULL;
+}
+
+static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struct file *f)
+{
+	struct ctm_hfile *first, *hf;
+	int err = -ENOMEM;
+
+	mutex_lock(&reopened_lock);
+	first = find_shared(was, f);
+	hf = ctm_hfile_new(op->rf, first ? first->file : f);
+	if (!hf)
+		goto out;
+	hf->handle = le64_to_cpu(was->handle);
+	hf->was_share = le64_to_cpu(was->share);
+	hf->found = first ? first->found : i_size_read(file_inode(f));
+	hf->log = ctm_rw_has(&was->state, CTM_RW_LOG);
+	hf->rewritten = false;
+	/* The host repairs a log, or reports the loss itself. */
+	hf->lost = !hf->log && ctm_reopen_has_lost(&was->state, hf->found);
+	if (!first)
+		f->f_pos = min_t(u64, ctm_reopen_pos(&was->state, hf->found), LLONG_MAX);
+	err = ctm_home_insert(op, hf);
+	if (err)
+		goto out;
+	list_add(&hf->reopened, &reopened);
+	if (hf->lost)			/* for fsync(2), if the process returns home first */
+		errseq_set(&f->f_mapping->wb_err, -EIO);
+out:
+	mutex_unlock(&reopened_lock);
+	return err;
+}
+
+s64 ctm_hop_reopen(struct ctm_hop *op)
+{
+	const struct ctm_rw_file *was = (const void *)op->data;
+	const char *path = (const char *)(was + 1);
+	struct file *f;
+	int err;
+
+	if (ctm_rw_file_check(was, op->len))
+		return -EINVAL;
+	if (op->hf)			/* the first answer was lost */
+		return op->hf->was_share == le64_to_cpu(was->share) ? op->hf->found : -ESTALE;
+	/* Another program may have taken the lock by now, and the process cannot know. */
+	f = ctm_rw_has(&was->state, CTM_RW_HAS_LOCKS) && !ctm_rw_has(&was->state, CTM_RW_LOG) ?
+	    ERR_PTR(-ENOLCK) : open_same(was);
+	err = PTR_ERR_OR_ZERO(f);
+	if (!err) {
+		err = install_file(op, was, f);
+		fput(f);
+	}
+	if (err && !ctm_interrupted(err) && err != -ENOMEM)
+		ctm_outage_unopened(op->rf->p->gpid, path, err);
+	else if (!err && op->hf->lost)
+		ctm_outage_report(op->rf->p->gpid, path, CTM_OUTAGE_LOST);
+	return err ?: op->hf->found;
+}
+
+void ctm_hfile_unshare(struct ctm_hfile *hf)
+{
+	if (!hf->was_share)
+		return;
+	mutex_lock(&reopened_lock);
+	list_del_init(&hf->reopened);
+	mutex_unlock(&reopened_lock);
+}

@@ -1,0 +1,228 @@
+# SPDX-License-Identifier: GPL-2.0
+# shellcheck shell=bash
+#
+# An outage of the home node is a pause: partitions, reboots and crashes of n1 while its jobs write
+# from other nodes. The program is workloads/lines.c.
+
+# Print how many lines $GPID has written, as its host $AT (n2) shows it.
+lines_count() { field comm "${AT:-n2}" | sed -n 's/^\(lines\|failed\)-//p'; }
+lines_beyond() { local now; now=$(lines_count); ((${now:-0} > $1)); }
+lines_advance() {
+	poll 60 lines_beyond $(($(lines_count) + ${1:-3})) || { echo "$GPID does not go on"; ctl n2 ps; return 1; }
+}
+lines_failed() { [[ $(field comm n2) == failed-* ]]; }
+lines_waits() { [ "$(state n2) $(field waiting_for n2)" = "waiting n1" ]; }
+lines_left() { [[ $(ctl n2 ps -j) != *"\"$GPID\""* ]]; }
+lines_go_remote() { AT=n1 poll 60 lines_beyond 0 && move n2 && lines_advance; }
+
+# lines_to_log MILLISECONDS WIDTH: start a job that writes to its log from n2. Sets GPID.
+lines_to_log() { GPID=$(as n1 "$ctl" run -d -- "$bin/lines" "$@") && lines_go_remote; }
+
+# lines_to_file REDIRECTION FILE TAG...: start a job for each TAG. They share one open file with
+# each other and with a program outside. Sets the array JOBS, and GPID to the last job.
+lines_to_file() {
+	# shellcheck disable=SC2207 # one GPID on each line
+	JOBS=($(as n1 sh -c 'ctl=$0 lines=$1; eval "exec 3$2 \$3"; shift 3
+		for tag; do { "$ctl" run -d -- sh -c "exec $lines 50 1 $tag >&3 3>&-"; } || exit; done
+		setsid sleep 1000 >/dev/null 2>&1 &' "$ctl" "$bin/lines" "$@")) || return
+	for GPID in "${JOBS[@]}"; do lines_go_remote || return; done
+}
+
+# lines_in_front TAG [-t]: start a job in the foreground, with a pipe or a terminal. Its output
+# goes to $work/TAG. Sets GPID, and FRONT to the pid of the command that waits for it.
+lines_in_front() {
+	local before
+
+	before=$(ctl n1 ps | awk '{ print $1 }')
+	timeout $((600 * SLOW)) "${lab_exec[@]}" -u "$USER" "${@:2}" n1 -- "$ctl" run -- "$bin/lines" 50 1 \
+		>"$work/$1" 2>"$work/$1.err" < <(exec sleep $((600 * SLOW))) &
+	FRONT=$!
+	poll 60 grep -q '^line 1' "$work/$1" || return
+	GPID=$(ctl n1 ps | awk '{ print $1 }' | grep -vxF "$before") && lines_go_remote
+}
+
+# lines_exits STATUS: $GPID exits, or has exited, with STATUS.
+lines_exits() {
+	local status=0
+
+	LIMIT=$((90 * SLOW)) as n1 "$ctl" wait "$GPID" >"$work/said" 2>&1 || status=$?
+	[ $status = "$1" ] && return
+	echo "wait $GPID: status $status, not $1: $(cat "$work/said")"
+	ctl n1 ps -a
+	on n2 dmesg | grep "continuum: process" | tail
+	return 1
+}
+
+lines_end() { as n1 "$ctl" kill -s USR1 "$GPID" && lines_exits "${1:-7}"; }
+
+# lines_whole [TAG]: standard input has each line of the job once and in order, and its last line.
+lines_whole() {
+	tr -d '\r' | awk -v tag="${1:-line}" '
+		NF < 2 || NF > 3 || $1 !~ /^[a-z]+$/ { print "damaged: " substr($0, 1, 60); bad = 1; exit }
+		$1 != tag { next }
+		$2 == "end" { last = $3; next }
+		$2 != ++n { print "line " $2 " where " n " should be"; bad = 1; exit }
+		END { if (!bad && (!n || last != n)) print n " lines, and the end says \"" last "\""
+		      exit bad || !n || last != n }'
+}
+
+log_whole() { as n1 "$ctl" logs "$GPID" | lines_whole; }
+file_whole() { as n1 cat "$1" | lines_whole "$2"; }
+
+# outage_logged PATTERN: n2 has logged this about $GPID.
+outage_logged() {
+	on n2 dmesg | grep -E "continuum: process $GPID: $1" ||
+		{ echo "nothing like \"$1\" in:"; on n2 dmesg | tail; return 1; }
+}
+
+# healed COMMAND...: whatever COMMAND does, n1 is connected afterwards, and the timeout is as before.
+healed() {
+	local status=0
+
+	"$@" || status=$?
+	lab net n1 heal
+	ctl n2 set home_timeout 1h
+	on n1 pkill -u "$USER" -x sleep
+	all_alive && return $status
+}
+
+# One partition finds every kind of output. Jobs with room in their logs go on, and the others wait.
+outage_partition() {
+	local log flood ending file pipe piped tty typed path=/local/cut.$count
+
+	lines_to_log 50 1 && log=$GPID && lines_to_log 50 1 && ending=$GPID &&
+		lines_to_file '>>' "$path" one && file=$GPID &&
+		lines_in_front pipe && pipe=$GPID piped=$FRONT &&
+		lines_in_front tty -t && tty=$GPID typed=$FRONT &&
+		lines_to_log 200 30000 && flood=$GPID || return
+	lab net n1 cut && sees n2 n1 dead 90 || return
+	for GPID in "$flood" "$file" "$pipe"; do
+		poll 90 lines_waits || { echo "$GPID does not wait"; ctl n2 ps; return 1; }
+	done
+	ctl n2 ps | grep "^$file .*waiting (for n1)" || return
+	GPID=$log lines_advance 20 && [ "$(GPID=$log state n2)" = running ] || return
+	GPID=$ending
+	as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 lines_left && as n2 "$ctl" kill -s USR1 "$tty" || return
+	lab net n1 heal && all_alive || return
+	# The output is complete as soon as the status is known.
+	lines_exits 7 && log_whole || return
+	for GPID in "$flood" "$log"; do lines_advance && lines_end && log_whole || return; done
+	GPID=$file
+	lines_advance && move n1 && lines_end && file_whole "$path" one || return
+	GPID=$pipe lines_end && GPID=$tty lines_exits 7 || return
+	wait "$piped" "$typed"
+	lines_whole <"$work/pipe" && lines_whole <"$work/tty"
+}
+
+# A waiting job can be killed. home_timeout ends the wait of another, which works again later.
+outage_timeout() {
+	lines_to_file '>>' "/local/timeout.$count" one two && lab net n1 cut && poll 120 lines_waits || return
+	as n2 "$ctl" kill -s TERM "$GPID" && poll 30 lines_left || return
+	GPID=${JOBS[0]}
+	lines_waits && ctl n2 set home_timeout 2 && poll 60 lines_failed && lines_advance &&
+		outage_logged '.*longer than home_timeout' || return
+	lab net n1 heal && all_alive && GPID=${JOBS[1]} lines_exits 143 || return
+	poll 60 move n1 && lines_end 8 && as n1 grep -q '^one end' "/local/timeout.$count"
+}
+
+# The module of n1 is unloaded and loaded again while n1 holds the log of a job.
+test_outage_down() {
+	lines_to_log 50 1 && ctl n1 down || return
+	lines_advance
+	local status=$?
+	goes_up n1 && all_alive && [ $status = 0 ] && lines_advance && move n1 && lines_end && log_whole
+}
+
+# Two jobs share the position of one file, and go on sharing it.
+outage_reboot() {
+	local log ending path=/local/reboot.$count
+
+	needs_disks || return
+	lines_to_log 10 1 && log=$GPID && lines_to_log 50 1 && ending=$GPID &&
+		lines_to_file '>' "$path" one two && lab shutdown n1 || return
+	poll 90 lines_waits && GPID=$log lines_advance && as n2 "$ctl" kill -s USR1 "$ending"
+	local status=$?
+	boots n1 && [ $status = 0 ] || return
+	GPID=$ending
+	lines_exits 7 && log_whole || return
+	for GPID in "${JOBS[@]}" "$log"; do lines_advance || return; done
+	# The descriptions must also last for a second reboot.
+	reboots n1 || return
+	for GPID in "${JOBS[@]}" "$log"; do lines_advance || return; done
+	for GPID in "${JOBS[@]}" "$log"; do move n1 && lines_end || return; done
+	log_whole && file_whole "$path" one && file_whole "$path" two
+}
+
+# ext4 gives the new file the same inode number.
+outage_replaced() {
+	local path=/local/replaced.$count
+
+	lines_to_file '>>' "$path" one && ctl n1 down || return
+	on n1 pkill -u "$USER" -x sleep
+	as n1 sh -c 'while pgrep -u "$USER" -x sleep; do :; done; rm "$0" && echo other >"$0"' "$path"
+	goes_up n1 && all_alive && poll 60 lines_failed && outage_logged "$path was replaced" || return
+	fails as n1 "$ctl" migrate "$GPID" n1 2>"$work/said" && grep 'lost when its home rebooted' "$work/said" &&
+		lines_advance && lines_end 8 && [ "$(as n1 cat "$path")" = other ]
+}
+
+# The crash loses the page cache. The host repairs a log; for other output the job gets an error.
+outage_crash() {
+	local log file pipe tty path=/local/crash.$count
+
+	needs_disks || return
+	lines_in_front pipe && pipe=$GPID && lines_in_front tty -t && tty=$GPID &&
+		lines_to_log 10 1 && log=$GPID && lines_to_file '>>' "$path" one && file=$GPID &&
+		on n1 sync && lines_advance && lab crash n1 && boots n1 || return
+	poll 60 lines_failed && outage_logged "$path may have lost data" && lines_advance && lines_end 8 &&
+		as n1 grep -q '^one end' "$path" || return
+	GPID=$pipe
+	poll 60 lines_failed && outage_logged '.*pipes' && lines_end 8 && GPID=$tty lines_exits 129 || return
+	GPID=$log
+	lines_advance && move n1 && lines_end && log_whole
+}
+
+# outage_strikes crash|cut: strike n1 once, at a random moment, which may be during a migration.
+outage_strikes() {
+	local mover
+
+	as n2 "$ctl" migrate "$GPID" "n$((2 + RANDOM % (${#NODES[@]} - 1)))" >/dev/null 2>&1 &
+	mover=$!
+	sleep "$((RANDOM % 3)).$((RANDOM % 10))$((RANDOM % 10))"
+	if [ "$1" = crash ]; then
+		lab crash n1 && boots n1 >/dev/null || return
+	else
+		lab net n1 cut && sleep "${CUT_SECONDS:-60}" && lab net n1 heal && all_alive || return
+	fi
+	wait "$mover"
+	poll 60 lines_running && AT=$(host) lines_advance
+}
+
+lines_running() { [ "$(state)" = running ]; }
+
+# outage_at_random crash|cut COUNT: a second copy of the job would show in its log.
+outage_at_random() {
+	local i log path=/local/random.$count
+
+	[ "$1" = cut ] || needs_disks || return
+	RANDOM=$SEED
+	[ "$1" = crash ] || lines_to_file '>>' "$path" one || return
+	lines_to_log 20 1 && log=$GPID || return
+	for ((i = 1; i <= $2; i++)); do
+		[ "$1" = crash ] || ((RANDOM % 2)) && GPID=$log || GPID=${JOBS[0]}
+		outage_strikes "$1" || { echo "in round $i"; return 1; }
+	done
+	GPID=$log
+	lines_end && log_whole || return
+	[ "$1" = crash ] || { GPID=${JOBS[0]} lines_end && file_whole "$path" one; }
+}
+
+outage_tests() {
+	add debug            "outage: home goes down and up under a job's log" test_outage_down
+	add debug,slow       "outage: a partition loses no output" healed outage_partition
+	add slow             "outage: kill and home_timeout end a wait" healed outage_timeout
+	add slow             "outage: files go on after a reboot" healed outage_reboot
+	add debug            "outage: a file was replaced meanwhile" healed outage_replaced
+	add slow             "outage: a crash of home is repaired or reported" healed outage_crash
+	add slow,outages     "outage: home crashes at random moments" healed outage_at_random crash "${OUTAGES:-2}"
+	add slow,outages     "outage: home is cut off at random moments" healed outage_at_random cut "${OUTAGES:-2}"
+}
