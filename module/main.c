@@ -19,8 +19,10 @@
 #include "migrate/balance.h"
 #include "migrate/dest.h"
 #include "migrate/frame.h"
+#include "migrate/home_calls.h"
 #include "migrate/request.h"
 #include "migrate/source.h"
+#include "process/recall.h"
 #include "process/route.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
@@ -89,6 +91,8 @@ static const struct part parts[] = {
 	{ "dest",	ctm_dest_init,		ctm_dest_exit },
 	{ "fork",	ctm_fork_init,		ctm_fork_exit },
 	{ "balance",	ctm_balance_init,	ctm_balance_exit },
+	{ "recall",	ctm_recall_init,	ctm_recall_exit },
+	{ "calls",	ctm_home_calls_init,	ctm_home_calls_exit },
 	{ "rpc",	register_rpcs,		unregister_rpcs },
 	{ "net",	ctm_net_init,		ctm_net_exit },
 	{ "netlink",	ctm_netlink_init,	ctm_netlink_exit },

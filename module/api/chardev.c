@@ -106,6 +106,7 @@ union arg {
 	struct ctm_land_fail land_fail;
 	struct ctm_land_usage land_usage;
 	struct ctm_land_name land_name;
+	struct ctm_land_socket land_socket;
 	struct ctm_event event;
 	struct ctm_deputy deputy;
 	struct ctm_checkpoint checkpoint;
@@ -337,6 +338,11 @@ static int call_land_name(struct ctm_file *cf, void *arg)
 	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_name(cf->dst, arg) : -EINVAL;
 }
 
+static int call_land_socket(struct ctm_file *cf, void *arg)
+{
+	return get_role(cf) == ROLE_RESTORE ? ctm_sock_complete(arg) : -EINVAL;
+}
+
 static int call_event(struct ctm_file *cf, void *arg)
 {
 	struct ctm_keeper *k = get_keeper(cf);
@@ -529,7 +535,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_RESTORE,	ctm_restore,	reason,		call_restore),
 	CALL(CTM_IOC_ORIGIN,	ctm_origin,	reason,		call_origin),
 	CALL(CTM_IOC_ADOPT,	ctm_adopt,	confinement,	call_adopt),
-	CALL(CTM_IOC_LAND,	ctm_land,	pad,		call_land),
+	CALL(CTM_IOC_LAND,	ctm_land,	abroad,		call_land),
 	CALL(CTM_IOC_LAND_CGROUP, ctm_land_cgroup, confinement,	call_land_cgroup),
 	CALL(CTM_IOC_DISMISS,	ctm_dismiss,	pad,		call_dismiss),
 	CALL(CTM_IOC_RECORD,	ctm_record,	len,		call_record),
@@ -537,6 +543,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND_FAIL,	ctm_land_fail,	reason,		call_land_fail),
 	CALL(CTM_IOC_LAND_USAGE, ctm_land_usage, step,		call_land_usage),
 	CALL(CTM_IOC_LAND_NAME,	ctm_land_name,	pad,		call_land_name),
+	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket),
 	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event),
 	CALL(CTM_IOC_TELL,	ctm_event,	cpu_ns,		call_tell),
 	CALL(CTM_IOC_DEPUTY,	ctm_deputy,	gpid,		call_deputy),

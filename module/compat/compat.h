@@ -389,23 +389,31 @@ static inline bool ctm_timerfd_active(const struct file *f, int clock)
 #define PID_FS_MAGIC		0x50494446
 #endif
 
-/* Returns true if a unix socket has SO_PASSCRED, SO_PASSSEC or SO_PASSPIDFD set. */
-static inline bool ctm_sock_passes(const struct sock *sk)
+#ifndef SO_PEERPIDFD		/* 7b26952a91cf "net: core: add getsockopt SO_PEERPIDFD" (6.5) */
+#define SO_PEERPIDFD		77
+#endif
+
+#define CTM_PASSES_CRED		1u	/* SO_PASSCRED */
+#define CTM_PASSES_OTHER	2u	/* SO_PASSSEC or SO_PASSPIDFD */
+
+/* Returns the CTM_PASSES_* flags of a unix socket. Hold its file, or rcu_read_lock(). */
+static inline unsigned int ctm_sock_passes(const struct sock *sk)
 {
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 16, 0)
 	/* 0e81cfd971dc "af_unix: Move SOCK_PASS{CRED,PIDFD,SEC} to struct sock" */
-	return sk->sk_scm_credentials || sk->sk_scm_security || sk->sk_scm_pidfd;
+	bool cred = sk->sk_scm_credentials, other = sk->sk_scm_security || sk->sk_scm_pidfd;
 #else
-	const struct socket *sock = sk->sk_socket;
+	const struct socket *sock = READ_ONCE(sk->sk_socket);
+	bool cred = sock && test_bit(SOCK_PASSCRED, &sock->flags);
+	bool other = sock && test_bit(SOCK_PASSSEC, &sock->flags);
 
-	return sock &&
-	       (test_bit(SOCK_PASSCRED, &sock->flags) || test_bit(SOCK_PASSSEC, &sock->flags)
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 5, 0)
-			/* 5e2ff6704a27 "scm: add SO_PASSPIDFD and SCM_PIDFD" */
-		|| test_bit(SOCK_PASSPIDFD, &sock->flags)
+	/* 5e2ff6704a27 "scm: add SO_PASSPIDFD and SCM_PIDFD" */
+	other |= sock && test_bit(SOCK_PASSPIDFD, &sock->flags);
 #endif
-		);
 #endif
+
+	return (cred ? CTM_PASSES_CRED : 0) | (other ? CTM_PASSES_OTHER : 0);
 }
 
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 13, 0)
@@ -580,7 +588,7 @@ static inline bool ctm_task_amx(struct task_struct *t)
 /*
  * ---- private kernel structures ----
  *
- *   dump/sysv.c     the containers of struct kern_ipc_perm  ipc/shm.c, ipc/sem.c, ipc/msg.c
+ *   process/sysv.h  the containers of struct kern_ipc_perm  ipc/shm.c, ipc/sem.c
  *   dump/seccomp.c  struct seccomp_filter                   kernel/seccomp.c
  *   dump/inotify.c  the start of struct inotify_inode_mark  fs/notify/inotify/inotify.h
  *   dump/unix.c     struct unix_skb_parms                   net/unix/af_unix.h

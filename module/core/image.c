@@ -412,18 +412,20 @@ static bool memfd_ok(const struct ctm_image_state *st, const struct ctm_rec_file
 
 static bool socket_ok(const struct ctm_rec_file *f)
 {
-	bool datagrams = f->u[0] == 2;
+	bool datagrams = f->u[0] == 2, has_path = f->path_len && f->path[0];
 
 	if ((f->u[0] != 1 && !datagrams && f->u[0] != 5) || f->u[1] > 0x7fffffff ||
-	    f->u[2] > 0xffffffff || f->u[3] > 0xffffffff || f->u[4] > 3)
+	    f->u[2] > 0xffffffff || f->u[3] > 0xffffffff)
 		return false;
-	if (f->path_len > CTM_SOCKET_NAME_MAX ||
-	    (f->path_len && f->path[0] && !path_ok(f->path, f->path_len)))
-		return false;
-	if (f->size && (datagrams || !f->path_len))
+	if (f->path_len > CTM_SOCKET_NAME_MAX || (f->size && !f->path_len))
 		return false;
 	if (f->kind == CTM_FILE_SOCKPAIR)
-		return f->peer && f->size <= 1 && !(datagrams && f->path_len);
+		return f->peer && f->size <= 1 && f->u[4] < 2 * CTM_SOCKET_RESET &&
+		       f->ino <= CTM_TID_MAX && f->isize <= CTM_TID_MAX &&
+		       (!has_path || (!datagrams && no_nul(f->path, f->path_len)));
+	if (f->u[4] > CTM_SOCKET_SHUTDOWN || (f->size && datagrams) ||
+	    (has_path && !path_ok(f->path, f->path_len)))
+		return false;
 	return f->size <= 0x80000000 && f->peer <= (datagrams ? CTM_FILES_MAX : 0);
 }
 
@@ -477,7 +479,7 @@ static int check_file(struct ctm_image_state *st, const void *data, u32 len, con
 		return reject(why, "file: length does not match the path length");
 	if (f->id != st->files + 1 || f->id > CTM_FILES_MAX)
 		return reject(why, "file: id out of order");
-	if (!f->kind || f->kind > CTM_FILE_SOCKET || (f->kind == CTM_FILE_SEGMENT && !st->ipc))
+	if (!f->kind || f->kind > CTM_FILE_SOCKET)
 		return reject(why, "file: unknown kind");
 	if (f->oflags & ~OFLAGS_KNOWN)
 		return reject(why, "file: unknown open flags");
@@ -536,7 +538,7 @@ static int check_semaphores(struct ctm_image_state *st, const void *data, u32 le
 
 	if (!s->n || s->n > CTM_SEMAPHORES_MAX || len != sizeof(*s) + s->n * sizeof(s->value[0]))
 		return reject(why, "semaphores: length does not match the count");
-	if (!st->ipc || !sysv_ok(s->id, s->key, s->mode & ~CTM_SEMAPHORES_USED, s->uid, s->gid))
+	if (!sysv_ok(s->id, s->key, s->mode & ~CTM_SEMAPHORES_USED, s->uid, s->gid))
 		return reject(why, "semaphores: value out of range");
 	for (i = 0; i < s->n; i++)
 		if (s->value[i] > 32767)

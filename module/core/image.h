@@ -331,15 +331,16 @@ struct ctm_rec_mm {
  *      other end, that end was closed. u[0] is the type, u[1] SO_SNDBUF as the kernel reports it
  *      (0 for the default), u[2] SO_RCVTIMEO and u[3] SO_SNDTIMEO in microseconds (0 for none),
  *      u[4] the shutdown state (1 reading, 2 writing). Unread data is in FILEDATA, one record for
- *      each message. A pair made by connect(2) has the path and mode of its listener, and size is
- *      1 on the accepted end.
+ *      each message. u[4] may also have CTM_SOCKET_* flags. path is the name of this end if size is
+ *      1, otherwise that of the other end, if any. ino is the PID for SO_PEERCRED and isize that
+ *      of the sender of the unread data, or 0.
  * @CTM_FILE_SOCKET: Any other unix socket; u[] as for CTM_FILE_SOCKPAIR. path is its name, if any,
  *      and begins with NUL if abstract. mode is that of the socket file, or 0 if it was unlinked.
  *      For a listening socket, size is the backlog plus 1. For a datagram socket, peer is the
  *      SOCKET that it is connected to, and off in each FILEDATA is the sending SOCKET, or 0.
  * @CTM_FILE_MAPPED: A file that is opened by path only for VMA records. It has no FD.
  * @CTM_FILE_SEGMENT: A System V shared memory segment of size bytes, with its contents in
- *      FILEDATA. It has no open file or FD, and needs CTM_ADOPT_IPC in HEAD. u[0] is the id, u[1]
+ *      FILEDATA. It has no open file or FD. u[0] is the id, u[1]
  *      the key, u[2] the mode, u[3] the uid, u[4] the gid. SHM_DEST (01000) in the mode means
  *      that the last detach removes the segment.
  * @CTM_FILE_PTM: The master end of PTY record number peer. Each PTY has only one.
@@ -370,6 +371,9 @@ enum ctm_file_kind {
 };
 
 #define CTM_SOCKET_NAME_MAX	108u	/* UNIX_PATH_MAX */
+#define CTM_SOCKET_SHUTDOWN	3u	/* in u[4] of a SOCKPAIR or SOCKET */
+#define CTM_SOCKET_PASSCRED	4u	/* in u[4] of a SOCKPAIR: SO_PASSCRED */
+#define CTM_SOCKET_RESET	8u	/* likewise: the other end was closed with unread data */
 #define CTM_MEMFD_FILE		2	/* values of u[1] for CTM_FILE_MEMFD */
 #define CTM_MEMFD_NAMED		3
 
@@ -462,7 +466,7 @@ struct ctm_rec_lock {
 
 #define CTM_SEMAPHORES_MAX	32000u	/* SEMMSL */
 #define CTM_SEMAPHORES_USED	01000u	/* in mode: sem_otime is set; programs may wait for that */
-/* SEMAPHORES: a System V semaphore set with @n values. Needs CTM_ADOPT_IPC in HEAD. */
+/* SEMAPHORES: a System V semaphore set with @n values. */
 struct ctm_rec_semaphores {
 	__u32 id;
 	__u32 key;

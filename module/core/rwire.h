@@ -130,7 +130,7 @@ struct ctm_rw_welcome {
  *                    the address buffer, the control buffer and the payload.
  * @CTM_RW_SOCK_ACCEPT: blocks; returns the new socket's handle and its struct ctm_rw_sock
  * @CTM_RW_SOCK_CONNECT: the data is the address; blocks until connected or refused
- * @CTM_RW_SOCK_BIND: the data is the address
+ * @CTM_RW_SOCK_BIND: the data is the address; b is the mode of a socket file
  * @CTM_RW_SOCK_LISTEN: a is the backlog
  * @CTM_RW_SOCK_SHUTDOWN: a is the "how" of shutdown(2)
  * @CTM_RW_SOCK_NAME: returns the local address, or the peer's if a is 1
@@ -198,6 +198,8 @@ struct ctm_rw_cred {
 #define CTM_RW_SETID		1u
 /* Result of CTM_RW_SOCK_CREATE: the task must not depend on this deputy. */
 #define CTM_RW_STAY_LOCAL	(-EREMOTE)
+/* Result of an operation on a unix socket that had no effect: the task must make it at home. */
+#define CTM_RW_RECALL		(-EREMCHG)
 
 /**
  * struct ctm_rw_op - OP payload

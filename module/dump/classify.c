@@ -692,11 +692,6 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 		ctm_note(x, "home",
 			 "memory in %s: what is changed there goes home, others' changes do not come",
 			 path);
-	else if (o->kind == CTM_FILE_HOME && ctm_sock_awaits(o->file) &&
-		 !ctm_homefs(x->p, x->fork, x->checkpoint))
-		ctm_note(x, "home",
-			 "fd %d (%s), whose name it will not find itself elsewhere (see run --own-sockets)",
-			 o->fd, path);
 	else if (o->kind == CTM_FILE_HOME)
 		ctm_note(x, "home", "fd %d (%s)%s", o->fd, path,
 			 o->locked ? ", which is locked" : "");

@@ -179,6 +179,14 @@ void ctm_stop_told(struct task_struct *t, int sig);
 int ctm_nocldstop(struct task_struct *t, bool on);
 
 /**
+ * ctm_sock_complete() - handle CTM_IOC_LAND_SOCKET
+ * @arg: the request
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_sock_complete(const struct ctm_land_socket *arg);
+
+/**
  * ctm_usage_set() - overwrite the resource usage of current's process or of one of its threads
  * @u: the new counters
  *

@@ -82,8 +82,7 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 		return 0;
 	case CTM_FILE_SOCKPAIR:
 	case CTM_FILE_SOCKET:
-		ctm_sock_fill(o, r);
-		return 0;
+		return ctm_sock_fill(c, o, r);
 	case CTM_FILE_INOTIFY:
 		ctm_inotify_fill(o, r);
 		return 0;

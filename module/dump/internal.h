@@ -193,12 +193,12 @@ int ctm_dump_pages(struct ctm_dump *c);
 
 /* ---- fdtable.c, classify.c, files.c: open file descriptions and their references ---- */
 
-/* A System V shared memory segment in the capsule's own IPC namespace (see sysv.c). */
+/* A System V shared memory segment that migrates with the capsule (see sysv.c). */
 struct ctm_segment {
 	struct file *file;		/* referenced */
 	int id, key;
 	u32 mode, uid, gid, maker;
-	u64 size;
+	u64 size, attached;
 };
 
 /**
@@ -227,7 +227,6 @@ struct ctm_segment {
  * @shm_name: MEMFD: its name in /dev/shm (see named_shm.c); valid while the capsule is frozen
  * @again: PIPE: it has other opens than the two that pipe(2) creates
  * @named: PIPE: it is a FIFO that still has its name
- * @name_of: SOCKPAIR, SOCKET: the end that is bound to a name, or NULL
  * @carries: it is a socket with descriptors in its receive queue
  * @at_end: PATH: it is a directory that has been read to the end
  * @unsure: an outside process appeared to hold it or its other end
@@ -255,7 +254,6 @@ struct ctm_open {
 	const char *shm_name;
 	bool again;
 	bool named;
-	const struct ctm_open *name_of;
 	bool carries;
 	bool at_end;
 	bool unsure;
@@ -448,16 +446,9 @@ bool ctm_shmem_same(const struct file *a, const struct file *b);	/* same inode? 
 /* Each fill function completes a FILE record whose common fields are already set. */
 int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
 void ctm_pipe_fill(const struct ctm_open *o, struct ctm_rec_file *r);
-void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r);	/* also sets the path */
+int ctm_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
 int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char **name);
 void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r);
-/**
- * ctm_sock_awaits() - check whether other processes can reach a socket by name
- * @f: any file
- *
- * Return: true if @f is a local, bound unix socket that is listening or takes datagrams.
- */
-bool ctm_sock_awaits(struct file *f);
 /**
  * ctm_sock_file() - get the file that a CTM_FILE_SOCKET is bound to
  * @o: any open file
@@ -558,7 +549,7 @@ void ctm_named_shm_fill(const struct ctm_open *o, struct ctm_rec_file *r);
 
 /* ---- sysv.c ---- */
 /**
- * ctm_segments_get() - list the segments in the capsule's own IPC namespace
+ * ctm_segments_get() - list the segments that migrate with the capsule
  * @t: file table, which receives them
  *
  * Return: 0, -ENOBUFS if there are too many, -ESRCH, -ENOMEM, -EAGAIN or -EOPNOTSUPP.

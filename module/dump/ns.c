@@ -3,7 +3,7 @@
  * Namespace checks. Only the capsule's own namespaces can be recreated on the destination.
  *
  * Every member must be in the same namespaces as the keeper. It must also be in the host's network
- * and UTS namespaces and, unless it was started with "run --ipc", in the host's IPC namespace.
+ * and UTS namespaces.
  */
 #include <linux/cgroup.h>
 #include <linux/nsproxy.h>
@@ -24,8 +24,8 @@ static void check_capsule(struct ctm_explain_ctx *x, struct nsproxy *ns, struct 
 	if (ns->pid_ns_for_children != k.pid_ns_for_children ||
 	    task_active_pid_ns(x->leader) != task_active_pid_ns(keeper))
 		ctm_stop(x, "is in a PID namespace of its own: cannot move");
-	if (x->p->flags & CTM_ADOPT_IPC && ns->ipc_ns != k.ipc_ns)
-		ctm_stop(x, "is in another IPC namespace than its capsule: cannot move");
+	if (ns->ipc_ns != k.ipc_ns)
+		ctm_stop(x, "is in an IPC namespace of its own: cannot move");
 	if (ns->cgroup_ns != k.cgroup_ns)
 		ctm_stop(x, "is in a cgroup namespace of its own: cannot move");
 	if (ns->time_ns != k.time_ns_for_children || ns->time_ns_for_children != ns->time_ns)
@@ -62,8 +62,6 @@ void ctm_explain_ns(struct ctm_explain_ctx *x)
 		return;
 	if (ns.net_ns != &init_net)
 		ctm_stop(x, "is in a network namespace of its own: cannot move");
-	if (!(x->p->flags & CTM_ADOPT_IPC) && ns.ipc_ns != host.ipc_ns)
-		ctm_stop(x, "is in an IPC namespace of its own: cannot move (run --ipc)");
 	if (ns.uts_ns != host.uts_ns)
 		ctm_stop(x, "is in a UTS namespace of its own: cannot move");
 	/* The keeper is the leader's parent, both after a start and after a restore. */

@@ -4,7 +4,8 @@
  *
  * The buffers are copied under the pipe's mutex, without draining the pipe.
  *
- * The name of a FIFO migrates too, because processes that start later may open it, as with make's
+ * For a process that has its home's paths, a named FIFO stays at home, where others can open it.
+ * Otherwise its name migrates too, because members that start later may open it, as with make's
  * jobserver. The restorer creates the FIFO, or reuses an existing one that nobody has open. The
  * source unlinks its FIFO once the process runs elsewhere, before the process can migrate back.
  */
@@ -34,10 +35,10 @@ static unsigned int count_member_ends(struct ctm_files *t, const struct inode *i
 }
 
 /* Does the parent directory exist on every node? A sticky directory like /tmp is assumed to. */
-static bool dir_exists_everywhere(const struct ctm_files *t, struct dentry *d)
+static bool dir_exists_everywhere(struct dentry *d)
 {
 	struct dentry *parent = dget_parent(d);
-	bool ret = t->homefs || ctm_fs_shared(d->d_sb) || d_inode(parent)->i_mode & S_ISVTX;
+	bool ret = ctm_fs_shared(d->d_sb) || d_inode(parent)->i_mode & S_ISVTX;
 
 	dput(parent);
 	return ret;
@@ -62,12 +63,12 @@ static bool fifo_can_migrate(struct ctm_files *t, const struct ctm_open *o)
 {
 	const struct inode *inode = file_inode(o->file);
 
-	if (t->fork)
+	if (t->fork || (t->homefs && t->at_home && o->named))
 		return false;
 	return !t->at_home || t->checkpoint || !o->named ||
 	       (is_owned_by_leader(t, inode) && count_member_ends(t, inode, BOTH, FMODE_READ) &&
 		count_member_ends(t, inode, BOTH, FMODE_WRITE) &&
-		dir_exists_everywhere(t, o->file->f_path.dentry));
+		dir_exists_everywhere(o->file->f_path.dentry));
 }
 
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)

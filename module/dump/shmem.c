@@ -113,8 +113,9 @@ bool ctm_shmem_classify(struct ctm_files *t, struct ctm_open *o)
 	if (!ctm_is_shmem(f))
 		return false;
 	if (!strncmp(name_of(f), "SYSV", 4))
-		strscpy(o->refused,
-			"System V shared memory of the node (run --ipc gives it its own)",
+		strscpy(o->refused, t->fork ?
+			"System V shared memory, which a child elsewhere cannot share" :
+			"System V shared memory that it does not have to itself",
 			sizeof(o->refused));
 	else if (!is_memfd(f) && !ctm_is_anon_shmem(f) && !is_unlinked_mapping(file_inode(f)))
 		snprintf(o->refused, sizeof(o->refused), "shared memory %.32s (of a driver)",

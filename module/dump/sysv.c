@@ -2,67 +2,23 @@
 /*
  * System V shared memory and semaphores.
  *
- * A capsule started with "run --ipc" has its own IPC namespace, and the objects in it migrate,
- * attached or not. A segment is dumped like a memfd that has an id instead of a descriptor. A
- * semaphore set has its own record. The kernel's structures are private to ipc/, apart from struct
- * kern_ipc_perm, so their first members are repeated here.
+ * At home, the objects that the capsule has claimed migrate with it (see process/sysv.h). On a
+ * remote host it has an IPC namespace of its own, and all objects in it migrate. A segment is
+ * dumped like a memfd that has an id instead of a descriptor. A semaphore set has its own record.
  *
- * Without that option the objects belong to the node and cannot migrate. A member counts as using
- * a segment if it has it attached, and a semaphore or message queue if it was the last user.
- *
- * Only members are in a capsule's IPC namespace, so nothing in it changes while they are frozen.
- * While they run, an object may be locked, and the scan must then be retried.
+ * An object may be locked during the scan, which must then be retried.
  */
-#include <linux/ipc.h>
-#include <linux/ipc_namespace.h>
+#include <linux/magic.h>
 #include <linux/nsproxy.h>
-#include <linux/pid_namespace.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/sysv.h"
 
 #define SEGMENTS_MAX	4096u		/* SHMMNI */
-#define SHM_DEST	01000		/* destroy after the last detach */
 #define SHM_LOCKED	02000
-
-enum { IDS_SEMAPHORES, IDS_MESSAGES, IDS_SEGMENTS };
-
-/* struct shmid_kernel */
-struct segment {
-	struct kern_ipc_perm perm;
-	struct file *file;
-	unsigned long attached;
-	unsigned long size;
-};
-
-/* struct sem and struct sem_array */
-struct semaphore_one {
-	int value;
-	struct pid *pid;
-	spinlock_t lock;
-	struct list_head alter, constant;
-	time64_t when;
-} ____cacheline_aligned_in_smp;
-
-struct semaphore_set {
-	struct kern_ipc_perm perm;
-	time64_t when;
-	struct list_head alter, constant, undo;
-	int n;
-	int complex;
-	unsigned int global;
-	struct semaphore_one one[];
-};
-
-/* struct msg_queue */
-struct message_queue {
-	struct kern_ipc_perm perm;
-	time64_t sent, received, changed;
-	unsigned long bytes, n, room;
-	struct pid *sender, *receiver;
-};
 
 #ifdef __CHECKER__			/* sparse cannot track trylocks */
 bool try_lock(spinlock_t *lock);
@@ -96,16 +52,20 @@ static void ipc_leave(struct task_struct *t)
 }
 
 /*
- * Return the next object at or after index *@at, locked. Returns NULL at the end, or with -EAGAIN
- * in *@err if the object is busy. This must be a trylock: the kernel takes task_lock() inside an
- * object's lock, and the caller holds task_lock() already.
+ * Return the next object at or after index *@at that migrates with @t, locked. Returns NULL at the
+ * end, or with -EAGAIN in *@err if the object is busy. This must be a trylock: the kernel takes
+ * task_lock() inside an object's lock, and the caller holds task_lock() already.
  */
-static struct kern_ipc_perm *next_locked(struct ipc_namespace *ns, int ids, int *at, int *err)
+static struct kern_ipc_perm *next_locked(const struct ctm_files *t, struct ipc_namespace *ns,
+					 enum ctm_ipc_kind kind, int *at, int *err)
 {
 	struct kern_ipc_perm *p;
 
 	*err = 0;
-	for (; (p = idr_get_next(&ns->ids[ids].ipcs_idr, at)); ++*at) {
+	for (; (p = idr_get_next(&ns->ids[kind].ipcs_idr, at)); ++*at) {
+		if (ns == ctm_ipc_node() &&
+		    !ctm_ipc_owned(t->p, kind, p->id, t->c && !t->checkpoint))
+			continue;
 		if (!try_lock(&p->lock)) {
 			*err = -EAGAIN;
 			return NULL;
@@ -117,22 +77,9 @@ static struct kern_ipc_perm *next_locked(struct ipc_namespace *ns, int ids, int 
 	return NULL;
 }
 
-/* Count the objects of @kind in the leader's IPC namespace. */
-static int count_objects(struct task_struct *leader, int kind)
-{
-	struct ipc_namespace *ns = ipc_enter(leader);
-	int n;
-
-	if (!ns)
-		return 0;
-	n = ns->ids[kind].in_use;
-	ipc_leave(leader);
-	return n;
-}
-
 /* ---- segments ---- */
 
-static void copy_segment(struct ctm_segment *to, const struct segment *s)
+static void copy_segment(struct ctm_segment *to, const struct ctm_ipc_segment *s)
 {
 	to->file = get_file(s->file);
 	to->id = s->perm.id;
@@ -142,6 +89,7 @@ static void copy_segment(struct ctm_segment *to, const struct segment *s)
 	to->gid = from_kgid(&init_user_ns, s->perm.gid);
 	to->maker = from_kuid(&init_user_ns, s->perm.cuid);
 	to->size = s->size;
+	to->attached = s->attached;
 }
 
 static int read_segments(struct ctm_files *t, struct task_struct *leader, unsigned int room)
@@ -152,10 +100,10 @@ static int read_segments(struct ctm_files *t, struct task_struct *leader, unsign
 
 	if (!ns)
 		return -ESRCH;
-	for (; (p = next_locked(ns, IDS_SEGMENTS, &at, &err)); at++) {
+	for (; (p = next_locked(t, ns, CTM_IPC_SEGMENTS, &at, &err)); at++) {
 		if (t->nsegments < room)
 			copy_segment(&t->segment[t->nsegments++],
-				     container_of(p, struct segment, perm));
+				     container_of(p, struct ctm_ipc_segment, perm));
 		else
 			err = -ENOBUFS;
 		unlock(&p->lock);
@@ -176,16 +124,33 @@ void ctm_segments_put(struct ctm_files *t)
 	t->segment = NULL;
 }
 
+/* A restored process has attached segments without claiming them. The inode number is the id. */
+static void claim_attached(struct ctm_files *t)
+{
+	const struct ctm_tgroup *m;
+	const struct file *f;
+	unsigned int i;
+
+	ctm_each_tgroup(m, t->tree) {
+		for (i = 0; i < m->areas.n; i++) {
+			f = m->areas.a[i].file;
+			if (f && file_inode(f)->i_sb->s_flags & SB_KERNMOUNT && ctm_is_shmem(f) &&
+			    str_has_prefix(f->f_path.dentry->d_name.name, "SYSV"))
+				ctm_ipc_attached(t->p, file_inode(f)->i_ino);
+		}
+	}
+}
+
 int ctm_segments_get(struct ctm_files *t)
 {
 	struct task_struct *leader = t->tree->m[0].leader;
 	unsigned int room = 64, tries = SEGMENT_TRIES;
 	int err;
 
-	if (!(t->p->flags & CTM_ADOPT_IPC))
+	if (t->fork || !CTM_LAYOUTS_KNOWN)
 		return 0;
-	if (!CTM_LAYOUTS_KNOWN)
-		return count_objects(leader, IDS_SEGMENTS) ? -EOPNOTSUPP : 0;
+	if (t->at_home)
+		claim_attached(t);
 	for (;;) {
 		ctm_segments_put(t);
 		t->segment = kvcalloc(room, sizeof(*t->segment), GFP_KERNEL_ACCOUNT);
@@ -211,8 +176,12 @@ void ctm_segment_classify(struct ctm_files *t, struct ctm_open *o)
 	else if (s->maker != from_kuid(&init_user_ns, task_euid(leader)))
 		strscpy(o->refused, "System V shared memory that another user created",
 			sizeof(o->refused));
+	else if (s->attached != o->maps)
+		strscpy(o->refused, "System V shared memory that another process has attached",
+			sizeof(o->refused));
 	else
 		o->kind = CTM_FILE_SEGMENT;
+	t->unsure = s->attached != o->maps;	/* a member may be attaching it */
 }
 
 void ctm_segment_fill(const struct ctm_open *o, struct ctm_rec_file *r)
@@ -224,7 +193,7 @@ void ctm_segment_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 	r->size = s->size;
 	r->u[0] = s->id;
 	r->u[1] = (u32)s->key;
-	r->u[2] = s->mode & (0777 | SHM_DEST);
+	r->u[2] = s->mode & (0777 | CTM_SHM_DEST);
 	r->u[3] = s->uid;
 	r->u[4] = s->gid;
 }
@@ -235,28 +204,33 @@ void ctm_segment_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 static int read_set(struct ctm_dump *c, struct ctm_rec_semaphores *r, int *at)
 {
 	struct ipc_namespace *ns = ipc_enter(c->leader);
-	const struct semaphore_set *s;
+	const struct ctm_ipc_set *s;
 	struct kern_ipc_perm *p;
+	bool awaited;
 	int err = 0;
 	u32 i;
 
 	if (!ns)
 		return -ESRCH;
-	p = next_locked(ns, IDS_SEMAPHORES, at, &err);
+	p = next_locked(&ctm_state(c)->files, ns, CTM_IPC_SEMAPHORES, at, &err);
 	if (p) {
-		s = container_of(p, struct semaphore_set, perm);
+		s = container_of(p, struct ctm_ipc_set, perm);
 		*r = (struct ctm_rec_semaphores) {
 			.id = p->id, .key = (u32)p->key, .mode = p->mode & 0777,
 			.uid = from_kuid(&init_user_ns, p->uid),
 			.gid = from_kgid(&init_user_ns, p->gid),
 			.n = min_t(u32, s->n, CTM_SEMAPHORES_MAX),
 		};
+		awaited = !list_empty(&s->alter) || !list_empty(&s->constant) ||
+			  !list_empty(&s->undo);
 		for (i = 0; i < r->n; i++) {
+			awaited |= !list_empty(&s->one[i].alter) ||
+				   !list_empty(&s->one[i].constant);
 			r->value[i] = s->one[i].value;
 			if (s->one[i].when)
 				r->mode |= CTM_SEMAPHORES_USED;
 		}
-		err = p->cuid.val == task_euid(c->leader).val ?
+		err = p->cuid.val == task_euid(c->leader).val && !awaited ?
 		      sizeof(*r) + r->n * sizeof(r->value[0]) : -EPERM;
 		unlock(&p->lock);
 		++*at;
@@ -269,10 +243,8 @@ int ctm_dump_semaphores(struct ctm_dump *c)
 {
 	int at = 0, n;
 
-	if (!(c->p->flags & CTM_ADOPT_IPC))
-		return 0;
 	if (!CTM_LAYOUTS_KNOWN)
-		return count_objects(c->leader, IDS_SEMAPHORES) ? -EOPNOTSUPP : 0;
+		return 0;
 	while ((n = read_set(c, c->buf + sizeof(struct ctm_rec), &at)) > 0) {
 		n = ctm_put_buf(c, CTM_REC_SEMAPHORES, n);
 		if (n)
@@ -280,100 +252,22 @@ int ctm_dump_semaphores(struct ctm_dump *c)
 	}
 	if (n == -EPERM)
 		return ctm_fail(c, -EOPNOTSUPP,
-				"System V semaphores that another user created: cannot move");
+				"System V semaphores that another user or process uses: cannot move");
 	return n;
 }
 
 /* ---- migration blockers ---- */
 
-#define LOOKED_AT_MAX	65536		/* bounds the scan, which holds a spinlock */
-
-/* Was a task in @inside the last user of a semaphore in @s? semop() may lock just one semaphore. */
-static bool set_used_by(struct semaphore_set *s, const struct pid_namespace *inside,
-			unsigned int *looked_at)
-{
-	bool ret = false;
-	int i;
-
-	for (i = 0; i < s->n && !ret && *looked_at < LOOKED_AT_MAX; i++, ++*looked_at) {
-		if (!try_lock(&s->one[i].lock))
-			continue;
-		ret = s->one[i].pid && ns_of_pid(s->one[i].pid) == inside;
-		unlock(&s->one[i].lock);
-	}
-	return ret;
-}
-
-/* Was a task in @inside the last sender or the last receiver on @q? */
-static bool queue_used_by(const struct message_queue *q, const struct pid_namespace *inside)
-{
-	return (q->sender && ns_of_pid(q->sender) == inside) ||
-	       (q->receiver && ns_of_pid(q->receiver) == inside);
-}
-
-/* Does a member use one of the node's objects of type @ids? */
-static bool uses_node_objects(struct ctm_explain_ctx *x, int ids)
-{
-	struct ipc_namespace *ns = ipc_enter(x->leader);
-	const struct pid_namespace *inside;
-	unsigned int looked_at = 0;
-	struct kern_ipc_perm *p;
-	bool ret = false;
-	int at, err;
-
-	if (!ns)
-		return false;
-	inside = task_active_pid_ns(x->leader);
-	for (at = 0; !ret && looked_at < LOOKED_AT_MAX; at++) {
-		p = next_locked(ns, ids, &at, &err);
-		if (!p && !err)
-			break;
-		if (!p)
-			continue;
-		looked_at++;
-		ret = ids == IDS_MESSAGES ?
-		      queue_used_by(container_of(p, struct message_queue, perm), inside) :
-		      set_used_by(container_of(p, struct semaphore_set, perm), inside, &looked_at);
-		unlock(&p->lock);
-	}
-	ipc_leave(x->leader);
-	return ret;
-}
-
-/* The node's objects do not migrate, so a member that uses one would lose it. */
-static void explain_shared(struct ctm_explain_ctx *x)
-{
-	if (uses_node_objects(x, IDS_SEMAPHORES))
-		ctm_stop(x,
-			 "uses System V semaphores of the node (run --ipc gives it its own): cannot move");
-	if (uses_node_objects(x, IDS_MESSAGES))
-		ctm_stop(x, "uses a message queue of the node (System V): cannot move");
-}
-
 void ctm_explain_sysv(struct ctm_explain_ctx *x)
 {
-	struct ipc_namespace *ns;
-	int messages, semaphores, queues;
+	static const char *const what[] = {
+		[CTM_IPC_SEMAPHORES] = "semaphores that it does not have to itself",
+		[CTM_IPC_MESSAGES] = "message queue",
+		[CTM_IPC_SEGMENTS] = "shared memory that it does not have to itself",
+	};
+	int id, kind = x->fork ? -ENOENT : ctm_ipc_shared(x->p, &id);
 
-	if (!(x->p->flags & CTM_ADOPT_IPC)) {
-		if (CTM_LAYOUTS_KNOWN)
-			explain_shared(x);
-		return;
-	}
-	if (!CTM_LAYOUTS_KNOWN &&
-	    (count_objects(x->leader, IDS_SEGMENTS) || count_objects(x->leader, IDS_SEMAPHORES)))
-		ctm_stop(x,
-			 "has System V objects, which cannot be read on this kernel: cannot move");
-	ns = ipc_enter(x->leader);
-	if (!ns)
-		return;
-	messages = ns->ids[IDS_MESSAGES].in_use;
-	semaphores = ns->ids[IDS_SEMAPHORES].in_use;
-	queues = ns->mq_queues_count;
-	ipc_leave(x->leader);
-	if (messages || queues)
-		ctm_stop(x, "has message queues (System V or mq_open): cannot move");
-	if (semaphores && x->fork)
-		ctm_stop(x,
-			 "System V semaphores, which a child on another node cannot share: cannot move");
+	if (kind >= 0)
+		ctm_stop(x, "uses the node's System V %s (id %d): %s", what[kind], id,
+			 ctm_refusal_text(x->checkpoint));
 }

@@ -3,16 +3,18 @@
  * Unix sockets that are used only within the capsule. Other sockets stay on the home node (see
  * remote/sock.c).
  *
- * Unnamed socket pairs are always recreated. A named socket stays on the home node, where other
- * processes may connect to it. Its name migrates instead, like a FIFO's (see pipe.c), if it was
- * created on a remote host, in a checkpoint, or with "run --own-sockets". That is an option because
- * only the user knows whether outside processes will connect.
+ * Connected pairs are recreated, whether socketpair(2) or accept(2) made them. A socket that can be
+ * reached by its name stays on the home node, where other processes may connect to it. Its name
+ * migrates instead, like a FIFO's (see pipe.c), in a checkpoint, or if it was bound on a remote
+ * host by a process that has the host's paths.
  *
  * Queued stream data is read with MSG_PEEK and the socket's peek offset, which the process must not
  * be using. Peeking reports an empty message only once, and it delivers descriptors only to a user
  * process. Messages and descriptors are therefore read from the receive queue, under its lock. For
  * descriptors iolock is held too, which keeps receivers from dequeuing.
  */
+#include <linux/cred.h>
+#include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/net.h>
 #include <net/af_unix.h>
@@ -39,9 +41,9 @@ struct parms {
 	u32 consumed;
 };
 
-static const struct parms *parms_of(const struct sk_buff *skb)
+static struct parms *parms_of(const struct sk_buff *skb)
 {
-	return (const struct parms *)skb->cb;
+	return (struct parms *)skb->cb;
 }
 
 /* The proxy for a socket on the home node has the same family, but it is not a struct unix_sock. */
@@ -144,37 +146,34 @@ static const struct unix_address *address_of(struct sock *sk)
 	return smp_load_acquire(&unix_sk(sk)->addr);
 }
 
-static const struct path *file_of_name(const struct ctm_open *o)
+/* Connected pairs are excluded, because their listener may belong to another process. */
+const struct path *ctm_sock_file(const struct ctm_open *o)
 {
-	const struct path *path = o->name_of ? &unix_sk(ctm_sock_of(o->name_of->file))->path : NULL;
+	struct sock *sk = o->kind == CTM_FILE_SOCKET ? ctm_sock_of(o->file) : NULL;
+	const struct path *path = sk && address_of(sk) ? &unix_sk(sk)->path : NULL;
 
 	return path && path->dentry && !d_unlinked(path->dentry) ? path : NULL;
 }
 
-/* Connected pairs are excluded, because their listener may belong to another process. */
-const struct path *ctm_sock_file(const struct ctm_open *o)
+/* Did the program choose a name? With SO_PASSCRED the kernel binds a socket to five digits. */
+static bool has_chosen_name(struct sock *sk)
 {
-	return o->kind == CTM_FILE_SOCKET ? file_of_name(o) : NULL;
-}
+	const struct unix_address *a = address_of(sk);
 
-bool ctm_sock_awaits(struct file *f)
-{
-	struct sock *sk = ctm_sock_of(f);
-
-	return sk && sk->sk_family == AF_UNIX && !ctm_rfile_handle(f) && address_of(sk) &&
-	       (sk->sk_type == SOCK_DGRAM || READ_ONCE(sk->sk_state) == TCP_LISTEN);
+	return a && (a->name->sun_path[0] || a->len != offsetof(struct sockaddr_un, sun_path) + 6);
 }
 
 /* Return why bind(2) could not give the socket the same name on the destination, or NULL. */
-static const char *check_name(const struct ctm_open *o)
+static const char *check_name(struct sock *sk)
 {
-	struct sock *sk = ctm_sock_of(o->name_of->file);
 	const char *name = address_of(sk)->name->sun_path, *now;
 	const struct path *path = &unix_sk(sk)->path;
 	char buf[UNIX_PATH_MAX + 1];
 
 	if (!name[0])
 		return NULL;
+	if (!path->dentry)		/* see ctm_sock_complete() */
+		return "a unix socket whose name was removed";
 	if (name[0] != '/')
 		return "a unix socket with a relative name";
 	/* The destination would have to unlink the name before the migration is committed. */
@@ -188,16 +187,13 @@ static const char *check_name(const struct ctm_open *o)
 	       "a unix socket whose bound name differs from its current path" : NULL;
 }
 
-static void fill_name(const struct ctm_open *o, struct ctm_rec_file *r)
+static void fill_name(const struct unix_address *a, struct ctm_rec_file *r)
 {
-	const struct unix_address *a = address_of(ctm_sock_of(o->name_of->file));
-	const struct path *file = file_of_name(o);
 	const char *name = a->name->sun_path;
 
 	r->path_len = name[0] ? strnlen(name, UNIX_PATH_MAX) :
 		      a->len - offsetof(struct sockaddr_un, sun_path);
 	memcpy(r->path, name, r->path_len);
-	r->mode = file ? d_inode(file->dentry)->i_mode : 0;
 }
 
 /* ---- classification ---- */
@@ -212,35 +208,15 @@ static struct ctm_open *find_sock(struct ctm_files *t, const struct sock *sk)
 	return NULL;
 }
 
-/* Return the peer socket with a reference, or NULL. */
-static struct sock *peer_of(struct sock *sk)
-{
-	struct sock *peer;
-
-	unix_state_lock(sk);
-	peer = unix_sk(sk)->peer;
-	if (peer)
-		sock_hold(peer);
-	unix_state_unlock(sk);
-	return peer;
-}
-
 /*
  * Does the socket use only options that can be restored? Queued data is not checked here, because a
  * running process may have some at any moment. Other checks also wait until it is frozen.
  */
 static bool has_plain_options(struct sock *sk)
 {
-	return !ctm_sock_passes(sk) && READ_ONCE(sk->sk_peek_off) < 0 &&
+	return !(ctm_sock_passes(sk) & CTM_PASSES_OTHER) && READ_ONCE(sk->sk_peek_off) < 0 &&
 	       READ_ONCE(sk->sk_rcvlowat) == 1 && !rcu_access_pointer(sk->sk_filter) &&
 	       !sock_flag(sk, SOCK_RCVTSTAMP);
-}
-
-/* The peer has been closed, so no more data can arrive. */
-static bool peer_is_closed(struct sock *sk, struct sock *peer)
-{
-	return sk->sk_type != SOCK_DGRAM && sock_flag(peer, SOCK_DEAD) && !address_of(peer) &&
-	       !READ_ONCE(sk->sk_err);
 }
 
 static bool is_members_only(struct ctm_files *t, const struct ctm_open *o)
@@ -248,28 +224,28 @@ static bool is_members_only(struct ctm_files *t, const struct ctm_open *o)
 	return o && has_plain_options(ctm_sock_of(o->file)) && !ctm_open_outside(t, o);
 }
 
-/* Do socket names migrate? With homefs the destination would unlink the name that is in use. */
+/* Do socket names migrate? They do not if the sockets can stay at home. */
 static bool names_migrate(const struct ctm_files *t)
 {
-	bool own = READ_ONCE(t->p->flags) & CTM_ADOPT_SOCKETS && !t->homefs;
-
-	return !t->fork && (!t->at_home || t->checkpoint || own);
+	return !t->fork && (!t->at_home || t->checkpoint);
 }
 
-/* A pair comes from socketpair(2), or from accept(2), which gives one end the listener's name. */
+/*
+ * The names of a recreated pair are not bound. That is exact for the name that accept(2) gives to
+ * one end of a connection, but not for one that the program has bound.
+ */
 static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *sk,
 			  struct sock *peer, const struct ctm_open *other)
 {
-	bool ours = address_of(sk), theirs = address_of(peer);
+	int chosen = has_chosen_name(sk) + has_chosen_name(peer);
 
-	if ((ours || theirs) && (ours == theirs || sk->sk_type == SOCK_DGRAM || !names_migrate(t)))
+	if (sk->sk_type == SOCK_DGRAM ? chosen : chosen == 2 && !names_migrate(t))
 		return false;
 	if (other ? other == o || READ_ONCE(unix_sk(peer)->peer) != sk ||
 	    !is_members_only(t, other) :
-		    t->fork || !peer_is_closed(sk, peer))
+		    t->fork || !sock_flag(peer, SOCK_DEAD) || (chosen && !names_migrate(t)))
 		return false;
 	o->kind = CTM_FILE_SOCKPAIR;
-	o->name_of = ours ? o : theirs ? other : NULL;
 	return true;
 }
 
@@ -277,18 +253,17 @@ static bool classify_pair(struct ctm_files *t, struct ctm_open *o, struct sock *
 static bool classify_single(struct ctm_files *t, struct ctm_open *o, struct sock *sk,
 			    struct sock *peer, const struct ctm_open *to)
 {
-	if (!names_migrate(t) ||
+	if (!names_migrate(t) || ctm_sock_passes(sk) ||
 	    (peer && (sk->sk_type != SOCK_DGRAM || !address_of(peer) || !is_members_only(t, to))))
 		return false;
 	o->kind = CTM_FILE_SOCKET;
-	o->name_of = address_of(sk) ? o : NULL;
 	o->peer = to ? to->id : 0;
 	return true;
 }
 
 static bool classify_unix(struct ctm_files *t, struct ctm_open *o, struct sock *sk)
 {
-	struct sock *peer = peer_of(sk);
+	struct sock *peer = ctm_unix_peer(sk);
 	const struct ctm_open *other = peer ? find_sock(t, peer) : NULL;
 	bool ret = is_members_only(t, o) &&
 		   ((peer && classify_pair(t, o, sk, peer, other)) ||
@@ -319,8 +294,8 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 	const char *why = sk ? ctm_sock_stays(sk) : "a socket";
 
 	if (sk && sk->sk_family == AF_UNIX && classify_unix(t, o, sk))
-		why = (o->name_of ? check_name(o) : NULL) ?:
-		      o->kind == CTM_FILE_SOCKET ? check_queue(sk) : NULL;
+		why = o->kind == CTM_FILE_SOCKPAIR ? NULL :
+		      (address_of(sk) ? check_name(sk) : NULL) ?: check_queue(sk);
 	else if (o->carries)
 		why = "a unix socket with descriptors in it that is not part of a pair within the process";
 	else if (!why)
@@ -339,9 +314,64 @@ static u64 timeout_us(long timeout)
 	       0 : min_t(u64, max(jiffies_to_usecs(timeout), 1u), U32_MAX);
 }
 
-void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r)
+/* Return the number of @pid in the capsule, or 0 if it is outside or has been reaped. */
+static pid_t member_pid(struct ctm_dump *c, struct pid *pid)
 {
-	const struct sock *sk = sock_from_file(o->file)->sk;
+	return pid && pid_has_task(pid, PIDTYPE_PID) ? pid_nr_ns(pid, ctm_state(c)->ns) : 0;
+}
+
+/* Return the member that has sent all queued messages, 0 if there are none, or -1. */
+static pid_t find_sender(struct ctm_dump *c, struct sock *sk)
+{
+	const struct cred *cred = get_task_cred(c->leader);
+	const struct sk_buff *skb;
+	pid_t ret = 0, pid;
+
+	spin_lock(&sk->sk_receive_queue.lock);
+	skb_queue_walk(&sk->sk_receive_queue, skb) {
+		const struct parms *p = parms_of(skb);
+
+		pid = CTM_LAYOUTS_KNOWN ? member_pid(c, p->pid) : 0;
+		ret = pid && (!ret || ret == pid) && uid_eq(p->uid, cred->uid) &&
+		      gid_eq(p->gid, cred->gid) ? pid : -1;
+	}
+	spin_unlock(&sk->sk_receive_queue.lock);
+	put_cred(cred);
+	return ret;
+}
+
+static int fill_pair(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk,
+		     struct ctm_rec_file *r)
+{
+	pid_t sender = ctm_sock_passes(sk) ? find_sender(c, sk) : 0;
+	struct sock *peer = ctm_unix_peer(sk);
+
+	if (sender < 0 || !peer) {
+		if (peer)
+			sock_put(peer);
+		return ctm_fail(c, -EAGAIN,
+				"fd %d: a unix socket has unread credentials that cannot be restored: try again",
+				o->fd);
+	}
+	r->size = !!address_of(sk);
+	if (r->size || address_of(peer))
+		fill_name(address_of(r->size ? sk : peer), r);
+	if (sk->sk_type != SOCK_DGRAM && sock_flag(peer, SOCK_DEAD) && READ_ONCE(sk->sk_err))
+		r->u[4] |= CTM_SOCKET_RESET;
+	sock_put(peer);
+	if (ctm_sock_passes(sk))
+		r->u[4] |= CTM_SOCKET_PASSCRED;
+	r->isize = sender;
+	spin_lock(&sk->sk_peer_lock);
+	r->ino = member_pid(c, sk->sk_peer_pid);
+	spin_unlock(&sk->sk_peer_lock);
+	return 0;
+}
+
+int ctm_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	struct sock *sk = sock_from_file(o->file)->sk;
+	const struct path *file = ctm_sock_file(o);
 
 	r->peer = o->peer;
 	r->u[0] = sk->sk_type;
@@ -350,11 +380,13 @@ void ctm_sock_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 	r->u[3] = timeout_us(READ_ONCE(sk->sk_sndtimeo));
 	r->u[4] = sk->sk_shutdown & SHUTDOWN_MASK;
 	if (o->kind == CTM_FILE_SOCKPAIR)
-		r->size = o->name_of == o;
-	else if (sk->sk_state == TCP_LISTEN)
+		return fill_pair(c, o, sk, r);
+	if (sk->sk_state == TCP_LISTEN)
 		r->size = READ_ONCE(sk->sk_max_ack_backlog) + 1ull;
-	if (o->name_of)
-		fill_name(o, r);
+	if (address_of(sk))
+		fill_name(address_of(sk), r);
+	r->mode = file ? d_inode(file->dentry)->i_mode : 0;
+	return 0;
 }
 
 /* Peek at the next bytes of the stream. Returns their number, 0 at the end, or -errno. */
@@ -362,8 +394,11 @@ static int peek_stream(struct ctm_dump *c, const struct ctm_open *o, size_t room
 {
 	struct kvec v = { .iov_base = ctm_filedata_buf(c), .iov_len = room };
 	struct msghdr msg = {};
-	int n = kernel_recvmsg(sock_from_file(o->file), &msg, &v, 1, room, MSG_PEEK | MSG_DONTWAIT);
+	struct socket *sock = sock_from_file(o->file);
+	int pending = xchg(&sock->sk->sk_err, 0);	/* the peek would consume it */
+	int n = kernel_recvmsg(sock, &msg, &v, 1, room, MSG_PEEK | MSG_DONTWAIT);
 
+	cmpxchg(&sock->sk->sk_err, 0, pending);
 	if (n == -EAGAIN)
 		return 0;
 	return n < 0 ? ctm_fail(c, n, "fd %d: its socket cannot be read", o->fd) : n;
@@ -461,9 +496,97 @@ bool ctm_same_channel(const struct ctm_open *a, const struct ctm_open *b)
 		return a->kind != CTM_FILE_SOCKPAIR && file_inode(a->file) == file_inode(b->file);
 	if (a->kind != CTM_FILE_SOCKPAIR || b->kind != CTM_FILE_SOCKPAIR)
 		return false;
-	peer = peer_of(sock_from_file(a->file)->sk);
+	peer = ctm_unix_peer(sock_from_file(a->file)->sk);
 	ret = peer && peer == sock_from_file(b->file)->sk;
 	if (peer)
 		sock_put(peer);
 	return ret;
+}
+
+/* ---- restore ---- */
+
+/* Give @sk a name without binding it, as accept(2) does. */
+static int set_name(struct sock *sk, const char *name, u32 len)
+{
+	struct unix_address *a = kzalloc(struct_size(a, name, 1) + 1, GFP_KERNEL_ACCOUNT);
+
+	if (!a)
+		return -ENOMEM;
+	refcount_set(&a->refcnt, 1);
+	a->len = offsetof(struct sockaddr_un, sun_path) + len + !!name[0];
+	a->name->sun_family = AF_UNIX;
+	memcpy(a->name->sun_path, name, len);
+	mutex_lock(&unix_sk(sk)->bindlock);
+	if (address_of(sk))
+		kfree(a);
+	else
+		smp_store_release(&unix_sk(sk)->addr, a);	/* see address_of() */
+	mutex_unlock(&unix_sk(sk)->bindlock);
+	return 0;
+}
+
+/* Return @nr with a reference, or NULL unless it is a task of the current user. */
+static struct pid *get_own_pid(pid_t nr)
+{
+	struct task_struct *t;
+	struct pid *pid;
+
+	rcu_read_lock();
+	t = pid_task(find_vpid(nr), PIDTYPE_PID);
+	pid = t && uid_eq(task_uid(t), current_uid()) ? get_task_pid(t, PIDTYPE_PID) : NULL;
+	rcu_read_unlock();
+	return pid;
+}
+
+static int set_sender(struct sock *sk, pid_t nr)
+{
+	struct pid *pid = CTM_LAYOUTS_KNOWN ? get_own_pid(nr) : NULL;
+	struct sk_buff *skb;
+
+	if (!pid)
+		return -ESRCH;
+	mutex_lock(&unix_sk(sk)->iolock);
+	spin_lock(&sk->sk_receive_queue.lock);
+	skb_queue_walk(&sk->sk_receive_queue, skb) {
+		put_pid(parms_of(skb)->pid);
+		parms_of(skb)->pid = get_pid(pid);
+		parms_of(skb)->uid = current_uid();
+		parms_of(skb)->gid = current_gid();
+	}
+	spin_unlock(&sk->sk_receive_queue.lock);
+	mutex_unlock(&unix_sk(sk)->iolock);
+	put_pid(pid);
+	return 0;
+}
+
+static int complete_end(struct sock *sk, struct sock *peer, const struct ctm_land_socket *arg)
+{
+	struct pid *pid = get_own_pid(arg->peer_pid);
+	int err = 0;
+
+	spin_lock(&sk->sk_peer_lock);
+	swap(sk->sk_peer_pid, pid);
+	spin_unlock(&sk->sk_peer_lock);
+	put_pid(pid);
+	if (arg->name_len)
+		err = set_name(arg->of_peer ? peer : sk, arg->name, arg->name_len);
+	return err ?: arg->sender_pid ? set_sender(sk, arg->sender_pid) : 0;
+}
+
+int ctm_sock_complete(const struct ctm_land_socket *arg)
+{
+	struct file *f = fget(arg->fd);
+	struct sock *sk, *peer;
+	int err = -EINVAL;
+
+	if (!f)
+		return -EBADF;
+	sk = ctm_rfile_handle(f) ? NULL : ctm_sock_of(f);
+	peer = sk && sk->sk_family == AF_UNIX ? ctm_unix_peer(sk) : NULL;
+	if (peer && arg->name_len <= sizeof(arg->name) && arg->of_peer <= 1)
+		err = complete_end(sk, peer, arg);
+	if (peer)
+		sock_put(peer);
+	fput(f);
+	return err;
 }

@@ -12,6 +12,7 @@
 #include "lifecycle/ttl.h"
 #include "net/peers.h"
 #include "process/mock.h"
+#include "process/sysv.h"
 #include "remote/file.h"
 #include "remote/tty.h"
 
@@ -47,6 +48,7 @@ static void detach_keeper(struct ctm_process *p)
 
 static void free_process(struct ctm_process *p)
 {
+	ctm_ipc_forget(p);
 	ctm_rfiles_free(p);
 	ctm_term_free(p);
 }

@@ -29,6 +29,7 @@
 #include "migrate/request.h"
 #include "migrate/source.h"
 #include "net/peers.h"
+#include "process/recall.h"
 #include "process/registry.h"
 #include "process/usage.h"
 #include "sched/load.h"
@@ -213,8 +214,11 @@ static int view_processes(struct policy_view *v)
 	if (!v->procs || !v->owners)
 		return -ENOMEM;
 	ctm_process_each_here(add_process, v);
-	for (i = 0; i < v->nprocs; i++)
+	for (i = 0; i < v->nprocs; i++) {
 		fill_process(v->owners[i], &v->procs[i]);
+		if (ctm_recall_reason(v->owners[i]) && ctm_po_mode(&policy) != CTM_PO_DRAINING)
+			v->procs[i].busy = true;
+	}
 	return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "base/trace.h"
 #include "dump/dump.h"
 #include "migrate/dest_internal.h"
+#include "migrate/home_calls.h"
 #include "net/peers.h"
 #include "remote/file.h"
 #include "remote/tty.h"
@@ -63,6 +64,11 @@ int ctm_dest_register(struct ctm_mig_dst *l)
 		ctm_process_put(p);
 		strscpy(l->why, "a process with this id already exists there", sizeof(l->why));
 		return -EEXIST;
+	}
+	if (!p && !ctm_home_calls_caught()) {
+		snprintf(l->why, sizeof(l->why),
+			 "%s cannot take processes of other nodes (no kprobes)", ctm_node_name());
+		return -EXDEV;
 	}
 	if (!p) {
 		p = ctm_process_new(l->m.id.gpid, le64_to_cpu(l->offer.family));

@@ -15,6 +15,7 @@
 #include "migrate/source_internal.h"
 #include "net/peers.h"
 #include "process/access.h"
+#include "process/recall.h"
 #include "process/route.h"
 #include "process/usage.h"
 
@@ -272,6 +273,7 @@ static int explain_here(struct ctm_process *p, const char *node, struct ctm_expl
 				     .at_home = ctm_process_is_home(p) };
 	struct ctm_peer_info target;
 	struct ctm_info info;
+	const char *recalled = ctm_recall_reason(p);
 	char why[CTM_REASON_MAX];
 	int err;
 
@@ -287,6 +289,9 @@ static int explain_here(struct ctm_process *p, const char *node, struct ctm_expl
 	}
 	if (!err && p->flags & CTM_ADOPT_PIN)
 		ctm_note(&x, "note", "it is pinned: the cluster does not move it by itself");
+	if (!err && recalled)
+		ctm_note(&x, "note", "it %s, which works only at home: %s", recalled,
+			 x.at_home ? "the valve keeps it here for now" : "it is on its way there");
 	if (!err && node[0]) {
 		if (choose_target(p, node, &target, why) ||
 		    ctm_abi_compatible(ctm_abi_self(), &target.abi, why))

@@ -37,6 +37,16 @@ struct netlink_callback;
 
 #define CTM_PROCESSES_MAX	65536u	/* entries in the registry */
 
+/* The state of process/recall.c. */
+struct ctm_recall {
+	struct work_struct work;
+	bool running;			/* @work is active; its end wakes p->wait */
+	bool stranded;			/* it could not be brought home for its exit; no lock */
+	int failures, refusals;		/* of consecutive requests */
+	unsigned long ended, noted;	/* jiffies of the last request and of @why */
+	const char *why;
+};
+
 /* One process. @lock protects all fields unless noted otherwise. */
 struct ctm_process {
 	struct rhash_head node;
@@ -128,6 +138,10 @@ struct ctm_process {
 	unsigned int child_ends;	/* children that have ended; a change wakes @wait */
 	u64 take_nr;			/* its last TAKE; take_lock in fork/home.c */
 	u64 offered;			/* the child in the answer to that TAKE, or 0 */
+
+	struct ctm_recall recall;
+	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */
+	unsigned long ipc_shared;	/* sysv.c: the last shared object that it has used, or 0 */
 
 	/* owned by remote/; set once and freed with the process */
 	struct ctm_rfiles *rfiles;

@@ -243,6 +243,13 @@ static bool socket_exportable(struct file *f)
 	return !S_ISSOCK(file_inode(f)->i_mode) || (sk && !ctm_sock_stays(sk));
 }
 
+static bool passes_creds(struct file *f)
+{
+	const struct sock *sk = ctm_sock_of(f);
+
+	return sk && sk->sk_family == AF_UNIX && ctm_sock_passes(sk);
+}
+
 int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
 {
 	umode_t mode = file_inode(f)->i_mode;
@@ -265,6 +272,7 @@ int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
 		goto out;
 	*handle = new->handle = ++rf->next_handle;
 	list_add_tail(&new->link, &rf->files);
+	WRITE_ONCE(rf->passes_creds, (rf->nfiles && rf->passes_creds) || passes_creds(f));
 	rf->nfiles++;
 	new = NULL;
 out:

@@ -92,6 +92,7 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @nlockers: length of @lockers; protected by @send
  * @memcg: memory cgroup of the deputy, which pays for queued operations; a reference, set once
  * @locks_left: the module has taken over the locks of @lockers; protected by @send
+ * @passes_creds: one of @files is a unix socket that asks for the credentials of senders
  * @host: state on a remote host; a reference, NULL until first needed
  */
 struct ctm_rfiles {
@@ -136,6 +137,7 @@ struct ctm_rfiles {
 	unsigned int nlockers;
 	struct mem_cgroup *memcg;
 	bool locks_left;
+	bool passes_creds;
 
 	/* host */
 	struct ctm_rhost *host;

@@ -31,8 +31,6 @@ const char *ctm_sock_stays(const struct sock *sk)
 	case AF_INET6:
 		return check_inet_sock(sk);
 	case AF_UNIX:
-		if (ctm_sock_passes(sk))
-			return "a unix socket that asks for credentials";
 		return READ_ONCE(sk->sk_peek_off) < 0 ? NULL :
 		       "a unix socket with an offset for peeking";
 	case AF_NETLINK:

@@ -14,8 +14,10 @@
 #define CTM_RSOCK_H
 
 #include <linux/net.h>
+#include <net/af_unix.h>
 #include <net/sock.h>
 
+struct ctm_process;
 struct ctm_rhost;
 struct ctm_rnode;
 
@@ -25,6 +27,27 @@ static inline struct sock *ctm_sock_of(struct file *f)
 	struct socket *sock = sock_from_file(f);
 
 	return sock ? sock->sk : NULL;
+}
+
+/* Returns the peer of the local unix socket @sk with a reference, or NULL. */
+static inline struct sock *ctm_unix_peer(struct sock *sk)
+{
+	struct sock *peer;
+
+	unix_state_lock(sk);
+	peer = unix_sk(sk)->peer;
+	if (peer)
+		sock_hold(peer);
+	unix_state_unlock(sk);
+	return peer;
+}
+
+/* Returns true for the kinds of socket that a remote host can use at home. */
+static inline bool ctm_sock_type_ok(int family, int type)
+{
+	return (family == AF_INET || family == AF_INET6 || family == AF_UNIX) &&
+	       (type == SOCK_STREAM || type == SOCK_DGRAM ||
+		(type == SOCK_SEQPACKET && family == AF_UNIX));
 }
 
 /* MSG_* flags that a RECV operation can return */
@@ -86,6 +109,14 @@ struct file *ctm_rsock_open(struct ctm_rhost *host, u64 handle, unsigned int ofl
  */
 int ctm_rsock_create(struct ctm_rhost *host, int family, int type, int protocol,
 		     struct socket **res);
+/**
+ * ctm_rsock_confined() - check whether current may reach fewer unix sockets than its deputy
+ * @p: its process
+ *
+ * Context: May sleep.
+ * Return: True if the task has another root directory than its capsule, or may be under Landlock.
+ */
+bool ctm_rsock_confined(struct ctm_process *p);
 /**
  * ctm_rsock_leaves() - queue a remote socket's pending option changes before a migration
  * @f: any open file of a frozen process

@@ -8,10 +8,11 @@
  * data is kept with the result until the host acknowledges it, so no byte, message or connection is
  * lost in transit.
  *
- * Descriptors and credentials are not passed, because they would be the deputy's. A message that
- * carries them is received without them, with MSG_CTRUNC set.
+ * Descriptors, credentials and relative names of a unix socket would be the deputy's. An operation
+ * that involves them has no effect and returns CTM_RW_RECALL, and the process comes home for it.
  */
 #include <linux/file.h>
+#include <linux/fs_struct.h>
 #include <linux/in.h>
 #include <linux/in6.h>
 #include <linux/net.h>
@@ -20,10 +21,12 @@
 #include <linux/socket.h>
 #include <linux/tcp.h>
 #include <linux/uaccess.h>
+#include <net/af_unix.h>
 #include <net/sock.h>
 #include <net/tcp_states.h>
 
 #include "compat/compat.h"
+#include "process/recall.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 
@@ -80,14 +83,51 @@ static bool is_stream(const struct socket *sock)
 	return sock->type == SOCK_STREAM;
 }
 
+static int recall(struct ctm_hop *op, const char *why)
+{
+	ctm_recall_note(op->rf->p, why);
+	return CTM_RW_RECALL;
+}
+
+/* Returns CTM_RW_RECALL for a path whose meaning depends on the task, otherwise 0. */
+static int check_name(struct ctm_hop *op, const struct socket *sock,
+		      const struct sockaddr_storage *name)
+{
+	const char *path = ((const struct sockaddr_un *)name)->sun_path;
+
+	if (is_inet(sock) || name->ss_family != AF_UNIX || !path[0])
+		return 0;
+	if (path[0] == '/' && !str_has_prefix(path, "/proc/") && !str_has_prefix(path, "/dev/fd/"))
+		return 0;
+	return recall(op, "uses a relative name for a unix socket");
+}
+
+/* Could a member receive this message together with the credentials of its sender? */
+static bool signs_message(const struct ctm_hop *op, struct socket *sock, bool named)
+{
+	struct sock *peer;
+	bool ret;
+
+	if (!READ_ONCE(op->rf->passes_creds))
+		return false;
+	peer = named ? NULL : ctm_unix_peer(sock->sk);
+	if (!peer)
+		return named;
+	rcu_read_lock();		/* a connection has no socket until it is accepted */
+	ret = ctm_sock_passes(peer) || (!READ_ONCE(peer->sk_socket) && !sock_flag(peer, SOCK_DEAD));
+	rcu_read_unlock();
+	sock_put(peer);
+	return ret;
+}
+
 /*
  * Completes @op. After a partial transfer it returns the byte count and leaves the error pending
  * for the next call, as a local socket does.
  */
 static enum ctm_hexec set_result(struct ctm_hop *op, s64 ret)
 {
-	struct sock *sk = op->done && ret < 0 && ret != -EPIPE && ret != -EAGAIN ?
-			  ctm_sock_of(op->hf->file) : NULL;
+	struct sock *sk = op->done && ret < 0 && ret != -EPIPE && ret != -EAGAIN &&
+			  ret != CTM_RW_RECALL ? ctm_sock_of(op->hf->file) : NULL;
 
 	if (sk)
 		cmpxchg(&sk->sk_err, 0, -(int)ret);
@@ -111,9 +151,11 @@ static int send_once(struct ctm_hop *op, struct socket *sock)
 		msg.msg_name = &to;
 		msg.msg_namelen = name;
 	}
+	if (check_name(op, sock, &to))
+		return CTM_RW_RECALL;
+	if (!is_inet(sock) && (control || signs_message(op, sock, name)))
+		return recall(op, "sends descriptors or credentials on a unix socket");
 	if (control) {
-		if (!is_inet(sock))
-			return -EOPNOTSUPP;
 		msg.msg_control = at;
 		msg.msg_controllen = control;
 	}
@@ -156,6 +198,31 @@ static void fill_recv_header(struct ctm_hop *op, const struct msghdr *msg, u32 n
 	r->control = cpu_to_le32(control_room - min_t(u32, msg->msg_controllen, control_room));
 }
 
+/*
+ * nscd sends a descriptor of its cache, and a mapping of that would keep the process at home for
+ * good. Without the descriptor, the C library sends each query to nscd instead.
+ */
+static bool is_nscd(struct socket *sock)
+{
+	struct sockaddr_storage name = {};
+	const char *path = ((struct sockaddr_un *)&name)->sun_path;
+
+	return kernel_getpeername(sock, (struct sockaddr *)&name) > 0 &&
+	       (!strcmp(path, "/var/run/nscd/socket") || !strcmp(path, "/run/nscd/socket"));
+}
+
+/* Peek, because a receive would discard descriptors. Returns the number of bytes, or -errno. */
+static int peek_plain(struct ctm_hop *op, struct socket *sock, u8 *bytes, u32 room)
+{
+	struct kvec kv = { .iov_base = bytes, .iov_len = room };
+	struct msghdr msg = {};
+	int n = kernel_recvmsg(sock, &msg, &kv, 1, room, MSG_PEEK | MSG_DONTWAIT);
+
+	if (n >= 0 && msg.msg_flags & MSG_CTRUNC && !is_nscd(sock))
+		return recall(op, "receives descriptors or credentials on a unix socket");
+	return n;
+}
+
 static int recv_once(struct ctm_hop *op, struct socket *sock, u8 *bytes, u32 room)
 {
 	u32 name = (u32)op->b, control = op->b >> 32;
@@ -165,6 +232,13 @@ static int recv_once(struct ctm_hop *op, struct socket *sock, u8 *bytes, u32 roo
 	struct kvec kv = { .iov_base = bytes, .iov_len = room };
 	int n;
 
+	if (control && !is_inet(sock) && !(op->a & MSG_OOB)) {
+		n = peek_plain(op, sock, bytes, room);
+		if (n < 0)
+			return n;
+		if (is_stream(sock))	/* do not take what has arrived since */
+			room = n;
+	}
 	if (control && is_inet(sock)) {
 		msg.msg_control = at + ctm_rw_part(name);
 		msg.msg_controllen = control;
@@ -216,7 +290,8 @@ static int connect_now(struct ctm_hop *op, struct socket *sock)
 	struct sockaddr_storage to = {};
 
 	memcpy(&to, op->data, op->len);
-	return kernel_connect(sock, (struct sockaddr_unsized *)&to, op->len, O_NONBLOCK);
+	return check_name(op, sock, &to) ?:
+	       kernel_connect(sock, (struct sockaddr_unsized *)&to, op->len, O_NONBLOCK);
 }
 
 /*
@@ -276,8 +351,7 @@ static s64 create_socket(struct ctm_hop *op)
 	struct socket *new;
 	int err;
 
-	if ((family != AF_INET && family != AF_INET6) ||
-	    (type != SOCK_STREAM && type != SOCK_DGRAM) || op->b > IPPROTO_MAX)
+	if (!ctm_sock_type_ok(family, type) || op->b > IPPROTO_MAX)
 		return -EINVAL;
 	if (op->stronger)
 		return CTM_RW_STAY_LOCAL;
@@ -297,9 +371,19 @@ static s64 create_socket(struct ctm_hop *op)
 static s64 do_bind(struct ctm_hop *op, struct socket *sock)
 {
 	struct sockaddr_storage to = {};
+	int err, umask;
 
 	memcpy(&to, op->data, op->len);
-	return kernel_bind(sock, (struct sockaddr_unsized *)&to, op->len);
+	if (is_inet(sock))
+		return kernel_bind(sock, (struct sockaddr_unsized *)&to, op->len);
+	/* The socket file gets its mode from the umask, which the deputy's threads share. */
+	err = check_name(op, sock, &to) ?: unshare_fs_struct();
+	if (err)
+		return err;
+	umask = xchg(&current->fs->umask, ~op->b & 0777);
+	err = kernel_bind(sock, (struct sockaddr_unsized *)&to, op->len);
+	current->fs->umask = umask;
+	return err;
 }
 
 static s64 do_name(struct ctm_hop *op, struct socket *sock)
@@ -355,7 +439,8 @@ static s64 do_set(struct ctm_hop *op, struct socket *sock)
 	sockptr_t value = KERNEL_SOCKPTR(op->len ? op->data : none);
 
 	if (!option_allowed(op->a, op->b))
-		return -ENOPROTOOPT;
+		return is_inet(sock) || op->a != SOL_SOCKET ? -ENOPROTOOPT :
+		       recall(op, "sets a rare option of a unix socket");
 	return ctm_sock_setsockopt(sock, op->a, op->b, value, op->len);
 }
 

@@ -16,9 +16,12 @@
  * This file has no locks of its own. lock_sock() protects only the options.
  */
 #include <linux/file.h>
+#include <linux/fs_struct.h>
 #include <linux/ipv6.h>
 #include <linux/module.h>
+#include <linux/namei.h>
 #include <linux/net.h>
+#include <linux/pid_namespace.h>
 #include <linux/poll.h>
 #include <linux/sockios.h>
 #include <asm/ioctls.h>
@@ -32,6 +35,8 @@
 #include <net/tcp_states.h>
 
 #include "compat/compat.h"
+#include "process/origin.h"
+#include "process/recall.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 
@@ -111,6 +116,99 @@ static struct ctm_rop *new_op_with_arg(enum ctm_rw_op_code code, struct socket *
 static int call_with_arg(struct socket *sock, enum ctm_rw_op_code code, u64 a)
 {
 	return call_and_put(sock, new_op_with_arg(code, sock, a));
+}
+
+/* ---- unix sockets ---- */
+
+/* Returns @ret, unless it says that the current task must make its call at home. */
+static int or_recall(int ret)
+{
+	struct ctm_process *p = ret == CTM_RW_RECALL ? ctm_process_of_task(current) : NULL;
+
+	if (p)
+		ret = ctm_recall(p, NULL);
+	ctm_process_put(p);
+	return ret;
+}
+
+bool ctm_rsock_confined(struct ctm_process *p)
+{
+	struct task_struct *leader = ctm_process_leader(p), *keeper = NULL;
+	struct pid_namespace *ns;
+	bool ret;
+
+	if (!leader)
+		return true;
+	rcu_read_lock();
+	ns = task_active_pid_ns(leader);
+	if (ns)
+		keeper = get_task_struct(ns->child_reaper);
+	rcu_read_unlock();
+	put_task_struct(leader);
+	if (!keeper)
+		return true;
+	ret = !ctm_same_root(current, keeper) || READ_ONCE(p->landlock_used_by_admin) ||
+	      (READ_ONCE(p->landlock_used) && task_no_new_privs(current));
+	put_task_struct(keeper);
+	return ret;
+}
+
+/* Prefix the path in @to, which has *@len bytes, with the working directory if there is room. */
+static void make_absolute(struct sockaddr_un *to, int *len)
+{
+	size_t have = strnlen(to->sun_path, *len - offsetof(struct sockaddr_un, sun_path)), more;
+	char buf[UNIX_PATH_MAX];
+	const char *dir;
+	struct path cwd;
+
+	get_fs_pwd(current->fs, &cwd);
+	dir = d_unlinked(cwd.dentry) ? NULL : d_path(&cwd, buf, sizeof(buf));
+	path_put(&cwd);
+	if (IS_ERR_OR_NULL(dir))
+		return;
+	more = strlen(dir) + 1;
+	if (more + have > sizeof(to->sun_path))
+		return;
+	memmove(to->sun_path + more, to->sun_path, have);
+	memcpy(to->sun_path, dir, more - 1);
+	to->sun_path[more - 1] = '/';
+	*len = offsetof(struct sockaddr_un, sun_path) + more + have;
+}
+
+/*
+ * Copies an address of *@len bytes for home, which does not know the task's working directory. A
+ * name that is to be bound must stay as it is. Returns 0, or -EACCES for a task that has confined
+ * itself since it created the socket.
+ */
+static int copy_name(struct socket *sock, struct sockaddr_storage *to, const void *name, int *len,
+		     bool binds)
+{
+	struct sockaddr_un *un = (struct sockaddr_un *)to;
+	struct ctm_process *p;
+	bool confined;
+
+	memset(to, 0, sizeof(*to));
+	memcpy(to, name, *len);
+	if (sock->sk->sk_family != AF_UNIX || to->ss_family != AF_UNIX)
+		return 0;
+	p = ctm_process_of_task(current);
+	confined = !p || ctm_rsock_confined(p);
+	ctm_process_put(p);
+	if (confined)
+		return -EACCES;
+	if (!binds && un->sun_path[0] && un->sun_path[0] != '/' && *len <= sizeof(*un))
+		make_absolute(un, len);
+	return 0;
+}
+
+/* Home has created a socket file, which this node may have cached as missing. */
+static void refresh_name(const struct sockaddr_storage *name)
+{
+	const char *file = ((const struct sockaddr_un *)name)->sun_path;
+	struct path path;
+
+	if (name->ss_family == AF_UNIX && file[0] && !kern_path(file, LOOKUP_REVAL, &path))
+		path_put(&path);
 }
 
 /* ---- SOL_SOCKET options ---- */
@@ -205,15 +303,6 @@ bool ctm_rsock_leaves(struct file *f)
 
 /* ---- creation and release ---- */
 
-static bool is_supported_type(const struct ctm_rw_sock *info)
-{
-	u16 family = le16_to_cpu(info->family), type = le16_to_cpu(info->type);
-
-	return (family == AF_INET || family == AF_INET6 || family == AF_UNIX) &&
-	       (type == SOCK_STREAM || type == SOCK_DGRAM ||
-		(type == SOCK_SEQPACKET && family == AF_UNIX));
-}
-
 static long decode_timeout(__le64 ms)
 {
 	return ms ? max(msecs_to_jiffies(min_t(u64, le64_to_cpu(ms), INT_MAX)), 1ul) :
@@ -229,7 +318,7 @@ static int init_proxy(struct socket *sock, struct ctm_rhost *host, u64 handle,
 	struct sock *sk;
 	unsigned int i;
 
-	if (!is_supported_type(info))
+	if (!ctm_sock_type_ok(le16_to_cpu(info->family), le16_to_cpu(info->type)))
 		return -EIO;
 	n = ctm_rnode_new(host, handle);
 	if (!n)
@@ -379,16 +468,23 @@ out:
 static int call_with_addr(struct socket *sock, enum ctm_rw_op_code code, const void *name, int len,
 			  int flags)
 {
+	bool binds = code == CTM_RW_SOCK_BIND;
+	struct sockaddr_storage to;
 	struct ctm_rop *op;
 	s64 ret;
 
 	if (len < 2 || len > (int)CTM_RW_NAME_MAX)
 		return -EINVAL;
+	ret = copy_name(sock, &to, name, &len, binds);
+	if (ret)
+		return ret;
 	sync_options(sock);
 	op = new_op(code, sock, len, 0);
 	if (!op)
 		return -ENOMEM;
-	memcpy(op->data, name, len);
+	memcpy(op->data, &to, len);
+	if (binds)
+		op->w.b = cpu_to_le64(SOCK_INODE(sock)->i_mode & ~current->fs->umask & 0777);
 	op->w.a = cpu_to_le64(flags & O_NONBLOCK ? MSG_DONTWAIT : 0);
 	ret = ctm_rop_call_for(sock_node(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
 	if (ret == -EAGAIN && op->flags & CTM_RW_CANCELLED)
@@ -397,7 +493,9 @@ static int call_with_addr(struct socket *sock, enum ctm_rw_op_code code, const v
 	if (ret == -EINTR && op->flags & CTM_RW_CANCELLED)
 		ret = -ERESTARTSYS;
 	ctm_rop_put(op);
-	return ret;
+	if (!ret && binds)
+		refresh_name(&to);
+	return or_recall(ret);
 }
 
 static int rsock_bind(struct socket *sock, struct sockaddr_unsized *name, int len)
@@ -472,15 +570,22 @@ static int rsock_getname(struct socket *sock, struct sockaddr *name, int peer)
 
 static struct ctm_rop *new_send_op(struct socket *sock, struct msghdr *msg, u32 len)
 {
-	u32 name = msg->msg_name ? msg->msg_namelen : 0, control = msg->msg_controllen;
-	u32 front = ctm_rw_part(name) + ctm_rw_part(control);
-	struct ctm_rop *op = new_op(CTM_RW_SOCK_SEND, sock, front + len, 0);
+	int name = msg->msg_name ? msg->msg_namelen : 0, err = 0;
+	u32 control = msg->msg_controllen, front;
+	struct sockaddr_storage to;
+	struct ctm_rop *op;
 
+	if (name)
+		err = copy_name(sock, &to, msg->msg_name, &name, false);
+	if (err)
+		return ERR_PTR(err);
+	front = ctm_rw_part(name) + ctm_rw_part(control);
+	op = new_op(CTM_RW_SOCK_SEND, sock, front + len, 0);
 	if (!op)
 		return ERR_PTR(-ENOMEM);
 	op->w.b = cpu_to_le64(CTM_RW_PARTS(name, control));
 	if (name)
-		memcpy(op->data, msg->msg_name, name);
+		memcpy(op->data, &to, name);
 	if (control)
 		memcpy(op->data + ctm_rw_part(name), msg->msg_control, control);
 	if (copy_from_iter(op->data + front, len, &msg->msg_iter) == len)
@@ -497,7 +602,7 @@ static int partial_result(struct socket *sock, size_t done, int ret)
 
 	if (done && own)
 		cmpxchg(&sock->sk->sk_err, 0, -ret);
-	return done ? done : ret;
+	return done ? done : or_recall(ret);
 }
 
 static int send_once(struct socket *sock, struct msghdr *msg, u32 len)
@@ -717,7 +822,7 @@ static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t 
 		ret = set_home_option(sock, level, name, v, len, true);
 	if (v != small)
 		kfree(v);
-	return ret;
+	return or_recall(ret);
 }
 
 static int rsock_getsockopt(struct socket *sock, int level, int name, char __user *value,

@@ -4,12 +4,14 @@
  *
  * A process always uses the network of its home node, which has its listeners, its connections, its
  * address and its 127.0.0.1. Network sockets that it creates on a remote host are therefore created
- * at home too (sock_host.c). Otherwise it could not migrate again. Unix sockets stay local to the
- * host, as paths do.
+ * at home too (sock_host.c). Otherwise it could not migrate again. The same goes for the unix
+ * sockets of a process that has its home's paths: their names are home's, for the process and for
+ * the programs there. Only socketpair(2) makes local ones.
  *
  * Two kinds of task get a socket of the host instead. One is in another network namespace, and must
  * stay confined to it. The other has IDs or capabilities that the deputy lacks (a set-user-ID
- * program), and must not depend on a process that the user controls.
+ * program), and must not depend on a process that the user controls. For a unix socket, so does a
+ * task that has confined itself to a part of the file tree.
  *
  * The kernel has no hook for this. A kprobe at the entry of __sock_create() redirects such calls by
  * changing the instruction pointer, as error injection does. The probe sees every socket on the
@@ -21,8 +23,11 @@
 #include <linux/kprobes.h>
 #include <linux/module.h>
 #include <linux/net.h>
+#include <linux/ptrace.h>
 #include <linux/rcupdate.h>
+#include <linux/sched/task_stack.h>
 #include <linux/socket.h>
+#include <linux/unistd.h>
 
 #include "compat/compat.h"
 #include "process/registry.h"
@@ -58,7 +63,8 @@ static int remote_create(struct net *net, int family, int type, int protocol, st
 	int err = create_local(net, family, type, protocol, res), remote = CTM_RW_STAY_LOCAL;
 	struct socket *local = err ? NULL : *res;
 
-	if (host && err != -EACCES && err != -EPERM)
+	if (host && err != -EACCES && err != -EPERM &&
+	    (family != AF_UNIX || (!err && !ctm_rsock_confined(p))))
 		remote = ctm_rsock_create(host, family, type, protocol, res);
 	if (remote != CTM_RW_STAY_LOCAL) {
 		if (local)
@@ -72,14 +78,15 @@ static int remote_create(struct net *net, int family, int type, int protocol, st
 }
 
 /* Called with preemption disabled. */
-static bool on_remote_host(void)
+static bool on_remote_host(bool with_view)
 {
 	struct ctm_process *p;
 	bool away;
 
 	rcu_read_lock();
 	p = ctm_process_under(current);
-	away = p && !ctm_process_is_home(p);
+	away = p && !ctm_process_is_home(p) &&
+	       (!with_view || READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS);
 	rcu_read_unlock();
 	return away;
 }
@@ -90,12 +97,13 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 
 	if ((int)regs->r9 || regs->r9 >> 32 == PASS)
 		return 0;
-	if ((family != AF_INET && family != AF_INET6) ||
-	    (type != SOCK_STREAM && type != SOCK_DGRAM))
+	if (!ctm_sock_type_ok(family, type))
+		return 0;
+	if (family == AF_UNIX && (u32)current_pt_regs()->orig_ax != __NR_socket)
 		return 0;
 	if ((struct net *)regs->di != &init_net)
 		return 0;
-	if (!on_remote_host() || !try_module_get(THIS_MODULE))
+	if (!on_remote_host(family == AF_UNIX) || !try_module_get(THIS_MODULE))
 		return 0;
 	regs->ip = (unsigned long)remote_create;
 	return 1;

@@ -241,8 +241,10 @@ static const char *file(struct seen *s, const void *data, u32 len)
 	PROMISED(f->id == s->files + 1 && f->id <= CTM_FILES_MAX);
 	PROMISED(sizeof(*f) + (u64)f->path_len == len);
 	PROMISED(f->kind >= CTM_FILE_PATH && f->kind <= CTM_FILE_SOCKET);
-	PROMISED(f->kind != CTM_FILE_SEGMENT || (s->head.flags & CTM_ADOPT_IPC && f->size && !(f->u[2] >> 10)));
-	if (f->kind == CTM_FILE_SOCKPAIR || f->kind == CTM_FILE_SOCKET)
+	PROMISED(f->kind != CTM_FILE_SEGMENT || (f->size && !(f->u[2] >> 10)));
+	if (f->kind == CTM_FILE_SOCKPAIR)
+		PROMISED(f->path_len <= 108 && (!f->path_len || !f->path[0] || strnlen(f->path, f->path_len) == f->path_len));
+	else if (f->kind == CTM_FILE_SOCKET)
 		PROMISED(f->path_len <= 108 && (!f->path_len || !f->path[0] || is_path(f->path, f->path_len)));
 	else
 		PROMISED(strnlen(f->path, f->path_len) == f->path_len);
@@ -287,7 +289,7 @@ static const char *semaphores(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_rec_semaphores *e = data;
 
-	PROMISED(!s->member && s->head.flags & CTM_ADOPT_IPC);
+	PROMISED(!s->member);
 	PROMISED(e->n && e->n <= 32000 && sizeof(*e) + 2ull * e->n == len);
 	PROMISED((s32)e->id >= 0);
 	for (u32 i = 0; i < e->n; i++)

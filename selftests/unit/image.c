@@ -72,8 +72,7 @@ static void head(void)
 #define H(expr, val) SET(struct ctm_rec_head, CTM_REC_HEAD, 0, expr, val)
 	H(magic, 0);
 	H(version, 1);
-	H(flags, 16);
-	H(flags, CTM_ADOPT_TTY);	/* but the image has System V objects */
+	H(flags, 1u << 30);
 	H(gpid, 0);
 	H(leader, 0);
 	H(leader, 1);
@@ -187,7 +186,9 @@ static void files(void)
 	F(0, id, 2);
 	F(1, id, 1);
 	F(1, id, 3);
-	F(10, u[4], 4);
+	F(10, u[4], 16);
+	F(10, ino, CTM_TID_MAX + 1);
+	F(10, isize, CTM_TID_MAX + 1);
 	F(8, u[4], 21);		/* not a whole huge page */
 	F(10, u[2], 1ull << 32);
 	F(11, id, 0xffffffff);
@@ -225,7 +226,7 @@ static void files(void)
 	F(10, u[0], 3);
 	F(10, u[0], 2);			/* datagrams are not accepted */
 	F(10, size, 2);
-	F(10, path[0], 't');
+	OK(struct ctm_rec_file, CTM_REC_FILE, 10, path[0], 't');	/* a relative name */
 	F(10, path[2], 0);
 	F(10, kind, CTM_FILE_SOCKET);	/* a connected stream */
 	OK(struct ctm_rec_file, CTM_REC_FILE, 10, path[0], 0);

@@ -27,6 +27,7 @@
 #include <sys/ipc.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
+#include <sys/msg.h>
 #include <sys/prctl.h>
 #include <sys/sem.h>
 #include <sys/shm.h>
@@ -76,7 +77,7 @@ static void do_unix(void)
 {
 	int fd = socket(AF_UNIX, SOCK_DGRAM, 0), one = 1;
 
-	MUST(fd >= 0 && !setsockopt(fd, SOL_SOCKET, SO_PASSCRED, &one, sizeof(one)));
+	MUST(fd >= 0 && !setsockopt(fd, SOL_SOCKET, SO_PEEK_OFF, &one, sizeof(one)));
 }
 
 static void do_netlink(void)
@@ -225,7 +226,7 @@ static void do_shm(void)
 {
 	int id = shmget(IPC_PRIVATE, 4096, 0600);
 
-	MUST(id >= 0 && shmat(id, NULL, 0) != (void *)-1);
+	MUST(id >= 0 && shmat(id, NULL, 0) != (void *)-1 && !shmctl(id, SHM_LOCK, NULL));
 	shmctl(id, IPC_RMID, NULL);	/* removed at the last detach */
 }
 
@@ -237,12 +238,11 @@ static void do_semundo(void)
 	MUST(id >= 0 && !semop(id, &op, 1));
 }
 
-static void do_sem(void)
+static void do_msg(void)
 {
-	struct sembuf op = { 0, 1, 0 };
-	int id = semget(IPC_PRIVATE, 1, 0600);
+	int id = msgget(IPC_PRIVATE, 0600);
 
-	MUST(id >= 0 && !semop(id, &op, 1));
+	MUST(id >= 0 && !msgsnd(id, &(long){ 1 }, 0, 0));
 }
 
 /* A shared writable mapping of a file that exists only on this node. */
@@ -345,7 +345,7 @@ static const struct {
 } kinds[] = {
 	{ "io_uring", do_io_uring, "io_uring" },
 	{ "socket", do_socket, "SO_ZEROCOPY" },
-	{ "unix", do_unix, "asks for credentials" },
+	{ "unix", do_unix, "offset for peeking" },
 	{ "netlink", do_netlink, "netlink socket" },
 	{ "lock", do_lock, "file lock .*server" },
 	{ "dir_lock", do_dir_lock, "not a file on a disk" },
@@ -363,8 +363,8 @@ static const struct {
 	{ "apparmor", do_apparmor, "AppArmor" },
 	{ "keys", do_keys, "keyring of its own" },
 	{ "ldt", do_ldt, "modify_ldt" },
-	{ "shm", do_shm, "SYSV|SysV|System V" },
-	{ "sem", do_sem, "semaphores of the node" },
+	{ "shm", do_shm, "System V shared memory that is locked" },
+	{ "msg", do_msg, "System V message queue" },
 	{ "semundo", do_semundo, "SysV semaphores" },
 	{ "mapping", do_mapping, "shared memory in a file that it has open more than once" },
 	{ "hugetlb", do_hugetlb, "a file of huge pages" },

@@ -12,7 +12,7 @@
  *   offset    one file offset shared by three processes (STOP.offset)
  *   memory    shared memory that contains locks, a memfd, an unlinked POSIX semaphore, and
  *             private memory
- *   sysv      System V memory and semaphores; needs a private IPC namespace (run --ipc)
+ *   sysv      System V memory and semaphores
  *   names     memory and semaphores in /dev/shm, which must also be private to the capsule
  *   proc      partly read files under /proc/PID of a child and of its thread
  *   terminals pseudo terminals: one with a session and a job, one full of output, and an idle

@@ -133,7 +133,7 @@ static const struct command commands[] = {
 	  "node is not notified of everything: other migrations appear within a second, and\n"
 	  "other signals may be missing.\n",
 	  command_report, SHOWS },
-	{ "run", "[--to NODE] [--pin] [--ttl N] [--lease T] [--linger] [--ipc] [--home-fs]\n                           [--own-sockets] [-d [-j]] [--] COMMAND...",
+	{ "run", "[--to NODE] [--pin] [--ttl N] [--lease T] [--linger] [--ipc] [--home-fs]\n                           [-d [-j]] [--] COMMAND...",
 	  "start a command as a Continuum process",
 	  "  --to NODE     migrate it immediately to NODE, or to \"any\" node\n"
 	  "  --pin         exclude it from automatic migration\n"
@@ -142,8 +142,6 @@ static const struct command commands[] = {
 	  "  --linger      let its descendants keep running after the command exits\n"
 	  "  --ipc         give it private System V shared memory and semaphores and a\n"
 	  "                private /dev/shm, which migrate with it\n"
-	  "  --own-sockets make the unix sockets that it binds private, so that they migrate\n"
-	  "                with it; by default they stay here for local programs\n"
 	  "  --home-fs     resolve its paths on this node, wherever it runs\n"
 	  "  -d, --detach  print the GPID and do not wait; input is /dev/null, and output to\n"
 	  "                a terminal or pipe goes to a log (see \"logs\")\n"

@@ -78,11 +78,8 @@ static void *map_buffer(struct keeper *k, size_t len)
 
 void keeper_ipc(struct keeper *k)
 {
-	long ret = SYS(unshare, CLONE_NEWIPC);
+	long ret = SYS(mount, "shm", "/dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, "mode=1777");
 
-	if (ret)
-		keeper_fail(k, -ret, "IPC namespace");
-	ret = SYS(mount, "shm", "/dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, "mode=1777");
 	if (ret && ret != -ENOENT)
 		keeper_fail(k, -ret, "mount /dev/shm");
 }

@@ -105,6 +105,10 @@ void keeper_standby(struct keeper *k)
 		keeper_tell(k, KEEPER_RESTORING);
 		confine_job(k, &land);
 		clocks_set(k, &land);
+		/* Away from home a process has only the System V objects that it has brought. */
+		ret = land.abroad ? SYS(unshare, CLONE_NEWIPC) : 0;
+		if (ret)
+			keeper_fail(k, -ret, "IPC namespace");
 	}
 	if (k->flags & CTM_ADOPT_IPC)
 		keeper_ipc(k);

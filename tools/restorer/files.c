@@ -17,7 +17,6 @@
 #include <linux/timerfd.h>
 
 #define EFD_SEMAPHORE		1
-#define SHM_DEST		01000
 /* For files served by the home node, the higher bits identify the file system. */
 #define INO_HERE		((1ull << 48) - 1)
 /* Flags that F_SETFL can set, and flags that must not be passed to open(2). */
@@ -36,6 +35,14 @@ struct file_owner {
 struct sock_later {
 	struct sock_later *next;
 	__u32 id, to, shut;
+};
+
+/* What only the module can restore about one end of a socket pair, once all members exist. */
+struct pair_end {
+	struct pair_end *next;
+	__u32 id, peer_pid, sender_pid;
+	__u8 passcred, of_peer, name_len;
+	char name[];
 };
 
 /* A descriptor of a file below /proc/PID.  If @held, a placeholder occupies the number for now. */
@@ -365,20 +372,42 @@ static void sock_settings(struct restore *r, const struct file_obj *f, const str
 		sndbuf_set(r, f->fd, rec->u[1]);
 	timeout_set(r, f->fd, SO_RCVTIMEO_NEW, rec->u[2]);
 	timeout_set(r, f->fd, SO_SNDTIMEO_NEW, rec->u[3]);
-	if (to || rec->u[4]) {
+	if (to || rec->u[4] & CTM_SOCKET_SHUTDOWN) {
 		struct sock_later *s = restore_alloc(r, sizeof(*s));
 
-		*s = (struct sock_later){ r->socks, rec->id, to, rec->u[4] };
+		*s = (struct sock_later){ r->socks, rec->id, to, rec->u[4] & CTM_SOCKET_SHUTDOWN };
 		r->socks = s;
 	}
 }
 
-static int listener_for(struct restore *r, const struct ctm_rec_file *rec)
+static void pair_note(struct restore *r, const struct ctm_rec_file *rec)
 {
-	for (unsigned int i = 0; i < r->nfiles; i++)
-		if (r->files[i].reachable && unix_listens_for(r, r->files[i].fd, rec))
-			return r->files[i].fd;
-	return -1;
+	struct pair_end *e;
+
+	if (rec->path_len > CTM_SOCKET_NAME_MAX)
+		restore_fail(r, EBADMSG, "file %u: socket name too long", rec->id);
+	if (!rec->path_len && !(rec->u[4] & CTM_SOCKET_PASSCRED) && rec->ino == (__u64)SYS(getpid))
+		return;
+	e = restore_alloc(r, sizeof(*e) + rec->path_len);
+	*e = (struct pair_end){ r->ends, rec->id, rec->ino, rec->isize, !!(rec->u[4] & CTM_SOCKET_PASSCRED),
+				!rec->size, rec->path_len };
+	memcpy(e->name, rec->path, rec->path_len);
+	r->ends = e;
+}
+
+static void pair_complete(struct restore *r, const struct pair_end *e)
+{
+	struct ctm_land_socket arg = {
+		.size = sizeof(arg), .fd = obj_of(r, e->id)->fd, .peer_pid = e->peer_pid,
+		.sender_pid = e->sender_pid, .of_peer = e->of_peer, .name_len = e->name_len,
+	};
+	int on = 1;
+
+	memcpy(arg.name, e->name, e->name_len);
+	restore_must(r, SYS(ioctl, r->dev, CTM_IOC_LAND_SOCKET, &arg), "socket pair: name and credentials");
+	if (e->passcred)
+		restore_must(r, SYS(setsockopt, arg.fd, SOL_SOCKET, SO_PASSCRED, &on, sizeof(on)),
+			     "socket pair: SO_PASSCRED");
 }
 
 static void pair_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
@@ -391,12 +420,12 @@ static void pair_take(struct restore *r, struct file_obj *f, const struct ctm_re
 	if (first) {
 		end_claim(f, first);
 	} else {
-		if (rec->path_len)
-			unix_connection(r, rec, listener_for(r, rec), fds);
-		else
-			restore_must(r, SYS(socketpair, AF_UNIX, rec->u[0], 0, fds), "socket pair");
-		ends_make(r, f, fds, !!rec->size);
+		restore_must(r, SYS(socketpair, AF_UNIX, rec->u[0], 0, fds), "socket pair");
+		ends_make(r, f, fds, 0);
 	}
+	if (rec->u[4] & CTM_SOCKET_RESET)	/* the other end is closed later, with this byte unread */
+		restore_must(r, SYS(sendto, f->fd, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL, 0, 0), "socket pair: reset");
+	pair_note(r, rec);
 	sock_settings(r, f, rec, 0);
 }
 
@@ -694,12 +723,13 @@ void files_own(struct restore *r)
 {
 	for (struct file_owner *o = r->owners; o; o = o->next)
 		set_owner(r, o);
+	for (const struct pair_end *e = r->ends; e && !r->me; e = e->next)
+		pair_complete(r, e);
 }
 
 static void segment_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
-	sysv_segment(r, rec);
-	f->peer = rec->u[0];
+	f->peer = sysv_segment(r, rec);
 	f->removed = !!(rec->u[2] & SHM_DEST);
 }
 

@@ -111,6 +111,7 @@ struct restore {
 	int temp_fd;		/* next number to try for a temporary descriptor */
 	struct timerfd_arm *timerfds;
 	struct file_owner *owners;
+	struct pair_end *ends;
 	struct sock_later *socks;
 	struct lock *locks;
 	struct proc_fd *proc_fds;
@@ -256,7 +257,7 @@ void locks_take(struct restore *r, const struct ctm_rec_lock *rec);
 void locks_finish(struct restore *r);		/* after files_finish() */
 
 /* sysv.c */
-void sysv_segment(struct restore *r, const struct ctm_rec_file *rec);
+__u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec);	/* returns its id */
 void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec);
 void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec);
 void sysv_remove(struct restore *r, __u32 id);	/* takes effect at the last detach */
@@ -268,13 +269,7 @@ struct unix_name {
 	int len;		/* of @addr */
 };
 void unix_name_of(struct restore *r, int fd, struct unix_name *name);
-bool unix_listens_for(struct restore *r, int fd, const struct ctm_rec_file *rec);
 int unix_socket(struct restore *r, const struct ctm_rec_file *rec); /* create, bind, listen */
-/*
- * Recreate a connection to a named socket.  @fds[0] is the client and @fds[1] the accepted end.
- * If @listener is -1, a temporary listener is used.
- */
-void unix_connection(struct restore *r, const struct ctm_rec_file *rec, int listener, int fds[2]);
 void unix_connect(struct restore *r, int fd, int to);
 
 /* ptys.c */

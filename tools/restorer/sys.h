@@ -28,6 +28,7 @@
 #ifndef MAP_DROPPABLE
 #define MAP_DROPPABLE			0x08
 #endif
+#define SHM_DEST			01000	/* in a segment's mode: the last detach removes it */
 #ifndef MADV_GUARD_INSTALL
 #define MADV_GUARD_INSTALL		102
 #endif

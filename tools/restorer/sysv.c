@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Restores System V shared memory and semaphores in a new IPC namespace.
+ * Restores System V shared memory and semaphores.
  *
- * Each object gets its old id, which is requested through /proc/sys/kernel/{shm,sem}_next_id.
+ * On a remote host the IPC namespace is new, and each object is created with its old id, which is
+ * requested through /proc/sys/kernel/{shm,sem}_next_id.  At home the namespace is the node's.  The
+ * original usually still exists there, and gets the contents back.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -11,9 +13,19 @@
 #include <linux/shm.h>
 
 #define IPC_RIGHTS	0777u
+#define DETACH_TRIES	50	/* the copy that just migrated away may still have a segment attached */
+#define DETACH_PAUSE_US	20000
 
+/* A call on an object that does not wait for the return of the process that is being restored. */
+#define IPC(call, a, b, c, d)	SYS(call, a, b, c, d, 0, CTM_IPC_RESTORER)
 /* A call on an object of the program. Its mode may deny access even to its creator. */
-#define OWN_IPC(r, ...)	retry_with_cap(r, CAP_IPC_OWNER, SYS(__VA_ARGS__))
+#define OWN_IPC(r, ...)	retry_with_cap(r, CAP_IPC_OWNER, IPC(__VA_ARGS__))
+
+/* An image may name any id, so only an object that the program's user has created is accepted. */
+static bool is_original(const struct ipc64_perm *perm, __u32 key)
+{
+	return perm->cuid == SYS(geteuid) && (__u32)perm->key == key;
+}
 
 static void id_choose(struct restore *r, const char *path, __u32 id)
 {
@@ -37,24 +49,54 @@ static void id_check(struct restore *r, const char *what, __u32 id, long got)
 
 /* ---- segments ---------------------------------------------------------------- */
 
-void sysv_segment(struct restore *r, const struct ctm_rec_file *rec)
+/* Clear the original of a segment for its new contents.  Return false if there is none. */
+static bool segment_reuse(struct restore *r, const struct ctm_rec_file *rec)
+{
+	__u32 id = rec->u[0];
+	struct shmid64_ds ds;
+	long at;
+
+	for (int tries = DETACH_TRIES; ; tries--) {
+		if (OWN_IPC(r, shmctl, id, IPC_STAT, &ds, 0) || !is_original(&ds.shm_perm, rec->u[1]) ||
+		    ds.shm_segsz != rec->size)
+			return false;
+		if (!ds.shm_nattch)
+			break;
+		if (!tries)
+			restore_fail(r, EBUSY, "shared memory %u: another process has it attached", id);
+		sys_nap(DETACH_PAUSE_US);
+	}
+	at = restore_must(r, OWN_IPC(r, shmat, id, 0, 0, 0), "shared memory %u", id);
+	restore_must(r, SYS(madvise, at, rec->size, MADV_REMOVE), "shared memory %u: old contents", id);
+	SYS(shmdt, at);
+	return true;
+}
+
+__u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec)
 {
 	struct shmid64_ds ds = {
 		.shm_perm = { .uid = rec->u[3], .gid = rec->u[4], .mode = rec->u[2] & IPC_RIGHTS },
 	};
-	__u32 id = rec->u[0];
+	bool removed = rec->u[2] & SHM_DEST;
+	long id = rec->u[0];
 
-	id_choose(r, "/proc/sys/kernel/shm_next_id", id);
-	id_check(r, "shared memory", id,
-		 SYS(shmget, (int)rec->u[1], rec->size, IPC_CREAT | IPC_EXCL | (rec->u[2] & IPC_RIGHTS)));
-	restore_must(r, SYS(shmctl, id, IPC_SET, &ds), "shared memory %u: owner", id);
+	if (removed || !segment_reuse(r, rec)) {
+		id_choose(r, "/proc/sys/kernel/shm_next_id", id);
+		id = SYS(shmget, (int)rec->u[1], rec->size, IPC_CREAT | IPC_EXCL | (rec->u[2] & IPC_RIGHTS));
+		/* A removed segment leaves no original at home that would reserve its id. */
+		if (!removed && id >= 0 && id != (long)rec->u[0])
+			IPC(shmctl, id, IPC_RMID, 0, 0);
+		id_check(r, "shared memory", removed && id >= 0 ? id : (long)rec->u[0], id);
+	}
+	restore_must(r, IPC(shmctl, id, IPC_SET, &ds, 0), "shared memory %u: owner", (__u32)id);
+	return id;
 }
 
 static __u64 segment_bytes(struct restore *r, __u32 id)
 {
 	struct shmid64_ds ds;
 
-	restore_must(r, OWN_IPC(r, shmctl, id, IPC_STAT, &ds), "shared memory %u", id);
+	restore_must(r, OWN_IPC(r, shmctl, id, IPC_STAT, &ds, 0), "shared memory %u", id);
 	return (ds.shm_segsz + CTM_PAGE - 1) & ~(__u64)(CTM_PAGE - 1);
 }
 
@@ -65,7 +107,7 @@ void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec)
 
 	if (rec->off > len || rec->len > len - rec->off)
 		restore_fail(r, EBADMSG, "shared memory %u: contents past its end", id);
-	at = restore_must(r, OWN_IPC(r, shmat, id, 0, 0), "shared memory %u: contents", id);
+	at = restore_must(r, OWN_IPC(r, shmat, id, 0, 0, 0), "shared memory %u: contents", id);
 	memcpy((char *)at + rec->off, rec->data, rec->len);
 	SYS(shmdt, at);
 }
@@ -143,10 +185,10 @@ void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec)
 		return;
 	}
 	if (rec->off < rec->start)
-		at = OWN_IPC(r, shmat, id, base, flags);
+		at = OWN_IPC(r, shmat, id, base, flags, 0);
 	if (sys_failed(at)) {
 		place_keep(r, rec);
-		at = restore_must(r, OWN_IPC(r, shmat, id, 0, flags), "memory at %llx: shared memory %u", rec->start, id);
+		at = restore_must(r, OWN_IPC(r, shmat, id, 0, flags, 0), "memory at %llx: shared memory %u", rec->start, id);
 	}
 	part_place(r, rec, at, rec->off, all);
 	attachment_add(r, id, base, rec->start);
@@ -154,7 +196,7 @@ void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec)
 
 void sysv_remove(struct restore *r, __u32 id)
 {
-	restore_must(r, SYS(shmctl, id, IPC_RMID, 0), "shared memory %u: removed", id);
+	restore_must(r, IPC(shmctl, id, IPC_RMID, 0, 0), "shared memory %u: removed", id);
 }
 
 /* ---- semaphores --------------------------------------------------------------- */
@@ -165,13 +207,22 @@ void sysv_semaphores(struct restore *r, const struct ctm_rec_semaphores *rec)
 		.sem_perm = { .uid = rec->uid, .gid = rec->gid, .mode = rec->mode & IPC_RIGHTS },
 	};
 	struct sembuf zero = { .sem_flg = IPC_NOWAIT };
+	struct semid64_ds old;
+	long id;
 
-	id_choose(r, "/proc/sys/kernel/sem_next_id", rec->id);
-	id_check(r, "semaphores", rec->id,
-		 SYS(semget, (int)rec->key, rec->n, IPC_CREAT | IPC_EXCL | (rec->mode & IPC_RIGHTS)));
-	if (rec->mode & CTM_SEMAPHORES_USED)	/* does not block: all values are 0 */
-		OWN_IPC(r, semop, rec->id, &zero, 1);
+	if (OWN_IPC(r, semctl, rec->id, 0, IPC_STAT, &old) || !is_original(&old.sem_perm, rec->key) ||
+	    old.sem_nsems != rec->n) {
+		id_choose(r, "/proc/sys/kernel/sem_next_id", rec->id);
+		id = SYS(semget, (int)rec->key, rec->n, IPC_CREAT | IPC_EXCL | (rec->mode & IPC_RIGHTS));
+		if (id >= 0 && id != rec->id)
+			IPC(semctl, id, 0, IPC_RMID, 0);
+		id_check(r, "semaphores", rec->id, id);
+	}
+	if (rec->mode & CTM_SEMAPHORES_USED) {	/* a successful operation sets sem_otime */
+		OWN_IPC(r, semctl, rec->id, 0, SETVAL, 0);
+		OWN_IPC(r, semop, rec->id, &zero, 1, 0);
+	}
 	restore_must(r, OWN_IPC(r, semctl, rec->id, 0, SETALL, rec->value),
 		     "semaphores %u: values", rec->id);
-	restore_must(r, SYS(semctl, rec->id, 0, IPC_SET, &ds), "semaphores %u: owner", rec->id);
+	restore_must(r, IPC(semctl, rec->id, 0, IPC_SET, &ds), "semaphores %u: owner", rec->id);
 }

@@ -3,7 +3,7 @@
  * Restores named unix sockets.
  *
  * Everything runs with the program's own privileges.  Any process on this node can reach a name
- * once it is bound, so the sockets are non-blocking and each accepted peer is verified.
+ * once it is bound, so the sockets are non-blocking.
  */
 #include "restore.h"
 #include <asm/errno.h>
@@ -33,14 +33,6 @@ void unix_name_of(struct restore *r, int fd, struct unix_name *name)
 	restore_must(r, SYS(getsockname, fd, &name->addr, &name->len), "unix socket: getsockname");
 	if (name->addr.path[0])
 		name->len--;		/* the NUL */
-}
-
-static int get_option(int fd, int which)
-{
-	int value = 0, len = sizeof(value);
-
-	SYS(getsockopt, fd, SOL_SOCKET, which, &value, &len);
-	return value;
 }
 
 static int socket_new(struct restore *r, int type)
@@ -95,38 +87,6 @@ int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
 		must(r, SYS(listen, fd, rec->size - 1), &name);
 	name_settle(r, &name, rec->mode);
 	return fd;
-}
-
-bool unix_listens_for(struct restore *r, int fd, const struct ctm_rec_file *rec)
-{
-	struct unix_name has, wanted;
-
-	unix_name_of(r, fd, &has);
-	name_from(r, rec, &wanted);
-	return has.len == wanted.len && !memcmp(&has.addr, &wanted.addr, has.len) &&
-	       get_option(fd, SO_ACCEPTCONN) && get_option(fd, SO_TYPE) == (int)rec->u[0];
-}
-
-void unix_connection(struct restore *r, const struct ctm_rec_file *rec, int listener, int fds[2])
-{
-	struct sys_pollfd door = { .fd = listener, .events = POLLIN };
-	struct unix_name name;
-
-	name_from(r, rec, &name);
-	if (listener < 0) {
-		door.fd = socket_new(r, rec->u[0]);
-		name_take(r, door.fd, &name, rec->mode);
-		must(r, SYS(listen, door.fd, 1), &name);
-	}
-	fds[0] = socket_new(r, rec->u[0]);
-	must(r, SYS(connect, fds[0], &name.addr, name.len), &name);
-	fds[1] = must(r, SYS(poll, &door, 1, 0) == 1 ? SYS(accept, door.fd, 0, 0) : -EADDRINUSE, &name);
-	if (get_option(fds[1], SO_PEERCRED) != SYS(getpid)) /* struct ucred begins with the pid */
-		must(r, -EADDRINUSE, &name);
-	if (listener < 0) {
-		SYS(close, door.fd);
-		name_settle(r, &name, rec->mode);
-	}
 }
 
 void unix_connect(struct restore *r, int fd, int to)

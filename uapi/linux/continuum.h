@@ -926,10 +926,8 @@ struct ctm_origin {
  * - CTM_ADOPT_TTY: the leader has a pty that this keeper owns.
  * - CTM_ADOPT_PIN: the cluster never migrates the process on its own.
  * - CTM_ADOPT_LINGER: its DIST_FORK descendants keep running after it has ended.
- * - CTM_ADOPT_IPC: the keeper and the leader have their own IPC namespace.
+ * - CTM_ADOPT_IPC: the capsule has its own /dev/shm.
  * - CTM_ADOPT_HOMEFS: on a remote host it sees the home node's files; see struct ctm_homefs.
- * - CTM_ADOPT_SOCKETS: unix sockets that it binds on the home node migrate with it. This is
- *   ignored with CTM_ADOPT_HOMEFS.
  *
  * The file becomes the keeper's file; see "Keeper and deputy files" below. Closing it ends the
  * process, with CTM_END_DESTROYED unless the keeper has already reported CTM_EV_EXITED.
@@ -949,9 +947,8 @@ struct ctm_adopt {
 #define CTM_ADOPT_LINGER	(1u << 2)
 #define CTM_ADOPT_IPC		(1u << 3)
 #define CTM_ADOPT_HOMEFS	(1u << 4)
-#define CTM_ADOPT_SOCKETS	(1u << 5)
 #define CTM_ADOPT_FLAGS		(CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | \
-				 CTM_ADOPT_IPC | CTM_ADOPT_HOMEFS | CTM_ADOPT_SOCKETS)
+				 CTM_ADOPT_IPC | CTM_ADOPT_HOMEFS)
 
 /**
  * struct ctm_land - CTM_IOC_LAND: wait for an incoming process (standby keeper)
@@ -972,7 +969,7 @@ struct ctm_adopt {
  * @confinement: out: the restrictions that the keeper must apply
  * @rss: out: estimated size of the process's memory, in bytes
  * @at_home: out: 1 if this node is the process's home and has not rebooted since, else 0
- * @pad: must be 0
+ * @abroad: out: 1 if this node is not the process's home, else 0
  *
  * The call blocks, interruptibly, until this node has accepted a handoff and received its BEGIN.
  * The process is usually still running on the source at that time.
@@ -1000,7 +997,7 @@ struct ctm_land {
 	struct ctm_confinement confinement;
 	__u64 rss;
 	__u32 at_home;
-	__u32 pad;
+	__u32 abroad;
 };
 
 /**
@@ -1176,6 +1173,39 @@ struct ctm_land_name {
 	__s32 fd;
 	__u32 pad;
 };
+
+/**
+ * struct ctm_land_socket - CTM_IOC_LAND_SOCKET: complete one end of a unix socket pair (restorer)
+ * @size: sizeof(struct ctm_land_socket)
+ * @flags: must be 0
+ * @fd: the end
+ * @peer_pid: the PID for SO_PEERCRED, or 0 for none
+ * @sender_pid: the PID for the credentials of the queued messages, or 0 to leave them alone
+ * @of_peer: 1 if @name is that of the other end, otherwise 0
+ * @name_len: length of @name, or 0 for no name
+ * @name: what getsockname(2) is to report, without a final NUL
+ *
+ * Like the name of an accepted socket, the name is not bound, so nobody can connect to it. An end
+ * that has a name keeps it. A PID that is not of the caller's user counts as one that is missing.
+ *
+ * The call fails with EBADF, ENOMEM, ESRCH (no such sender) or EINVAL.
+ */
+struct ctm_land_socket {
+	__u32 size;
+	__u32 flags;
+	__s32 fd;
+	__s32 peer_pid;
+	__s32 sender_pid;
+	__u32 of_peer;
+	__u32 name_len;
+	char name[108];
+};
+
+/*
+ * The sixth argument of the restorer's System V calls. Without it, a call on an object whose
+ * contents are with a migrated process waits until that process is at home again.
+ */
+#define CTM_IPC_RESTORER	0x43544d2d49504331ull
 
 /*
  * The seccomp bypass page: mmap(2) of a restore file; needs CAP_SYS_ADMIN
@@ -1484,5 +1514,6 @@ struct ctm_homefs {
 #define CTM_IOC_HOMEFS		CTM_IOC(0x4b)
 #define CTM_IOC_LAND_NAME	CTM_IOC(0x4c)
 #define CTM_IOC_LAND_CGROUP	CTM_IOC(0x4d)
+#define CTM_IOC_LAND_SOCKET	CTM_IOC(0x54)
 
 #endif /* _UAPI_LINUX_CONTINUUM_H */

@@ -68,15 +68,6 @@ test_bound() {
 	bring_back n1 && stop
 }
 
-# Sockets that were bound on the home node stay there, as "explain" says, except with --own-sockets.
-test_own_sockets() {
-	local run_options=()
-
-	start bound && as n1 "$ctl" explain "$GPID" n2 | grep '^home: .*--own-sockets' && stop || return
-	run_options=(--own-sockets)
-	start bound && move n2 && stop && fails as n1 "$ctl" run --own-sockets --home-fs true
-}
-
 # Two programs share an eventfd, and one of them migrates.
 test_eventfd_shared() {
 	as n1 env GO="$SHARED/eventfd.$count" python3 -c 'import itertools, os, subprocess, sys, time
@@ -270,7 +261,6 @@ files_tests() {
 	add gate,debug       "temporary files" test_temporary
 	add debug            "a named pipe within the program" test_named_pipe
 	add gate,smoke,debug "unix sockets with names" test_bound
-	add debug            "unix sockets of its own" test_own_sockets
 	add -                "directories that are read" test_directories
 	add -                "restored: temporary files" test_temporary_kept
 	add gate,smoke,debug "watches of inotify are made anew" test_watches_anew

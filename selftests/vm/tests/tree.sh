@@ -57,12 +57,8 @@ test_tree_explained() {
 
 test_shares() { travels shares "$1"; }
 
-# System V shared memory and semaphores, in a private IPC namespace.
-test_sysv() {
-	local run_options=(--ipc)
-
-	travels shares sysv
-}
+# System V shared memory and semaphores that only the members use.
+test_sysv() { travels shares sysv; }
 
 # POSIX shared memory migrates. The node's own files in /dev/shm are hidden and stay untouched.
 test_shm_names() {

@@ -68,7 +68,6 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 		{ "lease", required_argument, NULL, 'L' },
 		{ "linger", no_argument, NULL, 'g' },
 		{ "ipc", no_argument, NULL, 'i' },
-		{ "own-sockets", no_argument, NULL, 's' },
 		{ "home-fs", no_argument, NULL, 'f' },
 		{ "detach", no_argument, NULL, 'd' },
 		{ 0 }
@@ -84,8 +83,6 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 			opts->linger = true;
 		else if (option == 'i')
 			opts->ipc = true;
-		else if (option == 's')
-			opts->sockets = true;
 		else if (option == 'f')
 			opts->homefs = true;
 		else if (option == 'd')
@@ -99,8 +96,6 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 	}
 	if (option < 0)
 		return USAGE;
-	if (opts->sockets && opts->homefs)
-		return usage_error("--own-sockets and --home-fs cannot be combined: with --home-fs, socket names stay on the home node");
 	if (opts->json && !opts->detach)
 		return usage_error("-j requires -d: without it, standard output belongs to the command");
 	return optind < argc ? DONE : usage_error("missing command");

@@ -56,7 +56,7 @@ _continuumctl_options() {
 	report) echo -d --duration -o --output -r --record ;;
 	trace) echo -j --json -d --duration -n --moves ;;
 	metrics) echo -p --processes -o --output ;;
-	run) echo --to --pin --ttl --lease --linger --ipc --own-sockets --home-fs -d --detach -j --json ;;
+	run) echo --to --pin --ttl --lease --linger --ipc --home-fs -d --detach -j --json ;;
 	restore) echo --as-new -d --detach -j --json --blocks ;;
 	migrate) echo -j --json --cluster ;;
 	kill) echo -j --json -s -u --user --family --all ;;

@@ -1,0 +1,295 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Catches the system calls that work only on a process's home node, and recalls the process (see
+ * process/recall.h).
+ *
+ * The objects of these calls live in one kernel, and no file system forwards them: the buffer of a
+ * named pipe, file events, message queues and System V objects. A kprobe at the entry of each call
+ * redirects it, as in remote/sock_probe.c, which also explains why unloading is safe. The probes
+ * see every such call on the machine.
+ */
+#include <linux/file.h>
+#include <linux/kprobes.h>
+#include <linux/module.h>
+#include <linux/nsproxy.h>
+#include <linux/sem.h>
+#include <linux/uaccess.h>
+
+#include "compat/compat.h"
+#include "migrate/home_calls.h"
+#include "process/recall.h"
+#include "process/sysv.h"
+#include "remote/file.h"
+#include "remote/sock.h"
+
+#define SEMOPS_MAX	64		/* a longer semop(2) is not examined, but runs at home */
+
+/**
+ * struct home_call - a probed function
+ * @probe: its kprobe
+ * @needs_home: checks a call by a task of a process, given the registers of the function
+ * @why: the reason for ctm_recall()
+ * @kind: for System V calls: the kind of object
+ * @by_id: the first argument is the id of a System V object
+ */
+struct home_call {
+	struct kprobe probe;
+	bool (*needs_home)(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs);
+	const char *why;
+	enum ctm_ipc_kind kind;
+	bool by_id;
+};
+
+/* The only argument of a __x64_sys_*() function points to the registers of the program. */
+static const struct pt_regs *arguments(const struct pt_regs *regs)
+{
+	return (const struct pt_regs *)regs->di;
+}
+
+/* ---- files and sockets ---- */
+
+static bool has_view(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS;
+}
+
+/* Anonymous pipes come here through /proc/PID/fd. A tmpfs on a remote host is the host's. */
+static bool is_home_fifo(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	unsigned long fs = ((struct inode *)regs->di)->i_sb->s_magic;
+
+	return has_view(c, p, regs) && fs != PIPEFS_MAGIC &&
+	       (fs != TMPFS_MAGIC || ctm_process_is_home(p));
+}
+
+/* The socket layer answers these options itself, from the proxy of a remote socket. */
+static bool asks_for_peer(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct pt_regs *a = arguments(regs);
+	int name = a->dx;
+	struct file *f;
+	bool ret;
+
+	if ((int)a->si != SOL_SOCKET || (name != SO_PEERCRED && name != SO_PEERSEC &&
+					 name != SO_PEERGROUPS && name != SO_PEERPIDFD &&
+					 name != SO_PASSCRED))
+		return false;
+	f = fget((unsigned int)a->di);
+	if (!f)
+		return false;
+	ret = ctm_rsock_node(f) && ctm_sock_of(f)->sk_family == AF_UNIX;
+	fput(f);
+	return ret;
+}
+
+/* ---- System V objects ---- */
+
+/* Return the namespace with the objects that @p has borrowed, or NULL if @p is at home. */
+static struct ipc_namespace *borrowed(struct ctm_process *p)
+{
+	struct ipc_namespace *ns = current->nsproxy->ipc_ns;
+
+	/* A namespace that a sandbox has created is the same on every node. */
+	return ctm_process_is_home(p) || ns->user_ns != &init_user_ns ? NULL : ns;
+}
+
+static bool is_abroad(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return borrowed(p);
+}
+
+static bool lacks_key(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	struct ipc_namespace *ns = borrowed(p);
+	key_t key = arguments(regs)->di;
+	struct kern_ipc_perm *o;
+	int i;
+
+	if (!ns || key == IPC_PRIVATE)
+		return ns;
+	idr_for_each_entry(&ns->ids[c->kind].ipcs_idr, o, i)
+		if (o->key == key)
+			return false;
+	return true;
+}
+
+static bool lacks_id(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return borrowed(p) && !ctm_ipc_find(borrowed(p), c->kind, arguments(regs)->di);
+}
+
+/* Only these commands concern nothing but the contents of the object. */
+static bool controls_original(const struct home_call *c, struct ctm_process *p,
+			      struct pt_regs *regs)
+{
+	bool set = c->kind == CTM_IPC_SEMAPHORES;
+	int cmd = set ? arguments(regs)->dx : arguments(regs)->si;
+
+	if (cmd == IPC_STAT || (set && cmd >= GETPID && cmd <= SETALL))
+		return lacks_id(c, p, regs);
+	return borrowed(p);
+}
+
+/* An operation with SEM_UNDO would keep the process on the remote host. */
+static bool operates_at_home(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct sembuf __user *ops = (const void __user *)arguments(regs)->si;
+	unsigned int n = arguments(regs)->dx;
+	struct sembuf op;
+
+	if (!borrowed(p))
+		return false;
+	if (n > SEMOPS_MAX)
+		return true;
+	while (n--)
+		if (copy_from_user_nofault(&op, ops + n, sizeof(op)) || op.sem_flg & SEM_UNDO)
+			return true;
+	return lacks_id(c, p, regs);
+}
+
+/* Objects outlive a process, so it must take back those that it has borrowed before it ends. */
+static bool leaves_objects(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	struct ipc_namespace *ns = borrowed(p);
+	struct kern_ipc_perm *o;
+	int i;
+
+	if (!ns || task_tgid(current) != p->leader || READ_ONCE(p->recall.stranded))
+		return false;
+	idr_for_each_entry(&ns->ids[CTM_IPC_SEGMENTS].ipcs_idr, o, i)
+		if (!(o->mode & CTM_SHM_DEST))
+			return true;
+	return ns->ids[CTM_IPC_SEMAPHORES].in_use;
+}
+
+/* ---- the probes ---- */
+
+#define WATCHES		"watches files for changes"
+#define QUEUES		"uses a message queue"
+#define SYSV		"uses System V IPC"
+
+#define FUNCTION(name, check, reason) \
+	{ .probe.symbol_name = name, .needs_home = check, .why = reason }
+#define CALL(name, check, reason)	FUNCTION("__x64_sys_" name, check, reason)
+#define IPC(name, check, of, id) \
+	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .why = SYSV, \
+	  .kind = CTM_IPC_##of, .by_id = id }
+
+static struct home_call calls[] = {
+	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
+	CALL("getsockopt",	asks_for_peer,	"asks for the credentials of a unix socket"),
+	CALL("inotify_add_watch", has_view,	WATCHES),
+	CALL("inotify_rm_watch", has_view,	WATCHES),
+	CALL("fanotify_mark",	has_view,	WATCHES),
+#ifdef CONFIG_DNOTIFY
+	FUNCTION("fcntl_dirnotify", has_view,	WATCHES),
+#endif
+	CALL("mq_open",		is_abroad,	QUEUES),
+	CALL("mq_unlink",	is_abroad,	QUEUES),
+	CALL("exit_group",	leaves_objects,	"ends and leaves System V objects"),
+	IPC("msgget",		is_abroad,		MESSAGES,	false),
+	IPC("msgsnd",		is_abroad,		MESSAGES,	true),
+	IPC("msgrcv",		is_abroad,		MESSAGES,	true),
+	IPC("msgctl",		is_abroad,		MESSAGES,	true),
+	IPC("shmget",		lacks_key,		SEGMENTS,	false),
+	IPC("shmat",		lacks_id,		SEGMENTS,	true),
+	IPC("shmctl",		controls_original,	SEGMENTS,	true),
+	IPC("semget",		lacks_key,		SEMAPHORES,	false),
+	IPC("semop",		operates_at_home,	SEMAPHORES,	true),
+	IPC("semtimedop",	operates_at_home,	SEMAPHORES,	true),
+	IPC("semctl",		controls_original,	SEMAPHORES,	true),
+};
+
+static struct kprobe *probes[ARRAY_SIZE(calls)];
+static bool caught;
+
+/* Runs in place of the probed function, and drops the references of on_call(). */
+static long recall_instead(struct ctm_process *p, const struct home_call *c)
+{
+	long ret = ctm_recall(p, ctm_process_is_home(p) ? NULL : c->why);
+
+	if (ret == -EREMOTE && c->needs_home == leaves_objects) {	/* an exit cannot fail */
+		WRITE_ONCE(p->recall.stranded, true);
+		ret = restart_syscall();
+	}
+	ctm_process_put(p);
+	module_put(THIS_MODULE);
+	return ret;
+}
+
+/* Return the process that must come home before this call, or NULL. Runs under RCU. */
+static struct ctm_process *check_call(const struct home_call *c, struct pt_regs *regs)
+{
+	struct ctm_process *p = ctm_process_under(current);
+
+	if (p && c->needs_home(c, p, regs)) {
+		if (!ctm_process_is_home(p))
+			return p;
+		ctm_recall_note(p, c->why);
+	}
+	if (!c->by_id || current->nsproxy->ipc_ns != ctm_ipc_node() ||
+	    arguments(regs)->r9 == CTM_IPC_RESTORER)
+		return NULL;
+	return ctm_ipc_use(p, c->kind, arguments(regs)->di);
+}
+
+/* Runs with preemption disabled. */
+static int on_call(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct home_call *c = container_of(kp, struct home_call, probe);
+	struct ctm_process *p;
+	int redirect = 0;
+
+	rcu_read_lock();
+	p = check_call(c, regs);
+	if (p && try_module_get(THIS_MODULE)) {
+		redirect = kref_get_unless_zero(&p->ref);
+		if (!redirect)
+			module_put(THIS_MODULE);
+	}
+	rcu_read_unlock();
+	if (redirect) {
+		regs->di = (unsigned long)p;
+		regs->si = (unsigned long)c;
+		regs->ip = (unsigned long)recall_instead;
+	}
+	return redirect;
+}
+NOKPROBE_SYMBOL(on_call);
+
+/* An empty post handler prevents jump optimization, which would ignore the new regs->ip. */
+static void after_call(struct kprobe *kp, struct pt_regs *regs, unsigned long flags)
+{
+}
+NOKPROBE_SYMBOL(after_call);
+
+bool ctm_home_calls_caught(void)
+{
+	return caught;
+}
+
+int ctm_home_calls_init(void)
+{
+	unsigned int i;
+	int err;
+
+	for (i = 0; i < ARRAY_SIZE(calls); i++) {
+		calls[i].probe.pre_handler = on_call;
+		calls[i].probe.post_handler = after_call;
+		probes[i] = &calls[i].probe;
+	}
+	err = register_kprobes(probes, ARRAY_SIZE(probes));
+	caught = !err;
+	if (err)
+		pr_notice("continuum: cannot probe system calls (error %d): this node accepts no processes of other nodes\n",
+			  err);
+	return 0;
+}
+
+void ctm_home_calls_exit(void)
+{
+	if (!caught)
+		return;
+	unregister_kprobes(probes, ARRAY_SIZE(probes));
+	synchronize_rcu_tasks();
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Brings a process home for a call that works only there.
+ *
+ * A worker requests the migration, because the caller must be frozen with the other tasks. The
+ * freeze interrupts the caller's wait, and the image records its call as one to restart. After a
+ * failed migration the call is restarted on the same node, and asks again.
+ *
+ * p->lock protects p->recall, except for the reason.
+ */
+#include <linux/sched/signal.h>
+#include <linux/slab.h>
+
+#include "process/format.h"
+#include "process/recall.h"
+#include "process/route.h"
+
+#define HOLD_MS		10000	/* the load balancer leaves the process alone for this long */
+#define MIGRATE_MS	(30 * 60 * 1000)
+#define PAUSE_MS	100	/* the pause between two requests grows by this with each failure */
+#define FAILURES_MAX	20	/* before the pause stops growing and an outside task gives up */
+#define REFUSALS_MAX	5	/* failures for which the process itself is the cause */
+
+static struct workqueue_struct *workers;
+
+void ctm_recall_note(struct ctm_process *p, const char *why)
+{
+	WRITE_ONCE(p->recall.noted, jiffies);
+	WRITE_ONCE(p->recall.why, why);
+}
+
+const char *ctm_recall_reason(const struct ctm_process *p)
+{
+	return jiffies - READ_ONCE(p->recall.noted) < msecs_to_jiffies(HOLD_MS) ?
+	       READ_ONCE(p->recall.why) : NULL;
+}
+
+static int request_migration(struct ctm_process *p)
+{
+	struct ctm_migrate_call c = { .route.gpid = p->gpid, .node = "home" };
+	struct ctm_migrate *out = kzalloc(sizeof(*out), GFP_KERNEL);
+	size_t len = sizeof(*out);
+	int err;
+
+	if (!out)
+		return -ENOMEM;
+	err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_MS);
+	if (err && err != -EBUSY && err != -EINVAL)	/* it is moving already, or is at home */
+		pr_notice_ratelimited("continuum: process %s: cannot be brought home: %.*s\n",
+				      ctm_gpid_string(p->gpid), (int)sizeof(out->reason),
+				      out->reason);
+	kfree(out);
+	return err;
+}
+
+static void recall_work(struct work_struct *work)
+{
+	struct ctm_process *p = container_of(work, struct ctm_process, recall.work);
+	struct ctm_recall *r = &p->recall;
+	int err = ctm_process_is_home(p) || READ_ONCE(p->here) ? request_migration(p) : 0;
+
+	spin_lock(&p->lock);
+	r->failures = err ? min(r->failures + 1, FAILURES_MAX) : 0;
+	r->refusals = err == -EOPNOTSUPP || err == -EAGAIN ? r->refusals + 1 : 0;
+	r->ended = jiffies;
+	r->running = false;
+	spin_unlock(&p->lock);
+	wake_up_all(&p->wait);
+	ctm_process_put(p);
+}
+
+int ctm_recall(struct ctm_process *p, const char *why)
+{
+	struct ctm_recall *r = &p->recall;
+	unsigned long pause, since;
+	bool give_up;
+
+	if (why)
+		ctm_recall_note(p, why);
+	spin_lock(&p->lock);
+	give_up = r->refusals >= REFUSALS_MAX ||
+		  (ctm_process_is_home(p) && r->failures == FAILURES_MAX);
+	if (give_up) {
+		r->refusals = 0;
+		r->failures = 0;
+	}
+	pause = msecs_to_jiffies(r->failures * PAUSE_MS);
+	since = jiffies - r->ended;
+	if (!give_up && !r->running && since >= pause) {
+		r->running = true;
+		ctm_process_get(p);
+		INIT_WORK(&r->work, recall_work);
+		queue_work(workers, &r->work);
+	}
+	spin_unlock(&p->lock);
+	if (give_up)
+		return -EREMOTE;
+	if (since < pause)
+		schedule_timeout_interruptible(pause - since);
+	else
+		wait_event_interruptible(p->wait, !READ_ONCE(r->running));
+	return restart_syscall();
+}
+
+int ctm_recall_init(void)
+{
+	workers = alloc_workqueue("continuum-recall", WQ_UNBOUND, 0);
+	return workers ? 0 : -ENOMEM;
+}
+
+void ctm_recall_exit(void)
+{
+	destroy_workqueue(workers);
+}

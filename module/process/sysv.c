@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The claims of processes on the node's System V objects; see sysv.h.
+ *
+ * An object without a claim stays at home, and each use on a remote host recalls the process. A
+ * claim that cannot be recorded therefore costs only time.
+ *
+ * The lock of the xarray protects all claims. It nests inside the locks of the objects.
+ */
+#include <linux/cred.h>
+#include <linux/nsproxy.h>
+#include <linux/pid_namespace.h>
+#include <linux/sched/task.h>
+#include <linux/slab.h>
+#include <linux/xarray.h>
+
+#include "compat/compat.h"
+#include "process/sysv.h"
+
+#define CLAIMS_MAX	4096u		/* for each process */
+#define INDEX_MASK	0xffffff	/* of an id, with the boot option ipcmni_extend */
+#define INDEX_MASK_OLD	0x7fff		/* without it */
+
+struct claim {
+	struct ctm_process *p;		/* holds no reference; see ctm_ipc_forget() */
+	bool shared, lent;
+};
+
+static DEFINE_XARRAY(claims);
+
+/* Never 0. */
+static unsigned long key_of(enum ctm_ipc_kind kind, int id)
+{
+	return (kind + 1ul) << 32 | (u32)id;
+}
+
+struct ipc_namespace *ctm_ipc_node(void)
+{
+	return init_task.nsproxy->ipc_ns;
+}
+
+struct kern_ipc_perm *ctm_ipc_find(struct ipc_namespace *ns, enum ctm_ipc_kind kind, int id)
+{
+	struct kern_ipc_perm *o = idr_find(&ns->ids[kind].ipcs_idr, id & INDEX_MASK_OLD);
+
+	if (!o || o->id != id)
+		o = idr_find(&ns->ids[kind].ipcs_idr, id & INDEX_MASK);
+	return o && o->id == id && !READ_ONCE(o->deleted) ? o : NULL;
+}
+
+static bool exists(unsigned long key)
+{
+	bool ret;
+
+	rcu_read_lock();
+	ret = ctm_ipc_find(ctm_ipc_node(), (key >> 32) - 1, (u32)key);
+	rcu_read_unlock();
+	return ret;
+}
+
+static void drop_claim(unsigned long key, struct claim *c)
+{
+	c->p->ipc_claims--;
+	__xa_erase(&claims, key);
+	kfree(c);
+}
+
+/* Drop the claims of @p: all of them, or those on objects that have been removed. */
+static void drop_claims(struct ctm_process *p, bool all)
+{
+	unsigned long key;
+	struct claim *c;
+
+	xa_for_each(&claims, key, c)
+		if (c->p == p && (all || !exists(key)))
+			drop_claim(key, c);
+}
+
+static struct claim *find_claim(unsigned long key)
+{
+	struct claim *c = xa_load(&claims, key);
+
+	if (!c || !READ_ONCE(c->p->ended))
+		return c;
+	drop_claim(key, c);
+	return NULL;
+}
+
+static struct claim *add_claim(struct ctm_process *p, unsigned long key)
+{
+	struct claim *c;
+
+	if (p->ipc_claims == CLAIMS_MAX)
+		drop_claims(p, false);
+	c = p->ipc_claims < CLAIMS_MAX ? kzalloc(sizeof(*c), GFP_NOWAIT | __GFP_NOWARN) : NULL;
+	if (!c || __xa_insert(&claims, key, c, GFP_NOWAIT | __GFP_NOWARN)) {
+		kfree(c);
+		return NULL;
+	}
+	c->p = p;
+	p->ipc_claims++;
+	return c;
+}
+
+static bool is_near(struct pid *pid)
+{
+	return !pid || ns_of_pid(pid) == task_active_pid_ns(current);
+}
+
+/* Did the current task's user create @o, and was its last user a task of the same capsule? */
+static bool is_unused(struct kern_ipc_perm *o, enum ctm_ipc_kind kind)
+{
+	struct ctm_ipc_segment *segment = container_of(o, struct ctm_ipc_segment, perm);
+	struct ctm_ipc_set *set = container_of(o, struct ctm_ipc_set, perm);
+	bool ret;
+
+	if (!CTM_LAYOUTS_KNOWN || kind == CTM_IPC_MESSAGES || !uid_eq(o->cuid, current_euid()))
+		return false;
+	spin_lock(&o->lock);
+	if (o->deleted) {
+		ret = false;
+	} else if (kind == CTM_IPC_SEGMENTS) {
+		ret = is_near(segment->last ?: segment->creator);
+	} else {
+		spin_lock(&set->one[0].lock);
+		ret = is_near(set->one[0].pid);
+		spin_unlock(&set->one[0].lock);
+	}
+	spin_unlock(&o->lock);
+	return ret;
+}
+
+/* A call that the kernel is going to deny must not disturb another user's process. */
+static bool may_use(const struct kern_ipc_perm *o)
+{
+	const struct cred *c = current_cred();
+
+	if (uid_eq(c->euid, o->uid) || uid_eq(c->euid, o->cuid))
+		return true;
+	if (c->user_ns == &init_user_ns && (cap_raised(c->cap_effective, CAP_IPC_OWNER) ||
+					    cap_raised(c->cap_effective, CAP_SYS_ADMIN)))
+		return true;
+	return READ_ONCE(o->mode) & (in_group_p(o->gid) || in_group_p(o->cgid) ? 0070 : 0007);
+}
+
+struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, int id)
+{
+	unsigned long key = key_of(kind, id);
+	struct ctm_process *borrower = NULL;
+	struct kern_ipc_perm *o;
+	struct claim *c;
+	bool unused;
+
+	if (!p && !xa_load(&claims, key))
+		return NULL;
+	o = ctm_ipc_find(ctm_ipc_node(), kind, id);
+	if (!o || !may_use(o))
+		return NULL;
+	unused = p && is_unused(o, kind);
+	xa_lock(&claims);
+	c = find_claim(key);
+	if (!c && unused)
+		c = add_claim(p, key);
+	if (c && c->p != p) {
+		c->shared = true;
+		WRITE_ONCE(c->p->ipc_shared, key);
+		if (READ_ONCE(c->p->here) && !READ_ONCE(c->p->under_way))
+			c->lent = false;
+		borrower = c->lent ? c->p : NULL;
+	}
+	if (p && (!c || c->shared))
+		WRITE_ONCE(p->ipc_shared, key);
+	xa_unlock(&claims);
+	return borrower;
+}
+
+void ctm_ipc_attached(struct ctm_process *p, int id)
+{
+	unsigned long key = key_of(CTM_IPC_SEGMENTS, id);
+	struct kern_ipc_perm *o;
+
+	rcu_read_lock();
+	o = ctm_ipc_find(ctm_ipc_node(), CTM_IPC_SEGMENTS, id);
+	xa_lock(&claims);
+	if (o && from_kuid(&init_user_ns, o->cuid) == READ_ONCE(p->uid) && !find_claim(key))
+		add_claim(p, key);
+	xa_unlock(&claims);
+	rcu_read_unlock();
+}
+
+bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool lend)
+{
+	struct claim *c;
+	bool ret;
+
+	xa_lock(&claims);
+	c = xa_load(&claims, key_of(kind, id));
+	ret = c && c->p == p && !c->shared;
+	if (ret && lend)
+		c->lent = true;
+	xa_unlock(&claims);
+	return ret;
+}
+
+int ctm_ipc_shared(const struct ctm_process *p, int *id)
+{
+	unsigned long key = READ_ONCE(p->ipc_shared);
+
+	*id = (u32)key;
+	return key && exists(key) ? (key >> 32) - 1 : -ENOENT;
+}
+
+void ctm_ipc_forget(struct ctm_process *p)
+{
+	xa_lock(&claims);
+	if (p->ipc_claims)
+		drop_claims(p, true);
+	xa_unlock(&claims);
+}

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Decides which System V objects of the home node migrate with a process.
+ *
+ * At home a process is in the node's IPC namespace. It *claims* each segment and semaphore set that
+ * it is the only one to use. When it leaves, the node *lends* them: the process gets copies in an
+ * IPC namespace of its own, and the originals keep their ids and keys. On its return the restorer
+ * writes the contents back. Any other task that uses a lent object waits until then. Such an object
+ * is *shared* from then on, like every message queue, and keeps its users at home.
+ */
+#ifndef CTM_PROCESS_SYSV_H
+#define CTM_PROCESS_SYSV_H
+
+#include <linux/ipc.h>
+#include <linux/ipc_namespace.h>
+
+#include "process/registry.h"
+
+/* Indexes of ipc_namespace.ids */
+enum ctm_ipc_kind { CTM_IPC_SEMAPHORES, CTM_IPC_MESSAGES, CTM_IPC_SEGMENTS };
+
+#define CTM_SHM_DEST	01000		/* in the mode: destroy after the last detach */
+
+/* The start of the kernel's private struct shmid_kernel. See CTM_LAYOUTS_KNOWN. */
+struct ctm_ipc_segment {
+	struct kern_ipc_perm perm;
+	struct file *file;
+	unsigned long attached;
+	unsigned long size;
+	time64_t times[3];
+	struct pid *creator, *last;
+};
+
+/* struct sem and struct sem_array */
+struct ctm_ipc_semaphore {
+	int value;
+	struct pid *pid;
+	spinlock_t lock;		/* protects this semaphore */
+	struct list_head alter, constant;
+	time64_t when;
+} ____cacheline_aligned_in_smp;
+
+struct ctm_ipc_set {
+	struct kern_ipc_perm perm;
+	time64_t when;
+	struct list_head alter, constant, undo;
+	int n;
+	int complex;
+	unsigned int global;
+	struct ctm_ipc_semaphore one[];
+};
+
+/**
+ * ctm_ipc_find() - look an object up by its id
+ * @ns: the namespace
+ * @kind: the kind of object
+ * @id: its id
+ *
+ * Context: under rcu_read_lock().
+ * Return: the object, or NULL.
+ */
+struct kern_ipc_perm *ctm_ipc_find(struct ipc_namespace *ns, enum ctm_ipc_kind kind, int id);
+
+/**
+ * ctm_ipc_node() - get the node's IPC namespace
+ *
+ * Return: the namespace.
+ */
+struct ipc_namespace *ctm_ipc_node(void);
+
+/**
+ * ctm_ipc_use() - record that the current task is about to use one of the node's objects
+ * @p: the task's process if it is at home, otherwise NULL
+ * @kind: the kind of object
+ * @id: its id
+ *
+ * Context: under rcu_read_lock().
+ * Return: NULL, or the process that has borrowed the object and must come home first.
+ */
+struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, int id);
+
+/**
+ * ctm_ipc_attached() - claim a segment that a process has attached, if nobody has claimed it
+ * @p: a process at home
+ * @id: the segment
+ */
+void ctm_ipc_attached(struct ctm_process *p, int id);
+
+/**
+ * ctm_ipc_owned() - check whether one of the node's objects migrates with a process
+ * @p: a process at home
+ * @kind: the kind of object
+ * @id: its id
+ * @lend: the process is being dumped for a migration, so others must wait from now on
+ *
+ * Context: does not sleep.
+ * Return: true if @p has claimed the object and it is not shared.
+ */
+bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool lend);
+
+/**
+ * ctm_ipc_shared() - find a shared object that a process has used and that still exists
+ * @p: a process at home
+ * @id: receives the id of the object
+ *
+ * Return: its enum ctm_ipc_kind, or -ENOENT.
+ */
+int ctm_ipc_shared(const struct ctm_process *p, int *id);
+
+/**
+ * ctm_ipc_forget() - drop the claims of a process that is being freed
+ * @p: the process
+ */
+void ctm_ipc_forget(struct ctm_process *p);
+
+#endif /* CTM_PROCESS_SYSV_H */
