@@ -206,11 +206,16 @@ static bool is_own_tty(struct ctm_files *t, const struct file *f)
 	return ret;
 }
 
-/* null, zero, full, random and urandom are stateless and the same on every node. */
-static bool is_mem_device(dev_t dev)
+const char *ctm_mem_device_path(const struct file *f)
 {
-	return MAJOR(dev) == MEM_MAJOR &&
-	       (MINOR(dev) == 3 || MINOR(dev) == 5 || (MINOR(dev) >= 7 && MINOR(dev) <= 9));
+	static const char *const paths[] = {
+		[3] = "/dev/null", [5] = "/dev/zero", [7] = "/dev/full", [8] = "/dev/random",
+		[9] = "/dev/urandom",
+	};
+	const struct inode *inode = file_inode(f);
+
+	return S_ISCHR(inode->i_mode) && imajor(inode) == MEM_MAJOR &&
+	       iminor(inode) < ARRAY_SIZE(paths) ? paths[iminor(inode)] : NULL;
 }
 
 static void classify_chr(struct ctm_files *t, struct ctm_open *o)
@@ -221,7 +226,7 @@ static void classify_chr(struct ctm_files *t, struct ctm_open *o)
 		o->kind = CTM_FILE_TTY;
 	else if (ctm_pty_classify(t, o))
 		return;
-	else if (is_mem_device(dev) || is_plain_device(o->file))
+	else if (ctm_mem_device_path(o->file) || is_plain_device(o->file))
 		o->kind = CTM_FILE_PATH;
 	else if (ctm_tty_of(o->file))
 		ctm_stay_home(t, o, "a terminal");

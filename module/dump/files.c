@@ -148,7 +148,7 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 	if (err)
 		return err;
 	if (o->kind == CTM_FILE_PATH || o->kind == CTM_FILE_MAPPED || o->removed || o->named) {
-		name = ctm_path(file_user_path(o->file), scratch);
+		name = ctm_mem_device_path(o->file) ?: ctm_path(file_user_path(o->file), scratch);
 		if (IS_ERR(name))
 			return ctm_fail(c, PTR_ERR(name), "fd %d: its path is too long", o->fd);
 	}

@@ -336,6 +336,16 @@ void ctm_files_put(struct ctm_files *t);	/* accepts a zeroed struct */
  * Return: 0, -ENOMEM or -EMFILE.
  */
 int ctm_files_classify(struct ctm_files *t);
+
+/**
+ * ctm_mem_device_path() - name a device that has no state and is the same on every node
+ * @f: any open file
+ *
+ * The file's own path is useless if it was opened in a mount namespace that has ended.
+ *
+ * Return: the usual path of null, zero, full, random or urandom, or NULL for any other file.
+ */
+const char *ctm_mem_device_path(const struct file *f);
 /**
  * ctm_files_flying() - count one reference from an SCM_RIGHTS message
  * @t: file table
