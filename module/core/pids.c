@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Pid ranges; see pids.h.
+ */
+#include "pids.h"
+
+/* Return the first pid from @from on with @size free pids below @end, or 0. */
+static u32 find_gap(const struct ctm_pid_range *used, u32 live, u32 from, u32 end, u32 size)
+{
+	u64 at = from;
+	u32 i;
+
+	for (i = 0; i < live && used[i].first < at + size; i++)
+		if ((u64)used[i].first + used[i].count > at)
+			at = (u64)used[i].first + used[i].count;
+	return at + size <= end ? at : 0;
+}
+
+bool ctm_pids_choose(const struct ctm_pid_range *used, u32 live, u32 pid_max, u32 from, u32 jobs,
+		     struct ctm_pid_range *out)
+{
+	u32 floor = pid_max / 8 > CTM_PIDS_LOWEST ? pid_max / 8 : CTM_PIDS_LOWEST;
+	u32 spare = pid_max > floor ? pid_max - floor : 0, size, at, i;
+
+	for (i = 0; i < live; i++)
+		spare -= used[i].count < spare ? used[i].count : spare;
+	size = spare / (2 * (live + jobs) + 6);
+	size = size > CTM_PIDS_RANGE_MAX ? CTM_PIDS_RANGE_MAX : size ? size : 1;
+	for (; size; size /= 2) {
+		at = from > floor ? find_gap(used, live, from, pid_max, size * jobs) : 0;
+		if (!at)
+			at = find_gap(used, live, floor, pid_max, size * jobs);
+		if (at) {
+			*out = (struct ctm_pid_range){ .first = at, .count = size, .floor = floor };
+			return true;
+		}
+	}
+	return false;
+}
+
+static u32 find_free(u32 from, u32 end, bool (*taken)(void *arg, u32 pid), void *arg)
+{
+	for (; from < end; from++)
+		if (!taken(arg, from))
+			return from;
+	return 0;
+}
+
+u32 ctm_pids_next(const struct ctm_pid_range *range, u32 next, bool (*taken)(void *arg, u32 pid),
+		  void *arg, u32 random)
+{
+	/* Concurrent and failed forks take pids before the next call. The last eighth is theirs. */
+	u32 end = range->first + range->count - range->count / 8, pid;
+
+	if (!range->count || (next >= range->first && find_free(next, end, taken, arg)))
+		return next;
+	pid = find_free(range->first, end, taken, arg);
+	if (pid)
+		return pid;
+	if (range->floor <= CTM_PIDS_LOWEST || (next >= CTM_PIDS_LOWEST && next < range->floor))
+		return next;
+	return CTM_PIDS_LOWEST + random % (range->floor - CTM_PIDS_LOWEST);
+}
