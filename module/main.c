@@ -22,6 +22,7 @@
 #include "migrate/home_calls.h"
 #include "migrate/request.h"
 #include "migrate/source.h"
+#include "process/pids.h"
 #include "process/recall.h"
 #include "process/route.h"
 #include "remote/file.h"
@@ -76,6 +77,7 @@ static const struct part parts[] = {
 	{ "node",	ctm_node_init,		ctm_node_exit },
 	{ "sighook",	ctm_sighook_init,	ctm_sighook_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
+	{ "pids",	ctm_pids_init,		ctm_pids_exit },
 	{ "load",	ctm_load_init,		ctm_load_exit },
 	{ "tick",	ctm_tick_init,		ctm_tick_exit },
 	{ "ttl",	ctm_expiry_init,	ctm_expiry_exit },

@@ -31,8 +31,10 @@
 #include "migrate/recover.h"
 #include "migrate/request.h"
 #include "migrate/source.h"
+#include "migrate/spread.h"
 #include "process/access.h"
 #include "process/origin.h"
+#include "process/pids.h"
 #include "process/route.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
@@ -53,6 +55,7 @@ struct ctm_file {
 	struct ctm_process *p;		/* ROLE_DEPUTY: a reference */
 	struct ctm_homefs_server *homefs;	/* ROLE_HOMEFS */
 	struct ctm_ticket *ticket;	/* ROLE_TICKET */
+	struct ctm_pids_hold pids;	/* from PIDS until ADOPT */
 	struct ctm_image_file *saved;	/* ROLE_IMAGE, and ROLE_DEPUTY after RESTORE */
 };
 
@@ -87,6 +90,7 @@ union arg {
 	struct { __u32 size, flags; } head;
 	struct ctm_info info;
 	struct ctm_migrate migrate;
+	struct ctm_place place;
 	struct ctm_wait wait;
 	struct ctm_dist_fork dist_fork;
 	struct ctm_result result;
@@ -135,6 +139,11 @@ static int call_info(struct ctm_file *cf, void *arg)
 static int call_migrate(struct ctm_file *cf, void *arg)
 {
 	return ctm_migrate(arg);
+}
+
+static int call_place(struct ctm_file *cf, void *arg)
+{
+	return ctm_spread_place(arg);
 }
 
 static int call_wait(struct ctm_file *cf, void *arg)
@@ -256,6 +265,17 @@ static int call_origin(struct ctm_file *cf, void *arg)
 	return err;
 }
 
+static int call_pids(struct ctm_file *cf, void *arg)
+{
+	int err;
+
+	if (mutex_lock_interruptible(&cf->lock))
+		return -ERESTARTSYS;
+	err = cf->role == ROLE_NONE ? ctm_pids_reserve(&cf->pids) : -EINVAL;
+	mutex_unlock(&cf->lock);
+	return err;
+}
+
 static int call_adopt(struct ctm_file *cf, void *arg)
 {
 	struct ctm_keeper *k;
@@ -265,7 +285,8 @@ static int call_adopt(struct ctm_file *cf, void *arg)
 		return -ERESTARTSYS;
 	if (cf->role != ROLE_NONE)
 		goto out;
-	k = ctm_adopt(arg);
+	k = ctm_adopt(arg, &cf->pids.range);
+	ctm_pids_release(&cf->pids);
 	err = PTR_ERR_OR_ZERO(k);
 	if (err)
 		goto out;
@@ -514,6 +535,7 @@ struct call {
 static const struct call calls[] = {
 	CALL(CTM_IOC_INFO,	ctm_info,	gpid,		call_info),
 	CALL(CTM_IOC_MIGRATE,	ctm_migrate,	node,		call_migrate),
+	CALL(CTM_IOC_PLACE,	ctm_place,	at_home,	call_place),
 	CALL(CTM_IOC_WAIT,	ctm_wait,	gpid,		call_wait),
 	CALL(CTM_IOC_DIST_FORK,	ctm_dist_fork,	made,		call_dist_fork),
 	CALL(CTM_IOC_RESULT,	ctm_result,	data,		call_result),
@@ -534,8 +556,9 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_CHECKPOINT, ctm_checkpoint, reason,	call_checkpoint),
 	CALL(CTM_IOC_RESTORE,	ctm_restore,	reason,		call_restore),
 	CALL(CTM_IOC_ORIGIN,	ctm_origin,	reason,		call_origin),
+	CALL(CTM_IOC_PIDS,	ctm_pids,	flags,		call_pids),
 	CALL(CTM_IOC_ADOPT,	ctm_adopt,	confinement,	call_adopt),
-	CALL(CTM_IOC_LAND,	ctm_land,	abroad,		call_land),
+	CALL(CTM_IOC_LAND,	ctm_land,	names,		call_land),
 	CALL(CTM_IOC_LAND_CGROUP, ctm_land_cgroup, confinement,	call_land_cgroup),
 	CALL(CTM_IOC_DISMISS,	ctm_dismiss,	pad,		call_dismiss),
 	CALL(CTM_IOC_RECORD,	ctm_record,	len,		call_record),
@@ -572,6 +595,8 @@ static bool flags_supported(const struct call *c, __u32 flags)
 	switch (c->nr) {
 	case CTM_IOC_MIGRATE:
 		return !(flags & ~CTM_MIGRATE_CLUSTER);
+	case CTM_IOC_PLACE:
+		return !(flags & ~CTM_PLACE_QUEUE);
 	case CTM_IOC_WAIT:
 		return !(flags & ~(CTM_WAIT_NOHANG | CTM_WAIT_CHILD));
 	case CTM_IOC_SIGNAL:
@@ -748,6 +773,7 @@ static int ctm_release(struct inode *inode, struct file *file)
 	case ROLE_NONE:
 		break;
 	}
+	ctm_pids_release(&cf->pids);
 	if (cf->saved)
 		ctm_image_file_free(cf->saved);
 	kfree(cf);

@@ -24,6 +24,7 @@
 #include "compat/compat.h"
 #include "core/ttl.h"
 #include "migrate/dest.h"
+#include "migrate/source.h"
 #include "migrate/frame.h"
 #include "net/peers.h"
 #include "process/access.h"
@@ -31,6 +32,7 @@
 #include "process/format.h"
 #include "process/gpid.h"
 #include "process/origin.h"
+#include "process/pids.h"
 #include "process/route.h"
 #include "remote/file.h"
 #include "signal/deliver.h"
@@ -615,6 +617,20 @@ static void unregister_process(struct restore_ctx *r)
 	ctm_process_put(r->p);
 }
 
+/* Existing tasks keep their pids. If possible, the range for new tasks includes the leader's. */
+static int assign_pids(struct restore_ctx *r, const struct ctm_image_file *s, char *why)
+{
+	struct ctm_pids_hold hold = {};
+	int err = ctm_pids_hold(&hold, 1, s->head.leader);
+
+	if (err == -EUSERS)
+		strscpy(why, "this node has no pids left: raise kernel.pid_max", CTM_REASON_MAX);
+	r->p->pids = hold.range;
+	ctm_offer_pids(&r->offer, &hold.range);
+	ctm_pids_release(&hold);
+	return err;
+}
+
 static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 			 const struct ctm_restore *arg, char *why)
 {
@@ -626,6 +642,8 @@ static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 		err = check_gpid_free(s->of, why);	/* again: the writes took time */
 	if (!err)
 		err = register_process(r, s, why);
+	if (!err)
+		err = assign_pids(r, s, why);
 	if (!err)
 		err = ctm_dest_child(&r->order, s->gpid, 0, why);
 	if (err)

@@ -633,6 +633,11 @@ static inline void hrtimer_setup(struct hrtimer *t, enum hrtimer_restart (*fn)(s
 }
 #endif
 
+/* ---- process/pids.c ---- */
+
+/* 7863dcc72d0f "pid: allow pid_max to be set per pid namespace"; a new one has the highest limit */
+#define CTM_PID_MAX_PER_NS	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 14, 0))
+
 /* ---- dump/file_id.c ---- */
 
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 7, 0)

@@ -563,6 +563,20 @@ struct ctm_ho_abi {
 				 CTM_HO_OFFER_SUSPENDED)
 
 /**
+ * struct ctm_ho_pids - a range of pids in an OFFER; see struct ctm_pid_range
+ * @first: the first pid
+ * @count: the number of pids
+ * @floor: the end of the pids that belong to no range
+ * @child: for a fork: sequence number of the child with this range; those of later ones follow it
+ */
+struct ctm_ho_pids {
+	__le32 first;
+	__le32 count;
+	__le32 floor;
+	__le32 child;
+};
+
+/**
  * struct ctm_ho_offer - OFFER payload: what the destination needs to accept or refuse
  * @abi: the source's CPU and kernel ABI
  * @flags: CTM_ADOPT_* and CTM_HO_OFFER_*
@@ -584,6 +598,8 @@ struct ctm_ho_abi {
  * @pad: must be 0
  * @family: GPID of the first process of the family
  * @confinement: the restrictions of the task that started it, little-endian like an image record
+ * @pids: the process's range of pids
+ * @names: the host name and domain name that the process has on the source
  * @idents: sequence of struct ctm_file_ident
  */
 struct ctm_ho_offer {
@@ -607,9 +623,11 @@ struct ctm_ho_offer {
 	__le32 pad;
 	__le64 family;
 	struct ctm_confinement confinement;
+	struct ctm_ho_pids pids;
+	struct ctm_uts_names names;
 	__u8 idents[];
 };
-static_assert(sizeof(struct ctm_ho_offer) == 424, "wire");
+static_assert(sizeof(struct ctm_ho_offer) == 576, "wire");
 
 /**
  * struct ctm_ho_accept - ACCEPT payload
@@ -705,6 +723,8 @@ static_assert(sizeof(struct ctm_ho_children) == 16, "wire");
  * @term_in: terminal input position (struct ctm_term_pos)
  * @term_out: terminal output position
  * @cpu_ns: CPU time used up to the freeze
+ * @next_pid: the pid that the process would use next, or 0
+ * @pad: 0
  * @pending: signals that arrived after the dump, in order
  */
 struct ctm_ho_commit {
@@ -713,9 +733,11 @@ struct ctm_ho_commit {
 	__le64 term_in;
 	__le64 term_out;
 	__le64 cpu_ns;
+	__le32 next_pid;
+	__le32 pad;
 	struct ctm_rec_pending pending[];
 };
-static_assert(sizeof(struct ctm_ho_commit) == 32, "wire");
+static_assert(sizeof(struct ctm_ho_commit) == 40, "wire");
 
 #define CTM_HO_COMMIT_BYTES_MAX	\
 	(sizeof(struct ctm_ho_commit) + CTM_HO_PENDING_MAX * sizeof(struct ctm_rec_pending) + \

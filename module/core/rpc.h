@@ -12,6 +12,7 @@
 #include <linux/continuum.h>
 
 #include "env.h"
+#include "pids.h"
 
 #define CTM_RPC_MAX	(64u * 1024)	/* bytes of a request or answer */
 
@@ -209,7 +210,7 @@ struct ctm_recover_call {
 };
 static_assert(sizeof(struct ctm_recover_call) == 32, "wire");
 
-/* CTM_RPC_FORK_RESERVE; the reply is the GPID of the first child. */
+/* CTM_RPC_FORK_RESERVE; the reply is a struct ctm_fork_reserved. */
 struct ctm_fork_reserve_call {
 	__u64 parent;
 	__u64 boot;			/* of the node that forks */
@@ -217,6 +218,14 @@ struct ctm_fork_reserve_call {
 	__u32 count;
 };
 static_assert(sizeof(struct ctm_fork_reserve_call) == 24, "wire");
+
+/* The GPID and the pids of the first child. Those of the other children follow them. */
+struct ctm_fork_reserved {
+	__u64 first;
+	struct ctm_pid_range pids;
+	__u32 pad;
+};
+static_assert(sizeof(struct ctm_fork_reserved) == 24, "wire");
 
 /* CTM_RPC_FORK_START: a child's host asks the home node whether the child may run. */
 struct ctm_fork_start_call {

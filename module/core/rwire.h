@@ -145,6 +145,9 @@ struct ctm_rw_welcome {
  *                ctm_rw_patch_size()); returns how many of the a bytes were dealt with
  * @CTM_RW_REOPEN: the data is struct ctm_rw_file and the path; returns the size that the file had
  *                 when it was first opened again
+ * @CTM_RW_SOCK_IFACE: takes no handle; a is an ioctl that asks about network interfaces. The data
+ *                     is a struct ifreq in both directions. SIOCGIFCONF sends none, and returns
+ *                     the size of its list; the list itself comes back as data if there is room.
  * @CTM_RW_OP_END: one more than the highest value
  *
  * The socket operations that can block do not do so if MSG_DONTWAIT is set in field a.
@@ -177,9 +180,11 @@ enum ctm_rw_op_code {
 	CTM_RW_LOCK	 = 25,
 	CTM_RW_PATCH	 = 26,
 	CTM_RW_REOPEN	 = 27,
+	CTM_RW_SOCK_IFACE,
 	CTM_RW_OP_END
 };
 
+#define CTM_RW_IFACE_MAX	16000u	/* bytes of the list of SIOCGIFCONF */
 #define CTM_RW_POS_CURRENT	(~0ull)	/* use the file position on the home node */
 
 /**
@@ -616,6 +621,8 @@ static inline int ctm_rw_op_check(const struct ctm_rw_op *o, u32 len)
 		return data || room != CTM_RW_NAME_MAX ? -EBADMSG : 0;
 	case CTM_RW_SOCK_SET:
 		return room || data > CTM_RW_SOCKOPT_MAX ? -EBADMSG : 0;
+	case CTM_RW_SOCK_IFACE:
+		return data > CTM_RW_SOCKOPT_MAX || room > CTM_RW_IFACE_MAX ? -EBADMSG : 0;
 	case CTM_RW_SOCK_GET:
 		return data != room || data > CTM_RW_SOCKOPT_MAX ? -EBADMSG : 0;
 	case CTM_RW_SOCK_LISTEN:

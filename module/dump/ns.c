@@ -3,7 +3,7 @@
  * Namespace checks. Only the capsule's own namespaces can be recreated on the destination.
  *
  * Every member must be in the same namespaces as the keeper. It must also be in the host's network
- * and UTS namespaces.
+ * namespace.
  */
 #include <linux/cgroup.h>
 #include <linux/nsproxy.h>
@@ -26,6 +26,8 @@ static void check_capsule(struct ctm_explain_ctx *x, struct nsproxy *ns, struct 
 		ctm_stop(x, "is in a PID namespace of its own: cannot move");
 	if (ns->ipc_ns != k.ipc_ns)
 		ctm_stop(x, "is in an IPC namespace of its own: cannot move");
+	if (ns->uts_ns != k.uts_ns)
+		ctm_stop(x, "is in a UTS namespace of its own: cannot move");
 	if (ns->cgroup_ns != k.cgroup_ns)
 		ctm_stop(x, "is in a cgroup namespace of its own: cannot move");
 	if (ns->time_ns != k.time_ns_for_children || ns->time_ns_for_children != ns->time_ns)
@@ -56,14 +58,12 @@ static void check_threads(struct ctm_explain_ctx *x)
 void ctm_explain_ns(struct ctm_explain_ctx *x)
 {
 	struct task_struct *keeper;
-	struct nsproxy ns, host;
+	struct nsproxy ns;
 
-	if (!ctm_ns_of(x->leader, &ns) || !ctm_ns_of(&init_task, &host))
+	if (!ctm_ns_of(x->leader, &ns))
 		return;
 	if (ns.net_ns != &init_net)
 		ctm_stop(x, "is in a network namespace of its own: cannot move");
-	if (ns.uts_ns != host.uts_ns)
-		ctm_stop(x, "is in a UTS namespace of its own: cannot move");
 	/* The keeper is the leader's parent, both after a start and after a restore. */
 	rcu_read_lock();
 	keeper = rcu_dereference(x->top->real_parent);

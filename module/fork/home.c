@@ -19,6 +19,7 @@
 #include "lifecycle/exit.h"
 #include "net/peers.h"
 #include "process/gpid.h"
+#include "process/pids.h"
 #include "remote/file.h"
 #include "signal/deliver.h"
 
@@ -129,9 +130,10 @@ static int may_fork(struct ctm_process *p, const struct ctm_fork_reserve_call *c
 }
 
 static int reserve_children(struct ctm_process *parent, const struct ctm_fork_reserve_call *c,
-			    u32 from, u64 *first)
+			    u32 from, struct ctm_fork_reserved *out)
 {
 	struct family_tally t = { .family = parent->family, .uid = READ_ONCE(parent->uid) };
+	struct ctm_pids_hold hold = {};
 	struct ctm_process *p;
 	u32 i, seq;
 	int err;
@@ -145,18 +147,23 @@ static int reserve_children(struct ctm_process *parent, const struct ctm_fork_re
 		return -EAGAIN;
 	if (t.user_live + c->count > max(USER_LIVE_MAX, ctm_fork_budget()))
 		return -EUSERS;
-	err = ctm_sequence_many(c->count, &seq);
+	err = ctm_sequence_many(c->count, &seq) ?: ctm_pids_hold(&hold, c->count, 0);
 	if (err)
 		return err;
-	*first = CTM_GPID(ctm_node_id(), seq);
+	out->first = CTM_GPID(ctm_node_id(), seq);
+	out->pids = hold.range;
 	for (i = 0; i < c->count && !err; i++) {
-		p = ctm_process_new_child(*first + i, parent, from, c->boot);
+		p = ctm_process_new_child(out->first + i, parent, from, c->boot);
 		err = PTR_ERR_OR_ZERO(p);
-		if (!err)
-			ctm_process_put(p);
+		if (err)
+			continue;
+		p->pids = hold.range;
+		p->pids.first += i * hold.range.count;
+		ctm_process_put(p);
 	}
+	ctm_pids_release(&hold);
 	while (err && i--) {
-		p = ctm_process_find(*first + i);
+		p = ctm_process_find(out->first + i);
 		if (p)
 			ctm_process_forget(p);
 		ctm_process_put(p);
@@ -189,8 +196,8 @@ static DEFINE_MUTEX(reserve_lock);
 static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_fork_reserve_call *c = req;
+	struct ctm_fork_reserved out = {};
 	struct ctm_process *parent;
-	u64 first = 0;
 	int err;
 
 	*resp_len = 0;
@@ -207,18 +214,18 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 		close_leftovers(parent->gpid);
 		/* A family that is being destroyed must not outgrow the destruction. */
 		err = READ_ONCE(parent->ended) || READ_ONCE(parent->doomed) ||
-		      family_has_ended(parent) ? -ESRCH : reserve_children(parent, c, from, &first);
+		      family_has_ended(parent) ? -ESRCH : reserve_children(parent, c, from, &out);
 		mutex_unlock(&reserve_lock);
 	}
 	ctm_process_put(parent);
 	if (err)
 		return err;
-	memcpy(resp, &first, sizeof(first));
-	*resp_len = sizeof(first);
+	memcpy(resp, &out, sizeof(out));
+	*resp_len = sizeof(out);
 	return 0;
 }
 
-int ctm_fork_reserve(struct ctm_process *p, u32 n, u64 *first)
+int ctm_fork_reserve(struct ctm_process *p, u32 n, struct ctm_fork_reserved *first)
 {
 	struct ctm_fork_reserve_call c = { .parent = p->gpid, .boot = ctm_node_boot(), .count = n };
 	size_t len = sizeof(*first);

@@ -23,12 +23,12 @@
  * ctm_fork_reserve() - reserve GPIDs for children at the home node
  * @p: the parent, which runs on this node
  * @count: the number of children
- * @first: receives the first of @count consecutive GPIDs
+ * @first: receives the first of @count consecutive GPIDs and pid ranges
  *
  * Return: 0, -EAGAIN if the family's budget is exhausted, -EUSERS, -ESTALE, -ESRCH, or an error of
  * ctm_rpc().
  */
-int ctm_fork_reserve(struct ctm_process *p, u32 count, u64 *first);
+int ctm_fork_reserve(struct ctm_process *p, u32 count, struct ctm_fork_reserved *first);
 
 /**
  * ctm_fork_start() - ask the home node whether a child may run on this node

@@ -331,13 +331,17 @@ static void assign_gpids(struct dist_fork *f)
 
 static int reserve_gpids(struct dist_fork *f)
 {
+	struct ctm_fork_reserved got;
 	char home[CTM_NAME_MAX];
 	int err;
 
 	f->home_boot = ctm_fork_home_boot(f->p->gpid);
 	err = READ_ONCE(f->p->barred[0]) ? -EAGAIN :	/* see lifecycle/budget.c */
-	      ctm_fork_reserve(f->p, f->reserved, &f->first);
+	      ctm_fork_reserve(f->p, f->reserved, &got);
 	if (!err) {
+		f->first = got.first;
+		ctm_offer_pids(f->offer, &got.pids);
+		f->offer->pids.child = cpu_to_le32(CTM_GPID_SEQ(got.first));
 		assign_gpids(f);
 		return 0;
 	}

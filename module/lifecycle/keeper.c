@@ -21,6 +21,7 @@
 #include "net/transport.h"
 #include "process/capsule.h"
 #include "process/format.h"
+#include "process/pids.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/tty.h"
@@ -82,7 +83,7 @@ static struct pid *child_of_current(int nr, struct cgroup *cgrp)
 	return NULL;
 }
 
-struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg)
+struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *pids)
 {
 	struct ctm_capsule capsule;
 	struct ctm_process *p;
@@ -106,6 +107,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg)
 	if (err)
 		goto err_leader;
 	p->flags = arg->flags;
+	p->pids = *pids;
 	p->confinement = arg->confinement;
 	err = arg->flags & CTM_ADOPT_TTY ? ctm_term_create(p) : 0;
 	if (err)
@@ -115,6 +117,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg)
 	if (!k)
 		goto err_process;
 	ctm_process_host(p, leader, &capsule, k);
+	ctm_pids_confine(p, arg->pid + 1);
 	ctm_expiry_adopted(p, arg->ttl, arg->lease_ms);
 	arg->gpid = p->gpid;
 	ctm_event_process(CTM_NL_EV_PROCESS_STARTED, p->gpid, ctm_node_id(), NULL);

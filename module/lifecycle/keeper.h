@@ -43,10 +43,11 @@ void ctm_keeper_free(struct ctm_keeper *k);
 /**
  * ctm_adopt() - handle CTM_IOC_ADOPT: register a child of the caller as a new process
  * @arg: the request; receives the GPID
+ * @pids: the range that CTM_IOC_PIDS has reserved
  *
  * Return: the keeper, or an ERR_PTR().
  */
-struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg);
+struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *pids);
 int ctm_keeper_event(struct ctm_keeper *k, struct ctm_event *ev);
 int ctm_keeper_tell(struct ctm_keeper *k, struct ctm_event *ev);
 __poll_t ctm_keeper_poll(struct ctm_keeper *k, struct file *f, struct poll_table_struct *pt);

@@ -29,6 +29,7 @@
 #include "migrate/internal.h"
 #include "process/access.h"
 #include "process/format.h"
+#include "process/pids.h"
 #include "process/route.h"
 #include "process/usage.h"
 #include "remote/deputy.h"
@@ -159,6 +160,11 @@ static void do_release(struct ctm_mig_dst *l)
 	p->hops = le32_to_cpu(l->offer.hops) + 1;
 	inherit_ttl(l);
 	p->confinement = l->offer.confinement;
+	p->pids = (struct ctm_pid_range){
+		.first = le32_to_cpu(l->offer.pids.first),
+		.count = le32_to_cpu(l->offer.pids.count),
+		.floor = le32_to_cpu(l->offer.pids.floor),
+	};
 	p->attempt = 0;
 	p->arriving = true;
 	p->leaving_to = 0;
@@ -172,6 +178,7 @@ static void do_release(struct ctm_mig_dst *l)
 		ctm_term_lost_pos(p);
 	ctm_signals_hold(p);		/* a SIGCONT would be lost until stopped tasks stop again */
 	ctm_process_host(p, l->leader, &l->capsule, k);
+	ctm_pids_confine(p, le32_to_cpu(c && c->next_pid ? c->next_pid : l->begin.leader));
 	ctm_term_moved(p);		/* before the keeper writes any output */
 	ctm_process_brought(p);
 	ctm_expiry_arrived(p);
@@ -507,6 +514,19 @@ static void serve_handoff(struct ctm_conn *c)
 
 /* ---- a child of a fork ---- */
 
+/* All children of a fork have the same image, but each gets its own range and its first pid. */
+static void choose_child_pid(struct ctm_mig_dst *l)
+{
+	struct ctm_ho_pids *pids = &l->offer.pids;
+	u32 before = CTM_GPID_SEQ(l->m.id.gpid) - le32_to_cpu(pids->child);
+
+	if (l->order->restore || !pids->count)
+		return;
+	le32_add_cpu(&pids->first, before * le32_to_cpu(pids->count));
+	l->image_pid = le32_to_cpu(l->begin.leader);
+	l->begin.leader = pids->first;
+}
+
 /* Step the state machine as if an OFFER and a BEGIN had arrived for this child. */
 static int child_begin(struct ctm_mig_dst *l, const struct ctm_restore_batch *o, u32 index)
 {
@@ -518,6 +538,7 @@ static int child_begin(struct ctm_mig_dst *l, const struct ctm_restore_batch *o,
 	l->source = o->source;
 	l->offer = *o->offer;
 	l->begin = *o->begin;
+	choose_child_pid(l);
 	l->noted = jiffies;
 	err = ctm_dest_register(l);
 	if (!err) {

@@ -11,6 +11,7 @@
 #include "migrate/dest_internal.h"
 #include "migrate/home_calls.h"
 #include "net/peers.h"
+#include "process/pids.h"
 #include "remote/file.h"
 #include "remote/tty.h"
 #include "signal/deliver.h"
@@ -29,6 +30,22 @@ static int check_memory(u64 rss, char *why)
 		return 0;
 	snprintf(why, CTM_REASON_MAX, "%s: no room: needs %llu MiB, has %llu MiB", ctm_node_name(),
 		 rss >> 20, room >> 20);
+	return -EXDEV;
+}
+
+static int check_pids(const struct ctm_ho_pids *pids, char *why)
+{
+	u64 end = (u64)le32_to_cpu(pids->first) + le32_to_cpu(pids->count);
+	u32 max = ctm_pid_max();
+
+	if (le32_to_cpu(pids->count) > CTM_PIDS_RANGE_MAX ||
+	    le32_to_cpu(pids->floor) > le32_to_cpu(pids->first))
+		return -EBADMSG;
+	if (end <= max)
+		return 0;
+	snprintf(why, CTM_REASON_MAX,
+		 "%s: kernel.pid_max is %u, and the process has pids up to %llu: raise it there",
+		 ctm_node_name(), max, end - 1);
 	return -EXDEV;
 }
 
@@ -52,7 +69,7 @@ int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
 	ctm_ho_abi_get(&abi, &o->abi);
 	if (ctm_abi_compatible(&abi, ctm_abi_self(), why))
 		return -EXDEV;
-	return check_memory(le64_to_cpu(o->rss) * n, why);
+	return check_pids(&o->pids, why) ?: check_memory(le64_to_cpu(o->rss) * n, why);
 }
 
 /* A process that returns home already has an entry. */

@@ -155,6 +155,38 @@ static int read_buffered_record(struct ctm_mig_dst *l)
 	return err ?: sizeof(*rec) + rec->len;
 }
 
+/* Replace the forking thread's id by the child's pid. The record has been validated. */
+static void rename_child(struct ctm_mig_dst *l, struct ctm_rec *rec)
+{
+	u32 pid = le32_to_cpu(l->begin.leader), *id;
+	void *body = rec + 1;
+
+	switch (rec->type) {
+	case CTM_REC_HEAD:
+		id = &((struct ctm_rec_head *)body)->leader;
+		break;
+	case CTM_REC_TASK:
+		id = &((struct ctm_rec_task *)body)->pgid;
+		break;
+	case CTM_REC_THREAD:
+		id = &((struct ctm_rec_thread *)body)->tid;
+		break;
+	case CTM_REC_XSTATE:
+		id = &((struct ctm_rec_xstate *)body)->tid;
+		break;
+	case CTM_REC_USAGE:
+		id = &((struct ctm_usage *)body)->who;
+		break;
+	case CTM_REC_FILE:
+		id = (u32 *)&((struct ctm_rec_file *)body)->owner;
+		break;
+	default:
+		return;
+	}
+	if (*id == l->image_pid || *id == -l->image_pid)
+		*id = *id == l->image_pid ? pid : -pid;
+}
+
 /* Read and validate one record into l->buf. Return its size or a negative errno. */
 static int next_record(struct ctm_mig_dst *l)
 {
@@ -163,8 +195,12 @@ static int next_record(struct ctm_mig_dst *l)
 	char text[CTM_REASON_MAX];
 	int err;
 
-	if (l->order)
-		return read_buffered_record(l);
+	if (l->order) {
+		err = read_buffered_record(l);
+		if (err > 0 && l->image_pid)
+			rename_child(l, l->buf);
+		return err;
+	}
 	err = ctm_conn_recv(l->conn, rec, sizeof(*rec));
 	if (err)
 		goto lost;

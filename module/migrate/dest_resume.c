@@ -381,6 +381,16 @@ static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, str
 	mutex_unlock(&g->table->remove_lock);
 }
 
+/* The C library keeps the thread's id at clear_child_tid. fork(2) has the kernel update it, too. */
+static void update_cached_tid(struct ctm_mig_dst *l)
+{
+	int __user *at = current->clear_child_tid;
+	int tid;
+
+	if (l->image_pid && at && !get_user(tid, at) && tid == l->image_pid)
+		put_user(task_pid_vnr(current), at);
+}
+
 static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, struct file *file,
 			    struct last_wait *w)
 {
@@ -391,6 +401,7 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 		set_syscall_work(SECCOMP);
 	remove_restorer(l, g, file);
 	install_pointers(w);
+	update_cached_tid(l);
 	queue_thread_signals(l);
 	/* A bad address harms only the child itself. */
 	if (l->order && l->order->index_at &&

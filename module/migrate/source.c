@@ -17,6 +17,7 @@
 #include <linux/pid_namespace.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
+#include <linux/utsname.h>
 #include <linux/workqueue.h>
 
 #include "base/fault.h"
@@ -35,6 +36,7 @@
 #include "process/clock.h"
 #include "process/format.h"
 #include "process/freeze.h"
+#include "process/pids.h"
 #include "process/usage.h"
 #include "remote/file.h"
 #include "remote/tty.h"
@@ -233,6 +235,26 @@ static int collect_idents(struct ctm_mig_src *j)
 	return j->cap.ident_bits ? 0 : -ENOMEM;
 }
 
+void ctm_offer_pids(struct ctm_ho_offer *o, const struct ctm_pid_range *pids)
+{
+	o->pids.first = cpu_to_le32(pids->first);
+	o->pids.count = cpu_to_le32(pids->count);
+	o->pids.floor = cpu_to_le32(pids->floor);
+}
+
+/* At home these are the node's names. On another node they are those that the process brought. */
+static void fill_names(struct task_struct *t, struct ctm_uts_names *names)
+{
+	task_lock(t);
+	if (t->nsproxy) {
+		const struct new_utsname *own = &t->nsproxy->uts_ns->name;
+
+		memcpy(names->host, own->nodename, __NEW_UTS_LEN);
+		memcpy(names->domain, own->domainname, __NEW_UTS_LEN);
+	}
+	task_unlock(t);
+}
+
 void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ctm_ho_offer *o)
 {
 	struct ctm_life life;
@@ -257,6 +279,8 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	o->family = cpu_to_le64(p->family);
 	o->confinement = p->confinement;
 	o->confinement.loginuid = from_kuid(&init_user_ns, audit_get_loginuid(leader));
+	ctm_offer_pids(o, &p->pids);
+	fill_names(leader, &o->names);
 }
 
 static void fill_offer(struct ctm_mig_src *j, struct ctm_ho_offer *o)
@@ -522,6 +546,7 @@ static void handle_prepared(struct ctm_mig_src *j, struct ctm_ho_event *ev)
 	c->term_in = cpu_to_le64(pos.in_taken);
 	c->term_out = cpu_to_le64(pos.out_sent);
 	c->cpu_ns = cpu_to_le64(info.cpu_ns);
+	c->next_pid = cpu_to_le32(ctm_pids_cursor(j->leader));
 	c->napplied = cpu_to_le32(j->napplied);
 	memcpy(c->pending, j->pending, n * sizeof(*j->pending));
 	memcpy(c->pending + n, j->applied, j->napplied * sizeof(*j->applied));

@@ -18,6 +18,13 @@ struct ctm_ho_offer;
 void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ctm_ho_offer *o);
 
 /**
+ * ctm_offer_pids() - set the range of pids in an OFFER
+ * @o: the OFFER payload
+ * @pids: the range
+ */
+void ctm_offer_pids(struct ctm_ho_offer *o, const struct ctm_pid_range *pids);
+
+/**
  * ctm_source_estimate_ms() - estimate the duration of a migration from this node
  * @bytes: the amount of memory to migrate
  * @measured: set to false if no such migration has been measured yet and the result is a guess

@@ -22,6 +22,8 @@
 #include "compat/compat.h"
 #include "net/ktls.h"
 #include "process/origin.h"
+#include "process/recall.h"
+#include "process/registry.h"
 
 struct ctm_ticket {
 	struct hlist_node node;		/* tickets_lock */
@@ -81,7 +83,10 @@ bool ctm_same_label(struct task_struct *a, struct task_struct *b)
 	return !memcmp(&prop[0], &prop[1], sizeof(prop[0]));
 }
 
-/* Return: the restriction that a child of @daemon would escape, or NULL */
+/*
+ * @daemon is continuumd or, for a member of a job, the job's keeper.
+ * Return: the restriction that a child of @daemon would escape, or NULL
+ */
 static const char *find_restriction(struct task_struct *daemon, const struct nsproxy *its)
 {
 	const struct nsproxy *own = current->nsproxy;
@@ -116,9 +121,26 @@ static const char *find_restriction(struct task_struct *daemon, const struct nsp
 	return NULL;
 }
 
-int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
+/* Return: the keeper of @p with a reference, or NULL if the job is ending */
+static struct task_struct *get_keeper_task(struct ctm_process *p)
 {
-	struct task_struct *daemon = ctm_daemon_task();
+	struct task_struct *keeper = NULL;
+
+	rcu_read_lock();
+	spin_lock(&p->lock);
+	if (p->leader)
+		keeper = pid_task(find_pid_ns(1, ns_of_pid(p->leader)), PIDTYPE_PID);
+	if (keeper)
+		get_task_struct(keeper);
+	spin_unlock(&p->lock);
+	rcu_read_unlock();
+	return keeper;
+}
+
+/* @outer is the job that the caller belongs to, or NULL. */
+static int check_caller(struct ctm_process *outer, char *why)
+{
+	struct task_struct *daemon = outer ? get_keeper_task(outer) : ctm_daemon_task();
 	const char *restriction = NULL;
 	struct nsproxy ns;
 	bool running = daemon && ctm_ns_of(daemon, &ns);
@@ -138,14 +160,43 @@ int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
 			 restriction);
 		return -EACCES;
 	}
-	*confinement = (struct ctm_confinement){
-		.boot = ctm_node_boot(),
-		.loginuid = from_kuid(&init_user_ns, audit_get_loginuid(current)),
-	};
-	rcu_read_lock();
-	confinement->cgroup = cgroup_id(task_dfl_cgroup(current));
-	rcu_read_unlock();
+	if (outer && !ctm_process_is_home(outer)) {
+		int err = ctm_recall(outer, "starts other jobs");
+
+		if (err == -EREMOTE)
+			strscpy(why,
+				"the calling job cannot return to its home to start another: see continuumctl explain",
+				CTM_REASON_MAX);
+		return err;
+	}
 	return 0;
+}
+
+/*
+ * The cgroup of a job is frozen and removed with it. A job that it starts therefore becomes its
+ * sibling, under the limits of the first job's caller.
+ */
+int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
+{
+	struct ctm_process *outer = ctm_process_of_task(current);
+	int err = check_caller(outer, why);
+
+	if (!err && outer) {
+		*confinement = outer->confinement;
+		WRITE_ONCE(outer->starts_jobs, true);
+	} else if (!err) {
+		*confinement = (struct ctm_confinement){ .boot = ctm_node_boot() };
+		rcu_read_lock();
+		confinement->cgroup = cgroup_id(task_dfl_cgroup(current));
+		rcu_read_unlock();
+	}
+	if (!err) {
+		confinement->loginuid = from_kuid(&init_user_ns, audit_get_loginuid(current));
+		if (confinement->boot != ctm_node_boot())
+			confinement->flags |= CTM_CONFINEMENT_EARLIER_BOOT;
+	}
+	ctm_process_put(outer);
+	return err;
 }
 
 struct ctm_ticket *ctm_ticket_issue(struct ctm_origin *arg)

@@ -19,7 +19,8 @@ struct task_struct;
  * label or a seccomp filter, so a caller that differs from continuumd in one of them is refused.
  *
  * Context: process, may sleep.
- * Return: 0, -EACCES, or -ENETDOWN if continuumd is not running.
+ * Return: 0, -EACCES, -ENETDOWN if continuumd is not running, or the result of ctm_recall() if the
+ * task belongs to a job that is away from its home.
  */
 int ctm_origin_validate(struct ctm_confinement *confinement, char *why);
 

@@ -20,6 +20,7 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 #include "base/node.h"
+#include "core/pids.h"
 #include "core/policy.h"
 #include "core/rpc.h"
 #include "core/ttl.h"
@@ -66,6 +67,7 @@ struct ctm_process {
 	struct ctm_life life;		/* lifecycle/ttl.c */
 	u32 flags;			/* CTM_ADOPT_* */
 	struct ctm_confinement confinement; /* of the task that started it; constant while here */
+	struct ctm_pid_range pids;	/* set before it first runs here */
 	enum ctm_state state;
 	u32 uid;
 	char comm[CTM_COMM_MAX];
@@ -74,6 +76,7 @@ struct ctm_process {
 	/* host part: valid while @here */
 	bool here;
 	struct pid *leader;		/* constant while here */
+	struct pid_namespace *pid_ns;	/* the leader's, only for comparison; no lock */
 	struct cgroup *cgrp;		/* the capsule's, not the keeper's; constant while here */
 	struct file *freeze_file;	/* cgroup.freeze; constant while here */
 	unsigned int freezers;		/* freeze.c, under @op_lock */
@@ -128,6 +131,10 @@ struct ctm_process {
 	struct ctm_wait exit;		/* valid once @ended */
 	wait_queue_head_t wait;		/* for @ended, @state, @host and (on the host) @arriving */
 	unsigned long ended_at;		/* jiffies */
+	u32 placed_on;			/* spread.c, under its lock: the node chosen for it, or 0 */
+	unsigned long placed_at;	/* spread.c: jiffies */
+	bool queued;			/* spread.c: it has waited for a free CPU */
+	bool starts_jobs;		/* a member has taken a ticket; no lock */
 	bool forking;			/* only reserved: the fork may still fail */
 	bool fork_over;			/* the fork is over; it must not start any more */
 	bool doomed;			/* its family has ended, so it must end too */

@@ -1170,7 +1170,8 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 	}
 	mutex_lock(&rf->send);		/* keeps rf->conn from being replaced */
 	spin_lock(&rf->lock);
-	found = op->hf || op->op == CTM_RW_SOCK_CREATE || op->op == CTM_RW_REOPEN;
+	found = op->hf || op->op == CTM_RW_SOCK_CREATE || op->op == CTM_RW_REOPEN ||
+		op->op == CTM_RW_SOCK_IFACE;
 	gone = READ_ONCE(server->deputy) == CTM_DEPUTY_GONE || READ_ONCE(server->closed) ||
 	       !found ||
 	       (server == rf && rf->p->parent);		/* the family's first process is gone */

@@ -34,7 +34,8 @@ const char *ctm_sock_stays(const struct sock *sk)
 		return READ_ONCE(sk->sk_peek_off) < 0 ? NULL :
 		       "a unix socket with an offset for peeking";
 	case AF_NETLINK:
-		return "a netlink socket";
+		return ctm_sock_type_ok(AF_NETLINK, sk->sk_type, sk->sk_protocol) ? NULL :
+		       "a netlink socket";
 	case AF_PACKET:
 		return "a packet socket";
 	case AF_ALG:

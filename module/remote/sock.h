@@ -5,7 +5,8 @@
  *   sock.c        socket types and options, shared by both sides
  *   sock_home.c   home: performing one operation on a socket
  *   sock_host.c   host: proxy sockets that forward their operations
- *   sock_probe.c  host: redirecting socket(2)
+ *   sock_iface.c  both: the ioctls that ask about network interfaces
+ *   sock_probe.c  host: redirecting socket(2) and those ioctls
  *
  * At home a socket is an exported file with a handle. Its operations use the same machinery as
  * those of files (file_link.c, file_home.c), with their own operation codes.
@@ -14,9 +15,12 @@
 #define CTM_RSOCK_H
 
 #include <linux/net.h>
+#include <linux/netlink.h>
 #include <net/af_unix.h>
 #include <net/sock.h>
 
+struct ctm_hop;
+struct ctm_hscratch;
 struct ctm_process;
 struct ctm_rhost;
 struct ctm_rnode;
@@ -43,8 +47,11 @@ static inline struct sock *ctm_unix_peer(struct sock *sk)
 }
 
 /* Returns true for the kinds of socket that a remote host can use at home. */
-static inline bool ctm_sock_type_ok(int family, int type)
+static inline bool ctm_sock_type_ok(int family, int type, int protocol)
 {
+	if (family == AF_NETLINK)	/* those that list addresses, routes and connections */
+		return (type == SOCK_RAW || type == SOCK_DGRAM) &&
+		       (protocol == NETLINK_ROUTE || protocol == NETLINK_SOCK_DIAG);
 	return (family == AF_INET || family == AF_INET6 || family == AF_UNIX) &&
 	       (type == SOCK_STREAM || type == SOCK_DGRAM ||
 		(type == SOCK_SEQPACKET && family == AF_UNIX));
@@ -52,6 +59,34 @@ static inline bool ctm_sock_type_ok(int family, int type)
 
 /* MSG_* flags that a RECV operation can return */
 #define CTM_RSOCK_TOLD	(MSG_OOB | MSG_TRUNC | MSG_CTRUNC | MSG_EOR | MSG_ERRQUEUE)
+
+/**
+ * ctm_iface_is_query() - check whether an ioctl only asks about network interfaces
+ * @cmd: the ioctl
+ *
+ * Context: Any.
+ * Return: True if ctm_iface_ask() can forward it.
+ */
+bool ctm_iface_is_query(unsigned int cmd);
+/**
+ * ctm_iface_ask() - perform such an ioctl at home
+ * @host: the host state
+ * @cmd: the ioctl
+ * @arg: its argument
+ *
+ * Context: Waits for home, interruptibly.
+ * Return: 0, CTM_RW_STAY_LOCAL if the task is more privileged than the deputy, or another -errno.
+ */
+long ctm_iface_ask(struct ctm_rhost *host, unsigned int cmd, void __user *arg);
+/**
+ * ctm_iface_answer() - execute CTM_RW_SOCK_IFACE
+ * @op: the operation
+ * @sc: the deputy's bounce buffer
+ *
+ * Context: A thread of the deputy.
+ * Return: The result of @op.
+ */
+s64 ctm_iface_answer(struct ctm_hop *op, const struct ctm_hscratch *sc);
 
 /**
  * ctm_sock_stays() - check whether a socket can stay at home and be used remotely

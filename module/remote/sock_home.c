@@ -73,9 +73,10 @@ void ctm_hsock_info(const struct sock *sk, struct ctm_rw_sock *info)
 
 /* ---- sending and receiving ---- */
 
+/* The netlink sockets that can stay at home are treated like those of the network. */
 static bool is_inet(const struct socket *sock)
 {
-	return sock->sk->sk_family == AF_INET || sock->sk->sk_family == AF_INET6;
+	return sock->sk->sk_family != AF_UNIX;
 }
 
 static bool is_stream(const struct socket *sock)
@@ -351,7 +352,7 @@ static s64 create_socket(struct ctm_hop *op)
 	struct socket *new;
 	int err;
 
-	if (!ctm_sock_type_ok(family, type) || op->b > IPPROTO_MAX)
+	if (op->b > IPPROTO_MAX || !ctm_sock_type_ok(family, type, op->b))
 		return -EINVAL;
 	if (op->stronger)
 		return CTM_RW_STAY_LOCAL;
@@ -426,6 +427,8 @@ static bool option_allowed(u64 level, u64 name)
 	case SOL_IPV6:
 		return name < 64 || name == IPV6_RECVTCLASS || name == IPV6_TCLASS ||
 		       (name > 69 && name < 80);
+	case SOL_NETLINK:
+		return name <= NETLINK_GET_STRICT_CHK;
 	case SOL_UDP:
 		return name < 128;
 	default:
@@ -477,6 +480,8 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 
 	if (op->op == CTM_RW_SOCK_CREATE)
 		return set_result(op, create_socket(op));
+	if (op->op == CTM_RW_SOCK_IFACE)
+		return set_result(op, ctm_iface_answer(op, sc));
 	if (!sock || !sock->sk)
 		return set_result(op, -ENOTSOCK);
 	switch (op->op) {

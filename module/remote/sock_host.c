@@ -303,6 +303,12 @@ bool ctm_rsock_leaves(struct file *f)
 
 /* ---- creation and release ---- */
 
+/* mq_notify(2) would take a socket of the family AF_NETLINK for a real one, and queue to it. */
+static int proxy_family(const struct ctm_rw_sock *info)
+{
+	return le16_to_cpu(info->family) == AF_NETLINK ? AF_UNSPEC : le16_to_cpu(info->family);
+}
+
 static long decode_timeout(__le64 ms)
 {
 	return ms ? max(msecs_to_jiffies(min_t(u64, le64_to_cpu(ms), INT_MAX)), 1ul) :
@@ -318,14 +324,15 @@ static int init_proxy(struct socket *sock, struct ctm_rhost *host, u64 handle,
 	struct sock *sk;
 	unsigned int i;
 
-	if (!ctm_sock_type_ok(le16_to_cpu(info->family), le16_to_cpu(info->type)))
+	if (!ctm_sock_type_ok(le16_to_cpu(info->family), le16_to_cpu(info->type),
+			      le16_to_cpu(info->protocol)))
 		return -EIO;
 	n = ctm_rnode_new(host, handle);
 	if (!n)
 		return -ENOMEM;
 	n->stream = true;
 	/* Allocate a kernel socket, so that monitors of user sockets do not see the proxy. */
-	sk = sk_alloc(&init_net, le16_to_cpu(info->family), GFP_KERNEL, &rsock_proto, 1);
+	sk = sk_alloc(&init_net, proxy_family(info), GFP_KERNEL, &rsock_proto, 1);
 	if (!sk) {
 		ctm_rnode_free(n);
 		return -ENOMEM;

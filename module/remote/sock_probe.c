@@ -17,8 +17,11 @@
  * changing the instruction pointer, as error injection does. The probe sees every socket on the
  * machine, and returns early based on the address family or the task.
  *
- * Unloading: a task in remote_create() holds a reference to the module. It does not sleep between
- * dropping that reference and returning, so synchronize_rcu_tasks() covers the gap.
+ * A second probe, at sock_ioctl(), redirects the questions about network interfaces in the same
+ * way. They can be asked on any socket, and some never reach the socket's protocol.
+ *
+ * Unloading: a redirected task holds a reference to the module. It does not sleep between dropping
+ * that reference and returning, so synchronize_rcu_tasks() covers the gap.
  */
 #include <linux/kprobes.h>
 #include <linux/module.h>
@@ -97,7 +100,7 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 
 	if ((int)regs->r9 || regs->r9 >> 32 == PASS)
 		return 0;
-	if (!ctm_sock_type_ok(family, type))
+	if (!ctm_sock_type_ok(family, type, (int)regs->cx))
 		return 0;
 	if (family == AF_UNIX && (u32)current_pt_regs()->orig_ax != __NR_socket)
 		return 0;
@@ -110,11 +113,49 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(create_pre_handler);
 
+typedef long ioctl_fn(struct file *f, u64 cmd, unsigned long arg);
+
+/* Runs in place of sock_ioctl(), with the same arguments and context. */
+static long remote_ioctl(struct file *f, unsigned int cmd, unsigned long arg)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	struct ctm_rhost *host = p ? ctm_rfiles_live(p) : NULL;
+	long ret = host ? ctm_iface_ask(host, cmd, (void __user *)arg) : CTM_RW_STAY_LOCAL;
+	ioctl_fn *local = (void *)f->f_op->unlocked_ioctl;
+
+	if (ret == CTM_RW_STAY_LOCAL)
+		ret = local(f, PASS << 32 | cmd, arg);
+	ctm_rhost_put(host);
+	ctm_process_put(p);
+	module_put(THIS_MODULE);
+	return ret;
+}
+
+static int ioctl_pre_handler(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct sock *sk;
+
+	if (regs->si >> 32 == PASS || !ctm_iface_is_query(regs->si) || !on_remote_host(false))
+		return 0;
+	sk = ctm_sock_of((struct file *)regs->di);
+	if (!sk || sock_net(sk) != &init_net || !try_module_get(THIS_MODULE))
+		return 0;
+	regs->ip = (unsigned long)remote_ioctl;
+	return 1;
+}
+NOKPROBE_SYMBOL(ioctl_pre_handler);
+
 /* An empty post handler prevents jump optimization, which would ignore the new regs->ip. */
 static void create_post_handler(struct kprobe *kp, struct pt_regs *regs, unsigned long flags)
 {
 }
 NOKPROBE_SYMBOL(create_post_handler);
+
+static struct kprobe ioctl_hook = {
+	.symbol_name	= "sock_ioctl",
+	.pre_handler	= ioctl_pre_handler,
+	.post_handler	= create_post_handler,
+};
 
 static struct kprobe hook = {
 	.symbol_name	= "__sock_create",
@@ -128,6 +169,13 @@ int ctm_sockhook_init(void)
 {
 	int err = register_kprobe(&hook);
 
+	if (!err) {
+		err = register_kprobe(&ioctl_hook);
+		if (err) {
+			unregister_kprobe(&hook);
+			synchronize_rcu_tasks();
+		}
+	}
 	hooked = !err;
 	if (err)
 		pr_notice("continuum: cannot probe socket(2) (error %d): migrated processes will create sockets on this node instead of at home\n",
@@ -139,6 +187,7 @@ void ctm_sockhook_exit(void)
 {
 	if (!hooked)
 		return;
+	unregister_kprobe(&ioctl_hook);
 	unregister_kprobe(&hook);
 	synchronize_rcu_tasks();
 }

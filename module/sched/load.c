@@ -136,6 +136,18 @@ static u32 measure_runnable(u32 cpu)
 	return min_t(u64, div_u64(own + more, cpus), U32_MAX);
 }
 
+static u32 measure_steady(u32 runnable)
+{
+	static u32 earlier, recent, samples;
+
+	if (!(samples++ % (CTM_LOAD_STEADY_MS / CTM_LOAD_MS / 2))) {
+		earlier = recent;
+		recent = runnable;
+	}
+	recent = min(recent, runnable);
+	return min(earlier, recent);
+}
+
 static void take_sample(void)
 {
 	struct ctm_load s = { };
@@ -149,6 +161,7 @@ static void take_sample(void)
 			min_t(u64, div64_u64(free * 100 * PERCENT, si.totalram), 100 * PERCENT);
 	s.free_mib = min_t(u64, free >> (20 - PAGE_SHIFT), U32_MAX);
 	s.runnable = measure_runnable(s.cpu);
+	s.steady = measure_steady(s.runnable);
 	s.pressure = s.cpu + 2 * s.mem;
 	s.load = s.pressure / max(ctm_peers_live(), 1u);
 	spin_lock(&sample_lock);

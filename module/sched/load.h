@@ -6,6 +6,7 @@
 #include <linux/types.h>
 
 #define CTM_LOAD_MS	100u
+#define CTM_LOAD_STEADY_MS	8000u
 
 /**
  * struct ctm_load - one load sample; all fields except @free_mib are in thousandths
@@ -13,6 +14,7 @@
  * @mem: memory that is not available, in percent (0 to 100000)
  * @runnable: runnable tasks per CPU; current for Continuum processes, and averaged over a second
  *     or two for other tasks
+ * @steady: the lowest @runnable of the last CTM_LOAD_STEADY_MS, or of at least half that time
  * @pressure: @cpu + 2 * @mem (0 to 300000)
  * @load: @pressure divided by the number of live nodes
  * @free_mib: available memory in MiB
@@ -21,6 +23,7 @@ struct ctm_load {
 	u32 cpu;
 	u32 mem;
 	u32 runnable;
+	u32 steady;
 	u32 pressure;
 	u32 load;
 	u32 free_mib;

@@ -11,11 +11,13 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/continuum.h>
 #include <netinet/tcp.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -111,6 +113,19 @@ static uint64_t trip(int fd, int32_t len)
 	return now() - begin;
 }
 
+/* The host name of a Continuum process is that of its home. */
+static void find_host(char host[CTM_NAME_MAX])
+{
+	struct ctm_info info = { .size = sizeof(info) };
+	int fd = open("/dev/continuum", O_RDWR);
+
+	if (ioctl(fd, CTM_IOC_INFO, &info))
+		gethostname(host, CTM_NAME_MAX);
+	else
+		strcpy(host, info.host_name);
+	close(fd);
+}
+
 int main(int argc, char **argv)
 {
 	struct sockaddr_in a = { .sin_family = AF_INET };
@@ -138,7 +153,7 @@ int main(int argc, char **argv)
 			took[i] = trip(fd, 96);
 		bulk = trip(fd, BULK);
 		qsort(took, TRIPS, sizeof(took[0]), compare);
-		gethostname(host, sizeof(host));
+		find_host(host);
 		n = snprintf(line, sizeof(line), "%s %llu %.1f\n", host, (unsigned long long)took[TRIPS / 2],
 			     (BULK >> 20) * 1e9 / bulk);
 		if (write(log, line, n) != n)

@@ -7,7 +7,7 @@
  * migrate and emulated nodes are slow. Any argument, such as "busy", disables the sleep.
  *
  * With "vdso" it reads the clock constantly, so that it is usually frozen inside the vDSO. With
- * "deep" it counts at the bottom of a recursion. It prints the names of the nodes that it ran on.
+ * "deep" it counts at the bottom of a recursion.
  */
 #include "workload.h"
 
@@ -16,8 +16,6 @@
 static uint64_t ring[RING];
 static uint64_t count;
 static bool rests;
-static char hosts[64][65];
-static unsigned int nhosts;
 
 static uint64_t next(uint64_t z)
 {
@@ -44,22 +42,12 @@ static void verify(void)
 		}
 }
 
-static void note_host(void)
-{
-	char name[65] = "";
-
-	gethostname(name, sizeof(name) - 1);
-	if ((!nhosts || strcmp(hosts[nhosts - 1], name)) && nhosts < 64)
-		strcpy(hosts[nhosts++], name);
-}
-
 static void count_on(bool vdso)
 {
 	uint64_t last = clock_ns(CLOCK_MONOTONIC), now;
 	unsigned int i;
 
 	while (working()) {
-		note_host();
 		for (i = 0; i < 20000; i++) {
 			step();
 			if (!vdso)
@@ -95,7 +83,6 @@ int main(int argc, char **argv)
 {
 	bool vdso = argc > 2 && !strcmp(argv[2], "vdso");
 	bool recurse = argc > 2 && !strcmp(argv[2], "deep");
-	unsigned int i;
 
 	work_begin(argc, argv);
 	rests = argc == 2;
@@ -104,9 +91,5 @@ int main(int argc, char **argv)
 	VERIFY(deep(recurse ? 2000 : 0, vdso) == 0);
 	verify();
 	VERIFY(count > 0);
-	printf("hosts");
-	for (i = 0; i < nhosts; i++)
-		printf(" %s", hosts[i]);
-	printf("\n");
 	return work_end();
 }

@@ -118,12 +118,14 @@ static __attribute__((noreturn)) void child_checks(void)
 {
 	struct ctm_info info = { .size = sizeof(info) };
 	struct result r = { .index = call.index, .pid = getpid() };
+	char name[CTM_NAME_MAX] = "";
 	unsigned char in_core;
 	struct itimerval it;
 	sigset_t pending;
+	clockid_t clock;
 	int fd;
 
-	gethostname(r.host, sizeof(r.host) - 1);
+	gethostname(name, sizeof(name) - 1);
 	r.wrong |= pattern_errors() ? 1 : 0;
 	pattern[call.index] = 0;			/* must not affect any other process */
 	r.wrong |= getitimer(ITIMER_REAL, &it) || it.it_value.tv_sec || it.it_value.tv_usec ? 2 : 0;
@@ -131,12 +133,29 @@ static __attribute__((noreturn)) void child_checks(void)
 	r.wrong |= mincore(dont, 4096, &in_core) == 0 || errno != ENOMEM ? 8 : 0;
 	r.wrong |= wipe[0] ? 16 : 0;
 	r.wrong |= ioctl(device, CTM_IOC_INFO, &info) || !info.gpid || info.family == info.gpid ? 32 : 0;
+	memcpy(r.host, info.host_name, sizeof(r.host) - 1);
 	r.wrong |= nnodes && strcmp(r.host, nodes[call.index % nnodes]) ? 64 : 0;
-	r.wrong |= strcmp(info.host_name, r.host) ? 128 : 0;
+	r.wrong |= strcmp(info.home_name, name) ? 128 : 0;
+	/* The C library passes the thread id that it has stored. */
+	r.wrong |= pthread_getcpuclockid(pthread_self(), &clock) || ~(clock >> 3) != getpid() ? 512 : 0;
 	fd = socket(AF_INET, SOCK_DGRAM, 0);		/* its only file on the home node */
 	r.wrong |= fd < 0 || close(fd) ? 256 : 0;
 	leave_result(&r, sizeof(r));
 	_exit(call.index & 63);
+}
+
+/* Does the parent or another child of this fork have the pid of child @i? */
+static bool is_repeated(pid_t pid, uint32_t i)
+{
+	static pid_t pids[CTM_FORK_MAX];
+	static uint64_t gpids[CTM_FORK_MAX];
+
+	pids[i] = pid;
+	gpids[i] = child[i].gpid;
+	for (uint32_t k = 0; k < call.count; k++)
+		if (k != i && gpids[k] == child[k].gpid && pids[k] == pid)
+			return true;
+	return pid == getpid();
 }
 
 static void check_child(const struct ctm_wait *w, uint32_t count, char *seen)
@@ -152,7 +171,7 @@ static void check_child(const struct ctm_wait *w, uint32_t count, char *seen)
 		return;
 	}
 	if (w->end != CTM_END_EXIT || WEXITSTATUS(w->status) != (i & 63) ||
-	    w->result_len != sizeof(r) || r.index != i || r.wrong || r.pid != getpid() ||
+	    w->result_len != sizeof(r) || r.index != i || r.wrong || is_repeated(r.pid, i) ||
 	    strcmp(r.host, w->host_name))
 		fail("child %u: end %u, status %x, result of %u bytes: index %u wrong %x pid %d host %s (%s)",
 		     i, w->end, w->status, w->result_len, r.index, r.wrong, r.pid, r.host, w->host_name);

@@ -9,6 +9,7 @@
  * each kind with the pattern that its refusal must match.
  */
 #include "tree.h"
+#include <linux/netlink.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sys/ptrace.h>
@@ -68,7 +69,7 @@ static void do_chroot(void)
 
 static void do_socket(void)
 {
-	SURE(socket(AF_NETLINK, SOCK_RAW, 0) >= 0);
+	SURE(socket(AF_NETLINK, SOCK_RAW, NETLINK_GENERIC) >= 0);
 }
 
 static void do_traced(void)

@@ -9,6 +9,7 @@
  * refusal must match.
  */
 #include "workload.h"
+#include <linux/netlink.h>
 #include <asm/ldt.h>
 #include <fcntl.h>
 #include <linux/bpf.h>
@@ -82,7 +83,7 @@ static void do_unix(void)
 
 static void do_netlink(void)
 {
-	MUST(socket(AF_NETLINK, SOCK_RAW, 0) >= 0);
+	MUST(socket(AF_NETLINK, SOCK_RAW, NETLINK_GENERIC) >= 0);
 }
 
 static void do_lock(void)

@@ -15,7 +15,7 @@
 static void move(int fd, const char *node)
 {
 	struct ctm_migrate m = { .size = sizeof(m) };
-	char host[65] = "";
+	struct ctm_info info = { .size = sizeof(info) };
 	uint64_t live[4] = { 1, 2, 3, 4 }, sum;
 	int tries = 500, err;
 
@@ -30,9 +30,8 @@ static void move(int fd, const char *node)
 	}
 	sum = live[0] + live[1] + live[2] + live[3];
 	VERIFY(sum == 10);
-	gethostname(host, sizeof(host) - 1);
-	if (strcmp(host, node))
-		fail("the call returned on %s, not on %s", host, node);
+	if (ioctl(fd, CTM_IOC_INFO, &info) || strcmp(info.host_name, node))
+		fail("the call returned on %s, not on %s", info.host_name, node);
 }
 
 int main(int argc, char **argv)

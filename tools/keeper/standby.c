@@ -41,6 +41,20 @@ static void clocks_set(struct keeper *k, const struct ctm_land *land)
 	SYS(close, fd);
 }
 
+/* At home, a job shares the node's names, and sees them change. */
+static void names_set(struct keeper *k, struct ctm_uts_names *names)
+{
+	long ret = SYS(unshare, CLONE_NEWUTS);
+
+	names->host[sizeof(names->host) - 1] = names->domain[sizeof(names->domain) - 1] = 0;
+	if (!ret)
+		ret = SYS(sethostname, names->host, strlen(names->host));
+	if (!ret)
+		ret = SYS(setdomainname, names->domain, strlen(names->domain));
+	if (ret)
+		keeper_fail(k, -ret, "host name");
+}
+
 static void leader_clone(struct keeper *k, const struct ctm_land *land, int host)
 {
 	__s32 pid = land->pid;
@@ -100,7 +114,7 @@ void keeper_standby(struct keeper *k)
 	k->gpid = land.gpid;
 	k->flags = land.flags;
 	k->fork = land.fork;
-	/* The children of one fork have the same limits and the same clocks. */
+	/* The children of one fork have the same limits, clocks and names. */
 	if (!k->again) {
 		keeper_tell(k, KEEPER_RESTORING);
 		confine_job(k, &land);
@@ -109,6 +123,8 @@ void keeper_standby(struct keeper *k)
 		ret = land.abroad ? SYS(unshare, CLONE_NEWIPC) : 0;
 		if (ret)
 			keeper_fail(k, -ret, "IPC namespace");
+		if (land.abroad)
+			names_set(k, &land.names);
 	}
 	if (k->flags & CTM_ADOPT_IPC)
 		keeper_ipc(k);

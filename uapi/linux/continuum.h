@@ -196,6 +196,39 @@ struct ctm_migrate {
 	char reason[CTM_REASON_MAX];
 };
 
+#define CTM_PLACE_QUEUE		(1u << 0)
+#define CTM_PLACE_REFUSED	8
+
+/**
+ * struct ctm_place - CTM_IOC_PLACE: choose the node on which the calling process should start
+ * @size: sizeof(struct ctm_place)
+ * @flags: 0, or CTM_PLACE_QUEUE to wait until the node has a free CPU
+ * @node: in: name of a node, "home", or "" or "any" for the node with the fewest tasks per CPU,
+ *        which may be the home node. out: name of the chosen node.
+ * @refused: ids of nodes that must not be chosen; 0 in unused entries
+ * @id: out: id of the chosen node
+ * @at_home: out: 1 if that is the home node, else 0
+ *
+ * The call does not migrate the process. It counts the process as a task of the chosen node, so
+ * that later calls spread out before any load report shows it. The caller then uses
+ * CTM_IOC_MIGRATE. If "any" finds no node that accepts processes, the home node is chosen.
+ *
+ * With CTM_PLACE_QUEUE the call waits, interruptibly, behind the user's earlier calls for the same
+ * @node. The process then keeps one CPU from that user's later calls until it ends, or until it
+ * starts a process itself.
+ *
+ * ESRCH means that the caller is not a Continuum process, EREMOTE that it is not on its home node,
+ * and EHOSTUNREACH that there is no such node.
+ */
+struct ctm_place {
+	__u32 size;
+	__u32 flags;
+	char node[CTM_NAME_MAX];
+	__u32 refused[CTM_PLACE_REFUSED];
+	__u32 id;
+	__u32 at_home;
+};
+
 /**
  * struct ctm_wait - CTM_IOC_WAIT: wait for a process to end
  * @size: sizeof(struct ctm_wait)
@@ -294,8 +327,9 @@ struct ctm_fork_child {
  *
  * A child inherits a copy of the memory (with MADV_DONTFORK and MADV_WIPEONFORK as for fork(2)),
  * and the credentials, working directory, limits, signal handlers and signal mask. It has no
- * pending signals and no timers. Its pid is the calling thread's id, in a new PID namespace. It
- * has its parent's home node and family, and its parent's time to live minus one.
+ * pending signals and no timers. It has a new pid, in a new PID namespace; the thread id that the C
+ * library stores at the address of set_tid_address(2) is updated. It has its parent's home node and
+ * family, and its parent's time to live minus one.
  *
  * The child reopens files that every node has, at the same offset, and then has its own offset.
  * Files that stay on the home node are shared with the parent, including the offset. They are
@@ -855,7 +889,8 @@ struct ctm_limit_level {
  * @cgroup: id of the caller's cgroup
  * @boot: boot id of the home node; cgroup ids mean nothing to a later boot
  * @loginuid: the audit login uid, or -1
- * @flags: CTM_CONFINEMENT_MEASURED: @level has been filled in
+ * @flags: CTM_CONFINEMENT_MEASURED: @level has been filled in. CTM_CONFINEMENT_EARLIER_BOOT, in
+ *         a ticket: @boot is not the present one.
  */
 struct ctm_confinement {
 	struct ctm_limit_level level[CTM_LIMIT_LEVELS];
@@ -865,6 +900,7 @@ struct ctm_confinement {
 	__u32 flags;
 };
 #define CTM_CONFINEMENT_MEASURED	(1u << 0)
+#define CTM_CONFINEMENT_EARLIER_BOOT	(1u << 1)
 
 /**
  * struct ctm_origin - CTM_IOC_ORIGIN: record the calling thread's restrictions for continuumd
@@ -889,6 +925,10 @@ struct ctm_confinement {
  * a namespace, root directory, security label or seccomp filter that continuumd does not have.
  * CTM_IOC_RESTORE makes the same check. ENETDOWN means that continuumd is not running, and ENOENT
  * that @ticket is not valid.
+ *
+ * The namespaces of a capsule are no restriction. For a member of a Continuum process, the ticket
+ * has the cgroup of that process's own caller. A process on another node first returns to its home
+ * node. EREMOTE means that it cannot.
  */
 struct ctm_origin {
 	__u32 size;
@@ -908,6 +948,19 @@ struct ctm_origin {
 #define CTM_ORIGIN_READ		(1u << 0)
 
 /* ---- for continuumd, keepers and restorers (CAP_SYS_ADMIN in the initial user namespace) ---- */
+
+/**
+ * struct ctm_pids - CTM_IOC_PIDS: reserve a range of pids for a new process (keeper)
+ * @size: sizeof(struct ctm_pids)
+ * @flags: must be 0
+ *
+ * The keeper's next child gets a pid that no live process of this home node has. CTM_IOC_ADOPT on
+ * the same file gives the range to the process. EUSERS means that no pids are left.
+ */
+struct ctm_pids {
+	__u32 size;
+	__u32 flags;
+};
 
 /**
  * struct ctm_adopt - CTM_IOC_ADOPT: register a capsule as a new Continuum process (keeper)
@@ -951,6 +1004,16 @@ struct ctm_adopt {
 				 CTM_ADOPT_IPC | CTM_ADOPT_HOMEFS)
 
 /**
+ * struct ctm_uts_names - the names that uname(2) reports to a process
+ * @host: the host name, NUL-terminated
+ * @domain: the NIS domain name, NUL-terminated
+ */
+struct ctm_uts_names {
+	char host[68];
+	char domain[68];
+};
+
+/**
  * struct ctm_land - CTM_IOC_LAND: wait for an incoming process (standby keeper)
  * @size: sizeof(struct ctm_land)
  * @flags: in: must be 0; out: the process's CTM_ADOPT_* flags
@@ -970,6 +1033,7 @@ struct ctm_adopt {
  * @rss: out: estimated size of the process's memory, in bytes
  * @at_home: out: 1 if this node is the process's home and has not rebooted since, else 0
  * @abroad: out: 1 if this node is not the process's home, else 0
+ * @names: out: with @abroad, the names for a UTS namespace that the keeper must create
  *
  * The call blocks, interruptibly, until this node has accepted a handoff and received its BEGIN.
  * The process is usually still running on the source at that time.
@@ -998,6 +1062,7 @@ struct ctm_land {
 	__u64 rss;
 	__u32 at_home;
 	__u32 abroad;
+	struct ctm_uts_names names;
 };
 
 /**
@@ -1499,6 +1564,7 @@ struct ctm_homefs {
 #define CTM_IOC_RECOVER		CTM_IOC(0x23)
 #define CTM_IOC_TREE		CTM_IOC(0x24)
 #define CTM_IOC_ORIGIN		CTM_IOC(0x25)
+#define CTM_IOC_PLACE		CTM_IOC(0x2c)
 
 #define CTM_IOC_ADOPT		CTM_IOC(0x40)
 #define CTM_IOC_LAND		CTM_IOC(0x41)
@@ -1515,5 +1581,6 @@ struct ctm_homefs {
 #define CTM_IOC_LAND_NAME	CTM_IOC(0x4c)
 #define CTM_IOC_LAND_CGROUP	CTM_IOC(0x4d)
 #define CTM_IOC_LAND_SOCKET	CTM_IOC(0x54)
+#define CTM_IOC_PIDS		CTM_IOC(0x58)
 
 #endif /* _UAPI_LINUX_CONTINUUM_H */

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Gives each job a range of pids, and keeps the job within it.
+ *
+ * The registry is the only record of the ranges: a range is free when its job has ended.
+ *
+ * A PID namespace has no lower limit, and before Linux 6.14 no upper limit of its own. A probe
+ * therefore runs after each fork, and moves the namespace's cursor (ns_last_pid) back before it
+ * leaves the range.
+ */
+#include <linux/fs.h>
+#include <linux/hash.h>
+#include <linux/idr.h>
+#include <linux/pid_namespace.h>
+#include <linux/random.h>
+#include <linux/sched/signal.h>
+#include <linux/slab.h>
+#include <linux/sort.h>
+#include <linux/tracepoint.h>
+
+#include "compat/compat.h"
+#include "process/pids.h"
+#include "process/registry.h"
+
+static DEFINE_MUTEX(ranges_lock);	/* protects the next two; nests outside the registry lock */
+static LIST_HEAD(holds);
+static u32 search_from;
+
+static struct tracepoint *newtask;
+
+u32 ctm_pid_max(void)
+{
+	u32 max = PID_MAX_LIMIT;
+	char text[16] = "";
+	struct file *f;
+	loff_t pos = 0;
+
+	if (CTM_PID_MAX_PER_NS)
+		return max;
+	f = filp_open("/proc/sys/kernel/pid_max", O_RDONLY, 0);
+	if (IS_ERR(f))
+		return PID_MAX_DEFAULT;
+	if (kernel_read(f, text, sizeof(text) - 1, &pos) <= 0 || kstrtou32(text, 10, &max))
+		max = PID_MAX_DEFAULT;
+	filp_close(f, NULL);
+	return min_t(u32, max, PID_MAX_LIMIT);
+}
+
+/* ---- ranges, at home ---- */
+
+static bool has_range(struct ctm_process *p, void *arg)
+{
+	return ctm_process_is_home(p) && !READ_ONCE(p->ended) && READ_ONCE(p->pids.count);
+}
+
+static int compare_ranges(const void *a, const void *b)
+{
+	const struct ctm_pid_range *x = a, *y = b;
+
+	return (x->first > y->first) - (x->first < y->first);
+}
+
+/* Return the number of ranges in use, which are stored in *@out in order, or -ENOMEM. */
+static int list_ranges(struct ctm_pid_range **out)
+{
+	struct ctm_pids_hold *hold;
+	struct ctm_pid_range *used;
+	struct ctm_process **v;
+	unsigned int jobs = ctm_process_collect(has_range, NULL, &v), n = jobs;
+
+	list_for_each_entry(hold, &holds, list)
+		n++;
+	used = v ? kvmalloc_array(n + 1, sizeof(*used), GFP_KERNEL) : NULL;
+	for (n = 0; used && n < jobs; n++)
+		used[n] = v[n]->pids;
+	ctm_process_collect_put(v, jobs);
+	if (!used)
+		return -ENOMEM;
+	list_for_each_entry(hold, &holds, list) {
+		used[n] = hold->range;
+		used[n++].count *= hold->jobs;
+	}
+	sort(used, n, sizeof(*used), compare_ranges, NULL);
+	*out = used;
+	return n;
+}
+
+int ctm_pids_hold(struct ctm_pids_hold *hold, u32 jobs, u32 near)
+{
+	struct ctm_pid_range *used = NULL;
+	u32 max = ctm_pid_max();
+	int n;
+
+	mutex_lock(&ranges_lock);
+	if (!search_from)
+		search_from = get_random_u32() % max;
+	n = list_ranges(&used);
+	if (n >= 0 && !ctm_pids_choose(used, n, max, near ?: search_from, jobs, &hold->range))
+		n = -EUSERS;
+	if (n >= 0) {
+		hold->jobs = jobs;
+		list_add(&hold->list, &holds);
+		if (!near)
+			search_from = hold->range.first + jobs * hold->range.count;
+	}
+	mutex_unlock(&ranges_lock);
+	kvfree(used);
+	return min(n, 0);
+}
+
+void ctm_pids_release(struct ctm_pids_hold *hold)
+{
+	if (!hold->jobs)
+		return;
+	mutex_lock(&ranges_lock);
+	list_del(&hold->list);
+	hold->jobs = 0;
+	mutex_unlock(&ranges_lock);
+}
+
+int ctm_pids_reserve(struct ctm_pids_hold *hold)
+{
+	struct pid_namespace *ns = task_active_pid_ns(current);
+	int err;
+
+	if (!capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	if (hold->jobs || !ns->level || task_tgid_vnr(current) != 1)
+		return -EINVAL;
+	err = ctm_pids_hold(hold, 1, 0);
+	/* Ranges are reused soon. The offset keeps the leaders' pids from repeating with them. */
+	if (!err)
+		idr_set_cursor(&ns->idr,
+			       hold->range.first + get_random_u32() % (hold->range.count / 2 ?: 1));
+	return err;
+}
+
+/* ---- the cursor, on the host ---- */
+
+static bool is_taken(void *ns, u32 pid)
+{
+	return idr_find(&((struct pid_namespace *)ns)->idr, pid);
+}
+
+/* A concurrent fork may overwrite the cursor. Its own probe then moves the cursor again. */
+static void steer_cursor(const struct ctm_process *p, struct pid_namespace *ns)
+{
+	u32 now = idr_get_cursor(&ns->idr);
+	u32 next = ctm_pids_next(&p->pids, now, is_taken, ns, hash_64(p->gpid, 32));
+
+	if (next != now)
+		idr_set_cursor(&ns->idr, next);
+}
+
+void ctm_pids_confine(struct ctm_process *p, u32 next)
+{
+	struct pid_namespace *ns;
+
+	rcu_read_lock();
+	spin_lock(&p->lock);
+	ns = ns_of_pid(p->leader);
+	WRITE_ONCE(p->pid_ns, ns);
+	if (ns && ns->level && next < PID_MAX_LIMIT) {
+		idr_set_cursor(&ns->idr, next);
+		steer_cursor(p, ns);
+	}
+	spin_unlock(&p->lock);
+	rcu_read_unlock();
+}
+
+u32 ctm_pids_cursor(struct task_struct *task)
+{
+	struct pid_namespace *ns;
+	u32 next;
+
+	rcu_read_lock();
+	ns = task_active_pid_ns(task);
+	next = ns ? idr_get_cursor(&ns->idr) : 0;
+	rcu_read_unlock();
+	return next;
+}
+
+/* A task in a nested PID namespace also has a pid in that of the capsule. */
+static void on_newtask(void *data, struct task_struct *task, u64 clone_flags)
+{
+	struct pid_namespace *ns = task_active_pid_ns(task);
+	struct ctm_process *p;
+
+	if (!ns->level)
+		return;
+	rcu_read_lock();
+	p = ctm_process_under(task);
+	for (; p && ns->level; ns = ns->parent)
+		if (ns == READ_ONCE(p->pid_ns))
+			steer_cursor(p, ns);
+	rcu_read_unlock();
+}
+
+static void find_newtask(struct tracepoint *tp, void *arg)
+{
+	if (!strcmp(tp->name, "task_newtask"))
+		newtask = tp;
+}
+
+int ctm_pids_init(void)
+{
+	for_each_kernel_tracepoint(find_newtask, NULL);
+	return newtask ? tracepoint_probe_register(newtask, on_newtask, NULL) : -EOPNOTSUPP;
+}
+
+void ctm_pids_exit(void)
+{
+	tracepoint_probe_unregister(newtask, on_newtask, NULL);
+	tracepoint_synchronize_unregister();
+}

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Gives each job a range of pids (core/pids.h), and keeps the job within it. */
+#ifndef CTM_PIDS_H
+#define CTM_PIDS_H
+
+#include <linux/list.h>
+
+#include "core/pids.h"
+
+struct ctm_process;
+
+/**
+ * struct ctm_pids_hold - pid ranges that are reserved for jobs that are not registered yet
+ * @list: links the holds
+ * @range: the first job's range
+ * @jobs: the number of adjacent ranges; 0 if nothing is reserved
+ */
+struct ctm_pids_hold {
+	struct list_head list;
+	struct ctm_pid_range range;
+	u32 jobs;
+};
+
+/**
+ * ctm_pids_hold() - reserve pid ranges for new jobs of this home
+ * @hold: receives the ranges
+ * @jobs: the number of jobs
+ * @near: the pid at which the first range should start if it is free, or 0
+ *
+ * Context: may sleep.
+ * Return: 0, -EUSERS if no pids are left, or -ENOMEM.
+ */
+int ctm_pids_hold(struct ctm_pids_hold *hold, u32 jobs, u32 near);
+
+/**
+ * ctm_pids_release() - end a reservation, after the ranges have been stored in their jobs
+ * @hold: the reservation; nothing happens if it is empty
+ */
+void ctm_pids_release(struct ctm_pids_hold *hold);
+
+/**
+ * ctm_pids_reserve() - CTM_IOC_PIDS: reserve a range for the caller's next child
+ * @hold: receives the range
+ *
+ * Return: 0, -EPERM, -EINVAL if the caller is not PID 1 of a capsule, or as ctm_pids_hold().
+ */
+int ctm_pids_reserve(struct ctm_pids_hold *hold);
+
+/**
+ * ctm_pids_confine() - keep a job within its range from now on
+ * @p: the job; it runs on this node, and none of its tasks has run here yet
+ * @next: its next pid
+ */
+void ctm_pids_confine(struct ctm_process *p, u32 next);
+
+/**
+ * ctm_pids_cursor() - get the pid that a job would use next
+ * @task: a task of the job
+ *
+ * Return: the pid, or 0 if the task has been reaped.
+ */
+u32 ctm_pids_cursor(struct task_struct *task);
+
+/**
+ * ctm_pid_max() - get the limit for pids in a capsule on this node
+ *
+ * Context: may sleep.
+ * Return: one more than the highest pid.
+ */
+u32 ctm_pid_max(void);
+
+int ctm_pids_init(void);
+void ctm_pids_exit(void);
+
+#endif /* CTM_PIDS_H */
