@@ -31,10 +31,10 @@ common := config key deputy deputy_signals deputy_threads message tty
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement homefs ninep
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
-	    top top_data top_view process check run restore checkpoint image_info \
+	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
-	image_source libexec suggest
+	image_source launch libexec suggest
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # what wordcount and map, which continuumctl starts, have in common
@@ -52,7 +52,8 @@ chunked-objects := $(chunked:%=$(O)/obj/wordcount/%.o)
 wordcount-objects := $(wordcount:%=$(O)/obj/wordcount/%.o) $(O)/obj/wordcount/words.asm.o
 map-objects := $(map:%=$(O)/obj/wordcount/%.o)
 
-all: $(O)/libcontinuum.a $(O)/continuumd $(O)/continuumctl $(O)/wordcount $(O)/map keeper
+all: $(O)/libcontinuum.a $(O)/continuumd $(O)/continuumctl $(O)/wordcount $(O)/map keeper \
+     $(O)/continuum-sh
 
 # trace: a program for the kernel, embedded. Without clang, bpftool or libbpf continuumctl
 # is built all the same, and trace says what was missing.
@@ -102,6 +103,9 @@ $(O)/continuumd: $(continuumd-objects) $(O)/libcontinuum.a
 $(O)/continuumctl: $(continuumctl-objects) $(O)/libcontinuum.a
 	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lncursesw $(trace-libs)
 
+$(O)/continuum-sh: | $(O)/continuumctl
+	@ln -sf continuumctl $@
+
 $(O)/obj/%.asm.o: $(here)%.asm $(here)Makefile
 	@mkdir -p $(@D)
 	$(call quiet,NASM)nasm -f elf64 -g -F dwarf -o $@ $<
@@ -138,14 +142,17 @@ check: check-unit $(O)/continuumctl
 
 install: all
 	install -D -m 755 $(O)/continuumctl $(DESTDIR)$(PREFIX)/bin/continuumctl
+	ln -sf continuumctl $(DESTDIR)$(PREFIX)/bin/continuum-sh
 	install -D -m 755 $(O)/continuumd $(DESTDIR)$(PREFIX)/sbin/continuumd
 	install -D -m 755 $(O)/keeper $(DESTDIR)$(PREFIX)/lib/continuum/keeper
+	install -D -m 755 $(O)/launch $(DESTDIR)$(PREFIX)/lib/continuum/launch
 	install -D -m 755 $(O)/wordcount $(DESTDIR)$(PREFIX)/lib/continuum/wordcount
 	install -D -m 755 $(O)/map $(DESTDIR)$(PREFIX)/lib/continuum/map
 	install -D -m 644 $(O)/libcontinuum.a $(DESTDIR)$(LIBDIR)/libcontinuum.a
 	install -D -m 644 $(here)lib/continuum.h $(DESTDIR)$(PREFIX)/include/continuum.h
 	install -D -m 644 $(here)lib/continuum.inc $(DESTDIR)$(PREFIX)/include/continuum.inc
 	install -D -m 644 $(top)/docs/man/continuumctl.1 $(DESTDIR)$(PREFIX)/share/man/man1/continuumctl.1
+	install -D -m 644 $(top)/docs/man/continuum-sh.1 $(DESTDIR)$(PREFIX)/share/man/man1/continuum-sh.1
 	install -D -m 644 $(top)/docs/man/continuum.7 $(DESTDIR)$(PREFIX)/share/man/man7/continuum.7
 	install -D -m 644 $(top)/docs/man/continuumd.8 $(DESTDIR)$(PREFIX)/share/man/man8/continuumd.8
 	install -D -m 644 $(top)/docs/man/continuum.conf.5 $(DESTDIR)$(PREFIX)/share/man/man5/continuum.conf.5

@@ -2,6 +2,7 @@
 /*
  * The entry point of continuumctl: the command table and the help texts.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -87,6 +88,10 @@ static const struct command commands[] = {
 	  "  --tree  show the members of each: its first process and the descendants;\n"
 	  "          PID is the pid on the host, NSPID the pid that a member sees itself\n",
 	  command_ps, SHOWS },
+	{ "whereami", "[-j]",
+	  "print the GPID and the host of the calling process",
+	  "Run this inside a process, where hostname(1) names its home on every node.\n",
+	  command_whereami, SHOWS },
 	{ "top", "",
 	  "show nodes, processes and events on a live screen",
 	  "  q, Ctrl-C          quit\n"
@@ -133,9 +138,10 @@ static const struct command commands[] = {
 	  "node is not notified of everything: other migrations appear within a second, and\n"
 	  "other signals may be missing.\n",
 	  command_report, SHOWS },
-	{ "run", "[--to NODE] [--pin] [--ttl N] [--lease T] [--linger] [--ipc] [--home-fs]\n                           [-d [-j]] [--] COMMAND...",
+	{ "run", "[--to NODE|any] [--queue] [--pin] [--ttl N] [--lease T] [--linger]\n                           [--ipc] [--home-fs] [-d [-j]] [--] COMMAND...",
 	  "start a command as a Continuum process",
-	  "  --to NODE     migrate it immediately to NODE, or to \"any\" node\n"
+	  "  --to NODE     start it on NODE; \"any\" is the node with the fewest tasks per CPU\n"
+	  "  --queue       first wait for a free CPU, on any node or on that of --to\n"
 	  "  --pin         exclude it from automatic migration\n"
 	  "  --ttl N       hops allowed without useful work (32)\n"
 	  "  --lease T     CPU time allowed without useful work: 500ms, 10s, 5m, 1h\n"
@@ -321,6 +327,8 @@ int main(int argc, char **argv)
 {
 	int status;
 
+	if (!strcmp(program_invocation_short_name, "continuum-sh"))
+		return command_shell(argc, argv);
 	if (argc < 2) {
 		print_usage(stderr);
 		return USAGE;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# The keeper, which contains the restorer: build/tools/keeper.
+# The keeper, which contains the restorer: build/tools/keeper. Also build/tools/launch.
 
 here := $(dir $(abspath $(lastword $(MAKEFILE_LIST))))
 top := $(abspath $(here)../..)
@@ -19,7 +19,7 @@ flags += -fno-stack-protector -fcf-protection=none -fno-asynchronous-unwind-tabl
 flags += -fno-strict-aliasing -Wa,--noexecstack
 ldflags := -nostdlib -static -T $(here)keeper.lds -Wl,--defsym=BASE=$(base),--build-id=none
 
-keeper := start main common confine zygote run standby homefs supervise
+keeper := start main common confine zygote run exec standby homefs supervise
 restorer := entry str pty restore creds task mm files file_data fdtable ptys sig timers usage \
 	    locks seccomp sysv unix pstree threads
 objects := $(restorer:%=$(obj)/restorer/%.o) $(keeper:%=$(obj)/keeper/%.o)
@@ -27,7 +27,7 @@ headers := $(wildcard $(here)*.h $(top)/tools/restorer/*.h) $(top)/tools/common/
 	   $(top)/tools/common/bounding_set.h \
 	   $(top)/uapi/linux/continuum.h $(top)/module/core/image.h $(top)/module/core/env.h
 
-all: $(O)/keeper
+all: $(O)/keeper $(O)/launch
 
 $(obj)/%.o: $(top)/tools/%.c $(headers) $(here)Makefile
 	@mkdir -p $(@D)
@@ -47,7 +47,11 @@ $(O)/keeper: $(objects) $(obj)/keeper/movable $(here)keeper.lds
 	$(call quiet,LD)$(CC) $(ldflags) -no-pie -o $@.new $(objects)
 	@mv -f $@.new $@
 
+$(O)/launch: $(obj)/keeper/launch.o $(obj)/keeper/exec.o $(obj)/restorer/str.o
+	$(call quiet,LD)$(CC) -nostdlib -static -no-pie -Wl,--build-id -o $@.new $^
+	@mv -f $@.new $@
+
 clean:
-	rm -rf $(obj)/keeper $(obj)/restorer $(O)/keeper
+	rm -rf $(obj)/keeper $(obj)/restorer $(O)/keeper $(O)/launch
 
 .PHONY: all clean

@@ -8,6 +8,7 @@
 #include "common/bounding_set.h"
 #include "restorer/pty.h"
 #include "restorer/str.h"
+#include "exec.h"
 #include "keeper.h"
 #include <asm/errno.h>
 #include <linux/capability.h>
@@ -15,7 +16,6 @@
 #include <linux/prctl.h>
 
 #define FDS_MAX		251		/* the memfd and the command's descriptors */
-#define DEFAULT_PATH	"/usr/local/bin:/bin:/usr/bin"
 
 _Static_assert(offsetof(struct keeper_start, strings) == sizeof(struct keeper_start), "strings");
 
@@ -198,72 +198,6 @@ static void child_credentials(struct start_request *req)
 		child_fail(req, -(int)ret, "chdir %s", req->cwd);
 }
 
-/* Run a script that has no "#!" line with /bin/sh, as execvp(3) does. */
-static long child_script(struct start_request *req, const char *path)
-{
-	unsigned int argc = req->start->argc, i;
-	long table = sys_mmap(0, (argc + 2) * sizeof(char *), PROT_READ | PROT_WRITE,
-			      MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	char **argv = (char **)table;
-
-	if (sys_failed(table))
-		return table;
-	argv[0] = (char *)"/bin/sh";
-	argv[1] = (char *)path;
-	for (i = 1; i < argc; i++)
-		argv[i + 1] = req->argv[i];
-	return SYS(execve, argv[0], argv, req->envp);
-}
-
-static long child_try(struct start_request *req, const char *path)
-{
-	long ret = SYS(execve, path, req->argv, req->envp);
-
-	return ret == -ENOEXEC ? child_script(req, path) : ret;
-}
-
-static const char *child_path(struct start_request *req)
-{
-	for (char **e = req->envp; *e; e++)
-		if (!memcmp(*e, "PATH=", 5))
-			return *e + 5;
-	return DEFAULT_PATH;
-}
-
-/* Search PATH and exec.  Returns only on failure, with -errno. */
-static long child_exec(struct start_request *req)
-{
-	const char *name = req->argv[0], *p, *end;
-	char path[CTM_PATH_MAX];
-	long ret, first = -ENOENT;
-
-	for (p = name; *p; p++)
-		if (*p == '/')
-			return child_try(req, name);
-	if (!*name)
-		return -ENOENT;
-	for (p = child_path(req); ; p = end + 1) {
-		size_t len;
-
-		for (end = p; *end && *end != ':'; end++)
-			;
-		len = end - p;
-		if (len + strlen(name) + 3 > sizeof(path)) {
-			ret = -ENAMETOOLONG;
-		} else {
-			memcpy(path, p, len);
-			text_format(path + len, sizeof(path) - len, "%s%s", len ? "/" : "./", name);
-			ret = child_try(req, path);
-		}
-		if (ret != -ENOENT && ret != -ENOTDIR && ret != -EACCES && ret != -ENAMETOOLONG)
-			return ret;
-		if (ret == -EACCES)	/* report this rather than ENOENT */
-			first = ret;
-		if (!*end)
-			return first;
-	}
-}
-
 static __attribute__((noreturn)) void child_run(struct keeper *k, struct start_request *req)
 {
 	char byte;
@@ -275,7 +209,7 @@ static __attribute__((noreturn)) void child_run(struct keeper *k, struct start_r
 	/* EOF means that the adoption failed. */
 	if (SYS(read, req->go[0], &byte, 1) != 1)
 		sys_exit(125);
-	child_fail(req, -(int)child_exec(req), "exec %s", req->argv[0]);
+	child_fail(req, -(int)exec_search(req->argv, req->envp), "exec %s", req->argv[0]);
 }
 
 /* ---- the keeper ---------------------------------------------------------------- */
@@ -286,6 +220,17 @@ static void pipe_make(struct keeper *k, int *fds)
 
 	if (ret)
 		keeper_fail(k, -ret, "pipe");
+}
+
+static void pids_reserve(struct keeper *k)
+{
+	struct ctm_pids q = { .size = sizeof(q) };
+	long ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_PIDS, &q);
+
+	if (ret == -EUSERS)
+		keeper_fail(k, 0, "this node has no pids left for another job: raise kernel.pid_max");
+	if (ret)
+		keeper_fail(k, -ret, "pids");
 }
 
 static void leader_clone(struct keeper *k, struct start_request *req)
@@ -364,7 +309,7 @@ void keeper_run(struct keeper *k)
 	start_request_strings(k, &req);
 	req.place = (struct keeper_place){
 		.caller = req.start->origin.confinement, .uid = req.start->uid, .home = req.start->origin.node,
-		.at_home = 1,
+		.at_home = !(req.start->origin.confinement.flags & CTM_CONFINEMENT_EARLIER_BOOT),
 	};
 	keeper_confine(k, &req.place);
 	if (req.start->flags & CTM_ADOPT_IPC)
@@ -373,6 +318,7 @@ void keeper_run(struct keeper *k)
 		terminal_make(k, req.start);
 	else if (req.start->tty_fds)
 		keeper_fail(k, EBADMSG, "start request: terminal");
+	pids_reserve(k);
 	leader_clone(k, &req);
 	if (k->slave >= 0)
 		pty_foreground(k->slave, k->leader);

@@ -246,6 +246,7 @@ test_schemas() {
 	fits_now run run -d -j sleep 600 && other=$(json_gpid) && as n1 "$ctl" checkpoint "$other" "$out.sleep" &&
 		fits_now run restore --as-new -d -j "$out.sleep" && as n1 "$ctl" kill -s KILL "$other" "$(json_gpid)" &&
 		says_status 2 run -j true && says_status 2 restore -j "$out.sleep" || return
+	fits_now whereami run "$ctl" whereami -j || return
 	on n1 "$ctl" check -j >"$work/json"
 	fits check "$work/json" || return
 	as n1 "$ctl" kill -s KILL "$GPID"

@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <getopt.h>
 #include <poll.h>
-#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +17,7 @@
 #include "common/deputy.h"
 #include "common/tty.h"
 #include "continuumctl/util/daemon.h"
+#include "continuumctl/util/launch.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 
@@ -63,6 +63,7 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 {
 	static const struct option longs[] = {
 		{ "to", required_argument, NULL, 't' },
+		{ "queue", no_argument, NULL, 'q' },
 		{ "pin", no_argument, NULL, 'p' },
 		{ "ttl", required_argument, NULL, 'l' },
 		{ "lease", required_argument, NULL, 'L' },
@@ -77,6 +78,8 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 	while ((option = next_option(argc, argv, "+dj", longs)) > 0) {
 		if (option == 't')
 			opts->to = optarg;
+		else if (option == 'q')
+			opts->queue = true;
 		else if (option == 'p')
 			opts->pin = true;
 		else if (option == 'g')
@@ -202,14 +205,15 @@ static int request_start(const struct start_request *req, const struct run_optio
 		.flags = (opts->detach ? DAEMON_DETACH : 0) | (opts->homefs ? DAEMON_HOMEFS : 0),
 		.log_fds = req->log_fds,
 	};
-	int socket = connect_daemon();
-	int status, ticket;
+	int ticket = open_ticket(&request.ticket);	/* first, because this may migrate the caller */
+	int status, socket;
 
-	if (socket < 0)
+	if (ticket < 0)
 		return RUN_FAILED;
-	ticket = open_ticket(&request.ticket);
-	if (ticket < 0) {
-		close(socket);
+	deputy_block_signals();
+	socket = connect_daemon();
+	if (socket < 0) {
+		close(ticket);
 		return RUN_FAILED;
 	}
 	status = daemon_send(socket, &request, req->fds, req->count);
@@ -222,59 +226,15 @@ static int request_start(const struct start_request *req, const struct run_optio
 	return status;
 }
 
-/* ---- --to ---- */
-
-/* The migration for --to. It runs in a thread, because the deputy must serve the process. */
-struct move {
-	int device;
-	uint64_t gpid;
-	const char *node;
-};
-
-static void move_now(const struct move *move)
-{
-	struct ctm_migrate m;
-	int error = continuum_migrate(move->device, move->gpid, move->node, &m);
-
-	if (!error || error == -ESRCH)		/* migrated, or already ended */
-		return;
-	text_clean(m.reason);
-	fprintf(stderr, "continuumctl: cannot migrate to %s, so the process runs at home: %s\n", move->node,
-		m.reason[0] ? m.reason : strerror(-error));
-}
-
-static void *move_thread(void *argument)
-{
-	move_now(argument);
-	return NULL;
-}
-
-static void move_in_background(struct move *move)
-{
-	pthread_t thread;
-
-	errno = pthread_create(&thread, NULL, move_thread, move);
-	if (errno)
-		fprintf(stderr, "continuumctl: --to: %s\n", strerror(errno));
-	else
-		pthread_detach(thread);
-}
-
 /* ---- after the start ---- */
 
-static int finish_detached(const struct run_options *opts, uint64_t gpid)
+static int finish_detached(const struct run_options *opts, uint64_t gpid, struct launch *launch)
 {
-	struct move move = { .gpid = gpid, .node = opts->to };
+	int status = launch_await(launch);
 
-	print_gpid(gpid, opts->json);
-	fflush(stdout);
-	if (!opts->to)
-		return DONE;
-	move.device = open_device();
-	if (move.device < 0)
-		return RUN_FAILED;
-	move_now(&move);
-	return DONE;
+	if (!status)
+		print_gpid(gpid, opts->json);
+	return status;
 }
 
 /*
@@ -318,14 +278,10 @@ static int finish_ended(uint64_t gpid)
 	       deputy_status(record.status);
 }
 
-static int finish_deputy(const struct run_options *opts, uint64_t gpid, int device, struct tty *tty)
+static int finish_deputy(uint64_t gpid, int device, struct tty *tty)
 {
 	struct deputy deputy = { .device = device, .gpid = gpid, .tty = tty };
-	static struct move move;	/* static because the thread outlives this call */
 
-	move = (struct move){ .device = device, .gpid = gpid, .node = opts->to };
-	if (opts->to)
-		move_in_background(&move);
 	return deputy_run(&deputy);
 }
 
@@ -333,25 +289,26 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 {
 	struct daemon_reply reply;
 	struct start_request req;
+	struct launch launch;
 	int device = -1;
 	int status;
 
-	if (other_version())
+	if (other_version() || check_target(opts->to) || launch_prepare(&launch, opts, argv))
 		return RUN_FAILED;
-	status = start_request_build(&req, opts, tty, argv);
+	status = start_request_build(&req, opts, tty, launch.argv);
 	if (status)
 		return failed(status, "%s: %s", req.cause, strerror(-status));
-	deputy_block_signals();
 	status = request_start(&req, opts, &reply, &device);
 	if (status)
 		return status;
 	close(req.fds[0]);
+	launch_begin(&launch);
 	if (opts->detach)
-		return finish_detached(opts, reply.gpid);
+		return finish_detached(opts, reply.gpid, &launch);
 	run_release(req.fds + 1, req.count - 1);
 	if (device < 0)
 		return finish_ended(reply.gpid);
-	return finish_deputy(opts, reply.gpid, device, tty);
+	return finish_deputy(reply.gpid, device, tty);
 }
 
 int command_run(int argc, char **argv)
@@ -360,8 +317,6 @@ int command_run(int argc, char **argv)
 	struct tty tty;
 	int status = parse_run_options(argc, argv, &opts);
 
-	if (!status)
-		status = check_target(opts.to);
 	if (status)
 		return status;
 	return run_process(&opts, tty_find(&tty) ? &tty : NULL, argv + optind);

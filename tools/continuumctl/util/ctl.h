@@ -236,6 +236,8 @@ int command_trace(int argc, char **argv);		/* trace.c */
 int command_report(int argc, char **argv);		/* report.c */
 int command_top(int argc, char **argv);			/* top.c */
 int command_run(int argc, char **argv);			/* run.c */
+int command_shell(int argc, char **argv);		/* shell.c */
+int command_whereami(int argc, char **argv);		/* whereami.c */
 int command_migrate(int argc, char **argv);		/* process.c */
 int command_kill(int argc, char **argv);
 int command_wait(int argc, char **argv);

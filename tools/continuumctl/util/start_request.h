@@ -14,7 +14,8 @@ struct tty;
 
 /* The options of the run command. */
 struct run_options {
-	const char *to;		/* node to migrate to immediately, or NULL */
+	const char *to;		/* node on which the command starts, or NULL */
+	bool queue;		/* wait for a free CPU first */
 	bool pin, linger, ipc, homefs, detach, json;
 	uint32_t ttl, lease_ms;	/* 0: the default */
 	/* three descriptors to pass as 0, 1 and 2, or NULL to pass all inherited ones */

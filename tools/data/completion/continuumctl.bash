@@ -37,7 +37,7 @@ _continuumctl_signals() {
 
 _continuumctl_commands="up down join leave reload drain set get genkey status peers ps top events trace
 	metrics report run migrate kill wait explain suspend resume recover checkpoint restore image logs put cat pin drop locate blocks
-	wordcount map check version help"
+	whereami wordcount map check version help"
 _continuumctl_settings="accept allow_root blocks_node_mib blocks_owner_mib encrypt family_budget home_timeout t_high t_low valve watchdog watchdog_contention"
 
 # Print the options of a command.
@@ -47,7 +47,7 @@ _continuumctl_options() {
 	down) echo -j --json --keep ;;
 	drain) echo -j --json --force ;;
 	join|leave|reload|set|recover|version) echo -j --json ;;
-	get|status|peers|wait|explain|check|locate) echo -j --json ;;
+	get|status|peers|wait|explain|check|locate|whereami) echo -j --json ;;
 	blocks) echo -j --json -l --list --node ;;
 	image) echo -j --json --blocks ;;
 	checkpoint) echo -j --json --blocks ;;
@@ -56,7 +56,7 @@ _continuumctl_options() {
 	report) echo -d --duration -o --output -r --record ;;
 	trace) echo -j --json -d --duration -n --moves ;;
 	metrics) echo -p --processes -o --output ;;
-	run) echo --to --pin --ttl --lease --linger --ipc --home-fs -d --detach -j --json ;;
+	run) echo --to --queue --pin --ttl --lease --linger --ipc --home-fs -d --detach -j --json ;;
 	restore) echo --as-new -d --detach -j --json --blocks ;;
 	migrate) echo -j --json --cluster ;;
 	kill) echo -j --json -s -u --user --family --all ;;

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * continuum-sh: a shell that runs as a job on the node with the most idle CPUs.
+ *
+ * It is a link to continuumctl.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+
+#include "continuumctl/util/ctl.h"
+#include "continuumctl/util/start_request.h"
+
+static const char help[] =
+	"usage: continuum-sh [--to NODE] [--queue] [SHELL-OPTION...] -c COMMAND [NAME [ARGUMENT...]]\n"
+	"\n"
+	"Run /bin/sh, or $CONTINUUM_SHELL, on the node with the fewest tasks per CPU.\n"
+	"\n"
+	"  --to NODE  run it on NODE\n"
+	"  --queue    first wait for a free CPU\n"
+	"\n"
+	"Example: make -j12 SHELL=continuum-sh\n";
+
+/* Return: the index of the shell's first argument */
+static int parse_own_options(int argc, char **argv, struct run_options *opts)
+{
+	int i;
+
+	for (i = 1; i < argc; i++) {
+		if (!strcmp(argv[i], "--queue"))
+			opts->queue = true;
+		else if (!strncmp(argv[i], "--to=", 5))
+			opts->to = argv[i] + 5;
+		else if (!strcmp(argv[i], "--to") && i + 1 < argc)
+			opts->to = argv[++i];
+		else
+			break;
+	}
+	return i;
+}
+
+/* A ticket brings the job that this program belongs to, if any, to its home. */
+static bool is_stuck_abroad(void)
+{
+	struct ctm_origin origin = { .size = sizeof(origin) };
+	int fd = continuum_open();
+	bool stuck;
+
+	if (fd < 0)
+		return false;
+	stuck = ioctl(fd, CTM_IOC_ORIGIN, &origin) && errno == EREMOTE;
+	close(fd);
+	return stuck;
+}
+
+int command_shell(int argc, char **argv)
+{
+	struct run_options opts = { .to = "any" };
+	int first = parse_own_options(argc, argv, &opts);
+	char *shell = getenv("CONTINUUM_SHELL");
+
+	if (first == argc || !strcmp(argv[first], "--help")) {
+		fputs(help, first == argc ? stderr : stdout);
+		return first == argc ? USAGE : DONE;
+	}
+	argv += first - 1;
+	argv[0] = shell && *shell ? shell : (char *)"/bin/sh";
+	/* The node of a calling job that cannot leave it is as good as any. */
+	if (!strcmp(opts.to, "any") && is_stuck_abroad()) {
+		execvp(argv[0], argv);
+		fail(-errno, "%s: %s", argv[0], strerror(errno));
+		return RUN_NOT_EXEC;
+	}
+	/* Many of these run at once, so none may take over the terminal. It stays a plain file. */
+	return run_process(&opts, NULL, argv);
+}
