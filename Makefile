@@ -77,6 +77,7 @@ bench: setup
 	selftests/bench/trees
 	selftests/bench/checkpoint
 	selftests/bench/sockets
+	selftests/bench/start
 	selftests/bench/listings
 
 # The module goes to the running kernel, so KVER does not apply.

@@ -1,0 +1,280 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# A job's identity on every node, starting jobs on other nodes, and jobs that start jobs.
+
+ctm_sh=$top/build/tools/continuum-sh
+
+# prints TEXT COMMAND...: COMMAND, run as $USER on n1, succeeds and prints these words.
+prints() {
+	local said
+
+	said=$(as n1 "${@:2}") || { echo "exit status $?: ${*:2}"; return 1; }
+	# shellcheck disable=SC2053
+	[[ ${said//$'\n'/ } == $1 ]] || { echo "\"$said\" instead of \"$1\": ${*:2}"; return 1; }
+}
+
+# ends_with STATUS PATTERN COMMAND...: COMMAND ends with STATUS, and its output matches PATTERN.
+ends_with() {
+	local status=0
+
+	as n1 "${@:3}" >"$work/said" 2>&1 || status=$?
+	[ $status = "$1" ] && grep -qE -- "$2" "$work/said" && return
+	echo "exit status $status instead of $1 and \"$2\": ${*:3}"
+	cat "$work/said"
+	return 1
+}
+
+# with_sysctl NODE KEY VALUE COMMAND...
+with_sysctl() {
+	local before status=0
+
+	before=$(on "$1" cat "/proc/sys/kernel/$2") || return
+	on "$1" sh -c 'echo "$1" >"/proc/sys/kernel/$0"' "$2" "$3" || return
+	"${@:4}" || status=$?
+	on "$1" sh -c 'echo "$1" >"/proc/sys/kernel/$0"' "$2" "$before" && return $status
+}
+
+# ---- identity ----
+
+# visits NODE...: the workload "identity" is on the first node, and checks itself on each.
+visits() {
+	local n
+
+	says "$OUT" "^on $1\$|^FAIL" || return
+	for n in "${@:2}"; do move "$n" && says "$OUT" "^on $n\$|^FAIL" || return; done
+}
+
+test_identity() {
+	start identity && visits "${NODES[@]}" && move n1 && stop || return
+	grep -q '^ids .* 0$' "$(here "$OUT")" || { echo "pids were reused:"; cat "$(here "$OUT")"; return 1; }
+}
+
+test_own_address() {
+	local home
+
+	home=$(as n1 sh -c 'ip -o -4 addr | cut -d " " -f 2-7; ip -4 route; hostname -I') &&
+		prints "${home//$'\n'/ }" "$ctl" run --to n2 \
+			sh -c 'ip -o -4 addr | cut -d " " -f 2-7; ip -4 route; hostname -I' &&
+		prints "n1 reached" "$ctl" run --to n2 python3 -S -c 'import socket
+server = socket.create_server((socket.gethostname(), 0))
+socket.create_connection(server.getsockname()).send(b"reached")
+print(socket.gethostname(), server.accept()[0].recv(9).decode())'
+}
+
+# Two jobs at once name a file after their pid, one of them on another node.
+test_pid_files() {
+	local dir=$SHARED/pids.$count job='echo $1 >"$0/x.$$"; : >"$0/$1"
+		until [ -e "$0/A" ] && [ -e "$0/B" ]; do sleep 0.1; done; [ "$(cat "$0/x.$$")" = $1 ]'
+
+	as n1 sh -c 'mkdir "$1"; "$0" run sh -c "$2" "$1" A & "$0" run --to n2 sh -c "$2" "$1" B && wait $!' \
+		"$ctl" "$dir" "$job"
+}
+
+# Each job creates more threads than its range has ids, at home and on another node.
+ranges_stay_apart() {
+	local a b first_gpid first_out first_stop
+
+	start identity 2000 && visits n1 n2 || return
+	first_gpid=$GPID first_out=$OUT first_stop=$STOP
+	start identity 2000 && visits n1 n2 && stop || return
+	read -ra b < <(grep ^ids "$(here "$OUT")")
+	GPID=$first_gpid OUT=$first_out STOP=$first_stop
+	stop || return
+	read -ra a < <(grep ^ids "$(here "$OUT")")
+	note "lowest id, highest id, wraps: ${a[*]:1}; ${b[*]:1}"
+	((a[3] && b[3] && (a[2] < b[1] || b[2] < a[1])))
+}
+
+pid_max_is_global() {
+	[ "$(on n1 uname -r | awk -F . '{ print $1 * 100 + $2 }')" -lt 614 ] ||
+		{ echo "each PID namespace has its own pid_max"; return 4; }
+}
+
+test_pid_ranges() { pid_max_is_global && with_sysctl n1 pid_max 32768 ranges_stay_apart; }
+
+test_pid_max() {
+	pid_max_is_global &&
+		with_sysctl n2 pid_max 32768 ends_with 125 'n2: kernel.pid_max is 32768' "$ctl" run --to n2 true
+}
+
+# ---- run --to ----
+
+test_run_to() {
+	prints "n1.* n2 n1" "$ctl" run --to n2 sh -c '"$0" whereami; uname -n' "$ctl" &&
+		ends_with 127 'no-such-command: No such file' "$ctl" run --to n2 no-such-command &&
+		ends_with 126 'passwd: Permission denied' "$ctl" run -d --to n2 /etc/passwd &&
+		prints "n1.* n2 piped" sh -c 'echo piped | "$0" run --to n2 sh -c "cat | \"\$0\" run --to n2 \
+			sh -c \"\\\"\\\$0\\\" whereami; cat\" \"\$0\"" "$0"' "$ctl"
+}
+
+# Without a dynamic loader, the program asks for its host within microseconds of its start.
+test_never_at_home() {
+	local i
+
+	for ((i = 0; i < 8; i++)); do
+		prints "n2" "$ctl" run --to n2 "$bin/where.static" || return
+	done
+	prints "n1" "$ctl" run --to home "$bin/where.static" &&
+		prints "n1" "$ctl" run --to n1 "$bin/where.static" &&
+		ends_with 3 'not a Continuum process' "$ctl" whereami &&
+		ends_with 127 'No such file' "$ctl" run -d --to n2 /nonexistent &&
+		ends_with 126 'Permission denied' "$ctl" run --to any /etc/passwd &&
+		prints "0 1 2 3" "$ctl" run --to n2 ls /proc/self/fd || return
+	GPID=$(as n1 "$ctl" run -d --to n2 sleep 900) && [ "$(host) $(field comm)" = "n2 sleep" ] &&
+		as n1 "$ctl" kill "$GPID"
+}
+
+refused_start() {
+	local stem=$SHARED/refused.$count
+
+	ends_with 125 'on n2: .*does not accept' "$ctl" run --to n2 touch "$stem" &&
+		ends_with 125 'on n2: .*does not accept' "$ctl" run -d --to n2 touch "$stem" &&
+		[ ! -e "$(here "$stem")" ] && prints 'n[13]' "$ctl" run --to any "$bin/where.static"
+}
+
+test_refused_start() {
+	local status=0
+
+	ctl n2 set accept off || return
+	refused_start || status=$?
+	ctl n2 set accept on && return $status
+}
+
+# ---- spreading ----
+
+hosts_of_all() { ctl n1 ps -j | tr , '\n' | sed -n 's/.*"host": *"\([^"]*\)".*/\1/p' | sort | xargs; }
+
+is_idle() {
+	{ ctl n1 peers -j; } | python3 -c 'import json, sys
+sys.exit(any(p["state"] == "alive" and (p["runnable"] > 0.3 or not p["accepting"]) for p in json.load(sys.stdin)))'
+}
+
+# The jobs sleep, so no load report shows them.
+test_any_counts() {
+	poll 60 is_idle || return
+	as n1 sh -c 'for n in "$@" "$@"; do "$0" run -d --to any sleep 900 || exit; done' "$ctl" "${NODES[@]}" || return
+	note "hosts: $(hosts_of_all)"
+	[ "$(hosts_of_all | tr ' ' '\n' | uniq | xargs)" = "${NODES[*]}" ] && as n1 "$ctl" kill -s KILL --all
+}
+
+test_queue() {
+	local stem=$SHARED/queue.$count n=$((${#NODES[@]} * ${LAB_CPUS:-1})) i gpids=()
+	local job='"$1" >"$0"; exec sleep 900'
+
+	for ((i = 0; i < n + 2; i++)); do
+		gpids+=("$(as n1 "$ctl" run -d --queue sh -c "$job" "$stem.$i" "$bin/where.static")") || return
+	done
+	for ((i = 0; i < n; i++)); do says "$stem.$i" n || return; done
+	[ "$(for ((i = 0; i < n; i++)); do cat "$(here "$stem.$i")"; done | sort -u | xargs)" = "${NODES[*]}" ] ||
+		{ echo "a node got no job: $(hosts_of_all)"; return 1; }
+	# A job that does not queue overtakes the last two.
+	prints 'n?' "$ctl" run --to any "$bin/where.static" && [ ! -e "$(here "$stem.$n")" ] || return
+	as n1 "$ctl" kill "${gpids[0]}" && says "$stem.$n" "$(cat "$(here "$stem.0")")" &&
+		[ ! -e "$(here "$stem.$((n + 1))")" ] && as n1 "$ctl" kill -s KILL --all
+}
+
+# Each command waits until all have started, so all of them count at once.
+meets='"$WHERE" >"$DIR/$0"; until [ "$(ls "$DIR" | wc -l)" = $ALL ]; do sleep 0.5; done'
+
+# all_nodes_meet COMMAND...: COMMAND runs the script $MEETS $ALL times at once, on all nodes.
+all_nodes_meet() {
+	local dir=$SHARED/meet.$count
+
+	poll 60 is_idle && as n1 mkdir "$dir" || return
+	as n1 env DIR="$dir" ALL=$((2 * ${#NODES[@]})) MEETS="$meets" WHERE="$bin/where.static" \
+		PATH="${ctm_sh%/*}:/usr/bin:/bin" "$@" || return
+	note "hosts: $(sort "$(here "$dir")"/* | xargs)"
+	[ "$(sort -u "$(here "$dir")"/* | xargs)" = "${NODES[*]}" ]
+}
+
+test_xargs() { all_nodes_meet "$ctl" run sh -c 'seq $ALL | xargs -P $ALL -n 1 continuum-sh -c "$MEETS"'; }
+
+test_parallel() {
+	command -v parallel >/dev/null || { echo "GNU parallel is not installed"; return 4; }
+	all_nodes_meet sh -c 'HOME=/tmp PARALLEL_SHELL=$(command -v continuum-sh) \
+		parallel --will-cite -j $ALL -q sh -c "$MEETS" ::: $(seq $ALL)'
+}
+
+# The commands meet only if the inner make gets the outer one's job slots.
+test_recursive_make() {
+	local file=$SHARED/Makefile.$count
+
+	printf '%s\n' 'top:; $(MAKE) -f $(firstword $(MAKEFILE_LIST)) $(JOBS)' \
+		"j%:; sh -c \"\$\$MEETS\" \$@" >"$(here "$file")"
+	all_nodes_meet sh -c 'make -s -f "$0" -j $ALL SHELL=continuum-sh JOBS="$(seq -f j%g -s " " $ALL)"' "$file"
+}
+
+test_shell() {
+	prints "name one two" "$ctm_sh" -c 'echo $0 $*' name one two &&
+		ends_with 7 before "$ctm_sh" -ec 'echo before; (exit 7); exit 0' &&
+		ends_with 2 usage "$ctm_sh" &&
+		prints "n2 [0-9]*" env CONTINUUM_SHELL=bash "$ctm_sh" --to n2 --queue -c \
+			'"$0"; echo $BASH_VERSION' "$bin/where.static"
+}
+
+# builds DIRECTORY MAKE-OPTION...: compile a part of the tools, and print the seconds that it took.
+builds() {
+	local begin=$SECONDS name objects=()
+
+	for name in ${BUILD_OBJECTS:-gpid names text base64 address blocks}; do objects+=("$1/obj/lib/$name.o"); done
+	LIMIT=$((900 * SLOW)) as n1 env PATH="${ctm_sh%/*}:/usr/bin:/bin" \
+		make -s -C "$top/tools" O="$1" "${@:2}" "${objects[@]}" >&2 && echo $((SECONDS - begin))
+}
+
+test_build() {
+	local stem=$SHARED/build.$count alone spread object
+
+	alone=$(builds "$stem.alone" -j "${LAB_CPUS:-1}") && spread=$(builds "$stem.spread" -j6 SHELL=continuum-sh) || return
+	note "on one node $alone s, on ${#NODES[@]} nodes $spread s; this machine has $(nproc) CPUs for all of them"
+	for object in "$(here "$stem.alone")"/obj/lib/*.o; do
+		cmp "$object" "${object/.alone/.spread}" || return
+	done
+	[ "$(ctl n1 ps -a -j | tr , '\n' | sed -n 's/.*"host": *"\([^"]*\)".*/\1/p' | sort -u | xargs)" = "${NODES[*]}" ]
+}
+
+# ---- jobs that start jobs ----
+
+# test_nested NODE: a job on NODE starts others.
+test_nested() {
+	local outer=("$ctl" run --to "$1" sh -c)
+
+	prints 'n1.* n2 n1 IN' "${outer[@]}" 'x=$(echo in | "$0" run --to n2 sh -c \
+		"\"$0\" whereami; uname -n; tr a-z A-Z") && echo "$x"' "$ctl" &&
+		ends_with 9 inner "${outer[@]}" '"$0" run sh -c "echo inner; exit 9"' "$ctl" &&
+		prints '77 7' "${outer[@]}" 'ulimit -n 77; nice -n 7 "$0" run --to n2 sh -c "ulimit -Hn; nice"' "$ctl" &&
+		ends_with 125 no_new_privs "${outer[@]}" 'setpriv --no-new-privs "$0" run true' "$ctl" &&
+		ends_with 125 'namespace|cannot' "${outer[@]}" 'unshare -rn "$0" run true' "$ctl" || return
+	# A detached job outlives the job that started it.
+	GPID=$(as n1 "${outer[@]}" '"$0" run -d sleep 900' "$ctl") && move n2 && as n1 "$ctl" kill "$GPID"
+}
+
+# The inner job is under the cgroup limits of the outer job's caller, on any node.
+test_nested_limits() {
+	local group=/sys/fs/cgroup/nested.$count said
+
+	on n1 sh -c 'mkdir "$0" && echo 55 >"$0/pids.max"' "$group" || return
+	said=$(on n1 sh -c 'echo $$ >"$1/cgroup.procs"; exec "$0" run --to n2 "$0" run --to n2 sh -c "$2"' "$ctl" "$group" \
+		'cat "/sys/fs/cgroup$(cut -d : -f 3 /proc/self/cgroup)/../pids.max"')
+	poll 20 on n1 rmdir "$group" && [ "$said" = 55 ] || { echo "pids.max: $said"; return 1; }
+}
+
+spread_tests() {
+	add gate   "run --to starts the command there" test_run_to
+	add -      "identity: names and addresses on every node" with_sysctl n1 domainname home.example test_identity
+	add -      "identity: ip, and a server on its own name" test_own_address
+	add -      "identity: files named after pids" test_pid_files
+	add -      "identity: pid ranges wrap around" test_pid_ranges
+	add -      "identity: a node with a low pid_max" test_pid_max
+	add -      "spread: nothing runs at home" test_never_at_home
+	add -      "spread: a node refuses the start" test_refused_start
+	add -      "spread: any counts placed jobs" test_any_counts
+	add -      "spread: the queue" test_queue
+	add -      "spread: continuum-sh is a shell" test_shell
+	add -      "spread: xargs in a job" test_xargs
+	add slow   "spread: GNU parallel" test_parallel
+	add -      "spread: recursive make" test_recursive_make
+	add slow   "spread: make builds identical objects" test_build
+	add -      "nested: at home" test_nested n1
+	add -      "nested: on another node" test_nested n2
+	add -      "nested: limits" test_nested_limits
+}
