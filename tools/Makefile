@@ -30,6 +30,7 @@ image := imagefile imageblocks
 common := config key deputy deputy_signals deputy_threads message tty
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement homefs ninep
+continuumd += database record
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
@@ -98,7 +99,7 @@ $(O)/libcontinuum.a: $(lib-objects)
 	$(call quiet,AR)$(AR) rcs $@ $^
 
 $(O)/continuumd: $(continuumd-objects) $(O)/libcontinuum.a
-	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -lsystemd -lb2
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -lsystemd -lb2 -lsqlite3
 
 $(O)/continuumctl: $(continuumctl-objects) $(O)/libcontinuum.a
 	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lncursesw $(trace-libs)

@@ -26,6 +26,7 @@
 #include "lifecycle/keeper.h"
 #include "lifecycle/members.h"
 #include "lifecycle/property.h"
+#include "lifecycle/record.h"
 #include "lifecycle/ttl.h"
 #include "migrate/dest.h"
 #include "migrate/recover.h"
@@ -44,7 +45,7 @@
 #include "store/index.h"
 
 enum role { ROLE_NONE, ROLE_KEEPER, ROLE_RESTORE, ROLE_DEPUTY, ROLE_IMAGE, ROLE_HOMEFS,
-	    ROLE_TICKET };
+	    ROLE_TICKET, ROLE_RECORD };
 
 struct ctm_file {
 	struct mutex lock;
@@ -113,6 +114,8 @@ union arg {
 	struct ctm_land_socket land_socket;
 	struct ctm_event event;
 	struct ctm_deputy deputy;
+	struct ctm_home home;
+	struct ctm_call call;
 	struct ctm_checkpoint checkpoint;
 	struct ctm_restore restore;
 	struct ctm_homefs homefs;
@@ -430,6 +433,27 @@ out:
 	return err;
 }
 
+static int call_home(struct ctm_file *cf, void *arg)
+{
+	int err = -EINVAL;
+
+	if (!capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	if (mutex_lock_interruptible(&cf->lock))
+		return -ERESTARTSYS;
+	if (cf->role == ROLE_NONE)
+		set_role(cf, ROLE_RECORD);
+	if (cf->role == ROLE_RECORD)
+		err = ctm_record_call(arg, cf);
+	mutex_unlock(&cf->lock);
+	return err;
+}
+
+static int call_daemon(struct ctm_file *cf, void *arg)
+{
+	return ctm_daemon_call(arg);
+}
+
 /* Gives the file ROLE_IMAGE. @s may be an ERR_PTR(). */
 static int hold_saved(struct ctm_file *cf, struct ctm_image_file *s)
 {
@@ -569,6 +593,8 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket),
 	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event),
 	CALL(CTM_IOC_TELL,	ctm_event,	cpu_ns,		call_tell),
+	CALL(CTM_IOC_HOME,	ctm_home,	pad,		call_home),
+	CALL(CTM_IOC_CALL,	ctm_call,	fd,		call_daemon),
 	CALL(CTM_IOC_DEPUTY,	ctm_deputy,	gpid,		call_deputy),
 	CALL(CTM_IOC_HOMEFS,	ctm_homefs,	pad,		call_homefs),
 };
@@ -613,6 +639,8 @@ static bool flags_supported(const struct call *c, __u32 flags)
 		return !(flags & ~CTM_ORIGIN_READ);
 	case CTM_IOC_DEPUTY:
 		return !(flags & ~CTM_DEPUTY_FOREGROUND);
+	case CTM_IOC_CALL:
+		return !(flags & ~CTM_CALL_ACCEPT);
 	case CTM_IOC_ADOPT:
 		return !(flags & ~CTM_ADOPT_FLAGS);
 	case CTM_IOC_HOMEFS:
@@ -722,6 +750,8 @@ static __poll_t ctm_poll(struct file *file, struct poll_table_struct *pt)
 		return ctm_mig_dst_poll(cf->dst, file, pt);
 	case ROLE_DEPUTY:
 		return ctm_deputy_poll(cf->deputy, file, pt);
+	case ROLE_RECORD:
+		return ctm_record_poll(file, pt);
 	default:
 		return EPOLLERR;
 	}
@@ -768,6 +798,9 @@ static int ctm_release(struct inode *inode, struct file *file)
 		break;
 	case ROLE_TICKET:
 		ctm_ticket_free(cf->ticket);
+		break;
+	case ROLE_RECORD:
+		ctm_record_detach(cf);
 		break;
 	case ROLE_IMAGE:
 	case ROLE_NONE:

@@ -422,14 +422,32 @@ static void record_caller(struct ctm_image_file *s)
 	task_unlock(current->group_leader);
 }
 
+/*
+ * Does this restore bring back a process that continuumd has parked? If so, the process keeps its
+ * own restrictions, which @confinement receives unless it is NULL.
+ */
+static bool resumes_parked(const struct ctm_image_file *s, struct ctm_confinement *confinement)
+{
+	struct ctm_process *p = s->admin ? ctm_process_find(s->gpid) : NULL;
+	bool parked = p && ctm_process_is_parked(p);
+
+	if (parked && confinement)
+		*confinement = p->confinement;
+	ctm_process_put(p);
+	return parked;
+}
+
 static int choose_gpid(struct ctm_image_file *s, const struct ctm_restore *arg, char *why)
 {
 	bool as_new = arg->flags & CTM_RESTORE_AS_NEW;
-	int err = as_new ? 0 : check_gpid_free(arg->gpid, why);
 	u32 seq;
+	int err;
 
 	s->of = arg->gpid;
 	s->gpid = arg->gpid;
+	if (!as_new && resumes_parked(s, NULL))
+		return 0;
+	err = as_new ? 0 : check_gpid_free(arg->gpid, why);
 	if (err || (!as_new && may_reuse_gpid(arg->gpid)))
 		return err;
 	err = ctm_sequence_next(&seq);
@@ -501,6 +519,7 @@ static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 		return -EINTR;
 	spin_lock(&p->lock);
 	p->forking = false;
+	p->entry |= CTM_ENTRY_RESTORED;
 	p->host_boot = 0;
 	p->epoch = o->epoch + 1;
 	p->hops = 0;
@@ -583,6 +602,8 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 		strscpy(why, "its GPID belonged to another user", CTM_REASON_MAX);
 		return -EPERM;
 	}
+	if (old && !s->admin && ctm_process_is_parked(old))
+		return -EEXIST;
 	r->p = ctm_process_replace(s->gpid, old);
 	if (IS_ERR(r->p)) {
 		int err = PTR_ERR(r->p);
@@ -598,7 +619,7 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 	spin_unlock(&r->p->lock);
 	r->deputy = ctm_deputy_bind(r->p, r->foreground);
 	if (!IS_ERR(r->deputy))
-		return old ? inherit_applied_signals(r) : 0;
+		return old && old->ended ? inherit_applied_signals(r) : 0;
 	r->deputy = NULL;
 	return -ENOMEM;
 }
@@ -637,7 +658,8 @@ static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 	int err;
 
 	fill_restore_request(r, s, arg);
-	err = ctm_dest_validate(&r->offer, 1, why);
+	/* The policy for incoming processes does not apply to one that never left. */
+	err = resumes_parked(s, &r->offer.confinement) ? 0 : ctm_dest_validate(&r->offer, 1, why);
 	if (!err && s->gpid != s->of && !(arg->flags & CTM_RESTORE_AS_NEW))
 		err = check_gpid_free(s->of, why);	/* again: the writes took time */
 	if (!err)
@@ -651,6 +673,8 @@ static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 	else if (r->order.no_usage)
 		pr_notice_ratelimited("continuum: restore by user %u: CPU times restart at 0, because the checkpoint was edited or made with another cluster key\n",
 				      s->uid);
+	if (!err && r->old)
+		wake_up_all(&r->old->wait);	/* its waiters go on to the new entry */
 	ctm_process_put(r->old);
 	return err;
 }

@@ -38,6 +38,7 @@ enum ctm_rpc_type {
 	CTM_RPC_VOID		= 42,	/* home -> host: your copy is no longer valid */
 	CTM_RPC_RECLAIM		= 43,	/* destination -> source: your copy is the valid one */
 	CTM_RPC_HANDED		= 44,	/* old host -> home: the process has a new host */
+	CTM_RPC_HAS		= 45,	/* home -> any: do you have the process or its exit? */
 	CTM_RPC_BLOCK_HAVE	= 50,	/* block store: see core/bwire.h */
 	CTM_RPC_BLOCK_CHANGE	= 51,
 	CTM_RPC_BLOCK_MERGE	= 52,
@@ -85,17 +86,32 @@ struct ctm_consent_call {
 };
 static_assert(sizeof(struct ctm_consent_call) == 16, "wire");
 
+/* What a home node needs in order to register a process of which it has lost its record. */
+struct ctm_whose {
+	__u64 family;
+	__u64 born;			/* the home's boot id when the process started */
+	__u32 uid;
+	__u32 gid;
+	__u32 flags;			/* CTM_ADOPT_* */
+	__u32 pad;
+	char comm[CTM_COMM_MAX];
+};
+static_assert(sizeof(struct ctm_whose) == 48, "wire");
+
 /*
- * CTM_RPC_MOVED: a host tells the home node that the process now runs there. The reply is -ESTALE
- * if the home node knows of a later epoch or of the process's end. The host's copy is then invalid.
+ * CTM_RPC_MOVED: a host tells the home node that the process runs there, after a migration and
+ * whenever the home node returns. The reply is -ESTALE if the home node knows of a later epoch or
+ * of the process's end. The host's copy is then invalid. It is -EEXIST if the home node has lost
+ * its disk and has given the GPID to another process.
  */
 struct ctm_moved_call {
 	__u64 gpid;
 	__u64 boot;
 	__u32 epoch;
 	__u32 hops;
+	struct ctm_whose whose;
 };
-static_assert(sizeof(struct ctm_moved_call) == 24, "wire");
+static_assert(sizeof(struct ctm_moved_call) == 72, "wire");
 
 /* CTM_RPC_HANDED: the source tells the home node that the process now runs on @host. */
 struct ctm_handed_call {
@@ -124,7 +140,10 @@ struct ctm_void_call {
 };
 static_assert(sizeof(struct ctm_void_call) == 16, "wire");
 
-/* CTM_RPC_EXITED: a host sends the exit record to the home node. */
+/*
+ * CTM_RPC_EXITED: a host sends the exit record to the home node. The reply is -EINPROGRESS until
+ * the record is on the home's disk. The host keeps it and repeats the call.
+ */
 struct ctm_exit_report {
 	__u64 gpid;
 	__u64 cpu_ns;
@@ -133,8 +152,9 @@ struct ctm_exit_report {
 	__u32 epoch;
 	__u32 result_len;
 	__u8 result[CTM_RESULT_MAX];
+	struct ctm_whose whose;
 };
-static_assert(sizeof(struct ctm_exit_report) == 32 + CTM_RESULT_MAX, "wire");
+static_assert(sizeof(struct ctm_exit_report) == 80 + CTM_RESULT_MAX, "wire");
 
 /* CTM_RPC_LIST: asks for the processes whose GPID is greater than @after. */
 struct ctm_list_call {

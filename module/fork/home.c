@@ -17,6 +17,7 @@
 #include "fork/internal.h"
 #include "lifecycle/budget.h"
 #include "lifecycle/exit.h"
+#include "lifecycle/record.h"
 #include "net/peers.h"
 #include "process/gpid.h"
 #include "process/pids.h"
@@ -253,6 +254,7 @@ static int start_child(struct ctm_process *p, u32 host, u64 boot)
 		p->epoch = 1;
 		p->hops = 0;
 		p->state = CTM_STATE_RUNNING;
+		ctm_record_changed(p);
 	} else if (p->fork_over || p->epoch != 1 || p->host != host || p->host_boot != boot) {
 		err = -ECANCELED;
 	}
@@ -315,6 +317,9 @@ static int serve_close(u32 from, const void *req, size_t len, void *resp, size_t
 			made[i / 8] |= 1u << i % 8;
 		ctm_process_put(p);
 	}
+	/* A parent on another node outlives a crash of this one, and will wait for them. */
+	if (from != ctm_node_id())
+		ctm_record_sync(NULL);
 	*resp_len = DIV_ROUND_UP(c->count, 8);
 	return 0;
 }
@@ -499,6 +504,7 @@ static void mark_taken(u64 child)
 		p->taken = true;
 		p->ended_at = jiffies;
 		spin_unlock(&p->lock);
+		ctm_record_changed(p);
 	}
 	ctm_process_put(p);
 }
@@ -534,6 +540,9 @@ static int serve_take(u32 from, const void *req, size_t len, void *resp, size_t 
 	mutex_lock(&take_lock);
 	err = offer_exit_record(parent, t, resp);
 	mutex_unlock(&take_lock);
+	ctm_record_changed(parent);
+	if (!err && from != ctm_node_id())	/* or a crash could offer the child twice */
+		ctm_record_sync(parent);
 	ctm_process_put(parent);
 	if (!err)
 		*resp_len = sizeof(struct ctm_wait);

@@ -6,6 +6,7 @@
 
 #include "lifecycle/exit.h"
 #include "lifecycle/internal.h"
+#include "lifecycle/record.h"
 #include "net/peers.h"
 #include "process/format.h"
 #include "process/freeze.h"
@@ -15,7 +16,7 @@
 
 #define EXIT_RECORD_KEPT	(3600 * HZ)
 #define TAKEN_RECORD_KEPT	(60 * HZ)	/* after it was waited for; for inspection only */
-#define REPORT_KEPT		(24 * 3600 * HZ)	/* long enough for a network partition */
+#define REPORT_KEPT		(30ul * 24 * 3600 * HZ)	/* longer than a node stays away */
 #define EXIT_REPORT_RETRY	(2 * HZ)
 
 static struct delayed_work sweeper;	/* drops old exit records */
@@ -66,8 +67,12 @@ void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32
 	memcpy(p->exit.result, r->result, p->exit.result_len);
 	p->state = CTM_STATE_ENDED;
 	p->ended_at = jiffies;
+	p->entry &= ~CTM_ENTRY_PARKED;
 	p->ended = true;
+	ctm_record_changed(p);		/* before a repeated report can find it ended and saved */
 	spin_unlock(&p->lock);
+	if (!p->parent)
+		ctm_record_hurry(p);
 	ctm_term_ended(p);
 	ctm_rfiles_ended(p);
 	ctm_deputy_post(p, CTM_EV_EXITED, (u32)r->status);
@@ -78,6 +83,23 @@ void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32
 	ctm_event_process(CTM_NL_EV_PROCESS_ENDED, p->gpid, host, text);
 }
 
+void ctm_exit_lost(struct ctm_process *p)
+{
+	static const struct ctm_exit_report lost = { .status = SIGKILL, .end = CTM_END_HOST_LOST };
+
+	ctm_exit_record(p, &lost, READ_ONCE(p->host));
+}
+
+void ctm_exit_resume(struct ctm_process *p)
+{
+	void (*hook)(struct ctm_process *p) = READ_ONCE(end_hook);
+
+	if (!p->ended)
+		ctm_process_work_queue(p, &p->report, 0);
+	else if (hook)
+		hook(p);
+}
+
 /* Handle CTM_RPC_EXITED on the home node. */
 int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
@@ -86,9 +108,9 @@ int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *
 	int err = 0;
 
 	*resp_len = 0;
-	p = ctm_process_find(r->gpid);
-	if (!p)
-		return 0;		/* already forgotten; confirm anyway */
+	p = ctm_record_reported(r->gpid, &r->whose, from);
+	if (IS_ERR(p))		/* confirm an exit that nobody can wait for */
+		return PTR_ERR(p) == -ESRCH || PTR_ERR(p) == -EEXIST ? 0 : PTR_ERR(p);
 	spin_lock(&p->lock);
 	if (!p->ended && (r->epoch < p->epoch ||
 			  (p->here && r->epoch == p->epoch && p->host != from)))
@@ -98,6 +120,8 @@ int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *
 	spin_unlock(&p->lock);
 	if (!err)
 		ctm_exit_record(p, r, from);
+	if (!err && !ctm_record_is_saved(p))
+		err = -EINPROGRESS;
 	ctm_process_put(p);
 	return err;
 }
@@ -118,27 +142,41 @@ static int send_exit_report(struct ctm_process *p)
 		.status = p->exit.status,
 		.end = p->exit.end,
 		.epoch = p->epoch,
+		.result_len = p->exit.result_len,
 	};
 	size_t none = 0;
 
 	if (!ctm_rfiles_delivered(p, 0))
 		return -EAGAIN;
-	copy_result(p, &r);
+	memcpy(r.result, p->exit.result, sizeof(r.result));
+	ctm_record_whose(p, &r.whose);
 	return ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_EXITED, &r, sizeof(r), NULL, &none, 2000);
 }
 
-/* Retry while the home node is a known peer. After a reboot it confirms and drops the report. */
+/* Keep the exit until the home node has saved it. While home is away, keep it on disk here. */
+static void deliver_exit(struct ctm_process *p)
+{
+	int err = send_exit_report(p);
+
+	if (!err || err == -ESTALE || time_after(jiffies, p->ended_at + REPORT_KEPT)) {
+		ctm_process_forget(p);
+		return;
+	}
+	/* Home normally saves it before the first retry. */
+	if (!READ_ONCE(p->recorded) &&
+	    (err != -EINPROGRESS || time_after(jiffies, p->ended_at + EXIT_REPORT_RETRY / 2))) {
+		ctm_record_changed(p);
+		ctm_record_hurry(p);
+	}
+	if (ctm_node_is_up())
+		ctm_process_work_queue(p, &p->report, EXIT_REPORT_RETRY);
+}
+
 void ctm_exit_report_work(struct work_struct *work)
 {
 	struct ctm_process *p = container_of(to_delayed_work(work), struct ctm_process, report);
-	struct ctm_peer_info home;
-	int err = send_exit_report(p);
 
-	if (err && err != -ESTALE && time_before(jiffies, p->ended_at + REPORT_KEPT) &&
-	    ctm_node_is_up() && !ctm_peer_by_id(CTM_GPID_NODE(p->gpid), &home))
-		ctm_process_work_queue(p, &p->report, EXIT_REPORT_RETRY);
-	else
-		ctm_process_forget(p);
+	deliver_exit(p);
 	ctm_process_work_done(p);
 }
 
@@ -152,15 +190,15 @@ static void report_end(struct ctm_process *p, const struct ctm_exit_report *r)
 	p->exit.status = r->status;
 	p->exit.end = r->end;
 	p->exit.cpu_ns = r->cpu_ns;
+	p->exit.result_len = r->result_len;
+	memcpy(p->exit.result, r->result, sizeof(r->result));
+	p->entry |= CTM_ENTRY_HELD;
 	p->ended_at = jiffies;
 	p->state = CTM_STATE_ENDED;
 	spin_unlock(&p->lock);
 	ctm_rfiles_ended(p);
 	ctm_process_get(p);
-	if (send_exit_report(p))
-		ctm_process_work_queue(p, &p->report, EXIT_REPORT_RETRY);
-	else
-		ctm_process_forget(p);
+	deliver_exit(p);
 	ctm_process_put(p);
 }
 
@@ -210,7 +248,8 @@ static bool record_expired(struct ctm_process *p, void *arg)
 	unsigned long kept = p->taken ? TAKEN_RECORD_KEPT : EXIT_RECORD_KEPT;
 
 	/* A host that was only unreachable must learn on its return that its copy is void. */
-	if (p->ended && p->exit.end == CTM_END_HOST_LOST && !ctm_process_host_gone(p, true))
+	if (p->ended && p->exit.end == CTM_END_HOST_LOST &&
+	    (p->leaving_to || p->entry & CTM_ENTRY_UNSURE || !ctm_process_host_gone(p, true)))
 		kept = REPORT_KEPT;
 	return p->ended && time_after(jiffies, p->ended_at + kept);
 }

@@ -56,6 +56,7 @@ static void free_process(struct ctm_process *p)
 static const struct ctm_process_ops process_ops = {
 	.init = init_process,
 	.unhost = detach_keeper,
+	.forget = ctm_record_forgotten,
 	.free = free_process,
 };
 
@@ -64,6 +65,7 @@ const struct ctm_rpc_handler ctm_lifecycle_rpcs[] = {
 	{ CTM_RPC_MOVED,	sizeof(struct ctm_moved_call),		ctm_serve_moved },
 	{ CTM_RPC_HANDED,	sizeof(struct ctm_handed_call),		ctm_serve_handed },
 	{ CTM_RPC_RECLAIM,	sizeof(struct ctm_reclaim_call),	ctm_serve_reclaim },
+	{ CTM_RPC_HAS,		sizeof(__u64),				ctm_serve_has },
 	{ CTM_RPC_VOID,		sizeof(struct ctm_void_call),		ctm_serve_void },
 	{ CTM_RPC_EXITED,	sizeof(struct ctm_exit_report),		ctm_serve_exited },
 	{ CTM_RPC_LIST,		sizeof(struct ctm_list_call),		ctm_serve_list },
@@ -86,6 +88,7 @@ int ctm_process_init(void)
 		return err;
 	}
 	ctm_exit_sweeper_start();
+	ctm_channel_serve(CTM_CHANNEL_DAEMON, ctm_serve_daemon_call);
 	ctm_node_on_peer_change(ctm_location_peer_changed);
 	return 0;
 }
@@ -99,6 +102,7 @@ void ctm_process_exit(void)
 	struct ctm_process *p;
 
 	ctm_node_on_peer_change(NULL);
+	ctm_channel_serve(CTM_CHANNEL_DAEMON, NULL);
 	ctm_exit_sweeper_stop();
 	while ((p = ctm_process_first())) {
 		if (cancel_delayed_work_sync(&p->report))

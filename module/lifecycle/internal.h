@@ -8,6 +8,68 @@
 #include "net/transport.h"
 #include "process/registry.h"
 
+/* p->host_boot of a loaded process that was at home. It differs from the present boot id. */
+#define CTM_EARLIER_BOOT	1
+
+/* Woken when continuumd has something to do. */
+extern struct wait_queue_head ctm_recorder_wait;
+
+/**
+ * ctm_record_hurry() - have continuumd save at once, without waiting for it
+ * @p: the process whose changes are urgent, or NULL for all
+ *
+ * Return: the serial number of the last of these changes.
+ */
+u64 ctm_record_hurry(struct ctm_process *p);
+
+/**
+ * ctm_record_consent() - make sure that a crash cannot hide a consent to migrate
+ * @p: the process, after ctm_record_changed()
+ *
+ * Context: sleeps.
+ * Return: 0, -ENOSPC or -EUCLEAN.
+ */
+int ctm_record_consent(struct ctm_process *p);
+
+/**
+ * ctm_record_reported() - find, at home, the process that a host reports; register it if unknown
+ * @gpid: its id
+ * @w: what the host knows of it
+ * @host: that host
+ *
+ * Return: the process with a reference, or an ERR_PTR(): -ESRCH if it has ended and is forgotten,
+ * -EEXIST if another process has its id, or an error after which the host should try again.
+ */
+struct ctm_process *ctm_record_reported(u64 gpid, const struct ctm_whose *w, u32 host);
+
+void ctm_record_whose(struct ctm_process *p, struct ctm_whose *w);
+void ctm_record_forgotten(struct ctm_process *p);
+bool ctm_record_is_saved(struct ctm_process *p);
+bool ctm_record_has_daemon(void);
+bool ctm_daemon_call_waits(void);
+void ctm_serve_daemon_call(struct ctm_conn *conn);
+
+/**
+ * ctm_process_discard() - kill the local copy of a process without reporting an exit
+ * @p: the process
+ *
+ * Context: sleeps until the tasks have died.
+ * Return: true if there was a copy.
+ */
+bool ctm_process_discard(struct ctm_process *p);
+
+/**
+ * ctm_exit_lost() - record, at home, that a process has ended with its host
+ * @p: the process
+ */
+void ctm_exit_lost(struct ctm_process *p);
+
+/**
+ * ctm_exit_resume() - finish what follows from an exit that happened before the node came up
+ * @p: the ended process
+ */
+void ctm_exit_resume(struct ctm_process *p);
+
 /**
  * ctm_process_work_queue() - queue one of the delayed works of a process
  * @p: the process; the work holds a reference until it calls ctm_process_work_done()
@@ -47,7 +109,7 @@ void ctm_exit_sweeper_stop(void);
 void ctm_location_settle_work(struct work_struct *work);
 
 /**
- * ctm_location_peer_changed() - check the processes that a returning peer hosted
+ * ctm_location_peer_changed() - check the processes whose host or home has returned
  * @id: the peer's node id
  * @state: its new state
  * @boot: its boot id
@@ -59,6 +121,7 @@ int ctm_serve_consent(u32 from, const void *req, size_t len, void *resp, size_t 
 int ctm_serve_moved(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_handed(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_reclaim(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_has(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_void(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);

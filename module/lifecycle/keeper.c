@@ -17,6 +17,7 @@
 #include "lifecycle/exit.h"
 #include "lifecycle/internal.h"
 #include "lifecycle/keeper.h"
+#include "lifecycle/record.h"
 #include "lifecycle/ttl.h"
 #include "net/transport.h"
 #include "process/capsule.h"
@@ -119,6 +120,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	ctm_process_host(p, leader, &capsule, k);
 	ctm_pids_confine(p, arg->pid + 1);
 	ctm_expiry_adopted(p, arg->ttl, arg->lease_ms);
+	ctm_record_changed(p);
 	arg->gpid = p->gpid;
 	ctm_event_process(CTM_NL_EV_PROCESS_STARTED, p->gpid, ctm_node_id(), NULL);
 	ctm_process_put(p);

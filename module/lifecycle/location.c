@@ -3,12 +3,14 @@
  * Keeps the home node's view of where a process runs up to date.
  *
  * The home node allows each migration and is told its result. When a host is lost or comes back,
- * this file decides which copy of a process is valid and destroys the other.
+ * this file decides which copy of a process is valid and destroys the other. When a home node comes
+ * back, the hosts report its processes again, and it asks for those that it has on record.
  */
 #include <linux/sched/signal.h>
 
 #include "lifecycle/internal.h"
 #include "lifecycle/location.h"
+#include "lifecycle/record.h"
 #include "net/peers.h"
 #include "process/format.h"
 #include "process/freeze.h"
@@ -33,8 +35,13 @@ int ctm_process_consent(struct ctm_process *p, u32 target, u32 from)
 		err = -ESTALE;
 	else
 		p->leaving_to = target;
+	if (!err)
+		p->unconfirmed = false;
 	spin_unlock(&p->lock);
-	return err;
+	if (err)
+		return err;
+	ctm_record_changed(p);
+	return target ? ctm_record_consent(p) : 0;
 }
 
 int ctm_serve_consent(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
@@ -52,43 +59,57 @@ int ctm_serve_consent(u32 from, const void *req, size_t len, void *resp, size_t 
 	return err;
 }
 
+/*
+ * Return 0, -ESTALE, or 1 if the saved consent does not cover the report, as after an operator's
+ * decision.
+ */
 static int moved_at_home(struct ctm_process *p, u32 host, const struct ctm_moved_call *c)
 {
-	int err = 0;
+	bool moved, news;
+	int ret = 0;
 
 	spin_lock(&p->lock);
-	if (p->ended || c->epoch < p->epoch || (c->epoch == p->epoch && p->host != host)) {
-		err = -ESTALE;
-	} else {
+	moved = c->epoch > p->epoch;
+	news = moved || p->unconfirmed;
+	if (p->ended || c->epoch < p->epoch || (!moved && p->host != host)) {
+		ret = -ESTALE;
+	} else if (news) {
+		ret = moved && (c->epoch != p->epoch + 1 || host != p->leaving_to) && !p->here;
 		p->host = host;
 		p->host_boot = c->boot;
 		p->epoch = c->epoch;
 		p->hops = c->hops;
-		p->leaving_to = 0;
+		if (moved)
+			p->leaving_to = 0;
+		p->unconfirmed = false;
+		p->entry &= ~CTM_ENTRY_UNSURE;
 		p->state = CTM_STATE_RUNNING;
+		ctm_record_changed(p);
 	}
 	spin_unlock(&p->lock);
-	if (err)
-		return err;
+	if (ret < 0 || (!news && p->epoch == p->told_epoch))
+		return ret;
+	WRITE_ONCE(p->told_epoch, c->epoch);
 	ctm_term_moved(p);
 	ctm_deputy_post(p, CTM_EV_MOVED, host);
-	return 0;
+	return ret;
 }
 
 int ctm_serve_moved(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_moved_call *c = req;
 	struct ctm_process *p;
-	int err = 0;
+	int err;
 
 	*resp_len = 0;
-	p = ctm_process_find(c->gpid);
-	if (!p)
-		return 0;		/* already forgotten */
-	if (ctm_process_is_home(p))
-		err = moved_at_home(p, from, c);
+	p = ctm_record_reported(c->gpid, &c->whose, from);
+	if (IS_ERR(p))
+		return PTR_ERR(p) == -ESRCH ? 0 : PTR_ERR(p);
+	err = moved_at_home(p, from, c);
+	if (err > 0)
+		ctm_record_sync(p);
 	ctm_process_put(p);
-	return err;
+	return min(err, 0);
 }
 
 /* The old host reports the new one, in case that died before it could report itself. */
@@ -104,7 +125,7 @@ int ctm_serve_handed(u32 from, const void *req, size_t len, void *resp, size_t *
 	};
 	p = ctm_process_find(c->gpid);
 	if (p && ctm_process_is_home(p) && READ_ONCE(p->host) == from &&
-	    !moved_at_home(p, c->host, &m))
+	    moved_at_home(p, c->host, &m) >= 0)
 		ctm_process_settle(p, 0);	/* the new host may have rebooted by now */
 	ctm_process_put(p);
 	return 0;
@@ -132,11 +153,12 @@ int ctm_process_tell_home(struct ctm_process *p)
 	struct ctm_moved_call c = { .gpid = p->gpid, .boot = ctm_node_boot() };
 	size_t none = 0;
 
+	ctm_record_whose(p, &c.whose);
 	spin_lock(&p->lock);
 	c.epoch = p->epoch;
 	c.hops = p->hops;
 	spin_unlock(&p->lock);
-	return ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_MOVED, &c, sizeof(c), NULL, &none, 2000);
+	return ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_MOVED, &c, sizeof(c), NULL, &none, 4000);
 }
 
 void ctm_process_settle(struct ctm_process *p, unsigned long delay)
@@ -160,6 +182,8 @@ void ctm_process_claim(struct ctm_process *p, u32 epoch)
 	}
 	spin_unlock(&p->lock);
 	if (home) {
+		ctm_record_changed(p);
+		ctm_record_sync(p);
 		ctm_term_moved(p);
 		ctm_deputy_post(p, CTM_EV_MOVED, ctm_node_id());
 	} else {
@@ -167,7 +191,7 @@ void ctm_process_claim(struct ctm_process *p, u32 epoch)
 	}
 }
 
-void ctm_process_void(struct ctm_process *p)
+bool ctm_process_discard(struct ctm_process *p)
 {
 	bool was;
 
@@ -185,15 +209,18 @@ void ctm_process_void(struct ctm_process *p)
 		ctm_signals_forget(p);
 	}
 	mutex_unlock(&p->op_lock);
-	if (!was)
+	return was;
+}
+
+void ctm_process_void(struct ctm_process *p)
+{
+	if (!ctm_process_discard(p))
 		return;
 	pr_warn("continuum: process %s: the copy here was outdated and has been killed\n",
 		ctm_gpid_string(p->gpid));
 	if (!ctm_process_is_home(p))
 		ctm_process_forget(p);
 }
-
-static const struct ctm_exit_report host_lost = { .status = SIGKILL, .end = CTM_END_HOST_LOST };
 
 /* Ask whether the destination has a complete copy: 0 if so, -ESRCH if not, else unknown. */
 static int query_held_copy(struct ctm_process *p)
@@ -207,26 +234,61 @@ static int query_held_copy(struct ctm_process *p)
 
 int ctm_process_lost(struct ctm_process *p)
 {
+	int err;
+
 	if (p->ended)
 		return -ESRCH;
-	if (!ctm_process_host_gone(p, false))
+	if (!ctm_process_host_gone(p, false) && !(p->entry & CTM_ENTRY_UNSURE && p->unconfirmed))
 		return -EINVAL;
 	if (query_held_copy(p) == 0)
 		return -EBUSY;		/* that copy is not in limbo yet, or it would be found */
-	ctm_exit_record(p, &host_lost, p->host);
-	return 0;
+	/* A decision that a crash can undo would let the copy that was given up return. */
+	ctm_record_changed(p);
+	err = ctm_record_sync(p);
+	if (err)
+		return err;
+	ctm_exit_lost(p);
+	return ctm_record_sync(p);
+}
+
+int ctm_serve_has(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	struct ctm_process *p = ctm_process_find(*(const __u64 *)req);
+	bool has = p && !ctm_process_is_home(p);
+
+	*resp_len = 0;
+	ctm_process_put(p);
+	return has ? 0 : -ESRCH;
+}
+
+/* Is it certain that @node has neither a copy of the process nor its exit? */
+static bool node_lacks(u32 node, u64 gpid)
+{
+	size_t none = 0;
+
+	return !node || ctm_rpc(node, CTM_RPC_HAS, &gpid, sizeof(gpid), NULL, &none, 2000) == -ESRCH;
+}
+
+static bool is_missing(struct ctm_process *p)
+{
+	return READ_ONCE(p->unconfirmed) || ctm_process_host_gone(p, true);
 }
 
 /*
- * The host has rebooted. If the process was migrating, the destination may have a complete copy.
- * That copy waits for the operator, so the process has not ended.
+ * The host or this node has rebooted. The process has ended only if neither the host nor the
+ * destination of a migration has anything of it. A copy there may be in limbo, or about to report.
  */
 static int settle_lost(struct ctm_process *p)
 {
-	if (query_held_copy(p) != -ESRCH)
-		return -EAGAIN;		/* it is in limbo */
-	if (ctm_process_host_gone(p, true))		/* unless it has reported in meanwhile */
-		ctm_exit_record(p, &host_lost, p->host);
+	u32 epoch = READ_ONCE(p->epoch);
+
+	if (p->entry & CTM_ENTRY_UNSURE)
+		return 0;		/* it may be on any node: wait for a report or the operator */
+	if (!node_lacks(READ_ONCE(p->host), p->gpid) || query_held_copy(p) != -ESRCH ||
+	    !node_lacks(READ_ONCE(p->leaving_to), p->gpid) || epoch != READ_ONCE(p->epoch))
+		return -EAGAIN;
+	if (is_missing(p))		/* unless it has reported in meanwhile */
+		ctm_exit_lost(p);
 	return 0;
 }
 
@@ -245,15 +307,22 @@ static int settle_void(struct ctm_process *p)
 	return err == -ESRCH ? 0 : err;
 }
 
+/* During a handoff, home may already know the next epoch although this copy is not outdated. */
 static int settle_claim(struct ctm_process *p)
 {
-	int err = READ_ONCE(p->here) ? ctm_process_tell_home(p) : 0;
+	int err;
 
-	if (err == -ESTALE) {
+	if (!READ_ONCE(p->here))
+		return 0;
+	err = READ_ONCE(p->under_way) ? -EAGAIN : ctm_process_tell_home(p);
+	if (err == -ESTALE && !READ_ONCE(p->under_way))
 		ctm_process_void(p);
-		err = 0;
-	}
-	return err;
+	else if (err == -EEXIST)
+		pr_warn("continuum: process %s: its home has lost its disk and has given this GPID to another process; it runs on here, but cannot migrate\n",
+			ctm_gpid_string(p->gpid));
+	else
+		return err;
+	return 0;
 }
 
 void ctm_location_settle_work(struct work_struct *work)
@@ -265,7 +334,7 @@ void ctm_location_settle_work(struct work_struct *work)
 		err = settle_claim(p);
 	else if (p->ended)
 		err = p->exit.end == CTM_END_HOST_LOST ? settle_void(p) : 0;
-	else if (ctm_process_host_gone(p, true))
+	else if (is_missing(p))
 		err = settle_lost(p);
 	if (err && ctm_node_is_up())
 		ctm_process_settle(p, SETTLE_RETRY);
@@ -281,6 +350,8 @@ static bool settle_if_affected(struct ctm_process *p, void *arg)
 {
 	const struct peer_boot *peer = arg;
 
+	if (p->here && CTM_GPID_NODE(p->gpid) == peer->id)
+		ctm_process_settle(p, 0);
 	if (!ctm_process_is_home(p) || p->here || !p->host_boot)
 		return true;
 	if (p->ended ? p->exit.end == CTM_END_HOST_LOST && p->host_boot == peer->boot &&
@@ -293,7 +364,8 @@ static bool settle_if_affected(struct ctm_process *p, void *arg)
 /*
  * If the peer has rebooted, the processes that it hosted for us are gone. If not, only those that
  * were declared lost meanwhile must be destroyed. A peer that merely does not answer may still run
- * its processes: they are shown in limbo until it returns or an operator decides.
+ * its processes: they are shown in limbo until it returns or an operator decides. In either case
+ * the peer is told which of its own processes run here.
  */
 void ctm_location_peer_changed(u32 id, enum ctm_peer_state state, u64 boot)
 {

@@ -13,7 +13,9 @@
  * @target: the destination node, or 0 to withdraw the consent
  * @from: the node that asks
  *
- * Return: 0, -ESRCH if the process has ended, or -ESTALE if @from is not its host.
+ * Context: sleeps until the consent is on disk.
+ * Return: 0, -ESRCH if the process has ended, -ESTALE if @from is not its host, or -ENOSPC or
+ * -EUCLEAN if the consent cannot be saved.
  */
 int ctm_process_consent(struct ctm_process *p, u32 target, u32 from);
 
@@ -53,8 +55,8 @@ void ctm_process_void(struct ctm_process *p);
  * ctm_process_lost() - record, at home, an operator's decision that a process's host is lost
  * @p: the process
  *
- * Return: 0, -ESRCH if it has ended, -EINVAL if its host is alive, or -EBUSY if another node has a
- * copy.
+ * Return: 0, -ESRCH if it has ended, -EINVAL if its host is alive, -EBUSY if another node has a
+ * copy, or an error of ctm_record_sync().
  */
 int ctm_process_lost(struct ctm_process *p);
 

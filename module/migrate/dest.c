@@ -24,6 +24,7 @@
 #include "base/trace.h"
 #include "lifecycle/exit.h"
 #include "lifecycle/location.h"
+#include "lifecycle/record.h"
 #include "lifecycle/ttl.h"
 #include "migrate/dest_internal.h"
 #include "migrate/internal.h"
@@ -179,6 +180,8 @@ static void do_release(struct ctm_mig_dst *l)
 	ctm_signals_hold(p);		/* a SIGCONT would be lost until stopped tasks stop again */
 	ctm_process_host(p, l->leader, &l->capsule, k);
 	ctm_pids_confine(p, le32_to_cpu(c && c->next_pid ? c->next_pid : l->begin.leader));
+	if (ctm_process_is_home(p))
+		ctm_record_changed(p);
 	ctm_term_moved(p);		/* before the keeper writes any output */
 	ctm_process_brought(p);
 	ctm_expiry_arrived(p);

@@ -77,7 +77,7 @@ int ctm_dest_register(struct ctm_mig_dst *l)
 {
 	struct ctm_process *p = ctm_process_find(l->m.id.gpid);
 
-	if (p && (p->here || p->ended)) {
+	if (p && (p->here || p->state == CTM_STATE_ENDED)) {
 		ctm_process_put(p);
 		strscpy(l->why, "a process with this id already exists there", sizeof(l->why));
 		return -EEXIST;

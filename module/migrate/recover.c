@@ -36,6 +36,13 @@ static int declare_lost(struct ctm_process *p, const struct ctm_caller *by, char
 	err = ctm_process_lost(p);
 	if (err == -EINVAL)
 		strscpy(why, "it is not in limbo", CTM_REASON_MAX);
+	if (err == -ENOSPC || err == -EUCLEAN || err == -ETIME) {
+		snprintf(why, CTM_REASON_MAX, "its home cannot save the decision: %s",
+			 err == -ENOSPC ? "the disk of /var/lib/continuum is full" :
+			 err == -ETIME ? "continuumd does not answer there" :
+			 "see continuumd's log there");
+		return -EIO;
+	}
 	if (!err)
 		strscpy(why, "no reachable node has a copy of it: host lost", CTM_REASON_MAX);
 	return err;
@@ -59,6 +66,8 @@ int ctm_serve_recover(u32 from, const void *req, size_t len, void *resp, size_t 
 	if (!p)
 		return -ENOENT;
 	err = c->which == AT_SOURCE ? ctm_source_recover(p, by, why) : declare_lost(p, by, why);
+	if (!err && !ctm_process_is_home(p) && READ_ONCE(p->here))
+		ctm_process_tell_home(p);	/* home saves the decision, if it can be reached */
 	ctm_process_put(p);
 	return err;
 }
@@ -74,7 +83,8 @@ static int recover_on_any_node(struct ctm_recover_call *c, const u32 *ids, unsig
 	for (i = 0; i < n; i++) {
 		len = CTM_REASON_MAX;
 		err = ctm_rpc(ids[i], CTM_RPC_RECOVER, c, sizeof(*c), why, &len, RECOVER_MS);
-		if (!err || err == -EPERM || err == -EINVAL || err == -ETIMEDOUT || err == -EBUSY)
+		if (!err || err == -EPERM || err == -EINVAL || err == -ETIMEDOUT || err == -EBUSY ||
+		    err == -EIO)
 			return err;
 		if (fatal_signal_pending(current))
 			return -EINTR;

@@ -27,6 +27,7 @@
 #include "lifecycle/exit.h"
 #include "lifecycle/keeper.h"
 #include "lifecycle/location.h"
+#include "lifecycle/record.h"
 #include "lifecycle/ttl.h"
 #include "migrate/internal.h"
 #include "migrate/request.h"
@@ -197,7 +198,7 @@ static int request_consent(struct ctm_mig_src *j, u32 target)
 	 * The home node may not know of a recovery yet, so update it and retry. It rejects the
 	 * update if this copy is the stale one.
 	 */
-	if (err == -ESTALE && !ctm_process_tell_home(j->p))
+	if ((err == -ESTALE || err == -ESRCH) && !ctm_process_tell_home(j->p))
 		err = ctm_rpc(home, CTM_RPC_CONSENT, &c, sizeof(c), NULL, &none, CONSENT_MS);
 	return err;
 }
@@ -212,8 +213,13 @@ static void do_ask_home(struct ctm_mig_src *j)
 		return;
 	}
 	ctm_peer_name(CTM_GPID_NODE(j->p->gpid), home);
-	snprintf(j->why, sizeof(j->why), "its home %s does not agree to the move: %s", home,
-		 ctm_error_string(err));
+	if (err == -ENOSPC || err == -EUCLEAN)
+		snprintf(j->why, sizeof(j->why),
+			 "its home %s cannot write its state database in /var/lib/continuum: %s",
+			 home, err == -ENOSPC ? "the disk is full" : "see continuumd's log there");
+	else
+		snprintf(j->why, sizeof(j->why), "its home %s does not agree to the move: %s", home,
+			 ctm_error_string(err));
 	source_fail(j, err, "");
 }
 
@@ -595,8 +601,10 @@ static void do_destroy_copy(struct ctm_mig_src *j)
 	p->leaving_to = 0;
 	p->state = CTM_STATE_RUNNING;
 	spin_unlock(&p->lock);
-	if (ctm_process_is_home(p))	/* the new host may already have failed */
-		ctm_process_settle(p, 0);
+	if (ctm_process_is_home(p)) {
+		ctm_record_changed(p);
+		ctm_process_settle(p, 0);	/* the new host may already have failed */
+	}
 }
 
 static void do_thaw(struct ctm_mig_src *j)

@@ -32,6 +32,7 @@ enum ctm_channel {
 	CTM_CHANNEL_BLOCK	= 5,	/* store/server.c */
 	CTM_CHANNEL_FORK	= 6,	/* fork/child.c */
 	CTM_CHANNEL_HOMEFS	= 7,	/* remote/homefs.c */
+	CTM_CHANNEL_DAEMON	= 8,	/* lifecycle/call.c */
 	CTM_CHANNEL_MAX
 };
 

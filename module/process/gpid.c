@@ -14,6 +14,7 @@
 
 #define SEQUENCE_FILE	"/var/lib/continuum/sequence"
 #define SEQUENCE_RANGE	64u
+#define SEQUENCE_GAP	4096u	/* skipped after a lost file, for processes not yet reported */
 
 static DEFINE_MUTEX(lock);
 static u32 next_seq, limit_seq;		/* [next, limit) is reserved */
@@ -132,6 +133,18 @@ static u32 peek_sequence(void)
 		first = 0;
 	filp_close(f, NULL);
 	return first;
+}
+
+void ctm_sequence_skip(u32 seq)
+{
+	u32 next;
+
+	mutex_lock(&lock);
+	next = first_seq ? next_seq : peek_sequence();
+	if (next && seq >= next && seq < U32_MAX - 2 * SEQUENCE_GAP &&
+	    !reserve_by_worker(seq - next + SEQUENCE_GAP))
+		next_seq = limit_seq;
+	mutex_unlock(&lock);
 }
 
 enum ctm_sequence_when ctm_sequence_where(u32 seq)

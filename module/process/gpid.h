@@ -40,4 +40,12 @@ enum ctm_sequence_when { CTM_SEQUENCE_PAST, CTM_SEQUENCE_PRESENT, CTM_SEQUENCE_F
  */
 enum ctm_sequence_when ctm_sequence_where(u32 seq);
 
+/**
+ * ctm_sequence_skip() - make sure that a number which is in use is not issued again
+ * @seq: the number; it can lie ahead only if the file was lost
+ *
+ * Context: may sleep.
+ */
+void ctm_sequence_skip(u32 seq);
+
 #endif /* CTM_SEQUENCE_H */

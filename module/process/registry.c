@@ -124,6 +124,7 @@ static struct ctm_process *alloc_process(u64 gpid, u64 family)
 	mutex_init(&p->wait_lock);
 	init_waitqueue_head(&p->wait);
 	INIT_LIST_HEAD(&p->all);
+	INIT_LIST_HEAD(&p->unsaved);
 	process_ops->init(p);
 	return p;
 }
@@ -193,6 +194,8 @@ static struct ctm_process *register_process(struct ctm_process *p)
 	/* Exit records must not prevent new processes from starting. */
 	if (err == -EUSERS) {
 		old = take_oldest_record();
+		if (old)
+			process_ops->forget(old);
 		err = old ? insert_entry(p) : err;
 	}
 	mutex_unlock(&registry_lock);
@@ -234,8 +237,21 @@ struct ctm_process *ctm_process_new_child(u64 gpid, struct ctm_process *parent, 
 	p->fork_boot = boot;
 	spin_lock(&parent->lock);
 	p->uid = parent->uid;
+	p->confinement = parent->confinement;
 	memcpy(p->comm, parent->comm, sizeof(p->comm));
 	spin_unlock(&parent->lock);
+	return register_process(p);
+}
+
+struct ctm_process *ctm_process_recall(const struct ctm_entry *e,
+				       void (*fill)(struct ctm_process *p,
+						    const struct ctm_entry *e))
+{
+	struct ctm_process *p = alloc_process(e->gpid, e->family);
+
+	if (!p)
+		return ERR_PTR(-ENOMEM);
+	fill(p, e);
 	return register_process(p);
 }
 
@@ -245,6 +261,8 @@ void ctm_process_forget(struct ctm_process *p)
 
 	mutex_lock(&registry_lock);
 	was = remove_entry(p);
+	if (was)
+		process_ops->forget(p);
 	mutex_unlock(&registry_lock);
 	if (was)
 		ctm_process_put(p);
@@ -260,7 +278,7 @@ struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old)
 		return ERR_PTR(-ENOMEM);
 	p->forking = true;
 	mutex_lock(&registry_lock);
-	if (old && READ_ONCE(old->ended))
+	if (old && (READ_ONCE(old->ended) || ctm_process_is_parked(old)))
 		was = remove_entry(old);
 	err = insert_entry(p);
 	if (err && was)
@@ -311,6 +329,7 @@ void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_caps
 	p->host = ctm_node_id();
 	p->state = CTM_STATE_RUNNING;
 	p->host_boot = 0;
+	p->unconfirmed = false;
 	atomic64_set(&p->charged_ns, 0);
 	p->seen_ns = 0;
 	p->cpu = 0;
@@ -406,6 +425,7 @@ void ctm_process_refresh(struct ctm_process *p)
 		return;
 	spin_lock(&p->lock);
 	p->uid = from_kuid(&init_user_ns, task_uid(leader));
+	p->gid = from_kgid(&init_user_ns, task_cred_xxx(leader, gid));
 	rcu_read_lock();
 	get_task_comm(p->comm, leader->group_leader);
 	rcu_read_unlock();

@@ -150,6 +150,15 @@ struct ctm_process {
 	unsigned int ipc_claims;	/* sysv.c, at home, under its lock */
 	unsigned long ipc_shared;	/* sysv.c: the last shared object that it has used, or 0 */
 
+	/* what continuumd keeps on disk: lifecycle/record.c */
+	u32 entry;			/* CTM_ENTRY_*, except TAKEN */
+	u32 gid;			/* cached like @uid */
+	u32 told_epoch;			/* the last epoch that the deputy was told of */
+	bool unconfirmed;		/* loaded from disk, and no host has reported it since */
+	bool recorded;			/* it belongs on disk; record_lock, as for the next two */
+	struct list_head unsaved;	/* holds a reference */
+	u64 change;			/* number of its last change */
+
 	/* owned by remote/; set once and freed with the process */
 	struct ctm_rfiles *rfiles;
 	struct ctm_term *term;
@@ -201,9 +210,19 @@ struct ctm_process *ctm_process_new(u64 gpid, u64 family);
  */
 struct ctm_process *ctm_process_new_child(u64 gpid, struct ctm_process *parent, u32 node, u64 boot);
 /**
+ * ctm_process_recall() - add a process that was known before this node came up
+ * @e: its saved or reported entry
+ * @fill: sets the other fields from @e, before anyone can find the process
+ *
+ * Return: as for ctm_process_new(), but the node may be down.
+ */
+struct ctm_process *ctm_process_recall(const struct ctm_entry *e,
+				       void (*fill)(struct ctm_process *p,
+						    const struct ctm_entry *e));
+/**
  * ctm_process_replace() - reserve an entry for a process that is restored from a checkpoint
  * @gpid: its id
- * @old: the exit record with that id, which the new entry replaces, or NULL
+ * @old: the exit record or parked process with that id, which is replaced, or NULL
  *
  * If the restore fails, ctm_process_put_back() removes the new entry and reinserts @old.
  *
@@ -322,11 +341,13 @@ struct ctm_process *ctm_process_first(void);
  * struct ctm_process_ops - what the layers above the registry do for each entry
  * @init: initialises the work items of a new entry
  * @unhost: detaches the keeper when the process no longer runs here. Called with p->lock held.
+ * @forget: called, with the registry locked, when an entry is dropped for good
  * @free: frees the remote files and the terminal when the last reference is dropped. May sleep.
  */
 struct ctm_process_ops {
 	void (*init)(struct ctm_process *p);
 	void (*unhost)(struct ctm_process *p);
+	void (*forget)(struct ctm_process *p);
 	void (*free)(struct ctm_process *p);
 };
 
@@ -346,6 +367,12 @@ void ctm_registry_exit(void);
 static inline bool ctm_process_is_home(const struct ctm_process *p)
 {
 	return CTM_GPID_NODE(p->gpid) == ctm_node_id();
+}
+
+/* The process waits in a checkpoint for continuumd's next start. */
+static inline bool ctm_process_is_parked(const struct ctm_process *p)
+{
+	return READ_ONCE(p->entry) & CTM_ENTRY_PARKED;
 }
 
 #endif /* CTM_PROCESS_H */

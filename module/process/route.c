@@ -47,6 +47,8 @@ static int next_hop(struct ctm_process *p, u32 *node)
 	spin_lock(&p->lock);
 	if (p->here && !(p->committed && p->under_way))
 		where = 1;
+	else if (ctm_process_is_parked(p))
+		where = 1;
 	else if (p->ended)
 		where = ctm_process_is_home(p) ? 1 : -ESRCH;
 	else if (ctm_process_is_home(p))
@@ -174,7 +176,8 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 		ctm_process_put(p);
 		return -ESRCH;
 	}
-	left = wait_event_interruptible_timeout(p->wait, READ_ONCE(p->ended),
+	left = wait_event_interruptible_timeout(p->wait,
+						READ_ONCE(p->ended) || list_empty(&p->all),
 						msecs_to_jiffies(min_t(u32, c->slice_ms,
 								       WAIT_SLICE_MS)));
 	if (READ_ONCE(p->ended)) {

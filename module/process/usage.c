@@ -125,7 +125,7 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 	memcpy(out->comm, p->comm, sizeof(out->comm));
 	if (p->here && p->state == CTM_STATE_RUNNING && READ_ONCE(p->awaits))
 		out->state = CTM_STATE_WAITING;
-	if (!p->ended && !p->here && p->limbo)
+	if (!p->ended && !p->here && (p->limbo || (p->unconfirmed && p->entry & CTM_ENTRY_UNSURE)))
 		out->state = CTM_STATE_LIMBO;
 	spin_unlock(&p->lock);
 	if (out->state != CTM_STATE_ENDED && ctm_process_host_gone(p, false))

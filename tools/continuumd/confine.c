@@ -62,10 +62,11 @@ static int enter_cgroup(const struct ctm_origin *origin)
 
 int confine_limits(const struct ctm_origin *origin)
 {
-	int result = enter_cgroup(origin);
+	return enter_cgroup(origin) ?: confine_task(origin);
+}
 
-	if (result)
-		return result;
+int confine_task(const struct ctm_origin *origin)
+{
 	/* This fails if the kernel has no audit support, or if the login uid cannot be changed. */
 	control_write("/proc/self", "loginuid", "%u", origin->confinement.loginuid);
 	if (control_write("/proc/self", "oom_score_adj", "%d", origin->oom_score_adj) ||

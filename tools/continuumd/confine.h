@@ -42,6 +42,9 @@ pid_t confine_fork(const struct ctm_origin *origin);
  */
 int confine_limits(const struct ctm_origin *origin);
 
+/* Like confine_limits(), but stay in this cgroup. */
+int confine_task(const struct ctm_origin *origin);
+
 /**
  * confine_capabilities() - take the client's bounding set and securebits
  * @origin: the client's restrictions

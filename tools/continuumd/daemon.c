@@ -30,6 +30,7 @@
 #include "log.h"
 #include "node.h"
 #include "notify.h"
+#include "record.h"
 #include "standby.h"
 #include "placement.h"
 #include "start.h"
@@ -38,6 +39,9 @@
 #define PID_FILE	RUN_DIR "/continuumd.pid"
 #define STOP_MS		3000	/* time for the standby keepers to exit */
 #define DRAIN_LOOK_MS	200
+#define JOIN_MS		3000	/* a node with an empty disk waits this long for a peer */
+#define JOIN_LOOK_MS	100
+#define REPORTS_MS	500	/* and then this long for the reports of its processes */
 #define DRAIN_EXTEND	"EXTEND_TIMEOUT_USEC=15000000"	/* systemd's limit for one drain poll */
 
 static struct {
@@ -48,6 +52,9 @@ static struct {
 	struct timer stop_timer;
 	struct timer drain_timer;	/* polls the drain during shutdown */
 	struct timer watchdog;
+	struct timer open_timer;	/* delays the first request; see look_for_peers() */
+	unsigned int join_left_ms;
+	int status;			/* the exit status */
 	unsigned int drain_left_ms;
 	bool draining;
 	bool stopping;
@@ -130,6 +137,7 @@ static void finish_if_quiet(void)
 
 	if (!daemon_state.stopping || standby_count())
 		return;
+	record_stop();		/* the client may now unload the module */
 	if (daemon_state.stopper)
 		client_answer(daemon_state.stopper, &reply, -1);
 	daemon_state.stopper = NULL;
@@ -425,15 +433,43 @@ static int prepare(char *error, size_t room)
 		return -1;
 	}
 	if (take_pid_file(error, room) || capsules_init(error, room) ||
+	    record_load(&daemon_state.config, error, room) ||
 	    node_up(&daemon_state.config, error, room) ||
 	    apply_restrictions(&daemon_state.config, error, room))
 		return -1;
-	result = clients_listen(socket_path(), take_request);
-	if (result) {
-		snprintf(error, room, "%s: %s", socket_path(), strerror(-result));
-		return -1;
-	}
 	return 0;
+}
+
+static void open_for_clients(struct timer *timer)
+{
+	int result = clients_listen(socket_path(), take_request);
+	char error[512];
+
+	(void)timer;
+	if (result) {
+		snprintf(error, sizeof(error), "%s: %s", socket_path(), strerror(-result));
+		log_error("%s", error);
+		notify_failed(error);
+		daemon_state.status = 1;
+		loop_stop();
+		return;
+	}
+	notify("READY=1");
+	log_info("node %s is up", daemon_state.config.name);
+}
+
+/*
+ * A node without state is new, or has lost its disk.  In that case its earlier processes
+ * may still run, and their GPIDs must not be issued again.  Give their hosts time to report them.
+ */
+static void look_for_peers(struct timer *timer)
+{
+	bool joined = node_has_peers();
+
+	daemon_state.join_left_ms -= JOIN_LOOK_MS;
+	if (joined || !daemon_state.join_left_ms)
+		timer->expired = open_for_clients;
+	timer_set(timer, joined ? REPORTS_MS : JOIN_LOOK_MS);
 }
 
 /* Tell systemd that the event loop is still running. */
@@ -445,6 +481,8 @@ static void tell_watchdog(struct timer *timer)
 
 static int serve(void)
 {
+	bool fresh = access(DATABASE_FILE, F_OK) && access(STATE_DIR "/sequence", F_OK) &&
+		     (daemon_state.config.seed_count || daemon_state.config.discover);
 	char error[512];
 
 	loop_room();
@@ -455,17 +493,20 @@ static int serve(void)
 		return 1;
 	}
 	standby_configure(&daemon_state.config);
-	notify("READY=1");
+	record_start();
+	daemon_state.join_left_ms = JOIN_MS;
+	daemon_state.open_timer.expired = fresh ? look_for_peers : open_for_clients;
+	timer_set(&daemon_state.open_timer, 0);
 	daemon_state.watchdog.expired = tell_watchdog;
 	if (notify_watchdog_ms())
 		tell_watchdog(&daemon_state.watchdog);
-	log_info("node %s is up", daemon_state.config.name);
 	loop_run();
+	record_stop();
 	keepers_end();
 	unlink(socket_path());
 	flock(daemon_state.pid_file, LOCK_UN);	/* see is_left_over() */
 	log_info("stopped");
-	return 0;
+	return daemon_state.status;
 }
 
 int main(int argc, char **argv)
@@ -473,7 +514,7 @@ int main(int argc, char **argv)
 	static const struct option options[] = {
 		{ "config", required_argument, NULL, 'c' },
 		{ "daemon", no_argument, NULL, 'd' },
-		{ "deputy", no_argument, NULL, 'D' },
+		{ "deputy", optional_argument, NULL, 'D' },
 		{ "homefs", required_argument, NULL, 'H' },
 		{ "help", no_argument, NULL, 'h' },
 		{ 0 }
@@ -491,7 +532,7 @@ int main(int argc, char **argv)
 			background = true;
 			break;
 		case 'D':
-			detach_main(3);
+			detach_main(3, optarg);
 		case 'H':
 			homefs_main(3, optarg);
 		case 'h':

@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -119,12 +121,25 @@ void process_log_drop(struct process_log *log)
 	log->fd = -1;
 }
 
-/* The owner can trace the deputy, so the deputy gets all of the owner's restrictions. */
-static void become_deputy(const struct client *client, int device)
+int deputy_open(__u64 gpid, bool foreground)
 {
-	const struct ucred *peer = &client->peer;
-	char *const arguments[] = { (char *)"continuumd", (char *)"--deputy", NULL };
-	char *const environment[] = { NULL };
+	struct ctm_deputy deputy = {
+		.size = sizeof(deputy), .flags = foreground ? CTM_DEPUTY_FOREGROUND : 0, .gpid = gpid,
+	};
+	int fd = open("/dev/continuum", O_RDWR | O_CLOEXEC | O_NONBLOCK);
+	int result;
+
+	if (fd < 0)
+		return -errno;
+	if (!ioctl(fd, CTM_IOC_DEPUTY, &deputy))
+		return fd;
+	result = -errno;
+	close(fd);
+	return result;
+}
+
+static void enter_deputy_session(int device)
+{
 	sigset_t none;
 	int null = open("/dev/null", O_RDWR | O_CLOEXEC);
 
@@ -136,6 +151,16 @@ static void become_deputy(const struct client *client, int device)
 	if (dup2(null, STDIN_FILENO) < 0 || dup2(null, STDOUT_FILENO) < 0 ||
 	    dup2(device, DEPUTY_FD) < 0 || close_range(DEPUTY_FD + 1, ~0U, 0))
 		_exit(125);
+}
+
+/* The owner can trace the deputy, so the deputy gets all of the owner's restrictions. */
+static void become_deputy(const struct client *client, int device)
+{
+	const struct ucred *peer = &client->peer;
+	char *const arguments[] = { (char *)"continuumd", (char *)"--deputy", NULL };
+	char *const environment[] = { NULL };
+
+	enter_deputy_session(device);
 	if (confine_limits(&client->origin) || confine_capabilities(&client->origin))
 		_exit(125);
 	if (setgroups(client->group_count, client->groups) || setresgid(peer->gid, peer->gid, peer->gid) ||
@@ -154,6 +179,48 @@ int detach_deputy(const struct client *client, int device)
 	return pid < 0 ? -errno : 0;
 }
 
+/*
+ * The owner's cgroup has gone with the last boot, so the owner must not trace this deputy.  It
+ * changes its uid after the exec, which leaves it undumpable.
+ */
+static void become_deputy_again(const struct owner *owner, int device)
+{
+	char option[32];
+	char *const arguments[] = { (char *)"continuumd", option, NULL };
+	char *const environment[] = { NULL };
+
+	snprintf(option, sizeof(option), "--deputy=%u", owner->uid);
+	enter_deputy_session(device);
+	if (setgroups(owner->group_count, owner->groups) || setresgid(owner->gid, owner->gid, owner->gid))
+		_exit(125);
+	if (owner->has_origin &&
+	    (confine_task(&owner->origin) || (!owner->uid && confine_capabilities(&owner->origin))))
+		_exit(125);
+	execve("/proc/self/exe", arguments, environment);
+	_exit(125);
+}
+
+int detach_deputy_as(const struct owner *owner, int device)
+{
+	pid_t pid = fork();
+
+	if (!pid)
+		become_deputy_again(owner, device);
+	return pid < 0 ? -errno : 0;
+}
+
+int detach_deputy_again(const struct config *config, const struct owner *owner)
+{
+	int device = deputy_open(owner->gpid, false);
+	int result = device < 0 ? device : detach_deputy_as(owner, device);
+
+	if (device >= 0)
+		close(device);
+	if (!result)
+		log_info("process %s.%u: its deputy runs again", config->name, CTM_GPID_SEQ(owner->gpid));
+	return result;
+}
+
 bool is_deputy_file(int fd)
 {
 	struct pollfd poll_fd = { .fd = fd, .events = POLLPRI };
@@ -165,9 +232,12 @@ bool is_deputy_file(int fd)
 	       !(poll_fd.revents & POLLERR);
 }
 
-void detach_main(int device)
+void detach_main(int device, const char *uid)
 {
 	struct deputy deputy = { .device = device };
+	uid_t id = uid ? (uid_t)strtoul(uid, NULL, 10) : 0;
 
+	if (id && (prctl(PR_SET_DUMPABLE, 0) || setresuid(id, id, id) || prctl(PR_SET_DUMPABLE, 0)))
+		exit(125);
 	exit(deputy_run(&deputy));
 }

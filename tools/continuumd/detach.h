@@ -11,6 +11,7 @@
 
 #include "client.h"
 #include "common/config.h"
+#include "database.h"
 
 /* The file LOG_DIR/NODE.SEQ, readable by the process's owner.  @fd is -1 if there is none. */
 struct process_log {
@@ -48,10 +49,25 @@ void process_log_drop(struct process_log *log);
  */
 int detach_deputy(const struct client *client, int device);
 
+/**
+ * detach_deputy_again() - start a deputy for a process that has outlived this node's last boot
+ * @config: the node's configuration
+ * @owner: the process, and who started it
+ *
+ * Return: 0, -EBUSY if the process has a deputy, -ESRCH if it is unknown, or another -errno.
+ */
+int detach_deputy_again(const struct config *config, const struct owner *owner);
+
+/* Like detach_deputy_again(), for a @device that is bound already. */
+int detach_deputy_as(const struct owner *owner, int device);
+
+/* Return /dev/continuum, bound as the process's deputy, or -errno. */
+int deputy_open(__u64 gpid, bool foreground);
+
 /* Is @fd a /dev/continuum that is bound as a deputy? */
 bool is_deputy_file(int fd);
 
-/* The main function of "continuumd --deputy". */
-_Noreturn void detach_main(int device);
+/* The main function of "continuumd --deputy[=UID]".  With @uid, it is still root. */
+_Noreturn void detach_main(int device, const char *uid);
 
 #endif /* CONTINUUMD_DETACH_H */

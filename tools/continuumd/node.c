@@ -124,6 +124,13 @@ static int put_identity(struct nlmsghdr *request, const struct config *config, c
 	return 0;
 }
 
+uint32_t node_id(const struct config *config)
+{
+	unsigned char machine[CTM_MACHINE_ID_LEN];
+
+	return config->id ?: machine_read(machine) ? 0 : machine_node_id(machine);
+}
+
 static int put_address(struct nlmsghdr *request, const struct config *config, char *error,
 		       size_t room)
 {
@@ -359,6 +366,18 @@ int node_down(char *error, size_t room)
 		discover_stop();
 	}
 	return result;
+}
+
+bool node_has_peers(void)
+{
+	char error[256];
+	struct netlink *nl = connect_kernel(error, sizeof(error));
+	struct node node;
+	bool some = nl && !cluster_node(nl, &node) && node.up && node.peers > 1;
+
+	if (nl)
+		disconnect_kernel(nl);
+	return some;
 }
 
 unsigned int node_count_remote(void)

@@ -23,6 +23,12 @@
  */
 int node_up(const struct config *config, char *error, size_t room);
 
+/* This node's id, also before it is up.  Returns 0 if the machine has no id. */
+uint32_t node_id(const struct config *config);
+
+/* Does this node see a live peer? */
+bool node_has_peers(void);
+
 /* Apply new seeds and the settings that can change at run time.  Returns 0 or -errno. */
 int node_reload(const struct config *config, char *error, size_t room);
 

@@ -20,6 +20,7 @@
 #include "homefs.h"
 #include "keeper.h"
 #include "log.h"
+#include "record.h"
 #include "start.h"
 #include "start_request.h"
 
@@ -62,29 +63,11 @@ static void client_gone(void *waiting)
 	keeper_kill(start->keeper);
 }
 
-/* Return /dev/continuum, bound as the process's deputy, or -errno. */
-static int open_deputy(__u64 gpid, bool foreground)
-{
-	struct ctm_deputy deputy = {
-		.size = sizeof(deputy), .flags = foreground ? CTM_DEPUTY_FOREGROUND : 0, .gpid = gpid,
-	};
-	int fd = open("/dev/continuum", O_RDWR | O_CLOEXEC | O_NONBLOCK);
-	int result;
-
-	if (fd < 0)
-		return -errno;
-	if (!ioctl(fd, CTM_IOC_DEPUTY, &deputy))
-		return fd;
-	result = -errno;
-	close(fd);
-	return result;
-}
-
 /* ESRCH is not an error here: the process has already exited and needs no deputy. */
 static void start_done(struct start *start, __u64 gpid)
 {
 	struct daemon_reply reply = { .gpid = gpid };
-	int fd = open_deputy(gpid, !(start->flags & DAEMON_DETACH));
+	int fd = deputy_open(gpid, !(start->flags & DAEMON_DETACH));
 
 	if (fd < 0 && fd != -ESRCH) {
 		keeper_kill(start->keeper);
@@ -102,6 +85,8 @@ static void start_done(struct start *start, __u64 gpid)
 		}
 	}
 	process_log_name(&start->log, start->config, gpid);
+	if (fd >= 0)
+		record_started(start->client, gpid, start->flags & DAEMON_DETACH);
 	if (start->flags & DAEMON_DETACH && fd >= 0) {
 		int error = detach_deputy(start->client, fd);
 

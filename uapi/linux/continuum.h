@@ -1487,6 +1487,145 @@ struct ctm_deputy {
 #define CTM_DEPUTY_FOREGROUND	(1u << 0)
 
 /**
+ * struct ctm_entry - what a node must remember of one process across a reboot
+ * @gpid: the process
+ * @family: the first process of its family
+ * @parent: its parent by DIST_FORK, or 0
+ * @host_boot: boot id of @host; 0 if the process was at home
+ * @cpu_ns: CPU time, once it has ended
+ * @take_nr: number of its last request for the exit record of a child
+ * @offered: the child in the answer to that request
+ * @age_s: seconds since it ended
+ * @state: CTM_ENTRY_*
+ * @flags: CTM_ADOPT_*
+ * @host: the node on which it runs or ended
+ * @leaving_to: the node to which home has allowed it to migrate, or 0
+ * @epoch: as in struct ctm_info
+ * @hops: as in struct ctm_info
+ * @uid: its real uid
+ * @gid: its real gid
+ * @status: as in struct ctm_wait
+ * @end: enum ctm_end, or 0 while it lives
+ * @result_len: as in struct ctm_wait
+ * @pad: must be 0
+ * @result: as in struct ctm_wait
+ * @comm: command name
+ * @host_name: as in struct ctm_wait
+ * @confinement: the restrictions of the task that started it
+ */
+struct ctm_entry {
+	__u64 gpid;
+	__u64 family;
+	__u64 parent;
+	__u64 host_boot;
+	__u64 cpu_ns;
+	__u64 take_nr;
+	__u64 offered;
+	__u64 age_s;
+	__u32 state;
+	__u32 flags;
+	__u32 host;
+	__u32 leaving_to;
+	__u32 epoch;
+	__u32 hops;
+	__u32 uid;
+	__u32 gid;
+	__u32 status;
+	__u32 end;
+	__u32 result_len;
+	__u32 pad;
+	__u8 result[CTM_RESULT_MAX];
+	char comm[CTM_COMM_MAX];
+	char host_name[CTM_NAME_MAX];
+	struct ctm_confinement confinement;
+};
+#define CTM_ENTRY_FORGOTTEN	(1u << 0)	/* delete the entry */
+#define CTM_ENTRY_TAKEN		(1u << 1)	/* its parent has waited for it */
+#define CTM_ENTRY_RESTORED	(1u << 2)	/* it was restored from a checkpoint */
+#define CTM_ENTRY_FOUND		(1u << 3)	/* home had no entry, and a host reported it */
+#define CTM_ENTRY_UNSURE	(1u << 4)	/* it may have migrated without being recorded */
+#define CTM_ENTRY_PARKED	(1u << 5)	/* it waits in a checkpoint on this node's disk */
+#define CTM_ENTRY_HELD		(1u << 6)	/* an exit that this node holds for another home */
+
+/*
+ * If continuumd cannot save a consent in time, the module creates this file, with the process's
+ * sequence number. continuumd then loads that entry with CTM_ENTRY_UNSURE.
+ */
+#define CTM_UNSURE_FILE		"/var/lib/continuum/unrecorded-"
+
+/**
+ * enum ctm_home_op - operations of CTM_IOC_HOME
+ * @CTM_HOME_LOAD: register the saved entry at @entries, before the node comes up. EEXIST means
+ *                 that the module has it already.
+ * @CTM_HOME_ATTACH: make this file the one that saves entries, and mark all entries as changed.
+ *                   The node must be up. The module starts to look for the loaded processes. The
+ *                   file polls as POLLIN while a change is urgent, and as POLLPRI while a
+ *                   CTM_IOC_CALL waits. The call may be repeated.
+ * @CTM_HOME_READ: take up to @count changed entries. If there are fewer, @serial covers all
+ *                 changes so far.
+ * @CTM_HOME_SAVED: report that the changes up to @serial are on disk, or why not (@error)
+ * @CTM_HOME_PARK: kill the suspended process @gpid without an exit record. It stays listed until
+ *                 CTM_IOC_RESTORE, with CAP_SYS_ADMIN, brings it back with its own restrictions.
+ * @CTM_HOME_GIVE_UP: end the parked process @gpid with CTM_END_HOST_LOST
+ */
+enum ctm_home_op {
+	CTM_HOME_LOAD		= 1,
+	CTM_HOME_ATTACH		= 2,
+	CTM_HOME_READ		= 3,
+	CTM_HOME_SAVED		= 4,
+	CTM_HOME_PARK		= 5,
+	CTM_HOME_GIVE_UP	= 6,
+};
+
+/**
+ * struct ctm_home - CTM_IOC_HOME: keep the home node's record on disk (continuumd)
+ * @size: sizeof(struct ctm_home)
+ * @flags: must be 0
+ * @op: enum ctm_home_op
+ * @count: in: room at @entries; out: entries stored
+ * @entries: user address of an array of struct ctm_entry
+ * @serial: counts changes
+ * @gpid: a process
+ * @error: 0 or a positive errno
+ * @pad: must be 0
+ */
+struct ctm_home {
+	__u32 size;
+	__u32 flags;
+	__u32 op;
+	__u32 count;
+	__u64 entries;
+	__u64 serial;
+	__u64 gpid;
+	__u32 error;
+	__u32 pad;
+};
+
+/**
+ * struct ctm_call - CTM_IOC_CALL: connect to continuumd on another node
+ * @size: sizeof(struct ctm_call)
+ * @flags: 0, or CTM_CALL_ACCEPT to take a waiting call (CAP_SYS_ADMIN; EAGAIN if there is none).
+ *         Out, with CTM_CALL_ACCEPT: also CTM_CALL_ADMIN if the caller has CAP_SYS_ADMIN.
+ * @node: the node to call
+ * @uid: out, with CTM_CALL_ACCEPT: the caller's real uid
+ * @gid: out, with CTM_CALL_ACCEPT: the caller's real gid
+ * @fd: out: a byte stream to the other side, with O_CLOEXEC
+ *
+ * continuumctl uses this for logs and checkpoints of other nodes. ECONNREFUSED means that
+ * continuumd does not take the call. The stream is cut if it is idle for ten minutes.
+ */
+struct ctm_call {
+	__u32 size;
+	__u32 flags;
+	__u32 node;
+	__u32 uid;
+	__u32 gid;
+	__s32 fd;
+};
+#define CTM_CALL_ACCEPT		(1u << 0)
+#define CTM_CALL_ADMIN		(1u << 1)
+
+/**
  * struct ctm_serve - CTM_IOC_SERVE: execute remote file operations (deputy thread)
  * @size: sizeof(struct ctm_serve)
  * @flags: must be 0
@@ -1574,6 +1713,8 @@ struct ctm_homefs {
 #define CTM_IOC_EVENT		CTM_IOC(0x45)
 #define CTM_IOC_TELL		CTM_IOC(0x46)
 #define CTM_IOC_DEPUTY		CTM_IOC(0x47)
+#define CTM_IOC_HOME		CTM_IOC(0x58)
+#define CTM_IOC_CALL		CTM_IOC(0x59)
 #define CTM_IOC_SERVE		CTM_IOC(0x48)
 #define CTM_IOC_DISMISS		CTM_IOC(0x49)
 #define CTM_IOC_LAND_USAGE	CTM_IOC(0x4a)

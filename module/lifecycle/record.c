@@ -1,0 +1,437 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The durable record: continuumd saves changed registry entries, and loads them after a reboot.
+ *
+ * The record may lag behind, but it obeys three rules:
+ *
+ * - A process is on the recorded host or on the recorded destination, because a consent is saved
+ *   before it is given. So a process that neither of them has is lost.
+ * - A host forgets an exit only when the home node has saved it.
+ * - An operator's decision is saved before it is confirmed.
+ *
+ * Hosts report the rest when the home node returns; see location.c.
+ *
+ * record_lock protects the state of this file. It nests inside all other locks.
+ */
+#include <linux/fs.h>
+#include <linux/slab.h>
+#include <linux/uaccess.h>
+
+#include "lifecycle/internal.h"
+#include "lifecycle/location.h"
+#include "lifecycle/record.h"
+#include "process/format.h"
+#include "process/gpid.h"
+#include "remote/deputy.h"
+
+#define SYNC_MS		2000
+#define AGE_MAX_S	(366 * 24 * 3600)
+
+static DEFINE_SPINLOCK(record_lock);
+static const void *recorder;		/* the attached file, or NULL */
+static LIST_HEAD(unsaved);		/* empty without a recorder */
+static u64 changes, saved, wanted;	/* serial numbers: latest, on disk, awaited */
+static u64 taken;			/* the serial number that the recorder has read up to */
+static int failure;			/* why the last attempt to save failed, or 0 */
+static DECLARE_WAIT_QUEUE_HEAD(saved_wait);
+DECLARE_WAIT_QUEUE_HEAD(ctm_recorder_wait);
+
+/* ---- changes ---- */
+
+void ctm_record_changed(struct ctm_process *p)
+{
+	spin_lock(&record_lock);
+	p->recorded = true;
+	p->change = ++changes;
+	if (recorder && list_empty(&p->unsaved)) {
+		ctm_process_get(p);
+		list_add_tail(&p->unsaved, &unsaved);
+	}
+	spin_unlock(&record_lock);
+}
+
+void ctm_record_forgotten(struct ctm_process *p)
+{
+	spin_lock(&p->lock);
+	p->entry |= CTM_ENTRY_FORGOTTEN;
+	spin_unlock(&p->lock);
+	if (READ_ONCE(p->recorded))
+		ctm_record_changed(p);
+}
+
+bool ctm_record_is_saved(struct ctm_process *p)
+{
+	return READ_ONCE(p->change) <= READ_ONCE(saved);
+}
+
+u64 ctm_record_hurry(struct ctm_process *p)
+{
+	u64 serial;
+
+	spin_lock(&record_lock);
+	serial = p ? p->change : changes;
+	wanted = max(wanted, serial);
+	spin_unlock(&record_lock);
+	wake_up_all(&ctm_recorder_wait);
+	return serial;
+}
+
+static int sync_state(u64 serial)
+{
+	int err;
+
+	spin_lock(&record_lock);
+	err = saved >= serial ? 0 : !recorder ? -ETIME : failure ?: -EAGAIN;
+	spin_unlock(&record_lock);
+	return err;
+}
+
+int ctm_record_sync(struct ctm_process *p)
+{
+	u64 serial = ctm_record_hurry(p);
+	int err;
+
+	wait_event_timeout(saved_wait, (err = sync_state(serial)) != -EAGAIN,
+			   msecs_to_jiffies(SYNC_MS));
+	return err == -EAGAIN ? -ETIME : err;
+}
+
+struct mark {
+	struct work_struct work;
+	u32 seq;
+	int err;
+};
+
+static void write_mark(struct work_struct *work)
+{
+	struct mark *m = container_of(work, struct mark, work);
+	char path[sizeof(CTM_UNSURE_FILE) + 10];
+	struct file *f;
+
+	snprintf(path, sizeof(path), CTM_UNSURE_FILE "%u", m->seq);
+	f = filp_open(path, O_WRONLY | O_CREAT, 0600);
+	m->err = PTR_ERR_OR_ZERO(f);
+	if (m->err)
+		return;
+	m->err = vfs_fsync(f, 0);
+	filp_close(f, NULL);
+}
+
+int ctm_record_consent(struct ctm_process *p)
+{
+	struct mark m = { .seq = CTM_GPID_SEQ(p->gpid), .err = ctm_record_sync(p) };
+
+	if (m.err != -ETIME)
+		return m.err;
+	/* Use a worker, so that the caller's root directory and credentials do not matter. */
+	INIT_WORK_ONSTACK(&m.work, write_mark);
+	schedule_work(&m.work);
+	flush_work(&m.work);
+	destroy_work_on_stack(&m.work);
+	return !m.err || m.err == -ENOSPC ? m.err : -EUCLEAN;
+}
+
+/* ---- entries ---- */
+
+static void describe(struct ctm_process *p, struct ctm_entry *e)
+{
+	ctm_process_refresh(p);
+	spin_lock(&p->lock);
+	*e = (struct ctm_entry){
+		.gpid = p->gpid, .family = p->family, .parent = p->parent,
+		.host_boot = p->host_boot == CTM_EARLIER_BOOT ? 0 : p->host_boot,
+		.take_nr = p->take_nr, .offered = p->offered,
+		.state = p->entry | (p->taken ? CTM_ENTRY_TAKEN : 0), .flags = p->flags,
+		.host = p->ended ? p->exit.host : p->host, .leaving_to = p->leaving_to,
+		.epoch = p->epoch, .hops = p->hops, .uid = p->uid, .gid = p->gid,
+		.confinement = p->confinement,
+	};
+	memcpy(e->comm, p->comm, sizeof(e->comm));
+	if (p->state == CTM_STATE_ENDED) {
+		e->status = p->exit.status;
+		e->end = p->exit.end;
+		e->cpu_ns = p->exit.cpu_ns;
+		e->age_s = (jiffies - p->ended_at) / HZ;
+		e->result_len = p->exit.result_len;
+		memcpy(e->result, p->exit.result, sizeof(e->result));
+		memcpy(e->host_name, p->exit.host_name, sizeof(e->host_name));
+	}
+	spin_unlock(&p->lock);
+}
+
+static void fill_process(struct ctm_process *p, const struct ctm_entry *e)
+{
+	p->parent = e->parent;
+	p->take_nr = e->take_nr;
+	p->offered = e->offered;
+	p->entry = e->state & ~(CTM_ENTRY_TAKEN | CTM_ENTRY_FORGOTTEN);
+	p->taken = e->state & CTM_ENTRY_TAKEN;
+	p->flags = e->flags & CTM_ADOPT_FLAGS;
+	p->host = e->host;
+	p->host_boot = e->host_boot ?: CTM_EARLIER_BOOT;
+	p->leaving_to = e->leaving_to;
+	p->epoch = e->epoch;
+	p->hops = e->hops;
+	p->uid = e->uid;
+	p->gid = e->gid;
+	p->confinement = e->confinement;
+	p->recorded = true;
+	memcpy(p->comm, e->comm, sizeof(p->comm) - 1);
+	if (e->end) {
+		p->state = CTM_STATE_ENDED;
+		p->ended = !(e->state & CTM_ENTRY_HELD);
+		p->ended_at = jiffies - min_t(u64, e->age_s, AGE_MAX_S) * HZ;
+		p->exit.status = e->status;
+		p->exit.end = e->end;
+		p->exit.cpu_ns = e->cpu_ns;
+		p->exit.host = e->host;
+		p->exit.result_len = min_t(u32, e->result_len, CTM_RESULT_MAX);
+		memcpy(p->exit.result, e->result, sizeof(e->result));
+		memcpy(p->exit.host_name, e->host_name, sizeof(e->host_name) - 1);
+	} else if (ctm_process_is_parked(p)) {
+		p->state = CTM_STATE_SUSPENDED;
+		p->host_boot = 0;
+	} else {
+		p->unconfirmed = true;
+	}
+}
+
+static struct ctm_process *recall(const struct ctm_entry *e)
+{
+	if (!(e->state & CTM_ENTRY_HELD))
+		ctm_sequence_skip(CTM_GPID_SEQ(e->gpid));
+	return ctm_process_recall(e, fill_process);
+}
+
+void ctm_record_whose(struct ctm_process *p, struct ctm_whose *w)
+{
+	ctm_process_refresh(p);
+	spin_lock(&p->lock);
+	*w = (struct ctm_whose){
+		.family = p->family, .born = p->confinement.boot, .uid = p->uid, .gid = p->gid,
+		.flags = p->flags,
+	};
+	memcpy(w->comm, p->comm, sizeof(w->comm));
+	spin_unlock(&p->lock);
+}
+
+/* The host does not know a child's parent, so the child goes to the first process of the family. */
+static struct ctm_process *recall_reported(u64 gpid, const struct ctm_whose *w, u32 host)
+{
+	struct ctm_entry e = {
+		.gpid = gpid, .family = w->family, .parent = w->family == gpid ? 0 : w->family,
+		.state = CTM_ENTRY_FOUND | CTM_ENTRY_UNSURE, .flags = w->flags, .host = host,
+		.uid = w->uid, .gid = w->gid, .confinement.boot = w->born,
+	};
+	struct ctm_process *p;
+
+	if (w->born == ctm_node_boot() ||
+	    (e.parent && ctm_sequence_where(CTM_GPID_SEQ(gpid)) == CTM_SEQUENCE_PRESENT))
+		return ERR_PTR(-ESRCH);		/* it was known, and is forgotten */
+	memcpy(e.comm, w->comm, sizeof(e.comm));
+	p = recall(&e);
+	if (!IS_ERR(p) && !e.parent)
+		pr_warn_ratelimited("continuum: process %s: this node has lost its record of it; its host has reported it\n",
+				    ctm_gpid_string(gpid));
+	return p;
+}
+
+struct ctm_process *ctm_record_reported(u64 gpid, const struct ctm_whose *w, u32 host)
+{
+	struct ctm_process *p;
+	int err = -EEXIST;
+
+	if (CTM_GPID_NODE(gpid) != ctm_node_id())
+		return ERR_PTR(-EAGAIN);	/* this node is going down */
+	p = ctm_process_find(gpid);
+	if (!p) {
+		p = recall_reported(gpid, w, host);
+		return p == ERR_PTR(-EEXIST) ? ERR_PTR(-EAGAIN) : p;
+	}
+	/* A restore gives a process a new birth. Once it has started, epochs tell the two apart. */
+	if (READ_ONCE(p->forking) && !p->parent)
+		err = -EAGAIN;
+	else if (p->confinement.boot == w->born || p->entry & CTM_ENTRY_RESTORED)
+		return p;
+	ctm_process_put(p);
+	return ERR_PTR(err);
+}
+
+/* ---- CTM_IOC_HOME ---- */
+
+static int load_entry(const struct ctm_home *arg)
+{
+	struct ctm_process *p;
+	struct ctm_entry e;
+
+	if (copy_from_user(&e, u64_to_user_ptr(arg->entries), sizeof(e)))
+		return -EFAULT;
+	if (!CTM_GPID_SEQ(e.gpid) || e.pad || e.parent == e.gpid ||
+	    (e.state & CTM_ENTRY_HELD && !e.end))
+		return -EINVAL;
+	if (ctm_node_is_up())
+		return -EBUSY;
+	p = recall(&e);
+	if (IS_ERR(p))
+		return PTR_ERR(p);
+	ctm_process_put(p);
+	return 0;
+}
+
+static bool is_recorded(struct ctm_process *p, void *arg)
+{
+	return p->recorded;
+}
+
+static int attach(const void *file)
+{
+	struct ctm_process **v;
+	unsigned int i, n;
+	bool first;
+
+	if (!ctm_node_is_up())
+		return -ENETDOWN;
+	spin_lock(&record_lock);
+	first = !recorder;
+	if (first) {
+		recorder = file;
+		failure = 0;
+	}
+	spin_unlock(&record_lock);
+	if (READ_ONCE(recorder) != file)
+		return -EBUSY;
+	n = ctm_process_collect(is_recorded, NULL, &v);
+	if (!v)
+		return -ENOMEM;
+	for (i = 0; i < n; i++) {
+		ctm_record_changed(v[i]);
+		if (first && v[i]->state == CTM_STATE_ENDED)
+			ctm_exit_resume(v[i]);
+		if (first && ctm_process_is_home(v[i]))
+			ctm_process_settle(v[i], 0);
+	}
+	ctm_process_collect_put(v, n);
+	return 0;
+}
+
+/* Return the next changed process with its reference, or NULL after setting *@serial. */
+static struct ctm_process *next_unsaved(u64 *serial)
+{
+	struct ctm_process *p;
+
+	spin_lock(&record_lock);
+	p = list_first_entry_or_null(&unsaved, struct ctm_process, unsaved);
+	if (p) {
+		list_del_init(&p->unsaved);
+	} else {
+		taken = changes;
+		*serial = changes;
+	}
+	spin_unlock(&record_lock);
+	return p;
+}
+
+static int read_entries(struct ctm_home *arg)
+{
+	struct ctm_entry __user *to = u64_to_user_ptr(arg->entries);
+	u32 room = arg->count;
+	struct ctm_process *p;
+	struct ctm_entry e;
+
+	for (arg->count = 0; arg->count < room && (p = next_unsaved(&arg->serial)); arg->count++) {
+		describe(p, &e);
+		ctm_process_put(p);
+		if (copy_to_user(to + arg->count, &e, sizeof(e)))
+			return -EFAULT;
+	}
+	return 0;
+}
+
+static void note_saved(const struct ctm_home *arg)
+{
+	spin_lock(&record_lock);
+	failure = !arg->error ? 0 : arg->error == ENOSPC ? -ENOSPC : -EUCLEAN;
+	if (!failure)
+		saved = clamp(arg->serial, saved, changes);
+	spin_unlock(&record_lock);
+	wake_up_all(&saved_wait);
+}
+
+static int park(struct ctm_process *p)
+{
+	if (READ_ONCE(p->state) != CTM_STATE_SUSPENDED || !ctm_process_discard(p))
+		return -EINVAL;
+	spin_lock(&p->lock);
+	p->entry |= CTM_ENTRY_PARKED;
+	spin_unlock(&p->lock);
+	ctm_deputy_post(p, CTM_EV_EXITED, 0);
+	ctm_record_changed(p);
+	return 0;
+}
+
+static int act_on_process(const struct ctm_home *arg)
+{
+	struct ctm_process *p = ctm_process_find(arg->gpid);
+	int err = 0;
+
+	if (!p || !ctm_process_is_home(p))
+		err = -ESRCH;
+	else if (arg->op == CTM_HOME_PARK)
+		err = park(p);
+	else if (ctm_process_is_parked(p))
+		ctm_exit_lost(p);
+	else
+		err = -EINVAL;
+	ctm_process_put(p);
+	return err;
+}
+
+int ctm_record_call(struct ctm_home *arg, const void *file)
+{
+	if (arg->pad)
+		return -EINVAL;
+	if (arg->op == CTM_HOME_LOAD)
+		return load_entry(arg);
+	if (arg->op == CTM_HOME_ATTACH)
+		return attach(file);
+	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP)
+		return act_on_process(arg);
+	if (READ_ONCE(recorder) != file)
+		return -EINVAL;
+	if (arg->op == CTM_HOME_READ)
+		return read_entries(arg);
+	if (arg->op != CTM_HOME_SAVED)
+		return -EINVAL;
+	note_saved(arg);
+	return 0;
+}
+
+__poll_t ctm_record_poll(struct file *f, struct poll_table_struct *pt)
+{
+	poll_wait(f, &ctm_recorder_wait, pt);
+	return (READ_ONCE(wanted) > READ_ONCE(taken) ? EPOLLIN : 0) |
+	       (ctm_daemon_call_waits() ? EPOLLPRI : 0);
+}
+
+bool ctm_record_has_daemon(void)
+{
+	return READ_ONCE(recorder);
+}
+
+void ctm_record_detach(const void *file)
+{
+	struct ctm_process *p;
+
+	spin_lock(&record_lock);
+	while (recorder == file && !list_empty(&unsaved)) {
+		p = list_first_entry(&unsaved, struct ctm_process, unsaved);
+		list_del_init(&p->unsaved);
+		spin_unlock(&record_lock);
+		ctm_process_put(p);
+		spin_lock(&record_lock);
+	}
+	if (recorder == file)
+		recorder = NULL;
+	spin_unlock(&record_lock);
+	wake_up_all(&saved_wait);
+}

@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: GPL-2.0
+# shellcheck shell=bash
+#
+# The home node's durable record: its reboot and crash, and a damaged, full or lost database.
+
+# home_job [NODE]: start a job on n1 and move it to NODE. It needs nothing from home, and exits
+# with status 7 on SIGUSR1. Sets GPID.
+home_job() {
+	local ready=$SHARED/home.$count.$RANDOM
+
+	GPID=$(as n1 "$ctl" run -d -- bash -c 'exec >"$0" 2>&1; trap "exit 7" USR1; echo ready
+		sleep 1000 & wait' "$ready") && says "$ready" '^ready' || return
+	[ $# = 0 ] || move "$1"
+}
+
+# home_status STATUS [NODE]: "wait" on NODE (n1) returns STATUS for $GPID.
+home_status() {
+	local status=0
+
+	LIMIT=$((90 * SLOW)) as "${2:-n1}" "$ctl" wait "$GPID" >"$work/said" 2>&1 || status=$?
+	[ $status = "$1" ] || { echo "wait $GPID: status $status, not $1: $(cat "$work/said")"; return 1; }
+}
+
+home_ends() { as n1 "$ctl" kill -s USR1 "$GPID" && home_status 7; }
+home_shows() { [ "$(host) $(state)" = "$1" ]; }
+home_finds() { poll 60 home_shows "$1" || { echo "$GPID is not \"$1\""; ctl n1 ps -a; return 1; }; }
+home_lacks() { [[ $(ctl "$1" ps -j) != *"\"$GPID\""* ]]; }
+home_logged() { on n1 grep -qE "$1" /var/log/continuum/continuumd.log; }
+
+# home_cycles COMMAND: take n1's module down, run the shell COMMAND there, and bring it up.
+home_cycles() {
+	ctl n1 down --keep && on n1 sh -c 'pkill -f "^continuumd --deputy"
+		until rmmod continuum 2>/dev/null; do sleep 0.1; done' &&
+		on n1 sh -c "$1" && goes_up n1 && all_alive
+}
+
+# One crash finds a process in each state: ended, at home, away, and ending while home is down.
+test_home_crash() {
+	local ended here away ending
+
+	needs_disks || return
+	home_job && ended=$GPID && home_ends && home_job && here=$GPID &&
+		home_job n2 && ending=$GPID && home_job n2 && away=$GPID && lab crash n1 || return
+	GPID=$ending
+	as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 home_lacks n2 && boots n1 || return
+	home_status 7 && GPID=$ended home_status 7 n2 || return
+	GPID=$here home_status 125 && grep -q 'host lost' "$work/said" || return
+	GPID=$away
+	home_finds "n2 running" && move n3 && move n1 && home_ends
+}
+
+# The host of an ended process reboots too before home returns.
+test_home_held_exit() {
+	needs_disks || return
+	home_job n2 && lab crash n1 && as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 home_lacks n2 &&
+		lab reboot n2 && boots n1 && booted n2 && home_status 7
+}
+
+test_home_given_up() {
+	needs_disks || return
+	home_job n2 && lab net n2 cut && home_finds "n2 limbo" && as n1 "$ctl" recover "$GPID" &&
+		lab crash n1 && lab boot n1 && booted_alone && lab net n2 heal && all_alive || return
+	poll 60 home_lacks n2 || { echo "the copy that was given up still runs"; return 1; }
+	home_status 125
+}
+booted_alone() { ! $fixed || addresses fixed n1; }
+
+# Without continuumd, nothing saves the move. Home must not take the job for lost.
+test_home_unrecorded_move() {
+	needs_disks || return
+	home_job && kill_daemon n1 && move n2 && lab net n2 cut && lab crash n1 && lab boot n1 &&
+		booted_alone && home_finds "n1 limbo" && lab net n2 heal && all_alive &&
+		home_finds "n2 running" && home_ends
+}
+
+test_home_damaged() {
+	home_job n2 && home_cycles 'cd /var/lib/continuum && rm -f state.db-wal &&
+		yes | head -c 6000 | dd of=state.db bs=1 seek=200 conv=notrunc status=none' || return
+	home_logged 'state.db is damaged' && home_finds "n2 running" && move n1 && home_ends
+}
+
+test_home_empty_disk() {
+	local old
+
+	home_job n2 && old=$GPID && home_cycles 'rm -r /var/lib/continuum/*' && home_job || return
+	((${GPID#*.} > ${old#*.})) || { echo "$GPID was issued after $old"; return 1; }
+	home_ends && GPID=$old && home_finds "n2 running" && move n1 && home_ends
+}
+
+test_home_full_disk() {
+	local status=0
+
+	home_cycles 'cd /var/lib && cp -a continuum /tmp/state && mount -t tmpfs -o size=1m none continuum &&
+		cp -a /tmp/state/. continuum && rm -r /tmp/state' && home_job || return
+	on n1 sh -c 'cat /dev/zero >/var/lib/continuum/filler' 2>/dev/null
+	fails as n1 "$ctl" migrate "$GPID" n2 >"$work/said" 2>&1 && grep 'the disk is full' "$work/said" &&
+		home_logged 'cannot write .*state.db: the disk is full' && home_finds "n1 running" || status=1
+	on n1 rm /var/lib/continuum/filler
+	poll 30 home_logged 'is written again' && move n2 && home_ends || status=1
+	home_cycles 'cd /var/lib && cp -a continuum /tmp/state && umount continuum && rm -rf continuum/* &&
+		cp -a /tmp/state/. continuum && rm -r /tmp/state' && return $status
+}
+
+home_tests() {
+	add slow             "home: a crash with a process in each state" test_home_crash
+	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
+	add slow             "home: a copy that was given up stays given up" test_home_given_up
+	add slow             "home: a crash after a move without continuumd" test_home_unrecorded_move
+	add -                "home: a damaged database" test_home_damaged
+	add -                "home: an empty disk" test_home_empty_disk
+	add -                "home: a full disk" test_home_full_disk
+}

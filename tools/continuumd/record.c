@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Home's durable record.  module/lifecycle/record.c states what it guarantees.
+ *
+ * The module's registry is the original.  After a start or a failed write, the daemon replaces all
+ * entries of the database; otherwise it writes those that have changed.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "detach.h"
+#include "log.h"
+#include "node.h"
+#include "record.h"
+
+#define SAVE_MS		1000
+#define BATCH		64
+#define UNSAVED_MAX	4096	/* starts that wait in memory while the disk is full */
+
+struct unsaved {
+	struct unsaved *next;
+	struct owner owner;
+};
+
+static struct {
+	const struct config *config;
+	__u32 node;
+	struct source source;		/* /dev/continuum */
+	struct timer timer;
+	bool complete;			/* the database lacks only what the module has not handed over */
+	int failure;			/* of the last attempt to save */
+	struct unsaved *starts;
+	unsigned int start_count;
+} record = { .source.fd = -1 };
+
+static int call(int device, struct ctm_home *arg)
+{
+	arg->size = sizeof(*arg);
+	return ioctl(device, CTM_IOC_HOME, arg) ? -errno : 0;
+}
+
+int record_act(int device, enum ctm_home_op op, __u64 gpid)
+{
+	return call(device, &(struct ctm_home){ .op = op, .gpid = gpid });
+}
+
+static const char *unsure_path(__u64 gpid, char path[64])
+{
+	snprintf(path, 64, CTM_UNSURE_FILE "%u", CTM_GPID_SEQ(gpid));
+	return path;
+}
+
+/* ---- deputies ---- */
+
+/* Without a record of the start, take the groups that the administrator has given the user. */
+static void guess_owner(const struct ctm_entry *entry, struct owner *owner)
+{
+	const struct passwd *user = getpwuid(entry->uid);
+	int count = KEEPER_GROUPS_MAX;
+
+	*owner = (struct owner){ .gpid = entry->gpid, .uid = entry->uid, .gid = entry->gid };
+	if (user && getgrouplist(user->pw_name, entry->gid, owner->groups, &count) > 0)
+		owner->group_count = (unsigned int)count;
+}
+
+static void start_deputy(const struct owner *owner)
+{
+	int result = detach_deputy_again(record.config, owner);
+
+	/* EBUSY: its deputy has outlived the previous daemon. */
+	if (result && result != -EBUSY && result != -ESRCH)
+		log_error("process %s.%u: no deputy: %s", record.config->name, CTM_GPID_SEQ(owner->gpid),
+			  strerror(-result));
+}
+
+static bool needs_deputy(const struct ctm_entry *entry)
+{
+	return CTM_GPID_NODE(entry->gpid) == record.node && !entry->end && !entry->parent &&
+	       !(entry->state & (CTM_ENTRY_FORGOTTEN | CTM_ENTRY_PARKED)) &&
+	       (entry->host_boot || entry->leaving_to || entry->state & CTM_ENTRY_UNSURE);
+}
+
+static void revive(struct ctm_entry *entry, void *data)
+{
+	struct owner owner;
+
+	(void)data;
+	if (!needs_deputy(entry))
+		return;
+	if (!database_find_owner(entry->gpid, &owner))
+		guess_owner(entry, &owner);
+	start_deputy(&owner);
+}
+
+/* ---- saving ---- */
+
+static int put_starts(void)
+{
+	int result = 0;
+
+	for (struct unsaved *start = record.starts; start && !result; start = start->next)
+		result = database_put_owner(&start->owner);
+	return result;
+}
+
+static void drop_starts(void)
+{
+	while (record.starts) {
+		struct unsaved *start = record.starts;
+
+		record.starts = start->next;
+		free(start);
+	}
+	record.start_count = 0;
+}
+
+/* What a changed entry asks for besides being saved. */
+static void follow_up(struct ctm_entry *entry)
+{
+	char path[64];
+
+	if (entry->state & CTM_ENTRY_FOUND)
+		revive(entry, NULL);
+	if (entry->end && CTM_GPID_NODE(entry->gpid) == record.node)
+		unlink(unsure_path(entry->gpid, path));
+}
+
+/* Take all changes, also after an error, so that the module does not accumulate them. */
+static int save_changes(__u64 *serial)
+{
+	static struct ctm_entry entries[BATCH];
+	struct ctm_home arg = { .op = CTM_HOME_READ, .entries = (uintptr_t)entries };
+	bool begun = false;
+	int result = 0;
+
+	do {
+		arg.count = BATCH;
+		if (call(record.source.fd, &arg))
+			return begun ? database_end(-EIO) : -EIO;
+		if (!begun && (arg.count || record.starts || !record.complete)) {
+			begun = true;
+			result = database_begin(!record.complete) ?: put_starts();
+		}
+		for (__u32 i = 0; i < arg.count; i++) {
+			result = result ?: database_put_entry(&entries[i]);
+			follow_up(&entries[i]);
+		}
+	} while (arg.count == BATCH);
+	*serial = arg.serial;
+	return begun ? database_end(result) : 0;
+}
+
+static void report_damage(void)
+{
+	log_error(DATABASE_FILE " is damaged (%s).  It is kept as state.db.damaged.  Hosts report this node's running processes again; earlier exit records and decisions of \"recover\" may be lost",
+		  database_error());
+	database_set_aside();
+}
+
+static void report_result(int result)
+{
+	if (result == -EUCLEAN)
+		report_damage();
+	else if (result && result != record.failure)
+		log_error("cannot write " DATABASE_FILE ": %s.  This node's processes run on, but do not migrate until it can be written",
+			  database_error());
+	else if (!result && record.failure)
+		log_info(DATABASE_FILE " is written again");
+	record.failure = result;
+}
+
+int record_save(void)
+{
+	struct ctm_home saved = { .op = CTM_HOME_SAVED };
+	int result = record.complete ? 0 : record_act(record.source.fd, CTM_HOME_ATTACH, 0);
+
+	if (result)		/* the node is down, or a child of the previous daemon has its file */
+		return result;
+	result = save_changes(&saved.serial);
+	report_result(result);
+	record.complete = !result;
+	if (!result)
+		drop_starts();
+	saved.error = (__u32)-result;
+	call(record.source.fd, &saved);
+	return result;
+}
+
+void record_started(const struct client *client, __u64 gpid, bool detached)
+{
+	struct unsaved *start = record.start_count < UNSAVED_MAX ? malloc(sizeof(*start)) : NULL;
+
+	if (!start)
+		return;
+	start->owner = (struct owner){
+		.gpid = gpid, .uid = client->peer.uid, .gid = client->peer.gid, .detached = detached,
+		.has_origin = true, .origin = client->origin, .group_count = client->group_count,
+	};
+	memcpy(start->owner.groups, client->groups, client->group_count * sizeof(gid_t));
+	start->next = record.starts;
+	record.starts = start;
+	record.start_count++;
+	if (detached)
+		record_save();
+}
+
+static void save_regularly(struct timer *timer)
+{
+	record_save();
+	timer_set(timer, SAVE_MS);
+}
+
+static void device_ready(struct source *source, uint32_t events)
+{
+	/* If nothing can be taken, the device stays ready. */
+	if (events & EPOLLIN && record_save() == -ENETDOWN)
+		loop_remove(source);
+}
+
+/* ---- start and stop ---- */
+
+static void load_entry(struct ctm_entry *entry, void *data)
+{
+	struct ctm_home arg = { .op = CTM_HOME_LOAD, .entries = (uintptr_t)entry };
+	bool own = CTM_GPID_NODE(entry->gpid) == record.node;
+	unsigned int *foreign = data;
+	char path[64];
+	int result;
+
+	if (own == !!(entry->state & CTM_ENTRY_HELD)) {
+		++*foreign;
+		return;
+	}
+	if (own && !entry->end && !access(unsure_path(entry->gpid, path), F_OK))
+		entry->state |= CTM_ENTRY_UNSURE;
+	result = call(record.source.fd, &arg);
+	/* EEXIST, EBUSY: the module has stayed loaded, and knows better. */
+	if (result && result != -EEXIST && result != -EBUSY)
+		log_error("process %u in " DATABASE_FILE ": the module refuses it: %s", CTM_GPID_SEQ(entry->gpid),
+			  strerror(-result));
+}
+
+int record_load(const struct config *config, char *error, size_t room)
+{
+	unsigned int foreign = 0;
+	struct stat st;
+	bool existed = !stat(DATABASE_FILE, &st) && st.st_size;
+	int result;
+
+	record.config = config;
+	record.node = node_id(config);
+	record.source.fd = open("/dev/continuum", O_RDWR | O_CLOEXEC);
+	if (record.source.fd < 0)
+		return 0;		/* node_up() says what is missing */
+	result = database_open() ?: database_read(load_entry, &foreign);
+	if (foreign)
+		log_warning(DATABASE_FILE ": %u processes were started under another node id, and are dropped", foreign);
+	if (result == -EUCLEAN)
+		report_damage();
+	else if (!existed)
+		log_info(DATABASE_FILE " is new.  If this node had processes, their hosts report them");
+	if (!result || result == -EUCLEAN || !existed)
+		return 0;
+	snprintf(error, room, "cannot read " DATABASE_FILE ": %s.  Mend that, or move the file away", database_error());
+	return result;
+}
+
+void record_start(void)
+{
+	record.timer.expired = save_regularly;
+	save_regularly(&record.timer);
+	record.source.ready = device_ready;
+	if (loop_add(&record.source, EPOLLIN))
+		log_error("cannot watch /dev/continuum: migrations will be slow");
+	if (!database_open())
+		database_read(revive, NULL);
+}
+
+void record_stop(void)
+{
+	if (record.source.fd < 0)
+		return;
+	record_save();
+	timer_cancel(&record.timer);
+	loop_remove(&record.source);
+	database_close();
+	close(record.source.fd);
+	record.source.fd = -1;
+}
