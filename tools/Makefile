@@ -27,15 +27,17 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 # checkpoints; what is in an image is judged by the module's own judge
 image := imagefile imageblocks
 # linked into both continuumd and continuumctl
-common := config key deputy deputy_signals deputy_threads message tty
+common := config key deputy deputy_signals deputy_threads message reboot tty
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement homefs ninep
-continuumd += database record
+continuumd += database record park calls
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source launch libexec suggest
+commands += logs
+util += call
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # what wordcount and map, which continuumctl starts, have in common
@@ -161,6 +163,8 @@ install: all
 	install -D -m 644 $(top)/docs/man/libcontinuum.3 $(DESTDIR)$(PREFIX)/share/man/man3/libcontinuum.3
 	install -D -m 644 $(here)data/completion/continuumctl.bash $(DESTDIR)$(PREFIX)/share/bash-completion/completions/continuumctl
 	install -D -m 644 $(here)data/completion/_continuumctl $(DESTDIR)$(PREFIX)/share/zsh/vendor-completions/_continuumctl
+	install -D -m 644 $(here)data/system/stop-order.conf $(DESTDIR)$(PREFIX)/lib/systemd/system/session-.scope.d/continuum.conf
+	install -D -m 644 $(here)data/system/stop-order.conf $(DESTDIR)$(PREFIX)/lib/systemd/system/user@.service.d/continuum.conf
 	install -D -m 644 $(here)data/system/modules-load.conf $(DESTDIR)$(PREFIX)/lib/modules-load.d/continuum.conf
 	[ -e $(DESTDIR)/etc/modprobe.d/continuum.conf ] || \
 	install -D -m 644 $(here)data/system/modprobe.conf $(DESTDIR)/etc/modprobe.d/continuum.conf

@@ -639,6 +639,8 @@ static bool flags_supported(const struct call *c, __u32 flags)
 		return !(flags & ~CTM_ORIGIN_READ);
 	case CTM_IOC_DEPUTY:
 		return !(flags & ~CTM_DEPUTY_FOREGROUND);
+	case CTM_IOC_EXPLAIN:
+		return !(flags & ~CTM_EXPLAIN_REBOOT);
 	case CTM_IOC_CALL:
 		return !(flags & ~CTM_CALL_ACCEPT);
 	case CTM_IOC_ADOPT:

@@ -265,4 +265,12 @@ int ctm_explain_frozen(struct ctm_explain_ctx *x);
  */
 void ctm_dump_set_device_check(bool (*fn)(const struct file *f));
 
+/**
+ * ctm_explain_home_reboot() - add findings for what the deputy holds that a reboot would end
+ * @x: the findings; this node is the home of x->p
+ *
+ * Return: 0 or -ENOMEM.
+ */
+int ctm_explain_home_reboot(struct ctm_explain_ctx *x);
+
 #endif /* CTM_DUMP_H */

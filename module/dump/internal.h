@@ -802,4 +802,12 @@ __printf(3, 4) int ctm_fail(struct ctm_dump *c, int err, const char *fmt, ...);
  */
 int ctm_put_record(struct ctm_dump *c, enum ctm_rec_type type, u16 flags, u32 len);
 
+/**
+ * ctm_explain_file_reboot() - add a finding if an open file does not survive this node's reboot
+ * @x: the findings
+ * @f: a file that stays on this node, the process's home
+ * @buf: scratch space of CTM_PATH_MAX bytes
+ */
+void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, char *buf);
+
 #endif /* CTM_RESOURCE_H */

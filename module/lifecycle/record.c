@@ -144,6 +144,7 @@ static void describe(struct ctm_process *p, struct ctm_entry *e)
 		.state = p->entry | (p->taken ? CTM_ENTRY_TAKEN : 0), .flags = p->flags,
 		.host = p->ended ? p->exit.host : p->host, .leaving_to = p->leaving_to,
 		.epoch = p->epoch, .hops = p->hops, .uid = p->uid, .gid = p->gid,
+		.pid_first = p->pids.first, .pid_count = p->pids.count, .pid_floor = p->pids.floor,
 		.confinement = p->confinement,
 	};
 	memcpy(e->comm, p->comm, sizeof(e->comm));
@@ -174,6 +175,7 @@ static void fill_process(struct ctm_process *p, const struct ctm_entry *e)
 	p->hops = e->hops;
 	p->uid = e->uid;
 	p->gid = e->gid;
+	p->pids = (struct ctm_pid_range){ e->pid_first, e->pid_count, e->pid_floor };
 	p->confinement = e->confinement;
 	p->recorded = true;
 	memcpy(p->comm, e->comm, sizeof(p->comm) - 1);
@@ -266,7 +268,8 @@ static int load_entry(const struct ctm_home *arg)
 
 	if (copy_from_user(&e, u64_to_user_ptr(arg->entries), sizeof(e)))
 		return -EFAULT;
-	if (!CTM_GPID_SEQ(e.gpid) || e.pad || e.parent == e.gpid ||
+	if (!CTM_GPID_SEQ(e.gpid) || e.pid_first > PID_MAX_LIMIT || e.pid_count > PID_MAX_LIMIT ||
+	    e.parent == e.gpid ||
 	    (e.state & CTM_ENTRY_HELD && !e.end))
 		return -EINVAL;
 	if (ctm_node_is_up())

@@ -328,6 +328,31 @@ int ctm_serve_explain(u32 from, const void *req, size_t len, void *resp, size_t 
 	return err;
 }
 
+/* While the process is away, home has the files that matter. */
+static int explain_reboot(u64 gpid, struct ctm_explain_answer *out, size_t *len)
+{
+	struct ctm_explain_ctx x = { .buf = out->text, .room = *len - sizeof(*out) };
+	struct ctm_caller by;
+	int err = 0;
+
+	ctm_caller_current(&by);
+	x.p = ctm_process_find(gpid);
+	if (!x.p || !ctm_process_is_home(x.p) || READ_ONCE(x.p->ended))
+		err = -ESRCH;
+	else if (!(by.flags & CTM_CALLER_ADMIN))
+		err = -EPERM;
+	else if (READ_ONCE(x.p->here))
+		err = explain_here(x.p, "", out, *len);
+	if (!err) {
+		x.len = out->needed;
+		err = ctm_explain_home_reboot(&x);
+	}
+	out->needed = x.len;
+	*len = sizeof(*out) + min(x.len, x.room);
+	ctm_process_put(x.p);
+	return err;
+}
+
 int ctm_explain(struct ctm_explain *arg)
 {
 	struct ctm_explain_call c = { .route.gpid = arg->gpid };
@@ -342,7 +367,8 @@ int ctm_explain(struct ctm_explain *arg)
 	out = kvzalloc(len, GFP_KERNEL_ACCOUNT);
 	if (!out)
 		return -ENOMEM;
-	err = ctm_route(CTM_RPC_EXPLAIN, &c, sizeof(c), out, &len, CTM_ROUTE_MS);
+	err = arg->flags & CTM_EXPLAIN_REBOOT ? explain_reboot(arg->gpid, out, &len) :
+	      ctm_route(CTM_RPC_EXPLAIN, &c, sizeof(c), out, &len, CTM_ROUTE_MS);
 	if (err || len < sizeof(*out))
 		goto out;
 	text = min_t(size_t, len - sizeof(*out), arg->buf_len);

@@ -18,8 +18,7 @@
 #define HOPS_MAX	3
 #define IN_TRANSIT_MS	5000
 #define IN_TRANSIT_STEP_MS	25
-#define WAIT_SLICE_MS	20000	/* at home; only SIGKILL interrupts a remote slice */
-#define REMOTE_SLICE_MS	1000
+#define WAIT_SLICE_MS	1000	/* short, because neither a signal nor "down" may end a slice */
 
 /* ---- routing ---- */
 
@@ -174,7 +173,7 @@ static int serve_wait(u32 from, const void *req, size_t len, void *resp, size_t 
 	p = ctm_process_find(c->route.gpid);
 	if (!p || !ctm_process_is_home(p)) {
 		ctm_process_put(p);
-		return -ESRCH;
+		return ctm_node_is_up() ? -ESRCH : -ENETDOWN;
 	}
 	left = wait_event_interruptible_timeout(p->wait,
 						READ_ONCE(p->ended) || list_empty(&p->all),
@@ -203,8 +202,7 @@ int ctm_wait(struct ctm_wait *arg)
 
 	if (!ctm_node_is_up())
 		return -ENETDOWN;
-	c.slice_ms = arg->flags & CTM_WAIT_NOHANG ? 0 :
-		     CTM_GPID_NODE(arg->gpid) == ctm_node_id() ? WAIT_SLICE_MS : REMOTE_SLICE_MS;
+	c.slice_ms = arg->flags & CTM_WAIT_NOHANG ? 0 : WAIT_SLICE_MS;
 	do {
 		len = sizeof(out);
 		err = ctm_rpc(CTM_GPID_NODE(arg->gpid), CTM_RPC_WAIT, &c, sizeof(c), &out, &len,

@@ -222,6 +222,35 @@ int ctm_deputy_pause(struct ctm_deputy_file *d)
 	return 0;
 }
 
+bool ctm_deputy_is_foreground(struct ctm_process *p)
+{
+	/* Pairs with the cmpxchg() in ctm_rfiles_of(). */
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+
+	return rf && READ_ONCE(rf->foreground);
+}
+
+struct file *ctm_deputy_next_file(struct ctm_process *p, u64 *handle)
+{
+	/* Pairs with the cmpxchg() in ctm_rfiles_of(). */
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+	struct ctm_hfile *hf, *next = NULL;
+	struct file *f = NULL;
+
+	if (!rf)
+		return NULL;
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link)
+		if (hf->handle > *handle && (!next || hf->handle < next->handle))
+			next = hf;
+	if (next) {
+		*handle = next->handle;
+		f = get_file(next->file);
+	}
+	spin_unlock(&rf->lock);
+	return f;
+}
+
 __poll_t ctm_deputy_poll(struct ctm_deputy_file *d, struct file *f, struct poll_table_struct *pt)
 {
 	struct ctm_rfiles *rf = d->rf;

@@ -44,6 +44,21 @@ void ctm_deputies_pause(bool dismiss);
 void ctm_deputies_unpause(void);
 /* Pauses one family, until it has a new deputy (CTM_EV_PAUSE). Returns 0 or -EINVAL. */
 int ctm_deputy_pause(struct ctm_deputy_file *d);
+/**
+ * ctm_deputy_is_foreground() - check whether a process ends with its deputy
+ * @p: the process, at home
+ *
+ * Return: true if it does.
+ */
+bool ctm_deputy_is_foreground(struct ctm_process *p);
+/**
+ * ctm_deputy_next_file() - iterate over the open files that home holds for a process
+ * @p: the process, at home
+ * @handle: 0 at first; receives the handle of the returned file
+ *
+ * Return: the file with a reference, or NULL after the last.
+ */
+struct file *ctm_deputy_next_file(struct ctm_process *p, u64 *handle);
 /*
  * Takes the next event, or returns -EAGAIN. The deputy reads terminal output and writes terminal
  * input.

@@ -19,7 +19,7 @@
  * sequence number @log_fds.  The log must belong to the client.  A missing log is created.
  *
  * DAEMON_DEPUTY starts a detached deputy.  The only descriptor is a /dev/continuum that is bound
- * as a process's deputy.
+ * as a process's deputy.  @log_fds is the process's sequence number.
  *
  * DAEMON_RELOAD and DAEMON_STOP need root.  The reply to STOP comes when the node is down.  With
  * DAEMON_KEEP in @flags, the daemon stops but the node stays up.

@@ -25,9 +25,10 @@ static const struct command commands[] = {
 	  "                  (default: $CONTINUUM_MODULE)\n"
 	  "  ADDR[:PORT]     also join the cluster through these nodes\n",
 	  command_up, ACTS },
-	{ "down", "[-j] [--keep]",
+	{ "down", "[-j] [--keep] [--force]",
 	  "leave the cluster, stop the daemon and unload the module",
 	  "  --keep          leave the module loaded\n"
+	  "  --force         go down even if processes on other nodes lose something here\n"
 	  "\n"
 	  "If processes are still running on this node, it lists them and fails.\n",
 	  command_down, ACTS },
@@ -39,13 +40,16 @@ static const struct command commands[] = {
 	{ "reload", "[-j]",
 	  "reload continuum.conf and the keys",
 	  NULL, command_reload, ACTS },
-	{ "drain", "[-j] [--force] [off]",
+	{ "drain", "[-j] [--force] [--check | off]",
 	  "migrate all processes off this node and accept no new ones",
 	  "  --force         also migrate pinned processes\n"
+	  "  --check         only say whether this node can reboot without losing work\n"
 	  "  off             stop draining and accept processes again\n"
 	  "\n"
 	  "Prints where each process went and which descriptors stay on this node.\n"
-	  "If some processes cannot leave, it lists them and fails.\n",
+	  "If some processes cannot leave, it lists them and fails. It also fails if a process\n"
+	  "that was started here would lose something in this node's reboot: a terminal, a pipe\n"
+	  "to a program outside, a connection or a lock.\n",
 	  command_drain, ACTS },
 	{ "set", "[-j] KEY VALUE... | GPID pin|ttl|lease VALUE",
 	  "change settings of this node or of a process",
@@ -173,7 +177,8 @@ static const struct command commands[] = {
 	  command_kill, ACTS },
 	{ "wait", "[-j] GPID",
 	  "wait for a process to end",
-	  "Exits with the status of the process, in the same way as \"run\".\n",
+	  "Exits with the status of the process, in the same way as \"run\". It works on any\n"
+	  "node, and goes on waiting while the home of the process reboots.\n",
 	  command_wait, SHOWS },
 	{ "explain", "[-j] GPID [NODE]",
 	  "show what would prevent or slow down a migration",
@@ -191,13 +196,14 @@ static const struct command commands[] = {
 	  "\"host lost\". Work done elsewhere in the meantime may be repeated, so first try to\n"
 	  "bring back the node that does not answer.\n",
 	  command_recover, ACTS },
-	{ "checkpoint", "[-j] GPID FILE | GPID --blocks",
+	{ "checkpoint", "[-j] [--kill] GPID FILE | GPID --blocks",
 	  "save a process to a file or to the block store",
+	  "  --kill    end the process, at the saved state, once the checkpoint is complete\n"
 	  "  --blocks  save it in the block store and print an id for restore --blocks,\n"
 	  "            image --blocks and drop --checkpoint; the blocks stay pinned for the\n"
 	  "            calling user until they are dropped\n"
 	  "\n"
-	  "Run this on the node that hosts the process. The process keeps running. FILE is\n"
+	  "This works on any node. Without --kill, the process keeps running. FILE is\n"
 	  "replaced atomically, and anyone who can read it can read the memory of the process.\n"
 	  "Open files, except deleted ones, are saved by path and must exist at restore time.\n",
 	  command_checkpoint, ACTS },
@@ -216,9 +222,12 @@ static const struct command commands[] = {
 	{ "image", "[-j] FILE | --blocks ID",
 	  "verify a checkpoint and show its contents",
 	  NULL, command_image, SHOWS },
-	{ "logs", "GPID",
+	{ "logs", "[-f] GPID",
 	  "print the output of a process started with run -d",
-	  NULL, command_logs, SHOWS },
+	  "  -f, --follow  go on printing until the process has ended\n"
+	  "\n"
+	  "This works on any node. The log is kept on the home of the process.\n",
+	  command_logs, SHOWS },
 	{ "put", "[-j] [--copies N] [--chunk SIZE] [--family] FILE...",
 	  "store files as blocks in the cluster and print their names",
 	  "  --copies N     number of nodes that hold each block (2)\n"

@@ -30,6 +30,7 @@
 #include "log.h"
 #include "node.h"
 #include "notify.h"
+#include "park.h"
 #include "record.h"
 #include "standby.h"
 #include "placement.h"
@@ -51,6 +52,7 @@ static struct {
 	struct client *stopper;		/* waits for the reply to STOP */
 	struct timer stop_timer;
 	struct timer drain_timer;	/* polls the drain during shutdown */
+	struct timer term_timer;	/* puts a SIGTERM off */
 	struct timer watchdog;
 	struct timer open_timer;	/* delays the first request; see look_for_peers() */
 	unsigned int join_left_ms;
@@ -161,21 +163,37 @@ static void stop_standby_and_finish(void)
 	finish_if_quiet();
 }
 
+/* Is the whole machine going down?  Init systems other than systemd create /run/nologin then. */
+static bool machine_stops(void)
+{
+	if (access("/run/systemd/system", F_OK))
+		return !access("/run/nologin", F_OK);
+	return !system("[ \"$(timeout 5 systemctl is-system-running)\" = stopping ]");
+}
+
 /* If processes remain, node_down() lists them, and the node stays up for the next daemon. */
 static void finish_terminating(void)
 {
-	unsigned int away = node_count_remote();
+	unsigned int away = machine_stops() ? 0 : node_count_dependent(node_id(&daemon_state.config));
 	char error[256];
 
-	/* Processes on remote hosts need this node for their terminals and files. */
 	if (away)
-		snprintf(error, sizeof(error), "%u of its processes %s on remote hosts", away,
-			 away == 1 ? "is" : "are");
+		snprintf(error, sizeof(error), "%u of its processes on remote hosts %s on it (continuumctl drain --check)",
+			 away, away == 1 ? "depends" : "depend");
 	if (away || node_down(error, sizeof(error))) {
 		log_warning("the node stays up: %s", error);
 		node_drain(false, NULL, error, sizeof(error));
 	}
 	stop_standby_and_finish();
+}
+
+static void look_at_parking(struct timer *timer)
+{
+	notify(DRAIN_EXTEND);
+	if (park_is_busy())
+		timer_set(timer, DRAIN_LOOK_MS);
+	else
+		finish_terminating();
 }
 
 static void look_at_drain(struct timer *timer)
@@ -191,17 +209,26 @@ static void look_at_drain(struct timer *timer)
 		timer_set(timer, DRAIN_LOOK_MS);
 		return;
 	}
-	finish_terminating();
+	park_all(&daemon_state.config, machine_stops());
+	timer->expired = look_at_parking;
+	look_at_parking(timer);
 }
 
 /*
  * SIGTERM means that init is stopping the service or the machine.  First migrate the local
- * processes away, for a limited time.  A second SIGTERM skips the wait.
+ * processes away, for a limited time, and then park the rest.  A second SIGTERM skips the wait.
  */
-static void terminate(void)
+static void terminate(struct timer *timer)
 {
 	if (daemon_state.stopping)
 		return;
+	/* A restore needs this daemon to serve requests.  A dump must not be left half done. */
+	if (park_is_busy()) {
+		notify(DRAIN_EXTEND);
+		timer->expired = terminate;
+		timer_set(timer, DRAIN_LOOK_MS);
+		return;
+	}
 	if (daemon_state.draining || !daemon_state.config.drain_seconds) {
 		timer_cancel(&daemon_state.drain_timer);
 		finish_terminating();
@@ -220,6 +247,7 @@ static void reap_children(void)
 
 	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
 		keeper_reaped(pid);
+		park_reaped(pid);
 		client_helper_reaped(pid);
 	}
 	finish_if_quiet();
@@ -241,7 +269,7 @@ static void signalled(struct source *source, uint32_t events)
 				log_error("reload: %s", error);
 			break;
 		default:
-			terminate();
+			terminate(&daemon_state.term_timer);
 		}
 	}
 }
@@ -300,23 +328,40 @@ static void start_deputy(struct client *client, struct request *request)
 	int result = request->count == 1 && is_deputy_file(request->fds[0]) ? 0 : -EINVAL;
 
 	if (!result)
-		result = detach_deputy(client, request->fds[0]);
+		result = client->waiting ? detach_deputy_as(client->waiting, request->fds[0]) :
+			 detach_deputy(client, request->fds[0]);
 	if (result)
 		client_refuse(client, -result, "cannot start the deputy: %s", strerror(-result));
 	else
 		client_answer(client, &reply, -1);
 }
 
+/* A restored process gets a deputy of the client, but a parked one gets that of its owner back. */
+static int request_deputy(struct client *client)
+{
+	static const int none[CLIENT_KEEP_FDS] = { -1, -1 };
+	static struct owner owner;
+	__u64 gpid = CTM_GPID(node_id(&daemon_state.config), client->head.log_fds);
+	bool known;
+
+	record_save();
+	known = database_find_owner(gpid, &owner);
+	if (known && !client->peer.uid)
+		client->waiting = &owner;
+	else if (!known && (!client->peer.uid || database_runs_as(gpid, client->peer.uid)))
+		record_started(client, gpid, true);
+	return client_delegate(client, none, start_deputy);
+}
+
 /* START and DEPUTY create processes that belong to the client. */
 static void request_process(struct client *client)
 {
-	static const int none[CLIENT_KEEP_FDS] = { -1, -1 };
 	int result = confine_read(client);
 
 	if (!result && client->head.type == DAEMON_START)
 		start_begin(&daemon_state.config, client);
 	else if (!result)
-		result = client_delegate(client, none, start_deputy);
+		result = request_deputy(client);
 	if (result)
 		client_refuse(client, -result, "cannot take the request: %s", strerror(-result));
 }
@@ -456,6 +501,8 @@ static void open_for_clients(struct timer *timer)
 	}
 	notify("READY=1");
 	log_info("node %s is up", daemon_state.config.name);
+	if (!daemon_state.draining && !daemon_state.stopping)
+		park_restore_all(&daemon_state.config);
 }
 
 /*

@@ -23,7 +23,8 @@
 /* The members of struct ctm_entry that are columns.  The time of the end replaces the age. */
 #define NUMBERS(X) \
 	X(family) X(parent) X(state) X(flags) X(host) X(host_boot) X(leaving_to) X(epoch) X(hops) \
-	X(uid) X(gid) X(status) X(end) X(cpu_ns) X(take_nr) X(offered) X(result_len)
+	X(uid) X(gid) X(status) X(end) X(cpu_ns) X(take_nr) X(offered) X(result_len) \
+	X(pid_first) X(pid_count) X(pid_floor)
 #define BLOBS(X)	X(result) X(comm) X(host_name) X(confinement)
 #define NAME(member)	", \"" #member "\""
 #define PLACE(member)	", ?"

@@ -11,7 +11,8 @@
 #include <unistd.h>
 
 #include "common/key.h"
-#include "lib/cluster.h"
+#include "common/reboot.h"
+#include "lib/continuum.h"
 #include "discover.h"
 #include "log.h"
 #include "loop.h"
@@ -380,21 +381,28 @@ bool node_has_peers(void)
 	return some;
 }
 
-unsigned int node_count_remote(void)
+int node_processes(struct list *list)
 {
 	char error[256];
 	struct netlink *nl = connect_kernel(error, sizeof(error));
+	int result = nl ? cluster_processes(nl, false, list) : -errno;
+
+	if (nl)
+		disconnect_kernel(nl);
+	return result;
+}
+
+unsigned int node_count_dependent(uint32_t node)
+{
+	int device = continuum_open();
 	struct list list = { 0 };
 	const struct ctm_info *p;
-	unsigned int away = 0;
-	struct node node;
+	unsigned int count = 0;
 
-	if (!nl)
-		return 0;
-	if (!cluster_node(nl, &node) && node.up && !cluster_processes(nl, false, &list))
+	if (!node_processes(&list))
 		for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
-			away += p->home == node.id && p->host != node.id && p->state != CTM_STATE_ENDED;
+			count += p->home == node && p->host != node && reboot_losses(device, p, NULL);
 	free(list.items);
-	disconnect_kernel(nl);
-	return away;
+	close(device);
+	return count;
 }

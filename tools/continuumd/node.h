@@ -12,6 +12,7 @@
 #include <stddef.h>
 
 #include "common/config.h"
+#include "lib/cluster.h"
 
 /**
  * node_up() - bring the node up, or take over a node that is already up
@@ -49,7 +50,10 @@ int node_join(const struct address *address, char *error, size_t room);
 /* Returns 0 or -errno.  If processes remain, returns -EBUSY and lists them in @error. */
 int node_down(char *error, size_t room);
 
-/* Count this node's own processes that run on remote hosts.  Returns 0 on error. */
-unsigned int node_count_remote(void);
+/* List the cluster's live processes, as struct ctm_info.  Returns 0 or -errno. */
+int node_processes(struct list *list);
+
+/* Count the processes of the home @node that run elsewhere and would lose something here. */
+unsigned int node_count_dependent(uint32_t node);
 
 #endif /* CONTINUUMD_NODE_H */

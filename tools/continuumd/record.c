@@ -18,9 +18,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "calls.h"
 #include "detach.h"
 #include "log.h"
 #include "node.h"
+#include "park.h"
 #include "record.h"
 
 #define SAVE_MS		1000
@@ -222,6 +224,8 @@ static void save_regularly(struct timer *timer)
 
 static void device_ready(struct source *source, uint32_t events)
 {
+	if (events & EPOLLPRI)
+		calls_accept(record.config, source->fd);
 	/* If nothing can be taken, the device stays ready. */
 	if (events & EPOLLIN && record_save() == -ENETDOWN)
 		loop_remove(source);
@@ -243,6 +247,9 @@ static void load_entry(struct ctm_entry *entry, void *data)
 	}
 	if (own && !entry->end && !access(unsure_path(entry->gpid, path), F_OK))
 		entry->state |= CTM_ENTRY_UNSURE;
+	entry->state &= ~CTM_ENTRY_PARKED;
+	if (own && !entry->end && !entry->host_boot && park_has_image(entry->gpid))
+		entry->state |= CTM_ENTRY_PARKED;
 	result = call(record.source.fd, &arg);
 	/* EEXIST, EBUSY: the module has stayed loaded, and knows better. */
 	if (result && result != -EEXIST && result != -EBUSY)
@@ -275,15 +282,24 @@ int record_load(const struct config *config, char *error, size_t room)
 	return result;
 }
 
+static void resume_entry(struct ctm_entry *entry, void *data)
+{
+	char path[64];
+
+	if (record.complete && CTM_GPID_NODE(entry->gpid) == record.node)
+		unlink(unsure_path(entry->gpid, path));
+	revive(entry, data);
+}
+
 void record_start(void)
 {
 	record.timer.expired = save_regularly;
 	save_regularly(&record.timer);
 	record.source.ready = device_ready;
-	if (loop_add(&record.source, EPOLLIN))
+	if (loop_add(&record.source, EPOLLIN | EPOLLPRI))
 		log_error("cannot watch /dev/continuum: migrations will be slow");
 	if (!database_open())
-		database_read(revive, NULL);
+		database_read(resume_entry, NULL);
 }
 
 void record_stop(void)

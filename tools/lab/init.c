@@ -511,6 +511,7 @@ static void stop_daemon(void)
 
 	if (fd < 0)
 		return;
+	close(creat("/run/nologin", 0644));	/* as shutdown(8) does */
 	if (flock(fd, LOCK_SH | LOCK_NB) < 0 && read(fd, text, sizeof(text) - 1) > 0 &&
 	    atoi(text) > 1 && kill(atoi(text), SIGTERM) == 0)
 		while (reap() && kill(atoi(text), 0) == 0)

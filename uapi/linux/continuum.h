@@ -426,7 +426,8 @@ struct ctm_target {
 /**
  * struct ctm_explain - CTM_IOC_EXPLAIN: report what would prevent or slow down a migration
  * @size: sizeof(struct ctm_explain)
- * @flags: must be 0
+ * @flags: 0, or CTM_EXPLAIN_REBOOT (on the home node, with CAP_SYS_ADMIN): report all "reboot: "
+ *         lines, wherever the process runs and without asking its host. Other lines may come too.
  * @gpid: the process
  * @node: destination to check against, or "" for none
  * @buf: user address that receives the text
@@ -441,6 +442,7 @@ struct ctm_target {
  *
  * - "stop: " for something that prevents the migration
  * - "home: " for a resource that stays on the home node and is accessed remotely
+ * - "reboot: " for a resource that does not survive a reboot of the home node
  * - "note: " for other information
  * - "valve: " for the view of the host's load balancer (only without @node)
  * - "peer: NODE: " for the cost of a migration to that node (only without @node)
@@ -460,6 +462,7 @@ struct ctm_explain {
 	__u32 pad;
 	__u64 rss_bytes;
 };
+#define CTM_EXPLAIN_REBOOT	(1u << 0)
 
 #define CTM_TREE_MAX	1024u		/* maximum members in one call */
 #define CTM_TREE_STATES	"RSDTtXZPI?"	/* as in ps(1); '?' is any other state */
@@ -1507,7 +1510,9 @@ struct ctm_deputy {
  * @status: as in struct ctm_wait
  * @end: enum ctm_end, or 0 while it lives
  * @result_len: as in struct ctm_wait
- * @pad: must be 0
+ * @pid_first: the first pid of its range; see struct ctm_pids
+ * @pid_count: the size of that range
+ * @pid_floor: the lowest pid that it may use when the range is full
  * @result: as in struct ctm_wait
  * @comm: command name
  * @host_name: as in struct ctm_wait
@@ -1533,7 +1538,9 @@ struct ctm_entry {
 	__u32 status;
 	__u32 end;
 	__u32 result_len;
-	__u32 pad;
+	__u32 pid_first;
+	__u32 pid_count;
+	__u32 pid_floor;
 	__u8 result[CTM_RESULT_MAX];
 	char comm[CTM_COMM_MAX];
 	char host_name[CTM_NAME_MAX];
@@ -1713,8 +1720,6 @@ struct ctm_homefs {
 #define CTM_IOC_EVENT		CTM_IOC(0x45)
 #define CTM_IOC_TELL		CTM_IOC(0x46)
 #define CTM_IOC_DEPUTY		CTM_IOC(0x47)
-#define CTM_IOC_HOME		CTM_IOC(0x58)
-#define CTM_IOC_CALL		CTM_IOC(0x59)
 #define CTM_IOC_SERVE		CTM_IOC(0x48)
 #define CTM_IOC_DISMISS		CTM_IOC(0x49)
 #define CTM_IOC_LAND_USAGE	CTM_IOC(0x4a)
@@ -1723,5 +1728,7 @@ struct ctm_homefs {
 #define CTM_IOC_LAND_CGROUP	CTM_IOC(0x4d)
 #define CTM_IOC_LAND_SOCKET	CTM_IOC(0x54)
 #define CTM_IOC_PIDS		CTM_IOC(0x58)
+#define CTM_IOC_HOME		CTM_IOC(0x68)
+#define CTM_IOC_CALL		CTM_IOC(0x69)
 
 #endif /* _UAPI_LINUX_CONTINUUM_H */

@@ -210,10 +210,12 @@ test_drain() {
 	[ "$(grep -c "moved to n[23]" <<<"$said")" = "$n" ] || { echo "not $n moved: $said"; return 1; }
 	[ "$(word n1 mode)" = draining ] || return
 	fails as n1 "$ctl" migrate "${GPIDS[0]}" n1 || return	# a draining node accepts none
-	LIMIT=300 ctl n1 drain -j --force >"$work/json" || { echo "not with --force either"; return 1; }
+	# The node is empty then, but the pipe would not survive its reboot.
+	LIMIT=300 fails ctl n1 drain -j --force >"$work/json" || return
 	python3 -c 'import json, sys
 o = json.load(open(sys.argv[1]))
-assert o["status"] == 0 and [m["gpid"] for m in o["moved"]] == [sys.argv[2]], o' "$work/json" "${GPIDS[-1]}" || return
+assert any("a pipe" in lost["reason"] for lost in o["lost"]) and "left" not in o, o
+assert o["status"] == 1 and [m["gpid"] for m in o["moved"]] == [sys.argv[2]], o' "$work/json" "${GPIDS[-1]}" || return
 	"$top/selftests/vm/schema" outcome "$work/json" || [ $? = 4 ] || return
 	[ "$(counter n1 processes)" = 0 ] || { ctl n1 status; return 1; }
 	ctl n1 drain off || return

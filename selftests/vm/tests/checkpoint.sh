@@ -91,15 +91,12 @@ test_restored_elsewhere() {
 	stop
 }
 
-# A process on a remote host can be checkpointed only on that host.
+# The checkpoint of a process on a remote host is restored at home, under the same GPID.
 test_checkpoint_of_guest() {
 	local first
 
 	start counter && move n2 || return
 	first=$GPID
-	as n1 "$ctl" checkpoint "$GPID" "$SHARED/no.$count" >"$work/said" 2>&1
-	grep -q "it runs on n2" "$work/said" || { cat "$work/said"; return 1; }
-	[ ! -e "$(here "$SHARED/no.$count")" ] || return
 	keep && put_down && bring_back n1 || return
 	[ "$GPID" = "$first" ] || { echo "$first came back as $GPID"; return 1; }
 	stop

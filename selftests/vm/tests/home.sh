@@ -28,11 +28,7 @@ home_lacks() { [[ $(ctl "$1" ps -j) != *"\"$GPID\""* ]]; }
 home_logged() { on n1 grep -qE "$1" /var/log/continuum/continuumd.log; }
 
 # home_cycles COMMAND: take n1's module down, run the shell COMMAND there, and bring it up.
-home_cycles() {
-	ctl n1 down --keep && on n1 sh -c 'pkill -f "^continuumd --deputy"
-		until rmmod continuum 2>/dev/null; do sleep 0.1; done' &&
-		on n1 sh -c "$1" && goes_up n1 && all_alive
-}
+home_cycles() { ctl n1 down && on n1 sh -c "$1" && goes_up n1 && all_alive; }
 
 # One crash finds a process in each state: ended, at home, away, and ending while home is down.
 test_home_crash() {
@@ -101,7 +97,89 @@ test_home_full_disk() {
 		cp -a /tmp/state/. continuum && rm -r /tmp/state' && return $status
 }
 
+# ---- commands on any node ----
+
+# home_counter: start a job on n1 that prints 1, 2, ... to its log until SIGUSR1. Sets GPID.
+home_counter() {
+	GPID=$(as n1 "$ctl" run -d "$@" -- bash -c 'trap "echo end; exit 7" USR1
+		for ((i = 1; ; i++)); do echo $i; sleep 0.5; done') &&
+		poll 60 home_counted 1
+}
+home_lines() { as "${1:-n1}" "$ctl" logs "$GPID" | wc -l; }
+home_counted() { (($(home_lines) >= $1)); }
+
+# home_whole FILE: FILE has all numbers once, and the end.
+home_whole() { diff <(seq "$(($(wc -l <"$1") - 1))"; echo end) "$1"; }
+
+test_home_any_node() {
+	local follower image=$SHARED/any.$count
+
+	home_counter && move n2 || return
+	as n3 "$ctl" logs -f "$GPID" >"$work/followed" &
+	follower=$!
+	USER=daemon fails as n3 "$ctl" logs "$GPID" &&
+		USER=daemon fails as n3 "$ctl" checkpoint "$GPID" "$image" &&
+		fails as n3 "$ctl" checkpoint --kill "$GPID" /nowhere/image && home_shows "n2 running" &&
+		as n3 "$ctl" checkpoint --kill "$GPID" "$image" && home_status 137 n3 && wait $follower &&
+		as n1 "$ctl" logs "$GPID" | diff - "$work/followed" || return
+	as n1 "$ctl" restore -d "$image" && poll 60 home_counted $(($(wc -l <"$work/followed") + 2)) &&
+		home_ends && as n2 "$ctl" logs "$GPID" >"$work/all" && home_whole "$work/all"
+}
+
+# ---- drain and the service's stop ----
+
+# home_loses PATTERN...: "drain --check" fails and lists each loss.
+home_loses() {
+	local what
+
+	fails ctl n1 drain --check >"$work/said" 2>&1 || return
+	for what; do
+		grep -q "^$GPID .* would lose in a reboot: $what" "$work/said" ||
+			{ echo "not listed: $what"; cat "$work/said"; return 1; }
+	done
+}
+
+test_home_drain_check() {
+	local losses=("a pipe" "a lock: /local/locked" "a socket" "a file that is only in memory") clean
+
+	needs_disks || return
+	home_counter && clean=$GPID && ctl n1 drain --check && home_shows "n1 running" || return
+	GPID=$(as n1 bash -c 'exec 5> >(exec cat >/dev/null 2>&1) 6>/local/locked 7>/dev/udp/127.0.0.1/9 8>/tmp/kept
+		flock 6 && "$0" run -d -- sh -c "exec sleep 1000" >/tmp/gpid 2>&5; cat /tmp/gpid' "$ctl") &&
+		home_loses "${losses[@]}" && move n2 && home_loses "${losses[@]}" || return
+	! grep "^$clean " "$work/said" && fails ctl n1 drain -j >"$work/json" &&
+		grep -q '"lost"' "$work/json" && fails ctl n1 down && ctl n1 drain off || return
+	"$top/selftests/vm/schema" outcome "$work/json" || [ $? = 4 ] || return
+	as n1 "$ctl" kill "$GPID" && home_status 143 && ctl n1 drain --check && GPID=$clean home_ends
+}
+
+# home_parks COMMAND...: COMMAND restarts n1, from which no job can leave.
+home_parks() {
+	local waiter lines status=0
+
+	home_counter --pin && ctl n1 drain --check | grep 'would be saved to disk' || return
+	LIMIT=$((300 * SLOW)) as n2 "$ctl" wait "$GPID" &
+	waiter=$!
+	"$@" && home_finds "n1 running" && lines=$(home_lines) && poll 60 home_counted $((lines + 2)) &&
+		on n1 pgrep -u "$USER" -f '^continuumd --deputy' && home_ends || return
+	wait $waiter || status=$?
+	[ $status = 7 ] || { echo "the wait on n2 returned $status"; return 1; }
+	as n1 "$ctl" logs "$GPID" >"$work/all" && home_whole "$work/all"
+}
+
+home_restarts() {
+	on n1 sh -c 'p=$(cat /run/continuum/continuumd.pid) && kill "$p" &&
+		while [ -e "/proc/$p" ]; do sleep 0.1; done' && ! on n1 pgrep -u "$USER" bash &&
+		ctl n1 up && all_alive
+}
+
+test_home_parks_reboot() { needs_disks && home_parks reboots n1; }
+
 home_tests() {
+	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
+	add -                "home: drain lists what a reboot would end" test_home_drain_check
+	add -                "home: a job waits on disk while the service restarts" home_parks home_restarts
+	add slow             "home: a job waits on disk while its node reboots" test_home_parks_reboot
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
 	add slow             "home: a copy that was given up stays given up" test_home_given_up

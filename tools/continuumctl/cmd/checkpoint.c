@@ -15,6 +15,7 @@
 #include <sys/utsname.h>
 #include <time.h>
 
+#include "continuumctl/util/call.h"
 #include "continuumctl/util/image_source.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
@@ -31,6 +32,65 @@ static void catch_fatal_signals(void (*handler)(int))
 			signal(ends[i], handler);
 }
 
+/* ---- --kill: the process stays suspended from before the dump until its end ---- */
+
+/* The process that this command has suspended. It is global because a signal handler resumes it. */
+static struct {
+	int device;
+	uint64_t gpid;
+} held;
+
+static void release_held(void)
+{
+	char reason[CTM_REASON_MAX];
+
+	if (held.gpid)
+		continuum_resume(held.device, held.gpid, reason);
+}
+
+static void release_and_die(int sig)
+{
+	release_held();
+	signal(sig, SIG_DFL);
+	raise(sig);
+}
+
+static int hold(uint64_t gpid, const char *name)
+{
+	char reason[CTM_REASON_MAX] = "";
+	struct ctm_info info;
+	int error;
+
+	held.device = open_device();
+	if (held.device < 0)
+		return FAILED;
+	if (!continuum_info(held.device, 0, &info) && info.gpid == gpid)
+		return fail(-EINVAL, "%s: a process cannot make its own checkpoint", name);
+	error = continuum_info(held.device, gpid, &info);
+	if (!error && info.state != CTM_STATE_SUSPENDED) {
+		held.gpid = gpid;
+		catch_fatal_signals(release_and_die);
+		error = continuum_suspend(held.device, gpid, reason);
+	}
+	return error ? fail(error, "%s: %s", name, process_cause(error, reason)) : DONE;
+}
+
+/* Wait for the exit record, so that the checkpoint can be restored at once. */
+static int kill_held(uint64_t gpid, const char *name)
+{
+	char reason[CTM_REASON_MAX] = "";
+	struct ctm_wait record;
+	int error;
+
+	held.gpid = 0;
+	error = continuum_destroy(held.device, gpid, reason);
+	if (error && error != -ESRCH)
+		return fail(error, "%s: the checkpoint is complete, but the process stays suspended: %s", name,
+			    process_cause(error, reason));
+	continuum_wait(held.device, gpid, 0, &record);
+	return DONE;
+}
+
 /* ---- atomic file creation ---- */
 
 /* The temporary file next to the target. It is global because a signal handler removes it. */
@@ -39,8 +99,7 @@ static char unfinished[PATH_MAX];
 static void remove_unfinished(int sig)
 {
 	unlink(unfinished);
-	signal(sig, SIG_DFL);
-	raise(sig);
+	release_and_die(sig);
 }
 
 /* Return: a descriptor or -errno */
@@ -88,7 +147,10 @@ static int file_finish(int fd, const char *path, int error)
 	return error;
 }
 
-/* ---- copying the image from the kernel ---- */
+/* ---- copying the image from the kernel, or from another node ---- */
+
+/* The kernel release of the host, if that is another node. */
+static char host_kernel[64];
 
 static int read_whole(int fd, void *to, size_t length)
 {
@@ -126,8 +188,9 @@ static int copy_sum(struct image_writer *w, int device)
 	return error ? error : image_written(w, &sum);
 }
 
-static void fill_head(struct image_head *head, const struct ctm_checkpoint *c, int device)
+static void fill_head(struct image_head *head, const struct ctm_checkpoint *c)
 {
+	int device = continuum_open();
 	struct ctm_info info;
 	struct timespec now;
 	struct utsname names;
@@ -147,10 +210,11 @@ static void fill_head(struct image_head *head, const struct ctm_checkpoint *c, i
 	memcpy(head->abi, c->abi, sizeof(head->abi));
 	snprintf(head->comm, sizeof(head->comm), "%.15s", c->comm);
 	snprintf(head->home, sizeof(head->home), "%.63s", c->home_name);
-	snprintf(head->kernel, sizeof(head->kernel), "%.63s", names.release);
+	snprintf(head->kernel, sizeof(head->kernel), "%.63s", host_kernel[0] ? host_kernel : names.release);
 	snprintf(head->machine, sizeof(head->machine), "%.15s", names.machine);
 	if (!continuum_info(device, c->gpid, &info))
 		snprintf(head->host, sizeof(head->host), "%.63s", info.host_name);
+	close(device);
 }
 
 static int copy_image(int device, struct image_place *place, const struct ctm_checkpoint *c)
@@ -165,7 +229,7 @@ static int copy_image(int device, struct image_place *place, const struct ctm_ch
 	image_write_begin(&w, place);
 	for (uint64_t i = 0; i < c->records && !error; i++)
 		error = c->flags & CTM_CHECKPOINT_FILE ? copy_sum(&w, device) : copy_record(&w, device, buffer);
-	fill_head(&head, c, device);
+	fill_head(&head, c);
 	if (!error && w.at != c->bytes)
 		error = -EBADMSG;
 	if (!error)
@@ -180,17 +244,51 @@ static const char *place_cause(const struct image_place *place, int error)
 	return place->why[0] ? place->why : strerror(-error);
 }
 
+/* Have the host dump the process. On success, @device becomes the stream with the image. */
+static int dump_on_host(int device, uint64_t gpid, struct ctm_checkpoint *c)
+{
+	struct call_request request = { .type = CALL_CHECKPOINT, .gpid = gpid };
+	struct call_checkpoint head;
+	struct call_reply reply = { 0 };
+	struct ctm_info info;
+	int stream, error = continuum_info(device, gpid, &info);
+
+	c->reason[0] = '\0';
+	if (error)
+		return error;
+	stream = call_open(info.host);
+	error = stream < 0 ? stream : call_ask(stream, &request, &reply) ?: read_whole(stream, &head, sizeof(head));
+	if (!error && dup2(stream, device) < 0)
+		error = -errno;
+	if (stream >= 0)
+		close(stream);
+	if (!error) {
+		*c = head.result;
+		c->flags = 0;
+		snprintf(host_kernel, sizeof(host_kernel), "%.63s", head.kernel);
+	} else if (is_outage(error) && !reply.reason[0]) {
+		snprintf(c->reason, sizeof(c->reason), "continuumd on its host %.63s does not answer", info.host_name);
+	} else {
+		strcpy(c->reason, reply.reason);
+	}
+	return error;
+}
+
 /*
  * Let the module write the dump directly into @fd, after the space for the header. If it cannot,
- * fall back to a dump into the module's memory.
+ * or @fd is -1, dump into the memory of the host's module.
  */
-static int dump_to_file(int device, uint64_t gpid, int fd, struct ctm_checkpoint *c)
+static int dump(int device, uint64_t gpid, int fd, struct ctm_checkpoint *c)
 {
 	int error = -EXDEV;
 
-	if (lseek(fd, sizeof(struct image_head), SEEK_SET) > 0)
+	if (fd >= 0 && lseek(fd, sizeof(struct image_head), SEEK_SET) > 0)
 		error = continuum_checkpoint_to(device, gpid, fd, c);
-	return error == -EXDEV ? continuum_checkpoint(device, gpid, c) : error;
+	if (error == -EXDEV)
+		error = continuum_checkpoint(device, gpid, c);
+	for (int tries = 0; error == -EREMOTE && tries < 3; tries++)	/* it may be migrating */
+		error = dump_on_host(device, gpid, c);
+	return error;
 }
 
 static bool is_file_error(int error, const struct ctm_checkpoint *c)
@@ -210,7 +308,7 @@ static int save_file(int device, uint64_t gpid, const char *name, const char *pa
 	if (fd < 0)
 		return fail(fd, "%s: %s", path, strerror(-fd));
 	image_file_init(&file, fd);
-	error = dump_to_file(device, gpid, fd, c);
+	error = dump(device, gpid, fd, c);
 	if (error && !is_file_error(error, c)) {
 		file_finish(fd, path, error);
 		return fail(error, "%s: %s", name, process_cause(error, c->reason));
@@ -236,10 +334,8 @@ static int abandon_blocks(struct image_blocks *blocks, const char *gpid, int err
 	if (left)
 		fprintf(stderr, "continuumctl: %s: %u %s could not be removed after the failure\n", gpid, left,
 			left == 1 ? "block" : "blocks");
-	if (stopped) {
-		signal(stopped, SIG_DFL);
-		raise(stopped);
-	}
+	if (stopped)
+		release_and_die(stopped);
 	return status;
 }
 
@@ -276,17 +372,20 @@ static int save_blocks(int device, const struct ctm_checkpoint *c, const char *g
 /* ---- checkpoint ---- */
 
 /* Parse "GPID FILE" or "GPID --blocks". @path is NULL for blocks. Return: DONE or USAGE. */
-static int parse_checkpoint(int argc, char **argv, const char **gpid, const char **path)
+static int parse_checkpoint(int argc, char **argv, const char **gpid, const char **path, bool *kills)
 {
 	static const struct option longs[] = {
 		{ "blocks", no_argument, NULL, 'b' },
+		{ "kill", no_argument, NULL, 'k' },
 		{ 0 }
 	};
 	bool blocks = false;
 	int option;
 
-	while ((option = next_option(argc, argv, "", longs)) > 0)
-		blocks = true;
+	while ((option = next_option(argc, argv, "", longs)) > 0) {
+		blocks |= option == 'b';
+		*kills |= option == 'k';
+	}
 	if (option < 0)
 		return USAGE;
 	*gpid = argv[optind];
@@ -319,7 +418,8 @@ int command_checkpoint(int argc, char **argv)
 	struct ctm_checkpoint c;
 	const char *path = NULL, *name = NULL;
 	uint64_t gpid;
-	int device, error, status = parse_checkpoint(argc, argv, &name, &path);
+	bool kills = false;
+	int device, error, status = parse_checkpoint(argc, argv, &name, &path, &kills);
 
 	if (!status)
 		status = parse_gpid(name, &gpid);
@@ -328,16 +428,21 @@ int command_checkpoint(int argc, char **argv)
 	device = open_device();
 	if (device < 0)
 		return exit_status_of(device) == DENIED ? DENIED : FAILED;
+	if (kills && (status = hold(gpid, name)))
+		return status;
 	if (path)
 		status = save_file(device, gpid, name, path, &c);
-	else if ((error = continuum_checkpoint(device, gpid, &c)))
+	else if ((error = dump(device, gpid, -1, &c)))
 		status = fail(error, "%s: %s", name, process_cause(error, c.reason));
 	else
 		status = save_blocks(device, &c, name);
 	close(device);
-	if (!status)
-		print_saved(&c, name, path);
-	return status;
+	if (status) {
+		release_held();
+		return status;
+	}
+	print_saved(&c, name, path);
+	return kills ? kill_held(gpid, name) : DONE;
 }
 
 /* ---- image ---- */

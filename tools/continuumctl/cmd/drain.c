@@ -5,6 +5,9 @@
  * The kernel does the migrations. This command polls until the node is empty or the kernel reports
  * that it can do no more. The node keeps draining, and refuses incoming processes, until "drain
  * off", even if the command is interrupted.
+ *
+ * An empty node is still the home of its processes, so the command also fails if one of them would
+ * lose something in a reboot.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -12,6 +15,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/reboot.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
 
@@ -35,7 +39,7 @@ static bool is_hosted_on(const struct ctm_info *p, uint32_t node)
 
 /*
  * Print one line about a process. With -j, append an object to the array @key instead: "moved"
- * objects have a node, "behind" and "left" objects have a reason.
+ * objects have a node, the others have a reason.
  */
 static void report_process(const struct ctm_info *p, const char *key, const char *words,
 			   const char *detail)
@@ -58,7 +62,7 @@ static void report_process(const struct ctm_info *p, const char *key, const char
 	json_object_array_add(list, object);
 }
 
-/* Report the explain findings that start with @kind, such as "stop: ". Return: their number. */
+/* Count the explain findings that start with @kind, such as "stop: ". With @key, report them. */
 static unsigned int report_findings(int device, const struct ctm_info *p, const char *kind, const char *key,
 				    const char *words)
 {
@@ -71,7 +75,8 @@ static unsigned int report_findings(int device, const struct ctm_info *p, const 
 	text_clean_lines(text);
 	for (line = strtok_r(text, "\n", &state); line; line = strtok_r(NULL, "\n", &state))
 		if (!strncmp(line, kind, strlen(kind))) {
-			report_process(p, key, words, strstr(line, ": ") + 2);
+			if (key)
+				report_process(p, key, words, strstr(line, ": ") + 2);
 			count++;
 		}
 	return count;
@@ -85,6 +90,26 @@ static void report_home_descriptors(int device, const struct list *list, uint32_
 	for (size_t i = 0; i < list->count; i++)
 		if (is_hosted_on(&p[i], node) && p[i].home == node)
 			report_findings(device, &p[i], "home: ", "behind", "stays behind: ");
+}
+
+static void report_loss(const struct ctm_info *p, const char *what)
+{
+	report_process(p, "lost", "would lose in a reboot: ", what);
+}
+
+int check_reboot(int device, const struct list *list, uint32_t node)
+{
+	const struct ctm_info *p = list->items;
+	unsigned int count = 0;
+
+	for (size_t i = 0; i < list->count; i++)
+		if (p[i].home == node && p[i].state != CTM_STATE_ENDED)
+			count += !!reboot_losses(device, &p[i], report_loss);
+	fflush(stdout);
+	if (!count)
+		return DONE;
+	return fail(-EBUSY, "%u process%s on this node staying up: let %s end first", count,
+		    count == 1 ? " depends" : "es depend", count == 1 ? "it" : "them");
 }
 
 static int wait_drained(struct netlink *nl)
@@ -176,6 +201,8 @@ static int drain(struct netlink *nl, bool force)
 		error = cluster_processes(nl, false, &after);
 		status = error ? fail(error, "%s", netlink_text_of(nl, error)) :
 			 report_result(device, &before, &after, node.id);
+		if (!error && check_reboot(device, &after, node.id))
+			status = FAILED;
 	}
 out:
 	free(before.items);
@@ -184,28 +211,109 @@ out:
 	return status;
 }
 
+static bool has_destination(struct netlink *nl, uint32_t node)
+{
+	struct list list = { 0 };
+	const struct peer *peer;
+	bool found = false;
+
+	if (cluster_peers(nl, &list))
+		return false;
+	for (peer = list.items; peer < (const struct peer *)list.items + list.count; peer++)
+		found |= peer->id != node && peer->state == CTM_NL_PEER_ALIVE && peer->accepting && peer->compatible;
+	free(list.items);
+	return found;
+}
+
+static bool has_relatives(const struct list *list, const struct ctm_info *p)
+{
+	const struct ctm_info *other = list->items;
+
+	for (size_t i = 0; i < list->count; i++)
+		if (other[i].family == p->family && other[i].gpid != p->family)
+			return true;
+	return false;
+}
+
+/* Return true if the process @p, which runs here, would end with this node. */
+static bool would_be_left(int device, const struct list *list, const struct ctm_info *p, bool destination,
+			  bool force)
+{
+	const char *why = destination ? NULL : "no other node accepts processes";
+
+	if (report_findings(device, p, "stop: ", "left", "would be left: "))
+		return true;
+	if (!why && p->state != CTM_STATE_RUNNING && p->state != CTM_STATE_MOVING)
+		why = p->state == CTM_STATE_SUSPENDED ? "it is suspended" : "it cannot migrate now";
+	if (!why && !force && report_findings(device, p, "note: it is pinned", NULL, NULL))
+		why = "it is pinned";
+	if (!why)
+		return false;
+	if (p->home == p->host && p->state != CTM_STATE_LIMBO && !has_relatives(list, p) &&
+	    !reboot_losses(device, p, NULL)) {
+		report_process(p, "parked", "would be saved to disk when continuumd stops: ", why);
+		return false;
+	}
+	report_process(p, "left", "would be left: ", why);
+	return true;
+}
+
+static int check(struct netlink *nl, bool force)
+{
+	struct list list = { 0 };
+	const struct ctm_info *p;
+	unsigned int left = 0;
+	struct node node;
+	int device, status, error = cluster_node(nl, &node) ?: cluster_processes(nl, false, &list);
+	bool destination;
+
+	if (error)
+		return fail(error, "%s", netlink_text_of(nl, error));
+	device = open_device();
+	if (device < 0) {
+		free(list.items);
+		return FAILED;
+	}
+	destination = has_destination(nl, node.id);
+	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
+		left += is_hosted_on(p, node.id) && would_be_left(device, &list, p, destination, force);
+	status = check_reboot(device, &list, node.id);
+	if (left)
+		status = fail(-EBUSY, "%u process%s would be left", left, left == 1 ? "" : "es");
+	if (!status && !outcome())
+		puts("this node can reboot without losing work");
+	free(list.items);
+	close(device);
+	return status;
+}
+
 int command_drain(int argc, char **argv)
 {
 	static const struct option longs[] = {
 		{ "force", no_argument, NULL, 'f' },
+		{ "check", no_argument, NULL, 'c' },
 		{ 0 }
 	};
 	struct netlink *nl;
-	bool force = false, off;
+	bool force = false, only_check = false, off;
 	int status = DONE;
 	int option;
 
-	while ((option = next_option(argc, argv, "", longs)) > 0)
-		force = true;
+	while ((option = next_option(argc, argv, "", longs)) > 0) {
+		force |= option == 'f';
+		only_check |= option == 'c';
+	}
 	if (option < 0)
 		return USAGE;
-	off = optind < argc && !strcmp(argv[optind], "off");
+	off = !only_check && optind < argc && !strcmp(argv[optind], "off");
 	if (argc > optind + off)
 		return usage_error("unexpected argument \"%s\"", argv[optind + off]);
+	if (only_check && geteuid())
+		return fail(-EPERM, "only root may examine the processes of all users");
 	nl = open_netlink(&status);
 	if (!nl)
 		return status;
-	status = off ? set_drain_mode(nl, 0) : drain(nl, force);
+	status = off ? set_drain_mode(nl, 0) : only_check ? check(nl, force) : drain(nl, force);
 	close_netlink(nl);
 	return status;
 }

@@ -3,15 +3,14 @@
  * Commands that act on processes by GPID.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/config.h"
 #include "common/deputy.h"
+#include "continuumctl/util/call.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/signals.h"
@@ -259,6 +258,25 @@ static void print_record(const struct ctm_wait *record, const char *gpid)
 	json_print(object);
 }
 
+/* Close @device. It is not kept open during an outage, because that may be a reload of the module. */
+static int wait_patiently(int device, uint64_t gpid, const char *name, struct ctm_wait *record)
+{
+	time_t since = 0;
+	int error;
+
+	for (;; device = continuum_open()) {
+		error = device < 0 ? -ENETDOWN : continuum_wait(device, gpid, CTM_WAIT_NOHANG, record);
+		if (error == -EAGAIN) {
+			since = 0;
+			error = continuum_wait(device, gpid, 0, record);
+		}
+		if (device >= 0)
+			close(device);
+		if (error != -EINTR && !(is_outage(error) && outage_wait(&since, name)))
+			return error;
+	}
+}
+
 int command_wait(int argc, char **argv)
 {
 	struct ctm_wait record;
@@ -272,10 +290,7 @@ int command_wait(int argc, char **argv)
 		status = parse_one(argc, argv, 0, &gpid, &device);
 	if (status)
 		return status == USAGE ? USAGE : RUN_FAILED;
-	do
-		error = continuum_wait(device, gpid, 0, &record);
-	while (error == -EINTR);
-	close(device);
+	error = wait_patiently(device, gpid, argv[optind], &record);
 	if (error) {
 		fail(error, "%s: %s", argv[optind], process_cause(error, NULL));
 		return RUN_FAILED;
@@ -339,52 +354,4 @@ int command_explain(int argc, char **argv)
 	text_clean_lines(text);
 	print_findings(&e, text, argv[optind], json);
 	return DONE;
-}
-
-/* ---- logs ---- */
-
-static int copy_out(int fd, const char *path)
-{
-	char bytes[65536];
-	ssize_t got;
-
-	while ((got = read(fd, bytes, sizeof(bytes))) != 0) {
-		if (got < 0 && errno != EINTR)
-			return fail(-errno, "%s: %s", path, strerror(errno));
-		if (got > 0 && fwrite(bytes, 1, (size_t)got, stdout) != (size_t)got)
-			return FAILED;	/* main() reports the error */
-	}
-	return DONE;
-}
-
-int command_logs(int argc, char **argv)
-{
-	char path[PATH_MAX + CTM_NAME_MAX + 16];
-	char node[CTM_NAME_MAX];
-	struct config config;
-	char error[512];
-	uint32_t sequence;
-	int status;
-	int fd;
-
-	if (next_option(argc, argv, "", NULL) < 0)
-		return USAGE;
-	if (optind + 1 != argc)
-		return usage_error("expected exactly one GPID");
-	if (continuum_gpid_split(argv[optind], node, &sequence) || strchr(node, '/'))
-		return usage_error("\"%s\" is not a GPID (NODE.SEQ, as ps shows it)", argv[optind]);
-	if (config_read(CONFIG_FILE, &config, error, sizeof(error)))
-		return fail(-EINVAL, "%s", error);
-	snprintf(path, sizeof(path), "%s/%s.%u", config.log_dir, node, sequence);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 && errno == ENOENT && strcmp(node, config.name))
-		return fail(-ENOENT, "%s: its log is on %s; run this command there", argv[optind], node);
-	if (fd < 0 && errno == ENOENT)
-		return fail(-ENOENT, "%s: no log (only run -d creates one, and only if the output does not go to a file)",
-			    argv[optind]);
-	if (fd < 0)
-		return fail(-errno, "%s: %s", path, strerror(errno));
-	status = copy_out(fd, path);
-	close(fd);
-	return status;
 }

@@ -204,7 +204,7 @@ static int get_log(struct restoring *r)
 static int finish_detached(struct restoring *r)
 {
 	int none = -1;
-	int status = ask_daemon(DAEMON_DEPUTY, 0, 0, &r->device, 1, &none);
+	int status = ask_daemon(DAEMON_DEPUTY, CTM_GPID_SEQ(r->call.gpid), 0, &r->device, 1, &none);
 
 	print_gpid(r->call.gpid, r->json);
 	return status;

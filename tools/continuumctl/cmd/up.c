@@ -158,7 +158,17 @@ static int refuse_with_list(const struct list *list, uint32_t node)
 	return FAILED;
 }
 
-static int check_empty(struct netlink *nl)
+static int check_dependents(const struct list *list, uint32_t node)
+{
+	int device = open_device();
+	int status = device < 0 ? FAILED : check_reboot(device, list, node);
+
+	if (device >= 0)
+		close(device);
+	return status ? fail(-EBUSY, "the node stays up (--force takes it down anyway)") : DONE;
+}
+
+static int check_empty(struct netlink *nl, bool force)
 {
 	struct list list = { 0 };
 	struct node node;
@@ -172,6 +182,8 @@ static int check_empty(struct netlink *nl)
 	if (error)
 		return fail(error, "%s", netlink_text_of(nl, error));
 	status = refuse_with_list(&list, node.id);
+	if (!status && !force && list.count && node.abi_version == CTM_ABI_VERSION)
+		status = check_dependents(&list, node.id);
 	free(list.items);
 	return status;
 }
@@ -194,15 +206,18 @@ int command_down(int argc, char **argv)
 {
 	static const struct option longs[] = {
 		{ "keep", no_argument, NULL, 'k' },
+		{ "force", no_argument, NULL, 'f' },
 		{ 0 }
 	};
 	struct netlink *nl;
-	bool keep = false;
+	bool keep = false, force = false;
 	int status = DONE;
 	int option;
 
-	while ((option = next_option(argc, argv, "", longs)) > 0)
-		keep = true;
+	while ((option = next_option(argc, argv, "", longs)) > 0) {
+		keep |= option == 'k';
+		force |= option == 'f';
+	}
 	if (option < 0)
 		return USAGE;
 	if (optind < argc)
@@ -214,7 +229,7 @@ int command_down(int argc, char **argv)
 	nl = open_netlink(&status);
 	if (!nl)
 		return status;
-	status = check_empty(nl);
+	status = check_empty(nl, force);
 	if (!status)
 		status = take_down(nl);
 	close_netlink(nl);

@@ -227,6 +227,8 @@ int command_version(int argc, char **argv);
 int command_set(int argc, char **argv);			/* settings.c */
 int command_get(int argc, char **argv);
 int command_drain(int argc, char **argv);		/* drain.c */
+/* Lists what the processes of the home @node would lose in its reboot, and then fails. */
+int check_reboot(int device, const struct list *list, uint32_t node);
 int command_status(int argc, char **argv);		/* status.c */
 int command_peers(int argc, char **argv);		/* peers.c */
 int command_ps(int argc, char **argv);			/* ps.c */
@@ -245,7 +247,7 @@ int command_explain(int argc, char **argv);
 int command_recover(int argc, char **argv);
 int command_suspend(int argc, char **argv);
 int command_resume(int argc, char **argv);
-int command_logs(int argc, char **argv);
+int command_logs(int argc, char **argv);			/* logs.c */
 int command_checkpoint(int argc, char **argv);		/* checkpoint.c */
 int command_image(int argc, char **argv);
 int command_restore(int argc, char **argv);		/* restore.c */

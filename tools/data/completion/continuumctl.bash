@@ -44,13 +44,14 @@ _continuumctl_settings="accept allow_root blocks_node_mib blocks_owner_mib encry
 _continuumctl_options() {
 	case $1 in
 	up) echo -j --json --module ;;
-	down) echo -j --json --keep ;;
-	drain) echo -j --json --force ;;
+	down) echo -j --json --keep --force ;;
+	drain) echo -j --json --force --check ;;
 	join|leave|reload|set|recover|version) echo -j --json ;;
 	get|status|peers|wait|explain|check|locate|whereami) echo -j --json ;;
 	blocks) echo -j --json -l --list --node ;;
 	image) echo -j --json --blocks ;;
-	checkpoint) echo -j --json --blocks ;;
+	checkpoint) echo -j --json --blocks --kill ;;
+	logs) echo -f --follow ;;
 	events) echo -j --json -s --since ;;
 	ps) echo -a --tree -j --json ;;
 	report) echo -d --duration -o --output -r --record ;;

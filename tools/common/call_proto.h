@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The protocol between continuumctl and continuumd on another node, over CTM_IOC_CALL.
+ *
+ * The client sends a struct call_request and receives a struct call_reply with @length bytes of
+ * data.  It may then send another request.  The client closes the stream.
+ *
+ * CALL_LOG returns the log of @gpid from @offset on, up to CALL_LOG_MAX bytes at a time.
+ *
+ * CALL_CHECKPOINT dumps @gpid.  The data is a struct call_checkpoint and the image.
+ */
+#ifndef COMMON_CALL_PROTO_H
+#define COMMON_CALL_PROTO_H
+
+#include <linux/continuum.h>
+
+#define CALL_LOG_MAX	(256u << 10)
+
+enum call_type {
+	CALL_LOG	= 1,
+	CALL_CHECKPOINT	= 2,
+};
+
+struct call_request {
+	__u32 version;			/* CTM_ABI_VERSION */
+	__u32 type;
+	__u64 gpid;
+	__u64 offset;
+};
+
+struct call_reply {
+	__u32 error;			/* 0 or a positive errno */
+	__u32 pad;
+	__u64 length;
+	char reason[CTM_REASON_MAX];
+};
+
+struct call_checkpoint {
+	struct ctm_checkpoint result;
+	char kernel[72];		/* the host's release, as in uname(2) */
+};
+
+#endif /* COMMON_CALL_PROTO_H */

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Requests to continuumd on another node, and patience with a node that reboots.
+ */
+#ifndef CONTINUUMCTL_CALL_H
+#define CONTINUUMCTL_CALL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <time.h>
+
+#include "common/call_proto.h"
+
+/**
+ * call_open() - connect to continuumd on a node
+ * @node: the node's id
+ *
+ * Return: a descriptor or -errno.
+ */
+int call_open(uint32_t node);
+
+/**
+ * call_ask() - send a request and receive the head of its reply
+ * @stream: from call_open()
+ * @request: the request; its version is filled in here
+ * @reply: receives the head; the caller reads the data
+ *
+ * Return: 0, the negative error of the reply, or -ECONNRESET.
+ */
+int call_ask(int stream, struct call_request *request, struct call_reply *reply);
+
+/* Does @error mean that this node or the other one is away, perhaps for a reboot? */
+bool is_outage(int error);
+
+/**
+ * outage_wait() - pause before the next try to reach a process's home
+ * @since: when the outage began; 0 for a new one, which is then announced
+ * @gpid: the process as the user has named it
+ *
+ * Return: false if the outage has lasted for home_timeout.
+ */
+bool outage_wait(time_t *since, const char *gpid);
+
+#endif /* CONTINUUMCTL_CALL_H */

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Serves the calls from other nodes.
+ *
+ * Each call has a process of its own, with the caller's ids, that the caller cannot trace.  The
+ * module limits the calls of each user.  An alarm ends the process if the caller is silent.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <linux/capability.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "common/call_proto.h"
+#include "lib/continuum.h"
+#include "calls.h"
+#include "log.h"
+
+#define STREAM		3
+#define SILENT_S	120
+
+static char buffer[CALL_LOG_MAX];
+
+static void send_bytes(const void *data, size_t length)
+{
+	for (ssize_t put; length; data = (const char *)data + put, length -= (size_t)put) {
+		alarm(SILENT_S);
+		put = write(STREAM, data, length);
+		if (put <= 0)
+			_exit(0);
+	}
+}
+
+static void receive_request(struct call_request *request)
+{
+	alarm(SILENT_S);
+	for (ssize_t got, at = 0; at < (ssize_t)sizeof(*request); at += got) {
+		got = read(STREAM, (char *)request + at, sizeof(*request) - (size_t)at);
+		if (got <= 0)
+			_exit(0);
+	}
+}
+
+static void send_reply(int error, __u64 length, const char *reason)
+{
+	struct call_reply reply = { .error = (__u32)error, .length = error ? 0 : length };
+
+	snprintf(reply.reason, sizeof(reply.reason), "%s", reason);
+	send_bytes(&reply, sizeof(reply));
+}
+
+static void serve_log(const struct config *config, const struct call_request *request)
+{
+	char path[PATH_MAX + CTM_NAME_MAX + 32];
+	ssize_t got = -1;
+	int fd;
+
+	snprintf(path, sizeof(path), "%s/%s.%u", config->log_dir, config->name, CTM_GPID_SEQ(request->gpid));
+	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+	if (fd >= 0)
+		got = pread(fd, buffer, sizeof(buffer), (off_t)request->offset);
+	send_reply(got < 0 ? errno : 0, (__u64)got, "");
+	if (got > 0)
+		send_bytes(buffer, (size_t)got);
+	if (fd >= 0)
+		close(fd);
+}
+
+static void serve_checkpoint(int device, const struct call_request *request)
+{
+	struct call_checkpoint head = { 0 };
+	struct utsname names;
+	ssize_t got;
+	int result;
+
+	alarm(0);
+	result = continuum_checkpoint(device, request->gpid, &head.result);
+	send_reply(-result, sizeof(head) + head.result.bytes, head.result.reason);
+	if (result)
+		return;
+	uname(&names);
+	snprintf(head.kernel, sizeof(head.kernel), "%s", names.release);
+	send_bytes(&head, sizeof(head));
+	while ((got = read(device, buffer, sizeof(buffer))) > 0)
+		send_bytes(buffer, (size_t)got);
+	if (got)
+		_exit(0);
+}
+
+/* The groups decide whether the caller may open /dev/continuum here (allow_group). */
+static int become_caller(const struct ctm_call *call)
+{
+	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+	struct __user_cap_data_struct none[2] = { 0 };
+	const struct passwd *user;
+
+	if (call->flags & CTM_CALL_ADMIN)
+		return 0;
+	user = getpwuid(call->uid);
+	return (user ? initgroups(user->pw_name, call->gid) : setgroups(0, NULL)) ||
+	       setresgid(call->gid, call->gid, call->gid) || setresuid(call->uid, call->uid, call->uid) ||
+	       syscall(SYS_capset, &header, none) || prctl(PR_SET_DUMPABLE, 0);
+}
+
+static _Noreturn void serve_call(const struct config *config, const struct ctm_call *call)
+{
+	struct call_request request;
+	sigset_t none;
+	int device;
+
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	prctl(PR_SET_NAME, "continuum-call");
+	alarm(SILENT_S);
+	if (dup2(call->fd, STREAM) < 0 || close_range(STREAM + 1, ~0U, 0) || become_caller(call))
+		_exit(1);
+	for (;;) {
+		receive_request(&request);
+		if (request.version != CTM_ABI_VERSION) {
+			send_reply(EPROTO, 0, "that node runs another version of Continuum");
+		} else if (request.type == CALL_LOG) {
+			serve_log(config, &request);
+		} else if (request.type != CALL_CHECKPOINT) {
+			send_reply(EINVAL, 0, "");
+		} else if ((device = continuum_open()) < 0) {
+			send_reply(-device, 0, "");
+		} else {
+			serve_checkpoint(device, &request);
+			close(device);
+		}
+	}
+}
+
+void calls_accept(const struct config *config, int device)
+{
+	for (;;) {
+		struct ctm_call call = { .size = sizeof(call), .flags = CTM_CALL_ACCEPT };
+		pid_t pid;
+
+		if (ioctl(device, CTM_IOC_CALL, &call))
+			return;
+		pid = fork();
+		if (!pid)
+			serve_call(config, &call);
+		if (pid < 0)
+			log_error("cannot serve a call of uid %u: %s", call.uid, strerror(errno));
+		close(call.fd);
+	}
+}

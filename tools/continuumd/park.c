@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Parking.  A child of the daemon does the work, with "continuumctl checkpoint" and "restore".
+ *
+ * An image in PARK_DIR means that the process has not run since the image was made.  The process is
+ * suspended before the dump, and the image leaves the directory before the restore begins.  So no
+ * crash can make work run twice.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "common/reboot.h"
+#include "lib/continuum.h"
+#include "log.h"
+#include "node.h"
+#include "park.h"
+#include "record.h"
+
+#define PARK_DIR	STATE_DIR "/parked"
+#define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
+#define NAME_ROOM	(CTM_NAME_MAX + 16)
+#define PATH_ROOM	(NAME_ROOM + 64)
+
+static pid_t worker;
+
+bool park_is_busy(void)
+{
+	return worker > 0;
+}
+
+void park_reaped(pid_t pid)
+{
+	if (pid == worker)
+		worker = 0;
+}
+
+static char *image_path(__u64 gpid, const char *suffix, char path[PATH_ROOM])
+{
+	snprintf(path, PATH_ROOM, PARK_DIR "/%u%s", CTM_GPID_SEQ(gpid), suffix);
+	return path;
+}
+
+bool park_has_image(__u64 gpid)
+{
+	char path[PATH_ROOM];
+
+	return !access(image_path(gpid, "", path), F_OK);
+}
+
+/* Fork the worker.  Return /dev/continuum in the worker, and -1 in the daemon. */
+static int start_worker(void)
+{
+	sigset_t none;
+	int device;
+
+	worker = fork();
+	if (worker < 0)
+		log_error("cannot save or restore processes: %s", strerror(errno));
+	if (worker)
+		return -1;
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	prctl(PR_SET_NAME, "continuum-park");
+	close_range(STDERR_FILENO + 1, ~0U, 0);
+	device = continuum_open();
+	if (device < 0)
+		_exit(1);
+	return device;
+}
+
+/* Run continuumctl, preferably the one that belongs to this program.  It logs its own errors. */
+static bool run_ctl(const char *command, const char *first, const char *second)
+{
+	char path[PATH_MAX] = "", *const arguments[] = {
+		(char *)"continuumctl", (char *)command, (char *)first, (char *)second, NULL,
+	};
+	pid_t pid = fork();
+	int status;
+
+	if (pid)
+		return pid > 0 && waitpid(pid, &status, 0) == pid && !status;
+	dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDOUT_FILENO);
+	if (readlink("/proc/self/exe", path, sizeof(path) - sizeof("continuumctl")) > 0) {
+		strcpy(strrchr(path, '/') + 1, "continuumctl");
+		execv(path, arguments);
+	}
+	execvp("continuumctl", arguments);
+	log_error("continuumctl: %s", strerror(errno));
+	_exit(127);
+}
+
+static bool sync_images(void)
+{
+	int fd = open(PARK_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	bool done = fd >= 0 && !fsync(fd);
+
+	close(fd);
+	return done;
+}
+
+/* ---- at the stop ---- */
+
+static void park_one(const struct config *config, int device, const struct ctm_info *p)
+{
+	char name[NAME_ROOM], path[PATH_ROOM], mark[PATH_ROOM], reason[CTM_REASON_MAX] = "";
+	bool suspended = p->state == CTM_STATE_SUSPENDED;
+
+	snprintf(name, sizeof(name), "%s.%u", config->name, CTM_GPID_SEQ(p->gpid));
+	unlink(image_path(p->gpid, SUSPENDED, mark));
+	if (suspended)
+		close(open(mark, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+	image_path(p->gpid, "", path);
+	if (!continuum_suspend(device, p->gpid, reason) && run_ctl("checkpoint", name, path) &&
+	    !record_act(device, CTM_HOME_PARK, p->gpid)) {
+		log_info("process %s is saved to disk; the next start restores it", name);
+		return;
+	}
+	log_error("process %s cannot be saved to disk, and runs on.  %s", name, reason);
+	unlink(path);
+	unlink(mark);
+	sync_images();
+	if (!suspended)
+		continuum_resume(device, p->gpid, reason);
+}
+
+/* A checkpoint has one process of a family, and cannot bring a child back under its GPID. */
+static bool can_be_parked(const struct list *list, const struct ctm_info *p, uint32_t node)
+{
+	const struct ctm_info *other = list->items;
+	struct owner owner;
+
+	if (p->home != node || p->host != node || !p->pid)
+		return false;
+	for (size_t i = 0; i < list->count; i++)
+		if (other[i].family == p->family && other[i].gpid != p->family)
+			return false;
+	return database_find_owner(p->gpid, &owner) && owner.detached;
+}
+
+void park_all(const struct config *config, bool shutdown)
+{
+	uint32_t node = node_id(config);
+	struct list list = { 0 };
+	const struct ctm_info *p;
+	size_t count = 0;
+	bool *chosen;
+	int device;
+
+	if (record_save() || node_processes(&list))
+		return;
+	p = list.items;
+	chosen = calloc(list.count + 1, sizeof(*chosen));
+	for (size_t i = 0; chosen && i < list.count; i++)
+		count += chosen[i] = can_be_parked(&list, &p[i], node);
+	if (count && (device = start_worker()) >= 0) {
+		mkdir(PARK_DIR, 0700);
+		for (size_t i = 0; i < list.count; i++)
+			if (chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL)))
+				park_one(config, device, &p[i]);
+		_exit(0);
+	}
+	free(chosen);
+	free(list.items);
+}
+
+/* ---- at the start ---- */
+
+static void restore_one(const struct config *config, int device, __u64 gpid)
+{
+	char name[NAME_ROOM], path[PATH_ROOM], kept[PATH_ROOM], reason[CTM_REASON_MAX];
+	struct ctm_info info = { 0 };
+	bool parked = !continuum_info(device, gpid, &info) && info.state == CTM_STATE_SUSPENDED && !info.pid;
+	bool suspended = !unlink(image_path(gpid, SUSPENDED, path));
+
+	snprintf(name, sizeof(name), "%s.%u", config->name, CTM_GPID_SEQ(gpid));
+	snprintf(kept, sizeof(kept), STATE_DIR "/%s.checkpoint", name);
+	if (rename(image_path(gpid, "", path), kept) || !sync_images()) {
+		log_error("process %s stays saved in %s: %s", name, path, strerror(errno));
+		return;
+	}
+	if (parked && run_ctl("restore", "-d", kept)) {
+		if (suspended)
+			continuum_suspend(device, gpid, reason);
+		unlink(kept);
+		log_info("process %s is restored", name);
+		return;
+	}
+	log_error("process %s is not restored%s.  Its checkpoint is kept: continuumctl restore -d %s", name,
+		  parked ? "" : ", because it is not on record as saved", kept);
+	if (parked && chown(kept, info.uid, (gid_t)-1))
+		log_error("%s: %s", kept, strerror(errno));
+	record_act(device, CTM_HOME_GIVE_UP, gpid);
+}
+
+static int is_image(const struct dirent *entry)
+{
+	return !entry->d_name[strspn(entry->d_name, "0123456789")];
+}
+
+void park_restore_all(const struct config *config)
+{
+	struct dirent **images;
+	int device, count = scandir(PARK_DIR, &images, is_image, versionsort);
+
+	if (count > 0 && (device = start_worker()) >= 0) {
+		for (int i = 0; i < count; i++)
+			restore_one(config, device, CTM_GPID(node_id(config), strtoul(images[i]->d_name, NULL, 10)));
+		_exit(0);
+	}
+	for (int i = 0; i < count; i++)
+		free(images[i]);
+	if (count >= 0)
+		free(images);
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Parks detached processes that cannot leave: saves them to disk when the service stops, and
+ * restores them when it starts.
+ */
+#ifndef CONTINUUMD_PARK_H
+#define CONTINUUMD_PARK_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "common/config.h"
+
+/**
+ * park_all() - start to park this node's own detached processes that still run here
+ * @config: the configuration
+ * @shutdown: the machine goes down, so also park those that lose something by it
+ */
+void park_all(const struct config *config, bool shutdown);
+
+/* Start to restore the parked processes.  The daemon must be serving requests. */
+void park_restore_all(const struct config *config);
+
+/* Is park_all() or park_restore_all() still at work? */
+bool park_is_busy(void);
+
+/* Account for the end of the child @pid. */
+void park_reaped(pid_t pid);
+
+/* Does the process have an image that waits to be restored? */
+bool park_has_image(__u64 gpid);
+
+#endif /* CONTINUUMD_PARK_H */
