@@ -8,6 +8,7 @@
  */
 #include <linux/sched/signal.h>
 
+#include "core/home.h"
 #include "lifecycle/internal.h"
 #include "lifecycle/location.h"
 #include "lifecycle/record.h"
@@ -24,19 +25,35 @@
 
 /* ---- migrations ---- */
 
+static struct ctm_home_view get_view(const struct ctm_process *p)
+{
+	lockdep_assert_held(&p->lock);
+	return (struct ctm_home_view){
+		.host = p->host, .leaving_to = p->leaving_to, .epoch = p->epoch, .ended = p->ended,
+		.unconfirmed = p->unconfirmed,
+	};
+}
+
+static void set_view(struct ctm_process *p, const struct ctm_home_view *v)
+{
+	lockdep_assert_held(&p->lock);
+	p->host = v->host;
+	p->leaving_to = v->leaving_to;
+	p->epoch = v->epoch;
+	p->unconfirmed = v->unconfirmed;
+	p->entry &= ~CTM_ENTRY_UNSURE;
+}
+
 int ctm_process_consent(struct ctm_process *p, u32 target, u32 from)
 {
-	int err = 0;
+	struct ctm_home_view v;
+	int err;
 
 	spin_lock(&p->lock);
-	if (p->ended)
-		err = -ESRCH;
-	else if (p->host != from)
-		err = -ESTALE;
-	else
-		p->leaving_to = target;
+	v = get_view(p);
+	err = ctm_home_consent(&v, from, target);
 	if (!err)
-		p->unconfirmed = false;
+		set_view(p, &v);
 	spin_unlock(&p->lock);
 	if (err)
 		return err;
@@ -59,57 +76,46 @@ int ctm_serve_consent(u32 from, const void *req, size_t len, void *resp, size_t 
 	return err;
 }
 
-/*
- * Return 0, -ESTALE, or 1 if the saved consent does not cover the report, as after an operator's
- * decision.
- */
-static int moved_at_home(struct ctm_process *p, u32 host, const struct ctm_moved_call *c)
+static enum ctm_home_news moved_at_home(struct ctm_process *p, u32 host,
+					const struct ctm_moved_call *c)
 {
-	bool moved, news;
-	int ret = 0;
+	enum ctm_home_news news;
+	struct ctm_home_view v;
 
 	spin_lock(&p->lock);
-	moved = c->epoch > p->epoch;
-	news = moved || p->unconfirmed;
-	if (p->ended || c->epoch < p->epoch || (!moved && p->host != host)) {
-		ret = -ESTALE;
-	} else if (news) {
-		ret = moved && (c->epoch != p->epoch + 1 || host != p->leaving_to) && !p->here;
-		p->host = host;
+	v = get_view(p);
+	news = ctm_home_report(&v, host, c->epoch);
+	if (news > CTM_HOME_KNOWN) {
+		set_view(p, &v);
 		p->host_boot = c->boot;
-		p->epoch = c->epoch;
 		p->hops = c->hops;
-		if (moved)
-			p->leaving_to = 0;
-		p->unconfirmed = false;
-		p->entry &= ~CTM_ENTRY_UNSURE;
 		p->state = CTM_STATE_RUNNING;
 		ctm_record_changed(p);
 	}
 	spin_unlock(&p->lock);
-	if (ret < 0 || (!news && p->epoch == p->told_epoch))
-		return ret;
-	WRITE_ONCE(p->told_epoch, c->epoch);
-	ctm_term_moved(p);
-	ctm_deputy_post(p, CTM_EV_MOVED, host);
-	return ret;
+	/* If this node was the source, it knows of the move before the deputy does. */
+	if (news != CTM_HOME_STALE && xchg(&p->told_epoch, c->epoch) != c->epoch) {
+		ctm_term_moved(p);
+		ctm_deputy_post(p, CTM_EV_MOVED, host);
+	}
+	return news;
 }
 
 int ctm_serve_moved(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_moved_call *c = req;
+	enum ctm_home_news news;
 	struct ctm_process *p;
-	int err;
 
 	*resp_len = 0;
 	p = ctm_record_reported(c->gpid, &c->whose, from);
 	if (IS_ERR(p))
 		return PTR_ERR(p) == -ESRCH ? 0 : PTR_ERR(p);
-	err = moved_at_home(p, from, c);
-	if (err > 0)
+	news = moved_at_home(p, from, c);
+	if (news == CTM_HOME_DECIDED)
 		ctm_record_sync(p);
 	ctm_process_put(p);
-	return min(err, 0);
+	return news == CTM_HOME_STALE ? -ESTALE : 0;
 }
 
 /* The old host reports the new one, in case that died before it could report itself. */
@@ -125,7 +131,7 @@ int ctm_serve_handed(u32 from, const void *req, size_t len, void *resp, size_t *
 	};
 	p = ctm_process_find(c->gpid);
 	if (p && ctm_process_is_home(p) && READ_ONCE(p->host) == from &&
-	    moved_at_home(p, c->host, &m) >= 0)
+	    moved_at_home(p, c->host, &m) != CTM_HOME_STALE)
 		ctm_process_settle(p, 0);	/* the new host may have rebooted by now */
 	ctm_process_put(p);
 	return 0;
@@ -280,12 +286,20 @@ static bool is_missing(struct ctm_process *p)
  */
 static int settle_lost(struct ctm_process *p)
 {
-	u32 epoch = READ_ONCE(p->epoch);
+	struct ctm_home_view asked, now;
 
 	if (p->entry & CTM_ENTRY_UNSURE)
 		return 0;		/* it may be on any node: wait for a report or the operator */
-	if (!node_lacks(READ_ONCE(p->host), p->gpid) || query_held_copy(p) != -ESRCH ||
-	    !node_lacks(READ_ONCE(p->leaving_to), p->gpid) || epoch != READ_ONCE(p->epoch))
+	spin_lock(&p->lock);
+	asked = get_view(p);
+	spin_unlock(&p->lock);
+	if (!node_lacks(asked.host, p->gpid) || query_held_copy(p) != -ESRCH ||
+	    !node_lacks(asked.leaving_to, p->gpid))
+		return -EAGAIN;
+	spin_lock(&p->lock);
+	now = get_view(p);
+	spin_unlock(&p->lock);
+	if (!ctm_home_asked_all(&asked, &now))
 		return -EAGAIN;
 	if (is_missing(p))		/* unless it has reported in meanwhile */
 		ctm_exit_lost(p);

@@ -13,7 +13,7 @@ CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 
 # Tests of the tools' code that needs no cluster.
 tool-tests := words inc imagefile imageblocks chunked
-tests := call image handoff frame replay wire rwire sim policy signal ttl member place pids spread
+tests := call image handoff frame replay wire rwire sim policy signal ttl member place pids spread home
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
 
 call-core := call.o
@@ -31,6 +31,7 @@ policy-core := policy.o
 place-core := place.o
 pids-core := pids.o
 spread-core := spread.o
+home-core :=
 
 .SECONDEXPANSION:
 $(out)/%: %.c $$(addprefix $(out)/core/,$$(%-core)) $(wildcard *.h ../lib/*.h $(core)/*.h)
