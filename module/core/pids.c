@@ -57,7 +57,10 @@ u32 ctm_pids_next(const struct ctm_pid_range *range, u32 next, bool (*taken)(voi
 	pid = find_free(range->first, end, taken, arg);
 	if (pid)
 		return pid;
-	if (range->floor <= CTM_PIDS_LOWEST || (next >= CTM_PIDS_LOWEST && next < range->floor))
+	if (range->floor <= CTM_PIDS_LOWEST)
 		return next;
-	return CTM_PIDS_LOWEST + random % (range->floor - CTM_PIDS_LOWEST);
+	if (next < CTM_PIDS_LOWEST || next >= range->floor)
+		next = CTM_PIDS_LOWEST + random % (range->floor - CTM_PIDS_LOWEST);
+	pid = find_free(next, range->floor, taken, arg);
+	return pid ? pid : CTM_PIDS_LOWEST;
 }
