@@ -137,7 +137,8 @@ static __attribute__((noreturn)) void child_checks(void)
 	r.wrong |= nnodes && strcmp(r.host, nodes[call.index % nnodes]) ? 64 : 0;
 	r.wrong |= strcmp(info.home_name, name) ? 128 : 0;
 	/* The C library passes the thread id that it has stored. */
-	r.wrong |= pthread_getcpuclockid(pthread_self(), &clock) || ~(clock >> 3) != getpid() ? 512 : 0;
+	r.wrong |= pthread_getcpuclockid(pthread_self(), &clock) ||
+		   ~(clock >> 3) != getpid() ? 512 : 0;
 	fd = socket(AF_INET, SOCK_DGRAM, 0);		/* its only file on the home node */
 	r.wrong |= fd < 0 || close(fd) ? 256 : 0;
 	leave_result(&r, sizeof(r));

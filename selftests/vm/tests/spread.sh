@@ -46,7 +46,8 @@ visits() {
 
 test_identity() {
 	start identity && visits "${NODES[@]}" && move n1 && stop || return
-	grep -q '^ids .* 0$' "$(here "$OUT")" || { echo "pids were reused:"; cat "$(here "$OUT")"; return 1; }
+	grep -q '^ids .* 0$' "$(here "$OUT")" ||
+		{ echo "pids were reused:"; cat "$(here "$OUT")"; return 1; }
 }
 
 test_own_address() {
@@ -66,7 +67,8 @@ test_pid_files() {
 	local dir=$SHARED/pids.$count job='echo $1 >"$0/x.$$"; : >"$0/$1"
 		until [ -e "$0/A" ] && [ -e "$0/B" ]; do sleep 0.1; done; [ "$(cat "$0/x.$$")" = $1 ]'
 
-	as n1 sh -c 'mkdir "$1"; "$0" run sh -c "$2" "$1" A & "$0" run --to n2 sh -c "$2" "$1" B && wait $!' \
+	as n1 sh -c 'mkdir "$1"; "$0" run sh -c "$2" "$1" A &
+		"$0" run --to n2 sh -c "$2" "$1" B && wait $!' \
 		"$ctl" "$dir" "$job"
 }
 
@@ -94,7 +96,8 @@ test_pid_ranges() { pid_max_is_global && with_sysctl n1 pid_max 32768 ranges_sta
 
 test_pid_max() {
 	pid_max_is_global &&
-		with_sysctl n2 pid_max 32768 ends_with 125 'n2: kernel.pid_max is 32768' "$ctl" run --to n2 true
+		with_sysctl n2 pid_max 32768 \
+			ends_with 125 'n2: kernel.pid_max is 32768' "$ctl" run --to n2 true
 }
 
 # ---- run --to ----
@@ -103,8 +106,8 @@ test_run_to() {
 	prints "n1.* n2 n1" "$ctl" run --to n2 sh -c '"$0" whereami; uname -n' "$ctl" &&
 		ends_with 127 'no-such-command: No such file' "$ctl" run --to n2 no-such-command &&
 		ends_with 126 'passwd: Permission denied' "$ctl" run -d --to n2 /etc/passwd &&
-		prints "n1.* n2 piped" sh -c 'echo piped | "$0" run --to n2 sh -c "cat | \"\$0\" run --to n2 \
-			sh -c \"\\\"\\\$0\\\" whereami; cat\" \"\$0\"" "$0"' "$ctl"
+		prints "n1.* n2 piped" "$ctl" run --to n2 sh -c \
+			'echo piped | "$0" run --to n2 sh -c "$0 whereami; cat"' "$ctl"
 }
 
 # Without a dynamic loader, the program asks for its host within microseconds of its start.
@@ -142,31 +145,44 @@ test_refused_start() {
 
 # ---- spreading ----
 
-hosts_of_all() { ctl n1 ps -j | tr , '\n' | sed -n 's/.*"host": *"\([^"]*\)".*/\1/p' | sort | xargs; }
+hosts_of_all() {
+	ctl n1 ps -j | tr , '\n' | sed -n 's/.*"host": *"\([^"]*\)".*/\1/p' | sort | xargs
+}
+
+# covers_all HOST...: every node is among the hosts.
+covers_all() {
+	note "hosts: $*"
+	[ "$(printf '%s\n' "$@" | sort -u | xargs)" = "${NODES[*]}" ]
+}
 
 is_idle() {
-	{ ctl n1 peers -j; } | python3 -c 'import json, sys
-sys.exit(any(p["state"] == "alive" and (p["runnable"] > 0.3 or not p["accepting"]) for p in json.load(sys.stdin)))'
+	ctl n1 peers -j | python3 -c 'import json, sys
+alive = [p for p in json.load(sys.stdin) if p["state"] == "alive"]
+sys.exit(any(p["runnable"] > 0.3 or not p["accepting"] for p in alive))'
 }
 
 # The jobs sleep, so no load report shows them.
 test_any_counts() {
+	local hosts
+
 	poll 60 is_idle || return
-	as n1 sh -c 'for n in "$@" "$@"; do "$0" run -d --to any sleep 900 || exit; done' "$ctl" "${NODES[@]}" || return
-	note "hosts: $(hosts_of_all)"
-	[ "$(hosts_of_all | tr ' ' '\n' | uniq | xargs)" = "${NODES[*]}" ] && as n1 "$ctl" kill -s KILL --all
+	as n1 sh -c 'for n in "$@" "$@"; do "$0" run -d --to any sleep 900 || exit; done' \
+		"$ctl" "${NODES[@]}" || return
+	read -ra hosts < <(hosts_of_all)
+	covers_all "${hosts[@]}" && as n1 "$ctl" kill -s KILL --all
 }
 
 test_queue() {
 	local stem=$SHARED/queue.$count n=$((${#NODES[@]} * ${LAB_CPUS:-1})) i gpids=()
-	local job='"$1" >"$0"; exec sleep 900'
+	local job='"$1" >"$0"; exec sleep 900' hosts
 
 	for ((i = 0; i < n + 2; i++)); do
-		gpids+=("$(as n1 "$ctl" run -d --queue sh -c "$job" "$stem.$i" "$bin/where.static")") || return
+		gpids+=("$(as n1 "$ctl" run -d --queue sh -c "$job" "$stem.$i" "$bin/where.static")") ||
+			return
 	done
 	for ((i = 0; i < n; i++)); do says "$stem.$i" n || return; done
-	[ "$(for ((i = 0; i < n; i++)); do cat "$(here "$stem.$i")"; done | sort -u | xargs)" = "${NODES[*]}" ] ||
-		{ echo "a node got no job: $(hosts_of_all)"; return 1; }
+	mapfile -t hosts < <(cat "$(here "$stem")".*)
+	covers_all "${hosts[@]}" || return
 	# A job that does not queue overtakes the last two.
 	prints 'n?' "$ctl" run --to any "$bin/where.static" && [ ! -e "$(here "$stem.$n")" ] || return
 	as n1 "$ctl" kill "${gpids[0]}" && says "$stem.$n" "$(cat "$(here "$stem.0")")" &&
@@ -178,16 +194,18 @@ meets='"$WHERE" >"$DIR/$0"; until [ "$(ls "$DIR" | wc -l)" = $ALL ]; do sleep 0.
 
 # all_nodes_meet COMMAND...: COMMAND runs the script $MEETS $ALL times at once, on all nodes.
 all_nodes_meet() {
-	local dir=$SHARED/meet.$count
+	local dir=$SHARED/meet.$count hosts
 
 	poll 60 is_idle && as n1 mkdir "$dir" || return
 	as n1 env DIR="$dir" ALL=$((2 * ${#NODES[@]})) MEETS="$meets" WHERE="$bin/where.static" \
 		PATH="${ctm_sh%/*}:/usr/bin:/bin" "$@" || return
-	note "hosts: $(sort "$(here "$dir")"/* | xargs)"
-	[ "$(sort -u "$(here "$dir")"/* | xargs)" = "${NODES[*]}" ]
+	mapfile -t hosts < <(cat "$(here "$dir")"/*)
+	covers_all "${hosts[@]}"
 }
 
-test_xargs() { all_nodes_meet "$ctl" run sh -c 'seq $ALL | xargs -P $ALL -n 1 continuum-sh -c "$MEETS"'; }
+test_xargs() {
+	all_nodes_meet "$ctl" run sh -c 'seq $ALL | xargs -P $ALL -n 1 continuum-sh -c "$MEETS"'
+}
 
 test_parallel() {
 	command -v parallel >/dev/null || { echo "GNU parallel is not installed"; return 4; }
@@ -201,7 +219,8 @@ test_recursive_make() {
 
 	printf '%s\n' 'top:; $(MAKE) -f $(firstword $(MAKEFILE_LIST)) $(JOBS)' \
 		"j%:; sh -c \"\$\$MEETS\" \$@" >"$(here "$file")"
-	all_nodes_meet sh -c 'make -s -f "$0" -j $ALL SHELL=continuum-sh JOBS="$(seq -f j%g -s " " $ALL)"' "$file"
+	all_nodes_meet sh -c 'make -s -f "$0" -j $ALL SHELL=continuum-sh \
+		JOBS="$(seq -f j%g -s " " $ALL)"' "$file"
 }
 
 test_shell() {
@@ -212,24 +231,28 @@ test_shell() {
 			'"$0"; echo $BASH_VERSION' "$bin/where.static"
 }
 
-# builds DIRECTORY MAKE-OPTION...: compile a part of the tools, and print the seconds that it took.
+# builds DIRECTORY MAKE-OPTION...: compile the library, and print the seconds that it took.
 builds() {
-	local begin=$SECONDS name objects=()
+	local begin=$SECONDS
 
-	for name in ${BUILD_OBJECTS:-gpid names text base64 address blocks}; do objects+=("$1/obj/lib/$name.o"); done
 	LIMIT=$((900 * SLOW)) as n1 env PATH="${ctm_sh%/*}:/usr/bin:/bin" \
-		make -s -C "$top/tools" O="$1" "${@:2}" "${objects[@]}" >&2 && echo $((SECONDS - begin))
+		make -s -C "$top/tools" O="$1" "${@:2}" "$1/libcontinuum.a" >&2 &&
+		echo $((SECONDS - begin))
 }
 
 test_build() {
-	local stem=$SHARED/build.$count alone spread object
+	local stem=$SHARED/build.$count alone spread object before hosts
 
-	alone=$(builds "$stem.alone" -j "${LAB_CPUS:-1}") && spread=$(builds "$stem.spread" -j6 SHELL=continuum-sh) || return
-	note "on one node $alone s, on ${#NODES[@]} nodes $spread s; this machine has $(nproc) CPUs for all of them"
+	alone=$(builds "$stem.alone" -j "${LAB_CPUS:-1}") && poll 60 is_idle || return
+	before=$(ctl n1 ps -a) && spread=$(builds "$stem.spread" -j6 SHELL=continuum-sh) || return
+	note "one node: $alone s, all: $spread s; the nodes share this machine's $(nproc) CPUs"
 	for object in "$(here "$stem.alone")"/obj/lib/*.o; do
 		cmp "$object" "${object/.alone/.spread}" || return
 	done
-	[ "$(ctl n1 ps -a -j | tr , '\n' | sed -n 's/.*"host": *"\([^"]*\)".*/\1/p' | sort -u | xargs)" = "${NODES[*]}" ]
+	mapfile -t hosts < <(ctl n1 ps -a | grep -vFwf <(cut -d ' ' -f 1 <<<"$before") |
+		awk -v column="$(head -n 1 <<<"$before" | xargs -n 1 | grep -nx HOST)" \
+			'{ print $(column + 0) }')
+	covers_all "${hosts[@]}"
 }
 
 # ---- jobs that start jobs ----
@@ -241,11 +264,15 @@ test_nested() {
 	prints 'n1.* n2 n1 IN' "${outer[@]}" 'x=$(echo in | "$0" run --to n2 sh -c \
 		"\"$0\" whereami; uname -n; tr a-z A-Z") && echo "$x"' "$ctl" &&
 		ends_with 9 inner "${outer[@]}" '"$0" run sh -c "echo inner; exit 9"' "$ctl" &&
-		prints '77 7' "${outer[@]}" 'ulimit -n 77; nice -n 7 "$0" run --to n2 sh -c "ulimit -Hn; nice"' "$ctl" &&
-		ends_with 125 no_new_privs "${outer[@]}" 'setpriv --no-new-privs "$0" run true' "$ctl" &&
-		ends_with 125 'namespace|cannot' "${outer[@]}" 'unshare -rn "$0" run true' "$ctl" || return
+		prints '77 7' "${outer[@]}" \
+			'ulimit -n 77; nice -n 7 "$0" run --to n2 sh -c "ulimit -Hn; nice"' "$ctl" &&
+		ends_with 125 no_new_privs "${outer[@]}" \
+			'setpriv --no-new-privs "$0" run true' "$ctl" &&
+		ends_with 125 'user namespace' "${outer[@]}" \
+			'unshare -rn "$0" run true' "$ctl" || return
 	# A detached job outlives the job that started it.
-	GPID=$(as n1 "${outer[@]}" '"$0" run -d sleep 900' "$ctl") && move n2 && as n1 "$ctl" kill "$GPID"
+	GPID=$(as n1 "${outer[@]}" '"$0" run -d sleep 900' "$ctl") &&
+		move n2 && as n1 "$ctl" kill "$GPID"
 }
 
 # The inner job is under the cgroup limits of the outer job's caller, on any node.
@@ -253,14 +280,16 @@ test_nested_limits() {
 	local group=/sys/fs/cgroup/nested.$count said
 
 	on n1 sh -c 'mkdir "$0" && echo 55 >"$0/pids.max"' "$group" || return
-	said=$(on n1 sh -c 'echo $$ >"$1/cgroup.procs"; exec "$0" run --to n2 "$0" run --to n2 sh -c "$2"' "$ctl" "$group" \
+	said=$(on n1 sh -c 'echo $$ >"$1/cgroup.procs"
+		exec "$0" run --to n2 "$0" run --to n2 sh -c "$2"' "$ctl" "$group" \
 		'cat "/sys/fs/cgroup$(cut -d : -f 3 /proc/self/cgroup)/../pids.max"')
 	poll 20 on n1 rmdir "$group" && [ "$said" = 55 ] || { echo "pids.max: $said"; return 1; }
 }
 
 spread_tests() {
 	add gate   "run --to starts the command there" test_run_to
-	add -      "identity: names and addresses on every node" with_sysctl n1 domainname home.example test_identity
+	add -      "identity: names and addresses on every node" \
+		with_sysctl n1 domainname home.example test_identity
 	add -      "identity: ip, and a server on its own name" test_own_address
 	add -      "identity: files named after pids" test_pid_files
 	add -      "identity: pid ranges wrap around" test_pid_ranges

@@ -205,7 +205,7 @@ static int request_start(const struct start_request *req, const struct run_optio
 		.flags = (opts->detach ? DAEMON_DETACH : 0) | (opts->homefs ? DAEMON_HOMEFS : 0),
 		.log_fds = req->log_fds,
 	};
-	int ticket = open_ticket(&request.ticket);	/* first, because this may migrate the caller */
+	int ticket = open_ticket(&request.ticket);	/* this may migrate the caller, and wait */
 	int status, socket;
 
 	if (ticket < 0)

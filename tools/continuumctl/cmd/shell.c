@@ -13,7 +13,7 @@
 #include "continuumctl/util/start_request.h"
 
 static const char help[] =
-	"usage: continuum-sh [--to NODE] [--queue] [SHELL-OPTION...] -c COMMAND [NAME [ARGUMENT...]]\n"
+	"usage: continuum-sh [--to NODE] [--queue] [OPTION...] -c COMMAND [NAME [ARG...]]\n"
 	"\n"
 	"Run /bin/sh, or $CONTINUUM_SHELL, on the node with the fewest tasks per CPU.\n"
 	"\n"
