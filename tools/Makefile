@@ -37,7 +37,7 @@ commands := up node settings drain status peers ps ps_tree events metrics metric
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source launch libexec suggest
 commands += logs
-util += call
+util += baseline call
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # what wordcount and map, which continuumctl starts, have in common

@@ -502,6 +502,11 @@ attribute-sets:
         type: string
         value: 20
         doc: One of normal, ejecting or draining.
+      -
+        name: cpu-level
+        type: u8
+        value: 21
+        doc: The highest baseline x86-64-vN with which processes can move to the peer, or 0.
   -
     name: process
     enum-name: ctm-process-attr
@@ -882,7 +887,7 @@ operations:
         reply:
           attributes: [id, name, boot, addr, port, state, age-ms, load, pressure, cpu, mem,
             runnable, free-mib, processes, accepting, compatible,
-            why, mode]
+            why, mode, cpu-level]
     -
       name: process-get
       value: 8

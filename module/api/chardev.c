@@ -620,7 +620,7 @@ static bool flags_supported(const struct call *c, __u32 flags)
 {
 	switch (c->nr) {
 	case CTM_IOC_MIGRATE:
-		return !(flags & ~CTM_MIGRATE_CLUSTER);
+		return !(flags & ~(CTM_MIGRATE_CLUSTER | CTM_MIGRATE_FORCE));
 	case CTM_IOC_PLACE:
 		return !(flags & ~CTM_PLACE_QUEUE);
 	case CTM_IOC_WAIT:
@@ -634,7 +634,7 @@ static bool flags_supported(const struct call *c, __u32 flags)
 		return !(flags & ~CTM_CHECKPOINT_FILE);
 	case CTM_IOC_RESTORE:
 		return !(flags & ~(CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW |
-				   CTM_RESTORE_FOREGROUND));
+				   CTM_RESTORE_FOREGROUND | CTM_RESTORE_FORCE));
 	case CTM_IOC_ORIGIN:
 		return !(flags & ~CTM_ORIGIN_READ);
 	case CTM_IOC_DEPUTY:

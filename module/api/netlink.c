@@ -480,7 +480,7 @@ static int put_balancer(struct sk_buff *skb)
 
 static int put_state(struct sk_buff *skb)
 {
-	const struct ctm_abi *abi = ctm_abi_self();
+	const struct ctm_abi abi = ctm_abi_self();
 	struct ctm_load l;
 
 	ctm_load_get(&l);
@@ -493,9 +493,9 @@ static int put_state(struct sk_buff *skb)
 	    nla_put_u32(skb, CTM_NODE_A_MEM, l.mem) ||
 	    nla_put_u32(skb, CTM_NODE_A_RUNNABLE, l.runnable) ||
 	    nla_put_u32(skb, CTM_NODE_A_FREE_MIB, l.free_mib) ||
-	    nla_put(skb, CTM_NODE_A_VDSO_ID, sizeof(abi->vdso_id), abi->vdso_id) ||
-	    nla_put_u64_64bit(skb, CTM_NODE_A_XFEATURES, abi->xfeatures, CTM_NODE_A_PAD) ||
-	    nla_put_u32(skb, CTM_NODE_A_XSTATE_SIZE, abi->xstate_size))
+	    nla_put(skb, CTM_NODE_A_VDSO_ID, sizeof(abi.vdso_id), abi.vdso_id) ||
+	    nla_put_u64_64bit(skb, CTM_NODE_A_XFEATURES, abi.xfeatures, CTM_NODE_A_PAD) ||
+	    nla_put_u32(skb, CTM_NODE_A_XSTATE_SIZE, abi.xstate_size))
 		return -EMSGSIZE;
 	return 0;
 }
@@ -683,7 +683,8 @@ static int put_peer(struct sk_buff *skb, const struct dump *d)
 {
 	const struct ctm_peer_row *r = (const struct ctm_peer_row *)d->rows + d->next;
 	char why[CTM_REASON_MAX] = "";
-	bool fits = !ctm_abi_compatible(ctm_abi_self(), &r->info.abi, why);
+	const struct ctm_abi self = ctm_abi_self();
+	bool fits = !ctm_abi_check(&self, &r->info.abi, ctm_abi_start_flags(&self), why);
 
 	if (nla_put_u32(skb, CTM_PEER_A_ID, r->info.id) ||
 	    nla_put_string(skb, CTM_PEER_A_NAME, r->info.name) ||
@@ -692,6 +693,7 @@ static int put_peer(struct sk_buff *skb, const struct dump *d)
 	    nla_put_u16(skb, CTM_PEER_A_PORT, r->addr.port) ||
 	    put_peer_numbers(skb, r) ||
 	    nla_put_u8(skb, CTM_PEER_A_COMPATIBLE, fits) ||
+	    nla_put_u8(skb, CTM_PEER_A_CPU_LEVEL, ctm_abi_level(&self, &r->info.abi)) ||
 	    (!fits && nla_put_string(skb, CTM_PEER_A_WHY, why)))
 		return -EMSGSIZE;
 	return 0;

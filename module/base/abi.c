@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What two nodes must have in common to exchange processes.
+ * Probes what this node's kernel and CPUs offer to programs.
  *
- * This node's struct ctm_abi is filled in at NODE_UP, before its first use, and is then constant.
+ * All but the online CPUs is filled in at NODE_UP, before its first use, and is then constant.
  */
+#include <linux/cpumask.h>
 #include <linux/elf.h>
 #include <linux/elfcore.h>
 #include <linux/mm_types.h>
 #include <linux/regset.h>
 #include <linux/sched.h>
 #include <linux/string.h>
+#include <linux/version.h>
 #include <asm/cpufeature.h>
 #include <asm/fpu/xcr.h>
 #include <asm/processor.h>
@@ -22,93 +24,40 @@
 #endif
 
 static struct ctm_abi self;
+static struct ctm_xfeature layout[CTM_XFEATURES];
 
-/*
- * CPU features that a program can detect and may rely on. The index is the bit in ctm_abi.cpu,
- * which is sent to other nodes, so only append to this table.
- */
-static const struct {
-	u16 bit;
-	const char *name;
-} features[] = {
-	{ X86_FEATURE_XMM3,		"sse3" },
-	{ X86_FEATURE_SSSE3,		"ssse3" },
-	{ X86_FEATURE_XMM4_1,		"sse4_1" },
-	{ X86_FEATURE_XMM4_2,		"sse4_2" },
-	{ X86_FEATURE_POPCNT,		"popcnt" },
-	{ X86_FEATURE_AES,		"aes" },
-	{ X86_FEATURE_PCLMULQDQ,	"pclmulqdq" },
-	{ X86_FEATURE_CX16,		"cx16" },
-	{ X86_FEATURE_MOVBE,		"movbe" },
-	{ X86_FEATURE_RDRAND,		"rdrand" },
-	{ X86_FEATURE_OSXSAVE,		"xsave" },
-	{ X86_FEATURE_XSAVEOPT,		"xsaveopt" },
-	{ X86_FEATURE_XSAVEC,		"xsavec" },
-	{ X86_FEATURE_XGETBV1,		"xgetbv1" },
-	{ X86_FEATURE_AVX,		"avx" },
-	{ X86_FEATURE_F16C,		"f16c" },
-	{ X86_FEATURE_FMA,		"fma" },
-	{ X86_FEATURE_LAHF_LM,		"lahf_lm" },
-	{ X86_FEATURE_ABM,		"lzcnt" },
-	{ X86_FEATURE_SSE4A,		"sse4a" },
-	{ X86_FEATURE_3DNOWPREFETCH,	"3dnowprefetch" },
-	{ X86_FEATURE_XOP,		"xop" },
-	{ X86_FEATURE_FMA4,		"fma4" },
-	{ X86_FEATURE_TBM,		"tbm" },
-	{ X86_FEATURE_RDTSCP,		"rdtscp" },
-	{ X86_FEATURE_FSGSBASE,		"fsgsbase" },
-	{ X86_FEATURE_BMI1,		"bmi1" },
-	{ X86_FEATURE_BMI2,		"bmi2" },
-	{ X86_FEATURE_AVX2,		"avx2" },
-	{ X86_FEATURE_ERMS,		"erms" },
-	{ X86_FEATURE_FSRM,		"fsrm" },
-	{ X86_FEATURE_HLE,		"hle" },
-	{ X86_FEATURE_RTM,		"rtm" },
-	{ X86_FEATURE_RDSEED,		"rdseed" },
-	{ X86_FEATURE_ADX,		"adx" },
-	{ X86_FEATURE_CLFLUSHOPT,	"clflushopt" },
-	{ X86_FEATURE_CLWB,		"clwb" },
-	{ X86_FEATURE_CLZERO,		"clzero" },
-	{ X86_FEATURE_SHA_NI,		"sha_ni" },
-	{ X86_FEATURE_AVX512F,		"avx512f" },
-	{ X86_FEATURE_AVX512DQ,		"avx512dq" },
-	{ X86_FEATURE_AVX512IFMA,	"avx512ifma" },
-	{ X86_FEATURE_AVX512CD,		"avx512cd" },
-	{ X86_FEATURE_AVX512BW,		"avx512bw" },
-	{ X86_FEATURE_AVX512VL,		"avx512vl" },
-	{ X86_FEATURE_AVX512VBMI,	"avx512vbmi" },
-	{ X86_FEATURE_AVX512_VBMI2,	"avx512_vbmi2" },
-	{ X86_FEATURE_AVX512_VNNI,	"avx512_vnni" },
-	{ X86_FEATURE_AVX512_BITALG,	"avx512_bitalg" },
-	{ X86_FEATURE_AVX512_VPOPCNTDQ,	"avx512_vpopcntdq" },
-	{ X86_FEATURE_AVX512_4VNNIW,	"avx512_4vnniw" },
-	{ X86_FEATURE_AVX512_4FMAPS,	"avx512_4fmaps" },
-	{ X86_FEATURE_AVX512_VP2INTERSECT, "avx512_vp2intersect" },
-	{ X86_FEATURE_AVX512_BF16,	"avx512_bf16" },
-	{ X86_FEATURE_AVX512_FP16,	"avx512_fp16" },
-	{ X86_FEATURE_AVX_VNNI,		"avx_vnni" },
-	{ X86_FEATURE_GFNI,		"gfni" },
-	{ X86_FEATURE_VAES,		"vaes" },
-	{ X86_FEATURE_VPCLMULQDQ,	"vpclmulqdq" },
-	{ X86_FEATURE_OSPKE,		"pku" },
-	{ X86_FEATURE_RDPID,		"rdpid" },
-	{ X86_FEATURE_WAITPKG,		"waitpkg" },
-	{ X86_FEATURE_MOVDIRI,		"movdiri" },
-	{ X86_FEATURE_MOVDIR64B,	"movdir64b" },
-	{ X86_FEATURE_CLDEMOTE,		"cldemote" },
-	{ X86_FEATURE_SERIALIZE,	"serialize" },
-	{ X86_FEATURE_AMX_TILE,		"amx_tile" },
-	{ X86_FEATURE_AMX_INT8,		"amx_int8" },
-	{ X86_FEATURE_AMX_BF16,		"amx_bf16" },
-	{ X86_FEATURE_LA57,		"la57" },
+static const u16 features[] = {
+#define CPU_FEATURE(id, name, level) X86_FEATURE_##id,
+#include "core/cpu_features.h"
+#undef CPU_FEATURE
 };
 
-/* x87, SSE and AVX have the same XSAVE offsets on every CPU. */
-#define XFEATURES_FIXED	7ull
-
-const struct ctm_abi *ctm_abi_self(void)
+struct ctm_abi ctm_abi_self(void)
 {
-	return &self;
+	struct ctm_abi a = self;
+
+	a.cpus = num_online_cpus();
+	a.cpu_set = cpumask_bits(cpu_online_mask)[0];
+	return a;
+}
+
+const struct ctm_xfeature *ctm_abi_xstate(void)
+{
+	return layout;
+}
+
+int ctm_abi_may_send(const struct ctm_abi *to, u32 needs, char *why)
+{
+	struct ctm_abi from = ctm_abi_self();
+
+	return ctm_abi_check(&from, to, needs, why);
+}
+
+int ctm_abi_may_take(const struct ctm_abi *from, u32 needs, char *why)
+{
+	struct ctm_abi to = ctm_abi_self();
+
+	return ctm_abi_check(from, &to, needs, why);
 }
 
 static void probe_cpu(struct ctm_abi *a)
@@ -117,18 +66,25 @@ static void probe_cpu(struct ctm_abi *a)
 
 	BUILD_BUG_ON(ARRAY_SIZE(features) > 64 * ARRAY_SIZE(a->cpu));
 	for (i = 0; i < ARRAY_SIZE(features); i++)
-		if (test_cpu_cap(&boot_cpu_data, features[i].bit))
+		if (test_cpu_cap(&boot_cpu_data, features[i]))
 			a->cpu[i / 64] |= 1ull << (i % 64);
 	if (test_cpu_cap(&boot_cpu_data, X86_FEATURE_OSXSAVE))
 		a->xfeatures = xgetbv(XCR_XFEATURE_ENABLED_MASK);
 }
 
-/* Take the size of an XSTATE record from the kernel's regset. */
+/* Take the size of an XSTATE record from the kernel's regset, and its layout from the CPU. */
 static void probe_xstate(struct ctm_abi *a)
 {
 	const struct user_regset_view *view = task_user_regset_view(current);
-	unsigned int i;
+	unsigned int i, size, offset, ecx, edx;
 
+	for (i = 2; i < CTM_XFEATURES; i++) {
+		if (!(a->xfeatures >> i & 1))
+			continue;
+		/* The header of cpuid_count() depends on the kernel version. */
+		asm("cpuid" : "=a"(size), "=b"(offset), "=c"(ecx), "=d"(edx) : "a"(0xd), "c"(i));
+		layout[i] = (struct ctm_xfeature){ .offset = offset, .size = size };
+	}
 	for (i = 0; i < view->n; i++)
 		if (view->regsets[i].core_note_type == NT_X86_XSTATE)
 			a->xstate_size = view->regsets[i].n * view->regsets[i].size;
@@ -178,7 +134,10 @@ static int probe_vdso(struct ctm_abi *a)
 
 int ctm_abi_probe(void)
 {
-	struct ctm_abi a = { .version = CTM_IMAGE_VERSION };
+	struct ctm_abi a = {
+		.kernel = CTM_KERNEL(LINUX_VERSION_MAJOR, LINUX_VERSION_PATCHLEVEL),
+		.version = CTM_IMAGE_VERSION, .oldest = CTM_IMAGE_OLDEST,
+	};
 	int err;
 
 	err = probe_vdso(&a);
@@ -188,73 +147,4 @@ int ctm_abi_probe(void)
 	probe_xstate(&a);
 	self = a;
 	return 0;
-}
-
-static const char *find_missing_feature(const struct ctm_abi *from, const struct ctm_abi *to)
-{
-	unsigned int i;
-
-	for (i = 0; i < 64 * ARRAY_SIZE(from->cpu); i++)
-		if ((from->cpu[i / 64] & ~to->cpu[i / 64]) >> (i % 64) & 1)
-			return i < ARRAY_SIZE(features) ? features[i].name : "a newer feature";
-	return NULL;
-}
-
-int ctm_abi_compatible(const struct ctm_abi *from, const struct ctm_abi *to, char *why)
-{
-	const char *name;
-
-	if (from->version != to->version) {
-		snprintf(why, CTM_REASON_MAX,
-			 "other image version (%u, here %u): update Continuum there",
-			 to->version, from->version);
-		return -EXDEV;
-	}
-	if (memcmp(from->vdso_id, to->vdso_id, sizeof(from->vdso_id))) {
-		snprintf(why, CTM_REASON_MAX, "other kernel build (vDSO %8phN, here %8phN)",
-			 to->vdso_id, from->vdso_id);
-		return -EXDEV;
-	}
-	name = find_missing_feature(from, to);
-	if (name) {
-		snprintf(why, CTM_REASON_MAX, "CPU lacks %s", name);
-		return -EXDEV;
-	}
-	if (from->xfeatures & ~to->xfeatures) {
-		snprintf(why, CTM_REASON_MAX, "CPU lacks extended state %llx",
-			 from->xfeatures & ~to->xfeatures);
-		return -EXDEV;
-	}
-	if (from->xfeatures & ~XFEATURES_FIXED &&
-	    (from->xfeatures != to->xfeatures || from->xstate_size != to->xstate_size)) {
-		snprintf(why, CTM_REASON_MAX, "CPU lays its extended state out differently");
-		return -EXDEV;
-	}
-	return 0;
-}
-
-void ctm_abi_to_wire(struct ctm_wire_abi *w, const struct ctm_abi *a)
-{
-	unsigned int i;
-
-	memset(w, 0, sizeof(*w));
-	memcpy(w->vdso_id, a->vdso_id, sizeof(w->vdso_id));
-	w->xfeatures = cpu_to_le64(a->xfeatures);
-	w->xstate_size = cpu_to_le32(a->xstate_size);
-	w->version = cpu_to_le32(a->version);
-	for (i = 0; i < ARRAY_SIZE(w->cpu); i++)
-		w->cpu[i] = cpu_to_le64(a->cpu[i]);
-}
-
-void ctm_abi_from_wire(struct ctm_abi *a, const struct ctm_wire_abi *w)
-{
-	unsigned int i;
-
-	memset(a, 0, sizeof(*a));
-	memcpy(a->vdso_id, w->vdso_id, sizeof(a->vdso_id));
-	a->xfeatures = le64_to_cpu(w->xfeatures);
-	a->xstate_size = le32_to_cpu(w->xstate_size);
-	a->version = le32_to_cpu(w->version);
-	for (i = 0; i < ARRAY_SIZE(a->cpu); i++)
-		a->cpu[i] = le64_to_cpu(w->cpu[i]);
 }

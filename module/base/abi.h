@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Probes this node's struct ctm_abi (see node.h), and converts to and from its wire format.
+ * Probes this node's struct ctm_abi; node.h declares the functions that use it.
  */
 #ifndef CTM_ABI_H
 #define CTM_ABI_H
 
 #include "base/node.h"
-#include "core/wire.h"
+#include "core/image.h"
 
 /**
  * ctm_abi_probe() - fill in the value that ctm_abi_self() returns
@@ -16,7 +16,11 @@
  */
 int ctm_abi_probe(void);
 
-void ctm_abi_to_wire(struct ctm_wire_abi *w, const struct ctm_abi *a);
-void ctm_abi_from_wire(struct ctm_abi *a, const struct ctm_wire_abi *w);
+/**
+ * ctm_abi_xstate() - get the layout of this CPU's extended state
+ *
+ * Return: CTM_XFEATURES entries.
+ */
+const struct ctm_xfeature *ctm_abi_xstate(void);
 
 #endif /* CTM_ABI_H */

@@ -11,35 +11,17 @@
 #include <linux/continuum.h>
 #include <linux/in6.h>
 #include <linux/types.h>
+#include "core/abi.h"
 #include "core/place.h"
 
 struct mm_struct;
 
 enum ctm_peer_state { CTM_PEER_ALIVE = 1, CTM_PEER_SUSPECT, CTM_PEER_DEAD, CTM_PEER_LEFT };
 
-/*
- * What two nodes must have in common to exchange processes. It is part of every node status. The
- * peer listing and the validation of an OFFER compare it with ctm_abi_compatible().
- */
-struct ctm_abi {
-	__u8 vdso_id[20];	/* build id of the vDSO */
-	__u8 pad[4];
-	__u64 xfeatures;	/* user extended state components */
-	__u32 xstate_size;
-	__u32 version;		/* CTM_IMAGE_VERSION */
-	__u64 cpu[4];		/* feature words that user programs can see */
-};
-
-const struct ctm_abi *ctm_abi_self(void);	/* abi.c */
-/**
- * ctm_abi_compatible() - check whether processes can migrate from one node to another
- * @from: the source's ABI
- * @to: the destination's ABI
- * @why: buffer of CTM_REASON_MAX bytes for the reason, such as "CPU lacks avx2"
- *
- * Return: 0 or -EXDEV.
- */
-int ctm_abi_compatible(const struct ctm_abi *from, const struct ctm_abi *to, char *why);
+/* abi.c: this node's ABI, and ctm_abi_check() with this node as the source or the destination */
+struct ctm_abi ctm_abi_self(void);
+int ctm_abi_may_send(const struct ctm_abi *to, u32 needs, char *why);
+int ctm_abi_may_take(const struct ctm_abi *from, u32 needs, char *why);
 
 bool ctm_node_is_up(void);
 u32 ctm_node_id(void);		/* 0 while down */

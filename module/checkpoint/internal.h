@@ -23,6 +23,7 @@
  * @of: GPID of the process that the image must be from
  * @gpid: GPID that the restored process will get
  * @abi: ABI of the node that made the image
+ * @needs: CTM_NEEDS_* of the process
  * @due: bytes of page data expected before the next record
  * @locked: bytes of locked memory that the current member claims
  * @makes_files: the image contains a removed file or a file in /dev/shm
@@ -50,7 +51,8 @@ struct ctm_image_file {
 	struct rlimit rlim[RLIM_NLIMITS];
 	u64 of;
 	u64 gpid;
-	struct ctm_ho_abi abi;
+	struct ctm_abi abi;
+	u32 needs;
 	u64 due;
 	u64 locked;
 	bool makes_files;

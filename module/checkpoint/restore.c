@@ -199,12 +199,8 @@ static int accept_head(struct ctm_image_file *s, const struct ctm_rec_head *h)
 				    "process");
 	if (h->epoch > EPOCH_MAX)
 		return reject_image(s, -EBADMSG, "bad image: %s", "its epoch is out of range");
-	if (memcmp(h->vdso_id, ctm_abi_self()->vdso_id, sizeof(h->vdso_id)))
-		return reject_image(s, -EXDEV, "the image is from another kernel build%s", "");
-	if (h->xstate_size != ctm_abi_self()->xstate_size)
-		return reject_image(s, -EXDEV, "the image is from another CPU: %s",
-				    "the extended state size differs");
-	return 0;
+	s->error = ctm_abi_may_take(&s->abi, h->flags | s->needs, s->why);
+	return s->error;
 }
 
 static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
@@ -226,6 +222,8 @@ static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 		return 0;
 	case CTM_REC_THREAD:
 		s->threads++;
+		if (memchr_inv(thread->cpus, 0, sizeof(thread->cpus)))
+			s->needs |= CTM_NEEDS_CPUS;
 		if (thread->tid == s->head.leader)
 			memcpy(s->comm, thread->comm, sizeof(s->comm));
 		s->comm[CTM_COMM_MAX - 1] = 0;
@@ -396,17 +394,16 @@ static bool may_reuse_gpid(u64 gpid)
 
 /* ---- CTM_RESTORE_BEGIN ---- */
 
-static int check_abi(const struct ctm_restore *arg, struct ctm_ho_abi *out, char *why)
+/* The ABI is compared once the image has told what the process needs. */
+static int take_abi(struct ctm_image_file *s, struct ctm_restore *arg)
 {
-	struct ctm_abi abi;
-
-	if (arg->abi_len != sizeof(*out)) {
-		strscpy(why, "it was made by another version of Continuum", CTM_REASON_MAX);
+	if (arg->abi_len != sizeof(s->abi)) {
+		strscpy(arg->reason, "it was made by another version of Continuum", CTM_REASON_MAX);
 		return -EXDEV;
 	}
-	memcpy(out, arg->abi, sizeof(*out));
-	ctm_ho_abi_get(&abi, out);
-	return ctm_abi_compatible(&abi, ctm_abi_self(), why);
+	memcpy(&s->abi, arg->abi, sizeof(s->abi));
+	s->needs = arg->flags & CTM_RESTORE_FORCE ? CTM_NEEDS_FORCED : 0;
+	return 0;
 }
 
 /* Another task may write the image, such as a set-user-ID program that inherits the descriptor. */
@@ -482,7 +479,7 @@ struct ctm_image_file *ctm_restore_begin(struct ctm_restore *arg)
 		strscpy(arg->reason, "the user has too many images in memory on this node",
 			CTM_REASON_MAX);
 	if (!err)
-		err = check_abi(arg, &s->abi, arg->reason);
+		err = take_abi(s, arg);
 	if (!err)
 		err = choose_gpid(s, arg, arg->reason);
 	if (!err) {
@@ -533,7 +530,7 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_f
 	struct ctm_ho_offer *o = &r->offer;
 
 	o->abi = s->abi;
-	o->flags = cpu_to_le32(s->head.flags);
+	o->flags = cpu_to_le32(s->head.flags | s->needs);
 	o->uid = cpu_to_le32(s->uid);
 	o->gid = cpu_to_le32(s->gid);
 	o->threads = cpu_to_le32(s->head.threads);

@@ -31,6 +31,8 @@
 #include "process/usage.h"
 #include "remote/tty.h"
 
+#define SETTLE_TRIES	5
+#define SETTLE_MS	20
 #define FREEZE_MS	10000
 #define TTY_MS		10000
 #define IDENTS_ROOM	(256u << 10)
@@ -313,6 +315,25 @@ static int freeze_and_dump(struct checkpoint_ctx *m)
 	return err;
 }
 
+/* Let the process run on if it was frozen at a point from which it cannot always be restored. */
+static int dump_settled(struct checkpoint_ctx *m)
+{
+	unsigned int tries = SETTLE_TRIES;
+	int err;
+
+	for (;;) {
+		m->cap.may_wait = --tries;
+		err = freeze_and_dump(m);
+		if (err != -EAGAIN || m->cap.records || !tries)
+			return err;
+		kvfree(m->tty);
+		m->tty = NULL;
+		m->why[0] = 0;
+		if (schedule_timeout_killable(msecs_to_jiffies(SETTLE_MS)))
+			return -EINTR;
+	}
+}
+
 static int make_image(struct checkpoint_ctx *m)
 {
 	struct ctm_dump *c = &m->cap;
@@ -336,7 +357,7 @@ static int make_image(struct checkpoint_ctx *m)
 	if (!err)
 		err = collect_idents(m);
 	if (!err)
-		err = freeze_and_dump(m);
+		err = dump_settled(m);
 	kvfree(m->tty);
 	kvfree(m->bits);
 	kvfree(m->idents);
@@ -348,13 +369,12 @@ static int make_image(struct checkpoint_ctx *m)
 
 static void fill_result(struct checkpoint_ctx *m, struct ctm_checkpoint *arg)
 {
-	struct ctm_ho_abi abi;
+	const struct ctm_abi abi = ctm_abi_self();
 	struct ctm_life life;
 	struct ctm_info info;
 
 	ctm_process_info(m->p, &info);
 	ctm_expiry_look(m->p, &life);
-	ctm_ho_abi_put(&abi, ctm_abi_self());
 	BUILD_BUG_ON(sizeof(abi) > sizeof(arg->abi));
 	memcpy(arg->abi, &abi, sizeof(abi));
 	arg->abi_len = sizeof(abi);

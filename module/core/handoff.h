@@ -80,6 +80,7 @@
 #ifndef CTM_CORE_HANDOFF_H
 #define CTM_CORE_HANDOFF_H
 
+#include "abi.h"
 #include "env.h"
 #include "image.h"
 
@@ -542,16 +543,6 @@ struct ctm_ho_frame {
 };
 static_assert(sizeof(struct ctm_ho_frame) == 40, "wire");
 
-/* Wire form of struct ctm_abi. */
-struct ctm_ho_abi {
-	__u8 vdso_id[20];
-	__u8 pad[4];
-	__le64 xfeatures;
-	__le32 xstate_size;
-	__le32 version;
-	__le64 cpu[4];
-};
-
 #define CTM_HO_IDENTS_MAX	4096u			/* file identities in one OFFER */
 #define CTM_HO_IDENT_BYTES_MAX	(1024u * 1024)		/* their total size */
 
@@ -560,7 +551,7 @@ struct ctm_ho_abi {
 #define CTM_HO_OFFER_SELF	(1u << 17)	/* the process called MIGRATE on itself */
 #define CTM_HO_OFFER_SUSPENDED	(1u << 18)	/* the process stays frozen on the destination */
 #define CTM_HO_OFFER_FLAGS	(CTM_ADOPT_FLAGS | CTM_HO_OFFER_CLUSTER | CTM_HO_OFFER_SELF | \
-				 CTM_HO_OFFER_SUSPENDED)
+				 CTM_HO_OFFER_SUSPENDED | CTM_NEEDS_FLAGS)
 
 /**
  * struct ctm_ho_pids - a range of pids in an OFFER; see struct ctm_pid_range
@@ -579,7 +570,7 @@ struct ctm_ho_pids {
 /**
  * struct ctm_ho_offer - OFFER payload: what the destination needs to accept or refuse
  * @abi: the source's CPU and kernel ABI
- * @flags: CTM_ADOPT_* and CTM_HO_OFFER_*
+ * @flags: CTM_ADOPT_*, CTM_HO_OFFER_* and CTM_NEEDS_*
  * @uid: real uid of the leader
  * @gid: real gid of the leader
  * @threads: number of threads in the leader, 1 to CTM_THREADS_MAX
@@ -603,7 +594,7 @@ struct ctm_ho_pids {
  * @idents: sequence of struct ctm_file_ident
  */
 struct ctm_ho_offer {
-	struct ctm_ho_abi abi;
+	struct ctm_abi abi;
 	__le32 flags;
 	__le32 uid;
 	__le32 gid;

@@ -101,8 +101,10 @@ static int check_head(struct ctm_image_state *st, const void *data, u32 len, con
 
 	if (h->magic != CTM_IMAGE_MAGIC)
 		return reject(why, "head: not an image");
-	if (h->version != CTM_IMAGE_VERSION)
-		return reject(why, "head: unsupported image version");
+	if (h->version > CTM_IMAGE_VERSION)
+		return reject(why, "head: an image of a later version: update Continuum");
+	if (!ctm_image_version_ok(h->version))
+		return reject(why, "head: an image of a version that is no longer supported");
 	if (h->flags & ~CTM_ADOPT_FLAGS)
 		return reject(why, "head: unknown flags");
 	if (!h->gpid)
@@ -366,6 +368,21 @@ static int check_mm(struct ctm_image_state *st, const void *data, u32 len, const
 		return reject(why, "mm: invalid vvar range");
 	st->vvar = m->vvar;
 	st->vvar_len = m->vvar_len;
+	return 0;
+}
+
+static int check_platform(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_platform *p = data;
+	const struct ctm_xfeature *x;
+
+	if (p->vdso_len > CTM_VDSO_MAX || p->vdso_len % CTM_PAGE || len != sizeof(*p) + p->vdso_len)
+		return reject(why, "platform: length does not match the size of the vDSO");
+	if (p->flags & ~(CTM_PLATFORM_IN_HANDLER | CTM_PLATFORM_IN_VDSO))
+		return reject(why, "platform: unknown flags");
+	for (x = p->xstate; x < p->xstate + CTM_XFEATURES; x++)
+		if (x->size && (x->offset < XSTATE_MIN || x->offset + x->size > st->xstate_size))
+			return reject(why, "platform: a component lies outside the extended state");
 	return 0;
 }
 
@@ -989,6 +1006,8 @@ static const struct {
 			       sizeof(struct ctm_rec_rlimits) },
 	[CTM_REC_MM]	   = { check_mm, ST_MM, ST_RLIMITS, true, false,
 			       sizeof(struct ctm_rec_mm) },
+	[CTM_REC_PLATFORM] = { check_platform, ST_PTYS, ST_MM, true, false,
+			       sizeof(struct ctm_rec_platform) },
 	[CTM_REC_PTY]	   = { check_pty, ST_PTYS, ST_MM, false, false,
 			       sizeof(struct ctm_rec_pty) },
 	[CTM_REC_FILE]	   = { check_file, ST_FILES, ST_MM, false, false,

@@ -11,7 +11,7 @@
  * come in this order ("?" means optional, "*" means any number):
  *
  *   HEAD, TREE?, CREDS,
- *   TASK, RLIMITS, MM,
+ *   TASK, RLIMITS, MM, PLATFORM?,
  *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SEMAPHORES }*,
  *   FD*, { EPOLL, LOCK }*, TTY?,
  *   VMA*, SIGHAND, POSIX_TIMER*, ITIMERS,
@@ -37,7 +37,13 @@
 
 #define CTM_IMAGE_MAGIC		0x31474d494d544301ull	/* "\1CTMIMG1" */
 #define CTM_IMAGE_VERSION	4
+#define CTM_IMAGE_OLDEST	4	/* readers accept this version and all up to their own */
 #define CTM_PAGE		4096u
+
+static inline bool ctm_image_version_ok(__u32 version)
+{
+	return version >= CTM_IMAGE_OLDEST && version <= CTM_IMAGE_VERSION;
+}
 
 /* Maximum size of a record, including its header. */
 #define CTM_REC_MAX		(256u * 1024)
@@ -106,6 +112,7 @@ enum ctm_rec_type {
 	CTM_REC_LOCK		= 32,	/* a file lock; after the FDs */
 	/* optional; CTM_SEAL_BYTES that authenticate the USAGE records */
 	CTM_REC_SEAL		= 33,
+	CTM_REC_PLATFORM	= 48,	/* if absent, the kernel and CPU must be the same */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 
@@ -294,6 +301,29 @@ struct ctm_rec_mm {
 	__u32 nauxv;		/* number of u64 values in @auxv */
 	__u32 pkeys;		/* bitmap of allocated protection keys; bit 0 is never set */
 	__u64 auxv[];
+};
+
+#define CTM_XFEATURES		32u
+#define CTM_VDSO_MAX		(64u * 1024)
+#define CTM_PLATFORM_IN_HANDLER	(1u << 0)	/* a thread runs a signal handler */
+#define CTM_PLATFORM_IN_VDSO	(1u << 1)	/* that handler will return into the vDSO */
+
+/**
+ * struct ctm_rec_platform - PLATFORM: what a restore on another kernel or CPU needs to know
+ * @flags: CTM_PLATFORM_*; may be left out if the destination has the same kernel and CPU
+ * @vdso_len: size of @vdso; 0 if the destination has the same kernel build
+ * @xstate: where each component lies in the XSTATE records (CPUID leaf 0xd); zero if it does not
+ * @xstate.offset: its offset
+ * @xstate.size: its size
+ * @vdso: the vDSO of the source's kernel, which all members have
+ */
+struct ctm_rec_platform {
+	__u32 flags;
+	__u32 vdso_len;
+	struct ctm_xfeature {
+		__u16 offset, size;
+	} xstate[CTM_XFEATURES];
+	__u8 vdso[];
 };
 
 /* In a checkpoint: the handle for standard stream @fd, which the restoring process supplies. */

@@ -375,13 +375,22 @@ static const char *rate_peer(struct ctm_policy *po, u64 now, const struct ctm_po
 			   (cause == CTM_PO_WATCHDOG && !po->cfg.contention);
 	struct ctm_po_load l;
 	const char *why = estimate_load(po, now, peer, &l);
+	bool one_way;
 
 	if (why)
 		return why;
+	if (peer->abi && ctm_abi_check(p->abi, peer->abi, p->needs, NULL))
+		return "the process cannot run on its kernel or CPUs";
+	one_way = peer->abi && ctm_abi_check(peer->abi, p->abi, p->needs, NULL);
+	if (one_way && cause != CTM_PO_DRAIN)
+		return "the process could not come back from its kernel or CPUs";
 	if (!has_room(&l, p))
 		return "it has too little free memory";
-	return by_pressure ? fit_by_pressure(po, self, &l, p, out) :
-			     fit_by_tasks(po, self, &l, p, cause, out);
+	why = by_pressure ? fit_by_pressure(po, self, &l, p, out) :
+			    fit_by_tasks(po, self, &l, p, cause, out);
+	if (one_way)
+		out->badness += 1ull << 40;	/* a drain goes there only as a last resort */
+	return why;
 }
 
 /* Return the index of a destination for @p, or -1 if there is none. */

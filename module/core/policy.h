@@ -29,7 +29,7 @@
 #ifndef CTM_CORE_POLICY_H
 #define CTM_CORE_POLICY_H
 
-#include "env.h"
+#include "abi.h"
 
 #define CTM_PO_SAMPLES		3u
 #define CTM_PO_PRESSURE_MAX	300000u
@@ -82,14 +82,16 @@ struct ctm_po_load {
  * struct ctm_po_peer - a candidate destination
  * @id: node id
  * @age_ms: age of @load
- * @usable: the node is alive, accepts processes and is compatible with this node
+ * @usable: the node is alive and accepts processes
  * @load: its latest load report
+ * @abi: its kernel and CPUs, or NULL if every process can run there
  */
 struct ctm_po_peer {
 	u32 id;
 	u32 age_ms;
 	bool usable;
 	struct ctm_po_load load;
+	const struct ctm_abi *abi;
 };
 
 /**
@@ -115,6 +117,8 @@ struct ctm_po_cooling {
  * @pinned: the cluster must not migrate it
  * @busy: it cannot migrate now: it is suspended, migrating, being restored or out of TTL
  * @cooling: owned by the caller; ctm_po_arrived() and ctm_po_done() update it
+ * @abi: this node's kernel and CPUs; needed if a peer has an ABI
+ * @needs: what the process needs of them; see ctm_abi_check()
  */
 struct ctm_po_process {
 	u64 gpid;
@@ -126,6 +130,8 @@ struct ctm_po_process {
 	bool pinned;
 	bool busy;
 	struct ctm_po_cooling *cooling;
+	const struct ctm_abi *abi;
+	u32 needs;
 };
 
 enum ctm_po_mode { CTM_PO_NORMAL, CTM_PO_EJECTING, CTM_PO_DRAINING };

@@ -19,16 +19,21 @@
  * key cannot authenticate its refusal, so such a refusal fails the connection and has no other
  * effect.
  *
+ * The frames of the handshake have the same layout in all versions. HELLO and ANSWER give the
+ * range of versions that their sender speaks, and both sides choose the latest that they share. A
+ * release speaks at least its own version and that of the release before it.
+ *
  * All later keys are derived from the cluster key and the hash of HELLO and ANSWER; see
  * net/auth.c.
  */
 #ifndef CTM_CORE_WIRE_H
 #define CTM_CORE_WIRE_H
 
-#include "env.h"
+#include "abi.h"
 
 #define CTM_WIRE_MAGIC		0x314d5443u	/* "CTM1" */
 #define CTM_WIRE_VERSION	4
+#define CTM_WIRE_OLDEST		4
 
 #define CTM_WIRE_TAG		32u
 #define CTM_WIRE_DGRAM_TAG	16u
@@ -49,7 +54,7 @@ enum ctm_wire_type {
  * enum ctm_wire_status - why a node refuses a handshake
  * @CTM_WIRE_OK: not refused
  * @CTM_WIRE_BAD_KEY: the tag matches none of the node's keys
- * @CTM_WIRE_VERSION_MISMATCH: the protocol versions differ
+ * @CTM_WIRE_VERSION_MISMATCH: the nodes have no protocol version in common
  * @CTM_WIRE_CLUSTER: the key matches, but the cluster name differs
  * @CTM_WIRE_SELF: the node has connected to itself
  * @CTM_WIRE_SAME_ID: the refusing node, or another machine, already has the peer's node id
@@ -82,7 +87,7 @@ enum ctm_wire_status {
 /**
  * struct ctm_wire_head - start of every handshake frame and datagram
  * @magic: CTM_WIRE_MAGIC
- * @version: CTM_WIRE_VERSION
+ * @version: in the handshake, the latest version of the sender; in a datagram, the chosen one
  * @type: enum ctm_wire_type
  * @len: size of the whole frame, including this header
  * @status: enum ctm_wire_status in ANSWER and WELCOME, otherwise 0
@@ -95,17 +100,6 @@ struct ctm_wire_head {
 	__le32 status;
 };
 static_assert(sizeof(struct ctm_wire_head) == 16, "wire format");
-
-/* Wire form of struct ctm_abi. */
-struct ctm_wire_abi {
-	__u8 vdso_id[20];
-	__u8 pad[4];
-	__le64 xfeatures;
-	__le32 xstate_size;
-	__le32 version;
-	__le64 cpu[4];
-};
-static_assert(sizeof(struct ctm_wire_abi) == 72, "wire format");
 
 /**
  * struct ctm_wire_report - node status, sent in handshakes and heartbeats
@@ -130,7 +124,7 @@ struct ctm_wire_report {
 	__le32 cpu;
 	__le32 mem;
 	__le32 runnable;
-	struct ctm_wire_abi abi;
+	struct ctm_abi abi;
 };
 static_assert(sizeof(struct ctm_wire_report) == 168, "wire format");
 #define CTM_WIRE_REPORT_ACCEPTING	(1u << 0)
@@ -153,7 +147,7 @@ static_assert(sizeof(struct ctm_wire_report) == 168, "wire format");
  * @channel: enum ctm_channel
  * @flags: CTM_WIRE_HELLO_*
  * @port: port on which the sender listens
- * @pad: zero
+ * @oldest: the oldest protocol version that the sender speaks
  * @report: the sender's node status
  * @tag: authentication tag
  */
@@ -169,7 +163,7 @@ struct ctm_wire_hello {
 	__le16 channel;
 	__le16 flags;
 	__le16 port;
-	__le16 pad;
+	__le16 oldest;
 	struct ctm_wire_report report;
 	__u8 tag[CTM_WIRE_TAG];
 };
@@ -308,17 +302,31 @@ static inline enum ctm_wire_verdict ctm_wire_look(const struct ctm_wire_head *h,
 						  enum ctm_wire_type type,
 						  u32 min, u32 max)
 {
-	u32 len = le32_to_cpu(h->len);
+	u32 len = le32_to_cpu(h->len), version = le16_to_cpu(h->version);
 
-	if (h->magic != cpu_to_le32(CTM_WIRE_MAGIC) ||
-	    h->version != cpu_to_le16(CTM_WIRE_VERSION) ||
-	    h->type != cpu_to_le16(type))
+	if (h->magic != cpu_to_le32(CTM_WIRE_MAGIC) || h->type != cpu_to_le16(type))
+		return CTM_WIRE_GARBAGE;
+	if (type == CTM_WIRE_DGRAM && (version < CTM_WIRE_OLDEST || version > CTM_WIRE_VERSION))
 		return CTM_WIRE_GARBAGE;
 	if (len < min)
 		return CTM_WIRE_SHORT;
 	if (len > max)
 		return CTM_WIRE_LONG;
 	return CTM_WIRE_FINE;
+}
+
+/**
+ * ctm_wire_choose() - choose the protocol version for a peer
+ * @oldest: the oldest version that the peer speaks
+ * @latest: the latest one
+ *
+ * Return: the latest version that both nodes speak, or 0 if there is none.
+ */
+static inline u16 ctm_wire_choose(u16 oldest, u16 latest)
+{
+	u16 version = latest < CTM_WIRE_VERSION ? latest : CTM_WIRE_VERSION;
+
+	return version >= oldest && version >= CTM_WIRE_OLDEST ? version : 0;
 }
 
 static inline void ctm_wire_head(struct ctm_wire_head *h, enum ctm_wire_type type,

@@ -285,6 +285,7 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 		.gpid = c->p->gpid, .epoch = c->p->epoch,
 		.threads = ctm_tgroup_threads(s->now), .hole = c->hole, .hole_len = c->hole_len,
 	};
+	const struct ctm_abi abi = ctm_abi_self();
 	s64 mono, boot;
 	void *xstate;
 	u32 len;
@@ -302,7 +303,7 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 	s->head_ns = ktime_get_ns();
 	h.mono_ns = s->head_ns + mono;
 	h.boot_ns = ktime_get_boottime_ns() + boot;
-	memcpy(h.vdso_id, ctm_abi_self()->vdso_id, sizeof(h.vdso_id));
+	memcpy(h.vdso_id, abi.vdso_id, sizeof(h.vdso_id));
 	return ctm_put(c, CTM_REC_HEAD, &h, sizeof(h));
 }
 
@@ -362,7 +363,7 @@ static int put_steps(struct ctm_dump *c, const step_fn *step, unsigned int n)
 static int put_fork(struct ctm_dump *c)
 {
 	static const step_fn steps[] = {
-		ctm_dump_creds, ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm,
+		ctm_dump_creds, ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm, ctm_dump_platform,
 		ctm_dump_files, ctm_dump_fds, ctm_dump_vmas, ctm_dump_sighand,
 		ctm_dump_timers, ctm_dump_threads, ctm_dump_seccomp, ctm_dump_pages, put_end,
 	};
@@ -375,7 +376,7 @@ static int put_all(struct ctm_dump *c)
 	static const step_fn first[] = { ctm_dump_tree, ctm_dump_creds };
 	static const step_fn task[] = { ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm };
 	static const step_fn files[] = {
-		ctm_dump_files, ctm_dump_semaphores, ctm_dump_fds, put_tty,
+		ctm_dump_platform, ctm_dump_files, ctm_dump_semaphores, ctm_dump_fds, put_tty,
 	};
 	static const step_fn other_files[] = { ctm_dump_fds };
 	static const step_fn memory[] = {
@@ -430,6 +431,8 @@ int ctm_dump_process(struct ctm_dump *c)
 		err = hold_members(c, s);
 	if (!err)
 		err = gather_state(c, s);
+	if (!err)
+		err = ctm_platform_check(c);
 	if (!err)
 		err = put_head(c, s);
 	if (!err)

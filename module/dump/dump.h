@@ -89,6 +89,10 @@ struct ctm_dump {
 	const unsigned long *ident_bits;
 	bool may_retry;			/* a failure because of @unasked will be retried */
 	unsigned int unasked;		/* needed files that were opened after the OFFER */
+	const struct ctm_abi *to;	/* of the destination, or NULL if that is not known */
+	u32 forced;			/* CTM_NEEDS_FORCED or 0 */
+	bool may_wait;			/* -EAGAIN is better than an image for this kernel only */
+	u32 platform;			/* CTM_PLATFORM_*; set by the dump */
 	/* The address range announced for the restorer; see ctm_dump_hole(). */
 	u64 hole, hole_len;
 	bool outgrown;			/* that range is now in use, or too small */

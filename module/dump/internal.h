@@ -27,6 +27,17 @@ struct tty_struct;
 struct ctm_timer_snap;
 struct ctm_tgroups;
 
+/* ---- platform.c: other kernels and CPUs ---- */
+
+/**
+ * ctm_platform_check() - check the frozen process against the destination's kernel and CPUs
+ * @c: the dump, before its first record; c->platform is set
+ *
+ * Return: 0, or a negative errno with c->why set.
+ */
+int ctm_platform_check(struct ctm_dump *c);
+int ctm_dump_platform(struct ctm_dump *c);
+
 /* ---- mm.c: the areas of an address space ---- */
 
 /* One area of an address space, copied from its vm_area_struct. */

@@ -24,6 +24,7 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/usage.h"
 
 /* ---- migration blockers ---- */
 
@@ -101,12 +102,6 @@ static const char *find_thread_blocker(struct task_struct *t)
 	return ctm_seccomp_stop(t);
 }
 
-/* A thread whose affinity includes all online CPUs counts as unbound. */
-static bool is_bound(struct task_struct *t)
-{
-	return !cpumask_subset(cpu_online_mask, &t->cpus_mask);
-}
-
 static void check_threads(struct ctm_explain_ctx *x)
 {
 	struct task_struct *t;
@@ -119,7 +114,7 @@ static void check_threads(struct ctm_explain_ctx *x)
 		if (t->flags & PF_EXITING || (x->fork && t != x->leader))
 			continue;
 		n++;
-		bound += is_bound(t);
+		bound += ctm_thread_is_bound(x->p, t);
 		if (!why)
 			why = find_thread_blocker(t);
 		if (why && !comm[0])
@@ -131,7 +126,7 @@ static void check_threads(struct ctm_explain_ctx *x)
 		ctm_stop(x, "thread %s %s: cannot move", comm, why);
 	if (bound)
 		ctm_note(x, "note",
-			 "%u thread%s bound to some CPUs: the binding is dropped on a node that lacks any of them",
+			 "%u thread%s bound to some CPUs: it moves only to nodes that have all of this node's CPUs",
 			 bound, bound == 1 ? " is" : "s are");
 	if (n > CTM_THREADS_MAX)
 		ctm_stop(x, "has %u threads: at most %u can move", n, CTM_THREADS_MAX);
@@ -277,8 +272,6 @@ static void fill_cpus(struct task_struct *t, u64 *cpus)
 {
 	unsigned int cpu, n = min(nr_cpu_ids, CTM_CPUS_MAX);
 
-	if (!is_bound(t))
-		return;
 	for (cpu = 0; cpu < n; cpu++)
 		if (cpumask_test_cpu(cpu, &t->cpus_mask))
 			cpus[cpu / 64] |= 1ull << cpu % 64;
@@ -325,5 +318,6 @@ void ctm_thread_fill(struct ctm_dump *c, struct task_struct *t, struct ctm_rec_t
 	r->pdeath_signal = t->pdeath_signal;
 	r->speculation = speculation_of(t);
 	get_task_comm(r->comm, t);
-	fill_cpus(t, r->cpus);
+	if (ctm_thread_is_bound(c->p, t))
+		fill_cpus(t, r->cpus);
 }

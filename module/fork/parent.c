@@ -36,6 +36,7 @@
 #include "net/peers.h"
 #include "process/clock.h"
 #include "process/freeze.h"
+#include "process/usage.h"
 #include "remote/file.h"
 #include "sched/load.h"
 
@@ -173,9 +174,8 @@ static int set_fork_reason(struct dist_fork *f, int err, const char *why)
 
 /* ---- choosing destinations ---- */
 
-static int get_peer_loads(struct ctm_po_peer **out)
+static int get_peer_loads(u32 needs, struct ctm_po_peer **out)
 {
-	char why[CTM_REASON_MAX];
 	struct ctm_peer_row *rows;
 	struct ctm_load self;
 	struct ctm_po_peer *v;
@@ -188,7 +188,7 @@ static int get_peer_loads(struct ctm_po_peer **out)
 		v[i] = (struct ctm_po_peer){
 			.id = rows[i].info.id,
 			.usable = rows[i].info.state == CTM_PEER_ALIVE && rows[i].info.accepting &&
-				  !ctm_abi_compatible(ctm_abi_self(), &rows[i].info.abi, why),
+				  !ctm_abi_may_send(&rows[i].info.abi, needs, NULL),
 			.load.pressure = rows[i].pressure,
 		};
 	kvfree(rows);
@@ -217,7 +217,7 @@ static int choose_dests(struct dist_fork *f)
 {
 	struct ctm_po_peer *v;
 	u32 *order, i, n;
-	int all = get_peer_loads(&v);
+	int all = get_peer_loads(ctm_process_needs(f->p, true), &v);
 
 	if (all < 0)
 		return all;
@@ -418,7 +418,7 @@ static int make_offer(struct dist_fork *f)
 	if (len < 0)
 		return set_fork_reason(f, len, "the list of its files could not be made");
 	ctm_offer_fill(f->p, f->caller, f->offer);
-	f->offer->flags = cpu_to_le32(f->p->flags & (CTM_ADOPT_FLAGS & ~CTM_ADOPT_TTY));
+	f->offer->flags &= ~cpu_to_le32(CTM_ADOPT_TTY);
 	f->offer->threads = cpu_to_le32(1);
 	f->offer->hops = cpu_to_le32(U32_MAX);	/* the first restore is not a hop */
 	f->offer->cpu_ns = 0;

@@ -86,6 +86,7 @@ static struct pid *child_of_current(int nr, struct cgroup *cgrp)
 
 struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *pids)
 {
+	const struct ctm_abi abi = ctm_abi_self();
 	struct ctm_capsule capsule;
 	struct ctm_process *p;
 	struct ctm_keeper *k;
@@ -107,7 +108,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	err = PTR_ERR_OR_ZERO(p);
 	if (err)
 		goto err_leader;
-	p->flags = arg->flags;
+	p->flags = arg->flags | ctm_abi_start_flags(&abi);
 	p->pids = *pids;
 	p->confinement = arg->confinement;
 	err = arg->flags & CTM_ADOPT_TTY ? ctm_term_create(p) : 0;

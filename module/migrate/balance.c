@@ -118,6 +118,8 @@ static void self_load(const struct ctm_load *l, struct ctm_po_load *out)
 }
 
 struct policy_view {
+	struct ctm_abi abi;		/* of this node */
+	struct ctm_peer_row *rows;	/* holds the ABIs of the peers */
 	struct ctm_po_peer *peers;
 	unsigned int npeers;
 	struct ctm_po_process *procs;
@@ -132,34 +134,33 @@ static void view_free(struct policy_view *v)
 	kvfree(v->owners);
 	kvfree(v->procs);
 	kvfree(v->peers);
+	kvfree(v->rows);
 }
 
 static int view_peers(struct policy_view *v)
 {
-	char why[CTM_REASON_MAX];
 	struct ctm_peer_row *rows;
 	int i, n = ctm_peer_rows(&rows);
 
 	if (n < 0)
 		return n;
+	v->rows = rows;
+	v->abi = ctm_abi_self();
 	v->peers = kvcalloc(n + 1, sizeof(*v->peers), GFP_KERNEL);
-	if (!v->peers) {
-		kvfree(rows);
+	if (!v->peers)
 		return -ENOMEM;
-	}
 	for (i = 0; i < n; i++)
 		v->peers[v->npeers++] = (struct ctm_po_peer){
 			.id = rows[i].info.id,
 			.age_ms = rows[i].age_ms,
-			.usable = rows[i].info.state == CTM_PEER_ALIVE && rows[i].info.accepting &&
-				  !ctm_abi_compatible(ctm_abi_self(), &rows[i].info.abi, why),
+			.usable = rows[i].info.state == CTM_PEER_ALIVE && rows[i].info.accepting,
+			.abi = &rows[i].info.abi,
 			.load = {
 				.cpu = rows[i].cpu, .mem = rows[i].mem,
 				.runnable = rows[i].runnable, .pressure = rows[i].pressure,
 				.cpus = rows[i].info.cpus, .free_mib = rows[i].info.free_mib,
 			},
 		};
-	kvfree(rows);
 	return 0;
 }
 
@@ -184,7 +185,8 @@ static bool is_busy(struct ctm_process *p)
 	return busy;
 }
 
-static void fill_process(struct ctm_process *p, struct ctm_po_process *out)
+static void fill_process(const struct policy_view *v, struct ctm_process *p, bool fresh,
+			 struct ctm_po_process *out)
 {
 	u64 cpu_ns, rss;
 	bool here = ctm_process_usage(p, &cpu_ns, &rss);
@@ -201,6 +203,8 @@ static void fill_process(struct ctm_process *p, struct ctm_po_process *out)
 		.pinned = READ_ONCE(p->flags) & CTM_ADOPT_PIN,
 		.busy = !here || is_busy(p),
 		.cooling = &p->cooling,
+		.abi = &v->abi,
+		.needs = ctm_process_needs(p, fresh),
 	};
 }
 
@@ -215,7 +219,7 @@ static int view_processes(struct policy_view *v)
 		return -ENOMEM;
 	ctm_process_each_here(add_process, v);
 	for (i = 0; i < v->nprocs; i++) {
-		fill_process(v->owners[i], &v->procs[i]);
+		fill_process(v, v->owners[i], false, &v->procs[i]);
 		if (ctm_recall_reason(v->owners[i]) && ctm_po_mode(&policy) != CTM_PO_DRAINING)
 			v->procs[i].busy = true;
 	}
@@ -304,7 +308,7 @@ static u32 choose_any(struct ctm_process *p)
 	u32 id = 0;
 	int i;
 
-	fill_process(p, &proc);
+	fill_process(&v, p, true, &proc);
 	mutex_lock(&balance_mutex);
 	if (!view_peers(&v)) {
 		i = ctm_po_best(&policy, ktime_get_ns(), v.peers, v.npeers, &proc);
@@ -353,7 +357,14 @@ static void explain_peer(const struct ctm_po_load *self, const struct ctm_po_pee
 	u32 ms = ctm_source_estimate_ms((u64)proc->rss_mib << 20, &measured);
 	const char *why = open ? ctm_po_spares(&policy, ktime_get_ns(), self, peer, proc, cause) :
 				 peer->usable ? NULL : "it cannot accept processes from this node";
+	char reason[CTM_REASON_MAX];
 
+	if (ctm_abi_check(proc->abi, peer->abi, proc->needs, reason)) {
+		ctm_note(x, "peer", "%s: cannot move there: %s", name, reason);
+		return;
+	}
+	if (!why && ctm_abi_check(peer->abi, proc->abi, proc->needs, NULL))
+		why = "the process could not come back from its kernel or CPUs";
 	ctm_note(x, "peer", "%s: %s %u ms for %u MiB%s%s", name, measured ? "about" : "perhaps", ms,
 		 proc->rss_mib,
 		 why ? "; the valve skips it: " : open ? "; the valve may choose it" : "",
@@ -373,7 +384,7 @@ static void explain_policy(struct ctm_process *p, struct ctm_explain_ctx *x)
 
 	ctm_load_get(&now);
 	self_load(&now, &self);
-	fill_process(p, &proc);
+	fill_process(&v, p, true, &proc);
 	mutex_lock(&balance_mutex);
 	open = ctm_po_open(&policy, &cause);
 	explain_balancer(&self, &proc, x, open, cause);

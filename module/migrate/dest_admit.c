@@ -51,8 +51,6 @@ static int check_pids(const struct ctm_ho_pids *pids, char *why)
 
 int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
 {
-	struct ctm_abi abi;
-
 	if (!ctm_node_accepting()) {
 		snprintf(why, CTM_REASON_MAX, "%s does not accept processes now", ctm_node_name());
 		return -EXDEV;
@@ -66,8 +64,7 @@ int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
 		snprintf(why, CTM_REASON_MAX, "%s: its time to live is over", ctm_node_name());
 		return -ETIME;
 	}
-	ctm_ho_abi_get(&abi, &o->abi);
-	if (ctm_abi_compatible(&abi, ctm_abi_self(), why))
+	if (ctm_abi_may_take(&o->abi, le32_to_cpu(o->flags), why))
 		return -EXDEV;
 	return check_pids(&o->pids, why) ?: check_memory(le64_to_cpu(o->rss) * n, why);
 }

@@ -254,8 +254,7 @@ static int handle_head(struct ctm_mig_dst *l)
 	    l->head.uid == le32_to_cpu(l->offer.uid) &&
 	    l->head.flags == l->p->flags && l->head.leader == le32_to_cpu(l->begin.leader) &&
 	    l->head.hole == le64_to_cpu(l->begin.hole) &&
-	    l->head.hole_len == le64_to_cpu(l->begin.hole_len) &&
-	    l->head.xstate_size == ctm_abi_self()->xstate_size) {
+	    l->head.hole_len == le64_to_cpu(l->begin.hole_len)) {
 		l->threads = l->head.threads;
 		l->building = l->head.leader;
 		return 0;

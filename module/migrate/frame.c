@@ -135,32 +135,6 @@ int ctm_ho_text_get(const struct ctm_ho_frame *f, char *why)
 	return error > 0 && error < 4096 ? error : EPROTO;
 }
 
-void ctm_ho_abi_put(struct ctm_ho_abi *to, const struct ctm_abi *from)
-{
-	unsigned int i;
-
-	memset(to, 0, sizeof(*to));
-	memcpy(to->vdso_id, from->vdso_id, sizeof(to->vdso_id));
-	to->xfeatures = cpu_to_le64(from->xfeatures);
-	to->xstate_size = cpu_to_le32(from->xstate_size);
-	to->version = cpu_to_le32(from->version);
-	for (i = 0; i < ARRAY_SIZE(to->cpu); i++)
-		to->cpu[i] = cpu_to_le64(from->cpu[i]);
-}
-
-void ctm_ho_abi_get(struct ctm_abi *to, const struct ctm_ho_abi *from)
-{
-	unsigned int i;
-
-	memset(to, 0, sizeof(*to));
-	memcpy(to->vdso_id, from->vdso_id, sizeof(to->vdso_id));
-	to->xfeatures = le64_to_cpu(from->xfeatures);
-	to->xstate_size = le32_to_cpu(from->xstate_size);
-	to->version = le32_to_cpu(from->version);
-	for (i = 0; i < ARRAY_SIZE(to->cpu); i++)
-		to->cpu[i] = le64_to_cpu(from->cpu[i]);
-}
-
 /* ---- actions ---- */
 
 void ctm_todo_init(struct ctm_todo *t)

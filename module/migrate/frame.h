@@ -59,9 +59,6 @@ struct ctm_ho_frame *ctm_ho_recv(struct ctm_conn *c);
  */
 int ctm_ho_text_get(const struct ctm_ho_frame *f, char *why);
 
-void ctm_ho_abi_put(struct ctm_ho_abi *to, const struct ctm_abi *from);
-void ctm_ho_abi_get(struct ctm_abi *to, const struct ctm_ho_abi *from);
-
 /* ---- pending actions ---- */
 
 #define CTM_TODO_MAX	32

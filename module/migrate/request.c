@@ -46,7 +46,7 @@ static int choose_target(struct ctm_process *p, const char *name, struct ctm_pee
 	id = policy ? policy->choose(p) : 0;
 	if (id && !ctm_peer_by_id(id, out))
 		return 0;
-	strscpy(why, "no other node can take it (see continuumctl peers)", CTM_REASON_MAX);
+	strscpy(why, "no other node can take it (see continuumctl explain)", CTM_REASON_MAX);
 	return -EXDEV;
 found:
 	if (out->id == ctm_node_id()) {
@@ -80,6 +80,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	j->more = !late && !(self && READ_ONCE(p->flags) & CTM_ADOPT_IPC);
 	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
 	j->cap.self = self;
+	j->cap.forced = out->flags & CTM_MIGRATE_FORCE ? CTM_NEEDS_FORCED : 0;
 	j->cap.may_retry = j->more;
 	err = choose_target(p, node, &j->target, out->reason);
 	if (err)
@@ -205,7 +206,7 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 
 	memcpy(&c, req, sizeof(c));
 	c.node[CTM_NAME_MAX - 1] = 0;
-	if (c.flags & ~CTM_MIGRATE_CLUSTER)
+	if (c.flags & ~(CTM_MIGRATE_CLUSTER | CTM_MIGRATE_FORCE))
 		return -EBADMSG;
 	err = ctm_route_pass(CTM_RPC_MIGRATE, req, len, resp, resp_len, &p, MIGRATE_CALL_MS);
 	if (err != 1)
@@ -240,7 +241,7 @@ int ctm_migrate(struct ctm_migrate *arg)
 	int err;
 
 	arg->node[CTM_NAME_MAX - 1] = 0;
-	if (arg->flags && !capable(CAP_SYS_ADMIN))
+	if (arg->flags & CTM_MIGRATE_CLUSTER && !capable(CAP_SYS_ADMIN))
 		return -EPERM;
 	if (!arg->gpid)
 		return migrate_self(arg);
@@ -294,7 +295,7 @@ static int explain_here(struct ctm_process *p, const char *node, struct ctm_expl
 			 x.at_home ? "the valve keeps it here for now" : "it is on its way there");
 	if (!err && node[0]) {
 		if (choose_target(p, node, &target, why) ||
-		    ctm_abi_compatible(ctm_abi_self(), &target.abi, why))
+		    ctm_abi_may_send(&target.abi, ctm_process_needs(p, true), why))
 			ctm_stop(&x, "%s", why);
 	}
 	if (!err && policy && !node[0])

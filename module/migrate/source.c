@@ -268,8 +268,8 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 
 	ctm_process_info(p, &info);
 	memset(o, 0, sizeof(*o));
-	ctm_ho_abi_put(&o->abi, ctm_abi_self());
-	o->flags = cpu_to_le32(p->flags);
+	o->abi = ctm_abi_self();
+	o->flags = cpu_to_le32(ctm_process_needs(p, false));
 	o->uid = cpu_to_le32(from_kuid(&init_user_ns, task_cred_xxx(leader, uid)));
 	o->gid = cpu_to_le32(from_kgid(&init_user_ns, task_cred_xxx(leader, gid)));
 	o->threads = cpu_to_le32(min_t(u32, get_nr_threads(leader), CTM_THREADS_MAX));
@@ -292,7 +292,7 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 static void fill_offer(struct ctm_mig_src *j, struct ctm_ho_offer *o)
 {
 	ctm_offer_fill(j->p, j->leader, o);
-	o->flags |= cpu_to_le32((j->self ? CTM_HO_OFFER_SELF : 0) |
+	o->flags |= cpu_to_le32((j->self ? CTM_HO_OFFER_SELF : 0) | j->cap.forced |
 				(j->cluster ? CTM_HO_OFFER_CLUSTER : 0));
 	o->nidents = cpu_to_le32(j->cap.nidents);
 	o->ident_bytes = cpu_to_le32(j->cap.idents_len);
@@ -951,7 +951,9 @@ static int preflight(struct ctm_mig_src *j)
 		err = -EOPNOTSUPP;
 	}
 	kvfree(x.buf);
-	return err ? err : ctm_abi_compatible(ctm_abi_self(), &j->target.abi, j->why);
+	j->cap.to = &j->target.abi;
+	return err ?: ctm_abi_may_send(j->cap.to, ctm_process_needs(j->p, true) | j->cap.forced,
+				       j->why);
 }
 
 static void set_state(struct ctm_process *p, enum ctm_state state)

@@ -48,9 +48,8 @@ static void add_node(struct placement *c, struct ctm_spread_node node)
 		c->nodes[c->count++] = node;
 }
 
-static int list_nodes(struct placement *c)
+static int list_nodes(struct placement *c, u32 needs)
 {
-	char why[CTM_REASON_MAX];
 	struct ctm_peer_row *rows;
 	struct ctm_load load;
 	int i, n = ctm_peer_rows(&rows);
@@ -61,7 +60,7 @@ static int list_nodes(struct placement *c)
 	c->nodes = kvmalloc_array(n + 1, sizeof(*c->nodes), GFP_KERNEL);
 	for (i = 0; c->nodes && i < n; i++)
 		if (rows[i].info.state == CTM_PEER_ALIVE && rows[i].info.accepting &&
-		    !ctm_abi_compatible(ctm_abi_self(), &rows[i].info.abi, why))
+		    !ctm_abi_may_send(&rows[i].info.abi, needs, NULL))
 			add_node(c, (struct ctm_spread_node){
 				.id = rows[i].info.id, .cpus = rows[i].info.cpus,
 				.runnable = rows[i].runnable, .age_ms = rows[i].age_ms,
@@ -109,7 +108,7 @@ static bool count_job(struct ctm_process *p, void *arg)
 /* Return 0 with the choice in p->placed_on, -EAGAIN if no CPU is free, or -ENOMEM. */
 static int choose_node(struct placement *c, struct ctm_process *p)
 {
-	int i, err = list_nodes(c);
+	int i, err = list_nodes(c, READ_ONCE(p->flags));
 
 	if (err)
 		return err;

@@ -192,6 +192,7 @@ static void write_hello(struct ctm_wire_hello *m, const struct ctm_node_config *
 	memcpy(m->machine, me->machine, sizeof(m->machine));
 	memcpy(m->cluster, me->cluster, sizeof(m->cluster));
 	m->port = cpu_to_le16(me->port);
+	m->oldest = cpu_to_le16(CTM_WIRE_OLDEST);
 	ctm_peer_report(&m->report);
 }
 
@@ -207,6 +208,7 @@ static bool read_hello(const struct ctm_wire_hello *m, struct ctm_hello *h)
 	memcpy(h->machine, m->machine, sizeof(h->machine));
 	h->addr.port = le16_to_cpu(m->port);
 	h->report = m->report;
+	h->version = ctm_wire_choose(le16_to_cpu(m->oldest), le16_to_cpu(m->head.version));
 	return true;
 }
 
@@ -319,6 +321,13 @@ static int check_answer(const struct ctm_wire_hello *hello, const struct ctm_wir
 	}
 	if (!read_hello(answer, h)) {
 		snprintf(why, CTM_REASON_MAX, "the peer's answer is malformed");
+		return -EPROTO;
+	}
+	if (!h->version) {
+		snprintf(why, CTM_REASON_MAX,
+			 "%s speaks protocol versions %u to %u, this node %u to %u: upgrade Continuum one release at a time",
+			 h->report.name, le16_to_cpu(answer->oldest),
+			 le16_to_cpu(answer->head.version), CTM_WIRE_OLDEST, CTM_WIRE_VERSION);
 		return -EPROTO;
 	}
 	if (status)
@@ -442,6 +451,8 @@ static enum ctm_wire_status validate_hello(const struct ctm_wire_hello *m,
 {
 	enum ctm_wire_status status;
 
+	if (!h->version)
+		return CTM_WIRE_VERSION_MISMATCH;
 	if (memcmp(m->cluster, me->cluster, sizeof(m->cluster)))
 		return CTM_WIRE_CLUSTER;
 	status = ctm_peer_validate(h);

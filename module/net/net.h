@@ -47,6 +47,7 @@ struct ctm_key {
  * @report: the peer's node status
  * @channel: purpose of the connection
  * @flags: CTM_WIRE_HELLO_*
+ * @version: the protocol version that both nodes use, or 0 if they have none in common
  * @initiator: true if this node opened the connection
  * @root: handshake secret, from which all keys of the connection are derived
  * @by: fingerprint of the cluster key that was used, for ctm_auth_knows()
@@ -59,6 +60,7 @@ struct ctm_hello {
 	struct ctm_wire_report report;
 	enum ctm_channel channel;
 	u16 flags;
+	u16 version;
 	bool initiator;
 	struct ctm_key root;
 	u8 by[CTM_KEY_MARK];

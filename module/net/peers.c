@@ -18,7 +18,6 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 #include <linux/workqueue.h>
-#include "base/abi.h"
 #include "base/events.h"
 #include "net/gossip.h"
 #include "net/peers_internal.h"
@@ -159,7 +158,7 @@ static void fill_info(const struct peer *p, struct ctm_peer_info *out)
 	out->free_mib = le32_to_cpu(p->report.free_mib);
 	out->cpus = (le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_CPUS) >>
 		    CTM_WIRE_REPORT_CPUS_SHIFT;
-	ctm_abi_from_wire(&out->abi, &p->report.abi);
+	out->abi = p->report.abi;
 }
 
 static void fill_own(struct ctm_peer_info *out)
@@ -178,7 +177,7 @@ static void fill_own(struct ctm_peer_info *out)
 	out->processes = le32_to_cpu(report.processes);
 	out->free_mib = le32_to_cpu(report.free_mib);
 	out->cpus = num_online_cpus();
-	out->abi = *ctm_abi_self();
+	out->abi = ctm_abi_self();
 }
 
 int ctm_peer_by_id(u32 id, struct ctm_peer_info *out)

@@ -33,6 +33,7 @@
  * @seen: replay window
  * @by: fingerprint of the cluster key used in the handshake
  * @turn: ctm_auth_turn() when that key was last found to be valid
+ * @version: the protocol version that the handshake chose
  */
 struct ctm_session {
 	u64 id;
@@ -43,6 +44,7 @@ struct ctm_session {
 	struct ctm_replay seen;
 	u8 by[CTM_KEY_MARK];
 	unsigned int turn;
+	u16 version;
 };
 
 /**

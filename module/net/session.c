@@ -27,6 +27,7 @@ struct ctm_session *ctm_session_new(const struct ctm_hello *h)
 	ctm_key_derive(&h->root, CTM_LABEL_DGRAM_IN, &in);
 	memcpy(&s->id, id.k, sizeof(s->id));
 	s->boot = h->boot;
+	s->version = h->version;
 	memcpy(s->by, h->by, sizeof(s->by));
 	s->turn = ctm_auth_turn() - 1;		/* force a check of the key on first use */
 	s->tx = h->initiator ? out : in;
@@ -131,6 +132,7 @@ int ctm_session_sign(u32 id, struct ctm_wire_dgram *d, const void *payload, size
 	ctm_peer_where(id, addr);
 	spin_lock(&p->sessions.lock);
 	if (p->sessions.tx && session_is_valid(p->sessions.tx)) {
+		d->head.version = cpu_to_le16(p->sessions.tx->version);
 		d->session = (__force __le64)p->sessions.tx->id;
 		d->counter = cpu_to_le64(++p->sessions.tx->counter);
 		key = p->sessions.tx->tx;

@@ -18,7 +18,6 @@
 #include <linux/slab.h>
 #include <net/ipv6.h>
 
-#include "base/abi.h"
 #include "base/node.h"
 #include "net/net.h"
 #include "net/peers.h"
@@ -61,7 +60,7 @@ static int make_peer(unsigned int i)
 	memcpy(h.machine, &h.id, sizeof(h.id));
 	ipv6_addr_set_v4mapped(htonl(0x7f010000u + i), &h.addr.ip);
 	peer_name(i, h.report.name);
-	ctm_abi_to_wire(&h.report.abi, ctm_abi_self());
+	h.report.abi = ctm_abi_self();
 	return ctm_peer_enter_mock(&h);
 }
 

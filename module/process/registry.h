@@ -92,6 +92,7 @@ struct ctm_process {
 	u32 cpu;			/* balance.c: recent use, in thousandths of a CPU */
 	unsigned int tasks;		/* threads in its capsule at the last load sample */
 	unsigned int running_now;	/* runnable threads at that sample */
+	bool bound;			/* a thread was bound to some CPUs at that sample */
 	u32 running;			/* balance.c: recent average of that, times 1000 */
 	struct ctm_keeper *keeper;	/* NULL once the keeper's file is closed */
 	bool committed;			/* its outgoing handoff has been committed */

@@ -134,15 +134,30 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 	ctm_peer_name(out->host, out->host_name);
 }
 
+/* A mask that only the cpuset of the caller's cgroup has narrowed is not the program's choice. */
+bool ctm_thread_is_bound(const struct ctm_process *p, const struct task_struct *t)
+{
+	const struct ctm_limit_level *level = p->confinement.level;
+	unsigned int i;
+
+	if (cpumask_subset(cpu_online_mask, &t->cpus_mask))
+		return false;
+	for (i = 0; i < CTM_LIMIT_LEVELS && level[i].cgroup; i++)
+		if (cpumask_weight(&t->cpus_mask) >= level[i].limits.cpus)
+			return false;
+	return true;
+}
+
 /*
  * A module cannot list the tasks of a cgroup, and scanning all tasks would be too slow. So walk the
  * leader's PID namespace and skip the keeper, which is in a different cgroup.
  */
-static bool count_runnable(struct ctm_process *p, void *arg)
+static unsigned int survey_tasks(struct ctm_process *p)
 {
 	struct pid_namespace *ns;
 	struct task_struct *t;
 	unsigned int n = 0, tasks = 0;
+	bool bound = false;
 	struct pid *pid;
 	int nr;
 
@@ -155,6 +170,7 @@ static bool count_runnable(struct ctm_process *p, void *arg)
 			if (!t || task_dfl_cgroup(t) != p->cgrp)
 				continue;
 			n += task_is_running(t);
+			bound = bound || ctm_thread_is_bound(p, t);
 			tasks++;
 		}
 	else if (t)
@@ -162,7 +178,24 @@ static bool count_runnable(struct ctm_process *p, void *arg)
 	rcu_read_unlock();
 	WRITE_ONCE(p->tasks, tasks);
 	WRITE_ONCE(p->running_now, n);
-	*(unsigned int *)arg += n;
+	WRITE_ONCE(p->bound, bound);
+	return n;
+}
+
+u32 ctm_process_needs(struct ctm_process *p, bool fresh)
+{
+	if (fresh) {
+		spin_lock(&p->lock);
+		if (p->here)
+			survey_tasks(p);
+		spin_unlock(&p->lock);
+	}
+	return READ_ONCE(p->flags) | (READ_ONCE(p->bound) ? CTM_NEEDS_CPUS : 0);
+}
+
+static bool count_runnable(struct ctm_process *p, void *arg)
+{
+	*(unsigned int *)arg += survey_tasks(p);
 	return true;
 }
 

@@ -56,4 +56,22 @@ void ctm_process_brought(struct ctm_process *p);
  */
 unsigned int ctm_process_runnable(void);
 
+/**
+ * ctm_thread_is_bound() - check whether the program has bound a thread to some of its CPUs
+ * @p: the process
+ * @t: one of its threads
+ *
+ * Return: true if so.
+ */
+bool ctm_thread_is_bound(const struct ctm_process *p, const struct task_struct *t);
+
+/**
+ * ctm_process_needs() - find what a process needs of a destination, for ctm_abi_check()
+ * @p: the process
+ * @fresh: examine its threads now, instead of using the last load sample
+ *
+ * Return: its CTM_ADOPT_* and CTM_NEEDS_* flags.
+ */
+u32 ctm_process_needs(struct ctm_process *p, bool fresh);
+
 #endif /* CTM_PROCESS_USAGE_H */

@@ -21,7 +21,6 @@
 #include <linux/random.h>
 #include <linux/spinlock.h>
 #include <linux/tick.h>
-#include "base/abi.h"
 #include "net/peers.h"
 #include "process/registry.h"
 #include "process/usage.h"
@@ -231,7 +230,7 @@ void ctm_node_refresh(void)
 	report.cpu = cpu_to_le32(l.cpu);
 	report.mem = cpu_to_le32(l.mem);
 	report.runnable = cpu_to_le32(l.runnable);
-	ctm_abi_to_wire(&report.abi, ctm_abi_self());
+	report.abi = ctm_abi_self();
 	report.flags = cpu_to_le32(cpus << CTM_WIRE_REPORT_CPUS_SHIFT);
 	ctm_node_set_report(&report);
 }

@@ -24,11 +24,17 @@ static void shorten(struct ctm_rec *rec)
 	struct ctm_rec_head *head = (void *)(rec + 1);
 	struct ctm_rec_filedata *content = (void *)(rec + 1);
 	struct ctm_rec_xstate *x = (void *)(rec + 1);
+	struct ctm_rec_platform *platform = (void *)(rec + 1);
 
 	if (rec->type == CTM_REC_HEAD && head->xstate_size > XSTATE)
 		head->xstate_size = XSTATE;
 	if (rec->type == CTM_REC_FILEDATA && content->len > CONTENT)
 		rec->len = (uint32_t)sizeof(*content) + (content->len = CONTENT);
+	if (rec->type == CTM_REC_PLATFORM) {
+		rec->len = sizeof(*platform);
+		platform->vdso_len = 0;
+		memset(platform->xstate + 3, 0, sizeof(platform->xstate) - 3 * sizeof(platform->xstate[0]));
+	}
 	if (rec->type == CTM_REC_XSTATE && x->len > XSTATE)
 		rec->len = (uint32_t)sizeof(*x) + (x->len = XSTATE);
 }

@@ -70,7 +70,7 @@ static const char *head(struct seen *s, const void *data, u32 len)
 	const struct ctm_rec_head *h = data;
 
 	PROMISED(!s->records);
-	PROMISED(h->magic == CTM_IMAGE_MAGIC && h->version == CTM_IMAGE_VERSION);
+	PROMISED(h->magic == CTM_IMAGE_MAGIC && ctm_image_version_ok(h->version));
 	PROMISED(h->threads >= 1 && h->threads <= CTM_THREADS_MAX);
 	PROMISED(h->leader > 1 && h->leader <= CTM_TID_MAX && h->gpid);
 	PROMISED(h->hole >= CTM_HOLE_BOTTOM && h->hole <= CTM_HOLE_TOP && !(h->hole % CTM_PAGE));
@@ -457,6 +457,16 @@ static const char *applied(struct seen *s, const void *data, u32 len)
 	return NULL;
 }
 
+static const char *platform(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_platform *p = data;
+
+	PROMISED(sizeof(*p) + (u64)p->vdso_len == len);
+	for (u32 i = 0; i < CTM_XFEATURES; i++)
+		PROMISED(!p->xstate[i].size || p->xstate[i].offset + p->xstate[i].size <= (int)s->head.xstate_size);
+	return NULL;
+}
+
 static const char *result(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_rec_result *r = data;
@@ -540,6 +550,10 @@ static const struct kind {
 		FIELD(ctm_rec_mm, vdso, ADDRESS, 0), FIELD(ctm_rec_mm, vdso_len, NUMBER, 0),
 		FIELD(ctm_rec_mm, vvar, ADDRESS, 0), FIELD(ctm_rec_mm, vvar_len, NUMBER, 0),
 		FIELD(ctm_rec_mm, modes, NUMBER, 0), FIELD(ctm_rec_mm, nauxv, COUNT, 8) } },
+	{ CTM_REC_PLATFORM, 7, ONCE, sizeof(struct ctm_rec_platform), platform, {
+		FIELD(ctm_rec_platform, flags, NUMBER, 0), FIELD(ctm_rec_platform, vdso_len, COUNT, 1),
+		FIELD(ctm_rec_platform, xstate[2].offset, NUMBER, 0),
+		FIELD(ctm_rec_platform, xstate[2].size, NUMBER, 0) } },
 	{ CTM_REC_PTY, 7, 0, sizeof(struct ctm_rec_pty), pty, {
 		FIELD(ctm_rec_pty, index, NUMBER, 0), FIELD(ctm_rec_pty, flags, NUMBER, 0),
 		FIELD(ctm_rec_pty, session, NUMBER, 0), FIELD(ctm_rec_pty, mode, NUMBER, 0),

@@ -19,7 +19,7 @@ CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 programs := balance network signal member
 all: $(addprefix $(out)/,$(programs))
 
-balance-core := policy.c
+balance-core := policy.c abi.c
 network-core :=
 signal-core := signal.c
 member-core := member.c

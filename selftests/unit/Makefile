@@ -12,8 +12,8 @@ CFLAGS := -std=gnu11 -O1 -g -Wall -Wextra -Wno-unused-parameter -Wno-missing-fie
 CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 
 # Tests of the tools' code that needs no cluster.
-tool-tests := words inc imagefile imageblocks chunked
-tests := call image handoff frame replay wire rwire sim policy signal ttl member place pids spread home
+tool-tests := words inc imagefile imageblocks chunked proxy
+tests := abi call image handoff frame replay wire rwire sim policy signal ttl member place pids spread home
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
 
 call-core := call.o
@@ -27,7 +27,8 @@ wire-core :=
 member-core := member.o
 rwire-core :=
 sim-core := handoff.o image.o
-policy-core := policy.o
+policy-core := policy.o abi.o
+abi-core := abi.o policy.o
 place-core := place.o
 pids-core := pids.o
 spread-core := spread.o
@@ -59,6 +60,11 @@ image-blocks := $(addprefix $(top)/tools/lib/,imageblocks.c blocks.c)
 $(out)/imageblocks: imageblocks.c $(image-blocks) $(image-file) $(wildcard $(top)/tools/lib/*.h *.h ../lib/*.h $(core)/*.h)
 	@mkdir -p $(out)
 	$(call quiet,CC)$(CC) $(filter-out -I$(core),$(CPPFLAGS)) -D_GNU_SOURCE $(CFLAGS) -o $@ $(filter %.c %.o,$^) -lb2
+
+proxy := $(addprefix $(top)/tools/restorer/,vdso_proxy.c vdso_proxy.h vdso_stubs.S)
+$(out)/proxy: proxy.c own_proxy.h $(proxy) ../lib/ktap.h
+	@mkdir -p $(out)
+	$(call quiet,CC)$(CC) -D_GNU_SOURCE -Dtext_format=snprintf -fno-builtin-snprintf $(CFLAGS) -o $@ $(filter %.c %.S,$^)
 
 $(out)/inc.o: inc.asm $(top)/tools/lib/continuum.inc
 	@mkdir -p $(out)

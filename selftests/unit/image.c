@@ -72,6 +72,7 @@ static void head(void)
 #define H(expr, val) SET(struct ctm_rec_head, CTM_REC_HEAD, 0, expr, val)
 	H(magic, 0);
 	H(version, 1);
+	H(version, CTM_IMAGE_VERSION + 1);
 	H(flags, 1u << 30);
 	H(gpid, 0);
 	H(leader, 0);
@@ -160,6 +161,10 @@ static void process(void)
 	M(modes, 1 << 13);
 	M(pkeys, 1);
 	M(pkeys, 0x10000);
+	SET(struct ctm_rec_platform, CTM_REC_PLATFORM, 0, flags, 4);
+	SET(struct ctm_rec_platform, CTM_REC_PLATFORM, 0, vdso_len, CTM_PAGE);
+	SET(struct ctm_rec_platform, CTM_REC_PLATFORM, 0, xstate[2].offset, 512);
+	SET(struct ctm_rec_platform, CTM_REC_PLATFORM, 0, xstate[2].size, 0xffff);
 	M(vdso, 0);
 	M(vdso, 0x7ffff7fc5800ull);
 	M(vdso, 0x7ffffffff000ull);
@@ -493,6 +498,7 @@ static void filters(void)
 static bool may_miss(u16 type)
 {
 	return type == CTM_REC_FD || type == CTM_REC_EPOLL || type == CTM_REC_TTY ||
+	       type == CTM_REC_PLATFORM ||
 	       type == CTM_REC_VMA || type == CTM_REC_POSIX_TIMER || type == CTM_REC_FILEDATA ||
 	       type == CTM_REC_PENDING || type == CTM_REC_APPLIED || type == CTM_REC_USAGE ||
 	       type == CTM_REC_SEMAPHORES || type == CTM_REC_CONFINED || type == CTM_REC_RIGHTS ||

@@ -110,6 +110,14 @@ static inline void sample_process(struct sample *s, u32 pgid)
 	m->auxv[1] = 4096;
 }
 
+static inline void sample_platform(struct sample *s)
+{
+	struct ctm_rec_platform *p = sample_add(s, CTM_REC_PLATFORM, sizeof(*p));
+
+	p->flags = CTM_PLATFORM_IN_HANDLER;
+	p->xstate[2] = (struct ctm_xfeature){ 576, 256 };
+}
+
 static inline struct ctm_rec_file *sample_file(struct sample *s, u32 id, u32 kind,
 					       const char *path)
 {
@@ -319,6 +327,7 @@ static inline void sample_pending(struct sample *s, u32 tid)
 static inline void sample_leader(struct sample *s)
 {
 	sample_process(s, 2);
+	sample_platform(s);
 	sample_files(s);
 	sample_vma(s, 0x400000, 0x401000, CTM_VMA_FILE_PRIVATE, 12);
 	sample_vma(s, 0x401000, 0x601000, CTM_VMA_ANON, 0);

@@ -40,6 +40,19 @@ static void wrong_heads(void)
 	CHECK(look(&h) == CTM_WIRE_GARBAGE);
 }
 
+static void versions(void)
+{
+	struct ctm_wire_head h;
+
+	CHECK(ctm_wire_choose(CTM_WIRE_VERSION, CTM_WIRE_VERSION + 1) == CTM_WIRE_VERSION);
+	CHECK(ctm_wire_choose(CTM_WIRE_OLDEST - 1, CTM_WIRE_OLDEST) == CTM_WIRE_OLDEST);
+	CHECK(!ctm_wire_choose(CTM_WIRE_VERSION + 1, CTM_WIRE_VERSION + 2));
+	CHECK(!ctm_wire_choose(1, CTM_WIRE_OLDEST - 1));
+	ctm_wire_head(&h, CTM_WIRE_HELLO, 80, 0);
+	h.version = cpu_to_le16(CTM_WIRE_VERSION + 1);
+	CHECK(ctm_wire_look(&h, CTM_WIRE_HELLO, 80, 80) == CTM_WIRE_FINE);
+}
+
 /* Flipping any bit of the magic, version or type must be detected. */
 static void changed_bits(void)
 {
@@ -93,6 +106,7 @@ static void random_names(void)
 }
 
 static const struct ktap_test tests[] = {
+	{ "wire: the choice of a version", versions },
 	{ "wire: right heads", right_heads },
 	{ "wire: wrong heads", wrong_heads },
 	{ "wire: every bit of magic, version and type counts", changed_bits },

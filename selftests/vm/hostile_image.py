@@ -11,7 +11,7 @@ M = (1 << 64) - 1
 P1, P2, P3 = 0x9E3779B185EBCA87, 0xC2B2AE3D27D4EB4F, 0x165667B19E3779F9
 P4, P5 = 0x85EBCA77C2B2AE63, 0x27D4EB2F165667C5
 HEAD, CREDS, TASK, RLIMITS, FILE, VMA, THREAD, CONFINED = 1, 2, 3, 4, 6, 10, 14, 29
-USAGE = 25
+USAGE, XSTATE, PLATFORM = 25, 15, 48
 HEAD_SIZE, SUM, TABLE_SUM = 512, 504, 440
 
 
@@ -152,6 +152,32 @@ def claim_hours(image):
     put(image.of(USAGE)[-1], "QQ", 8, 36000 * 10**9, 36000 * 10**9)
 
 
+def other_build(image):
+    image.of(HEAD)[0][80] ^= 1
+
+
+def crowd_vdso(image):
+    """Let one function of the vDSO start two bytes after another."""
+    other_build(image)
+    vdso = memoryview(image.of(PLATFORM)[0])[136:]
+    sections = [get(vdso, "Q", 40) + 64 * i for i in range(get(vdso, "H", 60))]
+    table = next(s for s in sections if get(vdso, "I", s + 4) == 11)
+    start, size = struct.unpack_from("<QQ", vdso, table + 24)
+    first, *_, last = (s for s in range(start, start + size, 24) if vdso[s + 4] & 15 == 2)
+    put(vdso, "Q", last + 8, get(vdso, "Q", first + 8) + 2)
+
+
+def move_avx(image):
+    """Move the upper halves of the vector registers to the end of the extended state."""
+    size = get(image.of(HEAD)[0], "I", 100)
+    put(image.of(HEAD)[0], "I", 100, size + 256)
+    put(image.of(PLATFORM)[0], "H", 8 + 2 * 4, size)
+    for payload in image.of(XSTATE):
+        put(payload, "I", 4, size + 256)
+        payload += payload[8 + 576:8 + 832]
+        payload[8 + 576:8 + 832] = bytes(256)
+
+
 HOWS = {
     "groups": repeat_group,
     "low": map_low_page,
@@ -160,7 +186,11 @@ HOWS = {
     "machine": lambda i: put(i.head, "16s", 296, b"aarch64"),
     "image_version": lambda i: put(i.head, "I", 16, 99),
     "cpu": lambda i: put(i.head, "4Q", 352, M, M, M, M),
-    "vdso": lambda i: put(i.head, "Q", 312, 1),
+    "kernel": lambda i: put(i.head, "H", 332, 99 << 8),
+    "later": lambda i: put(i.of(HEAD)[0], "I", 8, get(i.of(HEAD)[0], "I", 8) + 1),
+    "other_build": other_build,
+    "no_room": crowd_vdso,
+    "other_layout": move_avx,
     "root": be_root,
     "group": lambda i: put(i.of(CREDS)[0], "4I", 16, 0, 0, 0, 0),
     "capability": lambda i: put(i.of(CREDS)[0], "2Q", 40, 1 << 21, 1 << 21),

@@ -146,6 +146,22 @@ const char *config_parse_pressure(const char *value, uint32_t *thousandths)
 	return NULL;
 }
 
+const char *config_parse_cpu(const char *value, unsigned int *level)
+{
+	*level = 0;
+	if (!strcmp(value, "native"))
+		return NULL;
+	if (strlen(value) != 9 || strncmp(value, "x86-64-v", 8) || !strchr("234", value[8]))
+		return "x86-64-v2, x86-64-v3, x86-64-v4 or native";
+	*level = (unsigned int)(value[8] - '0');
+	return NULL;
+}
+
+static const char *set_cpu(struct config *config, const char *value)
+{
+	return config_parse_cpu(value, &config->cpu_level);
+}
+
 static const char *set_t_high(struct config *config, const char *value)
 {
 	return config_parse_pressure(value, &config->t_high);
@@ -344,6 +360,7 @@ static const struct {
 	{ "allow_root", set_allow_root },
 	{ "accept", set_accept },
 	{ "encrypt", set_encrypt },
+	{ "cpu", set_cpu },
 	{ "t_high", set_t_high },
 	{ "t_low", set_t_low },
 	{ "valve", set_valve },

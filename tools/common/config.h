@@ -32,6 +32,7 @@ struct config {
 	bool allow_root;
 	bool accept;
 	bool encrypt;
+	unsigned int cpu_level;		/* default baseline: N of x86-64-vN, or 0 */
 	uint32_t t_high, t_low;		/* pressures, in thousandths */
 	bool valve, watchdog, watchdog_contention;
 	unsigned int drain_seconds;	/* time limit for draining at shutdown; 0: do not drain */
@@ -59,6 +60,9 @@ struct config {
  * Return: 0 or -errno.
  */
 int config_read(const char *path, struct config *config, char *error, size_t room);
+
+/* Parse "x86-64-v3" into 3, or "native" into 0.  Returns NULL, or the valid values. */
+const char *config_parse_cpu(const char *value, unsigned int *level);
 
 /* Parse "180" or "92.5" into thousandths.  Returns NULL, or a description of a valid value. */
 const char *config_parse_pressure(const char *value, uint32_t *thousandths);

@@ -142,11 +142,13 @@ static const struct command commands[] = {
 	  "node is not notified of everything: other migrations appear within a second, and\n"
 	  "other signals may be missing.\n",
 	  command_report, SHOWS },
-	{ "run", "[--to NODE|any] [--queue] [--pin] [--ttl N] [--lease T] [--linger]\n                           [--ipc] [--home-fs] [-d [-j]] [--] COMMAND...",
+	{ "run", "[--to NODE|any] [--queue] [--pin] [--ttl N] [--lease T] [--linger]\n                           [--ipc] [--home-fs] [--cpu LEVEL] [-d [-j]] [--] COMMAND...",
 	  "start a command as a Continuum process",
 	  "  --to NODE     start it on NODE; \"any\" is the node with the fewest tasks per CPU\n"
 	  "  --queue       first wait for a free CPU, on any node or on that of --to\n"
 	  "  --pin         exclude it from automatic migration\n"
+	  "  --cpu LEVEL   promise that it uses only the features of x86-64-v2, x86-64-v3 or\n"
+	  "                x86-64-v4, so that it can move between different CPUs; or native\n"
 	  "  --ttl N       hops allowed without useful work (32)\n"
 	  "  --lease T     CPU time allowed without useful work: 500ms, 10s, 5m, 1h\n"
 	  "  --linger      let its descendants keep running after the command exits\n"
@@ -160,8 +162,9 @@ static const struct command commands[] = {
 	  "The exit status is that of the command, or 128+N if signal N killed it. It is 125\n"
 	  "if Continuum failed, 126 if the command cannot be executed, 127 if it is not found.\n",
 	  command_run, SHOWS },
-	{ "migrate", "[-j] [--cluster] GPID [NODE|any|home]",
+	{ "migrate", "[-j] [--cluster] [--force] GPID [NODE|any|home]",
 	  "migrate a process to another node",
+	  "  --force     allow an older kernel, or fewer CPUs although threads are bound\n"
 	  "  --cluster   count it as an automatic hop; for external schedulers (root only)\n"
 	  "\n"
 	  "When the process is running on the destination, it prints\n"
@@ -207,9 +210,10 @@ static const struct command commands[] = {
 	  "replaced atomically, and anyone who can read it can read the memory of the process.\n"
 	  "Open files, except deleted ones, are saved by path and must exist at restore time.\n",
 	  command_checkpoint, ACTS },
-	{ "restore", "[--as-new] [-d [-j]] FILE | --blocks ID",
+	{ "restore", "[--as-new] [--force] [-d [-j]] FILE | --blocks ID",
 	  "start a process from a checkpoint",
 	  "  --blocks ID   restore a checkpoint made with checkpoint --blocks on any node\n"
+	  "  --force       allow an older kernel, or fewer CPUs although threads are bound\n"
 	  "  --as-new      give it a new GPID; this works while the original still runs\n"
 	  "  -d, --detach  print the GPID and do not wait; input is /dev/null, and output to\n"
 	  "                a terminal or pipe goes to a log (see \"logs\")\n"

@@ -131,6 +131,7 @@ static int take_peer(const struct nlmsghdr *message, void *data)
 	};
 	peer->accepting = netlink_u8(a[CTM_PEER_A_ACCEPTING]);
 	peer->compatible = netlink_u8(a[CTM_PEER_A_COMPATIBLE]);
+	peer->cpu_level = netlink_u8(a[CTM_PEER_A_CPU_LEVEL]);
 	netlink_text(a[CTM_PEER_A_WHY], peer->why, sizeof(peer->why));
 	netlink_text(a[CTM_PEER_A_MODE], peer->mode, sizeof(peer->mode));
 	return 0;

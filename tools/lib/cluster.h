@@ -65,6 +65,7 @@ struct peer {
 	uint32_t age_ms;
 	struct load load;
 	bool accepting, compatible;
+	unsigned int cpu_level;		/* highest baseline x86-64-vN that can move there, or 0 */
 	char why[CTM_REASON_MAX];
 	char mode[16];			/* normal, ejecting, draining */
 };

@@ -59,7 +59,7 @@ int continuum_migrate(int fd, uint64_t gpid, const char *node, struct ctm_migrat
  * @fd: descriptor from continuum_open()
  * @gpid: the process, or 0 for the caller
  * @node: a node name, "any" or "home"
- * @flags: 0 or CTM_MIGRATE_CLUSTER
+ * @flags: CTM_MIGRATE_CLUSTER and CTM_MIGRATE_FORCE
  * @result: receives the result; may be NULL
  */
 int continuum_migrate_as(int fd, uint64_t gpid, const char *node, uint32_t flags,

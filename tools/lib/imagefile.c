@@ -222,7 +222,7 @@ static int check_head(struct image_reader *r)
 	if (memcmp(h->magic, IMAGE_FILE_MAGIC, sizeof(h->magic)))
 		return reader_error(r, -EBADMSG, "it is not a checkpoint");
 	if (h->version != IMAGE_FILE_VERSION)
-		return reader_error(r, -EBADMSG, "it has format version %u, but this program supports %u",
+		return reader_error(r, -EBADMSG, "it has format version %u, but this program supports %u: use a later release of Continuum",
 				    h->version, IMAGE_FILE_VERSION);
 	if (h->size != sizeof(*h) || h->sum != image_sum(h, SUMMED))
 		return reader_error(r, -EBADMSG, "its header is damaged");
@@ -232,9 +232,10 @@ static int check_head(struct image_reader *r)
 		return reader_error(r, -EBADMSG, "its header is invalid");
 	if (strcmp(h->machine, IMAGE_MACHINE))
 		return reader_error(r, -EBADMSG, "it was made on another CPU (%s)", h->machine);
-	if (h->image_version != CTM_IMAGE_VERSION)
-		return reader_error(r, -EBADMSG, "its image has version %u, but this program supports %u",
-				    h->image_version, CTM_IMAGE_VERSION);
+	if (!ctm_image_version_ok(h->image_version))
+		return reader_error(r, -EBADMSG, "its image has version %u, but this program reads %u to %u: use %s release of Continuum",
+				    h->image_version, CTM_IMAGE_OLDEST, CTM_IMAGE_VERSION,
+				    h->image_version > CTM_IMAGE_VERSION ? "a later" : "an earlier");
 	return 0;
 }
 

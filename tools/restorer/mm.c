@@ -243,6 +243,14 @@ static struct area *area_find(struct restore *r, __u64 addr)
 	return low < r->nareas && addr >= r->areas[low].start ? &r->areas[low] : NULL;
 }
 
+bool mm_is_code(struct restore *r, __u64 start, __u64 len)
+{
+	const struct area *a = area_find(r, start);
+
+	return a && a->is_private && a->prot == (PROT_READ | PROT_EXEC) && !a->guard &&
+	       len <= area_end(a) - start;
+}
+
 /* ---- pages ------------------------------------------------------------------ */
 
 /* Check that private areas cover @start to @end, and make them writable. */
@@ -338,36 +346,4 @@ void mm_finish(struct restore *r)
 	pkeys_take(r);
 	for (unsigned int i = 0; i < r->nareas; i++)
 		area_close(r, &r->areas[i]);
-}
-
-/* ---- vDSO ------------------------------------------------------------------- */
-
-/* Move @s to @to.  Fail if that range is in use. */
-static void special_place(struct restore *r, struct special *s, __u64 to)
-{
-	__u64 len = s->end - s->start;
-
-	restore_must(r, sys_mmap(to, len, PROT_NONE,
-				 MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE | MAP_NORESERVE,
-				 -1, 0), "vDSO: place at %llx", to);
-	restore_must(r, SYS(mremap, s->start, len, len, MREMAP_MAYMOVE | MREMAP_FIXED, to),
-		     "vDSO: mremap to %llx", to);
-}
-
-void mm_vdso(struct restore *r)
-{
-	const struct ctm_rec_mm *mm = r->mm;
-
-	if (!mm->vdso)
-		return;
-	for (unsigned int i = 0; i < r->nspecial; i++) {
-		struct special *s = &r->special[i];
-		__u64 to = mm->vdso + s->off, len = s->end - s->start;
-		__u64 start = s->vdso ? mm->vdso : mm->vvar;
-		__u64 room = s->vdso ? mm->vdso_len : mm->vvar_len;
-
-		if (to < start || to + len > start + room)
-			restore_fail(r, EXDEV, "vDSO: not laid out as this kernel's");
-		special_place(r, s, to);
-	}
 }

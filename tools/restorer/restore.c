@@ -240,6 +240,7 @@ void restore_prepare(void)
 	creds_bounds(r);
 	sig_own(r);
 	task_limits(r);
+	threads_layout(r);
 	r->prepared = true;
 }
 
@@ -273,6 +274,7 @@ static unsigned int rec_stage(struct restore *r, unsigned int type)
 	case CTM_REC_RLIMITS:	return 4;
 	case CTM_REC_MM:	return 5;
 	case CTM_REC_SEMAPHORES:
+	case CTM_REC_PLATFORM:
 	case CTM_REC_PTY:
 	case CTM_REC_RIGHTS:
 	case CTM_REC_WATCH:
@@ -309,6 +311,7 @@ static size_t rec_min(unsigned int type)
 	case CTM_REC_TASK:	return sizeof(struct ctm_rec_task);
 	case CTM_REC_RLIMITS:	return sizeof(struct ctm_rec_rlimits);
 	case CTM_REC_MM:	return sizeof(struct ctm_rec_mm);
+	case CTM_REC_PLATFORM:	return sizeof(struct ctm_rec_platform);
 	case CTM_REC_PTY:	return sizeof(struct ctm_rec_pty);
 	case CTM_REC_FILE:	return sizeof(struct ctm_rec_file);
 	case CTM_REC_RIGHTS:	return sizeof(struct ctm_rec_rights);
@@ -350,6 +353,8 @@ static size_t rec_tail(const struct ctm_rec *rec)
 			((const struct ctm_rec_task *)p)->exe_len;
 	case CTM_REC_MM:
 		return 8ul * ((const struct ctm_rec_mm *)p)->nauxv;
+	case CTM_REC_PLATFORM:
+		return ((const struct ctm_rec_platform *)p)->vdso_len;
 	case CTM_REC_PTY:
 		return ctm_pty_len(p);
 	case CTM_REC_FILE:
@@ -434,8 +439,9 @@ static void head_take(struct restore *r, const struct ctm_rec_head *head)
 	r->head = *head;
 	r->pid = head->leader;
 	r->threads = head->threads;
-	if (head->magic != CTM_IMAGE_MAGIC || head->version != CTM_IMAGE_VERSION)
-		restore_fail(r, EBADMSG, "image: not of version %u", CTM_IMAGE_VERSION);
+	if (head->magic != CTM_IMAGE_MAGIC || !ctm_image_version_ok(head->version))
+		restore_fail(r, EBADMSG, "image: version %u; this keeper reads %u to %u", head->version,
+			     CTM_IMAGE_OLDEST, CTM_IMAGE_VERSION);
 	if (head->threads > r->land.threads || (__s32)head->leader != r->land.pid ||
 	    head->hole != r->land.hole)
 		restore_fail(r, EBADMSG, "image: not the one that was announced");
@@ -487,6 +493,9 @@ static bool rec_do(struct restore *r)
 		r->rlimits = restore_keep(r, p, sizeof(*r->rlimits));
 		break;
 	case CTM_REC_MM:	mm_take(r, p);		break;
+	case CTM_REC_PLATFORM:
+		r->platform = restore_keep(r, p, r->rec->len);
+		break;
 	case CTM_REC_PTY:	ptys_take(r, p);	break;
 	case CTM_REC_FILE:	files_take(r, p);	break;
 	case CTM_REC_RIGHTS:	files_rights(r, p);	break;
@@ -528,7 +537,7 @@ static __attribute__((noreturn)) void restore_build(struct restore *r)
 	if (r->tree)
 		tree_table(r);
 	threads_start(r);
-	mm_vdso(r);
+	vdso_place(r);
 	threads_await(r);
 	if (r->tree && r->proc_files)
 		tree_whole(r);
@@ -568,6 +577,7 @@ static void restore_run(void *arg)
 		creds_bounds(r);
 		sig_own(r);
 		task_limits(r);
+		threads_layout(r);
 	}
 	creds_own(r);
 	restore_build(r);

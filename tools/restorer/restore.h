@@ -91,6 +91,7 @@ struct restore {
 	struct ctm_rec_task *task;
 	struct ctm_rec_rlimits *rlimits;
 	struct ctm_rec_mm *mm;
+	struct ctm_rec_platform *platform;	/* or NULL; common to all members */
 	struct ctm_rec_itimers *itimers;
 	bool have_sighand;
 	bool have_usage;	/* if false, the usage counters start afresh */
@@ -101,6 +102,7 @@ struct restore {
 	__u64 cap_own;		/* capabilities available on this node */
 	__u64 cap_inheritable, cap_bounds;
 	struct ctm_rec_rlimits limits;
+	struct ctm_xfeature xstate[CTM_XFEATURES];	/* this CPU's layout */
 	int oom_adj;		/* /proc/self/oom_score_adj */
 	int dump_filter;	/* /proc/self/coredump_filter */
 
@@ -225,8 +227,11 @@ void mm_exe_close(struct restore *r);	/* close the executable if no FILE claimed
 void mm_vma(struct restore *r, const struct ctm_rec_vma *rec);
 void mm_pages(struct restore *r, const struct ctm_rec_pages *rec);
 void mm_finish(struct restore *r);	/* apply final protections and locks */
-void mm_vdso(struct restore *r);
+bool mm_is_code(struct restore *r, __u64 start, __u64 len);	/* private, in one r-x area */
 void mm_modes(struct restore *r);	/* call after the last mapping */
+
+/* vdso.c */
+void vdso_place(struct restore *r);
 
 /* files.c */
 void files_take(struct restore *r, const struct ctm_rec_file *rec);
@@ -319,12 +324,14 @@ void tree_whole(struct restore *r);
 bool tree_last(const struct restore *r);	/* is this the last live member? */
 
 /* threads.c */
+void threads_layout(struct restore *r);	/* read r->xstate; the zygote may do it */
 void threads_take(struct restore *r, const struct ctm_rec_thread *rec);
 void threads_xstate(struct restore *r, const struct ctm_rec_xstate *rec);
 void threads_usage(struct restore *r, const struct ctm_usage *rec);
 void threads_confined(struct restore *r, const struct ctm_rec_confined *rec);
 /* The main thread's usage.  The other threads' follow at steps of CTM_HOLE_PER_THREAD. */
 const struct ctm_usage *threads_used(struct restore *r);
+struct ctm_regs *threads_main_regs(struct restore *r);
 void threads_start(struct restore *r);	/* create all threads but the main one */
 void threads_await(struct restore *r);	/* wait until they are ready for the final wait */
 __attribute__((noreturn)) void threads_finish(struct restore *r); /* main thread's last step */

@@ -17,10 +17,15 @@
 #include <linux/prctl.h>
 
 #define IOPRIO_WHO_PROCESS	1
+#define RSEQ_OLD_LEN		32
 #define USER_CS			0x33
 #define USER_DS			0x2b
 #define XFEATURE_DYNAMIC	(1ull << 18)	/* AMX tiles, which need separate permission */
+#define XFEATURES_AMX		(3ull << 17)	/* the tiles and their configuration */
 #define XSTATE_MIN		576u		/* legacy area and header */
+#define XFEATURE_PKRU		9
+#define PKRU_DEFAULT		0x55555554u	/* no access with any key but 0 */
+#define FRAME_BYTES		1024u		/* a signal frame without its extended state */
 
 static struct slot *slot_of(struct restore *r, unsigned int i)
 {
@@ -61,6 +66,11 @@ const struct ctm_usage *threads_used(struct restore *r)
 	return &slot_of(r, 0)->used;
 }
 
+struct ctm_regs *threads_main_regs(struct restore *r)
+{
+	return &slot_of(r, 0)->rec.wait.regs;
+}
+
 /* ---- extended state --------------------------------------------------------- */
 
 static __u64 own_xfeatures(void)
@@ -71,27 +81,77 @@ static __u64 own_xfeatures(void)
 	return ((__u64)high << 32 | low) & ~XFEATURE_DYNAMIC;
 }
 
-/* End offset of component @i in the standard XSAVE format. */
-static __u32 xfeature_end(unsigned int i)
+/* Read this CPU's layout of the standard XSAVE format.  In a virtual machine CPUID is slow. */
+void threads_layout(struct restore *r)
 {
-	__u32 a = 0xd, b, c = i, d;
+	__u64 own = own_xfeatures();
 
-	asm volatile("cpuid" : "+a"(a), "=b"(b), "+c"(c), "=d"(d));
-	return a + b;
+	for (unsigned int i = 2; i < CTM_XFEATURES; i++) {
+		__u32 a = 0xd, b, c = i, d;
+
+		if (!(own >> i & 1))
+			continue;
+		asm volatile("cpuid" : "+a"(a), "=b"(b), "+c"(c), "=d"(d));
+		r->xstate[i] = (struct ctm_xfeature){ .offset = b, .size = a };
+	}
 }
 
-/*
- * Size needed for the components in use.  rt_sigreturn silently discards a state that is larger
- * than this thread's, or that has a component unknown on this node.
- */
-static __u32 xstate_size(__u64 components)
+static const struct ctm_xfeature *image_layout(const struct restore *r)
 {
-	__u32 size = XSTATE_MIN;
+	return r->platform ? r->platform->xstate : r->xstate;
+}
 
-	for (unsigned int i = 2; i < 63; i++)
-		if (components >> i & 1 && xfeature_end(i) > size)
-			size = xfeature_end(i);
-	return size;
+static __u32 layout_end(const struct ctm_xfeature *x)
+{
+	__u32 end = XSTATE_MIN;
+
+	for (unsigned int i = 2; i < CTM_XFEATURES; i++)
+		if (!(XFEATURES_AMX >> i & 1) && (__u32)x[i].offset + x[i].size > end)
+			end = x[i].offset + x[i].size;
+	return end;
+}
+
+/* Signal frames are in the program's memory, so they keep the layout of their CPU. */
+static void frames_check(struct restore *r, const struct ctm_rec_thread *t)
+{
+	const struct ctm_xfeature *old = image_layout(r);
+	__u32 old_end = layout_end(old), end = layout_end(r->xstate);
+
+	if (t->altstack_size && end > old_end && t->altstack_size < end + FRAME_BYTES)
+		restore_fail(r, EXDEV, "thread %u: its signal stack is too small for this CPU's registers",
+			     t->tid);
+	if (!r->platform || !(r->platform->flags & CTM_PLATFORM_IN_HANDLER))
+		return;
+	for (unsigned int i = 2; i < CTM_XFEATURES; i++)
+		if (old[i].size && !(XFEATURES_AMX >> i & 1) && memcmp(&old[i], &r->xstate[i], sizeof(*old)))
+			restore_fail(r, EAGAIN, "a signal handler is running, and this CPU saves its registers in another layout");
+}
+
+static bool is_zero(const __u8 *data, __u32 len)
+{
+	while (len && !data[len - 1])
+		len--;
+	return !len;
+}
+
+/* Copy component @i to its place on this CPU.  Return false to leave it in its initial state. */
+static bool component_convert(struct restore *r, const struct ctm_rec_xstate *rec, unsigned int i,
+			      char *to)
+{
+	const struct ctm_xfeature *old = &image_layout(r)[i], *own = &r->xstate[i];
+
+	if (!old->size || (__u32)old->offset + old->size > rec->len ||
+	    (__u32)own->offset + own->size > SLOT_XSTATE_MAX)
+		restore_fail(r, EBADMSG, "extended state of thread %u: component %u", rec->tid, i);
+	if (own->size == old->size) {
+		memcpy(to + own->offset, rec->data + old->offset, own->size);
+		return true;
+	}
+	/* Without protection keys PKRU means nothing; mm_finish() refuses a process that has some. */
+	if (i != XFEATURE_PKRU && !is_zero(rec->data + old->offset, old->size))
+		restore_fail(r, EXDEV, "thread %u uses %s registers, which this CPU lacks", rec->tid,
+			     i == 2 ? "AVX" : i <= 4 ? "MPX" : i <= 7 ? "AVX-512" : "extended");
+	return false;
 }
 
 void threads_xstate(struct restore *r, const struct ctm_rec_xstate *rec)
@@ -99,19 +159,27 @@ void threads_xstate(struct restore *r, const struct ctm_rec_xstate *rec)
 	struct slot *s = r->nthreads ? slot_of(r, r->nthreads - 1) : NULL;
 	const __u64 *header = (const void *)(rec->data + 512);
 	const __u32 *mxcsr = (const void *)(rec->data + 24);
+	char *to = (char *)s + SLOT_XSTATE;
+	__u64 *used = (void *)(to + 512);
 
 	if (!s || s->rec.tid != rec->tid || s->xstate_len)
 		restore_fail(r, EBADMSG, "extended state of thread %u", rec->tid);
-	if (rec->len < XSTATE_MIN || rec->len > SLOT_XSTATE_MAX || header[1] || *mxcsr & ~0xffffu)
+	if (rec->len < XSTATE_MIN || header[0] >> CTM_XFEATURES || header[1] || *mxcsr & ~0xffffu)
 		restore_fail(r, EBADMSG, "extended state of thread %u: malformed", rec->tid);
-	if (header[0] & ~own_xfeatures())
-		restore_fail(r, EXDEV, "extended state of thread %u: components %llx, this CPU has %llx",
-			     rec->tid, header[0], own_xfeatures());
-	if (xstate_size(header[0]) > rec->len)
-		restore_fail(r, EXDEV, "extended state of thread %u: not laid out as this CPU's",
-			     rec->tid);
-	s->xstate_len = xstate_size(header[0]);
-	memcpy((char *)s + SLOT_XSTATE, rec->data, s->xstate_len);
+	frames_check(r, &s->rec);
+	memcpy(to, rec->data, XSTATE_MIN);
+	for (unsigned int i = 2; i < CTM_XFEATURES; i++)
+		if (*used >> i & 1 && !component_convert(r, rec, i, to))
+			*used &= ~(1ull << i);
+	if (r->xstate[XFEATURE_PKRU].size && !image_layout(r)[XFEATURE_PKRU].size) {
+		*(__u32 *)(to + r->xstate[XFEATURE_PKRU].offset) = PKRU_DEFAULT;
+		*used |= 1u << XFEATURE_PKRU;
+	}
+	/* rt_sigreturn silently discards a state that is larger than this thread's. */
+	s->xstate_len = XSTATE_MIN;
+	for (unsigned int i = 2; i < CTM_XFEATURES; i++)
+		if (*used >> i & 1 && (__u32)r->xstate[i].offset + r->xstate[i].size > s->xstate_len)
+			s->xstate_len = r->xstate[i].offset + r->xstate[i].size;
 }
 
 /* Build the rt_sigreturn frame, and return the stack pointer to use with it. */
@@ -229,8 +297,9 @@ static void thread_settle(struct restore *r, struct slot *s)
 	if (t->timerslack_ns)
 		restore_must(r, sys_prctl(PR_SET_TIMERSLACK, t->timerslack_ns, 0, 0, 0),
 			     "thread %u: timer slack", t->tid);
-	if (t->rseq)
-		restore_must(r, SYS(rseq, s->rseq, t->rseq_len, 0, t->rseq_sig),
+	/* Before 6.3 the area has a fixed size.  Only a forced move brings a larger one there. */
+	if (t->rseq && SYS(rseq, s->rseq, t->rseq_len, 0, t->rseq_sig))
+		restore_must(r, SYS(rseq, s->rseq, RSEQ_OLD_LEN, 0, t->rseq_sig),
 			     "thread %u: rseq", t->tid);
 	altstack_set(r, t);
 	restore_must(r, SYS(arch_prctl, ARCH_SET_GS, t->wait.regs.gs_base), "thread %u: gs", t->tid);

@@ -160,12 +160,14 @@ struct ctm_info {
 };
 
 #define CTM_MIGRATE_CLUSTER	(1u << 0)
+#define CTM_MIGRATE_FORCE	(1u << 4)
 
 /**
  * struct ctm_migrate - CTM_IOC_MIGRATE: migrate a process to another node
  * @size: sizeof(struct ctm_migrate)
- * @flags: 0 or CTM_MIGRATE_CLUSTER. That flag is for schedulers and needs CAP_SYS_ADMIN. It counts
- *         the migration as initiated by the cluster, which uses one hop of the time to live.
+ * @flags: CTM_MIGRATE_CLUSTER is for schedulers and needs CAP_SYS_ADMIN. It counts the migration as
+ *         initiated by the cluster, which uses one hop of the time to live. CTM_MIGRATE_FORCE
+ *         allows an older kernel release, and fewer CPUs for a process with bound threads.
  * @gpid: the process, or 0 for the caller
  * @node: in: name of the destination; "" or "any" for the best peer, "home" for the home node.
  *        out: name of the node where the process now runs.
@@ -831,7 +833,7 @@ struct ctm_checkpoint {
  * - EHOSTUNREACH: a node that would know whether it is alive does not answer.
  * - EBADMSG: the image is invalid or incomplete.
  * - EPERM: the image claims something that this user may not have.
- * - EXDEV: the CPU, kernel build or version differs, or this node accepts no processes.
+ * - EXDEV: the CPU, kernel or image version does not fit, or this node accepts no processes.
  * - ENOSPC: there is no room for the image.
  *
  * A failure during the restore, such as a missing or replaced file, returns its own errno. After
@@ -851,6 +853,7 @@ struct ctm_restore {
 #define CTM_RESTORE_BEGIN	(1u << 0)
 #define CTM_RESTORE_AS_NEW	(1u << 1)
 #define CTM_RESTORE_FOREGROUND	(1u << 2)	/* as CTM_DEPUTY_FOREGROUND */
+#define CTM_RESTORE_FORCE	(1u << 6)	/* with BEGIN: as CTM_MIGRATE_FORCE */
 
 #define CTM_UNLIMITED		(~0ull)
 
@@ -980,6 +983,8 @@ struct ctm_pids {
  * Flags:
  *
  * - CTM_ADOPT_TTY: the leader has a pty that this keeper owns.
+ * - CTM_ADOPT_CPU_OF(N): it uses only the CPU features of x86-64-vN, for N from 2 to 4.
+ * - CTM_ADOPT_PLAIN_XSAVE: set by the module if the process starts on a CPU without XSAVEC.
  * - CTM_ADOPT_PIN: the cluster never migrates the process on its own.
  * - CTM_ADOPT_LINGER: its DIST_FORK descendants keep running after it has ended.
  * - CTM_ADOPT_IPC: the capsule has its own /dev/shm.
@@ -1003,7 +1008,12 @@ struct ctm_adopt {
 #define CTM_ADOPT_LINGER	(1u << 2)
 #define CTM_ADOPT_IPC		(1u << 3)
 #define CTM_ADOPT_HOMEFS	(1u << 4)
-#define CTM_ADOPT_FLAGS		(CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | \
+#define CTM_ADOPT_CPU		(3u << 12)
+#define CTM_ADOPT_CPU_OF(level)	((level) ? ((level) - 1u) << 12 : 0)
+#define CTM_ADOPT_CPU_LEVEL(flags) ((flags) & CTM_ADOPT_CPU ? ((flags) >> 12 & 3) + 1 : 0)
+#define CTM_ADOPT_PLAIN_XSAVE	(1u << 14)
+#define CTM_ADOPT_FLAGS		(CTM_ADOPT_CPU | CTM_ADOPT_PLAIN_XSAVE | \
+				 CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | \
 				 CTM_ADOPT_IPC | CTM_ADOPT_HOMEFS)
 
 /**

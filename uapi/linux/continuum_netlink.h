@@ -194,6 +194,7 @@
  *   CTM_PEER_A_COMPATIBLE:  u8        1 if processes from this node can run on the peer
  *   CTM_PEER_A_WHY:         string    the reason, if they cannot
  *   CTM_PEER_A_MODE:        string    "normal", "ejecting" or "draining"
+ *   CTM_PEER_A_CPU_LEVEL:   u8        highest baseline x86-64-vN that can move there, or 0
  *
  * CTM_CMD_PROCESS_GET (dump)
  *
@@ -416,6 +417,7 @@ enum ctm_peer_attr {
 	CTM_PEER_A_COMPATIBLE,
 	CTM_PEER_A_WHY,
 	CTM_PEER_A_MODE,
+	CTM_PEER_A_CPU_LEVEL,
 	__CTM_PEER_A_LAST
 };
 #define CTM_PEER_A_MAX		(__CTM_PEER_A_LAST - 1)

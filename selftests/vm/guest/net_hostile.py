@@ -32,6 +32,7 @@ WIRE = pathlib.Path(__file__).resolve().parents[3] / "module/core/wire.h"
 MAGIC, VERSION = 0x314D5443, int(re.search(r"CTM_WIRE_VERSION\s+(\d+)", WIRE.read_text())[1])
 HELLO, ANSWER, PROOF, WELCOME, DGRAM = range(1, 6)
 OK, BAD_KEY, CLUSTER, SELF, SAME_ID, SAME_NAME, CHANNEL = 0, 1, 3, 4, 5, 6, 11
+NO_VERSION = 2
 ENCRYPT, SESSION = 1, 2
 CALL = 1            # channel
 MEMBER = 8          # datagram
@@ -42,7 +43,7 @@ BUILT = pathlib.Path(__file__).resolve().parents[3] / "build/tools/continuumctl"
 CTL = str(BUILT) if BUILT.exists() else shutil.which("continuumctl") or "continuumctl"
 
 HEAD = struct.Struct("<IHHII")
-CARD = struct.Struct("<64s8I20s4xQII4Q")
+CARD = struct.Struct("<64s8I20sHHQIHH4Q")
 HELLO_BODY = struct.Struct("<IIQQ32s16s64sHHHH")
 HELLO_LEN = HEAD.size + HELLO_BODY.size + CARD.size + 32
 PROOF_LEN = HEAD.size + 32
@@ -114,16 +115,17 @@ class Mallory:
         self.channel = CALL
         self.counter = 0
         self.incarnation = 1
-        self.abi = (b"", 0, 0, 0, 0, 0, 0, 0)  # the ABI that it offers to processes
+        self.versions = VERSION, VERSION
+        self.abi = (b"",) + (0,) * 10      # the ABI that it offers to processes
 
     def card(self, load=0, flags=1, pressure=300000):
         return CARD.pack(self.name, flags, 0, 1000, load, pressure,
                          pressure // 3, pressure // 3, 0, *self.abi)
 
     def hello(self, tag=None):
-        m = HEAD.pack(MAGIC, VERSION, HELLO, HELLO_LEN, 0)
+        m = HEAD.pack(MAGIC, self.versions[1], HELLO, HELLO_LEN, 0)
         m += HELLO_BODY.pack(self.ident, 0, self.boot, 0, os.urandom(32), b"m" * 16,
-                             self.cluster, self.channel, self.flags, 7999, 0)
+                             self.cluster, self.channel, self.flags, 7999, self.versions[0])
         m += self.card()
         return m + (mac(self.key, "hello", m) if tag is None else tag)
 
@@ -288,10 +290,10 @@ def stranger(t, victim):
         s.close()
         return expect(got, b"", "answer")
 
-    @t.test("another version is no hello", garbage=1)
+    @t.test("another magic number is no hello", garbage=1)
     def _():
         s = wrong.connect()
-        s.sendall(HEAD.pack(MAGIC, VERSION + 1, HELLO, HELLO_LEN, 0))
+        s.sendall(HEAD.pack(MAGIC + 1, VERSION, HELLO, HELLO_LEN, 0))
         got = wrong.receive(s, 1)
         s.close()
         return expect(got, b"", "answer")
@@ -476,10 +478,25 @@ def member(t, victim):
         odd.channel = 77
         return expect(odd.join(), CHANNEL, "status")
 
-    @t.test("nothing is sent to another build of the kernel", signals=1, handoff_aborted=1)
+    @t.test("a node without a common version is refused")
+    def _():
+        odd = Mallory(victim, ident=6, name=b"odd")
+        odd.versions = VERSION + 1, VERSION + 2
+        return expect(odd.join(), NO_VERSION, "status")
+
+    @t.test("a node of the next release joins, and both use this version")
+    def _():
+        newer = Mallory(victim, ident=9, name=b"newer")
+        newer.versions = VERSION, VERSION + 1
+        status = newer.join()
+        if status == OK:
+            newer.send(newer.says(flags=LEAVING))
+        return expect(status, OK, "status")
+
+    @t.test("nothing is sent to an older kernel", signals=1, handoff_aborted=1)
     def _():
         other = Mallory(victim, ident=8, name=b"otherbuild")
-        other.abi = (b"another vDSO", *m.theirs[1:])
+        other.abi = (b"another vDSO", 5 << 8, *m.theirs[2:])
         if other.join() != OK:
             return ["it may not join"]
         why = (victim.peer("otherbuild") or {}).get("why", "")
@@ -489,7 +506,7 @@ def member(t, victim):
         state = [p["state"] for p in victim.ctl("ps", "-j") if p["gpid"] == gpid]
         subprocess.run([CTL, "kill", "-s", "KILL", gpid], check=False)
         other.send(other.says(flags=LEAVING))   # or other requests would wait for this peer
-        return [] if "other kernel build" in why and "other kernel build" in done.stderr \
+        return [] if "older kernel" in why and "older kernel" in done.stderr \
             and done.returncode == 1 and state == ["running"] else [why, done.stderr, state]
 
     @t.test("a member that leaves is gone")

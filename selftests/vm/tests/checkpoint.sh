@@ -261,7 +261,7 @@ test_image_hostile() {
 		machine:another CPU
 		image_version:image has version
 		cpu:CPU
-		vdso:kernel build
+		kernel:older kernel
 		root:another user
 		group:another group|group that is not
 		capability:a capability

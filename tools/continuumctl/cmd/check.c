@@ -21,6 +21,7 @@
 
 #include "common/config.h"
 #include "common/key.h"
+#include "continuumctl/util/baseline.h"
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/libexec.h"
 #include "continuumctl/util/module.h"
@@ -82,7 +83,7 @@ static void probe_machine(struct machine *m)
 	if (cluster_node(nl, &m->node))
 		snprintf(m->node_error, sizeof(m->node_error), "%s", netlink_text_of(nl, -EIO));
 	else if (m->node.up)
-		cluster_peers(nl, &m->peers);
+		baseline_peers(nl, &m->peers);
 	close_netlink(nl);
 }
 
@@ -281,7 +282,7 @@ static void check_seeds(const struct machine *m, struct verdict *v)
 			   "none: this node waits until another joins it");
 }
 
-/* A process can migrate to a peer only if the CPU features and the vDSO match. */
+/* A process can migrate to a peer only if that has its CPU features and no older kernel. */
 static void check_peers(const struct machine *m, struct verdict *v)
 {
 	const struct peer *p = m->peers.items;
@@ -299,7 +300,7 @@ static void check_peers(const struct machine *m, struct verdict *v)
 						   length ? ", " : "", p->name, p->why[0] ? p->why : "not compatible");
 	}
 	if (length)
-		fail_check(v, "use the same kernel version and CPU features on all nodes (see continuumctl peers)",
+		fail_check(v, "upgrade the older kernels; for different CPUs, set a baseline with cpu in continuum.conf",
 			   "%u of %u live peers cannot take processes from here: %s", alive - fit, alive, unfit);
 	else if (!m->node.up)
 		pass_check(v, "not known while the node is down");

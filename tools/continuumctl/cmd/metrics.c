@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "continuumctl/util/baseline.h"
 #include "continuumctl/util/module.h"
 #include "continuumctl/util/output.h"
 #include "metrics.h"
@@ -41,7 +42,7 @@ static int gather_metrics(struct netlink *nl, struct node *node, struct list *pe
 
 	if (error || !node->up)
 		return error;
-	error = cluster_peers(nl, peers);
+	error = baseline_peers(nl, peers);
 	if (!error)
 		drop_replaced(peers);
 	if (!error)

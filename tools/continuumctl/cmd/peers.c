@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "continuumctl/util/baseline.h"
 #include "continuumctl/util/output.h"
 
 static struct json_object *to_json(const struct peer *peer)
@@ -104,7 +105,7 @@ static int by_name(const void *a, const void *b)
 int command_peers(int argc, char **argv)
 {
 	static const struct listing listing = {
-		.fetch = cluster_peers, .size = sizeof(struct peer), .order = by_name,
+		.fetch = baseline_peers, .size = sizeof(struct peer), .order = by_name,
 		.print = print_text, .print_json = print_json,
 	};
 

@@ -99,6 +99,7 @@ int command_migrate(int argc, char **argv)
 {
 	static const struct option longs[] = {
 		{ "cluster", no_argument, NULL, 'c' },
+		{ "force", no_argument, NULL, 'F' },
 		{ 0 }
 	};
 	struct ctm_migrate m;
@@ -114,6 +115,7 @@ int command_migrate(int argc, char **argv)
 	while ((option = next_option(argc, argv, "j", longs)) > 0) {
 		json |= option == 'j';
 		flags |= option == 'c' ? CTM_MIGRATE_CLUSTER : 0;
+		flags |= option == 'F' ? CTM_MIGRATE_FORCE : 0;
 	}
 	if (option < 0)
 		status = USAGE;
@@ -127,7 +129,7 @@ int command_migrate(int argc, char **argv)
 	close(device);
 	if (error == -EHOSTUNREACH && is_unknown(node))
 		return fail(-ENOENT, "no node \"%s\" in the cluster (see continuumctl peers)", node);
-	if (error == -EPERM && flags && !m.reason[0] && geteuid())
+	if (error == -EPERM && flags & CTM_MIGRATE_CLUSTER && !m.reason[0] && geteuid())
 		return fail(error, "only root may use --cluster");
 	if (error)
 		return fail(error, "%s: %s", argv[optind], process_cause(error, m.reason));

@@ -30,6 +30,7 @@
 struct restoring {
 	const char *path;		/* the file, or the name of the index block */
 	bool as_new, detach, json;
+	bool force;
 	struct image_source source;
 	void *buffer;
 	char log_dir[PATH_MAX];
@@ -137,6 +138,7 @@ static int begin_restore(struct restoring *r)
 		.flags = CTM_RESTORE_BEGIN | (r->as_new ? CTM_RESTORE_AS_NEW : 0),
 		.gpid = head->gpid, .abi_len = head->abi_len,
 	};
+	r->call.flags |= r->force ? CTM_RESTORE_FORCE : 0;
 	memcpy(r->call.abi, head->abi, sizeof(r->call.abi));
 	error = continuum_restore(r->device, &r->call);
 	if (!error)
@@ -284,6 +286,7 @@ static int prepare_restore(struct restoring *r)
 int command_restore(int argc, char **argv)
 {
 	static const struct option longs[] = {
+		{ "force", no_argument, NULL, 'F' },
 		{ "blocks", required_argument, NULL, 'b' },
 		{ "as-new", no_argument, NULL, 'n' },
 		{ "detach", no_argument, NULL, 'd' },
@@ -296,6 +299,7 @@ int command_restore(int argc, char **argv)
 	while ((option = next_option(argc, argv, "dj", longs)) > 0) {
 		r.as_new |= option == 'n';
 		r.detach |= option == 'd';
+		r.force |= option == 'F';
 		r.json |= option == 'j';
 		blocks = option == 'b' ? optarg : blocks;
 	}

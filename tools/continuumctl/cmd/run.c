@@ -16,6 +16,7 @@
 
 #include "common/deputy.h"
 #include "common/tty.h"
+#include "continuumctl/util/baseline.h"
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/launch.h"
 #include "continuumctl/util/output.h"
@@ -64,6 +65,7 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 	static const struct option longs[] = {
 		{ "to", required_argument, NULL, 't' },
 		{ "queue", no_argument, NULL, 'q' },
+		{ "cpu", required_argument, NULL, 'C' },
 		{ "pin", no_argument, NULL, 'p' },
 		{ "ttl", required_argument, NULL, 'l' },
 		{ "lease", required_argument, NULL, 'L' },
@@ -80,6 +82,8 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 			opts->to = optarg;
 		else if (option == 'q')
 			opts->queue = true;
+		else if (option == 'C')
+			opts->cpu = optarg;
 		else if (option == 'p')
 			opts->pin = true;
 		else if (option == 'g')
@@ -317,6 +321,8 @@ int command_run(int argc, char **argv)
 	struct tty tty;
 	int status = parse_run_options(argc, argv, &opts);
 
+	if (!status)
+		status = baseline_apply(opts.cpu, &opts.cpu_level);
 	if (status)
 		return status;
 	return run_process(&opts, tty_find(&tty) ? &tty : NULL, argv + optind);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
+#include "continuumctl/util/baseline.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/start_request.h"
 
@@ -73,5 +74,5 @@ int command_shell(int argc, char **argv)
 		return RUN_NOT_EXEC;
 	}
 	/* Many of these run at once, so none may take over the terminal. It stays a plain file. */
-	return run_process(&opts, NULL, argv);
+	return baseline_apply(NULL, &opts.cpu_level) ?: run_process(&opts, NULL, argv);
 }

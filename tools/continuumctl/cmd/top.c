@@ -21,6 +21,7 @@
 #define NCURSES_WIDECHAR 1
 #include <curses.h>
 
+#include "continuumctl/util/baseline.h"
 #include "continuumctl/util/output.h"
 #include "top.h"
 
@@ -85,7 +86,7 @@ static int sample_cluster(struct screen *s, char why[256])
 	if (!error && !node.up)
 		error = -ENETDOWN;
 	if (!error)
-		error = cluster_peers(s->ask, &peers);
+		error = baseline_peers(s->ask, &peers);
 	if (!error)
 		error = cluster_processes(s->ask, false, &processes);
 	if (error)

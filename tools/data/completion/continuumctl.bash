@@ -57,9 +57,9 @@ _continuumctl_options() {
 	report) echo -d --duration -o --output -r --record ;;
 	trace) echo -j --json -d --duration -n --moves ;;
 	metrics) echo -p --processes -o --output ;;
-	run) echo --to --queue --pin --ttl --lease --linger --ipc --home-fs -d --detach -j --json ;;
-	restore) echo --as-new -d --detach -j --json --blocks ;;
-	migrate) echo -j --json --cluster ;;
+	run) echo --to --queue --cpu --pin --ttl --lease --linger --ipc --home-fs -d --detach -j --json ;;
+	restore) echo --force --as-new -d --detach -j --json --blocks ;;
+	migrate) echo -j --json --cluster --force ;;
 	kill) echo -j --json -s -u --user --family --all ;;
 	put) echo -j --json --copies --chunk --family ;;
 	wordcount) echo -v --verbose -j --json --chunk --workers --timeout ;;
@@ -76,6 +76,7 @@ _continuumctl_value() {
 	case $1:$2 in
 	up:--module|report:-o|report:--output|report:-r|report:--record|metrics:-o|metrics:--output) echo file ;;
 	run:--to) _continuumctl_nodes; echo any ;;
+	run:--cpu) echo x86-64-v2 x86-64-v3 x86-64-v4 native ;;
 	blocks:--node) _continuumctl_nodes ;;
 	report:-d|report:--duration|events:-s|events:--since|trace:-d|trace:--duration|trace:-n|trace:--moves|run:--ttl|run:--lease|put:--copies|put:--chunk|pin:--copies|restore:--blocks|image:--blocks) ;;
 	wordcount:--chunk|wordcount:--workers|wordcount:--timeout) ;;
