@@ -133,6 +133,7 @@ help:
 	@echo '     host            DKMS, the Spin model, simulators, fuzzers, unmigrated workloads'
 	@echo '     lab             the virtual machines themselves'
 	@echo '     bookworm, trixie, sid   every cluster test on Linux 6.1, 6.12, 7.2'
+	@echo '     platforms       migrations between different kernels and CPUs'
 	@echo '     faults          crashes and link failures at every message of a handoff'
 	@echo '     programs        about sixty Debian programs, migrated continuously'
 	@echo '     races           the workloads, unmigrated, with random delays'

@@ -9,7 +9,7 @@ words := $(top)/tools/wordcount
 
 CFLAGS := -std=gnu11 -D_GNU_SOURCE -Wall -Wextra
 
-all: $(out)/mapper
+all: $(out)/mapper $(out)/proxy
 
 $(out)/words.o: $(words)/words.asm
 	@mkdir -p $(out)
@@ -23,7 +23,13 @@ $(out)/plain.o: plain.c plain.h
 $(out)/mapper: mapper.c plain.h $(out)/plain.o $(words)/words.c $(words)/words.h $(out)/words.o
 	$(call quiet,CC)$(CC) $(CFLAGS) -O2 -o $@ $(filter %.c %.o,$^)
 
+proxy := $(addprefix $(top)/tools/restorer/,vdso_proxy.c vdso_proxy.h vdso_stubs.S)
+$(out)/proxy: proxy.c ../unit/own_proxy.h $(proxy)
+	@mkdir -p $(out)
+	$(call quiet,CC)$(CC) $(CFLAGS) -Dtext_format=snprintf -fno-builtin-snprintf -O2 -o $@ $(filter %.c %.S,$^)
+
 run: all
+	$(out)/proxy
 	$(out)/mapper
 
 clean:
