@@ -14,6 +14,7 @@
 #include "notify.h"
 
 static int parent = -1;		/* pipe to the parent of --daemon */
+static char ready[400] = "+";	/* the word for the parent; a warning may follow the sign */
 
 static void tell_parent(const char *word)
 {
@@ -30,7 +31,13 @@ void notify(const char *state)
 {
 	sd_notify(0, state);
 	if (!strcmp(state, "READY=1"))
-		tell_parent("+");
+		tell_parent(ready);
+}
+
+void notify_warning(const char *text)
+{
+	snprintf(ready, sizeof(ready), "+%s", text);
+	sd_notifyf(0, "STATUS=%s", text);
 }
 
 unsigned int notify_watchdog_ms(void)
@@ -60,7 +67,9 @@ static void wait_for_child(int pipe)
 			break;
 		length += got > 0 ? (size_t)got : 0;
 	}
-	if (!strcmp(text, "+"))
+	if (text[0] == '+' && text[1])
+		fprintf(stderr, "continuumd: %s\n", text + 1);
+	if (text[0] == '+')
 		_exit(0);
 	fprintf(stderr, "continuumd: %s\n", text[0] ? text : "exited during startup");
 	_exit(1);

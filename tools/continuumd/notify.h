@@ -26,4 +26,7 @@ void notify_failed(const char *error);
  */
 int notify_daemonize(const char *log_dir);
 
+/* Show @text in "systemctl status", or to the parent of --daemon if it still waits.  "" clears it. */
+void notify_warning(const char *text);
+
 #endif /* CONTINUUMD_NOTIFY_H */

@@ -22,6 +22,7 @@
 #include "detach.h"
 #include "log.h"
 #include "node.h"
+#include "notify.h"
 #include "park.h"
 #include "record.h"
 
@@ -162,22 +163,32 @@ static int save_changes(__u64 *serial)
 	return begun ? database_end(result) : 0;
 }
 
+static void warn(const char *what, const char *outlook)
+{
+	char text[384];
+
+	snprintf(text, sizeof(text), "%s: %s.  %s", what, database_error(), outlook);
+	log_error("%s", text);
+	notify_warning(text);
+}
+
 static void report_damage(void)
 {
-	log_error(DATABASE_FILE " is damaged (%s).  It is kept as state.db.damaged.  Hosts report this node's running processes again; earlier exit records and decisions of \"recover\" may be lost",
-		  database_error());
+	warn(DATABASE_FILE " is damaged",
+	     "It is kept as state.db.damaged.  Hosts report this node's running processes again; earlier exit records may be lost");
 	database_set_aside();
 }
 
 static void report_result(int result)
 {
-	if (result == -EUCLEAN)
+	if (result == -EUCLEAN) {
 		report_damage();
-	else if (result && result != record.failure)
-		log_error("cannot write " DATABASE_FILE ": %s.  This node's processes run on, but do not migrate until it can be written",
-			  database_error());
-	else if (!result && record.failure)
+	} else if (result && result != record.failure) {
+		warn("cannot write " DATABASE_FILE, "This node's processes run on, but do not migrate until it can be written");
+	} else if (!result && record.failure) {
 		log_info(DATABASE_FILE " is written again");
+		notify_warning("");
+	}
 	record.failure = result;
 }
 
