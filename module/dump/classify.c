@@ -700,7 +700,8 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 	else if (o->kind == CTM_FILE_HOME)
 		ctm_note(x, "home", "fd %d (%s)%s", o->fd, path,
 			 o->locked ? ", which is locked" : "");
-	if (x->at_home && o->kind == CTM_FILE_HOME && !o->refused[0])
+	if (x->at_home && !o->refused[0] &&
+	    (o->kind == CTM_FILE_HOME || (o->home_path && S_ISREG(file_inode(o->file)->i_mode))))
 		ctm_explain_file_reboot(x, o->file, buf);
 	x->leader = x->top;
 }

@@ -41,7 +41,7 @@ static const char *why_lost(struct file *f)
 		return "a socket or connection";
 	if (S_ISCHR(inode->i_mode))
 		return "a terminal or device";
-	if (!S_ISREG(inode->i_mode) || magic == ANON_INODE_FS_MAGIC)
+	if (!(S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)) || magic == ANON_INODE_FS_MAGIC)
 		return "an object that is shared with a program outside";
 	if (has_lock(f))
 		return "a lock";
@@ -72,7 +72,8 @@ int ctm_explain_home_reboot(struct ctm_explain_ctx *x)
 	if (READ_ONCE(x->p->flags) & CTM_ADOPT_TTY)
 		ctm_note(x, "reboot", "its terminal");
 	if (ctm_deputy_is_foreground(x->p))
-		ctm_note(x, "reboot", "the command that started it, with which it ends (see run -d)");
+		ctm_note(x, "reboot",
+			 "the command that started it, with which it ends (see run -d)");
 	while ((f = ctm_deputy_next_file(x->p, &handle))) {
 		ctm_explain_file_reboot(x, f, buf);
 		fput(f);

@@ -272,7 +272,8 @@ static bool node_lacks(u32 node, u64 gpid)
 {
 	size_t none = 0;
 
-	return !node || ctm_rpc(node, CTM_RPC_HAS, &gpid, sizeof(gpid), NULL, &none, 2000) == -ESRCH;
+	return !node ||
+	       ctm_rpc(node, CTM_RPC_HAS, &gpid, sizeof(gpid), NULL, &none, 2000) == -ESRCH;
 }
 
 static bool is_missing(struct ctm_process *p)
@@ -289,7 +290,7 @@ static int settle_lost(struct ctm_process *p)
 	struct ctm_home_view asked, now;
 
 	if (p->entry & CTM_ENTRY_UNSURE)
-		return 0;		/* it may be on any node: wait for a report or the operator */
+		return 0;	/* it may be on any node: wait for a report or the operator */
 	spin_lock(&p->lock);
 	asked = get_view(p);
 	spin_unlock(&p->lock);

@@ -166,6 +166,8 @@ static int report_result(int device, const struct list *before, const struct lis
 			continue;
 		if (report_findings(device, &p[i], "note: it is pinned", "left", "is left: "))
 			pinned = true;
+		else if (p[i].state == CTM_STATE_WAITING)
+			report_process(&p[i], "left", "is left: ", "its home does not answer");
 		else
 			report_process(&p[i], "left", "is left: ", "no other node has accepted it (see continuumctl peers)");
 	}
@@ -211,18 +213,19 @@ out:
 	return status;
 }
 
-static bool has_destination(struct netlink *nl, uint32_t node)
+/* Why can the process @p not leave this node, given the @peers? Return: NULL if it can. */
+static const char *why_stuck(const struct list *peers, const struct ctm_info *p)
 {
-	struct list list = { 0 };
-	const struct peer *peer;
-	bool found = false;
+	const struct peer *peer = peers->items;
+	bool destination = false, home = p->home == p->host;
 
-	if (cluster_peers(nl, &list))
-		return false;
-	for (peer = list.items; peer < (const struct peer *)list.items + list.count; peer++)
-		found |= peer->id != node && peer->state == CTM_NL_PEER_ALIVE && peer->accepting && peer->compatible;
-	free(list.items);
-	return found;
+	for (size_t i = 0; i < peers->count; i++) {
+		if (peer[i].id == p->host || peer[i].state != CTM_NL_PEER_ALIVE)
+			continue;
+		destination |= peer[i].accepting && peer[i].compatible;
+		home |= peer[i].id == p->home;
+	}
+	return !home ? "its home does not answer" : !destination ? "no other node accepts processes" : NULL;
 }
 
 static bool has_relatives(const struct list *list, const struct ctm_info *p)
@@ -235,12 +238,10 @@ static bool has_relatives(const struct list *list, const struct ctm_info *p)
 	return false;
 }
 
-/* Return true if the process @p, which runs here, would end with this node. */
-static bool would_be_left(int device, const struct list *list, const struct ctm_info *p, bool destination,
+/* Return true if the process @p, which runs here, would end with this node. @why is from why_stuck(). */
+static bool would_be_left(int device, const struct list *list, const struct ctm_info *p, const char *why,
 			  bool force)
 {
-	const char *why = destination ? NULL : "no other node accepts processes";
-
 	if (report_findings(device, p, "stop: ", "left", "would be left: "))
 		return true;
 	if (!why && p->state != CTM_STATE_RUNNING && p->state != CTM_STATE_MOVING)
@@ -260,12 +261,11 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 
 static int check(struct netlink *nl, bool force)
 {
-	struct list list = { 0 };
+	struct list list = { 0 }, peers = { 0 };
 	const struct ctm_info *p;
 	unsigned int left = 0;
 	struct node node;
 	int device, status, error = cluster_node(nl, &node) ?: cluster_processes(nl, false, &list);
-	bool destination;
 
 	if (error)
 		return fail(error, "%s", netlink_text_of(nl, error));
@@ -274,14 +274,15 @@ static int check(struct netlink *nl, bool force)
 		free(list.items);
 		return FAILED;
 	}
-	destination = has_destination(nl, node.id);
+	cluster_peers(nl, &peers);	/* without the list, no process can leave */
 	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
-		left += is_hosted_on(p, node.id) && would_be_left(device, &list, p, destination, force);
+		left += is_hosted_on(p, node.id) && would_be_left(device, &list, p, why_stuck(&peers, p), force);
 	status = check_reboot(device, &list, node.id);
 	if (left)
 		status = fail(-EBUSY, "%u process%s would be left", left, left == 1 ? "" : "es");
 	if (!status && !outcome())
 		puts("this node can reboot without losing work");
+	free(peers.items);
 	free(list.items);
 	close(device);
 	return status;

@@ -17,6 +17,7 @@
 #include "continuumctl/util/targets.h"
 
 #define EXPLAIN_ROOM	65537
+#define REPORT_S	10	/* a home that has lost its record learns of a process within this time */
 
 const char *process_cause(int error, const char *reason)
 {
@@ -263,7 +264,7 @@ static void print_record(const struct ctm_wait *record, const char *gpid)
 /* Close @device. It is not kept open during an outage, because that may be a reload of the module. */
 static int wait_patiently(int device, uint64_t gpid, const char *name, struct ctm_wait *record)
 {
-	time_t since = 0;
+	time_t since = 0, known_until = 0;
 	int error;
 
 	for (;; device = continuum_open()) {
@@ -271,10 +272,15 @@ static int wait_patiently(int device, uint64_t gpid, const char *name, struct ct
 		if (error == -EAGAIN) {
 			since = 0;
 			error = continuum_wait(device, gpid, 0, record);
+			known_until = time(NULL) + REPORT_S;
 		}
 		if (device >= 0)
 			close(device);
-		if (error != -EINTR && !(is_outage(error) && outage_wait(&since, name)))
+		if (is_outage(error) && outage_wait(&since, name))
+			known_until = time(NULL) + REPORT_S;
+		else if (error == -ESRCH && time(NULL) < known_until)
+			sleep(1);
+		else if (error != -EINTR)
 			return error;
 	}
 }
