@@ -20,9 +20,26 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "../../../tools/common/call_proto.h"
 #include "fuzzer.h"
 
 #define ADDRESS(p)	((uintptr_t)(p))
+
+/* Ask the home's continuumd for a log or a checkpoint, and read some of the answer. */
+static void call_daemon(int fd, uint64_t gpid)
+{
+	struct call_request request = { .version = CTM_ABI_VERSION, .type = 1 + below(2), .gpid = gpid };
+	struct ctm_call stream = { .node = CTM_GPID_NODE(gpid), .fd = -1 };
+	char answer[512];
+
+	if (CALL(fd, CTM_IOC_CALL, &stream) || mutating)
+		return;
+	if (one_in(2))
+		mutate(&request, sizeof(request));
+	if (write(stream.fd, &request, sizeof(request)) > 0 && one_in(2))
+		(void)!read(stream.fd, answer, sizeof(answer));
+	close(stream.fd);
+}
 
 void call_query(int fd, uint64_t gpid)
 {
@@ -31,9 +48,12 @@ void call_query(int fd, uint64_t gpid)
 	struct ctm_tree tree = { .gpid = gpid, .room = below(8) };
 	struct ctm_explain explain = { .gpid = gpid, .buf_len = one_in(2) ? 4096 : below(64) };
 
-	switch (below(4)) {
+	switch (below(5)) {
 	case 0:
 		CALL(fd, CTM_IOC_INFO, &info);
+		break;
+	case 3:
+		call_daemon(fd, gpid);
 		break;
 	case 1:
 		CALL(fd, CTM_IOC_WAIT, &wait);
@@ -138,13 +158,14 @@ void call_blocks(int fd)
 /* Any ioctl number, including the privileged ones, with any size and mostly zero fields. */
 void call_any(int fd)
 {
-	unsigned int nr = CTM_IOC(one_in(2) ? 0x10 + below(0x18) : 0x40 + below(0x10));
+	unsigned int nr = CTM_IOC(one_in(2) ? 0x10 + below(0x18) : 0x40 + below(0x30));
 	uint32_t arg[128] = { 0 };
 
 	mutate(arg + 2, sizeof(arg) - 8);
 	if (call(fd, nr, arg, one_in(4) ? 8 + 4 * below(32) : sizeof(arg)) < 0)
 		return;
-	if (nr == CTM_IOC_ADOPT || nr == CTM_IOC_LAND || nr == CTM_IOC_DISMISS)
+	if (nr == CTM_IOC_ADOPT || nr == CTM_IOC_LAND || nr == CTM_IOC_DISMISS ||
+	    nr == CTM_IOC_HOME)
 		snprintf(shared->violation, sizeof(shared->violation), "ioctl %#x", nr);
 }
 

@@ -167,19 +167,71 @@ home_parks() {
 	as n1 "$ctl" logs "$GPID" >"$work/all" && home_whole "$work/all"
 }
 
-home_restarts() {
+home_stops() {
 	on n1 sh -c 'p=$(cat /run/continuum/continuumd.pid) && kill "$p" &&
-		while [ -e "/proc/$p" ]; do sleep 0.1; done' && ! on n1 pgrep -u "$USER" bash &&
-		ctl n1 up && all_alive
+		while [ -e "/proc/$p" ]; do sleep 0.1; done' && ! on n1 pgrep -u "$USER" bash
 }
+home_restarts() { home_stops && ctl n1 up && all_alive; }
 
 test_home_parks_reboot() { needs_disks && home_parks reboots n1; }
+
+# Two jobs with a file on the disk are parked. One of the files is removed while the node is down.
+test_home_parks_files() {
+	local job='exec 3>"$0"; trap "echo end >&3; exit 7" USR1
+		for ((i = 1; ; i++)); do echo $i >&3; sleep 0.5; done' kept=/local/kept.$count whole
+
+	needs_disks || return
+	whole=$(on n1 "$ctl" run -d --pin -- bash -c "$job" "$kept") &&
+		GPID=$(as n1 "$ctl" run -d --pin -- bash -c "$job" "/local/gone.$count") &&
+		says "$kept" '^2$' && says "/local/gone.$count" '^2$' && home_stops &&
+		on n1 rm "/local/gone.$count" && reboots n1 || return
+	home_status 125 && home_logged "gone.$count" && home_logged "$GPID is not restored" &&
+		as n1 "$ctl" image "/var/lib/continuum/$GPID.checkpoint" >/dev/null || return
+	GPID=$whole
+	home_finds "n1 running" && USER=root home_ends && on n1 cat "$kept" >"$work/all" &&
+		home_whole "$work/all"
+}
+
+# ---- crashes during migrations ----
+
+home_decided() { [[ $(state) == @(running|ended) ]] || { as n1 "$ctl" recover "$GPID"; false; }; }
+
+# Home crashes at a random moment while the job goes round. If it runs on, it is not lost.
+home_crashes_once() {
+	local mover survives=false
+
+	home_job || return
+	on n2 sh -c 'while :; do for n in n2 n3 n1 n3; do "$0" migrate "$1" $n || exit; done; done' \
+		"$ctl" "$GPID" >/dev/null 2>&1 &
+	mover=$!
+	sleep "$((RANDOM % 4)).$((RANDOM % 100))"	# the random moment
+	lab crash n1
+	wait $mover
+	[[ $(state n2) != @(running|waiting) ]] || survives=true
+	boots n1 && poll 90 home_decided || { ctl n1 ps -a; return 1; }
+	note "$GPID: $(state) on $(host)"
+	if [ "$(state)" = running ]; then
+		home_ends
+	else
+		! $survives && home_status 125
+	fi && poll 30 home_lacks n2
+}
+
+test_home_random_crashes() {
+	local i
+
+	needs_disks || return
+	RANDOM=$SEED
+	for ((i = 0; i < ${CRASHES:-4}; i++)); do home_crashes_once || return; done
+}
 
 home_tests() {
 	add gate             "home: logs, checkpoint and wait on any node" test_home_any_node
 	add -                "home: drain lists what a reboot would end" test_home_drain_check
 	add -                "home: a job waits on disk while the service restarts" home_parks home_restarts
 	add slow             "home: a job waits on disk while its node reboots" test_home_parks_reboot
+	add slow             "home: jobs with files wait on disk" test_home_parks_files
+	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
 	add slow             "home: a copy that was given up stays given up" test_home_given_up
