@@ -103,7 +103,13 @@ $(O)/libcontinuum.a: $(lib-objects)
 $(O)/continuumd: $(continuumd-objects) $(O)/libcontinuum.a
 	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -lsystemd -lb2 -lsqlite3
 
-$(O)/continuumctl: $(continuumctl-objects) $(O)/libcontinuum.a
+monitor-objects := $(O)/obj/continuumctl/cmd/top.o $(O)/obj/continuumctl/cmd/trace.o
+
+$(O)/continuumctl: $(filter-out $(monitor-objects),$(continuumctl-objects)) \
+		   $(O)/obj/continuumctl/cmd/monitor.o $(O)/libcontinuum.a | $(O)/monitor
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c
+
+$(O)/monitor: $(continuumctl-objects) $(O)/libcontinuum.a
 	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lncursesw $(trace-libs)
 
 $(O)/continuum-sh: | $(O)/continuumctl
@@ -148,6 +154,7 @@ install: all
 	ln -sf continuumctl $(DESTDIR)$(PREFIX)/bin/continuum-sh
 	install -D -m 755 $(O)/continuumd $(DESTDIR)$(PREFIX)/sbin/continuumd
 	install -D -m 755 $(O)/keeper $(DESTDIR)$(PREFIX)/lib/continuum/keeper
+	install -D -m 755 $(O)/monitor $(DESTDIR)$(PREFIX)/lib/continuum/monitor
 	install -D -m 755 $(O)/launch $(DESTDIR)$(PREFIX)/lib/continuum/launch
 	install -D -m 755 $(O)/wordcount $(DESTDIR)$(PREFIX)/lib/continuum/wordcount
 	install -D -m 755 $(O)/map $(DESTDIR)$(PREFIX)/lib/continuum/map

@@ -297,7 +297,7 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	int device = -1;
 	int status;
 
-	if (other_version() || check_target(opts->to) || launch_prepare(&launch, opts, argv))
+	if (check_target(opts->to) || launch_prepare(&launch, opts, argv))
 		return RUN_FAILED;
 	status = start_request_build(&req, opts, tty, launch.argv);
 	if (status)
