@@ -4,16 +4,18 @@
  * process/recall.h).
  *
  * The objects of these calls live in one kernel, and no file system forwards them: the buffer of a
- * named pipe, file events, message queues and System V objects. A kprobe at the entry of each call
- * redirects it, as in remote/sock_probe.c, which also explains why unloading is safe. The probes
- * see every such call on the machine.
+ * named pipe, file events, message queues, System V objects, and the files that describe the
+ * network. A kprobe at the entry of each call redirects it, as in remote/sock_probe.c, which also
+ * explains why unloading is safe. The probes see every such call on the machine.
  */
 #include <linux/file.h>
+#include <linux/kernfs.h>
 #include <linux/kprobes.h>
 #include <linux/module.h>
 #include <linux/nsproxy.h>
 #include <linux/sem.h>
 #include <linux/uaccess.h>
+#include <net/net_namespace.h>
 
 #include "compat/compat.h"
 #include "migrate/home_calls.h"
@@ -80,6 +82,22 @@ static bool asks_for_peer(const struct home_call *c, struct ctm_process *p, stru
 	ret = ctm_rsock_node(f) && ctm_sock_of(f)->sk_family == AF_UNIX;
 	fput(f);
 	return ret;
+}
+
+/* Any task can get here, even one that is exiting. */
+static bool uses_home_net(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return has_view(c, p, regs) && current->nsproxy && current->nsproxy->net_ns == &init_net;
+}
+
+/* The directories of sysfs that differ between network namespaces list the network's devices. */
+static bool enters_net_devices(const struct home_call *c, struct ctm_process *p,
+			       struct pt_regs *regs)
+{
+	const struct inode *inode = (const struct inode *)regs->si;
+
+	return !(regs->dx & MAY_NOT_BLOCK) && inode->i_sb->s_magic == SYSFS_MAGIC &&
+	       kernfs_ns_enabled(inode->i_private) && uses_home_net(c, p, regs);
 }
 
 /* ---- System V objects ---- */
@@ -167,6 +185,7 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 #define WATCHES		"watches files for changes"
 #define QUEUES		"uses a message queue"
 #define SYSV		"uses System V IPC"
+#define NETWORK		"reads /proc/net or /sys/class/net"
 
 #define FUNCTION(name, check, reason) \
 	{ .probe.symbol_name = name, .needs_home = check, .why = reason }
@@ -178,6 +197,8 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
 	CALL("getsockopt",	asks_for_peer,	"asks for the credentials of a unix socket"),
+	FUNCTION("proc_tgid_net_lookup", uses_home_net,	NETWORK),
+	FUNCTION("kernfs_iop_permission", enters_net_devices, NETWORK),
 	CALL("inotify_add_watch", has_view,	WATCHES),
 	CALL("inotify_rm_watch", has_view,	WATCHES),
 	CALL("fanotify_mark",	has_view,	WATCHES),

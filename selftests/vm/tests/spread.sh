@@ -62,6 +62,18 @@ socket.create_connection(server.getsockname()).send(b"reached")
 print(socket.gethostname(), server.accept()[0].recv(9).decode())'
 }
 
+test_network_files() {
+	local command home
+
+	for command in 'cat /proc/net/if_inet6 /proc/net/fib_trie' 'cat /sys/class/net/*/address'; do
+		home=$(as n1 sh -c "$command | cksum") && [ "$home" != "$(as n2 sh -c "$command | cksum")" ] &&
+			prints "n2 $home" "$ctl" run --home-fs --to n2 sh -c "\$0; $command | cksum" \
+				"$bin/where.static" || return
+	done
+	prints "n2" "$ctl" run --home-fs --to n2 sh -c 'cat /sys/devices/system/cpu/online /proc/stat >/dev/null; $0' \
+		"$bin/where.static"
+}
+
 # Two jobs at once name a file after their pid, one of them on another node.
 test_pid_files() {
 	local dir=$SHARED/pids.$count job='echo $1 >"$0/x.$$"; : >"$0/$1"
@@ -291,6 +303,7 @@ spread_tests() {
 	add -      "identity: names and addresses on every node" \
 		with_sysctl n1 domainname home.example test_identity
 	add -      "identity: ip, and a server on its own name" test_own_address
+	add -      "identity: /proc/net and /sys/class/net" test_network_files
 	add -      "identity: files named after pids" test_pid_files
 	add -      "identity: pid ranges wrap around" test_pid_ranges
 	add -      "identity: a node with a low pid_max" test_pid_max
