@@ -12,6 +12,7 @@
 #include "api/netlink.h"
 #include "asm/asm.h"
 #include "base/node.h"
+#include "base/strerror.h"
 #include "dump/landlock.h"
 #include "fork/parent.h"
 #include "lifecycle/init.h"
@@ -115,7 +116,8 @@ static int __init ctm_init(void)
 	for (i = 0; i < ARRAY_SIZE(parts); i++) {
 		err = parts[i].init();
 		if (err) {
-			pr_err("continuum: %s: cannot start: %d\n", parts[i].name, err);
+			pr_err("continuum: %s: cannot start: %s\n", parts[i].name,
+			       ctm_error_string(err));
 			stop_parts(i);
 			return err;
 		}

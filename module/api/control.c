@@ -10,6 +10,7 @@
 
 #include "api/control.h"
 #include "base/abi.h"
+#include "base/strerror.h"
 #include "lifecycle/list.h"
 #include "net/ktls.h"
 #include "net/peers.h"
@@ -82,7 +83,8 @@ int ctm_node_up(const struct ctm_node_config *cfg, const u8 (*keys)[CTM_NODE_KEY
 out:
 	mutex_unlock(&node_mutex);
 	if (err && !why[0])
-		snprintf(why, CTM_REASON_MAX, "the node cannot come up (error %d)", -err);
+		snprintf(why, CTM_REASON_MAX, "the node cannot come up (%s)",
+			 ctm_error_string(err));
 	return err;
 }
 

@@ -12,9 +12,9 @@
 /**
  * ctm_error_text() - describe an errno, in any context
  * @err: the errno, of either sign
- * @buf: used for "error N" if the errno has no description
+ * @buf: used for the name, such as "EXDEV", of an errno that has no description
  *
- * Return: a constant string or @buf.
+ * Return: a constant string, or one in @buf.
  */
 const char *ctm_error_text(int err, char buf[CTM_ERROR_TEXT]);
 

@@ -18,6 +18,7 @@
 #include <linux/slab.h>
 #include <linux/tty.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "remote/file.h"
@@ -794,8 +795,8 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 	if (!err)
 		explain_names(x, &t);
 	if (err)
-		ctm_stop(x, err == -ESRCH ? "it is ending" : "its files cannot be read: error %d",
-			 err);
+		ctm_stop(x, err == -ESRCH ? "it is ending" : "its files cannot be read: %s",
+			 ctm_error_string(err));
 	ctm_files_put(&t);
 	kvfree(buf);
 }

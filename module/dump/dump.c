@@ -11,6 +11,7 @@
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "process/capsule.h"
@@ -136,7 +137,8 @@ int ctm_dump_hole(struct ctm_dump *c)
 		  ctm_tgroups_get(&tree, c->p, c->leader);
 
 	if (err)
-		return ctm_fail(c, err, "its processes cannot be listed: error %d", err);
+		return ctm_fail(c, err, "its processes cannot be listed: %s",
+				ctm_error_string(err));
 	if (!c->fork)
 		ctm_each_tgroup(m, &tree)
 			threads = max_t(unsigned int, threads, get_nr_threads(m->leader));
@@ -144,7 +146,7 @@ int ctm_dump_hole(struct ctm_dump *c)
 	c->hole_len = CTM_HOLE_BYTES + (threads + spare_threads(threads)) * CTM_HOLE_PER_THREAD;
 	err = ctm_tgroups_areas(&tree, false);
 	if (err)
-		ctm_fail(c, err, "its memory map cannot be read: error %d", err);
+		ctm_fail(c, err, "its memory map cannot be read: %s", ctm_error_string(err));
 	else
 		err = ctm_tgroups_hole(&tree, c->hole_len, &c->hole);
 	ctm_tgroups_put(&tree);

@@ -12,6 +12,7 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "remote/file.h"
@@ -124,8 +125,8 @@ static int fill_inode(struct ctm_dump *c, const struct ctm_open *o, struct ctm_r
 				  ctm_fs_users(file_inode(o->file)->i_sb) ?
 				  AT_STATX_DONT_SYNC : AT_STATX_SYNC_AS_STAT);
 	if (err)
-		return ctm_fail(c, err, "fd %d (%pD): cannot get its inode number: error %d",
-				o->fd, o->file, err);
+		return ctm_fail(c, err, "fd %d (%pD): cannot get its inode number: %s",
+				o->fd, o->file, ctm_error_string(err));
 	r->mode = st.mode & S_IFMT;
 	r->ino = st.ino;
 	return 0;
@@ -140,8 +141,8 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 	if (o->kind == CTM_FILE_HOME && !o->handle) {
 		err = ctm_rfile_export(c->p, o->file, &o->handle);
 		if (err)
-			return ctm_fail(c, err, "fd %d: cannot be kept at home: error %d", o->fd,
-					err);
+			return ctm_fail(c, err, "fd %d: cannot be kept at home: %s", o->fd,
+					ctm_error_string(err));
 	}
 	fill_common(c, o, r);
 	err = o->home_path ? fill_inode(c, o, r) : 0;

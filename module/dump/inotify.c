@@ -16,6 +16,7 @@
 #include <linux/poll.h>
 #include <linux/string_helpers.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
 
@@ -206,7 +207,7 @@ static int put_watches(struct ctm_dump *c, const struct ctm_open *o)
 	w->group = group_of(o);
 	w->mount = NULL;
 	err = read_mounts(w);
-	err = err ? ctm_fail(c, err, "its mounts cannot be read: error %d", err) :
+	err = err ? ctm_fail(c, err, "its mounts cannot be read: %s", ctm_error_string(err)) :
 	      put_watch_records(w, o);
 	if (w->mount)
 		fput(w->mount);

@@ -15,6 +15,7 @@
 #include <linux/rcupdate.h>
 #include <linux/sched.h>
 
+#include "base/strerror.h"
 #include "dump/landlock.h"
 #include "process/registry.h"
 
@@ -50,8 +51,8 @@ int ctm_landlock_init(void)
 	err = register_kprobe(&hook);
 	hooked = !err;
 	if (err)
-		pr_notice("continuum: cannot probe landlock_restrict_self(2) (error %d): processes with no_new_privs cannot migrate\n",
-			  err);
+		pr_notice("continuum: cannot probe landlock_restrict_self(2) (%s): processes with no_new_privs cannot migrate\n",
+			  ctm_error_string(err));
 	return 0;
 }
 

@@ -18,6 +18,7 @@
 #include <asm/mmu_context.h>
 #include <asm/vdso.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "remote/file.h"
@@ -367,7 +368,7 @@ void ctm_explain_mm(struct ctm_explain_ctx *x)
 	if (err) {
 		kvfree(buf);
 		ctm_stop(x, err == -ESRCH ? "it is exiting" :
-			 "its memory map cannot be read: error %d", err);
+			 "its memory map cannot be read: %s", ctm_error_string(err));
 		return;
 	}
 	explain_areas(x, &as, buf);

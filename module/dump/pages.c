@@ -20,6 +20,7 @@
 #include <linux/slab.h>
 
 #include "../asm/asm.h"
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
 
@@ -242,7 +243,8 @@ static int fail_unreadable(struct batch *b, u64 addr, int err)
 {
 	if (err == -EINTR || err == -ERESTARTSYS)
 		return -EINTR;
-	return ctm_fail(b->c, err, "memory at %llx cannot be read: error %d", addr, err);
+	return ctm_fail(b->c, err, "memory at %llx cannot be read: %s", addr,
+			ctm_error_string(err));
 }
 
 /*

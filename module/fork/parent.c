@@ -27,6 +27,7 @@
 #include <linux/workqueue.h>
 
 #include "base/quota.h"
+#include "base/strerror.h"
 #include "dump/dump.h"
 #include "fork/internal.h"
 #include "lifecycle/ttl.h"
@@ -354,7 +355,8 @@ static int reserve_gpids(struct dist_fork *f)
 			 "%s has too many processes, or too many of this user", home);
 	else
 		snprintf(f->why, sizeof(f->why),
-			 "cannot reserve children at the home node %s: error %d", home, err);
+			 "cannot reserve children at the home node %s: %s", home,
+			 ctm_error_string(err));
 	f->reserved = 0;
 	return err == -ETIMEDOUT || err == -ECONNRESET ? -EHOSTUNREACH : err;
 }
@@ -459,8 +461,8 @@ static void recv_accept(struct fork_dest *l)
 	int err;
 
 	if (IS_ERR(fr)) {
-		dest_failed(l, PTR_ERR(fr), "%s does not answer: error %ld", l->node.name,
-			    PTR_ERR(fr));
+		dest_failed(l, PTR_ERR(fr), "%s does not answer: %s", l->node.name,
+			    ctm_error_string(PTR_ERR(fr)));
 		return;
 	}
 	switch (le16_to_cpu(fr->type)) {
@@ -502,7 +504,8 @@ static void offer_remote(struct fork_dest *l)
 		err = ctm_ho_send(l->c, CTM_HO_FRAME_CHILDREN, &id, l->list,
 				  struct_size(l->list, child, l->n), NULL, 0);
 	if (err)
-		dest_failed(l, err, "the connection to %s broke: error %d", l->node.name, err);
+		dest_failed(l, err, "the connection to %s broke: %s", l->node.name,
+			    ctm_error_string(err));
 	else
 		recv_accept(l);
 }
@@ -571,8 +574,8 @@ static void send_image(struct fork_dest *l)
 	if (!err)
 		return;
 	if (!why[0])
-		snprintf(why, sizeof(why), "%s: the image could not be sent: error %d",
-			 l->node.name, err);
+		snprintf(why, sizeof(why), "%s: the image could not be sent: %s",
+			 l->node.name, ctm_error_string(err));
 	dest_failed(l, err, "%s", why);
 	if (!l->local && err != -ECONNABORTED)
 		ctm_ho_send_break(l->c, why);
@@ -591,8 +594,8 @@ static void await_stored(struct fork_dest *l)
 	fr = ctm_ho_recv(l->c);
 	ctm_conn_set_timeout(l->c, IO_MS);
 	if (IS_ERR(fr)) {
-		dest_failed(l, PTR_ERR(fr), "the connection to %s broke: error %ld", l->node.name,
-			    PTR_ERR(fr));
+		dest_failed(l, PTR_ERR(fr), "the connection to %s broke: %s", l->node.name,
+			    ctm_error_string(PTR_ERR(fr)));
 		return;
 	}
 	if (le16_to_cpu(fr->type) == CTM_HO_FRAME_ABORT) {
@@ -677,8 +680,8 @@ static void recv_report(struct fork_dest *l)
 	int err;
 
 	if (IS_ERR(fr)) {
-		dest_failed(l, -ECONNRESET, "the connection to %s broke: error %ld", l->node.name,
-			    PTR_ERR(fr));
+		dest_failed(l, -ECONNRESET, "the connection to %s broke: %s", l->node.name,
+			    ctm_error_string(PTR_ERR(fr)));
 		return;
 	}
 	ctm_ho_frame_id(fr, &id);
@@ -715,7 +718,8 @@ static bool poll_reports(struct fork_dest *l, unsigned int ms)
 			recv_report(l);
 	}
 	if (ready < 0)
-		dest_failed(l, ready, "the connection to %s broke: error %d", l->node.name, ready);
+		dest_failed(l, ready, "the connection to %s broke: %s", l->node.name,
+			    ctm_error_string(ready));
 	if (time_after(jiffies, l->heard + msecs_to_jiffies(QUIET_MS)))
 		dest_failed(l, -ETIMEDOUT, "%s stopped reporting on its children", l->node.name);
 	return !l->err && l->reported < l->n;

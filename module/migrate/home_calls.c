@@ -17,6 +17,7 @@
 #include <linux/uaccess.h>
 #include <net/net_namespace.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "migrate/home_calls.h"
 #include "process/recall.h"
@@ -302,8 +303,8 @@ int ctm_home_calls_init(void)
 	err = register_kprobes(probes, ARRAY_SIZE(probes));
 	caught = !err;
 	if (err)
-		pr_notice("continuum: cannot probe system calls (error %d): this node accepts no processes of other nodes\n",
-			  err);
+		pr_notice("continuum: cannot probe system calls (%s): this node accepts no processes of other nodes\n",
+			  ctm_error_string(err));
 	return 0;
 }
 

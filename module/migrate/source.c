@@ -1031,8 +1031,8 @@ static void forward_late(struct work_struct *work)
 		err = forward_signal(j, &bare, deadline);
 	}
 	if (w->lost || (err && err != -ESRCH))
-		pr_warn("continuum: process %s: its old copy got %u signals, but only %u were forwarded: error %d\n",
-			ctm_gpid_string(j->p->gpid), w->n + w->lost, i, err);
+		pr_warn("continuum: process %s: its old copy got %u signals, but only %u were forwarded: %s\n",
+			ctm_gpid_string(j->p->gpid), w->n + w->lost, i, ctm_error_string(err));
 	ctm_source_put(j);
 }
 

@@ -13,6 +13,7 @@
 #include <linux/sort.h>
 #include <linux/workqueue.h>
 #include <net/ipv6.h>
+#include "base/strerror.h"
 #include "net/gossip.h"
 #include "net/peers_internal.h"
 
@@ -222,8 +223,8 @@ static int handshake_once(const struct ctm_addr *addr, u32 want, bool table, u32
 	*id = ctm_conn_peer(c);
 	err = table ? fetch_peer_table(c) : 0;
 	if (err) {
-		snprintf(why, CTM_REASON_MAX, "cannot fetch the peer's list of nodes (error %d)",
-			 -err);
+		snprintf(why, CTM_REASON_MAX, "cannot fetch the peer's list of nodes (%s)",
+			 ctm_error_string(err));
 		ctm_conn_close(c);
 		return err;
 	}

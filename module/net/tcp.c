@@ -724,7 +724,7 @@ err_close:
 		snprintf(why, CTM_REASON_MAX,
 			 "refuses connections: is the node up (continuumctl up)?");
 	else
-		snprintf(why, CTM_REASON_MAX, "cannot connect (error %d)", -err);
+		snprintf(why, CTM_REASON_MAX, "cannot connect (%s)", ctm_error_string(err));
 	ctm_conn_close(c);
 	return ERR_PTR(err);
 }
@@ -757,7 +757,7 @@ static void explain_tls_error(int err, char *why)
 		snprintf(why, CTM_REASON_MAX,
 			 "the kernel cannot encrypt: modprobe tls gcm (or continuumctl set encrypt off, in the whole cluster)");
 	else
-		snprintf(why, CTM_REASON_MAX, "kernel TLS failed (error %d)", -err);
+		snprintf(why, CTM_REASON_MAX, "kernel TLS failed (%s)", ctm_error_string(err));
 }
 
 /*
@@ -1117,8 +1117,8 @@ int ctm_bind_failed(const struct ctm_node_config *cfg, const char *proto, int er
 			 "%s is not an address of this machine: set address in continuum.conf",
 			 text);
 	else
-		snprintf(why, CTM_REASON_MAX, "cannot listen on %s %s (error %d)", proto, text,
-			 -err);
+		snprintf(why, CTM_REASON_MAX, "cannot listen on %s %s (%s)", proto, text,
+			 ctm_error_string(err));
 	return err;
 }
 

@@ -21,6 +21,7 @@
 #include <asm/syscall.h>
 #include <asm/vdso.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "process/format.h"
 #include "process/freeze.h"
@@ -178,8 +179,8 @@ static void thaw_capsule(struct ctm_process *p)
 	p->waits = NULL;
 	err = freezer_write(p, "0");
 	if (err)
-		pr_err("continuum: process %s: cannot be thawed: error %d\n",
-		       ctm_gpid_string(p->gpid), err);
+		pr_err("continuum: process %s: cannot be thawed: %s\n",
+		       ctm_gpid_string(p->gpid), ctm_error_string(err));
 }
 
 int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
@@ -200,7 +201,8 @@ int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
 			ctm_waits_settle(p->waits);
 			ctm_waits_free(p->waits);
 			p->waits = NULL;
-			snprintf(why, CTM_REASON_MAX, "cannot write cgroup.freeze: error %d", err);
+			snprintf(why, CTM_REASON_MAX, "cannot write cgroup.freeze: %s",
+				 ctm_error_string(err));
 			return err;
 		}
 		err = wait_frozen(p, NULL, deadline, why);
@@ -240,7 +242,8 @@ int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigne
 	p->waits = ctm_waits_find(p);
 	err = freezer_write(p, "1");
 	if (err)
-		snprintf(why, CTM_REASON_MAX, "cannot write cgroup.freeze: error %d", err);
+		snprintf(why, CTM_REASON_MAX, "cannot write cgroup.freeze: %s",
+			 ctm_error_string(err));
 	else
 		err = wait_frozen(p, caller, ktime_add_ms(ktime_get(), timeout_ms), why);
 	hide_interrupts(p);

@@ -10,6 +10,7 @@
 #include <linux/mutex.h>
 #include <linux/workqueue.h>
 
+#include "base/strerror.h"
 #include "process/gpid.h"
 
 #define SEQUENCE_FILE	"/var/lib/continuum/sequence"
@@ -69,8 +70,8 @@ out_close:
 	filp_close(f, NULL);
 out:
 	if (err)
-		pr_err_ratelimited("continuum: %s: cannot reserve process numbers: %d\n",
-				   SEQUENCE_FILE, err);
+		pr_err_ratelimited("continuum: %s: cannot reserve process numbers: %s\n",
+				   SEQUENCE_FILE, ctm_error_string(err));
 	return err;
 }
 

@@ -32,6 +32,7 @@
 #include <linux/socket.h>
 #include <linux/unistd.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "process/registry.h"
 #include "remote/file_internal.h"
@@ -178,8 +179,8 @@ int ctm_sockhook_init(void)
 	}
 	hooked = !err;
 	if (err)
-		pr_notice("continuum: cannot probe socket(2) (error %d): migrated processes will create sockets on this node instead of at home\n",
-			  err);
+		pr_notice("continuum: cannot probe socket(2) (%s): migrated processes will create sockets on this node instead of at home\n",
+			  ctm_error_string(err));
 	return 0;
 }
 

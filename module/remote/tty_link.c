@@ -14,6 +14,7 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "net/peers.h"
 #include "process/format.h"
@@ -456,8 +457,8 @@ void ctm_term_link_start(struct ctm_term *t)
 	err = ctm_link_thread_start(&t->link, "ctm-tlink", CTM_GPID_SEQ(t->p->gpid));
 	if (!err)
 		return;
-	pr_err("continuum: process %s: cannot start the terminal relay thread: %d\n",
-	       ctm_gpid_string(t->p->gpid), err);
+	pr_err("continuum: process %s: cannot start the terminal relay thread: %s\n",
+	       ctm_gpid_string(t->p->gpid), ctm_error_string(err));
 	spin_lock(&t->lock);
 	t->thread = false;
 	spin_unlock(&t->lock);

@@ -22,6 +22,7 @@
 #include <linux/sched.h>
 #include <asm/irq_regs.h>
 
+#include "base/strerror.h"
 #include "base/trace.h"
 #include "compat/compat.h"
 #include "sched/load.h"
@@ -225,8 +226,8 @@ static int attach_ftrace(void)
 	if (!err)
 		source = CTM_TICK_FTRACE;
 	else
-		snprintf(why, sizeof(why), "ftrace: cannot hook " CTM_SCHED_TICK ": error %d",
-			 -err);
+		snprintf(why, sizeof(why), "ftrace: cannot hook " CTM_SCHED_TICK ": %s",
+			 ctm_error_string(err));
 	return err;
 }
 
@@ -237,7 +238,7 @@ static int attach_timers(void)
 	if (!err)
 		source = CTM_TICK_HRTIMER;
 	else
-		snprintf(why, sizeof(why), "hrtimer: cannot be set up: error %d", -err);
+		snprintf(why, sizeof(why), "hrtimer: cannot be set up: %s", ctm_error_string(err));
 	return err;
 }
 

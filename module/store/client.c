@@ -16,6 +16,7 @@
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 
+#include "base/strerror.h"
 #include "net/peers.h"
 #include "process/registry.h"
 #include "store/internal.h"
@@ -285,7 +286,7 @@ static void format_error(char *why, const struct block_item *it, const struct st
 	if (is_transport_error(it->err))
 		snprintf(why, CTM_REASON_MAX, "node %s, which may hold it, does not answer", node);
 	else
-		snprintf(why, CTM_REASON_MAX, "node %s: error %d", node, -it->err);
+		snprintf(why, CTM_REASON_MAX, "node %s: %s", node, ctm_error_string(it->err));
 }
 
 /* User space sees every transport error as -EHOSTUNREACH. */

@@ -176,6 +176,12 @@ const char *text_errno(int err)
 	case ENOBUFS:	return "No buffer space available";
 	case ECONNREFUSED: return "Connection refused";
 	case ESTALE:	return "Stale file handle";
+	case EFBIG:	return "File too large";
+	case ENOTEMPTY:	return "Directory not empty";
+	case ENOTCONN:	return "Transport endpoint is not connected";
+	case ETIMEDOUT:	return "Connection timed out";
+	case ETOOMANYREFS: return "Too many references";
+	case EPROTONOSUPPORT: return "Protocol not supported";
 	case EDQUOT:	return "Disk quota exceeded";
 	default:	return "error";
 	}
