@@ -51,7 +51,7 @@ static inline bool ctm_image_version_ok(__u32 version)
 #define CTM_PAGES_MAX		512u
 #define CTM_THREADS_MAX		4096u
 #define CTM_TGROUPS_MAX		1024u	/* entries in a TREE */
-#define CTM_FILES_MAX		65536u
+#define CTM_FILES_MAX		(256u << 10)	/* open files of all members together */
 #define CTM_CPUS_MAX		1024u	/* size of a thread's affinity mask, in bits */
 #define CTM_PATH_MAX		4096u
 
@@ -61,7 +61,7 @@ static inline bool ctm_image_version_ok(__u32 version)
  * binary is linked. It must also lie below CTM_HOLE_TOP, away from the addresses that the kernel
  * picks for the keeper's own stack and vDSO.
  */
-#define CTM_HOLE_BYTES		(2ull << 20)
+#define CTM_HOLE_BYTES		(64ull << 20)
 #define CTM_HOLE_PER_THREAD	(32ull << 10)
 #define CTM_HOLE_BOTTOM		0x0000001000000000ull
 #define CTM_HOLE_TOP		0x0000700000000000ull

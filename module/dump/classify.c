@@ -24,7 +24,7 @@
 #include "remote/file.h"
 
 /* Limit on entries before the mappings of the same file are merged. */
-#define MAPPED_MAX	(16 * CTM_FILES_MAX)
+#define MAPPED_MAX	(4 * CTM_FILES_MAX)
 
 /* Set once, before /dev/continuum exists, and so before any process can be dumped. */
 static bool (*is_plain_device)(const struct file *f);
@@ -654,7 +654,7 @@ int ctm_files_classify(struct ctm_files *t)
 	for (i = 0; !err && i < t->n; i++) {
 		if (t->o[i].mapped)
 			continue;
-		cond_resched();			/* each pipe searches the list for its other end */
+		cond_resched();
 		t->unsure = false;
 		classify_one(t, &t->o[i]);
 		validate_owner(&t->o[i]);
@@ -769,6 +769,15 @@ static void explain_paths(struct ctm_explain_ctx *x)
 		ctm_note(x, "note", "paths are its home's, wherever it is (--home-fs)");
 }
 
+static unsigned int count_home(const struct ctm_files *t)
+{
+	unsigned int i, n = 0;
+
+	for (i = 0; i < t->n; i++)
+		n += t->o[i].kind == CTM_FILE_HOME;
+	return n;
+}
+
 void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 {
 	struct ctm_files t = { .p = x->p, .at_home = x->at_home, .frozen = x->frozen,
@@ -794,7 +803,13 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 		explain_one(x, &t.o[i], buf);
 	if (!err)
 		explain_names(x, &t);
-	if (err)
+	if (!err && count_home(&t) > CTM_RFILES_MAX)
+		ctm_stop(x, "has more than %u open files that would stay at home: cannot move",
+			 CTM_RFILES_MAX);
+	if (err == -EMFILE)
+		ctm_stop(x, "has more than %u open files or %u descriptors: %s", CTM_FILES_MAX,
+			 CTM_FDS_MAX, ctm_refusal_text(x->checkpoint));
+	else if (err)
 		ctm_stop(x, err == -ESRCH ? "it is ending" : "its files cannot be read: %s",
 			 ctm_error_string(err));
 	ctm_files_put(&t);

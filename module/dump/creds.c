@@ -220,13 +220,13 @@ bool ctm_may_read(const struct ctm_files *t, const struct file *f)
 	struct ctm_idmap *idmap = ctm_mnt_idmap(f->f_path.mnt);
 	struct inode *inode = file_inode(f);
 	const struct cred *cred, *own;
-	unsigned int i;
+	const struct ctm_open *o;
 	bool ret;
 
 	if (f->f_mode & FMODE_READ)
 		return true;
-	for (i = 0; i < t->n; i++)
-		if (file_inode(t->o[i].file) == inode && t->o[i].file->f_mode & FMODE_READ)
+	ctm_each_open(o, t, inode)
+		if (o->file->f_mode & FMODE_READ)
 			return true;
 	cred = get_task_cred(t->tree->m[0].leader);
 	own = override_creds(cred);

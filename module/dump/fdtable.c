@@ -9,6 +9,7 @@
  * The descriptor table is read under task_lock and file_lock. Classification may sleep, so it is
  * done afterwards.
  */
+#include <linux/bsearch.h>
 #include <linux/fdtable.h>
 #include <linux/file.h>
 #include <linux/fs.h>
@@ -39,6 +40,16 @@ struct ctm_open *ctm_files_find(struct ctm_files *t, const struct file *f)
 	return id ? &t->o[id - 1] : NULL;
 }
 
+struct ctm_open *ctm_files_of_inode(const struct ctm_files *t, const struct inode *inode,
+				    const struct ctm_open *o)
+{
+	u32 id = o ? o->sibling : t->inodes[hash_ptr(inode, t->hash_bits)];
+
+	while (id && file_inode(t->o[id - 1].file) != inode)
+		id = t->o[id - 1].sibling;
+	return id ? &t->o[id - 1] : NULL;
+}
+
 struct ctm_open *ctm_files_add(struct ctm_files *t, struct file *f, bool mapped)
 {
 	struct ctm_open *o;
@@ -53,6 +64,9 @@ struct ctm_open *ctm_files_add(struct ctm_files *t, struct file *f, bool mapped)
 	o->own = 1;
 	o->mapped = mapped;
 	o->fd = -1;
+	first = &t->inodes[hash_ptr(file_inode(f), t->hash_bits)];
+	o->sibling = *first;
+	*first = o->id;
 	if (mapped)
 		return o;
 	first = &t->hash[hash_ptr(f, t->hash_bits)];
@@ -141,11 +155,13 @@ static int files_read(struct ctm_files *t, struct ctm_tgroup *m)
 
 	if (m->e.shares & CTM_SHARES_FILES)
 		return 0;		/* already read with its parent's table */
+	fill.of->fds_at = t->nfds;
 	task_lock(m->leader);
 	fill.files = m->leader->files;
 	if (fill.files)
 		err = iterate_fd(fill.files, 0, fill_fd, &fill);
 	task_unlock(m->leader);
+	fill.of->nfds = t->nfds - fill.of->fds_at;
 	return err;
 }
 
@@ -187,14 +203,15 @@ int ctm_files_get(struct ctm_files *t, struct ctm_tgroups *tree)
 		files_clear(t);
 		n = open_fds_of_all(tree) + spare;
 		spare *= 2;
-		if (n > CTM_FILES_MAX)
+		if (n > CTM_FDS_MAX || t->room == CTM_FILES_MAX)
 			return -EMFILE;
 		t->fd_room = n;
-		t->room = n;
+		t->room = min(n, CTM_FILES_MAX);
 		t->o = kvcalloc(t->room, sizeof(*t->o), GFP_KERNEL);
 		t->fd = kvcalloc(t->fd_room, sizeof(*t->fd), GFP_KERNEL);
-		t->hash_bits = order_base_2(n);
-		t->hash = kvcalloc(1ul << t->hash_bits, sizeof(*t->hash), GFP_KERNEL);
+		t->hash_bits = order_base_2(t->room);
+		t->hash = kvcalloc(2ul << t->hash_bits, sizeof(*t->hash), GFP_KERNEL);
+		t->inodes = t->hash + (1ul << t->hash_bits);
 		err = t->o && t->fd && t->hash ? files_read_all(t) : -ENOMEM;
 	} while (err == -ENOBUFS);
 	return err;
@@ -226,14 +243,14 @@ void ctm_dump_left(struct ctm_dump *c)
 	put_cred(cred);
 }
 
+static int compare_fd(const void *fd, const void *entry)
+{
+	return *(const int *)fd - ((const struct ctm_fdent *)entry)->fd;
+}
+
 struct ctm_fdent *ctm_files_by_fd(struct ctm_files *t, const struct ctm_tgroup *of, int fd)
 {
-	unsigned int i;
-
-	for (i = 0; i < t->nfds; i++)
-		if (t->fd[i].of == of && t->fd[i].fd == fd)
-			return &t->fd[i];
-	return NULL;
+	return __inline_bsearch(&fd, t->fd + of->fds_at, of->nfds, sizeof(*t->fd), compare_fd);
 }
 
 bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o)

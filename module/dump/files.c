@@ -166,16 +166,11 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 	return err;
 }
 
-static bool same_peer(const struct ctm_open *a, const struct ctm_open *b)
-{
-	return a->kind == CTM_FILE_MEMFD ? ctm_shmem_same(a->file, b->file) :
-	       ctm_same_channel(a, b);
-}
-
 /* Give the ends of a pipe or socket pair, and all open files of a memfd, the id of the first. */
 static void number_peers(struct ctm_files *t)
 {
-	unsigned int i, k;
+	struct ctm_open *other;
+	unsigned int i;
 
 	for (i = 0; i < t->n; i++) {
 		struct ctm_open *o = &t->o[i];
@@ -183,11 +178,12 @@ static void number_peers(struct ctm_files *t)
 		if (o->peer || !(o->kind == CTM_FILE_PIPE_R || o->kind == CTM_FILE_PIPE_W ||
 				 o->kind == CTM_FILE_SOCKPAIR || o->kind == CTM_FILE_MEMFD))
 			continue;
-		o->peer = o->id;
-		cond_resched();
-		for (k = i + 1; k < t->n; k++)
-			if (same_peer(o, &t->o[k]))
-				t->o[k].peer = o->id;
+		ctm_each_open(other, t, file_inode(o->file))
+			if (other->kind != CTM_FILE_PATH)
+				other->peer = o->id;
+		other = o->kind == CTM_FILE_SOCKPAIR ? ctm_sock_other(t, o) : NULL;
+		if (other)
+			other->peer = o->id;
 	}
 }
 
@@ -248,24 +244,23 @@ static int put_channels(struct ctm_dump *c, struct ctm_files *t)
 
 static int put_fds(struct ctm_dump *c, struct ctm_files *t)
 {
-	unsigned int i;
+	const struct ctm_tgroup *m = ctm_present(c);
+	const struct ctm_fdent *first = t->fd + m->fds_at, *end = first + m->nfds, *e;
 	int err = 0;
 
-	for (i = 0; !err && i < t->nfds; i++) {
-		struct ctm_rec_fd r = {
-			.fd = t->fd[i].fd, .id = t->o[t->fd[i].open].id,
-			.cloexec = t->fd[i].cloexec,
-		};
+	for (e = first; !err && e < end; e++) {
+		struct ctm_rec_fd r = { .fd = e->fd, .id = e->open + 1, .cloexec = e->cloexec };
 
-		if (t->fd[i].of == ctm_present(c))
-			err = ctm_put(c, CTM_REC_FD, &r, sizeof(r));
+		err = ctm_put(c, CTM_REC_FD, &r, sizeof(r));
 	}
-	for (i = 0; !err && i < t->n; i++)
-		if (t->o[i].kind == CTM_FILE_EPOLL && t->o[i].holder == ctm_present(c))
-			err = ctm_epoll_entries(c, &t->o[i]);
-	for (i = 0; !err && i < t->nfds; i++)
-		if (t->fd[i].of == ctm_present(c) && t->o[t->fd[i].open].relock)
-			err = ctm_put_locks(c, &t->o[t->fd[i].open], &t->fd[i]);
+	for (e = first; !err && e < end; e++) {
+		const struct ctm_open *o = &t->o[e->open];
+
+		if (o->kind == CTM_FILE_EPOLL && o->holder == m && o->fd == e->fd)
+			err = ctm_epoll_entries(c, o);
+		if (o->relock)
+			err = ctm_put_locks(c, o, e);
+	}
 	return err;
 }
 

@@ -107,6 +107,8 @@ int ctm_dump_vmas(struct ctm_dump *c);
  * @areas: its address space
  * @mark: its pending signals
  * @timers: its timers
+ * @fds_at: index in ctm_files.fd of the descriptor table that is dumped under this member
+ * @nfds: number of descriptors in that table
  * @stopped: the image records it as stopped by job control
  *
  * The members from @tasks on are set during a dump, and only for a live process.
@@ -124,6 +126,7 @@ struct ctm_tgroup {
 	struct ctm_areas areas;
 	struct ctm_pending_mark *mark;
 	struct ctm_timer_snap *timers;
+	unsigned int fds_at, nfds;
 	bool stopped;
 };
 
@@ -217,6 +220,7 @@ struct ctm_segment {
  * @file: the file; referenced
  * @id: id of its FILE record, which is its index plus 1
  * @next: id of the next entry in its ctm_files.hash bucket, or 0
+ * @sibling: the same for ctm_files.inodes
  * @kind: enum ctm_file_kind, or 0 until it is classified
  * @peer: links it to its other end; the meaning depends on @kind
  * @fds: references from descriptors
@@ -246,7 +250,7 @@ struct ctm_segment {
 struct ctm_open {
 	struct file *file;
 	u32 id;
-	u32 next;
+	u32 next, sibling;
 	u32 kind;
 	u32 peer;
 	u32 fds, maps, own;
@@ -271,6 +275,8 @@ struct ctm_open {
 	char refused[96];
 };
 
+#define CTM_FDS_MAX	(1u << 20)	/* descriptors of all members together */
+
 struct ctm_fdent {
 	const struct ctm_tgroup *of;
 	int fd;
@@ -294,6 +300,7 @@ struct ctm_files {
 	struct ctm_open *o;
 	unsigned int n, room;
 	u32 *hash;			/* ids hashed by file, except for mapping-only entries */
+	u32 *inodes;			/* all ids, hashed by inode; allocated with @hash */
 	unsigned int hash_bits;
 	struct ctm_fdent *fd;
 	unsigned int nfds, fd_room;
@@ -367,6 +374,18 @@ const char *ctm_mem_device_path(const struct file *f);
  */
 int ctm_files_flying(struct ctm_files *t, struct file *f);
 struct ctm_open *ctm_files_find(struct ctm_files *t, const struct file *f);	/* or NULL */
+/**
+ * ctm_files_of_inode() - iterate over the open files of one inode, the latest entry first
+ * @t: file table
+ * @inode: the inode, which is only compared
+ * @o: previous entry, or NULL to start
+ *
+ * Return: the next entry, or NULL at the end.
+ */
+struct ctm_open *ctm_files_of_inode(const struct ctm_files *t, const struct inode *inode,
+				    const struct ctm_open *o);
+#define ctm_each_open(o, t, inode) \
+	for ((o) = ctm_files_of_inode(t, inode, NULL); (o); (o) = ctm_files_of_inode(t, inode, o))
 /**
  * ctm_files_add() - add an open file to the table, and take a reference to it
  * @t: the table of open files
@@ -478,13 +497,13 @@ void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r);
  */
 const struct path *ctm_sock_file(const struct ctm_open *o);
 /**
- * ctm_same_channel() - check whether two open files are connected
- * @a: open file
- * @b: open file
+ * ctm_sock_other() - find the other end of a socket pair
+ * @t: file table
+ * @o: a CTM_FILE_SOCKPAIR
  *
- * Return: true if they are ends of the same pipe or socket pair.
+ * Return: its entry, or NULL if that end was closed.
  */
-bool ctm_same_channel(const struct ctm_open *a, const struct ctm_open *b);
+struct ctm_open *ctm_sock_other(struct ctm_files *t, const struct ctm_open *o);
 int ctm_pipe_data(struct ctm_dump *c, const struct ctm_open *o);
 int ctm_sock_data(struct ctm_dump *c, const struct ctm_open *o);	/* unread data of one end */
 int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o);

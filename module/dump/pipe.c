@@ -25,12 +25,11 @@
 static unsigned int count_member_ends(struct ctm_files *t, const struct inode *inode, fmode_t mask,
 				      fmode_t mode)
 {
-	unsigned int i, n = 0;
+	const struct ctm_open *o;
+	unsigned int n = 0;
 
-	for (i = 0; i < t->n; i++)
-		if (file_inode(t->o[i].file) == inode && (t->o[i].file->f_mode & mask) == mode &&
-		    !ctm_open_outside(t, &t->o[i]))
-			n++;
+	ctm_each_open(o, t, inode)
+		n += (o->file->f_mode & mask) == mode && !ctm_open_outside(t, o);
 	return n;
 }
 

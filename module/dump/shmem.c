@@ -73,15 +73,14 @@ bool ctm_shmem_same(const struct file *a, const struct file *b)
 /* Count the members' open files of this inode. *@r receives a readable one, or NULL. */
 static unsigned int count_opens(const struct ctm_files *t, const struct file *f, struct file **r)
 {
-	unsigned int i, n = 0;
+	const struct ctm_open *o;
+	unsigned int n = 0;
 
 	*r = NULL;
-	for (i = 0; i < t->n; i++) {
-		if (!ctm_shmem_same(t->o[i].file, f))
-			continue;
+	ctm_each_open(o, t, file_inode(f)) {
 		n++;
-		if (t->o[i].file->f_mode & FMODE_READ)
-			*r = t->o[i].file;
+		if (!*r && o->file->f_mode & FMODE_READ)
+			*r = o->file;
 	}
 	return n;
 }
@@ -93,10 +92,11 @@ static unsigned int count_opens(const struct ctm_files *t, const struct file *f,
 bool ctm_shmem_outside(const struct ctm_files *t, struct inode *inode)
 {
 	unsigned int i, held = 0, have = 0;
+	const struct ctm_open *o;
 	struct dentry *alias;
 
-	for (i = 0; i < t->n; i++)
-		have += file_inode(t->o[i].file) == inode;
+	ctm_each_open(o, t, inode)
+		have++;
 	for (i = 0; i < t->nnames; i++)
 		have += d_inode(t->name[i].dentry) == inode;
 	spin_lock(&inode->i_lock);

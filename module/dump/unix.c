@@ -200,12 +200,10 @@ static void fill_name(const struct unix_address *a, struct ctm_rec_file *r)
 
 static struct ctm_open *find_sock(struct ctm_files *t, const struct sock *sk)
 {
-	unsigned int i;
+	struct socket *sock = READ_ONCE(sk->sk_socket);	/* may be freed; it is not dereferenced */
+	struct ctm_open *o = sock ? ctm_files_of_inode(t, SOCK_INODE(sock), NULL) : NULL;
 
-	for (i = 0; i < t->n; i++)
-		if (ctm_sock_of(t->o[i].file) == sk)
-			return &t->o[i];
-	return NULL;
+	return o && ctm_sock_of(o->file) == sk ? o : NULL;
 }
 
 /*
@@ -487,20 +485,14 @@ int ctm_sock_data(struct ctm_dump *c, const struct ctm_open *o)
 	return err;
 }
 
-bool ctm_same_channel(const struct ctm_open *a, const struct ctm_open *b)
+struct ctm_open *ctm_sock_other(struct ctm_files *t, const struct ctm_open *o)
 {
-	struct sock *peer;
-	bool ret;
+	struct sock *peer = ctm_unix_peer(ctm_sock_of(o->file));
+	struct ctm_open *other = peer ? find_sock(t, peer) : NULL;
 
-	if (b->kind == CTM_FILE_PIPE_R || b->kind == CTM_FILE_PIPE_W)
-		return a->kind != CTM_FILE_SOCKPAIR && file_inode(a->file) == file_inode(b->file);
-	if (a->kind != CTM_FILE_SOCKPAIR || b->kind != CTM_FILE_SOCKPAIR)
-		return false;
-	peer = ctm_unix_peer(sock_from_file(a->file)->sk);
-	ret = peer && peer == sock_from_file(b->file)->sk;
 	if (peer)
 		sock_put(peer);
-	return ret;
+	return other;
 }
 
 /* ---- restore ---- */

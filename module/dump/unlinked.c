@@ -63,10 +63,11 @@ static bool had_other_name(const struct dentry *d)
 static bool is_open_elsewhere(const struct ctm_files *t, const struct file *f)
 {
 	const struct dentry *d = file_user_path(f)->dentry;
-	unsigned int i, n = 0;
+	const struct ctm_open *o;
+	unsigned int n = 0;
 
-	for (i = 0; i < t->n; i++)
-		n += ctm_shmem_same(t->o[i].file, f);
+	ctm_each_open(o, t, file_inode(f))
+		n++;
 	return d_count(d) > n * dentry_refs_per_open(d);
 }
 

@@ -28,6 +28,8 @@
 #include "net/transport.h"
 #include "process/registry.h"
 
+#define CTM_RFILES_MAX		16384u	/* exported files per process */
+
 struct ctm_rfiles_known;
 struct file;
 struct iov_iter;

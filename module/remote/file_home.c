@@ -376,13 +376,13 @@ static int inherit_one(struct ctm_rfiles *rf, const struct file_copy *c)
 
 int ctm_home_inherit(struct ctm_rfiles *rf, struct ctm_rfiles *from)
 {
-	struct file_copy *v = kvmalloc_array(CTM_RFILES_MAX, sizeof(*v), GFP_KERNEL);
-	unsigned int i, n;
+	unsigned int i, n = READ_ONCE(from->nfiles);
+	struct file_copy *v = kvmalloc_array(n, sizeof(*v), GFP_KERNEL);
 	int err = 0;
 
 	if (!v)
 		return -ENOMEM;
-	n = copy_files(from, v, CTM_RFILES_MAX);
+	n = copy_files(from, v, n);
 	mutex_lock(&rf->send);		/* two lookups of the child can run concurrently */
 	for (i = 0; i < n && !err; i++)
 		err = inherit_one(rf, &v[i]);

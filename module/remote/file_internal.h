@@ -33,7 +33,6 @@
 #include "net/transport.h"
 #include "remote/file.h"
 
-#define CTM_RFILES_MAX		1024u	/* exported files per process */
 #define CTM_RFILE_FLAGS		(O_APPEND | O_NONBLOCK)
 #define CTM_RFILE_WORKERS	64u	/* most serving threads requested from a deputy */
 #define CTM_RFILE_IDLE_MS	1000u	/* poll interval on an idle connection */

@@ -15,8 +15,10 @@ void files_fd(struct restore *r, const struct ctm_rec_fd *rec)
 	struct file_obj *f = obj_of(r, rec->id);
 	bool held;
 
-	if (rec->fd > 0x7ffffff || f->kind == CTM_FILE_MAPPED || !restore_fills_table(r))
+	if (rec->fd > 0x7ffffff || rec->fd < r->next_fd || f->kind == CTM_FILE_MAPPED ||
+	    !restore_fills_table(r))
 		restore_fail(r, EBADMSG, "fd %u", rec->fd);
+	r->next_fd = rec->fd + 1;
 	held = proc_rec(r, f) && proc_note(r, f, rec);
 	temp_evict(r, rec->fd);
 	restore_must(r, SYS(dup3, held ? r->dev : f->fd, rec->fd, rec->cloexec ? O_CLOEXEC : 0), "fd %u", rec->fd);

@@ -64,34 +64,39 @@ static int temp_move(struct restore *r, long fd)
 	return to;
 }
 
-/* The program needs the number @fd.  Move any temporary descriptor that has it. */
+static void temp_shift(int *fd, int from, int by)
+{
+	if (*fd >= from)
+		*fd += by;
+}
+
+/*
+ * The program needs the number @fd.  Its descriptors come in ascending order, so all from @fd on
+ * are temporary.  Move them far enough that this is rarely necessary.
+ */
 void temp_evict(struct restore *r, int fd)
 {
-	int to;
+	int end = r->temp_fd, by = end - fd > (int)r->nfiles ? end - fd : (int)r->nfiles;
 
-	if (fd >= r->temp_fd) {
+	if (fd >= end) {
 		r->temp_fd = fd + 1;
 		return;
 	}
 	if (SYS(fcntl, fd, F_GETFD) < 0)
 		return;
-	to = SYS(fcntl, fd, F_DUPFD_CLOEXEC, r->temp_fd);
-	restore_must(r, to, "fd: no free descriptor number");
-	r->temp_fd = to + 1;
-	if (r->dev == fd)
-		r->dev = to;
-	if (r->master == fd)
-		r->master = to;
-	if (r->slave == fd)
-		r->slave = to;
-	if (r->host == fd)
-		r->host = to;
+	for (int from = fd; from < end; from++)
+		if (SYS(dup3, from, from + by, O_CLOEXEC) < 0 && SYS(fcntl, from, F_GETFD) >= 0)
+			restore_fail(r, EMFILE, "fd: no free descriptor number");
+	r->temp_fd += by;
+	temp_shift(&r->dev, fd, by);
+	temp_shift(&r->master, fd, by);
+	temp_shift(&r->slave, fd, by);
+	temp_shift(&r->host, fd, by);
 	for (unsigned int i = 0; i < r->nfiles; i++) {
-		struct file_obj *f = &r->files[i];
-
-		f->fd = f->fd == fd ? to : f->fd;
-		f->other = f->other == fd ? to : f->other;
+		temp_shift(&r->files[i].fd, fd, by);
+		temp_shift(&r->files[i].other, fd, by);
 	}
+	restore_must(r, SYS(close_range, fd, end - 1, 0), "fd: close");
 }
 
 /* ---- objects ----------------------------------------------------------------- */
@@ -198,17 +203,12 @@ static long open_home(struct restore *r, const struct ctm_rec_file *rec)
 	return q.fd;
 }
 
-/* Find an earlier end of the pipe or socket pair @peer that has kind @a or @b. */
-static struct file_obj *obj_peer(struct restore *r, const struct file_obj *not, __u32 peer, int a,
-				 int b)
+/* Find the first end of the pipe or socket pair @peer, if that has kind @a or @b. */
+static struct file_obj *obj_peer(struct restore *r, __u32 peer, int a, int b)
 {
-	for (unsigned int i = r->nfiles; i--; ) {
-		struct file_obj *f = &r->files[i];
+	struct file_obj *f = peer && peer <= r->nfiles ? &r->files[peer - 1] : NULL;
 
-		if (f != not && (f->kind == a || f->kind == b) && f->peer == peer)
-			return f;
-	}
-	return NULL;
+	return f && (f->kind == a || f->kind == b) && f->peer == peer ? f : NULL;
 }
 
 /* Record both ends of a new pipe or socket pair.  @end is the index of @f's own. */
@@ -300,7 +300,7 @@ static long pipe_open(struct restore *r)
 /* Restore one of several open files of the same pipe.  Each is reopened from f->other. */
 static void pipe_again(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
-	struct file_obj *first = obj_peer(r, f, rec->peer, CTM_FILE_PIPE_R, CTM_FILE_PIPE_W);
+	struct file_obj *first = obj_peer(r, rec->peer, CTM_FILE_PIPE_R, CTM_FILE_PIPE_W);
 	long fd = -ENOENT;
 
 	if (first && !first->again)
@@ -320,9 +320,9 @@ static void pipe_again(struct restore *r, struct file_obj *f, const struct ctm_r
 
 static void pipe_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
-	struct file_obj *same = obj_peer(r, f, rec->peer, rec->kind, rec->kind);
+	struct file_obj *same = obj_peer(r, rec->peer, rec->kind, rec->kind);
 	int that = rec->kind == CTM_FILE_PIPE_R ? CTM_FILE_PIPE_W : CTM_FILE_PIPE_R;
-	struct file_obj *first = obj_peer(r, f, rec->peer, that, that);
+	struct file_obj *first = obj_peer(r, rec->peer, that, that);
 	int fds[2];
 
 	f->packets = !!rec->u[2];
@@ -412,7 +412,7 @@ static void pair_complete(struct restore *r, const struct pair_end *e)
 
 static void pair_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
-	struct file_obj *first = obj_peer(r, f, rec->peer, CTM_FILE_SOCKPAIR, CTM_FILE_SOCKPAIR);
+	struct file_obj *first = obj_peer(r, rec->peer, CTM_FILE_SOCKPAIR, CTM_FILE_SOCKPAIR);
 	int fds[2];
 
 	if (first && !first->other_free)

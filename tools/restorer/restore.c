@@ -228,6 +228,8 @@ static void fds_clear(struct restore *r)
 	r->slave = slave;
 	r->host = host;
 	r->temp_fd = TEMP_FD;
+	while (SYS(fcntl, r->temp_fd, F_GETFD) >= 0)
+		r->temp_fd++;
 }
 
 /* Clones inherit everything that is set up here, including the addresses of the vDSO areas. */

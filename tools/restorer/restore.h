@@ -111,6 +111,7 @@ struct restore {
 	struct file_obj *files;	/* indexed by id - 1 */
 	unsigned int nfiles;
 	int temp_fd;		/* next number to try for a temporary descriptor */
+	__u32 next_fd;		/* lowest number that the next FD record may have */
 	struct timerfd_arm *timerfds;
 	struct file_owner *owners;
 	struct pair_end *ends;
