@@ -70,6 +70,18 @@ static bool path_ok(const char *s, u32 len)
 	return len >= 1 && len < CTM_PATH_MAX && s[0] == '/' && no_nul(s, len);
 }
 
+/* Check that a valid path has at least @n components, none of the last @n being empty. */
+static bool removed_ok(const char *s, u32 len, u32 n)
+{
+	for (; n; n--) {
+		if (!len || s[len - 1] == '/')
+			return false;
+		while (s[--len] != '/')
+			;
+	}
+	return true;
+}
+
 bool ctm_usage_ok(const struct ctm_usage *u, u64 *sum)
 {
 	const u64 *n;
@@ -315,12 +327,12 @@ static int check_task(struct ctm_image_state *st, const void *data, u32 len, con
 	    len != sizeof(*t) + t->cwd_len + t->exe_len)
 		return reject(why, "task: length does not match the path lengths");
 	/* The exe path is empty if the destination lacks the file and gets its contents. */
-	if (!path_ok(t->paths, t->cwd_len) ||
+	if (!path_ok(t->paths, t->cwd_len) || !removed_ok(t->paths, t->cwd_len, t->cwd_removed) ||
 	    (t->exe_len && !path_ok(t->paths + t->cwd_len, t->exe_len)))
 		return reject(why, "task: invalid cwd or executable path");
 	if (t->pgid > CTM_TID_MAX || t->umask > 0777 || t->personality & ~0x0ffe00ffu ||
 	    t->oom_score_adj < -1000 || t->oom_score_adj > 1000 || t->dumpable > 2 ||
-	    t->child_subreaper > 1 || t->stop_told > !!t->stopped)
+	    t->child_subreaper > 1 || t->stop_told > !!t->stopped || t->cwd_mode > 07777)
 		return reject(why, "task: value out of range");
 	if (t->stopped && (t->stopped < 19 || t->stopped > 22))
 		return reject(why, "task: not a stop signal");
@@ -453,6 +465,9 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 	case CTM_FILE_PATH:
 	case CTM_FILE_MAPPED:
 		return path_ok(f->path, f->path_len) && f->u[0] <= 1 && f->u[1] <= 0xffffffff;
+	case CTM_FILE_REMOVED_DIR:
+		return path_ok(f->path, f->path_len) && f->peer &&
+		       removed_ok(f->path, f->path_len, f->peer);
 	case CTM_FILE_MEMFD:
 		return memfd_ok(st, f);
 	case CTM_FILE_HOME:
@@ -496,7 +511,7 @@ static int check_file(struct ctm_image_state *st, const void *data, u32 len, con
 		return reject(why, "file: length does not match the path length");
 	if (f->id != st->files + 1 || f->id > CTM_FILES_MAX)
 		return reject(why, "file: id out of order");
-	if (!f->kind || f->kind > CTM_FILE_SOCKET)
+	if (!f->kind || f->kind >= CTM_FILE_KINDS)
 		return reject(why, "file: unknown kind");
 	if (f->oflags & ~OFLAGS_KNOWN)
 		return reject(why, "file: unknown open flags");

@@ -54,6 +54,7 @@ static inline bool ctm_image_version_ok(__u32 version)
 #define CTM_FILES_MAX		(256u << 10)	/* open files of all members together */
 #define CTM_CPUS_MAX		1024u	/* size of a thread's affinity mask, in bits */
 #define CTM_PATH_MAX		4096u
+#define CTM_REMOVED_MAX		64u	/* removed directories at the end of a path */
 
 /*
  * The hole is a range that is unused in the dumped address space. The restorer runs from it while
@@ -272,6 +273,8 @@ struct ctm_rec_task {
 	__u32 cwd_len;		/* @paths holds the cwd, then the executable's path, without NULs */
 	__u32 exe_len;
 	__u32 stop_told;	/* the parent has already seen the stop through wait(2) */
+	__u32 cwd_removed;	/* number of components at the end of the cwd that were removed */
+	__u32 cwd_mode;		/* permissions of a cwd that was removed */
 	char paths[];
 };
 
@@ -378,6 +381,8 @@ struct ctm_rec_platform {
  * @CTM_FILE_PIDFD: u[0] is the pid of a member, or 1 (the keeper), or 0 for a process that no
  *      longer exists. Each member gets its own open file.
  * @CTM_FILE_INOTIFY: u[0] is the next watch descriptor, or 0. WATCH records hold the watches.
+ * @CTM_FILE_REMOVED_DIR: A directory with this mode that was removed. peer is the number of
+ *      components at the end of path that were removed.
  */
 enum ctm_file_kind {
 	CTM_FILE_PATH		= 1,
@@ -398,6 +403,8 @@ enum ctm_file_kind {
 	CTM_FILE_PIDFD		= 16,
 	CTM_FILE_INOTIFY	= 17,
 	CTM_FILE_SOCKET		= 18,
+	CTM_FILE_REMOVED_DIR	= 19,
+	CTM_FILE_KINDS
 };
 
 #define CTM_SOCKET_NAME_MAX	108u	/* UNIX_PATH_MAX */

@@ -284,7 +284,7 @@ static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 	else if (!t->at_home)
 		o->relock = "holds a lock on a file that was opened away from home";
 	else if (!S_ISREG(file_inode(o->file)->i_mode) || ctm_is_shmem(o->file) ||
-		 ctm_is_named_shm(t->own_shm, o->file))
+		 ctm_is_named_shm(t->own_shm, o->file) || ctm_removed_mapped(t, o->file))
 		o->relock = "holds a lock on what is not a file on a disk";
 	else if (held & CTM_HELD_POSIX && o->file->f_op->lock)
 		refuse_file(o, "holds a file lock (fcntl) that a server knows of");
@@ -390,6 +390,8 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 				    "a file at home, which does not take what was changed in memory");
 		return;
 	}
+	if (!ctm_file_locked(o->file, t->tree, t->fork) && ctm_dir_removed_classify(t, o))
+		return;
 	if (o->file->f_mode & FMODE_PATH) {
 		if (!ctm_named_shm_classify(t, o))
 			classify_place(t, o, "a place (O_PATH)");
@@ -601,6 +603,7 @@ static void map_shmem(struct ctm_files *t, struct ctm_area *a)
 static bool is_carried(const struct ctm_files *t, const struct ctm_area *a)
 {
 	return ctm_is_shmem(a->file) || ctm_is_named_shm(t->own_shm, a->file) ||
+	       ctm_removed_mapped(t, a->file) ||
 	       (a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
 		!ctm_rfile_handle(a->file) &&
 		ctm_removed_goes(a->file, t->at_home && !t->checkpoint, t->fork));

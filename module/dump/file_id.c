@@ -220,7 +220,7 @@ static void list_file(struct ident_list *l, struct file *f)
 
 static void list_cwd(struct ident_list *l, struct task_struct *t)
 {
-	struct path pwd;
+	struct path pwd, above;
 	bool there;
 
 	task_lock(t);
@@ -230,7 +230,9 @@ static void list_cwd(struct ident_list *l, struct task_struct *t)
 	task_unlock(t);
 	if (!there)
 		return;
-	list_path(l, &pwd, l->homefs ? 0 : CTM_IDENT_CWD);
+	ctm_dir_remains(&pwd, &above);
+	list_path(l, &above, l->homefs ? 0 : CTM_IDENT_CWD);
+	path_put(&above);
 	path_put(&pwd);
 }
 

@@ -153,6 +153,12 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 		if (IS_ERR(name))
 			return ctm_fail(c, PTR_ERR(name), "fd %d: its path is too long", o->fd);
 	}
+	if (o->kind == CTM_FILE_REMOVED_DIR) {
+		name = ctm_dir_path(&o->file->f_path, scratch, &r->peer);
+		if (IS_ERR(name))
+			return ctm_fail(c, PTR_ERR(name), "fd %d: its path is too long", o->fd);
+		r->mode = file_inode(o->file)->i_mode;
+	}
 	err = fill_kind(c, o, r, &name);
 	if (err)
 		return err;

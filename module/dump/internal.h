@@ -471,6 +471,14 @@ bool ctm_is_removed(const struct path *path);
  * Return: true if @f is unlinked and its contents would go into the image.
  */
 bool ctm_removed_goes(const struct file *f, bool kept, bool fork);
+/**
+ * ctm_removed_mapped() - check whether an unlinked file must go into the image for its mappings
+ * @t: file table; the members' areas must have been listed
+ * @f: file
+ *
+ * Return: true if @f is unlinked, can still be written, and a member has mapped it privately.
+ */
+bool ctm_removed_mapped(const struct ctm_files *t, struct file *f);
 bool ctm_is_shmem(const struct file *f);	/* memfd, shared anonymous memory, SysV */
 u32 ctm_huge_shift(const struct file *f);	/* log2 of its hugetlb page size, or 0 */
 bool ctm_is_anon_shmem(const struct file *f);	/* created by mmap(2) for MAP_ANONYMOUS? */
@@ -548,6 +556,40 @@ struct tty_struct *ctm_tty_of(const struct file *f);
  * @o: a directory that is reopened by path
  */
 void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o);
+
+/**
+ * ctm_dir_remains() - find the nearest directory above a removed one that still exists
+ * @dir: a directory
+ * @above: receives that directory, or @dir itself if it exists; release it with path_put()
+ *
+ * Return: the number of removed directories below @above, down to @dir.
+ */
+unsigned int ctm_dir_remains(const struct path *dir, struct path *above);
+/**
+ * ctm_dir_removed_refused() - check whether the restorer could recreate a removed directory
+ * @dir: a directory that was removed
+ * @t: a task that has it open, or as its working directory
+ *
+ * Return: the reason why it could not, to follow "a directory that", or NULL.
+ */
+const char *ctm_dir_removed_refused(const struct path *dir, struct task_struct *t);
+/**
+ * ctm_dir_removed_classify() - decide how a removed directory migrates
+ * @t: file table
+ * @o: any open file
+ *
+ * Return: false if it is not a removed directory.
+ */
+bool ctm_dir_removed_classify(struct ctm_files *t, struct ctm_open *o);
+/**
+ * ctm_dir_path() - like ctm_path(), but give a removed directory its former path
+ * @dir: a directory
+ * @buf: buffer of CTM_PATH_MAX bytes
+ * @removed: receives the number of components at the end of the path that were removed
+ *
+ * Return: a pointer into @buf, or an ERR_PTR().
+ */
+char *ctm_dir_path(const struct path *dir, char *buf, u32 *removed);
 
 /* ---- named_shm.c ---- */
 /**

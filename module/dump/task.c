@@ -135,13 +135,16 @@ static void check_threads(struct ctm_explain_ctx *x)
 static void check_cwd(struct ctm_explain_ctx *x)
 {
 	struct path pwd = { };
+	const char *why;
 
 	task_lock(x->leader);
 	if (x->leader->fs)
 		get_fs_pwd(x->leader->fs, &pwd);
 	task_unlock(x->leader);
-	if (pwd.dentry && d_unlinked(pwd.dentry))
-		ctm_stop(x, "its working directory was removed: cannot move");
+	why = pwd.dentry && d_unlinked(pwd.dentry) ?
+	      ctm_dir_removed_refused(&pwd, x->leader) : NULL;
+	if (why)
+		ctm_stop(x, "its working directory %s: cannot move", why);
 	path_put(&pwd);
 }
 
@@ -184,7 +187,7 @@ static u32 put_exe(struct ctm_dump *c, char *buf, char *scratch)
 	return len;
 }
 
-static int put_cwd(struct ctm_dump *c, char *buf, char *scratch, u32 *umask)
+static int put_cwd(struct ctm_dump *c, struct ctm_rec_task *r, char *scratch)
 {
 	struct path pwd;
 	char *path;
@@ -195,17 +198,16 @@ static int put_cwd(struct ctm_dump *c, char *buf, char *scratch, u32 *umask)
 		task_unlock(c->leader);
 		return -ESRCH;
 	}
-	*umask = c->leader->fs->umask;
+	r->umask = c->leader->fs->umask;
 	get_fs_pwd(c->leader->fs, &pwd);
 	task_unlock(c->leader);
-	path = ctm_path(&pwd, scratch);
-	if (IS_ERR(path) || d_unlinked(pwd.dentry)) {
-		path_put(&pwd);
-		return ctm_fail(c, -EOPNOTSUPP, "its working directory was removed: cannot move");
-	}
-	len = strlen(path);
-	memcpy(buf, path, len);
+	path = ctm_dir_path(&pwd, scratch, &r->cwd_removed);
+	r->cwd_mode = d_inode(pwd.dentry)->i_mode & S_IALLUGO;
 	path_put(&pwd);
+	if (IS_ERR(path))
+		return ctm_fail(c, PTR_ERR(path), "its working directory has no path: cannot move");
+	len = strlen(path);
+	memcpy(r->paths, path, len);
 	return len;
 }
 
@@ -214,12 +216,11 @@ int ctm_dump_task(struct ctm_dump *c)
 	struct ctm_rec_task *r = c->buf + sizeof(struct ctm_rec);
 	struct signal_struct *sig = c->leader->signal;
 	char *scratch = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
-	u32 umask = 0;
 	int len;
 
 	if (!scratch)
 		return -ENOMEM;
-	len = put_cwd(c, r->paths, scratch, &umask);
+	len = put_cwd(c, r, scratch);
 	if (len < 0) {
 		kvfree(scratch);
 		return len;
@@ -231,7 +232,6 @@ int ctm_dump_task(struct ctm_dump *c)
 	/* A forked child is alone in its PID namespace, so it leads its own process group. */
 	r->pgid = pid_nr_ns(c->fork ? task_pid(c->leader) : task_pgrp(c->leader), ctm_state(c)->ns);
 	rcu_read_unlock();
-	r->umask = umask;
 	r->personality = c->leader->personality;
 	r->oom_score_adj = sig->oom_score_adj;
 	r->dumpable = ctm_task_dumpable(c->leader, ctm_present(c)->areas.mm);

@@ -5,7 +5,8 @@
  * Most are temporary files, created with O_TMPFILE or unlinked right after opening. One that was
  * opened on the home node stays there when the process migrates. That is not possible for a file
  * opened on a remote host, or in a checkpoint. Such a file is dumped with its contents, like a
- * memfd (see shmem.c), provided that only members have it open.
+ * memfd (see shmem.c), provided that only members have it open. So is a file that can still be
+ * written and has a private mapping, because a copy of that mapping would miss later writes.
  */
 #include <linux/dcache.h>
 #include <linux/fs.h>
@@ -13,6 +14,7 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "remote/file.h"
 
 /* NFS renames an open file to .nfsXXXX when it is unlinked, and removes it at the last close. */
 static bool is_renamed(const struct dentry *d)
@@ -28,6 +30,23 @@ bool ctm_is_removed(const struct path *path)
 bool ctm_removed_goes(const struct file *f, bool kept, bool fork)
 {
 	return !kept && !fork && ctm_is_removed(file_user_path(f));
+}
+
+bool ctm_removed_mapped(const struct ctm_files *t, struct file *f)
+{
+	const struct ctm_area *a;
+	struct ctm_tgroup *m;
+
+	if (t->fork || !S_ISREG(file_inode(f)->i_mode) || !ctm_is_removed(file_user_path(f)) ||
+	    !inode_is_open_for_write(file_inode(f)) || !mapping_mapped(f->f_mapping) ||
+	    ctm_rfile_handle(f))
+		return false;
+	ctm_each_tgroup(m, t->tree)
+		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++)
+			if (a->file && ctm_shmem_same(a->file, f) &&
+			    a->kind == CTM_VMA_FILE_PRIVATE)
+				return true;
+	return false;
 }
 
 /*
@@ -75,7 +94,8 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	const struct dentry *d = file_user_path(o->file)->dentry;
 
-	if (!ctm_removed_goes(o->file, t->at_home && !t->checkpoint, t->fork))
+	if (!ctm_removed_goes(o->file, t->at_home && !t->checkpoint, t->fork) &&
+	    !ctm_removed_mapped(t, o->file))
 		return false;
 	if (ctm_open_outside(t, o) || is_open_elsewhere(t, o->file)) {
 		t->unsure = true;	/* a reader of /proc/PID/fd holds it briefly */

@@ -240,7 +240,7 @@ static const char *file(struct seen *s, const void *data, u32 len)
 	PROMISED(!s->member);
 	PROMISED(f->id == s->files + 1 && f->id <= CTM_FILES_MAX);
 	PROMISED(sizeof(*f) + (u64)f->path_len == len);
-	PROMISED(f->kind >= CTM_FILE_PATH && f->kind <= CTM_FILE_SOCKET);
+	PROMISED(f->kind >= CTM_FILE_PATH && f->kind < CTM_FILE_KINDS);
 	PROMISED(f->kind != CTM_FILE_SEGMENT || (f->size && !(f->u[2] >> 10)));
 	if (f->kind == CTM_FILE_SOCKPAIR)
 		PROMISED(f->path_len <= 108 && (!f->path_len || !f->path[0] || strnlen(f->path, f->path_len) == f->path_len));

@@ -650,6 +650,8 @@ static long obj_make(struct restore *r, const struct ctm_rec_file *rec)
 	case CTM_FILE_PATH:
 	case CTM_FILE_MAPPED:
 		return open_path(r, rec);
+	case CTM_FILE_REMOVED_DIR:
+		return removed_dir_open(r, rec->path, rec->peer, rec->mode, rec->oflags);
 	case CTM_FILE_HOME:
 		return open_home(r, rec);
 	case CTM_FILE_EVENTFD:

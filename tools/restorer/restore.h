@@ -258,6 +258,10 @@ void files_seal(struct restore *r);		/* write-seal the memfds, once they are fil
 void files_finish(struct restore *r); /* close all but the program's descriptors and dev */
 void files_arm(struct restore *r);		/* arm the timerfds */
 
+/* removed_dir.c: open the directory @path, whose last @removed components no longer exist */
+int removed_dir_open(struct restore *r, const char *path, __u32 removed, __u32 mode,
+		     unsigned int oflags);
+
 /* locks.c */
 void locks_take(struct restore *r, const struct ctm_rec_lock *rec);
 void locks_finish(struct restore *r);		/* after files_finish() */

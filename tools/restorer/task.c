@@ -107,8 +107,14 @@ void task_settle(struct restore *r)
 	char *path = restore_alloc(r, r->task->cwd_len + 1);
 
 	memcpy(path, r->task->paths, r->task->cwd_len);
-	if (path[0])
+	if (r->task->cwd_removed) {
+		int fd = removed_dir_open(r, path, r->task->cwd_removed, r->task->cwd_mode, O_PATH);
+
+		restore_must(r, SYS(fchdir, fd), "working directory %s", path);
+		SYS(close, fd);
+	} else if (path[0]) {
 		restore_must(r, SYS(chdir, path), "working directory %s", path);
+	}
 	SYS(umask, r->task->umask & 0777);
 	limits_prepare(r);
 }
