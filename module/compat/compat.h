@@ -334,20 +334,21 @@ struct ctm_compat_eventfd {
 
 /*
  * fdinfo shows no remaining time both for a disarmed timerfd and for one whose interrupt is late,
- * so only the timer itself tells whether it will fire. The private structure has begun with this
- * union since 11ffa9d6065f "timerfd: Add alarm timers" (3.11).
+ * and none for a periodic one that has not been read, so only the timer itself tells when it fires.
+ * The private structure has begun with this union since
+ * 11ffa9d6065f "timerfd: Add alarm timers" (3.11).
  */
 union ctm_compat_timerfd {
 	struct hrtimer tmr;
 	struct alarm alarm;
 };
 
-static inline bool ctm_timerfd_active(const struct file *f, int clock)
+static inline const struct hrtimer *ctm_timerfd_timer(const struct file *f, int clock)
 {
 	const union ctm_compat_timerfd *t = f->private_data;
 	bool alarm = clock == CLOCK_REALTIME_ALARM || clock == CLOCK_BOOTTIME_ALARM;
 
-	return hrtimer_active(alarm ? &t->alarm.timer : &t->tmr);
+	return alarm ? &t->alarm.timer : &t->tmr;
 }
 
 /*

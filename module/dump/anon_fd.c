@@ -253,7 +253,7 @@ static int recheck_timerfd(struct ctm_rec_file *r, struct file *f)
 	char *info;
 	int err;
 
-	if (ctm_timerfd_active(f, r->u[0])) {
+	if (hrtimer_active(ctm_timerfd_timer(f, r->u[0]))) {
 		r->u[2] = 1;
 		return 0;
 	}
@@ -265,6 +265,20 @@ static int recheck_timerfd(struct ctm_rec_file *r, struct file *f)
 	return err;
 }
 
+/* A periodic timer rests from its expiry to the next read, which counts the periods in between. */
+static void count_periods(struct ctm_rec_file *r, struct file *f)
+{
+	s64 late = -hrtimer_expires_remaining(ctm_timerfd_timer(f, r->u[0]));
+	u64 part;
+
+	if (late < 0) {
+		r->u[2] = -late;
+		return;
+	}
+	r->u[3] += div64_u64_rem(late, r->u[1], &part);
+	r->u[2] = r->u[1] - part;
+}
+
 static int fill_timerfd(struct ctm_dump *c, struct ctm_rec_file *r, struct file *f,
 			const char *info)
 {
@@ -272,6 +286,8 @@ static int fill_timerfd(struct ctm_dump *c, struct ctm_rec_file *r, struct file 
 
 	if (!err && !r->u[2] && !r->u[3])
 		err = recheck_timerfd(r, f);
+	if (!err && !r->u[2] && r->u[3] && r->u[1])
+		count_periods(r, f);
 	if (!err && r->u[4] & TFD_TIMER_ABSTIME && r->u[2])
 		r->u[2] += now_of(c->leader, r->u[0]);
 	else if (!err)

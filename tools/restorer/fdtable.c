@@ -10,6 +10,8 @@
 /* epoll flags that select a mode, not an event */
 #define EPOLL_MODES		(EPOLLONESHOT | EPOLLET | EPOLLWAKEUP)
 
+#define ARM_TRIES		3
+
 void files_fd(struct restore *r, const struct ctm_rec_fd *rec)
 {
 	struct file_obj *f = obj_of(r, rec->id);
@@ -118,40 +120,33 @@ void files_finish(struct restore *r)
 }
 
 /*
- * Restore the count of unread expirations.  If the timer is about to fire, wait for that, or it
- * would add to the count.  Without TFD_IOC_SET_TICKS the count becomes 1.
+ * Arm a timerfd as the program did, relative or absolute.  The periods that have passed since the
+ * dump are added to the unread expirations.  Return false if it may have fired before they were
+ * set, which loses one.
  */
-static void ticks_set(struct restore *r, int fd, const struct timerfd_arm *t, bool fires)
+static bool timerfd_arm(struct restore *r, int fd, const struct timerfd_arm *t)
 {
-	struct sys_pollfd fired = { .fd = fd, .events = POLLIN };
-	__u64 soon[4] = { 0, 0, 0, 1 };
+	bool absolute = t->flags & TFD_TIMER_ABSTIME;
+	__u64 now = absolute ? sys_clock_ns(t->clock) : restore_elapsed(r);
+	__u64 due = t->value, ticks = t->ticks, value, v[4];
 
-	if (fires)
-		SYS(poll, &fired, 1, 100);
-	if (!SYS(ioctl, fd, TFD_IOC_SET_TICKS, &t->ticks) || fires)
-		return;
-	restore_must(r, SYS(timerfd_settime, fd, 0, soon, 0), "timerfd: ticks");
-}
+	if (due && due <= now && t->interval) {
+		__u64 periods = (now - due) / t->interval + 1;
 
-static void timerfd_arm(struct restore *r, int fd, const struct timerfd_arm *t)
-{
-	/* An expired periodic timer is idle until it is read.  Make it expire again at once. */
-	bool expired = !t->value && t->interval && t->ticks;
-	__u64 value = t->value, v[4];
-	int flags = t->flags;
-
-	if (!(flags & TFD_TIMER_ABSTIME))
-		value = timers_due(r, t->clock, expired ? 1 : value, &flags);
-	else if (expired)
-		value = sys_clock_ns(t->clock);
+		ticks += periods;
+		due += periods * t->interval;
+	}
+	value = absolute || !due ? due : due > now ? due - now : 1;
 	v[0] = t->interval / NS;
 	v[1] = t->interval % NS;
 	v[2] = value / NS;
 	v[3] = value % NS;
-	if (value)
-		restore_must(r, SYS(timerfd_settime, fd, flags, v, 0), "timerfd %d", fd);
-	if (t->ticks)
-		ticks_set(r, fd, t, expired);
+	if (value || t->interval || t->flags)
+		restore_must(r, SYS(timerfd_settime, fd, t->flags, v, 0), "timerfd %d", fd);
+	if (!ticks)
+		return true;
+	restore_must(r, SYS(ioctl, fd, TFD_IOC_SET_TICKS, &ticks), "timerfd %d: expirations", fd);
+	return !due || due > (__u64)(absolute ? sys_clock_ns(t->clock) : restore_elapsed(r));
 }
 
 void files_arm(struct restore *r)
@@ -159,7 +154,7 @@ void files_arm(struct restore *r)
 	for (struct timerfd_arm *t = r->timerfds; t; t = t->next) {
 		int fd = obj_of(r, t->id)->at;
 
-		if (fd >= 0)
-			timerfd_arm(r, fd, t);
+		for (int tries = ARM_TRIES; fd >= 0 && tries && !timerfd_arm(r, fd, t); tries--)
+			;
 	}
 }
