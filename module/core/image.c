@@ -603,9 +603,9 @@ static int check_epoll(struct ctm_image_state *st, const void *data, u32 len, co
 {
 	const struct ctm_rec_epoll *e = data;
 
-	if (!file_known(st, e->id))
+	if (!file_known(st, e->id) || (e->file && !file_known(st, e->file)))
 		return reject(why, "epoll: unknown file");
-	if (e->fd > 0x7fffffff || e->pad)
+	if (e->fd > 0x7fffffff)
 		return reject(why, "epoll: value out of range");
 	return 0;
 }

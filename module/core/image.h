@@ -562,11 +562,12 @@ struct ctm_rec_fd {
 	__u32 pad;
 };
 
+/* EPOLL: an entry. If @fd no longer refers to the watched file, @file is that FILE, otherwise 0. */
 struct ctm_rec_epoll {
 	__u32 id;		/* the epoll FILE */
 	__u32 fd;
 	__u32 events;
-	__u32 pad;
+	__u32 file;
 	__u64 data;
 };
 

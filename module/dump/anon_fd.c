@@ -340,44 +340,83 @@ static bool has_fired(unsigned int events)
 	return events & once && !(events & ~(once | (__force unsigned int)(EPOLLET | EPOLLWAKEUP)));
 }
 
-/* Does any epoll watch @f? The inode number cannot tell: anonymous files share one inode. */
-static bool is_watched(struct file *f)
+/* The end of the kernel's private struct epitem. is_watched() checks the layout by @file. */
+struct epitem_end {
+	struct file *file;
+	int fd;
+	void *pwqlist;
+	void *ep;
+	struct hlist_node fllink;
+	void *ws;
+	struct epoll_event event;
+};
+
+/*
+ * Is @f the file of entry @r of @epoll? The inode number cannot tell, because anonymous files share
+ * one inode. Return @unknown if some epoll watches @f and the kernel's layout is another one.
+ */
+static bool is_watched(struct file *f, const struct file *epoll, const struct ctm_rec_epoll *r,
+		       bool unknown)
 {
-	bool ret;
+	const struct epitem_end *e;
+	bool ret = false;
 
 	spin_lock(&f->f_lock);
-	ret = f->f_ep && !hlist_empty(f->f_ep);
+	if (f->f_ep)
+		hlist_for_each_entry(e, f->f_ep, fllink)
+			ret |= !CTM_LAYOUTS_KNOWN || e->file != f ? unknown :
+			       e->ep == epoll->private_data && e->fd == r->fd &&
+			       e->event.data == r->data &&
+			       (__force u32)e->event.events == r->events;
 	spin_unlock(&f->f_lock);
 	return ret;
+}
+
+static bool claim_entry(struct ctm_open *to, const struct ctm_open *epoll,
+			const struct ctm_rec_epoll *r, u64 ino, bool unknown)
+{
+	if (file_inode(to->file)->i_ino != ino ||
+	    (to->watched_by == epoll->id && to->watched_as == r->fd) ||
+	    !is_watched(to->file, epoll->file, r, unknown))
+		return false;
+	to->watched_by = epoll->id;
+	to->watched_as = r->fd;
+	return true;
+}
+
+/* An entry outlives its descriptor if the file is still open under another number or elsewhere. */
+static bool find_watched(struct ctm_dump *c, const struct ctm_open *epoll, struct ctm_rec_epoll *r,
+			 u64 ino)
+{
+	struct ctm_files *t = &ctm_state(c)->files;
+	const struct ctm_fdent *e = ctm_files_by_fd(t, ctm_present(c), r->fd);
+	unsigned int i;
+
+	if (e && claim_entry(&t->o[e->open], epoll, r, ino, true))
+		return true;
+	cond_resched();
+	for (i = 0; i < t->n && !r->file; i++)
+		if (!t->o[i].mapped && claim_entry(&t->o[i], epoll, r, ino, false))
+			r->file = t->o[i].id;
+	return r->file;
 }
 
 static int put_epoll_entry(struct ctm_dump *c, const struct ctm_open *o, const char *line,
 			   bool fired)
 {
 	struct ctm_rec_epoll r = { .id = o->id };
-	unsigned long long data, ino;
-	struct ctm_files *files = &ctm_state(c)->files;
-	struct ctm_fdent *watched;
-	unsigned int events;
+	unsigned long long ino;
 	long long pos;
-	int fd;
 
-	if (sscanf(line, " %d events: %x data: %llx pos:%lli ino:%llx",
-		   &fd, &events, &data, &pos, &ino) != 5)
+	if (sscanf(line, " %u events: %x data: %llx pos:%lli ino:%llx",
+		   &r.fd, &r.events, &r.data, &pos, &ino) != 5)
 		return ctm_fail(c, -EIO, "fd %d: its fdinfo cannot be parsed", o->fd);
-	if (has_fired(events) != fired)
+	if (has_fired(r.events) != fired)
 		return 0;
-	watched = ctm_files_by_fd(files, ctm_present(c), fd);
-	/* A second entry for one fd means a file that was closed but is still open elsewhere. */
-	if (!watched || file_inode(files->o[watched->open].file)->i_ino != ino ||
-	    watched->watched_by == o || !is_watched(files->o[watched->open].file))
+	if (!find_watched(c, o, &r, ino))
 		return ctm_fail(c, -EOPNOTSUPP,
-				"fd %d: epoll watches a file that was fd %d and has been closed: cannot move",
-				o->fd, fd);
-	watched->watched_by = o;
-	r.fd = fd;
-	r.events = events;
-	r.data = data;
+				"fd %d: epoll watches a file that was fd %u and that only another process has open: cannot move",
+				o->fd, r.fd);
 	return ctm_put(c, CTM_REC_EPOLL, &r, sizeof(r));
 }
 

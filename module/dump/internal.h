@@ -227,6 +227,8 @@ struct ctm_segment {
  * @maps: references from areas
  * @own: references held by the dump itself
  * @flying: references from SCM_RIGHTS messages that are queued in sockets
+ * @watched_by: id of the last epoll found to watch it
+ * @watched_as: the descriptor number of that epoll's entry
  * @fd: its first descriptor, or -1
  * @holder: the member that has @fd
  * @handle: HOME: its handle as a remote file
@@ -255,6 +257,7 @@ struct ctm_open {
 	u32 peer;
 	u32 fds, maps, own;
 	u32 flying;
+	u32 watched_by, watched_as;
 	int fd;
 	struct ctm_tgroup *holder;
 	u64 handle;
@@ -282,7 +285,6 @@ struct ctm_fdent {
 	int fd;
 	bool cloexec;
 	unsigned int open;		/* index in ctm_files.o */
-	const struct ctm_open *watched_by;	/* the last epoll found to watch it */
 };
 
 struct ctm_files {

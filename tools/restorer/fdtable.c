@@ -28,22 +28,49 @@ void files_fd(struct restore *r, const struct ctm_rec_fd *rec)
 		f->at = rec->fd;
 }
 
+/*
+ * Add or change an entry whose descriptor was closed.  The file takes that number for a moment.  Errors are
+ * reported afterwards, because the number may be that of r->dev.
+ */
+static long epoll_ctl_as(int epoll, int op, int fd, int file, struct epoll_event *ev)
+{
+	long flags = SYS(fcntl, fd, F_GETFD), ret;
+	long saved = flags < 0 ? -1 : SYS(fcntl, fd, F_DUPFD_CLOEXEC, 0);
+
+	if (flags >= 0 && saved < 0)
+		return saved;
+	ret = SYS(dup2, file, fd);
+	if (ret >= 0)
+		ret = SYS(epoll_ctl, epoll == fd ? saved : epoll, op, fd, ev);
+	if (saved < 0)
+		return SYS(close, fd) ?: ret;
+	if (SYS(dup3, saved, fd, flags & FD_CLOEXEC ? O_CLOEXEC : 0) < 0)
+		sys_exit(1);
+	SYS(close, saved);
+	return ret;
+}
+
+static void epoll_set(struct restore *r, const struct ctm_rec_epoll *rec, int op, __u32 events)
+{
+	struct epoll_event ev = { .events = events, .data = rec->data };
+	int epoll = obj_of(r, rec->id)->fd;
+
+	restore_must(r, rec->file ? epoll_ctl_as(epoll, op, rec->fd, obj_of(r, rec->file)->fd, &ev) :
+				    SYS(epoll_ctl, epoll, op, rec->fd, &ev), "epoll: fd %u", rec->fd);
+}
+
 void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec)
 {
 	struct file_obj *f = obj_of(r, rec->id);
-	struct epoll_event ev = { .events = rec->events, .data = rec->data }, out;
 	bool fired = rec->events & EPOLLONESHOT && !(rec->events & ~EPOLL_MODES);
+	struct epoll_event out;
 
 	if (f->kind != CTM_FILE_EPOLL)
 		restore_fail(r, EBADMSG, "file %u: not an epoll", rec->id);
-	if (fired)
-		ev.events |= EPOLLIN | EPOLLOUT | EPOLLMSG;
-	restore_must(r, SYS(epoll_ctl, f->fd, EPOLL_CTL_ADD, rec->fd, &ev), "epoll: fd %u", rec->fd);
+	epoll_set(r, rec, EPOLL_CTL_ADD, rec->events | (fired ? EPOLLIN | EPOLLOUT | EPOLLMSG : 0));
 	/* A one-shot entry that had fired must stay disarmed.  Only firing disarms it. */
-	if (fired && SYS(epoll_wait, f->fd, &out, 1, 0) != 1) {
-		ev.events = rec->events;	/* not ready; errors would still be reported */
-		restore_must(r, SYS(epoll_ctl, f->fd, EPOLL_CTL_MOD, rec->fd, &ev), "epoll: fd %u", rec->fd);
-	}
+	if (fired && SYS(epoll_wait, f->fd, &out, 1, 0) != 1)
+		epoll_set(r, rec, EPOLL_CTL_MOD, rec->events);	/* errors would still be reported */
 }
 
 static void memfd_seal(struct restore *r, struct file_obj *f)
