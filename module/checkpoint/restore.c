@@ -41,6 +41,7 @@
 #define EPOCH_MAX	0x7fffffffu
 #define EPOCHS_FORGOTTEN 65536u		/* exceeds any epoch advance that is no longer on record */
 #define PIPE_MAX	(1u << 20)	/* the default of fs.pipe-max-size */
+#define TTY_GID		5		/* the group of new terminals (tools/keeper/main.c) */
 #define ASK_MS		2000
 #define SIGNAL_MS	12000		/* longer than a signal is retried (signal/deliver.c) */
 #define TOO_LARGE	"a file that is larger than the user may write (ulimit -f)"
@@ -109,6 +110,19 @@ static const char *check_file(struct ctm_image_file *s, const struct ctm_rec_fil
 	return NULL;
 }
 
+static const char *check_pty(const struct ctm_image_file *s, const struct ctm_rec_pty *p)
+{
+	const struct group_info *groups = s->cred->group_info;
+	kgid_t gid = make_kgid(&init_user_ns, p->gid);
+	bool member = p->gid == TTY_GID || gid_eq(gid, s->cred->gid);
+	int i;
+
+	for (i = 0; i < groups->ngroups; i++)
+		member |= gid_eq(gid, groups->gid[i]);
+	return member && p->uid == from_kuid(&init_user_ns, s->cred->uid) ?
+	       NULL : "a terminal of another user or group";
+}
+
 /* Data beyond the end of a file would extend it. */
 static const char *check_filedata(const struct ctm_image_file *s, const struct ctm_rec_filedata *d)
 {
@@ -161,6 +175,8 @@ static const char *check_privileges(struct ctm_image_file *s, const struct ctm_r
 			"an oom_score_adj below the user's minimum" : NULL;
 	case CTM_REC_RLIMITS:
 		return check_rlimits(s, p);
+	case CTM_REC_PTY:
+		return check_pty(s, p);
 	case CTM_REC_FILE:
 		return check_file(s, p);
 	case CTM_REC_FILEDATA:

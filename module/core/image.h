@@ -527,12 +527,14 @@ struct ctm_rec_semaphores {
  * @index: its number in /dev/pts; must be higher than in the previous PTY record
  * @flags: CTM_PTY_*
  * @session: pid of the session leader whose controlling terminal this is, or 0
- * @mode: permissions of the slave's device node; 0 for the default
+ * @mode: permissions of the slave's device node
  * @xpixel: window width in pixels
  * @ypixel: window height in pixels
  * @cooked: number of input bytes that have already passed the line discipline
  * @out_len: number of output bytes that the master has not read; they follow the input
  * @pad: must be 0
+ * @uid: owner of the slave's device node
+ * @gid: its group
  * @tty: settings, foreground group (only with @session) and unread input
  *
  * FILE records refer to PTY records by position: 1, 2, ... in stream order.
@@ -546,6 +548,7 @@ struct ctm_rec_pty {
 	__u32 cooked;
 	__u32 out_len;
 	__u32 pad;
+	__u32 uid, gid;
 	struct ctm_tty_state tty;
 };
 

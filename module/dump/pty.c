@@ -368,16 +368,14 @@ static int fill_pty_record(struct ctm_dump *c, const struct ctm_open *o, struct 
 	return ctm_fail(c, -EOPNOTSUPP, "fd %d: a terminal %s: cannot move", o->fd, why);
 }
 
-/* Return the permissions of the slave's devpts node, or 0 if it is open only as /dev/tty. */
-static u32 mode_of(const struct ctm_files *t, const struct tty_struct *slave)
+/* The slave holds its devpts node for as long as the master is open. */
+static void fill_node(struct ctm_rec_pty *r, const struct tty_struct *slave)
 {
-	unsigned int i;
+	const struct inode *node = d_inode(slave->driver_data);
 
-	for (i = 0; i < t->n; i++)
-		if (ctm_tty_of(t->o[i].file) == slave &&
-		    file_inode(t->o[i].file)->i_sb->s_magic == DEVPTS_SUPER_MAGIC)
-			return file_inode(t->o[i].file)->i_mode & 0777;
-	return 0;
+	r->mode = node->i_mode & 0777;
+	r->uid = from_kuid(&init_user_ns, node->i_uid);
+	r->gid = from_kgid(&init_user_ns, node->i_gid);
 }
 
 /* Return the master with the lowest pty index that has not been dumped yet. */
@@ -415,7 +413,7 @@ int ctm_ptys_put(struct ctm_dump *c, struct ctm_files *t)
 		err = fill_pty_record(c, o, master, r);
 		if (err)
 			break;
-		r->mode = mode_of(t, master->link);
+		fill_node(r, master->link);
 		err = ctm_put_buf(c, CTM_REC_PTY, sizeof(*r) + ctm_pty_len(r));
 	}
 	return err;

@@ -131,6 +131,26 @@ static void settings_fill(struct restore *r, const struct pty_obj *p, const stru
 		restore_must(r, SYS(ioctl, p->master, TIOCPKT, &on), "terminal: packet mode");
 }
 
+/* O_PATH leaves a slave that was never opened as it is. */
+static void node_set(struct restore *r, const struct pty_obj *p, const struct ctm_rec_pty *rec)
+{
+	long fd = restore_must(r, SYS(ioctl, p->master, TIOCGPTPEER, O_PATH | O_CLOEXEC),
+			       "terminal: slave");
+	char path[32];
+	struct stat st;
+
+	restore_must(r, SYS(fstat, fd, &st), "terminal: slave");
+	text_format(path, sizeof(path), "/proc/self/fd/%ld", fd);
+	if ((st.st_mode & 0777) != rec->mode)
+		restore_must(r, SYS(chmod, path, rec->mode), "terminal: permissions");
+	if (st.st_uid != rec->uid || st.st_gid != rec->gid)
+		restore_must(r, retry_with_cap(r, CAP_CHOWN,
+					       SYS(fchownat, fd, "", rec->uid, rec->gid,
+						   AT_EMPTY_PATH)),
+			     "terminal: owner %u:%u", rec->uid, rec->gid);
+	SYS(close, fd);
+}
+
 void ptys_take(struct restore *r, const struct ctm_rec_pty *rec)
 {
 	struct pty_obj *p = restore_alloc(r, sizeof(*p));
@@ -147,8 +167,7 @@ void ptys_take(struct restore *r, const struct ctm_rec_pty *rec)
 	restore_must(r, SYS(ioctl, p->master, TIOCSPTLCK, &unlock), "terminal: lock");
 	if (!(rec->flags & CTM_PTY_FRESH))
 		p->slave = restore_must(r, pty_slave(p->master, O_RDWR | O_NONBLOCK), "terminal: slave");
-	if (rec->mode && p->slave >= 0)
-		restore_must(r, SYS(fchmod, p->slave, rec->mode), "terminal: permissions");
+	node_set(r, p, rec);
 	output_fill(r, p, rec);
 	settings_fill(r, p, rec);
 }
