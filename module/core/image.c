@@ -35,12 +35,17 @@ static bool overlaps(u64 start, u64 end, u64 other, u64 other_len)
 	return other_len && start < other + other_len && other < end;
 }
 
-/* Check that [start, end) is whole user pages, outside the hole, the vDSO and the vvar area. */
-static bool pages_ok(const struct ctm_image_state *st, u64 start, u64 end)
+/* Check that [start, end) is whole user pages outside the hole. */
+static bool user_pages_ok(const struct ctm_image_state *st, u64 start, u64 end)
 {
 	return !((start | end) % CTM_PAGE) && start >= USER_BOTTOM && start < end &&
-	       end <= USER_END && !overlaps(start, end, st->hole, st->hole_len) &&
-	       !overlaps(start, end, st->vdso, st->vdso_len) &&
+	       end <= USER_END && !overlaps(start, end, st->hole, st->hole_len);
+}
+
+/* The same, and outside the current member's vDSO and vvar area. */
+static bool pages_ok(const struct ctm_image_state *st, u64 start, u64 end)
+{
+	return user_pages_ok(st, start, end) && !overlaps(start, end, st->vdso, st->vdso_len) &&
 	       !overlaps(start, end, st->vvar, st->vvar_len);
 }
 
@@ -648,7 +653,7 @@ static int check_pty(struct ctm_image_state *st, const void *data, u32 len, cons
 	return 0;
 }
 
-#define VMA_FLAGS_KNOWN	(2 * CTM_VMA_DROPPABLE - 1)
+#define VMA_FLAGS_KNOWN	(2 * CTM_VMA_COMMON - 1)
 
 static int check_vma(struct ctm_image_state *st, const void *data, u32 len, const char **why)
 {
@@ -671,7 +676,32 @@ static int check_vma(struct ctm_image_state *st, const void *data, u32 len, cons
 		return reject(why, "vma: offset out of range");
 	if (v->flags & CTM_VMA_GROWSDOWN && !anon)
 		return reject(why, "vma: a file mapping cannot grow down");
+	if (v->flags & CTM_VMA_COMMON &&
+	    (v->end > st->common_end || v->huge || v->flags & CTM_VMA_GROWSDOWN ||
+	     !(anon || v->flags & CTM_VMA_CONTENT)))
+		return reject(why, "vma: cannot be common memory");
 	st->last_end = v->end;
+	return 0;
+}
+
+static int check_common(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_range *c = data;
+
+	if (!st->members || !user_pages_ok(st, c->start, c->end) || c->start < st->common_end)
+		return reject(why, "common: not the next range of user pages of a tree");
+	if (c->flags & ~CTM_VMA_NORESERVE || c->pad)
+		return reject(why, "common: value out of range");
+	st->common_end = c->end;
+	return 0;
+}
+
+static int check_drop(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_range *d = data;
+
+	if (!pages_ok(st, d->start, d->end) || d->end > st->common_end || d->flags || d->pad)
+		return reject(why, "drop: not a range of common pages");
 	return 0;
 }
 
@@ -911,11 +941,13 @@ static int check_confined(struct ctm_image_state *st, const void *data, u32 len,
 static int check_pages(struct ctm_image_state *st, const void *data, u32 len, const char **why)
 {
 	const struct ctm_rec_pages *p = data;
+	u64 end = p->vaddr + (u64)p->count * CTM_PAGE;
+	bool common = !st->threads_seen;
 
 	if (!p->count || p->count > CTM_PAGES_MAX || p->from > CTM_TID_MAX)
 		return reject(why, "pages: value out of range");
-	if (p->vaddr >= USER_END ||
-	    !pages_ok(st, p->vaddr, p->vaddr + (u64)p->count * CTM_PAGE))
+	if (common ? p->from || !user_pages_ok(st, p->vaddr, end) || end > st->common_end :
+		     !pages_ok(st, p->vaddr, end))
 		return reject(why, "pages: not a range of user pages");
 	st->pages += p->count;
 	return 0;
@@ -993,9 +1025,10 @@ static int check_abort(struct ctm_image_state *st, const void *data, u32 len, co
 
 /* The stream's position is the highest stage seen so far, or 0 before the first record. */
 enum stage {
-	ST_HEAD = 1, ST_TREE, ST_CREDS, ST_TASK, ST_RLIMITS, ST_MM, ST_PTYS, ST_FILES, ST_FDS,
-	ST_EPOLL, ST_TTY, ST_VMAS, ST_SIGHAND, ST_POSIX_TIMERS, ST_ITIMERS, ST_THREADS, ST_FILTERS,
-	ST_CONFINED, ST_CONTENT, ST_PENDING, ST_NEXT, ST_APPLIED, ST_RESULT, ST_WAITS, ST_END,
+	ST_HEAD = 1, ST_TREE, ST_CREDS, ST_TASK, ST_RLIMITS, ST_MM, ST_PTYS, ST_FILES, ST_COMMON,
+	ST_FDS, ST_EPOLL, ST_TTY, ST_VMAS, ST_SIGHAND, ST_POSIX_TIMERS, ST_ITIMERS, ST_THREADS,
+	ST_FILTERS, ST_CONFINED, ST_CONTENT, ST_PENDING, ST_NEXT, ST_APPLIED, ST_RESULT, ST_WAITS,
+	ST_END,
 };
 
 /*
@@ -1073,6 +1106,10 @@ static const struct {
 			       sizeof(struct ctm_rec_result) },
 	[CTM_REC_WAITS]	   = { check_waits, ST_WAITS, ST_THREADS, true, true,
 			       sizeof(struct ctm_rec_waits) },
+	[CTM_REC_COMMON]   = { check_common, ST_COMMON, ST_MM, false, true,
+			       sizeof(struct ctm_rec_range) },
+	[CTM_REC_DROP]	   = { check_drop, ST_CONTENT, ST_THREADS, false, true,
+			       sizeof(struct ctm_rec_range) },
 	[CTM_REC_END]	   = { check_end, ST_END, ST_THREADS, true, true,
 			       sizeof(struct ctm_rec_end) },
 };
@@ -1088,11 +1125,13 @@ static int check_known(struct ctm_image_state *st, u32 type, const void *data, u
 		stage = ST_CONTENT;
 		after = ST_THREADS;
 	}
+	if (type == CTM_REC_PAGES && st->stage == ST_COMMON)
+		stage = after = ST_COMMON;
 	/* Later members have no FILE records. All files came with the first member. */
 	if (type == CTM_REC_FD && st->member)
 		after = ST_MM;
 	if (st->stage < after || st->stage > stage || (record[type].once && st->stage == stage) ||
-	    (st->member && (stage == ST_PTYS || stage == ST_FILES || stage == ST_TTY)))
+	    (st->member && ((stage >= ST_PTYS && stage <= ST_COMMON) || stage == ST_TTY)))
 		return reject(why, "record out of order");
 	if (stage > ST_THREADS && !threads_complete(st))
 		return reject(why, "threads are missing");

@@ -13,10 +13,11 @@
  *   HEAD, TREE?, CREDS,
  *   TASK, RLIMITS, MM, PLATFORM?,
  *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SEMAPHORES }*,
+ *   COMMON*, PAGES*,
  *   FD*, { EPOLL, LOCK }*, TTY?,
  *   VMA*, SIGHAND, POSIX_TIMER*, ITIMERS,
  *   USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
- *   FILTER*, CONFINED*, { PAGES, FILEDATA }*, PENDING*,
+ *   FILTER*, CONFINED*, { PAGES, DROP, FILEDATA }*, PENDING*,
  *   for each further live member of the TREE:
  *     { NEXT, TASK, RLIMITS, MM, FD*, { EPOLL, LOCK }*, VMA*, ... PENDING* },
  *   APPLIED*, RESULT?, WAITS?, END
@@ -113,6 +114,8 @@ enum ctm_rec_type {
 	CTM_REC_LOCK		= 32,	/* a file lock; after the FDs */
 	/* optional; CTM_SEAL_BYTES that authenticate the USAGE records */
 	CTM_REC_SEAL		= 33,
+	CTM_REC_COMMON		= 40,	/* struct ctm_rec_range: memory that members share */
+	CTM_REC_DROP		= 41,	/* struct ctm_rec_range: common pages that one lacks */
 	CTM_REC_PLATFORM	= 48,	/* if absent, the kernel and CPU must be the same */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
@@ -597,6 +600,7 @@ enum ctm_vma_kind {
 
 #define CTM_VMA_DROPPABLE	(1u << 15)	/* the kernel may discard it; no contents sent */
 #define CTM_VMA_READ_ONLY	(1u << 14)	/* a SEGMENT attached with SHM_RDONLY */
+#define CTM_VMA_COMMON		(1u << 16)	/* part of a COMMON range, whose pages it keeps */
 
 /* VMA: one memory area. Areas come in ascending order and do not overlap. */
 struct ctm_rec_vma {
@@ -608,6 +612,24 @@ struct ctm_rec_vma {
 	__u32 id;		/* the FILE; 0 for ANON */
 	__u32 pkey;
 	__u32 huge;		/* for ANON hugetlb memory: log2 of the page size; otherwise 0 */
+};
+
+/**
+ * struct ctm_rec_range - COMMON or DROP: a range of pages
+ * @start: first address
+ * @end: address after the last page
+ * @flags: for COMMON, 0 or CTM_VMA_NORESERVE; for DROP, 0
+ * @pad: must be 0
+ *
+ * COMMON ranges ascend and do not overlap. The leader maps them and fills them from the PAGES that
+ * follow before it clones the other members, so all share these pages copy-on-write. A member keeps
+ * the parts that its VMAs claim with CTM_VMA_COMMON. There its own PAGES replace common pages, and
+ * its DROP records remove them.
+ */
+struct ctm_rec_range {
+	__u64 start, end;
+	__u32 flags;
+	__u32 pad;
 };
 
 struct ctm_rec_sighand {
@@ -847,6 +869,7 @@ struct ctm_image_state {
 	__u64 records;
 	__u64 pages;
 	__u64 last_end;		/* end of the last VMA */
+	__u64 common_end;	/* end of the last COMMON range */
 	__u64 hole, hole_len;
 	__u64 xfeatures;
 	__u32 xstate_size;

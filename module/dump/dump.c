@@ -378,7 +378,8 @@ static int put_all(struct ctm_dump *c)
 	static const step_fn first[] = { ctm_dump_tree, ctm_dump_creds };
 	static const step_fn task[] = { ctm_dump_task, ctm_dump_rlimits, ctm_dump_mm };
 	static const step_fn files[] = {
-		ctm_dump_platform, ctm_dump_files, ctm_dump_semaphores, ctm_dump_fds, put_tty,
+		ctm_dump_platform, ctm_dump_files, ctm_dump_semaphores, ctm_dump_common,
+		ctm_dump_fds, put_tty,
 	};
 	static const step_fn other_files[] = { ctm_dump_fds };
 	static const step_fn memory[] = {
@@ -426,6 +427,7 @@ int ctm_dump_process(struct ctm_dump *c)
 	if (!s)
 		return -ENOMEM;
 	xa_init(&s->sent);
+	xa_init(&s->common);
 	c->records = 0;
 	c->pages = 0;
 	err = check_again(c);
@@ -457,5 +459,6 @@ void ctm_dump_done(struct ctm_dump *c)
 	ctm_tgroups_put(&s->tree);
 	ctm_tasks_put(s->tasks, s->ntasks);
 	xa_destroy(&s->sent);
+	ctm_common_put(&s->common);
 	kfree(s);
 }

@@ -120,6 +120,15 @@ int ctm_put_spare(struct ctm_dump *c, enum ctm_rec_type type, const void *data, 
  */
 int ctm_dump_hole(struct ctm_dump *c);
 /**
+ * ctm_shared_bytes() - estimate how much of the members' resident memory is counted repeatedly
+ * @p: the process, which may be running
+ * @leader: its leader
+ *
+ * Context: Walks the page tables of the areas that several members have.
+ * Return: the bytes that a destination does not need, because the members share them there too.
+ */
+u64 ctm_shared_bytes(struct ctm_process *p, struct task_struct *leader);
+/**
  * ctm_dump_process() - write the whole image, from HEAD to END, to c->sink
  * @c: the dump; the process must be frozen unless c->self is set
  *

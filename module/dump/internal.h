@@ -17,6 +17,7 @@
 #include <linux/path.h>
 #include <linux/sched.h>
 #include <linux/sched/signal.h>
+#include "../asm/asm.h"
 #include "dump/dump.h"
 #include "dump/file_id.h"
 #include "process/origin.h"
@@ -49,6 +50,8 @@ struct ctm_area {
 	u32 flags;			/* CTM_VMA_* */
 	struct file *file;		/* referenced, or NULL */
 	bool has_anon;			/* may hold private copies of pages */
+	const void *origin;		/* equal in areas that fork(2) copied; only compared */
+	bool inherited;			/* another member may have pages of it too */
 	bool vdso, vvar;
 	u32 id;				/* FILE record id, or 0; set by ctm_files_classify() */
 	u64 isize;			/* file size in bytes, for CTM_VMA_CONTENT */
@@ -204,6 +207,74 @@ int ctm_dump_next(struct ctm_dump *c);
 /* ---- pages.c ---- */
 u64 ctm_next_guard(struct mm_struct *mm, u64 addr, u64 end, u64 *len);
 int ctm_dump_pages(struct ctm_dump *c);
+
+/**
+ * struct ctm_batch - pages of one area, each referenced
+ * @c: the dump, or NULL if the pages are only counted
+ * @m: the member that maps them
+ * @n: number of pages
+ * @done: the address up to which DROP records have been considered
+ * @at: their addresses, ascending
+ * @page: the pages
+ * @scan: scratch for finding zero pages
+ * @bv: scratch for sending
+ * @got: scratch for collecting
+ * @from: for each page: the pid of a member that already sent it, CTM_PAGE_KEPT, or 0
+ */
+struct ctm_batch {
+	struct ctm_dump *c;
+	const struct ctm_tgroup *m;
+	unsigned int n;
+	u64 done;
+	u64 at[CTM_PAGES_MAX];
+	struct page *page[CTM_PAGES_MAX];
+	struct ctm_page_scan scan[CTM_PAGES_MAX];
+	struct bio_vec bv[CTM_PAGES_MAX];
+	struct page *got[CTM_PAGES_MAX];
+	u32 from[CTM_PAGES_MAX];
+};
+
+#define CTM_PAGE_KEPT	U32_MAX		/* the member has the page from a COMMON range */
+
+typedef int ctm_batch_fn(struct ctm_batch *b, const struct ctm_area *a, void *arg);
+/**
+ * ctm_area_walk() - collect the pages of an area in batches
+ * @b: an empty batch, with its dump and member set
+ * @a: the area
+ * @fn: called for each batch, without mmap_lock; the pages are released afterwards
+ * @arg: passed to @fn
+ *
+ * Return: 0, the first error of @fn, or another -errno.
+ */
+int ctm_area_walk(struct ctm_batch *b, const struct ctm_area *a, ctm_batch_fn *fn, void *arg);
+void ctm_batch_drop_zeros(struct ctm_batch *b);	/* only for areas restored zero-filled */
+int ctm_batch_send(struct ctm_batch *b);	/* as PAGES records, according to b->from */
+/**
+ * ctm_batch_seen() - find an earlier member that had a page at the same address
+ * @b: the batch
+ * @i: index of the page
+ * @tree: members
+ * @seen: the first member and address for each page frame; a new frame is added
+ *
+ * Frames are reused, so the result is only a hint.
+ *
+ * Return: the member, or NULL.
+ */
+const struct ctm_tgroup *ctm_batch_seen(const struct ctm_batch *b, unsigned int i,
+					const struct ctm_tgroups *tree, struct xarray *seen);
+
+/* ---- common.c ---- */
+int ctm_dump_common(struct ctm_dump *c);	/* COMMON records and their PAGES */
+/**
+ * ctm_common_drop() - write a DROP record if there are common pages between two addresses
+ * @c: dump
+ * @start: first address
+ * @end: address after the last page
+ *
+ * Return: 0 or -errno.
+ */
+int ctm_common_drop(struct ctm_dump *c, u64 start, u64 end);
+void ctm_common_put(struct xarray *common);
 
 /* ---- fdtable.c, classify.c, files.c: open file descriptions and their references ---- */
 
@@ -827,6 +898,7 @@ struct ctm_dump_state {
 	struct pid_namespace *ns;	/* the leader's; valid as long as its tasks are */
 	u64 head_ns;			/* ktime_get_ns() when the clocks in HEAD were read */
 	struct ctm_usage_digest usage;	/* of the USAGE records so far; only for a checkpoint */
+	struct xarray common;		/* common.c: the common pages by number; referenced */
 	struct xarray sent;		/* pages.c: first sender of each shared page, by pfn */
 };
 

@@ -12,6 +12,7 @@
 #include <linux/mm.h>
 #include <linux/mman.h>
 #include <linux/pkeys.h>
+#include <linux/rmap.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 #include <linux/sort.h>
@@ -120,6 +121,10 @@ static void fill_area(struct ctm_area *a, struct vm_area_struct *vma)
 	a->flags = flags_of(vma->vm_flags);
 	a->pkey = vma_pkey(vma);
 	a->has_anon = vma->anon_vma;
+	if (vma->vm_file && !vma_is_anonymous(vma))
+		a->origin = file_inode(vma->vm_file);
+	else if (vma->anon_vma)
+		a->origin = vma->anon_vma->root;
 	if (vma->vm_flags & VM_DROPPABLE)
 		a->flags |= CTM_VMA_DROPPABLE | CTM_VMA_WIPEONFORK | CTM_VMA_DONTDUMP;
 	/* Only a named VMA without a file is a special mapping; shmem VMAs may have names too. */

@@ -7,9 +7,9 @@
  * Holes are not faulted in. The page table walk skips them, whole missing tables at a time, so a
  * sparse terabyte costs almost nothing.
  *
- * Pages that are still shared after a fork are sent once. If an earlier member has the same page at
- * the same address, the record only names that member (struct ctm_rec_pages.from). After the
- * restore each member has its own copy.
+ * Pages that are still shared after a fork are sent once. common.c keeps most of them shared. For
+ * the others, the record names an earlier member that has the same page at the same address (struct
+ * ctm_rec_pages.from), and the restorer copies it.
  *
  * Up to CTM_PAGES_MAX pages at a time are referenced under mmap_lock and then sent without it.
  */
@@ -19,23 +19,9 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
-#include "../asm/asm.h"
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
-
-/* Pages that have been collected and not yet sent. */
-struct batch {
-	struct ctm_dump *c;
-	struct mm_struct *mm;
-	unsigned int n;
-	u64 at[CTM_PAGES_MAX];		/* addresses, ascending */
-	struct page *page[CTM_PAGES_MAX];
-	struct ctm_page_scan scan[CTM_PAGES_MAX];
-	struct bio_vec bv[CTM_PAGES_MAX];
-	struct page *got[CTM_PAGES_MAX];
-	u32 from[CTM_PAGES_MAX];	/* pid of the member that already sent the page, or 0 */
-};
 
 /* ---- page tables ---- */
 
@@ -154,34 +140,38 @@ static bool still_maps_page(const struct ctm_tgroup *m, u64 at, const struct pag
 	return there == page;
 }
 
-/*
- * Return the pid of an earlier member that sent page @i at the same address, or 0. The first member
- * and address are recorded for each page frame. A page with only two references (this batch and one
- * page table) is not shared. If recording fails for lack of memory, the page is sent again.
- */
-static u32 find_first_sender(struct batch *b, unsigned int i)
+/* If recording fails for lack of memory, the page counts as new the next time too. */
+const struct ctm_tgroup *ctm_batch_seen(const struct ctm_batch *b, unsigned int i,
+					const struct ctm_tgroups *tree, struct xarray *seen)
 {
-	struct ctm_dump_state *s = ctm_state(b->c);
 	unsigned long frame = page_to_pfn(b->page[i]), at = b->at[i] >> PAGE_SHIFT, was;
-	unsigned long me = s->now - s->tree.m;
-	const struct ctm_tgroup *m;
+	unsigned long me = b->m - tree->m;
 	void *entry;
 
-	if (s->tree.n == 1 || b->c->checkpoint || page_count(b->page[i]) <= 2)
-		return 0;
-	entry = xa_load(&s->sent, frame);
+	if (page_count(b->page[i]) <= 2)	/* only this batch and one page table */
+		return NULL;
+	entry = xa_load(seen, frame);
 	if (!entry) {
-		xa_store(&s->sent, frame, xa_mk_value(at * CTM_TGROUPS_MAX + me), GFP_KERNEL);
-		return 0;
+		xa_store(seen, frame, xa_mk_value(at * CTM_TGROUPS_MAX + me), GFP_KERNEL_ACCOUNT);
+		return NULL;
 	}
 	was = xa_to_value(entry);
 	if (was / CTM_TGROUPS_MAX != at || was % CTM_TGROUPS_MAX == me)
-		return 0;
-	m = &s->tree.m[was % CTM_TGROUPS_MAX];
-	return still_maps_page(m, b->at[i], b->page[i]) ? m->e.pid : 0;
+		return NULL;
+	return &tree->m[was % CTM_TGROUPS_MAX];
 }
 
-static int send_run(struct batch *b, unsigned int from, unsigned int n)
+/* Return the pid of an earlier member that sent page @i at the same address, or 0. */
+static u32 find_first_sender(struct ctm_batch *b, unsigned int i)
+{
+	struct ctm_dump_state *s = ctm_state(b->c);
+	const struct ctm_tgroup *m = s->tree.n == 1 || b->c->checkpoint ? NULL :
+				     ctm_batch_seen(b, i, &s->tree, &s->sent);
+
+	return m && still_maps_page(m, b->at[i], b->page[i]) ? m->e.pid : 0;
+}
+
+static int send_run(struct ctm_batch *b, unsigned int from, unsigned int n)
 {
 	struct ctm_rec_pages r = { .vaddr = b->at[from], .count = n, .from = b->from[from] };
 	int err = ctm_put(b->c, CTM_REC_PAGES, &r, sizeof(r));
@@ -193,8 +183,7 @@ static int send_run(struct batch *b, unsigned int from, unsigned int n)
 	return err;
 }
 
-/* Drop zero pages. This is valid only for areas that are restored zero-filled. */
-static void drop_zeros(struct batch *b)
+void ctm_batch_drop_zeros(struct ctm_batch *b)
 {
 	unsigned int i, kept = 0;
 
@@ -212,37 +201,34 @@ static void drop_zeros(struct batch *b)
 	b->n = kept;
 }
 
-static int send_batch(struct batch *b, bool zeros)
+int ctm_batch_send(struct ctm_batch *b)
 {
 	unsigned int i, from;
 	int err = 0;
 
-	if (!zeros)
-		drop_zeros(b);
 	for (i = 0; i < b->n; i++) {
 		b->bv[i].bv_page = b->page[i];
 		b->bv[i].bv_len = PAGE_SIZE;
 		b->bv[i].bv_offset = 0;
-		b->from[i] = find_first_sender(b, i);
 	}
 	for (from = 0; !err && from < b->n; from = i) {
 		for (i = from + 1; i < b->n && b->at[i] == b->at[i - 1] + PAGE_SIZE &&
 		     b->from[i] == b->from[from]; i++)
 			;
-		err = send_run(b, from, i - from);
+		if (b->from[from] != CTM_PAGE_KEPT)
+			err = send_run(b, from, i - from);
 	}
-	for (i = 0; i < b->n; i++)
-		put_page(b->page[i]);
-	b->n = 0;
 	return err;
 }
 
 /* ---- collecting ---- */
 
-static int fail_unreadable(struct batch *b, u64 addr, int err)
+static int fail_unreadable(struct ctm_batch *b, u64 addr, int err)
 {
 	if (err == -EINTR || err == -ERESTARTSYS)
 		return -EINTR;
+	if (!b->c)
+		return err;
 	return ctm_fail(b->c, err, "memory at %llx cannot be read: %s", addr,
 			ctm_error_string(err));
 }
@@ -252,16 +238,16 @@ static int fail_unreadable(struct batch *b, u64 addr, int err)
  * copied-on-write pages, because the destination has the file. mmap_lock is held on entry and on
  * return, but may be dropped in between.
  */
-static int get_page_run(struct batch *b, u64 *addr, unsigned int run, bool copied_only)
+static int get_page_run(struct ctm_batch *b, u64 *addr, unsigned int run, bool copied_only)
 {
 	int locked = 1, i;
-	long n = get_user_pages_remote(b->mm, *addr, run, FOLL_FORCE, b->got, &locked);
+	long n = get_user_pages_remote(b->m->areas.mm, *addr, run, FOLL_FORCE, b->got, &locked);
 
-	if (!locked && mmap_read_lock_killable(b->mm)) {
+	if (!locked && mmap_read_lock_killable(b->m->areas.mm)) {
 		for (i = 0; i < n; i++)
 			put_page(b->got[i]);
 		/* The caller expects the lock to be held. */
-		mmap_read_lock(b->mm);
+		mmap_read_lock(b->m->areas.mm);
 		return -EINTR;
 	}
 	if (n <= 0)
@@ -294,47 +280,69 @@ static u64 content_end(const struct ctm_area *a)
 }
 
 /* Fill the batch from *@addr on, and advance *@addr. */
-static int fill_batch(struct batch *b, const struct ctm_area *a, u64 *addr, u64 end)
+static int fill_batch(struct ctm_batch *b, const struct ctm_area *a, u64 *addr, u64 end)
 {
-	bool copied_only = a->kind == CTM_VMA_FILE_PRIVATE && !is_sent_in_full(a);
+	bool copied_only = b->c && a->kind == CTM_VMA_FILE_PRIVATE && !is_sent_in_full(a);
 	unsigned int run;
 	int err = 0;
 
-	if (mmap_read_lock_killable(b->mm))
+	if (mmap_read_lock_killable(b->m->areas.mm))
 		return -EINTR;
 	while (!err && *addr < end && b->n < CTM_PAGES_MAX) {
 		run = min_t(u64, CTM_PAGES_MAX - b->n, (end - *addr) >> PAGE_SHIFT);
 		if (!is_sent_in_full(a))
-			*addr = next_run(b->mm, *addr, end, run, CONTENTS, &run);
+			*addr = next_run(b->m->areas.mm, *addr, end, run, CONTENTS, &run);
 		if (*addr >= end)
 			break;
 		err = get_page_run(b, addr, run, copied_only);
 		if (fatal_signal_pending(current))
 			err = -EINTR;
 	}
-	mmap_read_unlock(b->mm);
+	mmap_read_unlock(b->m->areas.mm);
 	return err;
 }
 
-static int send_area(struct batch *b, const struct ctm_area *a)
+int ctm_area_walk(struct ctm_batch *b, const struct ctm_area *a, ctm_batch_fn *fn, void *arg)
 {
 	u64 addr = a->start, end = content_end(a);
-	bool zeros = a->kind == CTM_VMA_FILE_PRIVATE && !is_sent_in_full(a);
-	unsigned int i;
 	int err = 0;
 
 	while (!err && addr < end) {
-		err = fill_batch(b, a, &addr, end);
-		if (err) {
-			for (i = 0; i < b->n; i++)
-				put_page(b->page[i]);
-			b->n = 0;
-			break;
-		}
-		err = send_batch(b, zeros);
+		err = fill_batch(b, a, &addr, end) ?: fn(b, a, arg);
+		while (b->n)
+			put_page(b->page[--b->n]);
 		cond_resched();
 	}
 	return err;
+}
+
+static int send_batch(struct ctm_batch *b, const struct ctm_area *a, void *arg)
+{
+	struct xarray *common = a->flags & CTM_VMA_COMMON ? &ctm_state(b->c)->common : NULL;
+	unsigned int i;
+	int err = 0;
+
+	if (a->kind != CTM_VMA_FILE_PRIVATE || is_sent_in_full(a))
+		ctm_batch_drop_zeros(b);
+	for (i = 0; !err && i < b->n; i++) {
+		if (common && xa_load(common, b->at[i] >> PAGE_SHIFT) == b->page[i])
+			b->from[i] = CTM_PAGE_KEPT;
+		else
+			b->from[i] = find_first_sender(b, i);
+		if (common)
+			err = ctm_common_drop(b->c, b->done, b->at[i]);
+		b->done = b->at[i] + PAGE_SIZE;
+	}
+	return err ?: ctm_batch_send(b);
+}
+
+static int send_area(struct ctm_batch *b, const struct ctm_area *a)
+{
+	int err;
+
+	b->done = a->start;
+	err = ctm_area_walk(b, a, send_batch, NULL);
+	return err || !(a->flags & CTM_VMA_COMMON) ? err : ctm_common_drop(b->c, b->done, a->end);
 }
 
 static bool has_contents(const struct ctm_dump *c, const struct ctm_area *a)
@@ -351,14 +359,14 @@ static bool has_contents(const struct ctm_dump *c, const struct ctm_area *a)
 int ctm_dump_pages(struct ctm_dump *c)
 {
 	const struct ctm_areas *as = &ctm_present(c)->areas;
-	struct batch *b = kvmalloc(sizeof(*b), GFP_KERNEL);
+	struct ctm_batch *b = kvmalloc(sizeof(*b), GFP_KERNEL);
 	unsigned int i;
 	int err = 0;
 
 	if (!b)
 		return -ENOMEM;
 	b->c = c;
-	b->mm = as->mm;
+	b->m = ctm_present(c);
 	b->n = 0;
 	for (i = 0; !err && i < as->n; i++)
 		if (has_contents(c, &as->a[i]))

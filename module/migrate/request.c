@@ -300,9 +300,9 @@ static int explain_here(struct ctm_process *p, const char *node, struct ctm_expl
 	}
 	if (!err && policy && !node[0])
 		policy->advise(p, &x);
-	put_task_struct(x.leader);
 	ctm_process_info(p, &info);
-	out->rss = info.rss;
+	out->rss = ctm_source_size(p, x.leader, info.rss);
+	put_task_struct(x.leader);
 	out->blockers = x.blockers;
 	out->needed = x.len;
 	return err;

@@ -53,6 +53,7 @@
 #define CONSENT_MS		4000
 #define READY_MS		5000	/* after this, freeze and keep waiting for the restorer */
 #define POLL_MS			200
+#define SMALL_BYTES		(32ul << 20)	/* not worth a search for shared pages */
 #define ATTEMPTS_MAX		64
 #define SLOW_MS			15000	/* a slower migration logs the time of each phase */
 #define HANDED_TRIES		60	/* tries to reach the home node, a second apart */
@@ -289,11 +290,17 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	fill_names(leader, &o->names);
 }
 
+u64 ctm_source_size(struct ctm_process *p, struct task_struct *leader, u64 rss)
+{
+	return rss < SMALL_BYTES ? rss : rss - min(rss, ctm_shared_bytes(p, leader));
+}
+
 static void fill_offer(struct ctm_mig_src *j, struct ctm_ho_offer *o)
 {
 	ctm_offer_fill(j->p, j->leader, o);
 	o->flags |= cpu_to_le32((j->self ? CTM_HO_OFFER_SELF : 0) | j->cap.forced |
 				(j->cluster ? CTM_HO_OFFER_CLUSTER : 0));
+	o->rss = cpu_to_le64(ctm_source_size(j->p, j->leader, le64_to_cpu(o->rss)));
 	o->nidents = cpu_to_le32(j->cap.nidents);
 	o->ident_bytes = cpu_to_le32(j->cap.idents_len);
 	j->mono_tx = ktime_get_ns() + j->mono_ns;

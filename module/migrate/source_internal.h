@@ -107,6 +107,16 @@ void ctm_source_queue(struct ctm_mig_src *j);
 bool ctm_source_will_retry(const struct ctm_mig_src *j);
 
 /**
+ * ctm_source_size() - estimate the memory that a process needs on a destination
+ * @p: the process, which runs here
+ * @leader: its leader task
+ * @rss: the sum of its members' resident sizes
+ *
+ * Return: @rss, less the pages that several members share.
+ */
+u64 ctm_source_size(struct ctm_process *p, struct task_struct *leader, u64 rss);
+
+/**
  * ctm_source_explain() - find what would stop a migration, freezing briefly if that is unclear
  * @x: the process to examine; receives the findings
  *

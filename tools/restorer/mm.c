@@ -190,6 +190,8 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 	if (!vma_is_sane(rec) || rec->kind < CTM_VMA_ANON || rec->kind > CTM_VMA_FILE_SHARED ||
 	    (r->nareas && rec->start < area_end(&r->areas[r->nareas - 1])))
 		restore_fail(r, EBADMSG, "memory at %llx", rec->start);
+	if (!(rec->flags & CTM_VMA_COMMON))
+		common_release(r, rec->end);
 	flags |= rec->kind == CTM_VMA_FILE_SHARED ? MAP_SHARED : MAP_PRIVATE;
 	flags |= rec->flags & CTM_VMA_NORESERVE ? MAP_NORESERVE : 0;
 	flags |= rec->flags & CTM_VMA_GROWSDOWN ? MAP_GROWSDOWN : 0;
@@ -206,7 +208,9 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 		segment = files_segment(r, rec->id);
 	if (!anon && segment < 0)
 		fd = files_map(r, rec->id);
-	if (segment >= 0)
+	if (rec->flags & CTM_VMA_COMMON)
+		common_claim(r, rec);
+	else if (segment >= 0)
 		sysv_attach(r, segment, rec);
 	else if (rec->huge)
 		restore_must(r, sys_mmap(rec->start, rec->end - rec->start, rec->prot,
@@ -276,7 +280,8 @@ void mm_pages(struct restore *r, const struct ctm_rec_pages *rec)
 
 	if (!rec->count || rec->count > CTM_PAGES_MAX || at % CTM_PAGE || end < at)
 		restore_fail(r, EBADMSG, "pages at %llx", at);
-	areas_open(r, at, end);
+	if (r->nthreads)		/* otherwise they are common pages */
+		areas_open(r, at, end);
 	/* Populate the range while the data is in transit.  Faults in read() cost a third more. */
 	SYS(madvise, at, end - at, MADV_POPULATE_WRITE);
 	while (at < end) {
@@ -342,6 +347,7 @@ static void area_close(struct restore *r, const struct area *a)
 
 void mm_finish(struct restore *r)
 {
+	common_release(r, TASK_TOP);
 	task_dump_filter(r, r->mm->modes >> CTM_MM_DUMP_SHIFT);
 	pkeys_take(r);
 	for (unsigned int i = 0; i < r->nareas; i++)

@@ -294,9 +294,11 @@ static unsigned int rec_stage(struct restore *r, unsigned int type)
 	case CTM_REC_FILTER:
 	case CTM_REC_CONFINED:
 	case CTM_REC_XSTATE:	return 13;
-	case CTM_REC_PAGES:	return 14;
+	case CTM_REC_PAGES:
 	case CTM_REC_FILEDATA:	return r->stage <= 6 ? 6 : 14;
 	case CTM_REC_PENDING:	return 15;
+	case CTM_REC_COMMON:	return 6;
+	case CTM_REC_DROP:	return 14;
 	case CTM_REC_NEXT:
 	case CTM_REC_END:	return 16;
 	default:		return 0;
@@ -335,6 +337,8 @@ static size_t rec_min(unsigned int type)
 	case CTM_REC_CONFINED:	return sizeof(struct ctm_rec_confined);
 	case CTM_REC_PAGES:	return sizeof(struct ctm_rec_pages);
 	case CTM_REC_PENDING:	return sizeof(struct ctm_rec_pending);
+	case CTM_REC_COMMON:	return sizeof(struct ctm_rec_range);
+	case CTM_REC_DROP:	return sizeof(struct ctm_rec_range);
 	case CTM_REC_NEXT:	return sizeof(struct ctm_rec_next);
 	default:		return sizeof(struct ctm_rec_end);
 	}
@@ -521,6 +525,8 @@ static bool rec_do(struct restore *r)
 	case CTM_REC_CONFINED:	threads_confined(r, p);	break;
 	case CTM_REC_PAGES:	mm_pages(r, p);		break;
 	case CTM_REC_PENDING:	sig_pending(r, p);	break;
+	case CTM_REC_COMMON:	common_take(r, p);	break;
+	case CTM_REC_DROP:	common_drop(r, p);	break;
 	case CTM_REC_NEXT:
 		tree_next(r, p);
 		return false;

@@ -125,6 +125,8 @@ struct restore {
 	struct attachment *attachments;	/* System V shared memory; see sysv.c */
 	struct area *areas;	/* sorted by address */
 	unsigned int nareas;
+	struct ctm_rec_range *commons;	/* common memory that is still unclaimed */
+	unsigned int ncommons;
 
 	struct ctm_rec_posix_timer *timers;
 	unsigned int ntimers;
@@ -233,6 +235,12 @@ void mm_modes(struct restore *r);	/* call after the last mapping */
 
 /* vdso.c */
 void vdso_place(struct restore *r);
+
+/* common.c */
+void common_take(struct restore *r, const struct ctm_rec_range *rec);
+void common_claim(struct restore *r, const struct ctm_rec_vma *rec);	/* instead of mapping it */
+void common_release(struct restore *r, __u64 below);	/* unmap what is unclaimed up to there */
+void common_drop(struct restore *r, const struct ctm_rec_range *rec);
 
 /* files.c */
 void files_take(struct restore *r, const struct ctm_rec_file *rec);
