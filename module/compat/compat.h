@@ -593,6 +593,7 @@ static inline bool ctm_task_amx(struct task_struct *t)
  *   dump/seccomp.c  struct seccomp_filter                   kernel/seccomp.c
  *   dump/inotify.c  the start of struct inotify_inode_mark  fs/notify/inotify/inotify.h
  *   dump/anon_fd.c  the end of struct epitem                fs/eventpoll.c
+ *   dump/netlink.c  the start of struct netlink_sock        net/netlink/af_netlink.h
  *   dump/unix.c     struct unix_skb_parms                   net/unix/af_unix.h
  *
  * The module's copies were compared with these files for 6.1 to 7.2. Compare them again before you

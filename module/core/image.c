@@ -485,6 +485,10 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 	case CTM_FILE_SOCKPAIR:
 	case CTM_FILE_SOCKET:
 		return socket_ok(f);
+	case CTM_FILE_NETLINK:
+		return !f->path_len && (f->u[0] == 2 || f->u[0] == 3) && f->peer < 32 &&
+		       !((f->u[1] | f->size) >> 31) &&
+		       !((f->u[2] | f->u[3] | f->u[4] | f->handle) >> 32);
 	case CTM_FILE_EVENTFD:
 		return !f->path_len && f->u[0] != (u64)-1 && f->u[1] <= 1;
 	case CTM_FILE_TIMERFD:
@@ -552,6 +556,18 @@ static int check_rights(struct ctm_image_state *st, const void *data, u32 len, c
 	for (i = 0; i < r->n; i++)
 		if (!file_known(st, r->id[i]))
 			return reject(why, "rights: unknown file");
+	return 0;
+}
+
+static int check_sock_filter(struct ctm_image_state *st, const void *data, u32 len,
+			     const char **why)
+{
+	const struct ctm_rec_sock_filter *f = data;
+
+	if (f->len > CTM_FILTER_INSNS || len != sizeof(*f) + f->len * sizeof(f->insn[0]))
+		return reject(why, "socket filter: length does not match the instruction count");
+	if (!file_known(st, f->id) || f->locked > 1)
+		return reject(why, "socket filter: value out of range");
 	return 0;
 }
 
@@ -1110,6 +1126,8 @@ static const struct {
 			       sizeof(struct ctm_rec_range) },
 	[CTM_REC_DROP]	   = { check_drop, ST_CONTENT, ST_THREADS, false, true,
 			       sizeof(struct ctm_rec_range) },
+	[CTM_REC_SOCK_FILTER] = { check_sock_filter, ST_FILES, ST_FILES, false, false,
+			       sizeof(struct ctm_rec_sock_filter) },
 	[CTM_REC_END]	   = { check_end, ST_END, ST_THREADS, true, true,
 			       sizeof(struct ctm_rec_end) },
 };

@@ -12,7 +12,7 @@
  *
  *   HEAD, TREE?, CREDS,
  *   TASK, RLIMITS, MM, PLATFORM?,
- *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SEMAPHORES }*,
+ *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES }*,
  *   COMMON*, PAGES*,
  *   FD*, { EPOLL, LOCK }*, TTY?,
  *   VMA*, SIGHAND, POSIX_TIMER*, ITIMERS,
@@ -116,6 +116,7 @@ enum ctm_rec_type {
 	CTM_REC_SEAL		= 33,
 	CTM_REC_COMMON		= 40,	/* struct ctm_rec_range: memory that members share */
 	CTM_REC_DROP		= 41,	/* struct ctm_rec_range: common pages that one lacks */
+	CTM_REC_SOCK_FILTER	= 42,	/* a socket's classic BPF filter; after its contents */
 	CTM_REC_PLATFORM	= 48,	/* if absent, the kernel and CPU must be the same */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
@@ -386,6 +387,9 @@ struct ctm_rec_platform {
  * @CTM_FILE_INOTIFY: u[0] is the next watch descriptor, or 0. WATCH records hold the watches.
  * @CTM_FILE_REMOVED_DIR: A directory with this mode that was removed. peer is the number of
  *      components at the end of path that were removed.
+ * @CTM_FILE_NETLINK: A netlink socket without messages, groups or a peer. u[0] to u[3] are as for
+ *      CTM_FILE_SOCKPAIR. u[4] has bit n set if SOL_NETLINK option n is on. peer is the protocol,
+ *      handle the port id or 0 if it is unbound, and size is SO_RCVBUF as the kernel reports it.
  */
 enum ctm_file_kind {
 	CTM_FILE_PATH		= 1,
@@ -407,6 +411,7 @@ enum ctm_file_kind {
 	CTM_FILE_INOTIFY	= 17,
 	CTM_FILE_SOCKET		= 18,
 	CTM_FILE_REMOVED_DIR	= 19,
+	CTM_FILE_NETLINK	= 20,
 	CTM_FILE_KINDS
 };
 
@@ -464,6 +469,20 @@ struct ctm_rec_filedata {
 struct ctm_rec_rights {
 	__u32 n;
 	__u32 id[];
+};
+
+/**
+ * struct ctm_rec_sock_filter - SOCK_FILTER: the filter of a socket (SO_ATTACH_FILTER)
+ * @id: the socket's FILE
+ * @len: number of instructions, up to CTM_FILTER_INSNS; 0 if there is only the lock
+ * @locked: 1 for SO_LOCK_FILTER
+ * @insn: array of struct sock_filter; the destination's kernel verifies it
+ */
+struct ctm_rec_sock_filter {
+	__u32 id;
+	__u16 len;
+	__u16 locked;
+	__u64 insn[];
 };
 
 #define CTM_WATCH_MASK	0x84000fffu	/* IN_ONESHOT, IN_EXCL_UNLINK, IN_ALL_EVENTS */

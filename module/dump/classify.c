@@ -416,7 +416,7 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 		classify_fifo(t, o);
 		break;
 	case S_IFSOCK:
-		if (!ctm_sock_classify(t, o))
+		if (!ctm_netlink_classify(t, o) && !ctm_sock_classify(t, o))
 			ctm_stay_home(t, o, "a socket");
 		break;
 	default:

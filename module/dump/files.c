@@ -84,6 +84,9 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 	case CTM_FILE_SOCKPAIR:
 	case CTM_FILE_SOCKET:
 		return ctm_sock_fill(c, o, r);
+	case CTM_FILE_NETLINK:
+		ctm_netlink_fill(o, r);
+		return 0;
 	case CTM_FILE_INOTIFY:
 		ctm_inotify_fill(o, r);
 		return 0;
@@ -244,6 +247,8 @@ static int put_channels(struct ctm_dump *c, struct ctm_files *t)
 			err = ctm_sock_data(c, o);
 		else if (o->kind == CTM_FILE_INOTIFY)
 			err = ctm_inotify_watches(c, o);
+		if (!err)		/* last, or it would apply to the contents again */
+			err = ctm_sock_filter_put(c, o);
 	}
 	return err;
 }

@@ -23,6 +23,7 @@
 #include "process/origin.h"
 
 struct files_struct;
+struct sock;
 struct super_block;
 struct tty_struct;
 struct ctm_timer_snap;
@@ -621,6 +622,13 @@ int ctm_ptys_put(struct ctm_dump *c, struct ctm_files *t);
  * Return: the terminal if @f was opened as a pty slave, /dev/ptmx or /dev/tty, otherwise NULL.
  */
 struct tty_struct *ctm_tty_of(const struct file *f);
+
+/* ---- netlink.c, sock_filter.c ---- */
+bool ctm_netlink_classify(struct ctm_files *t, struct ctm_open *o);	/* false: another kind */
+void ctm_netlink_fill(const struct ctm_open *o, struct ctm_rec_file *r);
+u64 ctm_sock_timeout_us(long timeout);		/* in unix.c; 0 for no timeout */
+bool ctm_sock_filter_moves(const struct sock *sk);	/* has it no filter, or a classic one? */
+int ctm_sock_filter_put(struct ctm_dump *c, const struct ctm_open *o);	/* for any open file */
 
 /* ---- dir.c ---- */
 /**

@@ -213,7 +213,7 @@ static struct ctm_open *find_sock(struct ctm_files *t, const struct sock *sk)
 static bool has_plain_options(struct sock *sk)
 {
 	return !(ctm_sock_passes(sk) & CTM_PASSES_OTHER) && READ_ONCE(sk->sk_peek_off) < 0 &&
-	       READ_ONCE(sk->sk_rcvlowat) == 1 && !rcu_access_pointer(sk->sk_filter) &&
+	       READ_ONCE(sk->sk_rcvlowat) == 1 && ctm_sock_filter_moves(sk) &&
 	       !sock_flag(sk, SOCK_RCVTSTAMP);
 }
 
@@ -305,8 +305,7 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 
 /* ---- records ---- */
 
-/* Returns 0 for no timeout. */
-static u64 timeout_us(long timeout)
+u64 ctm_sock_timeout_us(long timeout)
 {
 	return timeout == MAX_SCHEDULE_TIMEOUT ?
 	       0 : min_t(u64, max(jiffies_to_usecs(timeout), 1u), U32_MAX);
@@ -374,8 +373,8 @@ int ctm_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 	r->peer = o->peer;
 	r->u[0] = sk->sk_type;
 	r->u[1] = READ_ONCE(sk->sk_sndbuf);
-	r->u[2] = timeout_us(READ_ONCE(sk->sk_rcvtimeo));
-	r->u[3] = timeout_us(READ_ONCE(sk->sk_sndtimeo));
+	r->u[2] = ctm_sock_timeout_us(READ_ONCE(sk->sk_rcvtimeo));
+	r->u[3] = ctm_sock_timeout_us(READ_ONCE(sk->sk_sndtimeo));
 	r->u[4] = sk->sk_shutdown & SHUTDOWN_MASK;
 	if (o->kind == CTM_FILE_SOCKPAIR)
 		return fill_pair(c, o, sk, r);

@@ -12,6 +12,7 @@
  * that involves them has no effect and returns CTM_RW_RECALL, and the process comes home for it.
  */
 #include <linux/file.h>
+#include <linux/filter.h>
 #include <linux/fs_struct.h>
 #include <linux/in.h>
 #include <linux/in6.h>
@@ -416,7 +417,8 @@ static bool option_allowed(u64 level, u64 name)
 			if (name == ctm_sock_option(i))
 				return true;
 		return name == SO_RCVTIMEO_NEW || name == SO_SNDTIMEO_NEW ||
-		       name == SO_BINDTODEVICE ||
+		       name == SO_BINDTODEVICE || name == SO_DETACH_FILTER ||
+		       name == SO_LOCK_FILTER ||
 		       name == SO_TIMESTAMP_OLD || name == SO_TIMESTAMP_NEW ||
 		       name == SO_TIMESTAMPNS_OLD || name == SO_TIMESTAMPNS_NEW;
 	case SOL_TCP:
@@ -436,11 +438,24 @@ static bool option_allowed(u64 level, u64 name)
 	}
 }
 
-static s64 do_set(struct ctm_hop *op, struct socket *sock)
+/* The kernel reads the instructions from user space, so they pass through the deputy's buffer. */
+static s64 attach_filter(struct ctm_hop *op, struct socket *sock, const struct ctm_hscratch *sc)
+{
+	struct sock_fprog prog = { op->len / sizeof(*prog.filter), sc->buf };
+
+	if (sc->len < op->len || copy_to_user(sc->buf, op->data, op->len))
+		return -EFAULT;
+	return ctm_sock_setsockopt(sock, SOL_SOCKET, SO_ATTACH_FILTER, KERNEL_SOCKPTR(&prog),
+				   sizeof(prog));
+}
+
+static s64 do_set(struct ctm_hop *op, struct socket *sock, const struct ctm_hscratch *sc)
 {
 	u8 none[8] = {};
 	sockptr_t value = KERNEL_SOCKPTR(op->len ? op->data : none);
 
+	if (op->a == SOL_SOCKET && op->b == SO_ATTACH_FILTER)
+		return attach_filter(op, sock, sc);
 	if (!option_allowed(op->a, op->b))
 		return is_inet(sock) || op->a != SOL_SOCKET ? -ENOPROTOOPT :
 		       recall(op, "sets a rare option of a unix socket");
@@ -503,7 +518,7 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	case CTM_RW_SOCK_NAME:
 		return set_result(op, do_name(op, sock));
 	case CTM_RW_SOCK_SET:
-		return set_result(op, do_set(op, sock));
+		return set_result(op, do_set(op, sock, sc));
 	case CTM_RW_SOCK_GET:
 		return set_result(op, do_get(op, sock, sc));
 	case CTM_RW_SOCK_ERROR:

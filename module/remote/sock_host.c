@@ -16,8 +16,10 @@
  * This file has no locks of its own. lock_sock() protects only the options.
  */
 #include <linux/file.h>
+#include <linux/filter.h>
 #include <linux/fs_struct.h>
 #include <linux/ipv6.h>
+#include <linux/jhash.h>
 #include <linux/module.h>
 #include <linux/namei.h>
 #include <linux/net.h>
@@ -53,6 +55,7 @@ struct rsock {
 	/* The values that home has, protected by lock_sock(). */
 	int opts[CTM_RW_SOCK_OPTS];
 	long rcvtimeo, sndtimeo;
+	u32 filter;			/* hash of the filter that home has from here, or 0 */
 	int error;			/* error copied from home; accessed atomically */
 };
 
@@ -250,6 +253,38 @@ static void send_timeout(struct socket *sock, int name, long timeo, bool wait)
 	set_home_option(sock, SOL_SOCKET, name, &tv, sizeof(tv), wait);
 }
 
+/* Without ctm_sock_take_options(), SO_ATTACH_FILTER attaches the filter to the proxy. */
+static bool send_filter(struct socket *sock, bool wait)
+{
+	struct rsock *r = container_of(sock->sk, struct rsock, sk);
+	const struct sock_fprog_kern *prog;
+	const struct sk_filter *filter;
+	u32 len = sizeof(int), hash = 0;
+	bool changed;
+	void *value;
+
+	if (likely(!rcu_access_pointer(r->sk.sk_filter) && !READ_ONCE(r->filter)))
+		return false;
+	lock_sock(&r->sk);
+	filter = rcu_dereference_protected(r->sk.sk_filter, lockdep_sock_is_held(&r->sk));
+	prog = filter ? filter->prog->orig_prog : NULL;
+	if (prog) {
+		len = bpf_classic_proglen(prog);
+		hash = jhash(prog->filter, len, 0) | 1;
+	}
+	changed = hash != r->filter;
+	value = changed ? kmemdup(prog ? (void *)prog->filter : &hash, len, GFP_KERNEL) : NULL;
+	WRITE_ONCE(r->filter, hash);
+	release_sock(&r->sk);
+	if (changed && (!value || len > CTM_RW_SOCKOPT_MAX))
+		WRITE_ONCE(r->sk.sk_err, ENOMEM);
+	else if (changed)
+		set_home_option(sock, SOL_SOCKET, hash ? SO_ATTACH_FILTER : SO_DETACH_FILTER, value,
+				len, wait);
+	kfree(value);
+	return changed;
+}
+
 /*
  * Sends the options that changed since the last call, and clears an error that the program has
  * consumed. Results are ignored, because home accepts whatever was accepted here. Returns true if
@@ -267,6 +302,7 @@ static bool send_changes(struct socket *sock, bool wait)
 		err = xchg(&r->error, 0);
 		call_or_post(sock, new_op_with_arg(CTM_RW_SOCK_ERROR, sock, err), wait);
 	}
+	heard |= send_filter(sock, wait);
 	for (i = 0; i < CTM_RW_SOCK_OPTS; i++)
 		any |= READ_ONCE(r->opts[i]) != ctm_sock_opt(&r->sk, i);
 	rcv = READ_ONCE(r->rcvtimeo) != READ_ONCE(r->sk.sk_rcvtimeo);
@@ -809,6 +845,26 @@ static bool is_mirrored_option(int name)
 	       name == SO_SNDTIMEO_NEW || name == SO_SNDBUFFORCE || name == SO_RCVBUFFORCE;
 }
 
+/* The value of SO_ATTACH_FILTER points to the instructions. Home gets those instead. */
+static int attach_filter(struct socket *sock, sockptr_t value, unsigned int len)
+{
+	struct sock_fprog prog;
+	void *insns;
+	int ret = copy_bpf_fprog_from_user(&prog, value, len);
+
+	if (ret)
+		return ret;
+	len = prog.len * sizeof(*prog.filter);
+	if (!len || len > CTM_RW_SOCKOPT_MAX)
+		return len ? -ENOMEM : -EINVAL;
+	insns = memdup_user(prog.filter, len);
+	if (IS_ERR(insns))
+		return PTR_ERR(insns);
+	ret = set_home_option(sock, SOL_SOCKET, SO_ATTACH_FILTER, insns, len, true);
+	kfree(insns);
+	return ret;
+}
+
 static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t value,
 			    unsigned int len)
 {
@@ -817,6 +873,8 @@ static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t 
 
 	if (level == SOL_SOCKET && is_mirrored_option(name))
 		return sock_setsockopt(sock, level, name, value, len);
+	if (level == SOL_SOCKET && name == SO_ATTACH_FILTER)
+		return attach_filter(sock, value, len);
 	if (len > CTM_RW_SOCKOPT_MAX)
 		return -EINVAL;
 	if (len > sizeof(small)) {

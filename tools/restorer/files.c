@@ -654,6 +654,8 @@ static long obj_make(struct restore *r, const struct ctm_rec_file *rec)
 		return removed_dir_open(r, rec->path, rec->peer, rec->mode, rec->oflags);
 	case CTM_FILE_HOME:
 		return open_home(r, rec);
+	case CTM_FILE_NETLINK:
+		return netlink_open(r, rec);
 	case CTM_FILE_EVENTFD:
 		return eventfd_make(r, rec);
 	case CTM_FILE_TIMERFD:

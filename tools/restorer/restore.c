@@ -299,6 +299,7 @@ static unsigned int rec_stage(struct restore *r, unsigned int type)
 	case CTM_REC_PENDING:	return 15;
 	case CTM_REC_COMMON:	return 6;
 	case CTM_REC_DROP:	return 14;
+	case CTM_REC_SOCK_FILTER: return 6;
 	case CTM_REC_NEXT:
 	case CTM_REC_END:	return 16;
 	default:		return 0;
@@ -339,6 +340,7 @@ static size_t rec_min(unsigned int type)
 	case CTM_REC_PENDING:	return sizeof(struct ctm_rec_pending);
 	case CTM_REC_COMMON:	return sizeof(struct ctm_rec_range);
 	case CTM_REC_DROP:	return sizeof(struct ctm_rec_range);
+	case CTM_REC_SOCK_FILTER: return sizeof(struct ctm_rec_sock_filter);
 	case CTM_REC_NEXT:	return sizeof(struct ctm_rec_next);
 	default:		return sizeof(struct ctm_rec_end);
 	}
@@ -377,6 +379,8 @@ static size_t rec_tail(const struct ctm_rec *rec)
 		return ((const struct ctm_tty_state *)p)->in_len;
 	case CTM_REC_XSTATE:
 		return ((const struct ctm_rec_xstate *)p)->len;
+	case CTM_REC_SOCK_FILTER:
+		return 8ul * ((const struct ctm_rec_sock_filter *)p)->len;
 	case CTM_REC_FILTER:
 		return 8ul * ((const struct ctm_rec_filter *)p)->len;
 	default:
@@ -527,6 +531,7 @@ static bool rec_do(struct restore *r)
 	case CTM_REC_PENDING:	sig_pending(r, p);	break;
 	case CTM_REC_COMMON:	common_take(r, p);	break;
 	case CTM_REC_DROP:	common_drop(r, p);	break;
+	case CTM_REC_SOCK_FILTER: sock_filter_take(r, p);	break;
 	case CTM_REC_NEXT:
 		tree_next(r, p);
 		return false;

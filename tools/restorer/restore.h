@@ -290,6 +290,10 @@ void unix_name_of(struct restore *r, int fd, struct unix_name *name);
 int unix_socket(struct restore *r, const struct ctm_rec_file *rec); /* create, bind, listen */
 void unix_connect(struct restore *r, int fd, int to);
 
+/* sock.c */
+int netlink_open(struct restore *r, const struct ctm_rec_file *rec);
+void sock_filter_take(struct restore *r, const struct ctm_rec_sock_filter *rec);
+
 /* ptys.c */
 void ptys_take(struct restore *r, const struct ctm_rec_pty *rec);
 int ptys_open(struct restore *r, const struct ctm_rec_file *rec);	/* open one end */
