@@ -27,6 +27,7 @@
  * @due: bytes of page data expected before the next record
  * @locked: bytes of locked memory that the current member claims
  * @makes_files: the image contains a removed file or a file in /dev/shm
+ * @loginuid: that of the CREDS record
  * @threads: threads seen so far, in all members
  * @usage: digest of the USAGE records so far
  * @sealed: a valid SEAL record covers them
@@ -56,6 +57,7 @@ struct ctm_image_file {
 	u64 due;
 	u64 locked;
 	bool makes_files;
+	u32 loginuid;
 	u32 threads;
 	struct ctm_usage_digest usage;
 	bool sealed;

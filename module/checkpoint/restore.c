@@ -169,7 +169,11 @@ static const char *check_privileges(struct ctm_image_file *s, const struct ctm_r
 		s->locked = 0;
 		return NULL;
 	case CTM_REC_CREDS:
+		s->loginuid = ((const struct ctm_rec_creds *)p)->loginuid;
 		return check_creds(s, p);
+	case CTM_REC_OTHER_CREDS:	/* the first set gets the caller's login uid */
+		return ((const struct ctm_rec_creds *)p)->loginuid != s->loginuid ?
+			"another login uid" : check_creds(s, p);
 	case CTM_REC_TASK:
 		return ((const struct ctm_rec_task *)p)->oom_score_adj < s->oom_min ?
 			"an oom_score_adj below the user's minimum" : NULL;

@@ -314,13 +314,24 @@ static int check_creds(struct ctm_image_state *st, const void *data, u32 len, co
 	for (i = 0; i < c->ngroups; i++)
 		if (c->groups[i] == (u32)-1)
 			return reject(why, "creds: invalid supplementary group");
-	if (c->ruid != st->uid)
+	if (!st->creds && c->ruid != st->uid)
 		return reject(why, "creds: uid does not match the head record");
 	if (c->cap_effective & ~c->cap_permitted ||
 	    c->cap_ambient & ~(c->cap_permitted & c->cap_inheritable))
 		return reject(why, "creds: impossible capabilities");
-	if (c->securebits > 0xfff || c->no_new_privs > 1 || c->pad)
+	if (c->securebits > 0xfff || c->no_new_privs > 1)
 		return reject(why, "creds: value out of range");
+	if (st->creds++ == CTM_CREDS_MAX)
+		return reject(why, "creds: too many sets");
+	return 0;
+}
+
+static int check_use_creds(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_use_creds *u = data;
+
+	if (u->set >= st->creds || u->pad)
+		return reject(why, "creds: unknown set");
 	return 0;
 }
 
@@ -1128,6 +1139,10 @@ static const struct {
 			       sizeof(struct ctm_rec_range) },
 	[CTM_REC_SOCK_FILTER] = { check_sock_filter, ST_FILES, ST_FILES, false, false,
 			       sizeof(struct ctm_rec_sock_filter) },
+	[CTM_REC_OTHER_CREDS] = { check_creds, ST_CREDS, ST_CREDS, false, false,
+			       sizeof(struct ctm_rec_creds) },
+	[CTM_REC_USE_CREDS] = { check_use_creds, ST_MM, ST_MM, false, true,
+			       sizeof(struct ctm_rec_use_creds) },
 	[CTM_REC_END]	   = { check_end, ST_END, ST_THREADS, true, true,
 			       sizeof(struct ctm_rec_end) },
 };
@@ -1145,6 +1160,10 @@ static int check_known(struct ctm_image_state *st, u32 type, const void *data, u
 	}
 	if (type == CTM_REC_PAGES && st->stage == ST_COMMON)
 		stage = after = ST_COMMON;
+	if (type == CTM_REC_USE_CREDS && (st->member || st->stage >= ST_MM))
+		stage = after = st->stage;
+	if (type == CTM_REC_OTHER_CREDS && st->member)
+		return reject(why, "record out of order");
 	/* Later members have no FILE records. All files came with the first member. */
 	if (type == CTM_REC_FD && st->member)
 		after = ST_MM;
@@ -1158,7 +1177,7 @@ static int check_known(struct ctm_image_state *st, u32 type, const void *data, u
 	if (len < record[type].least || (record[type].exact && len != record[type].least))
 		return reject(why, "record of impossible length");
 	err = record[type].check(st, data, len, why);
-	if (!err)	/* The next member has no CREDS record; it shares the first one's. */
+	if (!err)	/* The next member has no CREDS record. */
 		st->stage = type == CTM_REC_NEXT ? ST_CREDS : stage;
 	return err;
 }

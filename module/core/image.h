@@ -10,7 +10,7 @@
  * page data. Records refer only to earlier records, so a stream can be decoded in one pass. They
  * come in this order ("?" means optional, "*" means any number):
  *
- *   HEAD, TREE?, CREDS,
+ *   HEAD, TREE?, CREDS, OTHER_CREDS*,
  *   TASK, RLIMITS, MM, PLATFORM?,
  *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES }*,
  *   COMMON*, PAGES*,
@@ -23,7 +23,7 @@
  *   APPLIED*, RESULT?, WAITS?, END
  *
  * State that the members of a tree share (credentials, open files) is recorded once, with the
- * first member.
+ * first member. A USE_CREDS record may come anywhere after the first MM.
  *
  * All numbers are little-endian. Structures are naturally aligned, with explicit zero padding.
  * Images are only for x86-64, so readers use the structures in place. The numbers of retired
@@ -117,6 +117,8 @@ enum ctm_rec_type {
 	CTM_REC_COMMON		= 40,	/* struct ctm_rec_range: memory that members share */
 	CTM_REC_DROP		= 41,	/* struct ctm_rec_range: common pages that one lacks */
 	CTM_REC_SOCK_FILTER	= 42,	/* a socket's classic BPF filter; after its contents */
+	CTM_REC_OTHER_CREDS	= 43,	/* struct ctm_rec_creds of some threads or members */
+	CTM_REC_USE_CREDS	= 44,	/* selects credentials for the records that follow */
 	CTM_REC_PLATFORM	= 48,	/* if absent, the kernel and CPU must be the same */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
@@ -253,7 +255,8 @@ struct ctm_rec_next {
 };
 
 #define CTM_GROUPS_MAX	1024u
-/* CREDS: credentials. The dump refuses a capsule whose threads or members differ in them. */
+#define CTM_CREDS_MAX	64u	/* CREDS and OTHER_CREDS records together */
+/* CREDS: the credentials of the leader's main thread. OTHER_CREDS: each further set. */
 struct ctm_rec_creds {
 	__u32 ruid, euid, suid, fsuid;
 	__u32 rgid, egid, sgid, fsgid;
@@ -261,8 +264,22 @@ struct ctm_rec_creds {
 	__u32 securebits;
 	__u32 no_new_privs;	/* set on all threads; otherwise see the CONFINED records */
 	__u32 ngroups;
-	__u32 pad;
+	__u32 loginuid;		/* set only where it differs from the first set's */
 	__u32 groups[];
+};
+
+/**
+ * struct ctm_rec_use_creds - USE_CREDS: select one set of credentials
+ * @set: 0 for CREDS, which is selected at first, or 1, 2, ... for an OTHER_CREDS record
+ * @pad: must be 0
+ *
+ * A TASK or a THREAD has the set that is selected at its record; a main thread has that of its
+ * TASK. With several sets, one follows each NEXT. The restorer opens and fills each FILE with
+ * the selected set.
+ */
+struct ctm_rec_use_creds {
+	__u32 set;
+	__u32 pad;
 };
 
 /* TASK: state of the whole thread group. */
@@ -412,6 +429,7 @@ enum ctm_file_kind {
 	CTM_FILE_SOCKET		= 18,
 	CTM_FILE_REMOVED_DIR	= 19,
 	CTM_FILE_NETLINK	= 20,
+	/* private: one more than the last kind */
 	CTM_FILE_KINDS
 };
 
@@ -901,6 +919,7 @@ struct ctm_image_state {
 	__u32 last_tid;
 	__u32 ended;
 	__u32 leader, uid;
+	__u32 creds;		/* sets of credentials seen */
 	__u32 xstate_due;	/* the last THREAD still lacks its XSTATE */
 	__s64 next_timer;	/* lowest id allowed for the next POSIX_TIMER */
 	__u64 vdso, vdso_len;

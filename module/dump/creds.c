@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Credentials. The image holds one set, the leader's, which all threads of all members must share.
+ * Credentials. The image holds each distinct set once, the leader's first. USE_CREDS records select
+ * a set for each member, thread and open file.
  *
  * The kernel replaces a task's credentials and never modifies them, so a reference keeps them
  * stable.
  */
+#include <linux/audit.h>
 #include <linux/cred.h>
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
@@ -18,7 +20,10 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "dump/landlock.h"
+#include "process/access.h"
+#include "process/freeze.h"
 #include "remote/file.h"
+#include "remote/sock.h"
 
 static bool creds_equal(const struct cred *a, const struct cred *b)
 {
@@ -182,14 +187,19 @@ static void explain_profile_and_keys(struct ctm_explain_ctx *x)
 		ctm_stop(x, "has keys in a keyring of its own (keyctl): cannot move");
 }
 
-/* The image has no place for a member's credentials if they differ from the leader's. */
-static void explain_member(struct ctm_explain_ctx *x, const struct cred *cred)
+static void explain_others(struct ctm_explain_ctx *x)
 {
 	const struct cred *top = get_task_cred(x->top);
+	bool same = threads_share_creds(x->leader, top);
 
-	if (!creds_equal(cred, top))
-		ctm_stop(x, "has other credentials than the first process: cannot move");
 	put_cred(top);
+	x->delicate |= !same;
+	/* Otherwise a user could carry a privilege, such as that of sudo, to any node. */
+	if (x->by && ctm_owned_by(x->leader, x->by))
+		ctm_stop(x, "has credentials that are not the user's: only root can move it");
+	else if (!same && ctm_homefs(x->p, x->fork, x->checkpoint) &&
+		 !uid_eq(task_uid(x->top), GLOBAL_ROOT_UID))	/* its files come from one user */
+		ctm_stop(x, "has other credentials than the first process: cannot move");
 }
 
 void ctm_explain_creds(struct ctm_explain_ctx *x)
@@ -201,40 +211,69 @@ void ctm_explain_creds(struct ctm_explain_ctx *x)
 	if (cred->group_info->ngroups > CTM_GROUPS_MAX)
 		ctm_stop(x, "is in %d groups: at most %u can move", cred->group_info->ngroups,
 			 CTM_GROUPS_MAX);
-	if (!x->fork && !threads_share_creds(x->leader, cred))
-		ctm_stop(x, "its threads have different credentials: cannot move");
 	/* On a remote host, all its files would come from a server that runs as the user. */
 	if (ctm_homefs(x->p, x->fork, x->checkpoint) && x->at_home &&
 	    (!ctm_cred_one_identity(cred) || !cap_isclear(cred->cap_permitted)))
 		ctm_stop(x,
 			 "is set-user-ID or has capabilities, and was started with --home-fs: cannot move");
-	if (x->leader != x->top)
-		explain_member(x, cred);
+	if (!x->fork)
+		explain_others(x);
 	explain_sandbox(x);
 	explain_profile_and_keys(x);
 	put_cred(cred);
 }
 
+bool ctm_privileged(struct ctm_process *p)
+{
+	struct task_struct **tasks;
+	int i, n = ctm_tasks(p, &tasks);
+	const struct cred *c;
+	bool ret = false;
+
+	if (n < 0)
+		return false;		/* the destination checks the image too */
+	rcu_read_lock();
+	for (i = 0; i < n && !ret; i++) {
+		c = __task_cred(tasks[i]);
+		ret = uid_eq(c->uid, GLOBAL_ROOT_UID) || uid_eq(c->euid, GLOBAL_ROOT_UID) ||
+		      uid_eq(c->suid, GLOBAL_ROOT_UID) || !cap_isclear(c->cap_permitted);
+	}
+	rcu_read_unlock();
+	ctm_tasks_put(tasks, n);
+	return ret;
+}
+
+bool ctm_task_may(struct task_struct *t, const struct path *path, int mask)
+{
+	struct ctm_idmap *idmap = ctm_mnt_idmap(path->mnt);
+	const struct cred *cred = get_task_cred(t), *own = override_creds(cred);
+	struct inode *inode = d_inode(path->dentry);
+	bool ret = !ctm_fs_users(inode->i_sb) && !inode_permission(idmap, inode, mask);
+
+	revert_creds(own);
+	put_cred(cred);
+	return ret;
+}
+
 bool ctm_may_read(const struct ctm_files *t, const struct file *f)
 {
-	struct ctm_idmap *idmap = ctm_mnt_idmap(f->f_path.mnt);
 	struct inode *inode = file_inode(f);
-	const struct cred *cred, *own;
 	const struct ctm_open *o;
-	bool ret;
+	struct ctm_tgroup *m;
+	bool all = true;
 
 	if (f->f_mode & FMODE_READ)
 		return true;
 	ctm_each_open(o, t, inode)
 		if (o->file->f_mode & FMODE_READ)
 			return true;
-	cred = get_task_cred(t->tree->m[0].leader);
-	own = override_creds(cred);
-	ret = inode_owner_or_capable(idmap, inode) ||
-	      (!ctm_fs_users(inode->i_sb) && !inode_permission(idmap, inode, MAY_READ));
-	revert_creds(own);
-	put_cred(cred);
-	return ret;
+	/* A member that owns the file restores it (see creds_for_file()). Otherwise any one may. */
+	ctm_each_tgroup(m, t->tree) {
+		if (uid_eq(task_cred_xxx(m->leader, fsuid), inode->i_uid))
+			return true;
+		all = all && ctm_task_may(m->leader, &f->f_path, MAY_READ);
+	}
+	return all;
 }
 
 static u32 uid_of(kuid_t uid)
@@ -258,12 +297,39 @@ static bool all_no_new_privs(const struct ctm_dump *c)
 	return true;
 }
 
-int ctm_dump_creds(struct ctm_dump *c)
+/* Return the index of the set that @t has, or the number of sets if it is not listed. */
+static unsigned int find_set(const struct ctm_dump_state *s, struct task_struct *t)
+{
+	unsigned int i;
+
+	rcu_read_lock();
+	for (i = 0; i < s->ncreds; i++)
+		if (creds_equal(s->creds[i].cred, __task_cred(t)) &&
+		    uid_eq(s->creds[i].loginuid, audit_get_loginuid(t)))
+			break;
+	rcu_read_unlock();
+	return i;
+}
+
+static int put_set(struct ctm_dump *c, struct task_struct *t)
 {
 	struct ctm_rec_creds *r = c->buf + sizeof(struct ctm_rec);
-	const struct cred *cred = get_task_cred(c->leader);
-	u32 i, n = min_t(u32, cred->group_info->ngroups, CTM_GROUPS_MAX);
+	struct ctm_dump_state *s = ctm_state(c);
+	const struct cred *cred;
+	u32 i, n;
 
+	if (s->ncreds == CTM_CREDS_MAX)
+		return ctm_fail(c, -EOPNOTSUPP, "has more than %u different credentials: %s",
+				CTM_CREDS_MAX, ctm_refusal_text(c->checkpoint));
+	cred = get_task_cred(t);
+	if (cred->group_info->ngroups > CTM_GROUPS_MAX) {
+		put_cred(cred);
+		return ctm_fail(c, -EOPNOTSUPP, "thread %.16s is in more than %u groups: %s",
+				t->comm, CTM_GROUPS_MAX, ctm_refusal_text(c->checkpoint));
+	}
+	s->creds[s->ncreds].cred = cred;
+	s->creds[s->ncreds++].loginuid = audit_get_loginuid(t);
+	n = cred->group_info->ngroups;
 	*r = (struct ctm_rec_creds) {
 		.ruid = uid_of(cred->uid), .euid = uid_of(cred->euid),
 		.suid = uid_of(cred->suid), .fsuid = uid_of(cred->fsuid),
@@ -277,9 +343,140 @@ int ctm_dump_creds(struct ctm_dump *c)
 		.securebits = cred->securebits,
 		.no_new_privs = all_no_new_privs(c),
 		.ngroups = n,
+		.loginuid = uid_of(audit_get_loginuid(t)),
 	};
 	for (i = 0; i < n; i++)
 		r->groups[i] = gid_of(cred->group_info->gid[i]);
-	put_cred(cred);
-	return ctm_put_buf(c, CTM_REC_CREDS, struct_size(r, groups, n));
+	return ctm_put_buf(c, s->ncreds == 1 ? CTM_REC_CREDS : CTM_REC_OTHER_CREDS,
+			   struct_size(r, groups, n));
+}
+
+int ctm_dump_creds(struct ctm_dump *c)
+{
+	struct ctm_dump_state *s = ctm_state(c);
+	int err = put_set(c, c->leader);
+	unsigned int i;
+
+	for (i = 0; !err && i < s->ntasks; i++)
+		if (find_set(s, s->tasks[i]) == s->ncreds)
+			err = put_set(c, s->tasks[i]);
+	return err;
+}
+
+void ctm_creds_put(struct ctm_dump_state *s)
+{
+	while (s->ncreds)
+		put_cred(s->creds[--s->ncreds].cred);
+}
+
+/* ---- selecting a set ---- */
+
+static int use_set(struct ctm_dump *c, unsigned int set)
+{
+	struct ctm_rec_use_creds r = { .set = set };
+
+	if (set == ctm_state(c)->creds_used)
+		return 0;
+	if (set == ctm_state(c)->ncreds)
+		return ctm_fail(c, -EAGAIN, "its credentials are changing: try again");
+	ctm_state(c)->creds_used = set;
+	return ctm_put(c, CTM_REC_USE_CREDS, &r, sizeof(r));
+}
+
+int ctm_use_creds_of(struct ctm_dump *c, struct task_struct *t)
+{
+	return use_set(c, find_set(ctm_state(c), t));
+}
+
+int ctm_use_creds_anew(struct ctm_dump *c)
+{
+	if (ctm_state(c)->ncreds > 1)
+		ctm_state(c)->creds_used = CTM_CREDS_MAX;
+	return ctm_use_creds_of(c, c->leader);
+}
+
+/* Return @set if its file system uid is @uid, otherwise the first such set, or -ENOENT. */
+static int set_with_uid(const struct ctm_dump_state *s, int set, kuid_t uid)
+{
+	unsigned int i;
+
+	if (set >= 0 && uid_eq(s->creds[set].cred->fsuid, uid))
+		return set;
+	for (i = 0; i < s->ncreds; i++)
+		if (uid_eq(s->creds[i].cred->fsuid, uid))
+			return i;
+	return -ENOENT;
+}
+
+/* Return the set of the first member that has a descriptor or a mapping of @o, or -ENOENT. */
+static int set_of_user(struct ctm_dump_state *s, const struct ctm_open *o)
+{
+	struct ctm_tgroup *m = o->holder;
+	unsigned int i;
+
+	if (m)
+		return min(find_set(s, m->leader), s->ncreds - 1);
+	ctm_each_tgroup(m, &s->tree)
+		for (i = 0; i < m->areas.n; i++)
+			if (m->areas.a[i].id == o->id)
+				return min(find_set(s, m->leader), s->ncreds - 1);
+	return -ENOENT;
+}
+
+/* The user that SO_PEERCRED reports. */
+static kuid_t peer_uid(const struct ctm_open *o)
+{
+	struct sock *sk = ctm_sock_of(o->file);
+	kuid_t uid;
+
+	spin_lock(&sk->sk_peer_lock);
+	uid = sk->sk_peer_cred ? sk->sk_peer_cred->euid : file_inode(o->file)->i_uid;
+	spin_unlock(&sk->sk_peer_lock);
+	return uid;
+}
+
+/*
+ * Choose the set with which the restorer opens or creates a file, so that no member gains access
+ * that it did not have. Return a negative errno if there is none.
+ */
+static int creds_for_file(struct ctm_dump_state *s, const struct ctm_open *o)
+{
+	struct inode *inode = file_inode(o->file);
+	int set = set_of_user(s, o), owner;
+	const struct ctm_open *other;
+
+	switch (o->kind) {
+	case CTM_FILE_PATH:
+	case CTM_FILE_MAPPED:
+	case CTM_FILE_REMOVED_DIR:
+		return set >= 0 ? set : set_with_uid(s, set, o->file->f_cred->fsuid);
+	case CTM_FILE_SOCKPAIR:		/* both ends will report their creator as the peer */
+		other = ctm_sock_other(&s->files, o);
+		if (other && !uid_eq(peer_uid(other), peer_uid(o)))
+			return -EPERM;
+		return set_with_uid(s, set, peer_uid(o));
+	case CTM_FILE_PIPE_R:
+	case CTM_FILE_PIPE_W:
+	case CTM_FILE_MEMFD:		/* its creator will own it, and so can read it */
+	case CTM_FILE_SOCKET:
+		owner = set_with_uid(s, set, inode->i_uid);
+		if (owner >= 0)
+			return owner;
+		ctm_each_open(other, &s->files, inode)
+			if (other->holder && other->file->f_mode & FMODE_READ)
+				return set_of_user(s, other);
+	}
+	return max(set, 0);
+}
+
+int ctm_use_creds_for(struct ctm_dump *c, const struct ctm_open *o)
+{
+	int set = ctm_state(c)->ncreds > 1 ? creds_for_file(ctm_state(c), o) : 0;
+
+	if (set < 0)
+		return ctm_fail(c, -EOPNOTSUPP, "fd %d (%pD): %s: %s", o->fd, o->file,
+				o->kind == CTM_FILE_SOCKPAIR ? "a connection between two users" :
+				"a file in flight that another user has opened",
+				ctm_refusal_text(c->checkpoint));
+	return use_set(c, set);
 }

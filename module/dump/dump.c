@@ -105,7 +105,7 @@ static int check_again(struct ctm_dump *c)
 {
 	struct ctm_explain_ctx x = {
 		.p = c->p, .leader = c->leader, .at_home = ctm_process_is_home(c->p),
-		.frozen = true,
+		.frozen = true, .by = c->by,
 		.fork = c->fork, .checkpoint = c->checkpoint,
 	};
 	unsigned int i;
@@ -397,7 +397,7 @@ static int put_all(struct ctm_dump *c)
 	for (m = s->tree.m; !err && m; m = ctm_tgroups_next(&s->tree, m)) {
 		select_member(c, m);
 		if (m != s->tree.m)
-			err = ctm_dump_next(c);
+			err = ctm_dump_next(c) ?: ctm_use_creds_anew(c);
 		if (!err)
 			err = put_steps(c, task, ARRAY_SIZE(task));
 		if (!err && m == s->tree.m)
@@ -456,6 +456,7 @@ void ctm_dump_done(struct ctm_dump *c)
 		return;
 	c->priv = NULL;
 	ctm_files_put(&s->files);
+	ctm_creds_put(s);
 	ctm_tgroups_put(&s->tree);
 	ctm_tasks_put(s->tasks, s->ntasks);
 	xa_destroy(&s->sent);

@@ -79,6 +79,7 @@ struct ctm_dump {
 	struct task_struct *leader;	/* the leader; during the dump, the current member's */
 	struct task_struct **tasks;	/* all live threads, leader first; referenced */
 	unsigned int ntasks;
+	const struct ctm_caller *by;	/* must own all members; NULL if that is checked elsewhere */
 	bool self;			/* current dumps itself in CTM_IOC_MIGRATE */
 	bool fork;			/* dump only what fork(2) copies; @leader is the caller */
 	bool checkpoint;		/* the image outlives the process: no file stays at home */
@@ -119,6 +120,13 @@ int ctm_put_spare(struct ctm_dump *c, enum ctm_rec_type type, const void *data, 
  * Return: 0, or a negative errno with c->why set.
  */
 int ctm_dump_hole(struct ctm_dump *c);
+/**
+ * ctm_privileged() - check whether any thread of a process has root's uid or a capability
+ * @p: the process, which may be running
+ *
+ * Return: true if a destination would accept it only with allow_root.
+ */
+bool ctm_privileged(struct ctm_process *p);
 /**
  * ctm_shared_bytes() - estimate how much of the members' resident memory is counted repeatedly
  * @p: the process, which may be running
@@ -245,9 +253,11 @@ struct ctm_explain_ctx {
 	size_t room, len;		/* len is the size needed so far; it may exceed room */
 	unsigned int blockers;
 	char first[CTM_REASON_MAX];	/* the first blocker: the reason if migrate fails */
+	const struct ctm_caller *by;	/* as in struct ctm_dump */
 	bool at_home;
 	bool frozen;			/* the process does not run, so the findings are exact */
 	bool unsure;			/* a blocker may be caused by a call in progress; recheck */
+	bool delicate;			/* has state that only a dump and a restore can check */
 	bool fork;			/* explain a fork by the thread @leader */
 	bool checkpoint;		/* explain a checkpoint */
 };

@@ -222,7 +222,7 @@ static int put_files(struct ctm_dump *c, struct ctm_files *t)
 	flush_remote_socks(c, t);
 
 	for (i = 0; !err && i < t->n; i++)
-		err = put_file(c, &t->o[i], scratch);
+		err = ctm_use_creds_for(c, &t->o[i]) ?: put_file(c, &t->o[i], scratch);
 	kvfree(scratch);
 	return err;
 }
@@ -240,6 +240,9 @@ static int put_channels(struct ctm_dump *c, struct ctm_files *t)
 	for (i = 0; !err && i < t->n; i++) {
 		struct ctm_open *o = &t->o[i];
 
+		err = ctm_use_creds_for(c, o);
+		if (err)
+			break;
 		if (o->again ? o->peer == o->id : o->kind == CTM_FILE_PIPE_W ||
 		    (o->kind == CTM_FILE_PIPE_R && !file_inode(o->file)->i_pipe->writers))
 			err = ctm_pipe_data(c, o);
@@ -321,7 +324,9 @@ int ctm_dump_files(struct ctm_dump *c)
 		err = put_files(c, t);
 	if (!err)
 		err = ctm_put_lockers(c, t);
-	return err ?: put_channels(c, t);
+	if (!err)
+		err = put_channels(c, t);
+	return err ?: ctm_use_creds_of(c, c->leader);
 }
 
 int ctm_dump_fds(struct ctm_dump *c)

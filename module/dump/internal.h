@@ -22,6 +22,7 @@
 #include "dump/file_id.h"
 #include "process/origin.h"
 
+struct ctm_dump_state;
 struct files_struct;
 struct sock;
 struct super_block;
@@ -893,6 +894,20 @@ int ctm_dump_rlimits(struct ctm_dump *c);
 void ctm_thread_fill(struct ctm_dump *c, struct task_struct *t, struct ctm_rec_thread *r);
 void ctm_explain_creds(struct ctm_explain_ctx *x);
 int ctm_dump_creds(struct ctm_dump *c);
+void ctm_creds_put(struct ctm_dump_state *s);
+/* Write a USE_CREDS record for a thread or for an open file, unless that set is selected. */
+int ctm_use_creds_of(struct ctm_dump *c, struct task_struct *t);
+int ctm_use_creds_for(struct ctm_dump *c, const struct ctm_open *o);
+int ctm_use_creds_anew(struct ctm_dump *c);	/* a member's restorer saw no earlier record */
+/**
+ * ctm_task_may() - check a task's permission for one file, without the directories above it
+ * @t: task
+ * @path: the file
+ * @mask: MAY_READ, MAY_WRITE and MAY_EXEC
+ *
+ * Return: true if it is permitted; false also if a user serves the file and may never answer.
+ */
+bool ctm_task_may(struct task_struct *t, const struct path *path, int mask);
 void ctm_explain_ns(struct ctm_explain_ctx *x);
 
 /* ---- the state of a dump, c->priv ---- */
@@ -906,6 +921,11 @@ struct ctm_dump_state {
 	struct pid_namespace *ns;	/* the leader's; valid as long as its tasks are */
 	u64 head_ns;			/* ktime_get_ns() when the clocks in HEAD were read */
 	struct ctm_usage_digest usage;	/* of the USAGE records so far; only for a checkpoint */
+	struct {
+		const struct cred *cred;	/* referenced */
+		kuid_t loginuid;
+	} creds[CTM_CREDS_MAX];		/* the sets in the image */
+	unsigned int ncreds, creds_used;
 	struct xarray common;		/* common.c: the common pages by number; referenced */
 	struct xarray sent;		/* pages.c: first sender of each shared page, by pfn */
 };

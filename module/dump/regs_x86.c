@@ -374,7 +374,7 @@ int ctm_dump_threads(struct ctm_dump *c)
 	for (i = 0; !err && i < m->ntasks; i++) {
 		memset(&r, 0, sizeof(r));
 		ctm_thread_fill(c, m->tasks[i], &r);
-		err = ctm_dump_regs(c, m->tasks[i], &r.wait);
+		err = ctm_use_creds_of(c, m->tasks[i]) ?: ctm_dump_regs(c, m->tasks[i], &r.wait);
 		if (!err)
 			err = ctm_put(c, CTM_REC_THREAD, &r, sizeof(r));
 		if (!err)

@@ -5,7 +5,6 @@
  * Such a directory is empty and stays so, but ".." still leads to its parent. The restorer
  * therefore creates it in that parent, opens it and removes it again.
  */
-#include <linux/cred.h>
 #include <linux/dcache.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
@@ -32,22 +31,17 @@ unsigned int ctm_dir_remains(const struct path *dir, struct path *above)
 
 const char *ctm_dir_removed_refused(const struct path *dir, struct task_struct *t)
 {
-	const struct cred *cred = get_task_cred(t), *own;
 	const char *why = NULL;
 	struct path above;
 	unsigned int n = ctm_dir_remains(dir, &above);
 
-	own = override_creds(cred);
 	if (!n || n > CTM_REMOVED_MAX || d_unlinked(above.dentry) ||
 	    dir->dentry->d_sb->s_magic == PROC_SUPER_MAGIC)
 		why = "was removed and cannot be created again";
-	else if (!ctm_fs_users(above.dentry->d_sb) &&	/* its server may never answer */
-		 inode_permission(ctm_mnt_idmap(above.mnt), d_inode(above.dentry),
-				  MAY_WRITE | MAY_EXEC))
+	else if (!ctm_fs_users(above.dentry->d_sb) &&
+		 !ctm_task_may(t, &above, MAY_WRITE | MAY_EXEC))
 		why = "was removed from one that it may not write";
-	revert_creds(own);
 	path_put(&above);
-	put_cred(cred);
 	return why;
 }
 

@@ -55,7 +55,8 @@ int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
 		snprintf(why, CTM_REASON_MAX, "%s does not accept processes now", ctm_node_name());
 		return -EXDEV;
 	}
-	if (!o->uid && !ctm_node_allow_root()) {
+	if ((!o->uid || le32_to_cpu(o->flags) & CTM_HO_OFFER_PRIVILEGED) &&
+	    !ctm_node_allow_root()) {
 		snprintf(why, CTM_REASON_MAX,
 			 "%s: processes of root may not run there (allow_root)", ctm_node_name());
 		return -EXDEV;

@@ -58,7 +58,7 @@ static int check_image_creds(struct ctm_mig_dst *l, const struct ctm_rec_creds *
 	bool root = !c->ruid || !c->euid || !c->suid || !c->fsuid || c->cap_permitted ||
 		    c->cap_effective || c->cap_ambient;
 
-	if (c->ruid != uid || c->rgid != gid) {
+	if (!l->sets && (c->ruid != uid || c->rgid != gid)) {
 		ctm_dest_fail(l, EPERM, "the image's user does not match the offer");
 		return -EPERM;
 	}
@@ -66,8 +66,18 @@ static int check_image_creds(struct ctm_mig_dst *l, const struct ctm_rec_creds *
 		ctm_dest_fail(l, EPERM, "processes of root may not run here (allow_root)");
 		return -EPERM;
 	}
-	l->caps = c->cap_permitted;
+	l->caps[l->sets++] = c->cap_permitted;	/* the validator limits their number */
 	return 0;
+}
+
+static int handle_thread(struct ctm_mig_dst *l, const struct ctm_rec_thread *t)
+{
+	int err = l->set ? xa_err(xa_store(&l->thread_sets, t->tid, xa_mk_value(l->set),
+					   GFP_KERNEL_ACCOUNT)) : 0;
+
+	if (err)
+		ctm_dest_fail(l, ENOMEM, "out of memory");
+	return err;
 }
 
 static int handle_abort(struct ctm_mig_dst *l, const struct ctm_rec *rec)
@@ -146,8 +156,6 @@ static int read_buffered_record(struct ctm_mig_dst *l)
 	}
 	if (!err && rec->len)
 		err = ctm_image_buf_read(l->order->image, &l->image_at, rec + 1, rec->len);
-	if (!err && rec->type == CTM_REC_CREDS)
-		err = check_image_creds(l, (void *)(rec + 1));
 	if (!err && rec->type == CTM_REC_RESULT)
 		handle_result(l, rec);
 	if (err)
@@ -221,11 +229,6 @@ static int next_record(struct ctm_mig_dst *l)
 		goto bad;
 	if (rec->type == CTM_REC_ABORT)
 		return handle_abort(l, rec);
-	if (rec->type == CTM_REC_CREDS) {
-		err = check_image_creds(l, (void *)(rec + 1));
-		if (err)
-			return err;
-	}
 	if (rec->type == CTM_REC_APPLIED && handle_applied(l, rec))
 		return -ENOMEM;
 	if (rec->type == CTM_REC_RESULT)
@@ -347,6 +350,14 @@ static int handle_record(struct ctm_mig_dst *l)
 	case CTM_REC_TREE:
 		l->threads = ((const struct ctm_rec_tree *)p)->threads;
 		return 0;
+	case CTM_REC_CREDS:
+	case CTM_REC_OTHER_CREDS:
+		return check_image_creds(l, p);
+	case CTM_REC_USE_CREDS:
+		l->set = ((const struct ctm_rec_use_creds *)p)->set;
+		return 0;
+	case CTM_REC_THREAD:
+		return handle_thread(l, p);
 	case CTM_REC_TASK:
 		return handle_task(l);
 	case CTM_REC_FILE:

@@ -6,6 +6,7 @@
 #define CTM_MIGRATE_DEST_INTERNAL_H
 
 #include <linux/kref.h>
+#include <linux/xarray.h>
 
 #include "dump/bound_names.h"
 #include "migrate/dest.h"
@@ -76,7 +77,9 @@ struct ctm_mig_dst {
 	struct ctm_ho_begin begin;
 	struct ctm_rec_head head;
 	u32 threads;			/* total of all processes; 0 until HEAD arrives */
-	u64 caps;			/* permitted capabilities of the program, as validated */
+	u64 caps[CTM_CREDS_MAX];	/* permitted capabilities of each set, as validated */
+	u32 sets, set;			/* sets of credentials so far; the selected one */
+	struct xarray thread_sets;	/* by tid: the set of each thread, unless it is the first */
 	u32 building;			/* pid of the process whose records are being read */
 	bool stopped;			/* stopped members have stopped again; the rest may run */
 	struct ctm_image_state check;	/* validator state; used by one reader at a time */

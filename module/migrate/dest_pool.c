@@ -36,6 +36,7 @@ static struct ctm_mig_dst *alloc_restore(int cgroup_fd, u64 fork)
 	kref_init(&l->ref);
 	INIT_LIST_HEAD(&l->list);
 	INIT_LIST_HEAD(&l->groups);
+	xa_init(&l->thread_sets);
 	ctm_todo_init(&l->todo);
 	ctm_bound_names_init(&l->names);
 	init_waitqueue_head(&l->wait);

@@ -81,12 +81,13 @@ static bool in_hole(const struct ctm_mig_dst *l, const void __user *p)
 }
 
 /* Return: how the current thread violates the restore invariant, or NULL */
-static const char *validate_thread(const struct ctm_mig_dst *l)
+static const char *validate_thread(struct ctm_mig_dst *l)
 {
+	unsigned long set = xa_to_value(xa_load(&l->thread_sets, task_pid_vnr(current)));
 	const void __user *rseq = ctm_task_rseq(current);
 	sigset_t open;
 
-	if (ctm_cap_u64(current_cred()->cap_permitted) & ~l->caps)
+	if (ctm_cap_u64(current_cred()->cap_permitted) & ~l->caps[set])
 		return "the restorer has not dropped its capabilities";
 	if (ctm_task_dumpable(current, current->mm))
 		return "the restorer is dumpable";

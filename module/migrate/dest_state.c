@@ -26,6 +26,7 @@ static void free_restore(struct kref *ref)
 	put_pid(l->keeper_pid);
 	put_pid(l->leader);
 	ctm_process_put(l->p);
+	xa_destroy(&l->thread_sets);
 	kvfree(l->commit);
 	kvfree(l->buf);
 	kfree(l);

@@ -81,6 +81,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
 	j->cap.self = self;
 	j->cap.forced = out->flags & CTM_MIGRATE_FORCE ? CTM_NEEDS_FORCED : 0;
+	j->cap.by = self ? NULL : &j->by;
 	j->cap.may_retry = j->more;
 	err = choose_target(p, node, &j->target, out->reason);
 	if (err)

@@ -299,6 +299,7 @@ static void fill_offer(struct ctm_mig_src *j, struct ctm_ho_offer *o)
 {
 	ctm_offer_fill(j->p, j->leader, o);
 	o->flags |= cpu_to_le32((j->self ? CTM_HO_OFFER_SELF : 0) | j->cap.forced |
+				(ctm_privileged(j->p) ? CTM_HO_OFFER_PRIVILEGED : 0) |
 				(j->cluster ? CTM_HO_OFFER_CLUSTER : 0));
 	o->rss = cpu_to_le64(ctm_source_size(j->p, j->leader, le64_to_cpu(o->rss)));
 	o->nidents = cpu_to_le32(j->cap.nidents);
@@ -945,7 +946,7 @@ static int preflight(struct ctm_mig_src *j)
 {
 	struct ctm_explain_ctx x = { .p = j->p, .leader = j->leader,
 				     .at_home = ctm_process_is_home(j->p),
-				     .frozen = j->self };
+				     .frozen = j->self, .by = j->cap.by };
 	int err;
 
 	x.room = CTM_RPC_MAX;

@@ -124,7 +124,6 @@ static void process(void)
 	C(cap_ambient, 1);
 	C(securebits, 0x1000);
 	C(no_new_privs, 2);
-	C(pad, 1);
 #define T(expr, val) SET(struct ctm_rec_task, CTM_REC_TASK, 0, expr, val)
 	T(cwd_len, 0);
 	T(cwd_len, 4);

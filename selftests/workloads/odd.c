@@ -26,18 +26,6 @@ static __attribute__((noreturn)) void cannot(const char *what)
 	_exit(CANNOT_TRY);
 }
 
-static void do_uid(void)
-{
-	if (setresuid(4711, 4711, 4711))
-		cannot("another user");
-}
-
-static void do_group(void)
-{
-	if (setresgid(4711, 4711, 4711))
-		cannot("another group");
-}
-
 static void do_seccomp(void)
 {
 	struct sock_filter allow = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
@@ -103,8 +91,6 @@ static const struct kind {
 	unsigned long shared;		/* clone flags: what it shares with its creator */
 	const char *words;		/* extended regular expression */
 } kinds[] = {
-	{ "uid", do_uid, 0, "odd-one" },
-	{ "group", do_group, 0, "odd-one" },
 	{ "traced", do_traced, 0, "odd-one.*traced" },
 	{ "seccomp", do_seccomp, 0, "odd-one.*seccomp filter that asks a supervisor" },
 	{ "mntns", do_mntns, 0, "odd-one.*mount namespace" },

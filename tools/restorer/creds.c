@@ -7,6 +7,9 @@
  * limits as the program's own. Only CAPS_KEPT stay permitted beyond that, and creds_raise() makes
  * one of them effective for the calls that need it. Each thread gives them up with creds_drop()
  * before the last wait. The program never gets a capability that the keeper lacks.
+ *
+ * If the image has several sets of credentials, the restorer must switch between them. All its
+ * capabilities then stay permitted, and the steps that cannot be undone wait for creds_drop().
  */
 #include "common/bounding_set.h"
 #include "restore.h"
@@ -78,18 +81,16 @@ void creds_own(struct restore *r)
 }
 
 /* Shrink the bounding set to the image's, and return what remains. */
-static __u64 bounds_drop(struct restore *r)
+static __u64 bounds_drop(struct restore *r, const struct ctm_rec_creds *c)
 {
-	__u64 drop = r->cap_bounds & ~r->creds->cap_bset;
+	__u64 drop = r->cap_bounds & ~c->cap_bset;
 
 	restore_must(r, bounding_set_drop(drop), "credentials: bounding set");
 	return r->cap_bounds & ~drop;
 }
 
-static void ids_set(struct restore *r)
+static void ids_set(struct restore *r, const struct ctm_rec_creds *c)
 {
-	const struct ctm_rec_creds *c = r->creds;
-
 	restore_must(r, SYS(setgroups, c->ngroups, c->groups), "credentials: setgroups");
 	restore_must(r, SYS(setresgid, c->rgid, c->egid, c->sgid), "credentials: gid %u", c->egid);
 	restore_must(r, SYS(setresuid, c->ruid, c->euid, c->suid), "credentials: uid %u", c->euid);
@@ -98,12 +99,15 @@ static void ids_set(struct restore *r)
 	/* These calls return only the previous id, so call them again to check. */
 	if ((__u32)SYS(setfsgid, -1) != c->fsgid || (__u32)SYS(setfsuid, -1) != c->fsuid)
 		restore_fail(r, EPERM, "credentials: file system ids");
+	/* With fs.suid_dumpable=1 the owner could trace a thread without capabilities. */
+	restore_must(r, sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0), "credentials: dumpable");
 }
 
-static void effective_set(struct restore *r, __u64 kept, __u64 raised)
+static void effective_set(struct restore *r, __u64 raised)
 {
 	struct caps caps = {
-		.permitted = (r->creds->cap_permitted | kept) & r->cap_own,
+		.permitted = r->nsets > 1 ? r->cap_own :
+			     (r->creds->cap_permitted | CAPS_KEPT) & r->cap_own,
 		.inheritable = r->cap_inheritable,
 	};
 
@@ -113,48 +117,93 @@ static void effective_set(struct restore *r, __u64 kept, __u64 raised)
 
 void creds_raise(struct restore *r, unsigned int cap)
 {
-	effective_set(r, CAPS_KEPT, CAP(cap));
+	effective_set(r, CAP(cap));
 }
 
 void creds_lower(struct restore *r)
 {
-	effective_set(r, CAPS_KEPT, 0);
+	effective_set(r, 0);
 }
 
-void creds_drop(struct restore *r)
+/* Set what cannot be undone, while all capabilities are effective.  Return the inheritable set. */
+static __u64 limits_set(struct restore *r, const struct ctm_rec_creds *c)
 {
-	effective_set(r, 0, 0);
-}
-
-static void inherited_set(struct restore *r, __u64 bounds)
-{
-	const struct ctm_rec_creds *c = r->creds;
 	struct caps caps = {
 		.permitted = r->cap_own,
 		.effective = r->cap_own,
-		.inheritable = c->cap_inheritable & (bounds | r->cap_inheritable),
+		.inheritable = c->cap_inheritable,
 	};
 
 	sys_prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
+	caps.inheritable &= bounds_drop(r, c) | r->cap_inheritable;
 	if (caps.inheritable != r->cap_inheritable)
 		restore_must(r, caps_set(&caps), "credentials: capset");
-	r->cap_inheritable = caps.inheritable;
 	for (unsigned int cap = 0; cap < 64; cap++)
 		if (c->cap_ambient & caps.inheritable & c->cap_permitted & r->cap_own & CAP(cap))
 			restore_must(r, sys_prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, cap, 0, 0),
 				     "credentials: ambient capability %u", cap);
+	restore_must(r, sys_prctl(PR_SET_SECUREBITS, c->securebits, 0, 0, 0),
+		     "credentials: securebits %x", c->securebits);
+	return caps.inheritable;
 }
 
 void creds_take(struct restore *r, const struct ctm_rec_creds *rec)
 {
-	if (rec->ngroups > CTM_GROUPS_MAX)
-		restore_fail(r, EBADMSG, "credentials: %u groups", rec->ngroups);
-	r->creds = restore_keep(r, rec, sizeof(*rec) + rec->ngroups * 4);
-	inherited_set(r, bounds_drop(r));
-	ids_set(r);
-	/* With fs.suid_dumpable=1 the owner could trace a thread that has dropped its capabilities. */
-	restore_must(r, sys_prctl(PR_SET_DUMPABLE, 0, 0, 0, 0), "credentials: dumpable");
-	restore_must(r, sys_prctl(PR_SET_SECUREBITS, rec->securebits, 0, 0, 0),
-		     "credentials: securebits %x", rec->securebits);
+	if (rec->ngroups > CTM_GROUPS_MAX || r->nsets == CTM_CREDS_MAX)
+		restore_fail(r, EBADMSG, "credentials: too many groups or sets");
+	r->sets[r->nsets++] = restore_keep(r, rec, sizeof(*rec) + rec->ngroups * 4);
+}
+
+void creds_select(struct restore *r, const struct ctm_rec_use_creds *rec)
+{
+	if (rec->set >= r->nsets)
+		restore_fail(r, EBADMSG, "credentials: set %u", rec->set);
+	r->selected = rec->set;
+}
+
+void creds_use(struct restore *r, unsigned int set)
+{
+	if (r->creds == r->sets[set])
+		return;
+	if (r->creds)
+		effective_set(r, ~0ull);
+	r->creds = r->sets[set];
+	ids_set(r, r->creds);
+	if (r->nsets == 1)
+		r->cap_inheritable = limits_set(r, r->creds);
 	creds_lower(r);
+}
+
+void creds_member(struct restore *r)
+{
+	r->own = r->selected;
+	creds_use(r, r->own);
+	if (r->creds->loginuid != r->sets[0]->loginuid)
+		task_loginuid(r, r->pid, r->creds->loginuid);
+}
+
+void creds_thread(struct restore *r, unsigned int set, __u32 tid)
+{
+	if (set == r->own)
+		return;
+	if (r->sets[set]->loginuid != r->creds->loginuid)
+		task_loginuid(r, tid, r->sets[set]->loginuid);
+	effective_set(r, ~0ull);
+	ids_set(r, r->sets[set]);
+}
+
+void creds_drop(struct restore *r, unsigned int set)
+{
+	const struct ctm_rec_creds *c = r->sets[set];
+	struct caps caps = {
+		.permitted = c->cap_permitted & r->cap_own,
+		.effective = c->cap_effective & r->cap_own,
+		.inheritable = r->cap_inheritable,
+	};
+
+	if (r->nsets > 1) {
+		effective_set(r, ~0ull);
+		caps.inheritable = limits_set(r, c);
+	}
+	restore_must(r, caps_set(&caps), "credentials: capset");
 }

@@ -29,8 +29,8 @@ void files_fd(struct restore *r, const struct ctm_rec_fd *rec)
 }
 
 /*
- * Add or change an entry whose descriptor was closed.  The file takes that number for a moment.  Errors are
- * reported afterwards, because the number may be that of r->dev.
+ * Add or change an entry whose descriptor was closed.  The file takes that number for a moment.
+ * Errors are reported afterwards, because the number may be that of r->dev.
  */
 static long epoll_ctl_as(int epoll, int op, int fd, int file, struct epoll_event *ev)
 {
@@ -54,9 +54,13 @@ static void epoll_set(struct restore *r, const struct ctm_rec_epoll *rec, int op
 {
 	struct epoll_event ev = { .events = events, .data = rec->data };
 	int epoll = obj_of(r, rec->id)->fd;
+	long ret;
 
-	restore_must(r, rec->file ? epoll_ctl_as(epoll, op, rec->fd, obj_of(r, rec->file)->fd, &ev) :
-				    SYS(epoll_ctl, epoll, op, rec->fd, &ev), "epoll: fd %u", rec->fd);
+	if (rec->file)
+		ret = epoll_ctl_as(epoll, op, rec->fd, obj_of(r, rec->file)->fd, &ev);
+	else
+		ret = SYS(epoll_ctl, epoll, op, rec->fd, &ev);
+	restore_must(r, ret, "epoll: fd %u", rec->fd);
 }
 
 void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec)
@@ -124,6 +128,8 @@ void files_finish(struct restore *r)
 		/* The last member seals it, after all have mapped it. */
 		if (f->kind == CTM_FILE_MEMFD && f->peer && tree_last(r))
 			memfd_seal(r, f);
+		if (f->mode >= 0 || f->removed)
+			creds_use(r, f->set);
 		if (f->mode >= 0)
 			mode_set(r, f);
 		if (f->removed && tree_last(r))
@@ -134,6 +140,7 @@ void files_finish(struct restore *r)
 			close_in_runs(r, &run, f->other);
 	}
 	close_in_runs(r, &run, -1);
+	creds_use(r, r->own);
 	if (r->master >= 0)
 		SYS(close, r->master);
 	if (r->slave >= 0)

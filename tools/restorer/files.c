@@ -725,10 +725,15 @@ static void set_owner(struct restore *r, const struct file_owner *o)
 
 void files_own(struct restore *r)
 {
-	for (struct file_owner *o = r->owners; o; o = o->next)
+	for (struct file_owner *o = r->owners; o; o = o->next) {
+		creds_use(r, obj_of(r, o->id)->set);	/* they decide whom the signal may reach */
 		set_owner(r, o);
-	for (const struct pair_end *e = r->ends; e && !r->me; e = e->next)
+	}
+	for (const struct pair_end *e = r->ends; e && !r->me; e = e->next) {
+		creds_use(r, obj_of(r, e->id)->set);
 		pair_complete(r, e);
+	}
+	creds_use(r, r->own);
 }
 
 static void segment_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
@@ -807,6 +812,7 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec)
 
 	if (rec->path_len >= CTM_PATH_MAX)
 		restore_fail(r, EBADMSG, "file %u: path too long", rec->id);
+	f->set = r->selected;
 	f->peer = rec->kind == CTM_FILE_PATH ? 0 : rec->peer;
 	if (rec->kind == CTM_FILE_PIPE_R || rec->kind == CTM_FILE_PIPE_W)
 		pipe_take(r, f, rec);

@@ -271,6 +271,7 @@ static unsigned int rec_stage(struct restore *r, unsigned int type)
 	switch (type) {
 	case CTM_REC_HEAD:
 	case CTM_REC_TREE:	return 1;
+	case CTM_REC_OTHER_CREDS:
 	case CTM_REC_CREDS:	return 2;
 	case CTM_REC_TASK:	return 3;
 	case CTM_REC_RLIMITS:	return 4;
@@ -300,6 +301,7 @@ static unsigned int rec_stage(struct restore *r, unsigned int type)
 	case CTM_REC_COMMON:	return 6;
 	case CTM_REC_DROP:	return 14;
 	case CTM_REC_SOCK_FILTER: return 6;
+	case CTM_REC_USE_CREDS:	return r->stage;
 	case CTM_REC_NEXT:
 	case CTM_REC_END:	return 16;
 	default:		return 0;
@@ -312,6 +314,7 @@ static size_t rec_min(unsigned int type)
 	switch (type) {
 	case CTM_REC_HEAD:	return sizeof(struct ctm_rec_head);
 	case CTM_REC_TREE:	return sizeof(struct ctm_rec_tree);
+	case CTM_REC_OTHER_CREDS:
 	case CTM_REC_CREDS:	return sizeof(struct ctm_rec_creds);
 	case CTM_REC_TASK:	return sizeof(struct ctm_rec_task);
 	case CTM_REC_RLIMITS:	return sizeof(struct ctm_rec_rlimits);
@@ -341,6 +344,7 @@ static size_t rec_min(unsigned int type)
 	case CTM_REC_COMMON:	return sizeof(struct ctm_rec_range);
 	case CTM_REC_DROP:	return sizeof(struct ctm_rec_range);
 	case CTM_REC_SOCK_FILTER: return sizeof(struct ctm_rec_sock_filter);
+	case CTM_REC_USE_CREDS:	return sizeof(struct ctm_rec_use_creds);
 	case CTM_REC_NEXT:	return sizeof(struct ctm_rec_next);
 	default:		return sizeof(struct ctm_rec_end);
 	}
@@ -354,6 +358,7 @@ static size_t rec_tail(const struct ctm_rec *rec)
 	switch (rec->type) {
 	case CTM_REC_TREE:
 		return sizeof(struct ctm_tgroup_entry) * ((const struct ctm_rec_tree *)p)->members;
+	case CTM_REC_OTHER_CREDS:
 	case CTM_REC_CREDS:
 		return 4ul * ((const struct ctm_rec_creds *)p)->ngroups;
 	case CTM_REC_TASK:
@@ -412,6 +417,10 @@ static bool in_order(const struct restore *r, unsigned int type, unsigned int st
 {
 	if (type == CTM_REC_TREE)
 		return r->stage == 1 && !r->tree;
+	if (type == CTM_REC_OTHER_CREDS)
+		return r->stage == 2 && !r->creds;
+	if (type == CTM_REC_USE_CREDS)
+		return r->creds;
 	if (stage <= 5)
 		return stage == r->stage + 1;
 	/* The leader opens the files of all members. */
@@ -465,6 +474,7 @@ static void stage_enter(struct restore *r, unsigned int stage)
 		mm_exe(r);
 	}
 	if (r->stage <= 6 && stage > 6 && !r->me) {	/* all files are open */
+		creds_use(r, r->own);
 		mm_exe_close(r);
 		files_sockets(r);
 		files_seal(r);		/* only once: members inherit this state */
@@ -494,9 +504,12 @@ static bool rec_do(struct restore *r)
 	const void *p = r->rec + 1;
 
 	stage_enter(r, rec_stage(r, r->rec->type));
+	if (r->stage == 6)
+		creds_use(r, r->selected);
 	switch (r->rec->type) {
 	case CTM_REC_HEAD:	head_take(r, p);	break;
 	case CTM_REC_TREE:	tree_take(r, p);	break;
+	case CTM_REC_OTHER_CREDS:
 	case CTM_REC_CREDS:	creds_take(r, p);	break;
 	case CTM_REC_TASK:	task_take(r, p);	break;
 	case CTM_REC_RLIMITS:
@@ -532,6 +545,7 @@ static bool rec_do(struct restore *r)
 	case CTM_REC_COMMON:	common_take(r, p);	break;
 	case CTM_REC_DROP:	common_drop(r, p);	break;
 	case CTM_REC_SOCK_FILTER: sock_filter_take(r, p);	break;
+	case CTM_REC_USE_CREDS:	creds_select(r, p);	break;
 	case CTM_REC_NEXT:
 		tree_next(r, p);
 		return false;

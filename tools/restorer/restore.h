@@ -49,6 +49,7 @@ struct slot {
 	struct ctm_usage used;
 	__u32 xstate_len;	/* 0 until the XSTATE record arrives */
 	struct ctm_rec_confined confined;
+	__u32 set;		/* its credentials */
 	__u32 filter;		/* newest seccomp filter installed so far */
 	struct ctm_last_wait wait;
 	char rseq[128] __attribute__((aligned(128)));	/* substitute for the program's area */
@@ -87,7 +88,10 @@ struct restore {
 
 	/* Records saved for later */
 	struct ctm_rec_head head;
-	struct ctm_rec_creds *creds;
+	struct ctm_rec_creds *sets[CTM_CREDS_MAX];	/* CREDS and OTHER_CREDS */
+	unsigned int nsets;
+	unsigned int selected, own;	/* the set of the last USE_CREDS; this process's set */
+	const struct ctm_rec_creds *creds;	/* the set in use */
 	struct ctm_rec_task *task;
 	struct ctm_rec_rlimits *rlimits;
 	struct ctm_rec_mm *mm;
@@ -108,6 +112,7 @@ struct restore {
 
 	int exe_fd;		/* the executable, until its FILE record claims it, or -1 */
 	const char *exe;	/* its path */
+	const char *cwd;	/* path of the working directory; NULL if it was removed */
 	struct file_obj *files;	/* indexed by id - 1 */
 	unsigned int nfiles;
 	int temp_fd;		/* next number to try for a temporary descriptor */
@@ -138,6 +143,7 @@ struct restore {
 
 	unsigned int nthreads;	/* THREAD records seen */
 	bool threads_run;
+	unsigned int threads_named;	/* threads that have their ids; atomic; futex */
 	unsigned int threads_done;	/* atomic; futex */
 };
 
@@ -197,10 +203,14 @@ __s64 restore_elapsed(struct restore *r);
 /* creds.c: none of these grants more than the keeper has */
 void creds_bounds(struct restore *r);	/* read the bounding set; the zygote may do it */
 void creds_own(struct restore *r);
-void creds_take(struct restore *r, const struct ctm_rec_creds *rec);	/* become the program's user */
+void creds_take(struct restore *r, const struct ctm_rec_creds *rec);
+void creds_select(struct restore *r, const struct ctm_rec_use_creds *rec);
+void creds_use(struct restore *r, unsigned int set);	/* only while single-threaded */
+void creds_member(struct restore *r);	/* make the selected set this process's own, and use it */
+void creds_thread(struct restore *r, unsigned int set, __u32 tid);	/* before creds_drop() */
 void creds_raise(struct restore *r, unsigned int cap);	/* in this thread, until creds_lower() */
 void creds_lower(struct restore *r);
-void creds_drop(struct restore *r);	/* for good; each thread calls it */
+void creds_drop(struct restore *r, unsigned int set);	/* for good; each thread calls it */
 
 /* Evaluate @call with the capability @cap. A task that @call clones lowers it, too. */
 #define with_cap(r, cap, call) ({				\
@@ -218,6 +228,7 @@ void creds_drop(struct restore *r);	/* for good; each thread calls it */
 /* task.c */
 void task_limits(struct restore *r);	/* read inherited limits; the zygote may do it */
 void task_dump_filter(struct restore *r, int value);
+void task_loginuid(struct restore *r, __u32 tid, __u32 uid);	/* called by thread @tid */
 void task_take(struct restore *r, const struct ctm_rec_task *rec);
 void task_settle(struct restore *r);	/* set cwd and umask, with the process's credentials */
 void task_finish(struct restore *r);	/* set limits, personality and the subreaper flag */

@@ -54,6 +54,11 @@ size_t strlen(const char *s)
 	return n;
 }
 
+bool text_equal(const char *a, const char *b)
+{
+	return a && b && strlen(a) == strlen(b) && !memcmp(a, b, strlen(a));
+}
+
 static size_t put_char(char *buf, size_t room, size_t at, char c)
 {
 	if (at + 1 < room)

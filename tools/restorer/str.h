@@ -6,6 +6,7 @@
 #define RESTORER_STR_H
 
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -21,6 +22,9 @@
 size_t text_format(char *buf, size_t room, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 size_t text_vformat(char *buf, size_t room, const char *fmt, va_list ap);
+
+/* Are the strings equal?  NULL equals nothing. */
+bool text_equal(const char *a, const char *b);
 
 /* strerror(3) for common errors, and "error" for the rest. */
 const char *text_errno(int err);

@@ -37,25 +37,32 @@ void task_limits(struct restore *r)
  * The files of a non-dumpable process belong to root. With --home-fs the user serves the root
  * directory, so follow no symbolic link while the capability is raised.
  */
-static void proc_set(struct restore *r, const char *name, int value)
+static void proc_set(struct restore *r, const char *name, long value, unsigned int cap)
 {
 	struct open_how how = { .flags = O_WRONLY | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS };
-	char path[48], text[16];
-	size_t n = text_format(text, sizeof(text), "%d", value);
+	char path[64], text[24];
+	size_t n = text_format(text, sizeof(text), "%ld", value);
 	long fd;
 
 	text_format(path, sizeof(path), "/proc/%u/%s", r->pid, name);
 	fd = with_cap(r, CAP_DAC_OVERRIDE, SYS(openat2, AT_FDCWD, path, &how, sizeof(how)));
 	restore_must(r, fd, "%s", path);
-	restore_must(r, retry_with_cap(r, CAP_SYS_RESOURCE, SYS(write, fd, text, n)), "%s: %d", path,
-		     value);
+	restore_must(r, retry_with_cap(r, cap, SYS(write, fd, text, n)), "%s: %ld", path, value);
 	SYS(close, fd);
+}
+
+void task_loginuid(struct restore *r, __u32 tid, __u32 uid)
+{
+	char name[32];
+
+	text_format(name, sizeof(name), "task/%u/loginuid", tid);
+	proc_set(r, name, uid, CAP_AUDIT_CONTROL);
 }
 
 void task_dump_filter(struct restore *r, int value)
 {
 	if (value != r->dump_filter)
-		proc_set(r, DUMP_FILTER, value);
+		proc_set(r, DUMP_FILTER, value, CAP_SYS_RESOURCE);
 	r->dump_filter = value;			/* members cloned from now on inherit it */
 }
 
@@ -63,7 +70,7 @@ void task_dump_filter(struct restore *r, int value)
 static void oom_score_adj(struct restore *r, int value)
 {
 	if (value != r->oom_adj)
-		proc_set(r, OOM_ADJ, value);
+		proc_set(r, OOM_ADJ, value, CAP_SYS_RESOURCE);
 	r->oom_adj = value;
 }
 
@@ -96,6 +103,7 @@ void task_take(struct restore *r, const struct ctm_rec_task *rec)
 	if (rec->cwd_len >= CTM_PATH_MAX || rec->exe_len >= CTM_PATH_MAX)
 		restore_fail(r, EBADMSG, "paths of the process");
 	r->task = restore_keep(r, rec, sizeof(*rec) + rec->cwd_len + rec->exe_len);
+	creds_member(r);
 	oom_score_adj(r, rec->oom_score_adj);
 	/* The group must exist before a terminal is given to it. */
 	if (!r->tree)
@@ -112,9 +120,12 @@ void task_settle(struct restore *r)
 
 		restore_must(r, SYS(fchdir, fd), "working directory %s", path);
 		SYS(close, fd);
-	} else if (path[0]) {
+		path = NULL;
+	} else if (!text_equal(r->cwd, path)) {
+		/* A member that has inherited its directory may have no permission to enter it. */
 		restore_must(r, SYS(chdir, path), "working directory %s", path);
 	}
+	r->cwd = path;
 	SYS(umask, r->task->umask & 0777);
 	limits_prepare(r);
 }

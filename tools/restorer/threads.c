@@ -36,11 +36,13 @@ void threads_take(struct restore *r, const struct ctm_rec_thread *rec)
 {
 	struct slot *s = slot_of(r, r->nthreads);
 
-	if (r->nthreads == r->threads || (!r->nthreads && rec->tid != r->pid) ||
+	if (r->nthreads == r->threads ||
+	    (!r->nthreads && (rec->tid != r->pid || r->selected != r->own)) ||
 	    (r->nthreads && !slot_of(r, r->nthreads - 1)->xstate_len))
 		restore_fail(r, EBADMSG, "thread %u", rec->tid);
 	s->rec = *rec;
 	s->r = r;
+	s->set = r->selected;
 	s->used = (struct ctm_usage){ .who = rec->tid };
 	r->nthreads++;
 }
@@ -310,12 +312,28 @@ static void thread_drop(struct restore *r, const struct slot *s)
 {
 	const struct ctm_rec_thread *t = &s->rec;
 
-	creds_drop(r);
+	creds_drop(r, s->set);
 	if (r->creds->no_new_privs || s->confined.no_new_privs)
 		restore_must(r, sys_prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "thread %u: no_new_privs", t->tid);
 	if (t->pdeath_signal)	/* a change of credentials clears it */
 		restore_must(r, sys_prctl(PR_SET_PDEATHSIG, t->pdeath_signal, 0, 0, 0),
 			     "thread %u: parent death signal", t->tid);
+}
+
+/*
+ * A change of ids can make the process dumpable for a moment.  All threads therefore keep their
+ * capabilities, which protect them from ptrace(2), until the last one has its ids.
+ */
+static void thread_name(struct restore *r, const struct slot *s)
+{
+	unsigned int named;
+
+	creds_thread(r, s->set, s->rec.tid);
+	if (__atomic_add_fetch(&r->threads_named, 1, __ATOMIC_SEQ_CST) == r->nthreads - 1)
+		SYS(futex, &r->threads_named, FUTEX_WAKE | FUTEX_PRIVATE_FLAG,
+		    CTM_THREADS_MAX, 0, 0, 0);
+	while ((named = __atomic_load_n(&r->threads_named, __ATOMIC_SEQ_CST)) < r->nthreads - 1)
+		SYS(futex, &r->threads_named, FUTEX_WAIT | FUTEX_PRIVATE_FLAG, named, 0, 0, 0);
 }
 
 static void thread_confine(struct restore *r, struct slot *s);
@@ -331,6 +349,8 @@ static void thread_run(void *arg)
 	restore_must(r, SYS(personality, r->task->personality), "personality");
 	thread_settle(r, s);
 	sig_pending_own(r, s->rec.tid);
+	if (r->nsets > 1)
+		thread_name(r, s);
 	thread_drop(r, s);
 	__atomic_add_fetch(&r->threads_done, 1, __ATOMIC_SEQ_CST);
 	SYS(futex, &r->threads_done, FUTEX_WAKE | FUTEX_PRIVATE_FLAG, 1, 0, 0, 0);
