@@ -200,9 +200,6 @@ static int hold_members(struct ctm_dump *c, struct ctm_dump_state *s)
 	if (err)
 		return err;
 	s->now = s->tree.m;
-	if (c->self && s->tree.n > 1)
-		return ctm_fail(c, -EOPNOTSUPP,
-				"has child processes: it cannot move itself (continuumctl migrate can)");
 	s->tasks = kvcalloc(c->ntasks, sizeof(*s->tasks), GFP_KERNEL);
 	if (!s->tasks)
 		return -ENOMEM;

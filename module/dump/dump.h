@@ -80,6 +80,7 @@ struct ctm_dump {
 	struct task_struct **tasks;	/* all live threads, leader first; referenced */
 	unsigned int ntasks;
 	const struct ctm_caller *by;	/* must own all members; NULL if that is checked elsewhere */
+	struct task_struct *caller;	/* waits in CTM_IOC_MIGRATE while the others are frozen */
 	bool self;			/* current dumps itself in CTM_IOC_MIGRATE */
 	bool fork;			/* dump only what fork(2) copies; @leader is the caller */
 	bool checkpoint;		/* the image outlives the process: no file stays at home */
@@ -254,6 +255,7 @@ struct ctm_explain_ctx {
 	unsigned int blockers;
 	char first[CTM_REASON_MAX];	/* the first blocker: the reason if migrate fails */
 	const struct ctm_caller *by;	/* as in struct ctm_dump */
+	struct task_struct *caller;	/* likewise */
 	bool at_home;
 	bool frozen;			/* the process does not run, so the findings are exact */
 	bool unsure;			/* a blocker may be caused by a call in progress; recheck */

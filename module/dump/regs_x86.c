@@ -303,7 +303,7 @@ int ctm_dump_regs(struct ctm_dump *c, struct task_struct *t, struct ctm_land_thr
 	memset(w, 0, sizeof(*w));
 	copy_regs(t, c->self, &w->regs);
 	w->sigmask = test_tsk_restore_sigmask(t) ? t->saved_sigmask.sig[0] : t->blocked.sig[0];
-	if (c->self || c->fork) {
+	if (c->self || c->fork || t == c->caller) {
 		w->regs.ax = 0;		/* the call's result on the destination, or in the child */
 		w->regs.orig_ax = -1;
 	} else {

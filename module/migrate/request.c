@@ -15,6 +15,7 @@
 #include "migrate/source_internal.h"
 #include "net/peers.h"
 #include "process/access.h"
+#include "process/freeze.h"
 #include "process/recall.h"
 #include "process/route.h"
 #include "process/usage.h"
@@ -60,11 +61,24 @@ found:
 	return 0;
 }
 
+/* Who asks for a migration. */
+enum asker {
+	OUTSIDE,
+	ALONE,		/* the only task of the process, which dumps itself */
+	INSIDE,		/* one of several tasks, which waits while a worker dumps them all */
+};
+
+/* The freezer sends a signal to all tasks of the process, so only SIGKILL can end their waits. */
+static int wait_state(enum asker who)
+{
+	return who == INSIDE ? TASK_KILLABLE : TASK_INTERRUPTIBLE;
+}
+
 static int try_migrate(struct ctm_process *p, const char *node, const struct ctm_caller *by,
-		       bool self, bool late, struct ctm_migrate *out, bool *again)
+		       enum asker who, bool late, struct ctm_migrate *out, bool *again)
 {
 	struct ctm_mig_src *j = ctm_source_new(p, by);
-	bool killed;
+	bool self = who == ALONE, killed;
 	int err;
 
 	*again = false;
@@ -82,6 +96,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	j->cap.self = self;
 	j->cap.forced = out->flags & CTM_MIGRATE_FORCE ? CTM_NEEDS_FORCED : 0;
 	j->cap.by = self ? NULL : &j->by;
+	j->cap.caller = who == INSIDE ? get_task_struct(current) : NULL;
 	j->cap.may_retry = j->more;
 	err = choose_target(p, node, &j->target, out->reason);
 	if (err)
@@ -104,7 +119,8 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	} else {
 		kref_get(&j->ref);
 		ctm_source_queue(j);
-		if (wait_for_completion_interruptible(&j->done)) {
+		if (who == INSIDE ? wait_for_completion_killable(&j->done) :
+				    wait_for_completion_interruptible(&j->done)) {
 			WRITE_ONCE(j->more, false);	/* no retry follows, so report a failure */
 			err = -EINTR;
 			goto out_put;
@@ -136,11 +152,11 @@ out_put:
  * The last attempt freezes the process first. Its downtime is longer, but nothing can change.
  */
 static int migrate_here(struct ctm_process *p, const char *node, const struct ctm_caller *by,
-			bool self, struct ctm_migrate *out)
+			enum asker who, struct ctm_migrate *out)
 {
 	unsigned int tries = TRIES;
 	bool again;
-	int err = self ? 0 : ctm_may_act(p, by);
+	int err = who == ALONE || who == INSIDE ? 0 : ctm_may_act(p, by);
 
 	if (err) {
 		strscpy(out->reason, err == -EPERM ? "only its owner or root may move it" :
@@ -153,12 +169,13 @@ static int migrate_here(struct ctm_process *p, const char *node, const struct ct
 					     msecs_to_jiffies(ARRIVAL_MS)) < 0)
 		return -EINTR;
 	for (;;) {
-		err = try_migrate(p, node, by, self, tries == 1, out, &again);
+		err = try_migrate(p, node, by, who, tries == 1, out, &again);
 		if (!again)
 			return err;
 		tries--;
 		/* Each attempt uses up a standby keeper, which takes a moment to replace. */
-		if (schedule_timeout_interruptible(msecs_to_jiffies((TRIES - tries) * RETRY_MS)))
+		set_current_state(wait_state(who));
+		if (schedule_timeout(msecs_to_jiffies((TRIES - tries) * RETRY_MS)))
 			return -EINTR;
 	}
 }
@@ -215,9 +232,21 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 	memset(out, 0, sizeof(*out));
 	out->flags = c.flags;
 	*resp_len = sizeof(*out);
-	err = migrate_here(p, c.node, &c.route.by, false, out);
+	err = migrate_here(p, c.node, &c.route.by, OUTSIDE, out);
 	ctm_process_put(p);
 	return err;
+}
+
+/* If so, it stays so: no other task exists that could create one. */
+static bool is_alone(struct ctm_process *p)
+{
+	struct task_struct **tasks;
+	int n = ctm_tasks(p, &tasks);
+
+	if (n > 0)
+		ctm_tasks_put(tasks, n);
+	return n == 1 && thread_group_empty(current) && list_empty(&current->children) &&
+	       task_tgid(current) == p->leader;
 }
 
 static int migrate_self(struct ctm_migrate *arg)
@@ -229,7 +258,7 @@ static int migrate_self(struct ctm_migrate *arg)
 	if (!p)
 		return -ESRCH;
 	ctm_caller_current(&by);
-	err = migrate_here(p, arg->node, &by, true, arg);
+	err = migrate_here(p, arg->node, &by, is_alone(p) ? ALONE : INSIDE, arg);
 	ctm_process_put(p);
 	return err;
 }

@@ -4,7 +4,7 @@
  *
  * A struct ctm_mig_src represents one attempt. The state machine in core/handoff.c decides what to
  * do, and this file executes its actions in order, in one thread. That thread is a worker, or the
- * caller if a process migrates itself. Other threads (a QUERY from the destination, an operator's
+ * caller if a single task migrates itself. Other threads (a QUERY from the destination, an operator's
  * recover) only step the state machine under todo.lock and wake that thread.
  *
  * The thread holds p->op_lock from START to the end. It drops the lock in limbo, so that other
@@ -81,6 +81,8 @@ static void source_free(struct kref *ref)
 	ctm_dump_done(&j->cap);
 	if (j->leader)
 		put_task_struct(j->leader);
+	if (j->cap.caller)
+		put_task_struct(j->cap.caller);
 	kvfree(j->tty);
 	kvfree((void *)j->cap.idents);
 	kvfree(j->cap.ident_bits);
@@ -422,18 +424,11 @@ static void do_freeze(struct ctm_mig_src *j)
 	trace_handoff_phase(&j->m.id, CTM_PHASE_FREEZE);
 	if (!j->held)
 		j->t_freeze = ktime_get();
-	if (j->self) {
-		err = thread_group_empty(current) ? 0 : -EOPNOTSUPP;
+	err = j->self ? 0 : ctm_freeze_but(p, j->cap.caller, FREEZE_MS, j->why);
+	if (!err && !j->self && !j->cap.caller) {
+		err = ctm_may_act(p, &j->by);
 		if (err)
-			strscpy(j->why, "has several threads: it cannot move itself",
-				sizeof(j->why));
-	} else {
-		err = ctm_freeze(p, FREEZE_MS, j->why);
-		if (!err) {
-			err = ctm_may_act(p, &j->by);
-			if (err)
-				strscpy(j->why, "its owner changed meanwhile", sizeof(j->why));
-		}
+			strscpy(j->why, "its owner changed meanwhile", sizeof(j->why));
 	}
 	if (!err && p->term) {
 		err = ctm_keeper_save_tty(p, &j->tty, &j->cap.tty_len, TTY_MS);
@@ -932,7 +927,8 @@ int ctm_source_explain(struct ctm_explain_ctx *x)
 	char why[CTM_REASON_MAX];
 	int err = ctm_explain_process(x);
 
-	if (err || !x->unsure || x->frozen || !x->p->here || ctm_freeze(x->p, FREEZE_MS, why))
+	if (err || !x->unsure || x->frozen || !x->p->here ||
+	    ctm_freeze_but(x->p, x->caller, FREEZE_MS, why))
 		return err;
 	again.frozen = true;
 	err = ctm_explain_frozen(&again);
@@ -946,7 +942,7 @@ static int preflight(struct ctm_mig_src *j)
 {
 	struct ctm_explain_ctx x = { .p = j->p, .leader = j->leader,
 				     .at_home = ctm_process_is_home(j->p),
-				     .frozen = j->self, .by = j->cap.by };
+				     .frozen = j->self, .by = j->cap.by, .caller = j->cap.caller };
 	int err;
 
 	x.room = CTM_RPC_MAX;
@@ -1064,7 +1060,7 @@ static int freeze_early(struct ctm_mig_src *j)
 	if (!j->late || j->self)
 		return 0;
 	j->t_freeze = ktime_get();
-	err = ctm_freeze(j->p, FREEZE_MS, j->why);
+	err = ctm_freeze_but(j->p, j->cap.caller, FREEZE_MS, j->why);
 	j->held = !err;
 	return err;
 }

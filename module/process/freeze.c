@@ -185,6 +185,12 @@ static void thaw_capsule(struct ctm_process *p)
 
 int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
 {
+	return ctm_freeze_but(p, NULL, timeout_ms, why);
+}
+
+int ctm_freeze_but(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
+		   char *why)
+{
 	ktime_t deadline = ktime_add_ms(ktime_get(), timeout_ms);
 	unsigned int tries;
 	int err;
@@ -205,7 +211,7 @@ int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
 				 ctm_error_string(err));
 			return err;
 		}
-		err = wait_frozen(p, NULL, deadline, why);
+		err = wait_frozen(p, caller, deadline, why);
 		if (err)
 			goto err_thaw;
 		hide_interrupts(p);

@@ -20,6 +20,17 @@
  * Return: 0, -ETIMEDOUT, -ESRCH or an error of the freezer.
  */
 int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why);
+/**
+ * ctm_freeze_but() - like ctm_freeze(), but count one thread as frozen
+ * @p: the process
+ * @caller: a thread that waits killably in the module until the matching ctm_thaw(), or NULL
+ * @timeout_ms: how long to wait for the other tasks
+ * @why: buffer of CTM_REASON_MAX bytes for the reason of an error
+ *
+ * Return: as for ctm_freeze().
+ */
+int ctm_freeze_but(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
+		   char *why);
 void ctm_thaw(struct ctm_process *p);	/* cannot fail */
 /**
  * ctm_freeze_around() - like ctm_freeze(), but exempt one thread that waits in the module

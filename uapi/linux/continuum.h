@@ -180,9 +180,9 @@ struct ctm_info {
  * migrate together; see CTM_IOC_TREE. The call blocks until the process runs on the destination or
  * the migration is aborted. A signal interrupts the call, but the migration continues.
  *
- * A process that migrates itself (@gpid 0) must have one thread and no children, not even zombies;
- * otherwise the call fails with EOPNOTSUPP. The call returns 0 on the destination, where @node is
- * the only output field that is filled in.
+ * Any thread of any member can migrate its own process (@gpid 0). The call returns 0 on the
+ * destination, where @node is the only output field that is filled in. If the process has other
+ * threads or members, only SIGKILL interrupts the call.
  *
  * ETIME means that the cluster initiated the migration and the time to live had expired. The
  * process is destroyed.
