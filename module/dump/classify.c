@@ -784,7 +784,7 @@ static unsigned int count_home(const struct ctm_files *t)
 void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 {
 	struct ctm_files t = { .p = x->p, .at_home = x->at_home, .frozen = x->frozen,
-			       .fork = x->fork, .checkpoint = x->checkpoint };
+			       .fork = x->fork, .checkpoint = x->checkpoint, .c = x->offer };
 	unsigned int i;
 	char *buf;
 	int err;
@@ -806,6 +806,8 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 		explain_one(x, &t.o[i], buf);
 	if (!err)
 		explain_names(x, &t);
+	if (!err && x->offer)
+		ctm_explain_offered(x, &t);
 	if (!err && count_home(&t) > CTM_RFILES_MAX)
 		ctm_stop(x, "has more than %u open files that would stay at home: cannot move",
 			 CTM_RFILES_MAX);

@@ -198,7 +198,7 @@ int ctm_dump_common(struct ctm_dump *c)
 	struct ctm_batch *b;
 	int err;
 
-	if (state->tree.n == 1)
+	if (state->tree.n == 1 || c->trial)
 		return 0;
 	b = kvzalloc(sizeof(*b), GFP_KERNEL_ACCOUNT);
 	if (!b)

@@ -79,8 +79,9 @@ struct ctm_dump {
 	struct task_struct *leader;	/* the leader; during the dump, the current member's */
 	struct task_struct **tasks;	/* all live threads, leader first; referenced */
 	unsigned int ntasks;
-	const struct ctm_caller *by;	/* must own all members; NULL if that is checked elsewhere */
+	const struct ctm_caller *by;	/* must own all members, unless NULL */
 	struct task_struct *caller;	/* waits in CTM_IOC_MIGRATE while the others are frozen */
+	bool trial;			/* leave out the contents of memory: it will never run */
 	bool self;			/* current dumps itself in CTM_IOC_MIGRATE */
 	bool fork;			/* dump only what fork(2) copies; @leader is the caller */
 	bool checkpoint;		/* the image outlives the process: no file stays at home */
@@ -256,6 +257,7 @@ struct ctm_explain_ctx {
 	char first[CTM_REASON_MAX];	/* the first blocker: the reason if migrate fails */
 	const struct ctm_caller *by;	/* as in struct ctm_dump */
 	struct task_struct *caller;	/* likewise */
+	struct ctm_dump *offer;		/* has the files that the destination has, or NULL */
 	bool at_home;
 	bool frozen;			/* the process does not run, so the findings are exact */
 	bool unsure;			/* a blocker may be caused by a call in progress; recheck */

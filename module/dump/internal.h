@@ -498,6 +498,12 @@ struct ctm_fdent *ctm_files_by_fd(struct ctm_files *t, const struct ctm_tgroup *
  */
 bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o);
 void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree);
+/**
+ * ctm_explain_offered() - report what follows from the destination's answer to an OFFER
+ * @x: receives the findings, and whether the files are delicate
+ * @t: file table, classified with that answer
+ */
+void ctm_explain_offered(struct ctm_explain_ctx *x, struct ctm_files *t);
 int ctm_dump_files(struct ctm_dump *c);		/* FILE and FILEDATA records of all members */
 int ctm_dump_fds(struct ctm_dump *c);		/* FD and EPOLL records */
 #define CTM_FILEDATA_MAX	(128u << 10)

@@ -368,7 +368,7 @@ int ctm_dump_pages(struct ctm_dump *c)
 	b->c = c;
 	b->m = ctm_present(c);
 	b->n = 0;
-	for (i = 0; !err && i < as->n; i++)
+	for (i = 0; !err && !c->trial && i < as->n; i++)
 		if (has_contents(c, &as->a[i]))
 			err = send_area(b, &as->a[i]);
 	kvfree(b);

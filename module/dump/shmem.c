@@ -193,6 +193,8 @@ int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o)
 	struct file *f, *own = NULL;
 	int err;
 
+	if (c->trial)
+		return 0;
 	count_opens(&ctm_state(c)->files, o->file, &f);
 	/* Reopen the file if it is write-only (see ctm_may_read()) or needs aligned buffers. */
 	if (!f || (o->removed && f->f_flags & O_DIRECT)) {

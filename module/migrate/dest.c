@@ -120,6 +120,8 @@ static void do_discard(struct ctm_mig_dst *l)
 	expel_reader(l);
 	if (l->leader)
 		kill_pid(l->leader, SIGKILL, 1);
+	if (ctm_offer_is_trial(&l->offer))
+		return;
 	if (l->why[0])
 		pr_info_ratelimited("continuum: process %s: restore aborted: %s\n",
 				    ctm_gpid_string(l->m.id.gpid), l->why);

@@ -123,12 +123,6 @@ int ctm_dest_await_previous(const struct ctm_ho_id *id, char *why)
 	return -EBUSY;
 }
 
-static void send_refuse(struct ctm_conn *c, const struct ctm_ho_id *id, int err, const char *why)
-{
-	ctm_count(CTM_CNT_HANDOFF_REFUSED);
-	ctm_ho_send_text(c, CTM_HO_FRAME_REFUSE, id, -err, why);
-}
-
 int ctm_dest_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct ctm_ho_offer *o,
 		    u64 mono_rx, u64 boot_rx, char *why)
 {
@@ -209,8 +203,10 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 		ctm_rfiles_expect(l->p);
 	strscpy(why, l->why[0] ? l->why : "cannot restore the process", sizeof(why));
 no:
+	if (err && !ctm_offer_is_trial(o))
+		ctm_count(CTM_CNT_HANDOFF_REFUSED);
 	if (err)
-		send_refuse(c, &ev.id, err, why[0] ? why : "refused");
+		ctm_ho_send_text(c, CTM_HO_FRAME_REFUSE, &ev.id, -err, why[0] ? why : "refused");
 	ev.ok = !err;
 	ev.error = -err;
 	if (l)

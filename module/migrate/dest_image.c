@@ -444,7 +444,8 @@ static bool has_more(struct ctm_mig_dst *l, const struct ctm_record *arg)
 			return false;
 		memcpy(&rec, ahead, sizeof(rec));
 	}
-	return rec.len <= have - sizeof(rec) &&
+	/* The next member exists only when the leader has applied the records before NEXT. */
+	return rec.type != CTM_REC_NEXT && rec.len <= have - sizeof(rec) &&
 	       ctm_rec_room(sizeof(rec) + (size_t)rec.len) <= arg->buf_len - arg->len;
 }
 

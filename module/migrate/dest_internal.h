@@ -98,6 +98,11 @@ struct ctm_mig_dst {
 	char why[CTM_REASON_MAX];
 };
 
+static inline bool ctm_offer_is_trial(const struct ctm_ho_offer *o)
+{
+	return le32_to_cpu(o->flags) & CTM_HO_OFFER_TRIAL;
+}
+
 /* ---- dest_state.c ---- */
 
 /**

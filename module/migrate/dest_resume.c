@@ -460,7 +460,9 @@ static struct restored_group *enter_last_wait(struct ctm_mig_dst *l)
 		l->built |= built;
 	}
 	mutex_unlock(&l->todo.lock);
-	if (built) {
+	if (built && ctm_offer_is_trial(&l->offer)) {
+		ctm_dest_fail(l, CTM_HO_TRIAL_PASSED, "it was a trial");
+	} else if (built) {
 		trace_handoff_phase(&l->m.id, CTM_PHASE_BUILT);
 		ctm_dest_event(l, CTM_HO_EV_BUILT, 0);
 	}

@@ -9,6 +9,7 @@
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 
+#include "base/strerror.h"
 #include "lifecycle/ttl.h"
 #include "migrate/internal.h"
 #include "migrate/request.h"
@@ -21,6 +22,9 @@
 #include "process/usage.h"
 
 #define MIGRATE_CALL_MS		(30 * 60 * 1000)
+#define EXPLAIN_CALL_MS		(2 * 60 * 1000)
+#define SURVEY_MS		5000	/* explain asks no further nodes after this time */
+#define SURVEY_NODES		8
 #define TRIES			5
 #define RETRY_MS		150	/* the delay grows by this with each retry */
 #define ARRIVAL_MS		10000	/* wait for RELEASED from the previous source */
@@ -66,6 +70,8 @@ enum asker {
 	OUTSIDE,
 	ALONE,		/* the only task of the process, which dumps itself */
 	INSIDE,		/* one of several tasks, which waits while a worker dumps them all */
+	TRIAL,		/* explain, about the node that a migration would go to */
+	SURVEY,		/* explain, about another node */
 };
 
 /* The freezer sends a signal to all tasks of the process, so only SIGKILL can end their waits. */
@@ -90,6 +96,8 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 		return PTR_ERR(j);
 	j->self = self;
 	j->late = late;
+	j->trial = j->cap.trial = who == TRIAL || who == SURVEY;
+	j->shallow = who == SURVEY;
 	/* Files that a self-dump opens in /dev/shm are closed only on return to user space. */
 	j->more = !late && !(self && READ_ONCE(p->flags) & CTM_ADOPT_IPC);
 	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
@@ -154,7 +162,7 @@ out_put:
 static int migrate_here(struct ctm_process *p, const char *node, const struct ctm_caller *by,
 			enum asker who, struct ctm_migrate *out)
 {
-	unsigned int tries = TRIES;
+	unsigned int tries = who == TRIAL || who == SURVEY ? 2 : TRIES, made = 0;
 	bool again;
 	int err = who == ALONE || who == INSIDE ? 0 : ctm_may_act(p, by);
 
@@ -163,19 +171,19 @@ static int migrate_here(struct ctm_process *p, const char *node, const struct ct
 			"it is ending", sizeof(out->reason));
 		return err;
 	}
-	/* The next request can come before the RELEASED of the previous migration. */
-	if (READ_ONCE(p->arriving) &&
-	    wait_event_interruptible_timeout(p->wait, !READ_ONCE(p->arriving),
+	/* The request can come before the RELEASED of the previous migration, or during a trial. */
+	if (wait_event_interruptible_timeout(p->wait,
+					     !READ_ONCE(p->arriving) && !ctm_source_in_trial(p),
 					     msecs_to_jiffies(ARRIVAL_MS)) < 0)
 		return -EINTR;
 	for (;;) {
 		err = try_migrate(p, node, by, who, tries == 1, out, &again);
-		if (!again)
+		if (!again || who == SURVEY)
 			return err;
 		tries--;
 		/* Each attempt uses up a standby keeper, which takes a moment to replace. */
 		set_current_state(wait_state(who));
-		if (schedule_timeout(msecs_to_jiffies((TRIES - tries) * RETRY_MS)))
+		if (schedule_timeout(msecs_to_jiffies(++made * RETRY_MS)))
 			return -EINTR;
 	}
 }
@@ -297,11 +305,71 @@ int ctm_migrate(struct ctm_migrate *arg)
 
 /* ---- explain ---- */
 
-static int explain_here(struct ctm_process *p, const char *node, struct ctm_explain_answer *out,
-			size_t room)
+/* Return why a migration to @node would fail, or NULL. The text is in @result. */
+static const char *run_trial(struct ctm_explain_ctx *x, const char *node, enum asker who,
+			     struct ctm_migrate *result)
+{
+	int err;
+
+	memset(result, 0, sizeof(*result));
+	err = migrate_here(x->p, node, x->by, who, result);
+	if (err == -CTM_HO_TRIAL_PASSED)
+		return NULL;
+	if (!result->reason[0])
+		strscpy(result->reason, ctm_error_string(err), sizeof(result->reason));
+	return result->reason;
+}
+
+/* Report which nodes, other than @chosen, would refuse the process. */
+static void survey_peers(struct ctm_explain_ctx *x, const char *chosen, struct ctm_migrate *result)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(SURVEY_MS);
+	struct ctm_peer_row *rows;
+	int i, asked = 0, n = ctm_peer_rows(&rows);
+
+	for (i = 0; i < n && asked < SURVEY_NODES && time_before(jiffies, until); i++) {
+		const struct ctm_peer_info *peer = &rows[i].info;
+
+		if (peer->state != CTM_PEER_ALIVE || peer->id == ctm_node_id() ||
+		    !strcmp(peer->name, chosen))
+			continue;
+		asked++;
+		if (run_trial(x, peer->name, SURVEY, result))
+			ctm_note(x, "note", "a move to %s would fail: %s", peer->name,
+				 result->reason);
+	}
+	if (n >= 0)
+		kvfree(rows);
+}
+
+/* Without @node, the trial goes to the node that "migrate" would choose. */
+static int explain_destination(struct ctm_explain_ctx *x, const char *node)
+{
+	struct ctm_migrate *result = kzalloc(sizeof(*result), GFP_KERNEL_ACCOUNT);
+	char chosen[CTM_NAME_MAX];
+	bool named = node[0] && strcmp(node, "any");
+
+	if (!result)
+		return -ENOMEM;
+	if (run_trial(x, node, TRIAL, result)) {
+		if (named || !result->node[0])
+			ctm_stop(x, "%s", result->reason);
+		else
+			ctm_stop(x, "a move to %s would fail: %s", result->node, result->reason);
+	}
+	strscpy(chosen, result->node, sizeof(chosen));
+	if (!node[0] && !READ_ONCE(x->p->under_way))
+		survey_peers(x, chosen, result);
+	kfree(result);
+	return 0;
+}
+
+/* No trial is made unless @by says who asks. */
+static int explain_here(struct ctm_process *p, const char *node, const struct ctm_caller *by,
+			struct ctm_explain_answer *out, size_t room)
 {
 	struct ctm_explain_ctx x = { .p = p, .buf = out->text, .room = room - sizeof(*out),
-				     .at_home = ctm_process_is_home(p) };
+				     .at_home = ctm_process_is_home(p), .by = by };
 	struct ctm_peer_info target;
 	struct ctm_info info;
 	const char *recalled = ctm_recall_reason(p);
@@ -323,7 +391,9 @@ static int explain_here(struct ctm_process *p, const char *node, struct ctm_expl
 	if (!err && recalled)
 		ctm_note(&x, "note", "it %s, which works only at home: %s", recalled,
 			 x.at_home ? "the valve keeps it here for now" : "it is on its way there");
-	if (!err && node[0]) {
+	if (!err && !x.blockers && by) {
+		err = explain_destination(&x, node);
+	} else if (!err && node[0]) {
 		if (choose_target(p, node, &target, why) ||
 		    ctm_abi_may_send(&target.abi, ctm_process_needs(p, true), why))
 			ctm_stop(&x, "%s", why);
@@ -347,13 +417,13 @@ int ctm_serve_explain(u32 from, const void *req, size_t len, void *resp, size_t 
 
 	memcpy(&c, req, sizeof(c));
 	c.node[CTM_NAME_MAX - 1] = 0;
-	err = ctm_route_pass(CTM_RPC_EXPLAIN, req, len, resp, resp_len, &p, CTM_ROUTE_MS);
+	err = ctm_route_pass(CTM_RPC_EXPLAIN, req, len, resp, resp_len, &p, EXPLAIN_CALL_MS);
 	if (err != 1)
 		return err;
 	memset(out, 0, sizeof(*out));
 	err = ctm_may_act(p, &c.route.by);
 	if (!err)
-		err = explain_here(p, c.node, out, *resp_len);
+		err = explain_here(p, c.node, &c.route.by, out, *resp_len);
 	*resp_len = sizeof(*out) + min_t(size_t, out->needed, *resp_len - sizeof(*out));
 	ctm_process_put(p);
 	return err;
@@ -373,7 +443,7 @@ static int explain_reboot(u64 gpid, struct ctm_explain_answer *out, size_t *len)
 	else if (!(by.flags & CTM_CALLER_ADMIN))
 		err = -EPERM;
 	else if (READ_ONCE(x.p->here))
-		err = explain_here(x.p, "", out, *len);
+		err = explain_here(x.p, "", NULL, out, *len);
 	if (!err) {
 		x.len = out->needed;
 		err = ctm_explain_home_reboot(&x);
@@ -399,7 +469,7 @@ int ctm_explain(struct ctm_explain *arg)
 	if (!out)
 		return -ENOMEM;
 	err = arg->flags & CTM_EXPLAIN_REBOOT ? explain_reboot(arg->gpid, out, &len) :
-	      ctm_route(CTM_RPC_EXPLAIN, &c, sizeof(c), out, &len, CTM_ROUTE_MS);
+	      ctm_route(CTM_RPC_EXPLAIN, &c, sizeof(c), out, &len, EXPLAIN_CALL_MS);
 	if (err || len < sizeof(*out))
 		goto out;
 	text = min_t(size_t, len - sizeof(*out), arg->buf_len);

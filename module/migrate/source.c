@@ -4,11 +4,14 @@
  *
  * A struct ctm_mig_src represents one attempt. The state machine in core/handoff.c decides what to
  * do, and this file executes its actions in order, in one thread. That thread is a worker, or the
- * caller if a single task migrates itself. Other threads (a QUERY from the destination, an operator's
- * recover) only step the state machine under todo.lock and wake that thread.
+ * caller if a single task migrates itself. Other threads (a QUERY from the destination, an
+ * operator's recover) only step the state machine under todo.lock and wake that thread.
  *
  * The thread holds p->op_lock from START to the end. It drops the lock in limbo, so that other
  * users of the lock do not wait for an unreachable peer.
+ *
+ * "explain" makes a trial: an attempt that is aborted before the freeze, or, if the process has
+ * state that only a restore can check, as soon as a copy without memory has been built.
  */
 #include <linux/audit.h>
 #include <linux/delay.h>
@@ -301,6 +304,7 @@ static void fill_offer(struct ctm_mig_src *j, struct ctm_ho_offer *o)
 {
 	ctm_offer_fill(j->p, j->leader, o);
 	o->flags |= cpu_to_le32((j->self ? CTM_HO_OFFER_SELF : 0) | j->cap.forced |
+				(j->trial ? CTM_HO_OFFER_TRIAL : 0) |
 				(ctm_privileged(j->p) ? CTM_HO_OFFER_PRIVILEGED : 0) |
 				(j->cluster ? CTM_HO_OFFER_CLUSTER : 0));
 	o->rss = cpu_to_le64(ctm_source_size(j->p, j->leader, le64_to_cpu(o->rss)));
@@ -414,12 +418,35 @@ static bool begin_and_await_ready(struct ctm_mig_src *j)
 	return !err && await_ready(j, CTM_HO_SRC_FREEZING, READY_MS);
 }
 
+/* Check the running process against the destination's answer. Return true if the trial goes on. */
+static bool trial_needs_freeze(struct ctm_mig_src *j)
+{
+	struct ctm_explain_ctx x = {
+		.p = j->p, .leader = j->leader, .at_home = ctm_process_is_home(j->p),
+		.offer = &j->cap, .buf = j->cap.buf, .room = CTM_REASON_MAX,
+	};
+	int err = ctm_explain_process(&x);
+	bool sure = !x.unsure && !j->cap.unasked;
+
+	if (err)
+		source_fail(j, err, "out of memory");
+	else if (sure && x.blockers)
+		source_fail(j, -EOPNOTSUPP, x.first);
+	else if (j->shallow || (sure && !x.delicate))
+		source_fail(j, -CTM_HO_TRIAL_PASSED, "it was a trial");
+	else
+		return true;
+	return false;
+}
+
 static void do_freeze(struct ctm_mig_src *j)
 {
 	struct ctm_process *p = j->p;
 	int err;
 
 	if (!j->late && !begin_and_await_ready(j))
+		return;
+	if (j->trial && !j->late && !trial_needs_freeze(j))
 		return;
 	trace_handoff_phase(&j->m.id, CTM_PHASE_FREEZE);
 	if (!j->held)
@@ -743,6 +770,8 @@ static void report_result(struct ctm_mig_src *j, int err)
 	r->bytes = j->conn ? ctm_conn_bytes_sent(j->conn) : 0;
 	strscpy(r->node, j->target.name, sizeof(r->node));
 	j->err = err;
+	if (j->trial)
+		return;
 	if (!err) {
 		pace_learn(r->total_ns, r->bytes);
 		ctm_count_add(CTM_CNT_HANDOFF_DOWNTIME_US, div_u64(r->downtime_ns, NSEC_PER_USEC));
@@ -847,6 +876,10 @@ static void source_handle_frame(struct ctm_mig_src *j, const struct ctm_ho_frame
 		trace_handoff_phase(&j->m.id, CTM_PHASE_READY);
 		return;
 	case CTM_HO_FRAME_PREPARED:
+		if (j->trial) {
+			source_fail(j, -EPROTO, "the destination has prepared a trial");
+			return;
+		}
 		ev.type = CTM_HO_EV_PREPARED;
 		trace_handoff_phase(&j->m.id, CTM_PHASE_PREPARED);
 		if (j->m.state == CTM_HO_SRC_WAIT_PREPARED)
@@ -949,7 +982,7 @@ static int preflight(struct ctm_mig_src *j)
 	x.buf = kvmalloc(x.room, GFP_KERNEL_ACCOUNT);
 	if (!x.buf)
 		return -ENOMEM;
-	err = ctm_source_explain(&x);
+	err = j->trial ? 0 : ctm_source_explain(&x);	/* a trial follows this check */
 	if (!err && x.blockers) {
 		strscpy(j->why, x.first, sizeof(j->why));
 		err = -EOPNOTSUPP;
@@ -1089,9 +1122,10 @@ void ctm_source_run(struct ctm_mig_src *j)
 			snprintf(j->why, sizeof(j->why), "cannot begin: %s", ctm_error_string(err));
 		report_result(j, err);
 	} else {
-		set_state(p, CTM_STATE_MOVING);
+		if (!j->trial)
+			set_state(p, CTM_STATE_MOVING);
 		source_loop(j);
-		if (p->here)
+		if (p->here && !j->trial)
 			set_state(p, CTM_STATE_RUNNING);
 	}
 	if (j->held && j->holds && p->here && p->freezers)
@@ -1107,7 +1141,9 @@ void ctm_source_run(struct ctm_mig_src *j)
 		ctm_process_forget(p);
 		moved = true;
 	}
-	if (!ctm_source_will_retry(j))
+	if (j->trial)
+		wake_up_all(&p->wait);
+	else if (!ctm_source_will_retry(j))
 		ctm_event_process(j->err ? CTM_NL_EV_PROCESS_FAILED : CTM_NL_EV_PROCESS_MOVED,
 				  p->gpid, j->target.id, j->err ? j->why : "moved");
 	notify_end(j);
@@ -1203,6 +1239,16 @@ int ctm_source_claim(struct ctm_mig_src *j)
 	spin_unlock(&p->lock);
 	ctm_ho_source_init(&j->m, &id);
 	return err;
+}
+
+bool ctm_source_in_trial(struct ctm_process *p)
+{
+	bool ret;
+
+	spin_lock(&p->lock);
+	ret = p->under_way && p->under_way->trial;
+	spin_unlock(&p->lock);
+	return ret;
 }
 
 /* ---- a QUERY from the destination ---- */

@@ -23,6 +23,8 @@ struct ctm_mig_src {
 	struct ctm_caller by;
 	struct ctm_peer_info target;
 	bool self;
+	bool trial;			/* for explain: go through the checks, but do not move */
+	bool shallow;			/* a trial that never freezes the process */
 	bool late;			/* freeze first, then announce: it changes too often */
 	bool more;			/* another attempt may follow */
 	bool cluster;			/* the cluster decided it, so it costs one TTL hop */
@@ -105,6 +107,14 @@ void ctm_source_queue(struct ctm_mig_src *j);
  * Return: true if the failure is transient and the caller has attempts left.
  */
 bool ctm_source_will_retry(const struct ctm_mig_src *j);
+
+/**
+ * ctm_source_in_trial() - check whether the attempt in progress is a trial
+ * @p: the process; p->wait is woken when a trial ends
+ *
+ * Return: true if so.
+ */
+bool ctm_source_in_trial(struct ctm_process *p);
 
 /**
  * ctm_source_size() - estimate the memory that a process needs on a destination

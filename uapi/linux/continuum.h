@@ -431,7 +431,7 @@ struct ctm_target {
  * @flags: 0, or CTM_EXPLAIN_REBOOT (on the home node, with CAP_SYS_ADMIN): report all "reboot: "
  *         lines, wherever the process runs and without asking its host. Other lines may come too.
  * @gpid: the process
- * @node: destination to check against, or "" for none
+ * @node: destination to check against, or "" for the one that CTM_IOC_MIGRATE would choose
  * @buf: user address that receives the text
  * @buf_len: size of @buf, up to 65536; longer text is truncated
  * @needed: out: size of the complete text
@@ -448,6 +448,9 @@ struct ctm_target {
  * - "note: " for other information
  * - "valve: " for the view of the host's load balancer (only without @node)
  * - "peer: NODE: " for the cost of a migration to that node (only without @node)
+ *
+ * The call makes a trial of the migration, so the destination applies all its checks. The trial
+ * freezes the process briefly if it has state that only a restore can check.
  *
  * A finding about a member other than the leader gives its pid on the host and its name, as in
  * "stop: process 4711 (sh): fd 7: ...".
