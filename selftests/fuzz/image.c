@@ -29,7 +29,8 @@ struct seen {
 	u64 once;			/* one bit per record type seen */
 	u32 files, threads, filters, applied;
 	u64 used;			/* CPU time of the current member, in ns */
-	u32 ptys, next_pty;
+	u32 ptys, next_pty, sets;
+	u64 common_end;
 	u64 vma_end;
 	s64 timer;
 	u32 tid;
@@ -181,8 +182,48 @@ static const char *creds(struct seen *s, const void *data, u32 len)
 	const struct ctm_rec_creds *c = data;
 
 	PROMISED(c->ngroups <= CTM_GROUPS_MAX && sizeof(*c) + 4ull * c->ngroups == len);
-	PROMISED(c->ruid == s->head.uid);
+	PROMISED(s->sets ? s->sets < CTM_CREDS_MAX && !s->member : c->ruid == s->head.uid);
+	s->sets++;
 	PROMISED((c->cap_effective | c->cap_permitted) == c->cap_permitted);
+	return NULL;
+}
+
+static const char *use_creds(struct seen *s, const void *data, u32 len)
+{
+	PROMISED(((const struct ctm_rec_use_creds *)data)->set < s->sets);
+	return NULL;
+}
+
+static const char *sock_filter(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_sock_filter *f = data;
+
+	PROMISED(!s->member && f->id && f->id <= s->files && sizeof(*f) + 8ull * f->len == len);
+	return NULL;
+}
+
+/* Common memory belongs to no member, so it may overlap the leader's vDSO. */
+static bool common_area(const struct seen *s, u64 start, u64 end)
+{
+	return start < end && start >= CTM_PAGE && end <= USER_LAST &&
+	       !((start | end) % CTM_PAGE) && apart(s, start, end, 1, 2);
+}
+
+static const char *common(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_range *c = data;
+
+	PROMISED(s->tree && !s->member && c->start >= s->common_end &&
+		 common_area(s, c->start, c->end));
+	s->common_end = c->end;
+	return NULL;
+}
+
+static const char *drop(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_range *d = data;
+
+	PROMISED(area(s, d->start, d->end) && d->end <= s->common_end);
 	return NULL;
 }
 
@@ -432,7 +473,9 @@ static const char *pages(struct seen *s, const void *data, u32 len)
 	const struct ctm_rec_pages *p = data;
 
 	PROMISED(p->count >= 1 && p->count <= CTM_PAGES_MAX);
-	PROMISED(area(s, p->vaddr, p->vaddr + (u64)p->count * CTM_PAGE));
+	PROMISED((s->threads ? area : common_area)(s, p->vaddr,
+						   p->vaddr + (u64)p->count * CTM_PAGE));
+	PROMISED(s->threads || (s->common_end && !s->member && !p->from));
 	s->pages += p->count;
 	return NULL;
 }
@@ -538,6 +581,10 @@ static const struct kind {
 		FIELD(ctm_rec_creds, ruid, NUMBER, 0), FIELD(ctm_rec_creds, cap_permitted, NUMBER, 0),
 		FIELD(ctm_rec_creds, cap_effective, NUMBER, 0),
 		FIELD(ctm_rec_creds, ngroups, COUNT, 4) } },
+	{ CTM_REC_OTHER_CREDS, R_CREDS, 0, sizeof(struct ctm_rec_creds), creds, {
+		FIELD(ctm_rec_creds, ruid, NUMBER, 0), FIELD(ctm_rec_creds, ngroups, COUNT, 4) } },
+	{ CTM_REC_USE_CREDS, 0, 0, sizeof(struct ctm_rec_use_creds), use_creds, {
+		FIELD(ctm_rec_use_creds, set, ID, 0) } },
 	{ CTM_REC_TASK, 4, ONCE | NEEDED, sizeof(struct ctm_rec_task), task, {
 		FIELD(ctm_rec_task, cwd_len, COUNT, 1), FIELD(ctm_rec_task, exe_len, COUNT, 1),
 		FIELD(ctm_rec_task, stopped, NUMBER, 0), FIELD(ctm_rec_task, pgid, NUMBER, 0) } },
@@ -576,6 +623,13 @@ static const struct kind {
 		FIELD(ctm_rec_watch, path_len, COUNT, 1) } },
 	{ CTM_REC_SEMAPHORES, 8, 0, sizeof(struct ctm_rec_semaphores), semaphores, {
 		FIELD(ctm_rec_semaphores, id, NUMBER, 0), FIELD(ctm_rec_semaphores, n, COUNT, 2) } },
+	{ CTM_REC_SOCK_FILTER, 8, 0, sizeof(struct ctm_rec_sock_filter), sock_filter, {
+		FIELD(ctm_rec_sock_filter, id, ID, 0),
+		FIELD(ctm_rec_sock_filter, len, COUNT, 8) } },
+	{ CTM_REC_COMMON, 8, 0, sizeof(struct ctm_rec_range), common, {
+		FIELD(ctm_rec_range, start, ADDRESS, 0), FIELD(ctm_rec_range, end, ADDRESS, 0) } },
+	{ CTM_REC_DROP, R_LATE, 0, sizeof(struct ctm_rec_range), drop, {
+		FIELD(ctm_rec_range, start, ADDRESS, 0), FIELD(ctm_rec_range, end, ADDRESS, 0) } },
 	{ CTM_REC_FD, 9, 0, sizeof(struct ctm_rec_fd), fd, {
 		FIELD(ctm_rec_fd, fd, NUMBER, 0), FIELD(ctm_rec_fd, id, ID, 0),
 		FIELD(ctm_rec_fd, cloexec, NUMBER, 0) } },
@@ -659,7 +713,9 @@ static const char *order(struct seen *s, const struct kind *k)
 	u64 bit = 1ull << (k - kinds), i;
 	u32 rank = k->flags & LATE && s->rank >= R_THREADS ? R_LATE : k->rank;
 
-	if (k->type == CTM_REC_ABORT)
+	if (k->type == CTM_REC_ABORT || k->type == CTM_REC_USE_CREDS)
+		return NULL;
+	if (k->type == CTM_REC_PAGES && s->rank == 8)	/* common pages */
 		return NULL;
 	PROMISED(rank >= s->rank);
 	PROMISED(!(k->flags & ONCE && s->once & bit));

@@ -1185,6 +1185,78 @@ static void tree_threads_left(void)
 	refused(&s, "a thread that no member has");
 }
 
+/* Rebuild the valid image with one more record before the first one of type @before. */
+static void add_before(u16 before, u16 type, const void *data, u32 len)
+{
+	const struct ctm_rec *at = sample_find(&good, before, 0);
+	struct ctm_rec_end *end;
+
+	memset(&s, 0, sizeof(s));
+	for (unsigned int i = 0; i < good.n; i++) {
+		const struct ctm_rec *rec = sample_record(&good, i);
+
+		if (rec == at)
+			memcpy(sample_add(&s, type, len), data, len);
+		memcpy(sample_add(&s, rec->type, rec->len), rec + 1, rec->len);
+	}
+	end = (void *)(sample_find(&s, CTM_REC_END, 0) + 1);
+	end->records++;
+	end->pages += type == CTM_REC_PAGES ? ((const struct ctm_rec_pages *)data)->count : 0;
+}
+
+/* Add a record that must be refused there, or one that must pass and is kept. */
+#define ADD(check, before, type, name, ...) do {				\
+	struct name rec_ = { __VA_ARGS__ };					\
+	add_before(CTM_REC_##before, CTM_REC_##type, &rec_, sizeof(rec_));	\
+	check(&s, #type " { " #__VA_ARGS__ " } before " #before);		\
+	if (check == passes)							\
+		good = s;							\
+} while (0)
+
+static void other_creds(void)
+{
+	fresh_tree();
+	ADD(refused, THREAD, USE_CREDS, ctm_rec_use_creds, .set = 1);
+	ADD(refused, CREDS, OTHER_CREDS, ctm_rec_creds, .ruid = 1000);
+	ADD(refused, RLIMITS, OTHER_CREDS, ctm_rec_creds, .ruid = 7);
+	ADD(refused, TASK, OTHER_CREDS, ctm_rec_creds, .cap_effective = 1);
+	ADD(passes, TASK, OTHER_CREDS, ctm_rec_creds, .ruid = 7);
+	ADD(refused, TASK, USE_CREDS, ctm_rec_use_creds, .set = 1);
+	ADD(refused, FILE, USE_CREDS, ctm_rec_use_creds, .set = 2);
+	ADD(passes, FILE, USE_CREDS, ctm_rec_use_creds, .set = 1);
+	ADD(passes, THREAD, USE_CREDS, ctm_rec_use_creds, .set = 0);
+}
+
+static void common_memory(void)
+{
+	fresh();
+	ADD(refused, FD, COMMON, ctm_rec_range, 0x401000, 0x601000, 0, 0);
+	fresh_tree();
+	SET(struct ctm_rec_vma, CTM_REC_VMA, 1, flags, CTM_VMA_COMMON);
+	ADD(refused, FD, PAGES, ctm_rec_pages, 0x401000, 1, 0);
+	ADD(refused, NEXT, DROP, ctm_rec_range, 0x401000, 0x402000, 0, 0);
+	ADD(refused, FILE, COMMON, ctm_rec_range, 0x401000, 0x601000, 0, 0);
+	ADD(refused, FD, COMMON, ctm_rec_range, 0x401000, 0x100000001000, 0, 0);
+	ADD(refused, FD, COMMON, ctm_rec_range, 0x401000, 0x601000, CTM_VMA_LOCKED, 0);
+	ADD(passes, FD, COMMON, ctm_rec_range, 0x401000, 0x601000, 0, 0);
+	ADD(refused, FD, COMMON, ctm_rec_range, 0x600000, 0x602000, 0, 0);
+	ADD(refused, FD, PAGES, ctm_rec_pages, 0x600000, 2, 0);
+	ADD(refused, FD, PAGES, ctm_rec_pages, 0x600000, 1, 41);
+	ADD(passes, FD, PAGES, ctm_rec_pages, 0x600000, 1, 0);
+	ADD(passes, PENDING, DROP, ctm_rec_range, 0x401000, 0x402000, 0, 0);
+}
+
+static void socket_filters_and_removed(void)
+{
+	fresh();
+	ADD(refused, FD, SOCK_FILTER, ctm_rec_sock_filter, .id = 1, .len = 1);
+	ADD(refused, FD, SOCK_FILTER, ctm_rec_sock_filter, .id = 99);
+	ADD(passes, FD, SOCK_FILTER, ctm_rec_sock_filter, .id = 1, .locked = 1);
+	SET(struct ctm_rec_epoll, CTM_REC_EPOLL, 0, file, 99);
+	OK(struct ctm_rec_task, CTM_REC_TASK, 0, cwd_removed, 1);
+	SET(struct ctm_rec_task, CTM_REC_TASK, 0, cwd_removed, 2);
+}
+
 static void unknown_records(void)
 {
 	unsigned int order[SAMPLE_RECORDS], i;
@@ -1328,6 +1400,9 @@ static const struct ktap_test tests[] = {
 	{ "image: memory of members", tree_memory },
 	{ "image: the next member", tree_next },
 	{ "image: threads of no member", tree_threads_left },
+	{ "image: other credentials", other_creds },
+	{ "image: common memory", common_memory },
+	{ "image: socket filters, closed fds, removed directories", socket_filters_and_removed },
 	{ "image: unknown records", unknown_records },
 	{ "image: the source gives up", aborts },
 	{ "image: random damage", random_damage },

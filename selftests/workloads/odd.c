@@ -57,7 +57,10 @@ static void do_chroot(void)
 
 static void do_socket(void)
 {
-	SURE(socket(AF_NETLINK, SOCK_RAW, NETLINK_GENERIC) >= 0);
+	struct sockaddr_nl events = { .nl_family = AF_NETLINK, .nl_groups = 1 };
+
+	SURE(!bind(socket(AF_NETLINK, SOCK_RAW, NETLINK_KOBJECT_UEVENT), (void *)&events,
+		   sizeof(events)));
 }
 
 static void do_traced(void)

@@ -83,7 +83,10 @@ static void do_unix(void)
 
 static void do_netlink(void)
 {
-	MUST(socket(AF_NETLINK, SOCK_RAW, NETLINK_GENERIC) >= 0);
+	struct sockaddr_nl events = { .nl_family = AF_NETLINK, .nl_groups = 1 };
+
+	MUST(!bind(socket(AF_NETLINK, SOCK_RAW, NETLINK_KOBJECT_UEVENT), (void *)&events,
+		   sizeof(events)));
 }
 
 static void do_lock(void)
@@ -347,7 +350,7 @@ static const struct {
 	{ "io_uring", do_io_uring, "io_uring" },
 	{ "socket", do_socket, "SO_ZEROCOPY" },
 	{ "unix", do_unix, "offset for peeking" },
-	{ "netlink", do_netlink, "netlink socket" },
+	{ "netlink", do_netlink, "netlink socket that listens" },
 	{ "lock", do_lock, "file lock .*server" },
 	{ "dir_lock", do_dir_lock, "not a file on a disk" },
 	{ "lease", do_lease, "lease" },

@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# State that a program could tell from a careless copy, and what "explain" knows in advance.
+
+# exact_abroad MODES: the workload verifies its state on n2, after it has also been moved back.
+exact_abroad() { start exact "$1" && goes_as_explained n2 && move n1 && move n2 && stop; }
+
+goes_as_explained() {
+	as n1 "$ctl" explain "$GPID" "$1" >"$work/said" 2>&1 && grep -qx 'nothing stands in the way' "$work/said" ||
+		{ head "$work/said"; return 1; }
+	[ "$(state)" = running ] && [ "$(host)" != "$1" ] && move "$1"
+}
+
+# fails_as_explained PATTERN: explain and migrate both name an obstacle on the way to n2.
+fails_as_explained() {
+	as n1 "$ctl" explain "$GPID" n2 >"$work/said" 2>&1
+	grep -qE "^stop: .*($1)" "$work/said" || { echo "explain says: $(cat "$work/said")"; return 1; }
+	as n1 "$ctl" explain "$GPID" >"$work/said" 2>&1
+	grep -qE "^(stop|note): .*($1)" "$work/said" || { echo "without a node: $(cat "$work/said")"; return 1; }
+	fails as n1 "$ctl" migrate "$GPID" n2 2>"$work/said" && grep -qE "$1" "$work/said" ||
+		{ echo "migrate says: $(cat "$work/said")"; return 1; }
+}
+
+test_exact_as_root() { USER=root; exact_abroad "$1"; }
+
+test_exact_restored() { start exact "$1" && keep && put_down && bring_back n1 && stop; }
+
+# Six workers share 24 MiB, which is offered, sent and restored once.
+test_pool() {
+	local said
+
+	start exact pool=24 && said=$(as n1 "$ctl" explain "$GPID" n2) || return
+	grep -qE '^size: [23][0-9](\.[0-9])?M' <<<"$said" || { echo "$said"; return 1; }
+	said=$(as n1 "$ctl" migrate "$GPID" n2) || return
+	note "$said"
+	((${said##*=} < 32 << 20)) && move n1 && stop
+}
+
+test_pool_image() {
+	start exact pool=16 && keep || return
+	(($(stat -c %s "$(here "$IMAGE")") < 24 << 20)) || { ls -l "$(here "$IMAGE")"; return 1; }
+	put_down && bring_back n1 && stop
+}
+
+# A user's job has a child that is set-user-ID. Only root moves it, and only where root may run.
+test_privileged_member() {
+	local status=0 run=/usr/local/bin/member.$count
+
+	on n1 sh -c 'cp "$0" "$1" && chmod 4755 "$1"' "$bin/counter" "$run" || return
+	OUT=$SHARED/member.$count.out STOP=$SHARED/member.$count.stop
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >"$0" 2>&1; "$@"; exit $?' "$OUT" "$run" "$STOP") &&
+		says "$OUT" ^ready && fails_as_explained "only root can move it" || return
+	USER=root
+	ctl n2 set allow_root off && fails_as_explained "allow_root" || status=1
+	ctl n2 set allow_root on && [ $status = 0 ] && move n2 || return
+	[ "$(on n2 ps -o ruid=,euid= -C "${run##*/}" | xargs)" = "65534 0" ] && stop
+}
+
+test_moves_with_others() { start exact itself && [ "$(host)" = n2 ] && stop; }
+
+# The destination's answer, and a step that only the restorer takes.
+test_explain_asks() {
+	local status=0
+
+	start counter && ctl n2 drain >/dev/null && fails_as_explained "does not accept" || status=1
+	ctl n2 drain off >/dev/null && [ $status = 0 ] && goes_as_explained n2 && stop || return
+	huge_pages 10 n1 && start huge private && fails_as_explained nr_hugepages && stop || status=1
+	huge_pages 0 n1 && return $status
+}
+
+# test_stressor OPTION...: stress-ng is moved while it runs, and reports success.
+test_stressor() {
+	local out=$SHARED/stress.$count.out
+
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'cd /tmp; exec stress-ng -v --verify -t 20 "$@" >"$0" 2>&1' "$out" "$@") &&
+		says "$out" 'started' && poll 15 has_worked && move n2 &&
+		as n1 "$ctl" wait "$GPID" && grep -q ' successful run' "$(here "$out")" || { cat "$(here "$out")"; return 1; }
+}
+has_worked() { (($(field cpu_ms) >= 2000)); }
+
+state_tests() {
+	add gate             "state: removed files, epoll, timerfd, netlink, filters" \
+		exact_abroad mapping,removed,closed,timer,netlink,filter
+	add -                "state: the same in a checkpoint" \
+		test_exact_restored mapping,removed,closed,timer,netlink
+	add debug            "state: other users, a terminal's owner" test_exact_as_root users,pty
+	add -                "state: a privileged member" test_privileged_member
+	add slow             "state: thousands of descriptors" test_exact_as_root many=1100
+	add debug            "state: a pool of workers" test_pool
+	add -                "state: a pool of workers in a checkpoint" test_pool_image
+	add debug            "state: a thread of a child moves the job" test_moves_with_others
+	add -                "state: explain asks the destination" test_explain_asks
+	add slow             "state: stress-ng timerfd" test_stressor --timerfd 1
+	add slow             "state: stress-ng sockpair" test_stressor --sockpair 1
+}
