@@ -20,6 +20,7 @@
 #include <linux/fs.h>
 #include <linux/hashtable.h>
 #include <linux/pid.h>
+#include <linux/pid_namespace.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
 
@@ -81,6 +82,7 @@ static bool has_lock(struct file_lock_context *ctx, const void *owner)
  * @to: the new owner
  * @numbered: @to is a numbered owner, which has all files that stay at home; else it is a table
  * @pid: what F_GETLK reports from now on
+ * @tgid: the process that has the table
  * @files: the files that stay at home, by the address of their struct file
  */
 struct transfer {
@@ -88,6 +90,7 @@ struct transfer {
 	void *to;
 	bool numbered;
 	pid_t pid;
+	struct pid *tgid;
 	DECLARE_HASHTABLE(files, 6);
 };
 
@@ -135,6 +138,27 @@ out:
 	spin_unlock(&ctx->flc_lock);
 }
 
+/*
+ * A flock(2) lock still has the pid of the copy that left, or the deputy's. Give it that of the
+ * first member that has its file open, so that /proc shows it again in the capsule.
+ */
+static void name_flock(struct file *f, struct pid *tgid)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	struct file_lock_core *l;
+
+	if (!ctx)
+		return;
+	spin_lock(&ctx->flc_lock);
+	rcu_read_lock();
+	list_for_each_entry(l, &ctx->flc_flock, flc_list)
+		if (l->flc_owner == f &&
+		    ns_of_pid(find_pid_ns(l->flc_pid, &init_pid_ns)) != ns_of_pid(tgid))
+			l->flc_pid = pid_nr(tgid);
+	rcu_read_unlock();
+	spin_unlock(&ctx->flc_lock);
+}
+
 /* The two locks keep files from being closed meanwhile; a later close finds the new owner. */
 static void transfer_locks(struct ctm_rfiles *rf, struct files_struct *table, struct transfer *t)
 {
@@ -153,9 +177,13 @@ static void transfer_locks(struct ctm_rfiles *rf, struct files_struct *table, st
 			hf->new_owner_has = true;
 	}
 	/* Closing an O_PATH descriptor removes no locks. */
-	list_for_each_entry(hf, &rf->files, link)
-		if (hf->new_owner_has && !(hf->file->f_mode & FMODE_PATH))
-			transfer_inode(t, hf->file);
+	list_for_each_entry(hf, &rf->files, link) {
+		if (!hf->new_owner_has || hf->file->f_mode & FMODE_PATH)
+			continue;
+		transfer_inode(t, hf->file);
+		if (!t->numbered)
+			name_flock(hf->file, t->tgid);
+	}
 	spin_unlock(&table->file_lock);
 	spin_unlock(&rf->lock);
 }
@@ -230,7 +258,7 @@ static void hand_over(struct ctm_rfiles *rf, const struct ctm_locker *m, bool le
 {
 	struct task_struct *task = thread_of(m->tgid);
 	void *number = owner_of(rf, m->pid);
-	struct transfer t = { .numbered = leave };
+	struct transfer t = { .numbered = leave, .tgid = m->tgid };
 
 	if (!task)
 		return;

@@ -15,6 +15,7 @@
 #include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -62,7 +63,8 @@ static void removed(__attribute__((unused)) int number)
 	int dir, place;
 
 	snprintf(cwd, sizeof(cwd), "exact.%d.%llu", getpid(), clock_ns(CLOCK_REALTIME) / MS);
-	SURE(!chdir(top) && !mkdir(cwd, 0700) && !chdir(cwd) && !mkdir("a", 0750) && !mkdir("b", 0700));
+	SURE(!chdir(top) && !mkdir(cwd, 0700) && !chdir(cwd));
+	SURE(!mkdir("a", 0750) && !mkdir("b", 0700));
 	SURE((dir = open("a", O_RDONLY)) >= 0 && (place = open("b", O_PATH)) >= 0);
 	SURE(!fchmod(dir, 0750) && !rmdir("a") && !rmdir("b"));
 	SURE(!unlinkat(open("..", O_PATH), cwd, AT_REMOVEDIR));
@@ -77,7 +79,8 @@ static void removed(__attribute__((unused)) int number)
 
 static void watch(int epoll, int fd, uint64_t data)
 {
-	SURE(!epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &(struct epoll_event){ EPOLLIN, { .u64 = data } }));
+	SURE(!epoll_ctl(epoll, EPOLL_CTL_ADD, fd,
+			&(struct epoll_event){ EPOLLIN, { .u64 = data } }));
 }
 
 static void fires(int epoll, int to, int from, uint64_t data)
@@ -165,13 +168,26 @@ static void filter(__attribute__((unused)) int number)
 	char text[16];
 
 	SURE(!socketpair(AF_UNIX, SOCK_DGRAM, 0, pair) && write(pair[1], "early", 5) == 5);
-	SURE(!cut_to(pair[0], 2) && !setsockopt(pair[0], SOL_SOCKET, SO_LOCK_FILTER, &on, sizeof(on)));
+	SURE(!cut_to(pair[0], 2));
+	SURE(!setsockopt(pair[0], SOL_SOCKET, SO_LOCK_FILTER, &on, sizeof(on)));
 	SURE(!bind(udp, (void *)&at, len) && !getsockname(udp, (void *)&at, &len));
 	SURE(!connect(udp, (void *)&at, len));
 	mode_idle();
 	SURE(write(pair[1], "late", 4) == 4 && read(pair[0], text, 16) == 5);
 	SURE(read(pair[0], text, 16) == 2 && cut_to(pair[0], 3) && errno == EPERM);
 	SURE(!cut_to(udp, 8 + 3) && write(udp, "datagram", 8) == 8 && read(udp, text, 16) == 3);
+}
+
+/* This holds only at home: a remote host does not list the locks that the home keeps. */
+static void locked(__attribute__((unused)) int number)
+{
+	char name[] = "/tmp/exact.XXXXXX", text[PAGE], holder[32];
+	int fd = mkstemp(name);
+
+	SURE(fd >= 0 && !flock(fd, LOCK_EX));
+	mode_idle();
+	snprintf(holder, sizeof(holder), "WRITE %d ", getpid());
+	SURE(strstr(text_of(text, "/proc/self/fdinfo/%d", fd), holder) && !unlink(name));
 }
 
 static void pty(__attribute__((unused)) int number)
@@ -202,7 +218,8 @@ static void many(int n)
 		SURE((fd[i][0] = mkstemp(name)) >= 0 && !unlink(name));
 		SURE(write(fd[i][0], &i, 8) == 8);
 		SURE((fd[i][1] = socket(AF_INET, SOCK_DGRAM, 0)) >= 0);
-		SURE(!socketpair(AF_UNIX, SOCK_STREAM, 0, fd[i] + 2) && write(fd[i][3], &i, 8) == 8);
+		SURE(!socketpair(AF_UNIX, SOCK_STREAM, 0, fd[i] + 2));
+		SURE(write(fd[i][3], &i, 8) == 8);
 		SURE(!pipe(fd[i] + 4) && write(fd[i][5], &i, 8) == 8);
 	}
 	mode_idle();
@@ -225,7 +242,8 @@ static long word_of(size_t page, int w)
 
 static long proportional_kib(void)
 {
-	char text[PAGE], *at = strstr(text_of(text, "/proc/%d/smaps_rollup", getpid()), "Pss_Anon:");
+	char text[PAGE];
+	char *at = strstr(text_of(text, "/proc/%d/smaps_rollup", getpid()), "Pss_Anon:");
 
 	SURE(at);
 	return atol(at + strlen("Pss_Anon:"));
@@ -259,7 +277,9 @@ static void worker(char *memory, size_t pages, int w, int *done)
 	__atomic_add_fetch(done, 1, __ATOMIC_SEQ_CST);
 	SOON(__atomic_load_n(done, __ATOMIC_SEQ_CST) == WORKERS);
 	/* The area is still one mapping, and a write stays private. */
-	SURE(w == 2 || (memory = mremap(memory, pages * PAGE, 2 * pages * PAGE, MREMAP_MAYMOVE)) != MAP_FAILED);
+	SURE(w == 2 ||
+	     (memory = mremap(memory, pages * PAGE, 2 * pages * PAGE,
+			      MREMAP_MAYMOVE)) != MAP_FAILED);
 	if (w != 2)
 		memset(memory, w, 64 * PAGE);
 }
@@ -267,7 +287,8 @@ static void worker(char *memory, size_t pages, int w, int *done)
 static void pool(int mib)
 {
 	size_t i, pages = ((size_t)mib << 20) / PAGE;
-	char *memory = mmap(NULL, pages * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	char *memory = mmap(NULL, pages * PAGE, PROT_READ | PROT_WRITE,
+			    MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	int *done = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0), w;
 	pid_t pid[WORKERS];
 
@@ -294,7 +315,8 @@ static void own_credentials(char all[PAGE])
 	text_of(all, "/proc/self/task/%d/loginuid", gettid());
 	text_of(text, "/proc/self/task/%d/status", gettid());
 	for (line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
-		if (strstr(line, "id:") == line + 1 || !strncmp(line, "Groups", 6) || !strncmp(line, "Cap", 3))
+		if (strstr(line, "id:") == line + 1 || !strncmp(line, "Groups", 6) ||
+		    !strncmp(line, "Cap", 3))
 			strcat(all, line[0] == 'P' ? "" : line);
 	sprintf(all + strlen(all), " %d", prctl(PR_GET_SECUREBITS));
 }
@@ -310,7 +332,8 @@ static void *stay_as(void *arg)
 	snprintf(before, sizeof(before), "/proc/self/task/%d/loginuid", gettid());
 	SURE((fd = open(before, O_WRONLY)) >= 0 && dprintf(fd, "%u", id) > 0 && !close(fd));
 	SURE(!prctl(PR_CAPBSET_DROP, id % 8) && !syscall(SYS_setgroups, 1, &id));
-	SURE(!syscall(SYS_setresgid, id, id, id) && !syscall(SYS_setresuid, id, id, id % 2 ? 0 : id));
+	SURE(!syscall(SYS_setresgid, id, id, id));
+	SURE(!syscall(SYS_setresuid, id, id, id % 2 ? 0 : id));
 	SURE(!pipe(ends));
 	own_credentials(before);
 	SURE(write(gathering[1], "", 1) == 1);
@@ -381,7 +404,7 @@ static void itself(__attribute__((unused)) int number)
 static const struct mode modes[] = {
 	{ "mapping", mapping }, { "removed", removed }, { "closed", closed }, { "timer", timer },
 	{ "netlink", netlink }, { "filter", filter }, { "pty", pty }, { "many", many },
-	{ "pool", pool }, { "users", users }, { "itself", itself }, {}
+	{ "pool", pool }, { "users", users }, { "itself", itself }, { "locked", locked }, {}
 };
 
 int main(int argc, char **argv)

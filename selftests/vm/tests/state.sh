@@ -6,7 +6,8 @@
 exact_abroad() { start exact "$1" && goes_as_explained n2 && move n1 && move n2 && stop; }
 
 goes_as_explained() {
-	as n1 "$ctl" explain "$GPID" "$1" >"$work/said" 2>&1 && grep -qx 'nothing stands in the way' "$work/said" ||
+	as n1 "$ctl" explain "$GPID" "$1" >"$work/said" 2>&1 &&
+		grep -qx 'nothing stands in the way' "$work/said" ||
 		{ head "$work/said"; return 1; }
 	[ "$(state)" = running ] && [ "$(host)" != "$1" ] && move "$1"
 }
@@ -14,9 +15,11 @@ goes_as_explained() {
 # fails_as_explained PATTERN: explain and migrate both name an obstacle on the way to n2.
 fails_as_explained() {
 	as n1 "$ctl" explain "$GPID" n2 >"$work/said" 2>&1
-	grep -qE "^stop: .*($1)" "$work/said" || { echo "explain says: $(cat "$work/said")"; return 1; }
+	grep -qE "^stop: .*($1)" "$work/said" ||
+		{ echo "explain says: $(cat "$work/said")"; return 1; }
 	as n1 "$ctl" explain "$GPID" >"$work/said" 2>&1
-	grep -qE "^(stop|note): .*($1)" "$work/said" || { echo "without a node: $(cat "$work/said")"; return 1; }
+	grep -qE "^(stop|note): .*($1)" "$work/said" ||
+		{ echo "without a node: $(cat "$work/said")"; return 1; }
 	fails as n1 "$ctl" migrate "$GPID" n2 2>"$work/said" && grep -qE "$1" "$work/said" ||
 		{ echo "migrate says: $(cat "$work/said")"; return 1; }
 }
@@ -48,7 +51,8 @@ test_privileged_member() {
 
 	on n1 sh -c 'cp "$0" "$1" && chmod 4755 "$1"' "$bin/counter" "$run" || return
 	OUT=$SHARED/member.$count.out STOP=$SHARED/member.$count.stop
-	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >"$0" 2>&1; "$@"; exit $?' "$OUT" "$run" "$STOP") &&
+	GPID=$(as n1 "$ctl" run -d -- \
+		sh -c 'exec >"$0" 2>&1; "$@"; exit $?' "$OUT" "$run" "$STOP") &&
 		says "$OUT" ^ready && fails_as_explained "only root can move it" || return
 	USER=root
 	ctl n2 set allow_root off && fails_as_explained "allow_root" || status=1
@@ -64,7 +68,8 @@ test_explain_asks() {
 
 	start counter && ctl n2 drain >/dev/null && fails_as_explained "does not accept" || status=1
 	ctl n2 drain off >/dev/null && [ $status = 0 ] && goes_as_explained n2 && stop || return
-	huge_pages 10 n1 && start huge private && fails_as_explained nr_hugepages && stop || status=1
+	huge_pages 10 n1 && start huge private && fails_as_explained nr_hugepages && stop ||
+		status=1
 	huge_pages 0 n1 && return $status
 }
 
@@ -72,9 +77,12 @@ test_explain_asks() {
 test_stressor() {
 	local out=$SHARED/stress.$count.out
 
-	GPID=$(as n1 "$ctl" run -d -- sh -c 'cd /tmp; exec stress-ng -v --verify -t 20 "$@" >"$0" 2>&1' "$out" "$@") &&
+	GPID=$(as n1 "$ctl" run -d -- \
+		sh -c 'cd "${0%/*}"; exec stress-ng -v --verify -t 20 "$@" >"$0" 2>&1' \
+		"$out" "$@") &&
 		says "$out" 'started' && poll 15 has_worked && move n2 &&
-		as n1 "$ctl" wait "$GPID" && grep -q ' successful run' "$(here "$out")" || { cat "$(here "$out")"; return 1; }
+		as n1 "$ctl" wait "$GPID" && grep -q ' successful run' "$(here "$out")" ||
+		{ cat "$(here "$out")"; return 1; }
 }
 has_worked() { (($(field cpu_ms) >= 2000)); }
 
@@ -83,6 +91,7 @@ state_tests() {
 		exact_abroad mapping,removed,closed,timer,netlink,filter
 	add -                "state: the same in a checkpoint" \
 		test_exact_restored mapping,removed,closed,timer,netlink
+	add -                "state: the holder of a flock" travels exact locked
 	add debug            "state: other users, a terminal's owner" test_exact_as_root users,pty
 	add -                "state: a privileged member" test_privileged_member
 	add slow             "state: thousands of descriptors" test_exact_as_root many=1100
