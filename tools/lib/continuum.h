@@ -49,8 +49,7 @@ int continuum_info(int fd, uint64_t gpid, struct ctm_info *info);
  * @result: receives the node, times, size and error message; may be NULL
  *
  * The call returns when the process is running on the destination. A process that migrates itself
- * must have no other threads and no children. Another process can migrate it by its GPID even
- * then.
+ * takes its other threads and its children along.
  */
 int continuum_migrate(int fd, uint64_t gpid, const char *node, struct ctm_migrate *result);
 
