@@ -15,6 +15,7 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "core/reopen.h"
 #include "remote/file_internal.h"
@@ -118,8 +119,8 @@ void ctm_rlog_done(struct ctm_rhost *host, const struct ctm_rop *op)
 	wake_up_all(&host->room);
 	if (dropped) {
 		snprintf(text, sizeof(text),
-			 "%llu bytes of buffered output could not be written to its log (error %lld)",
-			 dropped, -op->ret);
+			 "%llu bytes of buffered output could not be written to its log (%s)",
+			 dropped, ctm_error_string(op->ret));
 		ctm_outage_report(host->gpid, NULL, text);
 	}
 	ctm_rlog_send(host);

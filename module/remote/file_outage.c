@@ -10,6 +10,7 @@
  */
 #include <linux/slab.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "core/reopen.h"
 #include "net/peers.h"
@@ -48,9 +49,9 @@ void ctm_outage_report(u64 gpid, const char *path, const char *what)
 
 void ctm_outage_unopened(u64 gpid, const char *path, int err)
 {
-	char text[CTM_REASON_MAX], other[48];
+	char text[CTM_REASON_MAX], other[80];
 
-	snprintf(other, sizeof(other), "could not be opened again (error %d)", -err);
+	snprintf(other, sizeof(other), "could not be opened again (%s)", ctm_error_string(err));
 	snprintf(text, sizeof(text), "%s while its home was down; calls on it fail with EIO",
 		 err == -ESTALE || err == -EISDIR || err == -ENXIO ? "was replaced" :
 		 err == -ENOENT || err == -ENOTDIR ? "was removed or renamed" :
