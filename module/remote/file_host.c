@@ -774,6 +774,9 @@ static int finish_attr_request(struct attr_request *q)
 
 	if (wait_for_completion_killable(&q->op->done))
 		return -EINTR;
+	/* On 9p, fstat(2) of a removed file fails like this, although the file still works. */
+	if (q->op->ret == -ENOENT && S_ISREG(q->inode->i_mode))
+		return 0;
 	if (q->op->ret)
 		return q->op->ret;
 	if (q->op->got != sizeof(*a) || (le32_to_cpu(a->mode) ^ q->inode->i_mode) & S_IFMT)
