@@ -29,7 +29,7 @@ image := imagefile imageblocks
 # linked into both continuumd and continuumctl
 common := config key deputy deputy_signals deputy_threads message reboot tty
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
-	      cgroup placement confine detach notify discover announcement homefs ninep
+	      cgroup placement confine detach notify discover announcement view
 continuumd += database record park calls
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
@@ -39,6 +39,10 @@ util := arguments cli output outcome canvas event daemon module signals targets 
 commands += logs
 util += baseline call
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
+
+# continuum-view: the relay and the file server of the view of home's files
+view := service util link mounts relay requests records tasks recall server nodes files ops \
+	file_ops locks
 
 # what wordcount and map, which continuumctl starts, have in common
 chunked := chunks workers options frames
@@ -51,12 +55,15 @@ continuumd-objects := $(continuumd:%=$(O)/obj/continuumd/%.o) $(common-objects)
 continuumctl-objects := $(continuumctl:%=$(O)/obj/continuumctl/%.o) $(common-objects) \
 		       $(image:%=$(O)/obj/lib/%.o) $(O)/obj/core/image.o
 
+view-objects := $(view:%=$(O)/obj/view/%.o) $(O)/obj/continuumd/log.o $(O)/obj/continuumd/cgroup.o \
+		$(O)/obj/common/message.o
+
 chunked-objects := $(chunked:%=$(O)/obj/wordcount/%.o)
 wordcount-objects := $(wordcount:%=$(O)/obj/wordcount/%.o) $(O)/obj/wordcount/words.asm.o
 map-objects := $(map:%=$(O)/obj/wordcount/%.o)
 
 all: $(O)/libcontinuum.a $(O)/continuumd $(O)/continuumctl $(O)/wordcount $(O)/map keeper \
-     $(O)/continuum-sh
+     $(O)/continuum-sh $(O)/continuum-view
 
 # trace: a program for the kernel, embedded. Without clang, bpftool or libbpf continuumctl
 # is built all the same, and trace says what was missing.
@@ -115,6 +122,11 @@ $(O)/monitor: $(continuumctl-objects) $(O)/libcontinuum.a
 $(O)/continuum-sh: | $(O)/continuumctl
 	@ln -sf continuumctl $@
 
+$(O)/obj/view/%.o: flags += $(patsubst -I%,-isystem %,$(shell pkg-config --cflags fuse3))
+
+$(O)/continuum-view: $(view-objects) $(O)/libcontinuum.a
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -lfuse3
+
 $(O)/obj/%.asm.o: $(here)%.asm $(here)Makefile
 	@mkdir -p $(@D)
 	$(call quiet,NASM)nasm -f elf64 -g -F dwarf -o $@ $<
@@ -156,6 +168,7 @@ install: all
 	install -D -m 755 $(O)/keeper $(DESTDIR)$(PREFIX)/lib/continuum/keeper
 	install -D -m 755 $(O)/monitor $(DESTDIR)$(PREFIX)/lib/continuum/monitor
 	install -D -m 755 $(O)/launch $(DESTDIR)$(PREFIX)/lib/continuum/launch
+	install -D -m 755 $(O)/continuum-view $(DESTDIR)$(PREFIX)/lib/continuum/continuum-view
 	install -D -m 755 $(O)/wordcount $(DESTDIR)$(PREFIX)/lib/continuum/wordcount
 	install -D -m 755 $(O)/map $(DESTDIR)$(PREFIX)/lib/continuum/map
 	install -D -m 644 $(O)/libcontinuum.a $(DESTDIR)$(LIBDIR)/libcontinuum.a
@@ -165,6 +178,7 @@ install: all
 	install -D -m 644 $(top)/docs/man/continuum-sh.1 $(DESTDIR)$(PREFIX)/share/man/man1/continuum-sh.1
 	install -D -m 644 $(top)/docs/man/continuum.7 $(DESTDIR)$(PREFIX)/share/man/man7/continuum.7
 	install -D -m 644 $(top)/docs/man/continuumd.8 $(DESTDIR)$(PREFIX)/share/man/man8/continuumd.8
+	install -D -m 644 $(top)/docs/man/continuum-view.8 $(DESTDIR)$(PREFIX)/share/man/man8/continuum-view.8
 	install -D -m 644 $(top)/docs/man/continuum.conf.5 $(DESTDIR)$(PREFIX)/share/man/man5/continuum.conf.5
 	install -D -m 644 $(top)/docs/man/continuum.4 $(DESTDIR)$(PREFIX)/share/man/man4/continuum.4
 	install -D -m 644 $(top)/docs/man/libcontinuum.3 $(DESTDIR)$(PREFIX)/share/man/man3/libcontinuum.3

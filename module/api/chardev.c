@@ -3,7 +3,7 @@
  * /dev/continuum: the ioctl interface for programs.
  *
  * An open file starts without a role. ADOPT and LAND make it a keeper's file, DEPUTY a deputy's,
- * HOMEFS a file server's, and CHECKPOINT or the first step of RESTORE the holder of an image.
+ * and CHECKPOINT or the first step of RESTORE the holder of an image.
  * ctm_file.lock serializes this change. The role and its object then stay constant until release,
  * so readers need only the acquire in get_role().
  *
@@ -44,7 +44,7 @@
 #include "signal/deliver.h"
 #include "store/index.h"
 
-enum role { ROLE_NONE, ROLE_KEEPER, ROLE_RESTORE, ROLE_DEPUTY, ROLE_IMAGE, ROLE_HOMEFS,
+enum role { ROLE_NONE, ROLE_KEEPER, ROLE_RESTORE, ROLE_DEPUTY, ROLE_IMAGE,
 	    ROLE_TICKET, ROLE_RECORD };
 
 struct ctm_file {
@@ -54,7 +54,6 @@ struct ctm_file {
 	struct ctm_mig_dst *dst;	/* ROLE_RESTORE */
 	struct ctm_deputy_file *deputy;	/* ROLE_DEPUTY */
 	struct ctm_process *p;		/* ROLE_DEPUTY: a reference */
-	struct ctm_homefs_server *homefs;	/* ROLE_HOMEFS */
 	struct ctm_ticket *ticket;	/* ROLE_TICKET */
 	struct ctm_pids_hold pids;	/* from PIDS until ADOPT */
 	struct ctm_image_file *saved;	/* ROLE_IMAGE, and ROLE_DEPUTY after RESTORE */
@@ -509,39 +508,9 @@ static int call_restore(struct ctm_file *cf, void *arg)
 	return err;
 }
 
-static int bind_homefs(struct ctm_file *cf, const struct ctm_homefs *a)
-{
-	struct ctm_homefs_server *s;
-	int err = -EINVAL;
-
-	if (mutex_lock_interruptible(&cf->lock))
-		return -ERESTARTSYS;
-	if (cf->role != ROLE_NONE)
-		goto out;
-	s = ctm_homefs_bind(a);
-	err = PTR_ERR_OR_ZERO(s);
-	if (err)
-		goto out;
-	cf->homefs = s;
-	set_role(cf, ROLE_HOMEFS);
-out:
-	mutex_unlock(&cf->lock);
-	return err;
-}
-
 static int call_homefs(struct ctm_file *cf, void *arg)
 {
-	struct ctm_homefs *a = arg;
-
-	if (a->pad)
-		return -EINVAL;
-	if (a->flags & CTM_HOMEFS_BIND)
-		return bind_homefs(cf, a);
-	if (a->gpid || a->uid || a->gid)
-		return -EINVAL;
-	if (get_role(cf) == ROLE_RESTORE)
-		return ctm_mig_dst_homefs(cf->dst, a);
-	return get_role(cf) == ROLE_HOMEFS ? ctm_homefs_next(cf->homefs, a) : -EINVAL;
+	return ctm_homefs_call(arg);
 }
 
 /* An entry in the ioctl table. @min is the size up to and including the last required field. */
@@ -596,7 +565,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_HOME,	ctm_home,	pad,		call_home),
 	CALL(CTM_IOC_CALL,	ctm_call,	fd,		call_daemon),
 	CALL(CTM_IOC_DEPUTY,	ctm_deputy,	gpid,		call_deputy),
-	CALL(CTM_IOC_HOMEFS,	ctm_homefs,	pad,		call_homefs),
+	CALL(CTM_IOC_HOMEFS,	ctm_homefs,	end,		call_homefs),
 };
 
 /* CTM_IOC_SERVE bypasses the table, because it blocks for as long as the deputy lives. */
@@ -620,7 +589,7 @@ static bool flags_supported(const struct call *c, __u32 flags)
 {
 	switch (c->nr) {
 	case CTM_IOC_MIGRATE:
-		return !(flags & ~(CTM_MIGRATE_CLUSTER | CTM_MIGRATE_FORCE));
+		return !(flags & ~CTM_MIGRATE_FLAGS);
 	case CTM_IOC_PLACE:
 		return !(flags & ~CTM_PLACE_QUEUE);
 	case CTM_IOC_WAIT:
@@ -646,7 +615,7 @@ static bool flags_supported(const struct call *c, __u32 flags)
 	case CTM_IOC_ADOPT:
 		return !(flags & ~CTM_ADOPT_FLAGS);
 	case CTM_IOC_HOMEFS:
-		return !(flags & ~CTM_HOMEFS_BIND);
+		return !(flags & ~CTM_HOMEFS_FLAGS);
 	default:
 		return !flags;
 	}
@@ -794,9 +763,6 @@ static int ctm_release(struct inode *inode, struct file *file)
 	case ROLE_DEPUTY:
 		ctm_deputy_unbind(cf->deputy);
 		ctm_process_put(cf->p);
-		break;
-	case ROLE_HOMEFS:
-		ctm_homefs_unbind(cf->homefs);
 		break;
 	case ROLE_TICKET:
 		ctm_ticket_free(cf->ticket);

@@ -641,13 +641,9 @@ static inline void hrtimer_setup(struct hrtimer *t, enum hrtimer_restart (*fn)(s
 /* 7863dcc72d0f "pid: allow pid_max to be set per pid namespace"; a new one has the highest limit */
 #define CTM_PID_MAX_PER_NS	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 14, 0))
 
-/* ---- dump/file_id.c ---- */
+/* ---- remote/homefs_mount.c ---- */
 
-#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 7, 0)
-/* 077c212f0344 "fs: new accessor methods for atime and mtime" */
-#define ctm_inode_mtime(inode)	((inode)->i_mtime)
-#else
-#define ctm_inode_mtime(inode)	inode_get_mtime(inode)
-#endif
+/* The hash value of an inode has the type of its number, which newer kernels have widened. */
+#define ctm_inode_hash_t	typeof(((struct inode *)NULL)->i_ino)
 
 #endif /* CTM_COMPAT_H */

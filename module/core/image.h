@@ -282,7 +282,10 @@ struct ctm_rec_use_creds {
 	__u32 pad;
 };
 
-/* TASK: state of the whole thread group. */
+/*
+ * TASK: state of the whole thread group. If the executable's path begins with two slashes, it is
+ * the host's own, even if the process has the view of its home's files.
+ */
 struct ctm_rec_task {
 	__u32 pgid;		/* in the PID namespace, whose keeper (1) leads the session */
 	__u32 umask;
@@ -358,7 +361,8 @@ struct ctm_rec_platform {
  * enum ctm_file_kind - how to recreate an open file, and what the fields of its FILE record mean
  * @CTM_FILE_PATH: Open path with oflags, then seek to pos. If u[0] is 1, it is a directory that is
  *      read to its end instead. u[1] is 1 + the uid that must own the file, unless root does; 0
- *      skips this check.
+ *      skips this check. If handle is not 0, the home node keeps the file open for the view, and
+ *      path is only for messages; u[2] is then 1 if a copy in local_paths may be used instead.
  * @CTM_FILE_HOME: A file that stays on the home node; pass handle to CTM_IOC_LAND_FILE. In a
  *      checkpoint, handle must be a CTM_STREAM().
  * @CTM_FILE_PIPE_R: The read end of pipe number peer. The first FILE of a pipe creates it with
@@ -392,7 +396,8 @@ struct ctm_rec_platform {
  *      and begins with NUL if abstract. mode is that of the socket file, or 0 if it was unlinked.
  *      For a listening socket, size is the backlog plus 1. For a datagram socket, peer is the
  *      SOCKET that it is connected to, and off in each FILEDATA is the sending SOCKET, or 0.
- * @CTM_FILE_MAPPED: A file that is opened by path only for VMA records. It has no FD.
+ * @CTM_FILE_MAPPED: A file that is opened by path only for VMA records. It has no FD. If u[0]
+ *      is 1, the path is the host's own, even if the process has the view of its home's files.
  * @CTM_FILE_SEGMENT: A System V shared memory segment of size bytes, with its contents in
  *      FILEDATA. It has no open file or FD. u[0] is the id, u[1]
  *      the key, u[2] the mode, u[3] the uid, u[4] the gid. SHM_DEST (01000) in the mode means
@@ -448,7 +453,7 @@ struct ctm_rec_file {
 	__u32 peer;
 	__u64 pos;
 	__u64 size;
-	__u64 handle;		/* for HOME */
+	__u64 handle;		/* for HOME and PATH */
 	__u64 u[5];
 	__s32 owner;		/* F_SETOWN pid; negative for a process group, 0 for none */
 	__s32 sig;		/* F_SETSIG */

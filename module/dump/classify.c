@@ -22,6 +22,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "remote/file.h"
+#include "remote/homefs.h"
 
 /* Limit on entries before the mappings of the same file are merged. */
 #define MAPPED_MAX	(4 * CTM_FILES_MAX)
@@ -92,27 +93,6 @@ static void request_retry(struct ctm_files *t, struct ctm_open *o)
 	refuse_file(o, "a file that the destination has not seen yet");
 }
 
-/*
- * With --home-fs, a path names the same file on every node. A file that is open at home still stays
- * there, because it then survives a loss of the connection. The exception is a program that is
- * being loaded, which must be mappable. Return false if the file is not one of the home node's.
- */
-static bool classify_home_path(struct ctm_files *t, struct ctm_open *o, bool alone)
-{
-	if (t->at_home) {
-		o->home_path = alone && read_only(o->file) && is_elf(o->file);
-	} else {
-		if (file_inode(o->file)->i_sb != t->home_tree)
-			return false;
-		o->home_path = alone;
-	}
-	if (o->home_path)
-		o->kind = CTM_FILE_PATH;
-	else
-		ctm_stay_home(t, o, "a file");
-	return true;
-}
-
 /* Check for files such as /proc/PID/mem, where a write acts on a process that is leaving. */
 static bool is_proc_pid_file(const struct file *f)
 {
@@ -121,6 +101,12 @@ static bool is_proc_pid_file(const struct file *f)
 	while (!IS_ROOT(d) && !IS_ROOT(d->d_parent))
 		d = d->d_parent;
 	return isdigit(d->d_name.name[0]);
+}
+
+static void classify_by_home_path(struct ctm_open *o)
+{
+	o->kind = CTM_FILE_PATH;
+	o->home_path = true;
 }
 
 static void classify_reg(struct ctm_files *t, struct ctm_open *o)
@@ -153,8 +139,10 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 		o->kind = CTM_FILE_PATH;	/* the capsule's own /proc has its equivalent */
 		return;
 	}
-	if (t->homefs && classify_home_path(t, o, alone))
+	if (t->homefs && t->at_home && !ctm_fs_shared(sb)) {
+		ctm_stay_home(t, o, "a file");		/* ctm_view_classify() has declined it */
 		return;
+	}
 	if (t->c)
 		asked = lookup_ident(t, o);
 	if (alone &&
@@ -167,6 +155,8 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 		refuse_file(o, "a program that is just being loaded");	/* retried */
 	else if (alone && t->c && t->c->may_retry && ctm_fs_shared(sb))
 		request_retry(t, o);
+	else if (alone && t->homefs && !t->at_home && ctm_fs_shared(sb))
+		classify_by_home_path(o);		/* the view has it, if the node does not */
 	else
 		ctm_stay_home(t, o, "a file");
 }
@@ -176,10 +166,9 @@ static void classify_place(struct ctm_files *t, struct ctm_open *o, const char *
 {
 	bool proc = file_inode(o->file)->i_sb->s_magic == PROC_SUPER_MAGIC;
 
-	o->home_path = t->homefs && !proc &&
-		       (t->at_home || file_inode(o->file)->i_sb == t->home_tree);
-	if (t->c && !proc && !o->home_path)
+	if (t->c && !proc && !(t->homefs && ctm_in_view(o->file)))
 		o->ident = ctm_ident_have(t->c, file_user_path(o->file));
+	o->home_path = t->homefs && !proc && !o->ident;
 	if (d_unlinked(o->file->f_path.dentry))
 		snprintf(o->refused, sizeof(o->refused), "%s that was removed", what);
 	else if (t->c && !proc && !o->ident && !o->home_path)
@@ -322,7 +311,7 @@ static bool is_open_twice(const struct ctm_files *t, const struct ctm_open *o)
  */
 static void validate_mapping(struct ctm_files *t, struct ctm_open *o)
 {
-	if (!o->in_memory || o->refused[0] || ctm_rfile_handle(o->file))
+	if (!o->in_memory || o->refused[0] || ctm_rfile_handle(o->file) || o->home_path)
 		return;
 	if (o->kind != CTM_FILE_HOME)
 		refuse_file(o, "shared memory in a file that cannot stay at home");
@@ -390,6 +379,8 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 				    "a file at home, which does not take what was changed in memory");
 		return;
 	}
+	if (ctm_view_classify(t, o))
+		return;
 	if (!ctm_file_locked(o->file, t->tree, t->fork) && ctm_dir_removed_classify(t, o))
 		return;
 	if (o->file->f_mode & FMODE_PATH) {
@@ -471,7 +462,7 @@ static int make_room(struct ctm_files *t)
 /* A mapping can be copied if it is private, or if no process has the file open for writing. */
 static bool may_copy(const struct ctm_area *a)
 {
-	return !is_user_fs(a->file) &&
+	return (!is_user_fs(a->file) || ctm_in_view(a->file)) &&
 	       (a->kind == CTM_VMA_FILE_PRIVATE || !inode_is_open_for_write(file_inode(a->file)));
 }
 
@@ -509,7 +500,7 @@ static void map_home(struct ctm_files *t, struct ctm_area *a, struct ctm_open *o
 static bool wants_home(const struct ctm_files *t, const struct ctm_area *a)
 {
 	return a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
-	       !(a->vm_flags & VM_LOCKED) && !t->checkpoint && !t->fork && !t->homefs &&
+	       !(a->vm_flags & VM_LOCKED) && !t->checkpoint && !t->fork &&
 	       (t->at_home || ctm_rfile_handle(a->file));
 }
 
@@ -537,7 +528,9 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 		o->kind = CTM_FILE_MAPPED;
 		o->ident = id;
 		a->id = o->id;
-		if (writable)
+		if (writable && ctm_in_view(a->file))
+			ctm_homefs_handle(a->file, true);
+		else if (writable)
 			vfs_fsync(a->file, 0);
 	} else if (may_copy(a)) {
 		copy_area(a);
@@ -546,6 +539,64 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 			     "a mapping of a file that a user serves (FUSE), which the destination does not have" :
 			     "a shared mapping of a file that the destination does not have";
 	}
+}
+
+/* Nobody changes a program or a system file in place, so an equal copy is as good as the file. */
+static bool is_constant(const struct ctm_area *a)
+{
+	const struct inode *inode = file_inode(a->file);
+
+	return !(a->file->f_mode & FMODE_WRITE) &&
+	       ((uid_eq(inode->i_uid, GLOBAL_ROOT_UID) && !(inode->i_mode & 0022)) ||
+		is_elf(a->file));
+}
+
+/* Does the destination have its own copy of a mapped file, which then needs no home? */
+static bool has_copy(struct ctm_files *t, const struct ctm_area *a)
+{
+	const struct ctm_open *o;
+	unsigned int unasked;
+	bool ret;
+
+	if (!t->c || !t->at_home)
+		return false;
+	o = find_mapped(t, a->file);
+	if (o)
+		return o->ident;
+	unasked = t->c->unasked;
+	ret = ctm_ident_have(t->c, file_user_path(a->file)) && is_constant(a);
+	t->c->unasked = unasked;
+	return ret;
+}
+
+/* Handle a mapping of a file that the view serves. Return false to treat it like any other. */
+static bool map_view(struct ctm_files *t, struct ctm_area *a)
+{
+	bool shared = a->kind == CTM_VMA_FILE_SHARED;
+	bool writable = shared && a->vm_flags & VM_MAYWRITE;
+	struct ctm_open *o = ctm_files_find(t, a->file);
+
+	if (!ctm_view_serves(t, a->file) || has_copy(t, a))
+		return false;
+	if (t->fork && (writable || ctm_is_removed(file_user_path(a->file))))
+		return false;
+	if (t->fork) {
+		if (o)
+			count_area(o);
+		o = find_mapped(t, a->file) ?: ctm_files_add(t, a->file, true);
+		o->kind = CTM_FILE_MAPPED;
+		o->home_path = true;
+		a->id = o->id;
+		return true;
+	}
+	if (!o)
+		o = ctm_view_opener(t, a->file) ?: ctm_files_add(t, a->file, false);
+	if (o->file == a->file)
+		count_area(o);
+	o->in_memory |= shared;
+	o->changes_memory |= writable;
+	a->id = o->id;
+	return true;
 }
 
 static void add_segments(struct ctm_files *t)
@@ -618,7 +669,7 @@ static void map_areas(struct ctm_files *t, struct ctm_areas *as)
 		struct ctm_open *o;
 
 		cond_resched();			/* this loop is quadratic */
-		if (!a->file || a->refused)
+		if (!a->file || a->refused || map_view(t, a))
 			continue;
 		if (is_carried(t, a)) {
 			map_shmem(t, a);
@@ -641,8 +692,6 @@ int ctm_files_classify(struct ctm_files *t)
 	int err = ctm_segments_get(t);
 
 	t->homefs = ctm_homefs(t->p, t->fork, t->checkpoint);
-	t->home_tree = t->homefs ? ctm_home_tree(t->p, t->tree->m[0].leader) : NULL;
-
 	if (!err)
 		err = ctm_names_get(t);
 	if (!err)
@@ -667,6 +716,8 @@ int ctm_files_classify(struct ctm_files *t)
 		refuse_shared(t, &t->o[i]);
 		t->o[i].unsure = t->unsure;
 	}
+	for (i = 0; !err && i < t->n; i++)
+		ctm_view_validate(t, &t->o[i]);
 	return err;
 }
 
@@ -697,15 +748,16 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 		ctm_stop(x, "fd %d: %s: %s", o->fd, o->refused, ctm_refusal_text(x->checkpoint));
 	else if (o->kind == CTM_FILE_HOME && o->fd < 0 && o->flying)
 		ctm_note(x, "home", "%s, which is in flight in a socket", path);
+	else if (o->held && o->fd < 0 && o->in_memory)
+		ctm_note(x, "home", "memory in %s", path);
 	else if (o->kind == CTM_FILE_HOME && o->fd < 0)
 		ctm_note(x, "home",
 			 "memory in %s: what is changed there goes home, others' changes do not come",
 			 path);
-	else if (o->kind == CTM_FILE_HOME)
+	else if (o->kind == CTM_FILE_HOME || (o->held && o->fd >= 0))
 		ctm_note(x, "home", "fd %d (%s)%s", o->fd, path,
 			 o->locked ? ", which is locked" : "");
-	if (x->at_home && !o->refused[0] &&
-	    (o->kind == CTM_FILE_HOME || (o->home_path && S_ISREG(file_inode(o->file)->i_mode))))
+	if (x->at_home && (o->kind == CTM_FILE_HOME || o->held) && !o->refused[0])
 		ctm_explain_file_reboot(x, o->file, buf);
 	x->leader = x->top;
 }
@@ -756,20 +808,9 @@ static bool has_epoll(struct ctm_tgroups *tree)
 
 static void explain_paths(struct ctm_explain_ctx *x)
 {
-	if (!(READ_ONCE(x->p->flags) & CTM_ADOPT_HOMEFS)) {
-		if (!x->fork && !x->checkpoint)
-			ctm_note(x, "note",
-				 "paths that it uses after a move are those of the node where it is (run --home-fs: those of its home)");
-		return;
-	}
-	if (x->fork)
-		ctm_stop(x,
-			 "was started with --home-fs, which children on other nodes cannot have");
-	else if (x->checkpoint && !x->at_home)
-		ctm_stop(x,
-			 "sees its home's files (--home-fs): no checkpoint can be made before it is at home");
-	else if (!x->checkpoint)
-		ctm_note(x, "note", "paths are its home's, wherever it is (--home-fs)");
+	if (!(READ_ONCE(x->p->flags) & CTM_ADOPT_HOMEFS) && !x->fork && !x->checkpoint)
+		ctm_note(x, "note",
+			 "paths that it uses after a move are those of the node where it is (run --fs host)");
 }
 
 static unsigned int count_home(const struct ctm_files *t)

@@ -202,6 +202,18 @@ static void explain_others(struct ctm_explain_ctx *x)
 		ctm_stop(x, "has other credentials than the first process: cannot move");
 }
 
+/* On a remote host, its files come from a server that runs as the job's user. */
+static void explain_view(struct ctm_explain_ctx *x, const struct cred *cred)
+{
+	bool root = uid_eq(task_uid(x->top), GLOBAL_ROOT_UID);
+
+	if (root && x->leader == x->top && !ctm_node_allow_root())
+		ctm_stop(x, "belongs to root, whose files its home does not serve (allow_root): cannot move");
+	else if (!root && (!ctm_cred_one_identity(cred) || !cap_isclear(cred->cap_permitted) ||
+			   !uid_eq(cred->uid, task_uid(x->top))))
+		ctm_stop(x, "is set-user-ID or has capabilities, which its home's files would not honour elsewhere: cannot move");
+}
+
 void ctm_explain_creds(struct ctm_explain_ctx *x)
 {
 	const struct cred *cred = get_task_cred(x->leader);
@@ -211,11 +223,8 @@ void ctm_explain_creds(struct ctm_explain_ctx *x)
 	if (cred->group_info->ngroups > CTM_GROUPS_MAX)
 		ctm_stop(x, "is in %d groups: at most %u can move", cred->group_info->ngroups,
 			 CTM_GROUPS_MAX);
-	/* On a remote host, all its files would come from a server that runs as the user. */
-	if (ctm_homefs(x->p, x->fork, x->checkpoint) && x->at_home &&
-	    (!ctm_cred_one_identity(cred) || !cap_isclear(cred->cap_permitted)))
-		ctm_stop(x,
-			 "is set-user-ID or has capabilities, and was started with --home-fs: cannot move");
+	if (ctm_homefs(x->p, x->fork, x->checkpoint) && x->at_home)
+		explain_view(x, cred);
 	if (!x->fork)
 		explain_others(x);
 	explain_sandbox(x);

@@ -10,32 +10,11 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "remote/file.h"
 
-struct dir_probe {
-	struct dir_context ctx;
-	bool any;
-};
-
-static bool note_entry(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
-		       unsigned int type)
+bool ctm_dir_at_end(struct file *f)
 {
-	container_of(ctx, struct dir_probe, ctx)->any = true;
-	return false;
-}
-
-/*
- * Returns 1 if entries remain to be read, 0 if not, or -errno. This acts like a getdents(2) whose
- * buffer is too small for the next entry, so the process still gets that entry later.
- */
-static int has_unread_entries(struct file *f)
-{
-	struct dir_probe rest = { .ctx.actor = note_entry };
-	int err;
-
-	mutex_lock(&f->f_pos_lock);
-	err = iterate_dir(f, &rest.ctx);
-	mutex_unlock(&f->f_pos_lock);
-	return err ?: rest.any;
+	return f->f_pos && ctm_fs_local(file_inode(f)->i_sb) && !ctm_dir_unread(f);
 }
 
 void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o)
@@ -47,7 +26,7 @@ void ctm_dir_classify(struct ctm_files *t, struct ctm_open *o)
 	if (o->refused[0] || o->home_path || !o->file->f_pos ||
 	    !ctm_fs_local(file_inode(o->file)->i_sb))
 		return;
-	left = has_unread_entries(o->file);
+	left = ctm_dir_unread(o->file);
 	o->at_end = !left;
 	if (left > 0 && !t->checkpoint && !t->fork)
 		strscpy(o->refused, "a directory that it has read in part (try again)",

@@ -279,8 +279,7 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 {
 	struct ctm_rec_head h = {
 		.magic = CTM_IMAGE_MAGIC, .version = CTM_IMAGE_VERSION,
-		.flags = c->p->flags & ~((c->fork ? CTM_ADOPT_TTY : 0) |
-					 (c->checkpoint ? CTM_ADOPT_HOMEFS : 0)),
+		.flags = c->p->flags & ~(c->fork ? CTM_ADOPT_TTY : 0),
 		.gpid = c->p->gpid, .epoch = c->p->epoch,
 		.threads = ctm_tgroup_threads(s->now), .hole = c->hole, .hole_len = c->hole_len,
 	};

@@ -34,7 +34,7 @@ struct ctm_file_ident {
 	__u64 ino;
 	__u64 isize;
 	__s64 mtime_ns;
-	__u64 fsid;		/* of the superblock, for shared file systems */
+	__u64 fsid;		/* of the superblock; with CTM_IDENT_MAPPED, ctm_file_hash() */
 	__u32 fstype;		/* s_magic */
 	__u32 mode;
 	__u32 flags;		/* CTM_IDENT_* */
@@ -45,9 +45,10 @@ struct ctm_file_ident {
 	char path[];
 };
 #define CTM_IDENT_SHARED_FS	(1u << 0)	/* must be the same file on a shared file system */
-#define CTM_IDENT_CONTENT	(1u << 1)	/* a copy will do: same size, mtime, build id */
+#define CTM_IDENT_CONTENT	(1u << 1)	/* a copy will do: same size and mtime */
 #define CTM_IDENT_DIR		(1u << 2)	/* a directory */
 #define CTM_IDENT_CWD		(1u << 3)	/* a working directory, which must exist */
+#define CTM_IDENT_MAPPED	(1u << 4)	/* the copy must also have the same contents */
 
 struct ctm_dump;
 /**

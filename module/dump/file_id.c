@@ -3,8 +3,9 @@
  * File identities: find out which of a process's files also exist on the destination.
  *
  * The source lists the files of all members in its OFFER, and the destination sets a bit for each
- * file that it has. On a shared file system the inode must match. Elsewhere, an executable, a
- * library or a read-only file counts as the same if its size and modification time match.
+ * file that it has. On a shared file system the inode must match. Elsewhere, a read-only file
+ * counts as the same if its size and modification time match. A mapped file, such as an executable
+ * or a library, must also have the same contents.
  */
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
@@ -20,6 +21,8 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "remote/file.h"
+
+#define HASHING_TIME	(2 * HZ)	/* for all files of one list, on each node */
 
 /* Is this a network or cluster file system that several machines can mount? */
 bool ctm_fs_shared(const struct super_block *sb)
@@ -50,19 +53,6 @@ bool ctm_fs_users(const struct super_block *sb)
 	return sb->s_magic == FUSE_SUPER_MAGIC || sb->s_user_ns != &init_user_ns;
 }
 
-const struct super_block *ctm_home_tree(struct ctm_process *p, struct task_struct *leader)
-{
-	const struct super_block *sb;
-	struct path root;
-
-	if (!(READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS) || ctm_process_is_home(p) ||
-	    !ctm_root_of(leader, &root))
-		return NULL;
-	sb = root.dentry->d_sb;
-	path_put(&root);
-	return sb;
-}
-
 char *ctm_path(const struct path *path, char *buf)
 {
 	return d_path(path, buf, CTM_PATH_MAX);
@@ -87,39 +77,27 @@ static s64 ns_of(struct timespec64 t)
 	return timespec64_to_ns(&t);
 }
 
-/*
- * With @cached, the file's server belongs to a user and may never answer, so do not ask it. The 9P
- * client ignores AT_STATX_DONT_SYNC; its inode has the attributes of the last lookup.
- */
+/* With @cached, the file's server belongs to a user and may never answer, so do not ask it. */
 static int get_attributes(const struct path *path, bool cached, struct kstat *st,
 			  struct kstatfs *fs)
 {
-	struct inode *inode = d_inode(path->dentry);
-	int err;
+	int err = vfs_getattr(path, st, STATX_BASIC_STATS,
+			      cached ? AT_STATX_DONT_SYNC : AT_STATX_SYNC_AS_STAT);
 
-	if (cached && inode->i_sb->s_magic == V9FS_MAGIC) {
-		st->ino = inode->i_ino;
-		st->size = i_size_read(inode);
-		st->mtime = ctm_inode_mtime(inode);
-		st->mode = inode->i_mode;
-		st->uid = inode->i_uid;
-		return 0;
-	}
-	err = vfs_getattr(path, st, STATX_BASIC_STATS,
-			  cached ? AT_STATX_DONT_SYNC : AT_STATX_SYNC_AS_STAT);
 	if (err || cached)
 		return err;
 	err = vfs_statfs(path, fs);
 	return S_ISLNK(st->mode) ? 0 : err;	/* not every server answers statfs for a link */
 }
 
-static int identify_file(const struct path *path, const struct super_block *home_tree,
+/* Unless @hash_until is 0, a file that is compared by content is hashed, until that time. */
+static int identify_file(const struct path *path, unsigned long hash_until,
 			 struct ctm_file_ident *id)
 {
 	const struct super_block *sb = path->dentry->d_sb;
 	struct kstatfs fs = {};
 	struct kstat st = {};
-	int err = get_attributes(path, sb == home_tree || ctm_fs_users(sb), &st, &fs);
+	int err = get_attributes(path, ctm_fs_users(sb), &st, &fs);
 
 	if (err)
 		return err;
@@ -136,6 +114,10 @@ static int identify_file(const struct path *path, const struct super_block *home
 		id->flags = CTM_IDENT_SHARED_FS;
 	else
 		id->flags = CTM_IDENT_CONTENT;
+	if (hash_until && id->flags == CTM_IDENT_CONTENT) {
+		id->flags |= CTM_IDENT_MAPPED;
+		id->fsid = ctm_file_hash(path, &st, hash_until);
+	}
 	return 0;
 }
 
@@ -147,7 +129,7 @@ struct ident_list {
 	unsigned int n;
 	char *path;			/* scratch buffer of CTM_PATH_MAX bytes */
 	bool homefs;			/* directories come from the home node and may be absent */
-	const struct super_block *home_tree;
+	unsigned long hash_until;	/* 0 for a checkpoint, which has no destination yet */
 };
 
 static size_t ident_size(u32 path_len)
@@ -199,23 +181,20 @@ static void list_path(struct ident_list *l, const struct path *path, u32 flags)
 	if (l->room - l->len < ident_size(len) || is_listed(l, name, len))
 		return;
 	memset(id, 0, ident_size(len));
-	if (identify_file(path, l->home_tree, id))
+	if (identify_file(path, flags & CTM_IDENT_MAPPED ? l->hash_until : 0, id))
 		return;
-	/* The destination looks in its own file tree, not in homefs, so compare by content. */
-	if (path->dentry->d_sb == l->home_tree && id->flags & CTM_IDENT_SHARED_FS)
-		id->flags = CTM_IDENT_CONTENT;
-	id->flags |= flags;
+	id->flags |= flags & ~CTM_IDENT_MAPPED;
 	id->path_len = len;
 	memcpy(id->path, name, len);
 	l->len += ident_size(len);
 	l->n++;
 }
 
-/* A remote file has no path that the destination could look up. */
-static void list_file(struct ident_list *l, struct file *f)
+/* A remote file has no path that the destination could look up, and the view needs no copies. */
+static void list_file(struct ident_list *l, struct file *f, u32 flags)
 {
-	if (!ctm_rfile_handle(f))
-		list_path(l, file_user_path(f), 0);
+	if (!ctm_rfile_handle(f) && !(l->homefs && ctm_in_view(f)))
+		list_path(l, file_user_path(f), flags);
 }
 
 static void list_cwd(struct ident_list *l, struct task_struct *t)
@@ -246,7 +225,7 @@ static void list_areas(struct ident_list *l, struct task_struct *t)
 		return;
 	exe = ctm_mm_exe_file(as.mm);
 	if (exe) {
-		list_file(l, exe);
+		list_file(l, exe, CTM_IDENT_MAPPED);
 		fput(exe);
 	}
 	for (i = 0; i < as.n; i++) {
@@ -254,7 +233,7 @@ static void list_areas(struct ident_list *l, struct task_struct *t)
 		    ctm_is_shmem(as.a[i].file))
 			continue;
 		last = as.a[i].file;
-		list_file(l, last);
+		list_file(l, last, CTM_IDENT_MAPPED);
 	}
 	ctm_areas_put(&as);
 }
@@ -273,7 +252,7 @@ static void list_all(struct ident_list *l, struct ctm_tgroups *tree, bool frozen
 	if (!ctm_files_get(&files, tree))
 		for (i = 0; i < files.n; i++)
 			if (ctm_by_path(files.o[i].file))
-				list_file(l, files.o[i].file);
+				list_file(l, files.o[i].file, 0);
 	ctm_files_put(&files);
 }
 
@@ -282,7 +261,7 @@ ssize_t ctm_idents_collect(const struct ctm_dump *c, void *buf, size_t room, uns
 	struct ident_list l = {
 		.buf = buf, .room = room,
 		.homefs = ctm_homefs(c->p, c->fork, c->checkpoint),
-		.home_tree = ctm_home_tree(c->p, c->leader),
+		.hash_until = c->checkpoint ? 0 : (jiffies + HASHING_TIME) | 1,
 	};
 	struct ctm_tgroups tree;
 	int err = c->fork ? ctm_tgroups_one(&tree, c->leader) :
@@ -324,7 +303,18 @@ static bool idents_match(const struct ctm_file_ident *want, const struct ctm_fil
 	       (!have->uid || have->uid == want->uid);
 }
 
-static bool exists_here(const struct ctm_file_ident *want, char *name)
+/* Compare only what the user may read, or the answer would tell something about a secret. */
+static bool same_contents(const struct ctm_file_ident *want, const struct path *path,
+			  unsigned long hash_until)
+{
+	struct ctm_file_ident have = {};
+
+	return want->fsid && (d_inode(path->dentry)->i_mode & 0004 ||
+			      __kuid_val(d_inode(path->dentry)->i_uid) == want->uid) &&
+	       !identify_file(path, hash_until, &have) && have.fsid == want->fsid;
+}
+
+static bool exists_here(const struct ctm_file_ident *want, char *name, unsigned long hash_until)
 {
 	struct ctm_file_ident have = {};
 	struct path path;
@@ -337,7 +327,8 @@ static bool exists_here(const struct ctm_file_ident *want, char *name)
 	/* A link into /proc/PID/root could lead to file systems that the user has mounted. */
 	if (kern_path(name, LOOKUP_NO_MAGICLINKS, &path))
 		return false;
-	ret = !identify_file(&path, NULL, &have) && idents_match(want, &have);
+	ret = !identify_file(&path, 0, &have) && idents_match(want, &have) &&
+	      (!(want->flags & CTM_IDENT_MAPPED) || same_contents(want, &path, hash_until));
 	path_put(&path);
 	return ret;
 }
@@ -345,6 +336,7 @@ static bool exists_here(const struct ctm_file_ident *want, char *name)
 int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned long *bits,
 		     char *why)
 {
+	unsigned long hash_until = (jiffies + HASHING_TIME) | 1;
 	const struct ctm_file_ident *id;
 	char *name = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
 	size_t at = 0;
@@ -359,7 +351,7 @@ int ctm_idents_check(const void *buf, size_t len, unsigned int count, unsigned l
 			err = -EBADMSG;
 			break;
 		}
-		if (exists_here(id, name))
+		if (exists_here(id, name, hash_until))
 			__set_bit(i, bits);
 		else if (id->flags & CTM_IDENT_CWD && !why[0])
 			snprintf(why, CTM_REASON_MAX,

@@ -77,6 +77,10 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 	switch (o->kind) {
 	case CTM_FILE_PATH:
 		r->u[0] = o->at_end;
+		r->u[2] = o->copy_will_do;
+		return 0;
+	case CTM_FILE_MAPPED:
+		r->u[0] = o->ident && o->ident->flags & CTM_IDENT_MAPPED;
 		return 0;
 	case CTM_FILE_PIPE_R:
 	case CTM_FILE_PIPE_W:
@@ -115,8 +119,8 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 }
 
 /*
- * The inode number is the same at home and on a remote host (tools/continuumd/ninep.c). A remote
- * host uses the cached number, because home might not answer while the process is frozen.
+ * The inode number is the same at home and on a remote host. A remote host
+ * uses the cached number, because home might not answer while the process is frozen.
  */
 static int fill_inode(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
@@ -148,6 +152,9 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 			return ctm_fail(c, err, "fd %d: cannot be kept at home: %s", o->fd,
 					ctm_error_string(err));
 	}
+	err = o->held && !o->handle ? ctm_view_export(c, o) : 0;
+	if (err)
+		return err;
 	fill_common(c, o, r);
 	err = o->home_path ? fill_inode(c, o, r) : 0;
 	if (err)
@@ -225,6 +232,8 @@ static int put_files(struct ctm_dump *c, struct ctm_files *t)
 	for (i = 0; !err && i < t->n; i++)
 		err = ctm_use_creds_for(c, &t->o[i]) ?: put_file(c, &t->o[i], scratch);
 	kvfree(scratch);
+	if (!err && t->at_home && !t->checkpoint && !t->fork)
+		err = ctm_rfiles_keep_mounts(c->p, c->leader);
 	return err;
 }
 

@@ -308,11 +308,14 @@ struct ctm_segment {
  * @segment: the System V segment that @file backs, or NULL
  * @ident: PATH, MAPPED: identity of the file that the destination has
  * @home_path: PATH: the path is on the home node and must lead to the same inode
+ * @held: PATH: home keeps it open for the view, under @handle once that is known (see view.c)
+ * @copy_will_do: with @held: a file of the same path in the destination's local_paths may be used
+ * @changes_memory: with @in_memory: one of those mappings can change the file
  * @mapped: the entry is for mappings only, separate from the entry for descriptors
  * @locked: it holds file locks, and therefore stays on the home node
  * @relock: if not NULL, its locks are acquired again at restore. The static string is the reason
  *	for refusing the migration if that is not possible.
- * @in_memory: HOME: it has a shared mapping that is served by the home node
+ * @in_memory: HOME or @held: it has a shared mapping that is served by the home node
  * @removed: MEMFD: it is an unlinked file (see unlinked.c)
  * @shm_name: MEMFD: its name in /dev/shm (see named_shm.c); valid while the capsule is frozen
  * @again: PIPE: it has other opens than the two that pipe(2) creates
@@ -337,6 +340,9 @@ struct ctm_open {
 	const struct ctm_segment *segment;
 	const struct ctm_file_ident *ident;
 	bool home_path;
+	bool held;
+	bool copy_will_do;
+	bool changes_memory;
 	bool mapped;
 	bool locked;
 	const char *relock;
@@ -370,7 +376,6 @@ struct ctm_files {
 	bool unsure;			/* set by ctm_open_outside() */
 	bool homefs;			/* paths refer to the home node on every host */
 	bool paths;			/* only ctm_by_path() files; members may close others */
-	const struct super_block *home_tree;	/* from ctm_home_tree() */
 	struct ctm_dump *c;	/* has the file identities; NULL when only explaining */
 	struct ctm_open *o;
 	unsigned int n, room;
@@ -678,6 +683,50 @@ bool ctm_dir_removed_classify(struct ctm_files *t, struct ctm_open *o);
  * Return: a pointer into @buf, or an ERR_PTR().
  */
 char *ctm_dir_path(const struct path *dir, char *buf, u32 *removed);
+/**
+ * ctm_dir_at_end() - check whether a directory of a local file system has been read to its end
+ * @f: open directory of a frozen process
+ *
+ * Return: true if so.
+ */
+bool ctm_dir_at_end(struct file *f);
+
+/* ---- view.c ---- */
+bool ctm_in_view(const struct file *f);		/* is it a file of a view on this host? */
+/**
+ * ctm_view_serves() - check whether the next remote host would get a file through the view
+ * @t: file table
+ * @f: open or mapped file
+ *
+ * Return: true if so.
+ */
+bool ctm_view_serves(struct ctm_files *t, const struct file *f);
+/**
+ * ctm_view_opener() - find the descriptor's open file behind a mapping on overlayfs
+ * @t: file table
+ * @f: the file of a mapping
+ *
+ * Return: its entry, or NULL.
+ */
+struct ctm_open *ctm_view_opener(struct ctm_files *t, const struct file *f);
+/* Returns false if the view does not serve the file. */
+bool ctm_view_classify(struct ctm_files *t, struct ctm_open *o);
+/* Refuses a shared mapping of a file that others use. All files must have been classified. */
+void ctm_view_validate(struct ctm_files *t, struct ctm_open *o);
+/* Puts a held file into home's table and sets o->handle. Returns 0, or -errno with c->why set. */
+int ctm_view_export(struct ctm_dump *c, struct ctm_open *o);
+
+/* ---- file_hash.c ---- */
+/**
+ * ctm_file_hash() - hash the contents of a file
+ * @path: the file
+ * @st: its current attributes
+ * @deadline: in jiffies; a file that is not cached is not read beyond this time
+ *
+ * Context: May sleep.
+ * Return: the hash, or 0 if the file is too large, is being written or could not be read in time.
+ */
+u64 ctm_file_hash(const struct path *path, const struct kstat *st, unsigned long deadline);
 
 /* ---- named_shm.c ---- */
 /**
@@ -772,20 +821,12 @@ int ctm_put_lockers(struct ctm_dump *c, struct ctm_files *t);
  * Return: its entry in the identity list if the destination has it, otherwise NULL.
  */
 const struct ctm_file_ident *ctm_ident_have(struct ctm_dump *c, const struct path *path);
-/* Will paths on the destination refer to the home node's files (--home-fs)? */
+/* Will paths on the destination refer to the home node's files? */
 static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool checkpoint)
 {
-	return READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !fork && !checkpoint;
+	return READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !checkpoint;
 }
 
-/**
- * ctm_home_tree() - identify the homefs mount of a --home-fs process on a remote host
- * @p: capsule
- * @leader: its leader
- *
- * Return: the super block, for comparison only and valid while @leader lives, or NULL.
- */
-const struct super_block *ctm_home_tree(struct ctm_process *p, struct task_struct *leader);
 /**
  * ctm_path() - format a path as the process sees it
  * @path: path

@@ -284,19 +284,12 @@ static void refuse_area(struct ctm_explain_ctx *x, const struct ctm_area *a, con
 		ctm_stop(x, "%s (%s): cannot move", what, path);
 }
 
-/* Would the source and the destination both see writes to this file? */
-static bool is_on_shared_fs(const struct file *f, const struct super_block *home_tree)
-{
-	const struct super_block *sb = file_user_path(f)->dentry->d_sb;
-
-	return ctm_fs_shared(sb) && sb != home_tree;
-}
-
 /* Can the file stay on the home node, with changes written back? classify.c has the last word. */
 static bool stays_home(const struct ctm_explain_ctx *x, const struct ctm_area *a)
 {
-	return !x->fork && !(READ_ONCE(x->p->flags) & CTM_ADOPT_HOMEFS) &&
-	       !(a->vm_flags & VM_LOCKED) && (x->at_home || ctm_rfile_handle(a->file));
+	if (ctm_homefs(x->p, x->fork, x->checkpoint) && (x->at_home || ctm_in_view(a->file)))
+		return !x->fork;
+	return !x->fork && !(a->vm_flags & VM_LOCKED) && (x->at_home || ctm_rfile_handle(a->file));
 }
 
 /* Is this shared memory rather than an ordinary file? @own_shm is the result of ctm_own_shm(). */
@@ -307,7 +300,6 @@ static bool is_shared_memory(const struct ctm_area *a, const struct super_block 
 
 static void explain_areas(struct ctm_explain_ctx *x, const struct ctm_areas *as, char *buf)
 {
-	const struct super_block *home_tree = ctm_home_tree(x->p, x->leader);
 	const struct super_block *own_shm = ctm_own_shm(x->p, x->leader);
 	const struct file *told = NULL;
 	unsigned int i;
@@ -326,7 +318,7 @@ static void explain_areas(struct ctm_explain_ctx *x, const struct ctm_areas *as,
 		else if (a->kind == CTM_VMA_FILE_SHARED && a->vm_flags & VM_MAYWRITE &&
 			 !is_shared_memory(a, own_shm) &&
 			 !ctm_removed_goes(a->file, x->at_home, x->fork) &&
-			 !x->checkpoint && !is_on_shared_fs(a->file, home_tree) &&
+			 !x->checkpoint && !ctm_fs_shared(file_user_path(a->file)->dentry->d_sb) &&
 			 !stays_home(x, a))
 			refuse_area(x, a, "a shared writable mapping", buf);
 		else

@@ -2,7 +2,7 @@
 /*
  * Names what a process has at home that does not survive a reboot of the home node.
  *
- * Only a regular file that has a name on a disk can be opened again, and without its locks.
+ * Only a file that has a name on a disk can be opened again, and without its locks.
  */
 #include <linux/file.h>
 #include <linux/magic.h>

@@ -168,22 +168,27 @@ static u32 stop_signal(struct signal_struct *sig)
 	return sig->group_exit_code & 0x7f ? : SIGSTOP;
 }
 
-/* Store the executable's path if the destination has that file. Returns its length, or 0. */
+/*
+ * Store the executable's path if the destination has that file, or sees it in the view. A second
+ * slash in front means that the host's own copy is the same. Returns the length, or 0.
+ */
 static u32 put_exe(struct ctm_dump *c, char *buf, char *scratch)
 {
 	struct file *exe = ctm_mm_exe_file(ctm_present(c)->areas.mm);
+	bool view = ctm_homefs(c->p, c->fork, c->checkpoint);
+	const struct ctm_file_ident *id = NULL;
 	char *path;
 	u32 len = 0;
 
 	if (!exe)
 		return 0;
-	if (ctm_homefs(c->p, c->fork, c->checkpoint) ? !d_unlinked(exe->f_path.dentry) :
-	    !!ctm_ident_have(c, file_user_path(exe))) {
+	if (!view || !ctm_in_view(exe))
+		id = ctm_ident_have(c, file_user_path(exe));
+	if (id || (view && !d_unlinked(exe->f_path.dentry))) {
 		path = ctm_path(file_user_path(exe), scratch);
-		if (!IS_ERR(path)) {
-			len = strlen(path);
-			memcpy(buf, path, len);
-		}
+		if (!IS_ERR(path))
+			len = scnprintf(buf, CTM_PATH_MAX, "%s%s",
+					view && id && id->flags & CTM_IDENT_MAPPED ? "/" : "", path);
 	}
 	fput(exe);
 	return len;

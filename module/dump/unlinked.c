@@ -101,7 +101,7 @@ bool ctm_removed_classify(struct ctm_files *t, struct ctm_open *o)
 		t->unsure = true;	/* a reader of /proc/PID/fd holds it briefly */
 		strscpy(o->refused, "a removed file that another process also has open",
 			sizeof(o->refused));
-	} else if (d->d_sb->s_magic != V9FS_MAGIC && ctm_fs_users(d->d_sb)) {
+	} else if (!ctm_in_view(o->file) && ctm_fs_users(d->d_sb)) {
 		/* Reading it could block forever. */
 		strscpy(o->refused, "a removed file that a user serves (FUSE)", sizeof(o->refused));
 	} else if (!ctm_may_read(t, o->file)) {

@@ -65,14 +65,6 @@ int ctm_mig_dst_file(struct ctm_mig_dst *l, struct ctm_land_file *arg);
  * Return: 0 or a negative errno.
  */
 int ctm_mig_dst_name(struct ctm_mig_dst *l, const struct ctm_land_name *arg);
-/**
- * ctm_mig_dst_homefs() - handle the keeper's CTM_IOC_HOMEFS
- * @l: the restore
- * @arg: receives the descriptor, or -1 if this node is the process's home
- *
- * Return: 0 or a negative errno.
- */
-int ctm_mig_dst_homefs(struct ctm_mig_dst *l, struct ctm_homefs *arg);
 /* CTM_IOC_LAND_CGROUP */
 int ctm_mig_dst_cgroup(struct ctm_mig_dst *l, const struct ctm_land_cgroup *arg);
 int ctm_mig_dst_fail(struct ctm_mig_dst *l, struct ctm_land_fail *arg);

@@ -22,7 +22,6 @@
 #include "migrate/dest_internal.h"
 #include "migrate/image_buf.h"
 #include "remote/file.h"
-#include "remote/homefs.h"
 #include "signal/deliver.h"
 
 /* A read failed: either the restorer was killed, or the connection broke. */
@@ -628,20 +627,6 @@ int ctm_mig_dst_file(struct ctm_mig_dst *l, struct ctm_land_file *arg)
 int ctm_mig_dst_name(struct ctm_mig_dst *l, const struct ctm_land_name *arg)
 {
 	return arg->pad ? -EINVAL : ctm_bound_names_add(&l->names, arg->fd);
-}
-
-int ctm_mig_dst_homefs(struct ctm_mig_dst *l, struct ctm_homefs *arg)
-{
-	int fd;
-
-	arg->fd = -1;
-	if (ctm_process_is_home(l->p))
-		return 0;
-	fd = ctm_homefs_open(l->p, le32_to_cpu(l->offer.uid), le32_to_cpu(l->offer.gid));
-	if (fd < 0)
-		return fd;
-	arg->fd = fd;
-	return 0;
 }
 
 int ctm_mig_dst_cgroup(struct ctm_mig_dst *l, const struct ctm_land_cgroup *arg)

@@ -101,6 +101,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	/* Files that a self-dump opens in /dev/shm are closed only on return to user space. */
 	j->more = !late && !(self && READ_ONCE(p->flags) & CTM_ADOPT_IPC);
 	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
+	j->resume = out->flags & CTM_MIGRATE_RESUME;
 	j->cap.self = self;
 	j->cap.forced = out->flags & CTM_MIGRATE_FORCE ? CTM_NEEDS_FORCED : 0;
 	j->cap.by = self ? NULL : &j->by;
@@ -232,7 +233,7 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 
 	memcpy(&c, req, sizeof(c));
 	c.node[CTM_NAME_MAX - 1] = 0;
-	if (c.flags & ~(CTM_MIGRATE_CLUSTER | CTM_MIGRATE_FORCE))
+	if (c.flags & ~CTM_MIGRATE_FLAGS)
 		return -EBADMSG;
 	err = ctm_route_pass(CTM_RPC_MIGRATE, req, len, resp, resp_len, &p, MIGRATE_CALL_MS);
 	if (err != 1)

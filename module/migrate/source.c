@@ -1101,13 +1101,14 @@ static int freeze_early(struct ctm_mig_src *j)
 void ctm_source_run(struct ctm_mig_src *j)
 {
 	struct ctm_process *p = j->p;
-	bool moved = false;
+	bool moved = false, suspended;
 	int err;
 
 	mutex_lock(&p->op_lock);
 	j->holds = true;
 	err = p->here ? 0 : -ESRCH;
-	if (!err && READ_ONCE(p->state) == CTM_STATE_SUSPENDED) {	/* while we waited */
+	suspended = READ_ONCE(p->state) == CTM_STATE_SUSPENDED;
+	if (!err && suspended && !j->resume) {	/* while we waited */
 		strscpy(j->why, "it is suspended", sizeof(j->why));
 		err = -EINVAL;
 	}
@@ -1126,7 +1127,7 @@ void ctm_source_run(struct ctm_mig_src *j)
 			set_state(p, CTM_STATE_MOVING);
 		source_loop(j);
 		if (p->here && !j->trial)
-			set_state(p, CTM_STATE_RUNNING);
+			set_state(p, suspended ? CTM_STATE_SUSPENDED : CTM_STATE_RUNNING);
 	}
 	if (j->held && j->holds && p->here && p->freezers)
 		ctm_thaw(p);
@@ -1229,7 +1230,7 @@ int ctm_source_claim(struct ctm_mig_src *j)
 		err = -ESRCH;
 	else if (p->under_way || p->arriving)
 		err = -EBUSY;
-	else if (p->state == CTM_STATE_SUSPENDED)
+	else if (p->state == CTM_STATE_SUSPENDED && !j->resume)
 		err = -EINVAL;
 	if (!err) {
 		id.epoch = p->epoch;

@@ -27,6 +27,7 @@ struct ctm_mig_src {
 	bool shallow;			/* a trial that never freezes the process */
 	bool late;			/* freeze first, then announce: it changes too often */
 	bool more;			/* another attempt may follow */
+	bool resume;			/* a suspended process may migrate, and then runs */
 	bool cluster;			/* the cluster decided it, so it costs one TTL hop */
 	bool refused;			/* the destination sent REFUSE */
 	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);

@@ -197,8 +197,6 @@ void ctm_conn_abort_peer(u32 id, u64 boot);
 void ctm_conn_abort_streams(void);
 /**
  * ctm_conn_abort_stale() - abort the connections whose cluster key is no longer accepted
- *
- * homefs connections are kept, because they cannot be reopened.
  */
 void ctm_conn_abort_stale(void);
 /** ctm_conn_abort_handshakes() - abort the outgoing connections that are still in the handshake */

@@ -354,10 +354,9 @@ static bool match_stream(const struct ctm_conn *c, u64 arg)
 	return c->peer && c->channel != CTM_CHANNEL_CALL;
 }
 
-/* homefs connections are exempt, because the mount could not reconnect. */
 static bool match_stale(const struct ctm_conn *c, u64 arg)
 {
-	return c->peer && c->channel != CTM_CHANNEL_HOMEFS && !ctm_auth_knows(c->by);
+	return c->peer && !ctm_auth_knows(c->by);
 }
 
 static bool match_handshaking(const struct ctm_conn *c, u64 arg)

@@ -101,16 +101,6 @@ static int wait_frozen(struct ctm_process *p, struct task_struct *caller, ktime_
 	}
 }
 
-/* The 9P client (run --home-fs) returns EAGAIN when a wait for a lock is interrupted. */
-static bool lock_interrupted(const struct pt_regs *regs)
-{
-	u32 nr = regs->orig_ax, cmd = regs->si;
-
-	return (long)regs->ax == -EAGAIN &&
-	       ((nr == __NR_fcntl && (cmd == F_SETLKW || cmd == F_OFD_SETLKW)) ||
-		(nr == __NR_flock && !(cmd & LOCK_NB)));
-}
-
 /*
  * Restart the system calls that returned EINTR. A signal with a handler still makes them return
  * EINTR. Nothing else accesses the registers of a frozen task.
@@ -126,9 +116,8 @@ static void hide_interrupts(struct ctm_process *p)
 		if (!in_capsule(t, p) || !is_live(t) || !t->frozen || smp_load_acquire(&t->on_cpu))
 			continue;
 		regs = task_pt_regs(t);
-		if (user_64bit_mode(regs) &&
-		    (lock_interrupted(regs) ||
-		     ((long)regs->ax == -EINTR && ctm_call_repeats((u32)regs->orig_ax))))
+		if (user_64bit_mode(regs) && (long)regs->ax == -EINTR &&
+		    ctm_call_repeats((u32)regs->orig_ax))
 			regs->ax = -ERESTARTNOHAND;
 	}
 	rcu_read_unlock();

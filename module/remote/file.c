@@ -89,13 +89,10 @@ const struct ctm_plain_ioctl *ctm_plain_ioctl(unsigned int cmd)
 	return NULL;
 }
 
-struct ctm_rfiles *ctm_rfiles_of(struct ctm_process *p)
+struct ctm_rfiles *ctm_rfiles_alloc(struct ctm_process *p)
 {
-	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles), *old;
+	struct ctm_rfiles *rf = kzalloc(sizeof(*rf), GFP_KERNEL_ACCOUNT);
 
-	if (rf)
-		return rf;
-	rf = kzalloc(sizeof(*rf), GFP_KERNEL_ACCOUNT);
 	if (!rf)
 		return NULL;
 	rf->p = p;
@@ -105,11 +102,24 @@ struct ctm_rfiles *ctm_rfiles_of(struct ctm_process *p)
 	init_waitqueue_head(&rf->ev_wait);
 	init_waitqueue_head(&rf->work_wait);
 	INIT_LIST_HEAD(&rf->files);
+	INIT_LIST_HEAD(&rf->mounts);
 	INIT_LIST_HEAD(&rf->ops);
 	INIT_LIST_HEAD(&rf->queue);
 	INIT_LIST_HEAD(&rf->ready);
 	INIT_LIST_HEAD(&rf->ready_link);
 	mutex_init(&rf->send);
+	return rf;
+}
+
+struct ctm_rfiles *ctm_rfiles_of(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles), *old;
+
+	if (rf)
+		return rf;
+	rf = ctm_rfiles_alloc(p);
+	if (!rf)
+		return NULL;
 	old = cmpxchg(&p->rfiles, NULL, rf);
 	if (!old)
 		return rf;
@@ -132,6 +142,7 @@ void ctm_rfiles_free(struct ctm_process *p)
 		ctm_rhost_put(rf->host);
 	}
 	ctm_home_drop(rf);
+	ctm_home_drop_mounts(rf);
 	ctm_process_put(rf->root);
 	ctm_hlock_forget(rf);
 	mem_cgroup_put(rf->memcg);
@@ -398,6 +409,7 @@ void ctm_rfiles_ended(struct ctm_process *p)
 	rf->closed = true;
 	spin_unlock(&rf->lock);
 	ctm_home_drop(rf);
+	ctm_home_drop_mounts(rf);
 	ctm_deputy_drain(rf);
 	wake_up_all(&rf->work_wait);
 	wake_up_all(&rf->ev_wait);

@@ -49,6 +49,25 @@ struct poll_table_struct;
  */
 int ctm_rfile_export(struct ctm_process *p, struct file *f, u64 *handle);
 /**
+ * ctm_rfiles_keep_mounts() - keep the mount namespaces that the exported files were opened in
+ * @p: frozen process, all of whose files have been exported
+ * @leader: its leader
+ *
+ * Context: Home node. May sleep.
+ * Return: 0 or -errno.
+ */
+int ctm_rfiles_keep_mounts(struct ctm_process *p, struct task_struct *leader);
+/**
+ * ctm_dir_unread() - check whether a directory has entries behind its position
+ * @f: open directory that no task uses
+ *
+ * This acts like a getdents(2) whose buffer is too small for the next entry, so the process still
+ * gets that entry later.
+ *
+ * Return: 1 if so, 0 if not, or -errno.
+ */
+int ctm_dir_unread(struct file *f);
+/**
  * ctm_rfile_sync() - write the dirty mapped pages of a remote file back to home
  * @f: any open file; nothing happens unless it is a remote file
  *

@@ -263,11 +263,11 @@ int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
 		return -ENOMEM;
 	spin_lock(&rf->lock);
 	list_for_each_entry(hf, &rf->files, link)
-		if (hf->file == f) {
+		if (hf->file == f && !hf->view_inode) {
 			*handle = hf->handle;
 			goto out;
 		}
-	err = rf->closed ? -ESRCH : rf->nfiles == CTM_RFILES_MAX ? -EMFILE : 0;
+	err = rf->closed ? -ESRCH : rf->nfiles - rf->nviews == CTM_RFILES_MAX ? -EMFILE : 0;
 	if (err)
 		goto out;
 	*handle = new->handle = ++rf->next_handle;
@@ -289,8 +289,11 @@ int ctm_home_insert(struct ctm_hop *op, struct ctm_hfile *hf)
 	int err;
 
 	spin_lock(&rf->lock);
-	err = op->dead || rf->closed ? -EIO : rf->nfiles == CTM_RFILES_MAX ? -EMFILE : 0;
+	err = op->dead || rf->closed ? -EIO :
+	      rf->nfiles - rf->nviews == CTM_RFILES_MAX ? -EMFILE : 0;
 	list_for_each_entry(next, &rf->files, link) {
+		if (next->view_inode)
+			continue;
 		if (next->handle == hf->handle)
 			err = -ENOMEM;	/* an earlier attempt got there first: have it repeated */
 		if (next->handle >= hf->handle)
@@ -339,6 +342,8 @@ static unsigned int copy_files(struct ctm_rfiles *rf, struct file_copy *v, unsig
 	list_for_each_entry(hf, &rf->files, link) {
 		if (n == room)
 			break;
+		if (hf->view_inode)
+			continue;
 		v[n].file = get_file(hf->file);
 		v[n++].handle = hf->handle;
 	}
@@ -417,7 +422,8 @@ struct file *ctm_home_file(struct ctm_rfiles *rf, u64 handle, unsigned int oflag
 	if (!hf)
 		return NULL;
 	ctm_hfile_flags(hf, oflags & CTM_RFILE_FLAGS);
-	f = get_file(hf->file);
+	f = hf->view_inode && ctm_home_needs_remount(hf->file) ?
+		ctm_home_remount(hf->file, hf->file->f_flags) : get_file(hf->file);
 	hfile_put(hf);
 	return f;
 }
@@ -429,7 +435,7 @@ static struct ctm_hfile *next_hfile(struct ctm_rfiles *rf, u64 after)
 
 	spin_lock(&rf->lock);
 	list_for_each_entry(hf, &rf->files, link)
-		if (hf->handle > after) {
+		if (hf->handle > after && !hf->view_inode) {
 			kref_get(&hf->ref);
 			found = hf;
 			break;
@@ -473,12 +479,28 @@ static void close_hfile(struct ctm_rfiles *rf, u64 handle)
 		if (hf->handle == handle) {
 			list_del(&hf->link);
 			rf->nfiles--;
+			rf->nviews -= !!hf->view_inode;
 			found = hf;
 			break;
 		}
 	spin_unlock(&rf->lock);
 	if (found)
 		hfile_drop(found);
+}
+
+struct ctm_hfile *ctm_hfile_find(struct ctm_rfiles *rf, u64 handle)
+{
+	return find_hfile(rf, handle);
+}
+
+void ctm_hfile_put(struct ctm_hfile *hf)
+{
+	hfile_put(hf);
+}
+
+void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)
+{
+	close_hfile(rf, handle);
 }
 
 /* ---- operations ---- */
@@ -736,6 +758,7 @@ void ctm_home_drop(struct ctm_rfiles *rf)
 		if (hf) {
 			list_del(&hf->link);
 			rf->nfiles--;
+			rf->nviews -= !!hf->view_inode;
 		}
 		spin_unlock(&rf->lock);
 		if (hf)
@@ -814,7 +837,8 @@ static bool awaits_host(struct ctm_process *p)
 	struct ctm_rfiles *rf = p->rfiles;
 
 	/* A child of DIST_FORK connects only when it uses a file. */
-	return READ_ONCE(rf->pause) == CTM_PAUSE_QUIET && READ_ONCE(rf->nfiles) &&
+	return READ_ONCE(rf->pause) == CTM_PAUSE_QUIET &&
+	       READ_ONCE(rf->nfiles) != READ_ONCE(rf->nviews) &&
 	       (!p->parent || READ_ONCE(rf->epoch)) && !ctm_process_host_gone(p, false);
 }
 

@@ -30,6 +30,7 @@
 #include <linux/uio.h>
 
 #include "compat/compat.h"
+#include "process/recall.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 
@@ -658,8 +659,34 @@ void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 
 static int rfile_release(struct inode *inode, struct file *f)
 {
-	ctm_rnode_release(ctm_rnode_of(f), f->f_flags);
+	if (atomic_dec_return(&ctm_rnode_of(f)->reopens) < 0)
+		ctm_rnode_release(ctm_rnode_of(f), f->f_flags);
 	return 0;
+}
+
+/*
+ * Opens the file again through /proc, as a write to /dev/stderr does. If the position plays no
+ * part, the file at home can serve both. Otherwise only home can open it.
+ */
+static int rfile_reopen(struct inode *inode, struct file *f)
+{
+	struct ctm_rnode *n = inode->i_private;
+	unsigned int had = n->oflags & O_ACCMODE;
+	struct ctm_process *p;
+	int err;
+
+	if (!ctm_rhost_member(n->host))
+		return -ENXIO;
+	if ((had == O_RDWR || had == (f->f_flags & O_ACCMODE)) &&
+	    (n->stream || (n->oflags & f->f_flags & O_APPEND && !(f->f_mode & FMODE_READ)))) {
+		f->f_pos = POS_HERE;
+		f->f_mode &= ~FMODE_ATOMIC_POS;
+		return atomic_inc_unless_negative(&n->reopens) ? 0 : -ENXIO;
+	}
+	p = ctm_process_of_task(current);
+	err = p ? ctm_recall(p, "opens a file again that stays at home") : -ENXIO;
+	ctm_process_put(p);
+	return err;
 }
 
 static const struct file_operations plain_fops = {
@@ -676,6 +703,7 @@ static const struct file_operations plain_fops = {
 	.lock		= ctm_rfile_lock,
 	.flock		= ctm_rfile_flock,
 	.flush		= ctm_rfile_flush,
+	.open		= rfile_reopen,
 	.release	= rfile_release,
 };
 
@@ -694,6 +722,7 @@ static const struct file_operations stream_fops = {
 	.lock		= ctm_rfile_lock,
 	.flock		= ctm_rfile_flock,
 	.flush		= ctm_rfile_flush,
+	.open		= rfile_reopen,
 	.release	= rfile_release,
 };
 
@@ -858,6 +887,7 @@ static struct inode *new_remote_inode(struct ctm_rhost *host, u64 handle,
 	inode->i_mode = mode;
 	inode->i_rdev = get_rdev(a);
 	n->stream = !S_ISREG(mode) && !S_ISBLK(mode);
+	inode->i_fop = n->stream ? &stream_fops : &plain_fops;
 	cache_attr(inode, a);
 	return inode;
 }

@@ -92,6 +92,9 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @memcg: memory cgroup of the deputy, which pays for queued operations; a reference, set once
  * @locks_left: the module has taken over the locks of @lockers; protected by @send
  * @passes_creds: one of @files is a unix socket that asks for the credentials of senders
+ * @mounts: mount namespaces that @files were opened in (mounts.c); protected by @send
+ * @nviews: how many of @files are served through the view
+ * @next_view: handle that the next of those gets, unless it is in use
  * @host: state on a remote host; a reference, NULL until first needed
  */
 struct ctm_rfiles {
@@ -137,6 +140,9 @@ struct ctm_rfiles {
 	struct mem_cgroup *memcg;
 	bool locks_left;
 	bool passes_creds;
+	struct list_head mounts;
+	unsigned int nviews;
+	u32 next_view;
 
 	/* host */
 	struct ctm_rhost *host;
@@ -149,6 +155,14 @@ struct ctm_rfiles {
  * Return: The state, or NULL if out of memory.
  */
 struct ctm_rfiles *ctm_rfiles_of(struct ctm_process *p);
+
+/**
+ * ctm_rfiles_alloc() - allocate an empty state that is not attached to a process
+ * @p: value for its @p field; may be NULL if it holds only files of a view
+ *
+ * Return: The state, to be freed with kfree(), or NULL.
+ */
+struct ctm_rfiles *ctm_rfiles_alloc(struct ctm_process *p);
 
 /* ---- home ---- */
 
@@ -167,6 +181,8 @@ struct ctm_hwait {
  * @new_owner_has: the same; the new owner of the locks has this file open
  * @handle: number by which the host refers to the file
  * @file: the open file
+ * @view_inode: if it is served through the view, its ctm_homefs_inode(); else NULL
+ * @view_user: the latest table descriptor that has used it, protected by rf->lock
  * @pollable: reads and writes can block
  * @regular: it is a regular file
  * @log: it is the log of a detached process
@@ -195,6 +211,8 @@ struct ctm_hfile {
 	bool new_owner_has;
 	u64 handle;
 	struct file *file;
+	const struct inode *view_inode;
+	u64 view_user;
 	bool pollable;
 	bool regular, log, rewritten, lost;
 	struct list_head reopened;
@@ -333,6 +351,24 @@ static inline bool ctm_interrupted(s64 ret)
  */
 int ctm_hfile_attr(struct ctm_hfile *hf, struct ctm_rw_attr *out, unsigned int sync);
 void ctm_hfile_flags(struct ctm_hfile *hf, unsigned int oflags);
+
+/* mounts.c */
+void ctm_home_drop_mounts(struct ctm_rfiles *rf);
+/* Must a file of the view be opened again on a mount of the namespace in which it is used? */
+bool ctm_home_needs_remount(struct file *f);
+/**
+ * ctm_home_remount() - open a file again on the current task's own mount of its file system
+ * @f: open file
+ * @flags: open flags, which must allow no more than those of @f
+ *
+ * Return: The new file or, if that is not possible, another reference to @f.
+ */
+struct file *ctm_home_remount(struct file *f, unsigned int flags);
+
+/* For homefs_table.c: look an entry up, with a reference; drop that; remove an entry. */
+struct ctm_hfile *ctm_hfile_find(struct ctm_rfiles *rf, u64 handle);
+void ctm_hfile_put(struct ctm_hfile *hf);
+void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle);
 
 int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle);
 /**
@@ -897,6 +933,7 @@ bool ctm_rhost_numbers(struct ctm_rhost *host, const void *table, u32 pid);
  * @host: the host state, referenced
  * @link: entry in host->nodes, protected by host->lock
  * @handle: handle of the file at home
+ * @reopens: its open files besides the first; negative when none is left
  * @stream: I/O can block indefinitely
  * @locks: the capsule may hold POSIX locks on this file at home; never cleared
  * @wait: pollers wait here
@@ -912,6 +949,7 @@ struct ctm_rnode {
 	struct ctm_rhost *host;
 	struct list_head link;
 	u64 handle;
+	atomic_t reopens;
 	bool stream;
 	bool locks;
 	wait_queue_head_t wait;

@@ -1,54 +1,45 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Byte streams between the file server at home and the 9P mount on a remote host.
+ * Byte streams between the relay of a view on a remote host and its file server at home.
  *
- * The host connects. At home, the thread that serves the connection hands it as a file to the
- * server that is bound to the process, and sends the host a reply. The thread then stays until that
- * file is closed or the connection is aborted. The file outlives an aborted connection and returns
- * -EIO, as does the host's file, which belongs to a mount. Nothing is retransmitted: once either
- * node declares the other dead, the mount is unusable until the process migrates.
+ * The host connects. At home, the thread that serves the connection queues it for the listener,
+ * which accepts it as a file. The thread then stays until that file is closed or the connection is
+ * aborted. The files on both nodes outlive an aborted connection and return -EIO. The relay then
+ * connects again.
  *
- * The 9P client waits for the server's reply even if the calling task was killed. The server may be
- * stopped, or blocked in an unresponsive file system. A watchdog therefore aborts a mount's stream
- * when a task of the capsule is unable to exit, or when the server leaves a request unanswered
- * during a migration, whose worker may be the one that waits.
- *
- * servers_lock protects the list of servers and each server's list of waiting streams.
+ * streams_lock protects the queue and the number of listeners.
  */
 #include <linux/anon_inodes.h>
 #include <linux/file.h>
 #include <linux/fs.h>
-#include <linux/pid_namespace.h>
 #include <linux/poll.h>
-#include <linux/sched/signal.h>
 #include <linux/slab.h>
+#include <linux/uaccess.h>
 #include <linux/uio.h>
-#include <linux/workqueue.h>
 
 #include "compat/compat.h"
 #include "net/transport.h"
-#include "remote/homefs.h"
+#include "remote/homefs_internal.h"
 
 #define CONNECT_MS	5000u
 #define IO_MS		15000u
-#define TAKE_MS		10000u	/* the server forks for each stream */
+#define TAKE_MS		10000u	/* for the listener to accept a stream */
 #define LOOK_MS		500u
-#define WATCH_MS	10000u
-#define WATCH_LOOKS	3u
 #define LEFT_MS		60000u	/* how long a former host may keep its stream */
-#define LOST_MS		30000u	/* bounds a path operation when home is unreachable */
+#define LOST_MS		30000u	/* unacknowledged data ends a connection after this time */
 
-#define VERSION		1u
+#define VERSION		2u
 
-/* Request from the host to home. */
+/* Request from the host to home. The fields are those of struct ctm_homefs. */
 struct homefs_hello {
 	__le64 gpid;
+	__le64 session;
 	__le32 version;
 	__le32 uid;
-	__le32 gid;
+	__le32 flags;
 	__le32 pad;
 };
-static_assert(sizeof(struct homefs_hello) == 24, "wire");
+static_assert(sizeof(struct homefs_hello) == 32, "wire");
 
 /* Reply from home. After it, the stream belongs to the server. */
 struct homefs_reply {
@@ -62,85 +53,38 @@ struct stream {
 	struct kref ref;
 	struct ctm_conn *conn;		/* a reference; an outgoing connection is also owned */
 	bool outgoing;
-	struct delayed_work watch;	/* watchdog on the host; owns the next four fields */
-	unsigned int stalls;	/* consecutive checks that found a migration without a reply */
-	struct pid *keeper;
-	struct pid *dying;		/* exiting task found by the last check */
-	unsigned int looks;		/* consecutive earlier checks that found it too */
-	u64 gpid;			/* on the host; constant */
-	bool asked, heard;		/* a write came last; a read came since the last check */
+	struct homefs_hello hello;	/* at home; constant */
+	u64 cgroup;			/* at home: of the process's caller; constant */
 	bool taken, closed;		/* at home */
 	wait_queue_head_t wait;		/* woken when @taken or @closed is set */
-	struct list_head waiting;	/* servers_lock */
+	struct list_head waiting;	/* streams_lock */
 };
 
-/* A file server at home. It lives as long as the file that was bound. */
-struct ctm_homefs_server {
-	struct list_head all;
-	struct list_head waiting;	/* streams that it has not accepted yet */
-	struct ctm_process *p;		/* a reference */
-	u32 uid, gid;
-};
+static LIST_HEAD(streams);		/* not yet accepted */
+static unsigned int listeners;
+static DEFINE_SPINLOCK(streams_lock);
+static DECLARE_WAIT_QUEUE_HEAD(streams_wait);
 
-static LIST_HEAD(servers);
-static DEFINE_SPINLOCK(servers_lock);
-
-/* ---- watchdog ---- */
-
-/*
- * Finds a task of the capsule that was killed or is exiting but has not finished. If the keeper is
- * gone while the mount still exists, the keeper counts as that task. Returns a reference, or NULL.
- */
-static struct pid *find_dying(struct pid *keeper)
+int ctm_homefs_install(const char *name, const struct file_operations *fops, void *data)
 {
-	struct task_struct *g, *t;
-	struct pid *pid = NULL;
-
-	rcu_read_lock();
-	if (!pid_task(keeper, PIDTYPE_TGID))
-		pid = get_pid(keeper);
-	for_each_process_thread(g, t) {
-		if (pid)
-			break;
-		if (t->exit_state || !(t->flags & PF_EXITING || fatal_signal_pending(t)) ||
-		    task_active_pid_ns(t) != ns_of_pid(keeper))
-			continue;
-		pid = get_pid(task_pid(t));
-	}
-	rcu_read_unlock();
-	return pid;
+	return anon_inode_getfd(name, fops, data, O_RDWR | O_CLOEXEC);
 }
 
-static bool stalls_migration(struct stream *s)
+long ctm_homefs_ioctl(struct file *f, unsigned int nr, unsigned long uarg,
+		      int (*fn)(void *data, struct ctm_homefs *arg))
 {
-	struct ctm_process *p = ctm_process_find(s->gpid);
-	bool ret = p && READ_ONCE(p->under_way) && READ_ONCE(s->asked) && !READ_ONCE(s->heard);
+	void __user *user = (void __user *)uarg;
+	struct ctm_homefs arg;
+	int err;
 
-	WRITE_ONCE(s->heard, false);
-	ctm_process_put(p);
-	return ret;
-}
-
-static void check_stuck_tasks(struct work_struct *work)
-{
-	struct stream *s = container_of(to_delayed_work(work), struct stream, watch);
-	struct pid *pid = find_dying(s->keeper);
-
-	s->looks = pid && pid == s->dying ? s->looks + 1 : 0;
-	put_pid(s->dying);
-	s->dying = pid;
-	s->stalls = stalls_migration(s) ? s->stalls + 1 : 0;
-	if (s->looks < WATCH_LOOKS && s->stalls <= WATCH_LOOKS)
-		schedule_delayed_work(&s->watch, msecs_to_jiffies(WATCH_MS));
-	else
-		ctm_conn_abort(s->conn);
-}
-
-static void stop_watchdog(struct stream *s)
-{
-	cancel_delayed_work_sync(&s->watch);
-	put_pid(s->dying);
-	put_pid(s->keeper);
+	if (nr != CTM_IOC_HOMEFS)
+		return -ENOTTY;
+	if (copy_from_user(&arg, user, sizeof(arg)))
+		return -EFAULT;
+	if (arg.size != sizeof(arg) || arg.flags & ~CTM_HOMEFS_FLAGS)
+		return -EINVAL;
+	err = fn(f->private_data, &arg);
+	return !err && copy_to_user(user, &arg, sizeof(arg)) ? -EFAULT : err;
 }
 
 /* ---- the stream's file ---- */
@@ -157,11 +101,6 @@ static struct stream *stream_new(struct ctm_conn *conn, bool outgoing)
 	ctm_conn_set_patience(conn, LOST_MS);
 	init_waitqueue_head(&s->wait);
 	INIT_LIST_HEAD(&s->waiting);
-	if (outgoing) {
-		s->keeper = get_pid(task_tgid(current));
-		INIT_DELAYED_WORK(&s->watch, check_stuck_tasks);
-		schedule_delayed_work(&s->watch, msecs_to_jiffies(WATCH_MS));
-	}
 	return s;
 }
 
@@ -169,16 +108,14 @@ static void stream_free(struct kref *ref)
 {
 	struct stream *s = container_of(ref, struct stream, ref);
 
-	if (s->outgoing) {
-		stop_watchdog(s);
+	if (s->outgoing)
 		ctm_conn_close(s->conn);
-	} else {
+	else
 		ctm_conn_put(s->conn);
-	}
 	kfree(s);
 }
 
-/* Maps EOF and connection errors to -EIO. The 9P client would not treat EOF as an error. */
+/* Maps EOF and connection errors to -EIO. */
 static ssize_t map_io_result(ssize_t ret)
 {
 	return ret > 0 || ret == -EAGAIN || ret == -ERESTARTSYS || ret == -EFAULT ? ret :
@@ -193,21 +130,14 @@ static bool may_block(const struct kiocb *iocb)
 static ssize_t stream_read(struct kiocb *iocb, struct iov_iter *to)
 {
 	struct stream *s = iocb->ki_filp->private_data;
-	ssize_t n = iov_iter_count(to) ?
-		    map_io_result(ctm_conn_read(s->conn, to, may_block(iocb))) : 0;
 
-	if (n > 0) {
-		WRITE_ONCE(s->asked, false);
-		WRITE_ONCE(s->heard, true);
-	}
-	return n;
+	return iov_iter_count(to) ? map_io_result(ctm_conn_read(s->conn, to, may_block(iocb))) : 0;
 }
 
 static ssize_t stream_write(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct stream *s = iocb->ki_filp->private_data;
 
-	WRITE_ONCE(s->asked, true);
 	return iov_iter_count(from) ?
 		map_io_result(ctm_conn_write(s->conn, from, may_block(iocb))) : 0;
 }
@@ -240,198 +170,159 @@ static const struct file_operations stream_fops = {
 /* Returns a descriptor or -errno. On success the file takes over the caller's reference. */
 static int stream_install(struct stream *s)
 {
-	struct file *f;
-	int fd = get_unused_fd_flags(O_CLOEXEC);
-
-	if (fd < 0)
-		return fd;
-	f = anon_inode_getfile("[continuum-homefs]", &stream_fops, s, O_RDWR);
-	if (IS_ERR(f)) {
-		put_unused_fd(fd);
-		return PTR_ERR(f);
-	}
-	fd_install(fd, f);
-	return fd;
+	return ctm_homefs_install("[continuum-view]", &stream_fops, s);
 }
 
-/* ---- home: the file server ---- */
+/* ---- home: the listener ---- */
 
-static struct ctm_homefs_server *find_server(u64 gpid)
-{
-	struct ctm_homefs_server *s;
-
-	lockdep_assert_held(&servers_lock);
-	list_for_each_entry(s, &servers, all)
-		if (s->p->gpid == gpid)
-			return s;
-	return NULL;
-}
-
-static int add_server(struct ctm_homefs_server *s)
-{
-	int err = 0;
-
-	spin_lock(&servers_lock);
-	if (find_server(s->p->gpid))
-		err = -EBUSY;
-	else
-		list_add_tail(&s->all, &servers);
-	spin_unlock(&servers_lock);
-	return err;
-}
-
-struct ctm_homefs_server *ctm_homefs_bind(const struct ctm_homefs *arg)
-{
-	struct ctm_homefs_server *s;
-	struct ctm_process *p;
-	int err = -EINVAL;
-
-	if (!capable(CAP_SYS_ADMIN))
-		return ERR_PTR(-EPERM);
-	p = ctm_process_find(arg->gpid);
-	if (!p)
-		return ERR_PTR(-ESRCH);
-	if (!ctm_process_is_home(p) || !(READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS))
-		goto err_process;
-	s = kzalloc(sizeof(*s), GFP_KERNEL_ACCOUNT);
-	err = -ENOMEM;
-	if (!s)
-		goto err_process;
-	INIT_LIST_HEAD(&s->waiting);
-	s->p = p;
-	s->uid = arg->uid;
-	s->gid = arg->gid;
-	err = add_server(s);
-	if (!err)
-		return s;
-	kfree(s);
-err_process:
-	ctm_process_put(p);
-	return ERR_PTR(err);
-}
-
-/* Streams that are still waiting are not woken; they time out after TAKE_MS. */
-void ctm_homefs_unbind(struct ctm_homefs_server *s)
-{
-	spin_lock(&servers_lock);
-	list_del(&s->all);
-	while (!list_empty(&s->waiting))
-		list_del_init(s->waiting.next);
-	spin_unlock(&servers_lock);
-	ctm_process_put(s->p);
-	kfree(s);
-}
-
-/* Returns the next waiting stream with a reference for its file, or NULL. */
-static struct stream *take_stream(struct ctm_homefs_server *server)
+static int accept_stream(void *unused, struct ctm_homefs *arg)
 {
 	struct stream *s;
 
-	spin_lock(&servers_lock);
-	s = list_first_entry_or_null(&server->waiting, struct stream, waiting);
+	if (arg->op != CTM_HOMEFS_ACCEPT)
+		return -EINVAL;
+	spin_lock(&streams_lock);
+	s = list_first_entry_or_null(&streams, struct stream, waiting);
 	if (s) {
 		list_del_init(&s->waiting);
 		kref_get(&s->ref);
 	}
-	spin_unlock(&servers_lock);
-	return s;
+	spin_unlock(&streams_lock);
+	if (!s)
+		return -EAGAIN;
+	arg->gpid = le64_to_cpu(s->hello.gpid);
+	arg->session = le64_to_cpu(s->hello.session);
+	arg->uid = le32_to_cpu(s->hello.uid);
+	arg->flags = le32_to_cpu(s->hello.flags);
+	arg->cgroup = s->cgroup;
+	kref_get(&s->ref);		/* another thread can close the descriptor at once */
+	arg->fd = stream_install(s);
+	if (arg->fd < 0)
+		kref_put(&s->ref, stream_free);
+	WRITE_ONCE(s->taken, arg->fd >= 0);
+	wake_up_all(&s->wait);
+	kref_put(&s->ref, stream_free);
+	return min(arg->fd, 0);
 }
 
-int ctm_homefs_next(struct ctm_homefs_server *server, struct ctm_homefs *arg)
+static long listener_ioctl(struct file *f, unsigned int nr, unsigned long uarg)
 {
-	struct stream *s = NULL;
-	int fd = wait_event_interruptible(server->p->wait, READ_ONCE(server->p->ended) ||
-					  (s = take_stream(server)));
+	return ctm_homefs_ioctl(f, nr, uarg, accept_stream);
+}
 
-	if (fd)
-		return fd;
-	if (!s)
-		return -ESRCH;
-	fd = stream_install(s);
-	if (fd < 0) {
-		kref_put(&s->ref, stream_free);
-		return fd;
-	}
-	arg->fd = fd;
-	WRITE_ONCE(s->taken, true);
-	wake_up_all(&s->wait);
+static __poll_t listener_poll(struct file *f, struct poll_table_struct *pt)
+{
+	poll_wait(f, &streams_wait, pt);
+	return list_empty_careful(&streams) ? 0 : EPOLLIN;
+}
+
+static void count_listeners(int change)
+{
+	spin_lock(&streams_lock);
+	listeners += change;
+	spin_unlock(&streams_lock);
+}
+
+static int listener_release(struct inode *inode, struct file *f)
+{
+	count_listeners(-1);
 	return 0;
+}
+
+static const struct file_operations listener_fops = {
+	.owner		= THIS_MODULE,
+	.unlocked_ioctl	= listener_ioctl,
+	.poll		= listener_poll,
+	.release	= listener_release,
+};
+
+static int open_listener(struct ctm_homefs *arg)
+{
+	count_listeners(1);
+	arg->fd = ctm_homefs_install("[continuum-views]", &listener_fops, NULL);
+	if (arg->fd < 0)
+		count_listeners(-1);
+	return min(arg->fd, 0);
 }
 
 /* ---- home: the connection's thread ---- */
 
-/* Admits only the current host, and the destination of a migration that home has approved. */
-static int check_peer(struct ctm_process *p, u32 node)
+/*
+ * Admits only the current host, and the destination of a migration that home has approved. A shared
+ * view serves many children of a fork, which end independently, so any node may have one.
+ */
+static int check_peer(struct stream *s)
 {
-	int err;
+	struct ctm_process *p = ctm_process_find(le64_to_cpu(s->hello.gpid));
+	u32 node = ctm_conn_peer(s->conn);
+	int err = -ESRCH;
 
-	spin_lock(&p->lock);
-	err = p->ended ? -ESRCH : p->leaving_to != node && p->host != node ? -EPERM : 0;
-	spin_unlock(&p->lock);
-	return err;
+	if (p) {
+		spin_lock(&p->lock);
+		if (!p->ended)
+			err = p->leaving_to != node && p->host != node ? -EPERM : 0;
+		spin_unlock(&p->lock);
+		ctm_process_put(p);
+	}
+	return le32_to_cpu(s->hello.flags) & CTM_HOMEFS_SHARED ? 0 : err;
 }
 
-static bool peer_still_allowed(const struct ctm_conn *conn, u64 gpid)
+/* Returns the id of the cgroup in which the family of @gpid was started, or 0. */
+static u64 caller_cgroup(u64 gpid)
 {
 	struct ctm_process *p = ctm_process_find(gpid);
-	bool may = p && !check_peer(p, ctm_conn_peer(conn));
+	struct ctm_process *root = p ? ctm_process_find(p->family) : NULL;
+	u64 id = root ? READ_ONCE(root->confinement.cgroup) : 0;
 
+	ctm_process_put(root);
 	ctm_process_put(p);
-	return may;
+	return id;
 }
 
 /*
  * Waits until the file is closed, the connection is aborted, or the process has been gone from the
  * peer for LEFT_MS.
  */
-static void await_end(struct stream *s, u64 gpid)
+static void await_end(struct stream *s)
 {
 	unsigned long seen = jiffies;
 
 	while (!READ_ONCE(s->closed) && !ctm_conn_aborted(s->conn) &&
 	       time_before(jiffies, seen + msecs_to_jiffies(LEFT_MS))) {
-		if (peer_still_allowed(s->conn, gpid))
+		if (!check_peer(s))
 			seen = jiffies;
 		wait_event_idle_timeout(s->wait, READ_ONCE(s->closed), msecs_to_jiffies(LOOK_MS));
 	}
 }
 
-static int queue_stream(struct stream *s, const struct homefs_hello *h)
+static int hand_to_listener(struct stream *s)
 {
-	struct ctm_process *p = ctm_process_find(le64_to_cpu(h->gpid));
-	struct ctm_homefs_server *server;
-	int err = p ? check_peer(p, ctm_conn_peer(s->conn)) : -ESRCH;
+	u32 uid = le32_to_cpu(s->hello.uid);
+	int err = check_peer(s);
 
-	if (!err && !ctm_conn_charge(s->conn, le32_to_cpu(h->uid)))
-		err = -EDQUOT;
-	if (err)
-		goto out;
-	spin_lock(&servers_lock);
-	server = find_server(p->gpid);
-	if (!server)
-		err = -ESRCH;
-	else if (server->uid != le32_to_cpu(h->uid) || server->gid != le32_to_cpu(h->gid))
-		err = -EACCES;
-	else
-		list_add_tail(&s->waiting, &server->waiting);
-	spin_unlock(&servers_lock);
-	if (!err)
-		wake_up_all(&p->wait);
-out:
-	ctm_process_put(p);
-	return err;
-}
-
-static int hand_to_server(struct stream *s, const struct homefs_hello *h)
-{
-	int err = queue_stream(s, h);
-
+	if (le32_to_cpu(s->hello.version) != VERSION ||
+	    le32_to_cpu(s->hello.flags) & ~CTM_HOMEFS_SHARED)
+		return -EPROTO;
 	if (err)
 		return err;
+	if (!uid && !ctm_node_allow_root())
+		return -EACCES;
+	if (!ctm_conn_charge(s->conn, uid))
+		return -EDQUOT;
+	s->cgroup = caller_cgroup(le64_to_cpu(s->hello.gpid));
+	spin_lock(&streams_lock);
+	if (listeners)
+		list_add_tail(&s->waiting, &streams);
+	else
+		err = -ECONNREFUSED;
+	spin_unlock(&streams_lock);
+	if (err)
+		return err;
+	wake_up_all(&streams_wait);
 	wait_event_idle_timeout(s->wait, READ_ONCE(s->taken), msecs_to_jiffies(TAKE_MS));
-	spin_lock(&servers_lock);
+	spin_lock(&streams_lock);
 	list_del_init(&s->waiting);
-	spin_unlock(&servers_lock);
+	spin_unlock(&streams_lock);
 	return READ_ONCE(s->taken) ? 0 : -ETIMEDOUT;
 }
 
@@ -451,22 +342,24 @@ static void serve_homefs_conn(struct ctm_conn *conn)
 		return;
 	}
 	ctm_conn_set_timeout(conn, 0);
-	err = le32_to_cpu(h.version) == VERSION ? hand_to_server(s, &h) : -EPROTO;
+	s->hello = h;
+	err = hand_to_listener(s);
 	a.error = cpu_to_le32(-err);
 	if (!ctm_conn_send(conn, &a, sizeof(a), false) && !err)
-		await_end(s, le64_to_cpu(h.gpid));
+		await_end(s);
 	kref_put(&s->ref, stream_free);
 }
 
 /* ---- host ---- */
 
-static int request_stream(struct ctm_conn *conn, u64 gpid, u32 uid, u32 gid)
+static int request_stream(struct ctm_conn *conn, const struct ctm_homefs *arg)
 {
 	struct homefs_hello h = {
-		.gpid = cpu_to_le64(gpid),
+		.gpid = cpu_to_le64(arg->gpid),
+		.session = cpu_to_le64(arg->session),
 		.version = cpu_to_le32(VERSION),
-		.uid = cpu_to_le32(uid),
-		.gid = cpu_to_le32(gid),
+		.uid = cpu_to_le32(arg->uid),
+		.flags = cpu_to_le32(arg->flags & CTM_HOMEFS_SHARED),
 	};
 	struct homefs_reply a;
 	int err;
@@ -481,31 +374,47 @@ static int request_stream(struct ctm_conn *conn, u64 gpid, u32 uid, u32 gid)
 	return le32_to_cpu(a.error) < MAX_ERRNO ? -(int)le32_to_cpu(a.error) : -EPROTO;
 }
 
-int ctm_homefs_open(struct ctm_process *p, u32 uid, u32 gid)
+static int connect_home(struct ctm_homefs *arg)
 {
-	struct ctm_conn *conn = ctm_conn_open(CTM_GPID_NODE(p->gpid), CTM_CHANNEL_HOMEFS,
-					      CONNECT_MS, NULL);
+	char said[CTM_REASON_MAX];	/* keeps the relay's retries out of the kernel log */
+	struct ctm_conn *conn = ctm_conn_open(CTM_GPID_NODE(arg->gpid), CTM_CHANNEL_HOMEFS,
+					      CONNECT_MS, said);
 	struct stream *s;
-	int fd;
+	int err;
 
 	if (IS_ERR(conn))
 		return PTR_ERR(conn);
-	fd = request_stream(conn, p->gpid, uid, gid);
-	if (fd)
-		goto err_close;
-	s = stream_new(conn, true);
-	fd = -ENOMEM;
-	if (!s)
-		goto err_close;
-	s->gpid = p->gpid;
-	fd = stream_install(s);
-	if (fd < 0)
+	err = request_stream(conn, arg);
+	s = err ? NULL : stream_new(conn, true);
+	if (!s) {
+		ctm_conn_close(conn);
+		return err ?: -ENOMEM;
+	}
+	arg->fd = stream_install(s);
+	if (arg->fd < 0)
 		kref_put(&s->ref, stream_free);
-	return fd;
+	return min(arg->fd, 0);
+}
 
-err_close:
-	ctm_conn_close(conn);
-	return fd;
+int ctm_homefs_call(struct ctm_homefs *arg)
+{
+	if (!capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	switch (arg->op) {
+	case CTM_HOMEFS_LISTEN:
+		return open_listener(arg);
+	case CTM_HOMEFS_TABLE:
+		return ctm_homefs_table(arg);
+	case CTM_HOMEFS_CONNECT:
+		return connect_home(arg);
+	case CTM_HOMEFS_MARK:
+		return ctm_homefs_mark(arg);
+	case CTM_HOMEFS_STATE:
+		return ctm_homefs_state(arg);
+	case CTM_HOMEFS_CACHE:
+		return ctm_homefs_cache(arg);
+	}
+	return -EINVAL;
 }
 
 int ctm_homefs_init(void)
@@ -517,4 +426,5 @@ int ctm_homefs_init(void)
 void ctm_homefs_exit(void)
 {
 	ctm_channel_serve(CTM_CHANNEL_HOMEFS, NULL);
+	ctm_homefs_mount_exit();
 }

@@ -1,49 +1,90 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Access to the home node's file systems from a remote host (run --home-fs).
+ * The module's part of the view: the home node's file tree, as a process on a remote host sees it.
  *
- * A server at home exports the files with the process's credentials, and the keeper on the host
- * mounts them. They speak 9P2000.L, which the module does not interpret. The module only provides
- * the streams. Each stream is a separate connection that both sides see as a file.
+ * The view is a FUSE file system. A relay on the host passes its requests to a file server at home
+ * (tools/view/). The module does not interpret them. It provides three things:
+ *
+ *   homefs.c        the authenticated stream between the relay and the server
+ *   homefs_table.c  home: the open files and their locks, which outlive a server and a host
+ *   homefs_mount.c  host: the page cache and the device numbers of the mounted view
  */
 #ifndef CTM_HOMEFS_H
 #define CTM_HOMEFS_H
 
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <linux/string.h>
+
 #include "process/registry.h"
 
-struct ctm_homefs_server;
+/* super_block.s_id of a view. Only CTM_HOMEFS_MARK sets it. */
+#define CTM_VIEW_ID	"continuum-view"
 
 /**
- * ctm_homefs_bind() - register the caller as the file server of a process
- * @arg: the process, and the user and group IDs that hosts must present
+ * ctm_fs_view() - check whether a file system is the view of a process on this host
+ * @sb: any super block
+ *
+ * Return: true if so.
+ */
+static inline bool ctm_fs_view(const struct super_block *sb)
+{
+	return sb->s_magic == FUSE_SUPER_MAGIC && !strcmp(sb->s_id, CTM_VIEW_ID);
+}
+
+/**
+ * ctm_homefs_call() - handle CTM_IOC_HOMEFS on /dev/continuum
+ * @arg: the request; receives the results
+ *
+ * Context: May sleep.
+ * Return: 0 or -errno; see struct ctm_homefs.
+ */
+int ctm_homefs_call(struct ctm_homefs *arg);
+
+/**
+ * ctm_homefs_export() - keep an open file at home, for the view on the next host
+ * @p: process that leaves its home
+ * @f: regular file or directory
+ * @handle: receives the handle; the same file always gets the same handle
  *
  * Context: Home node. May sleep.
- * Return: The server, or an ERR_PTR(): -EPERM without CAP_SYS_ADMIN, -ESRCH for an unknown process,
- * -EINVAL if this is not its home or it was started without CTM_ADOPT_HOMEFS, -EBUSY if it already
- * has a server, or -ENOMEM.
+ * Return: 0, -EMFILE, -ESRCH or -ENOMEM.
  */
-struct ctm_homefs_server *ctm_homefs_bind(const struct ctm_homefs *arg);
-void ctm_homefs_unbind(struct ctm_homefs_server *s);
-/**
- * ctm_homefs_next() - wait for the next stream from a host
- * @s: the server
- * @arg: receives the stream's descriptor in arg->fd
- *
- * Return: 0, -ESRCH if the process has exited, -ERESTARTSYS, or another -errno.
- */
-int ctm_homefs_next(struct ctm_homefs_server *s, struct ctm_homefs *arg);
+int ctm_homefs_export(struct ctm_process *p, struct file *f, u64 *handle);
 
 /**
- * ctm_homefs_open() - open a stream to the file server at home
- * @p: process on this remote host
- * @uid: real user ID of the process
- * @gid: real group ID of the process
+ * ctm_homefs_handle() - ask the relay under which handle home keeps a file of the view
+ * @f: open regular file or directory of a view
+ * @flush: first write changes that were made through mappings back to home
  *
- * Context: Process context. Waits for home for several seconds.
- * Return: A descriptor in the current task's table, -ESRCH if there is no server, -EPERM if home
- * does not expect the process on this node, -EACCES if the IDs do not match, or another -errno.
+ * Context: Sleeps. The relay gives up on a home that is silent for some seconds.
+ * Return: the handle, CTM_VIEW_NO_HANDLE, CTM_VIEW_NO_HANDLE_LOCKED, or -errno. A handle has
+ * CTM_VIEW_HANDLE_LOCKED added if locks were taken on the file.
  */
-int ctm_homefs_open(struct ctm_process *p, u32 uid, u32 gid);
+long ctm_homefs_handle(struct file *f, bool flush);
+
+/**
+ * ctm_homefs_users() - count the open files of an inode on this node
+ * @inode: result of ctm_homefs_inode()
+ * @readers: receives the number of files that are open only for reading
+ * @writers: receives the number of files that are open for writing
+ */
+static inline void ctm_homefs_users(const struct inode *inode, int *readers, int *writers)
+{
+	*readers = atomic_read(&inode->i_readcount);
+	*writers = max(atomic_read(&inode->i_writecount), 0);
+}
+
+/**
+ * ctm_homefs_inode() - get the inode that holds the data of an open file
+ * @f: any open file
+ *
+ * Return: the inode; on overlayfs, that of the underlying layer. It lives as long as @f.
+ */
+static inline struct inode *ctm_homefs_inode(const struct file *f)
+{
+	return d_real_inode(f->f_path.dentry);
+}
 
 int ctm_homefs_init(void);
 void ctm_homefs_exit(void);

@@ -342,6 +342,20 @@ static const char *set_keeper(struct config *config, const char *value)
 	return set_path(config->keeper, value);
 }
 
+static const char *set_local_paths(struct config *config, const char *value)
+{
+	const char *wanted = copy(config->local_paths, sizeof(config->local_paths), value);
+
+	for (char *at = config->local_paths; !wanted && *at; at++) {
+		if (*at == ',' || *at == '\t')
+			*at = ' ';
+		if (*at != ' ' && (at == config->local_paths || at[-1] == ' ') &&
+		    (*at != '/' || strchr(" \t,", at[1])))
+			wanted = "absolute paths of directories below /, such as \"/usr /opt\"";
+	}
+	return wanted;
+}
+
 static const char *set_log_dir(struct config *config, const char *value)
 {
 	return set_path(config->log_dir, value);
@@ -378,6 +392,7 @@ static const struct {
 	{ "user_memory_max", set_user_memory_max },
 	{ "allow_group", set_allow_group },
 	{ "keeper", set_keeper },
+	{ "local_paths", set_local_paths },
 	{ "log_dir", set_log_dir },
 };
 

@@ -46,6 +46,7 @@ struct config {
 	uint32_t allow_group;		/* a gid, or CONFIG_EVERYONE */
 	unsigned int seed_count;
 	char seeds[CONFIG_SEEDS_MAX][CONFIG_SEED_LENGTH];	/* ADDR[:PORT] */
+	char local_paths[PATH_MAX];	/* absolute paths, separated by spaces */
 	char keeper[PATH_MAX];		/* "": let continuumd find it */
 	char log_dir[PATH_MAX];
 };

@@ -43,7 +43,6 @@ enum daemon_request_type {
 
 #define DAEMON_DETACH	(1u << 0)
 #define DAEMON_KEEP	(1u << 1)
-#define DAEMON_HOMEFS	(1u << 2)	/* the start request has CTM_ADOPT_HOMEFS */
 
 struct daemon_request {
 	__u32 version;

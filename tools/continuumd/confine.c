@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Applies a client's restrictions to the processes that the daemon starts for it.  The deputy gets
- * all of them, and the file server only the cgroup.  The keeper applies them to the job itself.
+ * Applies a client's restrictions to the processes that the daemon starts for it.  The keeper
+ * applies them to the job itself.
  */
 #include <errno.h>
 #include <fcntl.h>

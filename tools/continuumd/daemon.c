@@ -25,7 +25,6 @@
 #include "client.h"
 #include "confine.h"
 #include "detach.h"
-#include "homefs.h"
 #include "keeper.h"
 #include "log.h"
 #include "node.h"
@@ -35,6 +34,7 @@
 #include "standby.h"
 #include "placement.h"
 #include "start.h"
+#include "view.h"
 
 #define RUN_DIR		"/run/continuum"
 #define PID_FILE	RUN_DIR "/continuumd.pid"
@@ -129,6 +129,7 @@ static int reload(char *error, size_t room)
 	fresh.port = daemon_state.config.port;
 	daemon_state.config = fresh;
 	result = apply_restrictions(&fresh, error, room) ?: node_reload(&daemon_state.config, error, room);
+	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);
 	return result;
 }
@@ -177,6 +178,7 @@ static void finish_terminating(void)
 	unsigned int away = machine_stops() ? 0 : node_count_dependent(node_id(&daemon_state.config));
 	char error[256];
 
+	view_stop();
 	if (away)
 		snprintf(error, sizeof(error), "%u of its processes on remote hosts %s on it (continuumctl drain --check)",
 			 away, away == 1 ? "depends" : "depend");
@@ -283,9 +285,14 @@ static void stopper_gone(void *waiting)
 static void request_stop(struct client *client, unsigned int flags)
 {
 	char error[256];
-	int result = flags & DAEMON_KEEP ? 0 : node_down(error, sizeof(error));
+	int result = 0;
 
+	if (!(flags & DAEMON_KEEP)) {
+		view_stop();
+		result = node_down(error, sizeof(error));
+	}
 	if (result) {
+		view_configure(&daemon_state.config);
 		client_refuse(client, -result, "%s", error);
 		return;
 	}
@@ -539,6 +546,7 @@ static int serve(void)
 		notify_failed(error);
 		return 1;
 	}
+	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);
 	record_start();
 	daemon_state.join_left_ms = JOIN_MS;
@@ -562,7 +570,6 @@ int main(int argc, char **argv)
 		{ "config", required_argument, NULL, 'c' },
 		{ "daemon", no_argument, NULL, 'd' },
 		{ "deputy", optional_argument, NULL, 'D' },
-		{ "homefs", required_argument, NULL, 'H' },
 		{ "help", no_argument, NULL, 'h' },
 		{ 0 }
 	};
@@ -580,8 +587,6 @@ int main(int argc, char **argv)
 			break;
 		case 'D':
 			detach_main(3, optarg);
-		case 'H':
-			homefs_main(3, optarg);
 		case 'h':
 			fputs(usage, stdout);
 			return 0;

@@ -17,7 +17,6 @@
 #include <unistd.h>
 
 #include "detach.h"
-#include "homefs.h"
 #include "keeper.h"
 #include "log.h"
 #include "record.h"
@@ -73,16 +72,6 @@ static void start_done(struct start *start, __u64 gpid)
 		keeper_kill(start->keeper);
 		start_fail(start, -fd, DAEMON_STAGE_CONTINUUM, "cannot create a deputy for the process");
 		return;
-	}
-	if (start->flags & DAEMON_HOMEFS && fd >= 0) {
-		int error = homefs_start(start->client, gpid);
-
-		if (error && error != -ESRCH) {
-			close(fd);
-			keeper_kill(start->keeper);
-			start_fail(start, -error, DAEMON_STAGE_CONTINUUM, "cannot start the file server (--home-fs)");
-			return;
-		}
 	}
 	process_log_name(&start->log, start->config, gpid);
 	if (fd >= 0)
@@ -170,10 +159,7 @@ static int rewrite_request(struct start *start, const struct client *client, str
 	if (result)
 		return result;
 	start_request_set_owner(&req, client);
-	if (!(req.start->flags & CTM_ADOPT_HOMEFS) != !(start->flags & DAEMON_HOMEFS))
-		result = -EINVAL;
-	else
-		result = add_log(start, log_fds_of(client), &req, request) ?: start_request_memfd(&req);
+	result = add_log(start, log_fds_of(client), &req, request) ?: start_request_memfd(&req);
 	start_request_free(&req);
 	if (result < 0)
 		return result;
@@ -199,9 +185,6 @@ static int launch(struct start *start, struct client *client, const char **what)
 {
 	int result;
 
-	*what = "root's files are served to no other node (--home-fs)";
-	if (start->flags & DAEMON_HOMEFS && !client->peer.uid)
-		return -EPERM;
 	*what = "cannot create the log file";
 	result = log_fds_of(client) ? process_log_create(&start->log, start->config, &client->peer) : 0;
 	if (result)

@@ -18,11 +18,16 @@ bool keeper_tell(struct keeper *k, __u32 type)
 
 int keeper_receive(struct keeper_msg *m, int *fds, unsigned int room)
 {
+	return keeper_receive_from(KEEPER_SOCKET_FD, m, sizeof(*m), fds, room);
+}
+
+int keeper_receive_from(int socket, void *m, size_t size, int *fds, unsigned int room)
+{
 	union {
 		struct sys_cmsghdr h;
 		char space[sizeof(struct sys_cmsghdr) + KEEPER_RECEIVE_FDS * sizeof(int)];
 	} control;
-	struct sys_iovec iov = { m, sizeof(*m) };
+	struct sys_iovec iov = { m, size };
 	struct sys_msghdr msg = {
 		.iov = &iov, .iovlen = 1, .control = &control, .controllen = sizeof(control),
 	};
@@ -30,7 +35,7 @@ int keeper_receive(struct keeper_msg *m, int *fds, unsigned int room)
 	long n;
 
 	do
-		n = SYS(recvmsg, KEEPER_SOCKET_FD, &msg, MSG_CMSG_CLOEXEC);
+		n = SYS(recvmsg, socket, &msg, MSG_CMSG_CLOEXEC);
 	while (n == -EINTR);
 	if (n <= 0)
 		return -EPIPE;
@@ -39,7 +44,7 @@ int keeper_receive(struct keeper_msg *m, int *fds, unsigned int room)
 			return -EBADMSG;
 		count = (control.h.len - sizeof(control.h)) / sizeof(int);
 	}
-	if (n != sizeof(*m) || count > room)
+	if ((size_t)n != size || count > room)
 		return -EBADMSG;
 	memcpy(fds, control.space + sizeof(control.h), count * sizeof(int));
 	return count;

@@ -21,6 +21,8 @@ struct keeper {
 	int sigfd;
 	int master, slave;	/* the pty, or -1 */
 	int code;		/* KEEPER_CODE_FD, or -1 */
+	int view;		/* connection to the relay of its view, or -1 */
+	int host;		/* with a view: the host's own root; else -1 */
 	bool daemon;		/* continuumd is still connected */
 	int leader;		/* pid in the capsule's namespace */
 	__u64 gpid;
@@ -51,6 +53,8 @@ bool keeper_tell(struct keeper *k, __u32 type);	/* message continuumd; false if 
  * Return: the number of descriptors, -EPIPE if continuumd has exited, or -EBADMSG.
  */
 int keeper_receive(struct keeper_msg *m, int *fds, unsigned int room);
+/* The same for a message of @size bytes from any @socket. */
+int keeper_receive_from(int socket, void *m, size_t size, int *fds, unsigned int room);
 
 /* Give the capsule a terminal. */
 void keeper_pty(struct keeper *k, __u32 uid);
@@ -85,12 +89,13 @@ void keeper_standby(struct keeper *k);
 /* Reuse the empty capsule for another child of the same fork, if that is possible. */
 void keeper_standby_again(struct keeper *k);
 /**
- * homefs_enter() - make the home node's file tree the capsule's root
- * @k: the keeper; it exits on failure
- *
- * Return: A descriptor of the host's own root, or -1 if the process is at home.
+ * view_enter() - make the view of the home node's files the capsule's root
+ * @k: the keeper; it exits on failure. Sets k->view and k->host.
+ * @land: the process, whose home is another node
  */
-int homefs_enter(struct keeper *k);
+void view_enter(struct keeper *k, const struct ctm_land *land);
+/* Wait until home has the changes to mapped files.  Return false if it has refused some. */
+bool view_settle(struct keeper *k);
 /* Run as a capsule's keeper.  The caller is its PID 1 and has the keeper's descriptors. */
 __attribute__((noreturn)) void keeper_begin(struct keeper *k, bool land);
 /* Create keepers until continuumd exits. */

@@ -67,7 +67,7 @@ __attribute__((noreturn, used)) void keeper_main(unsigned long *stack)
 	char **argv = (char **)(stack + 1);
 	__u64 all = ~0ull;
 
-	k->master = k->slave = k->code = -1;
+	k->master = k->slave = k->code = k->view = k->host = -1;
 	k->daemon = true;
 	if (stack[0] != 2 || (memcmp(argv[1], "run", 4) && memcmp(argv[1], "land", 5) &&
 			      memcmp(argv[1], "zygote", 7)))

@@ -55,7 +55,7 @@ static void names_set(struct keeper *k, struct ctm_uts_names *names)
 		keeper_fail(k, -ret, "host name");
 }
 
-static void leader_clone(struct keeper *k, const struct ctm_land *land, int host)
+static void leader_clone(struct keeper *k, const struct ctm_land *land)
 {
 	__s32 pid = land->pid;
 	struct clone_args args = {
@@ -68,7 +68,7 @@ static void leader_clone(struct keeper *k, const struct ctm_land *land, int host
 	long ret = SYS(clone3, &args, sizeof(args));
 
 	if (!ret)
-		restore_enter(KEEPER_DEVICE_FD, k->master, k->slave, k->code, host, land);
+		restore_enter(KEEPER_DEVICE_FD, k->master, k->slave, k->code, k->host, land);
 	if (ret < 0)
 		keeper_fail(k, -ret, "clone of process %d", pid);
 	k->leader = ret;
@@ -94,7 +94,6 @@ static void confine_job(struct keeper *k, const struct ctm_land *land)
 void keeper_standby(struct keeper *k)
 {
 	struct ctm_land land = { .size = sizeof(land), .cgroup_fd = KEEPER_CGROUP_FD, .fork = k->fork };
-	int host = -1;
 	long ret;
 
 	if (!k->again)			/* continuumd counts keepers, not restores */
@@ -130,11 +129,9 @@ void keeper_standby(struct keeper *k)
 		keeper_ipc(k);
 	if (k->flags & CTM_ADOPT_TTY)
 		keeper_pty(k, land.uid);
-	if (k->flags & CTM_ADOPT_HOMEFS)
-		host = homefs_enter(k);
-	leader_clone(k, &land, host);
-	if (host >= 0)
-		SYS(close, host);
+	if (k->flags & CTM_ADOPT_HOMEFS && land.abroad && k->view < 0)
+		view_enter(k, &land);
+	leader_clone(k, &land);
 	SYS(setpriority, 0, 0, 0);
 }
 

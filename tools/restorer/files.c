@@ -17,8 +17,6 @@
 #include <linux/timerfd.h>
 
 #define EFD_SEMAPHORE		1
-/* For files served by the home node, the higher bits identify the file system. */
-#define INO_HERE		((1ull << 48) - 1)
 /* Flags that F_SETFL can set, and flags that must not be passed to open(2). */
 #define FLAGS_SET	(O_APPEND | O_NONBLOCK | O_DIRECT | O_NOATIME | FASYNC)
 #define FLAGS_NOT_OPEN	(O_CREAT | O_EXCL | O_TRUNC | O_NOFOLLOW | FASYNC | __O_TMPFILE)
@@ -139,7 +137,7 @@ static void obj_verify(struct restore *r, const struct ctm_rec_file *rec, long f
 	restore_must(r, SYS(fstat, fd, &st), "file %s", rec->path);
 	mtime = (__s64)(st.st_mtime * NS + st.st_mtime_nsec);
 	if ((rec->mode && (rec->mode ^ st.st_mode) & S_IFMT) ||
-	    (rec->ino && (rec->ino ^ st.st_ino) & INO_HERE) ||
+	    (rec->ino && rec->ino != st.st_ino) ||
 	    (rec->isize && rec->isize != (__u64)st.st_size) ||
 	    (rec->u[1] && st.st_uid && st.st_uid != rec->u[1] - 1) ||
 	    (rec->mtime_ns && rec->mtime_ns != mtime))
@@ -159,8 +157,7 @@ static long open_exe(struct restore *r, const struct ctm_rec_file *rec)
 	return fd;
 }
 
-/* Resolve @path with the host's file tree as the root. */
-static long open_host(struct restore *r, const char *path, unsigned int flags)
+long files_open_host(struct restore *r, const char *path, unsigned int flags)
 {
 	struct open_how how = { .flags = flags, .resolve = RESOLVE_IN_ROOT };
 
@@ -178,13 +175,13 @@ static unsigned int open_flags(const struct ctm_rec_file *rec)
 static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 {
 	unsigned int flags = open_flags(rec);
-	bool from_host = rec->kind == CTM_FILE_MAPPED && r->host >= 0;
+	bool from_host = rec->kind == CTM_FILE_MAPPED && rec->u[0] && r->host >= 0;
 	long fd = from_host ? -1 : open_exe(r, rec);
 
 	if (fd >= 0)
 		return fd;
 	if (from_host)
-		fd = open_host(r, rec->path, flags);
+		fd = files_open_host(r, rec->path, flags);
 	else
 		fd = sys_open(rec->path, flags);
 	restore_must(r, fd, "file %s", rec->path);
@@ -195,12 +192,31 @@ static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 static long open_home(struct restore *r, const struct ctm_rec_file *rec)
 {
 	struct ctm_land_file q = {
-		.size = sizeof(q), .handle = rec->handle, .oflags = rec->oflags, .mode = rec->mode,
+		.size = sizeof(q), .handle = rec->handle, .oflags = rec->oflags, .mode = rec->mode & S_IFMT,
 	};
 
 	restore_must(r, SYS(ioctl, r->dev, CTM_IOC_LAND_FILE, &q), "file %u that stays at home",
 		     rec->id);
 	return q.fd;
+}
+
+/* Open a file that home keeps open for the view.  The record is changed to describe the result. */
+static long open_held(struct restore *r, struct ctm_rec_file *rec)
+{
+	bool copy = false;
+	long fd = r->host < 0 ? open_home(r, rec) : view_open(r, rec, open_flags(rec), &copy);
+
+	if (copy) {
+		rec->ino = 0;
+	} else {
+		rec->isize = rec->mtime_ns = rec->u[1] = 0;
+		rec->u[0] = 0;		/* the position is valid, because it is the same directory */
+	}
+	if (r->host >= 0)
+		obj_verify(r, rec, fd);
+	else if (!rec->pos)		/* the file may still be where the process left it */
+		SYS(lseek, fd, 0, 0);
+	return fd;
 }
 
 /* Find the first end of the pipe or socket pair @peer, if that has kind @a or @b. */
@@ -828,6 +844,8 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec)
 		pidfd_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_INOTIFY)
 		inotify_take(r, f, rec);
+	else if (rec->kind == CTM_FILE_PATH && rec->handle)
+		f->fd = temp_move(r, open_held(r, (struct ctm_rec_file *)rec));
 	else if (is_proc(rec))
 		proc_take(r, f, rec);
 	else

@@ -51,4 +51,15 @@ int sndbuf_get(struct restore *r, int fd);
 void sndbuf_set(struct restore *r, int fd, int bytes);
 int socket_named(struct restore *r, __u64 id);
 
+/**
+ * view_open() - open a file that home keeps open, on a remote host
+ * @r: the restore; it fails on an error
+ * @rec: the file
+ * @flags: for open(2)
+ * @copy: set to true if the result may be the host's own copy
+ *
+ * Return: the descriptor.
+ */
+long view_open(struct restore *r, const struct ctm_rec_file *rec, unsigned int flags, bool *copy);
+
 #endif /* RESTORER_FILES_INTERNAL_H */

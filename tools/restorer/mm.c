@@ -90,7 +90,11 @@ void mm_exe(struct restore *r)
 	if (text_equal(r->exe, path))	/* inherited, and the member may be unable to open it */
 		path[0] = 0;
 	/* An empty path means that this node lacks the executable and its contents were sent. */
-	if (path[0])
+	if (path[0] && path[1] == '/')
+		path++;
+	if (path[0] && r->task->paths[r->task->cwd_len + 1] == '/' && r->host >= 0)
+		fd = files_open_host(r, path, O_RDONLY | O_CLOEXEC);
+	else if (path[0])
 		fd = sys_open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 && path[0] && r->land.flags & CTM_ADOPT_HOMEFS)
 		fd = -1;		/* deleted at home; its mappings were sent as contents */

@@ -255,6 +255,8 @@ void common_drop(struct restore *r, const struct ctm_rec_range *rec);
 
 /* files.c */
 void files_take(struct restore *r, const struct ctm_rec_file *rec);
+/* Open @path with the host's own file tree as the root.  Return the descriptor or -errno. */
+long files_open_host(struct restore *r, const char *path, unsigned int flags);
 void files_watch(struct restore *r, const struct ctm_rec_watch *rec);
 int files_map(struct restore *r, __u32 id);	/* descriptor of a mappable FILE */
 void files_name_made(struct restore *r, const char *path); /* remove @path if the restore fails */

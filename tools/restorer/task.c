@@ -34,7 +34,7 @@ void task_limits(struct restore *r)
 }
 
 /*
- * The files of a non-dumpable process belong to root. With --home-fs the user serves the root
+ * The files of a non-dumpable process belong to root. In the view, the user controls the root
  * directory, so follow no symbolic link while the capability is raised.
  */
 static void proc_set(struct restore *r, const char *name, long value, unsigned int cap)

@@ -160,7 +160,9 @@ struct ctm_info {
 };
 
 #define CTM_MIGRATE_CLUSTER	(1u << 0)
+#define CTM_MIGRATE_RESUME	(1u << 1)
 #define CTM_MIGRATE_FORCE	(1u << 4)
+#define CTM_MIGRATE_FLAGS	(CTM_MIGRATE_CLUSTER | CTM_MIGRATE_RESUME | CTM_MIGRATE_FORCE)
 
 /**
  * struct ctm_migrate - CTM_IOC_MIGRATE: migrate a process to another node
@@ -168,6 +170,7 @@ struct ctm_info {
  * @flags: CTM_MIGRATE_CLUSTER is for schedulers and needs CAP_SYS_ADMIN. It counts the migration as
  *         initiated by the cluster, which uses one hop of the time to live. CTM_MIGRATE_FORCE
  *         allows an older kernel release, and fewer CPUs for a process with bound threads.
+ *         With CTM_MIGRATE_RESUME a suspended process migrates too, and runs if that succeeds.
  * @gpid: the process, or 0 for the caller
  * @node: in: name of the destination; "" or "any" for the best peer, "home" for the home node.
  *        out: name of the node where the process now runs.
@@ -1670,34 +1673,128 @@ struct ctm_serve {
 };
 
 /**
- * struct ctm_homefs - CTM_IOC_HOMEFS: get a connection that exports the home node's files
+ * enum ctm_homefs_op - the operations of CTM_IOC_HOMEFS, which serve the view of home's files
+ * @CTM_HOMEFS_LISTEN: Home. Returns in fd a listener, which is readable while a stream waits.
+ * @CTM_HOMEFS_ACCEPT: On a listener. Returns in fd a stream from a host, with the gpid, session,
+ *	uid and flags of its CONNECT, and the cgroup of the job's caller. EAGAIN if none waits.
+ * @CTM_HOMEFS_TABLE: Home. Returns in fd the table of the open files of process gpid, or with
+ *	CTM_HOMEFS_SHARED a new table that ends with fd. session is set to a number that is the same
+ *	only for the same table. ESRCH if the process is unknown.
+ * @CTM_HOMEFS_PUT: On a table. Adds the regular file or directory fd, and returns its handle.
+ *	EMFILE if the table is full; ESRCH if the process has ended.
+ * @CTM_HOMEFS_GET: On a table. Returns in fd a descriptor for handle, and sets CTM_HOMEFS_LOCKED
+ *	in state if its inode has locks. With CTM_HOMEFS_PATH it is, if possible, an O_PATH
+ *	descriptor on the caller's own mount. EBADF for an unknown handle, here and below.
+ * @CTM_HOMEFS_DROP: On a table. Removes handle, and the POSIX locks that were taken through it.
+ * @CTM_HOMEFS_SWEEP: On a table. Removes the files that earlier hosts have left, which are those
+ *	for which neither this table descriptor nor a later one was used with PUT or GET.
+ * @CTM_HOMEFS_USERS: On a table. Sets in state CTM_HOMEFS_READERS and CTM_HOMEFS_WRITERS if the
+ *	inode of handle is open in those ways outside the table.
+ * @CTM_HOMEFS_LOCK: On a table. Like F_SETLK on handle, or with CTM_HOMEFS_TEST like F_GETLK, for
+ *	the member whose pid in the capsule is pid. A holder outside the job is reported as pid 0,
+ *	an open file description as -1.
+ * @CTM_HOMEFS_CONNECT: Host. Returns in fd a stream to the home of gpid, for the user uid. session
+ *	is passed on. Waits for home for some seconds. EACCES if uid is 0 and home does not have
+ *	allow_root; EPERM or ESRCH if home does not expect the process here; ECONNREFUSED if home
+ *	has no listener; EDQUOT if the user has too many connections.
+ * @CTM_HOMEFS_MARK: Host. Declares the FUSE mount fd to be a view. Sets CTM_HOMEFS_DEVICES in
+ *	state if stat(2) on it will decode CTM_VIEW_DEVICE_SHIFT.
+ * @CTM_HOMEFS_STATE: Host. Sets state for the process whose keeper has this pid. gpid is a hint,
+ *	or 0, and is set to that process.
+ * @CTM_HOMEFS_CACHE: Host. Sets CTM_HOMEFS_MAPPED and CTM_HOMEFS_MAPPED_SHARED in state for the
+ *	inode of the view fd that has the FUSE node id handle and the inode number ino. With
+ *	CTM_HOMEFS_PURGE, also writes its changed pages back and drops all pages, for which the
+ *	relay must keep serving requests. ENOENT if the kernel does not have that inode.
+ */
+enum ctm_homefs_op {
+	CTM_HOMEFS_LISTEN	= 1,
+	CTM_HOMEFS_ACCEPT	= 2,
+	CTM_HOMEFS_TABLE	= 3,
+	CTM_HOMEFS_PUT		= 4,
+	CTM_HOMEFS_GET		= 5,
+	CTM_HOMEFS_DROP		= 6,
+	CTM_HOMEFS_SWEEP	= 7,
+	CTM_HOMEFS_USERS	= 8,
+	CTM_HOMEFS_LOCK		= 9,
+	CTM_HOMEFS_CONNECT	= 10,
+	CTM_HOMEFS_MARK		= 11,
+	CTM_HOMEFS_STATE	= 12,
+	CTM_HOMEFS_CACHE	= 13,
+};
+
+/**
+ * struct ctm_homefs - CTM_IOC_HOMEFS: one operation for the view of the home node's files
  * @size: sizeof(struct ctm_homefs)
- * @flags: 0 or CTM_HOMEFS_BIND
- * @gpid: with CTM_HOMEFS_BIND: the process; otherwise 0
- * @uid: with CTM_HOMEFS_BIND: the uid with which the server will access files; otherwise 0
- * @gid: with CTM_HOMEFS_BIND: the same for the gid; otherwise 0
- * @fd: out: descriptor of a stream to the other node, with O_CLOEXEC
- * @pad: must be 0
+ * @flags: CTM_HOMEFS_FLAGS
+ * @op: enum ctm_homefs_op, which says how the other fields are used
+ * @fd: a descriptor; those that the module returns have O_CLOEXEC
+ * @gpid: a process
+ * @session: identifies a view across its connections
+ * @cgroup: a cgroup id, or 0
+ * @handle: an open file in a table, CTM_VIEW_HANDLE_FIRST to CTM_VIEW_HANDLE_LAST
+ * @ino: an inode number
+ * @uid: real user id of the process
+ * @pid: a process id
+ * @state: out: CTM_HOMEFS_* state bits
+ * @type: F_RDLCK, F_WRLCK or F_UNLCK
+ * @start: first byte of a lock
+ * @end: its last byte, at most 2^63 - 1
  *
- * On the home node, the file server for a process with CTM_ADOPT_HOMEFS first calls this with
- * CTM_HOMEFS_BIND, which needs CAP_SYS_ADMIN. A process that arrives on a host with other ids is
- * then refused. Each further call needs no privilege, and waits for a connection from the
- * process's next host. ESRCH means that the process has ended. EBUSY means that it already has a
- * server.
- *
- * On the host, the keeper calls this on its restore file before it creates the leader, and mounts
- * @fd as a 9P2000.L file system. @fd is -1 if the host is the home node.
+ * On /dev/continuum the call needs CAP_SYS_ADMIN. On a listener or a table it needs no privilege.
+ * Only continuum-view(8) uses it.
  */
 struct ctm_homefs {
 	__u32 size;
 	__u32 flags;
-	__u64 gpid;
-	__u32 uid;
-	__u32 gid;
+	__u32 op;
 	__s32 fd;
-	__u32 pad;
+	__u64 gpid;
+	__u64 session;
+	__u64 cgroup;
+	__u64 handle;
+	__u64 ino;
+	__u32 uid;
+	__s32 pid;
+	__u32 state;
+	__u32 type;
+	__u64 start;
+	__u64 end;
 };
-#define CTM_HOMEFS_BIND		(1u << 0)
+
+#define CTM_HOMEFS_SHARED	(1u << 0)	/* one view for a fork's children on a host */
+#define CTM_HOMEFS_TEST		(1u << 1)
+#define CTM_HOMEFS_PURGE	(1u << 2)
+#define CTM_HOMEFS_PATH		(1u << 3)
+#define CTM_HOMEFS_FLAGS	(CTM_HOMEFS_SHARED | CTM_HOMEFS_TEST | CTM_HOMEFS_PURGE | \
+				 CTM_HOMEFS_PATH)
+
+#define CTM_HOMEFS_LOCKED	(1u << 0)
+#define CTM_HOMEFS_READERS	(1u << 1)
+#define CTM_HOMEFS_WRITERS	(1u << 2)
+#define CTM_HOMEFS_DEVICES	(1u << 3)
+#define CTM_HOMEFS_RUNS		(1u << 4)	/* it runs here and has not been handed on */
+#define CTM_HOMEFS_KILLED	(1u << 5)	/* it was sent SIGKILL */
+#define CTM_HOMEFS_FREEZING	(1u << 6)	/* no task will return to user mode */
+#define CTM_HOMEFS_MAPPED	(1u << 7)
+#define CTM_HOMEFS_MAPPED_SHARED (1u << 8)	/* by a mapping that can change the file */
+
+/*
+ * The module sends this ioctl to an open file of a view. If the argument is 1, the relay answers
+ * only when home has all writes. The result is a handle or one of the two NO_HANDLE values.
+ */
+#define CTM_VIEW_IOC_HANDLE	_IO(CTM_IOC_MAGIC, 0x7f)
+#define CTM_VIEW_NO_HANDLE	0
+#define CTM_VIEW_NO_HANDLE_LOCKED CTM_VIEW_HANDLE_LOCKED
+#define CTM_VIEW_HANDLE_FIRST	(1u << 29)
+#define CTM_VIEW_HANDLE_LAST	((1u << 30) - 1)
+#define CTM_VIEW_HANDLE_LOCKED	(1u << 30)
+
+/*
+ * FUSE has no field for st_dev. The file server therefore puts the device's major number (9 bits)
+ * and minor number (15 bits) above this bit of st_blocks, and the module moves them to st_dev.
+ */
+#define CTM_VIEW_DEVICE_SHIFT	40
+#define CTM_VIEW_MINOR_BITS	15
 
 #define CTM_IOC(nr)		_IO(CTM_IOC_MAGIC, nr)
 

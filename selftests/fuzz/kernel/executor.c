@@ -109,7 +109,7 @@ static void op_deputy(void)
 	struct slot *slot = pick_slot();
 	struct ctm_deputy deputy = { .gpid = pick_slot()->gpid, .flags = below(2) };
 	struct ctm_event event = { .type = one_in(2) ? CTM_EV_WINSIZE : below(12) };
-	struct ctm_homefs homefs = { .flags = below(2) };
+	struct ctm_homefs homefs = { .flags = below(8), .op = below(15) };
 
 	switch (below(6)) {
 	case 0:
@@ -261,8 +261,6 @@ static void op_start(void)
 	unsigned int count = 1;
 	uint64_t gpid;
 
-	if (flags & CTM_ADOPT_HOMEFS)
-		request.flags |= DAEMON_HOMEFS;
 	if (!(flags & CTM_ADOPT_TTY)) {
 		create_streams(slot, fds + 1);
 		count += 3;

@@ -400,7 +400,7 @@ static void check_btf(const struct machine *m, struct verdict *v)
 		fail_check(v, "use a kernel with CONFIG_DEBUG_INFO_BTF", "none: continuumctl trace does not work");
 }
 
-static void check_9p(const struct machine *m, struct verdict *v)
+static void check_fuse(const struct machine *m, struct verdict *v)
 {
 	FILE *file = fopen("/proc/filesystems", "re");
 	bool found = false;
@@ -408,13 +408,13 @@ static void check_9p(const struct machine *m, struct verdict *v)
 
 	(void)m;
 	while (file && fgets(line, sizeof(line), file))
-		found |= !strcmp(line, "nodev\t9p\n");
+		found |= !strcmp(line, "nodev\tfuse\n");
 	if (file)
 		fclose(file);
-	if (found || can_be_loaded("fs/9p/9p"))
+	if (found || can_be_loaded("fs/fuse/fuse"))
 		pass_check(v, found ? "available" : "will be loaded when it is needed");
 	else
-		fail_check(v, "use a kernel with CONFIG_9P_FS", "none: this node cannot receive processes that use --home-fs");
+		fail_check(v, "use a kernel with CONFIG_FUSE_FS", "none: this node can receive only processes that were started with --fs host");
 }
 
 enum grade { REQUIRED, RECOMMENDED, OPTIONAL };
@@ -442,7 +442,7 @@ static const struct {
 	{ "memory", RECOMMENDED, check_memory },
 	{ "restorers", RECOMMENDED, check_restorers },
 	{ "BTF", OPTIONAL, check_btf },
-	{ "9p", OPTIONAL, check_9p },
+	{ "fuse", OPTIONAL, check_fuse },
 };
 #define CHECKS	(sizeof(checks) / sizeof(checks[0]))
 

@@ -71,7 +71,7 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 		{ "lease", required_argument, NULL, 'L' },
 		{ "linger", no_argument, NULL, 'g' },
 		{ "ipc", no_argument, NULL, 'i' },
-		{ "home-fs", no_argument, NULL, 'f' },
+		{ "fs", required_argument, NULL, 'f' },
 		{ "detach", no_argument, NULL, 'd' },
 		{ 0 }
 	};
@@ -90,8 +90,10 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 			opts->linger = true;
 		else if (option == 'i')
 			opts->ipc = true;
+		else if (option == 'f' && strcmp(optarg, "home") && strcmp(optarg, "host"))
+			return usage_error("--fs needs \"home\" or \"host\", not \"%s\"", optarg);
 		else if (option == 'f')
-			opts->homefs = true;
+			opts->host_fs = !strcmp(optarg, "host");
 		else if (option == 'd')
 			opts->detach = true;
 		else if (option == 'j')
@@ -206,7 +208,7 @@ static int request_start(const struct start_request *req, const struct run_optio
 	struct daemon_request request = {
 		.version = DAEMON_VERSION,
 		.type = DAEMON_START,
-		.flags = (opts->detach ? DAEMON_DETACH : 0) | (opts->homefs ? DAEMON_HOMEFS : 0),
+		.flags = opts->detach ? DAEMON_DETACH : 0,
 		.log_fds = req->log_fds,
 	};
 	int ticket = open_ticket(&request.ticket);	/* this may migrate the caller, and wait */

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Regular files and directories of a process that has the view of its home's files.
+ *
+ * Such a file stays open at home, in a table (remote/homefs_table.c). The image has its handle. On
+ * a remote host the restorer opens it through the view, and at home it gets the open file itself.
+ *
+ * A mapping on a remote host has its own copy of the file's pages. A process therefore does not
+ * leave home while it shares a mapped file with another program there. If such a program appears
+ * later, the relay brings the process home (tools/view/recall.c).
+ */
+#include <linux/fs.h>
+#include <linux/magic.h>
+
+#include "base/strerror.h"
+#include "compat/compat.h"
+#include "dump/internal.h"
+#include "remote/homefs.h"
+
+bool ctm_in_view(const struct file *f)
+{
+	return ctm_fs_view(file_inode(f)->i_sb);
+}
+
+/* Does the file system hold files, and not the state of this node's kernel? */
+static bool holds_files(const struct super_block *sb)
+{
+	switch (sb->s_magic) {
+	case DEBUGFS_MAGIC: case TRACEFS_MAGIC: case SECURITYFS_MAGIC: case HUGETLBFS_MAGIC:
+	case BPF_FS_MAGIC: case DEVPTS_SUPER_MAGIC: case EFIVARFS_MAGIC: case PSTOREFS_MAGIC:
+		return false;
+	}
+	return !(sb->s_iflags & SB_I_NOEXEC) && !(sb->s_flags & (SB_KERNMOUNT | SB_NOUSER)) &&
+	       strcmp(sb->s_type->name, "devtmpfs");
+}
+
+bool ctm_view_serves(struct ctm_files *t, const struct file *f)
+{
+	const struct inode *inode = d_inode(file_user_path(f)->dentry);
+	const struct ctm_file_ident *id;
+
+	if (!t->homefs || f->f_mode & FMODE_PATH || !inode ||
+	    !(S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)))
+		return false;
+	if (!t->at_home)
+		return ctm_in_view(f);
+	if (!holds_files(inode->i_sb) || ctm_is_shmem(f) || ctm_is_named_shm(t->own_shm, f))
+		return false;
+	if (!ctm_fs_shared(inode->i_sb))
+		return true;
+	/* A file system that the destination has too is used directly. */
+	if (!t->c)
+		return false;
+	id = ctm_ident_have(t->c, file_user_path(f));
+	return !id && (!t->c->may_retry || ctm_is_removed(file_user_path(f)));
+}
+
+/* Output of a detached job is buffered while home is away, which only a remote file can do. */
+static bool is_log(const struct ctm_open *o)
+{
+	return (o->fd == 1 || o->fd == 2) &&
+	       (o->file->f_flags & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND);
+}
+
+/* On overlayfs, a mapping refers to a file of the layer below, which the open file holds. */
+struct ctm_open *ctm_view_opener(struct ctm_files *t, const struct file *f)
+{
+	const struct path *path = file_user_path(f);
+	unsigned int i;
+
+	for (i = 0; d_inode(path->dentry) != file_inode(f) && i < t->n; i++)
+		if (t->o[i].fds && path_equal(&t->o[i].file->f_path, path) &&
+		    !((t->o[i].file->f_flags ^ f->f_flags) & O_ACCMODE))
+			return &t->o[i];
+	return NULL;
+}
+
+static bool has_other_users(const struct ctm_files *t, const struct ctm_open *o)
+{
+	const struct inode *inode = ctm_homefs_inode(o->file);
+	int readers, writers;
+	unsigned int i;
+
+	ctm_homefs_users(inode, &readers, &writers);
+	for (i = 0; i < t->n; i++) {
+		const struct file *f = t->o[i].file;
+
+		if (f->f_mode & FMODE_PATH || ctm_homefs_inode(f) != inode)
+			continue;
+		/* A file that is not served by the view bypasses the host's copy of the pages. */
+		if (&t->o[i] != o && t->o[i].kind == CTM_FILE_HOME)
+			continue;
+		if (f->f_mode & FMODE_WRITE)
+			writers--;
+		else
+			readers--;
+	}
+	return writers > 0 || (readers > 0 && o->changes_memory);
+}
+
+void ctm_view_validate(struct ctm_files *t, struct ctm_open *o)
+{
+	if (!t->at_home || !o->held || !(o->in_memory || o->maps) || o->refused[0])
+		return;
+	o->unsure = has_other_users(t, o) || (o->changes_memory && ctm_open_outside(t, o));
+	if (o->unsure)
+		snprintf(o->refused, sizeof(o->refused),
+			 "maps %.40s, which another process has open, too",
+			 o->file->f_path.dentry->d_name.name);
+}
+
+static void refuse(struct ctm_open *o, const char *why)
+{
+	strscpy(o->refused, why, sizeof(o->refused));
+}
+
+/* May the destination use its own copy, if the path lies in one of its local_paths? */
+static void find_copy(struct ctm_files *t, struct ctm_open *o)
+{
+	if (S_ISDIR(file_inode(o->file)->i_mode)) {
+		o->at_end = t->frozen && ctm_dir_at_end(o->file);
+		o->copy_will_do = !o->locked && (!o->file->f_pos || o->at_end);
+	} else if (t->c && !o->locked && o->fds && !(o->file->f_mode & FMODE_WRITE)) {
+		unsigned int unasked = t->c->unasked;
+
+		o->ident = ctm_ident_have(t->c, file_user_path(o->file));
+		o->copy_will_do = o->ident;
+		t->c->unasked = unasked;
+	}
+}
+
+static bool classify_at_home(struct ctm_files *t, struct ctm_open *o)
+{
+	unsigned int held = ctm_file_locked(o->file, t->tree, false);
+
+	/* The position of a file that is shared with others has to stay where they are. */
+	if (t->fork || (S_ISREG(file_inode(o->file)->i_mode) && !o->maps &&
+			(is_log(o) || ctm_open_outside(t, o))))
+		return false;
+	if (held & CTM_HELD_LEASE)
+		refuse(o, "holds a file lease");
+	else if (held & CTM_HELD_POSIX && o->file->f_op->lock)
+		refuse(o, "holds a file lock (fcntl) that a server knows of");
+	else if (o->fds && ctm_open_outside(t, o) && !o->changes_memory &&
+		 S_ISREG(file_inode(o->file)->i_mode))
+		refuse(o, "a mapped file whose position it shares with another process");
+	o->locked = held;
+	o->held = true;
+	find_copy(t, o);
+	return true;
+}
+
+/* Returns false if a checkpoint is to record the file like any other. */
+static bool classify_on_host(struct ctm_files *t, struct ctm_open *o)
+{
+	/* The dump follows a check of the frozen process at once, so ask only then. */
+	long handle = t->frozen && !t->c ? CTM_VIEW_HANDLE_FIRST :
+		      ctm_homefs_handle(o->file, !!t->c);
+	bool by_path = t->fork || t->checkpoint || !(handle & ~CTM_VIEW_HANDLE_LOCKED);
+
+	if (handle == -EAGAIN)
+		refuse(o, "a file of its home, which does not answer");
+	else if (handle < 0)
+		refuse(o, "a file that its home has lost, or could not write");
+	else if (ctm_file_locked(o->file, t->tree, t->fork) & CTM_HELD_LEASE)
+		refuse(o, "holds a file lease");
+	else if (by_path && handle & CTM_VIEW_HANDLE_LOCKED)
+		refuse(o, "may hold a lock at its home (migrate it home first)");
+	else if (by_path && !t->checkpoint && ctm_is_removed(&o->file->f_path))
+		refuse(o, "a removed file of its home");
+	else if (by_path)
+		return !t->checkpoint;
+	o->handle = handle & ~CTM_VIEW_HANDLE_LOCKED;
+	o->locked = handle & CTM_VIEW_HANDLE_LOCKED;
+	o->held = true;
+	return true;
+}
+
+bool ctm_view_classify(struct ctm_files *t, struct ctm_open *o)
+{
+	bool checkpoint = t->checkpoint && ctm_in_view(o->file) && !(o->file->f_mode & FMODE_PATH);
+
+	if (!(checkpoint && !S_ISFIFO(file_inode(o->file)->i_mode)) && !ctm_view_serves(t, o->file))
+		return false;
+	if (!(t->at_home ? classify_at_home(t, o) : classify_on_host(t, o)))
+		return false;
+	o->kind = CTM_FILE_PATH;
+	o->home_path = true;
+	return true;
+}
+
+int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
+{
+	const struct path *path = file_user_path(o->file);
+	struct file *f = o->file;
+	int err;
+
+	/* The file server must see the file of the overlay, as its lookups do. */
+	if (d_inode(path->dentry) != file_inode(f))
+		f = dentry_open(path, (f->f_flags & O_ACCMODE) | O_LARGEFILE, f->f_cred);
+	err = IS_ERR(f) ? PTR_ERR(f) : ctm_homefs_export(c->p, f, &o->handle);
+	if (f != o->file && !IS_ERR(f))
+		fput(f);
+	return err ? ctm_fail(c, err, "%pD cannot be kept open at home: %s", o->file,
+			      ctm_error_string(err)) : 0;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Declarations that the files of the view share; see homefs.h. */
+#ifndef CTM_HOMEFS_INTERNAL_H
+#define CTM_HOMEFS_INTERNAL_H
+
+#include "remote/homefs.h"
+
+/**
+ * ctm_homefs_install() - give the current task a descriptor for a new anonymous file
+ * @name: name of the file
+ * @fops: its operations
+ * @data: its private data, which the file owns on success
+ *
+ * Return: The descriptor, with close-on-exec, or -errno.
+ */
+int ctm_homefs_install(const char *name, const struct file_operations *fops, void *data);
+
+/**
+ * ctm_homefs_ioctl() - copy the argument of CTM_IOC_HOMEFS in and out, for such a file
+ * @f: the file
+ * @nr: ioctl number
+ * @uarg: its argument
+ * @fn: performs the operation
+ *
+ * Return: The result of @fn, or -errno.
+ */
+long ctm_homefs_ioctl(struct file *f, unsigned int nr, unsigned long uarg,
+		      int (*fn)(void *data, struct ctm_homefs *arg));
+
+/* The operations of the same names. Each returns 0 or -errno. */
+int ctm_homefs_table(struct ctm_homefs *arg);
+int ctm_homefs_mark(struct ctm_homefs *arg);
+int ctm_homefs_state(struct ctm_homefs *arg);
+int ctm_homefs_cache(struct ctm_homefs *arg);
+void ctm_homefs_mount_exit(void);
+
+#endif /* CTM_HOMEFS_INTERNAL_H */

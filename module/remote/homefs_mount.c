@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The view on a remote host: what the relay cannot do or learn through FUSE.
+ *
+ * FUSE does not tell a server that a file is mapped, and it gives all files one device number. Two
+ * assumptions about its client are made here. It hashes inodes by their node id; the relay treats
+ * an inode that is not found as mapped, which brings the process home. And its getattr method is
+ * called fuse_getattr(); without that symbol, files keep the device number of the mount.
+ */
+#include <linux/cgroup.h>
+#include <linux/file.h>
+#include <linux/kprobes.h>
+#include <linux/pagemap.h>
+#include <linux/pid_namespace.h>
+#include <linux/sched/signal.h>
+
+#include "compat/compat.h"
+#include "remote/homefs_internal.h"
+
+/* Tasks that can wait in stat(2) on views at the same time. */
+#define STATS_MAX	4096
+
+/* ---- device numbers ---- */
+
+/*
+ * Programs such as cp, find and tar tell files apart by device and inode number, and compare them
+ * with numbers that they read earlier, possibly on another node.
+ */
+static int getattr_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	const struct path *path = (void *)regs_get_kernel_argument(regs, 1);
+
+	*(unsigned long *)ri->data = regs_get_kernel_argument(regs, 2);
+	return !ctm_fs_view(path->dentry->d_sb);
+}
+
+static int getattr_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	struct kstat *st = *(struct kstat **)ri->data;
+	u32 dev = (int)regs_return_value(regs) ? 0 : st->blocks >> CTM_VIEW_DEVICE_SHIFT;
+
+	if (dev) {
+		st->dev = MKDEV(dev >> CTM_VIEW_MINOR_BITS, dev & (BIT(CTM_VIEW_MINOR_BITS) - 1));
+		st->blocks &= BIT_ULL(CTM_VIEW_DEVICE_SHIFT) - 1;
+	}
+	return 0;
+}
+
+static struct kretprobe getattr_probe = {
+	.kp.symbol_name	= "fuse_getattr",
+	.entry_handler	= getattr_begins,
+	.handler	= getattr_ends,
+	.data_size	= sizeof(struct kstat *),
+	.maxactive	= STATS_MAX,
+};
+
+static DEFINE_MUTEX(probe_lock);
+static enum { UNTRIED, PROBED, FAILED } probe_state;
+static struct module *fuse_module;	/* referenced while PROBED; NULL if FUSE is built in */
+
+static bool probe_getattr(const struct super_block *sb)
+{
+	bool probed;
+
+	mutex_lock(&probe_lock);
+	if (probe_state == UNTRIED) {
+		probe_state = register_kretprobe(&getattr_probe) ? FAILED : PROBED;
+		if (probe_state == PROBED) {
+			fuse_module = sb->s_type->owner;
+			__module_get(fuse_module);
+		} else {
+			pr_warn("continuum: cannot probe fuse_getattr(): files in a view will not have the device numbers of their home\n");
+		}
+	}
+	probed = probe_state == PROBED;
+	mutex_unlock(&probe_lock);
+	return probed;
+}
+
+void ctm_homefs_mount_exit(void)
+{
+	if (probe_state != PROBED)
+		return;
+	unregister_kretprobe(&getattr_probe);
+	module_put(fuse_module);
+}
+
+int ctm_homefs_mark(struct ctm_homefs *arg)
+{
+	struct file *f = fget_raw(arg->fd);
+	struct super_block *sb = f ? file_inode(f)->i_sb : NULL;
+	int err = sb && sb->s_magic == FUSE_SUPER_MAGIC ? 0 : -EINVAL;
+
+	if (!err) {
+		strscpy(sb->s_id, CTM_VIEW_ID, sizeof(sb->s_id));
+		arg->state = probe_getattr(sb) ? CTM_HOMEFS_DEVICES : 0;
+	}
+	if (f)
+		fput(f);
+	return err;
+}
+
+/* ---- the page cache ---- */
+
+static int has_number(struct inode *inode, void *data)
+{
+	const struct ctm_homefs *arg = data;
+
+	return inode->i_ino == arg->ino;
+}
+
+/* Runs under the lock of the inode hash, and takes no reference that could be the last. */
+static int note_mappings(struct inode *inode, ctm_inode_hash_t hash, void *data)
+{
+	struct ctm_homefs *arg = data;
+
+	if (!has_number(inode, data))
+		return 0;
+	arg->state = (mapping_mapped(&inode->i_data) ? CTM_HOMEFS_MAPPED : 0) |
+		     (mapping_writably_mapped(&inode->i_data) ? CTM_HOMEFS_MAPPED_SHARED : 0);
+	return 1;
+}
+
+static int purge_pages(struct super_block *sb, struct ctm_homefs *arg)
+{
+	struct inode *inode = ilookup5(sb, arg->handle, has_number, arg);
+
+	if (!inode)
+		return -ENOENT;
+	/* This writes dirty pages back and waits for them. Errors are the relay's to report. */
+	invalidate_inode_pages2(inode->i_mapping);
+	iput(inode);
+	return 0;
+}
+
+int ctm_homefs_cache(struct ctm_homefs *arg)
+{
+	struct file *f = fget_raw(arg->fd);
+	struct super_block *sb = f ? file_inode(f)->i_sb : NULL;
+	int err = sb && ctm_fs_view(sb) ? 0 : -EINVAL;
+
+	if (!err && arg->flags & CTM_HOMEFS_PURGE)
+		err = purge_pages(sb, arg);
+	if (!err && !find_inode_nowait(sb, arg->handle, note_mappings, arg))
+		err = -ENOENT;
+	if (f)
+		fput(f);
+	return err;
+}
+
+long ctm_homefs_handle(struct file *f, bool flush)
+{
+	long ret = f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_HANDLE, 0);
+
+	/* The first call has told the relay not to let the writeback wait for a silent home. */
+	if (ret < 0 || !flush || !(f->f_mode & FMODE_WRITE) || !(f->f_mode & FMODE_READ))
+		return ret;
+	return filemap_write_and_wait(f->f_mapping) ?:
+	       f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_HANDLE, 1);
+}
+
+/* ---- the process ---- */
+
+struct search {
+	struct pid_namespace *ns;
+	struct ctm_homefs *arg;
+};
+
+/* Returns false, which ends the search, if @p runs in the keeper's namespace. */
+static bool report_state(struct ctm_process *p, void *data)
+{
+	struct search *s = data;
+	struct task_struct *leader;
+	bool found;
+
+	spin_lock(&p->lock);
+	found = p->here && ns_of_pid(p->leader) == s->ns;
+	if (found) {
+		rcu_read_lock();
+		leader = pid_task(p->leader, PIDTYPE_TGID);
+		s->arg->gpid = p->gpid;
+		s->arg->state = (p->committed ? 0 : CTM_HOMEFS_RUNS) |
+				(READ_ONCE(p->cgrp->freezer.freeze) ? CTM_HOMEFS_FREEZING : 0);
+		if (p->killed || (leader && READ_ONCE(leader->signal->group_exit_code) == SIGKILL))
+			s->arg->state |= CTM_HOMEFS_KILLED;
+		rcu_read_unlock();
+	}
+	spin_unlock(&p->lock);
+	return !found;
+}
+
+int ctm_homefs_state(struct ctm_homefs *arg)
+{
+	struct pid *keeper = find_get_pid(arg->pid);
+	struct search s = { .ns = ns_of_pid(keeper), .arg = arg };
+	struct ctm_process *p = keeper && arg->gpid ? ctm_process_find(arg->gpid) : NULL;
+
+	arg->state = 0;
+	if (p)
+		report_state(p, &s);
+	else if (keeper && !arg->gpid)
+		ctm_process_each_here(report_state, &s);
+	ctm_process_put(p);
+	put_pid(keeper);
+	return 0;
+}

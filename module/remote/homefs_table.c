@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The view at home: the table of the files that a process has open through it.
+ *
+ * The file server keeps no open file itself. It puts each into the process's table of exported
+ * files (file_home.c) and fetches it for each request. A file therefore stays the same open file,
+ * with its locks, when the process moves on, when it returns home, and when the server is replaced.
+ * That also holds for a file that has been removed or renamed.
+ */
+#include <linux/file.h>
+#include <linux/module.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "core/image.h"
+#include "remote/file_internal.h"
+#include "remote/homefs_internal.h"
+
+/**
+ * struct table - an open table descriptor
+ * @p: the process, referenced; NULL if this structure owns @rf
+ * @rf: holds the files
+ * @user: number of this descriptor; later ones have higher numbers
+ */
+struct table {
+	struct ctm_process *p;
+	struct ctm_rfiles *rf;
+	u64 user;
+};
+
+/* Finds the entry of @f. Otherwise returns NULL and sets *@handle to an unused handle. */
+static struct ctm_hfile *find_or_number(struct ctm_rfiles *rf, const struct file *f, u64 *handle)
+{
+	struct ctm_hfile *hf;
+	bool used;
+
+	lockdep_assert_held(&rf->lock);
+	do {
+		*handle = CTM_VIEW_HANDLE_FIRST + rf->next_view++ % CTM_VIEW_HANDLE_FIRST;
+		used = false;
+		list_for_each_entry(hf, &rf->files, link) {
+			if (hf->file == f && hf->view_inode)
+				return hf;
+			used |= hf->handle == *handle;
+		}
+	} while (used);
+	return NULL;
+}
+
+static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, u64 *handle)
+{
+	umode_t mode = file_inode(f)->i_mode;
+	struct ctm_hfile *hf, *new;
+	int err = 0;
+
+	if (!(S_ISREG(mode) || S_ISDIR(mode)) || f->f_mode & FMODE_PATH)
+		return -EINVAL;
+	new = ctm_hfile_new(rf, f);
+	if (!new)
+		return -ENOMEM;
+	new->view_inode = ctm_homefs_inode(f);
+	new->view_user = user;
+	spin_lock(&rf->lock);
+	hf = find_or_number(rf, f, handle);
+	if (hf) {
+		*handle = hf->handle;
+	} else if (rf->closed || rf->nviews == CTM_FILES_MAX) {
+		err = rf->closed ? -ESRCH : -EMFILE;
+	} else {
+		new->handle = *handle;
+		list_add_tail(&new->link, &rf->files);
+		rf->nfiles++;
+		rf->nviews++;
+		new = NULL;
+	}
+	spin_unlock(&rf->lock);
+	if (new)
+		ctm_hfile_put(new);
+	return err;
+}
+
+int ctm_homefs_export(struct ctm_process *p, struct file *f, u64 *handle)
+{
+	struct ctm_rfiles *rf = ctm_rfiles_of(p);
+
+	return rf ? add_file(rf, f, 0, handle) : -ENOMEM;
+}
+
+static int put_file(struct table *t, struct ctm_homefs *arg)
+{
+	struct file *f = fget(arg->fd);
+	int err;
+
+	if (!f)
+		return -EBADF;
+	err = add_file(t->rf, f, t->user, &arg->handle);
+	fput(f);
+	return err;
+}
+
+static int get_descriptor(struct table *t, struct ctm_hfile *hf, struct ctm_homefs *arg)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(hf->file));
+
+	arg->fd = get_unused_fd_flags(O_CLOEXEC);
+	if (arg->fd < 0)
+		return arg->fd;
+	fd_install(arg->fd, arg->flags & CTM_HOMEFS_PATH ? ctm_home_remount(hf->file, O_PATH) :
+							   get_file(hf->file));
+	spin_lock(&t->rf->lock);
+	hf->view_user = max(hf->view_user, t->user);
+	spin_unlock(&t->rf->lock);
+	if (ctm_hlock_any(hf->file) || (ctx && !list_empty_careful(&ctx->flc_flock)))
+		arg->state = CTM_HOMEFS_LOCKED;
+	return 0;
+}
+
+static void sweep_files(struct table *t)
+{
+	struct ctm_hfile *hf;
+	u64 handle;
+
+	do {
+		handle = 0;
+		spin_lock(&t->rf->lock);
+		list_for_each_entry(hf, &t->rf->files, link)
+			if (hf->view_inode && hf->view_user < t->user)
+				handle = hf->handle;
+		spin_unlock(&t->rf->lock);
+		ctm_hfile_close(t->rf, handle);
+		cond_resched();
+	} while (handle);
+}
+
+static u32 find_other_users(struct ctm_rfiles *rf, const struct file *f)
+{
+	const struct inode *inode = ctm_homefs_inode(f);
+	struct ctm_hfile *hf;
+	int readers, writers;
+
+	spin_lock(&rf->lock);
+	ctm_homefs_users(inode, &readers, &writers);
+	list_for_each_entry(hf, &rf->files, link) {
+		if (hf->view_inode != inode)
+			continue;
+		if (hf->file->f_mode & FMODE_WRITE)
+			writers--;
+		else
+			readers--;
+	}
+	spin_unlock(&rf->lock);
+	return (readers > 0 ? CTM_HOMEFS_READERS : 0) | (writers > 0 ? CTM_HOMEFS_WRITERS : 0);
+}
+
+/* Locks as a remote file does, so that the locks change their owner in the same way at home. */
+static int lock_range(struct ctm_hfile *hf, struct ctm_homefs *arg)
+{
+	bool test = arg->flags & CTM_HOMEFS_TEST;
+	struct ctm_rw_lock w = {
+		.kind = cpu_to_le16(CTM_RW_LOCK_POSIX),
+		.cmd = cpu_to_le16(test ? CTM_RW_LOCK_GET : CTM_RW_LOCK_SET),
+		.type = cpu_to_le16(min_t(u32, arg->type, U16_MAX)),
+		.owner = cpu_to_le32(arg->pid),
+		.start = cpu_to_le64(arg->start),
+		.end = cpu_to_le64(arg->end),
+	};
+	struct ctm_hop op = { .hf = hf, .rf = hf->rf, .data = (u8 *)&w, .room = sizeof(w) };
+
+	ctm_hlock_exec(&op);
+	if (op.ret || !test)
+		return op.ret;
+	arg->type = le16_to_cpu(w.type);
+	arg->pid = le32_to_cpu(w.owner) == CTM_RW_LOCK_OF_FILE ? -1 : le32_to_cpu(w.owner);
+	arg->start = le64_to_cpu(w.start);
+	arg->end = le64_to_cpu(w.end);
+	return 0;
+}
+
+static int call_on_file(struct table *t, struct ctm_hfile *hf, struct ctm_homefs *arg)
+{
+	switch (arg->op) {
+	case CTM_HOMEFS_GET:
+		return get_descriptor(t, hf, arg);
+	case CTM_HOMEFS_DROP:
+		ctm_hfile_close(t->rf, hf->handle);
+		return 0;
+	case CTM_HOMEFS_USERS:
+		arg->state = find_other_users(t->rf, hf->file);
+		return 0;
+	case CTM_HOMEFS_LOCK:
+		return lock_range(hf, arg);
+	}
+	return -EINVAL;
+}
+
+static int call_table(void *data, struct ctm_homefs *arg)
+{
+	struct table *t = data;
+	struct ctm_hfile *hf;
+	int err;
+
+	arg->state = 0;
+	if (arg->op == CTM_HOMEFS_PUT)
+		return put_file(t, arg);
+	if (arg->op == CTM_HOMEFS_SWEEP) {
+		sweep_files(t);
+		return 0;
+	}
+	hf = ctm_hfile_find(t->rf, arg->handle);
+	if (!hf)
+		return -EBADF;
+	err = hf->view_inode ? call_on_file(t, hf, arg) : -EBADF;
+	ctm_hfile_put(hf);
+	return err;
+}
+
+static long table_ioctl(struct file *f, unsigned int nr, unsigned long uarg)
+{
+	return ctm_homefs_ioctl(f, nr, uarg, call_table);
+}
+
+/* A server without a stream learns from this that its process is back or has ended. */
+static __poll_t table_poll(struct file *f, struct poll_table_struct *pt)
+{
+	struct table *t = f->private_data;
+
+	if (!t->p)
+		return 0;
+	poll_wait(f, &t->p->wait, pt);
+	return READ_ONCE(t->p->ended) || READ_ONCE(t->p->here) ? EPOLLIN : 0;
+}
+
+static void free_table(struct table *t)
+{
+	if (!t->p && t->rf) {
+		ctm_home_drop(t->rf);
+		kfree(t->rf);
+	}
+	ctm_process_put(t->p);
+	kfree(t);
+}
+
+static int table_release(struct inode *inode, struct file *f)
+{
+	free_table(f->private_data);
+	return 0;
+}
+
+static const struct file_operations table_fops = {
+	.owner		= THIS_MODULE,
+	.unlocked_ioctl	= table_ioctl,
+	.poll		= table_poll,
+	.release	= table_release,
+};
+
+int ctm_homefs_table(struct ctm_homefs *arg)
+{
+	static atomic64_t last_user = ATOMIC64_INIT(0);
+	struct table *t = kzalloc(sizeof(*t), GFP_KERNEL_ACCOUNT);
+
+	if (!t)
+		return -ENOMEM;
+	t->user = atomic64_inc_return(&last_user);
+	if (arg->flags & CTM_HOMEFS_SHARED) {
+		t->rf = ctm_rfiles_alloc(NULL);
+	} else {
+		t->p = ctm_process_find(arg->gpid);
+		if (!t->p || !ctm_process_is_home(t->p)) {
+			free_table(t);
+			return -ESRCH;
+		}
+		t->rf = ctm_rfiles_of(t->p);
+	}
+	arg->fd = -ENOMEM;
+	if (t->rf) {
+		arg->session = t->rf->table;
+		arg->fd = ctm_homefs_install("[continuum-files]", &table_fops, t);
+	}
+	if (arg->fd < 0)
+		free_table(t);
+	return min(arg->fd, 0);
+}

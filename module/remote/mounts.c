@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Files that stay at home while the capsule in which they were opened ends.
+ *
+ * An open file refers to a mount of that capsule's mount namespace. Without the namespace, the
+ * mount would be detached and the file would lose its path. The home node therefore keeps each such
+ * namespace for as long as the process has a file in it.
+ */
+#include <linux/cred.h>
+#include <linux/file.h>
+#include <linux/mount.h>
+#include <linux/namei.h>
+#include <linux/pid_namespace.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "process/origin.h"
+#include "remote/file_internal.h"
+
+/* An entry in ctm_rfiles.mounts, which rf->send protects. */
+struct kept_mounts {
+	struct list_head link;
+	struct path root;
+	struct file *ns;
+};
+
+static bool has_file_below(struct ctm_rfiles *rf, const struct path *root)
+{
+	struct ctm_hfile *hf;
+	bool ret = false;
+
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link) {
+		ret = path_is_under(&hf->file->f_path, root);
+		if (ret)
+			break;
+	}
+	spin_unlock(&rf->lock);
+	return ret;
+}
+
+static void free_mounts(struct kept_mounts *m)
+{
+	list_del(&m->link);
+	fput(m->ns);
+	path_put(&m->root);
+	kfree(m);
+}
+
+static int add_mounts(struct ctm_rfiles *rf, struct task_struct *t, const struct path *root)
+{
+	struct kept_mounts *m = kmalloc(sizeof(*m), GFP_KERNEL_ACCOUNT);
+	struct file *ns;
+	char name[32];
+
+	if (!m)
+		return -ENOMEM;
+	rcu_read_lock();
+	snprintf(name, sizeof(name), "/proc/%d/ns/mnt", task_pid_nr_ns(t, task_active_pid_ns(t)));
+	rcu_read_unlock();
+	ns = file_open_root(root, name, O_RDONLY, 0);
+	if (IS_ERR(ns)) {
+		kfree(m);
+		return PTR_ERR(ns);
+	}
+	m->ns = ns;
+	m->root = *root;
+	path_get(root);
+	list_add(&m->link, &rf->mounts);
+	return 0;
+}
+
+int ctm_rfiles_keep_mounts(struct ctm_process *p, struct task_struct *leader)
+{
+	/* Pairs with the cmpxchg() in ctm_rfiles_of(). */
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+	struct kept_mounts *m, *next;
+	struct path root;
+	int err = 0;
+
+	if (!rf || !ctm_root_of(leader, &root))
+		return 0;
+	mutex_lock(&rf->send);
+	list_for_each_entry_safe(m, next, &rf->mounts, link)
+		if (path_equal(&m->root, &root) || !has_file_below(rf, &m->root))
+			free_mounts(m);
+	if (has_file_below(rf, &root))
+		err = add_mounts(rf, leader, &root);
+	mutex_unlock(&rf->send);
+	path_put(&root);
+	return err;
+}
+
+void ctm_home_drop_mounts(struct ctm_rfiles *rf)
+{
+	mutex_lock(&rf->send);
+	while (!list_empty(&rf->mounts))
+		free_mounts(list_first_entry(&rf->mounts, struct kept_mounts, link));
+	mutex_unlock(&rf->send);
+}
+
+/* Finds the current task's mount of the file system, by the path of the file or of its directory. */
+static int find_own_mount(const struct file *f, struct path *found)
+{
+	char *buf = kmalloc(PATH_MAX, GFP_KERNEL), *name;
+	int err;
+
+	if (!buf)
+		return -ENOMEM;
+	name = d_path(&f->f_path, buf, PATH_MAX);
+	if (IS_ERR(name) || name[0] != '/') {
+		err = -ENOENT;
+	} else {
+		if (d_unlinked(f->f_path.dentry))
+			strrchr(name, '/')[1] = 0;
+		err = kern_path(name, 0, found);
+	}
+	kfree(buf);
+	return err;
+}
+
+struct file *ctm_home_remount(struct file *f, unsigned int flags)
+{
+	struct path own, path = { .dentry = f->f_path.dentry };
+	struct file *new = NULL;
+
+	if (find_own_mount(f, &own))
+		return get_file(f);
+	path.mnt = own.mnt;
+	if (own.mnt->mnt_sb == path.dentry->d_sb && is_subdir(path.dentry, own.mnt->mnt_root))
+		new = dentry_open(&path, flags, f->f_cred);
+	path_put(&own);
+	return IS_ERR_OR_NULL(new) ? get_file(f) : new;
+}
+
+/*
+ * With a mount of another namespace, getcwd(2) fails in a directory, and linkat(2) for an O_TMPFILE
+ * file. But locks belong to the open file, and on tmpfs before Linux 6.6 so does the place in a
+ * directory from which entries were removed.
+ */
+bool ctm_home_needs_remount(struct file *f)
+{
+	struct inode *inode = file_inode(f);
+	struct file_lock_context *ctx = locks_inode_context(inode);
+
+	if (ctx && !(list_empty_careful(&ctx->flc_posix) && list_empty_careful(&ctx->flc_flock)))
+		return false;
+	if (!S_ISDIR(inode->i_mode))
+		return (f->f_flags & O_TMPFILE) == O_TMPFILE && !inode->i_nlink;
+	return !d_unlinked(f->f_path.dentry) &&
+	       (f->f_op->iterate_shared != dcache_readdir || !f->f_pos || !ctm_dir_unread(f));
+}
+
+struct dir_probe {
+	struct dir_context ctx;
+	bool any;
+};
+
+static bool note_entry(struct dir_context *ctx, const char *name, int len, loff_t pos, u64 ino,
+		       unsigned int type)
+{
+	container_of(ctx, struct dir_probe, ctx)->any = true;
+	return false;
+}
+
+int ctm_dir_unread(struct file *f)
+{
+	struct dir_probe rest = { .ctx.actor = note_entry };
+	int err;
+
+	mutex_lock(&f->f_pos_lock);
+	err = iterate_dir(f, &rest.ctx);
+	mutex_unlock(&f->f_pos_lock);
+	return err ?: rest.any;
+}

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Gives a process on a remote host the view of its home node's files.
+ *
+ * The view becomes the capsule's root.  This node's /dev and /sys, the capsule's /proc, and the
+ * trees that both nodes have are mounted in it.  Only the keeper and the restorer keep a reference
+ * to the host's own tree.  The restorer maps identical programs and libraries from there, so they
+ * need no transfer and no home.
+ *
+ * A user controls the files at home, so no symbolic link in the view is followed here.
+ */
+#include "common/view_proto.h"
+#include "restorer/str.h"
+#include "keeper.h"
+#include <asm/errno.h>
+#include <linux/mount.h>
+#include <linux/openat2.h>
+
+#define DETACH		2	/* MNT_DETACH */
+#define SEQPACKET	5	/* SOCK_SEQPACKET */
+#define STAGE		"/proc"	/* where the view is mounted until it becomes the root */
+#define CLONE_TREE	(OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC)
+
+static long must(struct keeper *k, long ret, const char *what)
+{
+	if (sys_failed(ret))
+		keeper_fail(k, -ret, "home's files: %s", what);
+	return ret;
+}
+
+/* Send @m to the relay and wait for its reply.  Return the number of descriptors, or -errno. */
+static long ask_relay(struct keeper *k, struct view_msg *m, int *fd)
+{
+	long ret = SYS(sendto, k->view, m, sizeof(*m), MSG_NOSIGNAL, 0, 0);
+
+	return ret < 0 ? ret : keeper_receive_from(k->view, m, sizeof(*m), fd, 1);
+}
+
+/* Return /dev/fuse, with the paths to take from the host in @m. */
+static int open_view(struct keeper *k, const struct ctm_land *land, struct view_msg *m)
+{
+	static const struct { __u16 family; char path[sizeof(VIEW_SOCKET)]; } address = { AF_UNIX, VIEW_SOCKET };
+	int fuse = -1;
+
+	k->view = must(k, SYS(socket, AF_UNIX, SEQPACKET | O_CLOEXEC, 0), "socket");
+	must(k, SYS(connect, k->view, &address, sizeof(address)), "continuum-view does not run on this node");
+	*m = (struct view_msg){ .type = VIEW_OPEN, .gpid = land->gpid, .fork = land->fork, .uid = land->uid };
+	must(k, ask_relay(k, m, &fuse), "their relay has ended (see continuumd's log)");
+	if (m->error)
+		keeper_fail(k, 0, "home's files: %s", m->text);
+	return fuse;
+}
+
+/* Return a descriptor of the directory @path in the view, which is the working directory. */
+static long find_in_view(const char *path)
+{
+	struct open_how how = {
+		.flags = O_PATH | O_DIRECTORY | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS,
+	};
+
+	return SYS(openat2, AT_FDCWD, path, &how, sizeof(how));
+}
+
+/* Mount the detached @tree at @path in the view, and close it.  Either may be an error. */
+static long attach(long tree, const char *path)
+{
+	long to = tree < 0 ? tree : find_in_view(path);
+	long ret = to < 0 ? to : SYS(move_mount, tree, "", to, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH);
+
+	SYS(close, to);
+	SYS(close, tree);
+	return ret;
+}
+
+/* A set-user-ID program would read its configuration from the view, so none is honoured. */
+static long clone_common(const char *entry)
+{
+	bool local = entry[0] == VIEW_PATH_LOCAL;
+	struct mount_attr attributes = { .attr_set = MOUNT_ATTR_NOSUID | (local ? MOUNT_ATTR_RDONLY : 0) };
+	unsigned int below = local ? AT_RECURSIVE : 0;
+	long tree = SYS(open_tree, AT_FDCWD, entry + 1, CLONE_TREE | below);
+	long ret = tree < 0 ? tree : SYS(mount_setattr, tree, "", AT_EMPTY_PATH | below, &attributes, sizeof(attributes));
+
+	if (ret < 0)
+		SYS(close, tree);
+	return ret < 0 ? ret : tree;
+}
+
+/* Return a detached mount of the view's /dev/shm, which the host's /dev is about to hide. */
+static long clone_shm(void)
+{
+	long fd = find_in_view("/dev/shm");
+	long tree = fd < 0 ? fd : SYS(open_tree, fd, "", CLONE_TREE | AT_EMPTY_PATH);
+
+	SYS(close, fd);
+	return tree;
+}
+
+void view_enter(struct keeper *k, const struct ctm_land *land)
+{
+	char options[sizeof(VIEW_OPTIONS) + 16];
+	struct view_msg m;
+	int fuse = open_view(k, land, &m), proc;
+	long shm;
+
+	k->host = must(k, SYS(open_tree, AT_FDCWD, "/", CLONE_TREE | AT_RECURSIVE), "the host's tree");
+	proc = must(k, SYS(open_tree, AT_FDCWD, "/proc", CLONE_TREE), "/proc");
+	text_format(options, sizeof(options), "fd=%d," VIEW_OPTIONS, fuse);
+	must(k, SYS(mount, "home", STAGE, "fuse", MS_NOSUID | MS_NODEV, options), "mount");
+	SYS(close, fuse);
+	must(k, SYS(chdir, STAGE), "chdir");
+	shm = k->flags & CTM_ADOPT_IPC ? -ENOENT : clone_shm();
+	must(k, attach(proc, "/proc"), "/proc");
+	must(k, attach(SYS(open_tree, AT_FDCWD, "/dev", CLONE_TREE | AT_RECURSIVE), "/dev"), "/dev");
+	must(k, attach(SYS(open_tree, AT_FDCWD, "/sys", CLONE_TREE | AT_RECURSIVE), "/sys"), "/sys");
+	if (shm != -ENOENT)
+		must(k, attach(shm, "/dev/shm"), "/dev/shm");
+	/* What cannot be mounted is served from home. */
+	for (const char *entry = m.text; *entry; entry += strlen(entry) + 1)
+		attach(clone_common(entry), entry + 1);
+	must(k, SYS(pivot_root, ".", "."), "pivot_root");
+	must(k, SYS(umount2, ".", DETACH), "umount");
+	m.type = VIEW_MOUNTED;
+	must(k, SYS(sendto, k->view, &m, sizeof(m), MSG_NOSIGNAL, 0, 0), "their relay has ended");
+}
+
+bool view_settle(struct keeper *k)
+{
+	struct view_msg m = { .type = VIEW_SETTLE };
+	int unused;
+
+	return k->view < 0 || ask_relay(k, &m, &unused) < 0 || !m.error;
+}

@@ -1,0 +1,341 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The FUSE operations on open files and directories.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "server.h"
+
+#define OPEN_FOR_EXEC	0x20	/* the kernel's __FMODE_EXEC */
+/* O_DIRECT concerns the host's cache. The others would make no sense for the path in /proc. */
+#define FLAGS_PASSED	(O_ACCMODE | O_APPEND | O_TRUNC | O_SYNC | O_DSYNC | O_NOATIME | O_DIRECTORY)
+
+static char buffer[FRAME_DATA_MAX] __attribute__((aligned(4096)));
+
+/* Return a descriptor for the request's file, or reply with an error and return a negative number. */
+static int fd_or_reply(fuse_req_t req, const struct fuse_file_info *info)
+{
+	int fd = file_fd(file_of(info->fh));
+
+	if (fd < 0)
+		reply_result(req, fd);
+	return fd;
+}
+
+/* ---- opening and closing ---- */
+
+static int open_node(struct node *node, struct fuse_file_info *info)
+{
+	int fd = node_fd(node);
+
+	if (fd < 0)
+		return fd;
+	if (!S_ISREG(node->mode) && !S_ISDIR(node->mode))
+		return -ESTALE;
+	if (info->flags & OPEN_FOR_EXEC && faccessat(AT_FDCWD, fd_path(fd), X_OK, AT_EACCESS))
+		return -errno;
+	return file_enter(node, (int)checked(open(fd_path(fd), (info->flags & FLAGS_PASSED) | O_CLOEXEC)), info);
+}
+
+static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
+{
+	struct node *node = node_of(id);
+	int result = node && adopt_open(node, info) ? 0 : open_node(node, info);
+
+	if (result)
+		reply_result(req, result);
+	else
+		fuse_reply_open(req, info);
+}
+
+/* Return a descriptor for a new file, or -errno. */
+static int create_file(struct node *parent, const char *name, int flags, mode_t mode)
+{
+	int passed = (flags & FLAGS_PASSED & ~O_DIRECTORY) | O_CLOEXEC, fd = node_fd(parent);
+
+	if (fd < 0)
+		return fd;
+	if (!strcmp(name, TMPFILE_NAME))
+		return (int)checked(openat(fd, ".", passed | O_TMPFILE | (flags & O_EXCL), mode));
+	return (int)checked(openat(fd, name, passed | O_CREAT | O_EXCL, mode));
+}
+
+static void do_create(fuse_req_t req, fuse_ino_t id, const char *name, mode_t mode, struct fuse_file_info *info)
+{
+	struct node *parent = node_of(id);
+	struct fuse_entry_param entry;
+	int fd, result;
+
+	if (adopt_lookup(parent, name, &entry) && adopt_open(node_of(entry.ino), info)) {
+		fuse_reply_create(req, &entry, info);
+		return;
+	}
+	umask(fuse_req_ctx(req)->umask);
+	fd = create_file(parent, name, info->flags, mode);
+	/* Another process has created it since the host looked. The host's kernel then starts over. */
+	if (fd < 0) {
+		reply_result(req, fd == -EEXIST && !(info->flags & O_EXCL) ? -ESTALE : fd);
+		return;
+	}
+	result = node_enter((int)checked(open(fd_path(fd), O_PATH | O_CLOEXEC)),
+			    strcmp(name, TMPFILE_NAME) ? parent : NULL, name, &entry);
+	if (result) {
+		close(fd);
+	} else {
+		result = file_enter(node_of(entry.ino), fd, info);
+		if (result)
+			node_put(node_of(entry.ino), 1);
+	}
+	if (result)
+		reply_result(req, result);
+	else
+		fuse_reply_create(req, &entry, info);
+}
+
+static void do_release(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
+{
+	struct file *file = file_of(info->fh);
+
+	(void)id;
+	if (file)
+		file_release(file);
+	reply_result(req, 0);
+}
+
+/* ---- data ---- */
+
+/* The job may have changed the flags with F_SETFL, or opened the file at home with O_DIRECT. */
+static void match_flags(int fd, int flags)
+{
+	int now = fcntl(fd, F_GETFL), wanted = (now & ~(O_APPEND | O_DIRECT)) | (flags & O_APPEND);
+
+	if (now != wanted)
+		fcntl(fd, F_SETFL, wanted);
+}
+
+static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fuse_file_info *info)
+{
+	int fd = fd_or_reply(req, info);
+	long got;
+
+	if (fd < 0)
+		return;
+	got = checked(pread(fd, buffer, size < sizeof(buffer) ? size : sizeof(buffer), offset));
+	if (got == -EINVAL) {
+		match_flags(fd, info->flags);
+		got = checked(pread(fd, buffer, size < sizeof(buffer) ? size : sizeof(buffer), offset));
+	}
+	close(fd);
+	files_hint(node_of(id), PAGES_FILL);
+	if (got < 0)
+		reply_result(req, got);
+	else
+		fuse_reply_buf(req, buffer, (size_t)got);
+}
+
+/* The host takes a short write of cached pages for a success, so find the error behind it. */
+static long write_data(int fd, const char *data, size_t size, off_t offset, bool whole)
+{
+	size_t done = 0;
+	long put;
+
+	do {
+		put = checked(pwrite(fd, data + done, size - done, offset + (off_t)done));
+		done += put > 0 ? (size_t)put : 0;
+	} while (whole && put > 0 && done < size);
+	return put < 0 ? put : (long)done;
+}
+
+static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t size, off_t offset,
+		     struct fuse_file_info *info)
+{
+	struct file *file = file_of(info->fh);
+	int fd = fd_or_reply(req, info);
+	long put = -EIO;
+
+	(void)id;
+	if (fd < 0)
+		return;
+	match_flags(fd, info->writepage ? 0 : info->flags);
+	if (info->writepage && files_conflict(file->node))
+		log_warning("process %s: \"%s\" was changed at home while its host was cut off and had it mapped",
+			    server.job, file->node->name ?: "?");
+	else
+		put = write_data(fd, data, size, offset, info->writepage);
+	close(fd);
+	if (put < 0) {
+		reply_result(req, put);
+		return;
+	}
+	file_set_dirty(file, true);
+	files_hint(file->node, !info->writepage && ((file->record.flags & O_ACCMODE) == O_WRONLY ||
+						     info->flags & O_DIRECT) ? PAGES_BYPASS : PAGES_FILL);
+	fuse_reply_write(req, (size_t)put);
+}
+
+static void do_fsync(fuse_req_t req, fuse_ino_t id, int data_only, struct fuse_file_info *info)
+{
+	int fd = fd_or_reply(req, info);
+	long result;
+
+	if (fd < 0)
+		return;
+	result = checked(data_only ? fdatasync(fd) : fsync(fd));
+	close(fd);
+	for (struct file *file = node_of(id)->files; !result && file; file = file->next)
+		file_set_dirty(file, false);
+	reply_result(req, result);
+}
+
+static void do_fallocate(fuse_req_t req, fuse_ino_t id, int mode, off_t offset, off_t length,
+			 struct fuse_file_info *info)
+{
+	int fd = fd_or_reply(req, info);
+
+	(void)id;
+	if (fd < 0)
+		return;
+	reply_result(req, checked(fallocate(fd, mode, offset, length)));
+	close(fd);
+}
+
+/* Only SEEK_DATA and SEEK_HOLE get here. The position that counts is the host's. */
+static void do_lseek(fuse_req_t req, fuse_ino_t id, off_t offset, int whence, struct fuse_file_info *info)
+{
+	int fd = fd_or_reply(req, info);
+	long result;
+
+	(void)id;
+	if (fd < 0)
+		return;
+	result = checked(lseek(fd, offset, whence));
+	close(fd);
+	if (result < 0)
+		reply_result(req, result);
+	else
+		fuse_reply_lseek(req, result);
+}
+
+static void do_copy(fuse_req_t req, fuse_ino_t id, off_t offset, struct fuse_file_info *info, fuse_ino_t to_id,
+		    off_t to_offset, struct fuse_file_info *to_info, size_t size, int flags)
+{
+	int from = fd_or_reply(req, info), to = from < 0 ? from : fd_or_reply(req, to_info);
+	long put;
+
+	(void)id;
+	if (to >= 0) {
+		/* A short copy keeps this server responsive. */
+		size = size < 64 * FRAME_DATA_MAX ? size : 64 * FRAME_DATA_MAX;
+		put = checked(copy_file_range(from, &offset, to, &to_offset, size, (unsigned int)flags));
+		close(to);
+		if (put < 0) {
+			reply_result(req, put);
+		} else {
+			file_set_dirty(file_of(to_info->fh), true);
+			node_of(to_id)->stale = true;
+			fuse_reply_write(req, (size_t)put);
+		}
+	}
+	if (from >= 0)
+		close(from);
+}
+
+/* Only the attributes of chattr(1) are passed on; other requests have pointers or descriptors. */
+static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *arg, struct fuse_file_info *info,
+		     unsigned int flags, const void *in, size_t in_size, size_t out_size)
+{
+	union { long flags; struct fsxattr more; } data = { 0 };
+	long result = -ENOTTY;
+	int fd = fd_or_reply(req, info);
+
+	(void)id, (void)arg, (void)flags;
+	if (fd < 0)
+		return;
+	if ((command == FS_IOC_GETFLAGS || command == FS_IOC_SETFLAGS || command == FS_IOC_FSGETXATTR ||
+	     command == FS_IOC_FSSETXATTR) && in_size <= sizeof(data) && out_size <= sizeof(data)) {
+		if (in_size)
+			memcpy(&data, in, in_size);
+		result = checked(ioctl(fd, command, &data));
+	}
+	close(fd);
+	if (result < 0)
+		reply_result(req, result);
+	else
+		fuse_reply_ioctl(req, 0, &data, out_size);
+}
+
+/* ---- directories ---- */
+
+/* Convert as many entries as fit. *@offset is advanced behind the last one. */
+static size_t convert_entries(fuse_req_t req, const char *entries, size_t size, char *to, size_t room,
+			      off_t *offset)
+{
+	size_t used = 0;
+
+	for (const struct dirent64 *entry; size; size -= entry->d_reclen, entries += entry->d_reclen) {
+		struct stat st;
+		size_t need;
+
+		entry = (const void *)entries;
+		st = (struct stat){ .st_ino = entry->d_ino, .st_mode = DTTOIF(entry->d_type) };
+		need = fuse_add_direntry(req, to + used, room - used, entry->d_name, &st, entry->d_off);
+		if (need > room - used)
+			break;
+		used += need;
+		*offset = entry->d_off;
+	}
+	return used;
+}
+
+static void seek_directory(int fd, off_t offset)
+{
+	if (lseek(fd, 0, SEEK_CUR) != offset)
+		lseek(fd, offset, SEEK_SET);
+}
+
+static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fuse_file_info *info)
+{
+	char *reply = buffer + sizeof(buffer) / 2;
+	int fd = fd_or_reply(req, info);
+	long got;
+
+	(void)id;
+	if (fd < 0)
+		return;
+	size = size < sizeof(buffer) / 2 ? size : sizeof(buffer) / 2;
+	seek_directory(fd, offset);
+	got = checked(getdents64(fd, buffer, size));
+	if (got < 0) {
+		reply_result(req, got);
+	} else {
+		fuse_reply_buf(req, reply, convert_entries(req, buffer, (size_t)got, reply, size, &offset));
+		/* Go back now. On tmpfs an offset counts entries, some of which the job may remove. */
+		if (got)
+			seek_directory(fd, offset);
+	}
+	close(fd);
+}
+
+void file_ops_fill(struct fuse_lowlevel_ops *ops)
+{
+	ops->open = do_open;
+	ops->opendir = do_open;
+	ops->create = do_create;
+	ops->release = do_release;
+	ops->releasedir = do_release;
+	ops->read = do_read;
+	ops->write = do_write;
+	ops->fsync = do_fsync;
+	ops->fsyncdir = do_fsync;
+	ops->fallocate = do_fallocate;
+	ops->lseek = do_lseek;
+	ops->copy_file_range = do_copy;
+	ops->ioctl = do_ioctl;
+	ops->readdir = do_readdir;
+}

@@ -1,0 +1,511 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Open files: their handles in the module's table, their reopening after a reboot, their adoption
+ * from an earlier host, and their use by other processes at home.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "server.h"
+#include "service.h"
+
+#define RACY_NS		20000000	/* two changes within this time can get the same time stamp */
+#define OPENING_MS	1000
+#define MISSED_MS	9000		/* the service no longer holds up an opener after this time */
+#define DELETED		" (deleted)"
+
+static struct map by_id;
+
+/* The file that the restorer is about to open. */
+static struct {
+	uint64_t handle;
+	bool locked;
+	dev_t device;
+	ino_t inode;
+	char alias[NAME_MAX + 1];
+} adopting;
+
+struct file *file_of(uint64_t id)
+{
+	struct map_entry *entry = map_find(&by_id, id, NULL);
+
+	return entry ? container_of(entry, struct file, by_id) : NULL;
+}
+
+int file_fd(const struct file *file)
+{
+	struct ctm_homefs get = { .handle = file ? file->record.handle : 0 };
+	int result = homefs_call(server.table, CTM_HOMEFS_GET, &get);
+
+	return result == -EBADF ? -EIO : result ?: get.fd;
+}
+
+static void report_file(const struct file *file)
+{
+	link_send(&server.link, FRAME_FILE, file->by_id.key, &file->record, sizeof(file->record));
+}
+
+/* ---- other users of a file ---- */
+
+/* Appends must reach home in one piece, and a file that cannot be read cannot be mapped. */
+static bool bypasses_cache(const struct file *file)
+{
+	return (file->record.flags & O_ACCMODE) == O_WRONLY;
+}
+
+/* Return an open file that uses the host's cached pages, preferably one that can write. */
+static struct file *cached_file(const struct node *node)
+{
+	struct file *found = NULL;
+
+	for (struct file *file = node->files; S_ISREG(node->mode) && file; file = file->next)
+		if (file->record.handle && !bypasses_cache(file) &&
+		    (!found || (file->record.flags & O_ACCMODE) == O_RDWR))
+			found = file;
+	return found;
+}
+
+static bool may_map_shared(const struct node *node)
+{
+	const struct file *file = cached_file(node);
+
+	return file && (file->record.flags & O_ACCMODE) == O_RDWR;
+}
+
+/* The service must not touch a file system whose server may fail to answer. */
+static bool is_local(int fd)
+{
+	struct statfs fs;
+
+	if (fstatfs(fd, &fs))
+		return false;
+	switch ((uint32_t)fs.f_type) {
+	case FUSE_SUPER_MAGIC: case NFS_SUPER_MAGIC: case V9FS_MAGIC: case CEPH_SUPER_MAGIC:
+	case CIFS_SUPER_MAGIC: case SMB2_SUPER_MAGIC: case AFS_SUPER_MAGIC:
+		return false;
+	}
+	return true;
+}
+
+/* A file without a name needs no guard. */
+static void update_guard(struct node *node)
+{
+	struct service_msg message = { .node = node->by_id.key };
+	bool wanted = may_map_shared(node);
+	int fd;
+
+	if (!wanted && node->guarded) {
+		message.type = SERVICE_UNGUARD;
+		send_with_fd(server.calls, &message, sizeof(message), -1);
+	} else if (wanted && !node->guarded && !node->unguarded && node->parent && is_local(node->fd)) {
+		message.type = SERVICE_GUARD;
+		node->unguarded = send_with_fd(server.calls, &message, sizeof(message), node->fd) ||
+				  receive_with_fd(server.calls, &message, sizeof(message), &fd) != 1 ||
+				  message.error;
+		node->guarded = !node->unguarded;
+	}
+	node->guarded &= wanted;
+	node->unguarded &= wanted;
+}
+
+/* Return FRAME_F_OPENED and FRAME_F_WRITTEN. A file without its guard counts as opened. */
+static uint16_t other_users(const struct node *node)
+{
+	const struct file *file = cached_file(node);
+	struct ctm_homefs users = { .handle = file ? file->record.handle : 0 };
+	bool opened;
+
+	if (!file || homefs_call(server.table, CTM_HOMEFS_USERS, &users))
+		return 0;
+	opened = users.state || node->unguarded || now_ms() < node->opened_until;
+	return (users.state & CTM_HOMEFS_WRITERS ? FRAME_F_WRITTEN : 0) |
+	       (opened && may_map_shared(node) ? FRAME_F_OPENED : 0);
+}
+
+static bool is_same_time(struct timespec a, struct timespec b)
+{
+	return a.tv_sec == b.tv_sec && a.tv_nsec == b.tv_nsec;
+}
+
+static bool is_recent(struct timespec t)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	return (now.tv_sec - t.tv_sec) * 1000000000ll + now.tv_nsec - t.tv_nsec < RACY_NS;
+}
+
+/* Compare the file with the state for which the host's pages are good, and note the present one. */
+static bool take_staleness(struct node *node, const struct stat *st)
+{
+	bool stale = node->stale || !is_same_time(node->ctime, st->st_ctim) ||
+		     !is_same_time(node->mtime, st->st_mtim);
+
+	node->stale = false;
+	node->mtime = st->st_mtim;
+	node->ctime = st->st_ctim;
+	return stale;
+}
+
+void files_hint(struct node *node, enum page_use use)
+{
+	struct stat st;
+	uint16_t flags;
+
+	if (!cached_file(node) || fstat(node->fd, &st)) {
+		node->stale |= use == PAGES_BYPASS;
+		return;
+	}
+	flags = other_users(node);
+	if (use == PAGES_FILL) {
+		/* A write through a mapping changes no time, and a quick second write may not. */
+		node->stale |= flags & FRAME_F_WRITTEN || is_recent(st.st_ctim);
+		if (!node->unchecked || now_ms() - node->checking_since < MISSED_MS) {
+			node->stale |= !is_same_time(node->ctime, st.st_ctim);
+			node->ctime = st.st_ctim;
+		}
+	} else if (use == PAGES_BYPASS) {
+		flags |= FRAME_F_STALE;
+	} else if (!files_conflict(node) && (take_staleness(node, &st) || flags & FRAME_F_WRITTEN)) {
+		flags |= FRAME_F_STALE;
+	}
+	server.hint = (struct frame_head){ .flags = flags, .node = node->by_id.key, .ino = node->by_ino.key };
+}
+
+bool files_conflict(struct node *node)
+{
+	struct stat st;
+
+	return node->waiting && now_ms() - node->checking_since >= MISSED_MS && !fstat(node->fd, &st) &&
+	       !is_same_time(node->ctime, st.st_ctim);
+}
+
+static void send_check(struct node *node, uint16_t flags)
+{
+	struct frame *frame = link_send(&server.link, FRAME_CHECK, node->by_id.key, NULL, 0);
+
+	frame->head.flags = flags;
+	frame->head.ino = node->by_ino.key;
+	if (!node->unchecked++) {
+		node->checking_since = now_ms();
+		node->users++;
+	}
+}
+
+static void release_opener(uint64_t id)
+{
+	const struct service_msg message = { .type = SERVICE_OPENED, .node = id };
+
+	send_with_fd(server.news, &message, sizeof(message), -1);
+}
+
+void files_opened(uint64_t id)
+{
+	struct node *node = node_of(id);
+
+	if (!node || !node->guarded) {
+		release_opener(id);
+		return;
+	}
+	node->opened_until = now_ms() + OPENING_MS;
+	/* The answer to an earlier check may be older than the job's mapping, so ask once more. */
+	if (node->waiting++ == 0)
+		send_check(node, FRAME_F_OPENED);
+}
+
+void files_checked(uint64_t id)
+{
+	struct node *node = node_of(id);
+
+	if (!node || !node->unchecked || --node->unchecked)
+		return;
+	for (; node->waiting; node->waiting--)
+		release_opener(id);
+	node_put(node, 1);
+}
+
+bool files_poll(void)
+{
+	bool any = false;
+
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		struct file *file = container_of(entry, struct file, by_id);
+		struct node *node = file->node;
+		struct stat st;
+		uint16_t flags;
+
+		if (cached_file(node) != file)
+			continue;
+		any = true;
+		if (node->unchecked || fstat(node->fd, &st))
+			continue;
+		/* A mapping makes no request, so its pages have to be dropped unasked. */
+		flags = other_users(node);
+		if (take_staleness(node, &st) || flags)
+			send_check(node, flags | FRAME_F_STALE);
+	}
+	return any;
+}
+
+/* ---- opening and closing ---- */
+
+static struct file *add_file(uint64_t id, struct node *node, const struct file_record *record)
+{
+	struct file *file = must_alloc(sizeof(*file));
+
+	*file = (struct file){ .node = node, .next = node->files, .record = *record };
+	map_add(&by_id, &file->by_id, id);
+	node->files = file;
+	node->users++;
+	node_files_changed(node);
+	return file;
+}
+
+static void enter_handle(struct node *node, uint64_t handle, struct fuse_file_info *info)
+{
+	const struct file_record record = {
+		.node = node->by_id.key, .handle = handle, .table = server.table_id,
+		.flags = (uint32_t)info->flags,
+	};
+	bool first = !cached_file(node);
+	struct file *file = add_file(server.next_id++, node, &record);
+	struct stat st;
+
+	report_file(file);
+	info->fh = file->by_id.key;
+	if (node_stat(node, &st) || !S_ISREG(node->mode))
+		return;
+	update_guard(node);
+	info->direct_io = bypasses_cache(file);
+	/* While another file uses the pages, they are validated before each read anyway. */
+	info->keep_cache = !first || !(take_staleness(node, &st) || other_users(node));
+}
+
+int file_enter(struct node *node, int fd, struct fuse_file_info *info)
+{
+	struct ctm_homefs put = { .fd = fd };
+	int result = fd < 0 ? fd : homefs_call(server.table, CTM_HOMEFS_PUT, &put);
+
+	if (fd >= 0)
+		close(fd);
+	if (!result)
+		enter_handle(node, put.handle, info);
+	return result == -ESRCH ? -EIO : result;
+}
+
+void file_release(struct file *file)
+{
+	struct ctm_homefs drop = { .handle = file->record.handle };
+	struct node *node = file->node;
+	struct file **at = &node->files;
+
+	homefs_call(server.table, CTM_HOMEFS_DROP, &drop);
+	link_send(&server.link, FRAME_FILE, file->by_id.key, NULL, 0);
+	while (*at != file)
+		at = &(*at)->next;
+	*at = file->next;
+	map_remove(&by_id, &file->by_id);
+	free(file);
+	update_guard(node);
+	node_files_changed(node);
+	node_put(node, 1);
+}
+
+void file_set_dirty(struct file *file, bool dirty)
+{
+	if (dirty == !!file->record.dirty_boot)
+		return;
+	file->record.dirty_boot = dirty ? server.boot : 0;
+	report_file(file);
+}
+
+void files_sync(void)
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		struct file *file = container_of(entry, struct file, by_id);
+		int fd = file->record.dirty_boot ? file_fd(file) : -1;
+
+		if (fd < 0)
+			continue;
+		if (!fsync(fd))
+			file_set_dirty(file, false);
+		close(fd);
+	}
+}
+
+/* ---- files of an earlier server ---- */
+
+void file_restore(uint64_t id, const struct file_record *record)
+{
+	struct node *node = node_of(record->node);
+
+	if (node && !file_of(id))
+		add_file(id, node, record);
+}
+
+/* The table still has the file, so its node can be found without a name. */
+static const char *keep_file(struct file *file)
+{
+	int fd = file_fd(file);
+	struct stat st;
+
+	if (fd < 0)
+		return "it is no longer open";
+	if (file->node->fd < 0)
+		file->node->fd = open(fd_path(fd), O_PATH | O_CLOEXEC);
+	close(fd);
+	return node_stat(file->node, &st) ? "it cannot be examined" : NULL;
+}
+
+/* Return NULL, or why the job cannot go on with the file. */
+static const char *reopen_file(struct file *file)
+{
+	int flags = (int)file->record.flags & (O_ACCMODE | O_APPEND | O_SYNC | O_DSYNC | O_NOATIME);
+	struct ctm_homefs put = { .fd = node_fd(file->node) };
+	int result;
+
+	if (put.fd < 0)
+		return "it was removed or replaced while its home was down";
+	if (file->node->locked)
+		return "its locks ended when its home went down";
+	if (file->record.dirty_boot && file->record.dirty_boot != server.boot)
+		return "data that was written to it may have been lost when its home crashed";
+	put.fd = open(fd_path(put.fd), flags | O_CLOEXEC);
+	if (put.fd < 0)
+		return strerror(errno);
+	result = homefs_call(server.table, CTM_HOMEFS_PUT, &put);
+	close(put.fd);
+	file->record.handle = put.handle;
+	return result ? strerror(-result) : NULL;
+}
+
+void files_reopen(void)
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		struct file *file = container_of(entry, struct file, by_id);
+		const char *lost;
+
+		if (!file->record.handle)
+			continue;
+		lost = file->record.table == server.table_id ? keep_file(file) : reopen_file(file);
+		if (lost) {
+			log_warning("process %s: calls on its open file \"%s\" fail with EIO: %s", server.job,
+				    file->node->name ?: "?", lost);
+			file->record.handle = 0;
+		}
+		file->record.table = server.table_id;
+		report_file(file);
+		update_guard(file->node);
+	}
+}
+
+/* ---- files of an earlier host ---- */
+
+static bool is_adopted(const char *path)
+{
+	struct stat st;
+
+	return !lstat(path, &st) && st.st_dev == adopting.device && st.st_ino == adopting.inode;
+}
+
+/* A removed file gets its old name if that is free, so that /proc shows the same on the host. */
+static void choose_alias(char *path, bool covered)
+{
+	size_t length = strlen(path), suffix = strlen(DELETED);
+	char *slash = strrchr(path, '/');
+	bool usable = false;
+	struct stat st;
+
+	if (slash && !covered && length > suffix && !strcmp(path + length - suffix, DELETED)) {
+		path[length - suffix] = '\0';
+		usable = lstat(path, &st) && errno == ENOENT;
+		*slash = '\0';
+		usable &= slash == path || (!lstat(path, &st) && S_ISDIR(st.st_mode));
+		*slash = '/';
+	}
+	if (!usable)
+		sprintf(path, "/#%llu.%llu", (unsigned long long)adopting.inode, (unsigned long long)adopting.handle);
+	snprintf(adopting.alias, sizeof(adopting.alias), "%s", strrchr(path, '/') + 1);
+}
+
+int adopt_begin(const char *request, char reply[PATH_MAX + 1])
+{
+	char *end, *path = reply + 1;
+	struct ctm_homefs get = { .handle = strtoull(request, &end, 10) };
+	int result = homefs_call(server.table, CTM_HOMEFS_GET, &get);
+	struct stat st = { 0 };
+	bool covered, unnamed;
+	ssize_t length;
+
+	memset(&adopting, 0, sizeof(adopting));
+	if (result)
+		return result;
+	length = readlink(fd_path(get.fd), path, PATH_MAX - 1);
+	path[length > 0 ? length : 0] = '\0';
+	fstat(get.fd, &st);
+	/* The host's kernel lets a file without a name be linked only if it was opened that way. */
+	unnamed = !st.st_nlink && (fcntl(get.fd, F_GETFL) & O_TMPFILE) == O_TMPFILE;
+	close(get.fd);
+	adopting.handle = get.handle;
+	adopting.locked = get.state & CTM_HOMEFS_LOCKED;
+	adopting.device = st.st_dev;
+	adopting.inode = st.st_ino;
+	covered = mounts_cover(server.mounts, path);
+	if (is_adopted(path) && (!covered || *end == 'c')) {
+		reply[0] = covered ? VIEW_ADOPT_COPY : VIEW_ADOPT_PATH;
+	} else if (unnamed) {
+		reply[0] = VIEW_ADOPT_TMPFILE;
+		choose_alias(path, covered);
+		strrchr(path, '/')[1] = '\0';
+		strcpy(adopting.alias, TMPFILE_NAME);
+	} else {
+		reply[0] = VIEW_ADOPT_ALIAS;
+		choose_alias(path, covered);
+	}
+	return (int)strlen(reply);
+}
+
+bool adopt_lookup(struct node *parent, const char *name, struct fuse_entry_param *entry)
+{
+	struct ctm_homefs get = { .flags = CTM_HOMEFS_PATH, .handle = adopting.handle };
+	struct stat st;
+	int result;
+
+	if (server.runs || strcmp(name, adopting.alias) ||
+	    (strcmp(name, TMPFILE_NAME) && !fstatat(node_fd(parent), name, &st, AT_SYMLINK_NOFOLLOW)) ||
+	    homefs_call(server.table, CTM_HOMEFS_GET, &get))
+		return false;
+	result = node_enter((int)checked(open(fd_path(get.fd), O_PATH | O_CLOEXEC)), NULL, NULL, entry);
+	close(get.fd);
+	return !result;
+}
+
+bool adopt_open(struct node *node, struct fuse_file_info *info)
+{
+	static uint64_t last;
+
+	if (server.runs || !adopting.handle || adopting.handle == last || node->device != adopting.device ||
+	    node->by_ino.key != adopting.inode || node_fd(node) < 0)
+		return false;
+	last = adopting.handle;
+	if (adopting.locked)
+		node_set_locked(node);
+	enter_handle(node, adopting.handle, info);
+	return true;
+}
+
+bool adopt_unlink(const char *name)
+{
+	if (server.runs || strcmp(name, adopting.alias))
+		return false;
+	memset(&adopting, 0, sizeof(adopting));
+	return true;
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The parts of home's file tree that a host can provide itself.
+ */
+#include <fcntl.h>
+#include <limits.h>
+#include <mntent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "mounts.h"
+
+char local_paths[VIEW_TEXT_MAX];
+
+struct list {
+	char *text;
+	size_t used, room;
+};
+
+/* The file systems of ctm_fs_shared() in the module. */
+static bool is_network_type(const char *type)
+{
+	static const char *const types[] = {
+		"9p", "nfs", "nfs4", "afs", "coda", "ceph", "ocfs2", "cifs", "smb3", "lustre",
+		"gfs2", "beegfs", "gpfs",
+	};
+
+	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+		if (!strcmp(type, types[i]))
+			return true;
+	return false;
+}
+
+static bool is_within(const char *path, const char *directory, size_t length)
+{
+	return !strncmp(path, directory, length) && (!path[length] || path[length] == '/');
+}
+
+static void add_entry(struct list *list, char kind, const char *path, const char *identity)
+{
+	size_t room = list->room - list->used - 1;
+	int length = snprintf(list->text + list->used, room, "%c%s\n%s", kind, path, identity);
+
+	if (length > 0 && (size_t)length < room && path[1] && !strchr(path, '\n'))
+		list->used += (size_t)length + 1;
+}
+
+/* A file system with another mounted in or on it does not show all that lies below its path. */
+static void remove_covered(struct list *list, const char *mount_point)
+{
+	char *entry = list->text;
+
+	while (entry < list->text + list->used) {
+		size_t size = strlen(entry) + 1;
+
+		if (is_within(mount_point, entry + 1, strcspn(entry + 1, "\n"))) {
+			list->used -= size;
+			memmove(entry, entry + size, list->used - (size_t)(entry - list->text));
+		} else {
+			entry += size;
+		}
+	}
+}
+
+static void add_shared(struct list *list)
+{
+	FILE *table = setmntent("/proc/self/mounts", "re");
+	char identity[PATH_MAX];
+	struct mntent *mount;
+	struct statx root;
+
+	while (table && (mount = getmntent(table))) {
+		remove_covered(list, mount->mnt_dir);
+		/* Do not ask the server, which may be down. */
+		if (!is_network_type(mount->mnt_type) ||
+		    statx(AT_FDCWD, mount->mnt_dir, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_INO, &root))
+			continue;
+		snprintf(identity, sizeof(identity), "%s %s %llu %d%d", mount->mnt_type, mount->mnt_fsname,
+			 (unsigned long long)root.stx_ino, !!hasmntopt(mount, "ro"), !!hasmntopt(mount, "noexec"));
+		add_entry(list, VIEW_PATH_SHARED, mount->mnt_dir, identity);
+	}
+	if (table)
+		endmntent(table);
+}
+
+size_t mounts_describe(char *text, size_t room)
+{
+	struct list list = { .text = text, .room = room };
+	char words[sizeof(local_paths)], path[PATH_MAX], *state = NULL;
+
+	add_shared(&list);
+	strcpy(words, local_paths);
+	for (char *word = strtok_r(words, " ", &state); word; word = strtok_r(NULL, " ", &state))
+		if (realpath(word, path))
+			add_entry(&list, VIEW_PATH_LOCAL, path, "");
+	text[list.used] = '\0';
+	return list.used + 1;
+}
+
+void mounts_in_common(const char *theirs, size_t size, char list[VIEW_TEXT_MAX])
+{
+	static char own[16 * VIEW_TEXT_MAX];
+	size_t used = 0;
+
+	mounts_describe(own, sizeof(own));
+	for (const char *entry = own; *entry; entry += strlen(entry) + 1) {
+		const char *at = memmem(theirs, size, entry, strlen(entry) + 1);
+		size_t length = strcspn(entry, "\n");
+
+		if (!at || (at != theirs && at[-1]) || used + length + 2 > VIEW_TEXT_MAX)
+			continue;
+		memcpy(list + used, entry, length);
+		used += length;
+		list[used++] = '\0';
+	}
+	list[used] = '\0';
+}
+
+bool mounts_cover(const char *list, const char *path)
+{
+	if (is_within(path, "/dev/shm", 8))
+		return false;
+	for (; *list; list += strlen(list) + 1)
+		if (is_within(path, list + 1, strcspn(list + 1, "\n")))
+			return true;
+	return is_within(path, "/dev", 4) || is_within(path, "/sys", 4) || is_within(path, "/proc", 5);
+}

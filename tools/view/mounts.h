@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The parts of home's file tree that a host can provide itself.
+ *
+ * A list is a series of strings, each with a NUL, that ends with an empty one.
+ */
+#ifndef VIEW_MOUNTS_H
+#define VIEW_MOUNTS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "common/view_proto.h"
+
+/* This node's local_paths, separated by spaces. */
+extern char local_paths[VIEW_TEXT_MAX];
+
+/**
+ * mounts_describe() - list this node's local_paths and network file systems
+ * @list: receives one string for each: VIEW_PATH_*, the path, a newline, and what identifies it
+ * @room: size of @list; what does not fit is left out
+ *
+ * Return: the size of the list.
+ */
+size_t mounts_describe(char *list, size_t room);
+
+/**
+ * mounts_in_common() - find what two nodes both have
+ * @theirs: the other node's list from mounts_describe(); untrusted input
+ * @size: its size
+ * @list: receives the entries, up to their newline
+ */
+void mounts_in_common(const char *theirs, size_t size, char list[VIEW_TEXT_MAX]);
+
+/* Could a host hide @path of this node below a mount of its own? @list is from mounts_describe(). */
+bool mounts_cover(const char *list, const char *path);
+
+#endif /* VIEW_MOUNTS_H */

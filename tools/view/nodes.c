@@ -1,0 +1,416 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The inodes that the host's kernel knows.
+ *
+ * The host may remember millions, and a descriptor for each would also keep removed files on the
+ * disk. A node therefore has a descriptor only while it is open or was used lately. Otherwise it is
+ * found again by its parent and name. If another file is there by then, the request fails with
+ * ESTALE, upon which the host's kernel looks the path up again.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statfs.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "server.h"
+
+#define FILES_KEPT	256
+#define FILE_KEPT_MS	1000
+#define DIRS_KEPT	8192	/* without a time limit: any of them may be a working directory */
+#define DEPTH_MAX	(PATH_MAX / 2)
+#define STABLE_SECONDS	1.0
+#define PROC_ROOT_INODE	1
+#define NEVER_FORGOTTEN	(1ull << 62)
+
+/* Nodes whose descriptor may be closed, least recently used first. */
+struct lru {
+	struct node *oldest, *newest;
+	unsigned int count;
+};
+
+static struct map by_id, by_ino;
+static struct lru files, directories;
+
+const char *format_fd_path(int fd, char path[32])
+{
+	snprintf(path, 32, "/proc/self/fd/%d", fd);
+	return path;
+}
+
+/* ---- descriptors ---- */
+
+static struct lru *lru_of(const struct node *node)
+{
+	return S_ISDIR(node->mode) ? &directories : &files;
+}
+
+static void lru_remove(struct node *node)
+{
+	struct lru *lru = lru_of(node);
+
+	if (!node->older && lru->oldest != node)
+		return;
+	*(node->older ? &node->older->newer : &lru->oldest) = node->newer;
+	*(node->newer ? &node->newer->older : &lru->newest) = node->older;
+	node->older = NULL;
+	node->newer = NULL;
+	lru->count--;
+}
+
+static void note_use(struct node *node)
+{
+	struct lru *lru = lru_of(node);
+
+	lru_remove(node);
+	if (node->fd < 0 || node->files || !node->parent)
+		return;
+	node->used = now_ms();
+	node->older = lru->newest;
+	*(lru->newest ? &lru->newest->newer : &lru->oldest) = node;
+	lru->newest = node;
+	lru->count++;
+}
+
+void node_files_changed(struct node *node)
+{
+	note_use(node);
+}
+
+static void close_node(struct node *node)
+{
+	lru_remove(node);
+	if (node->fd >= 0)
+		close(node->fd);
+	node->fd = -1;
+}
+
+bool nodes_trim(void)
+{
+	uint64_t now = now_ms();
+
+	while (directories.count > DIRS_KEPT)
+		close_node(directories.oldest);
+	while (files.count > FILES_KEPT || (files.oldest && now - files.oldest->used > FILE_KEPT_MS))
+		close_node(files.oldest);
+	return files.count;
+}
+
+/* ---- identity ---- */
+
+static int get_statx(int fd, const char *name, struct statx *st)
+{
+	return statx(fd, name, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW,
+		     STATX_BASIC_STATS | STATX_BTIME | STATX_MNT_ID, st) ? -errno : 0;
+}
+
+static int64_t birth_of(const struct statx *st)
+{
+	return st->stx_mask & STATX_BTIME ? st->stx_btime.tv_sec * 1000000000ll + st->stx_btime.tv_nsec : 0;
+}
+
+static dev_t device_of(const struct statx *st)
+{
+	return makedev(st->stx_dev_major, st->stx_dev_minor);
+}
+
+/* Device and mount numbers may change with a reboot. */
+static bool is_same(const struct node *node, const struct statx *st)
+{
+	return node->by_ino.key == st->stx_ino && node->born_ns == birth_of(st) &&
+	       !((node->mode ^ st->stx_mode) & S_IFMT) &&
+	       (!node->device || (node->device == device_of(st) &&
+				  (!S_ISDIR(node->mode) || node->mount == st->stx_mnt_id)));
+}
+
+static void report_node(const struct node *node)
+{
+	size_t length = node->name ? strlen(node->name) : 0;
+	struct frame *frame = link_send(&server.link, FRAME_NODE, node->by_id.key, NULL,
+					sizeof(struct node_record) + length + 1);
+	struct node_record *record = (void *)frame->data;
+
+	*record = (struct node_record){
+		.parent = node->parent ? node->parent->by_id.key : 0, .ino = node->by_ino.key,
+		.born_ns = node->born_ns, .type = node->mode & S_IFMT, .locked = node->locked,
+	};
+	strcpy(record->name, node->name ?: "");
+}
+
+/* overlayfs changes the identity of a file when it is first written. Return true if it is new. */
+static bool update_node(struct node *node, const struct statx *st)
+{
+	bool changed = !is_same(node, st);
+
+	if (node->by_ino.key != st->stx_ino) {
+		map_remove(&by_ino, &node->by_ino);
+		map_add(&by_ino, &node->by_ino, st->stx_ino);
+	}
+	node->device = device_of(st);
+	node->born_ns = birth_of(st);
+	node->mount = st->stx_mnt_id;
+	node->mode = st->stx_mode;
+	node->uid = st->stx_uid;
+	return changed;
+}
+
+static struct node *find_node(const struct statx *st, const struct node *parent, const char *name)
+{
+	for (struct map_entry *entry = NULL; (entry = map_find(&by_ino, st->stx_ino, entry)); ) {
+		struct node *node = container_of(entry, struct node, by_ino);
+
+		if (is_same(node, st) &&
+		    (node->device || (parent && node->parent == parent && !strcmp(node->name, name))))
+			return node;
+	}
+	return NULL;
+}
+
+static struct node *new_node(uint64_t id, uint64_t ino, mode_t mode)
+{
+	struct node *node = must_alloc(sizeof(*node));
+
+	node->fd = -1;
+	node->mode = mode;
+	map_add(&by_id, &node->by_id, id);
+	map_add(&by_ino, &node->by_ino, ino);
+	return node;
+}
+
+struct node *node_of(uint64_t id)
+{
+	struct map_entry *entry = map_find(&by_id, id, NULL);
+
+	return entry ? container_of(entry, struct node, by_id) : NULL;
+}
+
+void node_put(struct node *node, uint64_t count)
+{
+	while (node && (node->users -= count < node->users ? count : node->users) == 0) {
+		struct node *parent = node->parent;
+
+		link_send(&server.link, FRAME_NODE, node->by_id.key, NULL, 0);
+		close_node(node);
+		map_remove(&by_id, &node->by_id);
+		map_remove(&by_ino, &node->by_ino);
+		free(node->name);
+		free(node);
+		node = parent;
+		count = 1;
+	}
+}
+
+static bool descends_from(const struct node *node, const struct node *ancestor)
+{
+	while (node && node != ancestor)
+		node = node->parent;
+	return node;
+}
+
+/* Return true if the name is new. Renames by others can make a directory seem to contain itself. */
+static bool set_name(struct node *node, struct node *parent, const char *name)
+{
+	struct node *old = node->parent;
+
+	if (!parent || (old == parent && !strcmp(node->name, name)) || descends_from(parent, node))
+		return false;
+	free(node->name);
+	node->name = strcpy(must_alloc(strlen(name) + 1), name);
+	node->parent = parent;
+	parent->users++;
+	node_put(old, 1);
+	return true;
+}
+
+void node_set_locked(struct node *node)
+{
+	if (node->locked)
+		return;
+	node->locked = true;
+	report_node(node);
+}
+
+/* ---- finding a node again ---- */
+
+static int open_by_name(struct node *node)
+{
+	int fd = openat(node->parent->fd, node->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	struct statx st;
+
+	if (fd < 0)
+		return errno == ENOENT || errno == ENOTDIR ? -ESTALE : -errno;
+	/* A directory such as /tmp is made anew by each boot. */
+	if (get_statx(fd, "", &st) ||
+	    !(is_same(node, &st) || (!node->device && S_ISDIR(node->mode) && S_ISDIR(st.stx_mode)))) {
+		close(fd);
+		return -ESTALE;
+	}
+	node->fd = fd;
+	if (update_node(node, &st))
+		report_node(node);
+	note_use(node);
+	return 0;
+}
+
+int node_fd(struct node *node)
+{
+	for (unsigned int depth = 0; node && node->fd < 0; depth++) {
+		struct node *closed = node;
+		int result;
+
+		while (closed->parent && closed->parent->fd < 0)
+			closed = closed->parent;
+		result = closed->parent && depth < DEPTH_MAX ? open_by_name(closed) : -ESTALE;
+		if (result)
+			return result;
+	}
+	if (!node)
+		return -ESTALE;
+	note_use(node);
+	return node->fd;
+}
+
+/* ---- attributes ---- */
+
+static struct timespec to_timespec(struct statx_timestamp t)
+{
+	return (struct timespec){ t.tv_sec, t.tv_nsec };
+}
+
+static void convert_stat(const struct statx *from, struct stat *to)
+{
+	uint64_t device = (uint64_t)from->stx_dev_major << CTM_VIEW_MINOR_BITS | from->stx_dev_minor;
+
+	if (!server.devices || from->stx_dev_minor >> CTM_VIEW_MINOR_BITS || device >> (64 - CTM_VIEW_DEVICE_SHIFT))
+		device = 0;
+	*to = (struct stat){
+		.st_ino = from->stx_ino, .st_mode = from->stx_mode, .st_nlink = from->stx_nlink,
+		.st_uid = from->stx_uid, .st_gid = from->stx_gid, .st_size = (off_t)from->stx_size,
+		.st_rdev = makedev(from->stx_rdev_major, from->stx_rdev_minor),
+		.st_blksize = from->stx_blksize,
+		.st_blocks = (blkcnt_t)(from->stx_blocks | device << CTM_VIEW_DEVICE_SHIFT),
+		.st_atim = to_timespec(from->stx_atime), .st_mtim = to_timespec(from->stx_mtime),
+		.st_ctim = to_timespec(from->stx_ctime),
+	};
+}
+
+int node_stat(struct node *node, struct stat *st)
+{
+	int fd = node_fd(node);
+	struct statx now;
+	int result = fd < 0 ? fd : get_statx(fd, "", &now);
+
+	if (result)
+		return result;
+	if (update_node(node, &now))
+		report_node(node);
+	convert_stat(&now, st);
+	return 0;
+}
+
+/*
+ * Through a proc file system, the job could read and write the memory of this server. Only the root
+ * directory is served, as a mount point.
+ */
+static bool is_forbidden(int fd, const struct statx *st, const struct node *parent)
+{
+	struct statfs fs;
+
+	return !st->stx_dev_major && st->stx_ino != PROC_ROOT_INODE &&
+	       (!parent || parent->device != device_of(st) || parent->by_ino.key == PROC_ROOT_INODE) &&
+	       !fstatfs(fd, &fs) && fs.f_type == PROC_SUPER_MAGIC;
+}
+
+/* Only root can remove such a directory or link, so the host need not ask at each step of a path. */
+static bool is_stable(const struct node *node, const struct node *parent)
+{
+	return server.uid && (S_ISDIR(node->mode) || S_ISLNK(node->mode)) && parent && !parent->uid &&
+	       !(parent->mode & (S_IWGRP | S_IWOTH));
+}
+
+int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_param *entry)
+{
+	struct node *node;
+	struct statx st;
+	bool created;
+	int result = fd < 0 ? fd : get_statx(fd, "", &st) ?: is_forbidden(fd, &st, parent) ? -EACCES : 0;
+
+	if (result) {
+		if (fd >= 0)
+			close(fd);
+		return result;
+	}
+	node = find_node(&st, parent, name);
+	created = !node;
+	if (created)
+		node = new_node(server.next_id++, st.stx_ino, st.stx_mode);
+	node->users++;
+	update_node(node, &st);
+	if (node->fd < 0)
+		node->fd = fd;
+	else
+		close(fd);
+	if (set_name(node, parent, name) || created)
+		report_node(node);
+	note_use(node);
+	*entry = (struct fuse_entry_param){
+		.ino = node->by_id.key, .entry_timeout = is_stable(node, parent) ? STABLE_SECONDS : 0,
+	};
+	convert_stat(&st, &entry->attr);
+	return 0;
+}
+
+void node_renamed(struct node *parent, const char *name)
+{
+	struct statx st;
+	struct node *node = get_statx(node_fd(parent), name, &st) ? NULL : find_node(&st, parent, name);
+
+	if (node && set_name(node, parent, name))
+		report_node(node);
+}
+
+/* ---- startup ---- */
+
+int nodes_init(void)
+{
+	struct node *root = new_node(FUSE_ROOT_ID, 0, S_IFDIR);
+	struct statx st;
+
+	root->users = NEVER_FORGOTTEN;
+	root->fd = open("/", O_PATH | O_CLOEXEC);
+	if (root->fd < 0 || get_statx(root->fd, "", &st))
+		return -errno;
+	update_node(root, &st);
+	return 0;
+}
+
+void node_restore(uint64_t id, const struct node_record *record, size_t size)
+{
+	struct node *node;
+
+	if (size <= sizeof(*record) || ((const char *)record)[size - 1] || node_of(id))
+		return;
+	node = new_node(id, record->ino, record->type);
+	node->users = NEVER_FORGOTTEN;		/* the count of its lookups is lost */
+	node->born_ns = record->born_ns;
+	node->locked = record->locked;
+	node->stale = true;
+	node->name = strcpy(must_alloc(size), record->name);
+	node->mount = record->parent;		/* until nodes_connect() */
+}
+
+void nodes_connect(void)
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		struct node *node = container_of(entry, struct node, by_id);
+		struct node *parent = node->device ? NULL : node_of(node->mount);
+
+		if (parent && !descends_from(parent, node))
+			node->parent = parent;
+	}
+}

@@ -1,0 +1,343 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The FUSE operations on names and attributes. Each is one system call with the job's credentials,
+ * so this kernel decides about permissions, quota and errors.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "server.h"
+
+#define BACKGROUND_MAX	64
+
+long checked(long result)
+{
+	return result < 0 ? -errno : result;
+}
+
+void reply_result(fuse_req_t req, long result)
+{
+	/* ENOSYS would make the host's kernel stop sending the request, for all file systems. */
+	fuse_reply_err(req, result == -ENOSYS ? EOPNOTSUPP : result < 0 ? (int)-result : 0);
+}
+
+/* Return the descriptor of a node, or reply with an error and return a negative number. */
+static int fd_or_reply(fuse_req_t req, fuse_ino_t id)
+{
+	int fd = node_fd(node_of(id));
+
+	if (fd < 0)
+		reply_result(req, fd);
+	return fd;
+}
+
+static void do_init(void *data, struct fuse_conn_info *conn)
+{
+	const unsigned int wanted = FUSE_CAP_ASYNC_READ | FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS |
+				    FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_DONT_MASK | FUSE_CAP_IOCTL_DIR |
+				    FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_PARALLEL_DIROPS |
+				    FUSE_CAP_CACHE_SYMLINKS;
+
+	(void)data;
+	conn->want = conn->capable & wanted;
+	conn->max_write = FRAME_DATA_MAX;
+	conn->max_background = BACKGROUND_MAX;
+}
+
+/* ---- names ---- */
+
+/* Reply to a request for the name @name in @parent, unless @result is an error. */
+static void reply_entry(fuse_req_t req, long result, fuse_ino_t parent, const char *name)
+{
+	struct node *directory = node_of(parent);
+	struct fuse_entry_param entry;
+
+	if (result >= 0)
+		result = node_enter((int)checked(openat(directory->fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC)),
+				    directory, name, &entry);
+	if (result) {
+		reply_result(req, result);
+		return;
+	}
+	fuse_reply_entry(req, &entry);
+}
+
+static void do_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+	struct fuse_entry_param entry;
+
+	if (adopt_lookup(node_of(parent), name, &entry))
+		fuse_reply_entry(req, &entry);
+	else
+		reply_entry(req, node_fd(node_of(parent)), parent, name);
+}
+
+static void do_forget(fuse_req_t req, fuse_ino_t id, uint64_t count)
+{
+	node_put(node_of(id), count);
+	fuse_reply_none(req);
+}
+
+static void do_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t device)
+{
+	int fd = fd_or_reply(req, parent);
+
+	umask(fuse_req_ctx(req)->umask);
+	if (fd >= 0)
+		reply_entry(req, checked(mknodat(fd, name, mode, device)), parent, name);
+}
+
+static void do_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
+{
+	int fd = fd_or_reply(req, parent);
+
+	umask(fuse_req_ctx(req)->umask);
+	if (fd >= 0)
+		reply_entry(req, checked(mkdirat(fd, name, mode)), parent, name);
+}
+
+static void do_symlink(fuse_req_t req, const char *target, fuse_ino_t parent, const char *name)
+{
+	int fd = fd_or_reply(req, parent);
+
+	if (fd >= 0)
+		reply_entry(req, checked(symlinkat(target, fd, name)), parent, name);
+}
+
+static void do_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t parent, const char *name)
+{
+	int from = fd_or_reply(req, id), to = from < 0 ? from : fd_or_reply(req, parent);
+	struct stat st;
+	long result;
+
+	if (to < 0)
+		return;
+	result = checked(linkat(AT_FDCWD, fd_path(from), to, name, AT_SYMLINK_FOLLOW));
+	node_stat(node_of(id), &st);	/* overlayfs may have given it a new identity */
+	reply_entry(req, result, parent, name);
+}
+
+static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, int flags)
+{
+	int fd = fd_or_reply(req, parent);
+
+	if (fd >= 0)
+		reply_result(req, adopt_unlink(name) ? 0 : checked(unlinkat(fd, name, flags)));
+}
+
+static void do_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+	remove_name(req, parent, name, 0);
+}
+
+static void do_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+	remove_name(req, parent, name, AT_REMOVEDIR);
+}
+
+static void do_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t new_parent,
+		      const char *new_name, unsigned int flags)
+{
+	int from = fd_or_reply(req, parent), to = from < 0 ? from : fd_or_reply(req, new_parent);
+	long result;
+
+	if (to < 0)
+		return;
+	result = checked(renameat2(from, name, to, new_name, flags));
+	if (!result)
+		node_renamed(node_of(new_parent), new_name);
+	if (!result && flags & RENAME_EXCHANGE)
+		node_renamed(node_of(parent), name);
+	reply_result(req, result);
+}
+
+static void do_readlink(fuse_req_t req, fuse_ino_t id)
+{
+	int fd = fd_or_reply(req, id);
+	char target[PATH_MAX];
+	long length;
+
+	if (fd < 0)
+		return;
+	length = checked(readlinkat(fd, "", target, sizeof(target) - 1));
+	if (length < 0) {
+		reply_result(req, length);
+		return;
+	}
+	target[length] = '\0';
+	fuse_reply_readlink(req, target);
+}
+
+/* ---- attributes ---- */
+
+static void reply_attributes(fuse_req_t req, long result, struct node *node)
+{
+	struct stat st;
+
+	if (!result)
+		result = node_stat(node, &st);
+	if (result) {
+		reply_result(req, result);
+		return;
+	}
+	fuse_reply_attr(req, &st, 0);
+}
+
+static void do_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
+{
+	struct node *node = node_of(id);
+	struct file *file = info ? file_of(info->fh) : NULL;
+
+	if (file && !file->record.handle) {
+		reply_result(req, -EIO);
+		return;
+	}
+	/* The host names the open file if it is about to read. */
+	if (file)
+		files_hint(node, PAGES_VALIDATE);
+	reply_attributes(req, 0, node);
+}
+
+static long set_size(int path_fd, struct fuse_file_info *info, off_t size)
+{
+	int fd = info ? file_fd(file_of(info->fh)) : -1;
+	long result;
+
+	if (!info)
+		return checked(truncate(fd_path(path_fd), size));
+	if (fd < 0)
+		return fd;
+	result = checked(ftruncate(fd, size));
+	close(fd);
+	return result;
+}
+
+static struct timespec choose_time(int valid, int set, int now, struct timespec t)
+{
+	return valid & now ? (struct timespec){ .tv_nsec = UTIME_NOW } :
+	       valid & set ? t : (struct timespec){ .tv_nsec = UTIME_OMIT };
+}
+
+static void do_setattr(fuse_req_t req, fuse_ino_t id, struct stat *to, int valid, struct fuse_file_info *info)
+{
+	const struct timespec times[2] = {
+		choose_time(valid, FUSE_SET_ATTR_ATIME, FUSE_SET_ATTR_ATIME_NOW, to->st_atim),
+		choose_time(valid, FUSE_SET_ATTR_MTIME, FUSE_SET_ATTR_MTIME_NOW, to->st_mtim),
+	};
+	int fd = fd_or_reply(req, id);
+	long result = 0;
+
+	if (fd < 0)
+		return;
+	if (valid & (FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID))
+		result = checked(fchownat(fd, "", valid & FUSE_SET_ATTR_UID ? to->st_uid : (uid_t)-1,
+					  valid & FUSE_SET_ATTR_GID ? to->st_gid : (gid_t)-1, AT_EMPTY_PATH));
+	if (!result && valid & FUSE_SET_ATTR_MODE)
+		result = checked(chmod(fd_path(fd), to->st_mode));
+	/* A new size sets the times too, for which the job need not own the file. */
+	if (!result && valid & FUSE_SET_ATTR_SIZE)
+		result = set_size(fd, info, to->st_size);
+	else if (!result && valid & (FUSE_SET_ATTR_ATIME | FUSE_SET_ATTR_MTIME))
+		result = checked(utimensat(AT_FDCWD, fd_path(fd), times, 0));
+	reply_attributes(req, result, node_of(id));
+}
+
+static void do_access(fuse_req_t req, fuse_ino_t id, int mask)
+{
+	int fd = fd_or_reply(req, id);
+
+	if (fd >= 0)
+		reply_result(req, checked(faccessat(AT_FDCWD, fd_path(fd), mask, AT_EACCESS)));
+}
+
+static void do_statfs(fuse_req_t req, fuse_ino_t id)
+{
+	int fd = fd_or_reply(req, id);
+	struct statvfs fs;
+
+	if (fd < 0)
+		return;
+	if (fstatvfs(fd, &fs))
+		reply_result(req, -errno);
+	else
+		fuse_reply_statfs(req, &fs);
+}
+
+/* ---- extended attributes ---- */
+
+static char value[XATTR_SIZE_MAX];
+
+static void reply_value(fuse_req_t req, long length, size_t room)
+{
+	if (length < 0 || (room && (size_t)length > room))
+		reply_result(req, length < 0 ? length : -ERANGE);
+	else if (room)
+		fuse_reply_buf(req, value, (size_t)length);
+	else
+		fuse_reply_xattr(req, (size_t)length);
+}
+
+static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t room)
+{
+	int fd = fd_or_reply(req, id);
+
+	if (fd < 0)
+		return;
+	if (!server.runs && !strncmp(name, VIEW_ADOPT, strlen(VIEW_ADOPT)))
+		reply_value(req, adopt_begin(name + strlen(VIEW_ADOPT), value), room);
+	else
+		reply_value(req, checked(getxattr(fd_path(fd), name, value, sizeof(value))), room);
+}
+
+static void do_listxattr(fuse_req_t req, fuse_ino_t id, size_t room)
+{
+	int fd = fd_or_reply(req, id);
+
+	if (fd >= 0)
+		reply_value(req, checked(listxattr(fd_path(fd), value, sizeof(value))), room);
+}
+
+static void do_setxattr(fuse_req_t req, fuse_ino_t id, const char *name, const char *data, size_t size, int flags)
+{
+	int fd = fd_or_reply(req, id);
+
+	if (fd >= 0)
+		reply_result(req, checked(setxattr(fd_path(fd), name, data, size, flags)));
+}
+
+static void do_removexattr(fuse_req_t req, fuse_ino_t id, const char *name)
+{
+	int fd = fd_or_reply(req, id);
+
+	if (fd >= 0)
+		reply_result(req, checked(removexattr(fd_path(fd), name)));
+}
+
+void ops_fill(struct fuse_lowlevel_ops *ops)
+{
+	ops->init = do_init;
+	ops->lookup = do_lookup;
+	ops->forget = do_forget;
+	ops->mknod = do_mknod;
+	ops->mkdir = do_mkdir;
+	ops->symlink = do_symlink;
+	ops->link = do_link;
+	ops->unlink = do_unlink;
+	ops->rmdir = do_rmdir;
+	ops->rename = do_rename;
+	ops->readlink = do_readlink;
+	ops->getattr = do_getattr;
+	ops->setattr = do_setattr;
+	ops->access = do_access;
+	ops->statfs = do_statfs;
+	ops->getxattr = do_getxattr;
+	ops->listxattr = do_listxattr;
+	ops->setxattr = do_setxattr;
+	ops->removexattr = do_removexattr;
+}

@@ -1,0 +1,291 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The host's cached pages, and files that a job maps while others use them at home.
+ *
+ * No network file system keeps such a mapping coherent. The relay therefore freezes the job, writes
+ * its changes back, and migrates it home. The server starts this in two ways. It sends FRAME_CHECK
+ * while it holds up a process that opens the file. And it marks its replies for a file that others
+ * have open already; the page fault of a new mapping then ends only when the job is being frozen.
+ */
+#include <errno.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/continuum.h"
+#include "relay.h"
+
+#define CHORES_MAX	1024
+#define PURGE_SOON_MS	5
+#define QUIET_MS	2000	/* the server repeats its checks more often while others have the file */
+
+/* Something to do for the pages of a node. Afterwards @reply is delivered, or a check answered. */
+struct chore {
+	struct chore *next;
+	struct frame_head head;
+	unsigned int server;
+	uint64_t due;		/* for a purge that nobody waits for */
+	uint64_t reply[];
+};
+
+static enum { IDLE, FREEZING, FROZEN } recall;
+static struct chore *held;
+static unsigned int chores, servers;
+static _Atomic uint64_t last_conflict;
+
+static void advance(struct chore *chore);
+
+static int ask_cache(const struct frame_head *head, uint32_t flags, uint32_t *state)
+{
+	struct ctm_homefs cache = { .flags = flags, .fd = relay.mount, .handle = head->node, .ino = head->ino };
+	int result = homefs_call(relay.device, CTM_HOMEFS_CACHE, &cache);
+
+	*state = cache.state;
+	return result;
+}
+
+static bool is_conflict(const struct frame_head *head)
+{
+	uint32_t state;
+
+	if (!(head->flags & (FRAME_F_OPENED | FRAME_F_WRITTEN)) || relay.mount < 0)
+		return false;
+	if (ask_cache(head, 0, &state))
+		state = ~0u;
+	return ((head->flags & FRAME_F_OPENED && state & CTM_HOMEFS_MAPPED_SHARED) ||
+		(head->flags & FRAME_F_WRITTEN && state & CTM_HOMEFS_MAPPED)) &&
+	       relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS;
+}
+
+/* ---- bringing the job home ---- */
+
+/* The jobs of this view. @resume says for each whether the relay has suspended it. */
+struct trip {
+	uint64_t *gpids;
+	bool *resume;
+};
+
+static void freeze_jobs(void *data)
+{
+	struct trip *trip = data;
+	struct ctm_info info;
+
+	for (size_t i = 0; trip->gpids[i]; i++)
+		trip->resume[i] = !continuum_info(relay.device, trip->gpids[i], &info) &&
+				  info.state != CTM_STATE_SUSPENDED &&
+				  !continuum_suspend(relay.device, trip->gpids[i], NULL);
+}
+
+/* A job that cannot go home stays frozen for as long as the others use the file. */
+static bool move_job(uint64_t gpid, bool resume)
+{
+	uint32_t flags = CTM_MIGRATE_FORCE | (resume ? CTM_MIGRATE_RESUME : 0);
+	struct ctm_migrate result;
+	struct ctm_info info;
+
+	for (bool told = false; continuum_migrate_as(relay.device, gpid, "home", flags, &result); told = true) {
+		if (continuum_info(relay.device, gpid, &info) || info.state == CTM_STATE_ENDED ||
+		    info.host == CTM_GPID_NODE(gpid) || now_ms() - last_conflict > QUIET_MS)
+			return false;
+		if (!told)
+			log_warning("process %s is suspended while a file that it maps is in use at its home, because it cannot go there: %.*s",
+				    relay.job, CTM_REASON_MAX, result.reason);
+		sleep(1);
+	}
+	log_info("process %s has gone home, where another process uses a file that it maps", relay.job);
+	return true;
+}
+
+static void move_jobs(void *data)
+{
+	struct trip *trip = data;
+
+	for (size_t i = 0; trip->gpids[i]; i++)
+		if (!move_job(trip->gpids[i], trip->resume[i]) && trip->resume[i])
+			continuum_resume(relay.device, trip->gpids[i], NULL);
+}
+
+static void jobs_moved(void *data)
+{
+	struct trip *trip = data;
+
+	free(trip->gpids);
+	free(trip->resume);
+	free(trip);
+	recall = IDLE;
+}
+
+static void jobs_frozen(void *trip)
+{
+	recall = FROZEN;
+	run_aside(move_jobs, jobs_moved, trip);
+}
+
+static void start_recall(void)
+{
+	struct trip *trip = must_alloc(sizeof(*trip));
+	size_t count = 0;
+
+	relay_jobs(&trip->gpids, NULL);
+	while (trip->gpids[count])
+		count++;
+	trip->resume = must_alloc(count + 1);
+	recall = FREEZING;
+	run_aside(freeze_jobs, jobs_frozen, trip);
+}
+
+/* ---- chores ---- */
+
+static struct chore *new_chore(const struct frame_head *head, const void *reply)
+{
+	struct chore *chore = must_alloc(sizeof(*chore) + (reply ? head->size : 0));
+
+	chore->head = *head;
+	chore->server = servers;
+	if (reply)
+		memcpy(chore->reply, reply, head->size);
+	chores++;
+	return chore;
+}
+
+static void hold(struct chore *chore)
+{
+	chore->next = held;
+	held = chore;
+}
+
+/* Pages that a read has brought would let a later mapping work without a request. */
+static void purge_soon(const struct frame_head *head)
+{
+	struct chore *chore;
+
+	for (chore = held; chore; chore = chore->next)
+		if (chore->due && chore->head.node == head->node)
+			return;
+	chore = new_chore(head, NULL);
+	chore->head.type = FRAME_ACK;
+	chore->head.flags |= FRAME_F_STALE;
+	chore->due = now_ms() + PURGE_SOON_MS;
+	hold(chore);
+}
+
+static void finish(struct chore *chore)
+{
+	if (chore->head.type == FRAME_CHECK && chore->server == servers)
+		link_send(&relay.link, FRAME_CHECKED, chore->head.node, NULL, 0);
+	if (chore->head.type == FRAME_FUSE) {
+		requests_deliver((const void *)chore->reply);
+		if (chore->head.flags & FRAME_F_OPENED && recall == IDLE)
+			purge_soon(&chore->head);
+	}
+	free(chore);
+	chores--;
+}
+
+static void purge(void *data)
+{
+	uint32_t state;
+
+	ask_cache(&((struct chore *)data)->head, CTM_HOMEFS_PURGE, &state);
+}
+
+/* The job may have mapped the file meanwhile. */
+static void purged(void *data)
+{
+	struct chore *chore = data;
+
+	if (recall == IDLE && is_conflict(&chore->head))
+		advance(chore);
+	else
+		finish(chore);
+}
+
+/* A reply can go once no task will return to user mode. An opener must wait until none runs. */
+static bool must_hold(const struct chore *chore)
+{
+	uint32_t all;
+
+	if (recall != FREEZING)
+		return false;
+	relay_jobs(NULL, &all);
+	return chore->head.type != FRAME_FUSE || !(all & CTM_HOMEFS_FREEZING);
+}
+
+static void advance(struct chore *chore)
+{
+	bool conflict = is_conflict(&chore->head);
+
+	if (conflict)
+		last_conflict = now_ms();
+	if (conflict && recall == IDLE)
+		start_recall();
+	if (conflict && must_hold(chore))
+		hold(chore);
+	else if (chore->head.flags & FRAME_F_STALE && relay.mount >= 0)
+		run_aside(purge, purged, chore);
+	else
+		finish(chore);
+}
+
+void recall_reply(const struct frame_head *head, const struct fuse_out_header *out)
+{
+	advance(new_chore(head, out));
+}
+
+void recall_check(const struct frame_head *head)
+{
+	struct chore *chore;
+
+	if (chores >= CHORES_MAX) {
+		link_send(&relay.link, FRAME_CHECKED, head->node, NULL, 0);
+		return;
+	}
+	chore = new_chore(head, NULL);
+	chore->head.flags |= FRAME_F_STALE;
+	advance(chore);
+}
+
+void recall_forget_checks(void)
+{
+	servers++;
+}
+
+bool recall_continue(void)
+{
+	struct chore *chore = held, *next;
+	uint64_t now = now_ms();
+
+	if (!relay.ready)
+		last_conflict = now;	/* silence does not mean that the others have gone */
+	for (held = NULL; chore; chore = next) {
+		next = chore->next;
+		if (chore->due > now)
+			hold(chore);
+		else
+			advance(chore);
+	}
+	return held;
+}
+
+/* ---- lost changes ---- */
+
+static void send_sigbus(void *data)
+{
+	for (const uint64_t *gpid = data; *gpid; gpid++)
+		continuum_signal(relay.device, *gpid, SIGBUS, 0, 0, NULL);
+}
+
+void recall_report_loss(int error)
+{
+	uint64_t *gpids;
+
+	if (relay.lost)
+		return;
+	relay.lost = true;
+	log_warning("process %s gets SIGBUS: its home did not take the changes to a mapped file: %s",
+		    relay.job, strerror(error));
+	relay_jobs(&gpids, NULL);
+	run_aside(send_sigbus, free, gpids);
+}

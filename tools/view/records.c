@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The file server's records of nodes and open files, which the relay keeps for its successor.
+ *
+ * What exceeds the bound is not kept. After the loss of the server, the host's kernel then looks
+ * the name up again, and an open file fails with EIO.
+ */
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "relay.h"
+
+#define NODES_MAX	(512u << 10)
+#define FILES_MAX	(128u << 10)
+#define RECORD_MAX	(sizeof(struct node_record) + NAME_MAX + 1)
+
+struct record {
+	struct map_entry entry;
+	size_t size;
+	uint64_t data[];
+};
+
+static struct map nodes, files;
+
+static struct record *find_record(const struct map *map, uint64_t id)
+{
+	struct map_entry *entry = map_find(map, id, NULL);
+
+	return entry ? container_of(entry, struct record, entry) : NULL;
+}
+
+void records_store(const struct frame_head *head, const void *data)
+{
+	bool is_node = head->type == FRAME_NODE;
+	struct map *map = is_node ? &nodes : &files;
+	struct record *record = find_record(map, head->node);
+
+	if (record)
+		map_remove(map, &record->entry);
+	free(record);
+	if (head->size < (is_node ? sizeof(struct node_record) : sizeof(struct file_record)) ||
+	    head->size > RECORD_MAX || map->count >= (is_node ? NODES_MAX : FILES_MAX))
+		return;
+	record = must_alloc(sizeof(*record) + head->size);
+	record->size = head->size;
+	memcpy(record->data, data, head->size);
+	map_add(map, &record->entry, head->node);
+}
+
+static void replay_map(const struct map *map, enum frame_type type)
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(map, entry)); ) {
+		const struct record *record = container_of(entry, struct record, entry);
+
+		link_send(&relay.link, type, entry->key, record->data, record->size);
+	}
+}
+
+void records_replay(void)
+{
+	replay_map(&nodes, FRAME_NODE);
+	replay_map(&files, FRAME_FILE);
+}
+
+const struct file_record *records_file(uint64_t id)
+{
+	const struct record *record = find_record(&files, id);
+
+	return record ? (const void *)record->data : NULL;
+}
+
+bool records_locked(uint64_t node)
+{
+	const struct record *record = find_record(&nodes, node);
+
+	return record ? ((const struct node_record *)record->data)->locked : nodes.count >= NODES_MAX;
+}

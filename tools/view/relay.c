@@ -1,0 +1,483 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The relay: the mount, the keepers that use it, the connection to home and the main loop.
+ *
+ * The relay creates the file system, so that requests carry this node's pids. Each keeper mounts
+ * it a second time, from the same /dev/fuse. The relay ends when the last mount has gone.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "lib/continuum.h"
+#include "mounts.h"
+#include "relay.h"
+#include "service.h"
+
+#define START_MS	15000
+#define RECONNECT_MS	500
+#define WATCH_MS	100
+#define WAITING_MS	1000
+#define ABANDON_MS	5000
+#define STACK_SIZE	(128 << 10)
+
+struct relay relay;
+
+enum keeper_state { KEEPER_WAITS, KEEPER_MOUNTS, KEEPER_RUNS, KEEPER_SETTLES };
+
+struct keeper {
+	int fd;
+	pid_t pid;
+	enum keeper_state state;
+};
+
+struct aside {
+	void (*call)(void *data);
+	void (*done)(void *data);
+	void *data;
+};
+
+static struct keeper *keepers;
+static size_t keeper_count;
+static int service;
+static int finished[2];		/* a pipe of pointers to struct aside */
+static unsigned int asides;
+static struct view_msg offer;	/* the reply to VIEW_OPEN */
+static bool started;		/* @offer is filled in */
+
+static struct {
+	struct ctm_homefs call;
+	int result;
+	bool busy;
+	uint64_t session, next_try, down_since;
+} connection;
+
+/* ---- other threads ---- */
+
+static void *call_aside(void *argument)
+{
+	struct aside *aside = argument;
+
+	aside->call(aside->data);
+	if (write(finished[1], &aside, sizeof(aside)) != sizeof(aside))
+		_exit(1);
+	return NULL;
+}
+
+void run_aside(void (*call)(void *data), void (*done)(void *data), void *data)
+{
+	struct aside *aside = must_alloc(sizeof(*aside));
+	pthread_attr_t attributes;
+	pthread_t thread;
+
+	*aside = (struct aside){ call, done, data };
+	pthread_attr_init(&attributes);
+	pthread_attr_setstacksize(&attributes, STACK_SIZE);
+	pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+	while (pthread_create(&thread, &attributes, call_aside, aside))
+		usleep(10000);
+	pthread_attr_destroy(&attributes);
+	asides++;
+}
+
+static void finish_aside(void)
+{
+	struct aside *aside;
+
+	if (read(finished[0], &aside, sizeof(aside)) != sizeof(aside))
+		return;
+	asides--;
+	aside->done(aside->data);
+	free(aside);
+}
+
+/* ---- keepers ---- */
+
+uint32_t relay_jobs(uint64_t **gpids, uint32_t *all)
+{
+	uint32_t any = 0, each = ~0u;
+	size_t count = 0;
+
+	if (gpids)
+		*gpids = must_alloc((keeper_count + 1) * sizeof(**gpids));
+	for (size_t i = 0; i < keeper_count; i++) {
+		struct ctm_homefs job = { .pid = keepers[i].pid, .gpid = relay.shared ? 0 : relay.gpid };
+
+		if (homefs_call(relay.device, CTM_HOMEFS_STATE, &job) || !(job.state & CTM_HOMEFS_RUNS))
+			continue;
+		any |= job.state;
+		each &= job.state;
+		if (gpids)
+			(*gpids)[count++] = job.gpid;
+	}
+	if (all)
+		*all = each;
+	return any;
+}
+
+bool relay_abandoned(void)
+{
+	uint32_t all;
+
+	relay_jobs(NULL, &all);
+	return !keeper_count || (relay.has_run && all & CTM_HOMEFS_KILLED);
+}
+
+static void add_keeper(int fd)
+{
+	struct ucred peer = { 0 };
+	socklen_t size = sizeof(peer);
+
+	getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size);
+	keepers = reallocarray(keepers, keeper_count + 1, sizeof(*keepers));
+	if (!keepers)
+		_exit(1);
+	keepers[keeper_count++] = (struct keeper){ .fd = fd, .pid = peer.pid };
+}
+
+__attribute__((format(printf, 2, 3)))
+static _Noreturn void fail_start(int error, const char *format, ...)
+{
+	va_list arguments;
+
+	offer.error = (uint32_t)error;
+	va_start(arguments, format);
+	vsnprintf(offer.text, sizeof(offer.text), format, arguments);
+	va_end(arguments);
+	for (size_t i = 0; i < keeper_count; i++)
+		send_with_fd(keepers[i].fd, &offer, sizeof(offer), -1);
+	_exit(1);
+}
+
+/* Return false if the service will pass no more keepers. */
+static bool read_service(void)
+{
+	struct view_msg request;
+	int fd, result = receive_with_fd(service, &request, sizeof(request), &fd);
+
+	if (result > 0 && fd >= 0)
+		add_keeper(fd);
+	if (result < 0) {
+		close(service);
+		service = -1;
+	}
+	return result > 0;
+}
+
+static void read_keeper(size_t i)
+{
+	struct view_msg message;
+	int fd, result = receive_with_fd(keepers[i].fd, &message, sizeof(message), &fd);
+
+	if (!result)
+		return;
+	if (keepers[i].state == KEEPER_MOUNTS)
+		relay.mounting = false;
+	if (result > 0) {
+		keepers[i].state = message.type == VIEW_SETTLE ? KEEPER_SETTLES : KEEPER_RUNS;
+		return;
+	}
+	close(keepers[i].fd);
+	keepers[i] = keepers[--keeper_count];
+	if (!keeper_count && service >= 0) {
+		shutdown(service, SHUT_RD);
+		while (read_service())
+			;
+	}
+}
+
+/* Call this right after requests_read(), so that no write is still on its way to the relay. */
+static void answer_keepers(void)
+{
+	static bool offered;
+
+	for (struct keeper *keeper = keepers; keeper < keepers + keeper_count; keeper++) {
+		if (keeper->state == KEEPER_WAITS && started && !relay.mounting) {
+			relay.mounting = !offered;
+			offered = true;
+			keeper->state = KEEPER_MOUNTS;
+			send_with_fd(keeper->fd, &offer, sizeof(offer), relay.fuse);
+		} else if (keeper->state == KEEPER_SETTLES &&
+			   (requests_settled() || (requests_stalled(WAITING_MS) && relay_abandoned()))) {
+			const struct view_msg reply = { .type = VIEW_SETTLE, .error = relay.lost ? EIO : 0 };
+
+			keeper->state = KEEPER_RUNS;
+			send_with_fd(keeper->fd, &reply, sizeof(reply), -1);
+		}
+	}
+}
+
+static void set_waiting(bool waiting)
+{
+	static bool was_waiting;
+	uint64_t *gpids;
+
+	if (waiting == was_waiting)
+		return;
+	was_waiting = waiting;
+	relay_jobs(&gpids, NULL);
+	for (const uint64_t *gpid = gpids; *gpid; gpid++)
+		continuum_set(relay.device, *gpid, CTM_SET_WAITING, waiting, NULL);
+	free(gpids);
+}
+
+/* ---- the connection ---- */
+
+static const char *connect_error(int error)
+{
+	switch (error) {
+	case EACCES:
+		return "its home does not serve root's files (allow_root)";
+	case ECONNREFUSED:
+		return "continuum-view does not run at its home";
+	case EDQUOT:
+		return "its user has too many connections to that node";
+	}
+	return strerror(error);
+}
+
+static void call_connect(void *unused)
+{
+	(void)unused;
+	connection.result = homefs_call(relay.device, CTM_HOMEFS_CONNECT, &connection.call);
+}
+
+static void connect_done(void *unused)
+{
+	(void)unused;
+	connection.busy = false;
+	connection.next_try = now_ms() + RECONNECT_MS;
+	if (connection.result && !started)
+		fail_start(-connection.result, "%s", connect_error(-connection.result));
+	if (connection.result)
+		return;
+	if (connection.call.session == connection.session)
+		link_attach(&relay.link, connection.call.fd, 0);
+	else
+		close(connection.call.fd);
+}
+
+static void prepare_connect(void)
+{
+	while (!connection.session)
+		if (getrandom(&connection.session, sizeof(connection.session), GRND_INSECURE) < 0)
+			_exit(1);
+	connection.call = (struct ctm_homefs){
+		.flags = relay.shared ? CTM_HOMEFS_SHARED : 0, .gpid = relay.gpid, .uid = relay.uid,
+		.session = connection.session,
+	};
+	connection.busy = true;
+}
+
+/* Requests that have failed must not be executed later, so the next server is a new one. */
+static void expire(void)
+{
+	log_warning("process %s: its calls on files fail with EIO: its home has been away for longer than home_timeout",
+		    relay.job);
+	relay.expired = true;
+	connection.session = 0;
+	link_detach(&relay.link);
+	link_reset(&relay.link);
+	requests_expire();
+}
+
+static void keep_connected(uint64_t now)
+{
+	if (!relay.link.up)
+		relay.ready = false;
+	if (relay.ready) {
+		connection.down_since = 0;
+		return;
+	}
+	connection.down_since = connection.down_since ?: now;
+	if (!started && now - connection.down_since > START_MS)
+		fail_start(ETIMEDOUT, "the file server at its home does not answer");
+	if (started && !relay.expired && !relay.link.up && now - connection.down_since > home_timeout_ms())
+		expire();
+	if (relay.link.fd < 0 && !connection.busy && now >= connection.next_try) {
+		prepare_connect();
+		run_aside(call_connect, connect_done, NULL);
+	}
+}
+
+static void handle_frame(const struct frame_head *head, void *data)
+{
+	static bool begun;	/* the present server has sent FRAME_READY */
+
+	relay.heard = now_ms();
+	switch (head->type) {
+	case FRAME_HELLO:
+		relay.expired = false;
+		begun &= !(head->flags & FRAME_F_FRESH);
+		if (head->flags & FRAME_F_FRESH)
+			requests_replay();
+		relay.ready = begun;
+		break;
+	case FRAME_READY:
+		if (!started)
+			mounts_in_common(data, head->size, offer.text);
+		started = true;
+		begun = true;
+		relay.ready = true;
+		break;
+	case FRAME_FUSE:
+		requests_take_reply(head, data);
+		break;
+	case FRAME_NODE:
+	case FRAME_FILE:
+		records_store(head, data);
+		break;
+	case FRAME_CHECK:
+		recall_check(head);
+		break;
+	case FRAME_BYE:
+		relay.said_bye = true;
+		link_detach(&relay.link);
+		connection.session = 0;		/* that server may take a moment to exit */
+		break;
+	}
+}
+
+/* ---- the mount ---- */
+
+static int set_option(int context, const char *key, const char *value)
+{
+	return fsconfig(context, value ? FSCONFIG_SET_STRING : FSCONFIG_SET_FLAG, key, value, 0);
+}
+
+static void mount_view(void)
+{
+	int context = fsopen("fuse", FSOPEN_CLOEXEC);
+	struct ctm_homefs mark = { 0 };
+	char number[16];
+
+	relay.fuse = context < 0 ? -1 : open("/dev/fuse", O_RDWR | O_NONBLOCK | O_CLOEXEC);
+	snprintf(number, sizeof(number), "%d", relay.fuse);
+	if (relay.fuse < 0 || set_option(context, "source", "home") || set_option(context, "subtype", "continuum") ||
+	    set_option(context, "fd", number) || set_option(context, "rootmode", "40000") ||
+	    set_option(context, "user_id", "0") || set_option(context, "group_id", "0") ||
+	    set_option(context, "allow_other", NULL) || fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0))
+		fail_start(errno, "this node cannot mount FUSE: %s", strerror(errno));
+	mark.fd = fsmount(context, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV);
+	if (mark.fd < 0 || homefs_call(relay.device, CTM_HOMEFS_MARK, &mark))
+		fail_start(errno, "this node cannot mount FUSE: %s", strerror(errno));
+	close(context);
+	relay.mount = mark.fd;
+	relay.devices = mark.state & CTM_HOMEFS_DEVICES;
+}
+
+static void close_mount(void *fd)
+{
+	close((int)(intptr_t)fd);
+}
+
+static void do_nothing(void *unused)
+{
+	(void)unused;
+}
+
+/* ---- the main loop ---- */
+
+/* Closing /dev/fuse fails all requests, and so ends any wait for the view in other threads. */
+static _Noreturn void finish(void)
+{
+	close(relay.fuse);
+	relay.fuse = -1;
+	link_send(&relay.link, FRAME_BYE, 0, NULL, 0);
+	link_flush(&relay.link);
+	link_detach(&relay.link);
+	while (asides > connection.busy)
+		finish_aside();
+	_exit(0);
+}
+
+/* Return the milliseconds until this is due again, or -1. */
+static int do_chores(void)
+{
+	static uint64_t next_watch;
+	static bool watching;
+	uint64_t now = now_ms();
+	bool soon = recall_continue();
+
+	if (!requests_read())
+		finish();
+	answer_keepers();
+	if (now >= next_watch || !watching) {
+		next_watch = now + WATCH_MS;
+		watching = requests_watch();
+		requests_note_running();
+		set_waiting(!relay.ready && requests_stalled(WAITING_MS));
+		if (!keeper_count && requests_stalled(ABANDON_MS))
+			finish();
+	}
+	/* The last close of the mount waits for the view, which this thread serves. */
+	if (!keeper_count && relay.mount >= 0 && asides == connection.busy) {
+		run_aside(close_mount, do_nothing, (void *)(intptr_t)relay.mount);
+		relay.mount = -1;
+	}
+	link_flush(&relay.link);
+	keep_connected(now);
+	return soon ? 1 : watching || !relay.ready || !relay.has_run ? WATCH_MS : -1;
+}
+
+enum { FUSE, STREAM, FINISHED, SERVICE, KEEPERS };
+
+static void run_once(void)
+{
+	int wait = do_chores();
+	size_t count = keeper_count;
+	struct pollfd polls[KEEPERS + count];
+
+	polls[FUSE] = (struct pollfd){ .fd = relay.fuse, .events = POLLIN };
+	polls[STREAM] = (struct pollfd){ .fd = relay.link.fd, .events = link_events(&relay.link) };
+	polls[FINISHED] = (struct pollfd){ .fd = finished[0], .events = POLLIN };
+	polls[SERVICE] = (struct pollfd){ .fd = service, .events = POLLIN };
+	for (size_t i = 0; i < count; i++)
+		polls[KEEPERS + i] = (struct pollfd){ .fd = keepers[i].fd, .events = POLLIN };
+	if (poll(polls, KEEPERS + count, wait) <= 0)
+		return;
+	for (size_t i = count; i--; )
+		if (polls[KEEPERS + i].revents)
+			read_keeper(i);
+	if (polls[STREAM].revents & ~POLLOUT)
+		link_receive(&relay.link, handle_frame);
+	if (polls[FINISHED].revents)
+		finish_aside();
+	if (polls[SERVICE].revents && service >= 0)
+		read_service();
+}
+
+void relay_main(const struct view_msg *open, int keeper, int service_socket)
+{
+	char job[CONTINUUM_GPID_MAX];
+
+	prctl(PR_SET_NAME, "continuum-relay");
+	relay.link.fd = -1;
+	relay.gpid = open->gpid;
+	relay.uid = open->uid;
+	relay.shared = open->fork;
+	relay.heard = now_ms();
+	service = service_socket;
+	add_keeper(keeper);
+	relay.device = continuum_open();
+	if (relay.device < 0 || pipe2(finished, O_CLOEXEC))
+		fail_start(errno, "cannot start its relay: %s", strerror(errno));
+	mount_view();
+	prepare_connect();
+	call_connect(NULL);
+	connect_done(NULL);
+	link_flush(&relay.link);
+	snprintf(relay.job, sizeof(relay.job), "%s", continuum_gpid_print(open->gpid, job));
+	for (;;)
+		run_once();
+}

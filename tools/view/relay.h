@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The relay of one session. It runs on the host as root, outside the capsule, and passes requests
+ * from /dev/fuse to the file server. The server belongs to a user, so its replies are untrusted
+ * input, and nobody but the job waits for it without a deadline.
+ *
+ *   relay.c     the mount, the keepers, the connection and the main loop
+ *   requests.c  requests and replies; what happens to them in an outage
+ *   records.c   the server's records, kept for its successor
+ *   tasks.c     what /proc says about the task behind a request
+ *   recall.c    cached pages; bringing the job home when it shares a mapped file
+ *
+ * One thread does all of this. Only calls that wait for the network or for the view itself run in
+ * other threads (see run_aside()).
+ */
+#ifndef VIEW_RELAY_H
+#define VIEW_RELAY_H
+
+#include <linux/fuse.h>
+
+#include "common/view_proto.h"
+#include "link.h"
+
+/**
+ * struct relay - the state of the relay
+ * @link: to the server
+ * @device: /dev/continuum
+ * @fuse: /dev/fuse
+ * @mount: a mount of the view, or -1 once the last keeper has gone
+ * @gpid: the job, or the first child of a fork
+ * @job: its name in messages
+ * @uid: its user
+ * @shared: the children of a fork share this view
+ * @devices: the module decodes device numbers
+ * @mounting: the first keeper is looking up the mount points
+ * @ready: the present server has answered FRAME_BEGIN
+ * @has_run: the restore has been committed
+ * @said_bye: the last server has ended in order
+ * @expired: home has been away for longer than home_timeout
+ * @lost: changes to a mapped file could not be written
+ * @heard: when the last frame arrived
+ */
+struct relay {
+	struct link link;
+	int device, fuse, mount;
+	uint64_t gpid;
+	char job[80];
+	uint32_t uid;
+	bool shared, devices, mounting, ready, has_run, said_bye, expired, lost;
+	uint64_t heard;
+};
+
+extern struct relay relay;
+
+/* ---- relay.c ---- */
+
+/**
+ * run_aside() - make a blocking call in another thread
+ * @call: runs in that thread
+ * @done: runs afterwards in the main thread
+ * @data: passed to both
+ */
+void run_aside(void (*call)(void *data), void (*done)(void *data), void *data);
+
+/**
+ * relay_jobs() - get the jobs that run with this view
+ * @gpids: if not NULL, receives their GPIDs, which end with 0; the caller frees the array
+ * @all: if not NULL, receives the CTM_HOMEFS_* state bits that all of them have
+ *
+ * Return: the state bits that any of them has.
+ */
+uint32_t relay_jobs(uint64_t **gpids, uint32_t *all);
+
+/* Is no task left that could want home's answers? */
+bool relay_abandoned(void);
+
+/* ---- requests.c ---- */
+
+/* Handle all requests that /dev/fuse has. Return false if the view is no longer mounted. */
+bool requests_read(void);
+/* Handle a FRAME_FUSE. */
+void requests_take_reply(const struct frame_head *head, struct fuse_out_header *out);
+/* Pass a reply to the kernel. */
+void requests_deliver(const struct fuse_out_header *out);
+/* Bring a new server up to date, and send the unanswered requests again. */
+void requests_replay(void);
+/* Fail the unanswered requests with EIO. */
+void requests_expire(void);
+/* Tell the server once that the restore has been committed. */
+void requests_note_running(void);
+/* Does home have all changes to mapped files, and all closes? */
+bool requests_settled(void);
+/* Has home left a request unanswered, and been silent, for this long? */
+bool requests_stalled(uint64_t ms);
+/* End the waits that must not go on. Return true if this has to be called again soon. */
+bool requests_watch(void);
+
+/* ---- records.c ---- */
+
+void records_store(const struct frame_head *head, const void *data);
+void records_replay(void);
+/* Return the record of an open file, or NULL. */
+const struct file_record *records_file(uint64_t id);
+/* May the job hold locks on the node? */
+bool records_locked(uint64_t node);
+
+/* ---- tasks.c; a tid is one of this node, not of the capsule ---- */
+
+/* Return the pid in its capsule of the task's process, or 0 if it is in no capsule. */
+uint32_t task_member(uint32_t tid);
+/* Return the number under which home knows the POSIX locks of the task, or 0. */
+uint32_t task_lock_owner(uint32_t tid);
+/* Return this node's pid of the process that had this number lately, or 0. */
+uint32_t task_of_lock_owner(uint32_t owner);
+/* Is the task asking for a lock of an open file description? @owner is the request's. */
+bool task_locks_file(uint32_t tid, uint64_t owner);
+bool task_is_killed(uint32_t tid);
+/* Get the supplementary groups, and return their number. */
+size_t task_groups(uint32_t tid, uint32_t groups[CREDS_GROUPS_MAX]);
+
+/* ---- recall.c ---- */
+
+/* Deliver a reply once the cached pages of the node in @head are in order. */
+void recall_reply(const struct frame_head *head, const struct fuse_out_header *out);
+/* Answer a FRAME_CHECK once they are. */
+void recall_check(const struct frame_head *head);
+/* The server was replaced, and expects no answers to its predecessor's checks. */
+void recall_forget_checks(void);
+/* Continue what is held back. Return true if this has to be called again within a millisecond. */
+bool recall_continue(void);
+/* Changes to a mapped file are lost. The job gets SIGBUS, as it would from a full disk. */
+void recall_report_loss(int error);
+
+#endif /* VIEW_RELAY_H */

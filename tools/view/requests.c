@@ -1,0 +1,550 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Requests from /dev/fuse and their replies.
+ *
+ * A request stays pending until home answers, through any outage up to home_timeout. The kernel
+ * makes even a killed task wait for the reply, so the relay answers for those itself. It does the
+ * same for tasks outside the job, such as the module's workers, when home is silent.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "relay.h"
+
+#define OUTSIDER_MS	10000
+#define HURRY_MS	30000		/* a dump has asked for a handle within this time */
+#define SILENT_MS	3000
+#define KILLED_MS	200
+#define EARLY_MAX	(256u << 20)	/* bytes of writes that the relay confirms on home's behalf */
+#define SAME_CALL_MS	3
+#define RESTORE_NS	200000000	/* how long the restorer may rely on a directory's name */
+#define FOREVER		(1ull << 32)	/* seconds */
+#define PINS_MAX	1024
+
+/**
+ * struct request - a request that home has not answered
+ * @by_unique: in the table of pending requests
+ * @frame: the request
+ * @since: when it was read
+ * @answered: the kernel has had a reply already; this is a write that home must still get
+ */
+struct request {
+	struct map_entry by_unique;
+	struct frame *frame;
+	uint64_t since;
+	bool answered;
+};
+
+/* A name on the way to a mount point. If the kernel found it changed, it would remove the mount. */
+struct pin {
+	struct pin *next;
+	uint64_t parent;
+	struct fuse_entry_out entry;
+	char name[];
+};
+
+/* A CTM_VIEW_IOC_HANDLE that waits for requests_settled(). */
+struct barrier {
+	struct barrier *next;
+	uint64_t unique, file, since;
+};
+
+static struct map pending;
+static size_t unsettled, early_bytes;
+static struct frame *init, *creds;
+static struct pin *pins;
+static unsigned int pin_count;
+static struct barrier *barriers;
+static uint64_t hurry_until;
+
+/* stat(2) looks a name up and then asks for the attributes, which the lookup has just brought. */
+static struct {
+	uint32_t tid;
+	uint64_t node, until;
+	struct fuse_attr attr;
+} looked_up;
+
+static struct fuse_in_header *header_of(const struct request *request)
+{
+	return (void *)request->frame->data;
+}
+
+static bool is_writeback(const struct fuse_in_header *in)
+{
+	return in->opcode == FUSE_WRITE && ((const struct fuse_write_in *)(in + 1))->write_flags & FUSE_WRITE_CACHE;
+}
+
+/* No task waits for these. */
+static bool is_background(const struct fuse_in_header *in)
+{
+	return is_writeback(in) || in->opcode == FUSE_RELEASE || in->opcode == FUSE_RELEASEDIR;
+}
+
+/* ---- replies to the kernel ---- */
+
+void requests_deliver(const struct fuse_out_header *out)
+{
+	if (write(relay.fuse, out, out->len) < 0 && errno == EINVAL) {
+		const struct fuse_out_header failed = { sizeof(failed), -EIO, out->unique };
+
+		if (write(relay.fuse, &failed, sizeof(failed)) < 0)
+			return;
+	}
+}
+
+static void answer(uint64_t unique, int error, const void *data, size_t size)
+{
+	struct fuse_out_header out = { (uint32_t)(sizeof(out) + size), -error, unique };
+	const struct iovec iov[] = { { &out, sizeof(out) }, { (void *)data, size } };
+
+	if (writev(relay.fuse, iov, 2) < 0)
+		return;			/* the view has been unmounted */
+}
+
+static void remove_request(struct request *request)
+{
+	unsettled -= is_background(header_of(request));
+	early_bytes -= request->answered ? request->frame->head.size : 0;
+	map_remove(&pending, &request->by_unique);
+	frame_put(request->frame);
+	free(request);
+}
+
+static void fail_request(struct request *request, int error)
+{
+	if (is_writeback(header_of(request)))
+		recall_report_loss(error);
+	if (!request->answered)
+		answer(request->by_unique.key, error, NULL, 0);
+	remove_request(request);
+}
+
+/* ---- what the relay answers itself ---- */
+
+static bool answer_pinned(const struct fuse_in_header *in)
+{
+	for (const struct pin *pin = pins; pin; pin = pin->next) {
+		if (pin->parent == in->nodeid && !strcmp(pin->name, (const char *)(in + 1))) {
+			answer(in->unique, 0, &pin->entry, sizeof(pin->entry));
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool answer_looked_up(const struct fuse_in_header *in)
+{
+	const struct fuse_attr_out out = { .attr = looked_up.attr };
+
+	if (in->pid != looked_up.tid || in->nodeid != looked_up.node || now_ms() > looked_up.until ||
+	    ((const struct fuse_getattr_in *)(in + 1))->getattr_flags & FUSE_GETATTR_FH)
+		return false;
+	answer(in->unique, 0, &out, sizeof(out));
+	return true;
+}
+
+static void answer_handle(uint64_t unique, uint64_t id)
+{
+	const struct file_record *file = records_file(id);
+	struct fuse_ioctl_out out = { 0 };
+
+	if (!file || file->handle < CTM_VIEW_HANDLE_FIRST || file->handle > CTM_VIEW_HANDLE_LAST) {
+		answer(unique, EIO, NULL, 0);
+		return;
+	}
+	/* The table of a shared view belongs to no job. */
+	out.result = (int32_t)((relay.shared ? 0 : file->handle) |
+			       (records_locked(file->node) ? CTM_VIEW_HANDLE_LOCKED : 0));
+	answer(unique, 0, &out, sizeof(out));
+}
+
+static bool take_barrier(const struct fuse_in_header *in)
+{
+	const struct fuse_ioctl_in *arg = (const void *)(in + 1);
+	struct barrier *barrier;
+
+	if (arg->cmd != CTM_VIEW_IOC_HANDLE)
+		return false;
+	hurry_until = now_ms() + HURRY_MS;
+	if (!arg->arg && relay.ready) {
+		answer_handle(in->unique, arg->fh);
+		return true;
+	}
+	barrier = must_alloc(sizeof(*barrier));
+	*barrier = (struct barrier){ barriers, in->unique, arg->fh, now_ms() };
+	barriers = barrier;
+	return true;
+}
+
+static void answer_barriers(void)
+{
+	for (struct barrier **at = &barriers, *barrier; (barrier = *at); ) {
+		if (relay.ready && !unsettled) {
+			answer_handle(barrier->unique, barrier->file);
+		} else if (now_ms() - relay.heard > SILENT_MS && (!relay.ready || requests_stalled(SILENT_MS))) {
+			answer(barrier->unique, EAGAIN, NULL, 0);
+		} else {
+			at = &barrier->next;
+			continue;
+		}
+		*at = barrier->next;
+		free(barrier);
+	}
+}
+
+/* The restorer, and the copy that a migration leaves behind, close files that the job still has. */
+static bool may_close(void)
+{
+	return relay.shared || relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS;
+}
+
+static bool answer_flush(struct fuse_in_header *in)
+{
+	struct fuse_flush_in *arg = (void *)(in + 1);
+
+	arg->lock_owner = records_locked(in->nodeid) ? task_lock_owner(in->pid) : 0;
+	if (arg->lock_owner && may_close())
+		return false;
+	answer(in->unique, 0, NULL, 0);
+	return true;
+}
+
+/* Return true if the request needs no answer from home. */
+static bool answer_here(struct fuse_in_header *in)
+{
+	switch (in->opcode) {
+	case FUSE_LOOKUP:
+		return answer_pinned(in);
+	case FUSE_GETATTR:
+		return answer_looked_up(in);
+	case FUSE_IOCTL:
+		return take_barrier(in);
+	case FUSE_FLUSH:
+		return answer_flush(in);
+	case FUSE_RELEASE:
+	case FUSE_RELEASEDIR:
+		if (may_close())
+			return false;
+		answer(in->unique, 0, NULL, 0);
+		return true;
+	case FUSE_POLL:
+	case FUSE_DESTROY:
+		answer(in->unique, ENOSYS, NULL, 0);
+		return true;
+	}
+	return false;
+}
+
+/* ---- requests to home ---- */
+
+static void name_lock_owner(struct fuse_in_header *in)
+{
+	struct fuse_lk_in *arg = (void *)(in + 1);
+
+	if (in->opcode == FUSE_GETLK || in->opcode == FUSE_SETLK || in->opcode == FUSE_SETLKW)
+		arg->owner = arg->lk_flags & FUSE_LK_FLOCK || task_locks_file(in->pid, arg->owner) ? 0 :
+			     task_lock_owner(in->pid);
+}
+
+static void send_credentials(const struct fuse_in_header *in)
+{
+	const struct creds_frame *last = creds ? (void *)creds->data : NULL;
+	struct {
+		struct creds_frame ids;
+		uint32_t groups[CREDS_GROUPS_MAX];
+	} now = { .ids = { in->uid, in->gid } };
+	size_t size;
+
+	if (relay.uid ? last || in->uid != relay.uid : last && last->uid == in->uid && last->gid == in->gid)
+		return;
+	if (!task_member(in->pid))
+		return;
+	size = sizeof(now.ids) + task_groups(in->pid, now.groups) * sizeof(now.groups[0]);
+	frame_put(creds);
+	creds = frame_new(FRAME_CREDS, &now, size);
+	link_send(&relay.link, FRAME_CREDS, 0, &now, size);
+}
+
+void requests_note_running(void)
+{
+	if (relay.has_run || relay.mounting || !(relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS))
+		return;
+	relay.has_run = true;
+	link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
+}
+
+/* Only the wait for a lock can be interrupted. Other calls on files are not, at home either. */
+static void forward_interrupt(const struct fuse_in_header *in)
+{
+	struct map_entry *entry = map_find(&pending, ((const struct fuse_interrupt_in *)(in + 1))->unique, NULL);
+
+	if (entry && header_of(container_of(entry, struct request, by_unique))->opcode == FUSE_SETLKW)
+		link_send(&relay.link, FRAME_FUSE, 0, in, in->len);
+}
+
+static void take_request(struct fuse_in_header *in)
+{
+	struct request *request;
+	bool handled = answer_here(in);
+
+	looked_up.until = 0;
+	if (handled)
+		return;
+	if (in->opcode == FUSE_INTERRUPT) {
+		forward_interrupt(in);
+		return;
+	}
+	if (in->opcode == FUSE_FORGET || in->opcode == FUSE_BATCH_FORGET) {
+		if (!relay.expired)
+			link_send(&relay.link, FRAME_FUSE, 0, in, in->len);
+		return;
+	}
+	name_lock_owner(in);
+	request = must_alloc(sizeof(*request));
+	request->frame = frame_new(FRAME_FUSE, in, in->len);
+	request->since = now_ms();
+	map_add(&pending, &request->by_unique, in->unique);
+	unsettled += is_background(in);
+	if (relay.expired) {
+		fail_request(request, EIO);
+		return;
+	}
+	requests_note_running();
+	send_credentials(in);
+	request->frame->users++;
+	link_queue(&relay.link, request->frame);
+}
+
+bool requests_read(void)
+{
+	static uint64_t buffer[FRAME_PAYLOAD_MAX / sizeof(uint64_t)];
+	ssize_t got;
+
+	while ((got = read(relay.fuse, buffer, sizeof(buffer))) > 0 || errno == ENOENT || errno == EINTR)
+		if (got > 0)
+			take_request((void *)buffer);
+	if (errno != EAGAIN)
+		return false;
+	answer_barriers();
+	return true;
+}
+
+/* ---- replies from home ---- */
+
+static void pin_entry(const struct fuse_in_header *in, struct fuse_entry_out *entry)
+{
+	const char *name = (const char *)(in + 1);
+	struct pin *pin = must_alloc(sizeof(*pin) + strlen(name) + 1);
+
+	entry->entry_valid = FOREVER;
+	pin->next = pins;
+	pin->parent = in->nodeid;
+	pin->entry = *entry;
+	strcpy(pin->name, name);
+	pins = pin;
+	pin_count++;
+}
+
+static void note_entry(const struct fuse_in_header *in, struct fuse_entry_out *entry)
+{
+	bool directory = S_ISDIR(entry->attr.mode);
+
+	if (directory && relay.mounting && pin_count < PINS_MAX)
+		pin_entry(in, entry);
+	else if (directory && !relay.has_run && !entry->entry_valid)
+		entry->entry_valid_nsec = RESTORE_NS;
+	looked_up.tid = in->pid;
+	looked_up.node = entry->nodeid;
+	looked_up.attr = entry->attr;
+	looked_up.until = now_ms() + SAME_CALL_MS;
+}
+
+static void inspect_reply(const struct request *request, struct fuse_out_header *out)
+{
+	const struct fuse_in_header *in = header_of(request);
+	size_t size = out->len - sizeof(*out);
+	struct fuse_lk_out *lock = (void *)(out + 1);
+
+	if (out->error && is_writeback(in))
+		recall_report_loss(-out->error);
+	if (in->opcode == FUSE_LOOKUP && size == sizeof(struct fuse_entry_out))
+		note_entry(in, (void *)(out + 1));
+	if (in->opcode == FUSE_GETLK && size == sizeof(*lock))
+		lock->lk.pid = task_of_lock_owner(lock->lk.pid);
+	if (in->opcode == FUSE_INIT) {
+		frame_put(init);
+		init = frame_new(FRAME_FUSE, in, in->len);
+	}
+}
+
+/* A purge waits for locked pages, and these requests are made with one locked. */
+static bool may_purge(const struct fuse_in_header *in)
+{
+	return in->opcode == FUSE_GETATTR || (in->opcode == FUSE_WRITE && !is_writeback(in));
+}
+
+void requests_take_reply(const struct frame_head *head, struct fuse_out_header *out)
+{
+	struct map_entry *entry = head->size < sizeof(*out) || out->len != head->size ? NULL :
+				  map_find(&pending, out->unique, NULL);
+	struct request *request = entry ? container_of(entry, struct request, by_unique) : NULL;
+	struct frame_head hint = *head;
+
+	if (!request)
+		return;
+	inspect_reply(request, out);
+	if (!may_purge(header_of(request)))
+		hint.flags &= ~FRAME_F_STALE;
+	if (!request->answered && hint.flags && !is_writeback(header_of(request)))
+		recall_reply(&hint, out);
+	else if (!request->answered)
+		requests_deliver(out);
+	remove_request(request);
+}
+
+/* ---- outages ---- */
+
+/* Is the result the same whether or not a server that crashed has executed the request? */
+static bool can_repeat(const struct fuse_in_header *in)
+{
+	switch (in->opcode) {
+	case FUSE_WRITE:
+		return is_writeback(in) || !(((const struct fuse_write_in *)(in + 1))->flags & O_APPEND);
+	case FUSE_CREATE: case FUSE_MKNOD: case FUSE_MKDIR: case FUSE_SYMLINK: case FUSE_LINK:
+	case FUSE_UNLINK: case FUSE_RMDIR: case FUSE_RENAME: case FUSE_RENAME2: case FUSE_SETXATTR:
+	case FUSE_REMOVEXATTR: case FUSE_FALLOCATE:
+		return false;
+	}
+	return true;
+}
+
+static int compare_requests(const void *a, const void *b)
+{
+	uint64_t first = (*(struct request *const *)a)->by_unique.key;
+	uint64_t second = (*(struct request *const *)b)->by_unique.key;
+
+	return (first > second) - (first < second);
+}
+
+/* Return the pending requests in the kernel's order, ending with NULL. The caller frees the array. */
+static struct request **list_pending(void)
+{
+	struct request **list = must_alloc((pending.count + 1) * sizeof(*list));
+	size_t count = 0;
+
+	for (struct map_entry *entry = NULL; (entry = map_next(&pending, entry)); )
+		list[count++] = container_of(entry, struct request, by_unique);
+	qsort(list, count, sizeof(*list), compare_requests);
+	return list;
+}
+
+static void repeat_request(struct request *request)
+{
+	if (request->frame->sent && !relay.said_bye && !can_repeat(header_of(request))) {
+		log_warning("process %s: a call fails with EIO: its home's file server was lost before it answered",
+			    relay.job);
+		fail_request(request, EIO);
+		return;
+	}
+	request->frame->sent = false;
+	request->frame->users++;
+	link_queue(&relay.link, request->frame);
+}
+
+void requests_replay(void)
+{
+	static uint64_t servers;
+	struct request **list = list_pending();
+
+	link_reset(&relay.link);
+	recall_forget_checks();
+	if (init)
+		link_send(&relay.link, FRAME_FUSE, 0, init->data, init->head.size);
+	records_replay();
+	if (creds)
+		link_send(&relay.link, FRAME_CREDS, 0, creds->data, creds->head.size);
+	/* Each server has its own range of ids, because the kernel may know some that have no record. */
+	link_send(&relay.link, FRAME_BEGIN, ++servers << 40, NULL, 0)->head.flags = relay.devices ? FRAME_F_DEVICES : 0;
+	if (relay.has_run && relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS)
+		link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
+	for (struct request **request = list; *request; request++)
+		repeat_request(*request);
+	free(list);
+	relay.said_bye = false;
+}
+
+void requests_expire(void)
+{
+	struct request **list = list_pending();
+
+	for (struct request **request = list; *request; request++)
+		fail_request(*request, EIO);
+	free(list);
+}
+
+bool requests_settled(void)
+{
+	return !unsettled;
+}
+
+bool requests_stalled(uint64_t ms)
+{
+	uint64_t now = now_ms();
+
+	for (struct map_entry *entry = NULL; now - relay.heard >= ms && (entry = map_next(&pending, entry)); ) {
+		const struct request *request = container_of(entry, struct request, by_unique);
+
+		if (now - request->since >= ms && (!relay.ready || header_of(request)->opcode != FUSE_SETLKW))
+			return true;
+	}
+	return false;
+}
+
+/* The kernel waits for writeback in places where it cannot be killed. The write stays queued. */
+static void confirm_early(struct request *request)
+{
+	const struct fuse_write_out out = { .size = ((struct fuse_write_in *)(header_of(request) + 1))->size };
+
+	if (request->answered || early_bytes > EARLY_MAX)
+		return;
+	answer(request->by_unique.key, 0, &out, sizeof(out));
+	request->answered = true;
+	early_bytes += request->frame->head.size;
+}
+
+static void watch_request(struct request *request, uint64_t now, bool hurry)
+{
+	const struct fuse_in_header *in = header_of(request);
+	uint64_t silent = now - (relay.heard > request->since ? relay.heard : request->since);
+
+	if (is_writeback(in) && hurry)
+		confirm_early(request);
+	else if (is_background(in) || !in->pid || silent < KILLED_MS)
+		return;
+	else if (task_is_killed(in->pid) && (silent > SILENT_MS || !relay.ready))
+		fail_request(request, EINTR);
+	else if (silent > OUTSIDER_MS && !task_member(in->pid))
+		fail_request(request, EIO);
+}
+
+bool requests_watch(void)
+{
+	uint64_t now = now_ms();
+	bool hurry = now - relay.heard > SILENT_MS && (now < hurry_until || relay_abandoned());
+	struct request **list;
+
+	if (!pending.count)
+		return barriers;
+	list = list_pending();
+	for (struct request **request = list; *request; request++)
+		watch_request(*request, now, hurry);
+	free(list);
+	return true;
+}

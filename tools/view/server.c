@@ -1,0 +1,347 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The file server: its session, its credentials and its main loop.
+ *
+ * The server has the job's ids, and is in the cgroup of the job's caller. It changes its uid
+ * without a later exec, so the user can stop or kill it but not trace it.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <linux/capability.h>
+#include <linux/fuse.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/fsuid.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "continuumd/cgroup.h"
+#include "lib/continuum.h"
+#include "server.h"
+#include "service.h"
+
+#define NO_GROUP	65534
+#define POLL_MS		500
+#define BYE_MS		3000
+#define QUEUED_MAX	(128u << 20)
+
+struct server server;
+
+static struct fuse_session *session;
+static bool has_groups;		/* FRAME_CREDS has been applied */
+static bool is_shared;
+static uint32_t opcode;		/* of the request that is being executed */
+static uint32_t kernel_flags;	/* from its FUSE_INIT */
+
+/* ---- credentials ---- */
+
+static int set_capabilities(uint32_t permitted, uint32_t effective)
+{
+	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+	struct __user_cap_data_struct data[2] = { { .permitted = permitted, .effective = effective } };
+
+	return (int)syscall(SYS_capset, &header, data);
+}
+
+/* The groups are known only when the restorer has set them, so keep the right to set them once. */
+static int become_user(uid_t uid)
+{
+	if (!uid)
+		return 0;
+	return setgroups(0, NULL) || setresgid(NO_GROUP, NO_GROUP, NO_GROUP) || prctl(PR_SET_KEEPCAPS, 1) ||
+	       setresuid(uid, uid, uid) || set_capabilities(1u << CAP_SETGID, 0) ||
+	       prctl(PR_SET_DUMPABLE, 0) ? -errno : 0;
+}
+
+/* The members of root's job may have any ids. */
+static void take_credentials(const struct creds_frame *creds, size_t size)
+{
+	size_t count = (size - sizeof(*creds)) / sizeof(creds->groups[0]);
+	bool failed;
+
+	if (size < sizeof(*creds) || (server.uid && (has_groups || creds->uid != server.uid)))
+		return;
+	has_groups = true;
+	if (server.uid) {
+		failed = set_capabilities(1u << CAP_SETGID, 1u << CAP_SETGID) || setgroups(count, creds->groups) ||
+			 setresgid(creds->gid, creds->gid, creds->gid) || set_capabilities(0, 0);
+	} else {
+		failed = setgroups(count, creds->groups);
+		setfsgid(creds->gid);
+		setfsuid(creds->uid);
+	}
+	if (failed) {
+		log_error("process %s: its file server cannot take its groups: %s", server.job, strerror(errno));
+		exit(1);
+	}
+}
+
+/* Files in tmpfs count against the memory limit of whoever writes them. */
+static void enter_cgroup(uint64_t id)
+{
+	char path[PATH_MAX];
+
+	if (id > 1 && !cgroup_find(id, path))
+		control_write(path, "cgroup.procs", "0");
+}
+
+/* ---- libfuse ---- */
+
+static ssize_t send_reply(int fd, struct iovec *iov, int count, void *data)
+{
+	size_t size = 0, at = 0;
+	struct frame *frame;
+
+	(void)fd, (void)data;
+	for (int i = 0; i < count; i++)
+		size += iov[i].iov_len;
+	frame = link_send(&server.link, FRAME_FUSE, server.hint.node, NULL, size);
+	frame->head.flags = server.hint.flags;
+	frame->head.ino = server.hint.ino;
+	server.hint = (struct frame_head){ 0 };
+	for (int i = 0; i < count; at += iov[i++].iov_len)
+		memcpy(frame->data + at, iov[i].iov_base, iov[i].iov_len);
+	/* This kernel clears set-user-ID bits, so the host need not ask about them before each write. */
+	if (opcode == FUSE_INIT && size >= sizeof(struct fuse_out_header) + sizeof(struct fuse_init_out))
+		((struct fuse_init_out *)(frame->data + sizeof(struct fuse_out_header)))->flags |=
+			kernel_flags & FUSE_HANDLE_KILLPRIV_V2;
+	return (ssize_t)size;
+}
+
+/* Requests are passed to libfuse as buffers, so it never reads. */
+static ssize_t read_nothing(int fd, void *buffer, size_t size, void *data)
+{
+	(void)fd, (void)buffer, (void)size, (void)data;
+	errno = EIO;
+	return -1;
+}
+
+static int start_session(void)
+{
+	static const struct fuse_custom_io io = { .writev = send_reply, .read = read_nothing };
+	struct fuse_args args = FUSE_ARGS_INIT(1, (char *[]){ (char *)"continuum-view" });
+	struct fuse_lowlevel_ops ops = { 0 };
+
+	ops_fill(&ops);
+	file_ops_fill(&ops);
+	lock_ops_fill(&ops);
+	session = fuse_session_new(&args, &ops, sizeof(ops), NULL);
+	return session ? fuse_session_custom_io(session, &io, STDIN_FILENO) : -ENOMEM;
+}
+
+static void execute_request(struct fuse_in_header *in, size_t size)
+{
+	struct fuse_buf buffer = { .mem = in, .size = size };
+
+	if (size < sizeof(*in) || in->len != size)
+		return;
+	opcode = in->opcode;
+	server.unique = in->unique;
+	if (opcode == FUSE_INIT && size >= sizeof(*in) + FUSE_COMPAT_INIT_OUT_SIZE * 2)
+		kernel_flags = ((struct fuse_init_in *)(in + 1))->flags;
+	if (opcode == FUSE_INTERRUPT && size >= sizeof(*in) + sizeof(struct fuse_interrupt_in)) {
+		locks_interrupt(((struct fuse_interrupt_in *)(in + 1))->unique);
+		return;
+	}
+	/* libfuse knows this request only from version 3.17 on. The kernel sends the name "/". */
+	if (opcode == FUSE_TMPFILE)
+		in->opcode = FUSE_CREATE;
+	fuse_session_process_buf(session, &buffer);
+	opcode = 0;
+}
+
+/* ---- frames ---- */
+
+static void begin(const struct frame_head *head)
+{
+	size_t size = 1;
+
+	server.next_id = head->node;
+	server.devices = head->flags & FRAME_F_DEVICES;
+	nodes_connect();
+	files_reopen();
+	while (server.mounts[size - 1])
+		size += strlen(server.mounts + size - 1) + 1;
+	link_send(&server.link, FRAME_READY, 0, server.mounts, size);
+}
+
+static void note_running(void)
+{
+	struct ctm_homefs sweep = { 0 };
+
+	server.runs = true;
+	homefs_call(server.table, CTM_HOMEFS_SWEEP, &sweep);
+}
+
+static void handle_frame(const struct frame_head *head, void *data)
+{
+	switch (head->type) {
+	case FRAME_FUSE:
+		execute_request(data, head->size);
+		break;
+	case FRAME_NODE:
+		node_restore(head->node, data, head->size);
+		break;
+	case FRAME_FILE:
+		if (head->size == sizeof(struct file_record))
+			file_restore(head->node, data);
+		break;
+	case FRAME_BEGIN:
+		begin(head);
+		break;
+	case FRAME_CREDS:
+		take_credentials(data, head->size);
+		break;
+	case FRAME_RUNS:
+		note_running();
+		break;
+	case FRAME_CHECKED:
+		files_checked(head->node);
+		break;
+	case FRAME_BYE:
+		exit(0);
+	}
+}
+
+static void ignore_frame(const struct frame_head *head, void *data)
+{
+	(void)head, (void)data;
+}
+
+/* Tell the relay that its unanswered requests were not executed, and wait until it hangs up. */
+static _Noreturn void stop_serving(void)
+{
+	uint64_t until = now_ms() + BYE_MS;
+
+	files_sync();
+	link_send(&server.link, FRAME_BYE, 0, NULL, 0);
+	for (link_flush(&server.link); server.link.fd >= 0 && now_ms() < until; link_flush(&server.link)) {
+		struct pollfd stream = { .fd = server.link.fd, .events = link_events(&server.link) };
+
+		if (poll(&stream, 1, 100) > 0)
+			link_receive(&server.link, ignore_frame);
+	}
+	exit(0);
+}
+
+static void read_news(void)
+{
+	struct service_msg message;
+	int fd;
+
+	if (receive_with_fd(server.news, &message, sizeof(message), &fd) < 0) {
+		/* A new service would start another server for the session's next stream. */
+		stop_serving();
+	} else if (message.type == SERVICE_STREAM && fd >= 0) {
+		link_attach(&server.link, fd, server.link.received ? 0 : FRAME_F_FRESH);
+	} else if (message.type == SERVICE_OPENED) {
+		files_opened(message.node);
+	} else if (message.type == SERVICE_STOP) {
+		stop_serving();
+	}
+}
+
+/* ---- the main loop ---- */
+
+enum { STREAM, NEWS, SIGNALS, TABLE, POLLED };
+
+/* Return the milliseconds until this is due again, or -1. */
+static int do_chores(void)
+{
+	static uint64_t next_poll, down_since;
+	static bool watching;
+	uint64_t now = now_ms();
+	int wait = locks_retry();
+	bool trimming = nodes_trim();
+
+	if (now >= next_poll) {
+		watching = !server.link.up || !server.runs || files_poll();
+		next_poll = now + POLL_MS;
+	} else {
+		watching = true;	/* a file may have been opened since */
+	}
+	down_since = server.link.fd >= 0 ? 0 : down_since ?: now;
+	if (down_since && now - down_since > home_timeout_ms())
+		exit(0);
+	return wait >= 0 ? wait : watching || trimming ? POLL_MS : -1;
+}
+
+static _Noreturn void serve(int signals)
+{
+	for (;;) {
+		int wait = do_chores();
+		struct pollfd polls[POLLED];
+
+		link_flush(&server.link);
+		polls[STREAM] = (struct pollfd){ .fd = server.link.fd, .events = link_events(&server.link) };
+		polls[NEWS] = (struct pollfd){ .fd = server.news, .events = POLLIN };
+		polls[SIGNALS] = (struct pollfd){ .fd = signals, .events = POLLIN };
+		polls[TABLE] = (struct pollfd){ .fd = server.link.fd < 0 ? server.table : -1, .events = POLLIN };
+		if (poll(polls, POLLED, wait) <= 0)
+			continue;
+		if (polls[TABLE].revents || server.link.queued > QUEUED_MAX)
+			exit(0);
+		if (polls[SIGNALS].revents)
+			stop_serving();
+		if (polls[STREAM].revents & ~POLLOUT)
+			link_receive(&server.link, handle_frame);
+		if (polls[NEWS].revents)
+			read_news();
+	}
+}
+
+static uint64_t read_boot_id(void)
+{
+	char text[64] = "";
+
+	control_read("/proc/sys/kernel/random", "boot_id", text, sizeof(text));
+	return strtoull(text, NULL, 16) << 32 | (uint32_t)strtoull(text + 24, NULL, 16) | 1;
+}
+
+static int open_table(const struct ctm_homefs *stream)
+{
+	struct ctm_homefs table = { .gpid = stream->gpid, .flags = is_shared ? CTM_HOMEFS_SHARED : 0 };
+	int device = continuum_open();
+	int result = device < 0 ? device : homefs_call(device, CTM_HOMEFS_TABLE, &table);
+
+	close(device);
+	server.table = table.fd;
+	server.table_id = table.session;
+	return result;
+}
+
+void server_main(const struct ctm_homefs *stream, int calls, int news)
+{
+	char job[CONTINUUM_GPID_MAX];
+	sigset_t term;
+	int result;
+
+	prctl(PR_SET_NAME, "continuum-files");
+	signal(SIGXFSZ, SIG_IGN);
+	server.link.fd = -1;
+	server.gpid = stream->gpid;
+	server.uid = stream->uid;
+	server.boot = read_boot_id();
+	server.calls = calls;
+	server.news = news;
+	snprintf(server.job, sizeof(server.job), "%s", continuum_gpid_print(stream->gpid, job));
+	is_shared = stream->flags & CTM_HOMEFS_SHARED;
+	mounts_describe(server.mounts, sizeof(server.mounts));
+	enter_cgroup(stream->cgroup);
+	result = open_table(stream) ?: become_user(stream->uid) ?: nodes_init() ?: start_session();
+	if (result) {
+		log_error("process %s: its file server cannot start: %s", server.job, strerror(-result));
+		exit(1);
+	}
+	link_attach(&server.link, stream->fd, FRAME_F_FRESH);
+	sigemptyset(&term);
+	sigaddset(&term, SIGTERM);
+	serve(signalfd(-1, &term, SFD_CLOEXEC | SFD_NONBLOCK));
+}

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The file server of one session. It runs at home, in one thread, with the job's credentials.
+ *
+ *   server.c   the session, the credentials and the main loop
+ *   nodes.c    the inodes that the host's kernel knows
+ *   files.c    open files: their handles, their reopening, and their use by other processes
+ *   ops.c      the FUSE operations on names and attributes
+ *   file_ops.c the FUSE operations on open files
+ *   locks.c    file locks
+ *
+ * The host caches no name and no attribute that a user can change, so each call of the job sees
+ * what a call at home would. It caches pages, and asks for the attributes before each read.
+ */
+#ifndef VIEW_SERVER_H
+#define VIEW_SERVER_H
+
+#define FUSE_USE_VERSION 35
+
+#include <fuse_lowlevel.h>
+#include <limits.h>
+#include <sys/stat.h>
+
+#include "link.h"
+#include "mounts.h"
+
+/**
+ * struct node - an inode that the host's kernel knows
+ * @by_id: its key is the FUSE node id
+ * @by_ino: its key is the inode number
+ * @device: st_dev, or 0 for a node from an earlier server that has not been found again
+ * @born_ns: creation time, which tells reused inode numbers apart
+ * @mount: for a directory, its mount, because the host allows a directory only one name
+ * @mode: as last seen
+ * @uid: as last seen
+ * @parent: where it was last found, or NULL
+ * @name: its name there
+ * @users: lookups by the host, plus nodes that have it as @parent, plus open files
+ * @fd: O_PATH descriptor, or -1 if it has to be opened again by name
+ * @older: in the list of nodes whose @fd may be closed
+ * @newer: the same
+ * @used: when @fd was last needed
+ * @files: its open files
+ * @mtime: as the host's cached pages are known to be good for
+ * @ctime: the same
+ * @stale: those pages may be out of date although the times are the same
+ * @locked: the job may hold locks on it
+ * @guarded: the service holds up others that open it
+ * @unguarded: it needs a guard that the service could not give
+ * @opened_until: until then, assume that another process is about to have it open
+ * @unchecked: FRAME_CHECKs that are unanswered
+ * @checking_since: when the oldest of them was sent
+ * @waiting: how many of them hold up a process
+ */
+struct node {
+	struct map_entry by_id, by_ino;
+	dev_t device;
+	int64_t born_ns;
+	uint64_t mount;
+	mode_t mode;
+	uid_t uid;
+	struct node *parent;
+	char *name;
+	uint64_t users;
+	int fd;
+	struct node *older, *newer;
+	uint64_t used;
+	struct file *files;
+	struct timespec mtime, ctime;
+	bool stale, locked, guarded, unguarded;
+	uint64_t opened_until;
+	unsigned int unchecked;
+	uint64_t checking_since;
+	unsigned int waiting;
+};
+
+/**
+ * struct file - an open file of the job
+ * @by_id: its key is the FUSE file handle
+ * @node: its node
+ * @next: the node's next open file
+ * @record: what the relay keeps of it
+ */
+struct file {
+	struct map_entry by_id;
+	struct node *node;
+	struct file *next;
+	struct file_record record;
+};
+
+/**
+ * struct server - the state of the server
+ * @link: to the relay
+ * @gpid: the job
+ * @job: its name in messages
+ * @uid: its user
+ * @table: the module's table of open files
+ * @table_id: identifies it
+ * @boot: identifies this boot of the machine
+ * @calls: see service.h
+ * @news: the same
+ * @next_id: for the next node or open file
+ * @devices: put device numbers into st_blocks
+ * @runs: the restore has been committed
+ * @unique: of the request that is being executed
+ * @hint: for the next reply: the flags, node and ino of its frame
+ * @mounts: from mounts_describe()
+ */
+struct server {
+	struct link link;
+	uint64_t gpid;
+	char job[80];
+	uid_t uid;
+	int table;
+	uint64_t table_id, boot;
+	int calls, news;
+	uint64_t next_id;
+	bool devices, runs;
+	uint64_t unique;
+	struct frame_head hint;
+	char mounts[16 * VIEW_TEXT_MAX];
+};
+
+extern struct server server;
+
+/* The path by which a descriptor's file can be named. It lasts until the end of the block. */
+#define fd_path(fd)	format_fd_path(fd, (char[32]){ 0 })
+const char *format_fd_path(int fd, char path[32]);
+
+/* ---- nodes.c; functions that return int give 0 or a descriptor, or -errno ---- */
+
+int nodes_init(void);
+/* Return the node, or NULL if the id is unknown. */
+struct node *node_of(uint64_t id);
+/* Return its O_PATH descriptor, valid during this request. -ESTALE for NULL or a vanished file. */
+int node_fd(struct node *node);
+/* Get its attributes, in the form for the host. */
+int node_stat(struct node *node, struct stat *st);
+/**
+ * node_enter() - find or create the node of a file, and count one lookup by the host
+ * @fd: O_PATH descriptor, which is consumed; a negative value is returned as it is
+ * @parent: the directory in which it was found, or NULL
+ * @name: its name there
+ * @entry: receives the reply for the host
+ *
+ * Return: 0 or -errno.
+ */
+int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_param *entry);
+/* If the host knows the file @name in @parent, note that it has this name now. */
+void node_renamed(struct node *parent, const char *name);
+void node_put(struct node *node, uint64_t count);
+/* Call after a change to node->files. */
+void node_files_changed(struct node *node);
+void node_set_locked(struct node *node);
+/* Close descriptors that have not been used lately. Return true if more will have to be. */
+bool nodes_trim(void);
+/* Take over a record of an earlier server. Call nodes_connect() after the last. */
+void node_restore(uint64_t id, const struct node_record *record, size_t size);
+void nodes_connect(void);
+
+/* ---- files.c ---- */
+
+/* Return the open file, or NULL if the id is unknown. */
+struct file *file_of(uint64_t id);
+/* Return a new descriptor for it, or -EIO if it has been lost. */
+int file_fd(const struct file *file);
+/**
+ * file_enter() - make a descriptor an open file of the job
+ * @node: its node
+ * @fd: the descriptor, which is consumed; a negative value is returned as it is
+ * @info: has the flags of the open, and receives the reply for the host
+ *
+ * Return: 0 or -errno.
+ */
+int file_enter(struct node *node, int fd, struct fuse_file_info *info);
+void file_release(struct file *file);
+/* Note that the file has, or no longer has, data that is only in this machine's memory. */
+void file_set_dirty(struct file *file, bool dirty);
+/* Write all such data to disk. */
+void files_sync(void);
+/* Take over a record of an earlier server. Call files_reopen() after the last. */
+void file_restore(uint64_t id, const struct file_record *record);
+void files_reopen(void);
+
+/* How the host's cached pages of a node take part in a request. */
+enum page_use {
+	PAGES_VALIDATE,	/* it asks for the attributes, which it does before it reads from them */
+	PAGES_FILL,	/* it keeps the data that is read or written */
+	PAGES_BYPASS,	/* it has written without them */
+};
+
+/* Set server.hint for the reply to such a request. */
+void files_hint(struct node *node, enum page_use use);
+/* Has another process changed the file while the host could not be asked about its mappings? */
+bool files_conflict(struct node *node);
+/* Ask the relay whether the job maps a file that another process waits to open. */
+void files_opened(uint64_t node);
+void files_checked(uint64_t node);
+/* Look for other users of the files whose pages the host caches. Return false if there are none. */
+bool files_poll(void);
+
+/**
+ * adopt_begin() - prepare for the restorer to open a file that the table has from an earlier host
+ * @request: the handle in decimal, followed by "c" if a copy in local_paths would do
+ * @reply: receives a VIEW_ADOPT_* byte and the path to open
+ *
+ * Return: the size of the reply, or -errno.
+ */
+int adopt_begin(const char *request, char reply[PATH_MAX + 1]);
+/* If @name is the temporary name of that file, look it up and return true. */
+bool adopt_lookup(struct node *parent, const char *name, struct fuse_entry_param *entry);
+/* If @node is that file, open it and return true. */
+bool adopt_open(struct node *node, struct fuse_file_info *info);
+/* If @name is the temporary name, remove it and return true. */
+bool adopt_unlink(const char *name);
+
+/* ---- ops.c, file_ops.c, locks.c ---- */
+
+/* Stands for the name in a FUSE_TMPFILE, which is passed to libfuse as a FUSE_CREATE. */
+#define TMPFILE_NAME	"/"
+
+void ops_fill(struct fuse_lowlevel_ops *ops);
+void file_ops_fill(struct fuse_lowlevel_ops *ops);
+void lock_ops_fill(struct fuse_lowlevel_ops *ops);
+/* Reply with 0 or the error in @result, which is -errno if it is negative. */
+void reply_result(fuse_req_t req, long result);
+/* Convert the result of a system call to that form. */
+long checked(long result);
+
+/* Try the locks that requests wait for again. Return the milliseconds until the next try, or -1. */
+int locks_retry(void);
+/* End the wait of the request @unique. */
+void locks_interrupt(uint64_t unique);
+
+#endif /* VIEW_SERVER_H */

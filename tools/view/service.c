@@ -1,0 +1,480 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * continuum-view: the service behind the view of home's files. continuumd starts one on each node.
+ *
+ * It forks a relay for each job that arrives from another home, and a file server for each host on
+ * which a job of this home runs. Both outlive it.
+ *
+ * It also guards the files that such jobs could have mapped for writing. fanotify holds up any
+ * other process that opens one, until the job's host has confirmed that the file is not mapped, or
+ * has frozen the job and written its changes back. This is done here and not in the server, because
+ * a user can stop the server: no open waits longer than GUARD_MS.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/fanotify.h>
+#include <sys/mount.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "mounts.h"
+#include "service.h"
+
+#define GUARD_MS	10000
+#define GUARDS_MAX	65536	/* for each server */
+#define STOP_MS		5000
+
+struct watch {
+	int fd;
+	void (*ready)(struct watch *watch);
+};
+
+/* A relay or a file server. Only a server has @news. */
+struct child {
+	struct child *next;
+	pid_t pid;
+	uint64_t session;		/* for a relay, its fork */
+	uint32_t uid;
+	struct watch calls, news;
+	struct map guards;		/* struct guard, by node id */
+};
+
+struct guard {
+	struct map_entry by_node, by_inode;
+	struct child *server;
+	dev_t device;
+	int fd;
+	uint64_t asked, answered;	/* numbers of SERVICE_OPENED messages */
+	uint64_t due;			/* when the oldest unanswered one is given up */
+};
+
+/* A process that waits to open a guarded file. */
+struct opener {
+	struct opener *next;
+	int fd;
+	pid_t pid;
+	dev_t device;
+	ino_t inode;
+	uint64_t due;
+};
+
+static struct {
+	int epoll, device;
+	struct watch socket, listener, fanotify, signals;
+	struct child *children;
+	struct map guards;		/* struct guard, by inode number */
+	struct opener *openers;
+	uint64_t stop_by;		/* 0 unless stopping */
+} service;
+
+static void watch_start(struct watch *watch, int fd, void (*ready)(struct watch *watch))
+{
+	struct epoll_event event = { .events = EPOLLIN, .data.ptr = watch };
+
+	*watch = (struct watch){ fd, ready };
+	if (fd >= 0)
+		epoll_ctl(service.epoll, EPOLL_CTL_ADD, fd, &event);
+}
+
+/* A child may still have the file open, so closing it would not remove it from the epoll set. */
+static void watch_end(struct watch *watch)
+{
+	if (watch->fd < 0)
+		return;
+	epoll_ctl(service.epoll, EPOLL_CTL_DEL, watch->fd, NULL);
+	close(watch->fd);
+	watch->fd = -1;
+}
+
+/* ---- guards ---- */
+
+static struct guard *next_guard(dev_t device, ino_t inode, const struct guard *after)
+{
+	struct map_entry *entry = after ? (struct map_entry *)&after->by_inode : NULL;
+
+	while ((entry = map_find(&service.guards, inode, entry)))
+		if (container_of(entry, struct guard, by_inode)->device == device)
+			return container_of(entry, struct guard, by_inode);
+	return NULL;
+}
+
+static int mark_file(int fd, unsigned int action)
+{
+	char path[32];
+
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	return fanotify_mark(service.fanotify.fd, action, FAN_OPEN_PERM, AT_FDCWD, path) ? errno : 0;
+}
+
+/* Return 0 or a positive errno. The server passes only files of local file systems. */
+static int add_guard(struct child *server, uint64_t node, int fd)
+{
+	struct guard *guard;
+	struct stat st;
+	int error = fstat(fd, &st) ? errno : server->guards.count == GUARDS_MAX ? EMFILE :
+		    mark_file(fd, FAN_MARK_ADD);
+
+	if (error) {
+		close(fd);
+		return error;
+	}
+	guard = must_alloc(sizeof(*guard));
+	guard->server = server;
+	guard->device = st.st_dev;
+	guard->fd = fd;
+	map_add(&server->guards, &guard->by_node, node);
+	map_add(&service.guards, &guard->by_inode, st.st_ino);
+	return 0;
+}
+
+static void remove_guard(struct map_entry *entry)
+{
+	struct guard *guard = container_of(entry, struct guard, by_node);
+
+	map_remove(&guard->server->guards, &guard->by_node);
+	map_remove(&service.guards, &guard->by_inode);
+	if (!next_guard(guard->device, guard->by_inode.key, NULL))
+		mark_file(guard->fd, FAN_MARK_REMOVE);
+	close(guard->fd);
+	free(guard);
+}
+
+/* A server that has missed one deadline is not waited for again until it has caught up. */
+static bool must_wait(const struct opener *opener, uint64_t now)
+{
+	for (struct guard *g = NULL; now < opener->due && (g = next_guard(opener->device, opener->inode, g)); )
+		if (g->server->pid != opener->pid && g->answered < g->asked && now < g->due)
+			return true;
+	return false;
+}
+
+static void release_openers(void)
+{
+	uint64_t now = now_ms();
+
+	for (struct opener **at = &service.openers, *opener; (opener = *at); ) {
+		struct fanotify_response allow = { .fd = opener->fd, .response = FAN_ALLOW };
+
+		if (must_wait(opener, now)) {
+			at = &opener->next;
+			continue;
+		}
+		if (write(service.fanotify.fd, &allow, sizeof(allow)) < 0 && errno != ENOENT)
+			log_warning("view: fanotify: %s", strerror(errno));
+		close(opener->fd);
+		*at = opener->next;
+		free(opener);
+	}
+}
+
+static void take_opener(const struct fanotify_event_metadata *event)
+{
+	struct opener *opener = must_alloc(sizeof(*opener));
+	struct stat st = { 0 };
+
+	fstat(event->fd, &st);
+	*opener = (struct opener){
+		service.openers, event->fd, event->pid, st.st_dev, st.st_ino, now_ms() + GUARD_MS,
+	};
+	service.openers = opener;
+	for (struct guard *guard = NULL; (guard = next_guard(st.st_dev, st.st_ino, guard)); ) {
+		struct service_msg message = { .type = SERVICE_OPENED, .node = guard->by_node.key };
+
+		if (guard->server->pid == event->pid ||
+		    send_with_fd(guard->server->news.fd, &message, sizeof(message), -1))
+			continue;
+		if (guard->answered == guard->asked++)
+			guard->due = opener->due;
+	}
+}
+
+static void read_fanotify(struct watch *watch)
+{
+	struct fanotify_event_metadata events[32], *event = events;
+	ssize_t got = read(watch->fd, events, sizeof(events));
+
+	for (; FAN_EVENT_OK(event, got); event = FAN_EVENT_NEXT(event, got))
+		if (event->fd >= 0)
+			take_opener(event);
+}
+
+/* ---- children ---- */
+
+static void forget_child(struct child *child)
+{
+	struct child **at = &service.children;
+	struct map_entry *entry, *next;
+
+	for (entry = map_next(&child->guards, NULL); entry; entry = next) {
+		next = map_next(&child->guards, entry);
+		remove_guard(entry);
+	}
+	while (*at != child)
+		at = &(*at)->next;
+	*at = child->next;
+	watch_end(&child->calls);
+	watch_end(&child->news);
+	free(child->guards.buckets);
+	free(child);
+}
+
+static void read_call(struct watch *watch)
+{
+	struct child *child = container_of(watch, struct child, calls);
+	struct service_msg message;
+	struct map_entry *entry;
+	int fd, result = receive_with_fd(watch->fd, &message, sizeof(message), &fd);
+
+	if (result < 0)
+		forget_child(child);
+	if (result <= 0)
+		return;
+	entry = map_find(&child->guards, message.node, NULL);
+	if (entry)
+		remove_guard(entry);
+	if (message.type == SERVICE_GUARD) {
+		message.error = fd < 0 ? EMFILE : (uint32_t)add_guard(child, message.node, fd);
+		send_with_fd(watch->fd, &message, sizeof(message), -1);
+	}
+}
+
+static void read_answer(struct watch *watch)
+{
+	struct child *child = container_of(watch, struct child, news);
+	struct service_msg message;
+	struct map_entry *entry;
+	struct guard *guard;
+	int fd, result = receive_with_fd(watch->fd, &message, sizeof(message), &fd);
+
+	if (result < 0)
+		forget_child(child);
+	entry = result > 0 ? map_find(&child->guards, message.node, NULL) : NULL;
+	if (!entry)
+		return;
+	guard = container_of(entry, struct guard, by_node);
+	guard->answered += guard->answered < guard->asked;
+	guard->due = now_ms() + GUARD_MS;
+}
+
+static struct child *find_child(bool server, uint64_t session, uint32_t uid)
+{
+	struct child *child = service.children;
+
+	while (child && ((child->news.fd >= 0) != server || child->session != session || child->uid != uid))
+		child = child->next;
+	return child;
+}
+
+static int make_pair(int fds[2])
+{
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds))
+		return -1;
+	return fcntl(fds[0], F_SETFL, O_NONBLOCK);
+}
+
+/* Return 0 in the child, which gets its sockets in @ends. In the service return 1, or -1. */
+static int fork_child(bool server, uint64_t session, uint32_t uid, int ends[2])
+{
+	int calls[2] = { -1, -1 }, news[2] = { -1, -1 };
+	pid_t pid = make_pair(calls) || (server && make_pair(news)) ? -1 : fork();
+	struct child *child;
+
+	ends[0] = calls[1];
+	ends[1] = news[1];
+	if (!pid)
+		return 0;
+	if (pid < 0)
+		log_error("view: cannot start a %s: %s", server ? "file server" : "relay", strerror(errno));
+	close(calls[1]);
+	close(news[1]);
+	if (pid < 0) {
+		close(calls[0]);
+		close(news[0]);
+		return -1;
+	}
+	child = must_alloc(sizeof(*child));
+	*child = (struct child){ .next = service.children, .pid = pid, .session = session, .uid = uid };
+	service.children = child;
+	watch_start(&child->calls, calls[0], read_call);
+	watch_start(&child->news, news[0], read_answer);
+	return 1;
+}
+
+static void accept_stream(struct watch *watch)
+{
+	const struct service_msg message = { .type = SERVICE_STREAM };
+	struct ctm_homefs stream = { 0 };
+	struct child *server;
+	int ends[2];
+
+	if (homefs_call(watch->fd, CTM_HOMEFS_ACCEPT, &stream))
+		return;
+	server = find_child(true, stream.session, stream.uid);
+	if (server) {
+		send_with_fd(server->news.fd, &message, sizeof(message), stream.fd);
+	} else if (!fork_child(true, stream.session, stream.uid, ends)) {
+		close_all_but((int[]){ stream.fd, ends[0], ends[1] }, 3);
+		server_main(&stream, ends[0], ends[1]);
+	}
+	close(stream.fd);
+}
+
+static void open_view(const struct view_msg *request, int keeper)
+{
+	struct child *relay = request->fork ? find_child(false, request->fork, request->uid) : NULL;
+	int ends[2];
+
+	if (relay && !send_with_fd(relay->calls.fd, request, sizeof(*request), keeper))
+		return;
+	if (!fork_child(false, request->fork, request->uid, ends)) {
+		close_all_but((int[]){ keeper, ends[0] }, 2);
+		relay_main(request, keeper, ends[0]);
+	}
+}
+
+/* ---- requests ---- */
+
+static void begin_stop(void)
+{
+	const struct service_msg message = { .type = SERVICE_STOP };
+
+	if (service.stop_by)
+		return;
+	service.stop_by = now_ms() + STOP_MS;
+	unlink(VIEW_SOCKET);
+	watch_end(&service.socket);
+	watch_end(&service.listener);
+	for (struct child *child = service.children; child; child = child->next)
+		if (child->news.fd >= 0)
+			send_with_fd(child->news.fd, &message, sizeof(message), -1);
+}
+
+static bool has_servers(void)
+{
+	for (struct child *child = service.children; child; child = child->next)
+		if (child->news.fd >= 0)
+			return true;
+	return false;
+}
+
+static void read_request(struct watch *watch)
+{
+	struct view_msg request;
+	int fd, result = receive_with_fd(watch->fd, &request, sizeof(request), &fd);
+
+	if (!result)
+		return;
+	if (result > 0 && request.type == VIEW_CONFIG) {
+		snprintf(local_paths, sizeof(local_paths), "%.*s", VIEW_TEXT_MAX - 1, request.text);
+		return;
+	}
+	if (result > 0 && request.type == VIEW_STOP) {
+		begin_stop();
+		return;
+	}
+	if (result > 0 && request.type == VIEW_OPEN)
+		open_view(&request, watch->fd);
+	watch_end(watch);
+	free(watch);
+}
+
+static void accept_client(struct watch *watch)
+{
+	int fd = accept4(watch->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+	if (fd >= 0)
+		watch_start(must_alloc(sizeof(*watch)), fd, read_request);
+}
+
+static void read_signal(struct watch *watch)
+{
+	struct signalfd_siginfo info;
+
+	if (read(watch->fd, &info, sizeof(info)) == sizeof(info))
+		begin_stop();
+}
+
+/* ---- startup ---- */
+
+static int open_signals(void)
+{
+	sigset_t set;
+
+	signal(SIGCHLD, SIG_IGN);
+	signal(SIGPIPE, SIG_IGN);
+	sigemptyset(&set);
+	sigaddset(&set, SIGTERM);
+	sigprocmask(SIG_SETMASK, &set, NULL);
+	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+static void raise_file_limit(void)
+{
+	struct rlimit files;
+
+	if (!getrlimit(RLIMIT_NOFILE, &files)) {
+		files.rlim_cur = files.rlim_max;
+		setrlimit(RLIMIT_NOFILE, &files);
+	}
+}
+
+/* The listening socket is descriptor 3, so that clients can connect before this program runs. */
+static int start(void)
+{
+	struct ctm_homefs listener = { 0 };
+	int device = open("/dev/continuum", O_RDWR | O_CLOEXEC);
+	int result = device < 0 ? -errno : homefs_call(device, CTM_HOMEFS_LISTEN, &listener);
+
+	if (result)
+		return result;
+	close(device);
+	service.epoll = epoll_create1(EPOLL_CLOEXEC);
+	if (service.epoll < 0)
+		return -errno;
+	watch_start(&service.socket, STDERR_FILENO + 1, accept_client);
+	watch_start(&service.listener, listener.fd, accept_stream);
+	watch_start(&service.signals, open_signals(), read_signal);
+	watch_start(&service.fanotify,
+		    fanotify_init(FAN_CLASS_CONTENT | FAN_CLOEXEC | FAN_NONBLOCK | FAN_UNLIMITED_MARKS |
+				  FAN_UNLIMITED_QUEUE, O_RDONLY | O_NONBLOCK | O_CLOEXEC), read_fanotify);
+	if (service.fanotify.fd < 0)
+		log_warning("view: fanotify: %s; a job that maps a file for writing will come home",
+			    strerror(errno));
+	close(fsopen("fuse", FSOPEN_CLOEXEC));	/* load the file system before a job needs it */
+	return 0;
+}
+
+int main(int argc, char **argv)
+{
+	struct epoll_event event;
+	int result;
+
+	(void)argv;
+	if (argc != 1 || fcntl(STDERR_FILENO + 1, F_GETFD) < 0) {
+		fputs("continuum-view: this program is started by continuumd; see continuum-view(8)\n", stderr);
+		return 2;
+	}
+	raise_file_limit();
+	result = start();
+	if (result) {
+		log_error("view: cannot start: %s", strerror(-result));
+		return 1;
+	}
+	while (!service.stop_by || (has_servers() && now_ms() < service.stop_by)) {
+		/* One event at a time, because a handler may free the watch of another. */
+		if (epoll_wait(service.epoll, &event, 1, service.openers || service.stop_by ? 100 : -1) == 1)
+			((struct watch *)event.data.ptr)->ready(event.data.ptr);
+		release_openers();
+	}
+	return 0;
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The service, which starts relays and file servers, and its messages to them.
+ */
+#ifndef VIEW_SERVICE_H
+#define VIEW_SERVICE_H
+
+#include <stdint.h>
+
+#include "common/view_proto.h"
+#include "util.h"
+
+/*
+ * A server has two sockets to the service. On the first it makes calls; on the second it gets news,
+ * and answers SERVICE_OPENED.
+ */
+enum service_type {
+	SERVICE_GUARD,		/* call, with an O_PATH descriptor: report opens of this file */
+	SERVICE_UNGUARD,	/* call without a reply */
+	SERVICE_STREAM,		/* news, with a descriptor: the session's next stream */
+	SERVICE_OPENED,		/* news: another process waits to open a guarded file */
+	SERVICE_STOP,		/* news */
+};
+
+/**
+ * struct service_msg - a message between the service and a file server
+ * @type: enum service_type
+ * @error: in the reply to SERVICE_GUARD: 0 or a positive errno
+ * @node: the server's node id of the file
+ */
+struct service_msg {
+	uint32_t type;
+	uint32_t error;
+	uint64_t node;
+};
+
+/**
+ * server_main() - be the file server of one session
+ * @stream: the result of CTM_HOMEFS_ACCEPT
+ * @calls: socket to the service
+ * @news: socket from the service
+ */
+_Noreturn void server_main(const struct ctm_homefs *stream, int calls, int news);
+
+/**
+ * relay_main() - be the relay of one session
+ * @open: the first keeper's VIEW_OPEN
+ * @keeper: the connection of that keeper
+ * @service: socket on which the service passes the connections of more keepers
+ */
+_Noreturn void relay_main(const struct view_msg *open, int keeper, int service);
+
+#endif /* VIEW_SERVICE_H */

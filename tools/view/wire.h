@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The protocol between the relay on a host and the file server at home.
+ *
+ * Both ends send frames: a struct frame_head and a payload, in the byte order of x86-64. A session
+ * lasts as long as the job's stay on the host, and may use many streams in turn. Frames from
+ * FRAME_NUMBERED on are counted, and each end keeps them until the other has acknowledged them. A
+ * new stream therefore continues where the last one broke, and no request is executed twice.
+ *
+ * The server reports what it knows about nodes and open files in records, which the relay only
+ * stores. If the server is lost, for example in a reboot, the relay gives them to its successor.
+ */
+#ifndef VIEW_WIRE_H
+#define VIEW_WIRE_H
+
+#include <stdint.h>
+
+#define FRAME_DATA_MAX		(1u << 20)
+#define FRAME_PAYLOAD_MAX	(FRAME_DATA_MAX + 8192)
+
+enum frame_type {
+	FRAME_HELLO	= 1,	/* the first on each stream, from either end */
+	FRAME_ACK	= 2,
+	FRAME_NUMBERED	= 16,
+	/* in both directions */
+	FRAME_FUSE	= 16,	/* a request or its reply */
+	FRAME_NODE	= 17,	/* struct node_record of @node; empty if the node is gone */
+	FRAME_FILE	= 18,	/* struct file_record of @node; empty if the file is closed */
+	FRAME_BYE	= 19,	/* from the server: no unanswered request has been executed */
+	/* to the server */
+	FRAME_BEGIN	= 32,	/* follows the records; @node is the first id that it may assign */
+	FRAME_CREDS	= 33,	/* struct creds_frame */
+	FRAME_RUNS	= 34,	/* the restore has been committed */
+	FRAME_CHECKED	= 35,	/* answers FRAME_CHECK */
+	/* to the relay */
+	FRAME_READY	= 48,	/* answers FRAME_BEGIN, with the list of mounts_describe() */
+	FRAME_CHECK	= 49,	/* others use @node: the job must not run here with it mapped */
+};
+
+#define FRAME_F_FRESH		(1u << 0)	/* HELLO: the server has seen no frame yet */
+#define FRAME_F_DEVICES		(1u << 1)	/* BEGIN: use CTM_VIEW_DEVICE_SHIFT */
+/* For replies and FRAME_CHECK: what the relay must know about @node. */
+#define FRAME_F_STALE		(1u << 2)	/* its cached pages may be out of date */
+#define FRAME_F_OPENED		(1u << 3)	/* others have it open; the job can write it */
+#define FRAME_F_WRITTEN		(1u << 4)	/* others have it open for writing */
+
+/**
+ * struct frame_head - the start of each frame
+ * @size: of the payload, at most FRAME_PAYLOAD_MAX
+ * @type: enum frame_type
+ * @flags: FRAME_F_*
+ * @ack: how many numbered frames the sender has received in this session
+ * @node: a FUSE node id or file handle
+ * @ino: the inode number of that node
+ */
+struct frame_head {
+	uint32_t size;
+	uint16_t type;
+	uint16_t flags;
+	uint64_t ack;
+	uint64_t node;
+	uint64_t ino;
+};
+
+#define CREDS_GROUPS_MAX	1024
+
+/* The ids with which the following requests are executed. */
+struct creds_frame {
+	uint32_t uid, gid;
+	uint32_t groups[];
+};
+
+/**
+ * struct node_record - how to find a node again
+ * @parent: node id of its directory, or 0 if it has no name
+ * @ino: inode number
+ * @born_ns: creation time, or 0 if the file system has none
+ * @type: the S_IFMT bits
+ * @locked: 1 if the job may hold locks on it
+ * @name: its name in @parent, with a NUL
+ */
+struct node_record {
+	uint64_t parent;
+	uint64_t ino;
+	int64_t born_ns;
+	uint32_t type;
+	uint32_t locked;
+	char name[];
+};
+
+/**
+ * struct file_record - an open file
+ * @node: its node id
+ * @handle: in the module's table, or 0 if the file has been lost
+ * @table: identifies that table
+ * @dirty_boot: identifies the boot in whose page cache it has unwritten data, or 0
+ * @flags: of open(2)
+ * @pad: 0
+ */
+struct file_record {
+	uint64_t node;
+	uint64_t handle;
+	uint64_t table;
+	uint64_t dirty_boot;
+	uint32_t flags;
+	uint32_t pad;
+};
+
+#endif /* VIEW_WIRE_H */
