@@ -66,7 +66,8 @@ lab_begin() {
 	trap 'exit 143' TERM HUP
 	trap 'exit 130' INT
 	# The load balancer is off unless a test turns it on.
-	LAB_CONF="valve = no" lab up -n "$2" -k "$KERNEL" -m "${LAB_MIB:-$mib}" --cpus "${LAB_CPUS:-1}" \
+	LAB_CONF="valve = no; local_paths = /usr" lab up -n "$2" -k "$KERNEL" \
+		-m "${LAB_MIB:-$mib}" --cpus "${LAB_CPUS:-1}" \
 		--build "$BUILD" --cached >"$work/up" 2>&1 || return 1
 	# Workloads poll their stop files here. In a subdirectory each lookup takes four times as long.
 	SHARED=/shared

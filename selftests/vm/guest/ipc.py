@@ -102,7 +102,7 @@ def interpret():
 
 class Job:
     def __init__(self):
-        self.run = subprocess.Popen([CTL, "run", "--home-fs", sys.executable, __file__, "job"],
+        self.run = subprocess.Popen([CTL, "run", sys.executable, __file__, "job"],
                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert self.run.stdout.readline() == "ready\n"
         (self.gpid,) = (p["gpid"] for p in json.loads(self.ctl("ps", "-j")))

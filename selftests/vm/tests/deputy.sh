@@ -19,8 +19,6 @@ with_setuid_copy() {
 test_dropped_root() { USER=root acts_remotely drop-root "/var/tmp/dropped.$count"; }
 
 stays_with_own_files() {
-	local run_options=(--home-fs)
-
 	start borrower become "$1" || return
 	fails ctl n1 migrate "$GPID" n2 2>"$work/said" && grep -q 'set-user-ID' "$work/said" ||
 		{ cat "$work/said"; return 1; }
@@ -28,8 +26,6 @@ stays_with_own_files() {
 }
 
 test_late_write() {
-	local run_options=(--home-fs)
-
 	acts_remotely late-write "/var/tmp/late.$count"
 }
 
@@ -113,7 +109,7 @@ deputy_tests() {
 		test_dropped_root
 	add gate,debug       "security: writeback of a mapping keeps the bytes written at home" \
 		test_neighbouring_bytes
-	add gate             "security: a late writable mapping does not crash the 9P client" \
+	add gate             "security: a late writable mapping does not crash the host" \
 		test_late_write
 	add gate,debug,slow  "security: stopped deputies hold up neither root nor other users" \
 		test_stalled_user 2

@@ -16,7 +16,5 @@ ipc_tests() {
 }
 
 test_bound_at_home() {
-	local run_options=(--home-fs)
-
 	start bound && move n2 && stop
 }

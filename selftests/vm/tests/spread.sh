@@ -67,10 +67,10 @@ test_network_files() {
 
 	for command in 'cat /proc/net/if_inet6 /proc/net/fib_trie' 'cat /sys/class/net/*/address'; do
 		home=$(as n1 sh -c "$command | cksum") && [ "$home" != "$(as n2 sh -c "$command | cksum")" ] &&
-			prints "n2 $home" "$ctl" run --home-fs --to n2 sh -c "\$0; $command | cksum" \
+			prints "n2 $home" "$ctl" run --to n2 sh -c "\$0; $command | cksum" \
 				"$bin/where.static" || return
 	done
-	prints "n2" "$ctl" run --home-fs --to n2 sh -c 'cat /sys/devices/system/cpu/online /proc/stat >/dev/null; $0' \
+	prints "n2" "$ctl" run --to n2 sh -c 'cat /sys/devices/system/cpu/online /proc/stat >/dev/null; $0' \
 		"$bin/where.static"
 }
 

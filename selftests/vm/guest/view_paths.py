@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
 #
-# homefs.py DIRECTORY: each time the file go.N appears in DIRECTORY, run common path operations on
+# view_paths.py DIRECTORY: each time the file go.N appears in DIRECTORY, run common path operations on
 # the current host. Create done.N if they all succeed.
 
 import fcntl
@@ -63,7 +63,7 @@ def step(n):
             os.remove(e.path)
     os.rmdir("many." + n)
     with open("ino." + n, "w") as f:
-        print(os.stat("kept." + n).st_ino % 2**48, file=f)
+        print(os.stat("kept." + n).st_ino, file=f)
 
 
 os.chdir(sys.argv[1])

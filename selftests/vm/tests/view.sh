@@ -1,0 +1,361 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# The view: a job has the files of its home node, wherever it runs.
+
+# view_step N: the path operations of step N have taken effect on n1, with the right owner.
+view_step() {
+	on n1 sh -c 'cd "$0" && touch go.$1 && i=0 && while [ ! -e done.$1 ]; do
+			i=$((i + 1)); [ $i -lt "$3" ] && ! grep -s Error said || { cat said; echo "step $1: not done"; exit 1; }
+			sleep 1; done
+		[ "$(cat kept.$1)" = "text $1" ] && [ "$(stat -c %U:%a:%h:%i kept.$1)" = "$2:640:2:$(cat ino.$1)" ] &&
+			[ "$(readlink sub.$1/link)" = ../kept.$1 ] && [ ! -e victim.$1 ] && [ -z "$(ls roots)" ] ||
+			{ echo "step $1:"; ls -li; cat said; exit 1; }' \
+		"$dir" "$1" "$USER" $((200 * SLOW))
+}
+
+# The directory exists only on n1.
+test_view_paths() {
+	local n dir=/var/tmp/view.$count names=300	# more than fit into one reply
+
+	on n1 sh -c 'umask 022 && mkdir -m 777 "$0" && mkdir "$0/roots" && cd "$0" && touch secret && chmod 600 secret &&
+		printf "#!/bin/sh\nread -r line <kept.\$1; echo \"\$line \$(id -u)\"\n" >tool && chmod 755 tool &&
+		touch victim.1 victim.2 victim.3 && mkdir -m 777 many.1 many.2 many.3 && touch many.1/one &&
+		cd many.2 && seq -f "%0255g" "$1" | xargs touch' "$dir" $names || return
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec python3 "$1" "$0" >"$0/said" 2>&1' \
+		"$dir" "$top/selftests/vm/guest/view_paths.py") || return
+	NODE=n1 says "$dir/said" '^ready' || return
+	move n2 && view_step 1 && move "${NODES[-1]}" && view_step 2 && move n1 && view_step 3 || return
+	as n1 "$ctl" wait "$GPID" || { on n1 cat "$dir/said"; return 1; }
+	for n in "${NODES[@]:1}"; do fails on "$n" test -e "$dir" || return; done
+	[ "$(on n1 xargs -a "$dir/log")" = "1 2 3" ] || { on n1 cat "$dir/log"; return 1; }
+}
+
+# locked_at_home DIRECTORY locked|free: check both locks from a program on the home node.
+locked_at_home() {
+	on n1 python3 -c 'import fcntl, os, sys
+os.chdir(sys.argv[1])
+def free(name, lock):
+    with open(name, "r+") as f:
+        try: lock(f, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError: return False
+        return True
+got = free("whole", fcntl.flock), free("part", fcntl.lockf)
+print("free at home:", got)
+sys.exit(got != (False, False) if sys.argv[2] == "locked" else got != (True, True))' "$1" "$2"
+}
+
+# A lock stays held on the home node when remote children that share the file exit, until unlocked.
+test_view_locks() {
+	local dir=/var/tmp/view.$count
+
+	on n1 mkdir -m 777 "$dir" || return
+	GPID=$(as n1 "$ctl" run -d -- python3 -c 'import fcntl, os, subprocess, sys, time
+os.chdir(sys.argv[1])
+print("ready", file=open("ready", "w"))
+while not os.path.exists("go"): time.sleep(.1)
+with open("whole", "w") as f, open("part", "w+") as g, open("part", "r+") as h:
+    subprocess.run(["flock", "-n", str(f.fileno())], pass_fds=[f.fileno()], check=True)
+    fcntl.lockf(g, fcntl.LOCK_EX | fcntl.LOCK_NB, 10, 5)
+    subprocess.run(["true"], pass_fds=[f.fileno(), g.fileno()], check=True)
+    print("locked", file=open("locked", "w"))
+    while not os.path.exists("next"): time.sleep(.1)
+    fcntl.flock(f, fcntl.LOCK_UN)
+    fcntl.lockf(h, fcntl.LOCK_UN, 10, 5)	# through the other opening
+    print("free", file=open("free", "w"))
+    while not os.path.exists("end"): time.sleep(.1)' "$dir") || return
+	NODE=n1 says "$dir/ready" ready && move n2 && on n1 touch "$dir/go" || return
+	NODE=n1 says "$dir/locked" locked && locked_at_home "$dir" locked && on n1 touch "$dir/next" &&
+		NODE=n1 says "$dir/free" free && locked_at_home "$dir" free && on n1 touch "$dir/end" &&
+		as n1 "$ctl" wait "$GPID"
+}
+
+# view_job DIRECTORY COMMAND...: start COMMAND in a new directory that only n1 has. Sets GPID, and
+# OUT to its output in the shared directory.
+view_job() {
+	OUT=$SHARED/view.$count.out
+	as n1 mkdir -p "$1" &&
+		GPID=$(as n1 sh -c 'cd "$1" && out=$2 && shift 2 && exec "$0" run -d -- sh -c "exec \"\$@\" >$out 2>&1" sh "$@"' \
+			"$ctl" "$1" "$OUT" "${@:2}")
+}
+
+# view_ends [STATUS]: the job exits with this status.
+view_ends() {
+	local status=0
+
+	as n1 "$ctl" wait "$GPID" || status=$?
+	[ $status = "${1:-0}" ] || { echo "exit status $status:"; cat "$(here "$OUT")"; return 1; }
+}
+
+step_done() { [ -e "$(here "$1")" ] || grep -q Error "$(here "$OUT")"; }
+
+# Every kind of file is acquired on each node, and is the same on the following ones. Programs at
+# home find the locks taken throughout.
+test_view_state() {
+	local dir=$1/view.$count control=$SHARED/view.$count step=0 n
+
+	view_job "$dir" python3 "$top/selftests/vm/guest/view_state.py" "$dir" "$control" && says "$OUT" ^ready || return
+	for n in "${@:2}"; do
+		[ "$n" != last ] || n=${NODES[-1]}
+		[ "$(host)" = "$n" ] || move "$n" || return
+		step=$((step + 1))
+		touch "$(here "$control.go.$step")"
+		poll 90 step_done "$control.done.$step" && [ -e "$(here "$control.done.$step")" ] ||
+			{ echo "step $step on $n:"; cat "$(here "$OUT")"; return 1; }
+		[ "$(on n1 grep -c WRITE /proc/locks)" -ge $((3 * step)) ] || { on n1 cat /proc/locks; return 1; }
+	done
+	touch "$(here "$control.end")"
+	view_ends && [ "$(on n1 od -An -tu1 -j5000 -N1 "$dir/mapped.1")" -eq $step ] &&
+		as n1 flock -n "$dir/locks.1.flock" true && ! on n1 grep OFDLCK /proc/locks &&
+		on n1 sh -c 'rm -r "$0" /dev/shm/view.*' "$dir"
+}
+
+test_view_overlay() { on n1 mkdir -p -m 777 /srv/view && test_view_state /srv/view "$@"; }
+test_view_disk() { needs_disks && test_view_state /local "$@"; }
+
+# A job that was moved before it opened anything leaves its temporary files and results at home.
+test_view_sort() {
+	local dir=/tmp/view.$count
+
+	view_job "$dir" sh -c '(seq 60000; echo ready >&2; until [ -e go ]; do sleep 0.2; done) | sort -nr -S 100K >result' &&
+		says "$OUT" ^ready && move n2 && on n1 touch "$dir/go" && view_ends &&
+		on n1 sh -c 'seq 60000 -1 1 | cmp - "$0/result"' "$dir" && fails on n2 test -e "$dir"
+}
+
+# A job has a database in WAL mode mapped. It and a program at home then both insert rows.
+test_view_sqlite() {
+	local dir=/tmp/view.$count insert='import os, sqlite3, sys, time
+db = sqlite3.connect("db", timeout=200, isolation_level=None)
+db.execute("pragma journal_mode=wal")
+db.execute("create table if not exists t(who, i)")
+print("ready", db.execute("select count(*) from t").fetchone(), flush=True)
+while not os.path.exists("go"): time.sleep(.05)
+for i in range(300):
+    db.execute("insert into t values(?, ?)", (sys.argv[1], i))
+    if i == 20: open("begun", "w").close()
+    while i == 40 and not os.path.exists("both." + sys.argv[2]): open("both." + sys.argv[1], "w").close(); time.sleep(.05)
+    if i == 40: open("both." + sys.argv[1], "w").close()'
+
+	view_job "$dir" python3 -c "$insert" job home && says "$OUT" ^ready && move n2 || return
+	as n1 sh -c 'cd "$0" && touch go && until [ -e begun ]; do sleep 0.1; done && python3 -c "$1" home job' "$dir" "$insert" &&
+		view_ends && [ "$(host)" = n1 ] || return
+	as n1 python3 -c 'import sqlite3, sys
+db = sqlite3.connect(sys.argv[1])
+got = [db.execute(q).fetchone()[0] for q in ("select count(*) from t", "pragma integrity_check")]
+sys.exit(got != [600, "ok"] and str(got))' "$dir/db"
+}
+
+# The job maps a file that a program at home already has mapped. It comes home, and then stays.
+test_view_mapped_later() {
+	local dir=/tmp/view.$count other said program='import mmap, os, sys, time
+me = int(sys.argv[1])
+print("ready", flush=True)
+while not os.path.exists("go." + sys.argv[1]): time.sleep(.05)
+m = mmap.mmap(os.open("turn", os.O_RDWR), 4096)
+open("mapped." + sys.argv[1], "w").close()
+for i in range(me, 200, 2):
+    while m[0] != i: time.sleep(.002)
+    m[0] = i + 1
+open("through." + sys.argv[1], "w").close()
+while not os.path.exists("end"): time.sleep(.05)'
+
+	view_job "$dir" python3 -c "$program" 1 && says "$OUT" ^ready && move n2 || return
+	as n1 sh -c 'cd "$0" && truncate -s 4096 turn && touch go.0 && exec python3 -c "$1" 0' "$dir" "$program" &
+	other=$!
+	poll 90 on n1 test -e "$dir/mapped.0" && on n1 touch "$dir/go.1" && poll 90 on n1 test -e "$dir/through.1" &&
+		[ "$(host)" = n1 ] && ! said=$(as n1 "$ctl" migrate "$GPID" n2 2>&1) && grep 'maps turn' <<<"$said" ||
+		{ ctl n1 ps; on n1 touch "$dir/end"; return 1; }
+	on n1 touch "$dir/end" && wait $other && view_ends
+}
+
+# The job reads a file that is rewritten in place at home, with the same size and time.
+test_view_fresh_reads() {
+	as n1 python3 -c 'import os, subprocess, sys
+fd = os.open(sys.argv[2], os.O_RDWR | os.O_CREAT)
+p = subprocess.Popen([sys.argv[1], "run", "--to", "n2", "python3", "-c", """import os, sys
+fd = os.open(sys.argv[1], os.O_RDONLY)
+while os.read(0, 1): os.write(1, os.pread(fd, 4, 0))""", sys.argv[2]], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+for i in range(100):
+    word = b"%04d" % i
+    os.pwrite(fd, word, 0)
+    os.utime(fd, (1, 1))
+    p.stdin.write(b"?")
+    got = p.stdout.read(4)
+    assert got == word, (got, word)
+p.stdin.close()
+sys.exit(p.wait())' "$ctl" "/tmp/view.$count"
+}
+
+# The destination has another library of the same name, size and time.
+test_view_other_library() {
+	local dir=/var/tmp/view.$count n options
+
+	for n in n1 n2; do
+		on "$n" sh -c 'mkdir "$0" && { printf "\177ELF$1"; head -c 9000 /dev/zero; } >"$0/lib.so" &&
+			touch -d 2020-01-01 "$0/lib.so"' "$dir" "$n" || return
+	done
+	for options in home host; do
+		OUT=$SHARED/view.$count.$options
+		GPID=$(as n1 "$ctl" run -d --fs $options -- sh -c 'exec python3 -c "$1" "$2" "$0.go" >"$0" 2>&1' "$OUT" 'import ctypes, os, sys, time
+libc = ctypes.CDLL(None)
+libc.mmap.restype = ctypes.c_void_p
+fd = os.open(sys.argv[1], os.O_RDONLY)
+at = libc.mmap(None, 8192, 1, 2, fd, 0)
+os.close(fd)
+print("ready", flush=True)
+while not os.path.exists(sys.argv[2]): time.sleep(.1)
+sys.exit(ctypes.string_at(at + 4, 2) != b"n1")' "$dir/lib.so") || return
+		says "$OUT" ^ready && move n2 && touch "$(here "$OUT.go")" && view_ends || return
+	done
+}
+
+test_view_many_files() {
+	local dir=/tmp/view.$count
+
+	view_job "$dir" python3 -c 'import os, resource, time
+resource.setrlimit(resource.RLIMIT_NOFILE, (2000, 2000))
+fds = [os.open(str(i), os.O_RDWR | os.O_CREAT) for i in range(1100)]
+print("ready", flush=True)
+while not os.path.exists("go"): time.sleep(.1)
+for fd in fds[::10]: os.write(fd, b"x")' && says "$OUT" ^ready && move n2 && move n1 && move n2 &&
+		on n1 touch "$dir/go" && view_ends && [ "$(on n1 sh -c 'cat "$0"/* | wc -c' "$dir")" = 110 ]
+}
+
+# appender DIRECTORY: start a job on n2 that appends numbered lines and renames a file, until the
+# file $OUT.end appears. appended DIRECTORY: end it, and check that nothing was lost or doubled.
+appender() {
+	view_job "$1" python3 -c 'import itertools, os, sys, time
+fd = os.open("lines", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+open("name.0", "w").close()
+for i in itertools.count():
+    os.write(fd, b"%d\n" % i)
+    os.rename(f"name.{i}", f"name.{i + 1}")
+    print(i, flush=True)
+    if os.path.exists(sys.argv[1]): break
+    time.sleep(.02)' "$SHARED/view.$count.out.end" && says "$OUT" '^3$' && move n2
+}
+
+advances() { says "$OUT" "^$(($(tail -n 1 "$(here "$OUT")") + 5))\$"; }
+is_waiting() { [ "$(state n2)" = waiting ]; }
+
+appended() {
+	advances && touch "$(here "$OUT.end")" && view_ends || return
+	on n1 sh -c 'seq 0 "$1" | cmp - "$0/lines" && [ -e "$0/name.$(($1 + 1))" ]' "$1" "$(tail -n 1 "$(here "$OUT")")"
+}
+
+test_view_cut() {
+	local status=0
+
+	appender "/tmp/view.$count" || return
+	lab net n2 cut
+	poll 60 is_waiting || { echo "it is not shown as waiting"; status=1; }
+	lab net n2 heal
+	all_alive && [ $status = 0 ] && appended "/tmp/view.$count"
+}
+
+test_view_reboot() {
+	needs_disks || return
+	appender "/local/view.$count" && reboots n1 && advances && move "${NODES[-1]}" && advances && move n1 &&
+		appended "/local/view.$count"
+}
+
+# A file server that is told to end is replaced, and the locks and removed files survive.
+test_view_server_replaced() {
+	appender "/tmp/view.$count" && on n1 pkill -x continuum-files && advances &&
+		on n1 pkill -KILL -x continuum-view && advances && appended "/tmp/view.$count"
+}
+
+# A stopped file server holds up neither another user, nor those who open its files, nor a kill.
+test_view_server_stopped() {
+	local dir=/tmp/view.$count
+
+	view_job "$dir" python3 -c 'import mmap, os, time
+fd = os.open("file", os.O_RDWR | os.O_CREAT)
+os.ftruncate(fd, 4096)
+m = mmap.mmap(fd, 4096)
+print("ready", flush=True)
+while True:
+    m[0] = 1
+    os.stat("file")
+    time.sleep(.1)' && says "$OUT" ^ready && move n2 && as n1 pkill -STOP -x continuum-files || return
+	LIMIT=$((60 * SLOW)) ctl n1 run --to n2 cat /etc/hostname | grep -x n1 &&
+		LIMIT=$((60 * SLOW)) on n1 cat "$dir/file" >/dev/null &&
+		ctl n1 kill -s KILL "$GPID" && LIMIT=$((60 * SLOW)) view_ends 137 &&
+		poll 60 fails on n2 pgrep -x continuum-relay
+	local status=$?
+	on n1 pkill -KILL -x continuum-files
+	return $status
+}
+
+# Home's disk is full. A write fails with ENOSPC, and lost changes to a mapping give SIGBUS.
+test_view_full() {
+	local dir=/tmp/view.$count said status=0
+
+	on n1 sh -c 'mkdir "$0" && mount -t tmpfs -o size=64k,mode=1777 small "$0"' "$dir" || return
+	said=$(as n1 "$ctl" run --to n2 dd if=/dev/zero of="$dir/big" bs=4k count=100 2>&1)
+	as n1 "$ctl" run --to n2 python3 -c 'import mmap, os, sys
+fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+os.ftruncate(fd, 1 << 20)
+m = mmap.mmap(fd, 0)
+m[:] = b"x" * (1 << 20)
+os._exit(0)' "$dir/mapped" || status=$?
+	on n1 umount -l "$dir"
+	grep 'No space left' <<<"$said" && [ $status = 135 ] || { echo "$said; exit status $status"; return 1; }
+}
+
+# The job opens its own standard streams by name.
+test_view_streams() {
+	[ "$(as n1 sh -c 'echo in | "$0" run --to n2 sh -c "cat /dev/stdin >/dev/stderr; \"\$0\" whereami" "$0" 2>&1 | sed "s/.* //" | xargs' "$ctl")" = 'in n2' ] &&
+		[ "$(as n1 sh -c 'echo file >"$1" && "$0" run --to n2 sh -c "cat >/dev/null; cat /dev/stdin" <"$1"' "$ctl" "/tmp/view.$count")" = file ]
+}
+
+# configured SED NODE...: edit continuum.conf on these nodes, and reload it.
+configured() {
+	local n
+
+	for n in "${@:2}"; do
+		on "$n" sed -i "$1" /etc/continuum/continuum.conf && ctl "$n" reload || return
+	done
+}
+
+# local_paths are read-only. Without them, a program that only home has runs on another node.
+test_view_local_paths() {
+	local tool=/usr/local/bin/view.$count status=0
+
+	on n1 cp /bin/cat "$tool" && fails ctl n1 run --to n2 touch "$tool.new" && configured 's/^ *local_paths/#&/' n1 || return
+	[ "$(as n1 "$ctl" run --to n2 "$tool" /etc/hostname)" = n1 ] || status=1
+	configured 's/^#\( *local_paths\)/\1/' n1 && on n1 rm "$tool" && [ $status = 0 ]
+}
+
+# Root's jobs get the view only if home allows root too.
+test_view_root() {
+	local said status=0
+
+	[ "$(ctl n1 run --to n2 setpriv --reuid=1000 --regid=1000 --clear-groups sh -c 'touch "$0"; cat /etc/shadow' "/tmp/view.$count" 2>&1)" = \
+		'cat: /etc/shadow: Permission denied' ] && [ "$(on n1 stat -c %u:%g "/tmp/view.$count")" = 1000:1000 ] || return
+	GPID=$(ctl n1 run -d sleep 1000) && configured '/^allow_root/s/yes/no/' n1 || return
+	said=$(ctl n1 explain "$GPID" n2; ctl n1 migrate "$GPID" n2 2>&1) && status=1
+	configured '/^allow_root/s/no/yes/' n1 && ctl n1 kill -s KILL "$GPID" && [ $status = 0 ] &&
+		[ "$(grep -c allow_root <<<"$said")" = 2 ] || { echo "$said"; return 1; }
+}
+
+view_tests() {
+	add gate,smoke,debug "view: open files move on" test_view_state /tmp n2 last n1 n2
+	add gate,debug       "view: a database that home uses too" test_view_sqlite
+	add debug,slow       "view: paths" test_view_paths
+	add -                "view: open files on a disk" test_view_disk n1 n2 last n1
+	add -                "view: open files on an overlay" test_view_overlay n1 n2 n1
+	add -                "view: locks" test_view_locks
+	add -                "view: temporary files and results" test_view_sort
+	add debug            "view: a mapping that home has already" test_view_mapped_later
+	add -                "view: reads see the latest write" test_view_fresh_reads
+	add -                "view: another library of the same size and time" test_view_other_library
+	add slow             "view: 1,100 open files" test_view_many_files
+	add slow             "view: the network is cut" test_view_cut
+	add slow             "view: home reboots" test_view_reboot
+	add debug            "view: the file server is replaced" test_view_server_replaced
+	add debug,slow       "view: the file server is stopped" test_view_server_stopped
+	add debug            "view: standard streams by name" test_view_streams
+	add -                "view: a full disk" test_view_full
+	add -                "view: local_paths" test_view_local_paths
+	add -                "view: root" test_view_root
+}
