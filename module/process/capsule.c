@@ -3,10 +3,26 @@
  * The cgroup of a capsule: opens its control files, and reads and sets its limit on processes.
  */
 #include <linux/cgroup.h>
+#include <linux/delay.h>
 #include <linux/file.h>
 #include <linux/fs.h>
 
 #include "process/capsule.h"
+
+#define WRITE_TRIES	1000
+#define WRITE_PAUSE_MS	10
+
+/* kernfs allocates a buffer for each write. A failed thaw would leave a process frozen forever. */
+int ctm_cgroup_write(struct file *f, const char *text)
+{
+	unsigned int tries = WRITE_TRIES;
+	loff_t pos = 0;
+	ssize_t n;
+
+	while ((n = kernel_write(f, text, strlen(text), &pos)) == -ENOMEM && --tries)
+		msleep(WRITE_PAUSE_MS);
+	return n < 0 ? n : 0;
+}
 
 int ctm_capsule_open(int cgroup_fd, struct ctm_capsule *c)
 {
@@ -52,7 +68,6 @@ u64 ctm_budget_hits(struct file *f)
 
 bool ctm_capsule_again(struct ctm_capsule *c)
 {
-	loff_t pos = 0;
 	bool taken;
 
 	rcu_read_lock();
@@ -61,8 +76,7 @@ bool ctm_capsule_again(struct ctm_capsule *c)
 	if (taken)
 		return false;
 	/* Thaw it, in case it was killed while suspended. The next process would inherit hits. */
-	return kernel_write(c->freeze, "0", 1, &pos) == 1 &&
-	       (!c->budget || !ctm_budget_hits(c->budget));
+	return !ctm_cgroup_write(c->freeze, "0") && (!c->budget || !ctm_budget_hits(c->budget));
 }
 
 void ctm_capsule_close(struct ctm_capsule *c)
@@ -95,12 +109,11 @@ void ctm_process_bar(struct ctm_process *p, bool bar)
 		return;
 	if (bar) {
 		n = kernel_read(f, p->barred, sizeof(p->barred) - 1, &pos);
-		pos = 0;
-		if (n > 0 && kernel_write(f, "0", 1, &pos) != 1)
+		if (n > 0 && ctm_cgroup_write(f, "0"))
 			n = 0;
 		p->barred[max_t(ssize_t, n, 0)] = 0;
 	} else {
-		kernel_write(f, p->barred, strlen(p->barred), &pos);
+		ctm_cgroup_write(f, p->barred);
 		p->barred[0] = 0;
 	}
 	fput(f);

@@ -60,4 +60,13 @@ void ctm_process_bar(struct ctm_process *p, bool bar);
  */
 u64 ctm_expiry_budget_hits(struct ctm_process *p);
 
+/**
+ * ctm_cgroup_write() - write to a control file of a cgroup, waiting for memory if necessary
+ * @f: the file
+ * @text: the value
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_cgroup_write(struct file *f, const char *text);
+
 #endif /* CTM_PROCESS_CAPSULE_H */

@@ -23,6 +23,7 @@
 
 #include "base/strerror.h"
 #include "compat/compat.h"
+#include "process/capsule.h"
 #include "process/format.h"
 #include "process/freeze.h"
 #include "process/timeouts.h"
@@ -38,14 +39,6 @@ static bool is_live(const struct task_struct *t)
 static bool in_capsule(struct task_struct *t, const struct ctm_process *p)
 {
 	return task_dfl_cgroup(t) == p->cgrp;
-}
-
-static int freezer_write(struct ctm_process *p, const char *value)
-{
-	loff_t pos = 0;
-	ssize_t n = kernel_write(p->freeze_file, value, 1, &pos);
-
-	return n < 0 ? n : 0;
 }
 
 /*
@@ -166,7 +159,7 @@ static void thaw_capsule(struct ctm_process *p)
 	ctm_waits_go_on(p->waits);
 	ctm_waits_free(p->waits);
 	p->waits = NULL;
-	err = freezer_write(p, "0");
+	err = ctm_cgroup_write(p->freeze_file, "0");
 	if (err)
 		pr_err("continuum: process %s: cannot be thawed: %s\n",
 		       ctm_gpid_string(p->gpid), ctm_error_string(err));
@@ -191,7 +184,7 @@ int ctm_freeze_but(struct ctm_process *p, struct task_struct *caller, unsigned i
 	}
 	for (tries = 1; ; tries++) {
 		p->waits = ctm_waits_find(p);
-		err = freezer_write(p, "1");
+		err = ctm_cgroup_write(p->freeze_file, "1");
 		if (err) {
 			ctm_waits_settle(p->waits);
 			ctm_waits_free(p->waits);
@@ -235,7 +228,7 @@ int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigne
 	int err;
 
 	p->waits = ctm_waits_find(p);
-	err = freezer_write(p, "1");
+	err = ctm_cgroup_write(p->freeze_file, "1");
 	if (err)
 		snprintf(why, CTM_REASON_MAX, "cannot write cgroup.freeze: %s",
 			 ctm_error_string(err));
