@@ -6,6 +6,7 @@
 #include <linux/delay.h>
 #include <linux/file.h>
 #include <linux/fs.h>
+#include <linux/magic.h>
 
 #include "process/capsule.h"
 
@@ -37,7 +38,12 @@ int ctm_capsule_open(int cgroup_fd, struct ctm_capsule *c)
 		err = PTR_ERR(new.cgrp);
 		goto out;
 	}
-	new.freeze = file_open_root(&dir->f_path, "cgroup.freeze", O_WRONLY, 0);
+	/* Another thread may have replaced the descriptor between the two lookups. */
+	if (file_inode(dir)->i_sb->s_magic == CGROUP2_SUPER_MAGIC &&
+	    file_inode(dir)->i_ino == cgroup_ino(new.cgrp))
+		new.freeze = file_open_root(&dir->f_path, "cgroup.freeze", O_WRONLY, 0);
+	else
+		new.freeze = ERR_PTR(-EBADF);
 	if (IS_ERR(new.freeze)) {
 		err = PTR_ERR(new.freeze);
 		cgroup_put(new.cgrp);
