@@ -34,7 +34,7 @@
 #include "net/net.h"
 #include "net/peers.h"
 
-#define HELLO_MS	5000u	/* receive and send timeout in an incoming handshake */
+#define HELLO_MS	10000u	/* for the whole of an incoming handshake */
 #define HALF_OPEN_MAX	64u	/* concurrent incoming handshakes; the oldest is evicted */
 #define INCOMING_MAX	16384u
 #define PER_PEER_MAX	2048u	/* incoming, per channel; migrated processes each need some */
@@ -83,6 +83,7 @@ struct ctm_conn {
 	u8 *ahead;			/* read-ahead buffer or NULL; owned by the receiver */
 	u32 ahead_from, ahead_to;	/* the unread part of @ahead */
 	struct ctm_slot slot;		/* owned by the serving thread */
+	unsigned long deadline;		/* of the handshake, in jiffies; otherwise 0 */
 };
 
 static CTM_DEFINE_POOL(user_conns, INCOMING_MAX, PER_USER_MAX);
@@ -399,6 +400,16 @@ void ctm_conn_set_timeout(struct ctm_conn *c, unsigned int timeout_ms)
 
 	WRITE_ONCE(c->sock->sk->sk_rcvtimeo, t);
 	WRITE_ONCE(c->sock->sk->sk_sndtimeo, t);
+	WRITE_ONCE(c->deadline, 0);
+}
+
+/* Limit all receives together, until the next ctm_conn_set_timeout(). */
+static void set_deadline(struct ctm_conn *c, unsigned long deadline)
+{
+	long left = deadline - jiffies;
+
+	ctm_conn_set_timeout(c, left > 0 ? max(jiffies_to_msecs(left), 1u) : 1);
+	WRITE_ONCE(c->deadline, deadline ?: 1);
 }
 
 u32 ctm_conn_peer(const struct ctm_conn *c)
@@ -534,6 +545,10 @@ static int fill_ahead(struct ctm_conn *c)
 
 static int recv_step(struct ctm_conn *c, struct iov_iter *to)
 {
+	unsigned long deadline = READ_ONCE(c->deadline);
+
+	if (deadline)
+		set_deadline(c, deadline);
 	if (c->ahead_from < c->ahead_to)
 		return take_ahead(c, to);
 	if (c->ahead && iov_iter_count(to) < AHEAD_BYTES)
@@ -672,13 +687,6 @@ __poll_t ctm_conn_file_poll(struct ctm_conn *c, struct file *f, struct poll_tabl
 }
 
 /* ---- outgoing connections ---- */
-
-static void set_deadline(struct ctm_conn *c, unsigned long deadline)
-{
-	long left = deadline - jiffies;
-
-	ctm_conn_set_timeout(c, left > 0 ? max(jiffies_to_msecs(left), 1u) : 1);
-}
 
 static struct ctm_conn *conn_connect(const struct ctm_addr *addr, unsigned long deadline, char *why)
 {
@@ -889,7 +897,7 @@ static int conn_admit(struct ctm_conn *c)
 	struct ctm_hello_state st;
 	int err, err2;
 
-	ctm_conn_set_timeout(c, HELLO_MS);
+	set_deadline(c, jiffies + msecs_to_jiffies(HELLO_MS));
 	err = ctm_hello_answer(c, &h, &st);
 	if (err)
 		goto out;
