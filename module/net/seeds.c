@@ -25,7 +25,7 @@
 #define SELF_AGAIN	(60 * HZ)
 #define RETRIES		10u		/* for an address that is neither a seed nor a known peer */
 
-/* An address to contact. targets.lock protects all members except @work. */
+/* An address to contact. @addr is constant; targets.lock protects the rest except @work. */
 struct target {
 	struct list_head list;
 	struct work_struct work;
@@ -268,16 +268,23 @@ static void target_work(struct work_struct *work)
 {
 	struct target *t = container_of(work, struct target, work);
 	char why[CTM_REASON_MAX], text[CTM_ADDR_TEXT];
-	/* While the target is busy, only this work changes addr, seed, wanted and last_err. */
-	enum ctm_peer_state state = ctm_peer_state(t->id);
-	/* A node learned from a table or by gossip has no further members to report. */
-	bool table = t->seed || !t->id || state == CTM_PEER_DEAD || state == CTM_PEER_LEFT;
-	u32 id = 0;
-	int err;
+	enum ctm_peer_state state;
+	bool table, seed, wanted;
+	int err, last_err;
+	u32 known, id = 0;
 
-	err = ctm_handshake(&t->addr, t->seed ? 0 : t->id, table, &id, why);
+	spin_lock(&targets.lock);
+	known = t->id;
+	seed = t->seed;
+	wanted = t->wanted;
+	last_err = t->last_err;
+	spin_unlock(&targets.lock);
+	state = ctm_peer_state(known);
+	/* A node learned from a table or by gossip has no further members to report. */
+	table = seed || !known || state == CTM_PEER_DEAD || state == CTM_PEER_LEFT;
+	err = ctm_handshake(&t->addr, seed ? 0 : known, table, &id, why);
 	/* Do not log failed probes of dead peers, or the same error twice in a row. */
-	if (err && err != t->last_err && err != -ELOOP && err != -ENETDOWN && !t->wanted) {
+	if (err && err != last_err && err != -ELOOP && err != -ENETDOWN && !wanted) {
 		ctm_addr_text(&t->addr, text);
 		pr_info_ratelimited("continuum: %s: %s\n", text, why);
 	}
