@@ -22,6 +22,7 @@
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/deadline.h"
 #include "remote/file.h"
 
 #define AREAS_MAX	(1u << 20)
@@ -147,10 +148,10 @@ static int areas_read(struct ctm_areas *as)
 {
 	struct vm_area_struct *vma;
 	VMA_ITERATOR(vmi, as->mm, 0);
-	int err = 0;
+	int err = ctm_mmap_lock(as->mm);
 
-	if (mmap_read_lock_killable(as->mm))
-		return -EINTR;
+	if (err)
+		return err;
 	for_each_vma(vmi, vma) {
 		if (as->n == as->room) {
 			err = -ENOBUFS;
@@ -198,7 +199,7 @@ void ctm_areas_put(struct ctm_areas *as)
 {
 	areas_clear(as);
 	if (as->mm)
-		mmput(as->mm);
+		mmput_async(as->mm);	/* the last reference would write mapped files back */
 	as->mm = NULL;
 }
 
@@ -364,7 +365,8 @@ void ctm_explain_mm(struct ctm_explain_ctx *x)
 		ctm_areas_fork(&as);
 	if (err) {
 		kvfree(buf);
-		ctm_stop(x, err == -ESRCH ? "it is exiting" :
+		ctm_stop(x, err == -ESRCH ? "it is exiting" : err == -ETIMEDOUT ?
+			 "its memory map stays locked: a thread waits for a file system" :
 			 "its memory map cannot be read: %s", ctm_error_string(err));
 		return;
 	}

@@ -29,6 +29,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "process/clock.h"
+#include "process/deadline.h"
 #include "process/timeouts.h"
 
 /* ---- migration blockers; called under RCU ---- */
@@ -283,11 +284,11 @@ static int abort_rseq(struct ctm_dump *c, struct task_struct *t, struct ctm_land
 	if (!at)
 		return 0;
 	at += offsetof(struct rseq, rseq_cs);
-	if (access_process_vm(t, at, &ptr, sizeof(ptr), FOLL_FORCE) != sizeof(ptr))
+	if (!ctm_access_memory(t, at, &ptr, sizeof(ptr), FOLL_FORCE))
 		return ctm_fail(c, -EFAULT, "thread %.16s: its rseq area cannot be read", t->comm);
 	if (!ptr)
 		return 0;
-	if (access_process_vm(t, ptr, &cs, sizeof(cs), FOLL_FORCE) != sizeof(cs))
+	if (!ctm_access_memory(t, ptr, &cs, sizeof(cs), FOLL_FORCE))
 		return ctm_fail(c, -EFAULT, "thread %.16s: its rseq section cannot be read",
 				t->comm);
 	if (w->regs.ip - cs.start_ip < cs.post_commit_offset)

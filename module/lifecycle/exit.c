@@ -8,6 +8,7 @@
 #include "lifecycle/internal.h"
 #include "lifecycle/record.h"
 #include "net/peers.h"
+#include "process/deadline.h"
 #include "process/format.h"
 #include "process/freeze.h"
 #include "remote/deputy.h"
@@ -18,6 +19,7 @@
 #define TAKEN_RECORD_KEPT	(60 * HZ)	/* after it was waited for; for inspection only */
 #define REPORT_KEPT		(30ul * 24 * 3600 * HZ)	/* longer than a node stays away */
 #define EXIT_REPORT_RETRY	(2 * HZ)
+#define END_LOCK_MS		5000
 
 static struct delayed_work sweeper;	/* drops old exit records */
 static void (*end_hook)(struct ctm_process *p);	/* set at module init */
@@ -180,12 +182,8 @@ void ctm_exit_report_work(struct work_struct *work)
 	ctm_process_work_done(p);
 }
 
-static void report_end(struct ctm_process *p, const struct ctm_exit_report *r)
+static void note_remote_end(struct ctm_process *p, const struct ctm_exit_report *r)
 {
-	if (ctm_process_is_home(p)) {
-		ctm_exit_record(p, r, ctm_node_id());
-		return;
-	}
 	spin_lock(&p->lock);
 	p->exit.status = r->status;
 	p->exit.end = r->end;
@@ -196,10 +194,44 @@ static void report_end(struct ctm_process *p, const struct ctm_exit_report *r)
 	p->ended_at = jiffies;
 	p->state = CTM_STATE_ENDED;
 	spin_unlock(&p->lock);
+}
+
+static void report_end(struct ctm_process *p, const struct ctm_exit_report *r)
+{
+	if (ctm_process_is_home(p)) {
+		ctm_exit_record(p, r, ctm_node_id());
+		return;
+	}
+	note_remote_end(p, r);
 	ctm_rfiles_ended(p);
 	ctm_process_get(p);
 	deliver_exit(p);
 	ctm_process_put(p);
+}
+
+/*
+ * The holder of p->op_lock is stuck, perhaps on a user's file system. Announce the end without the
+ * lock, so that only the keeper waits. A migration cannot commit afterwards.
+ */
+static void announce_end(struct ctm_process *p, struct ctm_exit_report r)
+{
+	bool first;
+
+	mutex_lock(&p->signal_lock);
+	first = READ_ONCE(p->here) && !p->signals_closed && !p->end_announced;
+	p->end_announced |= first;
+	mutex_unlock(&p->signal_lock);
+	if (!first)
+		return;
+	if (p->end_why && r.end != CTM_END_EXIT)
+		r.end = p->end_why;
+	copy_result(p, &r);
+	if (ctm_process_is_home(p)) {
+		ctm_exit_record(p, &r, ctm_node_id());
+	} else {
+		note_remote_end(p, &r);
+		send_exit_report(p);
+	}
 }
 
 void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 cpu_ns)
@@ -212,7 +244,8 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 		.epoch = p->epoch,
 	};
 
-	mutex_lock(&p->op_lock);
+	while (!ctm_op_lock(p, END_LOCK_MS))
+		announce_end(p, r);
 	if (!p->here || p->committed) {	/* it has migrated; only the old copy ended */
 		/* In limbo this copy may still count. Keep the first end, not the keeper's. */
 		if (p->here && !p->copy_end) {
@@ -251,7 +284,7 @@ static bool record_expired(struct ctm_process *p, void *arg)
 	if (p->ended && p->exit.end == CTM_END_HOST_LOST &&
 	    (p->leaving_to || p->entry & CTM_ENTRY_UNSURE || !ctm_process_host_gone(p, true)))
 		kept = REPORT_KEPT;
-	return p->ended && time_after(jiffies, p->ended_at + kept);
+	return p->ended && !p->here && time_after(jiffies, p->ended_at + kept);
 }
 
 static void sweep(struct work_struct *work)

@@ -12,7 +12,6 @@
  * (lifecycle/budget.c), and reports the first hit.
  */
 #include <linux/cgroup.h>
-#include <linux/delay.h>
 #include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/sched/signal.h>
@@ -22,6 +21,7 @@
 #include "lifecycle/ttl.h"
 #include "net/peers.h"
 #include "process/capsule.h"
+#include "process/deadline.h"
 #include "process/format.h"
 #include "process/freeze.h"
 #include "sched/tick.h"
@@ -128,19 +128,6 @@ static const char *end_text(enum ctm_end why)
 	return why == CTM_END_TTL ? "its time to live is over" : "its lease is over";
 }
 
-/* A checkpoint or a fork holds the lock while it reads user memory, which the user can stall. */
-static bool lock_with_deadline(struct ctm_process *p)
-{
-	unsigned long deadline = jiffies + msecs_to_jiffies(LOCK_MS);
-
-	while (!mutex_trylock(&p->op_lock)) {
-		if (time_after(jiffies, deadline))
-			return false;
-		msleep(20);
-	}
-	return true;
-}
-
 /*
  * Wait a limited time for any operation in progress. If the process leaves this node, its limits
  * go with it and it is not killed here. An operation that takes longer sees the process die, as
@@ -149,7 +136,7 @@ static bool lock_with_deadline(struct ctm_process *p)
 static void kill_expired(struct ctm_process *p, enum ctm_end why)
 {
 	char home[CTM_NAME_MAX];
-	bool here, locked = lock_with_deadline(p);
+	bool here, locked = ctm_op_lock(p, LOCK_MS);
 
 	spin_lock(&p->lock);
 	here = p->here && !p->committed;

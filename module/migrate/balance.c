@@ -74,6 +74,17 @@ static void start_locked(void)
 	}
 }
 
+/* One user's migration must not hold up all others. It goes on by itself, if it ever can. */
+static void abandon_if_stalled(void)
+{
+	lockdep_assert_held(&balance_mutex);
+	if (!leaving || !ctm_source_stalled(leaving))
+		return;
+	ctm_po_done(&policy, ktime_get_ns(), CTM_PO_FAILED);
+	ctm_process_put(leaving);
+	leaving = NULL;
+}
+
 static void start_work_fn(struct work_struct *work)
 {
 	mutex_lock(&balance_mutex);
@@ -291,6 +302,7 @@ static void on_sample(const struct ctm_load *now)
 	self_load(now, &self);
 	ctm_po_sample(&policy, &self);
 	start_locked();
+	abandon_if_stalled();
 	if (ctm_node_is_up() && !leaving && ctm_po_mode(&policy) != CTM_PO_NORMAL)
 		choose_migration(&self);
 	ctm_node_set_mode(ctm_po_mode(&policy));

@@ -38,6 +38,7 @@
 #include "net/peers.h"
 #include "process/access.h"
 #include "process/clock.h"
+#include "process/deadline.h"
 #include "process/format.h"
 #include "process/freeze.h"
 #include "process/pids.h"
@@ -62,6 +63,8 @@
 #define HANDED_TRIES		60	/* tries to reach the home node, a second apart */
 #define LATE_MAX		2048u	/* limit on signals that arrive too late for the COMMIT */
 #define LATE_MS			CTM_SIG_LIFE_MAX_MS	/* time to forward all of them */
+#define LOCK_MS			20000	/* wait for a checkpoint or fork of the process */
+#define STALL_MS		30000	/* without a sign of life from the attempt's thread */
 #define REAP_MS			10000	/* wait for the old copy to be reaped */
 
 static struct workqueue_struct *workers;
@@ -114,6 +117,7 @@ static int source_step(struct ctm_mig_src *j, struct ctm_ho_event *ev)
 	unsigned int was;
 	int err;
 
+	WRITE_ONCE(j->alive, jiffies);
 	ev->now = ktime_get_ns();
 	mutex_lock(&j->todo.lock);
 	was = j->m.state;
@@ -153,6 +157,7 @@ static void source_fail(struct ctm_mig_src *j, int err, const char *fallback)
 /* Return an error if the destination has aborted or the process has been killed. */
 static int check_sink(struct ctm_mig_src *j)
 {
+	WRITE_ONCE(j->alive, jiffies);
 	if (!j->self && (j->leader->flags & PF_EXITING || fatal_signal_pending(j->leader))) {
 		strscpy(j->why, "the process was killed", sizeof(j->why));
 		return -ESRCH;
@@ -546,7 +551,7 @@ static int gather_signals(void *arg)
 	struct ctm_process *p = j->p;
 	int n = ctm_pending_new(&j->cap, j->pending, CTM_HO_PENDING_MAX, &j->after);
 
-	if (!j->self && fatal_signal_pending(j->leader))
+	if (p->end_announced || (!j->self && fatal_signal_pending(j->leader)))
 		return -ESRCH;
 	j->napplied = n >= 0 && p->applied ?
 		      ctm_sig_applied_save(p->applied, j->applied, false, ktime_get_ns()) : 0;
@@ -1104,9 +1109,11 @@ void ctm_source_run(struct ctm_mig_src *j)
 	bool moved = false, suspended;
 	int err;
 
-	mutex_lock(&p->op_lock);
-	j->holds = true;
-	err = p->here ? 0 : -ESRCH;
+	j->holds = ctm_op_lock(p, LOCK_MS);
+	err = !j->holds ? -EBUSY : p->here ? 0 : -ESRCH;
+	if (!j->holds)
+		strscpy(j->why, "a checkpoint or fork of it is still in progress: try again",
+			sizeof(j->why));
 	suspended = READ_ONCE(p->state) == CTM_STATE_SUSPENDED;
 	if (!err && suspended && !j->resume) {	/* while we waited */
 		strscpy(j->why, "it is suspended", sizeof(j->why));
@@ -1187,6 +1194,7 @@ struct ctm_mig_src *ctm_source_new(struct ctm_process *p, const struct ctm_calle
 	ctm_todo_init(&j->todo);
 	init_completion(&j->done);
 	INIT_WORK(&j->work, run_work);
+	j->alive = jiffies;
 	j->t_call = ktime_get();
 	j->since = ktime_to_ns(j->t_call);
 	j->sink.record = sink_record;
@@ -1250,6 +1258,17 @@ bool ctm_source_in_trial(struct ctm_process *p)
 	ret = p->under_way && p->under_way->trial;
 	spin_unlock(&p->lock);
 	return ret;
+}
+
+bool ctm_source_stalled(struct ctm_process *p)
+{
+	bool stalled;
+
+	spin_lock(&p->lock);
+	stalled = p->under_way &&
+		  time_after(jiffies, READ_ONCE(p->under_way->alive) + msecs_to_jiffies(STALL_MS));
+	spin_unlock(&p->lock);
+	return stalled;
 }
 
 /* ---- a QUERY from the destination ---- */

@@ -43,6 +43,14 @@ u32 ctm_source_estimate_ms(u64 bytes, bool *measured);
  */
 int ctm_source_recover(struct ctm_process *p, const struct ctm_caller *by, char *why);
 
+/**
+ * ctm_source_stalled() - check whether a migration has made no progress for half a minute
+ * @p: the process
+ *
+ * Return: true if so. The attempt may wait for a page that a user's file system does not deliver.
+ */
+bool ctm_source_stalled(struct ctm_process *p);
+
 int ctm_source_init(void);
 void ctm_source_exit(void);
 

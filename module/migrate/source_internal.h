@@ -56,6 +56,7 @@ struct ctm_mig_src {
 	struct ctm_ho_commit *commit;	/* CTM_HO_COMMIT_BYTES_MAX bytes */
 	size_t commit_len;
 
+	unsigned long alive;		/* jiffies of the last step or record */
 	ktime_t t_call, t_freeze;
 	u64 since, spent[CTM_HO_SRC_MAX];	/* ns in each state of m, under todo.lock */
 	struct ctm_migrate *result;	/* owned by the attempt */

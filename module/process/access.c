@@ -58,7 +58,7 @@ int ctm_may_look(struct task_struct *leader, const struct ctm_caller *by)
 	if (mm) {
 		if (ctm_task_dumpable(leader, mm) != 1)
 			err = -EPERM;
-		mmput(mm);
+		mmput_async(mm);
 	}
 	return err;
 }

@@ -105,6 +105,7 @@ struct ctm_process {
 	bool landlock_used;		/* landlock.c, no lock: by a task with no_new_privs */
 	bool landlock_used_by_admin;	/* by a privileged task without no_new_privs */
 	bool exit_told;			/* the keeper has reported EXITED */
+	bool end_announced;		/* home was told before it was unhosted; @signal_lock */
 	u64 lease_due;			/* ttl.c: charged_ns at which the lease ends; no lock */
 	unsigned long reaping;		/* CTM_EXPIRING: @reap is active and has a reference */
 	struct work_struct reap;

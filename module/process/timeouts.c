@@ -46,6 +46,7 @@
 #include <linux/slab.h>
 #include <asm/ptrace.h>
 
+#include "process/deadline.h"
 #include "process/freeze.h"
 #include "process/timeouts.h"
 
@@ -238,7 +239,7 @@ static s64 requested_timeout(struct task_struct *t, const struct ctm_timeout *to
 	s64 v[2] = { arg, 0 };
 
 	if (to->form != CTM_TIMEOUT_MS &&
-	    (!arg || access_process_vm(t, arg, v, sizeof(v), FOLL_FORCE) != sizeof(v)))
+	    (!arg || !ctm_access_memory(t, arg, v, sizeof(v), FOLL_FORCE)))
 		return -1;
 	return ctm_timeout_get(to, v);
 }
@@ -294,10 +295,10 @@ int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *re
 	}
 	ctm_timeout_put(to, ns, v);
 	if (to->updated && !(t->personality & STICKY_TIMEOUTS) &&
-	    access_process_vm(t, *reg, v, sizeof(v), FOLL_WRITE) == sizeof(v))
+	    ctm_access_memory(t, *reg, v, sizeof(v), FOLL_WRITE))
 		return 0;
 	/* A signal frame may overwrite this, but only after the call has read it. */
-	if (access_process_vm(t, at, v, sizeof(v), FOLL_WRITE) != sizeof(v))
+	if (!ctm_access_memory(t, at, v, sizeof(v), FOLL_WRITE))
 		return -EFAULT;
 	*reg = at;
 	return 0;

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Waits with a deadline, for locks and memory that a user can hold up.
+ *
+ * A user's FUSE server decides how long a page fault takes. The faulting thread may hold mmap_lock
+ * meanwhile, and a checkpoint or fork that needs the page holds p->op_lock. The kernel has no timed
+ * wait for either kind of lock, so this file polls.
+ */
+#include <linux/delay.h>
+#include <linux/magic.h>
+#include <linux/mm.h>
+#include <linux/sched/mm.h>
+#include <linux/sched/signal.h>
+
+#include "compat/compat.h"
+#include "process/deadline.h"
+
+#define MMAP_MS		10000
+#define PAUSE_MIN_US	50u
+#define PAUSE_MAX_US	20000u
+
+/* Sleep for a tenth of the time since @start. Return false once @timeout_ms have passed. */
+static bool pause_within(ktime_t start, unsigned int timeout_ms)
+{
+	s64 waited = ktime_us_delta(ktime_get(), start);
+	unsigned int us = clamp_t(s64, waited / 10, PAUSE_MIN_US, PAUSE_MAX_US);
+
+	if (waited >= timeout_ms * (s64)USEC_PER_MSEC)
+		return false;
+	usleep_range(us, 2 * us);
+	return true;
+}
+
+bool ctm_op_lock(struct ctm_process *p, unsigned int timeout_ms)
+{
+	ktime_t start = ktime_get();
+
+	while (!mutex_trylock(&p->op_lock))
+		if (!pause_within(start, timeout_ms))
+			return false;
+	return true;
+}
+
+int ctm_mmap_lock(struct mm_struct *mm)
+{
+	ktime_t start = ktime_get();
+
+	while (!mmap_read_trylock(mm)) {
+		if (fatal_signal_pending(current))
+			return -EINTR;
+		if (!pause_within(start, MMAP_MS))
+			return -ETIMEDOUT;
+	}
+	return 0;
+}
+
+/* Copy within one page. The caller holds mmap_lock. */
+static bool access_page(struct mm_struct *mm, unsigned long addr, void *buf, size_t len,
+			unsigned int flags)
+{
+	struct vm_area_struct *vma = vma_lookup(mm, addr);
+	struct page *page;
+
+	if (!vma)
+		return false;
+	if (vma->vm_file && file_inode(vma->vm_file)->i_sb->s_magic != TMPFS_MAGIC)
+		flags |= FOLL_NOFAULT;
+	if (get_user_pages_remote(mm, addr & PAGE_MASK, 1, flags, &page, NULL) != 1)
+		return false;
+	if (flags & FOLL_WRITE) {
+		memcpy(page_address(page) + offset_in_page(addr), buf, len);
+		set_page_dirty(page);
+	} else {
+		memcpy(buf, page_address(page) + offset_in_page(addr), len);
+	}
+	put_page(page);
+	return true;
+}
+
+bool ctm_access_memory(struct task_struct *t, unsigned long addr, void *buf, size_t len,
+		       unsigned int flags)
+{
+	size_t first = min_t(size_t, len, PAGE_SIZE - offset_in_page(addr));
+	struct mm_struct *mm = get_task_mm(t);
+	bool done = false;
+
+	if (!mm)
+		return false;
+	if (len <= PAGE_SIZE && !ctm_mmap_lock(mm)) {
+		done = access_page(mm, addr, buf, first, flags) &&
+		       (first == len ||
+			access_page(mm, addr + first, buf + first, len - first, flags));
+		mmap_read_unlock(mm);
+	}
+	mmput_async(mm);	/* the last reference would write mapped files back */
+	return done;
+}

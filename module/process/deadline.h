@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Waits with a deadline, for locks and memory that a user can hold up. */
+#ifndef CTM_PROCESS_DEADLINE_H
+#define CTM_PROCESS_DEADLINE_H
+
+#include "process/registry.h"
+
+/**
+ * ctm_op_lock() - take a process's op_lock
+ * @p: the process
+ * @timeout_ms: how long to wait
+ *
+ * Return: true if the caller has the lock.
+ */
+bool ctm_op_lock(struct ctm_process *p, unsigned int timeout_ms);
+
+/**
+ * ctm_mmap_lock() - take the mmap_lock of a process for reading, waiting ten seconds at most
+ * @mm: its address space
+ *
+ * Return: 0, -ETIMEDOUT, or -EINTR if the caller was killed.
+ */
+int ctm_mmap_lock(struct mm_struct *mm);
+
+/**
+ * ctm_access_memory() - read or write a few bytes of a task's memory
+ * @t: the task
+ * @addr: the address in that task
+ * @buf: the data
+ * @len: its size
+ * @flags: FOLL_FORCE to read, or FOLL_WRITE
+ *
+ * Unlike access_process_vm(), this fails instead of waiting for a page from a file system.
+ *
+ * Return: true if all bytes were copied.
+ */
+bool ctm_access_memory(struct task_struct *t, unsigned long addr, void *buf, size_t len,
+		       unsigned int flags);
+
+#endif /* CTM_PROCESS_DEADLINE_H */
