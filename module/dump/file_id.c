@@ -324,8 +324,7 @@ static bool exists_here(const struct ctm_file_ident *want, char *name, unsigned 
 	name[want->path_len] = 0;
 	if (name[0] != '/' || strlen(name) != want->path_len)
 		return false;
-	/* A link into /proc/PID/root could lead to file systems that the user has mounted. */
-	if (kern_path(name, LOOKUP_NO_MAGICLINKS, &path))
+	if (ctm_lookup(name, &path))
 		return false;
 	ret = !identify_file(&path, 0, &have) && idents_match(want, &have) &&
 	      (!(want->flags & CTM_IDENT_MAPPED) || same_contents(want, &path, hash_until));

@@ -7,6 +7,7 @@
 
 #include <linux/types.h>
 
+struct path;
 struct super_block;
 
 bool ctm_fs_shared(const struct super_block *sb);
@@ -20,5 +21,14 @@ bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by t
  * Return: true for FUSE and for file systems that were mounted in a user namespace.
  */
 bool ctm_fs_users(const struct super_block *sb);
+
+/**
+ * ctm_lookup() - look up an absolute path without waiting for a user's FUSE server
+ * @name: the path; a symbolic link at its end is not followed
+ * @path: receives the result, with a reference
+ *
+ * Return: 0, -EXDEV if the path leads into a FUSE mount of a user, or another negative errno.
+ */
+int ctm_lookup(const char *name, struct path *path);
 
 #endif /* CTM_DUMP_FILE_ID_H */

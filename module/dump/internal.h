@@ -71,7 +71,7 @@ struct ctm_areas {
  * @as: receives the areas; release them with ctm_areas_put()
  * @t: task
  *
- * Return: 0, -ESRCH (the task has exited), -ENOMEM, -E2BIG or -EINTR.
+ * Return: 0, -ESRCH (the task has exited), -ENOMEM, -E2BIG, -EINTR or -ETIMEDOUT.
  */
 int ctm_areas_get(struct ctm_areas *as, struct task_struct *t);
 void ctm_areas_put(struct ctm_areas *as);	/* accepts a zeroed struct */

@@ -19,6 +19,7 @@
 #include "base/trace.h"
 #include "compat/compat.h"
 #include "dump/dump.h"
+#include "dump/file_id.h"
 #include "migrate/dest_internal.h"
 #include "migrate/image_buf.h"
 #include "remote/file.h"
@@ -321,7 +322,7 @@ static int check_named_pipe(struct ctm_mig_dst *l, const struct ctm_rec_file *f)
 	if (l->offer.uid)		/* a process of root keeps root's access */
 		owner->cap_effective = (kernel_cap_t){ };
 	own = override_creds(owner);
-	err = kern_path(name, 0, &path);
+	err = ctm_lookup(name, &path);
 	revert_creds(own);
 	put_cred(owner);
 	if (!err) {
