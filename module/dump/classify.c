@@ -376,7 +376,7 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 			refuse_file(o, "an open file that was lost when its home rebooted");
 		else if (t->c && ctm_rfile_sync(o->file))	/* for the next host */
 			refuse_file(o,
-				    "a file at home, which does not take what was changed in memory");
+				    "a mapped file with changes that its deputy does not accept (stopped, or disk full)");
 		return;
 	}
 	if (ctm_view_classify(t, o))

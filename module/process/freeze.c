@@ -59,7 +59,8 @@ static int all_frozen(struct ctm_process *p, struct task_struct *caller, char *w
 		/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
 		if ((t->frozen || t == caller) && !smp_load_acquire(&t->on_cpu))
 			continue;
-		snprintf(why, CTM_REASON_MAX, "thread %d (%.16s) does not stop",
+		snprintf(why, CTM_REASON_MAX,
+			 "thread %d (%.16s) does not stop: it waits for a file system, a device or its deputy",
 			 task_pid_nr(t), t->comm);
 		ret = 0;
 		break;

@@ -15,6 +15,7 @@
  * the lock code recognize a range relative to the end of the file and have home resolve it. It also
  * keeps copy_file_range(2) from treating POS_HERE as the end of the file.
  */
+#include <linux/compat.h>
 #include <linux/file.h>
 #include <linux/magic.h>
 #include <linux/module.h>
@@ -23,11 +24,13 @@
 #include <linux/pid_namespace.h>
 #include <linux/poll.h>
 #include <linux/pseudo_fs.h>
+#include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 #include <linux/statfs.h>
 #include <linux/termios.h>
 #include <linux/uaccess.h>
 #include <linux/uio.h>
+#include <asm/syscall.h>
 
 #include "compat/compat.h"
 #include "process/recall.h"
@@ -79,6 +82,18 @@ static s64 call_and_put(struct ctm_rnode *n, struct ctm_rop *op, bool intr)
 
 /* ---- reading and writing ---- */
 
+/* Other calls, such as sendfile(2), may have transferred data before they get here. */
+static bool is_plain_call(void)
+{
+	switch (syscall_get_nr(current, task_pt_regs(current))) {
+	case __NR_read: case __NR_readv: case __NR_pread64: case __NR_preadv: case __NR_preadv2:
+	case __NR_write: case __NR_writev: case __NR_pwrite64: case __NR_pwritev:
+	case __NR_pwritev2:
+		return !in_compat_syscall();
+	}
+	return false;
+}
+
 static void set_pos(struct ctm_rop *op, const struct kiocb *iocb, size_t done)
 {
 	op->w.pos = cpu_to_le64(iocb->ki_pos >= POS_HERE ? CTM_RW_POS_CURRENT :
@@ -102,6 +117,7 @@ static ssize_t read_once(struct kiocb *iocb, struct iov_iter *to, u32 len, size_
 	if (!op)
 		return -ENOMEM;
 	set_pos(op, iocb, done);
+	op->restartable = !done && is_plain_call();
 	ret = ctm_rop_call(n->host, op, n->stream);
 	if (ret > (ssize_t)op->got)
 		ret = -EIO;
@@ -179,6 +195,7 @@ static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, si
 	if (!op)
 		return -ENOMEM;
 	set_pos(op, iocb, done);
+	op->restartable = !done && is_plain_call();
 	op->w.a = cpu_to_le64(call_flags(iocb));
 	got = copy_from_iter(op->data, len, from);
 	op->len = got;
@@ -226,6 +243,7 @@ static loff_t rfile_llseek(struct file *f, loff_t off, int whence)
 	if (op) {
 		op->w.a = cpu_to_le64(off);
 		op->w.b = cpu_to_le64(whence);
+		op->restartable = true;
 	}
 	return call_and_put(ctm_rnode_of(f), op, false);	/* f_pos stays POS_HERE */
 }
@@ -242,6 +260,7 @@ static int rfile_fsync(struct file *f, loff_t start, loff_t end, int datasync)
 		op->w.a = cpu_to_le64(start);
 		op->w.pos = cpu_to_le64(end);
 		op->w.b = cpu_to_le64(!!datasync);
+		op->restartable = true;
 	}
 	return call_and_put(ctm_rnode_of(f), op, false);
 }

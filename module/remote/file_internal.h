@@ -664,6 +664,7 @@ struct ctm_rhost {
  * @cancel_sent: CANCEL was sent, protected by host->lock
  * @nowait: the caller does not wait for the result
  * @log: it writes from host->log
+ * @restartable: the system call has done nothing yet, so the freezer may cancel and restart it
  * @left: the caller has stopped waiting, protected by host->lock
  * @overdue: a wait for it has timed out, protected by host->lock
  * @since: when it was submitted, in jiffies
@@ -685,6 +686,7 @@ struct ctm_rop {
 	bool cancel, cancel_sent;
 	bool nowait;
 	bool log;
+	bool restartable;
 	bool left;
 	bool overdue;
 	unsigned long since;

@@ -13,6 +13,7 @@
  * ctm_rhost_stop(). It holds a reference to the module.
  */
 #include <linux/mm.h>
+#include <linux/sched/jobctl.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
@@ -27,6 +28,7 @@
 #define ACK_AT		16u	/* send an ACK once this many results are unacknowledged */
 #define DRAIN_MS	5000u
 /* How long tasks wait for the deputy; see ctm_rhost_patience(). */
+#define FREEZER_LOOK	HZ
 #define OUTSIDER_MS	10000u
 #define EXITING_MS	30000u
 #define KILLED_MS	5000u
@@ -534,6 +536,21 @@ int ctm_rop_await(struct ctm_rhost *host, struct ctm_rop *op)
 }
 
 /*
+ * The freezer does not wake a killable wait, so look for it now and then. Home cancels @op without
+ * the deputy's help, unless the deputy has begun it.
+ */
+static void yield_to_freezer(struct ctm_rhost *host, struct ctm_rop *op)
+{
+	if (op_patience(host, op) != MAX_SCHEDULE_TIMEOUT)
+		return;
+	do {
+		if (wait_for_completion_killable_timeout(&op->done, FREEZER_LOOK))
+			return;
+	} while (!(READ_ONCE(current->jobctl) & JOBCTL_TRAP_FREEZE));
+	cancel_op(host, op);
+}
+
+/*
  * A killed caller leaves the operation behind. Home is told to cancel it, so that it does not keep
  * waiting for data on the caller's behalf. An overdue operation is not cancelled, because its
  * result shows when the deputy works again.
@@ -554,6 +571,8 @@ static int wait_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long t
 		 */
 		if (left < 0)
 			set_thread_flag(TIF_SIGPENDING);
+	} else if (op->restartable) {
+		yield_to_freezer(host, op);
 	}
 	err = ctm_rop_await(host, op);
 	if (!err)
@@ -581,6 +600,8 @@ static s64 call_home(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long
 	if (ret)
 		return ret;
 	if (op->flags & CTM_RW_CANCELLED) {
+		if (!intr)
+			return restart_syscall();
 		if (timeout == MAX_SCHEDULE_TIMEOUT)
 			return -ERESTARTSYS;
 		return signal_pending(current) ? -EINTR : -EAGAIN;	/* as sock_intr_errno() */

@@ -141,9 +141,20 @@ static const struct ctm_info *find_process(const struct list *list, uint64_t gpi
 	return NULL;
 }
 
+/* Return: why the last migration of @gpid in @events has failed */
+static const char *last_failure(const struct list *events, uint64_t gpid)
+{
+	const struct event *e = events->items;
+
+	for (size_t i = events->count; i--;)
+		if (e[i].gpid == gpid && e[i].type == CTM_NL_EV_PROCESS_FAILED)
+			return e[i].text;
+	return "no other node has accepted it (see continuumctl peers)";
+}
+
 /* Return: DONE, or FAILED if processes remain on this node. */
 static int report_result(int device, const struct list *before, const struct list *after,
-			 uint32_t node)
+			 const struct list *events, uint32_t node)
 {
 	const struct ctm_info *p = before->items, *now;
 	char host[CTM_NAME_MAX];
@@ -168,18 +179,22 @@ static int report_result(int device, const struct list *before, const struct lis
 			pinned = true;
 		else if (p[i].state == CTM_STATE_WAITING)
 			report_process(&p[i], "left", "is left: ", "its home does not answer");
+		else if (p[i].state == CTM_STATE_MOVING)
+			report_process(&p[i], "left", "is left: ", "its migration makes no progress");
 		else
-			report_process(&p[i], "left", "is left: ", "no other node has accepted it (see continuumctl peers)");
+			report_process(&p[i], "left", "is left: ", last_failure(events, p[i].gpid));
 	}
 	if (!left)
 		return DONE;
 	return fail(-EBUSY, "%u process%s left%s", left, left == 1 ? " is" : "es are",
-		    pinned ? " (--force moves pinned ones, too)" : "");
+		    pinned ? " (--force moves pinned ones, too)" :
+		    " (\"continuumctl kill -s KILL GPID\" ends one)");
 }
 
 static int drain(struct netlink *nl, bool force)
 {
-	struct list before = { 0 }, after = { 0 };
+	struct list before = { 0 }, after = { 0 }, events = { 0 };
+	uint64_t since = 0;
 	struct node node;
 	int device = open_device();
 	int error, status;
@@ -193,6 +208,10 @@ static int drain(struct netlink *nl, bool force)
 		status = fail(error, "%s", netlink_text_of(nl, error));
 		goto out;
 	}
+	if (!cluster_events(nl, NULL, &events) && events.count)
+		since = ((const struct event *)events.items)->seq;
+	free(events.items);
+	events = (struct list){ 0 };
 	status = set_drain_mode(nl, force ? 2 : 1);
 	if (status)
 		goto out;
@@ -200,15 +219,16 @@ static int drain(struct netlink *nl, bool force)
 	fflush(stdout);
 	status = wait_drained(nl);
 	if (!status) {
-		error = cluster_processes(nl, false, &after);
+		error = cluster_processes(nl, false, &after) ?: cluster_events(nl, &since, &events);
 		status = error ? fail(error, "%s", netlink_text_of(nl, error)) :
-			 report_result(device, &before, &after, node.id);
+			 report_result(device, &before, &after, &events, node.id);
 		if (!error && check_reboot(device, &after, node.id))
 			status = FAILED;
 	}
 out:
 	free(before.items);
 	free(after.items);
+	free(events.items);
 	close(device);
 	return status;
 }
