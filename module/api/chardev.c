@@ -550,7 +550,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_RESTORE,	ctm_restore,	reason,		call_restore),
 	CALL(CTM_IOC_ORIGIN,	ctm_origin,	reason,		call_origin),
 	CALL(CTM_IOC_PIDS,	ctm_pids,	flags,		call_pids),
-	CALL(CTM_IOC_ADOPT,	ctm_adopt,	confinement,	call_adopt),
+	CALL(CTM_IOC_ADOPT,	ctm_adopt,	pad,		call_adopt),
 	CALL(CTM_IOC_LAND,	ctm_land,	names,		call_land),
 	CALL(CTM_IOC_LAND_CGROUP, ctm_land_cgroup, confinement,	call_land_cgroup),
 	CALL(CTM_IOC_DISMISS,	ctm_dismiss,	pad,		call_dismiss),

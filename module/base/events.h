@@ -36,16 +36,17 @@ struct ctm_event_row {
 u64 ctm_events_stream(void);
 
 /**
- * ctm_event_send() - number an event, keep it in the ring and pass it to the listener
+ * ctm_event_send() - number an event, keep it in the history and pass it to the listener
  * @type: enum ctm_nl_event
  * @gpid: the process, or 0 for an event of a node
+ * @uid: the user whose share of the history it takes
  * @node: the id of the node that it concerns
  * @name: the name of that node
  * @text: details for people, or NULL
  *
  * Context: process, may sleep. Does nothing while there is no listener.
  */
-void ctm_event_send(u32 type, u64 gpid, u32 node, const char *name, const char *text);
+void ctm_event_send(u32 type, u64 gpid, u32 uid, u32 node, const char *name, const char *text);
 
 /**
  * ctm_event_peer() - send the event that a peer has changed its state

@@ -93,7 +93,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	struct pid *leader;
 	int err;
 
-	if (arg->flags & ~CTM_ADOPT_FLAGS)
+	if (arg->flags & ~CTM_ADOPT_FLAGS || arg->pad)
 		return ERR_PTR(-EINVAL);
 	if (!capable(CAP_SYS_ADMIN))
 		return ERR_PTR(-EPERM);
@@ -110,6 +110,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 		goto err_leader;
 	p->flags = arg->flags | ctm_abi_start_flags(&abi);
 	p->pids = *pids;
+	p->uid = arg->uid;
 	p->confinement = arg->confinement;
 	err = arg->flags & CTM_ADOPT_TTY ? ctm_term_create(p) : 0;
 	if (err)

@@ -1145,15 +1145,15 @@ void ctm_source_run(struct ctm_mig_src *j)
 	spin_unlock(&p->lock);
 	if (p->here && !p->committed && p->copy_end)	/* killed in limbo, and never started */
 		ctm_process_ended(p, p->copy_status, p->copy_end, p->copy_cpu_ns);
+	if (!j->trial && !ctm_source_will_retry(j))
+		ctm_event_process(j->err ? CTM_NL_EV_PROCESS_FAILED : CTM_NL_EV_PROCESS_MOVED,
+				  p->gpid, j->target.id, j->err ? j->why : "moved");
 	if (!err && !p->here && !ctm_process_is_home(p) && j->m.state == CTM_HO_SRC_RELEASED) {
 		ctm_process_forget(p);
 		moved = true;
 	}
 	if (j->trial)
 		wake_up_all(&p->wait);
-	else if (!ctm_source_will_retry(j))
-		ctm_event_process(j->err ? CTM_NL_EV_PROCESS_FAILED : CTM_NL_EV_PROCESS_MOVED,
-				  p->gpid, j->target.id, j->err ? j->why : "moved");
 	notify_end(j);
 	queue_late_signals(j);
 	if (moved)

@@ -2,12 +2,14 @@
 /*
  * Names a process in messages and events.
  */
+#include <linux/cred.h>
 #include <linux/kernel.h>
 
 #include "base/events.h"
 #include "base/node.h"
 #include "net/peers.h"
 #include "process/format.h"
+#include "process/registry.h"
 
 const char *ctm_gpid_text(u64 gpid, char buf[CTM_GPID_TEXT])
 {
@@ -20,8 +22,12 @@ const char *ctm_gpid_text(u64 gpid, char buf[CTM_GPID_TEXT])
 
 void ctm_event_process(u32 type, u64 gpid, u32 node, const char *text)
 {
+	/* A signal counts against its sender. */
+	struct ctm_process *p = type == CTM_NL_EV_PROCESS_SIGNALLED ? NULL : ctm_process_find(gpid);
+	u32 uid = p ? READ_ONCE(p->uid) : from_kuid(&init_user_ns, current_uid());
 	char name[CTM_NAME_MAX];
 
+	ctm_process_put(p);
 	ctm_peer_name(node, name);
-	ctm_event_send(type, gpid, node, name, text);
+	ctm_event_send(type, gpid, uid, node, name, text);
 }

@@ -263,7 +263,7 @@ static void leader_adopt(struct keeper *k, struct start_request *req)
 	struct ctm_adopt q = {
 		.size = sizeof(q), .flags = req->start->flags, .pid = k->leader,
 		.cgroup_fd = KEEPER_CGROUP_FD, .ttl = req->start->ttl, .lease_ms = req->start->lease_ms,
-		.confinement = req->place.caller,
+		.confinement = req->place.caller, .uid = req->start->uid,
 	};
 	long ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_ADOPT, &q);
 

@@ -985,6 +985,8 @@ struct ctm_pids {
  * @lease_ms: CPU time that the whole capsule may use without useful work; 0 for no limit
  * @gpid: out: GPID of the new process
  * @confinement: the restrictions of the task that asked for the process
+ * @uid: the owner; the child may still be changing its IDs
+ * @pad: must be 0
  *
  * Flags:
  *
@@ -1008,6 +1010,8 @@ struct ctm_adopt {
 	__u32 lease_ms;
 	__u64 gpid;
 	struct ctm_confinement confinement;
+	__u32 uid;
+	__u32 pad;
 };
 #define CTM_ADOPT_TTY		(1u << 0)
 #define CTM_ADOPT_PIN		(1u << 1)
