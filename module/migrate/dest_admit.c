@@ -176,7 +176,7 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 		goto no;
 	do {				/* another OFFER of this process may also be waiting */
 		err = ctm_dest_await_previous(&ev.id, why);
-		l = err ? NULL : ctm_pool_take(&ev.id);
+		l = err ? NULL : ctm_pool_take(&ev.id, o);
 	} while (IS_ERR(l));
 	if (!err && !l)
 		err = ctm_pool_empty_error(why);

@@ -40,6 +40,7 @@ struct ctm_mig_dst {
 	struct kref ref;
 	struct list_head list;		/* in standby_keepers or active_restores; pool_lock */
 	u64 fork;			/* the fork batch it is reserved for, or 0 */
+	u32 uid;			/* the user who has taken the keeper; pool_lock */
 	struct ctm_capsule capsule;
 	struct pid *keeper_pid;
 	struct ctm_bound_names names;	/* names that restorers created; see the verdict */
@@ -174,11 +175,12 @@ int ctm_dest_restorer_died(struct ctm_mig_dst *l);
 /**
  * ctm_pool_take() - take a standby keeper for an OFFER, waiting a few seconds for one
  * @id: the handoff attempt
+ * @o: its OFFER
  *
  * Return: a restore with a reference, NULL if no keeper came, or ERR_PTR(-EBUSY) if the process is
  * already being restored here.
  */
-struct ctm_mig_dst *ctm_pool_take(const struct ctm_ho_id *id);
+struct ctm_mig_dst *ctm_pool_take(const struct ctm_ho_id *id, const struct ctm_ho_offer *o);
 
 /**
  * ctm_pool_take_for_child() - take a standby keeper for a child of a fork, waiting for one

@@ -4,6 +4,8 @@
  *
  * A struct ctm_mig_dst is in standby_keepers until an offer or a fork takes it, and then in
  * active_restores until the restore is over.
+ *
+ * When keepers are scarce, the next one goes to the waiting user with the fewest active restores.
  */
 #include <linux/pid.h>
 #include <linux/slab.h>
@@ -16,14 +18,22 @@
 #define STANDBY_SOON_MS	6000	/* less than the 10 s that the source waits for an answer */
 #define STANDBY_MS	60000	/* a fork gives up if no keeper is taken for this long */
 #define STANDBY_LOOK_MS	500
+#define RESTORES_USER	128	/* active restores of one user */
+
+/* A thread that waits for a standby keeper. */
+struct claimant {
+	struct list_head list;
+	u32 uid;
+};
 
 static LIST_HEAD(standby_keepers);
-static unsigned int standby_count;		/* counts additions to that list; pool_lock */
+static unsigned int standby_count;		/* counts chances to get one; pool_lock */
 static DECLARE_WAIT_QUEUE_HEAD(standby_wait);	/* woken when that count changes */
 static LIST_HEAD(active_restores);
+static LIST_HEAD(claimants);
 static LIST_HEAD(batches);			/* fork batches with children yet to begin */
 static u64 last_batch;				/* id of the latest batch; pool_lock */
-static DEFINE_MUTEX(pool_lock);	/* protects the three lists */
+static DEFINE_MUTEX(pool_lock);	/* protects the four lists */
 static unsigned long last_taken;		/* jiffies of the last take; pool_lock */
 
 static struct ctm_mig_dst *alloc_restore(int cgroup_fd, u64 fork)
@@ -259,8 +269,51 @@ static struct ctm_mig_dst *find_restore(u64 gpid)
 	return NULL;
 }
 
+static unsigned int count_restores(u32 uid)
+{
+	struct ctm_mig_dst *l;
+	unsigned int n = 0;
+
+	list_for_each_entry(l, &active_restores, list)
+		n += l->uid == uid;
+	return n;
+}
+
+/* Of users with equally many restores, the one who has waited longest goes first. */
+static bool has_turn(const struct claimant *me)
+{
+	unsigned int mine = count_restores(me->uid);
+	const struct claimant *c;
+	bool earlier = true;
+
+	list_for_each_entry(c, &claimants, list) {
+		earlier &= c != me;
+		if (c->uid != me->uid && count_restores(c->uid) < mine + earlier)
+			return false;
+	}
+	return mine < RESTORES_USER;
+}
+
+static void claim_begin(struct claimant *c, const struct ctm_ho_offer *o)
+{
+	c->uid = le32_to_cpu(o->uid);
+	mutex_lock(&pool_lock);
+	list_add_tail(&c->list, &claimants);
+	mutex_unlock(&pool_lock);
+}
+
+static void claim_end(struct claimant *c)
+{
+	mutex_lock(&pool_lock);
+	list_del(&c->list);
+	if (!list_empty(&standby_keepers))	/* it may be another user's turn now */
+		WRITE_ONCE(standby_count, standby_count + 1);
+	mutex_unlock(&pool_lock);
+	wake_up(&standby_wait);
+}
+
 /* Prefer a keeper reserved for batch @fork to an unreserved one. The caller holds pool_lock. */
-static struct ctm_mig_dst *find_standby(u64 fork)
+static struct ctm_mig_dst *find_standby(const struct claimant *c, u64 fork)
 {
 	struct ctm_mig_dst *l, *any = NULL;
 
@@ -270,24 +323,26 @@ static struct ctm_mig_dst *find_standby(u64 fork)
 		if (!l->fork && !any)
 			any = l;
 	}
-	return any;
+	return any && has_turn(c) ? any : NULL;
 }
 
 /*
  * Take a standby keeper for a child of batch @fork, or for a handoff if @fork is 0. Return NULL if
  * none is waiting, or ERR_PTR(-EBUSY) if the process is already being restored.
  */
-static struct ctm_mig_dst *take_standby(const struct ctm_ho_id *id, u64 fork)
+static struct ctm_mig_dst *take_standby(const struct claimant *c, const struct ctm_ho_id *id,
+					u64 fork)
 {
 	struct ctm_mig_dst *l;
 
 	mutex_lock(&pool_lock);
-	l = find_standby(fork);
+	l = find_standby(c, fork);
 	if (find_restore(id->gpid)) {
 		l = ERR_PTR(-EBUSY);
 	} else if (l) {
 		kref_get(&l->ref);
 		ctm_ho_dest_init(&l->m, id);
+		l->uid = c->uid;
 		list_move_tail(&l->list, &active_restores);
 		WRITE_ONCE(last_taken, jiffies);
 	}
@@ -304,21 +359,25 @@ int ctm_pool_empty_error(char *why)
 }
 
 /* continuumd replaces each keeper that is taken, so wait briefly before refusing an OFFER. */
-struct ctm_mig_dst *ctm_pool_take(const struct ctm_ho_id *id)
+struct ctm_mig_dst *ctm_pool_take(const struct ctm_ho_id *id, const struct ctm_ho_offer *o)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(STANDBY_SOON_MS);
 	struct ctm_mig_dst *l;
+	struct claimant c;
 	unsigned int come;
 
+	claim_begin(&c, o);
 	for (;;) {
 		come = READ_ONCE(standby_count);
-		l = take_standby(id, 0);
+		l = take_standby(&c, id, 0);
 		if (l || time_after(jiffies, end) || !ctm_ktls_daemon() || !ctm_node_is_up())
-			return l;
+			break;
 		/* Poll, because there is no wakeup when the node goes down. */
 		wait_event_timeout(standby_wait, READ_ONCE(standby_count) != come,
 				   msecs_to_jiffies(POLL_MS));
 	}
+	claim_end(&c);
+	return l;
 }
 
 struct ctm_mig_dst *ctm_pool_take_for_child(const struct ctm_restore_batch *o,
@@ -326,20 +385,24 @@ struct ctm_mig_dst *ctm_pool_take_for_child(const struct ctm_restore_batch *o,
 {
 	unsigned long begun = jiffies, last;
 	struct ctm_mig_dst *l;
+	struct claimant c;
 	unsigned int come;
 
+	claim_begin(&c, o->offer);
 	for (;;) {
 		come = READ_ONCE(standby_count);
-		l = take_standby(id, o->id);
+		l = take_standby(&c, id, o->id);
 		last = READ_ONCE(last_taken);
 		if (time_before(last, begun))
 			last = begun;
 		if (l || !o->wanted(o) || !ctm_node_is_up() ||
 		    time_after(jiffies, last + msecs_to_jiffies(STANDBY_MS)))
-			return l;
+			break;
 		wait_event_timeout(standby_wait, READ_ONCE(standby_count) != come,
 				   msecs_to_jiffies(STANDBY_LOOK_MS));
 	}
+	claim_end(&c);
+	return l;
 }
 
 /* This overestimates: these restores have already allocated part of their memory. */
