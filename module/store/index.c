@@ -38,7 +38,7 @@ MODULE_PARM_DESC(blocks_node_mib,
 static unsigned int blocks_owner_mib;
 module_param(blocks_owner_mib, uint, 0644);
 MODULE_PARM_DESC(blocks_owner_mib,
-		 "Default block quota per family and per user, in MiB (0: half of the node's)");
+		 "Default block quota per family and per user, in MiB (0: half of what is left)");
 
 /* The usage of one owner on this node. Protected by store_lock. */
 struct ctm_account {
@@ -124,6 +124,17 @@ static u64 owner_limit(void)
 	u64 mib = READ_ONCE(quota_override.owner) ?: READ_ONCE(blocks_owner_mib);
 
 	return mib ? mib << 20 : node_limit() / 2;
+}
+
+/*
+ * By default a user gets half of what the others have left, so that there is always room for one
+ * more. @own is the user's part of all bytes charged.
+ */
+static u64 user_limit(u64 own)
+{
+	if (READ_ONCE(quota_override.owner) || READ_ONCE(blocks_owner_mib))
+		return owner_limit();
+	return (node_limit() - min(used - min(own, used), node_limit())) / 2;
 }
 
 static int quota_exceeded(struct ctm_short *what, enum ctm_bw_quota quota, u64 limit)
@@ -255,6 +266,7 @@ static int add_ownership(struct ctm_block_here *b, const struct ctm_owner *by,
 			 struct ctm_short *what)
 {
 	struct ctm_account *a, *total;
+	u64 share = total_share(b, by->uid);
 	struct ownership *o;
 	int err = 0;
 
@@ -269,8 +281,8 @@ static int add_ownership(struct ctm_block_here *b, const struct ctm_owner *by,
 		err = -ENOMEM;
 	else if (by->kind == CTM_BW_FAMILY && a->used + charged_bytes(b->data.len) > owner_limit())
 		err = quota_exceeded(what, CTM_BW_OF_FAMILY, owner_limit());
-	else if (total->used + total_share(b, by->uid) > owner_limit())
-		err = quota_exceeded(what, CTM_BW_OF_USER, owner_limit());
+	else if (share && total->used + share > user_limit(total->used + share))
+		err = quota_exceeded(what, CTM_BW_OF_USER, user_limit(total->used + share));
 	if (err) {
 		kfree(o);
 		account_put(total);
