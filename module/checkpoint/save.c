@@ -11,6 +11,7 @@
 #include <linux/cred.h>
 #include <linux/file.h>
 #include <linux/mm.h>
+#include <linux/pid_namespace.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
 #include <linux/uio.h>
@@ -27,6 +28,7 @@
 #include "net/peers.h"
 #include "process/access.h"
 #include "process/freeze.h"
+#include "process/origin.h"
 #include "process/route.h"
 #include "process/usage.h"
 #include "remote/tty.h"
@@ -259,20 +261,61 @@ static bool represents_member(struct task_struct *t)
 }
 
 /*
+ * ptrace_may_access() is not exported, but opening /proc/PID/mem calls it, with Yama and the other
+ * LSMs. Use init's /proc, because the caller may have mounted something else on its own.
+ */
+static int check_ptrace_policy(struct task_struct *t)
+{
+	struct task_struct *init;
+	struct path root;
+	struct file *f;
+	char name[32];
+	bool found;
+
+	rcu_read_lock();
+	init = pid_task(find_pid_ns(1, &init_pid_ns), PIDTYPE_PID);
+	found = init && ctm_root_of(init, &root);
+	rcu_read_unlock();
+	if (!found)
+		return -ENOENT;
+	snprintf(name, sizeof(name), "proc/%d/mem", task_pid_nr(t));
+	f = file_open_root(&root, name, O_RDONLY, 0);
+	path_put(&root);
+	if (IS_ERR(f))
+		return PTR_ERR(f);
+	fput(f);
+	return 0;
+}
+
+/*
  * The image exposes the memory of every member. A member that is not dumpable hides its memory
  * even from its own user.
  */
 static int check_memory_access(struct checkpoint_ctx *m, struct task_struct **tasks, unsigned int n)
 {
 	unsigned int i;
+	int err;
 
 	for (i = 0; i < n; i++) {
-		if (!represents_member(tasks[i]) || !ctm_may_look(tasks[i], &m->by))
+		struct task_struct *t = tasks[i];
+
+		if (!represents_member(t))
 			continue;
-		snprintf(m->why, CTM_REASON_MAX,
-			 "only root may read the memory of process %d (%.16s)",
-			 task_tgid_nr(tasks[i]), tasks[i]->comm);
-		return -EPERM;
+		if (ctm_may_look(t, &m->by)) {
+			snprintf(m->why, CTM_REASON_MAX,
+				 "only root may read the memory of process %d (%.16s)",
+				 task_tgid_nr(t), t->comm);
+			return -EPERM;
+		}
+		err = check_ptrace_policy(t);
+		if (err == -EACCES || err == -EPERM) {
+			snprintf(m->why, CTM_REASON_MAX,
+				 "the node's ptrace policy (kernel.yama.ptrace_scope, or an LSM) forbids reading the memory of process %d (%.16s); ask root",
+				 task_tgid_nr(t), t->comm);
+			return -EPERM;
+		}
+		if (err)
+			return err;
 	}
 	return 0;
 }
