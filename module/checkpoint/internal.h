@@ -3,6 +3,8 @@
 #ifndef CTM_CHECKPOINT_INTERNAL_H
 #define CTM_CHECKPOINT_INTERNAL_H
 
+#include <linux/xarray.h>
+
 #include "checkpoint/save.h"
 #include "core/handoff.h"
 #include "dump/dump.h"
@@ -28,6 +30,8 @@
  * @locked: bytes of locked memory that the current member claims
  * @makes_files: the image contains a removed file or a file in /dev/shm
  * @loginuid: that of the CREDS record
+ * @paths: digests of the paths of the image's files, by id
+ * @exe: digest of the current member's executable until it is mapped, otherwise NULL
  * @threads: threads seen so far, in all members
  * @usage: digest of the USAGE records so far
  * @sealed: a valid SEAL record covers them
@@ -58,6 +62,8 @@ struct ctm_image_file {
 	u64 locked;
 	bool makes_files;
 	u32 loginuid;
+	struct xarray paths;
+	void *exe;
 	u32 threads;
 	struct ctm_usage_digest usage;
 	bool sealed;

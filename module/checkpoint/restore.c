@@ -96,8 +96,28 @@ static bool is_alarm(u64 clock)
 	return clock == CLOCK_REALTIME_ALARM || clock == CLOCK_BOOTTIME_ALARM;
 }
 
+static void *path_digest(const char *path, u32 len)
+{
+	unsigned long digest;
+
+	if (!len)
+		return NULL;
+	blake2s(NULL, 0, (const u8 *)path, len, (u8 *)&digest, sizeof(digest));
+	return xa_mk_value(digest >> 1);
+}
+
+static const char *check_task(struct ctm_image_file *s, const struct ctm_rec_task *t)
+{
+	s->exe = path_digest(t->paths + t->cwd_len, t->exe_len);
+	return t->oom_score_adj < s->oom_min ? "an oom_score_adj below the user's minimum" : NULL;
+}
+
 static const char *check_file(struct ctm_image_file *s, const struct ctm_rec_file *f)
 {
+	if ((f->kind == CTM_FILE_MAPPED || f->kind == CTM_FILE_PATH) &&
+	    xa_err(xa_store(&s->paths, f->id, path_digest(f->path, f->path_len),
+			    GFP_KERNEL_ACCOUNT)))
+		return "more files than there is memory for";
 	if ((f->kind == CTM_FILE_PIPE_R || f->kind == CTM_FILE_PIPE_W) && f->size > PIPE_MAX)
 		return "a pipe that is too large";
 	if (f->kind == CTM_FILE_TIMERFD && is_alarm(f->u[0]))
@@ -132,6 +152,9 @@ static const char *check_filedata(const struct ctm_image_file *s, const struct c
 
 static const char *check_vma(struct ctm_image_file *s, const struct ctm_rec_vma *v)
 {
+	if (v->kind != CTM_VMA_ANON && !(v->flags & CTM_VMA_CONTENT) &&
+	    xa_load(&s->paths, v->id) == s->exe)
+		s->exe = NULL;
 	if (v->flags & (CTM_VMA_LOCKED | CTM_VMA_LOCKONFAULT))
 		s->locked += v->end - v->start;
 	return s->locked > s->rlim[RLIMIT_MEMLOCK].rlim_cur ?
@@ -175,8 +198,7 @@ static const char *check_privileges(struct ctm_image_file *s, const struct ctm_r
 		return ((const struct ctm_rec_creds *)p)->loginuid != s->loginuid ?
 			"another login uid" : check_creds(s, p);
 	case CTM_REC_TASK:
-		return ((const struct ctm_rec_task *)p)->oom_score_adj < s->oom_min ?
-			"an oom_score_adj below the user's minimum" : NULL;
+		return check_task(s, p);
 	case CTM_REC_RLIMITS:
 		return check_rlimits(s, p);
 	case CTM_REC_PTY:
@@ -194,7 +216,7 @@ static const char *check_privileges(struct ctm_image_file *s, const struct ctm_r
 		return is_alarm(((const struct ctm_rec_posix_timer *)p)->clock) ?
 			"a timer that wakes the machine" : NULL;
 	case CTM_REC_THREAD:
-		return check_thread(s, p);
+		return s->exe ? "an executable that it has not mapped" : check_thread(s, p);
 	case CTM_REC_CONFINED:
 		return check_seccomp(p);
 	default:

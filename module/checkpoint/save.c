@@ -549,6 +549,7 @@ struct ctm_image_file *ctm_image_file_new(void)
 	if (!s)
 		return ERR_PTR(-ENOMEM);
 	mutex_init(&s->lock);
+	xa_init(&s->paths);
 	return s;
 }
 
@@ -573,6 +574,7 @@ void ctm_image_file_free(struct ctm_image_file *s)
 	ctm_image_buf_put(s->image);
 	if (s->cred)
 		put_cred(s->cred);
+	xa_destroy(&s->paths);
 	kvfree(s->buf);
 	kfree(s);
 }
