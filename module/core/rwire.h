@@ -192,11 +192,13 @@ enum ctm_rw_op_code {
  * @uid: file system user ID
  * @gid: file system group ID
  * @caps: effective capabilities in the initial user namespace
+ * @fsize: its RLIMIT_FSIZE
  */
 struct ctm_rw_cred {
 	__le32 uid;
 	__le32 gid;
 	__le64 caps;
+	__le64 fsize;
 };
 
 /* In @pos of CTM_RW_SOCK_CREATE: the task holds other IDs or capabilities in reserve. */
@@ -229,7 +231,7 @@ struct ctm_rw_op {
 	__le32 room;
 	struct ctm_rw_cred by;
 };
-static_assert(sizeof(struct ctm_rw_op) == 64, "wire");
+static_assert(sizeof(struct ctm_rw_op) == 72, "wire");
 
 /**
  * struct ctm_rw_state - what changes about an open regular file; all zero for other files

@@ -48,6 +48,20 @@ bool ctm_hfile_ready(struct ctm_hfile *hf, __poll_t want)
 	return vfs_poll(hf->file, NULL) & want || (sk && READ_ONCE(sk->sk_err));
 }
 
+/* The kernel checks only the deputy's RLIMIT_FSIZE, which is the program's hard limit or more. */
+static int check_size_limit(struct ctm_hop *op, u64 size)
+{
+	if (size <= le64_to_cpu(op->by.fsize))
+		return 0;
+	send_sig(SIGXFSZ, current, 0);
+	return -EFBIG;
+}
+
+static int check_growth(struct ctm_hop *op, u64 size)
+{
+	return size > i_size_read(file_inode(op->hf->file)) ? check_size_limit(op, size) : 0;
+}
+
 /* ---- flags and attributes ---- */
 
 /* Applies the flags that F_SETFL set on the host to the original file. */
@@ -203,6 +217,8 @@ static s64 do_setattr(struct ctm_hop *op)
 	struct iattr ia = {};
 	s64 err = decode_setattr(op, &ia);
 
+	if (!err && ia.ia_valid & ATTR_SIZE)
+		err = check_growth(op, ia.ia_size);
 	if (err)
 		return err;
 	err = mnt_want_write(path->mnt);
@@ -291,6 +307,20 @@ static s64 rw_once(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, 
 	return read ? vfs_iter_read(f, &iter, ppos, flags) : vfs_iter_write(f, &iter, ppos, flags);
 }
 
+/* Returns how much of a write at @pos is within the program's RLIMIT_FSIZE, or -EFBIG. */
+static s64 limit_write(struct ctm_hop *op, u64 pos, u32 len, rwf_t flags)
+{
+	struct file *f = op->hf->file;
+
+	if (!S_ISREG(file_inode(f)->i_mode) || !(f->f_mode & FMODE_WRITE))
+		return len;
+	if (f->f_flags & O_APPEND || flags & RWF_APPEND)
+		pos = i_size_read(file_inode(f));
+	if (check_size_limit(op, pos + 1))
+		return -EFBIG;
+	return min_t(u64, len, le64_to_cpu(op->by.fsize) - pos);
+}
+
 /*
  * Reads or writes once. With @nowait, a file that supports it returns -EAGAIN instead of blocking.
  */
@@ -307,7 +337,9 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 	if (nowait && f->f_mode & FMODE_NOWAIT)
 		flags |= RWF_NOWAIT;
 	ppos = begin_pos(op, &pos);
-	n = rw_once(op, sc, data, len, ppos, flags);
+	n = op->op == CTM_RW_WRITE ? limit_write(op, pos, len, flags) : len;
+	if (n >= 0)
+		n = rw_once(op, sc, data, n, ppos, flags);
 	end_pos(op, pos, n);
 	return n;
 }
@@ -425,6 +457,8 @@ static s64 do_fallocate(struct ctm_hop *op)
 
 	if (!(f->f_mode & FMODE_WRITE))
 		return -EBADF;
+	if (!(op->b & FALLOC_FL_KEEP_SIZE) && check_growth(op, op->pos + op->a))
+		return -EFBIG;
 	return vfs_fallocate(f, op->b, op->pos, op->a);
 }
 

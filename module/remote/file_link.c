@@ -58,6 +58,7 @@ struct ctm_rw_cred ctm_rw_cred_current(void)
 		.gid = cpu_to_le32(from_kgid(&init_user_ns, c->fsgid)),
 		.caps = cpu_to_le64(c->user_ns == &init_user_ns ?
 				    ctm_cap_u64(c->cap_effective) : 0),
+		.fsize = cpu_to_le64(rlimit(RLIMIT_FSIZE)),
 	};
 }
 

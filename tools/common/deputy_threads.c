@@ -10,6 +10,7 @@
 #include <signal.h>
 #include <stdint.h>
 #include <sys/ioctl.h>
+#include <sys/resource.h>
 
 #include <linux/continuum.h>
 
@@ -39,6 +40,17 @@ static void *serve(void *argument)
 	return NULL;
 }
 
+/* The module applies the job's own RLIMIT_FSIZE, which the job may raise. */
+static void raise_file_size_limit(void)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_FSIZE, &limit))
+		return;
+	limit.rlim_cur = limit.rlim_max;
+	setrlimit(RLIMIT_FSIZE, &limit);
+}
+
 int servers_start(int device)
 {
 	pthread_attr_t attributes;
@@ -47,6 +59,8 @@ int servers_start(int device)
 
 	if (servers == SERVERS_MAX)
 		return 0;
+	if (!servers)
+		raise_file_size_limit();
 	sigfillset(&all);
 	pthread_attr_init(&attributes);
 	pthread_attr_setstacksize(&attributes, STACK_SIZE);
