@@ -13,6 +13,7 @@
 #include "asm/asm.h"
 #include "base/node.h"
 #include "base/strerror.h"
+#include "dump/dump.h"
 #include "dump/landlock.h"
 #include "fork/parent.h"
 #include "lifecycle/init.h"
@@ -26,6 +27,7 @@
 #include "process/pids.h"
 #include "process/recall.h"
 #include "process/route.h"
+#include "process/timeouts.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/sock_probe.h"
@@ -77,6 +79,8 @@ static const struct part parts[] = {
 	{ "asm",	ctm_asm_selftest,	no_exit },
 	{ "node",	ctm_node_init,		ctm_node_exit },
 	{ "sighook",	ctm_sighook_init,	ctm_sighook_exit },
+	{ "timeouts",	ctm_timeouts_selftest,	no_exit },
+	{ "usage",	ctm_usage_selftest,	no_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
 	{ "pids",	ctm_pids_init,		ctm_pids_exit },
 	{ "load",	ctm_load_init,		ctm_load_exit },

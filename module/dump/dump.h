@@ -220,6 +220,13 @@ int ctm_sock_complete(const struct ctm_land_socket *arg);
 int ctm_usage_set(const struct ctm_usage *u);
 
 /**
+ * ctm_usage_selftest() - check that the scheduler keeps a CPU time that ctm_usage_set() has written
+ *
+ * Return: 0, -EOPNOTSUPP after logging that it does not, or another negative errno.
+ */
+int ctm_usage_selftest(void);
+
+/**
  * struct ctm_usage_digest - what the SEAL record of a checkpoint authenticates; initially zero
  * @hash: hash chain over the USAGE records
  * @uid: real UID of the process

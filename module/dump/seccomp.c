@@ -12,6 +12,7 @@
  */
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <linux/uaccess.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
@@ -52,6 +53,31 @@ static int count_own_filters(struct task_struct *t)
 	return max(n, 0);
 }
 
+#define peek(to, from)	(!copy_from_kernel_nofault(to, from, sizeof(*(to))))
+
+/*
+ * Check struct filter against what the kernel says about @t elsewhere, without trusting any pointer
+ * in it. The chain must have the right length, and each link a classic program. The caller holds
+ * the siglock.
+ */
+static bool layout_fits(const struct task_struct *t)
+{
+	int n = atomic_read(&t->seccomp.filter_count);
+	const struct filter *at = newest_filter(t);
+	struct sock_fprog_kern *orig, prog;
+	struct sock_filter last;
+	struct filter f;
+
+	if (!at)			/* it is exiting */
+		return true;
+	for (; at && n; at = f.prev, n--)
+		if (!peek(&f, at) || !refcount_read(&f.refs) || !peek(&orig, &f.prog->orig_prog) ||
+		    !peek(&prog, orig) || !prog.len || prog.len > BPF_MAXINSNS ||
+		    !peek(&last, &prog.filter[prog.len - 1]) || BPF_CLASS(last.code) != BPF_RET)
+			return false;
+	return !at && !n;
+}
+
 const char *ctm_seccomp_stop(struct task_struct *t)
 {
 	int n = count_own_filters(t);
@@ -71,7 +97,9 @@ const char *ctm_seccomp_stop(struct task_struct *t)
 	h = ctm_lock_sighand(t, &flags);
 	if (!h)
 		return NULL;
-	for (f = newest_filter(t); f && n--; f = f->prev)
+	if (!layout_fits(t))
+		why = "has a seccomp filter, which cannot be read on this kernel";
+	for (f = newest_filter(t); !why && f && n--; f = f->prev)
 		if (READ_ONCE(f->notif))
 			why = "has a seccomp filter that asks a supervisor";
 	ctm_unlock_sighand(h, &flags);

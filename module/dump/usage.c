@@ -9,6 +9,7 @@
 #include <crypto/algapi.h>
 #include <linux/completion.h>
 #include <linux/delay.h>
+#include <linux/kthread.h>
 #include <linux/mm.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/cputime.h>
@@ -297,4 +298,44 @@ int ctm_usage_set(const struct ctm_usage *u)
 	err = set_thread_usage(t, u);
 	put_task_struct(t);
 	return err;
+}
+
+/* ---- checking the assumption at load ---- */
+
+#define TEST_NS		(1000 * NSEC_PER_SEC)
+
+struct usage_test {
+	struct completion done;
+	bool kept;
+};
+
+/* Give this thread a CPU time, pass through the scheduler, and read the time back. */
+static int test_own_usage(void *arg)
+{
+	const struct ctm_usage u = { .runtime = TEST_NS, .user = TEST_NS, .told_user = TEST_NS };
+	struct usage_test *test = arg;
+	u64 user, system;
+
+	set_thread_usage(current, &u);
+	schedule_timeout_uninterruptible(1);
+	task_cputime_adjusted(current, &user, &system);
+	test->kept = current->se.sum_exec_runtime - TEST_NS < TEST_NS / 2 &&
+		     user + system - TEST_NS < TEST_NS / 2;
+	kthread_complete_and_exit(&test->done, 0);
+}
+
+int ctm_usage_selftest(void)
+{
+	struct usage_test test = {};
+	struct task_struct *t;
+
+	init_completion(&test.done);
+	t = kthread_run(test_own_usage, &test, "ctm-usage");
+	if (IS_ERR(t))
+		return PTR_ERR(t);
+	wait_for_completion(&test.done);
+	if (test.kept)
+		return 0;
+	pr_err("continuum: unsupported kernel: it counts CPU time in another way, so usage cannot migrate\n");
+	return -EOPNOTSUPP;
 }

@@ -81,6 +81,7 @@ struct ctm_mig_dst {
 	u64 caps[CTM_CREDS_MAX];	/* permitted capabilities of each set, as validated */
 	u32 sets, set;			/* sets of credentials so far; the selected one */
 	struct xarray thread_sets;	/* by tid: the set of each thread, unless it is the first */
+	bool seccomp_bit_seen;		/* the bypass page has found SYSCALL_WORK_SECCOMP set */
 	u32 building;			/* pid of the process whose records are being read */
 	bool stopped;			/* stopped members have stopped again; the rest may run */
 	struct ctm_image_state check;	/* validator state; used by one reader at a time */

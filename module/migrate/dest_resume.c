@@ -44,6 +44,8 @@ static vm_fault_t bypass_page_fault(struct vm_fault *vmf)
 	if (!(vmf->flags & FAULT_FLAG_USER) || READ_ONCE(l->verdict) == GO ||
 	    task_active_pid_ns(current) != ns_of_pid(l->keeper_pid) || regs->ax >= TASK_SIZE_MAX)
 		return VM_FAULT_SIGBUS;
+	if (test_syscall_work(SECCOMP))
+		WRITE_ONCE(l->seccomp_bit_seen, true);
 	clear_syscall_work(SECCOMP);
 	regs->ip = regs->ax;
 	return VM_FAULT_NOPAGE;
@@ -89,6 +91,9 @@ static const char *validate_thread(struct ctm_mig_dst *l)
 
 	if (ctm_cap_u64(current_cred()->cap_permitted) & ~l->caps[set])
 		return "the restorer has not dropped its capabilities";
+	/* resume_thread() can end the exemption only if that bit is what seccomp(2) had set. */
+	if (current->seccomp.mode && !test_syscall_work(SECCOMP) && !READ_ONCE(l->seccomp_bit_seen))
+		return "this kernel enables seccomp filters in an unknown way";
 	if (ctm_task_dumpable(current, current->mm))
 		return "the restorer is dumpable";
 	if ((rseq && !in_hole(l, rseq)) || ctm_task_robust_list(current) ||

@@ -44,7 +44,9 @@
 #include <linux/sched/task.h>
 #include <linux/sched/task_stack.h>
 #include <linux/slab.h>
+#include <linux/workqueue.h>
 #include <asm/ptrace.h>
+#include <asm/syscall.h>
 
 #include "process/deadline.h"
 #include "process/freeze.h"
@@ -340,4 +342,69 @@ void ctm_waits_free(struct ctm_waits *ws)
 		return;
 	ctm_tasks_put(ws->tasks, ws->n);
 	kvfree(ws);
+}
+
+/* ---- checking the assumptions at load ---- */
+
+#define SELFTEST_TRIES	20000
+
+struct timeouts_test {
+	struct work_struct work;
+	struct task_struct *sleeper;
+	ktime_t until;
+	bool found, done;
+};
+
+static void scan_sleeper(struct work_struct *work)
+{
+	struct timeouts_test *test = container_of(work, struct timeouts_test, work);
+	struct task_struct *t = test->sleeper;
+	unsigned int tries;
+	s64 expires = 0;
+
+	/* The task may not have armed its timer yet. */
+	for (tries = 0; tries < SELFTEST_TRIES && !test->found; tries++) {
+		usleep_range(1000, 2000);
+		rcu_read_lock();
+		test->found = find_sleeper(t, saved_regs(t), &expires) && expires == test->until;
+		rcu_read_unlock();
+	}
+	WRITE_ONCE(test->done, true);
+	wake_up_process(t);
+}
+
+/* Sleep on a timer while a worker searches this task's stack for it. */
+static bool sleeper_is_found(void)
+{
+	struct timeouts_test test = { .sleeper = current };
+
+	test.until = ktime_add_ms(ktime_get(), 3600 * MSEC_PER_SEC);
+	INIT_WORK_ONSTACK(&test.work, scan_sleeper);
+	schedule_work(&test.work);
+	for (;;) {
+		set_current_state(TASK_IDLE);
+		if (READ_ONCE(test.done))
+			break;
+		schedule_hrtimeout(&test.until, HRTIMER_MODE_ABS);
+	}
+	__set_current_state(TASK_RUNNING);
+	flush_work(&test.work);
+	destroy_work_on_stack(&test.work);
+	return test.found;
+}
+
+int ctm_timeouts_selftest(void)
+{
+	struct pt_regs marked = { .orig_ax = __NR_poll | MARK };
+	const char *wrong = NULL;
+
+	if (saved_regs(current) != task_pt_regs(current))
+		wrong = "keeps a task's registers in another place";
+	else if (syscall_get_nr(current, &marked) != __NR_poll)
+		wrong = "uses the upper half of system call numbers";
+	else if (!sleeper_is_found())
+		wrong = "keeps the timer of a sleeping task in another way";
+	if (wrong)
+		pr_err("continuum: unsupported kernel: it %s, so timeouts cannot migrate\n", wrong);
+	return wrong ? -EOPNOTSUPP : 0;
 }

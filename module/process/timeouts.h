@@ -65,4 +65,11 @@ void ctm_waits_free(struct ctm_waits *w);
  */
 int ctm_timeout_set(struct task_struct *t, const struct ctm_timeout *to, u64 *reg, u64 sp, s64 ns);
 
+/**
+ * ctm_timeouts_selftest() - check that the running kernel keeps timeouts as this file assumes
+ *
+ * Return: 0, or -EOPNOTSUPP after logging the difference.
+ */
+int ctm_timeouts_selftest(void);
+
 #endif /* CTM_WAITS_H */

@@ -21,6 +21,7 @@
 #include <linux/uidgid.h>
 #include <trace/events/signal.h>
 
+#include "compat/compat.h"
 #include "signal/probe.h"
 
 #define RT_FIRST	32		/* the kernel's SIGRTMIN; libc's is higher */
@@ -227,6 +228,7 @@ static void attach_siginfo(struct task_struct *t)
 	struct sigpending *q = &t->signal->shared_pending;
 	struct sigqueue *e;
 
+	lockdep_assert_held(&rcu_dereference_protected(t->sighand, true)->siglock);
 	if (list_empty(&q->list))
 		return;
 	e = list_last_entry(&q->list, struct sigqueue, list);
@@ -275,10 +277,47 @@ static void find_hook(struct tracepoint *tp, void *arg)
 		hook = tp;
 }
 
+/*
+ * Send the task that loads the module a signal with a siginfo, and take it back. Kernel threads get
+ * no siginfo. Another thread of the loader could take the signal first, so only a loader with one
+ * thread can tell, as modprobe and insmod can.
+ */
+static bool siginfo_arrives(void)
+{
+	struct sighand_struct *hand = rcu_dereference_protected(current->sighand, true);
+	kernel_siginfo_t sent = {}, got = {};
+	sigset_t only, others, old;
+	enum pid_type type;
+
+	if (current->flags & PF_KTHREAD || !thread_group_empty(current) ||
+	    sigismember(&current->pending.signal, SIGURG) ||
+	    sigismember(&current->signal->shared_pending.signal, SIGURG))
+		return true;
+	sent.si_signo = SIGURG;
+	sent.si_code = SI_QUEUE;
+	sent.si_int = 0x43544d;
+	siginitset(&only, sigmask(SIGURG));
+	siginitsetinv(&others, sigmask(SIGURG));
+	sigprocmask(SIG_BLOCK, &only, &old);
+	ctm_kill_info(task_tgid(current), SIGURG, &sent);
+	spin_lock_irq(&hand->siglock);
+	dequeue_signal(&others, &got, &type);
+	spin_unlock_irq(&hand->siglock);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	return got.si_code == sent.si_code && got.si_int == sent.si_int;
+}
+
 int ctm_sighook_init(void)
 {
+	int err;
+
 	for_each_kernel_tracepoint(find_hook, NULL);
-	return hook ? tracepoint_probe_register(hook, on_signal, NULL) : -EOPNOTSUPP;
+	err = hook ? tracepoint_probe_register(hook, on_signal, NULL) : -EOPNOTSUPP;
+	if (err || siginfo_arrives())
+		return err;
+	pr_err("continuum: unsupported kernel: it queues signals in another way, so a signal from another node would lose its sender\n");
+	ctm_sighook_exit();
+	return -EOPNOTSUPP;
 }
 
 void ctm_sighook_exit(void)
