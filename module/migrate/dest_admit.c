@@ -13,6 +13,7 @@
 #include "net/peers.h"
 #include "process/pids.h"
 #include "remote/file.h"
+#include "remote/sock_probe.h"
 #include "remote/tty.h"
 #include "signal/deliver.h"
 
@@ -94,6 +95,12 @@ int ctm_dest_register(struct ctm_mig_dst *l)
 		l->p_is_new = true;
 	}
 	l->p = p;
+	if (!ctm_process_is_home(p) && !ctm_sockhook_works()) {
+		snprintf(l->why, sizeof(l->why),
+			 "%s cannot redirect socket(2) to a process's home: it needs working kprobes",
+			 ctm_node_name());
+		return -EXDEV;
+	}
 	p->flags = le32_to_cpu(l->offer.flags) & CTM_ADOPT_FLAGS;
 	l->next_keeper = ctm_keeper_new(p);
 	if (!l->next_keeper || ctm_signals_load(p, NULL, 0))

@@ -26,6 +26,7 @@
 #include <linux/kprobes.h>
 #include <linux/module.h>
 #include <linux/net.h>
+#include <linux/nsproxy.h>
 #include <linux/ptrace.h>
 #include <linux/rcupdate.h>
 #include <linux/sched/task_stack.h>
@@ -81,6 +82,27 @@ static int remote_create(struct net *net, int family, int type, int protocol, st
 	return err;
 }
 
+/* ---- checking that the probe works ---- */
+
+#define TEST_PROTOCOL	0x43544d	/* invalid, so the call fails if it is not redirected */
+
+static struct socket *test_result;	/* its address identifies the test call */
+
+static int test_create(struct net *net, int family, int type, int protocol, struct socket **res,
+		       int kern)
+{
+	return net == current->nsproxy->net_ns && family == AF_INET && type == SOCK_DGRAM &&
+	       protocol == TEST_PROTOCOL && !kern;
+}
+
+/* This also fails if the compiler has inlined __sock_create(), or if kprobes are switched off. */
+bool ctm_sockhook_works(void)
+{
+	return sock_create(AF_INET, SOCK_DGRAM, TEST_PROTOCOL, &test_result) == 1;
+}
+
+/* ---- the probe ---- */
+
 /* Called with preemption disabled. */
 static bool on_remote_host(bool with_view)
 {
@@ -99,6 +121,10 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 {
 	int family = (int)regs->si, type = (int)regs->dx;
 
+	if (regs->r8 == (unsigned long)&test_result) {
+		regs->ip = (unsigned long)test_create;
+		return 1;
+	}
 	if ((int)regs->r9 || regs->r9 >> 32 == PASS)
 		return 0;
 	if (!ctm_sock_type_ok(family, type, (int)regs->cx))
@@ -179,7 +205,7 @@ int ctm_sockhook_init(void)
 	}
 	hooked = !err;
 	if (err)
-		pr_notice("continuum: cannot probe socket(2) (%s): migrated processes will create sockets on this node instead of at home\n",
+		pr_notice("continuum: cannot probe socket(2) (%s): this node accepts no processes from other nodes\n",
 			  ctm_error_string(err));
 	return 0;
 }

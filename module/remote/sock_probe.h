@@ -3,6 +3,8 @@
 #ifndef CTM_SOCKHOOK_H
 #define CTM_SOCKHOOK_H
 
+#include <linux/types.h>
+
 /**
  * ctm_sockhook_init() - register the probe in socket(2)
  *
@@ -12,5 +14,12 @@
  */
 int ctm_sockhook_init(void);
 void ctm_sockhook_exit(void);
+
+/**
+ * ctm_sockhook_works() - try out whether socket(2) is redirected, with the right arguments
+ *
+ * Return: false if a process from another node would get sockets of this node.
+ */
+bool ctm_sockhook_works(void);
 
 #endif /* CTM_SOCKHOOK_H */
