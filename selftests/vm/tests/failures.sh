@@ -55,6 +55,24 @@ in_landing() {
 	done' "$groups" "$2"
 }
 
+# in_restores NODE CODE FILE: run the shell CODE on NODE once for each process that is being restored
+# there, and then append a line to FILE. End when FILE.over exists. NODE must host no other process.
+# In CODE, $leader is the first thread and $keeper its parent.
+in_restores() {
+	on "$1" sh -c 'cd "$0" && echo ready >"$2" && until [ -e "$2.over" ]; do
+		for c in cap-*; do
+			read -r leader <"$c/process/cgroup.procs" || continue
+			case "$hit " in *" $c "*) continue ;; esac
+			read -r keeper <"$c/keeper/cgroup.procs"
+			sleep 0.1
+			eval "$1"
+			hit="$hit $c"
+			echo hit >>"$2"
+		done 2>/dev/null
+		sleep 0.02
+	done' "$groups" "$2" "$3"
+}
+
 # still_here PATTERN: $work/said matches PATTERN, and the process runs on n1.
 still_here() {
 	grep -qE "$1" "$work/said" || { echo "nothing like \"$1\": $(cat "$work/said")"; return 1; }
@@ -64,34 +82,23 @@ still_here() {
 ballast=(ballast 12)	# the workload that failed_move migrates
 
 # failed_move CODE PATTERN [COMMAND...]: during a migration to n2, run CODE on n2 and then COMMAND
-# here. The migration must fail with PATTERN. A migration makes several attempts, and CODE may hit
-# one that has already failed. The migration then succeeds undisturbed, and the fault is injected
-# into another one.
+# here. The migration must fail with PATTERN. It may make several attempts, so CODE hits each one.
 failed_move() {
-	local tries
-
-	start "${ballast[@]}" || return
-	for tries in 1 2 3; do
-		disturbed_move "$@" && return
-		[ "$moved" = 0 ] || return
-		move n1 || return
-	done
-	return 1
-}
-
-# Sets "moved" to the exit status of migrate.
-disturbed_move() {
-	local mover status=0 what=$1 words=$2
+	local mover injector moved=0 status=0 what=$1 words=$2 hits=$SHARED/hits.$count
 	shift 2
 
-	moved=
+	start "${ballast[@]}" || return
 	mark n1 n2
+	in_restores n2 "$what" "$hits" &
+	injector=$!
+	says "$hits" '^ready' || return
 	as n1 "$ctl" migrate "$GPID" n2 >"$work/said" 2>&1 &
 	mover=$!
-	in_landing n2 "$what" || { echo "it did not come to a landing"; status=1; }
+	says "$hits" '^hit' || status=1
 	[ $# = 0 ] || "$@"
-	moved=0
 	wait $mover || moved=$?
+	touch "$(here "$hits.over")"
+	wait $injector
 	[ $status = 0 ] || return
 	[ $moved = 1 ] || { echo "migrate: exit status $moved: $(cat "$work/said")"; return 1; }
 	still_here "$words" && unmarked n1 n2
