@@ -26,7 +26,8 @@
 #include "fuzzer.h"
 
 #define TASKS_MAX	256
-#define ANSWER_SECONDS	240
+#define ANSWER_SECONDS	90
+#define MISSES_MAX	4	/* rounds in a row in which no task got that far */
 
 static int device, to_job, from_job;
 static uint64_t gpid;
@@ -277,7 +278,7 @@ static void settle_job(const char *node, unsigned int nth)
 int fail_nth_main(char **argv)
 {
 	const struct operation *op = operations;
-	unsigned int nth = 1, step = atoi(argv[3]), failures = 0;
+	unsigned int nth = 1, step = atoi(argv[3]), failures = 0, misses = 0;
 	bool worked;
 
 	while (strcmp(op->name, argv[1]))
@@ -295,13 +296,17 @@ int fail_nth_main(char **argv)
 	if (!worked)
 		fail("the operation fails without a fault", 0);
 	settle_job(op->node, 0);
-	while (run_round(op, argv[2], nth, &worked)) {
+	/* The number of allocations varies, because caches and the choice of worker do. */
+	while (misses < MISSES_MAX) {
+		misses = run_round(op, argv[2], nth, &worked) ? 0 : misses + 1;
 		failures += !worked;
 		settle_job(op->node, nth);
 		nth += step;
 		if (nth > 20000)
 			fail("the operation does not work any more", nth);
 	}
+	if (nth == 1 + MISSES_MAX * step)
+		fail("no fault has been injected", nth);
 	printf("%u rounds, up to allocation %u; the operation failed in %u\n", nth / step, nth,
 	       failures);
 	close(to_job);
