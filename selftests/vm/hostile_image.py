@@ -142,8 +142,12 @@ def map_low_page(image):
     put(image.head, "Q", 40, len(image.records))
 
 
-def name_exe(image):
-    task, path = image.of(TASK)[0], b"/etc/passwd"
+def name_exe(image, path=b"/etc/passwd", mapped=True):
+    task = image.of(TASK)[0]
+    for payload in image.of(FILE):
+        if mapped and payload[120:] == task[40 + get(task, "I", 28):]:
+            put(payload, "I", 116, len(path))
+            payload[120:] = path
     task[40 + get(task, "I", 28):] = path
     put(task, "I", 32, len(path))
 
@@ -182,6 +186,7 @@ HOWS = {
     "groups": repeat_group,
     "low": map_low_page,
     "exe": name_exe,
+    "other_exe": lambda i: name_exe(i, b"/usr/bin/true", mapped=False),
     "usage": claim_hours,
     "machine": lambda i: put(i.head, "16s", 296, b"aarch64"),
     "image_version": lambda i: put(i.head, "I", 16, 99),

@@ -12,8 +12,11 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <pthread.h>
 #include <sched.h>
+#include <signal.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 
 #define NOBODY	65534
@@ -222,6 +225,94 @@ static void hold(char **args)
 	work_idle();
 }
 
+static char *map_existing(const char *path, int prot, int flags)
+{
+	char *m = mmap(NULL, 4096, prot, flags, open(path, O_RDWR), 0);
+
+	MUST(m != MAP_FAILED);
+	return m;
+}
+
+/* A read through /proc/self/mem keeps mmap_lock during the page fault. */
+static void *read_under_lock(void *page)
+{
+	char byte;
+
+	pread(open("/proc/self/mem", O_RDONLY), &byte, 1, (off_t)page);
+	return NULL;
+}
+
+/* The page of args[0] never comes. The waiting writer of mmap_lock then blocks all readers. */
+static void jam_memory_map(char **args)
+{
+	char *m = map_existing(args[0], PROT_READ, MAP_PRIVATE);
+	pthread_t thread;
+
+	MUST(!pthread_create(&thread, NULL, read_under_lock, m));
+	work_ready();
+	await_step("go");
+	munmap(m, 4096);
+	finish();
+}
+
+static void map_shared(char **args)
+{
+	map_existing(args[0], PROT_READ | PROT_WRITE, MAP_SHARED);
+	work_ready();
+	work_idle();
+}
+
+static volatile sig_atomic_t too_large;
+
+static void count_too_large(int sig)
+{
+	(void)sig;
+	too_large++;
+}
+
+static void set_size_limit(rlim_t bytes)
+{
+	MUST(!setrlimit(RLIMIT_FSIZE, &(struct rlimit){ bytes, RLIM_INFINITY }));
+}
+
+/* Descriptor 0 is an empty file at home. The caller's soft limit of file size is 8 KiB. */
+static void change_size_limit(char **args)
+{
+	static const char data[20000];
+
+	(void)args;
+	signal(SIGXFSZ, count_too_large);
+	work_ready();
+	await_step("go");
+	set_size_limit(1000);
+	VERIFY(write(0, data, sizeof(data)) == 1000 && !too_large);
+	VERIFY(write(0, data, 1) < 0 && errno == EFBIG && too_large == 1);
+	VERIFY(ftruncate(0, 1001) && errno == EFBIG && too_large == 2);
+	VERIFY(fallocate(0, 0, 0, 1001) && errno == EFBIG && too_large == 3);
+	MUST(!fcntl(0, F_SETFL, O_APPEND) && !lseek(0, 0, SEEK_SET));
+	VERIFY(write(0, data, 1) < 0 && errno == EFBIG);
+	set_size_limit(RLIM_INFINITY);
+	VERIFY(write(0, data, sizeof(data)) == sizeof(data) && stat_of(0).st_size == 21000);
+	finish();
+}
+
+/* Writes numbered lines to descriptor 0, a file at home, and reads them back at the end. */
+static void write_lines(char **args)
+{
+	unsigned int n = 0, got;
+	FILE *f;
+
+	(void)args;
+	work_ready();
+	for (; working(); pause_ms(20))
+		MUST(dprintf(0, "%u\n", n++) > 0);
+	f = fdopen(0, "r");
+	MUST(f && !fseek(f, 0, SEEK_SET));
+	for (unsigned int i = 0; i < n; i++)
+		VERIFY(fscanf(f, "%u", &got) == 1 && got == i);
+	VERIFY(fscanf(f, "%u", &got) == EOF);
+}
+
 static const struct {
 	const char *name;
 	void (*run)(char **args);
@@ -236,6 +327,10 @@ static const struct {
 	{ "late-write", late_write },
 	{ "scribble", scribble },
 	{ "hold", hold },
+	{ "jam-memory-map", jam_memory_map },
+	{ "map-shared", map_shared },
+	{ "change-size-limit", change_size_limit },
+	{ "write-lines", write_lines },
 };
 
 int main(int argc, char **argv)

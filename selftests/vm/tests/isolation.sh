@@ -1,0 +1,225 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# One user holds up neither root nor other users, and gets no more than a share of what all use.
+# The programs are in workloads/borrower.c.
+
+# says_and_fails PATTERN COMMAND...: COMMAND fails, and its output matches PATTERN.
+says_and_fails() {
+	fails "${@:2}" >"$work/said" 2>&1 && grep -qE "$1" "$work/said" ||
+		{ echo "${*:2}: nothing like \"$1\" in: $(cat "$work/said")"; return 1; }
+}
+
+# ---- file systems that do not answer ----
+
+# with_stalled_fuse NODE REQUEST COMMAND...: run COMMAND while $USER has a FUSE mount at $fuse on
+# NODE that answers no such REQUEST. The server's output is in $server. See guest/stalled_fuse.py.
+with_stalled_fuse() {
+	local fuse=/tmp/fuse.$count server=$SHARED/fuse.$count status=0 pid
+
+	on "$1" sh -c 'modprobe -q fuse; [ -e /dev/fuse ]' || { echo "the kernel has no FUSE"; return 4; }
+	on "$1" sh -c 'mkdir "$2" && exec "$@" >"$0" 2>&1' "$server" \
+		"$top/selftests/vm/guest/stalled_fuse.py" "$fuse" "$(id -u "$USER")" "$2" &
+	pid=$!
+	says "$server" '^ready' && "${@:3}" || status=1
+	end_fuse "$1"
+	wait $pid
+	on "$1" umount -l "$fuse"
+	return $status
+}
+
+end_fuse() { on "$1" kill -9 "$(awk '/^ready/ { print $2 }' "$(here "$server")")" 2>/dev/null; }
+
+# The job's file has the name of one in the mount, directly and through a link on the destination.
+arrives_beside_mount() {
+	local link=/tmp/link.$count
+
+	on n1 sh -c 'mkdir "$0" "$1" && echo data | tee "$0/file" >"$1/file"' "$fuse" "$link" &&
+		on n2 ln -s "../tmp/./fuse.$count" "$link" || return
+	start_after "exec 3<$fuse/file 4<$link/file" && move n2 && stop || return
+	! grep holds "$(here "$server")"
+}
+
+drains_beside_jammed_job() {
+	local jammed
+
+	start borrower jam-memory-map "$fuse/file" && says "$server" '^holds' && step go || return
+	jammed=$GPID
+	poll 30 has_blocked_threads "$(field pid)" 2 || return
+	USER=daemon start counter || return
+	says_and_fails "^$jammed .* is left: its memory map stays locked" ctl n1 drain --force &&
+		[ "$(host)" != n1 ] && ctl n1 drain off && USER=daemon stop || return
+	end_fuse n1
+	GPID=$jammed put_down
+}
+
+has_blocked_threads() { (($(on n1 sh -c 'cat /proc/"$0"/task/*/stat' "$1" | grep -c ') D ') >= $2)); }
+
+test_jammed_job() {
+	local status=0
+
+	with_stalled_fuse n1 read drains_beside_jammed_job || status=$?
+	ctl n1 drain off >/dev/null
+	return $status
+}
+
+# The checkpoint syncs the mapped file while it has the job's operation lock.
+dies_during_stuck_checkpoint() {
+	local saver status=0
+
+	start borrower map-shared "$fuse/file" || return
+	as n1 "$ctl" checkpoint "$GPID" "$SHARED/image.$count" &
+	saver=$!
+	says "$server" '^holds' && says_and_fails 'still in progress' ctl n1 migrate "$GPID" n2 &&
+		ctl n1 kill -s KILL "$GPID" && LIMIT=$((40 * SLOW)) is_killed || status=1
+	end_fuse n1
+	wait $saver
+	return $status
+}
+
+# ---- the deputy ----
+
+# start_with_file MODE [WRAPPER...]: run borrower in the foreground, with a new file of n1 as its
+# descriptor 0. Sets $deputy to the background job.
+start_with_file() {
+	OUT=$SHARED/file.$count.out STOP=$SHARED/file.$count.stop
+	as n1 sh -c 'exec "$@" <>"$0"' "/tmp/file.$count" "${@:2}" "$ctl" run -- \
+		sh -c 'exec "$@" >"$0" 2>&1' "$OUT" "$bin/borrower" "$STOP" "$1" - &
+	deputy=$!
+	says "$OUT" '^ready' && GPID=$(ctl n1 ps | awk 'NR == 2 { print $1 }')
+}
+
+waits_in_write() { on n2 grep -q '^1 0x0 ' "/proc/$1/syscall"; }
+
+test_drain_of_blocked_writer() {
+	local deputy pid status=0
+
+	start_with_file write-lines && move n2 || return
+	pid=$(on n1 pgrep -u "$USER" -f "^$ctl run") && on n1 kill -STOP "$pid" || return
+	poll 30 waits_in_write "$(field pid n2)" && ctl n2 drain --force && [ "$(host)" != n2 ] || status=1
+	on n1 kill -CONT "$pid"
+	ctl n2 drain off
+	touch "$(here "$STOP")"
+	wait "$deputy" || { cat "$(here "$OUT")"; status=1; }
+	return $status
+}
+
+test_own_size_limit() {
+	local deputy
+
+	start_with_file change-size-limit prlimit --fsize=8192:unlimited && move n2 && step go &&
+		says "$OUT" '^done' && touch "$(here "$STOP")" || return
+	wait "$deputy" || { cat "$(here "$OUT")"; return 1; }
+}
+
+# ---- shares ----
+
+# reload_module NODE [PARAMETER...]
+reload_module() {
+	ctl "$1" down && on "$1" insmod "$top/build/$(on "$1" uname -r)/$BUILD/continuum.ko" "${@:2}" &&
+		goes_up "$1" && alive_again "$1"
+}
+
+test_event_share() {
+	local other status=0
+
+	reload_module n2 events_kept=16 && other=$(USER=daemon as n2 "$ctl" run -d -- true) || return
+	as n2 sh -c 'for i in $(seq 12); do "$0" run true || exit; done' "$ctl" || status=1
+	on n2 timeout $((3 * SLOW)) "$ctl" events --since 0 >"$work/events"
+	grep -q 'are lost' "$work/events" && grep -qE "started +$other " "$work/events" &&
+		grep -qE "ended +$other " "$work/events" || { cat "$work/events"; status=1; }
+	reload_module n2 && return $status
+}
+
+# put_random USER BYTES: store a new block on all nodes.
+put_random() {
+	USER=$1 as n1 sh -c 'head -c "$1" /dev/urandom >"$2" && "$0" put --copies "$3" "$2"' \
+		"$ctl" "$2" "/tmp/block.$1" "${#NODES[@]}" >"$work/said" 2>&1
+}
+
+test_room_for_third_user() {
+	local user i status=0
+
+	quota 8 0
+	for user in nobody daemon; do
+		for ((i = 0; i < 14; i++)); do put_random $user 600000 || break; done
+		grep -q 'quota of user' "$work/said" || { cat "$work/said"; status=1; }
+	done
+	put_random bin 1250000 || { cat "$work/said"; status=1; }
+	quota 0 0
+	drop_everything
+	[ $status = 0 ] && none_left
+}
+
+# The header of a handshake has 16 bytes. One byte comes every two seconds.
+test_slow_handshake() {
+	as n1 python3 -c 'import select, socket, sys
+s = socket.create_connection(("10.77.0.2", 7117))
+for _ in range(15):
+    s.send(b"x")
+    if select.select([s], [], [], 2)[0]:
+        sys.exit(0)
+sys.exit("the connection is still open after 30 s")'
+}
+
+# ---- the administrator's policy ----
+
+test_ptrace_policy() {
+	local scope=/proc/sys/kernel/yama/ptrace_scope status=0
+
+	on n1 test -e $scope || { echo "the kernel has no Yama"; return 4; }
+	start counter && on n1 sh -c 'echo 1 >"$0"' $scope || return
+	no_checkpoint ptrace_scope && USER=root keep root && move n2 && move n1 || status=1
+	on n1 sh -c 'echo 0 >"$0"' $scope
+	keep && stop && return $status
+}
+
+test_unmapped_exe() {
+	start counter && keep && put_down && forge other_exe &&
+		refused n1 'executable that it has not mapped' "$IMAGE"
+}
+
+test_chroot() {
+	local jail=/tmp/jail.$count status=0
+
+	start counter && keep && put_down || return
+	on n1 sh -c 'mkdir "$0" && mount --rbind --make-rprivate / "$0"' "$jail" || return
+	escapes_not chroot chroot "$jail" || status=1
+	on n1 umount -l "$jail" && return $status
+}
+
+test_cpuset() {
+	local one='^Cpus_allowed_list:.[0-9]+$'
+
+	(($(on n2 nproc) > 1)) || { echo "needs LAB_CPUS=2"; return 4; }
+	on n1 sh -c 'echo +cpuset >/sys/fs/cgroup/cgroup.subtree_control' && limited_cgroup cpuset.cpus=1 &&
+		start_limited eat 1 && job_has status "$one" && move n2 || return
+	as n2 taskset -p 3 "$(field pid n2)" && job_has status "$one" && put_down && leaves_no_cgroup
+}
+
+test_without_kprobes() {
+	local switch='mountpoint -q /sys/kernel/debug || mount -t debugfs none /sys/kernel/debug
+		echo "$0" >/sys/kernel/debug/kprobes/enabled' status=0
+
+	start counter && on n2 sh -c "$switch" 0 || return
+	says_and_fails 'needs working kprobes' as n1 "$ctl" migrate "$GPID" n2 || status=1
+	on n2 sh -c "$switch" 1 && move n2 && stop && return $status
+}
+
+isolation_tests() {
+	add debug      "security: the destination does not look into a user's FUSE mount" \
+		with_stalled_fuse n2 lookup arrives_beside_mount
+	add slow       "security: a job with a locked memory map does not hold up a drain" test_jammed_job
+	add debug,slow "security: a stuck checkpoint does not delay the end of a killed job" \
+		with_stalled_fuse n1 fsync dies_during_stuck_checkpoint
+	add gate,debug "security: drain moves a job that waits for its stopped deputy" \
+		test_drain_of_blocked_writer
+	add -          "security: writes at home obey the program's limit of file size" test_own_size_limit
+	add -          "security: a user cannot push others' events out of the history" test_event_share
+	add -          "security: two users leave room for a third one's blocks" test_room_for_third_user
+	add -          "security: a slow handshake is cut off" test_slow_handshake
+	add -          "security: a checkpoint obeys Yama" test_ptrace_policy
+	add -          "security: an image must map its executable" test_unmapped_exe
+	add -          "security: a caller in a chroot is refused" test_chroot
+	add soak       "security: the size of a cpuset travels" test_cpuset
+	add -          "security: a node without kprobes accepts no processes" test_without_kprobes
+}
