@@ -85,10 +85,12 @@ static s64 call_and_put(struct ctm_rnode *n, struct ctm_rop *op, bool intr)
 /* Other calls, such as sendfile(2), may have transferred data before they get here. */
 static bool is_plain_call(void)
 {
+	if (current->flags & (PF_KTHREAD | PF_IO_WORKER))
+		return false;
 	switch (syscall_get_nr(current, task_pt_regs(current))) {
 	case __NR_read: case __NR_readv: case __NR_pread64: case __NR_preadv: case __NR_preadv2:
 	case __NR_write: case __NR_writev: case __NR_pwrite64: case __NR_pwritev:
-	case __NR_pwritev2:
+	case __NR_pwritev2: case __NR_fstat: case __NR_newfstatat: case __NR_statx:
 		return !in_compat_syscall();
 	}
 	return false;
@@ -486,6 +488,7 @@ static int fetch_attr(struct ctm_rhost *host, u64 handle, enum ctm_rw_op_code co
 
 	if (!op)
 		return -ENOMEM;
+	op->restartable = code == CTM_RW_GETATTR && is_plain_call();
 	ret = ctm_rop_call(host, op, !READ_ONCE(host->live));
 	if (!ret && op->got != sizeof(*a))
 		ret = -EIO;

@@ -772,6 +772,18 @@ struct ctm_rop *ctm_rop_new(enum ctm_rw_op_code code, u64 handle, unsigned int o
 			    u32 len, u32 room);
 void ctm_rop_put(struct ctm_rop *op);
 /**
+ * ctm_rop_cancel() - ask home to drop an operation, unless the deputy has begun it
+ * @host: the host state
+ * @op: the operation; its result will tell
+ */
+void ctm_rop_cancel(struct ctm_rhost *host, struct ctm_rop *op);
+/**
+ * ctm_freezer_waits() - check whether the current task holds up the freezing of its cgroup
+ *
+ * Return: True if so.
+ */
+bool ctm_freezer_waits(void);
+/**
  * ctm_rop_call() - send an operation to home and wait for its result
  * @host: the host state
  * @op: the operation

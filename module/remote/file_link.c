@@ -499,7 +499,7 @@ static bool withdraw_op(struct ctm_rhost *host, struct ctm_rop *op)
 	return unsent;
 }
 
-static void cancel_op(struct ctm_rhost *host, struct ctm_rop *op)
+void ctm_rop_cancel(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	if (withdraw_op(host, op))
 		return;
@@ -536,6 +536,11 @@ int ctm_rop_await(struct ctm_rhost *host, struct ctm_rop *op)
 	return -ETIMEDOUT;
 }
 
+bool ctm_freezer_waits(void)
+{
+	return READ_ONCE(current->jobctl) & JOBCTL_TRAP_FREEZE;
+}
+
 /*
  * The freezer does not wake a killable wait, so look for it now and then. Home cancels @op without
  * the deputy's help, unless the deputy has begun it.
@@ -547,8 +552,8 @@ static void yield_to_freezer(struct ctm_rhost *host, struct ctm_rop *op)
 	do {
 		if (wait_for_completion_killable_timeout(&op->done, FREEZER_LOOK))
 			return;
-	} while (!(READ_ONCE(current->jobctl) & JOBCTL_TRAP_FREEZE));
-	cancel_op(host, op);
+	} while (!ctm_freezer_waits());
+	ctm_rop_cancel(host, op);
 }
 
 /*
@@ -565,7 +570,7 @@ static int wait_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long t
 		left = wait_for_completion_interruptible_timeout(&op->done, timeout);
 		if (left > 0)
 			return 0;
-		cancel_op(host, op);
+		ctm_rop_cancel(host, op);
 		/*
 		 * Sending blocks signals, so another thread may have taken the signal by now. The
 		 * system call must still go through signal handling to be restarted.
@@ -581,7 +586,7 @@ static int wait_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long t
 	if (intr)
 		queue_kick(host);
 	else if (err == -EINTR)
-		cancel_op(host, op);
+		ctm_rop_cancel(host, op);
 	abandon_op(host, op);
 	return err;
 }

@@ -109,7 +109,8 @@ void ctm_rlog_done(struct ctm_rhost *host, const struct ctm_rop *op)
 		log->end = size;
 	} else {
 		dropped = log->promised - min(log->promised, log->acked);
-		log->error = op->ret < 0 ? op->ret : -EIO;
+		log->error = op->flags & CTM_RW_CANCELLED ? -ECANCELED :
+			     op->ret < 0 ? op->ret : -EIO;
 		log->sig = op->sig;
 		log->failed |= dropped > 0;
 		WRITE_ONCE(log->head, log->acked);
@@ -199,10 +200,27 @@ static int await_room(struct ctm_rhost *host, u32 len)
 	return ctm_rhost_lost(host) || backlog(&host->log) + len > BACKLOG_MAX ? -EIO : 0;
 }
 
-/* Waits for the result of the last @len bytes, or promises to deliver them if home is away. */
-static s64 await_result(struct ctm_rhost *host, u32 len)
+/* Cancels the WRITE in flight, if it has only the caller's bytes and none of them has arrived. */
+static void take_back(struct ctm_rhost *host)
 {
 	struct ctm_rlog *log = &host->log;
+	struct ctm_rop *op;
+
+	mutex_lock(&log->lock);
+	op = log->acked == log->start ? log->op : NULL;
+	if (op)
+		kref_get(&op->ref);
+	mutex_unlock(&log->lock);
+	if (op)
+		ctm_rop_cancel(host, op);
+	ctm_rop_put(op);
+}
+
+/* Waits for the result of the bytes of @op, or promises to deliver them if home is away. */
+static s64 await_result(struct ctm_rhost *host, const struct ctm_rop *op)
+{
+	struct ctm_rlog *log = &host->log;
+	u32 len = op->len;
 	bool away;
 	s64 ret;
 
@@ -216,12 +234,16 @@ static s64 await_result(struct ctm_rhost *host, u32 len)
 			if (ret < 0)
 				return -EINTR;
 			away = !ret && ctm_rhost_cut_off(host);
+			if (!ret && !away && op->restartable && ctm_freezer_waits())
+				take_back(host);
 		}
 	} while (!away && backlog(log) && !ctm_rhost_lost(host));
 	mutex_lock(&log->lock);
 	if (log->head < log->start + len) {
 		ret = log->head > log->start ? log->head - log->start : log->error;
-		if (ret < 0 && log->sig)
+		if (ret == -ECANCELED && op->restartable)
+			ret = restart_syscall();
+		else if (ret < 0 && log->sig)
 			send_sig(log->sig, current, 0);
 	} else if (backlog(log) && ctm_rhost_lost(host)) {
 		ret = -EIO;
@@ -250,7 +272,7 @@ s64 ctm_rlog_write(struct ctm_rhost *host, const struct ctm_rop *op)
 		ctm_rhost_leave(host);
 	}
 	if (!ret)
-		ret = append(log, op) ?: await_result(host, op->len);
+		ret = append(log, op) ?: await_result(host, op);
 	mutex_unlock(&log->order);
 	return ret;
 }
