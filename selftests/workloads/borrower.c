@@ -227,9 +227,10 @@ static void hold(char **args)
 
 static char *map_existing(const char *path, int prot, int flags)
 {
-	char *m = mmap(NULL, 4096, prot, flags, open(path, O_RDWR), 0);
+	int fd = open(path, O_RDWR);
+	char *m = mmap(NULL, 4096, prot, flags, fd, 0);
 
-	MUST(m != MAP_FAILED);
+	MUST(m != MAP_FAILED && !close(fd));
 	return m;
 }
 
@@ -300,12 +301,13 @@ static void change_size_limit(char **args)
 static void write_lines(char **args)
 {
 	unsigned int n = 0, got;
+	char line[16];
 	FILE *f;
 
 	(void)args;
 	work_ready();
 	for (; working(); pause_ms(20))
-		MUST(dprintf(0, "%u\n", n++) > 0);
+		MUST(write(0, line, sprintf(line, "%u\n", n++)) > 0);
 	f = fdopen(0, "r");
 	MUST(f && !fseek(f, 0, SEEK_SET));
 	for (unsigned int i = 0; i < n; i++)

@@ -9,6 +9,9 @@ says_and_fails() {
 		{ echo "${*:2}: nothing like \"$1\" in: $(cat "$work/said")"; return 1; }
 }
 
+# waits_in NODE PID NUMBER: the process is asleep in that system call.
+waits_in() { on "$1" grep -q "^$3 0x" "/proc/$2/syscall"; }
+
 # ---- file systems that do not answer ----
 
 # with_stalled_fuse NODE REQUEST COMMAND...: run COMMAND while $USER has a FUSE mount at $fuse on
@@ -44,15 +47,13 @@ drains_beside_jammed_job() {
 
 	start borrower jam-memory-map "$fuse/file" && says "$server" '^holds' && step go || return
 	jammed=$GPID
-	poll 30 has_blocked_threads "$(field pid)" 2 || return
+	poll 30 waits_in n1 "$(field pid)" 11 || { echo "it does not wait in munmap"; return 1; }
 	USER=daemon start counter || return
 	says_and_fails "^$jammed .* is left: its memory map stays locked" ctl n1 drain --force &&
 		[ "$(host)" != n1 ] && ctl n1 drain off && USER=daemon stop || return
 	end_fuse n1
 	GPID=$jammed put_down
 }
-
-has_blocked_threads() { (($(on n1 sh -c 'cat /proc/"$0"/task/*/stat' "$1" | grep -c ') D ') >= $2)); }
 
 test_jammed_job() {
 	local status=0
@@ -88,19 +89,33 @@ start_with_file() {
 	says "$OUT" '^ready' && GPID=$(ctl n1 ps | awk 'NR == 2 { print $1 }')
 }
 
-waits_in_write() { on n2 grep -q '^1 0x0 ' "/proc/$1/syscall"; }
+# drains_while_stopped PATTERN: stop the user's processes on n1 that match, and drain $GPID off n2.
+drains_while_stopped() {
+	local status=0
+
+	on n1 pkill -STOP -u "$USER" -f "$1" || return
+	poll 30 waits_in n2 "$(field pid n2)" 1 || { echo "it does not wait in write"; status=1; }
+	ctl n2 drain --force && [ "$(host)" != n2 ] || status=1
+	on n1 pkill -CONT -u "$USER" -f "$1"
+	ctl n2 drain off && return $status
+}
 
 test_drain_of_blocked_writer() {
-	local deputy pid status=0
+	local deputy
 
-	start_with_file write-lines && move n2 || return
-	pid=$(on n1 pgrep -u "$USER" -f "^$ctl run") && on n1 kill -STOP "$pid" || return
-	poll 30 waits_in_write "$(field pid n2)" && ctl n2 drain --force && [ "$(host)" != n2 ] || status=1
-	on n1 kill -CONT "$pid"
-	ctl n2 drain off
+	start_with_file write-lines && move n2 && drains_while_stopped "^$ctl run" || return
 	touch "$(here "$STOP")"
-	wait "$deputy" || { cat "$(here "$OUT")"; status=1; }
-	return $status
+	wait "$deputy" || { cat "$(here "$OUT")"; return 1; }
+}
+
+test_drain_of_blocked_logger() {
+	local stop=$SHARED/logger.$count lines
+
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'i=0; until [ -e "$0" ]; do echo $((i += 1)); done' "$stop") &&
+		move n2 && drains_while_stopped . || return
+	touch "$(here "$stop")" && as n1 "$ctl" wait "$GPID" && as n1 "$ctl" logs "$GPID" >"$work/lines" || return
+	lines=$(wc -l <"$work/lines")
+	((lines)) && seq "$lines" | cmp - "$work/lines"
 }
 
 test_own_size_limit() {
@@ -213,6 +228,8 @@ isolation_tests() {
 		with_stalled_fuse n1 fsync dies_during_stuck_checkpoint
 	add gate,debug "security: drain moves a job that waits for its stopped deputy" \
 		test_drain_of_blocked_writer
+	add debug      "security: drain moves a job whose log waits for its stopped deputy" \
+		test_drain_of_blocked_logger
 	add -          "security: writes at home obey the program's limit of file size" test_own_size_limit
 	add -          "security: a user cannot push others' events out of the history" test_event_share
 	add -          "security: two users leave room for a third one's blocks" test_room_for_third_user
