@@ -308,8 +308,8 @@ test_view_streams() {
 		[ "$(as n1 sh -c 'echo file >"$1" && "$0" run --to n2 sh -c "cat >/dev/null; cat /dev/stdin" <"$1"' "$ctl" "/tmp/view.$count")" = file ]
 }
 
-# configured SED NODE...: edit continuum.conf on these nodes, and reload it.
-configured() {
+# edit_configuration SED NODE...: edit continuum.conf on these nodes, and reload it.
+edit_configuration() {
 	local n
 
 	for n in "${@:2}"; do
@@ -321,9 +321,9 @@ configured() {
 test_view_local_paths() {
 	local tool=/usr/local/bin/view.$count status=0
 
-	on n1 cp /bin/cat "$tool" && fails ctl n1 run --to n2 touch "$tool.new" && configured 's/^ *local_paths/#&/' n1 || return
+	on n1 cp /bin/cat "$tool" && fails ctl n1 run --to n2 touch "$tool.new" && edit_configuration 's/^ *local_paths/#&/' n1 || return
 	[ "$(as n1 "$ctl" run --to n2 "$tool" /etc/hostname)" = n1 ] || status=1
-	configured 's/^#\( *local_paths\)/\1/' n1 && on n1 rm "$tool" && [ $status = 0 ]
+	edit_configuration 's/^#\( *local_paths\)/\1/' n1 && on n1 rm "$tool" && [ $status = 0 ]
 }
 
 # Root's jobs get the view only if home allows root too.
@@ -332,9 +332,9 @@ test_view_root() {
 
 	[ "$(ctl n1 run --to n2 setpriv --reuid=1000 --regid=1000 --clear-groups sh -c 'touch "$0"; cat /etc/shadow' "/tmp/view.$count" 2>&1)" = \
 		'cat: /etc/shadow: Permission denied' ] && [ "$(on n1 stat -c %u:%g "/tmp/view.$count")" = 1000:1000 ] || return
-	GPID=$(ctl n1 run -d sleep 1000) && configured '/^allow_root/s/yes/no/' n1 || return
+	GPID=$(ctl n1 run -d sleep 1000) && edit_configuration '/^allow_root/s/yes/no/' n1 || return
 	said=$(ctl n1 explain "$GPID" n2; ctl n1 migrate "$GPID" n2 2>&1) && status=1
-	configured '/^allow_root/s/no/yes/' n1 && ctl n1 kill -s KILL "$GPID" && [ $status = 0 ] &&
+	edit_configuration '/^allow_root/s/no/yes/' n1 && ctl n1 kill -s KILL "$GPID" && [ $status = 0 ] &&
 		[ "$(grep -c allow_root <<<"$said")" = 2 ] || { echo "$said"; return 1; }
 }
 
