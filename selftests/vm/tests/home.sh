@@ -52,6 +52,13 @@ test_home_held_exit() {
 		lab reboot n2 && boots n1 && booted n2 && home_status 7
 }
 
+# After the crash, home still knows whose children they are, and ends them with their parent.
+test_home_family() {
+	needs_disks || return
+	start dfork move_sleep 2 n2 n2 n3 && says "$OUT" ^forked && lab crash n1 && boots n1 &&
+		becomes 30 3 family_of "$GPID" && as n1 "$ctl" kill -s KILL "$GPID" && nothing_left
+}
+
 test_home_given_up() {
 	needs_disks || return
 	home_job n2 && lab net n2 cut && home_finds "n2 limbo" && as n1 "$ctl" recover "$GPID" &&
@@ -234,6 +241,7 @@ home_tests() {
 	add slow             "home: crashes during migrations" test_home_random_crashes
 	add slow             "home: a crash with a process in each state" test_home_crash
 	add slow             "home: a host keeps an exit across its own reboot" test_home_held_exit
+	add slow             "home: a family outlives a crash" test_home_family
 	add slow             "home: a copy that was given up stays given up" test_home_given_up
 	add slow             "home: a crash after a move without continuumd" test_home_unrecorded_move
 	add -                "home: a damaged database" test_home_damaged
