@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <time.h>
 
 #include "common/reboot.h"
@@ -62,15 +63,25 @@ static void report_process(const struct ctm_info *p, const char *key, const char
 	json_object_array_add(list, object);
 }
 
-/* Count the explain findings that start with @kind, such as "stop: ". With @key, report them. */
+/*
+ * Count the explain findings that start with @kind, such as "stop: ". With @key, report them.
+ *
+ * This node's own processes are examined without a trial of the migration, whose failure would not
+ * keep them from being saved to disk.
+ */
 static unsigned int report_findings(int device, const struct ctm_info *p, const char *kind, const char *key,
 				    const char *words)
 {
 	static char text[EXPLAIN_ROOM];
+	struct ctm_explain explain = {
+		.size = sizeof(explain), .flags = p->home == p->host ? CTM_EXPLAIN_REBOOT : 0,
+		.gpid = p->gpid, .buf = (uintptr_t)text, .buf_len = sizeof(text) - 1,
+	};
 	char *line, *state = NULL;
 	unsigned int count = 0;
 
-	if (continuum_explain(device, p->gpid, "", text, sizeof(text), NULL))
+	memset(text, 0, sizeof(text));
+	if (ioctl(device, CTM_IOC_EXPLAIN, &explain))
 		return 0;
 	text_clean_lines(text);
 	for (line = strtok_r(text, "\n", &state); line; line = strtok_r(NULL, "\n", &state))
