@@ -66,12 +66,13 @@ test_network_files() {
 	local command home
 
 	for command in 'cat /proc/net/if_inet6 /proc/net/fib_trie' 'cat /sys/class/net/*/address'; do
-		home=$(as n1 sh -c "$command | cksum") && [ "$home" != "$(as n2 sh -c "$command | cksum")" ] &&
+		home=$(as n1 sh -c "$command | cksum") &&
+			[ "$home" != "$(as n2 sh -c "$command | cksum")" ] &&
 			prints "n2 $home" "$ctl" run --to n2 sh -c "\$0; $command | cksum" \
 				"$bin/where.static" || return
 	done
-	prints "n2" "$ctl" run --to n2 sh -c 'cat /sys/devices/system/cpu/online /proc/stat >/dev/null; $0' \
-		"$bin/where.static"
+	prints "n2" "$ctl" run --to n2 sh -c \
+		'cat /sys/devices/system/cpu/online /proc/stat >/dev/null; $0' "$bin/where.static"
 }
 
 # Two jobs at once name a file after their pid, one of them on another node.
