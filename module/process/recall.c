@@ -11,6 +11,7 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
+#include "net/peers.h"
 #include "process/format.h"
 #include "process/recall.h"
 #include "process/route.h"
@@ -53,15 +54,25 @@ static int request_migration(struct ctm_process *p)
 	return err;
 }
 
+/* Waiting can help if the home has an older kernel, but not if its CPU lacks a feature. */
+static bool home_can_fit(struct ctm_process *p)
+{
+	struct ctm_peer_info home;
+
+	return ctm_peer_by_id(CTM_GPID_NODE(p->gpid), &home) ||
+	       !ctm_abi_may_send(&home.abi, READ_ONCE(p->flags) | CTM_NEEDS_FORCED, NULL);
+}
+
 static void recall_work(struct work_struct *work)
 {
 	struct ctm_process *p = container_of(work, struct ctm_process, recall.work);
 	struct ctm_recall *r = &p->recall;
 	int err = ctm_process_is_home(p) || READ_ONCE(p->here) ? request_migration(p) : 0;
+	bool refused = err == -EOPNOTSUPP || err == -EAGAIN || (err == -EXDEV && !home_can_fit(p));
 
 	spin_lock(&p->lock);
 	r->failures = err ? min(r->failures + 1, FAILURES_MAX) : 0;
-	r->refusals = err == -EOPNOTSUPP || err == -EAGAIN ? r->refusals + 1 : 0;
+	r->refusals = refused ? r->refusals + 1 : 0;
 	r->ended = jiffies;
 	r->running = false;
 	spin_unlock(&p->lock);
