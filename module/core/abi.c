@@ -139,6 +139,9 @@ int ctm_abi_check(const struct ctm_abi *from, const struct ctm_abi *to, u32 need
 			      "older kernel (%u.%u after %u.%u): the program may rely on newer system calls; --force overrides this",
 			      to->kernel >> 8, to->kernel & 0xff,
 			      from->kernel >> 8, from->kernel & 0xff);
+	if (needs & CTM_NEEDS_CPUSET)
+		return refuse(why,
+			      "the program binds threads to CPUs of its cpuset, which has other CPUs on another node; --force overrides this");
 	if (needs & CTM_NEEDS_CPUS && (to->cpus < from->cpus || from->cpu_set & ~to->cpu_set))
 		return refuse(why,
 			      "some CPUs are missing (%u online after %u), and the program binds threads to CPUs; --force overrides this",

@@ -280,7 +280,7 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	ctm_process_info(p, &info);
 	memset(o, 0, sizeof(*o));
 	o->abi = ctm_abi_self();
-	o->flags = cpu_to_le32(ctm_process_needs(p, false));
+	o->flags = cpu_to_le32(ctm_process_needs(p, false) & ~CTM_NEEDS_CPUSET);
 	o->uid = cpu_to_le32(from_kuid(&init_user_ns, task_cred_xxx(leader, uid)));
 	o->gid = cpu_to_le32(from_kgid(&init_user_ns, task_cred_xxx(leader, gid)));
 	o->threads = cpu_to_le32(min_t(u32, get_nr_threads(leader), CTM_THREADS_MAX));

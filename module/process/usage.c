@@ -134,18 +134,23 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 	ctm_peer_name(out->host, out->host_name);
 }
 
-/* A mask that only the cpuset of the caller's cgroup has narrowed is not the program's choice. */
-bool ctm_thread_is_bound(const struct ctm_process *p, const struct task_struct *t)
+/* Return the size of the cpuset that @p has from its caller, or CTM_UNLIMITED. */
+static u64 cpuset_size(const struct ctm_process *p)
 {
 	const struct ctm_limit_level *level = p->confinement.level;
+	u64 cpus = CTM_UNLIMITED;
 	unsigned int i;
 
-	if (cpumask_subset(cpu_online_mask, &t->cpus_mask))
-		return false;
 	for (i = 0; i < CTM_LIMIT_LEVELS && level[i].cgroup; i++)
-		if (cpumask_weight(&t->cpus_mask) >= level[i].limits.cpus)
-			return false;
-	return true;
+		cpus = min(cpus, level[i].limits.cpus);
+	return cpus;
+}
+
+/* A mask that only the cpuset has narrowed is not the program's choice. */
+bool ctm_thread_is_bound(const struct ctm_process *p, const struct task_struct *t)
+{
+	return !cpumask_subset(cpu_online_mask, &t->cpus_mask) &&
+	       cpumask_weight(&t->cpus_mask) < cpuset_size(p);
 }
 
 /*
@@ -190,7 +195,10 @@ u32 ctm_process_needs(struct ctm_process *p, bool fresh)
 			survey_tasks(p);
 		spin_unlock(&p->lock);
 	}
-	return READ_ONCE(p->flags) | (READ_ONCE(p->bound) ? CTM_NEEDS_CPUS : 0);
+	if (!READ_ONCE(p->bound))
+		return READ_ONCE(p->flags);
+	return READ_ONCE(p->flags) | CTM_NEEDS_CPUS |
+	       (cpuset_size(p) == CTM_UNLIMITED ? 0 : CTM_NEEDS_CPUSET);
 }
 
 static bool count_runnable(struct ctm_process *p, void *arg)

@@ -96,6 +96,8 @@ static void bound_threads(void)
 {
 	struct ctm_abi from = node(3), to = from;
 
+	CHECK(stays(&from, &to, CTM_NEEDS_CPUSET, "cpuset"));
+	CHECK(moves(&from, &to, CTM_NEEDS_CPUSET | CTM_NEEDS_FORCED));
 	to.cpu_set = 0x1d;
 	CHECK(moves(&from, &to, 0) && stays(&from, &to, CTM_NEEDS_CPUS, "binds threads"));
 	from.cpu_set = to.cpu_set = ~0ull;
