@@ -129,9 +129,9 @@ struct ctm_rw_welcome {
  * @CTM_RW_SOCK_RECV: a is MSG_*, b the buffer sizes as CTM_RW_PARTS(). Returns struct ctm_rw_recv,
  *                    the address buffer, the control buffer and the payload.
  * @CTM_RW_SOCK_ACCEPT: blocks; returns the new socket's handle and its struct ctm_rw_sock
- * @CTM_RW_SOCK_CONNECT: the data is the address; blocks until connected or refused
+ * @CTM_RW_SOCK_CONNECT: the data is the address, b the PID of the caller; it blocks
  * @CTM_RW_SOCK_BIND: the data is the address; b is the mode of a socket file
- * @CTM_RW_SOCK_LISTEN: a is the backlog
+ * @CTM_RW_SOCK_LISTEN: a is the backlog, b the PID of the caller
  * @CTM_RW_SOCK_SHUTDOWN: a is the "how" of shutdown(2)
  * @CTM_RW_SOCK_NAME: returns the local address, or the peer's if a is 1
  * @CTM_RW_SOCK_SET: a is the level, b the option; the data is the value

@@ -101,6 +101,20 @@ static bool enters_net_devices(const struct home_call *c, struct ctm_process *p,
 	       kernfs_ns_enabled(inode->i_private) && uses_home_net(c, p, regs);
 }
 
+/* An end of a socket pair is local, so it cannot use home's names. */
+static bool names_pair(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct socket *sock = (const struct socket *)regs->di;
+
+	return has_view(c, p, regs) && !ctm_process_is_home(p) &&
+	       READ_ONCE(unix_sk(sock->sk)->peer) && !READ_ONCE(unix_sk(sock->sk)->addr);
+}
+
+static bool addresses_pair(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return ((const struct msghdr *)regs->si)->msg_namelen && names_pair(c, p, regs);
+}
+
 /* ---- System V objects ---- */
 
 /* Return the namespace with the objects that @p has borrowed, or NULL if @p is at home. */
@@ -185,6 +199,7 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 
 #define WATCHES		"watches files for changes"
 #define QUEUES		"uses a message queue"
+#define PAIR		"uses a name with a socket pair"
 #define SYSV		"uses System V IPC"
 #define NETWORK		"reads /proc/net or /sys/class/net"
 
@@ -200,6 +215,9 @@ static struct home_call calls[] = {
 	CALL("getsockopt",	asks_for_peer,	"asks for the credentials of a unix socket"),
 	FUNCTION("proc_tgid_net_lookup", uses_home_net,	NETWORK),
 	FUNCTION("kernfs_iop_permission", enters_net_devices, NETWORK),
+	FUNCTION("unix_bind",	names_pair,	PAIR),
+	FUNCTION("unix_dgram_connect", names_pair, PAIR),
+	FUNCTION("unix_dgram_sendmsg", addresses_pair, PAIR),
 	CALL("inotify_add_watch", has_view,	WATCHES),
 	CALL("inotify_rm_watch", has_view,	WATCHES),
 	CALL("fanotify_mark",	has_view,	WATCHES),

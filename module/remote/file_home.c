@@ -261,6 +261,7 @@ int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
 	new = ctm_hfile_new(rf, f);
 	if (!new)
 		return -ENOMEM;
+	new->member = ctm_hsock_member(rf->p, f);
 	spin_lock(&rf->lock);
 	list_for_each_entry(hf, &rf->files, link)
 		if (hf->file == f && !hf->view_inode) {

@@ -183,6 +183,7 @@ struct ctm_hwait {
  * @file: the open file
  * @view_inode: if it is served through the view, its ctm_homefs_inode(); else NULL
  * @view_user: the latest table descriptor that has used it, protected by rf->lock
+ * @member: for a unix socket: the PID in the capsule that SO_PEERCRED reports to its peers, or 0
  * @pollable: reads and writes can block
  * @regular: it is a regular file
  * @log: it is the log of a detached process
@@ -213,6 +214,7 @@ struct ctm_hfile {
 	struct file *file;
 	const struct inode *view_inode;
 	u64 view_user;
+	u32 member;
 	bool pollable;
 	bool regular, log, rewritten, lost;
 	struct list_head reopened;
@@ -1155,6 +1157,23 @@ const struct ctm_plain_ioctl *ctm_plain_ioctl(unsigned int cmd);
 
 struct sock;
 
+/**
+ * ctm_hsock_member() - find the value of ctm_hfile.member for a file that is being exported
+ * @p: the process
+ * @f: any open file
+ *
+ * Return: the PID, or 0.
+ */
+u32 ctm_hsock_member(struct ctm_process *p, struct file *f);
+/**
+ * ctm_hsock_arrived() - make SO_PEERCRED report a member that is at home again
+ * @rf: the process's files
+ * @pid: the member's PID in the capsule
+ * @tgid: its thread group on this node
+ *
+ * Until then the peers of its sockets see the deputy, or the member's former copy.
+ */
+void ctm_hsock_arrived(struct ctm_rfiles *rf, u32 pid, struct pid *tgid);
 void ctm_hsock_info(const struct sock *sk, struct ctm_rw_sock *info);
 /* The parts of ctm_hop_exec() and ctm_hop_want() that handle the CTM_RW_SOCK_* codes. */
 enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc);

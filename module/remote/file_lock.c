@@ -328,8 +328,10 @@ void ctm_rfiles_arrived(struct ctm_process *p, u32 pid, struct pid *tgid)
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
 	struct ctm_locker m = { .pid = pid, .tgid = tgid };
 
-	if (rf && ctm_process_is_home(p) && !(pid >> CTM_RW_OWNER_BITS))
-		hand_over(rf, &m, false);
+	if (!rf || !ctm_process_is_home(p) || pid >> CTM_RW_OWNER_BITS)
+		return;
+	hand_over(rf, &m, false);
+	ctm_hsock_arrived(rf, pid, tgid);
 }
 
 /* ---- at home: one operation ---- */

@@ -285,6 +285,105 @@ static enum ctm_hexec do_recv(struct ctm_hop *op, struct socket *sock)
 	return CTM_HEXEC_DONE;
 }
 
+/* ---- SO_PEERCRED ---- */
+
+/*
+ * Returns the socket whose SO_PEERCRED stands for the holder of @f, with a reference, or NULL. It
+ * is the peer of a connection. A listener has the value itself, and copies it to each client.
+ */
+static struct sock *get_witness(struct file *f)
+{
+	struct sock *sk = ctm_sock_of(f);
+
+	if (!sk || sk->sk_family != AF_UNIX || sk->sk_type == SOCK_DGRAM)
+		return NULL;
+	if (READ_ONCE(sk->sk_state) != TCP_LISTEN)
+		return ctm_unix_peer(sk);
+	sock_hold(sk);
+	return sk;
+}
+
+u32 ctm_hsock_member(struct ctm_process *p, struct file *f)
+{
+	struct sock *sk = get_witness(f);
+	struct task_struct *t;
+	u32 ret = 0;
+
+	if (!sk)
+		return 0;
+	rcu_read_lock();
+	spin_lock(&sk->sk_peer_lock);
+	t = pid_task(sk->sk_peer_pid, PIDTYPE_PID);
+	if (t && ctm_process_under(t) == p)
+		ret = pid_nr_ns(sk->sk_peer_pid, ns_of_pid(sk->sk_peer_pid));
+	spin_unlock(&sk->sk_peer_lock);
+	rcu_read_unlock();
+	sock_put(sk);
+	return ret;
+}
+
+static void set_peer_pid(struct sock *sk, struct pid *pid)
+{
+	get_pid(pid);
+	spin_lock(&sk->sk_peer_lock);
+	swap(sk->sk_peer_pid, pid);
+	spin_unlock(&sk->sk_peer_lock);
+	put_pid(pid);
+}
+
+/* Each entry in a listener's queue is a connection, which holds a reference to its client. */
+static void tell_clients(struct sock *listener, struct pid *pid)
+{
+	struct sk_buff *skb;
+
+	spin_lock(&listener->sk_receive_queue.lock);
+	skb_queue_walk(&listener->sk_receive_queue, skb)
+		if (unix_sk(skb->sk)->peer)
+			set_peer_pid(unix_sk(skb->sk)->peer, pid);
+	spin_unlock(&listener->sk_receive_queue.lock);
+}
+
+void ctm_hsock_arrived(struct ctm_rfiles *rf, u32 pid, struct pid *tgid)
+{
+	struct ctm_hfile *hf;
+	struct sock *sk;
+
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link) {
+		sk = READ_ONCE(hf->member) == pid ? get_witness(hf->file) : NULL;
+		if (!sk)
+			continue;
+		set_peer_pid(sk, tgid);
+		if (READ_ONCE(sk->sk_state) == TCP_LISTEN)
+			tell_clients(sk, tgid);
+		sock_put(sk);
+	}
+	spin_unlock(&rf->lock);
+}
+
+/* The socket that @op has accepted belongs to the same member as the listener. */
+static void inherit_member(struct ctm_hop *op)
+{
+	struct ctm_hfile *hf;
+
+	spin_lock(&op->rf->lock);
+	list_for_each_entry_reverse(hf, &op->rf->files, link) {
+		if (hf->handle == op->ret) {
+			WRITE_ONCE(hf->member, READ_ONCE(op->hf->member));
+			break;
+		}
+	}
+	spin_unlock(&op->rf->lock);
+}
+
+/* Returns @ret, the result of a connect(2) or listen(2), and on success notes who has made it. */
+static int note_member(struct ctm_hop *op, int ret)
+{
+	if (!ret)
+		WRITE_ONCE(op->hf->member, op->b);
+	return ret;
+}
+
 /* ---- connections ---- */
 
 static int connect_now(struct ctm_hop *op, struct socket *sock)
@@ -305,7 +404,7 @@ static enum ctm_hexec do_connect(struct ctm_hop *op, struct socket *sock)
 {
 	bool may_wait = ctm_hop_want(op);
 
-	op->ret = connect_now(op, sock);
+	op->ret = note_member(op, connect_now(op, sock));
 	op->by_clock = may_wait && !is_inet(sock) && op->ret == -EAGAIN;
 	if (op->by_clock || (may_wait && (op->ret == -EINPROGRESS || op->ret == -EALREADY)))
 		return CTM_HEXEC_WAIT;
@@ -343,6 +442,8 @@ static enum ctm_hexec accept_next(struct ctm_hop *op, struct socket *sock)
 	}
 	if (!op->ret)
 		op->ret = export_socket(op, new);
+	if (op->ret > 0)
+		inherit_member(op);
 	return ctm_interrupted(op->ret) ? CTM_HEXEC_SIGNAL : CTM_HEXEC_DONE;
 }
 
@@ -511,7 +612,7 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	case CTM_RW_SOCK_BIND:
 		return set_result(op, do_bind(op, sock));
 	case CTM_RW_SOCK_LISTEN:
-		return set_result(op, kernel_listen(sock, min_t(u64, op->a, 4096)));
+		return set_result(op, note_member(op, kernel_listen(sock, min(op->a, 4096ull))));
 	case CTM_RW_SOCK_SHUTDOWN:
 		return set_result(op, op->a > SHUT_RDWR ?
 				  -EINVAL : kernel_sock_shutdown(sock, op->a));

@@ -526,8 +526,8 @@ static int call_with_addr(struct socket *sock, enum ctm_rw_op_code code, const v
 	if (!op)
 		return -ENOMEM;
 	memcpy(op->data, &to, len);
-	if (binds)
-		op->w.b = cpu_to_le64(SOCK_INODE(sock)->i_mode & ~current->fs->umask & 0777);
+	op->w.b = cpu_to_le64(binds ? SOCK_INODE(sock)->i_mode & ~current->fs->umask & 0777 :
+			      task_tgid_vnr(current));
 	op->w.a = cpu_to_le64(flags & O_NONBLOCK ? MSG_DONTWAIT : 0);
 	ret = ctm_rop_call_for(sock_node(sock->sk)->host, op, sock_sndtimeo(sock->sk, false));
 	if (ret == -EAGAIN && op->flags & CTM_RW_CANCELLED)
@@ -555,10 +555,14 @@ static int rsock_connect(struct socket *sock, struct sockaddr_unsized *name, int
 
 static int rsock_listen(struct socket *sock, int backlog)
 {
+	struct ctm_rop *op;
 	int err;
 
 	sync_options(sock);
-	err = call_with_arg(sock, CTM_RW_SOCK_LISTEN, max(backlog, 0));
+	op = new_op_with_arg(CTM_RW_SOCK_LISTEN, sock, max(backlog, 0));
+	if (op)
+		op->w.b = cpu_to_le64(task_tgid_vnr(current));
+	err = call_and_put(sock, op);
 	if (!err)
 		sock->sk->sk_state = TCP_LISTEN;
 	return err;

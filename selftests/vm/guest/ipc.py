@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 """Tests of a job's unix sockets, named pipes, inotify and System V IPC. Runs at its home.
 
-    ipc.py TEST CONTINUUMCTL NODE OTHER_NODE
+    ipc.py TEST CONTINUUMCTL NODE OTHER_NODE [ARGUMENT]
 
 This program stays outside the job, and plays the other programs of the home node. The job is an
 interpreter that executes the statements that it is sent, with the same helpers.
@@ -10,8 +10,10 @@ interpreter that executes the statements that it is sent, with the same helpers.
 
 import ctypes
 import errno
+import itertools
 import json
 import os
+import select
 import shutil
 import socket
 import struct
@@ -176,6 +178,9 @@ def test_names(job):
     job("[b.recv(9) for a, b in own]", [b"own", b"own"])
     job("[a.getpeername() == b.getsockname() == d.getsockname() "
         "for (a, b), d in zip(own, doors)]", [True, True])
+    job("{peer(s)[0] for ends in own for s in ends} == {os.getpid()}", True)
+    job("socket.socketpair(type=socket.SOCK_DGRAM)[0].sendto(b'paired', 'log')", 6)
+    assert log.recv(9) == b"paired"
 
 
 def test_descriptors(job):
@@ -215,7 +220,7 @@ def test_credentials(job):
     job("os.write(w, b'.') and sender(end)", child)
     job.is_on(AWAY)
     job("own = connected('door'); own.send(b'z')")
-    job("sender(door.accept()[0])[0] == os.getpid()", True)
+    job("sender(door.accept()[0])[0] == peer(own)[0] == os.getpid()", True)
     job("os.write(w, b'.') and os.waitpid(child, 0)[1]", 0)
 
 
@@ -285,6 +290,30 @@ def test_sysv(job):
     assert libc.semctl(sem, 0, GETVAL) == 5 and libc.semctl(sem, 0, IPC_RMID) == 0
 
 
+def always_moving(job, command, expected):
+    """The job is moved before it starts the command, and then again and again."""
+    moves = 0
+    job.move(AWAY)
+    job.begin(f"sorted(subprocess.check_output({command!r}, text=True).splitlines())")
+    for node in itertools.cycle([OTHER, HOME, AWAY]):
+        if select.select([job.run.stdout], [], [], 1)[0]:
+            break
+        said = job.ctl("migrate", job.gpid, node)
+        print(said, end="")
+        moves += "downtime_us" in said
+    got = job.result()
+    assert got == repr(expected) and moves >= 3, f"{got} after {moves} moves"
+
+
+def test_multiprocessing(job):
+    workers = os.path.join(os.path.dirname(__file__), "workers.py")
+    always_moving(job, [sys.executable, workers, ARGUMENTS[0]], ["285 285 285"])
+
+
+def test_mpi(job):
+    always_moving(job, ["mpirun", "--oversubscribe", "-n", "2", ARGUMENTS[0]], ["0: 300", "1: 300"])
+
+
 def test_stranded(job):
     """A call that needs home fails if the job cannot go there."""
     job.move(AWAY)
@@ -295,7 +324,7 @@ def test_stranded(job):
 if sys.argv[1] == "job":
     interpret()
 else:
-    CTL, AWAY, OTHER = sys.argv[2:]
+    CTL, AWAY, OTHER, *ARGUMENTS = sys.argv[2:]
     directory = tempfile.mkdtemp()
     os.chdir(directory)
     the_job = Job()
