@@ -145,7 +145,6 @@ static int check_head(struct ctm_image_state *st, const void *data, u32 len, con
 	st->threads = h->threads;
 	st->leader = h->leader;
 	st->uid = h->uid;
-	st->ipc = !!(h->flags & CTM_ADOPT_IPC);
 	return 0;
 }
 
@@ -434,14 +433,7 @@ static bool sysv_ok(u64 id, u64 key, u64 mode, u64 uid, u64 gid)
 	       gid < 0xffffffff;
 }
 
-/* The name must be a single path component, so that it cannot escape /dev/shm. */
-static bool shm_name_ok(const char *name, u32 len)
-{
-	return len && len <= 255 && no_nul(name, len) && !memchr(name, '/', len) &&
-	       !(name[0] == '.' && (len == 1 || (len == 2 && name[1] == '.')));
-}
-
-static bool memfd_ok(const struct ctm_image_state *st, const struct ctm_rec_file *f)
+static bool memfd_ok(const struct ctm_rec_file *f)
 {
 	bool owned = !f->u[0] && f->u[2] < 0xffffffff && f->u[3] < 0xffffffff;
 
@@ -449,8 +441,6 @@ static bool memfd_ok(const struct ctm_image_state *st, const struct ctm_rec_file
 		return false;
 	if (f->u[1] == CTM_MEMFD_FILE)
 		return owned && path_ok(f->path, f->path_len);
-	if (f->u[1] == CTM_MEMFD_NAMED)
-		return owned && st->ipc && shm_name_ok(f->path, f->path_len);
 	return f->path_len <= MEMFD_NAME_MAX && no_nul(f->path, f->path_len) && f->u[0] <= 0x3f &&
 	       f->u[1] <= 1;
 }
@@ -485,7 +475,7 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 		return path_ok(f->path, f->path_len) && f->peer &&
 		       removed_ok(f->path, f->path_len, f->peer);
 	case CTM_FILE_MEMFD:
-		return memfd_ok(st, f);
+		return memfd_ok(f);
 	case CTM_FILE_HOME:
 		return !f->path_len && f->handle && !(f->mode & 07777);
 	case CTM_FILE_PIPE_R:

@@ -379,11 +379,10 @@ struct ctm_rec_platform {
  * @CTM_FILE_EPOLL: EPOLL records hold the entries.
  * @CTM_FILE_MEMFD: A memory-backed file of size bytes, with its contents in FILEDATA. If the file
  *      was opened more than once, peer is the id of the first FILE, which has the contents. u[4]
- *      is log2 of the hugetlb page size, or 0. u[1] selects one of four variants. 0 is a memfd,
+ *      is log2 of the hugetlb page size, or 0. u[1] selects one of three variants. 0 is a memfd,
  *      with its name in path and its seals in u[0]. 1 is anonymous shared memory, which has no FD.
- *      CTM_MEMFD_FILE is an unlinked file, with its former path. CTM_MEMFD_NAMED is a file in
- *      /dev/shm, with its name in path; it needs CTM_ADOPT_IPC in HEAD. The last two have their
- *      uid in u[2] and their gid in u[3].
+ *      CTM_MEMFD_FILE is an unlinked file, with its former path. It has its uid in u[2] and
+ *      its gid in u[3].
  * @CTM_FILE_TTY: The slave end of the capsule's own terminal.
  * @CTM_FILE_SOCKPAIR: One end of the connected unix socket pair number peer. If no FILE has the
  *      other end, that end was closed. u[0] is the type, u[1] SO_SNDBUF as the kernel reports it
@@ -442,8 +441,7 @@ enum ctm_file_kind {
 #define CTM_SOCKET_SHUTDOWN	3u	/* in u[4] of a SOCKPAIR or SOCKET */
 #define CTM_SOCKET_PASSCRED	4u	/* in u[4] of a SOCKPAIR: SO_PASSCRED */
 #define CTM_SOCKET_RESET	8u	/* likewise: the other end was closed with unread data */
-#define CTM_MEMFD_FILE		2	/* values of u[1] for CTM_FILE_MEMFD */
-#define CTM_MEMFD_NAMED		3
+#define CTM_MEMFD_FILE		2	/* a value of u[1] for CTM_FILE_MEMFD */
 
 /* FILE: an open file description, shared by the FDs that refer to it. See enum ctm_file_kind. */
 struct ctm_rec_file {
@@ -930,7 +928,6 @@ struct ctm_image_state {
 	__u64 vdso, vdso_len;
 	__u64 vvar, vvar_len;
 	__u32 applied;		/* entries seen in APPLIED records */
-	__u32 ipc;		/* HEAD has CTM_ADOPT_IPC */
 	__u32 filters, next_confined;	/* member's FILTERs; lowest thread for next CONFINED */
 	__u32 usage_next;	/* the "who" expected in the next USAGE */
 	__u64 used_ns;		/* CPU time in the member's USAGE records */

@@ -115,7 +115,7 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 	bool alone = !ctm_open_outside(t, o) && !ctm_is_removed(file_user_path(o->file));
 	bool asked = true;
 
-	if (ctm_named_shm_classify(t, o) || ctm_shmem_classify(t, o))
+	if (ctm_shmem_classify(t, o))
 		return;
 	if (!strcmp(sb->s_type->name, "mqueue")) {
 		refuse_file(o, "a message queue (mq_open)");
@@ -273,7 +273,7 @@ static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 	else if (!t->at_home)
 		o->relock = "holds a lock on a file that was opened away from home";
 	else if (!S_ISREG(file_inode(o->file)->i_mode) || ctm_is_shmem(o->file) ||
-		 ctm_is_named_shm(t->own_shm, o->file) || ctm_removed_mapped(t, o->file))
+		 ctm_removed_mapped(t, o->file))
 		o->relock = "holds a lock on what is not a file on a disk";
 	else if (held & CTM_HELD_POSIX && o->file->f_op->lock)
 		refuse_file(o, "holds a file lock (fcntl) that a server knows of");
@@ -384,8 +384,7 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 	if (!ctm_file_locked(o->file, t->tree, t->fork) && ctm_dir_removed_classify(t, o))
 		return;
 	if (o->file->f_mode & FMODE_PATH) {
-		if (!ctm_named_shm_classify(t, o))
-			classify_place(t, o, "a place (O_PATH)");
+		classify_place(t, o, "a place (O_PATH)");
 		return;
 	}
 	if (classify_locked(t, o))
@@ -436,10 +435,10 @@ static struct ctm_open *find_mapped(struct ctm_files *t, const struct file *f)
 	return NULL;
 }
 
-/* Make room for one more entry per mapped file, System V segment and name in /dev/shm. */
+/* Make room for one more entry per mapped file and System V segment. */
 static int make_room(struct ctm_files *t)
 {
-	unsigned int i, want = t->n + t->nsegments + t->nnames;
+	unsigned int i, want = t->n + t->nsegments;
 	struct ctm_tgroup *m;
 	struct ctm_open *o;
 
@@ -608,22 +607,6 @@ static void add_segments(struct ctm_files *t)
 		ctm_files_add(t, t->segment[i].file, false)->segment = &t->segment[i];
 }
 
-/* The files in /dev/shm must be dumped even if no member has them open. */
-static int add_names(struct ctm_files *t)
-{
-	unsigned int i;
-	struct file *f;
-
-	for (i = 0; t->c && i < t->nnames; i++) {
-		f = ctm_name_open(&t->name[i]);
-		if (IS_ERR(f))
-			return PTR_ERR(f);
-		ctm_files_add(t, f, false);
-		fput(f);
-	}
-	return 0;
-}
-
 /* Find the segment of a mapping. Each attachment has its own struct file. */
 static struct ctm_open *find_segment(struct ctm_files *t, struct ctm_area *a)
 {
@@ -653,8 +636,7 @@ static void map_shmem(struct ctm_files *t, struct ctm_area *a)
 /* Check whether the contents go in the image: shared memory, or a shared unlinked file. */
 static bool is_carried(const struct ctm_files *t, const struct ctm_area *a)
 {
-	return ctm_is_shmem(a->file) || ctm_is_named_shm(t->own_shm, a->file) ||
-	       ctm_removed_mapped(t, a->file) ||
+	return ctm_is_shmem(a->file) || ctm_removed_mapped(t, a->file) ||
 	       (a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
 		!ctm_rfile_handle(a->file) &&
 		ctm_removed_goes(a->file, t->at_home && !t->checkpoint, t->fork));
@@ -693,13 +675,9 @@ int ctm_files_classify(struct ctm_files *t)
 
 	t->homefs = ctm_homefs(t->p, t->fork, t->checkpoint);
 	if (!err)
-		err = ctm_names_get(t);
-	if (!err)
 		err = make_room(t);
-	if (!err) {
+	if (!err)
 		add_segments(t);
-		err = add_names(t);
-	}
 	if (!err)
 		ctm_each_tgroup(m, t->tree)
 			map_areas(t, &m->areas);
@@ -760,27 +738,6 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 	if (x->at_home && (o->kind == CTM_FILE_HOME || o->held) && !o->refused[0])
 		ctm_explain_file_reboot(x, o->file, buf);
 	x->leader = x->top;
-}
-
-static void explain_names(struct ctm_explain_ctx *x, const struct ctm_files *t)
-{
-	unsigned int i, k;
-	const char *why;
-
-	for (i = 0; i < t->nnames; i++) {
-		for (k = 0; k < t->n; k++)
-			if (file_inode(t->o[k].file) == d_inode(t->name[i].dentry))
-				break;
-		if (k < t->n && d_is_reg(t->name[i].dentry))	/* checked as an open file */
-			continue;
-		why = t->fork ? "memory in /dev/shm, which a child elsewhere cannot share" :
-		      ctm_name_refused(t, &t->name[i]);
-		if (why) {
-			x->unsure |= !t->fork;	/* a running member may be changing it */
-			ctm_stop(x, "%s (%pd): %s", why, t->name[i].dentry,
-				 ctm_refusal_text(x->checkpoint));
-		}
-	}
 }
 
 static int fd_of_epoll(const void *arg, struct file *f, unsigned int fd)
@@ -845,8 +802,6 @@ void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree)
 		err = ctm_files_classify(&t);
 	for (i = 0; !err && i < t.n; i++)
 		explain_one(x, &t.o[i], buf);
-	if (!err)
-		explain_names(x, &t);
 	if (!err && x->offer)
 		ctm_explain_offered(x, &t);
 	if (!err && count_home(&t) > CTM_RFILES_MAX)

@@ -221,7 +221,6 @@ void ctm_files_put(struct ctm_files *t)
 {
 	files_clear(t);
 	ctm_segments_put(t);
-	ctm_names_put(t);
 }
 
 void ctm_dump_left(struct ctm_dump *c)

@@ -99,11 +99,6 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 		ctm_segment_fill(o, r);
 		return 0;
 	case CTM_FILE_MEMFD:
-		if (o->shm_name) {
-			ctm_named_shm_fill(o, r);
-			*name = o->shm_name;
-			return 0;
-		}
 		if (!o->removed)
 			return ctm_shmem_fill(o, r, name);
 		ctm_removed_fill(o, r);

@@ -317,7 +317,6 @@ struct ctm_segment {
  *	for refusing the migration if that is not possible.
  * @in_memory: HOME or @held: it has a shared mapping that is served by the home node
  * @removed: MEMFD: it is an unlinked file (see unlinked.c)
- * @shm_name: MEMFD: its name in /dev/shm (see named_shm.c); valid while the capsule is frozen
  * @again: PIPE: it has other opens than the two that pipe(2) creates
  * @named: PIPE: it is a FIFO that still has its name
  * @carries: it is a socket with descriptors in its receive queue
@@ -348,7 +347,6 @@ struct ctm_open {
 	const char *relock;
 	bool in_memory;
 	bool removed;
-	const char *shm_name;
 	bool again;
 	bool named;
 	bool carries;
@@ -386,9 +384,6 @@ struct ctm_files {
 	unsigned int nfds, fd_room;
 	struct ctm_segment *segment;
 	unsigned int nsegments, segments_at;	/* index in @o of the first segment */
-	const struct super_block *own_shm;	/* from ctm_own_shm() */
-	struct path *name;		/* all entries of that /dev/shm */
-	unsigned int nnames;
 };
 
 /**
@@ -727,44 +722,6 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o);
  * Return: the hash, or 0 if the file is too large, is being written or could not be read in time.
  */
 u64 ctm_file_hash(const struct path *path, const struct kstat *st, unsigned long deadline);
-
-/* ---- named_shm.c ---- */
-/**
- * ctm_own_shm() - identify the capsule's private /dev/shm
- * @p: capsule
- * @leader: its leader
- *
- * Context: May sleep.
- * Return: the super block, for comparison only, or NULL unless it was started with "run --ipc".
- */
-const struct super_block *ctm_own_shm(struct ctm_process *p, struct task_struct *leader);
-/**
- * ctm_is_named_shm() - check whether a file is named shared memory that migrates
- * @own_shm: result of ctm_own_shm()
- * @f: file
- *
- * Return: true if @f is a regular file that is still linked in the private /dev/shm.
- */
-bool ctm_is_named_shm(const struct super_block *own_shm, const struct file *f);
-/**
- * ctm_names_get() - list the entries of the private /dev/shm
- * @t: file table, which receives them
- *
- * Return: 0, -EMFILE if there are too many, or another -errno.
- */
-int ctm_names_get(struct ctm_files *t);
-void ctm_names_put(struct ctm_files *t);
-struct file *ctm_name_open(const struct path *name);	/* for any file type; or ERR_PTR() */
-/**
- * ctm_name_refused() - check whether an entry of the private /dev/shm can migrate
- * @t: file table
- * @name: the entry
- *
- * Return: the reason why it cannot, or NULL.
- */
-const char *ctm_name_refused(const struct ctm_files *t, const struct path *name);
-bool ctm_named_shm_classify(struct ctm_files *t, struct ctm_open *o);
-void ctm_named_shm_fill(const struct ctm_open *o, struct ctm_rec_file *r);
 
 /* ---- sysv.c ---- */
 /**

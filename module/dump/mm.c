@@ -293,15 +293,8 @@ static bool stays_home(const struct ctm_explain_ctx *x, const struct ctm_area *a
 	return !x->fork && !(a->vm_flags & VM_LOCKED) && (x->at_home || ctm_rfile_handle(a->file));
 }
 
-/* Is this shared memory rather than an ordinary file? @own_shm is the result of ctm_own_shm(). */
-static bool is_shared_memory(const struct ctm_area *a, const struct super_block *own_shm)
-{
-	return ctm_is_shmem(a->file) || ctm_is_named_shm(own_shm, a->file);
-}
-
 static void explain_areas(struct ctm_explain_ctx *x, const struct ctm_areas *as, char *buf)
 {
-	const struct super_block *own_shm = ctm_own_shm(x->p, x->leader);
 	const struct file *told = NULL;
 	unsigned int i;
 
@@ -312,12 +305,12 @@ static void explain_areas(struct ctm_explain_ctx *x, const struct ctm_areas *as,
 			continue;
 		if (a->refused)
 			refuse_area(x, a, a->refused, buf);
-		else if (x->fork && a->kind == CTM_VMA_FILE_SHARED && is_shared_memory(a, own_shm))
+		else if (x->fork && a->kind == CTM_VMA_FILE_SHARED && ctm_is_shmem(a->file))
 			refuse_area(x, a,
 				    "shared memory, which a child on another node cannot share",
 				    buf);
 		else if (a->kind == CTM_VMA_FILE_SHARED && a->vm_flags & VM_MAYWRITE &&
-			 !is_shared_memory(a, own_shm) &&
+			 !ctm_is_shmem(a->file) &&
 			 !ctm_removed_goes(a->file, x->at_home, x->fork) &&
 			 !x->checkpoint && !ctm_fs_shared(file_user_path(a->file)->dentry->d_sb) &&
 			 !stays_home(x, a))

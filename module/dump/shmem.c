@@ -91,14 +91,12 @@ static unsigned int count_opens(const struct ctm_files *t, const struct file *f,
  */
 bool ctm_shmem_outside(const struct ctm_files *t, struct inode *inode)
 {
-	unsigned int i, held = 0, have = 0;
+	unsigned int held = 0, have = 0;
 	const struct ctm_open *o;
 	struct dentry *alias;
 
 	ctm_each_open(o, t, inode)
 		have++;
-	for (i = 0; i < t->nnames; i++)
-		have += d_inode(t->name[i].dentry) == inode;
 	spin_lock(&inode->i_lock);
 	for_each_alias(alias, inode)
 		held += d_count(alias) - !d_unhashed(alias);

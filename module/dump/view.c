@@ -44,7 +44,7 @@ bool ctm_view_serves(struct ctm_files *t, const struct file *f)
 		return false;
 	if (!t->at_home)
 		return ctm_in_view(f);
-	if (!holds_files(inode->i_sb) || ctm_is_shmem(f) || ctm_is_named_shm(t->own_shm, f))
+	if (!holds_files(inode->i_sb) || ctm_is_shmem(f))
 		return false;
 	if (!ctm_fs_shared(inode->i_sb))
 		return true;

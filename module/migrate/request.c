@@ -98,8 +98,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	j->late = late;
 	j->trial = j->cap.trial = who == TRIAL || who == SURVEY;
 	j->shallow = who == SURVEY;
-	/* Files that a self-dump opens in /dev/shm are closed only on return to user space. */
-	j->more = !late && !(self && READ_ONCE(p->flags) & CTM_ADOPT_IPC);
+	j->more = !late;
 	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
 	j->resume = out->flags & CTM_MIGRATE_RESUME;
 	j->cap.self = self;

@@ -47,7 +47,7 @@ static inline void sample_head(struct sample *s)
 
 	h->magic = CTM_IMAGE_MAGIC;
 	h->version = CTM_IMAGE_VERSION;
-	h->flags = CTM_ADOPT_TTY | CTM_ADOPT_IPC;
+	h->flags = CTM_ADOPT_TTY;
 	h->gpid = CTM_GPID(1, 17);
 	h->epoch = 3;
 	h->leader = 2;

@@ -13,7 +13,7 @@
  *   memory    shared memory that contains locks, a memfd, an unlinked POSIX semaphore, and
  *             private memory
  *   sysv      System V memory and semaphores
- *   names     memory and semaphores in /dev/shm, which must also be private to the capsule
+ *   names     memory and semaphores in /dev/shm
  *   proc      partly read files under /proc/PID of a child and of its thread
  *   terminals pseudo terminals: one with a session and a job, one full of output, and an idle
  *             one with data queued in both directions

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Helpers for all parts of the keeper: messages to continuumd, and the capsule's IPC namespace
- * and terminal.
+ * Helpers for all parts of the keeper: messages to continuumd, and the capsule's terminal.
  */
 #include "restorer/pty.h"
 #include "restorer/str.h"
@@ -79,14 +78,6 @@ static void *map_buffer(struct keeper *k, size_t len)
 	if (sys_failed(at))
 		keeper_fail(k, -at, "memory");
 	return (void *)at;
-}
-
-void keeper_ipc(struct keeper *k)
-{
-	long ret = SYS(mount, "shm", "/dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, "mode=1777");
-
-	if (ret && ret != -ENOENT)
-		keeper_fail(k, -ret, "mount /dev/shm");
 }
 
 void keeper_pty(struct keeper *k, __u32 uid)

@@ -59,9 +59,6 @@ int keeper_receive_from(int socket, void *m, size_t size, int *fds, unsigned int
 /* Give the capsule a terminal. */
 void keeper_pty(struct keeper *k, __u32 uid);
 
-/* Give the capsule its own IPC namespace and /dev/shm. */
-void keeper_ipc(struct keeper *k);
-
 /* Return the keeper's login uid, or -1 if it has none. */
 __u32 keeper_read_loginuid(void);
 

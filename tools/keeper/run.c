@@ -312,8 +312,6 @@ void keeper_run(struct keeper *k)
 		.at_home = !(req.start->origin.confinement.flags & CTM_CONFINEMENT_EARLIER_BOOT),
 	};
 	keeper_confine(k, &req.place);
-	if (req.start->flags & CTM_ADOPT_IPC)
-		keeper_ipc(k);
 	if (req.start->flags & CTM_ADOPT_TTY)
 		terminal_make(k, req.start);
 	else if (req.start->tty_fds)

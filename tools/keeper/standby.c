@@ -125,8 +125,6 @@ void keeper_standby(struct keeper *k)
 		if (land.abroad)
 			names_set(k, &land.names);
 	}
-	if (k->flags & CTM_ADOPT_IPC)
-		keeper_ipc(k);
 	if (k->flags & CTM_ADOPT_TTY)
 		keeper_pty(k, land.uid);
 	if (k->flags & CTM_ADOPT_HOMEFS && land.abroad && k->view < 0)

@@ -109,7 +109,7 @@ void view_enter(struct keeper *k, const struct ctm_land *land)
 	must(k, SYS(mount, "home", STAGE, "fuse", MS_NOSUID | MS_NODEV, options), "mount");
 	SYS(close, fuse);
 	must(k, SYS(chdir, STAGE), "chdir");
-	shm = k->flags & CTM_ADOPT_IPC ? -ENOENT : clone_shm();
+	shm = clone_shm();
 	must(k, attach(proc, "/proc"), "/proc");
 	must(k, attach(SYS(open_tree, AT_FDCWD, "/dev", CLONE_TREE | AT_RECURSIVE), "/dev"), "/dev");
 	must(k, attach(SYS(open_tree, AT_FDCWD, "/sys", CLONE_TREE | AT_RECURSIVE), "/sys"), "/sys");

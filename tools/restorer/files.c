@@ -515,19 +515,6 @@ static long unlinked_make(struct restore *r, const struct ctm_rec_file *rec)
 	return fd;
 }
 
-/* Create a POSIX shared memory object in the capsule's private /dev/shm. */
-static long named_make(struct restore *r, const struct ctm_rec_file *rec)
-{
-	char name[sizeof("/dev/shm/") + 255];
-	long fd;
-
-	text_format(name, sizeof(name), "/dev/shm/%s", rec->path);
-	fd = restore_must(r, SYS(openat, AT_FDCWD, name, O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, 0600), "%s", name);
-	SYS(fchown, fd, rec->u[2], rec->u[3]);
-	restore_must(r, SYS(ftruncate, fd, rec->size), "%s: %llu bytes", name, rec->size);
-	return fd;
-}
-
 static long memfd_make(struct restore *r, const struct ctm_rec_file *rec)
 {
 	unsigned int huge = rec->u[4] ? MFD_HUGETLB | rec->u[4] << MFD_HUGE_SHIFT : 0;
@@ -562,8 +549,7 @@ static void memfd_take(struct restore *r, struct file_obj *f, const struct ctm_r
 	f->mode = rec->mode & 0777;
 	f->huge = rec->u[4];
 	f->memfd = rec->u[1] < CTM_MEMFD_FILE;
-	f->fd = temp_move(r, rec->u[1] == CTM_MEMFD_NAMED ? named_make(r, rec) :
-			     rec->u[1] == CTM_MEMFD_FILE ? unlinked_make(r, rec) : memfd_make(r, rec));
+	f->fd = temp_move(r, rec->u[1] == CTM_MEMFD_FILE ? unlinked_make(r, rec) : memfd_make(r, rec));
 	f->peer = rec->u[0];
 	if ((rec->oflags & (O_ACCMODE | O_APPEND | O_DIRECT)) == O_RDWR)
 		return;

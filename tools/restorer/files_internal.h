@@ -22,7 +22,7 @@ struct file_obj {
 	__u8 reachable;		/* SOCKET: can be reached by its name */
 	__u8 nonblock;		/* pidfds */
 	__u8 again;		/* pipes: @other is open for reading and writing */
-	__u8 memfd;		/* MEMFD: a real memfd, not an unlinked or named file */
+	__u8 memfd;		/* MEMFD: a real memfd, not an unlinked file */
 	__u8 huge;		/* MEMFD: log2 of the size of its hugetlb pages, or 0 */
 	__u8 set;		/* the credentials that it was opened with */
 	__u8 packets;		/* pipes: packet mode (O_DIRECT) */

@@ -995,7 +995,6 @@ struct ctm_pids {
  * - CTM_ADOPT_PLAIN_XSAVE: set by the module if the process starts on a CPU without XSAVEC.
  * - CTM_ADOPT_PIN: the cluster never migrates the process on its own.
  * - CTM_ADOPT_LINGER: its DIST_FORK descendants keep running after it has ended.
- * - CTM_ADOPT_IPC: the capsule has its own /dev/shm.
  * - CTM_ADOPT_HOMEFS: on a remote host it sees the home node's files; see struct ctm_homefs.
  *
  * The file becomes the keeper's file; see "Keeper and deputy files" below. Closing it ends the
@@ -1016,7 +1015,6 @@ struct ctm_adopt {
 #define CTM_ADOPT_TTY		(1u << 0)
 #define CTM_ADOPT_PIN		(1u << 1)
 #define CTM_ADOPT_LINGER	(1u << 2)
-#define CTM_ADOPT_IPC		(1u << 3)
 #define CTM_ADOPT_HOMEFS	(1u << 4)
 #define CTM_ADOPT_CPU		(3u << 12)
 #define CTM_ADOPT_CPU_OF(level)	((level) ? ((level) - 1u) << 12 : 0)
@@ -1024,7 +1022,7 @@ struct ctm_adopt {
 #define CTM_ADOPT_PLAIN_XSAVE	(1u << 14)
 #define CTM_ADOPT_FLAGS		(CTM_ADOPT_CPU | CTM_ADOPT_PLAIN_XSAVE | \
 				 CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | \
-				 CTM_ADOPT_IPC | CTM_ADOPT_HOMEFS)
+				 CTM_ADOPT_HOMEFS)
 
 /**
  * struct ctm_uts_names - the names that uname(2) reports to a process

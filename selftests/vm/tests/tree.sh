@@ -60,14 +60,8 @@ test_shares() { travels shares "$1"; }
 # System V shared memory and semaphores that only the members use.
 test_sysv() { travels shares sysv; }
 
-# POSIX shared memory migrates. The node's own files in /dev/shm are hidden and stay untouched.
-test_shm_names() {
-	local run_options=(--ipc)
-
-	on n1 sh -c 'echo outside >/dev/shm/shares.kept' && travels shares names || return
-	[ "$(on n1 cat /dev/shm/shares.kept)" = outside ] || { echo "what was outside is gone"; return 1; }
-	on n1 rm /dev/shm/shares.kept
-}
+# POSIX shared memory and semaphores are files in the /dev/shm of the home node.
+test_shm_names() { travels shares names; }
 
 # When the first process exits on a remote host, its remaining children are killed.
 test_tree_leaves() {

@@ -70,7 +70,6 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 		{ "ttl", required_argument, NULL, 'l' },
 		{ "lease", required_argument, NULL, 'L' },
 		{ "linger", no_argument, NULL, 'g' },
-		{ "ipc", no_argument, NULL, 'i' },
 		{ "fs", required_argument, NULL, 'f' },
 		{ "detach", no_argument, NULL, 'd' },
 		{ 0 }
@@ -88,8 +87,6 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 			opts->pin = true;
 		else if (option == 'g')
 			opts->linger = true;
-		else if (option == 'i')
-			opts->ipc = true;
 		else if (option == 'f' && strcmp(optarg, "home") && strcmp(optarg, "host"))
 			return usage_error("--fs needs \"home\" or \"host\", not \"%s\"", optarg);
 		else if (option == 'f')

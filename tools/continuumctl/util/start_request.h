@@ -16,7 +16,7 @@ struct tty;
 struct run_options {
 	const char *to;		/* node on which the command starts, or NULL */
 	bool queue;		/* wait for a free CPU first */
-	bool pin, linger, ipc, host_fs, detach, json;
+	bool pin, linger, host_fs, detach, json;
 	uint32_t ttl, lease_ms;	/* 0: the default */
 	const char *cpu;	/* the argument of --cpu, or NULL */
 	unsigned int cpu_level;	/* the baseline: N of x86-64-vN, or 0 */

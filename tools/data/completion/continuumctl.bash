@@ -57,7 +57,7 @@ _continuumctl_options() {
 	report) echo -d --duration -o --output -r --record ;;
 	trace) echo -j --json -d --duration -n --moves ;;
 	metrics) echo -p --processes -o --output ;;
-	run) echo --to --queue --cpu --pin --ttl --lease --linger --ipc --fs -d --detach -j --json ;;
+	run) echo --to --queue --cpu --pin --ttl --lease --linger --fs -d --detach -j --json ;;
 	restore) echo --force --as-new -d --detach -j --json --blocks ;;
 	migrate) echo -j --json --cluster --force ;;
 	kill) echo -j --json -s -u --user --family --all ;;
