@@ -43,6 +43,7 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 	r->oflags = f->f_flags & ~(O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC | O_CLOEXEC);
 	if (f->f_flags & __O_TMPFILE)		/* a creation flag, not a status flag */
 		r->oflags &= ~O_TMPFILE;
+	r->oflags &= ~__FMODE_EXEC;		/* execve(2) leaves it in the program's file */
 	r->pos = f->f_pos;
 	r->handle = o->handle;
 	r->peer = o->kind == CTM_FILE_MEMFD || o->kind == CTM_FILE_PTM || o->kind == CTM_FILE_PTS ?
