@@ -35,6 +35,7 @@ setup:
 
 # The programs below build the modules for the kernels that they boot.
 demo: setup
+	$(if $(FULL),tools/setup upgrade)
 	$(Q)$(MAKE) tools
 	tools/demo/demo
 
@@ -140,6 +141,7 @@ help:
 	@echo '     matrix          every kind of state through every kind of migration'
 	@echo '     hostile         fuzz-kernel, and a failure of each allocation in turn'
 	@echo '     deb             the packages, installed on Debian systems (needs root)'
+	@echo '     upgrade         rolling upgrades under jobs, from 6.1 to 6.12 and on to 7.2'
 	@echo '     outages         50 crashes of a home node, and 50 partitions of a minute'
 	@echo '     soak            200 migrations under load on 6.1, 20 on the other kernels'
 	@echo 'make check-debug   cluster tests on a kernel with KASAN, lockdep and kmemleak'

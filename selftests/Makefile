@@ -37,6 +37,9 @@ workloads: tools
 vm: tools workloads
 	$(Q)$(MAKE) -C $(top)/tools/lab
 
+jdk:
+	$(top)/tools/setup upgrade
+
 kernel-fuzz:
 	$(Q)$(MAKE) -C fuzz/kernel
 
@@ -59,4 +62,4 @@ kernel-debug:
 	$(top)/tools/kernels/kernel image debug
 
 .PHONY: all run_tests clean $(programs) tools tools-unit vm module-debug kernel-debug \
-	kernel-fuzz kcov-debug
+	kernel-fuzz kcov-debug jdk

@@ -3,7 +3,8 @@
 # Run the commands of docs/operating.md as they are written there. A command is a line in a
 # "console" block that starts with a prompt: NODE# (root), NODE$ (a user) or lab$ (a simulated
 # failure). Each must succeed. The shell variable $id carries over from one command to the next, on
-# any node. The "console systemd" blocks are for selftests/deb/run.
+# any node. The "console systemd" blocks are for selftests/deb/run, and the "console upgrade" block
+# is for selftests/vm/upgrade.
 
 names=(alpha beta gamma)
 
