@@ -23,6 +23,8 @@ static bool is_listed(struct ctm_process *p, void *arg)
 
 	if (p->gpid <= r->after || p->forking)
 		return false;
+	if (READ_ONCE(p->awaits))	/* even after its exit, if it has output for its home */
+		return true;
 	return p->here || p->limbo || (ctm_process_is_home(p) && (r->ended || !p->ended));
 }
 

@@ -123,7 +123,7 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 	if (p->ended)
 		out->cpu_ns = p->exit.cpu_ns;
 	memcpy(out->comm, p->comm, sizeof(out->comm));
-	if (p->here && p->state == CTM_STATE_RUNNING && READ_ONCE(p->awaits))
+	if (p->state == (p->here ? CTM_STATE_RUNNING : CTM_STATE_ENDED) && READ_ONCE(p->awaits))
 		out->state = CTM_STATE_WAITING;
 	if (!p->ended && !p->here && (p->limbo || (p->unconfirmed && p->entry & CTM_ENTRY_UNSURE)))
 		out->state = CTM_STATE_LIMBO;

@@ -397,6 +397,8 @@ void ctm_rfiles_ended(struct ctm_process *p)
 		/* The log may have to be delivered or repaired until home has the exit status. */
 		if (READ_ONCE(p->committed) || !READ_ONCE(host->log.head))
 			ctm_rhost_stop(host);
+		else
+			ctm_rhost_show_waiting(host);
 		ctm_rhost_put(host);
 	}
 	ctm_hlock_forget(rf);

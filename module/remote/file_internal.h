@@ -885,6 +885,7 @@ bool ctm_rhost_settled(struct ctm_rhost *host);
 /* These bracket a call that waits for home, so that ps can show it. They may sleep. */
 void ctm_rhost_enter(struct ctm_rhost *host);
 void ctm_rhost_leave(struct ctm_rhost *host);
+void ctm_rhost_show_waiting(struct ctm_rhost *host);
 void ctm_rkept_free(struct ctm_rhost *host);
 
 /* Only the link thread calls the following. */

@@ -80,15 +80,18 @@ bool ctm_rhost_cut_off(struct ctm_rhost *host)
 	       home.state != CTM_PEER_ALIVE;
 }
 
-static void show_waiting(struct ctm_rhost *host)
+/* A process that has exited waits until its output is delivered, which keeps this node up. */
+void ctm_rhost_show_waiting(struct ctm_rhost *host)
 {
 	struct ctm_process *p = ctm_process_find(host->gpid);
+	bool waits;
 
 	if (!p)
 		return;
 	spin_lock(&host->lock);
-	assign_bit(CTM_AWAITS_FILES, &p->awaits,
-		   host->away && !host->expired && !host->stop && atomic_read(&host->callers));
+	waits = READ_ONCE(p->here) ? host->away && atomic_read(&host->callers) :
+				     ctm_rlog_owes(host);
+	assign_bit(CTM_AWAITS_FILES, &p->awaits, waits && !host->expired && !ctm_rhost_lost(host));
 	spin_unlock(&host->lock);
 	ctm_process_put(p);
 }
@@ -96,13 +99,13 @@ static void show_waiting(struct ctm_rhost *host)
 void ctm_rhost_enter(struct ctm_rhost *host)
 {
 	if (atomic_inc_return(&host->callers) == 1 && READ_ONCE(host->away))
-		show_waiting(host);
+		ctm_rhost_show_waiting(host);
 }
 
 void ctm_rhost_leave(struct ctm_rhost *host)
 {
 	if (atomic_dec_and_test(&host->callers) && READ_ONCE(host->away))
-		show_waiting(host);
+		ctm_rhost_show_waiting(host);
 }
 
 void ctm_outage_end(struct ctm_rhost *host)
@@ -113,7 +116,7 @@ void ctm_outage_end(struct ctm_rhost *host)
 	host->away = false;
 	host->expired = false;
 	spin_unlock(&host->lock);
-	show_waiting(host);
+	ctm_rhost_show_waiting(host);
 }
 
 static bool has_caller(const struct ctm_rop *op, void *arg)
@@ -144,7 +147,7 @@ void ctm_outage_tick(struct ctm_rhost *host)
 		ctm_rnodes_wake(host);
 	}
 	wake_up_all(&host->room);
-	show_waiting(host);
+	ctm_rhost_show_waiting(host);
 }
 
 bool ctm_rhost_settled(struct ctm_rhost *host)

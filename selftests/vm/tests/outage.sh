@@ -102,7 +102,8 @@ outage_partition() {
 	ctl n2 ps | grep "^$file .*waiting (for n1)" || return
 	GPID=$log lines_advance 20 && [ "$(GPID=$log state n2)" = running ] || return
 	GPID=$ending
-	as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 lines_left && as n2 "$ctl" kill -s USR1 "$tty" || return
+	as n2 "$ctl" kill -s USR1 "$GPID" && as n2 "$ctl" kill -s USR1 "$tty" && poll 60 lines_waits &&
+		fails ctl n2 down 2>"$work/said" && grep "$GPID" "$work/said" || return
 	lab net n1 heal && all_alive || return
 	# The output is complete as soon as the status is known.
 	lines_exits 7 && log_whole || return
@@ -217,7 +218,7 @@ outage_at_random() {
 }
 
 outage_tests() {
-	add debug            "outage: home goes down and up under a job's log" test_outage_down
+	add gate,debug       "outage: home goes down and up under a job's log" test_outage_down
 	add debug,slow       "outage: a partition loses no output" healed outage_partition
 	add slow             "outage: kill and home_timeout end a wait" healed outage_timeout
 	add slow             "outage: files go on after a reboot" healed outage_reboot

@@ -276,7 +276,9 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 	if (report_findings(device, p, "stop: ", "left", "would be left: "))
 		return true;
 	if (!why && p->state != CTM_STATE_RUNNING && p->state != CTM_STATE_MOVING)
-		why = p->state == CTM_STATE_SUSPENDED ? "it is suspended" : "it cannot migrate now";
+		why = p->state == CTM_STATE_SUSPENDED ? "it is suspended" :
+		      p->state == CTM_STATE_WAITING ? "its home does not answer" :
+		      "it cannot migrate now";
 	if (!why && !force && report_findings(device, p, "note: it is pinned", NULL, NULL))
 		why = "it is pinned";
 	if (!why)
