@@ -68,6 +68,7 @@ static void hfile_release(struct kref *ref)
 		__fput_sync(hf->file);
 	else
 		fput(hf->file);
+	kfree(hf->path);
 	kfree(hf);
 }
 

@@ -189,6 +189,7 @@ struct ctm_hwait {
  * @log: it is the log of a detached process
  * @rewritten: see CTM_RW_REWRITTEN; accessed without a lock
  * @lost: a crash has lost data, and no call has failed for that yet; accessed without a lock
+ * @path: of a regular file when it was exported, or NULL
  * @reopened: entry in the list of files that were opened again (file_reopen.c)
  * @was_share: for such a file, ctm_rw_file.share from before the reboot
  * @found: for such a file, its size after the reboot
@@ -217,6 +218,7 @@ struct ctm_hfile {
 	u32 member;
 	bool pollable;
 	bool regular, log, rewritten, lost;
+	char *path;
 	struct list_head reopened;
 	u64 was_share;
 	loff_t found;

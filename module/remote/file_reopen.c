@@ -27,6 +27,28 @@ void ctm_reopen_init(void)
 	share_salt = get_random_u64();
 }
 
+static char *copy_path(struct file *f)
+{
+	char *buf = kmalloc(CTM_RW_PATH_MAX, GFP_KERNEL);
+	char *path = buf ? d_path(&f->f_path, buf, CTM_RW_PATH_MAX) : ERR_PTR(-ENOMEM);
+
+	path = IS_ERR(path) ? NULL : kstrndup(path, CTM_RW_PATH_MAX, GFP_KERNEL_ACCOUNT);
+	kfree(buf);
+	return path;
+}
+
+/*
+ * The mounts of a capsule are detached when it leaves, and the paths of its files then lack the
+ * mount point. Prefer the path from before that, unless the file has been renamed.
+ */
+static const char *choose_path(const char *first, const char *now)
+{
+	size_t len = strlen(now);
+
+	return first && strlen(first) > len && !strcmp(first + strlen(first) - len, now) ?
+	       first : now;
+}
+
 void ctm_hfile_classify(struct ctm_hfile *hf)
 {
 	struct file *f = hf->file;
@@ -34,6 +56,7 @@ void ctm_hfile_classify(struct ctm_hfile *hf)
 
 	INIT_LIST_HEAD(&hf->reopened);
 	hf->regular = S_ISREG(ctm_home_type(f));
+	hf->path = hf->regular ? copy_path(f) : NULL;
 	if (!hf->regular || !(f->f_mode & FMODE_WRITE))
 		return;
 	if (f->f_flags & O_APPEND) {
@@ -119,7 +142,8 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 		.share = cpu_to_le64((unsigned long)hf->file ^ share_salt),
 		.oflags = cpu_to_le32(hf->file->f_flags & REOPEN_FLAGS),
 	};
-	char *buf, *path;
+	const char *path;
+	char *now;
 
 	lockdep_assert_held(&hf->rf->send);
 	if (!hf->regular || identify(hf->file, &d, AT_STATX_DONT_SYNC))
@@ -127,11 +151,11 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 	ctm_hfile_state(hf, &d.state);
 	if (clean)
 		d.state.flags |= cpu_to_le32(CTM_RW_CLEAN);
-	buf = kmalloc(CTM_RW_PATH_MAX, GFP_KERNEL);
-	path = buf ? d_path(&hf->file->f_path, buf, CTM_RW_PATH_MAX) : ERR_PTR(-ENOMEM);
-	if (!IS_ERR(path))
+	now = copy_path(hf->file);
+	path = now ? choose_path(hf->path, now) : hf->path;
+	if (path)
 		ctm_rw_send(conn, CTM_RW_FILE, 0, &d, sizeof(d), path, strlen(path) + 1, false);
-	kfree(buf);
+	kfree(now);
 }
 
 /* O_NONBLOCK, because the path may name a FIFO by now. Each operation sets that flag anew. */
@@ -158,6 +182,45 @@ static struct file *open_same(const struct ctm_rw_file *was)
 	return f;
 }
 
+/*
+ * ext4 can record the size of an append before its data, so after a crash the last block of a file
+ * may end in zeros. Returns the size without them, or -1 if the file cannot be read.
+ */
+static loff_t size_of_data(struct file *f, const char *path)
+{
+	loff_t size = i_size_read(file_inode(f)), from = size - min_t(loff_t, size, PAGE_SIZE);
+	struct file *in = filp_open(path, O_RDONLY | O_LARGEFILE | O_NONBLOCK | O_NOCTTY, 0);
+	u8 *tail = kmalloc(PAGE_SIZE, GFP_KERNEL);
+	loff_t pos = from;
+	ssize_t n = -1;
+
+	if (!IS_ERR(in) && tail && file_inode(in) == file_inode(f))
+		n = kernel_read(in, tail, size - from, &pos);
+	while (n > 0 && !tail[n - 1])
+		n--;
+	if (!IS_ERR(in))
+		fput(in);
+	kfree(tail);
+	return n < 0 ? -1 : from + n;
+}
+
+/* Returns the size from which the file goes on. Sets *@damaged if its end cannot be trusted. */
+static loff_t check_end(struct file *f, const struct ctm_rw_file *was, bool *damaged)
+{
+	loff_t size = i_size_read(file_inode(f)), data;
+
+	*damaged = false;
+	if (ctm_rw_has(&was->state, CTM_RW_CLEAN) || !(f->f_mode & FMODE_WRITE))
+		return size;
+	data = size_of_data(f, (const char *)(was + 1));
+	/* The host writes the end of a log again. */
+	if (data >= 0 && data < size && ctm_rw_has(&was->state, CTM_RW_LOG) &&
+	    !vfs_truncate(&f->f_path, data))
+		return data;
+	*damaged = data != size;
+	return size;
+}
+
 /* Returns the file that a process which shared @was has opened already, or NULL. */
 static struct ctm_hfile *find_shared(const struct ctm_rw_file *was, const struct file *f)
 {
@@ -174,6 +237,8 @@ static struct ctm_hfile *find_shared(const struct ctm_rw_file *was, const struct
 static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struct file *f)
 {
 	struct ctm_hfile *first, *hf;
+	bool damaged;
+	loff_t found = check_end(f, was, &damaged);
 	int err = -ENOMEM;
 
 	mutex_lock(&reopened_lock);
@@ -183,11 +248,11 @@ static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struc
 		goto out;
 	hf->handle = le64_to_cpu(was->handle);
 	hf->was_share = le64_to_cpu(was->share);
-	hf->found = first ? first->found : i_size_read(file_inode(f));
+	hf->found = first ? first->found : found;
 	hf->log = ctm_rw_has(&was->state, CTM_RW_LOG);
 	hf->rewritten = false;
 	/* The host repairs a log, or reports the loss itself. */
-	hf->lost = !hf->log && ctm_reopen_has_lost(&was->state, hf->found);
+	hf->lost = !hf->log && (damaged || ctm_reopen_has_lost(&was->state, hf->found));
 	if (!first)
 		f->f_pos = min_t(u64, ctm_reopen_pos(&was->state, hf->found), LLONG_MAX);
 	err = ctm_home_insert(op, hf);
