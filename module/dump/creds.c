@@ -208,10 +208,12 @@ static void explain_view(struct ctm_explain_ctx *x, const struct cred *cred)
 	bool root = uid_eq(task_uid(x->top), GLOBAL_ROOT_UID);
 
 	if (root && x->leader == x->top && !ctm_node_allow_root())
-		ctm_stop(x, "belongs to root, whose files its home does not serve (allow_root): cannot move");
+		ctm_stop(x,
+			 "belongs to root, whose files its home does not serve (allow_root): cannot move");
 	else if (!root && (!ctm_cred_one_identity(cred) || !cap_isclear(cred->cap_permitted) ||
 			   !uid_eq(cred->uid, task_uid(x->top))))
-		ctm_stop(x, "is set-user-ID or has capabilities, which its home's files would not honour elsewhere: cannot move");
+		ctm_stop(x,
+			 "is set-user-ID or has capabilities, which its home's files would not honour elsewhere: cannot move");
 }
 
 void ctm_explain_creds(struct ctm_explain_ctx *x)

@@ -39,7 +39,8 @@ static u64 hash_contents(const struct path *path, unsigned long deadline)
 	loff_t pos = 0;
 	u64 hash = 0;
 
-	while (buf && (n = kernel_read(f, buf, CHUNK, &pos)) > 0 && time_before(jiffies, deadline)) {
+	while (buf && (n = kernel_read(f, buf, CHUNK, &pos)) > 0 &&
+	       time_before(jiffies, deadline)) {
 		hash = xxh64(buf, n, hash);
 		cond_resched();
 	}

@@ -188,7 +188,8 @@ static u32 put_exe(struct ctm_dump *c, char *buf, char *scratch)
 		path = ctm_path(file_user_path(exe), scratch);
 		if (!IS_ERR(path))
 			len = scnprintf(buf, CTM_PATH_MAX, "%s%s",
-					view && id && id->flags & CTM_IDENT_MAPPED ? "/" : "", path);
+					view && id && id->flags & CTM_IDENT_MAPPED ? "/" : "",
+					path);
 	}
 	fput(exe);
 	return len;

@@ -99,7 +99,7 @@ void ctm_home_drop_mounts(struct ctm_rfiles *rf)
 	mutex_unlock(&rf->send);
 }
 
-/* Finds the current task's mount of the file system, by the path of the file or of its directory. */
+/* Find the current task's mount of the file system, by the path of the file or its directory. */
 static int find_own_mount(const struct file *f, struct path *found)
 {
 	char *buf = kmalloc(PATH_MAX, GFP_KERNEL), *name;

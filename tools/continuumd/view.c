@@ -44,10 +44,10 @@ static _Noreturn void become_service(int listener)
 	char path[PATH_MAX + sizeof(PROGRAM)];
 	const char *slash = strrchr(configuration->keeper, '/');
 
-	snprintf(path, sizeof(path), "%.*s" PROGRAM, slash ? (int)(slash + 1 - configuration->keeper) : 0,
-		 configuration->keeper);
-	if (setsid() >= 0 && !chdir("/") && dup2(listener, SOCKET_FD) >= 0 && !fcntl(SOCKET_FD, F_SETFD, 0) &&
-	    !close_range(SOCKET_FD + 1, ~0U, 0))
+	snprintf(path, sizeof(path), "%.*s" PROGRAM,
+		 slash ? (int)(slash + 1 - configuration->keeper) : 0, configuration->keeper);
+	if (setsid() >= 0 && !chdir("/") && dup2(listener, SOCKET_FD) >= 0 &&
+	    !fcntl(SOCKET_FD, F_SETFD, 0) && !close_range(SOCKET_FD + 1, ~0U, 0))
 		execl(path, PROGRAM, NULL);
 	log_error("%s: %s", path, strerror(errno));
 	_exit(1);
@@ -59,7 +59,8 @@ static int start_service(void)
 
 	unlink(VIEW_SOCKET);
 	if (listener >= 0 && !fchmod(listener, 0600) &&
-	    !bind(listener, (const struct sockaddr *)&address, sizeof(address)) && !listen(listener, SOMAXCONN))
+	    !bind(listener, (const struct sockaddr *)&address, sizeof(address)) &&
+	    !listen(listener, SOMAXCONN))
 		fd = connect_service();
 	if (fd >= 0 && !fork())
 		become_service(listener);

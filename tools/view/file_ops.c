@@ -14,11 +14,12 @@
 
 #define OPEN_FOR_EXEC	0x20	/* the kernel's __FMODE_EXEC */
 /* O_DIRECT concerns the host's cache. The others would make no sense for the path in /proc. */
-#define FLAGS_PASSED	(O_ACCMODE | O_APPEND | O_TRUNC | O_SYNC | O_DSYNC | O_NOATIME | O_DIRECTORY)
+#define FLAGS_PASSED (O_ACCMODE | O_APPEND | O_TRUNC | O_SYNC | O_DSYNC | O_NOATIME | O_DIRECTORY)
 
 static char buffer[FRAME_DATA_MAX] __attribute__((aligned(4096)));
 
-/* Return a descriptor for the request's file, or reply with an error and return a negative number. */
+/* Return a descriptor for the request's file, or reply with an error and return a negative number.
+ */
 static int fd_or_reply(fuse_req_t req, const struct fuse_file_info *info)
 {
 	int fd = file_fd(file_of(info->fh));
@@ -40,7 +41,9 @@ static int open_node(struct node *node, struct fuse_file_info *info)
 		return -ESTALE;
 	if (info->flags & OPEN_FOR_EXEC && faccessat(AT_FDCWD, fd_path(fd), X_OK, AT_EACCESS))
 		return -errno;
-	return file_enter(node, (int)checked(open(fd_path(fd), (info->flags & FLAGS_PASSED) | O_CLOEXEC)), info);
+	return file_enter(node,
+			  (int)checked(open(fd_path(fd), (info->flags & FLAGS_PASSED) | O_CLOEXEC)),
+			  info);
 }
 
 static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
@@ -66,7 +69,8 @@ static int create_file(struct node *parent, const char *name, int flags, mode_t 
 	return (int)checked(openat(fd, name, passed | O_CREAT | O_EXCL, mode));
 }
 
-static void do_create(fuse_req_t req, fuse_ino_t id, const char *name, mode_t mode, struct fuse_file_info *info)
+static void do_create(fuse_req_t req, fuse_ino_t id, const char *name, mode_t mode,
+		      struct fuse_file_info *info)
 {
 	struct node *parent = node_of(id);
 	struct fuse_entry_param entry;
@@ -78,7 +82,8 @@ static void do_create(fuse_req_t req, fuse_ino_t id, const char *name, mode_t mo
 	}
 	umask(fuse_req_ctx(req)->umask);
 	fd = create_file(parent, name, info->flags, mode);
-	/* Another process has created it since the host looked. The host's kernel then starts over. */
+	/* Another process has created it since the host looked. The host's kernel then starts over.
+	 */
 	if (fd < 0) {
 		reply_result(req, fd == -EEXIST && !(info->flags & O_EXCL) ? -ESTALE : fd);
 		return;
@@ -119,7 +124,8 @@ static void match_flags(int fd, int flags)
 		fcntl(fd, F_SETFL, wanted);
 }
 
-static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fuse_file_info *info)
+static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
+		    struct fuse_file_info *info)
 {
 	int fd = fd_or_reply(req, info);
 	long got;
@@ -129,7 +135,8 @@ static void do_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, st
 	got = checked(pread(fd, buffer, size < sizeof(buffer) ? size : sizeof(buffer), offset));
 	if (got == -EINVAL) {
 		match_flags(fd, info->flags);
-		got = checked(pread(fd, buffer, size < sizeof(buffer) ? size : sizeof(buffer), offset));
+		got = checked(
+			pread(fd, buffer, size < sizeof(buffer) ? size : sizeof(buffer), offset));
 	}
 	close(fd);
 	files_hint(node_of(id), PAGES_FILL);
@@ -164,8 +171,9 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 		return;
 	match_flags(fd, info->writepage ? 0 : info->flags);
 	if (info->writepage && files_conflict(file->node))
-		log_warning("process %s: \"%s\" was changed at home while its host was cut off and had it mapped",
-			    server.job, file->node->name ?: "?");
+		log_warning(
+			"process %s: \"%s\" was changed at home while its host was cut off and had it mapped",
+			server.job, file->node->name ?: "?");
 	else
 		put = write_data(fd, data, size, offset, info->writepage);
 	close(fd);
@@ -175,7 +183,9 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 	}
 	file_set_dirty(file, true);
 	files_hint(file->node, !info->writepage && ((file->record.flags & O_ACCMODE) == O_WRONLY ||
-						     info->flags & O_DIRECT) ? PAGES_BYPASS : PAGES_FILL);
+						    info->flags & O_DIRECT) ?
+				       PAGES_BYPASS :
+				       PAGES_FILL);
 	fuse_reply_write(req, (size_t)put);
 }
 
@@ -206,7 +216,8 @@ static void do_fallocate(fuse_req_t req, fuse_ino_t id, int mode, off_t offset, 
 }
 
 /* Only SEEK_DATA and SEEK_HOLE get here. The position that counts is the host's. */
-static void do_lseek(fuse_req_t req, fuse_ino_t id, off_t offset, int whence, struct fuse_file_info *info)
+static void do_lseek(fuse_req_t req, fuse_ino_t id, off_t offset, int whence,
+		     struct fuse_file_info *info)
 {
 	int fd = fd_or_reply(req, info);
 	long result;
@@ -222,8 +233,9 @@ static void do_lseek(fuse_req_t req, fuse_ino_t id, off_t offset, int whence, st
 		fuse_reply_lseek(req, result);
 }
 
-static void do_copy(fuse_req_t req, fuse_ino_t id, off_t offset, struct fuse_file_info *info, fuse_ino_t to_id,
-		    off_t to_offset, struct fuse_file_info *to_info, size_t size, int flags)
+static void do_copy(fuse_req_t req, fuse_ino_t id, off_t offset, struct fuse_file_info *info,
+		    fuse_ino_t to_id, off_t to_offset, struct fuse_file_info *to_info, size_t size,
+		    int flags)
 {
 	int from = fd_or_reply(req, info), to = from < 0 ? from : fd_or_reply(req, to_info);
 	long put;
@@ -232,7 +244,8 @@ static void do_copy(fuse_req_t req, fuse_ino_t id, off_t offset, struct fuse_fil
 	if (to >= 0) {
 		/* A short copy keeps this server responsive. */
 		size = size < 64 * FRAME_DATA_MAX ? size : 64 * FRAME_DATA_MAX;
-		put = checked(copy_file_range(from, &offset, to, &to_offset, size, (unsigned int)flags));
+		put = checked(
+			copy_file_range(from, &offset, to, &to_offset, size, (unsigned int)flags));
 		close(to);
 		if (put < 0) {
 			reply_result(req, put);
@@ -247,8 +260,9 @@ static void do_copy(fuse_req_t req, fuse_ino_t id, off_t offset, struct fuse_fil
 }
 
 /* Only the attributes of chattr(1) are passed on; other requests have pointers or descriptors. */
-static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *arg, struct fuse_file_info *info,
-		     unsigned int flags, const void *in, size_t in_size, size_t out_size)
+static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *arg,
+		     struct fuse_file_info *info, unsigned int flags, const void *in,
+		     size_t in_size, size_t out_size)
 {
 	union { long flags; struct fsxattr more; } data = { 0 };
 	long result = -ENOTTY;
@@ -257,8 +271,9 @@ static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *
 	(void)id, (void)arg, (void)flags;
 	if (fd < 0)
 		return;
-	if ((command == FS_IOC_GETFLAGS || command == FS_IOC_SETFLAGS || command == FS_IOC_FSGETXATTR ||
-	     command == FS_IOC_FSSETXATTR) && in_size <= sizeof(data) && out_size <= sizeof(data)) {
+	if ((command == FS_IOC_GETFLAGS || command == FS_IOC_SETFLAGS ||
+	     command == FS_IOC_FSGETXATTR || command == FS_IOC_FSSETXATTR) &&
+	    in_size <= sizeof(data) && out_size <= sizeof(data)) {
 		if (in_size)
 			memcpy(&data, in, in_size);
 		result = checked(ioctl(fd, command, &data));
@@ -273,18 +288,20 @@ static void do_ioctl(fuse_req_t req, fuse_ino_t id, unsigned int command, void *
 /* ---- directories ---- */
 
 /* Convert as many entries as fit. *@offset is advanced behind the last one. */
-static size_t convert_entries(fuse_req_t req, const char *entries, size_t size, char *to, size_t room,
-			      off_t *offset)
+static size_t convert_entries(fuse_req_t req, const char *entries, size_t size, char *to,
+			      size_t room, off_t *offset)
 {
 	size_t used = 0;
 
-	for (const struct dirent64 *entry; size; size -= entry->d_reclen, entries += entry->d_reclen) {
+	for (const struct dirent64 *entry; size;
+	     size -= entry->d_reclen, entries += entry->d_reclen) {
 		struct stat st;
 		size_t need;
 
 		entry = (const void *)entries;
 		st = (struct stat){ .st_ino = entry->d_ino, .st_mode = DTTOIF(entry->d_type) };
-		need = fuse_add_direntry(req, to + used, room - used, entry->d_name, &st, entry->d_off);
+		need = fuse_add_direntry(req, to + used, room - used, entry->d_name, &st,
+					 entry->d_off);
 		if (need > room - used)
 			break;
 		used += need;
@@ -299,7 +316,8 @@ static void seek_directory(int fd, off_t offset)
 		lseek(fd, offset, SEEK_SET);
 }
 
-static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fuse_file_info *info)
+static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
+		       struct fuse_file_info *info)
 {
 	char *reply = buffer + sizeof(buffer) / 2;
 	int fd = fd_or_reply(req, info);
@@ -314,8 +332,10 @@ static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 	if (got < 0) {
 		reply_result(req, got);
 	} else {
-		fuse_reply_buf(req, reply, convert_entries(req, buffer, (size_t)got, reply, size, &offset));
-		/* Go back now. On tmpfs an offset counts entries, some of which the job may remove. */
+		fuse_reply_buf(req, reply,
+			       convert_entries(req, buffer, (size_t)got, reply, size, &offset));
+		/* Go back now. On tmpfs an offset counts entries, some of which the job may remove.
+		 */
 		if (got)
 			seek_directory(fd, offset);
 	}

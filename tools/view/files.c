@@ -17,9 +17,9 @@
 #include "server.h"
 #include "service.h"
 
-#define RACY_NS		20000000	/* two changes within this time can get the same time stamp */
+#define RACY_NS 20000000 /* two changes within this time can get the same time stamp */
 #define OPENING_MS	1000
-#define MISSED_MS	9000		/* the service no longer holds up an opener after this time */
+#define MISSED_MS 9000 /* the service no longer holds up an opener after this time */
 #define DELETED		" (deleted)"
 
 static struct map by_id;
@@ -105,11 +105,13 @@ static void update_guard(struct node *node)
 	if (!wanted && node->guarded) {
 		message.type = SERVICE_UNGUARD;
 		send_with_fd(server.calls, &message, sizeof(message), -1);
-	} else if (wanted && !node->guarded && !node->unguarded && node->parent && is_local(node->fd)) {
+	} else if (wanted && !node->guarded && !node->unguarded && node->parent &&
+		   is_local(node->fd)) {
 		message.type = SERVICE_GUARD;
-		node->unguarded = send_with_fd(server.calls, &message, sizeof(message), node->fd) ||
-				  receive_with_fd(server.calls, &message, sizeof(message), &fd) != 1 ||
-				  message.error;
+		node->unguarded =
+			send_with_fd(server.calls, &message, sizeof(message), node->fd) ||
+			receive_with_fd(server.calls, &message, sizeof(message), &fd) != 1 ||
+			message.error;
 		node->guarded = !node->unguarded;
 	}
 	node->guarded &= wanted;
@@ -174,18 +176,21 @@ void files_hint(struct node *node, enum page_use use)
 		}
 	} else if (use == PAGES_BYPASS) {
 		flags |= FRAME_F_STALE;
-	} else if (!files_conflict(node) && (take_staleness(node, &st) || flags & FRAME_F_WRITTEN)) {
+	} else if (!files_conflict(node) &&
+		   (take_staleness(node, &st) || flags & FRAME_F_WRITTEN)) {
 		flags |= FRAME_F_STALE;
 	}
-	server.hint = (struct frame_head){ .flags = flags, .node = node->by_id.key, .ino = node->by_ino.key };
+	server.hint = (struct frame_head){ .flags = flags,
+					   .node = node->by_id.key,
+					   .ino = node->by_ino.key };
 }
 
 bool files_conflict(struct node *node)
 {
 	struct stat st;
 
-	return node->waiting && now_ms() - node->checking_since >= MISSED_MS && !fstat(node->fd, &st) &&
-	       !is_same_time(node->ctime, st.st_ctim);
+	return node->waiting && now_ms() - node->checking_since >= MISSED_MS &&
+	       !fstat(node->fd, &st) && !is_same_time(node->ctime, st.st_ctim);
 }
 
 static void send_check(struct node *node, uint16_t flags)
@@ -397,8 +402,8 @@ void files_reopen(void)
 			continue;
 		lost = file->record.table == server.table_id ? keep_file(file) : reopen_file(file);
 		if (lost) {
-			log_warning("process %s: calls on its open file \"%s\" fail with EIO: %s", server.job,
-				    file->node->name ?: "?", lost);
+			log_warning("process %s: calls on its open file \"%s\" fail with EIO: %s",
+				    server.job, file->node->name ?: "?", lost);
 			file->record.handle = 0;
 		}
 		file->record.table = server.table_id;
@@ -432,7 +437,8 @@ static void choose_alias(char *path, bool covered)
 		*slash = '/';
 	}
 	if (!usable)
-		sprintf(path, "/#%llu.%llu", (unsigned long long)adopting.inode, (unsigned long long)adopting.handle);
+		sprintf(path, "/#%llu.%llu", (unsigned long long)adopting.inode,
+			(unsigned long long)adopting.handle);
 	snprintf(adopting.alias, sizeof(adopting.alias), "%s", strrchr(path, '/') + 1);
 }
 
@@ -480,10 +486,12 @@ bool adopt_lookup(struct node *parent, const char *name, struct fuse_entry_param
 	int result;
 
 	if (server.runs || strcmp(name, adopting.alias) ||
-	    (strcmp(name, TMPFILE_NAME) && !fstatat(node_fd(parent), name, &st, AT_SYMLINK_NOFOLLOW)) ||
+	    (strcmp(name, TMPFILE_NAME) &&
+	     !fstatat(node_fd(parent), name, &st, AT_SYMLINK_NOFOLLOW)) ||
 	    homefs_call(server.table, CTM_HOMEFS_GET, &get))
 		return false;
-	result = node_enter((int)checked(open(fd_path(get.fd), O_PATH | O_CLOEXEC)), NULL, NULL, entry);
+	result = node_enter((int)checked(open(fd_path(get.fd), O_PATH | O_CLOEXEC)), NULL, NULL,
+			    entry);
 	close(get.fd);
 	return !result;
 }
@@ -492,8 +500,9 @@ bool adopt_open(struct node *node, struct fuse_file_info *info)
 {
 	static uint64_t last;
 
-	if (server.runs || !adopting.handle || adopting.handle == last || node->device != adopting.device ||
-	    node->by_ino.key != adopting.inode || node_fd(node) < 0)
+	if (server.runs || !adopting.handle || adopting.handle == last ||
+	    node->device != adopting.device || node->by_ino.key != adopting.inode ||
+	    node_fd(node) < 0)
 		return false;
 	last = adopting.handle;
 	if (adopting.locked)

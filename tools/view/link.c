@@ -26,7 +26,8 @@ static size_t wire_size(const struct frame_head *head)
 
 struct frame *frame_new(enum frame_type type, const void *data, size_t size)
 {
-	struct frame *frame = malloc(sizeof(*frame) + size + 8) ?: must_alloc(sizeof(*frame) + size + 8);
+	struct frame *frame =
+		malloc(sizeof(*frame) + size + 8) ?: must_alloc(sizeof(*frame) + size + 8);
 
 	*frame = (struct frame){ .users = 1, .head = { .type = type, .size = (uint32_t)size } };
 	if (data)
@@ -54,7 +55,8 @@ void link_queue(struct link *link, struct frame *frame)
 	link->queued += frame->head.size;
 }
 
-struct frame *link_send(struct link *link, enum frame_type type, uint64_t node, const void *data, size_t size)
+struct frame *link_send(struct link *link, enum frame_type type, uint64_t node, const void *data,
+			size_t size)
 {
 	struct frame *frame = frame_new(type, data, size);
 
@@ -123,13 +125,16 @@ static int gather_output(struct link *link, struct iovec *iov)
 	int n = 0;
 
 	if (link->extra_left)
-		iov[n++] = (struct iovec){ (char *)(&link->extra + 1) - link->extra_left, link->extra_left };
-	for (struct frame *frame = link->unsent; link->up && frame && n < IOV_COUNT; frame = frame->next) {
+		iov[n++] = (struct iovec){ (char *)(&link->extra + 1) - link->extra_left,
+					   link->extra_left };
+	for (struct frame *frame = link->unsent; link->up && frame && n < IOV_COUNT;
+	     frame = frame->next) {
 		if (!skip) {
 			frame->head.ack = link->received;
 			link->owed = 0;
 		}
-		iov[n++] = (struct iovec){ (char *)&frame->head + skip, wire_size(&frame->head) - skip };
+		iov[n++] = (struct iovec){ (char *)&frame->head + skip,
+					   wire_size(&frame->head) - skip };
 		skip = 0;
 	}
 	return n;

@@ -62,7 +62,8 @@ void frame_put(struct frame *frame);
 /* Queue a frame. The link takes over one reference. */
 void link_queue(struct link *link, struct frame *frame);
 /* Queue a new frame, and return it so that the caller can complete its header. */
-struct frame *link_send(struct link *link, enum frame_type type, uint64_t node, const void *data, size_t size);
+struct frame *link_send(struct link *link, enum frame_type type, uint64_t node, const void *data,
+			size_t size);
 
 /* Continue on the stream @fd, starting with a HELLO that has these flags. */
 void link_attach(struct link *link, int fd, uint16_t flags);

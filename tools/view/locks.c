@@ -34,8 +34,11 @@ static unsigned int interval_ms;
 static long lock_for_member(const struct file *file, uint64_t owner, struct flock *range, bool test)
 {
 	struct ctm_homefs lock = {
-		.flags = test ? CTM_HOMEFS_TEST : 0, .handle = file->record.handle, .pid = (int32_t)owner,
-		.type = (uint32_t)range->l_type, .start = (uint64_t)range->l_start,
+		.flags = test ? CTM_HOMEFS_TEST : 0,
+		.handle = file->record.handle,
+		.pid = (int32_t)owner,
+		.type = (uint32_t)range->l_type,
+		.start = (uint64_t)range->l_start,
 		.end = range->l_len ? (uint64_t)(range->l_start + range->l_len - 1) : RANGE_END,
 	};
 	long result = homefs_call(server.table, CTM_HOMEFS_LOCK, &lock);
@@ -128,7 +131,8 @@ void locks_interrupt(uint64_t unique)
 		end_wait(at, -EINTR);
 }
 
-static void do_getlk(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info, struct flock *range)
+static void do_getlk(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info,
+		     struct flock *range)
 {
 	struct wanted w = { .file = info->fh, .owner = info->lock_owner, .range = *range };
 	long result = try_lock(&w, true);
@@ -140,9 +144,12 @@ static void do_getlk(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info,
 		fuse_reply_lock(req, &w.range);
 }
 
-static void do_setlk(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info, struct flock *range, int wait)
+static void do_setlk(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info,
+		     struct flock *range, int wait)
 {
-	struct wanted w = { .req = req, .file = info->fh, .owner = info->lock_owner, .range = *range };
+	struct wanted w = {
+		.req = req, .file = info->fh, .owner = info->lock_owner, .range = *range
+	};
 
 	(void)id;
 	lock_or_wait(&w, wait);

@@ -75,10 +75,12 @@ static void add_shared(struct list *list)
 		remove_covered(list, mount->mnt_dir);
 		/* Do not ask the server, which may be down. */
 		if (!is_network_type(mount->mnt_type) ||
-		    statx(AT_FDCWD, mount->mnt_dir, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_INO, &root))
+		    statx(AT_FDCWD, mount->mnt_dir, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_INO,
+			  &root))
 			continue;
-		snprintf(identity, sizeof(identity), "%s %s %llu %d%d", mount->mnt_type, mount->mnt_fsname,
-			 (unsigned long long)root.stx_ino, !!hasmntopt(mount, "ro"), !!hasmntopt(mount, "noexec"));
+		snprintf(identity, sizeof(identity), "%s %s %llu %d%d", mount->mnt_type,
+			 mount->mnt_fsname, (unsigned long long)root.stx_ino,
+			 !!hasmntopt(mount, "ro"), !!hasmntopt(mount, "noexec"));
 		add_entry(list, VIEW_PATH_SHARED, mount->mnt_dir, identity);
 	}
 	if (table)
@@ -125,5 +127,6 @@ bool mounts_cover(const char *list, const char *path)
 	for (; *list; list += strlen(list) + 1)
 		if (is_within(path, list + 1, strcspn(list + 1, "\n")))
 			return true;
-	return is_within(path, "/dev", 4) || is_within(path, "/sys", 4) || is_within(path, "/proc", 5);
+	return is_within(path, "/dev", 4) || is_within(path, "/sys", 4) ||
+	       is_within(path, "/proc", 5);
 }

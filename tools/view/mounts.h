@@ -32,7 +32,8 @@ size_t mounts_describe(char *list, size_t room);
  */
 void mounts_in_common(const char *theirs, size_t size, char list[VIEW_TEXT_MAX]);
 
-/* Could a host hide @path of this node below a mount of its own? @list is from mounts_describe(). */
+/* Could a host hide @path of this node below a mount of its own? @list is from mounts_describe().
+ */
 bool mounts_cover(const char *list, const char *path);
 
 #endif /* VIEW_MOUNTS_H */

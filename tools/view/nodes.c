@@ -96,7 +96,8 @@ bool nodes_trim(void)
 
 	while (directories.count > DIRS_KEPT)
 		close_node(directories.oldest);
-	while (files.count > FILES_KEPT || (files.oldest && now - files.oldest->used > FILE_KEPT_MS))
+	while (files.count > FILES_KEPT ||
+	       (files.oldest && now - files.oldest->used > FILE_KEPT_MS))
 		close_node(files.oldest);
 	return files.count;
 }
@@ -111,7 +112,9 @@ static int get_statx(int fd, const char *name, struct statx *st)
 
 static int64_t birth_of(const struct statx *st)
 {
-	return st->stx_mask & STATX_BTIME ? st->stx_btime.tv_sec * 1000000000ll + st->stx_btime.tv_nsec : 0;
+	return st->stx_mask & STATX_BTIME ?
+		       st->stx_btime.tv_sec * 1000000000ll + st->stx_btime.tv_nsec :
+		       0;
 }
 
 static dev_t device_of(const struct statx *st)
@@ -164,8 +167,8 @@ static struct node *find_node(const struct statx *st, const struct node *parent,
 	for (struct map_entry *entry = NULL; (entry = map_find(&by_ino, st->stx_ino, entry)); ) {
 		struct node *node = container_of(entry, struct node, by_ino);
 
-		if (is_same(node, st) &&
-		    (node->device || (parent && node->parent == parent && !strcmp(node->name, name))))
+		if (is_same(node, st) && (node->device || (parent && node->parent == parent &&
+							   !strcmp(node->name, name))))
 			return node;
 	}
 	return NULL;
@@ -246,7 +249,8 @@ static int open_by_name(struct node *node)
 		return errno == ENOENT || errno == ENOTDIR ? -ESTALE : -errno;
 	/* A directory such as /tmp is made anew by each boot. */
 	if (get_statx(fd, "", &st) ||
-	    !(is_same(node, &st) || (!node->device && S_ISDIR(node->mode) && S_ISDIR(st.stx_mode)))) {
+	    !(is_same(node, &st) ||
+	      (!node->device && S_ISDIR(node->mode) && S_ISDIR(st.stx_mode)))) {
 		close(fd);
 		return -ESTALE;
 	}
@@ -284,9 +288,11 @@ static struct timespec to_timespec(struct statx_timestamp t)
 
 static void convert_stat(const struct statx *from, struct stat *to)
 {
-	uint64_t device = (uint64_t)from->stx_dev_major << CTM_VIEW_MINOR_BITS | from->stx_dev_minor;
+	uint64_t device =
+		(uint64_t)from->stx_dev_major << CTM_VIEW_MINOR_BITS | from->stx_dev_minor;
 
-	if (!server.devices || from->stx_dev_minor >> CTM_VIEW_MINOR_BITS || device >> (64 - CTM_VIEW_DEVICE_SHIFT))
+	if (!server.devices || from->stx_dev_minor >> CTM_VIEW_MINOR_BITS ||
+	    device >> (64 - CTM_VIEW_DEVICE_SHIFT))
 		device = 0;
 	*to = (struct stat){
 		.st_ino = from->stx_ino, .st_mode = from->stx_mode, .st_nlink = from->stx_nlink,
@@ -322,15 +328,17 @@ static bool is_forbidden(int fd, const struct statx *st, const struct node *pare
 	struct statfs fs;
 
 	return !st->stx_dev_major && st->stx_ino != PROC_ROOT_INODE &&
-	       (!parent || parent->device != device_of(st) || parent->by_ino.key == PROC_ROOT_INODE) &&
+	       (!parent || parent->device != device_of(st) ||
+		parent->by_ino.key == PROC_ROOT_INODE) &&
 	       !fstatfs(fd, &fs) && fs.f_type == PROC_SUPER_MAGIC;
 }
 
-/* Only root can remove such a directory or link, so the host need not ask at each step of a path. */
+/* Only root can remove such a directory or link, so the host need not ask at each step of a path.
+ */
 static bool is_stable(const struct node *node, const struct node *parent)
 {
-	return server.uid && (S_ISDIR(node->mode) || S_ISLNK(node->mode)) && parent && !parent->uid &&
-	       !(parent->mode & (S_IWGRP | S_IWOTH));
+	return server.uid && (S_ISDIR(node->mode) || S_ISLNK(node->mode)) && parent &&
+	       !parent->uid && !(parent->mode & (S_IWGRP | S_IWOTH));
 }
 
 int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_param *entry)
@@ -338,7 +346,10 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	struct node *node;
 	struct statx st;
 	bool created;
-	int result = fd < 0 ? fd : get_statx(fd, "", &st) ?: is_forbidden(fd, &st, parent) ? -EACCES : 0;
+	int result = fd < 0			   ? fd :
+		     get_statx(fd, "", &st)	   ?:
+		     is_forbidden(fd, &st, parent) ? -EACCES :
+						     0;
 
 	if (result) {
 		if (fd >= 0)
@@ -359,7 +370,8 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 		report_node(node);
 	note_use(node);
 	*entry = (struct fuse_entry_param){
-		.ino = node->by_id.key, .entry_timeout = is_stable(node, parent) ? STABLE_SECONDS : 0,
+		.ino = node->by_id.key,
+		.entry_timeout = is_stable(node, parent) ? STABLE_SECONDS : 0,
 	};
 	convert_stat(&st, &entry->attr);
 	return 0;
@@ -368,7 +380,8 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 void node_renamed(struct node *parent, const char *name)
 {
 	struct statx st;
-	struct node *node = get_statx(node_fd(parent), name, &st) ? NULL : find_node(&st, parent, name);
+	struct node *node =
+		get_statx(node_fd(parent), name, &st) ? NULL : find_node(&st, parent, name);
 
 	if (node && set_name(node, parent, name))
 		report_node(node);

@@ -39,10 +39,10 @@ static int fd_or_reply(fuse_req_t req, fuse_ino_t id)
 
 static void do_init(void *data, struct fuse_conn_info *conn)
 {
-	const unsigned int wanted = FUSE_CAP_ASYNC_READ | FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS |
-				    FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_DONT_MASK | FUSE_CAP_IOCTL_DIR |
-				    FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_PARALLEL_DIROPS |
-				    FUSE_CAP_CACHE_SYMLINKS;
+	const unsigned int wanted =
+		FUSE_CAP_ASYNC_READ | FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS |
+		FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_DONT_MASK | FUSE_CAP_IOCTL_DIR |
+		FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_PARALLEL_DIROPS | FUSE_CAP_CACHE_SYMLINKS;
 
 	(void)data;
 	conn->want = conn->capable & wanted;
@@ -59,8 +59,9 @@ static void reply_entry(fuse_req_t req, long result, fuse_ino_t parent, const ch
 	struct fuse_entry_param entry;
 
 	if (result >= 0)
-		result = node_enter((int)checked(openat(directory->fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC)),
-				    directory, name, &entry);
+		result = node_enter(
+			(int)checked(openat(directory->fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC)),
+			directory, name, &entry);
 	if (result) {
 		reply_result(req, result);
 		return;
@@ -224,7 +225,8 @@ static struct timespec choose_time(int valid, int set, int now, struct timespec 
 	       valid & set ? t : (struct timespec){ .tv_nsec = UTIME_OMIT };
 }
 
-static void do_setattr(fuse_req_t req, fuse_ino_t id, struct stat *to, int valid, struct fuse_file_info *info)
+static void do_setattr(fuse_req_t req, fuse_ino_t id, struct stat *to, int valid,
+		       struct fuse_file_info *info)
 {
 	const struct timespec times[2] = {
 		choose_time(valid, FUSE_SET_ATTR_ATIME, FUSE_SET_ATTR_ATIME_NOW, to->st_atim),
@@ -236,8 +238,9 @@ static void do_setattr(fuse_req_t req, fuse_ino_t id, struct stat *to, int valid
 	if (fd < 0)
 		return;
 	if (valid & (FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID))
-		result = checked(fchownat(fd, "", valid & FUSE_SET_ATTR_UID ? to->st_uid : (uid_t)-1,
-					  valid & FUSE_SET_ATTR_GID ? to->st_gid : (gid_t)-1, AT_EMPTY_PATH));
+		result = checked(fchownat(
+			fd, "", valid & FUSE_SET_ATTR_UID ? to->st_uid : (uid_t)-1,
+			valid & FUSE_SET_ATTR_GID ? to->st_gid : (gid_t)-1, AT_EMPTY_PATH));
 	if (!result && valid & FUSE_SET_ATTR_MODE)
 		result = checked(chmod(fd_path(fd), to->st_mode));
 	/* A new size sets the times too, for which the job need not own the file. */
@@ -303,7 +306,8 @@ static void do_listxattr(fuse_req_t req, fuse_ino_t id, size_t room)
 		reply_value(req, checked(listxattr(fd_path(fd), value, sizeof(value))), room);
 }
 
-static void do_setxattr(fuse_req_t req, fuse_ino_t id, const char *name, const char *data, size_t size, int flags)
+static void do_setxattr(fuse_req_t req, fuse_ino_t id, const char *name, const char *data,
+			size_t size, int flags)
 {
 	int fd = fd_or_reply(req, id);
 

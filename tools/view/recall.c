@@ -19,7 +19,7 @@
 
 #define CHORES_MAX	1024
 #define PURGE_SOON_MS	5
-#define QUIET_MS	2000	/* the server repeats its checks more often while others have the file */
+#define QUIET_MS 2000 /* the server repeats its checks more often while others have the file */
 
 /* Something to do for the pages of a node. Afterwards @reply is delivered, or a check answered. */
 struct chore {
@@ -39,7 +39,9 @@ static void advance(struct chore *chore);
 
 static int ask_cache(const struct frame_head *head, uint32_t flags, uint32_t *state)
 {
-	struct ctm_homefs cache = { .flags = flags, .fd = relay.mount, .handle = head->node, .ino = head->ino };
+	struct ctm_homefs cache = {
+		.flags = flags, .fd = relay.mount, .handle = head->node, .ino = head->ino
+	};
 	int result = homefs_call(relay.device, CTM_HOMEFS_CACHE, &cache);
 
 	*state = cache.state;
@@ -85,16 +87,19 @@ static bool move_job(uint64_t gpid, bool resume)
 	struct ctm_migrate result;
 	struct ctm_info info;
 
-	for (bool told = false; continuum_migrate_as(relay.device, gpid, "home", flags, &result); told = true) {
+	for (bool told = false; continuum_migrate_as(relay.device, gpid, "home", flags, &result);
+	     told = true) {
 		if (continuum_info(relay.device, gpid, &info) || info.state == CTM_STATE_ENDED ||
 		    info.host == CTM_GPID_NODE(gpid) || now_ms() - last_conflict > QUIET_MS)
 			return false;
 		if (!told)
-			log_warning("process %s is suspended while a file that it maps is in use at its home, because it cannot go there: %.*s",
-				    relay.job, CTM_REASON_MAX, result.reason);
+			log_warning(
+				"process %s is suspended while a file that it maps is in use at its home, because it cannot go there: %.*s",
+				relay.job, CTM_REASON_MAX, result.reason);
 		sleep(1);
 	}
-	log_info("process %s has gone home, where another process uses a file that it maps", relay.job);
+	log_info("process %s has gone home, where another process uses a file that it maps",
+		 relay.job);
 	return true;
 }
 
@@ -284,8 +289,9 @@ void recall_report_loss(int error)
 	if (relay.lost)
 		return;
 	relay.lost = true;
-	log_warning("process %s gets SIGBUS: its home did not take the changes to a mapped file: %s",
-		    relay.job, strerror(error));
+	log_warning(
+		"process %s gets SIGBUS: its home did not take the changes to a mapped file: %s",
+		relay.job, strerror(error));
 	relay_jobs(&gpids, NULL);
 	run_aside(send_sigbus, free, gpids);
 }

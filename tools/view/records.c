@@ -74,5 +74,6 @@ bool records_locked(uint64_t node)
 {
 	const struct record *record = find_record(&nodes, node);
 
-	return record ? ((const struct node_record *)record->data)->locked : nodes.count >= NODES_MAX;
+	return record ? ((const struct node_record *)record->data)->locked :
+			nodes.count >= NODES_MAX;
 }

@@ -111,9 +111,11 @@ uint32_t relay_jobs(uint64_t **gpids, uint32_t *all)
 	if (gpids)
 		*gpids = must_alloc((keeper_count + 1) * sizeof(**gpids));
 	for (size_t i = 0; i < keeper_count; i++) {
-		struct ctm_homefs job = { .pid = keepers[i].pid, .gpid = relay.shared ? 0 : relay.gpid };
+		struct ctm_homefs job = { .pid = keepers[i].pid,
+					  .gpid = relay.shared ? 0 : relay.gpid };
 
-		if (homefs_call(relay.device, CTM_HOMEFS_STATE, &job) || !(job.state & CTM_HOMEFS_RUNS))
+		if (homefs_call(relay.device, CTM_HOMEFS_STATE, &job) ||
+		    !(job.state & CTM_HOMEFS_RUNS))
 			continue;
 		any |= job.state;
 		each &= job.state;
@@ -208,8 +210,10 @@ static void answer_keepers(void)
 			keeper->state = KEEPER_MOUNTS;
 			send_with_fd(keeper->fd, &offer, sizeof(offer), relay.fuse);
 		} else if (keeper->state == KEEPER_SETTLES &&
-			   (requests_settled() || (requests_stalled(WAITING_MS) && relay_abandoned()))) {
-			const struct view_msg reply = { .type = VIEW_SETTLE, .error = relay.lost ? EIO : 0 };
+			   (requests_settled() ||
+			    (requests_stalled(WAITING_MS) && relay_abandoned()))) {
+			const struct view_msg reply = { .type = VIEW_SETTLE,
+							.error = relay.lost ? EIO : 0 };
 
 			keeper->state = KEEPER_RUNS;
 			send_with_fd(keeper->fd, &reply, sizeof(reply), -1);
@@ -282,8 +286,9 @@ static void prepare_connect(void)
 /* Requests that have failed must not be executed later, so the next server is a new one. */
 static void expire(void)
 {
-	log_warning("process %s: its calls on files fail with EIO: its home has been away for longer than home_timeout",
-		    relay.job);
+	log_warning(
+		"process %s: its calls on files fail with EIO: its home has been away for longer than home_timeout",
+		relay.job);
 	relay.expired = true;
 	connection.session = 0;
 	link_detach(&relay.link);
@@ -302,7 +307,8 @@ static void keep_connected(uint64_t now)
 	connection.down_since = connection.down_since ?: now;
 	if (!started && now - connection.down_since > START_MS)
 		fail_start(ETIMEDOUT, "the file server at its home does not answer");
-	if (started && !relay.expired && !relay.link.up && now - connection.down_since > home_timeout_ms())
+	if (started && !relay.expired && !relay.link.up &&
+	    now - connection.down_since > home_timeout_ms())
 		expire();
 	if (relay.link.fd < 0 && !connection.busy && now >= connection.next_try) {
 		prepare_connect();
@@ -363,10 +369,11 @@ static void mount_view(void)
 
 	relay.fuse = context < 0 ? -1 : open("/dev/fuse", O_RDWR | O_NONBLOCK | O_CLOEXEC);
 	snprintf(number, sizeof(number), "%d", relay.fuse);
-	if (relay.fuse < 0 || set_option(context, "source", "home") || set_option(context, "subtype", "continuum") ||
-	    set_option(context, "fd", number) || set_option(context, "rootmode", "40000") ||
-	    set_option(context, "user_id", "0") || set_option(context, "group_id", "0") ||
-	    set_option(context, "allow_other", NULL) || fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0))
+	if (relay.fuse < 0 || set_option(context, "source", "home") ||
+	    set_option(context, "subtype", "continuum") || set_option(context, "fd", number) ||
+	    set_option(context, "rootmode", "40000") || set_option(context, "user_id", "0") ||
+	    set_option(context, "group_id", "0") || set_option(context, "allow_other", NULL) ||
+	    fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0))
 		fail_start(errno, "this node cannot mount FUSE: %s", strerror(errno));
 	mark.fd = fsmount(context, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV);
 	if (mark.fd < 0 || homefs_call(relay.device, CTM_HOMEFS_MARK, &mark))

@@ -22,7 +22,7 @@
 #define HURRY_MS	30000		/* a dump has asked for a handle within this time */
 #define SILENT_MS	3000
 #define KILLED_MS	200
-#define EARLY_MAX	(256u << 20)	/* bytes of writes that the relay confirms on home's behalf */
+#define EARLY_MAX (256u << 20) /* bytes of writes that the relay confirms on home's behalf */
 #define SAME_CALL_MS	3
 #define RESTORE_NS	200000000	/* how long the restorer may rely on a directory's name */
 #define FOREVER		(1ull << 32)	/* seconds */
@@ -78,7 +78,8 @@ static struct fuse_in_header *header_of(const struct request *request)
 
 static bool is_writeback(const struct fuse_in_header *in)
 {
-	return in->opcode == FUSE_WRITE && ((const struct fuse_write_in *)(in + 1))->write_flags & FUSE_WRITE_CACHE;
+	return in->opcode == FUSE_WRITE &&
+	       ((const struct fuse_write_in *)(in + 1))->write_flags & FUSE_WRITE_CACHE;
 }
 
 /* No task waits for these. */
@@ -143,7 +144,8 @@ static bool answer_looked_up(const struct fuse_in_header *in)
 {
 	const struct fuse_attr_out out = { .attr = looked_up.attr };
 
-	if (in->pid != looked_up.tid || in->nodeid != looked_up.node || now_ms() > looked_up.until ||
+	if (in->pid != looked_up.tid || in->nodeid != looked_up.node ||
+	    now_ms() > looked_up.until ||
 	    ((const struct fuse_getattr_in *)(in + 1))->getattr_flags & FUSE_GETATTR_FH)
 		return false;
 	answer(in->unique, 0, &out, sizeof(out));
@@ -188,7 +190,8 @@ static void answer_barriers(void)
 	for (struct barrier **at = &barriers, *barrier; (barrier = *at); ) {
 		if (relay.ready && !unsettled) {
 			answer_handle(barrier->unique, barrier->file);
-		} else if (now_ms() - relay.heard > SILENT_MS && (!relay.ready || requests_stalled(SILENT_MS))) {
+		} else if (now_ms() - relay.heard > SILENT_MS &&
+			   (!relay.ready || requests_stalled(SILENT_MS))) {
 			answer(barrier->unique, EAGAIN, NULL, 0);
 		} else {
 			at = &barrier->next;
@@ -249,8 +252,9 @@ static void name_lock_owner(struct fuse_in_header *in)
 	struct fuse_lk_in *arg = (void *)(in + 1);
 
 	if (in->opcode == FUSE_GETLK || in->opcode == FUSE_SETLK || in->opcode == FUSE_SETLKW)
-		arg->owner = arg->lk_flags & FUSE_LK_FLOCK || task_locks_file(in->pid, arg->owner) ? 0 :
-			     task_lock_owner(in->pid);
+		arg->owner = arg->lk_flags & FUSE_LK_FLOCK || task_locks_file(in->pid, arg->owner) ?
+				     0 :
+				     task_lock_owner(in->pid);
 }
 
 static void send_credentials(const struct fuse_in_header *in)
@@ -262,7 +266,8 @@ static void send_credentials(const struct fuse_in_header *in)
 	} now = { .ids = { in->uid, in->gid } };
 	size_t size;
 
-	if (relay.uid ? last || in->uid != relay.uid : last && last->uid == in->uid && last->gid == in->gid)
+	if (relay.uid ? last || in->uid != relay.uid :
+			last && last->uid == in->uid && last->gid == in->gid)
 		return;
 	if (!task_member(in->pid))
 		return;
@@ -283,9 +288,11 @@ void requests_note_running(void)
 /* Only the wait for a lock can be interrupted. Other calls on files are not, at home either. */
 static void forward_interrupt(const struct fuse_in_header *in)
 {
-	struct map_entry *entry = map_find(&pending, ((const struct fuse_interrupt_in *)(in + 1))->unique, NULL);
+	struct map_entry *entry =
+		map_find(&pending, ((const struct fuse_interrupt_in *)(in + 1))->unique, NULL);
 
-	if (entry && header_of(container_of(entry, struct request, by_unique))->opcode == FUSE_SETLKW)
+	if (entry &&
+	    header_of(container_of(entry, struct request, by_unique))->opcode == FUSE_SETLKW)
 		link_send(&relay.link, FRAME_FUSE, 0, in, in->len);
 }
 
@@ -327,7 +334,8 @@ bool requests_read(void)
 	static uint64_t buffer[FRAME_PAYLOAD_MAX / sizeof(uint64_t)];
 	ssize_t got;
 
-	while ((got = read(relay.fuse, buffer, sizeof(buffer))) > 0 || errno == ENOENT || errno == EINTR)
+	while ((got = read(relay.fuse, buffer, sizeof(buffer))) > 0 || errno == ENOENT ||
+	       errno == EINTR)
 		if (got > 0)
 			take_request((void *)buffer);
 	if (errno != EAGAIN)
@@ -416,7 +424,8 @@ static bool can_repeat(const struct fuse_in_header *in)
 {
 	switch (in->opcode) {
 	case FUSE_WRITE:
-		return is_writeback(in) || !(((const struct fuse_write_in *)(in + 1))->flags & O_APPEND);
+		return is_writeback(in) ||
+		       !(((const struct fuse_write_in *)(in + 1))->flags & O_APPEND);
 	case FUSE_CREATE: case FUSE_MKNOD: case FUSE_MKDIR: case FUSE_SYMLINK: case FUSE_LINK:
 	case FUSE_UNLINK: case FUSE_RMDIR: case FUSE_RENAME: case FUSE_RENAME2: case FUSE_SETXATTR:
 	case FUSE_REMOVEXATTR: case FUSE_FALLOCATE:
@@ -433,7 +442,8 @@ static int compare_requests(const void *a, const void *b)
 	return (first > second) - (first < second);
 }
 
-/* Return the pending requests in the kernel's order, ending with NULL. The caller frees the array. */
+/* Return the pending requests in the kernel's order, ending with NULL. The caller frees the array.
+ */
 static struct request **list_pending(void)
 {
 	struct request **list = must_alloc((pending.count + 1) * sizeof(*list));
@@ -448,8 +458,9 @@ static struct request **list_pending(void)
 static void repeat_request(struct request *request)
 {
 	if (request->frame->sent && !relay.said_bye && !can_repeat(header_of(request))) {
-		log_warning("process %s: a call fails with EIO: its home's file server was lost before it answered",
-			    relay.job);
+		log_warning(
+			"process %s: a call fails with EIO: its home's file server was lost before it answered",
+			relay.job);
 		fail_request(request, EIO);
 		return;
 	}
@@ -470,8 +481,10 @@ void requests_replay(void)
 	records_replay();
 	if (creds)
 		link_send(&relay.link, FRAME_CREDS, 0, creds->data, creds->head.size);
-	/* Each server has its own range of ids, because the kernel may know some that have no record. */
-	link_send(&relay.link, FRAME_BEGIN, ++servers << 40, NULL, 0)->head.flags = relay.devices ? FRAME_F_DEVICES : 0;
+	/* Each server has its own range of ids, because the kernel may know some that have no
+	 * record. */
+	link_send(&relay.link, FRAME_BEGIN, ++servers << 40, NULL, 0)->head.flags =
+		relay.devices ? FRAME_F_DEVICES : 0;
 	if (relay.has_run && relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS)
 		link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
 	for (struct request **request = list; *request; request++)
@@ -498,10 +511,12 @@ bool requests_stalled(uint64_t ms)
 {
 	uint64_t now = now_ms();
 
-	for (struct map_entry *entry = NULL; now - relay.heard >= ms && (entry = map_next(&pending, entry)); ) {
+	for (struct map_entry *entry = NULL;
+	     now - relay.heard >= ms && (entry = map_next(&pending, entry));) {
 		const struct request *request = container_of(entry, struct request, by_unique);
 
-		if (now - request->since >= ms && (!relay.ready || header_of(request)->opcode != FUSE_SETLKW))
+		if (now - request->since >= ms &&
+		    (!relay.ready || header_of(request)->opcode != FUSE_SETLKW))
 			return true;
 	}
 	return false;
@@ -510,7 +525,9 @@ bool requests_stalled(uint64_t ms)
 /* The kernel waits for writeback in places where it cannot be killed. The write stays queued. */
 static void confirm_early(struct request *request)
 {
-	const struct fuse_write_out out = { .size = ((struct fuse_write_in *)(header_of(request) + 1))->size };
+	const struct fuse_write_out out = {
+		.size = ((struct fuse_write_in *)(header_of(request) + 1))->size
+	};
 
 	if (request->answered || early_bytes > EARLY_MAX)
 		return;

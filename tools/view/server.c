@@ -45,7 +45,8 @@ static uint32_t kernel_flags;	/* from its FUSE_INIT */
 static int set_capabilities(uint32_t permitted, uint32_t effective)
 {
 	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-	struct __user_cap_data_struct data[2] = { { .permitted = permitted, .effective = effective } };
+	struct __user_cap_data_struct data[2] = { { .permitted = permitted,
+						    .effective = effective } };
 
 	return (int)syscall(SYS_capset, &header, data);
 }
@@ -55,9 +56,11 @@ static int become_user(uid_t uid)
 {
 	if (!uid)
 		return 0;
-	return setgroups(0, NULL) || setresgid(NO_GROUP, NO_GROUP, NO_GROUP) || prctl(PR_SET_KEEPCAPS, 1) ||
-	       setresuid(uid, uid, uid) || set_capabilities(1u << CAP_SETGID, 0) ||
-	       prctl(PR_SET_DUMPABLE, 0) ? -errno : 0;
+	return setgroups(0, NULL) || setresgid(NO_GROUP, NO_GROUP, NO_GROUP) ||
+			       prctl(PR_SET_KEEPCAPS, 1) || setresuid(uid, uid, uid) ||
+			       set_capabilities(1u << CAP_SETGID, 0) || prctl(PR_SET_DUMPABLE, 0) ?
+		       -errno :
+		       0;
 }
 
 /* The members of root's job may have any ids. */
@@ -70,7 +73,8 @@ static void take_credentials(const struct creds_frame *creds, size_t size)
 		return;
 	has_groups = true;
 	if (server.uid) {
-		failed = set_capabilities(1u << CAP_SETGID, 1u << CAP_SETGID) || setgroups(count, creds->groups) ||
+		failed = set_capabilities(1u << CAP_SETGID, 1u << CAP_SETGID) ||
+			 setgroups(count, creds->groups) ||
 			 setresgid(creds->gid, creds->gid, creds->gid) || set_capabilities(0, 0);
 	} else {
 		failed = setgroups(count, creds->groups);
@@ -78,7 +82,8 @@ static void take_credentials(const struct creds_frame *creds, size_t size)
 		setfsuid(creds->uid);
 	}
 	if (failed) {
-		log_error("process %s: its file server cannot take its groups: %s", server.job, strerror(errno));
+		log_error("process %s: its file server cannot take its groups: %s", server.job,
+			  strerror(errno));
 		exit(1);
 	}
 }
@@ -108,8 +113,10 @@ static ssize_t send_reply(int fd, struct iovec *iov, int count, void *data)
 	server.hint = (struct frame_head){ 0 };
 	for (int i = 0; i < count; at += iov[i++].iov_len)
 		memcpy(frame->data + at, iov[i].iov_base, iov[i].iov_len);
-	/* This kernel clears set-user-ID bits, so the host need not ask about them before each write. */
-	if (opcode == FUSE_INIT && size >= sizeof(struct fuse_out_header) + sizeof(struct fuse_init_out))
+	/* This kernel clears set-user-ID bits, so the host need not ask about them before each
+	 * write. */
+	if (opcode == FUSE_INIT &&
+	    size >= sizeof(struct fuse_out_header) + sizeof(struct fuse_init_out))
 		((struct fuse_init_out *)(frame->data + sizeof(struct fuse_out_header)))->flags |=
 			kernel_flags & FUSE_HANDLE_KILLPRIV_V2;
 	return (ssize_t)size;
@@ -222,8 +229,10 @@ static _Noreturn void stop_serving(void)
 
 	files_sync();
 	link_send(&server.link, FRAME_BYE, 0, NULL, 0);
-	for (link_flush(&server.link); server.link.fd >= 0 && now_ms() < until; link_flush(&server.link)) {
-		struct pollfd stream = { .fd = server.link.fd, .events = link_events(&server.link) };
+	for (link_flush(&server.link); server.link.fd >= 0 && now_ms() < until;
+	     link_flush(&server.link)) {
+		struct pollfd stream = { .fd = server.link.fd,
+					 .events = link_events(&server.link) };
 
 		if (poll(&stream, 1, 100) > 0)
 			link_receive(&server.link, ignore_frame);
@@ -280,10 +289,12 @@ static _Noreturn void serve(int signals)
 		struct pollfd polls[POLLED];
 
 		link_flush(&server.link);
-		polls[STREAM] = (struct pollfd){ .fd = server.link.fd, .events = link_events(&server.link) };
+		polls[STREAM] = (struct pollfd){ .fd = server.link.fd,
+						 .events = link_events(&server.link) };
 		polls[NEWS] = (struct pollfd){ .fd = server.news, .events = POLLIN };
 		polls[SIGNALS] = (struct pollfd){ .fd = signals, .events = POLLIN };
-		polls[TABLE] = (struct pollfd){ .fd = server.link.fd < 0 ? server.table : -1, .events = POLLIN };
+		polls[TABLE] = (struct pollfd){ .fd = server.link.fd < 0 ? server.table : -1,
+						.events = POLLIN };
 		if (poll(polls, POLLED, wait) <= 0)
 			continue;
 		if (polls[TABLE].revents || server.link.queued > QUEUED_MAX)
@@ -307,7 +318,8 @@ static uint64_t read_boot_id(void)
 
 static int open_table(const struct ctm_homefs *stream)
 {
-	struct ctm_homefs table = { .gpid = stream->gpid, .flags = is_shared ? CTM_HOMEFS_SHARED : 0 };
+	struct ctm_homefs table = { .gpid = stream->gpid,
+				    .flags = is_shared ? CTM_HOMEFS_SHARED : 0 };
 	int device = continuum_open();
 	int result = device < 0 ? device : homefs_call(device, CTM_HOMEFS_TABLE, &table);
 
@@ -337,7 +349,8 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	enter_cgroup(stream->cgroup);
 	result = open_table(stream) ?: become_user(stream->uid) ?: nodes_init() ?: start_session();
 	if (result) {
-		log_error("process %s: its file server cannot start: %s", server.job, strerror(-result));
+		log_error("process %s: its file server cannot start: %s", server.job,
+			  strerror(-result));
 		exit(1);
 	}
 	link_attach(&server.link, stream->fd, FRAME_F_FRESH);

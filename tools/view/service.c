@@ -113,7 +113,8 @@ static int mark_file(int fd, unsigned int action)
 	char path[32];
 
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	return fanotify_mark(service.fanotify.fd, action, FAN_OPEN_PERM, AT_FDCWD, path) ? errno : 0;
+	return fanotify_mark(service.fanotify.fd, action, FAN_OPEN_PERM, AT_FDCWD, path) ? errno :
+											   0;
 }
 
 /* Return 0 or a positive errno. The server passes only files of local file systems. */
@@ -152,7 +153,8 @@ static void remove_guard(struct map_entry *entry)
 /* A server that has missed one deadline is not waited for again until it has caught up. */
 static bool must_wait(const struct opener *opener, uint64_t now)
 {
-	for (struct guard *g = NULL; now < opener->due && (g = next_guard(opener->device, opener->inode, g)); )
+	for (struct guard *g = NULL;
+	     now < opener->due && (g = next_guard(opener->device, opener->inode, g));)
 		if (g->server->pid != opener->pid && g->answered < g->asked && now < g->due)
 			return true;
 	return false;
@@ -270,7 +272,8 @@ static struct child *find_child(bool server, uint64_t session, uint32_t uid)
 {
 	struct child *child = service.children;
 
-	while (child && ((child->news.fd >= 0) != server || child->session != session || child->uid != uid))
+	while (child &&
+	       ((child->news.fd >= 0) != server || child->session != session || child->uid != uid))
 		child = child->next;
 	return child;
 }
@@ -294,7 +297,8 @@ static int fork_child(bool server, uint64_t session, uint32_t uid, int ends[2])
 	if (!pid)
 		return 0;
 	if (pid < 0)
-		log_error("view: cannot start a %s: %s", server ? "file server" : "relay", strerror(errno));
+		log_error("view: cannot start a %s: %s", server ? "file server" : "relay",
+			  strerror(errno));
 	close(calls[1]);
 	close(news[1]);
 	if (pid < 0) {
@@ -303,7 +307,9 @@ static int fork_child(bool server, uint64_t session, uint32_t uid, int ends[2])
 		return -1;
 	}
 	child = must_alloc(sizeof(*child));
-	*child = (struct child){ .next = service.children, .pid = pid, .session = session, .uid = uid };
+	*child = (struct child){
+		.next = service.children, .pid = pid, .session = session, .uid = uid
+	};
 	service.children = child;
 	watch_start(&child->calls, calls[0], read_call);
 	watch_start(&child->news, news[0], read_answer);
@@ -445,8 +451,10 @@ static int start(void)
 	watch_start(&service.listener, listener.fd, accept_stream);
 	watch_start(&service.signals, open_signals(), read_signal);
 	watch_start(&service.fanotify,
-		    fanotify_init(FAN_CLASS_CONTENT | FAN_CLOEXEC | FAN_NONBLOCK | FAN_UNLIMITED_MARKS |
-				  FAN_UNLIMITED_QUEUE, O_RDONLY | O_NONBLOCK | O_CLOEXEC), read_fanotify);
+		    fanotify_init(FAN_CLASS_CONTENT | FAN_CLOEXEC | FAN_NONBLOCK |
+					  FAN_UNLIMITED_MARKS | FAN_UNLIMITED_QUEUE,
+				  O_RDONLY | O_NONBLOCK | O_CLOEXEC),
+		    read_fanotify);
 	if (service.fanotify.fd < 0)
 		log_warning("view: fanotify: %s; a job that maps a file for writing will come home",
 			    strerror(errno));
@@ -461,7 +469,8 @@ int main(int argc, char **argv)
 
 	(void)argv;
 	if (argc != 1 || fcntl(STDERR_FILENO + 1, F_GETFD) < 0) {
-		fputs("continuum-view: this program is started by continuumd; see continuum-view(8)\n", stderr);
+		fputs("continuum-view: this program is started by continuumd; see continuum-view(8)\n",
+		      stderr);
 		return 2;
 	}
 	raise_file_limit();
@@ -472,7 +481,8 @@ int main(int argc, char **argv)
 	}
 	while (!service.stop_by || (has_servers() && now_ms() < service.stop_by)) {
 		/* One event at a time, because a handler may free the watch of another. */
-		if (epoll_wait(service.epoll, &event, 1, service.openers || service.stop_by ? 100 : -1) == 1)
+		if (epoll_wait(service.epoll, &event, 1,
+			       service.openers || service.stop_by ? 100 : -1) == 1)
 			((struct watch *)event.data.ptr)->ready(event.data.ptr);
 		release_openers();
 	}

@@ -128,11 +128,13 @@ bool task_is_killed(uint32_t tid)
 	char *at;
 
 	read_proc(tid, "status");
-	if ((strtoull(field("\nSigPnd:"), NULL, 16) | strtoull(field("\nShdPnd:"), NULL, 16)) >> (SIGKILL - 1) & 1)
+	if ((strtoull(field("\nSigPnd:"), NULL, 16) | strtoull(field("\nShdPnd:"), NULL, 16)) >>
+		    (SIGKILL - 1) &
+	    1)
 		return true;
 	at = read_proc(tid, "stat") ? strrchr(text, ')') : NULL;
-	return at && sscanf(at, ") %*c %*d %*d %*d %*d %*d %lu", &flags) == 1 && flags & PF_EXITING &&
-	       atoi(strrchr(text, ' ')) & 0x7f;
+	return at && sscanf(at, ") %*c %*d %*d %*d %*d %*d %lu", &flags) == 1 &&
+	       flags & PF_EXITING && atoi(strrchr(text, ' ')) & 0x7f;
 }
 
 size_t task_groups(uint32_t tid, uint32_t groups[CREDS_GROUPS_MAX])
@@ -142,7 +144,8 @@ size_t task_groups(uint32_t tid, uint32_t groups[CREDS_GROUPS_MAX])
 
 	read_proc(tid, "status");
 	at = field("\nGroups:");
-	for (at += strspn(at, "\t "); count < CREDS_GROUPS_MAX && *at >= '0' && *at <= '9'; at += strspn(at, " "))
+	for (at += strspn(at, "\t "); count < CREDS_GROUPS_MAX && *at >= '0' && *at <= '9';
+	     at += strspn(at, " "))
 		groups[count++] = (uint32_t)strtoul(at, &at, 10);
 	return count;
 }

@@ -81,7 +81,8 @@ int receive_with_fd(int socket, void *data, size_t size, int *fd)
 	while (got < 0 && errno == EINTR);
 	if (got < 0)
 		return errno == EAGAIN ? 0 : -1;
-	if (message.msg_controllen >= CMSG_LEN(sizeof(*fd)) && control.header.cmsg_type == SCM_RIGHTS)
+	if (message.msg_controllen >= CMSG_LEN(sizeof(*fd)) &&
+	    control.header.cmsg_type == SCM_RIGHTS)
 		memcpy(fd, CMSG_DATA(&control.header), sizeof(*fd));
 	if ((size_t)got == size)
 		return 1;
@@ -165,7 +166,8 @@ struct map_entry *map_find(const struct map *map, uint64_t key, const struct map
 
 	if (!map->size)
 		return NULL;
-	for (entry = after ? after->next : map->buckets[bucket_of(map, key)]; entry; entry = entry->next)
+	for (entry = after ? after->next : map->buckets[bucket_of(map, key)]; entry;
+	     entry = entry->next)
 		if (entry->key == key)
 			break;
 	return entry;

@@ -59,7 +59,8 @@ def unnamed(name):
     try:
         fds = [os.open(".", os.O_RDWR | os.O_TMPFILE) for _ in range(5)]
     except OSError as e:  # overlayfs has none before Linux 6.10
-        expect((e.errno, os.path.basename(os.path.dirname(os.getcwd()))), (errno.EOPNOTSUPP, "view"))
+        parent = os.path.basename(os.path.dirname(os.getcwd()))
+        expect((e.errno, parent), (errno.EOPNOTSUPP, "view"))
         return lambda: None
     fd = fds.pop()
     os.posix_fallocate(fd, 0, 4096)
@@ -142,7 +143,8 @@ while not os.path.exists(sys.argv[2] + ".end"):
     if not os.path.exists(f"{sys.argv[2]}.go.{step}"):
         time.sleep(0.1)
         continue
-    kinds = [plain, removed, unnamed, mapped, shared_memory, locks, place] + [directory] * (step == 1)
+    kinds = [plain, removed, unnamed, mapped, shared_memory, locks, place]
+    kinds += [directory] * (step == 1)
     checks += [kind(f"{kind.__name__}.{step}") for kind in kinds]
     for check in checks:
         check()

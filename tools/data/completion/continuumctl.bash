@@ -76,6 +76,7 @@ _continuumctl_value() {
 	case $1:$2 in
 	up:--module|report:-o|report:--output|report:-r|report:--record|metrics:-o|metrics:--output) echo file ;;
 	run:--to) _continuumctl_nodes; echo any ;;
+	run:--fs) echo home host ;;
 	run:--cpu) echo x86-64-v2 x86-64-v3 x86-64-v4 native ;;
 	blocks:--node) _continuumctl_nodes ;;
 	report:-d|report:--duration|events:-s|events:--since|trace:-d|trace:--duration|trace:-n|trace:--moves|run:--ttl|run:--lease|put:--copies|put:--chunk|pin:--copies|restore:--blocks|image:--blocks) ;;
