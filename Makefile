@@ -79,6 +79,7 @@ bench: setup
 	selftests/bench/checkpoint
 	selftests/bench/sockets
 	selftests/bench/start
+	selftests/bench/files
 	selftests/bench/listings
 
 # The module goes to the running kernel, so KVER does not apply.

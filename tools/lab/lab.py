@@ -63,7 +63,7 @@ class Lab:
         self.booted = True
         # The scripts migrate explicitly, so turn the load balancer off.
         done = subprocess.run(self.command("up", *args), text=True, check=False,
-                              env={**os.environ, "LAB_CONF": "valve = no"},
+                              env={**os.environ, "LAB_CONF": "valve = no; local_paths = /usr"},
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         (self.log / "up").write_text(done.stdout)
         if done.returncode:
