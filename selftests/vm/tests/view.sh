@@ -338,7 +338,37 @@ test_view_root() {
 		[ "$(grep -c allow_root <<<"$said")" = 2 ] || { echo "$said"; return 1; }
 }
 
+is_spread() { [ "$(spread)" = "$(printf '1\n%.0s' "${NODES[@]}" | xargs)" ]; }
+
+# With all defaults, the load balancer spreads busy jobs, and their results appear at home.
+test_view_balanced() {
+	local dir=/var/tmp/view.$count n gpids=()
+
+	for n in "${NODES[@]}"; do
+		view_job "$dir" sh -c 'until [ -e end ]; do
+			i=0; while [ $i -lt 20000 ]; do i=$((i + 1)); done; done; echo ok >"result.$0"' "$n" || return
+		gpids+=("$GPID")
+	done
+	poll 120 is_spread && on n1 touch "$dir/end" || { ctl n1 ps; return 1; }
+	for GPID in "${gpids[@]}"; do view_ends || return; done
+	[ "$(on n1 sh -c 'cat "$0"/result.* | grep -c ok' "$dir")" = ${#NODES[@]} ]
+}
+
+# test_view_suite COMMAND...: a program that verifies its own I/O passes while it is migrated.
+test_view_suite() {
+	local moves
+
+	command -v "$1" >/dev/null || { echo "$1 is not installed"; return 4; }
+	needs_disks || return
+	view_job "/local/view.$count" "$@" || return
+	moves=$(as n1 "$top/selftests/vm/guest/moves" "$ctl" "$GPID" "${NODES[@]:1}" n1)
+	note "$(grep -c downtime_us <<<"$moves") moves"
+	view_ends && ! grep -E '^(refused|explain):' <<<"$moves" && (($(grep -c downtime_us <<<"$moves") >= 3))
+}
+
 view_tests() {
+	local name
+
 	add gate,smoke,debug "view: open files move on" test_view_state /tmp n2 last n1 n2
 	add gate,debug       "view: a database that home uses too" test_view_sqlite
 	add debug,slow       "view: paths" test_view_paths
@@ -358,4 +388,14 @@ view_tests() {
 	add -                "view: a full disk" test_view_full
 	add -                "view: local_paths" test_view_local_paths
 	add -                "view: root" test_view_root
+	add slow             "view: the load balancer" valve_open test_view_balanced
+	for name in psync mmap; do
+		add slow     "view: fio with $name" test_view_suite fio --name=job --ioengine=$name --rw=randwrite \
+			--size=4m --loops=8 --verify=crc32c --verify_fatal=1 --thread
+	done
+	for name in hdd fallocate rename dentry xattr seek lockf 'mmap --mmap-file --mmap-bytes 4m'; do
+		# shellcheck disable=SC2086 # the name of the stressor, and its options
+		add slow     "view: stress-ng ${name%% *}" test_view_suite stress-ng --verify -t 20 \
+			--hdd-bytes 4m --fallocate-bytes 4m --seek-size 4m --${name%% *} 1 ${name#"${name%% *}"}
+	done
 }
