@@ -125,10 +125,11 @@ void keeper_standby(struct keeper *k)
 		if (land.abroad)
 			names_set(k, &land.names);
 	}
-	if (k->flags & CTM_ADOPT_TTY)
-		keeper_pty(k, land.uid);
 	if (k->flags & CTM_ADOPT_HOMEFS && land.abroad && k->view < 0)
 		view_enter(k, &land);
+	/* TIOCGPTPEER needs the mount of the master, so this must follow the change of root. */
+	if (k->flags & CTM_ADOPT_TTY)
+		keeper_pty(k, land.uid);
 	leader_clone(k, &land);
 	SYS(setpriority, 0, 0, 0);
 }
