@@ -73,6 +73,14 @@ test_image_groups() {
 	GPID=$(on n1 "${two[@]}" "$ctl" restore -d "${IMAGE%.groups}") && stop
 }
 
+# A user's file claims a group that the user does not have. Root does not restore it either.
+test_image_owner() {
+	USER=root start_after : setpriv --reuid "$USER" --regid nogroup --groups 6 && keep && put_down &&
+		on n1 sh -c 'cp "$0" "$1" && chown "$2" "$1"' "$IMAGE" "/tmp/image.$count" "$USER" || return
+	! on n1 "$ctl" restore -d "/tmp/image.$count" 2>"$work/said" &&
+		grep -q 'groups' "$work/said" || { cat "$work/said"; return 1; }
+}
+
 # The program has a sparse file of 1 GiB, and has lowered its limit since.
 test_image_file_size() {
 	local file=/tmp/large.$count limit=$((64 << 20))
@@ -103,6 +111,7 @@ images_tests() {
 	add gate "security: the kernel checks a restore as the program's own" test_image_claims
 	add -    "security: an image cannot forge CPU time" test_image_usage
 	add -    "security: an image cannot drop a group" test_image_groups
+	add -    "security: root restores a file as its owner" test_image_owner
 	add -    "security: a restored file obeys the limit of file size" test_image_file_size
 	add gate "security: a user's families share the quota for blocks" test_blocks_user_total
 }

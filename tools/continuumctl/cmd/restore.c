@@ -7,11 +7,14 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "common/config.h"
 #include "common/deputy.h"
@@ -240,6 +243,23 @@ static int finish_restore(struct restoring *r, struct tty *tty)
 	return deputy_run(&deputy);
 }
 
+/* The owner of a checkpoint can make it claim any credentials, and root's would be believed. */
+static int become_owner(const struct restoring *r)
+{
+	const struct passwd *user;
+	struct stat st;
+	gid_t gid;
+
+	if (geteuid() || r->source.in_blocks || fstat(r->source.fd, &st) || !st.st_uid)
+		return DONE;
+	user = getpwuid(st.st_uid);
+	gid = user ? user->pw_gid : st.st_gid;
+	if ((user ? initgroups(user->pw_name, gid) : setgroups(0, NULL)) ||
+	    setresgid(gid, gid, gid) || setresuid(st.st_uid, st.st_uid, st.st_uid))
+		return failed(-errno, "%s: cannot restore it as its owner: %s", r->path, strerror(errno));
+	return DONE;
+}
+
 static int restore(struct restoring *r)
 {
 	struct tty tty;
@@ -311,7 +331,7 @@ int command_restore(int argc, char **argv)
 	if (status)
 		return status;
 	error = image_source_open(&r.source, r.path, blocks);
-	status = error ? bad_file(&r, error) : restore(&r);
+	status = error ? bad_file(&r, error) : become_owner(&r) ?: restore(&r);
 	image_source_close(&r.source);
 	free(r.first_fd);
 	free(r.buffer);
