@@ -11,6 +11,7 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "remote/homefs.h"
 
 #define DELETED	" (deleted)"		/* what d_path() appends */
 
@@ -62,10 +63,14 @@ bool ctm_dir_removed_classify(struct ctm_files *t, struct ctm_open *o)
 
 char *ctm_dir_path(const struct path *dir, char *buf, u32 *removed)
 {
-	char *path = ctm_path(dir, buf);
 	struct path above;
+	char *path;
 	size_t len;
 
+	if (ctm_fs_view(dir->dentry->d_sb) && dir->dentry != dir->mnt->mnt_root &&
+	    !d_unlinked(dir->dentry))
+		return ctm_homefs_path(dir->dentry, buf, removed);
+	path = ctm_path(dir, buf);
 	*removed = ctm_dir_remains(dir, &above);
 	path_put(&above);
 	if (IS_ERR(path) || !*removed)

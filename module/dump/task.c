@@ -22,6 +22,7 @@
 #include <linux/slab.h>
 #include <asm/processor.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "process/usage.h"
@@ -213,7 +214,8 @@ static int put_cwd(struct ctm_dump *c, struct ctm_rec_task *r, char *scratch)
 	r->cwd_mode = d_inode(pwd.dentry)->i_mode & S_IALLUGO;
 	path_put(&pwd);
 	if (IS_ERR(path))
-		return ctm_fail(c, PTR_ERR(path), "its working directory has no path: cannot move");
+		return ctm_fail(c, PTR_ERR(path), "its working directory cannot be found: %s",
+				ctm_error_string(PTR_ERR(path)));
 	len = strlen(path);
 	memcpy(r->paths, path, len);
 	return len;

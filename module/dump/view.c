@@ -34,13 +34,23 @@ static bool holds_files(const struct super_block *sb)
 	       strcmp(sb->s_type->name, "devtmpfs");
 }
 
+/* The restorer gives an open file its place by its parent. See removed_dir.c for the others. */
+static bool lost_its_parent(const struct file *f)
+{
+	struct path above;
+	unsigned int removed = ctm_dir_remains(&f->f_path, &above);
+
+	path_put(&above);
+	return removed > 1 && d_is_dir(f->f_path.dentry);
+}
+
 bool ctm_view_serves(struct ctm_files *t, const struct file *f)
 {
 	const struct inode *inode = d_inode(file_user_path(f)->dentry);
 	const struct ctm_file_ident *id;
 
 	if (!t->homefs || f->f_mode & FMODE_PATH || !inode ||
-	    !(S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)))
+	    !(S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)) || lost_its_parent(f))
 		return false;
 	if (!t->at_home)
 		return ctm_in_view(f);
@@ -102,6 +112,11 @@ void ctm_view_validate(struct ctm_files *t, struct ctm_open *o)
 {
 	if (!t->at_home || !o->held || !(o->in_memory || o->maps) || o->refused[0])
 		return;
+	/* The view does not cache such a file, so that each append reaches home in one piece. */
+	if (o->file->f_flags & O_APPEND && o->file->f_mode & FMODE_WRITE) {
+		strscpy(o->refused, "maps a file that is open for appending", sizeof(o->refused));
+		return;
+	}
 	o->unsure = has_other_users(t, o) || (o->changes_memory && ctm_open_outside(t, o));
 	if (o->unsure)
 		snprintf(o->refused, sizeof(o->refused),
@@ -160,6 +175,8 @@ static bool classify_on_host(struct ctm_files *t, struct ctm_open *o)
 
 	if (handle == -EAGAIN)
 		refuse(o, "a file of its home, which does not answer");
+	else if (handle == -ENOLCK)
+		refuse(o, "POSIX locks of a descriptor table that another process shared");
 	else if (handle < 0)
 		refuse(o, "a file that its home has lost, or could not write");
 	else if (ctm_file_locked(o->file, t->tree, t->fork) & CTM_HELD_LEASE)
@@ -198,7 +215,8 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
 	/* The file server must see the file of the overlay, as its lookups do. */
 	if (d_inode(path->dentry) != file_inode(f))
 		f = dentry_open(path, (f->f_flags & O_ACCMODE) | O_LARGEFILE, f->f_cred);
-	err = IS_ERR(f) ? PTR_ERR(f) : ctm_homefs_export(c->p, f, &o->handle);
+	err = IS_ERR(f) ? PTR_ERR(f) :
+	      ctm_homefs_export(c->p, f, o->file->f_flags & __FMODE_EXEC, &o->handle);
 	if (f != o->file && !IS_ERR(f))
 		fput(f);
 	return err ? ctm_fail(c, err, "%pD cannot be kept open at home: %s", o->file,

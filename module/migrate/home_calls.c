@@ -11,6 +11,7 @@
 #include <linux/file.h>
 #include <linux/kernfs.h>
 #include <linux/kprobes.h>
+#include <linux/mman.h>
 #include <linux/module.h>
 #include <linux/nsproxy.h>
 #include <linux/sem.h>
@@ -23,6 +24,7 @@
 #include "process/recall.h"
 #include "process/sysv.h"
 #include "remote/file.h"
+#include "remote/homefs.h"
 #include "remote/sock.h"
 
 #define SEMOPS_MAX	64		/* a longer semop(2) is not examined, but runs at home */
@@ -63,6 +65,31 @@ static bool is_home_fifo(const struct home_call *c, struct ctm_process *p, struc
 
 	return has_view(c, p, regs) && fs != PIPEFS_MAGIC &&
 	       (fs != TMPFS_MAGIC || ctm_process_is_home(p));
+}
+
+/* Is @fd a file of the view with this type, that has the open flags @set? */
+static bool is_view_file(unsigned int fd, umode_t type, unsigned int set)
+{
+	struct file *f = fget(fd);
+	bool ret = f && ctm_fs_view(file_inode(f)->i_sb) &&
+		   (file_inode(f)->i_mode & S_IFMT) == type && (f->f_flags & set) == set;
+
+	if (f)
+		fput(f);
+	return ret;
+}
+
+/* FUSE keeps the locks of directories to itself. */
+static bool locks_directory(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return is_view_file(arguments(regs)->di, S_IFDIR, 0);
+}
+
+/* The view does not cache a file that is open for appending. */
+static bool maps_uncached(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return !(arguments(regs)->r10 & MAP_ANONYMOUS) &&
+	       is_view_file(arguments(regs)->r8, S_IFREG, O_RDWR | O_APPEND);
 }
 
 /* The socket layer answers these options itself, from the proxy of a remote socket. */
@@ -212,6 +239,8 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 
 static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
+	CALL("flock",		locks_directory, "locks a directory"),
+	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
 	CALL("getsockopt",	asks_for_peer,	"asks for the credentials of a unix socket"),
 	FUNCTION("proc_tgid_net_lookup", uses_home_net,	NETWORK),
 	FUNCTION("kernfs_iop_permission", enters_net_devices, NETWORK),

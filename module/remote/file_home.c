@@ -63,6 +63,8 @@ static void hfile_release(struct kref *ref)
 			sock_reset_flag(sk, SOCK_LINGER);
 		release_sock(sk);
 	}
+	if (hf->denies_write)
+		allow_write_access(hf->file);
 	/* fput() in a kernel thread is deferred, but the next operation may need the port. */
 	if (sk)
 		__fput_sync(hf->file);

@@ -45,12 +45,13 @@ int ctm_homefs_call(struct ctm_homefs *arg);
  * ctm_homefs_export() - keep an open file at home, for the view on the next host
  * @p: process that leaves its home
  * @f: regular file or directory
+ * @exec: it is a running program, which nobody may open for writing
  * @handle: receives the handle; the same file always gets the same handle
  *
  * Context: Home node. May sleep.
  * Return: 0, -EMFILE, -ESRCH or -ENOMEM.
  */
-int ctm_homefs_export(struct ctm_process *p, struct file *f, u64 *handle);
+int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, u64 *handle);
 
 /**
  * ctm_homefs_handle() - ask the relay under which handle home keeps a file of the view
@@ -62,6 +63,17 @@ int ctm_homefs_export(struct ctm_process *p, struct file *f, u64 *handle);
  * CTM_VIEW_HANDLE_LOCKED added if locks were taken on the file.
  */
 long ctm_homefs_handle(struct file *f, bool flush);
+
+/**
+ * ctm_homefs_path() - ask home for the present path of a file of the view
+ * @dentry: the file; its own path is out of date if a program at home has renamed it
+ * @buf: room for CTM_PATH_MAX bytes
+ * @removed: receives the number of components at the end of the path that were removed
+ *
+ * Context: Sleeps. The relay gives up on a home that is silent for some seconds.
+ * Return: the path, which lies in @buf, or ERR_PTR().
+ */
+char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed);
 
 /**
  * ctm_homefs_users() - count the open files of an inode on this node

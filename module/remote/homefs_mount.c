@@ -4,8 +4,8 @@
  *
  * FUSE does not tell a server that a file is mapped, and it gives all files one device number. Two
  * assumptions about its client are made here. It hashes inodes by their node id; the relay treats
- * an inode that is not found as mapped, which brings the process home. And its getattr method is
- * called fuse_getattr(); without that symbol, files keep the device number of the mount.
+ * an inode that is not found as mapped, which brings the process home. And it has the functions
+ * fuse_getattr() and fuse_file_lock(); without them, files keep the device number of the mount.
  */
 #include <linux/cgroup.h>
 #include <linux/file.h>
@@ -13,8 +13,12 @@
 #include <linux/pagemap.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/signal.h>
+#include <linux/sched/task_stack.h>
+#include <linux/unistd.h>
+#include <linux/xattr.h>
 
 #include "compat/compat.h"
+#include "core/image.h"
 #include "remote/homefs_internal.h"
 
 /* Tasks that can wait in stat(2) on views at the same time. */
@@ -54,6 +58,35 @@ static struct kretprobe getattr_probe = {
 	.maxactive	= STATS_MAX,
 };
 
+/* FUSE cannot carry the pid -1, by which F_GETLK reports the lock of an open file description. */
+static int lock_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	const struct file *f = (void *)regs_get_kernel_argument(regs, 0);
+
+	*(unsigned long *)ri->data = regs_get_kernel_argument(regs, 2);
+	return (int)regs_get_kernel_argument(regs, 1) != F_GETLK ||
+	       !ctm_fs_view(file_inode(f)->i_sb);
+}
+
+static int lock_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	struct file_lock_core *l = ctm_lock_core(*(struct file_lock **)ri->data);
+
+	if (!(int)regs_return_value(regs) && l->flc_type != F_UNLCK &&
+	    l->flc_pid == CTM_VIEW_PID_OFD)
+		l->flc_pid = -1;
+	return 0;
+}
+
+static struct kretprobe lock_probe = {
+	.kp.symbol_name	= "fuse_file_lock",
+	.entry_handler	= lock_begins,
+	.handler	= lock_ends,
+	.data_size	= sizeof(struct file_lock *),
+	.maxactive	= STATS_MAX / 16,
+};
+
+static struct kretprobe *probes[] = { &getattr_probe, &lock_probe };
 static DEFINE_MUTEX(probe_lock);
 static enum { UNTRIED, PROBED, FAILED } probe_state;
 static struct module *fuse_module;	/* referenced while PROBED; NULL if FUSE is built in */
@@ -64,12 +97,12 @@ static bool probe_getattr(const struct super_block *sb)
 
 	mutex_lock(&probe_lock);
 	if (probe_state == UNTRIED) {
-		probe_state = register_kretprobe(&getattr_probe) ? FAILED : PROBED;
+		probe_state = register_kretprobes(probes, ARRAY_SIZE(probes)) ? FAILED : PROBED;
 		if (probe_state == PROBED) {
 			fuse_module = sb->s_type->owner;
 			__module_get(fuse_module);
 		} else {
-			pr_warn("continuum: cannot probe fuse_getattr(): files in a view will not have the device numbers of their home\n");
+			pr_warn("continuum: cannot probe FUSE: files in a view will not have the device numbers of their home\n");
 		}
 	}
 	probed = probe_state == PROBED;
@@ -81,7 +114,7 @@ void ctm_homefs_mount_exit(void)
 {
 	if (probe_state != PROBED)
 		return;
-	unregister_kretprobe(&getattr_probe);
+	unregister_kretprobes(probes, ARRAY_SIZE(probes));
 	module_put(fuse_module);
 }
 
@@ -157,6 +190,79 @@ long ctm_homefs_handle(struct file *f, bool flush)
 		return ret;
 	return filemap_write_and_wait(f->f_mapping) ?:
 	       f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_HANDLE, 1);
+}
+
+char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed)
+{
+	ssize_t n = __vfs_getxattr(dentry, d_inode(dentry), CTM_VIEW_XATTR_PATH, buf,
+				   CTM_PATH_MAX - 1);
+
+	if (n < 0)
+		return ERR_PTR(n);
+	if (n < 2 || buf[1] != '/' || (u8)buf[0] > CTM_REMOVED_MAX)
+		return ERR_PTR(-ESTALE);
+	buf[n] = 0;
+	*removed = (u8)buf[0];
+	return buf + 1;
+}
+
+/* ---- tasks ---- */
+
+/* Return the pid of @t's process in its capsule, or 0. Runs under RCU. */
+static u32 member_pid(struct task_struct *t)
+{
+	unsigned int level = task_active_pid_ns(current)->level + 1;
+	struct pid *pid = task_tgid(t);
+
+	return pid && pid->level >= level ? pid->numbers[level].nr : 0;
+}
+
+static bool locks_open_file(struct task_struct *t)
+{
+	bool ofd = false;
+
+	/* A task keeps its stack until after it has given up its descriptor table. */
+	task_lock(t);
+	if (t->files && !(t->flags & PF_KTHREAD) && task_pt_regs(t)->orig_ax == __NR_fcntl) {
+		u32 cmd = task_pt_regs(t)->si;
+
+		ofd = cmd == F_OFD_GETLK || cmd == F_OFD_SETLK || cmd == F_OFD_SETLKW;
+	}
+	task_unlock(t);
+	return ofd;
+}
+
+/* A task that is exiting has taken the signal, which is then its exit status. */
+static bool is_killed(struct task_struct *t)
+{
+	return sigismember(&t->pending.signal, SIGKILL) ||
+	       sigismember(&t->signal->shared_pending.signal, SIGKILL) ||
+	       (t->flags & PF_EXITING && READ_ONCE(t->signal->group_exit_code) & 0x7f);
+}
+
+/* kcmp(2) and /proc would wait for a task in execve(2), which may be waiting for the relay. */
+int ctm_homefs_task(struct ctm_homefs *arg)
+{
+	struct task_struct *t, *owner, *parent;
+
+	rcu_read_lock();
+	t = pid_task(find_vpid(arg->pid), PIDTYPE_PID);
+	for (owner = t; t && READ_ONCE(t->files) && member_pid(owner); owner = parent) {
+		parent = rcu_dereference(owner->real_parent);
+		if (READ_ONCE(parent->files) != READ_ONCE(t->files) || !pid_alive(parent))
+			break;
+	}
+	if (t) {
+		arg->pid = task_tgid_vnr(t);
+		arg->start = member_pid(t);
+		arg->handle = task_tgid_vnr(owner);
+		arg->end = member_pid(owner);
+		arg->state = (is_killed(t) ? CTM_HOMEFS_KILLED : 0) |
+			     (locks_open_file(t) ? CTM_HOMEFS_OFD : 0) |
+			     (READ_ONCE(ctm_thread_of(t)->files) ? CTM_HOMEFS_RUNS : 0);
+	}
+	rcu_read_unlock();
+	return t ? 0 : -ESRCH;
 }
 
 /* ---- the process ---- */

@@ -47,7 +47,7 @@ static struct ctm_hfile *find_or_number(struct ctm_rfiles *rf, const struct file
 	return NULL;
 }
 
-static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, u64 *handle)
+static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, u64 *handle)
 {
 	umode_t mode = file_inode(f)->i_mode;
 	struct ctm_hfile *hf, *new;
@@ -60,6 +60,11 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, u64 *handle
 		return -ENOMEM;
 	new->view_inode = ctm_homefs_inode(f);
 	new->view_user = user;
+	new->denies_write = exec && !deny_write_access(f);
+	if (exec && user && !new->denies_write) {
+		ctm_hfile_put(new);
+		return -ETXTBSY;
+	}
 	spin_lock(&rf->lock);
 	hf = find_or_number(rf, f, handle);
 	if (hf) {
@@ -79,11 +84,11 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, u64 *handle
 	return err;
 }
 
-int ctm_homefs_export(struct ctm_process *p, struct file *f, u64 *handle)
+int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, u64 *handle)
 {
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
 
-	return rf ? add_file(rf, f, 0, handle) : -ENOMEM;
+	return rf ? add_file(rf, f, 0, exec, handle) : -ENOMEM;
 }
 
 static int put_file(struct table *t, struct ctm_homefs *arg)
@@ -93,7 +98,7 @@ static int put_file(struct table *t, struct ctm_homefs *arg)
 
 	if (!f)
 		return -EBADF;
-	err = add_file(t->rf, f, t->user, &arg->handle);
+	err = add_file(t->rf, f, t->user, arg->flags & CTM_HOMEFS_EXEC, &arg->handle);
 	fput(f);
 	return err;
 }

@@ -12,14 +12,12 @@
 
 #include "server.h"
 
-#define OPEN_FOR_EXEC	0x20	/* the kernel's __FMODE_EXEC */
 /* O_DIRECT concerns the host's cache. The others would make no sense for the path in /proc. */
 #define FLAGS_PASSED (O_ACCMODE | O_APPEND | O_TRUNC | O_SYNC | O_DSYNC | O_NOATIME | O_DIRECTORY)
 
 static char buffer[FRAME_DATA_MAX] __attribute__((aligned(4096)));
 
-/* Return a descriptor for the request's file, or reply with an error and return a negative number.
- */
+/* Return a descriptor for the request's file, or reply with an error and return -errno. */
 static int fd_or_reply(fuse_req_t req, const struct fuse_file_info *info)
 {
 	int fd = file_fd(file_of(info->fh));
@@ -82,8 +80,7 @@ static void do_create(fuse_req_t req, fuse_ino_t id, const char *name, mode_t mo
 	}
 	umask(fuse_req_ctx(req)->umask);
 	fd = create_file(parent, name, info->flags, mode);
-	/* Another process has created it since the host looked. The host's kernel then starts over.
-	 */
+	/* If another process has created it since the host looked, the host starts over. */
 	if (fd < 0) {
 		reply_result(req, fd == -EEXIST && !(info->flags & O_EXCL) ? -ESTALE : fd);
 		return;
@@ -182,10 +179,10 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 		return;
 	}
 	file_set_dirty(file, true);
-	files_hint(file->node, !info->writepage && ((file->record.flags & O_ACCMODE) == O_WRONLY ||
-						    info->flags & O_DIRECT) ?
-				       PAGES_BYPASS :
-				       PAGES_FILL);
+	if (!info->writepage && (file_bypasses_cache(file) || info->flags & O_DIRECT))
+		files_hint(file->node, PAGES_BYPASS);
+	else
+		files_hint(file->node, PAGES_FILL);
 	fuse_reply_write(req, (size_t)put);
 }
 
@@ -211,6 +208,7 @@ static void do_fallocate(fuse_req_t req, fuse_ino_t id, int mode, off_t offset, 
 	(void)id;
 	if (fd < 0)
 		return;
+	file_set_dirty(file_of(info->fh), true);
 	reply_result(req, checked(fallocate(fd, mode, offset, length)));
 	close(fd);
 }
@@ -334,8 +332,7 @@ static void do_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset,
 	} else {
 		fuse_reply_buf(req, reply,
 			       convert_entries(req, buffer, (size_t)got, reply, size, &offset));
-		/* Go back now. On tmpfs an offset counts entries, some of which the job may remove.
-		 */
+		/* Go back now. On tmpfs an offset counts entries, which the job may remove. */
 		if (got)
 			seek_directory(fd, offset);
 	}

@@ -7,6 +7,8 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,12 +19,26 @@
 #include "server.h"
 #include "service.h"
 
-#define RACY_NS 20000000 /* two changes within this time can get the same time stamp */
+#define RACY_NS		20000000 /* two changes within this time can get the same time stamp */
 #define OPENING_MS	1000
-#define MISSED_MS 9000 /* the service no longer holds up an opener after this time */
+#define MISSED_MS	9000	/* the service no longer holds up an opener after this time */
 #define DELETED		" (deleted)"
+#define SYNC_MS		30000	/* the kernel's own default, so that a sync adds little work */
 
 static struct map by_id;
+
+/**
+ * struct unsynced - data that a crash of this machine would lose
+ * @writes: counts the writes
+ * @closed: its value when a file with such data was last closed, or 0
+ * @syncing: its value when the running sync began, or 0
+ * @due: when to start the next sync, or 0
+ * @synced: the running sync has finished
+ */
+static struct unsynced {
+	uint64_t writes, closed, syncing, due;
+	atomic_bool synced;
+} unsynced;
 
 /* The file that the restorer is about to open. */
 static struct {
@@ -56,9 +72,10 @@ static void report_file(const struct file *file)
 /* ---- other users of a file ---- */
 
 /* Appends must reach home in one piece, and a file that cannot be read cannot be mapped. */
-static bool bypasses_cache(const struct file *file)
+bool file_bypasses_cache(const struct file *file)
 {
-	return (file->record.flags & O_ACCMODE) == O_WRONLY;
+	return (file->record.flags & O_ACCMODE) == O_WRONLY ||
+	       ((file->record.flags & O_ACCMODE) == O_RDWR && file->record.flags & O_APPEND);
 }
 
 /* Return an open file that uses the host's cached pages, preferably one that can write. */
@@ -67,7 +84,7 @@ static struct file *cached_file(const struct node *node)
 	struct file *found = NULL;
 
 	for (struct file *file = node->files; S_ISREG(node->mode) && file; file = file->next)
-		if (file->record.handle && !bypasses_cache(file) &&
+		if (file->record.handle && !file_bypasses_cache(file) &&
 		    (!found || (file->record.flags & O_ACCMODE) == O_RDWR))
 			found = file;
 	return found;
@@ -262,6 +279,11 @@ bool files_poll(void)
 
 /* ---- opening and closing ---- */
 
+static uint32_t table_flags(uint32_t open_flags)
+{
+	return open_flags & OPEN_FOR_EXEC ? CTM_HOMEFS_EXEC : 0;
+}
+
 static struct file *add_file(uint64_t id, struct node *node, const struct file_record *record)
 {
 	struct file *file = must_alloc(sizeof(*file));
@@ -274,7 +296,8 @@ static struct file *add_file(uint64_t id, struct node *node, const struct file_r
 	return file;
 }
 
-static void enter_handle(struct node *node, uint64_t handle, struct fuse_file_info *info)
+static void enter_handle(struct node *node, uint64_t handle, struct fuse_file_info *info,
+			 bool adopted)
 {
 	const struct file_record record = {
 		.node = node->by_id.key, .handle = handle, .table = server.table_id,
@@ -288,21 +311,23 @@ static void enter_handle(struct node *node, uint64_t handle, struct fuse_file_in
 	info->fh = file->by_id.key;
 	if (node_stat(node, &st) || !S_ISREG(node->mode))
 		return;
+	if (adopted && (info->flags & O_ACCMODE) != O_RDONLY)
+		file_set_dirty(file, true);
 	update_guard(node);
-	info->direct_io = bypasses_cache(file);
+	info->direct_io = file_bypasses_cache(file);
 	/* While another file uses the pages, they are validated before each read anyway. */
 	info->keep_cache = !first || !(take_staleness(node, &st) || other_users(node));
 }
 
 int file_enter(struct node *node, int fd, struct fuse_file_info *info)
 {
-	struct ctm_homefs put = { .fd = fd };
+	struct ctm_homefs put = { .fd = fd, .flags = table_flags((uint32_t)info->flags) };
 	int result = fd < 0 ? fd : homefs_call(server.table, CTM_HOMEFS_PUT, &put);
 
 	if (fd >= 0)
 		close(fd);
 	if (!result)
-		enter_handle(node, put.handle, info);
+		enter_handle(node, put.handle, info, false);
 	return result == -ESRCH ? -EIO : result;
 }
 
@@ -312,6 +337,11 @@ void file_release(struct file *file)
 	struct node *node = file->node;
 	struct file **at = &node->files;
 
+	if (file->record.dirty_boot == server.boot) {
+		if (!unsynced.closed)
+			link_send(&server.link, FRAME_UNSYNCED, server.boot, NULL, 0);
+		unsynced.closed = unsynced.writes;
+	}
 	homefs_call(server.table, CTM_HOMEFS_DROP, &drop);
 	link_send(&server.link, FRAME_FILE, file->by_id.key, NULL, 0);
 	while (*at != file)
@@ -326,14 +356,58 @@ void file_release(struct file *file)
 
 void file_set_dirty(struct file *file, bool dirty)
 {
+	if (dirty) {
+		file->written = ++unsynced.writes;
+		unsynced.due = unsynced.due ?: now_ms() + SYNC_MS;
+	}
 	if (dirty == !!file->record.dirty_boot)
 		return;
 	file->record.dirty_boot = dirty ? server.boot : 0;
 	report_file(file);
 }
 
+static void *sync_all(void *unused)
+{
+	sync();
+	unsynced.synced = true;
+	return unused;
+}
+
+static void finish_sync(void)
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		struct file *file = container_of(entry, struct file, by_id);
+
+		if (file->record.handle && file->written <= unsynced.syncing)
+			file_set_dirty(file, false);
+	}
+	if (unsynced.closed && unsynced.closed <= unsynced.syncing) {
+		link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0);
+		unsynced.closed = 0;
+	}
+	unsynced.syncing = 0;
+	unsynced.synced = false;
+}
+
+bool files_write_back(void)
+{
+	pthread_t thread;
+
+	if (unsynced.synced)
+		finish_sync();
+	if (!unsynced.syncing && unsynced.due && now_ms() >= unsynced.due &&
+	    !pthread_create(&thread, NULL, sync_all, NULL)) {
+		pthread_detach(thread);
+		unsynced.syncing = unsynced.writes;
+		unsynced.due = 0;
+	}
+	return unsynced.syncing || unsynced.due;
+}
+
 void files_sync(void)
 {
+	/* The shutdown writes the closed files. */
+	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0);
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
 		int fd = file->record.dirty_boot ? file_fd(file) : -1;
@@ -374,7 +448,8 @@ static const char *keep_file(struct file *file)
 static const char *reopen_file(struct file *file)
 {
 	int flags = (int)file->record.flags & (O_ACCMODE | O_APPEND | O_SYNC | O_DSYNC | O_NOATIME);
-	struct ctm_homefs put = { .fd = node_fd(file->node) };
+	struct ctm_homefs put = { .fd = node_fd(file->node),
+				  .flags = table_flags(file->record.flags) };
 	int result;
 
 	if (put.fd < 0)
@@ -410,6 +485,37 @@ void files_reopen(void)
 		report_file(file);
 		update_guard(file->node);
 	}
+}
+
+/* ---- paths ---- */
+
+/* Return how many of @fd and the directories above it were removed. */
+static unsigned char count_removed(int fd)
+{
+	unsigned char count = 0;
+	struct stat st;
+
+	for (fd = dup(fd); count < UCHAR_MAX && !fstat(fd, &st) && !st.st_nlink; count++) {
+		int parent = openat(fd, "..", O_PATH | O_CLOEXEC);
+
+		close(fd);
+		fd = parent;
+	}
+	close(fd);
+	return count;
+}
+
+int file_path(int fd, char reply[PATH_MAX + 1])
+{
+	long length = checked(readlink(fd_path(fd), reply + 1, PATH_MAX));
+	const long suffix = strlen(DELETED);
+
+	if (length < 0)
+		return (int)length;
+	reply[0] = 0;
+	if (length > suffix && !memcmp(reply + 1 + length - suffix, DELETED, (size_t)suffix))
+		reply[0] = (char)count_removed(fd);
+	return (int)(1 + length - (reply[0] ? suffix : 0));
 }
 
 /* ---- files of an earlier host ---- */
@@ -507,7 +613,7 @@ bool adopt_open(struct node *node, struct fuse_file_info *info)
 	last = adopting.handle;
 	if (adopting.locked)
 		node_set_locked(node);
-	enter_handle(node, adopting.handle, info);
+	enter_handle(node, adopting.handle, info, true);
 	return true;
 }
 

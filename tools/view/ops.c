@@ -214,6 +214,7 @@ static long set_size(int path_fd, struct fuse_file_info *info, off_t size)
 		return checked(truncate(fd_path(path_fd), size));
 	if (fd < 0)
 		return fd;
+	file_set_dirty(file_of(info->fh), true);
 	result = checked(ftruncate(fd, size));
 	close(fd);
 	return result;
@@ -294,6 +295,8 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 		return;
 	if (!server.runs && !strncmp(name, VIEW_ADOPT, strlen(VIEW_ADOPT)))
 		reply_value(req, adopt_begin(name + strlen(VIEW_ADOPT), value), room);
+	else if (!strcmp(name, CTM_VIEW_XATTR_PATH))
+		reply_value(req, file_path(fd, value), room);
 	else
 		reply_value(req, checked(getxattr(fd_path(fd), name, value, sizeof(value))), room);
 }

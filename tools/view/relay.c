@@ -319,6 +319,7 @@ static void keep_connected(uint64_t now)
 static void handle_frame(const struct frame_head *head, void *data)
 {
 	static bool begun;	/* the present server has sent FRAME_READY */
+	static uint64_t unsynced;
 
 	relay.heard = now_ms();
 	switch (head->type) {
@@ -332,9 +333,18 @@ static void handle_frame(const struct frame_head *head, void *data)
 	case FRAME_READY:
 		if (!started)
 			mounts_in_common(data, head->size, offer.text);
+		if (unsynced && unsynced != head->node) {
+			log_warning("process %s will end as if by SIGBUS: data of files that it has closed may have been lost when its home crashed",
+				    relay.job);
+			relay.lost = true;
+		}
+		unsynced = 0;
 		started = true;
 		begun = true;
 		relay.ready = true;
+		break;
+	case FRAME_UNSYNCED:
+		unsynced = head->node;
 		break;
 	case FRAME_FUSE:
 		requests_take_reply(head, data);

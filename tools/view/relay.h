@@ -108,12 +108,23 @@ bool records_locked(uint64_t node);
 
 /* Return the pid in its capsule of the task's process, or 0 if it is in no capsule. */
 uint32_t task_member(uint32_t tid);
-/* Return the number under which home knows the POSIX locks of the task, or 0. */
-uint32_t task_lock_owner(uint32_t tid);
+/**
+ * task_lock_owner() - get the number under which home knows the POSIX locks of a task
+ * @tid: the task
+ * @table: the lock owner of its request
+ * @file: the file handle of its request
+ * @locking: it takes a lock, so the table keeps the number until task_closed()
+ *
+ * Return: the number, or 0 for a task outside the job.
+ */
+uint32_t task_lock_owner(uint32_t tid, uint64_t table, uint64_t file, bool locking);
+void task_closed(uint64_t table, uint64_t file);
+/* Has the file locks under a number that no member would find on another node? */
+bool task_locks_orphaned(uint64_t file);
 /* Return this node's pid of the process that had this number lately, or 0. */
 uint32_t task_of_lock_owner(uint32_t owner);
-/* Is the task asking for a lock of an open file description? @owner is the request's. */
-bool task_locks_file(uint32_t tid, uint64_t owner);
+/* Is the task asking for a lock of an open file description? */
+bool task_locks_file(uint32_t tid);
 bool task_is_killed(uint32_t tid);
 /* Get the supplementary groups, and return their number. */
 size_t task_groups(uint32_t tid, uint32_t groups[CREDS_GROUPS_MAX]);

@@ -22,7 +22,8 @@
 #define HURRY_MS	30000		/* a dump has asked for a handle within this time */
 #define SILENT_MS	3000
 #define KILLED_MS	200
-#define EARLY_MAX (256u << 20) /* bytes of writes that the relay confirms on home's behalf */
+#define EARLY_MAX	(256u << 20)	/* bytes of writes that the relay confirms for home */
+#define QUEUED_MAX	(192u << 20)	/* bytes of other requests that home has not received */
 #define SAME_CALL_MS	3
 #define RESTORE_NS	200000000	/* how long the restorer may rely on a directory's name */
 #define FOREVER		(1ull << 32)	/* seconds */
@@ -161,6 +162,10 @@ static void answer_handle(uint64_t unique, uint64_t id)
 		answer(unique, EIO, NULL, 0);
 		return;
 	}
+	if (!relay.shared && records_locked(file->node) && task_locks_orphaned(id)) {
+		answer(unique, ENOLCK, NULL, 0);
+		return;
+	}
 	/* The table of a shared view belongs to no job. */
 	out.result = (int32_t)((relay.shared ? 0 : file->handle) |
 			       (records_locked(file->node) ? CTM_VIEW_HANDLE_LOCKED : 0));
@@ -211,8 +216,11 @@ static bool may_close(void)
 static bool answer_flush(struct fuse_in_header *in)
 {
 	struct fuse_flush_in *arg = (void *)(in + 1);
+	uint64_t table = arg->lock_owner;
 
-	arg->lock_owner = records_locked(in->nodeid) ? task_lock_owner(in->pid) : 0;
+	arg->lock_owner =
+		records_locked(in->nodeid) ? task_lock_owner(in->pid, table, arg->fh, false) : 0;
+	task_closed(table, arg->fh);
 	if (arg->lock_owner && may_close())
 		return false;
 	answer(in->unique, 0, NULL, 0);
@@ -252,9 +260,9 @@ static void name_lock_owner(struct fuse_in_header *in)
 	struct fuse_lk_in *arg = (void *)(in + 1);
 
 	if (in->opcode == FUSE_GETLK || in->opcode == FUSE_SETLK || in->opcode == FUSE_SETLKW)
-		arg->owner = arg->lk_flags & FUSE_LK_FLOCK || task_locks_file(in->pid, arg->owner) ?
-				     0 :
-				     task_lock_owner(in->pid);
+		arg->owner = arg->lk_flags & FUSE_LK_FLOCK || task_locks_file(in->pid) ?
+			     0 : task_lock_owner(in->pid, arg->owner, arg->fh,
+						 in->opcode != FUSE_GETLK && arg->lk.type != F_UNLCK);
 }
 
 static void send_credentials(const struct fuse_in_header *in)
@@ -269,7 +277,8 @@ static void send_credentials(const struct fuse_in_header *in)
 	if (relay.uid ? last || in->uid != relay.uid :
 			last && last->uid == in->uid && last->gid == in->gid)
 		return;
-	if (!task_member(in->pid))
+	/* Other users can reach root's view through /proc, by a member that has their uid. */
+	if (relay.uid ? !task_member(in->pid) : !in->pid)
 		return;
 	size = sizeof(now.ids) + task_groups(in->pid, now.groups) * sizeof(now.groups[0]);
 	frame_put(creds);
@@ -319,7 +328,7 @@ static void take_request(struct fuse_in_header *in)
 	request->since = now_ms();
 	map_add(&pending, &request->by_unique, in->unique);
 	unsettled += is_background(in);
-	if (relay.expired) {
+	if (relay.expired || (relay.link.queued > QUEUED_MAX + early_bytes && !is_background(in))) {
 		fail_request(request, EIO);
 		return;
 	}

@@ -51,16 +51,29 @@ static int set_capabilities(uint32_t permitted, uint32_t effective)
 	return (int)syscall(SYS_capset, &header, data);
 }
 
+/* Make all permitted capabilities effective, or none. */
+static int raise_capabilities(bool all)
+{
+	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+	struct __user_cap_data_struct data[2];
+
+	if (syscall(SYS_capget, &header, data))
+		return -1;
+	for (size_t i = 0; i < 2; i++)
+		data[i].effective = all ? data[i].permitted : 0;
+	return (int)syscall(SYS_capset, &header, data);
+}
+
 /* The groups are known only when the restorer has set them, so keep the right to set them once. */
 static int become_user(uid_t uid)
 {
 	if (!uid)
 		return 0;
-	return setgroups(0, NULL) || setresgid(NO_GROUP, NO_GROUP, NO_GROUP) ||
-			       prctl(PR_SET_KEEPCAPS, 1) || setresuid(uid, uid, uid) ||
-			       set_capabilities(1u << CAP_SETGID, 0) || prctl(PR_SET_DUMPABLE, 0) ?
-		       -errno :
-		       0;
+	if (setgroups(0, NULL) || setresgid(NO_GROUP, NO_GROUP, NO_GROUP) ||
+	    prctl(PR_SET_KEEPCAPS, 1) || setresuid(uid, uid, uid) ||
+	    set_capabilities(1u << CAP_SETGID, 0) || prctl(PR_SET_DUMPABLE, 0))
+		return -errno;
+	return 0;
 }
 
 /* The members of root's job may have any ids. */
@@ -77,9 +90,11 @@ static void take_credentials(const struct creds_frame *creds, size_t size)
 			 setgroups(count, creds->groups) ||
 			 setresgid(creds->gid, creds->gid, creds->gid) || set_capabilities(0, 0);
 	} else {
-		failed = setgroups(count, creds->groups);
+		/* The C library would wait for the thread of files_write_back(). */
+		failed = raise_capabilities(true) || syscall(SYS_setgroups, count, creds->groups);
 		setfsgid(creds->gid);
 		setfsuid(creds->uid);
+		failed |= creds->uid && raise_capabilities(false);
 	}
 	if (failed) {
 		log_error("process %s: its file server cannot take its groups: %s", server.job,
@@ -176,7 +191,7 @@ static void begin(const struct frame_head *head)
 	files_reopen();
 	while (server.mounts[size - 1])
 		size += strlen(server.mounts + size - 1) + 1;
-	link_send(&server.link, FRAME_READY, 0, server.mounts, size);
+	link_send(&server.link, FRAME_READY, server.boot, server.mounts, size);
 }
 
 static void note_running(void)
@@ -269,6 +284,7 @@ static int do_chores(void)
 	uint64_t now = now_ms();
 	int wait = locks_retry();
 	bool trimming = nodes_trim();
+	bool unsynced = files_write_back();
 
 	if (now >= next_poll) {
 		watching = !server.link.up || !server.runs || files_poll();
@@ -279,7 +295,7 @@ static int do_chores(void)
 	down_since = server.link.fd >= 0 ? 0 : down_since ?: now;
 	if (down_since && now - down_since > home_timeout_ms())
 		exit(0);
-	return wait >= 0 ? wait : watching || trimming ? POLL_MS : -1;
+	return wait >= 0 ? wait : watching || trimming || unsynced ? POLL_MS : -1;
 }
 
 static _Noreturn void serve(int signals)

@@ -80,12 +80,14 @@ struct node {
  * @node: its node
  * @next: the node's next open file
  * @record: what the relay keeps of it
+ * @written: number of the last write to it
  */
 struct file {
 	struct map_entry by_id;
 	struct node *node;
 	struct file *next;
 	struct file_record record;
+	uint64_t written;
 };
 
 /**
@@ -160,6 +162,8 @@ void nodes_connect(void);
 
 /* ---- files.c ---- */
 
+#define OPEN_FOR_EXEC	0x20	/* the kernel's __FMODE_EXEC */
+
 /* Return the open file, or NULL if the id is unknown. */
 struct file *file_of(uint64_t id);
 /* Return a new descriptor for it, or -EIO if it has been lost. */
@@ -174,8 +178,14 @@ int file_fd(const struct file *file);
  */
 int file_enter(struct node *node, int fd, struct fuse_file_info *info);
 void file_release(struct file *file);
+/* Does the host read and write it without its page cache? */
+bool file_bypasses_cache(const struct file *file);
+/* Store the value of CTM_VIEW_XATTR_PATH for @fd. Return its size, or -errno. */
+int file_path(int fd, char reply[PATH_MAX + 1]);
 /* Note that the file has, or no longer has, data that is only in this machine's memory. */
 void file_set_dirty(struct file *file, bool dirty);
+/* Write such data to disk in the background when it is old. Return false if there is none. */
+bool files_write_back(void);
 /* Write all such data to disk. */
 void files_sync(void);
 /* Take over a record of an earlier server. Call files_reopen() after the last. */

@@ -31,7 +31,7 @@
 #include "service.h"
 
 #define GUARD_MS	10000
-#define GUARDS_MAX	65536	/* for each server */
+#define GUARDS_MAX	16384	/* for each user */
 #define STOP_MS		5000
 
 struct watch {
@@ -117,12 +117,22 @@ static int mark_file(int fd, unsigned int action)
 											   0;
 }
 
+/* Each guard holds a descriptor. Half of the descriptors are kept for the rest of the service. */
+static bool may_guard(uint32_t uid)
+{
+	size_t count = 0;
+
+	for (const struct child *child = service.children; child; child = child->next)
+		count += child->uid == uid ? child->guards.count : 0;
+	return count < GUARDS_MAX && service.guards.count < (size_t)sysconf(_SC_OPEN_MAX) / 2;
+}
+
 /* Return 0 or a positive errno. The server passes only files of local file systems. */
 static int add_guard(struct child *server, uint64_t node, int fd)
 {
 	struct guard *guard;
 	struct stat st;
-	int error = fstat(fd, &st) ? errno : server->guards.count == GUARDS_MAX ? EMFILE :
+	int error = fstat(fd, &st) ? errno : !may_guard(server->uid) ? EMFILE :
 		    mark_file(fd, FAN_MARK_ADD);
 
 	if (error) {

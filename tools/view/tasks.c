@@ -1,149 +1,180 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What /proc says about the task behind a request. The task waits for the reply meanwhile.
+ * The task behind a request. The task waits for the reply meanwhile.
  *
  * FUSE names the owner of a lock by a hash, which is another on each host, and does not say whether
  * that is a process or an open file. Home needs the member's pid.
  */
 #include <fcntl.h>
-#include <linux/kcmp.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "relay.h"
 
-#define CACHE_SIZE	256
-#define CACHE_MS	1000	/* shorter than it takes to use a tid again */
-#define ASLEEP_TRIES	10000
-#define PF_EXITING	4
+#define OWNERS_KEPT	256
+#define CLAIMS_MAX	65536
+#define NUMBER_MAX	((1u << 22) - 1)	/* the highest pid */
 
-struct task {
-	uint32_t tid, tgid, member, owner;
-	uint64_t until;
-	uint64_t table;		/* FUSE's hash of its descriptor table, once known */
+/**
+ * struct claim - a descriptor table may have POSIX locks through an open file
+ * @by_table: its key is FUSE's hash of the table
+ * @by_number: its key is the number by which home knows the table
+ * @file: the FUSE file handle
+ * @tgid: the process whose pid the number was made from
+ *
+ * A table closes the file before it is freed, so a claim never belongs to a later table.
+ */
+struct claim {
+	struct map_entry by_table, by_number;
+	uint64_t file;
+	uint32_t tgid;
 };
 
-static struct task cache[CACHE_SIZE];
-static char text[16384];
+static struct map by_table, by_number;
 
-static bool read_proc(uint32_t tid, const char *name)
+static struct {
+	uint32_t owner, tgid;
+} owners[OWNERS_KEPT];
+
+/* Return the result of CTM_HOMEFS_TASK, or zeros. */
+static struct ctm_homefs find_task(uint32_t tid)
 {
-	char path[48];
-	ssize_t got;
-	int fd;
+	struct ctm_homefs task = { .pid = (int32_t)tid };
 
-	snprintf(path, sizeof(path), "/proc/%u/%s", tid, name);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	got = fd < 0 ? -1 : read(fd, text, sizeof(text) - 1);
-	text[got > 0 ? got : 0] = '\0';
-	if (fd >= 0)
-		close(fd);
-	return got > 0;
-}
-
-/* Return what follows "\nNAME:" in the status file that was read last. */
-static char *field(const char *name)
-{
-	char *at = strstr(text, name);
-
-	return at ? at + strlen(name) : text + strlen(text);
-}
-
-/* Read the ids of a task's process. Return the pid of its parent. */
-static uint32_t read_ids(uint32_t tid, uint32_t *tgid, uint32_t *member)
-{
-	char *next;
-
-	read_proc(tid, "status");
-	*tgid = (uint32_t)strtoul(field("\nNStgid:"), &next, 10);
-	*member = *next == '\t' ? (uint32_t)strtoul(next, NULL, 10) : 0;
-	return (uint32_t)strtoul(field("\nPPid:"), NULL, 10);
-}
-
-static struct task *find_task(uint32_t tid)
-{
-	struct task *task = &cache[tid % CACHE_SIZE];
-	uint32_t parent, tgid, member;
-	uint64_t now = now_ms();
-
-	if (task->tid == tid && now < task->until)
-		return task;
-	*task = (struct task){ .tid = tid, .until = now + CACHE_MS };
-	parent = read_ids(tid, &task->tgid, &task->member);
-	tgid = task->tgid;
-	member = task->member;
-	/* Processes that share a descriptor table own their locks together. */
-	while (member && parent && !syscall(SYS_kcmp, tid, parent, KCMP_FILES, 0, 0))
-		parent = read_ids(parent, &tgid, &member);
-	/* The children of a fork all have the same pid in their capsules. */
-	task->owner = member && relay.shared ? tgid : member;
+	if (!tid || homefs_call(relay.device, CTM_HOMEFS_TASK, &task))
+		return (struct ctm_homefs){ 0 };
 	return task;
 }
 
 uint32_t task_member(uint32_t tid)
 {
-	return tid ? find_task(tid)->member : 0;
+	return (uint32_t)find_task(tid).start;
 }
 
-uint32_t task_lock_owner(uint32_t tid)
+/* ---- owners of POSIX locks ---- */
+
+static struct claim *next_claim(uint64_t table, const struct claim *after)
 {
-	return tid ? find_task(tid)->owner : 0;
+	struct map_entry *entry = map_find(&by_table, table, after ? &after->by_table : NULL);
+
+	return entry ? container_of(entry, struct claim, by_table) : NULL;
+}
+
+static struct claim *find_claim(uint64_t table, uint64_t file)
+{
+	struct claim *claim = NULL;
+
+	while ((claim = next_claim(table, claim)) && claim->file != file)
+		;
+	return claim;
+}
+
+/*
+ * A table without claims has the pid of the first member that uses it, under which its locks from
+ * earlier nodes are held too. Return that number, or 0, and set *@tgid to that process.
+ */
+static uint32_t find_number(uint32_t tid, uint64_t table, uint32_t *tgid)
+{
+	const struct claim *claim = next_claim(table, NULL);
+	struct ctm_homefs task;
+	uint32_t number, spare = NUMBER_MAX;
+
+	if (claim) {
+		*tgid = claim->tgid;
+		return (uint32_t)claim->by_number.key;
+	}
+	task = find_task(tid);
+	*tgid = (uint32_t)task.handle;
+	/* The children of a fork all have the same pid in their capsules. */
+	number = (uint32_t)(task.end && relay.shared ? task.handle : task.end);
+	while (map_find(&by_number, number, NULL))
+		number = spare--;
+	return number;
+}
+
+uint32_t task_lock_owner(uint32_t tid, uint64_t table, uint64_t file, bool locking)
+{
+	uint32_t tgid, number = find_number(tid, table, &tgid);
+	struct claim *claim;
+
+	owners[number % OWNERS_KEPT].owner = number;
+	owners[number % OWNERS_KEPT].tgid = number ? tgid : 0;
+	if (!number || !locking || by_table.count >= CLAIMS_MAX || find_claim(table, file))
+		return number;
+	claim = must_alloc(sizeof(*claim));
+	claim->file = file;
+	claim->tgid = tgid;
+	map_add(&by_table, &claim->by_table, table);
+	map_add(&by_number, &claim->by_number, number);
+	return number;
+}
+
+void task_closed(uint64_t table, uint64_t file)
+{
+	struct claim *claim = find_claim(table, file);
+
+	if (!claim)
+		return;
+	map_remove(&by_table, &claim->by_table);
+	map_remove(&by_number, &claim->by_number);
+	free(claim);
+}
+
+bool task_locks_orphaned(uint64_t file)
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_table, entry)); ) {
+		const struct claim *claim = container_of(entry, struct claim, by_table);
+		struct ctm_homefs task;
+
+		if (claim->file != file)
+			continue;
+		task = find_task(claim->tgid);
+		if (!(task.state & CTM_HOMEFS_RUNS) || task.end != claim->by_number.key)
+			return true;
+	}
+	return false;
 }
 
 uint32_t task_of_lock_owner(uint32_t owner)
 {
-	for (unsigned int i = 0; owner && i < CACHE_SIZE; i++)
-		if (cache[i].owner == owner)
-			return cache[i].tgid;
-	return 0;
+	if (owner == UINT32_MAX)
+		return CTM_VIEW_PID_OFD;
+	return owners[owner % OWNERS_KEPT].owner == owner ? owners[owner % OWNERS_KEPT].tgid : 0;
 }
 
-bool task_locks_file(uint32_t tid, uint64_t owner)
+/* ---- other facts ---- */
+
+bool task_locks_file(uint32_t tid)
 {
-	struct task *task = find_task(tid);
-	unsigned long number = 0, command = 0;
-
-	if (task->table == owner)
-		return false;
-	/* The file says "running" until the task has gone to sleep. */
-	for (int i = 0; i < ASLEEP_TRIES && read_proc(tid, "syscall") && text[0] == 'r'; i++)
-		usleep(100);
-	if (sscanf(text, "%lu %*x %lx", &number, &command) != 2 || number != SYS_fcntl)
-		return false;
-	command = (unsigned int)command;
-	if (command == F_OFD_GETLK || command == F_OFD_SETLK || command == F_OFD_SETLKW)
-		return true;
-	task->table = owner;
-	return false;
+	return find_task(tid).state & CTM_HOMEFS_OFD;
 }
 
-/* A task that is exiting has taken the signal, which is then in its exit status. */
 bool task_is_killed(uint32_t tid)
 {
-	unsigned long flags = 0;
-	char *at;
-
-	read_proc(tid, "status");
-	if ((strtoull(field("\nSigPnd:"), NULL, 16) | strtoull(field("\nShdPnd:"), NULL, 16)) >>
-		    (SIGKILL - 1) &
-	    1)
-		return true;
-	at = read_proc(tid, "stat") ? strrchr(text, ')') : NULL;
-	return at && sscanf(at, ") %*c %*d %*d %*d %*d %*d %lu", &flags) == 1 &&
-	       flags & PF_EXITING && atoi(strrchr(text, ' ')) & 0x7f;
+	return find_task(tid).state & CTM_HOMEFS_KILLED;
 }
 
 size_t task_groups(uint32_t tid, uint32_t groups[CREDS_GROUPS_MAX])
 {
+	static char text[16384];
+	char path[32], *at;
 	size_t count = 0;
-	char *at;
+	ssize_t got;
+	int fd;
 
-	read_proc(tid, "status");
-	at = field("\nGroups:");
+	snprintf(path, sizeof(path), "/proc/%u/status", tid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return 0;
+	got = read(fd, text, sizeof(text) - 1);
+	close(fd);
+	text[got > 0 ? got : 0] = '\0';
+	at = strstr(text, "\nGroups:");
+	if (!at)
+		return 0;
+	at += strlen("\nGroups:");
 	for (at += strspn(at, "\t "); count < CREDS_GROUPS_MAX && *at >= '0' && *at <= '9';
 	     at += strspn(at, " "))
 		groups[count++] = (uint32_t)strtoul(at, &at, 10);

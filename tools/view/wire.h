@@ -33,8 +33,11 @@ enum frame_type {
 	FRAME_RUNS	= 34,	/* the restore has been committed */
 	FRAME_CHECKED	= 35,	/* answers FRAME_CHECK */
 	/* to the relay */
-	FRAME_READY	= 48,	/* answers FRAME_BEGIN, with the list of mounts_describe() */
+	FRAME_READY	= 48,	/* answers FRAME_BEGIN, with the list of mounts_describe();
+				 * @node identifies the boot of its machine
+				 */
 	FRAME_CHECK	= 49,	/* others use @node: the job must not run here with it mapped */
+	FRAME_UNSYNCED	= 50,	/* @node is the boot that has unwritten data of closed files, or 0 */
 };
 
 #define FRAME_F_FRESH		(1u << 0)	/* HELLO: the server has seen no frame yet */

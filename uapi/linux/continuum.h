@@ -1683,7 +1683,8 @@ struct ctm_serve {
  *	CTM_HOMEFS_SHARED a new table that ends with fd. session is set to a number that is the same
  *	only for the same table. ESRCH if the process is unknown.
  * @CTM_HOMEFS_PUT: On a table. Adds the regular file or directory fd, and returns its handle.
- *	EMFILE if the table is full; ESRCH if the process has ended.
+ *	With CTM_HOMEFS_EXEC, nobody can open it for writing while it is in the table. ETXTBSY if
+ *	somebody has; EMFILE if the table is full; ESRCH if the process has ended.
  * @CTM_HOMEFS_GET: On a table. Returns in fd a descriptor for handle, and sets CTM_HOMEFS_LOCKED
  *	in state if its inode has locks. With CTM_HOMEFS_PATH it is, if possible, an O_PATH
  *	descriptor on the caller's own mount. EBADF for an unknown handle, here and below.
@@ -1707,6 +1708,11 @@ struct ctm_serve {
  *	inode of the view fd that has the FUSE node id handle and the inode number ino. With
  *	CTM_HOMEFS_PURGE, also writes its changed pages back and drops all pages, for which the
  *	relay must keep serving requests. ENOENT if the kernel does not have that inode.
+ * @CTM_HOMEFS_TASK: Host. Describes the task whose id is pid, and waits for nothing. pid is set to
+ *	its process, and start to the pid of that in its capsule, or 0. handle and end are the same
+ *	for its oldest ancestor with the same descriptor table. Sets CTM_HOMEFS_KILLED and
+ *	CTM_HOMEFS_OFD in state, and CTM_HOMEFS_RUNS unless the process has exited. ESRCH if
+ *	there is no such task.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -1722,6 +1728,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_MARK		= 11,
 	CTM_HOMEFS_STATE	= 12,
 	CTM_HOMEFS_CACHE	= 13,
+	CTM_HOMEFS_TASK		= 14,
 };
 
 /**
@@ -1767,8 +1774,9 @@ struct ctm_homefs {
 #define CTM_HOMEFS_TEST		(1u << 1)
 #define CTM_HOMEFS_PURGE	(1u << 2)
 #define CTM_HOMEFS_PATH		(1u << 3)
+#define CTM_HOMEFS_EXEC		(1u << 4)
 #define CTM_HOMEFS_FLAGS	(CTM_HOMEFS_SHARED | CTM_HOMEFS_TEST | CTM_HOMEFS_PURGE | \
-				 CTM_HOMEFS_PATH)
+				 CTM_HOMEFS_PATH | CTM_HOMEFS_EXEC)
 
 #define CTM_HOMEFS_LOCKED	(1u << 0)
 #define CTM_HOMEFS_READERS	(1u << 1)
@@ -1779,6 +1787,7 @@ struct ctm_homefs {
 #define CTM_HOMEFS_FREEZING	(1u << 6)	/* no task will return to user mode */
 #define CTM_HOMEFS_MAPPED	(1u << 7)
 #define CTM_HOMEFS_MAPPED_SHARED (1u << 8)	/* by a mapping that can change the file */
+#define CTM_HOMEFS_OFD		(1u << 9)	/* the task is in fcntl(F_OFD_*) */
 
 /*
  * The module sends this ioctl to an open file of a view. If the argument is 1, the relay answers
@@ -1790,6 +1799,15 @@ struct ctm_homefs {
 #define CTM_VIEW_HANDLE_FIRST	(1u << 29)
 #define CTM_VIEW_HANDLE_LAST	((1u << 30) - 1)
 #define CTM_VIEW_HANDLE_LOCKED	(1u << 30)
+
+/* In a reply to FUSE_GETLK, this pid stands for an open file description. */
+#define CTM_VIEW_PID_OFD	1
+
+/*
+ * The module reads this extended attribute to learn the present path of a file at home. The value
+ * is one byte, the number of components at the end of the path that were removed, and the path.
+ */
+#define CTM_VIEW_XATTR_PATH	"user.continuum.path"
 
 /*
  * FUSE has no field for st_dev. The file server therefore puts the device's major number (9 bits)

@@ -338,6 +338,72 @@ test_view_root() {
 		[ "$(grep -c allow_root <<<"$said")" = 2 ] || { echo "$said"; return 1; }
 }
 
+# view_waits DIRECTORY SCRIPT: start a job that runs SCRIPT once the file $OUT.go appears, and
+# migrate it to n2. view_goes: let it run.
+view_waits() {
+	view_job "$1" sh -c 'echo ready; until [ -e "$0" ]; do sleep 0.1; done; '"$2" \
+		"$SHARED/view.$count.out.go" && says "$OUT" ^ready && move n2
+}
+view_goes() { touch "$(here "$OUT.go")"; }
+
+# A program at home renames the job's working directory, and makes another one of the old name.
+test_view_renamed() {
+	local dir=/tmp/view.$count
+
+	view_waits "$dir" 'echo old >result' &&
+		as n1 sh -c 'mv "$0" "$0.1" && mkdir "$0" && echo new >"$0/result"' "$dir" &&
+		move "${NODES[-1]/n2/n1}" && view_goes && view_ends &&
+		[ "$(on n1 cat "$dir.1/result" "$dir/result" | xargs)" = 'old new' ]
+}
+
+test_view_directory_lock() {
+	local dir=/tmp/view.$count
+
+	view_waits "$dir" 'flock . sh -c "echo locked; until [ -e end ]; do sleep 0.1; done"' &&
+		view_goes && says "$OUT" ^locked && fails as n1 flock -n "$dir" true &&
+		as n1 touch "$dir/end" && view_ends
+}
+
+# The job and a program at home append records to one file. The job then maps the file.
+test_view_appends() {
+	local dir=/tmp/view.$count program='import mmap, os, sys
+f = open("log", "a+b", 0)
+tag = sys.argv[1].encode()
+for i in range(300): f.write(tag * 2999 + b"\n")
+while tag == b"h" and not os.path.exists("end"): f.write(b"h\n")
+open("end", "w").close()
+sys.exit({len(set(line)) for line in mmap.mmap(f.fileno(), 0)[:].split()} != {1})'
+
+	as n1 sh -c 'mkdir "$1" && cd "$1" && { python3 -c "$2" h & "$0" run --to n2 python3 -c "$2" j && wait $!; }' \
+		"$ctl" "$dir" "$program"
+}
+
+test_view_text_busy() {
+	local dir=/tmp/view.$count
+
+	view_waits "$dir" 'cp /bin/sh . && ./sh -c "echo runs; until [ -e end ]; do sleep 0.1; done"' &&
+		view_goes && says "$OUT" ^runs && as n1 cp /bin/cat "$dir/sh" 2>&1 | grep 'Text file busy' &&
+		as n1 touch "$dir/end" && view_ends && poll 30 as n1 cp /bin/cat "$dir/sh"
+}
+
+# execve(2) closes a locked file while it holds a lock that kcmp(2) and /proc need.
+test_view_exec_closes() {
+	LIMIT=$((90 * SLOW)) as n1 "$ctl" run --to n2 python3 -c 'import fcntl, os, sys
+fcntl.lockf(os.open(sys.argv[1], os.O_RDWR | os.O_CREAT), fcntl.LOCK_EX)
+if not os.fork(): os.execv("/bin/true", ["true"])
+sys.exit(os.wait()[1])' "/tmp/view.$count"
+}
+
+# Home crashes before it has written a file that the job has closed. The job does not exit with 0.
+test_view_crash() {
+	local dir=/local/view.$count
+
+	needs_disks && as n1 mkdir "$dir" && on n1 sync || return
+	view_waits "$dir" 'echo result >result; echo closed; until [ -e "$0.on" ]; do sleep 0.1; done; ls .' &&
+		view_goes && says "$OUT" ^closed && lab crash n1 && boots n1 &&
+		touch "$(here "$OUT.go.on")" && view_ends 135
+}
+
 is_spread() { [ "$(spread)" = "$(printf '1\n%.0s' "${NODES[@]}" | xargs)" ]; }
 
 # With all defaults, the load balancer spreads busy jobs, and their results appear at home.
@@ -388,6 +454,12 @@ view_tests() {
 	add -                "view: a full disk" test_view_full
 	add -                "view: local_paths" test_view_local_paths
 	add -                "view: root" test_view_root
+	add -                "view: the working directory is renamed" test_view_renamed
+	add debug            "view: a lock on a directory" test_view_directory_lock
+	add debug            "view: appends from two nodes" test_view_appends
+	add debug            "view: a running program cannot be overwritten" test_view_text_busy
+	add debug            "view: exec closes a locked file" test_view_exec_closes
+	add slow             "view: home crashes with unwritten data" test_view_crash
 	add slow             "view: the load balancer" valve_open test_view_balanced
 	for name in psync mmap; do
 		add slow     "view: fio with $name" test_view_suite fio --name=job --ioengine=$name --rw=randwrite \
