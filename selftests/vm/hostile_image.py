@@ -145,10 +145,10 @@ def map_low_page(image):
 def name_exe(image, path=b"/etc/passwd", mapped=True):
     task = image.of(TASK)[0]
     for payload in image.of(FILE):
-        if mapped and payload[120:] == task[40 + get(task, "I", 28):]:
+        if mapped and payload[120:] == task[48 + get(task, "I", 28):]:
             put(payload, "I", 116, len(path))
             payload[120:] = path
-    task[40 + get(task, "I", 28):] = path
+    task[48 + get(task, "I", 28):] = path
     put(task, "I", 32, len(path))
 
 

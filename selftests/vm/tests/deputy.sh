@@ -70,7 +70,7 @@ stalled_user() {
 	on n1 pkill -STOP -u "$USER" && sleep 3 || return
 	# shellcheck disable=SC2086
 	as n2 sh -c 'for g; do "$0" migrate "$g" n1 & done; wait' "$ctl" $stuck >"$work/asked" 2>&1 &
-	LIMIT=$((60 * SLOW)) on n2 sh -c 'stat -L /proc/$0/fd/3 && sync' "$pid" >/dev/null ||
+	LIMIT=$((60 * SLOW)) on n2 sh -c 'stat -L /proc/$0/fd/3; sync' "$pid" >/dev/null ||
 		{ echo "root's stat or sync does not return"; return 1; }
 	sleep 3
 	now=$(USER=daemon timed_move) || return

@@ -32,9 +32,10 @@ test_watches() {
 	[ $? = 143 ]
 }
 
-# inotify watches that were added on a remote host migrate, also back home and into a checkpoint.
+# With the host's files, inotify watches that were added on a remote host migrate, also back home
+# and into a checkpoint.
 test_watches_anew() {
-	local dir=/dev/shm/watches.$count n
+	local dir=/dev/shm/watches.$count n run_options=(--fs host)
 
 	for n in n2 n1; do
 		as "$n" sh -c 'mkdir -p "$0/sub dir" && { [ "$1" = n1 ] || : >"$0/file"; }' "$dir" "$n" || return
@@ -52,10 +53,10 @@ only_left() {
 		echo left behind: "${0%%.*}".*; exit 1' "$2"
 }
 
-# Unix sockets that were bound on a remote host migrate with their names, unless a name is taken. A
-# restore from a checkpoint takes over the names that the killed process left.
+# With the host's files, unix sockets that were bound on a remote host migrate with their names,
+# unless a name is taken. A restore from a checkpoint takes over the names that the process left.
 test_bound() {
-	local name
+	local name run_options=(--fs host)
 
 	start bound later && move n2 && touch "$(here "$STOP.more")" && says "$OUT" '^more' || return
 	name=$(on n2 sh -c 'ls -v /tmp/bound.*' | tail -n 1)
