@@ -49,7 +49,8 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 	r->peer = o->kind == CTM_FILE_MEMFD || o->kind == CTM_FILE_PTM || o->kind == CTM_FILE_PTS ?
 		  o->peer : 0;
 	fill_owner(f, ctm_state(c)->ns, r);
-	if (o->kind == CTM_FILE_MAPPED)		/* no descriptor exposes its status flags */
+	/* No descriptor exposes the flags of these. overlayfs sets some for its backing files. */
+	if (o->kind == CTM_FILE_MAPPED || d_inode(file_user_path(f)->dentry) != file_inode(f))
 		r->oflags &= O_ACCMODE | O_LARGEFILE;
 	if (o->kind == CTM_FILE_HOME) {
 		r->mode = ctm_home_type(f);
