@@ -74,7 +74,7 @@ static int lock_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 
 	if (!(int)regs_return_value(regs) && l->flc_type != F_UNLCK &&
 	    l->flc_pid == CTM_VIEW_PID_OFD)
-		l->flc_pid = -1;
+		l->flc_flags |= FL_OFDLCK;	/* the kernel then reports pid -1 */
 	return 0;
 }
 
