@@ -37,7 +37,7 @@ commands := up node settings drain status peers ps ps_tree events metrics metric
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source launch libexec suggest
 commands += logs
-util += baseline call
+util += baseline baseline_peers call
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # continuum-view: the relay and the file server of the view of home's files
@@ -150,7 +150,8 @@ $(O)/unit: $(O)/obj/unit/unit.o $(O)/obj/common/config.o $(O)/obj/continuumd/mac
 	   $(O)/obj/continuumctl/util/arguments.o $(O)/obj/continuumctl/cmd/trace_data.o \
 	   $(O)/obj/continuumctl/cmd/report_data.o $(O)/obj/continuumctl/cmd/report_svg.o $(O)/obj/continuumctl/cmd/top_data.o $(O)/obj/continuumctl/cmd/top_view.o $(O)/obj/continuumctl/util/output.o \
 	   $(O)/obj/continuumctl/cmd/ps_tree.o $(O)/obj/continuumctl/cmd/image_info.o \
-	   $(O)/obj/continuumctl/cmd/peers.o $(O)/libcontinuum.a
+	   $(O)/obj/continuumctl/cmd/peers.o $(O)/obj/continuumctl/util/baseline_peers.o \
+	   $(O)/libcontinuum.a
 	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lb2
 
 check-unit: $(O)/unit
