@@ -145,7 +145,9 @@ int ctm_dump_hole(struct ctm_dump *c)
 	threads = min(threads, CTM_THREADS_MAX);
 	c->hole_len = CTM_HOLE_BYTES + (threads + spare_threads(threads)) * CTM_HOLE_PER_THREAD;
 	err = ctm_tgroups_areas(&tree, false);
-	if (err)
+	if (err == -ESRCH)
+		ctm_fail(c, err, "it is exiting");
+	else if (err)
 		ctm_fail(c, err, "its memory map cannot be read: %s", ctm_error_string(err));
 	else
 		err = ctm_tgroups_hole(&tree, c->hole_len, &c->hole);
