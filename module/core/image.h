@@ -411,6 +411,7 @@ struct ctm_rec_platform {
  * @CTM_FILE_NETLINK: A netlink socket without messages, groups or a peer. u[0] to u[3] are as for
  *      CTM_FILE_SOCKPAIR. u[4] has bit n set if SOL_NETLINK option n is on. peer is the protocol,
  *      handle the port id or 0 if it is unbound, and size is SO_RCVBUF as the kernel reports it.
+ * @CTM_FILE_KINDS: One more than the last kind.
  */
 enum ctm_file_kind {
 	CTM_FILE_PATH		= 1,
@@ -433,7 +434,6 @@ enum ctm_file_kind {
 	CTM_FILE_SOCKET		= 18,
 	CTM_FILE_REMOVED_DIR	= 19,
 	CTM_FILE_NETLINK	= 20,
-	/* private: one more than the last kind */
 	CTM_FILE_KINDS
 };
 

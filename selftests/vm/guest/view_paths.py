@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
 #
-# view_paths.py DIRECTORY: each time the file go.N appears in DIRECTORY, run common path operations on
-# the current host. Create done.N if they all succeed.
+# view_paths.py DIRECTORY: each time the file go.N appears in DIRECTORY, run common path operations
+# on the current host. Create done.N if they all succeed.
 
 import fcntl
 import importlib

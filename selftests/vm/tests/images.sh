@@ -75,7 +75,9 @@ test_image_groups() {
 
 # A user's file claims a group that the user does not have. Root does not restore it either.
 test_image_owner() {
-	USER=root start_after : setpriv --reuid "$USER" --regid nogroup --groups 6 && keep && put_down &&
+	local disk=(setpriv --reuid "$USER" --regid nogroup --groups 6)
+
+	USER=root start_after : "${disk[@]}" && keep && put_down &&
 		on n1 sh -c 'cp "$0" "$1" && chown "$2" "$1"' "$IMAGE" "/tmp/image.$count" "$USER" || return
 	! on n1 "$ctl" restore -d "/tmp/image.$count" 2>"$work/said" &&
 		grep -q 'groups' "$work/said" || { cat "$work/said"; return 1; }
