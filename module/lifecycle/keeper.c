@@ -275,6 +275,19 @@ static void notify_deputy(struct ctm_process *p, u32 type, u64 value)
 
 /* ---- events from the keeper ---- */
 
+/* Outlasts an outage. A home that has just returned gets the full time to take the output. */
+static void flush_terminal(struct ctm_process *p)
+{
+	bool away = false, was_away;
+
+	while (ctm_term_flush(p, TTY_FLUSH_MS) == -ETIMEDOUT) {
+		was_away = away;
+		away = ctm_term_awaits_home(p);
+		if (!away && !was_away)
+			return;
+	}
+}
+
 static int handle_exited(struct ctm_keeper *k, struct ctm_event *ev)
 {
 	struct ctm_process *p = k->p;
@@ -290,8 +303,7 @@ static int handle_exited(struct ctm_keeper *k, struct ctm_event *ev)
 	spin_unlock(&p->lock);
 	if (!mine)
 		return 0;
-	while (ctm_term_flush(p, TTY_FLUSH_MS) == -ETIMEDOUT && ctm_term_awaits_home(p))
-		;
+	flush_terminal(p);
 	ctm_process_ended(p, status, status & 0x7f ? CTM_END_SIGNAL : CTM_END_EXIT, ev->cpu_ns);
 	return 0;
 }

@@ -372,6 +372,8 @@ static int session(struct ctm_term *t, struct ctm_conn *conn, u32 node)
 	int err;
 
 	ctm_conn_set_timeout(conn, IO_MS);
+	/* The host may give up first. TCP would then notice only at its next retransmission. */
+	ctm_conn_set_patience(conn, IO_MS);
 	spin_lock(&t->lock);
 	h.in = cpu_to_le64(t->in.head);
 	h.out = cpu_to_le64(t->out.head);

@@ -30,11 +30,13 @@ lines_to_file() {
 
 # lines_in_front TAG [-t]: start a job in the foreground, with a pipe or a terminal. Its output
 # goes to $work/TAG. Sets GPID, and FRONT to the pid of the command that waits for it.
+# FS is the argument of run --fs.
 lines_in_front() {
 	local before
 
 	before=$(ctl n1 ps | awk '{ print $1 }')
-	timeout $((600 * SLOW)) "${lab_exec[@]}" -u "$USER" "${@:2}" n1 -- "$ctl" run -- "$bin/lines" 50 1 \
+	timeout $((600 * SLOW)) "${lab_exec[@]}" -u "$USER" "${@:2}" n1 -- \
+		"$ctl" run ${FS:+--fs "$FS"} -- "$bin/lines" 50 1 \
 		>"$work/$1" 2>"$work/$1.err" < <(exec sleep $((600 * SLOW))) &
 	FRONT=$!
 	poll 60 grep -q '^line 1' "$work/$1" || return
@@ -88,12 +90,13 @@ healed() {
 
 # One partition finds every kind of output. Jobs with room in their logs go on, and the others wait.
 outage_partition() {
-	local log flood ending file pipe piped tty typed path=/local/cut.$count
+	local log flood ending file pipe piped tty typed bare plain path=/local/cut.$count
 
 	lines_to_log 50 1 && log=$GPID && lines_to_log 50 1 && ending=$GPID &&
 		lines_to_file '>>' "$path" one && file=$GPID &&
 		lines_in_front pipe && pipe=$GPID piped=$FRONT &&
 		lines_in_front tty -t && tty=$GPID typed=$FRONT &&
+		FS=host lines_in_front bare -t && bare=$GPID plain=$FRONT &&
 		lines_to_log 200 30000 && flood=$GPID || return
 	lab net n1 cut && sees n2 n1 dead 90 || return
 	for GPID in "$flood" "$file" "$pipe"; do
@@ -101,18 +104,19 @@ outage_partition() {
 	done
 	ctl n2 ps | grep "^$file .*waiting (for n1)" || return
 	GPID=$log lines_advance 20 && [ "$(GPID=$log state n2)" = running ] || return
-	GPID=$ending
-	as n2 "$ctl" kill -s USR1 "$GPID" && as n2 "$ctl" kill -s USR1 "$tty" && poll 60 lines_waits &&
-		fails ctl n2 down 2>"$work/said" && grep "$GPID" "$work/said" || return
+	for GPID in "$tty" "$bare" "$ending"; do
+		as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 lines_waits || return
+	done
+	fails ctl n2 down 2>"$work/said" && grep "$GPID" "$work/said" || return
 	lab net n1 heal && all_alive || return
 	# The output is complete as soon as the status is known.
 	lines_exits 7 && log_whole || return
 	for GPID in "$flood" "$log"; do lines_advance && lines_end && log_whole || return; done
 	GPID=$file
 	lines_advance && move n1 && lines_end && file_whole "$path" one || return
-	GPID=$pipe lines_end && GPID=$tty lines_exits 7 || return
-	wait "$piped" "$typed"
-	lines_whole <"$work/pipe" && lines_whole <"$work/tty"
+	GPID=$pipe lines_end && GPID=$tty lines_exits 7 && GPID=$bare lines_exits 7 || return
+	wait "$piped" "$typed" "$plain"
+	lines_whole <"$work/pipe" && lines_whole <"$work/tty" && lines_whole <"$work/bare"
 }
 
 # A waiting job can be killed. home_timeout ends the wait of another, which works again later.
