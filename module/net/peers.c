@@ -650,6 +650,9 @@ static void report_change(const struct change *c)
 		if (was_there)
 			call_watchers(c->id, CTM_PEER_DEAD, c->old_boot);
 	}
+	/* The peer may declare us dead first, and then closes its ends without our noticing. */
+	if (c->to == CTM_PEER_SUSPECT)
+		ctm_call_trim(true);
 	if (c->to == CTM_PEER_DEAD || c->to == CTM_PEER_LEFT) {
 		ctm_conn_abort_peer(c->id, c->boot);
 		ctm_call_trim(false);
