@@ -514,12 +514,18 @@ def member(t, victim):
         return victim.sees(m, "left", flags=LEAVING)
 
 
+def complaints():
+    log = subprocess.run(["dmesg"], capture_output=True, text=True).stdout
+    return [line for line in log.splitlines()
+            if re.search(r"BUG|WARNING|Oops|Call Trace|field-spanning|hung task", line)]
+
+
 def aftermath(t, victim):
+    earlier = complaints()      # this runs before the first test
+
     @t.test("the kernel log is clean")
     def _():
-        log = subprocess.run(["dmesg"], capture_output=True, text=True).stdout
-        return [line for line in log.splitlines()
-                if re.search(r"BUG|WARNING|Oops|Call Trace|field-spanning|hung task", line)]
+        return [line for line in complaints() if line not in earlier]
 
 
 def main():
