@@ -6,6 +6,13 @@
 # acts_remotely MODE ARGUMENT: the program does its work on n2, and passes.
 acts_remotely() { start borrower "$@" && move n2 && step go && says "$OUT" '^done' && stop; }
 
+# The same with the files of n2.
+acts_on_host() {
+	local run_options=(--fs host)
+
+	acts_remotely "$@"
+}
+
 # with_setuid_copy NODE COMMAND...: $copy is a set-user-ID root copy of the program on NODE.
 with_setuid_copy() {
 	local copy=/usr/local/bin/borrower.$count status=0
@@ -102,7 +109,7 @@ deputy_tests() {
 	add gate,debug       "security: a sandbox without a network does not get home's" \
 		acts_remotely sandbox -
 	add debug            "security: a set-user-ID program gets no socket from the user's deputy" \
-		with_setuid_copy n2 acts_remotely run-setuid
+		with_setuid_copy n2 acts_on_host run-setuid
 	add -                "security: a set-user-ID program gets no files from the user's server" \
 		with_setuid_copy n1 stays_with_own_files
 	add gate,debug       "security: a program that has dropped root cannot use its deputy's rights" \

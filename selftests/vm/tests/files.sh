@@ -118,7 +118,7 @@ sys.exit(p.wait())' "$ctl" >"$work/said" 2>&1 &
 test_deputy_dies() {
 	local file=/tmp/deputy.$count out=$SHARED/deputy.$count
 
-	GPID=$(as n1 "$ctl" run -d python3 -c 'import os, sys, time
+	GPID=$(as n1 "$ctl" run -d --fs host python3 -c 'import os, sys, time
 f, out = open(sys.argv[1], "wb", 0), sys.argv[2]
 open(out + ".up", "w").close()
 while not os.path.exists(out + ".go"): time.sleep(.1)
@@ -146,7 +146,7 @@ test_temporary_kept() {
 # A FIFO that a program shares only with its children, as make does, migrates. Nothing is left on
 # the source node.
 test_named_pipe() {
-	local n name
+	local n name run_options=(--fs host)
 
 	start tokens && move n2 && touch "$(here "$STOP.more")" && says "$OUT" '^more' || return
 	name=$(on n2 sh -c 'ls /tmp/tokens.*.1')
@@ -163,7 +163,7 @@ test_named_pipe() {
 # A directory that differs between nodes can migrate only at its start or end, because any other
 # offset has no meaning on the destination.
 test_directories() {
-	local n status=0
+	local n status=0 run_options=(--fs host)
 
 	on n1 sh -c 'cd /tmp && touch read.1 read.2 read.3' && on n2 sh -c 'cd /tmp && touch $(seq -f "read.%g" 100)' &&
 		start dirs || return
