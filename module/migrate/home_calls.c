@@ -8,6 +8,7 @@
  * network. A kprobe at the entry of each call redirects it, as in remote/sock_probe.c, which also
  * explains why unloading is safe. The probes see every such call on the machine.
  */
+#include <linux/binfmts.h>
 #include <linux/file.h>
 #include <linux/kernfs.h>
 #include <linux/kprobes.h>
@@ -90,6 +91,15 @@ static bool maps_uncached(const struct home_call *c, struct ctm_process *p, stru
 {
 	return !(arguments(regs)->r10 & MAP_ANONYMOUS) &&
 	       is_view_file(arguments(regs)->r8, S_IFREG, O_RDWR | O_APPEND);
+}
+
+/* A view's mounts are nosuid. */
+static bool runs_set_id(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	umode_t mode = file_inode(((struct linux_binprm *)regs->di)->file)->i_mode;
+
+	return has_view(c, p, regs) && !task_no_new_privs(current) &&
+	       (mode & S_ISUID || (mode & (S_ISGID | S_IXGRP)) == (S_ISGID | S_IXGRP));
 }
 
 /* The socket layer answers these options itself, from the proxy of a remote socket. */
@@ -239,6 +249,7 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 
 static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
+	FUNCTION("security_bprm_check", runs_set_id, "runs a set-user-ID or set-group-ID program"),
 	CALL("flock",		locks_directory, "locks a directory"),
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
 	CALL("getsockopt",	asks_for_peer,	"asks for the credentials of a unix socket"),

@@ -404,6 +404,16 @@ test_view_crash() {
 		touch "$(here "$OUT.go.on")" && view_ends 135
 }
 
+# The job comes home for the exec. A child of vfork(2) cannot, so its exec fails.
+test_view_set_id() {
+	local copy=/var/tmp/view.$count said
+
+	on n1 install -m 4755 /usr/bin/id "$copy" || return
+	said=$(as n1 "$ctl" run --to n2 bash -c '"$0" -u; echo $?' "$copy" 2>&1
+		as n1 "$ctl" run --to n2 dash -c '"$0" -u; echo $?' "$copy" 2>/dev/null)
+	on n1 rm "$copy" && [ "$(xargs <<<"$said")" = '0 0 126' ] || { echo "$said"; return 1; }
+}
+
 is_spread() { [ "$(spread)" = "$(printf '1\n%.0s' "${NODES[@]}" | xargs)" ]; }
 
 # With all defaults, the load balancer spreads busy jobs, and their results appear at home.
@@ -459,6 +469,7 @@ view_tests() {
 	add debug            "view: appends from two nodes" test_view_appends
 	add debug            "view: a running program cannot be overwritten" test_view_text_busy
 	add debug            "view: exec closes a locked file" test_view_exec_closes
+	add debug            "view: a set-user-ID program" test_view_set_id
 	add slow             "view: home crashes with unwritten data" test_view_crash
 	add slow             "view: the load balancer" valve_open test_view_balanced
 	for name in psync mmap; do
