@@ -406,9 +406,9 @@ test_view_crash() {
 
 # The job comes home for the exec. A child of vfork(2) cannot, so its exec fails.
 test_view_set_id() {
-	local copy=/var/tmp/view.$count said
+	local copy=/srv/view.$count said
 
-	on n1 install -m 4755 /usr/bin/id "$copy" || return
+	on n1 install -D -m 4755 /usr/bin/id "$copy" || return
 	said=$(as n1 "$ctl" run --to n2 bash -c '"$0" -u; echo $?' "$copy" 2>&1
 		as n1 "$ctl" run --to n2 dash -c '"$0" -u; echo $?' "$copy" 2>/dev/null)
 	on n1 rm "$copy" && [ "$(xargs <<<"$said")" = '0 0 126' ] || { echo "$said"; return 1; }
