@@ -99,7 +99,7 @@ static bool runs_set_id(const struct home_call *c, struct ctm_process *p, struct
 	umode_t mode = file_inode(((struct linux_binprm *)regs->di)->file)->i_mode;
 
 	return has_view(c, p, regs) && !task_no_new_privs(current) &&
-	       (mode & S_ISUID || (mode & (S_ISGID | S_IXGRP)) == (S_ISGID | S_IXGRP));
+	       (mode & S_ISUID || (mode & S_ISGID && mode & 0010));
 }
 
 /* The socket layer answers these options itself, from the proxy of a remote socket. */
