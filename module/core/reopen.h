@@ -84,7 +84,6 @@ static inline bool ctm_reopen_may_repeat(const struct ctm_rw_op *op, bool append
 	case CTM_RW_POLL:
 	case CTM_RW_CLOSE:
 	case CTM_RW_FSYNC:
-	case CTM_RW_LOCK:
 		return true;
 	case CTM_RW_READ:
 		return exact || pos != CTM_RW_POS_CURRENT;

@@ -140,9 +140,6 @@ struct ctm_rw_welcome {
  *                     positive errno, or 0)
  * @CTM_RW_SOCK_CREATE: takes no handle; a is CTM_RW_PARTS(family, type), b the protocol; returns
  *                      the same as ACCEPT
- * @CTM_RW_LOCK: the data is struct ctm_rw_lock; only CTM_RW_LOCK_GET returns one
- * @CTM_RW_PATCH: the data is a bytes for position pos, then a bitmap of the ones to write (see
- *                ctm_rw_patch_size()); returns how many of the a bytes were dealt with
  * @CTM_RW_REOPEN: the data is struct ctm_rw_file and the path; returns the size that the file had
  *                 when it was first opened again
  * @CTM_RW_SOCK_IFACE: takes no handle; a is an ioctl that asks about network interfaces. The data
@@ -177,9 +174,7 @@ enum ctm_rw_op_code {
 	CTM_RW_SOCK_GET	 = 22,
 	CTM_RW_SOCK_ERROR = 23,
 	CTM_RW_SOCK_CREATE = 24,
-	CTM_RW_LOCK	 = 25,
-	CTM_RW_PATCH	 = 26,
-	CTM_RW_REOPEN	 = 27,
+	CTM_RW_REOPEN	 = 25,
 	CTM_RW_SOCK_IFACE,
 	CTM_RW_OP_END
 };
@@ -320,7 +315,7 @@ static inline int ctm_rw_file_check(const struct ctm_rw_file *f, u32 len)
 	return ((const char *)f)[len - 1] ? -EBADMSG : 0;
 }
 
-/* File attributes, as from statx(2). @mask holds STATX_* and CTM_RW_LOCKED. */
+/* File attributes, as from statx(2). @mask holds STATX_*. */
 struct ctm_rw_attr {
 	__le32 mask;
 	__le32 mode;
@@ -337,7 +332,6 @@ struct ctm_rw_attr {
 	struct ctm_rw_time atime, mtime, ctime, btime;
 };
 static_assert(sizeof(struct ctm_rw_attr) == 136, "wire");
-#define CTM_RW_LOCKED		(1u << 30)	/* the file has a POSIX lock on it */
 
 /* One entry in the reply to CTM_RPC_FORK_FILES. */
 struct ctm_rw_known {
@@ -413,71 +407,6 @@ static inline bool ctm_rw_parts_ok(u64 b, u32 len)
 
 	return name <= CTM_RW_NAME_MAX && control <= CTM_RW_CONTROL_MAX &&
 	       ctm_rw_part(name) + ctm_rw_part(control) <= len;
-}
-
-/* Returns the size of the data of a CTM_RW_PATCH that covers @bytes of the file. */
-static inline u32 ctm_rw_patch_size(u32 bytes)
-{
-	return ctm_rw_part(bytes) + ctm_rw_part((bytes + 7) / 8);
-}
-
-/**
- * struct ctm_rw_lock - one fcntl(2) or flock(2) lock request, or the answer to a GET
- * @kind: CTM_RW_LOCK_POSIX, CTM_RW_LOCK_OFD or CTM_RW_LOCK_FLOCK
- * @cmd: CTM_RW_LOCK_GET, CTM_RW_LOCK_SET or CTM_RW_LOCK_WAIT
- * @type: F_RDLCK, F_WRLCK or F_UNLCK
- * @flags: 0, CTM_RW_LOCK_HERE or CTM_RW_LOCK_END
- * @owner: for a POSIX lock: the owner's pid in the capsule. In an answer it can also be 0 for a
- *         process outside the capsule, or CTM_RW_LOCK_OF_FILE for a lock of an open file.
- * @pad: must be 0
- * @start: first byte
- * @end: last byte
- */
-struct ctm_rw_lock {
-	__le16 kind;
-	__le16 cmd;
-	__le16 type;
-	__le16 flags;
-	__le32 owner;
-	__le32 pad;
-	__le64 start;
-	__le64 end;
-};
-static_assert(sizeof(struct ctm_rw_lock) == 32, "wire");
-
-#define CTM_RW_LOCK_POSIX	1u
-#define CTM_RW_LOCK_OFD		2u
-#define CTM_RW_LOCK_FLOCK	3u
-#define CTM_RW_LOCK_GET		1u
-#define CTM_RW_LOCK_SET		2u
-#define CTM_RW_LOCK_WAIT	3u
-#define CTM_RW_LOCK_HERE	(1u << 0)	/* the range is relative to the file position */
-#define CTM_RW_LOCK_END		(1u << 1)	/* the range is relative to the end of the file */
-#define CTM_RW_LOCK_OF_FILE	(~0u)		/* owner value in an answer */
-#define CTM_RW_OWNER_BITS	22		/* maximum width of a pid */
-
-/**
- * ctm_rw_lock_check() - validate a lock request from a host
- * @l: the request
- *
- * Return: 0 or -EINVAL.
- */
-static inline int ctm_rw_lock_check(const struct ctm_rw_lock *l)
-{
-	u32 kind = le16_to_cpu(l->kind), cmd = le16_to_cpu(l->cmd), owner = le32_to_cpu(l->owner);
-	u32 flags = le16_to_cpu(l->flags);
-
-	if (kind < CTM_RW_LOCK_POSIX || kind > CTM_RW_LOCK_FLOCK)
-		return -EINVAL;
-	if (cmd < CTM_RW_LOCK_GET || cmd > CTM_RW_LOCK_WAIT)
-		return -EINVAL;
-	if (le16_to_cpu(l->type) > 2 || flags > CTM_RW_LOCK_END || l->pad)
-		return -EINVAL;
-	if (kind == CTM_RW_LOCK_POSIX ? !owner || owner >> CTM_RW_OWNER_BITS : owner)
-		return -EINVAL;
-	if (kind == CTM_RW_LOCK_FLOCK && (cmd == CTM_RW_LOCK_GET || flags))
-		return -EINVAL;
-	return 0;
 }
 
 /**
@@ -591,16 +520,11 @@ static inline int ctm_rw_op_check(const struct ctm_rw_op *o, u32 len)
 		return data ? -EBADMSG : 0;
 	case CTM_RW_WRITE:
 		return room ? -EBADMSG : 0;
-	case CTM_RW_PATCH:
-		return room || le64_to_cpu(o->a) > data ||
-		       data != ctm_rw_patch_size(le64_to_cpu(o->a)) ? -EBADMSG : 0;
 	case CTM_RW_GETATTR:
 	case CTM_RW_INFO:
 		return data || room != sizeof(struct ctm_rw_attr) ? -EBADMSG : 0;
 	case CTM_RW_SETATTR:
 		return room || data != sizeof(struct ctm_rw_setattr) ? -EBADMSG : 0;
-	case CTM_RW_LOCK:
-		return data != sizeof(struct ctm_rw_lock) || (room && room != data) ? -EBADMSG : 0;
 	case CTM_RW_REOPEN:
 		return room || data < sizeof(struct ctm_rw_file) + 2 ||
 		       data > sizeof(struct ctm_rw_file) + CTM_RW_PATH_MAX ? -EBADMSG : 0;
@@ -660,7 +584,7 @@ static inline int ctm_rw_result_check(const struct ctm_rw_result *r, u32 len, u3
 	return 0;
 }
 
-/* True if an OP with @len data bytes is large. Locks, addresses and typical options are not. */
+/* True if an OP with @len data bytes is large. Addresses and typical options are not. */
 static inline bool ctm_rw_is_full(u32 len)
 {
 	return len > 512;

@@ -256,7 +256,8 @@ static void refuse_shared(struct ctm_files *t, struct ctm_open *o)
 
 /*
  * A lock must exclude other processes at home, so a locked file stays there even if the destination
- * has it. Return false if the file is not locked or cannot stay; see validate_locks().
+ * has it. That keeps the locks of the open file; only the view serves POSIX locks. Return false if
+ * the file is not locked or cannot stay; see validate_locks().
  */
 static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 {
@@ -275,8 +276,8 @@ static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 	else if (!S_ISREG(file_inode(o->file)->i_mode) || ctm_is_shmem(o->file) ||
 		 ctm_removed_mapped(t, o->file))
 		o->relock = "holds a lock on what is not a file on a disk";
-	else if (held & CTM_HELD_POSIX && o->file->f_op->lock)
-		refuse_file(o, "holds a file lock (fcntl) that a server knows of");
+	else if (held & CTM_HELD_POSIX)
+		refuse_file(o, "holds a file lock (fcntl) on a file that would stay at home");
 	else
 		o->kind = CTM_FILE_HOME;
 	o->locked = !o->refused[0] && !o->relock;
@@ -292,37 +293,6 @@ static void validate_locks(struct ctm_files *t, struct ctm_open *o)
 	if (o->relock &&
 	    !(o->fds && (o->kind == CTM_FILE_MEMFD || (t->checkpoint && o->kind == CTM_FILE_PATH))))
 		refuse_file(o, o->relock);
-}
-
-static bool is_open_twice(const struct ctm_files *t, const struct ctm_open *o)
-{
-	unsigned int i;
-
-	for (i = 0; i < t->n; i++)
-		if (&t->o[i] != o && file_inode(t->o[i].file) == file_inode(o->file))
-			return true;
-	return false;
-}
-
-/*
- * A file that stays at home and is mapped on a remote host must have no other writer, because the
- * mapping would not see those writes. A remote host cannot check this, but it was checked when the
- * process left home.
- */
-static void validate_mapping(struct ctm_files *t, struct ctm_open *o)
-{
-	if (!o->in_memory || o->refused[0] || ctm_rfile_handle(o->file) || o->home_path)
-		return;
-	if (o->kind != CTM_FILE_HOME)
-		refuse_file(o, "shared memory in a file that cannot stay at home");
-	else if (o->file->f_flags & O_APPEND)
-		refuse_file(o, "shared memory in a file that is appended to");
-	else if (is_open_twice(t, o))
-		refuse_file(o, "shared memory in a file that it has open more than once");
-	else if (ctm_open_outside(t, o) ||
-		 atomic_read(&file_inode(o->file)->i_writecount) >
-		 !!(o->file->f_mode & FMODE_WRITE))
-		refuse_file(o, "shared memory in a file that somebody else has open, too");
 }
 
 /* The recipient of SIGIO must be in the image, and on the same node as the file. */
@@ -374,9 +344,6 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 			ctm_open_as_stream(t, o, "a file that is at its home");
 		else if (ctm_rfile_lost(o->file))
 			refuse_file(o, "an open file that was lost when its home rebooted");
-		else if (t->c && ctm_rfile_sync(o->file))	/* for the next host */
-			refuse_file(o,
-				    "a mapped file with changes that its deputy does not accept (stopped, or disk full)");
 		return;
 	}
 	if (ctm_view_classify(t, o))
@@ -469,7 +436,7 @@ static void copy_area(struct ctm_area *a)
 {
 	a->kind = CTM_VMA_FILE_PRIVATE;
 	a->flags |= CTM_VMA_CONTENT;
-	a->isize = ctm_rfile_size(a->file);
+	a->isize = i_size_read(file_inode(a->file));
 }
 
 /* The VMA holds one reference to the file, and our copy of the VMA holds another. */
@@ -479,30 +446,6 @@ static void count_area(struct ctm_open *o)
 	o->own++;
 }
 
-/*
- * Handle a mapping of a file that stays at home. @o is the entry of a descriptor for the same open
- * file, or NULL.
- */
-static void map_home(struct ctm_files *t, struct ctm_area *a, struct ctm_open *o)
-{
-	if (!o) {
-		o = ctm_files_add(t, a->file, false);
-		if (!o)
-			return;
-		count_area(o);
-	}
-	o->in_memory = true;
-	a->id = o->id;
-}
-
-/* Check for a shared mapping that cannot be copied but can be backed by the file at home. */
-static bool wants_home(const struct ctm_files *t, const struct ctm_area *a)
-{
-	return a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
-	       !(a->vm_flags & VM_LOCKED) && !t->checkpoint && !t->fork &&
-	       (t->at_home || ctm_rfile_handle(a->file));
-}
-
 /* @fd_entry is the entry of a descriptor for the same open file, or NULL. */
 static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *fd_entry)
 {
@@ -510,12 +453,11 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 	const struct ctm_file_ident *id;
 	struct ctm_open *o = find_mapped(t, a->file);
 
-	/* A remote file has no meaningful path on this node. */
-	id = o ? o->ident : ctm_rfile_handle(a->file) ? NULL :
-	     ctm_ident_have(t->c, file_user_path(a->file));
-	if (wants_home(t, a) && !(id && id->flags & CTM_IDENT_SHARED_FS)) {
-		map_home(t, a, fd_entry);
-	} else if (writable && !(id && (id->flags & CTM_IDENT_SHARED_FS || t->checkpoint))) {
+	id = o ? o->ident : ctm_ident_have(t->c, file_user_path(a->file));
+	/* As in request_retry(). The last attempt leaves the file to the view. */
+	if (!id && t->homefs && t->c->may_retry && ctm_fs_shared(file_inode(a->file)->i_sb))
+		t->c->unasked++;
+	if (writable && !(id && (id->flags & CTM_IDENT_SHARED_FS || t->checkpoint))) {
 		a->refused =
 			"a shared writable mapping of a file that the destination does not share";
 	} else if (id) {
@@ -571,8 +513,7 @@ static bool has_copy(struct ctm_files *t, const struct ctm_area *a)
 /* Handle a mapping of a file that the view serves. Return false to treat it like any other. */
 static bool map_view(struct ctm_files *t, struct ctm_area *a)
 {
-	bool shared = a->kind == CTM_VMA_FILE_SHARED;
-	bool writable = shared && a->vm_flags & VM_MAYWRITE;
+	bool writable = a->kind == CTM_VMA_FILE_SHARED && a->vm_flags & VM_MAYWRITE;
 	struct ctm_open *o = ctm_files_find(t, a->file);
 
 	if (!ctm_view_serves(t, a->file) || has_copy(t, a))
@@ -592,7 +533,7 @@ static bool map_view(struct ctm_files *t, struct ctm_area *a)
 		o = ctm_view_opener(t, a->file) ?: ctm_files_add(t, a->file, false);
 	if (o->file == a->file)
 		count_area(o);
-	o->in_memory |= shared;
+	o->in_memory = true;
 	o->changes_memory |= writable;
 	a->id = o->id;
 	return true;
@@ -638,7 +579,6 @@ static bool is_carried(const struct ctm_files *t, const struct ctm_area *a)
 {
 	return ctm_is_shmem(a->file) || ctm_removed_mapped(t, a->file) ||
 	       (a->kind == CTM_VMA_FILE_SHARED && (a->vm_flags & VM_MAYWRITE || !may_copy(a)) &&
-		!ctm_rfile_handle(a->file) &&
 		ctm_removed_goes(a->file, t->at_home && !t->checkpoint, t->fork));
 }
 
@@ -662,8 +602,6 @@ static void map_areas(struct ctm_files *t, struct ctm_areas *as)
 			count_area(o);
 		if (t->c)
 			map_area(t, a, o);
-		else if (wants_home(t, a) && !ctm_fs_shared(file_inode(a->file)->i_sb))
-			map_home(t, a, o);
 	}
 }
 
@@ -681,6 +619,8 @@ int ctm_files_classify(struct ctm_files *t)
 	if (!err)
 		ctm_each_tgroup(m, t->tree)
 			map_areas(t, &m->areas);
+	for (i = 0; !err && i < t->n; i++)
+		ctm_view_separate(t, &t->o[i]);
 	for (i = 0; !err && i < t->n; i++) {
 		if (t->o[i].mapped)
 			continue;
@@ -690,7 +630,6 @@ int ctm_files_classify(struct ctm_files *t)
 		validate_owner(&t->o[i]);
 		validate_in_flight(&t->o[i]);
 		validate_locks(t, &t->o[i]);
-		validate_mapping(t, &t->o[i]);
 		refuse_shared(t, &t->o[i]);
 		t->o[i].unsure = t->unsure;
 	}
@@ -726,12 +665,8 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 		ctm_stop(x, "fd %d: %s: %s", o->fd, o->refused, ctm_refusal_text(x->checkpoint));
 	else if (o->kind == CTM_FILE_HOME && o->fd < 0 && o->flying)
 		ctm_note(x, "home", "%s, which is in flight in a socket", path);
-	else if (o->held && o->fd < 0 && o->in_memory)
+	else if (o->held && o->fd < 0 && o->changes_memory)
 		ctm_note(x, "home", "memory in %s", path);
-	else if (o->kind == CTM_FILE_HOME && o->fd < 0)
-		ctm_note(x, "home",
-			 "memory in %s: what is changed there goes home, others' changes do not come",
-			 path);
 	else if (o->kind == CTM_FILE_HOME || (o->held && o->fd >= 0))
 		ctm_note(x, "home", "fd %d (%s)%s", o->fd, path,
 			 o->locked ? ", which is locked" : "");

@@ -315,7 +315,8 @@ struct ctm_segment {
  * @locked: it holds file locks, and therefore stays on the home node
  * @relock: if not NULL, its locks are acquired again at restore. The static string is the reason
  *	for refusing the migration if that is not possible.
- * @in_memory: HOME or @held: it has a shared mapping that is served by the home node
+ * @in_memory: it has a mapping that the view serves
+ * @apart: with @in_memory: the mappings get an open file of their own at home
  * @removed: MEMFD: it is an unlinked file (see unlinked.c)
  * @again: PIPE: it has other opens than the two that pipe(2) creates
  * @named: PIPE: it is a FIFO that still has its name
@@ -346,6 +347,7 @@ struct ctm_open {
 	bool locked;
 	const char *relock;
 	bool in_memory;
+	bool apart;
 	bool removed;
 	bool again;
 	bool named;
@@ -704,6 +706,15 @@ bool ctm_view_serves(struct ctm_files *t, const struct file *f);
  * Return: its entry, or NULL.
  */
 struct ctm_open *ctm_view_opener(struct ctm_files *t, const struct file *f);
+/**
+ * ctm_view_separate() - give the mappings of a read-only file an entry of their own, if needed
+ * @t: file table, with all mappings counted
+ * @o: any entry
+ *
+ * A descriptor whose position an outside process shares becomes a remote file, which cannot be
+ * mapped. The view then serves the mappings through another open file.
+ */
+void ctm_view_separate(struct ctm_files *t, struct ctm_open *o);
 /* Returns false if the view does not serve the file. */
 bool ctm_view_classify(struct ctm_files *t, struct ctm_open *o);
 /* Refuses a shared mapping of a file that others use. All files must have been classified. */

@@ -3,8 +3,8 @@
  * File locks held by the members of a capsule.
  *
  * The lock lists belong to the inode and are protected by flc_lock. A locked file normally stays on
- * the home node, which keeps holding the locks (see remote/file_lock.c). For a checkpoint, and for
- * a file that only members can reach, the locks are written to the image and acquired again at
+ * the home node, which keeps holding the locks (see remote/homefs_lock.c). For a checkpoint, and
+ * for a file that only members can reach, the locks are written to the image and acquired again at
  * restore.
  */
 #include <linux/fdtable.h>
@@ -75,30 +75,13 @@ static bool holds_posix(const struct ctm_files *t, const void *owner)
 	return ret;
 }
 
-/* The destination gives a table the locks that home holds under the pid of its first member. */
-static int validate_remote_owners(struct ctm_dump *c, const struct ctm_tgroups *tree)
-{
-	struct ctm_tgroup *m;
-
-	ctm_each_tgroup(m, tree) {
-		if (!(m->e.shares & CTM_SHARES_FILES) &&
-		    !ctm_rfile_owns_locks(c->p, m->files, m->e.pid))
-			return ctm_fail(c, -EOPNOTSUPP,
-					"process %u has POSIX locks from a descriptor table that another process shared: cannot move until it closes the locked files",
-					m->e.pid);
-	}
-	return 0;
-}
-
 int ctm_put_lockers(struct ctm_dump *c, struct ctm_files *t)
 {
 	struct ctm_tgroup *m;
 	int err = 0;
 
-	if (t->fork || t->checkpoint)
+	if (t->fork || t->checkpoint || !t->at_home)
 		return 0;
-	if (!t->at_home)
-		return validate_remote_owners(c, t->tree);
 	ctm_rfile_locker(c->p, 0, NULL);	/* clear what an aborted attempt left */
 	ctm_each_tgroup(m, t->tree) {
 		if (!err && holds_posix(t, READ_ONCE(m->leader->files)))

@@ -23,7 +23,6 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "process/deadline.h"
-#include "remote/file.h"
 
 #define AREAS_MAX	(1u << 20)
 
@@ -285,12 +284,11 @@ static void refuse_area(struct ctm_explain_ctx *x, const struct ctm_area *a, con
 		ctm_stop(x, "%s (%s): cannot move", what, path);
 }
 
-/* Can the file stay on the home node, with changes written back? classify.c has the last word. */
+/* Can the view serve the mapping? classify.c has the last word. */
 static bool stays_home(const struct ctm_explain_ctx *x, const struct ctm_area *a)
 {
-	if (ctm_homefs(x->p, x->fork, x->checkpoint) && (x->at_home || ctm_in_view(a->file)))
-		return !x->fork;
-	return !x->fork && !(a->vm_flags & VM_LOCKED) && (x->at_home || ctm_rfile_handle(a->file));
+	return !x->fork && ctm_homefs(x->p, x->fork, x->checkpoint) &&
+	       (x->at_home || ctm_in_view(a->file));
 }
 
 static void explain_areas(struct ctm_explain_ctx *x, const struct ctm_areas *as, char *buf)

@@ -38,8 +38,7 @@ bool ctm_removed_mapped(const struct ctm_files *t, struct file *f)
 	struct ctm_tgroup *m;
 
 	if (t->fork || !S_ISREG(file_inode(f)->i_mode) || !ctm_is_removed(file_user_path(f)) ||
-	    !inode_is_open_for_write(file_inode(f)) || !mapping_mapped(f->f_mapping) ||
-	    ctm_rfile_handle(f))
+	    !inode_is_open_for_write(file_inode(f)) || !mapping_mapped(f->f_mapping))
 		return false;
 	ctm_each_tgroup(m, t->tree)
 		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++)

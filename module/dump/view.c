@@ -62,14 +62,21 @@ bool ctm_view_serves(struct ctm_files *t, const struct file *f)
 	if (!t->c)
 		return false;
 	id = ctm_ident_have(t->c, file_user_path(f));
-	return !id && (!t->c->may_retry || ctm_is_removed(file_user_path(f)));
+	if (id)
+		return S_ISREG(inode->i_mode) && f->f_mode & FMODE_WRITE &&
+		       !(id->flags & CTM_IDENT_SHARED_FS);
+	return !t->c->may_retry || ctm_is_removed(file_user_path(f));
+}
+
+static bool only_appends(const struct file *f)
+{
+	return (f->f_flags & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND);
 }
 
 /* Output of a detached job is buffered while home is away, which only a remote file can do. */
 static bool is_log(const struct ctm_open *o)
 {
-	return (o->fd == 1 || o->fd == 2) &&
-	       (o->file->f_flags & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND);
+	return (o->fd == 1 || o->fd == 2) && only_appends(o->file);
 }
 
 /* On overlayfs, a mapping refers to a file of the layer below, which the open file holds. */
@@ -83,6 +90,29 @@ struct ctm_open *ctm_view_opener(struct ctm_files *t, const struct file *f)
 		    !((t->o[i].file->f_flags ^ f->f_flags) & O_ACCMODE))
 			return &t->o[i];
 	return NULL;
+}
+
+void ctm_view_separate(struct ctm_files *t, struct ctm_open *o)
+{
+	struct ctm_tgroup *m;
+	struct ctm_open *own;
+	struct ctm_area *a;
+
+	if (!t->at_home || !o->in_memory || !o->fds || o->file->f_mode & FMODE_WRITE ||
+	    !ctm_open_outside(t, o) || ctm_file_locked(o->file, t->tree, false))
+		return;
+	own = ctm_files_add(t, o->file, true);	/* ctm_files_find() must still find @o */
+	if (!own)
+		return;
+	own->mapped = false;
+	own->in_memory = true;
+	own->apart = true;
+	o->in_memory = false;
+	o->own++;
+	ctm_each_tgroup(m, t->tree)
+		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++)
+			if (a->id == o->id)
+				a->id = own->id;
 }
 
 static bool has_other_users(const struct ctm_files *t, const struct ctm_open *o)
@@ -110,7 +140,7 @@ static bool has_other_users(const struct ctm_files *t, const struct ctm_open *o)
 
 void ctm_view_validate(struct ctm_files *t, struct ctm_open *o)
 {
-	if (!t->at_home || !o->held || !(o->in_memory || o->maps) || o->refused[0])
+	if (!t->at_home || !o->held || !o->in_memory || o->refused[0])
 		return;
 	/* The view does not cache such a file, so that each append reaches home in one piece. */
 	if (o->file->f_flags & O_APPEND && o->file->f_mode & FMODE_WRITE) {
@@ -147,17 +177,19 @@ static void find_copy(struct ctm_files *t, struct ctm_open *o)
 static bool classify_at_home(struct ctm_files *t, struct ctm_open *o)
 {
 	unsigned int held = ctm_file_locked(o->file, t->tree, false);
-
+	bool regular = S_ISREG(file_inode(o->file)->i_mode);
 	/* The position of a file that is shared with others has to stay where they are. */
-	if (t->fork || (S_ISREG(file_inode(o->file)->i_mode) && !o->maps &&
-			(is_log(o) || ctm_open_outside(t, o))))
+	bool shared = regular && !o->apart && ctm_open_outside(t, o);
+	/* Only the view serves POSIX locks. It can take a file whose position plays no part. */
+	bool appends = held & CTM_HELD_POSIX && only_appends(o->file);
+
+	if (t->fork || (regular && !o->in_memory && !appends && (is_log(o) || shared)))
 		return false;
 	if (held & CTM_HELD_LEASE)
 		refuse(o, "holds a file lease");
 	else if (held & CTM_HELD_POSIX && o->file->f_op->lock)
 		refuse(o, "holds a file lock (fcntl) that a server knows of");
-	else if (o->fds && ctm_open_outside(t, o) && !o->changes_memory &&
-		 S_ISREG(file_inode(o->file)->i_mode))
+	else if (o->fds && shared && o->in_memory && !o->changes_memory)
 		refuse(o, "a mapped file whose position it shares with another process");
 	o->locked = held;
 	o->held = true;
@@ -213,7 +245,7 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
 	int err;
 
 	/* The file server must see the file of the overlay, as its lookups do. */
-	if (d_inode(path->dentry) != file_inode(f))
+	if (o->apart || d_inode(path->dentry) != file_inode(f))
 		f = dentry_open(path, (f->f_flags & O_ACCMODE) | O_LARGEFILE, f->f_cred);
 	err = IS_ERR(f) ? PTR_ERR(f) :
 	      ctm_homefs_export(c->p, f, o->file->f_flags & __FMODE_EXEC, &o->handle);

@@ -373,10 +373,8 @@ static int next_shared_signal(struct ctm_mig_dst *l, struct restored_group *g)
 static void remove_restorer(struct ctm_mig_dst *l, struct restored_group *g, struct file *file)
 {
 	mutex_lock(&g->table->remove_lock);
-	if (!g->table->closed) {
+	if (!g->table->closed)
 		close_restorer_fd(file);
-		ctm_rfile_claim_locks(g->table->pid);
-	}
 	g->table->closed = true;
 	if (!g->unmapped) {
 		vm_munmap(l->head.hole, l->head.hole_len);

@@ -93,6 +93,19 @@ static bool maps_uncached(const struct home_call *c, struct ctm_process *p, stru
 	       is_view_file(arguments(regs)->r8, S_IFREG, O_RDWR | O_APPEND);
 }
 
+/* Remote files have no page cache. */
+static bool maps_remote(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	struct file *f = arguments(regs)->r10 & MAP_ANONYMOUS ? NULL :
+			 fget((unsigned int)arguments(regs)->r8);
+	bool ret = f && S_ISREG(file_inode(f)->i_mode) && f->f_mode & FMODE_READ &&
+		   ctm_rfile_handle(f);
+
+	if (f)
+		fput(f);
+	return ret;
+}
+
 /* A view's mounts are nosuid. */
 static bool runs_set_id(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
@@ -252,6 +265,7 @@ static struct home_call calls[] = {
 	FUNCTION("security_bprm_check", runs_set_id, "runs a set-user-ID or set-group-ID program"),
 	CALL("flock",		locks_directory, "locks a directory"),
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
+	CALL("mmap",		maps_remote,	"maps a file that stays at home"),
 	CALL("getsockopt",	asks_for_peer,	"asks for the credentials of a unix socket"),
 	FUNCTION("proc_tgid_net_lookup", uses_home_net,	NETWORK),
 	FUNCTION("kernfs_iop_permission", enters_net_devices, NETWORK),

@@ -337,16 +337,6 @@ void ctm_rfiles_here(struct ctm_process *p)
 	ctm_rhost_put(host);
 }
 
-bool ctm_rfile_owns_locks(struct ctm_process *p, const void *table, u32 pid)
-{
-	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
-	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? get_rhost(rf, false) : NULL;
-	bool ret = !host || ctm_rhost_numbers(host, table, pid);
-
-	ctm_rhost_put(host);
-	return ret;
-}
-
 void ctm_rfiles_flush(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
@@ -388,12 +378,6 @@ void ctm_rfiles_ended(struct ctm_process *p)
 		return;
 	host = get_rhost(rf, false);
 	if (host) {
-		/*
-		 * After a commit the process runs elsewhere, and its dirty pages were written
-		 * earlier.
-		 */
-		if (!READ_ONCE(p->committed))
-			ctm_rhost_sync(host);
 		/* The log may have to be delivered or repaired until home has the exit status. */
 		if (READ_ONCE(p->committed) || !READ_ONCE(host->log.head))
 			ctm_rhost_stop(host);

@@ -68,21 +68,6 @@ int ctm_rfiles_keep_mounts(struct ctm_process *p, struct task_struct *leader);
  */
 int ctm_dir_unread(struct file *f);
 /**
- * ctm_rfile_sync() - write the dirty mapped pages of a remote file back to home
- * @f: any open file; nothing happens unless it is a remote file
- *
- * Context: May sleep; a task outside the process for a limited time.
- * Return: 0 or -errno.
- */
-int ctm_rfile_sync(struct file *f);
-/**
- * ctm_rfile_size() - get the size of a regular file
- * @f: local or remote file
- *
- * Return: The size in bytes. For a remote file, home is asked; if that fails, the last known size.
- */
-u64 ctm_rfile_size(struct file *f);
-/**
  * ctm_rfile_handle() - get the handle of a remote file or socket
  * @f: any open file
  *
@@ -143,22 +128,6 @@ void ctm_rfiles_flush(struct ctm_process *p);
  * Context: Call for each process before ctm_rfiles_here(). May sleep.
  */
 void ctm_rfiles_arrived(struct ctm_process *p, u32 pid, struct pid *tgid);
-/**
- * ctm_rfile_claim_locks() - give the current descriptor table the POSIX locks that home holds
- * @pid: the first member that has the table
- *
- * Context: the last wait, before any task uses the table.  May sleep; cannot fail.
- */
-void ctm_rfile_claim_locks(u32 pid);
-/**
- * ctm_rfile_owns_locks() - check that a descriptor table would get its locks after a migration
- * @p: the frozen process
- * @table: the table
- * @pid: the first member that has the table
- *
- * Return: false if home holds the table's POSIX locks under another number than @pid.
- */
-bool ctm_rfile_owns_locks(struct ctm_process *p, const void *table, u32 pid);
 /**
  * ctm_rfiles_inherit() - copy the parent's exported files to a child that is being forked
  * @p: the child

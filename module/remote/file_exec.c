@@ -95,8 +95,7 @@ int ctm_hfile_attr(struct ctm_hfile *hf, struct ctm_rw_attr *out, unsigned int s
 	err = vfs_getattr(&hf->file->f_path, &st, STATX_BASIC_STATS | STATX_BTIME, sync);
 	if (err)
 		return err;
-	out->mask = cpu_to_le32((st.result_mask & ~CTM_RW_LOCKED) |
-				(ctm_hlock_any(hf->file) ? CTM_RW_LOCKED : 0));
+	out->mask = cpu_to_le32(st.result_mask);
 	out->mode = cpu_to_le32((st.mode & ~S_IFMT) | ctm_home_type(hf->file));
 	out->nlink = cpu_to_le32(st.nlink);
 	out->blksize = cpu_to_le32(st.blksize);
@@ -400,30 +399,6 @@ static enum ctm_hexec do_write(struct ctm_hop *op, const struct ctm_hscratch *sc
 	return CTM_HEXEC_DONE;
 }
 
-/*
- * Writes each run of changed bytes by itself, because the bytes in between may have changed here.
- */
-static s64 do_patch(struct ctm_hop *op, const struct ctm_hscratch *sc)
-{
-	const void *bits = op->data + ctm_rw_part(op->a);
-	u32 len = op->a, at = 0;
-	loff_t pos;
-	s64 n;
-
-	if (!S_ISREG(ctm_home_type(op->hf->file)) || op->pos > LLONG_MAX - len)
-		return -EINVAL;
-	while ((at = find_next_bit_le(bits, len, at)) < len) {
-		pos = op->pos + at;
-		n = rw_once(op, sc, op->data + at, find_next_zero_bit_le(bits, len, at) - at, &pos,
-			    0);
-		if (n <= 0)
-			return at >= PAGE_SIZE && !ctm_interrupted(n) ? at : n;
-		at += n;
-		cond_resched();
-	}
-	return len;
-}
-
 /* ---- other operations ---- */
 
 static s64 do_lseek(struct ctm_hop *op)
@@ -499,9 +474,6 @@ static enum ctm_hexec dispatch_op(struct ctm_hop *op, const struct ctm_hscratch 
 		return do_read(op, sc);
 	case CTM_RW_WRITE:
 		return do_write(op, sc);
-	case CTM_RW_PATCH:
-		op->ret = do_patch(op, sc);
-		break;
 	case CTM_RW_LSEEK:
 		op->ret = do_lseek(op);
 		break;
@@ -523,8 +495,6 @@ static enum ctm_hexec dispatch_op(struct ctm_hop *op, const struct ctm_hscratch 
 	case CTM_RW_REOPEN:
 		op->ret = ctm_hop_reopen(op);
 		break;
-	case CTM_RW_LOCK:
-		return ctm_hlock_exec(op);
 	default:
 		return ctm_hsock_exec(op, sc);
 	}

@@ -11,17 +11,17 @@
  * other way to tell them apart. FMODE_ATOMIC_POS is not set, so the VFS does not lock f_pos.
  *
  * Only home knows the size, too, because other processes may change it. On the host, i_size is
- * CTM_RFILE_END plus the last size that home reported, which lies beyond all positions. This lets
- * the lock code recognize a range relative to the end of the file and have home resolve it. It also
- * keeps copy_file_range(2) from treating POS_HERE as the end of the file.
+ * FILE_END plus the last size that home reported, which lies beyond all positions. This keeps
+ * copy_file_range(2) from treating POS_HERE as the end of the file.
+ *
+ * A remote file has no page cache and no locks. A call that needs them brings the process home
+ * first; migrate/home_calls.c catches mmap(2).
  */
 #include <linux/compat.h>
 #include <linux/file.h>
 #include <linux/magic.h>
 #include <linux/module.h>
 #include <linux/mount.h>
-#include <linux/pagemap.h>
-#include <linux/pid_namespace.h>
 #include <linux/poll.h>
 #include <linux/pseudo_fs.h>
 #include <linux/sched/task_stack.h>
@@ -38,7 +38,8 @@
 #include "remote/sock.h"
 
 #define RFILE_MAGIC	0x43544d52	/* "CTMR" */
-#define POS_HERE	CTM_RFILE_POS_HERE
+#define POS_HERE	(1ll << 62)
+#define FILE_END	(3ll << 61)
 
 /* All remote files on this node share one internal mount. */
 static struct vfsmount *rfile_mnt;
@@ -136,8 +137,6 @@ static ssize_t rfile_read(struct kiocb *iocb, struct iov_iter *to)
 	ssize_t ret = 0;
 	u32 len;
 
-	if (ctm_rnode_sync(n) == -EINTR)
-		return -EINTR;
 	while (iov_iter_count(to)) {
 		len = min_t(size_t, iov_iter_count(to), CTM_RW_DATA_MAX);
 		/* Fault the buffer in first: data that was read from a pipe cannot be put back. */
@@ -168,17 +167,6 @@ static __force u32 call_flags(const struct kiocb *iocb)
 	return out;
 }
 
-/* Performs an operation that modifies the file, and keeps local mappings coherent with it. */
-static s64 modify_file(struct inode *inode, struct ctm_rop *op)
-{
-	struct ctm_rmap *m = ctm_rnode_change_begin(inode);
-	struct ctm_rnode *n = inode->i_private;
-	s64 ret = IS_ERR(m) ? PTR_ERR(m) : ctm_rop_call(n->host, op, n->stream);
-
-	ctm_rnode_change_end(m);
-	return ret;
-}
-
 /* Only plain appends by the process itself go through the buffer of the log. */
 static bool is_buffered(struct file *f, const struct ctm_rop *op)
 {
@@ -190,6 +178,7 @@ static bool is_buffered(struct file *f, const struct ctm_rop *op)
 
 static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, size_t done)
 {
+	struct ctm_rnode *n = ctm_rnode_of(iocb->ki_filp);
 	struct ctm_rop *op = new_op(CTM_RW_WRITE, iocb->ki_filp, len, 0);
 	size_t got;
 	ssize_t ret;
@@ -205,9 +194,9 @@ static ssize_t write_once(struct kiocb *iocb, struct iov_iter *from, u32 len, si
 	if (!got)
 		ret = -EFAULT;
 	else if (is_buffered(iocb->ki_filp, op))
-		ret = ctm_rlog_write(ctm_rnode_of(iocb->ki_filp)->host, op);
+		ret = ctm_rlog_write(n->host, op);
 	else
-		ret = modify_file(file_inode(iocb->ki_filp), op);
+		ret = ctm_rop_call(n->host, op, n->stream);
 	if (ret > (ssize_t)got)
 		ret = -EIO;
 	if (got > max_t(ssize_t, ret, 0))
@@ -237,11 +226,8 @@ static ssize_t rfile_write(struct kiocb *iocb, struct iov_iter *from)
 
 static loff_t rfile_llseek(struct file *f, loff_t off, int whence)
 {
-	struct ctm_rop *op;
+	struct ctm_rop *op = new_op(CTM_RW_LSEEK, f, 0, 0);
 
-	if (whence == SEEK_DATA || whence == SEEK_HOLE)
-		ctm_rnode_sync(ctm_rnode_of(f));
-	op = new_op(CTM_RW_LSEEK, f, 0, 0);
 	if (op) {
 		op->w.a = cpu_to_le64(off);
 		op->w.b = cpu_to_le64(whence);
@@ -252,12 +238,8 @@ static loff_t rfile_llseek(struct file *f, loff_t off, int whence)
 
 static int rfile_fsync(struct file *f, loff_t start, loff_t end, int datasync)
 {
-	int err = ctm_rnode_sync(ctm_rnode_of(f));
-	struct ctm_rop *op;
+	struct ctm_rop *op = new_op(CTM_RW_FSYNC, f, 0, 0);
 
-	if (err)
-		return err;
-	op = new_op(CTM_RW_FSYNC, f, 0, 0);
 	if (op) {
 		op->w.a = cpu_to_le64(start);
 		op->w.pos = cpu_to_le64(end);
@@ -270,16 +252,13 @@ static int rfile_fsync(struct file *f, loff_t start, loff_t end, int datasync)
 static long rfile_fallocate(struct file *f, int mode, loff_t off, loff_t len)
 {
 	struct ctm_rop *op = new_op(CTM_RW_FALLOCATE, f, 0, 0);
-	long ret;
 
 	if (!op)
 		return -ENOMEM;
 	op->w.pos = cpu_to_le64(off);
 	op->w.a = cpu_to_le64(len);
 	op->w.b = cpu_to_le64(mode);
-	ret = modify_file(file_inode(f), op);
-	ctm_rop_put(op);
-	return ret;
+	return call_and_put(ctm_rnode_of(f), op, ctm_rnode_of(f)->stream);
 }
 
 /* ---- splice and sendfile ---- */
@@ -436,7 +415,7 @@ static struct timespec64 get_time(struct ctm_rw_time t)
 static void set_size(struct inode *inode, u64 size)
 {
 	if (S_ISREG(inode->i_mode))
-		i_size_write(inode, CTM_RFILE_END + min_t(u64, size, CTM_RFILE_FAR / 2));
+		i_size_write(inode, FILE_END + min_t(u64, size, 1ull << 59));
 }
 
 static void cache_attr(struct inode *inode, const struct ctm_rw_attr *a)
@@ -444,13 +423,9 @@ static void cache_attr(struct inode *inode, const struct ctm_rw_attr *a)
 	struct ctm_rnode *n = inode->i_private;
 	umode_t mode = le32_to_cpu(a->mode);
 
-	n->dev = (u64)le32_to_cpu(a->dev_major) << 32 | le32_to_cpu(a->dev_minor);
-	n->ino = le64_to_cpu(a->ino);
 	inode->i_mode = (inode->i_mode & S_IFMT) | (mode & S_IALLUGO);
 	inode->i_uid = make_kuid(&init_user_ns, le32_to_cpu(a->uid));
 	inode->i_gid = make_kgid(&init_user_ns, le32_to_cpu(a->gid));
-	if (le32_to_cpu(a->mask) & CTM_RW_LOCKED)
-		WRITE_ONCE(n->locks, true);
 	set_size(inode, le64_to_cpu(a->size));
 	ctm_rlog_note_attr(n, a);
 }
@@ -496,20 +471,6 @@ static int fetch_attr(struct ctm_rhost *host, u64 handle, enum ctm_rw_op_code co
 		memcpy(a, op->data, sizeof(*a));
 	ctm_rop_put(op);
 	return ret;
-}
-
-int ctm_rfile_sync(struct file *f)
-{
-	return is_remote(f) ? ctm_rnode_sync(ctm_rnode_of(f)) : 0;
-}
-
-u64 ctm_rfile_size(struct file *f)
-{
-	u64 size = i_size_read(file_inode(f)), now;
-
-	if (!is_remote(f))
-		return size;
-	return ctm_rnode_size(ctm_rnode_of(f), &now) ? size - CTM_RFILE_END : now;
 }
 
 static int rfile_getattr(struct ctm_idmap *idmap, const struct path *path, struct kstat *st,
@@ -618,8 +579,7 @@ static int rfile_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct 
 	if (!err) {
 		encode_setattr(op->data, ia);
 		choose_group(op, inode, ia);
-		err = ia->ia_valid & ATTR_SIZE ?
-			modify_file(inode, op) : ctm_rop_call(n->host, op, false);
+		err = ctm_rop_call(n->host, op, false);
 	}
 	ctm_rop_put(op);
 	if (err)
@@ -682,8 +642,23 @@ void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags)
 static int rfile_release(struct inode *inode, struct file *f)
 {
 	if (atomic_dec_return(&ctm_rnode_of(f)->reopens) < 0)
-		ctm_rnode_release(ctm_rnode_of(f), f->f_flags);
+		ctm_rnode_close(ctm_rnode_of(f), f->f_flags);
 	return 0;
+}
+
+static int recall_caller(const char *why)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	int err = p ? ctm_recall(p, why) : -ENXIO;
+
+	ctm_process_put(p);
+	return err;
+}
+
+static int rfile_lock(struct file *f, int cmd, struct file_lock *fl)
+{
+	return ctm_rhost_member(ctm_rnode_of(f)->host) ?
+	       recall_caller("locks a file that stays at home") : -ENOLCK;
 }
 
 /*
@@ -694,8 +669,6 @@ static int rfile_reopen(struct inode *inode, struct file *f)
 {
 	struct ctm_rnode *n = inode->i_private;
 	unsigned int had = n->oflags & O_ACCMODE;
-	struct ctm_process *p;
-	int err;
 
 	if (!ctm_rhost_member(n->host))
 		return -ENXIO;
@@ -705,10 +678,7 @@ static int rfile_reopen(struct inode *inode, struct file *f)
 		f->f_mode &= ~FMODE_ATOMIC_POS;
 		return atomic_inc_unless_negative(&n->reopens) ? 0 : -ENXIO;
 	}
-	p = ctm_process_of_task(current);
-	err = p ? ctm_recall(p, "opens a file again that stays at home") : -ENXIO;
-	ctm_process_put(p);
-	return err;
+	return recall_caller("opens a file again that stays at home");
 }
 
 static const struct file_operations plain_fops = {
@@ -721,15 +691,13 @@ static const struct file_operations plain_fops = {
 	.fsync		= rfile_fsync,
 	.fallocate	= rfile_fallocate,
 	.unlocked_ioctl	= rfile_ioctl,
-	.mmap		= ctm_rfile_mmap,
-	.lock		= ctm_rfile_lock,
-	.flock		= ctm_rfile_flock,
-	.flush		= ctm_rfile_flush,
+	.lock		= rfile_lock,
+	.flock		= rfile_lock,
 	.open		= rfile_reopen,
 	.release	= rfile_release,
 };
 
-/* For files whose I/O can block: adds poll, omits mmap. */
+/* For files whose I/O can block: adds poll. */
 static const struct file_operations stream_fops = {
 	.owner		= THIS_MODULE,
 	.read_iter	= rfile_read,
@@ -741,9 +709,8 @@ static const struct file_operations stream_fops = {
 	.fallocate	= rfile_fallocate,
 	.unlocked_ioctl	= rfile_ioctl,
 	.poll		= rfile_poll,
-	.lock		= ctm_rfile_lock,
-	.flock		= ctm_rfile_flock,
-	.flush		= ctm_rfile_flush,
+	.lock		= rfile_lock,
+	.flock		= rfile_lock,
 	.open		= rfile_reopen,
 	.release	= rfile_release,
 };
@@ -905,7 +872,6 @@ static struct inode *new_remote_inode(struct ctm_rhost *host, u64 handle,
 	inode->i_private = n;
 	inode->i_ino = get_next_ino();
 	inode->i_op = &rfile_iops;
-	inode->i_mapping->a_ops = &ctm_rfile_aops;
 	inode->i_mode = mode;
 	inode->i_rdev = get_rdev(a);
 	n->stream = !S_ISREG(mode) && !S_ISBLK(mode);
@@ -930,7 +896,6 @@ static struct inode *create_inode(struct ctm_rhost *host, u64 handle, umode_t fm
 		return ERR_PTR(err);
 	if (known) {
 		a = *known;
-		a.mask &= ~cpu_to_le32(CTM_RW_LOCKED);	/* a child does not inherit locks */
 		if (fmt && (fmt ^ le32_to_cpu(a.mode)) & S_IFMT)
 			return ERR_PTR(-EIO);
 	}
@@ -977,7 +942,6 @@ struct file *ctm_remote_open(struct ctm_rhost *host, u64 handle, unsigned int of
 	n->oflags = f->f_flags;
 	f->f_mode |= FMODE_PREAD | FMODE_PWRITE;	/* home rejects them if unsupported */
 	f->f_pos = POS_HERE;
-	WRITE_ONCE(host->pid_level, task_active_pid_ns(current)->level);
 	ctm_rnode_add(n);
 	return f;
 }
@@ -986,12 +950,9 @@ static void rfile_evict(struct inode *inode)
 {
 	struct ctm_rnode *n = inode->i_private;
 
-	truncate_inode_pages_final(&inode->i_data);
 	clear_inode(inode);
-	if (!n)
-		return;
-	ctm_rnode_map_free(n);
-	ctm_rnode_free(n);
+	if (n)
+		ctm_rnode_free(n);
 }
 
 static const struct super_operations rfile_sops = {
@@ -1018,13 +979,7 @@ static struct file_system_type rfile_fs = {
 
 int ctm_remote_init(void)
 {
-	int err = ctm_rfile_map_init();
-
-	if (err)
-		return err;
 	rfile_mnt = kern_mount(&rfile_fs);
-	if (IS_ERR(rfile_mnt))
-		ctm_rfile_map_exit();
 	return PTR_ERR_OR_ZERO(rfile_mnt);
 }
 
@@ -1036,5 +991,4 @@ void ctm_remote_exit(void)
 {
 	wait_event(nodes_wait, !atomic_read(&nodes_alive));
 	kern_unmount(rfile_mnt);
-	ctm_rfile_map_exit();
 }

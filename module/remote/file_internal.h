@@ -6,13 +6,11 @@
  *   file_home.c  home: exported files, pending operations, incoming connections
  *   file_exec.c  home: performing one operation on an open file
  *   file_reopen.c home: describing regular files, and opening them again after a reboot
- *   file_lock.c  home and host: file locks
  *   deputy.c     home: the deputy's file, events and serving threads
  *   file_link.c  host: operations in flight and the connection to home
  *   file_host.c  host: the pseudo file system
  *   file_outage.c host: waiting for home, and going on when it returns
  *   file_log.c   host: the buffer of a detached process's log
- *   file_mmap.c  host: memory mappings
  *   sock*.c      the same for sockets (see sock.h)
  *
  * Lock order at home: ctm_rfiles.send, ctm_hfile.watch_lock, ctm_process.lock, ctm_rfiles.lock. On
@@ -27,7 +25,7 @@
 #include <linux/list.h>
 #include <linux/poll.h>
 
-#include "compat/compat.h"	/* for struct file_lock */
+#include "compat/compat.h"
 #include "core/rwire.h"
 #include "net/link.h"
 #include "net/transport.h"
@@ -85,7 +83,7 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @epoch: epoch to which @ops belong
  * @send: serializes sending; protects @conn and the freeing of operations
  * @conn: connection from the host that owns @epoch
- * @lock_id: identifies the process in POSIX lock owners (file_lock.c); set once
+ * @lock_id: identifies the process in POSIX lock owners (homefs_lock.c); set once
  * @deputy_tgid: PID that is reported as the holder of the process's locks; set once
  * @lockers: migrating processes that hold POSIX locks; protected by @send
  * @nlockers: length of @lockers; protected by @send
@@ -262,7 +260,7 @@ enum ctm_hop_state { CTM_HOP_QUEUED, CTM_HOP_RUNNING, CTM_HOP_PARKED, CTM_HOP_DO
  * @room: most bytes of reply data
  * @data: kvmalloc'ed buffer for the request data and then the reply data
  * @done: bytes written, or received from a socket, so far
- * @by_clock: retry on a timer, because no wakeup will come (a file lock, too little buffer space)
+ * @by_clock: retry on a timer, because no wakeup will come (too little buffer space)
  * @tries: number of timer retries
  * @ret: return value
  * @flags: result flags (CTM_RW_CANCELLED)
@@ -473,27 +471,21 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 bool ctm_hop_rewrites(const struct ctm_hop *op);
 s64 ctm_hop_reopen(struct ctm_hop *op);
 
-/* file_lock.c, at home */
+/* homefs_lock.c */
 /**
- * ctm_hlock_exec() - perform a CTM_RW_LOCK operation
- * @op: the operation
+ * ctm_hlock_range() - handle CTM_HOMEFS_LOCK
+ * @hf: a file of the view
+ * @arg: the request; receives the results
  *
- * Return: As ctm_hop_exec(). CTM_HEXEC_WAIT means that another owner holds the lock.
+ * Return: 0, -EAGAIN if another owner holds the lock, or another -errno.
  */
-enum ctm_hexec ctm_hlock_exec(struct ctm_hop *op);
+int ctm_hlock_range(struct ctm_hfile *hf, struct ctm_homefs *arg);
 /**
  * ctm_hlock_drop() - release the process's POSIX locks on a file
  * @hf: file that was removed from the table
  */
 void ctm_hlock_drop(struct ctm_hfile *hf);
 u64 ctm_hlock_id(void);			/* allocates a value for rf->lock_id */
-/**
- * ctm_hlock_any() - check for POSIX locks
- * @f: open file
- *
- * Return: True if any owner holds a POSIX lock on @f.
- */
-bool ctm_hlock_any(struct file *f);
 /**
  * ctm_hlock_leave() - transfer the POSIX locks of rf->lockers
  * @rf: the process's state
@@ -594,13 +586,8 @@ struct ctm_rlog {
  * @thread: the link thread is running
  * @watching: a task has polled a file, so the connection must stay up
  * @expected: the process is being restored, so connect before the first operation
- * @silent: an exiting process has timed out waiting for home; accessed without a lock
- * @pid_level: level of the capsule's PID namespace; every open stores the same value
  * @wake: the link thread waits here
  * @kick: sends on behalf of callers that were killed or must not wait
- * @owner_lock: protects @owners and @numbers
- * @owners: descriptor tables that have POSIX locks at home, indexed by address
- * @numbers: the same tables, indexed by the number that home knows them by
  * @send: serializes sending; protects the fields below
  * @conn: connection to home, or NULL
  * @gen: generation number of @conn
@@ -639,14 +626,8 @@ struct ctm_rhost {
 	bool thread;
 	bool watching;
 	bool expected;
-	bool silent;
-	unsigned int pid_level;
 	wait_queue_head_t wake;
 	struct work_struct kick;
-
-	struct mutex owner_lock;
-	struct xarray owners;
-	struct xarray numbers;
 
 	struct mutex send;
 	struct ctm_conn *conn;
@@ -825,14 +806,6 @@ void ctm_rop_disown(struct ctm_rhost *host, struct ctm_rop *op);
  */
 int ctm_rop_start(struct ctm_rhost *host, struct ctm_rop *op);
 /**
- * ctm_rop_await() - wait for an operation, without cancelling it
- * @host: the host state
- * @op: submitted operation
- *
- * Return: 0 once the result is in @op, -EINTR if the caller was killed, or -ETIMEDOUT.
- */
-int ctm_rop_await(struct ctm_rhost *host, struct ctm_rop *op);
-/**
  * ctm_rop_post() - queue an operation whose result is not needed
  * @host: the host state
  * @op: the operation; the caller's reference is consumed
@@ -938,17 +911,6 @@ s64 ctm_rlog_write(struct ctm_rhost *host, const struct ctm_rop *op);
  */
 bool ctm_rlog_resume(struct ctm_rhost *host, const struct ctm_rw_state *was, u64 found, u64 size);
 
-/* file_lock.c, on the host: file_operations of remote files */
-int ctm_rfile_lock(struct file *f, int cmd, struct file_lock *fl);
-int ctm_rfile_flock(struct file *f, int cmd, struct file_lock *fl);
-int ctm_rfile_flush(struct file *f, fl_owner_t id);
-bool ctm_rhost_numbers(struct ctm_rhost *host, const void *table, u32 pid);
-
-/* Placeholders for f_pos and i_size of a remote file; see file_host.c. */
-#define CTM_RFILE_POS_HERE	(1ll << 62)
-#define CTM_RFILE_END		(3ll << 61)
-#define CTM_RFILE_FAR		(1ll << 60)	/* offsets this close to one are relative to it */
-
 /**
  * struct ctm_rnode - a remote file (inode->i_private) or socket (sk->sk_user_data)
  * @host: the host state, referenced
@@ -956,15 +918,11 @@ bool ctm_rhost_numbers(struct ctm_rhost *host, const void *table, u32 pid);
  * @handle: handle of the file at home
  * @reopens: its open files besides the first; negative when none is left
  * @stream: I/O can block indefinitely
- * @locks: the capsule may hold POSIX locks on this file at home; never cleared
  * @wait: pollers wait here
  * @mask: last poll mask from home, protected by host->lock
  * @told: number of READY frames received, protected by host->lock
  * @armed: value of host->gen for which home sends READY frames, or 0
  * @oflags: for a regular file, its flags when it was opened here
- * @dev: device number at home, 0 until known
- * @ino: inode number at home, 0 until known
- * @map: writeback state (file_mmap.c), NULL until the file is first mapped or modified
  */
 struct ctm_rnode {
 	struct ctm_rhost *host;
@@ -972,14 +930,11 @@ struct ctm_rnode {
 	u64 handle;
 	atomic_t reopens;
 	bool stream;
-	bool locks;
 	wait_queue_head_t wait;
 	__poll_t mask;
 	u32 told;
 	u32 armed;
 	unsigned int oflags;
-	u64 dev, ino;
-	struct ctm_rmap *map;
 };
 
 static inline struct ctm_rnode *ctm_rnode_of(const struct file *f)
@@ -1021,62 +976,6 @@ void ctm_rnode_close(struct ctm_rnode *n, unsigned int oflags);
  * Return: The poll mask.
  */
 __poll_t ctm_rnode_poll(struct ctm_rnode *n, struct file *f, struct poll_table_struct *pt);
-/* file_mmap.c: memory mappings of remote files */
-extern const struct address_space_operations ctm_rfile_aops;
-int ctm_rfile_mmap(struct file *f, struct vm_area_struct *vma);
-/**
- * ctm_rnode_sync() - write dirty mapped pages back to home
- * @n: the node
- *
- * Context: Sleeps, killable and limited by ctm_rhost_patience().
- * Return: 0 or -errno. Pages that were not written stay dirty.
- */
-int ctm_rnode_sync(struct ctm_rnode *n);
-/**
- * ctm_rnode_change_begin() - prepare for an operation that modifies the file at home
- * @inode: inode of the remote file
- *
- * Writes dirty pages back and blocks new writes through mappings. The caller must not access user
- * memory until it has called ctm_rnode_change_end(), which invalidates the cached pages.
- *
- * Return: The argument for ctm_rnode_change_end(): NULL for a stream, ERR_PTR(-EINTR) if the caller
- * was killed, ERR_PTR(-ETIMEDOUT) or ERR_PTR(-ENOMEM).
- */
-struct ctm_rmap *ctm_rnode_change_begin(struct inode *inode);
-void ctm_rnode_change_end(struct ctm_rmap *m);
-/**
- * ctm_rnode_size() - ask home for the size of a file
- * @n: the node
- * @size: receives the size in bytes
- *
- * Return: 0 or -errno.
- */
-int ctm_rnode_size(struct ctm_rnode *n, u64 *size);
-/**
- * ctm_rnode_unmapped() - write dirty pages back when a descriptor is closed
- * @n: the node
- *
- * Context: Waits for home, for a limited time even if the caller was killed.
- */
-void ctm_rnode_unmapped(struct ctm_rnode *n);
-/**
- * ctm_rnode_release() - write dirty pages back, then call ctm_rnode_close()
- * @n: node of a file whose last reference is gone
- * @oflags: flags of the open file
- *
- * Context: A task that does not belong to the process leaves the waiting to a worker.
- */
-void ctm_rnode_release(struct ctm_rnode *n, unsigned int oflags);
-void ctm_rnode_map_free(struct ctm_rnode *n);
-/**
- * ctm_rhost_sync() - write back files that are still open after the process has exited
- * @host: the host state
- *
- * Stops at the first error, and starts no further file after two seconds.
- */
-void ctm_rhost_sync(struct ctm_rhost *host);
-int ctm_rfile_map_init(void);
-void ctm_rfile_map_exit(void);
 
 /**
  * ctm_rnode_ready() - handle a READY frame from home

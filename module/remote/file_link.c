@@ -524,7 +524,8 @@ static void abandon_op(struct ctm_rhost *host, struct ctm_rop *op)
 		ctm_rop_disown(host, op);
 }
 
-int ctm_rop_await(struct ctm_rhost *host, struct ctm_rop *op)
+/* Returns 0 once the result is in @op, -EINTR if the caller was killed, or -ETIMEDOUT. */
+static int await_result(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	long left = wait_for_completion_killable_timeout(&op->done, op_patience(host, op));
 
@@ -580,7 +581,7 @@ static int wait_op(struct ctm_rhost *host, struct ctm_rop *op, bool intr, long t
 	} else if (op->restartable) {
 		yield_to_freezer(host, op);
 	}
-	err = ctm_rop_await(host, op);
+	err = await_result(host, op);
 	if (!err)
 		return 0;
 	if (intr)
@@ -712,7 +713,6 @@ static int on_result(struct ctm_rhost *host, struct ctm_conn *conn, u64 id, u32 
 	op->flags = le32_to_cpu(r.flags);
 	op->sig = le32_to_cpu(r.sig);
 	op->state = r.state;
-	WRITE_ONCE(host->silent, false);
 	ctm_rkept_update(host, op);
 	finish_op(host, op);
 out:
@@ -977,9 +977,6 @@ struct ctm_rhost *ctm_rhost_new(struct ctm_process *p)
 	host->link.ops = &link_ops;
 	spin_lock_init(&host->lock);
 	mutex_init(&host->send);
-	mutex_init(&host->owner_lock);
-	xa_init(&host->owners);
-	xa_init(&host->numbers);
 	INIT_LIST_HEAD(&host->ops);
 	INIT_LIST_HEAD(&host->nodes);
 	INIT_LIST_HEAD(&host->asked);

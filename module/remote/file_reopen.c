@@ -81,7 +81,7 @@ bool ctm_hop_rewrites(const struct ctm_hop *op)
 	case CTM_RW_SETATTR:
 		return !READ_ONCE(op->hf->log);
 	default:
-		return op->op == CTM_RW_PATCH || op->op == CTM_RW_FALLOCATE;
+		return op->op == CTM_RW_FALLOCATE;
 	}
 }
 

@@ -3,10 +3,11 @@
  * The module's part of the view: the home node's file tree, as a process on a remote host sees it.
  *
  * The view is a FUSE file system. A relay on the host passes its requests to a file server at home
- * (tools/view/). The module does not interpret them. It provides three things:
+ * (tools/view/). The module does not interpret them. It provides four things:
  *
  *   homefs.c        the authenticated stream between the relay and the server
- *   homefs_table.c  home: the open files and their locks, which outlive a server and a host
+ *   homefs_table.c  home: the open files, which outlive a server and a host
+ *   homefs_lock.c   home: their POSIX locks
  *   homefs_mount.c  host: the page cache and the device numbers of the mounted view
  */
 #ifndef CTM_HOMEFS_H

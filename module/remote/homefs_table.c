@@ -115,7 +115,7 @@ static int get_descriptor(struct table *t, struct ctm_hfile *hf, struct ctm_home
 	spin_lock(&t->rf->lock);
 	hf->view_user = max(hf->view_user, t->user);
 	spin_unlock(&t->rf->lock);
-	if (ctm_hlock_any(hf->file) || (ctx && !list_empty_careful(&ctx->flc_flock)))
+	if (ctx && !(list_empty_careful(&ctx->flc_posix) && list_empty_careful(&ctx->flc_flock)))
 		arg->state = CTM_HOMEFS_LOCKED;
 	return 0;
 }
@@ -157,30 +157,6 @@ static u32 find_other_users(struct ctm_rfiles *rf, const struct file *f)
 	return (readers > 0 ? CTM_HOMEFS_READERS : 0) | (writers > 0 ? CTM_HOMEFS_WRITERS : 0);
 }
 
-/* Locks as a remote file does, so that the locks change their owner in the same way at home. */
-static int lock_range(struct ctm_hfile *hf, struct ctm_homefs *arg)
-{
-	bool test = arg->flags & CTM_HOMEFS_TEST;
-	struct ctm_rw_lock w = {
-		.kind = cpu_to_le16(CTM_RW_LOCK_POSIX),
-		.cmd = cpu_to_le16(test ? CTM_RW_LOCK_GET : CTM_RW_LOCK_SET),
-		.type = cpu_to_le16(min_t(u32, arg->type, U16_MAX)),
-		.owner = cpu_to_le32(arg->pid),
-		.start = cpu_to_le64(arg->start),
-		.end = cpu_to_le64(arg->end),
-	};
-	struct ctm_hop op = { .hf = hf, .rf = hf->rf, .data = (u8 *)&w, .room = sizeof(w) };
-
-	ctm_hlock_exec(&op);
-	if (op.ret || !test)
-		return op.ret;
-	arg->type = le16_to_cpu(w.type);
-	arg->pid = le32_to_cpu(w.owner) == CTM_RW_LOCK_OF_FILE ? -1 : le32_to_cpu(w.owner);
-	arg->start = le64_to_cpu(w.start);
-	arg->end = le64_to_cpu(w.end);
-	return 0;
-}
-
 static int call_on_file(struct table *t, struct ctm_hfile *hf, struct ctm_homefs *arg)
 {
 	switch (arg->op) {
@@ -193,7 +169,7 @@ static int call_on_file(struct table *t, struct ctm_hfile *hf, struct ctm_homefs
 		arg->state = find_other_users(t->rf, hf->file);
 		return 0;
 	case CTM_HOMEFS_LOCK:
-		return lock_range(hf, arg);
+		return ctm_hlock_range(hf, arg);
 	}
 	return -EINVAL;
 }

@@ -39,15 +39,6 @@ static int op(u32 code, u32 len, u32 room, u32 frame_data)
 	return ctm_rw_op_check(&o, sizeof(o) + frame_data);
 }
 
-static int patch(u64 bytes, u32 len)
-{
-	struct ctm_rw_op o = {
-		.op = cpu_to_le32(CTM_RW_PATCH), .a = cpu_to_le64(bytes), .len = cpu_to_le32(len),
-	};
-
-	return ctm_rw_op_check(&o, sizeof(o) + len);
-}
-
 static void ops(void)
 {
 	u32 code;
@@ -64,12 +55,6 @@ static void ops(void)
 	CHECK(op(CTM_RW_SETATTR, 1, 0, 1));
 	CHECK(!op(CTM_RW_IOCTL, 36, 36, 36));
 	CHECK(op(CTM_RW_IOCTL, 4097, 0, 4097));
-	CHECK(!op(CTM_RW_LOCK, sizeof(struct ctm_rw_lock), 0, sizeof(struct ctm_rw_lock)));
-	CHECK(!op(CTM_RW_LOCK, sizeof(struct ctm_rw_lock), sizeof(struct ctm_rw_lock),
-		  sizeof(struct ctm_rw_lock)));
-	CHECK(op(CTM_RW_LOCK, sizeof(struct ctm_rw_lock) - 1, 0, sizeof(struct ctm_rw_lock) - 1));
-	CHECK(op(CTM_RW_LOCK, sizeof(struct ctm_rw_lock), 1, sizeof(struct ctm_rw_lock)));
-	CHECK(op(CTM_RW_LOCK, 0, sizeof(struct ctm_rw_lock), 0));
 	CHECK(op(CTM_RW_LSEEK, 0, 1, 0));
 	CHECK(!op(CTM_RW_SOCK_INFO, 0, sizeof(struct ctm_rw_sock), 0));
 	CHECK(op(CTM_RW_SOCK_ACCEPT, 0, sizeof(struct ctm_rw_sock) - 1, 0));
@@ -80,10 +65,6 @@ static void ops(void)
 	CHECK(op(CTM_RW_SOCK_SET, CTM_RW_SOCKOPT_MAX + 1, 0, CTM_RW_SOCKOPT_MAX + 1));
 	CHECK(op(CTM_RW_SOCK_GET, 4, 8, 4));
 	CHECK(op(CTM_RW_SOCK_ERROR, 0, 4, 0));
-	CHECK(!patch(4096, 4096 + 512));
-	CHECK(!patch(1, 16));
-	CHECK(patch(4096, 4096));
-	CHECK(patch(1ull << 32 | 1, 16));
 	CHECK(op(0, 0, 0, 0));
 	for (code = CTM_RW_OP_END; code < 1000; code++)
 		CHECK(op(code, 0, 0, 0));
@@ -120,37 +101,6 @@ static void socket_parts(void)
 	CHECK(with_parts(CTM_RW_SOCK_SEND, CTM_RW_PARTS(0xffffffff, 0xffffffff), 100, 0));
 	CHECK(with_parts(CTM_RW_SOCK_RECV, CTM_RW_PARTS(0xfffffff9, 8), 0, 100));
 	CHECK(with_parts(CTM_RW_SOCK_SEND, 0, 8, 8));
-}
-
-static int lock(u32 kind, u32 cmd, u32 type, u32 flags, u32 owner)
-{
-	struct ctm_rw_lock l = {
-		.kind = cpu_to_le16(kind), .cmd = cpu_to_le16(cmd), .type = cpu_to_le16(type),
-		.flags = cpu_to_le16(flags), .owner = cpu_to_le32(owner),
-	};
-
-	return ctm_rw_lock_check(&l);
-}
-
-static void locks(void)
-{
-	CHECK(!lock(CTM_RW_LOCK_POSIX, CTM_RW_LOCK_GET, 1, CTM_RW_LOCK_HERE, 7));
-	CHECK(!lock(CTM_RW_LOCK_POSIX, CTM_RW_LOCK_SET, 1, CTM_RW_LOCK_END, 7));
-	CHECK(lock(CTM_RW_LOCK_POSIX, CTM_RW_LOCK_SET, 1, CTM_RW_LOCK_HERE | CTM_RW_LOCK_END, 7));
-	CHECK(!lock(CTM_RW_LOCK_POSIX, CTM_RW_LOCK_WAIT, 0, 0, (1u << CTM_RW_OWNER_BITS) - 1));
-	CHECK(lock(CTM_RW_LOCK_POSIX, CTM_RW_LOCK_SET, 0, 0, 1u << CTM_RW_OWNER_BITS));
-	CHECK(lock(CTM_RW_LOCK_POSIX, CTM_RW_LOCK_SET, 0, 0, 0));
-	CHECK(!lock(CTM_RW_LOCK_OFD, CTM_RW_LOCK_SET, 2, 0, 0));
-	CHECK(lock(CTM_RW_LOCK_OFD, CTM_RW_LOCK_SET, 2, 0, 7));
-	CHECK(!lock(CTM_RW_LOCK_FLOCK, CTM_RW_LOCK_WAIT, 1, 0, 0));
-	CHECK(lock(CTM_RW_LOCK_FLOCK, CTM_RW_LOCK_GET, 1, 0, 0));
-	CHECK(lock(CTM_RW_LOCK_FLOCK, CTM_RW_LOCK_SET, 1, CTM_RW_LOCK_HERE, 0));
-	CHECK(lock(CTM_RW_LOCK_OFD, CTM_RW_LOCK_SET, 3, 0, 0));
-	CHECK(lock(CTM_RW_LOCK_OFD, CTM_RW_LOCK_SET, 1, 4, 0));
-	CHECK(lock(CTM_RW_LOCK_OFD, 0, 1, 0, 0));
-	CHECK(lock(CTM_RW_LOCK_OFD, 4, 1, 0, 0));
-	CHECK(lock(0, CTM_RW_LOCK_SET, 1, 0, 0));
-	CHECK(lock(4, CTM_RW_LOCK_SET, 1, 0, 0));
 }
 
 static int result(s64 ret, u32 sig, u32 len, u32 frame_data, u32 room)
@@ -267,7 +217,6 @@ static const struct ktap_test tests[] = {
 	{ "rwire: heads", heads },
 	{ "rwire: operations", ops },
 	{ "rwire: parts of a message", socket_parts },
-	{ "rwire: locks", locks },
 	{ "rwire: results", results },
 	{ "rwire: truncated frames", truncated },
 	{ "rwire: descriptions of files", descriptions },

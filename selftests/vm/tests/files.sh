@@ -256,7 +256,65 @@ sys.exit(late > 0)' "$talk" &
 	return $status
 }
 
+# shares_files PROGRAM: run it as a job whose fds 3 (read-only) and 4 are shared with a process
+# outside. The function wait(NAME) prints NAME and waits for "step NAME". Sets GPID and file.
+shares_files() {
+	file=/tmp/shared.$count OUT=$SHARED/shared.$count.out STOP=$SHARED/shared.$count.stop
+	GPID=$(as n1 sh -c 'seq 5000 >"$1" && exec 3<"$1" 4<>"$1.lock" || exit
+		setsid sh -c "until [ -e $3 ]; do sleep 0.2; done" >/dev/null 2>&1 </dev/null &
+		"$0" run -d -- sh -c "exec python3 -c \"\$0\" $3 >$2 2>&1" "$4"' "$ctl" "$file" "$OUT" "$STOP" \
+		'import fcntl, mmap, os, sys, time
+def wait(name):
+    print(name, flush=True)
+    while not os.path.exists(sys.argv[1] + "." * bool(name) + name): time.sleep(.1)
+'"$1"'
+wait("")
+print("PASS")')
+}
+
+is_home() { [ "$(host)" = n1 ] || { echo "it is on $(host), not at home"; return 1; }; }
+
+# stays_for WORDS: explain and migrate name the reason why the job cannot leave its home.
+stays_for() {
+	as n1 "$ctl" explain "$GPID" n2 >"$work/said" 2>&1
+	fails as n1 "$ctl" migrate "$GPID" n2 2>>"$work/said" && [ "$(grep -c "$1" "$work/said")" -ge 2 ] ||
+		{ cat "$work/said"; return 1; }
+}
+
+# Mapping or locking a file that is shared with an outside process brings the job home. It can leave
+# again with a read-only mapping and with flock(2), but not with a POSIX lock.
+test_shared_file_recalls() {
+	local file
+
+	shares_files 'wait("map")
+m = mmap.mmap(3, 0, prot=mmap.PROT_READ)
+assert os.read(3, 2) == b"1\n"
+wait("flock")
+assert m[-5:] == b"5000\n" and os.read(3, 2) == b"2\n"
+fcntl.flock(4, fcntl.LOCK_EX)
+wait("lockf")
+assert os.read(3, 2) == b"3\n"
+fcntl.lockf(4, fcntl.LOCK_EX)
+wait("unlock")
+fcntl.lockf(4, fcntl.LOCK_UN)
+print("free", flush=True)' && says "$OUT" ^map && move n2 || return
+	step map && says "$OUT" ^flock && is_home && move n2 || return
+	step flock && says "$OUT" ^lockf && is_home && move n2 && fails as n1 flock -n "$file.lock" true || return
+	step lockf && says "$OUT" ^unlock && is_home && stays_for 'holds a file lock' || return
+	step unlock && says "$OUT" ^free && move n2 && stop
+}
+
+# With the host's files there is no view, which alone serves shared mappings and POSIX locks.
+test_host_files_stay() {
+	local run_options=(--fs host) dir
+
+	start mapped "/tmp/mapped.$count" && stays_for 'a shared writable mapping' && stop || return
+	lock_dir && start locks "$dir" && stays_for 'holds a file lock' && stop
+}
+
 files_tests() {
+	add debug            "a shared file is mapped and locked at home" test_shared_file_recalls
+	add -                "mappings and locks keep a job without the view at home" test_host_files_stay
 	add gate,smoke,debug "home pipes and files" test_home home
 	add gate,debug       "memory in files at home" test_home_memory
 	add gate,debug       "temporary files" test_temporary

@@ -1,0 +1,388 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The view at home: POSIX locks.
+ *
+ * flock(2) and OFD locks belong to the open file, which the table keeps. A POSIX lock belongs to a
+ * descriptor table, which is on another node. A numbered owner stands for that table here. It is
+ * made of rf->lock_id and a pid in the capsule. It is not an address; the kernel only compares
+ * owners and never dereferences them.
+ *
+ * When a process leaves home or returns, its POSIX locks change owner in place, under flc_lock.
+ * They are never released in between, no memory is needed, and waiters keep waiting. No lock is
+ * added meanwhile, because the old owner is frozen or has no connection.
+ *
+ * A lock points to the open file through which it was taken (flc_file), without a reference. That
+ * file is in rf->files, and ctm_hlock_drop() removes its locks when it leaves that list.
+ */
+#include <linux/fdtable.h>
+#include <linux/fs.h>
+#include <linux/hashtable.h>
+#include <linux/pid.h>
+#include <linux/pid_namespace.h>
+#include <linux/sched/task.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "remote/file_internal.h"
+
+#define ID_BITS		40
+#define OWNER_BITS	22	/* maximum width of a pid */
+
+/* A member with POSIX locks. @pid is its pid in the capsule; @tgid holds a reference. */
+struct ctm_locker {
+	u32 pid;
+	struct pid *tgid;
+};
+
+/* ---- owners ---- */
+
+/* With bit 62 set and bit 63 clear, the value is neither a kernel nor a user address. */
+static void *owner_of(const struct ctm_rfiles *rf, u32 pid)
+{
+	return (void *)(1ul << 62 | rf->lock_id << OWNER_BITS | pid);
+}
+
+/* Return the pid of a numbered owner, or 0 if @owner does not belong to @rf. */
+static u32 pid_of(const struct ctm_rfiles *rf, const void *owner)
+{
+	unsigned long o = (unsigned long)owner, pid = o & (BIT(OWNER_BITS) - 1);
+
+	return o == (unsigned long)owner_of(rf, pid) ? pid : 0;
+}
+
+u64 ctm_hlock_id(void)
+{
+	static atomic64_t last = ATOMIC64_INIT(0);	/* shared by all processes of this node */
+
+	return atomic64_inc_return(&last) & (BIT_ULL(ID_BITS) - 1);
+}
+
+static bool has_lock(struct file_lock_context *ctx, const void *owner)
+{
+	struct file_lock_core *l;
+
+	list_for_each_entry(l, &ctx->flc_posix, flc_list)
+		if (l->flc_owner == owner)
+			return true;
+	return false;
+}
+
+/**
+ * struct transfer - a change of owner for POSIX locks
+ * @from: the present owner
+ * @to: the new owner
+ * @numbered: @to is a numbered owner, which has all files that stay at home; else it is a table
+ * @pid: what F_GETLK reports from now on
+ * @tgid: the process that has the table
+ * @files: the files that stay at home, by the address of their struct file
+ */
+struct transfer {
+	const void *from;
+	void *to;
+	bool numbered;
+	pid_t pid;
+	struct pid *tgid;
+	DECLARE_HASHTABLE(files, 6);
+};
+
+static struct ctm_hfile *find_hfile(struct transfer *t, const struct file *f)
+{
+	struct ctm_hfile *hf;
+
+	hash_for_each_possible(t->files, hf, transfer_node, (unsigned long)f)
+		if (hf->file == f)
+			return hf;
+	return NULL;
+}
+
+/*
+ * A lock has no reference to its file, and only a close by its owner removes it.  So a lock may
+ * go only to an owner that has a file of the inode open, and must then point to such a file.
+ * A table that has none has closed the file, which ends its locks: they stay with the numbered
+ * owner, and ctm_hlock_drop() removes them.
+ *
+ * fs/locks.c expects the locks of one owner to be adjacent in the list.  So all locks of an owner
+ * on an inode move together, and only to an owner that has none there.
+ */
+static void transfer_inode(struct transfer *t, struct file *f)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	struct file_lock_core *l;
+	struct ctm_hfile *hf;
+
+	if (!ctx)
+		return;
+	spin_lock(&ctx->flc_lock);
+	if (has_lock(ctx, t->to))
+		goto out;
+	list_for_each_entry(l, &ctx->flc_posix, flc_list) {
+		if (l->flc_owner != t->from)
+			continue;
+		hf = find_hfile(t, l->flc_file);
+		if (!hf || !hf->new_owner_has)
+			l->flc_file = f;
+		/* Deadlock detection on another file reads the owner without this lock. */
+		WRITE_ONCE(l->flc_owner, t->to);
+		l->flc_pid = t->pid;
+	}
+out:
+	spin_unlock(&ctx->flc_lock);
+}
+
+/*
+ * A flock(2) lock still has the pid of the copy that left, or the deputy's. Give it that of the
+ * first member that has its file open, so that /proc shows it again in the capsule.
+ */
+static void name_flock(struct file *f, struct pid *tgid)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	struct file_lock_core *l;
+
+	if (!ctx)
+		return;
+	spin_lock(&ctx->flc_lock);
+	rcu_read_lock();
+	list_for_each_entry(l, &ctx->flc_flock, flc_list)
+		if (l->flc_owner == f &&
+		    ns_of_pid(find_pid_ns(l->flc_pid, &init_pid_ns)) != ns_of_pid(tgid))
+			l->flc_pid = pid_nr(tgid);
+	rcu_read_unlock();
+	spin_unlock(&ctx->flc_lock);
+}
+
+/* The two locks keep files from being closed meanwhile; a later close finds the new owner. */
+static void transfer_locks(struct ctm_rfiles *rf, struct files_struct *table, struct transfer *t)
+{
+	struct ctm_hfile *hf;
+	unsigned int fd;
+
+	spin_lock(&rf->lock);
+	spin_lock(&table->file_lock);
+	list_for_each_entry(hf, &rf->files, link) {
+		hf->new_owner_has = t->numbered;
+		hash_add(t->files, &hf->transfer_node, (unsigned long)hf->file);
+	}
+	for (fd = 0; !t->numbered && fd < files_fdtable(table)->max_fds; fd++) {
+		hf = find_hfile(t, files_lookup_fd_locked(table, fd));
+		if (hf)
+			hf->new_owner_has = true;
+	}
+	/* Closing an O_PATH descriptor removes no locks. */
+	list_for_each_entry(hf, &rf->files, link) {
+		if (!hf->new_owner_has || hf->file->f_mode & FMODE_PATH)
+			continue;
+		transfer_inode(t, hf->file);
+		if (!t->numbered)
+			name_flock(hf->file, t->tgid);
+	}
+	spin_unlock(&table->file_lock);
+	spin_unlock(&rf->lock);
+}
+
+/* Unlock the whole file. This neither allocates nor waits. */
+static int unlock_file(struct file *f, void *owner)
+{
+	struct file_lock_core *l;
+	struct file_lock fl;
+
+	locks_init_lock(&fl);
+	l = ctm_lock_core(&fl);
+	l->flc_type = F_UNLCK;
+	l->flc_flags = FL_POSIX | FL_CLOSE;
+	l->flc_owner = owner;
+	l->flc_pid = task_tgid_nr(current);
+	l->flc_file = f;
+	fl.fl_end = OFFSET_MAX;
+	return vfs_lock_file(f, F_SETLK, &fl, NULL);
+}
+
+/* Return a numbered owner of @rf that has a lock taken through @f, or NULL. */
+static void *next_owner(struct ctm_rfiles *rf, const struct file *f)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	struct file_lock_core *l;
+	void *owner = NULL;
+
+	if (!ctx)
+		return NULL;
+	spin_lock(&ctx->flc_lock);
+	list_for_each_entry(l, &ctx->flc_posix, flc_list)
+		if (l->flc_file == f && pid_of(rf, l->flc_owner)) {
+			owner = l->flc_owner;
+			break;
+		}
+	spin_unlock(&ctx->flc_lock);
+	return owner;
+}
+
+/* The process has closed the file or ended. Either releases its POSIX locks. */
+void ctm_hlock_drop(struct ctm_hfile *hf)
+{
+	void *owner;
+
+	/* This cannot fail: ctm_hlock_range() refuses file systems with their own lock method. */
+	while ((owner = next_owner(hf->rf, hf->file)) &&
+	       !WARN_ON_ONCE(unlock_file(hf->file, owner)))
+		;
+}
+
+/* ---- processes that leave and return ---- */
+
+/* Return a live thread of the group with a reference, or NULL if the process is gone. */
+static struct task_struct *thread_of(struct pid *tgid)
+{
+	struct task_struct *t;
+
+	rcu_read_lock();
+	t = pid_task(tgid, PIDTYPE_TGID);
+	if (t)
+		t = get_task_struct(ctm_thread_of(t));
+	rcu_read_unlock();
+	return t;
+}
+
+/*
+ * Transfer the locks of a process to its numbered owner, or back.  task_lock() pins the table.  If
+ * the process is being killed, its table is either gone already or is closed after the transfer.
+ */
+static void hand_over(struct ctm_rfiles *rf, const struct ctm_locker *m, bool leave)
+{
+	struct task_struct *task = thread_of(m->tgid);
+	void *number = owner_of(rf, m->pid);
+	struct transfer t = { .numbered = leave, .tgid = m->tgid };
+
+	if (!task)
+		return;
+	task_lock(task);
+	t.from = leave ? task->files : number;
+	t.to = leave ? number : task->files;
+	t.pid = leave ? READ_ONCE(ctm_home_server(rf)->deputy_tgid) : pid_nr(m->tgid);
+	if (task->files)
+		transfer_locks(rf, task->files, &t);
+	task_unlock(task);
+	put_task_struct(task);
+}
+
+static void forget_lockers(struct ctm_rfiles *rf)
+{
+	while (rf->nlockers)
+		put_pid(rf->lockers[--rf->nlockers].tgid);
+	kvfree(rf->lockers);
+	rf->lockers = NULL;
+	rf->locks_left = false;
+}
+
+int ctm_rfile_locker(struct ctm_process *p, u32 pid, struct pid *tgid)
+{
+	struct ctm_rfiles *rf = ctm_rfiles_of(p);
+	struct ctm_locker *v = NULL;
+
+	if (!rf)
+		return -ENOMEM;
+	mutex_lock(&rf->send);
+	if (!tgid) {
+		forget_lockers(rf);
+		goto out;
+	}
+	v = kvmalloc_array(rf->nlockers + 1, sizeof(*v), GFP_KERNEL_ACCOUNT);
+	if (!v)
+		goto out;
+	memcpy(v, rf->lockers, rf->nlockers * sizeof(*v));
+	v[rf->nlockers++] = (struct ctm_locker){ .pid = pid, .tgid = get_pid(tgid) };
+	kvfree(rf->lockers);
+	rf->lockers = v;
+out:
+	mutex_unlock(&rf->send);
+	return tgid && !v ? -ENOMEM : 0;
+}
+
+void ctm_hlock_leave(struct ctm_rfiles *rf, bool leave)
+{
+	unsigned int i;
+
+	mutex_lock(&rf->send);
+	for (i = 0; rf->locks_left != leave && i < rf->nlockers; i++)
+		hand_over(rf, &rf->lockers[i], leave);
+	rf->locks_left = leave;
+	mutex_unlock(&rf->send);
+}
+
+void ctm_hlock_forget(struct ctm_rfiles *rf)
+{
+	mutex_lock(&rf->send);
+	forget_lockers(rf);
+	mutex_unlock(&rf->send);
+}
+
+void ctm_rfiles_arrived(struct ctm_process *p, u32 pid, struct pid *tgid)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
+	struct ctm_locker m = { .pid = pid, .tgid = tgid };
+
+	if (!rf || !ctm_process_is_home(p) || pid >> OWNER_BITS)
+		return;
+	hand_over(rf, &m, false);
+	ctm_hsock_arrived(rf, pid, tgid);
+}
+
+/* ---- requests of the file server ---- */
+
+static int test_lock(struct ctm_hfile *hf, struct file_lock *fl, struct ctm_homefs *arg)
+{
+	struct file_lock_core *l = ctm_lock_core(fl);
+	int err = vfs_test_lock(hf->file, fl);
+
+	if (err)
+		return err;
+	arg->type = l->flc_type;
+	arg->pid = l->flc_flags & FL_OFDLCK ? -1 : pid_of(hf->rf, l->flc_owner);
+	arg->start = fl->fl_start;
+	arg->end = fl->fl_end;
+	return 0;
+}
+
+static int set_lock(struct ctm_hfile *hf, struct file_lock *fl, u32 type)
+{
+	struct file *f = hf->file;
+	bool gone;
+	int err;
+
+	/* A lock server would not learn of the change of owner when the process returns. */
+	if (type != F_UNLCK && f->f_op->lock)
+		return -ENOLCK;
+	if (type != F_UNLCK && !(f->f_mode & (type == F_RDLCK ? FMODE_READ : FMODE_WRITE)))
+		return -EBADF;
+	err = vfs_lock_file(f, F_SETLK, fl, NULL);
+	/* If the file was closed meanwhile, the close may have missed this lock. */
+	mutex_lock(&hf->watch_lock);
+	gone = hf->gone;
+	mutex_unlock(&hf->watch_lock);
+	if (gone)
+		ctm_hlock_drop(hf);
+	return err;
+}
+
+int ctm_hlock_range(struct ctm_hfile *hf, struct ctm_homefs *arg)
+{
+	struct file_lock_core *l;
+	struct file_lock *fl;
+	int err;
+
+	if (arg->type > F_UNLCK || arg->pid <= 0 || arg->pid >> OWNER_BITS ||
+	    arg->end > OFFSET_MAX || arg->start > arg->end)
+		return -EINVAL;
+	fl = locks_alloc_lock();
+	if (!fl)
+		return -ENOMEM;
+	l = ctm_lock_core(fl);
+	l->flc_flags = FL_POSIX;
+	l->flc_owner = owner_of(hf->rf, arg->pid);
+	l->flc_pid = task_tgid_nr(current);
+	l->flc_file = hf->file;
+	l->flc_type = arg->type;
+	fl->fl_start = arg->start;
+	fl->fl_end = arg->end;
+	err = arg->flags & CTM_HOMEFS_TEST ? test_lock(hf, fl, arg) : set_lock(hf, fl, arg->type);
+	locks_free_lock(fl);
+	return err;
+}
