@@ -17,6 +17,10 @@
  *                                       <---   READY handle, poll mask (after a poll wakeup)
  *                                       <---   FILE struct ctm_rw_file, path
  *
+ * A HELLO gives the range of versions that its sender speaks, and the answer the latest one that
+ * both share. These two frames have the same layout in all versions. A release speaks at least its
+ * own version and that of the release before it.
+ *
  * Ids count up from 1 in each epoch. After a reconnect, the host resends every OP that has no
  * RESULT yet. The home node answers those that it has already executed from its saved results.
  *
@@ -43,13 +47,22 @@
 
 #include "env.h"
 
-#define CTM_RW_VERSION		3u
+#define CTM_RW_VERSION		3u	/* of remote files, the terminal and the view */
+#define CTM_RW_OLDEST		3u
 #define CTM_RW_DATA_MAX		(128u * 1024)	/* data bytes in one OP or RESULT */
 #define CTM_RW_OPS_MAX		4352u		/* open OPs per process: one a thread, plus spare */
 #define CTM_RW_FULL_MAX		256u		/* of these, large ones; see ctm_rw_is_full() */
 #define CTM_RW_ACKS_MAX		64u		/* ids in one ACK */
 #define CTM_RW_PATH_MAX		4096u		/* with the NUL */
 #define CTM_RW_HANDLE_MAX	(1ull << 62)
+
+/* Returns the latest version that this node shares with a peer's range, or 0 if there is none. */
+static inline u32 ctm_rw_choose(__le32 oldest, __le32 latest)
+{
+	u32 version = le32_to_cpu(latest) < CTM_RW_VERSION ? le32_to_cpu(latest) : CTM_RW_VERSION;
+
+	return version >= le32_to_cpu(oldest) && version >= CTM_RW_OLDEST ? version : 0;
+}
 
 enum ctm_rw_kind {
 	CTM_RW_HELLO	= 1,
@@ -80,7 +93,7 @@ static_assert(sizeof(struct ctm_rw_head) == 16, "wire");
  * @version: CTM_RW_VERSION
  * @epoch: the process's epoch on this host
  * @flags: 0 or CTM_RW_RESTORING
- * @pad: zero
+ * @oldest: CTM_RW_OLDEST
  * @table: the table that the last WELCOME named, or 0
  * @handles: highest handle that the host has used; a new table assigns only higher ones
  */
@@ -90,7 +103,7 @@ struct ctm_rw_hello {
 	__le32 version;
 	__le32 epoch;
 	__le32 flags;
-	__le32 pad;
+	__le32 oldest;
 	__le64 table;
 	__le64 handles;
 };
@@ -101,12 +114,12 @@ static_assert(sizeof(struct ctm_rw_hello) == 48, "wire");
  * struct ctm_rw_welcome - WELCOME payload
  * @error: 0, or a positive errno. ESRCH, ESTALE and EPROTO are final. With EAGAIN (home is
  *         stopping) and ENOENT (it has no record of the process), the host tries again.
- * @pad: zero
+ * @version: the version that home has chosen
  * @table: random ID of the table of open files that home has for the process
  */
 struct ctm_rw_welcome {
 	__le32 error;
-	__le32 pad;
+	__le32 version;
 	__le64 table;
 };
 
@@ -416,10 +429,10 @@ static inline bool ctm_rw_parts_ok(u64 b, u32 len)
  * @out: from the home node: output received. From the host: end offset of its output.
  * @limit: offset up to which the sender accepts data
  * @in_got: from the host: input received
- * @version: CTM_RW_VERSION
+ * @version: from the home node: CTM_RW_VERSION. From the host: the version that it has chosen.
  * @epoch: the process's epoch
  * @error: from the host: 0 or a positive errno
- * @pad: zero
+ * @oldest: from the home node: CTM_RW_OLDEST. From the host: the same as @version.
  */
 struct ctm_rw_thello {
 	__le64 gpid;
@@ -430,7 +443,7 @@ struct ctm_rw_thello {
 	__le32 version;
 	__le32 epoch;
 	__le32 error;
-	__le32 pad;
+	__le32 oldest;
 };
 static_assert(sizeof(struct ctm_rw_thello) == 56, "wire");
 

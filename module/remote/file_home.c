@@ -912,7 +912,7 @@ static int check_hello(struct hlink *l, const struct ctm_rw_hello *h)
 	u32 epoch = le32_to_cpu(h->epoch);
 	int err = 0;
 
-	if (le32_to_cpu(h->version) != CTM_RW_VERSION || le32_to_cpu(h->flags) & ~CTM_RW_RESTORING)
+	if (!ctm_rw_choose(h->oldest, h->version) || le32_to_cpu(h->flags) & ~CTM_RW_RESTORING)
 		return -EPROTO;
 	if (le64_to_cpu(h->handles) > CTM_RW_HANDLE_MAX)
 		return -EPROTO;
@@ -963,7 +963,7 @@ static void take_over_conn(struct hlink *l, const struct ctm_rw_hello *h)
 
 static int on_hello(struct hlink *l, const struct ctm_rw_hello *h)
 {
-	struct ctm_rw_welcome w = {};
+	struct ctm_rw_welcome w = { .version = cpu_to_le32(ctm_rw_choose(h->oldest, h->version)) };
 	bool first = !l->p, last = false;
 	int err, sent;
 

@@ -197,6 +197,7 @@ static int send_hello(struct ctm_rhost *host, struct ctm_conn *conn, bool more)
 	struct ctm_rw_hello h = {
 		.gpid = cpu_to_le64(host->gpid),
 		.version = cpu_to_le32(CTM_RW_VERSION),
+		.oldest = cpu_to_le32(CTM_RW_OLDEST),
 	};
 	struct ctm_rop *first;
 
@@ -744,6 +745,8 @@ static int on_welcome(struct ctm_rhost *host, struct ctm_conn *conn)
 
 	if (err)
 		return err;
+	if (!error && !ctm_rw_choose(w.version, w.version))
+		error = EPROTO;
 	/* A restore does not outlast a reboot of home. */
 	if (!error && (live || !host->table || table == host->table)) {
 		if (table != host->table)

@@ -18,6 +18,7 @@
 #include <linux/uio.h>
 
 #include "compat/compat.h"
+#include "core/rwire.h"
 #include "net/transport.h"
 #include "remote/homefs_internal.h"
 
@@ -28,23 +29,21 @@
 #define LEFT_MS		60000u	/* how long a former host may keep its stream */
 #define LOST_MS		30000u	/* unacknowledged data ends a connection after this time */
 
-#define VERSION		2u
-
-/* Request from the host to home. The fields are those of struct ctm_homefs. */
+/* Request from the host to home. See struct ctm_homefs, and core/rwire.h for the versions. */
 struct homefs_hello {
 	__le64 gpid;
 	__le64 session;
 	__le32 version;
 	__le32 uid;
 	__le32 flags;
-	__le32 pad;
+	__le32 oldest;
 };
 static_assert(sizeof(struct homefs_hello) == 32, "wire");
 
 /* Reply from home. After it, the stream belongs to the server. */
 struct homefs_reply {
 	__le32 error;
-	__le32 pad;
+	__le32 version;
 };
 static_assert(sizeof(struct homefs_reply) == 8, "wire");
 
@@ -300,7 +299,7 @@ static int hand_to_listener(struct stream *s)
 	u32 uid = le32_to_cpu(s->hello.uid);
 	int err = check_peer(s);
 
-	if (le32_to_cpu(s->hello.version) != VERSION ||
+	if (!ctm_rw_choose(s->hello.oldest, s->hello.version) ||
 	    le32_to_cpu(s->hello.flags) & ~CTM_HOMEFS_SHARED)
 		return -EPROTO;
 	if (err)
@@ -345,6 +344,7 @@ static void serve_homefs_conn(struct ctm_conn *conn)
 	s->hello = h;
 	err = hand_to_listener(s);
 	a.error = cpu_to_le32(-err);
+	a.version = cpu_to_le32(ctm_rw_choose(h.oldest, h.version));
 	if (!ctm_conn_send(conn, &a, sizeof(a), false) && !err)
 		await_end(s);
 	kref_put(&s->ref, stream_free);
@@ -357,7 +357,8 @@ static int request_stream(struct ctm_conn *conn, const struct ctm_homefs *arg)
 	struct homefs_hello h = {
 		.gpid = cpu_to_le64(arg->gpid),
 		.session = cpu_to_le64(arg->session),
-		.version = cpu_to_le32(VERSION),
+		.version = cpu_to_le32(CTM_RW_VERSION),
+		.oldest = cpu_to_le32(CTM_RW_OLDEST),
 		.uid = cpu_to_le32(arg->uid),
 		.flags = cpu_to_le32(arg->flags & CTM_HOMEFS_SHARED),
 	};
@@ -371,6 +372,8 @@ static int request_stream(struct ctm_conn *conn, const struct ctm_homefs *arg)
 	ctm_conn_set_timeout(conn, 0);
 	if (err)
 		return err;
+	if (!a.error && !ctm_rw_choose(a.version, a.version))
+		return -EPROTO;
 	return le32_to_cpu(a.error) < MAX_ERRNO ? -(int)le32_to_cpu(a.error) : -EPROTO;
 }
 

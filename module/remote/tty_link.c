@@ -332,7 +332,7 @@ static int recv_hello(struct ctm_conn *conn, struct ctm_rw_thello *h)
 		err = -EBADMSG;
 	if (!err)
 		err = ctm_conn_recv(conn, h, sizeof(*h));
-	return err ?: le32_to_cpu(h->version) == CTM_RW_VERSION ? 0 : -EPROTO;
+	return err ?: ctm_rw_choose(h->oldest, h->version) ? 0 : -EPROTO;
 }
 
 /* ---- home ---- */
@@ -367,6 +367,7 @@ static int session(struct ctm_term *t, struct ctm_conn *conn, u32 node)
 	struct ctm_rw_thello h = {
 		.gpid = cpu_to_le64(t->p->gpid),
 		.version = cpu_to_le32(CTM_RW_VERSION),
+		.oldest = cpu_to_le32(CTM_RW_OLDEST),
 		.epoch = cpu_to_le32(READ_ONCE(t->p->epoch)),
 	};
 	int err;
@@ -605,7 +606,8 @@ static void serve_tty_conn(struct ctm_conn *conn)
 	p = ctm_process_find(le64_to_cpu(h.gpid));
 	err = admit_home(p, conn, &h, &reply);
 	reply.gpid = h.gpid;
-	reply.version = cpu_to_le32(CTM_RW_VERSION);
+	reply.version = cpu_to_le32(ctm_rw_choose(h.oldest, h.version));
+	reply.oldest = reply.version;
 	reply.epoch = h.epoch;
 	reply.error = cpu_to_le32(-err);
 	if (send_hello(conn, &reply) && !err) {

@@ -103,6 +103,20 @@ static void socket_parts(void)
 	CHECK(with_parts(CTM_RW_SOCK_SEND, 0, 8, 8));
 }
 
+static u32 choose(u32 oldest, u32 latest)
+{
+	return ctm_rw_choose(cpu_to_le32(oldest), cpu_to_le32(latest));
+}
+
+static void versions(void)
+{
+	CHECK(choose(CTM_RW_OLDEST, CTM_RW_VERSION) == CTM_RW_VERSION);
+	CHECK(choose(CTM_RW_VERSION, CTM_RW_VERSION + 1) == CTM_RW_VERSION);	/* the next release */
+	CHECK(choose(CTM_RW_OLDEST - 1, CTM_RW_OLDEST) == CTM_RW_OLDEST);
+	CHECK(!choose(CTM_RW_VERSION + 1, CTM_RW_VERSION + 2));
+	CHECK(!choose(0, CTM_RW_OLDEST - 1));
+}
+
 static int result(s64 ret, u32 sig, u32 len, u32 frame_data, u32 room)
 {
 	struct ctm_rw_result r = {
@@ -217,6 +231,7 @@ static const struct ktap_test tests[] = {
 	{ "rwire: heads", heads },
 	{ "rwire: operations", ops },
 	{ "rwire: parts of a message", socket_parts },
+	{ "rwire: versions", versions },
 	{ "rwire: results", results },
 	{ "rwire: truncated frames", truncated },
 	{ "rwire: descriptions of files", descriptions },
