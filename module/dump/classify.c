@@ -109,6 +109,21 @@ static void classify_by_home_path(struct ctm_open *o)
 	o->home_path = true;
 }
 
+/*
+ * A file of this host's local_paths is a copy of home's, so every node can open it. The destination
+ * may still not have confirmed it: hashing a large mapped file takes too long, or it was not asked.
+ */
+static void classify_local_copy(struct ctm_open *o)
+{
+	o->kind = CTM_FILE_PATH;
+	o->local_copy = true;
+}
+
+static bool describes_host(const struct super_block *sb)
+{
+	return sb->s_magic == SYSFS_MAGIC || sb->s_magic == CGROUP2_SUPER_MAGIC;
+}
+
 static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 {
 	struct super_block *sb = file_inode(o->file)->i_sb;
@@ -139,6 +154,10 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 		o->kind = CTM_FILE_PATH;	/* the capsule's own /proc has its equivalent */
 		return;
 	}
+	if (alone && !t->at_home && read_only(o->file) && describes_host(sb)) {
+		o->kind = CTM_FILE_PATH;	/* the next host has its equivalent */
+		return;
+	}
 	if (t->homefs && t->at_home && !ctm_fs_shared(sb)) {
 		ctm_stay_home(t, o, "a file");		/* ctm_view_classify() has declined it */
 		return;
@@ -151,6 +170,8 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 	else if (alone && read_only(o->file) && (o->ident || !t->c) &&
 		 (!t->at_home || is_elf(o->file)))
 		o->kind = CTM_FILE_PATH;
+	else if (alone && read_only(o->file) && t->homefs && !t->at_home && !ctm_fs_shared(sb))
+		classify_local_copy(o);
 	else if (alone && read_only(o->file) && !asked && is_elf(o->file))
 		refuse_file(o, "a program that is just being loaded");	/* retried */
 	else if (alone && t->c && t->c->may_retry && ctm_fs_shared(sb))

@@ -137,6 +137,20 @@ static int fill_inode(struct ctm_dump *c, const struct ctm_open *o, struct ctm_r
 	return 0;
 }
 
+static int fill_local_copy(const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	struct kstat st;
+	int err = vfs_getattr(&o->file->f_path, &st, STATX_BASIC_STATS, AT_STATX_DONT_SYNC);
+
+	if (err)
+		return err;
+	r->mode = st.mode;
+	r->isize = st.size;
+	r->u[1] = (u64)from_kuid_munged(&init_user_ns, st.uid) + 1;
+	r->mtime_ns = timespec64_to_ns(&st.mtime);
+	return 0;
+}
+
 static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 {
 	struct ctm_rec_file *r = c->buf + sizeof(struct ctm_rec);
@@ -153,7 +167,7 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 	if (err)
 		return err;
 	fill_common(c, o, r);
-	err = o->home_path ? fill_inode(c, o, r) : 0;
+	err = o->home_path ? fill_inode(c, o, r) : o->local_copy ? fill_local_copy(o, r) : 0;
 	if (err)
 		return err;
 	if (o->kind == CTM_FILE_PATH || o->kind == CTM_FILE_MAPPED || o->removed || o->named) {
@@ -353,7 +367,7 @@ static bool is_delicate(const struct ctm_files *t, const struct ctm_open *o)
 		return o->named || file_inode(o->file)->i_pipe->max_usage > PIPE_DEF_BUFFERS;
 	case CTM_FILE_PATH:
 	case CTM_FILE_MAPPED:
-		return o->relock || path_is_delicate(t, o);
+		return o->relock || o->local_copy || path_is_delicate(t, o);
 	}
 	return true;
 }

@@ -308,6 +308,7 @@ struct ctm_segment {
  * @segment: the System V segment that @file backs, or NULL
  * @ident: PATH, MAPPED: identity of the file that the destination has
  * @home_path: PATH: the path is on the home node and must lead to the same inode
+ * @local_copy: PATH: it is of this host's local_paths; the restorer compares size and time
  * @held: PATH: home keeps it open for the view, under @handle once that is known (see view.c)
  * @copy_will_do: with @held: a file of the same path in the destination's local_paths may be used
  * @changes_memory: with @in_memory: one of those mappings can change the file
@@ -340,6 +341,7 @@ struct ctm_open {
 	const struct ctm_segment *segment;
 	const struct ctm_file_ident *ident;
 	bool home_path;
+	bool local_copy;
 	bool held;
 	bool copy_will_do;
 	bool changes_memory;
