@@ -233,21 +233,6 @@ static void each(uint32_t count)
 
 /* ---- crash ---- */
 
-/* Wait for any child. Retry while the home node is temporarily unreachable. */
-static int wait_at_last(struct ctm_wait *w)
-{
-	uint64_t end = clock_ns(CLOCK_MONOTONIC) + 120 * SEC;
-	int err;
-
-	do {
-		err = wait_child(0, 0, w);
-		if (err != -EHOSTUNREACH && err != -ETIMEDOUT && err != -ECONNRESET)
-			break;
-		pause_ms(500);
-	} while (clock_ns(CLOCK_MONOTONIC) < end);
-	return err;
-}
-
 static void crash(uint32_t count)
 {
 	uint32_t i, made = 0, lost = 0;
@@ -267,7 +252,7 @@ static void crash(uint32_t count)
 	VERIFY(n < 0 ? !made : n == (int)made);
 	printf("made %u of %u: %s\n", made, count, call.reason);
 	for (i = 0; i < made; i++) {
-		err = wait_at_last(&w);
+		err = wait_child(0, 0, &w);
 		if (err)
 			fail("wait: %s", strerror(-err));
 		else if (w.end == CTM_END_HOST_LOST)
@@ -275,7 +260,7 @@ static void crash(uint32_t count)
 		else if (w.end != CTM_END_EXIT || w.status)
 			fail("child %llx: end %u status %x", (unsigned long long)w.gpid, w.end, w.status);
 	}
-	VERIFY(wait_at_last(&w) == -ECHILD);
+	VERIFY(wait_child(0, 0, &w) == -ECHILD);
 	printf("lost %u\n", lost);
 }
 

@@ -256,9 +256,9 @@ struct ctm_place {
  * wait so long should use CTM_IOC_INFO, which reports CTM_STATE_LIMBO for such a process.
  *
  * With CTM_WAIT_CHILD the call works like waitpid(2) for children made by DIST_FORK. Each child is
- * reported exactly once, to one thread. ECHILD means that no such child is left. EHOSTUNREACH,
- * ETIMEDOUT and ECONNRESET mean that the caller's home node does not answer. No child is lost in
- * that case, and the call can be repeated.
+ * reported exactly once, to one thread. ECHILD means that no such child is left. While the caller's
+ * home node does not answer, the call waits. After home_timeout, or with CTM_WAIT_NOHANG, it fails
+ * with EHOSTUNREACH, ETIMEDOUT or ECONNRESET. No child is lost then, and the call can be repeated.
  */
 struct ctm_wait {
 	__u32 size;
