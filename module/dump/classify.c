@@ -680,6 +680,8 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 					    file_inode(o->file)->i_sb->s_magic ==
 					    ANON_INODE_FS_MAGIC)))
 		x->unsure = true;
+	/* So can a pipe between members, which a reboot would not harm. */
+	x->unsure |= x->reboot && o->unsure && o->kind == CTM_FILE_HOME;
 	if (o->refused[0] && o->fd < 0)
 		ctm_stop(x, "%s: %s", o->refused, ctm_refusal_text(x->checkpoint));
 	else if (o->refused[0])

@@ -272,6 +272,7 @@ struct ctm_explain_ctx {
 	bool delicate;			/* has state that only a dump and a restore can check */
 	bool fork;			/* explain a fork by the thread @leader */
 	bool checkpoint;		/* explain a checkpoint */
+	bool reboot;			/* CTM_EXPLAIN_REBOOT: the "reboot: " lines must be exact */
 };
 
 /* Add a finding about x->leader: a "stop: " line, or a line that starts with @kind. */

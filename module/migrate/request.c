@@ -369,7 +369,7 @@ static int explain_here(struct ctm_process *p, const char *node, const struct ct
 			struct ctm_explain_answer *out, size_t room)
 {
 	struct ctm_explain_ctx x = { .p = p, .buf = out->text, .room = room - sizeof(*out),
-				     .at_home = ctm_process_is_home(p), .by = by };
+				     .at_home = ctm_process_is_home(p), .by = by, .reboot = !by };
 	struct ctm_peer_info target;
 	struct ctm_info info;
 	const char *recalled = ctm_recall_reason(p);

@@ -205,7 +205,7 @@ test_drain() {
 	LIMIT=300 ctl n1 drain >"$work/said" 2>&1 || status=$?
 	said=$(cat "$work/said")
 	[ $status = 1 ] && grep -q "1 process is left" <<<"$said" || { echo "exit status $status: $said"; return 1; }
-	grep -q "stays behind: .*pipe" <<<"$said" || { echo "no descriptor is named: $said"; return 1; }
+	grep -q "would lose in a reboot: a pipe" <<<"$said" || { echo "no descriptor is named: $said"; return 1; }
 	grep -q "is left: it is pinned" <<<"$said" || { echo "the pinned one is not named: $said"; return 1; }
 	[ "$(grep -c "moved to n[23]" <<<"$said")" = "$n" ] || { echo "not $n moved: $said"; return 1; }
 	[ "$(word n1 mode)" = draining ] || return

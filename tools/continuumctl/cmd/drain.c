@@ -93,16 +93,6 @@ static unsigned int report_findings(int device, const struct ctm_info *p, const 
 	return count;
 }
 
-/* Home descriptors keep a process dependent on this node only if this node is its home. */
-static void report_home_descriptors(int device, const struct list *list, uint32_t node)
-{
-	const struct ctm_info *p = list->items;
-
-	for (size_t i = 0; i < list->count; i++)
-		if (is_hosted_on(&p[i], node) && p[i].home == node)
-			report_findings(device, &p[i], "home: ", "behind", "stays behind: ");
-}
-
 static void report_loss(const struct ctm_info *p, const char *what)
 {
 	report_process(p, "lost", "would lose in a reboot: ", what);
@@ -226,8 +216,6 @@ static int drain(struct netlink *nl, bool force)
 	status = set_drain_mode(nl, force ? 2 : 1);
 	if (status)
 		goto out;
-	report_home_descriptors(device, &before, node.id);
-	fflush(stdout);
 	status = wait_drained(nl);
 	if (!status) {
 		error = cluster_processes(nl, false, &after) ?: cluster_events(nl, &since, &events);
@@ -269,10 +257,20 @@ static bool has_relatives(const struct list *list, const struct ctm_info *p)
 	return false;
 }
 
+/* Why does the service's stop not save @p to disk? Return: a clause to append, or "" if it does. */
+static const char *why_not_saved(const struct list *list, const struct ctm_info *p)
+{
+	return p->home != p->host ? "; only its home can save it to disk" :
+	       has_relatives(list, p) ? "; a family of forked processes cannot be saved to disk" : "";
+}
+
 /* Return true if the process @p, which runs here, would end with this node. @why is from why_stuck(). */
 static bool would_be_left(int device, const struct list *list, const struct ctm_info *p, const char *why,
 			  bool force)
 {
+	const char *unsaved = why_not_saved(list, p);
+	char text[CTM_REASON_MAX];
+
 	if (report_findings(device, p, "stop: ", "left", "would be left: "))
 		return true;
 	if (!why && p->state != CTM_STATE_RUNNING && p->state != CTM_STATE_MOVING)
@@ -283,12 +281,12 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 		why = "it is pinned";
 	if (!why)
 		return false;
-	if (p->home == p->host && p->state != CTM_STATE_LIMBO && !has_relatives(list, p) &&
-	    !reboot_losses(device, p, NULL)) {
+	if (!*unsaved && p->state != CTM_STATE_LIMBO && !reboot_losses(device, p, NULL)) {
 		report_process(p, "parked", "would be saved to disk when continuumd stops: ", why);
 		return false;
 	}
-	report_process(p, "left", "would be left: ", why);
+	snprintf(text, sizeof(text), "%s%s", why, unsaved);
+	report_process(p, "left", "would be left: ", text);
 	return true;
 }
 
