@@ -33,31 +33,13 @@ int ctm_asm_selftest(void);
 void ctm_read_user_bases(u64 *fs, u64 *gs);
 
 /**
- * ctm_page_is_zero() - test whether a page contains only zeros
- * @page: PAGE_SIZE bytes, page-aligned
- *
- * Context: Any.
- * Return: True if every byte is zero.
- */
-bool ctm_page_is_zero(const void *page);
-
-/**
- * ctm_page_hash() - compute a 64-bit hash of a page
- * @page: PAGE_SIZE bytes, page-aligned
+ * struct ctm_page_scan - a page and the results of scanning it
+ * @page: in: PAGE_SIZE bytes, page-aligned
+ * @hash: out: XXH3_64bits() of the page, which is the same on every node and in every release
+ * @zero: out: every byte is zero
  *
  * The hash is not cryptographic: an attacker who controls the contents can choose its value. Use it
  * to detect that a page has changed, never to identify an untrusted page.
- *
- * Context: Any.
- * Return: XXH3_64bits() of the page, which is the same on every node and in every release.
- */
-u64 ctm_page_hash(const void *page);
-
-/**
- * struct ctm_page_scan - a page and the results of scanning it
- * @page: in: PAGE_SIZE bytes, page-aligned
- * @hash: out: ctm_page_hash()
- * @zero: out: ctm_page_is_zero()
  */
 struct ctm_page_scan {
 	const void *page;

@@ -161,30 +161,6 @@ static bool use_avx2(void)
 	return static_branch_likely(&ctm_asm_use_avx2) && irq_fpu_usable();
 }
 
-bool ctm_page_is_zero(const void *page)
-{
-	bool zero;
-
-	if (!use_avx2())
-		return page_is_zero_c(page);
-	kernel_fpu_begin();
-	zero = ctm_asm_page_is_zero(page);
-	kernel_fpu_end();
-	return zero;
-}
-
-u64 ctm_page_hash(const void *page)
-{
-	u64 hash;
-
-	if (!use_avx2())
-		return page_hash_by(page_hash_c, page);
-	kernel_fpu_begin();
-	hash = page_hash_by(ctm_asm_page_hash, page);
-	kernel_fpu_end();
-	return hash;
-}
-
 void ctm_page_scan_many(struct ctm_page_scan *scan, unsigned int n, bool hash)
 {
 	bool avx2 = use_avx2();

@@ -171,14 +171,6 @@ void ctm_keeper_post(struct ctm_process *p, u32 type, u64 value)
 	spin_unlock(&p->lock);
 }
 
-void ctm_keeper_wake(struct ctm_process *p)
-{
-	spin_lock(&p->lock);
-	if (p->keeper)
-		wake_up_all(&p->keeper->wait);
-	spin_unlock(&p->lock);
-}
-
 void ctm_keeper_gone(struct ctm_keeper *k)
 {
 	spin_lock(&k->lock);

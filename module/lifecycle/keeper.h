@@ -62,11 +62,6 @@ __poll_t ctm_keeper_poll(struct ctm_keeper *k, struct file *f, struct poll_table
  */
 void ctm_keeper_post(struct ctm_process *p, u32 type, u64 value);
 /**
- * ctm_keeper_wake() - wake the readers and pollers of a keeper's file for new terminal input
- * @p: the keeper's process
- */
-void ctm_keeper_wake(struct ctm_process *p);
-/**
  * ctm_keeper_gone() - signal POLLHUP, because the process no longer runs here
  * @k: the keeper; the caller holds its process's lock
  */

@@ -328,37 +328,6 @@ unsigned int ctm_peers_random(u32 *ids, unsigned int n, const u32 *not, unsigned
 	return min(seen, n);
 }
 
-static void fill_load(const struct peer *p, struct ctm_peer_load *out)
-{
-	*out = (struct ctm_peer_load){
-		.id = p->id, .boot = p->boot,
-		.age_ms = jiffies_to_msecs(jiffies - READ_ONCE(p->heard)),
-		.accepting = le32_to_cpu(p->report.flags) & CTM_WIRE_REPORT_ACCEPTING,
-		.flags = le32_to_cpu(p->report.flags),
-		.processes = le32_to_cpu(p->report.processes),
-		.free_mib = le32_to_cpu(p->report.free_mib),
-		.load = le32_to_cpu(p->report.load),
-		.pressure = le32_to_cpu(p->report.pressure),
-		.cpu = le32_to_cpu(p->report.cpu),
-		.mem = le32_to_cpu(p->report.mem),
-		.runnable = le32_to_cpu(p->report.runnable),
-	};
-}
-
-unsigned int ctm_peer_loads(struct ctm_peer_load *out, unsigned int max)
-{
-	unsigned long flags;
-	unsigned int n = 0;
-	struct peer *p;
-
-	spin_lock_irqsave(&table.lock, flags);
-	for_each_alive(p)
-		if (n < max)
-			fill_load(p, &out[n++]);
-	spin_unlock_irqrestore(&table.lock, flags);
-	return n;
-}
-
 unsigned int ctm_peers_live(void)
 {
 	unsigned long flags;

@@ -101,24 +101,6 @@ unsigned int ctm_members(struct ctm_member *out, unsigned int max);
 unsigned int ctm_peers_random(u32 *ids, unsigned int n, const u32 *not, unsigned int nnot);
 
 /*
- * The last known load of a peer, in the units of struct ctm_load. @age_ms is the age of the
- * figures. It grows with the cluster: about a second with ten nodes, a minute with thousands.
- */
-struct ctm_peer_load {
-	u32 id;
-	u64 boot;
-	u32 age_ms;
-	bool accepting;
-	u32 flags;			/* CTM_WIRE_REPORT_* */
-	u32 processes;
-	u32 free_mib;
-	u32 load, pressure, cpu, mem, runnable;
-};
-
-/* Store the loads of up to @max live peers. Return their number. Any context. */
-unsigned int ctm_peer_loads(struct ctm_peer_load *out, unsigned int max);
-
-/*
  * Register a function that is called when a peer dies, leaves, joins or returns. The calls come one
  * at a time from a workqueue, after the connections to that boot of the peer have been aborted. A
  * peer that has rebooted is reported DEAD with its old boot id, then ALIVE with the new one.
