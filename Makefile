@@ -141,7 +141,7 @@ help:
 	@echo '     races           the workloads, unmigrated, with random delays'
 	@echo '     matrix          every kind of state through every kind of migration'
 	@echo '     hostile         fuzz-kernel, and a failure of each allocation in turn'
-	@echo '     deb             the packages, installed on Debian systems (needs root)'
+	@echo '     deb             the packages, on Debian systems and in an upgrade (needs root)'
 	@echo '     upgrade         rolling upgrades under jobs, from 6.1 to 6.12 and on to 7.2'
 	@echo '     outages         50 crashes of a home node, and 50 partitions of a minute'
 	@echo '     soak            200 migrations under load on 6.1, 20 on the other kernels'
