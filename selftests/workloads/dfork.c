@@ -8,8 +8,9 @@
  *   time      time the same with children that exit at once
  *   move_MODE migrate to the first NODE, then run MODE
  *   crash     like each, while a node may fail; every child's fate must be reported correctly
- *   unheard   like each, but the wait at STOP must fail; the parent then migrates to the first
+ *   unheard   like each, but a WNOHANG wait at STOP fails; the parent then migrates to the first
  *             NODE, where every exit record must arrive exactly once
+ *   outage    one child lives until STOP, and the parent waits for it in a single call
  *   spawn     the same with fork and exec of this program
  *   threads   fork while other threads constantly change memory
  *   print     children print to the standard output that they inherited
@@ -291,7 +292,7 @@ static void unheard(uint32_t count)
 	printf("forked\n");
 	fflush(stdout);
 	work_idle();
-	err = wait_child(0, 0, &w);
+	err = wait_child(0, CTM_WAIT_NOHANG, &w);
 	if (!err || err == -ECHILD)
 		fail("the first wait: %s", strerror(-err));
 	move_to(nodes[0]);
@@ -304,6 +305,21 @@ static void unheard(uint32_t count)
 	}
 	VERIFY(wait_child(0, 0, &w) == -ECHILD);
 	free(seen);
+}
+
+static void outage(void)
+{
+	struct ctm_wait w;
+	int n = dist_fork(1);
+
+	if (!n) {
+		work_idle();
+		_exit(5);
+	}
+	MUST(n == 1);
+	printf("forked\n");
+	fflush(stdout);
+	VERIFY(!wait_child(0, 0, &w) && w.gpid == child[0].gpid && w.status == 5 << 8);
 }
 
 /* ---- time ---- */
@@ -622,6 +638,8 @@ int main(int argc, char **argv)
 		crash(count);
 	else if (!strcmp(mode, "unheard"))
 		unheard(count);
+	else if (!strcmp(mode, "outage"))
+		outage();
 	else if (!strcmp(mode, "spawn"))
 		spawned(argv[0], count);
 	else if (!strcmp(mode, "threads"))
