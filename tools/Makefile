@@ -27,7 +27,7 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 # checkpoints; what is in an image is judged by the module's own judge
 image := imagefile imageblocks
 # linked into both continuumd and continuumctl
-common := config key deputy deputy_signals deputy_threads message reboot tty
+common := config key deputy deputy_signals deputy_threads kept_file message reboot tty
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
 continuumd += database record park calls
@@ -42,7 +42,7 @@ continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # continuum-view: the relay and the file server of the view of home's files
 view := service util link mounts relay requests records tasks recall server nodes files ops \
-	file_ops locks
+	file_ops locks kept
 
 # what wordcount and map, which continuumctl starts, have in common
 chunked := chunks workers options frames
@@ -56,7 +56,7 @@ continuumctl-objects := $(continuumctl:%=$(O)/obj/continuumctl/%.o) $(common-obj
 		       $(image:%=$(O)/obj/lib/%.o) $(O)/obj/core/image.o
 
 view-objects := $(view:%=$(O)/obj/view/%.o) $(O)/obj/continuumd/log.o $(O)/obj/continuumd/cgroup.o \
-		$(O)/obj/common/message.o
+		$(O)/obj/common/message.o $(O)/obj/common/kept_file.o
 
 chunked-objects := $(chunked:%=$(O)/obj/wordcount/%.o)
 wordcount-objects := $(wordcount:%=$(O)/obj/wordcount/%.o) $(O)/obj/wordcount/words.asm.o

@@ -397,6 +397,7 @@ struct ctm_rec_platform {
  *      SOCKET that it is connected to, and off in each FILEDATA is the sending SOCKET, or 0.
  * @CTM_FILE_MAPPED: A file that is opened by path only for VMA records. It has no FD. If u[0]
  *      is 1, the path is the host's own, even if the process has the view of its home's files.
+ *      u[3] is LOCK_SH or LOCK_EX if the open file has a flock(2) lock, else 0.
  * @CTM_FILE_SEGMENT: A System V shared memory segment of size bytes, with its contents in
  *      FILEDATA. It has no open file or FD. u[0] is the id, u[1]
  *      the key, u[2] the mode, u[3] the uid, u[4] the gid. SHM_DEST (01000) in the mode means

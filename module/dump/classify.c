@@ -297,6 +297,8 @@ static bool classify_locked(struct ctm_files *t, struct ctm_open *o)
 	else if (!S_ISREG(file_inode(o->file)->i_mode) || ctm_is_shmem(o->file) ||
 		 ctm_removed_mapped(t, o->file))
 		o->relock = "holds a lock on what is not a file on a disk";
+	else if (held & CTM_HELD_POSIX && o->file->f_op->lock)
+		refuse_file(o, "holds a file lock (fcntl) that a server knows of");
 	else if (held & CTM_HELD_POSIX)
 		refuse_file(o, "holds a file lock (fcntl) on a file that would stay at home");
 	else
@@ -694,7 +696,7 @@ static void explain_one(struct ctm_explain_ctx *x, const struct ctm_open *o, cha
 		ctm_note(x, "home", "fd %d (%s)%s", o->fd, path,
 			 o->locked ? ", which is locked" : "");
 	if (x->at_home && (o->kind == CTM_FILE_HOME || o->held) && !o->refused[0])
-		ctm_explain_file_reboot(x, o->file, buf);
+		ctm_explain_file_reboot(x, o->file, o->held, buf);
 	x->leader = x->top;
 }
 

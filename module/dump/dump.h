@@ -262,6 +262,7 @@ struct ctm_explain_ctx {
 	char *buf;			/* the findings, one per line */
 	size_t room, len;		/* len is the size needed so far; it may exceed room */
 	unsigned int blockers;
+	unsigned int kept;		/* temporary files that are saved across a reboot */
 	char first[CTM_REASON_MAX];	/* the first blocker: the reason if migrate fails */
 	const struct ctm_caller *by;	/* as in struct ctm_dump */
 	struct task_struct *caller;	/* likewise */

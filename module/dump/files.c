@@ -83,6 +83,9 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 		return 0;
 	case CTM_FILE_MAPPED:
 		r->u[0] = o->ident && o->ident->flags & CTM_IDENT_MAPPED;
+		/* A mapping keeps the lock of a descriptor that has been closed. */
+		if (c->checkpoint && !ctm_files_find(&ctm_state(c)->files, o->file))
+			r->u[3] = ctm_file_flock(o->file);
 		return 0;
 	case CTM_FILE_PIPE_R:
 	case CTM_FILE_PIPE_W:

@@ -773,6 +773,8 @@ unsigned int ctm_file_locked(struct file *f, const struct ctm_tgroups *tree, boo
 #define CTM_HELD_FILE	(1u << 1)	/* open file description lock (F_OFD_SETLK) */
 #define CTM_HELD_FLOCK	(1u << 2)
 #define CTM_HELD_LEASE	(1u << 3)
+/* Returns 0, or 1 if @f has a shared flock(2) lock, or 2 if it has an exclusive one. */
+unsigned int ctm_file_flock(struct file *f);
 /**
  * ctm_put_lockers() - register the members whose POSIX locks the home node must keep holding
  * @c: dump
@@ -997,8 +999,9 @@ int ctm_put_record(struct ctm_dump *c, enum ctm_rec_type type, u16 flags, u32 le
  * ctm_explain_file_reboot() - add a finding if an open file does not survive this node's reboot
  * @x: the findings
  * @f: a file that stays on this node, the process's home
+ * @in_view: the view serves it
  * @buf: scratch space of CTM_PATH_MAX bytes
  */
-void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, char *buf);
+void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_view, char *buf);
 
 #endif /* CTM_RESOURCE_H */

@@ -58,6 +58,22 @@ unsigned int ctm_file_locked(struct file *f, const struct ctm_tgroups *tree, boo
 	return held;
 }
 
+unsigned int ctm_file_flock(struct file *f)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(f));
+	struct file_lock_core *l;
+	unsigned int how = 0;
+
+	if (!ctx)
+		return 0;
+	spin_lock(&ctx->flc_lock);
+	list_for_each_entry(l, &ctx->flc_flock, flc_list)
+		if (l->flc_owner == f)
+			how = l->flc_type == F_WRLCK ? LOCK_EX : LOCK_SH;
+	spin_unlock(&ctx->flc_lock);
+	return how;
+}
+
 static bool holds_posix(const struct ctm_files *t, const void *owner)
 {
 	struct file_lock_context *ctx;

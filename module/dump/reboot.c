@@ -2,15 +2,19 @@
 /*
  * Names what a process has at home that does not survive a reboot of the home node.
  *
- * Only a file that has a name on a disk can be opened again, and without its locks.
+ * Only a file that has a name on a disk can be opened again, and without its locks. The exception
+ * is a small temporary file that the process has to itself (tools/common/kept_file.h).
  */
+#include <linux/ctype.h>
 #include <linux/file.h>
 #include <linux/magic.h>
+#include <linux/mount.h>
 #include <linux/slab.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "remote/deputy.h"
+#include "remote/homefs.h"
 
 /* The process's POSIX locks may have another owner by now, so look at the open file. */
 static bool has_lock(struct file *f)
@@ -30,7 +34,55 @@ static bool has_lock(struct file *f)
 	return found;
 }
 
-static const char *why_lost(struct file *f)
+/* Debian 12 has /tmp on the disk, and empties it at boot, except for what is mounted in it. */
+static bool is_temporary(const struct file *f, const char *path)
+{
+	return file_inode(f)->i_sb->s_magic == TMPFS_MAGIC ||
+	       (str_has_prefix(path, "/tmp/") && IS_ROOT(file_user_path(f)->mnt->mnt_root));
+}
+
+/* Can @uid make the directories again, below one that every boot has, such as /tmp? */
+static bool can_remake_parents(const struct file *f, kuid_t uid)
+{
+	struct dentry *d = dget_parent(file_user_path(f)->dentry), *parent;
+	unsigned int depth = 0;
+	bool ret;
+
+	while (!(ret = (d_inode(d)->i_mode & 01777) == 01777) && !IS_ROOT(d) &&
+	       uid_eq(d_inode(d)->i_uid, uid) && depth++ < CTM_KEPT_DEPTH) {
+		parent = dget_parent(d);
+		dput(d);
+		d = parent;
+	}
+	dput(d);
+	return ret;
+}
+
+/* The path reaches continuumd as a line of text. */
+static bool is_plain_text(const char *path)
+{
+	while (isascii(*path) && isprint(*path))
+		path++;
+	return !*path;
+}
+
+static bool is_kept(const struct ctm_explain_ctx *x, struct file *f, const char *path)
+{
+	struct inode *inode = d_inode(file_user_path(f)->dentry);
+	struct file_lock_context *ctx = locks_inode_context(inode);
+	kuid_t uid = make_kuid(&init_user_ns, READ_ONCE(x->p->uid));
+	int readers, writers;
+
+	if (!S_ISREG(inode->i_mode) || (f->f_flags & O_ACCMODE) != O_RDWR)
+		return false;
+	ctm_homefs_users(ctm_homefs_inode(f), &readers, &writers);
+	return is_temporary(f, path) && is_plain_text(path) && x->kept < CTM_KEPT_FILES &&
+	       !readers && writers == 1 && inode->i_nlink == 1 && uid_eq(inode->i_uid, uid) &&
+	       !ctm_is_removed(file_user_path(f)) && i_size_read(inode) <= CTM_KEPT_BYTES &&
+	       (!ctx || list_empty_careful(&ctx->flc_posix)) && can_remake_parents(f, uid);
+}
+
+static const char *why_lost(struct file *f, const char *path)
 {
 	struct inode *inode = file_inode(f);
 	unsigned long magic = inode->i_sb->s_magic;
@@ -50,15 +102,27 @@ static const char *why_lost(struct file *f)
 	if (magic == TMPFS_MAGIC || magic == RAMFS_MAGIC || magic == HUGETLBFS_MAGIC ||
 	    magic == PROC_SUPER_MAGIC || magic == SYSFS_MAGIC)
 		return "a file that is only in memory";
+	if (S_ISREG(inode->i_mode) && is_temporary(f, path))
+		return "a file in /tmp, which a boot empties";
 	return NULL;
 }
 
-void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, char *buf)
+void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_view, char *buf)
 {
-	const char *why = why_lost(f), *path = why ? ctm_path(file_user_path(f), buf) : NULL;
+	const char *path = ctm_path(file_user_path(f), buf), *why;
 
+	if (IS_ERR(path))
+		path = "?";
+	if (in_view && *path == '/' && is_kept(x, f, path)) {
+		x->kept++;
+		x->leader = x->top;	/* the line has nothing but the path */
+		if (x->reboot)
+			ctm_note(x, "kept", "%s", path);
+		return;
+	}
+	why = why_lost(f, path);
 	if (why)
-		ctm_note(x, "reboot", "%s: %s", why, IS_ERR(path) ? "?" : path);
+		ctm_note(x, "reboot", "%s: %s", why, path);
 }
 
 int ctm_explain_home_reboot(struct ctm_explain_ctx *x)
@@ -75,7 +139,7 @@ int ctm_explain_home_reboot(struct ctm_explain_ctx *x)
 		ctm_note(x, "reboot",
 			 "the command that started it, with which it ends (see run -d)");
 	while ((f = ctm_deputy_next_file(x->p, &handle))) {
-		ctm_explain_file_reboot(x, f, buf);
+		ctm_explain_file_reboot(x, f, handle >= CTM_VIEW_HANDLE_FIRST, buf);
 		fput(f);
 		cond_resched();
 	}

@@ -111,7 +111,7 @@ static u32 choose(u32 oldest, u32 latest)
 static void versions(void)
 {
 	CHECK(choose(CTM_RW_OLDEST, CTM_RW_VERSION) == CTM_RW_VERSION);
-	CHECK(choose(CTM_RW_VERSION, CTM_RW_VERSION + 1) == CTM_RW_VERSION);	/* the next release */
+	CHECK(choose(CTM_RW_VERSION, CTM_RW_VERSION + 1) == CTM_RW_VERSION);
 	CHECK(choose(CTM_RW_OLDEST - 1, CTM_RW_OLDEST) == CTM_RW_OLDEST);
 	CHECK(!choose(CTM_RW_VERSION + 1, CTM_RW_VERSION + 2));
 	CHECK(!choose(0, CTM_RW_OLDEST - 1));

@@ -254,10 +254,8 @@ static void do_mapping(void)
 {
 	int fd = file("map");
 
-	MUST(!ftruncate(fd, 4096));
+	MUST(!ftruncate(fd, 4096) && !fcntl(fd, F_SETFL, O_APPEND));
 	MUST(mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0) != MAP_FAILED);
-	close(fd);
-	file("map");			/* reads of this would disagree with the mapping */
 }
 
 static void do_hugetlb(void)
@@ -370,7 +368,7 @@ static const struct {
 	{ "shm", do_shm, "System V shared memory that is locked" },
 	{ "msg", do_msg, "System V message queue" },
 	{ "semundo", do_semundo, "SysV semaphores" },
-	{ "mapping", do_mapping, "shared memory in a file that it has open more than once" },
+	{ "mapping", do_mapping, "maps a file that is open for appending" },
 	{ "hugetlb", do_hugetlb, "a file of huge pages" },
 	{ "shared_vm", do_shared_vm, "shares its memory" },
 	{ "traced", do_traced, "traced" },

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads the "reboot:" findings of CTM_IOC_EXPLAIN.
+ * Reads the "reboot:" and "kept:" findings of CTM_IOC_EXPLAIN.
  */
 #include <errno.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 
 #include "lib/text.h"
 #include "reboot.h"
 
-#define PREFIX	"reboot: "
-
-unsigned int reboot_losses(int device, const struct ctm_info *p,
-			   void (*each)(const struct ctm_info *p, const char *what))
+/* Return the number of lines with @prefix, or -1 - that number if some may be missing. */
+static int read_findings(int device, const struct ctm_info *p, const char *prefix,
+			 void (*each)(const struct ctm_info *p, const char *what))
 {
 	static char text[60000];
 	struct ctm_explain explain = {
@@ -21,8 +21,7 @@ unsigned int reboot_losses(int device, const struct ctm_info *p,
 		.buf = (uintptr_t)text, .buf_len = sizeof(text) - 1,
 	};
 	char *line, *state = NULL;
-	unsigned int count = 0;
-	int error;
+	int error, count = 0;
 
 	memset(text, 0, sizeof(text));
 	error = ioctl(device, CTM_IOC_EXPLAIN, &explain) ? errno : 0;
@@ -30,15 +29,27 @@ unsigned int reboot_losses(int device, const struct ctm_info *p,
 		return 0;
 	text_clean_lines(text);
 	for (line = strtok_r(text, "\n", &state); line; line = strtok_r(NULL, "\n", &state)) {
-		if (strncmp(line, PREFIX, strlen(PREFIX)))
+		if (strncmp(line, prefix, strlen(prefix)))
 			continue;
 		count++;
 		if (each)
-			each(p, line + strlen(PREFIX));
+			each(p, line + strlen(prefix));
 	}
-	if (!error && explain.needed <= explain.buf_len)
-		return count;
-	if (each)
+	return !error && explain.needed <= explain.buf_len ? count : -1 - count;
+}
+
+unsigned int reboot_losses(int device, const struct ctm_info *p,
+			   void (*each)(const struct ctm_info *p, const char *what))
+{
+	int count = read_findings(device, p, "reboot: ", each);
+
+	if (count < 0 && each)
 		each(p, "perhaps more: not all of its files can be examined");
-	return count + 1;
+	return (unsigned int)abs(count);
+}
+
+void reboot_kept_files(int device, const struct ctm_info *p,
+		       void (*each)(const struct ctm_info *p, const char *path))
+{
+	read_findings(device, p, "kept: ", each);
 }

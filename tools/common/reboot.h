@@ -20,4 +20,8 @@
 unsigned int reboot_losses(int device, const struct ctm_info *p,
 			   void (*each)(const struct ctm_info *p, const char *what));
 
+/* Call @each for the temporary files to save with a process that runs here; see kept_file.h. */
+void reboot_kept_files(int device, const struct ctm_info *p,
+		       void (*each)(const struct ctm_info *p, const char *path));
+
 #endif /* COMMON_REBOOT_H */

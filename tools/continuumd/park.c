@@ -9,15 +9,19 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/kept_file.h"
 #include "common/reboot.h"
 #include "lib/continuum.h"
 #include "log.h"
@@ -27,6 +31,8 @@
 
 #define PARK_DIR	STATE_DIR "/parked"
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
+#define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
+#define OWNER_SECONDS	20		/* the owner can stop a child that has its ids */
 #define NAME_ROOM	(CTM_NAME_MAX + 16)
 #define PATH_ROOM	(NAME_ROOM + 64)
 
@@ -107,19 +113,112 @@ static bool sync_images(void)
 	return done;
 }
 
+/* ---- temporary files ---- */
+
+static int store = -1;	/* the FILES of the process that is being saved or restored */
+
+/* The owners of those processes, up to one with GPID 0.  The worker has no database. */
+static struct owner *owners;
+
+/* Run @work in a child that has the ids of @owner. Return its result. */
+static bool as_owner(const struct owner *owner, bool (*work)(const char *path), const char *path)
+{
+	pid_t pid = fork();
+	struct pollfd end = { .events = POLLIN };
+	int status;
+
+	if (!pid)
+		_exit(setgroups(owner->group_count, owner->groups) || setgid(owner->gid) ||
+		      setuid(owner->uid) || prctl(PR_SET_DUMPABLE, 0) || !work(path));
+	if (pid < 0)
+		return false;
+	end.fd = (int)syscall(SYS_pidfd_open, pid, 0);
+	if (poll(&end, 1, OWNER_SECONDS * 1000) <= 0)
+		kill(pid, SIGKILL);
+	close(end.fd);
+	return end.revents && waitpid(pid, &status, 0) == pid && !status;
+}
+
+static bool copy_out(const char *path)
+{
+	struct kept_file *copy = kept_file_save(open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK));
+
+	return copy && write(store, copy, copy->size) == copy->size;
+}
+
+/* Without a reboot, the files are still there. */
+static bool copy_in(const char *unused)
+{
+	struct kept_file *copy = malloc(KEPT_FILE_MAX);
+	int fd = 0;
+
+	(void)unused;
+	for (off_t at = 0; copy && (fd >= 0 || fd == -EEXIST); at += copy->size) {
+		ssize_t got = pread(store, copy, KEPT_FILE_MAX, at);
+
+		if (got < (ssize_t)sizeof(*copy) || got < copy->size || !copy->size)
+			return !got;
+		fd = kept_file_restore(copy, copy->size);
+	}
+	return false;
+}
+
+static const struct owner *owner_of(__u64 gpid)
+{
+	const struct owner *owner = owners;
+
+	while (owner->gpid && owner->gpid != gpid)
+		owner++;
+	return owner->gpid ? owner : NULL;
+}
+
+static void save_file(const struct ctm_info *p, const char *file)
+{
+	char path[PATH_ROOM];
+
+	if (store < 0)
+		store = open(image_path(p->gpid, FILES, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (!as_owner(owner_of(p->gpid), copy_out, file) || fsync(store))
+		log_error("%s cannot be saved with its process", file);
+}
+
+static void save_files(int device, const struct ctm_info *p)
+{
+	char path[PATH_ROOM];
+
+	unlink(image_path(p->gpid, FILES, path));
+	reboot_kept_files(device, p, save_file);
+	close(store);
+	store = -1;
+}
+
+static void restore_files(__u64 gpid, const char *name)
+{
+	char path[PATH_ROOM];
+
+	store = open(image_path(gpid, FILES, path), O_RDONLY | O_CLOEXEC);
+	if (store >= 0 && !(owner_of(gpid) && as_owner(owner_of(gpid), copy_in, NULL)))
+		log_error("process %s: its temporary files cannot be made again", name);
+	unlink(path);
+	close(store);
+}
+
 /* ---- at the stop ---- */
 
 static void park_one(const struct config *config, int device, const struct ctm_info *p)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], mark[PATH_ROOM], reason[CTM_REASON_MAX] = "";
-	bool suspended = p->state == CTM_STATE_SUSPENDED;
+	bool suspended = p->state == CTM_STATE_SUSPENDED, stopped;
 
 	snprintf(name, sizeof(name), "%s.%u", config->name, CTM_GPID_SEQ(p->gpid));
 	unlink(image_path(p->gpid, SUSPENDED, mark));
 	if (suspended)
 		close(open(mark, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
 	image_path(p->gpid, "", path);
-	if (!continuum_suspend(device, p->gpid, reason) && run_ctl("checkpoint", name, path) &&
+	stopped = !continuum_suspend(device, p->gpid, reason);
+	if (stopped)
+		save_files(device, p);
+	if (stopped && run_ctl("checkpoint", name, path) &&
 	    !record_act(device, CTM_HOME_PARK, p->gpid)) {
 		log_info("process %s is saved to disk; the next start restores it", name);
 		return;
@@ -127,23 +226,24 @@ static void park_one(const struct config *config, int device, const struct ctm_i
 	log_error("process %s cannot be saved to disk, and runs on.  %s", name, reason);
 	unlink(path);
 	unlink(mark);
+	unlink(image_path(p->gpid, FILES, path));
 	sync_images();
 	if (!suspended)
 		continuum_resume(device, p->gpid, reason);
 }
 
 /* A checkpoint has one process of a family, and cannot bring a child back under its GPID. */
-static bool can_be_parked(const struct list *list, const struct ctm_info *p, uint32_t node)
+static bool can_be_parked(const struct list *list, const struct ctm_info *p, uint32_t node,
+			  struct owner *owner)
 {
 	const struct ctm_info *other = list->items;
-	struct owner owner;
 
 	if (p->home != node || p->host != node || !p->pid)
 		return false;
 	for (size_t i = 0; i < list->count; i++)
 		if (other[i].family == p->family && other[i].gpid != p->family)
 			return false;
-	return database_find_owner(p->gpid, &owner) && owner.detached;
+	return database_find_owner(p->gpid, owner) && owner->detached;
 }
 
 void park_all(const struct config *config, bool shutdown)
@@ -159,8 +259,9 @@ void park_all(const struct config *config, bool shutdown)
 		return;
 	p = list.items;
 	chosen = calloc(list.count + 1, sizeof(*chosen));
-	for (size_t i = 0; chosen && i < list.count; i++)
-		count += chosen[i] = can_be_parked(&list, &p[i], node);
+	owners = calloc(list.count + 1, sizeof(*owners));
+	for (size_t i = 0; chosen && owners && i < list.count; i++)
+		count += chosen[i] = can_be_parked(&list, &p[i], node, &owners[count]);
 	if (count && (device = start_worker()) >= 0) {
 		mkdir(PARK_DIR, 0700);
 		for (size_t i = 0; i < list.count; i++)
@@ -168,6 +269,7 @@ void park_all(const struct config *config, bool shutdown)
 				park_one(config, device, &p[i]);
 		_exit(0);
 	}
+	free(owners);
 	free(chosen);
 	free(list.items);
 }
@@ -187,6 +289,8 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 		log_error("process %s stays saved in %s: %s", name, path, strerror(errno));
 		return;
 	}
+	if (parked)
+		restore_files(gpid, name);
 	if (parked && run_ctl("restore", "-d", kept)) {
 		if (suspended)
 			continuum_suspend(device, gpid, reason);
@@ -206,16 +310,25 @@ static int is_image(const struct dirent *entry)
 	return !entry->d_name[strspn(entry->d_name, "0123456789")];
 }
 
+static __u64 gpid_of(const struct config *config, const struct dirent *image)
+{
+	return CTM_GPID(node_id(config), strtoul(image->d_name, NULL, 10));
+}
+
 void park_restore_all(const struct config *config)
 {
 	struct dirent **images;
 	int device, count = scandir(PARK_DIR, &images, is_image, versionsort);
 
-	if (count > 0 && (device = start_worker()) >= 0) {
+	owners = count > 0 ? calloc((size_t)count + 1, sizeof(*owners)) : NULL;
+	for (int i = 0, found = 0; owners && i < count; i++)
+		found += database_find_owner(gpid_of(config, images[i]), &owners[found]);
+	if (owners && (device = start_worker()) >= 0) {
 		for (int i = 0; i < count; i++)
-			restore_one(config, device, CTM_GPID(node_id(config), strtoul(images[i]->d_name, NULL, 10)));
+			restore_one(config, device, gpid_of(config, images[i]));
 		_exit(0);
 	}
+	free(owners);
 	for (int i = 0; i < count; i++)
 		free(images[i]);
 	if (count >= 0)

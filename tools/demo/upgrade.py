@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import time
 
-from lab import CTL, TOP, LabError
+from lab import TOP, LabError
 
 USER = "1000"
 NODE_MIB = 1024
@@ -24,8 +24,7 @@ JOBS = {
     "python": ("exec python3 clocks.py {steps} {hurry}", False),
     "xz": ("./count.sh {steps} {hurry} 400 | xz -0 --flush-timeout=2000 >{out}", True),
     "bash": ("exec ./count.sh {steps} {hurry} 3", False),
-    "java": ("exec java -Xmx32m -XX:TieredStopAtLevel=1 -XX:-UsePerfData "
-             "Sums {steps} {hurry}", False),
+    "java": ("exec java -Xmx32m -XX:TieredStopAtLevel=1 Sums {steps} {hurry}", False),
 }
 
 
@@ -67,7 +66,7 @@ class Job:
                              check=True).stdout.strip()
 
     def ctl(self, *args, check=False):
-        return self.lab.run(self.home, CTL, *args, user=USER, check=check, timeout=900)
+        return self.lab.run(self.home, "continuumctl", *args, user=USER, check=check, timeout=900)
 
     def output(self):
         if JOBS[self.name][1]:
@@ -107,9 +106,11 @@ def upgrade_node(lab, node, kernel, stamp):
 
 
 def rolling_upgrade(lab, kernel, stamp, names=tuple(JOBS)):
-    """Returns {job or node: problem or None}. The module must be built for `kernel`."""
-    release = subprocess.run([TOP / "tools/kernels/kernel", "version", kernel], text=True,
-                             stdout=subprocess.PIPE, check=True).stdout.strip()
+    """Returns {job or node: problem or None}. The module must be built for `kernel`, which is a
+    Debian release, or a version that the nodes have installed."""
+    release = kernel if kernel[0].isdigit() else subprocess.run(
+        [TOP / "tools/kernels/kernel", "version", kernel], text=True, stdout=subprocess.PIPE,
+        check=True).stdout.strip()
     install(lab)
     with concurrent.futures.ThreadPoolExecutor(len(lab.nodes)) as pool:
         expected = dict(zip(names, pool.map(

@@ -186,6 +186,9 @@ static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 		fd = sys_open(rec->path, flags);
 	restore_must(r, fd, "file %s", rec->path);
 	obj_verify(r, rec, fd);
+	if (rec->kind == CTM_FILE_MAPPED && rec->u[3] &&
+	    SYS(flock, fd, (rec->u[3] == LOCK_EX ? LOCK_EX : LOCK_SH) | LOCK_NB))
+		restore_fail(r, EBUSY, "file %s: somebody else has locked it", rec->path);
 	return fd;
 }
 

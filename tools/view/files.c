@@ -412,6 +412,7 @@ void files_sync(void)
 		struct file *file = container_of(entry, struct file, by_id);
 		int fd = file->record.dirty_boot ? file_fd(file) : -1;
 
+		kept_send(file);
 		if (fd < 0)
 			continue;
 		if (!fsync(fd))
@@ -444,27 +445,33 @@ static const char *keep_file(struct file *file)
 	return node_stat(file->node, &st) ? "it cannot be examined" : NULL;
 }
 
+/* Enter @fd, which may be -errno, into the table. Return NULL, or why that has failed. */
+static const char *put_again(struct file *file, int fd)
+{
+	struct ctm_homefs put = { .fd = fd, .flags = table_flags(file->record.flags) };
+	int result = fd < 0 ? fd : homefs_call(server.table, CTM_HOMEFS_PUT, &put);
+
+	close(fd);
+	file->record.handle = put.handle;
+	return result ? strerror(-result) : NULL;
+}
+
 /* Return NULL, or why the job cannot go on with the file. */
 static const char *reopen_file(struct file *file)
 {
 	int flags = (int)file->record.flags & (O_ACCMODE | O_APPEND | O_SYNC | O_DSYNC | O_NOATIME);
-	struct ctm_homefs put = { .fd = node_fd(file->node),
-				  .flags = table_flags(file->record.flags) };
-	int result;
+	int fd;
 
-	if (put.fd < 0)
+	if (file->node->kept)
+		return put_again(file, kept_open(file->node));
+	fd = node_fd(file->node);
+	if (fd < 0)
 		return "it was removed or replaced while its home was down";
 	if (file->node->locked)
 		return "its locks ended when its home went down";
 	if (file->record.dirty_boot && file->record.dirty_boot != server.boot)
 		return "data that was written to it may have been lost when its home crashed";
-	put.fd = open(fd_path(put.fd), flags | O_CLOEXEC);
-	if (put.fd < 0)
-		return strerror(errno);
-	result = homefs_call(server.table, CTM_HOMEFS_PUT, &put);
-	close(put.fd);
-	file->record.handle = put.handle;
-	return result ? strerror(-result) : NULL;
+	return put_again(file, (int)checked(open(fd_path(fd), flags | O_CLOEXEC)));
 }
 
 void files_reopen(void)
@@ -476,6 +483,8 @@ void files_reopen(void)
 		if (!file->record.handle)
 			continue;
 		lost = file->record.table == server.table_id ? keep_file(file) : reopen_file(file);
+		free(file->node->kept);
+		file->node->kept = NULL;
 		if (lost) {
 			log_warning("process %s: calls on its open file \"%s\" fail with EIO: %s",
 				    server.job, file->node->name ?: "?", lost);

@@ -21,7 +21,7 @@ struct record {
 	uint64_t data[];
 };
 
-static struct map nodes, files;
+static struct map nodes, files, kept;
 
 static struct record *find_record(const struct map *map, uint64_t id)
 {
@@ -30,22 +30,43 @@ static struct record *find_record(const struct map *map, uint64_t id)
 	return entry ? container_of(entry, struct record, entry) : NULL;
 }
 
-void records_store(const struct frame_head *head, const void *data)
+static void drop_record(struct map *map, struct record *record)
 {
-	bool is_node = head->type == FRAME_NODE;
-	struct map *map = is_node ? &nodes : &files;
-	struct record *record = find_record(map, head->node);
-
 	if (record)
 		map_remove(map, &record->entry);
 	free(record);
-	if (head->size < (is_node ? sizeof(struct node_record) : sizeof(struct file_record)) ||
-	    head->size > RECORD_MAX || map->count >= (is_node ? NODES_MAX : FILES_MAX))
+}
+
+static bool fits(const struct frame_head *head)
+{
+	if (head->type == FRAME_KEPT)
+		return kept.count < CTM_KEPT_FILES;
+	if (head->type == FRAME_NODE)
+		return head->size >= sizeof(struct node_record) && head->size <= RECORD_MAX &&
+		       nodes.count < NODES_MAX;
+	return head->size >= sizeof(struct file_record) && head->size <= RECORD_MAX &&
+	       files.count < FILES_MAX;
+}
+
+void records_store(const struct frame_head *head, const void *data)
+{
+	struct map *map = head->type == FRAME_NODE ? &nodes :
+			  head->type == FRAME_FILE ? &files : &kept;
+	struct record *record;
+
+	drop_record(map, find_record(map, head->node));
+	if (!fits(head))
 		return;
 	record = must_alloc(sizeof(*record) + head->size);
 	record->size = head->size;
 	memcpy(record->data, data, head->size);
 	map_add(map, &record->entry, head->node);
+}
+
+void records_drop_kept(void)
+{
+	for (struct map_entry *entry; (entry = map_next(&kept, NULL)); )
+		drop_record(&kept, container_of(entry, struct record, entry));
 }
 
 static void replay_map(const struct map *map, enum frame_type type)
@@ -61,6 +82,7 @@ void records_replay(void)
 {
 	replay_map(&nodes, FRAME_NODE);
 	replay_map(&files, FRAME_FILE);
+	replay_map(&kept, FRAME_KEPT);
 }
 
 const struct file_record *records_file(uint64_t id)

@@ -338,6 +338,7 @@ static void handle_frame(const struct frame_head *head, void *data)
 				    relay.job);
 			relay.lost = true;
 		}
+		records_drop_kept();
 		unsynced = 0;
 		started = true;
 		begun = true;
@@ -351,7 +352,12 @@ static void handle_frame(const struct frame_head *head, void *data)
 		break;
 	case FRAME_NODE:
 	case FRAME_FILE:
+	case FRAME_KEPT:
 		records_store(head, data);
+		break;
+	case FRAME_RENUMBERED:
+		if (head->size == sizeof(uint64_t))
+			recall_renumber(head, *(const uint64_t *)data);
 		break;
 	case FRAME_CHECK:
 		recall_check(head);

@@ -99,6 +99,8 @@ bool requests_watch(void);
 
 void records_store(const struct frame_head *head, const void *data);
 void records_replay(void);
+/* Forget the copies of temporary files, which are out of date once a server serves again. */
+void records_drop_kept(void);
 /* Return the record of an open file, or NULL. */
 const struct file_record *records_file(uint64_t id);
 /* May the job hold locks on the node? */
@@ -135,6 +137,8 @@ size_t task_groups(uint32_t tid, uint32_t groups[CREDS_GROUPS_MAX]);
 void recall_reply(const struct frame_head *head, const struct fuse_out_header *out);
 /* Answer a FRAME_CHECK once they are. */
 void recall_check(const struct frame_head *head);
+/* Give the cached inode of a FRAME_RENUMBERED its new number. */
+void recall_renumber(const struct frame_head *head, uint64_t ino);
 /* The server was replaced, and expects no answers to its predecessor's checks. */
 void recall_forget_checks(void);
 /* Continue what is held back. Return true if this has to be called again within a millisecond. */

@@ -215,6 +215,9 @@ static void handle_frame(const struct frame_head *head, void *data)
 		if (head->size == sizeof(struct file_record))
 			file_restore(head->node, data);
 		break;
+	case FRAME_KEPT:
+		kept_take(head->node, data, head->size);
+		break;
 	case FRAME_BEGIN:
 		begin(head);
 		break;

@@ -5,6 +5,7 @@
  *   server.c   the session, the credentials and the main loop
  *   nodes.c    the inodes that the host's kernel knows
  *   files.c    open files: their handles, their reopening, and their use by other processes
+ *   kept.c     temporary files across a reboot
  *   ops.c      the FUSE operations on names and attributes
  *   file_ops.c the FUSE operations on open files
  *   locks.c    file locks
@@ -51,6 +52,7 @@
  * @unchecked: FRAME_CHECKs that are unanswered
  * @checking_since: when the oldest of them was sent
  * @waiting: how many of them hold up a process
+ * @kept: an earlier server's copy of it, until its file is open again; or NULL
  */
 struct node {
 	struct map_entry by_id, by_ino;
@@ -72,6 +74,7 @@ struct node {
 	unsigned int unchecked;
 	uint64_t checking_since;
 	unsigned int waiting;
+	struct kept_file *kept;
 };
 
 /**
@@ -186,7 +189,7 @@ int file_path(int fd, char reply[PATH_MAX + 1]);
 void file_set_dirty(struct file *file, bool dirty);
 /* Write such data to disk in the background when it is old. Return false if there is none. */
 bool files_write_back(void);
-/* Write all such data to disk. */
+/* Write all such data to disk, and give the relay copies of the temporary files. */
 void files_sync(void);
 /* Take over a record of an earlier server. Call files_reopen() after the last. */
 void file_restore(uint64_t id, const struct file_record *record);
@@ -223,6 +226,15 @@ bool adopt_lookup(struct node *parent, const char *name, struct fuse_entry_param
 bool adopt_open(struct node *node, struct fuse_file_info *info);
 /* If @name is the temporary name, remove it and return true. */
 bool adopt_unlink(const char *name);
+
+/* ---- kept.c ---- */
+
+/* Send the relay a copy of the file, if it is a temporary one that only the job uses. */
+void kept_send(const struct file *file);
+/* Take over a FRAME_KEPT of an earlier server. */
+void kept_take(uint64_t id, const void *copy, size_t size);
+/* Open and lock a node that has a copy, or make it again. Gives an fd or -errno. */
+int kept_open(struct node *node);
 
 /* ---- ops.c, file_ops.c, locks.c ---- */
 

@@ -27,6 +27,7 @@ enum frame_type {
 	FRAME_NODE	= 17,	/* struct node_record of @node; empty if the node is gone */
 	FRAME_FILE	= 18,	/* struct file_record of @node; empty if the file is closed */
 	FRAME_BYE	= 19,	/* from the server: no unanswered request has been executed */
+	FRAME_KEPT	= 20,	/* struct kept_file of @node, from a server that stops */
 	/* to the server */
 	FRAME_BEGIN	= 32,	/* follows the records; @node is the first id that it may assign */
 	FRAME_CREDS	= 33,	/* struct creds_frame */
@@ -38,6 +39,7 @@ enum frame_type {
 				 */
 	FRAME_CHECK	= 49,	/* others use @node: the job must not run here with it mapped */
 	FRAME_UNSYNCED	= 50,	/* @node is the boot that has unwritten data of closed files, or 0 */
+	FRAME_RENUMBERED = 51,	/* @node was made again; the payload is its new inode number */
 };
 
 #define FRAME_F_FRESH		(1u << 0)	/* HELLO: the server has seen no frame yet */

@@ -448,6 +448,8 @@ struct ctm_target {
  * - "stop: " for something that prevents the migration
  * - "home: " for a resource that stays on the home node and is accessed remotely
  * - "reboot: " for a resource that does not survive a reboot of the home node
+ * - "kept: " for the path of a temporary file that is saved across that reboot (only with
+ *   CTM_EXPLAIN_REBOOT)
  * - "note: " for other information
  * - "valve: " for the view of the host's load balancer (only without @node)
  * - "peer: NODE: " for the cost of a migration to that node (only without @node)
@@ -1707,7 +1709,8 @@ struct ctm_serve {
  * @CTM_HOMEFS_CACHE: Host. Sets CTM_HOMEFS_MAPPED and CTM_HOMEFS_MAPPED_SHARED in state for the
  *	inode of the view fd that has the FUSE node id handle and the inode number ino. With
  *	CTM_HOMEFS_PURGE, also writes its changed pages back and drops all pages, for which the
- *	relay must keep serving requests. ENOENT if the kernel does not have that inode.
+ *	relay must keep serving requests. ENOENT if the kernel does not have that inode. Unless
+ *	start is 0, it becomes the inode's number.
  * @CTM_HOMEFS_TASK: Host. Describes the task whose id is pid, and waits for nothing. pid is set to
  *	its process, and start to the pid of that in its capsule, or 0. handle and end are the same
  *	for its oldest ancestor with the same descriptor table. Sets CTM_HOMEFS_KILLED and
@@ -1799,6 +1802,15 @@ struct ctm_homefs {
 #define CTM_VIEW_HANDLE_FIRST	(1u << 29)
 #define CTM_VIEW_HANDLE_LAST	((1u << 30) - 1)
 #define CTM_VIEW_HANDLE_LOCKED	(1u << 30)
+
+/*
+ * Limits on the temporary files that are saved across an orderly reboot of home: their number for
+ * each process, and the directories between a file and /tmp or a similar place. A file counts as
+ * safe up to CTM_KEPT_BYTES, and is saved even if it has grown to four times that size.
+ */
+#define CTM_KEPT_FILES		64
+#define CTM_KEPT_DEPTH		8
+#define CTM_KEPT_BYTES		(256u << 10)
 
 /* In a reply to FUSE_GETLK, this pid stands for an open file description. */
 #define CTM_VIEW_PID_OFD	1

@@ -261,7 +261,7 @@ static bool has_relatives(const struct list *list, const struct ctm_info *p)
 static const char *why_not_saved(const struct list *list, const struct ctm_info *p)
 {
 	return p->home != p->host ? "; only its home can save it to disk" :
-	       has_relatives(list, p) ? "; a family of forked processes cannot be saved to disk" : "";
+	       has_relatives(list, p) ? "; a family of forks cannot be saved to disk" : "";
 }
 
 /* Return true if the process @p, which runs here, would end with this node. @why is from why_stuck(). */
@@ -271,7 +271,9 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 	const char *unsaved = why_not_saved(list, p);
 	char text[CTM_REASON_MAX];
 
-	if (report_findings(device, p, "stop: ", "left", "would be left: "))
+	/* For a guest, explain also says that no node would take it, but not why. */
+	if (!(why && p->home != p->host) &&
+	    report_findings(device, p, "stop: ", "left", "would be left: "))
 		return true;
 	if (!why && p->state != CTM_STATE_RUNNING && p->state != CTM_STATE_MOVING)
 		why = p->state == CTM_STATE_SUSPENDED ? "it is suspended" :

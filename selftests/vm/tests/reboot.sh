@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# What a job takes through the reboot of its home, and what "drain" says about it.
+
+# counts_in_tmp OPTION...: start a job that does what a JVM does. It counts in a mapping of a file in
+# its own directory in /tmp, and the mapping alone holds the file's lock. It also has a busy pipe.
+counts_in_tmp() {
+	file=/tmp/perf.$count/data STOP=$SHARED/perf.$count.stop
+	GPID=$(as n1 "$ctl" run -d "$@" -- python3 -c 'import ctypes, fcntl, os, sys, threading, time
+libc = ctypes.CDLL(None)
+libc.mmap.restype = ctypes.c_void_p
+os.mkdir(os.path.dirname(sys.argv[1]), 0o750)
+fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT, 0o640)
+fcntl.flock(fd, fcntl.LOCK_EX)
+os.write(fd, b"x" * 32768)
+number = ctypes.c_uint64.from_address(libc.mmap(None, 32768, 3, 1, fd, 0))
+os.close(fd)
+threading.Thread(target=os.read, args=(os.pipe()[0], 1), daemon=True).start()
+number.value = n = 0
+print("ready", flush=True)
+while not os.path.exists(sys.argv[2]):
+    assert number.value == n
+    number.value = n = n + 1
+    time.sleep(.2)
+sys.exit(7 if open(sys.argv[1], "rb").read() == bytes(number) + b"x" * 32760 else 1)' "$file" "$STOP") &&
+		poll 90 has_logged ready
+}
+
+has_logged() { as n1 "$ctl" logs "$GPID" | grep -q "$1"; }
+
+# The file is back with its permissions and its lock, and the job finds its contents.
+tmp_has_survived() {
+	poll 60 on n1 test -s "$file" || { echo "$file is gone"; return 1; }
+	[ "$(on n1 stat -c %a "${file%/*}" "$file" | xargs)" = "750 640" ] && "$@" &&
+		fails as n1 flock -n "$file" true && touch "$(here "$STOP")" && home_status 7 ||
+		{ as n1 "$ctl" logs "$GPID"; return 1; }
+}
+
+test_reboot_tmp_file() {
+	local file
+
+	needs_disks || return
+	counts_in_tmp && ctl n1 drain --check && ctl n1 drain >"$work/said" || return
+	! grep -v ' moved to ' "$work/said" && reboots n1 && tmp_has_survived move n1
+}
+
+test_reboot_tmp_file_parked() {
+	local file
+
+	needs_disks || return
+	counts_in_tmp --pin && ctl n1 drain --check | grep 'would be saved to disk' && reboots n1 &&
+		tmp_has_survived home_finds "n1 running"
+}
+
+# A file of the host's own /usr and one of /sys, both opened there, do not tie the job to that host.
+test_reboot_host_files() {
+	OUT=$SHARED/opened.$count STOP=$SHARED/opened.$count.stop
+	GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'exec >"$0" 3</usr/bin/env 4</sys/devices/system/cpu/online
+		echo ready; until [ -e "$1" ]; do sleep 0.1; done
+		cmp - /usr/bin/env <&3 && grep -q 0 <&4 && echo PASS' "$OUT" "$STOP") &&
+		says "$OUT" ^ready && move n1 && stop
+}
+
+sees_no_room() { ! ctl "$1" peers -j | grep -q '"accepting": *true'; }
+
+# With nowhere to go, a guest and a forked family would end with the node, and drain says so.
+test_reboot_unsaved() {
+	local guest n status=0
+
+	home_job n2 && guest=$GPID && start dfork sleep 1 n1 && says "$OUT" ^forked || return
+	for n in "${NODES[@]}"; do ctl "$n" set accept off || return; done
+	poll 30 sees_no_room n1 && poll 30 sees_no_room n2 &&
+		fails ctl n2 drain --check >"$work/said" 2>&1 && fails ctl n1 drain --check >>"$work/said" 2>&1 &&
+		grep "^$guest .* would be left: .*only its home" "$work/said" &&
+		grep "^$GPID .* would be left: .*a family" "$work/said" || { cat "$work/said"; status=1; }
+	for n in "${NODES[@]}"; do ctl "$n" set accept on || return; done
+	stop && GPID=$guest home_ends && return $status
+}
+
+is_waiting_on() { [ "$(state "$1")" = waiting ]; }
+
+# A parent on n2 waits for its child while their home is cut off, and gets the child's status later.
+test_reboot_parent_waits() {
+	local status=0
+
+	start dfork move_outage 1 n2 n2 && says "$OUT" ^forked && lab net n1 cut || return
+	sees n2 n1 dead 90 && poll 30 is_waiting_on n2 || status=1
+	lab net n1 heal && all_alive && stop && return $status
+}
+
+reboot_tests() {
+	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
+	add slow "reboot: a file in /tmp is saved with a parked job" test_reboot_tmp_file_parked
+	add -    "reboot: files of the host move on" test_reboot_host_files
+	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
+	add slow "reboot: a parent waits through an outage" test_reboot_parent_waits
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Temporary files that outlive an orderly reboot of their job's home.
+ *
+ * A boot empties /tmp and every tmpfs. If only one job uses such a file, a copy that is made while
+ * the job cannot write is as good as the file; only the inode number differs. A JVM has one in
+ * /tmp/hsperfdata_USER. The file server gives the copy to the job's host, and continuumd stores it
+ * with a parked job. Both act with the user's rights. module/dump/reboot.c tells "drain" the same.
+ */
+#ifndef COMMON_KEPT_FILE_H
+#define COMMON_KEPT_FILE_H
+
+#include <linux/continuum.h>
+#include <limits.h>
+#include <stdint.h>
+#include <time.h>
+
+/**
+ * struct kept_file - the copy of a file
+ * @size: of this structure with its contents
+ * @lock: LOCK_SH or LOCK_EX if the restored file gets a flock(2) lock, else 0
+ * @mode: its permissions
+ * @gid: its group
+ * @depth: how many of the directories above it belong to the user
+ * @parents: their permissions, from the file upwards
+ * @times: of the last access and the last change
+ * @path: its path
+ * @contents: its bytes
+ */
+struct kept_file {
+	uint32_t size, lock, mode, gid, depth;
+	uint16_t parents[CTM_KEPT_DEPTH + 2];
+	struct timespec times[2];
+	char path[PATH_MAX];
+	char contents[];
+};
+
+#define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
+
+/* Return a copy of @fd, to be freed, or NULL if it is not a small temporary file of ours. */
+struct kept_file *kept_file_save(int fd);
+
+/* Make the file again from a copy of @size bytes. Return a descriptor for it, or -errno. */
+int kept_file_restore(const struct kept_file *copy, size_t size);
+
+#endif /* COMMON_KEPT_FILE_H */
