@@ -5,7 +5,6 @@
  * Only a file that has a name on a disk can be opened again, and without its locks. The exception
  * is a small temporary file that the process has to itself (tools/common/kept_file.h).
  */
-#include <linux/ctype.h>
 #include <linux/file.h>
 #include <linux/magic.h>
 #include <linux/mount.h>
@@ -61,7 +60,7 @@ static bool can_remake_parents(const struct file *f, kuid_t uid)
 /* The path reaches continuumd as a line of text. */
 static bool is_plain_text(const char *path)
 {
-	while (isascii(*path) && isprint(*path))
+	while (*path >= ' ' && *path <= '~')
 		path++;
 	return !*path;
 }
