@@ -53,12 +53,20 @@ test_reboot_tmp_file_parked() {
 }
 
 # A file of the host's own /usr and one of /sys, both opened there, do not tie the job to that host.
+# The first is mapped too, and n1 cannot confirm its contents, because it is open for writing there.
 test_reboot_host_files() {
+	local file=/usr/share/common-licenses/GPL-2
+
 	OUT=$SHARED/opened.$count STOP=$SHARED/opened.$count.stop
-	GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'exec >"$0" 3</usr/bin/env 4</sys/devices/system/cpu/online
-		echo ready; until [ -e "$1" ]; do sleep 0.1; done
-		cmp - /usr/bin/env <&3 && grep -q 0 <&4 && echo PASS' "$OUT" "$STOP") &&
-		says "$OUT" ^ready && move n1 && stop
+	on n1 sh -c 'exec 9>>"$0"; setsid sh -c "until [ -e $1 ]; do sleep 0.2; done" </dev/null >/dev/null 2>&1 &' \
+		"$file" "$STOP" || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'exec python3 -c "$@" >"$0" 2>&1' "$OUT" 'import mmap, os, sys, time
+f, cpus = open(sys.argv[1], "rb"), open("/sys/devices/system/cpu/online")
+m = mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ)
+print("ready", flush=True)
+while not os.path.exists(sys.argv[2]): time.sleep(.1)
+assert f.read() == m[:] and cpus.read()[0] == "0"
+print("PASS")' "$file" "$STOP") && says "$OUT" ^ready && move n1 && stop || { touch "$(here "$STOP")"; return 1; }
 }
 
 sees_no_room() { ! ctl "$1" peers -j | grep -q '"accepting": *true'; }
