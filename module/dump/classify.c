@@ -494,7 +494,7 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 		a->id = o->id;
 		if (writable && ctm_in_view(a->file))
 			ctm_homefs_handle(a->file, true);
-		else if (writable)
+		else if (writable && ctm_may_wait_for(file_inode(a->file)->i_sb))
 			vfs_fsync(a->file, 0);
 	} else if (may_copy(a)) {
 		copy_area(a);

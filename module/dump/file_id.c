@@ -45,7 +45,7 @@ bool ctm_fs_local(const struct super_block *sb)
 {
 	return !ctm_fs_shared(sb) &&
 	       (sb->s_type->fs_flags & FS_REQUIRES_DEV || sb->s_magic == TMPFS_MAGIC ||
-		sb->s_magic == OVERLAYFS_SUPER_MAGIC);
+		(sb->s_magic == OVERLAYFS_SUPER_MAGIC && !ctm_fs_users(sb)));
 }
 
 bool ctm_fs_users(const struct super_block *sb)

@@ -23,6 +23,14 @@ bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by t
 bool ctm_fs_users(const struct super_block *sb);
 
 /**
+ * ctm_may_wait_for() - check whether the current task may send a request to a file system
+ * @sb: super block
+ *
+ * Return: false if the task is root's or the kernel's, and a user has mounted @sb.
+ */
+bool ctm_may_wait_for(struct super_block *sb);
+
+/**
  * ctm_lookup() - look up an absolute path without waiting for a user's FUSE server
  * @name: the path; a symbolic link at its end is not followed
  * @path: receives the result, with a reference

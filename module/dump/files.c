@@ -89,8 +89,7 @@ static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file
 		return 0;
 	case CTM_FILE_PIPE_R:
 	case CTM_FILE_PIPE_W:
-		ctm_pipe_fill(o, r);
-		return 0;
+		return ctm_pipe_fill(c, o, r);
 	case CTM_FILE_SOCKPAIR:
 	case CTM_FILE_SOCKET:
 		return ctm_sock_fill(c, o, r);

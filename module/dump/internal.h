@@ -207,7 +207,7 @@ int ctm_dump_tree(struct ctm_dump *c);
 int ctm_dump_next(struct ctm_dump *c);
 
 /* ---- pages.c ---- */
-u64 ctm_next_guard(struct mm_struct *mm, u64 addr, u64 end, u64 *len);
+int ctm_next_guard(struct mm_struct *mm, u64 *addr, u64 end, u64 *len);
 int ctm_dump_pages(struct ctm_dump *c);
 
 /**
@@ -578,7 +578,7 @@ bool ctm_shmem_outside(const struct ctm_files *t, struct inode *inode);
 bool ctm_shmem_same(const struct file *a, const struct file *b);	/* same inode? */
 /* Each fill function completes a FILE record whose common fields are already set. */
 int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
-void ctm_pipe_fill(const struct ctm_open *o, struct ctm_rec_file *r);
+int ctm_pipe_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
 int ctm_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
 int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char **name);
 void ctm_removed_fill(const struct ctm_open *o, struct ctm_rec_file *r);

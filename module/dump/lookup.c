@@ -6,6 +6,7 @@
  * Otherwise the user decides how long a lookup takes, and no signal ends the wait. This file
  * therefore looks up one component at a time.
  */
+#include <linux/cred.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <linux/mount.h>
@@ -29,6 +30,12 @@ static bool is_served_by_user(struct super_block *sb)
 		return true;
 	/* Only root can mount virtiofs, which has no such option. */
 	return str_has_prefix(text, ",user_id=") && !str_has_prefix(text, ",user_id=0,");
+}
+
+bool ctm_may_wait_for(struct super_block *sb)
+{
+	return !uid_eq(current_uid(), GLOBAL_ROOT_UID) ||
+	       (sb->s_user_ns == &init_user_ns && !is_served_by_user(sb));
 }
 
 /* @todo has PATH_MAX bytes, and the rest of the path starts at *@rest. Put the link before it. */

@@ -497,7 +497,10 @@ static int put_area(struct ctm_dump *c, const struct ctm_area *a)
 	if (!(a->vm_flags & VM_MAYBE_GUARD))
 		return put_piece(c, a, a->start, a->end, 0);
 	do {
-		guard = ctm_next_guard(mm, at, a->end, &len);
+		guard = at;
+		err = ctm_next_guard(mm, &guard, a->end, &len);
+		if (err)
+			return ctm_fail(c, err, "its memory map stays locked");
 		err = put_piece(c, a, at, guard, 0);
 		if (!err)
 			err = put_piece(c, a, guard, guard + len, CTM_VMA_GUARD);

@@ -22,6 +22,7 @@
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/deadline.h"
 
 /* ---- page tables ---- */
 
@@ -104,16 +105,18 @@ static u64 next_run(struct mm_struct *mm, u64 addr, u64 end, unsigned int max,
 	return min(addr, end);
 }
 
-/* Return the next guard region (MADV_GUARD_INSTALL) from @addr on, or @end if there is none. */
-u64 ctm_next_guard(struct mm_struct *mm, u64 addr, u64 end, u64 *len)
+/* Advance *@addr to the next guard region (MADV_GUARD_INSTALL), or to @end if there is none. */
+int ctm_next_guard(struct mm_struct *mm, u64 *addr, u64 end, u64 *len)
 {
 	unsigned int run;
+	int err = ctm_mmap_lock(mm);
 
-	mmap_read_lock(mm);
-	addr = next_run(mm, addr, end, CTM_PAGES_MAX, GUARDS, &run);
+	if (err)
+		return err;
+	*addr = next_run(mm, *addr, end, CTM_PAGES_MAX, GUARDS, &run);
 	mmap_read_unlock(mm);
 	*len = (u64)run << PAGE_SHIFT;
-	return addr;
+	return 0;
 }
 
 /* ---- sending ---- */
@@ -126,14 +129,12 @@ static bool still_maps_page(const struct ctm_tgroup *m, u64 at, const struct pag
 {
 	struct mm_struct *mm = m->areas.mm;
 	struct page *there;
-	int locked = 1;
 	long n;
 
-	if (mmap_read_lock_killable(mm))
+	if (ctm_mmap_lock(mm))
 		return false;
-	n = get_user_pages_remote(mm, at, 1, FOLL_FORCE, &there, &locked);
-	if (locked)
-		mmap_read_unlock(mm);
+	n = get_user_pages_remote(mm, at, 1, FOLL_FORCE | FOLL_NOFAULT, &there, NULL);
+	mmap_read_unlock(mm);
 	if (n != 1)
 		return false;
 	put_page(there);
@@ -234,21 +235,34 @@ static int fail_unreadable(struct ctm_batch *b, u64 addr, int err)
 }
 
 /*
- * Add up to @run pages at *@addr to the batch and advance *@addr. With @copied_only, keep only
- * copied-on-write pages, because the destination has the file. mmap_lock is held on entry and on
- * return, but may be dropped in between.
+ * A user's FUSE server can withdraw a page after the walk has seen it, and a fault would then wait
+ * for that server. So fault only for an entry that is still there, such as one for swap.
  */
-static int get_page_run(struct ctm_batch *b, u64 *addr, unsigned int run, bool copied_only)
+static long get_users_pages(struct ctm_batch *b, u64 addr, unsigned int run)
 {
-	int locked = 1, i;
-	long n = get_user_pages_remote(b->m->areas.mm, *addr, run, FOLL_FORCE, b->got, &locked);
+	struct mm_struct *mm = b->m->areas.mm;
+	long n = get_user_pages_remote(mm, addr, run, FOLL_FORCE | FOLL_NOFAULT, b->got, NULL);
 
-	if (!locked && mmap_read_lock_killable(b->m->areas.mm)) {
-		for (i = 0; i < n; i++)
-			put_page(b->got[i]);
-		/* The caller expects the lock to be held. */
-		mmap_read_lock(b->m->areas.mm);
-		return -EINTR;
+	if (n > 0)
+		return n;
+	next_run(mm, addr, addr + PAGE_SIZE, 1, CONTENTS, &run);
+	return run ? get_user_pages_remote(mm, addr, 1, FOLL_FORCE, b->got, NULL) : -ENODATA;
+}
+
+/*
+ * Add up to @run pages at *@addr to the batch and advance *@addr. With @copied_only, keep only
+ * copied-on-write pages, because the destination has the file. The caller holds mmap_lock.
+ */
+static int get_page_run(struct ctm_batch *b, const struct ctm_area *a, u64 *addr, unsigned int run,
+			bool copied_only)
+{
+	bool users = copied_only && ctm_fs_users(file_inode(a->file)->i_sb);
+	long i, n = users ? get_users_pages(b, *addr, run) :
+		    get_user_pages_remote(b->m->areas.mm, *addr, run, FOLL_FORCE, b->got, NULL);
+
+	if (n == -ENODATA) {
+		*addr += PAGE_SIZE;
+		return 0;
 	}
 	if (n <= 0)
 		return fail_unreadable(b, *addr, n ? n : -EFAULT);
@@ -284,17 +298,17 @@ static int fill_batch(struct ctm_batch *b, const struct ctm_area *a, u64 *addr, 
 {
 	bool copied_only = b->c && a->kind == CTM_VMA_FILE_PRIVATE && !is_sent_in_full(a);
 	unsigned int run;
-	int err = 0;
+	int err = ctm_mmap_lock(b->m->areas.mm);
 
-	if (mmap_read_lock_killable(b->m->areas.mm))
-		return -EINTR;
+	if (err)
+		return fail_unreadable(b, *addr, err);
 	while (!err && *addr < end && b->n < CTM_PAGES_MAX) {
 		run = min_t(u64, CTM_PAGES_MAX - b->n, (end - *addr) >> PAGE_SHIFT);
 		if (!is_sent_in_full(a))
 			*addr = next_run(b->m->areas.mm, *addr, end, run, CONTENTS, &run);
 		if (*addr >= end)
 			break;
-		err = get_page_run(b, addr, run, copied_only);
+		err = get_page_run(b, a, addr, run, copied_only);
 		if (fatal_signal_pending(current))
 			err = -EINTR;
 	}

@@ -2,7 +2,8 @@
 /*
  * Pipes and FIFOs whose ends are all held by members of the capsule.
  *
- * The buffers are copied under the pipe's mutex, without draining the pipe.
+ * The buffers are copied under the pipe's mutex, without draining the pipe. A reader or writer
+ * holds that mutex during a page fault, so every wait for it has a deadline.
  *
  * For a process that has its home's paths, a named FIFO stays at home, where others can open it.
  * Otherwise its name migrates too, because members that start later may open it, as with make's
@@ -18,7 +19,9 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/deadline.h"
 
+#define LOCK_MS	1000
 #define BOTH	(FMODE_READ | FMODE_WRITE)
 
 /* Count the open files of this pipe with (f_mode & @mask) == @mode that only members hold. */
@@ -79,10 +82,8 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 
 	if (!pipe)
 		return false;
-	mutex_lock(&pipe->mutex);
-	readers = pipe->readers;
-	writers = pipe->writers;
-	mutex_unlock(&pipe->mutex);
+	readers = READ_ONCE(pipe->readers);
+	writers = READ_ONCE(pipe->writers);
 	fifo = inode->i_sb->s_magic != PIPEFS_MAGIC;
 	if (readers != count_member_ends(t, inode, FMODE_READ, FMODE_READ) ||
 	    writers != count_member_ends(t, inode, FMODE_WRITE, FMODE_WRITE)) {
@@ -111,11 +112,12 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
  * Record the pipe's capacity and packet mode. A buffer spliced from a socket may hold more than a
  * page, but the restorer's writes fill one page per buffer, so count pages.
  */
-static void fill_contents(struct pipe_inode_info *pipe, struct ctm_rec_file *r)
+static int fill_contents(struct pipe_inode_info *pipe, struct ctm_rec_file *r)
 {
 	unsigned int i, pages = 0;
 
-	mutex_lock(&pipe->mutex);
+	if (!ctm_mutex_lock(&pipe->mutex, LOCK_MS))
+		return -ETIMEDOUT;
 	for (i = 0; pipe->tail + i != pipe->head; i++) {
 		const struct pipe_buffer *buf =
 			&pipe->bufs[(pipe->tail + i) & (pipe->ring_size - 1)];
@@ -125,10 +127,11 @@ static void fill_contents(struct pipe_inode_info *pipe, struct ctm_rec_file *r)
 	}
 	r->size = (u64)max(pipe->max_usage, pages) << PAGE_SHIFT;
 	mutex_unlock(&pipe->mutex);
+	return 0;
 }
 
 /* The caller has set o->peer, because it sees both ends. */
-void ctm_pipe_fill(const struct ctm_open *o, struct ctm_rec_file *r)
+int ctm_pipe_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
 	r->peer = o->peer;
 	r->u[0] = o->again;
@@ -136,7 +139,9 @@ void ctm_pipe_fill(const struct ctm_open *o, struct ctm_rec_file *r)
 		r->mode = file_inode(o->file)->i_mode;
 		r->u[1] = from_kuid(&init_user_ns, file_inode(o->file)->i_uid);
 	}
-	fill_contents(file_inode(o->file)->i_pipe, r);
+	if (fill_contents(file_inode(o->file)->i_pipe, r))
+		return ctm_fail(c, -ETIMEDOUT, "fd %d: its pipe stays locked", o->fd);
+	return 0;
 }
 
 /*
@@ -149,13 +154,15 @@ static int copy_buffer(struct pipe_inode_info *pipe, unsigned int i, u32 off, vo
 	u32 n, at;
 	int err;
 
-	mutex_lock(&pipe->mutex);
+	if (!ctm_mutex_lock(&pipe->mutex, LOCK_MS))
+		return -ETIMEDOUT;
 	if (pipe->tail + i == pipe->head) {
 		mutex_unlock(&pipe->mutex);
 		return -ENODATA;
 	}
 	buf = &pipe->bufs[(pipe->tail + i) & (pipe->ring_size - 1)];
-	err = pipe_buf_confirm(pipe, buf);
+	/* Do not wait for a spliced page that its file system has yet to read. */
+	err = buf->ops->confirm && !PageUptodate(buf->page) ? -EIO : pipe_buf_confirm(pipe, buf);
 	n = err || off >= buf->len ? 0 : min(buf->len - off, CTM_FILEDATA_MAX);
 	at = buf->offset + off;
 	if (n)

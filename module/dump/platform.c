@@ -14,6 +14,7 @@
 
 #include "base/abi.h"
 #include "dump/internal.h"
+#include "process/deadline.h"
 #include "process/usage.h"
 
 #define SCAN_BYTES	(128u << 10)	/* how much stack a handler may use and still be noticed */
@@ -57,6 +58,19 @@ static bool is_frame(const struct frame *f, u64 addr)
 	       f->uc.uc_mcontext.cs == __USER_CS && f->uc.uc_mcontext.fpstate - addr < PAGE_SIZE;
 }
 
+/* Return the number of bytes before the first page that cannot be read without a user's help. */
+static u64 read_stack(struct task_struct *t, u64 start, void *buf, u64 len)
+{
+	u64 done, part;
+
+	for (done = 0; done < len; done += part) {
+		part = min_t(u64, len - done, PAGE_SIZE - offset_in_page(start + done));
+		if (!ctm_access_memory(t, start + done, buf + done, part, FOLL_FORCE))
+			break;
+	}
+	return done;
+}
+
 /* Find the first frame of a running handler from @sp upwards. The result is in c->buf. */
 static const struct frame *find_frame(struct ctm_dump *c, struct task_struct *t, u64 sp,
 				      u64 blocked)
@@ -69,8 +83,7 @@ static const struct frame *find_frame(struct ctm_dump *c, struct task_struct *t,
 	for (i = 0; i < as->n && !len; i++)
 		if (as->a[i].start <= start && start < as->a[i].end)
 			len = min_t(u64, as->a[i].end - start, SCAN_BYTES);
-	if (len)
-		len = max(access_process_vm(t, start, c->buf, len, 0), 0);
+	len = read_stack(t, start, c->buf, len);
 	for (at = 0; at + sizeof(struct frame) <= len; at += 16)
 		if (is_frame(c->buf + at, start + at) && may_handle(t, blocked, c->buf + at))
 			return c->buf + at;

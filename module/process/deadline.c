@@ -3,8 +3,8 @@
  * Waits with a deadline, for locks and memory that a user can hold up.
  *
  * A user's FUSE server decides how long a page fault takes. The faulting thread may hold mmap_lock
- * meanwhile, and a checkpoint or fork that needs the page holds p->op_lock. The kernel has no timed
- * wait for either kind of lock, so this file polls.
+ * or the mutex of a pipe meanwhile, and a checkpoint or fork that needs the page holds p->op_lock.
+ * The kernel has no timed wait for these locks, so this file polls.
  */
 #include <linux/delay.h>
 #include <linux/magic.h>
@@ -31,14 +31,19 @@ static bool pause_within(ktime_t start, unsigned int timeout_ms)
 	return true;
 }
 
-bool ctm_op_lock(struct ctm_process *p, unsigned int timeout_ms)
+bool ctm_mutex_lock(struct mutex *lock, unsigned int timeout_ms)
 {
 	ktime_t start = ktime_get();
 
-	while (!mutex_trylock(&p->op_lock))
+	while (!mutex_trylock(lock))
 		if (!pause_within(start, timeout_ms))
 			return false;
 	return true;
+}
+
+bool ctm_op_lock(struct ctm_process *p, unsigned int timeout_ms)
+{
+	return ctm_mutex_lock(&p->op_lock, timeout_ms);
 }
 
 int ctm_mmap_lock(struct mm_struct *mm)
@@ -54,6 +59,13 @@ int ctm_mmap_lock(struct mm_struct *mm)
 	return 0;
 }
 
+static bool may_fault(const struct vm_area_struct *vma, unsigned int flags)
+{
+	unsigned long fs = vma->vm_file ? file_inode(vma->vm_file)->i_sb->s_magic : TMPFS_MAGIC;
+
+	return flags & FOLL_WRITE ? fs == TMPFS_MAGIC : fs != FUSE_SUPER_MAGIC;
+}
+
 /* Copy within one page. The caller holds mmap_lock. */
 static bool access_page(struct mm_struct *mm, unsigned long addr, void *buf, size_t len,
 			unsigned int flags)
@@ -63,7 +75,7 @@ static bool access_page(struct mm_struct *mm, unsigned long addr, void *buf, siz
 
 	if (!vma)
 		return false;
-	if (vma->vm_file && file_inode(vma->vm_file)->i_sb->s_magic != TMPFS_MAGIC)
+	if (!may_fault(vma, flags))
 		flags |= FOLL_NOFAULT;
 	if (get_user_pages_remote(mm, addr & PAGE_MASK, 1, flags, &page, NULL) != 1)
 		return false;

@@ -6,6 +6,15 @@
 #include "process/registry.h"
 
 /**
+ * ctm_mutex_lock() - take a mutex that a user's task can hold during a page fault
+ * @lock: the mutex
+ * @timeout_ms: how long to wait
+ *
+ * Return: true if the caller has the lock.
+ */
+bool ctm_mutex_lock(struct mutex *lock, unsigned int timeout_ms);
+
+/**
  * ctm_op_lock() - take a process's op_lock
  * @p: the process
  * @timeout_ms: how long to wait
@@ -27,10 +36,10 @@ int ctm_mmap_lock(struct mm_struct *mm);
  * @t: the task
  * @addr: the address in that task
  * @buf: the data
- * @len: its size
+ * @len: its size, at most PAGE_SIZE
  * @flags: FOLL_FORCE to read, or FOLL_WRITE
  *
- * Unlike access_process_vm(), this fails instead of waiting for a page from a file system.
+ * Unlike access_process_vm(), this fails instead of waiting for a page from a FUSE server.
  *
  * Return: true if all bytes were copied.
  */

@@ -16,6 +16,7 @@
 #include <linux/delay.h>
 #include <linux/mm.h>
 #include <linux/module.h>
+#include <linux/magic.h>
 #include <linux/poll.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
@@ -139,6 +140,14 @@ static void retry_work(struct work_struct *work)
 	hfile_put(hf);
 }
 
+/* FUSE would ask its server, even about a regular file, and kernel threads call this. */
+static __poll_t poll_hfile(struct ctm_hfile *hf, struct poll_table_struct *pt)
+{
+	if (!hf->pollable && file_inode(hf->file)->i_sb->s_magic == FUSE_SUPER_MAGIC)
+		return DEFAULT_POLLMASK;
+	return vfs_poll(hf->file, pt);
+}
+
 /* Runs after a wakeup on the file: requeues parked operations and notifies the host. */
 static void hfile_work(struct work_struct *work)
 {
@@ -150,7 +159,7 @@ static void hfile_work(struct work_struct *work)
 	if (READ_ONCE(hf->subscribed)) {
 		mutex_lock(&rf->send);
 		/* Poll under rf->send, so that the last mask sent is the newest. */
-		ready.mask = cpu_to_le32((__force u32)vfs_poll(hf->file, NULL));
+		ready.mask = cpu_to_le32((__force u32)poll_hfile(hf, NULL));
 		if (rf->conn)
 			ctm_rw_send(rf->conn, CTM_RW_READY, 0, &ready, sizeof(ready), NULL, 0,
 				    false);
@@ -200,7 +209,7 @@ static int hfile_arm(struct ctm_hfile *hf)
 		err = -EIO;
 	} else if (!hf->armed) {
 		init_poll_funcptr(&hf->pt, add_wait);
-		vfs_poll(hf->file, &hf->pt);
+		poll_hfile(hf, &hf->pt);
 		hf->armed = true;
 	}
 	mutex_unlock(&hf->watch_lock);
@@ -1114,7 +1123,7 @@ static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 		get_sock_info(op);
 	mutex_lock(&rf->send);
 	if (op->op == CTM_RW_POLL && !op->ret)
-		op->ret = (__force u32)vfs_poll(op->hf->file, NULL);
+		op->ret = (__force u32)poll_hfile(op->hf, NULL);
 	/* A full connection that has been replaced gets no more replies. */
 	if (!l->full || rf->conn == l->conn)
 		send_result(l->conn, op);

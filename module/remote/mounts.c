@@ -14,6 +14,7 @@
 #include <linux/slab.h>
 
 #include "compat/compat.h"
+#include "process/deadline.h"
 #include "process/origin.h"
 #include "remote/file_internal.h"
 
@@ -168,7 +169,8 @@ int ctm_dir_unread(struct file *f)
 	struct dir_probe rest = { .ctx.actor = note_entry };
 	int err;
 
-	mutex_lock(&f->f_pos_lock);
+	if (!ctm_mutex_lock(&f->f_pos_lock, MSEC_PER_SEC))
+		return 1;	/* another process is reading it */
 	err = iterate_dir(f, &rest.ctx);
 	mutex_unlock(&f->f_pos_lock);
 	return err ?: rest.any;

@@ -12,11 +12,13 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <poll.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 #define NOBODY	65534
@@ -256,6 +258,48 @@ static void jam_memory_map(char **args)
 	finish();
 }
 
+static void *write_to_pipe(void *page)
+{
+	int ends[2];
+
+	MUST(!pipe(ends));
+	write(ends[1], page, 1);
+	return NULL;
+}
+
+/* The page of args[0] never comes, and the writer has the pipe's mutex meanwhile. */
+static void jam_pipe(char **args)
+{
+	pthread_t thread;
+
+	MUST(!pthread_create(&thread, NULL, write_to_pipe,
+			     map_existing(args[0], PROT_READ, MAP_PRIVATE)));
+	work_ready();
+	work_idle();
+}
+
+/* Looks as if it ran a signal handler, on a stack that is the untouched page of args[0]. */
+static void stack_in_file(char **args)
+{
+	char *m = map_existing(args[0], PROT_READ | PROT_WRITE, MAP_PRIVATE);
+
+	MUST(!sigaction(SIGUSR1, &(struct sigaction){ .sa_handler = _exit, .sa_flags = SA_NODEFER },
+			NULL));
+	work_ready();
+	__asm__ volatile("mov %0, %%rsp; 1: mov %1, %%eax; syscall; jmp 1b"
+			 : : "r"(m + 2048), "i"(SYS_pause));
+}
+
+/* Descriptor 0 is a regular file at home. */
+static void poll_input(char **args)
+{
+	(void)args;
+	work_ready();
+	await_step("go");
+	VERIFY(poll(&(struct pollfd){ .events = POLLIN }, 1, 0) == 1);
+	finish();
+}
+
 static void map_shared(char **args)
 {
 	map_existing(args[0], PROT_READ | PROT_WRITE, MAP_SHARED);
@@ -330,6 +374,9 @@ static const struct {
 	{ "scribble", scribble },
 	{ "hold", hold },
 	{ "jam-memory-map", jam_memory_map },
+	{ "jam-pipe", jam_pipe },
+	{ "stack-in-file", stack_in_file },
+	{ "poll-input", poll_input },
 	{ "map-shared", map_shared },
 	{ "change-size-limit", change_size_limit },
 	{ "write-lines", write_lines },

@@ -3,7 +3,7 @@
 #
 # stalled_fuse.py DIRECTORY UID REQUEST: mount a FUSE file system with allow_other, as fusermount
 # does for that user. Every name in it is a file of 1 MiB. The server reads requests of the kind
-# REQUEST (lookup, read or fsync) and never answers them, so no signal ends the caller's wait.
+# REQUEST (lookup, read, fsync or poll) and never answers them, so no signal ends the wait.
 # It prints "ready PID", and "holds" for each such request. Killing it fails all requests.
 
 import ctypes
@@ -12,10 +12,10 @@ import os
 import struct
 import sys
 
-LOOKUP, FORGET, GETATTR, OPEN, READ, FSYNC, INIT, INTERRUPT, BATCH_FORGET = (
-    1, 2, 3, 14, 15, 20, 26, 36, 42)
+LOOKUP, FORGET, GETATTR, OPEN, READ, FSYNC, INIT, INTERRUPT, POLL, BATCH_FORGET = (
+    1, 2, 3, 14, 15, 20, 26, 36, 40, 42)
 where, uid = sys.argv[1], int(sys.argv[2])
-held = {"lookup": LOOKUP, "read": READ, "fsync": FSYNC}[sys.argv[3]]
+held = {"lookup": LOOKUP, "read": READ, "fsync": FSYNC, "poll": POLL}[sys.argv[3]]
 
 
 def attributes(node):

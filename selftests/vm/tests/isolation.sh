@@ -77,6 +77,50 @@ dies_during_stuck_checkpoint() {
 	return $status
 }
 
+# A thread cannot be frozen, so the migration fails. But it ends.
+gives_up_on_jammed_pipe() {
+	start borrower jam-pipe "$fuse/file" && says "$server" '^holds' || return
+	LIMIT=$((60 * SLOW)) fails ctl n1 migrate "$GPID" n2 || return
+	end_fuse n1
+	stop
+}
+
+# saves_without_server MODE [CONDITION]: root's checkpoint sends the server nothing to hold.
+saves_without_server() {
+	start borrower "$1" "$fuse/file" && poll 30 "${2:-true}" &&
+		LIMIT=$((30 * SLOW)) USER=root keep && put_down && ! grep holds "$(here "$server")"
+}
+
+pauses() { on n1 grep -q '^34 ' "/proc/$(field pid)/syscall"; }
+
+polls_without_server() {
+	local deputy
+
+	as n1 ln -s "$fuse/file" "/tmp/file.$count" && start_with_file poll-input && move n2 &&
+		step go && says "$OUT" '^done' 30 && touch "$(here "$STOP")" && wait "$deputy" &&
+		! grep holds "$(here "$server")"
+}
+
+# The job is root's, but has become $USER, who can therefore reach its root directory in /proc.
+test_outsider_in_view() {
+	local dir=/var/tmp/outsider.$count root
+
+	on n1 sh -c 'mkdir -m 755 "$0" && cd "$0" && echo open >open && echo secret >secret &&
+		chmod 644 open && chgrp 4242 secret && chmod 640 secret' "$dir" || return
+	OUT=$SHARED/outsider.$count STOP=$SHARED/outsider.$count.stop
+	GPID=$(ctl n1 run -d -- sh -c 'setpriv --reuid "$2" --regid "$(id -g "$2")" --clear-groups \
+			sh -c "echo ready >$0; exec sleep 1000" &
+		until [ -e "$1" ]; do read -r line <"$3/secret" || exit; sleep 0.1; done; kill $!' \
+		"$OUT" "$STOP" "$USER" "$dir") || return
+	says "$OUT" '^ready' && USER=root move n2 || return
+	root=/proc/$(on n2 pgrep -u "$USER" -x sleep)/root$dir
+	[ "$(as n2 cat "$root/open")" = open ] &&
+		says_and_fails 'Permission denied' as n2 cat "$root/secret" &&
+		says_and_fails 'Permission denied' as n2 touch "$root/new" || return
+	touch "$(here "$STOP")"
+	ctl n1 wait "$GPID"
+}
+
 # ---- the deputy ----
 
 # start_with_file MODE [WRAPPER...]: run borrower in the foreground, with a new file of n1 as its
@@ -226,6 +270,16 @@ isolation_tests() {
 	add slow       "security: a job with a locked memory map does not hold up a drain" test_jammed_job
 	add debug,slow "security: a stuck checkpoint does not delay the end of a killed job" \
 		with_stalled_fuse n1 fsync dies_during_stuck_checkpoint
+	add debug,slow "security: a job with a locked pipe does not hold up root" \
+		with_stalled_fuse n1 read gives_up_on_jammed_pipe
+	add debug      "security: root's checkpoint does not read a stack from a user's FUSE mount" \
+		with_stalled_fuse n1 read saves_without_server stack-in-file pauses
+	add debug      "security: root's checkpoint does not sync a user's FUSE mount" \
+		with_stalled_fuse n1 fsync saves_without_server map-shared
+	add debug      "security: the home's kernel threads do not poll a user's FUSE mount" \
+		with_stalled_fuse n1 poll polls_without_server
+	add -          "security: an outsider in root's view has only its own rights" \
+		test_outsider_in_view
 	add gate,debug "security: drain moves a job that waits for its stopped deputy" \
 		test_drain_of_blocked_writer
 	add debug      "security: drain moves a job whose log waits for its stopped deputy" \
