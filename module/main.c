@@ -30,6 +30,7 @@
 #include "process/timeouts.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/lock_check.h"
 #include "remote/sock_probe.h"
 #include "remote/tty.h"
 #include "sched/load.h"
@@ -81,6 +82,7 @@ static const struct part parts[] = {
 	{ "sighook",	ctm_sighook_init,	ctm_sighook_exit },
 	{ "timeouts",	ctm_timeouts_selftest,	no_exit },
 	{ "usage",	ctm_usage_selftest,	no_exit },
+	{ "locks",	ctm_locks_selftest,	no_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
 	{ "pids",	ctm_pids_init,		ctm_pids_exit },
 	{ "load",	ctm_load_init,		ctm_load_exit },
