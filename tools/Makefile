@@ -27,7 +27,7 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 # checkpoints; what is in an image is judged by the module's own judge
 image := imagefile imageblocks
 # linked into both continuumd and continuumctl
-common := config key deputy deputy_signals deputy_threads kept_file message reboot tty
+common := config key deputy deputy_signals deputy_threads descriptors kept_file message reboot tty
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
 continuumd += database record park calls
@@ -56,7 +56,7 @@ continuumctl-objects := $(continuumctl:%=$(O)/obj/continuumctl/%.o) $(common-obj
 		       $(image:%=$(O)/obj/lib/%.o) $(O)/obj/core/image.o
 
 view-objects := $(view:%=$(O)/obj/view/%.o) $(O)/obj/continuumd/log.o $(O)/obj/continuumd/cgroup.o \
-		$(O)/obj/common/message.o $(O)/obj/common/kept_file.o
+		$(O)/obj/common/descriptors.o $(O)/obj/common/message.o $(O)/obj/common/kept_file.o
 
 chunked-objects := $(chunked:%=$(O)/obj/wordcount/%.o)
 wordcount-objects := $(wordcount:%=$(O)/obj/wordcount/%.o) $(O)/obj/wordcount/words.asm.o

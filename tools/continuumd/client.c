@@ -22,6 +22,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/descriptors.h"
 #include "common/message.h"
 #include "client.h"
 #include "log.h"
@@ -43,32 +44,13 @@ static struct {
 	uid_t uid;
 } helpers[CLIENTS_MAX];
 
-/* Close all descriptors above standard error, except the @count in @keep. */
-static void close_others(const int *keep, unsigned int count)
-{
-	unsigned int from = STDERR_FILENO + 1;
-
-	for (;;) {
-		unsigned int next = ~0u;
-
-		for (unsigned int i = 0; i < count; i++)
-			if (keep[i] >= (int)from && (unsigned int)keep[i] < next)
-				next = (unsigned int)keep[i];
-		if (next > from)
-			close_range(from, next - 1, 0);
-		if (next == ~0u)
-			return;
-		from = next + 1;
-	}
-}
-
 /* Like fork(2), but the child has only the descriptors in @keep, and counts against @uid. */
 static pid_t fork_helper(uid_t uid, const int *keep, unsigned int count)
 {
 	pid_t pid = fork();
 
 	if (!pid)
-		close_others(keep, count);
+		close_all_but(keep, count);
 	for (unsigned int i = 0; pid > 0 && i < CLIENTS_MAX; i++) {
 		if (!helpers[i].pid) {
 			helpers[i].pid = pid;
@@ -251,7 +233,7 @@ int client_delegate(struct client *client, const int keep[CLIENT_KEEP_FDS],
 	else
 		work(client, &request);
 	/* Nothing else must stay open if the client's descriptors block the exit. */
-	close_others(request.fds, request.count);
+	close_all_but(request.fds, request.count);
 	_exit(0);
 }
 

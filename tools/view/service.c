@@ -27,6 +27,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/descriptors.h"
 #include "mounts.h"
 #include "service.h"
 
@@ -117,14 +118,17 @@ static int mark_file(int fd, unsigned int action)
 											   0;
 }
 
-/* Each guard holds a descriptor. Half of the descriptors are kept for the rest of the service. */
+/*
+ * Each guard holds a descriptor. Half of the descriptors are kept for the rest of the service. Of
+ * the other half, a user gets one only while holding fewer than are free.
+ */
 static bool may_guard(uint32_t uid)
 {
 	size_t count = 0;
 
 	for (const struct child *child = service.children; child; child = child->next)
 		count += child->uid == uid ? child->guards.count : 0;
-	return count < GUARDS_MAX && service.guards.count < (size_t)sysconf(_SC_OPEN_MAX) / 2;
+	return count < GUARDS_MAX && count + service.guards.count < (size_t)sysconf(_SC_OPEN_MAX) / 2;
 }
 
 /* Return 0 or a positive errno. The server passes only files of local file systems. */

@@ -50,9 +50,6 @@ int send_with_fd(int socket, const void *data, size_t size, int fd);
  */
 int receive_with_fd(int socket, void *data, size_t size, int *fd);
 
-/* Close all descriptors above standard error, except the @count in @keep. */
-void close_all_but(const int *keep, unsigned int count);
-
 /* A hash table with 64-bit keys, which may repeat. It starts out zeroed. */
 struct map {
 	struct map_entry **buckets;
