@@ -105,6 +105,7 @@ union arg {
 	struct ctm_adopt adopt;
 	struct ctm_land land;
 	struct ctm_dismiss dismiss;
+	struct ctm_pointers pointers;
 	struct ctm_record record;
 	struct ctm_land_file land_file;
 	struct ctm_land_fail land_fail;
@@ -331,6 +332,11 @@ static int call_dismiss(struct ctm_file *cf, void *arg)
 	return d->pad || d->pid <= 0 ? -EINVAL : ctm_dest_dismiss(d->pid);
 }
 
+static int call_pointers(struct ctm_file *cf, void *arg)
+{
+	return ctm_dest_try_pointers(arg);
+}
+
 static int call_record(struct ctm_file *cf, void *arg)
 {
 	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_record(cf->dst, arg) : -EINVAL;
@@ -554,6 +560,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND,	ctm_land,	names,		call_land),
 	CALL(CTM_IOC_LAND_CGROUP, ctm_land_cgroup, confinement,	call_land_cgroup),
 	CALL(CTM_IOC_DISMISS,	ctm_dismiss,	pad,		call_dismiss),
+	CALL(CTM_IOC_POINTERS,	ctm_pointers,	robust_list,	call_pointers),
 	CALL(CTM_IOC_RECORD,	ctm_record,	len,		call_record),
 	CALL(CTM_IOC_LAND_FILE,	ctm_land_file,	fd,		call_land_file),
 	CALL(CTM_IOC_LAND_FAIL,	ctm_land_fail,	reason,		call_land_fail),

@@ -223,4 +223,12 @@ unsigned int ctm_standby_count(void);
 int ctm_dest_init(void);
 void ctm_dest_exit(void);
 
+/**
+ * ctm_dest_try_pointers() - CTM_IOC_POINTERS: replace the caller's pointers as the last wait does
+ * @arg: the new pointers
+ *
+ * Return: 0, -EPERM, -EINVAL or -EFAULT.
+ */
+int ctm_dest_try_pointers(const struct ctm_pointers *arg);
+
 #endif /* CTM_DEST_H */

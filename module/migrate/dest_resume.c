@@ -528,14 +528,11 @@ static int await_go(struct ctm_mig_dst *l, struct restored_group *g)
 	return ret;
 }
 
-static int read_last_wait(struct last_wait *w, const void __user *arg)
+static int read_own_rseq(struct last_wait *w)
 {
-	const struct ctm_land_thread *t = &w->arg.thread;
 	const void __user *own = ctm_task_rseq(current);
 
-	if (copy_from_user(&w->arg, arg, sizeof(w->arg)))
-		return -EFAULT;
-	if (!regs_good(&t->regs) || t->restart > CTM_RESTART_CALL || !own != !w->arg.rseq)
+	if (!own != !w->arg.rseq)
 		return -EINVAL;
 	if (!own)
 		return 0;
@@ -544,6 +541,25 @@ static int read_last_wait(struct last_wait *w, const void __user *arg)
 	    ctm_task_rseq_len(current) > TASK_SIZE_MAX - w->arg.rseq)
 		return -EINVAL;
 	return copy_from_user(&w->rseq, own, RSEQ_MIN_LEN) ? -EFAULT : 0;
+}
+
+static int read_last_wait(struct last_wait *w, const void __user *arg)
+{
+	const struct ctm_land_thread *t = &w->arg.thread;
+
+	if (copy_from_user(&w->arg, arg, sizeof(w->arg)))
+		return -EFAULT;
+	return regs_good(&t->regs) && t->restart <= CTM_RESTART_CALL ? read_own_rseq(w) : -EINVAL;
+}
+
+int ctm_dest_try_pointers(const struct ctm_pointers *arg)
+{
+	struct last_wait w = { .arg.rseq = arg->rseq, .arg.robust_list = arg->robust_list };
+	int err = capable(CAP_SYS_ADMIN) ? read_own_rseq(&w) : -EPERM;
+
+	if (!err)
+		install_pointers(&w);
+	return err;
 }
 
 loff_t ctm_mig_dst_seek(struct ctm_mig_dst *l, struct file *file, loff_t arg)

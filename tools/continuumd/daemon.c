@@ -34,6 +34,7 @@
 #include "standby.h"
 #include "placement.h"
 #include "start.h"
+#include "trial.h"
 #include "view.h"
 
 #define RUN_DIR		"/run/continuum"
@@ -484,7 +485,7 @@ static int prepare(char *error, size_t room)
 		snprintf(error, room, "%s", strerror(-result));
 		return -1;
 	}
-	if (take_pid_file(error, room) || capsules_init(error, room) ||
+	if (take_pid_file(error, room) || trial_run(error, room) || capsules_init(error, room) ||
 	    record_load(&daemon_state.config, error, room) ||
 	    node_up(&daemon_state.config, error, room) ||
 	    apply_restrictions(&daemon_state.config, error, room))

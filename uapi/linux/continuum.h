@@ -1107,6 +1107,23 @@ struct ctm_land_cgroup {
 };
 
 /**
+ * struct ctm_pointers - CTM_IOC_POINTERS: try out the last step of a restore (continuumd)
+ * @size: sizeof(struct ctm_pointers)
+ * @flags: must be 0
+ * @rseq: address of an rseq area; 0 if and only if the caller has registered none
+ * @robust_list: address of the head of a robust futex list
+ *
+ * The module replaces these pointers of the calling thread, as the last wait does. No system call
+ * could do that there. The caller then checks that the kernel uses the new ones.
+ */
+struct ctm_pointers {
+	__u32 size;
+	__u32 flags;
+	__u64 rseq;
+	__u64 robust_list;
+};
+
+/**
  * struct ctm_dismiss - CTM_IOC_DISMISS: dismiss a standby keeper (continuumd)
  * @size: sizeof(struct ctm_dismiss)
  * @flags: must be 0
@@ -1870,6 +1887,7 @@ struct ctm_homefs {
 #define CTM_IOC_LAND_CGROUP	CTM_IOC(0x4d)
 #define CTM_IOC_LAND_SOCKET	CTM_IOC(0x54)
 #define CTM_IOC_PIDS		CTM_IOC(0x58)
+#define CTM_IOC_POINTERS	CTM_IOC(0x5e)
 #define CTM_IOC_HOME		CTM_IOC(0x68)
 #define CTM_IOC_CALL		CTM_IOC(0x69)
 
