@@ -30,7 +30,7 @@ image := imagefile imageblocks
 common := config key deputy deputy_signals deputy_threads descriptors kept_file message reboot tty
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
-continuumd += database record park calls trial
+continuumd += database record park calls lsm trial
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg

@@ -213,7 +213,7 @@ struct ctm_rw_cred {
 #define CTM_RW_SETID		1u
 /* Result of CTM_RW_SOCK_CREATE: the task must not depend on this deputy. */
 #define CTM_RW_STAY_LOCAL	(-EREMOTE)
-/* Result of an operation on a unix socket that had no effect: the task must make it at home. */
+/* Result of an operation on a socket that had no effect: the task must make it at home. */
 #define CTM_RW_RECALL		(-EREMCHG)
 
 /**

@@ -10,12 +10,16 @@
  *
  * Descriptors, credentials and relative names of a unix socket would be the deputy's. An operation
  * that involves them has no effect and returns CTM_RW_RECALL, and the process comes home for it.
+ *
+ * The kernel exports the security hooks only for creating a socket, sending and receiving. If this
+ * node has a policy that uses the other hooks, the process comes home for those calls too.
  */
 #include <linux/file.h>
 #include <linux/filter.h>
 #include <linux/fs_struct.h>
 #include <linux/in.h>
 #include <linux/in6.h>
+#include <linux/moduleparam.h>
 #include <linux/net.h>
 #include <linux/nsproxy.h>
 #include <linux/poll.h>
@@ -590,6 +594,29 @@ static s64 do_get(struct ctm_hop *op, struct socket *sock, const struct ctm_hscr
 
 /* ---- dispatch ---- */
 
+static bool socket_policy = true;
+module_param(socket_policy, bool, 0644);
+MODULE_PARM_DESC(socket_policy,
+		 "A security module checks socket calls, so jobs come home for them; continuumd sets it (default 1)");
+
+/* The host sends options of SOL_SOCKET after the program's call has returned. */
+static bool skips_security_hook(const struct ctm_hop *op)
+{
+	switch (op->op) {
+	case CTM_RW_SOCK_CONNECT:
+	case CTM_RW_SOCK_ACCEPT:
+	case CTM_RW_SOCK_BIND:
+	case CTM_RW_SOCK_LISTEN:
+	case CTM_RW_SOCK_SHUTDOWN:
+		return true;
+	case CTM_RW_SOCK_SET:
+	case CTM_RW_SOCK_GET:
+		return op->a != SOL_SOCKET;
+	default:
+		return false;
+	}
+}
+
 enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
 	struct socket *sock = op->hf ? sock_from_file(op->hf->file) : NULL;
@@ -600,6 +627,8 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 		return set_result(op, ctm_iface_answer(op, sc));
 	if (!sock || !sock->sk)
 		return set_result(op, -ENOTSOCK);
+	if (READ_ONCE(socket_policy) && skips_security_hook(op))
+		return set_result(op, recall(op, "makes socket calls that a security module checks"));
 	switch (op->op) {
 	case CTM_RW_SOCK_SEND:
 		return do_send(op, sock);

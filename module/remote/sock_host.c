@@ -565,13 +565,13 @@ static int rsock_listen(struct socket *sock, int backlog)
 	err = call_and_put(sock, op);
 	if (!err)
 		sock->sk->sk_state = TCP_LISTEN;
-	return err;
+	return or_recall(err);
 }
 
 static int rsock_shutdown(struct socket *sock, int how)
 {
 	sync_options(sock);
-	return call_with_arg(sock, CTM_RW_SOCK_SHUTDOWN, how);
+	return or_recall(call_with_arg(sock, CTM_RW_SOCK_SHUTDOWN, how));
 }
 
 static int accept_at_home(struct socket *sock, struct socket *new, int flags)
@@ -593,7 +593,7 @@ static int accept_at_home(struct socket *sock, struct socket *new, int flags)
 
 static int rsock_accept(struct socket *sock, struct socket *new, CTM_ACCEPT_PARAMS)
 {
-	return accept_at_home(sock, new, CTM_ACCEPT_FLAGS);
+	return or_recall(accept_at_home(sock, new, CTM_ACCEPT_FLAGS));
 }
 
 static int rsock_getname(struct socket *sock, struct sockaddr *name, int peer)
@@ -920,7 +920,7 @@ static int rsock_getsockopt(struct socket *sock, int level, int name, char __use
 		      copy_to_user(value, op->data, min_t(u32, op->got, len)) ? -EFAULT : 0;
 out:
 	ctm_rop_put(op);
-	return ret;
+	return or_recall(ret);
 }
 
 static const struct proto_ops rsock_ops = {

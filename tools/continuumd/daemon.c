@@ -27,6 +27,7 @@
 #include "detach.h"
 #include "keeper.h"
 #include "log.h"
+#include "lsm.h"
 #include "node.h"
 #include "notify.h"
 #include "park.h"
@@ -547,6 +548,7 @@ static int serve(void)
 		notify_failed(error);
 		return 1;
 	}
+	lsm_watch();
 	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);
 	record_start();
