@@ -10,6 +10,7 @@
 #include <linux/slab.h>
 #include <linux/uio.h>
 
+#include "base/quota.h"
 #include "lifecycle/internal.h"
 #include "lifecycle/record.h"
 #include "process/access.h"
@@ -23,11 +24,14 @@ struct call {
 	struct ctm_conn *conn;		/* a reference; owned if @outgoing */
 	struct ctm_caller by;
 	struct list_head waiting;	/* calls_lock */
+	struct ctm_slot slot;		/* incoming calls only */
 	unsigned long used;		/* jiffies */
 	bool outgoing, answered, closed;
 };
 
 static LIST_HEAD(calls);
+/* continuumd serves each incoming call with a process, which no cgroup of the caller limits. */
+static CTM_DEFINE_POOL(servers, 512, 64);
 static DEFINE_SPINLOCK(calls_lock);
 static DECLARE_WAIT_QUEUE_HEAD(calls_wait);
 
@@ -53,6 +57,7 @@ static void call_free(struct kref *ref)
 		ctm_conn_close(c->conn);
 	else
 		ctm_conn_put(c->conn);
+	ctm_slot_put(&c->slot);
 	kfree(c);
 }
 
@@ -175,7 +180,7 @@ void ctm_serve_daemon_call(struct ctm_conn *conn)
 	if (ctm_conn_recv(conn, &c->by, sizeof(c->by)))
 		goto out;
 	error = !ctm_record_has_daemon() ? ECONNREFUSED :
-		!ctm_conn_charge(conn, c->by.uid) ? EDQUOT : 0;
+		!ctm_slot_take(&servers, &c->slot, 0, c->by.uid) ? EDQUOT : 0;
 	if (ctm_conn_send(conn, &error, sizeof(error), false) || error)
 		goto out;
 	ctm_conn_set_timeout(conn, 0);
