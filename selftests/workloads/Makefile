@@ -16,14 +16,17 @@ modes := tree:zombies tree:groups tree:daemons tree:stopped,orphan,later,reaper 
 	shares:pipes shares:sockets shares:events shares:offset,memory,proc \
 	rights:queued,nested,relay tables:family,stopped,lock exact:mapping,removed,closed,timer,netlink,filter,pool=8
 RUNS := 20
-programs := $(moved) tree shares bad_input ballast blocks borrower clocks dfork exact forks home hostile huge identity late lines locks mapped odd refuse rights rtcount sandbox self socks tables team watches worked
+programs := $(moved) tree shares bad_input ballast blocks borrower clocks dfork exact forks greedy home hostile huge identity late lines locks mapped odd policy refuse rights rtcount sandbox self socks tables team watches worked
 static := $(addsuffix .static,$(moved) home dfork socks where)
 
 all: $(addprefix $(out)/,$(programs) $(static) refuse32) examples
 
 $(out)/%: %.c workload.h step.h tree.h ../unit/random.h
 	@mkdir -p $(out)
-	$(call quiet,CC)$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $< -lpthread -lm
+	$(call quiet,CC)$(CC) $(CPPFLAGS) $(CFLAGS) -o $@ $< -lpthread -lm $(LDLIBS)
+
+$(out)/greedy: LDLIBS := $(top)/build/tools/libcontinuum.a -lmnl
+$(out)/policy: LDLIBS := -lbpf
 
 $(out)/%.static: %.c workload.h step.h tree.h ../unit/random.h
 	@mkdir -p $(out)

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# The home's security policy holds for the sockets of a job on another node.
+# The programs are in workloads/policy.c.
+
+# with_policy KIND ARGUMENT COMMAND...: run COMMAND while n1 has that policy.
+with_policy() {
+	local said=$SHARED/policy.$count pid status=0
+
+	on n1 "$bin/policy" "$said.stop" "$1" ${2:+"$2"} >"$(here "$said")" 2>&1 &
+	pid=$!
+	says "$said" '^ready|^SKIP|^FAIL' && grep -q '^ready' "$(here "$said")" && "${@:3}" || status=1
+	touch "$(here "$said").stop"
+	wait $pid
+	! grep -E '^(SKIP|FAIL)' "$(here "$said")" || { put_down; grep -q '^FAIL' "$(here "$said")" || return 4; }
+	return $status
+}
+
+policy_is() { on n1 grep -qx "$1" /sys/module/continuum/parameters/socket_policy; }
+
+# call_gives CALL RESULT NODE: the job makes CALL, and is then on NODE.
+call_gives() {
+	step "$1" && says "$OUT" "^$1: " && grep -qx "$1: $2" "$(here "$OUT")" && [ "$(host)" = "$3" ] ||
+		{ echo "on $(host):"; cat "$(here "$OUT")"; return 1; }
+}
+
+refuses_each() {
+	local call
+
+	poll 10 policy_is Y || { echo "continuumd has not noticed the policy"; return 1; }
+	for call; do
+		call_gives "$call" 'Operation not permitted' n1 && move n2 || return
+	done
+}
+
+test_lsm_at_home() {
+	local calls=(bind connect listen accept shutdown setsockopt getsockopt)
+
+	start policy try connect-before "${calls[@]}" accept-after && move n2 &&
+		call_gives connect-before allowed n2 && with_policy lsm '' refuses_each "${calls[@]}" &&
+		poll 10 policy_is N && call_gives accept-after allowed n2 && stop
+}
+
+test_cgroup_program_at_home() {
+	OUT=$SHARED/cgroup-policy.$count STOP=$SHARED/cgroup-policy.$count.stop
+	limited_cgroup && GPID=$(in_cgroup "$ctl" run -d -- sh -c 'exec "$@" >"$0" 2>&1' \
+		"$OUT" "$bin/policy" "$STOP" try connect connect-after) && says "$OUT" '^ready' &&
+		move n2 && with_policy cgroup "$CGROUP" call_gives connect 'Operation not permitted' n2 &&
+		call_gives connect-after allowed n2 && stop && leaves_no_cgroup
+}
+
+policy_tests() {
+	add - "security: the home's security module checks the socket calls of a job abroad" \
+		test_lsm_at_home
+	add - "security: a BPF program of the caller's cgroup checks a job abroad" \
+		test_cgroup_program_at_home
+}

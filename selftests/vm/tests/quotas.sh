@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# One user takes all that it can get of a pool, and another user is still served.
+# The programs are in workloads/greedy.c.
+
+# while_greedy NODE MODE ARGUMENT PATTERN COMMAND...: run COMMAND while $USER holds what it got.
+while_greedy() {
+	local said=$SHARED/greedy.$count.$2 pid status=0
+
+	as "$1" "$bin/greedy" "$said.stop" "$2" "$3" >"$(here "$said")" 2>&1 &
+	pid=$!
+	says "$said" '^ready|^FAIL' && says "$said" "^got $4" 1 && "${@:5}" || status=1
+	touch "$(here "$said").stop"
+	wait $pid && return $status
+}
+
+test_image_quotas() {
+	local own
+
+	start ballast 8 && own=$GPID || return
+	USER=daemon start ballast 8 || return
+	while_greedy n1 checkpoints "$own" '[1-9][0-9]?: No space' holds_image &&
+		while_greedy n1 restores "$own" '128: Disk quota' holds_image || return
+	USER=daemon stop && GPID=$own put_down
+}
+
+# A checkpoint on another node passes through an image buffer.
+holds_image() { USER=daemon as n2 "$ctl" checkpoint "$GPID" "$SHARED/quota.$count.$((run_nr += 1))"; }
+
+test_call_quota() {
+	USER=daemon start counter &&
+		while_greedy n2 calls "$GPID" '64: Disk quota' as_other n2 "$ctl" logs "$GPID" &&
+		USER=daemon stop
+}
+
+as_other() { USER=daemon as "$@"; }
+
+test_connection_quota() {
+	while_greedy n1 connections /run/continuum/continuumd.sock '256:' as_other n1 "$ctl" run true
+}
+
+# A job makes one fork at a time. Of 65 jobs, one is refused; the others fail with the server.
+forks_beside_stalled_ones() {
+	local said=$SHARED/forks.$count
+
+	as n1 sh -c 'for i in $(seq 65); do
+			"$0" run -d -- sh -c "exec $1 /none forks $2 >$3.$i" >/dev/null || exit
+		done' "$ctl" "$bin/greedy" "$fuse/file" "$said" && poll 60 forks_failed 1 'Resource temp' &&
+		as_other n1 "$ctl" map --workers 2 --command cat /etc/services >/dev/null || return
+	end_fuse n1
+	poll 60 forks_failed 64 'Bad address'
+}
+
+forks_failed() { [ "$(cat "$(here "$said")".* | grep -c "^got 0: $2")" = "$1" ]; }
+
+guards_are() {
+	local marks
+
+	marks=$(on n1 sh -c 'cat /proc/$0/fdinfo/* 2>/dev/null | grep -c "^fanotify ino"' "$service")
+	[ "$marks" = "$1" ] || { echo "$marks files are guarded, not $1"; return 1; }
+}
+
+# With 128 descriptors, the service has 64 for guards.
+test_guard_quota() {
+	local service limit first first_out first_stop status=0
+
+	start greedy files "/var/tmp/guard.$count.a" && move n2 || return
+	first=$GPID first_out=$OUT first_stop=$STOP
+	USER=daemon start greedy files "/var/tmp/guard.$count.b" && USER=daemon move n2 || return
+	service=$(on n1 pgrep -x continuum-view) &&
+		limit=$(on n1 prlimit -p "$service" -n -o SOFT --noheadings) &&
+		on n1 prlimit -p "$service" --nofile=128: || return
+	STOP=$first_stop step go && says "$first_out" '^opened' && guards_are 32 &&
+		step go && says "$OUT" '^opened' && guards_are 48 || status=1
+	on n1 prlimit -p "$service" --nofile="${limit// /}:"
+	USER=daemon stop && GPID=$first OUT=$first_out STOP=$first_stop stop && return $status
+}
+
+# The job offers 256 MiB to a server that is stopped.
+test_relay_queue() {
+	local kib status=0
+
+	start greedy appends "/var/tmp/queue.$count" && move n2 && step open && says "$OUT" '^opened' &&
+		on n1 pkill -STOP -u "$USER" -x continuum-files && step go || return
+	says "$OUT" '^got 0: Input/output error' || status=1
+	kib=$(on n2 ps -C continuum-relay -o rss= | sort -n | tail -n 1)
+	note "the relay has $((kib >> 10)) MiB"
+	((kib >> 10 > 150 && kib >> 10 < 220)) || status=1
+	on n1 pkill -KILL -u "$USER" -x continuum-files
+	put_down && on n1 sh -c 'rm "$0".*' "/var/tmp/queue.$count" && return $status
+}
+
+quotas_tests() {
+	add debug "security: a user gets a share of the images and of their memory" test_image_quotas
+	add debug "security: a user gets a share of the calls to another node" test_call_quota
+	add -     "security: a user gets a share of the connections to continuumd" test_connection_quota
+	add slow  "security: a user gets a share of the forks" \
+		with_stalled_fuse n1 read forks_beside_stalled_ones
+	add -     "security: a user gets a share of the guards of mapped files" test_guard_quota
+	add slow  "security: the relay queues only so much for a stopped server" test_relay_queue
+}
