@@ -18,26 +18,34 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <sys/un.h>
 #include <unistd.h>
 
-#include "../../../tools/common/call_proto.h"
+#include "common/call_proto.h"
+#include "common/view_proto.h"
 #include "fuzzer.h"
 
 #define ADDRESS(p)	((uintptr_t)(p))
 
-/* Ask the home's continuumd for a log or a checkpoint, and read some of the answer. */
+/* Ask continuumd at the home or the host for logs or checkpoints, and read some of the answers. */
 static void call_daemon(int fd, uint64_t gpid)
 {
-	struct call_request request = { .version = CTM_ABI_VERSION, .type = 1 + below(2), .gpid = gpid };
 	struct ctm_call stream = { .node = CTM_GPID_NODE(gpid), .fd = -1 };
+	struct ctm_info info = { .gpid = gpid };
 	char answer[512];
 
+	if (one_in(2) && !CALL(fd, CTM_IOC_INFO, &info))
+		stream.node = info.host;
 	if (CALL(fd, CTM_IOC_CALL, &stream) || mutating)
 		return;
-	if (one_in(2))
-		mutate(&request, sizeof(request));
-	if (write(stream.fd, &request, sizeof(request)) > 0 && one_in(2))
-		(void)!read(stream.fd, answer, sizeof(answer));
+	do {
+		struct call_request request = { CTM_ABI_VERSION, 1 + below(2), gpid, below(64) };
+
+		if (one_in(2))
+			mutate(&request, sizeof(request));
+		if (write(stream.fd, &request, one_in(8) ? 1 : sizeof(request)) > 1 && one_in(2))
+			(void)!read(stream.fd, answer, sizeof(answer));
+	} while (one_in(3));
 	close(stream.fd);
 }
 
@@ -64,6 +72,7 @@ void call_query(int fd, uint64_t gpid)
 		break;
 	default:
 		explain.buf = ADDRESS(pick_buffer(explain.buf_len));
+		explain.flags = one_in(4) ? CTM_EXPLAIN_REBOOT : 0;
 		pick_node(explain.node);
 		CALL(fd, CTM_IOC_EXPLAIN, &explain);
 	}
@@ -107,9 +116,26 @@ void call_migrate(int fd, uint64_t gpid)
 {
 	struct ctm_migrate migrate = { .gpid = gpid };
 
+	migrate.flags = one_in(6) ? random64() & CTM_MIGRATE_FLAGS : 0;
 	pick_node(migrate.node);
 	if (!CALL(fd, CTM_IOC_MIGRATE, &migrate) && migrate.bytes)
 		COUNT(migrated);
+}
+
+/* What the launcher of "run --to" does. */
+void call_place(int fd)
+{
+	struct ctm_place place = { .flags = one_in(3) ? CTM_PLACE_QUEUE : 0 };
+	struct ctm_migrate migrate = { 0 };
+
+	pick_node(place.node);
+	if (CALL(fd, CTM_IOC_PLACE, &place) || one_in(4))
+		return;
+	place.refused[below(CTM_PLACE_REFUSED)] = place.id;
+	if (one_in(4))
+		CALL(fd, CTM_IOC_PLACE, &place);
+	memcpy(migrate.node, place.node, sizeof(migrate.node));
+	CALL(fd, CTM_IOC_MIGRATE, &migrate);
 }
 
 /* There are only a few different contents, so that users, families and nodes meet on a block. */
@@ -155,17 +181,68 @@ void call_blocks(int fd)
 		memcpy(names[kind[i]], list[i].name, CTM_BLOCK_NAME);
 }
 
+static bool is_privileged(unsigned int nr)
+{
+	static const unsigned int privileged[] = {
+		CTM_IOC_ADOPT, CTM_IOC_LAND, CTM_IOC_RECORD, CTM_IOC_LAND_FILE, CTM_IOC_LAND_FAIL,
+		CTM_IOC_DISMISS, CTM_IOC_LAND_USAGE, CTM_IOC_HOMEFS, CTM_IOC_LAND_NAME,
+		CTM_IOC_LAND_CGROUP, CTM_IOC_LAND_SOCKET, CTM_IOC_PIDS, CTM_IOC_POINTERS,
+		CTM_IOC_HOME,
+	};
+
+	for (unsigned int i = 0; i < ARRAY_SIZE(privileged); i++)
+		if (nr == privileged[i])
+			return true;
+	return false;
+}
+
+static void must_fail(int fd, unsigned int nr, void *arg, size_t size)
+{
+	if (call(fd, nr, arg, size) >= 0)
+		snprintf(shared->violation, sizeof(shared->violation), "ioctl %#x", nr);
+}
+
+/* Well-formed requests that only root or a restorer may make. */
+void call_forbidden(int fd)
+{
+	struct ctm_land_socket end = { .peer_pid = getpid(), .name_len = 1, .name = "x" };
+	struct ctm_homefs homefs = { .op = 1 + below(CTM_HOMEFS_TASK), .fd = fd, .pid = getpid() };
+	struct ctm_origin ticket = { 0 };
+	struct ctm_call accept = { .flags = CTM_CALL_ACCEPT };
+	struct ctm_pids pids = { 0 };
+	struct sockaddr_un view = { AF_UNIX, VIEW_SOCKET };
+	int pair[2], own = open_device();
+
+	mutating = false;
+	if (!socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair)) {
+		end.fd = pair[0];
+		must_fail(fd, CTM_IOC_LAND_SOCKET, &end, sizeof(end));
+		close(pair[0]);
+		close(pair[1]);
+	}
+	must_fail(fd, CTM_IOC_HOMEFS, &homefs, sizeof(homefs));
+	must_fail(fd, CTM_IOC_CALL, &accept, sizeof(accept));
+	must_fail(own, CTM_IOC_PIDS, &pids, sizeof(pids));
+	CALL(own, CTM_IOC_ORIGIN, &ticket);
+	ticket.flags = CTM_ORIGIN_READ;
+	must_fail(fd, CTM_IOC_ORIGIN, &ticket, sizeof(ticket));
+	close(own);
+	own = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+	if (!connect(own, (void *)&view, sizeof(view)))
+		snprintf(shared->violation, sizeof(shared->violation), "a connection to the view");
+	close(own);
+}
+
 /* Any ioctl number, including the privileged ones, with any size and mostly zero fields. */
 void call_any(int fd)
 {
-	unsigned int nr = CTM_IOC(one_in(2) ? 0x10 + below(0x18) : 0x40 + below(0x30));
+	unsigned int nr = CTM_IOC(one_in(2) ? 0x10 + below(0x20) : 0x40 + below(0x30));
 	uint32_t arg[128] = { 0 };
 
 	mutate(arg + 2, sizeof(arg) - 8);
 	if (call(fd, nr, arg, one_in(4) ? 8 + 4 * below(32) : sizeof(arg)) < 0)
 		return;
-	if (nr == CTM_IOC_ADOPT || nr == CTM_IOC_LAND || nr == CTM_IOC_DISMISS ||
-	    nr == CTM_IOC_HOME)
+	if (is_privileged(nr))
 		snprintf(shared->violation, sizeof(shared->violation), "ioctl %#x", nr);
 }
 

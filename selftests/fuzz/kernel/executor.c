@@ -256,7 +256,8 @@ static void op_start(void)
 {
 	struct slot *slot = pick_free_slot();
 	struct daemon_request request = { .type = DAEMON_START };
-	unsigned int flags = one_in(2) ? 0 : random64() & CTM_ADOPT_FLAGS & ~CTM_ADOPT_LINGER;
+	unsigned int flags = one_in(2) ? (one_in(3) ? 0 : CTM_ADOPT_HOMEFS) :
+			     random64() & CTM_ADOPT_FLAGS & ~CTM_ADOPT_LINGER;
 	int fds[5], kcov = coverage_fd(THREADS + (slot - slots)), deputy;
 	unsigned int count = 1;
 	uint64_t gpid;
@@ -323,6 +324,11 @@ static void op_any(void)
 	call_any(pick_slot()->device);
 }
 
+static void op_forbidden(void)
+{
+	call_forbidden(pick_slot()->device);
+}
+
 static void op_device_file(void)
 {
 	call_file(pick_slot()->device);
@@ -351,6 +357,7 @@ static void op_restore(void)
 	uint64_t gpid = 0;
 
 	mutating = false;
+	flags |= one_in(4) ? CTM_RESTORE_FOREGROUND : 0;
 	last_image = last_image ?: image_dump(slots[0].gpid, false);
 	/* A valid image is the rare case here, whatever the step says. */
 	for (unsigned int tries = 0; last_image && !gpid && tries < 4; tries++) {
@@ -442,6 +449,7 @@ const struct op ops[] = {
 	{ "interrupt", op_interrupt, 3 },
 	{ "stop-deputy", op_stop_deputy, 2 },
 	{ "sleep", op_sleep, 2 },
+	{ "forbidden", op_forbidden, 1 },
 };
 const unsigned int op_count = ARRAY_SIZE(ops);
 

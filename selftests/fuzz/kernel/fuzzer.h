@@ -94,10 +94,18 @@ void coverage_save(const char *path);
 void call_query(int fd, uint64_t gpid);
 void call_control(int fd, uint64_t gpid);
 void call_migrate(int fd, uint64_t gpid);
+void call_place(int fd);
 void call_blocks(int fd);
+void call_forbidden(int fd);
 void call_any(int fd);
 void call_netlink(void);
 void call_file(int fd);
+
+/* home.c: calls of a job that its home makes or answers, or that bring it home. */
+void create_socket(void);
+void call_socket(int fd);
+void call_path(void);
+void call_at_home(void);
 
 /* image.c */
 struct image {

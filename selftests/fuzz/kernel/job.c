@@ -7,7 +7,6 @@
  * memory with the supervisor.
  */
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/eventfd.h>
@@ -21,7 +20,7 @@
 
 #include "fuzzer.h"
 
-#define FDS	10
+#define FDS	14
 
 static int device;
 static unsigned int offspring = 2;	/* threads and children that it may yet create */
@@ -77,10 +76,9 @@ static void create_offspring(void)
 /* Acquires one more kind of state for the dump to handle. */
 static void create_file(void)
 {
-	struct sockaddr_in any = { .sin_family = AF_INET };
 	int pair[2];
 
-	switch (below(9)) {
+	switch (below(11)) {
 	case 0:
 		pipe2(pair, O_NONBLOCK);
 		break;
@@ -103,11 +101,8 @@ static void create_file(void)
 	case 6:
 		inotify_add_watch(inotify_init1(IN_NONBLOCK), "/usr", IN_CREATE);
 		break;
-	case 7:
-		pair[0] = socket(AF_INET,
-				 (one_in(2) ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK, 0);
-		bind(pair[0], (void *)&any, sizeof(any));
-		listen(pair[0], 1);
+	case 7 ... 9:
+		create_socket();
 		break;
 	default:
 		dup(below(3));
@@ -118,7 +113,7 @@ static void run_steps(unsigned int count)
 {
 	while (count--) {
 		mutating = one_in(5);
-		switch (below(24)) {
+		switch (below(30)) {
 		case 0:
 			call_query(device, 0);
 			break;
@@ -126,7 +121,10 @@ static void run_steps(unsigned int count)
 			call_blocks(device);
 			break;
 		case 2:
-			call_migrate(device, 0);
+			if (one_in(3))
+				call_place(device);
+			else
+				call_migrate(device, 0);
 			break;
 		case 3:
 			create_offspring();
@@ -141,6 +139,16 @@ static void run_steps(unsigned int count)
 				close(below(FDS));
 			else
 				waitpid(-1, NULL, WNOHANG);
+			break;
+		case 6 ... 7:
+			call_socket(below(FDS));
+			break;
+		case 8 ... 10:
+			call_path();
+			break;
+		case 11:
+			if (one_in(4))
+				call_at_home();
 			break;
 		default:
 			call_file(below(one_in(3) ? FDS : 3));
