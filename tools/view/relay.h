@@ -128,8 +128,8 @@ uint32_t task_of_lock_owner(uint32_t owner);
 /* Is the task asking for a lock of an open file description? */
 bool task_locks_file(uint32_t tid);
 bool task_is_killed(uint32_t tid);
-/* Get the supplementary groups, and return their number. */
-size_t task_groups(uint32_t tid, uint32_t groups[CREDS_GROUPS_MAX]);
+/* Get the effective capabilities and the supplementary groups. Return the number of groups. */
+size_t task_rights(uint32_t tid, uint64_t *capabilities, uint32_t groups[CREDS_GROUPS_MAX]);
 
 /* ---- recall.c ---- */
 

@@ -267,20 +267,21 @@ static void name_lock_owner(struct fuse_in_header *in)
 
 static void send_credentials(const struct fuse_in_header *in)
 {
-	const struct creds_frame *last = creds ? (void *)creds->data : NULL;
 	struct {
 		struct creds_frame ids;
 		uint32_t groups[CREDS_GROUPS_MAX];
-	} now = { .ids = { in->uid, in->gid } };
+	} now = { .ids = { .uid = in->uid, .gid = in->gid } };
 	size_t size;
 
-	if (relay.uid ? last || in->uid != relay.uid :
-			last && last->uid == in->uid && last->gid == in->gid)
+	if (relay.uid && (creds || in->uid != relay.uid))
 		return;
 	/* Other users can reach root's view through /proc, by a member that has their uid. */
 	if (relay.uid ? !task_member(in->pid) : !in->pid)
 		return;
-	size = sizeof(now.ids) + task_groups(in->pid, now.groups) * sizeof(now.groups[0]);
+	size = sizeof(now.ids) +
+	       task_rights(in->pid, &now.ids.capabilities, now.groups) * sizeof(now.groups[0]);
+	if (creds && creds->head.size == size && !memcmp(creds->data, &now, size))
+		return;
 	frame_put(creds);
 	creds = frame_new(FRAME_CREDS, &now, size);
 	link_send(&relay.link, FRAME_CREDS, 0, &now, size);

@@ -51,8 +51,8 @@ static int set_capabilities(uint32_t permitted, uint32_t effective)
 	return (int)syscall(SYS_capset, &header, data);
 }
 
-/* Make all permitted capabilities effective, or none. */
-static int raise_capabilities(bool all)
+/* Make the permitted capabilities in @wanted effective, and no others. */
+static int raise_capabilities(uint64_t wanted)
 {
 	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
 	struct __user_cap_data_struct data[2];
@@ -60,7 +60,7 @@ static int raise_capabilities(bool all)
 	if (syscall(SYS_capget, &header, data))
 		return -1;
 	for (size_t i = 0; i < 2; i++)
-		data[i].effective = all ? data[i].permitted : 0;
+		data[i].effective = data[i].permitted & (uint32_t)(wanted >> 32 * i);
 	return (int)syscall(SYS_capset, &header, data);
 }
 
@@ -76,7 +76,7 @@ static int become_user(uid_t uid)
 	return 0;
 }
 
-/* The members of root's job may have any ids. */
+/* The members of root's job may have any ids, and may have dropped capabilities. */
 static void take_credentials(const struct creds_frame *creds, size_t size)
 {
 	size_t count = (size - sizeof(*creds)) / sizeof(creds->groups[0]);
@@ -91,10 +91,12 @@ static void take_credentials(const struct creds_frame *creds, size_t size)
 			 setresgid(creds->gid, creds->gid, creds->gid) || set_capabilities(0, 0);
 	} else {
 		/* The C library would wait for the thread of files_write_back(). */
-		failed = raise_capabilities(true) || syscall(SYS_setgroups, count, creds->groups);
+		failed = raise_capabilities(UINT64_MAX) ||
+			 syscall(SYS_setgroups, count, creds->groups);
 		setfsgid(creds->gid);
 		setfsuid(creds->uid);
-		failed |= creds->uid && raise_capabilities(false);
+		/* Another user may have its capabilities in a user namespace only. */
+		failed |= raise_capabilities(creds->uid ? 0 : creds->capabilities);
 	}
 	if (failed) {
 		log_error("process %s: its file server cannot take its groups: %s", server.job,

@@ -156,7 +156,7 @@ bool task_is_killed(uint32_t tid)
 	return find_task(tid).state & CTM_HOMEFS_KILLED;
 }
 
-size_t task_groups(uint32_t tid, uint32_t groups[CREDS_GROUPS_MAX])
+size_t task_rights(uint32_t tid, uint64_t *capabilities, uint32_t groups[CREDS_GROUPS_MAX])
 {
 	static char text[16384];
 	char path[32], *at;
@@ -171,6 +171,8 @@ size_t task_groups(uint32_t tid, uint32_t groups[CREDS_GROUPS_MAX])
 	got = read(fd, text, sizeof(text) - 1);
 	close(fd);
 	text[got > 0 ? got : 0] = '\0';
+	at = strstr(text, "\nCapEff:");
+	*capabilities = at ? strtoull(at + strlen("\nCapEff:"), NULL, 16) : 0;
 	at = strstr(text, "\nGroups:");
 	if (!at)
 		return 0;

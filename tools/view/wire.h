@@ -69,9 +69,10 @@ struct frame_head {
 
 #define CREDS_GROUPS_MAX	1024
 
-/* The ids with which the following requests are executed. */
+/* The ids and the effective capabilities with which the following requests are executed. */
 struct creds_frame {
 	uint32_t uid, gid;
+	uint64_t capabilities;
 	uint32_t groups[];
 };
 

@@ -121,6 +121,18 @@ test_outsider_in_view() {
 	ctl n1 wait "$GPID"
 }
 
+# Root's job reads a user's private files, with and without its capabilities and groups.
+test_root_without_capabilities() {
+	local dir=/var/tmp/capless.$count
+
+	on n1 sh -c 'mkdir -m 755 "$0" && cd "$0" && echo own >own && echo shared >shared &&
+		chown "$1:4242" own shared && chmod 600 own && chmod 640 shared' "$dir" "$USER" || return
+	ctl n1 run --to n2 -- sh -c 'cd "$0" && bare="setpriv --bounding-set -all" && cat own &&
+		! $bare --groups 4242 cat own && $bare --groups 4242 cat shared &&
+		! $bare --clear-groups cat shared && cat own && "$1" whereami' "$dir" "$ctl" >"$work/said" &&
+		grep -q n2 "$work/said" || { cat "$work/said"; return 1; }
+}
+
 # ---- the deputy ----
 
 # start_with_file MODE [WRAPPER...]: run borrower in the foreground, with a new file of n1 as its
@@ -278,6 +290,8 @@ isolation_tests() {
 		with_stalled_fuse n1 fsync saves_without_server map-shared
 	add debug      "security: the home's kernel threads do not poll a user's FUSE mount" \
 		with_stalled_fuse n1 poll polls_without_server
+	add -          "security: root's job has only its own capabilities in the view" \
+		test_root_without_capabilities
 	add -          "security: an outsider in root's view has only its own rights" \
 		test_outsider_in_view
 	add gate,debug "security: drain moves a job that waits for its stopped deputy" \
