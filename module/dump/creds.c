@@ -193,7 +193,6 @@ static void explain_others(struct ctm_explain_ctx *x)
 	bool same = threads_share_creds(x->leader, top);
 
 	put_cred(top);
-	x->delicate |= !same;
 	/* Otherwise a user could carry a privilege, such as that of sudo, to any node. */
 	if (x->by && ctm_owned_by(x->leader, x->by))
 		ctm_stop(x, "has credentials that are not the user's: only root can move it");

@@ -270,7 +270,6 @@ struct ctm_explain_ctx {
 	bool at_home;
 	bool frozen;			/* the process does not run, so the findings are exact */
 	bool unsure;			/* a blocker may be caused by a call in progress; recheck */
-	bool delicate;			/* has state that only a dump and a restore can check */
 	bool fork;			/* explain a fork by the thread @leader */
 	bool checkpoint;		/* explain a checkpoint */
 	bool reboot;			/* CTM_EXPLAIN_REBOOT: the "reboot: " lines must be exact */

@@ -342,55 +342,18 @@ static int classify_or_fail(struct ctm_dump *c, struct ctm_files *t)
 	return err;
 }
 
-/* Can the restorer fail to open a path that the destination has? */
-static bool path_is_delicate(const struct ctm_files *t, const struct ctm_open *o)
-{
-	struct task_struct *holder = (o->holder ?: t->tree->m)->leader;
-	const struct file *f = o->file;
-	const struct inode *inode = file_inode(f);
-
-	return (S_ISDIR(inode->i_mode) && f->f_pos) || inode->i_sb->s_magic == PROC_SUPER_MAGIC ||
-	       !uid_eq(f->f_cred->fsuid, task_cred_xxx(holder, fsuid)) ||
-	       !ctm_task_may(holder, &f->f_path, (f->f_mode & FMODE_READ ? MAY_READ : 0) |
-						 (f->f_mode & FMODE_WRITE ? MAY_WRITE : 0));
-}
-
-static bool is_delicate(const struct ctm_files *t, const struct ctm_open *o)
-{
-	switch (o->kind) {
-	case CTM_FILE_HOME:
-		return o->locked;
-	case CTM_FILE_TTY:
-	case CTM_FILE_EVENTFD:
-	case CTM_FILE_SIGNALFD:
-		return false;
-	case CTM_FILE_PIPE_R:
-	case CTM_FILE_PIPE_W:
-		return o->named || file_inode(o->file)->i_pipe->max_usage > PIPE_DEF_BUFFERS;
-	case CTM_FILE_PATH:
-	case CTM_FILE_MAPPED:
-		return o->relock || o->local_copy || path_is_delicate(t, o);
-	}
-	return true;
-}
-
 void ctm_explain_offered(struct ctm_explain_ctx *x, struct ctm_files *t)
 {
 	const struct ctm_area *a;
 	struct ctm_tgroup *m;
-	unsigned int i;
 
 	ctm_each_tgroup(m, t->tree) {
 		x->leader = m->leader;
-		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++) {
+		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++)
 			if (a->refused)
 				ctm_stop(x, "%s (%pD): cannot move", a->refused, a->file);
-			x->delicate |= a->huge || a->pkey || a->flags & CTM_VMA_LOCKED;
-		}
 	}
 	x->leader = x->top;
-	for (i = 0; i < t->n && !x->delicate; i++)
-		x->delicate = is_delicate(t, &t->o[i]);
 }
 
 int ctm_dump_files(struct ctm_dump *c)

@@ -504,7 +504,7 @@ bool ctm_open_outside(struct ctm_files *t, const struct ctm_open *o);
 void ctm_explain_files(struct ctm_explain_ctx *x, struct ctm_tgroups *tree);
 /**
  * ctm_explain_offered() - report what follows from the destination's answer to an OFFER
- * @x: receives the findings, and whether the files are delicate
+ * @x: receives the findings
  * @t: file table, classified with that answer
  */
 void ctm_explain_offered(struct ctm_explain_ctx *x, struct ctm_files *t);

@@ -191,7 +191,7 @@ int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o)
 	struct file *f, *own = NULL;
 	int err;
 
-	if (c->trial)
+	if (c->trial && !o->removed)	/* a removed file counts against a disk quota */
 		return 0;
 	count_opens(&ctm_state(c)->files, o->file, &f);
 	/* Reopen the file if it is write-only (see ctm_may_read()) or needs aligned buffers. */

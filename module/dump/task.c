@@ -146,8 +146,6 @@ static void check_cwd(struct ctm_explain_ctx *x)
 	      ctm_dir_removed_refused(&pwd, x->leader) : NULL;
 	if (why)
 		ctm_stop(x, "its working directory %s: cannot move", why);
-	if (pwd.dentry && x->offer)
-		x->delicate |= d_unlinked(pwd.dentry) || !ctm_task_may(x->leader, &pwd, MAY_EXEC);
 	path_put(&pwd);
 }
 

@@ -80,6 +80,16 @@ static int wait_state(enum asker who)
 	return who == INSIDE ? TASK_KILLABLE : TASK_INTERRUPTIBLE;
 }
 
+static bool is_member(const struct ctm_process *p)
+{
+	bool ret;
+
+	rcu_read_lock();
+	ret = ctm_process_under(current) == p;
+	rcu_read_unlock();
+	return ret;
+}
+
 static int try_migrate(struct ctm_process *p, const char *node, const struct ctm_caller *by,
 		       enum asker who, bool late, struct ctm_migrate *out, bool *again)
 {
@@ -97,7 +107,8 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	j->self = self;
 	j->late = late;
 	j->trial = j->cap.trial = who == TRIAL || who == SURVEY;
-	j->shallow = who == SURVEY;
+	/* A freeze would interrupt a member that asks about its own process. */
+	j->shallow = who == SURVEY || (j->trial && is_member(p));
 	j->more = !late;
 	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
 	j->resume = out->flags & CTM_MIGRATE_RESUME;

@@ -10,8 +10,8 @@
  * The thread holds p->op_lock from START to the end. It drops the lock in limbo, so that other
  * users of the lock do not wait for an unreachable peer.
  *
- * "explain" makes a trial: an attempt that is aborted before the freeze, or, if the process has
- * state that only a restore can check, as soon as a copy without memory has been built.
+ * "explain" makes a trial: an attempt that is aborted as soon as a copy without memory has been
+ * built. A shallow trial is aborted before the freeze.
  */
 #include <linux/audit.h>
 #include <linux/delay.h>
@@ -437,7 +437,7 @@ static bool trial_needs_freeze(struct ctm_mig_src *j)
 		source_fail(j, err, "out of memory");
 	else if (sure && x.blockers)
 		source_fail(j, -EOPNOTSUPP, x.first);
-	else if (j->shallow || (sure && !x.delicate))
+	else if (j->shallow)
 		source_fail(j, -CTM_HO_TRIAL_PASSED, "it was a trial");
 	else
 		return true;
