@@ -108,7 +108,6 @@ struct ctm_deputy_file *ctm_deputy_bind(struct ctm_process *p, bool foreground)
 	spin_lock(&rf->lock);
 	if (rf->deputy == CTM_DEPUTY_NONE) {
 		rf->deputy = CTM_DEPUTY_BOUND;
-		rf->deputy_tgid = task_tgid_nr(current);
 		rf->foreground = foreground;
 	} else {
 		err = -EBUSY;
@@ -440,6 +439,8 @@ long ctm_deputy_serve_ioctl(struct ctm_deputy_file *d, unsigned long uarg)
 	}
 	spin_lock(&rf->lock);
 	rf->servers++;
+	/* The task that has bound the file was continuumd, not the deputy. */
+	WRITE_ONCE(rf->deputy_tgid, task_tgid_nr(current));
 	rf->asked = 0;
 	if (!rf->memcg)
 		WRITE_ONCE(rf->memcg, get_mem_cgroup_from_mm(current->mm));

@@ -84,7 +84,7 @@ enum ctm_pause { CTM_PAUSE_NONE, CTM_PAUSE_HELD, CTM_PAUSE_QUIET, CTM_PAUSE_TOLD
  * @send: serializes sending; protects @conn and the freeing of operations
  * @conn: connection from the host that owns @epoch
  * @lock_id: identifies the process in POSIX lock owners (homefs_lock.c); set once
- * @deputy_tgid: PID that is reported as the holder of the process's locks; set once
+ * @deputy_tgid: PID that is reported as the holder of the process's locks
  * @lockers: migrating processes that hold POSIX locks; protected by @send
  * @nlockers: length of @lockers; protected by @send
  * @memcg: memory cgroup of the deputy, which pays for queued operations; a reference, set once
