@@ -22,6 +22,7 @@
 #include "migrate/dest.h"
 #include "migrate/frame.h"
 #include "migrate/home_calls.h"
+#include "migrate/home_exec.h"
 #include "migrate/request.h"
 #include "migrate/source.h"
 #include "process/pids.h"
@@ -102,6 +103,7 @@ static const struct part parts[] = {
 	{ "balance",	ctm_balance_init,	ctm_balance_exit },
 	{ "recall",	ctm_recall_init,	ctm_recall_exit },
 	{ "calls",	ctm_home_calls_init,	ctm_home_calls_exit },
+	{ "exec",	ctm_home_exec_init,	ctm_home_exec_exit },
 	{ "rpc",	register_rpcs,		unregister_rpcs },
 	{ "net",	ctm_net_init,		ctm_net_exit },
 	{ "netlink",	ctm_netlink_init,	ctm_netlink_exit },

@@ -299,6 +299,7 @@ struct ctm_rec_task {
 	__u32 stop_told;	/* the parent has already seen the stop through wait(2) */
 	__u32 cwd_removed;	/* number of components at the end of the cwd that were removed */
 	__u32 cwd_mode;		/* permissions of a cwd that was removed */
+	__u64 cwd_ino;		/* inode number of a cwd that is the home's on every node, or 0 */
 	char paths[];
 };
 

@@ -21,6 +21,7 @@
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/recall.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 
@@ -585,7 +586,7 @@ static struct ctm_open *find_segment(struct ctm_files *t, struct ctm_area *a)
 }
 
 /* Shared memory uses the same entry as the memfd's descriptors. */
-static void map_shmem(struct ctm_files *t, struct ctm_area *a)
+static void map_shmem(struct ctm_files *t, const struct ctm_areas *as, struct ctm_area *a)
 {
 	struct ctm_open *o = find_segment(t, a) ?: ctm_files_find(t, a->file);
 
@@ -595,6 +596,10 @@ static void map_shmem(struct ctm_files *t, struct ctm_area *a)
 		return;
 	count_area(o);
 	a->id = o->id;
+	/* The trampoline need not be /proc/self/exe again, so the mm's reference is no obstacle. */
+	if (a->file == rcu_access_pointer(as->mm->exe_file) &&
+	    !strcmp(a->file->f_path.dentry->d_name.name, CTM_TRAMPOLINE_NAME))
+		o->own++;
 }
 
 /* Check whether the contents go in the image: shared memory, or a shared unlinked file. */
@@ -617,7 +622,7 @@ static void map_areas(struct ctm_files *t, struct ctm_areas *as)
 		if (!a->file || a->refused || map_view(t, a))
 			continue;
 		if (is_carried(t, a)) {
-			map_shmem(t, a);
+			map_shmem(t, as, a);
 			continue;
 		}
 		o = ctm_files_find(t, a->file);	/* a descriptor for the same open file */

@@ -180,16 +180,22 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 	if (o->kind == CTM_FILE_PATH && o->file->f_mode & FMODE_PATH && ctm_in_view(o->file)) {
 		u32 removed = 0;
 
-		name = ctm_dir_path(&o->file->f_path, scratch, &removed);
+		name = ctm_dir_path(&o->file->f_path, scratch, &removed, NULL);
 		if (IS_ERR(name) || removed)
 			return ctm_fail(c, -ESTALE, "fd %d: its home no longer has %pD", o->fd,
 					o->file);
 	}
 	if (o->kind == CTM_FILE_REMOVED_DIR) {
-		name = ctm_dir_path(&o->file->f_path, scratch, &r->peer);
+		u64 ino;
+
+		name = ctm_dir_path(&o->file->f_path, scratch, &r->peer, &ino);
 		if (IS_ERR(name))
 			return ctm_fail(c, PTR_ERR(name), "fd %d: its path is too long", o->fd);
 		r->mode = file_inode(o->file)->i_mode;
+		if (!r->peer) {		/* a program at home has only renamed it */
+			r->kind = CTM_FILE_PATH;
+			r->ino = ino;
+		}
 	}
 	err = fill_kind(c, o, r, &name);
 	if (err)

@@ -678,10 +678,19 @@ bool ctm_dir_removed_classify(struct ctm_files *t, struct ctm_open *o);
  * @dir: a directory
  * @buf: buffer of CTM_PATH_MAX bytes
  * @removed: receives the number of components at the end of the path that were removed
+ * @ino: if not NULL, receives the inode number if home was asked for the path, or else 0
  *
  * Return: a pointer into @buf, or an ERR_PTR().
  */
-char *ctm_dir_path(const struct path *dir, char *buf, u32 *removed);
+char *ctm_dir_path(const struct path *dir, char *buf, u32 *removed, u64 *ino);
+/**
+ * ctm_view_ino() - get the inode number by which another node can recognise a directory
+ * @dir: a directory of a process that has the view; not one of a mounted view
+ * @at_home: this node is the home of the process
+ *
+ * Return: the number, or 0 if other nodes have a directory of their own in its place.
+ */
+u64 ctm_view_ino(const struct path *dir, bool at_home);
 /**
  * ctm_dir_at_end() - check whether a directory of a local file system has been read to its end
  * @f: open directory of a frozen process

@@ -13,8 +13,6 @@
 #include "dump/internal.h"
 #include "remote/homefs.h"
 
-#define DELETED	" (deleted)"		/* what d_path() appends */
-
 unsigned int ctm_dir_remains(const struct path *dir, struct path *above)
 {
 	unsigned int n = 0;
@@ -61,23 +59,27 @@ bool ctm_dir_removed_classify(struct ctm_files *t, struct ctm_open *o)
 	return true;
 }
 
-char *ctm_dir_path(const struct path *dir, char *buf, u32 *removed)
+char *ctm_dir_path(const struct path *dir, char *buf, u32 *removed, u64 *ino)
 {
 	struct path above;
 	char *path;
-	size_t len;
 
-	if (ctm_fs_view(dir->dentry->d_sb) && dir->dentry != dir->mnt->mnt_root &&
-	    !d_unlinked(dir->dentry))
-		return ctm_homefs_path(dir->dentry, buf, removed);
+	/* In a view, a renamed directory looks removed after a lookup of its old name. */
+	if (ctm_fs_view(dir->dentry->d_sb) && dir->dentry != dir->mnt->mnt_root) {
+		path = ctm_homefs_path(dir->dentry, buf, removed, ino);
+		if (!d_unlinked(dir->dentry) ||
+		    (IS_ERR(path) ? PTR_ERR(path) != -ESTALE : !ctm_says_deleted(path)))
+			return path;
+	}
+	if (ino)
+		*ino = 0;
 	path = ctm_path(dir, buf);
 	*removed = ctm_dir_remains(dir, &above);
 	path_put(&above);
 	if (IS_ERR(path) || !*removed)
 		return path;
-	len = strlen(path);
-	if (len <= strlen(DELETED) || strcmp(path + len - strlen(DELETED), DELETED))
+	if (!ctm_says_deleted(path))
 		return ERR_PTR(-EAGAIN);	/* it was removed just now */
-	path[len - strlen(DELETED)] = 0;
+	path[strlen(path) - strlen(CTM_DELETED)] = 0;
 	return path;
 }

@@ -26,6 +26,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "process/usage.h"
+#include "remote/homefs.h"
 
 /* ---- migration blockers ---- */
 
@@ -183,7 +184,14 @@ static u32 put_exe(struct ctm_dump *c, char *buf, char *scratch)
 		return 0;
 	if (!view || !ctm_in_view(exe))
 		id = ctm_ident_have(c, file_user_path(exe));
-	if (id || (view && !d_unlinked(exe->f_path.dentry))) {
+	if (view && ctm_in_view(exe)) {
+		u32 removed = 0;
+
+		/* Its old name may be that of another program by now. */
+		path = ctm_homefs_path(exe->f_path.dentry, scratch, &removed, NULL);
+		if (!IS_ERR(path) && !removed)
+			len = scnprintf(buf, CTM_PATH_MAX, "%s", path);
+	} else if (id || (view && !d_unlinked(exe->f_path.dentry))) {
 		path = ctm_path(file_user_path(exe), scratch);
 		if (!IS_ERR(path))
 			len = scnprintf(buf, CTM_PATH_MAX, "%s%s",
@@ -208,7 +216,11 @@ static int put_cwd(struct ctm_dump *c, struct ctm_rec_task *r, char *scratch)
 	r->umask = c->leader->fs->umask;
 	get_fs_pwd(c->leader->fs, &pwd);
 	task_unlock(c->leader);
-	path = ctm_dir_path(&pwd, scratch, &r->cwd_removed);
+	path = ctm_dir_path(&pwd, scratch, &r->cwd_removed, &r->cwd_ino);
+	if (!ctm_homefs(c->p, c->fork, c->checkpoint))
+		r->cwd_ino = 0;
+	else if (!r->cwd_ino)
+		r->cwd_ino = ctm_view_ino(&pwd, ctm_process_is_home(c->p));
 	r->cwd_mode = d_inode(pwd.dentry)->i_mode & S_IALLUGO;
 	path_put(&pwd);
 	if (IS_ERR(path))

@@ -34,6 +34,17 @@ static bool holds_files(const struct super_block *sb)
 	       strcmp(sb->s_type->name, "devtmpfs");
 }
 
+u64 ctm_view_ino(const struct path *dir, bool at_home)
+{
+	const struct super_block *sb = dir->dentry->d_sb;
+	struct kstat st;
+
+	if (!(at_home ? holds_files(sb) : ctm_fs_shared(sb)) ||
+	    vfs_getattr(dir, &st, STATX_INO, AT_STATX_DONT_SYNC))
+		return 0;
+	return st.ino;
+}
+
 /* The restorer gives an open file its place by its parent. See removed_dir.c for the others. */
 static bool lost_its_parent(const struct file *f)
 {

@@ -11,8 +11,10 @@
 #include "process/deadline.h"
 #include "process/format.h"
 #include "process/freeze.h"
+#include "process/sysv.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
+#include "remote/homefs.h"
 #include "remote/tty.h"
 
 #define EXIT_RECORD_KEPT	(3600 * HZ)
@@ -55,6 +57,8 @@ void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32
 	char name[CTM_NAME_MAX], text[32];
 
 	ctm_peer_name(host, name);
+	if (host != ctm_node_id() && ctm_ipc_abandon(p))
+		ctm_homefs_wake();
 	spin_lock(&p->lock);
 	if (p->ended) {
 		spin_unlock(&p->lock);
@@ -244,6 +248,10 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 		.epoch = p->epoch,
 	};
 
+	if (end == CTM_END_EXIT && READ_ONCE(p->flags) & CTM_ADOPT_LOSS) {
+		r.status = SIGBUS;
+		r.end = CTM_END_SIGNAL;
+	}
 	while (!ctm_op_lock(p, END_LOCK_MS))
 		announce_end(p, r);
 	if (!p->here || p->committed) {	/* it has migrated; only the old copy ended */

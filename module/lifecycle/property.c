@@ -58,6 +58,18 @@ static int set_waiting(struct ctm_process *p, u64 on, char *why)
 	return 0;
 }
 
+static int set_loss(struct ctm_process *p, u64 loss, char *why)
+{
+	if (loss > CTM_LOSS_LIKELY)
+		return out_of_range(why, "loss: 0 to 2");
+	spin_lock(&p->lock);
+	if (loss == CTM_LOSS_LIKELY)
+		p->flags |= CTM_ADOPT_LOSS;
+	p->loss_unknown = loss == CTM_LOSS_UNKNOWN;
+	spin_unlock(&p->lock);
+	return 0;
+}
+
 static int set_here(struct ctm_process *p, u32 property, u64 value, char *why)
 {
 	if (p->ended || !READ_ONCE(p->here))
@@ -71,6 +83,8 @@ static int set_here(struct ctm_process *p, u32 property, u64 value, char *why)
 		return set_lease(p, value, why);
 	case CTM_SET_WAITING:
 		return set_waiting(p, value, why);
+	case CTM_SET_LOSS:
+		return set_loss(p, value, why);
 	}
 	return out_of_range(why, "no such property");
 }
@@ -89,7 +103,8 @@ int ctm_serve_set(u32 from, const void *req, size_t len, void *resp, size_t *res
 	err = ctm_may_act(p, &c->route.by);
 	if (err == -EPERM)
 		strscpy(why, "only its owner or root may do that", CTM_REASON_MAX);
-	else if (!err && c->property == CTM_SET_WAITING && !(c->route.by.flags & CTM_CALLER_ADMIN))
+	else if (!err && (c->property == CTM_SET_WAITING || c->property == CTM_SET_LOSS) &&
+		 !(c->route.by.flags & CTM_CALLER_ADMIN))
 		err = -EPERM;
 	else if (!err)
 		err = set_here(p, c->property, c->value, why);

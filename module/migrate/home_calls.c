@@ -8,13 +8,14 @@
  * network. A kprobe at the entry of each call redirects it, as in remote/sock_probe.c, which also
  * explains why unloading is safe. The probes see every such call on the machine.
  */
-#include <linux/binfmts.h>
 #include <linux/file.h>
+#include <linux/fs_struct.h>
 #include <linux/kernfs.h>
 #include <linux/kprobes.h>
 #include <linux/mman.h>
 #include <linux/module.h>
 #include <linux/nsproxy.h>
+#include <linux/sched/task_stack.h>
 #include <linux/sem.h>
 #include <linux/uaccess.h>
 #include <net/net_namespace.h>
@@ -37,6 +38,7 @@
  * @why: the reason for ctm_recall()
  * @kind: for System V calls: the kind of object
  * @by_id: the first argument is the id of a System V object
+ * @instead: if set, it makes the call with home's help. It gets the registers of the program.
  */
 struct home_call {
 	struct kprobe probe;
@@ -44,6 +46,7 @@ struct home_call {
 	const char *why;
 	enum ctm_ipc_kind kind;
 	bool by_id;
+	long (*instead)(struct ctm_process *p, const struct pt_regs *args);
 };
 
 /* The only argument of a __x64_sys_*() function points to the registers of the program. */
@@ -106,15 +109,6 @@ static bool maps_remote(const struct home_call *c, struct ctm_process *p, struct
 	return ret;
 }
 
-/* A view's mounts are nosuid. */
-static bool runs_set_id(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
-{
-	umode_t mode = file_inode(((struct linux_binprm *)regs->di)->file)->i_mode;
-
-	return has_view(c, p, regs) && !task_no_new_privs(current) &&
-	       (mode & S_ISUID || (mode & S_ISGID && mode & 0010));
-}
-
 /* The socket layer answers these options itself, from the proxy of a remote socket. */
 static bool asks_for_peer(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
@@ -163,6 +157,64 @@ static bool names_pair(const struct home_call *c, struct ctm_process *p, struct 
 static bool addresses_pair(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	return ((const struct msghdr *)regs->si)->msg_namelen && names_pair(c, p, regs);
+}
+
+/* ---- calls that ask home, and stay on the host (remote/homefs_calls.c) ---- */
+
+static bool works_in_view(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return ctm_fs_view(READ_ONCE(current->fs->pwd.dentry)->d_sb) &&
+	       ctm_fs_view(READ_ONCE(current->fs->root.dentry)->d_sb);
+}
+
+static long get_cwd(struct ctm_process *p, const struct pt_regs *a)
+{
+	return ctm_homefs_getcwd((char __user *)a->di, a->si);
+}
+
+/* Following the other links needs more privilege than reading them. */
+static bool reads_link(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct dentry *link = (const struct dentry *)regs->di;
+	const struct pt_regs *a = task_pt_regs(current);
+	char first = 0;
+
+	if (!has_view(c, p, regs) || ctm_process_is_home(p) || in_ia32_syscall() ||
+	    (a->orig_ax != __NR_readlink && a->orig_ax != __NR_readlinkat))
+		return false;
+	copy_from_user_nofault(&first, (char __user *)(a->orig_ax == __NR_readlink ? a->di : a->si),
+			       1);
+	return first && (!strcmp(link->d_name.name, "cwd") || !strcmp(link->d_name.name, "exe") ||
+			 !strcmp(link->d_parent->d_name.name, "fd"));
+}
+
+static long read_link(struct ctm_process *p, const struct pt_regs *a)
+{
+	if (a->orig_ax == __NR_readlink)
+		return ctm_homefs_readlink(AT_FDCWD, (char __user *)a->di, (char __user *)a->si,
+					   (int)a->dx);
+	return ctm_homefs_readlink(a->di, (char __user *)a->si, (char __user *)a->dx, (int)a->r10);
+}
+
+/* maps_uncached() has the files that are open for appending. */
+static bool maps_shared(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return (arguments(regs)->r10 & (MAP_SHARED | MAP_ANONYMOUS | MAP_HUGETLB)) == MAP_SHARED &&
+	       is_view_file(arguments(regs)->r8, S_IFREG, 0) && !maps_uncached(c, p, regs);
+}
+
+static long map_shared(struct ctm_process *p, const struct pt_regs *a)
+{
+	struct file *f = fget((unsigned int)a->r8);
+	bool here;
+	long ret;
+
+	if (!f)
+		return -EBADF;
+	here = !ctm_fs_view(file_inode(f)->i_sb) || ctm_homefs_may_map(f);
+	ret = here ? vm_mmap(f, a->di, a->si, a->dx, a->r10, a->r9) : 0;
+	fput(f);
+	return here ? ret : ctm_recall(p, "maps a file that another process may write");
 }
 
 /* ---- System V objects ---- */
@@ -256,13 +308,14 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 #define FUNCTION(name, check, reason) \
 	{ .probe.symbol_name = name, .needs_home = check, .why = reason }
 #define CALL(name, check, reason)	FUNCTION("__x64_sys_" name, check, reason)
+#define ASK(name, check, call) \
+	{ .probe.symbol_name = name, .needs_home = check, .instead = call }
 #define IPC(name, check, of, id) \
 	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .why = SYSV, \
 	  .kind = CTM_IPC_##of, .by_id = id }
 
 static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
-	FUNCTION("security_bprm_check", runs_set_id, "runs a set-user-ID or set-group-ID program"),
 	CALL("flock",		locks_directory, "locks a directory"),
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
 	CALL("mmap",		maps_remote,	"maps a file that stays at home"),
@@ -278,6 +331,9 @@ static struct home_call calls[] = {
 #ifdef CONFIG_DNOTIFY
 	FUNCTION("fcntl_dirnotify", has_view,	WATCHES),
 #endif
+	ASK("__x64_sys_getcwd",	works_in_view,	get_cwd),
+	ASK("proc_pid_readlink", reads_link,	read_link),
+	ASK("__x64_sys_mmap",	maps_shared,	map_shared),
 	CALL("mq_open",		is_abroad,	QUEUES),
 	CALL("mq_unlink",	is_abroad,	QUEUES),
 	CALL("exit_group",	leaves_objects,	"ends and leaves System V objects"),
@@ -300,18 +356,25 @@ static bool caught;
 /* Runs in place of the probed function, and drops the references of on_call(). */
 static long recall_instead(struct ctm_process *p, const struct home_call *c)
 {
-	long ret = ctm_recall(p, ctm_process_is_home(p) ? NULL : c->why);
+	long ret;
 
+	if (IS_ERR(p))
+		ret = PTR_ERR(p);
+	else if (c->instead)
+		ret = c->instead(p, task_pt_regs(current));
+	else
+		ret = ctm_recall(p, ctm_process_is_home(p) ? NULL : c->why);
 	if (ret == -EREMOTE && c->needs_home == leaves_objects) {	/* an exit cannot fail */
 		WRITE_ONCE(p->recall.stranded, true);
 		ret = restart_syscall();
 	}
-	ctm_process_put(p);
+	if (!IS_ERR(p))
+		ctm_process_put(p);
 	module_put(THIS_MODULE);
 	return ret;
 }
 
-/* Return the process that must come home before this call, or NULL. Runs under RCU. */
+/* Return the process that must come home first, NULL, or the call's error. Runs under RCU. */
 static struct ctm_process *check_call(const struct home_call *c, struct pt_regs *regs)
 {
 	struct ctm_process *p = ctm_process_under(current);
@@ -337,7 +400,7 @@ static int on_call(struct kprobe *kp, struct pt_regs *regs)
 	rcu_read_lock();
 	p = check_call(c, regs);
 	if (p && try_module_get(THIS_MODULE)) {
-		redirect = kref_get_unless_zero(&p->ref);
+		redirect = IS_ERR(p) || kref_get_unless_zero(&p->ref);
 		if (!redirect)
 			module_put(THIS_MODULE);
 	}

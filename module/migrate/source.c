@@ -983,6 +983,12 @@ static int preflight(struct ctm_mig_src *j)
 				     .frozen = j->self, .by = j->cap.by, .caller = j->cap.caller };
 	int err;
 
+	if (READ_ONCE(j->p->loss_unknown)) {
+		strscpy(j->why,
+			"its home has not confirmed its changes to files; wait for home",
+			sizeof(j->why));
+		return -EHOSTUNREACH;
+	}
 	x.room = CTM_RPC_MAX;
 	x.buf = kvmalloc(x.room, GFP_KERNEL_ACCOUNT);
 	if (!x.buf)

@@ -193,6 +193,7 @@ int ctm_spread_place(struct ctm_place *arg)
 		mutex_unlock(&place_lock);
 	}
 	if (!err) {
+		WRITE_ONCE(p->synced, true);	/* its command has not been executed yet */
 		arg->at_home = arg->id == ctm_node_id();
 		ctm_peer_name(arg->id, arg->node);
 	}

@@ -323,6 +323,9 @@ void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_caps
 	p->keeper = keeper;
 	p->committed = false;
 	p->copy_end = 0;
+	p->synced = false;
+	p->unsynced_by = 0;
+	p->loss_unknown = false;
 	p->exit_told = false;
 	p->end_announced = false;
 	p->landlock_used = false;

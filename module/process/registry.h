@@ -165,6 +165,11 @@ struct ctm_process {
 	/* owned by remote/; set once and freed with the process */
 	struct ctm_rfiles *rfiles;
 	struct ctm_term *term;
+
+	/* changes to home's files that a crash would lose; see CTM_HOMEFS_UNSYNCED */
+	bool loss_unknown;		/* on the host: CTM_LOSS_UNKNOWN */
+	bool synced;			/* at home: there are none; no lock */
+	u64 unsynced_by;		/* at home: the table descriptor that has reported them */
 };
 
 #define CTM_EXPIRING	0

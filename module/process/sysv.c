@@ -24,9 +24,15 @@
 struct claim {
 	struct ctm_process *p;		/* holds no reference; see ctm_ipc_forget() */
 	bool shared, lent;
+	u64 lost_with;			/* a process; @p is NULL from then on */
+	bool told;			/* ctm_ipc_next_lost() has returned it */
 };
 
 static DEFINE_XARRAY(claims);
+static unsigned int lost_claims;
+
+static_assert(CTM_HOMEFS_SEMAPHORES == CTM_IPC_SEMAPHORES &&
+	      CTM_HOMEFS_SEGMENT == CTM_IPC_SEGMENTS);
 
 /* Never 0. */
 static unsigned long key_of(enum ctm_ipc_kind kind, int id)
@@ -60,7 +66,10 @@ static bool exists(unsigned long key)
 
 static void drop_claim(unsigned long key, struct claim *c)
 {
-	c->p->ipc_claims--;
+	if (c->p)
+		c->p->ipc_claims--;
+	else
+		WRITE_ONCE(lost_claims, lost_claims - 1);
 	__xa_erase(&claims, key);
 	kfree(c);
 }
@@ -80,7 +89,7 @@ static struct claim *find_claim(unsigned long key)
 {
 	struct claim *c = xa_load(&claims, key);
 
-	if (!c || !READ_ONCE(c->p->ended))
+	if (!c || !c->p || !READ_ONCE(c->p->ended))
 		return c;
 	drop_claim(key, c);
 	return NULL;
@@ -161,7 +170,9 @@ struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, i
 	c = find_claim(key);
 	if (!c && unused)
 		c = add_claim(p, key);
-	if (c && c->p != p) {
+	if (c && !c->p) {
+		borrower = ERR_PTR(-EIDRM);
+	} else if (c && c->p != p) {
 		c->shared = true;
 		WRITE_ONCE(c->p->ipc_shared, key);
 		if (READ_ONCE(c->p->here) && !READ_ONCE(c->p->under_way))
@@ -208,6 +219,71 @@ int ctm_ipc_shared(const struct ctm_process *p, int *id)
 
 	*id = (u32)key;
 	return key && exists(key) ? (key >> 32) - 1 : -ENOENT;
+}
+
+bool ctm_ipc_return(struct ctm_process *p, u32 kind, int id, bool test)
+{
+	struct claim *c;
+	bool ret;
+
+	xa_lock(&claims);
+	c = xa_load(&claims, key_of(kind, id));
+	ret = c && c->p == p && c->lent && !READ_ONCE(p->here);
+	if (ret && !test)
+		c->lent = false;
+	xa_unlock(&claims);
+	return ret;
+}
+
+bool ctm_ipc_abandon(struct ctm_process *p)
+{
+	unsigned long key;
+	struct claim *c;
+	bool any = false;
+
+	if (!READ_ONCE(p->ipc_claims) || READ_ONCE(p->ended))
+		return false;
+	xa_lock(&claims);
+	xa_for_each(&claims, key, c) {
+		if (c->p != p || !c->lent || !exists(key))
+			continue;
+		p->ipc_claims--;
+		c->p = NULL;
+		c->lost_with = p->gpid;
+		WRITE_ONCE(lost_claims, lost_claims + 1);
+		any = true;
+	}
+	xa_unlock(&claims);
+	return any;
+}
+
+bool ctm_ipc_any_lost(void)
+{
+	return READ_ONCE(lost_claims);
+}
+
+bool ctm_ipc_next_lost(u32 *kind, u64 *id, u64 *gpid)
+{
+	unsigned long key;
+	struct claim *c;
+
+	if (!ctm_ipc_any_lost())
+		return false;
+	xa_lock(&claims);
+	xa_for_each(&claims, key, c) {
+		if (c->p)
+			continue;
+		if (!c->told && exists(key)) {
+			c->told = true;
+			*kind = (key >> 32) - 1;
+			*id = (u32)key;
+			*gpid = c->lost_with;
+			break;
+		}
+		drop_claim(key, c);
+	}
+	xa_unlock(&claims);
+	return c;
 }
 
 void ctm_ipc_forget(struct ctm_process *p)

@@ -7,6 +7,9 @@
  * IPC namespace of its own, and the originals keep their ids and keys. On its return the restorer
  * writes the contents back. Any other task that uses a lent object waits until then. Such an object
  * is *shared* from then on, like every message queue, and keeps its users at home.
+ *
+ * If the process dies on a remote host, its file server writes the contents back. An object for
+ * which that has not happened is *lost*, and continuum-view removes it.
  */
 #ifndef CTM_PROCESS_SYSV_H
 #define CTM_PROCESS_SYSV_H
@@ -75,7 +78,8 @@ struct ipc_namespace *ctm_ipc_node(void);
  * @id: its id
  *
  * Context: under rcu_read_lock().
- * Return: NULL, or the process that has borrowed the object and must come home first.
+ * Return: NULL, the process that has borrowed the object and must come home first, or
+ * ERR_PTR(-EIDRM) if the object is lost.
  */
 struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, int id);
 
@@ -106,6 +110,42 @@ bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool l
  * Return: its enum ctm_ipc_kind, or -ENOENT.
  */
 int ctm_ipc_shared(const struct ctm_process *p, int *id);
+
+/**
+ * ctm_ipc_return() - record that a lent object has its present contents again
+ * @p: the process that has borrowed it
+ * @kind: an enum ctm_ipc_kind
+ * @id: its id
+ * @test: change nothing
+ *
+ * Return: false unless the object is lent to @p.
+ */
+bool ctm_ipc_return(struct ctm_process *p, u32 kind, int id, bool test);
+
+/**
+ * ctm_ipc_abandon() - mark the objects that are still lent to a process as lost
+ * @p: a process that is about to be recorded as ended on another node
+ *
+ * Return: true if there are any.
+ */
+bool ctm_ipc_abandon(struct ctm_process *p);
+
+/**
+ * ctm_ipc_any_lost() - check whether ctm_ipc_next_lost() should be called
+ *
+ * Return: true if so.
+ */
+bool ctm_ipc_any_lost(void);
+
+/**
+ * ctm_ipc_next_lost() - forget the lost object that was returned last, and find the next
+ * @kind: receives its enum ctm_ipc_kind
+ * @id: receives its id
+ * @gpid: receives the process that had borrowed it
+ *
+ * Return: false if there is none.
+ */
+bool ctm_ipc_next_lost(u32 *kind, u64 *id, u64 *gpid);
 
 /**
  * ctm_ipc_forget() - drop the claims of a process that is being freed

@@ -20,6 +20,7 @@
 #include "compat/compat.h"
 #include "core/rwire.h"
 #include "net/transport.h"
+#include "process/sysv.h"
 #include "remote/homefs_internal.h"
 
 #define CONNECT_MS	5000u
@@ -174,12 +175,10 @@ static int stream_install(struct stream *s)
 
 /* ---- home: the listener ---- */
 
-static int accept_stream(void *unused, struct ctm_homefs *arg)
+static int accept_stream(struct ctm_homefs *arg)
 {
 	struct stream *s;
 
-	if (arg->op != CTM_HOMEFS_ACCEPT)
-		return -EINVAL;
 	spin_lock(&streams_lock);
 	s = list_first_entry_or_null(&streams, struct stream, waiting);
 	if (s) {
@@ -204,15 +203,44 @@ static int accept_stream(void *unused, struct ctm_homefs *arg)
 	return min(arg->fd, 0);
 }
 
+static int find_writers(struct ctm_homefs *arg)
+{
+	struct file *f = fget(arg->fd);
+
+	if (!f)
+		return -EBADF;
+	arg->state = inode_is_open_for_write(file_inode(f)) ? CTM_HOMEFS_WRITERS : 0;
+	fput(f);
+	return 0;
+}
+
+static int call_listener(void *unused, struct ctm_homefs *arg)
+{
+	switch (arg->op) {
+	case CTM_HOMEFS_ACCEPT:
+		return accept_stream(arg);
+	case CTM_HOMEFS_USERS:
+		return find_writers(arg);
+	case CTM_HOMEFS_LOST:
+		return ctm_ipc_next_lost(&arg->type, &arg->handle, &arg->gpid) ? 0 : -ENOENT;
+	}
+	return -EINVAL;
+}
+
+void ctm_homefs_wake(void)
+{
+	wake_up_all(&streams_wait);
+}
+
 static long listener_ioctl(struct file *f, unsigned int nr, unsigned long uarg)
 {
-	return ctm_homefs_ioctl(f, nr, uarg, accept_stream);
+	return ctm_homefs_ioctl(f, nr, uarg, call_listener);
 }
 
 static __poll_t listener_poll(struct file *f, struct poll_table_struct *pt)
 {
 	poll_wait(f, &streams_wait, pt);
-	return list_empty_careful(&streams) ? 0 : EPOLLIN;
+	return list_empty_careful(&streams) && !ctm_ipc_any_lost() ? 0 : EPOLLIN;
 }
 
 static void count_listeners(int change)
@@ -430,6 +458,10 @@ int ctm_homefs_init(void)
 
 void ctm_homefs_exit(void)
 {
+	struct ctm_homefs lost;
+
 	ctm_channel_serve(CTM_CHANNEL_HOMEFS, NULL);
 	ctm_homefs_mount_exit();
+	while (ctm_ipc_next_lost(&lost.type, &lost.handle, &lost.gpid))
+		;
 }

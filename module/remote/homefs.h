@@ -70,11 +70,53 @@ long ctm_homefs_handle(struct file *f, bool flush);
  * @dentry: the file; its own path is out of date if a program at home has renamed it
  * @buf: room for CTM_PATH_MAX bytes
  * @removed: receives the number of components at the end of the path that were removed
+ * @ino: if not NULL, receives its inode number
  *
  * Context: Sleeps. The relay gives up on a home that is silent for some seconds.
  * Return: the path, which lies in @buf, or ERR_PTR().
  */
-char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed);
+char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed, u64 *ino);
+
+#define CTM_DELETED	" (deleted)"	/* what d_path() appends */
+
+static inline bool ctm_says_deleted(const char *path)
+{
+	size_t len = strlen(path), end = strlen(CTM_DELETED);
+
+	return len > end && !strcmp(path + len - end, CTM_DELETED);
+}
+
+/**
+ * ctm_homefs_getcwd() - getcwd(2) with the path that the directory has at home now
+ * @to: the program's buffer
+ * @room: its size
+ *
+ * Return: as for the system call.
+ */
+long ctm_homefs_getcwd(char __user *to, size_t room);
+
+/**
+ * ctm_homefs_readlink() - readlinkat(2) for a link in /proc that may lead to a file of a view
+ * @dir: the arguments of the system call
+ * @link: the same
+ * @to: the same
+ * @room: the same
+ *
+ * Return: as for the system call.
+ */
+long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size_t room);
+
+/**
+ * ctm_homefs_may_map() - have home report from now on when a writer opens a file of the view
+ * @f: an open regular file that is about to get a shared mapping
+ *
+ * Context: Sleeps.
+ * Return: false if the mapping could miss changes, so that the process has to go home.
+ */
+bool ctm_homefs_may_map(struct file *f);
+
+/** ctm_homefs_wake() - tell the listener that CTM_HOMEFS_LOST has news */
+void ctm_homefs_wake(void);
 
 /**
  * ctm_homefs_users() - count the open files of an inode on this node

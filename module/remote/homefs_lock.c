@@ -352,7 +352,8 @@ static int set_lock(struct ctm_hfile *hf, struct file_lock *fl, u32 type)
 		return -ENOLCK;
 	if (type != F_UNLCK && !(f->f_mode & (type == F_RDLCK ? FMODE_READ : FMODE_WRITE)))
 		return -EBADF;
-	err = vfs_lock_file(f, F_SETLK, fl, NULL);
+	err = ctm_lock_core(fl)->flc_flags & FL_SLEEP ? locks_lock_file_wait(f, fl) :
+	      vfs_lock_file(f, F_SETLK, fl, NULL);
 	/* If the file was closed meanwhile, the close may have missed this lock. */
 	mutex_lock(&hf->watch_lock);
 	gone = hf->gone;
@@ -364,25 +365,28 @@ static int set_lock(struct ctm_hfile *hf, struct file_lock *fl, u32 type)
 
 int ctm_hlock_range(struct ctm_hfile *hf, struct ctm_homefs *arg)
 {
+	bool test = arg->flags & CTM_HOMEFS_TEST;
 	struct file_lock_core *l;
 	struct file_lock *fl;
 	int err;
 
-	if (arg->type > F_UNLCK || arg->pid <= 0 || arg->pid >> OWNER_BITS ||
+	if (arg->type > F_UNLCK || arg->pid < !test || arg->pid >> OWNER_BITS ||
 	    arg->end > OFFSET_MAX || arg->start > arg->end)
 		return -EINVAL;
 	fl = locks_alloc_lock();
 	if (!fl)
 		return -ENOMEM;
 	l = ctm_lock_core(fl);
-	l->flc_flags = FL_POSIX;
-	l->flc_owner = owner_of(hf->rf, arg->pid);
-	l->flc_pid = task_tgid_nr(current);
+	l->flc_flags = FL_POSIX | (arg->flags & CTM_HOMEFS_WAIT ? FL_SLEEP : 0);
+	l->flc_owner = arg->pid ? owner_of(hf->rf, arg->pid) : hf->file;
+	/* A program at home may signal the holder of a lock. The deputy passes that on. */
+	l->flc_pid = (hf->rf->p ? READ_ONCE(ctm_home_server(hf->rf)->deputy_tgid) : 0) ?:
+		     task_tgid_nr(current);
 	l->flc_file = hf->file;
 	l->flc_type = arg->type;
 	fl->fl_start = arg->start;
 	fl->fl_end = arg->end;
-	err = arg->flags & CTM_HOMEFS_TEST ? test_lock(hf, fl, arg) : set_lock(hf, fl, arg->type);
+	err = test ? test_lock(hf, fl, arg) : set_lock(hf, fl, arg->type);
 	locks_free_lock(fl);
 	return err;
 }

@@ -72,9 +72,12 @@ static int lock_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
 {
 	struct file_lock_core *l = ctm_lock_core(*(struct file_lock **)ri->data);
 
-	if (!(int)regs_return_value(regs) && l->flc_type != F_UNLCK &&
-	    l->flc_pid == CTM_VIEW_PID_OFD)
+	if ((int)regs_return_value(regs) || l->flc_type == F_UNLCK)
+		return 0;
+	if (l->flc_pid == CTM_VIEW_PID_OFD)
 		l->flc_flags |= FL_OFDLCK;	/* the kernel then reports pid -1 */
+	else
+		l->flc_flags &= ~FL_OFDLCK;	/* F_OFD_GETLK has set it for the question */
 	return 0;
 }
 
@@ -194,18 +197,21 @@ long ctm_homefs_handle(struct file *f, bool flush)
 	       f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_HANDLE, 1);
 }
 
-char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed)
+char *ctm_homefs_path(struct dentry *dentry, char *buf, u32 *removed, u64 *ino)
 {
 	ssize_t n = __vfs_getxattr(dentry, d_inode(dentry), CTM_VIEW_XATTR_PATH, buf,
-				   CTM_PATH_MAX - 1);
+				   CTM_PATH_MAX - sizeof(CTM_DELETED));
+	char *path = buf + CTM_VIEW_PATH_AT;
 
 	if (n < 0)
 		return ERR_PTR(n);
-	if (n < 2 || buf[1] != '/' || (u8)buf[0] > CTM_REMOVED_MAX)
+	if (n <= CTM_VIEW_PATH_AT || path[0] != '/' || (u8)path[-1] > CTM_REMOVED_MAX)
 		return ERR_PTR(-ESTALE);
 	buf[n] = 0;
-	*removed = (u8)buf[0];
-	return buf + 1;
+	*removed = (u8)path[-1];
+	if (ino)
+		memcpy(ino, buf, sizeof(*ino));
+	return path;
 }
 
 /* ---- tasks ---- */
@@ -217,6 +223,15 @@ static u32 member_pid(struct task_struct *t)
 	struct pid *pid = task_tgid(t);
 
 	return pid && pid->level >= level ? pid->numbers[level].nr : 0;
+}
+
+/* Find a member of @t's capsule. Runs under RCU. */
+static struct task_struct *find_member(struct task_struct *t, u32 nr)
+{
+	unsigned int level = task_active_pid_ns(current)->level + 1;
+	struct pid *pid = task_tgid(t);
+
+	return pid ? pid_task(find_pid_ns(nr, pid->numbers[level].ns), PIDTYPE_PID) : NULL;
 }
 
 static bool locks_open_file(struct task_struct *t)
@@ -249,6 +264,8 @@ int ctm_homefs_task(struct ctm_homefs *arg)
 
 	rcu_read_lock();
 	t = pid_task(find_vpid(arg->pid), PIDTYPE_PID);
+	if (t && arg->start)
+		t = member_pid(t) ? find_member(t, arg->start) : NULL;
 	for (owner = t; t && READ_ONCE(t->files) && member_pid(owner); owner = parent) {
 		parent = rcu_dereference(owner->real_parent);
 		if (READ_ONCE(parent->files) != READ_ONCE(t->files) || !pid_alive(parent))

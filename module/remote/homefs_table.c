@@ -13,6 +13,7 @@
 
 #include "compat/compat.h"
 #include "core/image.h"
+#include "process/sysv.h"
 #include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
 
@@ -174,6 +175,23 @@ static int call_on_file(struct table *t, struct ctm_hfile *hf, struct ctm_homefs
 	return -EINVAL;
 }
 
+static int mark_unsynced(struct table *t, struct ctm_homefs *arg)
+{
+	struct ctm_process *p = t->p;
+
+	if (!p)
+		return -ESRCH;
+	spin_lock(&p->lock);
+	if (arg->flags & CTM_HOMEFS_TEST) {
+		arg->type = !READ_ONCE(p->synced);
+	} else if (arg->type || p->unsynced_by == t->user) {
+		WRITE_ONCE(p->synced, !arg->type);
+		p->unsynced_by = t->user;
+	}
+	spin_unlock(&p->lock);
+	return 0;
+}
+
 static int call_table(void *data, struct ctm_homefs *arg)
 {
 	struct table *t = data;
@@ -183,6 +201,11 @@ static int call_table(void *data, struct ctm_homefs *arg)
 	arg->state = 0;
 	if (arg->op == CTM_HOMEFS_PUT)
 		return put_file(t, arg);
+	if (arg->op == CTM_HOMEFS_UNSYNCED)
+		return mark_unsynced(t, arg);
+	if (arg->op == CTM_HOMEFS_RETURN)
+		return t->p && ctm_ipc_return(t->p, arg->type, arg->handle,
+					      arg->flags & CTM_HOMEFS_TEST) ? 0 : -ENOENT;
 	if (arg->op == CTM_HOMEFS_SWEEP) {
 		sweep_files(t);
 		return 0;

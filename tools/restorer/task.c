@@ -4,9 +4,13 @@
  */
 #include "restore.h"
 #include <asm/errno.h>
+#include <asm/statfs.h>
+#include <linux/magic.h>
 #include <linux/openat2.h>
 #include <linux/prctl.h>
+#include <linux/stat.h>
 
+#define READ_ONLY	1	/* ST_RDONLY */
 #define OOM_ADJ		"oom_score_adj"
 #define DUMP_FILTER	"coredump_filter"
 
@@ -110,6 +114,21 @@ void task_take(struct restore *r, const struct ctm_rec_task *rec)
 		restore_must(r, SYS(setpgid, 0, rec->pgid), "process group %u", rec->pgid);
 }
 
+/* It may have been renamed since the dump. A remote host has its own /dev and local_paths. */
+static void cwd_verify(struct restore *r, const char *path)
+{
+	struct statfs fs;
+	struct statx st;
+
+	restore_must(r, SYS(statx, AT_FDCWD, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_INO, &st),
+		     "working directory %s", path);
+	if (st.stx_ino == r->task->cwd_ino)
+		return;
+	if (r->host < 0 || SYS(statfs, ".", &fs) || fs.f_type == FUSE_SUPER_MAGIC ||
+	    !(fs.f_flags & READ_ONLY || fs.f_type == TMPFS_MAGIC))
+		restore_fail(r, ESTALE, "working directory %s: it was renamed during the move", path);
+}
+
 void task_settle(struct restore *r)
 {
 	char *path = restore_alloc(r, r->task->cwd_len + 1);
@@ -125,6 +144,8 @@ void task_settle(struct restore *r)
 		/* A member that has inherited its directory may have no permission to enter it. */
 		restore_must(r, SYS(chdir, path), "working directory %s", path);
 	}
+	if (path && path[1] && r->task->cwd_ino)	/* "/" has no cached inode number */
+		cwd_verify(r, path);
 	r->cwd = path;
 	SYS(umask, r->task->umask & 0777);
 	limits_prepare(r);

@@ -197,6 +197,8 @@ static void do_fsync(fuse_req_t req, fuse_ino_t id, int data_only, struct fuse_f
 	close(fd);
 	for (struct file *file = node_of(id)->files; !result && file; file = file->next)
 		file_set_dirty(file, false);
+	if (!result)
+		sync_note_fsync(node_of(id));
 	reply_result(req, result);
 }
 

@@ -7,8 +7,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,22 +21,8 @@
 #define OPENING_MS	1000
 #define MISSED_MS	9000	/* the service no longer holds up an opener after this time */
 #define DELETED		" (deleted)"
-#define SYNC_MS		30000	/* the kernel's own default, so that a sync adds little work */
 
 static struct map by_id;
-
-/**
- * struct unsynced - data that a crash of this machine would lose
- * @writes: counts the writes
- * @closed: its value when a file with such data was last closed, or 0
- * @syncing: its value when the running sync began, or 0
- * @due: when to start the next sync, or 0
- * @synced: the running sync has finished
- */
-static struct unsynced {
-	uint64_t writes, closed, syncing, due;
-	atomic_bool synced;
-} unsynced;
 
 /* The file that the restorer is about to open. */
 static struct {
@@ -112,27 +96,31 @@ static bool is_local(int fd)
 	return true;
 }
 
-/* A file without a name needs no guard. */
+/*
+ * Any file that is open for reading and writing has a guard. One that is only read gets it with its
+ * first shared mapping. A file without a name needs none.
+ */
 static void update_guard(struct node *node)
 {
-	struct service_msg message = { .node = node->by_id.key };
-	bool wanted = may_map_shared(node);
+	struct service_msg message = { .type = SERVICE_UNGUARD, .node = node->by_id.key };
+	unsigned int wanted, had = node->guard;
 	int fd;
 
-	if (!wanted && node->guarded) {
-		message.type = SERVICE_UNGUARD;
+	if (!cached_file(node))
+		node_set_mapped(node, false);
+	wanted = may_map_shared(node) ? GUARD_ALL : node->mapped ? GUARD_WRITERS : GUARD_NONE;
+	if (wanted == had || (wanted && (!node->parent || !is_local(node->fd))))
+		return;
+	node->guard = wanted;
+	node->unguarded = false;
+	if (!wanted) {
 		send_with_fd(server.calls, &message, sizeof(message), -1);
-	} else if (wanted && !node->guarded && !node->unguarded && node->parent &&
-		   is_local(node->fd)) {
-		message.type = SERVICE_GUARD;
-		node->unguarded =
-			send_with_fd(server.calls, &message, sizeof(message), node->fd) ||
-			receive_with_fd(server.calls, &message, sizeof(message), &fd) != 1 ||
-			message.error;
-		node->guarded = !node->unguarded;
+		return;
 	}
-	node->guarded &= wanted;
-	node->unguarded &= wanted;
+	message.type = wanted == GUARD_ALL ? SERVICE_GUARD : SERVICE_GUARD_WRITERS;
+	node->unguarded = send_with_fd(server.calls, &message, sizeof(message), node->fd) ||
+			  receive_with_fd(server.calls, &message, sizeof(message), &fd) != 1 ||
+			  message.error;
 }
 
 /* Return FRAME_F_OPENED and FRAME_F_WRITTEN. A file without its guard counts as opened. */
@@ -202,6 +190,27 @@ void files_hint(struct node *node, enum page_use use)
 					   .ino = node->by_ino.key };
 }
 
+/* The module takes a host's equal copy for such a file too. */
+static bool is_system_file(const struct node *node)
+{
+	return !node->uid && !(node->mode & (S_IWGRP | S_IWOTH));
+}
+
+int files_map(struct node *node)
+{
+	if (!cached_file(node))
+		return 0;
+	node_set_mapped(node, true);
+	update_guard(node);
+	files_hint(node, PAGES_VALIDATE);
+	if (may_map_shared(node))	/* the first page fault finds out */
+		return 0;
+	if (server.hint.flags & FRAME_F_WRITTEN)
+		return -EBUSY;
+	return node->parent && (!node->guard || node->unguarded) && !is_system_file(node) ?
+	       -EBUSY : 0;
+}
+
 bool files_conflict(struct node *node)
 {
 	struct stat st;
@@ -233,14 +242,14 @@ void files_opened(uint64_t id)
 {
 	struct node *node = node_of(id);
 
-	if (!node || !node->guarded) {
+	if (!node || !node->guard) {
 		release_opener(id);
 		return;
 	}
 	node->opened_until = now_ms() + OPENING_MS;
 	/* The answer to an earlier check may be older than the job's mapping, so ask once more. */
 	if (node->waiting++ == 0)
-		send_check(node, FRAME_F_OPENED);
+		send_check(node, node->guard == GUARD_ALL ? FRAME_F_OPENED : FRAME_F_WRITTEN);
 }
 
 void files_checked(uint64_t id)
@@ -337,11 +346,8 @@ void file_release(struct file *file)
 	struct node *node = file->node;
 	struct file **at = &node->files;
 
-	if (file->record.dirty_boot == server.boot) {
-		if (!unsynced.closed)
-			link_send(&server.link, FRAME_UNSYNCED, server.boot, NULL, 0);
-		unsynced.closed = unsynced.writes;
-	}
+	if (file->record.dirty_boot == server.boot)
+		sync_note_change(node);
 	homefs_call(server.table, CTM_HOMEFS_DROP, &drop);
 	link_send(&server.link, FRAME_FILE, file->by_id.key, NULL, 0);
 	while (*at != file)
@@ -356,57 +362,27 @@ void file_release(struct file *file)
 
 void file_set_dirty(struct file *file, bool dirty)
 {
-	if (dirty) {
-		file->written = ++unsynced.writes;
-		unsynced.due = unsynced.due ?: now_ms() + SYNC_MS;
-	}
+	if (dirty)
+		file->written = sync_schedule(file->node);
 	if (dirty == !!file->record.dirty_boot)
 		return;
 	file->record.dirty_boot = dirty ? server.boot : 0;
 	report_file(file);
 }
 
-static void *sync_all(void *unused)
-{
-	sync();
-	unsynced.synced = true;
-	return unused;
-}
-
-static void finish_sync(void)
+void files_synced(uint64_t last)
 {
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
 
-		if (file->record.handle && file->written <= unsynced.syncing)
+		if (file->record.handle && file->written <= last)
 			file_set_dirty(file, false);
 	}
-	if (unsynced.closed && unsynced.closed <= unsynced.syncing) {
-		link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0);
-		unsynced.closed = 0;
-	}
-	unsynced.syncing = 0;
-	unsynced.synced = false;
-}
-
-bool files_write_back(void)
-{
-	pthread_t thread;
-
-	if (unsynced.synced)
-		finish_sync();
-	if (!unsynced.syncing && unsynced.due && now_ms() >= unsynced.due &&
-	    !pthread_create(&thread, NULL, sync_all, NULL)) {
-		pthread_detach(thread);
-		unsynced.syncing = unsynced.writes;
-		unsynced.due = 0;
-	}
-	return unsynced.syncing || unsynced.due;
 }
 
 void files_sync(void)
 {
-	/* The shutdown writes the closed files. */
+	/* The shutdown writes the other changes. */
 	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0);
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
@@ -490,6 +466,8 @@ void files_reopen(void)
 				    server.job, file->node->name ?: "?", lost);
 			file->record.handle = 0;
 		}
+		if (!lost && file->record.dirty_boot)
+			file_set_dirty(file, true);
 		file->record.table = server.table_id;
 		report_file(file);
 		update_guard(file->node);
@@ -514,17 +492,20 @@ static unsigned char count_removed(int fd)
 	return count;
 }
 
-int file_path(int fd, char reply[PATH_MAX + 1])
+int file_path(int fd, char reply[CTM_VIEW_PATH_AT + PATH_MAX])
 {
-	long length = checked(readlink(fd_path(fd), reply + 1, PATH_MAX));
+	char *path = reply + CTM_VIEW_PATH_AT, *removed = path - 1;
+	long length = checked(readlink(fd_path(fd), path, PATH_MAX));
 	const long suffix = strlen(DELETED);
+	struct stat st;
 
-	if (length < 0)
-		return (int)length;
-	reply[0] = 0;
-	if (length > suffix && !memcmp(reply + 1 + length - suffix, DELETED, (size_t)suffix))
-		reply[0] = (char)count_removed(fd);
-	return (int)(1 + length - (reply[0] ? suffix : 0));
+	if (length < 0 || fstat(fd, &st))
+		return -errno;
+	memcpy(reply, &st.st_ino, sizeof(uint64_t));
+	*removed = 0;
+	if (length > suffix && !memcmp(path + length - suffix, DELETED, (size_t)suffix))
+		*removed = (char)count_removed(fd);
+	return (int)(CTM_VIEW_PATH_AT + length - (*removed ? suffix : 0));
 }
 
 /* ---- files of an earlier host ---- */

@@ -4,10 +4,14 @@
  * at home and stay held while the job moves.
  *
  * The relay has replaced each lock owner by the pid of the member, or by 0 for a lock of the open
- * file description. This server must not block, so a request that waits is tried again and again.
+ * file description. The main thread must not block. A member's request therefore waits in a thread
+ * of its own, so that the kernel detects deadlocks. Other requests are tried again and again.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -17,25 +21,46 @@
 #define RETRY_FIRST_MS	2
 #define RETRY_LAST_MS	32
 #define RANGE_END	INT64_MAX
+#define STACK_SIZE	(64 << 10)
+#define PENDING		1
 
-/* A request to take or release a lock. @operation is that of flock(2), or 0 for a byte range. */
+/**
+ * struct wanted - a request to take or release a lock
+ * @next: in the list of those that wait
+ * @req: the request
+ * @unique: its number
+ * @file: the FUSE file handle
+ * @owner: the member, or 0 for the open file
+ * @range: of a byte-range lock
+ * @operation: that of flock(2), or 0 for a byte range
+ * @has_thread: @thread waits for it
+ * @thread: that thread
+ * @handle: for the thread: the file in the table
+ * @interrupted: the thread is to give up
+ * @result: from the thread: PENDING, 0 or -errno
+ */
 struct wanted {
 	struct wanted *next;
 	fuse_req_t req;
 	uint64_t unique, file, owner;
 	struct flock range;
 	int operation;
+	bool has_thread;
+	pthread_t thread;
+	uint64_t handle;
+	atomic_bool interrupted;
+	atomic_long result;
 };
 
 static struct wanted *waiting;
 static uint64_t next_retry;
 static unsigned int interval_ms;
 
-static long lock_for_member(const struct file *file, uint64_t owner, struct flock *range, bool test)
+static long lock_range(uint64_t handle, uint64_t owner, struct flock *range, uint32_t flags)
 {
 	struct ctm_homefs lock = {
-		.flags = test ? CTM_HOMEFS_TEST : 0,
-		.handle = file->record.handle,
+		.flags = flags,
+		.handle = handle,
 		.pid = (int32_t)owner,
 		.type = (uint32_t)range->l_type,
 		.start = (uint64_t)range->l_start,
@@ -43,7 +68,7 @@ static long lock_for_member(const struct file *file, uint64_t owner, struct floc
 	};
 	long result = homefs_call(server.table, CTM_HOMEFS_LOCK, &lock);
 
-	if (!result && test)
+	if (!result && flags & CTM_HOMEFS_TEST)
 		*range = (struct flock){
 			.l_type = (short)lock.type, .l_pid = lock.pid, .l_start = (off_t)lock.start,
 			.l_len = lock.end == RANGE_END ? 0 : (off_t)(lock.end - lock.start + 1),
@@ -61,18 +86,49 @@ static long try_lock(struct wanted *w, bool test)
 		return -EIO;
 	if (!test)
 		node_set_locked(file->node);
-	if (w->owner)
-		return lock_for_member(file, w->owner, &w->range, test);
+	if (w->owner || test)
+		return lock_range(file->record.handle, w->owner, &w->range,
+				  test ? CTM_HOMEFS_TEST : 0);
 	fd = file_fd(file);
 	if (fd < 0)
 		return fd;
 	w->range.l_pid = 0;
 	result = checked(w->operation ? flock(fd, w->operation | LOCK_NB) :
-			 fcntl(fd, test ? F_OFD_GETLK : F_OFD_SETLK, &w->range));
+			 fcntl(fd, F_OFD_SETLK, &w->range));
 	close(fd);
-	if (w->range.l_pid > 0)		/* not a pid of the capsule */
-		w->range.l_pid = 0;
 	return result;
+}
+
+static void *await_lock(void *argument)
+{
+	struct wanted *w = argument;
+	long result = -EINTR;
+
+	while (result == -EINTR && !w->interrupted)
+		result = lock_range(w->handle, w->owner, &w->range, CTM_HOMEFS_WAIT);
+	w->result = result;
+	server_wake();
+	return NULL;
+}
+
+static void ignore_signal(int signal)
+{
+	(void)signal;
+}
+
+/* Without a thread the request is still granted in time, but a deadlock goes unnoticed. */
+static void start_thread(struct wanted *w)
+{
+	const struct sigaction interrupt = { .sa_handler = ignore_signal };
+	pthread_attr_t attributes;
+
+	sigaction(SIGUSR1, &interrupt, NULL);
+	w->handle = file_of(w->file)->record.handle;
+	w->result = PENDING;
+	pthread_attr_init(&attributes);
+	pthread_attr_setstacksize(&attributes, STACK_SIZE);
+	w->has_thread = !pthread_create(&w->thread, &attributes, await_lock, w);
+	pthread_attr_destroy(&attributes);
 }
 
 static void lock_or_wait(struct wanted *w, bool wait)
@@ -91,6 +147,8 @@ static void lock_or_wait(struct wanted *w, bool wait)
 	*at = must_alloc(sizeof(*w));
 	**at = *w;
 	(*at)->unique = server.unique;
+	if (w->owner)
+		start_thread(*at);
 }
 
 static void end_wait(struct wanted **at, long result)
@@ -98,6 +156,8 @@ static void end_wait(struct wanted **at, long result)
 	struct wanted *w = *at;
 
 	*at = w->next;
+	if (w->has_thread)
+		pthread_join(w->thread, NULL);
 	reply_result(w->req, result);
 	free(w);
 }
@@ -105,30 +165,34 @@ static void end_wait(struct wanted **at, long result)
 int locks_retry(void)
 {
 	uint64_t now = now_ms();
+	bool due = now >= next_retry, polling = false;
 
-	if (waiting && now >= next_retry) {
-		for (struct wanted **at = &waiting; *at; ) {
-			long result = try_lock(*at, false);
+	for (struct wanted **at = &waiting, *w; (w = *at); ) {
+		long result = w->has_thread ? w->result : w->interrupted ? -EINTR :
+			      due ? try_lock(w, false) : PENDING;
 
-			if (result == -EAGAIN)
-				at = &(*at)->next;
-			else
-				end_wait(at, result);
+		if (result != PENDING && (w->has_thread || result != -EAGAIN)) {
+			end_wait(at, result);
+			continue;
 		}
+		/* The signal may come before the thread waits, so repeat it. */
+		if (w->has_thread && w->interrupted)
+			pthread_kill(w->thread, SIGUSR1);
+		polling |= !w->has_thread || w->interrupted;
+		at = &w->next;
+	}
+	if (due) {
 		next_retry = now + interval_ms;
 		interval_ms = interval_ms < RETRY_LAST_MS ? 2 * interval_ms : interval_ms;
 	}
-	return waiting ? (int)(next_retry - now) : -1;
+	return polling ? (int)(next_retry - now) : -1;
 }
 
 void locks_interrupt(uint64_t unique)
 {
-	struct wanted **at = &waiting;
-
-	while (*at && (*at)->unique != unique)
-		at = &(*at)->next;
-	if (*at)
-		end_wait(at, -EINTR);
+	for (struct wanted *w = waiting; w; w = w->next)
+		if (w->unique == unique)
+			w->interrupted = true;
 }
 
 static void do_getlk(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info,
@@ -171,7 +235,7 @@ static void do_flush(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 
 	(void)id;
 	if (file && info->lock_owner)
-		lock_for_member(file, info->lock_owner, &all, false);
+		lock_range(file->record.handle, info->lock_owner, &all, 0);
 	next_retry = 0;
 	reply_result(req, 0);
 }

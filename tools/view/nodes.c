@@ -141,6 +141,7 @@ static void report_node(const struct node *node)
 	*record = (struct node_record){
 		.parent = node->parent ? node->parent->by_id.key : 0, .ino = node->by_ino.key,
 		.born_ns = node->born_ns, .type = node->mode & S_IFMT, .locked = node->locked,
+		.mapped = node->mapped,
 	};
 	strcpy(record->name, node->name ?: "");
 }
@@ -235,6 +236,14 @@ void node_set_locked(struct node *node)
 	if (node->locked)
 		return;
 	node->locked = true;
+	report_node(node);
+}
+
+void node_set_mapped(struct node *node, bool mapped)
+{
+	if (node->mapped == mapped)
+		return;
+	node->mapped = mapped;
 	report_node(node);
 }
 
@@ -412,6 +421,7 @@ void node_restore(uint64_t id, const struct node_record *record, size_t size)
 	node->users = NEVER_FORGOTTEN;		/* the count of its lookups is lost */
 	node->born_ns = record->born_ns;
 	node->locked = record->locked;
+	node->mapped = record->mapped;
 	node->stale = true;
 	node->name = strcpy(must_alloc(size), record->name);
 	node->mount = record->parent;		/* until nodes_connect() */

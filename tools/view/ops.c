@@ -297,6 +297,8 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 		reply_value(req, adopt_begin(name + strlen(VIEW_ADOPT), value), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_PATH))
 		reply_value(req, file_path(fd, value), room);
+	else if (!strcmp(name, CTM_VIEW_XATTR_MAP))
+		reply_value(req, files_map(node_of(id)), room);
 	else
 		reply_value(req, checked(getxattr(fd_path(fd), name, value, sizeof(value))), room);
 }

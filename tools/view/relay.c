@@ -209,7 +209,7 @@ static void answer_keepers(void)
 			offered = true;
 			keeper->state = KEEPER_MOUNTS;
 			send_with_fd(keeper->fd, &offer, sizeof(offer), relay.fuse);
-		} else if (keeper->state == KEEPER_SETTLES &&
+		} else if (keeper->state == KEEPER_SETTLES && sysv_send(keeper->pid) &&
 			   (requests_settled() ||
 			    (requests_stalled(WAITING_MS) && relay_abandoned()))) {
 			const struct view_msg reply = { .type = VIEW_SETTLE,
@@ -221,18 +221,29 @@ static void answer_keepers(void)
 	}
 }
 
-static void set_waiting(bool waiting)
+/* Set a property of all jobs, unless *@last says that they have this value. */
+static void set_property(enum ctm_property property, unsigned int value, unsigned int *last)
 {
-	static bool was_waiting;
 	uint64_t *gpids;
 
-	if (waiting == was_waiting)
+	if (value == *last)
 		return;
-	was_waiting = waiting;
 	relay_jobs(&gpids, NULL);
 	for (const uint64_t *gpid = gpids; *gpid; gpid++)
-		continuum_set(relay.device, *gpid, CTM_SET_WAITING, waiting, NULL);
+		continuum_set(relay.device, *gpid, property, value, NULL);
+	if (gpids[0] || !value)
+		*last = value;
 	free(gpids);
+}
+
+/* The module has to know of a loss, because the job may end on another node. */
+static void report_state(void)
+{
+	static unsigned int waiting, loss;
+
+	set_property(CTM_SET_WAITING, !relay.ready && requests_stalled(WAITING_MS), &waiting);
+	set_property(CTM_SET_LOSS, relay.lost ? CTM_LOSS_LIKELY :
+		     relay.unsynced && !relay.ready ? CTM_LOSS_UNKNOWN : CTM_LOSS_NONE, &loss);
 }
 
 /* ---- the connection ---- */
@@ -319,33 +330,37 @@ static void keep_connected(uint64_t now)
 static void handle_frame(const struct frame_head *head, void *data)
 {
 	static bool begun;	/* the present server has sent FRAME_READY */
-	static uint64_t unsynced;
 
 	relay.heard = now_ms();
 	switch (head->type) {
 	case FRAME_HELLO:
 		relay.expired = false;
 		begun &= !(head->flags & FRAME_F_FRESH);
-		if (head->flags & FRAME_F_FRESH)
+		if (head->flags & FRAME_F_FRESH) {
 			requests_replay();
+			sysv_server_replaced();
+		}
 		relay.ready = begun;
 		break;
 	case FRAME_READY:
 		if (!started)
 			mounts_in_common(data, head->size, offer.text);
-		if (unsynced && unsynced != head->node) {
-			log_warning("process %s will end as if by SIGBUS: data of files that it has closed may have been lost when its home crashed",
+		if (relay.unsynced && relay.unsynced != head->node) {
+			log_warning("process %s will end as if by SIGBUS: its last changes to files may have been lost when its home crashed",
 				    relay.job);
 			relay.lost = true;
 		}
 		records_drop_kept();
-		unsynced = 0;
+		relay.unsynced = 0;
 		started = true;
 		begun = true;
 		relay.ready = true;
 		break;
 	case FRAME_UNSYNCED:
-		unsynced = head->node;
+		relay.unsynced = head->node;
+		break;
+	case FRAME_OBJECT:
+		sysv_confirmed();
 		break;
 	case FRAME_FUSE:
 		requests_take_reply(head, data);
@@ -439,7 +454,7 @@ static int do_chores(void)
 		next_watch = now + WATCH_MS;
 		watching = requests_watch();
 		requests_note_running();
-		set_waiting(!relay.ready && requests_stalled(WAITING_MS));
+		report_state();
 		if (!keeper_count && requests_stalled(ABANDON_MS))
 			finish();
 	}
@@ -450,7 +465,8 @@ static int do_chores(void)
 	}
 	link_flush(&relay.link);
 	keep_connected(now);
-	return soon ? 1 : watching || !relay.ready || !relay.has_run ? WATCH_MS : -1;
+	return soon ? 1 :
+	       watching || !relay.ready || !relay.has_run || sysv_is_sending() ? WATCH_MS : -1;
 }
 
 enum { FUSE, STREAM, FINISHED, SERVICE, KEEPERS };

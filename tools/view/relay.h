@@ -9,6 +9,7 @@
  *   records.c   the server's records, kept for its successor
  *   tasks.c     what /proc says about the task behind a request
  *   recall.c    cached pages; bringing the job home when it shares a mapped file
+ *   sysv_send.c the System V objects of a job that has died
  *
  * One thread does all of this. Only calls that wait for the network or for the view itself run in
  * other threads (see run_aside()).
@@ -37,8 +38,9 @@
  * @has_run: the restore has been committed
  * @said_bye: the last server has ended in order
  * @expired: home has been away for longer than home_timeout
- * @lost: changes to a mapped file could not be written
+ * @lost: changes to files were lost
  * @heard: when the last frame arrived
+ * @unsynced: the boot of home that has unwritten changes of the job, or 0
  */
 struct relay {
 	struct link link;
@@ -47,7 +49,7 @@ struct relay {
 	char job[80];
 	uint32_t uid;
 	bool shared, devices, mounting, ready, has_run, said_bye, expired, lost;
-	uint64_t heard;
+	uint64_t heard, unsynced;
 };
 
 extern struct relay relay;
@@ -123,8 +125,8 @@ uint32_t task_lock_owner(uint32_t tid, uint64_t table, uint64_t file, bool locki
 void task_closed(uint64_t table, uint64_t file);
 /* Has the file locks under a number that no member would find on another node? */
 bool task_locks_orphaned(uint64_t file);
-/* Return this node's pid of the process that had this number lately, or 0. */
-uint32_t task_of_lock_owner(uint32_t owner);
+/* Return this node's pid of the process that has this number, or 0. @tid is the task that asks. */
+uint32_t task_of_lock_owner(uint32_t tid, uint32_t owner);
 /* Is the task asking for a lock of an open file description? */
 bool task_locks_file(uint32_t tid);
 bool task_is_killed(uint32_t tid);
@@ -145,5 +147,14 @@ void recall_forget_checks(void);
 bool recall_continue(void);
 /* Changes to a mapped file are lost. The job gets SIGBUS, as it would from a full disk. */
 void recall_report_loss(int error);
+
+/* ---- sysv_send.c ---- */
+
+/* Send more of the objects of the job that this keeper had. Return true once that is over. */
+bool sysv_send(pid_t keeper);
+bool sysv_is_sending(void);
+/* Handle the server's FRAME_OBJECT. */
+void sysv_confirmed(void);
+void sysv_server_replaced(void);
 
 #endif /* VIEW_RELAY_H */

@@ -395,7 +395,7 @@ static void inspect_reply(const struct request *request, struct fuse_out_header 
 	if (in->opcode == FUSE_LOOKUP && size == sizeof(struct fuse_entry_out))
 		note_entry(in, (void *)(out + 1));
 	if (in->opcode == FUSE_GETLK && size == sizeof(*lock))
-		lock->lk.pid = task_of_lock_owner(lock->lk.pid);
+		lock->lk.pid = task_of_lock_owner(in->pid, lock->lk.pid);
 	if (in->opcode == FUSE_INIT) {
 		frame_put(init);
 		init = frame_new(FRAME_FUSE, in, in->len);
@@ -405,7 +405,8 @@ static void inspect_reply(const struct request *request, struct fuse_out_header 
 /* A purge waits for locked pages, and these requests are made with one locked. */
 static bool may_purge(const struct fuse_in_header *in)
 {
-	return in->opcode == FUSE_GETATTR || (in->opcode == FUSE_WRITE && !is_writeback(in));
+	return in->opcode == FUSE_GETATTR || in->opcode == FUSE_GETXATTR ||
+	       (in->opcode == FUSE_WRITE && !is_writeback(in));
 }
 
 void requests_take_reply(const struct frame_head *head, struct fuse_out_header *out)
@@ -494,7 +495,7 @@ void requests_replay(void)
 	/* Each server has its own range of ids, because the kernel may know some that have no
 	 * record. */
 	link_send(&relay.link, FRAME_BEGIN, ++servers << 40, NULL, 0)->head.flags =
-		relay.devices ? FRAME_F_DEVICES : 0;
+		(relay.devices ? FRAME_F_DEVICES : 0) | (relay.unsynced ? FRAME_F_UNSYNCED : 0);
 	if (relay.has_run && relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS)
 		link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
 	for (struct request **request = list; *request; request++)

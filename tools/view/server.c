@@ -15,7 +15,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/fsuid.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/syscall.h>
@@ -38,6 +40,8 @@ static struct fuse_session *session;
 static bool has_groups;		/* FRAME_CREDS has been applied */
 static bool is_shared;
 static uint32_t opcode;		/* of the request that is being executed */
+static const struct fuse_in_header *request;
+static int wake;		/* an eventfd */
 static uint32_t kernel_flags;	/* from its FUSE_INIT */
 
 /* ---- credentials ---- */
@@ -90,7 +94,7 @@ static void take_credentials(const struct creds_frame *creds, size_t size)
 			 setgroups(count, creds->groups) ||
 			 setresgid(creds->gid, creds->gid, creds->gid) || set_capabilities(0, 0);
 	} else {
-		/* The C library would wait for the thread of files_write_back(). */
+		/* The C library would wait for the other threads. */
 		failed = raise_capabilities(UINT64_MAX) ||
 			 syscall(SYS_setgroups, count, creds->groups);
 		setfsgid(creds->gid);
@@ -116,12 +120,43 @@ static void enter_cgroup(uint64_t id)
 
 /* ---- libfuse ---- */
 
+/* The request has succeeded with this @reply. Open files account for their own data. */
+static void note_changes(const void *reply)
+{
+	const void *argument = request + 1;
+
+	switch (opcode) {
+	case FUSE_CREATE:	/* a sync of the new file writes its name too */
+		sync_note_change(node_of(((const struct fuse_entry_out *)reply)->nodeid));
+		return;
+	case FUSE_OPEN:
+		if (((const struct fuse_open_in *)argument)->flags & O_TRUNC)
+			break;
+		return;
+	case FUSE_IOCTL:
+		if (_IOC_DIR(((const struct fuse_ioctl_in *)argument)->cmd) & _IOC_WRITE)
+			break;
+		return;
+	case FUSE_RENAME: case FUSE_RENAME2:
+		sync_note_change(node_of(((const struct fuse_rename_in *)argument)->newdir));
+		break;
+	case FUSE_MKNOD: case FUSE_MKDIR: case FUSE_SYMLINK: case FUSE_LINK: case FUSE_UNLINK:
+	case FUSE_RMDIR: case FUSE_SETATTR: case FUSE_SETXATTR: case FUSE_REMOVEXATTR:
+		break;
+	default:
+		return;
+	}
+	sync_note_change(node_of(request->nodeid));
+}
+
 static ssize_t send_reply(int fd, struct iovec *iov, int count, void *data)
 {
 	size_t size = 0, at = 0;
 	struct frame *frame;
 
 	(void)fd, (void)data;
+	if (opcode && !((struct fuse_out_header *)iov[0].iov_base)->error)
+		note_changes(iov[count - 1].iov_base);
 	for (int i = 0; i < count; i++)
 		size += iov[i].iov_len;
 	frame = link_send(&server.link, FRAME_FUSE, server.hint.node, NULL, size);
@@ -166,12 +201,16 @@ static void execute_request(struct fuse_in_header *in, size_t size)
 
 	if (size < sizeof(*in) || in->len != size)
 		return;
+	if (server.begun && !server.runs)	/* the job still ran when this server began */
+		sync_inherit(false);
+	request = in;
 	opcode = in->opcode;
 	server.unique = in->unique;
 	if (opcode == FUSE_INIT && size >= sizeof(*in) + FUSE_COMPAT_INIT_OUT_SIZE * 2)
 		kernel_flags = ((struct fuse_init_in *)(in + 1))->flags;
 	if (opcode == FUSE_INTERRUPT && size >= sizeof(*in) + sizeof(struct fuse_interrupt_in)) {
 		locks_interrupt(((struct fuse_interrupt_in *)(in + 1))->unique);
+		opcode = 0;
 		return;
 	}
 	/* libfuse knows this request only from version 3.17 on. The kernel sends the name "/". */
@@ -194,6 +233,8 @@ static void begin(const struct frame_head *head)
 	while (server.mounts[size - 1])
 		size += strlen(server.mounts + size - 1) + 1;
 	link_send(&server.link, FRAME_READY, server.boot, server.mounts, size);
+	server.begun = true;
+	sync_inherit(head->flags & FRAME_F_UNSYNCED);
 }
 
 static void note_running(void)
@@ -202,6 +243,7 @@ static void note_running(void)
 
 	server.runs = true;
 	homefs_call(server.table, CTM_HOMEFS_SWEEP, &sweep);
+	sync_inherit(false);
 }
 
 static void handle_frame(const struct frame_head *head, void *data)
@@ -231,6 +273,9 @@ static void handle_frame(const struct frame_head *head, void *data)
 		break;
 	case FRAME_CHECKED:
 		files_checked(head->node);
+		break;
+	case FRAME_OBJECT:
+		sysv_take(head, data);
 		break;
 	case FRAME_BYE:
 		exit(0);
@@ -279,7 +324,12 @@ static void read_news(void)
 
 /* ---- the main loop ---- */
 
-enum { STREAM, NEWS, SIGNALS, TABLE, POLLED };
+enum { STREAM, NEWS, SIGNALS, TABLE, WAKE, POLLED };
+
+void server_wake(void)
+{
+	eventfd_write(wake, 1);
+}
 
 /* Return the milliseconds until this is due again, or -1. */
 static int do_chores(void)
@@ -289,7 +339,7 @@ static int do_chores(void)
 	uint64_t now = now_ms();
 	int wait = locks_retry();
 	bool trimming = nodes_trim();
-	bool unsynced = files_write_back();
+	bool unsynced = sync_continue();
 
 	if (now >= next_poll) {
 		watching = !server.link.up || !server.runs || files_poll();
@@ -308,6 +358,7 @@ static _Noreturn void serve(int signals)
 	for (;;) {
 		int wait = do_chores();
 		struct pollfd polls[POLLED];
+		eventfd_t count;
 
 		link_flush(&server.link);
 		polls[STREAM] = (struct pollfd){ .fd = server.link.fd,
@@ -316,8 +367,11 @@ static _Noreturn void serve(int signals)
 		polls[SIGNALS] = (struct pollfd){ .fd = signals, .events = POLLIN };
 		polls[TABLE] = (struct pollfd){ .fd = server.link.fd < 0 ? server.table : -1,
 						.events = POLLIN };
+		polls[WAKE] = (struct pollfd){ .fd = wake, .events = POLLIN };
 		if (poll(polls, POLLED, wait) <= 0)
 			continue;
+		if (polls[WAKE].revents)
+			eventfd_read(wake, &count);
 		if (polls[TABLE].revents || server.link.queued > QUEUED_MAX)
 			exit(0);
 		if (polls[SIGNALS].revents)
@@ -368,7 +422,9 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	is_shared = stream->flags & CTM_HOMEFS_SHARED;
 	mounts_describe(server.mounts, sizeof(server.mounts));
 	enter_cgroup(stream->cgroup);
-	result = open_table(stream) ?: become_user(stream->uid) ?: nodes_init() ?: start_session();
+	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	result = wake < 0 ? -errno :
+		 open_table(stream) ?: become_user(stream->uid) ?: nodes_init() ?: start_session();
 	if (result) {
 		log_error("process %s: its file server cannot start: %s", server.job,
 			  strerror(-result));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The file server of one session. It runs at home, in one thread, with the job's credentials.
+ * The file server of one session. It runs at home, with the job's credentials. One thread does all
+ * but the waiting for locks and for the disk.
  *
  *   server.c   the session, the credentials and the main loop
  *   nodes.c    the inodes that the host's kernel knows
@@ -9,6 +10,8 @@
  *   ops.c      the FUSE operations on names and attributes
  *   file_ops.c the FUSE operations on open files
  *   locks.c    file locks
+ *   sync.c     changes that a crash would lose
+ *   sysv_take.c the System V objects of a job that has died
  *
  * The host caches no name and no attribute that a user can change, so each call of the job sees
  * what a call at home would. It caches pages, and asks for the attributes before each read.
@@ -46,7 +49,8 @@
  * @ctime: the same
  * @stale: those pages may be out of date although the times are the same
  * @locked: the job may hold locks on it
- * @guarded: the service holds up others that open it
+ * @mapped: the job may have a shared mapping of it
+ * @guard: which processes the service should hold up when they open it
  * @unguarded: it needs a guard that the service could not give
  * @opened_until: until then, assume that another process is about to have it open
  * @unchecked: FRAME_CHECKs that are unanswered
@@ -69,7 +73,8 @@ struct node {
 	uint64_t used;
 	struct file *files;
 	struct timespec mtime, ctime;
-	bool stale, locked, guarded, unguarded;
+	bool stale, locked, mapped, unguarded;
+	enum { GUARD_NONE, GUARD_WRITERS, GUARD_ALL } guard;
 	uint64_t opened_until;
 	unsigned int unchecked;
 	uint64_t checking_since;
@@ -106,6 +111,7 @@ struct file {
  * @news: the same
  * @next_id: for the next node or open file
  * @devices: put device numbers into st_blocks
+ * @begun: FRAME_BEGIN has been answered
  * @runs: the restore has been committed
  * @unique: of the request that is being executed
  * @hint: for the next reply: the flags, node and ino of its frame
@@ -120,13 +126,16 @@ struct server {
 	uint64_t table_id, boot;
 	int calls, news;
 	uint64_t next_id;
-	bool devices, runs;
+	bool devices, begun, runs;
 	uint64_t unique;
 	struct frame_head hint;
 	char mounts[16 * VIEW_TEXT_MAX];
 };
 
 extern struct server server;
+
+/* End the main loop's wait. For other threads. */
+void server_wake(void);
 
 /* The path by which a descriptor's file can be named. It lasts until the end of the block. */
 #define fd_path(fd)	format_fd_path(fd, (char[32]){ 0 })
@@ -157,6 +166,7 @@ void node_put(struct node *node, uint64_t count);
 /* Call after a change to node->files. */
 void node_files_changed(struct node *node);
 void node_set_locked(struct node *node);
+void node_set_mapped(struct node *node, bool mapped);
 /* Close descriptors that have not been used lately. Return true if more will have to be. */
 bool nodes_trim(void);
 /* Take over a record of an earlier server. Call nodes_connect() after the last. */
@@ -184,11 +194,13 @@ void file_release(struct file *file);
 /* Does the host read and write it without its page cache? */
 bool file_bypasses_cache(const struct file *file);
 /* Store the value of CTM_VIEW_XATTR_PATH for @fd. Return its size, or -errno. */
-int file_path(int fd, char reply[PATH_MAX + 1]);
+int file_path(int fd, char reply[CTM_VIEW_PATH_AT + PATH_MAX]);
+/* Handle CTM_VIEW_XATTR_MAP. Return 0 or -EBUSY. */
+int files_map(struct node *node);
 /* Note that the file has, or no longer has, data that is only in this machine's memory. */
 void file_set_dirty(struct file *file, bool dirty);
-/* Write such data to disk in the background when it is old. Return false if there is none. */
-bool files_write_back(void);
+/* The writes up to the number @last are on disk. */
+void files_synced(uint64_t last);
 /* Write all such data to disk, and give the relay copies of the temporary files. */
 void files_sync(void);
 /* Take over a record of an earlier server. Call files_reopen() after the last. */
@@ -235,6 +247,23 @@ void kept_send(const struct file *file);
 void kept_take(uint64_t id, const void *copy, size_t size);
 /* Open and lock a node that has a copy, or make it again. Gives an fd or -errno. */
 int kept_open(struct node *node);
+
+/* ---- sync.c ---- */
+
+/* Have the node's file system written to disk later. Return the number of this change. */
+uint64_t sync_schedule(const struct node *node);
+/* The same for a change that no open file accounts for. @node may be NULL. */
+void sync_note_change(const struct node *node);
+void sync_note_fsync(const struct node *node);
+/* Take over the changes that the job has made on earlier nodes, if it has made any. */
+void sync_inherit(bool certainly);
+/* Start and finish the writing. Return true if this has to be called again after a while. */
+bool sync_continue(void);
+
+/* ---- sysv_take.c ---- */
+
+/* Handle a FRAME_OBJECT. */
+void sysv_take(const struct frame_head *head, const struct object_frame *object);
 
 /* ---- ops.c, file_ops.c, locks.c ---- */
 

@@ -8,7 +8,8 @@
  * It also guards the files that such jobs could have mapped for writing. fanotify holds up any
  * other process that opens one, until the job's host has confirmed that the file is not mapped, or
  * has frozen the job and written its changes back. This is done here and not in the server, because
- * a user can stop the server: no open waits longer than GUARD_MS.
+ * a user can stop the server: no open waits longer than GUARD_MS. A file that a job has mapped only
+ * for reading is guarded against writers, who wait at most FOREIGN_MS if it is another user's.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -18,6 +19,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/fanotify.h>
+#include <sys/ipc.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -28,10 +30,12 @@
 #include <unistd.h>
 
 #include "common/descriptors.h"
+#include "lib/continuum.h"
 #include "mounts.h"
 #include "service.h"
 
 #define GUARD_MS	10000
+#define FOREIGN_MS	1000
 #define GUARDS_MAX	16384	/* for each user */
 #define STOP_MS		5000
 
@@ -55,6 +59,8 @@ struct guard {
 	struct child *server;
 	dev_t device;
 	int fd;
+	bool writers_only;
+	unsigned int limit_ms;
 	uint64_t asked, answered;	/* numbers of SERVICE_OPENED messages */
 	uint64_t due;			/* when the oldest unanswered one is given up */
 };
@@ -132,7 +138,7 @@ static bool may_guard(uint32_t uid)
 }
 
 /* Return 0 or a positive errno. The server passes only files of local file systems. */
-static int add_guard(struct child *server, uint64_t node, int fd)
+static int add_guard(struct child *server, uint64_t node, int fd, bool writers_only)
 {
 	struct guard *guard;
 	struct stat st;
@@ -147,6 +153,9 @@ static int add_guard(struct child *server, uint64_t node, int fd)
 	guard->server = server;
 	guard->device = st.st_dev;
 	guard->fd = fd;
+	guard->writers_only = writers_only;
+	guard->limit_ms = writers_only && server->uid && server->uid != st.st_uid ? FOREIGN_MS :
+										    GUARD_MS;
 	map_add(&server->guards, &guard->by_node, node);
 	map_add(&service.guards, &guard->by_inode, st.st_ino);
 	return 0;
@@ -196,9 +205,11 @@ static void release_openers(void)
 static void take_opener(const struct fanotify_event_metadata *event)
 {
 	struct opener *opener = must_alloc(sizeof(*opener));
+	struct ctm_homefs users = { .fd = event->fd };
 	struct stat st = { 0 };
 
 	fstat(event->fd, &st);
+	homefs_call(service.listener.fd, CTM_HOMEFS_USERS, &users);
 	*opener = (struct opener){
 		service.openers, event->fd, event->pid, st.st_dev, st.st_ino, now_ms() + GUARD_MS,
 	};
@@ -206,11 +217,11 @@ static void take_opener(const struct fanotify_event_metadata *event)
 	for (struct guard *guard = NULL; (guard = next_guard(st.st_dev, st.st_ino, guard)); ) {
 		struct service_msg message = { .type = SERVICE_OPENED, .node = guard->by_node.key };
 
-		if (guard->server->pid == event->pid ||
+		if (guard->server->pid == event->pid || (guard->writers_only && !users.state) ||
 		    send_with_fd(guard->server->news.fd, &message, sizeof(message), -1))
 			continue;
 		if (guard->answered == guard->asked++)
-			guard->due = opener->due;
+			guard->due = now_ms() + guard->limit_ms;
 	}
 }
 
@@ -256,12 +267,13 @@ static void read_call(struct watch *watch)
 	if (result <= 0)
 		return;
 	entry = map_find(&child->guards, message.node, NULL);
-	if (entry)
+	if (message.type != SERVICE_UNGUARD)
+		message.error = fd < 0 ? EMFILE :
+			(uint32_t)add_guard(child, message.node, fd, message.type != SERVICE_GUARD);
+	if (entry)			/* only now, so that the file keeps its mark */
 		remove_guard(entry);
-	if (message.type == SERVICE_GUARD) {
-		message.error = fd < 0 ? EMFILE : (uint32_t)add_guard(child, message.node, fd);
+	if (message.type != SERVICE_UNGUARD)
 		send_with_fd(watch->fd, &message, sizeof(message), -1);
-	}
 }
 
 static void read_answer(struct watch *watch)
@@ -279,7 +291,7 @@ static void read_answer(struct watch *watch)
 		return;
 	guard = container_of(entry, struct guard, by_node);
 	guard->answered += guard->answered < guard->asked;
-	guard->due = now_ms() + GUARD_MS;
+	guard->due = now_ms() + guard->limit_ms;
 }
 
 static struct child *find_child(bool server, uint64_t session, uint32_t uid)
@@ -330,6 +342,21 @@ static int fork_child(bool server, uint64_t session, uint32_t uid, int ends[2])
 	return 1;
 }
 
+/* Their old contents would be wrong. Programs expect such objects to vanish in a crash. */
+static void remove_lost_objects(int listener)
+{
+	for (struct ctm_homefs lost = { 0 }; !homefs_call(listener, CTM_HOMEFS_LOST, &lost); ) {
+		bool segment = lost.type == CTM_HOMEFS_SEGMENT;
+		char job[CONTINUUM_GPID_MAX];
+
+		if (!(segment ? lent_ipc(SYS_shmctl, lost.handle, IPC_RMID, 0, 0) :
+				lent_ipc(SYS_semctl, lost.handle, 0, IPC_RMID, 0)))
+			log_warning("process %s: System V %s %d removed: the contents were lost with it on another node",
+				    continuum_gpid_print(lost.gpid, job),
+				    segment ? "shared memory" : "semaphores", (int)lost.handle);
+	}
+}
+
 static void accept_stream(struct watch *watch)
 {
 	const struct service_msg message = { .type = SERVICE_STREAM };
@@ -337,8 +364,10 @@ static void accept_stream(struct watch *watch)
 	struct child *server;
 	int ends[2];
 
-	if (homefs_call(watch->fd, CTM_HOMEFS_ACCEPT, &stream))
+	if (homefs_call(watch->fd, CTM_HOMEFS_ACCEPT, &stream)) {
+		remove_lost_objects(watch->fd);
 		return;
+	}
 	server = find_child(true, stream.session, stream.uid);
 	if (server) {
 		send_with_fd(server->news.fd, &message, sizeof(message), stream.fd);

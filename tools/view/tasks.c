@@ -13,7 +13,6 @@
 
 #include "relay.h"
 
-#define OWNERS_KEPT	256
 #define CLAIMS_MAX	65536
 #define NUMBER_MAX	((1u << 22) - 1)	/* the highest pid */
 
@@ -33,10 +32,6 @@ struct claim {
 };
 
 static struct map by_table, by_number;
-
-static struct {
-	uint32_t owner, tgid;
-} owners[OWNERS_KEPT];
 
 /* Return the result of CTM_HOMEFS_TASK, or zeros. */
 static struct ctm_homefs find_task(uint32_t tid)
@@ -99,8 +94,6 @@ uint32_t task_lock_owner(uint32_t tid, uint64_t table, uint64_t file, bool locki
 	uint32_t tgid, number = find_number(tid, table, &tgid);
 	struct claim *claim;
 
-	owners[number % OWNERS_KEPT].owner = number;
-	owners[number % OWNERS_KEPT].tgid = number ? tgid : 0;
 	if (!number || !locking || by_table.count >= CLAIMS_MAX || find_claim(table, file))
 		return number;
 	claim = must_alloc(sizeof(*claim));
@@ -137,11 +130,18 @@ bool task_locks_orphaned(uint64_t file)
 	return false;
 }
 
-uint32_t task_of_lock_owner(uint32_t owner)
+/* A member may have taken its locks on an earlier node. */
+uint32_t task_of_lock_owner(uint32_t tid, uint32_t owner)
 {
+	struct map_entry *entry = map_find(&by_number, owner, NULL);
+	struct ctm_homefs task = { .pid = (int32_t)tid, .start = owner };
+
 	if (owner == UINT32_MAX)
 		return CTM_VIEW_PID_OFD;
-	return owners[owner % OWNERS_KEPT].owner == owner ? owners[owner % OWNERS_KEPT].tgid : 0;
+	if (entry)
+		return container_of(entry, struct claim, by_number)->tgid;
+	return !owner || relay.shared || homefs_call(relay.device, CTM_HOMEFS_TASK, &task) ?
+	       0 : (uint32_t)task.pid;
 }
 
 /* ---- other facts ---- */

@@ -8,7 +8,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/syscall.h>
 #include <sys/types.h>
+#include <unistd.h>
 
 #include <linux/continuum.h>
 
@@ -16,6 +18,10 @@
 
 #define container_of(pointer, type, member) \
 	((type *)((char *)(pointer) - offsetof(type, member)))
+
+/* A system call on a System V object that does not wait for the job that has borrowed it. */
+#define lent_ipc(call, a, b, c, d) \
+	syscall(call, (long)(a), (long)(b), (long)(c), (long)(d), 0l, CTM_IPC_RESTORER)
 
 /* CLOCK_MONOTONIC in milliseconds. */
 uint64_t now_ms(void);

@@ -28,6 +28,7 @@ enum frame_type {
 	FRAME_FILE	= 18,	/* struct file_record of @node; empty if the file is closed */
 	FRAME_BYE	= 19,	/* from the server: no unanswered request has been executed */
 	FRAME_KEPT	= 20,	/* struct kept_file of @node, from a server that stops */
+	FRAME_OBJECT	= 21,	/* struct object_frame; the last is empty, and is echoed */
 	/* to the server */
 	FRAME_BEGIN	= 32,	/* follows the records; @node is the first id that it may assign */
 	FRAME_CREDS	= 33,	/* struct creds_frame */
@@ -38,7 +39,7 @@ enum frame_type {
 				 * @node identifies the boot of its machine
 				 */
 	FRAME_CHECK	= 49,	/* others use @node: the job must not run here with it mapped */
-	FRAME_UNSYNCED	= 50,	/* @node is the boot that has unwritten data of closed files, or 0 */
+	FRAME_UNSYNCED	= 50,	/* @node is the boot that has unwritten changes (sync.c), or 0 */
 	FRAME_RENUMBERED = 51,	/* @node was made again; the payload is its new inode number */
 };
 
@@ -48,6 +49,10 @@ enum frame_type {
 #define FRAME_F_STALE		(1u << 2)	/* its cached pages may be out of date */
 #define FRAME_F_OPENED		(1u << 3)	/* others have it open; the job can write it */
 #define FRAME_F_WRITTEN		(1u << 4)	/* others have it open for writing */
+
+#define FRAME_F_UNSYNCED	(1u << 5)	/* BEGIN: the last server had unwritten changes */
+#define FRAME_F_FIRST		(1u << 6)	/* OBJECT: clear the segment */
+#define FRAME_F_LAST		(1u << 7)	/* OBJECT: the segment is complete */
 
 /**
  * struct frame_head - the start of each frame
@@ -77,12 +82,27 @@ struct creds_frame {
 };
 
 /**
+ * struct object_frame - contents of a System V object, which go home when the job has died
+ * @kind: CTM_HOMEFS_SEGMENT or CTM_HOMEFS_SEMAPHORES
+ * @id: of the object
+ * @offset: of @data in a segment
+ * @data: a part of a segment, or the values of all semaphores
+ */
+struct object_frame {
+	uint32_t kind;
+	int32_t id;
+	uint64_t offset;
+	char data[];
+};
+
+/**
  * struct node_record - how to find a node again
  * @parent: node id of its directory, or 0 if it has no name
  * @ino: inode number
  * @born_ns: creation time, or 0 if the file system has none
  * @type: the S_IFMT bits
  * @locked: 1 if the job may hold locks on it
+ * @mapped: 1 if the job may have a shared mapping of it
  * @name: its name in @parent, with a NUL
  */
 struct node_record {
@@ -90,7 +110,8 @@ struct node_record {
 	uint64_t ino;
 	int64_t born_ns;
 	uint32_t type;
-	uint32_t locked;
+	uint16_t locked;
+	uint16_t mapped;
 	char name[];
 };
 

@@ -530,14 +530,28 @@ struct ctm_tree {
  * @CTM_SET_LEASE: CPU time allowed without useful work, in ms, counted from now; 0 for no lease
  * @CTM_SET_WAITING: 1 while a relay on the host holds a call of the process for its home node, then
  *                   0. See CTM_STATE_WAITING. Needs CAP_SYS_ADMIN, and does not migrate.
+ * @CTM_SET_LOSS: enum ctm_loss, from a relay on the host. Needs CAP_SYS_ADMIN.
  */
 enum ctm_property {
 	CTM_SET_PIN	= 1,
 	CTM_SET_TTL	= 2,
 	CTM_SET_LEASE	= 3,
 	CTM_SET_WAITING	= 4,
+	CTM_SET_LOSS	= 5,
 };
 #define CTM_TTL_MAX	1000000u
+
+/**
+ * enum ctm_loss - whether a crash of the home node has lost changes that a process has made there
+ * @CTM_LOSS_NONE: not since the last time
+ * @CTM_LOSS_UNKNOWN: home is away with unwritten changes. The process does not migrate meanwhile.
+ * @CTM_LOSS_LIKELY: sets CTM_ADOPT_LOSS for good
+ */
+enum ctm_loss {
+	CTM_LOSS_NONE		= 0,
+	CTM_LOSS_UNKNOWN	= 1,
+	CTM_LOSS_LIKELY		= 2,
+};
 
 /**
  * struct ctm_set - CTM_IOC_SET: change a property of a process
@@ -998,6 +1012,7 @@ struct ctm_pids {
  * - CTM_ADOPT_PIN: the cluster never migrates the process on its own.
  * - CTM_ADOPT_LINGER: its DIST_FORK descendants keep running after it has ended.
  * - CTM_ADOPT_HOMEFS: on a remote host it sees the home node's files; see struct ctm_homefs.
+ * - CTM_ADOPT_LOSS: its home may have lost its changes. If it exits, its status is that of SIGBUS.
  *
  * The file becomes the keeper's file; see "Keeper and deputy files" below. Closing it ends the
  * process, with CTM_END_DESTROYED unless the keeper has already reported CTM_EV_EXITED.
@@ -1018,11 +1033,12 @@ struct ctm_adopt {
 #define CTM_ADOPT_PIN		(1u << 1)
 #define CTM_ADOPT_LINGER	(1u << 2)
 #define CTM_ADOPT_HOMEFS	(1u << 4)
+#define CTM_ADOPT_LOSS		(1u << 11)
 #define CTM_ADOPT_CPU		(3u << 12)
 #define CTM_ADOPT_CPU_OF(level)	((level) ? ((level) - 1u) << 12 : 0)
 #define CTM_ADOPT_CPU_LEVEL(flags) ((flags) & CTM_ADOPT_CPU ? ((flags) >> 12 & 3) + 1 : 0)
 #define CTM_ADOPT_PLAIN_XSAVE	(1u << 14)
-#define CTM_ADOPT_FLAGS		(CTM_ADOPT_CPU | CTM_ADOPT_PLAIN_XSAVE | \
+#define CTM_ADOPT_FLAGS		(CTM_ADOPT_CPU | CTM_ADOPT_PLAIN_XSAVE | CTM_ADOPT_LOSS | \
 				 CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | \
 				 CTM_ADOPT_HOMEFS)
 
@@ -1711,10 +1727,12 @@ struct ctm_serve {
  * @CTM_HOMEFS_SWEEP: On a table. Removes the files that earlier hosts have left, which are those
  *	for which neither this table descriptor nor a later one was used with PUT or GET.
  * @CTM_HOMEFS_USERS: On a table. Sets in state CTM_HOMEFS_READERS and CTM_HOMEFS_WRITERS if the
- *	inode of handle is open in those ways outside the table.
+ *	inode of handle is open in those ways outside the table. On a listener, it sets
+ *	CTM_HOMEFS_WRITERS if the file fd is open for writing, or is being opened so.
  * @CTM_HOMEFS_LOCK: On a table. Like F_SETLK on handle, or with CTM_HOMEFS_TEST like F_GETLK, for
  *	the member whose pid in the capsule is pid. A holder outside the job is reported as pid 0,
- *	an open file description as -1.
+ *	an open file description as -1. With CTM_HOMEFS_WAIT it is like F_SETLKW. With
+ *	CTM_HOMEFS_TEST and pid 0 it is like F_OFD_GETLK.
  * @CTM_HOMEFS_CONNECT: Host. Returns in fd a stream to the home of gpid, for the user uid. session
  *	is passed on. Waits for home for some seconds. EACCES if uid is 0 and home does not have
  *	allow_root; EPERM or ESRCH if home does not expect the process here; ECONNREFUSED if home
@@ -1732,7 +1750,17 @@ struct ctm_serve {
  *	its process, and start to the pid of that in its capsule, or 0. handle and end are the same
  *	for its oldest ancestor with the same descriptor table. Sets CTM_HOMEFS_KILLED and
  *	CTM_HOMEFS_OFD in state, and CTM_HOMEFS_RUNS unless the process has exited. ESRCH if
- *	there is no such task.
+ *	there is no such task. If start is not 0, it describes instead the member with that pid in
+ *	the capsule of the task.
+ * @CTM_HOMEFS_UNSYNCED: On a table. Records whether the process has made changes that are not on
+ *	disk yet (type 1) or not (0). Only the descriptor that has last set the mark can clear it.
+ *	Running at home sets it too. With CTM_HOMEFS_TEST, the mark is returned in type.
+ * @CTM_HOMEFS_RETURN: On a table. Declares that the System V object with the id handle has its
+ *	present contents again. type is CTM_HOMEFS_SEGMENT or CTM_HOMEFS_SEMAPHORES. ENOENT unless
+ *	the object is lent to the process. CTM_HOMEFS_TEST only checks that.
+ * @CTM_HOMEFS_LOST: On a listener, which is readable while there is one. Returns in type and handle
+ *	the next System V object whose contents were lost with the process gpid, or ENOENT. Each use
+ *	of it fails with EIDRM. The caller removes it before its next call.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -1749,7 +1777,13 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_STATE	= 12,
 	CTM_HOMEFS_CACHE	= 13,
 	CTM_HOMEFS_TASK		= 14,
+	CTM_HOMEFS_UNSYNCED	= 15,
+	CTM_HOMEFS_RETURN	= 16,
+	CTM_HOMEFS_LOST		= 17,
 };
+
+#define CTM_HOMEFS_SEMAPHORES	0
+#define CTM_HOMEFS_SEGMENT	2
 
 /**
  * struct ctm_homefs - CTM_IOC_HOMEFS: one operation for the view of the home node's files
@@ -1795,8 +1829,9 @@ struct ctm_homefs {
 #define CTM_HOMEFS_PURGE	(1u << 2)
 #define CTM_HOMEFS_PATH		(1u << 3)
 #define CTM_HOMEFS_EXEC		(1u << 4)
+#define CTM_HOMEFS_WAIT		(1u << 5)
 #define CTM_HOMEFS_FLAGS	(CTM_HOMEFS_SHARED | CTM_HOMEFS_TEST | CTM_HOMEFS_PURGE | \
-				 CTM_HOMEFS_PATH | CTM_HOMEFS_EXEC)
+				 CTM_HOMEFS_PATH | CTM_HOMEFS_EXEC | CTM_HOMEFS_WAIT)
 
 #define CTM_HOMEFS_LOCKED	(1u << 0)
 #define CTM_HOMEFS_READERS	(1u << 1)
@@ -1834,9 +1869,17 @@ struct ctm_homefs {
 
 /*
  * The module reads this extended attribute to learn the present path of a file at home. The value
- * is one byte, the number of components at the end of the path that were removed, and the path.
+ * is the inode number (8 bytes), the number of components at the end of the path that were removed
+ * (1 byte), and the path.
  */
 #define CTM_VIEW_XATTR_PATH	"user.continuum.path"
+#define CTM_VIEW_PATH_AT	9
+
+/*
+ * Reading this one announces a shared mapping of an open file. The value is empty. EBUSY means that
+ * the mapping could miss changes at home.
+ */
+#define CTM_VIEW_XATTR_MAP	"user.continuum.map"
 
 /*
  * FUSE has no field for st_dev. The file server therefore puts the device's major number (9 bits)

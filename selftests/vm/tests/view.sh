@@ -404,14 +404,14 @@ test_view_crash() {
 		touch "$(here "$OUT.go.on")" && view_ends 135
 }
 
-# The job comes home for the exec. A child of vfork(2) cannot, so its exec fails.
+# The job comes home for the exec, which dash makes in a child of vfork(2).
 test_view_set_id() {
 	local copy=/srv/view.$count said
 
 	on n1 install -D -m 4755 /usr/bin/id "$copy" || return
 	said=$(as n1 "$ctl" run --to n2 bash -c '"$0" -u; echo $?' "$copy" 2>&1
 		as n1 "$ctl" run --to n2 dash -c '"$0" -u; echo $?' "$copy" 2>/dev/null)
-	on n1 rm "$copy" && [ "$(xargs <<<"$said")" = '0 0 126' ] || { echo "$said"; return 1; }
+	on n1 rm "$copy" && [ "$(xargs <<<"$said")" = '0 0 0 0' ] || { echo "$said"; return 1; }
 }
 
 is_spread() { [ "$(spread)" = "$(printf '1\n%.0s' "${NODES[@]}" | xargs)" ]; }

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * System calls on a view that the host's kernel would answer without asking home.
+ *
+ * A program at home may have renamed a file since the host looked it up, and FUSE does not report a
+ * mapping. The probes of migrate/home_calls.c therefore run these functions instead.
+ */
+#include <linux/file.h>
+#include <linux/fs_struct.h>
+#include <linux/mm.h>
+#include <linux/mount.h>
+#include <linux/namei.h>
+#include <linux/slab.h>
+#include <linux/uaccess.h>
+#include <linux/xattr.h>
+
+#include "compat/compat.h"
+#include "core/image.h"
+#include "remote/homefs.h"
+
+/* Is home's path of this file the one that the current task would see? */
+static bool has_home_path(const struct path *path)
+{
+	const struct inode *inode = d_inode(path->dentry);
+	struct path root;
+	bool ret;
+
+	/* The server knows only one name of each file. */
+	if (!ctm_fs_view(inode->i_sb) || path->dentry == path->mnt->mnt_root ||
+	    (!S_ISDIR(inode->i_mode) && inode->i_nlink > 1))
+		return false;
+	get_fs_root(current->fs, &root);
+	/* The task may have changed its root, or made a bind mount. /dev/shm is the keeper's. */
+	ret = root.dentry == inode->i_sb->s_root &&
+	      (path->mnt == root.mnt || !strcmp(path->mnt->mnt_root->d_name.name, "shm"));
+	path_put(&root);
+	return ret;
+}
+
+/* Like d_path(). @buf has room for two paths. *@removed is set for a removed directory. */
+static char *present_path(const struct path *path, char *buf, bool *removed)
+{
+	char *known = d_path(path, buf + CTM_PATH_MAX, CTM_PATH_MAX), *now;
+	struct path found;
+	u32 levels;
+
+	*removed = d_unlinked(path->dentry);
+	if (IS_ERR(known) || !has_home_path(path))
+		return known;
+	now = ctm_homefs_path(path->dentry, buf, &levels, NULL);
+	if (IS_ERR(now))
+		return known;
+	if (levels)
+		strcat(now, CTM_DELETED);
+	*removed = levels || (*removed && ctm_says_deleted(now));
+	/* A lookup moves the dentry of a directory, so that ".." leads to its new parent. */
+	if (!*removed && d_is_dir(path->dentry) && strcmp(known, now) && !kern_path(now, 0, &found))
+		path_put(&found);
+	return now;
+}
+
+static long copy_path(const struct path *path, char __user *to, size_t room, bool is_getcwd)
+{
+	char *buf = kmalloc(2 * CTM_PATH_MAX, GFP_KERNEL_ACCOUNT), *name;
+	bool removed;
+	long len;
+
+	if (!buf)
+		return -ENOMEM;
+	name = present_path(path, buf, &removed);
+	len = IS_ERR(name) ? PTR_ERR(name) : strlen(name) + is_getcwd;
+	if (is_getcwd && removed)
+		len = -ENOENT;
+	else if (len > 0 && len > room)
+		len = is_getcwd ? -ERANGE : room;
+	if (len > 0 && copy_to_user(to, name, len))
+		len = -EFAULT;
+	kfree(buf);
+	return len;
+}
+
+long ctm_homefs_getcwd(char __user *to, size_t room)
+{
+	struct path pwd;
+	long ret;
+
+	get_fs_pwd(current->fs, &pwd);
+	ret = copy_path(&pwd, to, room, true);
+	path_put(&pwd);
+	return ret;
+}
+
+long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size_t room)
+{
+	struct path target;
+	long ret = user_path_at(dir, link, LOOKUP_FOLLOW, &target);
+
+	if (ret)
+		return ret;
+	ret = copy_path(&target, to, room, false);
+	path_put(&target);
+	return ret;
+}
+
+bool ctm_homefs_may_map(struct file *f)
+{
+	return __vfs_getxattr(f->f_path.dentry, file_inode(f), CTM_VIEW_XATTR_MAP, NULL, 0) !=
+	       -EBUSY;
+}

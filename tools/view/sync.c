@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Changes that a crash of this machine would lose.
+ *
+ * The job survives such a crash, and must not then end as if its work were done. An open file has
+ * its own mark in its record, and fails with EIO. All other changes are counted here. The relay
+ * knows while there are any, and so does the table, for the server of the next host. A thread
+ * writes them to disk when they are old.
+ */
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server.h"
+
+#define SYNC_MS		30000	/* the kernel's own default, so that a sync adds little work */
+#define MOUNTS_MAX	32
+
+/* The mounts to sync: those with these ids, and with @all each one that is on a disk. */
+struct mounts {
+	bool all;
+	unsigned int count;
+	uint64_t id[MOUNTS_MAX];
+};
+
+/* The last change to a node, which fsync(2) on that node makes durable. */
+struct change {
+	struct map_entry by_node;
+	uint64_t number;
+};
+
+/**
+ * struct unsynced - the state of this file
+ * @changes: struct change, by node id
+ * @last: number of the last change
+ * @inherited: number that stands for the changes on earlier nodes, or 0
+ * @reported: the relay has been told that there are changes
+ * @due: when to start the next sync, or 0
+ * @next: the mounts for that sync
+ * @syncing: @last when the running sync began, or 0
+ * @now: its mounts
+ * @finished: it has finished
+ */
+static struct unsynced {
+	struct map changes;
+	uint64_t last, inherited;
+	bool reported;
+	uint64_t due;
+	struct mounts next;
+	uint64_t syncing;
+	struct mounts now;
+	atomic_bool finished;
+} unsynced;
+
+static void tell_table(bool dirty)
+{
+	struct ctm_homefs mark = { .type = dirty };
+
+	homefs_call(server.table, CTM_HOMEFS_UNSYNCED, &mark);
+}
+
+static void report(void)
+{
+	bool dirty = unsynced.changes.count || unsynced.inherited;
+
+	if (dirty == unsynced.reported)
+		return;
+	unsynced.reported = dirty;
+	link_send(&server.link, FRAME_UNSYNCED, dirty ? server.boot : 0, NULL, 0);
+	if (server.runs)
+		tell_table(dirty);
+}
+
+static bool take_mount(struct mounts *mounts, uint64_t id)
+{
+	for (unsigned int i = 0; i < mounts->count; i++) {
+		if (mounts->id[i] == id) {
+			mounts->id[i] = mounts->id[--mounts->count];
+			return true;
+		}
+	}
+	return false;
+}
+
+uint64_t sync_schedule(const struct node *node)
+{
+	take_mount(&unsynced.next, node->mount);
+	if (unsynced.next.count < MOUNTS_MAX)
+		unsynced.next.id[unsynced.next.count++] = node->mount;
+	else
+		unsynced.next.all = true;
+	unsynced.due = unsynced.due ?: now_ms() + SYNC_MS;
+	return ++unsynced.last;
+}
+
+void sync_note_change(const struct node *node)
+{
+	struct map_entry *entry;
+
+	if (!node || !server.runs)
+		return;
+	entry = map_find(&unsynced.changes, node->by_id.key, NULL);
+	if (!entry) {
+		entry = &((struct change *)must_alloc(sizeof(struct change)))->by_node;
+		map_add(&unsynced.changes, entry, node->by_id.key);
+	}
+	container_of(entry, struct change, by_node)->number = sync_schedule(node);
+	report();
+}
+
+static void forget_change(struct map_entry *entry)
+{
+	map_remove(&unsynced.changes, entry);
+	free(container_of(entry, struct change, by_node));
+}
+
+void sync_note_fsync(const struct node *node)
+{
+	struct map_entry *entry = map_find(&unsynced.changes, node->by_id.key, NULL);
+
+	if (entry)
+		forget_change(entry);
+	report();
+}
+
+void sync_inherit(bool certainly)
+{
+	struct ctm_homefs mark = { .flags = CTM_HOMEFS_TEST };
+
+	if (!unsynced.inherited &&
+	    (certainly || (!homefs_call(server.table, CTM_HOMEFS_UNSYNCED, &mark) && mark.type)))
+		unsynced.inherited = ++unsynced.last;
+	if (unsynced.inherited && server.runs) {
+		tell_table(true);
+		unsynced.next.all = true;
+		unsynced.due = now_ms();
+	}
+	report();
+}
+
+/* ---- the thread ---- */
+
+/* /proc/self/mountinfo writes some characters as a backslash and three octal digits. */
+static void unescape(char *text)
+{
+	char *to = text;
+
+	for (; *text; text++) {
+		if (*text == '\\' && strspn(text + 1, "01234567") >= 3) {
+			*to++ = (char)((text[1] & 7) << 6 | (text[2] & 7) << 3 | (text[3] & 7));
+			text += 3;
+		} else {
+			*to++ = *text;
+		}
+	}
+	*to = '\0';
+}
+
+static bool sync_mount(uint64_t id, const char *path)
+{
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	struct statx st;
+	bool done = fd >= 0 && !statx(fd, "", AT_EMPTY_PATH, STATX_MNT_ID, &st) &&
+		    st.stx_mnt_id == id && !syncfs(fd);
+
+	if (fd >= 0)
+		close(fd);
+	return done;
+}
+
+/* Return false if the mount in this line of mountinfo needs a sync, and has not had it. */
+static bool sync_line(struct mounts *mounts, const char *line)
+{
+	const char *rest = strstr(line, " - ");
+	char path[PATH_MAX], options[3], type[16], source[6];
+	unsigned long long id;
+
+	if (!rest || sscanf(line, "%llu %*s %*s %*s %4095s %2s", &id, path, options) != 3 ||
+	    sscanf(rest, " - %15s %5s", type, source) != 2)
+		return true;
+	unescape(path);
+	if (take_mount(mounts, id))
+		return sync_mount(id, path);
+	if (!mounts->all || strcmp(options, "rw") || !strncmp(type, "fuse.", 5) ||
+	    (strcmp(source, "/dev/") && strcmp(type, "zfs") && strcmp(type, "overlay")))
+		return true;
+	return sync_mount(id, path) || faccessat(AT_FDCWD, path, X_OK, AT_EACCESS);
+}
+
+/* The last resort is for a mount that is hidden, or whose root the user cannot read. */
+static void *sync_mounts(void *unused)
+{
+	FILE *table = fopen("/proc/self/mountinfo", "re");
+	bool done = table;
+	char *line = NULL;
+	size_t room = 0;
+
+	while (table && getline(&line, &room, table) > 0)
+		done &= sync_line(&unsynced.now, line);
+	free(line);
+	if (table)
+		fclose(table);
+	if (!done || unsynced.now.count)
+		sync();
+	unsynced.finished = true;
+	server_wake();
+	return unused;
+}
+
+static void finish_sync(void)
+{
+	struct map_entry *entry, *next;
+
+	files_synced(unsynced.syncing);
+	for (entry = map_next(&unsynced.changes, NULL); entry; entry = next) {
+		next = map_next(&unsynced.changes, entry);
+		if (container_of(entry, struct change, by_node)->number <= unsynced.syncing)
+			forget_change(entry);
+	}
+	if (unsynced.inherited <= unsynced.syncing)
+		unsynced.inherited = 0;
+	unsynced.syncing = 0;
+	unsynced.finished = false;
+	report();
+}
+
+bool sync_continue(void)
+{
+	pthread_t thread;
+
+	if (unsynced.finished)
+		finish_sync();
+	if (unsynced.syncing || !unsynced.due || now_ms() < unsynced.due || !server.runs)
+		return unsynced.due;
+	unsynced.now = unsynced.next;
+	if (pthread_create(&thread, NULL, sync_mounts, NULL))
+		return true;
+	pthread_detach(thread);
+	unsynced.syncing = unsynced.last;
+	unsynced.next = (struct mounts){ 0 };
+	unsynced.due = 0;
+	return false;
+}
