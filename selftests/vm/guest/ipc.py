@@ -321,13 +321,19 @@ def test_stranded(job):
     job("error_of(lambda: must(libc.msgget(0, 0o600)))", "EREMOTE")
 
 
+def run_test(test):
+    directory = tempfile.mkdtemp()
+    os.chdir(directory)
+    job = Job()
+    test(job)
+    if job.run.returncode is None:
+        job.end()
+    shutil.rmtree(directory)
+
+
 if sys.argv[1] == "job":
     interpret()
 else:
     CTL, AWAY, OTHER, *ARGUMENTS = sys.argv[2:]
-    directory = tempfile.mkdtemp()
-    os.chdir(directory)
-    the_job = Job()
-    globals()["test_" + sys.argv[1]](the_job)
-    the_job.end()
-    shutil.rmtree(directory)
+    if __name__ == "__main__":
+        run_test(globals()["test_" + sys.argv[1]])

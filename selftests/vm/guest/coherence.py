@@ -1,0 +1,195 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""Tests of what a job on another node sees when programs at home act. See ipc.py, for usage too."""
+
+import ctypes
+import errno
+import fcntl
+import os
+import signal
+import struct
+import sys
+import threading
+import time
+
+sys.dont_write_bytecode = True
+from ipc import ARGUMENTS, AWAY, GETVAL, HOME, IPC_RMID, OTHER, libc, must, run_test  # noqa: E402
+
+AT_FDCWD, RENAME_EXCHANGE = -100, 2
+
+
+def test_killed(job):
+    """The System V objects of a job that dies on another node keep their last contents."""
+    job("shm = must(libc.shmget(0, 3 << 20, 0o600)); at = libc.shmat(shm, None, 0)")
+    job("words = (ctypes.c_int * (3 << 18)).from_address(at); words[0] = words[5000] = 1")
+    job("sem = must(libc.semget(0, 1, 0o600)); add(sem, 1)")
+    shm, sem = job.value("shm, sem")
+    job.move(AWAY)
+    job("words[0] = 2; words[5000] = 0; words[-1] = 3; add(sem, 4)")
+    job.is_on(AWAY)
+    job.ctl("kill", "-s", ARGUMENTS[0], job.gpid)
+    assert job.run.wait() != 0
+    assert must(libc.semctl(sem, 0, GETVAL)) == 5
+    words = (ctypes.c_int * (3 << 18)).from_address(libc.shmat(shm, None, 0))
+    assert (words[0], words[5000], words[-1]) == (2, 0, 3)
+    assert libc.shmctl(shm, IPC_RMID, 0) == libc.semctl(sem, 0, IPC_RMID) == 0
+
+
+def test_privileged(job):
+    """A program gets its privileges, however it is started. It is given a file of root's."""
+    for program in ARGUMENTS[1:]:
+        argv = [program, ARGUMENTS[0], "/proc/self/cmdline"]
+        expected = b"secret\n" + "\0".join(argv).encode() + b"\0"
+        job(f"argv = {argv}; r, w = os.pipe()")
+        for start in ("os.posix_spawn(argv[0], argv, {'A': 'b'}, "
+                      "file_actions=[(os.POSIX_SPAWN_DUP2, w, 1)])",
+                      "os.fork() or os.dup2(w, 1) and os.execve(argv[0], argv, {'A': 'b'})"):
+            job.move(AWAY)
+            job(f"os.waitpid({start}, 0)[1]", 0)
+            job("os.read(r, 999)", expected)
+
+
+def test_renamed(job):
+    """The names of the working directory and of open files follow a rename at home."""
+    top = os.getcwd()
+    names = "os.getcwd(), os.readlink('/proc/self/cwd'), os.readlink(f'/proc/self/fd/{fd}')"
+    os.mkdir("other")
+    job("os.mkdir('a'); os.chdir('a'); fd = os.open('f', os.O_RDWR | os.O_CREAT)")
+    job("place = os.open('.', os.O_PATH)")
+    job.move(AWAY)
+    os.rename("a", "other/b")
+    os.rename("other/b/f", "g")
+    job(names, (top + "/other/b", top + "/other/b", top + "/g"))
+    job("os.listdir('..')", ["b"])
+    os.rename("other/b", "c")
+    job(f"os.path.exists('{top}/other/b')", False)     # the host now takes it for removed
+    job.move(HOME, AWAY)
+    job(names, (top + "/c", top + "/c", top + "/g"))
+    job("os.path.samestat(os.fstat(place), os.stat('.'))", True)
+    os.rmdir("c")
+    os.unlink("g")
+    job("error_of(os.getcwd), os.readlink(f'/proc/self/fd/{fd}')", ("ENOENT", top + "/g (deleted)"))
+    job.is_on(AWAY)
+
+
+def test_swapped(job):
+    """Two directories swap their names all the time. A move fails, or the job keeps its own."""
+    def swap():
+        while not done:
+            must(libc.renameat2(AT_FDCWD, b"a", AT_FDCWD, b"b", RENAME_EXCHANGE))
+            time.sleep(.003)
+
+    os.mkdir("a")
+    os.mkdir("b")
+    job("os.chdir('a')")
+    own, done, outcomes = os.stat("a").st_ino, False, set()
+    threading.Thread(target=swap, daemon=True).start()
+    while len(outcomes) < 4:
+        target = AWAY if job.host() == HOME else HOME
+        said = job.ctl("migrate", job.gpid, target)
+        assert "downtime_us" in said or "renamed during the move" in said, said
+        outcomes.add((target, "downtime_us" in said))
+        job("os.stat('.').st_ino", own)
+    done = True
+
+
+def test_mapped(job):
+    """A read-only mapping shows a write as soon as the writer says that it has made one."""
+    def write(name, word):
+        with open(name, "r+b", 0) as f:
+            f.write(word)
+
+    def mapping(name):
+        return f"m = mmap.mmap(os.open('{name}', os.O_RDONLY), 0, prot=mmap.PROT_READ)"
+
+    for name in "abcd":
+        with open(name, "wb") as f:
+            f.write(b"old")
+    job("import mmap; " + mapping("a"))
+    for name in "ab":                   # mapped at home, and mapped on the host
+        job.move(AWAY)
+        if name == "b":
+            job(mapping(name))
+        job("m[:]", b"old")
+        open(name).close()
+        job.is_on(AWAY)
+        write(name, b"new")
+        job("m[:]", b"new")
+        job("m.close()")
+        while job.host() != HOME:
+            time.sleep(.1)
+    job.move(AWAY)
+    job("fd = os.open('c', os.O_RDONLY); os.read(fd, 3)")
+    write("c", b"new")
+    job("mmap.mmap(fd, 0, prot=mmap.PROT_READ)[:]", b"new")
+    with open("d", "r+b", 0) as f:      # the writer is there first
+        job(mapping("d") + "; assert m[:] == b'old'")
+        f.write(b"new")
+        job("m[:]", b"new")
+
+
+def await_waiter():
+    while "->" not in open("/proc/locks").read():
+        time.sleep(.05)
+
+
+def test_deadlock(job):
+    """The call that closes a cycle of waiting processes fails, on either node."""
+    f = open("file", "w+")
+    job("import fcntl, signal; f = open('file', 'r+'); r, w = os.pipe()")
+    job("def lock(byte): fcntl.lockf(f, fcntl.LOCK_EX, 1, byte)")
+    job("def unlock(byte): fcntl.lockf(f, fcntl.LOCK_UN, 1, byte)")
+    job("lock(0)")
+    job.move(AWAY)
+    fcntl.lockf(f, fcntl.LOCK_EX, 1, 1)
+    job.begin("lock(1)")
+    await_waiter()
+    job.move(HOME, OTHER)               # a freeze ends the wait
+    await_waiter()
+    try:
+        fcntl.lockf(f, fcntl.LOCK_EX, 1, 0)
+        raise AssertionError("two holders")
+    except OSError as e:
+        assert e.errno == errno.EDEADLK, e
+    fcntl.lockf(f, fcntl.LOCK_UN, 1, 1)
+    assert job.result() == "None"
+
+    fcntl.lockf(f, fcntl.LOCK_EX, 1, 2)
+    waiter = threading.Thread(target=fcntl.lockf, args=(f, fcntl.LOCK_EX, 1, 0))
+    waiter.start()
+    await_waiter()
+    job("error_of(lock, 2) in ('EDEADLK', 'EDEADLOCK')", True)
+    job("unlock(0)")
+    waiter.join()
+
+    job("child = os.fork()\nif not child:\n lock(3); lock(1); os._exit(0)")
+    await_waiter()
+    job("error_of(lock, 3) in ('EDEADLK', 'EDEADLOCK')", True)
+    job("unlock(1) or os.waitpid(child, 0)[1]", 0)
+    job.is_on(OTHER)
+
+
+def test_holder(job):
+    """F_GETLK and F_OFD_GETLK name the holder as they do at home."""
+    def question(byte):
+        return struct.pack("hhqqi", fcntl.F_WRLCK, 0, byte, 1, 0)
+
+    f = open("file", "w+")
+    fcntl.lockf(f, fcntl.LOCK_EX, 1, 0)
+    fcntl.fcntl(f, fcntl.F_OFD_SETLK, question(1))
+    job("import fcntl; f = open('file', 'r+'); r, w = os.pipe()")
+    job("child = os.fork()\nif not child:\n fcntl.lockf(f, fcntl.LOCK_EX, 1, 2)\n"
+        " os.write(w, b'.'); libc.pause()")
+    job("os.read(r, 1)", b".")
+    child = job.value("child")
+    for node in HOME, AWAY:
+        job.move(node)
+        for command in fcntl.F_GETLK, fcntl.F_OFD_GETLK:
+            job(f"[struct.unpack('hhqqi', fcntl.fcntl(f, {command}, q))[4] "
+                f"for q in {[question(i) for i in range(3)]}]", [0, -1, child])
+    job("fcntl.lockf(f, fcntl.LOCK_EX, 1, 3)")
+    os.kill(struct.unpack("hhqqi", fcntl.fcntl(f, fcntl.F_GETLK, question(3)))[4], signal.SIGTERM)
+    assert job.run.wait() != 0
+
+
+run_test(globals()["test_" + sys.argv[1]])

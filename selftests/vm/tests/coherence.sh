@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# A job on another node gets the results that it would get at home, whatever happens there.
+
+# test_coherence TEST [ARGUMENT...]
+test_coherence() {
+	as n1 python3 "$top/selftests/vm/guest/coherence.py" "$1" "$ctl" n2 "${NODES[-1]}" "${@:2}"
+}
+
+test_coherence_privileged() {
+	local dir=/local/coherence.$count
+
+	needs_disks && on n1 sh -c 'mkdir "$0" && cd "$0" && echo secret >secret && chmod 600 secret &&
+		install -m 4755 /bin/cat set-id && cp /bin/cat capable && setcap cap_dac_read_search+ep capable' "$dir" &&
+		test_coherence privileged "$dir/secret" "$dir/set-id" "$dir/capable"
+}
+
+has_no_objects() { [ "$(on n1 cat /proc/sysvipc/shm /proc/sysvipc/sem | grep -c "^ *$1 ")" = 0 ]; }
+
+# The contents of a job's System V objects are lost with its host, so the objects are removed.
+test_coherence_host_lost() {
+	local key=$((4354000 + count))
+
+	view_job "/tmp/coherence.$count" python3 -c 'import ctypes, sys
+libc, key = ctypes.CDLL(None), int(sys.argv[1])
+libc.shmat(libc.shmget(key, 4096, 0o1600), None, 0)
+libc.semctl(libc.semget(key, 1, 0o1600), 0, 16, 1)
+print("ready", flush=True)
+libc.pause()' $key && says "$OUT" ^ready && move n2 && ! has_no_objects $key &&
+		lab crash n2 && boots n2 && poll 90 has_no_objects $key
+}
+
+# Home crashes just after a rename. The job does not exit with 0, although it ends on another node.
+test_coherence_crash() {
+	local dir=/local/coherence.$count
+
+	needs_disks && as n1 mkdir "$dir" "$dir/old" && on n1 sync || return
+	view_waits "$dir" 'mv old new; echo renamed; until [ -e "$0.on" ]; do sleep 0.1; done' &&
+		view_goes && says "$OUT" ^renamed && lab crash n1 && boots n1 && as n1 mkdir -p "$dir" &&
+		poll 60 as n2 "$ctl" migrate "$GPID" n1 && touch "$(here "$OUT.go.on")" && view_ends 135
+}
+
+# A job closes a file at home, and moves. After a crash the file is there, or the job fails.
+test_coherence_earlier_node() {
+	local dir=/local/coherence.$count status=0
+
+	needs_disks && as n1 mkdir "$dir" && on n1 sync || return
+	view_job "$dir" sh -c 'echo result >result; echo ready; until [ -e "$0" ]; do sleep 0.1; done' \
+		"$SHARED/view.$count.out.go" && says "$OUT" ^ready && move n2 && lab crash n1 && boots n1 &&
+		poll 60 as n2 "$ctl" migrate "$GPID" n1 && view_goes || return
+	as n1 "$ctl" wait "$GPID" || status=$?
+	note "exit status $status"
+	[ $status = 135 ] || { [ $status = 0 ] && on n1 grep -x result "$dir/result"; }
+}
+
+# Only the destination's restorer finds out that the job may not enter its directory there.
+test_coherence_explain() {
+	local dir=/var/tmp/coherence.$count
+
+	on n1 mkdir -m 755 "$dir" && on n2 mkdir -m 700 "$dir" &&
+		GPID=$(as n1 sh -c 'cd "$1" && exec "$0" run -d --fs host sleep 1000' "$ctl" "$dir") &&
+		fails_as_explained "working directory" && on n2 chmod 755 "$dir" &&
+		goes_as_explained n2 && ctl n1 kill -s KILL "$GPID"
+}
+
+coherence_tests() {
+	add debug      "coherence: System V objects of a job that is killed" test_coherence killed KILL
+	add -          "coherence: System V objects of a job that crashes" test_coherence killed SEGV
+	add slow       "coherence: System V objects of a lost host" test_coherence_host_lost
+	add debug      "coherence: privileged programs" test_coherence_privileged
+	add debug      "coherence: names after a rename" test_coherence renamed
+	add slow       "coherence: a rename during a move" test_coherence swapped
+	add debug      "coherence: read-only mappings" test_coherence mapped
+	add debug      "coherence: deadlocks" test_coherence deadlock
+	add -          "coherence: the holder of a lock" test_coherence holder
+	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
+	add slow       "coherence: home crashes after a rename" test_coherence_crash
+	add slow       "coherence: home crashes after a move" test_coherence_earlier_node
+}
