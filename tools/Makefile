@@ -41,8 +41,8 @@ util += baseline baseline_peers call
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # continuum-view: the relay and the file server of the view of home's files
-view := service util link mounts relay requests records tasks recall sysv_send server nodes files \
-	ops file_ops locks kept sync sysv_take
+view := service util link mounts relay requests records tasks recall ahead sysv_send server nodes \
+	files ops file_ops locks kept sync sysv_take
 
 # what wordcount and map, which continuumctl starts, have in common
 chunked := chunks workers options frames

@@ -9,6 +9,7 @@
  */
 #include <linux/cgroup.h>
 #include <linux/file.h>
+#include <linux/jhash.h>
 #include <linux/kprobes.h>
 #include <linux/pagemap.h>
 #include <linux/pid_namespace.h>
@@ -234,19 +235,21 @@ static struct task_struct *find_member(struct task_struct *t, u32 nr)
 	return pid ? pid_task(find_pid_ns(nr, pid->numbers[level].ns), PIDTYPE_PID) : NULL;
 }
 
-static bool locks_open_file(struct task_struct *t)
+/* Describe the system call that @t is in. */
+static void describe_call(struct task_struct *t, struct ctm_homefs *arg)
 {
-	bool ofd = false;
-
 	/* A task keeps its stack until after it has given up its descriptor table. */
 	task_lock(t);
-	if (t->files && !(t->flags & PF_KTHREAD) && task_pt_regs(t)->orig_ax == __NR_fcntl) {
-		u32 cmd = task_pt_regs(t)->si;
+	if (t->files && !(t->flags & PF_KTHREAD)) {
+		const struct pt_regs *regs = task_pt_regs(t);
+		u32 cmd = regs->si;
 
-		ofd = cmd == F_OFD_GETLK || cmd == F_OFD_SETLK || cmd == F_OFD_SETLKW;
+		if (regs->orig_ax == __NR_fcntl &&
+		    (cmd == F_OFD_GETLK || cmd == F_OFD_SETLK || cmd == F_OFD_SETLKW))
+			arg->state |= CTM_HOMEFS_OFD;
+		arg->type = jhash(regs, sizeof(*regs), 0);
 	}
 	task_unlock(t);
-	return ofd;
 }
 
 /* A task that is exiting has taken the signal, which is then its exit status. */
@@ -277,8 +280,8 @@ int ctm_homefs_task(struct ctm_homefs *arg)
 		arg->handle = task_tgid_vnr(owner);
 		arg->end = member_pid(owner);
 		arg->state = (is_killed(t) ? CTM_HOMEFS_KILLED : 0) |
-			     (locks_open_file(t) ? CTM_HOMEFS_OFD : 0) |
 			     (READ_ONCE(ctm_thread_of(t)->files) ? CTM_HOMEFS_RUNS : 0);
+		describe_call(t, arg);
 	}
 	rcu_read_unlock();
 	return t ? 0 : -ESRCH;

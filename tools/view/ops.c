@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/fuse.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
@@ -15,6 +16,7 @@
 #include "server.h"
 
 #define BACKGROUND_MAX	64
+#define AHEAD_MAX	8
 
 long checked(long result)
 {
@@ -52,16 +54,22 @@ static void do_init(void *data, struct fuse_conn_info *conn)
 
 /* ---- names ---- */
 
+static int look_up(struct node *directory, const char *name, struct fuse_entry_param *entry)
+{
+	int fd = node_fd(directory);
+
+	if (fd >= 0)
+		fd = (int)checked(openat(fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
+	return node_enter(fd, directory, name, entry);
+}
+
 /* Reply to a request for the name @name in @parent, unless @result is an error. */
 static void reply_entry(fuse_req_t req, long result, fuse_ino_t parent, const char *name)
 {
-	struct node *directory = node_of(parent);
 	struct fuse_entry_param entry;
 
 	if (result >= 0)
-		result = node_enter(
-			(int)checked(openat(directory->fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC)),
-			directory, name, &entry);
+		result = look_up(node_of(parent), name, &entry);
 	if (result) {
 		reply_result(req, result);
 		return;
@@ -69,14 +77,42 @@ static void reply_entry(fuse_req_t req, long result, fuse_ino_t parent, const ch
 	fuse_reply_entry(req, &entry);
 }
 
+/* Look up the directories by which the last path went on from @node, and send the results. */
+static void look_ahead(fuse_req_t req, struct node *node)
+{
+	for (unsigned int i = 0; i < AHEAD_MAX; i++) {
+		char name[NAME_MAX + 1], found[sizeof(struct fuse_direntplus) + NAME_MAX + 8];
+		const struct node *next = node_of(node->likely);
+		struct fuse_entry_param entry;
+
+		if (!next || next->parent != node)
+			return;
+		snprintf(name, sizeof(name), "%s", next->name);
+		if (look_up(node, name, &entry)) {
+			node->likely = 0;
+			return;
+		}
+		link_send(&server.link, FRAME_AHEAD, node->by_id.key, found,
+			  fuse_add_direntry_plus(req, found, sizeof(found), name, &entry, 0));
+		node = node_of(entry.ino);
+	}
+}
+
 static void do_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
+	struct node *directory = node_of(parent);
 	struct fuse_entry_param entry;
+	int result = adopt_lookup(directory, name, &entry) ? 0 : look_up(directory, name, &entry);
 
-	if (adopt_lookup(node_of(parent), name, &entry))
-		fuse_reply_entry(req, &entry);
-	else
-		reply_entry(req, node_fd(node_of(parent)), parent, name);
+	if (result) {
+		reply_result(req, result);
+		return;
+	}
+	if (directory && S_ISDIR(entry.attr.st_mode) && server.runs) {
+		directory->likely = entry.ino;
+		look_ahead(req, node_of(entry.ino));
+	}
+	fuse_reply_entry(req, &entry);
 }
 
 static void do_forget(fuse_req_t req, fuse_ino_t id, uint64_t count)

@@ -359,6 +359,9 @@ static void handle_frame(const struct frame_head *head, void *data)
 	case FRAME_UNSYNCED:
 		relay.unsynced = head->node;
 		break;
+	case FRAME_AHEAD:
+		ahead_store(head, data);
+		break;
 	case FRAME_OBJECT:
 		sysv_confirmed();
 		break;

@@ -9,6 +9,7 @@
  *   records.c   the server's records, kept for its successor
  *   tasks.c     what /proc says about the task behind a request
  *   recall.c    cached pages; bringing the job home when it shares a mapped file
+ *   ahead.c     the next steps of a path, which home has looked up in advance
  *   sysv_send.c the System V objects of a job that has died
  *
  * One thread does all of this. Only calls that wait for the network or for the view itself run in
@@ -21,6 +22,8 @@
 
 #include "common/view_proto.h"
 #include "link.h"
+
+#define SAME_CALL_MS	50	/* a task with the same registers may be in its next call by then */
 
 /**
  * struct relay - the state of the relay
@@ -129,6 +132,8 @@ bool task_locks_orphaned(uint64_t file);
 uint32_t task_of_lock_owner(uint32_t tid, uint32_t owner);
 /* Is the task asking for a lock of an open file description? */
 bool task_locks_file(uint32_t tid);
+/* Return a hash of the registers with which the task has entered its system call. */
+uint32_t task_call(uint32_t tid);
 bool task_is_killed(uint32_t tid);
 /* Get the effective capabilities and the supplementary groups. Return the number of groups. */
 size_t task_rights(uint32_t tid, uint64_t *capabilities, uint32_t groups[CREDS_GROUPS_MAX]);
@@ -147,6 +152,17 @@ void recall_forget_checks(void);
 bool recall_continue(void);
 /* Changes to a mapped file are lost. The job gets SIGBUS, as it would from a full disk. */
 void recall_report_loss(int error);
+
+/* ---- ahead.c ---- */
+
+/* Handle a FRAME_AHEAD. */
+void ahead_store(const struct frame_head *head, const struct fuse_direntplus *entry);
+/* The entries that have just come belong to this request, whose reply follows them. */
+void ahead_assign(const struct fuse_in_header *in);
+/* Return the answer to a FUSE_LOOKUP, or NULL. It is valid until the next call. */
+const struct fuse_entry_out *ahead_take(const struct fuse_in_header *in);
+/* Drop the entries that have not been used. */
+void ahead_drop(void);
 
 /* ---- sysv_send.c ---- */
 

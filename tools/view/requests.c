@@ -24,7 +24,6 @@
 #define KILLED_MS	200
 #define EARLY_MAX	(256u << 20)	/* bytes of writes that the relay confirms for home */
 #define QUEUED_MAX	(192u << 20)	/* bytes of other requests that home has not received */
-#define SAME_CALL_MS	3
 #define RESTORE_NS	200000000	/* how long the restorer may rely on a directory's name */
 #define FOREVER		(1ull << 32)	/* seconds */
 #define PINS_MAX	1024
@@ -67,7 +66,7 @@ static uint64_t hurry_until;
 
 /* stat(2) looks a name up and then asks for the attributes, which the lookup has just brought. */
 static struct {
-	uint32_t tid;
+	uint32_t tid, call;
 	uint64_t node, until;
 	struct fuse_attr attr;
 } looked_up;
@@ -141,13 +140,34 @@ static bool answer_pinned(const struct fuse_in_header *in)
 	return false;
 }
 
+static void note_looked_up(const struct fuse_in_header *in, const struct fuse_entry_out *entry)
+{
+	looked_up.tid = in->pid;
+	looked_up.call = task_call(in->pid);
+	looked_up.node = entry->nodeid;
+	looked_up.attr = entry->attr;
+	looked_up.until = now_ms() + SAME_CALL_MS;
+}
+
+static bool answer_ahead(const struct fuse_in_header *in)
+{
+	const struct fuse_entry_out *entry = ahead_take(in);
+
+	if (entry) {
+		note_looked_up(in, entry);
+		answer(in->unique, 0, entry, sizeof(*entry));
+	}
+	return entry;
+}
+
 static bool answer_looked_up(const struct fuse_in_header *in)
 {
 	const struct fuse_attr_out out = { .attr = looked_up.attr };
 
 	if (in->pid != looked_up.tid || in->nodeid != looked_up.node ||
 	    now_ms() > looked_up.until ||
-	    ((const struct fuse_getattr_in *)(in + 1))->getattr_flags & FUSE_GETATTR_FH)
+	    ((const struct fuse_getattr_in *)(in + 1))->getattr_flags & FUSE_GETATTR_FH ||
+	    task_call(in->pid) != looked_up.call)
 		return false;
 	answer(in->unique, 0, &out, sizeof(out));
 	return true;
@@ -187,6 +207,15 @@ static bool take_barrier(const struct fuse_in_header *in)
 	barrier = must_alloc(sizeof(*barrier));
 	*barrier = (struct barrier){ barriers, in->unique, arg->fh, now_ms() };
 	barriers = barrier;
+	return true;
+}
+
+/* Each open() of Python, for example, asks whether the file is a terminal. */
+static bool answer_ioctl(const struct fuse_in_header *in)
+{
+	if (_IOC_TYPE(((const struct fuse_ioctl_in *)(in + 1))->cmd) != _IOC_TYPE(TCGETS))
+		return false;
+	answer(in->unique, ENOTTY, NULL, 0);
 	return true;
 }
 
@@ -236,7 +265,7 @@ static bool answer_here(struct fuse_in_header *in)
 	case FUSE_GETATTR:
 		return answer_looked_up(in);
 	case FUSE_IOCTL:
-		return take_barrier(in);
+		return take_barrier(in) || answer_ioctl(in);
 	case FUSE_FLUSH:
 		return answer_flush(in);
 	case FUSE_RELEASE:
@@ -309,8 +338,12 @@ static void forward_interrupt(const struct fuse_in_header *in)
 static void take_request(struct fuse_in_header *in)
 {
 	struct request *request;
-	bool handled = answer_here(in);
+	bool handled;
 
+	if (in->opcode == FUSE_LOOKUP && answer_ahead(in))
+		return;
+	ahead_drop();
+	handled = answer_here(in);
 	looked_up.until = 0;
 	if (handled)
 		return;
@@ -378,10 +411,7 @@ static void note_entry(const struct fuse_in_header *in, struct fuse_entry_out *e
 		pin_entry(in, entry);
 	else if (directory && !relay.has_run && !entry->entry_valid)
 		entry->entry_valid_nsec = RESTORE_NS;
-	looked_up.tid = in->pid;
-	looked_up.node = entry->nodeid;
-	looked_up.attr = entry->attr;
-	looked_up.until = now_ms() + SAME_CALL_MS;
+	note_looked_up(in, entry);
 }
 
 static void inspect_reply(const struct request *request, struct fuse_out_header *out)
@@ -392,6 +422,7 @@ static void inspect_reply(const struct request *request, struct fuse_out_header 
 
 	if (out->error && is_writeback(in))
 		recall_report_loss(-out->error);
+	ahead_assign(in);
 	if (in->opcode == FUSE_LOOKUP && size == sizeof(struct fuse_entry_out))
 		note_entry(in, (void *)(out + 1));
 	if (in->opcode == FUSE_GETLK && size == sizeof(*lock))
@@ -416,8 +447,10 @@ void requests_take_reply(const struct frame_head *head, struct fuse_out_header *
 	struct request *request = entry ? container_of(entry, struct request, by_unique) : NULL;
 	struct frame_head hint = *head;
 
-	if (!request)
+	if (!request) {
+		ahead_drop();
 		return;
+	}
 	inspect_reply(request, out);
 	if (!may_purge(header_of(request)))
 		hint.flags &= ~FRAME_F_STALE;
@@ -485,6 +518,7 @@ void requests_replay(void)
 	static uint64_t servers;
 	struct request **list = list_pending();
 
+	ahead_drop();
 	link_reset(&relay.link);
 	recall_forget_checks();
 	if (init)

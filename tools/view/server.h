@@ -39,6 +39,7 @@
  * @uid: as last seen
  * @parent: where it was last found, or NULL
  * @name: its name there
+ * @likely: node id of the subdirectory that was looked up in it last, or 0
  * @users: lookups by the host, plus nodes that have it as @parent, plus open files
  * @fd: O_PATH descriptor, or -1 if it has to be opened again by name
  * @older: in the list of nodes whose @fd may be closed
@@ -67,6 +68,7 @@ struct node {
 	uid_t uid;
 	struct node *parent;
 	char *name;
+	uint64_t likely;
 	uint64_t users;
 	int fd;
 	struct node *older, *newer;

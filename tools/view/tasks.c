@@ -151,6 +151,11 @@ bool task_locks_file(uint32_t tid)
 	return find_task(tid).state & CTM_HOMEFS_OFD;
 }
 
+uint32_t task_call(uint32_t tid)
+{
+	return find_task(tid).type;
+}
+
 bool task_is_killed(uint32_t tid)
 {
 	return find_task(tid).state & CTM_HOMEFS_KILLED;

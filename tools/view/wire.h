@@ -41,6 +41,7 @@ enum frame_type {
 	FRAME_CHECK	= 49,	/* others use @node: the job must not run here with it mapped */
 	FRAME_UNSYNCED	= 50,	/* @node is the boot that has unwritten changes (sync.c), or 0 */
 	FRAME_RENUMBERED = 51,	/* @node was made again; the payload is its new inode number */
+	FRAME_AHEAD	= 52,	/* struct fuse_direntplus in the directory @node; see ahead.c */
 };
 
 #define FRAME_F_FRESH		(1u << 0)	/* HELLO: the server has seen no frame yet */

@@ -1751,7 +1751,7 @@ struct ctm_serve {
  *	for its oldest ancestor with the same descriptor table. Sets CTM_HOMEFS_KILLED and
  *	CTM_HOMEFS_OFD in state, and CTM_HOMEFS_RUNS unless the process has exited. ESRCH if
  *	there is no such task. If start is not 0, it describes instead the member with that pid in
- *	the capsule of the task.
+ *	the capsule of the task. type is set to a hash of the registers of its system call.
  * @CTM_HOMEFS_UNSYNCED: On a table. Records whether the process has made changes that are not on
  *	disk yet (type 1) or not (0). Only the descriptor that has last set the mark can clear it.
  *	Running at home sets it too. With CTM_HOMEFS_TEST, the mark is returned in type.
