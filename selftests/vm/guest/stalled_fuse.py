@@ -30,7 +30,8 @@ def answer(op, node):
         return struct.pack("<4Q2I", 2, 0, 3600, 3600, 0, 0) + attributes(2)
     if op == GETATTR:
         return struct.pack("<Q2I", 3600, 0, 0) + attributes(node)
-    return bytes(16) if op == OPEN else None
+    # Without FOPEN_KEEP_CACHE, an open would wait for the page that another process is reading.
+    return struct.pack("<Q2I", 0, 2, 0) if op == OPEN else None
 
 
 device = os.open("/dev/fuse", os.O_RDWR)

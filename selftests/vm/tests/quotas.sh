@@ -25,7 +25,7 @@ test_image_quotas() {
 }
 
 # A checkpoint on another node passes through an image buffer.
-holds_image() { USER=daemon as n2 "$ctl" checkpoint "$GPID" "$SHARED/quota.$count.$((run_nr += 1))"; }
+holds_image() { as_other n2 "$ctl" checkpoint "$GPID" "$SHARED/quota.$count.$((run_nr += 1))"; }
 
 test_call_quota() {
 	USER=daemon start counter &&
@@ -36,7 +36,8 @@ test_call_quota() {
 as_other() { USER=daemon as "$@"; }
 
 test_connection_quota() {
-	while_greedy n1 connections /run/continuum/continuumd.sock '256:' as_other n1 "$ctl" run true
+	while_greedy n1 connections /run/continuum/continuumd.sock '256:' \
+		as_other n1 "$ctl" run true
 }
 
 # A job makes one fork at a time. Of 65 jobs, one is refused; the others fail with the server.
@@ -45,10 +46,15 @@ forks_beside_stalled_ones() {
 
 	as n1 sh -c 'for i in $(seq 65); do
 			"$0" run -d -- sh -c "exec $1 /none forks $2 >$3.$i" >/dev/null || exit
-		done' "$ctl" "$bin/greedy" "$fuse/file" "$said" && poll 60 forks_failed 1 'Resource temp' &&
+		done' "$ctl" "$bin/greedy" "$fuse/file" "$said" &&
+		await_failures 1 'Resource temporarily' &&
 		as_other n1 "$ctl" map --workers 2 --command cat /etc/services >/dev/null || return
 	end_fuse n1
-	poll 60 forks_failed 64 'Bad address'
+	await_failures 64 'Bad address'
+}
+
+await_failures() {
+	poll 30 forks_failed "$@" || { cat "$(here "$said")".* | sort | uniq -c; return 1; }
 }
 
 forks_failed() { [ "$(cat "$(here "$said")".* | grep -c "^got 0: $2")" = "$1" ]; }
@@ -56,7 +62,8 @@ forks_failed() { [ "$(cat "$(here "$said")".* | grep -c "^got 0: $2")" = "$1" ];
 guards_are() {
 	local marks
 
-	marks=$(on n1 sh -c 'cat /proc/$0/fdinfo/* 2>/dev/null | grep -c "^fanotify ino"' "$service")
+	marks=$(on n1 sh -c 'cat /proc/$0/fdinfo/* 2>/dev/null | grep -c "^fanotify ino"' \
+		"$service")
 	[ "$marks" = "$1" ] || { echo "$marks files are guarded, not $1"; return 1; }
 }
 
@@ -80,7 +87,8 @@ test_guard_quota() {
 test_relay_queue() {
 	local kib status=0
 
-	start greedy appends "/var/tmp/queue.$count" && move n2 && step open && says "$OUT" '^opened' &&
+	start greedy appends "/var/tmp/queue.$count" && move n2 && step open &&
+		says "$OUT" '^opened' &&
 		on n1 pkill -STOP -u "$USER" -x continuum-files && step go || return
 	says "$OUT" '^got 0: Input/output error' || status=1
 	kib=$(on n2 ps -C continuum-relay -o rss= | sort -n | tail -n 1)
@@ -91,9 +99,11 @@ test_relay_queue() {
 }
 
 quotas_tests() {
-	add debug "security: a user gets a share of the images and of their memory" test_image_quotas
+	add debug "security: a user gets a share of the images and of their memory" \
+		test_image_quotas
 	add debug "security: a user gets a share of the calls to another node" test_call_quota
-	add -     "security: a user gets a share of the connections to continuumd" test_connection_quota
+	add -     "security: a user gets a share of the connections to continuumd" \
+		test_connection_quota
 	add slow  "security: a user gets a share of the forks" \
 		with_stalled_fuse n1 read forks_beside_stalled_ones
 	add -     "security: a user gets a share of the guards of mapped files" test_guard_quota
