@@ -628,7 +628,7 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	if (!sock || !sock->sk)
 		return set_result(op, -ENOTSOCK);
 	if (READ_ONCE(socket_policy) && skips_security_hook(op))
-		return set_result(op, recall(op, "makes socket calls that a security module checks"));
+		return set_result(op, recall(op, "makes socket calls that a policy checks"));
 	switch (op->op) {
 	case CTM_RW_SOCK_SEND:
 		return do_send(op, sock);

@@ -47,10 +47,10 @@ static bool has_label(void)
 
 static bool tomoyo_enforces(void)
 {
-	char profiles[8192];
+	char text[8192];
 
-	return !control_read("/sys/kernel/security/tomoyo", "profile", profiles, sizeof(profiles)) &&
-	       strstr(profiles, "mode=enforcing");
+	return !control_read("/sys/kernel/security/tomoyo", "profile", text, sizeof(text)) &&
+	       strstr(text, "mode=enforcing");
 }
 
 /* ---- BPF ---- */
@@ -169,7 +169,7 @@ static void look(struct timer *timer)
 	    !control_write("/sys/module/continuum/parameters", "socket_policy", "%d", !!policy)) {
 		told = !!policy;
 		if (policy)
-			log_info("%s may restrict socket calls: jobs come home to make them", policy);
+			log_info("%s may restrict socket calls: jobs come home for them", policy);
 	}
 	timer_set(timer, LOOK_MS);
 }

@@ -65,7 +65,7 @@ static bool pointers_work(int device)
 	size_t size;
 
 	if (ioctl(device, CTM_IOC_POINTERS, &pointers))
-		return errno == ENOTTY;		/* a module of another version, which is refused next */
+		return errno == ENOTTY;	/* a module of another version is refused next */
 	return !syscall(SYS_get_robust_list, 0, &reported, &size) && reported == &list &&
 	       (!pointers.rseq || uses_rseq_area(&rseq.area));
 }

@@ -134,7 +134,8 @@ static bool may_guard(uint32_t uid)
 
 	for (const struct child *child = service.children; child; child = child->next)
 		count += child->uid == uid ? child->guards.count : 0;
-	return count < GUARDS_MAX && count + service.guards.count < (size_t)sysconf(_SC_OPEN_MAX) / 2;
+	return count < GUARDS_MAX &&
+	       count + service.guards.count < (size_t)sysconf(_SC_OPEN_MAX) / 2;
 }
 
 /* Return 0 or a positive errno. The server passes only files of local file systems. */

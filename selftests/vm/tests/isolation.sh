@@ -126,10 +126,12 @@ test_root_without_capabilities() {
 	local dir=/var/tmp/capless.$count
 
 	on n1 sh -c 'mkdir -m 755 "$0" && cd "$0" && echo own >own && echo shared >shared &&
-		chown "$1:4242" own shared && chmod 600 own && chmod 640 shared' "$dir" "$USER" || return
+		chown "$1:4242" own shared && chmod 600 own && chmod 640 shared' \
+		"$dir" "$USER" || return
 	ctl n1 run --to n2 -- sh -c 'cd "$0" && bare="setpriv --bounding-set -all" && cat own &&
 		! $bare --groups 4242 cat own && $bare --groups 4242 cat shared &&
-		! $bare --clear-groups cat shared && cat own && "$1" whereami' "$dir" "$ctl" >"$work/said" &&
+		! $bare --clear-groups cat shared && cat own && "$1" whereami' \
+		"$dir" "$ctl" >"$work/said" &&
 		grep -q n2 "$work/said" || { cat "$work/said"; return 1; }
 }
 
@@ -284,7 +286,7 @@ isolation_tests() {
 		with_stalled_fuse n1 fsync dies_during_stuck_checkpoint
 	add debug,slow "security: a job with a locked pipe does not hold up root" \
 		with_stalled_fuse n1 read gives_up_on_jammed_pipe
-	add debug      "security: root's checkpoint does not read a stack from a user's FUSE mount" \
+	add debug      "security: root's checkpoint reads no stack from a user's FUSE mount" \
 		with_stalled_fuse n1 read saves_without_server stack-in-file pauses
 	add debug      "security: root's checkpoint does not sync a user's FUSE mount" \
 		with_stalled_fuse n1 fsync saves_without_server map-shared

@@ -9,10 +9,12 @@ with_policy() {
 
 	on n1 "$bin/policy" "$said.stop" "$1" ${2:+"$2"} >"$(here "$said")" 2>&1 &
 	pid=$!
-	says "$said" '^ready|^SKIP|^FAIL' && grep -q '^ready' "$(here "$said")" && "${@:3}" || status=1
+	says "$said" '^ready|^SKIP|^FAIL' && grep -q '^ready' "$(here "$said")" &&
+		"${@:3}" || status=1
 	touch "$(here "$said").stop"
 	wait $pid
-	! grep -E '^(SKIP|FAIL)' "$(here "$said")" || { put_down; grep -q '^FAIL' "$(here "$said")" || return 4; }
+	! grep -E '^(SKIP|FAIL)' "$(here "$said")" ||
+		{ put_down; grep -q '^FAIL' "$(here "$said")" || return 4; }
 	return $status
 }
 
@@ -20,8 +22,8 @@ policy_is() { on n1 grep -qx "$1" /sys/module/continuum/parameters/socket_policy
 
 # call_gives CALL RESULT NODE: the job makes CALL, and is then on NODE.
 call_gives() {
-	step "$1" && says "$OUT" "^$1: " && grep -qx "$1: $2" "$(here "$OUT")" && [ "$(host)" = "$3" ] ||
-		{ echo "on $(host):"; cat "$(here "$OUT")"; return 1; }
+	step "$1" && says "$OUT" "^$1: " && grep -qx "$1: $2" "$(here "$OUT")" &&
+		[ "$(host)" = "$3" ] || { echo "on $(host):"; cat "$(here "$OUT")"; return 1; }
 }
 
 refuses_each() {
@@ -37,7 +39,8 @@ test_lsm_at_home() {
 	local calls=(bind connect listen accept shutdown setsockopt getsockopt)
 
 	start policy try connect-before "${calls[@]}" accept-after && move n2 &&
-		call_gives connect-before allowed n2 && with_policy lsm '' refuses_each "${calls[@]}" &&
+		call_gives connect-before allowed n2 &&
+		with_policy lsm '' refuses_each "${calls[@]}" &&
 		poll 10 policy_is N && call_gives accept-after allowed n2 && stop
 }
 
@@ -45,7 +48,8 @@ test_cgroup_program_at_home() {
 	OUT=$SHARED/cgroup-policy.$count STOP=$SHARED/cgroup-policy.$count.stop
 	limited_cgroup && GPID=$(in_cgroup "$ctl" run -d -- sh -c 'exec "$@" >"$0" 2>&1' \
 		"$OUT" "$bin/policy" "$STOP" try connect connect-after) && says "$OUT" '^ready' &&
-		move n2 && with_policy cgroup "$CGROUP" call_gives connect 'Operation not permitted' n2 &&
+		move n2 &&
+		with_policy cgroup "$CGROUP" call_gives connect 'Operation not permitted' n2 &&
 		call_gives connect-after allowed n2 && stop && leaves_no_cgroup
 }
 
