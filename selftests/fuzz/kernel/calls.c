@@ -87,7 +87,7 @@ void call_control(int fd, uint64_t gpid)
 		CTM_IOC_SUSPEND, CTM_IOC_RESUME, CTM_IOC_RESUME, CTM_IOC_RECOVER, CTM_IOC_DESTROY,
 	};
 	struct ctm_signal signal = { .gpid = gpid, .flags = below(2), .timeout_ms = below(2000) };
-	struct ctm_set set = { .gpid = gpid, .property = 1 + below(3) };
+	struct ctm_set set = { .gpid = gpid, .property = 1 + below(CTM_SET_LOSS) };
 	struct ctm_target target = { .gpid = gpid };
 	struct ctm_result result = { .len = below(CTM_RESULT_MAX + 1) };
 	struct ctm_worked worked = { 0 };
@@ -206,7 +206,7 @@ static void must_fail(int fd, unsigned int nr, void *arg, size_t size)
 void call_forbidden(int fd)
 {
 	struct ctm_land_socket end = { .peer_pid = getpid(), .name_len = 1, .name = "x" };
-	struct ctm_homefs homefs = { .op = 1 + below(CTM_HOMEFS_TASK), .fd = fd, .pid = getpid() };
+	struct ctm_homefs homefs = { .op = 1 + below(CTM_HOMEFS_LOST), .fd = fd, .pid = getpid() };
 	struct ctm_origin ticket = { 0 };
 	struct ctm_call accept = { .flags = CTM_CALL_ACCEPT };
 	struct ctm_pids pids = { 0 };

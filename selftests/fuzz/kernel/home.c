@@ -17,8 +17,10 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
+#include "common/view_proto.h"
 #include "fuzzer.h"
 
 #define NAMES	4
@@ -143,6 +145,22 @@ void call_socket(int fd)
 	}
 }
 
+/* The module and the restorer ask the view in these ways, which are open to the job too. */
+static void ask_view(int fd)
+{
+	static const char *const names[] = { CTM_VIEW_XATTR_PATH, CTM_VIEW_XATTR_MAP };
+	size_t size = one_in(2) ? 4096 : below(32);
+	char adopt[64];
+
+	sprintf(adopt, VIEW_ADOPT "%u%s", below(16), one_in(2) ? "c" : "");
+	if (one_in(3))
+		ioctl(fd, CTM_VIEW_IOC_HANDLE, below(2));
+	else if (one_in(2))
+		fgetxattr(fd, PICK(names), pick_buffer(size), size);
+	else
+		getxattr("/", adopt, pick_buffer(size), size);
+}
+
 /* On a remote host, these go through the view. The files that stay open join the job's others. */
 void call_path(void)
 {
@@ -175,6 +193,8 @@ void call_path(void)
 		break;
 	default:
 		fd = open(path, PICK(flags) | O_NONBLOCK, 0600);
+		if (one_in(4))
+			ask_view(fd);
 		call_file(fd);
 		if (one_in(2))
 			close(fd);
