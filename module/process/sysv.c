@@ -31,8 +31,8 @@ struct claim {
 static DEFINE_XARRAY(claims);
 static unsigned int lost_claims;
 
-static_assert(CTM_HOMEFS_SEMAPHORES == CTM_IPC_SEMAPHORES &&
-	      CTM_HOMEFS_SEGMENT == CTM_IPC_SEGMENTS);
+static_assert(CTM_IPC_SEMAPHORES == CTM_HOMEFS_SEMAPHORES);
+static_assert(CTM_IPC_SEGMENTS == CTM_HOMEFS_SEGMENT);
 
 /* Never 0. */
 static unsigned long key_of(enum ctm_ipc_kind kind, int id)
