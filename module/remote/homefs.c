@@ -322,7 +322,7 @@ static void await_end(struct stream *s)
 	}
 }
 
-static int hand_to_listener(struct stream *s)
+static int admit_stream(struct stream *s)
 {
 	u32 uid = le32_to_cpu(s->hello.uid);
 	int err = check_peer(s);
@@ -337,6 +337,13 @@ static int hand_to_listener(struct stream *s)
 	if (!ctm_conn_charge(s->conn, uid))
 		return -EDQUOT;
 	s->cgroup = caller_cgroup(le64_to_cpu(s->hello.gpid));
+	return READ_ONCE(listeners) ? 0 : -ECONNREFUSED;
+}
+
+static int hand_to_listener(struct stream *s)
+{
+	int err = 0;
+
 	spin_lock(&streams_lock);
 	if (listeners)
 		list_add_tail(&s->waiting, &streams);
@@ -370,10 +377,11 @@ static void serve_homefs_conn(struct ctm_conn *conn)
 	}
 	ctm_conn_set_timeout(conn, 0);
 	s->hello = h;
-	err = hand_to_listener(s);
+	err = admit_stream(s);
 	a.error = cpu_to_le32(-err);
 	a.version = cpu_to_le32(ctm_rw_choose(h.oldest, h.version));
-	if (!ctm_conn_send(conn, &a, sizeof(a), false) && !err)
+	/* Reply first: a server that is running already writes as soon as it has the stream. */
+	if (!ctm_conn_send(conn, &a, sizeof(a), false) && !err && !hand_to_listener(s))
 		await_end(s);
 	kref_put(&s->ref, stream_free);
 }
