@@ -124,6 +124,18 @@ static void read_terminal(struct session *s)
 	}
 }
 
+static void take_typed_ahead(struct session *s)
+{
+	_Static_assert(TTY_AHEAD_MAX <= CHUNK, "it must fit");
+
+	if (!s->tty || !s->tty->typed || !is_empty(&s->input))
+		return;
+	memcpy(s->input.bytes, s->tty->ahead, s->tty->typed);
+	s->input.start = 0;
+	s->input.end = s->tty->typed;
+	s->tty->typed = 0;
+}
+
 static void write_input(struct session *s)
 {
 	ssize_t put = write(s->deputy->device, s->input.bytes + s->input.start,
@@ -319,6 +331,7 @@ static void run_once(struct session *s)
 	struct pollfd polls[POLLED];
 	short device;
 
+	take_typed_ahead(s);
 	choose_polls(s, polls);
 	if (poll(polls, POLLED, watches_foreground(s) ? BACKGROUND_MS : -1) < 0)
 		return;

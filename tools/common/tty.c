@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -145,6 +146,34 @@ static bool is_taken(const struct tty *tty)
 	return tty->shared && !tty->was_raw && !(saved.settings.c_lflag & (ICANON | ECHO));
 }
 
+/*
+ * The switch to raw mode would turn each end-of-file key that is waiting into a NUL. So read the
+ * complete lines first. From here on, that key is an ordinary character.
+ */
+static void read_typed_ahead(struct tty *tty)
+{
+	struct pollfd input = { .fd = tty->out, .events = POLLIN };
+	struct termios plain = saved.settings;
+	cc_t eof = plain.c_cc[VEOF];
+
+	plain.c_cc[VEOF] = _POSIX_VDISABLE;
+	if (!(plain.c_lflag & ICANON) || eof == _POSIX_VDISABLE ||
+	    tcsetattr(tty->terminal, TCSANOW, &plain))
+		return;
+	while (tty->typed < TTY_AHEAD_MAX && poll(&input, 1, 0) > 0 && input.revents == POLLIN) {
+		ssize_t got = read(tty->out, tty->ahead + tty->typed, TTY_AHEAD_MAX - tty->typed);
+		cc_t last;
+
+		if (got < 0)
+			return;
+		tty->typed += (size_t)got;
+		last = got ? (cc_t)tty->ahead[tty->typed - 1] : _POSIX_VDISABLE;
+		if (tty->typed < TTY_AHEAD_MAX && last != '\n' &&
+		    (!last || (last != plain.c_cc[VEOL] && last != plain.c_cc[VEOL2])))
+			tty->ahead[tty->typed++] = (char)eof;
+	}
+}
+
 void tty_take(struct tty *tty)
 {
 	struct termios raw;
@@ -154,6 +183,7 @@ void tty_take(struct tty *tty)
 		guard_exits();
 		saved.fd = tty->terminal;
 		saved.raw = 1;
+		read_typed_ahead(tty);
 		raw = saved.settings;
 		cfmakeraw(&raw);
 		if (tty->shared) {

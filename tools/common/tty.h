@@ -13,6 +13,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#define TTY_AHEAD_MAX	4096	/* the size of the kernel's input buffer */
+
 /* Filled in by tty_find(). */
 struct tty {
 	int terminal;		/* one of the descriptors 0 to 2 */
@@ -25,6 +27,8 @@ struct tty {
 	bool raw;
 	bool own_newlines;	/* the terminal translates LF to CR LF */
 	bool cr_pending;	/* see tty_filter() */
+	size_t typed;		/* bytes in @ahead, which come before any others from @in */
+	char ahead[TTY_AHEAD_MAX];
 };
 
 /**

@@ -141,6 +141,17 @@ test_restored_terminal() {
 	return 1
 }
 
+# Input that waits in the terminal when the job starts arrives whole, with its end-of-file keys.
+test_typed_ahead() {
+	as n1 python3 -c 'import os, pty, subprocess, sys
+master, slave = pty.openpty()
+os.write(master, b"one\ntwo\4\4three\n\4")
+subprocess.run([sys.argv[1], "run", "sh", "-c", "cat >$0.1; cat >$0.2", sys.argv[2]],
+               stdin=slave, stdout=slave, timeout=60, check=True)
+got = [open(sys.argv[2] + n).read() for n in (".1", ".2")]
+assert got == ["one\ntwo", "three\n"], got' "$ctl" "/tmp/typed.$count"
+}
+
 logged() { as n1 "$ctl" logs "$GPID" | grep -q "$1"; }
 
 # The output of a detached process is still logged after a restore.
@@ -432,6 +443,7 @@ checkpoint_tests() {
 	add -                "checkpoint of a guest" test_checkpoint_of_guest
 	add -                "restored with other pipes" test_restored_pipes
 	add -                "restored with its terminal" test_restored_terminal
+	add -                "end of file that is typed ahead" test_typed_ahead
 	add -                "restored from blocks" test_restored_from_blocks
 	add -                "restore from blocks that are not there" test_blocks_missing
 	add -                "checkpoint in blocks that stops half way" test_blocks_half 1
