@@ -186,14 +186,17 @@ static void classify_reg(struct ctm_files *t, struct ctm_open *o)
 /* Classify a directory or an O_PATH descriptor. */
 static void classify_place(struct ctm_files *t, struct ctm_open *o, const char *what)
 {
-	bool proc = file_inode(o->file)->i_sb->s_magic == PROC_SUPER_MAGIC;
+	const struct super_block *sb = file_inode(o->file)->i_sb;
+	bool proc = sb->s_magic == PROC_SUPER_MAGIC;
+	/* Each node has its own local_paths, /sys and /dev, with other inode numbers. */
+	bool hosts = t->homefs && !t->at_home && !ctm_in_view(o->file) && !ctm_fs_shared(sb);
 
 	if (t->c && !proc && !(t->homefs && ctm_in_view(o->file)))
 		o->ident = ctm_ident_have(t->c, file_user_path(o->file));
-	o->home_path = t->homefs && !proc && !o->ident;
+	o->home_path = t->homefs && !proc && !o->ident && !hosts;
 	if (d_unlinked(o->file->f_path.dentry))
 		snprintf(o->refused, sizeof(o->refused), "%s that was removed", what);
-	else if (t->c && !proc && !o->ident && !o->home_path)
+	else if (t->c && !proc && !o->ident && !o->home_path && !hosts)
 		snprintf(o->refused, sizeof(o->refused), "%s that the destination does not have",
 			 what);
 	else

@@ -55,6 +55,14 @@ static bool lost_its_parent(const struct file *f)
 	return removed > 1 && d_is_dir(f->f_path.dentry);
 }
 
+/* The view needs a file's attributes, which some servers no longer give once it is removed. */
+static bool has_attributes(const struct file *f)
+{
+	struct kstat st;
+
+	return !vfs_getattr(file_user_path(f), &st, STATX_INO, AT_STATX_SYNC_AS_STAT);
+}
+
 bool ctm_view_serves(struct ctm_files *t, const struct file *f)
 {
 	const struct inode *inode = d_inode(file_user_path(f)->dentry);
@@ -76,7 +84,7 @@ bool ctm_view_serves(struct ctm_files *t, const struct file *f)
 	if (id)
 		return S_ISREG(inode->i_mode) && f->f_mode & FMODE_WRITE &&
 		       !(id->flags & CTM_IDENT_SHARED_FS);
-	return !t->c->may_retry || ctm_is_removed(file_user_path(f));
+	return ctm_is_removed(file_user_path(f)) ? has_attributes(f) : !t->c->may_retry;
 }
 
 static bool only_appends(const struct file *f)

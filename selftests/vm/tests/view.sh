@@ -364,6 +364,21 @@ test_view_directory_lock() {
 		as n1 touch "$dir/end" && view_ends
 }
 
+test_view_locked_directory() {
+	start refuse dir_lock && move n2 && fails as n1 flock -n / true && move n1 &&
+		fails as n1 flock -n / true && stop
+}
+
+# The directory has another inode number on each node.
+test_view_local_directory() {
+	local dir=/usr/local/view.$count n
+
+	for n in "${NODES[@]}"; do on "$n" mkdir -p "$dir.$n/$n" "$dir/sub" || return; done
+	view_waits "/tmp/view.$count" "exec 3<$dir; echo open; until [ -e end ]; do sleep 0.1; done
+		test -d /proc/self/fd/3/sub" && view_goes && says "$OUT" ^open &&
+		move "${NODES[-1]/n2/n1}" && as n1 touch "/tmp/view.$count/end" && view_ends
+}
+
 # The job and a program at home append records to one file. The job then maps the file.
 test_view_appends() {
 	local dir=/tmp/view.$count program='import mmap, os, sys
@@ -468,6 +483,8 @@ view_tests() {
 	add debug            "view: a lock on a directory" test_view_directory_lock
 	add debug            "view: appends from two nodes" test_view_appends
 	add debug            "view: a running program cannot be overwritten" test_view_text_busy
+	add -                "view: a locked directory moves" test_view_locked_directory
+	add -                "view: a directory of local_paths moves on" test_view_local_directory
 	add debug            "view: exec closes a locked file" test_view_exec_closes
 	add debug            "view: a set-user-ID program" test_view_set_id
 	add slow             "view: home crashes with unwritten data" test_view_crash
