@@ -27,6 +27,8 @@
 #define SURVEY_NODES		8
 #define TRIES			5
 #define RETRY_MS		150	/* the delay grows by this with each retry */
+#define RECALL_MS		30000	/* wait for a process that is on its way home */
+#define RECALL_STEP_MS		100
 #define ARRIVAL_MS		10000	/* wait for RELEASED from the previous source */
 
 static const struct ctm_source_policy *policy;	/* set at module init */
@@ -239,6 +241,7 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 	struct ctm_migrate_call c;
 	struct ctm_migrate *out = resp;
 	struct ctm_process *p;
+	bool recalled;
 	int err;
 
 	memcpy(&c, req, sizeof(c));
@@ -251,7 +254,10 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 	memset(out, 0, sizeof(*out));
 	out->flags = c.flags;
 	*resp_len = sizeof(*out);
+	recalled = READ_ONCE(p->recall.running);
 	err = migrate_here(p, c.node, &c.route.by, OUTSIDE, out);
+	if (err == -EBUSY && (recalled || READ_ONCE(p->recall.running)))
+		err = -EINPROGRESS;
 	ctm_process_put(p);
 	return err;
 }
@@ -282,11 +288,28 @@ static int migrate_self(struct ctm_migrate *arg)
 	return err;
 }
 
+/* A recall is not the caller's doing, so the request waits for it and follows the process home. */
+static int route_request(struct ctm_migrate_call *c, struct ctm_migrate *out, size_t *len)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(RECALL_MS);
+	int err;
+
+	for (;;) {
+		*len = sizeof(*out);
+		err = ctm_route(CTM_RPC_MIGRATE, c, sizeof(*c), out, len, MIGRATE_CALL_MS);
+		if (err != -EINPROGRESS)
+			return err;
+		if (time_after(jiffies, until) ||
+		    schedule_timeout_interruptible(msecs_to_jiffies(RECALL_STEP_MS)))
+			return -EBUSY;
+	}
+}
+
 int ctm_migrate(struct ctm_migrate *arg)
 {
 	struct ctm_migrate_call c = { .route.gpid = arg->gpid, .flags = arg->flags };
 	struct ctm_migrate *out;
-	size_t len = sizeof(*out);
+	size_t len;
 	int err;
 
 	arg->node[CTM_NAME_MAX - 1] = 0;
@@ -298,7 +321,7 @@ int ctm_migrate(struct ctm_migrate *arg)
 	if (!out)
 		return -ENOMEM;
 	memcpy(c.node, arg->node, sizeof(c.node));
-	err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_CALL_MS);
+	err = route_request(&c, out, &len);
 	if (len == sizeof(*out)) {
 		arg->downtime_ns = out->downtime_ns;
 		arg->total_ns = out->total_ns;
@@ -390,8 +413,11 @@ static int explain_here(struct ctm_process *p, const char *node, const struct ct
 	x.leader = ctm_process_leader(p);
 	if (!x.leader)
 		return -ESRCH;
-	/* Do not wait for a migration in progress; examine the process without freezing it. */
-	if (mutex_trylock(&p->op_lock)) {
+	/* Do not wait for a migration in progress. Its references make all files look shared. */
+	if (by && READ_ONCE(p->under_way) && !ctm_source_in_trial(p)) {
+		ctm_stop(&x, "it is already being migrated");
+		err = 0;
+	} else if (mutex_trylock(&p->op_lock)) {
 		err = ctm_source_explain(&x);
 		mutex_unlock(&p->op_lock);
 	} else {

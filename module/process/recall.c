@@ -46,7 +46,8 @@ static int request_migration(struct ctm_process *p)
 	if (!out)
 		return -ENOMEM;
 	err = ctm_route(CTM_RPC_MIGRATE, &c, sizeof(c), out, &len, MIGRATE_MS);
-	if (err && err != -EBUSY && err != -EINVAL)	/* it is moving already, or is at home */
+	/* With these errors it is moving already, or is at home. */
+	if (err && err != -EBUSY && err != -EINPROGRESS && err != -EINVAL)
 		pr_notice_ratelimited("continuum: process %s: cannot be brought home: %.*s\n",
 				      ctm_gpid_string(p->gpid), (int)sizeof(out->reason),
 				      out->reason);
