@@ -7,6 +7,8 @@
 
 #include "dump/internal.h"
 
+#define STOPS_ROOM	8192	/* the end of the findings is kept for blockers */
+
 #define WHOSE_MAX	64
 
 /* ---- findings ---- */
@@ -67,8 +69,16 @@ void ctm_stop(struct ctm_explain_ctx *x, const char *fmt, ...)
 
 void ctm_note(struct ctm_explain_ctx *x, const char *kind, const char *fmt, ...)
 {
+	static const char cut[] = "note: further notes are left out\n";
 	va_list args;
 
+	/* Thousands of notes must not crowd out a later blocker. */
+	if (x->room >= 2 * STOPS_ROOM && x->len + STOPS_ROOM > x->room) {
+		if (x->len + sizeof(cut) <= x->room &&
+		    memcmp(x->buf + x->len - strlen(cut), cut, strlen(cut)))
+			x->len += strscpy(x->buf + x->len, cut, sizeof(cut));
+		return;
+	}
 	va_start(args, fmt);
 	add_line(x, kind, fmt, args);
 	va_end(args);
