@@ -86,11 +86,13 @@ static bool count_job(struct ctm_process *p, void *arg)
 	struct placement *c = arg;
 	struct ctm_spread_job job;
 	u32 i, node;
+	bool leaving;
 
 	if (!p->placed_on)
 		return true;
 	spin_lock(&p->lock);
 	node = p->hops ? p->host : p->placed_on;
+	leaving = !p->hops && !p->ended && node != ctm_node_id();
 	job = (struct ctm_spread_job){
 		.placed_ms = jiffies_to_msecs(min(jiffies - p->placed_at, 3600ul * HZ)),
 		.ended_ms = jiffies_to_msecs(min(jiffies - p->ended_at, 3600ul * HZ)),
@@ -99,9 +101,12 @@ static bool count_job(struct ctm_process *p, void *arg)
 			 (!c->queue || (p->queued && p->uid == c->uid)),
 	};
 	spin_unlock(&p->lock);
-	for (i = 0; i < c->count; i++)
+	for (i = 0; i < c->count; i++) {
 		if (c->nodes[i].id == node)
 			ctm_spread_count(&c->nodes[i], &job);
+		else if (c->nodes[i].home && !c->queue)
+			c->nodes[i].seen += leaving;	/* its load here is about to end */
+	}
 	return true;
 }
 
