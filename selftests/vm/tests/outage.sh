@@ -35,6 +35,7 @@ lines_in_front() {
 	local before
 
 	before=$(ctl n1 ps | awk '{ print $1 }')
+	rm -f "$work/$1"		# of an earlier test
 	timeout $((600 * SLOW)) "${lab_exec[@]}" -u "$USER" "${@:2}" n1 -- \
 		"$ctl" run ${FS:+--fs "$FS"} -- "$bin/lines" 50 1 \
 		>"$work/$1" 2>"$work/$1.err" < <(exec sleep $((600 * SLOW))) &

@@ -4,8 +4,9 @@
 
 # test_refused KIND PATTERN: the refusal matches PATTERN, and the process keeps running.
 test_refused() {
-	local status=0 said first
+	local status=0 said first run_options=()
 
+	[ "$1" != dir_lock ] || run_options=(--fs host)		# the view keeps such a lock at home
 	start refuse "$1" || status=$?
 	if [ "$status" = 4 ]; then		# it may need root
 		USER=root status=0

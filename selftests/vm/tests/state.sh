@@ -8,7 +8,7 @@ exact_abroad() { start exact "$1" && goes_as_explained n2 && move n1 && move n2 
 goes_as_explained() {
 	as n1 "$ctl" explain "$GPID" "$1" >"$work/said" 2>&1 &&
 		grep -qx 'nothing stands in the way' "$work/said" ||
-		{ head "$work/said"; return 1; }
+		{ grep ^stop "$work/said" || head "$work/said"; return 1; }
 	[ "$(state)" = running ] && [ "$(host)" != "$1" ] && move "$1"
 }
 
@@ -45,15 +45,22 @@ test_pool_image() {
 	put_down && bring_back n1 && stop
 }
 
+# runs_below FS PROGRAM: start the workload as the child of a shell.
+runs_below() {
+	GPID=$(as n1 "$ctl" run -d --fs "$1" -- \
+		sh -c 'exec >"$0" 2>&1; "$@"; exit $?' "$OUT" "$2" "$STOP") && says "$OUT" ^ready
+}
+
 # A user's job has a child that is set-user-ID. Only root moves it, and only where root may run.
+# The view is served with the user's rights, so the job needs the host's paths for that.
 test_privileged_member() {
 	local status=0 run=/usr/local/bin/member.$count
 
 	on n1 sh -c 'cp "$0" "$1" && chmod 4755 "$1"' "$bin/counter" "$run" || return
 	OUT=$SHARED/member.$count.out STOP=$SHARED/member.$count.stop
-	GPID=$(as n1 "$ctl" run -d -- \
-		sh -c 'exec >"$0" 2>&1; "$@"; exit $?' "$OUT" "$run" "$STOP") &&
-		says "$OUT" ^ready && fails_as_explained "only root can move it" || return
+	runs_below home "$run" && USER=root fails_as_explained "set-user-ID" && stop || return
+	OUT=$OUT.host STOP=$STOP.host
+	runs_below host "$run" && fails_as_explained "only root can move it" || return
 	USER=root
 	ctl n2 set allow_root off && fails_as_explained "allow_root" || status=1
 	ctl n2 set allow_root on && [ $status = 0 ] && move n2 || return

@@ -98,7 +98,8 @@ script_dir() {
 
 # script COMMAND...: run it on n1 with $DIR as its last argument, writing $DIR/out and $DIR/err.
 script() {
-	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec "$@" >"$0/out" 2>"$0/err"' "$DIR" "$@" "$DIR") ||
+	GPID=$(as n1 "$ctl" run -d "${run_options[@]}" -- \
+		sh -c 'exec "$@" >"$0/out" 2>"$0/err"' "$DIR" "$@" "$DIR") ||
 		{ echo "run: exit status $?"; return 1; }
 }
 
@@ -182,7 +183,9 @@ test_tree_bash() {
 }
 
 # A script creates a FIFO on a remote host and is its only user. The FIFO migrates with its data.
+# With the view, opening it would bring the job home.
 test_lone_pipe() {
+	local run_options=(--fs host)
 	local words=(bash -c "$gates"'
 		gate away; rm -f /tmp/lone; mkfifo -m 666 /tmp/lone; exec 3<>/tmp/lone; echo token >&3
 		gate back; read -r word <&3; stat -c "$word %a" /tmp/lone; rm /tmp/lone' bash)
