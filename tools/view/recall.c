@@ -18,6 +18,7 @@
 #include "relay.h"
 
 #define CHORES_MAX	1024
+#define HOLD_ALL_MS	1000	/* the freeze may itself have to wait for a reply */
 #define PURGE_SOON_MS	5
 #define QUIET_MS 2000 /* the server repeats its checks more often while others have the file */
 
@@ -33,6 +34,7 @@ struct chore {
 static enum { IDLE, FREEZING, FROZEN } recall;
 static struct chore *held;
 static unsigned int chores, servers;
+static uint64_t recall_began;
 static _Atomic uint64_t last_conflict;
 
 static void advance(struct chore *chore);
@@ -147,6 +149,7 @@ static void start_recall(void)
 		count++;
 	trip->resume = must_alloc(count + 1);
 	recall = FREEZING;
+	recall_began = now_ms();
 	run_aside(freeze_jobs, jobs_frozen, trip);
 }
 
@@ -227,6 +230,11 @@ static bool must_hold(const struct chore *chore)
 	return chore->head.type != FRAME_FUSE || !(all & CTM_HOMEFS_FREEZING);
 }
 
+bool recall_holds_replies(void)
+{
+	return recall == FREEZING && now_ms() - recall_began < HOLD_ALL_MS;
+}
+
 static void advance(struct chore *chore)
 {
 	bool conflict = is_conflict(&chore->head);
@@ -235,7 +243,8 @@ static void advance(struct chore *chore)
 		last_conflict = now_ms();
 	if (conflict && recall == IDLE)
 		start_recall();
-	if (conflict && must_hold(chore))
+	if ((conflict || (chore->head.type == FRAME_FUSE && recall_holds_replies())) &&
+	    must_hold(chore))
 		hold(chore);
 	else if (chore->head.flags & FRAME_F_STALE && relay.mount >= 0)
 		run_aside(purge, purged, chore);

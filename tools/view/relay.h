@@ -148,6 +148,8 @@ void recall_check(const struct frame_head *head);
 void recall_renumber(const struct frame_head *head, uint64_t ino);
 /* The server was replaced, and expects no answers to its predecessor's checks. */
 void recall_forget_checks(void);
+/* Must all replies wait? A writer that was not held up may have changed a mapped file already. */
+bool recall_holds_replies(void);
 /* Continue what is held back. Return true if this has to be called again within a millisecond. */
 bool recall_continue(void);
 /* Changes to a mapped file are lost. The job gets SIGBUS, as it would from a full disk. */

@@ -454,7 +454,8 @@ void requests_take_reply(const struct frame_head *head, struct fuse_out_header *
 	inspect_reply(request, out);
 	if (!may_purge(header_of(request)))
 		hint.flags &= ~FRAME_F_STALE;
-	if (!request->answered && hint.flags && !is_writeback(header_of(request)))
+	if (!request->answered && (hint.flags || recall_holds_replies()) &&
+	    !is_writeback(header_of(request)))
 		recall_reply(&hint, out);
 	else if (!request->answered)
 		requests_deliver(out);

@@ -376,10 +376,11 @@ static _Noreturn void serve(int signals)
 			exit(0);
 		if (polls[SIGNALS].revents)
 			stop_serving();
-		if (polls[STREAM].revents & ~POLLOUT)
-			link_receive(&server.link, handle_frame);
+		/* The relay must hear of a writer before any reply that could tell of its work. */
 		if (polls[NEWS].revents)
 			read_news();
+		if (polls[STREAM].revents & ~POLLOUT)
+			link_receive(&server.link, handle_frame);
 	}
 }
 

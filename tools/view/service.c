@@ -9,7 +9,8 @@
  * other process that opens one, until the job's host has confirmed that the file is not mapped, or
  * has frozen the job and written its changes back. This is done here and not in the server, because
  * a user can stop the server: no open waits longer than GUARD_MS. A file that a job has mapped only
- * for reading is guarded against writers, who wait at most FOREIGN_MS if it is another user's.
+ * for reading is guarded against writers. If it is another user's, they are only reported and do
+ * not wait, because the right to read a file must not let a user slow down its owner.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -35,7 +36,6 @@
 #include "service.h"
 
 #define GUARD_MS	10000
-#define FOREIGN_MS	1000
 #define GUARDS_MAX	16384	/* for each user */
 #define STOP_MS		5000
 
@@ -155,8 +155,7 @@ static int add_guard(struct child *server, uint64_t node, int fd, bool writers_o
 	guard->device = st.st_dev;
 	guard->fd = fd;
 	guard->writers_only = writers_only;
-	guard->limit_ms = writers_only && server->uid && server->uid != st.st_uid ? FOREIGN_MS :
-										    GUARD_MS;
+	guard->limit_ms = writers_only && server->uid && server->uid != st.st_uid ? 0 : GUARD_MS;
 	map_add(&server->guards, &guard->by_node, node);
 	map_add(&service.guards, &guard->by_inode, st.st_ino);
 	return 0;
@@ -195,9 +194,10 @@ static void release_openers(void)
 			at = &opener->next;
 			continue;
 		}
+		/* Close it first, or a server would count it as another user of the file. */
+		close(opener->fd);
 		if (write(service.fanotify.fd, &allow, sizeof(allow)) < 0 && errno != ENOENT)
 			log_warning("view: fanotify: %s", strerror(errno));
-		close(opener->fd);
 		*at = opener->next;
 		free(opener);
 	}
