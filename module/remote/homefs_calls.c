@@ -10,13 +10,14 @@
 #include <linux/mm.h>
 #include <linux/mount.h>
 #include <linux/namei.h>
+#include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 #include <linux/xattr.h>
 
 #include "compat/compat.h"
 #include "core/image.h"
-#include "remote/homefs.h"
+#include "remote/homefs_internal.h"
 
 /* Is home's path of this file the one that the current task would see? */
 static bool has_home_path(const struct path *path)
@@ -101,6 +102,113 @@ long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size
 	path_put(&target);
 	return ret;
 }
+
+/* ---- paths that lead upwards ---- */
+
+/* A task in find_parent(). Its own lookup must not start another. */
+struct climber {
+	struct list_head list;
+	struct task_struct *task;
+};
+
+static LIST_HEAD(climbers);
+static DEFINE_SPINLOCK(climbers_lock);
+
+static bool is_climbing(void)
+{
+	struct climber *c;
+	bool ret = false;
+
+	spin_lock(&climbers_lock);
+	list_for_each_entry(c, &climbers, list)
+		ret |= c->task == current;
+	spin_unlock(&climbers_lock);
+	return ret;
+}
+
+/* Is this argument of a system call a relative path that has ".." near its start? */
+static bool leads_up(unsigned long arg)
+{
+	const char __user *path = (const char __user *)arg;
+	char head[64] = "";
+	size_t first = min_t(size_t, sizeof(head) - 1, PAGE_SIZE - offset_in_page(arg));
+
+	if (arg < PAGE_SIZE || copy_from_user_nofault(head, path, first))
+		return false;
+	copy_from_user_nofault(head + first, path + first, sizeof(head) - 1 - first);
+	return head[0] != '/' && strstr(head, "..");
+}
+
+/* Return the open file of @dir, if it is an argument of the current system call. */
+static struct file *argument_for(const struct inode *dir)
+{
+	const struct pt_regs *a = task_pt_regs(current);
+	const unsigned int fds[] = { a->di, a->si, a->dx };
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(fds); i++) {
+		struct file *f = fget_raw(fds[i]);
+
+		if (f && file_inode(f) == dir)
+			return f;
+		if (f)
+			fput(f);
+	}
+	return NULL;
+}
+
+bool ctm_homefs_climbs_from(const struct inode *dir)
+{
+	const struct pt_regs *a = task_pt_regs(current);
+	struct file *f;
+	bool is_cwd;
+
+	if (current->flags & PF_KTHREAD || !current->mm || !current->fs)
+		return false;
+	rcu_read_lock();
+	is_cwd = d_inode_rcu(READ_ONCE(current->fs->pwd.dentry)) == dir;
+	rcu_read_unlock();
+	f = is_cwd ? NULL : argument_for(dir);
+	if (f)
+		fput(f);
+	return (is_cwd || f) &&
+	       (leads_up(a->di) || leads_up(a->si) || leads_up(a->dx) || leads_up(a->r10)) &&
+	       !is_climbing();
+}
+
+static void find_parent(const struct path *dir, char *buf)
+{
+	struct climber self = { .task = current };
+	bool removed;
+
+	spin_lock(&climbers_lock);
+	list_add(&self.list, &climbers);
+	spin_unlock(&climbers_lock);
+	present_path(dir, buf, &removed);
+	spin_lock(&climbers_lock);
+	list_del(&self.list);
+	spin_unlock(&climbers_lock);
+}
+
+int ctm_homefs_find_parent(const struct inode *dir)
+{
+	char *buf = kmalloc(2 * CTM_PATH_MAX, GFP_KERNEL_ACCOUNT);
+	struct path pwd;
+	struct file *f;
+
+	if (!buf)
+		return -ENOMEM;
+	f = argument_for(dir);
+	get_fs_pwd(current->fs, &pwd);
+	find_parent(f ? &f->f_path : &pwd, buf);
+	path_put(&pwd);
+	if (f)
+		fput(f);
+	kfree(buf);
+	return 0;
+}
+
+/* ---- mappings ---- */
 
 bool ctm_homefs_may_map(struct file *f)
 {

@@ -5,7 +5,8 @@
  * FUSE does not tell a server that a file is mapped, and it gives all files one device number. Two
  * assumptions about its client are made here. It hashes inodes by their node id; the relay treats
  * an inode that is not found as mapped, which brings the process home. And it has the functions
- * fuse_getattr() and fuse_file_lock(); without them, files keep the device number of the mount.
+ * fuse_getattr(), fuse_file_lock() and fuse_permission(); without them, files keep the device
+ * number of the mount.
  */
 #include <linux/cgroup.h>
 #include <linux/file.h>
@@ -90,10 +91,59 @@ static struct kretprobe lock_probe = {
 	.maxactive	= STATS_MAX / 16,
 };
 
+/*
+ * The kernel follows ".." by itself, but a program at home may have moved the directory. It first
+ * checks the permission to search, which FUSE always grants. This runs in place of that check.
+ */
+static int search_instead(void *idmap, struct inode *dir, int mask)
+{
+	int err = mask & MAY_NOT_BLOCK ? -ECHILD : ctm_homefs_find_parent(dir);
+
+	module_put(THIS_MODULE);
+	return err;
+}
+
+static int permission_begins(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct inode *dir = (void *)regs_get_kernel_argument(regs, 1);
+	int mask = regs_get_kernel_argument(regs, 2);
+
+	if ((mask & ~MAY_NOT_BLOCK) != MAY_EXEC || !S_ISDIR(dir->i_mode) ||
+	    !ctm_fs_view(dir->i_sb) || !ctm_homefs_climbs_from(dir) || !try_module_get(THIS_MODULE))
+		return 0;
+	regs->ip = (unsigned long)search_instead;
+	return 1;
+}
+NOKPROBE_SYMBOL(permission_begins);
+
+/* An empty post handler prevents jump optimization, which would ignore the new regs->ip. */
+static void permission_ends(struct kprobe *kp, struct pt_regs *regs, unsigned long flags)
+{
+}
+NOKPROBE_SYMBOL(permission_ends);
+
+static struct kprobe permission_probe = {
+	.symbol_name	= "fuse_permission",
+	.pre_handler	= permission_begins,
+	.post_handler	= permission_ends,
+};
+
 static struct kretprobe *probes[] = { &getattr_probe, &lock_probe };
 static DEFINE_MUTEX(probe_lock);
 static enum { UNTRIED, PROBED, FAILED } probe_state;
 static struct module *fuse_module;	/* referenced while PROBED; NULL if FUSE is built in */
+
+static int register_probes(void)
+{
+	int err = register_kretprobes(probes, ARRAY_SIZE(probes));
+
+	if (err)
+		return err;
+	err = register_kprobe(&permission_probe);
+	if (err)
+		unregister_kretprobes(probes, ARRAY_SIZE(probes));
+	return err;
+}
 
 static bool probe_getattr(const struct super_block *sb)
 {
@@ -101,7 +151,7 @@ static bool probe_getattr(const struct super_block *sb)
 
 	mutex_lock(&probe_lock);
 	if (probe_state == UNTRIED) {
-		probe_state = register_kretprobes(probes, ARRAY_SIZE(probes)) ? FAILED : PROBED;
+		probe_state = register_probes() ? FAILED : PROBED;
 		if (probe_state == PROBED) {
 			fuse_module = sb->s_type->owner;
 			__module_get(fuse_module);
@@ -119,6 +169,8 @@ void ctm_homefs_mount_exit(void)
 	if (probe_state != PROBED)
 		return;
 	unregister_kretprobes(probes, ARRAY_SIZE(probes));
+	unregister_kprobe(&permission_probe);
+	synchronize_rcu_tasks();
 	module_put(fuse_module);
 }
 

@@ -72,6 +72,28 @@ def test_renamed(job):
     job.is_on(AWAY)
 
 
+def test_parent(job):
+    """The parent of the working directory and of an open one follows a rename at home."""
+    for name in "abcd":
+        os.mkdir(name)
+        with open(name + "/name", "w") as f:
+            f.write(name)
+    job("os.mkdir('a/cwd'); os.mkdir('a/open'); fd = os.open('a/open', 0); os.chdir('a/cwd')")
+    job.move(AWAY)
+    job("open('../name').read()", "a")
+    os.rename("a/cwd", "b/cwd")
+    job("open('../name').read()", "b")
+    os.rename("b/cwd", "c/cwd")
+    job("os.mkdir('./../made')")
+    assert os.path.isdir("c/made")
+    os.rename("a/open", "d/open")
+    job("os.read(os.open('../name', 0, dir_fd=fd), 9)", b"d")
+    os.rename("c", "d/c")
+    job("os.chdir('../..')")
+    job("open('name').read()", "d")
+    job.is_on(AWAY)
+
+
 def test_swapped(job):
     """Two directories swap their names all the time. A move fails, or the job keeps its own."""
     def swap():

@@ -15,6 +15,27 @@ test_coherence_privileged() {
 		test_coherence privileged "$dir/secret" "$dir/set-id" "$dir/capable"
 }
 
+# The job maps a file of another user, and its file server is stopped. The owner writes at once.
+test_coherence_foreign() {
+	local file=/tmp/foreign.$count status=0
+
+	USER=daemon as n1 sh -c 'printf old >"$0" && chmod 644 "$0"' "$file" &&
+		view_job "/tmp/coherence.$count" python3 -c 'import mmap, os, sys, time
+m = mmap.mmap(os.open(sys.argv[1], os.O_RDONLY), 0, prot=mmap.PROT_READ)
+print("ready", flush=True)
+while m[:] == b"old" or not os.path.exists("end"): time.sleep(.1)' "$file" &&
+		says "$OUT" ^ready && move n2 && as n1 pkill -STOP -x continuum-files || return
+	USER=daemon as n1 python3 -c 'import os, sys, time
+begin = time.monotonic()
+fd = os.open(sys.argv[1], os.O_WRONLY)
+took = time.monotonic() - begin
+os.write(fd, b"new")
+assert took < .9, took' "$file" || status=1
+	as n1 pkill -CONT -x continuum-files && poll 60 is_back_home &&
+		as n1 touch "/tmp/coherence.$count/end" && view_ends && return $status
+}
+is_back_home() { [ "$(host)" = n1 ]; }
+
 has_no_objects() { [ "$(on n1 cat /proc/sysvipc/shm /proc/sysvipc/sem | grep -c "^ *$1 ")" = 0 ]; }
 
 # The contents of a job's System V objects are lost with its host, so the objects are removed.
@@ -69,8 +90,10 @@ coherence_tests() {
 	add slow       "coherence: System V objects of a lost host" test_coherence_host_lost
 	add debug      "coherence: privileged programs" test_coherence_privileged
 	add debug      "coherence: names after a rename" test_coherence renamed
+	add debug      "coherence: the parent after a rename" test_coherence parent
 	add slow       "coherence: a rename during a move" test_coherence swapped
 	add debug      "coherence: read-only mappings" test_coherence mapped
+	add debug      "coherence: a reader does not hold up the owner" test_coherence_foreign
 	add debug      "coherence: deadlocks" test_coherence deadlock
 	add -          "coherence: the holder of a lock" test_coherence holder
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
