@@ -207,6 +207,34 @@ int ctm_dump_tree(struct ctm_dump *c);
 int ctm_dump_next(struct ctm_dump *c);
 
 /* ---- pages.c ---- */
+
+/**
+ * struct ctm_table - the locked page table entries of one aligned 2 MiB
+ * @pte: the PTRS_PER_PTE entries, or NULL for a huge page, also one that is being migrated
+ * @pmd: the entry above them; empty for a page of 1 GiB
+ * @pmd_lock: held, unless NULL
+ * @pte_lock: held, unless NULL
+ */
+struct ctm_table {
+	const pte_t *pte;
+	pmd_t pmd;
+	spinlock_t *pmd_lock, *pte_lock;
+};
+
+/**
+ * ctm_table_lock() - find and lock the page table entries around an address
+ * @mm: the address space
+ * @addr: the address
+ * @t: receives the entries; release them with ctm_table_unlock()
+ *
+ * The locks are needed even if the process is frozen. The kernel clears an entry for a moment when
+ * it swaps out, migrates or merges a page, and a reader without the lock would take it for a hole.
+ *
+ * Context: the caller holds mmap_lock.
+ * Return: @addr, or, if nothing is mapped there, the next address to try. Nothing is locked then.
+ */
+u64 ctm_table_lock(struct mm_struct *mm, u64 addr, struct ctm_table *t);
+void ctm_table_unlock(struct ctm_table *t);
 int ctm_next_guard(struct mm_struct *mm, u64 *addr, u64 end, u64 *len);
 int ctm_dump_pages(struct ctm_dump *c);
 

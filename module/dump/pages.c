@@ -37,25 +37,15 @@ static bool is_looked_for(pte_t pte, enum looked_for what)
 	return what == GUARDS ? ctm_pte_guard(pte) : !pte_none(pte) && !ctm_pte_guard(pte);
 }
 
-/*
- * Find a run of page table entries that may hold @what, starting at @addr. Returns its address and
- * stores its length in @run, limited by @max and by the end of the table. If *@run is still 0, the
- * return value is the address at which to continue.
- *
- * The caller disables interrupts, which keeps reachable page tables from being freed, as in
- * get_user_pages_fast(). The process is not running, so its pages may be swapped out or migrated,
- * but no new ones appear.
- */
-static u64 find_run(struct mm_struct *mm, u64 addr, u64 end, unsigned int max,
-		    enum looked_for what, unsigned int *run)
+u64 ctm_table_lock(struct mm_struct *mm, u64 addr, struct ctm_table *t)
 {
 	pgd_t *pgd = pgd_offset(mm, addr);
-	p4d_t *p4d;
 	pud_t *pud, pudv;
-	pmd_t *pmd, pmdv;
-	pte_t *pte;
-	u64 last;
+	p4d_t *p4d;
+	pmd_t *pmd;
 
+	mmap_assert_locked(mm);
+	memset(t, 0, sizeof(*t));
 	if (pgd_none(READ_ONCE(*pgd)))
 		return next_of(addr, PGDIR_SIZE);
 	p4d = p4d_offset(pgd, addr);
@@ -65,43 +55,72 @@ static u64 find_run(struct mm_struct *mm, u64 addr, u64 end, unsigned int max,
 	pudv = READ_ONCE(*pud);
 	if (pud_none(pudv))
 		return next_of(addr, PUD_SIZE);
-	last = min(end, next_of(addr, PMD_SIZE));
 	if (pud_leaf(pudv) || !pud_present(pudv))
-		goto huge;
+		return addr;
 	pmd = pmd_offset(pud, addr);
-	pmdv = READ_ONCE(*pmd);
-	if (pmd_none(pmdv))
+	t->pmd_lock = pmd_lock(mm, pmd);
+	t->pmd = READ_ONCE(*pmd);
+	if (pmd_none(t->pmd)) {
+		ctm_table_unlock(t);
 		return next_of(addr, PMD_SIZE);
-	if (pmd_leaf(pmdv) || !pmd_present(pmdv))
-		goto huge;
-	pte = (pte_t *)pmd_page_vaddr(pmdv) + pte_index(addr);
-	while (addr < last && !is_looked_for(READ_ONCE(*pte), what)) {
-		addr += PAGE_SIZE;
-		pte++;
 	}
+	if (pmd_leaf(t->pmd) || !pmd_present(t->pmd))
+		return addr;
+	t->pte = (pte_t *)pmd_page_vaddr(t->pmd);
+	if (pte_lockptr(mm, pmd) != t->pmd_lock) {
+		t->pte_lock = pte_lockptr(mm, pmd);
+		spin_lock_nested(t->pte_lock, SINGLE_DEPTH_NESTING);
+	}
+	return addr;
+}
+
+void ctm_table_unlock(struct ctm_table *t)
+{
+	if (t->pte_lock)
+		spin_unlock(t->pte_lock);
+	if (t->pmd_lock)
+		spin_unlock(t->pmd_lock);
+}
+
+/*
+ * Find a run of page table entries that may hold @what, starting at @addr. Returns its address and
+ * stores its length in @run, limited by @max and by the end of the table. If *@run is still 0, the
+ * return value is the address at which to continue.
+ */
+static u64 find_run(struct mm_struct *mm, u64 addr, u64 end, unsigned int max,
+		    enum looked_for what, unsigned int *run)
+{
+	u64 last = min(end, next_of(addr, PMD_SIZE));
+	struct ctm_table t;
+	u64 next = ctm_table_lock(mm, addr, &t);
+	const pte_t *pte;
+
+	if (next != addr)
+		return next;
+	if (!t.pte) {
+		ctm_table_unlock(&t);
+		if (what == GUARDS)
+			return last;
+		*run = min_t(u64, max, (last - addr) >> PAGE_SHIFT);
+		return addr;
+	}
+	for (pte = t.pte + pte_index(addr); addr < last && !is_looked_for(READ_ONCE(*pte), what);
+	     pte++)
+		addr += PAGE_SIZE;
 	last = min(last, addr + ((u64)max << PAGE_SHIFT));
 	for (; addr + ((u64)*run << PAGE_SHIFT) < last &&
 	     is_looked_for(READ_ONCE(*pte), what); pte++)
 		++*run;
-	return addr;
-huge:					/* also while being split or collapsed */
-	if (what == GUARDS)
-		return last;
-	*run = min_t(u64, max, (last - addr) >> PAGE_SHIFT);
+	ctm_table_unlock(&t);
 	return addr;
 }
 
 static u64 next_run(struct mm_struct *mm, u64 addr, u64 end, unsigned int max,
 		    enum looked_for what, unsigned int *run)
 {
-	unsigned long flags;
-
 	*run = 0;
-	while (addr < end && !*run) {
-		local_irq_save(flags);
+	while (addr < end && !*run)
 		addr = find_run(mm, addr, end, max, what, run);
-		local_irq_restore(flags);
-	}
 	return min(addr, end);
 }
 
