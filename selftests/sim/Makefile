@@ -16,13 +16,14 @@ out := $(top)/build/selftests/sim
 CFLAGS := -std=gnu11 -O2 -g -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers
 CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 
-programs := balance network signal member
+programs := balance network signal member precopy
 all: $(addprefix $(out)/,$(programs))
 
 balance-core := policy.c abi.c
 network-core :=
 signal-core := signal.c
 member-core := member.c
+precopy-core := precopy.c
 
 .SECONDEXPANSION:
 $(out)/%: %.c sim.c $$(addprefix $(core)/,$$(%-core)) $(wildcard *.h ../lib/*.h ../unit/*.h $(core)/*.h)
