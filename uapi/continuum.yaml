@@ -65,6 +65,10 @@ definitions:
         value: 8
         doc: An outage of the home node made a call fail. The text says why.
       -
+        name: process-round
+        value: 9
+        doc: A round of pre-copy begins. The text has its figures.
+      -
         name: peer-alive
         value: 16
       -
@@ -361,6 +365,13 @@ attribute-sets:
         checks:
           max: 1
         doc: 1 pauses the remote files of this node's detached processes; 0 serves them again.
+      -
+        name: max-downtime
+        type: u32
+        value: 50
+        checks:
+          min: 1
+        doc: The downtime in milliseconds that migrations from this node aim for.
   -
     name: counters
     enum-name: ctm-counter-attr
@@ -825,7 +836,7 @@ operations:
           attributes: [name, id, machine-id, cluster, key, key-old, addr, port, encrypt,
             allow-root, accepting, page, t-high, t-low, valve,
             watchdog, contention, family-budget, blocks-node-mib, blocks-owner-mib,
-            home-timeout]
+            home-timeout, max-downtime]
     -
       name: node-down
       value: 2
@@ -845,7 +856,7 @@ operations:
         request:
           attributes: [encrypt, allow-root, accepting, page, key, key-old, t-high, t-low,
             valve, watchdog, contention, family-budget, drain, blocks-node-mib,
-            blocks-owner-mib, home-timeout, pause]
+            blocks-owner-mib, home-timeout, pause, max-downtime]
     -
       name: node-get
       value: 4
@@ -859,7 +870,7 @@ operations:
             xfeatures, xstate-size, daemon, counters, seeds, tick,
             tick-why, ticks, tick-hits, t-high, t-low, valve,
             watchdog, contention, family-budget, drained, blocks-node-mib,
-            blocks-owner-mib, restorers, home-timeout]
+            blocks-owner-mib, restorers, home-timeout, max-downtime]
     -
       name: peer-join
       value: 5

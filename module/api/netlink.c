@@ -90,6 +90,7 @@ static const struct nla_policy node_policy[CTM_NODE_A_MAX + 1] = {
 	[CTM_NODE_A_CONTENTION]	= BOOLEAN,
 	[CTM_NODE_A_FAMILY_BUDGET] = NLA_POLICY_MIN(NLA_U32, 1),
 	[CTM_NODE_A_HOME_TIMEOUT] = NLA_POLICY_MIN(NLA_U32, 1),
+	[CTM_NODE_A_MAX_DOWNTIME] = NLA_POLICY_MIN(NLA_U32, 1),
 	[CTM_NODE_A_PAUSE]	= BOOLEAN,
 	[CTM_NODE_A_DRAIN]	= NLA_POLICY_MAX(NLA_U8, 2),
 	[CTM_NODE_A_BLOCKS_NODE_MIB]	= { .type = NLA_U32 },
@@ -287,6 +288,8 @@ static int do_node_up(struct sk_buff *skb, struct genl_info *info)
 	ctm_fork_set_budget(get_budget(info));
 	ctm_set_home_timeout(info->attrs[CTM_NODE_A_HOME_TIMEOUT] ?
 			     nla_get_u32(info->attrs[CTM_NODE_A_HOME_TIMEOUT]) : CTM_HOME_TIMEOUT);
+	ctm_set_max_downtime(info->attrs[CTM_NODE_A_MAX_DOWNTIME] ?
+			     nla_get_u32(info->attrs[CTM_NODE_A_MAX_DOWNTIME]) : CTM_MAX_DOWNTIME);
 	set_quota(info, (struct ctm_store_quota){});
 	err = register_page(info);
 	if (err)
@@ -353,6 +356,8 @@ static int do_node_set(struct sk_buff *skb, struct genl_info *info)
 		ctm_fork_set_budget(get_budget(info));
 	if (a[CTM_NODE_A_HOME_TIMEOUT])
 		ctm_set_home_timeout(nla_get_u32(a[CTM_NODE_A_HOME_TIMEOUT]));
+	if (a[CTM_NODE_A_MAX_DOWNTIME])
+		ctm_set_max_downtime(nla_get_u32(a[CTM_NODE_A_MAX_DOWNTIME]));
 	ctm_store_quota(&quota);
 	set_quota(info, quota);
 	if (a[CTM_NODE_A_DRAIN])
@@ -472,6 +477,7 @@ static int put_balancer(struct sk_buff *skb)
 	    nla_put_u8(skb, CTM_NODE_A_CONTENTION, cfg.contention) ||
 	    nla_put_u32(skb, CTM_NODE_A_FAMILY_BUDGET, ctm_fork_budget()) ||
 	    nla_put_u32(skb, CTM_NODE_A_HOME_TIMEOUT, ctm_home_timeout()) ||
+	    nla_put_u32(skb, CTM_NODE_A_MAX_DOWNTIME, ctm_max_downtime()) ||
 	    nla_put_u32(skb, CTM_NODE_A_BLOCKS_NODE_MIB, quota.node) ||
 	    nla_put_u32(skb, CTM_NODE_A_BLOCKS_OWNER_MIB, quota.owner))
 		return -EMSGSIZE;

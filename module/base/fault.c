@@ -12,6 +12,8 @@
  *                           STARTED RELEASED ABORT) or an RPC (CONSENT MOVED EXITED QUERY ...)
  *   answer NAME             the reply to an RPC that has been served
  *   restore record          the restorer reads a record
+ *   send ROUND              early pages of a pre-copy
+ *   track writes            a dirty page tracker starts; "drop" makes it miss changes
  *   alloc any               an allocation in the handoff code
  *
  * ACTION is one of:

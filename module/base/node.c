@@ -22,6 +22,18 @@ static unsigned int home_timeout = CTM_HOME_TIMEOUT;
 module_param(home_timeout, uint, 0444);
 MODULE_PARM_DESC(home_timeout, "seconds that a process waits for its home; continuumd sets it");
 
+static unsigned int max_downtime = CTM_MAX_DOWNTIME;
+
+u32 ctm_max_downtime(void)
+{
+	return READ_ONCE(max_downtime);
+}
+
+void ctm_set_max_downtime(u32 ms)
+{
+	WRITE_ONCE(max_downtime, ms);
+}
+
 u32 ctm_home_timeout(void)
 {
 	return READ_ONCE(home_timeout);
@@ -47,6 +59,8 @@ static const char * const counter_names[CTM_CNT_MAX] = {
 	[CTM_CNT_HANDOFF_REFUSED]	= "handoff_refused",
 	[CTM_CNT_HANDOFF_DOWNTIME_US]	= "handoff_downtime_us",
 	[CTM_CNT_HANDOFF_BYTES]		= "handoff_bytes",
+	[CTM_CNT_PRECOPY_ROUNDS]	= "precopy_rounds",
+	[CTM_CNT_PRECOPY_BYTES]		= "precopy_bytes",
 	[CTM_CNT_SIGNALS]		= "signals",
 	[CTM_CNT_BAD_IMAGE]		= "bad_image",
 	[CTM_CNT_UNKNOWN]		= "unknown_sender",

@@ -33,6 +33,9 @@ bool ctm_node_accepting(void);	/* false while it is draining */
 #define CTM_HOME_TIMEOUT	3600u	/* seconds, unless configured */
 u32 ctm_home_timeout(void);		/* how long a process waits for its home, in seconds */
 void ctm_set_home_timeout(u32 seconds);
+#define CTM_MAX_DOWNTIME	300u	/* milliseconds, unless configured */
+u32 ctm_max_downtime(void);		/* what migrations from here aim for, in milliseconds */
+void ctm_set_max_downtime(u32 ms);
 
 /* The counters that "continuumctl status" shows. */
 enum ctm_counter {
@@ -71,6 +74,8 @@ enum ctm_counter {
 	CTM_CNT_SIGNALS_NOBODY,	/* sent from here to a process that does not exist */
 	CTM_CNT_SETTINGS_REFUSED, /* thresholds out of order */
 	CTM_CNT_CLOCK_JUMPS,	/* the clock was set by more than a second */
+	CTM_CNT_PRECOPY_ROUNDS,	/* sent from here */
+	CTM_CNT_PRECOPY_BYTES,	/* sent in them */
 	CTM_CNT_MAX
 };
 

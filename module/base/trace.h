@@ -50,6 +50,7 @@
  *   accepted   ACCEPT has arrived
  *   begin      BEGIN is sent, normally before the freeze
  *   ready      READY has arrived
+ *   round      a round of pre-copy begins
  *   freeze     the downtime begins
  *   frozen     the process is frozen
  *   pages      all records before the first page are written
@@ -78,7 +79,7 @@
 	P(BEGIN, 4, "begin") P(PAGES, 5, "pages") P(END, 6, "end")	\
 	P(PREPARED, 7, "prepared") P(COMMIT, 8, "commit")		\
 	P(STARTED, 9, "started") P(RELEASED, 10, "released")		\
-	P(READY, 11, "ready")						\
+	P(READY, 11, "ready") P(ROUND, 12, "round")			\
 	P(OFFERED, 32, "offered") P(ACCEPT, 33, "accept")		\
 	P(BEGUN, 34, "begun") P(WOKEN, 35, "woken")			\
 	P(LEADER, 36, "leader") P(WAITING, 37, "waiting")		\

@@ -27,6 +27,7 @@
 #include "migrate/frame.h"
 #include "net/peers.h"
 #include "process/access.h"
+#include "process/deadline.h"
 #include "process/freeze.h"
 #include "process/origin.h"
 #include "process/route.h"
@@ -504,7 +505,7 @@ static int checkpoint_process(struct checkpoint_ctx *m, struct ctm_checkpoint *a
 		strscpy(m->why, "a process cannot make its own checkpoint", CTM_REASON_MAX);
 		goto out;
 	}
-	err = mutex_lock_killable(&m->p->op_lock);
+	err = ctm_op_wait(m->p);
 	if (err)
 		goto out;
 	err = checkpoint_here(m, arg);

@@ -380,6 +380,21 @@ static inline const struct hrtimer *ctm_timerfd_timer(const struct file *f, int 
 #define ctm_pte_guard(pte)	false
 #endif
 
+/*
+ * Is the page mapped by several processes? This is only an estimate. page_mapcount() went in 6.11,
+ * and 6.15 renamed folio_likely_mapped_shared().
+ */
+static inline bool ctm_page_shared(struct page *page)
+{
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 15, 0)
+	return folio_maybe_mapped_shared(page_folio(page));
+#elif LINUX_VERSION_CODE >= KERNEL_VERSION(6, 10, 0)
+	return folio_likely_mapped_shared(page_folio(page));
+#else
+	return page_mapcount(page) > 1;
+#endif
+}
+
 /* "for_each_alias(): helper macro for iterating through dentries of given inode" (7.x) */
 #ifndef for_each_alias
 #define for_each_alias(dentry, inode) \

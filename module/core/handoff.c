@@ -925,6 +925,8 @@ s64 ctm_ho_clock_offset(u64 a_tx, u64 b_rx, u64 b_tx, u64 a_rx)
 static const struct { u32 least, most; } frame_len[CTM_HO_FRAME_MAX] = {
 	[CTM_HO_FRAME_OFFER]	= { sizeof(struct ctm_ho_offer),
 				    sizeof(struct ctm_ho_offer) + CTM_HO_IDENT_BYTES_MAX },
+	[CTM_HO_FRAME_FILES]	= { sizeof(struct ctm_ho_offer),
+				    sizeof(struct ctm_ho_offer) + CTM_HO_IDENT_BYTES_MAX },
 	[CTM_HO_FRAME_ACCEPT]	= { sizeof(struct ctm_ho_accept),
 				    sizeof(struct ctm_ho_accept) + CTM_HO_IDENTS_MAX / 8 },
 	[CTM_HO_FRAME_REFUSE]	= { sizeof(struct ctm_ho_text),
@@ -1108,6 +1110,7 @@ int ctm_ho_frame_check(const void *buf, size_t len, const char **why)
 		return reject(why, "frame: length does not match the bytes received");
 	switch (le16_to_cpu(f->type)) {
 	case CTM_HO_FRAME_OFFER:
+	case CTM_HO_FRAME_FILES:
 		return check_offer(payload, n, why);
 	case CTM_HO_FRAME_ACCEPT:
 		return check_accept(payload, n, why);

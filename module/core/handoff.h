@@ -66,6 +66,10 @@
  * The source sends BEGIN first, and waits a limited time for READY before it freezes the process.
  * This only shortens the downtime; the state machines do not know about READY.
  *
+ * In a pre-copy migration the image begins with rounds of early pages, while the process runs. The
+ * destination answers each CTM_REC_SYNC with another READY. The OFFER gets old meanwhile, so the
+ * source repeats it as FILES on a second connection, and gets ACCEPT or REFUSE there.
+ *
  * Between BEGIN and CTM_REC_END the source sends image records instead of frames, so it aborts
  * with a CTM_REC_ABORT record. Inside the page data of a PAGES record it must first pad the data,
  * or close the connection. A connection that closes without an abort causes CONN_LOST.
@@ -517,6 +521,7 @@ enum ctm_ho_frame_type {
 	CTM_HO_FRAME_ANSWER	= 11,
 	CTM_HO_FRAME_READY	= 12,
 	CTM_HO_FRAME_CHILDREN	= 13,	/* only on CTM_CHANNEL_FORK */
+	CTM_HO_FRAME_FILES	= 14,	/* payload as in OFFER */
 	CTM_HO_FRAME_MAX
 };
 
@@ -552,9 +557,10 @@ static_assert(sizeof(struct ctm_ho_frame) == 40, "wire");
 #define CTM_HO_OFFER_SUSPENDED	(1u << 18)	/* the process stays frozen on the destination */
 #define CTM_HO_OFFER_PRIVILEGED	(1u << 20)	/* a thread has root's uid or a capability */
 #define CTM_HO_OFFER_TRIAL	(1u << 21)	/* for explain: the copy must never be prepared */
+#define CTM_HO_OFFER_PRECOPY	(1u << 22)	/* early pages precede the image */
 #define CTM_HO_OFFER_FLAGS	(CTM_ADOPT_FLAGS | CTM_HO_OFFER_CLUSTER | CTM_HO_OFFER_SELF | \
 				 CTM_HO_OFFER_SUSPENDED | CTM_HO_OFFER_PRIVILEGED | \
-				 CTM_HO_OFFER_TRIAL | CTM_NEEDS_FLAGS)
+				 CTM_HO_OFFER_TRIAL | CTM_HO_OFFER_PRECOPY | CTM_NEEDS_FLAGS)
 /* The error with which either side aborts a trial that has found no obstacle. */
 #define CTM_HO_TRIAL_PASSED	EALREADY
 

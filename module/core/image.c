@@ -35,11 +35,12 @@ static bool overlaps(u64 start, u64 end, u64 other, u64 other_len)
 	return other_len && start < other + other_len && other < end;
 }
 
-/* Check that [start, end) is whole user pages outside the hole. */
+/* Check that [start, end) is whole user pages outside the hole and the stage. */
 static bool user_pages_ok(const struct ctm_image_state *st, u64 start, u64 end)
 {
 	return !((start | end) % CTM_PAGE) && start >= USER_BOTTOM && start < end &&
-	       end <= USER_END && !overlaps(start, end, st->hole, st->hole_len);
+	       end <= USER_END && !overlaps(start, end, st->hole, st->hole_len) &&
+	       !(st->windows && start < CTM_STAGE_END && end > CTM_STAGE_START);
 }
 
 /* The same, and outside the current member's vDSO and vvar area. */
@@ -670,7 +671,7 @@ static int check_pty(struct ctm_image_state *st, const void *data, u32 len, cons
 	return 0;
 }
 
-#define VMA_FLAGS_KNOWN	(2 * CTM_VMA_COMMON - 1)
+#define VMA_FLAGS_KNOWN	(2 * CTM_VMA_STAGED - 1)
 
 static int check_vma(struct ctm_image_state *st, const void *data, u32 len, const char **why)
 {
@@ -697,6 +698,10 @@ static int check_vma(struct ctm_image_state *st, const void *data, u32 len, cons
 	    (v->end > st->common_end || v->huge || v->flags & CTM_VMA_GROWSDOWN ||
 	     !(anon || v->flags & CTM_VMA_CONTENT)))
 		return reject(why, "vma: cannot be common memory");
+	if (v->flags & CTM_VMA_STAGED &&
+	    (!anon || v->huge || v->off >= st->windows ||
+	     v->flags & (CTM_VMA_GROWSDOWN | CTM_VMA_COMMON | CTM_VMA_DROPPABLE)))
+		return reject(why, "vma: cannot have early pages");
 	st->last_end = v->end;
 	return 0;
 }
@@ -707,7 +712,8 @@ static int check_common(struct ctm_image_state *st, const void *data, u32 len, c
 
 	if (!st->members || !user_pages_ok(st, c->start, c->end) || c->start < st->common_end)
 		return reject(why, "common: not the next range of user pages of a tree");
-	if (c->flags & ~CTM_VMA_NORESERVE || c->pad)
+	if (c->flags & ~(CTM_VMA_NORESERVE | CTM_VMA_STAGED) ||
+	    (c->flags & CTM_VMA_STAGED ? c->window >= st->windows : c->window))
 		return reject(why, "common: value out of range");
 	st->common_end = c->end;
 	return 0;
@@ -717,8 +723,78 @@ static int check_drop(struct ctm_image_state *st, const void *data, u32 len, con
 {
 	const struct ctm_rec_range *d = data;
 
-	if (!pages_ok(st, d->start, d->end) || d->end > st->common_end || d->flags || d->pad)
+	if (!pages_ok(st, d->start, d->end) || d->end > st->common_end || d->flags || d->window)
 		return reject(why, "drop: not a range of common pages");
+	return 0;
+}
+
+static int check_staged(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_range *r = data;
+
+	if (!user_pages_ok(st, r->start, r->end) || r->flags || r->window >= st->windows)
+		return reject(why, "join or copy: not a range of early pages");
+	return 0;
+}
+
+static int check_digest(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_digest *d = data;
+
+	if (!pages_ok(st, d->start, d->end))
+		return reject(why, "digest: not a range of user pages");
+	return 0;
+}
+
+static int check_round(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_round *r = data;
+
+	if (r->number != st->rounds + 1 || r->number > CTM_ROUNDS_MAX)
+		return reject(why, "round: out of order, or too many");
+	if (r->last > 1 || r->pages > (CTM_STAGE_END - CTM_STAGE_START) / CTM_PAGE)
+		return reject(why, "round: value out of range");
+	st->rounds++;
+	st->early_left = r->pages;
+	return 0;
+}
+
+static int check_window(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_window *w = data;
+
+	if ((w->start | w->end | w->at) % CTM_WINDOW_ALIGN || !w->start || w->start >= w->end ||
+	    w->end > CTM_WINDOW_TOP || w->pid > CTM_TID_MAX || w->flags & ~CTM_VMA_NORESERVE)
+		return reject(why, "window: value out of range");
+	if (st->windows == CTM_WINDOWS_MAX || w->at < CTM_STAGE_START + st->stage_used ||
+	    w->at > CTM_STAGE_END || w->end - w->start > CTM_STAGE_END - w->at)
+		return reject(why, "window: no room in the stage");
+	st->windows++;
+	st->stage_used = w->at - CTM_STAGE_START + w->end - w->start;
+	return 0;
+}
+
+/* The restorer, which has the list of windows, checks that the range lies inside its window. */
+static int check_early(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	const struct ctm_rec_early *e = data;
+
+	if ((e->start | e->end) % CTM_PAGE || e->start >= e->end || e->end > CTM_WINDOW_TOP ||
+	    e->window >= st->windows || e->op > CTM_EARLY_RELEASE)
+		return reject(why, "early: value out of range");
+	if (e->op > CTM_EARLY_HUGE)
+		return 0;
+	if (e->start / CTM_WINDOW_ALIGN != (e->end - 1) / CTM_WINDOW_ALIGN)
+		return reject(why, "early: the pages cross a boundary");
+	if ((e->end - e->start) / CTM_PAGE > st->early_left)
+		return reject(why, "early: more pages than the round has announced");
+	st->early_left -= (e->end - e->start) / CTM_PAGE;
+	return 0;
+}
+
+static int check_sync(struct ctm_image_state *st, const void *data, u32 len, const char **why)
+{
+	st->early_left = 0;
 	return 0;
 }
 
@@ -1133,6 +1209,16 @@ static const struct {
 			       sizeof(struct ctm_rec_creds) },
 	[CTM_REC_USE_CREDS] = { check_use_creds, ST_MM, ST_MM, false, true,
 			       sizeof(struct ctm_rec_use_creds) },
+	[CTM_REC_ROUND]	   = { check_round, 0, 0, false, true, sizeof(struct ctm_rec_round) },
+	[CTM_REC_WINDOW]   = { check_window, 0, 0, false, true, sizeof(struct ctm_rec_window) },
+	[CTM_REC_EARLY]	   = { check_early, 0, 0, false, true, sizeof(struct ctm_rec_early) },
+	[CTM_REC_SYNC]	   = { check_sync, 0, 0, false, true, 0 },
+	[CTM_REC_JOIN]	   = { check_staged, ST_COMMON, ST_MM, false, true,
+			       sizeof(struct ctm_rec_range) },
+	[CTM_REC_COPY]	   = { check_staged, ST_CONTENT, ST_THREADS, false, true,
+			       sizeof(struct ctm_rec_range) },
+	[CTM_REC_DIGEST]   = { check_digest, ST_CONTENT, ST_THREADS, false, true,
+			       sizeof(struct ctm_rec_digest) },
 	[CTM_REC_END]	   = { check_end, ST_END, ST_THREADS, true, true,
 			       sizeof(struct ctm_rec_end) },
 };
@@ -1152,7 +1238,8 @@ static int check_known(struct ctm_image_state *st, u32 type, const void *data, u
 		stage = after = ST_COMMON;
 	if (type == CTM_REC_USE_CREDS && (st->member || st->stage >= ST_MM))
 		stage = after = st->stage;
-	if (type == CTM_REC_OTHER_CREDS && st->member)
+	if ((type == CTM_REC_OTHER_CREDS && st->member) ||
+	    (!stage && (!st->precopy || (type != CTM_REC_ROUND && !st->rounds))))
 		return reject(why, "record out of order");
 	/* Later members have no FILE records. All files came with the first member. */
 	if (type == CTM_REC_FD && st->member)
@@ -1195,7 +1282,7 @@ int ctm_image_check(struct ctm_image_state *st, const struct ctm_rec *rec, u32 l
 		err = reject(why, "unknown record marked as mandatory");
 	else if (!st->stage)
 		err = reject(why, "record out of order");
-	if (!err)
+	if (!err && st->stage)		/* END does not count the records of the rounds */
 		st->records++;
 	return err;
 }

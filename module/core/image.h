@@ -10,14 +10,15 @@
  * page data. Records refer only to earlier records, so a stream can be decoded in one pass. They
  * come in this order ("?" means optional, "*" means any number):
  *
+ *   { ROUND, { WINDOW, EARLY }*, SYNC? }* (only in a pre-copy migration),
  *   HEAD, TREE?, CREDS, OTHER_CREDS*,
  *   TASK, RLIMITS, MM, PLATFORM?,
  *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES }*,
- *   COMMON*, PAGES*,
+ *   { COMMON, JOIN }*, PAGES*,
  *   FD*, { EPOLL, LOCK }*, TTY?,
  *   VMA*, SIGHAND, POSIX_TIMER*, ITIMERS,
  *   USAGE*, { THREAD, XSTATE, USAGE? }* (main thread first),
- *   FILTER*, CONFINED*, { PAGES, DROP, FILEDATA }*, PENDING*,
+ *   FILTER*, CONFINED*, { PAGES, DROP, COPY, FILEDATA, DIGEST }*, PENDING*,
  *   for each further live member of the TREE:
  *     { NEXT, TASK, RLIMITS, MM, FD*, { EPOLL, LOCK }*, VMA*, ... PENDING* },
  *   APPLIED*, RESULT?, WAITS?, END
@@ -120,6 +121,13 @@ enum ctm_rec_type {
 	CTM_REC_OTHER_CREDS	= 43,	/* struct ctm_rec_creds of some threads or members */
 	CTM_REC_USE_CREDS	= 44,	/* selects credentials for the records that follow */
 	CTM_REC_PLATFORM	= 48,	/* if absent, the kernel and CPU must be the same */
+	CTM_REC_ROUND		= 56,	/* a round of pre-copy begins */
+	CTM_REC_WINDOW		= 57,
+	CTM_REC_EARLY		= 58,	/* pages for a window */
+	CTM_REC_SYNC		= 59,	/* optional, empty; the destination answers READY */
+	CTM_REC_JOIN		= 60,	/* struct ctm_rec_range: a future VMA in a window */
+	CTM_REC_COPY		= 61,	/* struct ctm_rec_range: early pages to copy into place */
+	CTM_REC_DIGEST		= 62,	/* optional; read by the module */
 	CTM_REC_ABORT		= 0x7fff, /* ends the stream at any point; struct ctm_rec_abort */
 };
 
@@ -643,6 +651,7 @@ enum ctm_vma_kind {
 #define CTM_VMA_DROPPABLE	(1u << 15)	/* the kernel may discard it; no contents sent */
 #define CTM_VMA_READ_ONLY	(1u << 14)	/* a SEGMENT attached with SHM_RDONLY */
 #define CTM_VMA_COMMON		(1u << 16)	/* part of a COMMON range, whose pages it keeps */
+#define CTM_VMA_STAGED		(1u << 17)	/* ANON: its pages are in the window @off */
 
 /* VMA: one memory area. Areas come in ascending order and do not overlap. */
 struct ctm_rec_vma {
@@ -657,11 +666,11 @@ struct ctm_rec_vma {
 };
 
 /**
- * struct ctm_rec_range - COMMON or DROP: a range of pages
+ * struct ctm_rec_range - COMMON, DROP, JOIN or COPY: a range of pages
  * @start: first address
  * @end: address after the last page
- * @flags: for COMMON, 0 or CTM_VMA_NORESERVE; for DROP, 0
- * @pad: must be 0
+ * @flags: for COMMON, CTM_VMA_NORESERVE or CTM_VMA_STAGED may be set; otherwise 0
+ * @window: for JOIN, COPY and with CTM_VMA_STAGED, the window that has the pages; otherwise 0
  *
  * COMMON ranges ascend and do not overlap. The leader maps them and fills them from the PAGES that
  * follow before it clones the other members, so all share these pages copy-on-write. A member keeps
@@ -671,7 +680,79 @@ struct ctm_rec_vma {
 struct ctm_rec_range {
 	__u64 start, end;
 	__u32 flags;
-	__u32 pad;
+	__u32 window;
+};
+
+/* The restorer keeps early pages in the stage. A process with memory there cannot use pre-copy. */
+#define CTM_STAGE_START		0x0000410000000000ull
+#define CTM_STAGE_END		0x0000540000000000ull
+#define CTM_WINDOW_ALIGN	(2ull << 20)
+#define CTM_WINDOW_TOP		0x00007fffffe00000ull
+#define CTM_WINDOWS_MAX		4096u
+#define CTM_ROUNDS_MAX		128u
+
+/**
+ * struct ctm_rec_round - ROUND: the early pages that follow
+ * @pages: how many there are at most
+ * @number: counts from 1 up to CTM_ROUNDS_MAX
+ * @last: 1 if the process is frozen, else 0
+ */
+struct ctm_rec_round {
+	__u64 pages;
+	__u32 number;
+	__u32 last;
+};
+
+/**
+ * struct ctm_rec_window - WINDOW: a place for early pages; windows are numbered from 0
+ * @start: the first address in the process
+ * @end: the address after the last
+ * @at: where @start lies in the stage; after the previous window
+ * @pid: the member, or 0 for pages that several members have in common
+ * @flags: 0 or CTM_VMA_NORESERVE
+ *
+ * The addresses are multiples of CTM_WINDOW_ALIGN. A VMA or COMMON record with CTM_VMA_STAGED moves
+ * its part of a window into place. In a tree, a JOIN record announces each such VMA before the
+ * members are cloned. A member's own early pages in a common area are copied there by COPY records.
+ */
+struct ctm_rec_window {
+	__u64 start, end;
+	__u64 at;
+	__u32 pid;
+	__u32 flags;
+};
+
+/**
+ * enum ctm_early_op - what an EARLY record does
+ * @CTM_EARLY_PAGES: store the page data that follows the record
+ * @CTM_EARLY_HUGE: the same; the source has a huge page there
+ * @CTM_EARLY_DROP: the pages are zeros again
+ * @CTM_EARLY_RELEASE: the window is no longer needed
+ */
+enum ctm_early_op { CTM_EARLY_PAGES, CTM_EARLY_HUGE, CTM_EARLY_DROP, CTM_EARLY_RELEASE };
+
+/**
+ * struct ctm_rec_early - EARLY: a change to a window
+ * @start: first address in the process
+ * @end: address after the last page; page data does not cross a multiple of CTM_WINDOW_ALIGN
+ * @window: the window, which contains the range
+ * @op: enum ctm_early_op
+ */
+struct ctm_rec_early {
+	__u64 start, end;
+	__u32 window;
+	__u32 op;
+};
+
+/**
+ * struct ctm_rec_digest - DIGEST: what an anonymous area of the current member must contain now
+ * @start: first address
+ * @end: address after the last page
+ * @digest: see ctm_memory_digest()
+ */
+struct ctm_rec_digest {
+	__u64 start, end;
+	__u64 digest;
 };
 
 struct ctm_rec_sighand {
@@ -933,6 +1014,10 @@ struct ctm_image_state {
 	__u32 filters, next_confined;	/* member's FILTERs; lowest thread for next CONFINED */
 	__u32 usage_next;	/* the "who" expected in the next USAGE */
 	__u64 used_ns;		/* CPU time in the member's USAGE records */
+	__u32 precopy;		/* set by the caller: records may precede HEAD */
+	__u32 rounds, windows;	/* ROUND and WINDOW records seen */
+	__u64 early_left;	/* pages that the round may still bring */
+	__u64 stage_used;	/* bytes of the stage below the end of the last window */
 };
 
 /**

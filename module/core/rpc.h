@@ -169,9 +169,10 @@ struct ctm_migrate_call {
 	struct ctm_route route;
 	char node[CTM_NAME_MAX];
 	__u32 flags;
-	__u32 pad;
+	__u32 max_downtime_ms;
+	__u64 bandwidth;
 };
-static_assert(sizeof(struct ctm_migrate_call) == 32 + CTM_NAME_MAX, "wire");
+static_assert(sizeof(struct ctm_migrate_call) == 40 + CTM_NAME_MAX, "wire");
 
 /* CTM_RPC_EXPLAIN and its reply. */
 struct ctm_explain_call {

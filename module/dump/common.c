@@ -19,7 +19,7 @@
 #define MANY		U16_MAX
 
 /* Mark the areas whose origin occurs in several members. A collision only costs a needless walk. */
-static int mark_inherited(struct ctm_tgroups *tree)
+int ctm_mark_inherited(struct ctm_tgroups *tree)
 {
 	u16 *user = kvcalloc(1u << ORIGIN_BITS, sizeof(*user), GFP_KERNEL_ACCOUNT), *u, me;
 	struct ctm_tgroup *m;
@@ -83,7 +83,7 @@ static int search_batch(struct ctm_batch *b, const struct ctm_area *a, void *arg
 static int search_members(struct search *s, struct ctm_batch *b)
 {
 	const struct ctm_area *a;
-	int err = mark_inherited(s->tree);
+	int err = ctm_mark_inherited(s->tree);
 
 	xa_init(&s->seen);
 	ctm_each_tgroup(b->m, s->tree)
@@ -120,18 +120,25 @@ static bool any_common(struct xarray *common, u64 start, u64 end)
 }
 
 /* Flag the areas that cover common pages. Return their number, and store them unless @v is NULL. */
-static size_t list_ranges(struct ctm_dump_state *s, struct ctm_rec_range *v)
+static size_t list_ranges(struct ctm_dump *c, struct ctm_rec_range *v)
 {
+	struct ctm_dump_state *s = ctm_state(c);
 	struct ctm_tgroup *m;
 	struct ctm_area *a;
 	size_t n = 0;
 
 	ctm_each_tgroup(m, &s->tree) {
 		for (a = m->areas.a; a < m->areas.a + m->areas.n; a++) {
-			if (!may_be_common(a) || !any_common(&s->common, a->start, a->end))
+			if (may_be_common(a) && any_common(&s->common, a->start, a->end))
+				a->flags |= CTM_VMA_COMMON;
+			if (!(a->flags & CTM_VMA_COMMON))
 				continue;
-			a->flags |= CTM_VMA_COMMON;
-			if (v)
+			if (v && a->tracked)
+				v[n] = (struct ctm_rec_range){
+					a->start, a->end, CTM_VMA_STAGED,
+					ctm_stage_common_window(c, a)
+				};
+			else if (v)
 				v[n] = (struct ctm_rec_range){
 					a->start, a->end, a->flags & CTM_VMA_NORESERVE
 				};
@@ -152,13 +159,13 @@ static int compare_starts(const void *a, const void *b)
 /* Overlapping areas become one range, so that each member's area is a part of one mapping. */
 static int put_ranges(struct ctm_dump *c)
 {
-	size_t i, k, n = list_ranges(ctm_state(c), NULL);
+	size_t i, k, n = list_ranges(c, NULL);
 	struct ctm_rec_range *v = kvmalloc_array(n, sizeof(*v), GFP_KERNEL_ACCOUNT);
 	int err = 0;
 
 	if (!v)
 		return -ENOMEM;
-	list_ranges(ctm_state(c), v);
+	list_ranges(c, v);
 	sort(v, n, sizeof(*v), compare_starts, NULL);
 	for (i = 0; !err && i < n; i = k) {
 		for (k = i + 1; k < n && v[k].start < v[i].end; k++) {
@@ -191,6 +198,19 @@ static int put_pages(struct ctm_batch *b, struct xarray *common)
 	return ctm_batch_send(b);
 }
 
+/* The tracker has found the common pages. The few that it does not cover are duplicated. */
+static int put_staged(struct ctm_dump *c)
+{
+	const struct ctm_area *a;
+	struct ctm_tgroup *m;
+	int err = put_ranges(c);
+
+	ctm_each_tgroup(m, &ctm_state(c)->tree)
+		for (a = m->areas.a; !err && a < m->areas.a + m->areas.n; a++)
+			err = ctm_stage_join(c, a);
+	return err;
+}
+
 int ctm_dump_common(struct ctm_dump *c)
 {
 	struct ctm_dump_state *state = ctm_state(c);
@@ -200,6 +220,8 @@ int ctm_dump_common(struct ctm_dump *c)
 
 	if (state->tree.n == 1 || c->trial)
 		return 0;
+	if (c->tracker)
+		return put_staged(c);
 	b = kvzalloc(sizeof(*b), GFP_KERNEL_ACCOUNT);
 	if (!b)
 		return -ENOMEM;

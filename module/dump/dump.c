@@ -142,7 +142,8 @@ int ctm_dump_hole(struct ctm_dump *c)
 	if (!c->fork)
 		ctm_each_tgroup(m, &tree)
 			threads = max_t(unsigned int, threads, get_nr_threads(m->leader));
-	threads = min(threads, CTM_THREADS_MAX);
+	/* During pre-copy the process has time to start any number. */
+	threads = c->tracker ? CTM_THREADS_MAX : min(threads, CTM_THREADS_MAX);
 	c->hole_len = CTM_HOLE_BYTES + (threads + spare_threads(threads)) * CTM_HOLE_PER_THREAD;
 	err = ctm_tgroups_areas(&tree, false);
 	if (err == -ESRCH)
@@ -238,9 +239,12 @@ static int check_hole(struct ctm_dump *c, struct ctm_tgroup *m)
 static int gather_member(struct ctm_dump *c, struct ctm_tgroup *m)
 {
 	int err = check_hole(c, m);
+	unsigned int i;
 
 	if (err)
 		return err;
+	for (i = 0; i < m->areas.n; i++)
+		ctm_stage_classify(c, m, &m->areas.a[i]);
 	m->mark = ctm_pending_mark_new(m);
 	if (!IS_ERR(m->mark))
 		return 0;

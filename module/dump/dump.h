@@ -51,6 +51,7 @@ struct ctm_file_ident {
 #define CTM_IDENT_MAPPED	(1u << 4)	/* the copy must also have the same contents */
 
 struct ctm_dump;
+struct ctm_tracker;
 /**
  * ctm_idents_collect() - list, before the freeze, the files that a destination might also have
  * @c: the dump; for a fork only the caller's files are listed, otherwise those of all members
@@ -82,6 +83,8 @@ struct ctm_dump {
 	unsigned int ntasks;
 	const struct ctm_caller *by;	/* must own all members, unless NULL */
 	struct task_struct *caller;	/* waits in CTM_IOC_MIGRATE while the others are frozen */
+	struct ctm_tracker *tracker;	/* has sent pages ahead of the image, or NULL */
+	bool verify;			/* add DIGEST records */
 	bool trial;			/* leave out the contents of memory: it will never run */
 	bool self;			/* current dumps itself in CTM_IOC_MIGRATE */
 	bool fork;			/* dump only what fork(2) copies; @leader is the caller */
@@ -139,6 +142,16 @@ bool ctm_privileged(struct ctm_process *p);
  * Return: the bytes that a destination does not need, because the members share them there too.
  */
 u64 ctm_shared_bytes(struct ctm_process *p, struct task_struct *leader);
+/**
+ * ctm_memory_digest() - hash the pages of an anonymous area
+ * @mm: the address space, which does not change meanwhile
+ * @start: first address
+ * @end: address after the last page
+ * @digest: receives a sum over the address and the hash of every page that is not all zeros
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_memory_digest(struct mm_struct *mm, u64 start, u64 end, u64 *digest);
 /**
  * ctm_dump_process() - write the whole image, from HEAD to END, to c->sink
  * @c: the dump; the process must be frozen unless c->self is set

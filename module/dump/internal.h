@@ -15,6 +15,7 @@
 #include <linux/list.h>
 #include <linux/mm_types.h>
 #include <linux/path.h>
+#include <linux/pgtable.h>
 #include <linux/sched.h>
 #include <linux/sched/signal.h>
 #include "../asm/asm.h"
@@ -54,6 +55,8 @@ struct ctm_area {
 	bool has_anon;			/* may hold private copies of pages */
 	const void *origin;		/* equal in areas that fork(2) copied; only compared */
 	bool inherited;			/* another member may have pages of it too */
+	bool tracked;			/* its pages have been sent ahead, to @window */
+	u32 window;
 	bool vdso, vvar;
 	u32 id;				/* FILE record id, or 0; set by ctm_files_classify() */
 	u64 isize;			/* file size in bytes, for CTM_VMA_CONTENT */
@@ -293,7 +296,17 @@ int ctm_batch_send(struct ctm_batch *b);	/* as PAGES records, according to b->fr
 const struct ctm_tgroup *ctm_batch_seen(const struct ctm_batch *b, unsigned int i,
 					const struct ctm_tgroups *tree, struct xarray *seen);
 
+/* ---- stage.c: references to the pages that the tracker has sent ---- */
+
+/* Set @a->tracked, @a->window, and CTM_VMA_STAGED or CTM_VMA_COMMON, if there is a tracker. */
+void ctm_stage_classify(struct ctm_dump *c, const struct ctm_tgroup *m, struct ctm_area *a);
+u32 ctm_stage_common_window(struct ctm_dump *c, const struct ctm_area *a);	/* a is common */
+int ctm_stage_join(struct ctm_dump *c, const struct ctm_area *a);	/* JOIN, if it is staged */
+/* Write DROP and COPY records for where a tracked area differs from the common pages. */
+int ctm_stage_differences(struct ctm_dump *c, const struct ctm_area *a);
+
 /* ---- common.c ---- */
+int ctm_mark_inherited(struct ctm_tgroups *tree);	/* set ctm_area.inherited; 0 or -ENOMEM */
 int ctm_dump_common(struct ctm_dump *c);	/* COMMON records and their PAGES */
 /**
  * ctm_common_drop() - write a DROP record if there are common pages between two addresses

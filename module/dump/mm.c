@@ -484,6 +484,8 @@ static int put_piece(struct ctm_dump *c, const struct ctm_area *a, u64 start, u6
 		.off = a->id ? a->off + (start - a->start) : 0,
 	};
 
+	if (a->flags & CTM_VMA_STAGED)
+		r.off = a->window;
 	return start < end ? ctm_put(c, CTM_REC_VMA, &r, sizeof(r)) : 0;
 }
 

@@ -17,6 +17,7 @@
 #include <linux/mm.h>
 #include <linux/pgtable.h>
 #include <linux/sched/signal.h>
+#include <linux/siphash.h>
 #include <linux/slab.h>
 
 #include "base/strerror.h"
@@ -59,6 +60,7 @@ u64 ctm_table_lock(struct mm_struct *mm, u64 addr, struct ctm_table *t)
 		return addr;
 	pmd = pmd_offset(pud, addr);
 	t->pmd_lock = pmd_lock(mm, pmd);
+	__release(t->pmd_lock);		/* sparse cannot follow conditional locks */
 	t->pmd = READ_ONCE(*pmd);
 	if (pmd_none(t->pmd)) {
 		ctm_table_unlock(t);
@@ -70,16 +72,23 @@ u64 ctm_table_lock(struct mm_struct *mm, u64 addr, struct ctm_table *t)
 	if (pte_lockptr(mm, pmd) != t->pmd_lock) {
 		t->pte_lock = pte_lockptr(mm, pmd);
 		spin_lock_nested(t->pte_lock, SINGLE_DEPTH_NESTING);
+		__release(t->pte_lock);
 	}
 	return addr;
 }
 
+static void unlock_if_held(spinlock_t *lock)
+{
+	if (!lock)
+		return;
+	__acquire(lock);
+	spin_unlock(lock);
+}
+
 void ctm_table_unlock(struct ctm_table *t)
 {
-	if (t->pte_lock)
-		spin_unlock(t->pte_lock);
-	if (t->pmd_lock)
-		spin_unlock(t->pmd_lock);
+	unlock_if_held(t->pte_lock);
+	unlock_if_held(t->pmd_lock);
 }
 
 /*
@@ -373,6 +382,8 @@ static int send_area(struct ctm_batch *b, const struct ctm_area *a)
 {
 	int err;
 
+	if (a->tracked)
+		return ctm_stage_differences(b->c, a);
 	b->done = a->start;
 	err = ctm_area_walk(b, a, send_batch, NULL);
 	return err || !(a->flags & CTM_VMA_COMMON) ? err : ctm_common_drop(b->c, b->done, a->end);
@@ -387,6 +398,49 @@ static bool has_contents(const struct ctm_dump *c, const struct ctm_area *a)
 		return false;
 	return a->kind == CTM_VMA_ANON || is_sent_in_full(a) ||
 	       (a->kind == CTM_VMA_FILE_PRIVATE && a->has_anon);
+}
+
+static int digest_batch(struct ctm_batch *b, const struct ctm_area *a, void *digest)
+{
+	unsigned int i;
+
+	for (i = 0; i < b->n; i++)
+		b->scan[i].page = page_address(b->page[i]);
+	ctm_page_scan_many(b->scan, b->n, true);
+	for (i = 0; i < b->n; i++)
+		if (!b->scan[i].zero)
+			*(u64 *)digest += siphash_2u64(b->at[i], b->scan[i].hash,
+						       &(siphash_key_t){});
+	return 0;
+}
+
+int ctm_memory_digest(struct mm_struct *mm, u64 start, u64 end, u64 *digest)
+{
+	const struct ctm_area a = { .start = start, .end = end, .kind = CTM_VMA_ANON };
+	const struct ctm_tgroup m = { .areas.mm = mm };
+	struct ctm_batch *b = kvmalloc(sizeof(*b), GFP_KERNEL);
+	int err;
+
+	if (!b)
+		return -ENOMEM;
+	b->c = NULL;
+	b->m = &m;
+	b->n = 0;
+	*digest = 0;
+	err = ctm_area_walk(b, &a, digest_batch, digest);
+	kvfree(b);
+	return err;
+}
+
+/* This reads the pages anew, so it does not depend on anything that the tracker believes. */
+static int put_digest(struct ctm_dump *c, const struct ctm_area *a)
+{
+	struct ctm_rec_digest r = { .start = a->start, .end = a->end };
+
+	if (a->kind != CTM_VMA_ANON || !a->has_anon)
+		return 0;
+	return ctm_memory_digest(ctm_present(c)->areas.mm, a->start, a->end, &r.digest) ?:
+	       ctm_put_spare(c, CTM_REC_DIGEST, &r, sizeof(r));
 }
 
 int ctm_dump_pages(struct ctm_dump *c)
@@ -404,6 +458,9 @@ int ctm_dump_pages(struct ctm_dump *c)
 	for (i = 0; !err && !c->trial && i < as->n; i++)
 		if (has_contents(c, &as->a[i]))
 			err = send_area(b, &as->a[i]);
+	for (i = 0; !err && !c->trial && c->verify && i < as->n; i++)
+		if (has_contents(c, &as->a[i]))
+			err = put_digest(c, &as->a[i]);
 	kvfree(b);
 	return err;
 }

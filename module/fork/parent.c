@@ -36,6 +36,7 @@
 #include "migrate/source.h"
 #include "net/peers.h"
 #include "process/clock.h"
+#include "process/deadline.h"
 #include "process/freeze.h"
 #include "process/usage.h"
 #include "remote/file.h"
@@ -988,7 +989,7 @@ static int fork_process(struct ctm_process *p, struct ctm_dist_fork *arg, u64 in
 	err = copy_to_user(u64_to_user_ptr(arg->children), f->child, f->count * sizeof(*f->child)) ?
 	      -EFAULT : prepare_fork(f, arg);
 	if (!err) {
-		err = mutex_lock_killable(&p->op_lock);
+		err = ctm_op_wait(p);
 		if (!err) {
 			err = wait_for_arrival(p, f->why) ?: run_fork(f);
 			mutex_unlock(&p->op_lock);

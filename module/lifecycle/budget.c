@@ -15,6 +15,7 @@
 
 #include "lifecycle/budget.h"
 #include "process/capsule.h"
+#include "process/deadline.h"
 #include "process/registry.h"
 
 static u32 family_budget = CTM_FAMILY_BUDGET;	/* one node a machine: file scope */
@@ -63,8 +64,8 @@ static bool enforce_budget(struct ctm_process **v, unsigned int n, unsigned int 
 	if (!bar && !was)
 		return false;
 	for (i = 0; i < n; i++) {
-		/* A migrating process cannot fork. The next sample tries again. */
-		if (!mutex_trylock(&v[i]->op_lock))
+		/* If the lock is taken, the next sample tries again. */
+		if (bar == !!READ_ONCE(v[i]->barred[0]) || !ctm_op_try(v[i]))
 			continue;
 		ctm_process_bar(v[i], bar);
 		mutex_unlock(&v[i]->op_lock);

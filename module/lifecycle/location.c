@@ -201,7 +201,9 @@ bool ctm_process_discard(struct ctm_process *p)
 {
 	bool was;
 
+	atomic_inc(&p->op_waiters);
 	mutex_lock(&p->op_lock);
+	atomic_dec(&p->op_waiters);
 	was = p->here;
 	if (was) {
 		ctm_signals_hold(p);

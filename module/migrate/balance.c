@@ -36,6 +36,7 @@
 #include "sched/tick.h"
 
 #define CPU_WEIGHT	5	/* samples over which a process's CPU use is averaged */
+#define MEMORY_SHORT	90000	/* thousandths of a percent; pre-copy would free memory too late */
 #define DRAIN_IDLE	50	/* samples without a migration before a drain counts as done */
 
 /* A machine is one node, so this state has file scope. */
@@ -260,6 +261,7 @@ static void choose_migration(const struct ctm_po_load *self)
 			 * attempt, and after a failure, so that no third attempt is needed.
 			 */
 			.frozen = m.cause == CTM_PO_DRAIN || leaving->cooling.failed,
+			.at_once = self->mem >= MEMORY_SHORT,
 			.ended = on_migration_end,
 		};
 		started = false;

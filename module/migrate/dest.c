@@ -415,7 +415,7 @@ static bool has_actions(struct ctm_mig_dst *l)
 
 static bool ready_is_due(struct ctm_mig_dst *l)
 {
-	return READ_ONCE(l->ready) && !l->ready_told;
+	return READ_ONCE(l->ready) && !READ_ONCE(l->ready_told);
 }
 
 static void wait_input(struct ctm_mig_dst *l)
@@ -507,6 +507,8 @@ static void serve_handoff(struct ctm_conn *c)
 		return;
 	mono_rx = ktime_get_ns();
 	boot_rx = ktime_get_boottime_ns();
+	if (le16_to_cpu(f->type) == CTM_HO_FRAME_FILES)
+		ctm_dest_files(c, f);
 	l = le16_to_cpu(f->type) == CTM_HO_FRAME_OFFER ?
 	    ctm_dest_admit(c, f, mono_rx, boot_rx) : NULL;
 	kvfree(f);

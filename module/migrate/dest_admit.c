@@ -23,7 +23,7 @@
 
 static const struct ctm_dest_gate *dest_gate;
 
-static int check_memory(u64 rss, char *why)
+int ctm_dest_check_memory(u64 rss, char *why)
 {
 	u64 room = (u64)si_mem_available() << PAGE_SHIFT;
 
@@ -68,7 +68,8 @@ int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
 	}
 	if (ctm_abi_may_take(&o->abi, le32_to_cpu(o->flags), why))
 		return -EXDEV;
-	return check_pids(&o->pids, why) ?: check_memory(le64_to_cpu(o->rss) * n, why);
+	return check_pids(&o->pids, why) ?:
+	       ctm_dest_check_memory(le64_to_cpu(o->rss) * n, why);
 }
 
 /* A process that returns home already has an entry. */
@@ -154,7 +155,8 @@ int ctm_dest_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct
 	a->boot_rx = cpu_to_le64(boot_rx);
 	a->mono_tx = cpu_to_le64(ktime_get_ns());
 	a->boot_tx = cpu_to_le64(ktime_get_boottime_ns());
-	trace_handoff_phase(id, CTM_PHASE_ACCEPT);
+	if (mono_rx)
+		trace_handoff_phase(id, CTM_PHASE_ACCEPT);
 	err = ctm_ho_send(c, CTM_HO_FRAME_ACCEPT, id, a, len, NULL, 0);
 out:
 	kvfree(a);
@@ -196,8 +198,10 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 	l->conn = c;
 	l->source = from.id;
 	l->offer = *o;
+	l->check.precopy = !!(le32_to_cpu(o->flags) & CTM_HO_OFFER_PRECOPY);
 	if (!err)
-		err = check_memory(le64_to_cpu(o->rss) + ctm_pool_promised_bytes(l), l->why);
+		err = ctm_dest_check_memory(le64_to_cpu(o->rss) + ctm_pool_promised_bytes(l),
+					    l->why);
 	if (!err)
 		err = ctm_outcome_reserve(&ev.id, false);
 	if (!err)
@@ -219,6 +223,40 @@ no:
 	if (l)
 		ctm_dest_step(l, &ev);
 	return l;
+}
+
+/* Take over what may have changed since the OFFER. It is used only after the COMMIT. */
+static void renew_offer(struct ctm_mig_dst *l, const struct ctm_ho_offer *o)
+{
+	mutex_lock(&l->todo.lock);
+	if (l->m.state == CTM_HO_DST_INCOMING) {
+		l->offer.ttl = o->ttl;
+		l->offer.ttl_max = o->ttl_max;
+		l->offer.lease_ms = o->lease_ms;
+		l->offer.lease_used_ms = o->lease_used_ms;
+		memcpy(l->offer.comm, o->comm, sizeof(o->comm));
+	}
+	mutex_unlock(&l->todo.lock);
+}
+
+void ctm_dest_files(struct ctm_conn *c, const struct ctm_ho_frame *f)
+{
+	const struct ctm_ho_offer *o = (const void *)(f + 1);
+	char why[CTM_REASON_MAX] = "";
+	struct ctm_mig_dst *l;
+	struct ctm_ho_id id;
+	int err = -ECANCELED;
+
+	ctm_ho_frame_id(f, &id);
+	l = id.src_boot == ctm_conn_peer_boot(c) ? ctm_pool_find_attempt(&id) : NULL;
+	if (l) {
+		renew_offer(l, o);
+		ctm_dest_put(l);
+		err = ctm_dest_accept(c, &id, o, 0, 0, why);
+	}
+	if (err)
+		ctm_ho_send_text(c, CTM_HO_FRAME_REFUSE, &id, -err,
+				 why[0] ? why : "the destination has given up the restore");
 }
 
 void ctm_dest_leave_gate(struct ctm_mig_dst *l, bool here)

@@ -7,6 +7,7 @@
  */
 #include <linux/file.h>
 #include <linux/mm.h>
+#include <linux/mman.h>
 #include <linux/namei.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/mm.h>
@@ -338,6 +339,55 @@ static int check_named_pipe(struct ctm_mig_dst *l, const struct ctm_rec_file *f)
 	return err == -EBUSY ? err : 0;		/* the restorer reports other errors */
 }
 
+/*
+ * Map the first page of a window, inaccessible, and write to it. That gives the mapping an anon_vma
+ * without charging it as writable memory; see tools/restorer/early.c. User space cannot do this on
+ * kernels that restrict /proc/PID/mem. The restorer has applied all earlier records.
+ */
+static int handle_window(struct ctm_mig_dst *l, const struct ctm_rec_window *w)
+{
+	unsigned long flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE |
+			      (w->flags & CTM_VMA_NORESERVE ? MAP_NORESERVE : 0);
+	char zero = 0;
+
+	if (vm_mmap(NULL, w->start, PAGE_SIZE, PROT_NONE, flags, 0) == w->start &&
+	    access_process_vm(current, w->start, &zero, 1, FOLL_FORCE | FOLL_WRITE) == 1)
+		return 0;
+	ctm_dest_fail(l, EAGAIN, "cannot map a window for early pages");
+	return -ECONNABORTED;
+}
+
+/* The process may have grown since the OFFER, and so may others on this node. */
+static int handle_early(struct ctm_mig_dst *l, const struct ctm_rec_early *e)
+{
+	char why[CTM_REASON_MAX];
+
+	if (e->op > CTM_EARLY_HUGE)
+		return 0;
+	if (ctm_dest_check_memory(e->end - e->start, why)) {
+		ctm_dest_fail(l, EXDEV, "no room: it has run out of memory during pre-copy");
+		return -ECONNABORTED;
+	}
+	l->raw_left = e->end - e->start;
+	l->copy_of = 0;
+	return 0;
+}
+
+/* The restorer has applied all earlier records; see has_more(). */
+static int handle_digest(struct ctm_mig_dst *l, const struct ctm_rec_digest *d)
+{
+	char why[CTM_REASON_MAX];
+	u64 digest;
+	int err = ctm_memory_digest(current->mm, d->start, d->end, &digest);
+
+	if (!err && digest == d->digest)
+		return 0;
+	snprintf(why, sizeof(why), "verify: the memory of process %u at %llx-%llx %s",
+		 l->building, d->start, d->end, err ? "cannot be read" : "differs");
+	ctm_dest_fail(l, err ? -err : EILSEQ, why);
+	return -ECONNABORTED;
+}
+
 /* Process the parts of a record that the module needs itself. Return 0 or a negative errno. */
 static int handle_record(struct ctm_mig_dst *l)
 {
@@ -347,6 +397,16 @@ static int handle_record(struct ctm_mig_dst *l)
 	switch (rec->type) {
 	case CTM_REC_HEAD:
 		return handle_head(l);
+	case CTM_REC_WINDOW:
+		return handle_window(l, p);
+	case CTM_REC_EARLY:
+		return handle_early(l, p);
+	case CTM_REC_SYNC:
+		WRITE_ONCE(l->ready_told, false);
+		wake_up_all(&l->todo.wait);
+		return 0;
+	case CTM_REC_DIGEST:		/* a user's checkpoint must not make the module do this */
+		return l->order ? 0 : handle_digest(l, p);
 	case CTM_REC_TREE:
 		l->threads = ((const struct ctm_rec_tree *)p)->threads;
 		return 0;
@@ -445,7 +505,8 @@ static bool has_more(struct ctm_mig_dst *l, const struct ctm_record *arg)
 		memcpy(&rec, ahead, sizeof(rec));
 	}
 	/* The next member exists only when the leader has applied the records before NEXT. */
-	return rec.type != CTM_REC_NEXT && rec.len <= have - sizeof(rec) &&
+	return rec.type != CTM_REC_NEXT && rec.type != CTM_REC_DIGEST &&
+	       rec.type != CTM_REC_WINDOW && rec.len <= have - sizeof(rec) &&
 	       ctm_rec_room(sizeof(rec) + (size_t)rec.len) <= arg->buf_len - arg->len;
 }
 

@@ -21,7 +21,7 @@
 #include "process/route.h"
 #include "process/usage.h"
 
-#define MIGRATE_CALL_MS		(30 * 60 * 1000)
+#define MIGRATE_CALL_MS		(24 * 60 * 60 * 1000)	/* a dead peer ends the call earlier */
 #define EXPLAIN_CALL_MS		(2 * 60 * 1000)
 #define SURVEY_MS		5000	/* explain asks no further nodes after this time */
 #define SURVEY_NODES		8
@@ -114,6 +114,9 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	j->more = !late;
 	j->cluster = out->flags & CTM_MIGRATE_CLUSTER;
 	j->resume = out->flags & CTM_MIGRATE_RESUME;
+	j->flags = out->flags;
+	j->max_downtime_ms = out->max_downtime_ms;
+	j->bandwidth = out->bandwidth;
 	j->cap.self = self;
 	j->cap.forced = out->flags & CTM_MIGRATE_FORCE ? CTM_NEEDS_FORCED : 0;
 	j->cap.by = self ? NULL : &j->by;
@@ -153,6 +156,7 @@ static int try_migrate(struct ctm_process *p, const char *node, const struct ctm
 	out->downtime_ns = j->result->downtime_ns;
 	out->total_ns = j->result->total_ns;
 	out->bytes = j->result->bytes;
+	out->rounds = j->result->rounds;
 	strscpy(out->node, j->target.name, sizeof(out->node));
 	strscpy(out->reason, err ? j->why : "", sizeof(out->reason));
 	if (killed)			/* the caller is the old copy */
@@ -184,11 +188,15 @@ static int migrate_here(struct ctm_process *p, const char *node, const struct ct
 			"it is ending", sizeof(out->reason));
 		return err;
 	}
+	if (out->flags & (CTM_MIGRATE_PROGRESS | CTM_MIGRATE_CANCEL))
+		return ctm_source_watch(p, by, out);
 	/* The request can come before the RELEASED of the previous migration, or during a trial. */
 	if (wait_event_interruptible_timeout(p->wait,
 					     !READ_ONCE(p->arriving) && !ctm_source_in_trial(p),
 					     msecs_to_jiffies(ARRIVAL_MS)) < 0)
 		return -EINTR;
+	if (who == OUTSIDE || who == INSIDE)
+		WRITE_ONCE(p->precopy_failures, 0);
 	for (;;) {
 		err = try_migrate(p, node, by, who, tries == 1, out, &again);
 		if (!again || who == SURVEY)
@@ -214,6 +222,7 @@ int ctm_depart(struct ctm_process *p, const struct ctm_departure *d)
 	if (IS_ERR(j))
 		return PTR_ERR(j);
 	j->cluster = d->cluster;
+	j->flags = d->at_once ? CTM_MIGRATE_STOP_AND_COPY : 0;
 	/* There is only one attempt, and children come and go, so freeze a tree first. */
 	j->late = d->frozen || !list_empty(&j->leader->children);
 	j->cap.may_retry = !j->late;	/* the caller may retry with d->frozen */
@@ -246,13 +255,15 @@ int ctm_serve_migrate(u32 from, const void *req, size_t len, void *resp, size_t 
 
 	memcpy(&c, req, sizeof(c));
 	c.node[CTM_NAME_MAX - 1] = 0;
-	if (c.flags & ~CTM_MIGRATE_FLAGS)
+	if (c.flags & ~CTM_MIGRATE_FLAGS || (c.bandwidth && c.bandwidth < CTM_BANDWIDTH_MIN))
 		return -EBADMSG;
 	err = ctm_route_pass(CTM_RPC_MIGRATE, req, len, resp, resp_len, &p, MIGRATE_CALL_MS);
 	if (err != 1)
 		return err;
 	memset(out, 0, sizeof(*out));
 	out->flags = c.flags;
+	out->max_downtime_ms = c.max_downtime_ms;
+	out->bandwidth = c.bandwidth;
 	*resp_len = sizeof(*out);
 	recalled = READ_ONCE(p->recall.running);
 	err = migrate_here(p, c.node, &c.route.by, OUTSIDE, out);
@@ -307,7 +318,10 @@ static int route_request(struct ctm_migrate_call *c, struct ctm_migrate *out, si
 
 int ctm_migrate(struct ctm_migrate *arg)
 {
-	struct ctm_migrate_call c = { .route.gpid = arg->gpid, .flags = arg->flags };
+	struct ctm_migrate_call c = {
+		.route.gpid = arg->gpid, .flags = arg->flags,
+		.max_downtime_ms = arg->max_downtime_ms, .bandwidth = arg->bandwidth,
+	};
 	struct ctm_migrate *out;
 	size_t len;
 	int err;
@@ -315,6 +329,8 @@ int ctm_migrate(struct ctm_migrate *arg)
 	arg->node[CTM_NAME_MAX - 1] = 0;
 	if (arg->flags & CTM_MIGRATE_CLUSTER && !capable(CAP_SYS_ADMIN))
 		return -EPERM;
+	if (arg->bandwidth && arg->bandwidth < CTM_BANDWIDTH_MIN)
+		return -EINVAL;
 	if (!arg->gpid)
 		return migrate_self(arg);
 	out = kzalloc(sizeof(*out), GFP_KERNEL_ACCOUNT);
@@ -326,6 +342,8 @@ int ctm_migrate(struct ctm_migrate *arg)
 		arg->downtime_ns = out->downtime_ns;
 		arg->total_ns = out->total_ns;
 		arg->bytes = out->bytes;
+		arg->rounds = out->rounds;
+		arg->progress = out->progress;
 		strscpy(arg->node, out->node, sizeof(arg->node));
 		strscpy(arg->reason, out->reason, sizeof(arg->reason));
 	} else if (err == -ECONNRESET) {

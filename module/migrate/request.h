@@ -34,6 +34,7 @@ int ctm_explain(struct ctm_explain *arg);
  * load balancer may refuse it.
  * @frozen: freeze before the OFFER. The downtime is longer, but the process cannot make the
  * attempt fail, for example by opening a file.
+ * @at_once: no pre-copy, because this node is short of memory
  * @ended: called once, in a worker, when the outcome is known or the process is in limbo (err is
  * -EINPROGRESS). refused says that the destination refused; why explains an error. May sleep.
  */
@@ -41,6 +42,7 @@ struct ctm_departure {
 	u32 target;
 	bool cluster;
 	bool frozen;
+	bool at_once;
 	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);
 };
 

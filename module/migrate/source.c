@@ -10,23 +10,23 @@
  * The thread holds p->op_lock from START to the end. It drops the lock in limbo, so that other
  * users of the lock do not wait for an unreachable peer.
  *
+ * With pre-copy, the rounds of precopy.c run as a part of the FREEZE action.
+ *
  * "explain" makes a trial: an attempt that is aborted as soon as a copy without memory has been
  * built. A shallow trial is aborted before the freeze.
  */
-#include <linux/audit.h>
 #include <linux/delay.h>
 #include <linux/fdtable.h>
 #include <linux/mm.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
-#include <linux/utsname.h>
 #include <linux/workqueue.h>
 
-#include "base/fault.h"
 #include "base/strerror.h"
 #include "base/trace.h"
 #include "compat/compat.h"
+#include "dump/track.h"
 #include "lifecycle/exit.h"
 #include "lifecycle/keeper.h"
 #include "lifecycle/location.h"
@@ -37,7 +37,6 @@
 #include "migrate/source_internal.h"
 #include "net/peers.h"
 #include "process/access.h"
-#include "process/clock.h"
 #include "process/deadline.h"
 #include "process/format.h"
 #include "process/freeze.h"
@@ -47,17 +46,12 @@
 #include "remote/tty.h"
 #include "signal/deliver.h"
 
-#define CONNECT_MS		5000
-#define CONNECT_TRIES		2	/* all tries must fit in CTM_HO_T_OFFER */
-#define IO_MS			10000	/* timeout for a peer that stops reading or writing */
 #define COPY_MS			60000	/* a tree's restorer pauses reading to copy common pages */
-#define FREEZE_MS		10000
 #define TTY_MS			5000
 #define KILL_MS			10000
 #define CONSENT_MS		4000
 #define READY_MS		5000	/* after this, freeze and keep waiting for the restorer */
 #define POLL_MS			200
-#define SMALL_BYTES		(32ul << 20)	/* not worth a search for shared pages */
 #define ATTEMPTS_MAX		64
 #define SLOW_MS			15000	/* a slower migration logs the time of each phase */
 #define HANDED_TRIES		60	/* tries to reach the home node, a second apart */
@@ -65,18 +59,15 @@
 #define LATE_MS			CTM_SIG_LIFE_MAX_MS	/* time to forward all of them */
 #define LOCK_MS			20000	/* wait for a checkpoint or fork of the process */
 #define STALL_MS		30000	/* without a sign of life from the attempt's thread */
+#define DUMP_TRIES		4	/* after the rounds of one pre-copy */
 #define REAP_MS			10000	/* wait for the old copy to be reaped */
 
 static struct workqueue_struct *workers;
 
-/*
- * Moving averages of the cost of a migration: a fixed part and a part per MiB. Migrations of less
- * than 1 MiB update the first, and all others the second.
- */
-#define PACE_WEIGHT	4		/* a new sample has weight 1/PACE_WEIGHT */
-#define PACE_BASE_US	50000u
-#define PACE_MIB_US	10000u
-static atomic_t pace_base_us, pace_mib_us;	/* 0: no sample yet; a race loses a sample */
+static bool verify;
+module_param(verify, bool, 0644);
+MODULE_PARM_DESC(verify, "compare hashes of the memory on both nodes in every migration from here");
+
 static CTM_DEFINE_POOL(attempts, ATTEMPTS_MAX, ATTEMPTS_MAX);
 
 static void source_free(struct kref *ref)
@@ -84,6 +75,8 @@ static void source_free(struct kref *ref)
 	struct ctm_mig_src *j = container_of(ref, struct ctm_mig_src, ref);
 
 	ctm_conn_close(j->conn);
+	ctm_source_close_side(j);
+	kvfree(j->held_back);
 	ctm_dump_done(&j->cap);
 	if (j->leader)
 		put_task_struct(j->leader);
@@ -152,47 +145,6 @@ static void source_fail(struct ctm_mig_src *j, int err, const char *fallback)
 	source_event(j, CTM_HO_EV_FAILED, -err);
 }
 
-/* ---- the dump sink: writes records and pages to the connection ---- */
-
-/* Return an error if the destination has aborted or the process has been killed. */
-static int check_sink(struct ctm_mig_src *j)
-{
-	WRITE_ONCE(j->alive, jiffies);
-	if (!j->self && (j->leader->flags & PF_EXITING || fatal_signal_pending(j->leader))) {
-		strscpy(j->why, "the process was killed", sizeof(j->why));
-		return -ESRCH;
-	}
-	return ctm_conn_poll(j->conn, 0) ? -ECONNABORTED : 0;
-}
-
-static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
-{
-	struct ctm_mig_src *j = container_of(s, struct ctm_mig_src, sink);
-	int err = check_sink(j);
-
-	if (rec->type == CTM_REC_PAGES && !j->cap.pages)
-		trace_handoff_phase(&j->m.id, CTM_PHASE_PAGES);
-	trace_handoff_record(&j->m.id, rec->type, len, true);
-	if (!err) {
-		err = ctm_conn_send(j->conn, rec, len, rec->type != CTM_REC_END);
-		if (err)
-			j->stream_broken = true;
-	}
-	return err;
-}
-
-static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
-{
-	struct ctm_mig_src *j = container_of(s, struct ctm_mig_src, sink);
-	int err;
-
-	ctm_fault("send", "IMAGE");
-	err = ctm_conn_send_bvec(j->conn, bv, nr, (size_t)nr * PAGE_SIZE, true);
-	if (err)
-		j->stream_broken = true;
-	return err;
-}
-
 /* ---- actions ---- */
 
 static int request_consent(struct ctm_mig_src *j, u32 target)
@@ -234,134 +186,12 @@ static void do_ask_home(struct ctm_mig_src *j)
 	source_fail(j, err, "");
 }
 
-#define IDENTS_ROOM	(256u << 10)
-
-static int collect_idents(struct ctm_mig_src *j)
-{
-	ssize_t n;
-
-	j->cap.idents = kvmalloc(IDENTS_ROOM, GFP_KERNEL_ACCOUNT);
-	if (!j->cap.idents)
-		return -ENOMEM;
-	n = ctm_idents_collect(&j->cap, (void *)j->cap.idents, IDENTS_ROOM, &j->cap.nidents);
-	if (n < 0)
-		return n;
-	j->cap.idents_len = n;
-	j->cap.ident_bits = kvcalloc(BITS_TO_LONGS(j->cap.nidents + 1), sizeof(long),
-				     GFP_KERNEL_ACCOUNT);
-	return j->cap.ident_bits ? 0 : -ENOMEM;
-}
-
-void ctm_offer_pids(struct ctm_ho_offer *o, const struct ctm_pid_range *pids)
-{
-	o->pids.first = cpu_to_le32(pids->first);
-	o->pids.count = cpu_to_le32(pids->count);
-	o->pids.floor = cpu_to_le32(pids->floor);
-}
-
-/* At home these are the node's names. On another node they are those that the process brought. */
-static void fill_names(struct task_struct *t, struct ctm_uts_names *names)
-{
-	task_lock(t);
-	if (t->nsproxy) {
-		const struct new_utsname *own = &t->nsproxy->uts_ns->name;
-
-		memcpy(names->host, own->nodename, __NEW_UTS_LEN);
-		memcpy(names->domain, own->domainname, __NEW_UTS_LEN);
-	}
-	task_unlock(t);
-}
-
-void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ctm_ho_offer *o)
-{
-	struct ctm_life life;
-	struct ctm_info info;
-
-	ctm_process_info(p, &info);
-	memset(o, 0, sizeof(*o));
-	o->abi = ctm_abi_self();
-	o->flags = cpu_to_le32(ctm_process_needs(p, false) & ~CTM_NEEDS_CPUSET);
-	o->uid = cpu_to_le32(from_kuid(&init_user_ns, task_cred_xxx(leader, uid)));
-	o->gid = cpu_to_le32(from_kgid(&init_user_ns, task_cred_xxx(leader, gid)));
-	o->threads = cpu_to_le32(min_t(u32, get_nr_threads(leader), CTM_THREADS_MAX));
-	o->hops = cpu_to_le32(p->hops);
-	ctm_expiry_look(p, &life);
-	o->ttl = cpu_to_le32(life.ttl);
-	o->ttl_max = cpu_to_le32(life.ttl_max);
-	o->lease_ms = cpu_to_le32(div_u64(life.lease, NSEC_PER_MSEC));
-	o->lease_used_ms = cpu_to_le32(div_u64(life.used, NSEC_PER_MSEC));
-	o->rss = cpu_to_le64(info.rss);
-	o->cpu_ns = cpu_to_le64(info.cpu_ns);
-	memcpy(o->comm, info.comm, sizeof(o->comm));
-	o->family = cpu_to_le64(p->family);
-	o->confinement = p->confinement;
-	o->confinement.loginuid = from_kuid(&init_user_ns, audit_get_loginuid(leader));
-	ctm_offer_pids(o, &p->pids);
-	fill_names(leader, &o->names);
-}
-
-u64 ctm_source_size(struct ctm_process *p, struct task_struct *leader, u64 rss)
-{
-	return rss < SMALL_BYTES ? rss : rss - min(rss, ctm_shared_bytes(p, leader));
-}
-
-static void fill_offer(struct ctm_mig_src *j, struct ctm_ho_offer *o)
-{
-	ctm_offer_fill(j->p, j->leader, o);
-	o->flags |= cpu_to_le32((j->self ? CTM_HO_OFFER_SELF : 0) | j->cap.forced |
-				(j->trial ? CTM_HO_OFFER_TRIAL : 0) |
-				(ctm_privileged(j->p) ? CTM_HO_OFFER_PRIVILEGED : 0) |
-				(j->cluster ? CTM_HO_OFFER_CLUSTER : 0));
-	o->rss = cpu_to_le64(ctm_source_size(j->p, j->leader, le64_to_cpu(o->rss)));
-	o->nidents = cpu_to_le32(j->cap.nidents);
-	o->ident_bytes = cpu_to_le32(j->cap.idents_len);
-	j->mono_tx = ktime_get_ns() + j->mono_ns;
-	j->boot_tx = ktime_get_boottime_ns() + j->boot_ns;
-	o->mono_ns = cpu_to_le64(j->mono_tx);
-	o->boot_ns = cpu_to_le64(j->boot_tx);
-}
-
-/* TCP waits for seconds if an early packet is lost, so retry while the peer is alive. */
-static struct ctm_conn *connect_target(struct ctm_mig_src *j, char *why)
-{
-	unsigned int tries = CONNECT_TRIES;
-	struct ctm_peer_info now;
-	struct ctm_conn *c;
-
-	do
-		c = ctm_conn_open(j->target.id, CTM_CHANNEL_HANDOFF, CONNECT_MS, why);
-	while (c == ERR_PTR(-ETIMEDOUT) && --tries && !ctm_peer_by_id(j->target.id, &now) &&
-	       now.state == CTM_PEER_ALIVE);
-	return c;
-}
-
 static void do_send_offer(struct ctm_mig_src *j)
 {
-	char why[CTM_REASON_MAX];
-	struct ctm_ho_offer o;
-	struct ctm_conn *c;
-	int err = collect_idents(j);
+	int err = ctm_source_offer(j, &j->conn, CTM_HO_FRAME_OFFER);
 
-	if (err) {
-		source_fail(j, err, "cannot list the process's files");
-		return;
-	}
-	c = connect_target(j, why);
-	if (IS_ERR(c)) {
-		snprintf(j->why, sizeof(j->why), "%s: %.*s", j->target.name,
-			 (int)sizeof(why) - CTM_NAME_MAX - 2, why);
-		source_fail(j, PTR_ERR(c), "");
-		return;
-	}
-	j->conn = c;
-	ctm_conn_set_timeout(c, IO_MS);
-	ctm_clock_offsets(j->leader, &j->mono_ns, &j->boot_ns);
-	fill_offer(j, &o);
-	trace_handoff_phase(&j->m.id, CTM_PHASE_OFFER);
-	err = ctm_ho_send(c, CTM_HO_FRAME_OFFER, &j->m.id, &o, sizeof(o), j->cap.idents,
-			  j->cap.idents_len);
 	if (err)
-		source_event(j, CTM_HO_EV_CONN_LOST, -err);
+		source_event(j, j->conn ? CTM_HO_EV_CONN_LOST : CTM_HO_EV_FAILED, -err);
 }
 
 static void handle_accept(struct ctm_mig_src *j, const struct ctm_ho_frame *f,
@@ -370,13 +200,13 @@ static void handle_accept(struct ctm_mig_src *j, const struct ctm_ho_frame *f,
 	const struct ctm_ho_accept *a = (const void *)(f + 1);
 	u64 mono_rx = ktime_get_ns() + j->mono_ns;
 	u64 boot_rx = ktime_get_boottime_ns() + j->boot_ns;
+	int err = ctm_source_take_files(j, f);
 
-	if (le32_to_cpu(a->nidents) != j->cap.nidents) {
-		source_fail(j, -EPROTO, "the destination's file list does not match the offer");
+	if (err) {
+		source_fail(j, err, "");
 		ev->type = CTM_HO_EV_MAX;
 		return;
 	}
-	memcpy((void *)j->cap.ident_bits, a->bits, (j->cap.nidents + 7) / 8);
 	j->begin.mono_off_ns = cpu_to_le64(ctm_ho_clock_offset(j->mono_tx, le64_to_cpu(a->mono_rx),
 							       le64_to_cpu(a->mono_tx), mono_rx));
 	j->begin.boot_off_ns = cpu_to_le64(ctm_ho_clock_offset(j->boot_tx, le64_to_cpu(a->boot_rx),
@@ -404,13 +234,12 @@ static int send_begin(struct ctm_mig_src *j)
 	return err;
 }
 
-/* Wait up to @ms for READY. Return false if the state machine has left @state. */
-static bool await_ready(struct ctm_mig_src *j, enum ctm_ho_source_state state, unsigned int ms)
+bool ctm_source_await_ready(struct ctm_mig_src *j, enum ctm_ho_source_state state, unsigned int ms)
 {
 	ktime_t deadline = ktime_add_ms(ktime_get(), ms);
 
 	while (!j->ready && j->m.state == state && ktime_before(ktime_get(), deadline))
-		wait_input(j, POLL_MS);
+		wait_input(j, min_t(unsigned int, ms, POLL_MS));
 	return j->m.state == state;
 }
 
@@ -420,7 +249,7 @@ static bool begin_and_await_ready(struct ctm_mig_src *j)
 
 	if (err)
 		source_fail(j, err, "cannot send BEGIN to the destination");
-	return !err && await_ready(j, CTM_HO_SRC_FREEZING, READY_MS);
+	return !err && ctm_source_await_ready(j, CTM_HO_SRC_FREEZING, READY_MS);
 }
 
 /* Check the running process against the destination's answer. Return true if the trial goes on. */
@@ -444,19 +273,53 @@ static bool trial_needs_freeze(struct ctm_mig_src *j)
 	return false;
 }
 
-static void do_freeze(struct ctm_mig_src *j)
+/* The destination has broken off the transfer. Read the reason from its ABORT, if it sent one. */
+static void receive_abort(struct ctm_mig_src *j, int err)
 {
-	struct ctm_process *p = j->p;
-	int err;
+	struct ctm_ho_frame *f;
 
-	if (!j->late && !begin_and_await_ready(j))
+	if (ctm_conn_poll(j->conn, 1000) == 1) {
+		f = ctm_ho_recv(j->conn);
+		if (!IS_ERR(f)) {
+			if (le16_to_cpu(f->type) == CTM_HO_FRAME_ABORT)
+				err = -ctm_ho_text_get(f, j->why);
+			kvfree(f);
+		}
+	}
+	if (!j->why[0])
+		snprintf(j->why, sizeof(j->why), "the connection to %s broke: %s",
+			 j->target.name, ctm_error_string(err));
+	source_event(j, CTM_HO_EV_ABORT, -err);	/* same connection, so the same attempt */
+}
+
+/* Report a failure of the rounds or of the dump, unless the state machine has left @state. */
+static void transfer_failed(struct ctm_mig_src *j, enum ctm_ho_source_state state, int err,
+			    const char *fallback)
+{
+	if (j->m.state != state)
 		return;
-	if (j->trial && !j->late && !trial_needs_freeze(j))
-		return;
+	if (err == -ECONNABORTED || j->stream_broken) {
+		j->stream_broken = true;
+		receive_abort(j, err);
+	} else {
+		source_fail(j, err, fallback);
+	}
+}
+
+static int freeze_at_once(struct ctm_mig_src *j)
+{
 	trace_handoff_phase(&j->m.id, CTM_PHASE_FREEZE);
 	if (!j->held)
 		j->t_freeze = ktime_get();
-	err = j->self ? 0 : ctm_freeze_but(p, j->cap.caller, FREEZE_MS, j->why);
+	j->down = true;
+	return j->self ? 0 : ctm_freeze_but(j->p, j->cap.caller, FREEZE_MS, j->why);
+}
+
+static int freeze_for_dump(struct ctm_mig_src *j)
+{
+	struct ctm_process *p = j->p;
+	int err = j->cap.tracker ? ctm_precopy_converge(j) : freeze_at_once(j);
+
 	if (!err && !j->self && !j->cap.caller) {
 		err = ctm_may_act(p, &j->by);
 		if (err)
@@ -471,8 +334,32 @@ static void do_freeze(struct ctm_mig_src *j)
 		j->cap.tty = j->tty;
 	}
 	trace_handoff_phase(&j->m.id, CTM_PHASE_FROZEN);
+	return err;
+}
+
+/* Consume READY before any record is sent: the sink treats any input as an abort. */
+static bool restorer_is_ready(struct ctm_mig_src *j, enum ctm_ho_source_state state)
+{
+	if (!ctm_source_await_ready(j, state, IO_MS))
+		return false;
+	if (!j->ready)
+		source_fail(j, -ETIMEDOUT, "the destination's restorer did not start");
+	return j->ready;
+}
+
+static void do_freeze(struct ctm_mig_src *j)
+{
+	int err;
+
+	if (!j->late && !begin_and_await_ready(j))
+		return;
+	if (j->trial && !j->late && !trial_needs_freeze(j))
+		return;
+	if (j->cap.tracker && !restorer_is_ready(j, CTM_HO_SRC_FREEZING))
+		return;
+	err = freeze_for_dump(j);
 	if (err)
-		source_fail(j, err, "cannot be frozen");
+		transfer_failed(j, CTM_HO_SRC_FREEZING, err, "cannot be frozen");
 	else if (!j->late || begin_and_await_ready(j))
 		source_event(j, CTM_HO_EV_FROZEN, 0);
 }
@@ -501,47 +388,68 @@ static int dump_tasks(struct ctm_mig_src *j)
 	return err;
 }
 
-/* The destination has broken off the transfer. Read the reason from its ABORT, if it sent one. */
-static void receive_abort(struct ctm_mig_src *j, int err)
+static void undo_freeze(struct ctm_mig_src *j)
 {
-	struct ctm_ho_frame *f;
+	ctm_rfiles_here(j->p);		/* before any thread can use a remote file */
+	ctm_dump_done(&j->cap);		/* drop the dump's references, so close() works again */
+	if (!j->self && j->p->freezers)
+		ctm_thaw(j->p);
+	if (j->tty)
+		ctm_keeper_post(j->p, CTM_EV_TTY_KEEP, 0);
+	kvfree(j->tty);
+	j->tty = NULL;
+	j->cap.tty = NULL;
+	j->down = false;
+}
 
-	if (ctm_conn_poll(j->conn, 1000) == 1) {
-		f = ctm_ho_recv(j->conn);
-		if (!IS_ERR(f)) {
-			if (le16_to_cpu(f->type) == CTM_HO_FRAME_ABORT)
-				err = -ctm_ho_text_get(f, j->why);
-			kvfree(f);
-		}
+static bool is_transient(const struct ctm_mig_src *j, int err)
+{
+	return (err == -EOPNOTSUPP && j->cap.unasked) || err == -EAGAIN;
+}
+
+/* Dump the frozen process. If that fails for a passing reason, let it run and try again. */
+static int dump_after_rounds(struct ctm_mig_src *j)
+{
+	unsigned int tries;
+	int err;
+
+	for (tries = 1; ; tries++) {
+		j->holding = true;
+		j->held_len = 0;
+		j->cap.unasked = 0;
+		j->cap.may_retry = !j->pre.ask_frozen;
+		err = dump_tasks(j);
+		if (!j->holding || !is_transient(j, err) || j->cap.outgrown || tries == DUMP_TRIES)
+			return err;
+		j->holding = false;
+		j->why[0] = 0;
+		j->pre.ask_frozen |= j->cap.unasked;
+		undo_freeze(j);
+		msleep(tries * POLL_MS / 4);
+		err = freeze_for_dump(j);
+		if (err)
+			return err;
 	}
-	if (!j->why[0])
-		snprintf(j->why, sizeof(j->why), "the connection to %s broke: %s",
-			 j->target.name, ctm_error_string(err));
-	source_event(j, CTM_HO_EV_ABORT, -err);	/* same connection, so the same attempt */
 }
 
 static void do_send_image(struct ctm_mig_src *j)
 {
 	int err;
 
-	/* Consume READY first: check_sink() treats any input during the transfer as an abort. */
-	if (!await_ready(j, CTM_HO_SRC_SENDING, IO_MS))
+	if (!restorer_is_ready(j, CTM_HO_SRC_SENDING))
 		return;
 	if (!list_empty(&j->leader->children))
 		ctm_conn_set_timeout(j->conn, COPY_MS);
-	err = j->ready ? dump_tasks(j) : -ETIMEDOUT;
-	ctm_conn_set_timeout(j->conn, IO_MS);
-	if (!err) {
-		j->in_image = false;
-		trace_handoff_phase(&j->m.id, CTM_PHASE_END);
-		source_event(j, CTM_HO_EV_IMAGE_SENT, 0);
-	} else if (err == -ECONNABORTED || j->stream_broken) {
-		j->stream_broken = true;
-		receive_abort(j, err);
-	} else {
-		source_fail(j, err, j->ready ? "the dump failed" :
-			    "the destination's restorer did not start");
+	err = j->cap.tracker ? dump_after_rounds(j) : dump_tasks(j);
+	if (j->conn)
+		ctm_conn_set_timeout(j->conn, IO_MS);
+	if (err) {
+		transfer_failed(j, CTM_HO_SRC_SENDING, err, "the dump failed");
+		return;
 	}
+	j->in_image = false;
+	trace_handoff_phase(&j->m.id, CTM_PHASE_END);
+	source_event(j, CTM_HO_EV_IMAGE_SENT, 0);
 }
 
 /* Collect the signals that arrived since the dump. No signal is applied while this runs. */
@@ -564,8 +472,13 @@ static void handle_prepared(struct ctm_mig_src *j, struct ctm_ho_event *ev)
 	struct ctm_ho_commit *c = j->commit;
 	struct ctm_term_pos pos = {};
 	struct ctm_info info;
-	int n;
+	int n = ctm_source_check(j);
 
+	if (n) {
+		ev->dying = true;
+		ev->error = -n;
+		return;
+	}
 	n = ctm_dump_watch(&j->cap, &j->after);
 	if (!n) {
 		ctm_sigwatch_add(&j->after);
@@ -646,12 +559,7 @@ static void do_thaw(struct ctm_mig_src *j)
 {
 	if (j->m.state == CTM_HO_SRC_RECOVERED)	/* exceed the other copy's epoch */
 		ctm_process_claim(j->p, j->m.id.epoch + 2);
-	ctm_rfiles_here(j->p);		/* before any thread can use a remote file */
-	ctm_dump_done(&j->cap);		/* drop the dump's references, so close() works again */
-	if (!j->self && j->p->freezers)
-		ctm_thaw(j->p);
-	if (j->tty)
-		ctm_keeper_post(j->p, CTM_EV_TTY_KEEP, 0);
+	undo_freeze(j);
 	WRITE_ONCE(j->p->committed, false);
 	ctm_signals_open(j->p);
 }
@@ -735,36 +643,9 @@ static void tell_home_of_host(struct ctm_mig_src *j)
 		schedule_timeout_interruptible(HZ);
 }
 
-static void pace_add(atomic_t *pace, u64 us)
-{
-	u32 before = atomic_read(pace), now = min_t(u64, us, S32_MAX / PACE_WEIGHT);
-
-	atomic_set(pace, before ? (before * (PACE_WEIGHT - 1) + now) / PACE_WEIGHT : max(now, 1u));
-}
-
-static void pace_learn(u64 total_ns, u64 bytes)
-{
-	u64 us = div_u64(total_ns, NSEC_PER_USEC), kib = bytes >> 10;
-	u32 base = atomic_read(&pace_base_us) ?: PACE_BASE_US;
-
-	if (kib < 1024)
-		pace_add(&pace_base_us, us);
-	else
-		pace_add(&pace_mib_us, div64_u64((us > base ? us - base : 0) << 10, kib));
-}
-
-u32 ctm_source_estimate_ms(u64 bytes, bool *measured)
-{
-	u32 base = atomic_read(&pace_base_us), mib = atomic_read(&pace_mib_us);
-	u64 kib = min_t(u64, bytes >> 10, U32_MAX);
-
-	*measured = kib < 1024 ? base : mib;
-	return div_u64((base ?: PACE_BASE_US) + (kib * (mib ?: PACE_MIB_US) >> 10), USEC_PER_MSEC);
-}
-
 bool ctm_source_will_retry(const struct ctm_mig_src *j)
 {
-	return j->more && ((j->err == -EOPNOTSUPP && j->cap.unasked) || j->err == -EAGAIN);
+	return j->more && is_transient(j, j->err);
 }
 
 static void report_result(struct ctm_mig_src *j, int err)
@@ -774,15 +655,19 @@ static void report_result(struct ctm_mig_src *j, int err)
 	r->total_ns = ktime_to_ns(ktime_sub(ktime_get(), j->t_call));
 	r->bytes = j->conn ? ctm_conn_bytes_sent(j->conn) : 0;
 	strscpy(r->node, j->target.name, sizeof(r->node));
+	r->rounds = j->pre.pc.rounds;
 	j->err = err;
 	if (j->trial)
 		return;
+	if (j->cap.tracker || !err)
+		WRITE_ONCE(j->p->precopy_failures, err ? j->p->precopy_failures + 1 : 0);
+	if (!err && !j->bandwidth)
+		ctm_pace_learn(r, r->bytes - j->pre.sent_before);
 	if (!err) {
-		pace_learn(r->total_ns, r->bytes);
 		ctm_count_add(CTM_CNT_HANDOFF_DOWNTIME_US, div_u64(r->downtime_ns, NSEC_PER_USEC));
 		ctm_count_add(CTM_CNT_HANDOFF_BYTES, r->bytes);
 	}
-	if (!err && r->total_ns > SLOW_MS * (u64)NSEC_PER_MSEC)
+	if (!err && !r->rounds && r->total_ns > SLOW_MS * (u64)NSEC_PER_MSEC)
 		report_slow(j);
 	ctm_count(err ? CTM_CNT_HANDOFF_ABORTED : CTM_CNT_HANDOFF_OUT);
 	if (err && !ctm_source_will_retry(j))
@@ -1096,6 +981,18 @@ static void queue_late_signals(struct ctm_mig_src *j)
 	}
 }
 
+/* A process that is too restless for an OFFER in advance gets a second one once it is frozen. */
+static int choose_method(struct ctm_mig_src *j)
+{
+	j->cap.verify = READ_ONCE(verify) || j->flags & CTM_MIGRATE_VERIFY;
+	if (!ctm_precopy_choose(j))
+		return 0;
+	j->pre.ask_frozen = j->late || !list_empty(&j->leader->children);
+	j->late = false;
+	j->held_back = kvmalloc(HELD_BACK_MAX, GFP_KERNEL_ACCOUNT);
+	return j->held_back ? 0 : -ENOMEM;
+}
+
 /* Take an extra freeze, unknown to the state machine, from before the OFFER to the end. */
 static int freeze_early(struct ctm_mig_src *j)
 {
@@ -1128,7 +1025,7 @@ void ctm_source_run(struct ctm_mig_src *j)
 	if (!err)
 		err = preflight(j);
 	if (!err)
-		err = freeze_early(j);
+		err = choose_method(j) ?: freeze_early(j);
 	if (!err)
 		err = ctm_outcome_reserve(&j->m.id, true);
 	if (err) {
@@ -1162,6 +1059,7 @@ void ctm_source_run(struct ctm_mig_src *j)
 		wake_up_all(&p->wait);
 	notify_end(j);
 	queue_late_signals(j);
+	ctm_tracker_free(j->cap.tracker);
 	if (moved)
 		tell_home_of_host(j);
 }
@@ -1203,8 +1101,7 @@ struct ctm_mig_src *ctm_source_new(struct ctm_process *p, const struct ctm_calle
 	j->alive = jiffies;
 	j->t_call = ktime_get();
 	j->since = ktime_to_ns(j->t_call);
-	j->sink.record = sink_record;
-	j->sink.pages = sink_pages;
+	j->sink = ctm_source_sink;
 	/* Allocate all that an abort or a commit needs before anything is frozen. */
 	j->result = kzalloc(sizeof(*j->result), GFP_KERNEL_ACCOUNT);
 	j->cap.buf = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
@@ -1289,6 +1186,28 @@ static struct ctm_mig_src *get_attempt(struct ctm_process *p)
 		j = p->under_way;
 	spin_unlock(&p->lock);
 	return j;
+}
+
+int ctm_source_watch(struct ctm_process *p, const struct ctm_caller *by, struct ctm_migrate *out)
+{
+	struct ctm_mig_src *j = get_attempt(p);
+	int err = 0;
+
+	if (!j)
+		return -ENOENT;
+	spin_lock(&p->lock);
+	out->progress = j->pre.progress;
+	out->progress.remaining -= min(out->progress.remaining, READ_ONCE(j->pre.round_sent));
+	spin_unlock(&p->lock);
+	strscpy(out->node, j->target.name, sizeof(out->node));
+	if (out->flags & CTM_MIGRATE_CANCEL) {
+		if (by->flags & CTM_CALLER_ADMIN || !(j->by.flags & CTM_CALLER_ADMIN))
+			WRITE_ONCE(j->cancelled, true);
+		else
+			err = -EPERM;
+	}
+	ctm_source_put(j);
+	return err;
 }
 
 int ctm_source_query(const struct ctm_ho_id *id, const struct ctm_ho_query *q,

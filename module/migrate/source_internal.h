@@ -10,11 +10,45 @@
 #include <linux/workqueue.h>
 
 #include "base/quota.h"
+#include "core/precopy.h"
 #include "dump/dump.h"
 #include "migrate/frame.h"
 #include "migrate/source.h"
 #include "net/peers.h"
 #include "signal/probe.h"
+
+#define FREEZE_MS	10000
+#define HELD_BACK_MAX	CTM_REC_MAX
+#define IO_MS		10000	/* timeout for a peer that stops reading or writing */
+
+/**
+ * struct ctm_precopy - the rounds of one attempt; see precopy.c
+ * @pc: the convergence rule
+ * @job_flags: the process's flags in the OFFER
+ * @running: a round is being sent, and the process is not frozen for good
+ * @finished: a last round has been sent; more may follow if the dump had to be given up
+ * @ask_frozen: ask the destination about files only once the process is frozen
+ * @frozen_at: when the latest freeze began
+ * @ran_us: how long the throttled process ran before it
+ * @sent_before: bytes sent on the connection before the current round
+ * @round_sent: bytes sent in it
+ * @paid: bytes that @due accounts for
+ * @due: when the bandwidth limit allows more
+ * @progress: for CTM_MIGRATE_PROGRESS; p->lock
+ */
+struct ctm_precopy {
+	struct ctm_pc pc;
+	u32 job_flags;
+	bool running;
+	bool finished;
+	bool ask_frozen;
+	ktime_t frozen_at;
+	u64 ran_us;
+	u64 sent_before, round_sent;
+	u64 paid;
+	ktime_t due;
+	struct ctm_progress progress;
+};
 
 struct ctm_mig_src {
 	struct kref ref;
@@ -29,21 +63,31 @@ struct ctm_mig_src {
 	bool more;			/* another attempt may follow */
 	bool resume;			/* a suspended process may migrate, and then runs */
 	bool cluster;			/* the cluster decided it, so it costs one TTL hop */
+	bool cancelled;			/* by CTM_MIGRATE_CANCEL */
+	u32 flags;			/* CTM_MIGRATE_* */
+	u32 max_downtime_ms;		/* or 0 for the node's setting */
+	u64 bandwidth;			/* bytes per second, or 0 for no limit */
 	bool refused;			/* the destination sent REFUSE */
 	void (*ended)(struct ctm_process *p, int err, bool refused, const char *why);
 	struct ctm_todo todo;		/* its lock covers m, committed, commit_len */
 	struct ctm_ho_source m;
 	enum ctm_ho_outcome_type told;	/* caches the slow outcome table; todo.lock */
 	struct ctm_conn *conn;
+	struct ctm_conn *side;		/* for FILES frames, or NULL */
 	bool in_image;			/* between BEGIN and END */
 	bool ready;			/* READY has arrived */
 	bool stream_broken;		/* broke inside a record: no frame can follow */
 	bool holds;			/* the attempt's thread holds p->op_lock */
 	bool held;			/* frozen by freeze_early() */
+	bool down;			/* the downtime has begun, at t_freeze */
 	bool killed;			/* self-migration: the caller is the old copy */
 
 	struct ctm_sink sink;
-	struct ctm_dump cap;
+	struct ctm_dump cap;		/* with pre-copy, cap.tracker is set */
+	struct ctm_precopy pre;
+	void *held_back;		/* the first records, while the dump can be given up */
+	size_t held_len;
+	bool holding;
 	struct task_struct *leader;
 	s64 mono_ns, boot_ns;		/* offsets of the process's time namespace */
 	u64 mono_tx, boot_tx;		/* the process's clocks when the OFFER was sent */
@@ -57,7 +101,7 @@ struct ctm_mig_src {
 	size_t commit_len;
 
 	unsigned long alive;		/* jiffies of the last step or record */
-	ktime_t t_call, t_freeze;
+	ktime_t t_call, t_files, t_freeze;
 	u64 since, spent[CTM_HO_SRC_MAX];	/* ns in each state of m, under todo.lock */
 	struct ctm_migrate *result;	/* owned by the attempt */
 	int err;
@@ -136,5 +180,76 @@ u64 ctm_source_size(struct ctm_process *p, struct task_struct *leader, u64 rss);
  * Return: 0 or a negative errno.
  */
 int ctm_source_explain(struct ctm_explain_ctx *x);
+
+extern const struct ctm_sink ctm_source_sink;	/* for struct ctm_mig_src.sink */
+
+/**
+ * ctm_source_check() - check between two records whether the attempt must stop
+ * @j: the attempt
+ *
+ * Return: 0, or a negative errno with j->why set.
+ */
+int ctm_source_check(struct ctm_mig_src *j);
+
+/**
+ * ctm_source_await_ready() - handle input until READY has arrived
+ * @j: the attempt
+ * @state: the current state of its state machine
+ * @ms: how long to wait at most; j->ready tells the result
+ *
+ * Return: false if the state machine has left @state, so that the attempt is over.
+ */
+bool ctm_source_await_ready(struct ctm_mig_src *j, enum ctm_ho_source_state state, unsigned int ms);
+
+/**
+ * ctm_source_watch() - handle CTM_MIGRATE_PROGRESS or CTM_MIGRATE_CANCEL
+ * @p: the process
+ * @by: the caller, who may act on @p
+ * @out: has the flags, and receives the progress
+ *
+ * Return: 0, -ENOENT if no migration is in progress, or -EPERM.
+ */
+int ctm_source_watch(struct ctm_process *p, const struct ctm_caller *by, struct ctm_migrate *out);
+
+/* ---- source_files.c: each function returns 0, or a negative errno with j->why set ---- */
+
+/* List the process's files anew, connect if *@c is NULL, and send an OFFER or FILES frame. */
+int ctm_source_offer(struct ctm_mig_src *j, struct ctm_conn **c, enum ctm_ho_frame_type type);
+/* Take the list of files that the destination has from an ACCEPT frame. */
+int ctm_source_take_files(struct ctm_mig_src *j, const struct ctm_ho_frame *f);
+/* Ask again which files the destination has. j->side may be opened in advance. */
+int ctm_source_ask_files(struct ctm_mig_src *j);
+int ctm_source_open_side(struct ctm_mig_src *j);
+void ctm_source_close_side(struct ctm_mig_src *j);
+
+/* ---- precopy.c ---- */
+
+/**
+ * ctm_precopy_choose() - decide whether an attempt uses pre-copy, and create its tracker
+ * @j: the attempt, before its OFFER
+ *
+ * Return: true if it does.
+ */
+bool ctm_precopy_choose(struct ctm_mig_src *j);
+
+/**
+ * ctm_precopy_converge() - send rounds until the rest is small, then freeze and send the rest
+ * @j: the attempt; READY has arrived, and the process runs
+ *
+ * Return: 0 with the process frozen, or a negative errno. It may be frozen in that case too.
+ */
+int ctm_precopy_converge(struct ctm_mig_src *j);
+
+/* The part of ctm_source_check() for the rounds. */
+int ctm_precopy_check(struct ctm_mig_src *j);
+/* Apply the throttle and the bandwidth limit between two records. Return 0 or a negative errno. */
+int ctm_precopy_pace(struct ctm_mig_src *j);
+
+/* ---- pace.c ---- */
+
+/* Learn from a successful migration that sent @frozen_bytes during its downtime. */
+void ctm_pace_learn(const struct ctm_migrate *r, u64 frozen_bytes);
+u32 ctm_pace_downtime_us(void);		/* of a process with little memory */
+u64 ctm_pace_rate(void);		/* bytes per second; a low guess until it is measured */
 
 #endif /* CTM_MIGRATE_SOURCE_INTERNAL_H */

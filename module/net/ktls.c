@@ -106,6 +106,15 @@ static struct mm_struct *borrow_mm(unsigned long *addr)
 	return mm;
 }
 
+struct mm_struct *ctm_daemon_scratch(char __user **byte)
+{
+	unsigned long addr;
+	struct mm_struct *mm = borrow_mm(&addr);
+
+	*byte = (char __user *)addr + PAGE_SIZE - 1;
+	return mm;
+}
+
 struct borrow {
 	struct work_struct work;
 	struct socket *sock;

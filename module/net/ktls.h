@@ -7,6 +7,7 @@
 
 #include <linux/types.h>
 
+struct mm_struct;
 struct task_struct;
 
 /**
@@ -30,5 +31,12 @@ bool ctm_ktls_daemon(void);
  * Return: its task, with a reference, or NULL.
  */
 struct task_struct *ctm_daemon_task(void);
+/**
+ * ctm_daemon_scratch() - borrow one byte of user memory, for an interface that takes no other kind
+ * @byte: receives its address in continuumd's page; all borrowers get the same one
+ *
+ * Return: continuumd's mm, to be released with mmput(), or NULL if it has exited.
+ */
+struct mm_struct *ctm_daemon_scratch(char __user **byte);
 
 #endif /* CTM_NET_KTLS_H */

@@ -46,6 +46,44 @@ bool ctm_op_lock(struct ctm_process *p, unsigned int timeout_ms)
 	return ctm_mutex_lock(&p->op_lock, timeout_ms);
 }
 
+bool ctm_op_try(struct ctm_process *p)
+{
+	if (mutex_trylock(&p->op_lock))
+		return true;
+	WRITE_ONCE(p->op_wanted, true);
+	return false;
+}
+
+static void ring_alarm(struct work_struct *work)
+{
+	send_sig(SIGKILL, container_of(work, struct ctm_alarm, work.work)->task, 1);
+}
+
+void ctm_alarm_set(struct ctm_alarm *a)
+{
+	a->task = current;
+	allow_kernel_signal(SIGKILL);
+	INIT_DELAYED_WORK_ONSTACK(&a->work, ring_alarm);
+	schedule_delayed_work(&a->work, msecs_to_jiffies(MMAP_MS));
+}
+
+void ctm_alarm_clear(struct ctm_alarm *a)
+{
+	cancel_delayed_work_sync(&a->work);
+	destroy_delayed_work_on_stack(&a->work);
+	disallow_signal(SIGKILL);	/* this also discards a pending one */
+}
+
+int ctm_op_wait(struct ctm_process *p)
+{
+	int err;
+
+	atomic_inc(&p->op_waiters);
+	err = mutex_lock_killable(&p->op_lock);
+	atomic_dec(&p->op_waiters);
+	return err;
+}
+
 int ctm_mmap_lock(struct mm_struct *mm)
 {
 	ktime_t start = ktime_get();

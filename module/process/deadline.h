@@ -3,6 +3,8 @@
 #ifndef CTM_PROCESS_DEADLINE_H
 #define CTM_PROCESS_DEADLINE_H
 
+#include <linux/workqueue.h>
+
 #include "process/registry.h"
 
 /**
@@ -22,6 +24,41 @@ bool ctm_mutex_lock(struct mutex *lock, unsigned int timeout_ms);
  * Return: true if the caller has the lock.
  */
 bool ctm_op_lock(struct ctm_process *p, unsigned int timeout_ms);
+
+/**
+ * ctm_op_try() - take a process's op_lock if it is free, or else make a pre-copy give way
+ * @p: the process
+ *
+ * Return: true if the caller has the lock. If not, it should try again soon.
+ */
+bool ctm_op_try(struct ctm_process *p);
+
+/**
+ * struct ctm_alarm - ends the killable waits of a kernel worker after ten seconds
+ * @work: sends the signal
+ * @task: the worker
+ */
+struct ctm_alarm {
+	struct delayed_work work;
+	struct task_struct *task;
+};
+
+/**
+ * ctm_alarm_set() - limit the killable waits of the current worker, until ctm_alarm_clear()
+ * @a: on the caller's stack
+ *
+ * This is for kernel functions that take mmap_lock for writing. They then fail with -EINTR.
+ */
+void ctm_alarm_set(struct ctm_alarm *a);
+void ctm_alarm_clear(struct ctm_alarm *a);
+
+/**
+ * ctm_op_wait() - take a process's op_lock, and make a pre-copy that holds it give way
+ * @p: the process
+ *
+ * Return: 0, or -EINTR if the caller was killed.
+ */
+int ctm_op_wait(struct ctm_process *p);
 
 /**
  * ctm_mmap_lock() - take the mmap_lock of a process for reading, waiting ten seconds at most

@@ -82,6 +82,8 @@ struct ctm_process {
 	unsigned int freezers;		/* freeze.c, under @op_lock */
 	struct ctm_waits *waits;	/* timeouts.c, under @op_lock; set while frozen */
 	struct mutex op_lock;
+	atomic_t op_waiters;		/* threads that a pre-copy must give way to */
+	bool op_wanted;			/* ctm_op_try() has failed; likewise */
 	struct mutex fork_lock;		/* serialises its forks; taken before @op_lock */
 	u64 cpu_before_ns;		/* CPU time used on earlier hosts */
 	u64 cpu_brought_ns;		/* the part of its tasks' times restored from those */
@@ -101,6 +103,7 @@ struct ctm_process {
 	u64 copy_cpu_ns;		/* that copy's CPU time */
 	bool arriving;			/* restored, but the source has not sent RELEASED */
 	u32 attempt;			/* handoffs tried in this epoch */
+	u32 precopy_failures;		/* failed attempts with rounds since the last request */
 	struct ctm_mig_src *under_way;	/* the outgoing handoff; holds no reference */
 	bool landlock_used;		/* landlock.c, no lock: by a task with no_new_privs */
 	bool landlock_used_by_admin;	/* by a privileged task without no_new_privs */

@@ -27,6 +27,7 @@
 #include "net/peers.h"
 #include "net/transport.h"
 #include "process/access.h"
+#include "process/deadline.h"
 #include "process/format.h"
 #include "process/freeze.h"
 #include "process/gpid.h"
@@ -519,7 +520,7 @@ static void run_control_work(struct work_struct *work)
 	char why[CTM_REASON_MAX] = "";
 	int error = 0;
 
-	if (p && !mutex_trylock(&p->op_lock)) {
+	if (p && !ctm_op_try(p)) {
 		o = CTM_SIG_HELD;
 		strscpy(why, "a migration or another operation on it is in progress", sizeof(why));
 	} else if (p) {

@@ -153,6 +153,10 @@ struc ctm_migrate
 	.total_ns	resq 1
 	.bytes		resq 1
 	.reason		resb CTM_REASON_MAX
+	.max_downtime_ms resd 1
+	.rounds		resd 1
+	.bandwidth	resq 1
+	.progress	resq 4
 endstruc
 
 struc ctm_wait

@@ -15,6 +15,10 @@ void common_take(struct restore *r, const struct ctm_rec_range *rec)
 	*c = *rec;
 	if (!r->ncommons++)
 		r->commons = c;
+	if (c->flags & CTM_VMA_STAGED) {
+		early_move(r, c->window, c->start, c->end, PROT_READ | PROT_WRITE);
+		return;
+	}
 	restore_must(r, sys_mmap(c->start, c->end - c->start, PROT_READ | PROT_WRITE,
 				 MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE |
 				 (c->flags & CTM_VMA_NORESERVE ? MAP_NORESERVE : 0), -1, 0),

@@ -220,6 +220,8 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 			     rec->start);
 	if (rec->flags & CTM_VMA_COMMON)
 		common_claim(r, rec);
+	else if (rec->flags & CTM_VMA_STAGED)
+		early_move(r, rec->off, rec->start, rec->end, rec->prot);
 	else if (segment >= 0)
 		sysv_attach(r, segment, rec);
 	else if (rec->huge)
@@ -268,7 +270,7 @@ bool mm_is_code(struct restore *r, __u64 start, __u64 len)
 /* ---- pages ------------------------------------------------------------------ */
 
 /* Check that private areas cover @start to @end, and make them writable. */
-static void areas_open(struct restore *r, __u64 start, __u64 end)
+void mm_open(struct restore *r, __u64 start, __u64 end)
 {
 	struct area *a;
 
@@ -284,14 +286,8 @@ static void areas_open(struct restore *r, __u64 start, __u64 end)
 	}
 }
 
-void mm_pages(struct restore *r, const struct ctm_rec_pages *rec)
+void mm_receive(struct restore *r, __u64 at, __u64 end)
 {
-	__u64 at = rec->vaddr, end = at + (__u64)rec->count * CTM_PAGE;
-
-	if (!rec->count || rec->count > CTM_PAGES_MAX || at % CTM_PAGE || end < at)
-		restore_fail(r, EBADMSG, "pages at %llx", at);
-	if (r->nthreads)		/* otherwise they are common pages */
-		areas_open(r, at, end);
 	/* Populate the range while the data is in transit.  Faults in read() cost a third more. */
 	SYS(madvise, at, end - at, MADV_POPULATE_WRITE);
 	while (at < end) {
@@ -306,6 +302,17 @@ void mm_pages(struct restore *r, const struct ctm_rec_pages *rec)
 		restore_must(r, n, "pages at %llx", at);
 		at += n;
 	}
+}
+
+void mm_pages(struct restore *r, const struct ctm_rec_pages *rec)
+{
+	__u64 at = rec->vaddr, end = at + (__u64)rec->count * CTM_PAGE;
+
+	if (!rec->count || rec->count > CTM_PAGES_MAX || at % CTM_PAGE || end < at)
+		restore_fail(r, EBADMSG, "pages at %llx", at);
+	if (r->nthreads)		/* otherwise they are common pages */
+		mm_open(r, at, end);
+	mm_receive(r, at, end);
 }
 
 /* ---- final protection ------------------------------------------------------- */
@@ -358,6 +365,7 @@ static void area_close(struct restore *r, const struct area *a)
 void mm_finish(struct restore *r)
 {
 	common_release(r, TASK_TOP);
+	early_release(r);
 	task_dump_filter(r, r->mm->modes >> CTM_MM_DUMP_SHIFT);
 	pkeys_take(r);
 	for (unsigned int i = 0; i < r->nareas; i++)

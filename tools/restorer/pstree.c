@@ -41,6 +41,24 @@ static bool is_ours_to_make(const struct restore *r, unsigned int i)
 	return e->via ? e->via == r->me : e->ppid == r->pid || (e->ppid == 1 && !r->me);
 }
 
+/* Return the last entry below @below that has @pid, or 0. */
+static unsigned int entry_of(const struct restore *r, __u32 pid, unsigned int below)
+{
+	while (--below && entry(r, below)->pid != pid)
+		;
+	return below;
+}
+
+bool tree_descends(const struct restore *r, __u32 pid, unsigned int top)
+{
+	unsigned int i = entry_of(r, pid, r->tree->members);
+
+	while (i > top)
+		i = entry(r, i)->via && entry(r, i)->via < i ? entry(r, i)->via :
+		    entry_of(r, entry(r, i)->ppid, i);
+	return i == top;
+}
+
 /* Does @parent adopt an orphan?  A @parent of 0 matches any process. */
 static bool any_adopted(const struct restore *r, __u32 parent)
 {
@@ -130,6 +148,7 @@ static void member_clone(struct restore *r, unsigned int i)
 		.set_tid_size = 1,
 	};
 
+	early_before_clone(r, i);
 	if (restore_must(r, with_cap(r, CAP_CHECKPOINT_RESTORE, SYS(clone3, &args, sizeof(args))),
 			 "process %d", pid))
 		return;

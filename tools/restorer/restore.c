@@ -298,7 +298,9 @@ static unsigned int rec_stage(struct restore *r, unsigned int type)
 	case CTM_REC_PAGES:
 	case CTM_REC_FILEDATA:	return r->stage <= 6 ? 6 : 14;
 	case CTM_REC_PENDING:	return 15;
+	case CTM_REC_JOIN:
 	case CTM_REC_COMMON:	return 6;
+	case CTM_REC_COPY:
 	case CTM_REC_DROP:	return 14;
 	case CTM_REC_SOCK_FILTER: return 6;
 	case CTM_REC_USE_CREDS:	return r->stage;
@@ -341,7 +343,12 @@ static size_t rec_min(unsigned int type)
 	case CTM_REC_CONFINED:	return sizeof(struct ctm_rec_confined);
 	case CTM_REC_PAGES:	return sizeof(struct ctm_rec_pages);
 	case CTM_REC_PENDING:	return sizeof(struct ctm_rec_pending);
-	case CTM_REC_COMMON:	return sizeof(struct ctm_rec_range);
+	case CTM_REC_ROUND:	return sizeof(struct ctm_rec_round);
+	case CTM_REC_WINDOW:	return sizeof(struct ctm_rec_window);
+	case CTM_REC_EARLY:	return sizeof(struct ctm_rec_early);
+	case CTM_REC_JOIN:
+	case CTM_REC_COPY:
+	case CTM_REC_COMMON:
 	case CTM_REC_DROP:	return sizeof(struct ctm_rec_range);
 	case CTM_REC_SOCK_FILTER: return sizeof(struct ctm_rec_sock_filter);
 	case CTM_REC_USE_CREDS:	return sizeof(struct ctm_rec_use_creds);
@@ -413,8 +420,16 @@ static void recs_get(struct restore *r)
 	r->recs_end = q.len;
 }
 
+/* These records precede HEAD, at stage 0. */
+static bool is_early(unsigned int type)
+{
+	return type == CTM_REC_ROUND || type == CTM_REC_WINDOW || type == CTM_REC_EARLY;
+}
+
 static bool in_order(const struct restore *r, unsigned int type, unsigned int stage)
 {
+	if (is_early(type))
+		return !r->stage;
 	if (type == CTM_REC_TREE)
 		return r->stage == 1 && !r->tree;
 	if (type == CTM_REC_OTHER_CREDS)
@@ -442,7 +457,7 @@ static void rec_next(struct restore *r)
 			restore_fail(r, EBADMSG, "image: length of a record");
 		r->recs_at += ctm_rec_room(sizeof(*rec) + rec->len);
 		stage = rec_stage(r, rec->type);
-		if (stage)
+		if (stage || is_early(rec->type))
 			break;
 		if (rec->flags & CTM_REC_F_MUST)
 			restore_fail(r, EOPNOTSUPP, "image: record of type %u", rec->type);
@@ -464,6 +479,7 @@ static void head_take(struct restore *r, const struct ctm_rec_head *head)
 	if (head->threads > r->land.threads || (__s32)head->leader != r->land.pid ||
 	    head->hole != r->land.hole)
 		restore_fail(r, EBADMSG, "image: not the one that was announced");
+	early_end(r);
 }
 
 /* Do the work that belongs between two stages. */
@@ -507,6 +523,11 @@ static bool rec_do(struct restore *r)
 	if (r->stage == 6)
 		creds_use(r, r->selected);
 	switch (r->rec->type) {
+	case CTM_REC_ROUND:	early_round(p);		break;
+	case CTM_REC_WINDOW:	early_window(r, p);	break;
+	case CTM_REC_EARLY:	early_pages(r, p);	break;
+	case CTM_REC_JOIN:	early_join(r, p);	break;
+	case CTM_REC_COPY:	early_copy(r, p);	break;
 	case CTM_REC_HEAD:	head_take(r, p);	break;
 	case CTM_REC_TREE:	tree_take(r, p);	break;
 	case CTM_REC_OTHER_CREDS:

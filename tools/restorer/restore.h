@@ -132,6 +132,8 @@ struct restore {
 	unsigned int nareas;
 	struct ctm_rec_range *commons;	/* common memory that is still unclaimed */
 	unsigned int ncommons;
+	struct window *windows;	/* indexed by id; see early.c */
+	unsigned int nwindows;
 
 	struct ctm_rec_posix_timer *timers;
 	unsigned int ntimers;
@@ -240,12 +242,27 @@ void mm_exe(struct restore *r);
 void mm_exe_close(struct restore *r);	/* close the executable if no FILE claimed it */
 void mm_vma(struct restore *r, const struct ctm_rec_vma *rec);
 void mm_pages(struct restore *r, const struct ctm_rec_pages *rec);
+void mm_open(struct restore *r, __u64 start, __u64 end);	/* make private areas writable */
+void mm_receive(struct restore *r, __u64 at, __u64 end);	/* read page data to there */
 void mm_finish(struct restore *r);	/* apply final protections and locks */
 bool mm_is_code(struct restore *r, __u64 start, __u64 len);	/* private, in one r-x area */
 void mm_modes(struct restore *r);	/* call after the last mapping */
 
 /* vdso.c */
 void vdso_place(struct restore *r);
+
+/* early.c */
+void early_round(const struct ctm_rec_round *rec);
+void early_window(struct restore *r, const struct ctm_rec_window *rec);
+void early_pages(struct restore *r, const struct ctm_rec_early *rec);
+void early_end(struct restore *r);		/* HEAD has arrived */
+void early_join(struct restore *r, const struct ctm_rec_range *rec);
+/* Let the entry @child inherit only the windows that it and its descendants need. */
+void early_before_clone(struct restore *r, unsigned int child);
+/* Move a part of the window @id into place, instead of mapping it. */
+void early_move(struct restore *r, __u32 id, __u64 start, __u64 end, unsigned int prot);
+void early_copy(struct restore *r, const struct ctm_rec_range *rec);
+void early_release(struct restore *r);
 
 /* common.c */
 void common_take(struct restore *r, const struct ctm_rec_range *rec);
@@ -351,6 +368,8 @@ void tree_next(struct restore *r, const struct ctm_rec_next *rec);
 void tree_table(struct restore *r);
 /* Wait until all members have their memory and threads. */
 void tree_whole(struct restore *r);
+/* Is the member @pid the entry @top, or cloned from it, perhaps through others? */
+bool tree_descends(const struct restore *r, __u32 pid, unsigned int top);
 bool tree_last(const struct restore *r);	/* is this the last live member? */
 
 /* threads.c */

@@ -162,7 +162,33 @@ struct ctm_info {
 #define CTM_MIGRATE_CLUSTER	(1u << 0)
 #define CTM_MIGRATE_RESUME	(1u << 1)
 #define CTM_MIGRATE_FORCE	(1u << 4)
-#define CTM_MIGRATE_FLAGS	(CTM_MIGRATE_CLUSTER | CTM_MIGRATE_RESUME | CTM_MIGRATE_FORCE)
+#define CTM_MIGRATE_STOP_AND_COPY (1u << 5)
+#define CTM_MIGRATE_THROTTLE	(1u << 6)
+#define CTM_MIGRATE_STRICT	(1u << 7)
+#define CTM_MIGRATE_VERIFY	(1u << 8)
+#define CTM_MIGRATE_PROGRESS	(1u << 9)
+#define CTM_MIGRATE_CANCEL	(1u << 10)
+#define CTM_MIGRATE_FLAGS	(CTM_MIGRATE_CLUSTER | CTM_MIGRATE_RESUME | CTM_MIGRATE_FORCE | \
+				 CTM_MIGRATE_STOP_AND_COPY | CTM_MIGRATE_THROTTLE | \
+				 CTM_MIGRATE_STRICT | CTM_MIGRATE_VERIFY | CTM_MIGRATE_PROGRESS | \
+				 CTM_MIGRATE_CANCEL)
+#define CTM_BANDWIDTH_MIN	(256u << 10)
+
+/**
+ * struct ctm_progress - the state of a pre-copy migration
+ * @round: the current round, from 1; 0 before the first, and without pre-copy
+ * @speed: the share of the time in which the process may run, in thousandths
+ * @remaining: bytes that this round has yet to send
+ * @dirty_rate: bytes per second that the process changed during the previous round
+ * @expected_ns: the downtime that a stop at the start of this round would have taken
+ */
+struct ctm_progress {
+	__u32 round;
+	__u32 speed;
+	__u64 remaining;
+	__u64 dirty_rate;
+	__u64 expected_ns;
+};
 
 /**
  * struct ctm_migrate - CTM_IOC_MIGRATE: migrate a process to another node
@@ -178,6 +204,20 @@ struct ctm_info {
  * @total_ns: out: duration of the whole call
  * @bytes: out: bytes sent over TCP
  * @reason: out: error text
+ * @max_downtime_ms: the downtime to aim for, or 0 for the source's setting
+ * @rounds: out: rounds of pages that were sent while the process ran
+ * @bandwidth: limit in bytes per second, at least CTM_BANDWIDTH_MIN, or 0 for none
+ * @progress: out, with CTM_MIGRATE_PROGRESS
+ *
+ * If the memory would not cross within @max_downtime_ms, it is sent in rounds while the process
+ * runs (pre-copy). CTM_MIGRATE_STOP_AND_COPY prevents that. CTM_MIGRATE_THROTTLE slows down a
+ * process that changes its memory faster than it can be sent. With CTM_MIGRATE_STRICT, the call
+ * fails with ETIMEDOUT rather than exceed the limit. CTM_MIGRATE_VERIFY compares hashes of all
+ * anonymous pages on both nodes before the process starts; a difference gives EILSEQ.
+ *
+ * CTM_MIGRATE_PROGRESS and CTM_MIGRATE_CANCEL do not start a migration. They report on the one in
+ * progress, or make it fail with ECANCELED unless it has been committed. Both fail with ENOENT if
+ * there is none. Only the user who has started a migration, or CAP_SYS_ADMIN, may cancel it.
  *
  * The owner, or a caller with CAP_SYS_ADMIN, may call this on any node. All members of the process
  * migrate together; see CTM_IOC_TREE. The call blocks until the process runs on the destination or
@@ -199,6 +239,10 @@ struct ctm_migrate {
 	__u64 total_ns;
 	__u64 bytes;
 	char reason[CTM_REASON_MAX];
+	__u32 max_downtime_ms;
+	__u32 rounds;
+	__u64 bandwidth;
+	struct ctm_progress progress;
 };
 
 #define CTM_PLACE_QUEUE		(1u << 0)

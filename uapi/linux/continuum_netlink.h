@@ -81,6 +81,8 @@
  *                           family whose home is this node
  *   CTM_NODE_A_HOME_TIMEOUT: u32, not 0, default 3600. Seconds for which the processes on this
  *                           node wait for a home node that is down or cut off
+ *   CTM_NODE_A_MAX_DOWNTIME: u32, not 0, default 300. The downtime in milliseconds that
+ *                           migrations from this node aim for
  *   CTM_NODE_A_BLOCKS_NODE_MIB: u32. Quota for all blocks on this node. If absent or 0, the module
  *                           parameter of that name applies, where 0 means a quarter of the memory
  *   CTM_NODE_A_BLOCKS_OWNER_MIB: u32. Quota for each family and each user. If absent or 0, the
@@ -100,7 +102,7 @@
  *
  *   CTM_NODE_A_ENCRYPT, _ALLOW_ROOT, _ACCEPTING, _PAGE, _KEY, _KEY_OLD, _T_HIGH,
  *   _T_LOW, _VALVE, _WATCHDOG, _CONTENTION, _FAMILY_BUDGET, _BLOCKS_NODE_MIB,
- *   _BLOCKS_OWNER_MIB, _HOME_TIMEOUT: as for NODE_UP
+ *   _BLOCKS_OWNER_MIB, _HOME_TIMEOUT, _MAX_DOWNTIME: as for NODE_UP
  *   CTM_NODE_A_PAUSE:       u8. 1: prepare for a reboot. The node finishes the operations on the
  *                           files of its detached processes, writes the files out, and tells their
  *                           hosts to wait. This takes some seconds at most. 0: serve them again
@@ -153,7 +155,7 @@
  *   CTM_NODE_A_TICKS:       u64 *     ticks seen on all CPUs
  *   CTM_NODE_A_TICK_HITS:   u64 *     ticks that interrupted a Continuum process
  *   CTM_NODE_A_T_HIGH, _T_LOW, _VALVE, _WATCHDOG, _CONTENTION, _FAMILY_BUDGET,
- *   _BLOCKS_NODE_MIB, _BLOCKS_OWNER_MIB, _HOME_TIMEOUT: as for NODE_UP
+ *   _BLOCKS_NODE_MIB, _BLOCKS_OWNER_MIB, _HOME_TIMEOUT, _MAX_DOWNTIME: as for NODE_UP
  *   CTM_NODE_A_RESTORERS:   u32       standby keepers that are waiting for an incoming process
  *   CTM_NODE_A_DRAINED:     u8        1 if the node is draining and every remaining process is
  *                                     pinned or has failed to migrate
@@ -374,6 +376,7 @@ enum ctm_node_attr {
 	CTM_NODE_A_RESTORERS,
 	CTM_NODE_A_HOME_TIMEOUT,
 	CTM_NODE_A_PAUSE,
+	CTM_NODE_A_MAX_DOWNTIME,
 	__CTM_NODE_A_LAST
 };
 #define CTM_NODE_A_MAX		(__CTM_NODE_A_LAST - 1)
@@ -535,6 +538,7 @@ enum ctm_nl_event {
 						 * the text names it, such as "signal 15"
 						 */
 	CTM_NL_EV_PROCESS_OUTAGE	= 8,	/* an outage of its home made a call fail */
+	CTM_NL_EV_PROCESS_ROUND		= 9,	/* a round of pre-copy begins */
 	CTM_NL_EV_PEER_ALIVE		= 16,
 	CTM_NL_EV_PEER_SUSPECT		= 17,
 	CTM_NL_EV_PEER_DEAD		= 18,

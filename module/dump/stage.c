@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Sends the tracker's pages to the destination's stage, and refers to them in the image.
+ * core/image.h describes the records.
+ */
+#include <linux/vmalloc.h>
+
+#include "dump/track_internal.h"
+
+#define COPIES_MAX	16		/* chunks of one process that have a copy */
+
+/* ---- rounds ---- */
+
+static u64 page_address_in(const struct ctm_chunk *chunk, unsigned int i)
+{
+	return chunk->start + i * PAGE_SIZE;
+}
+
+static int put_early(struct ctm_tracker *t, const struct ctm_chunk *chunk, enum ctm_early_op op,
+		     unsigned int from, unsigned int to)
+{
+	struct ctm_rec_early r = {
+		.start = page_address_in(chunk, from), .end = page_address_in(chunk, to),
+		.window = chunk->window->id, .op = op,
+	};
+
+	return ctm_put(t->c, CTM_REC_EARLY, &r, sizeof(r));
+}
+
+static int drop_pages(struct ctm_tracker *t, struct ctm_chunk *chunk, unsigned long *mask)
+{
+	unsigned int from, to;
+	int err = 0;
+
+	bitmap_and(mask, mask, chunk->staged, CHUNK_PAGES);
+	for_each_set_bitrange(from, to, mask, CHUNK_PAGES)
+		err = err ?: put_early(t, chunk, CTM_EARLY_DROP, from, to);
+	bitmap_andnot(chunk->staged, chunk->staged, mask, CHUNK_PAGES);
+	return err;
+}
+
+/* Set @zero for the pages of @mask that are all zeros. */
+static void find_zeros(struct ctm_batch *b, const unsigned long *mask, unsigned long *zero)
+{
+	unsigned int i, n = 0;
+
+	for_each_set_bit(i, mask, CHUNK_PAGES)
+		b->scan[n++].page = page_address(b->bv[i].bv_page);
+	ctm_page_scan_many(b->scan, n, false);
+	bitmap_zero(zero, CHUNK_PAGES);
+	n = 0;
+	for_each_set_bit(i, mask, CHUNK_PAGES)
+		if (b->scan[n++].zero)
+			__set_bit(i, zero);
+}
+
+/* Send the pages of @mask, which are in t->batch.got, and release them. */
+static int send_pages(struct ctm_tracker *t, struct ctm_chunk *chunk, const unsigned long *mask)
+{
+	enum ctm_early_op op = chunk->huge ? CTM_EARLY_HUGE : CTM_EARLY_PAGES;
+	struct ctm_batch *b = &t->batch;
+	unsigned int i, to;
+	DECLARE_BITMAP(zero, CHUNK_PAGES);
+	DECLARE_BITMAP(data, CHUNK_PAGES);
+	int err;
+
+	for_each_set_bit(i, mask, CHUNK_PAGES) {
+		b->bv[i] = (struct bio_vec){ .bv_page = b->got[i], .bv_len = PAGE_SIZE };
+		if (!chunk->copy)
+			continue;
+		memcpy(chunk->copy + i * PAGE_SIZE, page_address(b->got[i]), PAGE_SIZE);
+		b->bv[i].bv_page = vmalloc_to_page(chunk->copy + i * PAGE_SIZE);
+		__set_bit(i, chunk->copied);
+	}
+	find_zeros(b, mask, zero);
+	bitmap_andnot(data, mask, zero, CHUNK_PAGES);
+	err = drop_pages(t, chunk, zero);
+	for_each_set_bitrange(i, to, data, CHUNK_PAGES)
+		err = err ?: put_early(t, chunk, op, i, to) ?:
+		      t->c->sink->pages(t->c->sink, &b->bv[i], to - i);
+	bitmap_or(chunk->staged, chunk->staged, data, CHUNK_PAGES);
+	for_each_set_bit(i, mask, CHUNK_PAGES)
+		put_page(b->got[i]);
+	return err;
+}
+
+/* Copies are for the few huge pages that are written again and again. */
+static void consider_copy(struct ctm_tracker *t, struct ctm_chunk *chunk, bool last)
+{
+	if (last || chunk->copy || !chunk->huge || t->rounds < 2 || t->copies == COPIES_MAX ||
+	    t->todo > COPIES_MAX * CHUNK_PAGES ||
+	    t->used + PMD_SIZE > ctm_tracker_allowance(t) - SZ_2M)
+		return;
+	chunk->copy = vmalloc(CHUNK_PAGES * PAGE_SIZE);
+	t->copies++;
+	t->used += PMD_SIZE;
+}
+
+static int send_own(struct ctm_tracker *t, struct ctm_chunk *chunk, bool last)
+{
+	DECLARE_BITMAP(mask, CHUNK_PAGES);
+	int err;
+
+	bitmap_complement(mask, chunk->present, CHUNK_PAGES);
+	bitmap_or(mask, mask, chunk->common, CHUNK_PAGES);
+	bitmap_andnot(chunk->copied, chunk->copied, mask, CHUNK_PAGES);
+	err = drop_pages(t, chunk, mask);
+	if (err || bitmap_empty(chunk->todo, CHUNK_PAGES))
+		return err;
+	consider_copy(t, chunk, last);
+	bitmap_copy(mask, chunk->todo, CHUNK_PAGES);
+	ctm_chunk_get_pages(chunk, mask, t->batch.got);
+	if (bitmap_andnot(chunk->todo, chunk->todo, mask, CHUNK_PAGES)) {
+		ctm_chunk_forget(chunk, chunk->todo);
+		t->missed = true;
+	}
+	return send_pages(t, chunk, mask);
+}
+
+/* The owner no longer has these common pages, so all their users must send them again. */
+static void revoke_common(struct ctm_tracker *t, struct ctm_chunk *common,
+			  const unsigned long *mask)
+{
+	struct ctm_track *track;
+	struct ctm_chunk *chunk;
+	DECLARE_BITMAP(used, CHUNK_PAGES);
+	unsigned int i;
+
+	t->missed = true;
+	list_for_each_entry(track, &t->tracks, list) {
+		for (i = 0; i < ARRAY_SIZE(track->space); i++) {
+			chunk = xa_load(&track->space[i].chunks, common->start >> CHUNK_SHIFT);
+			if (chunk && bitmap_and(used, chunk->common, mask, CHUNK_PAGES))
+				ctm_chunk_forget(chunk, used);
+		}
+	}
+}
+
+/* Send the common pages that @owner is to provide. */
+static int send_common_of(struct ctm_tracker *t, struct ctm_chunk *common, struct ctm_chunk *owner)
+{
+	struct page **pages = t->batch.got;
+	DECLARE_BITMAP(wanted, CHUNK_PAGES);
+	DECLARE_BITMAP(got, CHUNK_PAGES);
+	unsigned int i;
+
+	bitmap_zero(wanted, CHUNK_PAGES);
+	for_each_set_bit(i, common->todo, CHUNK_PAGES)
+		if (common->owners->chunk[i] == owner)
+			__set_bit(i, wanted);
+	bitmap_andnot(common->todo, common->todo, wanted, CHUNK_PAGES);
+	bitmap_copy(got, wanted, CHUNK_PAGES);
+	ctm_chunk_get_pages(owner, got, pages);
+	for_each_set_bit(i, got, CHUNK_PAGES) {
+		if (page_to_pfn(pages[i]) == common->owners->pfn[i])
+			continue;
+		put_page(pages[i]);
+		__clear_bit(i, got);
+	}
+	if (bitmap_andnot(wanted, wanted, got, CHUNK_PAGES))
+		revoke_common(t, common, wanted);
+	return send_pages(t, common, got);
+}
+
+static int send_common(struct ctm_tracker *t, struct ctm_chunk *common)
+{
+	DECLARE_BITMAP(unused, CHUNK_PAGES);
+	unsigned int i;
+	int err;
+
+	bitmap_complement(unused, common->present, CHUNK_PAGES);
+	err = drop_pages(t, common, unused);
+	while (!err && (i = find_first_bit(common->todo, CHUNK_PAGES)) < CHUNK_PAGES)
+		err = send_common_of(t, common, common->owners->chunk[i]);
+	return err;
+}
+
+static int send_space(struct ctm_tracker *t, struct ctm_space *space, bool last)
+{
+	struct ctm_chunk *chunk;
+	unsigned long i;
+	int err;
+
+	xa_for_each(&space->chunks, i, chunk) {
+		err = space->track ? send_own(t, chunk, last) : send_common(t, chunk);
+		if (err)
+			return err;
+		cond_resched();
+	}
+	return 0;
+}
+
+static int update_window(struct ctm_tracker *t, struct ctm_window *w)
+{
+	struct ctm_rec_early release = {
+		.start = w->rec.start, .end = w->rec.end, .window = w->id, .op = CTM_EARLY_RELEASE,
+	};
+	int err = w->announced ? 0 : ctm_put(t->c, CTM_REC_WINDOW, &w->rec, sizeof(w->rec));
+
+	w->announced = true;
+	if (err || !w->dead)
+		return err;
+	w->dead = false;
+	return ctm_put(t->c, CTM_REC_EARLY, &release, sizeof(release));
+}
+
+int ctm_tracker_send(struct ctm_tracker *t, bool last)
+{
+	struct ctm_rec_round r = { .pages = t->todo, .number = ++t->rounds, .last = last };
+	struct ctm_track *track;
+	struct ctm_window *w;
+	int err = ctm_put(t->c, CTM_REC_ROUND, &r, sizeof(r));
+
+	t->missed = false;
+	list_for_each_entry(w, &t->windows, list)
+		err = err ?: update_window(t, w);
+	err = err ?: send_space(t, &t->common, last);
+	list_for_each_entry(track, &t->tracks, list)
+		err = err ?: send_space(t, &track->space[0], last) ?:
+		      send_space(t, &track->space[1], last);
+	return err ?: t->missed;
+}
+
+/* ---- the image ---- */
+
+void ctm_stage_classify(struct ctm_dump *c, const struct ctm_tgroup *m, struct ctm_area *a)
+{
+	struct ctm_space *space = ctm_track_space(c->tracker, m, a);
+	struct ctm_chunk *chunk;
+	DECLARE_BITMAP(mask, CHUNK_PAGES);
+	unsigned long i;
+
+	if (!space)
+		return;
+	a->tracked = true;
+	a->window = ctm_space_window(space, a)->id;
+	ctm_each_chunk_in(chunk, i, space, a->start, a->end) {
+		ctm_chunk_mask(chunk, a->start, a->end, mask);
+		if (bitmap_intersects(chunk->staged, mask, CHUNK_PAGES))
+			a->flags |= CTM_VMA_STAGED;
+		if (bitmap_intersects(chunk->common, mask, CHUNK_PAGES))
+			a->flags |= CTM_VMA_COMMON;
+	}
+	if (a->flags & CTM_VMA_COMMON)
+		a->flags &= ~CTM_VMA_STAGED;
+}
+
+u32 ctm_stage_common_window(struct ctm_dump *c, const struct ctm_area *a)
+{
+	return ctm_space_window(&c->tracker->common, a)->id;
+}
+
+int ctm_stage_join(struct ctm_dump *c, const struct ctm_area *a)
+{
+	struct ctm_rec_range r = { .start = a->start, .end = a->end, .window = a->window };
+
+	return a->flags & CTM_VMA_STAGED ? ctm_put(c, CTM_REC_JOIN, &r, sizeof(r)) : 0;
+}
+
+static int put_ranges(struct ctm_dump *c, enum ctm_rec_type type, const struct ctm_chunk *chunk,
+		      const unsigned long *mask)
+{
+	struct ctm_rec_range r = { .window = type == CTM_REC_COPY ? chunk->window->id : 0 };
+	unsigned int from, to;
+	int err = 0;
+
+	for_each_set_bitrange(from, to, mask, CHUNK_PAGES) {
+		r.start = page_address_in(chunk, from);
+		r.end = page_address_in(chunk, to);
+		err = err ?: ctm_put(c, type, &r, sizeof(r));
+	}
+	return err;
+}
+
+int ctm_stage_differences(struct ctm_dump *c, const struct ctm_area *a)
+{
+	struct ctm_space *space = ctm_track_space(c->tracker, ctm_present(c), a);
+	struct ctm_chunk *chunk, *own;
+	DECLARE_BITMAP(mask, CHUNK_PAGES);
+	unsigned long i;
+	int err = 0;
+
+	if (!(a->flags & CTM_VMA_COMMON))
+		return 0;
+	ctm_each_chunk_in(chunk, i, &c->tracker->common, a->start, a->end) {
+		own = xa_load(&space->chunks, i);
+		ctm_chunk_mask(chunk, a->start, a->end, mask);
+		bitmap_and(mask, mask, chunk->staged, CHUNK_PAGES);
+		if (own)
+			bitmap_andnot(mask, mask, own->common, CHUNK_PAGES);
+		err = err ?: put_ranges(c, CTM_REC_DROP, chunk, mask);
+	}
+	ctm_each_chunk_in(own, i, space, a->start, a->end) {
+		ctm_chunk_mask(own, a->start, a->end, mask);
+		bitmap_and(mask, mask, own->staged, CHUNK_PAGES);
+		err = err ?: put_ranges(c, CTM_REC_COPY, own, mask);
+	}
+	return err;
+}

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * What the dirty page tracker (track.c) shares with the code that sends its pages (stage.c).
+ */
+#ifndef CTM_DUMP_TRACK_INTERNAL_H
+#define CTM_DUMP_TRACK_INTERNAL_H
+
+#include <linux/bitmap.h>
+#include <linux/mmu_notifier.h>
+#include <linux/sizes.h>
+#include <linux/xarray.h>
+
+#include "dump/internal.h"
+#include "dump/track.h"
+
+#define CHUNK_PAGES	512u
+#define CHUNK_SHIFT	PMD_SHIFT
+
+/**
+ * struct ctm_window - a range of addresses for which the destination keeps early pages
+ * @list: in ctm_tracker.windows
+ * @rec: the record that announces it
+ * @id: its number in the stream
+ * @announced: @rec has been sent
+ * @dead: its member is gone; the destination is told to release it
+ */
+struct ctm_window {
+	struct list_head list;
+	struct ctm_rec_window rec;
+	u32 id;
+	bool announced;
+	bool dead;
+};
+
+/**
+ * struct ctm_space - windows that do not overlap, and what is known about their pages
+ * @windows: struct ctm_window, by the number of its last chunk
+ * @chunks: struct ctm_chunk, by number; a chunk is never removed
+ * @track: the member, or NULL for the pages that members have in common
+ * @flags: CTM_VMA_NORESERVE or 0, which a mapping cannot change later
+ */
+struct ctm_space {
+	struct xarray windows;
+	struct xarray chunks;
+	struct ctm_track *track;
+	u32 flags;
+};
+
+/**
+ * struct ctm_owners - who maps the pages of a common chunk; valid until the next scan
+ * @pfn: the page frame, or 0 if it is unknown
+ * @chunk: a member's chunk that has the page, or NULL if no member uses this address
+ */
+struct ctm_owners {
+	unsigned long pfn[PTRS_PER_PTE];
+	struct ctm_chunk *chunk[PTRS_PER_PTE];
+};
+
+/**
+ * struct ctm_chunk - an aligned 2 MiB of a space, with one bit for each page in each bitmap
+ * @space: the space
+ * @window: the window that contains it
+ * @start: its address
+ * @huge: the last scan found a transparent huge page
+ * @present: the last scan found a page
+ * @clean: the page is as it was at that scan, unless its entry says otherwise; the track's lock
+ * @todo: the page must be sent
+ * @staged: the window has a page that may not be all zeros
+ * @may_share: the last scan allowed the page to be a common one
+ * @common: the member has the common page of this address; its own window does not count
+ * @copied: @copy has what the window has
+ * @copy: 2 MiB, or NULL. A write dirties a whole huge page; this tells which parts have changed.
+ * @owners: for a common chunk only
+ */
+struct ctm_chunk {
+	struct ctm_space *space;
+	struct ctm_window *window;
+	u64 start;
+	bool huge;
+	DECLARE_BITMAP(present, CHUNK_PAGES);
+	DECLARE_BITMAP(clean, CHUNK_PAGES);
+	DECLARE_BITMAP(todo, CHUNK_PAGES);
+	DECLARE_BITMAP(staged, CHUNK_PAGES);
+	DECLARE_BITMAP(may_share, CHUNK_PAGES);
+	DECLARE_BITMAP(common, CHUNK_PAGES);
+	DECLARE_BITMAP(copied, CHUNK_PAGES);
+	void *copy;
+	struct ctm_owners *owners;
+};
+
+/**
+ * struct ctm_track - the address space of one member
+ * @list: in ctm_tracker.tracks or ctm_tracker.dead
+ * @notifier: registered with @notifier.mm; it does not keep that memory alive
+ * @lock: protects the @clean bitmaps; nests inside the page table locks
+ * @pid: the member's pid in its capsule
+ * @host_tid: one of its threads at the last scan, as this node numbers it
+ * @seen: the last scan found the member
+ * @clearer: the task that is clearing the soft-dirty bits for us, or NULL
+ * @space: areas without and with CTM_VMA_NORESERVE
+ */
+struct ctm_track {
+	struct list_head list;
+	struct mmu_notifier notifier;
+	spinlock_t lock;	/* see above */
+	u32 pid;
+	pid_t host_tid;
+	bool seen;
+	struct task_struct *clearer;
+	struct ctm_space space[2];
+};
+
+/**
+ * struct ctm_tracker - all that is known about the memory of one process
+ * @c: the dump that receives the records
+ * @tracks: the live members
+ * @dead: members that have exited or called exec
+ * @windows: all windows, in the order of their ids
+ * @nwindows: their number
+ * @next_at: the free part of the stage begins here
+ * @common: the pages that several members share since a fork
+ * @todo: number of pages to send after the last scan
+ * @size: the anonymous memory of the members at the last scan, in bytes
+ * @used: bytes allocated for chunks and their copies
+ * @copies: number of chunks that have a copy
+ * @rounds: number of ROUND records sent
+ * @missed: a page of the current round could not be read
+ * @blind: an injected fault; no page is sent twice
+ * @batch: scratch
+ * @pfn: scratch
+ */
+struct ctm_tracker {
+	struct ctm_dump *c;
+	struct list_head tracks, dead, windows;
+	u32 nwindows;
+	u64 next_at;
+	struct ctm_space common;
+	u64 todo;
+	u64 size, used;
+	unsigned int copies;
+	u32 rounds;
+	bool missed;
+	bool blind;
+	struct ctm_batch batch;
+	unsigned long pfn[PTRS_PER_PTE];
+};
+
+/* No cgroup pays for the tracker's memory, so it is bounded by what the process has itself. */
+static inline u64 ctm_tracker_allowance(const struct ctm_tracker *t)
+{
+	return SZ_8M + t->size / 4;
+}
+
+/* Visit the chunks of a space that overlap the addresses from @start up to @end. */
+#define ctm_each_chunk_in(chunk, index, space, start, end) \
+	xa_for_each_range(&(space)->chunks, index, chunk, (start) >> CHUNK_SHIFT, \
+			  ((end) - 1) >> CHUNK_SHIFT)
+
+/**
+ * ctm_chunk_mask() - select the pages of a chunk that lie in a range
+ * @chunk: the chunk, which overlaps the range
+ * @start: first address of the range
+ * @end: address after its last page
+ * @mask: receives the bitmap
+ */
+void ctm_chunk_mask(const struct ctm_chunk *chunk, u64 start, u64 end, unsigned long *mask);
+
+/**
+ * ctm_space_window() - find the window that contains a whole area
+ * @space: the space
+ * @a: the area
+ *
+ * Return: the window, or NULL.
+ */
+struct ctm_window *ctm_space_window(struct ctm_space *space, const struct ctm_area *a);
+
+/**
+ * ctm_track_space() - find the space in which an area is tracked
+ * @t: the tracker
+ * @m: a member
+ * @a: one of its areas
+ *
+ * Return: the space, or NULL if the area's pages go into the image.
+ */
+struct ctm_space *ctm_track_space(struct ctm_tracker *t, const struct ctm_tgroup *m,
+				  const struct ctm_area *a);
+
+/**
+ * ctm_chunk_get_pages() - take references to some pages of a member, which may be running
+ * @chunk: the member's chunk
+ * @mask: the pages; the bits of those that cannot be read are cleared
+ * @pages: receives each page at the index of its bit
+ */
+void ctm_chunk_get_pages(const struct ctm_chunk *chunk, unsigned long *mask, struct page **pages);
+
+/**
+ * ctm_chunk_forget() - make the next scan send some pages of a member again
+ * @chunk: the member's chunk
+ * @mask: the pages
+ */
+void ctm_chunk_forget(struct ctm_chunk *chunk, const unsigned long *mask);
+
+#endif /* CTM_DUMP_TRACK_INTERNAL_H */

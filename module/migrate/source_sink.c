@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The source's sink, which writes records and pages to the connection.
+ */
+#include <linux/sched/signal.h>
+
+#include "base/fault.h"
+#include "base/trace.h"
+#include "migrate/source_internal.h"
+
+int ctm_source_check(struct ctm_mig_src *j)
+{
+	int err = ctm_precopy_check(j);
+
+	WRITE_ONCE(j->alive, jiffies);
+	if (err)
+		return err;
+	if (!j->self && (j->leader->flags & PF_EXITING || fatal_signal_pending(j->leader))) {
+		strscpy(j->why, j->down ? "the process was killed" : "the process has ended",
+			sizeof(j->why));
+		return -ESRCH;
+	}
+	if (READ_ONCE(j->cancelled)) {
+		strscpy(j->why, "the migration was cancelled", sizeof(j->why));
+		return -ECANCELED;
+	}
+	if (j->down && j->pre.pc.strict &&
+	    ktime_us_delta(ktime_get(), j->t_freeze) > j->pre.pc.limit_us) {
+		snprintf(j->why, sizeof(j->why),
+			 "the downtime has reached the limit of %llu ms: raise --max-downtime",
+			 div_u64(j->pre.pc.limit_us, USEC_PER_MSEC));
+		return -ETIMEDOUT;
+	}
+	return 0;
+}
+
+static int send_bytes(struct ctm_mig_src *j, const void *data, size_t len, bool more)
+{
+	int err = ctm_conn_send(j->conn, data, len, more);
+
+	j->stream_broken |= !!err;
+	return err;
+}
+
+static int release_held_back(struct ctm_mig_src *j)
+{
+	j->holding = false;
+	return send_bytes(j, j->held_back, j->held_len, true);
+}
+
+/*
+ * Most dumps that fail for a moment do so because of a file. As long as nothing of the image has
+ * been sent, the process can run again and be dumped once more, and the early pages stay valid.
+ */
+static bool hold_back(struct ctm_mig_src *j, const struct ctm_rec *rec, u32 len)
+{
+	if (rec->type == CTM_REC_FD || rec->type == CTM_REC_VMA || rec->type == CTM_REC_PAGES ||
+	    len > HELD_BACK_MAX - j->held_len)
+		return false;
+	memcpy(j->held_back + j->held_len, rec, len);
+	j->held_len += len;
+	return true;
+}
+
+static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
+{
+	struct ctm_mig_src *j = container_of(s, struct ctm_mig_src, sink);
+	int err = ctm_precopy_pace(j) ?: ctm_source_check(j);
+
+	if (!err && ctm_conn_poll(j->conn, 0))	/* the destination has aborted */
+		err = -ECONNABORTED;
+	if (rec->type == CTM_REC_PAGES && !j->cap.pages)
+		trace_handoff_phase(&j->m.id, CTM_PHASE_PAGES);
+	trace_handoff_record(&j->m.id, rec->type, len, true);
+	if (err || (j->holding && hold_back(j, rec, len)))
+		return err;
+	if (j->holding)
+		err = release_held_back(j);
+	return err ?: send_bytes(j, rec, len,
+				 rec->type != CTM_REC_END && rec->type != CTM_REC_SYNC);
+}
+
+static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
+{
+	struct ctm_mig_src *j = container_of(s, struct ctm_mig_src, sink);
+	int err;
+
+	ctm_fault("send", j->pre.running ? "ROUND" : "IMAGE");
+	err = ctm_conn_send_bvec(j->conn, bv, nr, (size_t)nr * PAGE_SIZE, true);
+	j->stream_broken |= !!err;
+	return err;
+}
+
+const struct ctm_sink ctm_source_sink = { .record = sink_record, .pages = sink_pages };

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Keeps the pages that arrive ahead of the image, and moves them into place; see struct
+ * ctm_rec_window.
+ *
+ * A window is one inaccessible mapping, so it counts against no limit.  The parts that receive
+ * pages are made writable.  An area must come out as a single VMA that behaves like the original,
+ * because mremap(2) fails across two.  Its parts merge only if they have the same anon_vma, and it
+ * merges with later neighbours only if its page offset is that of its final address.
+ */
+#include "restore.h"
+#include <asm/errno.h>
+
+#define HUGE_BYTES	(2ull << 20)
+#define NICE_RESTORE	(-20)
+#define CLOCK_WAIT_NS	1000000000ll
+
+struct window {
+	struct ctm_rec_window rec;
+	bool released;
+	bool dont_fork;
+};
+
+/* Like restore_must().  EAGAIN makes the source try again, in the end without early pages. */
+static void stage_must(struct restore *r, long ret, const char *what)
+{
+	if (sys_failed(ret))
+		restore_fail(r, EAGAIN, "early pages: %s (%s)", what, text_errno(-(int)ret));
+}
+
+/* Return where the window @id keeps the range from @start to @end. */
+static __u64 stage_address(struct restore *r, __u32 id, __u64 start, __u64 end)
+{
+	const struct window *w = id < r->nwindows ? &r->windows[id] : NULL;
+
+	if (!w || w->released || start < w->rec.start || start >= end || end > w->rec.end)
+		restore_fail(r, EBADMSG, "early pages at %llx: outside their window", start);
+	return w->rec.at + (start - w->rec.start);
+}
+
+static void stage_open(struct restore *r, __u64 at, __u64 len)
+{
+	stage_must(r, SYS(mprotect, at, len, PROT_READ | PROT_WRITE), "mprotect");
+}
+
+/* ---- before the image ------------------------------------------------------- */
+
+/* The rounds may take minutes, and must not starve the other processes of this node. */
+void early_round(const struct ctm_rec_round *rec)
+{
+	SYS(setpriority, 0, 0, rec->last ? NICE_RESTORE : 0);
+}
+
+/*
+ * The module has mapped one page at the window's own address and has written to it, which fixes the
+ * page offset and creates the anon_vma.  Move it to the stage, and let it grow.
+ */
+void early_window(struct restore *r, const struct ctm_rec_window *rec)
+{
+	struct window *w = restore_grow(r, sizeof(*w));
+
+	if (!r->nwindows++)
+		r->windows = w;
+	w->rec = *rec;
+	if (r->land.hole < CTM_STAGE_END && r->land.hole + r->land.hole_len > CTM_STAGE_START)
+		stage_must(r, -EEXIST, "stage");
+	SYS(madvise, rec->start, CTM_PAGE, MADV_DONTNEED);
+	stage_must(r, SYS(mremap, rec->start, CTM_PAGE, rec->end - rec->start,
+			  MREMAP_MAYMOVE | MREMAP_FIXED, rec->at), "mremap");
+}
+
+void early_pages(struct restore *r, const struct ctm_rec_early *rec)
+{
+	__u64 at = stage_address(r, rec->window, rec->start, rec->end), len = rec->end - rec->start;
+
+	switch (rec->op) {
+	case CTM_EARLY_RELEASE:
+		r->windows[rec->window].released = true;
+		stage_must(r, SYS(munmap, at, len), "munmap");
+		break;
+	case CTM_EARLY_DROP:
+		stage_must(r, SYS(madvise, at, len, MADV_DONTNEED), "madvise");
+		break;
+	default:
+		/* Only a range that is open as a whole can get a huge page. */
+		if (rec->op == CTM_EARLY_PAGES) {
+			stage_open(r, at, len);
+			*(volatile char *)at = 0;
+		}
+		stage_open(r, at & ~(HUGE_BYTES - 1), HUGE_BYTES);
+		mm_receive(r, at, at + len);
+	}
+}
+
+/*
+ * The clocks were compared before the first round, and may have drifted since.  The process must
+ * not see them run backwards.
+ */
+void early_end(struct restore *r)
+{
+	__s64 ahead = r->head.mono_ns - sys_clock_ns(CLOCK_MONOTONIC);
+	__s64 time[2] = { ahead / CLOCK_WAIT_NS, ahead % CLOCK_WAIT_NS };
+
+	if (!r->nwindows || ahead <= 0)
+		return;
+	if (ahead > CLOCK_WAIT_NS)
+		stage_must(r, -ERANGE, "the clocks have drifted apart");
+	SYS(nanosleep, time, 0);
+}
+
+/* ---- in the image ----------------------------------------------------------- */
+
+void early_join(struct restore *r, const struct ctm_rec_range *rec)
+{
+	stage_open(r, stage_address(r, rec->window, rec->start, rec->end), rec->end - rec->start);
+}
+
+static void window_fork(struct window *w, bool dont_fork)
+{
+	if (w->released || w->dont_fork == dont_fork)
+		return;
+	w->dont_fork = dont_fork;
+	/* ENOMEM only means that parts of the window have been moved away. */
+	SYS(madvise, w->rec.at, w->rec.end - w->rec.start, dont_fork ? MADV_DONTFORK : MADV_DOFORK);
+}
+
+void early_before_clone(struct restore *r, unsigned int child)
+{
+	for (struct window *w = r->windows; w < r->windows + r->nwindows; w++)
+		window_fork(w, !tree_descends(r, w->rec.pid, child));
+}
+
+void early_move(struct restore *r, __u32 id, __u64 start, __u64 end, unsigned int prot)
+{
+	__u64 at = stage_address(r, id, start, end), len = end - start;
+
+	window_fork(&r->windows[id], false);
+	stage_open(r, at, len);
+	stage_must(r, SYS(mremap, at, len, len, MREMAP_MAYMOVE | MREMAP_FIXED, start), "mremap");
+	if (prot != (PROT_READ | PROT_WRITE))
+		stage_must(r, SYS(mprotect, start, len, prot), "mprotect");
+}
+
+void early_copy(struct restore *r, const struct ctm_rec_range *rec)
+{
+	__u64 at = stage_address(r, rec->window, rec->start, rec->end), len = rec->end - rec->start;
+
+	mm_open(r, rec->start, rec->end);
+	memcpy((void *)rec->start, (void *)at, len);
+	SYS(madvise, at, len, MADV_DONTNEED);
+}
+
+void early_release(struct restore *r)
+{
+	if (r->nwindows)
+		stage_must(r, SYS(munmap, CTM_STAGE_START, CTM_STAGE_END - CTM_STAGE_START), "munmap");
+}
