@@ -36,7 +36,7 @@ commands := up node settings drain status peers ps ps_tree events metrics metric
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source launch libexec suggest
-commands += logs
+commands += logs migrate
 util += baseline baseline_peers call
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 

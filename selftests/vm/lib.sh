@@ -83,6 +83,13 @@ addresses() {
 	for n in "${@:2}"; do on "$n" sh -c 'echo "$0" >/proc/sys/kernel/randomize_va_space' $how; done
 }
 
+# verify_moves NODE...: make every migration from these nodes compare the memory at both ends.
+verify_moves() {
+	local n
+
+	for n; do on "$n" sh -c 'echo 1 >/sys/module/continuum/parameters/verify'; done
+}
+
 # scattered COMMAND...: what COMMAND starts on n1 gets random addresses, even while $fixed is true.
 fixed=false
 scattered() {
@@ -373,7 +380,8 @@ poll() {
 
 # goes_up NODE [WRAPPER...]: bring a node up again after "down", with the lab's module.
 goes_up() {
-	LIMIT=300 on "$@" "$ctl" up --module "$top/build/$(on "$1" uname -r)/$BUILD/continuum.ko"
+	LIMIT=300 on "$@" "$ctl" up --module "$top/build/$(on "$1" uname -r)/$BUILD/continuum.ko" &&
+		verify_moves "$1"
 }
 
 # huge_pages N NODE...: reserve N hugetlb pages on these nodes.
@@ -501,7 +509,7 @@ boots() { lab boot "$@" && booted "${@: -1}"; }
 reboots() { lab reboot "$@" && booted "${@: -1}"; }
 booted() {
 	! $fixed || addresses fixed "$1"
-	all_alive
+	all_alive && verify_moves "$1"
 }
 
 # needs_disks: skip the test unless the nodes have disks. Use as: needs_disks || return
@@ -520,7 +528,7 @@ move() {
 	local said
 
 	said=$(as n1 "$ctl" migrate "$GPID" "$1" 2>&1) || { echo "migrate $GPID $1: $said"; return 1; }
-	[[ $said =~ ^"$GPID $1 "downtime_us=[0-9]+\ total_us=[0-9]+\ bytes=[0-9]+$ ]] ||
+	[[ $said =~ ^"$GPID $1 "downtime_us=[0-9]+\ total_us=[0-9]+\ bytes=[0-9]+\ rounds=[0-9]+$ ]] ||
 		{ echo "migrate said: $said"; return 1; }
 	[ "$(host)" = "$1" ] || { echo "ps does not show it on $1: $(host)"; return 1; }
 }

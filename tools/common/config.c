@@ -229,6 +229,29 @@ const char *config_parse_seconds(const char *value, uint32_t *seconds)
 	return NULL;
 }
 
+const char *config_parse_milliseconds(const char *value, uint32_t *ms)
+{
+	static const struct { const char *unit; double ms; } units[] = {
+		{ "", 1e3 }, { "ms", 1 }, { "s", 1e3 }, { "m", 60e3 }, { "h", 3600e3 },
+	};
+	char *end;
+	double number = strtod(value, &end);
+
+	for (size_t i = 0; isdigit((unsigned char)*value) && i < sizeof(units) / sizeof(units[0]); i++) {
+		if (!strcmp(end, units[i].unit) && number * units[i].ms >= 1 &&
+		    number * units[i].ms <= UINT32_MAX) {
+			*ms = (uint32_t)(number * units[i].ms);
+			return NULL;
+		}
+	}
+	return "a time such as 300ms, 2s or 1m";
+}
+
+static const char *set_max_downtime(struct config *config, const char *value)
+{
+	return config_parse_milliseconds(value, &config->max_downtime);
+}
+
 static const char *set_home_timeout(struct config *config, const char *value)
 {
 	return config_parse_seconds(value, &config->home_timeout);
@@ -385,6 +408,7 @@ static const struct {
 	{ "spare_landers", set_spare_landers },
 	{ "family_budget", set_family_budget },
 	{ "home_timeout", set_home_timeout },
+	{ "max_downtime", set_max_downtime },
 	{ "blocks_node_mib", set_blocks_node_mib },
 	{ "blocks_owner_mib", set_blocks_owner_mib },
 	{ "job_memory_max", set_job_memory_max },
@@ -463,6 +487,7 @@ static int set_defaults(struct config *config, char *error, size_t room)
 	config->spare_landers = 2;
 	config->family_budget = 4096;
 	config->home_timeout = 3600;
+	config->max_downtime = 300;
 	config->job_memory_max = CTM_UNLIMITED;
 	config->job_cpu_max = CTM_UNLIMITED;
 	config->user_memory_max = CTM_UNLIMITED;

@@ -40,6 +40,7 @@ struct config {
 	unsigned int spare_landers;
 	unsigned int blocks_node_mib, blocks_owner_mib;	/* 0: use the module parameters */
 	unsigned int home_timeout;	/* seconds that a process here waits for its home */
+	unsigned int max_downtime;	/* milliseconds that migrations from here aim for */
 	unsigned int family_budget;	/* most tasks of one family on this node */
 	uint64_t job_memory_max, user_memory_max;	/* bytes, or CTM_UNLIMITED */
 	uint64_t job_cpu_max;		/* thousandths of a CPU, or CTM_UNLIMITED */
@@ -70,5 +71,8 @@ const char *config_parse_pressure(const char *value, uint32_t *thousandths);
 
 /* Parse a time of at least a second.  Returns NULL, or a description of the expected value. */
 const char *config_parse_seconds(const char *value, uint32_t *seconds);
+
+/* Parse a time of at least 1 ms; a bare number means seconds.  Returns as above. */
+const char *config_parse_milliseconds(const char *value, uint32_t *ms);
 
 #endif /* COMMON_CONFIG_H */

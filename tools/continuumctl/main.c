@@ -63,6 +63,7 @@ static const struct command commands[] = {
 	  "  encrypt on|off      encrypt connections; must be the same on all nodes\n"
 	  "  family_budget N     cluster-wide process limit of a family started here (4096)\n"
 	  "  home_timeout T      how long processes here wait for an absent home (1h)\n"
+	  "  max_downtime T      the downtime that migrations from here aim for (300ms)\n"
 	  "  t_high P, t_low P   pressure thresholds, 0 to 300: a node above t_high (180)\n"
 	  "                      migrates a process to a node below t_low (100)\n"
 	  "  valve on|off        balance the load automatically (thresholds and watchdog)\n"
@@ -161,13 +162,21 @@ static const struct command commands[] = {
 	  "The exit status is that of the command, or 128+N if signal N killed it. It is 125\n"
 	  "if Continuum failed, 126 if the command cannot be executed, 127 if it is not found.\n",
 	  command_run, SHOWS },
-	{ "migrate", "[-j] [--cluster] [--force] GPID [NODE|any|home]",
+	{ "migrate", "[-j] [OPTION...] GPID [NODE|any|home]",
 	  "migrate a process to another node",
-	  "  --force     allow an older kernel, or fewer CPUs although threads are bound\n"
-	  "  --cluster   count it as an automatic hop; for external schedulers (root only)\n"
+	  "  --max-downtime T  the downtime to aim for (the source's max_downtime, 300ms)\n"
+	  "  --stop-and-copy   send no memory while the process runs\n"
+	  "  --throttle        slow the process down if it writes faster than the network\n"
+	  "  --strict          give up rather than exceed the downtime\n"
+	  "  --bandwidth RATE  send at most RATE bytes per second, such as 50M\n"
+	  "  --verify          compare hashes of the memory on both nodes first\n"
+	  "  --force           allow an older kernel, or fewer CPUs for bound threads\n"
+	  "  --cluster         count it as an automatic hop (for schedulers; root only)\n"
 	  "\n"
+	  "Memory that would not cross within the downtime is sent in rounds while the\n"
+	  "process runs. Ctrl-C cancels, and the process stays where it is.\n"
 	  "When the process is running on the destination, it prints\n"
-	  "GPID NODE downtime_us=N total_us=N bytes=N.\n",
+	  "GPID NODE downtime_us=N total_us=N bytes=N rounds=N.\n",
 	  command_migrate, SHOWS },
 	{ "kill", "[-j] [-s SIG] [-u USER] [--family GPID] [--all] [GPID...]",
 	  "send a signal to processes on any node",

@@ -24,7 +24,8 @@ class LabError(Exception):
 class Move:
     """The parsed output of continuumctl migrate. Times are in seconds."""
 
-    LINE = re.compile(r"^(\S+) (\S+) downtime_us=(\d+) total_us=(\d+) bytes=(\d+)$", re.M)
+    LINE = re.compile(r"^(\S+) (\S+) downtime_us=(\d+) total_us=(\d+) bytes=(\d+) rounds=(\d+)$",
+                      re.M)
 
     def __init__(self, text):
         found = self.LINE.search(text)
@@ -32,7 +33,7 @@ class Move:
             raise LabError(f"continuumctl migrate printed {text!r}")
         self.gpid, self.node = found[1], found[2]
         self.downtime, self.total = int(found[3]) / 1e6, int(found[4]) / 1e6
-        self.bytes = int(found[5])
+        self.bytes, self.rounds = int(found[5]), int(found[6])
 
 
 class Lab:
@@ -115,8 +116,9 @@ class Lab:
                 time.sleep(0.1)
         raise LabError(f"{comm} did not appear in continuumctl ps")
 
-    def migrate(self, gpid, to, user=None, node="n1"):
-        return Move(self.run(node, CTL, "migrate", gpid, to, user=user, timeout=120).stdout)
+    def migrate(self, gpid, to, user=None, node="n1", options=()):
+        return Move(self.run(node, CTL, "migrate", *options, gpid, to, user=user,
+                             timeout=600).stdout)
 
     def set_encryption(self, nodes, on):
         for node in nodes:

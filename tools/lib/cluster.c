@@ -65,6 +65,7 @@ static int take_node(const struct nlmsghdr *message, void *data)
 	node->watchdog = netlink_u8(a[CTM_NODE_A_WATCHDOG]);
 	node->watchdog_contention = netlink_u8(a[CTM_NODE_A_CONTENTION]);
 	node->home_timeout = netlink_u32(a[CTM_NODE_A_HOME_TIMEOUT]);
+	node->max_downtime = netlink_u32(a[CTM_NODE_A_MAX_DOWNTIME]);
 	node->family_budget = netlink_u32(a[CTM_NODE_A_FAMILY_BUDGET]);
 	node->blocks_node_mib = netlink_u32(a[CTM_NODE_A_BLOCKS_NODE_MIB]);
 	node->blocks_owner_mib = netlink_u32(a[CTM_NODE_A_BLOCKS_OWNER_MIB]);

@@ -50,6 +50,7 @@ struct node {
 	bool valve, watchdog, watchdog_contention, drained;
 	uint32_t family_budget;
 	uint32_t home_timeout;		/* seconds */
+	uint32_t max_downtime;		/* milliseconds */
 	uint32_t blocks_node_mib, blocks_owner_mib;
 	struct load load;
 	unsigned int counter_count;

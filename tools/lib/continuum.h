@@ -58,11 +58,19 @@ int continuum_migrate(int fd, uint64_t gpid, const char *node, struct ctm_migrat
  * @fd: descriptor from continuum_open()
  * @gpid: the process, or 0 for the caller
  * @node: a node name, "any" or "home"
- * @flags: CTM_MIGRATE_CLUSTER and CTM_MIGRATE_FORCE
+ * @flags: CTM_MIGRATE_*
  * @result: receives the result; may be NULL
  */
 int continuum_migrate_as(int fd, uint64_t gpid, const char *node, uint32_t flags,
 			 struct ctm_migrate *result);
+
+/**
+ * continuum_migrate_with() - like continuum_migrate(), with all parameters
+ * @fd: descriptor from continuum_open()
+ * @node: a node name, "any" or "home"
+ * @m: zeros except for gpid, flags, max_downtime_ms and bandwidth; receives the result
+ */
+int continuum_migrate_with(int fd, const char *node, struct ctm_migrate *m);
 
 /**
  * continuum_worked() - report that the caller has done useful work

@@ -62,13 +62,18 @@ int continuum_migrate_as(int fd, uint64_t gpid, const char *node, uint32_t flags
 {
 	struct ctm_migrate local;
 	struct ctm_migrate *m = result ? result : &local;
-	int error;
 
 	memset(m, 0, sizeof(*m));
-	m->size = sizeof(*m);
 	m->flags = flags;
 	m->gpid = gpid;
-	error = set_node(m->node, node);
+	return continuum_migrate_with(fd, node, m);
+}
+
+int continuum_migrate_with(int fd, const char *node, struct ctm_migrate *m)
+{
+	int error = set_node(m->node, node);
+
+	m->size = sizeof(*m);
 	return error ? error : do_ioctl(fd, CTM_IOC_MIGRATE, m);
 }
 

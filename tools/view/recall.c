@@ -98,6 +98,7 @@ static bool move_job(uint64_t gpid, bool resume)
 	struct ctm_migrate result;
 	struct ctm_info info;
 
+	flags |= CTM_MIGRATE_STOP_AND_COPY;	/* a thread is waiting, so total time counts */
 	for (bool told = false; continuum_migrate_as(relay.device, gpid, "home", flags, &result);
 	     told = true) {
 		if (continuum_info(relay.device, gpid, &info) || info.state == CTM_STATE_ENDED ||

@@ -90,7 +90,7 @@ move_at_random() {
 	by=${NODES[RANDOM % ${#NODES[@]}]}
 	said=$(as "$by" "$ctl" migrate "$GPID" "${1:-$to}" 2>&1) ||
 		{ echo "migrate $GPID ${1:-$to}, asked on $by after $((SECONDS - begin)) s: $said"; return 1; }
-	[[ $said =~ ^"$GPID ${1:-$to} "downtime_us=([0-9]+)\ total_us=([0-9]+)\ bytes=([0-9]+)$ ]] ||
+	[[ $said =~ ^"$GPID ${1:-$to} "downtime_us=([0-9]+)\ total_us=([0-9]+)\ bytes=([0-9]+)\ rounds=[0-9]+$ ]] ||
 		{ echo "migrate said: $said"; return 1; }
 	echo "${BASH_REMATCH[1]} ${BASH_REMATCH[2]} ${BASH_REMATCH[3]}" >>"$work/moves"
 	at=${1:-$to}

@@ -174,6 +174,8 @@ static const char *counter_help(const char *name)
 		{ "handoff_refused", "Migrations that were refused before they began." },
 		{ "handoff_downtime_us", "Total downtime of outgoing migrations." },
 		{ "handoff_bytes", "Bytes sent for outgoing migrations." },
+		{ "precopy_rounds", "Rounds of memory sent while the processes ran." },
+		{ "precopy_bytes", "Bytes sent in those rounds." },
 		{ "signals", "Signals delivered to Continuum processes." },
 		{ "bad_image", "Process images that were refused as malformed." },
 		{ "unknown_sender", "Datagrams from a sender without a known handshake." },

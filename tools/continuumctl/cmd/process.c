@@ -51,8 +51,7 @@ static int parse_json_option(int argc, char **argv, const char *options, bool *j
 	return option < 0 ? USAGE : DONE;
 }
 
-/* Parse one GPID, allow up to @more further operands, and open the device. */
-static int parse_one(int argc, char **argv, int more, uint64_t *gpid, int *device)
+int parse_process(int argc, char **argv, int more, uint64_t *gpid, int *device)
 {
 	int status;
 
@@ -65,77 +64,6 @@ static int parse_one(int argc, char **argv, int more, uint64_t *gpid, int *devic
 		return status;
 	*device = open_device();
 	return *device < 0 ? exit_status_of(*device) == DENIED ? DENIED : FAILED : DONE;
-}
-
-/* ---- migrate ---- */
-
-static void print_migration(const struct ctm_migrate *m, const char *gpid, bool json)
-{
-	struct json_object *object;
-
-	if (!json) {
-		printf("%s %s downtime_us=%" PRIu64 " total_us=%" PRIu64 " bytes=%" PRIu64 "\n", gpid,
-		       m->node, (uint64_t)m->downtime_ns / 1000, (uint64_t)m->total_ns / 1000,
-		       (uint64_t)m->bytes);
-		return;
-	}
-	object = json_object_new_object();
-	json_add_text(object, "gpid", gpid);
-	json_add_text(object, "node", m->node);
-	json_add_number(object, "downtime_us", m->downtime_ns / 1000);
-	json_add_number(object, "total_us", m->total_ns / 1000);
-	json_add_number(object, "bytes", m->bytes);
-	json_print(object);
-}
-
-/* Distinguish an unknown node name from a node that does not answer. */
-static bool is_unknown(const char *node)
-{
-	uint32_t id;
-
-	return strcmp(node, "any") && strcmp(node, "home") && names_find_id(node, &id) == -ESRCH;
-}
-
-int command_migrate(int argc, char **argv)
-{
-	static const struct option longs[] = {
-		{ "cluster", no_argument, NULL, 'c' },
-		{ "force", no_argument, NULL, 'F' },
-		{ 0 }
-	};
-	struct ctm_migrate m;
-	bool json = false;
-	uint32_t flags = 0;
-	uint64_t gpid;
-	int device;
-	int status = DONE;
-	const char *node;
-	int option;
-	int error;
-
-	while ((option = next_option(argc, argv, "j", longs)) > 0) {
-		json |= option == 'j';
-		flags |= option == 'c' ? CTM_MIGRATE_CLUSTER : 0;
-		flags |= option == 'F' ? CTM_MIGRATE_FORCE : 0;
-	}
-	if (option < 0)
-		status = USAGE;
-	if (!status)
-		status = parse_one(argc, argv, 1, &gpid, &device);
-	if (status)
-		return status;
-	node = argv[optind + 1] ? argv[optind + 1] : "any";
-	m.reason[0] = '\0';
-	error = continuum_migrate_as(device, gpid, node, flags, &m);
-	close(device);
-	if (error == -EHOSTUNREACH && is_unknown(node))
-		return fail(-ENOENT, "no node \"%s\" in the cluster (see continuumctl peers)", node);
-	if (error == -EPERM && flags & CTM_MIGRATE_CLUSTER && !m.reason[0] && geteuid())
-		return fail(error, "only root may use --cluster");
-	if (error)
-		return fail(error, "%s: %s", argv[optind], process_cause(error, m.reason));
-	print_migration(&m, argv[optind], json);
-	return DONE;
 }
 
 /* ---- kill, suspend, resume ---- */
@@ -232,7 +160,7 @@ int command_recover(int argc, char **argv)
 
 	if (next_option(argc, argv, "", NULL) < 0)
 		return USAGE;
-	status = parse_one(argc, argv, 0, &gpid, &device);
+	status = parse_process(argc, argv, 0, &gpid, &device);
 	if (status)
 		return status;
 	error = continuum_recover(device, gpid, reason);
@@ -295,7 +223,7 @@ int command_wait(int argc, char **argv)
 	int error;
 
 	if (!status)
-		status = parse_one(argc, argv, 0, &gpid, &device);
+		status = parse_process(argc, argv, 0, &gpid, &device);
 	if (status)
 		return status == USAGE ? USAGE : RUN_FAILED;
 	error = wait_patiently(device, gpid, argv[optind], &record);
@@ -351,7 +279,7 @@ int command_explain(int argc, char **argv)
 	int error;
 
 	if (!status)
-		status = parse_one(argc, argv, 1, &gpid, &device);
+		status = parse_process(argc, argv, 1, &gpid, &device);
 	if (status)
 		return status;
 	error = continuum_explain(device, gpid, argv[optind + 1] ? argv[optind + 1] : "", text,

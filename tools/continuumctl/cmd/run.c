@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/config.h"
 #include "common/deputy.h"
 #include "common/tty.h"
 #include "continuumctl/util/baseline.h"
@@ -42,21 +43,7 @@ static int parse_number(const char *text, uint32_t *number)
 
 int parse_time(const char *text, uint32_t *ms)
 {
-	static const struct { const char *unit; double ms; } units[] = {
-		{ "", 1e3 }, { "ms", 1 }, { "s", 1e3 }, { "m", 60e3 }, { "h", 3600e3 },
-	};
-	char *end;
-	double value = strtod(text, &end);
-
-	if (*text < '0' || *text > '9')
-		return -EINVAL;
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-		if (!strcmp(end, units[i].unit) && value * units[i].ms >= 1 &&
-		    value * units[i].ms <= UINT32_MAX) {
-			*ms = (uint32_t)(value * units[i].ms);
-			return 0;
-		}
-	return -EINVAL;
+	return config_parse_milliseconds(text, ms) ? -EINVAL : 0;
 }
 
 /* Return: DONE or USAGE */

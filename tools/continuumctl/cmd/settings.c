@@ -13,7 +13,7 @@
 
 /* ---- node settings ---- */
 
-enum kind { SWITCH, PRESSURE, NUMBER, QUOTA, SECONDS };	/* unlike NUMBER, QUOTA may be 0 */
+enum kind { SWITCH, PRESSURE, NUMBER, QUOTA, SECONDS, MILLISECONDS };	/* only a QUOTA may be 0 */
 
 static const struct setting {
 	const char *key;
@@ -28,6 +28,7 @@ static const struct setting {
 	{ "encrypt", SWITCH, CTM_NODE_A_ENCRYPT, offsetof(struct node, encrypt) },
 	{ "family_budget", NUMBER, CTM_NODE_A_FAMILY_BUDGET, offsetof(struct node, family_budget) },
 	{ "home_timeout", SECONDS, CTM_NODE_A_HOME_TIMEOUT, offsetof(struct node, home_timeout) },
+	{ "max_downtime", MILLISECONDS, CTM_NODE_A_MAX_DOWNTIME, offsetof(struct node, max_downtime) },
 	{ "t_high", PRESSURE, CTM_NODE_A_T_HIGH, offsetof(struct node, t_high) },
 	{ "t_low", PRESSURE, CTM_NODE_A_T_LOW, offsetof(struct node, t_low) },
 	{ "valve", SWITCH, CTM_NODE_A_VALVE, offsetof(struct node, valve) },
@@ -100,7 +101,8 @@ static int put_setting(struct nlmsghdr *request, const char *key, const char *va
 		return DONE;
 	}
 	wanted = setting->kind == SECONDS ? config_parse_seconds(value, &number) :
-					    config_parse_pressure(value, &number);
+		 setting->kind == MILLISECONDS ? config_parse_milliseconds(value, &number) :
+		 config_parse_pressure(value, &number);
 	if (wanted)
 		return usage_error("%s must be %s, not \"%s\"", key, wanted, value);
 	mnl_attr_put_u32(request, setting->attribute, number);
@@ -203,7 +205,7 @@ static const char *value_text(const struct setting *setting, const struct node *
 	if (setting->kind == SWITCH)
 		return switch_of(setting, node) ? "on" : "off";
 	if (setting->kind != PRESSURE)
-		snprintf(text, 16, "%u", number_of(setting, node));
+		snprintf(text, 16, "%u%s", number_of(setting, node), setting->kind == MILLISECONDS ? "ms" : "");
 	else
 		snprintf(text, 16, "%g", number_of(setting, node) / 1e3);
 	return text;

@@ -201,6 +201,8 @@ int parse_gpid(const char *text, uint64_t *gpid);
  *
  * Return: 0 or -EINVAL.
  */
+/* Parse one GPID, allow up to @more further operands, and open the device. Return: an exit status. */
+int parse_process(int argc, char **argv, int more, uint64_t *gpid, int *device);
 int parse_time(const char *text, uint32_t *ms);	/* run.c */
 
 /**
@@ -240,8 +242,8 @@ int command_top(int argc, char **argv);			/* top.c */
 int command_run(int argc, char **argv);			/* run.c */
 int command_shell(int argc, char **argv);		/* shell.c */
 int command_whereami(int argc, char **argv);		/* whereami.c */
-int command_migrate(int argc, char **argv);		/* process.c */
-int command_kill(int argc, char **argv);
+int command_migrate(int argc, char **argv);		/* migrate.c */
+int command_kill(int argc, char **argv);		/* process.c */
 int command_wait(int argc, char **argv);
 int command_explain(int argc, char **argv);
 int command_recover(int argc, char **argv);

@@ -21,6 +21,7 @@ static const struct {
 	{ CTM_NL_EV_PROCESS_BUDGET, "budget", "on" },
 	{ CTM_NL_EV_PROCESS_SIGNALLED, "signal", "from" },
 	{ CTM_NL_EV_PROCESS_OUTAGE, "outage", "of" },
+	{ CTM_NL_EV_PROCESS_ROUND, "round", "to" },
 	{ CTM_NL_EV_PEER_ALIVE, "alive", NULL },
 	{ CTM_NL_EV_PEER_SUSPECT, "suspect", NULL },
 	{ CTM_NL_EV_PEER_DEAD, "dead", NULL },

@@ -38,7 +38,7 @@ _continuumctl_signals() {
 _continuumctl_commands="up down join leave reload drain set get genkey status peers ps top events trace
 	metrics report run migrate kill wait explain suspend resume recover checkpoint restore image logs put cat pin drop locate blocks
 	whereami wordcount map check version help"
-_continuumctl_settings="accept allow_root blocks_node_mib blocks_owner_mib encrypt family_budget home_timeout t_high t_low valve watchdog watchdog_contention"
+_continuumctl_settings="accept allow_root blocks_node_mib blocks_owner_mib encrypt family_budget home_timeout max_downtime t_high t_low valve watchdog watchdog_contention"
 
 # Print the options of a command.
 _continuumctl_options() {
@@ -59,7 +59,7 @@ _continuumctl_options() {
 	metrics) echo -p --processes -o --output ;;
 	run) echo --to --queue --cpu --pin --ttl --lease --linger --fs -d --detach -j --json ;;
 	restore) echo --force --as-new -d --detach -j --json --blocks ;;
-	migrate) echo -j --json --cluster --force ;;
+	migrate) echo -j --json --bandwidth --cluster --force --max-downtime --stop-and-copy --strict --throttle --verify ;;
 	kill) echo -j --json -s -u --user --family --all ;;
 	put) echo -j --json --copies --chunk --family ;;
 	wordcount) echo -v --verbose -j --json --chunk --workers --timeout ;;
@@ -79,7 +79,7 @@ _continuumctl_value() {
 	run:--fs) echo home host ;;
 	run:--cpu) echo x86-64-v2 x86-64-v3 x86-64-v4 native ;;
 	blocks:--node) _continuumctl_nodes ;;
-	report:-d|report:--duration|events:-s|events:--since|trace:-d|trace:--duration|trace:-n|trace:--moves|run:--ttl|run:--lease|put:--copies|put:--chunk|pin:--copies|restore:--blocks|image:--blocks) ;;
+	report:-d|report:--duration|events:-s|events:--since|trace:-d|trace:--duration|trace:-n|trace:--moves|migrate:--max-downtime|migrate:--bandwidth|run:--ttl|run:--lease|put:--copies|put:--chunk|pin:--copies|restore:--blocks|image:--blocks) ;;
 	wordcount:--chunk|wordcount:--workers|wordcount:--timeout) ;;
 	map:--command|map:--chunk|map:--workers|map:--timeout) ;;
 	kill:-s) _continuumctl_signals ;;
@@ -98,7 +98,7 @@ _continuumctl_argument() {
 	set:0) echo "$_continuumctl_settings"; _continuumctl_gpids ;;
 	set:1)
 		case $3 in
-		t_high|t_low|blocks_*_mib|family_budget|home_timeout) ;;
+		t_high|t_low|blocks_*_mib|family_budget|home_timeout|max_downtime) ;;
 		*.*|'#'*) echo pin ttl lease ;;
 		*) echo on off ;;
 		esac
