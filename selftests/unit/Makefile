@@ -13,7 +13,7 @@ CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 
 # Tests of the tools' code that needs no cluster.
 tool-tests := words inc imagefile imageblocks chunked proxy
-tests := abi call image handoff frame replay wire rwire sim policy signal ttl member place pids spread home
+tests := abi call image handoff frame replay wire rwire sim policy signal ttl member place pids precopy spread home
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
 
 call-core := call.o
@@ -31,6 +31,7 @@ policy-core := policy.o abi.o
 abi-core := abi.o policy.o
 place-core := place.o
 pids-core := pids.o
+precopy-core := precopy.o image.o
 spread-core := spread.o
 home-core :=
 

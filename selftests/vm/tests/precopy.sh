@@ -1,0 +1,191 @@
+# SPDX-License-Identifier: GPL-2.0
+# shellcheck shell=bash
+#
+# Pre-copy: memory is sent while the process runs. All migrations of the tests are verified page
+# by page (see verify_moves in lib.sh).
+
+# precopy NODE [OPTION...]: migrate $GPID, which must take at least one round. Sets $bytes.
+precopy() {
+	local said
+
+	said=$(as n1 "$ctl" migrate "${@:2}" "$GPID" "$1" 2>&1) &&
+		[[ $said =~ \ bytes=([0-9]+)\ rounds=[1-9][0-9]*$ ]] ||
+		{ echo "migrate ${*:2} $GPID $1: $said"; return 1; }
+	bytes=${BASH_REMATCH[1]}
+	echo "$said"
+}
+
+counter_of() { ctl "$1" status -j | sed -n "s/.*\"$2\": *\([0-9]*\).*/\1/p"; }
+available_kib() { on "$1" awk '/^MemAvailable/ { print $2 }' /proc/meminfo; }
+rounds_above() { (($(counter_of "$1" precopy_rounds) > $2)); }
+has_freed() { (($(available_kib "$1") > $2 - 8192)); }
+
+# Nearly all bytes cross while the process runs.
+test_precopy() {
+	local before frozen
+
+	start heap 12 warm || return
+	before=$(counter_of n1 precopy_bytes)
+	precopy n2 || return
+	frozen=$((bytes - $(counter_of n1 precopy_bytes) + before))
+	((bytes > 12 << 20 && frozen < 3 << 20)) || { echo "$frozen bytes while frozen"; return 1; }
+	stop
+}
+
+# Five processes share 24 MiB. It is sent once, and is still shared on the destination.
+test_precopy_pool() {
+	local n before
+
+	start heap 24 pool || return
+	for n in n2 n1; do
+		before=$(available_kib $n)
+		precopy $n || return
+		((bytes < 40 << 20 && before - $(available_kib $n) < 60 << 10)) ||
+			{ echo "$((before - $(available_kib $n))) KiB on $n"; return 1; }
+	done
+	stop
+}
+
+# memory_pressure on|off: give the nodes swap space, and merge pages eagerly.
+memory_pressure() {
+	local n
+
+	for n in n1 n2; do
+		on $n sh -ec 'cd /sys/kernel/mm/ksm
+			if [ $0 = off ]; then echo 0 >run; swapoff -a; exit; fi
+			echo 1 >run
+			grep -q " /local ext4 " /proc/mounts || exit 0
+			[ -e /local/swap ] || { fallocate -l 24M /local/swap; chmod 600 /local/swap; }
+			mkswap -q /local/swap; swapon /local/swap' "$1" || return
+	done
+}
+
+test_precopy_random() {
+	local i said rounds=0 to=(n2 n1) status=0
+
+	memory_pressure on && start heap 6 random || return
+	for ((i = 0; i < ${SOAK:-8} && !status; i++)); do
+		said=$(as n1 "$ctl" migrate --max-downtime 1ms "$GPID" "${to[i % 2]}" 2>&1) || status=1
+		echo "$said"
+		((status)) || rounds=$((rounds + ${said##*rounds=}))
+	done
+	note "$i migrations, $rounds rounds"
+	stop && ((rounds >= i)) || status=1
+	memory_pressure off && return $status
+}
+
+# A process that rewrites everything moves all the same, unless the limit is strict.
+test_precopy_hot() {
+	start heap 8 hot || return
+	fails as n1 "$ctl" migrate --strict --bandwidth 4M "$GPID" n2 2>"$work/said" &&
+		grep 'above the limit of 300 ms: raise --max-downtime, or add --throttle' "$work/said" &&
+		[ "$(host) $(state)" = "n1 running" ] || { cat "$work/said"; return 1; }
+	precopy n2 --bandwidth 4M && ((bytes < 20 << 20)) && stop
+}
+
+test_precopy_throttle() {
+	local before
+
+	start heap 8 hot || return
+	before=$(counter_of n1 precopy_bytes)
+	precopy n2 --throttle --bandwidth 4M --max-downtime 1s || return
+	((bytes - $(counter_of n1 precopy_bytes) + before < 4 << 20)) && stop
+}
+
+# without_rounds MODE [OPTION...]
+test_without_rounds() {
+	start heap 6 "$1" && as n1 "$ctl" migrate "${@:2}" "$GPID" n2 | grep ' rounds=0$' && stop
+}
+
+# Only root can open /proc/PID/pagemap again on the destination.
+test_precopy_watcher() { USER=root test_without_rounds watcher; }
+
+# in_rounds NODE: start a slow migration from n2 in the background, asked for on NODE.
+in_rounds() {
+	local before
+
+	start heap 16 warm && move n2 || return
+	before=$(counter_of n2 precopy_rounds) free_before=$(available_kib n3)
+	as "$1" env --default-signal=INT "$ctl" migrate --bandwidth 512K "$GPID" n3 >"$work/said" 2>&1 &
+	mover=$!
+	poll 60 rounds_above n2 "$before"
+}
+
+# gave_up PATTERN: the migration has failed for that reason, and the process runs on.
+gave_up() {
+	! wait "$mover" && grep -E "$1" "$work/said" && [ "$(host) $(state)" = "n2 running" ] ||
+		{ cat "$work/said"; ctl n1 ps; return 1; }
+}
+
+test_precopy_cancel() {
+	in_rounds n1 && on n1 pkill -INT -f "^$ctl migrate" && gave_up "was cancelled" &&
+		poll 20 has_freed n3 "$free_before" && stop
+}
+
+test_precopy_crash() {
+	in_rounds n1 && lab crash n3 && gave_up "n3|destination" && boots n3 && precopy n3 && stop
+}
+
+test_precopy_cut() {
+	in_rounds n1 && lab net n3 cut && gave_up "n3|destination" || { lab net n3 heal; return 1; }
+	lab net n3 heal && all_alive && poll 90 has_freed n3 "$free_before" && stop
+}
+
+test_precopy_source_crash() {
+	in_rounds n1 && lab crash n2 && ! wait "$mover" && boots n2 &&
+		poll 90 has_freed n3 "$free_before" && fails on n3 pgrep -x heap &&
+		poll 60 eval '[ "$(state)" = ended ]'
+}
+
+test_precopy_ends() {
+	in_rounds n1 && stop && ! wait "$mover" && grep -E "has ended|is ending" "$work/said" &&
+		poll 20 has_freed n3 "$free_before"
+}
+
+# Something else takes the destination's memory after it has accepted the process.
+test_precopy_no_room() {
+	local status=0
+
+	in_rounds n1 || return
+	on n3 sh -c 'mkdir -p /run/ballast && mount -t tmpfs -o size=100% none /run/ballast &&
+		fallocate -l "$(awk "/^MemAvailable/ { print \$2 - 18000 }" /proc/meminfo)K" /run/ballast/a' &&
+		gave_up "n3: no room" || status=1
+	on n3 umount /run/ballast
+	stop && return $status
+}
+
+test_precopy_progress() {
+	start heap 6 warm || return
+	timeout 300 "${lab_exec[@]}" -t -u "$USER" n1 -- "$ctl" migrate --bandwidth 2M "$GPID" n2 \
+		</dev/null >"$work/said"
+	grep -a 'round 1: [0-9.]*[KM] remaining' "$work/said" || { cat -v "$work/said"; return 1; }
+	on n1 sh -c '"$0" events --since 0 | { grep -m 1 "$1"; found=$?; pkill -f "^$0 events"; exit $found; }' \
+		"$ctl" "$GPID .*to n2: round 1: [0-9]* KiB remaining" && stop
+}
+
+test_precopy_drain() {
+	local before
+
+	start heap 8 pool && move n2 || return
+	before=$(counter_of n2 precopy_rounds)
+	ctl n2 drain && ctl n2 drain off && rounds_above n2 "$before" && stop
+}
+
+precopy_tests() {
+	add gate,smoke,debug "pre-copy: memory crosses while it runs" test_precopy
+	add debug "pre-copy: a pool of workers" test_precopy_pool
+	add debug,soak,slow "pre-copy: random changes" test_precopy_random
+	add - "pre-copy: everything changes" test_precopy_hot
+	add debug "pre-copy: --throttle" test_precopy_throttle
+	add - "pre-copy: --stop-and-copy" test_without_rounds warm --stop-and-copy
+	add - "pre-copy: not within a generous limit" test_without_rounds warm --max-downtime 1m
+	add - "pre-copy: not if it reads soft-dirty bits" test_precopy_watcher
+	add - "pre-copy: progress on a terminal" test_precopy_progress
+	add - "pre-copy: drain" test_precopy_drain
+	add debug "pre-copy: Ctrl-C" test_precopy_cancel
+	add debug "pre-copy: the process ends" test_precopy_ends
+	add - "pre-copy: the destination runs out of memory" test_precopy_no_room
+	add slow "pre-copy: the destination crashes" test_precopy_crash
+	add slow "pre-copy: the source crashes" test_precopy_source_crash
+	add slow "pre-copy: the network is cut" test_precopy_cut
+}

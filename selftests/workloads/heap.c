@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Much memory that changes while it is sent. Every page is checked against a model.
+ *
+ *   heap STOP MIB MODE
+ *
+ *   warm     keep writing the same 256 KiB
+ *   hot      keep rewriting everything
+ *   pool     four forked workers share the memory; each keeps writing some pages of its copy
+ *   random   three threads write, map, remap, protect, discard, swap out, merge and fork
+ *   watcher  as warm, with /proc/self/pagemap open, like a garbage collector
+ *
+ * At the end it prints the longest time for which its main thread did not run.
+ */
+#include <fcntl.h>
+#include <pthread.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+
+#include "workload.h"
+
+#define PAGE		4096ul
+#define WORDS		(PAGE / sizeof(uint64_t))
+#define WARM_PAGES	64
+#define THREADS		3
+#define WORKERS		4
+
+#ifndef MADV_COLLAPSE
+#define MADV_COLLAPSE	25
+#endif
+
+/* A mapping, and the tag from which each page was filled. Tag 0 means zeros. */
+struct region {
+	uint64_t *at;
+	size_t pages, most;
+	uint64_t *tag;
+	uint64_t random;
+};
+
+static volatile bool ended;
+
+static uint64_t next(uint64_t *state)
+{
+	*state ^= *state << 13;
+	*state ^= *state >> 7;
+	*state ^= *state << 17;
+	return *state;
+}
+
+static void *page_of(const struct region *r, size_t i)
+{
+	return r->at + i * WORDS;
+}
+
+static void fill(struct region *r, size_t i, uint64_t tag)
+{
+	uint64_t *page = page_of(r, i);
+
+	r->tag[i] = tag;
+	for (size_t w = 0; w < WORDS; w++)
+		page[w] = next(&tag);
+}
+
+static void write_pages(struct region *r, size_t from, size_t n)
+{
+	for (size_t i = from; i < from + n; i++)
+		fill(r, i, next(&r->random) * 0x9e3779b97f4a7c15ull);
+}
+
+static void check(const struct region *r, size_t from, size_t n)
+{
+	for (size_t i = from; i < from + n; i++) {
+		const uint64_t *page = page_of(r, i);
+		uint64_t tag = r->tag[i], wrong = 0;
+
+		for (size_t w = 0; w < WORDS; w++)
+			wrong |= page[w] ^ next(&tag);
+		if (wrong)
+			fail("process %d: the page at %p is wrong; it begins with %lx", getpid(),
+			     page, page[0]);
+	}
+}
+
+static void *map(void *at, size_t pages, int flags)
+{
+	at = mmap(at, pages * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | flags, -1, 0);
+	MUST(at != MAP_FAILED);
+	return at;
+}
+
+static void region_make(struct region *r, size_t pages, uint64_t seed)
+{
+	*r = (struct region){ map(NULL, pages, 0), pages, pages + pages / 4, NULL, seed };
+	MUST((r->tag = calloc(r->most, sizeof(*r->tag))));
+	write_pages(r, 0, pages);
+}
+
+static void zeroed(struct region *r, size_t from, size_t n)
+{
+	memset(r->tag + from, 0, n * sizeof(*r->tag));
+}
+
+static void await_child(pid_t child)
+{
+	int status;
+
+	MUST(child > 0 && waitpid(child, &status, 0) == child);
+	VERIFY(status == 0);
+}
+
+/* ---- random ---- */
+
+/* mremap() fails if the mapping has come apart, as realloc() would notice. */
+static void resize(struct region *r)
+{
+	size_t pages = r->most - next(&r->random) % (r->most / 3);
+	void *at = mremap(r->at, r->pages * PAGE, pages * PAGE, MREMAP_MAYMOVE);
+
+	MUST(at != MAP_FAILED);
+	if (pages > r->pages)
+		zeroed(r, r->pages, pages - r->pages);
+	r->at = at;
+	r->pages = pages;
+}
+
+/* The child keeps its view while the parent goes on, and then checks it or calls exec. */
+static pid_t fork_child(struct region *r)
+{
+	pid_t child = fork();
+
+	if (child)
+		return child;
+	pause_ms(next(&r->random) % 2000);
+	check(r, 0, r->pages);
+	if (!work_failures && next(&r->random) % 2)
+		execlp("sleep", "sleep", "0.5", NULL);
+	_exit(work_failures != 0);
+}
+
+/* @whole only changes in ways that keep it one VMA. @parts is cut up. */
+static void random_step(struct region *whole, struct region *parts)
+{
+	struct region *r = next(&whole->random) % 2 ? whole : parts;
+	size_t most = next(&r->random) % 64 ? 16 : r->pages / 2;
+	size_t n = 1 + next(&r->random) % most, from = next(&r->random) % (r->pages - n);
+	void *at = page_of(r, from);
+
+	check(r, from, n);
+	switch (next(&r->random) % (r == whole ? 8 : 12)) {
+	case 0:
+		MUST(!madvise(at, n * PAGE, MADV_DONTNEED));
+		zeroed(r, from, n);
+		check(r, from, n);
+		break;
+	case 1:
+		MUST(!madvise(at, n * PAGE, MADV_FREE));
+		write_pages(r, from, n);
+		break;
+	case 2:
+		madvise(at, n * PAGE, next(&r->random) % 4 ? MADV_PAGEOUT : MADV_COLLAPSE);
+		break;
+	case 3:
+		for (size_t i = from; i < from + n; i++)
+			fill(r, i, next(&r->random) % 3);	/* zeros, or pages for KSM */
+		break;
+	case 4:
+		if (r == whole && next(&r->random) % 8 == 0)
+			resize(r);
+		break;
+	case 8:
+		map(at, n, MAP_FIXED | (next(&r->random) % 2 ? MAP_NORESERVE : 0));
+		zeroed(r, from, n);
+		write_pages(r, from, n / 2);
+		break;
+	case 9:
+		write_pages(r, from, n);
+		MUST(!mprotect(at, n * PAGE, next(&r->random) % 2 ? PROT_READ : PROT_NONE));
+		pause_ms(20);
+		MUST(!mprotect(at, n * PAGE, PROT_READ | PROT_WRITE));
+		break;
+	case 10:
+		madvise(at, n * PAGE, MADV_MERGEABLE);
+		break;
+	case 11: {		/* replace a page by one that was written elsewhere */
+		void *other = map(NULL, 1, 0);
+		size_t to = next(&r->random) % r->pages;
+
+		memcpy(other, at, PAGE);
+		MUST(mremap(other, PAGE, PAGE, MREMAP_MAYMOVE | MREMAP_FIXED, page_of(r, to)) != MAP_FAILED);
+		r->tag[to] = r->tag[from];
+		break;
+	}
+	default:
+		write_pages(r, from, n);
+	}
+}
+
+static void *random_thread(void *arg)
+{
+	struct region *r = arg;
+	pid_t child = 0;
+
+	while (!ended) {
+		random_step(&r[0], &r[1]);
+		if (next(&r->random) % 400 == 0) {
+			if (child)
+				await_child(child);
+			child = fork_child(r);
+		}
+		pause_ms(next(&r->random) % 40);
+	}
+	if (child)
+		await_child(child);
+	check(&r[0], 0, r[0].pages);
+	check(&r[1], 0, r[1].pages);
+	return NULL;
+}
+
+static void run_random(size_t pages)
+{
+	static struct region r[THREADS][2];
+	pthread_t thread[THREADS];
+
+	for (int i = 0; i < 2 * THREADS; i++)
+		region_make(&r[i / 2][i % 2], pages / THREADS / 2, clock_ns(CLOCK_REALTIME) + i);
+	for (int i = 0; i < THREADS; i++)
+		MUST(!pthread_create(&thread[i], NULL, random_thread, r[i]));
+	work_ready();
+	work_idle();
+	ended = true;
+	for (int i = 0; i < THREADS; i++)
+		pthread_join(thread[i], NULL);
+}
+
+/* ---- the other modes ---- */
+
+/* Keep rewriting @n pages from @from on. Return the longest gap in ns. */
+static uint64_t keep_writing(struct region *r, size_t from, size_t n, unsigned int rest_ms)
+{
+	uint64_t before = clock_ns(CLOCK_MONOTONIC), asked = 0, gap = 0, now;
+
+	for (size_t i = 0; ; i = (i + 1) % n) {
+		write_pages(r, from + i, 1);
+		if (!i && rest_ms)
+			pause_ms(rest_ms);
+		now = clock_ns(CLOCK_MONOTONIC);
+		VERIFY(now >= before);
+		gap = now - before > gap ? now - before : gap;
+		before = now;
+		if (now - asked < 200 * MS)
+			continue;
+		if (!working())
+			break;
+		asked = now;
+	}
+	check(r, 0, r->pages);
+	return gap;
+}
+
+static void run_pool(struct region *r)
+{
+	pid_t worker[WORKERS];
+
+	for (int i = 0; i < WORKERS; i++) {
+		worker[i] = fork();
+		if (worker[i])
+			continue;
+		r->random += i;
+		MUST(!madvise(page_of(r, r->pages - WARM_PAGES * (i + 1)), 8 * PAGE, MADV_DONTNEED));
+		zeroed(r, r->pages - WARM_PAGES * (i + 1), 8);
+		write_pages(r, 0, WARM_PAGES * 2);
+		keep_writing(r, WARM_PAGES * i, 8, 50);
+		_exit(work_failures != 0);
+	}
+	work_ready();
+	keep_writing(r, WARM_PAGES, 8, 50);
+	for (int i = 0; i < WORKERS; i++)
+		await_child(worker[i]);
+}
+
+int main(int argc, char **argv)
+{
+	size_t pages = argc == 4 ? (strtoul(argv[2], NULL, 10) << 20) / PAGE : 0;
+	const char *mode = argv[argc - 1];
+	struct region r;
+
+	work_begin(argc, argv);
+	MUST(pages >= 4 * WARM_PAGES);
+	if (!strcmp(mode, "random")) {
+		run_random(pages);
+		return work_end();
+	}
+	region_make(&r, pages, 1);
+	if (!strcmp(mode, "watcher"))
+		MUST(open("/proc/self/pagemap", O_RDONLY) >= 0);
+	if (!strcmp(mode, "pool")) {
+		run_pool(&r);
+		return work_end();
+	}
+	work_ready();
+	printf("gap_us=%lu\n", (strcmp(mode, "hot") ? keep_writing(&r, pages / 2, WARM_PAGES, 5) :
+						      keep_writing(&r, 0, pages, 0)) / 1000);
+	MUST(mremap(r.at, pages * PAGE, 2 * pages * PAGE, MREMAP_MAYMOVE) != MAP_FAILED);
+	return work_end();
+}
