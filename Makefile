@@ -70,6 +70,7 @@ sim: setup
 bench: setup
 	$(Q)$(MAKE) tools
 	selftests/bench/bench
+	selftests/bench/downtime
 	selftests/bench/tick
 	selftests/bench/spread
 	$(Q)$(MAKE) -s -C selftests/bench run
