@@ -610,7 +610,8 @@ static bool flags_supported(const struct call *c, __u32 flags)
 		return !(flags & ~CTM_CHECKPOINT_FILE);
 	case CTM_IOC_RESTORE:
 		return !(flags & ~(CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW |
-				   CTM_RESTORE_FOREGROUND | CTM_RESTORE_FORCE));
+				   CTM_RESTORE_FOREGROUND | CTM_RESTORE_FORCE |
+				   CTM_RESTORE_PAGES_LAST));
 	case CTM_IOC_ORIGIN:
 		return !(flags & ~CTM_ORIGIN_READ);
 	case CTM_IOC_DEPUTY:

@@ -3,6 +3,7 @@
 #ifndef CTM_CHECKPOINT_INTERNAL_H
 #define CTM_CHECKPOINT_INTERNAL_H
 
+#include <linux/wait.h>
 #include <linux/xarray.h>
 
 #include "checkpoint/save.h"
@@ -11,8 +12,50 @@
 #include "migrate/image_buf.h"
 
 /**
+ * struct ctm_feed - page data on its way from the caller of a restore to the restorer
+ * @writing: lets one task write at a time
+ * @wait: the writer and the restorer wait here for each other
+ * @piece: CTM_REC_MAX bytes; NULL until the records are complete
+ * @len: bytes in @piece. It belongs to the writer while this is 0, otherwise to the restorer.
+ * @at: bytes of @piece that the restorer has read
+ * @patience: how many more jiffies the restorer waits
+ * @closed: the restore is over
+ */
+struct ctm_feed {
+	struct mutex writing;
+	wait_queue_head_t wait;
+	void *piece;
+	size_t len, at;
+	long patience;
+	bool closed;
+};
+
+void ctm_feed_init(struct ctm_feed *feed);
+void ctm_feed_open(struct ctm_feed *feed, void *piece);
+bool ctm_feed_is_open(struct ctm_feed *feed);
+void ctm_feed_close(struct ctm_feed *feed);
+
+/**
+ * ctm_feed_write() - wait until the restorer has read the last piece, and give it the next
+ * @feed: an open feed
+ * @from: the data
+ *
+ * Return: The number of bytes taken, -EPIPE after ctm_feed_close(), or another -errno.
+ */
+ssize_t ctm_feed_write(struct ctm_feed *feed, struct iov_iter *from);
+
+/**
+ * ctm_feed_read() - read page data; only one task may do so at a time
+ * @feed: an open feed
+ * @to: the destination, which is filled completely
+ *
+ * Return: 0, -ETIMEDOUT if the writer is too slow, or another -errno.
+ */
+int ctm_feed_read(struct ctm_feed *feed, struct iov_iter *to);
+
+/**
  * struct ctm_image_file - a checkpoint that user space is reading or writing
- * @lock: protects all fields; the file operations take it
+ * @lock: protects all fields but @feed; the file operations take it
  * @image: the image buffer; NULL after a successful restore
  * @at: the read offset
  * @written: user space writes this image for a restore; the fields below apply only then
@@ -26,6 +69,8 @@
  * @gpid: GPID that the restored process will get
  * @abi: ABI of the node that made the image
  * @needs: CTM_NEEDS_* of the process
+ * @pages_last: the page data comes through @feed
+ * @feed: see CTM_RESTORE_PAGES_LAST
  * @due: bytes of page data expected before the next record
  * @locked: bytes of locked memory that the current member claims
  * @makes_files: the image contains a removed file or a file in /dev/shm
@@ -58,6 +103,8 @@ struct ctm_image_file {
 	u64 gpid;
 	struct ctm_abi abi;
 	u32 needs;
+	bool pages_last;
+	struct ctm_feed feed;
 	u64 due;
 	u64 locked;
 	bool makes_files;

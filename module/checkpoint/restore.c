@@ -285,7 +285,14 @@ static int accept_record(struct ctm_image_file *s, const struct ctm_rec *rec)
 		s->sealed = rec->len == CTM_SEAL_BYTES && ctm_usage_sealed(&s->usage, p);
 		return 0;
 	case CTM_REC_PAGES:
-		s->due = (u64)((const struct ctm_rec_pages *)p)->count * CTM_PAGE;
+		if (s->pages_last)
+			ctm_image_buf_skip(s->image);
+		else
+			s->due = (u64)((const struct ctm_rec_pages *)p)->count * CTM_PAGE;
+		return 0;
+	case CTM_REC_END:
+		if (s->pages_last)
+			ctm_feed_open(&s->feed, s->buf);
 		return 0;
 	}
 	return 0;
@@ -313,7 +320,7 @@ static ssize_t write_some(struct ctm_image_file *s, struct iov_iter *from)
 	size_t n = iov_iter_count(from);
 	int err;
 
-	if (!s->written || !s->image)
+	if (!s->written || !s->image || ctm_feed_is_open(&s->feed))	/* that has s->buf now */
 		return -EINVAL;
 	if (s->error)
 		return s->error;
@@ -339,6 +346,8 @@ ssize_t ctm_image_file_write(struct ctm_image_file *s, struct iov_iter *from)
 
 	if (!left)
 		return 0;
+	if (ctm_feed_is_open(&s->feed))
+		return ctm_feed_write(&s->feed, from);
 	if (mutex_lock_interruptible(&s->lock))
 		return -ERESTARTSYS;
 	do {
@@ -511,6 +520,7 @@ struct ctm_image_file *ctm_restore_begin(struct ctm_restore *arg)
 	if (IS_ERR(s))
 		return s;
 	s->written = true;
+	s->pages_last = arg->flags & CTM_RESTORE_PAGES_LAST;
 	record_caller(s);
 	s->buf = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
 	s->image = ctm_image_buf_new(current_uid());
@@ -542,12 +552,18 @@ struct restore_ctx {
 	struct file *stream[CTM_STREAMS];
 	struct ctm_process *p, *old;	/* the new entry, and the exit record it replaces */
 	struct ctm_deputy_file *deputy;
+	struct ctm_feed *feed;
 	bool foreground;		/* the process ends with its deputy */
 };
 
 static bool restore_is_wanted(const struct ctm_restore_batch *o)
 {
 	return !fatal_signal_pending(current);
+}
+
+static int read_fed_pages(const struct ctm_restore_batch *o, struct iov_iter *to)
+{
+	return ctm_feed_read(container_of(o, struct restore_ctx, order)->feed, to);
 }
 
 static int may_start(const struct ctm_restore_batch *o, u64 gpid)
@@ -594,6 +610,7 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_f
 		.source = ctm_node_id(), .source_boot = ctm_node_boot(), .restore = true,
 		.stream = r->stream, .may_start = may_start, .wanted = restore_is_wanted,
 		.no_usage = !s->admin && !s->sealed,
+		.read_pages = s->pages_last ? read_fed_pages : NULL,
 	};
 }
 
@@ -768,8 +785,11 @@ struct ctm_deputy_file *ctm_restore(struct ctm_image_file *s, struct ctm_restore
 	unsigned int i;
 	int err;
 
-	if (!r)
+	if (!r) {
+		ctm_feed_close(&s->feed);
 		return ERR_PTR(-ENOMEM);
+	}
+	r->feed = &s->feed;
 	r->foreground = arg->flags & CTM_RESTORE_FOREGROUND;
 	err = mutex_lock_killable(&s->lock);
 	if (err)
@@ -783,6 +803,7 @@ struct ctm_deputy_file *ctm_restore(struct ctm_image_file *s, struct ctm_restore
 	}
 	mutex_unlock(&s->lock);
 out:
+	ctm_feed_close(&s->feed);
 	for (i = 0; i < CTM_STREAMS; i++)
 		if (r->stream[i])
 			fput(r->stream[i]);

@@ -39,6 +39,8 @@
 #define FREEZE_MS	10000
 #define TTY_MS		10000
 #define IDENTS_ROOM	(256u << 10)
+#define KEEP_MAX	(256u << 20)	/* a larger mapped file is recorded only by its path */
+#define KEEP_PART	16		/* so is one above this part of an image buffer */
 
 /* The state of one CTM_IOC_CHECKPOINT. The dump runs with p->op_lock held. */
 struct checkpoint_ctx {
@@ -56,6 +58,8 @@ struct checkpoint_ctx {
 	struct file *file;
 	loff_t begin, pos;
 	bool unwritten;			/* writing to @file failed */
+	u64 held;			/* see count_held() */
+	bool in_mapped;			/* FILEDATA is that of a mapped file */
 	struct ctm_image_state *check;
 	struct ctm_checkpoint_sum sum;	/* checksum of the last record */
 };
@@ -98,12 +102,6 @@ static int write_all(struct checkpoint_ctx *m, const void *data, size_t len)
 {
 	ssize_t n;
 
-	/* A restore loads the whole image into memory. Refuse one that could never be restored. */
-	if (m->pos - m->begin + len > ctm_image_buf_share(m->image)) {
-		strscpy(m->why, "this node would have no room to restore the image",
-			CTM_REASON_MAX);
-		return -ENOSPC;
-	}
 	for (; len; data += n, len -= n) {
 		n = fatal_signal_pending(current) ? -EINTR :
 		    kernel_write(m->file, data, len, &m->pos);
@@ -125,6 +123,26 @@ static int append_checksum(struct checkpoint_ctx *m)
 	return err;
 }
 
+/*
+ * A restore holds the records in memory, without the pages and usually without the contents of
+ * mapped files. Refuse an image that could never be restored.
+ */
+static int count_held(struct checkpoint_ctx *m, const struct ctm_rec *rec, u32 len)
+{
+	const struct ctm_rec_file *file = (const void *)(rec + 1);
+
+	if (rec->type != CTM_REC_FILEDATA)
+		m->in_mapped = rec->type == CTM_REC_FILE && file->kind == CTM_FILE_MAPPED;
+	if (!m->in_mapped)
+		m->held += len;
+	if (m->held <= ctm_image_buf_share(m->image))
+		return 0;
+	strscpy(m->why,
+		"this node would have no room to restore its shared memory and removed files",
+		CTM_REASON_MAX);
+	return -ENOSPC;
+}
+
 static int file_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 {
 	struct checkpoint_ctx *m = container_of(s, struct checkpoint_ctx, sink);
@@ -137,7 +155,7 @@ static int file_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 		return err;
 	}
 	m->sum = (struct ctm_checkpoint_sum){ .length = len, .sum = xxh64(rec, len, 0) };
-	err = write_all(m, rec, len);
+	err = count_held(m, rec, len) ?: write_all(m, rec, len);
 	return err || rec->type == CTM_REC_PAGES ? err : append_checksum(m);
 }
 
@@ -396,8 +414,11 @@ static int make_image(struct checkpoint_ctx *m)
 	if (err == -EDQUOT)
 		strscpy(m->why, "the user has too many images in memory on this node",
 			CTM_REASON_MAX);
-	if (!err)
+	if (!err) {
+		c->keep_max = m->file ? KEEP_MAX :
+			      min_t(u64, KEEP_MAX, ctm_image_buf_share(m->image) / KEEP_PART);
 		err = check_dumpable(m);
+	}
 	if (!err)
 		err = collect_idents(m);
 	if (!err)
@@ -550,6 +571,7 @@ struct ctm_image_file *ctm_image_file_new(void)
 	if (!s)
 		return ERR_PTR(-ENOMEM);
 	mutex_init(&s->lock);
+	ctm_feed_init(&s->feed);
 	xa_init(&s->paths);
 	return s;
 }

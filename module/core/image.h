@@ -453,6 +453,14 @@ enum ctm_file_kind {
 #define CTM_SOCKET_RESET	8u	/* likewise: the other end was closed with unread data */
 #define CTM_MEMFD_FILE		2	/* a value of u[1] for CTM_FILE_MEMFD */
 
+/*
+ * In a checkpoint, u[4] of a regular PATH or MAPPED file may be one of these. size is then the
+ * size of the file, and u[2] its modification time in ns, or 0. The restorer ignores all that;
+ * "continuumctl restore" acts on it.
+ */
+#define CTM_SAVED_WRITTEN	1	/* a PATH that is open for writing */
+#define CTM_SAVED_CONTENTS	2	/* a MAPPED file whose contents follow in FILEDATA */
+
 /* FILE: an open file description, shared by the FDs that refer to it. See enum ctm_file_kind. */
 struct ctm_rec_file {
 	__u32 id;		/* 1, 2, ... in stream order, without gaps */

@@ -20,6 +20,7 @@
 
 #include "base/strerror.h"
 #include "compat/compat.h"
+#include "core/rwire.h"
 #include "dump/internal.h"
 #include "process/recall.h"
 #include "remote/file.h"
@@ -66,12 +67,44 @@ static void refuse_file(struct ctm_open *o, const char *why)
 	strscpy(o->refused, why, sizeof(o->refused));
 }
 
+/* The descriptor may be inherited from another user, or the file's mode may have changed. */
+static bool may_reopen(struct ctm_files *t, const struct file *f)
+{
+	int mask = (f->f_mode & FMODE_READ ? MAY_READ : 0) |
+		   (f->f_mode & FMODE_WRITE ? MAY_WRITE : 0);
+	struct ctm_tgroup *m;
+
+	if (is_user_fs(f) || file_inode(f)->i_sb->s_magic == PROC_SUPER_MAGIC)
+		return true;
+	ctm_each_tgroup(m, t->tree)
+		if (ctm_task_may(m->leader, file_user_path(f), mask))
+			return true;
+	return false;
+}
+
 /* A checkpoint reopens whatever is at the path later. The file offset is no longer shared. */
 static void classify_for_checkpoint(struct ctm_files *t, struct ctm_open *o)
 {
+	if (!may_reopen(t, o->file)) {
+		ctm_open_as_stream(t, o, "a file that its user may not open again");
+		return;
+	}
 	if (t->c)
 		o->ident = ctm_ident_have(t->c, file_user_path(o->file));
 	o->kind = CTM_FILE_PATH;
+}
+
+/* A regular file that stays at home is recorded by its path, which needs no handle. */
+static void classify_remote_for_checkpoint(struct ctm_files *t, struct ctm_open *o)
+{
+	struct ctm_rw_state state;
+
+	if (!ctm_rfile_describe(o->file, &state, NULL))
+		ctm_open_as_stream(t, o, "a file that is at its home");
+	else if (le32_to_cpu(state.flags) & CTM_RW_HAS_LOCKS)
+		refuse_file(o, "holds a lock at its home (migrate it home first)");
+	else
+		o->handle = 0;
 }
 
 /* Return false if the file was opened after the OFFER, so the destination was not asked. */
@@ -368,7 +401,7 @@ static void classify_one(struct ctm_files *t, struct ctm_open *o)
 	if (o->handle) {
 		o->kind = CTM_FILE_HOME;
 		if (t->checkpoint)
-			ctm_open_as_stream(t, o, "a file that is at its home");
+			classify_remote_for_checkpoint(t, o);
 		else if (ctm_rfile_lost(o->file))
 			refuse_file(o, "an open file that was lost when its home rebooted");
 		return;

@@ -15,6 +15,7 @@
 
 #include "base/strerror.h"
 #include "compat/compat.h"
+#include "core/rwire.h"
 #include "dump/internal.h"
 #include "remote/file.h"
 #include "remote/sock.h"
@@ -153,13 +154,82 @@ static int fill_local_copy(const struct ctm_open *o, struct ctm_rec_file *r)
 	return 0;
 }
 
+/* ---- what only a checkpoint records ---- */
+
+static int fill_saved(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r, u64 how)
+{
+	struct kstat st;
+	int err = vfs_getattr(file_user_path(o->file), &st, STATX_SIZE | STATX_MTIME,
+			      ctm_in_view(o->file) ? AT_STATX_FORCE_SYNC :
+			      ctm_fs_users(file_inode(o->file)->i_sb) ? AT_STATX_DONT_SYNC :
+			      AT_STATX_SYNC_AS_STAT);
+
+	if (err)
+		return ctm_fail(c, err, "%pD: cannot get its size: %s", o->file,
+				ctm_error_string(err));
+	r->mode = st.mode;
+	r->size = st.size;
+	r->u[2] = timespec64_to_ns(&st.mtime);
+	r->u[4] = how;
+	return 0;
+}
+
+/* A program that may only be executed is mapped through a readable file, so check the right. */
+static bool keeps_contents(struct ctm_dump *c, const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+
+	if (i_size_read(inode) > c->keep_max)
+		return false;
+	if (!ctm_in_view(f))
+		return ctm_task_may(c->leader, file_user_path(f), MAY_READ);
+	/* Home decides. Do not try what it would probably refuse. */
+	return inode->i_mode & (uid_eq(inode->i_uid, task_uid(c->leader)) ? 0400 : 0004);
+}
+
+/* Record a file that stays at home by its path there. Otherwise it remains a standard stream. */
+static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	struct ctm_rw_state state;
+
+	if (!ctm_rfile_describe(o->file, &state, r->path))
+		return o->handle ? 0 : ctm_fail(c, -ESTALE, "fd %d: its home has lost it", o->fd);
+	r->kind = CTM_FILE_PATH;
+	r->handle = 0;
+	r->path_len = strlen(r->path);
+	r->pos = le64_to_cpu(state.pos);
+	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE) {
+		r->size = le64_to_cpu(state.size);
+		r->u[4] = CTM_SAVED_WRITTEN;
+	}
+	return 0;
+}
+
+static int fill_checkpoint(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	const struct inode *inode = file_inode(o->file);
+
+	if (o->kind == CTM_FILE_HOME)
+		return fill_remote(c, o, r);
+	if (!S_ISREG(inode->i_mode) || inode->i_sb->s_iflags & SB_I_NOEXEC)	/* as in /proc */
+		return 0;
+	if (o->kind == CTM_FILE_PATH && o->file->f_mode & FMODE_WRITE)
+		return fill_saved(c, o, r, CTM_SAVED_WRITTEN);
+	if (o->kind == CTM_FILE_MAPPED && keeps_contents(c, o->file))
+		return fill_saved(c, o, r, CTM_SAVED_CONTENTS);
+	return 0;
+}
+
+/* ---- the records ---- */
+
 static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 {
 	struct ctm_rec_file *r = c->buf + sizeof(struct ctm_rec);
 	const char *name = NULL;
+	bool contents;
 	int err;
 
-	if (o->kind == CTM_FILE_HOME && !o->handle) {
+	if (o->kind == CTM_FILE_HOME && !o->handle && !c->checkpoint) {
 		err = ctm_rfile_export(c->p, o->file, &o->handle);
 		if (err)
 			return ctm_fail(c, err, "fd %d: cannot be kept at home: %s", o->fd,
@@ -198,14 +268,18 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 		}
 	}
 	err = fill_kind(c, o, r, &name);
+	if (!err && c->checkpoint)
+		err = fill_checkpoint(c, o, r);
 	if (err)
 		return err;
 	if (name) {
 		r->path_len = strlen(name);
 		memcpy(r->path, name, r->path_len);
 	}
+	contents = o->segment || (o->kind == CTM_FILE_MEMFD && o->peer == o->id) ||
+		   (o->kind == CTM_FILE_MAPPED && r->u[4] == CTM_SAVED_CONTENTS);
 	err = ctm_put_buf(c, CTM_REC_FILE, sizeof(*r) + r->path_len);
-	if (!err && (o->segment || (o->kind == CTM_FILE_MEMFD && o->peer == o->id)))
+	if (!err && contents)
 		err = ctm_shmem_data(c, o);
 	return err;
 }
@@ -251,7 +325,8 @@ static int put_files(struct ctm_dump *c, struct ctm_files *t)
 	unsigned int i;
 	int err = scratch ? 0 : -ENOMEM;
 
-	if (!err && !t->checkpoint && !ctm_rfiles_delivered(c->p, DELIVER_MS))
+	/* A checkpoint needs the sizes of the files at home, so their output has to be there. */
+	if (!err && !ctm_rfiles_delivered(c->p, DELIVER_MS))
 		err = ctm_fail(c, -EBUSY,
 			       "its home does not have all of its output yet; try again when home is back");
 	flush_remote_socks(c, t);

@@ -168,6 +168,16 @@ static u32 stop_signal(struct signal_struct *sig)
 	return sig->group_exit_code & 0x7f ? : SIGSTOP;
 }
 
+static bool is_mapped(const struct ctm_areas *as, const struct file *f)
+{
+	const struct ctm_area *a;
+
+	for (a = as->a; a < as->a + as->n; a++)
+		if (a->file && path_equal(file_user_path(a->file), file_user_path(f)))
+			return true;
+	return false;
+}
+
 /*
  * Store the executable's path if the destination has that file, or sees it in the view. A second
  * slash in front means that the host's own copy is the same. Returns the length, or 0.
@@ -182,7 +192,8 @@ static u32 put_exe(struct ctm_dump *c, char *buf, char *scratch)
 
 	if (!exe)
 		return 0;
-	if (!view || !ctm_in_view(exe))
+	/* The restore of a checkpoint refuses an executable that is not mapped. */
+	if (c->checkpoint ? is_mapped(&ctm_present(c)->areas, exe) : !view || !ctm_in_view(exe))
 		id = ctm_ident_have(c, file_user_path(exe));
 	if (view && ctm_in_view(exe)) {
 		u32 removed = 0;

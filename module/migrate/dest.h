@@ -122,6 +122,7 @@ void ctm_mig_dst_close(struct ctm_mig_dst *l);
  * @files: the home node's description of the files that stay there, or NULL
  * @id: set by ctm_restore_batch_open(), otherwise 0
  * @list: entry in the list of open batches
+ * @read_pages: supplies the page data if @image lacks it; otherwise NULL
  * @restore: this is the restore of a checkpoint, which is handled as a batch of one
  * @no_usage: with @restore, ignore the USAGE records, which may be forged
  * @epoch: with @restore, the process gets the epoch after this one
@@ -141,6 +142,7 @@ struct ctm_restore_batch {
 	const struct ctm_rfiles_known *files;
 	u64 id;
 	struct list_head list;
+	int (*read_pages)(const struct ctm_restore_batch *o, struct iov_iter *to);
 	bool restore;
 	bool no_usage;
 	u32 epoch;

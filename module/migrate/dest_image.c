@@ -614,6 +614,8 @@ static int receive_pages(struct ctm_mig_dst *l, struct iov_iter *to)
 {
 	if (l->copy_of)
 		return copy_member(l, to);
+	if (l->order && l->order->read_pages)
+		return l->order->read_pages(l->order, to);
 	return l->order ? ctm_image_buf_read_iter(l->order->image, &l->image_at, to) :
 	       ctm_conn_recv_iter(l->conn, to);
 }

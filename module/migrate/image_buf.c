@@ -168,6 +168,11 @@ int ctm_image_buf_bytes(struct ctm_image_buf *s, const void *data, size_t len)
 	return ctm_image_buf_append(s, data, len);
 }
 
+void ctm_image_buf_skip(struct ctm_image_buf *s)
+{
+	s->due = 0;
+}
+
 u64 ctm_image_buf_len(const struct ctm_image_buf *s)
 {
 	return s->len;

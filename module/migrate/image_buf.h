@@ -49,6 +49,12 @@ int ctm_image_buf_record(struct ctm_image_buf *s, const struct ctm_rec *rec, u32
 int ctm_image_buf_bytes(struct ctm_image_buf *s, const void *data, size_t len);
 
 /**
+ * ctm_image_buf_skip() - leave out the page data that the last record announced
+ * @s: the buffer; its reader has to get the data elsewhere
+ */
+void ctm_image_buf_skip(struct ctm_image_buf *s);
+
+/**
  * ctm_image_buf_append() - append raw bytes without validation
  * @s: the buffer; if it is filled this way, it never counts as a complete image
  * @data: the data

@@ -82,6 +82,16 @@ u64 ctm_rfile_handle(struct file *f);
  * Return: True if all calls on @f fail, and no other node could take it over.
  */
 bool ctm_rfile_lost(struct file *f);
+struct ctm_rw_state;
+/**
+ * ctm_rfile_describe() - get what home has last reported about a remote regular file
+ * @f: any open file
+ * @state: receives its position and size
+ * @path: receives its path at home, of up to CTM_RW_PATH_MAX bytes; may be NULL
+ *
+ * Return: False if @f is no such file, or if home has not described it.
+ */
+bool ctm_rfile_describe(struct file *f, struct ctm_rw_state *state, char *path);
 /**
  * ctm_rfiles_delivered() - check that home needs nothing more from this host
  * @p: process that is frozen or has exited

@@ -176,6 +176,24 @@ static struct ctm_rkept *find_kept(struct ctm_rhost *host, __le64 handle)
 	return NULL;
 }
 
+bool ctm_rfile_describe(struct file *f, struct ctm_rw_state *state, char *path)
+{
+	struct ctm_rkept *k;
+	struct ctm_rnode *n;
+
+	if (!ctm_rfile_handle(f) || !S_ISREG(ctm_home_type(f)) || ctm_rfile_lost(f))
+		return false;
+	n = ctm_rnode_of(f);
+	spin_lock(&n->host->lock);
+	k = find_kept(n->host, cpu_to_le64(n->handle));
+	if (k)
+		*state = k->file.state;
+	if (k && path)
+		memcpy(path, k->path, k->len - sizeof(k->file));
+	spin_unlock(&n->host->lock);
+	return k;
+}
+
 static void drop_kept(struct ctm_rhost *host, struct ctm_rkept *k)
 {
 	if (!k)

@@ -129,6 +129,8 @@ void files_data(struct restore *r, const struct ctm_rec_filedata *rec)
 	case CTM_FILE_SEGMENT:
 		sysv_data(r, f->peer, rec);
 		break;
+	case CTM_FILE_MAPPED:		/* a checkpoint's copy of a file that is still there */
+		break;
 	default:
 		restore_fail(r, EBADMSG, "file %u: contents for kind %u", rec->id, f->kind);
 	}
