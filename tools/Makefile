@@ -25,7 +25,7 @@ endif
 
 lib := libcontinuum blocks gpid netlink cluster names address text base64
 # checkpoints; what is in an image is judged by the module's own judge
-image := imagefile imageblocks
+image := imagefile imageblocks imagezstd
 # linked into both continuumd and continuumctl
 common := config key deputy deputy_signals deputy_threads descriptors kept_file message reboot tty
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
@@ -34,6 +34,7 @@ continuumd += database record park calls lsm trial
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
+commands += saved_files
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source launch libexec suggest
 commands += logs migrate
@@ -114,10 +115,10 @@ monitor-objects := $(O)/obj/continuumctl/cmd/top.o $(O)/obj/continuumctl/cmd/tra
 
 $(O)/continuumctl: $(filter-out $(monitor-objects),$(continuumctl-objects)) \
 		   $(O)/obj/continuumctl/cmd/monitor.o $(O)/libcontinuum.a | $(O)/monitor
-	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lzstd
 
 $(O)/monitor: $(continuumctl-objects) $(O)/libcontinuum.a
-	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lncursesw $(trace-libs)
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lzstd -lncursesw $(trace-libs)
 
 $(O)/continuum-sh: | $(O)/continuumctl
 	@ln -sf continuumctl $@

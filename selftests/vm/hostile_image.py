@@ -5,6 +5,7 @@
 # that are right. The format: tools/lib/imagefile.h, module/core/image.h.
 
 import struct
+import subprocess
 import sys
 
 M = (1 << 64) - 1
@@ -145,10 +146,11 @@ def map_low_page(image):
 def name_exe(image, path=b"/etc/passwd", mapped=True):
     task = image.of(TASK)[0]
     for payload in image.of(FILE):
-        if mapped and payload[120:] == task[48 + get(task, "I", 28):]:
+        if mapped and payload[120:] == task[56 + get(task, "I", 28):]:
+            put(payload, "Q", 72, 0)    # or continuumctl would use the saved contents instead
             put(payload, "I", 116, len(path))
             payload[120:] = path
-    task[48 + get(task, "I", 28):] = path
+    task[56 + get(task, "I", 28):] = path
     put(task, "I", 32, len(path))
 
 
@@ -213,8 +215,7 @@ HOWS = {
     "gpid": lambda i: put(i.of(HEAD)[0], "Q", 16, get(i.of(HEAD)[0], "Q", 16) + 1),
 }
 
-with open(sys.argv[1], "rb") as f:
-    image = Image(f.read())
+image = Image(subprocess.check_output(["zstd", "-qdcf", sys.argv[1]]))
 HOWS[sys.argv[3]](image)
 with open(sys.argv[2], "wb") as f:
     f.write(image.bytes())

@@ -385,7 +385,7 @@ static int exit_status(struct session *s)
 	if (continuum_wait(s->deputy->device, s->deputy->gpid, CTM_WAIT_NOHANG, &record))
 		return s->have_status ? deputy_status(s->status) : FAILED;
 	text = end_text(record.end);
-	if (text)
+	if (text && !(record.end == CTM_END_DESTROYED && s->deputy->may_destroy))
 		fprintf(stderr, "continuumctl: the process ended: %s\n", text);
 	return record.end == CTM_END_HOST_LOST ? FAILED : deputy_status(record.status);
 }

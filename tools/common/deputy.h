@@ -9,6 +9,7 @@
 #ifndef COMMON_DEPUTY_H
 #define COMMON_DEPUTY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct tty;
@@ -18,6 +19,7 @@ struct deputy {
 	int device;		/* /dev/continuum, bound by CTM_IOC_DEPUTY, O_NONBLOCK */
 	uint64_t gpid;		/* 0 if detached; signals are then not forwarded */
 	struct tty *tty;	/* NULL: the process has no terminal */
+	bool may_destroy;	/* the caller destroys the process itself, so that is no news */
 };
 
 /* Block the forwarded signals until deputy_run() reads them.  New threads inherit the mask. */

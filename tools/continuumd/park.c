@@ -84,10 +84,11 @@ static int start_worker(void)
 }
 
 /* Run continuumctl, preferably the one that belongs to this program.  It logs its own errors. */
-static bool run_ctl(const char *command, const char *first, const char *second)
+static bool run_ctl(const char *command, const char *first, const char *second, const char *third)
 {
 	char path[PATH_MAX] = "", *const arguments[] = {
-		(char *)"continuumctl", (char *)command, (char *)first, (char *)second, NULL,
+		(char *)"continuumctl", (char *)command, (char *)first, (char *)second,
+		(char *)third, NULL,
 	};
 	pid_t pid = fork();
 	int status;
@@ -218,7 +219,7 @@ static void park_one(const struct config *config, int device, const struct ctm_i
 	stopped = !continuum_suspend(device, p->gpid, reason);
 	if (stopped)
 		save_files(device, p);
-	if (stopped && run_ctl("checkpoint", name, path) &&
+	if (stopped && run_ctl("checkpoint", name, path, NULL) &&
 	    !record_act(device, CTM_HOME_PARK, p->gpid)) {
 		log_info("process %s is saved to disk; the next start restores it", name);
 		return;
@@ -291,14 +292,15 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 	}
 	if (parked)
 		restore_files(gpid, name);
-	if (parked && run_ctl("restore", "-d", kept)) {
+	/* The process has not run since, so what its logs have gained is the output of others. */
+	if (parked && run_ctl("restore", "-d", kept, "--keep-output")) {
 		if (suspended)
 			continuum_suspend(device, gpid, reason);
 		unlink(kept);
 		log_info("process %s is restored", name);
 		return;
 	}
-	log_error("process %s is not restored%s.  Its checkpoint is kept: continuumctl restore -d %s", name,
+	log_error("process %s is not restored%s.  Its checkpoint is kept: continuumctl restore -d --keep-output %s", name,
 		  parked ? "" : ", because it is not on record as saved", kept);
 	if (parked && chown(kept, info.uid, (gid_t)-1))
 		log_error("%s: %s", kept, strerror(errno));

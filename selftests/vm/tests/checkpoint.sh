@@ -136,7 +136,7 @@ test_restored_terminal() {
 	refused n1 'has a terminal' "$IMAGE" || return
 	(sleep 4; touch "$(here "$SHARED/tty.$count.stop")") &
 	on_terminal "$ctl" restore "$IMAGE" >"$work/tty.second" || { cat "$work/tty.second"; return 1; }
-	grep -q '^PASS' "$work/tty.second" && return
+	grep -qE '^(\^@)?PASS' "$work/tty.second" && return		# as above
 	cat "$(here "$SHARED/tty.$count.first")" "$work/tty.second"
 	return 1
 }
@@ -247,6 +247,12 @@ test_image_spoilt() {
 
 	start counter && keep && put_down || return
 	chmod 644 "$(here "$IMAGE")"
+	spoil "$bad" 'f[len(f) // 2] ^= 1' && refused n1 'damaged' "$bad" || return
+	spoil "$bad" 'f[-12] ^= 1' && refused n1 'damaged|cut short|extra data' "$bad" || return
+	spoil "$bad" 'del f[-100:]' && refused n1 'cut short' "$bad" || return
+	spoil "$bad" 'f += b"x"' && refused n1 'extra data at the end' "$bad" || return
+	# The plain file is a checkpoint too.
+	zstd -qdc "$(here "$IMAGE")" >"$work/plain" && cat "$work/plain" >"$(here "$IMAGE")" || return
 	spoil "$bad" 'f[600] ^= 1' && refused n1 'record 0 is damaged' "$bad" || return
 	spoil "$bad" 'f[len(f) // 2] ^= 1' && refused n1 'damaged' "$bad" || return
 	spoil "$bad" 'del f[-100:]' && refused n1 'cut short' "$bad" || return
@@ -301,19 +307,19 @@ test_restored_user() {
 	stop
 }
 
-# A restore is refused if the executable has changed or is gone.
+# The process keeps its executable if that is replaced or gone, also in the next checkpoint.
 test_restored_other_program() {
 	local program=$SHARED/program.$count
 
 	cp "$bin/counter" "$(here "$program")" && chmod 755 "$(here "$program")"
 	GPID=$(as n1 "$ctl" run -d -- "$program" "$SHARED/other.$count.stop") || return
 	poll 60 logged '^ready' || { echo "it does not become ready"; return 1; }
-	keep && put_down || return
-	touch "$(here "$program")"
-	refused n1 "$program: .*another file here|another file here" "$IMAGE" || return
-	[ "$(state)" = ended ] || { echo "the record: $(state)"; return 1; }
-	rm "$(here "$program")"
-	refused n1 'No such file' "$IMAGE" && nothing_left
+	keep && put_down && on n1 cp --remove-destination /bin/false "$program" || return
+	bring_back n1 && grep "$program is another file now" "$work/restore" && put_down || return
+	on n1 rm "$program" && bring_back n1 && grep "$program is gone" "$work/restore" || return
+	keep b && put_down && bring_back n1 && move n2 || return
+	touch "$(here "$SHARED/other.$count.stop")"
+	as n1 "$ctl" wait "$GPID" && logged '^PASS$'
 }
 
 test_image_shown() {
@@ -410,9 +416,12 @@ test_restored_filters() {
 	refused n1 "seccomp filter without no_new_privs" "$bad" && bring_back n1 && stop
 }
 
-# An image larger than a user's share, an eighth of memory, is refused: it could not be restored.
+# A restore holds removed files in memory, where a user's share is an eighth. More is refused.
 test_checkpoint_too_large() {
-	start ballast "$(on n1 awk '/^MemTotal/ { print int($2 / 1024 / 7) }' /proc/meminfo)" || return
+	local mib file=/tmp/large.$count
+
+	mib=$(on n1 awk '/^MemTotal/ { print int($2 / 1024 / 7) }' /proc/meminfo) &&
+		start_after "yes | head -c ${mib}M >$file; exec 3<$file; rm $file" || return
 	fails as n1 "$ctl" checkpoint "$GPID" /tmp/too-large 2>"$work/said" && grep "no room" "$work/said" ||
 		{ cat "$work/said"; return 1; }
 	! on n1 ls -A /tmp | grep too-large && stop
@@ -455,6 +464,6 @@ checkpoint_tests() {
 	add -                "restore refuses a spoilt image" test_image_spoilt
 	add gate,debug       "restore refuses a hostile image" test_image_hostile
 	add -                "restore refuses another user's" test_restored_user
-	add -                "restore refuses another program" test_restored_other_program
+	add -                "restored with its old program" test_restored_other_program
 	add -                "image shows it" test_image_shown
 }

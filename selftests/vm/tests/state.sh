@@ -41,7 +41,7 @@ test_pool() {
 
 test_pool_image() {
 	start exact pool=16 && keep || return
-	(($(stat -c %s "$(here "$IMAGE")") < 24 << 20)) || { ls -l "$(here "$IMAGE")"; return 1; }
+	(($(zstd -qdc "$(here "$IMAGE")" | wc -c) < 24 << 20)) || { ls -l "$(here "$IMAGE")"; return 1; }
 	put_down && bring_back n1 && stop
 }
 

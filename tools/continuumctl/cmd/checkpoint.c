@@ -21,6 +21,7 @@
 #include "continuumctl/util/output.h"
 #include "lib/imageblocks.h"
 #include "image_info.h"
+#include "saved_files.h"
 
 /* Install a cleanup handler for the terminating signals that are not ignored. */
 static void catch_fatal_signals(void (*handler)(int))
@@ -93,23 +94,27 @@ static int kill_held(uint64_t gpid, const char *name)
 
 /* ---- atomic file creation ---- */
 
-/* The temporary file next to the target. It is global because a signal handler removes it. */
-static char unfinished[PATH_MAX];
+/*
+ * The temporary files next to the target: the dump, and its compressed copy. They are global
+ * because a signal handler removes them.
+ */
+static char dumped[PATH_MAX], unfinished[PATH_MAX];
 
 static void remove_unfinished(int sig)
 {
+	unlink(dumped);
 	unlink(unfinished);
 	release_and_die(sig);
 }
 
 /* Return: a descriptor or -errno */
-static int file_create(const char *path)
+static int file_create(const char *path, char temporary[PATH_MAX])
 {
 	int fd;
 
-	if (snprintf(unfinished, sizeof(unfinished), "%s.XXXXXX", path) >= (int)sizeof(unfinished))
+	if (snprintf(temporary, PATH_MAX, "%s.XXXXXX", path) >= PATH_MAX)
 		return -ENAMETOOLONG;
-	fd = mkostemp(unfinished, O_CLOEXEC);
+	fd = mkostemp(temporary, O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
 	catch_fatal_signals(remove_unfinished);
@@ -296,25 +301,41 @@ static bool is_file_error(int error, const struct ctm_checkpoint *c)
 	return !c->reason[0] && (error == -ENOSPC || error == -EDQUOT || error == -EFBIG || error == -EIO);
 }
 
+/* The process runs again by now, so compressing adds nothing to its pause. */
+static int compress_to(struct image_file *plain, const char *path)
+{
+	int fd = file_create(path, unfinished);
+	struct image_file packed;
+
+	if (fd < 0)
+		return fd;
+	image_file_init(&packed, fd);
+	return file_finish(fd, path, image_zstd_pack(plain, &packed.place));
+}
+
 static int save_file(int device, uint64_t gpid, const char *name, const char *path, struct ctm_checkpoint *c)
 {
 	const char *why = irreplaceable(path);
 	struct image_file file;
-	int fd, error;
+	int fd, error, status;
 
 	if (why)
 		return fail(-EEXIST, "%s: %s", path, why);
-	fd = file_create(path);
+	fd = file_create(path, dumped);
 	if (fd < 0)
 		return fail(fd, "%s: %s", path, strerror(-fd));
 	image_file_init(&file, fd);
 	error = dump(device, gpid, fd, c);
 	if (error && !is_file_error(error, c)) {
-		file_finish(fd, path, error);
-		return fail(error, "%s: %s", name, process_cause(error, c->reason));
+		status = fail(error, "%s: %s", name, process_cause(error, c->reason));
+	} else {
+		error = error ?: copy_image(device, &file.place, c) ?:
+			saved_files_sync(&file.place) ?: compress_to(&file, path);
+		status = error ? fail(error, "%s: %s", path, place_cause(&file.place, error)) : DONE;
 	}
-	error = file_finish(fd, path, error ? error : copy_image(device, &file.place, c));
-	return error ? fail(error, "%s: %s", path, place_cause(&file.place, error)) : DONE;
+	close(fd);
+	unlink(dumped);
+	return status;
 }
 
 /* ---- storing in blocks, all or nothing ---- */

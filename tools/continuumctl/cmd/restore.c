@@ -2,13 +2,14 @@
 /*
  * continuumctl restore.
  *
- * The checkpoint is read twice. The first pass validates all of it, and the second pass sends it
- * to the kernel.
+ * The checkpoint is read three times. The first pass validates all of it, and the second sends its
+ * records to the kernel. The third sends the pages while the process is being restored.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <pthread.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,17 +24,24 @@
 #include "continuumctl/util/image_source.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
+#include "restore.h"
 
 /* Like fail(), but evaluates to RUN_FAILED, since the other statuses belong to the process. */
 #define failed(error, ...)	(fail(error, __VA_ARGS__), RUN_FAILED)
 
-#define NO_FD	UINT32_MAX
+#define NO_FD		UINT32_MAX
+#define ENDING_MS	10000
+#define POLL_MS		100
 
 /* The state of the restore command. */
 struct restoring {
 	const char *path;		/* the file, or the name of the index block */
 	bool as_new, detach, json;
 	bool force;
+	enum later_output output;
+	void (*started)(struct deputy *deputy);	/* only for a batch job */
+	struct saved_files saved;
+	bool reported;			/* the error has been printed */
 	struct image_source source;
 	void *buffer;
 	char log_dir[PATH_MAX];
@@ -48,7 +56,7 @@ struct restoring {
 
 static int bad_file(struct restoring *r, int error)
 {
-	return failed(error, "%s: %s", r->path, r->source.reader.why);
+	return r->reported ? RUN_FAILED : failed(error, "%s: %s", r->path, r->source.reader.why);
 }
 
 /* ---- first pass: validation ---- */
@@ -75,6 +83,10 @@ static int scan_image(struct restoring *r)
 		long pages;
 
 		scan_record(r, r->buffer);
+		more = saved_files_scan(&r->saved, r->buffer);
+		r->reported = more;
+		if (more)
+			return more;
 		pages = image_pages(&r->source.reader, r->buffer);
 		if (pages < 0)
 			return (int)pages;
@@ -94,37 +106,51 @@ static void redirect_log(struct restoring *r, struct ctm_rec *rec)
 	if (f->kind != CTM_FILE_PATH || fd >= CTM_STREAMS || f->path_len <= length ||
 	    memcmp(f->path, r->log_dir, length) || f->path[length] != '/')
 		return;
+	if (!r->detach || r->call.gpid != r->source.reader.head.gpid)
+		saved_files_forget(&r->saved, f->id);
 	f->kind = CTM_FILE_HOME;
 	f->handle = CTM_STREAM(fd);
 	f->mode = S_IFREG;
-	f->ino = f->isize = f->mtime_ns = 0;
+	f->ino = f->isize = f->mtime_ns = f->size = f->u[2] = f->u[4] = 0;
 	f->path_len = 0;
 	rec->len = sizeof(*f);
 }
 
 /* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
-static int send_image(struct restoring *r)
+static int send_records(struct restoring *r)
 {
 	struct ctm_rec *rec = r->buffer;
 	int more, error;
 
 	image_rewind(&r->source.reader);
 	while ((more = image_next(&r->source.reader, rec)) > 0) {
-		long pages;
+		int sends = saved_files_edit(&r->saved, rec);
 
+		r->reported = sends < 0;
+		if (sends < 0)
+			return sends;
 		if (rec->type == CTM_REC_FILE)
 			redirect_log(r, rec);
-		error = write_full(r->device, rec, sizeof(*rec) + rec->len);
-		if (error)
-			return error;
-		pages = image_pages(&r->source.reader, r->buffer);
-		if (pages < 0)
-			return (int)pages;
-		error = write_full(r->device, r->buffer, (size_t)pages);
+		error = sends ? write_full(r->device, rec, sizeof(*rec) + rec->len) : 0;
 		if (error)
 			return error;
 	}
 	return more;
+}
+
+/* A thread. After an error the restore fails, because it lacks pages. */
+static void *send_pages(void *argument)
+{
+	struct restoring *r = argument;
+	long length = 0;
+
+	image_rewind(&r->source.reader);
+	while (length >= 0 && image_next(&r->source.reader, r->buffer) > 0) {
+		length = image_pages(&r->source.reader, r->buffer);
+		if (length > 0 && write_full(r->device, r->buffer, (size_t)length))
+			break;
+	}
+	return NULL;
 }
 
 static const char *describe_error(int error, const char *reason)
@@ -132,23 +158,39 @@ static const char *describe_error(int error, const char *reason)
 	return error == -EEXIST && !reason[0] ? "the process is still running" : process_cause(error, reason);
 }
 
-static int begin_restore(struct restoring *r)
+static int call_begin(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
-	int error;
 
 	r->call = (struct ctm_restore){
-		.flags = CTM_RESTORE_BEGIN | (r->as_new ? CTM_RESTORE_AS_NEW : 0),
+		.flags = CTM_RESTORE_BEGIN | CTM_RESTORE_PAGES_LAST |
+			 (r->as_new ? CTM_RESTORE_AS_NEW : 0),
 		.gpid = head->gpid, .abi_len = head->abi_len,
 	};
 	r->call.flags |= r->force ? CTM_RESTORE_FORCE : 0;
 	memcpy(r->call.abi, head->abi, sizeof(r->call.abi));
-	error = continuum_restore(r->device, &r->call);
+	return continuum_restore(r->device, &r->call);
+}
+
+static int begin_restore(struct restoring *r)
+{
+	const struct image_head *head = &r->source.reader.head;
+	int error = call_begin(r);
+
+	/* The lock of a batch job shows that its last run is over, or is just being ended. */
+	for (int i = 0; r->started && error == -EEXIST && i < ENDING_MS / POLL_MS; i++) {
+		usleep(POLL_MS * 1000);
+		error = call_begin(r);
+	}
+	if (r->started && error == -EHOSTUNREACH) {
+		r->as_new = true;
+		error = call_begin(r);
+	}
 	if (!error)
 		return DONE;
 	return failed(error, "%s.%u: %s%s", head->home, CTM_GPID_SEQ(head->gpid),
 		      describe_error(error, r->call.reason),
-		      error == -EEXIST || error == -EHOSTUNREACH ?
+		      !r->started && (error == -EEXIST || error == -EHOSTUNREACH) ?
 		      " (use --as-new to restore it under a new GPID)" : "");
 }
 
@@ -170,6 +212,32 @@ static int commit_restore(struct restoring *r)
 	if (null > STDERR_FILENO)
 		close(null);
 	return error ? failed(error, "%s: %s", r->path, describe_error(error, c->reason)) : DONE;
+}
+
+static int commit_with_pages(struct restoring *r)
+{
+	pthread_t thread;
+	int status = pthread_create(&thread, NULL, send_pages, r);
+
+	if (status)
+		return failed(-status, "%s", strerror(status));
+	status = commit_restore(r);
+	pthread_join(thread, NULL);
+	return status && r->source.reader.why[0] ? bad_file(r, -EIO) : status;
+}
+
+/* A copy must not take away the output of an original that still runs. */
+static int cut_output(struct restoring *r)
+{
+	const struct image_head *head = &r->source.reader.head;
+	struct ctm_info info;
+
+	if (r->as_new && !r->started && r->output == OUTPUT_CUT &&
+	    !continuum_info(r->device, head->gpid, &info) && info.state != CTM_STATE_ENDED) {
+		fprintf(stderr, "continuumctl: the original still runs, so no output is cut back\n");
+		r->output = OUTPUT_KEEP;
+	}
+	return saved_files_cut(&r->saved, r->output) ? RUN_FAILED : DONE;
 }
 
 /* ---- continuumd's part in a detached restore ---- */
@@ -234,7 +302,10 @@ static int finish_restore(struct restoring *r, struct tty *tty)
 	static const int streams[] = { STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO };
 	struct deputy deputy = { .device = r->device, .gpid = r->call.gpid, .tty = tty };
 
-	report_new_gpid(r);
+	if (r->started)
+		r->started(&deputy);
+	else
+		report_new_gpid(r);
 	if (r->detach)
 		return finish_detached(r);
 	if (!tty)
@@ -275,16 +346,20 @@ static int restore(struct restoring *r)
 	status = begin_restore(r);
 	if (status)
 		return status;
-	error = send_image(r);
-	image_source_close(&r->source);		/* a foreground process may run for days */
-	if (error && r->source.reader.why[0])
+	if (saved_files_decide(&r->saved))
+		return RUN_FAILED;
+	error = send_records(r);
+	if (error && (r->reported || r->source.reader.why[0]))
 		return bad_file(r, error);
-	/* If the image was rejected, the next ioctl reports why, and no log is needed. */
-	status = error ? DONE : get_log(r);
+	if (error)		/* the image was rejected, and the ioctl reports why */
+		return commit_restore(r) ?: RUN_FAILED;
+	status = cut_output(r) ?: get_log(r);
 	if (status)
 		return status;
 	deputy_block_signals();
-	status = commit_restore(r);
+	status = commit_with_pages(r);
+	image_source_close(&r->source);		/* a foreground process may run for days */
+	saved_files_free(&r->saved);
 	return status ? status : finish_restore(r, r->terminal ? &tty : NULL);
 }
 
@@ -303,37 +378,56 @@ static int prepare_restore(struct restoring *r)
 	return DONE;
 }
 
+static int open_and_restore(struct restoring *r, bool in_blocks)
+{
+	int error, status = prepare_restore(r);
+
+	if (status)
+		return status;
+	error = image_source_open(&r->source, r->path, in_blocks);
+	status = error ? bad_file(r, error) : become_owner(r) ?: restore(r);
+	image_source_close(&r->source);
+	saved_files_free(&r->saved);
+	free(r->first_fd);
+	free(r->buffer);
+	return status;
+}
+
+int restore_batch_job(const char *path, enum later_output output,
+		      void (*started)(struct deputy *deputy))
+{
+	static struct restoring r = { .device = -1, .log = -1 };
+
+	r.path = path;
+	r.output = output;
+	r.started = started;
+	return open_and_restore(&r, false);
+}
+
 int command_restore(int argc, char **argv)
 {
 	static const struct option longs[] = {
 		{ "force", no_argument, NULL, 'F' },
 		{ "blocks", required_argument, NULL, 'b' },
 		{ "as-new", no_argument, NULL, 'n' },
+		{ "keep-output", no_argument, NULL, 'k' },
 		{ "detach", no_argument, NULL, 'd' },
 		{ 0 }
 	};
 	static struct restoring r = { .device = -1, .log = -1 };
 	const char *blocks = NULL;
-	int option, error, status;
+	int option, status;
 
 	while ((option = next_option(argc, argv, "dj", longs)) > 0) {
 		r.as_new |= option == 'n';
 		r.detach |= option == 'd';
 		r.force |= option == 'F';
 		r.json |= option == 'j';
+		r.output = option == 'k' ? OUTPUT_KEEP : r.output;
 		blocks = option == 'b' ? optarg : blocks;
 	}
 	status = option < 0 ? USAGE : image_source_argument(argc, argv, blocks, &r.path);
 	if (!status && r.json && !r.detach)
 		status = usage_error("-j requires -d: without it, standard output belongs to the process");
-	if (!status)
-		status = prepare_restore(&r);
-	if (status)
-		return status;
-	error = image_source_open(&r.source, r.path, blocks);
-	status = error ? bad_file(&r, error) : become_owner(&r) ?: restore(&r);
-	image_source_close(&r.source);
-	free(r.first_fd);
-	free(r.buffer);
-	return status;
+	return status ?: open_and_restore(&r, blocks);
 }

@@ -268,11 +268,13 @@ static int finish_ended(uint64_t gpid)
 	       deputy_status(record.status);
 }
 
-static int finish_deputy(uint64_t gpid, int device, struct tty *tty)
+static int finish_deputy(const struct run_options *opts, uint64_t gpid, int device, struct tty *tty)
 {
 	struct deputy deputy = { .device = device, .gpid = gpid, .tty = tty };
 
-	return deputy_run(&deputy);
+	if (opts->started)
+		opts->started(&deputy);
+	return device < 0 ? finish_ended(gpid) : deputy_run(&deputy);
 }
 
 int run_process(const struct run_options *opts, struct tty *tty, char **argv)
@@ -296,9 +298,7 @@ int run_process(const struct run_options *opts, struct tty *tty, char **argv)
 	if (opts->detach)
 		return finish_detached(opts, reply.gpid, &launch);
 	run_release(req.fds + 1, req.count - 1);
-	if (device < 0)
-		return finish_ended(reply.gpid);
-	return finish_deputy(reply.gpid, device, tty);
+	return finish_deputy(opts, reply.gpid, device, tty);
 }
 
 int command_run(int argc, char **argv)

@@ -23,6 +23,7 @@ enum {
 	USAGE		= 2,
 	NOT_FOUND	= 3,
 	DENIED		= 4,
+	CHECKPOINTED	= 85,	/* batch has saved its job: start it again */
 	RUN_FAILED	= 125,	/* Continuum itself failed, as in env(1) */
 	RUN_NOT_EXEC	= 126,	/* the command cannot be executed */
 	RUN_NOT_FOUND	= 127,	/* the command was not found */
@@ -253,6 +254,7 @@ int command_logs(int argc, char **argv);			/* logs.c */
 int command_checkpoint(int argc, char **argv);		/* checkpoint.c */
 int command_image(int argc, char **argv);
 int command_restore(int argc, char **argv);		/* restore.c */
+int command_batch(int argc, char **argv);		/* batch.c */
 int command_check(int argc, char **argv);		/* check.c */
 int command_put(int argc, char **argv);			/* blocks.c */
 int command_cat(int argc, char **argv);

@@ -18,11 +18,15 @@ static int set_error(struct image_source *k, int error, const char *why)
 
 static int open_file(struct image_source *k)
 {
+	struct image_place *place;
+	int error;
+
 	k->fd = open(k->name, O_RDONLY | O_CLOEXEC);
 	if (k->fd < 0)
 		return set_error(k, -errno, strerror(errno));
 	image_file_init(&k->file, k->fd);
-	return image_open(&k->reader, &k->file.place);
+	error = image_zstd_open(&k->zstd, &k->file.place, &place);
+	return error ? set_error(k, error, place->why) : image_open(&k->reader, place);
 }
 
 static int open_blocks(struct image_source *k)
@@ -51,6 +55,7 @@ int image_source_open(struct image_source *k, const char *name, bool in_blocks)
 void image_source_close(struct image_source *k)
 {
 	image_close(&k->reader);
+	image_zstd_close(&k->zstd);
 	image_blocks_free(&k->blocks);
 	if (k->fd >= 0)
 		close(k->fd);

@@ -6,6 +6,7 @@
 #define CONTINUUMCTL_IMAGE_SOURCE_H
 
 #include "lib/imageblocks.h"
+#include "lib/imagezstd.h"
 
 /*
  * An open checkpoint. @name is the path of the file or the name of the index block. @reader.why
@@ -16,6 +17,7 @@ struct image_source {
 	bool in_blocks;
 	int fd;				/* the file, or the device */
 	struct image_file file;
+	struct image_zstd zstd;
 	struct image_blocks blocks;
 	struct image_reader reader;
 };

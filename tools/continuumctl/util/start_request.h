@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct deputy;
 struct tty;
 
 #define START_FDS_MAX	250
@@ -22,6 +23,8 @@ struct run_options {
 	unsigned int cpu_level;	/* the baseline: N of x86-64-vN, or 0 */
 	/* three descriptors to pass as 0, 1 and 2, or NULL to pass all inherited ones */
 	const int *fds;
+	/* unless NULL, called when a foreground process has started, before deputy_run() */
+	void (*started)(struct deputy *deputy);
 };
 
 /* A start request in the form that daemon_send() needs. */

@@ -1,0 +1,571 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The files of a checkpoint's process at the restore; see saved_files.h.
+ *
+ * A mapped file that has been replaced or removed becomes a memfd with the saved contents. If it
+ * was being written, others may look for it, so it is created again under its name instead.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/fsuid.h>
+#include <sys/stat.h>
+
+#include "continuumctl/util/ctl.h"
+#include "continuumctl/util/output.h"
+#include "lib/text.h"
+#include "saved_files.h"
+
+#define CUT_COPY	"/var/tmp/continuum-cut.XXXXXX"
+#define CUT_COPY_MAX	(16 << 20)	/* for a file that the process writes again anyway */
+#define MEMFD_NAME_MAX	249
+#define PIECE		(128 << 10)	/* the most that a FILEDATA record has */
+
+struct saved_file {
+	struct ctm_rec_file *rec;	/* its path ends with NUL */
+	char *name;			/* the path, safe to print */
+	const struct ctm_rec_creds *creds;
+	bool gone, differs;
+	uint32_t memfd;			/* the FILE that gets the saved contents, or 0 */
+	int fd;				/* while it is compared or filled; otherwise -1 */
+	bool made;			/* @fd is a new file */
+};
+
+static char piece[PIECE];
+
+/* ---- the rights of the process ---- */
+
+static gid_t own_groups[NGROUPS_MAX];
+static int own_group_count;
+
+/* Another file system uid also takes root's capabilities for files away. */
+static int take_rights(const struct ctm_rec_creds *c)
+{
+	if (geteuid())
+		return 0;
+	own_group_count = getgroups(NGROUPS_MAX, own_groups);
+	if (setgroups(c->ngroups, c->groups))
+		return -errno;
+	setfsgid(c->fsgid);
+	setfsuid(c->fsuid);
+	return (uid_t)setfsuid((uid_t)-1) == c->fsuid ? 0 : -EPERM;
+}
+
+static void return_rights(void)
+{
+	if (geteuid())
+		return;
+	setfsuid(0);
+	setfsgid(getegid());
+	setgroups((size_t)own_group_count, own_groups);
+}
+
+/* Return: a descriptor or -errno. Unless @flags has O_PATH, the file is a regular one. */
+static int open_file(const struct saved_file *f, int flags, struct stat *st)
+{
+	int fd = open(f->rec->path, flags | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+
+	if (fd < 0)
+		return -errno;
+	if (!fstat(fd, st) && S_ISREG(st->st_mode))
+		return fd;
+	close(fd);
+	return -ESTALE;
+}
+
+/* Call @work for @f, with the rights of the process. */
+static int as_process(int (*work)(struct saved_file *f, enum later_output how),
+		      struct saved_file *f, enum later_output how)
+{
+	int error = take_rights(f->creds);
+
+	if (error)
+		fail(error, "%s: cannot act as its user: %s", f->name, strerror(-error));
+	else
+		error = work(f, how);
+	return_rights();
+	return error;
+}
+
+static int refuse(const struct saved_file *f, int error, const char *what)
+{
+	fail(error, "%s: %s: %s", f->name, what, strerror(-error));
+	return error;
+}
+
+static bool has_saved_time(const struct saved_file *f, const struct stat *st)
+{
+	return (uint64_t)st->st_mtim.tv_sec * 1000000000 + (uint64_t)st->st_mtim.tv_nsec ==
+	       f->rec->u[2];
+}
+
+static void say_changed(const struct saved_file *f)
+{
+	fprintf(stderr,
+		"continuumctl: %s has been changed since the checkpoint; that is not undone\n",
+		f->name);
+}
+
+/* ---- first pass ---- */
+
+static bool has_contents(const struct saved_file *f)
+{
+	return f && f->rec->kind == CTM_FILE_MAPPED && f->rec->u[4] == CTM_SAVED_CONTENTS;
+}
+
+/* The dump records the owner only of a file that had no writer. */
+static bool was_constant(const struct saved_file *f)
+{
+	return f->rec->u[1];
+}
+
+static int open_to_compare(struct saved_file *f, enum later_output how)
+{
+	struct stat st;
+
+	(void)how;
+	f->fd = open_file(f, O_RDONLY, &st);
+	f->gone = f->fd == -ENOENT;
+	f->differs = f->fd < 0 || (uint64_t)st.st_size != f->rec->size ||
+		     (was_constant(f) &&
+		      (!has_saved_time(f, &st) || (st.st_uid && st.st_uid != f->rec->u[1] - 1)));
+	return 0;
+}
+
+static void close_last(struct saved_files *s)
+{
+	struct saved_file *f = s->count ? s->file[s->count - 1] : NULL;
+
+	if (f && f->fd >= 0)
+		close(f->fd);
+	if (f)
+		f->fd = -1;
+}
+
+static int no_memory(void)
+{
+	fail(-ENOMEM, "%s", strerror(ENOMEM));
+	return -ENOMEM;
+}
+
+static int add_file(struct saved_files *s, const struct ctm_rec_file *rec)
+{
+	struct saved_file *f;
+
+	close_last(s);
+	if (!s->file)
+		s->file = calloc(CTM_FILES_MAX, sizeof(*s->file));
+	if (!s->file)
+		return no_memory();
+	s->count++;
+	if ((rec->kind != CTM_FILE_PATH && rec->kind != CTM_FILE_MAPPED) || !S_ISREG(rec->mode) ||
+	    rec->oflags & O_PATH)
+		return 0;
+	f = calloc(1, sizeof(*f) + sizeof(*rec) + 2 * (rec->path_len + 1));
+	if (!f)
+		return no_memory();
+	f->rec = memcpy(f + 1, rec, sizeof(*rec) + rec->path_len);
+	f->name = memcpy(f->rec->path + rec->path_len + 1, rec->path, rec->path_len);
+	text_clean(f->name);
+	f->creds = s->creds[s->selected];
+	f->fd = -1;
+	s->file[s->count - 1] = f;
+	return has_contents(f) ? as_process(open_to_compare, f, OUTPUT_KEEP) : 0;
+}
+
+static void compare(struct saved_file *f, const struct ctm_rec_filedata *data)
+{
+	if (has_contents(f) && !f->differs)
+		f->differs = pread(f->fd, piece, data->len, (off_t)data->off) != data->len ||
+			     memcmp(piece, data->data, data->len);
+}
+
+int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec)
+{
+	const void *body = rec + 1;
+
+	switch (rec->type) {
+	case CTM_REC_CREDS:
+	case CTM_REC_OTHER_CREDS:
+		s->creds[s->sets] = malloc(rec->len);
+		if (!s->creds[s->sets])
+			return no_memory();
+		memcpy(s->creds[s->sets++], body, rec->len);
+		break;
+	case CTM_REC_USE_CREDS:
+		s->selected = ((const struct ctm_rec_use_creds *)body)->set;
+		break;
+	case CTM_REC_FILE:
+		return add_file(s, body);
+	case CTM_REC_FILEDATA:
+		compare(s->file[((const struct ctm_rec_filedata *)body)->id - 1], body);
+		break;
+	case CTM_REC_END:
+		close_last(s);
+		break;
+	}
+	return 0;
+}
+
+/* ---- mapped files ---- */
+
+/* All open files of that path become one memfd. Its first FILE has to get the contents. */
+static void use_memfd(struct saved_files *s, const struct saved_file *mapped)
+{
+	uint32_t first = 0;
+
+	for (uint32_t i = 0; i < s->count; i++) {
+		struct saved_file *f = s->file[i];
+
+		if (!f || !was_constant(f) || strcmp(f->rec->path, mapped->rec->path))
+			continue;
+		first = first ?: f->rec->id;
+		f->memfd = first;
+		f->rec->size = mapped->rec->size;
+	}
+	fprintf(stderr, "continuumctl: %s %s: the process gets the copy in the checkpoint\n",
+		mapped->name, mapped->gone ? "is gone" : "is another file now");
+}
+
+static void make_parents(char *path)
+{
+	for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
+		*slash = '\0';
+		mkdir(path, S_IRWXU);
+	}
+}
+
+static int make_again(struct saved_file *f, enum later_output how)
+{
+	(void)how;
+	make_parents(f->rec->path);
+	f->fd = open(f->rec->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+	f->made = f->fd >= 0;
+	if (!f->made || ftruncate(f->fd, (off_t)f->rec->size) ||
+	    fchmod(f->fd, f->rec->mode & ACCESSPERMS))
+		return refuse(f, -errno, "it is gone, and cannot be made again");
+	fprintf(stderr, "continuumctl: %s is gone: it is made again from the checkpoint\n", f->name);
+	return 0;
+}
+
+static bool is_made(const struct saved_files *s, const char *path)
+{
+	for (uint32_t i = 0; i < s->count; i++)
+		if (s->file[i] && s->file[i]->made && !strcmp(s->file[i]->rec->path, path))
+			return true;
+	return false;
+}
+
+int saved_files_decide(struct saved_files *s)
+{
+	int error = 0;
+
+	for (uint32_t i = 0; !error && i < s->count; i++) {
+		struct saved_file *f = s->file[i];
+
+		if (!has_contents(f) || !f->differs || f->memfd)
+			continue;
+		if (was_constant(f))
+			use_memfd(s, f);
+		else if (!f->gone)
+			say_changed(f);
+		else if (!is_made(s, f->rec->path))
+			error = as_process(make_again, f, OUTPUT_KEEP);
+	}
+	return error;
+}
+
+/* ---- second pass ---- */
+
+static void edit_file(const struct saved_file *f, struct ctm_rec *rec)
+{
+	struct ctm_rec_file *to = (void *)(rec + 1);
+
+	if (!f || !f->memfd)
+		return;
+	*to = (struct ctm_rec_file){
+		.id = to->id, .kind = CTM_FILE_MEMFD, .oflags = to->oflags, .peer = f->memfd,
+		.pos = to->pos, .size = f->rec->size, .mode = to->mode,
+		.path_len = to->path_len < MEMFD_NAME_MAX ? to->path_len : MEMFD_NAME_MAX,
+	};
+	rec->len = (uint32_t)sizeof(*to) + to->path_len;
+}
+
+/* An empty path tells the restorer that this node lacks the executable. */
+static void edit_task(const struct saved_files *s, struct ctm_rec *rec)
+{
+	struct ctm_rec_task *task = (void *)(rec + 1);
+
+	for (uint32_t i = 0; i < s->count; i++) {
+		const struct saved_file *f = s->file[i];
+
+		if (f && f->memfd && f->rec->path_len == task->exe_len &&
+		    !memcmp(f->rec->path, task->paths + task->cwd_len, task->exe_len)) {
+			rec->len -= task->exe_len;
+			task->exe_len = 0;
+		}
+	}
+}
+
+static int edit_contents(struct saved_files *s, struct ctm_rec_filedata *data)
+{
+	const struct saved_file *f = s->file[data->id - 1];
+
+	if (!has_contents(f))
+		return 1;
+	if (f->memfd) {
+		data->id = f->memfd;
+		return 1;
+	}
+	errno = ENOSPC;		/* for a short write */
+	if (f->made && pwrite(f->fd, data->data, data->len, (off_t)data->off) != data->len)
+		return refuse(f, -errno, "it is gone, and cannot be made again");
+	s->dropped++;
+	return 0;
+}
+
+static void finish_made(struct saved_files *s)
+{
+	for (uint32_t i = 0; i < s->count; i++) {
+		struct saved_file *f = s->file[i];
+		struct timespec times[2];
+
+		if (!f || !f->made)
+			continue;
+		times[0].tv_sec = (time_t)(f->rec->u[2] / 1000000000);
+		times[0].tv_nsec = (long)(f->rec->u[2] % 1000000000);
+		times[1] = times[0];
+		futimens(f->fd, times);
+		close(f->fd);
+		f->fd = -1;
+		f->made = false;
+	}
+}
+
+int saved_files_edit(struct saved_files *s, struct ctm_rec *rec)
+{
+	void *body = rec + 1;
+
+	switch (rec->type) {
+	case CTM_REC_TASK:
+		edit_task(s, rec);
+		break;
+	case CTM_REC_FILE:
+		edit_file(s->file[((struct ctm_rec_file *)body)->id - 1], rec);
+		break;
+	case CTM_REC_FILEDATA:
+		return edit_contents(s, body);
+	case CTM_REC_END:
+		((struct ctm_rec_end *)body)->records -= s->dropped;
+		finish_made(s);
+		break;
+	}
+	return 1;
+}
+
+/* ---- files that were being written ---- */
+
+static bool was_written(const struct ctm_rec_file *rec)
+{
+	return rec->kind == CTM_FILE_PATH && rec->u[4] == CTM_SAVED_WRITTEN;
+}
+
+void saved_files_forget(struct saved_files *s, uint32_t id)
+{
+	if (s->file[id - 1])
+		s->file[id - 1]->rec->u[4] = 0;
+}
+
+static bool appends(const struct saved_file *f)
+{
+	return f->rec->oflags & O_APPEND;
+}
+
+/* Other files, such as a database, are written in place. Cutting one would damage it. */
+static bool is_output(const struct saved_file *f)
+{
+	return appends(f) || f->rec->pos >= f->rec->size;
+}
+
+static int check_size(struct saved_file *f, enum later_output how)
+{
+	struct stat st;
+	int fd = open_file(f, O_PATH, &st);
+
+	/* Root cannot look into a user's FUSE mount. The restorer reports all other errors. */
+	if (fd == -EACCES && !geteuid())
+		fprintf(stderr, "continuumctl: %s: root cannot check its size\n", f->name);
+	if (fd < 0)
+		return 0;
+	close(fd);
+	if ((uint64_t)st.st_size >= f->rec->size) {
+		if (!is_output(f) && f->rec->u[2] && !has_saved_time(f, &st))
+			say_changed(f);
+		return 0;
+	}
+	if (how == OUTPUT_KEEP && appends(f)) {
+		fprintf(stderr, "continuumctl: %s has shrunk; the process appends to what is left\n",
+			f->name);
+		return 0;
+	}
+	fail(-ESTALE,
+	     "%s has shrunk from %llu to %lld bytes since the checkpoint: put the file back%s",
+	     f->name, f->rec->size, (long long)st.st_size,
+	     appends(f) ? ", or go on without that output (--keep-output)" : "");
+	return -ESTALE;
+}
+
+/* Copy what follows the saved size to a new file. Others may have written some of it. */
+static int copy_tail(const struct saved_file *f, char *path)
+{
+	struct stat st;
+	int from = open_file(f, O_RDONLY, &st), to, error = 0;
+	off_t at = (off_t)f->rec->size;
+	ssize_t got;
+
+	if (from < 0)
+		return from;
+	to = mkostemp(path, O_CLOEXEC);
+	if (to < 0)
+		error = -errno;
+	for (; !error && (got = pread(from, piece, sizeof(piece), at)); at += got)
+		error = got < 0 ? -errno : write_full(to, piece, (size_t)got);
+	close(from);
+	if (to >= 0 && close(to) && !error)
+		error = -errno;
+	if (to >= 0 && error)
+		unlink(path);
+	return error;
+}
+
+static void say_cut(const struct saved_file *f, const struct stat *st, const char *copy)
+{
+	fprintf(stderr,
+		"continuumctl: %s is cut back from %lld to %llu bytes, its size at the checkpoint%s%s\n",
+		f->name, (long long)st->st_size, f->rec->size, copy ? "; the rest is in " : "",
+		copy ?: "");
+}
+
+static bool is_standard_error(const struct stat *st)
+{
+	struct stat own;
+
+	return !fstat(STDERR_FILENO, &own) && own.st_dev == st->st_dev && own.st_ino == st->st_ino;
+}
+
+static int cut_open_file(const struct saved_file *f, int fd, const struct stat *st)
+{
+	char path[] = CUT_COPY;
+	/* The process would overwrite only a part of a message that follows its output. */
+	bool quiet = !appends(f) && is_standard_error(st);
+	int error = appends(f) || (uint64_t)st->st_size - f->rec->size <= CUT_COPY_MAX ?
+		    copy_tail(f, path) : -EFBIG;
+
+	if (error && appends(f))
+		return refuse(f, error,
+			      "its later output cannot be set aside (see --keep-output)");
+	if (ftruncate(fd, (off_t)f->rec->size))
+		return refuse(f, -errno, "it cannot be cut back (see --keep-output)");
+	if (!quiet)
+		say_cut(f, st, error ? NULL : path);
+	return 0;
+}
+
+static int cut_output(struct saved_file *f, enum later_output how)
+{
+	struct stat st;
+	int fd, error;
+
+	if (!is_output(f) || how == OUTPUT_KEEP || (how == OUTPUT_OF_OTHERS && appends(f)))
+		return 0;
+	fd = open_file(f, O_PATH, &st);
+	if (fd < 0)
+		return 0;	/* see check_size() */
+	close(fd);
+	if ((uint64_t)st.st_size <= f->rec->size)
+		return 0;
+	fd = open_file(f, O_WRONLY, &st);
+	if (fd < 0)
+		return refuse(f, fd, "it cannot be cut back (see --keep-output)");
+	error = cut_open_file(f, fd, &st);
+	close(fd);
+	return error;
+}
+
+static int each_written(struct saved_files *s, int (*work)(struct saved_file *, enum later_output),
+			enum later_output how)
+{
+	int error = 0;
+
+	for (uint32_t i = 0; !error && i < s->count; i++)
+		if (s->file[i] && was_written(s->file[i]->rec))
+			error = as_process(work, s->file[i], how);
+	return error;
+}
+
+int saved_files_cut(struct saved_files *s, enum later_output how)
+{
+	return each_written(s, check_size, how) ?: each_written(s, cut_output, how);
+}
+
+static int remove_made(struct saved_file *f, enum later_output how)
+{
+	(void)how;
+	close(f->fd);
+	return unlink(f->rec->path);
+}
+
+void saved_files_free(struct saved_files *s)
+{
+	for (uint32_t i = 0; i < s->count; i++) {
+		if (s->file[i] && s->file[i]->made)
+			as_process(remove_made, s->file[i], OUTPUT_KEEP);
+		free(s->file[i]);
+	}
+	while (s->sets)
+		free(s->creds[--s->sets]);
+	free(s->file);
+	*s = (struct saved_files){ 0 };
+}
+
+/* ---- at the checkpoint ---- */
+
+/* The file is not here if the process has another home, or has removed it since. */
+static int sync_file(struct saved_file *f, enum later_output how)
+{
+	struct stat st;
+	int fd = open_file(f, O_RDONLY, &st), error;
+
+	(void)how;
+	if (fd < 0)
+		return 0;
+	error = fdatasync(fd) && errno != EINVAL ? -errno : 0;
+	close(fd);
+	return error ? refuse(f, error, "it cannot be written") : 0;
+}
+
+int saved_files_sync(struct image_place *place)
+{
+	struct ctm_rec *rec = aligned_alloc(CTM_PAGE, IMAGE_BUFFER);
+	struct saved_files s = { 0 };
+	struct image_reader reader = { 0 };
+	int error = rec ? image_open(&reader, place) : -ENOMEM;
+
+	/* All FILE records come before the first VMA. */
+	while (!error && (error = image_next(&reader, rec)) > 0 && rec->type != CTM_REC_VMA) {
+		struct ctm_rec_file *file = (void *)(rec + 1);
+
+		if (rec->type == CTM_REC_FILE && !was_written(file))
+			file->mode = 0;
+		error = saved_files_scan(&s, rec);
+	}
+	if (error >= 0)
+		error = each_written(&s, sync_file, OUTPUT_KEEP);
+	saved_files_free(&s);
+	image_close(&reader);
+	free(rec);
+	return error;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Brings the files of a checkpoint's process back to what the process expects.
+ *
+ * A restore calls the functions in the order of this file. They use the rights of the process,
+ * also if root restores it. Those that return an int return 0, or -errno after printing an error.
+ */
+#ifndef CONTINUUMCTL_SAVED_FILES_H
+#define CONTINUUMCTL_SAVED_FILES_H
+
+#include "lib/imagefile.h"
+
+/* What becomes of data that was appended to a file after the checkpoint. */
+enum later_output {
+	OUTPUT_CUT,
+	OUTPUT_KEEP,		/* a log may even have been rotated */
+	OUTPUT_OF_OTHERS,	/* the process has not run since, so its logs stay as they are */
+};
+
+struct saved_file;
+
+/* Zero it before use. */
+struct saved_files {
+	struct saved_file **file;	/* by id - 1; NULL unless it is a regular file */
+	uint32_t count;
+	struct ctm_rec_creds *creds[CTM_CREDS_MAX];
+	uint32_t sets, selected;
+	uint64_t dropped;		/* records that saved_files_edit() has left out */
+};
+
+/* First pass: take note of a valid record, and compare saved contents with their file. */
+int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec);
+
+/* Decide about the mapped files, and create those again that were being written and are gone. */
+int saved_files_decide(struct saved_files *s);
+
+/* Second pass: change @rec as decided. Return 1 to send it, 0 to leave it out, or -errno. */
+int saved_files_edit(struct saved_files *s, struct ctm_rec *rec);
+
+/* The process gets another file instead of FILE @id, so leave that one alone. */
+void saved_files_forget(struct saved_files *s, uint32_t id);
+
+/* Refuse a file that has shrunk. If there is none, cut the later output off, as @how says. */
+int saved_files_cut(struct saved_files *s, enum later_output how);
+
+/* Also removes a file that was created again but not filled. */
+void saved_files_free(struct saved_files *s);
+
+/* For a new checkpoint: flush what its process has written, so that a crash cannot shorten it. */
+int saved_files_sync(struct image_place *place);
+
+#endif /* CONTINUUMCTL_SAVED_FILES_H */
