@@ -34,7 +34,7 @@ continuumd += database record park calls lsm trial
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
-commands += saved_files
+commands += saved_files batch
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source launch libexec suggest
 commands += logs migrate
@@ -197,6 +197,8 @@ install: all
 	install -d $(DESTDIR)$(PREFIX)/share/continuum/schema
 	install -m 644 $(here)data/schema/*.json $(DESTDIR)$(PREFIX)/share/continuum/schema
 	install -D -m 644 $(here)data/metrics/grafana.json $(DESTDIR)$(PREFIX)/share/continuum/grafana/continuum.json
+	install -D -m 644 $(here)data/batch/job.sbatch $(DESTDIR)$(PREFIX)/share/continuum/job.sbatch
+	install -D -m 644 $(here)data/batch/continuum-batch@.service $(DESTDIR)$(PREFIX)/lib/systemd/user/continuum-batch@.service
 ifneq ($(UNITDIR),)
 	install -D -m 644 $(here)data/continuumd.service $(DESTDIR)$(UNITDIR)/continuumd.service
 	install -D -m 644 $(here)data/metrics/continuum-metrics.service $(DESTDIR)$(UNITDIR)/continuum-metrics.service

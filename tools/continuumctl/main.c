@@ -216,13 +216,15 @@ static const struct command commands[] = {
 	  "\n"
 	  "This works on any node. Without --kill, the process keeps running. FILE is\n"
 	  "replaced atomically, and anyone who can read it can read the memory of the process.\n"
-	  "Open files, except deleted ones, are saved by path and must exist at restore time.\n",
+	  "Open files are saved by path and must exist at restore time. Deleted files and\n"
+	  "mapped ones, such as libraries, are saved with their contents.\n",
 	  command_checkpoint, ACTS },
-	{ "restore", "[--as-new] [--force] [-d [-j]] FILE | --blocks ID",
+	{ "restore", "[--as-new] [--force] [--keep-output] [-d [-j]]\n                           FILE | --blocks ID",
 	  "start a process from a checkpoint",
 	  "  --blocks ID   restore a checkpoint made with checkpoint --blocks on any node\n"
 	  "  --force       allow an older kernel, or fewer CPUs although threads are bound\n"
 	  "  --as-new      give it a new GPID; this works while the original still runs\n"
+	  "  --keep-output do not cut files back to their size at the checkpoint\n"
 	  "  -d, --detach  print the GPID and do not wait; input is /dev/null, and output to\n"
 	  "                a terminal or pipe goes to a log (see \"logs\")\n"
 	  "  -j, --json    with -d, print the GPID as JSON\n"
@@ -231,6 +233,16 @@ static const struct command commands[] = {
 	  "connected to those of this command. The exit status is that of the process, or 125\n"
 	  "if Continuum failed.\n",
 	  command_restore, SHOWS },
+	{ "batch", "--state DIR [--every T] [--keep-output]\n                           [--] COMMAND...",
+	  "run a command that outlives time limits and reboots",
+	  "  --state DIR    keep the job's checkpoint in DIR; if there is one, resume it\n"
+	  "  --every T      also make a checkpoint after each T, such as 30s, 10m or 1h\n"
+	  "  --keep-output  as for restore\n"
+	  "\n"
+	  "On SIGUSR1 or SIGTERM, it saves the job, ends it and exits with 85: run the same\n"
+	  "command again to go on. Under Slurm it requeues itself. When the job ends, the\n"
+	  "state is removed, and the exit status is as for run.\n",
+	  command_batch, SHOWS },
 	{ "image", "[-j] FILE | --blocks ID",
 	  "verify a checkpoint and show its contents",
 	  NULL, command_image, SHOWS },
@@ -320,7 +332,7 @@ static void print_usage(FILE *to)
 	for (size_t i = 0; i < COMMANDS; i++)
 		fprintf(to, "  %-10s %s\n", commands[i].name, commands[i].summary);
 	fputs("\n\"continuumctl COMMAND --help\" describes a command. -j, --json prints JSON.\n"
-	      "Options may follow operands, except in run. \"--\" ends the options.\n", to);
+	      "Options may follow operands, except in run and batch. \"--\" ends them.\n", to);
 }
 
 static const struct command *find_command(const char *name)

@@ -582,7 +582,7 @@ refused=(up down "join 10.77.0.2" leave reload drain "set t_high 200" "set PROCE
 	"cat BLOCK" "get BLOCK" "pin BLOCK" "drop --all BLOCK" "wordcount FILE" "map --command cat FILE"
 	"metrics -o /refused" "report -d 1s -o /refused")
 # Commands that only list, or that act on the caller's own objects.
-free=(status peers ps top events genkey run wait locate blocks check version whereami)
+free=(status peers ps top events genkey run batch wait locate blocks check version whereami)
 
 # Every command rejects an unknown option, and a caller who lacks permission.
 test_manners() {

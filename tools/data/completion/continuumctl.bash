@@ -37,7 +37,7 @@ _continuumctl_signals() {
 
 _continuumctl_commands="up down join leave reload drain set get genkey status peers ps top events trace
 	metrics report run migrate kill wait explain suspend resume recover checkpoint restore image logs put cat pin drop locate blocks
-	whereami wordcount map check version help"
+	batch whereami wordcount map check version help"
 _continuumctl_settings="accept allow_root blocks_node_mib blocks_owner_mib encrypt family_budget home_timeout max_downtime t_high t_low valve watchdog watchdog_contention"
 
 # Print the options of a command.
@@ -58,7 +58,8 @@ _continuumctl_options() {
 	trace) echo -j --json -d --duration -n --moves ;;
 	metrics) echo -p --processes -o --output ;;
 	run) echo --to --queue --cpu --pin --ttl --lease --linger --fs -d --detach -j --json ;;
-	restore) echo --force --as-new -d --detach -j --json --blocks ;;
+	batch) echo --state --every --keep-output ;;
+	restore) echo --force --as-new --keep-output -d --detach -j --json --blocks ;;
 	migrate) echo -j --json --bandwidth --cluster --force --max-downtime --stop-and-copy --strict --throttle --verify ;;
 	kill) echo -j --json -s -u --user --family --all ;;
 	put) echo -j --json --copies --chunk --family ;;
@@ -75,6 +76,8 @@ _continuumctl_options() {
 _continuumctl_value() {
 	case $1:$2 in
 	up:--module|report:-o|report:--output|report:-r|report:--record|metrics:-o|metrics:--output) echo file ;;
+	batch:--state) echo file ;;
+	batch:--every) ;;
 	run:--to) _continuumctl_nodes; echo any ;;
 	run:--fs) echo home host ;;
 	run:--cpu) echo x86-64-v2 x86-64-v3 x86-64-v4 native ;;
@@ -156,11 +159,11 @@ _continuumctl() {
 		_continuumctl_files "$word"
 	elif $options && [[ $word == -* ]]; then
 		_continuumctl_reply "$(_continuumctl_options "$command")" "$word"
-	elif [ "$command" = run ] && ((arguments == 0)); then
+	elif [[ $command == run || $command == batch ]] && ((arguments == 0)); then
 		mapfile -t COMPREPLY < <(compgen -c -- "$word")
 	elif [ "$command:$arguments" = checkpoint:1 ]; then
 		_continuumctl_files "$word"
-	elif [[ " run put wordcount map report restore image " == *" $command "* ]]; then
+	elif [[ " run batch put wordcount map report restore image " == *" $command "* ]]; then
 		_continuumctl_files "$word"
 	else
 		_continuumctl_reply "$(_continuumctl_argument "$command" "$arguments" "$before")" "$word"

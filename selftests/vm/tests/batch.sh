@@ -1,0 +1,165 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# The files of a restored process, and the batch command. The helpers are those of checkpoint.sh.
+
+# This script prints 1, 2 and 3. Before the last two, it waits for the files $0.2 and $0.3.
+steps='echo 1; for i in 2 3; do until [ -e "$0.$i" ]; do sleep 0.2; done; echo $i; done; exit 7'
+
+# Sets DIR, a directory of the user on n1's disk, and STEP, the $0 of $steps.
+step_dirs() {
+	DIR=/local/steps.$count STEP=$SHARED/step.$count
+	on n1 install -d -o "$USER" "$DIR"
+}
+
+allow_step() { touch "$(here "$STEP.$1")"; }
+lines_of() { on n1 sh -c 'cat "$0" 2>/dev/null' "$1" | xargs; }
+has_lines() { becomes 60 "$2" lines_of "$1"; }
+restore_said() { grep -E "$1" "$work/restore" || { cat "$work/restore"; return 1; }; }
+
+ends_with_7() {
+	as n1 "$ctl" wait "$GPID"
+	[ $? = 7 ] || { echo "not its exit status"; return 1; }
+}
+
+# ran_on REDIRECTION [NODE]: the job was saved after "1", on NODE, and killed after "2".
+ran_on() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- bash -c "exec $1$DIR/out; $steps" "$STEP") &&
+		has_lines "$DIR/out" 1 && { [ -z "${2:-}" ] || move "$2"; } && keep && allow_step 2 &&
+		has_lines "$DIR/out" '1 2' && put_down && allow_step 3
+}
+
+test_output_cut() {
+	ran_on "$@" && as n1 sh -c 'echo other >>"$0"' "$DIR/out" && bring_back n1 && ends_with_7 &&
+		has_lines "$DIR/out" '1 2 3' && restore_said "$DIR/out is cut back from 10 to 2 bytes" &&
+		has_lines "$(sed -n 's/.*the rest is in //p' "$work/restore")" '2 other'
+}
+
+test_output_kept() {
+	ran_on '>>' && bring_back n1 --keep-output && ends_with_7 && has_lines "$DIR/out" '1 2 2 3' &&
+		as n1 truncate -s 1 "$DIR/out" && refused n1 "$DIR/out has shrunk from 2 to 1" "$IMAGE"
+}
+
+# The user replaces the output by a link to a file of root's. Root's restore does not cut that.
+test_output_rights() {
+	on n1 sh -c 'seq 5 >"$0"' "/tmp/roots.$count" && ran_on '>>' &&
+		on n1 cp "$IMAGE" "/tmp/image.$count" && as n1 ln -sf "/tmp/roots.$count" "$DIR/out" &&
+		USER=root refused n1 'denied' "/tmp/image.$count" && has_lines "/tmp/roots.$count" '1 2 3 4 5'
+}
+
+logged_lines() { as n1 "$ctl" logs "$GPID" | xargs; }
+
+test_log_cut() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c "$steps" "$STEP") && becomes 60 1 logged_lines &&
+		{ [ -z "${1:-}" ] || move "$1"; } && keep && allow_step 2 && becomes 60 '1 2' logged_lines &&
+		put_down && allow_step 3 && bring_back n1 && ends_with_7 && becomes 10 '1 2 3' logged_lines
+}
+
+# A database is written in place, so it is not cut.
+test_written_in_place() {
+	step_dirs && start_after "echo old >$DIR/db; exec 3<>$DIR/db" && keep && put_down &&
+		as n1 sh -c 'echo newer >"$0"' "$DIR/db" && bring_back n1 &&
+		restore_said "$DIR/db has been changed" && has_lines "$DIR/db" newer && stop
+}
+
+test_cannot_reopen() {
+	step_dirs && start_after "exec 3>$DIR/file; chmod 444 $DIR/file" &&
+		no_checkpoint 'fd 3.*may not open again' && stop
+}
+
+# The job is a script on its home's disk, has files of /proc/self open, and is saved abroad.
+test_script_abroad() {
+	step_dirs && as n1 sh -c 'echo "$1" >"$0"' "$DIR/script" \
+		"exec >$DIR/out 3</proc/self 4</proc/self/status 5>>$DIR/out; ${steps//\$0/$STEP}" &&
+		GPID=$(as n1 "$ctl" run -d -- bash "$DIR/script") && has_lines "$DIR/out" 1 && move n2 &&
+		keep && put_down && allow_step 2 && allow_step 3 && bring_back n1 && ends_with_7 &&
+		has_lines "$DIR/out" '1 2 3'
+}
+
+# A library is replaced by one of the same size and time. A shared temporary file is removed.
+test_mapped_files() {
+	local program='import mmap, os, sys, time
+os.chdir(sys.argv[1]); os.mkdir("tmp")
+for name in "library", "tmp/shared":
+    with open(name, "wb") as f: f.write(b"old\n" * 2048)
+with open("library", "rb") as f: library = mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)
+with open("tmp/shared", "r+b") as f: shared = mmap.mmap(f.fileno(), 0)
+shared[:4] = b"set\n"; print(1, flush=True)
+while not os.path.exists(sys.argv[2]): time.sleep(0.2)
+shared[4:8] = b"new\n"
+print((library[-4:] + open("tmp/shared", "rb").read(12)).decode()); sys.exit(7)'
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- python3 -c "$program" "$DIR" "$STEP.2") &&
+		becomes 90 1 logged_lines && { [ -z "${1:-}" ] || move "$1"; } && keep && put_down &&
+		as n1 sh -c 'cd "$0" && rm -r tmp && sed s/old/bad/ library >new && touch -r library new &&
+			mv new library' "$DIR" &&
+		allow_step 2 && bring_back n1 && ends_with_7 && becomes 10 '1 old set new old' logged_lines
+}
+
+# The job has half of the node's memory.
+test_large_image() {
+	start ballast "$(on n1 awk '/^MemTotal/ { print int($2 / 1024 / 2) }' /proc/meminfo)" &&
+		IMAGE=$SHARED/large.$count && as n1 "$ctl" checkpoint --kill "$GPID" "$IMAGE" &&
+		zstd -qt "$(here "$IMAGE")" && bring_back n1 && rm "$(here "$IMAGE")" && stop
+}
+
+# ---- batch ----
+
+# begin_batch [OPTION...]: start $steps under "batch". Sets RUNNER, the pid of the lab's command.
+begin_batch() {
+	as n1 sh -c 'echo $$ >"$0/pid"; exec "$@" >>"$0/out" 2>>"$0/said"' "$DIR" \
+		"$ctl" batch --state "$DIR/state" "$@" -- sh -c "$steps" "$STEP" &
+	RUNNER=$!
+}
+
+signal_batch() { as n1 sh -c 'kill -"$1" "$(cat "$0/pid")"' "$DIR" "$1"; }
+
+batch_exits() {
+	local status=0
+
+	wait "$RUNNER" || status=$?
+	[ $status = "$1" ] || { echo "exit status $status, not $1: $(lines_of "$DIR/said")"; return 1; }
+}
+
+# batch_refused PATTERN COMMAND...
+batch_refused() {
+	as n1 "$ctl" batch --state "$DIR/state" -- "${@:2}" 2>"$work/said"
+	[ $? = 125 ] && grep "$1" "$work/said" || { cat "$work/said"; return 1; }
+}
+
+test_batch() {
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && batch_refused 'in use' true &&
+		signal_batch USR1 && batch_exits 85 && batch_refused 'another command' true || return
+	# What another program appends between two runs stays.
+	as n1 sh -c 'echo other >>"$0"' "$DIR/out" && allow_step 2 && begin_batch &&
+		has_lines "$DIR/out" '1 other 2' && signal_batch TERM && batch_exits 85 &&
+		allow_step 3 && begin_batch && batch_exits 7 && has_lines "$DIR/out" '1 other 2 3' &&
+		has_lines "$DIR/said" '' && on n1 test ! -e "$DIR/state"
+}
+
+# The command is killed while it writes a checkpoint that is not its first.
+test_batch_crash() {
+	step_dirs && begin_batch --every 100ms && has_lines "$DIR/out" 1 && allow_step 2 &&
+		as n1 timeout $((60 * SLOW)) sh -c 'cd "$0"; until [ -e state/checkpoint ] && grep -q 2 out &&
+			set -- state/checkpoint.* && [ -e "$1" ]; do :; done; kill -KILL "$(cat pid)"' "$DIR" &&
+		batch_exits 137 && allow_step 3 && begin_batch && batch_exits 7 &&
+		has_lines "$DIR/out" '1 2 3' && on n1 test ! -e "$DIR/state"
+}
+
+batch_tests() {
+	add gate  "batch: stopped twice, and resumed" test_batch
+	add -     "batch: killed during a checkpoint" test_batch_crash
+	add -     "restored: appended output is cut back" test_output_cut '>>'
+	add -     "restored: written output is cut back" test_output_cut '>'
+	add -     "restored: output of a guest is cut back" test_output_cut '>>' n2
+	add -     "restored: written output of a guest is cut back" test_output_cut '>' n2
+	add -     "restored: output is kept, or has shrunk" test_output_kept
+	add -     "restored: output is cut with the user's rights" test_output_rights
+	add -     "restored: its log is cut back" test_log_cut
+	add -     "restored: the log of a guest is cut back" test_log_cut n2
+	add -     "restored: a file that is written in place" test_written_in_place
+	add -     "restored: a script that was saved abroad" test_script_abroad
+	add -     "restored: mapped files that are replaced or gone" test_mapped_files
+	add -     "restored: mapped files of a guest" test_mapped_files n2
+	add slow  "restored: half of the node's memory" test_large_image
+	add -     "checkpoint refuses a file that cannot be opened again" test_cannot_reopen
+}

@@ -1,0 +1,462 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * continuumctl batch.
+ *
+ * This process holds the lock of the state directory and decides when to save the job. One child
+ * starts or restores the job and is its deputy. Other children make the checkpoints. They all end
+ * with this process, and the job ends with its deputy, so a free lock means that no job runs.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <sys/timerfd.h>
+#include <sys/wait.h>
+
+#include "continuumctl/util/ctl.h"
+#include "continuumctl/util/output.h"
+#include "continuumctl/util/start_request.h"
+#include "restore.h"
+
+/* The files in the state directory. */
+#define LOCK		"lock"
+#define CHECKPOINT	"checkpoint"
+#define COMMAND		"command"	/* the arguments, each with its NUL */
+#define STOPPED		"stopped"	/* the job has not run since the checkpoint */
+
+#define TEMPORARY	CHECKPOINT ".XXXXXX"
+#define MESSAGE_MAX	1024
+
+/* scancel and the time limit also send SIGTERM, but the job is no longer RUNNING then. */
+#define REQUEUE \
+	"state=$(squeue -h -j \"$SLURM_JOB_ID\" -o %T 2>/dev/null); " \
+	"[ \"${state:-RUNNING}\" != RUNNING ] || exec scontrol requeue \"$SLURM_JOB_ID\""
+
+struct batch {
+	const char *state;
+	uint32_t every_ms;
+	bool keep_output;
+	char **command;
+	char checkpoint[PATH_MAX];
+	int directory, lock, signals;
+	sigset_t first_mask;
+	pid_t deputy;
+	int deputy_status;		/* as from wait(2), once @deputy is 0 */
+	uint64_t gpid;			/* 0 if the job has not started */
+	bool stopping;			/* SIGUSR1 or SIGTERM has come */
+	bool saved;			/* the job was ended at its checkpoint */
+	char said[MESSAGE_MAX];		/* the last error of a checkpoint */
+};
+
+/* ---- the state directory ---- */
+
+static int state_error(const struct batch *b, const char *name)
+{
+	fail(-errno, "%s/%s: %s", b->state, name, strerror(errno));
+	return RUN_FAILED;
+}
+
+static bool has_file(const struct batch *b, const char *name)
+{
+	return !faccessat(b->directory, name, F_OK, 0);
+}
+
+/* Remove what a crash during a checkpoint has left. */
+static void remove_unfinished(const struct batch *b)
+{
+	DIR *directory = opendir(b->state);
+	const struct dirent *entry;
+
+	while (directory && (entry = readdir(directory)))
+		if (strlen(entry->d_name) == strlen(TEMPORARY) &&
+		    !strncmp(entry->d_name, TEMPORARY, strlen(CHECKPOINT ".")))
+			unlinkat(b->directory, entry->d_name, 0);
+	if (directory)
+		closedir(directory);
+}
+
+static int lock_state(struct batch *b)
+{
+	struct stat held, named;
+
+	if (mkdir(b->state, S_IRWXU) && errno != EEXIST)
+		return state_error(b, "");
+	b->directory = open(b->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (b->directory < 0)
+		return state_error(b, "");
+	b->lock = openat(b->directory, LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (b->lock < 0)
+		return state_error(b, LOCK);
+	if (flock(b->lock, LOCK_EX | LOCK_NB)) {
+		if (errno != EWOULDBLOCK)
+			return state_error(b, LOCK);
+	} else if (!fstat(b->lock, &held) && !fstatat(b->directory, LOCK, &named, 0) &&
+		   held.st_ino == named.st_ino) {	/* the last holder removes the file */
+		return DONE;
+	}
+	fail(-EBUSY, "%s is in use by another batch command: wait for that, or use another --state",
+	     b->state);
+	return RUN_FAILED;
+}
+
+/* The checkpoint goes first: without it, the other files mean nothing. */
+static void remove_state(const struct batch *b)
+{
+	static const char *const names[] = { CHECKPOINT, STOPPED, COMMAND, LOCK };
+
+	remove_unfinished(b);
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (unlinkat(b->directory, names[i], 0) && errno != ENOENT)
+			state_error(b, names[i]);
+	fsync(b->directory);
+	close(b->lock);
+	rmdir(b->state);	/* unless the user has other files there */
+}
+
+static int write_command(const struct batch *b)
+{
+	int fd = openat(b->directory, COMMAND,
+			O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	int error = fd < 0 ? -errno : 0;
+
+	for (char **word = b->command; !error && *word; word++)
+		error = write_full(fd, *word, strlen(*word) + 1);
+	if (!error && fsync(fd))
+		error = -errno;
+	close(fd);
+	errno = -error;
+	return error ? state_error(b, COMMAND) : DONE;
+}
+
+/* A checkpoint runs with the caller's rights, and stands for one command only. */
+static int check_checkpoint(const struct batch *b)
+{
+	char **word = b->command, *saved = NULL;
+	size_t room = 0;
+	struct stat st;
+	bool same = true;
+	FILE *file;
+
+	if (stat(b->checkpoint, &st))
+		return state_error(b, CHECKPOINT);
+	if (st.st_uid && st.st_uid != geteuid()) {
+		fail(-EPERM, "%s belongs to another user", b->checkpoint);
+		return RUN_FAILED;
+	}
+	file = fdopen(openat(b->directory, COMMAND, O_RDONLY | O_CLOEXEC), "r");
+	if (!file)
+		return state_error(b, COMMAND);
+	while (same && getdelim(&saved, &room, '\0', file) > 0)
+		same = *word && !strcmp(*word++, saved);
+	free(saved);
+	fclose(file);
+	if (same && !*word)
+		return DONE;
+	fail(-EEXIST, "%s has the checkpoint of another command: remove it, or use another --state",
+	     b->state);
+	return RUN_FAILED;
+}
+
+/* ---- children ---- */
+
+static pid_t fork_child(const struct batch *b)
+{
+	pid_t parent = getpid(), pid = fork();
+
+	if (pid)
+		return pid;
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
+		_exit(RUN_FAILED);
+	close(b->lock);
+	return 0;
+}
+
+/* These may be sent to our whole process group, but only this process is to act on them. */
+static void ignore_stop_signals(void)
+{
+	signal(SIGTERM, SIG_IGN);
+	signal(SIGUSR1, SIG_IGN);
+}
+
+/* Run a program to its end, with @errors as standard error. Return true if it succeeds. */
+static bool run_program(const struct batch *b, const char *path, const char *const *argv,
+			int errors)
+{
+	pid_t pid = fork_child(b);
+	int status;
+
+	if (pid)
+		return pid > 0 && waitpid(pid, &status, 0) == pid && !status;
+	ignore_stop_signals();
+	sigprocmask(SIG_SETMASK, &b->first_mask, NULL);
+	dup2(errors, STDERR_FILENO);
+	dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDOUT_FILENO);
+	execv(path, (char *const *)argv);
+	_exit(fail(-errno, "%s: %s", path, strerror(errno)));
+}
+
+static int gpid_pipe;	/* in the deputy */
+
+static void on_started(struct deputy *deputy)
+{
+	ignore_stop_signals();
+	deputy->may_destroy = true;
+	write_full(gpid_pipe, &deputy->gpid, sizeof(deputy->gpid));
+	close(gpid_pipe);
+}
+
+/* The job stays on this node: its checkpoints are made here, and a scheduler has placed it. */
+static int start_job(struct batch *b, bool resumes)
+{
+	struct run_options options = { .pin = true, .started = on_started };
+	enum later_output output = b->keep_output ? OUTPUT_KEEP : OUTPUT_CUT;
+	int ends[2];
+
+	if (!unlinkat(b->directory, STOPPED, 0) && !b->keep_output)
+		output = OUTPUT_OF_OTHERS;
+	if ((fsync(b->directory) && errno != EINVAL) || pipe2(ends, O_CLOEXEC))
+		return state_error(b, "");
+	b->deputy = fork_child(b);
+	if (b->deputy < 0)
+		return fail(-errno, "fork: %s", strerror(errno)), RUN_FAILED;
+	if (!b->deputy) {
+		gpid_pipe = ends[1];
+		sigprocmask(SIG_SETMASK, &b->first_mask, NULL);
+		_exit(resumes ? restore_batch_job(b->checkpoint, output, on_started) :
+				run_process(&options, NULL, b->command));
+	}
+	close(ends[1]);
+	if (read_full(ends[0], &b->gpid, sizeof(b->gpid)) != sizeof(b->gpid))
+		b->gpid = 0;
+	close(ends[0]);
+	return DONE;
+}
+
+static void pin_job(const struct batch *b)
+{
+	char gpid[CONTINUUM_GPID_MAX];
+	const char *const argv[] = {
+		"continuumctl", "set", continuum_gpid_print(b->gpid, gpid), "pin", "on", NULL,
+	};
+	int null = open("/dev/null", O_WRONLY | O_CLOEXEC);	/* the job may have ended */
+
+	run_program(b, "/proc/self/exe", argv, null);
+	close(null);
+}
+
+/* Return true if the job has ended, and then set @record. */
+static bool has_ended(const struct batch *b, struct ctm_wait *record)
+{
+	int device = continuum_open();
+	bool ended = !continuum_wait(device, b->gpid, CTM_WAIT_NOHANG, record);
+
+	close(device);
+	return ended;
+}
+
+/* Say why a checkpoint has failed, unless that is no news. */
+static void report_failure(struct batch *b, int errors)
+{
+	char said[MESSAGE_MAX] = "";
+	struct ctm_wait record;
+
+	if (pread(errors, said, sizeof(said) - 1, 0) < 0 || has_ended(b, &record) ||
+	    (!b->stopping && !strcmp(said, b->said)))
+		return;
+	strcpy(b->said, said);
+	fprintf(stderr, "%scontinuumctl: the job is not saved%s\n", said,
+		has_file(b, CHECKPOINT) ? "; its last checkpoint stays" : "");
+}
+
+static bool save_job(struct batch *b, bool ends)
+{
+	char gpid[CONTINUUM_GPID_MAX];
+	const char *const argv[] = {
+		"continuumctl", "checkpoint", continuum_gpid_print(b->gpid, gpid), b->checkpoint,
+		ends ? "--kill" : NULL, NULL,
+	};
+	int errors = memfd_create("errors", MFD_CLOEXEC);
+	bool saved = run_program(b, "/proc/self/exe", argv, errors);
+
+	if (saved)
+		b->said[0] = '\0';
+	else
+		report_failure(b, errors);
+	close(errors);
+	return saved;
+}
+
+/* ---- while the job runs ---- */
+
+static void stop_job(struct batch *b, int sig)
+{
+	char reason[CTM_REASON_MAX];
+	int device;
+
+	b->stopping = true;
+	if (b->saved || !b->gpid)
+		return;
+	b->saved = save_job(b, true);
+	if (b->saved) {
+		close(openat(b->directory, STOPPED,
+			     O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+	} else if (sig == SIGTERM) {
+		device = continuum_open();
+		continuum_signal(device, b->gpid, SIGTERM, 0, 0, reason);
+		close(device);
+	}
+}
+
+static void handle_signal(struct batch *b)
+{
+	struct signalfd_siginfo info;
+
+	if (read(b->signals, &info, sizeof(info)) != sizeof(info))
+		return;
+	if (info.ssi_signo == SIGUSR1 || info.ssi_signo == SIGTERM)
+		stop_job(b, (int)info.ssi_signo);
+	else if (info.ssi_signo != SIGCHLD && info.ssi_code != SI_KERNEL)
+		kill(b->deputy, (int)info.ssi_signo);	/* a terminal signals the deputy itself */
+	else if (waitpid(b->deputy, &b->deputy_status, WNOHANG) == b->deputy)
+		b->deputy = 0;
+}
+
+/* The interval counts from the end of a checkpoint, so that a slow one leaves time for work. */
+static void supervise(struct batch *b)
+{
+	struct itimerspec interval = {
+		.it_value = { b->every_ms / 1000, b->every_ms % 1000 * 1000000l },
+	};
+	int timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+	struct pollfd polls[] = { { b->signals, POLLIN, 0 }, { timer, POLLIN, 0 } };
+
+	timerfd_settime(timer, 0, &interval, NULL);
+	while (b->deputy) {
+		if (poll(polls, 2, -1) <= 0)
+			continue;
+		if (polls[0].revents) {
+			handle_signal(b);
+			continue;
+		}
+		if (b->gpid && !b->saved)
+			save_job(b, false);
+		timerfd_settime(timer, 0, &interval, NULL);
+	}
+	close(timer);
+}
+
+static int requeue(const struct batch *b)
+{
+	const char *const argv[] = { "sh", "-c", REQUEUE, NULL };
+
+	flock(b->lock, LOCK_UN);	/* the next run may start before this one has ended */
+	if (getenv("SLURM_JOB_ID") && !run_program(b, "/bin/sh", argv, STDERR_FILENO))
+		fprintf(stderr,
+			"continuumctl: the job is saved, but not requeued: submit it again\n");
+	return CHECKPOINTED;
+}
+
+/* Has the job come to its own end? Otherwise its last checkpoint is still of use. */
+static bool is_finished(const struct batch *b, int status)
+{
+	struct ctm_wait record;
+
+	if (!b->gpid || !has_ended(b, &record) || record.end == CTM_END_HOST_LOST)
+		return false;
+	return status != 128 + SIGKILL && status != 128 + SIGHUP &&
+	       !(b->stopping && (status == 128 + SIGTERM || status == 128 + SIGUSR1));
+}
+
+static int finish(struct batch *b)
+{
+	int status = deputy_status(b->deputy_status);
+
+	if (b->saved)
+		return requeue(b);
+	if (is_finished(b, status) || !has_file(b, CHECKPOINT)) {
+		remove_state(b);
+		return status;
+	}
+	if (b->stopping && status != RUN_FAILED)
+		return requeue(b);
+	if (b->gpid)
+		fprintf(stderr,
+			"continuumctl: the job was killed; its last checkpoint stays in %s\n",
+			b->state);
+	return status;
+}
+
+/* ---- the command ---- */
+
+static int parse_batch(int argc, char **argv, struct batch *b)
+{
+	static const struct option longs[] = {
+		{ "state", required_argument, NULL, 's' },
+		{ "every", required_argument, NULL, 'e' },
+		{ "keep-output", no_argument, NULL, 'k' },
+		{ 0 }
+	};
+	int option;
+
+	while ((option = next_option(argc, argv, "+", longs)) > 0) {
+		if (option == 's')
+			b->state = optarg;
+		else if (option == 'k')
+			b->keep_output = true;
+		else if (parse_time(optarg, &b->every_ms))
+			return usage_error("--every needs a time such as 30s, 10m or 1h, not \"%s\"",
+					   optarg);
+	}
+	if (option < 0)
+		return USAGE;
+	if (!b->state || !b->state[0])
+		return usage_error("missing --state DIR");
+	if (snprintf(b->checkpoint, PATH_MAX, "%s/" CHECKPOINT, b->state) >= PATH_MAX)
+		return usage_error("the name of the state directory is too long");
+	b->command = argv + optind;
+	return optind < argc ? DONE : usage_error("missing command");
+}
+
+static int take_signals(struct batch *b)
+{
+	static const int taken[] = { SIGUSR1, SIGTERM, SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGUSR2 };
+	sigset_t set;
+
+	sigemptyset(&set);
+	for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++)
+		sigaddset(&set, taken[i]);
+	signal(SIGCHLD, SIG_DFL);
+	sigprocmask(SIG_BLOCK, &set, &b->first_mask);
+	b->signals = signalfd(-1, &set, SFD_CLOEXEC);
+	return b->signals < 0 ? (fail(-errno, "signalfd: %s", strerror(errno)), RUN_FAILED) : DONE;
+}
+
+int command_batch(int argc, char **argv)
+{
+	static struct batch b;
+	int status = parse_batch(argc, argv, &b) ?: take_signals(&b) ?: lock_state(&b);
+	bool resumes;
+
+	if (status)
+		return status;
+	remove_unfinished(&b);
+	resumes = has_file(&b, CHECKPOINT);
+	if (!resumes && errno != ENOENT)
+		return state_error(&b, CHECKPOINT);
+	status = (resumes ? check_checkpoint(&b) : write_command(&b)) ?: start_job(&b, resumes);
+	if (status)
+		return status;
+	if (resumes && b.gpid)
+		pin_job(&b);
+	supervise(&b);
+	return finish(&b);
+}

@@ -1,0 +1,15 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+#
+# A Slurm job that outlasts its time limit: sbatch job.sbatch COMMAND...
+#
+# Two minutes before the limit, Slurm sends SIGUSR1. The job is saved and requeued, and its next run
+# goes on from there. After a preemption or the loss of the node, it goes on from the last periodic
+# checkpoint. All nodes have to see the working directory.
+#
+#SBATCH --time=1:00:00
+#SBATCH --signal=B:USR1@120
+#SBATCH --requeue
+#SBATCH --open-mode=append
+
+exec continuumctl batch --state "continuum-$SLURM_JOB_ID" --every 15m -- "$@"
