@@ -32,6 +32,15 @@
 #define SLACK_MIN	(1ull << 30)	/* room for an area to grow inside its window */
 #define SHARED_MIN	8		/* an area uses common pages if one in so many is shared */
 
+/* A kernel without MMU notifiers gets no tracker; see ctm_trackable_bytes(). */
+#ifdef CONFIG_MMU_NOTIFIER
+#define is_clearing(range)		((range)->event == MMU_NOTIFY_SOFT_DIRTY)
+#else
+#define is_clearing(range)		false
+#define __mmu_notifier_register(n, mm)	(-EOPNOTSUPP)
+#define mmu_notifier_unregister(n, mm)	do { } while (0)
+#endif
+
 #define each_space(space, track) \
 	for ((space) = (track)->space; (space) < (track)->space + 2; (space)++)
 
@@ -170,7 +179,7 @@ static void name_range(struct mmu_notifier *n, const struct mmu_notifier_range *
 	unsigned long i;
 
 	if (range->start >= range->end ||
-	    (range->event == MMU_NOTIFY_SOFT_DIRTY && READ_ONCE(track->clearer) == current))
+	    (is_clearing(range) && READ_ONCE(track->clearer) == current))
 		return;
 	each_space(space, track) {
 		ctm_each_chunk_in(chunk, i, space, range->start, range->end) {
@@ -714,7 +723,8 @@ u64 ctm_trackable_bytes(struct ctm_dump *c)
 	const char *why;
 	u64 bytes;
 
-	if (!IS_ENABLED(CONFIG_MEM_SOFT_DIRTY) || !ctm_ktls_daemon() || get_members(c, &tree, &why))
+	if (!IS_ENABLED(CONFIG_MEM_SOFT_DIRTY) || !IS_ENABLED(CONFIG_MMU_NOTIFIER) ||
+	    !ctm_ktls_daemon() || get_members(c, &tree, &why))
 		return 0;
 	bytes = tree_bytes(&tree);
 	ctm_tgroups_put(&tree);

@@ -16,7 +16,8 @@
  * @c: the dump of a process, which may be running
  *
  * Return: the size of its anonymous pages, or 0 if it cannot be tracked. That is so if the kernel
- * has no soft-dirty bit, if the program uses that bit itself, or if it has memory in the stage.
+ * lacks the soft-dirty bit or MMU notifiers, if the program uses that bit itself, or if it has
+ * memory in the stage.
  */
 u64 ctm_trackable_bytes(struct ctm_dump *c);
 
