@@ -11,6 +11,8 @@
 #include "compat/compat.h"
 #include "process/access.h"
 
+#define ARRIVAL_MS	10000
+
 void ctm_caller_current(struct ctm_caller *c)
 {
 	memset(c, 0, sizeof(*c));
@@ -66,6 +68,7 @@ int ctm_may_look(struct task_struct *leader, const struct ctm_caller *by)
 int ctm_may_act(struct ctm_process *p, const struct ctm_caller *by)
 {
 	struct task_struct *leader;
+	bool arriving;
 	int err;
 
 	if (by->flags & CTM_CALLER_ADMIN)
@@ -73,7 +76,14 @@ int ctm_may_act(struct ctm_process *p, const struct ctm_caller *by)
 	leader = ctm_process_leader(p);
 	if (!leader)
 		return -ESRCH;
+	arriving = READ_ONCE(p->arriving);
 	err = ctm_may_look(leader, by);
+	/* A copy that has just arrived is not dumpable until it has left the restorer. */
+	if (err && arriving && by->uid == READ_ONCE(p->uid)) {
+		wait_event_killable_timeout(p->wait, !READ_ONCE(p->arriving),
+					    msecs_to_jiffies(ARRIVAL_MS));
+		err = ctm_may_look(leader, by);
+	}
 	put_task_struct(leader);
 	return err;
 }
