@@ -46,7 +46,6 @@
 #include "remote/tty.h"
 #include "signal/deliver.h"
 
-#define COPY_MS			60000	/* a tree's restorer pauses reading to copy common pages */
 #define TTY_MS			5000
 #define KILL_MS			10000
 #define CONSENT_MS		4000
@@ -798,6 +797,14 @@ static void lose_connection(struct ctm_mig_src *j, int err)
 	source_event(j, CTM_HO_EV_CONN_LOST, -err);
 }
 
+/* The restorer may still be opening files long after their records have been sent. */
+static bool timer_is_due(const struct ctm_mig_src *j)
+{
+	u64 more = j->m.state == CTM_HO_SRC_WAIT_PREPARED ? j->files * FILE_MS : 0;
+
+	return j->m.deadline && ktime_get_ns() >= j->m.deadline + more * NSEC_PER_MSEC;
+}
+
 static bool has_actions(struct ctm_mig_src *j)
 {
 	return READ_ONCE(j->todo.count);
@@ -830,7 +837,7 @@ static void wait_input(struct ctm_mig_src *j, unsigned int ms)
 		strscpy(j->why, "the process was killed", sizeof(j->why));
 		source_event(j, CTM_HO_EV_COPY_DIED, ESRCH);
 	}
-	if (j->m.deadline && ktime_get_ns() >= j->m.deadline) {
+	if (timer_is_due(j)) {
 		if (!j->why[0])
 			snprintf(j->why, sizeof(j->why), "%s did not answer in time",
 				 j->target.name);

@@ -20,6 +20,8 @@
 #define FREEZE_MS	10000
 #define HELD_BACK_MAX	CTM_REC_MAX
 #define IO_MS		10000	/* timeout for a peer that stops reading or writing */
+#define COPY_MS		60000	/* a tree's restorer pauses reading to copy common pages */
+#define FILE_MS		50	/* more for each file, which may need round trips */
 
 /**
  * struct ctm_precopy - the rounds of one attempt; see precopy.c
@@ -74,6 +76,7 @@ struct ctm_mig_src {
 	enum ctm_ho_outcome_type told;	/* caches the slow outcome table; todo.lock */
 	struct ctm_conn *conn;
 	struct ctm_conn *side;		/* for FILES frames, or NULL */
+	unsigned int files;		/* FILE records that have been sent */
 	bool in_image;			/* between BEGIN and END */
 	bool ready;			/* READY has arrived */
 	bool stream_broken;		/* broke inside a record: no frame can follow */

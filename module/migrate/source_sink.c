@@ -72,6 +72,9 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 	if (rec->type == CTM_REC_PAGES && !j->cap.pages)
 		trace_handoff_phase(&j->m.id, CTM_PHASE_PAGES);
 	trace_handoff_record(&j->m.id, rec->type, len, true);
+	if (!err && rec->type == CTM_REC_FILE)
+		ctm_conn_set_timeout(j->conn, (list_empty(&j->leader->children) ? IO_MS : COPY_MS) +
+					      ++j->files * FILE_MS);
 	if (err || (j->holding && hold_back(j, rec, len)))
 		return err;
 	if (j->holding)
