@@ -24,6 +24,7 @@
 struct claim {
 	struct ctm_process *p;		/* holds no reference; see ctm_ipc_forget() */
 	bool shared, lent;
+	bool dormant;			/* @p has only created the object; it stays at home */
 	u64 lost_with;			/* a process; @p is NULL from then on */
 	bool told;			/* ctm_ipc_next_lost() has returned it */
 };
@@ -168,7 +169,13 @@ struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, i
 	unused = p && is_unused(o, kind);
 	xa_lock(&claims);
 	c = find_claim(key);
-	if (!c && unused)
+	if (c && c->dormant && c->p != p) {
+		drop_claim(key, c);
+		c = NULL;
+	}
+	if (c)
+		c->dormant = false;
+	else if (unused)
 		c = add_claim(p, key);
 	if (c && !c->p) {
 		borrower = ERR_PTR(-EIDRM);
@@ -199,6 +206,39 @@ void ctm_ipc_attached(struct ctm_process *p, int id)
 	rcu_read_unlock();
 }
 
+static bool is_only_created(struct kern_ipc_perm *o, const struct pid_namespace *ns)
+{
+	struct ctm_ipc_segment *segment = container_of(o, struct ctm_ipc_segment, perm);
+	bool ret;
+
+	spin_lock(&o->lock);
+	ret = !o->deleted && !segment->last && ns_of_pid(segment->creator) == ns;
+	spin_unlock(&o->lock);
+	return ret;
+}
+
+void ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns)
+{
+	struct kern_ipc_perm *o;
+	unsigned long key;
+	struct claim *c;
+	int i;
+
+	rcu_read_lock();
+	idr_for_each_entry(&ctm_ipc_node()->ids[CTM_IPC_SEGMENTS].ipcs_idr, o, i) {
+		if (from_kuid(&init_user_ns, o->cuid) != READ_ONCE(p->uid) ||
+		    !is_only_created(o, ns))
+			continue;
+		key = key_of(CTM_IPC_SEGMENTS, o->id);
+		xa_lock(&claims);
+		c = find_claim(key) ? NULL : add_claim(p, key);
+		if (c)
+			c->dormant = true;
+		xa_unlock(&claims);
+	}
+	rcu_read_unlock();
+}
+
 bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool lend)
 {
 	struct claim *c;
@@ -206,7 +246,7 @@ bool ctm_ipc_owned(struct ctm_process *p, enum ctm_ipc_kind kind, int id, bool l
 
 	xa_lock(&claims);
 	c = xa_load(&claims, key_of(kind, id));
-	ret = c && c->p == p && !c->shared;
+	ret = c && c->p == p && !c->shared && !c->dormant;
 	if (ret && lend)
 		c->lent = true;
 	xa_unlock(&claims);

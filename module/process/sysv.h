@@ -91,6 +91,15 @@ struct ctm_process *ctm_ipc_use(struct ctm_process *p, enum ctm_ipc_kind kind, i
 void ctm_ipc_attached(struct ctm_process *p, int id);
 
 /**
+ * ctm_ipc_note_created() - remember the segments that a process has created and nobody has used
+ * @p: the process, which is at home
+ * @ns: the PID namespace of its capsule
+ *
+ * The process returns in another capsule, so the creator's pid will no longer show this.
+ */
+void ctm_ipc_note_created(struct ctm_process *p, const struct pid_namespace *ns);
+
+/**
  * ctm_ipc_owned() - check whether one of the node's objects migrates with a process
  * @p: a process at home
  * @kind: the kind of object

@@ -35,6 +35,17 @@ def test_killed(job):
     assert libc.shmctl(shm, IPC_RMID, 0) == libc.semctl(sem, 0, IPC_RMID) == 0
 
 
+def test_created(job):
+    """A job that is migrated between shmget and shmat has the segment to itself all the same."""
+    job("shm = must(libc.shmget(0, 4096, 0o600))")
+    job.move(AWAY, HOME, AWAY)
+    job("word = ctypes.c_int.from_address(libc.shmat(shm, None, 0)); word.value = 7")
+    job.is_on(HOME)
+    job.move(AWAY)
+    job("word.value", 7)
+    job(f"libc.shmctl(shm, {IPC_RMID}, 0)", 0)
+
+
 def test_privileged(job):
     """A program gets its privileges, however it is started. It is given a file of root's."""
     for program in ARGUMENTS[1:]:

@@ -87,6 +87,7 @@ test_coherence_explain() {
 coherence_tests() {
 	add debug      "coherence: System V objects of a job that is killed" test_coherence killed KILL
 	add -          "coherence: System V objects of a job that crashes" test_coherence killed SEGV
+	add debug      "coherence: a move between shmget and shmat" test_coherence created
 	add slow       "coherence: System V objects of a lost host" test_coherence_host_lost
 	add debug      "coherence: privileged programs" test_coherence_privileged
 	add debug      "coherence: names after a rename" test_coherence renamed
