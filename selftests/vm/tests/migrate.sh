@@ -121,6 +121,22 @@ test_late_many() {
 	wakes n2 && stop
 }
 
+# One member sleeps for ever. Another spends nearly all its time in a poll(2) that does not wait.
+test_extreme_timeouts() {
+	local n
+
+	view_job "/tmp/timeouts.$count" sh -c 'sleep infinity & python3 -c "$0" && kill $!' '
+import os, select
+fds = [os.dup(fd) for fd in os.pipe()[:1] * 900]
+p = select.poll()
+for fd in fds: p.register(fd, select.POLLIN)
+print("ready", flush=True)
+while not os.path.exists("end"):
+    for _ in range(200): assert not p.poll(0)' && says "$OUT" ^ready || return
+	for n in "${NODES[@]:1}" n1 "${NODES[@]:1}" n1; do move "$n" || return; done
+	on n1 pgrep -xf 'sleep infinity' && as n1 touch "/tmp/timeouts.$count/end" && view_ends
+}
+
 migrate_tests() {
 	add gate,smoke,debug "moved counter" test_moved counter
 	add gate,smoke,debug "moved fp" test_moved fp
@@ -160,4 +176,5 @@ migrate_tests() {
 	add debug            "signals on the way" test_late
 	add -                "many signals on the way" test_late_many
 	add slow             "time left after a move and a suspend" test_time_left
+	add -                "timeouts of zero and of infinity" test_extreme_timeouts
 }
