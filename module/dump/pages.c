@@ -45,7 +45,7 @@ u64 ctm_table_lock(struct mm_struct *mm, u64 addr, struct ctm_table *t)
 	p4d_t *p4d;
 	pmd_t *pmd;
 
-	mmap_assert_locked(mm);
+	lockdep_assert_held(&mm->mmap_lock);
 	memset(t, 0, sizeof(*t));
 	if (pgd_none(READ_ONCE(*pgd)))
 		return next_of(addr, PGDIR_SIZE);
