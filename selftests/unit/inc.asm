@@ -54,7 +54,8 @@ inc_table:
 		"CTM_IOC_EXPLAIN", "CTM_IOC_SET", "CTM_IOC_RECOVER"
 	structure ctm_info, size, flags, gpid, home, host, state, pid, uid, epoch, hops, ttl, \
 		cpu_ns, rss, comm, home_name, host_name, family, end, lease_ms
-	structure ctm_migrate, size, flags, gpid, node, downtime_ns, total_ns, bytes, reason
+	structure ctm_migrate, size, flags, gpid, node, downtime_ns, total_ns, bytes, reason, \
+		max_downtime_ms, rounds, bandwidth, progress
 	structure ctm_wait, size, flags, gpid, status, end, cpu_ns, host, result_len, result, \
 		host_name
 	structure ctm_result, size, flags, len, pad, data
