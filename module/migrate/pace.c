@@ -16,6 +16,13 @@
 /* The total time and the downtime of a small migration, and the time for each MiB; 0: unknown. */
 static atomic_t base_us, downtime_us, mib_us;
 
+/*
+ * The time for each MiB with the fixed cost left in. mib_us is a difference of two noisy times and
+ * can be near 0. A rate that is too high makes a large process skip its pre-copy, while one that is
+ * too low only costs a round.
+ */
+static atomic_t gross_mib_us;
+
 static void add_sample(atomic_t *average, u64 us)
 {
 	u32 before = atomic_read(average), now = min_t(u64, us, S32_MAX / WEIGHT);
@@ -28,10 +35,12 @@ void ctm_pace_learn(const struct ctm_migrate *r, u64 frozen_bytes)
 	u64 us = div_u64(r->total_ns, NSEC_PER_USEC);
 	u32 base = atomic_read(&base_us) ?: BASE_US;
 
-	if (r->bytes < SMALL_BYTES)
+	if (r->bytes < SMALL_BYTES) {
 		add_sample(&base_us, us);
-	else
+	} else {
 		add_sample(&mib_us, div64_u64((us > base ? us - base : 0) << 10, r->bytes >> 10));
+		add_sample(&gross_mib_us, div64_u64(us << 10, r->bytes >> 10));
+	}
 	if (frozen_bytes < SMALL_BYTES) {
 		us = div_u64(r->downtime_ns, NSEC_PER_USEC);
 		us -= min(us / 2, frozen_bytes * atomic_read(&mib_us) >> 20);
@@ -46,7 +55,7 @@ u32 ctm_pace_downtime_us(void)
 
 u64 ctm_pace_rate(void)
 {
-	return div_u64((u64)USEC_PER_SEC << 20, atomic_read(&mib_us) ?: SLOW_MIB_US);
+	return div_u64((u64)USEC_PER_SEC << 20, atomic_read(&gross_mib_us) ?: SLOW_MIB_US);
 }
 
 u32 ctm_source_estimate_ms(u64 bytes, bool *measured)
