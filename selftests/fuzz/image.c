@@ -39,6 +39,8 @@ struct seen {
 	struct ctm_rec_head head;		/* leader and threads are the current member's */
 	const struct ctm_rec_tree *tree;	/* NULL for a single process */
 	u32 member, all_threads;		/* NEXT records; threads of finished members */
+	u32 rounds, windows;
+	u64 stage_end, announced;		/* after the last window; early pages yet to come */
 };
 
 typedef const char *(*promise_fn)(struct seen *s, const void *data, u32 len);
@@ -224,6 +226,67 @@ static const char *drop(struct seen *s, const void *data, u32 len)
 	const struct ctm_rec_range *d = data;
 
 	PROMISED(area(s, d->start, d->end) && d->end <= s->common_end);
+	return NULL;
+}
+
+static const char *next_round(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_round *r = data;
+
+	PROMISED(r->number == ++s->rounds && r->number <= CTM_ROUNDS_MAX && r->last <= 1);
+	s->announced = r->pages;
+	return NULL;
+}
+
+static const char *window(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_window *w = data;
+
+	PROMISED(s->rounds && ++s->windows <= CTM_WINDOWS_MAX);
+	PROMISED(w->start && w->start < w->end && w->end <= CTM_WINDOW_TOP);
+	PROMISED(!(w->start % CTM_WINDOW_ALIGN) && !(w->end % CTM_WINDOW_ALIGN));
+	PROMISED(!(w->at % CTM_WINDOW_ALIGN) && w->at >= CTM_STAGE_START && w->at < CTM_STAGE_END);
+	PROMISED(w->at >= s->stage_end && w->at + (w->end - w->start) <= CTM_STAGE_END);
+	s->stage_end = w->at + (w->end - w->start);
+	return NULL;
+}
+
+static const char *early(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_early *e = data;
+
+	PROMISED(e->window < s->windows && e->op <= CTM_EARLY_RELEASE);
+	PROMISED(e->start < e->end && e->end <= USER_LAST);
+	PROMISED(!(e->start % CTM_PAGE) && !(e->end % CTM_PAGE));
+	if (e->op == CTM_EARLY_PAGES || e->op == CTM_EARLY_HUGE) {
+		PROMISED(e->end - (e->start & -CTM_WINDOW_ALIGN) <= CTM_WINDOW_ALIGN);
+		PROMISED((e->end - e->start) / CTM_PAGE <= s->announced);
+		s->announced -= (e->end - e->start) / CTM_PAGE;
+	}
+	return NULL;
+}
+
+static const char *synced(struct seen *s, const void *data, u32 len)
+{
+	PROMISED(s->rounds && !len);
+	s->announced = 0;
+	return NULL;
+}
+
+static const char *staged(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_range *r = data;
+
+	PROMISED(r->window < s->windows && r->start < r->end && r->end <= USER_LAST);
+	PROMISED(!(r->start % CTM_PAGE) && !(r->end % CTM_PAGE));
+	return NULL;
+}
+
+static const char *digest(struct seen *s, const void *data, u32 len)
+{
+	const struct ctm_rec_digest *d = data;
+
+	PROMISED(area(s, d->start, d->end));
 	return NULL;
 }
 
@@ -569,6 +632,25 @@ static const struct kind {
 	promise_fn promise;
 	struct field fields[14];
 } kinds[] = {
+	{ CTM_REC_ROUND, 0, 0, sizeof(struct ctm_rec_round), next_round, {
+		FIELD(ctm_rec_round, pages, COUNT, 0), FIELD(ctm_rec_round, number, ID, 0),
+		FIELD(ctm_rec_round, last, NUMBER, 0) } },
+	{ CTM_REC_WINDOW, 0, 0, sizeof(struct ctm_rec_window), window, {
+		FIELD(ctm_rec_window, start, ADDRESS, 0), FIELD(ctm_rec_window, end, ADDRESS, 0),
+		FIELD(ctm_rec_window, at, ADDRESS, 0), FIELD(ctm_rec_window, pid, ID, 0) } },
+	{ CTM_REC_EARLY, 0, 0, sizeof(struct ctm_rec_early), early, {
+		FIELD(ctm_rec_early, start, ADDRESS, 0), FIELD(ctm_rec_early, end, ADDRESS, 0),
+		FIELD(ctm_rec_early, window, ID, 0), FIELD(ctm_rec_early, op, ID, 0) } },
+	{ CTM_REC_SYNC, 0, 0, 0, synced, {} },
+	{ CTM_REC_JOIN, 8, 0, sizeof(struct ctm_rec_range), staged, {
+		FIELD(ctm_rec_range, start, ADDRESS, 0), FIELD(ctm_rec_range, end, ADDRESS, 0),
+		FIELD(ctm_rec_range, window, ID, 0) } },
+	{ CTM_REC_COPY, R_LATE, 0, sizeof(struct ctm_rec_range), staged, {
+		FIELD(ctm_rec_range, start, ADDRESS, 0), FIELD(ctm_rec_range, end, ADDRESS, 0),
+		FIELD(ctm_rec_range, window, ID, 0) } },
+	{ CTM_REC_DIGEST, R_LATE, 0, sizeof(struct ctm_rec_digest), digest, {
+		FIELD(ctm_rec_digest, start, ADDRESS, 0),
+		FIELD(ctm_rec_digest, end, ADDRESS, 0) } },
 	{ CTM_REC_HEAD, 1, ONCE | NEEDED | OF_ALL, sizeof(struct ctm_rec_head), head, {
 		FIELD(ctm_rec_head, version, NUMBER, 0), FIELD(ctm_rec_head, flags, NUMBER, 0),
 		FIELD(ctm_rec_head, leader, NUMBER, 0), FIELD(ctm_rec_head, threads, COUNT, 0),
@@ -753,7 +835,7 @@ static void promises(struct seen *s, const struct ctm_rec *rec, u32 size)
 	if (broken)
 		fuzz_wrong("record %llu, type %u: accepted, but not: %s", (unsigned long long)s->records,
 			   rec->type, broken);
-	s->records++;
+	s->records += s->rank > 0;	/* the records of the rounds do not count */
 }
 
 /* ---- one execution ---- */
@@ -778,7 +860,7 @@ static int judge(struct ctm_image_state *st, const u8 *at, u32 size)
 bool fuzz_one(const u8 *data, size_t len)
 {
 	struct seen seen = { .timer = -1, .away[0] = { CTM_KEEPER_BASE, CTM_KEEPER_BYTES } };
-	struct ctm_image_state st = {};
+	struct ctm_image_state st = { .precopy = true };
 	static const struct ctm_rec unknown = { .type = 0x7ffe };
 	const struct ctm_rec *rec;
 	const char *why;
@@ -1091,6 +1173,43 @@ static void invent(struct stream *s, struct rng *r, unsigned int where)
 	rec->len = size - sizeof(*rec);
 }
 
+static void insert_record(struct stream *s, unsigned int where, u16 type, const void *data, u32 len)
+{
+	static const struct ctm_rec nothing;
+	struct ctm_rec *rec;
+
+	if (s->n == PIECES_MAX)
+		return;
+	insert(s, where, (struct piece){ &nothing, sizeof(nothing) });
+	rec = own(s, where, sizeof(*rec) + len);
+	if (!rec) {
+		taken_out(s, where);
+		return;
+	}
+	*rec = (struct ctm_rec){ .type = type, .flags = CTM_REC_F_MUST, .len = len };
+	memcpy(rec + 1, data, len);
+}
+
+/* The seeds are checkpoints. Make a pre-copy of one, with a valid round and records that use it. */
+static void add_round(struct stream *s, struct rng *r)
+{
+	static const u16 users[] = { CTM_REC_JOIN, CTM_REC_COPY, CTM_REC_DIGEST };
+	const u64 start = 8 * CTM_WINDOW_ALIGN, end = start + CTM_WINDOW_ALIGN;
+	struct ctm_rec_round round = { .pages = 512, .number = 1 };
+	struct ctm_rec_window w = { .start = start, .end = end, .at = CTM_STAGE_START };
+	struct ctm_rec_early e = { .start = start, .end = end };
+	struct ctm_rec_range range = { .start = start, .end = end };
+
+	_Static_assert(sizeof(range) == sizeof(struct ctm_rec_digest), "one payload for all users");
+	if (rng_percent(r, 50))
+		insert_record(s, rng_below(r, s->n), users[rng_below(r, ARRAY_SIZE(users))], &range,
+			      sizeof(range));
+	insert_record(s, 0, CTM_REC_SYNC, "", 0);
+	insert_record(s, 0, CTM_REC_EARLY, &e, sizeof(e));
+	insert_record(s, 0, CTM_REC_WINDOW, &w, sizeof(w));
+	insert_record(s, 0, CTM_REC_ROUND, &round, sizeof(round));
+}
+
 /* Return the index of the TREE record, or s->n if it is missing or too short. */
 static unsigned int tree_at(const struct stream *s)
 {
@@ -1333,15 +1452,17 @@ static void count_threads(struct stream *s)
 static void count_all(struct stream *s)
 {
 	struct ctm_rec *rec;
-	u64 n = 0;
+	u64 n = 0, first = 0;
 
 	for (unsigned int i = 0; i < s->n; i++) {
+		if (s->piece[i].rec->type == CTM_REC_HEAD)
+			first = i;
 		if (s->piece[i].rec->type == CTM_REC_PAGES &&
 		    s->piece[i].size >= sizeof(*rec) + sizeof(struct ctm_rec_pages))
 			n += ((const struct ctm_rec_pages *)(s->piece[i].rec + 1))->count;
 		rec = own_of(s, i, CTM_REC_END, sizeof(struct ctm_rec_end));
 		if (rec)
-			*(struct ctm_rec_end *)(rec + 1) = (struct ctm_rec_end){ i, n };
+			*(struct ctm_rec_end *)(rec + 1) = (struct ctm_rec_end){ i - first, n };
 	}
 }
 
@@ -1351,6 +1472,8 @@ size_t fuzz_change(struct rng *r, u8 *bytes, size_t len)
 
 	scratch_used = 0;
 	take_apart(&stream, bytes, len);
+	if (stream.n && rng_percent(r, 15))
+		add_round(&stream, r);
 	while (n-- && stream.n)
 		change(&stream, r);
 	if (!stream.n)
