@@ -444,6 +444,7 @@ static void set_limits(void)
 	struct rlimit files = { 1024, 524288 };
 
 	setrlimit(RLIMIT_NOFILE, &files);
+	write_file("/proc/sys/fs/file-max", 0, "9223372036854775807");
 	write_file("/proc/sys/kernel/pid_max", 0, "4194304");
 	write_file("/proc/sys/net/ipv4/ping_group_range", 0, "0 2147483647");
 }
