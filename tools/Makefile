@@ -197,7 +197,7 @@ install: all
 	install -d $(DESTDIR)$(PREFIX)/share/continuum/schema
 	install -m 644 $(here)data/schema/*.json $(DESTDIR)$(PREFIX)/share/continuum/schema
 	install -D -m 644 $(here)data/metrics/grafana.json $(DESTDIR)$(PREFIX)/share/continuum/grafana/continuum.json
-	install -D -m 644 $(here)data/batch/job.sbatch $(DESTDIR)$(PREFIX)/share/continuum/job.sbatch
+	install -D -m 755 $(here)data/batch/job.sbatch $(DESTDIR)$(PREFIX)/share/continuum/job.sbatch
 	install -D -m 644 $(here)data/batch/continuum-batch@.service $(DESTDIR)$(PREFIX)/lib/systemd/user/continuum-batch@.service
 ifneq ($(UNITDIR),)
 	install -D -m 644 $(here)data/continuumd.service $(DESTDIR)$(UNITDIR)/continuumd.service
