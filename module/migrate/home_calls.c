@@ -5,21 +5,19 @@
  *
  * The objects of these calls live in one kernel, and no file system forwards them: the buffer of a
  * named pipe, file events, message queues, System V objects, and the files that describe the
- * network. A kprobe at the entry of each call redirects it, as in remote/sock_probe.c, which also
- * explains why unloading is safe. The probes see every such call on the machine.
+ * network. Each such call is redirected (base/redirect.h).
  */
 #include <linux/file.h>
 #include <linux/fs_struct.h>
 #include <linux/kernfs.h>
-#include <linux/kprobes.h>
 #include <linux/mman.h>
-#include <linux/module.h>
 #include <linux/nsproxy.h>
 #include <linux/sched/task_stack.h>
 #include <linux/sem.h>
 #include <linux/uaccess.h>
 #include <net/net_namespace.h>
 
+#include "base/redirect.h"
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "migrate/home_calls.h"
@@ -353,14 +351,14 @@ static struct home_call calls[] = {
 static struct kprobe *probes[ARRAY_SIZE(calls)];
 static bool caught;
 
-/* Runs in place of the probed function, and drops the references of on_call(). */
+/* Runs in place of the probed function, and drops the reference of on_call(). */
 static long recall_instead(struct ctm_process *p, const struct home_call *c)
 {
 	long ret;
 
-	if (IS_ERR(p))
-		ret = PTR_ERR(p);
-	else if (c->instead)
+	if (IS_ERR_OR_NULL(p))
+		return ctm_redirect_end(p ? PTR_ERR(p) : restart_syscall());
+	if (c->instead)
 		ret = c->instead(p, task_pt_regs(current));
 	else
 		ret = ctm_recall(p, ctm_process_is_home(p) ? NULL : c->why);
@@ -368,10 +366,8 @@ static long recall_instead(struct ctm_process *p, const struct home_call *c)
 		WRITE_ONCE(p->recall.stranded, true);
 		ret = restart_syscall();
 	}
-	if (!IS_ERR(p))
-		ctm_process_put(p);
-	module_put(THIS_MODULE);
-	return ret;
+	ctm_process_put(p);
+	return ctm_redirect_end(ret);
 }
 
 /* Return the process that must come home first, NULL, or the call's error. Runs under RCU. */
@@ -395,30 +391,19 @@ static int on_call(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct home_call *c = container_of(kp, struct home_call, probe);
 	struct ctm_process *p;
-	int redirect = 0;
+	int redirect;
 
 	rcu_read_lock();
 	p = check_call(c, regs);
-	if (p && try_module_get(THIS_MODULE)) {
-		redirect = IS_ERR(p) || kref_get_unless_zero(&p->ref);
-		if (!redirect)
-			module_put(THIS_MODULE);
+	redirect = p && ctm_redirect(regs, recall_instead);
+	if (redirect) {
+		regs->di = IS_ERR(p) || kref_get_unless_zero(&p->ref) ? (unsigned long)p : 0;
+		regs->si = (unsigned long)c;
 	}
 	rcu_read_unlock();
-	if (redirect) {
-		regs->di = (unsigned long)p;
-		regs->si = (unsigned long)c;
-		regs->ip = (unsigned long)recall_instead;
-	}
 	return redirect;
 }
 NOKPROBE_SYMBOL(on_call);
-
-/* An empty post handler prevents jump optimization, which would ignore the new regs->ip. */
-static void after_call(struct kprobe *kp, struct pt_regs *regs, unsigned long flags)
-{
-}
-NOKPROBE_SYMBOL(after_call);
 
 bool ctm_home_calls_caught(void)
 {
@@ -432,10 +417,9 @@ int ctm_home_calls_init(void)
 
 	for (i = 0; i < ARRAY_SIZE(calls); i++) {
 		calls[i].probe.pre_handler = on_call;
-		calls[i].probe.post_handler = after_call;
 		probes[i] = &calls[i].probe;
 	}
-	err = register_kprobes(probes, ARRAY_SIZE(probes));
+	err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
 	caught = !err;
 	if (err)
 		pr_notice("continuum: cannot probe system calls (%s): this node accepts no processes of other nodes\n",
@@ -445,8 +429,6 @@ int ctm_home_calls_init(void)
 
 void ctm_home_calls_exit(void)
 {
-	if (!caught)
-		return;
-	unregister_kprobes(probes, ARRAY_SIZE(probes));
-	synchronize_rcu_tasks();
+	if (caught)
+		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
 }

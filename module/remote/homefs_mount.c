@@ -11,7 +11,6 @@
 #include <linux/cgroup.h>
 #include <linux/file.h>
 #include <linux/jhash.h>
-#include <linux/kprobes.h>
 #include <linux/pagemap.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/signal.h>
@@ -19,6 +18,7 @@
 #include <linux/unistd.h>
 #include <linux/xattr.h>
 
+#include "base/redirect.h"
 #include "compat/compat.h"
 #include "core/image.h"
 #include "remote/homefs_internal.h"
@@ -60,36 +60,33 @@ static struct kretprobe getattr_probe = {
 	.maxactive	= STATS_MAX,
 };
 
+/* ---- redirected functions of FUSE ---- */
+
 /* FUSE cannot carry the pid -1, by which F_GETLK reports the lock of an open file description. */
-static int lock_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
+static void name_holder(struct file_lock_core *l)
 {
-	const struct file *f = (void *)regs_get_kernel_argument(regs, 0);
-
-	*(unsigned long *)ri->data = regs_get_kernel_argument(regs, 2);
-	return (int)regs_get_kernel_argument(regs, 1) != F_GETLK ||
-	       !ctm_fs_view(file_inode(f)->i_sb);
-}
-
-static int lock_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
-{
-	struct file_lock_core *l = ctm_lock_core(*(struct file_lock **)ri->data);
-
-	if ((int)regs_return_value(regs) || l->flc_type == F_UNLCK)
-		return 0;
 	if (l->flc_pid == CTM_VIEW_PID_OFD)
 		l->flc_flags |= FL_OFDLCK;	/* the kernel then reports pid -1 */
 	else
 		l->flc_flags &= ~FL_OFDLCK;	/* F_OFD_GETLK has set it for the question */
-	return 0;
 }
 
-static struct kretprobe lock_probe = {
-	.kp.symbol_name	= "fuse_file_lock",
-	.entry_handler	= lock_begins,
-	.handler	= lock_ends,
-	.data_size	= sizeof(struct file_lock *),
-	.maxactive	= STATS_MAX / 16,
-};
+static int lock_instead(struct file *f, int cmd, struct file_lock *fl)
+{
+	int (*lock)(struct file *f, u64 cmd, struct file_lock *fl) = (void *)f->f_op->lock;
+	int err = lock(f, CTM_PASS | (u32)cmd, fl);
+
+	if (!err && cmd == F_GETLK && ctm_lock_core(fl)->flc_type != F_UNLCK)
+		name_holder(ctm_lock_core(fl));
+	return ctm_redirect_end(err);
+}
+
+static int on_lock(struct kprobe *kp, struct pt_regs *regs)
+{
+	return !ctm_passes(regs->si) && ctm_fs_view(file_inode((struct file *)regs->di)->i_sb) &&
+	       ctm_redirect(regs, lock_instead);
+}
+NOKPROBE_SYMBOL(on_lock);
 
 /*
  * The kernel follows ".." by itself, but a program at home may have moved the directory. It first
@@ -97,51 +94,38 @@ static struct kretprobe lock_probe = {
  */
 static int search_instead(void *idmap, struct inode *dir, int mask)
 {
-	int err = mask & MAY_NOT_BLOCK ? -ECHILD : ctm_homefs_find_parent(dir);
-
-	module_put(THIS_MODULE);
-	return err;
+	return ctm_redirect_end(mask & MAY_NOT_BLOCK ? -ECHILD : ctm_homefs_find_parent(dir));
 }
 
-static int permission_begins(struct kprobe *kp, struct pt_regs *regs)
+static int on_permission(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct inode *dir = (void *)regs_get_kernel_argument(regs, 1);
 	int mask = regs_get_kernel_argument(regs, 2);
 
-	if ((mask & ~MAY_NOT_BLOCK) != MAY_EXEC || !S_ISDIR(dir->i_mode) ||
-	    !ctm_fs_view(dir->i_sb) || !ctm_homefs_climbs_from(dir) || !try_module_get(THIS_MODULE))
-		return 0;
-	regs->ip = (unsigned long)search_instead;
-	return 1;
+	return (mask & ~MAY_NOT_BLOCK) == MAY_EXEC && S_ISDIR(dir->i_mode) &&
+	       ctm_fs_view(dir->i_sb) && ctm_homefs_climbs_from(dir) &&
+	       ctm_redirect(regs, search_instead);
 }
-NOKPROBE_SYMBOL(permission_begins);
+NOKPROBE_SYMBOL(on_permission);
 
-/* An empty post handler prevents jump optimization, which would ignore the new regs->ip. */
-static void permission_ends(struct kprobe *kp, struct pt_regs *regs, unsigned long flags)
-{
-}
-NOKPROBE_SYMBOL(permission_ends);
-
-static struct kprobe permission_probe = {
-	.symbol_name	= "fuse_permission",
-	.pre_handler	= permission_begins,
-	.post_handler	= permission_ends,
+static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "fuse_file_lock", .pre_handler = on_lock },
+	&(struct kprobe){ .symbol_name = "fuse_permission", .pre_handler = on_permission },
 };
 
-static struct kretprobe *probes[] = { &getattr_probe, &lock_probe };
 static DEFINE_MUTEX(probe_lock);
 static enum { UNTRIED, PROBED, FAILED } probe_state;
 static struct module *fuse_module;	/* referenced while PROBED; NULL if FUSE is built in */
 
 static int register_probes(void)
 {
-	int err = register_kretprobes(probes, ARRAY_SIZE(probes));
+	int err = register_kretprobe(&getattr_probe);
 
 	if (err)
 		return err;
-	err = register_kprobe(&permission_probe);
+	err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
 	if (err)
-		unregister_kretprobes(probes, ARRAY_SIZE(probes));
+		unregister_kretprobe(&getattr_probe);
 	return err;
 }
 
@@ -168,9 +152,8 @@ void ctm_homefs_mount_exit(void)
 {
 	if (probe_state != PROBED)
 		return;
-	unregister_kretprobes(probes, ARRAY_SIZE(probes));
-	unregister_kprobe(&permission_probe);
-	synchronize_rcu_tasks();
+	unregister_kretprobe(&getattr_probe);
+	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
 	module_put(fuse_module);
 }
 

@@ -13,18 +13,11 @@
  * program), and must not depend on a process that the user controls. For a unix socket, so does a
  * task that has confined itself to a part of the file tree.
  *
- * The kernel has no hook for this. A kprobe at the entry of __sock_create() redirects such calls by
- * changing the instruction pointer, as error injection does. The probe sees every socket on the
- * machine, and returns early based on the address family or the task.
+ * The kernel has no hook for this, so __sock_create() is redirected (base/redirect.h).
  *
  * A second probe, at sock_ioctl(), redirects the questions about network interfaces in the same
  * way. They can be asked on any socket, and some never reach the socket's protocol.
- *
- * Unloading: a redirected task holds a reference to the module. It does not sleep between dropping
- * that reference and returning, so synchronize_rcu_tasks() covers the gap.
  */
-#include <linux/kprobes.h>
-#include <linux/module.h>
 #include <linux/net.h>
 #include <linux/nsproxy.h>
 #include <linux/ptrace.h>
@@ -33,18 +26,13 @@
 #include <linux/socket.h>
 #include <linux/unistd.h>
 
+#include "base/redirect.h"
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "process/registry.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 #include "remote/sock_probe.h"
-
-/*
- * Tells the probe not to redirect a call again. It is passed in the upper half of the register that
- * holds the int argument @kern.
- */
-#define PASS	0x43544d31ull
 
 typedef int create_fn(struct net *net, int family, int type, int protocol, struct socket **res,
 		      u64 kern);
@@ -53,7 +41,7 @@ static int create_local(struct net *net, int family, int type, int protocol, str
 {
 	create_fn *fn = (void *)__sock_create;
 
-	return fn(net, family, type, protocol, res, PASS << 32);
+	return fn(net, family, type, protocol, res, CTM_PASS);
 }
 
 /*
@@ -78,8 +66,7 @@ static int remote_create(struct net *net, int family, int type, int protocol, st
 	}
 	ctm_rhost_put(host);
 	ctm_process_put(p);
-	module_put(THIS_MODULE);
-	return err;
+	return ctm_redirect_end(err);
 }
 
 /* ---- checking that the probe works ---- */
@@ -91,8 +78,8 @@ static struct socket *test_result;	/* its address identifies the test call */
 static int test_create(struct net *net, int family, int type, int protocol, struct socket **res,
 		       int kern)
 {
-	return net == current->nsproxy->net_ns && family == AF_INET && type == SOCK_DGRAM &&
-	       protocol == TEST_PROTOCOL && !kern;
+	return ctm_redirect_end(net == current->nsproxy->net_ns && family == AF_INET &&
+				type == SOCK_DGRAM && protocol == TEST_PROTOCOL && !kern);
 }
 
 /* This also fails if the compiler has inlined __sock_create(), or if kprobes are switched off. */
@@ -121,11 +108,9 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 {
 	int family = (int)regs->si, type = (int)regs->dx;
 
-	if (regs->r8 == (unsigned long)&test_result) {
-		regs->ip = (unsigned long)test_create;
-		return 1;
-	}
-	if ((int)regs->r9 || regs->r9 >> 32 == PASS)
+	if (regs->r8 == (unsigned long)&test_result)
+		return ctm_redirect(regs, test_create);
+	if ((int)regs->r9 || ctm_passes(regs->r9))
 		return 0;
 	if (!ctm_sock_type_ok(family, type, (int)regs->cx))
 		return 0;
@@ -133,10 +118,7 @@ static int create_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 		return 0;
 	if ((struct net *)regs->di != &init_net)
 		return 0;
-	if (!on_remote_host(family == AF_UNIX) || !try_module_get(THIS_MODULE))
-		return 0;
-	regs->ip = (unsigned long)remote_create;
-	return 1;
+	return on_remote_host(family == AF_UNIX) && ctm_redirect(regs, remote_create);
 }
 NOKPROBE_SYMBOL(create_pre_handler);
 
@@ -151,58 +133,34 @@ static long remote_ioctl(struct file *f, unsigned int cmd, unsigned long arg)
 	ioctl_fn *local = (void *)f->f_op->unlocked_ioctl;
 
 	if (ret == CTM_RW_STAY_LOCAL)
-		ret = local(f, PASS << 32 | cmd, arg);
+		ret = local(f, CTM_PASS | cmd, arg);
 	ctm_rhost_put(host);
 	ctm_process_put(p);
-	module_put(THIS_MODULE);
-	return ret;
+	return ctm_redirect_end(ret);
 }
 
 static int ioctl_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct sock *sk;
 
-	if (regs->si >> 32 == PASS || !ctm_iface_is_query(regs->si) || !on_remote_host(false))
+	if (ctm_passes(regs->si) || !ctm_iface_is_query(regs->si) || !on_remote_host(false))
 		return 0;
 	sk = ctm_sock_of((struct file *)regs->di);
-	if (!sk || sock_net(sk) != &init_net || !try_module_get(THIS_MODULE))
-		return 0;
-	regs->ip = (unsigned long)remote_ioctl;
-	return 1;
+	return sk && sock_net(sk) == &init_net && ctm_redirect(regs, remote_ioctl);
 }
 NOKPROBE_SYMBOL(ioctl_pre_handler);
 
-/* An empty post handler prevents jump optimization, which would ignore the new regs->ip. */
-static void create_post_handler(struct kprobe *kp, struct pt_regs *regs, unsigned long flags)
-{
-}
-NOKPROBE_SYMBOL(create_post_handler);
-
-static struct kprobe ioctl_hook = {
-	.symbol_name	= "sock_ioctl",
-	.pre_handler	= ioctl_pre_handler,
-	.post_handler	= create_post_handler,
-};
-
-static struct kprobe hook = {
-	.symbol_name	= "__sock_create",
-	.pre_handler	= create_pre_handler,
-	.post_handler	= create_post_handler,
+static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "__sock_create", .pre_handler = create_pre_handler },
+	&(struct kprobe){ .symbol_name = "sock_ioctl", .pre_handler = ioctl_pre_handler },
 };
 
 static bool hooked;
 
 int ctm_sockhook_init(void)
 {
-	int err = register_kprobe(&hook);
+	int err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
 
-	if (!err) {
-		err = register_kprobe(&ioctl_hook);
-		if (err) {
-			unregister_kprobe(&hook);
-			synchronize_rcu_tasks();
-		}
-	}
 	hooked = !err;
 	if (err)
 		pr_notice("continuum: cannot probe socket(2) (%s): this node accepts no processes from other nodes\n",
@@ -212,9 +170,6 @@ int ctm_sockhook_init(void)
 
 void ctm_sockhook_exit(void)
 {
-	if (!hooked)
-		return;
-	unregister_kprobe(&ioctl_hook);
-	unregister_kprobe(&hook);
-	synchronize_rcu_tasks();
+	if (hooked)
+		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
 }

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Runs a function of the module in place of a kernel function that has no hook.
+ *
+ * A kprobe at the function's entry changes the instruction pointer, as error injection does. The
+ * replacement has the arguments and the context of the original, and returns to its caller. The
+ * probe sees every call on the machine, so its handler must be quick to say no.
+ */
+#ifndef CTM_BASE_REDIRECT_H
+#define CTM_BASE_REDIRECT_H
+
+#include <linux/kprobes.h>
+
+/*
+ * A replacement that calls the original passes this in the upper half of an int argument, or in one
+ * more argument. The handler then lets the call through.
+ */
+#define CTM_PASS	(0x43544d31ull << 32)
+
+static inline bool ctm_passes(unsigned long reg)
+{
+	return reg >> 32 == CTM_PASS >> 32;
+}
+
+/**
+ * ctm_redirects_register() - register all of some probes, or none
+ * @v: the probes, each with a symbol and a pre_handler
+ * @n: their number
+ *
+ * Return: 0 or -errno.
+ */
+int ctm_redirects_register(struct kprobe **v, unsigned int n);
+void ctm_redirects_unregister(struct kprobe **v, unsigned int n);
+
+/**
+ * ctm_redirect() - have the probed call run another function
+ * @regs: the registers at the probe
+ * @to: the replacement. It must end with "return ctm_redirect_end(...)".
+ *
+ * Context: a pre_handler, which returns the result.
+ * Return: 1, or 0 if the module is being unloaded.
+ */
+int ctm_redirect(struct pt_regs *regs, void *to);
+
+/**
+ * ctm_redirect_end() - release the module at the end of a replacement
+ * @ret: the result of the call
+ *
+ * Return: @ret.
+ */
+long ctm_redirect_end(long ret);
+
+#endif /* CTM_BASE_REDIRECT_H */
