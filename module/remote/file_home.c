@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Remote files on the home node: exported files, pending operations and connections from hosts.
+ * Remote files on the home node: pending operations and connections from hosts.
  *
  * An operation is performed once, however often its OP frame arrives. It stays in rf->ops with its
  * result until the host acknowledges the result. It is QUEUED until a thread of the deputy takes
@@ -16,7 +16,6 @@
 #include <linux/delay.h>
 #include <linux/mm.h>
 #include <linux/module.h>
-#include <linux/magic.h>
 #include <linux/poll.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
@@ -30,78 +29,7 @@
 #define PAUSE_MS	5000u	/* a pause waits this long for operations, and then for hosts */
 #define PAUSE_LOOK_MS	20u
 
-/* ---- exported files ---- */
-
-static void hfile_disarm(struct ctm_hfile *hf)
-{
-	struct wait_queue_head *head;
-	unsigned int i;
-
-	lockdep_assert_held(&hf->watch_lock);
-	for (i = 0; i < hf->nwaits; i++) {
-		rcu_read_lock();	/* protects against POLLFREE; see hfile_wake() */
-		head = smp_load_acquire(&hf->wait[i].head);
-		if (head)
-			remove_wait_queue(head, &hf->wait[i].entry);
-		rcu_read_unlock();
-	}
-	hf->nwaits = 0;
-	hf->armed = false;
-}
-
-static void hfile_release(struct kref *ref)
-{
-	struct ctm_hfile *hf = container_of(ref, struct ctm_hfile, ref);
-	struct sock *sk = current->flags & PF_KTHREAD ? ctm_sock_of(hf->file) : NULL;
-
-	/*
-	 * No task waits for this close, and lingering would block the kernel thread. A linger time
-	 * of 0 is kept, because it requests a reset and does not block.
-	 */
-	if (sk && file_count(hf->file) == 1) {
-		lock_sock(sk);
-		if (sk->sk_lingertime)
-			sock_reset_flag(sk, SOCK_LINGER);
-		release_sock(sk);
-	}
-	if (hf->denies_write)
-		allow_write_access(hf->file);
-	/* fput() in a kernel thread is deferred, but the next operation may need the port. */
-	if (sk)
-		__fput_sync(hf->file);
-	else
-		fput(hf->file);
-	kfree(hf->path);
-	kfree(hf);
-}
-
-static void hfile_put(struct ctm_hfile *hf)
-{
-	kref_put(&hf->ref, hfile_release);
-}
-
-static void unpark_ops(struct ctm_rfiles *rf, struct ctm_hfile *hf);
-
-/*
- * Tears down a file that was removed from the table. Afterwards only operations that are still
- * RUNNING can reach rf through it.
- */
-static void hfile_drop(struct ctm_hfile *hf)
-{
-	mutex_lock(&hf->watch_lock);
-	WRITE_ONCE(hf->gone, true);
-	hfile_disarm(hf);
-	mutex_unlock(&hf->watch_lock);
-	if (cancel_work_sync(&hf->work))
-		hfile_put(hf);
-	if (cancel_delayed_work_sync(&hf->retry))
-		hfile_put(hf);
-	/* parked operations see hf->gone and drop their references */
-	unpark_ops(hf->rf, hf);
-	ctm_hlock_drop(hf);
-	ctm_hfile_unshare(hf);
-	hfile_put(hf);
-}
+/* ---- operations ---- */
 
 static void queue_op(struct ctm_rfiles *rf, struct ctm_hop *op, bool first)
 {
@@ -114,9 +42,9 @@ static void queue_op(struct ctm_rfiles *rf, struct ctm_hop *op, bool first)
 	rf->nqueue++;
 }
 
-/* Requeues the operations that are parked on @hf. */
-static void unpark_ops(struct ctm_rfiles *rf, struct ctm_hfile *hf)
+void ctm_hfile_unpark(struct ctm_hfile *hf)
 {
+	struct ctm_rfiles *rf = hf->rf;
 	struct ctm_hop *op, *next;
 	bool any = false;
 
@@ -131,397 +59,10 @@ static void unpark_ops(struct ctm_rfiles *rf, struct ctm_hfile *hf)
 		ctm_deputy_need(rf);
 }
 
-/* Timer retry: a file lock may have been released, or a socket may have more room. */
-static void retry_work(struct work_struct *work)
-{
-	struct ctm_hfile *hf = container_of(to_delayed_work(work), struct ctm_hfile, retry);
-
-	unpark_ops(hf->rf, hf);
-	hfile_put(hf);
-}
-
-/* FUSE would ask its server, even about a regular file, and kernel threads call this. */
-static __poll_t poll_hfile(struct ctm_hfile *hf, struct poll_table_struct *pt)
-{
-	if (!hf->pollable && file_inode(hf->file)->i_sb->s_magic == FUSE_SUPER_MAGIC)
-		return DEFAULT_POLLMASK;
-	return vfs_poll(hf->file, pt);
-}
-
-/* Runs after a wakeup on the file: requeues parked operations and notifies the host. */
-static void hfile_work(struct work_struct *work)
-{
-	struct ctm_hfile *hf = container_of(work, struct ctm_hfile, work);
-	struct ctm_rfiles *rf = hf->rf;
-	struct ctm_rw_ready ready = { .handle = cpu_to_le64(hf->handle) };
-
-	unpark_ops(rf, hf);
-	if (READ_ONCE(hf->subscribed)) {
-		mutex_lock(&rf->send);
-		/* Poll under rf->send, so that the last mask sent is the newest. */
-		ready.mask = cpu_to_le32((__force u32)poll_hfile(hf, NULL));
-		if (rf->conn)
-			ctm_rw_send(rf->conn, CTM_RW_READY, 0, &ready, sizeof(ready), NULL, 0,
-				    false);
-		mutex_unlock(&rf->send);
-	}
-	hfile_put(hf);
-}
-
-/* Wait queue callback. Runs in atomic context with the wait queue locked. */
-static int hfile_wake(wait_queue_entry_t *entry, unsigned int mode, int sync, void *key)
-{
-	struct ctm_hwait *w = container_of(entry, struct ctm_hwait, entry);
-
-	if (key_to_poll(key) & POLLFREE) {
-		list_del_init(&entry->entry);
-		/* after the unlink; pairs with the acquire of head */
-		smp_store_release(&w->head, NULL);
-		return 1;
-	}
-	kref_get(&w->hf->ref);
-	if (!queue_work(ctm_rfile_wq, &w->hf->work))
-		kref_put(&w->hf->ref, hfile_release);	/* not the last: still armed */
-	return 1;
-}
-
-static void add_wait(struct file *file, wait_queue_head_t *head, struct poll_table_struct *pt)
-{
-	struct ctm_hfile *hf = container_of(pt, struct ctm_hfile, pt);
-	struct ctm_hwait *w;
-
-	if (hf->nwaits == CTM_HFILE_WAITS)
-		return;
-	w = &hf->wait[hf->nwaits++];
-	w->hf = hf;
-	w->head = head;
-	init_waitqueue_func_entry(&w->entry, hfile_wake);
-	add_wait_queue(head, &w->entry);
-}
-
-/* Hooks hfile_wake() into the file's wait queues. Returns -EIO if the file has left the table. */
-static int hfile_arm(struct ctm_hfile *hf)
-{
-	int err = 0;
-
-	mutex_lock(&hf->watch_lock);
-	if (hf->gone) {
-		err = -EIO;
-	} else if (!hf->armed) {
-		init_poll_funcptr(&hf->pt, add_wait);
-		poll_hfile(hf, &hf->pt);
-		hf->armed = true;
-	}
-	mutex_unlock(&hf->watch_lock);
-	return err;
-}
-
-/* Schedules retry_work() in @ms milliseconds, unless the file has left the table. */
-static void hfile_retry(struct ctm_hfile *hf, unsigned int ms)
-{
-	mutex_lock(&hf->watch_lock);
-	if (!hf->gone) {
-		kref_get(&hf->ref);
-		if (!queue_delayed_work(ctm_rfile_wq, &hf->retry, msecs_to_jiffies(ms)))
-			hfile_put(hf);	/* not the last: the table holds one */
-	}
-	mutex_unlock(&hf->watch_lock);
-}
-
-struct ctm_hfile *ctm_hfile_new(struct ctm_rfiles *rf, struct file *f)
-{
-	umode_t mode = ctm_home_type(f);
-	struct ctm_hfile *hf = kzalloc(sizeof(*hf), GFP_KERNEL_ACCOUNT);
-
-	if (!hf)
-		return NULL;
-	kref_init(&hf->ref);
-	hf->rf = rf;
-	hf->file = get_file(f);
-	hf->oflags = f->f_flags & CTM_RFILE_FLAGS;
-	hf->pollable = file_can_poll(f) && !S_ISREG(mode) && !S_ISBLK(mode);
-	INIT_LIST_HEAD(&hf->parked);
-	mutex_init(&hf->watch_lock);
-	INIT_WORK(&hf->work, hfile_work);
-	INIT_DELAYED_WORK(&hf->retry, retry_work);
-	ctm_hfile_classify(hf);
-	return hf;
-}
-
-static bool socket_exportable(struct file *f)
-{
-	const struct sock *sk = ctm_sock_of(f);
-
-	return !S_ISSOCK(file_inode(f)->i_mode) || (sk && !ctm_sock_stays(sk));
-}
-
-static bool passes_creds(struct file *f)
-{
-	const struct sock *sk = ctm_sock_of(f);
-
-	return sk && sk->sk_family == AF_UNIX && ctm_sock_passes(sk);
-}
-
-int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
-{
-	umode_t mode = file_inode(f)->i_mode;
-	struct ctm_hfile *hf, *new;
-	int err = 0;
-
-	if (S_ISDIR(mode) || f->f_mode & FMODE_PATH || !socket_exportable(f))
-		return -EOPNOTSUPP;
-	new = ctm_hfile_new(rf, f);
-	if (!new)
-		return -ENOMEM;
-	new->member = ctm_hsock_member(rf->p, f);
-	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link)
-		if (hf->file == f && !hf->view_inode) {
-			*handle = hf->handle;
-			goto out;
-		}
-	err = rf->closed ? -ESRCH : rf->nfiles - rf->nviews == CTM_RFILES_MAX ? -EMFILE : 0;
-	if (err)
-		goto out;
-	*handle = new->handle = ++rf->next_handle;
-	list_add_tail(&new->link, &rf->files);
-	WRITE_ONCE(rf->passes_creds, (rf->nfiles && rf->passes_creds) || passes_creds(f));
-	rf->nfiles++;
-	new = NULL;
-out:
-	spin_unlock(&rf->lock);
-	if (new)
-		hfile_put(new);
-	return err;
-}
-
-int ctm_home_insert(struct ctm_hop *op, struct ctm_hfile *hf)
-{
-	struct ctm_rfiles *rf = op->rf;
-	struct ctm_hfile *next;
-	int err;
-
-	spin_lock(&rf->lock);
-	err = op->dead || rf->closed ? -EIO :
-	      rf->nfiles - rf->nviews == CTM_RFILES_MAX ? -EMFILE : 0;
-	list_for_each_entry(next, &rf->files, link) {
-		if (next->view_inode)
-			continue;
-		if (next->handle == hf->handle)
-			err = -ENOMEM;	/* an earlier attempt got there first: have it repeated */
-		if (next->handle >= hf->handle)
-			break;
-	}
-	if (!err) {
-		list_add_tail(&hf->link, &next->link);
-		rf->nfiles++;
-		rf->next_handle = max(rf->next_handle, hf->handle);
-		kref_get(&hf->ref);
-		op->hf = hf;
-	}
-	spin_unlock(&rf->lock);
-	if (err)
-		hfile_put(hf);
-	return err;
-}
-
-int ctm_home_lead(struct ctm_rfiles *rf)
-{
-	struct ctm_process *root;
-
-	if (rf->root)
-		return 0;
-	root = ctm_process_find(rf->p->family);
-	if (!root)
-		return 0;		/* it exited over an hour ago, so it has no deputy either */
-	if (ctm_rfiles_of(root) && !cmpxchg(&rf->root, NULL, root))
-		return 0;
-	ctm_process_put(root);
-	return rf->root ? 0 : -ENOMEM;
-}
-
-struct file_copy {
-	struct file *file;
-	u64 handle;
-};
-
-/* Fills @v with references to the exported files and returns their number. */
-static unsigned int copy_files(struct ctm_rfiles *rf, struct file_copy *v, unsigned int room)
-{
-	struct ctm_hfile *hf;
-	unsigned int n = 0;
-
-	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link) {
-		if (n == room)
-			break;
-		if (hf->view_inode)
-			continue;
-		v[n].file = get_file(hf->file);
-		v[n++].handle = hf->handle;
-	}
-	spin_unlock(&rf->lock);
-	return n;
-}
-
-static struct ctm_hfile *find_hfile(struct ctm_rfiles *rf, u64 handle);
-
-static int inherit_one(struct ctm_rfiles *rf, const struct file_copy *c)
-{
-	struct ctm_hfile *hf = find_hfile(rf, c->handle), *new;
-
-	if (hf) {
-		hfile_put(hf);
-		return 0;
-	}
-	new = ctm_hfile_new(rf, c->file);
-	if (!new)
-		return -ENOMEM;
-	new->handle = c->handle;
-	spin_lock(&rf->lock);
-	/* ctm_home_inherit() holds rf->send, so the handle cannot have been added meanwhile. */
-	if (!rf->closed) {
-		list_add_tail(&new->link, &rf->files);
-		rf->nfiles++;
-		rf->next_handle = max(rf->next_handle, c->handle);
-		new = NULL;
-	}
-	spin_unlock(&rf->lock);
-	if (new)
-		hfile_put(new);
-	return 0;
-}
-
-int ctm_home_inherit(struct ctm_rfiles *rf, struct ctm_rfiles *from)
-{
-	unsigned int i, n = READ_ONCE(from->nfiles);
-	struct file_copy *v = kvmalloc_array(n, sizeof(*v), GFP_KERNEL);
-	int err = 0;
-
-	if (!v)
-		return -ENOMEM;
-	n = copy_files(from, v, n);
-	mutex_lock(&rf->send);		/* two lookups of the child can run concurrently */
-	for (i = 0; i < n && !err; i++)
-		err = inherit_one(rf, &v[i]);
-	mutex_unlock(&rf->send);
-	for (i = 0; i < n; i++)
-		fput(v[i].file);
-	kvfree(v);
-	return err;
-}
-
-/* Returns the file with a reference, or NULL. */
-static struct ctm_hfile *find_hfile(struct ctm_rfiles *rf, u64 handle)
-{
-	struct ctm_hfile *hf, *found = NULL;
-
-	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link)
-		if (hf->handle == handle) {
-			kref_get(&hf->ref);
-			found = hf;
-			break;
-		}
-	spin_unlock(&rf->lock);
-	return found;
-}
-
-struct file *ctm_home_file(struct ctm_rfiles *rf, u64 handle, unsigned int oflags)
-{
-	struct ctm_hfile *hf = find_hfile(rf, handle);
-	struct file *f;
-
-	if (!hf)
-		return NULL;
-	ctm_hfile_flags(hf, oflags & CTM_RFILE_FLAGS);
-	f = hf->view_inode && ctm_home_needs_remount(hf->file) ?
-		ctm_home_remount(hf->file, hf->file->f_flags) : get_file(hf->file);
-	hfile_put(hf);
-	return f;
-}
-
-/* Returns the first file with a handle above @after, referenced. The list is sorted by handle. */
-static struct ctm_hfile *next_hfile(struct ctm_rfiles *rf, u64 after)
-{
-	struct ctm_hfile *hf, *found = NULL;
-
-	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link)
-		if (hf->handle > after && !hf->view_inode) {
-			kref_get(&hf->ref);
-			found = hf;
-			break;
-		}
-	spin_unlock(&rf->lock);
-	return found;
-}
-
-/* Handles CTM_RPC_FORK_FILES. Each child asks separately for any file that the reply omits. */
-static int serve_files(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
-{
-	unsigned int n = 0, room = *resp_len / sizeof(struct ctm_rw_known);
-	struct ctm_rw_known *v = resp;
-	struct ctm_hfile *hf = NULL;
-	struct ctm_process *p;
-	struct ctm_rfiles *rf;
-	u64 gpid, after = 0;
-
-	*resp_len = 0;
-	memcpy(&gpid, req, sizeof(gpid));
-	p = ctm_process_find(gpid);
-	rf = p ? smp_load_acquire(&p->rfiles) : NULL;
-	while (rf && n < room && (hf = next_hfile(rf, after))) {
-		after = hf->handle;
-		v[n].handle = cpu_to_le64(after);
-		/* Use cached attributes, as CTM_RW_INFO does. */
-		n += !ctm_sock_of(hf->file) && !ctm_hfile_attr(hf, &v[n].attr, AT_STATX_DONT_SYNC);
-		hfile_put(hf);
-	}
-	ctm_process_put(p);
-	*resp_len = n * sizeof(*v);
-	return 0;
-}
-
-static void close_hfile(struct ctm_rfiles *rf, u64 handle)
-{
-	struct ctm_hfile *hf, *found = NULL;
-
-	spin_lock(&rf->lock);
-	list_for_each_entry(hf, &rf->files, link)
-		if (hf->handle == handle) {
-			list_del(&hf->link);
-			rf->nfiles--;
-			rf->nviews -= !!hf->view_inode;
-			found = hf;
-			break;
-		}
-	spin_unlock(&rf->lock);
-	if (found)
-		hfile_drop(found);
-}
-
-struct ctm_hfile *ctm_hfile_find(struct ctm_rfiles *rf, u64 handle)
-{
-	return find_hfile(rf, handle);
-}
-
-void ctm_hfile_put(struct ctm_hfile *hf)
-{
-	hfile_put(hf);
-}
-
-void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)
-{
-	close_hfile(rf, handle);
-}
-
-/* ---- operations ---- */
-
 static void free_op(struct ctm_hop *op)
 {
 	if (op->hf)
-		hfile_put(op->hf);
+		ctm_hfile_put(op->hf);
 	kvfree(op->data);
 	kfree(op);
 }
@@ -581,7 +122,7 @@ static void send_result(struct ctm_conn *conn, const struct ctm_hop *op)
 static void undo_op(struct ctm_rfiles *rf, const struct ctm_hop *op)
 {
 	if ((op->op == CTM_RW_SOCK_ACCEPT || op->op == CTM_RW_SOCK_CREATE) && op->ret > 0)
-		close_hfile(rf, op->ret);
+		ctm_hfile_close(rf, op->ret);
 }
 
 /* Marks @op as done, sends its result and keeps the result until it is acknowledged. */
@@ -656,7 +197,7 @@ static void park_op(struct ctm_rfiles *rf, struct ctm_hop *op)
 			  min(RETRY_MIN_MS << min(op->tries++, 8u), RETRY_MAX_MS) : 0;
 	struct ctm_hfile *hf = op->hf;
 	__poll_t want = ctm_hop_want(op);
-	int err = ms ? 0 : hfile_arm(hf);
+	int err = ms ? 0 : ctm_hfile_arm(hf);
 
 	free_unused_reply(op);
 	kref_get(&hf->ref);
@@ -673,10 +214,10 @@ static void park_op(struct ctm_rfiles *rf, struct ctm_hop *op)
 	if (err)
 		finish_cancelled(rf, op, err);
 	else if (ms)
-		hfile_retry(hf, ms);
+		ctm_hfile_retry(hf, ms);
 	else if (ctm_hfile_ready(hf, want))	/* it became ready before @op was on the list */
-		unpark_ops(rf, hf);
-	hfile_put(hf);
+		ctm_hfile_unpark(hf);
+	ctm_hfile_put(hf);
 }
 
 int ctm_home_run(struct ctm_rfiles *rf, struct ctm_hop *op, const struct ctm_hscratch *scratch)
@@ -757,26 +298,13 @@ static void forget_all_ops(struct ctm_rfiles *rf)
 
 void ctm_home_drop(struct ctm_rfiles *rf)
 {
-	struct ctm_hfile *hf;
-
 	mutex_lock(&rf->send);
 	if (rf->conn)
 		ctm_conn_abort(rf->conn);
 	rf->conn = NULL;
 	forget_all_ops(rf);
 	mutex_unlock(&rf->send);
-	do {
-		spin_lock(&rf->lock);
-		hf = list_first_entry_or_null(&rf->files, struct ctm_hfile, link);
-		if (hf) {
-			list_del(&hf->link);
-			rf->nfiles--;
-			rf->nviews -= !!hf->view_inode;
-		}
-		spin_unlock(&rf->lock);
-		if (hf)
-			hfile_drop(hf);
-	} while (hf);
+	ctm_hfile_close_all(rf);
 }
 
 /* ---- an orderly stop ---- */
@@ -835,12 +363,12 @@ static bool sync_files(struct ctm_rfiles *rf)
 	bool ok = true;
 	u64 after = 0;
 
-	while ((hf = next_hfile(rf, after))) {
+	while ((hf = ctm_hfile_next(rf, after))) {
 		after = hf->handle;
 		if (hf->regular && hf->file->f_mode & FMODE_WRITE &&
 		    file_inode(hf->file)->i_sb->s_type->fs_flags & FS_REQUIRES_DEV)
 			ok &= !vfs_fsync(hf->file, 0);
-		hfile_put(hf);
+		ctm_hfile_put(hf);
 	}
 	return ok;
 }
@@ -881,10 +409,10 @@ static void describe_files(struct ctm_rfiles *rf, struct ctm_conn *conn, bool cl
 	struct ctm_hfile *hf;
 	u64 after = 0;
 
-	while ((hf = next_hfile(rf, after))) {
+	while ((hf = ctm_hfile_next(rf, after))) {
 		after = hf->handle;
 		ctm_hfile_describe(hf, conn, clean);
-		hfile_put(hf);
+		ctm_hfile_put(hf);
 	}
 }
 
@@ -1077,7 +605,7 @@ static struct ctm_hop *recv_op(struct hlink *l, u64 id, u32 frame)
 		free_op(op);
 		return ERR_PTR(err);
 	}
-	op->hf = find_hfile(l->rf, le64_to_cpu(w.handle));
+	op->hf = ctm_hfile_find(l->rf, le64_to_cpu(w.handle));
 	return op;
 }
 
@@ -1085,7 +613,7 @@ static struct ctm_hop *recv_op(struct hlink *l, u64 id, u32 frame)
 static void subscribe_poll(struct ctm_hop *op)
 {
 	WRITE_ONCE(op->hf->subscribed, true);
-	op->ret = hfile_arm(op->hf);
+	op->ret = ctm_hfile_arm(op->hf);
 }
 
 static void get_sock_info(struct ctm_hop *op)
@@ -1113,7 +641,7 @@ static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 	if (op->hf && op->op == CTM_RW_POLL)
 		subscribe_poll(op);
 	if (op->hf && op->op == CTM_RW_CLOSE)
-		close_hfile(rf, op->hf->handle);
+		ctm_hfile_close(rf, op->hf->handle);
 	if (op->hf && op->op == CTM_RW_INFO) {
 		/* Use cached attributes: a file server could block this thread forever. */
 		op->ret = ctm_hfile_attr(op->hf, (void *)op->data, AT_STATX_DONT_SYNC);
@@ -1123,7 +651,7 @@ static bool answer_inline(struct hlink *l, struct ctm_hop *op)
 		get_sock_info(op);
 	mutex_lock(&rf->send);
 	if (op->op == CTM_RW_POLL && !op->ret)
-		op->ret = (__force u32)poll_hfile(op->hf, NULL);
+		op->ret = (__force u32)ctm_hfile_poll(op->hf, NULL);
 	/* A full connection that has been replaced gets no more replies. */
 	if (!l->full || rf->conn == l->conn)
 		send_result(l->conn, op);
@@ -1320,11 +848,6 @@ static void serve_rfile_conn(struct ctm_conn *conn)
 	}
 	ctm_process_put(l.p);
 }
-
-const struct ctm_rpc_handler ctm_remote_rpcs[] = {
-	{ CTM_RPC_FORK_FILES,	sizeof(u64),	serve_files },
-	{ }
-};
 
 int ctm_home_init(void)
 {

@@ -3,7 +3,8 @@
  * Internal interface of remote files.
  *
  *   file.c       struct ctm_rfiles: creation, installing descriptors, teardown
- *   file_home.c  home: exported files, pending operations, incoming connections
+ *   file_table.c home: exported files
+ *   file_home.c  home: pending operations, incoming connections
  *   file_exec.c  home: performing one operation on an open file
  *   file_reopen.c home: describing regular files, and opening them again after a reboot
  *   deputy.c     home: the deputy's file, events and serving threads
@@ -369,10 +370,17 @@ bool ctm_home_needs_remount(struct file *f);
  */
 struct file *ctm_home_remount(struct file *f, unsigned int flags);
 
-/* For homefs_table.c: look an entry up, with a reference; drop that; remove an entry. */
+/* Return the file with this handle, or the first above @after, with a reference; or NULL. */
 struct ctm_hfile *ctm_hfile_find(struct ctm_rfiles *rf, u64 handle);
+struct ctm_hfile *ctm_hfile_next(struct ctm_rfiles *rf, u64 after);
 void ctm_hfile_put(struct ctm_hfile *hf);
 void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle);
+void ctm_hfile_close_all(struct ctm_rfiles *rf);
+__poll_t ctm_hfile_poll(struct ctm_hfile *hf, struct poll_table_struct *pt);
+/* Requeue the operations that are parked on @hf: now, at each wakeup, or in @ms milliseconds. */
+void ctm_hfile_unpark(struct ctm_hfile *hf);
+int ctm_hfile_arm(struct ctm_hfile *hf);	/* -EIO if the file has left the table */
+void ctm_hfile_retry(struct ctm_hfile *hf, unsigned int ms);
 
 int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle);
 /**

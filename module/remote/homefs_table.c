@@ -3,7 +3,7 @@
  * The view at home: the table of the files that a process has open through it.
  *
  * The file server keeps no open file itself. It puts each into the process's table of exported
- * files (file_home.c) and fetches it for each request. A file therefore stays the same open file,
+ * files (file_table.c) and fetches it for each request. A file therefore stays the same open file,
  * with its locks, when the process moves on, when it returns home, and when the server is replaced.
  * That also holds for a file that has been removed or renamed.
  */

@@ -1,0 +1,469 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Remote files on the home node: the table of exported files, and their wakeups.
+ */
+#include <linux/magic.h>
+#include <linux/mm.h>
+#include <linux/poll.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "remote/file_internal.h"
+#include "remote/sock.h"
+
+static void hfile_disarm(struct ctm_hfile *hf)
+{
+	struct wait_queue_head *head;
+	unsigned int i;
+
+	lockdep_assert_held(&hf->watch_lock);
+	for (i = 0; i < hf->nwaits; i++) {
+		rcu_read_lock();	/* protects against POLLFREE; see hfile_wake() */
+		head = smp_load_acquire(&hf->wait[i].head);
+		if (head)
+			remove_wait_queue(head, &hf->wait[i].entry);
+		rcu_read_unlock();
+	}
+	hf->nwaits = 0;
+	hf->armed = false;
+}
+
+static void hfile_release(struct kref *ref)
+{
+	struct ctm_hfile *hf = container_of(ref, struct ctm_hfile, ref);
+	struct sock *sk = current->flags & PF_KTHREAD ? ctm_sock_of(hf->file) : NULL;
+
+	/*
+	 * No task waits for this close, and lingering would block the kernel thread. A linger time
+	 * of 0 is kept, because it requests a reset and does not block.
+	 */
+	if (sk && file_count(hf->file) == 1) {
+		lock_sock(sk);
+		if (sk->sk_lingertime)
+			sock_reset_flag(sk, SOCK_LINGER);
+		release_sock(sk);
+	}
+	if (hf->denies_write)
+		allow_write_access(hf->file);
+	/* fput() in a kernel thread is deferred, but the next operation may need the port. */
+	if (sk)
+		__fput_sync(hf->file);
+	else
+		fput(hf->file);
+	kfree(hf->path);
+	kfree(hf);
+}
+
+void ctm_hfile_put(struct ctm_hfile *hf)
+{
+	kref_put(&hf->ref, hfile_release);
+}
+
+/*
+ * Tears down a file that was removed from the table. Afterwards only operations that are still
+ * RUNNING can reach rf through it.
+ */
+static void hfile_drop(struct ctm_hfile *hf)
+{
+	mutex_lock(&hf->watch_lock);
+	WRITE_ONCE(hf->gone, true);
+	hfile_disarm(hf);
+	mutex_unlock(&hf->watch_lock);
+	if (cancel_work_sync(&hf->work))
+		ctm_hfile_put(hf);
+	if (cancel_delayed_work_sync(&hf->retry))
+		ctm_hfile_put(hf);
+	/* parked operations see hf->gone and drop their references */
+	ctm_hfile_unpark(hf);
+	ctm_hlock_drop(hf);
+	ctm_hfile_unshare(hf);
+	ctm_hfile_put(hf);
+}
+
+/* Timer retry: a file lock may have been released, or a socket may have more room. */
+static void retry_work(struct work_struct *work)
+{
+	struct ctm_hfile *hf = container_of(to_delayed_work(work), struct ctm_hfile, retry);
+
+	ctm_hfile_unpark(hf);
+	ctm_hfile_put(hf);
+}
+
+/* FUSE would ask its server, even about a regular file, and kernel threads call this. */
+__poll_t ctm_hfile_poll(struct ctm_hfile *hf, struct poll_table_struct *pt)
+{
+	if (!hf->pollable && file_inode(hf->file)->i_sb->s_magic == FUSE_SUPER_MAGIC)
+		return DEFAULT_POLLMASK;
+	return vfs_poll(hf->file, pt);
+}
+
+/* Runs after a wakeup on the file: requeues parked operations and notifies the host. */
+static void hfile_work(struct work_struct *work)
+{
+	struct ctm_hfile *hf = container_of(work, struct ctm_hfile, work);
+	struct ctm_rfiles *rf = hf->rf;
+	struct ctm_rw_ready ready = { .handle = cpu_to_le64(hf->handle) };
+
+	ctm_hfile_unpark(hf);
+	if (READ_ONCE(hf->subscribed)) {
+		mutex_lock(&rf->send);
+		/* Poll under rf->send, so that the last mask sent is the newest. */
+		ready.mask = cpu_to_le32((__force u32)ctm_hfile_poll(hf, NULL));
+		if (rf->conn)
+			ctm_rw_send(rf->conn, CTM_RW_READY, 0, &ready, sizeof(ready), NULL, 0,
+				    false);
+		mutex_unlock(&rf->send);
+	}
+	ctm_hfile_put(hf);
+}
+
+/* Wait queue callback. Runs in atomic context with the wait queue locked. */
+static int hfile_wake(wait_queue_entry_t *entry, unsigned int mode, int sync, void *key)
+{
+	struct ctm_hwait *w = container_of(entry, struct ctm_hwait, entry);
+
+	if (key_to_poll(key) & POLLFREE) {
+		list_del_init(&entry->entry);
+		/* after the unlink; pairs with the acquire of head */
+		smp_store_release(&w->head, NULL);
+		return 1;
+	}
+	kref_get(&w->hf->ref);
+	if (!queue_work(ctm_rfile_wq, &w->hf->work))
+		kref_put(&w->hf->ref, hfile_release);	/* not the last: still armed */
+	return 1;
+}
+
+static void add_wait(struct file *file, wait_queue_head_t *head, struct poll_table_struct *pt)
+{
+	struct ctm_hfile *hf = container_of(pt, struct ctm_hfile, pt);
+	struct ctm_hwait *w;
+
+	if (hf->nwaits == CTM_HFILE_WAITS)
+		return;
+	w = &hf->wait[hf->nwaits++];
+	w->hf = hf;
+	w->head = head;
+	init_waitqueue_func_entry(&w->entry, hfile_wake);
+	add_wait_queue(head, &w->entry);
+}
+
+int ctm_hfile_arm(struct ctm_hfile *hf)
+{
+	int err = 0;
+
+	mutex_lock(&hf->watch_lock);
+	if (hf->gone) {
+		err = -EIO;
+	} else if (!hf->armed) {
+		init_poll_funcptr(&hf->pt, add_wait);
+		ctm_hfile_poll(hf, &hf->pt);
+		hf->armed = true;
+	}
+	mutex_unlock(&hf->watch_lock);
+	return err;
+}
+
+void ctm_hfile_retry(struct ctm_hfile *hf, unsigned int ms)
+{
+	mutex_lock(&hf->watch_lock);
+	if (!hf->gone) {
+		kref_get(&hf->ref);
+		if (!queue_delayed_work(ctm_rfile_wq, &hf->retry, msecs_to_jiffies(ms)))
+			ctm_hfile_put(hf);	/* not the last: the table holds one */
+	}
+	mutex_unlock(&hf->watch_lock);
+}
+
+struct ctm_hfile *ctm_hfile_new(struct ctm_rfiles *rf, struct file *f)
+{
+	umode_t mode = ctm_home_type(f);
+	struct ctm_hfile *hf = kzalloc(sizeof(*hf), GFP_KERNEL_ACCOUNT);
+
+	if (!hf)
+		return NULL;
+	kref_init(&hf->ref);
+	hf->rf = rf;
+	hf->file = get_file(f);
+	hf->oflags = f->f_flags & CTM_RFILE_FLAGS;
+	hf->pollable = file_can_poll(f) && !S_ISREG(mode) && !S_ISBLK(mode);
+	INIT_LIST_HEAD(&hf->parked);
+	mutex_init(&hf->watch_lock);
+	INIT_WORK(&hf->work, hfile_work);
+	INIT_DELAYED_WORK(&hf->retry, retry_work);
+	ctm_hfile_classify(hf);
+	return hf;
+}
+
+static bool socket_exportable(struct file *f)
+{
+	const struct sock *sk = ctm_sock_of(f);
+
+	return !S_ISSOCK(file_inode(f)->i_mode) || (sk && !ctm_sock_stays(sk));
+}
+
+static bool passes_creds(struct file *f)
+{
+	const struct sock *sk = ctm_sock_of(f);
+
+	return sk && sk->sk_family == AF_UNIX && ctm_sock_passes(sk);
+}
+
+int ctm_home_export(struct ctm_rfiles *rf, struct file *f, u64 *handle)
+{
+	umode_t mode = file_inode(f)->i_mode;
+	struct ctm_hfile *hf, *new;
+	int err = 0;
+
+	if (S_ISDIR(mode) || f->f_mode & FMODE_PATH || !socket_exportable(f))
+		return -EOPNOTSUPP;
+	new = ctm_hfile_new(rf, f);
+	if (!new)
+		return -ENOMEM;
+	new->member = ctm_hsock_member(rf->p, f);
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link)
+		if (hf->file == f && !hf->view_inode) {
+			*handle = hf->handle;
+			goto out;
+		}
+	err = rf->closed ? -ESRCH : rf->nfiles - rf->nviews == CTM_RFILES_MAX ? -EMFILE : 0;
+	if (err)
+		goto out;
+	*handle = new->handle = ++rf->next_handle;
+	list_add_tail(&new->link, &rf->files);
+	WRITE_ONCE(rf->passes_creds, (rf->nfiles && rf->passes_creds) || passes_creds(f));
+	rf->nfiles++;
+	new = NULL;
+out:
+	spin_unlock(&rf->lock);
+	if (new)
+		ctm_hfile_put(new);
+	return err;
+}
+
+int ctm_home_insert(struct ctm_hop *op, struct ctm_hfile *hf)
+{
+	struct ctm_rfiles *rf = op->rf;
+	struct ctm_hfile *next;
+	int err;
+
+	spin_lock(&rf->lock);
+	err = op->dead || rf->closed ? -EIO :
+	      rf->nfiles - rf->nviews == CTM_RFILES_MAX ? -EMFILE : 0;
+	list_for_each_entry(next, &rf->files, link) {
+		if (next->view_inode)
+			continue;
+		if (next->handle == hf->handle)
+			err = -ENOMEM;	/* an earlier attempt got there first: have it repeated */
+		if (next->handle >= hf->handle)
+			break;
+	}
+	if (!err) {
+		list_add_tail(&hf->link, &next->link);
+		rf->nfiles++;
+		rf->next_handle = max(rf->next_handle, hf->handle);
+		kref_get(&hf->ref);
+		op->hf = hf;
+	}
+	spin_unlock(&rf->lock);
+	if (err)
+		ctm_hfile_put(hf);
+	return err;
+}
+
+int ctm_home_lead(struct ctm_rfiles *rf)
+{
+	struct ctm_process *root;
+
+	if (rf->root)
+		return 0;
+	root = ctm_process_find(rf->p->family);
+	if (!root)
+		return 0;		/* it exited over an hour ago, so it has no deputy either */
+	if (ctm_rfiles_of(root) && !cmpxchg(&rf->root, NULL, root))
+		return 0;
+	ctm_process_put(root);
+	return rf->root ? 0 : -ENOMEM;
+}
+
+struct file_copy {
+	struct file *file;
+	u64 handle;
+};
+
+/* Fills @v with references to the exported files and returns their number. */
+static unsigned int copy_files(struct ctm_rfiles *rf, struct file_copy *v, unsigned int room)
+{
+	struct ctm_hfile *hf;
+	unsigned int n = 0;
+
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link) {
+		if (n == room)
+			break;
+		if (hf->view_inode)
+			continue;
+		v[n].file = get_file(hf->file);
+		v[n++].handle = hf->handle;
+	}
+	spin_unlock(&rf->lock);
+	return n;
+}
+
+static int inherit_one(struct ctm_rfiles *rf, const struct file_copy *c)
+{
+	struct ctm_hfile *hf = ctm_hfile_find(rf, c->handle), *new;
+
+	if (hf) {
+		ctm_hfile_put(hf);
+		return 0;
+	}
+	new = ctm_hfile_new(rf, c->file);
+	if (!new)
+		return -ENOMEM;
+	new->handle = c->handle;
+	spin_lock(&rf->lock);
+	/* ctm_home_inherit() holds rf->send, so the handle cannot have been added meanwhile. */
+	if (!rf->closed) {
+		list_add_tail(&new->link, &rf->files);
+		rf->nfiles++;
+		rf->next_handle = max(rf->next_handle, c->handle);
+		new = NULL;
+	}
+	spin_unlock(&rf->lock);
+	if (new)
+		ctm_hfile_put(new);
+	return 0;
+}
+
+int ctm_home_inherit(struct ctm_rfiles *rf, struct ctm_rfiles *from)
+{
+	unsigned int i, n = READ_ONCE(from->nfiles);
+	struct file_copy *v = kvmalloc_array(n, sizeof(*v), GFP_KERNEL);
+	int err = 0;
+
+	if (!v)
+		return -ENOMEM;
+	n = copy_files(from, v, n);
+	mutex_lock(&rf->send);		/* two lookups of the child can run concurrently */
+	for (i = 0; i < n && !err; i++)
+		err = inherit_one(rf, &v[i]);
+	mutex_unlock(&rf->send);
+	for (i = 0; i < n; i++)
+		fput(v[i].file);
+	kvfree(v);
+	return err;
+}
+
+struct ctm_hfile *ctm_hfile_find(struct ctm_rfiles *rf, u64 handle)
+{
+	struct ctm_hfile *hf, *found = NULL;
+
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link)
+		if (hf->handle == handle) {
+			kref_get(&hf->ref);
+			found = hf;
+			break;
+		}
+	spin_unlock(&rf->lock);
+	return found;
+}
+
+struct file *ctm_home_file(struct ctm_rfiles *rf, u64 handle, unsigned int oflags)
+{
+	struct ctm_hfile *hf = ctm_hfile_find(rf, handle);
+	struct file *f;
+
+	if (!hf)
+		return NULL;
+	ctm_hfile_flags(hf, oflags & CTM_RFILE_FLAGS);
+	f = hf->view_inode && ctm_home_needs_remount(hf->file) ?
+		ctm_home_remount(hf->file, hf->file->f_flags) : get_file(hf->file);
+	ctm_hfile_put(hf);
+	return f;
+}
+
+/* The list is sorted by handle. */
+struct ctm_hfile *ctm_hfile_next(struct ctm_rfiles *rf, u64 after)
+{
+	struct ctm_hfile *hf, *found = NULL;
+
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link)
+		if (hf->handle > after && !hf->view_inode) {
+			kref_get(&hf->ref);
+			found = hf;
+			break;
+		}
+	spin_unlock(&rf->lock);
+	return found;
+}
+
+/* Handles CTM_RPC_FORK_FILES. Each child asks separately for any file that the reply omits. */
+static int serve_files(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	unsigned int n = 0, room = *resp_len / sizeof(struct ctm_rw_known);
+	struct ctm_rw_known *v = resp;
+	struct ctm_hfile *hf = NULL;
+	struct ctm_process *p;
+	struct ctm_rfiles *rf;
+	u64 gpid, after = 0;
+
+	*resp_len = 0;
+	memcpy(&gpid, req, sizeof(gpid));
+	p = ctm_process_find(gpid);
+	rf = p ? smp_load_acquire(&p->rfiles) : NULL;
+	while (rf && n < room && (hf = ctm_hfile_next(rf, after))) {
+		after = hf->handle;
+		v[n].handle = cpu_to_le64(after);
+		/* Use cached attributes, as CTM_RW_INFO does. */
+		n += !ctm_sock_of(hf->file) && !ctm_hfile_attr(hf, &v[n].attr, AT_STATX_DONT_SYNC);
+		ctm_hfile_put(hf);
+	}
+	ctm_process_put(p);
+	*resp_len = n * sizeof(*v);
+	return 0;
+}
+
+void ctm_hfile_close(struct ctm_rfiles *rf, u64 handle)
+{
+	struct ctm_hfile *hf, *found = NULL;
+
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link)
+		if (hf->handle == handle) {
+			list_del(&hf->link);
+			rf->nfiles--;
+			rf->nviews -= !!hf->view_inode;
+			found = hf;
+			break;
+		}
+	spin_unlock(&rf->lock);
+	if (found)
+		hfile_drop(found);
+}
+
+void ctm_hfile_close_all(struct ctm_rfiles *rf)
+{
+	struct ctm_hfile *hf;
+
+	do {
+		spin_lock(&rf->lock);
+		hf = list_first_entry_or_null(&rf->files, struct ctm_hfile, link);
+		if (hf) {
+			list_del(&hf->link);
+			rf->nfiles--;
+			rf->nviews -= !!hf->view_inode;
+		}
+		spin_unlock(&rf->lock);
+		if (hf)
+			hfile_drop(hf);
+	} while (hf);
+}
+
+const struct ctm_rpc_handler ctm_remote_rpcs[] = {
+	{ CTM_RPC_FORK_FILES,	sizeof(u64),	serve_files },
+	{ }
+};
