@@ -423,7 +423,7 @@ static int check_gpid_free(u64 gpid, char *why)
 		return check_ended(&info, why);
 	if (err == -ESRCH)
 		return query_all_peers(gpid, why);
-	ctm_peer_name(CTM_GPID_NODE(gpid), home);
+	ctm_peer_name(ctm_home_of(gpid), home);
 	return report_unreachable(home, why);
 }
 
@@ -433,7 +433,7 @@ static bool may_reuse_gpid(u64 gpid)
 	struct ctm_process *p;
 	bool child;
 
-	if (CTM_GPID_NODE(gpid) != ctm_node_id() ||
+	if (CTM_GPID_NODE(gpid) != ctm_node_id() || ctm_home_of(gpid) != ctm_node_id() ||
 	    ctm_sequence_where(CTM_GPID_SEQ(gpid)) == CTM_SEQUENCE_FUTURE)
 		return false;
 	p = ctm_process_find(gpid);

@@ -75,7 +75,7 @@ static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 	if (READ_ONCE(f->stop))
 		return -ECANCELED;
 	/* Nothing was requested yet, so nothing was granted. Fail now and free the worker. */
-	if (!ctm_peer_by_id(CTM_GPID_NODE(gpid), &home) && home.state == CTM_PEER_DEAD)
+	if (!ctm_peer_by_id(ctm_home_of(gpid), &home) && home.state == CTM_PEER_DEAD)
 		return -EHOSTUNREACH;
 	for (;;) {
 		err = ctm_fork_start(gpid);

@@ -235,7 +235,7 @@ int ctm_fork_reserve(struct ctm_process *p, u32 n, struct ctm_fork_reserved *fir
 	spin_lock(&p->lock);
 	c.epoch = p->epoch;
 	spin_unlock(&p->lock);
-	err = ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_FORK_RESERVE, &c, sizeof(c), first, &len,
+	err = ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_FORK_RESERVE, &c, sizeof(c), first, &len,
 		      CALL_MS);
 	return err ?: len == sizeof(*first) ? 0 : -EPROTO;
 }
@@ -287,7 +287,7 @@ int ctm_fork_start(u64 gpid)
 	struct ctm_fork_start_call c = { .gpid = gpid, .boot = ctm_node_boot() };
 	size_t none = 0;
 
-	return ctm_rpc(CTM_GPID_NODE(gpid), CTM_RPC_FORK_START, &c, sizeof(c), NULL, &none,
+	return ctm_rpc(ctm_home_of(gpid), CTM_RPC_FORK_START, &c, sizeof(c), NULL, &none,
 		       CALL_MS);
 }
 
@@ -295,7 +295,7 @@ u64 ctm_fork_home_boot(u64 gpid)
 {
 	struct ctm_peer_info home;
 
-	return ctm_peer_by_id(CTM_GPID_NODE(gpid), &home) ? 0 : home.boot;
+	return ctm_peer_by_id(ctm_home_of(gpid), &home) ? 0 : home.boot;
 }
 
 /* ---- CLOSE ---- */
@@ -328,7 +328,7 @@ int ctm_fork_close(u64 parent, u64 first, u32 n, unsigned long *made)
 {
 	struct ctm_fork_close_call c = { .parent = parent, .first = first, .count = n };
 	size_t len = DIV_ROUND_UP(n, 8);
-	int err = ctm_rpc(CTM_GPID_NODE(parent), CTM_RPC_FORK_CLOSE, &c, sizeof(c), made, &len,
+	int err = ctm_rpc(ctm_home_of(parent), CTM_RPC_FORK_CLOSE, &c, sizeof(c), made, &len,
 			  CALL_MS);
 
 	return err ?: len == DIV_ROUND_UP(n, 8) ? 0 : -EPROTO;
@@ -561,7 +561,7 @@ static int take_exit_record(struct ctm_process *p, u64 child, struct ctm_wait *o
 	t.nr = (u64)p->epoch << 32 | ++p->takes;
 	spin_unlock(&p->lock);
 	t.took = p->took;
-	err = ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_FORK_TAKE, &t, sizeof(t), out, &len, CALL_MS);
+	err = ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_FORK_TAKE, &t, sizeof(t), out, &len, CALL_MS);
 	if (!err && len != sizeof(*out))
 		err = -EPROTO;
 	if (!err)
@@ -575,13 +575,13 @@ static int wait_for_child_exit(u64 parent, u64 child)
 {
 	struct ctm_fork_child_call c = {
 		.parent = parent, .child = child,
-		.slice_ms = CTM_GPID_NODE(parent) == ctm_node_id() ?
+		.slice_ms = ctm_home_of(parent) == ctm_node_id() ?
 			    WAIT_SLICE_MS : REMOTE_SLICE_MS,
 	};
 	struct ctm_wait w;
 	size_t len = sizeof(w);
 
-	return ctm_rpc(CTM_GPID_NODE(parent), CTM_RPC_FORK_WAIT, &c, sizeof(c), &w, &len,
+	return ctm_rpc(ctm_home_of(parent), CTM_RPC_FORK_WAIT, &c, sizeof(c), &w, &len,
 		       c.slice_ms + CALL_MS);
 }
 

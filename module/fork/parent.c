@@ -347,7 +347,7 @@ static int reserve_gpids(struct dist_fork *f)
 		assign_gpids(f);
 		return 0;
 	}
-	ctm_peer_name(CTM_GPID_NODE(f->p->gpid), home);
+	ctm_peer_name(ctm_home_of(f->p->gpid), home);
 	if (err == -EAGAIN)
 		snprintf(f->why, sizeof(f->why),
 			 "the family has used up its budget of processes (see continuumctl set family_budget)");

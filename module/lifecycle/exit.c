@@ -156,7 +156,7 @@ static int send_exit_report(struct ctm_process *p)
 		return -EAGAIN;
 	memcpy(r.result, p->exit.result, sizeof(r.result));
 	ctm_record_whose(p, &r.whose);
-	return ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_EXITED, &r, sizeof(r), NULL, &none, 2000);
+	return ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_EXITED, &r, sizeof(r), NULL, &none, 2000);
 }
 
 /* Keep the exit until the home node has saved it. While home is away, keep it on disk here. */

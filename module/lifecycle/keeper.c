@@ -262,7 +262,7 @@ static void notify_deputy(struct ctm_process *p, u32 type, u64 value)
 	if (ctm_process_is_home(p))
 		ctm_deputy_post(p, type, value);
 	else
-		send_event(CTM_GPID_NODE(p->gpid), p, type, value);
+		send_event(ctm_home_of(p->gpid), p, type, value);
 }
 
 /* ---- events from the keeper ---- */

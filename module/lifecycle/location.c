@@ -164,7 +164,7 @@ int ctm_process_tell_home(struct ctm_process *p)
 	c.epoch = p->epoch;
 	c.hops = p->hops;
 	spin_unlock(&p->lock);
-	return ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_MOVED, &c, sizeof(c), NULL, &none, 4000);
+	return ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_MOVED, &c, sizeof(c), NULL, &none, 4000);
 }
 
 void ctm_process_settle(struct ctm_process *p, unsigned long delay)
@@ -367,7 +367,7 @@ static bool settle_if_affected(struct ctm_process *p, void *arg)
 {
 	const struct peer_boot *peer = arg;
 
-	if (p->here && CTM_GPID_NODE(p->gpid) == peer->id)
+	if (p->here && ctm_home_of(p->gpid) == peer->id)
 		ctm_process_settle(p, 0);
 	if (!ctm_process_is_home(p) || p->here || !p->host_boot)
 		return true;
@@ -399,7 +399,7 @@ int ctm_serve_void(u32 from, const void *req, size_t len, void *resp, size_t *re
 	int err = 0;
 
 	*resp_len = 0;
-	if (from != CTM_GPID_NODE(c->gpid))
+	if (from != ctm_home_of(c->gpid))
 		return -EPERM;		/* only home decides */
 	p = ctm_process_find(c->gpid);
 	if (!p)

@@ -243,7 +243,7 @@ struct ctm_process *ctm_record_reported(u64 gpid, const struct ctm_whose *w, u32
 	struct ctm_process *p;
 	int err = -EEXIST;
 
-	if (CTM_GPID_NODE(gpid) != ctm_node_id())
+	if (ctm_home_of(gpid) != ctm_node_id())
 		return ERR_PTR(-EAGAIN);	/* this node is going down */
 	p = ctm_process_find(gpid);
 	if (!p) {

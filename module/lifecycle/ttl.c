@@ -116,7 +116,7 @@ static void check_budget(struct ctm_process *p)
 	spin_unlock(&p->lock);
 	if (!first)
 		return;
-	ctm_peer_name(CTM_GPID_NODE(p->gpid), home);
+	ctm_peer_name(ctm_home_of(p->gpid), home);
 	pr_warn("continuum: process %s.%u: " BUDGET_TEXT "\n", home, CTM_GPID_SEQ(p->gpid));
 	ctm_event_process(CTM_NL_EV_PROCESS_BUDGET, p->gpid, ctm_node_id(), BUDGET_TEXT);
 }
@@ -144,7 +144,7 @@ static void kill_expired(struct ctm_process *p, enum ctm_end why)
 		p->end_why = why;
 	spin_unlock(&p->lock);
 	if (here) {
-		ctm_peer_name(CTM_GPID_NODE(p->gpid), home);
+		ctm_peer_name(ctm_home_of(p->gpid), home);
 		pr_info("continuum: process %s.%u: destroyed: %s\n", home, CTM_GPID_SEQ(p->gpid),
 			end_text(why));
 		ctm_count(CTM_CNT_REAPED);

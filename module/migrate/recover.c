@@ -95,7 +95,7 @@ static int recover_on_any_node(struct ctm_recover_call *c, const u32 *ids, unsig
 int ctm_recover(struct ctm_target *arg)
 {
 	struct ctm_recover_call c = { .route.gpid = arg->gpid };
-	u32 home = CTM_GPID_NODE(arg->gpid);
+	u32 home = ctm_home_of(arg->gpid);
 	unsigned int n;
 	u32 *ids;
 	int err;

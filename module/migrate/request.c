@@ -39,7 +39,7 @@ static int choose_target(struct ctm_process *p, const char *name, struct ctm_pee
 	u32 id;
 
 	if (!strcmp(name, "home")) {
-		if (!ctm_peer_by_id(CTM_GPID_NODE(p->gpid), out))
+		if (!ctm_peer_by_id(ctm_home_of(p->gpid), out))
 			goto found;
 		strscpy(why, "its home is not known here", CTM_REASON_MAX);
 		return -EHOSTUNREACH;

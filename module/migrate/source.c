@@ -149,7 +149,7 @@ static void source_fail(struct ctm_mig_src *j, int err, const char *fallback)
 static int request_consent(struct ctm_mig_src *j, u32 target)
 {
 	struct ctm_consent_call c = { .gpid = j->p->gpid, .epoch = j->p->epoch, .target = target };
-	u32 home = CTM_GPID_NODE(c.gpid);
+	u32 home = ctm_home_of(c.gpid);
 	size_t none = 0;
 	int err;
 
@@ -174,7 +174,7 @@ static void do_ask_home(struct ctm_mig_src *j)
 		source_event(j, CTM_HO_EV_CONSENTED, 0);
 		return;
 	}
-	ctm_peer_name(CTM_GPID_NODE(j->p->gpid), home);
+	ctm_peer_name(ctm_home_of(j->p->gpid), home);
 	if (err == -ENOSPC || err == -EUCLEAN)
 		snprintf(j->why, sizeof(j->why),
 			 "its home %s cannot write its state database in /var/lib/continuum: %s",
@@ -638,7 +638,7 @@ static void tell_home_of_host(struct ctm_mig_src *j)
 	size_t none = 0;
 
 	while (tries-- && ctm_node_is_up() &&
-	       ctm_rpc(CTM_GPID_NODE(c.gpid), CTM_RPC_HANDED, &c, sizeof(c), NULL, &none, 2000))
+	       ctm_rpc(ctm_home_of(c.gpid), CTM_RPC_HANDED, &c, sizeof(c), NULL, &none, 2000))
 		schedule_timeout_interruptible(HZ);
 }
 

@@ -60,7 +60,7 @@ static bool home_can_fit(struct ctm_process *p)
 {
 	struct ctm_peer_info home;
 
-	return ctm_peer_by_id(CTM_GPID_NODE(p->gpid), &home) ||
+	return ctm_peer_by_id(ctm_home_of(p->gpid), &home) ||
 	       !ctm_abi_may_send(&home.abi, READ_ONCE(p->flags) | CTM_NEEDS_FORCED, NULL);
 }
 

@@ -24,6 +24,7 @@
 #include "core/policy.h"
 #include "core/rpc.h"
 #include "core/ttl.h"
+#include "process/home.h"
 
 struct cgroup;
 struct ctm_capsule;
@@ -132,7 +133,7 @@ struct ctm_process {
 	u32 takes;			/* TAKEs sent by this host */
 	u64 took;			/* number of the last answered TAKE; migrates */
 
-	/* home part: valid when CTM_GPID_NODE(gpid) == ctm_node_id() */
+	/* home part: valid when ctm_home_of(gpid) == ctm_node_id() */
 	bool ended;
 	struct ctm_wait exit;		/* valid once @ended */
 	wait_queue_head_t wait;		/* for @ended, @state, @host and (on the host) @arriving */
@@ -377,7 +378,7 @@ void ctm_registry_exit(void);
 
 static inline bool ctm_process_is_home(const struct ctm_process *p)
 {
-	return CTM_GPID_NODE(p->gpid) == ctm_node_id();
+	return ctm_home_of(p->gpid) == ctm_node_id();
 }
 
 /* The process waits in a checkpoint for continuumd's next start. */

@@ -33,7 +33,7 @@ int ctm_route(enum ctm_rpc_type type, void *req, size_t req_len, void *resp, siz
 		return -ENETDOWN;
 	ctm_caller_current(&r->by);
 	p = ctm_process_find(r->gpid);
-	node = p ? ctm_node_id() : CTM_GPID_NODE(r->gpid);
+	node = p ? ctm_node_id() : ctm_home_of(r->gpid);
 	ctm_process_put(p);
 	return ctm_rpc(node, type, req, req_len, resp, resp_len, timeout_ms);
 }
@@ -53,7 +53,7 @@ static int next_hop(struct ctm_process *p, u32 *node)
 	else if (ctm_process_is_home(p))
 		*node = p->host;
 	else
-		*node = CTM_GPID_NODE(p->gpid);
+		*node = ctm_home_of(p->gpid);
 	spin_unlock(&p->lock);
 	return where;
 }
@@ -205,7 +205,7 @@ int ctm_wait(struct ctm_wait *arg)
 	c.slice_ms = arg->flags & CTM_WAIT_NOHANG ? 0 : WAIT_SLICE_MS;
 	do {
 		len = sizeof(out);
-		err = ctm_rpc(CTM_GPID_NODE(arg->gpid), CTM_RPC_WAIT, &c, sizeof(c), &out, &len,
+		err = ctm_rpc(ctm_home_of(arg->gpid), CTM_RPC_WAIT, &c, sizeof(c), &out, &len,
 			      c.slice_ms + CTM_ROUTE_MS);
 		if (signal_pending(current))
 			return -EINTR;

@@ -111,7 +111,7 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 	spin_lock(&p->lock);
 	out->gpid = p->gpid;
 	out->family = p->family;
-	out->home = CTM_GPID_NODE(p->gpid);
+	out->home = ctm_home_of(p->gpid);
 	out->host = p->ended ? p->exit.host : p->host;
 	out->state = p->state;
 	out->uid = p->uid;

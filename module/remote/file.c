@@ -234,12 +234,12 @@ struct ctm_rfiles_known *ctm_rfiles_ask(u64 gpid)
 	struct ctm_rfiles_known *k;
 	size_t len = sizeof(k->v);
 
-	if (CTM_GPID_NODE(gpid) == ctm_node_id())
+	if (ctm_home_of(gpid) == ctm_node_id())
 		return NULL;
 	k = kvmalloc(sizeof(*k), GFP_KERNEL_ACCOUNT);
 	if (!k)
 		return NULL;
-	if (ctm_rpc(CTM_GPID_NODE(gpid), CTM_RPC_FORK_FILES, &gpid, sizeof(gpid), k->v, &len,
+	if (ctm_rpc(ctm_home_of(gpid), CTM_RPC_FORK_FILES, &gpid, sizeof(gpid), k->v, &len,
 		    ASK_MS) ||
 	    len % sizeof(k->v[0])) {
 		kvfree(k);

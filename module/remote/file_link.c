@@ -797,7 +797,7 @@ static bool home_gone(struct ctm_rhost *host, struct ctm_conn *conn)
 {
 	struct ctm_peer_info info;
 
-	if (!ctm_node_is_up() || ctm_peer_by_id(CTM_GPID_NODE(host->gpid), &info))
+	if (!ctm_node_is_up() || ctm_peer_by_id(ctm_home_of(host->gpid), &info))
 		return true;
 	return info.state == CTM_PEER_DEAD || info.state == CTM_PEER_LEFT ||
 	       (conn && info.boot != ctm_conn_peer_boot(conn));
@@ -915,7 +915,7 @@ static bool await_link_needed(struct ctm_link *link, u32 *node)
 {
 	struct ctm_rhost *host = container_of(link, struct ctm_rhost, link);
 
-	*node = CTM_GPID_NODE(host->gpid);
+	*node = ctm_home_of(host->gpid);
 	while (!over(host)) {
 		wait_event_idle(host->wake, wanted(host));
 		if (!ctm_rhost_lost(host))

@@ -44,7 +44,7 @@ void ctm_outage_report(u64 gpid, const char *path, const char *what)
 	pr_warn_ratelimited("continuum: process %s: %*pE%s%s\n", ctm_gpid_string(gpid),
 			    path ? (int)strnlen(path, 200) : 0, path ?: "", path ? " " : "", what);
 	snprintf(text, sizeof(text), "%s%s", path ? "an open file " : "", what);
-	ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, gpid, CTM_GPID_NODE(gpid), text);
+	ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, gpid, ctm_home_of(gpid), text);
 }
 
 void ctm_outage_unopened(u64 gpid, const char *path, int err)
@@ -76,7 +76,7 @@ bool ctm_rhost_cut_off(struct ctm_rhost *host)
 {
 	struct ctm_peer_info home;
 
-	return READ_ONCE(host->away) || ctm_peer_by_id(CTM_GPID_NODE(host->gpid), &home) ||
+	return READ_ONCE(host->away) || ctm_peer_by_id(ctm_home_of(host->gpid), &home) ||
 	       home.state != CTM_PEER_ALIVE;
 }
 
@@ -160,7 +160,7 @@ bool ctm_rhost_settled(struct ctm_rhost *host)
 		return false;
 	if (!READ_ONCE(host->table) || READ_ONCE(host->expired) || !ctm_rhost_needs_home(host))
 		return true;
-	return !ctm_peer_by_id(CTM_GPID_NODE(host->gpid), &home) &&
+	return !ctm_peer_by_id(ctm_home_of(host->gpid), &home) &&
 	       home.boot == READ_ONCE(host->boot);
 }
 

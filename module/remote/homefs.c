@@ -416,7 +416,7 @@ static int request_stream(struct ctm_conn *conn, const struct ctm_homefs *arg)
 static int connect_home(struct ctm_homefs *arg)
 {
 	char said[CTM_REASON_MAX];	/* keeps the relay's retries out of the kernel log */
-	struct ctm_conn *conn = ctm_conn_open(CTM_GPID_NODE(arg->gpid), CTM_CHANNEL_HOMEFS,
+	struct ctm_conn *conn = ctm_conn_open(ctm_home_of(arg->gpid), CTM_CHANNEL_HOMEFS,
 					      CONNECT_MS, said);
 	struct stream *s;
 	int err;

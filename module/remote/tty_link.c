@@ -481,7 +481,7 @@ void ctm_term_home_lost(struct work_struct *work)
 	struct ctm_peer_info home = { .state = CTM_PEER_DEAD };
 	bool rebooted, dead, done;
 
-	ctm_peer_by_id(CTM_GPID_NODE(p->gpid), &home);
+	ctm_peer_by_id(ctm_home_of(p->gpid), &home);
 	spin_lock(&t->lock);
 	t->home_boot = t->home_boot ?: home.boot;
 	rebooted = home.boot && home.boot != t->home_boot;
@@ -500,7 +500,7 @@ void ctm_term_home_lost(struct work_struct *work)
 		return;
 	}
 	if (dead) {
-		ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, p->gpid, CTM_GPID_NODE(p->gpid),
+		ctm_event_process(CTM_NL_EV_PROCESS_OUTAGE, p->gpid, ctm_home_of(p->gpid),
 				  rebooted ? "its terminal was lost in the reboot of its home" :
 				  "its terminal was hung up after home_timeout");
 		spin_lock(&p->lock);
@@ -543,7 +543,7 @@ bool ctm_term_awaits_home(struct ctm_process *p)
 		watch_home(t);
 		return true;
 	}
-	return ctm_peer_by_id(CTM_GPID_NODE(p->gpid), &home) || home.state != CTM_PEER_ALIVE;
+	return ctm_peer_by_id(ctm_home_of(p->gpid), &home) || home.state != CTM_PEER_ALIVE;
 }
 
 /* Home's HELLO says how much output it has received and how much more it accepts. */
@@ -582,7 +582,7 @@ static int admit_home(struct ctm_process *p, struct ctm_conn *conn, const struct
 	int err;
 
 	if (!t || t->home || !READ_ONCE(p->here) ||
-	    CTM_GPID_NODE(p->gpid) != ctm_conn_peer(conn) ||
+	    ctm_home_of(p->gpid) != ctm_conn_peer(conn) ||
 	    le32_to_cpu(h->epoch) < READ_ONCE(p->epoch))
 		return -ESRCH;
 	if (!ctm_conn_charge(conn, READ_ONCE(p->uid)))

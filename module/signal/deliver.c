@@ -619,7 +619,7 @@ static void handle_signal(const struct ctm_sig *s, u32 from)
 			o = apply_signal(p, s, &why);
 	} else if (p) {
 		o = locate_process(p, &host, &epoch);
-	} else if (CTM_GPID_NODE(s->gpid) == ctm_node_id()) {
+	} else if (ctm_home_of(s->gpid) == ctm_node_id()) {
 		o = unknown_at_home(s->gpid);
 	}
 	ctm_process_put(p);
@@ -755,7 +755,7 @@ static void del_request(struct signal_request *p)
 
 static void send_direct(const struct ctm_sig *s)
 {
-	u32 home = CTM_GPID_NODE(s->gpid), me = ctm_node_id();
+	u32 home = ctm_home_of(s->gpid), me = ctm_node_id();
 	struct ctm_process *p = ctm_process_find(s->gpid);
 
 	if (p || home == me)
@@ -841,7 +841,7 @@ static int outcome_error(enum ctm_sig_outcome o, u32 error)
 static void format_unconfirmed(const struct signal_request *p, unsigned int timeout_ms,
 			       char *reason)
 {
-	u32 home = CTM_GPID_NODE(p->sig.gpid);
+	u32 home = ctm_home_of(p->sig.gpid);
 	char name[CTM_NAME_MAX];
 	struct ctm_peer_info peer;
 	int n;

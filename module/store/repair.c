@@ -450,7 +450,7 @@ static bool has_left(u32 home)
 /* Drop the blocks of those families that have ended. All @n have the same home node. */
 static void check_families(struct ctm_bw_family *q, const u64 *family, unsigned int n)
 {
-	u32 home = CTM_GPID_NODE(family[0]);
+	u32 home = ctm_home_of(family[0]);
 	u8 state[BATCH] = {};		/* CTM_FAMILY_UNKNOWN */
 	unsigned int i;
 
@@ -476,7 +476,7 @@ static void drop_ended_families(void)
 	while (some && q && !kthread_should_stop() && (n = ctm_families_here(some, BATCH, after))) {
 		for (i = 0; i < n; i += same) {
 			for (same = 1; i + same < n; same++)
-				if (CTM_GPID_NODE(some[i + same]) != CTM_GPID_NODE(some[i]))
+				if (ctm_home_of(some[i + same]) != ctm_home_of(some[i]))
 					break;
 			check_families(q, some + i, same);
 		}
