@@ -13,6 +13,7 @@
 #include "asm/asm.h"
 #include "base/node.h"
 #include "base/strerror.h"
+#include "checkpoint/increment.h"
 #include "dump/dump.h"
 #include "dump/landlock.h"
 #include "fork/parent.h"
@@ -100,6 +101,7 @@ static const struct part parts[] = {
 	{ "source",	ctm_source_init,	ctm_source_exit },
 	{ "dest",	ctm_dest_init,		ctm_dest_exit },
 	{ "fork",	ctm_fork_init,		ctm_fork_exit },
+	{ "increment",	ctm_increment_init,	ctm_increment_exit },
 	{ "balance",	ctm_balance_init,	ctm_balance_exit },
 	{ "recall",	ctm_recall_init,	ctm_recall_exit },
 	{ "calls",	ctm_home_calls_init,	ctm_home_calls_exit },

@@ -69,6 +69,18 @@ definitions:
         value: 9
         doc: A round of pre-copy begins. The text has its figures.
       -
+        name: process-restarted
+        value: 10
+        doc: A protected process runs again. The text says how much work is repeated.
+      -
+        name: process-unprotected
+        value: 11
+        doc: A checkpoint or a restart of a protected process has failed. The text says why.
+      -
+        name: process-protect
+        value: 12
+        doc: Other news about the protection of a process.
+      -
         name: peer-alive
         value: 16
       -
@@ -613,6 +625,26 @@ attribute-sets:
         type: u32
         value: 19
         doc: CPU time allowed without useful work; 0 for no lease.
+      -
+        name: protect-ms
+        type: u32
+        value: 20
+        doc: Interval between its checkpoints; 0 if it is not protected.
+      -
+        name: restarts
+        type: u32
+        value: 21
+        doc: The number of hosts that it has lost in quick succession.
+      -
+        name: saved-ns
+        type: u64
+        value: 22
+        doc: CLOCK_REALTIME of its last checkpoint, or 0.
+      -
+        name: problem
+        type: string
+        value: 23
+        doc: Why its last checkpoint or restart has failed, or empty.
   -
     name: blocks
     enum-name: ctm-blocks-attr
@@ -909,7 +941,8 @@ operations:
           attributes: [ended]
         reply:
           attributes: [gpid, home, host, state, pid, uid, epoch, hops, ttl, cpu-ns, rss,
-            comm, home-name, host-name, family, end, lease-ms]
+            comm, home-name, host-name, family, end, lease-ms, protect-ms, restarts, saved-ns,
+            problem]
     -
       name: event
       value: 9

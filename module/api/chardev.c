@@ -19,6 +19,7 @@
 #include <linux/uaccess.h>
 
 #include "api/chardev.h"
+#include "checkpoint/increment.h"
 #include "checkpoint/save.h"
 #include "compat/compat.h"
 #include "dump/dump.h"
@@ -26,6 +27,7 @@
 #include "lifecycle/keeper.h"
 #include "lifecycle/members.h"
 #include "lifecycle/property.h"
+#include "lifecycle/protect.h"
 #include "lifecycle/record.h"
 #include "lifecycle/ttl.h"
 #include "migrate/dest.h"
@@ -45,7 +47,7 @@
 #include "store/index.h"
 
 enum role { ROLE_NONE, ROLE_KEEPER, ROLE_RESTORE, ROLE_DEPUTY, ROLE_IMAGE,
-	    ROLE_TICKET, ROLE_RECORD };
+	    ROLE_TICKET, ROLE_RECORD, ROLE_SERIES };
 
 struct ctm_file {
 	struct mutex lock;
@@ -55,6 +57,7 @@ struct ctm_file {
 	struct ctm_deputy_file *deputy;	/* ROLE_DEPUTY */
 	struct ctm_process *p;		/* ROLE_DEPUTY: a reference */
 	struct ctm_ticket *ticket;	/* ROLE_TICKET */
+	struct ctm_series *series;	/* ROLE_SERIES */
 	struct ctm_pids_hold pids;	/* from PIDS until ADOPT */
 	struct ctm_image_file *saved;	/* ROLE_IMAGE, and ROLE_DEPUTY after RESTORE */
 };
@@ -117,6 +120,8 @@ union arg {
 	struct ctm_home home;
 	struct ctm_call call;
 	struct ctm_checkpoint checkpoint;
+	struct ctm_increment increment;
+	struct ctm_protect protect;
 	struct ctm_restore restore;
 	struct ctm_homefs homefs;
 	struct ctm_origin origin;
@@ -481,6 +486,29 @@ static int call_checkpoint(struct ctm_file *cf, void *arg)
 	return err;
 }
 
+static int call_increment(struct ctm_file *cf, void *arg)
+{
+	int err = 0;
+
+	if (mutex_lock_interruptible(&cf->lock))
+		return -ERESTARTSYS;
+	if (cf->role == ROLE_NONE) {
+		cf->series = ctm_series_new(arg);
+		err = PTR_ERR_OR_ZERO(cf->series);
+		if (!err)
+			set_role(cf, ROLE_SERIES);
+	}
+	if (!err)
+		err = cf->role == ROLE_SERIES ? ctm_series_call(cf->series, arg) : -EINVAL;
+	mutex_unlock(&cf->lock);
+	return err;
+}
+
+static int call_protect(struct ctm_file *cf, void *arg)
+{
+	return ctm_protect_call(arg);
+}
+
 static int restore_begin(struct ctm_file *cf, struct ctm_restore *a)
 {
 	return cf->role == ROLE_NONE ? hold_saved(cf, ctm_restore_begin(a)) : -EINVAL;
@@ -494,8 +522,8 @@ static int restore_process(struct ctm_file *cf, struct ctm_restore *a)
 	if (cf->role != ROLE_IMAGE)
 		return -EINVAL;
 	d = ctm_restore(cf->saved, a, &p);
-	if (IS_ERR(d))
-		return PTR_ERR(d);
+	if (IS_ERR_OR_NULL(d))
+		return PTR_ERR_OR_ZERO(d);
 	cf->deputy = d;
 	cf->p = p;
 	set_role(cf, ROLE_DEPUTY);
@@ -553,10 +581,12 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_DROP,	ctm_blocks,	pad,		call_drop),
 	CALL(CTM_IOC_LOCATE,	ctm_locate,	copies,		call_locate),
 	CALL(CTM_IOC_CHECKPOINT, ctm_checkpoint, reason,	call_checkpoint),
+	CALL(CTM_IOC_INCREMENT,	ctm_increment,	result,		call_increment),
+	CALL(CTM_IOC_PROTECT,	ctm_protect,	text,		call_protect),
 	CALL(CTM_IOC_RESTORE,	ctm_restore,	reason,		call_restore),
 	CALL(CTM_IOC_ORIGIN,	ctm_origin,	reason,		call_origin),
 	CALL(CTM_IOC_PIDS,	ctm_pids,	flags,		call_pids),
-	CALL(CTM_IOC_ADOPT,	ctm_adopt,	pad,		call_adopt),
+	CALL(CTM_IOC_ADOPT,	ctm_adopt,	protect_ms,	call_adopt),
 	CALL(CTM_IOC_LAND,	ctm_land,	names,		call_land),
 	CALL(CTM_IOC_LAND_CGROUP, ctm_land_cgroup, confinement,	call_land_cgroup),
 	CALL(CTM_IOC_DISMISS,	ctm_dismiss,	pad,		call_dismiss),
@@ -611,7 +641,9 @@ static bool flags_supported(const struct call *c, __u32 flags)
 	case CTM_IOC_RESTORE:
 		return !(flags & ~(CTM_RESTORE_BEGIN | CTM_RESTORE_AS_NEW |
 				   CTM_RESTORE_FOREGROUND | CTM_RESTORE_FORCE |
-				   CTM_RESTORE_PAGES_LAST));
+				   CTM_RESTORE_PAGES_LAST | CTM_RESTORE_RESTART));
+	case CTM_IOC_INCREMENT:
+		return !(flags & ~(CTM_INCREMENT_SEND | CTM_INCREMENT_UNTRACKED));
 	case CTM_IOC_ORIGIN:
 		return !(flags & ~CTM_ORIGIN_READ);
 	case CTM_IOC_DEPUTY:
@@ -777,6 +809,9 @@ static int ctm_release(struct inode *inode, struct file *file)
 		break;
 	case ROLE_RECORD:
 		ctm_record_detach(cf);
+		break;
+	case ROLE_SERIES:
+		ctm_series_free(cf->series);
 		break;
 	case ROLE_IMAGE:
 	case ROLE_NONE:

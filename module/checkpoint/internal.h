@@ -60,6 +60,7 @@ int ctm_feed_read(struct ctm_feed *feed, struct iov_iter *to);
  * @at: the read offset
  * @written: user space writes this image for a restore; the fields below apply only then
  * @cred: credentials of the caller of CTM_RESTORE_BEGIN
+ * @restart: see CTM_RESTORE_RESTART
  * @admin: that caller had CAP_SYS_ADMIN
  * @no_new_privs: that caller's no_new_privs
  * @nice: its nice value
@@ -95,6 +96,7 @@ struct ctm_image_file {
 
 	bool written;
 	const struct cred *cred;
+	bool restart;
 	bool admin;
 	bool no_new_privs;
 	int nice, oom_min;
@@ -128,5 +130,30 @@ struct ctm_image_file {
  * Return: The checkpoint, ERR_PTR(-ENETDOWN) or ERR_PTR(-ENOMEM).
  */
 struct ctm_image_file *ctm_image_file_new(void);
+
+/**
+ * struct ctm_step - how the image of an increment differs from an ordinary checkpoint
+ * @sink: receives the image
+ * @tracker: has written the pages that the image refers to, or NULL
+ * @frozen: called when the process is frozen. Unless it returns 0, no image is written.
+ * @pause_ns: receives the longest time for which the process was frozen
+ */
+struct ctm_step {
+	struct ctm_sink *sink;
+	struct ctm_tracker *tracker;
+	int (*frozen)(struct ctm_step *step, struct task_struct *leader);
+	u64 pause_ns;
+};
+
+/**
+ * ctm_checkpoint_step() - freeze a process, write an increment, and thaw it
+ * @p: the process; the caller holds p->op_lock
+ * @step: the increment
+ * @result: receives the description of the image, or the reason for an error
+ *
+ * Return: 0, the result of @step->frozen, or a negative errno.
+ */
+int ctm_checkpoint_step(struct ctm_process *p, struct ctm_step *step,
+			struct ctm_checkpoint *result);
 
 #endif /* CTM_CHECKPOINT_INTERNAL_H */

@@ -485,6 +485,20 @@ static bool resumes_parked(const struct ctm_image_file *s, struct ctm_confinemen
 	return parked;
 }
 
+/* The files of the lost copy may hold locks and addresses that the new one needs. */
+static int begin_restart(struct ctm_image_file *s, char *why)
+{
+	struct ctm_process *p = s->admin ? ctm_process_find(s->gpid) : NULL;
+
+	s->restart = p && READ_ONCE(p->restarting);
+	if (s->restart)
+		ctm_rfiles_abandon(p);
+	else
+		strscpy(why, "it does not wait for a restart", CTM_REASON_MAX);
+	ctm_process_put(p);
+	return s->restart ? 0 : s->admin ? -EINVAL : -EPERM;
+}
+
 static int choose_gpid(struct ctm_image_file *s, const struct ctm_restore *arg, char *why)
 {
 	bool as_new = arg->flags & CTM_RESTORE_AS_NEW;
@@ -493,6 +507,8 @@ static int choose_gpid(struct ctm_image_file *s, const struct ctm_restore *arg, 
 
 	s->of = arg->gpid;
 	s->gpid = arg->gpid;
+	if (arg->flags & CTM_RESTORE_RESTART)
+		return begin_restart(s, why);
 	if (!as_new && resumes_parked(s, NULL))
 		return 0;
 	err = as_new ? 0 : check_gpid_free(arg->gpid, why);
@@ -578,6 +594,7 @@ static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 	p->host_boot = 0;
 	p->epoch = o->epoch + 1;
 	p->hops = 0;
+	p->protection.problem[0] = 0;
 	spin_unlock(&p->lock);
 	return 0;
 }
@@ -671,6 +688,8 @@ static int register_process(struct restore_ctx *r, const struct ctm_image_file *
 	}
 	spin_lock(&r->p->lock);
 	r->p->uid = s->uid;
+	if (old && ctm_process_is_parked(old))
+		r->p->protection = old->protection;
 	memcpy(r->p->comm, s->comm, sizeof(r->p->comm));
 	spin_unlock(&r->p->lock);
 	r->deputy = ctm_deputy_bind(r->p, r->foreground);
@@ -735,6 +754,39 @@ static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 	return err;
 }
 
+/* The process keeps its entry, so it arrives like one that returns home. */
+static int restart_process(struct restore_ctx *r, struct ctm_image_file *s,
+			   const struct ctm_restore *arg, char *why)
+{
+	struct ctm_process *p = ctm_process_find(s->gpid);
+	int err = -EINVAL;
+
+	if (!p || !READ_ONCE(p->restarting) || READ_ONCE(p->ended))
+		goto out;
+	if (s->head.flags & CTM_ADOPT_TTY && !p->term) {
+		strscpy(why, "its terminal was lost when its home rebooted", CTM_REASON_MAX);
+		goto out;
+	}
+	fill_restore_request(r, s, arg);
+	spin_lock(&p->lock);
+	r->offer.confinement = p->confinement;
+	r->offer.hops = cpu_to_le32(p->hops - 1);
+	ctm_offer_pids(&r->offer, &p->pids);
+	r->order.epoch = p->epoch;
+	spin_unlock(&p->lock);
+	r->p = p;
+	if (ctm_dest_check_memory(le64_to_cpu(r->offer.rss), why))
+		err = -ENOMEM;
+	else
+		err = ctm_dest_child(&r->order, s->gpid, 0, why);
+	r->p = NULL;
+	if (!err)
+		p->cpu_before_ns = p->cpu_brought_ns;
+out:
+	ctm_process_put(p);
+	return err;
+}
+
 static int get_streams(struct restore_ctx *r, const struct ctm_restore *arg)
 {
 	unsigned int i;
@@ -774,7 +826,7 @@ static int restore_image(struct restore_ctx *r, struct ctm_image_file *s, struct
 		return -EAGAIN;
 	}
 	err = ctm_origin_validate(&r->offer.confinement, arg->reason) ?: get_streams(r, arg);
-	return err ?: start_process(r, s, arg, arg->reason);
+	return err ?: (s->restart ? restart_process : start_process)(r, s, arg, arg->reason);
 }
 
 struct ctm_deputy_file *ctm_restore(struct ctm_image_file *s, struct ctm_restore *arg,
@@ -799,8 +851,9 @@ struct ctm_deputy_file *ctm_restore(struct ctm_image_file *s, struct ctm_restore
 		arg->gpid = s->gpid;
 		ctm_image_buf_put(s->image);
 		s->image = NULL;
-		ctm_event_process(CTM_NL_EV_PROCESS_STARTED, s->gpid, ctm_node_id(), NULL);
 	}
+	if (!err && !s->restart)
+		ctm_event_process(CTM_NL_EV_PROCESS_STARTED, s->gpid, ctm_node_id(), NULL);
 	mutex_unlock(&s->lock);
 out:
 	ctm_feed_close(&s->feed);

@@ -41,6 +41,7 @@
 #define IDENTS_ROOM	(256u << 10)
 #define KEEP_MAX	(256u << 20)	/* a larger mapped file is recorded only by its path */
 #define KEEP_PART	16		/* so is one above this part of an image buffer */
+#define KEEP_EACH_TIME	(1u << 20)	/* and one above this size in an increment */
 
 /* The state of one CTM_IOC_CHECKPOINT. The dump runs with p->op_lock held. */
 struct checkpoint_ctx {
@@ -54,6 +55,7 @@ struct checkpoint_ctx {
 	unsigned long *bits;
 	void *tty;
 	char *why;			/* CTM_REASON_MAX bytes */
+	struct ctm_step *step;		/* only for an increment */
 	/* Only with CTM_CHECKPOINT_FILE, where @image holds the checksums. */
 	struct file *file;
 	loff_t begin, pos;
@@ -348,7 +350,7 @@ static int dump_tasks(struct checkpoint_ctx *m)
 		return n;
 	m->cap.tasks = tasks;
 	m->cap.ntasks = n;
-	err = check_memory_access(m, tasks, n);
+	err = m->step ? 0 : check_memory_access(m, tasks, n);
 	if (!err)
 		err = ctm_dump_hole(&m->cap);
 	if (!err)
@@ -360,6 +362,7 @@ static int dump_tasks(struct checkpoint_ctx *m)
 
 static int freeze_and_dump(struct checkpoint_ctx *m)
 {
+	u64 start = ktime_get_ns();
 	int err = ctm_freeze(m->p, FREEZE_MS, m->why);
 
 	if (err)
@@ -367,11 +370,17 @@ static int freeze_and_dump(struct checkpoint_ctx *m)
 	err = ctm_may_act(m->p, &m->by);
 	if (err)
 		strscpy(m->why, "its owner changed during the checkpoint", CTM_REASON_MAX);
+	if (!err && m->step) {
+		err = m->step->frozen(m->step, m->leader);
+		m->cap.tracker = m->step->tracker;
+	}
 	if (!err && m->p->term)
 		err = save_terminal(m);
 	if (!err)
 		err = dump_tasks(m);
 	ctm_thaw(m->p);
+	if (m->step)
+		m->step->pause_ns = max(m->step->pause_ns, ktime_get_ns() - start);
 	if (m->tty)
 		ctm_keeper_post(m->p, CTM_EV_TTY_KEEP, 0);
 	return err;
@@ -404,7 +413,8 @@ static int make_image(struct checkpoint_ctx *m)
 	c->p = m->p;
 	c->leader = m->leader;
 	c->checkpoint = true;
-	c->sink = &m->sink;
+	c->increment = m->step;
+	c->sink = m->step ? m->step->sink : &m->sink;
 	c->why = m->why;
 	c->buf = kvmalloc(CTM_REC_MAX, GFP_KERNEL_ACCOUNT);
 	m->image = ctm_image_buf_new(current_uid());
@@ -415,7 +425,7 @@ static int make_image(struct checkpoint_ctx *m)
 		strscpy(m->why, "the user has too many images in memory on this node",
 			CTM_REASON_MAX);
 	if (!err) {
-		c->keep_max = m->file ? KEEP_MAX :
+		c->keep_max = m->step ? KEEP_EACH_TIME : m->file ? KEEP_MAX :
 			      min_t(u64, KEEP_MAX, ctm_image_buf_share(m->image) / KEEP_PART);
 		err = check_dumpable(m);
 	}
@@ -488,6 +498,18 @@ static int checkpoint_here(struct checkpoint_ctx *m, struct ctm_checkpoint *arg)
 	if (!err)
 		fill_result(m, arg);
 	put_task_struct(m->leader);
+	return err;
+}
+
+int ctm_checkpoint_step(struct ctm_process *p, struct ctm_step *step,
+			struct ctm_checkpoint *result)
+{
+	struct checkpoint_ctx m = { .p = p, .step = step, .why = result->reason };
+	int err;
+
+	ctm_caller_current(&m.by);
+	err = checkpoint_here(&m, result);
+	ctm_image_buf_put(m.image);
 	return err;
 }
 

@@ -37,7 +37,7 @@ struct ctm_image_file *ctm_restore_begin(struct ctm_restore *arg);
  * @arg: the ioctl argument
  * @p: on success, receives the running process with a reference held
  *
- * Return: The deputy of the process, or an ERR_PTR().
+ * Return: The deputy of the process, NULL after a restart, or an ERR_PTR().
  */
 struct ctm_deputy_file *ctm_restore(struct ctm_image_file *s, struct ctm_restore *arg,
 				    struct ctm_process **p);

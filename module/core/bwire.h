@@ -40,6 +40,8 @@ enum ctm_bw_op {
 enum ctm_bw_kind {
 	CTM_BW_FAMILY	= 1,	/* owned by @family; @uid stored it and may also read it */
 	CTM_BW_USER	= 2,	/* pinned by @uid; @family is 0 */
+	/* kept while @family lives, and charged to it and to @uid, but only for root to read */
+	CTM_BW_SEALED	= 3,
 };
 
 /**
@@ -290,6 +292,7 @@ static inline bool ctm_bw_owner_ok(const struct ctm_bw_owner *o)
 {
 	switch (le32_to_cpu(o->kind)) {
 	case CTM_BW_FAMILY:
+	case CTM_BW_SEALED:
 		return le64_to_cpu(o->family);
 	case CTM_BW_USER:
 		return !le64_to_cpu(o->family);

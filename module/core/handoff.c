@@ -979,8 +979,8 @@ static int check_offer(const struct ctm_ho_offer *o, u32 len, const char **why)
 		return reject(why, "offer: invalid number of threads");
 	if (le64_to_cpu(o->mono_ns) >= CLOCK_LIMIT || le64_to_cpu(o->boot_ns) >= CLOCK_LIMIT)
 		return reject(why, "offer: clock out of range");
-	if (!o->ttl_max || o->pad)
-		return reject(why, "offer: zero maximum TTL or nonzero padding");
+	if (!o->ttl_max || (o->protect_ms && le32_to_cpu(o->protect_ms) < CTM_PROTECT_MIN_MS))
+		return reject(why, "offer: zero maximum TTL, or too short an interval");
 	if (!o->family)
 		return reject(why, "offer: no family");
 	if (o->comm[CTM_COMM_MAX - 1])

@@ -597,7 +597,7 @@ struct ctm_ho_pids {
  * @ttl_max: value to which useful work resets the TTL
  * @lease_ms: CPU time allowed without useful work; 0 for no lease
  * @lease_used_ms: part of the lease that is already used
- * @pad: must be 0
+ * @protect_ms: interval between its checkpoints; 0 if it is not protected
  * @family: GPID of the first process of the family
  * @confinement: the restrictions of the task that started it, little-endian like an image record
  * @pids: the process's range of pids
@@ -622,7 +622,7 @@ struct ctm_ho_offer {
 	__le32 ttl_max;
 	__le32 lease_ms;
 	__le32 lease_used_ms;
-	__le32 pad;
+	__le32 protect_ms;
 	__le64 family;
 	struct ctm_confinement confinement;
 	struct ctm_ho_pids pids;

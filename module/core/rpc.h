@@ -39,6 +39,7 @@ enum ctm_rpc_type {
 	CTM_RPC_RECLAIM		= 43,	/* destination -> source: your copy is the valid one */
 	CTM_RPC_HANDED		= 44,	/* old host -> home: the process has a new host */
 	CTM_RPC_HAS		= 45,	/* home -> any: do you have the process or its exit? */
+	CTM_RPC_PROTECT		= 49,	/* host -> home: lifecycle/protect.c */
 	CTM_RPC_BLOCK_HAVE	= 50,	/* block store: see core/bwire.h */
 	CTM_RPC_BLOCK_CHANGE	= 51,
 	CTM_RPC_BLOCK_MERGE	= 52,
@@ -139,6 +140,16 @@ struct ctm_void_call {
 	__u32 pad;
 };
 static_assert(sizeof(struct ctm_void_call) == 16, "wire");
+
+/* CTM_RPC_PROTECT, request and reply; the fields are those of struct ctm_protect. */
+struct ctm_protect_call {
+	__u64 gpid;
+	__u32 epoch;
+	__u32 op;			/* CTM_PROTECT_GET, _SAVED or _PROBLEM */
+	__u64 home_ns;
+	struct ctm_protection protection;
+};
+static_assert(sizeof(struct ctm_protect_call) == 264, "wire");
 
 /*
  * CTM_RPC_EXITED: a host sends the exit record to the home node. The reply is -EINPROGRESS until

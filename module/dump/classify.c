@@ -82,11 +82,23 @@ static bool may_reopen(struct ctm_files *t, const struct file *f)
 	return false;
 }
 
+static bool writes_to_host(const struct ctm_files *t, const struct file *f)
+{
+	const struct super_block *sb = file_inode(f)->i_sb;
+
+	return !t->at_home && !read_only(f) && !ctm_in_view(f) && !ctm_fs_shared(sb) &&
+	       !(sb->s_iflags & SB_I_NOEXEC);	/* as in /proc */
+}
+
 /* A checkpoint reopens whatever is at the path later. The file offset is no longer shared. */
 static void classify_for_checkpoint(struct ctm_files *t, struct ctm_open *o)
 {
 	if (!may_reopen(t, o->file)) {
 		ctm_open_as_stream(t, o, "a file that its user may not open again");
+		return;
+	}
+	if (t->c && t->c->increment && writes_to_host(t, o->file)) {
+		refuse_file(o, "a file that would be lost with its host");
 		return;
 	}
 	if (t->c)

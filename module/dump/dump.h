@@ -89,6 +89,7 @@ struct ctm_dump {
 	bool self;			/* current dumps itself in CTM_IOC_MIGRATE */
 	bool fork;			/* dump only what fork(2) copies; @leader is the caller */
 	bool checkpoint;		/* the image outlives the process: no file stays at home */
+	bool increment;			/* it is for a restart at home, if the host is lost */
 	loff_t keep_max;		/* it has the contents of mapped files up to this size */
 	/* The file identities of the OFFER, and a bit for each that the destination has. */
 	const void *idents;

@@ -181,6 +181,8 @@ static bool keeps_contents(struct ctm_dump *c, const struct file *f)
 
 	if (i_size_read(inode) > c->keep_max)
 		return false;
+	if (c->increment && !inode_is_open_for_write(inode))
+		return false;		/* user space copies it once, while the process runs */
 	if (!ctm_in_view(f))
 		return ctm_task_may(c->leader, file_user_path(f), MAY_READ);
 	/* Home decides. Do not try what it would probably refuse. */
@@ -192,8 +194,13 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 {
 	struct ctm_rw_state state;
 
-	if (!ctm_rfile_describe(o->file, &state, r->path))
+	if (!ctm_rfile_describe(o->file, &state, r->path)) {
+		if (c->increment) {
+			r->u[0] = ctm_rfile_handle(o->file);
+			r->u[1] = file_inode(o->file)->i_ino;
+		}
 		return o->handle ? 0 : ctm_fail(c, -ESTALE, "fd %d: its home has lost it", o->fd);
+	}
 	r->kind = CTM_FILE_PATH;
 	r->handle = 0;
 	r->path_len = strlen(r->path);

@@ -425,6 +425,7 @@ static int make_offer(struct dist_fork *f)
 	f->offer->threads = cpu_to_le32(1);
 	f->offer->hops = cpu_to_le32(U32_MAX);	/* the first restore is not a hop */
 	f->offer->cpu_ns = 0;
+	f->offer->protect_ms = 0;
 	f->offer->ttl = cpu_to_le32(life.ttl - 1);
 	f->offer->ttl_max = f->offer->ttl;
 	f->offer->lease_used_ms = 0;

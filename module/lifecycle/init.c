@@ -71,6 +71,7 @@ const struct ctm_rpc_handler ctm_lifecycle_rpcs[] = {
 	{ CTM_RPC_LIST,		sizeof(struct ctm_list_call),		ctm_serve_list },
 	{ CTM_RPC_EVENT,	sizeof(struct ctm_event_call),		ctm_serve_event },
 	{ CTM_RPC_SET,		sizeof(struct ctm_set_call),		ctm_serve_set },
+	{ CTM_RPC_PROTECT,	sizeof(struct ctm_protect_call),	ctm_serve_protect },
 	{ CTM_RPC_TREE,		sizeof(struct ctm_route),		ctm_serve_tree },
 	{ }
 };

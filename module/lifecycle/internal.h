@@ -43,6 +43,7 @@ int ctm_record_consent(struct ctm_process *p);
 struct ctm_process *ctm_record_reported(u64 gpid, const struct ctm_whose *w, u32 host);
 
 void ctm_record_whose(struct ctm_process *p, struct ctm_whose *w);
+void ctm_record_describe(struct ctm_process *p, struct ctm_entry *e);
 void ctm_record_forgotten(struct ctm_process *p);
 bool ctm_record_is_saved(struct ctm_process *p);
 bool ctm_record_has_daemon(void);
@@ -127,6 +128,7 @@ int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *
 int ctm_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_event(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_set(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_protect(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_tree(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 
 #endif /* CTM_LIFECYCLE_INTERNAL_H */

@@ -8,6 +8,7 @@
 #include <linux/cgroup.h>
 #include <linux/cred.h>
 #include <linux/poll.h>
+#include <linux/random.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
@@ -93,7 +94,8 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	struct pid *leader;
 	int err;
 
-	if (arg->flags & ~CTM_ADOPT_FLAGS || arg->pad)
+	if (arg->flags & ~CTM_ADOPT_FLAGS ||
+	    (arg->protect_ms && arg->protect_ms < CTM_PROTECT_MIN_MS))
 		return ERR_PTR(-EINVAL);
 	if (!capable(CAP_SYS_ADMIN))
 		return ERR_PTR(-EPERM);
@@ -112,6 +114,10 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	p->pids = *pids;
 	p->uid = arg->uid;
 	p->confinement = arg->confinement;
+	if (arg->protect_ms)
+		p->protection = (struct ctm_protection){
+			.id = get_random_u64(), .interval_ms = arg->protect_ms, .uid = arg->uid,
+		};
 	err = arg->flags & CTM_ADOPT_TTY ? ctm_term_create(p) : 0;
 	if (err)
 		goto err_process;

@@ -102,8 +102,17 @@ static int snapshot_grow(struct snapshot *s)
 	return 0;
 }
 
+/* A new host knows nothing of the checkpoints until it has asked the home node. */
+static void merge_protection(struct ctm_info *to, const struct ctm_info *other)
+{
+	if (to->saved_ns >= other->saved_ns)
+		return;
+	to->saved_ns = other->saved_ns;
+	to->restarts = other->restarts;
+}
+
 /* If several nodes list a process, its host's entry wins. */
-static int snapshot_add(struct snapshot *s, const struct ctm_info *in, u32 from)
+static int snapshot_add(struct snapshot *s, struct ctm_info *in, u32 from)
 {
 	u32 *slot;
 	int err;
@@ -118,7 +127,10 @@ static int snapshot_add(struct snapshot *s, const struct ctm_info *in, u32 from)
 		s->v[s->n++] = *in;
 		*slot = s->n;
 	} else if (in->host == from && in->state != CTM_STATE_ENDED) {
+		merge_protection(in, &s->v[*slot - 1]);
 		s->v[*slot - 1] = *in;
+	} else {
+		merge_protection(&s->v[*slot - 1], in);
 	}
 	return 0;
 }
@@ -166,6 +178,7 @@ static int snapshot_peer(struct snapshot *s, u32 node, struct ctm_info *batch, b
 			return 0;	/* skip this peer; "peers" shows why */
 		for (i = 0; i < n; i++) {
 			batch[i].comm[CTM_COMM_MAX - 1] = 0;
+			batch[i].problem[CTM_PROBLEM_MAX - 1] = 0;
 			batch[i].home_name[CTM_NAME_MAX - 1] = 0;
 			batch[i].host_name[CTM_NAME_MAX - 1] = 0;
 			err = snapshot_add(s, &batch[i], node);

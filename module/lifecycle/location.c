@@ -11,6 +11,7 @@
 #include "core/home.h"
 #include "lifecycle/internal.h"
 #include "lifecycle/location.h"
+#include "lifecycle/protect.h"
 #include "lifecycle/record.h"
 #include "net/peers.h"
 #include "process/format.h"
@@ -255,7 +256,7 @@ int ctm_process_lost(struct ctm_process *p)
 	err = ctm_record_sync(p);
 	if (err)
 		return err;
-	ctm_exit_lost(p);
+	ctm_protect_lost(p);
 	return ctm_record_sync(p);
 }
 
@@ -305,23 +306,28 @@ static int settle_lost(struct ctm_process *p)
 	if (!ctm_home_asked_all(&asked, &now))
 		return -EAGAIN;
 	if (is_missing(p))		/* unless it has reported in meanwhile */
-		ctm_exit_lost(p);
+		ctm_protect_lost(p);
 	return 0;
 }
 
 /* The process was declared lost, but its host was only unreachable. Destroy the copy there. */
-static int settle_void(struct ctm_process *p)
+static int void_copy(struct ctm_process *p, u32 node, u64 boot, u32 epoch)
 {
-	struct ctm_void_call c = { .gpid = p->gpid, .epoch = p->epoch };
+	struct ctm_void_call c = { .gpid = p->gpid, .epoch = epoch };
 	struct ctm_peer_info host;
 	size_t none = 0;
 	int err;
 
-	if (ctm_peer_by_id(p->exit.host, &host) || host.boot != p->host_boot ||
+	if (!boot || ctm_peer_by_id(node, &host) || host.boot != boot ||
 	    host.state == CTM_PEER_DEAD || host.state == CTM_PEER_LEFT)
 		return 0;		/* checked again when the host returns */
-	err = ctm_rpc(p->exit.host, CTM_RPC_VOID, &c, sizeof(c), NULL, &none, 2 * VOID_KILL_MS);
+	err = ctm_rpc(node, CTM_RPC_VOID, &c, sizeof(c), NULL, &none, 2 * VOID_KILL_MS);
 	return err == -ESRCH ? 0 : err;
+}
+
+static int settle_void(struct ctm_process *p)
+{
+	return void_copy(p, p->exit.host, p->host_boot, p->epoch);
 }
 
 /* During a handoff, home may already know the next epoch although this copy is not outdated. */
@@ -353,6 +359,7 @@ void ctm_location_settle_work(struct work_struct *work)
 		err = p->exit.end == CTM_END_HOST_LOST ? settle_void(p) : 0;
 	else if (is_missing(p))
 		err = settle_lost(p);
+	err = void_copy(p, p->lost.node, p->lost.boot, p->lost.epoch) ?: err;
 	if (err && ctm_node_is_up())
 		ctm_process_settle(p, SETTLE_RETRY);
 	ctm_process_work_done(p);
@@ -369,12 +376,25 @@ static bool settle_if_affected(struct ctm_process *p, void *arg)
 
 	if (p->here && ctm_home_of(p->gpid) == peer->id)
 		ctm_process_settle(p, 0);
+	if (p->lost.node == peer->id && p->lost.boot == peer->boot)
+		ctm_process_settle(p, 0);
+	if (p->host == peer->id && p->host_boot == peer->boot)
+		WRITE_ONCE(p->silent_ns, 0);
 	if (!ctm_process_is_home(p) || p->here || !p->host_boot)
 		return true;
 	if (p->ended ? p->exit.end == CTM_END_HOST_LOST && p->host_boot == peer->boot &&
 	    p->exit.host == peer->id :
 		       p->host == peer->id && p->host_boot != peer->boot)
 		ctm_process_settle(p, 0);
+	return true;
+}
+
+static bool note_silence(struct ctm_process *p, void *arg)
+{
+	const struct peer_boot *peer = arg;
+
+	if (p->host == peer->id && !READ_ONCE(p->silent_ns))
+		WRITE_ONCE(p->silent_ns, ktime_get_real_ns());
 	return true;
 }
 
@@ -388,8 +408,7 @@ void ctm_location_peer_changed(u32 id, enum ctm_peer_state state, u64 boot)
 {
 	struct peer_boot peer = { .id = id, .boot = boot };
 
-	if (state == CTM_PEER_ALIVE)
-		ctm_process_each(settle_if_affected, &peer);
+	ctm_process_each(state == CTM_PEER_ALIVE ? settle_if_affected : note_silence, &peer);
 }
 
 int ctm_serve_void(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)

@@ -133,7 +133,7 @@ int ctm_record_consent(struct ctm_process *p)
 
 /* ---- entries ---- */
 
-static void describe(struct ctm_process *p, struct ctm_entry *e)
+void ctm_record_describe(struct ctm_process *p, struct ctm_entry *e)
 {
 	ctm_process_refresh(p);
 	spin_lock(&p->lock);
@@ -145,7 +145,7 @@ static void describe(struct ctm_process *p, struct ctm_entry *e)
 		.host = p->ended ? p->exit.host : p->host, .leaving_to = p->leaving_to,
 		.epoch = p->epoch, .hops = p->hops, .uid = p->uid, .gid = p->gid,
 		.pid_first = p->pids.first, .pid_count = p->pids.count, .pid_floor = p->pids.floor,
-		.confinement = p->confinement,
+		.confinement = p->confinement, .protection = p->protection,
 	};
 	memcpy(e->comm, p->comm, sizeof(e->comm));
 	if (p->state == CTM_STATE_ENDED) {
@@ -177,6 +177,8 @@ static void fill_process(struct ctm_process *p, const struct ctm_entry *e)
 	p->gid = e->gid;
 	p->pids = (struct ctm_pid_range){ e->pid_first, e->pid_count, e->pid_floor };
 	p->confinement = e->confinement;
+	p->protection = e->protection;
+	p->protection.problem[CTM_PROBLEM_MAX - 1] = 0;
 	p->recorded = true;
 	memcpy(p->comm, e->comm, sizeof(p->comm) - 1);
 	if (e->end) {
@@ -342,7 +344,7 @@ static int read_entries(struct ctm_home *arg)
 	struct ctm_entry e;
 
 	for (arg->count = 0; arg->count < room && (p = next_unsaved(&arg->serial)); arg->count++) {
-		describe(p, &e);
+		ctm_record_describe(p, &e);
 		ctm_process_put(p);
 		if (copy_to_user(to + arg->count, &e, sizeof(e)))
 			return -EFAULT;

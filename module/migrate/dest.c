@@ -163,6 +163,10 @@ static void do_release(struct ctm_mig_dst *l)
 	p->hops = le32_to_cpu(l->offer.hops) + 1;
 	inherit_ttl(l);
 	p->confinement = l->offer.confinement;
+	if (!ctm_process_is_protected(p) && l->offer.protect_ms) {
+		p->protection.uid = le32_to_cpu(l->offer.uid);
+		p->protection.interval_ms = le32_to_cpu(l->offer.protect_ms);
+	}
 	p->pids = (struct ctm_pid_range){
 		.first = le32_to_cpu(l->offer.pids.first),
 		.count = le32_to_cpu(l->offer.pids.count),
@@ -175,7 +179,7 @@ static void do_release(struct ctm_mig_dst *l)
 	memcpy(p->comm, l->offer.comm, sizeof(p->comm));
 	p->comm[CTM_COMM_MAX - 1] = 0;
 	ctm_po_arrived(&p->cooling, ktime_get_ns(), p->hops, le64_to_cpu(l->offer.rss) >> 20);
-	if (p->term && c)
+	if (p->term && c && !p->restarting)
 		ctm_term_set_pos(p, &pos);
 	else if (p->term)
 		ctm_term_lost_pos(p);

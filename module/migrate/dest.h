@@ -152,6 +152,15 @@ struct ctm_restore_batch {
 };
 
 /**
+ * ctm_dest_check_memory() - check that this node can spare some memory
+ * @rss: bytes needed
+ * @why: receives the reason for a refusal
+ *
+ * Return: 0 or -EXDEV.
+ */
+int ctm_dest_check_memory(u64 rss, char *why);
+
+/**
  * ctm_restore_batch_open() - allow keepers to be reused within a fork batch
  * @o: the batch
  *

@@ -262,15 +262,6 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 void ctm_dest_files(struct ctm_conn *c, const struct ctm_ho_frame *f);
 
 /**
- * ctm_dest_check_memory() - check that this node can spare some memory
- * @rss: the bytes needed
- * @why: buffer of CTM_REASON_MAX bytes for the reason of an error
- *
- * Return: 0 or -EXDEV.
- */
-int ctm_dest_check_memory(u64 rss, char *why);
-
-/**
  * ctm_dest_register() - find or create the registry entry of the arriving process
  * @l: the restore
  *

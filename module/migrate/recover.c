@@ -20,9 +20,24 @@
 #include "process/route.h"
 
 #define RECOVER_MS	25000
+#define RESTART_MS	15000	/* with the saving of the decision, less than RECOVER_MS */
 #define NODES_MAX	4096u
 
 enum which { AT_SOURCE, AT_DESTINATION, AT_HOME, WHICH_MAX };
+
+static void await_restart(struct ctm_process *p, char *why)
+{
+	wait_event_timeout(p->wait, READ_ONCE(p->ended) || !READ_ONCE(p->restarting),
+			   msecs_to_jiffies(RESTART_MS));
+	spin_lock(&p->lock);
+	if (p->ended)
+		snprintf(why, CTM_REASON_MAX, "host lost: %s", p->protection.problem);
+	else
+		snprintf(why, CTM_REASON_MAX,
+			 "%s on %s from its last checkpoint; what it has done since is done again",
+			 p->restarting ? "is being restarted" : "runs", ctm_node_name());
+	spin_unlock(&p->lock);
+}
 
 /* No copy was found, so the home node declares the process lost. */
 static int declare_lost(struct ctm_process *p, const struct ctm_caller *by, char *why)
@@ -33,7 +48,7 @@ static int declare_lost(struct ctm_process *p, const struct ctm_caller *by, char
 		return -ENOENT;
 	if (!(by->flags & CTM_CALLER_ADMIN) && by->uid != p->uid)
 		return -EPERM;
-	err = ctm_process_lost(p);
+	err = READ_ONCE(p->restarting) ? 0 : ctm_process_lost(p);
 	if (err == -EINVAL)
 		strscpy(why, "it is not in limbo", CTM_REASON_MAX);
 	if (err == -ENOSPC || err == -EUCLEAN || err == -ETIME) {
@@ -43,7 +58,9 @@ static int declare_lost(struct ctm_process *p, const struct ctm_caller *by, char
 			 "see continuumd's log there");
 		return -EIO;
 	}
-	if (!err)
+	if (!err && ctm_process_is_protected(p))
+		await_restart(p, why);
+	else if (!err)
 		strscpy(why, "no reachable node has a copy of it: host lost", CTM_REASON_MAX);
 	return err;
 }

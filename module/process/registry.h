@@ -49,6 +49,14 @@ struct ctm_recall {
 	const char *why;
 };
 
+/* The copy of a protected process that was given up with its host; lifecycle/protect.c. */
+struct ctm_lost_copy {
+	u32 node;
+	u32 epoch;			/* it cannot have a later one */
+	u64 boot;			/* of @node */
+	u64 silent_ns;			/* see struct ctm_protect */
+};
+
 /* One process. @lock protects all fields unless noted otherwise. */
 struct ctm_process {
 	struct rhash_head node;
@@ -165,6 +173,12 @@ struct ctm_process {
 	bool recorded;			/* it belongs on disk; record_lock, as for the next two */
 	struct list_head unsaved;	/* holds a reference */
 	u64 change;			/* number of its last change */
+
+	/* run --protect: lifecycle/protect.c; all but the first only at home */
+	struct ctm_protection protection;
+	bool restarting;		/* its host is lost, and it waits for continuumd */
+	u64 silent_ns;			/* CLOCK_REALTIME since when its host is silent, or 0 */
+	struct ctm_lost_copy lost;
 
 	/* owned by remote/; set once and freed with the process */
 	struct ctm_rfiles *rfiles;
@@ -379,6 +393,11 @@ void ctm_registry_exit(void);
 static inline bool ctm_process_is_home(const struct ctm_process *p)
 {
 	return ctm_home_of(p->gpid) == ctm_node_id();
+}
+
+static inline bool ctm_process_is_protected(const struct ctm_process *p)
+{
+	return READ_ONCE(p->protection.interval_ms);
 }
 
 /* The process waits in a checkpoint for continuumd's next start. */

@@ -46,7 +46,7 @@ static int next_hop(struct ctm_process *p, u32 *node)
 	spin_lock(&p->lock);
 	if (p->here && !(p->committed && p->under_way))
 		where = 1;
-	else if (ctm_process_is_parked(p))
+	else if (ctm_process_is_parked(p) || p->restarting)
 		where = 1;
 	else if (p->ended)
 		where = ctm_process_is_home(p) ? 1 : -ESRCH;

@@ -119,13 +119,18 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 	out->hops = p->hops;
 	out->ttl = ctm_life_ttl(&p->life, p->here ? atomic64_read(&p->charged_ns) : 0);
 	out->lease_ms = div_u64(p->life.lease, NSEC_PER_MSEC);
+	out->protect_ms = p->protection.interval_ms;
+	out->restarts = p->protection.restarts;
+	out->saved_ns = p->protection.saved_ns;
+	memcpy(out->problem, p->protection.problem, sizeof(out->problem));
 	out->end = p->ended ? p->exit.end : 0;
 	if (p->ended)
 		out->cpu_ns = p->exit.cpu_ns;
 	memcpy(out->comm, p->comm, sizeof(out->comm));
 	if (p->state == (p->here ? CTM_STATE_RUNNING : CTM_STATE_ENDED) && READ_ONCE(p->awaits))
 		out->state = CTM_STATE_WAITING;
-	if (!p->ended && !p->here && (p->limbo || (p->unconfirmed && p->entry & CTM_ENTRY_UNSURE)))
+	if (!p->ended && !p->here &&
+	    (p->limbo || p->restarting || (p->unconfirmed && p->entry & CTM_ENTRY_UNSURE)))
 		out->state = CTM_STATE_LIMBO;
 	spin_unlock(&p->lock);
 	if (out->state != CTM_STATE_ENDED && ctm_process_host_gone(p, false))

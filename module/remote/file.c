@@ -401,6 +401,46 @@ void ctm_rfiles_ended(struct ctm_process *p)
 	wake_up_all(&rf->ev_wait);
 }
 
+/* The data of a read is still on its way for a moment. What was read at home is unknown. */
+static bool may_have_read(const struct ctm_hfile *hf, bool input, u64 before_ns)
+{
+	u64 read_ns = READ_ONCE(hf->read_ns);
+
+	return (read_ns && read_ns + NSEC_PER_SEC > before_ns) ||
+	       (input && hf->file->f_mode & FMODE_READ && hf->since_ns > before_ns);
+}
+
+struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, bool input,
+			       u64 before_ns)
+{
+	struct ctm_rfiles *rf = ctm_rfiles_of(p);
+	struct file *f = ERR_PTR(-ENOENT);
+	struct ctm_hfile *hf;
+
+	if (!rf)
+		return ERR_PTR(-ENOMEM);
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link) {
+		if (hf->regular || hf->view_inode ||
+		    (handle ? hf->handle != handle : file_inode(hf->file)->i_ino != ino))
+			continue;
+		f = may_have_read(hf, input, before_ns) ? ERR_PTR(-ESPIPE) : get_file(hf->file);
+		break;
+	}
+	spin_unlock(&rf->lock);
+	return f;
+}
+
+void ctm_rfiles_abandon(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = ctm_rfiles_of(p);
+
+	if (!rf)
+		return;
+	ctm_hlock_forget(rf);
+	ctm_home_drop(rf);
+}
+
 int ctm_rfile_init(void)
 {
 	int err;

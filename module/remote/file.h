@@ -216,6 +216,21 @@ void ctm_rfiles_here(struct ctm_process *p);
  * Context: May sleep.
  */
 void ctm_rfiles_ended(struct ctm_process *p);
+/**
+ * ctm_rfiles_stream() - find a standard stream of a process whose host is lost
+ * @p: the process, at home
+ * @handle: the handle of the remote file, or 0
+ * @ino: without @handle, the file's inode number
+ * @input: it is the standard input
+ * @before_ns: this node's CLOCK_BOOTTIME before the checkpoint was made
+ *
+ * Return: the file with a reference, ERR_PTR(-ENOENT), or ERR_PTR(-ESPIPE) if the process may have
+ * read from it after the checkpoint.
+ */
+struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, bool input,
+			       u64 before_ns);
+/* At home, before a restart: drops the files, locks and operations of the lost copy. May sleep. */
+void ctm_rfiles_abandon(struct ctm_process *p);
 /* called when the last reference to @p is dropped */
 void ctm_rfiles_free(struct ctm_process *p);
 

@@ -467,11 +467,21 @@ static s64 do_ioctl(struct ctm_hop *op, const struct ctm_hscratch *sc)
 	return ret;
 }
 
+/* A restart from an earlier checkpoint could not read this input again. */
+static enum ctm_hexec note_input(struct ctm_hop *op, enum ctm_hexec how)
+{
+	if (how == CTM_HEXEC_DONE && op->ret > 0)
+		WRITE_ONCE(op->hf->read_ns, ktime_get_boottime_ns());
+	return how;
+}
+
 static enum ctm_hexec dispatch_op(struct ctm_hop *op, const struct ctm_hscratch *sc)
 {
 	switch (op->op) {
 	case CTM_RW_READ:
-		return do_read(op, sc);
+		return note_input(op, do_read(op, sc));
+	case CTM_RW_SOCK_RECV:
+		return note_input(op, ctm_hsock_exec(op, sc));
 	case CTM_RW_WRITE:
 		return do_write(op, sc);
 	case CTM_RW_LSEEK:

@@ -193,6 +193,8 @@ struct ctm_hwait {
  * @reopened: entry in the list of files that were opened again (file_reopen.c)
  * @was_share: for such a file, ctm_rw_file.share from before the reboot
  * @found: for such a file, its size after the reboot
+ * @since_ns: CLOCK_BOOTTIME when it was exported
+ * @read_ns: CLOCK_BOOTTIME when a host has last read data from it, or 0; no lock
  * @oflags: flags last received from the host, protected by file->f_lock
  * @parked: operations that wait for the file to become ready, protected by rf->lock
  * @retry: retries operations that have ctm_hop.by_clock set
@@ -223,6 +225,7 @@ struct ctm_hfile {
 	struct list_head reopened;
 	u64 was_share;
 	loff_t found;
+	u64 since_ns, read_ns;
 	unsigned int oflags;
 	struct list_head parked;
 	struct delayed_work retry;

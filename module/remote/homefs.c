@@ -56,6 +56,8 @@ struct stream {
 	struct homefs_hello hello;	/* at home; constant */
 	u64 cgroup;			/* at home: of the process's caller; constant */
 	bool taken, closed;		/* at home */
+	u32 epoch;			/* at home: the last in which the peer was admitted */
+	bool lost;			/* at home: the peer's copy has been given up */
 	wait_queue_head_t wait;		/* woken when @taken or @closed is set */
 	struct list_head waiting;	/* streams_lock */
 };
@@ -288,6 +290,9 @@ static int check_peer(struct stream *s)
 		spin_lock(&p->lock);
 		if (!p->ended)
 			err = p->leaving_to != node && p->host != node ? -EPERM : 0;
+		s->lost = err && p->lost.node == node &&
+			  p->lost.boot == ctm_conn_peer_boot(s->conn) && p->lost.epoch >= s->epoch;
+		s->epoch = err ? s->epoch : p->epoch;
 		spin_unlock(&p->lock);
 		ctm_process_put(p);
 	}
@@ -308,7 +313,7 @@ static u64 caller_cgroup(u64 gpid)
 
 /*
  * Waits until the file is closed, the connection is aborted, or the process has been gone from the
- * peer for LEFT_MS.
+ * peer for LEFT_MS. A copy that was given up must not change the files of its successor.
  */
 static void await_end(struct stream *s)
 {
@@ -318,6 +323,8 @@ static void await_end(struct stream *s)
 	       time_before(jiffies, seen + msecs_to_jiffies(LEFT_MS))) {
 		if (!check_peer(s))
 			seen = jiffies;
+		else if (s->lost)
+			ctm_conn_abort(s->conn);
 		wait_event_idle_timeout(s->wait, READ_ONCE(s->closed), msecs_to_jiffies(LOOK_MS));
 	}
 }

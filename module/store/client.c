@@ -800,6 +800,25 @@ static int run_windows(struct store_op *op, struct ctm_blocks *arg, unsigned int
 	return err ?: first;
 }
 
+/* The blocks hold checkpoints, which may have memory that the process's user must not read. */
+static int act_for_protected(struct store_op *op, const struct ctm_blocks *arg)
+{
+	struct ctm_process *p;
+	int err = -ESRCH;
+
+	if (!capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	p = ctm_process_find(arg->family);
+	if (p && ctm_process_is_protected(p)) {
+		op->by.uid = cpu_to_le32(READ_ONCE(p->protection.uid));
+		op->by.family = cpu_to_le64(arg->family);
+		op->owner.sealed = true;
+		err = 0;
+	}
+	ctm_process_put(p);
+	return err;
+}
+
 static int put_blocks(struct ctm_blocks *arg)
 {
 	struct store_op *op;
@@ -808,6 +827,9 @@ static int put_blocks(struct ctm_blocks *arg)
 	op = op_new(min(arg->count, PUT_WINDOW));
 	if (!op)
 		return -ENOMEM;
+	err = arg->family ? act_for_protected(op, arg) : 0;
+	if (err)
+		goto out;
 	op->copies = arg->copies ?: CTM_BLOCK_COPIES;
 	op->owner.uid = le32_to_cpu(op->by.uid);
 	if (arg->flags & CTM_BLOCKS_PIN) {
@@ -962,7 +984,7 @@ int ctm_store_call(unsigned int nr, struct ctm_blocks *arg)
 	arg->done = 0;
 	arg->reason[0] = 0;
 	if (!arg->count || arg->count > CTM_BLOCKS_MAX || arg->pad || !copies_ok ||
-	    !flags_ok(nr, arg->flags))
+	    !flags_ok(nr, arg->flags) || (arg->family && (nr != CTM_IOC_PUT || arg->flags)))
 		return -EINVAL;
 	if (!ctm_node_is_up())
 		return -ENETDOWN;

@@ -55,6 +55,7 @@ struct ownership {
 	struct ctm_block_here *b;
 	struct ctm_account *a, *total;
 	u32 uid;
+	bool sealed;			/* see CTM_BW_SEALED */
 };
 
 struct tombstone {
@@ -151,13 +152,16 @@ void ctm_owner_get(struct ctm_owner *to, const struct ctm_bw_owner *from)
 		.kind = le32_to_cpu(from->kind), .uid = le32_to_cpu(from->uid),
 		.family = le64_to_cpu(from->family),
 	};
+	to->sealed = to->kind == CTM_BW_SEALED;
+	if (to->sealed)
+		to->kind = CTM_BW_FAMILY;
 }
 
 void ctm_owner_put(struct ctm_bw_owner *to, const struct ctm_owner *from)
 {
 	*to = (struct ctm_bw_owner){
-		.kind = cpu_to_le32(from->kind), .uid = cpu_to_le32(from->uid),
-		.family = cpu_to_le64(from->family),
+		.kind = cpu_to_le32(from->sealed ? CTM_BW_SEALED : from->kind),
+		.uid = cpu_to_le32(from->uid), .family = cpu_to_le64(from->family),
 	};
 }
 
@@ -292,6 +296,7 @@ static int add_ownership(struct ctm_block_here *b, const struct ctm_owner *by,
 	o->a = a;
 	o->total = total;
 	o->uid = by->uid;
+	o->sealed = by->sealed;
 	a->used += charged_bytes(b->data.len);
 	list_add_tail(&o->by_account, &a->owns);
 	list_add_tail(&o->by_total, &total->owns);
@@ -754,8 +759,8 @@ static int may_read(struct ctm_block_here *b, const struct ctm_bw_by *by)
 	if (le32_to_cpu(by->flags) & CTM_BW_BY_ADMIN)
 		return 0;
 	list_for_each_entry(o, &b->owners, by_block)
-		if (o->uid == uid || (o->a->kind == CTM_BW_FAMILY && by->family &&
-				      o->a->who == le64_to_cpu(by->family)))
+		if (!o->sealed && (o->uid == uid || (o->a->kind == CTM_BW_FAMILY && by->family &&
+						     o->a->who == le64_to_cpu(by->family))))
 			return 0;
 	return -EPERM;
 }
@@ -883,7 +888,7 @@ unsigned int ctm_block_owners(struct ctm_block_here *b, struct ctm_owner *out, u
 	mutex_lock(&store_lock);
 	list_for_each_entry(o, &b->owners, by_block)
 		out[n++] = (struct ctm_owner){
-			.kind = o->a->kind, .uid = o->uid,
+			.kind = o->a->kind, .uid = o->uid, .sealed = o->sealed,
 			.family = o->a->kind == CTM_BW_FAMILY ? o->a->who : 0,
 		};
 	*copies = b->copies;

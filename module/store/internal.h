@@ -160,11 +160,13 @@ struct ctm_block_here {
  * @kind: enum ctm_bw_kind
  * @uid: the user who stored or pinned the block
  * @family: the owning family with CTM_BW_FAMILY, otherwise 0
+ * @sealed: with CTM_BW_FAMILY: on the wire, the kind is CTM_BW_SEALED
  */
 struct ctm_owner {
 	u32 kind;
 	u32 uid;
 	u64 family;
+	bool sealed;
 };
 
 /**

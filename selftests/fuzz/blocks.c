@@ -34,7 +34,7 @@ static bool request(const void *p, size_t len)
 		const struct ctm_bw_owner *o = (const void *)((const u8 *)(r + 1) + i * sizeof(*o));
 
 		if (ctm_bw_owner_ok(o) &&
-		    (le32_to_cpu(o->kind) == CTM_BW_FAMILY) != !!le64_to_cpu(o->family))
+		    (le32_to_cpu(o->kind) != CTM_BW_USER) != !!le64_to_cpu(o->family))
 			abort();
 	}
 	return true;

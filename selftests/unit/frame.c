@@ -105,7 +105,7 @@ static void payloads(void)
 {
 #define O(expr, val) SET(FRAME_OFFER, struct ctm_ho_offer, expr, val)
 	O(ttl_max, 0);
-	O(pad, 1);
+	O(protect_ms, 1);
 	O(family, 0);
 	O(nidents, 0);
 	O(nidents, CTM_HO_IDENTS_MAX + 1);

@@ -53,7 +53,8 @@ inc_table:
 		"CTM_IOC_PIN", "CTM_IOC_DROP", "CTM_IOC_LOCATE", "CTM_IOC_WORKED", "CTM_IOC_RESULT", \
 		"CTM_IOC_EXPLAIN", "CTM_IOC_SET", "CTM_IOC_RECOVER"
 	structure ctm_info, size, flags, gpid, home, host, state, pid, uid, epoch, hops, ttl, \
-		cpu_ns, rss, comm, home_name, host_name, family, end, lease_ms
+		cpu_ns, rss, comm, home_name, host_name, family, end, lease_ms, protect_ms, \
+		restarts, saved_ns, problem
 	structure ctm_migrate, size, flags, gpid, node, downtime_ns, total_ns, bytes, reason, \
 		max_downtime_ms, rounds, bandwidth, progress
 	structure ctm_wait, size, flags, gpid, status, end, cpu_ns, host, result_len, result, \
@@ -66,7 +67,7 @@ inc_table:
 	structure ctm_set, size, flags, gpid, property, pad, value, reason
 	structure ctm_worked, size, flags, ttl, pad
 	structure ctm_block, name, buf, len, error, copies, flags
-	structure ctm_blocks, size, flags, list, count, copies, done, pad, reason
+	structure ctm_blocks, size, flags, list, count, copies, done, pad, reason, family
 	structure ctm_holder, node, pad, name
 	structure ctm_locate, size, flags, name, holders, room, count, len, copies, reason
 	dq 0

@@ -121,7 +121,7 @@ struct keeper_start {
 	struct { __u64 cur, max; } rlimits[16];
 	__u32 argc, envc;
 	__u32 bytes;
-	__u32 pad;		/* 0; strings begin where the structure ends */
+	__u32 protect_ms;	/* as in struct ctm_adopt */
 	struct ctm_origin origin;	/* filled in by continuumd */
 	__u32 groups[KEEPER_GROUPS_MAX];
 	char strings[];

@@ -25,7 +25,7 @@
 	X(family) X(parent) X(state) X(flags) X(host) X(host_boot) X(leaving_to) X(epoch) X(hops) \
 	X(uid) X(gid) X(status) X(end) X(cpu_ns) X(take_nr) X(offered) X(result_len) \
 	X(pid_first) X(pid_count) X(pid_floor)
-#define BLOBS(X)	X(result) X(comm) X(host_name) X(confinement)
+#define BLOBS(X)	X(result) X(comm) X(host_name) X(confinement) X(protection)
 #define NAME(member)	", \"" #member "\""
 #define PLACE(member)	", ?"
 #define COLUMNS		"ended_at" NUMBERS(NAME) BLOBS(NAME)

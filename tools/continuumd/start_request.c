@@ -56,7 +56,9 @@ int start_request_check(const struct keeper_start *start, size_t length)
 		return -EINVAL;
 	if (start->argc > KEEPER_MSG_MAX || start->envc > KEEPER_MSG_MAX)
 		return -E2BIG;
-	if (start->pad || start->flags & ~KNOWN_FLAGS || start->tty_fds & ~7u || start->umask & ~0777u)
+	if (start->protect_ms && start->protect_ms < CTM_PROTECT_MIN_MS)
+		return -EINVAL;
+	if (start->flags & ~KNOWN_FLAGS || start->tty_fds & ~7u || start->umask & ~0777u)
 		return -EINVAL;
 	if (!(start->flags & CTM_ADOPT_TTY) != !start->tty_fds)
 		return -EINVAL;

@@ -264,6 +264,7 @@ static void leader_adopt(struct keeper *k, struct start_request *req)
 		.size = sizeof(q), .flags = req->start->flags, .pid = k->leader,
 		.cgroup_fd = KEEPER_CGROUP_FD, .ttl = req->start->ttl, .lease_ms = req->start->lease_ms,
 		.confinement = req->place.caller, .uid = req->start->uid,
+		.protect_ms = req->start->protect_ms,
 	};
 	long ret = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_ADOPT, &q);
 

@@ -160,6 +160,10 @@ static int take_process(const struct nlmsghdr *message, void *data)
 	info->end = netlink_u32(a[CTM_PROCESS_A_END]);
 	info->lease_ms = netlink_u32(a[CTM_PROCESS_A_LEASE_MS]);
 	info->family = netlink_u64(a[CTM_PROCESS_A_FAMILY]);
+	info->protect_ms = netlink_u32(a[CTM_PROCESS_A_PROTECT_MS]);
+	info->restarts = netlink_u32(a[CTM_PROCESS_A_RESTARTS]);
+	info->saved_ns = netlink_u64(a[CTM_PROCESS_A_SAVED_NS]);
+	netlink_text(a[CTM_PROCESS_A_PROBLEM], info->problem, sizeof(info->problem));
 	netlink_text(a[CTM_PROCESS_A_COMM], info->comm, sizeof(info->comm));
 	netlink_text(a[CTM_PROCESS_A_HOME_NAME], info->home_name, sizeof(info->home_name));
 	netlink_text(a[CTM_PROCESS_A_HOST_NAME], info->host_name, sizeof(info->host_name));

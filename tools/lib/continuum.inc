@@ -65,6 +65,7 @@
 %assign CTM_NAME_MAX		64
 %assign CTM_REASON_MAX		256
 %assign CTM_RESULT_MAX		64
+%assign CTM_PROBLEM_MAX		160
 %assign CTM_COMM_MAX		16
 %assign CTM_FORK_MAX		4096
 %assign CTM_FORK_NODES_MAX	4096
@@ -142,6 +143,10 @@ struc ctm_info
 	.family		resq 1
 	.end		resd 1
 	.lease_ms	resd 1
+	.protect_ms	resd 1
+	.restarts	resd 1
+	.saved_ns	resq 1
+	.problem	resb CTM_PROBLEM_MAX
 endstruc
 
 struc ctm_migrate
@@ -249,6 +254,7 @@ struc ctm_blocks
 	.done		resd 1
 	.pad		resd 1
 	.reason		resb CTM_REASON_MAX
+	.family		resq 1
 endstruc
 
 struc ctm_holder

@@ -60,6 +60,7 @@
 #define CTM_REASON_MAX		256	/* error text, including the NUL */
 #define CTM_RESULT_MAX		64	/* maximum size of a process's result */
 #define CTM_COMM_MAX		16
+#define CTM_PROBLEM_MAX		160	/* why a process lacks protection, including the NUL */
 
 /*
  * A GPID is the cluster-wide id of a process: the 32-bit id of its home node and a 32-bit sequence
@@ -130,6 +131,10 @@ enum ctm_end {
  *          process that was started by "continuumctl run" has its own GPID here.
  * @end: out: enum ctm_end if the process has ended, otherwise 0
  * @lease_ms: out: CPU time that it may use without useful work; 0 for no lease
+ * @protect_ms: out: interval between its checkpoints; 0 if it is not protected
+ * @restarts: out: as in struct ctm_protection
+ * @saved_ns: out: as in struct ctm_protection
+ * @problem: out: as in struct ctm_protection
  *
  * Any user may call this. If the process is on another node, the call waits up to 5 s for the
  * network.
@@ -157,6 +162,10 @@ struct ctm_info {
 	__u64 family;
 	__u32 end;
 	__u32 lease_ms;
+	__u32 protect_ms;
+	__u32 restarts;
+	__u64 saved_ns;
+	char problem[CTM_PROBLEM_MAX];
 };
 
 #define CTM_MIGRATE_CLUSTER	(1u << 0)
@@ -455,8 +464,8 @@ struct ctm_signal {
  * RECOVER forces a process out of limbo. It resumes the copy on the source or, if no source
  * answers, the copy on the destination. If the other copy turns out to be running, it is killed
  * when the nodes reach each other again, so some work may be done twice. If the host is dead and
- * no node has a copy, the process ends with CTM_END_HOST_LOST. On success, @reason says which of
- * these happened. The call blocks for up to 25 s per node.
+ * no node has a copy, the process ends with CTM_END_HOST_LOST, or is restarted if it is protected.
+ * On success, @reason says which of these happened. The call blocks for up to 25 s per node.
  *
  * Errors of RECOVER:
  *
@@ -676,6 +685,8 @@ struct ctm_block {
  * @done: out: number of blocks that succeeded
  * @pad: must be 0
  * @reason: out: error text for the first block that failed
+ * @family: 0, or for PUT with CAP_SYS_ADMIN: a protected process on this node. The blocks count as
+ *          its own and end with it, but only CAP_SYS_ADMIN gives access to them.
  *
  * A block is immutable, and its name is the unkeyed BLAKE2s-256 hash of its content. Storing the
  * same content twice gives the same block. Every node that stores, serves or receives a block
@@ -734,6 +745,7 @@ struct ctm_blocks {
 	__u32 done;
 	__u32 pad;
 	char reason[CTM_REASON_MAX];
+	__u64 family;
 };
 #define CTM_BLOCKS_PIN		(1u << 0)
 #define CTM_BLOCKS_FAMILY	(1u << 1)
@@ -862,6 +874,51 @@ struct ctm_checkpoint {
 	char reason[CTM_REASON_MAX];
 };
 
+#define CTM_INCREMENT_SEND	(1u << 0)
+#define CTM_INCREMENT_UNTRACKED	(1u << 1)
+
+/**
+ * struct ctm_increment - CTM_IOC_INCREMENT: write what has changed in a process (CAP_SYS_ADMIN)
+ * @size: sizeof(struct ctm_increment)
+ * @flags: CTM_INCREMENT_*
+ * @gpid: the process; it must run on this node
+ * @epoch: its epoch
+ * @fd: receives records and pages, from offset 0; a regular file unless CTM_INCREMENT_SEND is set
+ * @limit: the most bytes of changed pages to write while the process is frozen
+ * @rest: out: bytes of changed pages
+ * @untracked: out: an estimate of the memory that each image contains in full
+ * @pause_ns: out: how long the process was frozen
+ * @whole: out: 1 if an image was written
+ * @tracked: out: 0 if the pages cannot be tracked, so that each image contains all of them
+ * @result: out: as for CTM_IOC_CHECKPOINT, with @whole; its reason is the error text
+ *
+ * The calls on a newly opened /dev/continuum write one stream, like that of a pre-copy migration
+ * (see core/image.h). A call freezes the process and finds the pages that the stream lacks. If they
+ * are within @limit, it writes them, and then an image that refers to all earlier pages. Otherwise
+ * the next call must have CTM_INCREMENT_SEND, and writes them while the process runs. With
+ * CTM_INCREMENT_UNTRACKED in the first call, no pages are tracked.
+ *
+ * A failed call may have written pages, which count, and an incomplete image, which does not.
+ * ENOTRECOVERABLE means that the stream cannot be continued, and EBUSY that another operation on
+ * the process is in progress. The other errors are those of CTM_IOC_CHECKPOINT.
+ *
+ * The image lacks the contents of mapped files, unless they are small and being written.
+ */
+struct ctm_increment {
+	__u32 size;
+	__u32 flags;
+	__u64 gpid;
+	__u32 epoch;
+	__s32 fd;
+	__u64 limit;
+	__u64 rest;
+	__u64 untracked;
+	__u64 pause_ns;
+	__u32 whole;
+	__u32 tracked;
+	struct ctm_checkpoint result;
+};
+
 /**
  * struct ctm_restore - CTM_IOC_RESTORE: restore a process from an image
  * @size: sizeof(struct ctm_restore)
@@ -892,6 +949,10 @@ struct ctm_checkpoint {
  *
  * With CTM_RESTORE_AS_NEW in both calls, the process gets a new GPID, and it does not matter
  * whether the original is still alive.
+ *
+ * CTM_RESTORE_RESTART in the first call needs CAP_SYS_ADMIN. It restarts a protected process whose
+ * host is lost (CTM_DUTY_RESTART), and closes the files that home has held for it. The process
+ * keeps its restrictions and its deputy.
  *
  * Any user may restore an image that has only that user's ids, no capabilities, and no limit or
  * priority that the user could not set. With CAP_SYS_ADMIN, the caller may restore any image that
@@ -925,6 +986,7 @@ struct ctm_restore {
 #define CTM_RESTORE_FOREGROUND	(1u << 2)	/* as CTM_DEPUTY_FOREGROUND */
 #define CTM_RESTORE_PAGES_LAST	(1u << 3)	/* with BEGIN */
 #define CTM_RESTORE_FORCE	(1u << 6)	/* with BEGIN: as CTM_MIGRATE_FORCE */
+#define CTM_RESTORE_RESTART	(1u << 9)	/* with BEGIN */
 
 #define CTM_UNLIMITED		(~0ull)
 
@@ -1051,7 +1113,7 @@ struct ctm_pids {
  * @gpid: out: GPID of the new process
  * @confinement: the restrictions of the task that asked for the process
  * @uid: the owner; the child may still be changing its IDs
- * @pad: must be 0
+ * @protect_ms: interval between checkpoints, at least CTM_PROTECT_MIN_MS; 0 for no protection
  *
  * Flags:
  *
@@ -1076,8 +1138,9 @@ struct ctm_adopt {
 	__u64 gpid;
 	struct ctm_confinement confinement;
 	__u32 uid;
-	__u32 pad;
+	__u32 protect_ms;
 };
+#define CTM_PROTECT_MIN_MS	1000u
 #define CTM_ADOPT_TTY		(1u << 0)
 #define CTM_ADOPT_PIN		(1u << 1)
 #define CTM_ADOPT_LINGER	(1u << 2)
@@ -1592,6 +1655,35 @@ struct ctm_deputy {
 #define CTM_DEPUTY_FOREGROUND	(1u << 0)
 
 /**
+ * struct ctm_protection - the state of a protected process, which is restarted if its host is lost
+ * @id: a random number that tells its checkpoints from those of an earlier holder of its GPID
+ * @saved_ns: CLOCK_REALTIME of its last checkpoint, or 0
+ * @serial: the number of that checkpoint, or 0
+ * @restarted_ns: CLOCK_REALTIME at which its host was last found to be lost, or 0
+ * @interval_ms: time between checkpoints; 0 if the process is not protected
+ * @uid: the user who has started it
+ * @restarts: the number of hosts that it has lost in quick succession
+ * @flags: CTM_PROTECTION_*
+ * @block: with CTM_PROTECTION_IN_BLOCKS, the name of the block that lists its checkpoints
+ * @problem: why the last attempt to make a checkpoint, or to restart it, has failed; or ""
+ */
+struct ctm_protection {
+	__u64 id;
+	__u64 saved_ns;
+	__u64 serial;
+	__u64 restarted_ns;
+	__u32 interval_ms;
+	__u32 uid;
+	__u32 restarts;
+	__u32 flags;
+	__u8 block[CTM_BLOCK_NAME];
+	char problem[CTM_PROBLEM_MAX];
+};
+#define CTM_PROTECTION_IN_DIR		(1u << 0)	/* it has a directory in protect_dir */
+#define CTM_PROTECTION_IN_BLOCKS	(1u << 1)
+#define CTM_PROTECTION_FORKED		(1u << 2)	/* it has used CTM_IOC_DIST_FORK */
+
+/**
  * struct ctm_entry - what a node must remember of one process across a reboot
  * @gpid: the process
  * @family: the first process of its family
@@ -1619,6 +1711,7 @@ struct ctm_deputy {
  * @comm: command name
  * @host_name: as in struct ctm_wait
  * @confinement: the restrictions of the task that started it
+ * @protection: all zeros unless it is protected
  */
 struct ctm_entry {
 	__u64 gpid;
@@ -1647,6 +1740,7 @@ struct ctm_entry {
 	char comm[CTM_COMM_MAX];
 	char host_name[CTM_NAME_MAX];
 	struct ctm_confinement confinement;
+	struct ctm_protection protection;
 };
 #define CTM_ENTRY_FORGOTTEN	(1u << 0)	/* delete the entry */
 #define CTM_ENTRY_TAKEN		(1u << 1)	/* its parent has waited for it */
@@ -1708,6 +1802,104 @@ struct ctm_home {
 	__u64 gpid;
 	__u32 error;
 	__u32 pad;
+};
+
+/**
+ * enum ctm_protect_duty - what continuumd has to do for a protected process
+ * @CTM_DUTY_PREPARE: at home: make a place for its checkpoints, then use CTM_PROTECT_PLACE
+ * @CTM_DUTY_SAVE: it runs here: make checkpoints
+ * @CTM_DUTY_RESTART: at home: its host is lost; use CTM_RESTORE_RESTART or CTM_PROTECT_GIVE_UP
+ * @CTM_DUTY_REMOVE: at home: it has ended; remove its directory, then use CTM_PROTECT_PLACE
+ */
+enum ctm_protect_duty {
+	CTM_DUTY_PREPARE	= 1,
+	CTM_DUTY_SAVE		= 2,
+	CTM_DUTY_RESTART	= 3,
+	CTM_DUTY_REMOVE		= 4,
+};
+
+/**
+ * struct ctm_duty - one entry of CTM_PROTECT_LIST
+ * @gpid: the process
+ * @epoch: its epoch
+ * @uid: its user
+ * @duty: enum ctm_protect_duty, or 0 if there is none any more
+ * @pad: 0
+ */
+struct ctm_duty {
+	__u64 gpid;
+	__u32 epoch;
+	__u32 uid;
+	__u32 duty;
+	__u32 pad;
+};
+
+/**
+ * enum ctm_protect_op - the operations of CTM_IOC_PROTECT
+ * @CTM_PROTECT_LIST: Stores up to count struct ctm_duty at list, and sets count to their total.
+ * @CTM_PROTECT_ENTRY: Fills entry with what this node knows.
+ * @CTM_PROTECT_GET: Asks home for the protection, and fills entry, home_ns, node and silent_ns.
+ *	entry.epoch must be the epoch that the caller works for. Like the next two, it fails with
+ *	ESTALE unless this node is the host in that epoch, with EAGAIN if home does not know that
+ *	yet, and with the error of the network if home does not answer.
+ * @CTM_PROTECT_SAVED: Reports a checkpoint, by saved_ns, serial, block and restarts of
+ *	entry.protection. Home has it on disk when the call returns.
+ * @CTM_PROTECT_PROBLEM: Reports entry.protection.problem.
+ * @CTM_PROTECT_PLACE: Home. Takes over the CTM_PROTECTION_IN_* flags of entry.protection.
+ * @CTM_PROTECT_STREAM: Home, before a restart. Replaces fd, the number of a standard stream, by a
+ *	descriptor of the pipe, socket or terminal that home holds under handle or, if that is 0,
+ *	with the inode number ino. ENOENT if there is none. ESPIPE if the process may have read from
+ *	it since home_ns.
+ * @CTM_PROTECT_GIVE_UP: Home. Ends a process that waits for its restart, for the reason in
+ *	entry.protection.problem.
+ * @CTM_PROTECT_RESTARTED: Publishes text as the event of a restart.
+ * @CTM_PROTECT_NOTE: Publishes text as another event about the protection.
+ */
+enum ctm_protect_op {
+	CTM_PROTECT_LIST	= 1,
+	CTM_PROTECT_ENTRY	= 2,
+	CTM_PROTECT_GET		= 3,
+	CTM_PROTECT_SAVED	= 4,
+	CTM_PROTECT_PROBLEM	= 5,
+	CTM_PROTECT_PLACE	= 6,
+	CTM_PROTECT_STREAM	= 7,
+	CTM_PROTECT_GIVE_UP	= 8,
+	CTM_PROTECT_RESTARTED	= 9,
+	CTM_PROTECT_NOTE	= 10,
+};
+
+/**
+ * struct ctm_protect - CTM_IOC_PROTECT: one operation for protected processes (continuumd)
+ * @size: sizeof(struct ctm_protect)
+ * @flags: must be 0
+ * @op: enum ctm_protect_op, which says how the other fields are used
+ * @count: a number of struct ctm_duty
+ * @gpid: a protected process; ESRCH for any other
+ * @list: user address of an array of struct ctm_duty
+ * @node: out, at home: the host that was lost last
+ * @fd: a descriptor; one that the module returns has O_CLOEXEC
+ * @handle: a remote file
+ * @ino: an inode number
+ * @home_ns: CLOCK_BOOTTIME of the home node
+ * @silent_ns: out, at home: CLOCK_REALTIME at which the lost host was first missed, or 0
+ * @entry: the process
+ * @text: one line
+ */
+struct ctm_protect {
+	__u32 size;
+	__u32 flags;
+	__u32 op;
+	__u32 count;
+	__u64 gpid;
+	__u64 list;
+	__u32 node;
+	__s32 fd;
+	__u64 handle;
+	__u64 ino;
+	__u64 home_ns;
+	__u64 silent_ns;
+	struct ctm_entry entry;
+	char text[CTM_REASON_MAX];
 };
 
 /**
@@ -1982,5 +2174,7 @@ struct ctm_homefs {
 #define CTM_IOC_POINTERS	CTM_IOC(0x5e)
 #define CTM_IOC_HOME		CTM_IOC(0x68)
 #define CTM_IOC_CALL		CTM_IOC(0x69)
+#define CTM_IOC_PROTECT		CTM_IOC(0x6c)
+#define CTM_IOC_INCREMENT	CTM_IOC(0x6d)
 
 #endif /* _UAPI_LINUX_CONTINUUM_H */

@@ -210,6 +210,9 @@
  *   CTM_PROCESS_A_STATE:    u32       enum ctm_state
  *   CTM_PROCESS_A_CPU_NS, _RSS, _FAMILY: u64
  *   CTM_PROCESS_A_COMM, _HOME_NAME, _HOST_NAME: string
+ *   CTM_PROCESS_A_PROTECT_MS, _RESTARTS: u32
+ *   CTM_PROCESS_A_SAVED_NS: u64
+ *   CTM_PROCESS_A_PROBLEM:  string
  *
  * CTM_CMD_BLOCKS_GET (dump)
  *
@@ -462,6 +465,10 @@ enum ctm_process_attr {
 	CTM_PROCESS_A_FAMILY,
 	CTM_PROCESS_A_END,
 	CTM_PROCESS_A_LEASE_MS,
+	CTM_PROCESS_A_PROTECT_MS,
+	CTM_PROCESS_A_RESTARTS,
+	CTM_PROCESS_A_SAVED_NS,
+	CTM_PROCESS_A_PROBLEM,
 	__CTM_PROCESS_A_LAST
 };
 #define CTM_PROCESS_A_MAX	(__CTM_PROCESS_A_LAST - 1)
@@ -539,6 +546,9 @@ enum ctm_nl_event {
 						 */
 	CTM_NL_EV_PROCESS_OUTAGE	= 8,	/* an outage of its home made a call fail */
 	CTM_NL_EV_PROCESS_ROUND		= 9,	/* a round of pre-copy begins */
+	CTM_NL_EV_PROCESS_RESTARTED	= 10,	/* the text says how much work is repeated */
+	CTM_NL_EV_PROCESS_UNPROTECTED	= 11,	/* a checkpoint or a restart has failed */
+	CTM_NL_EV_PROCESS_PROTECT	= 12,	/* other news about its protection */
 	CTM_NL_EV_PEER_ALIVE		= 16,
 	CTM_NL_EV_PEER_SUSPECT		= 17,
 	CTM_NL_EV_PEER_DEAD		= 18,

@@ -1,0 +1,312 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * CTM_IOC_PROTECT: the module's part in "run --protect". continuumd and its helpers do the rest.
+ *
+ * The home node has the original of a process's struct ctm_protection. The host asks for it before
+ * each checkpoint and reports to it afterwards. Home answers only the current host, so a copy that
+ * was given up cannot add a checkpoint, and learns here that it is outdated.
+ *
+ * A restart keeps the registry entry, with its deputy and its waiters. The process then arrives
+ * like one that returns home; see checkpoint/restore.c.
+ */
+#include <linux/file.h>
+#include <linux/uaccess.h>
+
+#include "lifecycle/internal.h"
+#include "lifecycle/location.h"
+#include "lifecycle/protect.h"
+#include "lifecycle/record.h"
+#include "process/format.h"
+#include "process/sysv.h"
+#include "remote/file.h"
+#include "remote/homefs.h"
+
+#define ASK_MS		5000
+#define EPOCH_STEP	4	/* above any epoch that a handoff or "recover" can have given out */
+#define PLACES		(CTM_PROTECTION_IN_DIR | CTM_PROTECTION_IN_BLOCKS)
+
+/* ---- a lost host ---- */
+
+void ctm_protect_lost(struct ctm_process *p)
+{
+	bool first;
+
+	if (!ctm_process_is_protected(p)) {
+		ctm_exit_lost(p);
+		return;
+	}
+	spin_lock(&p->lock);
+	first = !p->ended && !p->here && !p->restarting && (p->host_boot || p->unconfirmed);
+	if (first) {
+		p->epoch += EPOCH_STEP;
+		p->lost = (struct ctm_lost_copy){
+			.node = p->host, .epoch = p->epoch - 1, .boot = p->host_boot,
+			.silent_ns = p->silent_ns,
+		};
+		p->silent_ns = 0;
+		p->host = ctm_node_id();
+		p->host_boot = 0;
+		p->leaving_to = 0;
+		p->unconfirmed = false;
+		p->entry &= ~CTM_ENTRY_UNSURE;
+		p->restarting = true;
+		p->protection.restarts++;
+		p->protection.restarted_ns = ktime_get_real_ns();
+		p->protection.flags |= p->forked ? CTM_PROTECTION_FORKED : 0;
+		strscpy(p->protection.problem, "its host is lost, and it is being restarted",
+			sizeof(p->protection.problem));
+	}
+	spin_unlock(&p->lock);
+	if (!first)
+		return;
+	if (ctm_ipc_abandon(p))
+		ctm_homefs_wake();
+	ctm_record_changed(p);
+	ctm_record_hurry(p);
+	ctm_process_settle(p, 0);	/* to kill the old copy, if its node answers */
+}
+
+static int give_up(struct ctm_process *p, const struct ctm_protection *new)
+{
+	static const struct ctm_exit_report lost = { .status = SIGKILL, .end = CTM_END_HOST_LOST };
+	bool waits;
+
+	spin_lock(&p->lock);
+	waits = p->restarting && !p->ended;
+	if (waits)
+		memcpy(p->protection.problem, new->problem, sizeof(new->problem));
+	spin_unlock(&p->lock);
+	if (!waits)
+		return -EINVAL;
+	ctm_event_process(CTM_NL_EV_PROCESS_UNPROTECTED, p->gpid, p->lost.node, new->problem);
+	ctm_exit_record(p, &lost, p->lost.node);
+	WRITE_ONCE(p->restarting, false);
+	return 0;
+}
+
+/* ---- reports ---- */
+
+/* Apply a report to this node's copy, and tell of a change between protected and not. */
+static void take_report(struct ctm_process *p, u32 op, const struct ctm_protection *new, u32 host)
+{
+	const char *problem = op == CTM_PROTECT_PROBLEM ? new->problem : "";
+	struct ctm_protection *own = &p->protection;
+	bool changed;
+
+	spin_lock(&p->lock);
+	changed = strcmp(own->problem, problem) || (op == CTM_PROTECT_SAVED && !own->saved_ns);
+	strscpy_pad(own->problem, problem, sizeof(own->problem));
+	if (op == CTM_PROTECT_SAVED) {
+		own->saved_ns = new->saved_ns;
+		own->serial = new->serial;
+		own->restarts = min(own->restarts, new->restarts);
+		memcpy(own->block, new->block, sizeof(own->block));
+	}
+	spin_unlock(&p->lock);
+	if (changed && problem[0])
+		ctm_event_process(CTM_NL_EV_PROCESS_UNPROTECTED, p->gpid, host, problem);
+	else if (changed)
+		ctm_event_process(CTM_NL_EV_PROCESS_PROTECT, p->gpid, host, "it has a checkpoint");
+}
+
+static int check_sender(struct ctm_process *p, u32 from, u32 epoch)
+{
+	int err = 0;
+
+	spin_lock(&p->lock);
+	if (p->ended)
+		err = -ESRCH;
+	else if (from == ctm_node_id() && !(p->protection.flags & PLACES))
+		err = 0;		/* CTM_DUTY_PREPARE may report a problem */
+	else if (epoch > p->epoch)
+		err = -EAGAIN;		/* the report of its arrival is still to come */
+	else if (epoch < p->epoch || from != p->host)
+		err = -ESTALE;
+	else
+		p->silent_ns = 0;
+	p->protection.flags |= p->forked ? CTM_PROTECTION_FORKED : 0;
+	spin_unlock(&p->lock);
+	return err;
+}
+
+/* A home that has lost its disk learns from the host that the process is protected. */
+static void adopt_protection(struct ctm_process *p, const struct ctm_protection *known)
+{
+	spin_lock(&p->lock);
+	if (!p->protection.id)
+		p->protection = *known;
+	spin_unlock(&p->lock);
+}
+
+int ctm_serve_protect(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	struct ctm_protect_call *c = memcpy(resp, req, sizeof(*c));
+	struct ctm_process *p = ctm_process_find(c->gpid);
+	int err = p && ctm_process_is_home(p) ? check_sender(p, from, c->epoch) : -ESRCH;
+
+	c->protection.problem[sizeof(c->protection.problem) - 1] = 0;
+	*resp_len = 0;
+	if (err)
+		goto out;
+	adopt_protection(p, &c->protection);
+	if (c->op != CTM_PROTECT_GET) {
+		take_report(p, c->op, &c->protection, from);
+		ctm_record_changed(p);
+	}
+	/* The host drops older checkpoints by this answer, and a restart counts from it. */
+	if (c->op != CTM_PROTECT_PROBLEM)
+		err = ctm_record_sync(p);
+	spin_lock(&p->lock);
+	c->protection = p->protection;
+	spin_unlock(&p->lock);
+	c->home_ns = ktime_get_boottime_ns();
+	*resp_len = sizeof(*c);
+out:
+	ctm_process_put(p);
+	return err;
+}
+
+static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
+{
+	struct ctm_protect_call reply, c = {
+		.gpid = p->gpid, .epoch = arg->entry.epoch, .op = arg->op,
+		.protection = arg->entry.protection,
+	};
+	bool home = ctm_process_is_home(p);
+	size_t len = sizeof(reply);
+	int err;
+
+	if (!home && c.epoch != READ_ONCE(p->epoch))
+		return -ESTALE;
+	if (arg->op == CTM_PROTECT_GET)
+		c.protection = p->protection;
+	err = ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_PROTECT, &c, sizeof(c), &reply, &len, ASK_MS);
+	if (!home && (err == -ESTALE || err == -ESRCH || err == -EAGAIN))
+		ctm_process_settle(p, 0);
+	else if (!home && (c.op == CTM_PROTECT_PROBLEM || (c.op == CTM_PROTECT_SAVED && !err)))
+		take_report(p, arg->op, &c.protection, ctm_node_id());
+	if (err || len != sizeof(reply))
+		return err ?: -EPROTO;
+	reply.protection.problem[sizeof(reply.protection.problem) - 1] = 0;
+	spin_lock(&p->lock);
+	if (!home)
+		p->protection = reply.protection;
+	arg->node = p->lost.node;
+	arg->silent_ns = p->lost.silent_ns;
+	spin_unlock(&p->lock);
+	arg->home_ns = reply.home_ns;
+	ctm_record_describe(p, &arg->entry);
+	return 0;
+}
+
+/* ---- the ioctl ---- */
+
+static enum ctm_protect_duty duty_of(struct ctm_process *p)
+{
+	u32 place = READ_ONCE(p->protection.flags) & PLACES;
+
+	if (!ctm_process_is_protected(p))
+		return 0;
+	if (READ_ONCE(p->ended))
+		return place & CTM_PROTECTION_IN_DIR ? CTM_DUTY_REMOVE : 0;
+	if (READ_ONCE(p->restarting))
+		return CTM_DUTY_RESTART;
+	if (ctm_process_is_home(p) && !place)
+		return CTM_DUTY_PREPARE;
+	return READ_ONCE(p->here) ? CTM_DUTY_SAVE : 0;
+}
+
+static bool has_duty(struct ctm_process *p, void *arg)
+{
+	return duty_of(p);
+}
+
+static int list_duties(struct ctm_protect *arg)
+{
+	struct ctm_duty __user *to = u64_to_user_ptr(arg->list);
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(has_duty, NULL, &v);
+	int err = v ? 0 : -ENOMEM;
+
+	for (i = 0; !err && i < min(n, arg->count); i++) {
+		struct ctm_duty d = {
+			.gpid = v[i]->gpid, .epoch = READ_ONCE(v[i]->epoch),
+			.uid = READ_ONCE(v[i]->protection.uid), .duty = duty_of(v[i]),
+		};
+
+		err = copy_to_user(to + i, &d, sizeof(d)) ? -EFAULT : 0;
+	}
+	ctm_process_collect_put(v, n);
+	arg->count = n;
+	return err;
+}
+
+static int set_place(struct ctm_process *p, u32 flags)
+{
+	spin_lock(&p->lock);
+	p->protection.flags = (p->protection.flags & ~PLACES) | (flags & PLACES);
+	spin_unlock(&p->lock);
+	ctm_record_changed(p);
+	return 0;
+}
+
+static int take_stream(struct ctm_process *p, struct ctm_protect *arg)
+{
+	struct file *f = READ_ONCE(p->restarting) ?
+			 ctm_rfiles_stream(p, arg->handle, arg->ino, !arg->fd, arg->home_ns) :
+			 ERR_PTR(-EINVAL);
+
+	if (IS_ERR(f))
+		return PTR_ERR(f);
+	arg->fd = get_unused_fd_flags(O_CLOEXEC);
+	if (arg->fd < 0) {
+		fput(f);
+		return arg->fd;
+	}
+	fd_install(arg->fd, f);
+	return 0;
+}
+
+static int call_on_process(struct ctm_process *p, struct ctm_protect *arg)
+{
+	switch (arg->op) {
+	case CTM_PROTECT_GET:
+	case CTM_PROTECT_SAVED:
+	case CTM_PROTECT_PROBLEM:
+		return ask_home(p, arg);
+	case CTM_PROTECT_ENTRY:
+		ctm_record_describe(p, &arg->entry);
+		return 0;
+	case CTM_PROTECT_PLACE:
+		return ctm_process_is_home(p) ? set_place(p, arg->entry.protection.flags) : -EINVAL;
+	case CTM_PROTECT_STREAM:
+		return take_stream(p, arg);
+	case CTM_PROTECT_GIVE_UP:
+		return give_up(p, &arg->entry.protection);
+	case CTM_PROTECT_RESTARTED:
+	case CTM_PROTECT_NOTE:
+		ctm_event_process(arg->op == CTM_PROTECT_NOTE ? CTM_NL_EV_PROCESS_PROTECT :
+				  CTM_NL_EV_PROCESS_RESTARTED, p->gpid, ctm_node_id(), arg->text);
+		return 0;
+	}
+	return -EINVAL;
+}
+
+int ctm_protect_call(struct ctm_protect *arg)
+{
+	struct ctm_process *p;
+	int err;
+
+	if (!capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	if (!ctm_node_is_up())
+		return -ENETDOWN;
+	arg->text[sizeof(arg->text) - 1] = 0;
+	arg->entry.protection.problem[sizeof(arg->entry.protection.problem) - 1] = 0;
+	if (arg->op == CTM_PROTECT_LIST)
+		return list_duties(arg);
+	p = ctm_process_find(arg->gpid);
+	err = p && ctm_process_is_protected(p) ? call_on_process(p, arg) : -ESRCH;
+	ctm_process_put(p);
+	return err;
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Protected processes: what the nodes know of their checkpoints, and the start of a restart.
+ */
+#ifndef CTM_LIFECYCLE_PROTECT_H
+#define CTM_LIFECYCLE_PROTECT_H
+
+#include "process/registry.h"
+
+/**
+ * ctm_protect_call() - carry out CTM_IOC_PROTECT
+ * @arg: the argument
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_protect_call(struct ctm_protect *arg);
+
+/**
+ * ctm_protect_lost() - act, at home, on the certain loss of a process's host
+ * @p: the process
+ *
+ * A protected process gets a higher epoch, and waits for continuumd to restart it. Any other ends
+ * with CTM_END_HOST_LOST.
+ *
+ * Context: may sleep.
+ */
+void ctm_protect_lost(struct ctm_process *p);
+
+#endif /* CTM_LIFECYCLE_PROTECT_H */
