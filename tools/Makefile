@@ -31,6 +31,7 @@ common := config key deputy deputy_signals deputy_threads descriptors kept_file 
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
 continuumd += database record park calls lsm trial
+continuumd += protect
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
@@ -44,6 +45,9 @@ continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 # continuum-view: the relay and the file server of the view of home's files
 view := service util link mounts relay requests records tasks recall ahead sysv_send server nodes \
 	files ops file_ops locks kept sync sysv_take
+
+# continuum-protect: makes the checkpoints of a protected job, and restarts it
+protect := main store store_directory store_blocks piece files save assemble restart
 
 # what wordcount and map, which continuumctl starts, have in common
 chunked := chunks workers options frames
@@ -64,7 +68,7 @@ wordcount-objects := $(wordcount:%=$(O)/obj/wordcount/%.o) $(O)/obj/wordcount/wo
 map-objects := $(map:%=$(O)/obj/wordcount/%.o)
 
 all: $(O)/libcontinuum.a $(O)/continuumd $(O)/continuumctl $(O)/wordcount $(O)/map keeper \
-     $(O)/continuum-sh $(O)/continuum-view
+     $(O)/continuum-sh $(O)/continuum-view $(O)/continuum-protect
 
 # trace: a program for the kernel, embedded. Without clang, bpftool or libbpf continuumctl
 # is built all the same, and trace says what was missing.
@@ -120,6 +124,11 @@ $(O)/continuumctl: $(filter-out $(monitor-objects),$(continuumctl-objects)) \
 $(O)/monitor: $(continuumctl-objects) $(O)/libcontinuum.a
 	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lzstd -lncursesw $(trace-libs)
 
+$(O)/continuum-protect: $(protect:%=$(O)/obj/protect/%.o) $(O)/obj/continuumd/log.o \
+			$(filter-out $(monitor-objects) %/main.o,$(continuumctl-objects)) \
+			$(O)/libcontinuum.a
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lzstd
+
 $(O)/continuum-sh: | $(O)/continuumctl
 	@ln -sf continuumctl $@
 
@@ -171,6 +180,7 @@ install: all
 	install -D -m 755 $(O)/monitor $(DESTDIR)$(PREFIX)/lib/continuum/monitor
 	install -D -m 755 $(O)/launch $(DESTDIR)$(PREFIX)/lib/continuum/launch
 	install -D -m 755 $(O)/continuum-view $(DESTDIR)$(PREFIX)/lib/continuum/continuum-view
+	install -D -m 755 $(O)/continuum-protect $(DESTDIR)$(PREFIX)/lib/continuum/continuum-protect
 	install -D -m 755 $(O)/wordcount $(DESTDIR)$(PREFIX)/lib/continuum/wordcount
 	install -D -m 755 $(O)/map $(DESTDIR)$(PREFIX)/lib/continuum/map
 	install -D -m 644 $(O)/libcontinuum.a $(DESTDIR)$(LIBDIR)/libcontinuum.a

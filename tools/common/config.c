@@ -384,6 +384,39 @@ static const char *set_log_dir(struct config *config, const char *value)
 	return set_path(config->log_dir, value);
 }
 
+static const char *set_protect_dir(struct config *config, const char *value)
+{
+	if (*value)
+		return set_path(config->protect_dir, value);
+	config->protect_dir[0] = '\0';
+	return NULL;
+}
+
+static const char *set_protect_user_max(struct config *config, const char *value)
+{
+	return set_size(&config->protect_user_max, value);
+}
+
+static const char *set_protect_user_jobs(struct config *config, const char *value)
+{
+	unsigned long number;
+
+	if (parse_number(value, 65536, &number) || !number)
+		return "a number, 1 to 65536";
+	config->protect_user_jobs = (unsigned int)number;
+	return NULL;
+}
+
+static const char *set_protect_restarts(struct config *config, const char *value)
+{
+	unsigned long number;
+
+	if (parse_number(value, 1000000, &number))
+		return "a number, 0 to 1000000";
+	config->protect_restarts = (unsigned int)number;
+	return NULL;
+}
+
 static const struct {
 	const char *key;
 	setter set;
@@ -418,6 +451,10 @@ static const struct {
 	{ "keeper", set_keeper },
 	{ "local_paths", set_local_paths },
 	{ "log_dir", set_log_dir },
+	{ "protect_dir", set_protect_dir },
+	{ "protect_user_max", set_protect_user_max },
+	{ "protect_user_jobs", set_protect_user_jobs },
+	{ "protect_restarts", set_protect_restarts },
 };
 
 static setter find_key(const char *key)
@@ -492,6 +529,9 @@ static int set_defaults(struct config *config, char *error, size_t room)
 	config->job_cpu_max = CTM_UNLIMITED;
 	config->user_memory_max = CTM_UNLIMITED;
 	config->allow_group = CONFIG_EVERYONE;
+	config->protect_user_max = 256ull << 30;
+	config->protect_user_jobs = 64;
+	config->protect_restarts = 3;
 	strcpy(config->cluster, "continuum");
 	strcpy(config->log_dir, LOG_DIR);
 	gethostname(host, sizeof(host) - 1);

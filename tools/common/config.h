@@ -50,6 +50,10 @@ struct config {
 	char local_paths[PATH_MAX];	/* absolute paths, separated by spaces */
 	char keeper[PATH_MAX];		/* "": let continuumd find it */
 	char log_dir[PATH_MAX];
+	char protect_dir[PATH_MAX];	/* "": use the block store */
+	uint64_t protect_user_max;	/* bytes in @protect_dir, or CTM_UNLIMITED */
+	unsigned int protect_user_jobs;	/* on this node */
+	unsigned int protect_restarts;
 };
 
 /**

@@ -143,7 +143,7 @@ static const struct command commands[] = {
 	  "node is not notified of everything: other migrations appear within a second, and\n"
 	  "other signals may be missing.\n",
 	  command_report, SHOWS },
-	{ "run", "[--to NODE|any] [--queue] [--pin] [--ttl N] [--lease T] [--linger]\n                           [--fs home|host] [--cpu LEVEL] [-d [-j]] [--] COMMAND...",
+	{ "run", "[--to NODE|any] [--queue] [--pin] [--ttl N] [--lease T] [--linger]\n                           [--fs home|host] [--cpu LEVEL] [--protect T] [-d [-j]]\n                           [--] COMMAND...",
 	  "start a command as a Continuum process",
 	  "  --to NODE     start it on NODE; \"any\" is the node with the fewest tasks per CPU\n"
 	  "  --queue       first wait for a free CPU, on any node or on that of --to\n"
@@ -152,6 +152,8 @@ static const struct command commands[] = {
 	  "                x86-64-v4, so that it can move between different CPUs; or native\n"
 	  "  --ttl N       hops allowed without useful work (32)\n"
 	  "  --lease T     CPU time allowed without useful work: 500ms, 10s, 5m, 1h\n"
+	  "  --protect T   make a checkpoint every T, and restart it from the last one if its\n"
+	  "                node is lost; the work since then is done again\n"
 	  "  --linger      let its descendants keep running after the command exits\n"
 	  "  --fs host     let it use the files of whichever node it runs on; by default\n"
 	  "                (--fs home) it sees this node's files everywhere\n"

@@ -31,6 +31,7 @@
 #include "node.h"
 #include "notify.h"
 #include "park.h"
+#include "protect.h"
 #include "record.h"
 #include "standby.h"
 #include "placement.h"
@@ -142,6 +143,7 @@ static void finish_if_quiet(void)
 
 	if (!daemon_state.stopping || standby_count())
 		return;
+	protect_stop();
 	record_stop();		/* the client may now unload the module */
 	if (daemon_state.stopper)
 		client_answer(daemon_state.stopper, &reply, -1);
@@ -248,8 +250,10 @@ static void terminate(struct timer *timer)
 static void reap_children(void)
 {
 	pid_t pid;
+	int status;
 
-	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
+	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+		protect_reaped(pid, status);
 		keeper_reaped(pid);
 		park_reaped(pid);
 		client_helper_reaped(pid);
@@ -510,8 +514,10 @@ static void open_for_clients(struct timer *timer)
 	}
 	notify("READY=1");
 	log_info("node %s is up", daemon_state.config.name);
-	if (!daemon_state.draining && !daemon_state.stopping)
-		park_restore_all(&daemon_state.config);
+	if (daemon_state.draining || daemon_state.stopping)
+		return;
+	park_restore_all(&daemon_state.config);
+	protect_start(&daemon_state.config, daemon_state.config_path);
 }
 
 /*
@@ -559,6 +565,7 @@ static int serve(void)
 	if (notify_watchdog_ms())
 		tell_watchdog(&daemon_state.watchdog);
 	loop_run();
+	protect_stop();
 	record_stop();
 	keepers_end();
 	unlink(socket_path());

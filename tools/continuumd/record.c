@@ -93,16 +93,20 @@ static bool needs_deputy(const struct ctm_entry *entry)
 	       (entry->host_boot || entry->leaving_to || entry->state & CTM_ENTRY_UNSURE);
 }
 
-static void revive(struct ctm_entry *entry, void *data)
+void record_give_deputy(const struct ctm_entry *entry)
 {
 	struct owner owner;
 
-	(void)data;
-	if (!needs_deputy(entry))
-		return;
 	if (!database_find_owner(entry->gpid, &owner))
 		guess_owner(entry, &owner);
 	start_deputy(&owner);
+}
+
+static void revive(struct ctm_entry *entry, void *data)
+{
+	(void)data;
+	if (needs_deputy(entry))
+		record_give_deputy(entry);
 }
 
 /* ---- saving ---- */

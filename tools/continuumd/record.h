@@ -37,6 +37,9 @@ int record_save(void);
  */
 void record_started(const struct client *client, __u64 gpid, bool detached);
 
+/* Start a detached deputy for a process of this node, unless it has one. */
+void record_give_deputy(const struct ctm_entry *entry);
+
 /* Issue CTM_IOC_HOME with an @op that takes a GPID.  Returns 0 or -errno. */
 int record_act(int device, enum ctm_home_op op, __u64 gpid);
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/random.h>
 
 #include "imageblocks.h"
@@ -66,6 +67,18 @@ static int blocks_size(struct image_place *p, uint64_t *size)
 
 /* ---- writing ---- */
 
+int image_blocks_put(int device, uint64_t family, struct ctm_block *block, char *reason)
+{
+	struct ctm_blocks call = {
+		.size = sizeof(call), .flags = family ? 0 : CTM_BLOCKS_PIN,
+		.list = (uintptr_t)block, .count = 1, .family = family,
+	};
+	int error = ioctl(device, CTM_IOC_PUT, &call) ? -errno : 0;
+
+	snprintf(reason, CTM_REASON_MAX, "%.*s", CTM_REASON_MAX - 1, call.reason);
+	return error;
+}
+
 static int put_block(struct image_blocks *b, const char *what, const void *data, size_t length,
 		     uint8_t name[CTM_BLOCK_NAME])
 {
@@ -75,7 +88,7 @@ static int put_block(struct image_blocks *b, const char *what, const void *data,
 
 	if (b->stop && *b->stop)
 		return image_place_bad(&b->place, -EINTR, "%s", strerror(EINTR));
-	error = continuum_blocks(b->device, CTM_IOC_PUT, CTM_BLOCKS_PIN, &block, 1, 0, reason);
+	error = image_blocks_put(b->device, b->family, &block, reason);
 	if (error)
 		return image_place_bad(&b->place, error, "%s: %s", what, describe_error(error, reason));
 	b->degraded |= block.flags & CTM_BLOCK_DEGRADED;
@@ -234,7 +247,8 @@ uint32_t image_blocks_abandon(struct image_blocks *b)
 	if (!b->index)
 		return 0;
 	memcpy(why, b->place.why, sizeof(why));
-	left = drop_names(b, 0, b->first_stored ? 0 : 1, b->stored + 1, &error);
+	left = drop_names(b, b->family ? CTM_BLOCKS_ALL : 0, b->first_stored ? 0 : 1,
+			  b->stored + 1, &error);
 	memcpy(b->place.why, why, sizeof(why));
 	return left;
 }

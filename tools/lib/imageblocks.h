@@ -67,8 +67,20 @@ struct image_blocks {
 	uint32_t stored;		/* the last piece stored; piece 0 is stored at the end */
 	bool first_stored;
 	bool degraded;			/* some blocks have too few copies */
+	uint64_t family;		/* optional; the blocks are stored for it, not pinned */
 	const volatile sig_atomic_t *stop;	/* optional; if non-zero, fail with EINTR */
 };
+
+/**
+ * image_blocks_put() - store one block
+ * @device: /dev/continuum
+ * @family: as in struct ctm_blocks, or 0 to pin the block for the caller's user
+ * @block: the block; receives its name
+ * @reason: receives CTM_REASON_MAX bytes of error text
+ *
+ * Return: 0 or -errno.
+ */
+int image_blocks_put(int device, uint64_t family, struct ctm_block *block, char *reason);
 
 /**
  * image_blocks_create() - start a checkpoint for a &struct image_writer to fill

@@ -20,6 +20,7 @@
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
 #include "lib/imageblocks.h"
+#include "checkpoint.h"
 #include "image_info.h"
 #include "saved_files.h"
 
@@ -193,7 +194,7 @@ static int copy_sum(struct image_writer *w, int device)
 	return error ? error : image_written(w, &sum);
 }
 
-static void fill_head(struct image_head *head, const struct ctm_checkpoint *c)
+void checkpoint_fill_head(struct image_head *head, const struct ctm_checkpoint *c)
 {
 	int device = continuum_open();
 	struct ctm_info info;
@@ -234,7 +235,7 @@ static int copy_image(int device, struct image_place *place, const struct ctm_ch
 	image_write_begin(&w, place);
 	for (uint64_t i = 0; i < c->records && !error; i++)
 		error = c->flags & CTM_CHECKPOINT_FILE ? copy_sum(&w, device) : copy_record(&w, device, buffer);
-	fill_head(&head, c);
+	checkpoint_fill_head(&head, c);
 	if (!error && w.at != c->bytes)
 		error = -EBADMSG;
 	if (!error)

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "continuumctl/util/output.h"
 #include "ps_tree.h"
@@ -16,6 +17,32 @@
 #define BLANK	" "	/* a blank cell; an empty string would be shown as "-" */
 
 static struct tree tree;	/* of the process being printed; too large for the stack */
+
+static uint64_t checkpoint_age_ms(const struct ctm_info *p)
+{
+	struct timespec now;
+	uint64_t ns;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	ns = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+	return ns > p->saved_ns ? (ns - p->saved_ns) / 1000000 : 0;
+}
+
+static bool has_checkpoint(const struct ctm_info *p)
+{
+	return p->saved_ns && p->state != CTM_STATE_ENDED;
+}
+
+static void add_protection(struct json_object *object, const struct ctm_info *p)
+{
+	json_add_number(object, "protect_ms", p->protect_ms);
+	if (!p->protect_ms)
+		return;
+	if (has_checkpoint(p))
+		json_add_number(object, "checkpoint_age_ms", checkpoint_age_ms(p));
+	json_add_number(object, "restarts", p->restarts);
+	json_add_text(object, "protect_problem", p->problem);
+}
 
 static struct json_object *to_json(const struct ctm_info *p, struct tree_source *trees)
 {
@@ -40,6 +67,7 @@ static struct json_object *to_json(const struct ctm_info *p, struct tree_source 
 		      continuum_gpid_print(p->family, text));
 	json_add_number(object, "cpu_ms", p->cpu_ns / 1000000);
 	json_add_number(object, "rss_kib", p->rss / 1024);
+	add_protection(object, p);
 	if (trees) {
 		tree_fetch(trees, p, &tree);
 		tree_json(object, &tree);
@@ -54,6 +82,22 @@ static void print_json(const struct ctm_info *processes, size_t count, struct tr
 	for (size_t i = 0; i < count; i++)
 		json_object_array_add(array, to_json(&processes[i], trees));
 	json_print(array);
+}
+
+/* The column CHECKPOINT is there only if a process is protected. */
+static bool any_protected;
+
+static void add_checkpoint(struct table *table, const struct ctm_info *p)
+{
+	uint64_t age = checkpoint_age_ms(p);
+	char text[16];
+
+	if (!p->protect_ms || p->state == CTM_STATE_ENDED)
+		table_add(table, "-");
+	else
+		table_add(table, "%s%s", !has_checkpoint(p) ? "none" :
+			  age_text(age < UINT32_MAX ? (uint32_t)age : UINT32_MAX, text),
+			  p->problem[0] ? "!" : "");
 }
 
 static void add_process(struct table *table, const struct ctm_info *p, bool with_tree)
@@ -79,6 +123,8 @@ static void add_process(struct table *table, const struct ctm_info *p, bool with
 		table_add(table, BLANK);
 	table_add(table, "%s", unknown ? "-" : cpu_text(p->cpu_ns, text));
 	table_add(table, "%s", unknown ? "-" : size_text(p->rss, text));
+	if (any_protected)
+		add_checkpoint(table, p);
 	table_add(table, "%s", p->comm);
 }
 
@@ -107,6 +153,7 @@ static void add_member(void *data, const struct ctm_tree_process *member, const 
 		table_add(table, "%s", cpu_text(member->cpu_ns, text));
 		table_add(table, "%s", size_text(member->rss, text));
 	}
+	add_blanks(table, any_protected);
 	table_add(table, "%s", line);
 }
 
@@ -124,25 +171,38 @@ static void add_tree(struct table *table, const struct ctm_info *p, struct tree_
 
 static void print_text(const struct ctm_info *processes, size_t count, struct tree_source *trees)
 {
-	static const char *const heads[] = {
-		"GPID", "USER", "STATE", "HOST", "PID", "HOPS", "TTL", "CPU", "RSS", "COMMAND",
-	};
-	static const char *const tree_heads[] = {
-		"GPID", "USER", "STATE", "HOST", "PID", "NSPID", "HOPS", "TTL", "THR", "CPU", "RSS",
+	const char *heads[] = {
+		"GPID", "USER", "STATE", "HOST", "PID", "HOPS", "TTL", "CPU", "RSS", "CHECKPOINT",
 		"COMMAND",
 	};
+	const char *tree_heads[] = {
+		"GPID", "USER", "STATE", "HOST", "PID", "NSPID", "HOPS", "TTL", "THR", "CPU", "RSS",
+		"CHECKPOINT", "COMMAND",
+	};
+	char text[CONTINUUM_GPID_MAX];
 	struct table table;
 
+	for (size_t i = 0; i < count; i++)
+		any_protected |= processes[i].protect_ms;
+	if (!any_protected)
+		heads[9] = tree_heads[11] = "COMMAND";
 	if (trees)
-		table_init(&table, 12, "llslrrrrrrrl", tree_heads);
+		table_init(&table, 12 + any_protected,
+			   any_protected ? "llslrrrrrrrrl" : "llslrrrrrrrl", tree_heads);
 	else
-		table_init(&table, 10, "llslrrrrrl", heads);
+		table_init(&table, 10 + any_protected, any_protected ? "llslrrrrrrl" : "llslrrrrrl",
+			   heads);
 	for (const struct ctm_info *p = processes; p < processes + count; p++) {
 		add_process(&table, p, trees);
 		if (trees)
 			add_tree(&table, p, trees);
 	}
 	table_print(&table);
+	for (const struct ctm_info *p = processes; p < processes + count; p++)
+		if (p->problem[0])
+			printf("! %s%s: %s\n", gpid_text(p, text),
+			       p->state == CTM_STATE_ENDED || p->state == CTM_STATE_LIMBO ? "" :
+			       " is unprotected", p->problem);
 }
 
 static int by_gpid(const void *a, const void *b)

@@ -40,6 +40,8 @@ struct restoring {
 	bool force;
 	enum later_output output;
 	void (*started)(struct deputy *deputy);	/* only for a batch job */
+	const int *streams;		/* only for the restart of a protected job */
+	int error;			/* of the last ioctl */
 	struct saved_files saved;
 	bool reported;			/* the error has been printed */
 	struct image_source source;
@@ -129,7 +131,7 @@ static int send_records(struct restoring *r)
 		r->reported = sends < 0;
 		if (sends < 0)
 			return sends;
-		if (rec->type == CTM_REC_FILE)
+		if (rec->type == CTM_REC_FILE && !r->streams)
 			redirect_log(r, rec);
 		error = sends ? write_full(r->device, rec, sizeof(*rec) + rec->len) : 0;
 		if (error)
@@ -168,6 +170,7 @@ static int call_begin(struct restoring *r)
 		.gpid = head->gpid, .abi_len = head->abi_len,
 	};
 	r->call.flags |= r->force ? CTM_RESTORE_FORCE : 0;
+	r->call.flags |= r->streams ? CTM_RESTORE_RESTART : 0;
 	memcpy(r->call.abi, head->abi, sizeof(r->call.abi));
 	return continuum_restore(r->device, &r->call);
 }
@@ -204,11 +207,12 @@ static int commit_restore(struct restoring *r)
 	c->ttl = head->ttl;
 	c->lease_ms = head->lease_ms;
 	for (int fd = 0; fd < CTM_STREAMS; fd++) {
-		c->stream[fd] = r->detach ? fd ? r->log : null : fd;
+		c->stream[fd] = r->streams ? r->streams[fd] : r->detach ? fd ? r->log : null : fd;
 		if (fcntl(c->stream[fd], F_GETFD) < 0)
 			c->stream[fd] = null;
 	}
 	error = continuum_restore(r->device, c);
+	r->error = error;
 	if (null > STDERR_FILENO)
 		close(null);
 	return error ? failed(error, "%s: %s", r->path, describe_error(error, c->reason)) : DONE;
@@ -338,7 +342,7 @@ static int restore(struct restoring *r)
 
 	if (error)
 		return bad_file(r, error);
-	if (r->terminal && (r->detach || !tty_find(&tty)))
+	if (r->terminal && !r->streams && (r->detach || !tty_find(&tty)))
 		return failed(-EINVAL, "%s: the process has a terminal: restore it from a terminal, without -d", r->path);
 	r->device = open_device();
 	if (r->device < 0)
@@ -360,7 +364,7 @@ static int restore(struct restoring *r)
 	status = commit_with_pages(r);
 	image_source_close(&r->source);		/* a foreground process may run for days */
 	saved_files_free(&r->saved);
-	return status ? status : finish_restore(r, r->terminal ? &tty : NULL);
+	return status || r->streams ? status : finish_restore(r, r->terminal ? &tty : NULL);
 }
 
 static int prepare_restore(struct restoring *r)
@@ -402,6 +406,15 @@ int restore_batch_job(const char *path, enum later_output output,
 	r.output = output;
 	r.started = started;
 	return open_and_restore(&r, false);
+}
+
+int restore_protected_job(const char *path, const int streams[CTM_STREAMS])
+{
+	static struct restoring r = { .device = -1, .log = -1 };
+
+	r.path = path;
+	r.streams = streams;
+	return open_and_restore(&r, false) ? r.error ?: -EINVAL : 0;
 }
 
 int command_restore(int argc, char **argv)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The restore command, for use by the batch command.
+ * The restore command, for use by the batch command and by continuum-protect.
  */
 #ifndef CONTINUUMCTL_RESTORE_H
 #define CONTINUUMCTL_RESTORE_H
@@ -18,5 +18,14 @@
  */
 int restore_batch_job(const char *path, enum later_output output,
 		      void (*started)(struct deputy *deputy));
+
+/**
+ * restore_protected_job() - restart a process whose host is lost; see CTM_RESTORE_RESTART
+ * @path: the checkpoint
+ * @streams: the standard streams that the checkpoint lacks, or -1
+ *
+ * Return: 0, or -errno after printing an error.
+ */
+int restore_protected_job(const char *path, const int streams[CTM_STREAMS]);
 
 #endif /* CONTINUUMCTL_RESTORE_H */

@@ -56,6 +56,7 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 		{ "pin", no_argument, NULL, 'p' },
 		{ "ttl", required_argument, NULL, 'l' },
 		{ "lease", required_argument, NULL, 'L' },
+		{ "protect", required_argument, NULL, 'P' },
 		{ "linger", no_argument, NULL, 'g' },
 		{ "fs", required_argument, NULL, 'f' },
 		{ "detach", no_argument, NULL, 'd' },
@@ -84,6 +85,10 @@ static int parse_run_options(int argc, char **argv, struct run_options *opts)
 			opts->json = true;
 		else if (option == 'l' && (parse_number(optarg, &opts->ttl) || !opts->ttl))
 			return usage_error("--ttl needs a number above 0, not \"%s\"", optarg);
+		else if (option == 'P' && (parse_time(optarg, &opts->protect_ms) ||
+					   opts->protect_ms < CTM_PROTECT_MIN_MS))
+			return usage_error("--protect needs a time of at least 1s, such as 10s or 5m, not \"%s\"",
+					   optarg);
 		else if (option == 'L' && parse_time(optarg, &opts->lease_ms))
 			return usage_error("--lease needs a time such as 500ms, 10s, 5m or 1h, not \"%s\"", optarg);
 	}

@@ -203,6 +203,7 @@ int start_request_build(struct start_request *req, const struct run_options *opt
 	start->ttl = opts->ttl;
 	start->flags |= CTM_ADOPT_CPU_OF(opts->cpu_level);
 	start->lease_ms = opts->lease_ms;
+	start->protect_ms = opts->protect_ms;
 	add_limits(start);
 	result = add_strings(req, start, argv);
 	if (result)

@@ -19,6 +19,7 @@ struct run_options {
 	bool queue;		/* wait for a free CPU first */
 	bool pin, linger, host_fs, detach, json;
 	uint32_t ttl, lease_ms;	/* 0: the default */
+	uint32_t protect_ms;	/* 0: it is not protected */
 	const char *cpu;	/* the argument of --cpu, or NULL */
 	unsigned int cpu_level;	/* the baseline: N of x86-64-vN, or 0 */
 	/* three descriptors to pass as 0, 1 and 2, or NULL to pass all inherited ones */

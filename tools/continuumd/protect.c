@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Starts and stops the helpers of protected jobs. A job has one at a time.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "log.h"
+#include "loop.h"
+#include "protect.h"
+#include "record.h"
+
+#define PROGRAM		"continuum-protect"	/* lies beside the keeper */
+#define LOOK_MS		500
+#define RETRY_MS	5000
+#define STOP_MS		3000
+#define BRIEF_MAX	32	/* helpers at a time for duties other than saving */
+
+struct helper {
+	struct helper *next;
+	struct ctm_duty duty;		/* gpid is 0 if it only has to exit */
+	pid_t pid;			/* 0: none is running */
+	uint64_t not_before;
+	bool refusing;			/* the job is, or has been, told that it is over the quota */
+	bool listed;
+};
+
+static struct {
+	const struct config *config;
+	const char *config_path;
+	int device;
+	struct timer timer;
+	struct helper *helpers;
+} protect = { .device = -1 };
+
+static int call(struct ctm_protect *arg)
+{
+	arg->size = sizeof(*arg);
+	return ioctl(protect.device, CTM_IOC_PROTECT, arg) ? -errno : 0;
+}
+
+static _Noreturn void become_helper(const struct helper *h)
+{
+	static const char *const duties[] = {
+		[CTM_DUTY_PREPARE] = "prepare", [CTM_DUTY_SAVE] = "save",
+		[CTM_DUTY_RESTART] = "restart", [CTM_DUTY_REMOVE] = "remove",
+	};
+	const char *keeper = protect.config->keeper, *slash = strrchr(keeper, '/');
+	char path[PATH_MAX + sizeof(PROGRAM)], gpid[24], epoch[16];
+	sigset_t none;
+
+	snprintf(path, sizeof(path), "%.*s" PROGRAM, slash ? (int)(slash + 1 - keeper) : 0, keeper);
+	snprintf(gpid, sizeof(gpid), "%llu", h->duty.gpid);
+	snprintf(epoch, sizeof(epoch), "%u", h->duty.epoch);
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	close_range(STDERR_FILENO + 1, ~0U, 0);
+	execl(path, PROGRAM, h->refusing ? "refuse" : duties[h->duty.duty], gpid, epoch,
+	      protect.config_path, NULL);
+	log_error("%s: %s", path, strerror(errno));
+	_exit(1);
+}
+
+static bool saves(const struct helper *h)
+{
+	return h->duty.duty == CTM_DUTY_SAVE && !h->refusing;
+}
+
+/* Each helper that saves costs root memory and time, which no cgroup of the user limits. */
+static bool may_start(struct helper *h)
+{
+	unsigned int saving = 0, brief = 0;
+	bool over;
+
+	for (const struct helper *other = protect.helpers; other; other = other->next) {
+		saving += other->pid && saves(other) && other->duty.uid == h->duty.uid;
+		brief += other->pid && !saves(other);
+	}
+	over = h->duty.duty == CTM_DUTY_SAVE && saving >= protect.config->protect_user_jobs;
+	if ((over && h->refusing) || ((over || h->duty.duty != CTM_DUTY_SAVE) && brief >= BRIEF_MAX))
+		return false;
+	h->refusing = over;
+	return true;
+}
+
+/* A job that was at home when that crashed has no deputy. */
+static void ensure_deputy(__u64 gpid)
+{
+	struct ctm_protect arg = { .op = CTM_PROTECT_ENTRY, .gpid = gpid };
+
+	if (!call(&arg))
+		record_give_deputy(&arg.entry);
+}
+
+static void start_helper(struct helper *h)
+{
+	if (h->duty.duty == CTM_DUTY_RESTART)
+		ensure_deputy(h->duty.gpid);
+	h->pid = fork();
+	if (!h->pid)
+		become_helper(h);
+	if (h->pid > 0)
+		return;
+	log_error("cannot start " PROGRAM ": %s", strerror(errno));
+	h->pid = 0;
+	h->refusing = false;
+	h->not_before = loop_now_ms() + RETRY_MS;
+}
+
+/* The job has left or ended.  The helper may be stuck in a file system, so nothing waits for it. */
+static void dismiss(struct helper *h)
+{
+	if (h->pid && h->duty.gpid)
+		kill(h->pid, SIGTERM);
+	h->duty.gpid = 0;
+}
+
+static struct helper *helper_for(const struct ctm_duty *duty)
+{
+	struct helper *h = protect.helpers;
+
+	while (h && h->duty.gpid != duty->gpid)
+		h = h->next;
+	if (h && (!memcmp(&h->duty, duty, sizeof(*duty)) || (h->pid && !saves(h))))
+		return h;
+	if (h)
+		dismiss(h);
+	h = calloc(1, sizeof(*h));
+	if (!h)
+		return NULL;
+	h->duty = *duty;
+	h->next = protect.helpers;
+	protect.helpers = h;
+	return h;
+}
+
+static void drop_unlisted(void)
+{
+	for (struct helper **link = &protect.helpers, *h; (h = *link); ) {
+		if (!h->listed && (saves(h) || !h->pid))
+			dismiss(h);
+		h->listed = false;
+		if (h->pid || h->duty.gpid) {
+			link = &h->next;
+		} else {
+			*link = h->next;
+			free(h);
+		}
+	}
+}
+
+static void look(struct timer *timer)
+{
+	static struct ctm_duty *duties;
+	static __u32 room;
+	struct ctm_protect arg = { .op = CTM_PROTECT_LIST, .list = (uintptr_t)duties, .count = room };
+
+	timer_set(timer, LOOK_MS);
+	if (call(&arg))
+		return;
+	if (arg.count > room) {
+		free(duties);
+		duties = calloc(2 * arg.count, sizeof(*duties));
+		room = duties ? 2 * arg.count : 0;
+		timer_set(timer, duties ? 0 : LOOK_MS);
+		return;
+	}
+	for (__u32 i = 0; i < arg.count; i++) {
+		struct helper *h = duties[i].duty ? helper_for(&duties[i]) : NULL;
+
+		if (!h)
+			continue;
+		h->listed = true;
+		if (!h->pid && h->not_before <= loop_now_ms() && may_start(h))
+			start_helper(h);
+	}
+	drop_unlisted();
+}
+
+void protect_reaped(pid_t pid, int status)
+{
+	for (struct helper *h = protect.helpers; h; h = h->next) {
+		if (h->pid != pid)
+			continue;
+		h->pid = 0;
+		h->refusing &= !status;
+		h->not_before = loop_now_ms() + (status ? RETRY_MS : LOOK_MS);
+		if (WIFSIGNALED(status) && h->duty.gpid)
+			log_error(PROGRAM " died from signal %d", WTERMSIG(status));
+		if (protect.device >= 0)
+			timer_set(&protect.timer, 0);
+	}
+}
+
+void protect_start(const struct config *config, const char *config_path)
+{
+	protect.config = config;
+	protect.config_path = config_path;
+	protect.device = open("/dev/continuum", O_RDWR | O_CLOEXEC);
+	protect.timer.expired = look;
+	timer_set(&protect.timer, 0);
+}
+
+void protect_stop(void)
+{
+	uint64_t end = loop_now_ms() + STOP_MS;
+
+	if (protect.device < 0)
+		return;
+	timer_cancel(&protect.timer);
+	close(protect.device);
+	protect.device = -1;
+	for (struct helper *h = protect.helpers; h; h = h->next)
+		if (h->pid)
+			kill(h->pid, SIGKILL);
+	for (struct helper *h = protect.helpers; h; h = h->next)
+		while (h->pid && !waitpid(h->pid, NULL, WNOHANG) && loop_now_ms() < end)
+			usleep(10000);
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Protected jobs. The module lists what is to be done, and a continuum-protect does each duty.
+ */
+#ifndef CONTINUUMD_PROTECT_H
+#define CONTINUUMD_PROTECT_H
+
+#include <sys/types.h>
+
+#include "common/config.h"
+
+/* Begin, once the daemon serves requests.  Both arguments must stay valid. */
+void protect_start(const struct config *config, const char *config_path);
+
+/* End all helpers, so that the module can be unloaded.  The next daemon resumes their duties. */
+void protect_stop(void);
+
+/* Account for the end of the child @pid. */
+void protect_reaped(pid_t pid, int status);
+
+#endif /* CONTINUUMD_PROTECT_H */

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Turns the last whole state of a chain into an ordinary checkpoint file.
+ *
+ * Functions that return an int return 0, or -errno with a message in job.why.
+ */
+#ifndef PROTECT_ASSEMBLE_H
+#define PROTECT_ASSEMBLE_H
+
+#include "piece.h"
+
+/* A standard stream that home holds; see CTM_PROTECT_STREAM. */
+struct held_stream {
+	bool used;
+	uint64_t handle, ino;
+};
+
+struct state {
+	uint64_t serial;
+	struct piece_end end;
+	char damage[CTM_REASON_MAX];	/* why a later checkpoint cannot be used, or "" */
+	/* set by state_write() */
+	struct held_stream stream[CTM_STREAMS];
+	bool privileged;		/* its user may not read all of its memory */
+};
+
+/* Verify and load the newest whole checkpoint that home knows of.  -ENODATA: there is none. */
+int state_load(struct storage *s, struct state *state);
+
+/* Write the state that was loaded last to an empty file. */
+int state_write(struct storage *s, struct state *state, int fd);
+
+#endif /* PROTECT_ASSEMBLE_H */

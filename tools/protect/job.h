@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * continuum-protect: does one duty for one protected job, as a child of continuumd.
+ *
+ * It runs as root, and may wait for storage and for the job's files, which continuumd must not.
+ */
+#ifndef PROTECT_JOB_H
+#define PROTECT_JOB_H
+
+#include <signal.h>
+
+#include "common/config.h"
+#include "lib/continuum.h"
+
+#define NS_PER_MS	1000000ull
+#define NS_PER_S	1000000000ull
+
+struct job {
+	uint64_t gpid;
+	uint32_t epoch;
+	char name[CONTINUUM_GPID_MAX];
+	const char *config_path;
+	struct config config;
+	pid_t daemon;
+	int device;
+	struct ctm_protect known;	/* the result of the last successful job_call() */
+	char why[CTM_REASON_MAX];	/* the cause of the last error */
+};
+
+extern struct job job;
+extern volatile sig_atomic_t stopping;	/* continuumd has sent SIGTERM */
+
+/* Issue CTM_IOC_PROTECT with job.known as the argument.  Returns 0 or -errno. */
+int job_call(enum ctm_protect_op op);
+
+/* Issue an operation whose only input is a text.  Any thread may call this. */
+int job_tell(enum ctm_protect_op op, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Set job.why.  Returns @error. */
+int job_fail(int error, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Return @memory, or exit if it is NULL. */
+void *must(void *memory);
+
+/* Make room for @more elements after the first @count of the array *@items.  Returns the first. */
+void *grow(void *items, size_t count, size_t more, size_t size);
+
+uint64_t clock_ns(int clock);
+
+/* Sleep, unless the program is stopping. */
+void rest_ms(uint64_t ms);
+
+/* The duties.  Each returns the program's exit status. */
+int save_regularly(void);
+int restart(void);
+
+#endif /* PROTECT_JOB_H */

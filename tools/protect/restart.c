@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The duty of the home when the job's host is lost: restore the job here, or give it up.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <time.h>
+
+#include "assemble.h"
+#include "continuumctl/cmd/restore.h"
+#include "continuumctl/util/output.h"
+#include "continuumd/log.h"
+#include "job.h"
+#include "lib/cluster.h"
+
+#define PATIENCE_NS	(300 * NS_PER_S)	/* for the store, and for room on this node */
+#define RETRY_MS	2000
+#define NOTES_MAX	8
+#define PREFIX		"continuumctl: "
+
+static struct storage store;
+static struct state state;
+static char path[PATH_MAX];			/* the assembled checkpoint, or "" */
+static int streams[CTM_STREAMS] = { -1, -1, -1 };
+static char notes[8192];			/* what the restore has printed */
+
+static int write_file(void)
+{
+	int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	int error = fd < 0 ? job_fail(-errno, "%s: %s", path, strerror(errno)) :
+		    state_write(&store, &state, fd);
+
+	close(fd);
+	if (error) {
+		unlink(path);
+		path[0] = '\0';
+	}
+	return error;
+}
+
+static int assemble(void)
+{
+	const struct ctm_protection *known = &job.known.entry.protection;
+	int error;
+
+	if (!(known->flags & (CTM_PROTECTION_IN_DIR | CTM_PROTECTION_IN_BLOCKS)))
+		return job_fail(-ENODATA, "it had no checkpoint yet");
+	store_close(&store);
+	/* After a reboot, the file system may not be mounted yet, and the peers not joined. */
+	if (store_open(&store))
+		return -EAGAIN;
+	error = state_load(&store, &state);
+	if (error)
+		return error == -ENODATA ? error : -EAGAIN;
+	snprintf(path, sizeof(path), STATE_DIR "/%s.restart", job.name);
+	error = write_file();
+	if (error == -ENOSPC && store.dir >= 0) {
+		snprintf(path, sizeof(path), "/proc/self/fd/%d/restart", store.dir);
+		error = write_file();
+	}
+	return error && error != -EBADMSG ? -EAGAIN : error;
+}
+
+static int take_streams(void)
+{
+	static const char *const names[] = { "input", "output", "error" };
+
+	for (int fd = 0; fd < CTM_STREAMS; fd++) {
+		int error;
+
+		if (!state.stream[fd].used || streams[fd] >= 0)
+			continue;
+		job.known.fd = fd;
+		job.known.handle = state.stream[fd].handle;
+		job.known.ino = state.stream[fd].ino;
+		job.known.home_ns = state.end.home_ns;
+		error = job_call(CTM_PROTECT_STREAM);
+		if (error == -ESPIPE)
+			return job_fail(error,
+					"what it has read from its standard %s since its checkpoint cannot be read again",
+					names[fd]);
+		if (error)
+			return job_fail(error, "its standard %s is gone", names[fd]);
+		streams[fd] = job.known.fd;
+	}
+	return 0;
+}
+
+static const char *without_prefix(const char *line)
+{
+	size_t length = strlen(path);
+
+	if (!strncmp(line, PREFIX, strlen(PREFIX)))
+		line += strlen(PREFIX);
+	return !strncmp(line, path, length) && line[length] == ':' ? line + length + 2 : line;
+}
+
+static bool may_pass(int error)
+{
+	return error == ENOMEM || error == ENOSPC || error == EAGAIN || error == EBUSY ||
+	       error == ETIMEDOUT || error == ECANCELED || error == ENETDOWN || error == EINTR ||
+	       error == EADDRINUSE;
+}
+
+/* The restore reports on standard error.  Its last line is the cause of a failure. */
+static int restore(void)
+{
+	int said = memfd_create("notes", MFD_CLOEXEC), status = 0;
+	pid_t pid = said < 0 ? -1 : fork();
+	char *last, *end;
+	ssize_t got;
+
+	if (!pid) {
+		dup2(said, STDERR_FILENO);
+		_exit(-restore_protected_job(path, streams));
+	}
+	if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status)) {
+		close(said);
+		return job_fail(-EAGAIN, "its restore was interrupted");
+	}
+	got = lseek(said, 0, SEEK_END) - (status ? (off_t)sizeof(notes) - 1 : INT64_MAX);
+	got = pread(said, notes, sizeof(notes) - 1, got > 0 ? got : 0);
+	notes[got > 0 ? got : 0] = '\0';
+	close(said);
+	if (!status)
+		return 0;
+	end = notes + strlen(notes);
+	if (end > notes)
+		end[-1] = '\0';
+	last = strrchr(notes, '\n');
+	return job_fail(may_pass(WEXITSTATUS(status)) ? -EAGAIN : -EINVAL, "%s",
+			without_prefix(last ? last + 1 : notes));
+}
+
+/* The crash lies between the last checkpoint and the moment at which the host was missed. */
+static void tell_restart(void)
+{
+	const struct ctm_protection *known = &job.known.entry.protection;
+	uint64_t made = (uint64_t)state.end.head.made_ns, lost = job.known.silent_ns;
+	uint64_t next = known->saved_ns + known->interval_ms * NS_PER_MS;
+	char host[CTM_NAME_MAX] = "its host", *rest = notes, *line;
+	bool measured = lost || known->restarted_ns < next;
+
+	if (!lost)
+		lost = measured ? known->restarted_ns : next;
+	names_find_name(job.known.node, host);
+	if (state.damage[0])
+		job_tell(CTM_PROTECT_NOTE, "%s; the last whole one is used", state.damage);
+	for (int i = 0; i < NOTES_MAX && (line = strsep(&rest, "\n")) && *line; i++)
+		job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
+	job_tell(CTM_PROTECT_RESTARTED, "%s was lost; %s %.1f s of work is repeated (restart %u of %u)",
+		 host, measured ? "up to" : "about", lost > made ? (double)(lost - made) / 1e9 : 0,
+		 known->restarts, job.config.protect_restarts);
+}
+
+static int finish(void)
+{
+	struct ctm_protection *known = &job.known.entry.protection;
+	char reason[CTM_REASON_MAX];
+
+	if (state.end.suspended)
+		continuum_suspend(job.device, job.gpid, reason);
+	tell_restart();
+	unlink(path);
+	job.epoch++;
+	if (known->serial != state.serial) {	/* or the next trim would drop this one */
+		known->serial = state.serial;
+		known->saved_ns = (uint64_t)state.end.head.made_ns;
+		job_call(CTM_PROTECT_SAVED);
+	}
+	return 0;
+}
+
+/* The store is removed with the job, so leave its work where "restore" can use it. */
+static int give_up(void)
+{
+	char kept[PATH_MAX];
+	int error;
+
+	snprintf(kept, sizeof(kept), STATE_DIR "/%s.checkpoint", job.name);
+	if (!path[0] || rename(path, kept)) {
+		error = job_tell(CTM_PROTECT_GIVE_UP, "not restarted: %s", job.why);
+		return !!error;
+	}
+	if (!state.privileged && chown(kept, job.known.entry.protection.uid, (gid_t)-1))
+		log_error("%s: %s", kept, strerror(errno));
+	job_tell(CTM_PROTECT_NOTE, "its last checkpoint is kept for continuumctl restore: %s", kept);
+	return !!job_tell(CTM_PROTECT_GIVE_UP, "not restarted: %s", job.why);
+}
+
+static int try_restart(void)
+{
+	const struct ctm_protection *known = &job.known.entry.protection;
+	int error = job_call(CTM_PROTECT_GET);
+
+	if (error == -ESTALE || error == -ESRCH)
+		return -EALREADY;
+	/* A restart that is not on disk would not be counted if it crashed this node. */
+	if (error)
+		return job_fail(-EAGAIN, "its home cannot save its record: %s", strerror(-error));
+	error = path[0] ? 0 : assemble();
+	if (error)
+		return error;
+	if (known->flags & CTM_PROTECTION_FORKED)
+		return job_fail(-EINVAL, "it had forked onto other nodes");
+	if (known->restarts > job.config.protect_restarts)
+		return job_fail(-EINVAL,
+				"given up after %u restarts, each of which lost its node again (protect_restarts)",
+				job.config.protect_restarts);
+	return take_streams() ?: restore();
+}
+
+/* The restore of an earlier helper may outlive its daemon.  It has inherited the lock. */
+int restart(void)
+{
+	uint64_t end = clock_ns(CLOCK_MONOTONIC) + PATIENCE_NS;
+	char lock[PATH_MAX];
+	int error;
+
+	snprintf(lock, sizeof(lock), "/run/continuum/%s.restarting", job.name);
+	if (flock(open(lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX | LOCK_NB))
+		return 1;
+	while ((error = try_restart()) == -EAGAIN && clock_ns(CLOCK_MONOTONIC) < end) {
+		job_tell(CTM_PROTECT_PROBLEM, "its restart waits: %s", job.why);
+		rest_ms(RETRY_MS);
+		if (stopping)
+			return 1;
+	}
+	unlink(lock);
+	return error == -EALREADY ? 0 : error ? give_up() : finish();
+}

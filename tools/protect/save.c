@@ -1,0 +1,464 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The duty of the host: make a checkpoint at each interval.
+ *
+ * As in a pre-copy migration, changed pages are stored in rounds while the job runs. The last few,
+ * and the image, go to a spool while it is frozen. So the job never waits for the store.
+ *
+ * A chain is folded by starting a new one from the job's memory. That costs less than reading the
+ * old one, and replaces any piece that has been damaged.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/sysinfo.h>
+#include <time.h>
+
+#include "continuumctl/cmd/checkpoint.h"
+#include "continuumctl/util/output.h"
+#include "files.h"
+#include "job.h"
+
+#define FROZEN_BYTES	(2u << 20)	/* of changed pages that are worth no further round */
+#define ROUNDS_MAX	8
+#define CHAIN_PIECES	100
+#define PIPE_BYTES	(1 << 20)
+#define RETRY_MS	250
+#define FAILURES_TOLD	3		/* a shell often has a descriptor for just a moment */
+#define PATIENCE_NS	(30 * NS_PER_S)	/* with what usually passes, such as a migration */
+#define PROVEN_NS	(600 * NS_PER_S) /* after this time, the last restart no longer counts */
+#define PROVEN_INTERVALS 3
+
+/* A chain, and the module's stream that it holds. */
+static struct {
+	int device;			/* -1: there is none */
+	struct storage store;
+	struct chain chain;
+	struct job_files files;
+	uint32_t windows;
+	bool untracked;			/* tracking has failed for this job */
+	bool scanned;			/* @call has figures */
+	struct ctm_increment call;
+	uint64_t pause_ns;		/* the longest one of this checkpoint */
+} series = { .device = -1, .chain.store = &series.store };
+
+static _Atomic uint64_t progress_ns;	/* of the checkpoint that is being made; else 0 */
+
+static void note_progress(void)
+{
+	progress_ns = clock_ns(CLOCK_MONOTONIC);
+}
+
+static void end_series(void)
+{
+	if (series.device >= 0)
+		close(series.device);
+	series.device = -1;
+	series.windows = 0;
+	series.scanned = false;
+	store_close(&series.store);
+	chain_free(&series.chain);
+	files_free(&series.files);
+}
+
+/* ---- from the module to the chain ---- */
+
+struct image_check {
+	struct ctm_image_state state;
+	bool in_mapped;
+	uint64_t held;
+};
+
+/* Find now what would stop the restart.  That holds all but pages and mapped files in memory. */
+static int check_record(struct image_check *check, const struct ctm_rec *rec)
+{
+	const struct ctm_rec_file *file = (const void *)(rec + 1);
+	struct sysinfo node;
+	const char *why;
+
+	if (rec->type == CTM_REC_HEAD)
+		*check = (struct image_check){ .state.windows = series.windows };
+	if (ctm_image_check(&check->state, rec, (uint32_t)sizeof(*rec) + rec->len, &why))
+		return job_fail(-EBADMSG, "bad image: record of type %u: %s", rec->type, why);
+	if (rec->type != CTM_REC_FILEDATA)
+		check->in_mapped = rec->type == CTM_REC_FILE && file->kind == CTM_FILE_MAPPED;
+	check->held += check->in_mapped ? 0 : rec->len;
+	if (rec->type == CTM_REC_END && !sysinfo(&node) &&
+	    check->held > node.totalram * node.mem_unit / 4)
+		return job_fail(-ENOSPC,
+				"a node would have no room to restore its shared memory and removed files");
+	return 0;
+}
+
+static int read_exactly(int fd, void *to, size_t length)
+{
+	return read_full(fd, to, length) == (ssize_t)length ? 0 :
+	       job_fail(-ENODATA, "its memory could not be read");
+}
+
+static int store_record(int fd, const struct ctm_rec *rec)
+{
+	static char pages[IMAGE_BUFFER];
+	size_t kept = record_kept(rec), inside = sizeof(*rec) + rec->len - kept;
+	uint64_t count = record_pages(rec);
+	int error = 0;
+
+	if (count > CTM_PAGES_MAX)
+		return job_fail(-EBADMSG, "bad image: too many pages in a record");
+	if (inside) {
+		memcpy(pages, (const char *)rec + kept, inside);
+		memset(pages + inside, 0, count * CTM_PAGE - inside);
+	} else {
+		error = read_exactly(fd, pages, count * CTM_PAGE);
+	}
+	if (!error && count)
+		error = chain_add_pages(&series.chain, pages, count);
+	series.windows += rec->type == CTM_REC_WINDOW;
+	return error ?: chain_put(&series.chain, PART_RECORD, rec, kept);
+}
+
+/* Store what the module has written to @fd, but an image only if it is @whole. */
+static int store_stream(int fd, bool whole)
+{
+	static uint64_t buffer[CTM_REC_MAX / sizeof(uint64_t)];
+	struct ctm_rec *rec = (void *)buffer;
+	struct image_check check = { 0 };
+	bool in_image = false;
+	int error = 0;
+
+	while (!error && read_full(fd, rec, sizeof(*rec)) == sizeof(*rec)) {
+		in_image |= rec->type == CTM_REC_HEAD;
+		if (in_image && !whole)
+			break;
+		if (stopping || rec->len > CTM_REC_MAX - sizeof(*rec))
+			error = job_fail(-EINTR, "its checkpoint was cancelled");
+		error = error ?: read_exactly(fd, rec + 1, rec->len);
+		if (!error && in_image)
+			error = check_record(&check, rec) ?:
+				files_take(&series.files, &series.chain, rec);
+		error = error ?: store_record(fd, rec);
+		note_progress();
+	}
+	files_end_image(&series.files);
+	return error ?: whole && !check.state.ended ? job_fail(-EIO, "its image is incomplete") : 0;
+}
+
+static int call_module(uint32_t flags, int fd)
+{
+	struct ctm_increment *call = &series.call;
+
+	call->size = sizeof(*call);
+	call->flags = flags;
+	call->gpid = job.gpid;
+	call->epoch = job.epoch;
+	call->fd = fd;
+	call->whole = 0;
+	call->result.reason[0] = '\0';
+	return ioctl(series.device, CTM_IOC_INCREMENT, call) ? -errno : 0;
+}
+
+static int module_failure(int error)
+{
+	const char *reason = series.call.result.reason;
+
+	return job_fail(error, "%s", reason[0] ? reason : error == -EBUSY ?
+			"it is busy with a migration or a checkpoint" : strerror(-error));
+}
+
+static void start_thread(pthread_t *thread, void *(*run)(void *), void *data)
+{
+	sigset_t all, before;
+
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, &before);
+	if (pthread_create(thread, NULL, run, data))
+		must(NULL);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+static void *send_pages(void *fd)
+{
+	intptr_t error = call_module(CTM_INCREMENT_SEND, *(int *)fd);
+
+	close(*(int *)fd);
+	return (void *)error;
+}
+
+static int store_round(void)
+{
+	pthread_t thread;
+	int ends[2], error;
+	void *result;
+
+	if (pipe2(ends, O_CLOEXEC))
+		return job_fail(-errno, "%s", strerror(errno));
+	fcntl(ends[0], F_SETPIPE_SZ, PIPE_BYTES);
+	start_thread(&thread, send_pages, &ends[1]);
+	error = store_stream(ends[0], false);
+	close(ends[0]);
+	pthread_join(thread, &result);
+	return error ?: result ? module_failure((int)(intptr_t)result) : 0;
+}
+
+static uint64_t available_memory(void)
+{
+	FILE *file = fopen("/proc/meminfo", "re");
+	unsigned long long kib = 0;
+	char line[128];
+
+	while (file && fgets(line, sizeof(line), file) && sscanf(line, "MemAvailable: %llu", &kib) < 1)
+		;
+	if (file)
+		fclose(file);
+	return kib << 10;
+}
+
+/* Use memory if there is plenty, and otherwise this node's disk. */
+static int open_spool(uint64_t rss)
+{
+	const struct ctm_increment *last = &series.call;
+	uint64_t bytes = !series.scanned || !last->tracked || last->limit != FROZEN_BYTES ? rss :
+			 last->limit + last->untracked;
+	int fd = bytes < available_memory() / 4 ? memfd_create("increment", MFD_CLOEXEC) :
+		 open(STATE_DIR, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+	return fd < 0 ? job_fail(-errno, STATE_DIR ": %s", strerror(errno)) : fd;
+}
+
+/* Freeze the job once.  An error of the module leaves the series usable, unless it says so. */
+static int take_step(uint64_t rss, struct piece_end *end)
+{
+	int spool = open_spool(rss), refused, error;
+
+	if (spool < 0)
+		return spool;
+	end->head.made_ns = (int64_t)clock_ns(CLOCK_REALTIME);
+	series.call.pause_ns = 0;
+	refused = call_module(series.untracked ? CTM_INCREMENT_UNTRACKED : 0, spool);
+	series.scanned |= !refused;
+	if (series.pause_ns < series.call.pause_ns)
+		series.pause_ns = series.call.pause_ns;
+	error = refused == -ENOTRECOVERABLE ? 0 : store_stream(spool, series.call.whole);
+	close(spool);
+	if (error || refused == -ENOTRECOVERABLE)
+		end_series();
+	return error ?: refused ? module_failure(refused) : 0;
+}
+
+/* The rounds end when little is left, or when a round has gained less than a quarter. */
+static int converge(uint64_t rss, struct piece_end *end)
+{
+	uint64_t before = UINT64_MAX;
+	int error;
+
+	series.call.limit = FROZEN_BYTES;
+	for (int round = 1; ; round++) {
+		error = take_step(rss, end);
+		if (error || series.call.whole)
+			return error;
+		if (round == ROUNDS_MAX || series.call.rest > before / 4 * 3)
+			series.call.limit = UINT64_MAX;
+		before = series.call.rest;
+		error = store_round();
+		if (error) {
+			end_series();
+			return error;
+		}
+	}
+}
+
+/* ---- one checkpoint ---- */
+
+static bool should_fold(uint64_t rss)
+{
+	const struct chain *c = &series.chain;
+	uint64_t live = c->base_bytes > rss ? c->base_bytes : rss;
+
+	if (series.store.writing)	/* it holds the rounds of failed attempts */
+		return series.store.piece.bytes > 3 * rss + (64u << 20);
+	return c->pieces >= CHAIN_PIECES || c->bytes > live / 4 * 7 ||
+	       series.windows > CTM_WINDOWS_MAX / 2;
+}
+
+static int begin_piece(uint64_t rss)
+{
+	int error = 0;
+
+	if (series.device >= 0 && should_fold(rss)) {
+		end_series();
+		series.untracked = false;
+	}
+	if (series.store.writing)
+		return 0;
+	if (series.device < 0) {
+		series.device = continuum_open();
+		error = series.device < 0 ? job_fail(series.device, "%s", strerror(-series.device)) :
+			store_open(&series.store);
+		if (series.store.kind == &store_in_blocks)
+			error = 0;	/* a new chain needs none of the earlier blocks */
+	}
+	if (!error)
+		store_trim(&series.store);
+	error = error ?: chain_begin(&series.chain);
+	if (error)
+		end_series();
+	return error;
+}
+
+/* With "run --to", the job's first program is the launcher, which is about to migrate. */
+static bool is_launcher(const struct ctm_info *info)
+{
+	char link[32], path[PATH_MAX] = "";
+
+	snprintf(link, sizeof(link), "/proc/%u/exe", info->pid);
+	return !info->restarts && !info->saved_ns && readlink(link, path, sizeof(path) - 1) > 0 &&
+	       strrchr(path, '/') && !strcmp(strrchr(path, '/'), "/launch");
+}
+
+static int ask_home(struct ctm_info *info)
+{
+	const struct ctm_protection *known = &job.known.entry.protection;
+	int error = continuum_info(job.device, job.gpid, info);
+
+	if (error || info->epoch != job.epoch || !info->pid)
+		return job_fail(-ESRCH, "it has left or ended");
+	error = job_call(CTM_PROTECT_GET);
+	if (error == -ETIME || error == -ENOSPC || error == -EUCLEAN)
+		return job_fail(error, "its home %s cannot save its record", info->home_name);
+	if (error)
+		return job_fail(error, "its home %s does not answer", info->home_name);
+	if (known->flags & CTM_PROTECTION_FORKED)
+		return job_fail(-EOPNOTSUPP,
+				"it has forked onto other nodes, which a restart would repeat");
+	if (!(known->flags & (CTM_PROTECTION_IN_DIR | CTM_PROTECTION_IN_BLOCKS)))
+		return job_fail(-EAGAIN, "%s", known->problem[0] ? known->problem :
+				"its home has not made a place for its checkpoints");
+	if (is_launcher(info))
+		return job_fail(-EAGAIN, "it has not started yet");
+	return 0;
+}
+
+static int publish(const struct piece_end *end)
+{
+	struct ctm_protection *known = &job.known.entry.protection;
+	uint64_t made = (uint64_t)end->head.made_ns;
+	uint64_t intervals = PROVEN_INTERVALS * NS_PER_MS * known->interval_ms;
+
+	known->saved_ns = made;
+	if (made > known->restarted_ns + (intervals > PROVEN_NS ? intervals : PROVEN_NS))
+		known->restarts = 0;
+	return store_publish(&series.store);
+}
+
+static void tell_long_pause(void)
+{
+	static uint64_t told_ms;
+	uint64_t ms = series.pause_ns / NS_PER_MS;
+
+	if (ms <= job.config.max_downtime || ms < 2 * told_ms)
+		return;
+	told_ms = ms;
+	job_tell(CTM_PROTECT_NOTE, "a checkpoint has paused it for %llu ms, more than max_downtime%s",
+		 (unsigned long long)ms, series.call.tracked ? "" : ": its pages cannot be tracked");
+}
+
+static int make_checkpoint(void)
+{
+	struct piece_end end = { 0 };
+	struct ctm_info info;
+	int64_t made;
+	int error = ask_home(&info) ?: begin_piece(info.rss);
+
+	if (error)
+		return error;
+	end.home_ns = job.known.home_ns;
+	end.suspended = info.state == CTM_STATE_SUSPENDED;
+	series.pause_ns = 0;
+	error = converge(info.rss, &end);
+	if (error)
+		return error;
+	made = end.head.made_ns;
+	checkpoint_fill_head(&end.head, &series.call.result);
+	end.head.made_ns = made;
+	error = chain_end(&series.chain, &end) ?: publish(&end);
+	if (error)
+		end_series();
+	else
+		tell_long_pause();
+	return error;
+}
+
+/* ---- the loop ---- */
+
+/* A file system that hangs returns no error. */
+static void *watch_progress(void *unused)
+{
+	for (;;) {
+		uint64_t since = progress_ns;
+
+		if (since && clock_ns(CLOCK_MONOTONIC) > since + 2 * PATIENCE_NS)
+			job_tell(CTM_PROTECT_PROBLEM,
+				 "its checkpoint is stuck: the store, or one of its files, does not answer");
+		sleep(10);
+	}
+	return unused;
+}
+
+static bool usually_passes(int error)
+{
+	return error == -EAGAIN || error == -EBUSY || error == -ESRCH || error == -ESTALE ||
+	       error == -EREMOTE || error == -EINTR;
+}
+
+static int try_checkpoint(void)
+{
+	bool fresh = !series.chain.last;
+	struct config config;
+	char unused[512];
+	int error;
+
+	if (!config_read(job.config_path, &config, unused, sizeof(unused)))
+		job.config = config;
+	note_progress();
+	error = make_checkpoint();
+	progress_ns = 0;
+	/* A tracker that has grown old gets a successor.  If that fails too, do without. */
+	if (error == -ENOTRECOVERABLE && fresh)
+		series.untracked = true;
+	return error;
+}
+
+int save_regularly(void)
+{
+	uint64_t interval = job.known.entry.protection.interval_ms, failing_since = 0;
+	unsigned int failures = 0;
+	pthread_t watcher;
+
+	start_thread(&watcher, watch_progress, NULL);
+	while (!stopping) {
+		uint64_t start = clock_ns(CLOCK_MONOTONIC), wait = interval, took;
+		int error = try_checkpoint();
+
+		took = (clock_ns(CLOCK_MONOTONIC) - start) / NS_PER_MS;
+		failures = error ? failures + 1 : 0;
+		if (failures == 1)
+			failing_since = start;
+		if (error && !stopping && (usually_passes(error) ?
+					   start > failing_since + PATIENCE_NS :
+					   failures >= FAILURES_TOLD))
+			job_tell(CTM_PROTECT_PROBLEM, "%s", job.why);
+		if (error && failures < 16 && (uint64_t)RETRY_MS << failures < interval)
+			wait = (uint64_t)RETRY_MS << (usually_passes(error) && failures > 2 ?
+						      2 : failures);
+		/* Root's work for a user's job takes half of the time at most. */
+		rest_ms(wait > 2 * took ? wait - took : took);
+	}
+	end_series();
+	return 0;
+}

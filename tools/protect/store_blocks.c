@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Checkpoints in the block store. Each piece is stored like a checkpoint file (lib/imageblocks.h).
+ * One more block lists the pieces, and the job's home records its name.
+ *
+ * The blocks belong to the job's family, so they count against its quota and go when it ends.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "job.h"
+#include "store.h"
+
+static const uint8_t no_block[CTM_BLOCK_NAME];
+
+static int failure(int error, const char *why)
+{
+	return job_fail(error, "the block store: %s", why[0] ? why : strerror(-error));
+}
+
+static int blocks_open(struct storage *s)
+{
+	struct ctm_block list = { .len = CTM_BLOCK_MAX };
+	char reason[CTM_REASON_MAX];
+	int error;
+
+	memcpy(list.name, job.known.entry.protection.block, CTM_BLOCK_NAME);
+	if (!memcmp(list.name, no_block, CTM_BLOCK_NAME))
+		return 0;
+	list.buf = (uintptr_t)grow(&s->pieces, 0, CTM_BLOCK_MAX, 1);
+	error = continuum_blocks(job.device, CTM_IOC_GET, 0, &list, 1, 0, reason);
+	if (error)
+		return failure(error, reason);
+	s->count = list.len / sizeof(*s->pieces);
+	return 0;
+}
+
+static int blocks_create(struct storage *s)
+{
+	int error = image_blocks_create(&s->blocks, job.device);
+
+	s->blocks.family = job.gpid;
+	s->blocks.stop = &stopping;
+	s->place = &s->blocks.place;
+	return error ? failure(error, s->place->why) : 0;
+}
+
+static int blocks_commit(struct storage *s)
+{
+	int error = image_blocks_finish(&s->blocks, s->piece.block);
+
+	if (error)
+		return job_fail(error, "without protect_dir, the block store must hold it: %s",
+				s->place->why);
+	return s->blocks.degraded ?
+	       job_fail(-ENOSPC, "no other node can keep its checkpoint: set protect_dir") : 0;
+}
+
+static void blocks_release(struct storage *s)
+{
+	if (s->writing)
+		image_blocks_abandon(&s->blocks);
+	if (s->writing && memcmp(s->piece.block, no_block, CTM_BLOCK_NAME))
+		continuum_drop(job.device, CTM_BLOCKS_ALL, s->piece.block, NULL);
+	image_blocks_free(&s->blocks);
+}
+
+static int blocks_read(struct storage *s, const struct stored *piece)
+{
+	int error = image_blocks_open(&s->blocks, job.device, piece->block);
+
+	s->place = &s->blocks.place;
+	return error ? failure(error, s->place->why) : 0;
+}
+
+static void blocks_drop(struct storage *s, const struct stored *piece)
+{
+	struct image_blocks blocks;
+
+	(void)s;
+	if (!image_blocks_open(&blocks, job.device, piece->block))
+		image_blocks_drop(&blocks, CTM_BLOCKS_ALL, piece->block);
+	image_blocks_free(&blocks);
+}
+
+static int blocks_publish(struct storage *s)
+{
+	struct ctm_block list = {
+		.buf = (uintptr_t)s->pieces, .len = (uint32_t)(s->count * sizeof(*s->pieces)),
+	};
+	uint8_t *name = job.known.entry.protection.block;
+	char reason[CTM_REASON_MAX];
+	int error = image_blocks_put(job.device, job.gpid, &list, reason);
+
+	if (error)
+		return failure(error, reason);
+	memcpy(s->old_list, name, CTM_BLOCK_NAME);
+	memcpy(name, list.name, CTM_BLOCK_NAME);
+	return 0;
+}
+
+static void blocks_published(struct storage *s)
+{
+	if (memcmp(s->old_list, no_block, CTM_BLOCK_NAME))
+		continuum_drop(job.device, CTM_BLOCKS_ALL, s->old_list, NULL);
+}
+
+const struct store_kind store_in_blocks = {
+	.open = blocks_open, .create = blocks_create, .commit = blocks_commit,
+	.release = blocks_release, .read = blocks_read, .drop = blocks_drop,
+	.publish = blocks_publish, .published = blocks_published,
+};
