@@ -1,0 +1,236 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# run --protect. The script $steps and its helpers are those of batch.sh.
+
+protect_dir=/shared/.protect
+
+# protected [OPTION...] -- COMMAND...: start a detached job with a checkpoint every second.
+protected() { GPID=$(as n1 "$ctl" run -d --protect 1s "$@"); }
+
+protect_files() { on n1 sh -c 'ls "$0"/*/*."$1"-*/[0-9]* 2>/dev/null' $protect_dir "${GPID#*.}"; }
+protect_has_nothing() { ! on n1 sh -c 'ls -d "$0"/*/*."$1"-*' $protect_dir "${GPID#*.}" 2>/dev/null; }
+protect_problem() { ctl n1 ps -a "$GPID" | sed -n 's/^! //p'; }
+protect_tells() { protect_problem | grep -qE "$1"; }
+told_problem() { poll 60 protect_tells "$1" || { ctl n1 ps -a "$GPID"; return 1; }; }
+
+# told_event KIND PATTERN: home has had this event about the job.
+told_event() {
+	on n1 timeout 2 "$ctl" events --since 0 >"$work/events"
+	grep -E " $1 +${GPID/./\\.} .*$2" "$work/events" || { cat "$work/events"; return 1; }
+}
+
+saved_since() {
+	local now=${EPOCHREALTIME/./} age
+
+	age=$(field checkpoint_age_ms)
+	[ -n "$age" ] && ((age < (now - $1) / 1000))
+}
+
+# is_saved [GPID...]: wait for a checkpoint that has everything up to now.
+is_saved() {
+	local begin=${EPOCHREALTIME/./} GPID=$GPID
+
+	for GPID in "${@:-$GPID}"; do
+		poll 90 saved_since "$begin" || { ctl n1 ps; return 1; }
+	done
+}
+
+protect_shows() { [ "$(host) $(state)" = "$1" ]; }
+protect_is() { poll 90 protect_shows "$1" || { echo "$GPID is not \"$1\""; ctl n1 ps -a; return 1; }; }
+
+# loses NODE: cut it off until home shows the job in limbo. regains NODE: the opposite.
+loses() { lab net "$1" cut && protect_is "$1 limbo"; }
+regains() { lab net "$1" heal && all_alive; }
+protect_recovers() { as n1 "$ctl" recover "$GPID" && protect_is "n1 running"; }
+has_no_copy() { ! on "$1" pgrep -u "$USER" >/dev/null; }
+
+# protect_sets NODE LINE COMMAND...: run COMMAND with one more line in the node's configuration.
+protect_sets() {
+	local status=0
+
+	on "$1" sh -c 'echo "$0" >>/etc/continuum/continuum.conf' "$2" && ctl "$1" reload || return
+	"${@:3}" || status=$?
+	on "$1" sed -i '$d' /etc/continuum/continuum.conf && ctl "$1" reload && return $status
+}
+
+# After a base on each host, the increments are small. Only root can reach them.
+test_protect_increments() {
+	local run_options=(--protect 1s) sizes
+
+	start heap 4 warm && is_saved && move n2 && is_saved && is_saved || return
+	sizes=$(on n1 sh -c 'cd "$0"/*/*."$1"-* && stat -c "%n %s" 1-*' $protect_dir "${GPID#*.}")
+	awk '/base/ { base = $2 } /increment$|increment / { n++; if ($2 > 600000) big = 1 }
+	     END { exit !(base > 4194304 && n && !big) }' <<<"$sizes" || { echo "$sizes"; return 1; }
+	fails as n1 ls $protect_dir && stop && poll 20 protect_has_nothing
+}
+
+# The host loses power and comes back. Nobody helps.
+test_protect_crash() {
+	local waiter status=0
+
+	step_dirs && protected --to n2 -- sh -c "$steps" "$STEP" && becomes 60 1 logged_lines &&
+		is_saved && on n2 pkill -STOP -x continuum-prote && allow_step 2 &&
+		becomes 60 '1 2' logged_lines || return
+	as n3 "$ctl" wait "$GPID" &
+	waiter=$!
+	lab crash n2 && boots n2 && protect_is "n1 running" && (($(field epoch) > 2)) &&
+		told_event restarted 'n2 was lost; up to [0-9.]+ s of work is repeated' &&
+		told_event protect 'is cut back from 4 to 2 bytes' && is_saved && allow_step 3 || return
+	wait $waiter || status=$?
+	[ $status = 7 ] && becomes 10 '1 2 3' logged_lines && poll 20 protect_has_nothing
+}
+
+# Three jobs that check all of their memory. The last one is kept in the block store.
+test_protect_memory() {
+	local run_options=(--protect 1s) jobs=() job
+
+	protect_job() { start "$@" && move n2 && is_saved && jobs+=("$GPID $OUT $STOP"); }
+	protect_job heap 6 pool && protect_job heap 4 random &&
+		protect_sets n1 'protect_dir =' protect_job heap 4 hot && protect_has_nothing || return
+	[[ $(as n1 "$ctl" blocks --list -j) != *name* && $(ctl n1 blocks --list -j) == *name* ]] ||
+		{ echo "only root must see the blocks"; return 1; }
+	is_saved "${jobs[@]%% *}" && is_saved "${jobs[@]%% *}" && loses n2 || return
+	for job in "${jobs[@]}"; do
+		read -r GPID OUT STOP <<<"$job"
+		protect_recovers && stop || { regains n2; return 1; }
+	done
+	regains n2 && poll 30 has_no_copy n2 && becomes 30 '[]' ctl n1 blocks --list -j
+}
+
+# Jobs in the foreground keep their pipe and their terminal. Input cannot be read twice.
+test_protect_foreground() {
+	local piped typed reads status=0
+
+	protect_newest() { ctl n1 ps -j | grep -o '"gpid": *"[^"]*"' | tail -n 1 | cut -d'"' -f4; }
+	step_dirs
+	as n1 sh -c 'tail -f /dev/null --pid=$$ | "$@" | cat' sh \
+		"$ctl" run --protect 1s --to n2 -- sh -c "$steps" "$STEP" >"$work/piped" 2>&1 &
+	poll 60 grep -q 1 "$work/piped" && piped=$(protect_newest) || return
+	timeout 300 "${lab_exec[@]}" -F -t -u "$USER" n1 -- "$ctl" run --protect 1s --to n2 -- \
+		sh -c "$steps" "$STEP" >"$work/typed" 2>&1 < <(sleep 300) &
+	typed=$!
+	poll 60 grep -q 1 "$work/typed" || return
+	piped+=" $(protect_newest)"
+	as n1 sh -c '{ until [ -e "$0" ]; do sleep 0.2; done; echo word; } | "$@"' "$STEP.in" \
+		"$ctl" run --protect 1h --to n2 -- \
+		sh -c 'echo waits; read -r word; echo "$word"; sleep 300' >"$work/reads" 2>&1 &
+	reads=$!
+	poll 60 grep -q waits "$work/reads" && GPID=$(protect_newest) &&
+		poll 60 saved_since 0 && allow_step in && poll 60 grep -q word "$work/reads" || return
+	# shellcheck disable=SC2086
+	is_saved $piped && loses n2 || return
+	as n1 "$ctl" recover "$GPID" && told_problem 'standard input .* cannot be read again' || status=1
+	for GPID in $piped; do protect_recovers || status=1; done
+	regains n2 && [ $status = 0 ] && allow_step 2 && allow_step 3 || return
+	wait $reads
+	[ $? = 125 ] || { cat "$work/reads"; return 1; }
+	wait $typed
+	[ $? = 7 ] && [ "$(tr -d '\r' <"$work/typed" | xargs)" = '1 2 3' ] &&
+		becomes 30 '1 2 3' xargs -a "$work/piped" || { cat "$work/typed"; return 1; }
+}
+
+# The newest increment is damaged, and the one after it was never finished.
+test_protect_damage() {
+	local last status=0
+
+	step_dirs && protected --to n2 -- sh -c "exec >>$DIR/out; $steps" "$STEP" &&
+		has_lines "$DIR/out" 1 && is_saved && is_saved && allow_step 2 &&
+		has_lines "$DIR/out" '1 2' && is_saved && on n2 pkill -STOP -x continuum-prote &&
+		loses n2 || return
+	last=$(protect_files | grep -v '\.new$' | tail -n 2 | head -n 1)
+	on n1 sh -c 'head -c 999 "$0" >"${0%/*}/1-999999.increment.new"
+		printf broken | dd of="$0" bs=1 seek=600 conv=notrunc status=none' "$last" &&
+		protect_recovers && told_event protect 'is damaged .* the last whole one is used' ||
+		status=1
+	on n2 pkill -CONT -x continuum-prote
+	regains n2 && [ $status = 0 ] && poll 30 has_no_copy n2 && is_saved && allow_step 3 &&
+		ends_with_7 && has_lines "$DIR/out" '1 2 3'
+}
+
+# What a job may do: its ids, capabilities, limits and cgroup.
+protect_rights() {
+	on n1 sh -c 'cd "/proc/$0" && grep -E "^(Uid|Gid|Groups|Cap|NoNewPrivs)" status &&
+		cat limits oom_score_adj loginuid && sed "s,/cap-.*,," cgroup' "$(field pid)"
+}
+
+# It keeps its restrictions through three restarts. Then it is given up, and its work is kept.
+test_protect_given_up() {
+	local before group=/sys/fs/cgroup/protect.$count
+
+	step_dirs && on n1 sh -c 'echo +memory >"${0%/*}/cgroup.subtree_control" && mkdir "$0" &&
+		echo 100M >"$0/memory.max"' "$group" || return
+	GPID=$(on n1 sh -c 'echo $$ >"$0/cgroup.procs" && ulimit -n 99 && exec "$@"' "$group" \
+		setpriv --reuid "$USER" --regid nogroup --groups 7 --bounding-set -net_raw \
+		"$ctl" run -d --protect 1s -- sh -c "$steps" "$STEP") && becomes 60 1 logged_lines &&
+		before=$(protect_rights) && grep -q "protect.$count" <<<"$before" || return
+	for _ in 1 2 3; do
+		move n2 && is_saved && loses n2 && protect_recovers && diff - <(protect_rights) <<<"$before" &&
+			regains n2 && poll 30 has_no_copy n2 || { regains n2; return 1; }
+	done
+	move n2 && is_saved && loses n2 && as n1 "$ctl" recover "$GPID"
+	regains n2 && told_problem 'given up after 3 restarts' && [ "$(field end)" = 'host lost' ] &&
+		poll 20 protect_has_nothing && as n1 "$ctl" image "/var/lib/continuum/$GPID.checkpoint"
+}
+
+# The job is at home when that crashes.
+test_protect_home_crash() {
+	needs_disks || return
+	step_dirs && protected -- sh -c "$steps" "$STEP" && becomes 60 1 logged_lines && is_saved &&
+		lab crash n1 && boots n1 && poll 60 told_event restarted 'n1 was lost' >/dev/null &&
+		move n2 && allow_step 2 && allow_step 3 && ends_with_7 && becomes 10 '1 2 3' logged_lines
+}
+
+# A descriptor that no checkpoint can have is named, for as long as it is open.
+test_protect_refusal() {
+	step_dirs && protected -- sh -c "exec 3>$DIR/file; chmod 444 $DIR/file
+		until [ -e $STEP.1 ]; do sleep 0.2; done; exec 3>&-; $steps" "$STEP" &&
+		told_problem 'is unprotected: fd 3.*may not open again' && told_event unprotected 'fd 3' &&
+		allow_step 1 && is_saved && [ -z "$(protect_problem)" ] && allow_step 2 && allow_step 3 &&
+		ends_with_7 && fails as n1 "$ctl" run --protect 10ms -- true
+}
+
+protect_refused() { protected "${@:2}" -- sleep 300 && told_problem "$1" && as n1 "$ctl" kill "$GPID"; }
+
+protect_second_waits() {
+	local first
+
+	protected -- sleep 300 && is_saved && first=$GPID && protected -- sleep 300 &&
+		told_problem protect_user_jobs && as n1 "$ctl" kill "$first" && is_saved &&
+		as n1 "$ctl" kill "$GPID"
+}
+
+test_protect_quotas() {
+	protect_sets n1 'protect_user_max = 1M' protect_refused protect_user_max &&
+		protect_sets n1 'protect_user_jobs = 1' protect_second_waits
+}
+
+test_protect_bad_directory() {
+	on n2 mkdir -m 700 "/tmp/own.$count" && as n2 mkdir -m 700 "/tmp/users.$count" &&
+		protect_sets n2 "protect_dir = /tmp/own.$count" protect_refused 'must share' --to n2 &&
+		protect_sets n2 "protect_dir = /tmp/users.$count" \
+			protect_refused 'must belong to root' --to n2
+}
+
+protect_has_folded() { ! protect_files | grep -q -- '-000001\.'; }
+
+# A job that keeps changing all of its memory never has more than two chains.
+test_protect_folds() {
+	local run_options=(--protect 1s)
+
+	start heap 4 hot && is_saved && poll 90 protect_has_folded && is_saved &&
+		(($(protect_files | grep -c 'base$') <= 2)) && stop
+}
+
+protect_tests() {
+	add gate,debug "protect: increments" test_protect_increments
+	add slow "protect: the host crashes" test_protect_crash
+	add debug,slow "protect: memory is whole after a restart" test_protect_memory
+	add debug,slow "protect: pipes and a terminal" test_protect_foreground
+	add slow "protect: a damaged increment" test_protect_damage
+	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
+	add slow "protect: the home crashes" test_protect_home_crash
+	add - "protect: a refusal is told" test_protect_refusal
+	add - "protect: quotas" test_protect_quotas
+	add - "protect: a wrong protect_dir" test_protect_bad_directory
+	add - "protect: chains are folded" test_protect_folds
+}
