@@ -78,6 +78,7 @@ bench: setup
 	selftests/bench/forks --children 1000
 	selftests/bench/trees
 	selftests/bench/checkpoint
+	selftests/bench/protect
 	selftests/bench/sockets
 	selftests/bench/start
 	selftests/bench/files
