@@ -301,7 +301,8 @@ test_tree_copy_dies() { start tree ballast=4 && mark n1 n2 && slowly n2 copy_die
 copy_dies() {
 	local mover status=0
 
-	as n1 "$ctl" migrate "$GPID" n2 >"$work/said" 2>&1 &
+	# After a pre-copy, the members are built so late that the kill may come after COMMIT.
+	as n1 "$ctl" migrate --stop-and-copy "$GPID" n2 >"$work/said" 2>&1 &
 	mover=$!
 	in_landing n2 'i=0; until [ "$(grep -c . "$c/process/cgroup.procs")" -ge 3 ]; do
 		i=$((i + 1)); [ $i -lt 500 ] || exit 1; sleep 0.02; done
