@@ -34,6 +34,7 @@
 #include "remote/homefs.h"
 #include "remote/lock_check.h"
 #include "remote/sock_probe.h"
+#include "remote/sock_save.h"
 #include "remote/tty.h"
 #include "sched/load.h"
 #include "sched/tick.h"
@@ -94,6 +95,7 @@ static const struct part parts[] = {
 	{ "store",	ctm_store_init,		ctm_store_exit },
 	{ "rfile",	ctm_rfile_init,		ctm_rfile_exit },
 	{ "sockhook",	ctm_sockhook_init,	ctm_sockhook_exit },
+	{ "socksave",	ctm_sock_save_init,	ctm_sock_save_exit },
 	{ "landlock",	ctm_landlock_init,	ctm_landlock_exit },
 	{ "term",	ctm_term_init,		ctm_term_exit },
 	{ "homefs",	ctm_homefs_init,	ctm_homefs_exit },

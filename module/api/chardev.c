@@ -644,6 +644,8 @@ static bool flags_supported(const struct call *c, __u32 flags)
 				   CTM_RESTORE_PAGES_LAST | CTM_RESTORE_RESTART));
 	case CTM_IOC_INCREMENT:
 		return !(flags & ~(CTM_INCREMENT_SEND | CTM_INCREMENT_UNTRACKED));
+	case CTM_IOC_LAND_SOCKET:
+		return !(flags & ~CTM_LAND_SOCKET_ROOM);
 	case CTM_IOC_ORIGIN:
 		return !(flags & ~CTM_ORIGIN_READ);
 	case CTM_IOC_DEPUTY:

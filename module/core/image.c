@@ -8,6 +8,7 @@
  * checks (credentials, limits, files) are left to the destination.
  */
 #include "image.h"
+#include "sock.h"
 
 #define USER_END	0x7ffffffff000ull	/* TASK_SIZE with four levels of page tables */
 #define USER_BOTTOM	0x10000ull		/* the default of vm.mmap_min_addr */
@@ -448,21 +449,23 @@ static bool memfd_ok(const struct ctm_rec_file *f)
 
 static bool socket_ok(const struct ctm_rec_file *f)
 {
-	bool datagrams = f->u[0] == 2, has_path = f->path_len && f->path[0];
+	bool saved = f->kind == CTM_FILE_SOCKET && f->u[4] & CTM_SOCKET_SAVED;
+	u64 peer_len = saved ? f->handle : 0, len = f->path_len - peer_len;
+	bool datagrams = f->u[0] == 2, has_path = len && f->path_len && f->path[0];
 
 	if ((f->u[0] != 1 && !datagrams && f->u[0] != 5) || f->u[1] > 0x7fffffff ||
 	    f->u[2] > 0xffffffff || f->u[3] > 0xffffffff)
 		return false;
-	if (f->path_len > CTM_SOCKET_NAME_MAX || (f->size && !f->path_len))
+	if (len > CTM_SOCKET_NAME_MAX || peer_len > CTM_SOCKET_NAME_MAX || (f->size && !len))
 		return false;
 	if (f->kind == CTM_FILE_SOCKPAIR)
-		return f->peer && f->size <= 1 && f->u[4] < 2 * CTM_SOCKET_RESET &&
+		return f->peer && f->size <= 1 && f->u[4] < CTM_SOCKET_SAVED &&
 		       f->ino <= CTM_TID_MAX && f->isize <= CTM_TID_MAX &&
-		       (!has_path || (!datagrams && no_nul(f->path, f->path_len)));
-	if (f->u[4] > CTM_SOCKET_SHUTDOWN || (f->size && datagrams) ||
-	    (has_path && !path_ok(f->path, f->path_len)))
+		       (!has_path || (!datagrams && no_nul(f->path, len)));
+	if (f->u[4] > (saved ? 2 * CTM_SOCKET_SAVED - 1 : CTM_SOCKET_SHUTDOWN) ||
+	    (f->size && datagrams) || (has_path && !path_ok(f->path, len)))
 		return false;
-	return f->size <= 0x80000000 && f->peer <= (datagrams ? CTM_FILES_MAX : 0);
+	return f->size <= 0x80000000 && f->peer <= (datagrams || saved ? CTM_FILES_MAX : 0);
 }
 
 /* Check the fields whose meaning depends on the kind of file. */
@@ -487,6 +490,8 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 	case CTM_FILE_SOCKPAIR:
 	case CTM_FILE_SOCKET:
 		return socket_ok(f);
+	case CTM_FILE_INET:
+		return ctm_inet_ok(f);
 	case CTM_FILE_NETLINK:
 		return !f->path_len && (f->u[0] == 2 || f->u[0] == 3) && f->peer < 32 &&
 		       !((f->u[1] | f->size) >> 31) &&

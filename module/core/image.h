@@ -405,6 +405,10 @@ struct ctm_rec_platform {
  *      and begins with NUL if abstract. mode is that of the socket file, or 0 if it was unlinked.
  *      For a listening socket, size is the backlog plus 1. For a datagram socket, peer is the
  *      SOCKET that it is connected to, and off in each FILEDATA is the sending SOCKET, or 0.
+ *      With CTM_SOCKET_SAVED in u[4], missing directories are created, and more is allowed. A
+ *      stream socket with a peer waits at position isize in the queue of that listener, and
+ *      FILEDATA has what it has sent. A datagram socket with CTM_SOCKET_RESET is connected to the
+ *      name in the last handle bytes of path, or else to a closed socket.
  * @CTM_FILE_MAPPED: A file that is opened by path only for VMA records. It has no FD. If u[0]
  *      is 1, the path is the host's own, even if the process has the view of its home's files.
  *      u[3] is LOCK_SH or LOCK_EX if the open file has a flock(2) lock, else 0.
@@ -422,6 +426,8 @@ struct ctm_rec_platform {
  * @CTM_FILE_NETLINK: A netlink socket without messages, groups or a peer. u[0] to u[3] are as for
  *      CTM_FILE_SOCKPAIR. u[4] has bit n set if SOL_NETLINK option n is on. peer is the protocol,
  *      handle the port id or 0 if it is unbound, and size is SO_RCVBUF as the kernel reports it.
+ * @CTM_FILE_INET: A TCP or UDP socket of a checkpoint. u[0] is the type, u[4] the shutdown state.
+ *      In place of a path it has a struct ctm_rec_inet (core/sock.h).
  * @CTM_FILE_KINDS: One more than the last kind.
  */
 enum ctm_file_kind {
@@ -445,6 +451,7 @@ enum ctm_file_kind {
 	CTM_FILE_SOCKET		= 18,
 	CTM_FILE_REMOVED_DIR	= 19,
 	CTM_FILE_NETLINK	= 20,
+	CTM_FILE_INET		= 21,
 	CTM_FILE_KINDS
 };
 
@@ -452,6 +459,8 @@ enum ctm_file_kind {
 #define CTM_SOCKET_SHUTDOWN	3u	/* in u[4] of a SOCKPAIR or SOCKET */
 #define CTM_SOCKET_PASSCRED	4u	/* in u[4] of a SOCKPAIR: SO_PASSCRED */
 #define CTM_SOCKET_RESET	8u	/* likewise: the other end was closed with unread data */
+#define CTM_SOCKET_OUTSIDE	16u	/* a checkpoint has lost a connection to another process */
+#define CTM_SOCKET_SAVED	32u	/* in u[4] of a SOCKET: it is of a checkpoint */
 #define CTM_MEMFD_FILE		2	/* a value of u[1] for CTM_FILE_MEMFD */
 
 /*

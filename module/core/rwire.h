@@ -158,6 +158,7 @@ struct ctm_rw_welcome {
  * @CTM_RW_SOCK_IFACE: takes no handle; a is an ioctl that asks about network interfaces. The data
  *                     is a struct ifreq in both directions. SIOCGIFCONF sends none, and returns
  *                     the size of its list; the list itself comes back as data if there is room.
+ * @CTM_RW_SOCK_SAVE: a is an enum ctm_sock_part, b the position in it; returns that part
  * @CTM_RW_OP_END: one more than the highest value
  *
  * The socket operations that can block do not do so if MSG_DONTWAIT is set in field a.
@@ -189,6 +190,7 @@ enum ctm_rw_op_code {
 	CTM_RW_SOCK_CREATE = 24,
 	CTM_RW_REOPEN	 = 25,
 	CTM_RW_SOCK_IFACE,
+	CTM_RW_SOCK_SAVE,
 	CTM_RW_OP_END
 };
 
@@ -530,6 +532,7 @@ static inline int ctm_rw_op_check(const struct ctm_rw_op *o, u32 len)
 		return -EBADMSG;
 	switch (op) {
 	case CTM_RW_READ:
+	case CTM_RW_SOCK_SAVE:
 		return data ? -EBADMSG : 0;
 	case CTM_RW_WRITE:
 		return room ? -EBADMSG : 0;

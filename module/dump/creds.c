@@ -455,6 +455,8 @@ static int creds_for_file(struct ctm_dump_state *s, const struct ctm_open *o)
 	int set = set_of_user(s, o), owner;
 	const struct ctm_open *other;
 
+	if (o->sock)
+		return max(set, 0);
 	switch (o->kind) {
 	case CTM_FILE_PATH:
 	case CTM_FILE_MAPPED:

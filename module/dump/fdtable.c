@@ -120,8 +120,10 @@ int ctm_files_flying(struct ctm_files *t, struct file *f)
 
 static void files_clear(struct ctm_files *t)
 {
-	while (t->n)
+	while (t->n) {
 		fput(t->o[--t->n].file);
+		kfree(t->o[t->n].sock);
+	}
 	t->nfds = 0;
 	kvfree(t->o);
 	kvfree(t->fd);

@@ -77,6 +77,10 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 static int fill_kind(struct ctm_dump *c, struct ctm_open *o, struct ctm_rec_file *r,
 		     const char **name)
 {
+	if (o->sock) {
+		ctm_saved_sock_fill(c, o, r);
+		return 0;
+	}
 	switch (o->kind) {
 	case CTM_FILE_PATH:
 		r->u[0] = o->at_end;
@@ -314,14 +318,14 @@ static void number_peers(struct ctm_files *t)
 
 #define DELIVER_MS	5000
 
-/* The destination will ask home for the state of sockets, so bring home up to date first. */
+/* Home will be asked for the state of sockets, so bring it up to date first. */
 static void flush_remote_socks(struct ctm_dump *c, struct ctm_files *t)
 {
 	bool told = false;
 	unsigned int i;
 
 	for (i = 0; i < t->n; i++)
-		told |= t->o[i].kind == CTM_FILE_HOME && ctm_rsock_leaves(t->o[i].file);
+		told |= ctm_rsock_leaves(t->o[i].file);
 	if (told)
 		ctm_rfiles_flush(c->p);
 }
@@ -336,8 +340,6 @@ static int put_files(struct ctm_dump *c, struct ctm_files *t)
 	if (!err && !ctm_rfiles_delivered(c->p, DELIVER_MS))
 		err = ctm_fail(c, -EBUSY,
 			       "its home does not have all of its output yet; try again when home is back");
-	flush_remote_socks(c, t);
-
 	for (i = 0; !err && i < t->n; i++)
 		err = ctm_use_creds_for(c, &t->o[i]) ?: put_file(c, &t->o[i], scratch);
 	kvfree(scratch);
@@ -365,6 +367,8 @@ static int put_channels(struct ctm_dump *c, struct ctm_files *t)
 		if (o->again ? o->peer == o->id : o->kind == CTM_FILE_PIPE_W ||
 		    (o->kind == CTM_FILE_PIPE_R && !file_inode(o->file)->i_pipe->writers))
 			err = ctm_pipe_data(c, o);
+		else if (o->sock)
+			err = ctm_saved_sock_data(c, o);
 		else if (o->kind == CTM_FILE_SOCKPAIR || o->kind == CTM_FILE_SOCKET)
 			err = ctm_sock_data(c, o);
 		else if (o->kind == CTM_FILE_INOTIFY)
@@ -449,6 +453,10 @@ int ctm_dump_files(struct ctm_dump *c)
 	struct ctm_files *t = &ctm_state(c)->files;
 	int err = classify_or_fail(c, t);
 
+	if (err)
+		return err;
+	flush_remote_socks(c, t);
+	err = ctm_saved_socks_prepare(c, t);
 	if (err)
 		return err;
 	number_peers(t);

@@ -365,6 +365,8 @@ struct ctm_segment {
  * @carries: it is a socket with descriptors in its receive queue
  * @at_end: PATH: it is a directory that has been read to the end
  * @unsure: an outside process appeared to hold it or its other end
+ * @saved_sock: it is a socket that saved_sock.c records
+ * @sock: its description, once ctm_saved_socks_prepare() has it
  * @refused: why it cannot migrate, or "" if it can
  */
 struct ctm_open {
@@ -397,6 +399,8 @@ struct ctm_open {
 	bool carries;
 	bool at_end;
 	bool unsure;
+	bool saved_sock;
+	struct ctm_sock_state *sock;
 	char refused[96];
 };
 
@@ -678,9 +682,23 @@ struct tty_struct *ctm_tty_of(const struct file *f);
 /* ---- netlink.c, sock_filter.c ---- */
 bool ctm_netlink_classify(struct ctm_files *t, struct ctm_open *o);	/* false: another kind */
 void ctm_netlink_fill(const struct ctm_open *o, struct ctm_rec_file *r);
-u64 ctm_sock_timeout_us(long timeout);		/* in unix.c; 0 for no timeout */
 bool ctm_sock_filter_moves(const struct sock *sk);	/* has it no filter, or a classic one? */
 int ctm_sock_filter_put(struct ctm_dump *c, const struct ctm_open *o);	/* for any open file */
+
+/* ---- saved_sock.c ---- */
+void ctm_saved_sock_classify(struct ctm_open *o);
+/**
+ * ctm_saved_socks_prepare() - describe the sockets of a checkpoint, and decide their kinds
+ * @c: dump of a frozen process
+ * @t: file table, classified
+ *
+ * Context: A task with an address space. Waits for the home, with a deadline.
+ * Return: 0 or -errno.
+ */
+int ctm_saved_socks_prepare(struct ctm_dump *c, struct ctm_files *t);
+void ctm_saved_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
+int ctm_saved_sock_data(struct ctm_dump *c, const struct ctm_open *o);
+int ctm_sock_make_room(struct sock *sk);	/* see CTM_LAND_SOCKET_ROOM */
 
 /* ---- dir.c ---- */
 /**

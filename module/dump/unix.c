@@ -29,23 +29,6 @@
 
 /* ---- descriptors in flight ---- */
 
-/* A copy of the kernel's private struct unix_skb_parms. See CTM_LAYOUTS_KNOWN. */
-struct parms {
-	struct pid *pid;
-	kuid_t uid;
-	kgid_t gid;
-	struct scm_fp_list *fp;
-#ifdef CONFIG_SECURITY_NETWORK
-	u32 secid;
-#endif
-	u32 consumed;
-};
-
-static struct parms *parms_of(const struct sk_buff *skb)
-{
-	return (struct parms *)skb->cb;
-}
-
 /* The proxy for a socket on the home node has the same family, but it is not a struct unix_sock. */
 bool ctm_sock_carries(struct file *f)
 {
@@ -72,7 +55,7 @@ int ctm_sock_collect(struct ctm_files *t, struct ctm_open *o)
 		return 0;
 	spin_lock(&sk->sk_receive_queue.lock);
 	skb_queue_walk(&sk->sk_receive_queue, skb) {
-		const struct scm_fp_list *fp = parms_of(skb)->fp;
+		const struct scm_fp_list *fp = ctm_unix_parms(skb)->fp;
 
 		for (i = 0; !err && fp && i < fp->count; i++)
 			err = ctm_files_flying(t, fp->fp[i]);
@@ -96,17 +79,6 @@ static bool fill_rights(struct ctm_files *t, const struct scm_fp_list *fp, struc
 	return true;
 }
 
-/* Return the skb at index @nr of the receive queue, or NULL. The queue's lock is held. */
-static const struct sk_buff *nth_skb(struct sock *sk, unsigned int nr)
-{
-	struct sk_buff *skb;
-
-	skb_queue_walk(&sk->sk_receive_queue, skb)
-		if (!nr--)
-			return skb;
-	return NULL;
-}
-
 /* Write a RIGHTS record if skb @nr needs one. Returns its unread bytes, 0 at the end, or -errno. */
 static int put_rights(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk,
 		      unsigned int nr)
@@ -119,10 +91,10 @@ static int put_rights(struct ctm_dump *c, const struct ctm_open *o, struct sock 
 	r->n = 0;
 	if (known) {
 		spin_lock(&sk->sk_receive_queue.lock);
-		skb = nth_skb(sk, nr);
+		skb = ctm_nth_skb(sk, nr);
 		if (skb) {
-			len = skb->len - parms_of(skb)->consumed;
-			known = fill_rights(&ctm_state(c)->files, parms_of(skb)->fp, r);
+			len = skb->len - ctm_unix_parms(skb)->consumed;
+			known = fill_rights(&ctm_state(c)->files, ctm_unix_parms(skb)->fp, r);
 		}
 		spin_unlock(&sk->sk_receive_queue.lock);
 		mutex_unlock(&unix_sk(sk)->iolock);
@@ -136,21 +108,11 @@ static int put_rights(struct ctm_dump *c, const struct ctm_open *o, struct sock 
 
 /* ---- names ---- */
 
-/*
- * ->addr is set once, after ->path. ->path stays valid while the socket is open, and ->addr for as
- * long as the socket exists.
- */
-static const struct unix_address *address_of(struct sock *sk)
-{
-	/* Pairs with the release in bind(), which publishes the complete address. */
-	return smp_load_acquire(&unix_sk(sk)->addr);
-}
-
 /* Connected pairs are excluded, because their listener may belong to another process. */
 const struct path *ctm_sock_file(const struct ctm_open *o)
 {
 	struct sock *sk = o->kind == CTM_FILE_SOCKET ? ctm_sock_of(o->file) : NULL;
-	const struct path *path = sk && address_of(sk) ? &unix_sk(sk)->path : NULL;
+	const struct path *path = sk && ctm_unix_address(sk) ? &unix_sk(sk)->path : NULL;
 
 	return path && path->dentry && !d_unlinked(path->dentry) ? path : NULL;
 }
@@ -158,7 +120,7 @@ const struct path *ctm_sock_file(const struct ctm_open *o)
 /* Did the program choose a name? With SO_PASSCRED the kernel binds a socket to five digits. */
 static bool has_chosen_name(struct sock *sk)
 {
-	const struct unix_address *a = address_of(sk);
+	const struct unix_address *a = ctm_unix_address(sk);
 
 	return a && (a->name->sun_path[0] || a->len != offsetof(struct sockaddr_un, sun_path) + 6);
 }
@@ -166,7 +128,7 @@ static bool has_chosen_name(struct sock *sk)
 /* Return why bind(2) could not give the socket the same name on the destination, or NULL. */
 static const char *check_name(struct sock *sk)
 {
-	const char *name = address_of(sk)->name->sun_path, *now;
+	const char *name = ctm_unix_address(sk)->name->sun_path, *now;
 	const struct path *path = &unix_sk(sk)->path;
 	char buf[UNIX_PATH_MAX + 1];
 
@@ -185,15 +147,6 @@ static const char *check_name(struct sock *sk)
 	now = d_path(path, buf, sizeof(buf));
 	return IS_ERR(now) || strncmp(now, name, UNIX_PATH_MAX) ?
 	       "a unix socket whose bound name differs from its current path" : NULL;
-}
-
-static void fill_name(const struct unix_address *a, struct ctm_rec_file *r)
-{
-	const char *name = a->name->sun_path;
-
-	r->path_len = name[0] ? strnlen(name, UNIX_PATH_MAX) :
-		      a->len - offsetof(struct sockaddr_un, sun_path);
-	memcpy(r->path, name, r->path_len);
 }
 
 /* ---- classification ---- */
@@ -252,7 +205,8 @@ static bool classify_single(struct ctm_files *t, struct ctm_open *o, struct sock
 			    struct sock *peer, const struct ctm_open *to)
 {
 	if (!names_migrate(t) || ctm_sock_passes(sk) ||
-	    (peer && (sk->sk_type != SOCK_DGRAM || !address_of(peer) || !is_members_only(t, to))))
+	    (peer && (sk->sk_type != SOCK_DGRAM || !ctm_unix_address(peer) ||
+		      !is_members_only(t, to))))
 		return false;
 	o->kind = CTM_FILE_SOCKET;
 	o->peer = to ? to->id : 0;
@@ -280,7 +234,7 @@ static const char *check_queue(struct sock *sk)
 
 	if (sk->sk_type != SOCK_DGRAM)
 		return n ? "a unix socket with connections that it has not accepted yet" : NULL;
-	if (n && !address_of(sk))
+	if (n && !ctm_unix_address(sk))
 		return "an unbound, unpaired unix socket with datagrams in it";
 	return n > READ_ONCE(sk->sk_max_ack_backlog) + 1 ?
 	       "a unix socket with more datagrams in it than net.unix.max_dgram_qlen" : NULL;
@@ -293,23 +247,19 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 
 	if (sk && sk->sk_family == AF_UNIX && classify_unix(t, o, sk))
 		why = o->kind == CTM_FILE_SOCKPAIR ? NULL :
-		      (address_of(sk) ? check_name(sk) : NULL) ?: check_queue(sk);
+		      (ctm_unix_address(sk) ? check_name(sk) : NULL) ?: check_queue(sk);
 	else if (o->carries)
 		why = "a unix socket with descriptors in it that is not part of a pair within the process";
-	else if (!why)
+	else if (!why && !t->checkpoint)
 		return false;
-	if (why)
+	if (t->checkpoint && !o->carries && sk && !ctm_sock_stays(sk) && (why || !o->kind))
+		ctm_saved_sock_classify(o);
+	else if (why)
 		strscpy(o->refused, why, sizeof(o->refused));
 	return true;
 }
 
 /* ---- records ---- */
-
-u64 ctm_sock_timeout_us(long timeout)
-{
-	return timeout == MAX_SCHEDULE_TIMEOUT ?
-	       0 : min_t(u64, max(jiffies_to_usecs(timeout), 1u), U32_MAX);
-}
 
 /* Return the number of @pid in the capsule, or 0 if it is outside or has been reaped. */
 static pid_t member_pid(struct ctm_dump *c, struct pid *pid)
@@ -326,7 +276,7 @@ static pid_t find_sender(struct ctm_dump *c, struct sock *sk)
 
 	spin_lock(&sk->sk_receive_queue.lock);
 	skb_queue_walk(&sk->sk_receive_queue, skb) {
-		const struct parms *p = parms_of(skb);
+		const struct ctm_unix_parms *p = ctm_unix_parms(skb);
 
 		pid = CTM_LAYOUTS_KNOWN ? member_pid(c, p->pid) : 0;
 		ret = pid && (!ret || ret == pid) && uid_eq(p->uid, cred->uid) &&
@@ -350,9 +300,8 @@ static int fill_pair(struct ctm_dump *c, const struct ctm_open *o, struct sock *
 				"fd %d: a unix socket has unread credentials that cannot be restored: try again",
 				o->fd);
 	}
-	r->size = !!address_of(sk);
-	if (r->size || address_of(peer))
-		fill_name(address_of(r->size ? sk : peer), r);
+	r->size = !!ctm_unix_address(sk);
+	r->path_len = ctm_unix_name(r->size ? sk : peer, r->path);
 	if (sk->sk_type != SOCK_DGRAM && sock_flag(peer, SOCK_DEAD) && READ_ONCE(sk->sk_err))
 		r->u[4] |= CTM_SOCKET_RESET;
 	sock_put(peer);
@@ -380,8 +329,9 @@ int ctm_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 		return fill_pair(c, o, sk, r);
 	if (sk->sk_state == TCP_LISTEN)
 		r->size = READ_ONCE(sk->sk_max_ack_backlog) + 1ull;
-	if (address_of(sk))
-		fill_name(address_of(sk), r);
+	if (c->checkpoint)
+		r->u[4] |= CTM_SOCKET_SAVED;
+	r->path_len = ctm_unix_name(sk, r->path);
 	r->mode = file ? d_inode(file->dentry)->i_mode : 0;
 	return 0;
 }
@@ -444,13 +394,13 @@ static int put_message(struct ctm_dump *c, const struct ctm_open *o, struct sock
 	if (len < 0)
 		return len;
 	spin_lock(&sk->sk_receive_queue.lock);
-	skb = nth_skb(sk, nr);
+	skb = ctm_nth_skb(sk, nr);
 	len = skb ? skb->len : 0;
 	if (len > CTM_FILEDATA_MAX) {
 		why = "of more than 128 KiB";
 	} else if (!skb || skb_copy_bits(skb, 0, ctm_filedata_buf(c), len)) {
 		why = "that cannot be read";
-	} else if (o->kind == CTM_FILE_SOCKET && address_of(skb->sk)) {
+	} else if (o->kind == CTM_FILE_SOCKET && ctm_unix_address(skb->sk)) {
 		/* The skb holds a reference to its sender. */
 		from = find_sock(&ctm_state(c)->files, skb->sk);
 		if (!from || from->kind != CTM_FILE_SOCKET)
@@ -508,10 +458,10 @@ static int set_name(struct sock *sk, const char *name, u32 len)
 	a->name->sun_family = AF_UNIX;
 	memcpy(a->name->sun_path, name, len);
 	mutex_lock(&unix_sk(sk)->bindlock);
-	if (address_of(sk))
+	if (ctm_unix_address(sk))
 		kfree(a);
 	else
-		smp_store_release(&unix_sk(sk)->addr, a);	/* see address_of() */
+		smp_store_release(&unix_sk(sk)->addr, a);	/* see ctm_unix_address() */
 	mutex_unlock(&unix_sk(sk)->bindlock);
 	return 0;
 }
@@ -539,10 +489,10 @@ static int set_sender(struct sock *sk, pid_t nr)
 	mutex_lock(&unix_sk(sk)->iolock);
 	spin_lock(&sk->sk_receive_queue.lock);
 	skb_queue_walk(&sk->sk_receive_queue, skb) {
-		put_pid(parms_of(skb)->pid);
-		parms_of(skb)->pid = get_pid(pid);
-		parms_of(skb)->uid = current_uid();
-		parms_of(skb)->gid = current_gid();
+		put_pid(ctm_unix_parms(skb)->pid);
+		ctm_unix_parms(skb)->pid = get_pid(pid);
+		ctm_unix_parms(skb)->uid = current_uid();
+		ctm_unix_parms(skb)->gid = current_gid();
 	}
 	spin_unlock(&sk->sk_receive_queue.lock);
 	mutex_unlock(&unix_sk(sk)->iolock);
@@ -574,7 +524,9 @@ int ctm_sock_complete(const struct ctm_land_socket *arg)
 		return -EBADF;
 	sk = ctm_rfile_handle(f) ? NULL : ctm_sock_of(f);
 	peer = sk && sk->sk_family == AF_UNIX ? ctm_unix_peer(sk) : NULL;
-	if (peer && arg->name_len <= sizeof(arg->name) && arg->of_peer <= 1)
+	if (arg->flags & CTM_LAND_SOCKET_ROOM)
+		err = sk ? ctm_sock_make_room(sk) : err;
+	else if (peer && arg->name_len <= sizeof(arg->name) && arg->of_peer <= 1)
 		err = complete_end(sk, peer, arg);
 	if (peer)
 		sock_put(peer);

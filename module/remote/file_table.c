@@ -10,6 +10,7 @@
 #include "compat/compat.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
+#include "remote/sock_save.h"
 
 static void hfile_disarm(struct ctm_hfile *hf)
 {
@@ -75,6 +76,8 @@ static void hfile_drop(struct ctm_hfile *hf)
 		ctm_hfile_put(hf);
 	/* parked operations see hf->gone and drop their references */
 	ctm_hfile_unpark(hf);
+	if (hf->rf->p && READ_ONCE(hf->rf->p->sockets_saved) && file_count(hf->file) == 1)
+		ctm_sock_frees_port(hf->file);
 	ctm_hlock_drop(hf);
 	ctm_hfile_unshare(hf);
 	ctm_hfile_put(hf);

@@ -45,6 +45,35 @@ const char *ctm_sock_stays(const struct sock *sk)
 	}
 }
 
+u32 ctm_unix_name(struct sock *sk, char *to)
+{
+	const struct unix_address *a = ctm_unix_address(sk);
+	u32 len;
+
+	if (!a)
+		return 0;
+	len = a->name->sun_path[0] ? strnlen(a->name->sun_path, UNIX_PATH_MAX) :
+	      a->len - offsetof(struct sockaddr_un, sun_path);
+	memcpy(to, a->name->sun_path, len);
+	return len;
+}
+
+const struct sk_buff *ctm_nth_skb(struct sock *sk, unsigned int nr)
+{
+	struct sk_buff *skb;
+
+	skb_queue_walk(&sk->sk_receive_queue, skb)
+		if (!nr--)
+			return skb;
+	return NULL;
+}
+
+u64 ctm_sock_timeout_us(long timeout)
+{
+	return timeout == MAX_SCHEDULE_TIMEOUT ?
+	       0 : min_t(u64, max(jiffies_to_usecs(timeout), 1u), U32_MAX);
+}
+
 static const int options[] = {
 	SO_REUSEADDR, SO_REUSEPORT, SO_KEEPALIVE, SO_BROADCAST, SO_OOBINLINE,
 	SO_SNDBUF, SO_RCVBUF, SO_PRIORITY, SO_RCVLOWAT, SO_LINGER,

@@ -17,6 +17,7 @@
 #include <linux/net.h>
 #include <linux/netlink.h>
 #include <net/af_unix.h>
+#include <net/scm.h>
 #include <net/sock.h>
 
 struct ctm_hop;
@@ -45,6 +46,39 @@ static inline struct sock *ctm_unix_peer(struct sock *sk)
 	unix_state_unlock(sk);
 	return peer;
 }
+
+/* A copy of the kernel's private struct unix_skb_parms. See CTM_LAYOUTS_KNOWN. */
+struct ctm_unix_parms {
+	struct pid *pid;
+	kuid_t uid;
+	kgid_t gid;
+	struct scm_fp_list *fp;
+#ifdef CONFIG_SECURITY_NETWORK
+	u32 secid;
+#endif
+	u32 consumed;
+};
+
+static inline struct ctm_unix_parms *ctm_unix_parms(const struct sk_buff *skb)
+{
+	return (struct ctm_unix_parms *)skb->cb;
+}
+
+/*
+ * ->addr is set once, after ->path. ->path stays valid while the socket is open, and ->addr for as
+ * long as the socket exists.
+ */
+static inline const struct unix_address *ctm_unix_address(struct sock *sk)
+{
+	/* Pairs with the release in bind(), which publishes the complete address. */
+	return smp_load_acquire(&unix_sk(sk)->addr);
+}
+
+/* Copies the name of a unix socket, without a final NUL. Returns its length, 0 for none. */
+u32 ctm_unix_name(struct sock *sk, char *to);
+/* Returns the skb at index @nr of the receive queue, or NULL. The queue's lock is held. */
+const struct sk_buff *ctm_nth_skb(struct sock *sk, unsigned int nr);
+u64 ctm_sock_timeout_us(long timeout);		/* 0 for no timeout */
 
 /* Returns true for the kinds of socket that a remote host can use at home. */
 static inline bool ctm_sock_type_ok(int family, int type, int protocol)

@@ -34,6 +34,7 @@
 #include "process/recall.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
+#include "remote/sock_save.h"
 
 /* Flags that a program may pass. The others are internal to the kernel or need its memory. */
 #define SEND_FLAGS	(MSG_OOB | MSG_DONTROUTE | MSG_EOR | MSG_CONFIRM | MSG_MORE | MSG_NOSIGNAL)
@@ -592,6 +593,33 @@ static s64 do_get(struct ctm_hop *op, struct socket *sock, const struct ctm_hscr
 	return len;
 }
 
+/* ---- checkpoints ---- */
+
+static s64 do_save(struct ctm_hop *op, const struct ctm_hscratch *sc)
+{
+	struct ctm_sock_state *s = (void *)op->data;
+	bool state = op->a == CTM_SOCK_STATE;
+	struct file *f = op->hf->file;
+	int n;
+
+	if (op->a > CTM_SOCK_SENT || op->room < CTM_SOCK_STATE_MAX)
+		return -EINVAL;
+	if (state && (sc->len < CTM_SOCK_SCRATCH || clear_user(sc->buf, CTM_SOCK_SCRATCH)))
+		return -EFAULT;
+	n = ctm_sock_save(f, state && file_count(f) > 1 ? CTM_SOCK_SHARED : op->a, op->b, op->data,
+			  op->room, sc->buf);
+	if (n < 0)
+		return n;
+	WRITE_ONCE(op->rf->p->sockets_saved, true);
+	if (state)
+		s->member = READ_ONCE(op->hf->member);
+	if (state && !s->refusal[0] && rcu_access_pointer(ctm_sock_of(f)->sk_filter))
+		strscpy(s->refusal, "a socket with a filter at its home (migrate it home first)",
+			sizeof(s->refusal));
+	op->out = n;
+	return 0;
+}
+
 /* ---- dispatch ---- */
 
 static bool socket_policy = true;
@@ -651,6 +679,8 @@ enum ctm_hexec ctm_hsock_exec(struct ctm_hop *op, const struct ctm_hscratch *sc)
 		return set_result(op, do_set(op, sock, sc));
 	case CTM_RW_SOCK_GET:
 		return set_result(op, do_get(op, sock, sc));
+	case CTM_RW_SOCK_SAVE:
+		return set_result(op, do_save(op, sc));
 	case CTM_RW_SOCK_ERROR:
 		if (op->a)
 			cmpxchg(&sock->sk->sk_err, (int)op->a, 0);

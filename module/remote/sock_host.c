@@ -41,6 +41,7 @@
 #include "process/recall.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
+#include "remote/sock_save.h"
 
 #define CONTROL_ROOM	1024u	/* bytes of control messages per RECV */
 
@@ -335,6 +336,26 @@ static void sync_options(struct socket *sock)
 bool ctm_rsock_leaves(struct file *f)
 {
 	return ctm_rsock_node(f) && send_changes(sock_from_file(f), false);
+}
+
+int ctm_rsock_save(struct file *f, enum ctm_sock_part part, u32 at, void *buf, u32 room)
+{
+	struct socket *sock = sock_from_file(f);
+	struct ctm_rop *op = new_op(CTM_RW_SOCK_SAVE, sock, 0,
+				    part == CTM_SOCK_STATE ? CTM_SOCK_STATE_MAX : room);
+	s64 ret;
+
+	if (!op)
+		return -ENOMEM;
+	op->w.a = cpu_to_le64(part);
+	op->w.b = cpu_to_le64(at);
+	ret = ctm_rop_call(sock_node(sock->sk)->host, op, false);
+	if (ret >= 0) {
+		ret = op->got;
+		memcpy(buf, op->data, ret);
+	}
+	ctm_rop_put(op);
+	return ret;
 }
 
 /* ---- creation and release ---- */

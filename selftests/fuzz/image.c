@@ -340,6 +340,7 @@ static const char *pty(struct seen *s, const void *data, u32 len)
 static const char *file(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_rec_file *f = data;
+	u64 name = f->path_len - (f->u[4] & CTM_SOCKET_SAVED ? f->handle : 0);
 
 	PROMISED(!s->member);
 	PROMISED(f->id == s->files + 1 && f->id <= CTM_FILES_MAX);
@@ -349,7 +350,9 @@ static const char *file(struct seen *s, const void *data, u32 len)
 	if (f->kind == CTM_FILE_SOCKPAIR)
 		PROMISED(f->path_len <= 108 && (!f->path_len || !f->path[0] || strnlen(f->path, f->path_len) == f->path_len));
 	else if (f->kind == CTM_FILE_SOCKET)
-		PROMISED(f->path_len <= 108 && (!f->path_len || !f->path[0] || is_path(f->path, f->path_len)));
+		PROMISED(name <= 108 && f->path_len - name <= 108 && (!name || !f->path[0] || is_path(f->path, name)));
+	else if (f->kind == CTM_FILE_INET)
+		PROMISED(f->path_len >= 72 && (f->path_len - 72) % 32 == 0 && (f->u[0] == 1 || f->u[0] == 2));
 	else
 		PROMISED(strnlen(f->path, f->path_len) == f->path_len);
 	PROMISED((f->kind != CTM_FILE_PATH && f->kind != CTM_FILE_MAPPED) || is_path(f->path, f->path_len));

@@ -13,7 +13,7 @@ CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 
 # Tests of the tools' code that needs no cluster.
 tool-tests := words inc imagefile imageblocks chunked proxy
-tests := abi call image handoff frame replay wire rwire sim policy signal ttl member place pids precopy spread home
+tests := abi call image handoff frame replay wire rwire sock sim policy signal ttl member place pids precopy spread home
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
 
 call-core := call.o
@@ -26,6 +26,7 @@ ttl-core := ttl.o
 wire-core :=
 member-core := member.o
 rwire-core :=
+sock-core :=
 sim-core := handoff.o image.o
 policy-core := policy.o abi.o
 abi-core := abi.o policy.o

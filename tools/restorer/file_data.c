@@ -121,7 +121,15 @@ void files_data(struct restore *r, const struct ctm_rec_filedata *rec)
 		sock_write(r, f->other, NULL, rec);
 		break;
 	case CTM_FILE_SOCKET:
-		datagram_write(r, rec);
+		sock_listen(r);
+		if (f->waits)
+			sock_write(r, f->fd, NULL, rec);
+		else
+			datagram_write(r, rec);
+		break;
+	case CTM_FILE_INET:
+		sock_listen(r);
+		inet_data(r, f, rec);
 		break;
 	case CTM_FILE_MEMFD:
 		memfd_write(r, f, rec);

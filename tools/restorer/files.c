@@ -33,6 +33,9 @@ struct file_owner {
 struct sock_later {
 	struct sock_later *next;
 	__u32 id, to, shut;
+	bool outside;		/* connect to @name instead */
+	__u32 name_len;
+	const char *name;
 };
 
 /* What only the module can restore about one end of a socket pair, once all members exist. */
@@ -53,7 +56,7 @@ struct proc_fd {
 /* ---- temporary descriptors --------------------------------------------------- */
 
 /* Move @fd to the temporary range. */
-static int temp_move(struct restore *r, long fd)
+int temp_move(struct restore *r, long fd)
 {
 	long to = restore_must(r, SYS(fcntl, fd, F_DUPFD_CLOEXEC, r->temp_fd), "fd: no free descriptor number");
 
@@ -231,7 +234,7 @@ static struct file_obj *obj_peer(struct restore *r, __u32 peer, int a, int b)
 }
 
 /* Record both ends of a new pipe or socket pair.  @end is the index of @f's own. */
-static void ends_make(struct restore *r, struct file_obj *f, const int *fds, int end)
+void ends_make(struct restore *r, struct file_obj *f, const int *fds, int end)
 {
 	f->fd = temp_move(r, fds[end]);
 	f->other = temp_move(r, fds[!end]);
@@ -239,7 +242,7 @@ static void ends_make(struct restore *r, struct file_obj *f, const int *fds, int
 }
 
 /* Take over the spare end that was created together with @first. */
-static void end_claim(struct file_obj *f, struct file_obj *first)
+void end_claim(struct file_obj *f, struct file_obj *first)
 {
 	f->fd = first->other;
 	f->other = first->fd;
@@ -387,14 +390,18 @@ static void timeout_set(struct restore *r, int fd, int option, __u64 us)
 
 static void sock_settings(struct restore *r, const struct file_obj *f, const struct ctm_rec_file *rec, __u32 to)
 {
+	bool outside = rec->kind == CTM_FILE_SOCKET && rec->u[4] & CTM_SOCKET_RESET;
+
 	if (rec->u[1])
 		sndbuf_set(r, f->fd, rec->u[1]);
 	timeout_set(r, f->fd, SO_RCVTIMEO_NEW, rec->u[2]);
 	timeout_set(r, f->fd, SO_SNDTIMEO_NEW, rec->u[3]);
-	if (to || rec->u[4] & CTM_SOCKET_SHUTDOWN) {
+	if (to || outside || rec->u[4] & CTM_SOCKET_SHUTDOWN) {
 		struct sock_later *s = restore_alloc(r, sizeof(*s));
+		__u32 len = outside ? rec->handle : 0;
 
-		*s = (struct sock_later){ r->socks, rec->id, to, rec->u[4] & CTM_SOCKET_SHUTDOWN };
+		*s = (struct sock_later){ r->socks, rec->id, to, rec->u[4] & CTM_SOCKET_SHUTDOWN, outside,
+					  len, restore_keep(r, rec->path + rec->path_len, len) };
 		r->socks = s;
 	}
 }
@@ -448,11 +455,25 @@ static void pair_take(struct restore *r, struct file_obj *f, const struct ctm_re
 	sock_settings(r, f, rec, 0);
 }
 
-static void socket_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
+/* The record is changed, so that the name of an outside peer lies behind its path. */
+static void socket_take(struct restore *r, struct file_obj *f, struct ctm_rec_file *rec)
 {
+	int on = 1;
+
+	if (!(rec->u[4] & CTM_SOCKET_SAVED))
+		rec->handle = 0;
+	if (rec->handle > rec->path_len || rec->handle > CTM_SOCKET_NAME_MAX)
+		restore_fail(r, EBADMSG, "file %u: socket name too long", rec->id);
+	rec->path_len -= rec->handle;
 	f->fd = temp_move(r, unix_socket(r, rec));
 	f->reachable = rec->path_len && (!rec->path[0] || rec->mode);
-	sock_settings(r, f, rec, rec->peer);
+	f->waits = rec->peer && rec->u[0] != SOCK_DGRAM;
+	if (f->waits)
+		sock_wait(r, rec->id, rec->isize, NULL);
+	if (rec->u[4] & CTM_SOCKET_PASSCRED)
+		restore_must(r, SYS(setsockopt, f->fd, SOL_SOCKET, SO_PASSCRED, &on, sizeof(on)),
+			     "unix socket: SO_PASSCRED");
+	sock_settings(r, f, rec, f->waits ? 0 : rec->peer);
 }
 
 int socket_named(struct restore *r, __u64 id)
@@ -464,11 +485,15 @@ int socket_named(struct restore *r, __u64 id)
 
 void files_sockets(struct restore *r)
 {
+	sock_listen(r);
+	inet_finish(r);
 	for (const struct sock_later *s = r->socks; s; s = s->next) {
 		int fd = obj_of(r, s->id)->fd;
 
 		if (s->to)
 			unix_connect(r, fd, socket_named(r, s->to));
+		if (s->outside)
+			unix_connect_outside(r, fd, s->name, s->name_len);
 		if (s->shut)
 			restore_must(r, SYS(shutdown, fd, s->shut - 1), "unix socket: shutdown");
 	}
@@ -824,7 +849,9 @@ void files_take(struct restore *r, const struct ctm_rec_file *rec)
 	else if (rec->kind == CTM_FILE_SOCKPAIR)
 		pair_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_SOCKET)
-		socket_take(r, f, rec);
+		socket_take(r, f, (struct ctm_rec_file *)rec);
+	else if (rec->kind == CTM_FILE_INET)
+		inet_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_MEMFD)
 		memfd_take(r, f, rec);
 	else if (rec->kind == CTM_FILE_SEGMENT)

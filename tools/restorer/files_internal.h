@@ -25,7 +25,8 @@ struct file_obj {
 	__u8 memfd;		/* MEMFD: a real memfd, not an unlinked file */
 	__u8 huge;		/* MEMFD: log2 of the size of its hugetlb pages, or 0 */
 	__u8 set;		/* the credentials that it was opened with */
-	__u8 packets;		/* pipes: packet mode (O_DIRECT) */
+	__u8 packets;		/* pipes: packet mode (O_DIRECT); INET: UDP */
+	__u8 waits;		/* SOCKET: a client that is not accepted yet */
 };
 
 /* Timerfd settings, applied at the end of the restore. */
@@ -47,9 +48,25 @@ struct file_obj *obj_of(struct restore *r, __u32 id);
 const struct ctm_rec_file *proc_rec(const struct restore *r, const struct file_obj *f);
 bool proc_note(struct restore *r, struct file_obj *f, const struct ctm_rec_fd *rec);
 void temp_evict(struct restore *r, int fd);
+int temp_move(struct restore *r, long fd);
+void ends_make(struct restore *r, struct file_obj *f, const int *fds, int end);
+void end_claim(struct file_obj *f, struct file_obj *first);
 int sndbuf_get(struct restore *r, int fd);
 void sndbuf_set(struct restore *r, int fd, int bytes);
 int socket_named(struct restore *r, __u64 id);
+
+struct ctm_rec_inet;
+
+/* Defined in sock.c.  FILE @id is to wait at @position in the queue of its peer. */
+void sock_wait(struct restore *r, __u32 id, __u64 position, const struct ctm_rec_inet *inet);
+void sock_listen(struct restore *r);	/* after the last socket; later calls do nothing */
+
+/* Defined in inet.c. */
+void inet_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec);
+void inet_listen(struct restore *r);
+void inet_connect(struct restore *r, int fd, int listener, const struct ctm_rec_inet *rec);
+void inet_data(struct restore *r, const struct file_obj *f, const struct ctm_rec_filedata *rec);
+void inet_finish(struct restore *r);	/* after all data */
 
 /**
  * view_open() - open a file that home keeps open, on a remote host

@@ -121,6 +121,9 @@ struct restore {
 	struct file_owner *owners;
 	struct pair_end *ends;
 	struct sock_later *socks;
+	struct inet_sock *inets;
+	struct sock_waiting *waiting;	/* clients that are not accepted yet, in order */
+	bool listening;		/* sock_listen() has run */
 	struct lock *locks;
 	struct proc_fd *proc_fds;
 	bool proc_files;	/* some member has a file below /proc/PID open */
@@ -319,6 +322,8 @@ struct unix_name {
 void unix_name_of(struct restore *r, int fd, struct unix_name *name);
 int unix_socket(struct restore *r, const struct ctm_rec_file *rec); /* create, bind, listen */
 void unix_connect(struct restore *r, int fd, int to);
+/* Connect a datagram socket to the @len bytes of @path, or else to a closed socket. */
+void unix_connect_outside(struct restore *r, int fd, const char *path, __u32 len);
 
 /* sock.c */
 int netlink_open(struct restore *r, const struct ctm_rec_file *rec);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Restores netlink sockets, and the filters of all sockets.
+ * Restores netlink sockets, the queues of listeners, and the filters of all sockets.
  */
 #include "files_internal.h"
 #include <asm/socket.h>
@@ -46,6 +46,48 @@ int netlink_open(struct restore *r, const struct ctm_rec_file *rec)
 		restore_must(r, SYS(bind, fd, &name, sizeof(name)), "netlink socket: port %u",
 			     name.nl_pid);
 	return fd;
+}
+
+struct sock_waiting {
+	struct sock_waiting *next;
+	__u32 id;
+	__u64 position;
+	const struct ctm_rec_inet *inet;	/* NULL for a unix socket */
+};
+
+void sock_wait(struct restore *r, __u32 id, __u64 position, const struct ctm_rec_inet *inet)
+{
+	struct sock_waiting **at = &r->waiting, *w = restore_alloc(r, sizeof(*w));
+
+	while (*at && (*at)->position < position)
+		at = &(*at)->next;
+	*w = (struct sock_waiting){ *at, id, position, inet };
+	*at = w;
+}
+
+void sock_listen(struct restore *r)
+{
+	const struct ctm_rec_creds *before = r->creds;
+
+	if (r->listening)
+		return;
+	r->listening = true;
+	inet_listen(r);
+	for (const struct sock_waiting *w = r->waiting; w; w = w->next) {
+		const struct file_obj *f = obj_of(r, w->id);
+		long flags = SYS(fcntl, f->fd, F_GETFL);
+
+		creds_use(r, f->set);
+		SYS(fcntl, f->fd, F_SETFL, flags | O_NONBLOCK);	/* others may fill the queue */
+		if (w->inet)
+			inet_connect(r, f->fd, obj_of(r, f->peer)->fd, w->inet);
+		else
+			unix_connect(r, f->fd, socket_named(r, f->peer));
+		SYS(fcntl, f->fd, F_SETFL, flags);
+	}
+	for (unsigned int set = 0; set < r->nsets; set++)
+		if (r->sets[set] == before)
+			creds_use(r, set);
 }
 
 void sock_filter_take(struct restore *r, const struct ctm_rec_sock_filter *rec)

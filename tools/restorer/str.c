@@ -177,6 +177,10 @@ const char *text_errno(int err)
 	case EOVERFLOW:	return "Value too large for defined data type";
 	case EOPNOTSUPP: return "Operation not supported";
 	case EADDRINUSE: return "Address already in use";
+	case EADDRNOTAVAIL: return "Cannot assign requested address";
+	case EAFNOSUPPORT: return "Address family not supported by protocol";
+	case ENOPROTOOPT: return "Protocol not available";
+	case ENETUNREACH: return "Network is unreachable";
 	case ENETDOWN:	return "Network is down";
 	case ENOBUFS:	return "No buffer space available";
 	case ECONNREFUSED: return "Connection refused";

@@ -74,6 +74,18 @@ static void name_settle(struct restore *r, const struct unix_name *name, __u32 m
 		must(r, SYS(unlink, name->addr.path), name);
 }
 
+/* A temporary directory may be gone, or may have been on another node. */
+static void parents_make(struct unix_name *name)
+{
+	for (char *at = name->addr.path + 1; name->addr.path[0] && *at; at++) {
+		if (*at != '/')
+			continue;
+		*at = 0;
+		SYS(mkdir, name->addr.path, 0700);
+		*at = '/';
+	}
+}
+
 int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
 {
 	int fd = socket_new(r, rec->u[0]);
@@ -82,6 +94,8 @@ int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
 	if (!rec->path_len)
 		return fd;
 	name_from(r, rec, &name);
+	if (rec->u[4] & CTM_SOCKET_SAVED)
+		parents_make(&name);
 	name_take(r, fd, &name, rec->mode);
 	if (rec->size)
 		must(r, SYS(listen, fd, rec->size - 1), &name);
@@ -95,4 +109,18 @@ void unix_connect(struct restore *r, int fd, int to)
 
 	unix_name_of(r, to, &name);
 	must(r, SYS(connect, fd, &name.addr, name.len), &name);
+}
+
+void unix_connect_outside(struct restore *r, int fd, const char *path, __u32 len)
+{
+	struct unix_name name = { .addr.family = AF_UNIX, .len = sizeof(name.addr.family) };
+	int closed;
+
+	memcpy(name.addr.path, path, len);
+	if (len && !SYS(connect, fd, &name.addr, name.len + len))
+		return;
+	closed = socket_new(r, SOCK_DGRAM);
+	restore_must(r, SYS(bind, closed, &name.addr, name.len), "unix socket: any name");
+	unix_connect(r, fd, closed);
+	SYS(close, closed);
 }

@@ -1410,7 +1410,7 @@ struct ctm_land_name {
 /**
  * struct ctm_land_socket - CTM_IOC_LAND_SOCKET: complete one end of a unix socket pair (restorer)
  * @size: sizeof(struct ctm_land_socket)
- * @flags: must be 0
+ * @flags: 0 or CTM_LAND_SOCKET_ROOM
  * @fd: the end
  * @peer_pid: the PID for SO_PEERCRED, or 0 for none
  * @sender_pid: the PID for the credentials of the queued messages, or 0 to leave them alone
@@ -1420,6 +1420,9 @@ struct ctm_land_name {
  *
  * Like the name of an accepted socket, the name is not bound, so nobody can connect to it. An end
  * that has a name keeps it. A PID that is not of the caller's user counts as one that is missing.
+ *
+ * With CTM_LAND_SOCKET_ROOM, @fd is a TCP socket and the other fields are ignored. Its send buffer
+ * gets room for as much as the kernel lets the two ends of any connection hold.
  *
  * The call fails with EBADF, ENOMEM, ESRCH (no such sender) or EINVAL.
  */
@@ -1433,6 +1436,7 @@ struct ctm_land_socket {
 	__u32 name_len;
 	char name[108];
 };
+#define CTM_LAND_SOCKET_ROOM	(1u << 0)
 
 /*
  * The sixth argument of the restorer's System V calls. Without it, a call on an object whose

@@ -184,7 +184,7 @@ test_checkpoint_refuses() {
 	stop || return
 	GPID=$(as n1 "$ctl" run -d -- python3 -c 'import socket, time
 import sys
-s = socket.socket(); s.bind(("127.0.0.1", 0)); s.listen(1)
+s = socket.socket(); s.setsockopt(socket.SOL_SOCKET, 60, 1)  # SO_ZEROCOPY
 open(sys.argv[1], "w").write("ready\n"); time.sleep(600)' "$SHARED/socket.$count") || return
 	says "$SHARED/socket.$count" ready || return
 	as n1 "$ctl" checkpoint "$GPID" "/tmp/no.$count" >"$work/said" 2>&1 && { echo "a socket: done"; return 1; }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "image_info.h"
+#include "saved_sockets.h"
 
 #define COUNT(array)	(sizeof(array) / sizeof((array)[0]))
 
@@ -43,6 +44,7 @@ static const char *kind_text(const struct ctm_rec_file *f)
 		[CTM_FILE_SEGMENT] = "segment",
 		[CTM_FILE_PTM] = "terminal-master", [CTM_FILE_PTS] = "terminal-slave",
 		[CTM_FILE_PIDFD] = "pidfd", [CTM_FILE_INOTIFY] = "inotify", [CTM_FILE_SOCKET] = "socket",
+		[CTM_FILE_INET] = "network",
 	};
 
 	return f->kind < COUNT(texts) && texts[f->kind] ? texts[f->kind] : "unknown";
@@ -53,7 +55,12 @@ static void take_file(struct digest *d, const struct ctm_rec_file *f)
 	struct json_object *object = json_object_new_object();
 	char path[CTM_PATH_MAX];
 
-	copy_text(path, sizeof(path), f->path, f->path_len);
+	if (f->kind == CTM_FILE_INET)
+		saved_socket_text(f, path);
+	else if (f->kind == CTM_FILE_SOCKET && f->u[4] & CTM_SOCKET_SAVED)
+		copy_text(path, sizeof(path), f->path, f->path_len - (uint32_t)f->handle);
+	else
+		copy_text(path, sizeof(path), f->path, f->path_len);
 	json_add_text(object, "kind", kind_text(f));
 	json_add_text(object, "path", path);
 	json_add_number(object, "offset", f->pos);

@@ -25,6 +25,7 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 #include "restore.h"
+#include "saved_sockets.h"
 
 /* Like fail(), but evaluates to RUN_FAILED, since the other statuses belong to the process. */
 #define failed(error, ...)	(fail(error, __VA_ARGS__), RUN_FAILED)
@@ -131,8 +132,13 @@ static int send_records(struct restoring *r)
 		r->reported = sends < 0;
 		if (sends < 0)
 			return sends;
-		if (rec->type == CTM_REC_FILE && !r->streams)
-			redirect_log(r, rec);
+		if (rec->type == CTM_REC_FILE) {
+			struct ctm_rec_file *f = (void *)(rec + 1);
+
+			if (!r->streams)
+				redirect_log(r, rec);
+			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
+		}
 		error = sends ? write_full(r->device, rec, sizeof(*rec) + rec->len) : 0;
 		if (error)
 			return error;

@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# Sockets in checkpoints. The helpers are those of checkpoint.sh, images.sh and batch.sh.
+
+# with_sockets COMMAND...: run COMMAND beside a job that has all kinds of sockets.
+with_sockets() {
+	local script=$top/selftests/vm/guest/saved_sockets.py dir=/tmp/sockets.$count status=0
+
+	OUT=$SHARED/sockets.$count.out STOP=$SHARED/sockets.$count.stop
+	as n1 mkdir "$dir" || return
+	as n1 python3 "$script" outside "$dir" &
+	says "$dir/port" . && GPID=$(as n1 "$ctl" run -d "${run_options[@]}" -- \
+		sh -c 'exec "$@" >>"$0" 2>&1' "$OUT" python3 "$script" job "$dir" "$STOP") &&
+		says "$OUT" '^ready|Error' && "$@" || { status=1; cat "$(here "$OUT")"; }
+	as n1 rm -r "$dir"
+	wait
+	return $status
+}
+
+# verified WORD: see guest/saved_sockets.py
+verified() { echo "$1" >"$(here "$STOP.new")" && mv "$(here "$STOP.new")" "$(here "$STOP")" && stop; }
+
+sockets_run_on() { keep && keep && verified same; }
+
+# sockets_restored NODE WORD
+sockets_restored() {
+	keep && put_down && bring_back "$1" && restore_said 'connection to 127.0.0.1:.* is reset' &&
+		restore_said 'connection through .*/stream is reset' && ! grep 'waiting' "$work/restore" &&
+		{ [ "$2" = restored ] || restore_said 'is not on this node: the socket gets'; } &&
+		verified "$2"
+}
+
+sockets_moved() { move n2 && sockets_restored n1 restored; }
+
+sockets_twice() {
+	keep && as n1 "$ctl" image "$IMAGE" | grep 'network tcp 127.0.0.1:.* -> ' && put_down &&
+		bring_back n1 && move n2 && keep b && put_down && bring_back n1 && verified restored
+}
+
+test_sockets_abroad() {
+	local run_options=(--to n2)
+
+	with_sockets "$@"
+}
+
+# start_python CODE [WRAPPER...]: a job that runs CODE and sleeps. s is the module socket.
+start_python() {
+	OUT=$SHARED/python.$count.$RANDOM
+	GPID=$(as n1 "${@:2}" "$ctl" run -d -- python3 -c "import os, socket as s, sys, time
+$1
+print('ready', file=open(sys.argv[1], 'w'), flush=True); time.sleep(600)" "$OUT") && says "$OUT" ready
+}
+
+# The job has bound port 81 while that was allowed.
+test_sockets_privileged() {
+	local status=0 limit=/proc/sys/net/ipv4/ip_unprivileged_port_start
+
+	on n1 sh -c "echo 80 >$limit" && start_python 'a = s.create_server(("", 81))' && keep || status=1
+	on n1 sh -c "echo 1024 >$limit" && [ $status = 0 ] &&
+		no_checkpoint 'fd 3: a socket on a privileged port' && put_down &&
+		refused n1 'TCP port 81: Permission denied' "$IMAGE"
+}
+
+test_sockets_port_taken() {
+	start_python 'a = s.socket(); a.bind(("", 4711)); a.listen()' && keep &&
+		refused n1 'TCP port 4711: Address already in use' --as-new "$IMAGE" && put_down
+}
+
+# After the checkpoint, the job closes a connection itself. That holds the listener's port.
+test_sockets_time_wait() {
+	start_python 'a = s.socket(); a.bind(("", 4712)); a.listen()
+import signal
+def serve(*_): b = s.create_connection(("127.0.0.1", 4712)); a.accept()[0].close(); os._exit(7)
+signal.signal(signal.SIGUSR1, serve)' && keep && as n1 "$ctl" kill -s USR1 "$GPID" && ends_with_7 &&
+		bring_back n1 && restore_said 'holds TCP port 4712' &&
+		as n1 "$ctl" kill -s USR1 "$GPID" && ends_with_7
+}
+
+test_sockets_relative() {
+	start_python "os.chdir('/tmp'); a = s.socket(s.AF_UNIX); a.bind('relative.$count'); a.listen()" &&
+		keep && put_down && bring_back n1 && as n1 python3 -c "import socket as s
+s.socket(s.AF_UNIX).connect('/tmp/relative.$count')" && put_down
+}
+
+saved_sockets_tests() {
+	add gate,debug "saved sockets: restored" with_sockets sockets_restored n1 restored
+	add debug "saved sockets: the job runs on" with_sockets sockets_run_on
+	add -     "saved sockets: restored on another node" with_sockets sockets_restored n2 elsewhere
+	add -     "saved sockets: of a job that has moved" with_sockets sockets_moved
+	add -     "saved sockets: restored, moved and restored" with_sockets sockets_twice
+	add debug "saved sockets: made abroad, and the job runs on" test_sockets_abroad sockets_run_on
+	add debug "saved sockets: made abroad, restored on another node" \
+		test_sockets_abroad sockets_restored n2 elsewhere
+	add -     "saved sockets: a privileged port" test_sockets_privileged
+	add -     "saved sockets: the port is taken" test_sockets_port_taken
+	add slow  "saved sockets: the port is in TIME_WAIT" test_sockets_time_wait
+	add -     "saved sockets: a relative name" test_sockets_relative
+}
