@@ -30,6 +30,7 @@
 #include "process/recall.h"
 #include "process/route.h"
 #include "process/timeouts.h"
+#include "remote/appends.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/lock_check.h"
@@ -44,6 +45,7 @@
 
 static const struct ctm_rpc_handler *const rpc_tables[] = {
 	ctm_process_rpcs,
+	ctm_appends_rpcs,
 	ctm_remote_rpcs,
 	ctm_lifecycle_rpcs,
 	ctm_migrate_rpcs,
@@ -87,6 +89,7 @@ static const struct part parts[] = {
 	{ "usage",	ctm_usage_selftest,	no_exit },
 	{ "locks",	ctm_locks_selftest,	no_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
+	{ "appends",	ctm_appends_init,	ctm_appends_exit },
 	{ "pids",	ctm_pids_init,		ctm_pids_exit },
 	{ "load",	ctm_load_init,		ctm_load_exit },
 	{ "tick",	ctm_tick_init,		ctm_tick_exit },

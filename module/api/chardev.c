@@ -39,6 +39,7 @@
 #include "process/origin.h"
 #include "process/pids.h"
 #include "process/route.h"
+#include "remote/appends.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
@@ -122,6 +123,7 @@ union arg {
 	struct ctm_checkpoint checkpoint;
 	struct ctm_increment increment;
 	struct ctm_protect protect;
+	struct ctm_appends appends;
 	struct ctm_restore restore;
 	struct ctm_homefs homefs;
 	struct ctm_origin origin;
@@ -474,6 +476,11 @@ static int hold_saved(struct ctm_file *cf, struct ctm_image_file *s)
 	return 0;
 }
 
+static int call_appends(struct ctm_file *cf, void *arg)
+{
+	return ctm_appends_ioctl(arg);
+}
+
 static int call_checkpoint(struct ctm_file *cf, void *arg)
 {
 	int err;
@@ -584,6 +591,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_INCREMENT,	ctm_increment,	result,		call_increment),
 	CALL(CTM_IOC_PROTECT,	ctm_protect,	text,		call_protect),
 	CALL(CTM_IOC_RESTORE,	ctm_restore,	reason,		call_restore),
+	CALL(CTM_IOC_APPENDS,	ctm_appends,	len,		call_appends),
 	CALL(CTM_IOC_ORIGIN,	ctm_origin,	reason,		call_origin),
 	CALL(CTM_IOC_PIDS,	ctm_pids,	flags,		call_pids),
 	CALL(CTM_IOC_ADOPT,	ctm_adopt,	protect_ms,	call_adopt),

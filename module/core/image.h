@@ -11,7 +11,7 @@
  * come in this order ("?" means optional, "*" means any number):
  *
  *   { ROUND, { WINDOW, EARLY }*, SYNC? }* (only in a pre-copy migration),
- *   HEAD, TREE?, CREDS, OTHER_CREDS*,
+ *   HEAD, MARK?, TREE?, CREDS, OTHER_CREDS*,
  *   TASK, RLIMITS, MM, PLATFORM?,
  *   PTY*, { FILE, RIGHTS, FILEDATA, WATCH, SOCK_FILTER, SEMAPHORES }*,
  *   { COMMON, JOIN }*, PAGES*,
@@ -115,6 +115,7 @@ enum ctm_rec_type {
 	CTM_REC_LOCK		= 32,	/* a file lock; after the FDs */
 	/* optional; CTM_SEAL_BYTES that authenticate the USAGE records */
 	CTM_REC_SEAL		= 33,
+	CTM_REC_MARK		= 36,	/* optional; read by "continuumctl restore" */
 	CTM_REC_COMMON		= 40,	/* struct ctm_rec_range: memory that members share */
 	CTM_REC_DROP		= 41,	/* struct ctm_rec_range: common pages that one lacks */
 	CTM_REC_SOCK_FILTER	= 42,	/* a socket's classic BPF filter; after its contents */
@@ -360,6 +361,18 @@ struct ctm_rec_platform {
 		__u16 offset, size;
 	} xstate[CTM_XFEATURES];
 	__u8 vdso[];
+};
+
+/**
+ * struct ctm_rec_mark - MARK: the place of a checkpoint in the journal of CTM_IOC_APPENDS
+ * @mark: its number there, or 0 if the journal could not be kept
+ * @home: the node that has the journal
+ * @suspended: 1 if the process was suspended, so that it has probably not run on
+ */
+struct ctm_rec_mark {
+	__u64 mark;
+	__u32 home;
+	__u32 suspended;
 };
 
 /* In a checkpoint: the handle for standard stream @fd, which the restoring process supplies. */

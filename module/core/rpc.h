@@ -33,6 +33,7 @@ enum ctm_rpc_type {
 	CTM_RPC_EVENT		= 22,	/* host <-> home: deputy events (stop, continue, ...) */
 	CTM_RPC_SET		= 30,	/* lifecycle/property.c */
 	CTM_RPC_TREE		= 31,	/* lifecycle/members.c */
+	CTM_RPC_APPENDS		= 35,	/* remote/appends.c */
 	CTM_RPC_RECOVER		= 40,	/* operator's request: resume a copy that is in limbo */
 	CTM_RPC_HELD		= 41,	/* home -> destination: do you hold a copy? */
 	CTM_RPC_VOID		= 42,	/* home -> host: your copy is no longer valid */
@@ -78,6 +79,19 @@ struct ctm_route {
 	struct ctm_caller by;
 };
 static_assert(sizeof(struct ctm_route) == 24, "wire");
+
+/*
+ * CTM_RPC_APPENDS: the fields are those of struct ctm_appends. A READ returns the serial and the
+ * entries. With an @op of 0, entries of a host follow, and @offset is 1 if it has lost some.
+ */
+struct ctm_appends_call {
+	__u64 gpid;
+	__u64 mark;
+	__u64 offset;
+	__u32 op;
+	__u32 uid;
+};
+static_assert(sizeof(struct ctm_appends_call) == 32, "wire");
 
 /* CTM_RPC_CONSENT: the source asks the home node to allow a migration. */
 struct ctm_consent_call {

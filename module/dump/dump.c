@@ -17,6 +17,7 @@
 #include "process/capsule.h"
 #include "process/clock.h"
 #include "process/freeze.h"
+#include "remote/appends.h"
 #include "signal/deliver.h"
 
 /* How often a possibly transient obstacle is checked, at least 1 ms apart. */
@@ -311,6 +312,17 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 	return ctm_put(c, CTM_REC_HEAD, &h, sizeof(h));
 }
 
+/* The mark comes first, because it changes the flags in the HEAD record. */
+static int put_head_and_mark(struct ctm_dump *c, struct ctm_dump_state *s)
+{
+	struct ctm_rec_mark m = {
+		.mark = ctm_appends_mark(c->p), .home = ctm_home_of(c->p->gpid),
+		.suspended = READ_ONCE(c->p->state) == CTM_STATE_SUSPENDED,
+	};
+
+	return put_head(c, s) ?: ctm_put_spare(c, CTM_REC_MARK, &m, sizeof(m));
+}
+
 static int put_tty(struct ctm_dump *c)
 {
 	return c->tty ? ctm_put(c, CTM_REC_TTY, c->tty, c->tty_len) : 0;
@@ -440,7 +452,7 @@ int ctm_dump_process(struct ctm_dump *c)
 	if (!err)
 		err = ctm_platform_check(c);
 	if (!err)
-		err = put_head(c, s);
+		err = c->checkpoint ? put_head_and_mark(c, s) : put_head(c, s);
 	if (!err)
 		err = c->fork ? put_fork(c) : put_all(c);
 	if (err == -ESRCH && s->tree.n > 1 && !is_ending(c->leader))

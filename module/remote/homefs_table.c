@@ -14,6 +14,7 @@
 #include "compat/compat.h"
 #include "core/image.h"
 #include "process/sysv.h"
+#include "remote/appends.h"
 #include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
 
@@ -22,11 +23,13 @@
  * @p: the process, referenced; NULL if this structure owns @rf
  * @rf: holds the files
  * @user: number of this descriptor; later ones have higher numbers
+ * @appender: the server, which appends for @p
  */
 struct table {
 	struct ctm_process *p;
 	struct ctm_rfiles *rf;
 	u64 user;
+	struct ctm_appender appender;
 };
 
 /* Finds the entry of @f. Otherwise returns NULL and sets *@handle to an unused handle. */
@@ -199,6 +202,9 @@ static int call_table(void *data, struct ctm_homefs *arg)
 	int err;
 
 	arg->state = 0;
+	if (t->p && !READ_ONCE(t->appender.p) &&
+	    (arg->op == CTM_HOMEFS_PUT || arg->op == CTM_HOMEFS_GET))
+		ctm_appender_begin(&t->appender, t->p);
 	if (arg->op == CTM_HOMEFS_PUT)
 		return put_file(t, arg);
 	if (arg->op == CTM_HOMEFS_UNSYNCED)
@@ -240,6 +246,7 @@ static void free_table(struct table *t)
 		ctm_home_drop(t->rf);
 		kfree(t->rf);
 	}
+	ctm_appender_end(&t->appender);
 	ctm_process_put(t->p);
 	kfree(t);
 }

@@ -919,6 +919,89 @@ struct ctm_increment {
 	struct ctm_checkpoint result;
 };
 
+#define CTM_APPEND_SAMPLE	16
+#define CTM_APPENDS_PIECE	(64u << 10)
+#define CTM_APPENDS_MAX		(2u << 20)	/* bytes of one journal; old entries give way */
+
+/**
+ * struct ctm_append - an entry of a journal: a mark, or bytes that a process has appended to a file
+ * @mark: the number of a checkpoint, or 0. A mark has no other field but @epoch.
+ * @ino: the file's inode number
+ * @pos: the offset of the bytes
+ * @len: their number
+ * @last_len: how many of them the last write had. That write may have failed.
+ * @epoch: of the process. An entry with a lower one than a mark belongs before that mark.
+ * @path_len: length of @path
+ * @head_len: length of @head
+ * @tail_len: length of @tail
+ * @created: 1 if the process has created the file
+ * @pad: zero
+ * @head: the first bytes of the first write
+ * @tail: the last bytes of the last write
+ * @path: the file, without a NUL. The next entry begins at a multiple of 8 bytes.
+ */
+struct ctm_append {
+	__u64 mark;
+	__u64 ino;
+	__u64 pos;
+	__u64 len;
+	__u64 last_len;
+	__u32 epoch;
+	__u16 path_len;
+	__u8 head_len;
+	__u8 tail_len;
+	__u32 created;
+	__u32 pad;
+	__u8 head[CTM_APPEND_SAMPLE];
+	__u8 tail[CTM_APPEND_SAMPLE];
+	char path[];
+};
+#define ctm_append_size(a)	(sizeof(*(a)) + (((a)->path_len + 7u) & ~7u))
+
+/**
+ * enum ctm_appends_op - what CTM_IOC_APPENDS does
+ * @CTM_APPENDS_READ: Read all journals that have the mark, from there on. Without a mark, read the
+ *	whole journal of the GPID. It fails with ENOENT if there is none.
+ * @CTM_APPENDS_REWIND: Drop the entries behind the mark. With a GPID, also put the mark into its
+ *	journal, which is created if necessary.
+ */
+enum ctm_appends_op {
+	CTM_APPENDS_READ	= 1,
+	CTM_APPENDS_REWIND	= 2,
+};
+
+/**
+ * struct ctm_appends - CTM_IOC_APPENDS: what processes have appended since their checkpoints
+ * @size: sizeof(struct ctm_appends)
+ * @flags: must be 0
+ * @op: enum ctm_appends_op
+ * @node: the node to ask, or 0 for this one
+ * @gpid: a process, or 0
+ * @mark: from the MARK record of a checkpoint, or 0
+ * @offset: number of bytes that earlier calls have read
+ * @buf: address of CTM_APPENDS_PIECE bytes, which receive whole struct ctm_append entries
+ * @serial: out: a number that changes with the entries
+ * @uid: the owner of the journals; any but the caller's needs CAP_SYS_ADMIN
+ * @len: out: number of bytes in @buf; 0 at the end
+ *
+ * From its first checkpoint on, the home of a process keeps a journal of its writes with O_APPEND.
+ * The journal is in memory, and outlives the process. A user's older journals give way to newer
+ * ones. The call is killable, and waits up to 2 s for another node.
+ */
+struct ctm_appends {
+	__u32 size;
+	__u32 flags;
+	__u32 op;
+	__u32 node;
+	__u64 gpid;
+	__u64 mark;
+	__u64 offset;
+	__u64 buf;
+	__u64 serial;
+	__u32 uid;
+	__u32 len;
+};
+
 /**
  * struct ctm_restore - CTM_IOC_RESTORE: restore a process from an image
  * @size: sizeof(struct ctm_restore)
@@ -1124,6 +1207,7 @@ struct ctm_pids {
  * - CTM_ADOPT_LINGER: its DIST_FORK descendants keep running after it has ended.
  * - CTM_ADOPT_HOMEFS: on a remote host it sees the home node's files; see struct ctm_homefs.
  * - CTM_ADOPT_LOSS: its home may have lost its changes. If it exits, its status is that of SIGBUS.
+ * - CTM_ADOPT_SAVED: it has a checkpoint, so its appends are recorded; see struct ctm_appends.
  *
  * The file becomes the keeper's file; see "Keeper and deputy files" below. Closing it ends the
  * process, with CTM_END_DESTROYED unless the keeper has already reported CTM_EV_EXITED.
@@ -1145,6 +1229,7 @@ struct ctm_adopt {
 #define CTM_ADOPT_PIN		(1u << 1)
 #define CTM_ADOPT_LINGER	(1u << 2)
 #define CTM_ADOPT_HOMEFS	(1u << 4)
+#define CTM_ADOPT_SAVED		(1u << 7)
 #define CTM_ADOPT_LOSS		(1u << 11)
 #define CTM_ADOPT_CPU		(3u << 12)
 #define CTM_ADOPT_CPU_OF(level)	((level) ? ((level) - 1u) << 12 : 0)
@@ -1152,7 +1237,7 @@ struct ctm_adopt {
 #define CTM_ADOPT_PLAIN_XSAVE	(1u << 14)
 #define CTM_ADOPT_FLAGS		(CTM_ADOPT_CPU | CTM_ADOPT_PLAIN_XSAVE | CTM_ADOPT_LOSS | \
 				 CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | \
-				 CTM_ADOPT_HOMEFS)
+				 CTM_ADOPT_SAVED | CTM_ADOPT_HOMEFS)
 
 /**
  * struct ctm_uts_names - the names that uname(2) reports to a process
@@ -2177,6 +2262,7 @@ struct ctm_homefs {
 #define CTM_IOC_PIDS		CTM_IOC(0x58)
 #define CTM_IOC_POINTERS	CTM_IOC(0x5e)
 #define CTM_IOC_HOME		CTM_IOC(0x68)
+#define CTM_IOC_APPENDS		CTM_IOC(0x63)
 #define CTM_IOC_CALL		CTM_IOC(0x69)
 #define CTM_IOC_PROTECT		CTM_IOC(0x6c)
 #define CTM_IOC_INCREMENT	CTM_IOC(0x6d)

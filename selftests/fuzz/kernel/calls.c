@@ -49,6 +49,17 @@ static void call_daemon(int fd, uint64_t gpid)
 	close(stream.fd);
 }
 
+static void call_appends(int fd, uint64_t gpid)
+{
+	struct ctm_appends appends = {
+		.op = 1 + below(2), .node = one_in(2) ? CTM_GPID_NODE(gpid) : 0, .gpid = gpid,
+		.mark = below(3), .offset = one_in(4) ? below(256) : 0, .uid = getuid(),
+		.buf = ADDRESS(pick_buffer(CTM_APPENDS_PIECE)),
+	};
+
+	CALL(fd, CTM_IOC_APPENDS, &appends);
+}
+
 void call_query(int fd, uint64_t gpid)
 {
 	struct ctm_info info = { .gpid = gpid };
@@ -56,9 +67,12 @@ void call_query(int fd, uint64_t gpid)
 	struct ctm_tree tree = { .gpid = gpid, .room = below(8) };
 	struct ctm_explain explain = { .gpid = gpid, .buf_len = one_in(2) ? 4096 : below(64) };
 
-	switch (below(5)) {
+	switch (below(6)) {
 	case 0:
 		CALL(fd, CTM_IOC_INFO, &info);
+		break;
+	case 4:
+		call_appends(fd, gpid);
 		break;
 	case 3:
 		call_daemon(fd, gpid);

@@ -26,15 +26,18 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 #include "restore.h"
+#include "saved_appends.h"
 
 /* The files in the state directory. */
 #define LOCK		"lock"
 #define CHECKPOINT	"checkpoint"
 #define COMMAND		"command"	/* the arguments, each with its NUL */
 #define STOPPED		"stopped"	/* the job has not run since the checkpoint */
+#define APPENDS		"appends"	/* a copy of the journal, in case that is lost with the node */
 
 #define TEMPORARY	CHECKPOINT ".XXXXXX"
 #define MESSAGE_MAX	1024
+#define JOURNAL_MS	200
 
 /* scancel and the time limit also send SIGTERM, but the job is no longer RUNNING then. */
 #define REQUEUE \
@@ -46,7 +49,8 @@ struct batch {
 	uint32_t every_ms;
 	bool keep_output;
 	char **command;
-	char checkpoint[PATH_MAX];
+	char checkpoint[PATH_MAX], journal[PATH_MAX];
+	uint64_t journal_serial;
 	int directory, lock, signals;
 	sigset_t first_mask;
 	pid_t deputy;
@@ -111,7 +115,9 @@ static int lock_state(struct batch *b)
 /* The checkpoint goes first: without it, the other files mean nothing. */
 static void remove_state(const struct batch *b)
 {
-	static const char *const names[] = { CHECKPOINT, STOPPED, COMMAND, LOCK };
+	static const char *const names[] = {
+		CHECKPOINT, STOPPED, APPENDS, APPENDS ".new", COMMAND, LOCK,
+	};
 
 	remove_unfinished(b);
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
@@ -231,7 +237,7 @@ static int start_job(struct batch *b, bool resumes)
 	if (!b->deputy) {
 		gpid_pipe = ends[1];
 		sigprocmask(SIG_SETMASK, &b->first_mask, NULL);
-		_exit(resumes ? restore_batch_job(b->checkpoint, output, on_started) :
+		_exit(resumes ? restore_batch_job(b->checkpoint, b->journal, output, on_started) :
 				run_process(&options, NULL, b->command));
 	}
 	close(ends[1]);
@@ -239,18 +245,6 @@ static int start_job(struct batch *b, bool resumes)
 		b->gpid = 0;
 	close(ends[0]);
 	return DONE;
-}
-
-static void pin_job(const struct batch *b)
-{
-	char gpid[CONTINUUM_GPID_MAX];
-	const char *const argv[] = {
-		"continuumctl", "set", continuum_gpid_print(b->gpid, gpid), "pin", "on", NULL,
-	};
-	int null = open("/dev/null", O_WRONLY | O_CLOEXEC);	/* the job may have ended */
-
-	run_program(b, "/proc/self/exe", argv, null);
-	close(null);
 }
 
 /* Return true if the job has ended, and then set @record. */
@@ -330,6 +324,12 @@ static void handle_signal(struct batch *b)
 		b->deputy = 0;
 }
 
+static void keep_journal(struct batch *b)
+{
+	if (b->gpid)
+		saved_appends_keep(b->gpid, b->journal, &b->journal_serial);
+}
+
 /* The interval counts from the end of a checkpoint, so that a slow one leaves time for work. */
 static void supervise(struct batch *b)
 {
@@ -341,7 +341,10 @@ static void supervise(struct batch *b)
 
 	timerfd_settime(timer, 0, &interval, NULL);
 	while (b->deputy) {
-		if (poll(polls, 2, -1) <= 0)
+		int ready = poll(polls, 2, JOURNAL_MS);
+
+		keep_journal(b);
+		if (ready <= 0)
 			continue;
 		if (polls[0].revents) {
 			handle_signal(b);
@@ -352,6 +355,7 @@ static void supervise(struct batch *b)
 		timerfd_settime(timer, 0, &interval, NULL);
 	}
 	close(timer);
+	keep_journal(b);
 }
 
 static int requeue(const struct batch *b)
@@ -422,6 +426,7 @@ static int parse_batch(int argc, char **argv, struct batch *b)
 		return usage_error("missing --state DIR");
 	if (snprintf(b->checkpoint, PATH_MAX, "%s/" CHECKPOINT, b->state) >= PATH_MAX)
 		return usage_error("the name of the state directory is too long");
+	snprintf(b->journal, PATH_MAX, "%s/" APPENDS, b->state);
 	b->command = argv + optind;
 	return optind < argc ? DONE : usage_error("missing command");
 }
@@ -455,8 +460,6 @@ int command_batch(int argc, char **argv)
 	status = (resumes ? check_checkpoint(&b) : write_command(&b)) ?: start_job(&b, resumes);
 	if (status)
 		return status;
-	if (resumes && b.gpid)
-		pin_job(&b);
 	supervise(&b);
 	return finish(&b);
 }

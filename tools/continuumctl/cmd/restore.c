@@ -25,6 +25,7 @@
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
 #include "restore.h"
+#include "saved_appends.h"
 #include "saved_sockets.h"
 
 /* Like fail(), but evaluates to RUN_FAILED, since the other statuses belong to the process. */
@@ -41,6 +42,7 @@ struct restoring {
 	bool force;
 	enum later_output output;
 	void (*started)(struct deputy *deputy);	/* only for a batch job */
+	const char *journal;		/* likewise: the copy of its journal of appends */
 	const int *streams;		/* only for the restart of a protected job */
 	int error;			/* of the last ioctl */
 	struct saved_files saved;
@@ -132,6 +134,8 @@ static int send_records(struct restoring *r)
 		r->reported = sends < 0;
 		if (sends < 0)
 			return sends;
+		if (rec->type == CTM_REC_HEAD && r->started)
+			((struct ctm_rec_head *)(rec + 1))->flags |= CTM_ADOPT_PIN;
 		if (rec->type == CTM_REC_FILE) {
 			struct ctm_rec_file *f = (void *)(rec + 1);
 
@@ -245,9 +249,12 @@ static int cut_output(struct restoring *r)
 	if (r->as_new && !r->started && r->output == OUTPUT_CUT &&
 	    !continuum_info(r->device, head->gpid, &info) && info.state != CTM_STATE_ENDED) {
 		fprintf(stderr, "continuumctl: the original still runs, so no output is cut back\n");
-		r->output = OUTPUT_KEEP;
+		return saved_files_cut(&r->saved, OUTPUT_KEEP) ? RUN_FAILED : DONE;
 	}
-	return saved_files_cut(&r->saved, r->output) ? RUN_FAILED : DONE;
+	if (saved_files_cut(&r->saved, r->output))
+		return RUN_FAILED;
+	saved_appends_undo(&r->saved, head, r->call.gpid, r->output, r->journal);
+	return DONE;
 }
 
 /* ---- continuumd's part in a detached restore ---- */
@@ -403,12 +410,13 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	return status;
 }
 
-int restore_batch_job(const char *path, enum later_output output,
+int restore_batch_job(const char *path, const char *journal, enum later_output output,
 		      void (*started)(struct deputy *deputy))
 {
 	static struct restoring r = { .device = -1, .log = -1 };
 
 	r.path = path;
+	r.journal = journal;
 	r.output = output;
 	r.started = started;
 	return open_and_restore(&r, false);

@@ -16,7 +16,7 @@
  *
  * Return: the exit status of the process, or RUN_FAILED.
  */
-int restore_batch_job(const char *path, enum later_output output,
+int restore_batch_job(const char *path, const char *journal, enum later_output output,
 		      void (*started)(struct deputy *deputy));
 
 /**

@@ -19,7 +19,6 @@
 #include "lib/text.h"
 #include "saved_files.h"
 
-#define CUT_COPY	"/var/tmp/continuum-cut.XXXXXX"
 #define CUT_COPY_MAX	(16 << 20)	/* for a file that the process writes again anyway */
 #define MEMFD_NAME_MAX	249
 #define PIECE		(128 << 10)	/* the most that a FILEDATA record has */
@@ -39,10 +38,10 @@ static char piece[PIECE];
 /* ---- the rights of the process ---- */
 
 static gid_t own_groups[NGROUPS_MAX];
-static int own_group_count;
+static int own_group_count = -1;	/* while the rights are the caller's */
 
 /* Another file system uid also takes root's capabilities for files away. */
-static int take_rights(const struct ctm_rec_creds *c)
+int saved_files_take_rights(const struct ctm_rec_creds *c)
 {
 	if (geteuid())
 		return 0;
@@ -54,13 +53,14 @@ static int take_rights(const struct ctm_rec_creds *c)
 	return (uid_t)setfsuid((uid_t)-1) == c->fsuid ? 0 : -EPERM;
 }
 
-static void return_rights(void)
+void saved_files_return_rights(void)
 {
-	if (geteuid())
+	if (own_group_count < 0)
 		return;
 	setfsuid(0);
 	setfsgid(getegid());
 	setgroups((size_t)own_group_count, own_groups);
+	own_group_count = -1;
 }
 
 /* Return: a descriptor or -errno. Unless @flags has O_PATH, the file is a regular one. */
@@ -80,13 +80,13 @@ static int open_file(const struct saved_file *f, int flags, struct stat *st)
 static int as_process(int (*work)(struct saved_file *f, enum later_output how),
 		      struct saved_file *f, enum later_output how)
 {
-	int error = take_rights(f->creds);
+	int error = saved_files_take_rights(f->creds);
 
 	if (error)
 		fail(error, "%s: cannot act as its user: %s", f->name, strerror(-error));
 	else
 		error = work(f, how);
-	return_rights();
+	saved_files_return_rights();
 	return error;
 }
 
@@ -194,6 +194,11 @@ int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec)
 		if (!s->creds[s->sets])
 			return no_memory();
 		memcpy(s->creds[s->sets++], body, rec->len);
+		break;
+	case CTM_REC_MARK:
+		s->has_mark = rec->len == sizeof(s->mark);
+		if (s->has_mark)
+			memcpy(&s->mark, body, sizeof(s->mark));
 		break;
 	case CTM_REC_USE_CREDS:
 		s->selected = ((const struct ctm_rec_use_creds *)body)->set;
@@ -379,6 +384,18 @@ void saved_files_forget(struct saved_files *s, uint32_t id)
 		s->file[id - 1]->rec->u[4] = 0;
 }
 
+bool saved_files_writes(const struct saved_files *s, const char *path)
+{
+	for (uint32_t i = 0; i < s->count; i++) {
+		const struct ctm_rec_file *rec = s->file[i] ? s->file[i]->rec : NULL;
+
+		if (rec && rec->kind == CTM_FILE_PATH && rec->oflags & O_ACCMODE &&
+		    !strcmp(rec->path, path))
+			return true;
+	}
+	return false;
+}
+
 static bool appends(const struct saved_file *f)
 {
 	return f->rec->oflags & O_APPEND;
@@ -418,26 +435,30 @@ static int check_size(struct saved_file *f, enum later_output how)
 	return -ESTALE;
 }
 
-/* Copy what follows the saved size to a new file. Others may have written some of it. */
-static int copy_tail(const struct saved_file *f, char *path)
+int saved_files_set_aside(int from, off_t at, char *path)
 {
-	struct stat st;
-	int from = open_file(f, O_RDONLY, &st), to, error = 0;
-	off_t at = (off_t)f->rec->size;
+	int to = mkostemp(path, O_CLOEXEC), error = to < 0 ? -errno : 0;
 	ssize_t got;
 
-	if (from < 0)
-		return from;
-	to = mkostemp(path, O_CLOEXEC);
-	if (to < 0)
-		error = -errno;
 	for (; !error && (got = pread(from, piece, sizeof(piece), at)); at += got)
 		error = got < 0 ? -errno : write_full(to, piece, (size_t)got);
-	close(from);
 	if (to >= 0 && close(to) && !error)
 		error = -errno;
 	if (to >= 0 && error)
 		unlink(path);
+	return error;
+}
+
+/* Copy what follows the saved size to a new file. Others may have written some of it. */
+static int copy_tail(const struct saved_file *f, char *path)
+{
+	struct stat st;
+	int from = open_file(f, O_RDONLY, &st), error;
+
+	if (from < 0)
+		return from;
+	error = saved_files_set_aside(from, (off_t)f->rec->size, path);
+	close(from);
 	return error;
 }
 
@@ -458,7 +479,7 @@ static bool is_standard_error(const struct stat *st)
 
 static int cut_open_file(const struct saved_file *f, int fd, const struct stat *st)
 {
-	char path[] = CUT_COPY;
+	char path[] = SAVED_CUT_COPY;
 	/* The process would overwrite only a part of a message that follows its output. */
 	bool quiet = !appends(f) && is_standard_error(st);
 	int error = appends(f) || (uint64_t)st->st_size - f->rec->size <= CUT_COPY_MAX ?

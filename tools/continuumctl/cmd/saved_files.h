@@ -17,6 +17,8 @@ enum later_output {
 	OUTPUT_OF_OTHERS,	/* the process has not run since, so its logs stay as they are */
 };
 
+#define SAVED_CUT_COPY	"/var/tmp/continuum-cut.XXXXXX"
+
 struct saved_file;
 
 /* Zero it before use. */
@@ -26,6 +28,8 @@ struct saved_files {
 	struct ctm_rec_creds *creds[CTM_CREDS_MAX];
 	uint32_t sets, selected;
 	uint64_t dropped;		/* records that saved_files_edit() has left out */
+	bool has_mark;
+	struct ctm_rec_mark mark;
 };
 
 /* First pass: take note of a valid record, and compare saved contents with their file. */
@@ -43,10 +47,20 @@ void saved_files_forget(struct saved_files *s, uint32_t id);
 /* Refuse a file that has shrunk. If there is none, cut the later output off, as @how says. */
 int saved_files_cut(struct saved_files *s, enum later_output how);
 
+/* Did the process have @path open for writing at the checkpoint? */
+bool saved_files_writes(const struct saved_files *s, const char *path);
+
 /* Also removes a file that was created again but not filled. */
 void saved_files_free(struct saved_files *s);
 
 /* For a new checkpoint: flush what its process has written, so that a crash cannot shorten it. */
 int saved_files_sync(struct image_place *place);
+
+/* If the caller is root, use the file system with the rights of @c, until they are returned. */
+int saved_files_take_rights(const struct ctm_rec_creds *c);
+void saved_files_return_rights(void);
+
+/* Copy the rest of @from, from @at on, to a new file. @path is SAVED_CUT_COPY. It prints nothing. */
+int saved_files_set_aside(int from, off_t at, char *path);
 
 #endif /* CONTINUUMCTL_SAVED_FILES_H */

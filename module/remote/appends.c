@@ -1,0 +1,539 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The journal of what a process has appended to files since its checkpoints (CTM_IOC_APPENDS).
+ *
+ * A checkpoint knows only the files that are open. A restore uses the journal to take back what the
+ * process has appended to others. Only the kernel knows where an append lands: a kprobe sees that
+ * in generic_write_checks(), under the inode's lock. It is armed with the first checkpoint.
+ *
+ * The journal is at home, so that it outlives the host. The view's server appends there, and is
+ * seen there. A host queues the other entries, and sends them at once. A journal that is not whole
+ * loses its marks, so a restore notices.
+ */
+#include <linux/file.h>
+#include <linux/kprobes.h>
+#include <linux/random.h>
+#include <linux/slab.h>
+#include <linux/uaccess.h>
+#include <linux/uio.h>
+
+#include "compat/compat.h"
+#include "remote/appends.h"
+#include "remote/homefs.h"
+
+#define USER_BYTES	(8u << 20)	/* all journals of a user on this node */
+#define MERGE_DEPTH	64		/* entries that are searched for one to extend */
+#define CALL_MS		2000
+#define RETRIES		600		/* a second apart */
+#define BATCH_BYTES	(CTM_RPC_MAX - sizeof(struct ctm_appends_call))
+#define OP_ADD		0		/* only from a host */
+
+struct entry {
+	struct list_head link;
+	struct ctm_append a;
+};
+
+/* With @outgoing it is the queue of a host. */
+struct journal {
+	struct list_head link;
+	u64 gpid;
+	u32 uid;
+	bool outgoing;
+	bool gap;			/* @outgoing: entries have been lost */
+	unsigned int failures;
+	u64 serial;			/* changes with the entries */
+	size_t bytes;
+	struct list_head entries;
+};
+
+/* The lock protects the two lists with all that is on them, and @newest. */
+static DEFINE_SPINLOCK(lock);
+static LIST_HEAD(journals);		/* the one that was changed last comes first */
+static LIST_HEAD(appenders);
+static union {
+	struct ctm_append a;
+	char room[sizeof(struct ctm_append) + PATH_MAX + 8];
+} newest;
+
+static DEFINE_MUTEX(send_lock);		/* keeps the entries in order */
+static bool armed;			/* see ctm_appends_watch() */
+
+static void send_all(struct work_struct *work);
+static DECLARE_DELAYED_WORK(sender, send_all);
+static struct workqueue_struct *wq;
+
+/* ---- journals; the lock is held ---- */
+
+static void drop_entry(struct journal *j, struct entry *e)
+{
+	j->bytes -= ctm_append_size(&e->a);
+	j->serial++;
+	list_del(&e->link);
+	kfree(e);
+}
+
+static void drop_all(struct journal *j)
+{
+	while (!list_empty(&j->entries))
+		drop_entry(j, list_first_entry(&j->entries, struct entry, link));
+	j->gap = true;
+}
+
+static void free_journal(struct journal *j)
+{
+	drop_all(j);
+	list_del(&j->link);
+	kfree(j);
+}
+
+/* Make room for the first journal, at the cost of the older ones of its user. */
+static void enforce_quota(struct journal *first)
+{
+	struct journal *j, *next;
+	size_t bytes = 0;
+
+	list_for_each_entry_safe(j, next, &journals, link) {
+		bytes += j->uid == first->uid ? sizeof(*j) + j->bytes : 0;
+		if (j->uid != first->uid || bytes <= USER_BYTES)
+			continue;
+		if (j->outgoing)
+			drop_all(j);
+		else
+			free_journal(j);
+	}
+}
+
+static struct journal *find_journal(u64 gpid, u32 uid, bool outgoing, bool create)
+{
+	struct journal *j;
+
+	list_for_each_entry(j, &journals, link)
+		if (j->gpid == gpid && j->uid == uid && j->outgoing == outgoing)
+			return j;
+	j = create ? kmalloc(sizeof(*j), GFP_ATOMIC) : NULL;
+	if (!j)
+		return NULL;
+	*j = (struct journal){ .gpid = gpid, .uid = uid, .outgoing = outgoing };
+	INIT_LIST_HEAD(&j->entries);
+	list_add(&j->link, &journals);
+	return j;
+}
+
+/* Extend the last entry of the same file, if @a begins where that ends. */
+static bool merge(struct journal *j, const struct ctm_append *a)
+{
+	unsigned int depth = MERGE_DEPTH;
+	struct entry *e;
+
+	list_for_each_entry_reverse(e, &j->entries, link) {
+		if (e->a.mark || a->mark || !depth--)
+			return false;
+		if (e->a.ino != a->ino || e->a.path_len != a->path_len ||
+		    memcmp(e->a.path, a->path, a->path_len))
+			continue;
+		if (e->a.pos + e->a.len != a->pos || e->a.epoch != a->epoch)
+			return false;
+		e->a.len += a->len;
+		e->a.last_len = a->last_len;
+		e->a.tail_len = a->tail_len;
+		memcpy(e->a.tail, a->tail, sizeof(a->tail));
+		return true;
+	}
+	return false;
+}
+
+static void add_entry(struct journal *j, const struct ctm_append *a)
+{
+	size_t size = ctm_append_size(a);
+	struct entry *e;
+
+	j->serial++;
+	list_move(&j->link, &journals);
+	if (merge(j, a))
+		return;
+	e = kmalloc(offsetof(struct entry, a) + size, GFP_ATOMIC | __GFP_NOWARN);
+	if (!e) {
+		drop_all(j);
+		return;
+	}
+	unsafe_memcpy(&e->a, a, size, "the path follows");
+	list_add_tail(&e->link, &j->entries);
+	j->bytes += size;
+	while (j->bytes > CTM_APPENDS_MAX) {
+		drop_entry(j, list_first_entry(&j->entries, struct entry, link));
+		j->gap = true;
+	}
+	enforce_quota(j);
+}
+
+/* Copy whole entries from @e on, after @skip bytes of them. Returns the number of bytes. */
+static size_t copy_entries(const struct journal *j, const struct entry *e, u64 *skip, void *to,
+			   size_t *room)
+{
+	size_t n = 0, size;
+
+	list_for_each_entry_from(e, &j->entries, link) {
+		size = ctm_append_size(&e->a);
+		if (*skip) {
+			*skip -= min_t(u64, *skip, size);
+			continue;
+		}
+		if (size > *room) {
+			*room = 0;
+			break;
+		}
+		memcpy(to + n, &e->a, size);
+		n += size;
+		*room -= size;
+	}
+	return n;
+}
+
+/* A batch that was sent twice has left its mark twice. */
+static struct entry *find_mark(const struct journal *j, u64 mark)
+{
+	struct entry *e;
+
+	list_for_each_entry_reverse(e, &j->entries, link)
+		if (e->a.mark == mark)
+			return e;
+	return NULL;
+}
+
+/* ---- the probe ---- */
+
+static u8 sample(const struct iov_iter *from, size_t skip, size_t len, u8 *to)
+{
+	struct iov_iter copy = *from;
+
+	iov_iter_advance(&copy, skip);
+	pagefault_disable();
+	len = copy_from_iter(to, len, &copy) == len ? len : 0;
+	pagefault_enable();
+	return len;
+}
+
+static void note_append(const struct ctm_process *p, u32 epoch, struct file *f,
+			const struct iov_iter *from)
+{
+	size_t len = iov_iter_count(from), some = min(len, sizeof(newest.a.head));
+	const struct path *path = file_user_path(f);
+	bool outgoing = !ctm_process_is_home(p);
+	struct ctm_append *a = &newest.a;
+	u32 uid = READ_ONCE(p->uid);
+	struct journal *j;
+	const char *name;
+
+	/* The entry has some of the data, and the owner of the process can read it. */
+	if (uid && from_kuid(&init_user_ns, current_real_cred()->fsuid) != uid)
+		return;
+	j = find_journal(p->gpid, uid, outgoing, outgoing);
+	name = j && !d_unlinked(path->dentry) ? d_path(path, a->path, PATH_MAX) : NULL;
+	if (IS_ERR_OR_NULL(name))
+		return;
+	*a = (struct ctm_append){
+		.ino = d_inode(path->dentry)->i_ino, .pos = i_size_read(file_inode(f)), .len = len,
+		.last_len = len, .epoch = epoch, .path_len = strlen(name),
+		.created = !!(f->f_mode & FMODE_CREATED),
+	};
+	memmove(a->path, name, a->path_len);
+	memset(a->path + a->path_len, 0, 8);
+	a->head_len = sample(from, 0, some, a->head);
+	a->tail_len = sample(from, len - some, some, a->tail);
+	add_entry(j, a);
+	if (outgoing && !j->failures)
+		mod_delayed_work(wq, &sender, 0);
+}
+
+static int on_write(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct kiocb *iocb = (const void *)regs->di;
+	const struct iov_iter *from = (const void *)regs->si;
+	struct file *f = iocb->ki_filp;
+	const struct ctm_appender *a;
+	const struct ctm_process *p;
+
+	if (!(iocb->ki_flags & IOCB_APPEND) || !iov_iter_count(from) || !in_task() ||
+	    !S_ISREG(file_inode(f)->i_mode))
+		return 0;
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	if (p ? READ_ONCE(p->flags) & CTM_ADOPT_SAVED && !ctm_fs_view(file_inode(f)->i_sb) :
+		!list_empty(&appenders)) {
+		spin_lock(&lock);
+		if (p)
+			note_append(p, READ_ONCE(p->epoch), f, from);
+		list_for_each_entry(a, &appenders, link)
+			if (a->tgid == task_tgid(current) && a->errors != file_user_path(f)->dentry)
+				note_append(a->p, U32_MAX, f, from);
+		spin_unlock(&lock);
+	}
+	rcu_read_unlock();
+	return 0;
+}
+NOKPROBE_SYMBOL(on_write);
+
+static struct kprobe probe = { .symbol_name = "generic_write_checks", .pre_handler = on_write };
+
+int ctm_appends_watch(void)
+{
+	static DEFINE_MUTEX(arm_lock);
+	int err = 0;
+
+	mutex_lock(&arm_lock);
+	if (!armed) {
+		probe.addr = NULL;
+		err = register_kprobe(&probe);
+		armed = !err;
+	}
+	mutex_unlock(&arm_lock);
+	return err;
+}
+
+void ctm_appender_begin(struct ctm_appender *a, struct ctm_process *p)
+{
+	struct file *errors = fget(2);
+
+	spin_lock(&lock);
+	if (!a->p) {
+		a->p = p;
+		a->tgid = get_pid(task_tgid(current));
+		a->errors = errors ? errors->f_path.dentry : NULL;
+		list_add(&a->link, &appenders);
+	}
+	spin_unlock(&lock);
+	if (errors)
+		fput(errors);
+}
+
+void ctm_appender_end(struct ctm_appender *a)
+{
+	if (!a->p)
+		return;
+	spin_lock(&lock);
+	list_del(&a->link);
+	spin_unlock(&lock);
+	put_pid(a->tgid);
+}
+
+/* ---- from the host to the home ---- */
+
+/* Move the first entries of @j into @call. Returns their size. */
+static size_t take_batch(struct journal *j, struct ctm_appends_call *call)
+{
+	size_t n, left, room = BATCH_BYTES;
+	u64 skip = 0;
+
+	*call = (struct ctm_appends_call){ .op = OP_ADD, .uid = j->uid, .gpid = j->gpid,
+					   .offset = j->gap };
+	n = copy_entries(j, list_first_entry(&j->entries, struct entry, link), &skip, call + 1,
+			 &room);
+	for (left = j->bytes - n; j->bytes > left; )
+		drop_entry(j, list_first_entry(&j->entries, struct entry, link));
+	j->gap = false;
+	return n;
+}
+
+/* Send the queue of one process. An entry that may not have arrived leaves a gap. */
+static int send_queue(u64 gpid, u32 uid)
+{
+	struct ctm_appends_call *call = kvmalloc(CTM_RPC_MAX, GFP_KERNEL);
+	unsigned int batches = CTM_APPENDS_MAX / BATCH_BYTES + 2;
+	struct journal *j;
+	int err = call ? 0 : -ENOMEM;
+	size_t n = 0;
+
+	mutex_lock(&send_lock);
+	spin_lock(&lock);
+	j = find_journal(gpid, uid, true, false);	/* only this function frees it */
+	while (j && !err && (j->bytes || j->gap) && batches--) {
+		n = take_batch(j, call);
+		spin_unlock(&lock);
+		err = ctm_rpc(ctm_home_of(gpid), CTM_RPC_APPENDS, call, sizeof(*call) + n, NULL,
+			      NULL, CALL_MS);
+		spin_lock(&lock);
+		j->gap |= err;
+		j->failures = err ? j->failures + 1 : 0;
+	}
+	if (j && ((!j->bytes && !j->gap) || j->failures > RETRIES))
+		free_journal(j);
+	else if (j)
+		list_move(&j->link, &journals);
+	spin_unlock(&lock);
+	mutex_unlock(&send_lock);
+	kvfree(call);
+	return err;
+}
+
+static void send_all(struct work_struct *work)
+{
+	const struct journal *j;
+	u64 gpid = 0;
+	u32 uid = 0;
+
+	spin_lock(&lock);
+	list_for_each_entry(j, &journals, link)
+		if (j->outgoing) {	/* the last one has waited longest */
+			gpid = j->gpid;
+			uid = j->uid;
+		}
+	spin_unlock(&lock);
+	if (gpid)
+		queue_delayed_work(wq, &sender, send_queue(gpid, uid) ? HZ : 0);
+}
+
+u64 ctm_appends_mark(struct ctm_process *p)
+{
+	struct ctm_append mark = { .mark = get_random_u64() | 1, .epoch = READ_ONCE(p->epoch) };
+	bool outgoing = !ctm_process_is_home(p);
+	u32 uid = READ_ONCE(p->uid);
+	struct journal *j;
+
+	if (ctm_appends_watch())
+		return 0;
+	spin_lock(&p->lock);
+	p->flags |= CTM_ADOPT_SAVED;
+	spin_unlock(&p->lock);
+	spin_lock(&lock);
+	j = find_journal(p->gpid, uid, outgoing, true);
+	if (j)
+		add_entry(j, &mark);
+	spin_unlock(&lock);
+	if (!outgoing || !send_queue(p->gpid, uid))
+		return j ? mark.mark : 0;
+	queue_delayed_work(wq, &sender, HZ);
+	return 0;
+}
+
+/* ---- requests ---- */
+
+static int add_batch(const struct ctm_appends_call *call, size_t len)
+{
+	const struct ctm_append *a = (const void *)(call + 1);
+	struct journal *j = find_journal(call->gpid, call->uid, false, false);
+
+	if (j && call->offset)
+		drop_all(j);
+	for (; len; len -= ctm_append_size(a), a = (const void *)a + ctm_append_size(a)) {
+		if (len < sizeof(*a) || a->path_len >= PATH_MAX || len < ctm_append_size(a))
+			return -EBADMSG;
+		j = j ?: find_journal(call->gpid, call->uid, false, a->mark);
+		if (j)
+			add_entry(j, a);
+	}
+	return 0;
+}
+
+static int read_journals(const struct ctm_appends_call *call, u64 *serial, size_t *len)
+{
+	size_t n = 0, room = CTM_RPC_MAX - sizeof(*serial);
+	u64 skip = call->offset;
+	const struct journal *j;
+	const struct entry *e;
+	int err = -ENOENT;
+
+	*serial = 0;
+	list_for_each_entry(j, &journals, link) {
+		if (j->outgoing || j->uid != call->uid || (!call->mark && j->gpid != call->gpid))
+			continue;
+		e = call->mark ? find_mark(j, call->mark) :
+				 list_first_entry(&j->entries, struct entry, link);
+		if (!e)
+			continue;
+		n += copy_entries(j, e, &skip, (void *)(serial + 1) + n, &room);
+		*serial += j->serial;
+		err = 0;
+	}
+	*len = sizeof(*serial) + n;
+	return err;
+}
+
+static int rewind_journals(const struct ctm_appends_call *call)
+{
+	struct ctm_append mark = { .mark = call->mark };
+	struct journal *j;
+	struct entry *e;
+
+	list_for_each_entry(j, &journals, link) {
+		e = !j->outgoing && j->uid == call->uid ? find_mark(j, call->mark) : NULL;
+		while (e && !list_is_last(&e->link, &j->entries))
+			drop_entry(j, list_next_entry(e, link));
+	}
+	if (!call->gpid)
+		return 0;
+	j = find_journal(call->gpid, call->uid, false, true);
+	if (j && !find_mark(j, call->mark))
+		add_entry(j, &mark);
+	return j ? 0 : -ENOMEM;
+}
+
+static int serve_appends(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	const struct ctm_appends_call *call = req;
+	int err;
+
+	*resp_len = 0;
+	if (len < sizeof(*call))
+		return -EBADMSG;
+	err = call->op == CTM_APPENDS_READ ? 0 : ctm_appends_watch();
+	if (err)
+		return err;
+	spin_lock(&lock);
+	if (call->op == OP_ADD)
+		err = add_batch(call, len - sizeof(*call));
+	else if (call->op == CTM_APPENDS_READ)
+		err = read_journals(call, resp, resp_len);
+	else
+		err = call->mark ? rewind_journals(call) : -EINVAL;
+	spin_unlock(&lock);
+	return err;
+}
+
+const struct ctm_rpc_handler ctm_appends_rpcs[] = {
+	{ CTM_RPC_APPENDS, CTM_RPC_ANY_SIZE, serve_appends },
+	{ }
+};
+
+int ctm_appends_ioctl(struct ctm_appends *arg)
+{
+	struct ctm_appends_call call = {
+		.op = arg->op, .uid = arg->uid, .gpid = arg->gpid, .mark = arg->mark,
+		.offset = arg->offset,
+	};
+	size_t len = CTM_RPC_MAX;
+	u64 *serial;
+	int err;
+
+	BUILD_BUG_ON(CTM_APPENDS_PIECE != CTM_RPC_MAX);
+	if (arg->op != CTM_APPENDS_READ && arg->op != CTM_APPENDS_REWIND)
+		return -EINVAL;
+	if (arg->uid != from_kuid(&init_user_ns, current_uid()) && !capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	serial = kvmalloc(len, GFP_KERNEL_ACCOUNT);
+	if (!serial)
+		return -ENOMEM;
+	err = ctm_rpc(arg->node ?: ctm_node_id(), CTM_RPC_APPENDS, &call, sizeof(call), serial,
+		      &len, CALL_MS);
+	arg->len = !err && len >= sizeof(*serial) ? len - sizeof(*serial) : 0;
+	arg->serial = arg->len ? *serial : 0;
+	if (copy_to_user(u64_to_user_ptr(arg->buf), serial + 1, arg->len))
+		err = -EFAULT;
+	kvfree(serial);
+	return err;
+}
+
+int ctm_appends_init(void)
+{
+	wq = alloc_workqueue("ctm-appends", WQ_UNBOUND | WQ_HIGHPRI, 1);
+	return wq ? 0 : -ENOMEM;
+}
+
+void ctm_appends_exit(void)
+{
+	if (armed)
+		unregister_kprobe(&probe);
+	cancel_delayed_work_sync(&sender);
+	destroy_workqueue(wq);
+	while (!list_empty(&journals))
+		free_journal(list_first_entry(&journals, struct journal, link));
+}

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# Files that a job opens for appending after its checkpoint. The helpers are those of batch.sh.
+
+# As $steps, but it opens the file $1 for each line. Step 2 also leaves a file that says it is done.
+appending='echo 1 >>$1; for i in 2 3; do until [ -e "$0.$i" ]; do sleep 0.2; done
+	[ -e $1.done$i ] || { echo >>$1.done$i; echo $i >>$1; }; done; exit 7'
+
+# appended_on disk|shared [NODE]: the job was saved after "1", on NODE, and has appended "2".
+appended_on() {
+	step_dirs && FILE=$DIR/out || return
+	[ "$1" = disk ] || FILE=$STEP.out
+	GPID=$(as n1 "$ctl" run -d -- sh -c "$appending" "$STEP" "$FILE") && has_lines "$FILE" 1 &&
+		{ [ -z "${2:-}" ] || move "$2"; } && keep && allow_step 2 && has_lines "$FILE" '1 2'
+}
+
+# test_appends disk|shared NODE [HOST]: it is restored on NODE, twice.
+test_appends() {
+	appended_on "$1" "${3:-}" && put_down && bring_back "$2" &&
+		restore_said "$FILE is cut back from 4 to 2 bytes" && restore_said 'done2 is removed' &&
+		has_lines "$FILE" '1 2' && put_down && allow_step 3 && bring_back "$2" && ends_with_7 &&
+		has_lines "$FILE" '1 2 3'
+}
+
+test_appends_after_move() {
+	appended_on disk && move n2 && allow_step 3 && ends_with_7 && bring_back n1 && ends_with_7 &&
+		restore_said "$FILE is cut back from 6 to 2 bytes" && has_lines "$FILE" '1 2 3'
+}
+
+test_appends_of_others() {
+	appended_on disk && as n1 sh -c 'echo other >>"$0"' "$FILE" && allow_step 3 && ends_with_7 &&
+		as n1 sh -c 'echo last >>"$0"' "$FILE" && bring_back n1 && ends_with_7 &&
+		restore_said '11 other bytes stay' && has_lines "$FILE" '1 other last 2 3'
+}
+
+test_appends_replaced() {
+	appended_on disk && put_down && as n1 sh -c 'printf "a\nb\n" >"$0"' "$FILE" && allow_step 3 &&
+		bring_back n1 && ends_with_7 && restore_said "$FILE has been changed" &&
+		has_lines "$FILE" 'a b 2 3'
+}
+
+test_appends_kept() {
+	appended_on disk && put_down && as n1 rm "$FILE.done2" && allow_step 3 &&
+		bring_back n1 --keep-output && ends_with_7 && has_lines "$FILE" '1 2 2 3'
+}
+
+test_appends_forgotten() {
+	appended_on shared && put_down && ctl n1 down && goes_up n1 && all_alive && bring_back n1 &&
+		restore_said 'no node knows what the process has appended' && put_down
+}
+
+# begin_appending OPTION...: as begin_batch.
+begin_appending() {
+	as n1 sh -c 'echo $$ >"$0/pid"; exec "$@" 2>>"$0/said"' "$DIR" \
+		"$ctl" batch --state "$DIR/state" "$@" -- sh -c "$appending" "$STEP" "$DIR/out" &
+	RUNNER=$!
+}
+
+running_gpid() { ctl n1 ps | awk '$NF == "sh" { print $1 }'; }
+
+# The job is killed long after its last checkpoint, and then the node forgets the journal.
+test_appends_batch() {
+	step_dirs && begin_appending && has_lines "$DIR/out" 1 && signal_batch USR1 && batch_exits 85 &&
+		allow_step 2 && begin_appending && has_lines "$DIR/out" '1 2' &&
+		as n1 "$ctl" explain "$(running_gpid)" | grep -q pinned &&
+		poll 60 as n1 grep -aqs "$DIR/out[^.]" "$DIR/state/appends" && signal_batch KILL &&
+		batch_exits 137 && left_running && ctl n1 down && goes_up n1 && all_alive && allow_step 3 &&
+		begin_appending && batch_exits 7 && has_lines "$DIR/out" '1 2 3' &&
+		on n1 test ! -e "$DIR/state"
+}
+
+# A job that appends all the time is killed at random points.
+test_appends_busy() {
+	local round
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'i=0; until [ -e "$0.2" ]; do
+		i=$((i + 1)); echo $i >>$1; done; exit 7' "$STEP" "$DIR/out") && says "$DIR/out" '^1$' || return
+	for round in 1 2 3; do keep $round && put_down && bring_back n1 || return; done
+	allow_step 2 && ends_with_7 && on n1 awk '$0 != NR { print NR ": " $0; exit 1 }' "$DIR/out"
+}
+
+appends_tests() {
+	add debug "appends: taken back" test_appends disk n1
+	add debug "appends: of a guest" test_appends disk n1 n2
+	add debug "appends: of a guest to a shared file, restored on another node" test_appends shared n2 n2
+	add -     "appends: after a move" test_appends_after_move
+	add -     "appends: those of other programs stay" test_appends_of_others
+	add -     "appends: a file that was rewritten stays" test_appends_replaced
+	add -     "appends: --keep-output" test_appends_kept
+	add -     "appends: of a busy job" test_appends_busy
+	add -     "appends: the journal is gone" test_appends_forgotten
+	add -     "appends: batch keeps the journal" test_appends_batch
+}

@@ -1,0 +1,352 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Takes back what a process has appended after its checkpoint; see saved_appends.h.
+ *
+ * An entry of the journal counts only if the file still has its first and last bytes. If others
+ * have appended behind the process, their bytes move down. A lease keeps them away meanwhile.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+
+#include "continuumctl/util/ctl.h"
+#include "continuumctl/util/output.h"
+#include "lib/text.h"
+#include "saved_appends.h"
+
+#define JOURNAL_ROOM	(16 * CTM_APPENDS_MAX)
+
+struct journal {
+	char *bytes;			/* JOURNAL_ROOM of them */
+	size_t length;
+	uint64_t serial;
+};
+
+/* The entries of one file, in the order of their positions. */
+struct appended {
+	struct ctm_append **entry;
+	size_t count;
+	char path[PATH_MAX], name[PATH_MAX];
+	int fd;
+	struct statx st;
+	int64_t made_ns;		/* of the checkpoint */
+};
+
+/* ---- the journal ---- */
+
+/* Add what @call selects to @j. Return: 0 or -errno */
+static int fetch(struct journal *j, struct ctm_appends call)
+{
+	int device = continuum_open(), error = 0;
+	size_t start = j->length;
+
+	call.size = sizeof(call);
+	call.op = CTM_APPENDS_READ;
+	do {
+		call.offset = j->length - start;
+		call.buf = (uintptr_t)(j->bytes + j->length);
+		if (j->length + CTM_APPENDS_PIECE > JOURNAL_ROOM)
+			error = -EFBIG;
+		else if (ioctl(device, CTM_IOC_APPENDS, &call))
+			error = -errno;
+		else if (!call.offset && call.serial == j->serial && !call.mark)
+			error = -EALREADY;
+		else if (!call.offset)
+			j->serial = call.serial;
+		j->length = error ? start : j->length + call.len;
+	} while (!error && call.len);
+	close(device);
+	return error;
+}
+
+static void rewind_to(uint64_t mark, uint32_t uid, uint32_t node, uint64_t gpid)
+{
+	struct ctm_appends call = {
+		.size = sizeof(call), .op = CTM_APPENDS_REWIND, .node = node, .uid = uid,
+		.gpid = gpid, .mark = mark,
+	};
+	int device = continuum_open();
+
+	ioctl(device, CTM_IOC_APPENDS, &call);
+	close(device);
+}
+
+void saved_appends_keep(uint64_t gpid, const char *path, uint64_t *serial)
+{
+	struct journal j = { .bytes = malloc(JOURNAL_ROOM), .serial = *serial };
+	char temporary[PATH_MAX + 8];
+	int fd = -1;
+
+	snprintf(temporary, sizeof(temporary), "%s.new", path);
+	if (j.bytes && !fetch(&j, (struct ctm_appends){ .uid = getuid(), .gpid = gpid }))
+		fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd >= 0 && !write_full(fd, j.bytes, j.length) && !fsync(fd) && !rename(temporary, path))
+		*serial = j.serial;
+	if (fd >= 0)
+		close(fd);
+	free(j.bytes);
+}
+
+static void load_copy(struct journal *j, const char *path)
+{
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	struct stat st;
+	ssize_t got = fd < 0 || fstat(fd, &st) || st.st_uid != geteuid() ? 0 :
+		      read_full(fd, j->bytes, JOURNAL_ROOM);
+
+	j->length = got < 0 ? 0 : (size_t)got;
+	if (fd >= 0)
+		close(fd);
+}
+
+/* Collect the entries behind @mark. Return their number, or -1 if @j lacks the mark. */
+static ssize_t select_entries(const struct journal *j, uint64_t mark, struct ctm_append **to)
+{
+	struct ctm_append *a;
+	uint32_t epoch = 0;
+	ssize_t count = -1;
+
+	for (size_t at = 0; j->length - at >= sizeof(*a); at += ctm_append_size(a)) {
+		a = (void *)(j->bytes + at);
+		if (a->path_len >= PATH_MAX || j->length - at < ctm_append_size(a) ||
+		    a->head_len > sizeof(a->head) || a->tail_len > sizeof(a->tail) ||
+		    (a->pos | a->len) >> 62 || a->last_len > a->len || a->tail_len > a->len)
+			return -1;
+		if (a->mark == mark) {
+			count = count < 0 ? 0 : count;
+			epoch = a->epoch;
+		} else if (!a->mark && count >= 0 && a->epoch >= epoch) {
+			to[count++] = a;	/* a former host may have reported late */
+		}
+	}
+	return count;
+}
+
+static int compare_paths(const struct ctm_append *a, const struct ctm_append *b)
+{
+	return a->path_len != b->path_len ? a->path_len - b->path_len :
+					    memcmp(a->path, b->path, a->path_len);
+}
+
+static int compare_entries(const void *one, const void *other)
+{
+	const struct ctm_append *a = *(struct ctm_append *const *)one;
+	const struct ctm_append *b = *(struct ctm_append *const *)other;
+
+	return compare_paths(a, b) ?: (a->pos > b->pos) - (a->pos < b->pos);
+}
+
+/* ---- one file ---- */
+
+static void say_left(const struct appended *f, const char *why)
+{
+	fprintf(stderr,
+		"continuumctl: %s: what the process has appended since the checkpoint stays, and may be repeated: %s\n",
+		f->name, why);
+}
+
+static bool has_bytes(int fd, uint64_t at, const uint8_t *bytes, size_t length)
+{
+	uint8_t now[CTM_APPEND_SAMPLE];
+
+	return pread(fd, now, length, (off_t)at) == (ssize_t)length && !memcmp(now, bytes, length);
+}
+
+/* Return how many bytes of @a the file has. The last write may have been cut short by a kill. */
+static uint64_t length_in_file(const struct appended *f, const struct ctm_append *a)
+{
+	uint64_t room = f->st.stx_size - a->pos, before = a->len - a->last_len;
+
+	if (a->ino != f->st.stx_ino || !has_bytes(f->fd, a->pos, a->head, a->head_len))
+		return 0;
+	if (a->len <= room &&
+	    has_bytes(f->fd, a->pos + a->len - a->tail_len, a->tail, a->tail_len))
+		return a->len;
+	return before < room ? before : room;
+}
+
+/* Reduce the entries to what the file has, without overlaps. Return the sum of their lengths. */
+static uint64_t verify(struct appended *f, bool *changed)
+{
+	uint64_t end = 0, total = 0;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < f->count; i++) {
+		struct ctm_append *a = f->entry[i];
+		uint64_t until = a->pos < f->st.stx_size ? a->pos + length_in_file(f, a) : 0;
+
+		*changed |= a->pos < f->st.stx_size && until == a->pos && until >= end;
+		a->pos = a->pos < end ? end : a->pos;
+		if (until <= a->pos)
+			continue;
+		a->len = until - a->pos;
+		total += a->len;
+		end = until;
+		f->entry[kept++] = a;
+	}
+	f->count = kept;
+	return total;
+}
+
+/* Move down what lies between and behind the entries. Return the new size, or -errno. */
+static off_t close_gaps(const struct appended *f)
+{
+	static char piece[1 << 16];
+	off_t to = (off_t)f->entry[0]->pos;
+
+	for (size_t i = 0; i < f->count; i++) {
+		off_t from = (off_t)(f->entry[i]->pos + f->entry[i]->len);
+		off_t end = i + 1 < f->count ? (off_t)f->entry[i + 1]->pos : INT64_MAX;
+		ssize_t got;
+
+		for (; from < end; from += got, to += got) {
+			size_t want = end - from < (off_t)sizeof(piece) ? (size_t)(end - from) :
+									  sizeof(piece);
+
+			errno = ENOSPC;		/* for a short write */
+			got = pread(f->fd, piece, want, from);
+			if (got < 0 || pwrite(f->fd, piece, (size_t)got, to) != got)
+				return -errno;
+			if (!got)
+				break;
+		}
+	}
+	return to;
+}
+
+/* An empty file would tell the process that it has been here before. */
+static bool was_created(const struct appended *f)
+{
+	const struct statx_timestamp *born = &f->st.stx_btime;
+
+	return f->entry[0]->created ||
+	       (f->st.stx_mask & STATX_BTIME && born->tv_sec * 1000000000 + born->tv_nsec > f->made_ns);
+}
+
+static void remove_entries(const struct appended *f, uint64_t total, bool alone)
+{
+	uint64_t first = f->entry[0]->pos, others = f->st.stx_size - first - total;
+	char copy[] = SAVED_CUT_COPY;
+	off_t size = (off_t)first;
+
+	if (others && !alone) {
+		say_left(f, "another program appends to it too, and has it open");
+		return;
+	}
+	if (others)
+		size = saved_files_set_aside(f->fd, size, copy) ?: close_gaps(f);
+	if (size < 0 || ftruncate(f->fd, size))
+		say_left(f, strerror(size < 0 ? (int)-size : errno));
+	else if (others)
+		fprintf(stderr,
+			"continuumctl: %s loses the %" PRIu64 " bytes that the process has appended since the checkpoint; %" PRIu64 " other bytes stay, and its old end is in %s\n",
+			f->name, total, others, copy);
+	else if (!size && was_created(f) && !unlink(f->path))
+		fprintf(stderr,
+			"continuumctl: %s is removed: the process has made it since the checkpoint\n",
+			f->name);
+	else
+		fprintf(stderr,
+			"continuumctl: %s is cut back from %llu to %" PRIu64 " bytes, which takes back what the process has appended since the checkpoint\n",
+			f->name, f->st.stx_size, first);
+}
+
+static void undo_file(struct appended *f)
+{
+	bool changed = false, alone;
+	uint64_t total;
+
+	f->fd = open(f->path, O_RDWR | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
+	if (f->fd < 0) {
+		if (errno != ENOENT)
+			say_left(f, strerror(errno));
+		else if (f->entry[0]->pos)
+			fprintf(stderr, "continuumctl: %s, to which the process appends, is gone\n",
+				f->name);
+		return;
+	}
+	alone = !fcntl(f->fd, F_SETLEASE, F_WRLCK);
+	if (!statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS | STATX_BTIME,
+		   &f->st) && S_ISREG(f->st.stx_mode)) {
+		total = verify(f, &changed);
+		if (total)
+			remove_entries(f, total, alone);
+		if (changed)
+			fprintf(stderr,
+				"continuumctl: %s has been changed since the process appended to it; that is not undone\n",
+				f->name);
+	}
+	close(f->fd);
+}
+
+static void undo_all(const struct saved_files *s, struct ctm_append **entry, size_t count,
+		     int64_t made_ns)
+{
+	void (*before)(int) = signal(SIGIO, SIG_IGN);	/* somebody waits for a lease */
+	static struct appended f;
+
+	qsort(entry, count, sizeof(*entry), compare_entries);
+	for (size_t i = 0, n; i < count; i += n) {
+		for (n = 1; i + n < count && !compare_paths(entry[i], entry[i + n]); n++)
+			;
+		f = (struct appended){ .entry = entry + i, .count = n, .made_ns = made_ns };
+		memcpy(f.path, entry[i]->path, entry[i]->path_len);
+		text_clean(strcpy(f.name, f.path));
+		if (!saved_files_writes(s, f.path))
+			undo_file(&f);
+	}
+	signal(SIGIO, before);
+}
+
+/* Return false if no journal has the mark. */
+static bool undo(const struct saved_files *s, const struct image_head *head, uint32_t old_home,
+		 const char *copy)
+{
+	struct ctm_append **entry = calloc(JOURNAL_ROOM / sizeof(**entry), sizeof(*entry));
+	struct ctm_appends call = { .uid = head->uid, .mark = s->mark.mark };
+	struct journal j = { .bytes = malloc(JOURNAL_ROOM) };
+	ssize_t count = -1;
+
+	if (entry && j.bytes && call.mark) {
+		if (copy)		/* first, because only it has entries before the mark */
+			load_copy(&j, copy);
+		fetch(&j, call);
+		call.node = old_home;
+		if (old_home)
+			fetch(&j, call);
+		count = select_entries(&j, call.mark, entry);
+	}
+	if (count > 0 && saved_files_take_rights(s->creds[0]))
+		count = -1;
+	if (count > 0)
+		undo_all(s, entry, (size_t)count, head->made_ns);
+	saved_files_return_rights();
+	free(j.bytes);
+	free(entry);
+	return count >= 0;
+}
+
+void saved_appends_undo(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
+			enum later_output how, const char *copy)
+{
+	uint32_t old_home = s->mark.home == CTM_GPID_NODE(gpid) ? 0 : s->mark.home;
+
+	if (!s->has_mark)
+		return;
+	if (how == OUTPUT_CUT && !undo(s, head, old_home, copy) && !s->mark.suspended)
+		fprintf(stderr,
+			"continuumctl: no node knows what the process has appended since the checkpoint; files that were not open then may get that twice\n");
+	if (copy)
+		unlink(copy);
+	if (!s->mark.mark)
+		return;
+	if (old_home)
+		rewind_to(s->mark.mark, head->uid, old_home, 0);
+	rewind_to(s->mark.mark, head->uid, 0, gpid);
+}
