@@ -55,11 +55,9 @@
 #define SLOW_MS			15000	/* a slower migration logs the time of each phase */
 #define HANDED_TRIES		60	/* tries to reach the home node, a second apart */
 #define LATE_MAX		2048u	/* limit on signals that arrive too late for the COMMIT */
-#define LATE_MS			CTM_SIG_LIFE_MAX_MS	/* time to forward all of them */
 #define LOCK_MS			20000	/* wait for a checkpoint or fork of the process */
 #define STALL_MS		30000	/* without a sign of life from the attempt's thread */
 #define DUMP_TRIES		4	/* after the rounds of one pre-copy */
-#define REAP_MS			10000	/* wait for the old copy to be reaped */
 
 static struct workqueue_struct *workers;
 
@@ -285,9 +283,7 @@ static void receive_abort(struct ctm_mig_src *j, int err)
 			kvfree(f);
 		}
 	}
-	if (!j->why[0])
-		snprintf(j->why, sizeof(j->why), "the connection to %s broke: %s",
-			 j->target.name, ctm_error_string(err));
+	ctm_source_broke(j, err);
 	source_event(j, CTM_HO_EV_ABORT, -err);	/* same connection, so the same attempt */
 }
 
@@ -789,9 +785,8 @@ static void source_handle_frame(struct ctm_mig_src *j, const struct ctm_ho_frame
 
 static void lose_connection(struct ctm_mig_src *j, int err)
 {
-	if (!j->why[0] && j->m.state < CTM_HO_SRC_COMMITTED)
-		snprintf(j->why, sizeof(j->why), "the connection to %s broke: %s",
-			 j->target.name, ctm_error_string(err));
+	if (j->m.state < CTM_HO_SRC_COMMITTED)
+		ctm_source_broke(j, err);
 	ctm_conn_close(j->conn);
 	j->conn = NULL;
 	source_event(j, CTM_HO_EV_CONN_LOST, -err);
@@ -923,71 +918,6 @@ static void source_loop(struct ctm_mig_src *j)
 	}
 }
 
-/* ---- forwarding signals that reached the old copy after the COMMIT ---- */
-
-/* Wait until the old copy is reaped. From then on, senders of signals get ESRCH. */
-static void await_reaped(struct ctm_mig_src *j)
-{
-	ktime_t deadline = ktime_add_ms(ktime_get(), REAP_MS);
-
-	while (!ctm_sigwatch_over(&j->after) && ktime_before(ktime_get(), deadline))
-		msleep(1);
-}
-
-/* -ESRCH means that the process has ended. After other errors, delivery is uncertain. */
-static int forward_signal(struct ctm_mig_src *j, const struct ctm_rec_pending *r, ktime_t deadline)
-{
-	s64 left;
-	int err;
-
-	do {
-		left = ktime_ms_delta(deadline, ktime_get());
-		err = left > 0 ? ctm_signals_forward(j->p->gpid, r, left) : -ETIMEDOUT;
-		if (err == -EAGAIN)	/* too many signals are in flight */
-			msleep(20);
-	} while (err == -EAGAIN);
-	if (!err)
-		ctm_count(CTM_CNT_SIGNALS_LATE);
-	return err;
-}
-
-static void forward_late(struct work_struct *work)
-{
-	struct ctm_mig_src *j = container_of(work, struct ctm_mig_src, late_work);
-	ktime_t deadline = ktime_add_ms(ktime_get(), REAP_MS + LATE_MS);
-	struct ctm_sigwatch *w = &j->after;
-	struct ctm_rec_pending bare;
-	unsigned int i;
-	int sig, err = 0;
-
-	await_reaped(j);
-	ctm_sigwatch_del(w);
-	for (i = 0; i < w->n && !err; i++)
-		err = forward_signal(j, &w->v[i], deadline);
-	for (sig = 1; sig <= _NSIG && !err; sig++) {
-		if (!sigismember(&w->bare, sig))
-			continue;
-		ctm_pending_fill(&bare, 0, sig, SEND_SIG_PRIV);
-		err = forward_signal(j, &bare, deadline);
-	}
-	if (w->lost || (err && err != -ESRCH))
-		pr_warn("continuum: process %s: its old copy got %u signals, but only %u were forwarded: %s\n",
-			ctm_gpid_string(j->p->gpid), w->n + w->lost, i, ctm_error_string(err));
-	ctm_source_put(j);
-}
-
-/* Use a worker: after a self-migration, the old copy is the caller and has yet to die. */
-static void queue_late_signals(struct ctm_mig_src *j)
-{
-	if (j->m.state == CTM_HO_SRC_RELEASED) {
-		kref_get(&j->ref);
-		INIT_WORK(&j->late_work, forward_late);
-		queue_work(workers, &j->late_work);
-	} else {
-		ctm_sigwatch_del(&j->after);
-	}
-}
-
 /* A process that is too restless for an OFFER in advance gets a second one once it is frozen. */
 static int choose_method(struct ctm_mig_src *j)
 {
@@ -1065,7 +995,7 @@ void ctm_source_run(struct ctm_mig_src *j)
 	if (j->trial)
 		wake_up_all(&p->wait);
 	notify_end(j);
-	queue_late_signals(j);
+	ctm_source_forward_late(j, workers);
 	ctm_tracker_free(j->cap.tracker);
 	if (moved)
 		tell_home_of_host(j);

@@ -132,10 +132,11 @@ static int connect_target(struct ctm_mig_src *j, struct ctm_conn **out)
 	return 0;
 }
 
-static int connection_broke(struct ctm_mig_src *j, int err)
+int ctm_source_broke(struct ctm_mig_src *j, int err)
 {
-	snprintf(j->why, sizeof(j->why), "the connection to %s broke: %s", j->target.name,
-		 ctm_error_string(err));
+	if (!j->why[0])
+		snprintf(j->why, sizeof(j->why), "the connection to %s broke: %s", j->target.name,
+			 ctm_error_string(err));
 	return err;
 }
 
@@ -156,7 +157,7 @@ int ctm_source_offer(struct ctm_mig_src *j, struct ctm_conn **c, enum ctm_ho_fra
 	if (type == CTM_HO_FRAME_OFFER)
 		trace_handoff_phase(&j->m.id, CTM_PHASE_OFFER);
 	err = ctm_ho_send(*c, type, &j->m.id, &o, sizeof(o), j->cap.idents, j->cap.idents_len);
-	return err ? connection_broke(j, err) : 0;
+	return err ? ctm_source_broke(j, err) : 0;
 }
 
 int ctm_source_take_files(struct ctm_mig_src *j, const struct ctm_ho_frame *f)
@@ -194,7 +195,7 @@ int ctm_source_ask_files(struct ctm_mig_src *j)
 	f = ctm_ho_recv(j->side);
 	ctm_source_close_side(j);
 	if (IS_ERR(f))
-		return connection_broke(j, PTR_ERR(f));
+		return ctm_source_broke(j, PTR_ERR(f));
 	err = le16_to_cpu(f->type) == CTM_HO_FRAME_REFUSE ? -ctm_ho_text_get(f, j->why) :
 	      ctm_source_take_files(j, f);
 	kvfree(f);

@@ -214,8 +214,17 @@ bool ctm_source_await_ready(struct ctm_mig_src *j, enum ctm_ho_source_state stat
  */
 int ctm_source_watch(struct ctm_process *p, const struct ctm_caller *by, struct ctm_migrate *out);
 
+/**
+ * ctm_source_forward_late() - pass on the signals that came too late for the COMMIT
+ * @j: the attempt, which has ended
+ * @workers: where the work is queued
+ */
+void ctm_source_forward_late(struct ctm_mig_src *j, struct workqueue_struct *workers);
+
 /* ---- source_files.c: each function returns 0, or a negative errno with j->why set ---- */
 
+/* Return @err, which has ended a connection to the destination. An earlier reason is kept. */
+int ctm_source_broke(struct ctm_mig_src *j, int err);
 /* List the process's files anew, connect if *@c is NULL, and send an OFFER or FILES frame. */
 int ctm_source_offer(struct ctm_mig_src *j, struct ctm_conn **c, enum ctm_ho_frame_type type);
 /* Take the list of files that the destination has from an ACCEPT frame. */
