@@ -364,6 +364,7 @@ static int dump_tasks(struct ctm_mig_src *j)
 	struct task_struct **tasks;
 	int n, err;
 
+	ctm_source_allow(j, 0);
 	if (j->self) {
 		get_task_struct(current);
 		j->cap.tasks = &j->leader;
@@ -433,8 +434,6 @@ static void do_send_image(struct ctm_mig_src *j)
 
 	if (!restorer_is_ready(j, CTM_HO_SRC_SENDING))
 		return;
-	if (!list_empty(&j->leader->children))
-		ctm_conn_set_timeout(j->conn, COPY_MS);
 	err = j->cap.tracker ? dump_after_rounds(j) : dump_tasks(j);
 	if (j->conn)
 		ctm_conn_set_timeout(j->conn, IO_MS);
@@ -795,7 +794,7 @@ static void lose_connection(struct ctm_mig_src *j, int err)
 /* The restorer may still be opening files long after their records have been sent. */
 static bool timer_is_due(const struct ctm_mig_src *j)
 {
-	u64 more = j->m.state == CTM_HO_SRC_WAIT_PREPARED ? j->files * FILE_MS : 0;
+	u64 more = j->m.state == CTM_HO_SRC_WAIT_PREPARED ? j->files_ms : 0;
 
 	return j->m.deadline && ktime_get_ns() >= j->m.deadline + more * NSEC_PER_MSEC;
 }

@@ -20,8 +20,6 @@
 #define FREEZE_MS	10000
 #define HELD_BACK_MAX	CTM_REC_MAX
 #define IO_MS		10000	/* timeout for a peer that stops reading or writing */
-#define COPY_MS		60000	/* a tree's restorer pauses reading to copy common pages */
-#define FILE_MS		50	/* more for each file, which may need round trips */
 
 /**
  * struct ctm_precopy - the rounds of one attempt; see precopy.c
@@ -76,7 +74,7 @@ struct ctm_mig_src {
 	enum ctm_ho_outcome_type told;	/* caches the slow outcome table; todo.lock */
 	struct ctm_conn *conn;
 	struct ctm_conn *side;		/* for FILES frames, or NULL */
-	unsigned int files;		/* FILE records that have been sent */
+	unsigned int files_ms;		/* time that the restorer gets for the dump's files */
 	bool in_image;			/* between BEGIN and END */
 	bool ready;			/* READY has arrived */
 	bool stream_broken;		/* broke inside a record: no frame can follow */
@@ -185,6 +183,13 @@ u64 ctm_source_size(struct ctm_process *p, struct task_struct *leader, u64 rss);
 int ctm_source_explain(struct ctm_explain_ctx *x);
 
 extern const struct ctm_sink ctm_source_sink;	/* for struct ctm_mig_src.sink */
+
+/**
+ * ctm_source_allow() - set the timeouts for a restorer that has to open the files of a dump
+ * @j: the attempt
+ * @files_ms: the time for those files, or 0 at the start of a dump
+ */
+void ctm_source_allow(struct ctm_mig_src *j, unsigned int files_ms);
 
 /**
  * ctm_source_check() - check between two records whether the attempt must stop

@@ -8,6 +8,16 @@
 #include "base/trace.h"
 #include "migrate/source_internal.h"
 
+#define COPY_MS		60000	/* a tree's restorer pauses reading to copy common pages */
+#define FILE_MS		50	/* more for each file, which may need round trips */
+
+void ctm_source_allow(struct ctm_mig_src *j, unsigned int files_ms)
+{
+	j->files_ms = files_ms;
+	ctm_conn_set_timeout(j->conn, files_ms +
+			     (list_empty(&j->leader->children) ? IO_MS : COPY_MS));
+}
+
 int ctm_source_check(struct ctm_mig_src *j)
 {
 	int err = ctm_precopy_check(j);
@@ -73,8 +83,7 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 		trace_handoff_phase(&j->m.id, CTM_PHASE_PAGES);
 	trace_handoff_record(&j->m.id, rec->type, len, true);
 	if (!err && rec->type == CTM_REC_FILE)
-		ctm_conn_set_timeout(j->conn, (list_empty(&j->leader->children) ? IO_MS : COPY_MS) +
-					      ++j->files * FILE_MS);
+		ctm_source_allow(j, j->files_ms + FILE_MS);
 	if (err || (j->holding && hold_back(j, rec, len)))
 		return err;
 	if (j->holding)
