@@ -7,7 +7,6 @@
 #include <asm/errno.h>
 
 #define NS		1000000000ll
-#define NICE_RESTORE	(-20)
 #define KEEPER_DEVICE_PATH	"/proc/self/fd/5"	/* KEEPER_DEVICE_FD */
 
 static void clock_text(char *buf, size_t room, const char *name, __s64 off)

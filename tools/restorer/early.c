@@ -12,7 +12,6 @@
 #include <asm/errno.h>
 
 #define HUGE_BYTES	(2ull << 20)
-#define NICE_RESTORE	(-20)
 #define CLOCK_WAIT_NS	1000000000ll
 
 struct window {

@@ -20,6 +20,8 @@
 #include "sys.h"
 #include <linux/capability.h>
 
+#define NICE_RESTORE	(-20)	/* the priority of a restorer while the process is frozen */
+
 struct file_obj;
 struct area;
 struct attachment;
