@@ -14,6 +14,7 @@
 #include "lifecycle/protect.h"
 #include "lifecycle/record.h"
 #include "net/peers.h"
+#include "process/deadline.h"
 #include "process/format.h"
 #include "process/freeze.h"
 #include "remote/deputy.h"
@@ -202,9 +203,8 @@ bool ctm_process_discard(struct ctm_process *p)
 {
 	bool was;
 
-	atomic_inc(&p->op_waiters);
-	mutex_lock(&p->op_lock);
-	atomic_dec(&p->op_waiters);
+	while (!ctm_op_try(p))
+		schedule_timeout_uninterruptible(1);
 	was = p->here;
 	if (was) {
 		ctm_signals_hold(p);

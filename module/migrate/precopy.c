@@ -68,7 +68,7 @@ int ctm_precopy_check(struct ctm_mig_src *j)
 	renew_leader(j);
 	if (!ctm_node_is_up())
 		return stop_rounds(j, -ENETDOWN, "the node is going down");
-	if (atomic_read(&j->p->op_waiters) || READ_ONCE(j->p->op_wanted))
+	if (READ_ONCE(j->p->op_wanted))
 		return stop_rounds(j, -EAGAIN, "another operation on it came first: try again");
 	if (READ_ONCE(j->p->flags) != j->pre.job_flags)
 		return stop_rounds(j, -EAGAIN, "its settings have changed: try again");

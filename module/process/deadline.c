@@ -76,12 +76,14 @@ void ctm_alarm_clear(struct ctm_alarm *a)
 
 int ctm_op_wait(struct ctm_process *p)
 {
-	int err;
+	ktime_t start = ktime_get();
 
-	atomic_inc(&p->op_waiters);
-	err = mutex_lock_killable(&p->op_lock);
-	atomic_dec(&p->op_waiters);
-	return err;
+	while (!ctm_op_try(p)) {
+		if (fatal_signal_pending(current))
+			return -EINTR;
+		pause_within(start, UINT_MAX);
+	}
+	return 0;
 }
 
 int ctm_mmap_lock(struct mm_struct *mm)

@@ -91,8 +91,7 @@ struct ctm_process {
 	unsigned int freezers;		/* freeze.c, under @op_lock */
 	struct ctm_waits *waits;	/* timeouts.c, under @op_lock; set while frozen */
 	struct mutex op_lock;
-	atomic_t op_waiters;		/* threads that a pre-copy must give way to */
-	bool op_wanted;			/* ctm_op_try() has failed; likewise */
+	bool op_wanted;			/* ctm_op_try() has failed: a pre-copy must give way */
 	struct mutex fork_lock;		/* serialises its forks; taken before @op_lock */
 	u64 cpu_before_ns;		/* CPU time used on earlier hosts */
 	u64 cpu_brought_ns;		/* the part of its tasks' times restored from those */
