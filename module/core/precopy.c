@@ -9,6 +9,7 @@
 #define RATE_SAMPLE	(1ull << 20)	/* a shorter round measures latency, not speed */
 #define SLOWDOWN	8u
 #define SPEED_MIN	1u
+#define SLOWEST_TRIES	4u		/* a moment of running may have lasted too long */
 
 /* Return @a * SECOND_US / @b without overflow, for @a and @b below 2^60. */
 static u64 per_second(u64 a, u64 b)
@@ -40,7 +41,7 @@ static bool may_slow_down(const struct ctm_pc *pc, u64 rest_us)
 {
 	u64 floor_us = pc->expected_us - rest_us;
 
-	return pc->throttle && pc->speed > SPEED_MIN &&
+	return pc->throttle && pc->slowest < SLOWEST_TRIES &&
 	       (floor_us < pc->limit_us || rest_us > floor_us);
 }
 
@@ -59,6 +60,7 @@ enum ctm_pc_step ctm_pc_decide(struct ctm_pc *pc, u64 rest, u64 untracked, u64 f
 			return CTM_PC_ROUND;
 		if (may_slow_down(pc, rest_us)) {
 			pc->speed = pc->speed > SLOWDOWN ? pc->speed / SLOWDOWN : SPEED_MIN;
+			pc->slowest += pc->speed == SPEED_MIN;
 			return CTM_PC_ROUND;
 		}
 	}

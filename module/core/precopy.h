@@ -29,6 +29,7 @@
  * @dirty_rate: bytes per second that changed during the last round; 0 before the second
  * @expected_us: the downtime that a finish at the last decision was expected to take
  * @speed: the share of the time in which the process may run, in thousandths
+ * @slowest: rounds that began at the lowest speed because the previous one had gained too little
  */
 struct ctm_pc {
 	u64 limit_us;
@@ -42,6 +43,7 @@ struct ctm_pc {
 	u64 dirty_rate;
 	u64 expected_us;
 	u32 speed;
+	u32 slowest;
 };
 
 /**
@@ -78,7 +80,8 @@ bool ctm_pc_wanted(const struct ctm_pc *pc, u64 bytes);
  * @frozen_us: how long it has been frozen to find @rest
  *
  * The rounds end when the rest fits into the limit, when a round has gained less than a quarter,
- * or after CTM_PC_ROUNDS_MAX. With @pc->throttle, a small gain first lowers the speed instead.
+ * or after CTM_PC_ROUNDS_MAX. With @pc->throttle, a small gain first lowers the speed instead, and
+ * a few more rounds are tried at the lowest.
  *
  * Return: the step.
  */

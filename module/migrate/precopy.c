@@ -87,29 +87,40 @@ static int freeze(struct ctm_mig_src *j)
  * used instead of cpu.max, because the cpu controller is not enabled for most cgroups, and enabling
  * it would change how the whole node shares its CPUs.
  */
-static int let_run(struct ctm_mig_src *j)
+static int run_briefly(struct ctm_mig_src *j, u64 pause_us)
 {
-	struct ctm_precopy *pre = &j->pre;
-	u32 speed = pre->pc.speed;
-	u64 pause_us, us;
-	ktime_t thawed;
+	u32 speed = j->pre.pc.speed;
+	u64 us = min_t(u64, pause_us, PAUSE_MS * USEC_PER_MSEC) * speed /
+		 (CTM_PC_FULL_SPEED - speed);
+	ktime_t thawed = ktime_get();
 	int err;
 
-	if (!pre->running || speed == CTM_PC_FULL_SPEED)
-		return 0;
-	/* A very short run overshoots. The pause makes up for that, as far as the limit allows. */
-	pause_us = min_t(u64, pre->pc.limit_us / 2, USEC_PER_SEC);
-	pause_us = min(pause_us, max_t(u64, pre->ran_us * (CTM_PC_FULL_SPEED - speed) / speed,
-				       PAUSE_MS * USEC_PER_MSEC));
-	thawed = ktime_get();
-	if (ktime_us_delta(thawed, pre->frozen_at) < pause_us)
-		return 0;
-	us = min_t(u64, pause_us, PAUSE_MS * USEC_PER_MSEC) * speed / (CTM_PC_FULL_SPEED - speed);
 	ctm_thaw(j->p);
 	usleep_range(us, us + us / 8);
 	err = freeze(j);
-	pre->ran_us = ktime_us_delta(ktime_get(), thawed);
+	j->pre.ran_us = ktime_us_delta(ktime_get(), thawed);
 	return err;
+}
+
+/* A very short run overshoots. The pause makes up for that, as far as the limit allows. */
+static u64 pause_us(const struct ctm_precopy *pre)
+{
+	u64 us = pre->ran_us * (CTM_PC_FULL_SPEED - pre->pc.speed) / pre->pc.speed;
+
+	return min3(max_t(u64, us, PAUSE_MS * USEC_PER_MSEC), pre->pc.limit_us / 2,
+		    (u64)USEC_PER_SEC);
+}
+
+static bool is_throttled(const struct ctm_mig_src *j)
+{
+	return j->pre.running && j->pre.pc.speed != CTM_PC_FULL_SPEED && j->p->freezers;
+}
+
+static int let_run(struct ctm_mig_src *j)
+{
+	if (!is_throttled(j) || ktime_us_delta(ktime_get(), j->pre.frozen_at) < pause_us(&j->pre))
+		return 0;
+	return run_briefly(j, pause_us(&j->pre));
 }
 
 /* Wait until the bytes sent so far are within the bandwidth limit. */
@@ -188,7 +199,7 @@ static int sync_destination(struct ctm_mig_src *j)
 	return err;
 }
 
-/* Send one round. The process is frozen on entry, and runs on return. */
+/* Send one round. The process is frozen on entry. It runs on return, unless it is throttled. */
 static int send_round(struct ctm_mig_src *j)
 {
 	struct ctm_precopy *pre = &j->pre;
@@ -208,10 +219,7 @@ static int send_round(struct ctm_mig_src *j)
 	err = ctm_tracker_send(j->cap.tracker, false);
 	if (err >= 0)
 		err = sync_destination(j);
-	pre->running = false;
 	set_user_nice(current, nice);
-	if (j->p->freezers)
-		ctm_thaw(j->p);
 	if (err)
 		return err;
 	bytes = ctm_conn_bytes_sent(j->conn) - pre->sent_before;
@@ -257,6 +265,20 @@ static int renew_files(struct ctm_mig_src *j)
 	       ctm_source_ask_files(j);
 }
 
+/*
+ * A throttled process is frozen already. If it ran freely while the files are renewed, it would
+ * undo the whole round. It runs once more, so that its last pause is not part of the downtime.
+ */
+static int freeze_and_scan(struct ctm_mig_src *j, u64 *rest, u64 *untracked)
+{
+	int err;
+
+	renew_leader(j);
+	err = renew_files(j) ?: is_throttled(j) ? run_briefly(j, pause_us(&j->pre)) : freeze(j);
+	j->pre.running = false;
+	return err ?: ctm_tracker_scan(j->cap.tracker, rest, untracked);
+}
+
 int ctm_precopy_converge(struct ctm_mig_src *j)
 {
 	struct ctm_precopy *pre = &j->pre;
@@ -264,9 +286,7 @@ int ctm_precopy_converge(struct ctm_mig_src *j)
 	int err = pre->finished ? sync_destination(j) : 0;
 
 	while (!err) {
-		renew_leader(j);
-		err = renew_files(j) ?: freeze(j) ?:
-		      ctm_tracker_scan(j->cap.tracker, &rest, &untracked);
+		err = freeze_and_scan(j, &rest, &untracked);
 		if (err)
 			break;
 		switch (ctm_pc_decide(&pre->pc, rest, untracked,
@@ -287,5 +307,6 @@ int ctm_precopy_converge(struct ctm_mig_src *j)
 			ctm_source_close_side(j);	/* the destination has closed it */
 		}
 	}
+	pre->running = false;
 	return err;
 }

@@ -25,7 +25,7 @@
  * struct ctm_precopy - the rounds of one attempt; see precopy.c
  * @pc: the convergence rule
  * @job_flags: the process's flags in the OFFER
- * @running: a round is being sent, and the process is not frozen for good
+ * @running: the process runs, or is throttled; false from each scan until the next round
  * @finished: a last round has been sent; more may follow if the dump had to be given up
  * @ask_frozen: ask the destination about files only once the process is frozen
  * @frozen_at: when the latest freeze began

@@ -56,14 +56,18 @@ static void gains_too_little(void)
 
 static void throttles(void)
 {
-	struct ctm_pc pc = start();
+	struct ctm_pc pc = start(), lucky;
 	u32 speed = pc.speed;
 
 	pc.throttle = true;
 	CHECK(step(&pc, 1000) == CTM_PC_ROUND && pc.speed == speed);
-	while (step(&pc, 1000) == CTM_PC_ROUND && CHECK(pc.speed && pc.speed < speed))
+	while (speed > 1 && CHECK(step(&pc, 1000) == CTM_PC_ROUND && pc.speed && pc.speed < speed))
 		speed = pc.speed;
-	CHECK(pc.speed == 1);
+	lucky = pc;				/* one moment of running overshoots, the next not */
+	CHECK(step(&lucky, 1000) == CTM_PC_ROUND && step(&lucky, 10) == CTM_PC_FINISH);
+	while (step(&pc, 1000) == CTM_PC_ROUND)
+		CHECK(pc.speed == 1);
+	CHECK(pc.rounds < 10);
 
 	pc = start();				/* shared memory alone exceeds the limit */
 	pc.throttle = true;
