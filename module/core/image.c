@@ -746,8 +746,8 @@ static int check_digest(struct ctm_image_state *st, const void *data, u32 len, c
 {
 	const struct ctm_rec_digest *d = data;
 
-	if (!pages_ok(st, d->start, d->end))
-		return reject(why, "digest: not a range of user pages");
+	if (d->end ? !pages_ok(st, d->start, d->end) : d->start > 0x7fffffff)
+		return reject(why, "digest: not a descriptor or a range of user pages");
 	return 0;
 }
 
@@ -769,7 +769,9 @@ static int check_window(struct ctm_image_state *st, const void *data, u32 len, c
 	const struct ctm_rec_window *w = data;
 
 	if ((w->start | w->end | w->at) % CTM_WINDOW_ALIGN || !w->start || w->start >= w->end ||
-	    w->end > CTM_WINDOW_TOP || w->pid > CTM_TID_MAX || w->flags & ~CTM_VMA_NORESERVE)
+	    w->end > CTM_WINDOW_TOP || w->pid > CTM_TID_MAX ||
+	    (w->flags == CTM_WINDOW_SHARED ? len - sizeof(*w) > MEMFD_NAME_MAX :
+					     len != sizeof(*w) || w->flags & ~CTM_VMA_NORESERVE))
 		return reject(why, "window: value out of range");
 	if (st->windows == CTM_WINDOWS_MAX || w->at < CTM_STAGE_START + st->stage_used ||
 	    w->at > CTM_STAGE_END || w->end - w->start > CTM_STAGE_END - w->at)
@@ -1215,7 +1217,7 @@ static const struct {
 	[CTM_REC_USE_CREDS] = { check_use_creds, ST_MM, ST_MM, false, true,
 			       sizeof(struct ctm_rec_use_creds) },
 	[CTM_REC_ROUND]	   = { check_round, 0, 0, false, true, sizeof(struct ctm_rec_round) },
-	[CTM_REC_WINDOW]   = { check_window, 0, 0, false, true, sizeof(struct ctm_rec_window) },
+	[CTM_REC_WINDOW]   = { check_window, 0, 0, false, false, sizeof(struct ctm_rec_window) },
 	[CTM_REC_EARLY]	   = { check_early, 0, 0, false, true, sizeof(struct ctm_rec_early) },
 	[CTM_REC_SYNC]	   = { check_sync, 0, 0, false, true, 0 },
 	[CTM_REC_JOIN]	   = { check_staged, ST_COMMON, ST_MM, false, true,

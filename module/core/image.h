@@ -492,7 +492,7 @@ struct ctm_rec_file {
 	__u32 peer;
 	__u64 pos;
 	__u64 size;
-	__u64 handle;		/* for HOME and PATH */
+	__u64 handle;		/* for HOME and PATH; for MEMFD and SEGMENT, 1 + its window, or 0 */
 	__u64 u[5];
 	__s32 owner;		/* F_SETOWN pid; negative for a process group, 0 for none */
 	__s32 sig;		/* F_SETSIG */
@@ -720,6 +720,8 @@ struct ctm_rec_range {
 #define CTM_WINDOW_ALIGN	(2ull << 20)
 #define CTM_WINDOW_TOP		0x00007fffffe00000ull
 #define CTM_WINDOWS_MAX		4096u
+#define CTM_WINDOW_SHARED	(1u << 31)
+#define CTM_SHARED_BASE		CTM_WINDOW_ALIGN	/* the start of such a window */
 #define CTM_ROUNDS_MAX		128u
 
 /**
@@ -740,11 +742,14 @@ struct ctm_rec_round {
  * @end: the address after the last
  * @at: where @start lies in the stage; after the previous window
  * @pid: the member, or 0 for pages that several members have in common
- * @flags: 0 or CTM_VMA_NORESERVE
+ * @flags: 0, CTM_VMA_NORESERVE or CTM_WINDOW_SHARED
  *
  * The addresses are multiples of CTM_WINDOW_ALIGN. A VMA or COMMON record with CTM_VMA_STAGED moves
  * its part of a window into place. In a tree, a JOIN record announces each such VMA before the
  * members are cloned. A member's own early pages in a common area are copied there by COPY records.
+ *
+ * With CTM_WINDOW_SHARED the window holds shared memory, whose offset 0 lies at @start. The name of
+ * the memfd follows the structure. A MEMFD or SEGMENT record takes the contents over.
  */
 struct ctm_rec_window {
 	__u64 start, end;
@@ -776,10 +781,13 @@ struct ctm_rec_early {
 };
 
 /**
- * struct ctm_rec_digest - DIGEST: what an anonymous area of the current member must contain now
+ * struct ctm_rec_digest - DIGEST: what an area of the current member must contain now
  * @start: first address
  * @end: address after the last page
  * @digest: see ctm_memory_digest()
+ *
+ * If the area is a shared mapping, @digest covers its whole file; see ctm_shmem_digest(). The same
+ * holds if @end is 0, and @start is then a descriptor of that file.
  */
 struct ctm_rec_digest {
 	__u64 start, end;

@@ -77,7 +77,7 @@ bool ctm_pc_wanted(const struct ctm_pc *pc, u64 bytes);
  * @pc: the state; receives the new @pc->speed and the figures for progress reports
  * @rest: bytes that a round would send
  * @untracked: bytes that can only be sent while the process is frozen
- * @frozen_us: how long it has been frozen to find @rest
+ * @frozen_us: how long it has been frozen to find @rest, and must still be for that
  *
  * The rounds end when the rest fits into the limit, when a round has gained less than a quarter,
  * or after CTM_PC_ROUNDS_MAX. With @pc->throttle, a small gain first lowers the speed instead, and

@@ -23,10 +23,12 @@
  * @record: write one record; its header and payload are in one buffer
  * @pages: write the pages that follow a PAGES record. The sink takes its own references if it needs
  * the pages after returning.
+ * @idle: optional; called regularly during a long time without records
  */
 struct ctm_sink {
 	int (*record)(struct ctm_sink *s, const struct ctm_rec *rec, u32 len);
 	int (*pages)(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr);
+	int (*idle)(struct ctm_sink *s);
 };
 
 /* The identity of a file. The OFFER lists them, and ACCEPT has a bit for each that matches. */
@@ -154,6 +156,14 @@ u64 ctm_shared_bytes(struct ctm_process *p, struct task_struct *leader);
  * Return: 0 or a negative errno.
  */
 int ctm_memory_digest(struct mm_struct *mm, u64 start, u64 end, u64 *digest);
+/**
+ * ctm_shmem_digest() - hash the contents of shared memory, like ctm_memory_digest()
+ * @of: a file of that memory, which does not change meanwhile
+ * @digest: receives the hash
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_shmem_digest(struct file *of, u64 *digest);
 /**
  * ctm_dump_process() - write the whole image, from HEAD to END, to c->sink
  * @c: the dump; the process must be frozen unless c->self is set

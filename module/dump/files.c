@@ -237,6 +237,7 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 {
 	struct ctm_rec_file *r = c->buf + sizeof(struct ctm_rec);
 	const char *name = NULL;
+	loff_t staged = 0;
 	bool contents;
 	int err;
 
@@ -289,9 +290,11 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 	}
 	contents = o->segment || (o->kind == CTM_FILE_MEMFD && o->peer == o->id) ||
 		   (o->kind == CTM_FILE_MAPPED && r->u[4] == CTM_SAVED_CONTENTS);
+	if (contents && o->kind != CTM_FILE_MAPPED)
+		r->handle = ctm_stage_object(c, o->file, &staged);
 	err = ctm_put_buf(c, CTM_REC_FILE, sizeof(*r) + r->path_len);
 	if (!err && contents)
-		err = ctm_shmem_data(c, o);
+		err = ctm_shmem_data(c, o, staged);
 	return err;
 }
 

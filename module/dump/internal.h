@@ -296,7 +296,7 @@ int ctm_batch_send(struct ctm_batch *b);	/* as PAGES records, according to b->fr
 const struct ctm_tgroup *ctm_batch_seen(const struct ctm_batch *b, unsigned int i,
 					const struct ctm_tgroups *tree, struct xarray *seen);
 
-/* ---- stage.c: references to the pages that the tracker has sent ---- */
+/* ---- stage.c, track_shmem.c: references to the pages that the tracker has sent ---- */
 
 /* Set @a->tracked, @a->window, and CTM_VMA_STAGED or CTM_VMA_COMMON, if there is a tracker. */
 void ctm_stage_classify(struct ctm_dump *c, const struct ctm_tgroup *m, struct ctm_area *a);
@@ -304,6 +304,9 @@ u32 ctm_stage_common_window(struct ctm_dump *c, const struct ctm_area *a);	/* a 
 int ctm_stage_join(struct ctm_dump *c, const struct ctm_area *a);	/* JOIN, if it is staged */
 /* Write DROP and COPY records for where a tracked area differs from the common pages. */
 int ctm_stage_differences(struct ctm_dump *c, const struct ctm_area *a);
+/* Return 1 + the window that has the first *@covered bytes of shared memory @f, or 0 for both. */
+u64 ctm_stage_object(struct ctm_dump *c, const struct file *f, loff_t *covered);
+int ctm_stage_digests(struct ctm_dump *c);	/* DIGEST records for the member's shared memory */
 
 /* ---- common.c ---- */
 int ctm_mark_inherited(struct ctm_tgroups *tree);	/* set ctm_area.inherited; 0 or -ENOMEM */
@@ -611,6 +614,7 @@ bool ctm_removed_goes(const struct file *f, bool kept, bool fork);
 bool ctm_removed_mapped(const struct ctm_files *t, struct file *f);
 bool ctm_is_shmem(const struct file *f);	/* memfd, shared anonymous memory, SysV */
 u32 ctm_huge_shift(const struct file *f);	/* log2 of its hugetlb page size, or 0 */
+const char *ctm_shmem_name(const struct file *f);	/* for memfd_create(2) */
 bool ctm_is_anon_shmem(const struct file *f);	/* created by mmap(2) for MAP_ANONYMOUS? */
 /**
  * ctm_shmem_outside() - check whether shared memory is open outside the capsule
@@ -644,7 +648,7 @@ const struct path *ctm_sock_file(const struct ctm_open *o);
 struct ctm_open *ctm_sock_other(struct ctm_files *t, const struct ctm_open *o);
 int ctm_pipe_data(struct ctm_dump *c, const struct ctm_open *o);
 int ctm_sock_data(struct ctm_dump *c, const struct ctm_open *o);	/* unread data of one end */
-int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o);
+int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from);
 int ctm_epoll_entries(struct ctm_dump *c, const struct ctm_open *o);
 /**
  * ctm_inotify_classify() - decide how an inotify instance migrates

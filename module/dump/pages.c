@@ -461,6 +461,8 @@ int ctm_dump_pages(struct ctm_dump *c)
 	for (i = 0; !err && !c->trial && c->verify && i < as->n; i++)
 		if (has_contents(c, &as->a[i]))
 			err = put_digest(c, &as->a[i]);
+	if (!err && c->verify && c->tracker)
+		err = ctm_stage_digests(c);
 	kvfree(b);
 	return err;
 }

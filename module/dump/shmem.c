@@ -8,11 +8,14 @@
  * file that has been unlinked from /dev/shm or another tmpfs. Python's multiprocessing, for
  * example, creates such files with sem_open() and sem_unlink().
  */
+#include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/hugetlb.h>
 #include <linux/magic.h>
 #include <linux/mm.h>
 #include <linux/shmem_fs.h>
+#include <linux/siphash.h>
+#include <linux/slab.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
@@ -49,6 +52,12 @@ static const char *name_of(const struct file *f)
 static bool is_memfd(const struct file *f)
 {
 	return !strncmp(name_of(f), "memfd:", 6);
+}
+
+const char *ctm_shmem_name(const struct file *f)
+{
+	return is_memfd(f) && file_inode(f)->i_sb->s_flags & SB_KERNMOUNT ? name_of(f) + 6 :
+	       "shared";
 }
 
 bool ctm_is_anon_shmem(const struct file *f)
@@ -140,7 +149,7 @@ int ctm_shmem_fill(const struct ctm_open *o, struct ctm_rec_file *r, const char 
 	r->u[0] = seals_of(o->file);
 	r->u[1] = !is_memfd(o->file);
 	r->u[4] = ctm_huge_shift(o->file);
-	*name = is_memfd(o->file) ? name_of(o->file) + 6 : "shared";
+	*name = ctm_shmem_name(o->file);
 	return 0;
 }
 
@@ -165,9 +174,9 @@ static int put_range(struct ctm_dump *c, const struct ctm_open *o, struct file *
 }
 
 /* Seeking changes f_pos, which is restored afterwards. The process is not running meanwhile. */
-static int put_data(struct ctm_dump *c, const struct ctm_open *o, struct file *f)
+static int put_data(struct ctm_dump *c, const struct ctm_open *o, struct file *f, loff_t at)
 {
-	loff_t pos = f->f_pos, size = i_size_read(file_inode(o->file)), at = 0, end;
+	loff_t pos = f->f_pos, size = i_size_read(file_inode(o->file)), end;
 	int err = 0;
 
 	while (!err && at < size) {
@@ -186,7 +195,7 @@ static int put_data(struct ctm_dump *c, const struct ctm_open *o, struct file *f
 	return err;
 }
 
-int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o)
+int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from)
 {
 	struct file *f, *own = NULL;
 	int err;
@@ -202,8 +211,49 @@ int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o)
 					o->file);
 		f = own;
 	}
-	err = put_data(c, o, f);
+	err = put_data(c, o, f, from);
 	if (own)
 		fput(own);
+	return err;
+}
+
+static int digest_data(struct file *f, void *page, u64 *digest)
+{
+	struct ctm_page_scan scan = { .page = page };
+	loff_t at, pos;
+	ssize_t n;
+
+	for (at = 0; (at = vfs_llseek(f, at, SEEK_DATA)) >= 0; at += PAGE_SIZE) {
+		at = ALIGN_DOWN(at, PAGE_SIZE);
+		pos = at;
+		n = kernel_read(f, page, PAGE_SIZE, &pos);
+		if (n <= 0)
+			return n;
+		memset(page + n, 0, PAGE_SIZE - n);
+		ctm_page_scan_many(&scan, 1, true);
+		if (!scan.zero)
+			*digest += siphash_2u64(at, scan.hash, &(siphash_key_t){});
+		cond_resched();
+	}
+	return at == -ENXIO ? 0 : at;
+}
+
+/* This uses read(2) and XXH3, so it has nothing in common with the tracker. */
+int ctm_shmem_digest(struct file *of, u64 *digest)
+{
+	struct file *f;
+	void *page;
+	int err;
+
+	if (!S_ISREG(file_inode(of)->i_mode) || ctm_fs_users(file_inode(of)->i_sb))
+		return -EINVAL;
+	f = dentry_open(file_user_path(of), O_RDONLY | O_LARGEFILE | O_NOATIME, current_cred());
+	if (IS_ERR(f))
+		return PTR_ERR(f);
+	*digest = 0;
+	page = kmalloc(PAGE_SIZE, GFP_KERNEL);		/* a power of two is aligned */
+	err = page ? digest_data(f, page, digest) : -ENOMEM;
+	kfree(page);
+	fput(f);
 	return err;
 }

@@ -190,12 +190,21 @@ static int send_space(struct ctm_tracker *t, struct ctm_space *space, bool last)
 	return 0;
 }
 
+static int put_window(struct ctm_dump *c, const struct ctm_window *w)
+{
+	struct ctm_rec_window *r = c->buf + sizeof(struct ctm_rec);
+
+	*r = w->rec;
+	memcpy(r + 1, w->name, strlen(w->name));
+	return ctm_put_buf(c, CTM_REC_WINDOW, sizeof(*r) + strlen(w->name));
+}
+
 static int update_window(struct ctm_tracker *t, struct ctm_window *w)
 {
 	struct ctm_rec_early release = {
 		.start = w->rec.start, .end = w->rec.end, .window = w->id, .op = CTM_EARLY_RELEASE,
 	};
-	int err = w->announced ? 0 : ctm_put(t->c, CTM_REC_WINDOW, &w->rec, sizeof(w->rec));
+	int err = w->announced ? 0 : put_window(t->c, w);
 
 	w->announced = true;
 	if (err || !w->dead)
@@ -209,8 +218,11 @@ int ctm_tracker_send(struct ctm_tracker *t, bool last)
 	struct ctm_rec_round r = { .pages = t->todo, .number = ++t->rounds, .last = last };
 	struct ctm_track *track;
 	struct ctm_window *w;
-	int err = ctm_put(t->c, CTM_REC_ROUND, &r, sizeof(r));
+	u64 covered;
+	int err;
 
+	r.pages += ctm_objects_todo(t->objects, &covered);
+	err = ctm_put(t->c, CTM_REC_ROUND, &r, sizeof(r));
 	t->missed = false;
 	list_for_each_entry(w, &t->windows, list)
 		err = err ?: update_window(t, w);
@@ -218,7 +230,7 @@ int ctm_tracker_send(struct ctm_tracker *t, bool last)
 	list_for_each_entry(track, &t->tracks, list)
 		err = err ?: send_space(t, &track->space[0], last) ?:
 		      send_space(t, &track->space[1], last);
-	return err ?: t->missed;
+	return err ?: ctm_objects_send(t) ?: t->missed;
 }
 
 /* ---- the image ---- */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The dirty page tracker. It covers private anonymous memory, except stacks and hugetlb pages.
+ * track_shmem.c adds shared memory.
  *
  * A page must be sent again if its entry is soft-dirty or writable, or if an MMU notifier has named
  * it since the last scan. It must be dropped if its entry is empty. The soft-dirty bit alone is not
@@ -337,6 +338,25 @@ static void place_window(struct ctm_tracker *t, struct ctm_space *space, const s
 		r->start = CTM_STAGE_END;
 }
 
+struct ctm_window *ctm_window_new(const struct ctm_rec_window *rec, const char *name)
+{
+	size_t room = strlen(name) + 1;
+	struct ctm_window *w = kzalloc(struct_size(w, name, room), GFP_KERNEL);
+
+	if (w) {
+		w->rec = *rec;
+		memcpy(w->name, name, room);
+	}
+	return w;
+}
+
+void ctm_window_add(struct ctm_tracker *t, struct ctm_window *w)
+{
+	w->id = t->nwindows++;
+	list_add_tail(&w->list, &t->windows);
+	t->next_at += w->rec.end - w->rec.start;
+}
+
 /* An area that gets no window, for example because it straddles two, goes into the image. */
 static int add_window(struct ctm_tracker *t, struct ctm_space *space, const struct ctm_areas *as,
 		      const struct ctm_area *a)
@@ -352,15 +372,12 @@ static int add_window(struct ctm_tracker *t, struct ctm_space *space, const stru
 	place_window(t, space, as, a, &r);
 	if (r.start > a->start || r.end < a->end || r.end - r.start > CTM_STAGE_END - r.at)
 		return 0;
-	w = kzalloc(sizeof(*w), GFP_KERNEL);
+	w = ctm_window_new(&r, "");
 	if (!w || xa_insert(&space->windows, (r.end - 1) >> CHUNK_SHIFT, w, GFP_KERNEL)) {
 		kfree(w);
 		return -ENOMEM;
 	}
-	w->rec = r;
-	w->id = t->nwindows++;
-	list_add_tail(&w->list, &t->windows);
-	t->next_at += r.end - r.start;
+	ctm_window_add(t, w);
 	return 0;
 }
 
@@ -726,7 +743,7 @@ u64 ctm_trackable_bytes(struct ctm_dump *c)
 	if (!IS_ENABLED(CONFIG_MEM_SOFT_DIRTY) || !IS_ENABLED(CONFIG_MMU_NOTIFIER) ||
 	    !ctm_ktls_daemon() || get_members(c, &tree, &why))
 		return 0;
-	bytes = tree_bytes(&tree);
+	bytes = tree_bytes(&tree) + ctm_objects_bytes(&tree);
 	ctm_tgroups_put(&tree);
 	return bytes;
 }
@@ -750,6 +767,7 @@ int ctm_tracker_scan(struct ctm_tracker *t, u64 *rest, u64 *untracked)
 	struct ctm_tgroups tree;
 	struct ctm_tgroup *m;
 	const char *why;
+	u64 covered;
 	int err = get_members(t->c, &tree, &why);
 
 	if (err)
@@ -769,7 +787,8 @@ int ctm_tracker_scan(struct ctm_tracker *t, u64 *rest, u64 *untracked)
 	err = err ?: list_todo(t);
 	if (err == -EAGAIN)
 		why = "it is scattered too widely";
-	*rest = t->todo << PAGE_SHIFT;
+	*rest = (t->todo + ctm_objects_todo(t->objects, &covered)) << PAGE_SHIFT;
+	*untracked -= min(*untracked, covered);
 	ctm_tgroups_put(&tree);
 out:
 	return err ? ctm_fail(t->c, err, "its memory cannot be tracked: %s",
@@ -854,6 +873,7 @@ void ctm_tracker_free(struct ctm_tracker *t)
 		kfree(track);
 	}
 	space_free(&t->common);
+	ctm_objects_free(t->objects);
 	list_for_each_entry_safe(w, next_window, &t->windows, list)
 		kfree(w);
 	kvfree(t);

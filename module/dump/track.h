@@ -15,9 +15,9 @@
  * ctm_trackable_bytes() - measure the memory that a tracker would cover
  * @c: the dump of a process, which may be running
  *
- * Return: the size of its anonymous pages, or 0 if it cannot be tracked. That is so if the kernel
- * lacks the soft-dirty bit or MMU notifiers, if the program uses that bit itself, or if it has
- * memory in the stage.
+ * Return: the size of its anonymous pages and its shared memory, or 0 if it cannot be tracked. That
+ * is so if the kernel lacks the soft-dirty bit or MMU notifiers, if the program uses that bit
+ * itself, or if it has memory in the stage.
  */
 u64 ctm_trackable_bytes(struct ctm_dump *c);
 
@@ -34,6 +34,18 @@ struct ctm_tracker *ctm_tracker_new(struct ctm_dump *c);
  * @t: the tracker, or NULL
  */
 void ctm_tracker_free(struct ctm_tracker *t);
+
+/**
+ * ctm_tracker_survey() - find the pages of shared memory that the destination lacks
+ * @t: the tracker
+ * @frozen: the process is frozen, and stays so until its image has been written
+ *
+ * Without this call, shared memory goes into the image. A survey reads all of that memory. Make one
+ * before each freeze, while the process runs, and one with @frozen before the last round is sent.
+ *
+ * Return: 0, or a negative errno with c->why set.
+ */
+int ctm_tracker_survey(struct ctm_tracker *t, bool frozen);
 
 /**
  * ctm_tracker_scan() - find the pages that the destination lacks

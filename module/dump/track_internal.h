@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What the dirty page tracker (track.c) shares with the code that sends its pages (stage.c).
+ * What the dirty page tracker (track.c, track_shmem.c) shares with the code that sends its pages
+ * (stage.c).
  */
 #ifndef CTM_DUMP_TRACK_INTERNAL_H
 #define CTM_DUMP_TRACK_INTERNAL_H
@@ -22,7 +23,8 @@
  * @rec: the record that announces it
  * @id: its number in the stream
  * @announced: @rec has been sent
- * @dead: its member is gone; the destination is told to release it
+ * @dead: its member or its shared memory is gone; the destination is told to release it
+ * @name: follows @rec; empty unless it is for shared memory
  */
 struct ctm_window {
 	struct list_head list;
@@ -30,6 +32,7 @@ struct ctm_window {
 	u32 id;
 	bool announced;
 	bool dead;
+	char name[];
 };
 
 /**
@@ -119,7 +122,8 @@ struct ctm_track {
  * @nwindows: their number
  * @next_at: the free part of the stage begins here
  * @common: the pages that several members share since a fork
- * @todo: number of pages to send after the last scan
+ * @objects: shared memory, or NULL; see track_shmem.c
+ * @todo: number of private pages to send after the last scan
  * @size: the anonymous memory of the members at the last scan, in bytes
  * @used: bytes allocated for chunks and their copies
  * @copies: number of chunks that have a copy
@@ -135,6 +139,7 @@ struct ctm_tracker {
 	u32 nwindows;
 	u64 next_at;
 	struct ctm_space common;
+	struct ctm_objects *objects;
 	u64 todo;
 	u64 size, used;
 	unsigned int copies;
@@ -199,5 +204,17 @@ void ctm_chunk_get_pages(const struct ctm_chunk *chunk, unsigned long *mask, str
  * @mask: the pages
  */
 void ctm_chunk_forget(struct ctm_chunk *chunk, const unsigned long *mask);
+
+/* Allocate a window, or return NULL. Adding it gives it its id and its part of the stage. */
+struct ctm_window *ctm_window_new(const struct ctm_rec_window *rec, const char *name);
+void ctm_window_add(struct ctm_tracker *t, struct ctm_window *w);
+
+/* ---- track_shmem.c; @all may be NULL ---- */
+
+u64 ctm_objects_bytes(const struct ctm_tgroups *tree);	/* that a survey would track */
+/* Return the number of pages to send. *@covered receives the size of all that are tracked. */
+u64 ctm_objects_todo(struct ctm_objects *all, u64 *covered);
+int ctm_objects_send(struct ctm_tracker *t);		/* 0 or a negative errno */
+void ctm_objects_free(struct ctm_objects *all);
 
 #endif /* CTM_DUMP_TRACK_INTERNAL_H */

@@ -350,6 +350,8 @@ static int handle_window(struct ctm_mig_dst *l, const struct ctm_rec_window *w)
 			      (w->flags & CTM_VMA_NORESERVE ? MAP_NORESERVE : 0);
 	char zero = 0;
 
+	if (w->flags & CTM_WINDOW_SHARED)
+		return 0;
 	if (vm_mmap(NULL, w->start, PAGE_SIZE, PROT_NONE, flags, 0) == w->start &&
 	    access_process_vm(current, w->start, &zero, 1, FOLL_FORCE | FOLL_WRITE) == 1)
 		return 0;
@@ -373,17 +375,41 @@ static int handle_early(struct ctm_mig_dst *l, const struct ctm_rec_early *e)
 	return 0;
 }
 
+/* Return a reference to the file of the shared memory that a DIGEST names, or NULL. */
+static struct file *digest_file(const struct ctm_rec_digest *d)
+{
+	struct vm_area_struct *vma;
+	struct file *f;
+
+	if (!d->end)
+		return fget(d->start);
+	if (mmap_read_lock_killable(current->mm))
+		return NULL;
+	vma = vma_lookup(current->mm, d->start);
+	f = vma && vma->vm_flags & VM_MAYSHARE && vma->vm_file ? get_file(vma->vm_file) : NULL;
+	mmap_read_unlock(current->mm);
+	return f;
+}
+
 /* The restorer has applied all earlier records; see has_more(). */
 static int handle_digest(struct ctm_mig_dst *l, const struct ctm_rec_digest *d)
 {
+	struct file *f = digest_file(d);
 	char why[CTM_REASON_MAX];
 	u64 digest;
-	int err = ctm_memory_digest(current->mm, d->start, d->end, &digest);
+	int err = f ? ctm_shmem_digest(f, &digest) :
+		  d->end ? ctm_memory_digest(current->mm, d->start, d->end, &digest) : -EBADF;
 
+	if (f)
+		fput(f);
 	if (!err && digest == d->digest)
 		return 0;
-	snprintf(why, sizeof(why), "verify: the memory of process %u at %llx-%llx %s",
-		 l->building, d->start, d->end, err ? "cannot be read" : "differs");
+	if (d->end)
+		snprintf(why, sizeof(why), "verify: the memory of process %u at %llx-%llx %s",
+			 l->building, d->start, d->end, err ? "cannot be read" : "differs");
+	else
+		snprintf(why, sizeof(why), "verify: the memory of process %u in fd %llu %s",
+			 l->building, d->start, err ? "cannot be read" : "differs");
 	ctm_dest_fail(l, err ? -err : EILSEQ, why);
 	return -ECONNABORTED;
 }

@@ -20,6 +20,7 @@
 #define SYNC_MS		60000	/* for the destination to read what is in the socket buffers */
 #define PAUSE_MS	100	/* the longest sleep between two checks for an abort */
 #define FILES_FRESH_MS	2000	/* after this time, ask the destination about files again */
+#define SILENCE_MS	5000	/* the destination gives up a connection that stays silent */
 #define LAST_TRIES	4	/* to read all pages of a frozen process */
 #define FAILURES_MAX	2	/* attempts with rounds, before one without */
 
@@ -196,6 +197,29 @@ static int sync_destination(struct ctm_mig_src *j)
 			return stop_rounds(j, -ETIMEDOUT, "the destination has stopped reading");
 		err = ctm_source_check(j) ?: let_run(j);
 	}
+	j->pre.synced_at = ktime_get();
+	return err;
+}
+
+int ctm_precopy_idle(struct ctm_mig_src *j)
+{
+	if (j->pre.pc.rounds && ktime_ms_delta(ktime_get(), j->pre.synced_at) > SILENCE_MS)
+		return sync_destination(j);
+	return ctm_source_check(j) ?: let_run(j);
+}
+
+/* The last survey is part of the downtime, and will need as much CPU time as this one. */
+static int survey_running(struct ctm_mig_src *j)
+{
+	int nice = task_nice(current), err;
+	u64 before;
+
+	if (!is_throttled(j))
+		set_user_nice(current, 0);
+	before = READ_ONCE(current->se.sum_exec_runtime);
+	err = ctm_tracker_survey(j->cap.tracker, false);
+	set_user_nice(current, nice);
+	j->pre.survey_us = div_u64(READ_ONCE(current->se.sum_exec_runtime) - before, NSEC_PER_USEC);
 	return err;
 }
 
@@ -233,14 +257,12 @@ static int send_last_round(struct ctm_mig_src *j)
 {
 	unsigned int tries = LAST_TRIES;
 	u64 rest, untracked;
-	int err;
+	int err = ctm_tracker_survey(j->cap.tracker, true);
 
-	while ((err = ctm_tracker_send(j->cap.tracker, true)) > 0) {
+	while (!err && (err = ctm_tracker_send(j->cap.tracker, true)) > 0) {
 		if (!--tries)
 			return stop_rounds(j, -EAGAIN, "some pages cannot be read: try again");
 		err = sync_destination(j) ?: ctm_tracker_scan(j->cap.tracker, &rest, &untracked);
-		if (err)
-			break;
 	}
 	return err;
 }
@@ -274,7 +296,10 @@ static int freeze_and_scan(struct ctm_mig_src *j, u64 *rest, u64 *untracked)
 	int err;
 
 	renew_leader(j);
-	err = renew_files(j) ?: is_throttled(j) ? run_briefly(j, pause_us(&j->pre)) : freeze(j);
+	err = survey_running(j);
+	renew_leader(j);
+	err = err ?: renew_files(j) ?:
+	      is_throttled(j) ? run_briefly(j, pause_us(&j->pre)) : freeze(j);
 	j->pre.running = false;
 	return err ?: ctm_tracker_scan(j->cap.tracker, rest, untracked);
 }
@@ -289,7 +314,7 @@ int ctm_precopy_converge(struct ctm_mig_src *j)
 		err = freeze_and_scan(j, &rest, &untracked);
 		if (err)
 			break;
-		switch (ctm_pc_decide(&pre->pc, rest, untracked,
+		switch (ctm_pc_decide(&pre->pc, rest, untracked, pre->survey_us +
 				      ktime_us_delta(ktime_get(), pre->frozen_at))) {
 		case CTM_PC_GIVE_UP:
 			return give_up(j);

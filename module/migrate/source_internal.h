@@ -30,6 +30,8 @@
  * @ask_frozen: ask the destination about files only once the process is frozen
  * @frozen_at: when the latest freeze began
  * @ran_us: how long the throttled process ran before it
+ * @synced_at: when the destination last confirmed that it has read everything
+ * @survey_us: the CPU time of the last survey of shared memory
  * @sent_before: bytes sent on the connection before the current round
  * @round_sent: bytes sent in it
  * @paid: bytes that @due accounts for
@@ -44,6 +46,8 @@ struct ctm_precopy {
 	bool ask_frozen;
 	ktime_t frozen_at;
 	u64 ran_us;
+	ktime_t synced_at;
+	u64 survey_us;
 	u64 sent_before, round_sent;
 	u64 paid;
 	ktime_t due;
@@ -261,6 +265,8 @@ int ctm_precopy_converge(struct ctm_mig_src *j);
 int ctm_precopy_check(struct ctm_mig_src *j);
 /* Apply the throttle and the bandwidth limit between two records. Return 0 or a negative errno. */
 int ctm_precopy_pace(struct ctm_mig_src *j);
+/* Keep the throttle and the connection going between two rounds. Returns likewise. */
+int ctm_precopy_idle(struct ctm_mig_src *j);
 
 /* ---- pace.c ---- */
 

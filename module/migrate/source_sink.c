@@ -103,4 +103,11 @@ static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 	return err;
 }
 
-const struct ctm_sink ctm_source_sink = { .record = sink_record, .pages = sink_pages };
+static int sink_idle(struct ctm_sink *s)
+{
+	return ctm_precopy_idle(container_of(s, struct ctm_mig_src, sink));
+}
+
+const struct ctm_sink ctm_source_sink = {
+	.record = sink_record, .pages = sink_pages, .idle = sink_idle,
+};

@@ -286,7 +286,7 @@ static const char *digest(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_rec_digest *d = data;
 
-	PROMISED(area(s, d->start, d->end));
+	PROMISED(d->end ? area(s, d->start, d->end) : d->start <= 0x7fffffff);
 	return NULL;
 }
 
@@ -640,7 +640,8 @@ static const struct kind {
 		FIELD(ctm_rec_round, last, NUMBER, 0) } },
 	{ CTM_REC_WINDOW, 0, 0, sizeof(struct ctm_rec_window), window, {
 		FIELD(ctm_rec_window, start, ADDRESS, 0), FIELD(ctm_rec_window, end, ADDRESS, 0),
-		FIELD(ctm_rec_window, at, ADDRESS, 0), FIELD(ctm_rec_window, pid, ID, 0) } },
+		FIELD(ctm_rec_window, at, ADDRESS, 0), FIELD(ctm_rec_window, pid, ID, 0),
+		FIELD(ctm_rec_window, flags, NUMBER, 0) } },
 	{ CTM_REC_EARLY, 0, 0, sizeof(struct ctm_rec_early), early, {
 		FIELD(ctm_rec_early, start, ADDRESS, 0), FIELD(ctm_rec_early, end, ADDRESS, 0),
 		FIELD(ctm_rec_early, window, ID, 0), FIELD(ctm_rec_early, op, ID, 0) } },

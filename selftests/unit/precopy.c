@@ -139,6 +139,21 @@ static void windows(void)
 	CHECK(!RECORD(JOIN, range, 4 * MIB, 6 * MIB, 0, 0));	/* before HEAD */
 }
 
+static void shared_windows(void)
+{
+	struct { struct ctm_rec_window w; char name[8]; } r = {
+		{ CTM_SHARED_BASE, 4 * MIB, CTM_STAGE_START, 0, 0 }, "name"
+	};
+
+	st = (struct ctm_image_state){ .precopy = 1 };
+	CHECK(RECORD(ROUND, round, 3, 1, 0));
+	CHECK(!accepted(CTM_REC_WINDOW, &r, sizeof(r.w) + 4));
+	r.w.flags = CTM_WINDOW_SHARED | CTM_VMA_NORESERVE;
+	CHECK(!accepted(CTM_REC_WINDOW, &r, sizeof(r.w)));
+	r.w.flags = CTM_WINDOW_SHARED;
+	CHECK(accepted(CTM_REC_WINDOW, &r, sizeof(r.w) + 4));
+}
+
 static const struct ktap_test tests[] = {
 	{ "pre-copy: only if the memory does not fit", wanted },
 	{ "pre-copy: ends when the rest fits", converges },
@@ -147,5 +162,6 @@ static const struct ktap_test tests[] = {
 	{ "pre-copy: the rounds are bounded", is_bounded },
 	{ "pre-copy: ROUND records", rounds },
 	{ "pre-copy: WINDOW and EARLY records", windows },
+	{ "pre-copy: windows for shared memory", shared_windows },
 };
 KTAP_MAIN(tests)

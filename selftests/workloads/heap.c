@@ -8,6 +8,10 @@
  *   hot      keep rewriting everything
  *   pool     four forked workers share the memory; each keeps writing some pages of its copy
  *   random   three threads write, map, remap, protect, discard, swap out, merge and fork
+ *   text     as warm, with memory that compresses well
+ *   busy     as warm, without pauses
+ *   shared   five kinds of shared memory, which members change in every way they can
+ *   memfd    as warm, in a memfd
  *   watcher  as warm, with /proc/self/pagemap open, like a garbage collector
  *
  * At the end it prints the longest time for which its main thread did not run.
@@ -15,6 +19,8 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/mman.h>
+#include <sys/shm.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "workload.h"
@@ -38,6 +44,7 @@ struct region {
 };
 
 static volatile bool ended;
+static bool text;
 
 static uint64_t next(uint64_t *state)
 {
@@ -45,6 +52,11 @@ static uint64_t next(uint64_t *state)
 	*state ^= *state >> 7;
 	*state ^= *state << 17;
 	return *state;
+}
+
+static uint64_t word(uint64_t *tag, size_t w)
+{
+	return text && w % 32 ? *tag : next(tag);
 }
 
 static void *page_of(const struct region *r, size_t i)
@@ -58,7 +70,7 @@ static void fill(struct region *r, size_t i, uint64_t tag)
 
 	r->tag[i] = tag;
 	for (size_t w = 0; w < WORDS; w++)
-		page[w] = next(&tag);
+		page[w] = word(&tag, w);
 }
 
 static void write_pages(struct region *r, size_t from, size_t n)
@@ -74,7 +86,7 @@ static void check(const struct region *r, size_t from, size_t n)
 		uint64_t tag = r->tag[i], wrong = 0;
 
 		for (size_t w = 0; w < WORDS; w++)
-			wrong |= page[w] ^ next(&tag);
+			wrong |= page[w] ^ word(&tag, w);
 		if (wrong)
 			fail("process %d: the page at %p is wrong; it begins with %lx", getpid(),
 			     page, page[0]);
@@ -278,10 +290,123 @@ static void run_pool(struct region *r)
 		await_child(worker[i]);
 }
 
+/* ---- shared ---- */
+
+enum { ANONYMOUS, MEMFD, SEGMENT, UNLINKED, UNMAPPED, KINDS };
+
+struct object {
+	struct region r;	/* the tags are shared too */
+	int fd;			/* or -1 */
+};
+
+static void *map_shared(size_t bytes, int fd)
+{
+	void *at = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
+
+	MUST(at != MAP_FAILED);
+	return at;
+}
+
+static void object_make(struct object *o, int kind, size_t pages)
+{
+	char name[] = "/dev/shm/heap.XXXXXX";
+	int id;
+
+	o->r = (struct region){ NULL, pages, pages, map_shared(pages * sizeof(uint64_t), -1), kind + 1 };
+	o->fd = kind == MEMFD || kind == UNMAPPED ? memfd_create("heap", MFD_ALLOW_SEALING) :
+		kind == UNLINKED ? mkstemp(name) : -1;
+	MUST(kind != UNLINKED || !unlink(name));
+	MUST(kind == ANONYMOUS || kind == SEGMENT || !ftruncate(o->fd, pages * PAGE));
+	if (kind == SEGMENT) {
+		MUST((id = shmget(IPC_PRIVATE, pages * PAGE, 0600)) >= 0);
+		MUST((o->r.at = shmat(id, NULL, 0)) != (void *)-1 && !shmctl(id, IPC_RMID, NULL));
+	} else {
+		o->r.at = map_shared(pages * PAGE, o->fd);
+	}
+	write_pages(&o->r, 0, pages);
+	if (kind != UNMAPPED)
+		return;
+	MUST(!munmap(o->r.at, pages * PAGE));
+	o->r.at = NULL;
+}
+
+static void write_through(struct object *o, size_t i)
+{
+	uint64_t page[WORDS];
+	struct region one = { .at = page, .tag = &o->r.tag[i], .random = next(&o->r.random) };
+
+	write_pages(&one, 0, 1);
+	MUST(pwrite(o->fd, page, PAGE, i * PAGE) == PAGE);
+}
+
+/* Change one page from @from to @to. Most of these ways leave no trace in a page table. */
+static void object_step(struct object *o, size_t from, size_t to)
+{
+	struct region *r = &o->r;
+	size_t i = from + next(&r->random) % (to - from);
+	unsigned int how = next(&r->random) % 16;
+	pid_t child;
+
+	if (r->at)
+		check(r, i, 1);
+	if (o->fd >= 0 && (!r->at || how < 6)) {
+		write_through(o, i);
+	} else if (how < 8) {
+		MUST(!madvise(page_of(r, i), PAGE, MADV_REMOVE));
+		zeroed(r, i, 1);
+	} else if (how == 8) {
+		child = fork();
+		if (!child) {
+			write_pages(r, i, 1);
+			_exit(0);
+		}
+		await_child(child);
+	} else {
+		write_pages(r, i, 1);
+		if (how < 12)
+			MUST(!madvise(page_of(r, i), PAGE, MADV_DONTNEED));
+	}
+}
+
+static void object_check(struct object *o)
+{
+	struct stat st;
+
+	if (!o->r.at)
+		o->r.at = map_shared(o->r.pages * PAGE, o->fd);
+	check(&o->r, 0, o->r.pages);
+	VERIFY(o->fd < 0 || (!fstat(o->fd, &st) && st.st_uid == getuid() &&
+			     st.st_size == (off_t)(o->r.pages * PAGE)));
+}
+
+/* Parent and child each change one half of every object. */
+static void run_shared(size_t pages)
+{
+	struct object o[KINDS];
+	pid_t child;
+
+	pages /= KINDS;
+	for (int k = 0; k < KINDS; k++)
+		object_make(&o[k], k, pages);
+	child = fork();
+	if (child)
+		work_ready();
+	for (; working(); pause_ms(100))
+		for (int k = 0; k < KINDS; k++)
+			object_step(&o[k], child ? 0 : pages / 2, child ? pages / 2 : pages);
+	if (!child)
+		_exit(work_failures != 0);
+	await_child(child);
+	for (int k = 0; k < KINDS; k++)
+		object_check(&o[k]);
+	VERIFY(!fcntl(o[MEMFD].fd, F_ADD_SEALS, F_SEAL_GROW));
+}
+
 int main(int argc, char **argv)
 {
 	size_t pages = argc == 4 ? (strtoul(argv[2], NULL, 10) << 20) / PAGE : 0;
 	const char *mode = argv[argc - 1];
+	struct object o;
 	struct region r;
 
 	work_begin(argc, argv);
@@ -290,7 +415,17 @@ int main(int argc, char **argv)
 		run_random(pages);
 		return work_end();
 	}
-	region_make(&r, pages, 1);
+	if (!strcmp(mode, "shared")) {
+		run_shared(pages);
+		return work_end();
+	}
+	text = !strcmp(mode, "text");
+	if (!strcmp(mode, "memfd")) {
+		object_make(&o, MEMFD, pages);
+		r = o.r;
+	} else {
+		region_make(&r, pages, 1);
+	}
 	if (!strcmp(mode, "watcher"))
 		MUST(open("/proc/self/pagemap", O_RDONLY) >= 0);
 	if (!strcmp(mode, "pool")) {
@@ -298,8 +433,8 @@ int main(int argc, char **argv)
 		return work_end();
 	}
 	work_ready();
-	printf("gap_us=%lu\n", (strcmp(mode, "hot") ? keep_writing(&r, pages / 2, WARM_PAGES, 5) :
-						      keep_writing(&r, 0, pages, 0)) / 1000);
+	printf("gap_us=%lu\n", (!strcmp(mode, "hot") ? keep_writing(&r, 0, pages, 0) :
+				keep_writing(&r, pages / 2, WARM_PAGES, strcmp(mode, "busy") ? 5 : 0)) / 1000);
 	MUST(mremap(r.at, pages * PAGE, 2 * pages * PAGE, MREMAP_MAYMOVE) != MAP_FAILED);
 	return work_end();
 }

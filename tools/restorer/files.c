@@ -540,13 +540,16 @@ static long unlinked_make(struct restore *r, const struct ctm_rec_file *rec)
 	/* Only root may change the owner.  Otherwise the program owns the file. */
 	SYS(fchown, fd, rec->u[2], rec->u[3]);
 	restore_must(r, SYS(ftruncate, fd, rec->size), "unlinked file: %llu bytes", rec->size);
+	if (rec->handle)
+		early_fill(r, rec, rec->size, fd, NULL);
 	return fd;
 }
 
 static long memfd_make(struct restore *r, const struct ctm_rec_file *rec)
 {
 	unsigned int huge = rec->u[4] ? MFD_HUGETLB | rec->u[4] << MFD_HUGE_SHIFT : 0;
-	long fd = restore_must(r, SYS(memfd_create, rec->path, MFD_ALLOW_SEALING | MFD_CLOEXEC | huge),
+	long fd = rec->handle ? early_memfd(r, rec) :
+		  restore_must(r, SYS(memfd_create, rec->path, MFD_ALLOW_SEALING | MFD_CLOEXEC | huge),
 			       "memfd %s", rec->path);
 
 	restore_must(r, SYS(ftruncate, fd, rec->size), "memfd %s: %llu bytes", rec->path,
@@ -769,6 +772,8 @@ void files_own(struct restore *r)
 static void segment_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
 	f->peer = sysv_segment(r, rec);
+	if (rec->handle)
+		sysv_early(r, f->peer, rec);
 	f->removed = !!(rec->u[2] & SHM_DEST);
 }
 

@@ -346,6 +346,7 @@ static size_t rec_min(unsigned int type)
 	case CTM_REC_ROUND:	return sizeof(struct ctm_rec_round);
 	case CTM_REC_WINDOW:	return sizeof(struct ctm_rec_window);
 	case CTM_REC_EARLY:	return sizeof(struct ctm_rec_early);
+	case CTM_REC_SYNC:	return 0;
 	case CTM_REC_JOIN:
 	case CTM_REC_COPY:
 	case CTM_REC_COMMON:
@@ -395,6 +396,8 @@ static size_t rec_tail(const struct ctm_rec *rec)
 		return 8ul * ((const struct ctm_rec_sock_filter *)p)->len;
 	case CTM_REC_FILTER:
 		return 8ul * ((const struct ctm_rec_filter *)p)->len;
+	case CTM_REC_WINDOW:
+		return rec->len - sizeof(struct ctm_rec_window);
 	default:
 		return 0;
 	}
@@ -423,7 +426,8 @@ static void recs_get(struct restore *r)
 /* These records precede HEAD, at stage 0. */
 static bool is_early(unsigned int type)
 {
-	return type == CTM_REC_ROUND || type == CTM_REC_WINDOW || type == CTM_REC_EARLY;
+	return type == CTM_REC_ROUND || type == CTM_REC_WINDOW || type == CTM_REC_EARLY ||
+	       type == CTM_REC_SYNC;
 }
 
 static bool in_order(const struct restore *r, unsigned int type, unsigned int stage)
@@ -492,6 +496,7 @@ static void stage_enter(struct restore *r, unsigned int stage)
 	if (r->stage <= 6 && stage > 6 && !r->me) {	/* all files are open */
 		creds_use(r, r->own);
 		mm_exe_close(r);
+		early_files_end(r);
 		files_sockets(r);
 		files_seal(r);		/* only once: members inherit this state */
 		if (r->tree)
@@ -526,6 +531,7 @@ static bool rec_do(struct restore *r)
 	case CTM_REC_ROUND:	early_round(p);		break;
 	case CTM_REC_WINDOW:	early_window(r, p);	break;
 	case CTM_REC_EARLY:	early_pages(r, p);	break;
+	case CTM_REC_SYNC:	early_sync(r);		break;
 	case CTM_REC_JOIN:	early_join(r, p);	break;
 	case CTM_REC_COPY:	early_copy(r, p);	break;
 	case CTM_REC_HEAD:	head_take(r, p);	break;

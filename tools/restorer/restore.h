@@ -260,7 +260,13 @@ void vdso_place(struct restore *r);
 void early_round(const struct ctm_rec_round *rec);
 void early_window(struct restore *r, const struct ctm_rec_window *rec);
 void early_pages(struct restore *r, const struct ctm_rec_early *rec);
+void early_sync(struct restore *r);
 void early_end(struct restore *r);		/* HEAD has arrived */
+/* Return the memfd that holds the early pages of a FILE.  The caller owns it. */
+int early_memfd(struct restore *r, const struct ctm_rec_file *rec);
+/* Move the first @size bytes of those pages to the mapping @to or, if that is NULL, to @fd. */
+void early_fill(struct restore *r, const struct ctm_rec_file *rec, __u64 size, int fd, char *to);
+void early_files_end(struct restore *r);	/* free the shared memory that no FILE has taken */
 void early_join(struct restore *r, const struct ctm_rec_range *rec);
 /* Let the entry @child inherit only the windows that it and its descendants need. */
 void early_before_clone(struct restore *r, unsigned int child);
@@ -311,6 +317,7 @@ void locks_finish(struct restore *r);		/* after files_finish() */
 
 /* sysv.c */
 __u32 sysv_segment(struct restore *r, const struct ctm_rec_file *rec);	/* returns its id */
+void sysv_early(struct restore *r, __u32 id, const struct ctm_rec_file *rec);
 void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec);
 void sysv_attach(struct restore *r, __u32 id, const struct ctm_rec_vma *rec);
 void sysv_remove(struct restore *r, __u32 id);	/* takes effect at the last detach */

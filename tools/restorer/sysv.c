@@ -100,6 +100,14 @@ static __u64 segment_bytes(struct restore *r, __u32 id)
 	return (ds.shm_segsz + CTM_PAGE - 1) & ~(__u64)(CTM_PAGE - 1);
 }
 
+void sysv_early(struct restore *r, __u32 id, const struct ctm_rec_file *rec)
+{
+	long at = restore_must(r, OWN_IPC(r, shmat, id, 0, 0, 0), "shared memory %u: contents", id);
+
+	early_fill(r, rec, segment_bytes(r, id), -1, (char *)at);
+	SYS(shmdt, at);
+}
+
 void sysv_data(struct restore *r, __u32 id, const struct ctm_rec_filedata *rec)
 {
 	__u64 len = segment_bytes(r, id);

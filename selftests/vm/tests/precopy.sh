@@ -46,6 +46,20 @@ test_precopy_pool() {
 	stop
 }
 
+# Shared memory crosses in the rounds too, although its writes bypass the page tables.
+test_precopy_shared() {
+	local n from=n1 before frozen
+
+	start heap 15 shared || return
+	for n in n2 n1; do
+		before=$(counter_of $from precopy_bytes)
+		precopy $n || return
+		frozen=$((bytes - $(counter_of $from precopy_bytes) + before)) from=$n
+		((bytes > 14 << 20 && frozen < 2 << 20)) || { echo "$frozen bytes while frozen"; return 1; }
+	done
+	stop
+}
+
 # memory_pressure on|off: give the nodes swap space, and merge pages eagerly.
 memory_pressure() {
 	local n
@@ -174,6 +188,7 @@ test_precopy_drain() {
 precopy_tests() {
 	add gate,smoke,debug "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
+	add debug "pre-copy: shared memory" test_precopy_shared
 	add debug,soak,slow "pre-copy: random changes" test_precopy_random
 	add - "pre-copy: everything changes" test_precopy_hot
 	add debug "pre-copy: --throttle" test_precopy_throttle
