@@ -61,6 +61,7 @@ static const char * const counter_names[CTM_CNT_MAX] = {
 	[CTM_CNT_HANDOFF_BYTES]		= "handoff_bytes",
 	[CTM_CNT_PRECOPY_ROUNDS]	= "precopy_rounds",
 	[CTM_CNT_PRECOPY_BYTES]		= "precopy_bytes",
+	[CTM_CNT_LANE_BYTES]		= "lane_bytes",
 	[CTM_CNT_SIGNALS]		= "signals",
 	[CTM_CNT_BAD_IMAGE]		= "bad_image",
 	[CTM_CNT_UNKNOWN]		= "unknown_sender",

@@ -76,6 +76,7 @@ enum ctm_counter {
 	CTM_CNT_CLOCK_JUMPS,	/* the clock was set by more than a second */
 	CTM_CNT_PRECOPY_ROUNDS,	/* sent from here */
 	CTM_CNT_PRECOPY_BYTES,	/* sent in them */
+	CTM_CNT_LANE_BYTES,	/* of pages on further connections, before compression */
 	CTM_CNT_MAX
 };
 

@@ -932,6 +932,7 @@ static const struct { u32 least, most; } frame_len[CTM_HO_FRAME_MAX] = {
 	[CTM_HO_FRAME_REFUSE]	= { sizeof(struct ctm_ho_text),
 				    sizeof(struct ctm_ho_text) + CTM_REASON_MAX - 1 },
 	[CTM_HO_FRAME_BEGIN]	= { sizeof(struct ctm_ho_begin), sizeof(struct ctm_ho_begin) },
+	[CTM_HO_FRAME_LANE]	= { sizeof(struct ctm_ho_lane), sizeof(struct ctm_ho_lane) },
 	[CTM_HO_FRAME_COMMIT]	= { sizeof(struct ctm_ho_commit), CTM_HO_COMMIT_BYTES_MAX },
 	[CTM_HO_FRAME_ABORT]	= { sizeof(struct ctm_ho_text),
 				    sizeof(struct ctm_ho_text) + CTM_REASON_MAX - 1 },
@@ -1060,6 +1061,14 @@ static int check_query(const struct ctm_ho_query *q, const char **why)
 	return 0;
 }
 
+static int check_lane(const struct ctm_ho_lane *lane, const char **why)
+{
+	if (!lane->number || le32_to_cpu(lane->number) > CTM_LANES_MAX ||
+	    le32_to_cpu(lane->lz4) > 1)
+		return reject(why, "lane: value out of range");
+	return 0;
+}
+
 static int check_answer(const struct ctm_ho_answer *a, u32 len, const char **why)
 {
 	bool committed = le32_to_cpu(a->outcome) == CTM_HO_COMMITTED;
@@ -1123,6 +1132,8 @@ int ctm_ho_frame_check(const void *buf, size_t len, const char **why)
 		return check_commit(payload, n, why);
 	case CTM_HO_FRAME_QUERY:
 		return check_query(payload, why);
+	case CTM_HO_FRAME_LANE:
+		return check_lane(payload, why);
 	case CTM_HO_FRAME_ANSWER:
 		return check_answer(payload, n, why);
 	case CTM_HO_FRAME_CHILDREN:

@@ -522,6 +522,7 @@ enum ctm_ho_frame_type {
 	CTM_HO_FRAME_READY	= 12,
 	CTM_HO_FRAME_CHILDREN	= 13,	/* only on CTM_CHANNEL_FORK */
 	CTM_HO_FRAME_FILES	= 14,	/* payload as in OFFER */
+	CTM_HO_FRAME_LANE	= 15,
 	CTM_HO_FRAME_MAX
 };
 
@@ -686,6 +687,23 @@ struct ctm_ho_begin {
 	__le64 hole_len;
 };
 static_assert(sizeof(struct ctm_ho_begin) == 40, "wire");
+
+#define CTM_LANE_BLOCK	(32u * 1024)
+
+/**
+ * struct ctm_ho_lane - LANE payload: opens a lane, and is also the answer
+ * @number: 1 to CTM_LANES_MAX
+ * @lz4: 1 if the sender can use LZ4, else 0
+ *
+ * A lane is a further connection for the page data of EARLY records. The data of one record is a
+ * series of blocks, each led by a __le32. If that is 0, all the rest follows unchanged. Otherwise
+ * so many bytes of LZ4 follow, which give the next CTM_LANE_BLOCK bytes, or the rest if it is less.
+ */
+struct ctm_ho_lane {
+	__le32 number;
+	__le32 lz4;
+};
+static_assert(sizeof(struct ctm_ho_lane) == 8, "wire");
 
 /**
  * struct ctm_ho_child - one child that the destination should create

@@ -787,7 +787,8 @@ static int check_early(struct ctm_image_state *st, const void *data, u32 len, co
 	const struct ctm_rec_early *e = data;
 
 	if ((e->start | e->end) % CTM_PAGE || e->start >= e->end || e->end > CTM_WINDOW_TOP ||
-	    e->window >= st->windows || e->op > CTM_EARLY_RELEASE)
+	    e->window >= st->windows || e->op > CTM_EARLY_RELEASE ||
+	    e->lane > (e->op > CTM_EARLY_HUGE ? 0 : CTM_LANES_MAX))
 		return reject(why, "early: value out of range");
 	if (e->op > CTM_EARLY_HUGE)
 		return 0;

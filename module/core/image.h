@@ -723,6 +723,7 @@ struct ctm_rec_range {
 #define CTM_WINDOW_SHARED	(1u << 31)
 #define CTM_SHARED_BASE		CTM_WINDOW_ALIGN	/* the start of such a window */
 #define CTM_ROUNDS_MAX		128u
+#define CTM_LANES_MAX		8u
 
 /**
  * struct ctm_rec_round - ROUND: the early pages that follow
@@ -773,11 +774,13 @@ enum ctm_early_op { CTM_EARLY_PAGES, CTM_EARLY_HUGE, CTM_EARLY_DROP, CTM_EARLY_R
  * @end: address after the last page; page data does not cross a multiple of CTM_WINDOW_ALIGN
  * @window: the window, which contains the range
  * @op: enum ctm_early_op
+ * @lane: 0, or the number of the lane on which the page data comes instead; see struct ctm_ho_lane
  */
 struct ctm_rec_early {
 	__u64 start, end;
 	__u32 window;
-	__u32 op;
+	__u16 op;
+	__u16 lane;
 };
 
 /**

@@ -10,6 +10,10 @@
 #define SLOWDOWN	8u
 #define SPEED_MIN	1u
 #define SLOWEST_TRIES	4u		/* a moment of running may have lasted too long */
+#define WARM_BYTES	(8ull << 20)	/* what the socket buffers of one connection can take */
+#define TRIAL_BYTES	(16ull << 20)
+#define TRIAL_US	100000u
+#define LZ4_AGAIN	32u		/* measurements between two trials of LZ4 */
 
 /* Return @a * SECOND_US / @b without overflow, for @a and @b below 2^60. */
 static u64 per_second(u64 a, u64 b)
@@ -75,4 +79,67 @@ void ctm_pc_round_done(struct ctm_pc *pc, u64 bytes, u64 us)
 	pc->round_us = us;
 	if (rate && (bytes >= RATE_SAMPLE || rate > pc->rate))
 		pc->rate = rate;
+}
+
+void ctm_pc_tuner_init(struct ctm_pc_tuner *t, u32 lanes_max)
+{
+	*t = (struct ctm_pc_tuner){ .lanes_max = lanes_max, .may_compress = true, .growing = true };
+}
+
+void ctm_pc_tuner_fix(struct ctm_pc_tuner *t, u32 lanes, bool lz4)
+{
+	*t = (struct ctm_pc_tuner){
+		.lanes_max = lanes, .may_compress = lz4, .now = { lanes, lz4 },
+		.best = { lanes, lz4 }, .wait = ~0u,
+	};
+}
+
+static bool same_way(struct ctm_pc_way a, struct ctm_pc_way b)
+{
+	return a.lanes == b.lanes && a.lz4 == b.lz4;
+}
+
+static struct ctm_pc_way next_way(struct ctm_pc_tuner *t)
+{
+	u32 more = t->best.lanes ? 2 * t->best.lanes : 2;
+
+	more = more < t->lanes_max ? more : t->lanes_max;
+	if (t->growing && same_way(t->now, t->best) && more > 1 && more > t->best.lanes)
+		return (struct ctm_pc_way){ more, false };
+	if (t->growing)
+		t->plain_lanes = t->best.lanes;
+	t->growing = false;
+	if (!t->may_compress || t->wait--)
+		return t->best;
+	t->wait = LZ4_AGAIN;
+	return (struct ctm_pc_way){ t->best.lz4 ? t->plain_lanes : t->lanes_max, !t->best.lz4 };
+}
+
+void ctm_pc_tune(struct ctm_pc_tuner *t, u64 bytes, u64 us)
+{
+	struct ctm_pc_way next;
+	u64 rate;
+
+	t->bytes += bytes;
+	t->us += us;
+	if (t->warm ? t->bytes < TRIAL_BYTES || t->us < TRIAL_US :
+		      t->bytes < WARM_BYTES * (t->now.lanes ? t->now.lanes : 1))
+		return;
+	rate = per_second(t->bytes, t->us);
+	t->bytes = 0;
+	t->us = 0;
+	if (!t->warm) {
+		t->warm = true;
+		return;
+	}
+	/* Lanes and LZ4 cost CPU time, so they must be clearly faster, also to be kept. */
+	if (same_way(t->now, t->best) ||
+	    (t->best.lz4 ? t->best_rate <= rate + rate / 8 :
+			   rate > t->best_rate + t->best_rate / 8)) {
+		t->best = t->now;
+		t->best_rate = rate;
+	}
+	next = next_way(t);
+	t->warm = same_way(next, t->now);
+	t->now = next;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Decides when the rounds of a pre-copy migration end.
+ * Decides when the rounds of a pre-copy migration end, and how their pages are sent.
  *
  * Each round sends the pages that changed during the previous one, while the process runs. See
  * Clark et al., "Live Migration of Virtual Machines", NSDI 2005. This file has no I/O and no clock:
@@ -94,5 +94,67 @@ enum ctm_pc_step ctm_pc_decide(struct ctm_pc *pc, u64 rest, u64 untracked, u64 f
  * @us: how long it took
  */
 void ctm_pc_round_done(struct ctm_pc *pc, u64 bytes, u64 us);
+
+/**
+ * struct ctm_pc_way - how early pages are sent
+ * @lanes: the number of further connections, each with a thread on both nodes; may be 0
+ * @lz4: those threads compress
+ */
+struct ctm_pc_way {
+	u32 lanes;
+	bool lz4;
+};
+
+/**
+ * struct ctm_pc_tuner - finds the fastest way by trying; set it up with ctm_pc_tuner_init()
+ * @lanes_max: the caller may lower this
+ * @may_compress: the caller may clear this
+ * @now: the way that is being measured
+ * @best: the fastest way so far
+ * @best_rate: its bytes of pages per second
+ * @plain_lanes: the best number of lanes without LZ4
+ * @growing: more lanes have helped so far
+ * @wait: measurements until the next trial of LZ4
+ * @warm: the buffers have filled since @now was set
+ * @bytes: sent in this measurement
+ * @us: its duration so far
+ */
+struct ctm_pc_tuner {
+	u32 lanes_max;
+	bool may_compress;
+	struct ctm_pc_way now, best;
+	u64 best_rate;
+	u32 plain_lanes;
+	bool growing;
+	u32 wait;
+	bool warm;
+	u64 bytes, us;
+};
+
+/**
+ * ctm_pc_tuner_init() - begin with one connection and no compression
+ * @t: the state
+ * @lanes_max: the most lanes that are worth trying
+ */
+void ctm_pc_tuner_init(struct ctm_pc_tuner *t, u32 lanes_max);
+
+/**
+ * ctm_pc_tuner_fix() - use one way instead of measuring
+ * @t: the state
+ * @lanes: see struct ctm_pc_way
+ * @lz4: likewise
+ */
+void ctm_pc_tuner_fix(struct ctm_pc_tuner *t, u32 lanes, bool lz4);
+
+/**
+ * ctm_pc_tune() - report pages that were sent in the way @t->now, which this may change
+ * @t: the state
+ * @bytes: their size before compression
+ * @us: how long they took
+ *
+ * The number of lanes doubles as long as that gains an eighth. Then LZ4 is tried, and is used if it
+ * gains as much. That choice is tested again from time to time, because the contents vary.
+ */
+void ctm_pc_tune(struct ctm_pc_tuner *t, u64 bytes, u64 us);
 
 #endif /* CTM_CORE_PRECOPY_H */

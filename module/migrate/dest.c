@@ -513,6 +513,8 @@ static void serve_handoff(struct ctm_conn *c)
 	boot_rx = ktime_get_boottime_ns();
 	if (le16_to_cpu(f->type) == CTM_HO_FRAME_FILES)
 		ctm_dest_files(c, f);
+	if (le16_to_cpu(f->type) == CTM_HO_FRAME_LANE)
+		ctm_dest_lane(c, f);
 	l = le16_to_cpu(f->type) == CTM_HO_FRAME_OFFER ?
 	    ctm_dest_admit(c, f, mono_rx, boot_rx) : NULL;
 	kvfree(f);

@@ -366,11 +366,12 @@ static int handle_early(struct ctm_mig_dst *l, const struct ctm_rec_early *e)
 
 	if (e->op > CTM_EARLY_HUGE)
 		return 0;
-	if (ctm_dest_check_memory(e->end - e->start, why)) {
+	if (ctm_dest_check_memory(e->end - e->start + ctm_dest_lanes_bytes(l), why)) {
 		ctm_dest_fail(l, EXDEV, "no room: it has run out of memory during pre-copy");
 		return -ECONNABORTED;
 	}
 	l->raw_left = e->end - e->start;
+	l->raw_lane = e->lane;
 	l->copy_of = 0;
 	return 0;
 }
@@ -412,6 +413,18 @@ static int handle_digest(struct ctm_mig_dst *l, const struct ctm_rec_digest *d)
 			 l->building, d->start, err ? "cannot be read" : "differs");
 	ctm_dest_fail(l, err ? -err : EILSEQ, why);
 	return -ECONNABORTED;
+}
+
+/* Within a round, a page is sent or dropped only once, so those records need no order. */
+static int await_lanes(struct ctm_mig_dst *l, const struct ctm_rec *rec)
+{
+	const struct ctm_rec_early *e = (const void *)(rec + 1);
+	int err = rec->type == CTM_REC_EARLY && e->op != CTM_EARLY_RELEASE ? 0 :
+		  ctm_dest_lanes_await(l);
+
+	if (err)
+		reading_failed(l, err);
+	return err ? -ECONNABORTED : 0;
 }
 
 /* Process the parts of a record that the module needs itself. Return 0 or a negative errno. */
@@ -477,6 +490,7 @@ static void note_record(struct ctm_mig_dst *l)
 
 	if (rec->type == CTM_REC_PAGES) {
 		l->raw_left = (u64)pages->count * CTM_PAGE;
+		l->raw_lane = 0;
 		l->copy_of = pages->from;
 		l->copy_at = pages->vaddr;
 	}
@@ -495,7 +509,7 @@ static int put_record(struct ctm_mig_dst *l, struct ctm_record *arg)
 	ctm_fault("restore", "record");
 	n = next_record(l);
 	if (n > 0)
-		n = handle_record(l) ?: n;
+		n = await_lanes(l, l->buf) ?: handle_record(l) ?: n;
 	if (n < 0)
 		return n;
 	rec = l->buf;
@@ -640,6 +654,8 @@ static int receive_pages(struct ctm_mig_dst *l, struct iov_iter *to)
 {
 	if (l->copy_of)
 		return copy_member(l, to);
+	if (l->raw_lane)
+		return ctm_dest_lane_read(l, to);
 	if (l->order && l->order->read_pages)
 		return l->order->read_pages(l->order, to);
 	return l->order ? ctm_image_buf_read_iter(l->order->image, &l->image_at, to) :

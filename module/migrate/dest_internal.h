@@ -87,6 +87,10 @@ struct ctm_mig_dst {
 	struct ctm_image_state check;	/* validator state; used by one reader at a time */
 	bool ready, ready_told;		/* the restorer is reading; READY was sent */
 	u64 raw_left;			/* bytes of page data still to be read */
+	u32 raw_lane;			/* the lane on which they come, or 0 */
+	struct ctm_dst_lane *lane[CTM_LANES_MAX];	/* set once, under todo.lock */
+	struct mm_struct *lane_mm;	/* the restorer's, from its first read on a lane */
+	wait_queue_head_t lane_wait;	/* for the lanes' queues and for verdict */
 	u32 copy_of;			/* member to copy them from; 0: the image */
 	u64 copy_at;			/* next address in that member */
 	unsigned long noted;		/* jiffies of the last progress report */
@@ -284,6 +288,46 @@ int ctm_dest_await_previous(const struct ctm_ho_id *id, char *why);
  * @here: whether the process now runs here
  */
 void ctm_dest_leave_gate(struct ctm_mig_dst *l, bool here);
+
+/* ---- dest_lanes.c ---- */
+
+/**
+ * ctm_dest_lane() - answer a LANE frame, and serve that lane until the restore has its verdict
+ * @c: the connection
+ * @f: the frame
+ */
+void ctm_dest_lane(struct ctm_conn *c, const struct ctm_ho_frame *f);
+
+/**
+ * ctm_dest_lane_read() - let the lane l->raw_lane fill a buffer of the restorer later
+ * @l: the restore
+ * @to: the buffer, which must take all the page data of the current record
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_dest_lane_read(struct ctm_mig_dst *l, struct iov_iter *to);
+
+/**
+ * ctm_dest_lanes_bytes() - bound the memory that the lanes have yet to fill
+ * @l: the restore
+ *
+ * Return: the bytes.
+ */
+u64 ctm_dest_lanes_bytes(struct ctm_mig_dst *l);
+
+/**
+ * ctm_dest_lanes_await() - wait until the lanes have filled all buffers
+ * @l: the restore
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_dest_lanes_await(struct ctm_mig_dst *l);
+
+/**
+ * ctm_dest_lanes_stop() - make the threads of the lanes leave
+ * @l: the restore, which has its verdict
+ */
+void ctm_dest_lanes_stop(struct ctm_mig_dst *l);
 
 /* ---- dest_resume.c ---- */
 

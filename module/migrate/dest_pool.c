@@ -51,6 +51,7 @@ static struct ctm_mig_dst *alloc_restore(int cgroup_fd, u64 fork)
 	ctm_bound_names_init(&l->names);
 	init_waitqueue_head(&l->wait);
 	init_waitqueue_head(&l->read);
+	init_waitqueue_head(&l->lane_wait);
 	mutex_init(&l->turn);
 	l->fork = fork;
 	l->keeper_pid = get_pid(task_tgid(current));

@@ -4,6 +4,7 @@
  * which tells the restored threads whether to run or to abort.
  */
 #include <linux/pid_namespace.h>
+#include <linux/sched/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
@@ -16,7 +17,12 @@ static void free_restore(struct kref *ref)
 {
 	struct ctm_mig_dst *l = container_of(ref, struct ctm_mig_dst, ref);
 	struct restored_group *g, *next;
+	unsigned int i;
 
+	for (i = 0; i < CTM_LANES_MAX; i++)
+		kfree(l->lane[i]);
+	if (l->lane_mm)
+		mmdrop(l->lane_mm);
 	list_for_each_entry_safe(g, next, &l->groups, list) {
 		put_pid(g->tgid);
 		kfree(g);
@@ -81,6 +87,7 @@ void ctm_dest_set_verdict(struct ctm_mig_dst *l, enum verdict v)
 		smp_store_release(&l->verdict, v);	/* publish earlier changes to the waiters */
 	mutex_unlock(&l->todo.lock);
 	wake_up_all(&l->wait);
+	ctm_dest_lanes_stop(l);
 	ctm_bound_names_settle(&l->names, READ_ONCE(l->verdict) == GO);
 }
 

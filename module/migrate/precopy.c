@@ -37,6 +37,7 @@ bool ctm_precopy_choose(struct ctm_mig_src *j)
 	    !ctm_pc_wanted(&pre->pc, ctm_trackable_bytes(&j->cap)))
 		return false;
 	j->cap.tracker = ctm_tracker_new(&j->cap);
+	ctm_lanes_begin(j);
 	WRITE_ONCE(j->p->op_wanted, false);
 	pre->job_flags = READ_ONCE(j->p->flags);
 	return j->cap.tracker;
@@ -128,7 +129,7 @@ static int let_run(struct ctm_mig_src *j)
 static int keep_bandwidth(struct ctm_mig_src *j)
 {
 	struct ctm_precopy *pre = &j->pre;
-	u64 sent = ctm_conn_bytes_sent(j->conn);
+	u64 sent = ctm_source_sent(j);
 	ktime_t now = ktime_get();
 	int err = 0;
 
@@ -144,9 +145,15 @@ static int keep_bandwidth(struct ctm_mig_src *j)
 	return err;
 }
 
+/* The tracker counts pages, so the rates of the convergence rule ignore compression too. */
+static u64 plain_bytes(const struct ctm_mig_src *j)
+{
+	return ctm_conn_bytes_sent(j->conn) + j->lanes.page_bytes;
+}
+
 int ctm_precopy_pace(struct ctm_mig_src *j)
 {
-	WRITE_ONCE(j->pre.round_sent, ctm_conn_bytes_sent(j->conn) - j->pre.sent_before);
+	WRITE_ONCE(j->pre.round_sent, plain_bytes(j) - j->pre.plain_before);
 	/* A user's limit must not hold up a drain. */
 	return let_run(j) ?: j->bandwidth && ctm_node_accepting() ? keep_bandwidth(j) : 0;
 }
@@ -157,7 +164,8 @@ static void publish(struct ctm_mig_src *j)
 {
 	const struct ctm_pc *pc = &j->pre.pc;
 
-	j->pre.sent_before = ctm_conn_bytes_sent(j->conn);
+	j->pre.sent_before = ctm_source_sent(j);
+	j->pre.plain_before = plain_bytes(j);
 	spin_lock(&j->p->lock);
 	j->pre.round_sent = 0;
 	j->pre.progress = (struct ctm_progress){
@@ -230,7 +238,6 @@ static int send_round(struct ctm_mig_src *j)
 	ktime_t start = ktime_get();
 	int nice = task_nice(current);
 	int err = ctm_tracker_arm(j->cap.tracker);
-	u64 bytes;
 
 	if (err)
 		return err;
@@ -246,9 +253,9 @@ static int send_round(struct ctm_mig_src *j)
 	set_user_nice(current, nice);
 	if (err)
 		return err;
-	bytes = ctm_conn_bytes_sent(j->conn) - pre->sent_before;
-	ctm_count_add(CTM_CNT_PRECOPY_BYTES, bytes);
-	ctm_pc_round_done(&pre->pc, bytes, ktime_us_delta(ktime_get(), start));
+	ctm_count_add(CTM_CNT_PRECOPY_BYTES, ctm_source_sent(j) - pre->sent_before);
+	ctm_pc_round_done(&pre->pc, plain_bytes(j) - pre->plain_before,
+			  ktime_us_delta(ktime_get(), start));
 	return 0;
 }
 

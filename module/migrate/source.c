@@ -647,7 +647,7 @@ static void report_result(struct ctm_mig_src *j, int err)
 	struct ctm_migrate *r = j->result;
 
 	r->total_ns = ktime_to_ns(ktime_sub(ktime_get(), j->t_call));
-	r->bytes = j->conn ? ctm_conn_bytes_sent(j->conn) : 0;
+	r->bytes = ctm_source_sent(j);
 	strscpy(r->node, j->target.name, sizeof(r->node));
 	r->rounds = j->pre.pc.rounds;
 	j->err = err;
@@ -655,7 +655,7 @@ static void report_result(struct ctm_mig_src *j, int err)
 		return;
 	if (j->cap.tracker || !err)
 		WRITE_ONCE(j->p->precopy_failures, err ? j->p->precopy_failures + 1 : 0);
-	if (!err && !j->bandwidth)
+	if (!err && !j->bandwidth && !j->lanes.n)	/* stop-and-copy has no lanes */
 		ctm_pace_learn(r, r->bytes - j->pre.sent_before);
 	if (!err) {
 		ctm_count_add(CTM_CNT_HANDOFF_DOWNTIME_US, div_u64(r->downtime_ns, NSEC_PER_USEC));
@@ -995,6 +995,7 @@ void ctm_source_run(struct ctm_mig_src *j)
 		wake_up_all(&p->wait);
 	notify_end(j);
 	ctm_source_forward_late(j, workers);
+	ctm_lanes_end(j);
 	ctm_tracker_free(j->cap.tracker);
 	if (moved)
 		tell_home_of_host(j);
@@ -1231,10 +1232,14 @@ int ctm_source_init(void)
 	workers = alloc_workqueue("ctm_migrate", WQ_UNBOUND | WQ_HIGHPRI, ATTEMPTS_MAX);
 	if (!workers)
 		return -ENOMEM;
-	return 0;
+	if (!ctm_lanes_init())
+		return 0;
+	destroy_workqueue(workers);
+	return -ENOMEM;
 }
 
 void ctm_source_exit(void)
 {
 	destroy_workqueue(workers);	/* waits for the attempts in progress */
+	ctm_lanes_exit();
 }

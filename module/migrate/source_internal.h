@@ -32,8 +32,9 @@
  * @ran_us: how long the throttled process ran before it
  * @synced_at: when the destination last confirmed that it has read everything
  * @survey_us: the CPU time of the last survey of shared memory
- * @sent_before: bytes sent on the connection before the current round
- * @round_sent: bytes sent in it
+ * @sent_before: bytes sent on all connections before the current round
+ * @plain_before: the same, before compression
+ * @round_sent: bytes sent in it, before compression
  * @paid: bytes that @due accounts for
  * @due: when the bandwidth limit allows more
  * @progress: for CTM_MIGRATE_PROGRESS; p->lock
@@ -48,10 +49,33 @@ struct ctm_precopy {
 	u64 ran_us;
 	ktime_t synced_at;
 	u64 survey_us;
-	u64 sent_before, round_sent;
+	u64 sent_before, plain_before, round_sent;
 	u64 paid;
 	ktime_t due;
 	struct ctm_progress progress;
+};
+
+/**
+ * struct ctm_lanes - the further connections of one attempt; see source_lanes.c
+ * @lane: the open lanes
+ * @n: their number
+ * @turn: the index of the lane to try first
+ * @chosen: the lane that the last record has named, until it has got the pages
+ * @wait: woken when a lane becomes idle
+ * @page_bytes: bytes of pages given to lanes
+ * @tuner: chooses how many are used
+ * @last: when the previous run of pages began
+ * @last_bytes: its size
+ */
+struct ctm_lanes {
+	struct ctm_lane *lane[CTM_LANES_MAX];
+	unsigned int n, turn;
+	struct ctm_lane *chosen;
+	wait_queue_head_t wait;
+	u64 page_bytes;
+	struct ctm_pc_tuner tuner;
+	ktime_t last;
+	u64 last_bytes;
 };
 
 struct ctm_mig_src {
@@ -90,6 +114,7 @@ struct ctm_mig_src {
 	struct ctm_sink sink;
 	struct ctm_dump cap;		/* with pre-copy, cap.tracker is set */
 	struct ctm_precopy pre;
+	struct ctm_lanes lanes;
 	void *held_back;		/* the first records, while the dump can be given up */
 	size_t held_len;
 	bool holding;
@@ -204,6 +229,16 @@ void ctm_source_allow(struct ctm_mig_src *j, unsigned int files_ms);
 int ctm_source_check(struct ctm_mig_src *j);
 
 /**
+ * ctm_source_go_on() - do all that is due between two records
+ * @j: the attempt
+ *
+ * That is ctm_precopy_pace(), ctm_source_check(), and a look for an abort by the destination.
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_source_go_on(struct ctm_mig_src *j);
+
+/**
  * ctm_source_await_ready() - handle input until READY has arrived
  * @j: the attempt
  * @state: the current state of its state machine
@@ -267,6 +302,25 @@ int ctm_precopy_check(struct ctm_mig_src *j);
 int ctm_precopy_pace(struct ctm_mig_src *j);
 /* Keep the throttle and the connection going between two rounds. Returns likewise. */
 int ctm_precopy_idle(struct ctm_mig_src *j);
+
+/* ---- source_lanes.c ---- */
+
+int ctm_lanes_init(void);
+void ctm_lanes_exit(void);
+void ctm_lanes_begin(struct ctm_mig_src *j);		/* before the first round */
+void ctm_lanes_end(struct ctm_mig_src *j);		/* for any attempt */
+u64 ctm_source_sent(const struct ctm_mig_src *j);	/* bytes, on all its connections */
+
+/**
+ * ctm_lanes_choose() - choose the connection for the data of an EARLY record
+ * @j: the attempt
+ * @bytes: the size of that data
+ *
+ * Return: 0 for the first connection, a negative errno, or the number of a lane that is idle now.
+ * ctm_lanes_send() then gives that lane the pages.
+ */
+int ctm_lanes_choose(struct ctm_mig_src *j, u64 bytes);
+void ctm_lanes_send(struct ctm_mig_src *j, const struct bio_vec *bv, unsigned int n);
 
 /* ---- pace.c ---- */
 

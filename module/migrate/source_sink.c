@@ -44,6 +44,13 @@ int ctm_source_check(struct ctm_mig_src *j)
 	return 0;
 }
 
+int ctm_source_go_on(struct ctm_mig_src *j)
+{
+	int err = ctm_precopy_pace(j) ?: ctm_source_check(j);
+
+	return !err && ctm_conn_poll(j->conn, 0) ? -ECONNABORTED : err;
+}
+
 static int send_bytes(struct ctm_mig_src *j, const void *data, size_t len, bool more)
 {
 	int err = ctm_conn_send(j->conn, data, len, more);
@@ -72,13 +79,25 @@ static bool hold_back(struct ctm_mig_src *j, const struct ctm_rec *rec, u32 len)
 	return true;
 }
 
+/* A lane is read only once its record has arrived, so that record must not wait for more. */
+static int send_early(struct ctm_mig_src *j, const struct ctm_rec *rec)
+{
+	struct { struct ctm_rec rec; struct ctm_rec_early e; } r;
+	int lane;
+
+	memcpy(&r, rec, sizeof(r));
+	lane = r.e.op > CTM_EARLY_HUGE ? 0 : ctm_lanes_choose(j, r.e.end - r.e.start);
+	if (lane < 0)
+		return lane;
+	r.e.lane = lane;
+	return send_bytes(j, &r, sizeof(r), !lane);
+}
+
 static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 {
 	struct ctm_mig_src *j = container_of(s, struct ctm_mig_src, sink);
-	int err = ctm_precopy_pace(j) ?: ctm_source_check(j);
+	int err = ctm_source_go_on(j);
 
-	if (!err && ctm_conn_poll(j->conn, 0))	/* the destination has aborted */
-		err = -ECONNABORTED;
 	if (rec->type == CTM_REC_PAGES && !j->cap.pages)
 		trace_handoff_phase(&j->m.id, CTM_PHASE_PAGES);
 	trace_handoff_record(&j->m.id, rec->type, len, true);
@@ -86,6 +105,8 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 		ctm_source_allow(j, j->files_ms + FILE_MS);
 	if (err || (j->holding && hold_back(j, rec, len)))
 		return err;
+	if (rec->type == CTM_REC_EARLY)
+		return send_early(j, rec);
 	if (j->holding)
 		err = release_held_back(j);
 	return err ?: send_bytes(j, rec, len,
@@ -98,6 +119,10 @@ static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 	int err;
 
 	ctm_fault("send", j->pre.running ? "ROUND" : "IMAGE");
+	if (j->lanes.chosen) {
+		ctm_lanes_send(j, bv, nr);
+		return 0;
+	}
 	err = ctm_conn_send_bvec(j->conn, bv, nr, (size_t)nr * PAGE_SIZE, true);
 	j->stream_broken |= !!err;
 	return err;

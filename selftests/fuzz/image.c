@@ -255,7 +255,7 @@ static const char *early(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_rec_early *e = data;
 
-	PROMISED(e->window < s->windows && e->op <= CTM_EARLY_RELEASE);
+	PROMISED(e->window < s->windows && e->op <= CTM_EARLY_RELEASE && e->lane <= CTM_LANES_MAX);
 	PROMISED(e->start < e->end && e->end <= USER_LAST);
 	PROMISED(!(e->start % CTM_PAGE) && !(e->end % CTM_PAGE));
 	if (e->op == CTM_EARLY_PAGES || e->op == CTM_EARLY_HUGE) {
@@ -644,7 +644,8 @@ static const struct kind {
 		FIELD(ctm_rec_window, flags, NUMBER, 0) } },
 	{ CTM_REC_EARLY, 0, 0, sizeof(struct ctm_rec_early), early, {
 		FIELD(ctm_rec_early, start, ADDRESS, 0), FIELD(ctm_rec_early, end, ADDRESS, 0),
-		FIELD(ctm_rec_early, window, ID, 0), FIELD(ctm_rec_early, op, ID, 0) } },
+		FIELD(ctm_rec_early, window, ID, 0), FIELD(ctm_rec_early, op, ID, 0),
+		FIELD(ctm_rec_early, lane, ID, 0) } },
 	{ CTM_REC_SYNC, 0, 0, 0, synced, {} },
 	{ CTM_REC_JOIN, 8, 0, sizeof(struct ctm_rec_range), staged, {
 		FIELD(ctm_rec_range, start, ADDRESS, 0), FIELD(ctm_rec_range, end, ADDRESS, 0),

@@ -32,7 +32,7 @@ policy-core := policy.o abi.o
 abi-core := abi.o policy.o
 place-core := place.o
 pids-core := pids.o
-precopy-core := precopy.o image.o
+precopy-core := precopy.o image.o handoff.o
 spread-core := spread.o
 home-core :=
 

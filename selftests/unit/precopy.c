@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Test the convergence rule of pre-copy, and the validation of its records. */
+#include "../../module/core/handoff.h"
 #include "../../module/core/image.h"
 #include "../../module/core/precopy.h"
 #include "../lib/ktap.h"
@@ -86,6 +87,68 @@ static void is_bounded(void)
 	CHECK(pc.rounds == CTM_PC_ROUNDS_MAX);
 }
 
+/* ---- lanes and LZ4 ---- */
+
+/* Rates are in MiB/s. One CPU encrypts 1000, and compresses 500. */
+struct link {
+	u64 rate;
+	u32 ratio, cpus;
+};
+
+static u64 rate_of(const struct link *l, struct ctm_pc_way way)
+{
+	u64 cpu = (way.lanes ? way.lanes : 1) * (way.lz4 ? 500 : 1000);
+	u64 wire = l->rate * (way.lz4 ? l->ratio : 1);
+
+	return cpu < wire ? cpu : wire;
+}
+
+static bool settles_on(struct ctm_pc_tuner *t, struct link l, u32 lanes, bool lz4)
+{
+	u64 us, total = 0, gib = 200;
+
+	if (!t->lanes_max)
+		ctm_pc_tuner_init(t, l.cpus);
+	for (u64 mib = 0; mib < gib << 10; mib += 2) {
+		CHECK(t->now.lanes <= l.cpus && (t->now.lanes || !t->now.lz4));
+		us = 2 * SECOND / rate_of(&l, t->now);
+		total += us;
+		ctm_pc_tune(t, 2 * MIB, us);
+	}
+	CHECK(total < (gib << 10) * SECOND / rate_of(&l, t->best) * 115 / 100);	/* trials are cheap */
+	return t->best.lanes == lanes && t->best.lz4 == lz4;
+}
+
+static void tunes(void)
+{
+	struct ctm_pc_tuner t = {};
+
+	CHECK(settles_on(&(struct ctm_pc_tuner){}, (struct link){ 100, 1, 8 }, 0, false));
+	CHECK(settles_on(&(struct ctm_pc_tuner){}, (struct link){ 100, 3, 1 }, 1, true));
+	CHECK(settles_on(&(struct ctm_pc_tuner){}, (struct link){ 3000, 1, 8 }, 4, false));
+	CHECK(settles_on(&(struct ctm_pc_tuner){}, (struct link){ 12000, 3, 6 }, 6, false));
+	CHECK(settles_on(&(struct ctm_pc_tuner){}, (struct link){ 12000, 3, 1 }, 0, false));
+	CHECK(settles_on(&t, (struct link){ 1100, 3, 8 }, 8, true));
+	CHECK(settles_on(&t, (struct link){ 1100, 1, 8 }, 0, false));	/* other contents */
+	ctm_pc_tuner_fix(&t, 3, true);
+	CHECK(settles_on(&t, (struct link){ 12000, 1, 8 }, 3, true));
+}
+
+static bool lane_frame_ok(u32 number, u32 lz4)
+{
+	struct { struct ctm_ho_frame f; struct ctm_ho_lane lane; } m = { .lane = { number, lz4 } };
+	const char *why;
+
+	ctm_ho_frame_fill(&m.f, CTM_HO_FRAME_LANE, &(struct ctm_ho_id){ .gpid = 1 }, sizeof(m.lane));
+	return !ctm_ho_frame_check(&m, sizeof(m), &why);
+}
+
+static void lane_frames(void)
+{
+	CHECK(lane_frame_ok(1, 0) && lane_frame_ok(CTM_LANES_MAX, 1));
+	CHECK(!lane_frame_ok(0, 0) && !lane_frame_ok(CTM_LANES_MAX + 1, 0) && !lane_frame_ok(1, 2));
+}
+
 /* ---- records ---- */
 
 static struct ctm_image_state st;
@@ -131,7 +194,9 @@ static void windows(void)
 	CHECK(!RECORD(WINDOW, window, 8 * MIB, 10 * MIB, at + 4 * MIB, 2, 0));
 	CHECK(!RECORD(EARLY, early, 4 * MIB - 4096, 4 * MIB + 4096, 0, CTM_EARLY_PAGES));
 	CHECK(!RECORD(EARLY, early, 4 * MIB, 4 * MIB + 4096, 0, CTM_EARLY_RELEASE + 1));
-	CHECK(RECORD(EARLY, early, 4 * MIB, 4 * MIB + 8192, 0, CTM_EARLY_HUGE));
+	CHECK(!RECORD(EARLY, early, 4 * MIB, 4 * MIB + 4096, 0, CTM_EARLY_PAGES, CTM_LANES_MAX + 1));
+	CHECK(!RECORD(EARLY, early, 4 * MIB, 4 * MIB + 4096, 0, CTM_EARLY_DROP, 1));
+	CHECK(RECORD(EARLY, early, 4 * MIB, 4 * MIB + 8192, 0, CTM_EARLY_HUGE, CTM_LANES_MAX));
 	CHECK(!RECORD(EARLY, early, 4 * MIB, 4 * MIB + 8192, 0, CTM_EARLY_PAGES));
 	CHECK(RECORD(EARLY, early, 2 * MIB, 8 * MIB, 0, CTM_EARLY_DROP));
 	CHECK(accepted(CTM_REC_SYNC, "", 0));
@@ -160,6 +225,8 @@ static const struct ktap_test tests[] = {
 	{ "pre-copy: ends when a round gains too little", gains_too_little },
 	{ "pre-copy: throttles while that helps", throttles },
 	{ "pre-copy: the rounds are bounded", is_bounded },
+	{ "pre-copy: lanes and LZ4 are used where they pay", tunes },
+	{ "pre-copy: LANE frames", lane_frames },
 	{ "pre-copy: ROUND records", rounds },
 	{ "pre-copy: WINDOW and EARLY records", windows },
 	{ "pre-copy: windows for shared memory", shared_windows },

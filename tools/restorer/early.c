@@ -137,7 +137,7 @@ void early_pages(struct restore *r, const struct ctm_rec_early *rec)
 	default:
 		if (w->fd < 0)
 			private_open(r, rec, at);
-		mm_receive(r, at, at + len);
+		mm_receive(r, at, at + len, !rec->lane);	/* a lane uses its own CPU for that */
 	}
 }
 

@@ -286,10 +286,11 @@ void mm_open(struct restore *r, __u64 start, __u64 end)
 	}
 }
 
-void mm_receive(struct restore *r, __u64 at, __u64 end)
+void mm_receive(struct restore *r, __u64 at, __u64 end, bool populate)
 {
 	/* Populate the range while the data is in transit.  Faults in read() cost a third more. */
-	SYS(madvise, at, end - at, MADV_POPULATE_WRITE);
+	if (populate)
+		SYS(madvise, at, end - at, MADV_POPULATE_WRITE);
 	while (at < end) {
 		long n = SYS(read, r->dev, at, end - at);
 
@@ -312,7 +313,7 @@ void mm_pages(struct restore *r, const struct ctm_rec_pages *rec)
 		restore_fail(r, EBADMSG, "pages at %llx", at);
 	if (r->nthreads)		/* otherwise they are common pages */
 		mm_open(r, at, end);
-	mm_receive(r, at, end);
+	mm_receive(r, at, end, true);
 }
 
 /* ---- final protection ------------------------------------------------------- */

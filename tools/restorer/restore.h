@@ -248,7 +248,7 @@ void mm_exe_close(struct restore *r);	/* close the executable if no FILE claimed
 void mm_vma(struct restore *r, const struct ctm_rec_vma *rec);
 void mm_pages(struct restore *r, const struct ctm_rec_pages *rec);
 void mm_open(struct restore *r, __u64 start, __u64 end);	/* make private areas writable */
-void mm_receive(struct restore *r, __u64 at, __u64 end);	/* read page data to there */
+void mm_receive(struct restore *r, __u64 at, __u64 end, bool populate);	/* read page data */
 void mm_finish(struct restore *r);	/* apply final protections and locks */
 bool mm_is_code(struct restore *r, __u64 start, __u64 len);	/* private, in one r-x area */
 void mm_modes(struct restore *r);	/* call after the last mapping */

@@ -106,6 +106,28 @@ test_precopy_throttle() {
 	((bytes - $(counter_of n1 precopy_bytes) + before < 4 << 20)) && stop
 }
 
+# with_lanes TEST: run TEST with three further connections that compress, and check that they carry
+# pages.
+with_lanes() {
+	local n before status=0
+
+	for n in n1 n2; do
+		on $n sh -c 'cd /sys/module/continuum/parameters && echo 3 >lanes && echo 1 >lz4' || return
+	done
+	before=$(($(counter_of n1 lane_bytes) + $(counter_of n2 lane_bytes)))
+	"$@" && (($(counter_of n1 lane_bytes) + $(counter_of n2 lane_bytes) > before)) || status=1
+	for n in n1 n2; do on $n sh -c 'echo -1 >/sys/module/continuum/parameters/lanes'; done
+	return $status
+}
+
+has_lz4() { on n1 sh -c 'modprobe -q lz4; grep -qw lz4 /proc/crypto' || { echo "the kernel has no LZ4"; return 4; }; }
+
+# The link is slow and the memory compresses well. The first 24 MiB are the measurement without LZ4.
+test_precopy_compresses() {
+	has_lz4 && start heap 80 text && precopy n2 --bandwidth 6M || return
+	((bytes > 20 << 20 && bytes < 40 << 20)) && stop
+}
+
 # without_rounds MODE [OPTION...]
 test_without_rounds() {
 	start heap 6 "$1" && as n1 "$ctl" migrate "${@:2}" "$GPID" n2 | grep ' rounds=0$' && stop
@@ -190,6 +212,11 @@ precopy_tests() {
 	add debug "pre-copy: a pool of workers" test_precopy_pool
 	add debug "pre-copy: shared memory" test_precopy_shared
 	add debug,soak,slow "pre-copy: random changes" test_precopy_random
+	add debug,slow "pre-copy: lanes, random changes" with_lanes test_precopy_random
+	add debug "pre-copy: lanes, shared memory" with_lanes test_precopy_shared
+	add debug "pre-copy: lanes, Ctrl-C" with_lanes test_precopy_cancel
+	add slow "pre-copy: lanes, the network is cut" with_lanes test_precopy_cut
+	add - "pre-copy: LZ4 where it pays" test_precopy_compresses
 	add - "pre-copy: everything changes" test_precopy_hot
 	add debug "pre-copy: --throttle" test_precopy_throttle
 	add - "pre-copy: --stop-and-copy" test_without_rounds warm --stop-and-copy

@@ -176,6 +176,7 @@ static const char *counter_help(const char *name)
 		{ "handoff_bytes", "Bytes sent for outgoing migrations." },
 		{ "precopy_rounds", "Rounds of memory sent while the processes ran." },
 		{ "precopy_bytes", "Bytes sent in those rounds." },
+		{ "lane_bytes", "Bytes of memory sent on further connections, before compression." },
 		{ "signals", "Signals delivered to Continuum processes." },
 		{ "bad_image", "Process images that were refused as malformed." },
 		{ "unknown_sender", "Datagrams from a sender without a known handshake." },
