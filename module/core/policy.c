@@ -31,6 +31,7 @@
 
 #define SHIP_MS		50u		/* cost of a migration: fixed, plus SHIP_MS_MIB per MiB */
 #define SHIP_MS_MIB	10u
+#define RESENT_MAX	600u		/* per mille; beyond that, pre-copy stops early */
 #define LIFE_MAX_MS	120000u
 #define VICTIMS		8u		/* candidate processes to try, best first */
 
@@ -103,6 +104,11 @@ void ctm_po_sample(struct ctm_policy *po, const struct ctm_po_load *self)
 		po->ejecting = true;
 	else if (po->calm >= CTM_PO_SAMPLES)
 		po->ejecting = false;
+}
+
+bool ctm_po_strained(const struct ctm_policy *po)
+{
+	return po->cfg.valve && (po->above || po->dog);
 }
 
 enum ctm_po_mode ctm_po_mode(const struct ctm_policy *po)
@@ -307,11 +313,20 @@ static const char *reason_to_stay(u64 now, const struct ctm_po_process *p, enum 
 	return cooling ? "it was migrated recently" : NULL;
 }
 
+/* Each round of a pre-copy sends a share of the previous one again: a geometric series. */
+static u64 cost_of(const struct ctm_po_process *p)
+{
+	u64 resent = (u64)p->dirty_mib * SHIP_MS_MIB;
+
+	resent = resent < RESENT_MAX ? resent : RESENT_MAX;
+	return SHIP_MS + (u64)SHIP_MS_MIB * p->rss_mib * 1000 / (1000 - resent);
+}
+
 /* The score is the gain, times the expected remaining lifetime, divided by the cost. */
 static u64 score_process(u64 now, const struct ctm_po_load *self, const struct ctm_po_process *p,
 			 enum ctm_po_cause cause, bool force)
 {
-	u64 gain, life, cost = SHIP_MS + (u64)SHIP_MS_MIB * p->rss_mib;
+	u64 gain, life, cost = cost_of(p);
 
 	if (reason_to_stay(now, p, cause, force))
 		return 0;

@@ -16,6 +16,7 @@
  * Which process: the one with the best ratio of gain to migration cost. The CPU time that a
  * process has used serves as the estimate of what it will still use (M. Harchol-Balter, A. B.
  * Downey: Exploiting Process Lifetime Distributions for Dynamic Load Balancing, SIGMETRICS 1996).
+ * The cost grows with the memory, and with the rate at which the process changes it.
  *
  * Where: for high pressure, to a node that is below t_low, and that with the process stays well
  * below both t_high and this node's pressure. For the watchdog, to a node that with the process
@@ -119,6 +120,7 @@ struct ctm_po_cooling {
  * @cooling: owned by the caller; ctm_po_arrived() and ctm_po_done() update it
  * @abi: this node's kernel and CPUs; needed if a peer has an ABI
  * @needs: what the process needs of them; see ctm_abi_check()
+ * @dirty_mib: memory that it changes per second, in MiB; 0 if that is not known
  */
 struct ctm_po_process {
 	u64 gpid;
@@ -132,6 +134,7 @@ struct ctm_po_process {
 	struct ctm_po_cooling *cooling;
 	const struct ctm_abi *abi;
 	u32 needs;
+	u32 dirty_mib;
 };
 
 enum ctm_po_mode { CTM_PO_NORMAL, CTM_PO_EJECTING, CTM_PO_DRAINING };
@@ -198,6 +201,14 @@ void ctm_po_init(struct ctm_policy *po, const struct ctm_po_config *cfg, u64 see
  * @self: the sample
  */
 void ctm_po_sample(struct ctm_policy *po, const struct ctm_po_load *self);
+
+/**
+ * ctm_po_strained() - check whether this node sheds load, or will if the next samples are alike
+ * @po: the state
+ *
+ * Return: true if the caller should measure the dirty rates of its processes now.
+ */
+bool ctm_po_strained(const struct ctm_policy *po);
 
 enum ctm_po_mode ctm_po_mode(const struct ctm_policy *po);
 const char *ctm_po_mode_name(enum ctm_po_mode mode);

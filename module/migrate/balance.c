@@ -26,6 +26,7 @@
 #include "lifecycle/budget.h"
 #include "migrate/balance.h"
 #include "migrate/dest.h"
+#include "migrate/internal.h"
 #include "migrate/request.h"
 #include "migrate/source.h"
 #include "net/peers.h"
@@ -209,6 +210,7 @@ static void fill_process(const struct policy_view *v, struct ctm_process *p, boo
 		/* The node's load is instantaneous, and the average alone would lag behind it. */
 		.tasks = max(p->running, READ_ONCE(p->running_now) * 1000),
 		.rss_mib = DIV_ROUND_UP_ULL(rss, 1 << 20),
+		.dirty_mib = READ_ONCE(p->dirty_mib),
 		.used_ms = min_t(u64, div_u64(cpu_ns, NSEC_PER_MSEC), U32_MAX),
 		.here_ms = min_t(u64, div_u64(ktime_get_ns() - p->here_since, NSEC_PER_MSEC),
 				 U32_MAX),
@@ -232,7 +234,8 @@ static int view_processes(struct policy_view *v)
 	ctm_process_each_here(add_process, v);
 	for (i = 0; i < v->nprocs; i++) {
 		fill_process(v, v->owners[i], false, &v->procs[i]);
-		if (ctm_recall_reason(v->owners[i]) && ctm_po_mode(&policy) != CTM_PO_DRAINING)
+		if (ctm_po_mode(&policy) != CTM_PO_DRAINING &&
+		    (ctm_recall_reason(v->owners[i]) || ctm_dirty_rate_pending(v->owners[i])))
 			v->procs[i].busy = true;
 	}
 	return 0;
@@ -290,6 +293,26 @@ static bool update_cpu_usage(struct ctm_process *p, void *arg)
 	return true;
 }
 
+static bool may_leave(struct ctm_process *p, void *arg)
+{
+	return READ_ONCE(p->here) && !(READ_ONCE(p->flags) & CTM_ADOPT_PIN) &&
+	       !READ_ONCE(p->under_way);
+}
+
+static void update_dirty_rates(void)
+{
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(may_leave, NULL, &v);
+
+	if (!v)
+		return;
+	for (i = 0; i < n; i++) {
+		ctm_dirty_rate_update(v[i]);
+		cond_resched();
+	}
+	ctm_process_collect_put(v, n);
+}
+
 /* Called by the load sampling thread. */
 static void on_sample(const struct ctm_load *now)
 {
@@ -303,6 +326,8 @@ static void on_sample(const struct ctm_load *now)
 	ctm_process_each_here(update_cpu_usage, &span);
 	self_load(now, &self);
 	ctm_po_sample(&policy, &self);
+	if (ctm_po_strained(&policy))
+		update_dirty_rates();
 	start_locked();
 	abandon_if_stalled();
 	if (ctm_node_is_up() && !leaving && ctm_po_mode(&policy) != CTM_PO_NORMAL)
@@ -402,6 +427,9 @@ static void explain_policy(struct ctm_process *p, struct ctm_explain_ctx *x)
 	mutex_lock(&balance_mutex);
 	open = ctm_po_open(&policy, &cause);
 	explain_balancer(&self, &proc, x, open, cause);
+	if (open && proc.dirty_mib)
+		ctm_note(x, "valve", "it changes about %u MiB a second, which makes a move dearer",
+			 proc.dirty_mib);
 	if (!view_peers(&v))
 		for (i = 0; i < v.npeers; i++)
 			if (!ctm_peer_by_id(v.peers[i].id, &info) && info.state == CTM_PEER_ALIVE)

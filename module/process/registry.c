@@ -55,6 +55,7 @@ static void release_process(struct kref *ref)
 
 	process_ops->free(p);
 	kvfree(p->applied);
+	kfree(p->dirty_sample);
 	kfree_rcu(p, rcu);
 }
 

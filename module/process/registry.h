@@ -100,6 +100,8 @@ struct ctm_process {
 	struct ctm_po_cooling cooling;	/* balance.c, while it is here */
 	u64 seen_ns;			/* balance.c: charged_ns at the last sample */
 	u32 cpu;			/* balance.c: recent use, in thousandths of a CPU */
+	u32 dirty_mib;			/* dirty_rate.c: MiB changed per second; 0 if unknown */
+	struct ctm_dirty_sample *dirty_sample;	/* dirty_rate.c, or NULL */
 	unsigned int tasks;		/* threads in its capsule at the last load sample */
 	unsigned int running_now;	/* runnable threads at that sample */
 	bool bound;			/* a thread was bound to some CPUs at that sample */

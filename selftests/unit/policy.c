@@ -485,6 +485,7 @@ static void nonsense(void)
 			p[k].cpu = odd(&r);
 			p[k].rss_mib = odd(&r) >> 4;
 			p[k].used_ms = odd(&r);
+			p[k].dirty_mib = odd(&r);
 			p[k].here_ms = odd(&r);
 			p[k].pinned = rng_percent(&r, 20);
 		}
@@ -524,11 +525,30 @@ static void spread(void)
 	CHECK(ctm_po_spread(peers, 0, order) == 0);
 }
 
+static void dirty_rate(void)
+{
+	struct ctm_po_load self = load(2, 10);
+	struct ctm_po_peer peers[] = { { .id = 1, .usable = true, .load = load(0, 10) } };
+	struct ctm_po_process p[] = { process(0, 2, 20), process(1, 2, 30) };
+	struct ctm_po_move m;
+
+	fresh(&self, 0);
+	CHECK(!ctm_po_strained(&po));
+	hot(&self, 1);
+	CHECK(ctm_po_strained(&po));
+	hot(&self, 2);
+	CHECK(CHOOSE(1, self, peers, p, &m) && m.process == 0);
+	p[0].dirty_mib = 50;
+	fresh(&self, 3);
+	CHECK(CHOOSE(1, self, peers, p, &m) && m.process == 1);
+}
+
 static const struct ktap_test tests[] = {
 	{ "policy: thresholds out of order", thresholds },
 	{ "policy: three samples", three_samples },
 	{ "policy: the watchdog", watchdog },
 	{ "policy: which process", whom },
+	{ "policy: the dirty rate adds to the cost", dirty_rate },
 	{ "policy: which node", where },
 	{ "policy: refused by all", refused_by_all },
 	{ "policy: no way back under the watchdog", no_way_back },

@@ -207,6 +207,20 @@ test_precopy_drain() {
 	ctl n2 drain && ctl n2 drain off && rounds_above n2 "$before" && stop
 }
 
+# Both want the CPU. The older one would be chosen, if it did not keep rewriting its memory.
+test_precopy_valve() {
+	local hot status=0
+
+	((${LAB_CPUS:-1} == 1)) || { echo "two processes do not overload several CPUs"; return 4; }
+	start heap 24 hot || return
+	hot=("$GPID" "$OUT" "$STOP")
+	start heap 24 busy && poll 60 eval '(($(field cpu_ms) > 4000))' && ctl n1 set valve on || return
+	poll 90 eval 'hops | grep -qv ^0' && [ "$(field hops) $(GPID=${hot[0]} field hops)" = "1 0" ] ||
+		{ ctl n1 ps; ctl n1 explain "${hot[0]}"; status=1; }
+	ctl n1 set valve off
+	stop && GPID=${hot[0]} OUT=${hot[1]} STOP=${hot[2]} stop && return $status
+}
+
 precopy_tests() {
 	add gate,smoke,debug "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
@@ -223,6 +237,7 @@ precopy_tests() {
 	add - "pre-copy: not within a generous limit" test_without_rounds warm --max-downtime 1m
 	add - "pre-copy: not if it reads soft-dirty bits" test_precopy_watcher
 	add - "pre-copy: progress on a terminal" test_precopy_progress
+	add - "pre-copy: the valve prefers a process that writes little" test_precopy_valve
 	add - "pre-copy: drain" test_precopy_drain
 	add debug "pre-copy: Ctrl-C" test_precopy_cancel
 	add debug "pre-copy: the process ends" test_precopy_ends
