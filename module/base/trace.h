@@ -14,6 +14,9 @@
  *   handoff_record
  *       Each image record that the source writes or the restorer receives. The restorer gets all
  *       records that have arrived, up to the next PAGES, and asks again when it has applied them.
+ *   precopy_round
+ *       Each round that the source sends while the process runs. `remaining` is its size in bytes,
+ *       `dirty_rate` is in bytes per second, and `expected_us` is the downtime of a stop now.
  *   conn_sent
  *       Each chunk that the transport takes from the current task. `total` is the number of bytes
  *       that the connection has sent.
@@ -41,6 +44,7 @@
 #include "compat/compat.h"
 
 #include "core/handoff.h"
+#include "core/precopy.h"
 
 #ifndef CTM_PHASES
 /*
@@ -149,6 +153,30 @@ TRACE_EVENT(handoff_record,
 	TP_printk("gpid=%llx epoch=%u attempt=%u %s type=%u len=%u ns=%llu",
 		  __entry->gpid, __entry->epoch, __entry->attempt,
 		  __entry->source ? "written" : "given", __entry->type, __entry->len, __entry->ns)
+);
+
+TRACE_EVENT(precopy_round,
+	TP_PROTO(const struct ctm_ho_id *id, const struct ctm_pc *pc),
+	TP_ARGS(id, pc),
+	TP_STRUCT__entry(
+		__field(u64, gpid)
+		__field(u64, remaining)
+		__field(u64, dirty_rate)
+		__field(u64, expected_us)
+		__field(u32, round)
+		__field(u32, speed)
+	),
+	TP_fast_assign(
+		__entry->gpid = id->gpid;
+		__entry->remaining = pc->rest;
+		__entry->dirty_rate = pc->dirty_rate;
+		__entry->expected_us = pc->expected_us;
+		__entry->round = pc->rounds + 1;
+		__entry->speed = pc->speed;
+	),
+	TP_printk("gpid=%llx round=%u remaining=%llu dirty_rate=%llu expected_us=%llu speed=%u",
+		  __entry->gpid, __entry->round, __entry->remaining, __entry->dirty_rate,
+		  __entry->expected_us, __entry->speed)
 );
 
 TRACE_EVENT(conn_sent,

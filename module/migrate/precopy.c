@@ -181,6 +181,7 @@ static void announce_round(struct ctm_mig_src *j)
 	char text[CTM_REASON_MAX];
 
 	trace_handoff_phase(&j->m.id, CTM_PHASE_ROUND);
+	trace_precopy_round(&j->m.id, pc);
 	ctm_count(CTM_CNT_PRECOPY_ROUNDS);
 	snprintf(text, sizeof(text),
 		 "round %u: %llu KiB remaining, %llu KiB/s dirtied, downtime %llu ms if stopped now",

@@ -812,6 +812,7 @@ static void test_top_events(void)
 				.node_name = "beta1", .text = "no room" };
 	struct event moved = { .type = CTM_NL_EV_PROCESS_MOVED, .gpid = CTM_GPID(1, 2), .node = 2 };
 	struct top top = { 0 };
+	struct event round = failed;
 
 	next_sample(&top, 1, 2, 1, 1);
 	CHECK(!top.events);					/* the first sample has no events */
@@ -825,6 +826,10 @@ static void test_top_events(void)
 	CHECK(top.events == 5);
 	top_take_event(&top, &failed);
 	CHECK(top.events == 6 && has_event(&top, CTM_NL_EV_PROCESS_FAILED, "alpha.2", "to beta1: no room"));
+	round.type = CTM_NL_EV_PROCESS_ROUND;
+	strcpy(round.text, "round 1");
+	top_take_event(&top, &round);
+	CHECK(top.events == 7 && has_event(&top, CTM_NL_EV_PROCESS_ROUND, "alpha.2", "to beta1: round 1"));
 	for (unsigned int i = 0; i < 3 * TOP_EVENTS; i++)
 		top_take_event(&top, &failed);
 	free(picture(&top, 24, 80));

@@ -199,6 +199,27 @@ test_precopy_progress() {
 		"$ctl" "$GPID .*to n2: round 1: [0-9]* KiB remaining" && stop
 }
 
+# The tools on the source show the round, the rest, the dirty rate and the expected downtime.
+test_precopy_shown() {
+	local tracer name
+
+	start heap 8 warm || return
+	on n1 sh -c '"$0" report -o /run/report.svg & "$0" trace --moves 1 "$1"; kill $!; wait' \
+		"$ctl" "$GPID" >"$work/trace" 2>&1 &
+	tracer=$!
+	poll 60 grep -q 'tracing\|continuumctl' "$work/trace" || return
+	grep -q ^tracing "$work/trace" || { cat "$work/trace"; return 4; }
+	precopy n2 --bandwidth 1M &
+	mover=$!
+	poll 60 eval 'ctl n1 metrics >"$work/metrics" && grep -q "_precopy_round{" "$work/metrics"'
+	wait "$mover" && wait "$tracer" || return
+	for name in round remaining_bytes dirty_bytes_per_second expected_downtime_seconds; do
+		grep "^continuum_precopy_$name{gpid=\"$GPID\"} [0-9]" "$work/metrics" || return
+	done
+	grep "^$GPID round 1: 8.*M remaining, dirty .*/s, expected downtime [0-9]* ms" "$work/trace" &&
+		on n1 grep "v10\"><title>$GPID.*round 1: [0-9]* KiB remaining" /run/report.svg && stop
+}
+
 test_precopy_drain() {
 	local before
 
@@ -237,6 +258,7 @@ precopy_tests() {
 	add - "pre-copy: not within a generous limit" test_without_rounds warm --max-downtime 1m
 	add - "pre-copy: not if it reads soft-dirty bits" test_precopy_watcher
 	add - "pre-copy: progress on a terminal" test_precopy_progress
+	add - "pre-copy: trace, metrics and report" test_precopy_shown
 	add - "pre-copy: the valve prefers a process that writes little" test_precopy_valve
 	add - "pre-copy: drain" test_precopy_drain
 	add debug "pre-copy: Ctrl-C" test_precopy_cancel

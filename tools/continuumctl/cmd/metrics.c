@@ -56,10 +56,33 @@ static int gather_metrics(struct netlink *nl, struct node *node, struct list *pe
 	return error;
 }
 
+/* Only root and the owner of a process get its progress. Return: an array to be freed, or NULL. */
+static struct ctm_progress *gather_progress(const struct metrics *m)
+{
+	struct ctm_progress *all = calloc(m->process_count + 1, sizeof(*all));
+	struct ctm_migrate answer;
+	int device = -1;
+
+	for (size_t i = 0; all && i < m->process_count; i++) {
+		const struct ctm_info *p = &m->processes[i];
+
+		if (p->state != CTM_STATE_MOVING || p->host != m->node->id)
+			continue;
+		if (device < 0)
+			device = continuum_open();
+		if (device >= 0 && !continuum_migrate_as(device, p->gpid, "", CTM_MIGRATE_PROGRESS, &answer))
+			all[i] = answer.progress;
+	}
+	if (device >= 0)
+		close(device);
+	return all;
+}
+
 static int print_to(FILE *to, struct netlink *nl, bool each)
 {
 	struct list peers = { 0 }, processes = { 0 };
 	struct metrics metrics = { .each_process = each };
+	struct ctm_progress *progress = NULL;
 	struct store store;
 	struct node node;
 	int error = nl ? gather_metrics(nl, &node, &peers, &processes, &store) : 0;
@@ -71,8 +94,10 @@ static int print_to(FILE *to, struct netlink *nl, bool each)
 		metrics.processes = processes.items;
 		metrics.process_count = processes.count;
 		metrics.store = nl ? &store : NULL;
+		metrics.progress = progress = gather_progress(&metrics);
 		metrics_print(to, &metrics);
 	}
+	free(progress);
 	free(peers.items);
 	free(processes.items);
 	return error ? fail(error, "%s", netlink_text_of(nl, error)) : DONE;

@@ -16,6 +16,7 @@ struct metrics {
 	size_t peer_count;
 	const struct ctm_info *processes;
 	size_t process_count;
+	const struct ctm_progress *progress;	/* for each process, or NULL; round 0: no pre-copy */
 	const struct store *store;	/* of this node; NULL: not known */
 	bool each_process;		/* also export a sample for each local process */
 };

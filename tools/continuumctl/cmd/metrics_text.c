@@ -413,6 +413,37 @@ static void put_each(FILE *to, const struct metrics *m)
 	}
 }
 
+static void put_progress(FILE *to, const struct metrics *m)
+{
+	static const struct { const char *name, *help; } gauges[] = {
+		{ "precopy_round", "Current round of a migration from this node." },
+		{ "precopy_remaining_bytes", "Memory that this round has yet to send." },
+		{ "precopy_dirty_bytes_per_second", "Memory that the process changed during the previous round." },
+		{ "precopy_expected_downtime_seconds", "Downtime of a stop at the start of this round." },
+	};
+	char gpid[CONTINUUM_GPID_MAX];
+
+	for (size_t k = 0; k < sizeof(gauges) / sizeof(gauges[0]); k++) {
+		bool first = true;
+
+		for (size_t i = 0; i < m->process_count; i++) {
+			const struct ctm_progress *p = &m->progress[i];
+			const uint64_t counts[] = { p->round, p->remaining, p->dirty_rate };
+
+			if (!p->round)
+				continue;
+			if (first)
+				put_family(to, gauges[k].name, "gauge", gauges[k].help);
+			first = false;
+			put_sample(to, gauges[k].name, LABELS("gpid", gpid_text(&m->processes[i], gpid)));
+			if (k < sizeof(counts) / sizeof(counts[0]))
+				put_count(to, counts[k]);
+			else
+				put_milli(to, p->expected_ns / 1000000);
+		}
+	}
+}
+
 /* ---- the whole document ---- */
 
 void metrics_print(FILE *to, const struct metrics *m)
@@ -428,6 +459,8 @@ void metrics_print(FILE *to, const struct metrics *m)
 	if (m->store)
 		put_store(to, m->store);
 	put_process_states(to, m);
+	if (m->progress)
+		put_progress(to, m);
 	if (m->each_process)
 		put_each(to, m);
 }

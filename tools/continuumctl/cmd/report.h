@@ -37,7 +37,7 @@ struct report_node {
 	int64_t dead_since;		/* 0: alive */
 };
 
-enum report_mark { MARK_START, MARK_END, MARK_SIGNAL, MARK_FAILED, MARK_NODE, MARK_MISSED };
+enum report_mark { MARK_START, MARK_END, MARK_SIGNAL, MARK_FAILED, MARK_NODE, MARK_MISSED, MARK_ROUND };
 
 /* An event that is drawn as a mark. @process and @node are -1 if they do not apply. */
 struct report_event {

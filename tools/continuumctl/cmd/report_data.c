@@ -228,6 +228,8 @@ static int take_process(struct report *r, const char *kind, int process, int nod
 	/* Put the mark on the node that hosts the process, not on the node named in the event. */
 	if (p->stay >= 0)
 		node = r->stays[p->stay].node;
+	if (!strcmp(kind, "round"))
+		return add_mark(r, MARK_ROUND, ms, process, node, text);
 	return add_mark(r, !strcmp(kind, "signal") ? MARK_SIGNAL : MARK_FAILED, ms, process, node, text);
 }
 

@@ -324,6 +324,9 @@ static void draw_shape(const struct view *v, enum report_mark mark, double x, do
 	case MARK_SIGNAL:
 		fprintf(v->to, "<path class=\"signal\" d=\"M%.1f %.1fl4.5 -8h-9z\">", x, y + 4);
 		break;
+	case MARK_ROUND:
+		fprintf(v->to, "<path stroke=\"%s\" stroke-width=\"2\" d=\"M%.1f %.1fv10\">", colour, x, y - 5);
+		break;
 	case MARK_FAILED:
 		fprintf(v->to, "<path class=\"failed\" d=\"M%.1f %.1fl8 8m0 -8l-8 8\">", x - 4, y - 4);
 		break;
@@ -334,7 +337,7 @@ static void draw_shape(const struct view *v, enum report_mark mark, double x, do
 
 static const char *const shape_ends[] = {
 	[MARK_START] = "circle", [MARK_END] = "rect", [MARK_SIGNAL] = "path", [MARK_FAILED] = "path",
-	[MARK_NODE] = "path", [MARK_MISSED] = "line",
+	[MARK_NODE] = "path", [MARK_MISSED] = "line", [MARK_ROUND] = "path",
 };
 
 static void draw_mark(const struct view *v, const struct report_event *e)
@@ -380,7 +383,7 @@ static void draw_legend(const struct view *v)
 		enum report_mark mark;
 		const char *text;
 	} shapes[] = {
-		{ MARK_START, "started" }, { MARK_END, "ended" }, { MARK_SIGNAL, "signal" },
+		{ MARK_START, "started" }, { MARK_END, "ended" }, { MARK_SIGNAL, "signal" }, { MARK_ROUND, "round" },
 		{ MARK_FAILED, "failed, lost, or over a limit" }, { MARK_NODE, "a node is alive, suspect, dead, or has left" },
 	};
 	double x = v->left + 6, y = v->height + 28;

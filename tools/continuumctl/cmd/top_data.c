@@ -66,7 +66,7 @@ void top_take_event(struct top *top, const struct event *event)
 	struct top_event *shown;
 
 	if (event->type != CTM_NL_EV_PROCESS_FAILED && event->type != CTM_NL_EV_PROCESS_BUDGET &&
-	    event->type != EVENT_MISSED)
+	    event->type != CTM_NL_EV_PROCESS_ROUND && event->type != EVENT_MISSED)
 		return;
 	shown = new_event(top, event->type, (time_t)(event->time_ns / 1000000000));
 	event_detail(event, shown->detail);

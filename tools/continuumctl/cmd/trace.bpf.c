@@ -125,6 +125,17 @@ int on_phase(void *context)
 	return 0;
 }
 
+SEC("tp/continuum/precopy_round")
+int on_round(void *context)
+{
+	struct trace_round r = {};
+
+	if (!read_record(&r, sizeof(r) - sizeof(r.reserved), context) && wanted(r.gpid) &&
+	    bpf_ringbuf_output(&phases, &r, sizeof(r), 0))
+		__sync_fetch_and_add(&phases_lost, 1);
+	return 0;
+}
+
 SEC("tp/continuum/conn_sent")
 int on_sent(void *context)
 {

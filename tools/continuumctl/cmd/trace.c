@@ -58,11 +58,35 @@ static void show_handoff(const struct trace_handoff *h, void *data)
 		v->ended = true;
 }
 
+static void show_round(const struct viewer *v, const struct trace_round *r)
+{
+	char gpid[CONTINUUM_GPID_MAX], remaining[16], rate[16];
+	struct json_object *object;
+
+	continuum_gpid_print(r->gpid, gpid);
+	if (!v->json) {
+		printf("%s round %u: %s remaining, dirty %s/s, expected downtime %llu ms\n", gpid, r->round,
+		       size_text(r->remaining, remaining), size_text(r->dirty_rate, rate),
+		       (unsigned long long)r->expected_us / 1000);
+		return;
+	}
+	object = json_object_new_object();
+	json_add_text(object, "gpid", gpid);
+	json_add_number(object, "round", r->round);
+	json_add_number(object, "remaining", r->remaining);
+	json_add_number(object, "dirty_rate", r->dirty_rate);
+	json_add_number(object, "expected_us", r->expected_us);
+	json_print(object);
+}
+
 static int take_phase(void *data, void *record, size_t size)
 {
 	struct viewer *v = data;
 
-	if (size >= sizeof(struct trace_phase))
+	_Static_assert(sizeof(struct trace_round) != sizeof(struct trace_phase), "told apart by size");
+	if (size == sizeof(struct trace_round))
+		show_round(v, record);
+	else if (size == sizeof(struct trace_phase))
 		trace_take(&v->trace, record);
 	return 0;
 }

@@ -30,4 +30,11 @@ struct trace_phase {
 	__u32 epoch, attempt, phase, reserved;
 };
 
+/* A precopy_round event, in the layout of that tracepoint. Its size tells it from a phase. */
+struct trace_round {
+	__u64 gpid, remaining, dirty_rate, expected_us;
+	__u32 round, speed;
+	__u64 reserved;
+};
+
 #endif /* CONTINUUMCTL_TRACE_BPF_H */
