@@ -71,6 +71,8 @@ bench: setup
 	$(Q)$(MAKE) tools
 	selftests/bench/bench
 	selftests/bench/downtime
+	selftests/bench/rivals
+	selftests/bench/programs
 	selftests/bench/tick
 	selftests/bench/spread
 	$(Q)$(MAKE) -s -C selftests/bench run
@@ -146,6 +148,7 @@ help:
 	@echo '     deb             the packages, on Debian systems and in an upgrade (needs root)'
 	@echo '     upgrade         rolling upgrades under jobs, from 6.1 to 6.12 and on to 7.2'
 	@echo '     outages         50 crashes of a home node, and 50 partitions of a minute'
+	@echo '     precopy         1,000 verified pre-copies of a random program, on two CPUs'
 	@echo '     soak            200 migrations under load on 6.1, 20 on the other kernels'
 	@echo 'make check-debug   cluster tests on a kernel with KASAN, lockdep and kmemleak'
 	@echo 'make lint          checkpatch, kernel-doc, shellcheck and flake8; part of make check'

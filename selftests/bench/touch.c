@@ -2,12 +2,13 @@
 /*
  * A process that holds memory and measures its own downtime.
  *
- *   touch MIB FILE [zero]
+ *   touch MIB FILE [zero|warm]
  *
  * It fills MIB of memory with incompressible data ("zero": it touches every page but leaves it
- * zero). It then keeps writing to the memory and reading the clock. On SIGUSR1 it records the
- * longest gap since the previous SIGUSR1. On SIGTERM it does the same, verifies the memory, writes
- * a line of JSON to FILE, and exits with 0, or with 1 if the memory is corrupt.
+ * zero). It then prints "ready", and keeps writing all over the memory ("warm": to 256 KiB of it)
+ * and reading the clock. On SIGUSR1 it records the longest gap since the previous SIGUSR1. On
+ * SIGTERM it does the same, verifies the memory, writes a line of JSON to FILE, and exits with 0,
+ * or with 1 if the memory is corrupt.
  *
  * It uses CLOCK_REALTIME, the only clock that keeps advancing across a migration by other tools.
  * The nodes' clocks are synchronized beforehand (stream.c).
@@ -21,6 +22,7 @@
 #include <time.h>
 
 #define WORDS_PER_PAGE	(4096 / sizeof(uint64_t))
+#define WARM_PAGES	64
 #define GAPS_MAX	100
 
 static volatile sig_atomic_t mark, end;
@@ -97,7 +99,7 @@ int main(int argc, char **argv)
 	int gaps = 0;
 
 	if (!mib) {
-		fputs("usage: touch MIB FILE [zero]\n", stderr);
+		fputs("usage: touch MIB FILE [zero|warm]\n", stderr);
 		return 2;
 	}
 	memory = mmap(NULL, mib << 20, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -108,6 +110,10 @@ int main(int argc, char **argv)
 	for (size_t i = 0; i < words; i += zero ? WORDS_PER_PAGE : 1)
 		((volatile uint64_t *)memory)[i] = zero ? 0 : xorshift(&random);
 	expected = sum(memory, words);
+	if (argc > 3 && !strcmp(argv[3], "warm"))
+		pages = WARM_PAGES;
+	puts("ready");
+	fflush(stdout);
 
 	for (before = now_us(); !end; ) {
 		int64_t now;
