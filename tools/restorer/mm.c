@@ -87,8 +87,9 @@ void mm_exe(struct restore *r)
 	long fd = -1;
 
 	memcpy(path, r->task->paths + r->task->cwd_len, r->task->exe_len);
-	if (text_equal(r->exe, path))	/* inherited, and the member may be unable to open it */
+	if (text_equal(r->exe_recorded, path))	/* inherited; the member may be unable to open it */
 		path[0] = 0;
+	r->exe_recorded = path;
 	/* An empty path means that this node lacks the executable and its contents were sent. */
 	if (path[0] && path[1] == '/')
 		path++;

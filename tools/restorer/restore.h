@@ -114,6 +114,7 @@ struct restore {
 
 	int exe_fd;		/* the executable, until its FILE record claims it, or -1 */
 	const char *exe;	/* its path */
+	const char *exe_recorded;	/* the same as in TASK, where it may begin with two slashes */
 	const char *cwd;	/* path of the working directory; NULL if it was removed */
 	struct file_obj *files;	/* indexed by id - 1 */
 	unsigned int nfiles;
