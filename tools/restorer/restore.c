@@ -523,7 +523,11 @@ static void tty_take(struct restore *r, const struct ctm_tty_state *tty)
 static bool rec_do(struct restore *r)
 {
 	const void *p = r->rec + 1;
+	/* The next member may start while this one finishes, unless they share descriptors. */
+	bool overlap = r->rec->type == CTM_REC_NEXT && r->stage > 6 && restore_fills_table(r);
 
+	if (overlap)
+		tree_next(r, p);
 	stage_enter(r, rec_stage(r, r->rec->type));
 	if (r->stage == 6)
 		creds_use(r, r->selected);
@@ -574,7 +578,8 @@ static bool rec_do(struct restore *r)
 	case CTM_REC_SOCK_FILTER: sock_filter_take(r, p);	break;
 	case CTM_REC_USE_CREDS:	creds_select(r, p);	break;
 	case CTM_REC_NEXT:
-		tree_next(r, p);
+		if (!overlap)
+			tree_next(r, p);
 		return false;
 	case CTM_REC_END:
 		return false;
