@@ -192,9 +192,11 @@ struct own_usage {
 static void set_own_usage(struct work_struct *work)
 {
 	struct own_usage *own = container_of(work, struct own_usage, work);
+	unsigned int us;
 
-	while (!set_usage_if_asleep(own->t, own->u))	/* it is about to wait for this work */
-		usleep_range(10, 50);
+	/* It is about to wait for this work, but other members may get the CPU first. */
+	for (us = 10; !set_usage_if_asleep(own->t, own->u); us = min(4 * us, 640u))
+		usleep_range(us, 2 * us + 30);
 	complete(&own->done);
 }
 
