@@ -16,7 +16,7 @@ out := $(top)/build/selftests/sim
 CFLAGS := -std=gnu11 -O2 -g -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers
 CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 
-programs := balance network signal member precopy
+programs := balance network signal member precopy fence
 all: $(addprefix $(out)/,$(programs))
 
 balance-core := policy.c abi.c
@@ -24,6 +24,7 @@ network-core :=
 signal-core := signal.c
 member-core := member.c
 precopy-core := precopy.c
+fence-core := fence.c
 
 .SECONDEXPANSION:
 $(out)/%: %.c sim.c $$(addprefix $(core)/,$$(%-core)) $(wildcard *.h ../lib/*.h ../unit/*.h $(core)/*.h)

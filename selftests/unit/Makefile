@@ -14,6 +14,7 @@ CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 # Tests of the tools' code that needs no cluster.
 tool-tests := words inc imagefile imageblocks chunked proxy
 tests := abi call image handoff frame replay wire rwire sock sim policy signal ttl member place pids precopy spread home
+tests += fence
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
 
 call-core := call.o
@@ -35,6 +36,7 @@ pids-core := pids.o
 precopy-core := precopy.o image.o handoff.o
 spread-core := spread.o
 home-core :=
+fence-core := fence.o
 
 .SECONDEXPANSION:
 $(out)/%: %.c $$(addprefix $(out)/core/,$$(%-core)) $(wildcard *.h ../lib/*.h $(core)/*.h)

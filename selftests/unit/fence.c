@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Test the rules of the fencing protocol, one at a time. */
+#include "../../module/core/fence.h"
+#include "../lib/ktap.h"
+
+#define S	(1000 * CTM_FENCE_MS)
+#define BOTH	(CTM_FENCE_DO_RENEW | CTM_FENCE_DO_LIST)
+
+static struct ctm_fence_request rq;
+static struct ctm_fencer f;
+static u64 now;
+
+static void begin(u64 revision)
+{
+	now = 100 * S;
+	ctm_fencer_init(&f, &(struct ctm_beat){ .node = 1, .timeout_ms = 10000, .revision = revision });
+}
+
+/* Wait for the next request. */
+static enum ctm_fence_op next(void)
+{
+	u64 wait;
+
+	while ((wait = ctm_fencer_next(&f, now, &rq)))
+		now += wait;
+	return rq.op;
+}
+
+/* The request succeeds, and shows node 2's beat at @other. */
+static unsigned int succeed(u64 other, u32 timeout_ms)
+{
+	struct ctm_fence_reply r = {
+		.succeeded = true, .revision = rq.beat.revision + 1, .count = !!other,
+		.beats = { { .node = 2, .timeout_ms = timeout_ms, .revision = other } },
+	};
+
+	return ctm_fencer_reply(&f, now, &rq, &r);
+}
+
+static unsigned int fail(u64 beat, u64 fence)
+{
+	return ctm_fencer_reply(&f, now, &rq, &(struct ctm_fence_reply){ .beat = beat, .fence = fence });
+}
+
+static void permit(void)
+{
+	struct ctm_permit p = {};
+
+	CHECK(ctm_permit_covers(&p, 0, 5 * S));
+	ctm_permit_set_timeout(&p, 60 * S, 5 * S);
+	CHECK(!ctm_permit_covers(&p, 0, 5 * S));
+	ctm_permit_void(&p);			/* what has never run stays */
+	ctm_permit_renew(&p, 6 * S, 7);
+	CHECK(ctm_permit_covers(&p, 0, 66 * S - 1) && !ctm_permit_covers(&p, 0, 66 * S));
+	ctm_permit_set_timeout(&p, 10 * S, 8 * S);
+	CHECK(!ctm_permit_covers(&p, 0, 18 * S));
+	ctm_permit_void(&p);
+	CHECK(!p.revision && !ctm_permit_covers(&p, p.term, 9 * S));
+	ctm_permit_renew(&p, 20 * S, 9);
+	CHECK(ctm_permit_covers(&p, p.term, 21 * S) && !ctm_permit_covers(&p, 0, 21 * S));
+}
+
+static void first_join(void)
+{
+	begin(0);
+	CHECK(next() == CTM_FENCE_JOIN && !rq.beat.revision && !rq.fence && !succeed(0, 0));
+	CHECK(next() == CTM_FENCE_RENEW && now == 100 * S && succeed(0, 0) == BOTH);
+	CHECK(next() == CTM_FENCE_RENEW && now == 102 * S && rq.beat.revision == 2);
+}
+
+/* The renewal fails because of a fence, or because the beat has gone back. */
+static void rejoin(u64 beat, u64 fence)
+{
+	u64 joined;
+
+	begin(50);
+	CHECK(next() == CTM_FENCE_RENEW && rq.beat.revision == 50);
+	CHECK(fail(beat, fence) == CTM_FENCE_DO_VOID);
+	CHECK(next() == CTM_FENCE_JOIN && rq.beat.revision == beat && rq.fence == fence);
+	CHECK(!succeed(0, 0));
+	joined = now;
+	CHECK(next() == CTM_FENCE_RENEW && rq.listed == CTM_FENCE_UNLISTED);
+	while (succeed(0, 0) != BOTH)
+		REQUIRE(next() == CTM_FENCE_RENEW);
+	CHECK(now == joined + CTM_FENCE_QUARANTINE);
+}
+
+static void fenced(void)
+{
+	rejoin(0, 60);
+}
+
+static void restored(void)
+{
+	rejoin(20, 0);
+}
+
+static void watching(void)
+{
+	begin(50);
+	for (u64 other = 1; other < 20; other++) {
+		REQUIRE(next() == CTM_FENCE_RENEW);
+		succeed(other, 30000);
+	}
+	begin(50);
+	while (next() == CTM_FENCE_RENEW && now < 200 * S)
+		succeed(7, 31000);		/* its timeout counts, and not the watcher's */
+	CHECK(now == 100 * S + 37200 * CTM_FENCE_MS && rq.beat.node == 2 && rq.beat.revision == 7);
+	CHECK(!fail(0, 0));			/* another node was faster */
+	CHECK(next() == CTM_FENCE_RENEW);
+}
+
+static void outage(void)
+{
+	u64 back;
+
+	begin(50);
+	next();
+	succeed(7, 10000);
+	while (now < 130 * S) {
+		REQUIRE(next() == CTM_FENCE_RENEW);
+		CHECK(!ctm_fencer_reply(&f, now, &rq, NULL));
+	}
+	next();
+	back = now;
+	do
+		succeed(7, 10000);
+	while (next() == CTM_FENCE_RENEW && now < 200 * S);
+	CHECK(now == back + 12 * S);
+}
+
+static const struct ktap_test tests[] = {
+	{ "fence: a permit ends, and a void copy never gets one", permit },
+	{ "fence: a new node has its permit at once", first_join },
+	{ "fence: a fenced node gives up its copies and waits", fenced },
+	{ "fence: so does a node whose beat has gone back", restored },
+	{ "fence: only a beat that stands still is fenced", watching },
+	{ "fence: the time of an outage does not count", outage },
+};
+KTAP_MAIN(tests)
