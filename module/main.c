@@ -21,11 +21,13 @@
 #include "lifecycle/ttl.h"
 #include "migrate/balance.h"
 #include "migrate/dest.h"
+#include "migrate/fenced.h"
 #include "migrate/frame.h"
 #include "migrate/home_calls.h"
 #include "migrate/home_exec.h"
 #include "migrate/request.h"
 #include "migrate/source.h"
+#include "process/permit.h"
 #include "process/pids.h"
 #include "process/recall.h"
 #include "process/route.h"
@@ -90,6 +92,7 @@ static const struct part parts[] = {
 	{ "locks",	ctm_locks_selftest,	no_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
 	{ "appends",	ctm_appends_init,	ctm_appends_exit },
+	{ "permit",	ctm_permit_init,	ctm_permit_exit },
 	{ "pids",	ctm_pids_init,		ctm_pids_exit },
 	{ "load",	ctm_load_init,		ctm_load_exit },
 	{ "tick",	ctm_tick_init,		ctm_tick_exit },
@@ -105,6 +108,7 @@ static const struct part parts[] = {
 	{ "handoff",	ctm_handoff_io_init,	ctm_handoff_io_exit },
 	{ "source",	ctm_source_init,	ctm_source_exit },
 	{ "dest",	ctm_dest_init,		ctm_dest_exit },
+	{ "fenced",	ctm_fenced_init,	ctm_fenced_exit },
 	{ "fork",	ctm_fork_init,		ctm_fork_exit },
 	{ "increment",	ctm_increment_init,	ctm_increment_exit },
 	{ "balance",	ctm_balance_init,	ctm_balance_exit },

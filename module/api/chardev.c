@@ -31,6 +31,7 @@
 #include "lifecycle/record.h"
 #include "lifecycle/ttl.h"
 #include "migrate/dest.h"
+#include "migrate/fenced.h"
 #include "migrate/recover.h"
 #include "migrate/request.h"
 #include "migrate/source.h"
@@ -118,6 +119,7 @@ union arg {
 	struct ctm_land_socket land_socket;
 	struct ctm_event event;
 	struct ctm_deputy deputy;
+	struct ctm_arbiter arbiter;
 	struct ctm_home home;
 	struct ctm_call call;
 	struct ctm_checkpoint checkpoint;
@@ -461,6 +463,11 @@ static int call_home(struct ctm_file *cf, void *arg)
 	return err;
 }
 
+static int call_arbiter(struct ctm_file *cf, void *arg)
+{
+	return ctm_arbiter_call(arg);
+}
+
 static int call_daemon(struct ctm_file *cf, void *arg)
 {
 	return ctm_daemon_call(arg);
@@ -607,6 +614,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket),
 	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event),
 	CALL(CTM_IOC_TELL,	ctm_event,	cpu_ns,		call_tell),
+	CALL(CTM_IOC_ARBITER,	ctm_arbiter,	incident,	call_arbiter),
 	CALL(CTM_IOC_HOME,	ctm_home,	pad,		call_home),
 	CALL(CTM_IOC_CALL,	ctm_call,	fd,		call_daemon),
 	CALL(CTM_IOC_DEPUTY,	ctm_deputy,	gpid,		call_deputy),

@@ -14,7 +14,7 @@
 #include "lifecycle/list.h"
 #include "net/ktls.h"
 #include "net/peers.h"
-#include "process/registry.h"
+#include "process/permit.h"
 #include "remote/deputy.h"
 #include "sched/load.h"
 
@@ -67,6 +67,7 @@ int ctm_node_up(const struct ctm_node_config *cfg, const u8 (*keys)[CTM_NODE_KEY
 	do {
 		mine.boot = get_random_u64();
 	} while (!mine.boot);
+	ctm_permit_reset();
 	ctm_node_set_config(&mine);
 	ctm_node_refresh();
 	/* A peer may connect as soon as the sockets listen. */

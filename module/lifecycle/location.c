@@ -17,6 +17,7 @@
 #include "process/deadline.h"
 #include "process/format.h"
 #include "process/freeze.h"
+#include "process/permit.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/tty.h"
@@ -231,14 +232,41 @@ void ctm_process_void(struct ctm_process *p)
 		ctm_process_forget(p);
 }
 
+void ctm_process_void_fenced(struct ctm_process *p)
+{
+	if (!ctm_process_discard(p))
+		return;
+	pr_warn("continuum: process %s: the copy here has been killed, because this node was fenced\n",
+		ctm_gpid_string(p->gpid));
+	if (!ctm_process_is_home(p)) {
+		ctm_process_forget(p);
+		return;
+	}
+	WRITE_ONCE(p->unconfirmed, true);	/* as if this node had rebooted */
+	ctm_process_settle(p, 0);
+}
+
+static bool is_fenced_for(const struct ctm_process *p, u32 node)
+{
+	return ctm_process_is_protected(p) && ctm_node_fenced(node);
+}
+
+/* A fenced host kills its copies and tells nobody, so the home has to keep asking. */
+static bool may_be_void(const struct ctm_process *p)
+{
+	return ctm_process_is_protected(p) && ctm_has_arbiter() && !READ_ONCE(p->here) &&
+	       p->host_boot && !p->forking;
+}
+
 /* Ask whether the destination has a complete copy: 0 if so, -ESRCH if not, else unknown. */
 static int query_held_copy(struct ctm_process *p)
 {
 	__u64 gpid = p->gpid;
 	size_t none = 0;
 
-	return p->leaving_to ? ctm_rpc(p->leaving_to, CTM_RPC_HELD, &gpid, sizeof(gpid), NULL,
-				       &none, 2000) : -ESRCH;
+	if (!p->leaving_to || is_fenced_for(p, p->leaving_to))
+		return -ESRCH;
+	return ctm_rpc(p->leaving_to, CTM_RPC_HELD, &gpid, sizeof(gpid), NULL, &none, 2000);
 }
 
 int ctm_process_lost(struct ctm_process *p)
@@ -271,11 +299,12 @@ int ctm_serve_has(u32 from, const void *req, size_t len, void *resp, size_t *res
 }
 
 /* Is it certain that @node has neither a copy of the process nor its exit? */
-static bool node_lacks(u32 node, u64 gpid)
+static bool node_lacks(u32 node, const struct ctm_process *p)
 {
+	__u64 gpid = p->gpid;
 	size_t none = 0;
 
-	return !node ||
+	return !node || is_fenced_for(p, node) ||
 	       ctm_rpc(node, CTM_RPC_HAS, &gpid, sizeof(gpid), NULL, &none, 2000) == -ESRCH;
 }
 
@@ -294,18 +323,20 @@ static int settle_lost(struct ctm_process *p)
 
 	if (p->entry & CTM_ENTRY_UNSURE)
 		return 0;	/* it may be on any node: wait for a report or the operator */
+	if (ctm_process_is_protected(p) && !ctm_permit_valid())
+		return -EAGAIN;	/* it could not run here */
 	spin_lock(&p->lock);
 	asked = get_view(p);
 	spin_unlock(&p->lock);
-	if (!node_lacks(asked.host, p->gpid) || query_held_copy(p) != -ESRCH ||
-	    !node_lacks(asked.leaving_to, p->gpid))
+	if (!node_lacks(asked.host, p) || query_held_copy(p) != -ESRCH ||
+	    !node_lacks(asked.leaving_to, p))
 		return -EAGAIN;
 	spin_lock(&p->lock);
 	now = get_view(p);
 	spin_unlock(&p->lock);
 	if (!ctm_home_asked_all(&asked, &now))
 		return -EAGAIN;
-	if (is_missing(p))		/* unless it has reported in meanwhile */
+	if (is_missing(p) || may_be_void(p))	/* unless it has reported in meanwhile */
 		ctm_protect_lost(p);
 	return 0;
 }
@@ -359,6 +390,8 @@ void ctm_location_settle_work(struct work_struct *work)
 		err = p->exit.end == CTM_END_HOST_LOST ? settle_void(p) : 0;
 	else if (is_missing(p))
 		err = settle_lost(p);
+	else if (may_be_void(p))
+		settle_lost(p);		/* migrate/fenced.c repeats this */
 	err = void_copy(p, p->lost.node, p->lost.boot, p->lost.epoch) ?: err;
 	if (err && ctm_node_is_up())
 		ctm_process_settle(p, SETTLE_RETRY);

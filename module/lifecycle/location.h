@@ -52,6 +52,14 @@ void ctm_process_claim(struct ctm_process *p, u32 epoch);
 void ctm_process_void(struct ctm_process *p);
 
 /**
+ * ctm_process_void_fenced() - kill a local copy because this node was fenced
+ * @p: the process, which is lost if this is its home
+ *
+ * Context: sleeps until the tasks have died.
+ */
+void ctm_process_void_fenced(struct ctm_process *p);
+
+/**
  * ctm_process_lost() - record, at home, an operator's decision that a process's host is lost
  * @p: the process
  *

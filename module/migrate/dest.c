@@ -163,10 +163,6 @@ static void do_release(struct ctm_mig_dst *l)
 	p->hops = le32_to_cpu(l->offer.hops) + 1;
 	inherit_ttl(l);
 	p->confinement = l->offer.confinement;
-	if (!ctm_process_is_protected(p) && l->offer.protect_ms) {
-		p->protection.uid = le32_to_cpu(l->offer.uid);
-		p->protection.interval_ms = le32_to_cpu(l->offer.protect_ms);
-	}
 	p->pids = (struct ctm_pid_range){
 		.first = le32_to_cpu(l->offer.pids.first),
 		.count = le32_to_cpu(l->offer.pids.count),

@@ -11,6 +11,7 @@
 #include "migrate/dest_internal.h"
 #include "migrate/home_calls.h"
 #include "net/peers.h"
+#include "process/permit.h"
 #include "process/pids.h"
 #include "remote/appends.h"
 #include "remote/file.h"
@@ -104,6 +105,17 @@ int ctm_dest_register(struct ctm_mig_dst *l)
 		return -EXDEV;
 	}
 	p->flags = le32_to_cpu(l->offer.flags) & CTM_ADOPT_FLAGS;
+	if (!ctm_process_is_protected(p) && l->offer.protect_ms) {
+		p->protection.uid = le32_to_cpu(l->offer.uid);
+		p->protection.interval_ms = le32_to_cpu(l->offer.protect_ms);
+	}
+	WRITE_ONCE(p->permit_term, ctm_permit_term());
+	if (!ctm_dest_permitted(l)) {
+		snprintf(l->why, sizeof(l->why),
+			 "%s cannot take protected processes until it renews with the arbiter",
+			 ctm_node_name());
+		return -EXDEV;
+	}
 	l->next_keeper = ctm_keeper_new(p);
 	if (!l->next_keeper || ctm_signals_load(p, NULL, 0))
 		return -ENOMEM;

@@ -117,6 +117,9 @@ static inline bool ctm_offer_is_trial(const struct ctm_ho_offer *o)
  */
 void ctm_dest_put(struct ctm_mig_dst *l);
 
+/* Does this node's permit allow the restored copy to start? */
+bool ctm_dest_permitted(const struct ctm_mig_dst *l);
+
 /**
  * ctm_dest_step() - feed an event to the destination's state machine and queue its actions
  * @l: the restore

@@ -12,6 +12,7 @@
 #include "dump/bound_names.h"
 #include "migrate/dest_internal.h"
 #include "process/capsule.h"
+#include "process/permit.h"
 
 static void free_restore(struct kref *ref)
 {
@@ -43,12 +44,19 @@ void ctm_dest_put(struct ctm_mig_dst *l)
 	kref_put(&l->ref, free_restore);
 }
 
+bool ctm_dest_permitted(const struct ctm_mig_dst *l)
+{
+	/* What a home restores has no other copy. It may start, and is then held. */
+	return !l->p || (l->order && ctm_process_is_home(l->p)) || ctm_permit_allows(l->p);
+}
+
 int ctm_dest_step(struct ctm_mig_dst *l, struct ctm_ho_event *ev)
 {
 	struct ctm_ho_actions a;
 	int err;
 
 	ev->now = ktime_get_ns();
+	ev->dying |= !ctm_dest_permitted(l);
 	mutex_lock(&l->todo.lock);
 	err = ctm_ho_dest_step(&l->m, ev, &a);
 	if (!err) {

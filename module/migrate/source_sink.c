@@ -7,6 +7,7 @@
 #include "base/fault.h"
 #include "base/trace.h"
 #include "migrate/source_internal.h"
+#include "process/permit.h"
 
 #define COPY_MS		60000	/* a tree's restorer pauses reading to copy common pages */
 #define FILE_MS		50	/* more for each file, which may need round trips */
@@ -29,6 +30,10 @@ int ctm_source_check(struct ctm_mig_src *j)
 		strscpy(j->why, j->down ? "the process was killed" : "the process has ended",
 			sizeof(j->why));
 		return -ESRCH;
+	}
+	if (!ctm_permit_allows(j->p)) {
+		strscpy(j->why, "it is held: its host cannot reach the arbiter", sizeof(j->why));
+		return -EBUSY;
 	}
 	if (READ_ONCE(j->cancelled)) {
 		strscpy(j->why, "the migration was cancelled", sizeof(j->why));

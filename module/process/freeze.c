@@ -153,6 +153,28 @@ static bool all_settled(struct ctm_process *p)
 	return ret;
 }
 
+/* The cgroup is frozen while an operation or the lack of a permit requires it. */
+static int set_frozen(struct ctm_process *p, bool frozen)
+{
+	int err;
+
+	mutex_lock(&p->freeze_lock);
+	err = ctm_cgroup_write(p->freeze_file, frozen || p->held ? "1" : "0");
+	p->frozen = frozen && !err;
+	mutex_unlock(&p->freeze_lock);
+	return err;
+}
+
+void ctm_hold(struct ctm_process *p, bool hold)
+{
+	mutex_lock(&p->freeze_lock);
+	if (!hold && !p->frozen)
+		hide_interrupts(p);
+	if (!ctm_cgroup_write(p->freeze_file, hold || p->frozen ? "1" : "0"))
+		WRITE_ONCE(p->held, hold);
+	mutex_unlock(&p->freeze_lock);
+}
+
 static void thaw_capsule(struct ctm_process *p)
 {
 	int err;
@@ -160,7 +182,7 @@ static void thaw_capsule(struct ctm_process *p)
 	ctm_waits_go_on(p->waits);
 	ctm_waits_free(p->waits);
 	p->waits = NULL;
-	err = ctm_cgroup_write(p->freeze_file, "0");
+	err = set_frozen(p, false);
 	if (err)
 		pr_err("continuum: process %s: cannot be thawed: %s\n",
 		       ctm_gpid_string(p->gpid), ctm_error_string(err));
@@ -183,9 +205,13 @@ int ctm_freeze_but(struct ctm_process *p, struct task_struct *caller, unsigned i
 		p->freezers++;
 		return 0;
 	}
+	if (READ_ONCE(p->held)) {	/* it may be outdated, so it must not be copied */
+		strscpy(why, "it is held: its host cannot reach the arbiter", CTM_REASON_MAX);
+		return -EBUSY;
+	}
 	for (tries = 1; ; tries++) {
 		p->waits = ctm_waits_find(p);
-		err = ctm_cgroup_write(p->freeze_file, "1");
+		err = set_frozen(p, true);
 		if (err) {
 			ctm_waits_settle(p->waits);
 			ctm_waits_free(p->waits);
@@ -229,7 +255,7 @@ int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigne
 	int err;
 
 	p->waits = ctm_waits_find(p);
-	err = ctm_cgroup_write(p->freeze_file, "1");
+	err = set_frozen(p, true);
 	if (err)
 		snprintf(why, CTM_REASON_MAX, "cannot write cgroup.freeze: %s",
 			 ctm_error_string(err));

@@ -17,7 +17,7 @@
  * restarted.
  *
  * Context: may sleep. The caller holds p->op_lock.
- * Return: 0, -ETIMEDOUT, -ESRCH or an error of the freezer.
+ * Return: 0, -ETIMEDOUT, -ESRCH, -EBUSY if the process is held, or an error of the freezer.
  */
 int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why);
 /**
@@ -44,6 +44,16 @@ void ctm_thaw(struct ctm_process *p);	/* cannot fail */
 int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		      char *why);
 void ctm_thaw_around(struct ctm_process *p);
+/**
+ * ctm_hold() - freeze a capsule or let it run again, whatever operation is in progress
+ * @p: the process, which must stay here meanwhile
+ * @hold: true to freeze
+ *
+ * This does not wait for the tasks. An interrupted call with a relative timeout starts anew.
+ *
+ * Context: may sleep.
+ */
+void ctm_hold(struct ctm_process *p, bool hold);
 /**
  * ctm_disown_locks() - clear the robust futex lists before an old copy is killed
  * @p: the process, which lives on elsewhere

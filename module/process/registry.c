@@ -24,6 +24,7 @@
 #include "net/peers.h"
 #include "process/capsule.h"
 #include "process/gpid.h"
+#include "process/permit.h"
 #include "process/registry.h"
 #include "process/timeouts.h"
 
@@ -118,8 +119,10 @@ static struct ctm_process *alloc_process(u64 gpid, u64 family)
 	p->host = ctm_node_id();
 	ctm_life_start(&p->life, 0, 0);
 	p->state = CTM_STATE_RUNNING;
+	p->permit_term = ctm_permit_term();
 	spin_lock_init(&p->lock);
 	mutex_init(&p->op_lock);
+	mutex_init(&p->freeze_lock);
 	mutex_init(&p->fork_lock);
 	mutex_init(&p->signal_lock);
 	mutex_init(&p->wait_lock);
@@ -321,6 +324,8 @@ void ctm_process_host(struct ctm_process *p, struct pid *leader, struct ctm_caps
 	c->freeze = NULL;
 	c->budget = NULL;
 	p->freezers = 0;
+	p->frozen = false;
+	p->held = false;
 	p->keeper = keeper;
 	p->committed = false;
 	p->copy_end = 0;

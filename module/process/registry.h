@@ -5,8 +5,9 @@
  * A node has a struct ctm_process for each process that runs on it (the host part), was started on
  * it (the home part), or both.
  *
- * Lock order: ctm_process.op_lock, then the registry's lock, then ctm_process.lock. op_lock is a
- * mutex that serialises migration, suspend and destroy; lock is a spinlock.
+ * Lock order: ctm_process.op_lock, then the registry's lock, then ctm_process.freeze_lock or
+ * ctm_process.lock. op_lock is a mutex that serialises migration, suspend and destroy; lock is a
+ * spinlock.
  */
 #ifndef CTM_PROCESS_H
 #define CTM_PROCESS_H
@@ -89,6 +90,10 @@ struct ctm_process {
 	struct cgroup *cgrp;		/* the capsule's, not the keeper's; constant while here */
 	struct file *freeze_file;	/* cgroup.freeze; constant while here */
 	unsigned int freezers;		/* freeze.c, under @op_lock */
+	struct mutex freeze_lock;	/* freeze.c: protects cgroup.freeze and the next two */
+	bool frozen;			/* by the holder of @op_lock */
+	bool held;			/* frozen for lack of a permit */
+	u32 permit_term;		/* the term in which this copy arrived; see core/fence.h */
 	struct ctm_waits *waits;	/* timeouts.c, under @op_lock; set while frozen */
 	struct mutex op_lock;
 	bool op_wanted;			/* ctm_op_try() has failed: a pre-copy must give way */

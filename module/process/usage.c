@@ -129,6 +129,8 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 	memcpy(out->comm, p->comm, sizeof(out->comm));
 	if (p->state == (p->here ? CTM_STATE_RUNNING : CTM_STATE_ENDED) && READ_ONCE(p->awaits))
 		out->state = CTM_STATE_WAITING;
+	if (p->here && READ_ONCE(p->held) && p->state != CTM_STATE_LIMBO)
+		out->state = CTM_STATE_HELD;
 	if (!p->ended && !p->here &&
 	    (p->limbo || p->restarting || (p->unconfirmed && p->entry & CTM_ENTRY_UNSURE)))
 		out->state = CTM_STATE_LIMBO;

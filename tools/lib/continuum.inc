@@ -82,6 +82,7 @@
 %assign CTM_STATE_LIMBO		4
 %assign CTM_STATE_ENDED		5
 %assign CTM_STATE_WAITING	6
+%assign CTM_STATE_HELD		7
 
 %assign CTM_END_EXIT		1
 %assign CTM_END_SIGNAL		2

@@ -81,6 +81,7 @@
  * @CTM_STATE_ENDED: only its exit record is left
  * @CTM_STATE_WAITING: it is on a remote host, and one of its calls waits for its home node, which
  *                     is down or cut off
+ * @CTM_STATE_HELD: it is protected, and frozen because its host cannot renew with the arbiter
  */
 enum ctm_state {
 	CTM_STATE_RUNNING	= 1,
@@ -89,6 +90,7 @@ enum ctm_state {
 	CTM_STATE_LIMBO		= 4,
 	CTM_STATE_ENDED		= 5,
 	CTM_STATE_WAITING	= 6,
+	CTM_STATE_HELD		= 7,
 };
 
 /**
@@ -1846,6 +1848,72 @@ struct ctm_entry {
 #define CTM_UNSURE_FILE		"/var/lib/continuum/unrecorded-"
 
 /**
+ * enum ctm_arbiter_op - operations of CTM_IOC_ARBITER; all but the first need CAP_SYS_ADMIN
+ * @CTM_ARBITER_GET: only report the state, as all operations do
+ * @CTM_ARBITER_SET: set @timeout_ms and @problem. From now on, and until the node goes down,
+ *                   protected processes run here only while the node has a permit.
+ * @CTM_ARBITER_RENEW: give the node a permit that ends @timeout_ms after @asked_ns, with @revision
+ * @CTM_ARBITER_VOID: end the permit. If there was one, kill all protected processes here without an
+ *                    exit record, and set @incident.
+ * @CTM_ARBITER_FENCES: the @count nodes at @fences were fenced at some time after @asked_ns
+ */
+enum ctm_arbiter_op {
+	CTM_ARBITER_GET		= 0,
+	CTM_ARBITER_SET		= 1,
+	CTM_ARBITER_RENEW	= 2,
+	CTM_ARBITER_VOID	= 3,
+	CTM_ARBITER_FENCES	= 4,
+};
+
+/**
+ * struct ctm_fence - a node that the arbiter has fenced
+ * @node: its id
+ * @by: the node that has written the fence
+ * @boot: the boot id of @node at its last renewal
+ */
+struct ctm_fence {
+	__u32 node;
+	__u32 by;
+	__u64 boot;
+};
+
+#define CTM_FENCES_MAX		4096u
+
+/**
+ * struct ctm_arbiter - CTM_IOC_ARBITER: this node's permit to run protected processes
+ * @size: sizeof(struct ctm_arbiter)
+ * @flags: must be 0
+ * @op: enum ctm_arbiter_op
+ * @count: in and out: the number of fenced nodes
+ * @fences: user address of an array of struct ctm_fence
+ * @asked_ns: CLOCK_BOOTTIME before the request to the arbiter
+ * @revision: in and out: the arbiter's number for the last renewal, or 0
+ * @boot: out: this node's boot id
+ * @node: out: this node's id
+ * @timeout_ms: in and out: the length of a permit; 0 if the node has no arbiter
+ * @left_ms: out: the rest of the permit
+ * @held: out: the number of processes in CTM_STATE_HELD
+ * @problem: in and out: what is wrong with the arbiter, or ""
+ * @incident: in and out: when and why this node last gave up its protected processes, or ""
+ */
+struct ctm_arbiter {
+	__u32 size;
+	__u32 flags;
+	__u32 op;
+	__u32 count;
+	__u64 fences;
+	__u64 asked_ns;
+	__u64 revision;
+	__u64 boot;
+	__u32 node;
+	__u32 timeout_ms;
+	__u32 left_ms;
+	__u32 held;
+	char problem[CTM_REASON_MAX];
+	char incident[CTM_REASON_MAX];
+};
+
+/**
  * enum ctm_home_op - operations of CTM_IOC_HOME
  * @CTM_HOME_LOAD: register the saved entry at @entries, before the node comes up. EEXIST means
  *                 that the module has it already.
@@ -2261,6 +2329,7 @@ struct ctm_homefs {
 #define CTM_IOC_LAND_SOCKET	CTM_IOC(0x54)
 #define CTM_IOC_PIDS		CTM_IOC(0x58)
 #define CTM_IOC_POINTERS	CTM_IOC(0x5e)
+#define CTM_IOC_ARBITER		CTM_IOC(0x64)
 #define CTM_IOC_HOME		CTM_IOC(0x68)
 #define CTM_IOC_APPENDS		CTM_IOC(0x63)
 #define CTM_IOC_CALL		CTM_IOC(0x69)

@@ -223,6 +223,7 @@ void call_forbidden(int fd)
 	struct ctm_homefs homefs = { .op = 1 + below(CTM_HOMEFS_LOST), .fd = fd, .pid = getpid() };
 	struct ctm_origin ticket = { 0 };
 	struct ctm_call accept = { .flags = CTM_CALL_ACCEPT };
+	struct ctm_arbiter arbiter = { .op = 1 + below(CTM_ARBITER_FENCES), .timeout_ms = 1 };
 	struct ctm_pids pids = { 0 };
 	struct sockaddr_un view = { AF_UNIX, VIEW_SOCKET };
 	int pair[2], own = open_device();
@@ -236,6 +237,9 @@ void call_forbidden(int fd)
 	}
 	must_fail(fd, CTM_IOC_HOMEFS, &homefs, sizeof(homefs));
 	must_fail(fd, CTM_IOC_CALL, &accept, sizeof(accept));
+	must_fail(fd, CTM_IOC_ARBITER, &arbiter, sizeof(arbiter));
+	arbiter.op = CTM_ARBITER_GET;
+	CALL(fd, CTM_IOC_ARBITER, &arbiter);
 	must_fail(own, CTM_IOC_PIDS, &pids, sizeof(pids));
 	CALL(own, CTM_IOC_ORIGIN, &ticket);
 	ticket.flags = CTM_ORIGIN_READ;

@@ -354,7 +354,7 @@ static bool is_here(const struct metrics *m, const struct ctm_info *process)
 static void put_process_states(FILE *to, const struct metrics *m)
 {
 	put_family(to, "processes", "gauge", "Continuum processes whose host is this node, by state.");
-	for (uint32_t state = CTM_STATE_RUNNING; state <= CTM_STATE_WAITING; state++) {
+	for (uint32_t state = CTM_STATE_RUNNING; state <= CTM_STATE_HELD; state++) {
 		uint64_t count = 0;
 
 		if (state == CTM_STATE_ENDED)

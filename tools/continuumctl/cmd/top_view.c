@@ -337,6 +337,7 @@ static enum tone state_tone(uint32_t state)
 	case CTM_STATE_MOVING:
 	case CTM_STATE_WAITING:
 		return TONE_WARM;
+	case CTM_STATE_HELD:
 	case CTM_STATE_LIMBO:
 		return TONE_BAD;
 	case CTM_STATE_SUSPENDED:

@@ -58,7 +58,7 @@ static bool wants_colours(void)
 
 const char *state_colour(const char *state)
 {
-	static const char *const bad[] = { "dead", "limbo", "FAIL" }, *const middling[] = {
+	static const char *const bad[] = { "dead", "limbo", "held", "FAIL" }, *const middling[] = {
 		"suspect", "left", "suspended", "moving", "weak", "ejecting", "draining",
 	};
 
@@ -199,6 +199,7 @@ const char *process_state_text(uint32_t state)
 		[CTM_STATE_LIMBO] = "limbo",
 		[CTM_STATE_ENDED] = "ended",
 		[CTM_STATE_WAITING] = "waiting",
+		[CTM_STATE_HELD] = "held",
 	};
 
 	return lookup_text(texts, sizeof(texts) / sizeof(texts[0]), state);

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * This node's permit to run protected processes, and the fences of other nodes; see core/fence.h.
+ */
+#ifndef CTM_PROCESS_PERMIT_H
+#define CTM_PROCESS_PERMIT_H
+
+#include "process/registry.h"
+
+/* These queries work in any context that may take a spinlock. */
+bool ctm_has_arbiter(void);
+u32 ctm_permit_term(void);
+bool ctm_permit_valid(void);		/* true without an arbiter */
+bool ctm_permit_allows(const struct ctm_process *p);	/* true unless it is protected */
+
+/**
+ * ctm_node_fenced() - check whether another node is fenced
+ * @node: its id
+ *
+ * Return: true if no protected process runs there now, and none of its present copies ever will.
+ */
+bool ctm_node_fenced(u32 node);
+
+/**
+ * ctm_permit_call() - execute CTM_IOC_ARBITER
+ * @arg: its argument
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_permit_call(struct ctm_arbiter *arg);
+
+/**
+ * ctm_permit_reset() - forget the arbiter, before the node comes up with a new boot id
+ */
+void ctm_permit_reset(void);
+
+int ctm_permit_init(void);
+void ctm_permit_exit(void);
+
+#endif /* CTM_PROCESS_PERMIT_H */
