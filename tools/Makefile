@@ -32,6 +32,7 @@ continuumd := daemon loop log machine node capsule keeper standby client start_r
 	      cgroup placement confine detach notify discover announcement view
 continuumd += database record park calls lsm trial
 continuumd += protect
+continuumd += arbiter
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
@@ -39,6 +40,7 @@ commands += saved_appends saved_files saved_sockets batch
 util := arguments cli output outcome canvas event daemon module signals targets start_request \
 	image_source launch libexec suggest
 commands += logs migrate
+util += arbiter
 util += baseline baseline_peers call
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
@@ -63,12 +65,16 @@ continuumctl-objects := $(continuumctl:%=$(O)/obj/continuumctl/%.o) $(common-obj
 view-objects := $(view:%=$(O)/obj/view/%.o) $(O)/obj/continuumd/log.o $(O)/obj/continuumd/cgroup.o \
 		$(O)/obj/common/descriptors.o $(O)/obj/common/message.o $(O)/obj/common/kept_file.o
 
+arbiter-objects := $(addprefix $(O)/obj/,arbiter/main.o arbiter/etcd.o arbiter/txn.o core/fence.o \
+		   continuumd/log.o)
+
 chunked-objects := $(chunked:%=$(O)/obj/wordcount/%.o)
 wordcount-objects := $(wordcount:%=$(O)/obj/wordcount/%.o) $(O)/obj/wordcount/words.asm.o
 map-objects := $(map:%=$(O)/obj/wordcount/%.o)
 
 all: $(O)/libcontinuum.a $(O)/continuumd $(O)/continuumctl $(O)/wordcount $(O)/map keeper \
      $(O)/continuum-sh $(O)/continuum-view $(O)/continuum-protect
+all: $(O)/continuum-arbiter
 
 # trace: a program for the kernel, embedded. Without clang, bpftool or libbpf continuumctl
 # is built all the same, and trace says what was missing.
@@ -137,6 +143,9 @@ $(O)/obj/view/%.o: flags += $(patsubst -I%,-isystem %,$(shell pkg-config --cflag
 $(O)/continuum-view: $(view-objects) $(O)/libcontinuum.a
 	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -lfuse3
 
+$(O)/continuum-arbiter: $(arbiter-objects) $(O)/libcontinuum.a
+	$(call quiet,LD)$(CC) $(CFLAGS) $(LDFLAGS) -pthread -o $@ $^ -lmnl -ljson-c -lcurl
+
 $(O)/obj/%.asm.o: $(here)%.asm $(here)Makefile
 	@mkdir -p $(@D)
 	$(call quiet,NASM)nasm -f elf64 -g -F dwarf -o $@ $<
@@ -182,6 +191,7 @@ install: all
 	install -D -m 755 $(O)/launch $(DESTDIR)$(PREFIX)/lib/continuum/launch
 	install -D -m 755 $(O)/continuum-view $(DESTDIR)$(PREFIX)/lib/continuum/continuum-view
 	install -D -m 755 $(O)/continuum-protect $(DESTDIR)$(PREFIX)/lib/continuum/continuum-protect
+	install -D -m 755 $(O)/continuum-arbiter $(DESTDIR)$(PREFIX)/lib/continuum/continuum-arbiter
 	install -D -m 755 $(O)/wordcount $(DESTDIR)$(PREFIX)/lib/continuum/wordcount
 	install -D -m 755 $(O)/map $(DESTDIR)$(PREFIX)/lib/continuum/map
 	install -D -m 644 $(O)/libcontinuum.a $(DESTDIR)$(LIBDIR)/libcontinuum.a
@@ -191,6 +201,7 @@ install: all
 	install -D -m 644 $(top)/docs/man/continuum-sh.1 $(DESTDIR)$(PREFIX)/share/man/man1/continuum-sh.1
 	install -D -m 644 $(top)/docs/man/continuum.7 $(DESTDIR)$(PREFIX)/share/man/man7/continuum.7
 	install -D -m 644 $(top)/docs/man/continuumd.8 $(DESTDIR)$(PREFIX)/share/man/man8/continuumd.8
+	install -D -m 644 $(top)/docs/man/continuum-arbiter.8 $(DESTDIR)$(PREFIX)/share/man/man8/continuum-arbiter.8
 	install -D -m 644 $(top)/docs/man/continuum-view.8 $(DESTDIR)$(PREFIX)/share/man/man8/continuum-view.8
 	install -D -m 644 $(top)/docs/man/continuum.conf.5 $(DESTDIR)$(PREFIX)/share/man/man5/continuum.conf.5
 	install -D -m 644 $(top)/docs/man/continuum.4 $(DESTDIR)$(PREFIX)/share/man/man4/continuum.4

@@ -365,6 +365,57 @@ static const char *set_keeper(struct config *config, const char *value)
 	return set_path(config->keeper, value);
 }
 
+static const char *add_arbiter(struct config *config, const char *url, size_t length)
+{
+	size_t scheme = !strncmp(url, "https://", 8) ? 8 : !strncmp(url, "http://", 7) ? 7 : 0;
+
+	length -= url[length - 1] == '/';
+	if (!scheme || length <= scheme || length >= CONFIG_URL_LENGTH || memchr(url, '@', length))
+		return "URLs such as https://etcd1:2379";
+	if (config->arbiter_count == CONFIG_ARBITERS_MAX)
+		return "at most 9 URLs";
+	memcpy(config->arbiters[config->arbiter_count++], url, length);
+	return NULL;
+}
+
+static const char *set_arbiter(struct config *config, const char *value)
+{
+	const char *wanted = NULL;
+
+	while (!wanted && *(value += strspn(value, " \t,"))) {
+		size_t length = strcspn(value, " \t,");
+
+		wanted = add_arbiter(config, value, length);
+		value += length;
+	}
+	return wanted;
+}
+
+static const char *set_arbiter_ca(struct config *config, const char *value)
+{
+	return set_path(config->arbiter_ca, value);
+}
+
+static const char *set_arbiter_cert(struct config *config, const char *value)
+{
+	return set_path(config->arbiter_cert, value);
+}
+
+static const char *set_arbiter_key(struct config *config, const char *value)
+{
+	return set_path(config->arbiter_key, value);
+}
+
+static const char *set_arbiter_timeout(struct config *config, const char *value)
+{
+	uint32_t seconds;
+
+	if (config_parse_seconds(value, &seconds) || seconds < CONFIG_ARBITER_TIMEOUT_MIN || seconds > 3600)
+		return "a time from 5s to 1h";
+	config->arbiter_timeout = seconds;
+	return NULL;
+}
+
 static const char *set_local_paths(struct config *config, const char *value)
 {
 	const char *wanted = copy(config->local_paths, sizeof(config->local_paths), value);
@@ -448,6 +499,11 @@ static const struct {
 	{ "job_cpu_max", set_job_cpu_max },
 	{ "user_memory_max", set_user_memory_max },
 	{ "allow_group", set_allow_group },
+	{ "arbiter", set_arbiter },
+	{ "arbiter_ca", set_arbiter_ca },
+	{ "arbiter_cert", set_arbiter_cert },
+	{ "arbiter_key", set_arbiter_key },
+	{ "arbiter_timeout", set_arbiter_timeout },
 	{ "keeper", set_keeper },
 	{ "local_paths", set_local_paths },
 	{ "log_dir", set_log_dir },
@@ -524,6 +580,7 @@ static int set_defaults(struct config *config, char *error, size_t room)
 	config->spare_landers = 2;
 	config->family_budget = 4096;
 	config->home_timeout = 3600;
+	config->arbiter_timeout = 10;
 	config->max_downtime = 300;
 	config->job_memory_max = CTM_UNLIMITED;
 	config->job_cpu_max = CTM_UNLIMITED;

@@ -22,6 +22,9 @@
 #define CONFIG_PORT		7117
 #define CONFIG_SEEDS_MAX	64
 #define CONFIG_SEED_LENGTH	128
+#define CONFIG_ARBITERS_MAX	9
+#define CONFIG_URL_LENGTH	128
+#define CONFIG_ARBITER_TIMEOUT_MIN 5	/* seconds */
 
 struct config {
 	char name[CTM_NAME_MAX];
@@ -48,6 +51,10 @@ struct config {
 	unsigned int seed_count;
 	char seeds[CONFIG_SEEDS_MAX][CONFIG_SEED_LENGTH];	/* ADDR[:PORT] */
 	char local_paths[PATH_MAX];	/* absolute paths, separated by spaces */
+	unsigned int arbiter_count;
+	char arbiters[CONFIG_ARBITERS_MAX][CONFIG_URL_LENGTH];	/* the URLs of etcd's members */
+	char arbiter_ca[PATH_MAX], arbiter_cert[PATH_MAX], arbiter_key[PATH_MAX];
+	unsigned int arbiter_timeout;	/* seconds that a renewal lasts */
 	char keeper[PATH_MAX];		/* "": let continuumd find it */
 	char log_dir[PATH_MAX];
 	char protect_dir[PATH_MAX];	/* "": use the block store */

@@ -21,6 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "arbiter.h"
 #include "capsule.h"
 #include "client.h"
 #include "confine.h"
@@ -132,6 +133,7 @@ static int reload(char *error, size_t room)
 	fresh.port = daemon_state.config.port;
 	daemon_state.config = fresh;
 	result = apply_restrictions(&fresh, error, room) ?: node_reload(&daemon_state.config, error, room);
+	result = result ?: arbiter_configure(&daemon_state.config, error, room);
 	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);
 	return result;
@@ -144,6 +146,7 @@ static void finish_if_quiet(void)
 	if (!daemon_state.stopping || standby_count())
 		return;
 	protect_stop();
+	arbiter_stop();
 	record_stop();		/* the client may now unload the module */
 	if (daemon_state.stopper)
 		client_answer(daemon_state.stopper, &reply, -1);
@@ -256,6 +259,7 @@ static void reap_children(void)
 		protect_reaped(pid, status);
 		keeper_reaped(pid);
 		park_reaped(pid);
+		arbiter_reaped(pid);
 		client_helper_reaped(pid);
 	}
 	finish_if_quiet();
@@ -493,6 +497,7 @@ static int prepare(char *error, size_t room)
 	if (take_pid_file(error, room) || trial_run(error, room) || capsules_init(error, room) ||
 	    record_load(&daemon_state.config, error, room) ||
 	    node_up(&daemon_state.config, error, room) ||
+	    arbiter_configure(&daemon_state.config, error, room) ||
 	    apply_restrictions(&daemon_state.config, error, room))
 		return -1;
 	return 0;

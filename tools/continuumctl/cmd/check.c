@@ -21,6 +21,7 @@
 
 #include "common/config.h"
 #include "common/key.h"
+#include "continuumctl/util/arbiter.h"
 #include "continuumctl/util/baseline.h"
 #include "continuumctl/util/daemon.h"
 #include "continuumctl/util/libexec.h"
@@ -389,6 +390,37 @@ static void check_restorers(const struct machine *m, struct verdict *v)
 			   "none ready, %u wanted: this node cannot receive processes now", m->config.spare_landers);
 }
 
+static bool arbiter_uses_tls(const struct config *config)
+{
+	for (unsigned int i = 0; i < config->arbiter_count; i++)
+		if (strncmp(config->arbiters[i], "https:", 6))
+			return false;
+	return true;
+}
+
+static void check_arbiter(const struct machine *m, struct verdict *v)
+{
+	struct ctm_arbiter state;
+	char text[512];
+
+	if (!arbiter_state(&state)) {
+		if (!m->config.arbiter_count)
+			pass_check(v, "none: protected processes wait for their host or for recover");
+		else if (!m->node.up)
+			pass_check(v, "not known while the node is down");
+		else
+			fail_check(v, "continuumctl reload", "configured, but not in use");
+		return;
+	}
+	arbiter_describe(&state, text, sizeof(text));
+	if (!arbiter_is_healthy(&state))
+		fail_check(v, "mend etcd, or the arbiter's keys in continuum.conf and run continuumctl reload", "%s", text);
+	else if (!arbiter_uses_tls(&m->config))
+		fail_check(v, "use https and client certificates", "without TLS: anyone on the network can fence nodes");
+	else
+		pass_check(v, "%s%s%s", text, state.incident[0] ? "; " : "", state.incident);
+}
+
 /* ---- optional ---- */
 
 static void check_btf(const struct machine *m, struct verdict *v)
@@ -441,6 +473,7 @@ static const struct {
 	{ "clock", RECOMMENDED, check_clock },
 	{ "memory", RECOMMENDED, check_memory },
 	{ "restorers", RECOMMENDED, check_restorers },
+	{ "arbiter", RECOMMENDED, check_arbiter },
 	{ "BTF", OPTIONAL, check_btf },
 	{ "fuse", OPTIONAL, check_fuse },
 };

@@ -5,9 +5,41 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "continuumctl/util/arbiter.h"
 #include "continuumctl/util/output.h"
 
 #define COLUMNS	79
+
+static void add_arbiter(struct json_object *status)
+{
+	struct json_object *object;
+	struct ctm_arbiter state;
+
+	if (!arbiter_state(&state))
+		return;
+	object = json_object_new_object();
+	json_add_bool(object, "healthy", arbiter_is_healthy(&state));
+	json_add_number(object, "timeout_ms", state.timeout_ms);
+	json_add_number(object, "left_ms", state.left_ms);
+	json_add_number(object, "held", state.held);
+	json_add_number(object, "fenced_nodes", state.count);
+	json_add_text(object, "problem", state.problem);
+	json_add_text(object, "incident", state.incident);
+	json_object_object_add(status, "arbiter", object);
+}
+
+static void print_arbiter(void)
+{
+	struct ctm_arbiter state;
+	char text[512];
+
+	if (!arbiter_state(&state))
+		return;
+	arbiter_describe(&state, text, sizeof(text));
+	printf("arbiter    %s\n", text);
+	if (state.incident[0])
+		printf("           %s\n", state.incident);
+}
 
 static void print_json(const struct node *node)
 {
@@ -41,6 +73,7 @@ static void print_json(const struct node *node)
 	json_add_number(object, "ticks", node->ticks);
 	json_add_number(object, "tick_hits", node->tick_hits);
 	json_add_number(object, "restorers", node->restorers);
+	add_arbiter(object);
 	json_print(object);
 }
 
@@ -102,6 +135,7 @@ static void print_text(const struct node *node)
 	printf("mode       %s%s\n", node->mode, node->accepting ? "" : ", accepts none");
 	printf("ticks      from %s%s%s%s\n", node->tick, node->tick_why[0] ? " (" : "",
 	       node->tick_why, node->tick_why[0] ? ")" : "");
+	print_arbiter();
 	print_counters(node);
 	if (!node->encrypt)
 		puts("warning    encrypt is off: traffic between nodes is not protected");
