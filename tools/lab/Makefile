@@ -10,7 +10,7 @@ flags := -std=gnu11 -Wall -Wextra $(CFLAGS)
 headers := $(wildcard $(here)*.h)
 
 # labd and labc run on the host. init and agent start from the initramfs, so they are static.
-labd_parts := labd vm relay control switch fresh loop buf wire
+labd_parts := labd vm relay control switch etcd_net fresh loop buf wire
 labd_libs := -lsystemd
 labc_parts := client buf wire
 init_parts := init

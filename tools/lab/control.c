@@ -2,6 +2,7 @@
 /* The daemon's control requests (all but exec).  Each takes arguments and returns text. */
 #define _GNU_SOURCE
 #include <errno.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -135,6 +136,17 @@ static int cmd_crash(struct lab *lab, int argc, char **argv, struct buf *out)
 	return 0;
 }
 
+/* The node's clock runs on meanwhile. */
+static int cmd_pause(struct lab *lab, int argc, char **argv, struct buf *out)
+{
+	struct node *n = argc > 1 ? node_find(lab, argv[1]) : NULL;
+
+	if (!n || !n->pid)
+		return say(out, "no such node is running\n");
+	kill(n->pid, strcmp(argv[0], "pause") ? SIGCONT : SIGSTOP);
+	return 0;
+}
+
 static int cmd_boot(struct lab *lab, int argc, char **argv, struct buf *out)
 {
 	struct node *n = argc > 1 ? node_find(lab, argv[1]) : NULL;
@@ -188,16 +200,18 @@ static bool parse_delay(struct port *p, const char *text)
 	return true;
 }
 
-static void show_port(const struct node *n, const struct port *p, struct buf *out)
+static void show_port(const char *name, const struct port *p, struct buf *out)
 {
-	say(out, "%-4s ", n->name);
+	say(out, "%-4s ", name);
+	if (p->cut_etcd)
+		say(out, "cut-etcd ");
 	if (p->cut)
 		say(out, "cut ");
 	if (p->loss > 0)
 		say(out, "loss %g%% ", p->loss * 100);
 	if (p->delay_ns)
 		say(out, "delay %gms ", p->delay_ns / 1e6);
-	if (!p->cut && !p->loss && !p->delay_ns)
+	if (!p->cut && !p->cut_etcd && !p->loss && !p->delay_ns)
 		say(out, "whole ");
 	say(out, " sent %lu frames (%.1f MiB), received %lu, lost on the way to it %lu\n",
 	    p->rx_frames, p->rx_bytes / 1048576.0, p->tx_frames, p->dropped);
@@ -222,18 +236,23 @@ static int cmd_net(struct lab *lab, int argc, char **argv, struct buf *out)
 		return net_capture(lab, argv[2], out);
 	if (argc < 2 || !strcmp(argv[1], "show")) {
 		for (int i = 0; i < lab->nr_nodes; i++)
-			show_port(&lab->nodes[i], &lab->sw.ports[i], out);
+			show_port(lab->nodes[i].name, &lab->sw.ports[i], out);
+		if (lab->etcd)
+			show_port("etcd", &lab->sw.ports[lab->nr_nodes], out);
 		return 0;
 	}
-	if (!n)
+	if (!n && (!lab->etcd || strcmp(argv[1], "etcd")))
 		return say(out, "no such node: %s\n", argv[1]);
-	p = &lab->sw.ports[n->number - 1];
+	p = &lab->sw.ports[n ? n->number - 1 : lab->nr_nodes];
 	if (!strcmp(what, "show")) {
-		show_port(n, p, out);
+		show_port(argv[1], p, out);
 	} else if (!strcmp(what, "cut")) {
 		p->cut = true;
+	} else if (!strcmp(what, "cut-etcd")) {
+		p->cut_etcd = true;
 	} else if (!strcmp(what, "heal")) {
 		p->cut = false;
+		p->cut_etcd = false;
 		p->loss = 0;
 		p->delay_ns = 0;
 	} else if (!strcmp(what, "loss")) {
@@ -243,7 +262,7 @@ static int cmd_net(struct lab *lab, int argc, char **argv, struct buf *out)
 		if (!parse_delay(p, value))
 			return say(out, "delay needs a time up to 60 s, such as 5ms\n");
 	} else {
-		return say(out, "lab net takes loss, delay, cut, heal, show or capture, not \"%s\"\n", what);
+		return say(out, "lab net takes loss, delay, cut, cut-etcd, heal, show or capture, not \"%s\"\n", what);
 	}
 	return 0;
 }
@@ -255,6 +274,8 @@ static const struct {
 	{ "status", cmd_status },
 	{ "state", cmd_state },
 	{ "crash", cmd_crash },
+	{ "pause", cmd_pause },
+	{ "resume", cmd_pause },
 	{ "boot", cmd_boot },
 	{ "net", cmd_net },
 	{ "down", cmd_down },

@@ -64,6 +64,8 @@ static void configure(const char *key, const char *value)
 		lab.cpus = atoi(value);
 	else if (!strcmp(key, "pair"))
 		lab.pair = atoi(value);
+	else if (!strcmp(key, "etcd"))
+		lab.etcd = atoi(value);
 	else if (!strcmp(key, "boot_timeout"))
 		lab.boot_timeout = atoi(value);
 	/* The other keys are for the guests. */
@@ -195,7 +197,11 @@ int main(int argc, char **argv)
 	fresh_init();
 	if (*lab.repo)
 		fresh_watch_tree(lab.repo);
-	switch_init(&lab.sw, lab.nr_nodes);
+	switch_init(&lab.sw, lab.nr_nodes + lab.etcd);
+	if (lab.etcd && etcd_net_start(&lab) < 0) {
+		fprintf(stderr, "labd: --etcd needs user namespaces and access to /dev/net/tun\n");
+		return 1;
+	}
 	for (int i = 0; i < lab.nr_nodes; i++) {
 		lab.nodes[i].lab = &lab;
 		lab.nodes[i].number = i + 1;

@@ -15,7 +15,7 @@
 #include "loop.h"
 #include "switch.h"
 
-#define MAX_NODES MAX_PORTS
+#define MAX_NODES (MAX_PORTS - 1)
 
 enum node_state { NODE_DOWN, NODE_BOOTING, NODE_UP };
 
@@ -47,7 +47,7 @@ struct lab {
 	char name[64], dir[256];	/* dir is also the working directory */
 	char root[512], repo[512], release[128], accel[8], vmlinuz[512], initrd[512], append[512];
 	int mem, cpus, boot_timeout, nr_nodes;
-	bool pair;
+	bool pair, etcd;
 	int pair_fd[2];			/* direct link of --pair, until QEMU gets each end */
 	struct node nodes[MAX_NODES];
 	struct ether_switch sw;
@@ -62,6 +62,9 @@ int vm_start(struct node *n);		/* returns 0, or -1 with n->why set */
 void vm_kill(struct node *n, const char *why);	/* waits for QEMU to exit */
 void vm_exited(struct lab *lab, pid_t pid, int status);
 void vm_hello(struct node *n, const char *boot_id, const char *release);
+
+/* etcd_net.c: add the port after those of the nodes.  Returns 0 or -1. */
+int etcd_net_start(struct lab *lab);
 
 /* relay.c */
 void relay_listen(struct lab *lab, int fd);

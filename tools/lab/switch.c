@@ -248,6 +248,8 @@ static void run_end(struct run *r)
 
 static bool lost(const struct port *a, const struct port *b)
 {
+	if ((a->cut_etcd && b->is_etcd) || (b->cut_etcd && a->is_etcd))
+		return true;
 	return a->cut || b->cut || (a->loss > 0 && drand48() < a->loss) ||
 	       (b->loss > 0 && drand48() < b->loss);
 }

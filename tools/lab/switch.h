@@ -16,7 +16,7 @@
 
 #include "loop.h"
 
-#define MAX_PORTS 64
+#define MAX_PORTS 65		/* the nodes and etcd */
 
 struct blob;
 
@@ -34,6 +34,8 @@ struct port {
 	double loss;			/* 0 to 1 */
 	uint64_t delay_ns;
 	bool cut;
+	bool cut_etcd;			/* from the port that has @is_etcd */
+	bool is_etcd;
 
 	uint64_t rx_frames, rx_bytes, tx_frames, dropped;
 };
