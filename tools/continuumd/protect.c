@@ -47,7 +47,7 @@ static int call(struct ctm_protect *arg)
 	return ioctl(protect.device, CTM_IOC_PROTECT, arg) ? -errno : 0;
 }
 
-static _Noreturn void become_helper(const struct helper *h)
+static _Noreturn void become_helper(const struct helper *h, pid_t parent)
 {
 	static const char *const duties[] = {
 		[CTM_DUTY_PREPARE] = "prepare", [CTM_DUTY_SAVE] = "save",
@@ -62,7 +62,8 @@ static _Noreturn void become_helper(const struct helper *h)
 	snprintf(epoch, sizeof(epoch), "%u", h->duty.epoch);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
+		_exit(1);
 	close_range(STDERR_FILENO + 1, ~0U, 0);
 	execl(path, PROGRAM, h->refusing ? "refuse" : duties[h->duty.duty], gpid, epoch,
 	      protect.config_path, NULL);
@@ -103,11 +104,13 @@ static void ensure_deputy(__u64 gpid)
 
 static void start_helper(struct helper *h)
 {
+	pid_t parent = getpid();
+
 	if (h->duty.duty == CTM_DUTY_RESTART)
 		ensure_deputy(h->duty.gpid);
 	h->pid = fork();
 	if (!h->pid)
-		become_helper(h);
+		become_helper(h, parent);
 	if (h->pid > 0)
 		return;
 	log_error("cannot start " PROGRAM ": %s", strerror(errno));
