@@ -149,6 +149,7 @@ help:
 	@echo '     upgrade         rolling upgrades under jobs, from 6.1 to 6.12 and on to 7.2'
 	@echo '     outages         50 crashes of a home node, and 50 partitions of a minute'
 	@echo '     precopy         1,000 verified pre-copies of a random program, on two CPUs'
+	@echo '     arbiter         fencing with a real etcd, and 100 rounds of random faults'
 	@echo '     soak            200 migrations under load on 6.1, 20 on the other kernels'
 	@echo 'make check-debug   cluster tests on a kernel with KASAN, lockdep and kmemleak'
 	@echo 'make lint          checkpatch, kernel-doc, shellcheck and flake8; part of make check'

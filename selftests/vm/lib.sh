@@ -27,6 +27,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 count=0
 NODES=()
+lab_options=() lab_settings=	# for "lab up" and for continuum.conf
 : "${SLOW:=1}"
 
 lab() {
@@ -66,7 +67,8 @@ lab_begin() {
 	trap 'exit 143' TERM HUP
 	trap 'exit 130' INT
 	# The load balancer is off unless a test turns it on.
-	LAB_CONF="valve = no; local_paths = /usr" lab up -n "$2" -k "$KERNEL" \
+	LAB_CONF="valve = no; local_paths = /usr; $lab_settings" lab up -n "$2" -k "$KERNEL" \
+		"${lab_options[@]}" \
 		-m "${LAB_MIB:-$mib}" --cpus "${LAB_CPUS:-1}" \
 		--build "$BUILD" --cached >"$work/up" 2>&1 || return 1
 	# Workloads poll their stop files here. In a subdirectory each lookup takes four times as long.
