@@ -146,7 +146,8 @@ struct ctm_rw_welcome {
  * @CTM_RW_SOCK_BIND: the data is the address; b is the mode of a socket file
  * @CTM_RW_SOCK_LISTEN: a is the backlog, b the PID of the caller
  * @CTM_RW_SOCK_SHUTDOWN: a is the "how" of shutdown(2)
- * @CTM_RW_SOCK_NAME: returns the local address, or the peer's if a is 1
+ * @CTM_RW_SOCK_NAME: returns the local address, or the peer's if a is 1. b is 1 if a policy
+ *	of home applies to the call.
  * @CTM_RW_SOCK_SET: a is the level, b the option; the data is the value
  * @CTM_RW_SOCK_GET: a is the level, b the option; the value goes both ways as data
  * @CTM_RW_SOCK_ERROR: clears the pending error if it equals a, then returns the pending error (a
@@ -215,7 +216,7 @@ struct ctm_rw_cred {
 #define CTM_RW_SETID		1u
 /* Result of CTM_RW_SOCK_CREATE: the task must not depend on this deputy. */
 #define CTM_RW_STAY_LOCAL	(-EREMOTE)
-/* Result of an operation on a socket that had no effect: the task must make it at home. */
+/* Result of an operation that had no effect: the task must make it at home. */
 #define CTM_RW_RECALL		(-EREMCHG)
 
 /**

@@ -215,6 +215,28 @@ static long map_shared(struct ctm_process *p, const struct pt_regs *a)
 	return here ? ret : ctm_recall(p, "maps a file that another process may write");
 }
 
+/* The socket layer handles SOL_SOCKET on the host, where home's security modules do not see it. */
+static bool uses_option(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	struct file *f = (int)arguments(regs)->si == SOL_SOCKET && !ctm_process_is_home(p) ?
+			 fget((unsigned int)arguments(regs)->di) : NULL;
+	bool ret = f && ctm_rsock_policy_unknown(f);
+
+	if (f)
+		fput(f);
+	return ret;
+}
+
+static long ask_policy(struct ctm_process *p, const struct pt_regs *a)
+{
+	struct file *f = fget((unsigned int)a->di);
+	long ret = f ? ctm_rsock_ask_policy(f) : -EBADF;
+
+	if (f)
+		fput(f);
+	return ret;
+}
+
 /* ---- System V objects ---- */
 
 /* Return the namespace with the objects that @p has borrowed, or NULL if @p is at home. */
@@ -332,6 +354,8 @@ static struct home_call calls[] = {
 	ASK("__x64_sys_getcwd",	works_in_view,	get_cwd),
 	ASK("proc_pid_readlink", reads_link,	read_link),
 	ASK("__x64_sys_mmap",	maps_shared,	map_shared),
+	ASK("__x64_sys_setsockopt", uses_option, ask_policy),
+	ASK("__x64_sys_getsockopt", uses_option, ask_policy),
 	CALL("mq_open",		is_abroad,	QUEUES),
 	CALL("mq_unlink",	is_abroad,	QUEUES),
 	CALL("exit_group",	leaves_objects,	"ends and leaves System V objects"),

@@ -114,6 +114,15 @@ int ctm_recall(struct ctm_process *p, const char *why)
 	return restart_syscall();
 }
 
+int ctm_recall_caller(const char *why)
+{
+	struct ctm_process *p = ctm_process_of_task(current);
+	int err = p ? ctm_recall(p, why) : -EREMOTE;
+
+	ctm_process_put(p);
+	return err;
+}
+
 int ctm_recall_init(void)
 {
 	workers = alloc_workqueue("continuum-recall", WQ_UNBOUND, 0);

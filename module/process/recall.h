@@ -24,6 +24,9 @@
  */
 int ctm_recall(struct ctm_process *p, const char *why);
 
+/* The same for the process of the current task. Gives -EREMOTE if the task belongs to none. */
+int ctm_recall_caller(const char *why);
+
 /**
  * ctm_recall_note() - record that a process has made a call that needs its home
  * @p: the process

@@ -12,6 +12,7 @@
 #include <linux/capability.h>
 #include <linux/cred.h>
 #include <linux/falloc.h>
+#include <linux/moduleparam.h>
 #include <linux/mount.h>
 #include <linux/sched/signal.h>
 #include <linux/security.h>
@@ -60,6 +61,21 @@ static int check_size_limit(struct ctm_hop *op, u64 size)
 static int check_growth(struct ctm_hop *op, u64 size)
 {
 	return size > i_size_read(file_inode(op->hf->file)) ? check_size_limit(op, size) : 0;
+}
+
+/* The kernel does not export the security hooks for locks, chmod(2), chown(2) and ftruncate(2). */
+static bool file_policy = true;
+module_param(file_policy, bool, 0644);
+MODULE_PARM_DESC(file_policy,
+		 "A security module checks locks and attributes of files, so jobs come home for them; continuumd sets it (default 1)");
+
+int ctm_home_file_policy(struct ctm_rfiles *rf)
+{
+	if (!READ_ONCE(file_policy))
+		return 0;
+	if (rf->p)
+		ctm_recall_note(rf->p, "makes calls on files that a policy checks");
+	return CTM_RW_RECALL;
 }
 
 /* ---- flags and attributes ---- */
@@ -214,7 +230,7 @@ static s64 do_setattr(struct ctm_hop *op)
 	const struct path *path = &op->hf->file->f_path;
 	struct inode *inode = d_inode(path->dentry);
 	struct iattr ia = {};
-	s64 err = decode_setattr(op, &ia);
+	s64 err = ctm_home_file_policy(op->rf) ?: decode_setattr(op, &ia);
 
 	if (!err && ia.ia_valid & ATTR_SIZE)
 		err = check_growth(op, ia.ia_size);

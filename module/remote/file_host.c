@@ -583,7 +583,7 @@ static int rfile_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct 
 	}
 	ctm_rop_put(op);
 	if (err)
-		return err;
+		return ctm_or_recall(err);
 	if (ia->ia_valid & ATTR_MODE)
 		inode->i_mode = (inode->i_mode & S_IFMT) | (ia->ia_mode & S_IALLUGO);
 	if (ia->ia_valid & ATTR_UID)
@@ -646,19 +646,10 @@ static int rfile_release(struct inode *inode, struct file *f)
 	return 0;
 }
 
-static int recall_caller(const char *why)
-{
-	struct ctm_process *p = ctm_process_of_task(current);
-	int err = p ? ctm_recall(p, why) : -ENXIO;
-
-	ctm_process_put(p);
-	return err;
-}
-
 static int rfile_lock(struct file *f, int cmd, struct file_lock *fl)
 {
 	return ctm_rhost_member(ctm_rnode_of(f)->host) ?
-	       recall_caller("locks a file that stays at home") : -ENOLCK;
+	       ctm_recall_caller("locks a file that stays at home") : -ENOLCK;
 }
 
 /*
@@ -678,7 +669,7 @@ static int rfile_reopen(struct inode *inode, struct file *f)
 		f->f_mode &= ~FMODE_ATOMIC_POS;
 		return atomic_inc_unless_negative(&n->reopens) ? 0 : -ENXIO;
 	}
-	return recall_caller("opens a file again that stays at home");
+	return ctm_recall_caller("opens a file again that stays at home");
 }
 
 static const struct file_operations plain_fops = {

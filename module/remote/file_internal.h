@@ -30,6 +30,7 @@
 #include "core/rwire.h"
 #include "net/link.h"
 #include "net/transport.h"
+#include "process/recall.h"
 #include "remote/file.h"
 
 #define CTM_RFILE_FLAGS		(O_APPEND | O_NONBLOCK)
@@ -359,6 +360,9 @@ static inline bool ctm_interrupted(s64 ret)
  */
 int ctm_hfile_attr(struct ctm_hfile *hf, struct ctm_rw_attr *out, unsigned int sync);
 void ctm_hfile_flags(struct ctm_hfile *hf, unsigned int oflags);
+
+/* Returns CTM_RW_RECALL if a security module of this node may check locks or paths, else 0. */
+int ctm_home_file_policy(struct ctm_rfiles *rf);
 
 /* mounts.c */
 void ctm_home_drop_mounts(struct ctm_rfiles *rf);
@@ -692,6 +696,12 @@ struct ctm_rop {
 	u32 flags, sig, got;
 	struct ctm_rw_state state;
 };
+
+/* Returns @ret, unless it says that the current task must make its call at home. */
+static inline int ctm_or_recall(int ret)
+{
+	return ret == CTM_RW_RECALL ? ctm_recall_caller(NULL) : ret;
+}
 
 /* Returns true if no operation will reach home any more. */
 static inline bool ctm_rhost_lost(struct ctm_rhost *host)

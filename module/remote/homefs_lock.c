@@ -352,6 +352,8 @@ static int set_lock(struct ctm_hfile *hf, struct file_lock *fl, u32 type)
 		return -ENOLCK;
 	if (type != F_UNLCK && !(f->f_mode & (type == F_RDLCK ? FMODE_READ : FMODE_WRITE)))
 		return -EBADF;
+	if (type != F_UNLCK && ctm_home_file_policy(hf->rf))
+		return CTM_RW_RECALL;
 	err = ctm_lock_core(fl)->flc_flags & FL_SLEEP ? locks_lock_file_wait(f, fl) :
 	      vfs_lock_file(f, F_SETLK, fl, NULL);
 	/* If the file was closed meanwhile, the close may have missed this lock. */

@@ -21,6 +21,7 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "core/image.h"
+#include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
 
 /* Tasks that can wait in stat(2) on views at the same time. */
@@ -78,7 +79,7 @@ static int lock_instead(struct file *f, int cmd, struct file_lock *fl)
 
 	if (!err && cmd == F_GETLK && ctm_lock_core(fl)->flc_type != F_UNLCK)
 		name_holder(ctm_lock_core(fl));
-	return ctm_redirect_end(err);
+	return ctm_redirect_end(ctm_or_recall(err));
 }
 
 static int on_lock(struct kprobe *kp, struct pt_regs *regs)

@@ -202,4 +202,16 @@ bool ctm_rsock_leaves(struct file *f);
  */
 struct ctm_rnode *ctm_rsock_node(struct file *f);
 
+/* Is @f a remote socket whose home has not said lately that it has no policy? Does not sleep. */
+bool ctm_rsock_policy_unknown(struct file *f);
+/**
+ * ctm_rsock_ask_policy() - ask home before a call that the host's socket layer answers itself
+ * @f: the socket of the call
+ *
+ * If home has a policy for socket calls, the process goes there.
+ *
+ * Return: as ctm_recall(). The call is repeated in either case.
+ */
+long ctm_rsock_ask_policy(struct file *f);
+
 #endif /* CTM_RSOCK_H */

@@ -627,7 +627,7 @@ module_param(socket_policy, bool, 0644);
 MODULE_PARM_DESC(socket_policy,
 		 "A security module checks socket calls, so jobs come home for them; continuumd sets it (default 1)");
 
-/* The host sends options of SOL_SOCKET after the program's call has returned. */
+/* The host sends options of SOL_SOCKET after the call, and asks by CTM_RW_SOCK_NAME before it. */
 static bool skips_security_hook(const struct ctm_hop *op)
 {
 	switch (op->op) {
@@ -640,6 +640,8 @@ static bool skips_security_hook(const struct ctm_hop *op)
 	case CTM_RW_SOCK_SET:
 	case CTM_RW_SOCK_GET:
 		return op->a != SOL_SOCKET;
+	case CTM_RW_SOCK_NAME:
+		return op->b;
 	default:
 		return false;
 	}

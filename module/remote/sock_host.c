@@ -25,6 +25,7 @@
 #include <linux/net.h>
 #include <linux/pid_namespace.h>
 #include <linux/poll.h>
+#include <linux/sched/task_stack.h>
 #include <linux/sockios.h>
 #include <asm/ioctls.h>
 #include <linux/tcp.h>
@@ -43,6 +44,7 @@
 #include "remote/sock.h"
 #include "remote/sock_save.h"
 
+#define TRUST_MS	500u	/* for how long "home has no policy" holds */
 #define CONTROL_ROOM	1024u	/* bytes of control messages per RECV */
 
 /* A proxy socket. sk_user_data points to its struct ctm_rnode. */
@@ -58,6 +60,7 @@ struct rsock {
 	long rcvtimeo, sndtimeo;
 	u32 filter;			/* hash of the filter that home has from here, or 0 */
 	int error;			/* error copied from home; accessed atomically */
+	unsigned long asked;		/* when home last had no policy, in jiffies */
 };
 
 static struct proto rsock_proto = {
@@ -123,17 +126,6 @@ static int call_with_arg(struct socket *sock, enum ctm_rw_op_code code, u64 a)
 }
 
 /* ---- unix sockets ---- */
-
-/* Returns @ret, unless it says that the current task must make its call at home. */
-static int or_recall(int ret)
-{
-	struct ctm_process *p = ret == CTM_RW_RECALL ? ctm_process_of_task(current) : NULL;
-
-	if (p)
-		ret = ctm_recall(p, NULL);
-	ctm_process_put(p);
-	return ret;
-}
 
 bool ctm_rsock_confined(struct ctm_process *p)
 {
@@ -404,6 +396,7 @@ static int init_proxy(struct socket *sock, struct ctm_rhost *host, u64 handle,
 	r->rcvtimeo = sk->sk_rcvtimeo;
 	r->sndtimeo = sk->sk_sndtimeo;
 	r->error = info->error;
+	r->asked = jiffies - msecs_to_jiffies(TRUST_MS);
 	WRITE_ONCE(sk->sk_err, info->error);
 	for (i = 0; i < CTM_RW_SOCK_OPTS; i++) {
 		ctm_sock_set_opt(sk, i, (int)le32_to_cpu(info->opts[i]));
@@ -559,7 +552,7 @@ static int call_with_addr(struct socket *sock, enum ctm_rw_op_code code, const v
 	ctm_rop_put(op);
 	if (!ret && binds)
 		refresh_name(&to);
-	return or_recall(ret);
+	return ctm_or_recall(ret);
 }
 
 static int rsock_bind(struct socket *sock, struct sockaddr_unsized *name, int len)
@@ -586,13 +579,13 @@ static int rsock_listen(struct socket *sock, int backlog)
 	err = call_and_put(sock, op);
 	if (!err)
 		sock->sk->sk_state = TCP_LISTEN;
-	return or_recall(err);
+	return ctm_or_recall(err);
 }
 
 static int rsock_shutdown(struct socket *sock, int how)
 {
 	sync_options(sock);
-	return or_recall(call_with_arg(sock, CTM_RW_SOCK_SHUTDOWN, how));
+	return ctm_or_recall(call_with_arg(sock, CTM_RW_SOCK_SHUTDOWN, how));
 }
 
 static int accept_at_home(struct socket *sock, struct socket *new, int flags)
@@ -614,10 +607,10 @@ static int accept_at_home(struct socket *sock, struct socket *new, int flags)
 
 static int rsock_accept(struct socket *sock, struct socket *new, CTM_ACCEPT_PARAMS)
 {
-	return or_recall(accept_at_home(sock, new, CTM_ACCEPT_FLAGS));
+	return ctm_or_recall(accept_at_home(sock, new, CTM_ACCEPT_FLAGS));
 }
 
-static int rsock_getname(struct socket *sock, struct sockaddr *name, int peer)
+static int ask_name(struct socket *sock, struct sockaddr *name, int peer, bool checked)
 {
 	struct ctm_rop *op = new_op(CTM_RW_SOCK_NAME, sock, 0, CTM_RW_NAME_MAX);
 	s64 ret;
@@ -625,6 +618,7 @@ static int rsock_getname(struct socket *sock, struct sockaddr *name, int peer)
 	if (!op)
 		return -ENOMEM;
 	op->w.a = cpu_to_le64(!!peer);
+	op->w.b = cpu_to_le64(checked);
 	ret = ctm_rop_call(sock_node(sock->sk)->host, op, false);
 	if (ret > (s64)op->got)
 		ret = -EIO;
@@ -632,6 +626,36 @@ static int rsock_getname(struct socket *sock, struct sockaddr *name, int peer)
 		memcpy(name, op->data, ret);	/* @name is a struct sockaddr_storage */
 	ctm_rop_put(op);
 	return ret;
+}
+
+/* accept(2) gets here too, when it can no longer be repeated. */
+static int rsock_getname(struct socket *sock, struct sockaddr *name, int peer)
+{
+	u32 call = current->flags & PF_KTHREAD ? 0 : task_pt_regs(current)->orig_ax;
+
+	return ctm_or_recall(ask_name(sock, name, peer,
+				      call == __NR_getsockname || call == __NR_getpeername));
+}
+
+bool ctm_rsock_policy_unknown(struct file *f)
+{
+	struct ctm_rnode *n = ctm_rsock_node(f);
+
+	return n && READ_ONCE(n->host->live) &&
+	       jiffies - READ_ONCE(container_of(ctm_sock_of(f), struct rsock, sk)->asked) >=
+	       msecs_to_jiffies(TRUST_MS);
+}
+
+long ctm_rsock_ask_policy(struct file *f)
+{
+	struct sockaddr_storage name;
+
+	if (!ctm_rsock_node(f))
+		return restart_syscall();
+	if (ask_name(sock_from_file(f), (struct sockaddr *)&name, 0, true) == CTM_RW_RECALL)
+		return ctm_recall_caller(NULL);
+	WRITE_ONCE(container_of(ctm_sock_of(f), struct rsock, sk)->asked, jiffies);
+	return restart_syscall();
 }
 
 /* ---- sending and receiving ---- */
@@ -670,7 +694,7 @@ static int partial_result(struct socket *sock, size_t done, int ret)
 
 	if (done && own)
 		cmpxchg(&sock->sk->sk_err, 0, -ret);
-	return done ? done : or_recall(ret);
+	return done ? done : ctm_or_recall(ret);
 }
 
 static int send_once(struct socket *sock, struct msghdr *msg, u32 len)
@@ -912,7 +936,7 @@ static int rsock_setsockopt(struct socket *sock, int level, int name, sockptr_t 
 		ret = set_home_option(sock, level, name, v, len, true);
 	if (v != small)
 		kfree(v);
-	return or_recall(ret);
+	return ctm_or_recall(ret);
 }
 
 static int rsock_getsockopt(struct socket *sock, int level, int name, char __user *value,
@@ -941,7 +965,7 @@ static int rsock_getsockopt(struct socket *sock, int level, int name, char __use
 		      copy_to_user(value, op->data, min_t(u32, op->got, len)) ? -EFAULT : 0;
 out:
 	ctm_rop_put(op);
-	return or_recall(ret);
+	return ctm_or_recall(ret);
 }
 
 static const struct proto_ops rsock_ops = {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tells the module whether this node has a security policy for socket calls.
+ * Tells the module whether this node has a security policy for calls on sockets, or on files.
  *
  * The module cannot run the security hooks of the calls that it makes for a job on another node.
- * While a policy could refuse them, the job comes home and makes them itself (module/remote/
- * sock_home.c).  Nothing announces a new policy, so this file looks once a second.
+ * While a policy could refuse them, the job comes home and makes them itself (sock_home.c and
+ * file_exec.c in module/remote/).  Nothing announces a new policy, so this file looks once a
+ * second.
  */
 #include <errno.h>
 #include <linux/bpf.h>
@@ -22,11 +23,19 @@
 #include "lsm.h"
 
 #define LOOK_MS		1000
-#define HOOK_PREFIX	"bpf_lsm_socket_"
+#define HOOK_PREFIX	"bpf_lsm_"
 #define KIND_ENUM64	19
 
-static const char *const hooks[] = {
-	"bind", "connect", "listen", "accept", "shutdown", "setsockopt", "getsockopt",
+enum { SOCKETS = 1, FILES = 2, BOTH = SOCKETS | FILES };
+
+static const struct { const char *name; int kind; } hooks[] = {
+	{ "socket_bind", SOCKETS },		{ "socket_connect", SOCKETS },
+	{ "socket_listen", SOCKETS },		{ "socket_accept", SOCKETS },
+	{ "socket_shutdown", SOCKETS },		{ "socket_setsockopt", SOCKETS },
+	{ "socket_getsockopt", SOCKETS },	{ "socket_getsockname", SOCKETS },
+	{ "socket_getpeername", SOCKETS },	{ "file_lock", FILES },
+	{ "file_truncate", FILES },		{ "path_truncate", FILES },
+	{ "path_chmod", FILES },		{ "path_chown", FILES },
 };
 
 #define HOOKS		(sizeof(hooks) / sizeof(hooks[0]))
@@ -84,7 +93,7 @@ static void find_hooks_in(const struct btf_header *btf, __u32 ids[HOOKS])
 		    strncmp(names + type->name_off, HOOK_PREFIX, strlen(HOOK_PREFIX)))
 			continue;
 		for (size_t i = 0; i < HOOKS; i++)
-			if (!strcmp(names + type->name_off + strlen(HOOK_PREFIX), hooks[i]))
+			if (!strcmp(names + type->name_off + strlen(HOOK_PREFIX), hooks[i].name))
 				ids[i] = id;
 	}
 }
@@ -103,16 +112,16 @@ static void find_hooks(__u32 ids[HOOKS])
 }
 
 /* If the ids of the hooks cannot be found, any function may be one of them. */
-static bool is_socket_hook(__u32 id)
+static int kind_of_hook(__u32 id)
 {
 	static __u32 ids[HOOKS];
 
 	if (!ids[0])
 		find_hooks(ids);
 	for (size_t i = 0; i < HOOKS; i++)
-		if (!ids[i] || ids[i] == id)
-			return true;
-	return false;
+		if (ids[i] == id)
+			return hooks[i].kind;
+	return ids[0] ? 0 : BOTH;
 }
 
 static int bpf(enum bpf_cmd command, union bpf_attr *attr)
@@ -121,7 +130,7 @@ static int bpf(enum bpf_cmd command, union bpf_attr *attr)
 }
 
 /* The other programs of a cgroup run for the socket's cgroup, which is the caller's. */
-static bool checks_sockets(__u32 id)
+static int kind_of_program(__u32 id)
 {
 	struct bpf_prog_info info = { 0 };
 	union bpf_attr attr;
@@ -131,46 +140,60 @@ static bool checks_sockets(__u32 id)
 	attr.prog_id = id;
 	fd = bpf(BPF_PROG_GET_FD_BY_ID, &attr);
 	if (fd < 0)
-		return errno != ENOENT;
+		return errno == ENOENT ? 0 : BOTH;
 	attr.info.bpf_fd = (__u32)fd;
 	attr.info.info_len = sizeof(info);
 	attr.info.info = (uintptr_t)&info;
 	failed = bpf(BPF_OBJ_GET_INFO_BY_FD, &attr);
 	close(fd);
-	return failed || info.type == BPF_PROG_TYPE_CGROUP_SOCKOPT ||
-	       (info.type == BPF_PROG_TYPE_LSM && is_socket_hook(info.attach_btf_id));
+	return failed ? BOTH : info.type == BPF_PROG_TYPE_CGROUP_SOCKOPT ? SOCKETS :
+	       info.type == BPF_PROG_TYPE_LSM ? kind_of_hook(info.attach_btf_id) : 0;
 }
 
-/* New programs get higher ids, so a program that does not matter is examined only once. */
-static bool has_program(void)
+/* New programs get higher ids, so those before the first that matters are examined only once. */
+static int kinds_of_programs(void)
 {
 	static __u32 harmless;
 	union bpf_attr attr;
+	int kinds = 0;
 
-	for (;; harmless = attr.next_id) {
+	for (__u32 id = harmless; kinds != BOTH; id = attr.next_id) {
+		if (!kinds)
+			harmless = id;
 		memset(&attr, 0, sizeof(attr));
-		attr.start_id = harmless;
+		attr.start_id = id;
 		if (bpf(BPF_PROG_GET_NEXT_ID, &attr))
-			return errno != ENOENT && errno != ENOSYS;
-		if (checks_sockets(attr.next_id))
-			return true;
+			return errno == ENOENT || errno == ENOSYS ? kinds : BOTH;
+		kinds |= kind_of_program(attr.next_id);
 	}
+	return kinds;
 }
 
-/* ---- the module's parameter ---- */
+/* ---- the module's parameters ---- */
+
+/* *@told is the present value of the parameter for @kind, or -1. */
+static void tell(const char *kind, bool restricted, const char *policy, int *told)
+{
+	char name[32];
+
+	snprintf(name, sizeof(name), "%s_policy", kind);
+	if (*told == restricted ||
+	    control_write("/sys/module/continuum/parameters", name, "%d", restricted))
+		return;
+	*told = restricted;
+	if (restricted)
+		log_info("%s may restrict %s calls: jobs come home for them", policy, kind);
+}
 
 static void look(struct timer *timer)
 {
-	static int told = -1;
+	static int sockets = -1, files = -1;
 	const char *policy = has_label() ? "the security label of continuumd" :
-			     tomoyo_enforces() ? "TOMOYO" : has_program() ? "a BPF program" : NULL;
+			     tomoyo_enforces() ? "TOMOYO" : NULL;
+	int kinds = policy ? BOTH : kinds_of_programs();
 
-	if (told != !!policy &&
-	    !control_write("/sys/module/continuum/parameters", "socket_policy", "%d", !!policy)) {
-		told = !!policy;
-		if (policy)
-			log_info("%s may restrict socket calls: jobs come home for them", policy);
-	}
+	tell("file", kinds & FILES, policy ?: "a BPF program", &files);
+	tell("socket", kinds & SOCKETS, policy ?: "a BPF program", &sockets);
 	timer_set(timer, LOOK_MS);
 }
 
