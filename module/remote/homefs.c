@@ -55,6 +55,7 @@ struct stream {
 	bool outgoing;
 	struct homefs_hello hello;	/* at home; constant */
 	u64 cgroup;			/* at home: of the process's caller; constant */
+	u32 loginuid;			/* the same */
 	bool taken, closed;		/* at home */
 	u32 epoch;			/* at home: the last in which the peer was admitted */
 	bool lost;			/* at home: the peer's copy has been given up */
@@ -195,6 +196,7 @@ static int accept_stream(struct ctm_homefs *arg)
 	arg->uid = le32_to_cpu(s->hello.uid);
 	arg->flags = le32_to_cpu(s->hello.flags);
 	arg->cgroup = s->cgroup;
+	arg->type = s->loginuid;
 	kref_get(&s->ref);		/* another thread can close the descriptor at once */
 	arg->fd = stream_install(s);
 	if (arg->fd < 0)
@@ -299,16 +301,16 @@ static int check_peer(struct stream *s)
 	return le32_to_cpu(s->hello.flags) & CTM_HOMEFS_SHARED ? 0 : err;
 }
 
-/* Returns the id of the cgroup in which the family of @gpid was started, or 0. */
-static u64 caller_cgroup(u64 gpid)
+/* Finds out by whom the process's family was started. */
+static void find_caller(struct stream *s)
 {
-	struct ctm_process *p = ctm_process_find(gpid);
+	struct ctm_process *p = ctm_process_find(le64_to_cpu(s->hello.gpid));
 	struct ctm_process *root = p ? ctm_process_find(p->family) : NULL;
-	u64 id = root ? READ_ONCE(root->confinement.cgroup) : 0;
 
+	s->cgroup = root ? READ_ONCE(root->confinement.cgroup) : 0;
+	s->loginuid = root ? READ_ONCE(root->confinement.loginuid) : -1;
 	ctm_process_put(root);
 	ctm_process_put(p);
-	return id;
 }
 
 /*
@@ -343,7 +345,7 @@ static int admit_stream(struct stream *s)
 		return -EACCES;
 	if (!ctm_conn_charge(s->conn, uid))
 		return -EDQUOT;
-	s->cgroup = caller_cgroup(le64_to_cpu(s->hello.gpid));
+	find_caller(s);
 	return READ_ONCE(listeners) ? 0 : -ECONNREFUSED;
 }
 

@@ -118,6 +118,16 @@ static void enter_cgroup(uint64_t id)
 		control_write(path, "cgroup.procs", "0");
 }
 
+/* Audit records name the login uid. A kernel without audit has none. */
+static int take_loginuid(uint32_t uid)
+{
+	char own[16];
+
+	if (control_read("/proc/self", "loginuid", own, sizeof(own)) || strtoul(own, NULL, 10) == uid)
+		return 0;
+	return control_write("/proc/self", "loginuid", "%u", uid);
+}
+
 /* ---- libfuse ---- */
 
 /* The request has succeeded with this @reply. Open files account for their own data. */
@@ -424,8 +434,8 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	mounts_describe(server.mounts, sizeof(server.mounts));
 	enter_cgroup(stream->cgroup);
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	result = wake < 0 ? -errno :
-		 open_table(stream) ?: become_user(stream->uid) ?: nodes_init() ?: start_session();
+	result = wake < 0 ? -errno : take_loginuid(stream->type) ?: open_table(stream) ?:
+		 become_user(server.uid) ?: nodes_init() ?: start_session();
 	if (result) {
 		log_error("process %s: its file server cannot start: %s", server.job,
 			  strerror(-result));
