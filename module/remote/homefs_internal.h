@@ -32,6 +32,7 @@ int ctm_homefs_table(struct ctm_homefs *arg);
 int ctm_homefs_mark(struct ctm_homefs *arg);
 int ctm_homefs_state(struct ctm_homefs *arg);
 int ctm_homefs_cache(struct ctm_homefs *arg);
+int ctm_homefs_charge(struct ctm_homefs *arg);
 int ctm_homefs_task(struct ctm_homefs *arg);
 void ctm_homefs_mount_exit(void);
 

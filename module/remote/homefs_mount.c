@@ -11,8 +11,10 @@
 #include <linux/cgroup.h>
 #include <linux/file.h>
 #include <linux/jhash.h>
+#include <linux/memcontrol.h>
 #include <linux/pagemap.h>
 #include <linux/pid_namespace.h>
+#include <linux/sched/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task_stack.h>
 #include <linux/unistd.h>
@@ -367,4 +369,28 @@ int ctm_homefs_state(struct ctm_homefs *arg)
 	ctm_process_put(p);
 	put_pid(keeper);
 	return 0;
+}
+
+int ctm_homefs_charge(struct ctm_homefs *arg)
+{
+	struct ctm_process *p = ctm_process_find(arg->gpid);
+	struct task_struct *leader = p ? ctm_process_leader(p) : NULL;
+	struct cgroup_subsys_state *css;
+	struct mem_cgroup *own;
+	struct file *f;
+	int err;
+
+	ctm_process_put(p);
+	if (!leader)
+		return -ESRCH;
+	css = task_get_css(leader, memory_cgrp_id);
+	put_task_struct(leader);
+	f = fget(arg->fd);
+	own = set_active_memcg(mem_cgroup_from_css(css));
+	err = f ? vfs_fallocate(f, 0, 0, arg->end) : -EBADF;
+	set_active_memcg(own);
+	if (f)
+		fput(f);
+	css_put(css);
+	return err;
 }

@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -24,11 +25,14 @@ static size_t wire_size(const struct frame_head *head)
 	return sizeof(*head) + ((head->size + 7ul) & ~7ul);
 }
 
-struct frame *frame_new(enum frame_type type, const void *data, size_t size)
+size_t frame_bytes(size_t size)
 {
-	struct frame *frame =
-		malloc(sizeof(*frame) + size + 8) ?: must_alloc(sizeof(*frame) + size + 8);
+	return sizeof(struct frame) + size + 8;
+}
 
+static struct frame *fill_frame(struct frame *frame, enum frame_type type, const void *data,
+				size_t size)
+{
 	*frame = (struct frame){ .users = 1, .head = { .type = type, .size = (uint32_t)size } };
 	if (data)
 		memcpy(frame->data, data, size);
@@ -36,9 +40,29 @@ struct frame *frame_new(enum frame_type type, const void *data, size_t size)
 	return frame;
 }
 
+struct frame *frame_new(enum frame_type type, const void *data, size_t size)
+{
+	return fill_frame(malloc(frame_bytes(size)) ?: must_alloc(frame_bytes(size)), type, data,
+			  size);
+}
+
+struct frame *frame_map(int fd, enum frame_type type, const void *data, size_t size)
+{
+	struct frame *frame = mmap(NULL, frame_bytes(size), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+
+	if (frame == MAP_FAILED)
+		return NULL;
+	fill_frame(frame, type, data, size)->mapped = true;
+	return frame;
+}
+
 void frame_put(struct frame *frame)
 {
-	if (frame && !--frame->users)
+	if (!frame || --frame->users)
+		return;
+	if (frame->mapped)
+		munmap(frame, frame_bytes(frame->head.size));
+	else
 		free(frame);
 }
 

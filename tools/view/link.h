@@ -12,6 +12,7 @@
  * struct frame - an outgoing frame
  * @next: in the queue of its link
  * @users: reference count
+ * @mapped: it is from frame_map()
  * @sent: some of it has been written to a stream
  * @head: its header
  * @data: its payload
@@ -20,6 +21,7 @@ struct frame {
 	struct frame *next;
 	unsigned int users;
 	bool sent;
+	bool mapped;
 	struct frame_head head;
 	char data[];
 };
@@ -57,6 +59,9 @@ struct link {
 
 /* Return a frame with one reference and @size bytes of payload, copied from @data unless NULL. */
 struct frame *frame_new(enum frame_type type, const void *data, size_t size);
+/* The same in the file @fd, which has frame_bytes() bytes. Return NULL if it cannot be mapped. */
+struct frame *frame_map(int fd, enum frame_type type, const void *data, size_t size);
+size_t frame_bytes(size_t size);
 void frame_put(struct frame *frame);
 
 /* Queue a frame. The link takes over one reference. */

@@ -15,7 +15,7 @@
 
 #include "server.h"
 
-#define BACKGROUND_MAX	64
+#define BACKGROUND_MAX	16	/* the relay holds these writes of 1 MiB at its own expense */
 #define AHEAD_MAX	8
 
 long checked(long result)

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -24,6 +25,7 @@
 #define KILLED_MS	200
 #define EARLY_MAX	(256u << 20)	/* bytes of writes that the relay confirms for home */
 #define QUEUED_MAX	(192u << 20)	/* bytes of other requests that home has not received */
+#define OWN_MAX		(8u << 20)	/* bytes of either that are not charged to the job */
 #define RESTORE_NS	200000000	/* how long the restorer may rely on a directory's name */
 #define FOREVER		(1ull << 32)	/* seconds */
 #define PINS_MAX	1024
@@ -34,12 +36,13 @@
  * @frame: the request
  * @since: when it was read
  * @answered: the kernel has had a reply already; this is a write that home must still get
+ * @unpaid: the job had no room for it, so it must not make way for more
  */
 struct request {
 	struct map_entry by_unique;
 	struct frame *frame;
 	uint64_t since;
-	bool answered;
+	bool answered, unpaid;
 };
 
 /* A name on the way to a mount point. If the kernel found it changed, it would remove the mount. */
@@ -335,6 +338,40 @@ static void forward_interrupt(const struct fuse_in_header *in)
 		link_send(&relay.link, FRAME_FUSE, 0, in, in->len);
 }
 
+/* Return a copy of the request that counts against the job's memory limits, or NULL. */
+static struct frame *charged_frame(const struct fuse_in_header *in)
+{
+	struct ctm_homefs charge = { .fd = memfd_create("request", MFD_CLOEXEC),
+				     .end = frame_bytes(in->len) };
+	struct frame *frame = NULL;
+	uint64_t *gpids;
+
+	relay_jobs(&gpids, NULL);
+	charge.gpid = gpids[0];
+	free(gpids);
+	if (!homefs_call(relay.device, CTM_HOMEFS_CHARGE, &charge))
+		frame = frame_map(charge.fd, FRAME_FUSE, in, in->len);
+	close(charge.fd);
+	return frame;
+}
+
+/*
+ * The job pays for a backlog. Writeback is exempt until the relay confirms it early: the kernel
+ * limits it, and may need it to free the job's memory.
+ */
+static struct request *new_request(const struct fuse_in_header *in)
+{
+	struct request *request = must_alloc(sizeof(*request));
+
+	if (relay.link.queued > OWN_MAX && (early_bytes || !is_background(in))) {
+		request->frame = charged_frame(in);
+		request->unpaid = !request->frame;
+	}
+	request->frame = request->frame ?: frame_new(FRAME_FUSE, in, in->len);
+	request->since = now_ms();
+	return request;
+}
+
 static void take_request(struct fuse_in_header *in)
 {
 	struct request *request;
@@ -357,12 +394,11 @@ static void take_request(struct fuse_in_header *in)
 		return;
 	}
 	name_lock_owner(in);
-	request = must_alloc(sizeof(*request));
-	request->frame = frame_new(FRAME_FUSE, in, in->len);
-	request->since = now_ms();
+	request = new_request(in);
 	map_add(&pending, &request->by_unique, in->unique);
 	unsettled += is_background(in);
-	if (relay.expired || (relay.link.queued > QUEUED_MAX + early_bytes && !is_background(in))) {
+	if (relay.expired || (!is_background(in) &&
+			      (request->unpaid || relay.link.queued > QUEUED_MAX + early_bytes))) {
 		fail_request(request, EIO);
 		return;
 	}
@@ -575,7 +611,7 @@ static void confirm_early(struct request *request)
 		.size = ((struct fuse_write_in *)(header_of(request) + 1))->size
 	};
 
-	if (request->answered || early_bytes > EARLY_MAX)
+	if (request->answered || request->unpaid || early_bytes > EARLY_MAX)
 		return;
 	answer(request->by_unique.key, 0, &out, sizeof(out));
 	request->answered = true;

@@ -2160,6 +2160,8 @@ struct ctm_serve {
  * @CTM_HOMEFS_LOST: On a listener, which is readable while there is one. Returns in type and handle
  *	the next System V object whose contents were lost with the process gpid, or ENOENT. Each use
  *	of it fails with EIDRM. The caller removes it before its next call.
+ * @CTM_HOMEFS_CHARGE: Host. Allocates the first end bytes of the memfd fd, and charges them to the
+ *	memory cgroup of the process gpid. ESRCH if that does not run here.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2179,6 +2181,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_UNSYNCED	= 15,
 	CTM_HOMEFS_RETURN	= 16,
 	CTM_HOMEFS_LOST		= 17,
+	CTM_HOMEFS_CHARGE	= 18,
 };
 
 #define CTM_HOMEFS_SEMAPHORES	0

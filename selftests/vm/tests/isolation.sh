@@ -184,6 +184,37 @@ test_own_size_limit() {
 	wait "$deputy" || { cat "$(here "$OUT")"; return 1; }
 }
 
+# relay_has FIELD: print a size from the status of the newest relay on n2, in MiB.
+relay_has() { on n2 sh -c 'awk "/^$0:/ { print int(\$2 / 1024) }" "/proc/$(pgrep -nx continuum-relay)/status"' "$1"; }
+relay_is_full() { (($(relay_has RssAnon) + $(relay_has RssShmem) >= 38)); }
+
+# Forty threads each write 1 MiB from one buffer, while the file server is stopped. That server has
+# the caller's login uid.
+test_relay_backlog() {
+	local dir=/tmp/backlog.$count status=0 own charged
+
+	OUT=$SHARED/backlog.$count
+	limited_cgroup memory.max=200M && as n1 mkdir "$dir" &&
+		GPID=$(in_cgroup "$ctl" run -d -- sh -c 'cd "$1" && exec python3 -c "$2" "$0.go" >"$0" 2>&1' \
+			"$OUT" "$dir" 'import mmap, os, sys, threading, time
+data = mmap.mmap(-1, 1 << 20, mmap.MAP_PRIVATE)
+data[:] = b"x" * len(data)
+fds = [os.open(str(i), os.O_WRONLY | os.O_CREAT) for i in range(40)]
+print("ready", flush=True)
+while not os.path.exists(sys.argv[1]): time.sleep(.1)
+for fd in fds: threading.Thread(target=os.write, args=(fd, data)).start()') &&
+		says "$OUT" ^ready && move n2 &&
+		on n1 sh -c 'grep -x 4711 "/proc/$(pgrep -nx continuum-files)/loginuid"' &&
+		as n1 pkill -STOP -x continuum-files && view_goes || return
+	poll 60 relay_is_full || status=1
+	own=$(relay_has RssAnon)
+	charged=$(on n2 awk '/^shmem / { print int($2 / 1048576) }' /sys/fs/cgroup/continuum-limited/memory.stat)
+	note "the relay has $own MiB of its own, and $charged MiB are charged to the job"
+	as n1 pkill -CONT -x continuum-files && view_ends && ((!status && own < 16 && charged >= 24)) &&
+		[ "$(on n1 sh -c 'cat "$0"/* | tr -cd x | wc -c; rm -r "$0"' "$dir")" = $((40 << 20)) ] &&
+		leaves_no_cgroup
+}
+
 # ---- shares ----
 
 # reload_module NODE [PARAMETER...]
@@ -300,6 +331,7 @@ isolation_tests() {
 		test_drain_of_blocked_writer
 	add debug      "security: drain moves a job whose log waits for its stopped deputy" \
 		test_drain_of_blocked_logger
+	add slow       "security: a job pays for the backlog in its relay" test_relay_backlog
 	add -          "security: writes at home obey the program's limit of file size" test_own_size_limit
 	add -          "security: a user cannot push others' events out of the history" test_event_share
 	add -          "security: two users leave room for a third one's blocks" test_room_for_third_user
