@@ -13,6 +13,7 @@
 
 /* ---- net/, api/netlink.c ---- */
 #include <crypto/blake2s.h>
+#include <linux/namei.h>
 #include <linux/net.h>
 #include <linux/socket.h>
 #include <linux/uio.h>
@@ -660,5 +661,15 @@ static inline void hrtimer_setup(struct hrtimer *t, enum hrtimer_restart (*fn)(s
 
 /* The hash value of an inode has the type of its number, which newer kernels have widened. */
 #define ctm_inode_hash_t	typeof(((struct inode *)NULL)->i_ino)
+
+/* Look a name up in a directory that the caller has locked. */
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 16, 0)
+#define ctm_lookup_locked(name, dir)	lookup_noperm(&QSTR(name), dir)
+#else
+static inline struct dentry *ctm_lookup_locked(const char *name, struct dentry *dir)
+{
+	return lookup_one_len(name, dir, strlen(name));
+}
+#endif
 
 #endif /* CTM_COMPAT_H */

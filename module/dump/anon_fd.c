@@ -16,7 +16,9 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "process/clock.h"
+#include "process/deadline.h"
 
+#define EPOLL_MS	5000
 #define FDINFO_MIN	(8u << 10)
 #define FDINFO_MAX	(8u << 20)
 
@@ -420,9 +422,38 @@ static int put_epoll_entry(struct ctm_dump *c, const struct ctm_open *o, const c
 	return ctm_put(c, CTM_REC_EPOLL, &r, sizeof(r));
 }
 
+/*
+ * epoll_wait(2) holds the epoll's mutex while it copies events, and show_fdinfo would wait for that
+ * without a deadline. So take the mutex here, and show a copy of the private struct eventpoll that
+ * has a free one. The mutex is its first member; see CTM_LAYOUTS_KNOWN.
+ */
+static char *read_epoll_info(struct file *f)
+{
+	struct mutex *lock = f->private_data, *copy;
+	char *info = ERR_PTR(-ENOMEM);
+	struct file *stand_in;
+
+	if (!CTM_LAYOUTS_KNOWN)
+		return read_fdinfo(f);
+	if (!ctm_mutex_lock(lock, EPOLL_MS))
+		return ERR_PTR(-ETIMEDOUT);
+	copy = kmemdup(lock, ksize(lock), GFP_KERNEL);
+	stand_in = kzalloc(sizeof(*stand_in), GFP_KERNEL);
+	if (copy && stand_in) {
+		mutex_init(copy);
+		stand_in->f_op = f->f_op;
+		stand_in->private_data = copy;
+		info = read_fdinfo(stand_in);
+	}
+	mutex_unlock(lock);
+	kfree(stand_in);
+	kfree(copy);
+	return info;
+}
+
 int ctm_epoll_entries(struct ctm_dump *c, const struct ctm_open *o)
 {
-	char *info = read_fdinfo(o->file);
+	char *info = read_epoll_info(o->file);
 	const char *line;
 	int err = 0;
 

@@ -13,6 +13,7 @@
 #include "compat/compat.h"
 #include "dump/bound_names.h"
 #include "dump/internal.h"
+#include "process/deadline.h"
 
 /* A name, and the credentials with which it was created. */
 struct created_name {
@@ -33,10 +34,12 @@ void ctm_bound_names_remove(const struct path *path, const struct cred *as)
 	parent = dget_parent(dentry);
 	dir = d_inode(parent);
 	dget(dentry);			/* else unlink would detach an open file's inode */
-	inode_lock_nested(dir, I_MUTEX_PARENT);
-	if (dentry->d_parent == parent && !d_unhashed(dentry))
-		vfs_unlink(ctm_mnt_idmap(path->mnt), dir, dentry, NULL);
-	inode_unlock(dir);
+	if (ctm_dir_lock(dir, false)) {	/* otherwise the next restore takes the name over */
+		lock_set_subclass(&dir->i_rwsem.dep_map, I_MUTEX_PARENT, _RET_IP_);
+		if (dentry->d_parent == parent && !d_unhashed(dentry))
+			vfs_unlink(ctm_mnt_idmap(path->mnt), dir, dentry, NULL);
+		inode_unlock(dir);
+	}
 	dput(dentry);
 	dput(parent);
 	revert_creds(own);

@@ -16,6 +16,7 @@
 
 #include "compat/compat.h"
 #include "dump/file_id.h"
+#include "process/deadline.h"
 
 /* FUSE shows the user who mounted it as its first option. */
 static bool is_served_by_user(struct super_block *sb)
@@ -64,14 +65,34 @@ static int expand_link(const struct path *link, char *todo, char **rest)
 	return err;
 }
 
+/* A path walk would wait for the directory's lock without a deadline, unless the name is cached. */
+static int descend(const struct path *at, const char *name, unsigned int flags, struct path *next)
+{
+	struct inode *dir = d_inode(at->dentry);
+	struct dentry *cached = NULL;
+	int err;
+
+	if (d_is_dir(at->dentry) && strcmp(name, ".") && dir->i_sb->s_magic != AUTOFS_SUPER_MAGIC) {
+		if (!ctm_dir_lock(dir, true))
+			return -EBUSY;
+		cached = ctm_lookup_locked(name, at->dentry);
+		inode_unlock_shared(dir);
+		if (IS_ERR(cached))
+			return PTR_ERR(cached);
+	}
+	err = cached && d_is_negative(cached) ? -ENOENT :
+	      vfs_path_lookup(at->dentry, at->mnt, name, flags, next);
+	dput(cached);
+	return err;
+}
+
 /* Look up one component in @at. */
 static int step(const struct path *at, const char *name, bool last, struct path *next)
 {
 	struct dentry *parent;
 
 	if (strcmp(name, ".."))
-		return vfs_path_lookup(at->dentry, at->mnt, name, last ? 0 : LOOKUP_AUTOMOUNT,
-				       next);
+		return descend(at, name, last ? 0 : LOOKUP_AUTOMOUNT, next);
 	*next = *at;
 	path_get(next);
 	while (next->dentry == next->mnt->mnt_root && follow_up(next))

@@ -169,7 +169,7 @@ static int port_copy(struct tty_port *port, u8 *to, size_t room)
  */
 static struct tty_ldisc *ldisc_get(struct tty_struct *tty)
 {
-	struct tty_ldisc *ld = tty_ldisc_ref_wait(tty);
+	struct tty_ldisc *ld = tty_ldisc_ref(tty);
 
 	if (ld && ld->ops->num != N_TTY) {
 		tty_ldisc_deref(ld);
@@ -337,6 +337,25 @@ static int fill_bytes(struct tty_struct *master, struct file *f, struct ctm_rec_
 	return min(n, 0);
 }
 
+/*
+ * A reader holds locks of the terminal during its page faults, and an outside process may have got
+ * the terminal since the classification. So make new opens and reads fail, and look once more.
+ */
+static int fill_bytes_alone(struct ctm_files *t, struct tty_struct *master, struct file *f,
+			    struct ctm_rec_pty *r)
+{
+	struct tty_struct *slave = master->link;
+	bool exclusive = test_and_set_bit(TTY_EXCLUSIVE, &slave->flags);
+	bool slave_failed = test_and_set_bit(TTY_IO_ERROR, &slave->flags);
+	bool master_failed = test_and_set_bit(TTY_IO_ERROR, &master->flags);
+	int err = is_members_only(t, master) ? fill_bytes(master, f, r) : -EBUSY;
+
+	assign_bit(TTY_IO_ERROR, &master->flags, master_failed);
+	assign_bit(TTY_IO_ERROR, &slave->flags, slave_failed);
+	assign_bit(TTY_EXCLUSIVE, &slave->flags, exclusive);
+	return err;
+}
+
 static void packet_set(struct tty_struct *master, bool packet)
 {
 	spin_lock_irq(&master->ctrl.lock);
@@ -354,10 +373,11 @@ static int fill_pty_record(struct ctm_dump *c, const struct ctm_open *o, struct 
 	if (!why) {
 		fill_settings(c, master, r);
 		packet_set(master, false);	/* otherwise reads would add packet headers */
-		err = fill_bytes(master, o->file, r);
+		err = fill_bytes_alone(&ctm_state(c)->files, master, o->file, r);
 		packet_set(master, r->flags & CTM_PTY_PACKET);
 		if (err)
 			why = err == -E2BIG ? "with too much unread data" :
+			      err == -EBUSY ? "that an outside process also uses" :
 			      "with a line discipline other than N_TTY";
 		else if (r->flags & CTM_PTY_FRESH && ctm_pty_len(r))
 			why = "that has input but whose slave was never opened";

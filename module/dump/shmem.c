@@ -173,6 +173,25 @@ static int put_range(struct ctm_dump *c, const struct ctm_open *o, struct file *
 	return err;
 }
 
+/* Like lseek(2), which on tmpfs waits for a lock that a writer holds during its page faults. */
+static loff_t seek_file(struct file *f, loff_t at, int whence)
+{
+	struct xarray *pages = &f->f_mapping->i_pages;
+	loff_t size = i_size_read(file_inode(f));
+	unsigned long index = at >> PAGE_SHIFT;
+
+	if (file_inode(f)->i_sb->s_magic != TMPFS_MAGIC)
+		return vfs_llseek(f, at, whence);
+	if (at >= size)
+		return -ENXIO;
+	if (whence == SEEK_DATA)	/* a page in swap has an entry too */
+		return xa_find(pages, &index, (size - 1) >> PAGE_SHIFT, XA_PRESENT) ?
+		       max_t(loff_t, at, index << PAGE_SHIFT) : -ENXIO;
+	while (xa_load(pages, ++index))
+		cond_resched();
+	return min_t(loff_t, size, index << PAGE_SHIFT);
+}
+
 /* Seeking changes f_pos, which is restored afterwards. The process is not running meanwhile. */
 static int put_data(struct ctm_dump *c, const struct ctm_open *o, struct file *f, loff_t at)
 {
@@ -180,10 +199,10 @@ static int put_data(struct ctm_dump *c, const struct ctm_open *o, struct file *f
 	int err = 0;
 
 	while (!err && at < size) {
-		at = vfs_llseek(f, at, SEEK_DATA);
+		at = seek_file(f, at, SEEK_DATA);
 		if (at < 0)
 			break;		/* -ENXIO: only a hole is left */
-		end = vfs_llseek(f, at, SEEK_HOLE);
+		end = seek_file(f, at, SEEK_HOLE);
 		if (end < 0)
 			end = size;
 		err = put_range(c, o, f, at, end);

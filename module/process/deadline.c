@@ -16,6 +16,7 @@
 #include "process/deadline.h"
 
 #define MMAP_MS		10000
+#define DIR_MS		250
 #define PAUSE_MIN_US	50u
 #define PAUSE_MAX_US	20000u
 
@@ -37,6 +38,16 @@ bool ctm_mutex_lock(struct mutex *lock, unsigned int timeout_ms)
 
 	while (!mutex_trylock(lock))
 		if (!pause_within(start, timeout_ms))
+			return false;
+	return true;
+}
+
+bool ctm_dir_lock(struct inode *dir, bool shared)
+{
+	ktime_t start = ktime_get();
+
+	while (!(shared ? inode_trylock_shared(dir) : inode_trylock(dir)))
+		if (!pause_within(start, DIR_MS))
 			return false;
 	return true;
 }

@@ -3,6 +3,7 @@
 #ifndef CTM_PROCESS_DEADLINE_H
 #define CTM_PROCESS_DEADLINE_H
 
+#include <linux/fs.h>
 #include <linux/workqueue.h>
 
 #include "process/registry.h"
@@ -15,6 +16,15 @@
  * Return: true if the caller has the lock.
  */
 bool ctm_mutex_lock(struct mutex *lock, unsigned int timeout_ms);
+
+/**
+ * ctm_dir_lock() - lock a directory, waiting a quarter of a second at most
+ * @dir: the directory. A reader holds its lock while it copies entries to its buffer.
+ * @shared: lock it as inode_lock_shared() does, and not as inode_lock()
+ *
+ * Return: true if the caller has the lock.
+ */
+bool ctm_dir_lock(struct inode *dir, bool shared);
 
 /**
  * ctm_op_lock() - take a process's op_lock

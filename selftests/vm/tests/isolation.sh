@@ -85,6 +85,43 @@ gives_up_on_jammed_pipe() {
 	stop
 }
 
+# jams NODE KIND ARGUMENT: start guest/jam.py, and wait until it is ready. It ends with the server.
+jams() {
+	as "$1" "$top/selftests/vm/guest/jam.py" "$fuse/file" "${@:2}" >"$work/jam" 2>&1 &
+	poll 90 grep -q '^ready' "$work/jam" || { cat "$work/jam"; return 1; }
+}
+
+# jammed_directory NODE FS READS: a job leaves for n2 while a directory is locked on NODE. It has a
+# file of that directory open and, if READS is True, the directory too.
+jammed_directory() {
+	local dir=/tmp/jammed.$count
+
+	as n1 sh -c 'mkdir "$0" && touch "$0/file"' "$dir" && as n2 mkdir "$dir" || return
+	OUT=$SHARED/jammed.$count
+	GPID=$(as n1 "$ctl" run -d --fs "$2" -- sh -c 'exec python3 -c "$1" "$2" >"$0" 2>&1' "$OUT" 'import os, sys, time
+file, entries = open(sys.argv[1] + "/file"), os.scandir(sys.argv[1])
+next(entries) if '"$3"' else entries.close()
+print("ready", flush=True)
+time.sleep(1000)' "$dir") && says "$OUT" ^ready && jams "$1" directory "$dir" && says "$server" '^holds' &&
+		poll 30 waits_in "$1" "$(cut -d ' ' -f 2 "$work/jam")" 83 &&
+		LIMIT=$((60 * SLOW)) move n2 && put_down
+}
+
+# jammed_in_dump KIND STATUS: another process locks a file of the job after the dump has classified
+# it. The migration ends with STATUS.
+jammed_in_dump() {
+	local status=0
+
+	OUT=$SHARED/jammed.$count STOP=$SHARED/jammed.$count.stop
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec "$@" >"$0" 2>&1' "$OUT" \
+		"$top/selftests/vm/guest/jam.py" "$STOP" job) && says "$OUT" ^ready &&
+		jams n1 "$1" "$(field pid)" || return
+	LIMIT=$((90 * SLOW)) as n1 "$ctl" migrate --stop-and-copy "$GPID" n2 || status=$?
+	grep holds "$(here "$server")" && [ $status = "$2" ] || { echo "exit status $status"; return 1; }
+	end_fuse n1
+	stop
+}
+
 # saves_without_server MODE [CONDITION]: root's checkpoint sends the server nothing to hold.
 saves_without_server() {
 	start borrower "$1" "$fuse/file" && poll 30 "${2:-true}" &&
@@ -317,6 +354,14 @@ isolation_tests() {
 		with_stalled_fuse n1 fsync dies_during_stuck_checkpoint
 	add debug,slow "security: a job with a locked pipe does not hold up root" \
 		with_stalled_fuse n1 read gives_up_on_jammed_pipe
+	add debug      "security: a locked directory does not hold up the source" \
+		with_stalled_fuse n1 read jammed_directory n1 home True
+	add debug      "security: a locked directory does not hold up the destination" \
+		with_stalled_fuse n2 read jammed_directory n2 host False
+	add debug,slow "security: a locked epoll does not hold up a dump" \
+		with_stalled_fuse n1 read jammed_in_dump epoll 1
+	add debug,slow "security: a locked memfd does not hold up a dump" \
+		with_stalled_fuse n1 read jammed_in_dump memfd 0
 	add debug      "security: root's checkpoint reads no stack from a user's FUSE mount" \
 		with_stalled_fuse n1 read saves_without_server stack-in-file pauses
 	add debug      "security: root's checkpoint does not sync a user's FUSE mount" \

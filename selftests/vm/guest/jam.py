@@ -1,0 +1,66 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""Hold a lock of the kernel during a page fault that a FUSE server never answers.
+
+    jam.py FUSE_FILE directory PATH     the lock of a directory
+    jam.py FUSE_FILE epoll|memfd PID    that of a job's file, once the job is being dumped
+    jam.py STOP job                     be that job
+"""
+
+import ctypes
+import glob
+import os
+import select
+import sys
+import time
+
+libc = ctypes.CDLL(None)
+libc.mmap.restype = ctypes.c_void_p
+GETDENTS, PIDFD_GETFD, DESCRIPTORS = 217, 438, {"epoll": 10, "memfd": 11}
+
+
+def be_job():
+    epoll = select.epoll()
+    epoll.register(os.eventfd(1))
+    os.dup2(epoll.fileno(), DESCRIPTORS["epoll"])
+    os.dup2(os.memfd_create("holes"), DESCRIPTORS["memfd"])
+    for i in range(24):
+        os.pwrite(DESCRIPTORS["memfd"], b"x" * (1 << 20), i << 21)
+    print("ready", flush=True)
+    while not os.path.exists(sys.argv[1]):
+        time.sleep(.1)
+    assert epoll.poll(0) and os.pread(DESCRIPTORS["memfd"], 2, (23 << 21) - 1) == b"\0x"
+    print("PASS")
+
+
+def bytes_sent():
+    return sum(int(open(name).read()) for name in glob.glob("/sys/class/net/e*/*/tx_bytes"))
+
+
+def take_during_dump(pid, fd):
+    process, before = os.pidfd_open(pid), bytes_sent()
+    print("ready", flush=True)
+    while bytes_sent() < before + (1 << 20):
+        time.sleep(.01)
+    return libc.syscall(PIDFD_GETFD, process, fd, 0)
+
+
+def jam(kind, what):
+    page = ctypes.c_void_p(libc.mmap(None, 4096, 3, 2, os.open(sys.argv[1], os.O_RDONLY), 0))
+    if kind == "epoll":
+        libc.epoll_wait(take_during_dump(int(what), DESCRIPTORS[kind]), page, 1, 0)
+    elif kind == "memfd":
+        libc.write(take_during_dump(int(what), DESCRIPTORS[kind]), page, 1)
+    elif os.fork():
+        libc.syscall(GETDENTS, os.open(what, os.O_RDONLY), page, 4096)
+    else:                               # a waiting writer keeps further readers out
+        while open(f"/proc/{os.getppid()}/syscall").read().split()[0] != str(GETDENTS):
+            time.sleep(.05)
+        print("ready", os.getpid(), flush=True)
+        os.mkdir(what + "/writer")
+
+
+if sys.argv[2] == "job":
+    be_job()
+else:
+    jam(*sys.argv[2:])
