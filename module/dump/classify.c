@@ -556,14 +556,12 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 	}
 }
 
-/* Nobody changes a program or a system file in place, so an equal copy is as good as the file. */
-static bool is_constant(const struct ctm_area *a)
+bool ctm_is_constant(struct file *f)
 {
-	const struct inode *inode = file_inode(a->file);
+	const struct inode *inode = file_inode(f);
 
-	return !(a->file->f_mode & FMODE_WRITE) &&
-	       ((uid_eq(inode->i_uid, GLOBAL_ROOT_UID) && !(inode->i_mode & 0022)) ||
-		is_elf(a->file));
+	return !(f->f_mode & FMODE_WRITE) &&
+	       ((uid_eq(inode->i_uid, GLOBAL_ROOT_UID) && !(inode->i_mode & 0022)) || is_elf(f));
 }
 
 /* Does the destination have its own copy of a mapped file, which then needs no home? */
@@ -579,7 +577,7 @@ static bool has_copy(struct ctm_files *t, const struct ctm_area *a)
 	if (o)
 		return o->ident;
 	unasked = t->c->unasked;
-	ret = ctm_ident_have(t->c, file_user_path(a->file)) && is_constant(a);
+	ret = ctm_ident_have(t->c, file_user_path(a->file)) && ctm_is_constant(a->file);
 	t->c->unasked = unasked;
 	return ret;
 }

@@ -871,6 +871,9 @@ static inline bool ctm_homefs(const struct ctm_process *p, bool fork, bool check
 	return READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !checkpoint;
 }
 
+/* Nobody changes a program or a system file in place, so an equal copy is as good as the file. */
+bool ctm_is_constant(struct file *f);
+
 /**
  * ctm_path() - format a path as the process sees it
  * @path: path

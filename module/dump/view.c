@@ -157,6 +157,15 @@ static bool has_other_users(const struct ctm_files *t, const struct ctm_open *o)
 	return writers > 0 || (readers > 0 && o->changes_memory);
 }
 
+/* The right to read a file must not let a user hold up its writers; see tools/view/service.c. */
+static bool has_free_writers(const struct ctm_files *t, struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+
+	return t->p->uid && __kuid_val(inode->i_uid) != t->p->uid && inode->i_mode & 0222 &&
+	       !(f->f_mode & FMODE_WRITE) && !ctm_is_constant(f);
+}
+
 void ctm_view_validate(struct ctm_files *t, struct ctm_open *o)
 {
 	if (!t->at_home || !o->held || !o->in_memory || o->refused[0])
@@ -164,6 +173,12 @@ void ctm_view_validate(struct ctm_files *t, struct ctm_open *o)
 	/* The view does not cache such a file, so that each append reaches home in one piece. */
 	if (o->file->f_flags & O_APPEND && o->file->f_mode & FMODE_WRITE) {
 		strscpy(o->refused, "maps a file that is open for appending", sizeof(o->refused));
+		return;
+	}
+	if (has_free_writers(t, o->file)) {
+		snprintf(o->refused, sizeof(o->refused),
+			 "maps %.32s, which another user may change (try chmod a-w)",
+			 o->file->f_path.dentry->d_name.name);
 		return;
 	}
 	o->unsure = has_other_users(t, o) || (o->changes_memory && ctm_open_outside(t, o));

@@ -194,14 +194,33 @@ static long read_link(struct ctm_process *p, const struct pt_regs *a)
 	return ctm_homefs_readlink(a->di, (char __user *)a->si, (char __user *)a->dx, (int)a->r10);
 }
 
-/* maps_uncached() has the files that are open for appending. */
-static bool maps_shared(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+/*
+ * A private mapping shows changes too. Nobody changes a library or a system file in place, and the
+ * loader marks the former with MAP_DENYWRITE. An earlier mapping has had the file guarded.
+ */
+static bool needs_guard(const struct inode *inode, unsigned long flags)
 {
-	return (arguments(regs)->r10 & (MAP_SHARED | MAP_ANONYMOUS | MAP_HUGETLB)) == MAP_SHARED &&
-	       is_view_file(arguments(regs)->r8, S_IFREG, 0) && !maps_uncached(c, p, regs);
+	bool system = uid_eq(inode->i_uid, GLOBAL_ROOT_UID) && !(inode->i_mode & 0022) &&
+		      !uid_eq(current_fsuid(), GLOBAL_ROOT_UID);
+
+	return flags & MAP_SHARED ||
+	       !(flags & MAP_DENYWRITE || system || mapping_mapped(inode->i_mapping));
 }
 
-static long map_shared(struct ctm_process *p, const struct pt_regs *a)
+/* maps_uncached() has the files that are open for appending. */
+static bool maps_view(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct pt_regs *a = arguments(regs);
+	struct file *f = a->r10 & (MAP_ANONYMOUS | MAP_HUGETLB) ? NULL : fget((unsigned int)a->r8);
+	bool ret = f && ctm_fs_view(file_inode(f)->i_sb) && S_ISREG(file_inode(f)->i_mode) &&
+		   needs_guard(file_inode(f), a->r10) && !maps_uncached(c, p, regs);
+
+	if (f)
+		fput(f);
+	return ret;
+}
+
+static long map_guarded(struct ctm_process *p, const struct pt_regs *a)
 {
 	struct file *f = fget((unsigned int)a->r8);
 	bool here;
@@ -353,7 +372,7 @@ static struct home_call calls[] = {
 #endif
 	ASK("__x64_sys_getcwd",	works_in_view,	get_cwd),
 	ASK("proc_pid_readlink", reads_link,	read_link),
-	ASK("__x64_sys_mmap",	maps_shared,	map_shared),
+	ASK("__x64_sys_mmap",	maps_view,	map_guarded),
 	ASK("__x64_sys_setsockopt", uses_option, ask_policy),
 	ASK("__x64_sys_getsockopt", uses_option, ask_policy),
 	CALL("mq_open",		is_abroad,	QUEUES),

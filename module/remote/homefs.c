@@ -471,6 +471,7 @@ int ctm_homefs_call(struct ctm_homefs *arg)
 
 int ctm_homefs_init(void)
 {
+	ctm_homefs_table_init();
 	ctm_channel_serve(CTM_CHANNEL_HOMEFS, serve_homefs_conn);
 	return 0;
 }
@@ -481,6 +482,7 @@ void ctm_homefs_exit(void)
 
 	ctm_channel_serve(CTM_CHANNEL_HOMEFS, NULL);
 	ctm_homefs_mount_exit();
+	ctm_homefs_table_exit();
 	while (ctm_ipc_next_lost(&lost.type, &lost.handle, &lost.gpid))
 		;
 }

@@ -108,7 +108,7 @@ long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size
 
 /**
  * ctm_homefs_may_map() - have home report from now on when a writer opens a file of the view
- * @f: an open regular file that is about to get a shared mapping
+ * @f: an open regular file that is about to be mapped
  *
  * Context: Sleeps.
  * Return: false if the mapping could miss changes, so that the process has to go home.

@@ -8,9 +8,11 @@
  * That also holds for a file that has been removed or renamed.
  */
 #include <linux/file.h>
+#include <linux/fsnotify_backend.h>
 #include <linux/module.h>
 #include <linux/slab.h>
 
+#include "base/redirect.h"
 #include "compat/compat.h"
 #include "core/image.h"
 #include "process/sysv.h"
@@ -290,4 +292,46 @@ int ctm_homefs_table(struct ctm_homefs *arg)
 	if (arg->fd < 0)
 		free_table(t);
 	return min(arg->fd, 0);
+}
+
+/* ---- truncate(2) ---- */
+
+/*
+ * fanotify holds up a writer that opens a file which a job has mapped. truncate(2) opens nothing,
+ * so open the file for it.
+ */
+static long truncate_instead(const struct path *path, loff_t size)
+{
+	long (*truncate)(const struct path *path, loff_t size, u64 pass) = (void *)vfs_truncate;
+	long err = inode_permission(ctm_mnt_idmap(path->mnt), d_inode(path->dentry), MAY_WRITE);
+	struct file *f = err ? NULL : dentry_open(path, O_WRONLY | O_LARGEFILE, current_cred());
+
+	err = truncate(path, size, CTM_PASS);
+	if (!IS_ERR_OR_NULL(f))
+		fput(f);
+	return ctm_redirect_end(err);
+}
+
+static int on_truncate(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct inode *inode = d_inode(((const struct path *)regs->di)->dentry);
+
+	return S_ISREG(inode->i_mode) && READ_ONCE(inode->i_fsnotify_mask) & FS_OPEN_PERM &&
+	       !ctm_passes(regs->dx) && ctm_redirect(regs, truncate_instead);
+}
+NOKPROBE_SYMBOL(on_truncate);
+
+static struct kprobe *probe =
+	&(struct kprobe){ .symbol_name = "vfs_truncate", .pre_handler = on_truncate };
+static bool probed;
+
+void ctm_homefs_table_init(void)
+{
+	probed = !ctm_redirects_register(&probe, 1);
+}
+
+void ctm_homefs_table_exit(void)
+{
+	if (probed)
+		ctm_redirects_unregister(&probe, 1);
 }

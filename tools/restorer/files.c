@@ -882,6 +882,17 @@ int files_segment(struct restore *r, __u32 id)
 	return f->kind == CTM_FILE_SEGMENT ? (int)f->peer : -1;
 }
 
+bool files_guard(struct restore *r, __u32 id, bool shared)
+{
+	struct file_obj *f = obj_of(r, id);
+
+	/* Only a fork has files of the view among those that are only mapped. */
+	if (r->host < 0 || f->guarded || (f->kind == CTM_FILE_MAPPED && !shared && !r->land.fork))
+		return true;
+	f->guarded = 1;
+	return SYS(fgetxattr, f->fd, CTM_VIEW_XATTR_MAP, 0, 0) != -EBUSY;
+}
+
 int files_map(struct restore *r, __u32 id)
 {
 	struct file_obj *f = obj_of(r, id);

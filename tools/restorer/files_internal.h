@@ -27,6 +27,7 @@ struct file_obj {
 	__u8 set;		/* the credentials that it was opened with */
 	__u8 packets;		/* pipes: packet mode (O_DIRECT); INET: UDP */
 	__u8 waits;		/* SOCKET: a client that is not accepted yet */
+	__u8 guarded;		/* see files_guard() */
 };
 
 /* Timerfd settings, applied at the end of the restore. */

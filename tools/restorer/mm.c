@@ -215,8 +215,7 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 		segment = files_segment(r, rec->id);
 	if (!anon && segment < 0)
 		fd = files_map(r, rec->id);
-	if (fd >= 0 && flags & MAP_SHARED && r->host >= 0 &&
-	    SYS(fgetxattr, fd, CTM_VIEW_XATTR_MAP, 0, 0) == -EBUSY)
+	if (fd >= 0 && !files_guard(r, rec->id, flags & MAP_SHARED))
 		restore_fail(r, EBUSY, "memory at %llx: its home cannot report changes to the mapped file",
 			     rec->start);
 	if (rec->flags & CTM_VMA_COMMON)

@@ -3,6 +3,7 @@
  * Open files: their handles in the module's table, their reopening after a reboot, their adoption
  * from an earlier host, and their use by other processes at home.
  */
+#include <elf.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -98,7 +99,7 @@ static bool is_local(int fd)
 
 /*
  * Any file that is open for reading and writing has a guard. One that is only read gets it with its
- * first shared mapping. A file without a name needs none.
+ * first mapping. A file without a name needs none.
  */
 static void update_guard(struct node *node)
 {
@@ -190,10 +191,26 @@ void files_hint(struct node *node, enum page_use use)
 					   .ino = node->by_ino.key };
 }
 
-/* The module takes a host's equal copy for such a file too. */
-static bool is_system_file(const struct node *node)
+/* Is it a system file or a program? The module takes a host's equal copy for these too. */
+static bool is_constant(const struct node *node)
 {
-	return !node->uid && !(node->mode & (S_IWGRP | S_IWOTH));
+	char magic[SELFMAG];
+	bool elf;
+	int fd;
+
+	if (!node->uid && !(node->mode & (S_IWGRP | S_IWOTH)))
+		return true;
+	fd = file_fd(cached_file(node));
+	elf = pread(fd, magic, SELFMAG, 0) == SELFMAG && !memcmp(magic, ELFMAG, SELFMAG);
+	close(fd);
+	return elf;
+}
+
+/* The service does not hold up the writers of another user's file. */
+static bool has_free_writers(const struct node *node)
+{
+	return !node->guard || node->unguarded ||
+	       (server.uid && node->uid != server.uid && node->mode & 0222);
 }
 
 int files_map(struct node *node)
@@ -207,8 +224,7 @@ int files_map(struct node *node)
 		return 0;
 	if (server.hint.flags & FRAME_F_WRITTEN)
 		return -EBUSY;
-	return node->parent && (!node->guard || node->unguarded) && !is_system_file(node) ?
-	       -EBUSY : 0;
+	return node->parent && has_free_writers(node) && !is_constant(node) ? -EBUSY : 0;
 }
 
 bool files_conflict(struct node *node)
@@ -249,7 +265,8 @@ void files_opened(uint64_t id)
 	node->opened_until = now_ms() + OPENING_MS;
 	/* The answer to an earlier check may be older than the job's mapping, so ask once more. */
 	if (node->waiting++ == 0)
-		send_check(node, node->guard == GUARD_ALL ? FRAME_F_OPENED : FRAME_F_WRITTEN);
+		send_check(node, (node->guard == GUARD_ALL ? FRAME_F_OPENED : 0) |
+				 (node->mapped ? FRAME_F_WRITTEN : 0));
 }
 
 void files_checked(uint64_t id)

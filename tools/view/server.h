@@ -50,7 +50,7 @@
  * @ctime: the same
  * @stale: those pages may be out of date although the times are the same
  * @locked: the job may hold locks on it
- * @mapped: the job may have a shared mapping of it
+ * @mapped: the job may have a mapping of it
  * @guard: which processes the service should hold up when they open it
  * @unguarded: it needs a guard that the service could not give
  * @opened_until: until then, assume that another process is about to have it open

@@ -103,7 +103,7 @@ struct object_frame {
  * @born_ns: creation time, or 0 if the file system has none
  * @type: the S_IFMT bits
  * @locked: 1 if the job may hold locks on it
- * @mapped: 1 if the job may have a shared mapping of it
+ * @mapped: 1 if the job may have a mapping of it
  * @name: its name in @parent, with a NUL
  */
 struct node_record {

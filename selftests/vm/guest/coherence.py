@@ -161,6 +161,44 @@ def test_mapped(job):
         job("m[:]", b"new")
 
 
+def test_changed(job):
+    """A mapping shows a change at once: if it is private, and if the file is truncated by name."""
+    def overwrite():
+        with open("file", "r+b", 0) as f:
+            f.write(b"newer")
+
+    job("import mmap")
+    for mapped_on, flags, kind, change in ((AWAY, "RDONLY", "PRIVATE", overwrite),
+                                           (HOME, "RDONLY", "PRIVATE", overwrite),
+                                           (AWAY, "RDWR", "PRIVATE", overwrite),
+                                           (AWAY, "RDONLY", "SHARED", None)):
+        print(mapped_on, flags, kind)
+        with open("file", "wb") as f:
+            f.write(b"older")
+        job.move(mapped_on)
+        job(f"fd = os.open('file', os.O_{flags})")
+        job(f"m = mmap.mmap(fd, 0, mmap.MAP_{kind}, mmap.PROT_READ); os.close(fd)")
+        job.move(AWAY)
+        job("m[:]", b"older")
+        job.is_on(AWAY)
+        change() if change else os.truncate("file", 2)
+        job("m[:]", b"newer" if change else b"ol\0\0\0")
+        job("m.close()")
+        while job.host() != HOME:
+            time.sleep(.1)
+
+
+def test_foreign(job):
+    """A job stays at home while it maps a file that another user may write."""
+    job.move(AWAY)
+    job(f"import mmap; fd = os.open('{ARGUMENTS[0]}', os.O_RDONLY)")
+    job("m = mmap.mmap(fd, 0, prot=mmap.PROT_READ)")
+    job.is_on(HOME)
+    job.explains("another user may change")
+    job("m.close()")
+    job.move(AWAY)
+
+
 def await_waiter():
     while "->" not in open("/proc/locks").read():
         time.sleep(.05)

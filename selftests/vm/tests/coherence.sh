@@ -15,17 +15,20 @@ test_coherence_privileged() {
 		test_coherence privileged "$dir/secret" "$dir/set-id" "$dir/capable"
 }
 
-# The job maps a file of another user, and its file server is stopped. The owner writes at once.
+# The job maps a read-only file of another user, and its file server is stopped. The owner can
+# write at once.
 test_coherence_foreign() {
 	local file=/tmp/foreign.$count status=0
 
 	USER=daemon as n1 sh -c 'printf old >"$0" && chmod 644 "$0"' "$file" &&
+		test_coherence foreign "$file" && USER=daemon as n1 chmod 444 "$file" &&
 		view_job "/tmp/coherence.$count" python3 -c 'import mmap, os, sys, time
 m = mmap.mmap(os.open(sys.argv[1], os.O_RDONLY), 0, prot=mmap.PROT_READ)
 print("ready", flush=True)
 while m[:] == b"old" or not os.path.exists("end"): time.sleep(.1)' "$file" &&
 		says "$OUT" ^ready && move n2 && as n1 pkill -STOP -x continuum-files || return
 	USER=daemon as n1 python3 -c 'import os, sys, time
+os.chmod(sys.argv[1], 0o644)
 begin = time.monotonic()
 fd = os.open(sys.argv[1], os.O_WRONLY)
 took = time.monotonic() - begin
@@ -95,6 +98,7 @@ coherence_tests() {
 	add slow       "coherence: a rename during a move" test_coherence swapped
 	add debug      "coherence: read-only mappings" test_coherence mapped
 	add debug      "coherence: a reader does not hold up the owner" test_coherence_foreign
+	add debug,slow "coherence: private mappings and truncate" test_coherence changed
 	add debug      "coherence: deadlocks" test_coherence deadlock
 	add -          "coherence: the holder of a lock" test_coherence holder
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
