@@ -105,7 +105,7 @@ long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size
 
 /* ---- paths that lead upwards ---- */
 
-/* A task in find_parent(). Its own lookup must not start another. */
+/* A task in ctm_homefs_find_parent(). Its own lookup must not start another. */
 struct climber {
 	struct list_head list;
 	struct task_struct *task;
@@ -126,84 +126,94 @@ static bool is_climbing(void)
 	return ret;
 }
 
-/* Is this argument of a system call a relative path that has ".." near its start? */
-static bool leads_up(unsigned long arg)
+/* Does this argument of a system call point to a string that has ".."? */
+static bool has_dots(unsigned long arg)
 {
-	const char __user *path = (const char __user *)arg;
-	char head[64] = "";
-	size_t first = min_t(size_t, sizeof(head) - 1, PAGE_SIZE - offset_in_page(arg));
+	char piece[65] = "", last = 0;
+	size_t done, n;
 
-	if (arg < PAGE_SIZE || copy_from_user_nofault(head, path, first))
-		return false;
-	copy_from_user_nofault(head + first, path + first, sizeof(head) - 1 - first);
-	return head[0] != '/' && strstr(head, "..");
+	for (done = 0; done < PATH_MAX; done += n, last = piece[n - 1]) {
+		n = 64 - (arg + done) % 64;		/* stay within the page */
+		if (copy_from_user_nofault(piece, (const char __user *)arg + done, n))
+			return false;
+		piece[n] = 0;
+		if ((last == '.' && piece[0] == '.') || strstr(piece, ".."))
+			return true;
+		if (strlen(piece) < n)
+			break;
+	}
+	return false;
 }
 
-/* Return the open file of @dir, if it is an argument of the current system call. */
-static struct file *argument_for(const struct inode *dir)
+/*
+ * Can this argument be a path that climbs from a directory which it has not looked up? A relative
+ * one does so from its @start, and one through /proc from anywhere.
+ */
+static bool leads_up(unsigned long arg, bool start)
+{
+	char head[9] = "";
+
+	if (arg < PAGE_SIZE || copy_from_user_nofault(head, (const char __user *)arg, 1) ||
+	    (head[0] != '/' && !start))
+		return false;
+	copy_from_user_nofault(head, (const char __user *)arg, sizeof(head) - 1);
+	return (head[0] != '/' || str_has_prefix(head, "/proc/") || !strcmp(head, "/dev/fd/")) &&
+	       has_dots(arg);
+}
+
+/* Is a descriptor of @dir an argument of the current system call? */
+static bool is_argument(const struct inode *dir)
 {
 	const struct pt_regs *a = task_pt_regs(current);
 	const unsigned int fds[] = { a->di, a->si, a->dx };
+	bool ret = false;
 	unsigned int i;
 
 	for (i = 0; i < ARRAY_SIZE(fds); i++) {
 		struct file *f = fget_raw(fds[i]);
 
-		if (f && file_inode(f) == dir)
-			return f;
+		ret |= f && file_inode(f) == dir;
 		if (f)
 			fput(f);
 	}
-	return NULL;
+	return ret;
 }
 
 bool ctm_homefs_climbs_from(const struct inode *dir)
 {
 	const struct pt_regs *a = task_pt_regs(current);
-	struct file *f;
-	bool is_cwd;
+	bool start;
 
 	if (current->flags & PF_KTHREAD || !current->mm || !current->fs)
 		return false;
 	rcu_read_lock();
-	is_cwd = d_inode_rcu(READ_ONCE(current->fs->pwd.dentry)) == dir;
+	start = d_inode_rcu(READ_ONCE(current->fs->pwd.dentry)) == dir;
 	rcu_read_unlock();
-	f = is_cwd ? NULL : argument_for(dir);
-	if (f)
-		fput(f);
-	return (is_cwd || f) &&
-	       (leads_up(a->di) || leads_up(a->si) || leads_up(a->dx) || leads_up(a->r10)) &&
-	       !is_climbing();
+	start = start || is_argument(dir);
+	return (leads_up(a->di, start) || leads_up(a->si, start) || leads_up(a->dx, start) ||
+		leads_up(a->r10, start)) && !is_climbing();
 }
 
-static void find_parent(const struct path *dir, char *buf)
+int ctm_homefs_find_parent(struct dentry *dir)
 {
 	struct climber self = { .task = current };
-	bool removed;
-
-	spin_lock(&climbers_lock);
-	list_add(&self.list, &climbers);
-	spin_unlock(&climbers_lock);
-	present_path(dir, buf, &removed);
-	spin_lock(&climbers_lock);
-	list_del(&self.list);
-	spin_unlock(&climbers_lock);
-}
-
-int ctm_homefs_find_parent(const struct inode *dir)
-{
 	char *buf = kmalloc(2 * CTM_PATH_MAX, GFP_KERNEL_ACCOUNT);
-	struct path pwd;
-	struct file *f;
+	struct path root;
+	bool removed;
 
 	if (!buf)
 		return -ENOMEM;
-	f = argument_for(dir);
-	get_fs_pwd(current->fs, &pwd);
-	find_parent(f ? &f->f_path : &pwd, buf);
-	path_put(&pwd);
-	if (f)
-		fput(f);
+	get_fs_root(current->fs, &root);
+	if (root.dentry == dir->d_sb->s_root && !is_climbing()) {
+		spin_lock(&climbers_lock);
+		list_add(&self.list, &climbers);
+		spin_unlock(&climbers_lock);
+		present_path(&(struct path){ .mnt = root.mnt, .dentry = dir }, buf, &removed);
+		spin_lock(&climbers_lock);
+		list_del(&self.list);
+		spin_unlock(&climbers_lock);
+	}
+	path_put(&root);
 	kfree(buf);
 	return 0;
 }

@@ -41,6 +41,6 @@ void ctm_homefs_table_exit(void);
 /* Does the current system call follow ".." from this directory of a view? Does not sleep. */
 bool ctm_homefs_climbs_from(const struct inode *dir);
 /* Ask home where that directory is now, and move its dentry there. Returns 0 or -ENOMEM. */
-int ctm_homefs_find_parent(const struct inode *dir);
+int ctm_homefs_find_parent(struct dentry *dir);
 
 #endif /* CTM_HOMEFS_INTERNAL_H */

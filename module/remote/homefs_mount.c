@@ -5,8 +5,7 @@
  * FUSE does not tell a server that a file is mapped, and it gives all files one device number. Two
  * assumptions about its client are made here. It hashes inodes by their node id; the relay treats
  * an inode that is not found as mapped, which brings the process home. And it has the functions
- * fuse_getattr(), fuse_file_lock() and fuse_permission(); without them, files keep the device
- * number of the mount.
+ * that are probed below; without them, files keep the device number of the mount.
  */
 #include <linux/cgroup.h>
 #include <linux/file.h>
@@ -97,7 +96,12 @@ NOKPROBE_SYMBOL(on_lock);
  */
 static int search_instead(void *idmap, struct inode *dir, int mask)
 {
-	return ctm_redirect_end(mask & MAY_NOT_BLOCK ? -ECHILD : ctm_homefs_find_parent(dir));
+	struct dentry *dentry = mask & MAY_NOT_BLOCK ? NULL : d_find_any_alias(dir);
+	int err = dentry ? ctm_homefs_find_parent(dentry) : 0;
+
+	if (dentry)
+		dput(dentry);
+	return ctm_redirect_end(mask & MAY_NOT_BLOCK ? -ECHILD : err);
 }
 
 static int on_permission(struct kprobe *kp, struct pt_regs *regs)
@@ -111,7 +115,37 @@ static int on_permission(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_permission);
 
+/* The same for ".." in a symbolic link. @link is NULL if the caller must not sleep. */
+static long get_link_instead(struct dentry *link, struct inode *inode, struct delayed_call *done)
+{
+	const char *(*get_link)(struct dentry *link, struct inode *inode, struct delayed_call *done,
+				u64 pass) = (void *)inode->i_op->get_link;
+	const char *target = get_link(link, inode, done, CTM_PASS);
+	struct dentry *dir;
+	int err;
+
+	if (IS_ERR_OR_NULL(target) || target[0] == '/' || !strstr(target, ".."))
+		return ctm_redirect_end((long)target);
+	dir = link ? dget_parent(link) : NULL;
+	err = dir ? ctm_homefs_find_parent(dir) : -ECHILD;
+	if (dir)
+		dput(dir);
+	if (err) {
+		do_delayed_call(done);
+		clear_delayed_call(done);
+	}
+	return ctm_redirect_end(err ?: (long)target);
+}
+
+static int on_get_link(struct kprobe *kp, struct pt_regs *regs)
+{
+	return !ctm_passes(regs->cx) && ctm_fs_view(((struct inode *)regs->si)->i_sb) &&
+	       ctm_redirect(regs, get_link_instead);
+}
+NOKPROBE_SYMBOL(on_get_link);
+
 static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "fuse_get_link", .pre_handler = on_get_link },
 	&(struct kprobe){ .symbol_name = "fuse_file_lock", .pre_handler = on_lock },
 	&(struct kprobe){ .symbol_name = "fuse_permission", .pre_handler = on_permission },
 };

@@ -99,6 +99,13 @@ def test_parent(job):
     assert os.path.isdir("c/made")
     os.rename("a/open", "d/open")
     job("os.read(os.open('../name', 0, dir_fd=fd), 9)", b"d")
+    job("os.symlink('../name', 'link') or open('link').read()", "c")
+    for path in "link", "./" * 99 + "../name", "/proc/self/cwd/../name":
+        for old, new in "ca", "ac":
+            os.rename(old + "/cwd", new + "/cwd")
+            job(f"open('{path}').read()", new)
+    os.rename("d/open", "b/open")
+    job("open(f'/dev/fd/{fd}/../name').read()", "b")
     os.rename("c", "d/c")
     job("os.chdir('../..')")
     job("open('name').read()", "d")
