@@ -17,6 +17,8 @@
 
 #include "compat/compat.h"
 #include "core/image.h"
+#include "core/rwire.h"
+#include "process/recall.h"
 #include "remote/homefs_internal.h"
 
 /* Is home's path of this file the one that the current task would see? */
@@ -26,9 +28,7 @@ static bool has_home_path(const struct path *path)
 	struct path root;
 	bool ret;
 
-	/* The server knows only one name of each file. */
-	if (!ctm_fs_view(inode->i_sb) || path->dentry == path->mnt->mnt_root ||
-	    (!S_ISDIR(inode->i_mode) && inode->i_nlink > 1))
+	if (!ctm_fs_view(inode->i_sb) || path->dentry == path->mnt->mnt_root)
 		return false;
 	get_fs_root(current->fs, &root);
 	/* The task may have changed its root, or made a bind mount. /dev/shm is the keeper's. */
@@ -38,7 +38,22 @@ static bool has_home_path(const struct path *path)
 	return ret;
 }
 
-/* Like d_path(). @buf has room for two paths. *@removed is set for a removed directory. */
+static bool has_name(const struct inode *inode, const char *name)
+{
+	struct path found;
+	bool ret;
+
+	if (kern_path(name, 0, &found))
+		return false;
+	ret = d_inode(found.dentry) == inode;
+	path_put(&found);
+	return ret;
+}
+
+/*
+ * Like d_path(). @buf has room for two paths. *@removed is set for a removed directory. Gives
+ * CTM_RW_RECALL if one of several links was renamed, because the server cannot tell which is meant.
+ */
 static char *present_path(const struct path *path, char *buf, bool *removed)
 {
 	char *known = d_path(path, buf + CTM_PATH_MAX, CTM_PATH_MAX), *now;
@@ -48,6 +63,8 @@ static char *present_path(const struct path *path, char *buf, bool *removed)
 	*removed = d_unlinked(path->dentry);
 	if (IS_ERR(known) || !has_home_path(path))
 		return known;
+	if (!d_is_dir(path->dentry) && d_inode(path->dentry)->i_nlink > 1)
+		return has_name(d_inode(path->dentry), known) ? known : ERR_PTR(CTM_RW_RECALL);
 	now = ctm_homefs_path(path->dentry, buf, &levels, NULL);
 	if (IS_ERR(now))
 		return known;
@@ -100,7 +117,7 @@ long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size
 		return ret;
 	ret = copy_path(&target, to, room, false);
 	path_put(&target);
-	return ret;
+	return ret == CTM_RW_RECALL ? ctm_recall_caller("asks for a link that was renamed") : ret;
 }
 
 /* ---- paths that lead upwards ---- */

@@ -371,6 +371,9 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 		node = new_node(server.next_id++, st.stx_ino, st.stx_mode);
 	node->users++;
 	update_node(node, &st);
+	/* An open that follows must get this one of the file's names. */
+	if (!S_ISDIR(st.stx_mode) && (st.stx_nlink > 1 || !node->files))
+		close_node(node);
 	if (node->fd < 0)
 		node->fd = fd;
 	else

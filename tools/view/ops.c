@@ -323,6 +323,16 @@ static void reply_value(fuse_req_t req, long length, size_t room)
 		fuse_reply_xattr(req, (size_t)length);
 }
 
+/* The node has the name that was looked up last, which may be another link than the open one. */
+static int find_path(const struct node *node, int path_fd)
+{
+	int fd = S_ISREG(node->mode) && node->files ? file_fd(node->files) : -1;
+	int result = file_path(fd < 0 ? path_fd : fd, value);
+
+	close(fd);
+	return result;
+}
+
 static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t room)
 {
 	int fd = fd_or_reply(req, id);
@@ -332,7 +342,7 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 	if (!server.runs && !strncmp(name, VIEW_ADOPT, strlen(VIEW_ADOPT)))
 		reply_value(req, adopt_begin(name + strlen(VIEW_ADOPT), value), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_PATH))
-		reply_value(req, file_path(fd, value), room);
+		reply_value(req, find_path(node_of(id), fd), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_MAP))
 		reply_value(req, files_map(node_of(id)), room);
 	else

@@ -206,6 +206,19 @@ def test_foreign(job):
     job.move(AWAY)
 
 
+def test_linked(job):
+    """/proc names the link by which a file was opened, also after a rename at home."""
+    top, name = os.getcwd(), "os.readlink(f'/proc/self/fd/{fd}')"
+    open("a", "w").close()
+    os.link("a", "b")
+    job.move(AWAY)
+    job("os.stat('a'); fd = os.open('b', os.O_RDONLY); os.stat('a')")
+    job(name, top + "/b")
+    job.is_on(AWAY)
+    os.rename("b", "c")
+    job(name, top + "/c")
+
+
 def await_waiter():
     while "->" not in open("/proc/locks").read():
         time.sleep(.05)
