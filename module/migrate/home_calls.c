@@ -15,6 +15,7 @@
 #include <linux/sched/task_stack.h>
 #include <linux/sem.h>
 #include <linux/uaccess.h>
+#include <asm/ioctls.h>
 #include <net/net_namespace.h>
 
 #include "base/redirect.h"
@@ -94,17 +95,29 @@ static bool maps_uncached(const struct home_call *c, struct ctm_process *p, stru
 	       is_view_file(arguments(regs)->r8, S_IFREG, O_RDWR | O_APPEND);
 }
 
-/* Remote files have no page cache. */
-static bool maps_remote(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+/* Is @fd a remote regular file that has the FMODE_* bits @set? */
+static bool is_remote_file(unsigned int fd, fmode_t set)
 {
-	struct file *f = arguments(regs)->r10 & MAP_ANONYMOUS ? NULL :
-			 fget((unsigned int)arguments(regs)->r8);
-	bool ret = f && S_ISREG(file_inode(f)->i_mode) && f->f_mode & FMODE_READ &&
+	struct file *f = fget(fd);
+	bool ret = f && S_ISREG(file_inode(f)->i_mode) && (f->f_mode & set) == set &&
 		   ctm_rfile_handle(f);
 
 	if (f)
 		fput(f);
 	return ret;
+}
+
+/* Remote files have no page cache. */
+static bool maps_remote(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return !(arguments(regs)->r10 & MAP_ANONYMOUS) &&
+	       is_remote_file(arguments(regs)->r8, FMODE_READ);
+}
+
+/* The kernel computes FIONREAD from the position, which only home knows. */
+static bool counts_remote(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return (u32)arguments(regs)->si == FIONREAD && is_remote_file(arguments(regs)->di, 0);
 }
 
 /* The socket layer answers these options itself, from the proxy of a remote socket. */
@@ -358,6 +371,7 @@ static struct home_call calls[] = {
 	CALL("flock",		locks_directory, "locks a directory"),
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
 	CALL("mmap",		maps_remote,	"maps a file that stays at home"),
+	CALL("ioctl",		counts_remote,	"uses FIONREAD on a file that stays at home"),
 	CALL("getsockopt",	asks_for_peer,	"asks for the credentials of a unix socket"),
 	FUNCTION("proc_tgid_net_lookup", uses_home_net,	NETWORK),
 	FUNCTION("kernfs_iop_permission", enters_net_devices, NETWORK),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Brings a process home to execute a program that gains privileges, which a view does not grant.
+ * Brings a process home to execute a program that gains privileges, which a view does not grant,
+ * or that the file server may not read.
  *
  * This is a binary format that comes before the others and loads nothing itself. A child of
  * vfork(2) shares its parent's memory and cannot migrate. It therefore first executes a trampoline,
@@ -22,7 +23,8 @@
 #include "process/recall.h"
 
 #define LOAD_ADDRESS	0x400000
-#define WHY		"runs a program that is set-user-ID, set-group-ID or has capabilities"
+#define WHY \
+	"runs a program that is set-user-ID, set-group-ID, unreadable or has capabilities"
 
 /* execve(argv[0], argv + 1, envp). After a failure it exits with 126, like a shell. */
 asm(".pushsection .rodata\n"
@@ -110,6 +112,11 @@ static bool gains_privileges(const struct linux_binprm *bprm)
 	       __vfs_getxattr(bprm->file->f_path.dentry, inode, XATTR_NAME_CAPS, NULL, 0) > 0;
 }
 
+static bool is_unreadable(const struct linux_binprm *bprm)
+{
+	return !memcmp(bprm->buf, CTM_VIEW_UNREADABLE, sizeof(CTM_VIEW_UNREADABLE));
+}
+
 static int check_program(struct linux_binprm *bprm)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
@@ -119,7 +126,8 @@ static int check_program(struct linux_binprm *bprm)
 		return ret;
 	if (ctm_process_is_home(p))
 		WRITE_ONCE(p->synced, false);		/* see ctm_spread_place() */
-	if (READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && gains_privileges(bprm)) {
+	if (READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS &&
+	    (gains_privileges(bprm) || is_unreadable(bprm))) {
 		if (ctm_process_is_home(p))
 			ctm_recall_note(p, WHY);
 		else if (current->vfork_done &&

@@ -267,15 +267,18 @@ static long rfile_fallocate(struct file *f, int mode, loff_t off, loff_t len)
  * Splicing works from an explicit offset, and into a user's pipe, which keeps any unused data.
  * sendfile(2) from the file's own position uses an internal pipe and rewinds the position after a
  * short write. That rewind is not forwarded to home, and for a pipe or terminal the unwritten data
- * would be lost (the kernel rejects such local sources too). Return -EINVAL, so that the program
- * falls back to read and write.
+ * would be lost (the kernel rejects such local sources too). The process therefore goes home for
+ * a regular file. copy_file_range(2) gives -EINVAL, as it does on some file systems.
  */
 static ssize_t rfile_splice_read(struct file *f, loff_t *pos, struct pipe_inode_info *pipe,
 				 size_t len, unsigned int flags)
 {
-	if (*pos >= POS_HERE && pipe == current->splice_pipe)
+	if (*pos < POS_HERE || pipe != current->splice_pipe)
+		return copy_splice_read(f, pos, pipe, len, flags);
+	if (ctm_rnode_of(f)->stream ||
+	    syscall_get_nr(current, task_pt_regs(current)) != __NR_sendfile)
 		return -EINVAL;
-	return copy_splice_read(f, pos, pipe, len, flags);
+	return ctm_recall_caller("sends a file that stays at home");
 }
 
 /* ---- ioctls ---- */

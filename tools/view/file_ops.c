@@ -8,6 +8,7 @@
 #include <linux/fs.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "server.h"
@@ -29,6 +30,18 @@ static int fd_or_reply(fuse_req_t req, const struct fuse_file_info *info)
 
 /* ---- opening and closing ---- */
 
+/* Return a stand-in for the program. O_WRONLY keeps its contents out of the host's cache. */
+static int open_unreadable(struct fuse_file_info *info)
+{
+	int fd = (int)checked(memfd_create("unreadable", MFD_CLOEXEC));
+
+	info->flags = O_WRONLY;
+	if (fd < 0 || write(fd, CTM_VIEW_UNREADABLE, sizeof(CTM_VIEW_UNREADABLE)) > 0)
+		return fd;
+	close(fd);
+	return -EACCES;
+}
+
 static int open_node(struct node *node, struct fuse_file_info *info)
 {
 	int fd = node_fd(node);
@@ -39,9 +52,10 @@ static int open_node(struct node *node, struct fuse_file_info *info)
 		return -ESTALE;
 	if (info->flags & OPEN_FOR_EXEC && faccessat(AT_FDCWD, fd_path(fd), X_OK, AT_EACCESS))
 		return -errno;
-	return file_enter(node,
-			  (int)checked(open(fd_path(fd), (info->flags & FLAGS_PASSED) | O_CLOEXEC)),
-			  info);
+	fd = (int)checked(open(fd_path(fd), (info->flags & FLAGS_PASSED) | O_CLOEXEC));
+	if (fd == -EACCES && info->flags & OPEN_FOR_EXEC)
+		fd = open_unreadable(info);
+	return file_enter(node, fd, info);
 }
 
 static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)

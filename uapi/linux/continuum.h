@@ -2283,6 +2283,9 @@ struct ctm_homefs {
  */
 #define CTM_VIEW_XATTR_MAP	"user.continuum.map"
 
+/* What execve(2) reads from a program that the user may execute but not read. It runs at home. */
+#define CTM_VIEW_UNREADABLE	"\177continuum: unreadable"
+
 /*
  * FUSE has no field for st_dev. The file server therefore puts the device's major number (9 bits)
  * and minor number (15 bits) above this bit of st_blocks, and the module moves them to st_dev.

@@ -6,7 +6,9 @@ import ctypes
 import errno
 import fcntl
 import os
+import shutil
 import signal
+import socket
 import struct
 import sys
 import threading
@@ -14,6 +16,7 @@ import time
 
 sys.dont_write_bytecode = True
 from ipc import ARGUMENTS, AWAY, GETVAL, HOME, IPC_RMID, OTHER, libc, must, run_test  # noqa: E402
+from ipc import bound  # noqa: E402
 
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
 
@@ -217,6 +220,33 @@ def test_linked(job):
     job.is_on(AWAY)
     os.rename("b", "c")
     job(name, top + "/c")
+
+
+def test_position(job):
+    """FIONREAD and sendfile use the position of a file that a program at home shares."""
+    with open("file", "w+b", 0) as f, bound("door") as door:
+        f.write(b"0123456789")
+        job("import fcntl, termios; s = connected('door'); out = os.open('out', os.O_CREAT | 1)")
+        socket.send_fds(door.accept()[0], [b"x"], [f.fileno()])
+        job("fd = socket.recv_fds(s, 1, 1)[1][0]")
+        job.move(AWAY)
+        f.seek(3)
+        job("fcntl.ioctl(fd, termios.FIONREAD, bytes(4))[0]", 7)
+        job.move(AWAY)
+        job("os.sendfile(out, fd, None, 4)", 4)
+        assert (open("out").read(), f.tell()) == ("3456", 7)
+
+
+def test_unreadable(job):
+    """A program runs although its user may not read it."""
+    shutil.copy("/bin/true", "program")
+    os.chmod("program", 0o100)
+    for start in ("os.posix_spawn('program', ['true'], {})",
+                  "os.fork() or os.execv('program', ['true'])"):
+        job.move(AWAY)
+        job(f"os.waitpid({start}, 0)[1]", 0)
+    job.move(AWAY)
+    job("error_of(open, 'program')", "EACCES")
 
 
 def await_waiter():

@@ -100,6 +100,8 @@ coherence_tests() {
 	add debug      "coherence: a reader does not hold up the owner" test_coherence_foreign
 	add debug,slow "coherence: private mappings and truncate" test_coherence changed
 	add debug      "coherence: the name of a hard link" test_coherence linked
+	add debug      "coherence: a shared position" test_coherence position
+	add debug      "coherence: an unreadable program" test_coherence unreadable
 	add debug      "coherence: deadlocks" test_coherence deadlock
 	add -          "coherence: the holder of a lock" test_coherence holder
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain
