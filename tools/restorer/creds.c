@@ -21,7 +21,7 @@
 #define CAPS_KEPT ( \
 	CAP(CAP_CHECKPOINT_RESTORE) |	/* PIDs, System V IDs, /proc/PID/exe */ \
 	CAP(CAP_CHOWN) |		/* the owner of a pseudoterminal */ \
-	CAP(CAP_DAC_OVERRIDE) |		/* two files of a non-dumpable process in /proc */ \
+	CAP(CAP_DAC_OVERRIDE) |		/* its own files in /proc, as it is not dumpable */ \
 	CAP(CAP_IPC_OWNER) |		/* its own System V objects, whatever their mode */ \
 	CAP(CAP_SYS_ADMIN) |		/* seccomp filters, terminal input */ \
 	CAP(CAP_SYS_NICE) |		/* priorities */ \

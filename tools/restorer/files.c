@@ -788,10 +788,46 @@ static bool is_proc(const struct ctm_rec_file *rec)
 	       rec->path[6] >= '1' && rec->path[6] <= '9';
 }
 
+/* Is this one of the files of the restorer's own process that only its owner may read? */
+static bool is_own_private(const struct ctm_rec_file *rec)
+{
+	static const char names[][12] = {
+		"pagemap", "environ", "auxv", "io", "mem", "personality", "syscall",
+	};
+	char own[32];
+	const char *name = rec->path;
+	size_t length = text_format(own, sizeof(own), "/proc/%u/", (unsigned int)SYS(getpid));
+
+	if (rec->oflags & O_ACCMODE || rec->path_len <= length || memcmp(name, own, length))
+		return false;
+	name += length;
+	if (strlen(name) > 5 && !memcmp(name, "task/", 5)) {
+		for (name += 5; *name >= '0' && *name <= '9'; name++)
+			;
+		name += *name == '/';
+	}
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (strlen(name) == strlen(names[i]) && !memcmp(name, names[i], strlen(name)))
+			return true;
+	return false;
+}
+
+/* The restorer is not dumpable, so those files belong to root for now. */
+static long proc_open(struct restore *r, const struct ctm_rec_file *rec)
+{
+	long fd = sys_open(rec->path, open_flags(rec));
+
+	if (fd != -EACCES || !is_own_private(rec))
+		return fd;
+	creds_raise(r, CAP_DAC_OVERRIDE);
+	fd = sys_open(rec->path, open_flags(rec));
+	creds_lower(r);
+	return fd;
+}
+
 static void proc_try(struct restore *r, struct file_obj *f)
 {
-	const struct ctm_rec_file *rec = proc_rec(r, f);
-	long fd = sys_open(rec->path, open_flags(rec));
+	long fd = proc_open(r, proc_rec(r, f));
 
 	if (fd >= 0)
 		f->fd = temp_move(r, fd);
@@ -829,7 +865,7 @@ void files_proc(struct restore *r)
 		const struct ctm_rec_file *rec = proc_rec(r, f);
 
 		if (p->held) {
-			long fd = f->fd < 0 ? open_path(r, rec) : f->fd;
+			long fd = f->fd < 0 ? restore_must(r, proc_open(r, rec), "file %s", rec->path) : f->fd;
 
 			restore_must(r, SYS(dup3, fd, p->rec.fd, p->rec.cloexec ? O_CLOEXEC : 0), "fd %u", p->rec.fd);
 			if (f->fd < 0)

@@ -249,6 +249,15 @@ def test_unreadable(job):
     job("error_of(open, 'program')", "EACCES")
 
 
+def test_private(job):
+    """Files of /proc that only the owner may read move with the job, and describe it."""
+    job("pages, memory = (os.open('/proc/' + n, 0) for n in ('self/pagemap', 'thread-self/mem'))")
+    job("word = ctypes.c_char(7); at = ctypes.addressof(word)")
+    for node in AWAY, HOME:
+        job.move(node)
+        job("os.pread(pages, 8, at // 4096 * 8)[7] >> 7, os.pread(memory, 1, at)", (1, b"\7"))
+
+
 def await_waiter():
     while "->" not in open("/proc/locks").read():
         time.sleep(.05)

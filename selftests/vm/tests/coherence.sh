@@ -102,6 +102,7 @@ coherence_tests() {
 	add debug      "coherence: the name of a hard link" test_coherence linked
 	add debug      "coherence: a shared position" test_coherence position
 	add debug      "coherence: an unreadable program" test_coherence unreadable
+	add debug      "coherence: private files of /proc" test_coherence private
 	add debug      "coherence: deadlocks" test_coherence deadlock
 	add -          "coherence: the holder of a lock" test_coherence holder
 	add -          "coherence: explain knows the destination's permissions" test_coherence_explain

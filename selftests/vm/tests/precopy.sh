@@ -133,8 +133,7 @@ test_without_rounds() {
 	start heap 6 "$1" && as n1 "$ctl" migrate "${@:2}" "$GPID" n2 | grep ' rounds=0$' && stop
 }
 
-# Only root can open /proc/PID/pagemap again on the destination.
-test_precopy_watcher() { USER=root test_without_rounds watcher; }
+test_precopy_watcher() { test_without_rounds watcher; }
 
 # in_rounds NODE: start a slow migration from n2 in the background, asked for on NODE.
 in_rounds() {
