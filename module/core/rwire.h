@@ -215,7 +215,7 @@ struct ctm_rw_cred {
 /* In @pos of CTM_RW_SOCK_CREATE: the task holds other IDs or capabilities in reserve. */
 #define CTM_RW_SETID		1u
 /* Result of CTM_RW_SOCK_CREATE: the task must not depend on this deputy. */
-#define CTM_RW_STAY_LOCAL	(-EREMOTE)
+#define CTM_RW_STAY_LOCAL	(-ENOANO)
 /* Result of an operation that had no effect: the task must make it at home. */
 #define CTM_RW_RECALL		(-EREMCHG)
 

@@ -187,32 +187,42 @@ static void explain_profile_and_keys(struct ctm_explain_ctx *x)
 		ctm_stop(x, "has keys in a keyring of its own (keyctl): cannot move");
 }
 
-static void explain_others(struct ctm_explain_ctx *x)
+/* Would a file server that has only the user's ids give a member the wrong rights? */
+static bool needs_root_view(const struct ctm_explain_ctx *x, const struct cred *cred)
 {
 	const struct cred *top = get_task_cred(x->top);
-	bool same = threads_share_creds(x->leader, top);
+	bool ret = !ctm_cred_one_identity(cred) || !cap_isclear(cred->cap_permitted) ||
+		   (!x->fork && !threads_share_creds(x->leader, top));
 
 	put_cred(top);
-	/* Otherwise a user could carry a privilege, such as that of sudo, to any node. */
-	if (x->by && ctm_owned_by(x->leader, x->by))
-		ctm_stop(x, "has credentials that are not the user's: only root can move it");
-	else if (!same && ctm_homefs(x->p, x->fork, x->checkpoint) &&
-		 !uid_eq(task_uid(x->top), GLOBAL_ROOT_UID))	/* its files come from one user */
-		ctm_stop(x, "has other credentials than the first process: cannot move");
+	return ret;
 }
 
-/* On a remote host, its files come from a server that runs as the job's user. */
+/* The file server honours these only for root. */
+static bool overrides_permissions(const struct cred *c)
+{
+	return !uid_eq(c->uid, GLOBAL_ROOT_UID) && !uid_eq(c->euid, GLOBAL_ROOT_UID) &&
+	       !uid_eq(c->suid, GLOBAL_ROOT_UID) &&
+	       ctm_cap_u64(c->cap_permitted) & (ctm_cap_u64(CAP_FS_SET) | BIT_ULL(CAP_SETFCAP) |
+						BIT_ULL(CAP_SETUID) | BIT_ULL(CAP_SYS_ADMIN) |
+						BIT_ULL(CAP_SYS_RESOURCE));
+}
+
 static void explain_view(struct ctm_explain_ctx *x, const struct cred *cred)
 {
 	bool root = uid_eq(task_uid(x->top), GLOBAL_ROOT_UID);
+	bool other = !root && needs_root_view(x, cred);
 
 	if (root && x->leader == x->top && !ctm_node_allow_root())
 		ctm_stop(x,
 			 "belongs to root, whose files its home does not serve (allow_root): cannot move");
-	else if (!root && (!ctm_cred_one_identity(cred) || !cap_isclear(cred->cap_permitted) ||
-			   !uid_eq(cred->uid, task_uid(x->top))))
+	else if (other && (x->fork || !ctm_node_allow_root()))
+		ctm_stop(x, "is set-user-ID or has other credentials, %s: cannot move", x->fork ?
+			 "with which a fork gets no files" :
+			 "whose files its home does not serve (allow_root)");
+	else if (other && overrides_permissions(cred))
 		ctm_stop(x,
-			 "is set-user-ID or has capabilities, which its home's files would not honour elsewhere: cannot move");
+			 "has capabilities for files, which its home would not honour elsewhere: cannot move");
 }
 
 void ctm_explain_creds(struct ctm_explain_ctx *x)
@@ -226,8 +236,9 @@ void ctm_explain_creds(struct ctm_explain_ctx *x)
 			 CTM_GROUPS_MAX);
 	if (ctm_homefs(x->p, x->fork, x->checkpoint) && x->at_home)
 		explain_view(x, cred);
-	if (!x->fork)
-		explain_others(x);
+	/* Otherwise a user could carry a privilege, such as that of sudo, to any node. */
+	if (!x->fork && x->by && ctm_owned_by(x->leader, x->by))
+		ctm_stop(x, "has credentials that are not the user's: only root can move it");
 	explain_sandbox(x);
 	explain_profile_and_keys(x);
 	put_cred(cred);
@@ -247,6 +258,10 @@ bool ctm_privileged(struct ctm_process *p)
 		c = __task_cred(tasks[i]);
 		ret = uid_eq(c->uid, GLOBAL_ROOT_UID) || uid_eq(c->euid, GLOBAL_ROOT_UID) ||
 		      uid_eq(c->suid, GLOBAL_ROOT_UID) || !cap_isclear(c->cap_permitted);
+		if (READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS)
+			ret |= !ctm_cred_one_identity(c) ||
+			       !creds_equal(c, __task_cred(tasks[0])) ||
+			       !uid_eq(audit_get_loginuid(tasks[i]), audit_get_loginuid(tasks[0]));
 	}
 	rcu_read_unlock();
 	ctm_tasks_put(tasks, n);

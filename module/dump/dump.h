@@ -134,6 +134,8 @@ int ctm_dump_hole(struct ctm_dump *c);
  * ctm_privileged() - check whether any thread of a process has root's uid or a capability
  * @p: the process, which may be running
  *
+ * With the view, more than one identity counts too, because only root can serve their files.
+ *
  * Return: true if a destination would accept it only with allow_root.
  */
 bool ctm_privileged(struct ctm_process *p);

@@ -52,6 +52,17 @@ static bool reader_enter(struct ctm_mig_dst *l)
 	return false;
 }
 
+/* A user's view has one set of credentials, unless the OFFER has asked for more. */
+static bool fits_view(const struct ctm_mig_dst *l, const struct ctm_rec_creds *c)
+{
+	if (!(l->p->flags & CTM_ADOPT_HOMEFS) || ctm_process_is_home(l->p) || !l->offer.uid ||
+	    le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_PRIVILEGED)
+		return true;
+	return !l->sets && !c->cap_permitted &&
+	       c->euid == c->ruid && c->suid == c->ruid && c->fsuid == c->ruid &&
+	       c->egid == c->rgid && c->sgid == c->rgid && c->fsgid == c->rgid;
+}
+
 /* The image is untrusted: its credentials must match the OFFER and this node's policy. */
 static int check_image_creds(struct ctm_mig_dst *l, const struct ctm_rec_creds *c)
 {
@@ -66,6 +77,10 @@ static int check_image_creds(struct ctm_mig_dst *l, const struct ctm_rec_creds *
 	if (root && !ctm_node_allow_root()) {
 		ctm_dest_fail(l, EPERM, "processes of root may not run here (allow_root)");
 		return -EPERM;
+	}
+	if (!fits_view(l, c)) {
+		ctm_dest_fail(l, EAGAIN, "its credentials have changed during the move: try again");
+		return -EAGAIN;
 	}
 	l->caps[l->sets++] = c->cap_permitted;	/* the validator limits their number */
 	return 0;

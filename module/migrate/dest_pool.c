@@ -225,6 +225,8 @@ struct ctm_mig_dst *ctm_dest_wait(struct ctm_land *arg)
 	}
 	trace_handoff_phase(&l->m.id, CTM_PHASE_WOKEN);
 	arg->flags = l->p->flags;
+	if (le32_to_cpu(l->offer.flags) & CTM_HO_OFFER_PRIVILEGED)
+		arg->flags |= CTM_LAND_PRIVILEGED;
 	arg->pid = le32_to_cpu(l->begin.leader);
 	arg->uid = le32_to_cpu(l->offer.uid);
 	arg->mono_off_ns = le64_to_cpu(l->begin.mono_off_ns);

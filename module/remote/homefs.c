@@ -28,6 +28,7 @@
 #define TAKE_MS		10000u	/* for the listener to accept a stream */
 #define LOOK_MS		500u
 #define LEFT_MS		60000u	/* how long a former host may keep its stream */
+#define HELLO_FLAGS	(CTM_HOMEFS_SHARED | CTM_HOMEFS_PRIVILEGED)
 #define LOST_MS		30000u	/* unacknowledged data ends a connection after this time */
 
 /* Request from the host to home. See struct ctm_homefs, and core/rwire.h for the versions. */
@@ -337,11 +338,11 @@ static int admit_stream(struct stream *s)
 	int err = check_peer(s);
 
 	if (!ctm_rw_choose(s->hello.oldest, s->hello.version) ||
-	    le32_to_cpu(s->hello.flags) & ~CTM_HOMEFS_SHARED)
+	    le32_to_cpu(s->hello.flags) & ~HELLO_FLAGS)
 		return -EPROTO;
 	if (err)
 		return err;
-	if (!uid && !ctm_node_allow_root())
+	if ((!uid || le32_to_cpu(s->hello.flags) & CTM_HOMEFS_PRIVILEGED) && !ctm_node_allow_root())
 		return -EACCES;
 	if (!ctm_conn_charge(s->conn, uid))
 		return -EDQUOT;
@@ -405,7 +406,7 @@ static int request_stream(struct ctm_conn *conn, const struct ctm_homefs *arg)
 		.version = cpu_to_le32(CTM_RW_VERSION),
 		.oldest = cpu_to_le32(CTM_RW_OLDEST),
 		.uid = cpu_to_le32(arg->uid),
-		.flags = cpu_to_le32(arg->flags & CTM_HOMEFS_SHARED),
+		.flags = cpu_to_le32(arg->flags & HELLO_FLAGS),
 	};
 	struct homefs_reply a;
 	int err;

@@ -462,7 +462,8 @@ static s64 create_socket(struct ctm_hop *op)
 	if (op->b > IPPROTO_MAX || !ctm_sock_type_ok(family, type, op->b))
 		return -EINVAL;
 	if (op->stronger)
-		return CTM_RW_STAY_LOCAL;
+		return READ_ONCE(op->rf->p->flags) & CTM_ADOPT_HOMEFS ?
+		       recall(op, "makes a socket in a privileged program") : CTM_RW_STAY_LOCAL;
 	/* The user can move the deputy into a network that the user administers. */
 	if (!net_eq(current->nsproxy->net_ns, &init_net))
 		return -EPERM;

@@ -512,7 +512,7 @@ out:
 	if (ret) {
 		if (sock)
 			sock_release(sock);
-		return ret;
+		return ctm_or_recall(ret);
 	}
 	__module_get(THIS_MODULE);
 	sock->ops = &rsock_ops;

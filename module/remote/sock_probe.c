@@ -10,8 +10,8 @@
  *
  * Two kinds of task get a socket of the host instead. One is in another network namespace, and must
  * stay confined to it. The other has IDs or capabilities that the deputy lacks (a set-user-ID
- * program), and must not depend on a process that the user controls. For a unix socket, so does a
- * task that has confined itself to a part of the file tree.
+ * program), and must not depend on a process that the user controls; with the view, it goes home
+ * instead. A task that has confined itself to a part of the file tree gets local unix sockets.
  *
  * The kernel has no hook for this, so __sock_create() is redirected (base/redirect.h).
  *

@@ -53,7 +53,7 @@ enum view_msg_type {
  * @gpid: VIEW_OPEN: the job
  * @fork: VIEW_OPEN: its distributed fork, or 0. The children of one fork share a view.
  * @uid: VIEW_OPEN: its real user id
- * @pad: 0
+ * @privileged: VIEW_OPEN: 1 if it needs CTM_HOMEFS_PRIVILEGED
  * @text: see above. Paths each end with a NUL, and an empty one ends the list.
  */
 struct view_msg {
@@ -62,7 +62,7 @@ struct view_msg {
 	__u64 gpid;
 	__u64 fork;
 	__u32 uid;
-	__u32 pad;
+	__u32 privileged;
 	char text[VIEW_TEXT_MAX];
 };
 

@@ -44,7 +44,10 @@ static int open_view(struct keeper *k, const struct ctm_land *land, struct view_
 
 	k->view = must(k, SYS(socket, AF_UNIX, SEQPACKET | O_CLOEXEC, 0), "socket");
 	must(k, SYS(connect, k->view, &address, sizeof(address)), "continuum-view does not run on this node");
-	*m = (struct view_msg){ .type = VIEW_OPEN, .gpid = land->gpid, .fork = land->fork, .uid = land->uid };
+	*m = (struct view_msg){
+		.type = VIEW_OPEN, .gpid = land->gpid, .fork = land->fork, .uid = land->uid,
+		.privileged = !!(land->flags & CTM_LAND_PRIVILEGED),
+	};
 	must(k, ask_relay(k, m, &fuse), "their relay has ended (see continuumd's log)");
 	if (m->error)
 		keeper_fail(k, 0, "home's files: %s", m->text);

@@ -288,8 +288,9 @@ static void prepare_connect(void)
 		if (getrandom(&connection.session, sizeof(connection.session), GRND_INSECURE) < 0)
 			_exit(1);
 	connection.call = (struct ctm_homefs){
-		.flags = relay.shared ? CTM_HOMEFS_SHARED : 0, .gpid = relay.gpid, .uid = relay.uid,
-		.session = connection.session,
+		.flags = (relay.shared ? CTM_HOMEFS_SHARED : 0) |
+			 (relay.privileged ? CTM_HOMEFS_PRIVILEGED : 0),
+		.gpid = relay.gpid, .uid = relay.uid, .session = connection.session,
 	};
 	connection.busy = true;
 }
@@ -507,6 +508,7 @@ void relay_main(const struct view_msg *open, int keeper, int service_socket)
 	relay.link.fd = -1;
 	relay.gpid = open->gpid;
 	relay.uid = open->uid;
+	relay.privileged = open->privileged || !open->uid;
 	relay.shared = open->fork;
 	relay.heard = now_ms();
 	service = service_socket;

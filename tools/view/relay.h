@@ -34,6 +34,7 @@
  * @gpid: the job, or the first child of a fork
  * @job: its name in messages
  * @uid: its user
+ * @privileged: each request has the credentials of its task
  * @shared: the children of a fork share this view
  * @devices: the module decodes device numbers
  * @mounting: the first keeper is looking up the mount points
@@ -51,6 +52,7 @@ struct relay {
 	uint64_t gpid;
 	char job[80];
 	uint32_t uid;
+	bool privileged;
 	bool shared, devices, mounting, ready, has_run, said_bye, expired, lost;
 	uint64_t heard, unsynced;
 };

@@ -305,10 +305,10 @@ static void send_credentials(const struct fuse_in_header *in)
 	} now = { .ids = { .uid = in->uid, .gid = in->gid } };
 	size_t size;
 
-	if (relay.uid && (creds || in->uid != relay.uid))
+	if (!relay.privileged && (creds || in->uid != relay.uid))
 		return;
 	/* Other users can reach root's view through /proc, by a member that has their uid. */
-	if (relay.uid ? !task_member(in->pid) : !in->pid)
+	if (relay.privileged ? !in->pid : !task_member(in->pid))
 		return;
 	size = sizeof(now.ids) +
 	       task_rights(in->pid, &now.ids.capabilities, now.groups) * sizeof(now.groups[0]);

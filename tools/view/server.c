@@ -80,7 +80,7 @@ static int become_user(uid_t uid)
 	return 0;
 }
 
-/* The members of root's job may have any ids, and may have dropped capabilities. */
+/* The members of a privileged job may have any ids, and may have dropped capabilities. */
 static void take_credentials(const struct creds_frame *creds, size_t size)
 {
 	size_t count = (size - sizeof(*creds)) / sizeof(creds->groups[0]);
@@ -425,7 +425,8 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	signal(SIGXFSZ, SIG_IGN);
 	server.link.fd = -1;
 	server.gpid = stream->gpid;
-	server.uid = stream->uid;
+	server.owner = stream->uid;
+	server.uid = stream->flags & CTM_HOMEFS_PRIVILEGED ? 0 : stream->uid;
 	server.boot = read_boot_id();
 	server.calls = calls;
 	server.news = news;

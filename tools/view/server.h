@@ -105,7 +105,8 @@ struct file {
  * @link: to the relay
  * @gpid: the job
  * @job: its name in messages
- * @uid: its user
+ * @owner: its user
+ * @uid: the same, or 0 if each request has the credentials of its task
  * @table: the module's table of open files
  * @table_id: identifies it
  * @boot: identifies this boot of the machine
@@ -123,7 +124,7 @@ struct server {
 	struct link link;
 	uint64_t gpid;
 	char job[80];
-	uid_t uid;
+	uid_t owner, uid;
 	int table;
 	uint64_t table_id, boot;
 	int calls, news;

@@ -1254,7 +1254,8 @@ struct ctm_uts_names {
 /**
  * struct ctm_land - CTM_IOC_LAND: wait for an incoming process (standby keeper)
  * @size: sizeof(struct ctm_land)
- * @flags: in: must be 0; out: the process's CTM_ADOPT_* flags
+ * @flags: in: must be 0; out: the process's CTM_ADOPT_* flags, and CTM_LAND_PRIVILEGED if a member
+ *         has privileges or other credentials than the leader
  * @cgroup_fd: open directory of this keeper's empty capsule cgroup
  * @pid: out: pid with which to create the leader, using set_tid of clone3(2)
  * @threads: out: number of threads per process that the hole has room for
@@ -1302,6 +1303,8 @@ struct ctm_land {
 	__u32 abroad;
 	struct ctm_uts_names names;
 };
+
+#define CTM_LAND_PRIVILEGED	(1u << 20)
 
 /**
  * struct ctm_land_cgroup - CTM_IOC_LAND_CGROUP: restore into another cgroup (standby keeper)
@@ -2133,9 +2136,9 @@ struct ctm_serve {
  *	an open file description as -1. With CTM_HOMEFS_WAIT it is like F_SETLKW. With
  *	CTM_HOMEFS_TEST and pid 0 it is like F_OFD_GETLK.
  * @CTM_HOMEFS_CONNECT: Host. Returns in fd a stream to the home of gpid, for the user uid. session
- *	is passed on. Waits for home for some seconds. EACCES if uid is 0 and home does not have
- *	allow_root; EPERM or ESRCH if home does not expect the process here; ECONNREFUSED if home
- *	has no listener; EDQUOT if the user has too many connections.
+ *	is passed on. Waits for home for some seconds. EACCES for uid 0 or CTM_HOMEFS_PRIVILEGED if
+ *	home does not have allow_root; EPERM or ESRCH if home does not expect the process here;
+ *	ECONNREFUSED if home has no listener; EDQUOT if the user has too many connections.
  * @CTM_HOMEFS_MARK: Host. Declares the FUSE mount fd to be a view. Sets CTM_HOMEFS_DEVICES in
  *	state if stat(2) on it will decode CTM_VIEW_DEVICE_SHIFT.
  * @CTM_HOMEFS_STATE: Host. Sets state for the process whose keeper has this pid. gpid is a hint,
@@ -2232,8 +2235,10 @@ struct ctm_homefs {
 #define CTM_HOMEFS_PATH		(1u << 3)
 #define CTM_HOMEFS_EXEC		(1u << 4)
 #define CTM_HOMEFS_WAIT		(1u << 5)
+#define CTM_HOMEFS_PRIVILEGED	(1u << 6)	/* serve each task with its own ids, as for root */
 #define CTM_HOMEFS_FLAGS	(CTM_HOMEFS_SHARED | CTM_HOMEFS_TEST | CTM_HOMEFS_PURGE | \
-				 CTM_HOMEFS_PATH | CTM_HOMEFS_EXEC | CTM_HOMEFS_WAIT)
+				 CTM_HOMEFS_PATH | CTM_HOMEFS_EXEC | CTM_HOMEFS_WAIT | \
+				 CTM_HOMEFS_PRIVILEGED)
 
 #define CTM_HOMEFS_LOCKED	(1u << 0)
 #define CTM_HOMEFS_READERS	(1u << 1)

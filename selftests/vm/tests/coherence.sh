@@ -15,6 +15,24 @@ test_coherence_privileged() {
 		test_coherence privileged "$dir/secret" "$dir/set-id" "$dir/capable"
 }
 
+# A user's job has a member that is set-user-ID. Abroad, each member has its own rights at home.
+test_coherence_two_users() {
+	local dir=/local/coherence.$count
+
+	needs_disks && on n1 sh -c 'mkdir -m 777 "$0" && cd "$0" && echo secret >secret && chmod 600 secret &&
+		install -m 4755 /bin/bash set-id' "$dir" || return
+	view_job "$dir" sh -c './set-id -pc "$1"; cat secret; touch users' sh 'exec 3<secret; echo ready
+		until [ -e go ]; do sleep 0.1; done; cat secret - <&3; touch roots; echo acted
+		until [ -e end ]; do sleep 0.1; done; : 4<>/dev/udp/127.0.0.1/9; echo ended
+		until [ -e last ]; do sleep 0.1; done' &&
+		says "$OUT" ^ready && USER=root move n2 && on n1 touch "$dir/go" && says "$OUT" ^acted &&
+		[ "$(host)" = n2 ] && on n1 touch "$dir/end" && says "$OUT" ^ended && is_back_home &&
+		USER=root move n2 && on n1 touch "$dir/last" && view_ends || return
+	[ "$(grep -cx secret "$(here "$OUT")")" = 2 ] && grep 'secret: Permission denied' "$(here "$OUT")" &&
+		[ "$(on n1 stat -c %U "$dir/roots" "$dir/users" | xargs)" = "root $USER" ] ||
+		{ cat "$(here "$OUT")"; return 1; }
+}
+
 # The job maps a read-only file of another user, and its file server is stopped. The owner can
 # write at once.
 test_coherence_foreign() {
@@ -93,6 +111,7 @@ coherence_tests() {
 	add debug      "coherence: a move between shmget and shmat" test_coherence created
 	add slow       "coherence: System V objects of a lost host" test_coherence_host_lost
 	add debug      "coherence: privileged programs" test_coherence_privileged
+	add debug      "coherence: members of two users" test_coherence_two_users
 	add debug      "coherence: names after a rename" test_coherence renamed
 	add debug      "coherence: the parent after a rename" test_coherence parent
 	add slow       "coherence: a rename during a move" test_coherence swapped

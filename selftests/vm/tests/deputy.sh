@@ -25,11 +25,10 @@ with_setuid_copy() {
 
 test_dropped_root() { USER=root acts_remotely drop-root "/var/tmp/dropped.$count"; }
 
-stays_with_own_files() {
-	start borrower become "$1" || return
-	fails ctl n1 migrate "$GPID" n2 2>"$work/said" && grep -q 'set-user-ID' "$work/said" ||
-		{ cat "$work/said"; return 1; }
-	stop
+# The job's first program is set-user-ID. No process of the user serves its files.
+gets_files_from_root() {
+	start borrower become "$1" && USER=root move n2 &&
+		[ "$(on n1 sh -c 'ps -o ruid= -p "$(pgrep -nx continuum-files)"' | xargs)" = 0 ] && stop
 }
 
 test_late_write() {
@@ -111,7 +110,7 @@ deputy_tests() {
 	add debug            "security: a set-user-ID program gets no socket from the user's deputy" \
 		with_setuid_copy n2 acts_on_host run-setuid
 	add -                "security: a set-user-ID program gets no files from the user's server" \
-		with_setuid_copy n1 stays_with_own_files
+		with_setuid_copy n1 gets_files_from_root
 	add gate,debug       "security: a program that has dropped root cannot use its deputy's rights" \
 		test_dropped_root
 	add gate,debug       "security: writeback of a mapping keeps the bytes written at home" \

@@ -52,15 +52,12 @@ runs_below() {
 }
 
 # A user's job has a child that is set-user-ID. Only root moves it, and only where root may run.
-# The view is served with the user's rights, so the job needs the host's paths for that.
 test_privileged_member() {
 	local status=0 run=/usr/local/bin/member.$count
 
 	on n1 sh -c 'cp "$0" "$1" && chmod 4755 "$1"' "$bin/counter" "$run" || return
 	OUT=$SHARED/member.$count.out STOP=$SHARED/member.$count.stop
-	runs_below home "$run" && USER=root fails_as_explained "set-user-ID" && stop || return
-	OUT=$OUT.host STOP=$STOP.host
-	runs_below host "$run" && fails_as_explained "only root can move it" || return
+	runs_below "$1" "$run" && fails_as_explained "only root can move it" || return
 	USER=root
 	ctl n2 set allow_root off && fails_as_explained "allow_root" || status=1
 	ctl n2 set allow_root on && [ $status = 0 ] && move n2 || return
@@ -100,7 +97,8 @@ state_tests() {
 		test_exact_restored mapping,removed,closed,timer,netlink
 	add -                "state: the holder of a flock" travels exact locked
 	add debug            "state: other users, a terminal's owner" test_exact_as_root users,pty
-	add -                "state: a privileged member" test_privileged_member
+	add -                "state: a privileged member" test_privileged_member home
+	add -                "state: a privileged member with --fs host" test_privileged_member host
 	add slow             "state: thousands of descriptors" test_exact_as_root many=1100
 	add debug            "state: a pool of workers" test_pool
 	add -                "state: a pool of workers in a checkpoint" test_pool_image
