@@ -242,7 +242,7 @@ static int digest_data(struct file *f, void *page, u64 *digest)
 	loff_t at, pos;
 	ssize_t n;
 
-	for (at = 0; (at = vfs_llseek(f, at, SEEK_DATA)) >= 0; at += PAGE_SIZE) {
+	for (at = 0; (at = seek_file(f, at, SEEK_DATA)) >= 0; at += PAGE_SIZE) {
 		at = ALIGN_DOWN(at, PAGE_SIZE);
 		pos = at;
 		n = kernel_read(f, page, PAGE_SIZE, &pos);
