@@ -240,6 +240,22 @@ static const char *check_queue(struct sock *sk)
 	       "a unix socket with more datagrams in it than net.unix.max_dgram_qlen" : NULL;
 }
 
+/* The restore of a checkpoint replaces the socket's file, with the rights of its holder. */
+static bool may_bind_again(struct ctm_files *t, const struct ctm_open *o, struct sock *sk)
+{
+	const struct path *file = ctm_sock_file(o);
+	struct path dir;
+	bool ret;
+
+	if (!file || (sk->sk_type != SOCK_DGRAM && sk->sk_state == TCP_ESTABLISHED) ||
+	    ctm_fs_users(file->dentry->d_sb) || ctm_open_outside(t, o))
+		return true;
+	dir = (struct path){ .mnt = file->mnt, .dentry = dget_parent(file->dentry) };
+	ret = ctm_task_may((o->holder ?: t->tree->m)->leader, &dir, MAY_WRITE | MAY_EXEC);
+	dput(dir.dentry);
+	return ret;
+}
+
 bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	struct sock *sk = ctm_sock_of(o->file);
@@ -256,6 +272,9 @@ bool ctm_sock_classify(struct ctm_files *t, struct ctm_open *o)
 		ctm_saved_sock_classify(o);
 	else if (why)
 		strscpy(o->refused, why, sizeof(o->refused));
+	if (t->checkpoint && sk && sk->sk_family == AF_UNIX && !may_bind_again(t, o, sk))
+		strscpy(o->refused, "a unix socket in a directory that it may not write to",
+			sizeof(o->refused));
 	return true;
 }
 

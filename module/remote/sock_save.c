@@ -7,7 +7,9 @@
  */
 #include <linux/fdtable.h>
 #include <linux/filter.h>
+#include <linux/fs_struct.h>
 #include <linux/igmp.h>
+#include <linux/namei.h>
 #include <linux/netdevice.h>
 #include <linux/tracepoint.h>
 #include <linux/uaccess.h>
@@ -546,12 +548,32 @@ static int describe_inet(struct ctm_sock_state *s, struct socket *sock, void __u
 	return 0;
 }
 
+/* The mounts of a capsule are detached when it ends. d_path() then begins at the file system. */
+static bool has_whole_path(const struct path *path)
+{
+	struct path top = *path, root;
+	bool ret;
+
+	path_get(&top);
+	while (follow_up(&top))
+		;
+	get_fs_root(current->fs, &root);
+	ret = top.mnt->mnt_root == root.dentry;
+	while (follow_up(&root))
+		;
+	ret |= top.mnt->mnt_sb == root.mnt->mnt_sb;
+	path_put(&root);
+	path_put(&top);
+	return ret;
+}
+
 /* A name that is bound again must lead to the file from any directory, and after a rename. */
 static void resolve_name(struct ctm_sock_state *s, struct sock *sk)
 {
 	const struct path *path = &unix_sk(sk)->path;
 	char buf[UNIX_PATH_MAX + 1];
 	const char *now;
+	u32 len;
 
 	if (!s->name_len || !s->name.path[0])
 		return;
@@ -566,8 +588,14 @@ static void resolve_name(struct ctm_sock_state *s, struct sock *sk)
 		return;
 	}
 	s->mode = d_inode(path->dentry)->i_mode;
-	s->name_len = strlen(now);
-	memcpy(s->name.path, now, s->name_len);
+	len = strlen(now);
+	if (has_whole_path(path)) {
+		s->name_len = len;
+		memcpy(s->name.path, now, len);
+	} else if (s->name.path[0] != '/' || len > s->name_len ||
+		   memcmp(s->name.path + s->name_len - len, now, len)) {
+		refuse(s, "a unix socket whose relative or changed name dates from before a move");
+	}
 }
 
 static const char *check_unix_queue(struct sock *sk, bool passcred)
