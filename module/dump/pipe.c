@@ -16,6 +16,7 @@
 #include <linux/highmem.h>
 #include <linux/magic.h>
 #include <linux/pipe_fs_i.h>
+#include <linux/poll.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
@@ -73,6 +74,13 @@ static bool fifo_can_migrate(struct ctm_files *t, const struct ctm_open *o)
 		dir_exists_everywhere(o->file->f_path.dentry));
 }
 
+/* poll() reports a closed writer only to a reader that has seen one. */
+static bool awaits_writer(const struct ctm_open *o)
+{
+	return o->named && !READ_ONCE(file_inode(o->file)->i_pipe->writers) &&
+	       !(vfs_poll(o->file, NULL) & EPOLLHUP);
+}
+
 bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 {
 	struct inode *inode = file_inode(o->file);
@@ -97,7 +105,10 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 		o->named = false;
 		return false;
 	}
-	if (o->named && !writers) {	/* once restored, poll() would report a closed writer */
+	/* Once restored, poll() would report a closed writer, unless it is the only open file. */
+	if (o->named && !writers &&
+	    (!t->checkpoint ||
+	     (awaits_writer(o) && (readers > 1 || vfs_poll(o->file, NULL) & EPOLLIN)))) {
 		t->unsure = true;
 		strscpy(o->refused, "a named pipe that nobody has open for writing",
 			sizeof(o->refused));
@@ -136,6 +147,7 @@ int ctm_pipe_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 	r->peer = o->peer;
 	r->u[0] = o->again;
 	if (o->named) {
+		r->u[3] = awaits_writer(o);
 		r->mode = file_inode(o->file)->i_mode;
 		r->u[1] = from_kuid(&init_user_ns, file_inode(o->file)->i_uid);
 	}

@@ -275,6 +275,18 @@ void files_name_made(struct restore *r, const char *path)
 	SYS(close, arg.fd);
 }
 
+/* A temporary directory may be gone, or may have been on another node. */
+void files_parents_make(char *path)
+{
+	for (char *at = path + 1; path[0] && *at; at++) {
+		if (*at != '/')
+			continue;
+		*at = 0;
+		SYS(mkdir, path, 0700);
+		*at = '/';
+	}
+}
+
 /*
  * Open a named pipe for reading and writing.  Create it, or reuse a leftover one; the module has
  * checked that it is unused.  On a shared file system it is the original pipe.
@@ -340,6 +352,21 @@ static void pipe_again(struct restore *r, struct file_obj *f, const struct ctm_r
 	open_again(r, f, f->other, rec->oflags);
 }
 
+/* Restore the reader of a named pipe that has not seen a writer, so it must not see ours. */
+static void fifo_await(struct restore *r, struct file_obj *f, struct ctm_rec_file *rec)
+{
+	int early;
+
+	files_parents_make(rec->path);
+	pipe_again(r, f, rec);
+	early = f->fd;
+	SYS(close, f->other);
+	f->other = -1;
+	f->other_free = f->again = 0;
+	open_again(r, f, early, O_RDONLY | O_NONBLOCK);
+	SYS(close, early);
+}
+
 static void pipe_take(struct restore *r, struct file_obj *f, const struct ctm_rec_file *rec)
 {
 	struct file_obj *same = obj_peer(r, rec->peer, rec->kind, rec->kind);
@@ -348,7 +375,9 @@ static void pipe_take(struct restore *r, struct file_obj *f, const struct ctm_re
 	int fds[2];
 
 	f->packets = !!rec->u[2];
-	if (rec->u[0]) {
+	if (rec->u[0] && rec->u[3] && rec->path_len && rec->peer == rec->id) {
+		fifo_await(r, f, (struct ctm_rec_file *)rec);
+	} else if (rec->u[0]) {
 		pipe_again(r, f, rec);
 	} else if (same || (first && !first->other_free)) {
 		restore_fail(r, EBADMSG, "file %u: third end of a pipe", rec->id);

@@ -291,6 +291,7 @@ int files_map(struct restore *r, __u32 id);	/* descriptor of a mappable FILE */
 /* Have home report the writers of that FILE, if it is in the view.  Return false if it cannot. */
 bool files_guard(struct restore *r, __u32 id, bool shared);
 void files_name_made(struct restore *r, const char *path); /* remove @path if the restore fails */
+void files_parents_make(char *path);		/* create its missing directories */
 void files_pidfds(struct restore *r);		/* call when all members exist */
 void files_proc(struct restore *r);		/* call when all threads of all members exist */
 void files_own(struct restore *r);		/* apply F_SETOWN and O_ASYNC */

@@ -74,18 +74,6 @@ static void name_settle(struct restore *r, const struct unix_name *name, __u32 m
 		must(r, SYS(unlink, name->addr.path), name);
 }
 
-/* A temporary directory may be gone, or may have been on another node. */
-static void parents_make(struct unix_name *name)
-{
-	for (char *at = name->addr.path + 1; name->addr.path[0] && *at; at++) {
-		if (*at != '/')
-			continue;
-		*at = 0;
-		SYS(mkdir, name->addr.path, 0700);
-		*at = '/';
-	}
-}
-
 int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
 {
 	int fd = socket_new(r, rec->u[0]);
@@ -95,7 +83,7 @@ int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
 		return fd;
 	name_from(r, rec, &name);
 	if (rec->u[4] & CTM_SOCKET_SAVED)
-		parents_make(&name);
+		files_parents_make(name.addr.path);
 	name_take(r, fd, &name, rec->mode);
 	if (rec->size)
 		must(r, SYS(listen, fd, rec->size - 1), &name);
