@@ -231,9 +231,25 @@ static int fill_checkpoint(struct ctm_dump *c, const struct ctm_open *o, struct 
 	return 0;
 }
 
+#define TEMPORARY_MAX	(16u << 20)	/* of all such files together */
+
+/* Another node lacks this file, and so does this one after a reboot. *@room is reduced by it. */
+static bool keeps_temporary(struct ctm_dump *c, const struct ctm_open *o,
+			    const struct ctm_rec_file *r, const char *name, u64 *room)
+{
+	if (c->increment)		/* the restart is at home, and the pause has to be short */
+		return false;
+	if (o->kind != CTM_FILE_PATH || r->u[4] != CTM_SAVED_WRITTEN || r->size > *room ||
+	    !(str_has_prefix(name, "/tmp/") || str_has_prefix(name, "/var/tmp/") ||
+	      str_has_prefix(name, "/dev/shm/")) || !keeps_contents(c, o->file))
+		return false;
+	*room -= r->size;
+	return true;
+}
+
 /* ---- the records ---- */
 
-static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
+static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *room)
 {
 	struct ctm_rec_file *r = c->buf + sizeof(struct ctm_rec);
 	const char *name = NULL;
@@ -292,6 +308,8 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch)
 		   (o->kind == CTM_FILE_MAPPED && r->u[4] == CTM_SAVED_CONTENTS);
 	if (contents && o->kind != CTM_FILE_MAPPED)
 		r->handle = ctm_stage_object(c, o->file, &staged);
+	if (keeps_temporary(c, o, r, name, room))
+		r->u[3] = contents = true;
 	err = ctm_put_buf(c, CTM_REC_FILE, sizeof(*r) + r->path_len);
 	if (!err && contents)
 		err = ctm_shmem_data(c, o, staged);
@@ -336,6 +354,7 @@ static void flush_remote_socks(struct ctm_dump *c, struct ctm_files *t)
 static int put_files(struct ctm_dump *c, struct ctm_files *t)
 {
 	char *scratch = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
+	u64 room = min_t(u64, c->keep_max, TEMPORARY_MAX);
 	unsigned int i;
 	int err = scratch ? 0 : -ENOMEM;
 
@@ -344,7 +363,7 @@ static int put_files(struct ctm_dump *c, struct ctm_files *t)
 		err = ctm_fail(c, -EBUSY,
 			       "its home does not have all of its output yet; try again when home is back");
 	for (i = 0; !err && i < t->n; i++)
-		err = ctm_use_creds_for(c, &t->o[i]) ?: put_file(c, &t->o[i], scratch);
+		err = ctm_use_creds_for(c, &t->o[i]) ?: put_file(c, &t->o[i], scratch, &room);
 	kvfree(scratch);
 	if (!err && t->at_home && !t->checkpoint && !t->fork)
 		err = ctm_rfiles_keep_mounts(c->p, c->leader);

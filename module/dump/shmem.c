@@ -223,7 +223,8 @@ int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from)
 		return 0;
 	count_opens(&ctm_state(c)->files, o->file, &f);
 	/* Reopen the file if it is write-only (see ctm_may_read()) or needs aligned buffers. */
-	if (!f || o->kind == CTM_FILE_MAPPED || (o->removed && f->f_flags & O_DIRECT)) {
+	if (!f || o->kind == CTM_FILE_MAPPED || o->kind == CTM_FILE_PATH ||
+	    (o->removed && f->f_flags & O_DIRECT)) {
 		own = dentry_open(file_user_path(o->file), O_RDONLY | O_LARGEFILE, current_cred());
 		if (IS_ERR(own))
 			return ctm_fail(c, PTR_ERR(own), "fd %d (%pD): cannot be read", o->fd,

@@ -82,6 +82,29 @@ test_sockets_relative() {
 s.socket(s.AF_UNIX).connect('/tmp/relative.$count')" && put_down
 }
 
+test_sockets_directory() {
+	start_python "os.mkdir(d := '/tmp/closed.$count'); a = s.socket(s.AF_UNIX); a.bind(d + '/name')
+os.chmod(d, 0o500)" && no_checkpoint 'fd 3: a unix socket in a directory' && put_down
+}
+
+# As mpirun does, the job waits for the first writer of a named pipe in a temporary directory.
+test_restored_fifo() {
+	local fifo=/tmp/fifo.$count/name
+
+	start_python "import select, signal
+os.mkdir('${fifo%/*}'); os.mkfifo('$fifo'); a = os.open('$fifo', os.O_NONBLOCK)
+signal.signal(signal.SIGUSR1, lambda *_: os._exit(7 + len(select.select([a], [], [], 0)[0])))" &&
+		keep && put_down && bring_back n2 && on n2 test -p "$fifo" &&
+		as n1 "$ctl" kill -s USR1 "$GPID" && ends_with_7
+}
+
+test_restored_temporary() {
+	DIR=/tmp/temporary.$count STEP=$SHARED/step.$count
+	GPID=$(as n1 "$ctl" run -d -- sh -c "mkdir $DIR; exec >$DIR/out; $steps" "$STEP") &&
+		has_lines "$DIR/out" 1 && keep && put_down && allow_step 2 && allow_step 3 &&
+		bring_back n2 && ends_with_7 && [ "$(on n2 cat "$DIR/out" | xargs)" = '1 2 3' ]
+}
+
 saved_sockets_tests() {
 	add gate,debug "saved sockets: restored" with_sockets sockets_restored n1 restored
 	add debug "saved sockets: the job runs on" with_sockets sockets_run_on
@@ -95,4 +118,7 @@ saved_sockets_tests() {
 	add -     "saved sockets: the port is taken" test_sockets_port_taken
 	add slow  "saved sockets: the port is in TIME_WAIT" test_sockets_time_wait
 	add -     "saved sockets: a relative name" test_sockets_relative
+	add -     "saved sockets: a directory that is closed" test_sockets_directory
+	add -     "restored: a named pipe that has had no writer" test_restored_fifo
+	add -     "restored: a temporary file, on another node" test_restored_temporary
 }

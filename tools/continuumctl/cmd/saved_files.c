@@ -3,7 +3,8 @@
  * The files of a checkpoint's process at the restore; see saved_files.h.
  *
  * A mapped file that has been replaced or removed becomes a memfd with the saved contents. If it
- * was being written, others may look for it, so it is created again under its name instead.
+ * was being written, others may look for it, so it is created again under its name instead. So is
+ * a temporary file that was open for writing.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -113,7 +114,8 @@ static void say_changed(const struct saved_file *f)
 
 static bool has_contents(const struct saved_file *f)
 {
-	return f && f->rec->kind == CTM_FILE_MAPPED && f->rec->u[4] == CTM_SAVED_CONTENTS;
+	return f && (f->rec->kind == CTM_FILE_MAPPED ? f->rec->u[4] == CTM_SAVED_CONTENTS :
+						       f->rec->u[3]);
 }
 
 /* The dump records the owner only of a file that had no writer. */
@@ -273,6 +275,8 @@ int saved_files_decide(struct saved_files *s)
 
 		if (!has_contents(f) || !f->differs || f->memfd)
 			continue;
+		if (f->rec->kind == CTM_FILE_PATH && !f->gone)
+			continue;	/* saved_files_cut() looks at it */
 		if (was_constant(f))
 			use_memfd(s, f);
 		else if (!f->gone)
