@@ -145,9 +145,15 @@ test_batch_crash() {
 		has_lines "$DIR/out" '1 2 3' && on n1 test ! -e "$DIR/state"
 }
 
+test_batch_unsaved() {
+	step_dirs && begin_batch && has_lines "$DIR/out" 1 && signal_batch KILL && batch_exits 137 &&
+		allow_step 2 && allow_step 3 && begin_batch && batch_exits 7 && says "$DIR/said" 'never saved'
+}
+
 batch_tests() {
 	add gate  "batch: stopped twice, and resumed" test_batch
 	add -     "batch: killed during a checkpoint" test_batch_crash
+	add -     "batch: killed before its first checkpoint" test_batch_unsaved
 	add -     "restored: appended output is cut back" test_output_cut '>>'
 	add -     "restored: written output is cut back" test_output_cut '>'
 	add -     "restored: output of a guest is cut back" test_output_cut '>>' n2

@@ -457,6 +457,9 @@ int command_batch(int argc, char **argv)
 	resumes = has_file(&b, CHECKPOINT);
 	if (!resumes && errno != ENOENT)
 		return state_error(&b, CHECKPOINT);
+	if (!resumes && has_file(&b, COMMAND))
+		fprintf(stderr,
+			"continuumctl: the last run was never saved: the job starts again, and repeats its output\n");
 	status = (resumes ? check_checkpoint(&b) : write_command(&b)) ?: start_job(&b, resumes);
 	if (status)
 		return status;

@@ -4,8 +4,9 @@
 # A Slurm job that outlasts its time limit: sbatch job.sbatch COMMAND...
 #
 # Two minutes before the limit, Slurm sends SIGUSR1. The job is saved and requeued, and its next run
-# goes on from there. After a preemption or the loss of the node, it goes on from the last periodic
-# checkpoint. All nodes have to see the working directory.
+# goes on from there. A preemption saves it too, if that takes less than Slurm's KillWait. Otherwise,
+# and after the loss of the node, it goes on from the last periodic checkpoint. All nodes have to see
+# the working directory.
 #
 #SBATCH --time=1:00:00
 #SBATCH --signal=B:USR1@120
