@@ -40,6 +40,9 @@ vm: tools workloads
 jdk:
 	$(top)/tools/setup upgrade
 
+slurm:
+	$(top)/tools/setup slurm
+
 kernel-fuzz:
 	$(Q)$(MAKE) -C fuzz/kernel
 
@@ -62,4 +65,4 @@ kernel-debug:
 	$(top)/tools/kernels/kernel image debug
 
 .PHONY: all run_tests clean $(programs) tools tools-unit vm module-debug kernel-debug \
-	kernel-fuzz kcov-debug jdk
+	kernel-fuzz kcov-debug jdk slurm
