@@ -481,7 +481,7 @@ enum ctm_file_kind {
  * size of the file, and u[2] its modification time in ns, or 0. The restorer ignores all that;
  * "continuumctl restore" acts on it.
  */
-#define CTM_SAVED_WRITTEN	1	/* a PATH open for writing; if u[3] is 1, FILEDATA follows */
+#define CTM_SAVED_WRITTEN	1	/* a PATH open for writing; with u[3], FILEDATA follows */
 #define CTM_SAVED_CONTENTS	2	/* a MAPPED file whose contents follow in FILEDATA */
 
 /* FILE: an open file description, shared by the FDs that refer to it. See enum ctm_file_kind. */
