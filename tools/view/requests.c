@@ -34,13 +34,14 @@
  * struct request - a request that home has not answered
  * @by_unique: in the table of pending requests
  * @frame: the request
+ * @creds: the FRAME_CREDS that the server must execute it with, or NULL
  * @since: when it was read
  * @answered: the kernel has had a reply already; this is a write that home must still get
  * @unpaid: the job had no room for it, so it must not make way for more
  */
 struct request {
 	struct map_entry by_unique;
-	struct frame *frame;
+	struct frame *frame, *creds;
 	uint64_t since;
 	bool answered, unpaid;
 };
@@ -118,6 +119,7 @@ static void remove_request(struct request *request)
 	early_bytes -= request->answered ? request->frame->head.size : 0;
 	map_remove(&pending, &request->by_unique);
 	frame_put(request->frame);
+	frame_put(request->creds);
 	free(request);
 }
 
@@ -404,6 +406,9 @@ static void take_request(struct fuse_in_header *in)
 	}
 	requests_note_running();
 	send_credentials(in);
+	request->creds = creds;
+	if (creds)
+		creds->users++;
 	request->frame->users++;
 	link_queue(&relay.link, request->frame);
 }
@@ -445,7 +450,7 @@ static void note_entry(const struct fuse_in_header *in, struct fuse_entry_out *e
 
 	if (directory && relay.mounting && pin_count < PINS_MAX)
 		pin_entry(in, entry);
-	else if (directory && !relay.has_run && !entry->entry_valid)
+	else if (directory && !relay.has_run && !relay.privileged && !entry->entry_valid)
 		entry->entry_valid_nsec = RESTORE_NS;
 	note_looked_up(in, entry);
 }
@@ -536,6 +541,12 @@ static struct request **list_pending(void)
 	return list;
 }
 
+static void repeat_credentials(const struct frame *which)
+{
+	if (which)
+		link_send(&relay.link, FRAME_CREDS, 0, which->data, which->head.size);
+}
+
 static void repeat_request(struct request *request)
 {
 	if (request->frame->sent && !relay.said_bye && !can_repeat(header_of(request))) {
@@ -545,6 +556,9 @@ static void repeat_request(struct request *request)
 		fail_request(request, EIO);
 		return;
 	}
+	/* The members of a privileged job differ, and one must not get the rights of another. */
+	if (relay.privileged)
+		repeat_credentials(request->creds);
 	request->frame->sent = false;
 	request->frame->users++;
 	link_queue(&relay.link, request->frame);
@@ -561,8 +575,7 @@ void requests_replay(void)
 	if (init)
 		link_send(&relay.link, FRAME_FUSE, 0, init->data, init->head.size);
 	records_replay();
-	if (creds)
-		link_send(&relay.link, FRAME_CREDS, 0, creds->data, creds->head.size);
+	repeat_credentials(creds);
 	/* Each server has its own range of ids, because the kernel may know some that have no
 	 * record. */
 	link_send(&relay.link, FRAME_BEGIN, ++servers << 40, NULL, 0)->head.flags =
@@ -571,6 +584,8 @@ void requests_replay(void)
 		link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
 	for (struct request **request = list; *request; request++)
 		repeat_request(*request);
+	if (relay.privileged)
+		repeat_credentials(creds);
 	free(list);
 	relay.said_bye = false;
 }

@@ -338,6 +338,36 @@ test_view_root() {
 		[ "$(grep -c allow_root <<<"$said")" = 2 ] || { echo "$said"; return 1; }
 }
 
+view_waiters() { (($(on n2 sh -c 'grep -ls request_wait_answer /proc/[0-9]*/wchan' | wc -l) >= $1)); }
+
+# The file server is replaced while a call of a member without privilege waits, and after it a call
+# of root. Each is repeated with its own credentials.
+test_view_replayed_credentials() {
+	local dir=/tmp/view.$count USER=root
+
+	view_job "$dir" python3 -c 'import os, signal
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1, signal.SIGUSR2])
+fd = os.open("secret", os.O_RDONLY | os.O_CREAT, 0o600)
+r, w = os.pipe()
+if not os.fork():
+    os.setuid(65534)
+    os.read(r, 1)
+    try:
+        os.fchmod(fd, 0o666)
+    finally:
+        os._exit(0)
+print("ready", flush=True)
+signal.sigwait([signal.SIGUSR1])
+os.write(w, b"x")
+signal.sigwait([signal.SIGUSR2])
+os.listdir(".")
+os.wait()' && says "$OUT" ^ready && move n2 && on n1 pkill -STOP -x continuum-files &&
+		ctl n1 kill -s USR1 "$GPID" && poll 30 view_waiters 1 &&
+		ctl n1 kill -s USR2 "$GPID" && poll 30 view_waiters 2 &&
+		on n1 pkill -KILL -x continuum-files && view_ends &&
+		[ "$(on n1 stat -c %a "$dir/secret")" = 600 ]
+}
+
 # view_waits DIRECTORY SCRIPT: start a job that runs SCRIPT once the file $OUT.go appears, and
 # migrate it to n2. view_goes: let it run.
 view_waits() {
@@ -479,6 +509,8 @@ view_tests() {
 	add -                "view: a full disk" test_view_full
 	add -                "view: local_paths" test_view_local_paths
 	add -                "view: root" test_view_root
+	add -                "view: a repeated call keeps its credentials" \
+		test_view_replayed_credentials
 	add -                "view: the working directory is renamed" test_view_renamed
 	add debug            "view: a lock on a directory" test_view_directory_lock
 	add debug            "view: appends from two nodes" test_view_appends
