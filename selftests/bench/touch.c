@@ -2,13 +2,13 @@
 /*
  * A process that holds memory and measures its own downtime.
  *
- *   touch MIB FILE [zero|warm]
+ *   touch MIB FILE [zero|warm|sweep]
  *
  * It fills MIB of memory with incompressible data ("zero": it touches every page but leaves it
- * zero). It then prints "ready", and keeps writing all over the memory ("warm": to 256 KiB of it)
- * and reading the clock. On SIGUSR1 it records the longest gap since the previous SIGUSR1. On
- * SIGTERM it does the same, verifies the memory, writes a line of JSON to FILE, and exits with 0,
- * or with 1 if the memory is corrupt.
+ * zero). It then prints "ready", and keeps reading the clock and writing words at random ("warm":
+ * within 256 KiB; "sweep": all words in order). On SIGUSR1 it records the longest gap since the
+ * previous SIGUSR1. On SIGTERM it does the same, verifies the memory, writes a line of JSON to
+ * FILE, and exits with 0, or with 1 if the memory is corrupt.
  *
  * It uses CLOCK_REALTIME, the only clock that keeps advancing across a migration by other tools.
  * The nodes' clocks are synchronized beforehand (stream.c).
@@ -26,6 +26,7 @@
 #define GAPS_MAX	100
 
 static volatile sig_atomic_t mark, end;
+static size_t sweep;		/* 1 + the words written in order, or 0 to write at random */
 
 static void on_signal(int sig)
 {
@@ -67,7 +68,8 @@ static uint64_t touch(uint64_t *memory, size_t pages, uint64_t *random, int zero
 
 	for (int n = 0; n < 100; n++) {
 		uint64_t r = xorshift(random);
-		size_t i = r % pages * WORDS_PER_PAGE + (r >> 40) % WORDS_PER_PAGE;
+		size_t i = sweep ? sweep++ % (pages * WORDS_PER_PAGE) :
+			   r % pages * WORDS_PER_PAGE + (r >> 40) % WORDS_PER_PAGE;
 		uint64_t value = zero ? 0 : r;
 
 		change += (value - memory[i]) * (i | 1);
@@ -99,7 +101,7 @@ int main(int argc, char **argv)
 	int gaps = 0;
 
 	if (!mib) {
-		fputs("usage: touch MIB FILE [zero|warm]\n", stderr);
+		fputs("usage: touch MIB FILE [zero|warm|sweep]\n", stderr);
 		return 2;
 	}
 	memory = mmap(NULL, mib << 20, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -112,6 +114,7 @@ int main(int argc, char **argv)
 	expected = sum(memory, words);
 	if (argc > 3 && !strcmp(argv[3], "warm"))
 		pages = WARM_PAGES;
+	sweep = argc > 3 && !strcmp(argv[3], "sweep");
 	puts("ready");
 	fflush(stdout);
 
