@@ -96,6 +96,7 @@ union arg {
 	struct ctm_info info;
 	struct ctm_migrate migrate;
 	struct ctm_place place;
+	struct ctm_where where;
 	struct ctm_wait wait;
 	struct ctm_dist_fork dist_fork;
 	struct ctm_result result;
@@ -556,6 +557,11 @@ static int call_restore(struct ctm_file *cf, void *arg)
 	return err;
 }
 
+static int call_where(struct ctm_file *cf, void *arg)
+{
+	return ctm_where(arg);
+}
+
 static int call_homefs(struct ctm_file *cf, void *arg)
 {
 	return ctm_homefs_call(arg);
@@ -577,6 +583,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_INFO,	ctm_info,	gpid,		call_info),
 	CALL(CTM_IOC_MIGRATE,	ctm_migrate,	node,		call_migrate),
 	CALL(CTM_IOC_PLACE,	ctm_place,	at_home,	call_place),
+	CALL(CTM_IOC_WHERE,	ctm_where,	forward,	call_where),
 	CALL(CTM_IOC_WAIT,	ctm_wait,	gpid,		call_wait),
 	CALL(CTM_IOC_DIST_FORK,	ctm_dist_fork,	made,		call_dist_fork),
 	CALL(CTM_IOC_RESULT,	ctm_result,	data,		call_result),

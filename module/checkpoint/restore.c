@@ -605,7 +605,8 @@ static void fill_restore_request(struct restore_ctx *r, const struct ctm_image_f
 	struct ctm_ho_offer *o = &r->offer;
 
 	o->abi = s->abi;
-	o->flags = cpu_to_le32(s->head.flags | s->needs);
+	o->flags = cpu_to_le32((s->head.flags & ~(CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED)) |
+			       s->needs);
 	o->uid = cpu_to_le32(s->uid);
 	o->gid = cpu_to_le32(s->gid);
 	o->threads = cpu_to_le32(s->head.threads);

@@ -603,6 +603,7 @@ struct ctm_ho_pids {
  * @confinement: the restrictions of the task that started it, little-endian like an image record
  * @pids: the process's range of pids
  * @names: the host name and domain name that the process has on the source
+ * @forward: its home, if that is not the issuer of its GPID; little-endian like @confinement
  * @idents: sequence of struct ctm_file_ident
  */
 struct ctm_ho_offer {
@@ -628,9 +629,10 @@ struct ctm_ho_offer {
 	struct ctm_confinement confinement;
 	struct ctm_ho_pids pids;
 	struct ctm_uts_names names;
+	struct ctm_forward forward;
 	__u8 idents[];
 };
-static_assert(sizeof(struct ctm_ho_offer) == 576, "wire");
+static_assert(sizeof(struct ctm_ho_offer) == 656, "wire");
 
 /**
  * struct ctm_ho_accept - ACCEPT payload

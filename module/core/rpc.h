@@ -40,6 +40,8 @@ enum ctm_rpc_type {
 	CTM_RPC_RECLAIM		= 43,	/* destination -> source: your copy is the valid one */
 	CTM_RPC_HANDED		= 44,	/* old host -> home: the process has a new host */
 	CTM_RPC_HAS		= 45,	/* home -> any: do you have the process or its exit? */
+	CTM_RPC_ADOPTED		= 46,	/* new home -> any: an array of struct ctm_forward */
+	CTM_RPC_ADOPTIONS	= 47,	/* asks for that array, from a __u32 index on */
 	CTM_RPC_PROTECT		= 49,	/* host -> home: lifecycle/protect.c */
 	CTM_RPC_BLOCK_HAVE	= 50,	/* block store: see core/bwire.h */
 	CTM_RPC_BLOCK_CHANGE	= 51,

@@ -264,6 +264,7 @@ struct ctm_rw_state {
 #define CTM_RW_HAS_LOCKS	(1u << 4)
 #define CTM_RW_REWRITTEN	(1u << 5)	/* changed before its end since the last fsync */
 #define CTM_RW_CLEAN		(1u << 6)	/* final: no unanswered operation has run */
+#define CTM_RW_ADOPTED		(1u << 7)	/* REOPEN at a new home: give the log this size */
 
 /**
  * struct ctm_rw_result - RESULT payload

@@ -41,6 +41,17 @@ bool ctm_fs_shared(const struct super_block *sb)
 	return false;
 }
 
+bool ctm_fs_holds_files(const struct super_block *sb)
+{
+	switch (sb->s_magic) {
+	case DEBUGFS_MAGIC: case TRACEFS_MAGIC: case SECURITYFS_MAGIC: case HUGETLBFS_MAGIC:
+	case BPF_FS_MAGIC: case DEVPTS_SUPER_MAGIC: case EFIVARFS_MAGIC: case PSTOREFS_MAGIC:
+		return false;
+	}
+	return !(sb->s_iflags & SB_I_NOEXEC) && !(sb->s_flags & (SB_KERNMOUNT | SB_NOUSER)) &&
+	       strcmp(sb->s_type->name, "devtmpfs");
+}
+
 bool ctm_fs_local(const struct super_block *sb)
 {
 	return !ctm_fs_shared(sb) &&

@@ -11,6 +11,8 @@ struct path;
 struct super_block;
 
 bool ctm_fs_shared(const struct super_block *sb);
+/* Does the file system hold files, and not the state of this node's kernel? */
+bool ctm_fs_holds_files(const struct super_block *sb);
 bool ctm_fs_local(const struct super_block *sb);	/* certainly local, served by the kernel */
 /**
  * ctm_fs_users() - check whether a user may control a file system

@@ -22,24 +22,12 @@ bool ctm_in_view(const struct file *f)
 	return ctm_fs_view(file_inode(f)->i_sb);
 }
 
-/* Does the file system hold files, and not the state of this node's kernel? */
-static bool holds_files(const struct super_block *sb)
-{
-	switch (sb->s_magic) {
-	case DEBUGFS_MAGIC: case TRACEFS_MAGIC: case SECURITYFS_MAGIC: case HUGETLBFS_MAGIC:
-	case BPF_FS_MAGIC: case DEVPTS_SUPER_MAGIC: case EFIVARFS_MAGIC: case PSTOREFS_MAGIC:
-		return false;
-	}
-	return !(sb->s_iflags & SB_I_NOEXEC) && !(sb->s_flags & (SB_KERNMOUNT | SB_NOUSER)) &&
-	       strcmp(sb->s_type->name, "devtmpfs");
-}
-
 u64 ctm_view_ino(const struct path *dir, bool at_home)
 {
 	const struct super_block *sb = dir->dentry->d_sb;
 	struct kstat st;
 
-	if (!(at_home ? holds_files(sb) : ctm_fs_shared(sb)) ||
+	if (!(at_home ? ctm_fs_holds_files(sb) : ctm_fs_shared(sb)) ||
 	    vfs_getattr(dir, &st, STATX_INO, AT_STATX_DONT_SYNC))
 		return 0;
 	return st.ino;
@@ -73,7 +61,7 @@ bool ctm_view_serves(struct ctm_files *t, const struct file *f)
 		return false;
 	if (!t->at_home)
 		return ctm_in_view(f);
-	if (!holds_files(inode->i_sb) || ctm_is_shmem(f))
+	if (!ctm_fs_holds_files(inode->i_sb) || ctm_is_shmem(f))
 		return false;
 	if (!ctm_fs_shared(inode->i_sb))
 		return true;

@@ -16,7 +16,7 @@
 #include "remote/file.h"
 #include "remote/tty.h"
 
-static struct workqueue_struct *works;
+struct workqueue_struct *ctm_process_wq;
 static atomic_t works_due;	/* includes the works of forgotten processes */
 
 void ctm_process_work_done(struct ctm_process *p)
@@ -29,7 +29,7 @@ void ctm_process_work_queue(struct ctm_process *p, struct delayed_work *work, un
 {
 	ctm_process_get(p);
 	atomic_inc(&works_due);
-	if (!queue_delayed_work(works, work, delay))
+	if (!queue_delayed_work(ctm_process_wq, work, delay))
 		ctm_process_work_done(p);
 }
 
@@ -66,6 +66,8 @@ const struct ctm_rpc_handler ctm_lifecycle_rpcs[] = {
 	{ CTM_RPC_HANDED,	sizeof(struct ctm_handed_call),		ctm_serve_handed },
 	{ CTM_RPC_RECLAIM,	sizeof(struct ctm_reclaim_call),	ctm_serve_reclaim },
 	{ CTM_RPC_HAS,		sizeof(__u64),				ctm_serve_has },
+	{ CTM_RPC_ADOPTED,	CTM_RPC_ANY_SIZE,			ctm_serve_adopted },
+	{ CTM_RPC_ADOPTIONS,	sizeof(__u32),				ctm_serve_adoptions },
 	{ CTM_RPC_VOID,		sizeof(struct ctm_void_call),		ctm_serve_void },
 	{ CTM_RPC_EXITED,	sizeof(struct ctm_exit_report),		ctm_serve_exited },
 	{ CTM_RPC_LIST,		sizeof(struct ctm_list_call),		ctm_serve_list },
@@ -80,16 +82,17 @@ int ctm_process_init(void)
 {
 	int err;
 
-	works = alloc_workqueue("ctm_process", WQ_UNBOUND, 0);
-	if (!works)
+	ctm_process_wq = alloc_workqueue("ctm_process", WQ_UNBOUND, 0);
+	if (!ctm_process_wq)
 		return -ENOMEM;
 	err = ctm_registry_init(&process_ops);
 	if (err) {
-		destroy_workqueue(works);
+		destroy_workqueue(ctm_process_wq);
 		return err;
 	}
 	ctm_exit_sweeper_start();
 	ctm_channel_serve(CTM_CHANNEL_DAEMON, ctm_serve_daemon_call);
+	ctm_node_on_peer_change(ctm_rehome_peer_changed);
 	ctm_node_on_peer_change(ctm_location_peer_changed);
 	return 0;
 }
@@ -118,7 +121,8 @@ void ctm_process_exit(void)
 	}
 	while (atomic_read(&works_due))	/* the node is down, so these works do not requeue */
 		msleep(20);
-	destroy_workqueue(works);
+	ctm_rehome_exit();
+	destroy_workqueue(ctm_process_wq);
 	ctm_registry_exit();
 	ctm_mock_exit();
 }

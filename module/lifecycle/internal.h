@@ -11,6 +11,8 @@
 /* p->host_boot of a loaded process that was at home. It differs from the present boot id. */
 #define CTM_EARLIER_BOOT	1
 
+extern struct workqueue_struct *ctm_process_wq;
+
 /* Woken when continuumd has something to do. */
 extern struct wait_queue_head ctm_recorder_wait;
 
@@ -117,7 +119,21 @@ void ctm_location_settle_work(struct work_struct *work);
  */
 void ctm_location_peer_changed(u32 id, enum ctm_peer_state state, u64 boot);
 
+/**
+ * ctm_rehome_call() - carry out CTM_HOME_EXAMINE, CTM_HOME_TURN or CTM_HOME_FORWARD
+ * @arg: the argument
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_rehome_call(struct ctm_home *arg);
+
+/* Tell a peer that has come alive which processes this node has adopted. */
+void ctm_rehome_peer_changed(u32 id, enum ctm_peer_state state, u64 boot);
+void ctm_rehome_exit(void);
+
 /* The RPC handlers; see ctm_rpc_fn. */
+int ctm_serve_adopted(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_adoptions(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_consent(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_moved(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_handed(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);

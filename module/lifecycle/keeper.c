@@ -126,6 +126,7 @@ struct ctm_keeper *ctm_adopt(struct ctm_adopt *arg, const struct ctm_pid_range *
 	if (!k)
 		goto err_process;
 	ctm_process_host(p, leader, &capsule, k);
+	WRITE_ONCE(p->synced, true);	/* until migrate/home_disk.c sees a change */
 	ctm_pids_confine(p, arg->pid + 1);
 	ctm_expiry_adopted(p, arg->ttl, arg->lease_ms);
 	ctm_record_changed(p);

@@ -13,6 +13,7 @@
 #include "lifecycle/location.h"
 #include "lifecycle/protect.h"
 #include "lifecycle/record.h"
+#include "lifecycle/rehome.h"
 #include "net/peers.h"
 #include "process/deadline.h"
 #include "process/format.h"
@@ -292,20 +293,29 @@ int ctm_serve_has(u32 from, const void *req, size_t len, void *resp, size_t *res
 {
 	struct ctm_process *p = ctm_process_find(*(const __u64 *)req);
 	bool has = p && !ctm_process_is_home(p);
+	struct ctm_forward *f = resp;
 
-	*resp_len = 0;
 	ctm_process_put(p);
-	return has ? 0 : -ESRCH;
+	/* A former home must not conclude that the process is lost. It gets the record instead. */
+	ctm_forward_get(*(const __u64 *)req, f);
+	*resp_len = f->tenure && f->home != from ? sizeof(*f) : 0;
+	return has || *resp_len ? 0 : -ESRCH;
 }
 
 /* Is it certain that @node has neither a copy of the process nor its exit? */
 static bool node_lacks(u32 node, const struct ctm_process *p)
 {
 	__u64 gpid = p->gpid;
-	size_t none = 0;
+	struct ctm_forward f;
+	size_t len = sizeof(f);
+	int err;
 
-	return !node || is_fenced_for(p, node) ||
-	       ctm_rpc(node, CTM_RPC_HAS, &gpid, sizeof(gpid), NULL, &none, 2000) == -ESRCH;
+	if (!node || is_fenced_for(p, node))
+		return true;
+	err = ctm_rpc(node, CTM_RPC_HAS, &gpid, sizeof(gpid), &f, &len, 2000);
+	if (!err && len == sizeof(f))
+		ctm_home_learn(&f);
+	return err == -ESRCH;
 }
 
 static bool is_missing(struct ctm_process *p)
@@ -334,7 +344,7 @@ static int settle_lost(struct ctm_process *p)
 	spin_lock(&p->lock);
 	now = get_view(p);
 	spin_unlock(&p->lock);
-	if (!ctm_home_asked_all(&asked, &now))
+	if (!ctm_home_asked_all(&asked, &now) || !ctm_process_is_home(p))
 		return -EAGAIN;
 	if (is_missing(p) || may_be_void(p))	/* unless it has reported in meanwhile */
 		ctm_protect_lost(p);

@@ -180,7 +180,7 @@ static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
 		return -ESTALE;
 	if (arg->op == CTM_PROTECT_GET)
 		c.protection = p->protection;
-	err = ctm_rpc(CTM_GPID_NODE(p->gpid), CTM_RPC_PROTECT, &c, sizeof(c), &reply, &len, ASK_MS);
+	err = ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_PROTECT, &c, sizeof(c), &reply, &len, ASK_MS);
 	if (!home && (err == -ESTALE || err == -ESRCH || err == -EAGAIN))
 		ctm_process_settle(p, 0);
 	else if (!home && (c.op == CTM_PROTECT_PROBLEM || (c.op == CTM_PROTECT_SAVED && !err)))

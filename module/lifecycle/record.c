@@ -98,17 +98,17 @@ int ctm_record_sync(struct ctm_process *p)
 
 struct mark {
 	struct work_struct work;
-	u32 seq;
+	u64 number;
 	int err;
 };
 
 static void write_mark(struct work_struct *work)
 {
 	struct mark *m = container_of(work, struct mark, work);
-	char path[sizeof(CTM_UNSURE_FILE) + 10];
+	char path[sizeof(CTM_UNSURE_FILE) + 20];
 	struct file *f;
 
-	snprintf(path, sizeof(path), CTM_UNSURE_FILE "%u", m->seq);
+	snprintf(path, sizeof(path), CTM_UNSURE_FILE "%llu", m->number);
 	f = filp_open(path, O_WRONLY | O_CREAT, 0600);
 	m->err = PTR_ERR_OR_ZERO(f);
 	if (m->err)
@@ -119,7 +119,10 @@ static void write_mark(struct work_struct *work)
 
 int ctm_record_consent(struct ctm_process *p)
 {
-	struct mark m = { .seq = CTM_GPID_SEQ(p->gpid), .err = ctm_record_sync(p) };
+	struct mark m = {
+		.number = ctm_is_rehomed(p->gpid) ? p->gpid : CTM_GPID_SEQ(p->gpid),
+		.err = ctm_record_sync(p),
+	};
 
 	if (m.err != -ETIME)
 		return m.err;
@@ -202,7 +205,7 @@ static void fill_process(struct ctm_process *p, const struct ctm_entry *e)
 
 static struct ctm_process *recall(const struct ctm_entry *e)
 {
-	if (!(e->state & CTM_ENTRY_HELD))
+	if (!(e->state & CTM_ENTRY_HELD) && !ctm_is_rehomed(e->gpid))
 		ctm_sequence_skip(CTM_GPID_SEQ(e->gpid));
 	return ctm_process_recall(e, fill_process);
 }
@@ -265,6 +268,7 @@ struct ctm_process *ctm_record_reported(u64 gpid, const struct ctm_whose *w, u32
 
 static int load_entry(const struct ctm_home *arg)
 {
+	bool adopt = arg->op == CTM_HOME_ADOPT;
 	struct ctm_process *p;
 	struct ctm_entry e;
 
@@ -274,13 +278,42 @@ static int load_entry(const struct ctm_home *arg)
 	    e.parent == e.gpid ||
 	    (e.state & CTM_ENTRY_HELD && !e.end))
 		return -EINVAL;
-	if (ctm_node_is_up())
-		return -EBUSY;
-	p = recall(&e);
+	if (ctm_node_is_up() != adopt)
+		return adopt ? -ENETDOWN : -EBUSY;
+	p = adopt ? ctm_process_recall(&e, fill_process) : recall(&e);
 	if (IS_ERR(p))
 		return PTR_ERR(p);
+	if (adopt) {
+		ctm_record_changed(p);
+		ctm_process_settle(p, HZ);	/* its host may have rebooted by now */
+	}
 	ctm_process_put(p);
 	return 0;
+}
+
+static bool is_asked_for(struct ctm_process *p, void *data)
+{
+	const struct ctm_home *arg = data;
+
+	return arg->gpid ? p->gpid == arg->gpid :
+	       arg->serial ? ctm_home_of(p->gpid) == arg->serial : !ctm_process_is_home(p);
+}
+
+static int describe_entries(struct ctm_home *arg)
+{
+	struct ctm_entry __user *to = u64_to_user_ptr(arg->entries);
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(is_asked_for, arg, &v);
+	int err = v ? 0 : -ENOMEM;
+	struct ctm_entry e;
+
+	arg->count = min(arg->count, n);
+	for (i = 0; !err && i < arg->count; i++) {
+		ctm_record_describe(v[i], &e);
+		err = copy_to_user(to + i, &e, sizeof(e)) ? -EFAULT : 0;
+	}
+	ctm_process_collect_put(v, n);
+	return err;
 }
 
 static bool is_recorded(struct ctm_process *p, void *arg)
@@ -395,8 +428,12 @@ int ctm_record_call(struct ctm_home *arg, const void *file)
 {
 	if (arg->pad)
 		return -EINVAL;
-	if (arg->op == CTM_HOME_LOAD)
+	if (arg->op == CTM_HOME_LOAD || arg->op == CTM_HOME_ADOPT)
 		return load_entry(arg);
+	if (arg->op == CTM_HOME_DESCRIBE)
+		return describe_entries(arg);
+	if (arg->op == CTM_HOME_EXAMINE || arg->op == CTM_HOME_TURN || arg->op == CTM_HOME_FORWARD)
+		return ctm_rehome_call(arg);
 	if (arg->op == CTM_HOME_ATTACH)
 		return attach(file);
 	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP)

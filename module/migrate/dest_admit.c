@@ -8,6 +8,7 @@
 
 #include "base/trace.h"
 #include "dump/dump.h"
+#include "lifecycle/rehome.h"
 #include "migrate/dest_internal.h"
 #include "migrate/home_calls.h"
 #include "net/peers.h"
@@ -52,12 +53,8 @@ static int check_pids(const struct ctm_ho_pids *pids, char *why)
 	return -EXDEV;
 }
 
-int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
+static int check_fit(const struct ctm_ho_offer *o, u32 n, char *why)
 {
-	if (!ctm_node_accepting()) {
-		snprintf(why, CTM_REASON_MAX, "%s does not accept processes now", ctm_node_name());
-		return -EXDEV;
-	}
 	if ((!o->uid || le32_to_cpu(o->flags) & CTM_HO_OFFER_PRIVILEGED) &&
 	    !ctm_node_allow_root()) {
 		snprintf(why, CTM_REASON_MAX,
@@ -72,6 +69,35 @@ int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
 		return -EXDEV;
 	return check_pids(&o->pids, why) ?:
 	       ctm_dest_check_memory(le64_to_cpu(o->rss) * n, why);
+}
+
+int ctm_dest_validate(const struct ctm_ho_offer *o, u32 n, char *why)
+{
+	if (ctm_node_accepting())
+		return check_fit(o, n, why);
+	snprintf(why, CTM_REASON_MAX, "%s does not accept processes now", ctm_node_name());
+	return -EXDEV;
+}
+
+/* If both nodes are about to stop, the home is the better place: it can save the process. */
+static int check_offer(const struct ctm_ho_offer *o, u64 gpid, const struct ctm_peer_info *from,
+		       char *why)
+{
+	if (!from->accepting && ctm_home_of(gpid) == ctm_node_id() &&
+	    !(le32_to_cpu(o->flags) & CTM_HO_OFFER_CLUSTER))
+		return check_fit(o, 1, why);
+	return ctm_dest_validate(o, 1, why);
+}
+
+/* This node may not have heard of the new home yet. It may even be the former one. */
+static int agree_on_home(u64 gpid, const struct ctm_forward *f, char *why)
+{
+	int err = !f->tenure ? 0 : f->gpid == gpid ? ctm_home_learn(f) : -EBADMSG;
+
+	if (err || ctm_home_of(gpid) == (f->tenure ? f->home : CTM_GPID_NODE(gpid)))
+		return err;
+	snprintf(why, CTM_REASON_MAX, "%s knows of another home of the process", ctm_node_name());
+	return -EXDEV;
 }
 
 /* A process that returns home already has an entry. */
@@ -195,7 +221,8 @@ struct ctm_mig_dst *ctm_dest_admit(struct ctm_conn *c, const struct ctm_ho_frame
 	if (!err && (ev.id.src_boot != ctm_conn_peer_boot(c) || ev.id.dst_boot != ctm_node_boot()))
 		err = -ESTALE;
 	if (!err)
-		err = ctm_dest_validate(o, 1, why);
+		err = check_offer(o, ev.id.gpid, &from, why) ?:
+		      agree_on_home(ev.id.gpid, &o->forward, why);
 	if (err)
 		goto no;
 	do {				/* another OFFER of this process may also be waiting */

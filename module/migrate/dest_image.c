@@ -266,14 +266,20 @@ lost:
 /* HEAD must agree with OFFER and BEGIN, because the restorer relies on it. */
 static int handle_head(struct ctm_mig_dst *l)
 {
+	/* The module notes these while the process runs, so HEAD may be more recent. */
+	const u32 noted = CTM_ADOPT_USED_DISK | CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED;
 	const struct ctm_rec *rec = l->buf;
 
 	memcpy(&l->head, rec + 1, sizeof(l->head));
 	if (l->head.gpid == (l->order ? l->order->parent : l->m.id.gpid) &&
 	    l->head.uid == le32_to_cpu(l->offer.uid) &&
-	    l->head.flags == l->p->flags && l->head.leader == le32_to_cpu(l->begin.leader) &&
+	    !((l->head.flags ^ l->p->flags) & ~noted) &&
+	    l->head.leader == le32_to_cpu(l->begin.leader) &&
 	    l->head.hole == le64_to_cpu(l->begin.hole) &&
 	    l->head.hole_len == le64_to_cpu(l->begin.hole_len)) {
+		spin_lock(&l->p->lock);
+		l->p->flags |= l->head.flags & CTM_ADOPT_USED_DISK;
+		spin_unlock(&l->p->lock);
 		l->threads = l->head.threads;
 		l->building = l->head.leader;
 		return 0;

@@ -22,6 +22,7 @@
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "migrate/home_calls.h"
+#include "migrate/home_disk.h"
 #include "process/recall.h"
 #include "process/sysv.h"
 #include "remote/file.h"
@@ -349,6 +350,26 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 	return ns->ids[CTM_IPC_SEMAPHORES].in_use;
 }
 
+/* ---- home's disk: these calls are only noted ---- */
+
+static bool opens_file(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	ctm_home_disk_open(p, (struct file *)regs->di);
+	return false;
+}
+
+static bool changes_mount(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	ctm_home_disk_change(p, (struct vfsmount *)regs->di);
+	return false;
+}
+
+static bool changes_file(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	ctm_home_disk_change(p, ((struct file *)regs->di)->f_path.mnt);
+	return false;
+}
+
 /* ---- the probes ---- */
 
 #define WATCHES		"watches files for changes"
@@ -368,6 +389,9 @@ static bool leaves_objects(const struct home_call *c, struct ctm_process *p, str
 
 static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
+	FUNCTION("security_file_open", opens_file, NULL),
+	FUNCTION("mnt_want_write", changes_mount, NULL),
+	FUNCTION("mnt_want_write_file", changes_file, NULL),
 	CALL("flock",		locks_directory, "locks a directory"),
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
 	CALL("mmap",		maps_remote,	"maps a file that stays at home"),

@@ -19,6 +19,7 @@
 #include <linux/xattr.h>
 
 #include "compat/compat.h"
+#include "migrate/home_disk.h"
 #include "migrate/home_exec.h"
 #include "process/recall.h"
 
@@ -124,8 +125,7 @@ static int check_program(struct linux_binprm *bprm)
 
 	if (!p)
 		return ret;
-	if (ctm_process_is_home(p))
-		WRITE_ONCE(p->synced, false);		/* see ctm_spread_place() */
+	ctm_home_disk_exec(p);
 	if (READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS &&
 	    (gains_privileges(bprm) || is_unreadable(bprm))) {
 		if (ctm_process_is_home(p))

@@ -13,6 +13,7 @@
 #include "migrate/source_internal.h"
 #include "process/clock.h"
 #include "process/usage.h"
+#include "remote/deputy.h"
 
 #define CONNECT_MS	5000
 #define CONNECT_TRIES	2	/* all tries must fit in CTM_HO_T_OFFER */
@@ -85,6 +86,9 @@ void ctm_offer_fill(struct ctm_process *p, struct task_struct *leader, struct ct
 	o->confinement.loginuid = from_kuid(&init_user_ns, audit_get_loginuid(leader));
 	ctm_offer_pids(o, &p->pids);
 	fill_names(leader, &o->names);
+	ctm_forward_get(p->gpid, &o->forward);
+	if (ctm_deputy_is_foreground(p))
+		o->flags |= cpu_to_le32(CTM_ADOPT_FOREGROUND);
 }
 
 u64 ctm_source_size(struct ctm_process *p, struct task_struct *leader, u64 rss)

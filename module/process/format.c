@@ -13,10 +13,12 @@
 
 const char *ctm_gpid_text(u64 gpid, char buf[CTM_GPID_TEXT])
 {
-	char home[CTM_NAME_MAX];
+	struct ctm_forward f;
 
-	ctm_peer_name(CTM_GPID_NODE(gpid), home);
-	snprintf(buf, CTM_GPID_TEXT, "%s.%u", home, CTM_GPID_SEQ(gpid));
+	ctm_forward_get(gpid, &f);
+	if (!f.tenure)
+		ctm_peer_name(f.home, f.issuer);
+	snprintf(buf, CTM_GPID_TEXT, "%s.%u", f.issuer, CTM_GPID_SEQ(gpid));
 	return buf;
 }
 

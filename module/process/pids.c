@@ -50,7 +50,9 @@ u32 ctm_pid_max(void)
 
 static bool has_range(struct ctm_process *p, void *arg)
 {
-	return ctm_process_is_home(p) && !READ_ONCE(p->ended) && READ_ONCE(p->pids.count);
+	/* An adopted process keeps its range. It shares no files of this node with the others. */
+	return ctm_process_is_home(p) && !ctm_is_rehomed(p->gpid) && !READ_ONCE(p->ended) &&
+	       READ_ONCE(p->pids.count);
 }
 
 static int compare_ranges(const void *a, const void *b)

@@ -358,6 +358,38 @@ bool ctm_rfiles_delivered(struct ctm_process *p, unsigned int timeout_ms)
 	return ret;
 }
 
+bool ctm_rfiles_beyond_log(struct ctm_process *p, bool *has_log)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);	/* see ctm_rfiles_of() */
+	struct ctm_rhost *host = rf && !ctm_process_is_home(p) ? get_rhost(rf, false) : NULL;
+	struct ctm_rnode *n;
+	bool others = false;
+
+	*has_log = host && READ_ONCE(host->log.handle);
+	if (!host)
+		return false;
+	spin_lock(&host->lock);
+	list_for_each_entry(n, &host->nodes, link)
+		others |= n->handle != READ_ONCE(host->log.handle);
+	spin_unlock(&host->lock);
+	ctm_rhost_put(host);
+	return others;
+}
+
+void ctm_rfiles_reconnect(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);	/* see ctm_rfiles_of() */
+	struct ctm_rhost *host = rf ? get_rhost(rf, false) : NULL;
+
+	if (!host)
+		return;
+	mutex_lock(&host->send);
+	if (host->conn)
+		ctm_conn_abort(host->conn);
+	mutex_unlock(&host->send);
+	ctm_rhost_put(host);
+}
+
 void ctm_rfiles_leave(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);
@@ -389,7 +421,15 @@ void ctm_rfiles_ended(struct ctm_process *p)
 	spin_lock(&p->lock);
 	ended = p->ended;
 	spin_unlock(&p->lock);
-	if (!ended || !ctm_process_is_home(p))
+	if (ended && ctm_process_is_home(p))
+		ctm_rfiles_close(p);
+}
+
+void ctm_rfiles_close(struct ctm_process *p)
+{
+	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);	/* see ctm_rfiles_of() */
+
+	if (!rf)
 		return;
 	spin_lock(&rf->lock);
 	rf->closed = true;

@@ -274,4 +274,25 @@ static inline bool ctm_cred_one_identity(const struct cred *c)
 	       gid_eq(c->gid, c->egid) && gid_eq(c->gid, c->sgid) && gid_eq(c->gid, c->fsgid);
 }
 
+/**
+ * ctm_rfiles_close() - close all that home holds open for a process, for good
+ * @p: a process that has ended, or whose home this node no longer is
+ */
+void ctm_rfiles_close(struct ctm_process *p);
+
+/**
+ * ctm_rfiles_beyond_log() - check, on a remote host, what a process has open at home
+ * @p: the process
+ * @has_log: set to true if it has or had its log open
+ *
+ * Return: true if it has any other remote file.
+ */
+bool ctm_rfiles_beyond_log(struct ctm_process *p, bool *has_log);
+
+/**
+ * ctm_rfiles_reconnect() - leave the present connection, because the process has another home
+ * @p: the process
+ */
+void ctm_rfiles_reconnect(struct ctm_process *p);
+
 #endif /* CTM_RFILE_H */

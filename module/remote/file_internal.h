@@ -909,6 +909,8 @@ void ctm_rlog_found(struct ctm_rhost *host, u64 handle, u64 size);
 void ctm_rlog_sync(struct ctm_rhost *host);
 /* Returns true if writes have returned whose data home does not have yet. */
 bool ctm_rlog_owes(struct ctm_rhost *host);
+/* Returns the position in the log from which this host can write it again. */
+u64 ctm_rlog_held_from(struct ctm_rhost *host);
 /* Sends the next WRITE, unless one is in flight. */
 void ctm_rlog_send(struct ctm_rhost *host);
 void ctm_rlog_done(struct ctm_rhost *host, const struct ctm_rop *op);

@@ -745,6 +745,8 @@ static int on_welcome(struct ctm_rhost *host, struct ctm_conn *conn)
 
 	if (err)
 		return err;
+	if (ctm_conn_peer(conn) != ctm_home_of(host->gpid))
+		return -EAGAIN;
 	if (!error && !ctm_rw_choose(w.version, w.version))
 		error = EPROTO;
 	/* A restore does not outlast a reboot of home. */

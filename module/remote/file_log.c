@@ -127,6 +127,18 @@ void ctm_rlog_done(struct ctm_rhost *host, const struct ctm_rop *op)
 	ctm_rlog_send(host);
 }
 
+u64 ctm_rlog_held_from(struct ctm_rhost *host)
+{
+	struct ctm_rlog *log = &host->log;
+	u64 from;
+
+	mutex_lock(&log->lock);
+	/* append() keeps this much, however much is written before the answer. */
+	from = log->end - min3(log->end, log->acked - log->held, (u64)HELD_MIN);
+	mutex_unlock(&log->lock);
+	return from;
+}
+
 static bool is_taken_back(const struct ctm_rop *op, void *arg)
 {
 	return op->log && op->id == *(u64 *)arg;

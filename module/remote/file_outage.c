@@ -22,6 +22,7 @@
  * @link: entry in host->kept
  * @table: ID of the table at home that has the file
  * @told_at: highest operation ID when the state arrived; it may include the effects of those
+ * @home: the node that has that table
  * @len: bytes of the description
  * @file: the description, with the latest state
  * @path: its path; follows @file without a gap
@@ -29,7 +30,7 @@
 struct ctm_rkept {
 	struct list_head link;
 	u64 table, told_at;
-	u32 len;
+	u32 home, len;
 	struct ctm_rw_file file;
 	char path[];
 };
@@ -226,6 +227,7 @@ int ctm_rkept_receive(struct ctm_rhost *host, struct ctm_conn *conn, u32 len)
 		return err;
 	}
 	k->len = len;
+	k->home = ctm_conn_peer(conn);
 	k->table = host->table;
 	spin_lock(&host->lock);
 	k->told_at = host->next_id;
@@ -318,9 +320,23 @@ static void resume_file(struct ctm_rhost *host, struct ctm_rkept *k, const struc
 
 static int reopen_file(struct ctm_rhost *host, struct ctm_conn *conn, struct ctm_rkept *k)
 {
-	struct ctm_rop *op = ctm_rop_new(CTM_RW_REOPEN, le64_to_cpu(k->file.handle), 0, k->len, 0);
+	bool adopted = k->home != ctm_conn_peer(conn);
+	struct ctm_rop *op;
 	int err;
 
+	/* A new home has the log, up to what this host can write again, and no other file. */
+	if (adopted && le64_to_cpu(k->file.handle) != host->log.handle) {
+		ctm_outage_report(host->gpid, k->path,
+				  "has stayed on its former home; calls on it fail with EIO");
+		drop_kept(host, k);
+		return 0;
+	}
+	if (adopted) {
+		k->file.state.size = cpu_to_le64(ctm_rlog_held_from(host));
+		k->file.state.flags = cpu_to_le32(CTM_RW_REGULAR | CTM_RW_WRITABLE | CTM_RW_LOG |
+						  CTM_RW_ADOPTED);
+	}
+	op = ctm_rop_new(CTM_RW_REOPEN, le64_to_cpu(k->file.handle), 0, k->len, 0);
 	if (!op)
 		return -ENOMEM;
 	memcpy(op->data, (u8 *)k + offsetof(struct ctm_rkept, file), k->len);
@@ -330,6 +346,7 @@ static int reopen_file(struct ctm_rhost *host, struct ctm_conn *conn, struct ctm
 		err = -ENOMEM;
 	if (!err && op->ret >= 0) {
 		resume_file(host, k, op);
+		k->home = ctm_conn_peer(conn);
 	} else if (!err) {
 		ctm_outage_unopened(host->gpid, k->path, op->ret);
 		drop_kept(host, k);

@@ -159,7 +159,7 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 }
 
 /* O_NONBLOCK, because the path may name a FIFO by now. Each operation sets that flag anew. */
-static struct file *open_same(const struct ctm_rw_file *was)
+static struct file *open_same(const struct ctm_rw_file *was, u64 gpid)
 {
 	struct file *f = filp_open((const char *)(was + 1),
 				   (le32_to_cpu(was->oflags) & REOPEN_FLAGS) | O_NONBLOCK |
@@ -170,8 +170,13 @@ static struct file *open_same(const struct ctm_rw_file *was)
 	if (IS_ERR(f))
 		return f;
 	err = S_ISREG(file_inode(f)->i_mode) ? identify(f, &now, AT_STATX_SYNC_AS_STAT) : -ESTALE;
-	if (!err && !ctm_reopen_is_same(was, &now))
+	/* continuumd has made the log of an adopted process anew. */
+	if (!err && !ctm_reopen_is_same(was, &now) &&
+	    !(ctm_is_rehomed(gpid) && ctm_rw_has(&was->state, CTM_RW_LOG)))
 		err = -ESTALE;
+	if (!err && ctm_rw_has(&was->state, CTM_RW_ADOPTED))
+		err = vfs_truncate(&f->f_path, le64_to_cpu(was->state.size) & LLONG_MAX) ?:
+		      vfs_fsync(f, 0);
 	if (err) {
 		fput(f);
 		return ERR_PTR(err);
@@ -210,7 +215,8 @@ static loff_t check_end(struct file *f, const struct ctm_rw_file *was, bool *dam
 	loff_t size = i_size_read(file_inode(f)), data;
 
 	*damaged = false;
-	if (ctm_rw_has(&was->state, CTM_RW_CLEAN) || !(f->f_mode & FMODE_WRITE))
+	if (ctm_rw_has(&was->state, CTM_RW_CLEAN) || ctm_rw_has(&was->state, CTM_RW_ADOPTED) ||
+	    !(f->f_mode & FMODE_WRITE))
 		return size;
 	data = size_of_data(f, (const char *)(was + 1));
 	/* The host writes the end of a log again. */
@@ -279,7 +285,7 @@ s64 ctm_hop_reopen(struct ctm_hop *op)
 		return op->hf->was_share == le64_to_cpu(was->share) ? op->hf->found : -ESTALE;
 	/* Another program may have taken the lock by now, and the process cannot know. */
 	f = ctm_rw_has(&was->state, CTM_RW_HAS_LOCKS) && !ctm_rw_has(&was->state, CTM_RW_LOG) ?
-	    ERR_PTR(-ENOLCK) : open_same(was);
+	    ERR_PTR(-ENOLCK) : open_same(was, op->rf->p->gpid);
 	err = PTR_ERR_OR_ZERO(f);
 	if (!err) {
 		err = install_file(op, was, f);

@@ -308,7 +308,8 @@ static void find_caller(struct stream *s)
 	struct ctm_process *p = ctm_process_find(le64_to_cpu(s->hello.gpid));
 	struct ctm_process *root = p ? ctm_process_find(p->family) : NULL;
 
-	s->cgroup = root ? READ_ONCE(root->confinement.cgroup) : 0;
+	s->cgroup = root && root->confinement.boot == ctm_node_boot() ?
+		    READ_ONCE(root->confinement.cgroup) : 0;
 	s->loginuid = root ? READ_ONCE(root->confinement.loginuid) : -1;
 	ctm_process_put(root);
 	ctm_process_put(p);
@@ -323,6 +324,7 @@ static void await_end(struct stream *s)
 	unsigned long seen = jiffies;
 
 	while (!READ_ONCE(s->closed) && !ctm_conn_aborted(s->conn) &&
+	       ctm_home_of(le64_to_cpu(s->hello.gpid)) == ctm_node_id() &&
 	       time_before(jiffies, seen + msecs_to_jiffies(LEFT_MS))) {
 		if (!check_peer(s))
 			seen = jiffies;
@@ -340,8 +342,8 @@ static int admit_stream(struct stream *s)
 	if (!ctm_rw_choose(s->hello.oldest, s->hello.version) ||
 	    le32_to_cpu(s->hello.flags) & ~HELLO_FLAGS)
 		return -EPROTO;
-	if (err)
-		return err;
+	if (err || ctm_home_of(le64_to_cpu(s->hello.gpid)) != ctm_node_id())
+		return err ?: -ESRCH;
 	if ((!uid || le32_to_cpu(s->hello.flags) & CTM_HOMEFS_PRIVILEGED) && !ctm_node_allow_root())
 		return -EACCES;
 	if (!ctm_conn_charge(s->conn, uid))

@@ -188,10 +188,12 @@ static int mark_unsynced(struct table *t, struct ctm_homefs *arg)
 		return -ESRCH;
 	spin_lock(&p->lock);
 	if (arg->flags & CTM_HOMEFS_TEST) {
-		arg->type = !READ_ONCE(p->synced);
+		arg->type = !READ_ONCE(p->synced) && !ctm_is_rehomed(p->gpid);
 	} else if (arg->type || p->unsynced_by == t->user) {
 		WRITE_ONCE(p->synced, !arg->type);
 		p->unsynced_by = t->user;
+		if (arg->type && !ctm_is_rehomed(p->gpid))
+			p->flags |= CTM_ADOPT_USED_DISK;
 	}
 	spin_unlock(&p->lock);
 	return 0;
@@ -239,7 +241,8 @@ static __poll_t table_poll(struct file *f, struct poll_table_struct *pt)
 	if (!t->p)
 		return 0;
 	poll_wait(f, &t->p->wait, pt);
-	return READ_ONCE(t->p->ended) || READ_ONCE(t->p->here) ? EPOLLIN : 0;
+	return READ_ONCE(t->p->ended) || READ_ONCE(t->p->here) || !ctm_process_is_home(t->p) ?
+	       EPOLLIN : 0;
 }
 
 static void free_table(struct table *t)

@@ -98,8 +98,9 @@ static bool on_remote_host(bool with_view)
 
 	rcu_read_lock();
 	p = ctm_process_under(current);
+	/* At a new home, the deputy would look up the name of a unix socket on the wrong disk. */
 	away = p && !ctm_process_is_home(p) &&
-	       (!with_view || READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS);
+	       (!with_view || (READ_ONCE(p->flags) & CTM_ADOPT_HOMEFS && !ctm_is_rehomed(p->gpid)));
 	rcu_read_unlock();
 	return away;
 }

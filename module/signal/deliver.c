@@ -579,6 +579,8 @@ static void forward_signal(const struct ctm_sig *s, u32 node, u32 epoch)
 /* The home node's answer for a GPID that is not in its registry. */
 static enum ctm_sig_outcome unknown_at_home(u64 gpid)
 {
+	if (ctm_is_rehomed(gpid))
+		return CTM_SIG_GONE;
 	switch (ctm_sequence_where(CTM_GPID_SEQ(gpid))) {
 	case CTM_SEQUENCE_FUTURE:
 		return CTM_SIG_NEVER;

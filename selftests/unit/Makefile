@@ -15,6 +15,7 @@ CPPFLAGS := -I$(top)/uapi -I$(top)/module -I$(core)
 tool-tests := words inc imagefile imageblocks chunked proxy
 tests := abi call image handoff frame replay wire rwire sock sim policy signal ttl member place pids precopy spread home
 tests += fence
+tests += forward
 all: $(addprefix $(out)/,$(tests) $(tool-tests))
 
 call-core := call.o
@@ -37,6 +38,7 @@ precopy-core := precopy.o image.o handoff.o
 spread-core := spread.o
 home-core :=
 fence-core := fence.o
+forward-core :=
 
 .SECONDEXPANSION:
 $(out)/%: %.c $$(addprefix $(out)/core/,$$(%-core)) $(wildcard *.h ../lib/*.h $(core)/*.h)

@@ -170,6 +170,35 @@ struct ctm_info {
 	char problem[CTM_PROBLEM_MAX];
 };
 
+/**
+ * struct ctm_forward - the home of a process, which need not be the node that issued its GPID
+ * @gpid: the process
+ * @home: id of its home node
+ * @tenure: grows with each change of home; 0 while the issuer is the home
+ * @issuer: the issuer's name, NUL-terminated, which is part of the printed GPID; "" at tenure 0
+ */
+struct ctm_forward {
+	__u64 gpid;
+	__u32 home;
+	__u32 tenure;
+	char issuer[CTM_NAME_MAX];
+};
+
+/**
+ * struct ctm_where - CTM_IOC_WHERE: find the home of a process
+ * @size: sizeof(struct ctm_where)
+ * @flags: must be 0
+ * @forward: in: the GPID, or only its sequence number and the issuer's name; out: the record
+ *
+ * Any user may call this. It does not use the network, and does not say whether the process exists.
+ * A search by name finds only processes that have lost their first home, and fails with ESRCH.
+ */
+struct ctm_where {
+	__u32 size;
+	__u32 flags;
+	struct ctm_forward forward;
+};
+
 #define CTM_MIGRATE_CLUSTER	(1u << 0)
 #define CTM_MIGRATE_RESUME	(1u << 1)
 #define CTM_MIGRATE_FORCE	(1u << 4)
@@ -312,8 +341,8 @@ struct ctm_place {
  *
  * With CTM_WAIT_CHILD the call works like waitpid(2) for children made by DIST_FORK. Each child is
  * reported exactly once, to one thread. ECHILD means that no such child is left. While the caller's
- * home node does not answer, the call waits. After home_timeout, or with CTM_WAIT_NOHANG, it fails
- * with EHOSTUNREACH, ETIMEDOUT or ECONNRESET. No child is lost then, and the call can be repeated.
+ * home node does not answer, the call waits, even with CTM_WAIT_NOHANG. After home_timeout it fails
+ * with EHOSTUNREACH. No child is lost then, and the call can be repeated.
  */
 struct ctm_wait {
 	__u32 size;
@@ -406,7 +435,7 @@ struct ctm_fork_child {
  * - ETIME: the caller's time to live is too low to have children.
  * - EOPNOTSUPP: the caller holds a resource that children on other nodes cannot inherit.
  * - ESRCH: the caller is not a Continuum process.
- * - EHOSTUNREACH: a node is unknown or does not answer, or the family's home node does not answer.
+ * - EHOSTUNREACH: a node is unknown or does not answer; the family's home, for home_timeout.
  * - EXDEV: the node refuses the child.
  */
 struct ctm_dist_fork {
@@ -1210,6 +1239,8 @@ struct ctm_pids {
  * - CTM_ADOPT_HOMEFS: on a remote host it sees the home node's files; see struct ctm_homefs.
  * - CTM_ADOPT_LOSS: its home may have lost its changes. If it exits, its status is that of SIGBUS.
  * - CTM_ADOPT_SAVED: it has a checkpoint, so its appends are recorded; see struct ctm_appends.
+ * - CTM_ADOPT_USED_DISK, CTM_ADOPT_FOREGROUND, CTM_ADOPT_FORKED: set by the module; see CTM_TIE_*.
+ * - CTM_ADOPT_REHOMED: only from CTM_IOC_LAND: its home is not the node that issued its GPID.
  *
  * The file becomes the keeper's file; see "Keeper and deputy files" below. Closing it ends the
  * process, with CTM_END_DESTROYED unless the keeper has already reported CTM_EV_EXITED.
@@ -1232,12 +1263,17 @@ struct ctm_adopt {
 #define CTM_ADOPT_LINGER	(1u << 2)
 #define CTM_ADOPT_HOMEFS	(1u << 4)
 #define CTM_ADOPT_SAVED		(1u << 7)
+#define CTM_ADOPT_USED_DISK	(1u << 8)
+#define CTM_ADOPT_FOREGROUND	(1u << 9)
+#define CTM_ADOPT_FORKED	(1u << 10)
 #define CTM_ADOPT_LOSS		(1u << 11)
 #define CTM_ADOPT_CPU		(3u << 12)
 #define CTM_ADOPT_CPU_OF(level)	((level) ? ((level) - 1u) << 12 : 0)
 #define CTM_ADOPT_CPU_LEVEL(flags) ((flags) & CTM_ADOPT_CPU ? ((flags) >> 12 & 3) + 1 : 0)
 #define CTM_ADOPT_PLAIN_XSAVE	(1u << 14)
+#define CTM_ADOPT_REHOMED	(1u << 15)
 #define CTM_ADOPT_FLAGS		(CTM_ADOPT_CPU | CTM_ADOPT_PLAIN_XSAVE | CTM_ADOPT_LOSS | \
+				 CTM_ADOPT_USED_DISK | CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED | \
 				 CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | \
 				 CTM_ADOPT_SAVED | CTM_ADOPT_HOMEFS)
 
@@ -1846,7 +1882,8 @@ struct ctm_entry {
 
 /*
  * If continuumd cannot save a consent in time, the module creates this file, with the process's
- * sequence number. continuumd then loads that entry with CTM_ENTRY_UNSURE.
+ * sequence number, or its whole GPID if another node issued that. continuumd then loads that entry
+ * with CTM_ENTRY_UNSURE.
  */
 #define CTM_UNSURE_FILE		"/var/lib/continuum/unrecorded-"
 
@@ -1930,6 +1967,15 @@ struct ctm_arbiter {
  * @CTM_HOME_PARK: kill the suspended process @gpid without an exit record. It stays listed until
  *                 CTM_IOC_RESTORE, with CAP_SYS_ADMIN, brings it back with its own restrictions.
  * @CTM_HOME_GIVE_UP: end the parked process @gpid with CTM_END_HOST_LOST
+ * @CTM_HOME_DESCRIBE: get the entry of @gpid. With @gpid 0, get up to @count entries whose home is
+ *                     the node @serial, or with @serial 0 is any other node.
+ * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to
+ *                    its log from this node
+ * @CTM_HOME_TURN: the same, and if @count is then 0, make the process turn to the home in the
+ *                 struct ctm_forward at @entries. On input, @count may have CTM_TIE_DISK, which is
+ *                 then ignored. The process must be a guest, or have its exit on this node.
+ * @CTM_HOME_ADOPT: like CTM_HOME_LOAD while the node is up. CTM_HOME_FORWARD must follow.
+ * @CTM_HOME_FORWARD: store the struct ctm_forward of @gpid at @entries, unless it is outdated
  */
 enum ctm_home_op {
 	CTM_HOME_LOAD		= 1,
@@ -1938,7 +1984,20 @@ enum ctm_home_op {
 	CTM_HOME_SAVED		= 4,
 	CTM_HOME_PARK		= 5,
 	CTM_HOME_GIVE_UP	= 6,
+	CTM_HOME_DESCRIBE	= 20,
+	CTM_HOME_EXAMINE	= 21,
+	CTM_HOME_TURN		= 22,
+	CTM_HOME_ADOPT		= 23,
+	CTM_HOME_FORWARD	= 24,
 };
+
+/* What keeps a process from getting another home. */
+#define CTM_TIE_TERMINAL	(1u << 0)
+#define CTM_TIE_CALLER		(1u << 1)	/* it ends with the command that started it */
+#define CTM_TIE_FAMILY		(1u << 2)	/* it has called DIST_FORK, or is a child */
+#define CTM_TIE_FILES		(1u << 3)	/* it has remote files besides its log */
+#define CTM_TIE_DISK		(1u << 4)	/* it has used files that only its home has */
+#define CTM_TIE_MOVING		(1u << 5)	/* it is migrating, or is not on this node */
 
 /**
  * struct ctm_home - CTM_IOC_HOME: keep the home node's record on disk (continuumd)
@@ -2323,6 +2382,7 @@ struct ctm_homefs {
 #define CTM_IOC_TREE		CTM_IOC(0x24)
 #define CTM_IOC_ORIGIN		CTM_IOC(0x25)
 #define CTM_IOC_PLACE		CTM_IOC(0x2c)
+#define CTM_IOC_WHERE		CTM_IOC(0x6e)
 
 #define CTM_IOC_ADOPT		CTM_IOC(0x40)
 #define CTM_IOC_LAND		CTM_IOC(0x41)

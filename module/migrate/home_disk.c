@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A process that has closed a file of its home's own disk may open it again, so it must keep that
+ * home. Reading the system's files does not count: every program does it, and a new home gets a
+ * copy of /etc. At home, the module does not know local_paths, and goes by the owner and the mode.
+ *
+ * A process that has changed nothing there can lose nothing when its home crashes (p->synced).
+ */
+#include <linux/fdtable.h>
+#include <linux/fs.h>
+#include <linux/mount.h>
+
+#include "dump/file_id.h"
+#include "migrate/home_calls.h"
+#include "migrate/home_disk.h"
+#include "process/format.h"
+#include "remote/homefs.h"
+
+static bool is_homes(struct ctm_process *p, const struct super_block *sb)
+{
+	if (!ctm_process_is_home(p))
+		return ctm_fs_view(sb);
+	return ctm_fs_holds_files(sb) && !ctm_fs_shared(sb);
+}
+
+static void note_use(struct ctm_process *p, bool changes)
+{
+	if (changes && ctm_process_is_home(p))
+		WRITE_ONCE(p->synced, false);
+	if (READ_ONCE(p->flags) & CTM_ADOPT_USED_DISK || ctm_is_rehomed(p->gpid))
+		return;
+	spin_lock(&p->lock);
+	p->flags |= CTM_ADOPT_USED_DISK;
+	spin_unlock(&p->lock);
+}
+
+/* Runs under RCU. The root itself counts, because a program may list its working directory. */
+static bool is_in_etc(const struct dentry *d)
+{
+	while (!IS_ROOT(d) && !IS_ROOT(READ_ONCE(d->d_parent)))
+		d = READ_ONCE(d->d_parent);
+	return IS_ROOT(d) || !strcmp(READ_ONCE(d->d_name.name), "etc");
+}
+
+static bool is_system_file(const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+
+	if (ctm_fs_view(inode->i_sb))
+		return is_in_etc(f->f_path.dentry);
+	return uid_eq(inode->i_uid, GLOBAL_ROOT_UID) && !(inode->i_mode & 0002);
+}
+
+void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
+{
+	const struct inode *inode = file_inode(f);
+
+	if ((S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)) && is_homes(p, inode->i_sb) &&
+	    (f->f_mode & FMODE_WRITE || !is_system_file(f)))
+		note_use(p, f->f_mode & FMODE_WRITE);
+}
+
+void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt)
+{
+	if (is_homes(p, mnt->mnt_sb))
+		note_use(p, true);
+}
+
+struct heritage {
+	struct ctm_process *p;
+	char log[CTM_GPID_TEXT];
+};
+
+/* The log has a temporary name until the first program has started. */
+static int writes_to_disk(const void *arg, struct file *f, unsigned int fd)
+{
+	const struct heritage *h = arg;
+	char name[CTM_GPID_TEXT + 1];
+
+	if (!(f->f_mode & FMODE_WRITE) || !S_ISREG(file_inode(f)->i_mode) ||
+	    !is_homes(h->p, file_inode(f)->i_sb))
+		return 0;
+	snprintf(name, sizeof(name), "%pD", f);
+	return !(f->f_flags & O_APPEND) || (strcmp(name, h->log) && !strstarts(name, ".start-"));
+}
+
+void ctm_home_disk_exec(struct ctm_process *p)
+{
+	struct heritage h = { .p = p };
+
+	if (!ctm_process_is_home(p) || !READ_ONCE(p->synced))
+		return;
+	ctm_gpid_text(p->gpid, h.log);
+	if (!ctm_home_calls_caught() || iterate_fd(current->files, 0, writes_to_disk, &h))
+		note_use(p, true);
+}

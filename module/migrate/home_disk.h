@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Notes whether a process has used or changed the files that only its home has.
+ */
+#ifndef CTM_MIGRATE_HOME_DISK_H
+#define CTM_MIGRATE_HOME_DISK_H
+
+#include "process/registry.h"
+
+struct vfsmount;
+
+/**
+ * ctm_home_disk_open() - note that the current task opens a file
+ * @p: its process
+ * @f: the file
+ *
+ * Context: a kprobe.
+ */
+void ctm_home_disk_open(struct ctm_process *p, const struct file *f);
+
+/**
+ * ctm_home_disk_change() - note that the current task is about to change a file system
+ * @p: its process
+ * @mnt: the mount
+ *
+ * Context: a kprobe.
+ */
+void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt);
+
+/**
+ * ctm_home_disk_exec() - note the files that a new program inherits, which others may have opened
+ * @p: the process of the current task
+ */
+void ctm_home_disk_exec(struct ctm_process *p);
+
+#endif /* CTM_MIGRATE_HOME_DISK_H */
