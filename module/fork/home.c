@@ -585,38 +585,34 @@ static int wait_for_child_exit(u64 parent, u64 child)
 		       c.slice_ms + CALL_MS);
 }
 
-/*
- * Pause before a request that home has not answered is repeated. Returns -EAGAIN to repeat it,
- * -ERESTARTSYS, -EHOSTUNREACH after home_timeout, or @err if that is an answer.
- */
-static int await_home(struct ctm_process *p, int err)
+bool ctm_fork_await_home(struct ctm_process *p, int *err)
 {
 	u64 now = ktime_get_seconds();
 
-	if (err != -EHOSTUNREACH && err != -ETIMEDOUT && err != -ECONNRESET &&
-	    err != -ECONNREFUSED && err != -ENETDOWN) {
+	if (*err != -EHOSTUNREACH && *err != -ETIMEDOUT && *err != -ECONNRESET &&
+	    *err != -ECONNREFUSED && *err != -ENETDOWN) {
 		WRITE_ONCE(p->unanswered_since, 0);
 		clear_bit(CTM_AWAITS_FAMILY, &p->awaits);
-		return err;
+		return false;
 	}
 	if (!READ_ONCE(p->unanswered_since))
 		WRITE_ONCE(p->unanswered_since, now);
-	if (now - READ_ONCE(p->unanswered_since) > ctm_home_timeout()) {
-		clear_bit(CTM_AWAITS_FAMILY, &p->awaits);
-		return -EHOSTUNREACH;
+	*err = -EHOSTUNREACH;
+	if (now - READ_ONCE(p->unanswered_since) <= ctm_home_timeout()) {
+		set_bit(CTM_AWAITS_FAMILY, &p->awaits);
+		if (!schedule_timeout_interruptible(msecs_to_jiffies(REMOTE_SLICE_MS)) &&
+		    !signal_pending(current))
+			return true;
+		*err = -ERESTARTSYS;
 	}
-	set_bit(CTM_AWAITS_FAMILY, &p->awaits);
-	if (!schedule_timeout_interruptible(msecs_to_jiffies(REMOTE_SLICE_MS)) &&
-	    !signal_pending(current))
-		return -EAGAIN;
 	clear_bit(CTM_AWAITS_FAMILY, &p->awaits);
-	return -ERESTARTSYS;
+	return false;
 }
 
 int ctm_wait_child(struct ctm_wait *arg)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
-	bool hang = !(arg->flags & CTM_WAIT_NOHANG);
+	bool again, hang = !(arg->flags & CTM_WAIT_NOHANG);
 	struct ctm_wait out;
 	int err;
 
@@ -626,11 +622,10 @@ int ctm_wait_child(struct ctm_wait *arg)
 		err = take_exit_record(p, arg->gpid, &out);
 		if (err == -EAGAIN && hang)
 			err = wait_for_child_exit(p->gpid, arg->gpid) ?: -EAGAIN;
-		if (hang)
-			err = await_home(p, err);
+		again = ctm_fork_await_home(p, &err);
 		if (err == -EINTR || (err && signal_pending(current)))
 			err = -ERESTARTSYS;
-	} while (err == -EAGAIN && hang);
+	} while (err != -ERESTARTSYS && (again || (err == -EAGAIN && hang)));
 	ctm_process_put(p);
 	if (err)
 		return err;

@@ -87,6 +87,7 @@ struct dist_fork {
 	u32 *by_seq;			/* the inverse of seq */
 	u32 reserved;
 	u64 first;
+	int reserve_err;		/* the result of RESERVE */
 	u64 home_boot;
 	struct fork_dest *place;
 	u32 nplaces;
@@ -337,6 +338,15 @@ static int reserve_gpids(struct dist_fork *f)
 	char home[CTM_NAME_MAX];
 	int err;
 
+	spin_lock(&f->p->lock);
+	f->p->flags |= CTM_ADOPT_FORKED;
+	spin_unlock(&f->p->lock);
+	if (ctm_is_rehomed(f->p->gpid)) {
+		strscpy(f->why, "a process that has lost its first home cannot found a family",
+			sizeof(f->why));
+		f->reserved = 0;
+		return -EOPNOTSUPP;
+	}
 	f->home_boot = ctm_fork_home_boot(f->p->gpid);
 	err = READ_ONCE(f->p->barred[0]) ? -EAGAIN :	/* see lifecycle/budget.c */
 	      ctm_fork_reserve(f->p, f->reserved, &got);
@@ -347,6 +357,7 @@ static int reserve_gpids(struct dist_fork *f)
 		assign_gpids(f);
 		return 0;
 	}
+	f->reserve_err = err;
 	ctm_peer_name(ctm_home_of(f->p->gpid), home);
 	if (err == -EAGAIN)
 		snprintf(f->why, sizeof(f->why),
@@ -974,7 +985,8 @@ static int wait_for_arrival(struct ctm_process *p, char *why)
 	return 0;
 }
 
-static int fork_process(struct ctm_process *p, struct ctm_dist_fork *arg, u64 index_at)
+static int fork_process(struct ctm_process *p, struct ctm_dist_fork *arg, u64 index_at,
+			int *reserve_err)
 {
 	struct dist_fork *f = fork_new(p, arg);
 	int err;
@@ -1001,6 +1013,7 @@ static int fork_process(struct ctm_process *p, struct ctm_dist_fork *arg, u64 in
 	if (err != -EINTR && copy_to_user(u64_to_user_ptr(arg->children), f->child,
 					  f->count * sizeof(*f->child)))
 		err = -EFAULT;
+	*reserve_err = f->reserve_err;
 	arg->made = f->made;
 	strscpy(arg->reason, f->made == f->count ? "" : f->why, sizeof(arg->reason));
 	if (!err && !f->made)
@@ -1011,10 +1024,31 @@ static int fork_process(struct ctm_process *p, struct ctm_dist_fork *arg, u64 in
 	return err;
 }
 
+static int try_fork(struct ctm_process *p, struct ctm_dist_fork *arg, u64 index_at, int *home_err)
+{
+	struct ctm_peer_info home;
+	int err;
+
+	*home_err = 0;
+	if (ctm_peer_by_id(ctm_home_of(p->gpid), &home) || home.state == CTM_PEER_DEAD ||
+	    home.state == CTM_PEER_LEFT) {
+		strscpy(arg->reason, "its home does not answer", sizeof(arg->reason));
+		arg->made = 0;
+		*home_err = -EHOSTUNREACH;
+		return *home_err;
+	}
+	/* Interruptible: the lock holder must freeze threads that wait here. */
+	if (mutex_lock_interruptible(&p->fork_lock))
+		return -ERESTARTSYS;
+	err = fork_process(p, arg, index_at, home_err);
+	mutex_unlock(&p->fork_lock);
+	return err;
+}
+
 int ctm_dist_fork(struct ctm_dist_fork *arg, u64 index_at)
 {
 	struct ctm_process *p;
-	int err;
+	int err, home_err;
 
 	if (!arg->count || arg->count > CTM_FORK_MAX || arg->nnodes > CTM_FORK_NODES_MAX) {
 		snprintf(arg->reason, sizeof(arg->reason),
@@ -1031,12 +1065,12 @@ int ctm_dist_fork(struct ctm_dist_fork *arg, u64 index_at)
 			sizeof(arg->reason));
 		return -ESRCH;
 	}
-	/* Interruptible: the lock holder must freeze threads that wait here. */
-	err = -ERESTARTSYS;
-	if (!mutex_lock_interruptible(&p->fork_lock)) {
-		err = fork_process(p, arg, index_at);
-		mutex_unlock(&p->fork_lock);
-	}
+	/* No child exists before RESERVE is answered, so the whole fork can be repeated. */
+	do
+		err = try_fork(p, arg, index_at, &home_err);
+	while (ctm_fork_await_home(p, &home_err));
+	if (home_err == -ERESTARTSYS)
+		err = home_err;
 	ctm_process_put(p);
 	return err;
 }

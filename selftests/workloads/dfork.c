@@ -11,7 +11,8 @@
  *   unheard   like each, but a WNOHANG wait at STOP fails; the parent then migrates to the first
  *             NODE, where every exit record must arrive exactly once
  *   outage    one child lives until STOP, and the parent waits for it in a single call
- *   spawn     the same with fork and exec of this program
+ *   late      fork only at STOP, and wait with WNOHANG meanwhile
+ *   spawn     like time, with fork and exec of this program
  *   threads   fork while other threads constantly change memory
  *   print     children print to the standard output that they inherited
  *   errors    calls that must fail completely or in part
@@ -274,6 +275,11 @@ static void move_to(const char *node)
 		fail("to %s: %s: %s", node, strerror(errno), m.reason);
 }
 
+static void interrupt(int sig)
+{
+	(void)sig;
+}
+
 /* ---- unheard ---- */
 
 static void unheard(uint32_t count)
@@ -292,7 +298,11 @@ static void unheard(uint32_t count)
 	printf("forked\n");
 	fflush(stdout);
 	work_idle();
+	/* Without a signal, the call would ask again. */
+	MUST(!sigaction(SIGALRM, &(struct sigaction){ .sa_handler = interrupt }, NULL));
+	ualarm(300000, 300000);
 	err = wait_child(0, CTM_WAIT_NOHANG, &w);
+	ualarm(0, 0);
 	if (!err || err == -ECHILD)
 		fail("the first wait: %s", strerror(-err));
 	move_to(nodes[0]);
@@ -320,6 +330,34 @@ static void outage(void)
 	printf("forked\n");
 	fflush(stdout);
 	VERIFY(!wait_child(0, 0, &w) && w.gpid == child[0].gpid && w.status == 5 << 8);
+}
+
+/* At STOP, one thread forks, and the other asks for a child without blocking. */
+static void *look_for_child(void *unused)
+{
+	struct ctm_wait w;
+
+	VERIFY(wait_child(1, CTM_WAIT_NOHANG, &w) == -ECHILD);
+	return unused;
+}
+
+static void late(void)
+{
+	struct ctm_wait w;
+	pthread_t thread;
+	int n;
+
+	printf("moved\n");
+	fflush(stdout);
+	work_idle();
+	MUST(!pthread_create(&thread, NULL, look_for_child, NULL));
+	n = dist_fork(1);
+	if (!n)
+		_exit(5);
+	if (n != 1)
+		fail("made %d: %s", n, call.reason);
+	MUST(!pthread_join(thread, NULL));
+	VERIFY(!wait_child(0, 0, &w) && w.status == 5 << 8);
 }
 
 /* ---- time ---- */
@@ -640,6 +678,8 @@ int main(int argc, char **argv)
 		unheard(count);
 	else if (!strcmp(mode, "outage"))
 		outage();
+	else if (!strcmp(mode, "late"))
+		late();
 	else if (!strcmp(mode, "spawn"))
 		spawned(argv[0], count);
 	else if (!strcmp(mode, "threads"))
