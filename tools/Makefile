@@ -28,11 +28,13 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 image := imagefile imageblocks imagezstd
 # linked into both continuumd and continuumctl
 common := config key deputy deputy_signals deputy_threads descriptors kept_file message reboot tty
+common += call estate io rehome temporary
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
 continuumd += database record park calls lsm trial
 continuumd += protect
 continuumd += arbiter
+continuumd += rehome adopt temporary
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
@@ -42,11 +44,12 @@ util := arguments cli output outcome canvas event daemon module signals targets 
 commands += logs migrate
 util += arbiter
 util += baseline baseline_peers call
+util += baseline baseline_peers call home_need
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # continuum-view: the relay and the file server of the view of home's files
 view := service util link mounts relay requests records tasks recall ahead sysv_send server nodes \
-	files ops file_ops locks kept sync sysv_take
+	files ops file_ops locks kept sync sysv_take estate
 
 # continuum-protect: makes the checkpoints of a protected job, and restarts it
 protect := main store store_directory store_blocks piece files save assemble restart
@@ -57,13 +60,14 @@ wordcount := wordcount words
 map := map filter
 
 lib-objects := $(lib:%=$(O)/obj/lib/%.o)
-common-objects := $(common:%=$(O)/obj/common/%.o)
+common-objects := $(common:%=$(O)/obj/common/%.o) $(O)/obj/view/mounts.o
 continuumd-objects := $(continuumd:%=$(O)/obj/continuumd/%.o) $(common-objects)
 continuumctl-objects := $(continuumctl:%=$(O)/obj/continuumctl/%.o) $(common-objects) \
 		       $(image:%=$(O)/obj/lib/%.o) $(O)/obj/core/image.o
 
 view-objects := $(view:%=$(O)/obj/view/%.o) $(O)/obj/continuumd/log.o $(O)/obj/continuumd/cgroup.o \
-		$(O)/obj/common/descriptors.o $(O)/obj/common/message.o $(O)/obj/common/kept_file.o
+		$(O)/obj/common/descriptors.o $(O)/obj/common/message.o $(O)/obj/common/kept_file.o \
+		$(O)/obj/common/estate.o $(O)/obj/common/io.o
 
 arbiter-objects := $(addprefix $(O)/obj/,arbiter/main.o arbiter/etcd.o arbiter/txn.o core/fence.o \
 		   continuumd/log.o)

@@ -269,7 +269,7 @@ static int lingering_socket(void)
 /* A close with an unread reply puts ECONNRESET ahead of the packets in the daemon's queue. */
 static void send_behind_reset(__u64 ticket)
 {
-	const struct daemon_request request = { DAEMON_VERSION, DAEMON_DEPUTY, 0, 0, ticket };
+	const struct daemon_request request = { DAEMON_VERSION, DAEMON_DEPUTY, 0, 0, ticket, 0 };
 	struct pollfd reply = { .fd = connect_daemon(), .events = POLLIN };
 	int fd = lingering_socket();
 
@@ -291,7 +291,9 @@ static void send_lingering(char **args)
 	(void)args;
 	ioctl(open("/dev/continuum", O_RDWR), CTM_IOC_ORIGIN, &origin);
 	for (size_t i = 0; i < sizeof(types) / sizeof(*types); i++) {
-		struct daemon_request request = { DAEMON_VERSION, types[i], 0, 0, origin.ticket };
+		struct daemon_request request = {
+			.version = DAEMON_VERSION, .type = types[i], .ticket = origin.ticket,
+		};
 		int to = connect_daemon();
 
 		for (int packet = 0; packet < 2; packet++) {

@@ -8,6 +8,12 @@
  * CALL_LOG returns the log of @gpid from @offset on, up to CALL_LOG_MAX bytes at a time.
  *
  * CALL_CHECKPOINT dumps @gpid.  The data is a struct call_checkpoint and the image.
+ *
+ * The other calls need CAP_SYS_ADMIN; see rehome.h.  CALL_REHOME has the host find another home for
+ * @gpid, with REHOME_* in @offset, and returns a struct ctm_forward.  CALL_GET_ESTATE returns the
+ * packed estate of @gpid.  The last three requests are followed by @offset bytes: CALL_PUT_ESTATE
+ * by such an estate, and the others by a struct will.  CALL_MAY_ADOPT fails with ENODATA if the
+ * node lacks the estate.
  */
 #ifndef COMMON_CALL_PROTO_H
 #define COMMON_CALL_PROTO_H
@@ -19,6 +25,11 @@
 enum call_type {
 	CALL_LOG	= 1,
 	CALL_CHECKPOINT	= 2,
+	CALL_REHOME	= 8,
+	CALL_GET_ESTATE	= 9,
+	CALL_PUT_ESTATE	= 10,
+	CALL_MAY_ADOPT	= 11,
+	CALL_ADOPT	= 12,
 };
 
 struct call_request {
@@ -30,10 +41,14 @@ struct call_request {
 
 struct call_reply {
 	__u32 error;			/* 0 or a positive errno */
-	__u32 pad;
+	__u32 flags;
 	__u64 length;
 	char reason[CTM_REASON_MAX];
 };
+
+/* CALL_LOG: the zeros at the start of the log stand for output that a former home has. */
+#define CALL_F_GAP	(1u << 0)
+#define LOG_GAP_SUFFIX	".gap"		/* of an empty file beside such a log */
 
 struct call_checkpoint {
 	struct ctm_checkpoint result;

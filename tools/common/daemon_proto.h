@@ -15,11 +15,11 @@
  * that is already bound as the deputy (CTM_IOC_DEPUTY).  A successful reply without that
  * descriptor means that the process has already exited.
  *
- * DAEMON_LOG returns a descriptor for appending to the log of this node's process with the
- * sequence number @log_fds.  The log must belong to the client.  A missing log is created.
+ * DAEMON_LOG returns a descriptor for appending to the log of this node's process @gpid.
+ * The log must belong to the client.  A missing log is created.
  *
  * DAEMON_DEPUTY starts a detached deputy.  The only descriptor is a /dev/continuum that is bound
- * as a process's deputy.  @log_fds is the process's sequence number.
+ * as the deputy of @gpid.
  *
  * DAEMON_RELOAD and DAEMON_STOP need root.  The reply to STOP comes when the node is down.  With
  * DAEMON_KEEP in @flags, the daemon stops but the node stays up.
@@ -50,6 +50,7 @@ struct daemon_request {
 	__u32 flags;
 	__u32 log_fds;
 	__u64 ticket; /* START, DEPUTY: from CTM_IOC_ORIGIN, on a file that is still open */
+	__u64 gpid;
 };
 
 /**

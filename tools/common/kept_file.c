@@ -63,17 +63,21 @@ struct kept_file *kept_file_save(int fd)
 	struct kept_file *copy;
 	struct stat st;
 
-	if (fstat(fd, &st) || !S_ISREG(st.st_mode) || st.st_nlink != 1 || st.st_uid != geteuid() ||
-	    sizeof(*copy) + (size_t)st.st_size > KEPT_FILE_MAX)
+	if (fstat(fd, &st) || st.st_uid != geteuid())
+		return NULL;
+	if (S_ISDIR(st.st_mode))
+		st.st_size = 0;
+	else if (!S_ISREG(st.st_mode) || st.st_nlink != 1 ||
+		 sizeof(*copy) + (size_t)st.st_size > KEPT_FILE_MAX)
 		return NULL;
 	copy = calloc(1, sizeof(*copy) + (size_t)st.st_size);
 	if (!copy || !find_temporary_path(fd, copy->path) || !note_parents(copy) ||
-	    pread(fd, copy->contents, (size_t)st.st_size, 0) != st.st_size) {
+	    (st.st_size && pread(fd, copy->contents, (size_t)st.st_size, 0) != st.st_size)) {
 		free(copy);
 		return NULL;
 	}
 	copy->size = (uint32_t)(sizeof(*copy) + (size_t)st.st_size);
-	copy->mode = st.st_mode & ACCESSPERMS;
+	copy->mode = st.st_mode & (S_IFDIR | ACCESSPERMS);
 	copy->gid = st.st_gid;
 	copy->times[0] = st.st_atim;
 	copy->times[1] = st.st_mtim;
@@ -109,6 +113,9 @@ int kept_file_restore(const struct kept_file *copy, size_t size)
 	error = make_parents(copy);
 	if (error)
 		return error;
+	if (S_ISDIR(copy->mode))
+		return mkdir(copy->path, S_IRWXU) || chmod(copy->path, copy->mode & ACCESSPERMS) ?
+		       -errno : open(copy->path, O_PATH | O_CLOEXEC);
 	/* Without permissions, others cannot open the file before it is complete and locked. */
 	fd = open(copy->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0);
 	if (fd < 0)

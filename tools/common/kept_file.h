@@ -19,7 +19,7 @@
  * struct kept_file - the copy of a file
  * @size: of this structure with its contents
  * @lock: LOCK_SH or LOCK_EX if the restored file gets a flock(2) lock, else 0
- * @mode: its permissions
+ * @mode: its permissions, with S_IFDIR for an empty directory
  * @gid: its group
  * @depth: how many of the directories above it belong to the user
  * @parents: their permissions, from the file upwards

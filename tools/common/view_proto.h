@@ -44,6 +44,7 @@ enum view_msg_type {
 	VIEW_OPEN	= 3,
 	VIEW_MOUNTED	= 4,
 	VIEW_SETTLE	= 5,
+	VIEW_ESTATE	= 6,	/* the reply has a struct ctm_uts_names and a detached mount */
 };
 
 /**

@@ -40,10 +40,13 @@ static const struct command commands[] = {
 	{ "reload", "[-j]",
 	  "reload continuum.conf and the keys",
 	  NULL, command_reload, ACTS },
-	{ "drain", "[-j] [--force] [--check | off]",
+	{ "drain", "[-j] [--force] [--check] [--retire] | off",
 	  "migrate all processes off this node and accept no new ones",
-	  "  --force         also migrate pinned processes\n"
+	  "  --force         also migrate pinned processes; with --retire, disregard files\n"
+	  "                  on this node's disk that a process has closed\n"
 	  "  --check         only say whether this node can reboot without losing work\n"
+	  "  --retire        also give the processes that were started here another home, so\n"
+	  "                  that this node can go away for good\n"
 	  "  off             stop draining and accept processes again\n"
 	  "\n"
 	  "Prints where each process went and which descriptors stay on this node.\n"

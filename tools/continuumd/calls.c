@@ -23,7 +23,9 @@
 #include "common/call_proto.h"
 #include "lib/continuum.h"
 #include "calls.h"
+#include "detach.h"
 #include "log.h"
+#include "rehome.h"
 
 #define STREAM		3
 #define SILENT_S	120
@@ -60,15 +62,20 @@ static void send_reply(int error, __u64 length, const char *reason)
 
 static void serve_log(const struct config *config, const struct call_request *request)
 {
-	char path[PATH_MAX + CTM_NAME_MAX + 32];
+	char path[PATH_MAX + CTM_NAME_MAX + 32], name[PROCESS_NAME_MAX];
+	struct call_reply reply = { 0 };
 	ssize_t got = -1;
 	int fd;
 
-	snprintf(path, sizeof(path), "%s/%s.%u", config->log_dir, config->name, CTM_GPID_SEQ(request->gpid));
+	snprintf(path, sizeof(path), "%s/%s", config->log_dir,
+		 process_name(config, request->gpid, name));
 	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
 	if (fd >= 0)
 		got = pread(fd, buffer, sizeof(buffer), (off_t)request->offset);
-	send_reply(got < 0 ? errno : 0, (__u64)got, "");
+	reply.error = got < 0 ? (__u32)errno : 0;
+	reply.length = got < 0 ? 0 : (__u64)got;
+	reply.flags = access(strcat(path, LOG_GAP_SUFFIX), F_OK) ? 0 : CALL_F_GAP;
+	send_bytes(&reply, sizeof(reply));
 	if (got > 0)
 		send_bytes(buffer, (size_t)got);
 	if (fd >= 0)
@@ -129,6 +136,9 @@ static _Noreturn void serve_call(const struct config *config, const struct ctm_c
 			send_reply(EPROTO, 0, "that node runs another version of Continuum");
 		} else if (request.type == CALL_LOG) {
 			serve_log(config, &request);
+		} else if (request.type >= CALL_REHOME && request.type <= CALL_ADOPT) {
+			if (!(call->flags & CTM_CALL_ADMIN) || rehome_serve(config, STREAM, &request))
+				_exit(0);
 		} else if (request.type != CALL_CHECKPOINT) {
 			send_reply(EINVAL, 0, "");
 		} else if ((device = continuum_open()) < 0) {

@@ -34,9 +34,11 @@
 #include "park.h"
 #include "protect.h"
 #include "record.h"
+#include "rehome.h"
 #include "standby.h"
 #include "placement.h"
 #include "start.h"
+#include "temporary.h"
 #include "trial.h"
 #include "view.h"
 
@@ -147,6 +149,7 @@ static void finish_if_quiet(void)
 		return;
 	protect_stop();
 	arbiter_stop();
+	temporary_save(&daemon_state.config);
 	record_stop();		/* the client may now unload the module */
 	if (daemon_state.stopper)
 		client_answer(daemon_state.stopper, &reply, -1);
@@ -205,6 +208,18 @@ static void look_at_parking(struct timer *timer)
 		finish_terminating();
 }
 
+static void look_at_gathering(struct timer *timer)
+{
+	notify(DRAIN_EXTEND);
+	if (park_is_busy()) {
+		timer_set(timer, DRAIN_LOOK_MS);
+		return;
+	}
+	park_all(&daemon_state.config, machine_stops());
+	timer->expired = look_at_parking;
+	look_at_parking(timer);
+}
+
 static void look_at_drain(struct timer *timer)
 {
 	char error[256];
@@ -218,9 +233,9 @@ static void look_at_drain(struct timer *timer)
 		timer_set(timer, DRAIN_LOOK_MS);
 		return;
 	}
-	park_all(&daemon_state.config, machine_stops());
-	timer->expired = look_at_parking;
-	look_at_parking(timer);
+	park_gather(&daemon_state.config);
+	timer->expired = look_at_gathering;
+	look_at_gathering(timer);
 }
 
 /*
@@ -328,7 +343,7 @@ static void request_log(struct client *client)
 	struct daemon_reply reply = { 0 };
 	int fd = process_log_open(&daemon_state.config, &client->peer,
 				  client->peer.uid ? client->peer.uid : client->head.flags,
-				  client->head.log_fds);
+				  client->head.gpid);
 
 	if (fd < 0) {
 		client_refuse(client, -fd, "cannot open the log: %s", strerror(-fd));
@@ -358,7 +373,7 @@ static int request_deputy(struct client *client)
 {
 	static const int none[CLIENT_KEEP_FDS] = { -1, -1 };
 	static struct owner owner;
-	__u64 gpid = CTM_GPID(node_id(&daemon_state.config), client->head.log_fds);
+	__u64 gpid = client->head.gpid;
 	bool known;
 
 	record_save();
@@ -559,10 +574,12 @@ static int serve(void)
 		notify_failed(error);
 		return 1;
 	}
+	temporary_restore();
 	lsm_watch();
 	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);
 	record_start();
+	rehome_start(&daemon_state.config);
 	daemon_state.join_left_ms = JOIN_MS;
 	daemon_state.open_timer.expired = fresh ? look_for_peers : open_for_clients;
 	timer_set(&daemon_state.open_timer, 0);

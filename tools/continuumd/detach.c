@@ -18,9 +18,27 @@
 #include "common/deputy.h"
 #include "confine.h"
 #include "detach.h"
+#include "lib/continuum.h"
 #include "log.h"
+#include "node.h"
 
 #define DEPUTY_FD	3
+
+const char *process_name(const struct config *config, __u64 gpid, char name[PROCESS_NAME_MAX])
+{
+	struct ctm_forward forward = { 0 };
+
+	if (CTM_GPID_NODE(gpid) != node_id(config))
+		continuum_where(gpid, &forward);
+	snprintf(name, PROCESS_NAME_MAX, "%s.%u", forward.tenure ? forward.issuer : config->name,
+		 CTM_GPID_SEQ(gpid));
+	return name;
+}
+
+unsigned long long process_number(const struct config *config, __u64 gpid)
+{
+	return CTM_GPID_NODE(gpid) == node_id(config) ? CTM_GPID_SEQ(gpid) : gpid;
+}
 
 int process_log_create(struct process_log *log, const struct config *config,
 		       const struct ucred *peer)
@@ -83,17 +101,19 @@ static bool number_is_known(__u32 sequence)
 	return sequence && sequence < limit;
 }
 
-int process_log_open(const struct config *config, const struct ucred *peer, uid_t owner, __u32 sequence)
+int process_log_open(const struct config *config, const struct ucred *peer, uid_t owner, __u64 gpid)
 {
+	char name[PROCESS_NAME_MAX];
 	char path[PATH_MAX + CTM_NAME_MAX + 32], old[sizeof(path) + 4];
 	struct stat st;
 	int fd;
 
-	if (!number_is_known(sequence))
+	if (CTM_GPID_NODE(gpid) == node_id(config) ? !number_is_known(CTM_GPID_SEQ(gpid)) :
+						     peer->uid)
 		return -ESRCH;
 	if (mkdir(config->log_dir, 0755) && errno != EEXIST)
 		return -errno;
-	snprintf(path, sizeof(path), "%s/%s.%u", config->log_dir, config->name, sequence);
+	snprintf(path, sizeof(path), "%s/%s", config->log_dir, process_name(config, gpid, name));
 	fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	/* Another user created this log first, and must not receive the process's output. */
 	if (fd < 0 && errno == EEXIST && !peer->uid && !lstat(path, &st) && st.st_uid != owner) {
@@ -217,7 +237,8 @@ int detach_deputy_again(const struct config *config, const struct owner *owner)
 	if (device >= 0)
 		close(device);
 	if (!result)
-		log_info("process %s.%u: its deputy runs again", config->name, CTM_GPID_SEQ(owner->gpid));
+		log_info("process %s: its deputy runs again",
+			 process_name(config, owner->gpid, (char[PROCESS_NAME_MAX]){ 0 }));
 	return result;
 }
 

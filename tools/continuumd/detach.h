@@ -19,6 +19,14 @@ struct process_log {
 	char path[PATH_MAX + 32];	/* temporary name; empty after the rename */
 };
 
+#define PROCESS_NAME_MAX	(CTM_NAME_MAX + 16)
+
+/* Return "NODE.SEQ" for a process whose home this node is or was.  Its log has this name. */
+const char *process_name(const struct config *config, __u64 gpid, char name[PROCESS_NAME_MAX]);
+
+/* Return the number that stands for such a process in the names of files in STATE_DIR. */
+unsigned long long process_number(const struct config *config, __u64 gpid);
+
 /* Create a log under a temporary name, since the GPID is not yet known.  Returns 0 or -errno. */
 int process_log_create(struct process_log *log, const struct config *config,
 		       const struct ucred *peer);
@@ -28,14 +36,14 @@ void process_log_name(struct process_log *log, const struct config *config, __u6
 
 /**
  * process_log_open() - open a process's log for appending, creating it if necessary
- * @config: for the log directory and the node's name
+ * @config: for the log directory and this node's name
  * @peer: the client
  * @owner: the process's owner
- * @sequence: the process's sequence number
+ * @gpid: the process
  *
  * Return: A descriptor or -errno.
  */
-int process_log_open(const struct config *config, const struct ucred *peer, uid_t owner, __u32 sequence);
+int process_log_open(const struct config *config, const struct ucred *peer, uid_t owner, __u64 gpid);
 
 /* Close the log, and remove it if it still has its temporary name. */
 void process_log_drop(struct process_log *log);

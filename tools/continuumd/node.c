@@ -382,6 +382,22 @@ bool node_has_peers(void)
 	return some;
 }
 
+bool node_has_takers(void)
+{
+	char error[256];
+	struct netlink *nl = connect_kernel(error, sizeof(error));
+	struct list peers = { 0 };
+	const struct peer *peer;
+	bool any = !nl || cluster_peers(nl, &peers);
+
+	for (peer = peers.items; peer < (const struct peer *)peers.items + peers.count; peer++)
+		any |= peer->state == CTM_NL_PEER_ALIVE && peer->accepting;
+	free(peers.items);
+	if (nl)
+		disconnect_kernel(nl);
+	return any;
+}
+
 int node_processes(struct list *list)
 {
 	char error[256];

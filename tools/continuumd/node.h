@@ -30,6 +30,9 @@ uint32_t node_id(const struct config *config);
 /* Does this node see a live peer? */
 bool node_has_peers(void);
 
+/* Does one of them accept processes? */
+bool node_has_takers(void);
+
 /* Apply new seeds and the settings that can change at run time.  Returns 0 or -errno. */
 int node_reload(const struct config *config, char *error, size_t room);
 

@@ -23,6 +23,7 @@
 
 #include "common/kept_file.h"
 #include "common/reboot.h"
+#include "detach.h"
 #include "lib/continuum.h"
 #include "log.h"
 #include "node.h"
@@ -33,9 +34,11 @@
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
 #define OWNER_SECONDS	20		/* the owner can stop a child that has its ids */
-#define NAME_ROOM	(CTM_NAME_MAX + 16)
+#define HOME_TRIES	5
+#define NAME_ROOM	PROCESS_NAME_MAX
 #define PATH_ROOM	(NAME_ROOM + 64)
 
+static const struct config *configuration;
 static pid_t worker;
 
 bool park_is_busy(void)
@@ -51,14 +54,15 @@ void park_reaped(pid_t pid)
 
 static char *image_path(__u64 gpid, const char *suffix, char path[PATH_ROOM])
 {
-	snprintf(path, PATH_ROOM, PARK_DIR "/%u%s", CTM_GPID_SEQ(gpid), suffix);
+	snprintf(path, PATH_ROOM, PARK_DIR "/%llu%s", process_number(configuration, gpid), suffix);
 	return path;
 }
 
-bool park_has_image(__u64 gpid)
+bool park_has_image(const struct config *config, __u64 gpid)
 {
 	char path[PATH_ROOM];
 
+	configuration = config;
 	return !access(image_path(gpid, "", path), F_OK);
 }
 
@@ -121,8 +125,7 @@ static int store = -1;	/* the FILES of the process that is being saved or restor
 /* The owners of those processes, up to one with GPID 0.  The worker has no database. */
 static struct owner *owners;
 
-/* Run @work in a child that has the ids of @owner. Return its result. */
-static bool as_owner(const struct owner *owner, bool (*work)(const char *path), const char *path)
+bool park_as_owner(const struct owner *owner, bool (*work)(const char *path), const char *path)
 {
 	pid_t pid = fork();
 	struct pollfd end = { .events = POLLIN };
@@ -179,7 +182,7 @@ static void save_file(const struct ctm_info *p, const char *file)
 
 	if (store < 0)
 		store = open(image_path(p->gpid, FILES, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	if (!as_owner(owner_of(p->gpid), copy_out, file) || fsync(store))
+	if (!park_as_owner(owner_of(p->gpid), copy_out, file) || fsync(store))
 		log_error("%s cannot be saved with its process", file);
 }
 
@@ -198,7 +201,7 @@ static void restore_files(__u64 gpid, const char *name)
 	char path[PATH_ROOM];
 
 	store = open(image_path(gpid, FILES, path), O_RDONLY | O_CLOEXEC);
-	if (store >= 0 && !(owner_of(gpid) && as_owner(owner_of(gpid), copy_in, NULL)))
+	if (store >= 0 && !(owner_of(gpid) && park_as_owner(owner_of(gpid), copy_in, NULL)))
 		log_error("process %s: its temporary files cannot be made again", name);
 	unlink(path);
 	close(store);
@@ -206,12 +209,12 @@ static void restore_files(__u64 gpid, const char *name)
 
 /* ---- at the stop ---- */
 
-static void park_one(const struct config *config, int device, const struct ctm_info *p)
+static void park_one(int device, const struct ctm_info *p)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], mark[PATH_ROOM], reason[CTM_REASON_MAX] = "";
 	bool suspended = p->state == CTM_STATE_SUSPENDED, stopped;
 
-	snprintf(name, sizeof(name), "%s.%u", config->name, CTM_GPID_SEQ(p->gpid));
+	continuum_gpid_print(p->gpid, name);
 	unlink(image_path(p->gpid, SUSPENDED, mark));
 	if (suspended)
 		close(open(mark, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
@@ -239,12 +242,73 @@ static bool can_be_parked(const struct list *list, const struct ctm_info *p, uin
 {
 	const struct ctm_info *other = list->items;
 
-	if (p->home != node || p->host != node || !p->pid)
+	if (p->home != node || !p->pid)
 		return false;
 	for (size_t i = 0; i < list->count; i++)
 		if (other[i].family == p->family && other[i].gpid != p->family)
 			return false;
 	return database_find_owner(p->gpid, owner) && owner->detached;
+}
+
+/* The home refuses until it has heard that the host accepts nothing, and both nodes may ask. */
+static void send_home(int device, __u64 gpid)
+{
+	char name[CONTINUUM_GPID_MAX];
+	struct ctm_migrate result = { 0 };
+	struct ctm_info info;
+
+	for (int i = 0; i < HOME_TRIES; i++, sleep(1))
+		if (continuum_info(device, gpid, &info) || info.host == info.home ||
+		    info.state == CTM_STATE_ENDED ||
+		    !continuum_migrate_as(device, gpid, "home", CTM_MIGRATE_STOP_AND_COPY, &result))
+			return;
+	log_error("process %s cannot go to its home: %s", continuum_gpid_print(gpid, name),
+		  result.reason);
+}
+
+/*
+ * Guests that are still here have nowhere else to go.  If no node accepts processes, the hosts of
+ * this node's processes are about to stop too, and could not send them to a home that is down.
+ */
+static bool belongs_home(const struct list *list, const struct ctm_info *p, uint32_t node,
+			 bool all_stop)
+{
+	static struct owner owner;
+
+	return p->host != p->home && p->pid && p->state != CTM_STATE_WAITING &&
+	       (p->host == node || (all_stop && can_be_parked(list, p, node, &owner)));
+}
+
+void park_gather(const struct config *config)
+{
+	uint32_t node = node_id(config);
+	bool all_stop = !node_has_takers();
+	struct list list = { 0 };
+	const struct ctm_info *p;
+	size_t count = 0;
+	bool *chosen;
+	int device;
+
+	if (node_processes(&list))
+		return;
+	p = list.items;
+	chosen = calloc(list.count + 1, sizeof(*chosen));
+	for (size_t i = 0; chosen && i < list.count; i++)
+		count += chosen[i] = belongs_home(&list, &p[i], node, all_stop);
+	if (count && (device = start_worker()) >= 0) {
+		for (size_t i = 0; i < list.count; i++) {
+			if (!chosen[i] || (p[i].home == node && reboot_losses(device, &p[i], NULL)) ||
+			    fork())
+				continue;
+			send_home(continuum_open(), p[i].gpid);
+			_exit(0);
+		}
+		while (wait(NULL) > 0)
+			;
+		_exit(0);
+	}
+	free(chosen);
+	free(list.items);
 }
 
 void park_all(const struct config *config, bool shutdown)
@@ -256,18 +320,20 @@ void park_all(const struct config *config, bool shutdown)
 	bool *chosen;
 	int device;
 
+	configuration = config;
 	if (record_save() || node_processes(&list))
 		return;
 	p = list.items;
 	chosen = calloc(list.count + 1, sizeof(*chosen));
 	owners = calloc(list.count + 1, sizeof(*owners));
 	for (size_t i = 0; chosen && owners && i < list.count; i++)
-		count += chosen[i] = can_be_parked(&list, &p[i], node, &owners[count]);
+		count += chosen[i] = p[i].host == node &&
+				     can_be_parked(&list, &p[i], node, &owners[count]);
 	if (count && (device = start_worker()) >= 0) {
 		mkdir(PARK_DIR, 0700);
 		for (size_t i = 0; i < list.count; i++)
 			if (chosen[i] && (shutdown || !reboot_losses(device, &p[i], NULL)))
-				park_one(config, device, &p[i]);
+				park_one(device, &p[i]);
 		_exit(0);
 	}
 	free(owners);
@@ -284,7 +350,7 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 	bool parked = !continuum_info(device, gpid, &info) && info.state == CTM_STATE_SUSPENDED && !info.pid;
 	bool suspended = !unlink(image_path(gpid, SUSPENDED, path));
 
-	snprintf(name, sizeof(name), "%s.%u", config->name, CTM_GPID_SEQ(gpid));
+	process_name(config, gpid, name);
 	snprintf(kept, sizeof(kept), STATE_DIR "/%s.checkpoint", name);
 	if (rename(image_path(gpid, "", path), kept) || !sync_images()) {
 		log_error("process %s stays saved in %s: %s", name, path, strerror(errno));
@@ -314,7 +380,9 @@ static int is_image(const struct dirent *entry)
 
 static __u64 gpid_of(const struct config *config, const struct dirent *image)
 {
-	return CTM_GPID(node_id(config), strtoul(image->d_name, NULL, 10));
+	__u64 number = strtoull(image->d_name, NULL, 10);
+
+	return CTM_GPID_NODE(number) ? number : CTM_GPID(node_id(config), number);
 }
 
 void park_restore_all(const struct config *config)
@@ -322,6 +390,7 @@ void park_restore_all(const struct config *config)
 	struct dirent **images;
 	int device, count = scandir(PARK_DIR, &images, is_image, versionsort);
 
+	configuration = config;
 	owners = count > 0 ? calloc((size_t)count + 1, sizeof(*owners)) : NULL;
 	for (int i = 0, found = 0; owners && i < count; i++)
 		found += database_find_owner(gpid_of(config, images[i]), &owners[found]);

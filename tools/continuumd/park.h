@@ -10,6 +10,7 @@
 #include <sys/types.h>
 
 #include "common/config.h"
+#include "database.h"
 
 /**
  * park_all() - start to park this node's own detached processes that still run here
@@ -28,6 +29,12 @@ bool park_is_busy(void);
 void park_reaped(pid_t pid);
 
 /* Does the process have an image that waits to be restored? */
-bool park_has_image(__u64 gpid);
+bool park_has_image(const struct config *config, __u64 gpid);
+
+/* Before park_all(): bring processes that have nowhere to go to their homes, in the background. */
+void park_gather(const struct config *config);
+
+/* Run @work in a child that has the ids of @owner, for a limited time.  Returns its result. */
+bool park_as_owner(const struct owner *owner, bool (*work)(const char *path), const char *path);
 
 #endif /* CONTINUUMD_PARK_H */

@@ -20,11 +20,14 @@
 
 #include "calls.h"
 #include "detach.h"
+#include "lib/continuum.h"
 #include "log.h"
 #include "node.h"
 #include "notify.h"
 #include "park.h"
 #include "record.h"
+#include "rehome.h"
+#include "temporary.h"
 
 #define SAVE_MS		1000
 #define BATCH		64
@@ -59,8 +62,18 @@ int record_act(int device, enum ctm_home_op op, __u64 gpid)
 
 static const char *unsure_path(__u64 gpid, char path[64])
 {
-	snprintf(path, 64, CTM_UNSURE_FILE "%u", CTM_GPID_SEQ(gpid));
+	snprintf(path, 64, CTM_UNSURE_FILE "%llu", process_number(record.config, gpid));
 	return path;
+}
+
+/* Is this node the home?  An exit that it holds for another home has that mark. */
+static bool is_own(const struct ctm_entry *entry)
+{
+	struct ctm_forward forward;
+
+	if (CTM_GPID_NODE(entry->gpid) == record.node)
+		return !(entry->state & CTM_ENTRY_HELD);
+	return continuum_where(entry->gpid, &forward) == record.node;
 }
 
 /* ---- deputies ---- */
@@ -82,23 +95,39 @@ static void start_deputy(const struct owner *owner)
 
 	/* EBUSY: its deputy has outlived the previous daemon. */
 	if (result && result != -EBUSY && result != -ESRCH)
-		log_error("process %s.%u: no deputy: %s", record.config->name, CTM_GPID_SEQ(owner->gpid),
+		log_error("process %s: no deputy: %s",
+			  process_name(record.config, owner->gpid, (char[PROCESS_NAME_MAX]){ 0 }),
 			  strerror(-result));
 }
 
 static bool needs_deputy(const struct ctm_entry *entry)
 {
-	return CTM_GPID_NODE(entry->gpid) == record.node && !entry->end && !entry->parent &&
+	return !entry->end && !entry->parent && is_own(entry) &&
 	       !(entry->state & (CTM_ENTRY_FORGOTTEN | CTM_ENTRY_PARKED)) &&
 	       (entry->host_boot || entry->leaving_to || entry->state & CTM_ENTRY_UNSURE);
+}
+
+static bool remember_owner(const struct owner *owner)
+{
+	struct unsaved *start = record.start_count < UNSAVED_MAX ? malloc(sizeof(*start)) : NULL;
+
+	if (!start)
+		return false;
+	*start = (struct unsaved){ record.starts, *owner };
+	record.starts = start;
+	record.start_count++;
+	return true;
 }
 
 void record_give_deputy(const struct ctm_entry *entry)
 {
 	struct owner owner;
 
-	if (!database_find_owner(entry->gpid, &owner))
+	if (!database_find_owner(entry->gpid, &owner)) {
 		guess_owner(entry, &owner);
+		if (rehome_find_owner(&owner))
+			remember_owner(&owner);
+	}
 	start_deputy(&owner);
 }
 
@@ -138,8 +167,10 @@ static void follow_up(struct ctm_entry *entry)
 
 	if (entry->state & CTM_ENTRY_FOUND)
 		revive(entry, NULL);
-	if (entry->end && CTM_GPID_NODE(entry->gpid) == record.node)
-		unlink(unsure_path(entry->gpid, path));
+	if (!entry->end)
+		return;
+	unlink(unsure_path(entry->gpid, path));
+	temporary_note_job(entry->gpid, false);
 }
 
 /* Take all changes, also after an error, so that the module does not accumulate them. */
@@ -147,6 +178,7 @@ static int save_changes(__u64 *serial)
 {
 	static struct ctm_entry entries[BATCH];
 	struct ctm_home arg = { .op = CTM_HOME_READ, .entries = (uintptr_t)entries };
+	const struct unsaved *known = NULL;
 	bool begun = false;
 	int result = 0;
 
@@ -157,12 +189,16 @@ static int save_changes(__u64 *serial)
 		if (!begun && (arg.count || record.starts || !record.complete)) {
 			begun = true;
 			result = database_begin(!record.complete) ?: put_starts();
+			known = record.starts;
 		}
 		for (__u32 i = 0; i < arg.count; i++) {
 			result = result ?: database_put_entry(&entries[i]);
 			follow_up(&entries[i]);
 		}
 	} while (arg.count == BATCH);
+	/* The owners of adopted processes have only just become known. */
+	for (struct unsaved *start = record.starts; start != known && !result; start = start->next)
+		result = database_put_owner(&start->owner);
 	*serial = arg.serial;
 	return begun ? database_end(result) : 0;
 }
@@ -215,19 +251,14 @@ int record_save(void)
 
 void record_started(const struct client *client, __u64 gpid, bool detached)
 {
-	struct unsaved *start = record.start_count < UNSAVED_MAX ? malloc(sizeof(*start)) : NULL;
-
-	if (!start)
-		return;
-	start->owner = (struct owner){
+	struct owner owner = {
 		.gpid = gpid, .uid = client->peer.uid, .gid = client->peer.gid, .detached = detached,
 		.has_origin = true, .origin = client->origin, .group_count = client->group_count,
 	};
-	memcpy(start->owner.groups, client->groups, client->group_count * sizeof(gid_t));
-	start->next = record.starts;
-	record.starts = start;
-	record.start_count++;
-	if (detached)
+
+	memcpy(owner.groups, client->groups, client->group_count * sizeof(gid_t));
+	temporary_note_job(gpid, true);
+	if (remember_owner(&owner) && detached)
 		record_save();
 }
 
@@ -251,19 +282,19 @@ static void device_ready(struct source *source, uint32_t events)
 static void load_entry(struct ctm_entry *entry, void *data)
 {
 	struct ctm_home arg = { .op = CTM_HOME_LOAD, .entries = (uintptr_t)entry };
-	bool own = CTM_GPID_NODE(entry->gpid) == record.node;
+	bool own = is_own(entry);
 	unsigned int *foreign = data;
 	char path[64];
 	int result;
 
-	if (own == !!(entry->state & CTM_ENTRY_HELD)) {
+	if (!own && !(entry->state & CTM_ENTRY_HELD)) {
 		++*foreign;
 		return;
 	}
 	if (own && !entry->end && !access(unsure_path(entry->gpid, path), F_OK))
 		entry->state |= CTM_ENTRY_UNSURE;
 	entry->state &= ~CTM_ENTRY_PARKED;
-	if (own && !entry->end && !entry->host_boot && park_has_image(entry->gpid))
+	if (own && !entry->end && !entry->host_boot && park_has_image(record.config, entry->gpid))
 		entry->state |= CTM_ENTRY_PARKED;
 	result = call(record.source.fd, &arg);
 	/* EEXIST, EBUSY: the module has stayed loaded, and knows better. */
@@ -284,6 +315,7 @@ int record_load(const struct config *config, char *error, size_t room)
 	record.source.fd = open("/dev/continuum", O_RDWR | O_CLOEXEC);
 	if (record.source.fd < 0)
 		return 0;		/* node_up() says what is missing */
+	rehome_load(record.source.fd);
 	result = database_open() ?: database_read(load_entry, &foreign);
 	if (foreign)
 		log_warning(DATABASE_FILE ": %u processes were started under another node id, and are dropped", foreign);
@@ -301,7 +333,7 @@ static void resume_entry(struct ctm_entry *entry, void *data)
 {
 	char path[64];
 
-	if (record.complete && CTM_GPID_NODE(entry->gpid) == record.node)
+	if (record.complete)
 		unlink(unsure_path(entry->gpid, path));
 	revive(entry, data);
 }

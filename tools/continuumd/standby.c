@@ -9,6 +9,7 @@
 
 #include "keeper.h"
 #include "log.h"
+#include "rehome.h"
 #include "standby.h"
 
 #define MAX_STANDBY	64
@@ -96,6 +97,7 @@ static void handle_message(struct keeper *keeper, const struct keeper_msg *messa
 			timer_set(&pool.timer, RESTORE_MS);
 		return;
 	case KEEPER_RESTORED:
+		rehome_guest_arrived();
 		if (!pool.retry_ms && pool.count < pool.wanted)
 			timer_set(&pool.timer, REFILL_MS);
 		return;

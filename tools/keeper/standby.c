@@ -121,7 +121,9 @@ void keeper_standby(struct keeper *k)
 		ret = land.abroad ? SYS(unshare, CLONE_NEWIPC) : 0;
 		if (ret)
 			keeper_fail(k, -ret, "IPC namespace");
-		if (land.abroad)
+		if (!land.abroad && land.flags & CTM_ADOPT_REHOMED)
+			view_enter_estate(k, &land);
+		if (land.abroad || land.flags & CTM_ADOPT_REHOMED)
 			names_set(k, &land.names);
 	}
 	if (k->flags & CTM_ADOPT_HOMEFS && land.abroad && k->view < 0)

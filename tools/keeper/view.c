@@ -36,8 +36,8 @@ static long ask_relay(struct keeper *k, struct view_msg *m, int *fd)
 	return ret < 0 ? ret : keeper_receive_from(k->view, m, sizeof(*m), fd, 1);
 }
 
-/* Return /dev/fuse, with the paths to take from the host in @m. */
-static int open_view(struct keeper *k, const struct ctm_land *land, struct view_msg *m)
+/* Return the descriptor that answers a request of this @type. The reply is in @m. */
+static int open_view(struct keeper *k, const struct ctm_land *land, __u32 type, struct view_msg *m)
 {
 	static const struct { __u16 family; char path[sizeof(VIEW_SOCKET)]; } address = { AF_UNIX, VIEW_SOCKET };
 	int fuse = -1;
@@ -45,7 +45,7 @@ static int open_view(struct keeper *k, const struct ctm_land *land, struct view_
 	k->view = must(k, SYS(socket, AF_UNIX, SEQPACKET | O_CLOEXEC, 0), "socket");
 	must(k, SYS(connect, k->view, &address, sizeof(address)), "continuum-view does not run on this node");
 	*m = (struct view_msg){
-		.type = VIEW_OPEN, .gpid = land->gpid, .fork = land->fork, .uid = land->uid,
+		.type = type, .gpid = land->gpid, .fork = land->fork, .uid = land->uid,
 		.privileged = !!(land->flags & CTM_LAND_PRIVILEGED),
 	};
 	must(k, ask_relay(k, m, &fuse), "their relay has ended (see continuumd's log)");
@@ -99,12 +99,29 @@ static long clone_shm(void)
 	return tree;
 }
 
+/* Mount the kernel's trees in the working directory, which is the future root. */
+static void attach_kernel_trees(struct keeper *k, int proc)
+{
+	long shm = clone_shm();
+
+	must(k, attach(proc, "/proc"), "/proc");
+	must(k, attach(SYS(open_tree, AT_FDCWD, "/dev", CLONE_TREE | AT_RECURSIVE), "/dev"), "/dev");
+	must(k, attach(SYS(open_tree, AT_FDCWD, "/sys", CLONE_TREE | AT_RECURSIVE), "/sys"), "/sys");
+	if (shm != -ENOENT)
+		must(k, attach(shm, "/dev/shm"), "/dev/shm");
+}
+
+static void change_root(struct keeper *k)
+{
+	must(k, SYS(pivot_root, ".", "."), "pivot_root");
+	must(k, SYS(umount2, ".", DETACH), "umount");
+}
+
 void view_enter(struct keeper *k, const struct ctm_land *land)
 {
 	char options[sizeof(VIEW_OPTIONS) + 16];
 	struct view_msg m;
-	int fuse = open_view(k, land, &m), proc;
-	long shm;
+	int fuse = open_view(k, land, VIEW_OPEN, &m), proc;
 
 	k->host = must(k, SYS(open_tree, AT_FDCWD, "/", CLONE_TREE | AT_RECURSIVE), "the host's tree");
 	proc = must(k, SYS(open_tree, AT_FDCWD, "/proc", CLONE_TREE), "/proc");
@@ -112,19 +129,32 @@ void view_enter(struct keeper *k, const struct ctm_land *land)
 	must(k, SYS(mount, "home", STAGE, "fuse", MS_NOSUID | MS_NODEV, options), "mount");
 	SYS(close, fuse);
 	must(k, SYS(chdir, STAGE), "chdir");
-	shm = clone_shm();
-	must(k, attach(proc, "/proc"), "/proc");
-	must(k, attach(SYS(open_tree, AT_FDCWD, "/dev", CLONE_TREE | AT_RECURSIVE), "/dev"), "/dev");
-	must(k, attach(SYS(open_tree, AT_FDCWD, "/sys", CLONE_TREE | AT_RECURSIVE), "/sys"), "/sys");
-	if (shm != -ENOENT)
-		must(k, attach(shm, "/dev/shm"), "/dev/shm");
+	attach_kernel_trees(k, proc);
 	/* What cannot be mounted is served from home. */
 	for (const char *entry = m.text; *entry; entry += strlen(entry) + 1)
 		attach(clone_common(entry), entry + 1);
-	must(k, SYS(pivot_root, ".", "."), "pivot_root");
-	must(k, SYS(umount2, ".", DETACH), "umount");
+	change_root(k);
 	m.type = VIEW_MOUNTED;
 	must(k, SYS(sendto, k->view, &m, sizeof(m), MSG_NOSIGNAL, 0, 0), "their relay has ended");
+}
+
+void view_enter_estate(struct keeper *k, struct ctm_land *land)
+{
+	struct view_msg m;
+	int tree = open_view(k, land, VIEW_ESTATE, &m), proc;
+
+	SYS(close, k->view);
+	k->view = -1;
+	if (!land->names.host[0])	/* a checkpoint has none */
+		memcpy(&land->names, m.text, sizeof(land->names));
+	if (land->flags & CTM_ADOPT_HOMEFS) {
+		proc = must(k, SYS(open_tree, AT_FDCWD, "/proc", CLONE_TREE), "/proc");
+		must(k, SYS(move_mount, tree, "", AT_FDCWD, STAGE, MOVE_MOUNT_F_EMPTY_PATH), "mount");
+		must(k, SYS(chdir, STAGE), "chdir");
+		attach_kernel_trees(k, proc);
+		change_root(k);
+	}
+	SYS(close, tree);
 }
 
 bool view_settle(struct keeper *k)

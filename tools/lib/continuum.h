@@ -314,6 +314,15 @@ const char *continuum_block_print(const uint8_t name[CTM_BLOCK_NAME], char text[
 int continuum_gpid_split(const char *text, char node[CTM_NAME_MAX], uint32_t *sequence);
 
 /**
+ * continuum_where() - find the home of a process, without using the network
+ * @gpid: the process
+ * @forward: receives the answer. If the module cannot be asked, it names the issuer of @gpid.
+ *
+ * Return: the id of the home node.
+ */
+uint32_t continuum_where(uint64_t gpid, struct ctm_forward *forward);
+
+/**
  * continuum_gpid_parse() - parse a GPID, asking the kernel for the id of the node
  * @text: "NODE.SEQ" or "#HEXID.SEQ"
  * @gpid: receives the GPID

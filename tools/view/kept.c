@@ -64,7 +64,8 @@ void kept_take(uint64_t id, const void *copy, size_t size)
 	struct node *node = node_of(id);
 
 	if (node && node->files && !node->kept && size >= sizeof(struct kept_file) &&
-	    ((const struct kept_file *)copy)->size == size)
+	    ((const struct kept_file *)copy)->size == size &&
+	    !((const struct kept_file *)copy)->path[PATH_MAX - 1])
 		node->kept = memcpy(must_alloc(size), copy, size);
 }
 
@@ -91,6 +92,10 @@ int kept_open(struct node *node)
 
 	if (node_fd(node) >= 0)
 		return open_survivor(node);
+	/* continuumd does not know that the file is open, and may have made it again already. */
+	if (!lstat(node->kept->path, &st) && st.st_uid == geteuid() &&
+	    !memcmp(&st.st_mtim, &node->kept->times[1], sizeof(st.st_mtim)))
+		unlink(node->kept->path);
 	fd = kept_file_restore(node->kept, node->kept->size);
 	if (fd < 0)
 		return fd;

@@ -249,6 +249,14 @@ void node_set_mapped(struct node *node, bool mapped)
 
 /* ---- finding a node again ---- */
 
+/* A directory such as /tmp is made anew by each boot. An estate has copies of the files in /etc. */
+static bool is_successor(const struct node *node, const struct statx *st)
+{
+	return !node->device && !((node->mode ^ st->stx_mode) & S_IFMT) &&
+	       (S_ISDIR(node->mode) ||
+		(server.adopted && device_of(st) == node_of(FUSE_ROOT_ID)->device));
+}
+
 static int open_by_name(struct node *node)
 {
 	int fd = openat(node->parent->fd, node->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
@@ -256,10 +264,7 @@ static int open_by_name(struct node *node)
 
 	if (fd < 0)
 		return errno == ENOENT || errno == ENOTDIR ? -ESTALE : -errno;
-	/* A directory such as /tmp is made anew by each boot. */
-	if (get_statx(fd, "", &st) ||
-	    !(is_same(node, &st) ||
-	      (!node->device && S_ISDIR(node->mode) && S_ISDIR(st.stx_mode)))) {
+	if (get_statx(fd, "", &st) || !(is_same(node, &st) || is_successor(node, &st))) {
 		close(fd);
 		return -ESTALE;
 	}
@@ -352,6 +357,7 @@ static bool is_stable(const struct node *node, const struct node *parent)
 
 int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_param *entry)
 {
+	static bool told;
 	struct node *node;
 	struct statx st;
 	bool created;
@@ -360,6 +366,11 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 		     is_forbidden(fd, &st, parent) ? -EACCES :
 						     0;
 
+	if (result == -ENOTCONN && server.adopted && !told) {
+		told = true;
+		log_warning("process %s: it uses a path that only its former home had, and gets ENOTCONN",
+			    server.job);
+	}
 	if (result) {
 		if (fd >= 0)
 			close(fd);
@@ -430,6 +441,20 @@ void node_restore(uint64_t id, const struct node_record *record, size_t size)
 	node->mount = record->parent;		/* until nodes_connect() */
 }
 
+/*
+ * In an estate, directories have other inode numbers. A lookup must still find the old node, or the
+ * host's kernel would detach what is mounted on it.
+ */
+static void find_directories(void)
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		struct node *node = container_of(entry, struct node, by_id);
+
+		if (S_ISDIR(node->mode))
+			node_fd(node);
+	}
+}
+
 void nodes_connect(void)
 {
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
@@ -439,4 +464,6 @@ void nodes_connect(void)
 		if (parent && !descends_from(parent, node))
 			node->parent = parent;
 	}
+	if (server.adopted)
+		find_directories();
 }

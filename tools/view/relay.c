@@ -331,6 +331,7 @@ static void keep_connected(uint64_t now)
 static void handle_frame(const struct frame_head *head, void *data)
 {
 	static bool begun;	/* the present server has sent FRAME_READY */
+	static bool adopted;
 
 	relay.heard = now_ms();
 	switch (head->type) {
@@ -346,6 +347,10 @@ static void handle_frame(const struct frame_head *head, void *data)
 	case FRAME_READY:
 		if (!started)
 			mounts_in_common(data, head->size, offer.text);
+		/* The job does not need what it has left on its first home. */
+		if (head->flags & FRAME_F_ADOPTED && !adopted)
+			relay.unsynced = 0;
+		adopted = head->flags & FRAME_F_ADOPTED;
 		if (relay.unsynced && relay.unsynced != head->node) {
 			log_warning("process %s will end as if by SIGBUS: its last changes to files may have been lost when its home crashed",
 				    relay.job);

@@ -242,9 +242,10 @@ static void begin(const struct frame_head *head)
 	files_reopen();
 	while (server.mounts[size - 1])
 		size += strlen(server.mounts + size - 1) + 1;
-	link_send(&server.link, FRAME_READY, server.boot, server.mounts, size);
+	link_send(&server.link, FRAME_READY, server.boot, server.mounts, size)->head.flags =
+		server.adopted ? FRAME_F_ADOPTED : 0;
 	server.begun = true;
-	sync_inherit(head->flags & FRAME_F_UNSYNCED);
+	sync_inherit(head->flags & FRAME_F_UNSYNCED && !server.adopted);
 }
 
 static void note_running(void)
@@ -415,6 +416,15 @@ static int open_table(const struct ctm_homefs *stream)
 	return result;
 }
 
+static int choose_root(void)
+{
+	struct ctm_forward forward;
+
+	continuum_where(server.gpid, &forward);
+	server.adopted = forward.tenure;
+	return server.adopted ? estate_enter(server.gpid, server.mounts, sizeof(server.mounts)) : 0;
+}
+
 void server_main(const struct ctm_homefs *stream, int calls, int news)
 {
 	char job[CONTINUUM_GPID_MAX];
@@ -436,7 +446,7 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	enter_cgroup(stream->cgroup);
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	result = wake < 0 ? -errno : take_loginuid(stream->type) ?: open_table(stream) ?:
-		 become_user(server.uid) ?: nodes_init() ?: start_session();
+		 choose_root() ?: become_user(server.uid) ?: nodes_init() ?: start_session();
 	if (result) {
 		log_error("process %s: its file server cannot start: %s", server.job,
 			  strerror(-result));

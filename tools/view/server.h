@@ -114,6 +114,7 @@ struct file {
  * @news: the same
  * @next_id: for the next node or open file
  * @devices: put device numbers into st_blocks
+ * @adopted: this node is not the job's first home, and serves only its estate
  * @begun: FRAME_BEGIN has been answered
  * @runs: the restore has been committed
  * @unique: of the request that is being executed
@@ -129,7 +130,7 @@ struct server {
 	uint64_t table_id, boot;
 	int calls, news;
 	uint64_t next_id;
-	bool devices, begun, runs;
+	bool devices, adopted, begun, runs;
 	uint64_t unique;
 	struct frame_head hint;
 	char mounts[16 * VIEW_TEXT_MAX];

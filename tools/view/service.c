@@ -434,6 +434,11 @@ static void read_request(struct watch *watch)
 	}
 	if (result > 0 && request.type == VIEW_OPEN)
 		open_view(&request, watch->fd);
+	if (result > 0 && request.type == VIEW_ESTATE && !fork()) {
+		close_all_but(&watch->fd, 1);
+		estate_send(request.gpid, watch->fd);
+		_exit(0);
+	}
 	watch_end(watch);
 	free(watch);
 }

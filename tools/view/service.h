@@ -51,4 +51,17 @@ _Noreturn void server_main(const struct ctm_homefs *stream, int calls, int news)
  */
 _Noreturn void relay_main(const struct view_msg *open, int keeper, int service);
 
+/**
+ * estate_enter() - confine this process to the files of a job that this node has adopted
+ * @gpid: the job
+ * @trees: receives the former home's list from mounts_describe()
+ * @room: size of @trees
+ *
+ * Return: 0 or -errno.
+ */
+int estate_enter(uint64_t gpid, char *trees, size_t room);
+
+/* Answer a keeper's VIEW_ESTATE. This changes the mounts of the calling process. */
+void estate_send(uint64_t gpid, int keeper);
+
 #endif /* VIEW_SERVICE_H */

@@ -54,6 +54,7 @@ enum frame_type {
 #define FRAME_F_UNSYNCED	(1u << 5)	/* BEGIN: the last server had unwritten changes */
 #define FRAME_F_FIRST		(1u << 6)	/* OBJECT: clear the segment */
 #define FRAME_F_LAST		(1u << 7)	/* OBJECT: the segment is complete */
+#define FRAME_F_ADOPTED		(1u << 8)	/* READY: the job has lost its first home */
 
 /**
  * struct frame_head - the start of each frame

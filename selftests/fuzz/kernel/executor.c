@@ -282,7 +282,7 @@ static void op_start(void)
 static void op_daemon(void)
 {
 	struct slot *slot = pick_slot();
-	struct daemon_request request = { .type = below(7), .log_fds = CTM_GPID_SEQ(slot->gpid) };
+	struct daemon_request request = { .type = below(7), .gpid = slot->gpid };
 	int fds[] = { slot->device, slot->device, slot->ends[2] }, passed;
 
 	if (request.type == DAEMON_DEPUTY)

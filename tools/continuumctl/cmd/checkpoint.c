@@ -196,6 +196,7 @@ static int copy_sum(struct image_writer *w, int device)
 
 void checkpoint_fill_head(struct image_head *head, const struct ctm_checkpoint *c)
 {
+	struct ctm_forward forward;
 	int device = continuum_open();
 	struct ctm_info info;
 	struct timespec now;
@@ -215,7 +216,9 @@ void checkpoint_fill_head(struct image_head *head, const struct ctm_checkpoint *
 	head->abi_len = c->abi_len > sizeof(head->abi) ? 0 : c->abi_len;
 	memcpy(head->abi, c->abi, sizeof(head->abi));
 	snprintf(head->comm, sizeof(head->comm), "%.15s", c->comm);
-	snprintf(head->home, sizeof(head->home), "%.63s", c->home_name);
+	continuum_where(c->gpid, &forward);
+	snprintf(head->home, sizeof(head->home), "%.63s",
+		 forward.tenure ? forward.issuer : c->home_name);
 	snprintf(head->kernel, sizeof(head->kernel), "%.63s", host_kernel[0] ? host_kernel : names.release);
 	snprintf(head->machine, sizeof(head->machine), "%.15s", names.machine);
 	if (!continuum_info(device, c->gpid, &info))

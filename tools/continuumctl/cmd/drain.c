@@ -7,7 +7,7 @@
  * off", even if the command is interrupted.
  *
  * An empty node is still the home of its processes, so the command also fails if one of them would
- * lose something in a reboot.
+ * lose something in a reboot. With --retire, it has their hosts find other homes for them.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -16,12 +16,17 @@
 #include <sys/ioctl.h>
 #include <time.h>
 
+#include "common/call.h"
 #include "common/reboot.h"
+#include "common/rehome.h"
+#include "common/temporary.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
 
 #define LOOK_MS		200
 #define EXPLAIN_ROOM	65537
+#define UNSAVED_SHOWN	10
+#define NO_ROOM		"no other node accepts processes"
 
 static int set_drain_mode(struct netlink *nl, unsigned int what)
 {
@@ -40,7 +45,7 @@ static bool is_hosted_on(const struct ctm_info *p, uint32_t node)
 
 /*
  * Print one line about a process. With -j, append an object to the array @key instead: "moved"
- * objects have a node, the others have a reason.
+ * and "rehomed" objects have a node, the others have a reason.
  */
 static void report_process(const struct ctm_info *p, const char *key, const char *words,
 			   const char *detail)
@@ -59,7 +64,7 @@ static void report_process(const struct ctm_info *p, const char *key, const char
 	object = json_object_new_object();
 	json_add_text(object, "gpid", gpid_text(p, name));
 	json_add_text(object, "command", p->comm);
-	json_add_text(object, !strcmp(key, "moved") ? "node" : "reason", detail);
+	json_add_text(object, !strcmp(key, "moved") || !strcmp(key, "rehomed") ? "node" : "reason", detail);
 	json_object_array_add(list, object);
 }
 
@@ -98,6 +103,36 @@ static void report_loss(const struct ctm_info *p, const char *what)
 	report_process(p, "lost", "would lose in a reboot: ", what);
 }
 
+struct unsaved {
+	const struct ctm_info *p;
+	unsigned int count;
+};
+
+static void report_unsaved(const char *path, bool savable, void *data)
+{
+	struct unsaved *unsaved = data;
+	char text[PATH_MAX + 80];
+
+	if (savable || unsaved->count++ >= UNSAVED_SHOWN)
+		return;
+	snprintf(text, sizeof(text), "a temporary file of its user that cannot be saved: %s", path);
+	text_clean(text);
+	report_loss(unsaved->p, text);
+}
+
+static bool loses_closed_files(const struct ctm_info *p)
+{
+	struct unsaved unsaved = { .p = p };
+	struct ctm_entry entry;
+	struct ctm_home arg = {
+		.op = CTM_HOME_DESCRIBE, .gpid = p->gpid, .count = 1, .entries = (uintptr_t)&entry,
+	};
+
+	if (p->family == p->gpid && !rehome_call(-1, &arg) && arg.count)
+		temporary_each(&entry, report_unsaved, &unsaved);
+	return unsaved.count;
+}
+
 int check_reboot(int device, const struct list *list, uint32_t node)
 {
 	const struct ctm_info *p = list->items;
@@ -105,12 +140,94 @@ int check_reboot(int device, const struct list *list, uint32_t node)
 
 	for (size_t i = 0; i < list->count; i++)
 		if (p[i].home == node && p[i].state != CTM_STATE_ENDED)
-			count += !!reboot_losses(device, &p[i], report_loss);
+			count += reboot_losses(device, &p[i], report_loss) || loses_closed_files(&p[i]);
 	fflush(stdout);
 	if (!count)
 		return DONE;
 	return fail(-EBUSY, "%u process%s on this node staying up: let %s end first", count,
 		    count == 1 ? " depends" : "es depend", count == 1 ? "it" : "them");
+}
+
+static void report_need(const struct ctm_info *p, const char *what)
+{
+	report_process(p, "tied", "needs this node: ", what);
+}
+
+static int ask_host(const struct ctm_info *p, unsigned int flags, struct ctm_forward *forward,
+		    char why[CTM_REASON_MAX])
+{
+	struct call_request request = { .type = CALL_REHOME, .gpid = p->gpid, .offset = flags };
+	struct call_reply reply = { 0 };
+	int stream = call_open(p->host);
+	int error = stream < 0 ? stream : call_ask(stream, &request, &reply);
+
+	if (!error && read_full(stream, forward, sizeof(*forward)) != sizeof(*forward))
+		error = -ECONNRESET;
+	if (reply.reason[0])
+		strcpy(why, reply.reason);
+	else
+		snprintf(why, CTM_REASON_MAX, "its host %s does not answer", p->host_name);
+	close(stream);
+	return error;
+}
+
+/* Give a process or its exit record another home. Return false if it stays. */
+static bool retire_process(const struct config *config, int device, const struct ctm_info *p,
+			   unsigned int flags)
+{
+	bool ended = p->state == CTM_STATE_ENDED;
+	char why[CTM_REASON_MAX], name[CTM_NAME_MAX] = "";
+	struct ctm_forward forward;
+	struct ctm_info now;
+	int error;
+
+	if (!ended && reboot_losses(device, p, report_need))
+		return false;
+	if (!ended && p->host == p->home && !(flags & REHOME_CHECK))
+		return false;		/* it has been reported as left */
+	error = ended || p->host == p->home ? rehome(config, p->gpid, flags, &forward, why) :
+					      ask_host(p, flags, &forward, why);
+	if (error && !ended && !continuum_info(device, p->gpid, &now) &&
+	    (now.state == CTM_STATE_ENDED || now.host != p->host))
+		return retire_process(config, device, &now, flags);
+	if (error) {
+		report_process(p, "tied", ended ? "keeps its exit record here: " : "needs this node: ",
+			       why);
+		return ended;
+	}
+	if (flags & REHOME_CHECK)
+		return true;
+	rehome_forward(-1, &forward);
+	names_find_name(forward.home, name);
+	if (!ended)
+		report_process(p, "rehomed", "has its home on ", name);
+	return true;
+}
+
+static int retire(struct netlink *nl, int device, uint32_t node, unsigned int flags)
+{
+	static struct config config;
+	struct list list = { 0 };
+	const struct ctm_info *p;
+	unsigned int count = 0;
+	char text[512];
+	int error;
+
+	if (config_read(CONFIG_FILE, &config, text, sizeof(text)))
+		return fail(-EINVAL, "%s", text);
+	error = cluster_processes(nl, !(flags & REHOME_CHECK), &list);
+	if (error)
+		return fail(error, "%s", netlink_text_of(nl, error));
+	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
+		if (p->home == node && (p->state != CTM_STATE_ENDED || p->family == p->gpid))
+			count += !retire_process(&config, device, p, flags);
+	free(list.items);
+	fflush(stdout);
+	if (!count)
+		return DONE;
+	return fail(-EBUSY, "%u process%s this node as %s home: let %s end first", count,
+		    count == 1 ? " needs" : "es need", count == 1 ? "its" : "their",
+		    count == 1 ? "it" : "them");
 }
 
 static int wait_drained(struct netlink *nl)
@@ -192,7 +309,7 @@ static int report_result(int device, const struct list *before, const struct lis
 		    " (\"continuumctl kill -s KILL GPID\" ends one)");
 }
 
-static int drain(struct netlink *nl, bool force)
+static int drain(struct netlink *nl, bool force, bool retires)
 {
 	struct list before = { 0 }, after = { 0 }, events = { 0 };
 	uint64_t since = 0;
@@ -221,7 +338,8 @@ static int drain(struct netlink *nl, bool force)
 		error = cluster_processes(nl, false, &after) ?: cluster_events(nl, &since, &events);
 		status = error ? fail(error, "%s", netlink_text_of(nl, error)) :
 			 report_result(device, &before, &after, &events, node.id);
-		if (!error && check_reboot(device, &after, node.id))
+		if (!error && (retires ? retire(nl, device, node.id, force ? REHOME_FORCE : 0) :
+					 check_reboot(device, &after, node.id)))
 			status = FAILED;
 	}
 out:
@@ -244,7 +362,7 @@ static const char *why_stuck(const struct list *peers, const struct ctm_info *p)
 		destination |= peer[i].accepting && peer[i].compatible;
 		home |= peer[i].id == p->home;
 	}
-	return !home ? "its home does not answer" : !destination ? "no other node accepts processes" : NULL;
+	return !home ? "its home does not answer" : !destination ? NO_ROOM : NULL;
 }
 
 static bool has_relatives(const struct list *list, const struct ctm_info *p)
@@ -264,13 +382,33 @@ static const char *why_not_saved(const struct list *list, const struct ctm_info 
 	       has_relatives(list, p) ? "; a family of forks cannot be saved to disk" : "";
 }
 
+/* A home takes its process even if it accepts no others, but only from such a host. */
+static bool may_go_home(int device, const struct ctm_info *p)
+{
+	static char text[EXPLAIN_ROOM];
+	struct ctm_explain explain = {
+		.size = sizeof(explain), .gpid = p->gpid, .node = "home", .buf = (uintptr_t)text,
+		.buf_len = sizeof(text) - 1,
+	};
+
+	memset(text, 0, sizeof(text));
+	return !ioctl(device, CTM_IOC_EXPLAIN, &explain) &&
+	       (!explain.blockers ||
+		(explain.blockers == 1 && strstr(text, "does not accept processes now")));
+}
+
 /* Return true if the process @p, which runs here, would end with this node. @why is from why_stuck(). */
 static bool would_be_left(int device, const struct list *list, const struct ctm_info *p, const char *why,
-			  bool force)
+			  bool force, bool retires)
 {
-	const char *unsaved = why_not_saved(list, p);
+	const char *unsaved = retires ? "" : why_not_saved(list, p);
 	char text[CTM_REASON_MAX];
 
+	if (why && !strcmp(why, NO_ROOM) && p->home != p->host && !retires &&
+	    p->state == CTM_STATE_RUNNING && may_go_home(device, p)) {
+		report_process(p, "parked", "would go to its home when continuumd stops: ", why);
+		return false;
+	}
 	/* For a guest, explain also says that no node would take it, but not why. */
 	if (!(why && p->home != p->host) &&
 	    report_findings(device, p, "stop: ", "left", "would be left: "))
@@ -283,7 +421,7 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 		why = "it is pinned";
 	if (!why)
 		return false;
-	if (!*unsaved && p->state != CTM_STATE_LIMBO && !reboot_losses(device, p, NULL)) {
+	if (!retires && !*unsaved && p->state != CTM_STATE_LIMBO && !reboot_losses(device, p, NULL)) {
 		report_process(p, "parked", "would be saved to disk when continuumd stops: ", why);
 		return false;
 	}
@@ -292,7 +430,7 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 	return true;
 }
 
-static int check(struct netlink *nl, bool force)
+static int check(struct netlink *nl, bool force, bool retires)
 {
 	struct list list = { 0 }, peers = { 0 };
 	const struct ctm_info *p;
@@ -309,12 +447,15 @@ static int check(struct netlink *nl, bool force)
 	}
 	cluster_peers(nl, &peers);	/* without the list, no process can leave */
 	for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
-		left += is_hosted_on(p, node.id) && would_be_left(device, &list, p, why_stuck(&peers, p), force);
-	status = check_reboot(device, &list, node.id);
+		left += is_hosted_on(p, node.id) &&
+			would_be_left(device, &list, p, why_stuck(&peers, p), force, retires);
+	status = retires ? retire(nl, device, node.id, REHOME_CHECK | (force ? REHOME_FORCE : 0)) :
+			   check_reboot(device, &list, node.id);
 	if (left)
 		status = fail(-EBUSY, "%u process%s would be left", left, left == 1 ? "" : "es");
 	if (!status && !outcome())
-		puts("this node can reboot without losing work");
+		puts(retires ? "this node can be retired without losing work" :
+			       "this node can reboot without losing work");
 	free(peers.items);
 	free(list.items);
 	close(device);
@@ -326,20 +467,22 @@ int command_drain(int argc, char **argv)
 	static const struct option longs[] = {
 		{ "force", no_argument, NULL, 'f' },
 		{ "check", no_argument, NULL, 'c' },
+		{ "retire", no_argument, NULL, 'r' },
 		{ 0 }
 	};
 	struct netlink *nl;
-	bool force = false, only_check = false, off;
+	bool force = false, retires = false, only_check = false, off;
 	int status = DONE;
 	int option;
 
 	while ((option = next_option(argc, argv, "", longs)) > 0) {
 		force |= option == 'f';
 		only_check |= option == 'c';
+		retires |= option == 'r';
 	}
 	if (option < 0)
 		return USAGE;
-	off = !only_check && optind < argc && !strcmp(argv[optind], "off");
+	off = !only_check && !retires && optind < argc && !strcmp(argv[optind], "off");
 	if (argc > optind + off)
 		return usage_error("unexpected argument \"%s\"", argv[optind + off]);
 	if (only_check && geteuid())
@@ -347,7 +490,8 @@ int command_drain(int argc, char **argv)
 	nl = open_netlink(&status);
 	if (!nl)
 		return status;
-	status = off ? set_drain_mode(nl, 0) : only_check ? check(nl, force) : drain(nl, force);
+	status = off ? set_drain_mode(nl, 0) :
+		 only_check ? check(nl, force, retires) : drain(nl, force, retires);
 	close_netlink(nl);
 	return status;
 }

@@ -18,17 +18,21 @@
 struct log {
 	const char *name;		/* the GPID as given */
 	uint64_t gpid;			/* 0 if the node is down */
-	bool remote;
+	uint32_t home;			/* the node that @fd reads from; 0 for a file */
+	bool gap;			/* see CALL_F_GAP */
 	int fd;				/* the file, or the stream to home; -1 if closed */
+	uint32_t tenure, bridged;	/* of that home, and of the one whose gap is passed */
 	uint64_t offset;
 	char bytes[CALL_LOG_MAX];
 };
+
+static struct config config;
 
 static ssize_t ask_home(struct log *log)
 {
 	struct call_request request = { .type = CALL_LOG, .gpid = log->gpid, .offset = log->offset };
 	struct call_reply reply;
-	int error = log->fd >= 0 ? 0 : call_open(CTM_GPID_NODE(log->gpid));
+	int error = log->fd >= 0 ? 0 : call_open(log->home);
 
 	if (error < 0)
 		return error;
@@ -38,6 +42,7 @@ static ssize_t ask_home(struct log *log)
 	if (!error && (reply.length > sizeof(log->bytes) ||
 		       read_full(log->fd, log->bytes, reply.length) != (ssize_t)reply.length))
 		error = -ECONNRESET;
+	log->gap = !error && reply.flags & CALL_F_GAP;
 	if (!error)
 		return (ssize_t)reply.length;
 	close(log->fd);
@@ -51,7 +56,7 @@ static ssize_t read_some(struct log *log)
 	bool was_open = log->fd >= 0;
 	ssize_t got;
 
-	if (!log->remote) {
+	if (!log->home) {
 		got = pread(log->fd, log->bytes, sizeof(log->bytes), (off_t)log->offset);
 		return got < 0 ? -errno : got;
 	}
@@ -60,15 +65,102 @@ static ssize_t read_some(struct log *log)
 	return got == -ECONNRESET && was_open ? ask_home(log) : got;
 }
 
-/* Print up to the present end. A write error is left for main() to report. */
-static int print_rest(struct log *log)
+static int open_file(struct log *log, const char *node, uint32_t sequence)
 {
-	ssize_t got;
+	char path[PATH_MAX + CTM_NAME_MAX + 24];
 
-	while ((got = read_some(log)) > 0 && fwrite(log->bytes, 1, (size_t)got, stdout) == (size_t)got)
-		log->offset += (uint64_t)got;
+	snprintf(path, sizeof(path), "%s/%s.%u", config.log_dir, node, sequence);
+	log->fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (log->fd < 0)
+		return -errno;
+	log->gap = !access(strcat(path, LOG_GAP_SUFFIX), F_OK);
+	return 0;
+}
+
+static uint32_t own_id(void)
+{
+	uint32_t id = 0;
+
+	names_find_id(config.name, &id);
+	return id;
+}
+
+/* The process may get another home at any time. A former home still has the beginning. */
+static int choose_source(struct log *log)
+{
+	struct ctm_forward forward;
+
+	if (!log->gpid || continuum_where(log->gpid, &forward) == CTM_GPID_NODE(log->gpid) ||
+	    (forward.tenure == log->tenure && (log->home || log->fd >= 0)))
+		return 0;
+	close(log->fd);
+	log->fd = -1;
+	log->tenure = forward.tenure;
+	log->home = forward.home == own_id() ? 0 : forward.home;
+	return log->home ? 0 : open_file(log, forward.issuer, CTM_GPID_SEQ(log->gpid));
+}
+
+/* Print up to @end or the present end. A write error is left for main() to report. */
+static int print_until(struct log *log, uint64_t end)
+{
+	ssize_t got = 0;
+
+	while (log->offset < end && (got = read_some(log)) > 0) {
+		size_t n = (uint64_t)got < end - log->offset ? (size_t)got : end - log->offset;
+
+		if (fwrite(log->bytes, 1, n, stdout) != n)
+			break;
+		log->offset += n;
+	}
 	fflush(stdout);
 	return got < 0 ? (int)got : 0;
+}
+
+/* Take what a new home lacks from the first home, if that is back, or else say what is missing. */
+static int bridge_gap(struct log *log)
+{
+	static struct log first;
+	uint64_t start = log->offset;
+	ssize_t got, zeros = 0;
+
+	while ((got = read_some(log)) > 0 && log->gap) {
+		for (zeros = 0; zeros < got && !log->bytes[zeros]; zeros++)
+			;
+		log->offset += (uint64_t)zeros;
+		if (zeros < got)
+			break;
+	}
+	if (log->offset == start)
+		return got < 0 ? (int)got : 0;
+	first.gpid = log->gpid;
+	first.home = CTM_GPID_NODE(log->gpid);
+	first.offset = start;
+	first.fd = -1;
+	if (first.home == own_id()) {
+		first.home = 0;
+		open_file(&first, config.name, CTM_GPID_SEQ(log->gpid));
+	}
+	print_until(&first, log->offset);
+	close(first.fd);
+	if (first.offset < log->offset)
+		fprintf(stderr,
+			"continuumctl: %s: %llu bytes of earlier output are only on the disk of its former home\n",
+			log->name, (unsigned long long)(log->offset - first.offset));
+	return 0;
+}
+
+static int print_rest(struct log *log)
+{
+	int error = choose_source(log);
+
+	if (!error && log->tenure != log->bridged) {
+		uint64_t start = log->offset;
+
+		error = bridge_gap(log);
+		if (!error && (log->offset != start || !log->gap || read_some(log) > 0))
+			log->bridged = log->tenure;
+	}
+	return error ?: print_until(log, UINT64_MAX);
 }
 
 /* Return: 0 if the process has ended, -EAGAIN if it lives, or another -errno. */
@@ -123,9 +215,9 @@ int command_logs(int argc, char **argv)
 		{ 0 }
 	};
 	static struct log log = { .fd = -1 };
-	char path[PATH_MAX + CTM_NAME_MAX + 16], node[CTM_NAME_MAX], text[512];
-	struct config config;
-	bool follows = false;
+	char node[CTM_NAME_MAX], text[512];
+	bool follows = false, remote;
+	struct ctm_forward forward;
 	uint32_t sequence;
 	int option, error;
 
@@ -140,14 +232,16 @@ int command_logs(int argc, char **argv)
 		return usage_error("\"%s\" is not a GPID (NODE.SEQ, as ps shows it)", log.name);
 	if (config_read(CONFIG_FILE, &config, text, sizeof(text)))
 		return fail(-EINVAL, "%s", text);
-	snprintf(path, sizeof(path), "%s/%s.%u", config.log_dir, node, sequence);
-	log.fd = open(path, O_RDONLY | O_CLOEXEC);
-	error = log.fd < 0 ? -errno : 0;
-	log.remote = error == -ENOENT && strcmp(node, config.name);
-	if (error && !log.remote)
+	error = open_file(&log, node, sequence);
+	remote = error == -ENOENT && strcmp(node, config.name);
+	/* A file here is all that is needed, even if the node is down. */
+	if (continuum_gpid_parse(log.name, &log.gpid) && (remote || (follows && !error)))
+		return parse_gpid(log.name, &log.gpid);
+	if (error && !remote && continuum_where(log.gpid, &forward) == CTM_GPID_NODE(log.gpid))
 		return report_failure(&log, node, error);
-	if ((log.remote || follows) && (error = parse_gpid(log.name, &log.gpid)))
-		return error;
+	log.home = remote ? CTM_GPID_NODE(log.gpid) : 0;
 	error = follows ? follow(&log) : print_rest(&log);
+	if (error && log.tenure)
+		strcpy(node, "its new home");
 	return error ? report_failure(&log, node, error) : ferror(stdout) ? FAILED : DONE;
 }

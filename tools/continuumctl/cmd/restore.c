@@ -260,10 +260,10 @@ static int cut_output(struct restoring *r)
 /* ---- continuumd's part in a detached restore ---- */
 
 /* @number and @owner identify a log. Only root may ask for the log of another user. */
-static int ask_daemon(uint32_t type, uint32_t number, uint32_t owner, const int *fds, unsigned int count, int *fd)
+static int ask_daemon(uint32_t type, uint64_t gpid, uint32_t owner, const int *fds, unsigned int count, int *fd)
 {
 	struct daemon_request request = {
-		.version = DAEMON_VERSION, .type = type, .log_fds = number, .flags = owner,
+		.version = DAEMON_VERSION, .type = type, .gpid = gpid, .flags = owner,
 	};
 	struct daemon_reply reply;
 	int error, ticket = open_ticket(&request.ticket);
@@ -282,7 +282,7 @@ static int ask_daemon(uint32_t type, uint32_t number, uint32_t owner, const int 
 static int get_log(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
-	int status = r->detach ? ask_daemon(DAEMON_LOG, CTM_GPID_SEQ(r->call.gpid), geteuid() ? 0 : head->uid, NULL, 0,
+	int status = r->detach ? ask_daemon(DAEMON_LOG, r->call.gpid, geteuid() ? 0 : head->uid, NULL, 0,
 					      &r->log) : DONE;
 
 	/* If root restores another user's process, that user must be able to read the log. */
@@ -294,7 +294,7 @@ static int get_log(struct restoring *r)
 static int finish_detached(struct restoring *r)
 {
 	int none = -1;
-	int status = ask_daemon(DAEMON_DEPUTY, CTM_GPID_SEQ(r->call.gpid), 0, &r->device, 1, &none);
+	int status = ask_daemon(DAEMON_DEPUTY, r->call.gpid, 0, &r->device, 1, &none);
 
 	print_gpid(r->call.gpid, r->json);
 	return status;

@@ -19,6 +19,7 @@
 #include "common/tty.h"
 #include "continuumctl/util/baseline.h"
 #include "continuumctl/util/daemon.h"
+#include "continuumctl/util/home_need.h"
 #include "continuumctl/util/launch.h"
 #include "continuumctl/util/output.h"
 #include "continuumctl/util/start_request.h"
@@ -316,5 +317,7 @@ int command_run(int argc, char **argv)
 		status = baseline_apply(opts.cpu, &opts.cpu_level);
 	if (status)
 		return status;
+	if (opts.protect_ms && opts.detach)
+		home_need_tell(argv + optind, opts.host_fs);
 	return run_process(&opts, tty_find(&tty) ? &tty : NULL, argv + optind);
 }

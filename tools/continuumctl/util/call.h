@@ -9,25 +9,7 @@
 #include <stdint.h>
 #include <time.h>
 
-#include "common/call_proto.h"
-
-/**
- * call_open() - connect to continuumd on a node
- * @node: the node's id
- *
- * Return: a descriptor or -errno.
- */
-int call_open(uint32_t node);
-
-/**
- * call_ask() - send a request and receive the head of its reply
- * @stream: from call_open()
- * @request: the request; its version is filled in here
- * @reply: receives the head; the caller reads the data
- *
- * Return: 0, the negative error of the reply, or -ECONNRESET.
- */
-int call_ask(int stream, struct call_request *request, struct call_reply *reply);
+#include "common/call.h"
 
 /* Does @error mean that this node or the other one is away, perhaps for a reboot? */
 bool is_outage(int error);

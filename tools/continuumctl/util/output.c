@@ -259,8 +259,12 @@ const char *node_text(const char *name, uint32_t id, char text[CTM_NAME_MAX])
 
 const char *gpid_text(const struct ctm_info *info, char text[CONTINUUM_GPID_MAX])
 {
+	struct ctm_forward forward;
 	char node[CTM_NAME_MAX];
 
+	if (info->home != CTM_GPID_NODE(info->gpid) &&
+	    continuum_where(info->gpid, &forward) != CTM_GPID_NODE(info->gpid))
+		return continuum_gpid_print(info->gpid, text);
 	snprintf(text, CONTINUUM_GPID_MAX, "%s.%u", node_text(info->home_name, info->home, node),
 		 CTM_GPID_SEQ(info->gpid));
 	return text;
@@ -279,41 +283,6 @@ void print_gpid(uint64_t gpid, bool json)
 	object = json_object_new_object();
 	json_add_text(object, "gpid", text);
 	json_print(object);
-}
-
-ssize_t read_full(int fd, void *to, size_t length)
-{
-	size_t done = 0;
-
-	while (done < length) {
-		ssize_t n = read(fd, (char *)to + done, length - done);
-
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return -errno;
-		if (!n)
-			break;
-		done += (size_t)n;
-	}
-	return (ssize_t)done;
-}
-
-int write_full(int fd, const void *from, size_t length)
-{
-	const char *at = from;
-
-	while (length) {
-		ssize_t n = write(fd, at, length);
-
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return -errno;
-		at += n;
-		length -= (size_t)n;
-	}
-	return 0;
 }
 
 const char *irreplaceable(const char *path)

@@ -10,6 +10,7 @@
 
 #include <json-c/json.h>
 
+#include "common/io.h"
 #include "lib/text.h"
 #include "ctl.h"
 
@@ -101,26 +102,6 @@ void print_gpid(uint64_t gpid, bool json);
  * Return: @text.
  */
 const char *node_text(const char *name, uint32_t id, char text[CTM_NAME_MAX]);
-
-/**
- * read_full() - read until the buffer is full or the file ends
- * @fd: the descriptor
- * @to: the buffer
- * @length: number of bytes
- *
- * Return: the number of bytes read, or -errno.
- */
-ssize_t read_full(int fd, void *to, size_t length);
-
-/**
- * write_full() - write a whole buffer, retrying after interruptions
- * @fd: the descriptor
- * @from: the buffer
- * @length: number of bytes
- *
- * Return: 0 or -errno.
- */
-int write_full(int fd, const void *from, size_t length);
 
 /**
  * irreplaceable() - check whether a new file may be renamed over @path

@@ -45,7 +45,7 @@ _continuumctl_options() {
 	case $1 in
 	up) echo -j --json --module ;;
 	down) echo -j --json --keep --force ;;
-	drain) echo -j --json --force --check ;;
+	drain) echo -j --json --force --check --retire ;;
 	join|leave|reload|set|recover|version) echo -j --json ;;
 	get|status|peers|wait|explain|check|locate|whereami) echo -j --json ;;
 	blocks) echo -j --json -l --list --node ;;

@@ -1,0 +1,322 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Packs and unpacks estates. After the struct estate come the files, each directory before its
+ * contents: a struct item, the path from the root, and the contents or the target of the link.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <linux/openat2.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/utsname.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "estate.h"
+#include "io.h"
+#include "view/mounts.h"
+
+#define FILE_MAX	(2u << 20)
+#define COPIES_MAX	(32u << 20)
+
+struct item {
+	uint32_t mode, uid, gid, path_length;
+	uint64_t size;
+	int64_t mtime;
+};
+
+struct packing {
+	FILE *out;
+	const char *trees;
+	size_t copied;
+	char path[PATH_MAX];
+};
+
+char *estate_path(uint64_t hash, const char *name, char path[ESTATE_PATH_MAX])
+{
+	snprintf(path, ESTATE_PATH_MAX, ESTATE_DIR "/%016llx/%s", (unsigned long long)hash, name);
+	return path;
+}
+
+char *estate_of_job(uint64_t gpid, const char *name, char path[ESTATE_PATH_MAX])
+{
+	snprintf(path, ESTATE_PATH_MAX, ESTATE_DIR "/job-%llu%s%s", (unsigned long long)gpid,
+		 name ? "/" : "", name ?: "");
+	return path;
+}
+
+/* Is @path the directory that the first @length bytes of @top name, or something below it? */
+static bool is_below(const char *path, const char *top, size_t length)
+{
+	return !strncmp(path, top, length) && (strchr("/\n", path[length]) || !length);
+}
+
+static bool is_in_etc(const char *path)
+{
+	return is_below(path, "/etc", 4);
+}
+
+bool estate_has(const char *trees, const char *path)
+{
+	return !strcmp(path, "/") || is_in_etc(path) || mounts_cover(trees, path);
+}
+
+static bool leads_to_tree(const char *trees, const char *path)
+{
+	for (; *trees; trees += strlen(trees) + 1)
+		if (is_below(trees + 1, path, strlen(path)))
+			return true;
+	return false;
+}
+
+/* ---- packing ---- */
+
+static void put_item(struct packing *p, const struct stat *st, const void *data, size_t size)
+{
+	struct item item = {
+		st->st_mode, st->st_uid, st->st_gid, (uint32_t)strlen(p->path), size,
+		S_ISREG(st->st_mode) ? st->st_mtime : 0,
+	};
+
+	fwrite(&item, sizeof(item), 1, p->out);
+	fwrite(p->path, 1, item.path_length, p->out);
+	fwrite(data, 1, size, p->out);
+}
+
+static void put_directory(struct packing *p, const char *path)
+{
+	strcpy(p->path, path);
+	put_item(p, &(struct stat){ .st_mode = S_IFDIR | 0755 }, "", 0);
+}
+
+/* The copy has no access control list, so it could be open to a user whom the list excludes. */
+static bool has_acl(const char *path)
+{
+	return getxattr(path, "system.posix_acl_access", NULL, 0) > 0;
+}
+
+static bool put_copy(struct packing *p)
+{
+	static char data[FILE_MAX];
+	int fd = open(p->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	struct stat st;
+	bool copied = fd >= 0 && !fstat(fd, &st) && S_ISREG(st.st_mode) && st.st_mode & S_IROTH &&
+		      st.st_size <= FILE_MAX && p->copied + (size_t)st.st_size <= COPIES_MAX &&
+		      !has_acl(p->path) && read_full(fd, data, sizeof(data)) == st.st_size;
+
+	if (copied) {
+		put_item(p, &st, data, (size_t)st.st_size);
+		p->copied += (size_t)st.st_size;
+	}
+	close(fd);
+	return copied;
+}
+
+static bool put_link(struct packing *p)
+{
+	char target[PATH_MAX];
+	ssize_t length = readlink(p->path, target, sizeof(target));
+
+	if (length > 0)
+		put_item(p, &(struct stat){ .st_mode = S_IFLNK }, target, (size_t)length);
+	return length > 0;
+}
+
+static void put_contents(struct packing *p);
+
+/* Return false if p->path is lost. No tree is touched, because its server may be down. */
+static bool put_name(struct packing *p, unsigned char type)
+{
+	bool leads = leads_to_tree(p->trees, p->path);
+	struct stat st = { .st_mode = S_IFDIR | 0755 };
+
+	if (mounts_cover(p->trees, p->path)) {
+		put_item(p, &st, "", 0);
+		return true;
+	}
+	/* This one is usually a link into /run. */
+	if (!strcmp(p->path, "/etc/resolv.conf") && put_copy(p))
+		return true;
+	if ((type == DT_LNK || type == DT_UNKNOWN) && put_link(p))
+		return true;
+	if ((!leads && !is_in_etc(p->path)) || lstat(p->path, &st))
+		return false;
+	if (!S_ISDIR(st.st_mode))
+		return S_ISREG(st.st_mode) && put_copy(p);
+	if (has_acl(p->path) || (!leads && (st.st_mode & S_IRWXO & ~S_IWOTH) != (S_IROTH | S_IXOTH)))
+		return false;
+	put_item(p, &st, "", 0);
+	put_contents(p);
+	return true;
+}
+
+static void put_contents(struct packing *p)
+{
+	size_t length = strlen(p->path);
+	struct dirent **names = NULL;
+	int count = scandir(length ? p->path : "/", &names, NULL, alphasort);
+
+	for (int i = 0; i < count; free(names[i++])) {
+		const char *name = names[i]->d_name;
+
+		if (!strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, &ESTATE_LOST[1]) ||
+		    length + strlen(name) + 2 > sizeof(p->path))
+			continue;
+		p->path[length] = '/';
+		strcpy(p->path + length + 1, name);
+		if (!put_name(p, names[i]->d_type))
+			put_item(p, &(struct stat){ .st_mode = S_IFLNK }, ESTATE_LOST,
+				 strlen(ESTATE_LOST));
+	}
+	p->path[length] = '\0';
+	free(names);
+}
+
+int estate_pack(const struct config *config, int fd)
+{
+	static struct estate estate;
+	struct packing p = { .out = fdopen(dup(fd), "w"), .trees = estate.trees };
+	struct utsname names;
+	bool failed;
+
+	if (!p.out)
+		return -errno;
+	uname(&names);
+	memset(&estate, 0, sizeof(estate));
+	memcpy(estate.names.host, names.nodename, sizeof(names.nodename));
+	memcpy(estate.names.domain, names.domainname, sizeof(names.domainname));
+	strcpy(estate.log_dir, config->log_dir);
+	strcpy(local_paths, config->local_paths);
+	mounts_describe(estate.trees, sizeof(estate.trees));
+	fwrite(&estate, sizeof(estate), 1, p.out);
+	put_contents(&p);
+	put_directory(&p, "/dev/shm");
+	put_directory(&p, ESTATE_LOST);
+	failed = ferror(p.out);
+	return fclose(p.out) || failed ? -ENOSPC : 0;
+}
+
+/* ---- unpacking ---- */
+
+int estate_read(int fd, struct estate *estate)
+{
+	if (pread(fd, estate, sizeof(*estate), 0) != sizeof(*estate))
+		return fd < 0 ? -ENOENT : -EBADMSG;
+	estate->log_dir[sizeof(estate->log_dir) - 1] = '\0';
+	memset(estate->trees + sizeof(estate->trees) - 2, 0, 2);
+	return 0;
+}
+
+/* FNV-1a. Only root makes estates. */
+uint64_t estate_hash(int fd)
+{
+	uint64_t hash = 0xcbf29ce484222325, words[4096];
+	ssize_t got;
+
+	for (off_t at = 0; (got = pread(fd, memset(words, 0, sizeof(words)), sizeof(words), at)) > 0;
+	     at += got)
+		for (size_t i = 0; i < ((size_t)got + 7) / 8; i++) {
+			hash = (hash ^ words[i]) * 0x100000001b3;
+			hash ^= hash >> 32;
+		}
+	return hash;
+}
+
+static int make_file(int directory, const char *name, const struct item *item, int from)
+{
+	const struct timespec times[2] = { { .tv_sec = item->mtime }, { .tv_sec = item->mtime } };
+	char target[PATH_MAX] = "";
+	int fd, error = 0;
+
+	if (S_ISLNK(item->mode))
+		return item->size >= sizeof(target) ||
+		       read_full(from, target, item->size) != (ssize_t)item->size ? -EBADMSG :
+		       symlinkat(target, directory, name) ? -errno : 0;
+	if (S_ISDIR(item->mode) && mkdirat(directory, name, 0700))
+		return -errno;
+	fd = openat(directory, name, O_NOFOLLOW | O_CLOEXEC |
+		    (S_ISDIR(item->mode) ? O_DIRECTORY : O_WRONLY | O_CREAT | O_EXCL), 0600);
+	if (fd < 0)
+		return -errno;
+	error = copy_full(fd, from, item->size);
+	if (!error && (fchown(fd, item->uid, item->gid) || fchmod(fd, item->mode & ACCESSPERMS) ||
+		       (item->mtime && futimens(fd, times))))
+		error = -errno;
+	close(fd);
+	return error;
+}
+
+static int unpack_item(int root, const struct item *item, int from)
+{
+	struct open_how how = {
+		.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS,
+	};
+	char path[PATH_MAX] = "", *slash;
+	int directory, error;
+
+	if (item->path_length >= sizeof(path) ||
+	    read_full(from, path, item->path_length) != item->path_length || path[0] != '/')
+		return -EBADMSG;
+	slash = strrchr(path, '/');
+	*slash = '\0';
+	directory = (int)syscall(SYS_openat2, root, path[0] ? path : "/", &how, sizeof(how));
+	error = directory < 0 ? -errno : make_file(directory, slash + 1, item, from);
+	close(directory);
+	return error;
+}
+
+static int unpack_into(int top, int fd)
+{
+	int packed = openat(top, ESTATE_PACKED, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	off_t size = lseek(fd, 0, SEEK_END);
+	int root, error = packed < 0 || lseek(fd, 0, SEEK_SET) ? -errno :
+			  copy_full(packed, fd, (uint64_t)size);
+	struct item item;
+
+	close(packed);
+	mkdirat(top, ESTATE_ROOT, 0755);
+	root = openat(top, ESTATE_ROOT, O_DIRECTORY | O_CLOEXEC);
+	if (!error && (root < 0 || fchmod(root, 0755) ||
+		       lseek(fd, sizeof(struct estate), SEEK_SET) < 0))
+		error = -errno;
+	while (!error && read_full(fd, &item, sizeof(item)) == sizeof(item))
+		error = unpack_item(root, &item, fd);
+	close(root);
+	return error ?: syncfs(top) ? -errno : 0;
+}
+
+static int remove_file(const char *path, const struct stat *st, int type, struct FTW *walk)
+{
+	(void)st, (void)type, (void)walk;
+	remove(path);
+	return 0;
+}
+
+void estate_remove(const char *path)
+{
+	nftw(path, remove_file, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+}
+
+int estate_unpack(int fd)
+{
+	char path[ESTATE_PATH_MAX], fresh[] = ESTATE_DIR "/new-XXXXXX";
+	int top, error;
+
+	if (!access(estate_path(estate_hash(fd), "", path), F_OK))
+		return 0;
+	mkdir(ESTATE_DIR, 0700);
+	top = mkdtemp(fresh) ? open(fresh, O_DIRECTORY | O_CLOEXEC) : -1;
+	if (top < 0)
+		return -errno;
+	error = unpack_into(top, fd);
+	if (!error && rename(fresh, path) && errno != ENOTEMPTY && errno != EEXIST)
+		error = -errno;
+	close(top);
+	estate_remove(fresh);
+	return error;
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Whole reads and writes.
+ */
+#include <errno.h>
+#include <unistd.h>
+
+#include "io.h"
+
+ssize_t read_full(int fd, void *to, size_t length)
+{
+	size_t done = 0;
+
+	while (done < length) {
+		ssize_t n = read(fd, (char *)to + done, length - done);
+
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0)
+			return -errno;
+		if (!n)
+			break;
+		done += (size_t)n;
+	}
+	return (ssize_t)done;
+}
+
+int write_full(int fd, const void *from, size_t length)
+{
+	const char *at = from;
+
+	while (length) {
+		ssize_t n = write(fd, at, length);
+
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0)
+			return -errno;
+		at += n;
+		length -= (size_t)n;
+	}
+	return 0;
+}
+
+int copy_full(int to, int from, uint64_t length)
+{
+	static char buffer[128 << 10];
+	int error = 0;
+
+	for (size_t n; length && !error; length -= n) {
+		n = length < sizeof(buffer) ? length : sizeof(buffer);
+		error = read_full(from, buffer, n) == (ssize_t)n ? write_full(to, buffer, n) : -EIO;
+	}
+	return error;
+}

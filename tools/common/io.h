@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Whole reads and writes.
+ */
+#ifndef COMMON_IO_H
+#define COMMON_IO_H
+
+#include <stdint.h>
+#include <sys/types.h>
+
+/**
+ * read_full() - read until the buffer is full or the file ends
+ * @fd: the descriptor
+ * @to: the buffer
+ * @length: number of bytes
+ *
+ * Return: the number of bytes read, or -errno.
+ */
+ssize_t read_full(int fd, void *to, size_t length);
+
+/**
+ * write_full() - write a whole buffer, retrying after interruptions
+ * @fd: the descriptor
+ * @from: the buffer
+ * @length: number of bytes
+ *
+ * Return: 0 or -errno.
+ */
+int write_full(int fd, const void *from, size_t length);
+
+/* Copy exactly @length bytes between two descriptors. Return 0 or -errno. */
+int copy_full(int to, int from, uint64_t length);
+
+#endif /* COMMON_IO_H */

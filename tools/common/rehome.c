@@ -1,0 +1,525 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Finds another home for a job; see rehome.h.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/sem.h>
+#include <sys/shm.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "call.h"
+#include "io.h"
+#include "lib/cluster.h"
+#include "lib/continuum.h"
+#include "lib/text.h"
+#include "rehome.h"
+#include "view/mounts.h"
+
+#define FRESH_S		60	/* one copy of an estate serves a whole "drain --retire" */
+#define ASKED_MAX	16	/* nodes that are asked to adopt one job */
+#define BUSY_TRIES	50
+#define BUSY_US		100000
+
+static struct node self;
+
+__attribute__((format(printf, 3, 4)))
+static int refuse(int error, char *why, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(why, CTM_REASON_MAX, format, arguments);
+	va_end(arguments);
+	text_clean(why);
+	return error;
+}
+
+int rehome_call(int device, struct ctm_home *arg)
+{
+	int fd = device < 0 ? continuum_open() : device, error;
+
+	arg->size = sizeof(*arg);
+	error = fd < 0 ? fd : ioctl(fd, CTM_IOC_HOME, arg) ? -errno : 0;
+	if (device < 0)
+		close(fd);
+	return error;
+}
+
+int rehome_forward(int device, const struct ctm_forward *forward)
+{
+	return rehome_call(device, &(struct ctm_home){
+		.op = CTM_HOME_FORWARD, .gpid = forward->gpid, .entries = (uintptr_t)forward,
+	});
+}
+
+/* Fill in @self, and @peers unless it is NULL. */
+static int look_around(struct list *peers)
+{
+	static struct netlink nl;
+	int error = netlink_open(&nl);
+
+	if (error)
+		return error;
+	error = cluster_node(&nl, &self) ?: peers ? cluster_peers(&nl, peers) : 0;
+	netlink_close(&nl);
+	return error;
+}
+
+/* ---- wills ---- */
+
+char *will_path(const char *directory, uint64_t gpid, char path[ESTATE_PATH_MAX])
+{
+	snprintf(path, ESTATE_PATH_MAX, "%s/%llu", directory, (unsigned long long)gpid);
+	return path;
+}
+
+bool will_read(const char *directory, uint64_t gpid, struct will *will)
+{
+	char path[ESTATE_PATH_MAX];
+	int fd = open(will_path(directory, gpid, path), O_RDONLY | O_CLOEXEC);
+	bool whole = read_full(fd, will, sizeof(*will)) == sizeof(*will);
+
+	close(fd);
+	return whole && will->version == WILL_VERSION;
+}
+
+int will_write(const char *directory, const struct will *will)
+{
+	char path[ESTATE_PATH_MAX], fresh[ESTATE_PATH_MAX];
+	int fd, error;
+
+	mkdir(directory, 0700);
+	snprintf(fresh, sizeof(fresh), "%s/new-XXXXXX", directory);
+	fd = mkostemp(fresh, O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	error = write_full(fd, will, sizeof(*will));
+	if (!error && (fsync(fd) || rename(fresh, will_path(directory, will->forward.gpid, path))))
+		error = -errno;
+	close(fd);
+	unlink(fresh);
+	fd = open(directory, O_DIRECTORY | O_CLOEXEC);
+	if (!error && fsync(fd))
+		error = -errno;
+	close(fd);
+	return error;
+}
+
+static int send_will(int stream, enum call_type type, const struct will *will, char *why)
+{
+	struct call_request request = {
+		.type = type, .gpid = will->forward.gpid, .offset = sizeof(*will),
+	};
+	struct call_reply reply = { 0 };
+	int data = memfd_create("will", MFD_CLOEXEC);
+	int error = stream < 0 ? stream : pwrite(data, will, sizeof(*will), 0) < 0 ? -errno :
+		    call_ask_with(stream, &request, data, &reply);
+
+	close(data);
+	strcpy(why, reply.reason[0] ? reply.reason : strerror(-error));
+	return error;
+}
+
+int rehome_deliver(const struct will *will, char why[CTM_REASON_MAX])
+{
+	char path[ESTATE_PATH_MAX];
+	struct ctm_forward now;
+	struct will owed;
+	int stream, error = 0;
+
+	continuum_where(will->forward.gpid, &now);
+	if (now.tenure <= will->forward.tenure) {
+		stream = call_open(will->forward.home);
+		error = send_will(stream, CALL_ADOPT, will, why) ?: will_write(WILL_DIR, will);
+		close(stream);
+	}
+	/* A later will may have taken its place. */
+	if (!error && will_read(OWED_DIR, will->forward.gpid, &owed) &&
+	    owed.forward.tenure == will->forward.tenure)
+		unlink(will_path(OWED_DIR, will->forward.gpid, path));
+	return error;
+}
+
+/* ---- estates ---- */
+
+/* The jobs of one home share an estate, until they are adopted. */
+static char *copy_path(const struct ctm_forward *f, char path[ESTATE_PATH_MAX])
+{
+	snprintf(path, ESTATE_PATH_MAX, ESTATE_DIR "/copy-%llu", f->tenure ? f->gpid : f->home);
+	return path;
+}
+
+static int fetch_estate(const struct ctm_forward *f, int fd)
+{
+	struct call_request request = { .type = CALL_GET_ESTATE, .gpid = f->gpid };
+	struct call_reply reply;
+	int stream = call_open(f->home);
+	int error = stream < 0 ? stream : call_ask(stream, &request, &reply);
+
+	if (!error)
+		error = reply.length > ESTATE_MAX ? -EFBIG : copy_full(fd, stream, reply.length);
+	close(stream);
+	return error;
+}
+
+int rehome_estate(const struct config *config, uint64_t gpid, int max_age)
+{
+	char path[ESTATE_PATH_MAX], fresh[] = ESTATE_DIR "/new-XXXXXX";
+	int fd, error = look_around(NULL);
+	struct ctm_forward f;
+	struct stat st;
+
+	if (error)
+		return error;
+	continuum_where(gpid, &f);
+	if (f.tenure && f.home == self.id)
+		estate_of_job(gpid, ESTATE_PACKED, path);
+	else if (copy_path(&f, path) && max_age >= 0 &&
+		 (stat(path, &st) || (!f.tenure && labs(time(NULL) - st.st_mtime) > max_age))) {
+		mkdir(ESTATE_DIR, 0700);
+		fd = mkostemp(fresh, O_CLOEXEC);
+		error = fd < 0 ? -errno :
+			f.home == self.id ? estate_pack(config, fd) : fetch_estate(&f, fd);
+		if (!error && (fsync(fd) || rename(fresh, path)))
+			error = -errno;
+		unlink(fresh);
+		close(fd);
+	}
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	return fd >= 0 ? fd : error ?: -errno;
+}
+
+/* ---- what the job has open ---- */
+
+static bool has_prefix(const char *text, const char *prefix)
+{
+	return !strncmp(text, prefix, strlen(prefix));
+}
+
+static int check_path(const struct will *will, const char *how, const char *path, char *why)
+{
+	char log[CTM_NAME_MAX + 16];
+
+	snprintf(log, sizeof(log), "/%s.%u", will->forward.issuer, CTM_GPID_SEQ(will->entry.gpid));
+	/* The module judges remote files. */
+	if (path[0] != '/' || has_prefix(path, "/memfd:") || has_prefix(path, "/[home]") ||
+	    estate_has(will->trees, path) || !strcmp(strrchr(path, '/'), log))
+		return 0;
+	return refuse(-EBUSY, why, "%s %s, which is not on a shared file system or in local_paths",
+		      how, path);
+}
+
+static int check_link(const struct will *will, const char *how, int at, const char *link, char *why)
+{
+	char path[PATH_MAX] = "";
+
+	return readlinkat(at, link, path, sizeof(path) - 1) > 0 ? check_path(will, how, path, why) : 0;
+}
+
+static int check_member(const struct will *will, int pid, char *why)
+{
+	char path[PATH_MAX + 128];
+	int proc, error;
+	struct dirent *e;
+	FILE *maps;
+	DIR *fds;
+
+	snprintf(path, sizeof(path), "/proc/%d", pid);
+	proc = open(path, O_DIRECTORY | O_CLOEXEC);
+	error = check_link(will, "it works in", proc, "cwd", why) ?:
+		check_link(will, "it runs", proc, "exe", why);
+	fds = fdopendir(openat(proc, "fd", O_DIRECTORY | O_CLOEXEC));
+	while (!error && fds && (e = readdir(fds)))
+		error = check_link(will, "it has opened", dirfd(fds), e->d_name, why);
+	maps = fdopen(openat(proc, "maps", O_RDONLY | O_CLOEXEC), "r");
+	while (!error && maps && fgets(path, sizeof(path), maps)) {
+		path[strcspn(path, "\n")] = '\0';
+		if (strchr(path, '/'))
+			error = check_path(will, "it maps", strchr(path, '/'), why);
+	}
+	if (fds)
+		closedir(fds);
+	if (maps)
+		fclose(maps);
+	close(proc);
+	return error;
+}
+
+/* Find the line of /proc/@pid/@file that starts with @key, and return the rest in @value. */
+static bool read_proc(unsigned int pid, const char *file, const char *key, char value[PATH_MAX])
+{
+	bool found = false;
+	FILE *in;
+
+	snprintf(value, PATH_MAX, "/proc/%u/%s", pid, file);
+	in = fopen(value, "re");
+	while (in && !found && fgets(value, PATH_MAX, in))
+		found = has_prefix(value, key);
+	if (in)
+		fclose(in);
+	if (found)
+		memmove(value, value + strlen(key), strlen(value) - strlen(key) + 1);
+	value[strcspn(value, "\n")] = '\0';
+	return found;
+}
+
+static int check_members(const struct will *will, unsigned int leader, char *why)
+{
+	char cgroup[PATH_MAX], path[PATH_MAX + 64];
+	int pid, error = 0;
+	FILE *members;
+
+	if (!read_proc(leader, "cgroup", "0::", cgroup))
+		return 0;		/* it has just ended */
+	snprintf(path, sizeof(path), "/sys/fs/cgroup%s/cgroup.procs", cgroup);
+	members = fopen(path, "re");
+	if (!members)
+		return refuse(-EIO, why, "its members cannot be listed: %s", strerror(errno));
+	while (!error && fscanf(members, "%d", &pid) == 1)
+		error = check_member(will, pid, why);
+	fclose(members);
+	return error;
+}
+
+/* A guest has an IPC namespace with only the objects that its home has lent it. */
+static bool has_objects(unsigned int leader)
+{
+	struct shm_info segments = { 0 };
+	struct seminfo semaphores = { 0 };
+	char path[32];
+	int status;
+	pid_t pid = fork();
+
+	if (pid)
+		return pid < 0 || waitpid(pid, &status, 0) != pid || status;
+	snprintf(path, sizeof(path), "/proc/%u/ns/ipc", leader);
+	if (!setns(open(path, O_RDONLY), CLONE_NEWIPC)) {
+		shmctl(0, SHM_INFO, (struct shmid_ds *)&segments);
+		semctl(0, 0, SEM_INFO, &semaphores);
+	}
+	_exit(segments.used_ids || semaphores.semusz);
+}
+
+/* The job has at most what its caller had, so its deputy can go by the job. */
+static bool read_origin(unsigned int leader, struct will *will)
+{
+	struct ctm_origin *origin = &will->origin;
+	char value[PATH_MAX];
+	struct rlimit limit;
+
+	for (int i = 0; i < RLIM_NLIMITS; i++) {
+		if (prlimit((pid_t)leader, i, NULL, &limit))
+			return false;
+		origin->rlimit_max[i] = limit.rlim_max;
+	}
+	origin->confinement = will->entry.confinement;
+	origin->uid = will->entry.uid;
+	origin->nice = getpriority(PRIO_PROCESS, leader);
+	origin->oom_score_adj = read_proc(leader, "oom_score_adj", "", value) ? atoi(value) : 0;
+	if (!read_proc(leader, "status", "CapBnd:", value))
+		return false;
+	origin->cap_bset = strtoull(value, NULL, 16);
+	return true;
+}
+
+static int explain_ties(uint32_t ties, char *why)
+{
+	static const char *const reasons[] = {
+		"it has a terminal there",
+		"it ends with the command that started it (see run -d)",
+		"it belongs to a family of forks, which its home keeps track of",
+		"it has files, pipes or sockets open there (see continuumctl explain)",
+		"it has used files on its home's own disk, and may use them again (--force disregards this)",
+		"it is migrating, or does not run",
+	};
+
+	for (unsigned int i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
+		if (ties >> i & 1)
+			return refuse(-EBUSY, why, "%s", reasons[i]);
+	return 0;
+}
+
+static int check_job(struct will *will, unsigned int flags, char *why)
+{
+	struct ctm_home arg = { .op = CTM_HOME_EXAMINE, .gpid = will->entry.gpid };
+	int device = continuum_open(), error = rehome_call(-1, &arg);
+	uint32_t ties = arg.count & ~CTM_TIE_MOVING & ~(flags & REHOME_FORCE ? CTM_TIE_DISK : 0);
+	struct ctm_info info = { 0 };
+
+	if (!will->entry.end && will->entry.host == self.id)
+		continuum_info(device, will->entry.gpid, &info);
+	close(device);
+	if (error)
+		return refuse(error, why, "it has left %s", self.name);
+	if (will->entry.protection.interval_ms && !will->entry.protection.id && !will->entry.end)
+		return refuse(-EAGAIN, why, "its host has not heard where its checkpoints are; try again");
+	if (info.host != self.id || !info.pid)
+		return explain_ties(ties, why);
+	if (read_origin(info.pid, will))
+		will->flags |= WILL_ORIGIN;
+	if (will->entry.flags & CTM_ADOPT_HOMEFS)	/* a path says more than a tie */
+		error = check_members(will, info.pid, why);
+	if (!error && info.home != self.id && has_objects(info.pid))
+		error = refuse(-EBUSY, why, "it has System V objects of its home");
+	return error ?: explain_ties(ties, why);
+}
+
+/* ---- the new home ---- */
+
+static int ask_to_adopt(struct will *will, int estate, char *why)
+{
+	struct call_request request = { .type = CALL_PUT_ESTATE };
+	int stream = call_open(will->forward.home);
+	int error = send_will(stream, CALL_MAY_ADOPT, will, why);
+	struct call_reply reply;
+
+	if (error == -ENODATA) {
+		request.offset = (uint64_t)lseek(estate, 0, SEEK_END);
+		lseek(estate, 0, SEEK_SET);
+		error = call_ask_with(stream, &request, estate, &reply);
+		if (error)
+			refuse(error, why, "cannot store files in " ESTATE_DIR ": %s", strerror(-error));
+		else
+			error = send_will(stream, CALL_MAY_ADOPT, will, why);
+	}
+	close(stream);
+	return error;
+}
+
+/* Different jobs begin with different nodes. A job that is still at home needs a host as well. */
+static int choose_home(struct will *will, int estate, const struct list *peers, char *why)
+{
+	uint64_t gpid = will->forward.gpid;
+	unsigned int asked = 0, wanted = will->former == self.id && !will->entry.end ? 2 : 1;
+	char said[CTM_REASON_MAX];
+
+	refuse(0, why, "no node besides its host can be its home (see continuumctl peers)");
+	for (size_t i = 0; i < peers->count && asked < ASKED_MAX; i++) {
+		const struct peer *peer = (struct peer *)peers->items + (gpid + i) % peers->count;
+
+		if (peer->state != CTM_NL_PEER_ALIVE || !peer->accepting || peer->id == self.id ||
+		    peer->id == will->former || peer->id == CTM_GPID_NODE(gpid) ||
+		    !strcmp(peer->name, will->forward.issuer))
+			continue;
+		asked++;
+		will->forward.home = peer->id;
+		if (ask_to_adopt(will, estate, said))
+			refuse(0, why, "%s cannot be its home: %s", peer->name, said);
+		else if (!--wanted)
+			return 0;
+	}
+	return -EHOSTUNREACH;
+}
+
+/* ---- the change ---- */
+
+static int describe(struct will *will)
+{
+	struct ctm_home arg = {
+		.op = CTM_HOME_DESCRIBE, .gpid = will->forward.gpid, .count = 1,
+		.entries = (uintptr_t)&will->entry,
+	};
+
+	return rehome_call(-1, &arg) ?: arg.count ? 0 : -ESRCH;
+}
+
+/* An exit that this node holds reaches the new home in the usual way, after the last output. */
+static void prepare_entry(struct ctm_entry *entry)
+{
+	if (entry->end && !(entry->state & CTM_ENTRY_HELD))
+		return;
+	entry->end = 0;
+	entry->state = CTM_ENTRY_FOUND | CTM_ENTRY_RESTORED;
+	entry->host = self.id;
+	entry->host_boot = self.boot;
+	entry->leaving_to = 0;
+}
+
+static int turn(struct will *will, unsigned int flags, char *why)
+{
+	struct ctm_home arg;
+	int error;
+
+	for (int tries = BUSY_TRIES; ; usleep(BUSY_US)) {
+		arg = (struct ctm_home){
+			.op = CTM_HOME_TURN, .gpid = will->forward.gpid,
+			.entries = (uintptr_t)&will->forward,
+			.count = flags & REHOME_FORCE ? CTM_TIE_DISK : 0,
+		};
+		error = describe(will) ?: rehome_call(-1, &arg);
+		if (error || arg.count != CTM_TIE_MOVING || !--tries)
+			break;
+	}
+	if (error)
+		return refuse(error, why, "it has left %s, or has just got another home", self.name);
+	will->flags |= arg.serial ? WILL_LOG : 0;
+	return explain_ties(arg.count, why);
+}
+
+static int carry_out(struct will *will, int estate, unsigned int flags, char *why)
+{
+	char path[ESTATE_PATH_MAX], said[CTM_REASON_MAX], from[32];
+	int error = turn(will, flags, why);
+
+	if (error)
+		return error;
+	prepare_entry(&will->entry);
+	will_write(OWED_DIR, will);	/* without it, there is only the one try below */
+	snprintf(from, sizeof(from), "/proc/self/fd/%d", estate);
+	linkat(AT_FDCWD, from, AT_FDCWD, copy_path(&will->forward, path), AT_SYMLINK_FOLLOW);
+	error = rehome_deliver(will, said);
+	return error ? refuse(error, why, "its new home has not taken it yet: %s", said) : 0;
+}
+
+static int draw_up(const struct config *config, struct will *will, int estate, char *why)
+{
+	static struct estate first;
+
+	if (estate < 0 || estate_read(estate, &first))
+		return refuse(-ENODATA, why, "%s has no copy of its home's /etc: %s", self.name,
+			      strerror(estate < 0 ? -estate : EBADMSG));
+	if (!will->forward.tenure && names_find_name(will->former, will->forward.issuer))
+		return refuse(-ENODATA, why, "the name of its home is unknown");
+	will->forward.tenure++;
+	will->estate = estate_hash(estate);
+	strcpy(local_paths, config->local_paths);
+	if (will->entry.flags & CTM_ADOPT_HOMEFS && !will->entry.end)
+		mounts_in_common(first.trees, sizeof(first.trees), will->trees);
+	return 0;
+}
+
+int rehome(const struct config *config, uint64_t gpid, unsigned int flags,
+	   struct ctm_forward *forward, char why[CTM_REASON_MAX])
+{
+	struct will will = { .version = WILL_VERSION };
+	struct list peers = { 0 };
+	int estate, error = look_around(&peers);
+
+	will.former = continuum_where(gpid, &will.forward);
+	if (error || describe(&will)) {
+		free(peers.items);
+		return refuse(-ESRCH, why, "it has left its host");
+	}
+	estate = rehome_estate(config, gpid, flags & REHOME_FENCED ? -1 : FRESH_S);
+	error = draw_up(config, &will, estate, why) ?: check_job(&will, flags, why) ?:
+		choose_home(&will, estate, &peers, why);
+	if (!error && !(flags & REHOME_CHECK))
+		error = carry_out(&will, estate, flags, why);
+	*forward = will.forward;
+	free(peers.items);
+	close(estate);
+	return error;
+}

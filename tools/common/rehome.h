@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Finds another home for a job. This runs as root on the job's host, which has the only copy and
+ * so needs nobody's agreement. For a job that has ended, it runs on the node that has the exit.
+ *
+ * 1. It checks that the job needs nothing of its home but its log and its estate.
+ * 2. It finds a node that would adopt the job, and gives that node the estate.
+ * 3. The module turns the job to that node. From now on the old home has no say.
+ * 4. It writes the *will* to its own disk, and delivers it. If that fails, continuumd repeats it.
+ *
+ * The host keeps the will. Even after a reboot, it then tells an old home that asks for the job
+ * where it went, so that this home never takes the job for lost.
+ */
+#ifndef COMMON_REHOME_H
+#define COMMON_REHOME_H
+
+#include "estate.h"
+
+#define WILL_DIR	STATE_DIR "/homes"	/* wills that are carried out, named by the GPID */
+#define OWED_DIR	STATE_DIR "/owed"	/* wills that are still to be delivered */
+#define WILL_VERSION	1
+
+/**
+ * struct will - all that a new home needs to know of a job
+ * @version: WILL_VERSION
+ * @flags: WILL_*
+ * @former: the home before
+ * @pad: 0
+ * @estate: the hash of its estate
+ * @forward: the new home
+ * @entry: as the new home is to register it
+ * @origin: the restrictions for its deputy, with WILL_ORIGIN
+ * @trees: those of the estate that the job has now, from mounts_in_common()
+ */
+struct will {
+	uint32_t version, flags, former, pad;
+	uint64_t estate;
+	struct ctm_forward forward;
+	struct ctm_entry entry;
+	struct ctm_origin origin;
+	char trees[VIEW_TEXT_MAX];
+};
+
+#define WILL_LOG	(1u << 0)	/* the job writes to its log */
+#define WILL_ORIGIN	(1u << 1)
+#define WILL_PENDING	(1u << 2)	/* on the new home: the module may not have the entry yet */
+
+#define REHOME_CHECK	(1u << 0)	/* change nothing */
+#define REHOME_FORCE	(1u << 1)	/* disregard CTM_TIE_DISK */
+#define REHOME_FENCED	(1u << 2)	/* do not ask the old home for anything */
+
+/**
+ * rehome() - give a job another home
+ * @config: this node's configuration
+ * @gpid: the job
+ * @flags: REHOME_*
+ * @forward: receives the new home
+ * @why: on failure, receives the reason, which speaks of the job as "it"
+ *
+ * Return: 0 or -errno.
+ */
+int rehome(const struct config *config, uint64_t gpid, unsigned int flags,
+	   struct ctm_forward *forward, char why[CTM_REASON_MAX]);
+
+/* Deliver a will of OWED_DIR, and move it to WILL_DIR. Return 0 or -errno. */
+int rehome_deliver(const struct will *will, char why[CTM_REASON_MAX]);
+
+/**
+ * rehome_estate() - get the packed estate of a job
+ * @config: this node's configuration
+ * @gpid: the job
+ * @max_age: how many seconds old a copy from its home may be; -1 never asks that home
+ *
+ * Return: a descriptor or -errno.
+ */
+int rehome_estate(const struct config *config, uint64_t gpid, int max_age);
+
+/* Issue CTM_IOC_HOME on @device, or with -1 on a new file. Return 0 or -errno. */
+int rehome_call(int device, struct ctm_home *arg);
+
+/* Tell this node's module of a new home. Return 0 or -errno. */
+int rehome_forward(int device, const struct ctm_forward *forward);
+
+/* Return the path of the will of @gpid in @directory. */
+char *will_path(const char *directory, uint64_t gpid, char path[ESTATE_PATH_MAX]);
+bool will_read(const char *directory, uint64_t gpid, struct will *will);
+/* Write a will durably. Return 0 or -errno. */
+int will_write(const char *directory, const struct will *will);
+
+#endif /* COMMON_REHOME_H */

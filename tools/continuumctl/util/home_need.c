@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Looks at the working directory, the program, the arguments and the standard streams of a job that
+ * is about to start. What it opens later is not known yet; common/rehome.c has the real test.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/estate.h"
+#include "home_need.h"
+#include "lib/text.h"
+#include "view/mounts.h"
+
+static char trees[16 * VIEW_TEXT_MAX];
+
+static bool is_own(const char *name, char path[PATH_MAX])
+{
+	return realpath(name, path) && !estate_has(trees, path);
+}
+
+/* An argument may name a file that the job is going to make. */
+static bool names_own(const char *argument, char path[PATH_MAX])
+{
+	char directory[PATH_MAX], *slash;
+
+	if (!access(argument, F_OK))
+		return is_own(argument, path);
+	snprintf(directory, sizeof(directory), "%s", argument);
+	slash = strrchr(directory, '/');
+	if (directory[0] != '/' || slash == directory)
+		return false;
+	*slash = '\0';
+	return is_own(directory, path);
+}
+
+static bool runs_own(const char *program, char path[PATH_MAX])
+{
+	const char *at = strchr(program, '/') ? NULL : getenv("PATH");
+	char name[PATH_MAX];
+
+	for (size_t length; at && *at; at += length + !!at[length]) {
+		length = strcspn(at, ":");
+		snprintf(name, sizeof(name), "%.*s/%s", (int)length, at, program);
+		if (!access(name, X_OK))
+			return is_own(name, path);
+	}
+	return false;
+}
+
+static bool find_own(char **command, bool host_fs, char path[PATH_MAX])
+{
+	struct stat st;
+	char link[32];
+
+	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+		snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+		if (!fstat(fd, &st) && S_ISREG(st.st_mode) && is_own(link, path))
+			return true;
+	}
+	if (host_fs)
+		return false;
+	if (is_own(".", path) || runs_own(command[0], path))
+		return true;
+	while (*command && !names_own(*command, path))
+		command++;
+	return *command;
+}
+
+void home_need_tell(char **command, bool host_fs)
+{
+	static struct config config;
+	char path[PATH_MAX];
+
+	if (config_read(CONFIG_FILE, &config, path, sizeof(path)))
+		return;
+	strcpy(local_paths, config.local_paths);
+	mounts_describe(trees, sizeof(trees));
+	if (!find_own(command, host_fs, path))
+		return;
+	text_clean(path);
+	fprintf(stderr,
+		"continuumctl: the job needs the disk of its home %s (%s), so it waits if that node is down; use a shared file system to avoid this\n",
+		config.name, path);
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The daemon's part in giving a job another home; see common/rehome.h.
+ */
+#ifndef CONTINUUMD_REHOME_H
+#define CONTINUUMD_REHOME_H
+
+#include "common/call_proto.h"
+#include "common/rehome.h"
+#include "database.h"
+
+/* ---- rehome.c: as a host ---- */
+
+/* Give the module the homes that this node has decided or taken, before it loads any entry. */
+void rehome_load(int device);
+
+/* Once the node is up: deliver the wills that are owed.  @config must stay valid. */
+void rehome_start(const struct config *config);
+
+/* Keep copies of the guests' estates, because their homes may be fenced without warning. */
+void rehome_prepare(bool on);
+void rehome_guest_arrived(void);
+
+/**
+ * rehome_fenced() - find other homes for the guests of a node that is fenced and does not answer
+ * @node: that node
+ * @heir: the node that has fenced it
+ *
+ * The work is done in the background.  Repeat the call for as long as the fence stands.
+ */
+void rehome_fenced(uint32_t node, uint32_t heir);
+
+/* ---- adopt.c: as a home ---- */
+
+/* Serve a call from CALL_REHOME to CALL_ADOPT.  Returns 0, or -errno if the stream must end. */
+int rehome_serve(const struct config *config, int stream, const struct call_request *request);
+
+/* Complete @owner, which has the GPID and the ids.  Returns false unless the job was adopted. */
+bool rehome_find_owner(struct owner *owner);
+
+#endif /* CONTINUUMD_REHOME_H */
