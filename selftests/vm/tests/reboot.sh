@@ -52,6 +52,22 @@ test_reboot_tmp_file_parked() {
 		tmp_has_survived home_finds "n1 running"
 }
 
+# The job closes its files at once, one of them abroad, and reads them after the reboot.
+test_reboot_closed_files() {
+	local dir=/tmp/closed.$count
+
+	needs_disks || return
+	OUT=$SHARED/closed.$count STOP=$SHARED/closed.$count.stop
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >"$0" 2>&1; mkdir -p $2/empty; echo one >$2/a
+		trap "echo two >/dev/shm/$3; head -c 2M /dev/zero >$2/big; echo written" USR2; echo ready
+		until [ -e "$1" ]; do sleep 0.5; done
+		[ "$(cat $2/a /dev/shm/$3 | xargs)" = "one two" ] && rm $2/a /dev/shm/$3 && rmdir $2/empty $2 &&
+			echo PASS' "$OUT" "$STOP" "$dir" "closed.$count") && says "$OUT" ^ready && move n2 &&
+		as n1 "$ctl" kill -s USR2 "$GPID" && says "$OUT" ^written || return
+	fails ctl n1 drain --check >"$work/said" && grep "^$GPID .*cannot be saved: $dir/big" "$work/said" &&
+		on n1 rm "$dir/big" && ctl n1 drain --check && reboots n1 && stop
+}
+
 # A file of the host's own /usr and one of /sys, both opened there, do not tie the job to that host.
 # The first is mapped too, and n1 cannot confirm its contents, because it is open for writing there.
 test_reboot_host_files() {
@@ -71,18 +87,33 @@ print("PASS")' "$file" "$STOP") && says "$OUT" ^ready && move n1 && stop || { to
 
 sees_no_room() { ! ctl "$1" peers -j | grep -q '"accepting": *true'; }
 
-# With nowhere to go, a guest and a forked family would end with the node, and drain says so.
+# With nowhere to go, a guest would go home. A forked family would end, and drain says so.
 test_reboot_unsaved() {
 	local guest n status=0
 
 	home_job n2 && guest=$GPID && start dfork sleep 1 n1 && says "$OUT" ^forked || return
 	for n in "${NODES[@]}"; do ctl "$n" set accept off || return; done
 	poll 30 sees_no_room n1 && poll 30 sees_no_room n2 &&
-		fails ctl n2 drain --check >"$work/said" 2>&1 && fails ctl n1 drain --check >>"$work/said" 2>&1 &&
-		grep "^$guest .* would be left: .*only its home" "$work/said" &&
+		ctl n2 drain --check >"$work/said" 2>&1 && fails ctl n1 drain --check >>"$work/said" 2>&1 &&
+		grep "^$guest .* would go to its home" "$work/said" &&
 		grep "^$GPID .* would be left: .*a family" "$work/said" || { cat "$work/said"; status=1; }
 	for n in "${NODES[@]}"; do ctl "$n" set accept on || return; done
 	stop && GPID=$guest home_ends && return $status
+}
+
+# No node accepts processes. The host of one job reboots, and then the home of both.
+test_reboot_guests() {
+	local first n
+
+	needs_disks || return
+	home_job n2 && first=$GPID && home_job n3 || return
+	for n in "${NODES[@]}"; do ctl "$n" set accept off || return; done
+	poll 30 sees_no_room n2 && reboots n2 && ctl n2 set accept off && poll 30 sees_no_room n1 &&
+		reboots n1
+	local status=$?
+	for n in "${NODES[@]}"; do ctl "$n" set accept on || return; done
+	[ $status = 0 ] || return
+	for GPID in "$GPID" "$first"; do home_finds "n1 running" && home_ends || return; done
 }
 
 is_waiting_on() { [ "$(state "$1")" = waiting ]; }
@@ -96,10 +127,22 @@ test_reboot_parent_waits() {
 	lab net n1 heal && all_alive && stop && return $status
 }
 
+# The job needs no file of its home, so it gets as far as these calls.
+test_reboot_fork_waits() {
+	local run_options=(--fs host) status=0
+
+	start dfork move_late 1 n2 n2 && says "$OUT" ^moved && lab net n1 cut || return
+	sees n2 n1 dead 90 && touch "$(here "$STOP")" && poll 30 is_waiting_on n2 || status=1
+	lab net n1 heal && all_alive && stop && return $status
+}
+
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a file in /tmp is saved with a parked job" test_reboot_tmp_file_parked
+	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
+	add slow "reboot: guests with nowhere to go are saved at home" test_reboot_guests
 	add slow "reboot: a parent waits through an outage" test_reboot_parent_waits
+	add slow "reboot: a fork waits through an outage" test_reboot_fork_waits
 }

@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: GPL-2.0
+# shellcheck shell=bash
+#
+# A job gets another home. n1 is retired, so the commands run on the other nodes.
+
+# The job numbers lines in its log. For each SIGUSR2 it writes what it sees to a shared file, and
+# SIGUSR1 ends it with status 7.
+retire_script='trap "done=1" USR1; trap "ask=1" USR2; echo ready >"$0"; n=0
+until [ "$done" ]; do
+	echo "line $((n += 1))"; sleep 0.3
+	[ "$ask" ] || continue
+	ask=
+	{ uname -n; echo $$; cat /etc/retire-mark; [ -z "$1" ] || cat "$1"; } >"$0.new" 2>&1
+	mv "$0.new" "$0"
+done
+echo "line end $n"; exit 7'
+
+# retire_job [PATH] [OPTION...]: start that job on n1. It also reads PATH when asked.
+retire_job() {
+	OUT=$SHARED/retire.$count.$RANDOM
+	on n1 sh -c 'echo first-home >/etc/retire-mark' &&
+		GPID=$(as n1 "$ctl" run -d "${@:2}" -- sh -c "$retire_script" "$OUT" "${1:-}") &&
+		says "$OUT" ^ready
+}
+
+# retire_sees NODE: print what the job sees.
+retire_sees() {
+	rm "$(here "$OUT")" && as "$1" "$ctl" kill -s USR2 "$GPID" && says "$OUT" . && cat "$(here "$OUT")"
+}
+
+retire_same() {
+	local now
+
+	now=$(retire_sees "$1") && [ "$now" = "$2" ] || { printf 'it sees:\n%s\nand not:\n%s\n' "$now" "$2"; return 1; }
+}
+
+retire_move() {
+	as "$1" "$ctl" migrate "$GPID" "$2" >/dev/null && [ "$(host "$1")" = "$2" ] ||
+		{ echo "$GPID has not moved to $2"; return 1; }
+}
+
+retire_home_is() { [ "$(field home "$1")" = "$2" ]; }
+retire_logs() { as "$1" "$ctl" logs "$GPID"; }
+retire_beyond() { (($(retire_logs "$1" 2>/dev/null | wc -l) > $2)); }
+retire_advances() { poll 60 retire_beyond "$1" $(($(retire_logs "$1" 2>/dev/null | wc -l) + 1)); }
+retire_ends() { as "$1" "$ctl" kill -s USR1 "$GPID" && home_status 7 "$1"; }
+
+# retired COMMAND...: whatever COMMAND does, n1 accepts jobs afterwards.
+retired() {
+	local n status=0
+
+	"$@" || status=$?
+	[ $status = 0 ] || for n in "${NODES[@]}"; do
+		LIMIT=10 on "$n" sh -c 'tail -n 6 /var/log/continuum/continuumd.log; dmesg | grep process | tail -n 6'
+	done
+	LIMIT=20 on n1 true || boots n1
+	ctl n1 drain off && on n1 rm -f /etc/retire-mark && return $status
+}
+
+# The job keeps its GPID, its log, its names and its /etc, on its host and on its new home. Neither
+# shows it their own /local. The exit record of an earlier job moves too.
+retire_moves() {
+	local ended seen n path=/local/retire.$count
+
+	for n in "${NODES[@]}"; do on "$n" sh -c "echo $n >$path" || return; done
+	retire_job && retire_ends n1 && ended=$GPID && retire_job "$path" && move n2 || return
+	ctl n1 drain --retire --check && retire_home_is n2 n1 || return
+	ctl n1 drain --retire | grep "^$GPID .* has its home on n3" && ctl n1 down || return
+	retire_home_is n2 n3 && retire_advances n2 && seen=$(retire_sees n2) || return
+	[[ $seen == n1$'\n'*$'\nfirst-home\n'*'Transport endpoint is not connected' ]] ||
+		{ echo "it sees: $seen"; return 1; }
+	retire_move n2 n3 && retire_same n2 "$seen" && retire_advances n2 &&
+		retire_move n3 n2 && retire_same n3 "$seen" &&
+		as n3 "$ctl" checkpoint "$GPID" "$SHARED/retire.$count.image" &&
+		GPID=$ended home_status 7 n2 && GPID=$ended retire_logs n2 | lines_whole || return
+	# The old home is a host like any other when it is back.
+	goes_up n1 && all_alive && poll 30 retire_home_is n1 n3 && retire_move n1 n1 &&
+		retire_same n1 "$seen" && retire_ends n1 || return
+	for n in "${NODES[@]}"; do retire_logs "$n" | lines_whole || return; done
+}
+
+# Each of these jobs needs n1, and goes on unharmed.
+retire_refuses() {
+	local open closed front
+
+	open=$(as n1 "$ctl" run -d -- sh -c 'exec 3>"$0"; exec sleep 1000' "/local/open.$count") &&
+		closed=$(as n1 "$ctl" run -d -- sh -c ': >"$0"; exec sleep 1000' "/local/closed.$count") &&
+		poll 30 on n1 test -e "/local/closed.$count" || return
+	as n1 "$ctl" run -- sh -c 'echo ready >"$0"; exec sleep 1000' "$SHARED/front.$count" >/dev/null 2>&1 &
+	says "$SHARED/front.$count" ^ready || return
+	front=$(ctl n1 ps | awk 'NR > 1 { print $1 }' | grep -vxF -e "$open" -e "$closed")
+	fails ctl n1 drain --retire >"$work/said" 2>&1 &&
+		grep "^$open .*needs this node: it has opened /local/open.$count" "$work/said" &&
+		grep "^$closed .*needs this node: it has used files on its home's own disk" "$work/said" &&
+		grep "^$front .*needs this node: the command that started it" "$work/said" &&
+		fails ctl n1 drain --retire --force -j >"$work/said" &&
+		GPID=$open retire_home_is n2 n1 && ! GPID=$closed retire_home_is n2 n1 ||
+		{ cat "$work/said"; return 1; }
+	as n1 "$ctl" kill "$open" "$closed" "$front" || return
+	for GPID in "$open" "$closed" "$front"; do home_status 143 || return; done
+	wait
+}
+
+# n1 is gone for good. The new home crashes, and later reboots with the job on it and nowhere to go.
+retire_reboots() {
+	local seen bare
+
+	needs_disks || return
+	retire_job "" --fs host && move n2 && bare=$GPID &&
+		retire_job && seen=$(retire_sees n1) && move n2 && ctl n1 drain --retire && lab crash n1 &&
+		lab crash n3 && lab boot n3 && WATCH=n2 alive_again n3 || return
+	poll 60 retire_home_is n3 n3 && retire_advances n3 && retire_same n3 "$seen" || return
+	GPID=$bare retire_move n3 n3 && retire_move n3 n3 && ctl n2 set accept off &&
+		lab reboot n3 && WATCH=n2 alive_again n3 && ctl n2 set accept on || return
+	retire_advances n2 && retire_same n2 "$seen" && retire_move n2 n2 && boots n1 && booted n3 || return
+	for GPID in "$GPID" "$bare"; do
+		retire_home_is n1 n3 && retire_ends n1 && retire_logs n1 | lines_whole || return
+	done
+}
+
+# A protected job is restarted by its new home, with the files of the first.
+retire_protected() {
+	local seen
+
+	as n1 sh -c 'cd /local && exec "$0" run -d --protect 1h -- true' "$ctl" 2>&1 |
+		grep 'needs the disk of its home n1 (/local)' &&
+		retire_job "" --protect 1s 2>"$work/said" && [ ! -s "$work/said" ] &&
+		seen=$(retire_sees n1) && move n2 && is_saved && ctl n1 drain --retire && is_saved &&
+		lab crash n2 && boots n2 && protect_is "n3 running" && retire_same n1 "$seen" &&
+		retire_ends n1 && retire_logs n1 | lines_whole
+}
+
+retire_tests() {
+	add debug "retire: a job keeps its log, names and files" retired retire_moves
+	add -     "retire: drain names the jobs that need this node" retired retire_refuses
+	add slow  "retire: the new home crashes and reboots" retired retire_reboots
+	add slow  "retire: the new home restarts a protected job" retired retire_protected
+}
