@@ -29,7 +29,7 @@ struct helper {
 	struct ctm_duty duty;		/* gpid is 0 if it only has to exit */
 	pid_t pid;			/* 0: none is running */
 	uint64_t not_before;
-	bool refusing;			/* the job is, or has been, told that it is over the quota */
+	bool refusing;			/* the job is being told, or knows, of the quota */
 	bool listed;
 };
 
@@ -87,7 +87,8 @@ static bool may_start(struct helper *h)
 		brief += other->pid && !saves(other);
 	}
 	over = h->duty.duty == CTM_DUTY_SAVE && saving >= protect.config->protect_user_jobs;
-	if ((over && h->refusing) || ((over || h->duty.duty != CTM_DUTY_SAVE) && brief >= BRIEF_MAX))
+	if ((over && h->refusing) ||
+	    ((over || h->duty.duty != CTM_DUTY_SAVE) && brief >= BRIEF_MAX))
 		return false;
 	h->refusing = over;
 	return true;
@@ -165,7 +166,9 @@ static void look(struct timer *timer)
 {
 	static struct ctm_duty *duties;
 	static __u32 room;
-	struct ctm_protect arg = { .op = CTM_PROTECT_LIST, .list = (uintptr_t)duties, .count = room };
+	struct ctm_protect arg = {
+		.op = CTM_PROTECT_LIST, .list = (uintptr_t)duties, .count = room,
+	};
 
 	timer_set(timer, LOOK_MS);
 	if (call(&arg))

@@ -262,7 +262,8 @@ int state_load(struct storage *s, struct state *state)
 			 (uint32_t)(known >> 32), (uint32_t)known);
 	if (error || state->serial)
 		return error;
-	return job_fail(-ENODATA, "%s", state->damage[0] ? state->damage : "it had no checkpoint yet");
+	return job_fail(-ENODATA, "%s",
+			state->damage[0] ? state->damage : "it had no checkpoint yet");
 }
 
 /* ---- laying out the file ---- */
@@ -571,5 +572,6 @@ int state_write(struct storage *s, struct state *state, int fd)
 		out.error = add_checksum(&w, (char *)buffer);
 	error = out.error ?: image_write_end(&w, &state->end.head);
 	image_write_free(&w);
-	return error ? job_fail(error, "its checkpoint cannot be assembled: %s", strerror(-error)) : 0;
+	return error ? job_fail(error, "its checkpoint cannot be assembled: %s",
+				strerror(-error)) : 0;
 }

@@ -90,7 +90,8 @@ static int put_part(struct chain *c, enum part_type type, const void *data, size
 	struct part part = { .type = type, .length = (uint32_t)length };
 	const struct stored *piece = &c->store->piece;
 
-	part.sum = part_sum(&part, piece->serial, piece->bytes + c->buffered, summed, summed_length);
+	part.sum = part_sum(&part, piece->serial, piece->bytes + c->buffered, summed,
+			    summed_length);
 	return append(c, &part, sizeof(part)) ?: append(c, data, length);
 }
 

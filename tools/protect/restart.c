@@ -154,7 +154,8 @@ static void tell_restart(void)
 		job_tell(CTM_PROTECT_NOTE, "%s; the last whole one is used", state.damage);
 	for (int i = 0; i < NOTES_MAX && (line = strsep(&rest, "\n")) && *line; i++)
 		job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
-	job_tell(CTM_PROTECT_RESTARTED, "%s was lost; %s %.1f s of work is repeated (restart %u of %u)",
+	job_tell(CTM_PROTECT_RESTARTED,
+		 "%s was lost; %s %.1f s of work is repeated (restart %u of %u)",
 		 host, measured ? "up to" : "about", lost > made ? (double)(lost - made) / 1e9 : 0,
 		 known->restarts, job.config.protect_restarts);
 }
@@ -190,7 +191,8 @@ static int give_up(void)
 	}
 	if (!state.privileged && chown(kept, job.known.entry.protection.uid, (gid_t)-1))
 		log_error("%s: %s", kept, strerror(errno));
-	job_tell(CTM_PROTECT_NOTE, "its last checkpoint is kept for continuumctl restore: %s", kept);
+	job_tell(CTM_PROTECT_NOTE, "its last checkpoint is kept for continuumctl restore: %s",
+		 kept);
 	return !!job_tell(CTM_PROTECT_GIVE_UP, "not restarted: %s", job.why);
 }
 

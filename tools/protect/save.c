@@ -212,7 +212,8 @@ static uint64_t available_memory(void)
 	unsigned long long kib = 0;
 	char line[128];
 
-	while (file && fgets(line, sizeof(line), file) && sscanf(line, "MemAvailable: %llu", &kib) < 1)
+	while (file && fgets(line, sizeof(line), file) &&
+	       sscanf(line, "MemAvailable: %llu", &kib) < 1)
 		;
 	if (file)
 		fclose(file);
@@ -298,8 +299,8 @@ static int begin_piece(uint64_t rss)
 		return 0;
 	if (series.device < 0) {
 		series.device = continuum_open();
-		error = series.device < 0 ? job_fail(series.device, "%s", strerror(-series.device)) :
-			store_open(&series.store);
+		error = series.device >= 0 ? store_open(&series.store) :
+			job_fail(series.device, "%s", strerror(-series.device));
 		if (series.store.kind == &store_in_blocks)
 			error = 0;	/* a new chain needs none of the earlier blocks */
 	}
@@ -364,8 +365,10 @@ static void tell_long_pause(void)
 	if (ms <= job.config.max_downtime || ms < 2 * told_ms)
 		return;
 	told_ms = ms;
-	job_tell(CTM_PROTECT_NOTE, "a checkpoint has paused it for %llu ms, more than max_downtime%s",
-		 (unsigned long long)ms, series.call.tracked ? "" : ": its pages cannot be tracked");
+	job_tell(CTM_PROTECT_NOTE,
+		 "a checkpoint has paused it for %llu ms, more than max_downtime%s",
+		 (unsigned long long)ms,
+		 series.call.tracked ? "" : ": its pages cannot be tracked");
 }
 
 static int make_checkpoint(void)

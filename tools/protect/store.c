@@ -10,6 +10,8 @@
 #include "job.h"
 #include "store.h"
 
+#define READ_AHEAD	(256u << 10)
+
 static int by_serial(const void *a, const void *b)
 {
 	const struct stored *x = a, *y = b;
@@ -56,7 +58,9 @@ int store_create(struct storage *s, bool is_base)
 
 	if (s->count && last < s->pieces[s->count - 1].serial)
 		last = s->pieces[s->count - 1].serial;
-	s->piece = (struct stored){ .serial = (last > known ? last : known) + 1, .is_base = is_base };
+	s->piece = (struct stored){
+		.serial = (last > known ? last : known) + 1, .is_base = is_base,
+	};
 	s->writing = true;
 	s->allowed = 0;
 	return s->kind->create(s);
@@ -127,13 +131,41 @@ void store_trim(struct storage *s)
 
 int store_select(struct storage *s, size_t index)
 {
+	int error;
+
 	release(s);
-	return s->kind->read(s, &s->pieces[index]);
+	s->ahead_length = 0;
+	error = s->kind->read(s, &s->pieces[index]);
+	if (error)
+		return error;
+	error = s->place->size(s->place, &s->size);
+	return error ? job_fail(error, "%s", s->place->why) : 0;
 }
 
-int store_read(struct storage *s, void *to, size_t length, uint64_t at)
+static int read_place(struct storage *s, void *to, size_t length, uint64_t at)
 {
 	int error = s->place->read(s->place, to, length, at);
 
 	return error ? job_fail(error, "%s", s->place->why) : 0;
+}
+
+/* Most parts are small, and each read may be a round trip to a file server. */
+int store_read(struct storage *s, void *to, size_t length, uint64_t at)
+{
+	static char ahead[READ_AHEAD];
+
+	if (at < s->ahead_at || at + length > s->ahead_at + s->ahead_length) {
+		size_t wanted = s->size - at < READ_AHEAD ? s->size - at : READ_AHEAD;
+		int error;
+
+		if (at > s->size || length >= wanted)
+			return read_place(s, to, length, at);
+		error = read_place(s, ahead, wanted, at);
+		s->ahead_at = at;
+		s->ahead_length = error ? 0 : wanted;
+		if (error)
+			return error;
+	}
+	memcpy(to, ahead + (at - s->ahead_at), length);
+	return 0;
 }

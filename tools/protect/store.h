@@ -53,6 +53,8 @@ struct storage {
 	struct image_place *place;	/* the piece that is being read or written, or NULL */
 	struct stored piece;		/* the one that is being written */
 	bool writing;
+	uint64_t size;			/* of the one that is being read */
+	uint64_t ahead_at, ahead_length; /* what store_read() has buffered of it */
 	/* in a directory */
 	int user_dir, dir;
 	uint64_t allowed;		/* bytes that may be written before the quota is checked */

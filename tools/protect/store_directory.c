@@ -20,7 +20,7 @@
 
 #define NAME_ROOM	64
 #define UNFINISHED	".new"
-#define ENTRY		"entry"		/* the job's struct ctm_entry, for a node that replaces home */
+#define ENTRY		"entry"		/* the job's struct ctm_entry, for a new home */
 #define QUOTA_STEP	(64u << 20)	/* other jobs of the user write at the same time */
 
 static int failure(const char *what)
@@ -40,7 +40,8 @@ static int open_private(int parent, const char *name, int flags, struct stat *st
 	if (!fstat(fd, st) && !st->st_uid && !(st->st_mode & 077))
 		return fd;
 	close(fd);
-	return job_fail(-EPERM, "protect_dir on %s: %s must belong to root, with no rights for others",
+	return job_fail(-EPERM,
+			"protect_dir on %s: %s must belong to root, with no rights for others",
 			job.config.name, name);
 }
 

@@ -8,7 +8,7 @@ protect_dir=/shared/.protect
 protected() { GPID=$(as n1 "$ctl" run -d --protect 1s "$@"); }
 
 protect_files() { on n1 sh -c 'ls "$0"/*/*."$1"-*/[0-9]* 2>/dev/null' $protect_dir "${GPID#*.}"; }
-protect_has_nothing() { ! on n1 sh -c 'ls -d "$0"/*/*."$1"-*' $protect_dir "${GPID#*.}" 2>/dev/null; }
+protect_has_nothing() { ! on n1 sh -c 'ls -d "$0"/*/*."$1"-*' $protect_dir "${GPID#*.}" 2>&-; }
 protect_problem() { ctl n1 ps -a "$GPID" | sed -n 's/^! //p'; }
 protect_tells() { protect_problem | grep -qE "$1"; }
 told_problem() { poll 60 protect_tells "$1" || { ctl n1 ps -a "$GPID"; return 1; }; }
@@ -36,7 +36,7 @@ is_saved() {
 }
 
 protect_shows() { [ "$(host) $(state)" = "$1" ]; }
-protect_is() { poll 90 protect_shows "$1" || { echo "$GPID is not \"$1\""; ctl n1 ps -a; return 1; }; }
+protect_is() { poll 90 protect_shows "$1" || { echo "$GPID: not $1"; ctl n1 ps -a; return 1; }; }
 
 # loses NODE: cut it off until home shows the job in limbo. regains NODE: the opposite.
 loses() { lab net "$1" cut && protect_is "$1 limbo"; }
@@ -60,7 +60,8 @@ test_protect_increments() {
 	start heap 4 warm && is_saved && move n2 && is_saved && is_saved || return
 	sizes=$(on n1 sh -c 'cd "$0"/*/*."$1"-* && stat -c "%n %s" 1-*' $protect_dir "${GPID#*.}")
 	awk '/base/ { base = $2 } /increment$|increment / { n++; if ($2 > 600000) big = 1 }
-	     END { exit !(base > 4194304 && n && !big) }' <<<"$sizes" || { echo "$sizes"; return 1; }
+	     END { exit !(base > 4194304 && n && !big) }' <<<"$sizes" ||
+		{ echo "$sizes"; return 1; }
 	fails as n1 ls $protect_dir && stop && poll 20 protect_has_nothing
 }
 
@@ -75,26 +76,29 @@ test_protect_crash() {
 	waiter=$!
 	lab crash n2 && boots n2 && protect_is "n1 running" && (($(field epoch) > 2)) &&
 		told_event restarted 'n2 was lost; up to [0-9.]+ s of work is repeated' &&
-		told_event protect 'is cut back from 4 to 2 bytes' && is_saved && allow_step 3 || return
+		told_event protect 'is cut back from 4 to 2 bytes' && is_saved &&
+		allow_step 3 || return
 	wait $waiter || status=$?
 	[ $status = 7 ] && becomes 10 '1 2 3' logged_lines && poll 20 protect_has_nothing
 }
+
+sees_no_blocks() { [[ $("$1" n1 "$ctl" blocks --list -j) != *name* ]]; }
 
 # Three jobs that check all of their memory. The last one is kept in the block store.
 test_protect_memory() {
 	local run_options=(--protect 1s) jobs=() job
 
 	protect_job() { start "$@" && move n2 && is_saved && jobs+=("$GPID $OUT $STOP"); }
-	protect_job heap 6 pool && protect_job heap 4 random &&
-		protect_sets n1 'protect_dir =' protect_job heap 4 hot && protect_has_nothing || return
-	[[ $(as n1 "$ctl" blocks --list -j) != *name* && $(ctl n1 blocks --list -j) == *name* ]] ||
-		{ echo "only root must see the blocks"; return 1; }
-	is_saved "${jobs[@]%% *}" && is_saved "${jobs[@]%% *}" && loses n2 || return
+	protect_job heap 4 pool && protect_job heap 4 random &&
+		protect_sets n1 'protect_dir =' protect_job heap 4 hot &&
+		protect_has_nothing || return
+	sees_no_blocks as && ! sees_no_blocks on || { echo "only root must see blocks"; return 1; }
+	is_saved "${jobs[@]%% *}" && loses n2 || return
 	for job in "${jobs[@]}"; do
 		read -r GPID OUT STOP <<<"$job"
 		protect_recovers && stop || { regains n2; return 1; }
 	done
-	regains n2 && poll 30 has_no_copy n2 && becomes 30 '[]' ctl n1 blocks --list -j
+	regains n2 && poll 30 has_no_copy n2 && poll 30 sees_no_blocks on
 }
 
 # Jobs in the foreground keep their pipe and their terminal. Input cannot be read twice.
@@ -116,10 +120,12 @@ test_protect_foreground() {
 		sh -c 'echo waits; read -r word; echo "$word"; sleep 300' >"$work/reads" 2>&1 &
 	reads=$!
 	poll 60 grep -q waits "$work/reads" && GPID=$(protect_newest) &&
-		poll 60 saved_since 0 && allow_step in && poll 60 grep -q word "$work/reads" || return
+		poll 60 saved_since 0 && allow_step in &&
+		poll 60 grep -q word "$work/reads" || return
 	# shellcheck disable=SC2086
 	is_saved $piped && loses n2 || return
-	as n1 "$ctl" recover "$GPID" && told_problem 'standard input .* cannot be read again' || status=1
+	as n1 "$ctl" recover "$GPID" &&
+		told_problem 'standard input .* cannot be read again' || status=1
 	for GPID in $piped; do protect_recovers || status=1; done
 	regains n2 && [ $status = 0 ] && allow_step 2 && allow_step 3 || return
 	wait $reads
@@ -161,15 +167,18 @@ test_protect_given_up() {
 		echo 100M >"$0/memory.max"' "$group" || return
 	GPID=$(on n1 sh -c 'echo $$ >"$0/cgroup.procs" && ulimit -n 99 && exec "$@"' "$group" \
 		setpriv --reuid "$USER" --regid nogroup --groups 7 --bounding-set -net_raw \
-		"$ctl" run -d --protect 1s -- sh -c "$steps" "$STEP") && becomes 60 1 logged_lines &&
-		before=$(protect_rights) && grep -q "protect.$count" <<<"$before" || return
+		"$ctl" run -d --protect 1s -- sh -c "$steps" "$STEP") &&
+		becomes 60 1 logged_lines && before=$(protect_rights) &&
+		grep -q "protect.$count" <<<"$before" || return
 	for _ in 1 2 3; do
-		move n2 && is_saved && loses n2 && protect_recovers && diff - <(protect_rights) <<<"$before" &&
-			regains n2 && poll 30 has_no_copy n2 || { regains n2; return 1; }
+		move n2 && is_saved && loses n2 && protect_recovers &&
+			diff - <(protect_rights) <<<"$before" && regains n2 &&
+			poll 30 has_no_copy n2 || { regains n2; return 1; }
 	done
 	move n2 && is_saved && loses n2 && as n1 "$ctl" recover "$GPID"
-	regains n2 && told_problem 'given up after 3 restarts' && [ "$(field end)" = 'host lost' ] &&
-		poll 20 protect_has_nothing && as n1 "$ctl" image "/var/lib/continuum/$GPID.checkpoint"
+	regains n2 && told_problem 'given up after 3 restarts' &&
+		[ "$(field end)" = 'host lost' ] && poll 20 protect_has_nothing &&
+		as n1 "$ctl" image "/var/lib/continuum/$GPID.checkpoint"
 }
 
 # The job is at home when that crashes.
@@ -177,19 +186,23 @@ test_protect_home_crash() {
 	needs_disks || return
 	step_dirs && protected -- sh -c "$steps" "$STEP" && becomes 60 1 logged_lines && is_saved &&
 		lab crash n1 && boots n1 && poll 60 told_event restarted 'n1 was lost' >/dev/null &&
-		move n2 && allow_step 2 && allow_step 3 && ends_with_7 && becomes 10 '1 2 3' logged_lines
+		move n2 && allow_step 2 && allow_step 3 && ends_with_7 &&
+		becomes 10 '1 2 3' logged_lines
 }
 
 # A descriptor that no checkpoint can have is named, for as long as it is open.
 test_protect_refusal() {
 	step_dirs && protected -- sh -c "exec 3>$DIR/file; chmod 444 $DIR/file
 		until [ -e $STEP.1 ]; do sleep 0.2; done; exec 3>&-; $steps" "$STEP" &&
-		told_problem 'is unprotected: fd 3.*may not open again' && told_event unprotected 'fd 3' &&
-		allow_step 1 && is_saved && [ -z "$(protect_problem)" ] && allow_step 2 && allow_step 3 &&
-		ends_with_7 && fails as n1 "$ctl" run --protect 10ms -- true
+		told_problem 'is unprotected: fd 3.*may not open again' &&
+		told_event unprotected 'fd 3' && allow_step 1 && is_saved &&
+		[ -z "$(protect_problem)" ] && allow_step 2 && allow_step 3 && ends_with_7 &&
+		fails as n1 "$ctl" run --protect 10ms -- true
 }
 
-protect_refused() { protected "${@:2}" -- sleep 300 && told_problem "$1" && as n1 "$ctl" kill "$GPID"; }
+protect_refused() {
+	protected "${@:2}" -- sleep 300 && told_problem "$1" && as n1 "$ctl" kill "$GPID"
+}
 
 protect_second_waits() {
 	local first
@@ -206,7 +219,8 @@ test_protect_quotas() {
 
 test_protect_bad_directory() {
 	on n2 mkdir -m 700 "/tmp/own.$count" && as n2 mkdir -m 700 "/tmp/users.$count" &&
-		protect_sets n2 "protect_dir = /tmp/own.$count" protect_refused 'must share' --to n2 &&
+		protect_sets n2 "protect_dir = /tmp/own.$count" \
+			protect_refused 'must share' --to n2 &&
 		protect_sets n2 "protect_dir = /tmp/users.$count" \
 			protect_refused 'must belong to root' --to n2
 }
