@@ -10,12 +10,15 @@
  * If that clears the soft-dirty bits and fails, the tracker's notifier sees it.
  */
 #include <linux/file.h>
+#include <linux/kthread.h>
+#include <linux/mm.h>
 #include <linux/slab.h>
 
 #include "checkpoint/increment.h"
 #include "checkpoint/internal.h"
 #include "dump/track.h"
 
+#define HELD_PART	8	/* of RAM: the most that an image may have besides pages */
 #define LAST_TRIES	4	/* to read all pages of a frozen process */
 
 /**
@@ -31,6 +34,8 @@
  * @arg: the argument of the current call
  * @out: its file
  * @pos: the position in @out
+ * @room: for file contents in the current image, which a restore holds in memory
+ * @mm: the caller's, which @work uses while it writes the image; sockets need that
  * @work: the tracker needs a kernel thread for a scan
  * @done: completed by @work
  * @err: the result of @work
@@ -44,6 +49,8 @@ struct ctm_series {
 	struct ctm_increment *arg;
 	struct file *out;
 	loff_t pos;
+	s64 room;
+	struct mm_struct *mm;
 	struct work_struct work;
 	struct completion done;
 	int err;
@@ -67,7 +74,21 @@ static int write_out(struct ctm_series *s, const void *data, size_t len)
 
 static int sink_record(struct ctm_sink *sink, const struct ctm_rec *rec, u32 len)
 {
-	return write_out(container_of(sink, struct ctm_series, sink), rec, len);
+	struct ctm_series *s = container_of(sink, struct ctm_series, sink);
+	struct sysinfo si;
+
+	if (rec->type == CTM_REC_HEAD) {
+		si_meminfo(&si);
+		s->room = (u64)si.totalram * si.mem_unit / HELD_PART;
+	}
+	if (rec->type == CTM_REC_FILEDATA)
+		s->room -= len;
+	if (rec->type != CTM_REC_FILEDATA || s->room >= 0)
+		return write_out(s, rec, len);
+	strscpy(s->rounds.why,
+		"its shared memory and removed files exceed an eighth of the node's memory",
+		CTM_REASON_MAX);
+	return -ENOSPC;
 }
 
 static int sink_pages(struct ctm_sink *sink, struct bio_vec *bv, unsigned int nr)
@@ -114,15 +135,12 @@ static int begin_tracking(struct ctm_series *s)
 	return 0;
 }
 
-static int when_frozen(struct ctm_step *step, struct task_struct *leader)
+static int write_last_pages(struct ctm_series *s)
 {
-	struct ctm_series *s = container_of(step, struct ctm_series, step);
 	unsigned int tries;
-	int err;
+	int err = begin_tracking(s);
 
-	s->rounds.leader = leader;
-	err = begin_tracking(s);
-	if (err || !step->tracker)
+	if (err || !s->step.tracker)
 		return err;
 	for (tries = 0; tries < LAST_TRIES; tries++) {
 		err = scan_and_arm(s);
@@ -136,6 +154,25 @@ static int when_frozen(struct ctm_step *step, struct task_struct *leader)
 	return -EAGAIN;
 }
 
+static void return_mm(struct ctm_series *s)
+{
+	if (current->mm)
+		kthread_unuse_mm(s->mm);
+}
+
+static int when_frozen(struct ctm_step *step, struct task_struct *leader)
+{
+	struct ctm_series *s = container_of(step, struct ctm_series, step);
+	int err;
+
+	return_mm(s);			/* the tracker borrows another one */
+	s->rounds.leader = leader;
+	err = write_last_pages(s);
+	if (!err)
+		kthread_use_mm(s->mm);
+	return err;
+}
+
 static void step_work(struct work_struct *work)
 {
 	struct ctm_series *s = container_of(work, struct ctm_series, work);
@@ -145,6 +182,7 @@ static void step_work(struct work_struct *work)
 	if (mutex_trylock(&p->op_lock)) {
 		s->err = p->epoch != s->epoch ? -ESTALE :
 			 ctm_checkpoint_step(p, &s->step, &s->arg->result);
+		return_mm(s);
 		mutex_unlock(&p->op_lock);
 	}
 	complete(&s->done);
@@ -153,6 +191,7 @@ static void step_work(struct work_struct *work)
 static int take_step(struct ctm_series *s)
 {
 	s->step.pause_ns = 0;
+	s->mm = current->mm;
 	reinit_completion(&s->done);
 	queue_work(workers, &s->work);
 	if (wait_for_completion_killable(&s->done))

@@ -759,6 +759,7 @@ static int start_process(struct restore_ctx *r, struct ctm_image_file *s,
 static int restart_process(struct restore_ctx *r, struct ctm_image_file *s,
 			   const struct ctm_restore *arg, char *why)
 {
+	static atomic64_t promised;	/* bytes of the restarts in progress */
 	struct ctm_process *p = ctm_process_find(s->gpid);
 	int err = -EINVAL;
 
@@ -776,10 +777,11 @@ static int restart_process(struct restore_ctx *r, struct ctm_image_file *s,
 	r->order.epoch = p->epoch;
 	spin_unlock(&p->lock);
 	r->p = p;
-	if (ctm_dest_check_memory(le64_to_cpu(r->offer.rss), why))
+	if (ctm_dest_check_memory(atomic64_add_return(le64_to_cpu(r->offer.rss), &promised), why))
 		err = -ENOMEM;
 	else
 		err = ctm_dest_child(&r->order, s->gpid, 0, why);
+	atomic64_sub(le64_to_cpu(r->offer.rss), &promised);
 	r->p = NULL;
 	if (!err)
 		p->cpu_before_ns = p->cpu_brought_ns;

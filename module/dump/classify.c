@@ -531,7 +531,9 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 	/* As in request_retry(). The last attempt leaves the file to the view. */
 	if (!id && t->homefs && t->c->may_retry && ctm_fs_shared(file_inode(a->file)->i_sb))
 		t->c->unasked++;
-	if (writable && !(id && (id->flags & CTM_IDENT_SHARED_FS || t->checkpoint))) {
+	if (writable && t->c->increment && writes_to_host(t, a->file)) {
+		a->refused = "a shared mapping of a file that would be lost with its host";
+	} else if (writable && !(id && (id->flags & CTM_IDENT_SHARED_FS || t->checkpoint))) {
 		a->refused =
 			"a shared writable mapping of a file that the destination does not share";
 	} else if (id) {

@@ -17,6 +17,7 @@
 #include "fork/internal.h"
 #include "lifecycle/budget.h"
 #include "lifecycle/exit.h"
+#include "lifecycle/protect.h"
 #include "lifecycle/record.h"
 #include "net/peers.h"
 #include "process/gpid.h"
@@ -209,6 +210,7 @@ static int serve_reserve(u32 from, const void *req, size_t len, void *resp, size
 		return -ESRCH;
 	err = may_fork(parent, c, from);
 	if (!err) {
+		ctm_protect_forks(parent);
 		ctm_process_refresh(parent);		/* its user is charged for the children */
 		mutex_lock(&reserve_lock);
 		WRITE_ONCE(parent->forked, true);	/* before reading ->ended; see on_end() */

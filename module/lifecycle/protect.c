@@ -52,7 +52,6 @@ void ctm_protect_lost(struct ctm_process *p)
 		p->restarting = true;
 		p->protection.restarts++;
 		p->protection.restarted_ns = ktime_get_real_ns();
-		p->protection.flags |= p->forked ? CTM_PROTECTION_FORKED : 0;
 		strscpy(p->protection.problem, "its host is lost, and it is being restarted",
 			sizeof(p->protection.problem));
 	}
@@ -64,6 +63,17 @@ void ctm_protect_lost(struct ctm_process *p)
 	ctm_record_changed(p);
 	ctm_record_hurry(p);
 	ctm_process_settle(p, 0);	/* to kill the old copy, if its node answers */
+}
+
+void ctm_protect_forks(struct ctm_process *p)
+{
+	if (!ctm_process_is_protected(p) || READ_ONCE(p->protection.flags) & CTM_PROTECTION_FORKED)
+		return;
+	spin_lock(&p->lock);
+	p->protection.flags |= CTM_PROTECTION_FORKED;
+	spin_unlock(&p->lock);
+	ctm_record_changed(p);
+	ctm_record_sync(p);
 }
 
 static int give_up(struct ctm_process *p, const struct ctm_protection *new)
@@ -124,7 +134,6 @@ static int check_sender(struct ctm_process *p, u32 from, u32 epoch)
 		err = -ESTALE;
 	else
 		p->silent_ns = 0;
-	p->protection.flags |= p->forked ? CTM_PROTECTION_FORKED : 0;
 	spin_unlock(&p->lock);
 	return err;
 }

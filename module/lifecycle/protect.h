@@ -26,4 +26,12 @@ int ctm_protect_call(struct ctm_protect *arg);
  */
 void ctm_protect_lost(struct ctm_process *p);
 
+/**
+ * ctm_protect_forks() - record, at home, that a restart would repeat a distributed fork
+ * @p: the process that is about to fork
+ *
+ * Context: may sleep.
+ */
+void ctm_protect_forks(struct ctm_process *p);
+
 #endif /* CTM_LIFECYCLE_PROTECT_H */

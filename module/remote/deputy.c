@@ -148,6 +148,8 @@ void ctm_deputy_unbind(struct ctm_deputy_file *d)
 	ctm_term_trim(p);
 	spin_lock(&p->lock);
 	ended = p->ended;
+	if (d->foreground && ctm_process_is_protected(p))
+		p->protection.flags |= CTM_PROTECTION_KILLED;
 	spin_unlock(&p->lock);
 	if (!ended && d->foreground)
 		ctm_signals_send(p->gpid, SIGKILL);

@@ -461,24 +461,46 @@ struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, bool 
 		return ERR_PTR(-ENOMEM);
 	spin_lock(&rf->lock);
 	list_for_each_entry(hf, &rf->files, link) {
-		if (hf->regular || hf->view_inode ||
-		    (handle ? hf->handle != handle : file_inode(hf->file)->i_ino != ino))
+		if (hf->view_inode || (handle ? hf->handle != handle :
+				       hf->regular || file_inode(hf->file)->i_ino != ino))
 			continue;
-		f = may_have_read(hf, input, before_ns) ? ERR_PTR(-ESPIPE) : get_file(hf->file);
+		hf->for_restart = hf->regular || !may_have_read(hf, input, before_ns);
+		f = hf->for_restart ? get_file(hf->file) : ERR_PTR(-ESPIPE);
 		break;
 	}
 	spin_unlock(&rf->lock);
 	return f;
 }
 
+static u64 next_abandoned(struct ctm_rfiles *rf)
+{
+	struct ctm_hfile *hf;
+	u64 handle = 0;
+
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link) {
+		if (!hf->for_restart) {
+			handle = hf->handle;
+			break;
+		}
+	}
+	spin_unlock(&rf->lock);
+	return handle;
+}
+
 void ctm_rfiles_abandon(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
+	u64 handle;
 
 	if (!rf)
 		return;
 	ctm_hlock_forget(rf);
-	ctm_home_drop(rf);
+	ctm_home_disconnect(rf);
+	while ((handle = next_abandoned(rf))) {
+		ctm_hfile_close(rf, handle);
+		cond_resched();
+	}
 }
 
 int ctm_rfile_init(void)

@@ -229,7 +229,7 @@ void ctm_rfiles_ended(struct ctm_process *p);
  */
 struct file *ctm_rfiles_stream(struct ctm_process *p, u64 handle, u64 ino, bool input,
 			       u64 before_ns);
-/* At home, before a restart: drops the files, locks and operations of the lost copy. May sleep. */
+/* At home: drops the locks, operations and all other files of the lost copy. May sleep. */
 void ctm_rfiles_abandon(struct ctm_process *p);
 /* called when the last reference to @p is dropped */
 void ctm_rfiles_free(struct ctm_process *p);

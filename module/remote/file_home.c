@@ -296,7 +296,7 @@ static void forget_all_ops(struct ctm_rfiles *rf)
 	free_ops(&free);
 }
 
-void ctm_home_drop(struct ctm_rfiles *rf)
+void ctm_home_disconnect(struct ctm_rfiles *rf)
 {
 	mutex_lock(&rf->send);
 	if (rf->conn)
@@ -304,6 +304,11 @@ void ctm_home_drop(struct ctm_rfiles *rf)
 	rf->conn = NULL;
 	forget_all_ops(rf);
 	mutex_unlock(&rf->send);
+}
+
+void ctm_home_drop(struct ctm_rfiles *rf)
+{
+	ctm_home_disconnect(rf);
 	ctm_hfile_close_all(rf);
 }
 

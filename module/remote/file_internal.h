@@ -194,6 +194,7 @@ struct ctm_hwait {
  * @reopened: entry in the list of files that were opened again (file_reopen.c)
  * @was_share: for such a file, ctm_rw_file.share from before the reboot
  * @found: for such a file, its size after the reboot
+ * @for_restart: a standard stream of a protected process whose host is lost; rf->lock
  * @since_ns: CLOCK_BOOTTIME when it was exported
  * @read_ns: CLOCK_BOOTTIME when a host has last read data from it, or 0; no lock
  * @oflags: flags last received from the host, protected by file->f_lock
@@ -226,6 +227,7 @@ struct ctm_hfile {
 	struct list_head reopened;
 	u64 was_share;
 	loff_t found;
+	bool for_restart;
 	u64 since_ns, read_ns;
 	unsigned int oflags;
 	struct list_head parked;
@@ -444,6 +446,8 @@ int ctm_home_run(struct ctm_rfiles *rf, struct ctm_hop *op, const struct ctm_hsc
  * @rf: the process's state
  */
 void ctm_home_fail(struct ctm_rfiles *rf);
+/* Aborts the connection and drops all operations. */
+void ctm_home_disconnect(struct ctm_rfiles *rf);
 /**
  * ctm_home_drop() - drop all exported files and operations, and abort the connection
  * @rf: the process's state

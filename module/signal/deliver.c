@@ -607,6 +607,18 @@ static enum ctm_sig_outcome locate_process(struct ctm_process *p, u32 *host, u32
 	return o;
 }
 
+/* The signal may never reach a host that is lost, and the process must not come back then. */
+static void forbid_restart(struct ctm_process *p, const struct ctm_sig *s)
+{
+	if (!ctm_process_is_protected(p) || (s->what != SIGKILL && s->what != CTM_SIG_DESTROY))
+		return;
+	spin_lock(&p->lock);
+	if (s->uid == p->uid || s->euid == p->uid ||
+	    s->caller & (s->what == SIGKILL ? CTM_CALLER_KILL : CTM_CALLER_ADMIN))
+		p->protection.flags |= CTM_PROTECTION_KILLED;
+	spin_unlock(&p->lock);
+}
+
 static void handle_signal(const struct ctm_sig *s, u32 from)
 {
 	struct ctm_process *p = ctm_process_find(s->gpid);
@@ -620,6 +632,7 @@ static void handle_signal(const struct ctm_sig *s, u32 from)
 		else
 			o = apply_signal(p, s, &why);
 	} else if (p) {
+		forbid_restart(p, s);
 		o = locate_process(p, &host, &epoch);
 	} else if (ctm_home_of(s->gpid) == ctm_node_id()) {
 		o = unknown_at_home(s->gpid);

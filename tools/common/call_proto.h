@@ -7,6 +7,8 @@
  *
  * CALL_LOG returns the log of @gpid from @offset on, up to CALL_LOG_MAX bytes at a time.
  *
+ * CALL_SYNC, for root, writes the node's disks.
+ *
  * CALL_CHECKPOINT dumps @gpid.  The data is a struct call_checkpoint and the image.
  *
  * The other calls need CAP_SYS_ADMIN; see rehome.h.  CALL_REHOME has the host find another home for
@@ -25,6 +27,7 @@
 enum call_type {
 	CALL_LOG	= 1,
 	CALL_CHECKPOINT	= 2,
+	CALL_SYNC	= 5,
 	CALL_REHOME	= 8,
 	CALL_GET_ESTATE	= 9,
 	CALL_PUT_ESTATE	= 10,

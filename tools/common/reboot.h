@@ -24,4 +24,7 @@ unsigned int reboot_losses(int device, const struct ctm_info *p,
 void reboot_kept_files(int device, const struct ctm_info *p,
 		       void (*each)(const struct ctm_info *p, const char *path));
 
+/* Write the file systems on this node's own disks.  Returns 0 or -errno. */
+int reboot_sync_disks(void);
+
 #endif /* COMMON_REBOOT_H */

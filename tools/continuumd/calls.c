@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "common/call_proto.h"
+#include "common/reboot.h"
 #include "lib/continuum.h"
 #include "calls.h"
 #include "detach.h"
@@ -139,6 +140,8 @@ static _Noreturn void serve_call(const struct config *config, const struct ctm_c
 		} else if (request.type >= CALL_REHOME && request.type <= CALL_ADOPT) {
 			if (!(call->flags & CTM_CALL_ADMIN) || rehome_serve(config, STREAM, &request))
 				_exit(0);
+		} else if (request.type == CALL_SYNC) {
+			send_reply(call->flags & CTM_CALL_ADMIN ? -reboot_sync_disks() : EPERM, 0, "");
 		} else if (request.type != CALL_CHECKPOINT) {
 			send_reply(EINVAL, 0, "");
 		} else if ((device = continuum_open()) < 0) {

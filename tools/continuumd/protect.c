@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +23,7 @@
 #define LOOK_MS		500
 #define RETRY_MS	5000
 #define STOP_MS		3000
-#define BRIEF_MAX	32	/* helpers at a time for duties other than saving */
+#define BRIEF_MAX	8	/* helpers of one user for each duty other than saving */
 
 struct helper {
 	struct helper *next;
@@ -84,7 +85,8 @@ static bool may_start(struct helper *h)
 
 	for (const struct helper *other = protect.helpers; other; other = other->next) {
 		saving += other->pid && saves(other) && other->duty.uid == h->duty.uid;
-		brief += other->pid && !saves(other);
+		brief += other->pid && !saves(other) && other->duty.uid == h->duty.uid &&
+			 other->duty.duty == h->duty.duty;
 	}
 	over = h->duty.duty == CTM_DUTY_SAVE && saving >= protect.config->protect_user_jobs;
 	if ((over && h->refusing) ||
@@ -209,6 +211,12 @@ void protect_reaped(pid_t pid, int status)
 
 void protect_start(const struct config *config, const char *config_path)
 {
+	glob_t left = { 0 };
+
+	glob(STATE_DIR "/*.restart", 0, NULL, &left);	/* by helpers that were killed */
+	for (size_t i = 0; i < left.gl_pathc; i++)
+		unlink(left.gl_pathv[i]);
+	globfree(&left);
 	protect.config = config;
 	protect.config_path = config_path;
 	protect.device = open("/dev/continuum", O_RDWR | O_CLOEXEC);

@@ -377,6 +377,9 @@ static void put_file(const struct ctm_rec *rec, struct state *state)
 			(struct held_stream){ true, file->u[0], file->u[1] };
 		file->u[0] = file->u[1] = 0;
 	}
+	if (file->kind == CTM_FILE_PATH && file->u[3] && CTM_HELD_FD(file->u[3]) < CTM_STREAMS &&
+	    !state->stream[CTM_HELD_FD(file->u[3])].needed)
+		state->stream[CTM_HELD_FD(file->u[3])].handle = CTM_HELD_HANDLE(file->u[3]);
 	for (size_t i = 0; file->kind == CTM_FILE_MAPPED && !file->u[4] && i < replay.mapped.count;
 	     i++) {
 		const struct mapped_file *m = (const void *)(replay.mapped.items[i] + 1);
@@ -488,7 +491,12 @@ static int lay_out(struct state *state)
 		}
 		common = rec->type == CTM_REC_COMMON || rec->type == CTM_REC_JOIN;
 		error = error ?: put_part(replay.image.items[i], state);
+		if (!error && out.at > job.config.protect_user_max)
+			error = job_fail(-EFBIG, "its checkpoint exceeds protect_user_max");
 	}
+	if (!error && !may_fill(out.file.fd, out.at))
+		return job_fail(-ENOSPC, "%s has no room to assemble its checkpoint",
+				job.config.name);
 	return error;
 }
 

@@ -11,7 +11,7 @@
 
 /* A standard stream that home holds; see CTM_PROTECT_STREAM. */
 struct held_stream {
-	bool used;
+	bool needed;		/* otherwise, with @handle: a regular file, which has a path too */
 	uint64_t handle, ino;
 };
 

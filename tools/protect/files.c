@@ -9,11 +9,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/fsuid.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
+#include "continuumctl/cmd/saved_files.h"
 #include "continuumctl/util/output.h"
 #include "files.h"
 #include "job.h"
@@ -21,7 +21,7 @@
 #define MAPPED_MAX	(256u << 20)	/* a larger file is recorded only by its path */
 #define MAPPED_FILES	65536
 
-/* The system calls change only this thread.  Return: a descriptor of a regular file, or -1 */
+/* Call become_root() afterwards.  Return: a descriptor of a regular file, or -1 */
 static int open_as_job(const struct job_files *f, const struct ctm_rec_file *file, struct stat *st)
 {
 	const struct ctm_rec_creds *creds = f->creds[f->selected];
@@ -33,11 +33,7 @@ static int open_as_job(const struct job_files *f, const struct ctm_rec_file *fil
 	int fd = -1;
 
 	snprintf(path, sizeof(path), "%.*s", (int)file->path_len, file->path);
-	if (syscall(SYS_setgroups, creds->ngroups, creds->groups))
-		return -1;
-	setfsgid(creds->fsgid);
-	setfsuid(creds->fsuid);
-	if ((uid_t)setfsuid((uid_t)-1) == creds->fsuid)
+	if (!saved_files_take_rights(creds))
 		fd = (int)syscall(SYS_openat2, f->root, path, &how, sizeof(how));
 	if (fd >= 0 && (fstat(fd, st) || !S_ISREG(st->st_mode))) {
 		close(fd);
@@ -49,9 +45,7 @@ static int open_as_job(const struct job_files *f, const struct ctm_rec_file *fil
 /* A change of ids clears the signal that ends this program with continuumd. */
 static void become_root(void)
 {
-	setfsuid(0);
-	setfsgid(0);
-	syscall(SYS_setgroups, 0, NULL);
+	saved_files_return_rights();
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != job.daemon)
 		_exit(1);

@@ -45,6 +45,9 @@ void *must(void *memory);
 /* Make room for @more elements after the first @count of the array *@items.  Returns the first. */
 void *grow(void *items, size_t count, size_t more, size_t size);
 
+/* Do so many bytes leave half of the free space of the file system of @fd? */
+bool may_fill(int fd, uint64_t bytes);
+
 uint64_t clock_ns(int clock);
 
 /* Sleep, unless the program is stopping. */

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <time.h>
 
 #include "continuumd/log.h"
@@ -88,6 +89,14 @@ void *grow(void *items, size_t count, size_t more, size_t size)
 		array = must(reallocarray(array, room_for(count + more), size));
 	memcpy(items, &array, sizeof(array));
 	return array + count * size;
+}
+
+bool may_fill(int fd, uint64_t bytes)
+{
+	struct statvfs fs;
+
+	/* The file system of a memfd has no size. */
+	return fstatvfs(fd, &fs) || !fs.f_blocks || bytes / fs.f_frsize <= fs.f_bavail / 2;
 }
 
 uint64_t clock_ns(int clock)

@@ -19,7 +19,7 @@
 #include "job.h"
 #include "lib/cluster.h"
 
-#define PATIENCE_NS	(300 * NS_PER_S)	/* for the store, and for room on this node */
+#define PATIENCE_NS	(300 * NS_PER_S)	/* for blocks, and for room on this node */
 #define RETRY_MS	2000
 #define NOTES_MAX	8
 #define PREFIX		"continuumctl: "
@@ -44,6 +44,7 @@ static int write_file(void)
 	return error;
 }
 
+/* -EINPROGRESS: the store may be intact, so giving up the job would destroy its work. */
 static int assemble(void)
 {
 	const struct ctm_protection *known = &job.known.entry.protection;
@@ -53,18 +54,19 @@ static int assemble(void)
 		return job_fail(-ENODATA, "it had no checkpoint yet");
 	store_close(&store);
 	/* After a reboot, the file system may not be mounted yet, and the peers not joined. */
-	if (store_open(&store))
-		return -EAGAIN;
+	error = store_open(&store);
+	if (error)
+		return error == -ENOENT ? -EAGAIN : -EINPROGRESS;
 	error = state_load(&store, &state);
 	if (error)
-		return error == -ENODATA ? error : -EAGAIN;
+		return error == -ENODATA ? error : -EINPROGRESS;
 	snprintf(path, sizeof(path), STATE_DIR "/%s.restart", job.name);
 	error = write_file();
 	if (error == -ENOSPC && store.dir >= 0) {
 		snprintf(path, sizeof(path), "/proc/self/fd/%d/restart", store.dir);
 		error = write_file();
 	}
-	return error && error != -EBADMSG ? -EAGAIN : error;
+	return error && error != -EBADMSG ? -EINPROGRESS : error;
 }
 
 static int take_streams(void)
@@ -74,13 +76,15 @@ static int take_streams(void)
 	for (int fd = 0; fd < CTM_STREAMS; fd++) {
 		int error;
 
-		if (!state.stream[fd].used || streams[fd] >= 0)
+		if ((!state.stream[fd].needed && !state.stream[fd].handle) || streams[fd] >= 0)
 			continue;
 		job.known.fd = fd;
 		job.known.handle = state.stream[fd].handle;
 		job.known.ino = state.stream[fd].ino;
 		job.known.home_ns = state.end.home_ns;
 		error = job_call(CTM_PROTECT_STREAM);
+		if (error && !state.stream[fd].needed)
+			continue;
 		if (error == -ESPIPE)
 			return job_fail(error,
 					"what it has read from its standard %s since its checkpoint cannot be read again",
@@ -178,21 +182,43 @@ static int finish(void)
 	return 0;
 }
 
-/* The store is removed with the job, so leave its work where "restore" can use it. */
-static int give_up(void)
+/* As for "continuumctl checkpoint", the user must be allowed to trace the job. */
+static bool user_may_read(void)
 {
-	char kept[PATH_MAX];
-	int error;
+	FILE *file = fopen("/proc/sys/kernel/yama/ptrace_scope", "re");
+	bool open_to_all = !file || fgetc(file) == '0';
+
+	if (file)
+		fclose(file);
+	return open_to_all && !state.privileged;
+}
+
+/* The store is removed with the job, so leave its work where "restore" can use it. */
+static void keep_work(void)
+{
+	char kept[PATH_MAX] = "", link[32];
 
 	snprintf(kept, sizeof(kept), STATE_DIR "/%s.checkpoint", job.name);
-	if (!path[0] || rename(path, kept)) {
-		error = job_tell(CTM_PROTECT_GIVE_UP, "not restarted: %s", job.why);
-		return !!error;
-	}
-	if (!state.privileged && chown(kept, job.known.entry.protection.uid, (gid_t)-1))
+	if (rename(path, kept)) {		/* it is in the job's directory, which then stays */
+		snprintf(link, sizeof(link), "/proc/self/fd/%d", store.dir);
+		memset(kept, 0, sizeof(kept));
+		if (readlink(link, kept, sizeof(kept) - sizeof("/restart")) > 0)
+			strcat(kept, "/restart");
+		job.known.entry.protection.flags = 0;
+		job_call(CTM_PROTECT_PLACE);
+	} else if (user_may_read() && chown(kept, job.known.entry.protection.uid, (gid_t)-1)) {
 		log_error("%s: %s", kept, strerror(errno));
+	}
 	job_tell(CTM_PROTECT_NOTE, "its last checkpoint is kept for continuumctl restore: %s",
 		 kept);
+}
+
+static int give_up(void)
+{
+	if (job.known.entry.protection.flags & CTM_PROTECTION_KILLED)
+		unlink(path);
+	else if (path[0])
+		keep_work();
 	return !!job_tell(CTM_PROTECT_GIVE_UP, "not restarted: %s", job.why);
 }
 
@@ -205,7 +231,10 @@ static int try_restart(void)
 		return -EALREADY;
 	/* A restart that is not on disk would not be counted if it crashed this node. */
 	if (error)
-		return job_fail(-EAGAIN, "its home cannot save its record: %s", strerror(-error));
+		return job_fail(-EINPROGRESS, "its home cannot save its record: %s",
+				strerror(-error));
+	if (known->flags & CTM_PROTECTION_KILLED)
+		return job_fail(-EINVAL, "it had been killed");
 	error = path[0] ? 0 : assemble();
 	if (error)
 		return error;
@@ -228,9 +257,10 @@ int restart(void)
 	snprintf(lock, sizeof(lock), "/run/continuum/%s.restarting", job.name);
 	if (flock(open(lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX | LOCK_NB))
 		return 1;
-	while ((error = try_restart()) == -EAGAIN && clock_ns(CLOCK_MONOTONIC) < end) {
+	while ((error = try_restart()) == -EINPROGRESS ||
+	       (error == -EAGAIN && clock_ns(CLOCK_MONOTONIC) < end)) {
 		job_tell(CTM_PROTECT_PROBLEM, "its restart waits: %s", job.why);
-		rest_ms(RETRY_MS);
+		rest_ms(clock_ns(CLOCK_MONOTONIC) < end ? RETRY_MS : 10 * RETRY_MS);
 		if (stopping)
 			return 1;
 	}

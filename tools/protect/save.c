@@ -15,12 +15,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/sysinfo.h>
 #include <time.h>
 
+#include "common/reboot.h"
 #include "continuumctl/cmd/checkpoint.h"
+#include "continuumctl/util/call.h"
 #include "continuumctl/util/output.h"
 #include "files.h"
 #include "job.h"
@@ -69,30 +72,13 @@ static void end_series(void)
 
 /* ---- from the module to the chain ---- */
 
-struct image_check {
-	struct ctm_image_state state;
-	bool in_mapped;
-	uint64_t held;
-};
-
-/* Find now what would stop the restart.  That holds all but pages and mapped files in memory. */
-static int check_record(struct image_check *check, const struct ctm_rec *rec)
+/* Find now what would stop the restart. */
+static int check_record(struct ctm_image_state *check, const struct ctm_rec *rec)
 {
-	const struct ctm_rec_file *file = (const void *)(rec + 1);
-	struct sysinfo node;
 	const char *why;
 
-	if (rec->type == CTM_REC_HEAD)
-		*check = (struct image_check){ .state.windows = series.windows };
-	if (ctm_image_check(&check->state, rec, (uint32_t)sizeof(*rec) + rec->len, &why))
+	if (ctm_image_check(check, rec, (uint32_t)sizeof(*rec) + rec->len, &why))
 		return job_fail(-EBADMSG, "bad image: record of type %u: %s", rec->type, why);
-	if (rec->type != CTM_REC_FILEDATA)
-		check->in_mapped = rec->type == CTM_REC_FILE && file->kind == CTM_FILE_MAPPED;
-	check->held += check->in_mapped ? 0 : rec->len;
-	if (rec->type == CTM_REC_END && !sysinfo(&node) &&
-	    check->held > node.totalram * node.mem_unit / 4)
-		return job_fail(-ENOSPC,
-				"a node would have no room to restore its shared memory and removed files");
 	return 0;
 }
 
@@ -128,12 +114,13 @@ static int store_stream(int fd, bool whole)
 {
 	static uint64_t buffer[CTM_REC_MAX / sizeof(uint64_t)];
 	struct ctm_rec *rec = (void *)buffer;
-	struct image_check check = { 0 };
+	struct ctm_image_state check = { 0 };
 	bool in_image = false;
 	int error = 0;
 
 	while (!error && read_full(fd, rec, sizeof(*rec)) == sizeof(*rec)) {
 		in_image |= rec->type == CTM_REC_HEAD;
+		check.windows = series.windows;
 		if (in_image && !whole)
 			break;
 		if (stopping || rec->len > CTM_REC_MAX - sizeof(*rec))
@@ -146,7 +133,7 @@ static int store_stream(int fd, bool whole)
 		note_progress();
 	}
 	files_end_image(&series.files);
-	return error ?: whole && !check.state.ended ? job_fail(-EIO, "its image is incomplete") : 0;
+	return error ?: whole && !check.ended ? job_fail(-EIO, "its image is incomplete") : 0;
 }
 
 static int call_module(uint32_t flags, int fd)
@@ -226,10 +213,34 @@ static int open_spool(uint64_t rss)
 	const struct ctm_increment *last = &series.call;
 	uint64_t bytes = !series.scanned || !last->tracked || last->limit != FROZEN_BYTES ? rss :
 			 last->limit + last->untracked;
-	int fd = bytes < available_memory() / 4 ? memfd_create("increment", MFD_CLOEXEC) :
-		 open(STATE_DIR, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	uint64_t memory = available_memory();
+	struct sysinfo node;
+	int fd;
 
-	return fd < 0 ? job_fail(-errno, STATE_DIR ": %s", strerror(errno)) : fd;
+	/* The module limits the rest of an image to an eighth of the memory. */
+	if (!sysinfo(&node) && bytes < memory / 4 && node.totalram * node.mem_unit / 4 < memory)
+		fd = memfd_create("increment", MFD_CLOEXEC);
+	else
+		fd = open(STATE_DIR, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return job_fail(-errno, STATE_DIR ": %s", strerror(errno));
+	if (may_fill(fd, bytes))
+		return fd;
+	close(fd);
+	return job_fail(-ENOSPC, "%s has too little memory, and too little room in " STATE_DIR,
+			job.config.name);
+}
+
+/* No cgroup of the user pays for a spool, so each user has one at a time. */
+static int lock_spool(void)
+{
+	char path[64];
+	int fd;
+
+	snprintf(path, sizeof(path), "/run/continuum/spool.%u", job.known.entry.protection.uid);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	flock(fd, LOCK_EX);
+	return fd;
 }
 
 /* Freeze the job once.  An error of the module leaves the series usable, unless it says so. */
@@ -260,7 +271,10 @@ static int converge(uint64_t rss, struct piece_end *end)
 
 	series.call.limit = FROZEN_BYTES;
 	for (int round = 1; ; round++) {
+		int lock = lock_spool();
+
 		error = take_step(rss, end);
+		close(lock);
 		if (error || series.call.whole)
 			return error;
 		if (round == ROUNDS_MAX || series.call.rest > before / 4 * 3)
@@ -345,6 +359,24 @@ static int ask_home(struct ctm_info *info)
 	return 0;
 }
 
+/* The job believes in the files that it has closed, so a crash of its home must not lose them. */
+static int sync_home(const struct ctm_info *info)
+{
+	struct call_request request = { .type = CALL_SYNC };
+	struct call_reply reply;
+	int stream, error;
+
+	if (info->home == info->host) {
+		error = reboot_sync_disks();
+	} else {
+		stream = call_open(info->home);
+		error = stream < 0 ? stream : call_ask(stream, &request, &reply);
+		close(stream);
+	}
+	return error ? job_fail(error, "its home %s cannot write its disks: %s", info->home_name,
+				strerror(-error)) : 0;
+}
+
 static int publish(const struct piece_end *end)
 {
 	struct ctm_protection *known = &job.known.entry.protection;
@@ -383,7 +415,7 @@ static int make_checkpoint(void)
 	end.home_ns = job.known.home_ns;
 	end.suspended = info.state == CTM_STATE_SUSPENDED;
 	series.pause_ns = 0;
-	error = converge(info.rss, &end);
+	error = converge(info.rss, &end) ?: sync_home(&info);
 	if (error)
 		return error;
 	made = end.head.made_ns;

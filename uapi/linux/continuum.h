@@ -2066,9 +2066,9 @@ struct ctm_duty {
  * @CTM_PROTECT_PROBLEM: Reports entry.protection.problem.
  * @CTM_PROTECT_PLACE: Home. Takes over the CTM_PROTECTION_IN_* flags of entry.protection.
  * @CTM_PROTECT_STREAM: Home, before a restart. Replaces fd, the number of a standard stream, by a
- *	descriptor of the pipe, socket or terminal that home holds under handle or, if that is 0,
- *	with the inode number ino. ENOENT if there is none. ESPIPE if the process may have read from
- *	it since home_ns.
+ *	descriptor of the file that home holds under handle or, if that is 0, of the pipe or socket
+ *	with the inode number ino. Home keeps the file until the restart. ENOENT if there is none.
+ *	ESPIPE if the process may have read from it since home_ns.
  * @CTM_PROTECT_GIVE_UP: Home. Ends a process that waits for its restart, for the reason in
  *	entry.protection.problem.
  * @CTM_PROTECT_RESTARTED: Publishes text as the event of a restart.
@@ -2408,4 +2408,5 @@ struct ctm_homefs {
 #define CTM_IOC_PROTECT		CTM_IOC(0x6c)
 #define CTM_IOC_INCREMENT	CTM_IOC(0x6d)
 
+#define CTM_PROTECTION_KILLED		(1u << 3)	/* a SIGKILL for it has passed its home */
 #endif /* _UAPI_LINUX_CONTINUUM_H */

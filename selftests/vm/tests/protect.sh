@@ -101,11 +101,12 @@ test_protect_memory() {
 	regains n2 && poll 30 has_no_copy n2 && poll 30 sees_no_blocks on
 }
 
+protect_newest() { ctl n1 ps -j | grep -o '"gpid": *"[^"]*"' | tail -n 1 | cut -d'"' -f4; }
+
 # Jobs in the foreground keep their pipe and their terminal. Input cannot be read twice.
 test_protect_foreground() {
 	local piped typed reads status=0
 
-	protect_newest() { ctl n1 ps -j | grep -o '"gpid": *"[^"]*"' | tail -n 1 | cut -d'"' -f4; }
 	step_dirs
 	as n1 sh -c 'tail -f /dev/null --pid=$$ | "$@" | cat' sh \
 		"$ctl" run --protect 1s --to n2 -- sh -c "$steps" "$STEP" >"$work/piped" 2>&1 &
@@ -133,6 +134,28 @@ test_protect_foreground() {
 	wait $typed
 	[ $? = 7 ] && [ "$(tr -d '\r' <"$work/typed" | xargs)" = '1 2 3' ] &&
 		becomes 30 '1 2 3' xargs -a "$work/piped" || { cat "$work/typed"; return 1; }
+}
+
+# Three more jobs lose their host: one has a socket, one shares its output with a shell, and one
+# is killed meanwhile.
+test_protect_others() {
+	local listens shares shell status=0 program='use IO::Socket::INET; $| = 1;
+		$s = IO::Socket::INET->new(Listen => 1) or die; print "1\n";
+		select(undef, undef, undef, 0.2) until -e "$ARGV[0].3";
+		IO::Socket::INET->new("127.0.0.1:" . $s->sockport) and $s->accept and exit 7'
+
+	step_dirs && protected --to n2 -- perl -e "$program" "$STEP" && becomes 60 1 logged_lines &&
+		listens=$GPID || return
+	as n1 sh -c 'exec >"$0" </dev/null 2>/dev/null; "$@"; echo "done"' "$DIR/out" \
+		"$ctl" run --protect 1s --to n2 -- sh -c "$steps" "$STEP" &
+	shell=$!
+	has_lines "$DIR/out" 1 && shares=$(protect_newest) && protected --to n2 -- sleep 300 &&
+		is_saved "$listens" "$shares" "$GPID" && loses n2 || return
+	LIMIT=3 as n1 "$ctl" kill -s KILL "$GPID"
+	as n1 "$ctl" recover "$GPID" && told_problem 'had been killed' || status=1
+	for GPID in "$shares" "$listens"; do protect_recovers || status=1; done
+	regains n2 && [ $status = 0 ] && allow_step 2 && allow_step 3 && ends_with_7 && wait $shell &&
+		has_lines "$DIR/out" '1 2 3 done'
 }
 
 # The newest increment is damaged, and the one after it was never finished.
@@ -240,6 +263,7 @@ protect_tests() {
 	add slow "protect: the host crashes" test_protect_crash
 	add debug,slow "protect: memory is whole after a restart" test_protect_memory
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
+	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
 	add slow "protect: a damaged increment" test_protect_damage
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
 	add slow "protect: the home crashes" test_protect_home_crash

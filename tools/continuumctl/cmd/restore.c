@@ -101,6 +101,34 @@ static int scan_image(struct restoring *r)
 
 /* ---- second pass: sending to the kernel ---- */
 
+static void turn_into_stream(struct ctm_rec *rec, uint32_t fd)
+{
+	struct ctm_rec_file *f = (void *)(rec + 1);
+
+	f->kind = CTM_FILE_HOME;
+	f->handle = CTM_STREAM(fd);
+	f->mode = S_IFREG;
+	f->ino = f->isize = f->mtime_ns = f->size = f->u[2] = f->u[3] = f->u[4] = 0;
+	f->path_len = 0;
+	rec->len = sizeof(*f);
+}
+
+/* At a restart, the job gets back the open file that it shares with its caller's shell. */
+static void share_offset(struct restoring *r, struct ctm_rec *rec)
+{
+	const struct ctm_rec_file *f = (void *)(rec + 1);
+	uint32_t fd = CTM_HELD_FD(f->u[3]);
+	char link[32], path[PATH_MAX];
+
+	if (f->kind != CTM_FILE_PATH || !f->u[3] || fd >= CTM_STREAMS)
+		return;
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", r->streams[fd]);
+	if (readlink(link, path, sizeof(path)) == f->path_len &&
+	    !memcmp(path, f->path, f->path_len) &&
+	    lseek(r->streams[fd], (off_t)f->pos, SEEK_SET) >= 0)
+		turn_into_stream(rec, fd);
+}
+
 /* The log belongs to the original process. Turn a standard descriptor for it into a stream. */
 static void redirect_log(struct restoring *r, struct ctm_rec *rec)
 {
@@ -113,12 +141,7 @@ static void redirect_log(struct restoring *r, struct ctm_rec *rec)
 		return;
 	if (!r->detach || r->call.gpid != r->source.reader.head.gpid)
 		saved_files_forget(&r->saved, f->id);
-	f->kind = CTM_FILE_HOME;
-	f->handle = CTM_STREAM(fd);
-	f->mode = S_IFREG;
-	f->ino = f->isize = f->mtime_ns = f->size = f->u[2] = f->u[4] = 0;
-	f->path_len = 0;
-	rec->len = sizeof(*f);
+	turn_into_stream(rec, fd);
 }
 
 /* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
@@ -139,8 +162,7 @@ static int send_records(struct restoring *r)
 		if (rec->type == CTM_REC_FILE) {
 			struct ctm_rec_file *f = (void *)(rec + 1);
 
-			if (!r->streams)
-				redirect_log(r, rec);
+			(r->streams ? share_offset : redirect_log)(r, rec);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}
 		error = sends ? write_full(r->device, rec, sizeof(*rec) + rec->len) : 0;

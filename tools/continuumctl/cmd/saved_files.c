@@ -10,10 +10,12 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <linux/capability.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
@@ -41,7 +43,20 @@ static char piece[PIECE];
 static gid_t own_groups[NGROUPS_MAX];
 static int own_group_count = -1;	/* while the rights are the caller's */
 
-/* Another file system uid also takes root's capabilities for files away. */
+/* Make those of the permitted capabilities effective that are in @wanted. */
+static int use_capabilities(uint64_t wanted)
+{
+	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+	struct __user_cap_data_struct sets[2];
+
+	if (syscall(SYS_capget, &header, sets))
+		return -errno;
+	sets[0].effective = sets[0].permitted & (uint32_t)wanted;
+	sets[1].effective = sets[1].permitted & (uint32_t)(wanted >> 32);
+	return syscall(SYS_capset, &header, sets) ? -errno : 0;
+}
+
+/* Root's other capabilities would open the links in /proc, and lift disk quotas. */
 int saved_files_take_rights(const struct ctm_rec_creds *c)
 {
 	if (geteuid())
@@ -51,13 +66,14 @@ int saved_files_take_rights(const struct ctm_rec_creds *c)
 		return -errno;
 	setfsgid(c->fsgid);
 	setfsuid(c->fsuid);
-	return (uid_t)setfsuid((uid_t)-1) == c->fsuid ? 0 : -EPERM;
+	return (uid_t)setfsuid((uid_t)-1) == c->fsuid ? use_capabilities(c->cap_effective) : -EPERM;
 }
 
 void saved_files_return_rights(void)
 {
 	if (own_group_count < 0)
 		return;
+	use_capabilities(UINT64_MAX);
 	setfsuid(0);
 	setfsgid(getegid());
 	setgroups((size_t)own_group_count, own_groups);
