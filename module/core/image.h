@@ -1078,7 +1078,7 @@ struct ctm_image_state {
 int ctm_image_check(struct ctm_image_state *st, const struct ctm_rec *rec,
 		    __u32 len, const char **why);
 
-/* u[3] of a PATH in an increment: a standard stream whose offset is shared with others at home */
+/* peer of a PATH in an increment: a standard stream whose offset is shared with others at home */
 #define CTM_HELD_STREAM(handle, fd)	((handle) << 2 | (fd))
 #define CTM_HELD_HANDLE(u)		((u) >> 2)
 #define CTM_HELD_FD(u)			((u) & 3)

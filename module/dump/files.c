@@ -210,7 +210,7 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 	r->path_len = strlen(r->path);
 	r->pos = le64_to_cpu(state.pos);
 	if (c->increment && o->fd >= 0 && o->fd < CTM_STREAMS && !(r->oflags & O_APPEND))
-		r->u[3] = CTM_HELD_STREAM(ctm_rfile_handle(o->file), o->fd);
+		r->peer = CTM_HELD_STREAM(ctm_rfile_handle(o->file), o->fd);
 	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE) {
 		r->size = le64_to_cpu(state.size);
 		r->u[4] = CTM_SAVED_WRITTEN;

@@ -105,7 +105,7 @@ static void take_report(struct ctm_process *p, u32 op, const struct ctm_protecti
 
 	spin_lock(&p->lock);
 	changed = strcmp(own->problem, problem) || (op == CTM_PROTECT_SAVED && !own->saved_ns);
-	strscpy_pad(own->problem, problem, sizeof(own->problem));
+	strscpy(own->problem, problem, sizeof(own->problem));
 	if (op == CTM_PROTECT_SAVED) {
 		own->saved_ns = new->saved_ns;
 		own->serial = new->serial;

@@ -377,9 +377,9 @@ static void put_file(const struct ctm_rec *rec, struct state *state)
 			(struct held_stream){ true, file->u[0], file->u[1] };
 		file->u[0] = file->u[1] = 0;
 	}
-	if (file->kind == CTM_FILE_PATH && file->u[3] && CTM_HELD_FD(file->u[3]) < CTM_STREAMS &&
-	    !state->stream[CTM_HELD_FD(file->u[3])].needed)
-		state->stream[CTM_HELD_FD(file->u[3])].handle = CTM_HELD_HANDLE(file->u[3]);
+	if (file->kind == CTM_FILE_PATH && file->peer && CTM_HELD_FD(file->peer) < CTM_STREAMS &&
+	    !state->stream[CTM_HELD_FD(file->peer)].needed)
+		state->stream[CTM_HELD_FD(file->peer)].handle = CTM_HELD_HANDLE(file->peer);
 	for (size_t i = 0; file->kind == CTM_FILE_MAPPED && !file->u[4] && i < replay.mapped.count;
 	     i++) {
 		const struct mapped_file *m = (const void *)(replay.mapped.items[i] + 1);

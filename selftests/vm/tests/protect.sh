@@ -8,7 +8,9 @@ protect_dir=/shared/.protect
 protected() { GPID=$(as n1 "$ctl" run -d --protect 1s "$@"); }
 
 protect_files() { on n1 sh -c 'ls "$0"/*/*."$1"-*/[0-9]* 2>/dev/null' $protect_dir "${GPID#*.}"; }
-protect_has_nothing() { ! on n1 sh -c 'ls -d "$0"/*/*."$1"-*' $protect_dir "${GPID#*.}" 2>&-; }
+protect_has_nothing() {
+	on n1 sh -c '! ls -d "$0"/*/*."$1"-* 2>/dev/null' $protect_dir "${GPID#*.}"
+}
 protect_problem() { ctl n1 ps -a "$GPID" | sed -n 's/^! //p'; }
 protect_tells() { protect_problem | grep -qE "$1"; }
 told_problem() { poll 60 protect_tells "$1" || { ctl n1 ps -a "$GPID"; return 1; }; }

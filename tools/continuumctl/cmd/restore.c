@@ -108,8 +108,8 @@ static void turn_into_stream(struct ctm_rec *rec, uint32_t fd)
 	f->kind = CTM_FILE_HOME;
 	f->handle = CTM_STREAM(fd);
 	f->mode = S_IFREG;
-	f->ino = f->isize = f->mtime_ns = f->size = f->u[2] = f->u[3] = f->u[4] = 0;
-	f->path_len = 0;
+	f->ino = f->isize = f->mtime_ns = f->size = f->u[2] = f->u[4] = 0;
+	f->peer = f->path_len = 0;
 	rec->len = sizeof(*f);
 }
 
@@ -117,10 +117,10 @@ static void turn_into_stream(struct ctm_rec *rec, uint32_t fd)
 static void share_offset(struct restoring *r, struct ctm_rec *rec)
 {
 	const struct ctm_rec_file *f = (void *)(rec + 1);
-	uint32_t fd = CTM_HELD_FD(f->u[3]);
+	uint32_t fd = CTM_HELD_FD(f->peer);
 	char link[32], path[PATH_MAX];
 
-	if (f->kind != CTM_FILE_PATH || !f->u[3] || fd >= CTM_STREAMS)
+	if (f->kind != CTM_FILE_PATH || !f->peer || fd >= CTM_STREAMS)
 		return;
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", r->streams[fd]);
 	if (readlink(link, path, sizeof(path)) == f->path_len &&
