@@ -181,7 +181,7 @@ test_protect_damage() {
 # What a job may do: its ids, capabilities, limits and cgroup.
 protect_rights() {
 	on n1 sh -c 'cd "/proc/$0" && grep -E "^(Uid|Gid|Groups|Cap|NoNewPrivs)" status &&
-		cat limits oom_score_adj loginuid && sed "s,/cap-.*,," cgroup' "$(field pid)"
+		cat limits oom_score_adj loginuid && sed "s,/continuum-.*,," cgroup' "$(field pid)"
 }
 
 # It keeps its restrictions through three restarts. Then it is given up, and its work is kept.
