@@ -118,7 +118,7 @@ static bool is_throttled(const struct ctm_mig_src *j)
 	return j->pre.running && j->pre.pc.speed != CTM_PC_FULL_SPEED && j->p->freezers;
 }
 
-static int let_run(struct ctm_mig_src *j)
+int ctm_precopy_let_run(struct ctm_mig_src *j)
 {
 	if (!is_throttled(j) || ktime_us_delta(ktime_get(), j->pre.frozen_at) < pause_us(&j->pre))
 		return 0;
@@ -140,7 +140,7 @@ static int keep_bandwidth(struct ctm_mig_src *j)
 	pre->paid = sent;
 	for (; !err && ktime_ms_delta(pre->due, now) > 0; now = ktime_get()) {
 		msleep(min_t(s64, ktime_ms_delta(pre->due, now), PAUSE_MS));
-		err = ctm_source_check(j) ?: let_run(j);
+		err = ctm_source_check(j) ?: ctm_precopy_let_run(j);
 	}
 	return err;
 }
@@ -155,7 +155,8 @@ int ctm_precopy_pace(struct ctm_mig_src *j)
 {
 	WRITE_ONCE(j->pre.round_sent, plain_bytes(j) - j->pre.plain_before);
 	/* A user's limit must not hold up a drain. */
-	return let_run(j) ?: j->bandwidth && ctm_node_accepting() ? keep_bandwidth(j) : 0;
+	return ctm_precopy_let_run(j) ?:
+	       j->bandwidth && ctm_node_accepting() ? keep_bandwidth(j) : 0;
 }
 
 /* ---- rounds ---- */
@@ -204,7 +205,7 @@ static int sync_destination(struct ctm_mig_src *j)
 			return -ECONNABORTED;
 		if (ktime_after(ktime_get(), deadline))
 			return stop_rounds(j, -ETIMEDOUT, "the destination has stopped reading");
-		err = ctm_source_check(j) ?: let_run(j);
+		err = ctm_source_check(j) ?: ctm_precopy_let_run(j);
 	}
 	j->pre.synced_at = ktime_get();
 	return err;
@@ -214,7 +215,7 @@ int ctm_precopy_idle(struct ctm_mig_src *j)
 {
 	if (j->pre.pc.rounds && ktime_ms_delta(ktime_get(), j->pre.synced_at) > SILENCE_MS)
 		return sync_destination(j);
-	return ctm_source_check(j) ?: let_run(j);
+	return ctm_source_check(j) ?: ctm_precopy_let_run(j);
 }
 
 /* The last survey is part of the downtime, and will need as much CPU time as this one. */

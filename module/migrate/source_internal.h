@@ -300,6 +300,7 @@ int ctm_precopy_converge(struct ctm_mig_src *j);
 int ctm_precopy_check(struct ctm_mig_src *j);
 /* Apply the throttle and the bandwidth limit between two records. Return 0 or a negative errno. */
 int ctm_precopy_pace(struct ctm_mig_src *j);
+int ctm_precopy_let_run(struct ctm_mig_src *j);		/* only the throttle */
 /* Keep the throttle and the connection going between two rounds. Returns likewise. */
 int ctm_precopy_idle(struct ctm_mig_src *j);
 

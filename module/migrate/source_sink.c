@@ -10,6 +10,7 @@
 #include "process/permit.h"
 
 #define COPY_MS		60000	/* a tree's restorer pauses reading to copy common pages */
+#define PIECE_PAGES	32u	/* a throttled process may run between two such pieces */
 #define FILE_MS		50	/* more for each file, which may need round trips */
 
 void ctm_source_allow(struct ctm_mig_src *j, unsigned int files_ms)
@@ -121,14 +122,20 @@ static int sink_record(struct ctm_sink *s, const struct ctm_rec *rec, u32 len)
 static int sink_pages(struct ctm_sink *s, struct bio_vec *bv, unsigned int nr)
 {
 	struct ctm_mig_src *j = container_of(s, struct ctm_mig_src, sink);
-	int err;
+	unsigned int n, most = j->pre.pc.speed < CTM_PC_FULL_SPEED && j->pre.running ?
+			       PIECE_PAGES : nr;
+	int err = 0;
 
 	ctm_fault("send", j->pre.running ? "ROUND" : "IMAGE");
 	if (j->lanes.chosen) {
 		ctm_lanes_send(j, bv, nr);
 		return 0;
 	}
-	err = ctm_conn_send_bvec(j->conn, bv, nr, (size_t)nr * PAGE_SIZE, true);
+	for (; !err && nr; bv += n, nr -= n) {
+		n = min(nr, most);
+		err = ctm_conn_send_bvec(j->conn, bv, n, (size_t)n * PAGE_SIZE, true) ?:
+		      n < nr ? ctm_precopy_let_run(j) : 0;
+	}
 	j->stream_broken |= !!err;
 	return err;
 }
