@@ -144,9 +144,11 @@ static int reload(char *error, size_t room)
 static void finish_if_quiet(void)
 {
 	struct daemon_reply reply = { 0 };
+	static bool finished;	/* the steps below have children, whose exits lead here again */
 
-	if (!daemon_state.stopping || standby_count())
+	if (!daemon_state.stopping || standby_count() || finished)
 		return;
+	finished = true;
 	protect_stop();
 	arbiter_stop();
 	temporary_save(&daemon_state.config);
