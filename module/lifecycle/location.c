@@ -318,6 +318,13 @@ static bool node_lacks(u32 node, const struct ctm_process *p)
 	return err == -ESRCH;
 }
 
+/* While this node was fenced or down, a host may have given the process another home. */
+static bool may_be_rehomed(const struct ctm_process *p)
+{
+	return ctm_process_is_protected(p) && ctm_has_arbiter() &&
+	       (READ_ONCE(p->unconfirmed) || READ_ONCE(p->permit_term) != ctm_permit_term());
+}
+
 static bool is_missing(struct ctm_process *p)
 {
 	return READ_ONCE(p->unconfirmed) || ctm_process_host_gone(p, true);
@@ -340,6 +347,8 @@ static int settle_lost(struct ctm_process *p)
 	spin_unlock(&p->lock);
 	if (!node_lacks(asked.host, p) || query_held_copy(p) != -ESRCH ||
 	    !node_lacks(asked.leaving_to, p))
+		return -EAGAIN;
+	if (may_be_rehomed(p) && ctm_homes_fetch())
 		return -EAGAIN;
 	spin_lock(&p->lock);
 	now = get_view(p);

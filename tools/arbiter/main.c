@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * continuum-arbiter CLUSTER CA CERT KEY URL...: runs the protocol of core/fence.h with etcd, and
- * gives the results to the module.
+ * gives the results to the module. After each renewal it also writes the fences, as struct
+ * ctm_fence, to standard output.
  *
  * continuumd starts it and takes it along when it ends. It is a program of its own so that neither
  * waits for the other, and so that the daemon's children have neither libcurl nor the TLS key.
@@ -102,6 +103,16 @@ static void give_up_copies(const struct ctm_fence_request *rq, const struct ctm_
 	tell_module(&arg);
 }
 
+/* The pipe does not block. What does not fit comes first the next time. */
+static void tell_daemon(void)
+{
+	static unsigned int next;
+
+	for (unsigned int i = 0; i < fences.count; i++, next++)
+		if (write(STDOUT_FILENO, &fences.items[next % fences.count], sizeof(*fences.items)) < 0)
+			return;
+}
+
 static void act(const struct ctm_fence_request *rq, const struct ctm_fence_reply *reply)
 {
 	u64 took_ms = (now() - rq->asked) / CTM_FENCE_MS;
@@ -113,10 +124,12 @@ static void act(const struct ctm_fence_request *rq, const struct ctm_fence_reply
 	if (todo & CTM_FENCE_DO_RENEW)
 		tell_module(&(struct ctm_arbiter){
 			.op = CTM_ARBITER_RENEW, .asked_ns = rq->asked, .revision = reply->revision });
-	if (todo & CTM_FENCE_DO_LIST)
+	if (todo & CTM_FENCE_DO_LIST) {
 		tell_module(&(struct ctm_arbiter){
 			.op = CTM_ARBITER_FENCES, .asked_ns = rq->asked, .count = fences.count,
 			.fences = (uintptr_t)fences.items });
+		tell_daemon();
+	}
 	if (rq->op == CTM_FENCE_OTHER) {
 		if (reply->succeeded)
 			log_warning("arbiter: fenced node %s, which has not renewed for %u s",

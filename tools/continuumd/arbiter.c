@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -20,6 +21,7 @@
 #include "arbiter.h"
 #include "log.h"
 #include "loop.h"
+#include "rehome.h"
 
 #define PROGRAM		"continuum-arbiter"	/* lies beside the keeper */
 #define RESTART_MS	1000
@@ -28,6 +30,8 @@
 static struct config settings;
 static struct timer restart;
 static pid_t child;
+static struct source fences;
+static int fences_in = -1;		/* the other end of that pipe */
 
 static int call(enum ctm_arbiter_op op, struct ctm_arbiter *arg, const char *problem)
 {
@@ -66,7 +70,7 @@ static _Noreturn void become_arbiter(pid_t parent)
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	setpriority(PRIO_PROCESS, 0, NICE);
 	if (!prctl(PR_SET_PDEATHSIG, SIGKILL) && getppid() == parent && setsid() >= 0 &&
-	    !close_range(STDERR_FILENO + 1, ~0U, 0))
+	    dup2(fences_in, STDOUT_FILENO) >= 0 && !close_range(STDERR_FILENO + 1, ~0U, 0))
 		execv(path, argv);
 	log_error("%s: %s", path, strerror(errno));
 	_exit(1);
@@ -104,6 +108,30 @@ void arbiter_stop(void)
 	child = 0;
 }
 
+static void take_fences(struct source *source, uint32_t events)
+{
+	struct ctm_fence list[64];
+	ssize_t length = read(source->fd, list, sizeof(list));
+
+	(void)events;
+	for (ssize_t i = 0; i < length / (ssize_t)sizeof(*list); i++)
+		rehome_fenced(list[i].node, list[i].by);
+}
+
+static int watch_fences(void)
+{
+	int ends[2];
+
+	if (fences_in >= 0)
+		return 0;
+	if (pipe2(ends, O_CLOEXEC | O_NONBLOCK))
+		return -errno;
+	fences = (struct source){ .fd = ends[0], .ready = take_fences };
+	fences_in = ends[1];
+	rehome_prepare(true);
+	return loop_add(&fences, EPOLLIN);
+}
+
 static void keep_arbiter(void)
 {
 	static const char advice[] =
@@ -128,9 +156,9 @@ int arbiter_configure(const struct config *config, char *error, size_t room)
 	arbiter_stop();
 	settings = *config;
 	restart.expired = start;
-	result = report("it has not answered yet");
+	result = watch_fences() ?: report("it has not answered yet");
 	if (result)
-		snprintf(error, room, "the module does not take the arbiter: %s", strerror(-result));
+		snprintf(error, room, "cannot set the arbiter up: %s", strerror(-result));
 	else
 		start(&restart);
 	return result;
