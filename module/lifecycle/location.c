@@ -249,7 +249,8 @@ void ctm_process_void_fenced(struct ctm_process *p)
 
 static bool is_fenced_for(const struct ctm_process *p, u32 node)
 {
-	return ctm_process_is_protected(p) && ctm_node_fenced(node);
+	return ctm_process_is_protected(p) &&
+	       ctm_node_fenced(node, node == p->host ? p->host_boot : 0);
 }
 
 /* A fenced host kills its copies and tells nobody, so the home has to keep asking. */

@@ -202,7 +202,7 @@ int ctm_homes_fetch(void)
 
 	for (i = 0; i < n; i++)
 		if (rows[i].info.state == CTM_PEER_SUSPECT ||
-		    (rows[i].info.state == CTM_PEER_DEAD && !ctm_node_fenced(rows[i].info.id)) ||
+		    (rows[i].info.state == CTM_PEER_DEAD && !ctm_node_fenced(rows[i].info.id, 0)) ||
 		    (rows[i].info.state == CTM_PEER_ALIVE && ask_peer(rows[i].info.id, v)))
 			err = -EAGAIN;
 	if (n >= 0)

@@ -46,7 +46,7 @@ static void resolve_source(struct ctm_process *p)
 	if (!target)
 		return;
 	q.boot = cpu_to_le64(id.dst_boot);
-	if (is_void(p) || ctm_node_fenced(target) ||
+	if (is_void(p) || ctm_node_fenced(target, id.dst_boot) ||
 	    (!ctm_peer_by_id(target, &peer) && peer.boot != id.dst_boot))
 		ctm_source_query(&id, &q, &outcome, NULL, &none);
 }
@@ -61,7 +61,8 @@ static void resolve_destination(struct ctm_process *p)
 		return;
 	state = READ_ONCE(l->m.state);
 	if (state != CTM_HO_DST_IDLE &&
-	    (state == CTM_HO_DST_LIMBO || is_void(p) || ctm_node_fenced(l->source))) {
+	    (state == CTM_HO_DST_LIMBO || is_void(p) ||
+	     ctm_node_fenced(l->source, l->m.id.src_boot))) {
 		if (state == CTM_HO_DST_STARTED)
 			ctm_dest_event(l, CTM_HO_EV_PEER_BOOT, 0);
 		else
@@ -94,7 +95,8 @@ static void look(struct work_struct *work)
 		if (READ_ONCE(p->here)) {
 			if (is_void(p) && !READ_ONCE(p->under_way) && !READ_ONCE(p->arriving))
 				ctm_process_void_fenced(p);
-		} else if (ctm_process_is_home(p) && (ask || ctm_node_fenced(READ_ONCE(p->host)))) {
+		} else if (ctm_process_is_home(p) &&
+			   (ask || ctm_node_fenced(p->host, p->host_boot))) {
 			ctm_process_settle(p, 0);
 		}
 	}

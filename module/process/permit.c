@@ -56,20 +56,19 @@ bool ctm_permit_allows(const struct ctm_process *p)
 	return !ctm_process_is_protected(p) || covers(READ_ONCE(p->permit_term));
 }
 
-bool ctm_node_fenced(u32 node)
+bool ctm_node_fenced(u32 node, u64 boot)
 {
 	struct ctm_peer_info peer;
 	unsigned int i;
-	u64 boot = 0;
+	u64 fenced = 0;
 
 	spin_lock(&permit_lock);
 	if (ktime_get_boottime_ns() < fences_until)
-		for (i = 0; i < fence_count && !boot; i++)
-			boot = fences[i].node == node ? fences[i].boot : 0;
+		for (i = 0; i < fence_count && !fenced; i++)
+			fenced = fences[i].node == node ? fences[i].boot : 0;
 	spin_unlock(&permit_lock);
 	/* A node that has come back without an arbiter does not lift its fence. */
-	return boot && (ctm_peer_by_id(node, &peer) || peer.boot == boot ||
-			peer.state == CTM_PEER_DEAD || peer.state == CTM_PEER_LEFT);
+	return fenced && (fenced == boot || (!ctm_peer_by_id(node, &peer) && fenced == peer.boot));
 }
 
 static bool enforce_on(struct ctm_process *p, void *arg)

@@ -16,10 +16,11 @@ bool ctm_permit_allows(const struct ctm_process *p);	/* true unless it is protec
 /**
  * ctm_node_fenced() - check whether another node is fenced
  * @node: its id
+ * @boot: the boot id in question, or 0 for the last one that is known
  *
  * Return: true if no protected process runs there now, and none of its present copies ever will.
  */
-bool ctm_node_fenced(u32 node);
+bool ctm_node_fenced(u32 node, u64 boot);
 
 /**
  * ctm_permit_call() - execute CTM_IOC_ARBITER
