@@ -235,16 +235,16 @@ void ctm_process_void(struct ctm_process *p)
 
 void ctm_process_void_fenced(struct ctm_process *p)
 {
+	/* Only the home restarts a process, so nothing has replaced a copy at home. */
+	if (ctm_process_is_home(p)) {
+		WRITE_ONCE(p->permit_term, ctm_permit_term());
+		return;
+	}
 	if (!ctm_process_discard(p))
 		return;
 	pr_warn("continuum: process %s: the copy here has been killed, because this node was fenced\n",
 		ctm_gpid_string(p->gpid));
-	if (!ctm_process_is_home(p)) {
-		ctm_process_forget(p);
-		return;
-	}
-	WRITE_ONCE(p->unconfirmed, true);	/* as if this node had rebooted */
-	ctm_process_settle(p, 0);
+	ctm_process_forget(p);
 }
 
 static bool is_fenced_for(const struct ctm_process *p, u32 node)

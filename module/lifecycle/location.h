@@ -53,7 +53,7 @@ void ctm_process_void(struct ctm_process *p);
 
 /**
  * ctm_process_void_fenced() - kill a local copy because this node was fenced
- * @p: the process, which is lost if this is its home
+ * @p: the process, which is spared if this is its home
  *
  * Context: sleeps until the tasks have died.
  */

@@ -95,7 +95,7 @@ static void give_up_copies(const struct ctm_fence_request *rq, const struct ctm_
 	size_t length = strftime(arg.incident, sizeof(arg.incident), "%F %T", localtime(&when));
 
 	snprintf(arg.incident + length, sizeof(arg.incident) - length,
-		 ": this node gave up its protected processes, because %s",
+		 ": this node gave up the protected processes of other homes, because %s",
 		 reply->fence ? "it was fenced" :
 		 "etcd has lost its renewals (was it restored from a backup?)");
 	if (rq->op == CTM_FENCE_RENEW)

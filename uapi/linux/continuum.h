@@ -1893,8 +1893,8 @@ struct ctm_entry {
  * @CTM_ARBITER_SET: set @timeout_ms and @problem. From now on, and until the node goes down,
  *                   protected processes run here only while the node has a permit.
  * @CTM_ARBITER_RENEW: give the node a permit that ends @timeout_ms after @asked_ns, with @revision
- * @CTM_ARBITER_VOID: end the permit. If there was one, kill all protected processes here without an
- *                    exit record, and set @incident.
+ * @CTM_ARBITER_VOID: end the permit. If there was one, kill the protected processes of other homes
+ *                    without an exit record, and set @incident.
  * @CTM_ARBITER_FENCES: the @count nodes at @fences were fenced at some time after @asked_ns
  */
 enum ctm_arbiter_op {
