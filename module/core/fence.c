@@ -129,6 +129,8 @@ unsigned int ctm_fencer_reply(struct ctm_fencer *f, u64 now, const struct ctm_fe
 	watch(f, now, r);
 	f->listed = r->listed;
 	f->due = rq->asked + fifth(&f->own);
+	if (f->due <= now)		/* slow renewals must leave room for a fence */
+		f->due = now + 50 * CTM_FENCE_MS;
 	if (now >= f->open_at)
 		return CTM_FENCE_DO_RENEW | CTM_FENCE_DO_LIST;
 	if (f->due > f->open_at)

@@ -20,6 +20,7 @@ struct member {
 
 static struct member members[CONFIG_ARBITERS_MAX];
 static unsigned int member_count, current, failures;
+static bool patient;
 static CURL *curl;
 static char reply[REPLY_MAX + 1], curl_error[CURL_ERROR_SIZE];
 static size_t reply_length;
@@ -111,11 +112,13 @@ static void note_failure(const char *text)
 struct json_object *etcd_transact(struct json_object *txn, unsigned int timeout_ms)
 {
 	struct json_object *answer, *header;
+	curl_off_t took_us = 0;
 	long status = 0;
 	CURLcode code;
 
+	patient |= etcd_is_down();
 	curl_easy_setopt(curl, CURLOPT_URL, members[current].url);
-	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)timeout_ms << etcd_is_down());
+	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)timeout_ms << patient);
 	curl_easy_setopt(curl, CURLOPT_POSTFIELDS,
 			 json_object_to_json_string_ext(txn, JSON_C_TO_STRING_PLAIN));
 	reply_length = 0;
@@ -134,6 +137,8 @@ struct json_object *etcd_transact(struct json_object *txn, unsigned int timeout_
 		json_object_put(answer);
 		return NULL;
 	}
+	curl_easy_getinfo(curl, CURLINFO_TOTAL_TIME_T, &took_us);
+	patient = took_us / 1000 > timeout_ms / 2;
 	failures = 0;
 	for (unsigned int i = 0; i < member_count; i++)
 		members[i].failure[0] = '\0';

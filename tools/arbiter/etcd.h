@@ -24,7 +24,7 @@ bool etcd_open(char *const *urls, unsigned int count, unsigned int first, char *
 /**
  * etcd_transact() - send a transaction and wait for its result
  * @txn: the body of /v3/kv/txn; it is freed
- * @timeout_ms: how long to wait. This is doubled once every member has failed.
+ * @timeout_ms: how long to wait. This is doubled while etcd is slow or every member has failed.
  *
  * After a failure, the next call tries the next member.
  *
