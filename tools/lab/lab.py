@@ -135,13 +135,15 @@ class Lab:
                           r"|general protection|refcount_t).*$", done.stdout, re.M)
 
     def keep_kernel_logs(self):
-        """Saves the nodes' status, consoles and kernel logs for debugging."""
+        """Saves the nodes' status, consoles, and the logs of kernel and daemon for debugging."""
+        daemon = "cat /var/log/continuum/continuumd.log || journalctl -t continuumd -t kernel"
         status = subprocess.run(self.command("status"), stdout=subprocess.PIPE,
                                 stderr=subprocess.STDOUT, check=False)
         (self.log / "status").write_bytes(status.stdout)
         for node in self.nodes:
             for name, command in (("console", self.command("console", node)),
-                                  ("dmesg", self.exec(node, "dmesg"))):
+                                  ("dmesg", self.exec(node, "dmesg")),
+                                  ("daemon", self.exec(node, "sh", "-c", daemon))):
                 done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                       stderr=subprocess.DEVNULL, check=False)
                 if done.returncode == 0:
