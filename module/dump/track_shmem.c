@@ -28,6 +28,7 @@
 #define OBJECTS_MAX	64
 #define OBJECT_MIN	SZ_256K		/* a smaller object goes into the image */
 #define PAGE_WORDS	(PAGE_SIZE / sizeof(u64))
+#define SPARE_PRINTS	4096
 #define TODO		XA_MARK_0
 
 /**
@@ -37,7 +38,9 @@
  * @window: where the destination keeps it
  * @prints: by page index, the fingerprint of what the window has; no entry means zeros. Its size
  *	is about that of the object's own page cache index.
+ * @nprints: number of entries
  * @todo: number of entries that have the mark TODO
+ * @exclusive: no other process had it before the last survey
  * @verified: the image has a DIGEST record for it
  */
 struct object {
@@ -45,8 +48,8 @@ struct object {
 	struct vfsmount *mnt;
 	struct ctm_window *window;
 	struct xarray prints;
-	u64 todo;
-	bool verified;
+	u64 nprints, todo;
+	bool exclusive, verified;
 };
 
 /**
@@ -206,6 +209,7 @@ static void add_object(struct ctm_tracker *t, struct file *f)
 	o->inode = file_inode(f);
 	ihold(o->inode);
 	o->mnt = mntget(f->f_path.mnt);
+	o->nprints = 0;
 	o->todo = 0;
 	xa_init(&o->prints);
 }
@@ -292,10 +296,15 @@ static int survey_page(struct ctm_objects *all, struct object *o, unsigned long 
 	int err;
 
 	if (!print) {
+		/* No cgroup pays for the entries, and a process can free pages behind a survey. */
+		if (o->nprints > 2 * (allocated_bytes(o->inode) >> PAGE_SHIFT) + SPARE_PRINTS)
+			return -ENOBUFS;
 		err = xa_err(xa_store(&o->prints, index, all->zeros, GFP_KERNEL));
-		if (!err)
-			mark_todo(o, index);
-		return err;
+		if (err)
+			return err;
+		o->nprints++;
+		mark_todo(o, index);
+		return 0;
 	}
 	page = xa_get_mark(&o->prints, index, TODO) ? NULL : read_page(o, index);
 	if (IS_ERR_OR_NULL(page))
@@ -334,9 +343,14 @@ static int survey_object(struct ctm_tracker *t, struct object *o)
 			return err;
 	}
 	xa_for_each(&o->prints, i, print) {
-		if (print != t->objects->zeros && !has_page(o, i) &&
-		    !xa_get_mark(&o->prints, i, TODO))
-			mark_todo(o, i);
+		if (!has_page(o, i) && !xa_get_mark(&o->prints, i, TODO)) {
+			if (print != t->objects->zeros) {
+				mark_todo(o, i);
+			} else {
+				xa_erase(&o->prints, i);
+				o->nprints--;
+			}
+		}
 		err = take_break(t, &pages);
 		if (err)
 			return err;
@@ -354,6 +368,32 @@ static unsigned int count_tasks(struct ctm_process *p)
 	return max(n, 0);
 }
 
+/*
+ * The dump refuses an object that another process has. That process could write after the last
+ * survey and close the object before the dump, so ask before the survey too.
+ */
+static void find_exclusive(struct ctm_tracker *t)
+{
+	struct ctm_process *p = t->c->p;
+	struct ctm_files files = { .p = p, .at_home = ctm_process_is_home(p), .frozen = true };
+	const struct ctm_open *open;
+	struct ctm_tgroups tree;
+	struct object *o;
+
+	if (ctm_tgroups_get(&tree, p, t->c->leader))
+		return;
+	if (!ctm_tgroups_areas(&tree, true) && !ctm_files_get(&files, &tree) &&
+	    !ctm_files_classify(&files)) {
+		each_object(o, t->objects) {
+			o->exclusive = true;
+			ctm_each_open(open, &files, o->inode)
+				o->exclusive &= !open->refused[0];
+		}
+	}
+	ctm_files_put(&files);
+	ctm_tgroups_put(&tree);
+}
+
 int ctm_tracker_survey(struct ctm_tracker *t, bool frozen)
 {
 	unsigned int tasks = frozen && t->objects ? count_tasks(t->c->p) : 0;
@@ -362,6 +402,10 @@ int ctm_tracker_survey(struct ctm_tracker *t, bool frozen)
 
 	if (!frozen)
 		renew_objects(t);
+	each_object(o, t->objects)
+		o->exclusive = false;
+	if (frozen && next_object(t->objects, NULL))
+		find_exclusive(t);
 	each_object(o, t->objects) {
 		o->verified = false;
 		if (!err && !(t->blind && t->rounds))
@@ -485,7 +529,7 @@ static struct object *staged_object(struct ctm_dump *c, const struct file *f)
 	struct ctm_objects *all = c->tracker ? c->tracker->objects : NULL;
 	struct object *o = all && all->frozen_tasks == c->ntasks && f ? find_object(all, f) : NULL;
 
-	return o && !o->todo ? o : NULL;
+	return o && o->exclusive && !o->todo ? o : NULL;
 }
 
 u64 ctm_stage_object(struct ctm_dump *c, const struct file *f, loff_t *covered)
