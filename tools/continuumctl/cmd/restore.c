@@ -144,6 +144,27 @@ static void redirect_log(struct restoring *r, struct ctm_rec *rec)
 	turn_into_stream(rec, fd);
 }
 
+/* A job that has lost its first home cannot reach its log by path, so it gets the open file. */
+static void hand_over_log(struct restoring *r, struct ctm_rec *rec)
+{
+	struct ctm_rec_file *f = (void *)(rec + 1);
+	uint64_t gpid = r->source.reader.head.gpid;
+	uint32_t fd = r->first_fd[f->id - 1];
+	char path[PATH_MAX + CTM_NAME_MAX + 16];
+	struct ctm_forward forward;
+
+	if (!r->streams || f->kind != CTM_FILE_PATH || fd >= CTM_STREAMS || r->streams[fd] >= 0 ||
+	    continuum_where(gpid, &forward) == CTM_GPID_NODE(gpid))
+		return;
+	snprintf(path, sizeof(path), "%s/%s.%u", r->log_dir, forward.issuer, CTM_GPID_SEQ(gpid));
+	if (strnlen(f->path, f->path_len) != strlen(path) || memcmp(f->path, path, strlen(path)))
+		return;
+	if (r->log < 0)
+		r->log = open(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC);
+	if (r->log >= 0)
+		turn_into_stream(rec, fd);
+}
+
 /* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
 static int send_records(struct restoring *r)
 {
@@ -163,6 +184,8 @@ static int send_records(struct restoring *r)
 			struct ctm_rec_file *f = (void *)(rec + 1);
 
 			(r->streams ? share_offset : redirect_log)(r, rec);
+		if (rec->type == CTM_REC_FILE)
+			hand_over_log(r, rec);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}
 		error = sends ? write_full(r->device, rec, sizeof(*rec) + rec->len) : 0;
@@ -240,6 +263,8 @@ static int commit_restore(struct restoring *r)
 	c->lease_ms = head->lease_ms;
 	for (int fd = 0; fd < CTM_STREAMS; fd++) {
 		c->stream[fd] = r->streams ? r->streams[fd] : r->detach ? fd ? r->log : null : fd;
+		if (r->streams && c->stream[fd] < 0)
+			c->stream[fd] = r->log;
 		if (fcntl(c->stream[fd], F_GETFD) < 0)
 			c->stream[fd] = null;
 	}
