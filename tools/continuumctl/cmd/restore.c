@@ -184,7 +184,6 @@ static int send_records(struct restoring *r)
 			struct ctm_rec_file *f = (void *)(rec + 1);
 
 			(r->streams ? share_offset : redirect_log)(r, rec);
-		if (rec->type == CTM_REC_FILE)
 			hand_over_log(r, rec);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
 		}
