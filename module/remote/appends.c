@@ -131,7 +131,8 @@ static bool merge(struct journal *j, const struct ctm_append *a)
 		if (e->a.ino != a->ino || e->a.path_len != a->path_len ||
 		    memcmp(e->a.path, a->path, a->path_len))
 			continue;
-		if (e->a.pos + e->a.len != a->pos || e->a.epoch != a->epoch)
+		if (e->a.pos + e->a.len != a->pos || e->a.epoch != a->epoch ||
+		    e->a.fsuid != a->fsuid)
 			return false;
 		e->a.len += a->len;
 		e->a.last_len = a->last_len;
@@ -218,6 +219,7 @@ static void note_append(const struct ctm_process *p, u32 epoch, struct file *f,
 {
 	size_t len = iov_iter_count(from), some = min(len, sizeof(newest.a.head));
 	const struct path *path = file_user_path(f);
+	u32 fsuid = from_kuid(&init_user_ns, current_real_cred()->fsuid);
 	bool outgoing = !ctm_process_is_home(p);
 	struct ctm_append *a = &newest.a;
 	u32 uid = READ_ONCE(p->uid);
@@ -225,7 +227,7 @@ static void note_append(const struct ctm_process *p, u32 epoch, struct file *f,
 	const char *name;
 
 	/* The entry has some of the data, and the owner of the process can read it. */
-	if (uid && from_kuid(&init_user_ns, current_real_cred()->fsuid) != uid)
+	if (uid && fsuid != uid)
 		return;
 	j = find_journal(p->gpid, uid, outgoing, outgoing);
 	name = j && !d_unlinked(path->dentry) ? d_path(path, a->path, PATH_MAX) : NULL;
@@ -234,7 +236,7 @@ static void note_append(const struct ctm_process *p, u32 epoch, struct file *f,
 	*a = (struct ctm_append){
 		.ino = d_inode(path->dentry)->i_ino, .pos = i_size_read(file_inode(f)), .len = len,
 		.last_len = len, .epoch = epoch, .path_len = strlen(name),
-		.created = !!(f->f_mode & FMODE_CREATED),
+		.created = !!(f->f_mode & FMODE_CREATED), .fsuid = fsuid,
 	};
 	memmove(a->path, name, a->path_len);
 	memset(a->path + a->path_len, 0, 8);

@@ -966,7 +966,7 @@ struct ctm_increment {
  * @head_len: length of @head
  * @tail_len: length of @tail
  * @created: 1 if the process has created the file
- * @pad: zero
+ * @fsuid: of the writer. Only that user's rights may take the bytes back.
  * @head: the first bytes of the first write
  * @tail: the last bytes of the last write
  * @path: the file, without a NUL. The next entry begins at a multiple of 8 bytes.
@@ -982,7 +982,7 @@ struct ctm_append {
 	__u8 head_len;
 	__u8 tail_len;
 	__u32 created;
-	__u32 pad;
+	__u32 fsuid;
 	__u8 head[CTM_APPEND_SAMPLE];
 	__u8 tail[CTM_APPEND_SAMPLE];
 	char path[];

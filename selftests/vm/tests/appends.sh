@@ -39,6 +39,25 @@ test_appends_replaced() {
 		has_lines "$FILE" 'a b 2 3'
 }
 
+# Root's job appends as another user, whose rights the checkpoint does not have.
+test_appends_other_user() {
+	local user=$USER USER=root
+
+	step_dirs && on n1 chown "$user" "$DIR" && GPID=$(as n1 "$ctl" run -d -- sh -c 'echo 1 >>$1.root
+		until [ -e "$0.2" ]; do sleep 0.2; done; [ -e "$0.3" ] ||
+		setpriv --reuid "$2" sh -c "echo 2 >>$1"; exit 7' "$STEP" "$DIR/out" "$user") &&
+		has_lines "$DIR/out.root" 1 && IMAGE=$DIR.image &&
+		as n1 "$ctl" checkpoint "$GPID" "$IMAGE" && allow_step 2 && ends_with_7 && allow_step 3 &&
+		bring_back n1 && ends_with_7 && restore_said 'a user that the checkpoint does not have' &&
+		has_lines "$DIR/out" 2
+}
+
+test_appends_link() {
+	appended_on disk && put_down && on n1 sh -c 'mv "$0" "$0.new" && ln -s "$0.new" "$0"' "$DIR" &&
+		bring_back n1 && restore_said "$FILE: .* stays.*symbolic links" && put_down &&
+		has_lines "$FILE" '1 2'
+}
+
 test_appends_kept() {
 	appended_on disk && put_down && as n1 rm "$FILE.done2" && allow_step 3 &&
 		bring_back n1 --keep-output && ends_with_7 && has_lines "$FILE" '1 2 2 3'
@@ -86,6 +105,8 @@ appends_tests() {
 	add -     "appends: after a move" test_appends_after_move
 	add -     "appends: those of other programs stay" test_appends_of_others
 	add -     "appends: a file that was rewritten stays" test_appends_replaced
+	add -     "appends: root's rights are not lent" test_appends_other_user
+	add -     "appends: no link is followed" test_appends_link
 	add -     "appends: --keep-output" test_appends_kept
 	add -     "appends: of a busy job" test_appends_busy
 	add -     "appends: the journal is gone" test_appends_forgotten

@@ -9,11 +9,13 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <linux/openat2.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
@@ -33,7 +35,8 @@ struct appended {
 	struct ctm_append **entry;
 	size_t count;
 	char path[PATH_MAX], name[PATH_MAX];
-	int fd;
+	const char *base;		/* the last part of @path */
+	int directory, fd;
 	struct statx st;
 	int64_t made_ns;		/* of the checkpoint */
 };
@@ -247,7 +250,7 @@ static void remove_entries(const struct appended *f, uint64_t total, bool alone)
 		fprintf(stderr,
 			"continuumctl: %s loses the %" PRIu64 " bytes that the process has appended since the checkpoint; %" PRIu64 " other bytes stay, and its old end is in %s\n",
 			f->name, total, others, copy);
-	else if (!size && was_created(f) && !unlink(f->path))
+	else if (!size && was_created(f) && !unlinkat(f->directory, f->base, 0))
 		fprintf(stderr,
 			"continuumctl: %s is removed: the process has made it since the checkpoint\n",
 			f->name);
@@ -257,12 +260,29 @@ static void remove_entries(const struct appended *f, uint64_t total, bool alone)
 			f->name, f->st.stx_size, first);
 }
 
+/* The journal's paths have no symbolic links, so one that is there now leads to another file. */
+static int open_directory(struct appended *f)
+{
+	struct open_how how = { .flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS };
+	const char *slash = strrchr(f->path, '/');
+	char path[PATH_MAX];
+
+	f->base = slash ? slash + 1 : f->path;
+	snprintf(path, sizeof(path), "%.*s", (int)(f->base - f->path), f->path);
+	return (int)syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof(how));
+}
+
+static int open_file(const struct appended *f, int flags)
+{
+	return openat(f->directory, f->base, flags | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
+}
+
 static void undo_file(struct appended *f)
 {
 	bool changed = false, alone;
 	uint64_t total;
 
-	f->fd = open(f->path, O_RDWR | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
+	f->fd = f->directory < 0 ? -1 : open_file(f, O_RDWR);
 	if (f->fd < 0) {
 		if (errno != ENOENT)
 			say_left(f, strerror(errno));
@@ -285,6 +305,31 @@ static void undo_file(struct appended *f)
 	close(f->fd);
 }
 
+/* The members of root's job may be other users, who must not borrow root's rights. */
+static void undo_as_writer(const struct saved_files *s, struct appended *f)
+{
+	uint32_t fsuid = f->entry[0]->fsuid, set = 0;
+
+	for (size_t i = 1; i < f->count; i++)
+		if (f->entry[i]->fsuid != fsuid) {
+			say_left(f, "it has appended as several users");
+			return;
+		}
+	while (set < s->sets && s->creds[set]->fsuid != fsuid)
+		set++;
+	if (set == s->sets) {
+		say_left(f, "it has appended as a user that the checkpoint does not have");
+	} else if (saved_files_take_rights(s->creds[set])) {
+		say_left(f, "cannot act as its user");
+	} else {
+		f->directory = open_directory(f);
+		undo_file(f);
+		if (f->directory >= 0)
+			close(f->directory);
+	}
+	saved_files_return_rights();
+}
+
 static void undo_all(const struct saved_files *s, struct ctm_append **entry, size_t count,
 		     int64_t made_ns)
 {
@@ -299,7 +344,7 @@ static void undo_all(const struct saved_files *s, struct ctm_append **entry, siz
 		memcpy(f.path, entry[i]->path, entry[i]->path_len);
 		text_clean(strcpy(f.name, f.path));
 		if (!saved_files_writes(s, f.path))
-			undo_file(&f);
+			undo_as_writer(s, &f);
 	}
 	signal(SIGIO, before);
 }
@@ -322,11 +367,8 @@ static bool undo(const struct saved_files *s, const struct image_head *head, uin
 			fetch(&j, call);
 		count = select_entries(&j, call.mark, entry);
 	}
-	if (count > 0 && saved_files_take_rights(s->creds[0]))
-		count = -1;
 	if (count > 0)
 		undo_all(s, entry, (size_t)count, head->made_ns);
-	saved_files_return_rights();
 	free(j.bytes);
 	free(entry);
 	return count >= 0;
