@@ -44,6 +44,7 @@ check: setup
 	selftests/run check
 
 check-full: setup
+	tools/setup full
 	$(if $(filter full deb,$(PARTS)),tools/setup deb)
 	selftests/run -r $(PARTS)
 
@@ -68,6 +69,7 @@ sim: setup
 	$(Q)$(MAKE) -C selftests/unit sim
 
 bench: setup
+	tools/setup full
 	$(Q)$(MAKE) tools
 	selftests/bench/bench
 	selftests/bench/downtime
