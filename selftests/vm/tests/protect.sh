@@ -86,6 +86,20 @@ test_protect_crash() {
 
 sees_no_blocks() { [[ $("$1" n1 "$ctl" blocks --list -j) != *name* ]]; }
 
+# The job listens on a port, and opens a file for each line that it appends.
+test_protect_socket() {
+	local port=$((4800 + count))
+
+	protect_listens() { as n1 python3 -c "import socket; socket.create_connection(('127.0.0.1', $port))"; }
+	step_dirs && protected --to n2 -- python3 -c "import os, socket, sys
+a = socket.socket(); a.bind(('', $port)); a.listen(); a.set_inheritable(True)
+os.execvp('sh', ['sh', '-c'] + sys.argv[1:])" "$appending" "$STEP" "$DIR/out" &&
+		has_lines "$DIR/out" 1 && is_saved && on n2 pkill -STOP -x continuum-prote &&
+		allow_step 2 && has_lines "$DIR/out" '1 2' && lab crash n2 && boots n2 &&
+		protect_is "n1 running" && told_event protect "$DIR/out is cut back from 4 to 2 bytes" &&
+		is_saved && protect_listens && allow_step 3 && ends_with_7 && has_lines "$DIR/out" '1 2 3'
+}
+
 # Three jobs that check all of their memory. The last one is kept in the block store.
 test_protect_memory() {
 	local run_options=(--protect 1s) jobs=() job
@@ -263,6 +277,7 @@ test_protect_folds() {
 protect_tests() {
 	add gate,debug "protect: increments" test_protect_increments
 	add slow "protect: the host crashes" test_protect_crash
+	add slow "protect: a listener and appends, and the host crashes" test_protect_socket
 	add debug,slow "protect: memory is whole after a restart" test_protect_memory
 	add debug,slow "protect: pipes and a terminal" test_protect_foreground
 	add debug,slow "protect: a socket, a shared offset and a kill" test_protect_others
