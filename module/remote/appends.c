@@ -132,8 +132,11 @@ static bool merge(struct journal *j, const struct ctm_append *a)
 		    memcmp(e->a.path, a->path, a->path_len))
 			continue;
 		if (e->a.pos + e->a.len != a->pos || e->a.epoch != a->epoch ||
-		    e->a.fsuid != a->fsuid)
+		    e->a.fsuid != a->fsuid || !e->a.head_len || !e->a.tail_len || !a->tail_len)
 			return false;
+		/* A host may have merged @a already. */
+		e->a.prior_len = a->prior_len ?: e->a.tail_len;
+		memcpy(e->a.prior, a->prior_len ? a->prior : e->a.tail, sizeof(a->prior));
 		e->a.len += a->len;
 		e->a.last_len = a->last_len;
 		e->a.tail_len = a->tail_len;

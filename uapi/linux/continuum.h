@@ -966,9 +966,11 @@ struct ctm_increment {
  * @head_len: length of @head
  * @tail_len: length of @tail
  * @created: 1 if the process has created the file
+ * @prior_len: length of @prior
  * @fsuid: of the writer. Only that user's rights may take the bytes back.
  * @head: the first bytes of the first write
  * @tail: the last bytes of the last write
+ * @prior: the last bytes of the write before that, if there is one
  * @path: the file, without a NUL. The next entry begins at a multiple of 8 bytes.
  */
 struct ctm_append {
@@ -981,10 +983,12 @@ struct ctm_append {
 	__u16 path_len;
 	__u8 head_len;
 	__u8 tail_len;
-	__u32 created;
+	__u16 created;
+	__u16 prior_len;
 	__u32 fsuid;
 	__u8 head[CTM_APPEND_SAMPLE];
 	__u8 tail[CTM_APPEND_SAMPLE];
+	__u8 prior[CTM_APPEND_SAMPLE];
 	char path[];
 };
 #define ctm_append_size(a)	(sizeof(*(a)) + (((a)->path_len + 7u) & ~7u))

@@ -52,6 +52,16 @@ test_appends_other_user() {
 		has_lines "$DIR/out" 2
 }
 
+# The file is rewritten. It is shorter, and begins as the job's did.
+test_appends_same_start() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'echo 1 >$1.first
+		until [ -e "$0.2" ]; do sleep 0.2; done
+		[ -e "$0.3" ] || for i in head one two; do echo $i >>$1; done; exit 7' "$STEP" "$DIR/out") &&
+		has_lines "$DIR/out.first" 1 && keep && allow_step 2 && ends_with_7 && allow_step 3 &&
+		as n1 sh -c 'printf "head\nx\n" >"$0"' "$DIR/out" && bring_back n1 && ends_with_7 &&
+		restore_said 'out has been changed' && has_lines "$DIR/out" 'head x'
+}
+
 test_appends_link() {
 	appended_on disk && put_down && on n1 sh -c 'mv "$0" "$0.new" && ln -s "$0.new" "$0"' "$DIR" &&
 		bring_back n1 && restore_said "$FILE: .* stays.*symbolic links" && put_down &&
@@ -107,6 +117,7 @@ appends_tests() {
 	add -     "appends: a file that was rewritten stays" test_appends_replaced
 	add -     "appends: root's rights are not lent" test_appends_other_user
 	add -     "appends: no link is followed" test_appends_link
+	add -     "appends: a rewritten file with the same start stays" test_appends_same_start
 	add -     "appends: --keep-output" test_appends_kept
 	add -     "appends: of a busy job" test_appends_busy
 	add -     "appends: the journal is gone" test_appends_forgotten

@@ -9,12 +9,14 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <linux/openat2.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 
 #include "continuumctl/util/ctl.h"
@@ -37,6 +39,7 @@ struct appended {
 	char path[PATH_MAX], name[PATH_MAX];
 	const char *base;		/* the last part of @path */
 	int directory, fd;
+	bool has_writer;
 	struct statx st;
 	int64_t made_ns;		/* of the checkpoint */
 };
@@ -119,7 +122,8 @@ static ssize_t select_entries(const struct journal *j, uint64_t mark, struct ctm
 		a = (void *)(j->bytes + at);
 		if (a->path_len >= PATH_MAX || j->length - at < ctm_append_size(a) ||
 		    a->head_len > sizeof(a->head) || a->tail_len > sizeof(a->tail) ||
-		    (a->pos | a->len) >> 62 || a->last_len > a->len || a->tail_len > a->len)
+		    (a->pos | a->len) >> 62 || a->last_len > a->len || a->tail_len > a->len ||
+		    a->prior_len > sizeof(a->prior) || a->prior_len > a->len - a->last_len)
 			return -1;
 		if (a->mark == mark) {
 			count = count < 0 ? 0 : count;
@@ -158,7 +162,8 @@ static bool has_bytes(int fd, uint64_t at, const uint8_t *bytes, size_t length)
 {
 	uint8_t now[CTM_APPEND_SAMPLE];
 
-	return pread(fd, now, length, (off_t)at) == (ssize_t)length && !memcmp(now, bytes, length);
+	return length && pread(fd, now, length, (off_t)at) == (ssize_t)length &&
+	       !memcmp(now, bytes, length);
 }
 
 /* Return how many bytes of @a the file has. The last write may have been cut short by a kill. */
@@ -171,20 +176,22 @@ static uint64_t length_in_file(const struct appended *f, const struct ctm_append
 	if (a->len <= room &&
 	    has_bytes(f->fd, a->pos + a->len - a->tail_len, a->tail, a->tail_len))
 		return a->len;
-	return before < room ? before : room;
+	return has_bytes(f->fd, a->pos + before - a->prior_len, a->prior, a->prior_len) ? before : 0;
 }
 
 /* Reduce the entries to what the file has, without overlaps. Return the sum of their lengths. */
 static uint64_t verify(struct appended *f, bool *changed)
 {
 	uint64_t end = 0, total = 0;
+	bool unknown = false;
 	size_t kept = 0;
 
 	for (size_t i = 0; i < f->count; i++) {
 		struct ctm_append *a = f->entry[i];
 		uint64_t until = a->pos < f->st.stx_size ? a->pos + length_in_file(f, a) : 0;
 
-		*changed |= a->pos < f->st.stx_size && until == a->pos && until >= end;
+		if (a->pos < f->st.stx_size && until == a->pos && until >= end)
+			*(a->head_len && a->tail_len ? changed : &unknown) = true;
 		a->pos = a->pos < end ? end : a->pos;
 		if (until <= a->pos)
 			continue;
@@ -193,6 +200,8 @@ static uint64_t verify(struct appended *f, bool *changed)
 		end = until;
 		f->entry[kept++] = a;
 	}
+	if (unknown)
+		say_left(f, "the journal has no sample of one of its writes");
 	f->count = kept;
 	return total;
 }
@@ -237,7 +246,13 @@ static void remove_entries(const struct appended *f, uint64_t total, bool alone)
 	uint64_t first = f->entry[0]->pos, others = f->st.stx_size - first - total;
 	char copy[] = SAVED_CUT_COPY;
 	off_t size = (off_t)first;
+	struct stat now;
 
+	if (!alone && (f->has_writer || fstat(f->fd, &now) ||
+		       (uint64_t)now.st_size != f->st.stx_size)) {
+		say_left(f, "another program has it open for writing");
+		return;
+	}
 	if (others && !alone) {
 		say_left(f, "another program appends to it too, and has it open");
 		return;
@@ -277,11 +292,28 @@ static int open_file(const struct appended *f, int flags)
 	return openat(f->directory, f->base, flags | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
 }
 
+/* A reader does not prevent a read lease. NFS and SMB may refuse one for reasons of their own. */
+static bool has_writer(const struct appended *f)
+{
+	int fd = open_file(f, O_RDONLY);
+	struct statfs fs;
+	bool ret;
+
+	if (fd < 0)
+		return false;
+	ret = fcntl(fd, F_SETLEASE, F_RDLCK) && errno == EAGAIN && !fstatfs(fd, &fs) &&
+	      fs.f_type != NFS_SUPER_MAGIC && fs.f_type != CIFS_SUPER_MAGIC &&
+	      fs.f_type != SMB2_SUPER_MAGIC;
+	close(fd);
+	return ret;
+}
+
 static void undo_file(struct appended *f)
 {
 	bool changed = false, alone;
 	uint64_t total;
 
+	f->has_writer = f->directory >= 0 && has_writer(f);
 	f->fd = f->directory < 0 ? -1 : open_file(f, O_RDWR);
 	if (f->fd < 0) {
 		if (errno != ENOENT)
