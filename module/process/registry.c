@@ -78,6 +78,18 @@ struct ctm_process *ctm_process_find(u64 gpid)
 	return p;
 }
 
+bool ctm_process_lives(u64 gpid, u32 uid)
+{
+	const struct ctm_process *p;
+	bool ret;
+
+	rcu_read_lock();
+	p = rhashtable_lookup(&registry, &gpid, by_gpid);
+	ret = p && READ_ONCE(p->uid) == uid && READ_ONCE(p->state) != CTM_STATE_ENDED;
+	rcu_read_unlock();
+	return ret;
+}
+
 struct ctm_process *ctm_process_in_cgroup(const struct cgroup *cgrp)
 {
 	struct ctm_process *p;

@@ -203,6 +203,8 @@ enum { CTM_AWAITS_FILES, CTM_AWAITS_TERMINAL, CTM_AWAITS_RELAY, CTM_AWAITS_FAMIL
 
 /* These lookups return the process with a reference, or NULL. They work in any context. */
 struct ctm_process *ctm_process_find(u64 gpid);
+/* Does this node know such a process of @uid that has not ended? For any context. */
+bool ctm_process_lives(u64 gpid, u32 uid);
 struct ctm_process *ctm_process_of_task(struct task_struct *t);
 /**
  * ctm_process_under() - find the local process that a task belongs to

@@ -22,6 +22,7 @@
 #include "remote/homefs.h"
 
 #define USER_BYTES	(8u << 20)	/* all journals of a user on this node */
+#define USER_ENDED	64		/* journals of a user whose processes have ended */
 #define MERGE_DEPTH	64		/* entries that are searched for one to extend */
 #define CALL_MS		2000
 #define RETRIES		600		/* a second apart */
@@ -103,6 +104,18 @@ static void enforce_quota(struct journal *first)
 	}
 }
 
+/* Anybody can have journals made, and each one lengthens the searches under the lock. */
+static void drop_ended(u32 uid)
+{
+	struct journal *j, *next;
+	unsigned int ended = 0;
+
+	list_for_each_entry_safe(j, next, &journals, link)
+		if (j->uid == uid && !j->outgoing && !ctm_process_lives(j->gpid, uid) &&
+		    ++ended >= USER_ENDED)
+			free_journal(j);
+}
+
 static struct journal *find_journal(u64 gpid, u32 uid, bool outgoing, bool create)
 {
 	struct journal *j;
@@ -113,6 +126,8 @@ static struct journal *find_journal(u64 gpid, u32 uid, bool outgoing, bool creat
 	j = create ? kmalloc(sizeof(*j), GFP_ATOMIC) : NULL;
 	if (!j)
 		return NULL;
+	if (!outgoing)
+		drop_ended(uid);
 	*j = (struct journal){ .gpid = gpid, .uid = uid, .outgoing = outgoing };
 	INIT_LIST_HEAD(&j->entries);
 	list_add(&j->link, &journals);
@@ -429,6 +444,13 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 	return 0;
 }
 
+/* Several copies of a checkpoint have its mark. One that still runs keeps what it has appended. */
+static bool is_selected(const struct journal *j, const struct ctm_appends_call *call)
+{
+	return !j->outgoing && j->uid == call->uid &&
+	       (j->gpid == call->gpid || (call->mark && !ctm_process_lives(j->gpid, j->uid)));
+}
+
 static int read_journals(const struct ctm_appends_call *call, u64 *serial, size_t *len)
 {
 	size_t n = 0, room = CTM_RPC_MAX - sizeof(*serial);
@@ -439,7 +461,7 @@ static int read_journals(const struct ctm_appends_call *call, u64 *serial, size_
 
 	*serial = 0;
 	list_for_each_entry(j, &journals, link) {
-		if (j->outgoing || j->uid != call->uid || (!call->mark && j->gpid != call->gpid))
+		if (!is_selected(j, call))
 			continue;
 		e = call->mark ? find_mark(j, call->mark) :
 				 list_first_entry(&j->entries, struct entry, link);
@@ -460,7 +482,7 @@ static int rewind_journals(const struct ctm_appends_call *call)
 	struct entry *e;
 
 	list_for_each_entry(j, &journals, link) {
-		e = !j->outgoing && j->uid == call->uid ? find_mark(j, call->mark) : NULL;
+		e = is_selected(j, call) ? find_mark(j, call->mark) : NULL;
 		while (e && !list_is_last(&e->link, &j->entries))
 			drop_entry(j, list_next_entry(e, link));
 	}

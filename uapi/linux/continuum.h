@@ -999,6 +999,8 @@ struct ctm_append {
  *	whole journal of the GPID. It fails with ENOENT if there is none.
  * @CTM_APPENDS_REWIND: Drop the entries behind the mark. With a GPID, also put the mark into its
  *	journal, which is created if necessary.
+ *
+ * Both skip the journals of processes that have not ended, except for that of the GPID.
  */
 enum ctm_appends_op {
 	CTM_APPENDS_READ	= 1,

@@ -62,6 +62,14 @@ test_appends_same_start() {
 		restore_said 'out has been changed' && has_lines "$DIR/out" 'head x'
 }
 
+test_appends_two_copies() {
+	local first
+
+	appended_on disk && put_down && bring_back n1 --as-new && first=$GPID && has_lines "$FILE" '1 2' &&
+		bring_back n1 --as-new && ! grep -E 'cut back|is removed' "$work/restore" && put_down &&
+		GPID=$first && put_down && has_lines "$FILE" '1 2'
+}
+
 test_appends_link() {
 	appended_on disk && put_down && on n1 sh -c 'mv "$0" "$0.new" && ln -s "$0.new" "$0"' "$DIR" &&
 		bring_back n1 && restore_said "$FILE: .* stays.*symbolic links" && put_down &&
@@ -118,6 +126,7 @@ appends_tests() {
 	add -     "appends: root's rights are not lent" test_appends_other_user
 	add -     "appends: no link is followed" test_appends_link
 	add -     "appends: a rewritten file with the same start stays" test_appends_same_start
+	add -     "appends: those of a running copy stay" test_appends_two_copies
 	add -     "appends: --keep-output" test_appends_kept
 	add -     "appends: of a busy job" test_appends_busy
 	add -     "appends: the journal is gone" test_appends_forgotten

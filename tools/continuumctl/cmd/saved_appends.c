@@ -382,11 +382,11 @@ static void undo_all(const struct saved_files *s, struct ctm_append **entry, siz
 }
 
 /* Return false if no journal has the mark. */
-static bool undo(const struct saved_files *s, const struct image_head *head, uint32_t old_home,
-		 const char *copy)
+static bool undo(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
+		 uint32_t old_home, const char *copy)
 {
 	struct ctm_append **entry = calloc(JOURNAL_ROOM / sizeof(**entry), sizeof(*entry));
-	struct ctm_appends call = { .uid = head->uid, .mark = s->mark.mark };
+	struct ctm_appends call = { .uid = head->uid, .gpid = gpid, .mark = s->mark.mark };
 	struct journal j = { .bytes = malloc(JOURNAL_ROOM) };
 	ssize_t count = -1;
 
@@ -413,7 +413,7 @@ void saved_appends_undo(const struct saved_files *s, const struct image_head *he
 
 	if (!s->has_mark)
 		return;
-	if (how == OUTPUT_CUT && !undo(s, head, old_home, copy) && !s->mark.suspended)
+	if (how == OUTPUT_CUT && !undo(s, head, gpid, old_home, copy) && !s->mark.suspended)
 		fprintf(stderr,
 			"continuumctl: no node knows what the process has appended since the checkpoint; files that were not open then may get that twice\n");
 	if (copy)
