@@ -272,6 +272,77 @@ static int link_one(struct sock_table *st, struct ctm_open *o)
 	return is_unix(s) ? link_unix_datagrams(st, o, other) : 0;
 }
 
+/* Returns the member's socket on the same node as @o that @match accepts, or NULL. */
+static const struct ctm_open *find_by(const struct ctm_files *t, const struct ctm_open *o,
+				      bool (*match)(const struct ctm_open *o, const void *arg),
+				      const void *arg)
+{
+	const struct ctm_open *other;
+
+	for (other = t->o; other < t->o + t->n; other++)
+		if (match(other, arg) && is_remote(other) == is_remote(o))
+			return other;
+	return NULL;
+}
+
+static struct in6_addr address_of(const struct ctm_inet_name *n)
+{
+	struct in6_addr a = { .s6_addr32[2] = htonl(0xffff) };
+
+	if (n->family == AF_INET)
+		memcpy(&a.s6_addr32[3], n->v4, sizeof(n->v4));
+	else
+		memcpy(&a, n->v6, sizeof(a));
+	return a;
+}
+
+/* Is @o a UDP socket that has the address @arg, or the wildcard with its port? */
+static bool sends_from(const struct ctm_open *o, const void *arg)
+{
+	const struct ctm_inet_name *source = arg;
+	struct in6_addr own, other = address_of(source);
+
+	if (o->kind != CTM_FILE_INET || o->sock->type != SOCK_DGRAM ||
+	    o->sock->name.inet.port != source->port ||
+	    (o->sock->family != AF_INET6 && source->family != AF_INET))
+		return false;
+	own = address_of(&o->sock->name.inet);
+	return ipv6_addr_any(&own) || (ipv6_addr_v4mapped(&own) && !own.s6_addr32[3]) ||
+	       ipv6_addr_equal(&own, &other);
+}
+
+/* Could @o get a datagram that is sent to the socket @arg? */
+static bool is_rival(const struct ctm_open *o, const void *arg)
+{
+	const struct ctm_open *to = arg;
+
+	return o != to && o->sock && o->sock->family == to->sock->family &&
+	       (sends_from(o, &to->sock->name.inet) ||
+		(o->sock->type == SOCK_DGRAM && sends_from(to, &o->sock->name.inet))) &&
+	       !memcmp(&o->sock->peer.inet, &to->sock->peer.inet, sizeof(o->sock->peer.inet));
+}
+
+/* The restore sends the datagrams again. It can be sure only of those from members. */
+static int check_datagrams(struct sock_table *st, struct ctm_open *o)
+{
+	const struct ctm_sock_message *m = ctm_filedata_buf(st->c);
+	bool has_rival = find_by(st->t, o, is_rival, o);
+	u32 nr;
+	int n;
+
+	for (nr = 0; nr < o->sock->unread; nr++) {
+		n = read_part(st->c, o, CTM_SOCK_UNREAD, nr, NULL);
+		if (n < (int)sizeof(*m))
+			return n < 0 ? n : -EIO;
+		if (!m->from && has_rival)
+			return refuse(st->c, o, -EAGAIN,
+				      "a UDP socket with datagrams in it that shares its port");
+		if (m->from || !find_by(st->t, o, sends_from, &m->source))
+			o->sock->flags |= CTM_INET_OUTSIDE;
+	}
+	return 0;
+}
+
 int ctm_saved_socks_prepare(struct ctm_dump *c, struct ctm_files *t)
 {
 	struct sock_table st = { .c = c, .t = t };
@@ -291,6 +362,9 @@ int ctm_saved_socks_prepare(struct ctm_dump *c, struct ctm_files *t)
 	for (o = t->o; !err && o < end; o++)
 		if (o->sock)
 			err = link_one(&st, o);
+	for (o = t->o; !err && o < end; o++)
+		if (o->kind == CTM_FILE_INET && o->sock->type == SOCK_DGRAM && o->sock->unread)
+			err = check_datagrams(&st, o);
 	xa_destroy(&st.by_ino);
 	return err;
 }
@@ -329,19 +403,6 @@ static void add_name(struct ctm_rec_file *r, const union ctm_sock_name *name, u3
 {
 	memcpy(r->path + r->path_len, name->path, len);
 	r->path_len += len;
-}
-
-/* Returns the member's socket on the same node as @o that @match accepts, or NULL. */
-static const struct ctm_open *find_by(const struct ctm_files *t, const struct ctm_open *o,
-				      bool (*match)(const struct ctm_open *o, const void *arg),
-				      const void *arg)
-{
-	const struct ctm_open *other;
-
-	for (other = t->o; other < t->o + t->n; other++)
-		if (match(other, arg) && is_remote(other) == is_remote(o))
-			return other;
-	return NULL;
 }
 
 static bool has_ino(const struct ctm_open *o, const void *arg)
@@ -418,15 +479,6 @@ static int put_bytes(struct ctm_dump *c, const struct ctm_open *o, enum ctm_sock
 		err = ctm_put_filedata(c, o->id, 0, n);
 	}
 	return err;
-}
-
-static bool sends_from(const struct ctm_open *o, const void *arg)
-{
-	const struct ctm_inet_name *source = arg;
-
-	return o->kind == CTM_FILE_INET && o->sock->type == SOCK_DGRAM &&
-	       o->sock->name.inet.port == source->port &&
-	       (o->sock->family == AF_INET6 || source->family == AF_INET);
 }
 
 static int put_message(struct ctm_dump *c, const struct ctm_open *o, enum ctm_sock_part part,

@@ -197,8 +197,8 @@ static void add_socket_options(struct ctm_sock_state *s, struct sock *sk)
 		add_option(s, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
 	if (rate != ~0ul)
 		add_option(s, SOL_SOCKET, SO_MAX_PACING_RATE, &rate, sizeof(rate));
-	add_timeout(s, SO_RCVTIMEO_NEW, s->rcvtimeo_us);
-	add_timeout(s, SO_SNDTIMEO_NEW, s->sndtimeo_us);
+	add_timeout(s, SO_RCVTIMEO_NEW, ctm_sock_whole_timeout_us(READ_ONCE(sk->sk_rcvtimeo)));
+	add_timeout(s, SO_SNDTIMEO_NEW, ctm_sock_whole_timeout_us(READ_ONCE(sk->sk_sndtimeo)));
 	add_device(s, sk);
 }
 
@@ -479,6 +479,11 @@ static const char *check_inet(struct sock *sk)
 	if (rcu_access_pointer(inet_sk(sk)->inet_opt) ||
 	    (sk->sk_family == AF_INET6 && inet6_sk(sk) && rcu_access_pointer(inet6_sk(sk)->opt)))
 		return "a socket that sends IP options or extension headers";
+	if (sock_flag(sk, SOCK_TXTIME) || (sk->sk_type == SOCK_DGRAM && udp_sk(sk)->encap_type))
+		return "a socket with SO_TXTIME or UDP_ENCAP";
+	if (sk->sk_family == AF_INET6 && inet6_sk(sk) &&
+	    memchr_inv(&inet6_sk(sk)->sticky_pktinfo, 0, sizeof(struct in6_pktinfo)))
+		return "a socket with IPV6_PKTINFO";
 	if (ctm_sock_has_keys(sk))
 		return "a socket with keys or a policy in the kernel (TLS, TCP-MD5, IPsec)";
 	if (sk->sk_type == SOCK_DGRAM && READ_ONCE(udp_sk(sk)->pending))

@@ -18,6 +18,7 @@
 #define WAIT_MS		5000		/* for a packet on the loopback device */
 #define STRANGERS_MAX	16
 #define DRAIN_TRIES	100
+#define DRAIN_ROUNDS	10
 #define DRAIN_US	2000
 
 struct inet_sock {
@@ -235,6 +236,14 @@ static void pair_take(struct restore *r, struct file_obj *f, const struct ctm_re
 		restore_fail(r, EBADMSG, "file %u: third end of a connection", rec->id);
 }
 
+static bool may_share_port(const struct inet_sock *s)
+{
+	for (const struct ctm_sock_option *o = s->rec.option; o < s->rec.option + s->rec.options; o++)
+		if ((is_reuse(o) || (o->level == SOL_SOCKET && o->name == SO_REUSEPORT)) && o->value[0])
+			return true;
+	return false;
+}
+
 static int single_make(struct restore *r, const struct inet_sock *s)
 {
 	struct ctm_inet_name n = s->rec.name;
@@ -250,6 +259,10 @@ static int single_make(struct restore *r, const struct inet_sock *s)
 	    !(s->rec.flags & CTM_INET_LOCAL))
 		return fd;
 	restore_must(r, ret, "%s port %u", s->udp ? "UDP" : "TCP", port_of(&n));
+	/* Only its peer tells it from the others when the datagrams are sent again. */
+	if (s->udp && s->rec.peer.family && may_share_port(s))
+		restore_must(r, SYS(connect, fd, &s->rec.peer, sizeof(s->rec.peer)),
+			     "UDP socket: its peer at port %u", port_of(&s->rec.peer));
 	return fd;
 }
 
@@ -383,8 +396,11 @@ void inet_data(struct restore *r, const struct file_obj *f, const struct ctm_rec
 
 /* ---- the end ---- */
 
-/* A reset drops what has not arrived. A high SO_RCVLOWAT makes the receive buffer grow. */
-static void drain(const struct file_obj *f)
+/*
+ * A reset drops what has not arrived, and a closed socket gives it up after some minutes. A high
+ * SO_RCVLOWAT makes the receive buffer grow. Return true if everything has been sent.
+ */
+static bool drain(const struct file_obj *f)
 {
 	int left = 0;
 
@@ -394,6 +410,7 @@ static void drain(const struct file_obj *f)
 		SYS(recvfrom, f->fd, &left, 1, MSG_PEEK | MSG_DONTWAIT, 0, 0);
 		sys_nap(DRAIN_US);
 	}
+	return !SYS(ioctl, f->other, SIOCOUTQNSD, &left) && !left;
 }
 
 static void other_close(struct file_obj *f)
@@ -410,7 +427,9 @@ static void reset(struct restore *r, struct file_obj *f, __u32 flags)
 	set_int(f->other, IPPROTO_TCP, TCP_NODELAY, 1);
 	if (flags & CTM_INET_EOF)
 		SYS(shutdown, f->other, SHUT_WR);
-	drain(f);
+	for (int i = 0; !drain(f); i++)
+		if (i == DRAIN_ROUNDS)
+			restore_fail(r, ENOBUFS, "connection: its data (see net.ipv4.tcp_rmem)");
 	restore_must(r, SYS(setsockopt, f->other, SOL_SOCKET, SO_LINGER, at_once, sizeof(at_once)),
 		     "connection: reset");
 	other_close(f);
@@ -425,6 +444,8 @@ void inet_finish(struct restore *r)
 		struct file_obj *f = obj_of(r, s->id);
 
 		creds_use(r, f->set);
+		if (s->rec.state == CTM_INET_CLOSED && f->other_free)
+			drain(f);	/* the old peer too may have had more than fits */
 		if (s->rec.state == CTM_INET_RESET && f->other_free)
 			reset(r, f, s->rec.flags);
 		else if (f->other_free)

@@ -76,6 +76,19 @@ signal.signal(signal.SIGUSR1, serve)' && keep && as n1 "$ctl" kill -s USR1 "$GPI
 		as n1 "$ctl" kill -s USR1 "$GPID" && ends_with_7
 }
 
+# Two sockets share a port, and their peers share another. One has a long timeout.
+test_sockets_shared_port() {
+	start_python 'import signal, struct
+def udp(*name): a = s.socket(type=s.SOCK_DGRAM); a.setsockopt(1, s.SO_REUSEADDR, 1); a.bind(name); return a
+pairs = [(udp("127.0.0.1", 4713), udp(f"127.0.0.{i}", 4714)) for i in (1, 2)]
+for a, b in pairs: a.connect(b.getsockname()); b.sendto(b.getsockname()[0].encode(), a.getsockname())
+a.setsockopt(1, s.SO_RCVTIMEO, hours := struct.pack("ll", 7200, 0))
+def right(a, b): return a.recvfrom(99, s.MSG_DONTWAIT) == (b.getsockname()[0].encode(), b.getsockname())
+signal.signal(signal.SIGUSR1, lambda *_: os._exit(7 * (all(right(*p) for p in pairs) and
+	a.getsockopt(1, s.SO_RCVTIMEO, 16) == hours)))' && keep && put_down && bring_back n1 &&
+		as n1 "$ctl" kill -s USR1 "$GPID" && ends_with_7
+}
+
 test_sockets_relative() {
 	start_python "os.chdir('/tmp'); a = s.socket(s.AF_UNIX); a.bind('relative.$count'); a.listen()" &&
 		keep && put_down && bring_back n1 && as n1 python3 -c "import socket as s
@@ -117,6 +130,7 @@ saved_sockets_tests() {
 	add -     "saved sockets: a privileged port" test_sockets_privileged
 	add -     "saved sockets: the port is taken" test_sockets_port_taken
 	add slow  "saved sockets: the port is in TIME_WAIT" test_sockets_time_wait
+	add -     "saved sockets: UDP sockets that share a port" test_sockets_shared_port
 	add -     "saved sockets: a relative name" test_sockets_relative
 	add -     "saved sockets: a directory that is closed" test_sockets_directory
 	add -     "restored: a named pipe that has had no writer" test_restored_fifo

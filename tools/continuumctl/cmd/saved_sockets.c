@@ -130,7 +130,9 @@ static void edit_inet(struct ctm_rec_file *f, int fd)
 			fd, was, name_text(&s->name, now));
 	if (s->flags & CTM_INET_LOCAL && s->peer.family)
 		move_here(&s->peer);
-	if (s->flags & CTM_INET_OUTSIDE)
+	if (s->flags & CTM_INET_OUTSIDE && f->u[0] == SOCK_DGRAM)
+		fprintf(stderr, "continuumctl: fd %d: unread datagrams at %s may be lost\n", fd, was);
+	else if (s->flags & CTM_INET_OUTSIDE)
 		fprintf(stderr, "continuumctl: fd %d: the connections that waited at %s are lost\n",
 			fd, was);
 	if (f->u[0] == SOCK_STREAM && s->state <= CTM_INET_LISTENS && s->name.port)
