@@ -63,7 +63,7 @@ test_file_lsm_at_home() {
 locks_under_apparmor() {
 	OUT=$SHARED/apparmor.$count STOP=$SHARED/apparmor.$count.stop
 	ctl n1 down && goes_up n1 aa-exec -p continuum-test && all_alive &&
-		poll 10 policy_is Y && kind=file policy_is Y || return
+		poll 10 policy_is Y && kind="file" policy_is Y || return
 	GPID=$(as n1 aa-exec -p continuum-test "$ctl" run -d -- sh -c 'exec "$@" >"$0" 2>&1' \
 		"$OUT" "$bin/policy" "$STOP" try lockf connect) && says "$OUT" '^ready' && move n2 &&
 		call_gives lockf 'Permission denied' n1 && move n2 && call_gives connect allowed n1 && stop
