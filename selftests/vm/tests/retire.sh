@@ -49,6 +49,7 @@ retire_ends() { as "$1" "$ctl" kill -s USR1 "$GPID" && home_status 7 "$1"; }
 retired() {
 	local n status=0
 
+	needs_disks || return
 	"$@" || status=$?
 	[ $status = 0 ] || for n in "${NODES[@]}"; do
 		LIMIT=10 on "$n" sh -c 'tail -n 6 /var/log/continuum/continuumd.log; dmesg | grep process | tail -n 6'
@@ -131,7 +132,7 @@ retire_protected() {
 }
 
 retire_tests() {
-	add debug "retire: a job keeps its log, names and files" retired retire_moves
+	add - "retire: a job keeps its log, names and files" retired retire_moves
 	add -     "retire: drain names the jobs that need this node" retired retire_refuses
 	add slow  "retire: the new home crashes and reboots" retired retire_reboots
 	add slow  "retire: the new home restarts a protected job" retired retire_protected

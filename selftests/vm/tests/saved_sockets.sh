@@ -6,6 +6,7 @@
 with_sockets() {
 	local script=$top/selftests/vm/guest/saved_sockets.py dir=/tmp/sockets.$count status=0
 
+	on n1 test -e /proc/net/if_inet6 || { echo "this kernel has no IPv6"; return 4; }
 	OUT=$SHARED/sockets.$count.out STOP=$SHARED/sockets.$count.stop
 	as n1 mkdir "$dir" || return
 	as n1 python3 "$script" outside "$dir" &
