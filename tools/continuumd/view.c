@@ -16,12 +16,13 @@
 #include "common/view_proto.h"
 #include "log.h"
 #include "loop.h"
+#include "notify.h"
 #include "view.h"
 
 #define PROGRAM		"continuum-view"	/* lies beside the keeper */
 #define SOCKET_FD	3
 #define RESTART_MS	1000
-#define STOP_MS		6000
+#define STOP_MS		20000
 
 static const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = VIEW_SOCKET };
 static const struct config *configuration;
@@ -110,6 +111,7 @@ void view_stop(void)
 
 	if (send(service.fd, &message, sizeof(message), MSG_NOSIGNAL) < 0)
 		return;
+	notify("EXTEND_TIMEOUT_USEC=30000000");
 	poll(&end, 1, STOP_MS);
 	service_ended(&service, 0);
 }

@@ -188,6 +188,10 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 	else
 		put = write_data(fd, data, size, offset, info->writepage);
 	close(fd);
+	if (info->writepage && file->node->copied)
+		kept_send(file->node);
+	else
+		kept_withdraw(file->node);
 	if (put < 0) {
 		reply_result(req, put);
 		return;
@@ -266,6 +270,7 @@ static void do_copy(fuse_req_t req, fuse_ino_t id, off_t offset, struct fuse_fil
 		} else {
 			file_set_dirty(file_of(to_info->fh), true);
 			node_of(to_id)->stale = true;
+			kept_withdraw(node_of(to_id));
 			fuse_reply_write(req, (size_t)put);
 		}
 	}

@@ -263,6 +263,7 @@ void files_opened(uint64_t id)
 		return;
 	}
 	node->opened_until = now_ms() + OPENING_MS;
+	kept_withdraw(node);
 	/* The answer to an earlier check may be older than the job's mapping, so ask once more. */
 	if (node->waiting++ == 0)
 		send_check(node, (node->guard == GUARD_ALL ? FRAME_F_OPENED : 0) |
@@ -293,6 +294,7 @@ bool files_poll(void)
 		if (cached_file(node) != file)
 			continue;
 		any = true;
+		kept_refresh(node);
 		if (node->unchecked || fstat(node->fd, &st))
 			continue;
 		/* A mapping makes no request, so its pages have to be dropped unasked. */
@@ -333,6 +335,7 @@ static void enter_handle(struct node *node, uint64_t handle, struct fuse_file_in
 	struct file *file = add_file(server.next_id++, node, &record);
 	struct stat st;
 
+	kept_withdraw(node);
 	report_file(file);
 	info->fh = file->by_id.key;
 	if (node_stat(node, &st) || !S_ISREG(node->mode))
@@ -365,6 +368,7 @@ void file_release(struct file *file)
 
 	if (file->record.dirty_boot == server.boot)
 		sync_note_change(node);
+	kept_withdraw(node);
 	homefs_call(server.table, CTM_HOMEFS_DROP, &drop);
 	link_send(&server.link, FRAME_FILE, file->by_id.key, NULL, 0);
 	while (*at != file)
@@ -401,13 +405,15 @@ void files_sync(void)
 {
 	/* The shutdown writes the other changes. */
 	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0);
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); )
+		kept_send(container_of(entry, struct file, by_id)->node);
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
 		int fd = file->record.dirty_boot ? file_fd(file) : -1;
 
-		kept_send(file);
 		if (fd < 0)
 			continue;
+		link_flush(&server.link);	/* a slow disk must not hold back what is known */
 		if (!fsync(fd))
 			file_set_dirty(file, false);
 		close(fd);
@@ -488,6 +494,7 @@ void files_reopen(void)
 		file->record.table = server.table_id;
 		report_file(file);
 		update_guard(file->node);
+		kept_refresh(file->node);
 	}
 }
 

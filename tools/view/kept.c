@@ -2,8 +2,10 @@
 /*
  * Temporary files across a reboot of home; see common/kept_file.h.
  *
- * A server that stops executes no more requests, so its copy is final. Pages that the host has
- * changed since then are written back to the next server.
+ * The relay keeps a copy of such a file for the next server. A server that stops sends one of each.
+ * A mapped file has one all the time, because its loss would end the job with SIGBUS, and the
+ * server may have no chance to stop in order. The server withdraws a copy before it confirms a
+ * change to the file. Pages that the host has changed since are written back to the next server.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -36,49 +38,110 @@ static int find_lock(int fd)
 	return !line ? 0 : strstr(line, "WRITE") ? LOCK_EX : LOCK_SH;
 }
 
-void kept_send(const struct file *file)
+static unsigned int copies;
+
+/* Return a copy, to be freed, if the node is a temporary file that only the job uses. */
+static struct kept_file *make_copy(const struct node *node)
 {
-	static unsigned int sent;
-	struct ctm_homefs users = { .handle = file->record.handle };
+	const struct file *file = node->files;
+	struct ctm_homefs users = { .handle = file ? file->record.handle : 0 };
 	struct kept_file *copy;
 	int fd, lock;
 
-	if ((file->record.flags & O_ACCMODE) != O_RDWR || file->node->files->next ||
-	    sent == CTM_KEPT_FILES || homefs_call(server.table, CTM_HOMEFS_USERS, &users) ||
-	    users.state)
-		return;
+	if (!file || file->next || (file->record.flags & O_ACCMODE) != O_RDWR || node->waiting ||
+	    now_ms() < node->opened_until || (!node->copied && copies >= CTM_KEPT_FILES) ||
+	    homefs_call(server.table, CTM_HOMEFS_USERS, &users) || users.state)
+		return NULL;
 	fd = file_fd(file);
 	copy = kept_file_save(fd);
 	lock = copy ? find_lock(fd) : -1;
 	close(fd);
-	if (lock >= 0) {
-		copy->lock = (uint32_t)lock;
-		link_send(&server.link, FRAME_KEPT, file->node->by_id.key, copy, copy->size);
-		sent++;
+	if (lock < 0) {
+		free(copy);
+		return NULL;
 	}
+	copy->lock = (uint32_t)lock;
+	return copy;
+}
+
+static void set_copied(struct node *node, bool copied)
+{
+	copies += copied - node->copied;
+	node->copied = copied;
+}
+
+void kept_withdraw(struct node *node)
+{
+	if (!node || !node->copied)
+		return;
+	link_send(&server.link, FRAME_KEPT, node->by_id.key, NULL, 0);
+	set_copied(node, false);
+}
+
+void kept_send(struct node *node)
+{
+	struct stat st;
+	struct kept_file *copy = fstat(node->fd, &st) ? NULL : make_copy(node);
+
+	if (!copy) {
+		kept_withdraw(node);
+		return;
+	}
+	link_send(&server.link, FRAME_KEPT, node->by_id.key, copy, copy->size);
+	set_copied(node, true);
+	node->copied_ctime = st.st_ctim;
 	free(copy);
+}
+
+/* Only the guard tells the server that another process opens the file. */
+void kept_refresh(struct node *node)
+{
+	struct stat st;
+
+	if (!node->mapped || node->guard != GUARD_ALL || node->unguarded || fstat(node->fd, &st))
+		kept_withdraw(node);
+	else if (!node->copied || memcmp(&st.st_ctim, &node->copied_ctime, sizeof(st.st_ctim)))
+		kept_send(node);
 }
 
 void kept_take(uint64_t id, const void *copy, size_t size)
 {
 	struct node *node = node_of(id);
 
-	if (node && node->files && !node->kept && size >= sizeof(struct kept_file) &&
-	    ((const struct kept_file *)copy)->size == size &&
-	    !((const struct kept_file *)copy)->path[PATH_MAX - 1])
-		node->kept = memcpy(must_alloc(size), copy, size);
+	if (!node || !node->files || node->kept || size < sizeof(struct kept_file) ||
+	    ((const struct kept_file *)copy)->size != size ||
+	    ((const struct kept_file *)copy)->path[PATH_MAX - 1]) {
+		link_send(&server.link, FRAME_KEPT, id, NULL, 0);
+		return;
+	}
+	node->kept = memcpy(must_alloc(size), copy, size);
+	set_copied(node, true);
+}
+
+/* A crash can have lost the last writes. Return false if someone has changed the file since. */
+static bool repair(int fd, const struct kept_file *copy, const struct stat *st)
+{
+	const ssize_t length = (ssize_t)(copy->size - sizeof(*copy));
+	const struct timespec *was = &copy->times[1];
+
+	if (st->st_mtim.tv_sec > was->tv_sec ||
+	    (st->st_mtim.tv_sec == was->tv_sec && st->st_mtim.tv_nsec > was->tv_nsec))
+		return false;
+	return pwrite(fd, copy->contents, (size_t)length, 0) == length && !ftruncate(fd, length);
 }
 
 /* The file is still there. The gap in its lock did no harm, unless someone has changed the file. */
 static int open_survivor(struct node *node)
 {
-	const struct timespec *was = &node->kept->times[1];
+	const struct kept_file *copy = node->kept;
 	int fd = (int)checked(open(fd_path(node->fd), O_RDWR | O_CLOEXEC));
 	struct stat st;
 
-	if (fd < 0 || !node->kept->lock ||
-	    (!flock(fd, (int)node->kept->lock | LOCK_NB) && !fstat(fd, &st) &&
-	     st.st_mtim.tv_sec == was->tv_sec && st.st_mtim.tv_nsec == was->tv_nsec))
+	if (fd < 0)
+		return fd;
+	if (!(copy->lock && flock(fd, (int)copy->lock | LOCK_NB)) && !fstat(fd, &st) &&
+	    (node->files->record.dirty_boot ? repair(fd, copy, &st) :
+	     !copy->lock || !memcmp(&st.st_mtim, &copy->times[1], sizeof(st.st_mtim))))
 		return fd;
 	close(fd);
 	return -ENOLCK;

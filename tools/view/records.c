@@ -40,7 +40,7 @@ static void drop_record(struct map *map, struct record *record)
 static bool fits(const struct frame_head *head)
 {
 	if (head->type == FRAME_KEPT)
-		return kept.count < CTM_KEPT_FILES;
+		return head->size && kept.count < CTM_KEPT_FILES;
 	if (head->type == FRAME_NODE)
 		return head->size >= sizeof(struct node_record) && head->size <= RECORD_MAX &&
 		       nodes.count < NODES_MAX;
@@ -61,12 +61,6 @@ void records_store(const struct frame_head *head, const void *data)
 	record->size = head->size;
 	memcpy(record->data, data, head->size);
 	map_add(map, &record->entry, head->node);
-}
-
-void records_drop_kept(void)
-{
-	for (struct map_entry *entry; (entry = map_next(&kept, NULL)); )
-		drop_record(&kept, container_of(entry, struct record, entry));
 }
 
 static void replay_map(const struct map *map, enum frame_type type)

@@ -356,7 +356,6 @@ static void handle_frame(const struct frame_head *head, void *data)
 				    relay.job);
 			relay.lost = true;
 		}
-		records_drop_kept();
 		relay.unsynced = 0;
 		started = true;
 		begun = true;

@@ -106,8 +106,6 @@ bool requests_watch(void);
 
 void records_store(const struct frame_head *head, const void *data);
 void records_replay(void);
-/* Forget the copies of temporary files, which are out of date once a server serves again. */
-void records_drop_kept(void);
 /* Return the record of an open file, or NULL. */
 const struct file_record *records_file(uint64_t id);
 /* May the job hold locks on the node? */

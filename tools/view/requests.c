@@ -26,6 +26,7 @@
 #define EARLY_MAX	(256u << 20)	/* bytes of writes that the relay confirms for home */
 #define QUEUED_MAX	(192u << 20)	/* bytes of other requests that home has not received */
 #define OWN_MAX		(8u << 20)	/* bytes of either that are not charged to the job */
+#define EARLY_FREE	(4u << 20)	/* bytes of writes that are confirmed in any outage */
 #define RESTORE_NS	200000000	/* how long the restorer may rely on a directory's name */
 #define FOREVER		(1ull << 32)	/* seconds */
 #define PINS_MAX	1024
@@ -365,7 +366,7 @@ static struct request *new_request(const struct fuse_in_header *in)
 {
 	struct request *request = must_alloc(sizeof(*request));
 
-	if (relay.link.queued > OWN_MAX && (early_bytes || !is_background(in))) {
+	if (relay.link.queued > OWN_MAX && (early_bytes > EARLY_FREE || !is_background(in))) {
 		request->frame = charged_frame(in);
 		request->unpaid = !request->frame;
 	}
@@ -638,7 +639,8 @@ static void watch_request(struct request *request, uint64_t now, bool hurry)
 	const struct fuse_in_header *in = header_of(request);
 	uint64_t silent = now - (relay.heard > request->since ? relay.heard : request->since);
 
-	if (is_writeback(in) && hurry)
+	if (is_writeback(in) && (hurry || (!relay.ready && silent > SILENT_MS &&
+					   early_bytes + in->len <= EARLY_FREE)))
 		confirm_early(request);
 	else if (is_background(in) || !in->pid || silent < KILLED_MS)
 		return;

@@ -31,7 +31,7 @@
 
 #define NO_GROUP	65534
 #define POLL_MS		500
-#define BYE_MS		3000
+#define BYE_MS		10000
 #define QUEUED_MAX	(128u << 20)
 
 struct server server;
@@ -223,6 +223,9 @@ static void execute_request(struct fuse_in_header *in, size_t size)
 		opcode = 0;
 		return;
 	}
+	if (opcode == FUSE_SETATTR || opcode == FUSE_FALLOCATE || opcode == FUSE_SETLK ||
+	    opcode == FUSE_SETLKW)
+		kept_withdraw(node_of(in->nodeid));
 	/* libfuse knows this request only from version 3.17 on. The kernel sends the name "/". */
 	if (opcode == FUSE_TMPFILE)
 		in->opcode = FUSE_CREATE;

@@ -58,6 +58,8 @@
  * @checking_since: when the oldest of them was sent
  * @waiting: how many of them hold up a process
  * @kept: an earlier server's copy of it, until its file is open again; or NULL
+ * @copied: the relay has a copy of it
+ * @copied_ctime: its change time when that copy was made
  */
 struct node {
 	struct map_entry by_id, by_ino;
@@ -82,6 +84,8 @@ struct node {
 	uint64_t checking_since;
 	unsigned int waiting;
 	struct kept_file *kept;
+	bool copied;
+	struct timespec copied_ctime;
 };
 
 /**
@@ -246,7 +250,11 @@ bool adopt_unlink(const char *name);
 /* ---- kept.c ---- */
 
 /* Send the relay a copy of the file, if it is a temporary one that only the job uses. */
-void kept_send(const struct file *file);
+void kept_send(struct node *node);
+/* Make sure that the relay has an up-to-date copy if the file is mapped, and none otherwise. */
+void kept_refresh(struct node *node);
+/* The relay's copy of @node, which may be NULL, is out of date. */
+void kept_withdraw(struct node *node);
 /* Take over a FRAME_KEPT of an earlier server. */
 void kept_take(uint64_t id, const void *copy, size_t size);
 /* Open and lock a node that has a copy, or make it again. Gives an fd or -errno. */

@@ -37,7 +37,7 @@
 
 #define GUARD_MS	10000
 #define GUARDS_MAX	16384	/* for each user */
-#define STOP_MS		5000
+#define STOP_MS		19000	/* the servers write their files to disk */
 
 struct watch {
 	int fd;

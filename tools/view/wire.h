@@ -27,7 +27,7 @@ enum frame_type {
 	FRAME_NODE	= 17,	/* struct node_record of @node; empty if the node is gone */
 	FRAME_FILE	= 18,	/* struct file_record of @node; empty if the file is closed */
 	FRAME_BYE	= 19,	/* from the server: no unanswered request has been executed */
-	FRAME_KEPT	= 20,	/* struct kept_file of @node, from a server that stops */
+	FRAME_KEPT	= 20,	/* struct kept_file of @node; empty if that is out of date */
 	FRAME_OBJECT	= 21,	/* struct object_frame; the last is empty, and is echoed */
 	/* to the server */
 	FRAME_BEGIN	= 32,	/* follows the records; @node is the first id that it may assign */

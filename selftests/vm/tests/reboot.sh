@@ -44,6 +44,17 @@ test_reboot_tmp_file() {
 	! grep -v ' moved to ' "$work/said" && reboots n1 && tmp_has_survived move n1
 }
 
+has_changed() { [ "$(on n1 stat -c %Y "$file")" != "$1" ]; }
+
+# Home crashes after the host has written the page back once.
+test_reboot_tmp_file_crash() {
+	local file sum
+
+	needs_disks || return
+	counts_in_tmp && move n2 && sum=$(on n1 stat -c %Y "$file") &&
+		poll 90 has_changed "$sum" && lab crash n1 && boots n1 && tmp_has_survived move n1
+}
+
 test_reboot_tmp_file_parked() {
 	local file
 
@@ -138,6 +149,7 @@ test_reboot_fork_waits() {
 
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
+	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
 	add slow "reboot: a file in /tmp is saved with a parked job" test_reboot_tmp_file_parked
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
 	add -    "reboot: files of the host move on" test_reboot_host_files
