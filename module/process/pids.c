@@ -16,8 +16,8 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/sort.h>
-#include <linux/tracepoint.h>
 
+#include "base/probe.h"
 #include "compat/compat.h"
 #include "process/pids.h"
 #include "process/registry.h"
@@ -25,8 +25,6 @@
 static DEFINE_MUTEX(ranges_lock);	/* protects the next two; nests outside the registry lock */
 static LIST_HEAD(holds);
 static u32 search_from;
-
-static struct tracepoint *newtask;
 
 u32 ctm_pid_max(void)
 {
@@ -198,20 +196,14 @@ static void on_newtask(void *data, struct task_struct *task, u64 clone_flags)
 	rcu_read_unlock();
 }
 
-static void find_newtask(struct tracepoint *tp, void *arg)
-{
-	if (!strcmp(tp->name, "task_newtask"))
-		newtask = tp;
-}
+static struct ctm_probe probe = { .name = "task_newtask", .function = on_newtask };
 
 int ctm_pids_init(void)
 {
-	for_each_kernel_tracepoint(find_newtask, NULL);
-	return newtask ? tracepoint_probe_register(newtask, on_newtask, NULL) : -EOPNOTSUPP;
+	return ctm_probe_register(&probe);
 }
 
 void ctm_pids_exit(void)
 {
-	tracepoint_probe_unregister(newtask, on_newtask, NULL);
-	tracepoint_synchronize_unregister();
+	ctm_probe_unregister(&probe);
 }

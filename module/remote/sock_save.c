@@ -11,13 +11,13 @@
 #include <linux/igmp.h>
 #include <linux/namei.h>
 #include <linux/netdevice.h>
-#include <linux/tracepoint.h>
 #include <linux/uaccess.h>
 #include <net/ipv6.h>
 #include <net/sock_reuseport.h>
 #include <net/tcp.h>
 #include <net/udp.h>
 
+#include "base/probe.h"
 #include "compat/compat.h"
 #include "compat/inet.h"
 #include "core/sock_options.h"
@@ -720,22 +720,14 @@ static void on_exit(void *data, struct task_struct *task)
 	rcu_read_unlock();
 }
 
-static struct tracepoint *exit_point;
-
-static void find_exit_point(struct tracepoint *tp, void *arg)
-{
-	if (!strcmp(tp->name, "sched_process_exit"))
-		exit_point = tp;
-}
+static struct ctm_probe probe = { .name = "sched_process_exit", .function = on_exit };
 
 int ctm_sock_save_init(void)
 {
-	for_each_kernel_tracepoint(find_exit_point, NULL);
-	return exit_point ? tracepoint_probe_register(exit_point, on_exit, NULL) : -EOPNOTSUPP;
+	return ctm_probe_register(&probe);
 }
 
 void ctm_sock_save_exit(void)
 {
-	tracepoint_probe_unregister(exit_point, on_exit, NULL);
-	tracepoint_synchronize_unregister();
+	ctm_probe_unregister(&probe);
 }

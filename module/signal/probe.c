@@ -17,10 +17,10 @@
 #include <linux/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
-#include <linux/tracepoint.h>
 #include <linux/uidgid.h>
 #include <trace/events/signal.h>
 
+#include "base/probe.h"
 #include "compat/compat.h"
 #include "signal/probe.h"
 
@@ -37,8 +37,6 @@ static struct {
 	int sig;
 	kernel_siginfo_t info;
 } inject;
-
-static struct tracepoint *hook;
 
 /* ---- siginfo ---- */
 
@@ -271,11 +269,7 @@ static void on_signal(void *data, int sig, struct kernel_siginfo *info, struct t
 	rcu_read_unlock();
 }
 
-static void find_hook(struct tracepoint *tp, void *arg)
-{
-	if (!strcmp(tp->name, "signal_generate"))
-		hook = tp;
-}
+static struct ctm_probe probe = { .name = "signal_generate", .function = on_signal };
 
 /*
  * Send the task that loads the module a signal with a siginfo, and take it back. Kernel threads get
@@ -311,8 +305,7 @@ int ctm_sighook_init(void)
 {
 	int err;
 
-	for_each_kernel_tracepoint(find_hook, NULL);
-	err = hook ? tracepoint_probe_register(hook, on_signal, NULL) : -EOPNOTSUPP;
+	err = ctm_probe_register(&probe);
 	if (err || siginfo_arrives())
 		return err;
 	pr_err("continuum: unsupported kernel: it queues signals in another way, so a signal from another node would lose its sender\n");
@@ -322,6 +315,5 @@ int ctm_sighook_init(void)
 
 void ctm_sighook_exit(void)
 {
-	tracepoint_probe_unregister(hook, on_signal, NULL);
-	tracepoint_synchronize_unregister();
+	ctm_probe_unregister(&probe);
 }
