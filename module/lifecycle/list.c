@@ -111,7 +111,10 @@ static void merge_protection(struct ctm_info *to, const struct ctm_info *other)
 	to->restarts = other->restarts;
 }
 
-/* If several nodes list a process, its host's entry wins. */
+/*
+ * If several nodes list a process, its host's entry wins. A source still takes itself for the host
+ * until it hears that the destination has started the process, but it has an older epoch.
+ */
 static int snapshot_add(struct snapshot *s, struct ctm_info *in, u32 from)
 {
 	u32 *slot;
@@ -126,7 +129,8 @@ static int snapshot_add(struct snapshot *s, struct ctm_info *in, u32 from)
 	if (!*slot) {
 		s->v[s->n++] = *in;
 		*slot = s->n;
-	} else if (in->host == from && in->state != CTM_STATE_ENDED) {
+	} else if (in->host == from && in->state != CTM_STATE_ENDED &&
+		   in->epoch >= s->v[*slot - 1].epoch) {
 		merge_protection(in, &s->v[*slot - 1]);
 		s->v[*slot - 1] = *in;
 	} else {
