@@ -47,7 +47,8 @@ static void count_on(bool vdso)
 	uint64_t last = clock_ns(CLOCK_MONOTONIC), now;
 	unsigned int i;
 
-	while (working()) {
+	/* A test may ask it to stop as soon as it is ready. */
+	while (working() || !count) {
 		for (i = 0; i < 20000; i++) {
 			step();
 			if (!vdso)
