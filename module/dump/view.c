@@ -271,7 +271,8 @@ int ctm_view_export(struct ctm_dump *c, struct ctm_open *o)
 		f = !ctm_may_wait_for(path->dentry->d_sb) ? ERR_PTR(-EOPNOTSUPP) :
 		    dentry_open(path, (f->f_flags & O_ACCMODE) | O_LARGEFILE, f->f_cred);
 	err = IS_ERR(f) ? PTR_ERR(f) :
-	      ctm_homefs_export(c->p, f, o->file->f_flags & __FMODE_EXEC, &o->handle);
+	      ctm_homefs_export(c->p, f, o->file->f_flags & __FMODE_EXEC,
+				f != o->file && !o->apart, &o->handle);
 	if (f != o->file && !IS_ERR(f))
 		fput(f);
 	return err ? ctm_fail(c, err, "%pD cannot be kept open at home: %s", o->file,

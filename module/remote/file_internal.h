@@ -184,6 +184,7 @@ struct ctm_hwait {
  * @view_inode: if it is served through the view, its ctm_homefs_inode(); else NULL
  * @view_user: the latest table descriptor that has used it, protected by rf->lock
  * @denies_write: it is a running program, for which deny_write_access() was called
+ * @twin: see ctm_homefs_export()
  * @member: for a unix socket: the PID in the capsule that SO_PEERCRED reports to its peers, or 0
  * @pollable: reads and writes can block
  * @regular: it is a regular file
@@ -219,7 +220,7 @@ struct ctm_hfile {
 	struct file *file;
 	const struct inode *view_inode;
 	u64 view_user;
-	bool denies_write;
+	bool denies_write, twin;
 	u32 member;
 	bool pollable;
 	bool regular, log, rewritten, lost;

@@ -47,12 +47,13 @@ int ctm_homefs_call(struct ctm_homefs *arg);
  * @p: process that leaves its home
  * @f: regular file or directory
  * @exec: it is a running program, which nobody may open for writing
+ * @twin: @f stands for another open file of the process, which ends with the source copy
  * @handle: receives the handle; the same file always gets the same handle
  *
  * Context: Home node. May sleep.
  * Return: 0, -EMFILE, -ESRCH or -ENOMEM.
  */
-int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, u64 *handle);
+int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, bool twin, u64 *handle);
 
 /**
  * ctm_homefs_handle() - ask the relay under which handle home keeps a file of the view

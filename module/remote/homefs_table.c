@@ -53,7 +53,8 @@ static struct ctm_hfile *find_or_number(struct ctm_rfiles *rf, const struct file
 	return NULL;
 }
 
-static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, u64 *handle)
+static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, bool twin,
+		    u64 *handle)
 {
 	umode_t mode = file_inode(f)->i_mode;
 	struct ctm_hfile *hf, *new;
@@ -66,6 +67,7 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, 
 		return -ENOMEM;
 	new->view_inode = ctm_homefs_inode(f);
 	new->view_user = user;
+	new->twin = twin;
 	new->denies_write = exec && !deny_write_access(f);
 	if (exec && user && !new->denies_write) {
 		ctm_hfile_put(new);
@@ -90,11 +92,11 @@ static int add_file(struct ctm_rfiles *rf, struct file *f, u64 user, bool exec, 
 	return err;
 }
 
-int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, u64 *handle)
+int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, bool twin, u64 *handle)
 {
 	struct ctm_rfiles *rf = ctm_rfiles_of(p);
 
-	return rf ? add_file(rf, f, 0, exec, handle) : -ENOMEM;
+	return rf ? add_file(rf, f, 0, exec, twin, handle) : -ENOMEM;
 }
 
 static int put_file(struct table *t, struct ctm_homefs *arg)
@@ -104,7 +106,7 @@ static int put_file(struct table *t, struct ctm_homefs *arg)
 
 	if (!f)
 		return -EBADF;
-	err = add_file(t->rf, f, t->user, arg->flags & CTM_HOMEFS_EXEC, &arg->handle);
+	err = add_file(t->rf, f, t->user, arg->flags & CTM_HOMEFS_EXEC, false, &arg->handle);
 	fput(f);
 	return err;
 }
@@ -146,6 +148,7 @@ static void sweep_files(struct table *t)
 static u32 find_other_users(struct ctm_rfiles *rf, const struct file *f)
 {
 	const struct inode *inode = ctm_homefs_inode(f);
+	bool copy_lives = rf->p && READ_ONCE(rf->p->here);
 	struct ctm_hfile *hf;
 	int readers, writers;
 
@@ -155,9 +158,9 @@ static u32 find_other_users(struct ctm_rfiles *rf, const struct file *f)
 		if (hf->view_inode != inode)
 			continue;
 		if (hf->file->f_mode & FMODE_WRITE)
-			writers--;
+			writers -= 1 + (hf->twin && copy_lives);
 		else
-			readers--;
+			readers -= 1 + (hf->twin && copy_lives);
 	}
 	spin_unlock(&rf->lock);
 	return (readers > 0 ? CTM_HOMEFS_READERS : 0) | (writers > 0 ? CTM_HOMEFS_WRITERS : 0);
