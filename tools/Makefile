@@ -48,7 +48,7 @@ util += baseline baseline_peers call home_need
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 
 # continuum-view: the relay and the file server of the view of home's files
-view := service util link mounts relay requests records tasks recall ahead sysv_send server nodes \
+view := service util link mounts relay requests records tasks recall ahead sysv_send server nodes removed \
 	files ops file_ops locks kept sync sysv_take estate
 
 # continuum-protect: makes the checkpoints of a protected job, and restarts it

@@ -290,6 +290,7 @@ struct ctm_explain_ctx {
 	size_t room, len;		/* len is the size needed so far; it may exceed room */
 	unsigned int blockers;
 	unsigned int kept;		/* temporary files that are saved across a reboot */
+	u64 removed_bytes;		/* of the removed files among them */
 	char first[CTM_REASON_MAX];	/* the first blocker: the reason if migrate fails */
 	const struct ctm_caller *by;	/* as in struct ctm_dump */
 	struct task_struct *caller;	/* likewise */

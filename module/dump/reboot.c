@@ -2,8 +2,9 @@
 /*
  * Names what a process has at home that does not survive a reboot of the home node.
  *
- * Only a file that has a name on a disk can be opened again, and without its locks. The exception
- * is a small temporary file that the process has to itself (tools/common/kept_file.h).
+ * Only a file that has a name on a disk can be opened again, and without its locks. The exceptions
+ * are a small temporary file that the process has to itself (tools/common/kept_file.h), and a
+ * removed file that no other process changes (tools/view/removed.c).
  */
 #include <linux/file.h>
 #include <linux/magic.h>
@@ -81,6 +82,21 @@ static bool is_kept(const struct ctm_explain_ctx *x, struct file *f, const char 
 	       (!ctx || list_empty_careful(&ctx->flc_posix)) && can_remake_parents(f, uid);
 }
 
+static bool is_saved_removed(const struct ctm_explain_ctx *x, struct file *f)
+{
+	const struct inode *inode = d_inode(file_user_path(f)->dentry);
+	bool own = __kuid_val(inode->i_uid) == READ_ONCE(x->p->uid);
+	int readers, writers;
+
+	if (!S_ISREG(inode->i_mode) || !ctm_is_removed(file_user_path(f)) || has_lock(f) ||
+	    inode->i_mode & (S_ISUID | S_ISGID) || x->kept >= CTM_KEPT_FILES ||
+	    x->removed_bytes + i_size_read(inode) > CTM_REMOVED_BYTES ||
+	    !(f->f_mode & FMODE_READ || (own && inode->i_mode & 0400)))
+		return false;
+	ctm_homefs_users(ctm_homefs_inode(f), &readers, &writers);
+	return f->f_mode & FMODE_WRITE ? !inode->i_nlink && writers == 1 && !readers : !writers;
+}
+
 static const char *why_lost(struct file *f, const char *path)
 {
 	struct inode *inode = file_inode(f);
@@ -97,7 +113,7 @@ static const char *why_lost(struct file *f, const char *path)
 	if (has_lock(f))
 		return "a lock";
 	if (!inode->i_nlink || d_unlinked(f->f_path.dentry))
-		return "a removed file";
+		return "a removed file that is shared, locked or too large to save";
 	if (magic == TMPFS_MAGIC || magic == RAMFS_MAGIC || magic == HUGETLBFS_MAGIC ||
 	    magic == PROC_SUPER_MAGIC || magic == SYSFS_MAGIC)
 		return "a file that is only in memory";
@@ -117,6 +133,11 @@ void ctm_explain_file_reboot(struct ctm_explain_ctx *x, struct file *f, bool in_
 		x->leader = x->top;	/* the line has nothing but the path */
 		if (x->reboot)
 			ctm_note(x, "kept", "%s", path);
+		return;
+	}
+	if (in_view && is_saved_removed(x, f)) {
+		x->kept++;
+		x->removed_bytes += i_size_read(file_inode(f));
 		return;
 	}
 	why = why_lost(f, path);

@@ -35,6 +35,9 @@ struct kept_file {
 	char contents[];
 };
 
+/* In @mode: @contents is the name of a copy on home's disk; see view/removed.c. */
+#define KEPT_REMOVED	(1u << 31)
+
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
 
 /* Return a copy of @fd, to be freed, or NULL if it is not a small temporary file of ours. */

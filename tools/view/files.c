@@ -405,8 +405,12 @@ void files_sync(void)
 {
 	/* The shutdown writes the other changes. */
 	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0);
-	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); )
-		kept_send(container_of(entry, struct file, by_id)->node);
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		struct file *file = container_of(entry, struct file, by_id);
+
+		if (file == file->node->files)
+			kept_send_final(file->node);
+	}
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
 		int fd = file->record.dirty_boot ? file_fd(file) : -1;
@@ -462,7 +466,7 @@ static const char *reopen_file(struct file *file)
 	int fd;
 
 	if (file->node->kept)
-		return put_again(file, kept_open(file->node));
+		return put_again(file, kept_open(file->node, flags));
 	fd = node_fd(file->node);
 	if (fd < 0)
 		return "it was removed or replaced while its home was down";
@@ -482,8 +486,7 @@ void files_reopen(void)
 		if (!file->record.handle)
 			continue;
 		lost = file->record.table == server.table_id ? keep_file(file) : reopen_file(file);
-		free(file->node->kept);
-		file->node->kept = NULL;
+		kept_release(file->node);
 		if (lost) {
 			log_warning("process %s: calls on its open file \"%s\" fail with EIO: %s",
 				    server.job, file->node->name ?: "?", lost);
@@ -599,6 +602,42 @@ int adopt_begin(const char *request, char reply[PATH_MAX + 1])
 	return (int)strlen(reply);
 }
 
+/* Return the node of the directory that contains @path, with a reference, or NULL. */
+static struct node *enter_parents(char *path)
+{
+	struct node *directory = node_of(FUSE_ROOT_ID);
+	struct fuse_entry_param entry;
+
+	directory->users++;
+	for (char *name = path + 1, *slash; (slash = strchr(name, '/')); name = slash + 1) {
+		int result;
+
+		*slash = '\0';
+		result = node_enter((int)checked(openat(node_fd(directory), name, O_PATH |
+							O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)),
+				    directory, name, &entry);
+		*slash = '/';
+		node_put(directory, 1);
+		if (result)
+			return NULL;
+		directory = node_of(entry.ino);
+	}
+	return directory;
+}
+
+/* The host knows the file by an alias. The next server needs its real name, if it has one. */
+static int enter_aliased(int fd, struct fuse_entry_param *entry)
+{
+	char path[PATH_MAX] = "";
+	struct node *parent = readlink(fd_path(fd), path, sizeof(path) - 1) > 0 && path[0] == '/' &&
+			      is_adopted(path) ? enter_parents(path) : NULL;
+	int result = node_enter((int)checked(open(fd_path(fd), O_PATH | O_CLOEXEC)), parent,
+				parent ? strrchr(path, '/') + 1 : NULL, entry);
+
+	node_put(parent, 1);
+	return result;
+}
+
 bool adopt_lookup(struct node *parent, const char *name, struct fuse_entry_param *entry)
 {
 	struct ctm_homefs get = { .flags = CTM_HOMEFS_PATH, .handle = adopting.handle };
@@ -610,8 +649,7 @@ bool adopt_lookup(struct node *parent, const char *name, struct fuse_entry_param
 	     !fstatat(node_fd(parent), name, &st, AT_SYMLINK_NOFOLLOW)) ||
 	    homefs_call(server.table, CTM_HOMEFS_GET, &get))
 		return false;
-	result = node_enter((int)checked(open(fd_path(get.fd), O_PATH | O_CLOEXEC)), NULL, NULL,
-			    entry);
+	result = enter_aliased(get.fd, entry);
 	close(get.fd);
 	return !result;
 }

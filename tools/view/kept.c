@@ -93,6 +93,17 @@ void kept_send(struct node *node)
 	free(copy);
 }
 
+void kept_send_final(struct node *node)
+{
+	struct kept_file *copy = removed_describe(node);
+
+	if (copy)
+		link_send(&server.link, FRAME_KEPT, node->by_id.key, copy, copy->size);
+	else
+		kept_send(node);
+	free(copy);
+}
+
 /* Only the guard tells the server that another process opens the file. */
 void kept_refresh(struct node *node)
 {
@@ -147,24 +158,44 @@ static int open_survivor(struct node *node)
 	return -ENOLCK;
 }
 
-int kept_open(struct node *node)
+static int make_again(const struct kept_file *copy)
 {
+	struct stat st;
+
+	/* continuumd does not know that the file is open, and may have made it again already. */
+	if (!lstat(copy->path, &st) && st.st_uid == geteuid() &&
+	    !memcmp(&st.st_mtim, &copy->times[1], sizeof(st.st_mtim)))
+		unlink(copy->path);
+	return kept_file_restore(copy, copy->size);
+}
+
+int kept_open(struct node *node, int flags)
+{
+	bool removed = node->kept->mode & KEPT_REMOVED;
 	uint64_t old = node->by_ino.key;
 	struct stat st;
 	int fd;
 
-	if (node_fd(node) >= 0)
+	if (!removed && node_fd(node) >= 0)
 		return open_survivor(node);
-	/* continuumd does not know that the file is open, and may have made it again already. */
-	if (!lstat(node->kept->path, &st) && st.st_uid == geteuid() &&
-	    !memcmp(&st.st_mtim, &node->kept->times[1], sizeof(st.st_mtim)))
-		unlink(node->kept->path);
-	fd = kept_file_restore(node->kept, node->kept->size);
+	fd = removed ? removed_open(node->kept, flags) : make_again(node->kept);
 	if (fd < 0)
 		return fd;
+	if (node->fd >= 0)
+		close(node->fd);
 	node->fd = open(fd_path(fd), O_PATH | O_CLOEXEC);
 	node_stat(node, &st);
 	link_send(&server.link, FRAME_RENUMBERED, node->by_id.key, &node->by_ino.key,
 		  sizeof(node->by_ino.key))->head.ino = old;
 	return fd;
+}
+
+void kept_release(struct node *node)
+{
+	if (node->kept && node->kept->mode & KEPT_REMOVED) {
+		removed_discard(node->kept);
+		kept_withdraw(node);
+	}
+	free(node->kept);
+	node->kept = NULL;
 }

@@ -316,6 +316,7 @@ static _Noreturn void stop_serving(void)
 		if (poll(&stream, 1, 100) > 0)
 			link_receive(&server.link, ignore_frame);
 	}
+	removed_save();
 	exit(0);
 }
 
@@ -446,6 +447,7 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	snprintf(server.job, sizeof(server.job), "%s", continuum_gpid_print(stream->gpid, job));
 	is_shared = stream->flags & CTM_HOMEFS_SHARED;
 	mounts_describe(server.mounts, sizeof(server.mounts));
+	removed_init();
 	enter_cgroup(stream->cgroup);
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	result = wake < 0 ? -errno : take_loginuid(stream->type) ?: open_table(stream) ?:

@@ -257,8 +257,24 @@ void kept_refresh(struct node *node);
 void kept_withdraw(struct node *node);
 /* Take over a FRAME_KEPT of an earlier server. */
 void kept_take(uint64_t id, const void *copy, size_t size);
+/* The server stops: send the copy of a temporary file, or the name for that of a removed one. */
+void kept_send_final(struct node *node);
 /* Open and lock a node that has a copy, or make it again. Gives an fd or -errno. */
-int kept_open(struct node *node);
+int kept_open(struct node *node, int flags);
+/* Release the earlier server's copy of @node, if there is one. */
+void kept_release(struct node *node);
+
+/* ---- removed.c ---- */
+
+/* In a server that is still root: open that directory. */
+void removed_init(void);
+/* If @node is a removed file that can be saved, return its description, to be freed. */
+struct kept_file *removed_describe(const struct node *node);
+/* Copy the files that have been described. The server exits afterwards. */
+void removed_save(void);
+/* Open a copy with these open(2) flags, and remove it. Gives an fd or -errno. */
+int removed_open(const struct kept_file *copy, int flags);
+void removed_discard(const struct kept_file *copy);
 
 /* ---- sync.c ---- */
 

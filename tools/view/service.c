@@ -523,6 +523,7 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	raise_file_limit();
+	removed_prepare();
 	result = start();
 	if (result) {
 		log_error("view: cannot start: %s", strerror(-result));

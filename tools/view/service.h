@@ -64,4 +64,7 @@ int estate_enter(uint64_t gpid, char *trees, size_t room);
 /* Answer a keeper's VIEW_ESTATE. This changes the mounts of the calling process. */
 void estate_send(uint64_t gpid, int keeper);
 
+/* Make the directory of removed.c, and delete the copies in it that nobody has claimed. */
+void removed_prepare(void);
+
 #endif /* VIEW_SERVICE_H */

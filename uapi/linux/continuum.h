@@ -2335,6 +2335,8 @@ struct ctm_homefs {
 #define CTM_KEPT_FILES		64
 #define CTM_KEPT_DEPTH		8
 #define CTM_KEPT_BYTES		(256u << 10)
+/* The removed files of a process count as safe up to this total, and are saved up to twice that. */
+#define CTM_REMOVED_BYTES	(1ull << 30)
 
 /* In a reply to FUSE_GETLK, this pid stands for an open file description. */
 #define CTM_VIEW_PID_OFD	1

@@ -5,7 +5,7 @@
 # counts_in_tmp OPTION...: start a job that does what a JVM does. It counts in a mapping of a file in
 # its own directory in /tmp, and the mapping alone holds the file's lock. It also has a busy pipe.
 counts_in_tmp() {
-	file=/tmp/perf.$count/data STOP=$SHARED/perf.$count.stop
+	file=${parent:-/tmp}/perf.$count/data STOP=$SHARED/perf.$count.stop
 	GPID=$(as n1 "$ctl" run -d "$@" -- python3 -c 'import ctypes, fcntl, os, sys, threading, time
 libc = ctypes.CDLL(None)
 libc.mmap.restype = ctypes.c_void_p
@@ -55,12 +55,52 @@ test_reboot_tmp_file_crash() {
 		poll 90 has_changed "$sum" && lab crash n1 && boots n1 && tmp_has_survived move n1
 }
 
+# On overlayfs, the mapping of the copy that the move leaves behind is not another user of the file.
+test_reboot_overlay_mapping() {
+	local file parent=/overlay.$count
+
+	on n1 mkdir -m 777 "$parent" && counts_in_tmp && move n2 &&
+		poll 90 has_changed "$(on n1 stat -c %Y "$file")" && home_shows "n2 running" &&
+		! on n2 grep "process $GPID " /var/log/continuum/continuumd.log &&
+		touch "$(here "$STOP")" && home_status 7
+}
+
 test_reboot_tmp_file_parked() {
 	local file
 
 	needs_disks || return
 	counts_in_tmp --pin && ctl n1 drain --check | grep 'would be saved to disk' && reboots n1 &&
 		tmp_has_survived home_finds "n1 running"
+}
+
+# The job maps a file of /usr that differs on the host, and one that an update replaces. It also
+# has two removed files, and gives one of them a name after the reboot.
+test_reboot_removed_files() {
+	local dir=/local/removed.$count
+
+	needs_disks || return
+	OUT=$SHARED/removed.$count STOP=$SHARED/removed.$count.stop
+	on n1 sh -c 'mkdir -m 777 "$0" && yes old | head -c 1M >"$0/old"' "$dir" || return
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec python3 -c "$@" >"$0" 2>&1' "$OUT" 'import mmap, os, sys, time
+stop, home = sys.argv[1:]
+maps = [mmap.mmap(os.open(p, os.O_RDONLY), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)
+        for p in ("/usr/bin/yes", home + "/old")]
+unnamed, gone = os.open(home, os.O_TMPFILE | os.O_RDWR), open(home + "/gone", "w+b", 0)
+os.unlink(gone.name)
+print("ready", flush=True)
+n = 0
+while not os.path.exists(stop):
+    n += 1
+    for fd in unnamed, gone.fileno(): os.write(fd, b"%d\n" % n)
+    time.sleep(.2)
+os.link(f"/proc/self/fd/{unnamed}", "named", dst_dir_fd=os.open(home, os.O_RDONLY))
+lines = b"".join(b"%d\n" % (i + 1) for i in range(n))
+assert open(home + "/named", "rb").read() == os.pread(gone.fileno(), 1 << 20, 0) == lines
+assert maps[0][:4] == b"\x7fELF" and maps[1][:] == b"old\n" * (1 << 18)
+print("PASS")' "$STOP" "$dir") && says "$OUT" ^ready &&
+		on n1 sh -c 'cd "$0" && echo new >new && mv new old' "$dir" && ctl n1 drain --check &&
+		on n2 touch /usr/bin/yes && move n2 && ctl n1 drain --check && reboots n1 && move n3 && stop &&
+		[ -z "$(on n1 ls /var/lib/continuum/removed/files)" ]
 }
 
 # The job closes its files at once, one of them abroad, and reads them after the reboot.
@@ -150,7 +190,9 @@ test_reboot_fork_waits() {
 reboot_tests() {
 	add slow "reboot: a mapped and locked file in /tmp survives" test_reboot_tmp_file
 	add slow "reboot: a mapped file in /tmp survives a crash" test_reboot_tmp_file_crash
+	add slow "reboot: a mapping on an overlay stays on its host" test_reboot_overlay_mapping
 	add slow "reboot: a file in /tmp is saved with a parked job" test_reboot_tmp_file_parked
+	add slow "reboot: removed and replaced files survive" test_reboot_removed_files
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved

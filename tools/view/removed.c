@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Removed files across an orderly reboot of home: a library that an update has replaced, or the
+ * file of tmpfile(3).
+ *
+ * A server that stops copies each such file into REMOVED_DIR, under a random name that it gives to
+ * the relay. The copy gets that name only when it is complete. The next server opens and removes
+ * it. Users cannot reach the directory; a server opens it before it takes the user's ids.
+ * module/dump/reboot.c tells "drain" which files are saved.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/fsuid.h>
+#include <sys/random.h>
+#include <sys/sendfile.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/config.h"
+#include "common/kept_file.h"
+#include "server.h"
+#include "service.h"
+
+#define PRIVATE_DIR	STATE_DIR "/removed"
+#define REMOVED_DIR	PRIVATE_DIR "/files"
+#define NAME_SIZE	17		/* 16 hexadecimal digits */
+#define UNCLAIMED_S	(7 * 24 * 3600)
+#define DELETED		" (deleted)"
+
+/* A file whose name the relay has, and that is still to be copied. */
+static struct {
+	int fd;
+	char name[NAME_SIZE];
+} pending[CTM_KEPT_FILES];
+
+static unsigned int pending_count;
+static uint64_t pending_bytes;
+static int directory = -1;
+
+void removed_prepare(void)
+{
+	const struct dirent *entry;
+	struct stat st;
+	DIR *all;
+
+	mkdir(PRIVATE_DIR, S_IRWXU);
+	if (!mkdir(REMOVED_DIR, S_IRWXU))
+		chmod(REMOVED_DIR, S_ISVTX | ACCESSPERMS);
+	all = opendir(REMOVED_DIR);
+	if (!all)
+		return;
+	while ((entry = readdir(all)))
+		if (!fstatat(dirfd(all), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) &&
+		    time(NULL) - st.st_ctime > UNCLAIMED_S)
+			unlinkat(dirfd(all), entry->d_name, 0);
+	closedir(all);
+}
+
+void removed_init(void)
+{
+	directory = open(REMOVED_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+static bool job_writes(const struct node *node)
+{
+	for (const struct file *file = node->files; file; file = file->next)
+		if ((file->record.flags & O_ACCMODE) != O_RDONLY)
+			return true;
+	return false;
+}
+
+/* A copy is as good as the file if nobody but the job can change it or see the job's changes. */
+static bool can_copy(const struct node *node, const struct stat *st)
+{
+	struct ctm_homefs users = { .handle = node->files->record.handle };
+
+	return S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) && !node->locked &&
+	       pending_count < CTM_KEPT_FILES &&
+	       pending_bytes + (uint64_t)st->st_size <= 2 * CTM_REMOVED_BYTES &&
+	       !homefs_call(server.table, CTM_HOMEFS_USERS, &users) &&
+	       (job_writes(node) ? !users.state && !st->st_nlink :
+				   !(users.state & CTM_HOMEFS_WRITERS));
+}
+
+static bool find_removed_path(int fd, char path[PATH_MAX])
+{
+	ssize_t length = readlink(fd_path(fd), path, PATH_MAX - 1) - (ssize_t)strlen(DELETED);
+
+	return length > 0 && path[0] == '/' && !strcmp(path + length, DELETED);
+}
+
+static int open_readable(const struct node *node)
+{
+	for (const struct file *file = node->files; file; file = file->next)
+		if ((file->record.flags & O_ACCMODE) != O_WRONLY)
+			return file_fd(file);
+	return open(fd_path(node->fd), O_RDONLY | O_CLOEXEC);
+}
+
+struct kept_file *removed_describe(const struct node *node)
+{
+	struct kept_file *copy = must_alloc(sizeof(*copy) + NAME_SIZE);
+	int fd = open_readable(node);
+	uint64_t random;
+	struct stat st;
+
+	if (fd < 0 || !find_removed_path(fd, copy->path) || fstat(fd, &st) ||
+	    !can_copy(node, &st) || getrandom(&random, sizeof(random), GRND_INSECURE) < 0) {
+		close(fd);
+		free(copy);
+		return NULL;
+	}
+	copy->size = sizeof(*copy) + NAME_SIZE;
+	copy->mode = KEPT_REMOVED | (st.st_mode & ACCESSPERMS) | S_IRUSR |
+		     (job_writes(node) ? S_IWUSR : 0);
+	copy->gid = st.st_gid;
+	copy->times[0] = st.st_atim;
+	copy->times[1] = st.st_mtim;
+	if ((fcntl(fd, F_GETFL) & O_TMPFILE) == O_TMPFILE)
+		strrchr(copy->path, '/')[1] = '\0';
+	else
+		copy->path[0] = '\0';
+	snprintf(copy->contents, NAME_SIZE, "%016llx", (unsigned long long)random);
+	strcpy(pending[pending_count].name, copy->contents);
+	pending[pending_count++].fd = fd;
+	pending_bytes += (uint64_t)st.st_size;
+	return copy;
+}
+
+static bool copy_contents(int to, int from)
+{
+	off_t offset = 0;
+	ssize_t put;
+
+	while ((put = sendfile(to, from, &offset, 1 << 26)) > 0)
+		;
+	return !put;
+}
+
+/* Half of the free space stays for the node's own records. */
+static bool save(int from, const char *name)
+{
+	int fd = openat(directory, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, S_IRWXU);
+	struct statvfs fs;
+	struct stat st;
+	bool done = fd >= 0 && !fstat(from, &st) && !fstatvfs(fd, &fs);
+
+	if (done && (uint64_t)st.st_size > fs.f_bavail * fs.f_frsize / 2) {
+		errno = ENOSPC;
+		done = false;
+	}
+	done = done && !fchmod(fd, S_IRUSR | S_IWUSR) && copy_contents(fd, from) &&
+	       (geteuid() || !fchown(fd, st.st_uid, st.st_gid)) && !fsync(fd) &&
+	       !linkat(AT_FDCWD, fd_path(fd), directory, name, AT_SYMLINK_FOLLOW);
+	if (!done)
+		log_error("process %s: a removed file that it uses cannot be saved in %s: %s",
+			  server.job, REMOVED_DIR, strerror(errno));
+	close(fd);
+	return done;
+}
+
+void removed_save(void)
+{
+	bool any = false;
+
+	setfsuid(geteuid());
+	for (unsigned int i = 0; i < pending_count; i++)
+		any |= save(pending[i].fd, pending[i].name);
+	if (any)
+		fsync(directory);
+}
+
+static const char *name_of(const struct kept_file *copy)
+{
+	return copy->size == sizeof(*copy) + NAME_SIZE && !copy->contents[NAME_SIZE - 1] &&
+	       !strchr(copy->contents, '/') ? copy->contents : "";
+}
+
+void removed_discard(const struct kept_file *copy)
+{
+	int fsuid = setfsuid(geteuid());
+
+	unlinkat(directory, name_of(copy), 0);
+	setfsuid((uid_t)fsuid);
+}
+
+/* The job may yet give a name to a file of O_TMPFILE, so it is made again in its directory. */
+static int remake_unnamed(const struct kept_file *copy, int saved)
+{
+	int fd = copy->path[0] ? open(copy->path, O_TMPFILE | O_RDWR | O_CLOEXEC, S_IRWXU) : -1;
+
+	if (fd >= 0 && copy_contents(fd, saved)) {
+		close(saved);
+		return fd;
+	}
+	close(fd);
+	return saved;
+}
+
+int removed_open(const struct kept_file *copy, int flags)
+{
+	int fsuid = setfsuid(geteuid());
+	int fd = (int)checked(openat(directory, name_of(copy), O_RDWR | O_NOFOLLOW | O_CLOEXEC));
+
+	unlinkat(directory, name_of(copy), 0);
+	setfsuid((uid_t)fsuid);
+	if (fd < 0)
+		return fd;
+	fd = remake_unnamed(copy, fd);
+	if (fchown(fd, (uid_t)-1, copy->gid) && errno != EPERM)
+		log_warning("process %s: a removed file has lost its group", server.job);
+	fchmod(fd, copy->mode & ACCESSPERMS);
+	futimens(fd, copy->times);
+	if ((flags & O_ACCMODE) != O_RDWR) {
+		int writable = fd;
+
+		fd = (int)checked(open(fd_path(writable), flags | O_CLOEXEC));
+		close(writable);
+	}
+	return fd;
+}
