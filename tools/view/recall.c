@@ -102,7 +102,7 @@ static bool move_job(uint64_t gpid, bool resume)
 	for (bool told = false; continuum_migrate_as(relay.device, gpid, "home", flags, &result);
 	     told = true) {
 		if (continuum_info(relay.device, gpid, &info) || info.state == CTM_STATE_ENDED ||
-		    info.host == CTM_GPID_NODE(gpid) || now_ms() - last_conflict > QUIET_MS)
+		    info.host == info.home || now_ms() - last_conflict > QUIET_MS)
 			return false;
 		if (!told)
 			log_warning(
