@@ -71,17 +71,33 @@ struct heritage {
 	char log[CTM_GPID_TEXT];
 };
 
-/* The log has a temporary name until the first program has started. */
+/*
+ * The log has a temporary name until the first program has started. Only root can give a file
+ * either name in log_dir.
+ */
+static bool is_log(const struct heritage *h, struct file *f)
+{
+	char name[CTM_GPID_TEXT + 1], more;
+	const struct inode *dir;
+	unsigned int number;
+	bool roots;
+
+	rcu_read_lock();
+	dir = d_inode_rcu(READ_ONCE(f->f_path.dentry->d_parent));
+	roots = dir && uid_eq(dir->i_uid, GLOBAL_ROOT_UID) && !(dir->i_mode & 0022);
+	rcu_read_unlock();
+	snprintf(name, sizeof(name), "%pD", f);
+	return roots && f->f_flags & O_APPEND &&
+	       (!strcmp(name, h->log) ||
+		sscanf(name, ".start-%u-%u%c", &number, &number, &more) == 2);
+}
+
 static int writes_to_disk(const void *arg, struct file *f, unsigned int fd)
 {
 	const struct heritage *h = arg;
-	char name[CTM_GPID_TEXT + 1];
 
-	if (!(f->f_mode & FMODE_WRITE) || !S_ISREG(file_inode(f)->i_mode) ||
-	    !is_homes(h->p, file_inode(f)->i_sb))
-		return 0;
-	snprintf(name, sizeof(name), "%pD", f);
-	return !(f->f_flags & O_APPEND) || (strcmp(name, h->log) && !strstarts(name, ".start-"));
+	return f->f_mode & FMODE_WRITE && S_ISREG(file_inode(f)->i_mode) &&
+	       is_homes(h->p, file_inode(f)->i_sb) && !is_log(h, f);
 }
 
 void ctm_home_disk_exec(struct ctm_process *p)
