@@ -38,6 +38,7 @@
  * @why: the reason for ctm_recall()
  * @kind: for System V calls: the kind of object
  * @by_id: the first argument is the id of a System V object
+ * @by_name: it is the key of one, or the name of a message queue
  * @instead: if set, it makes the call with home's help. It gets the registers of the program.
  */
 struct home_call {
@@ -45,7 +46,7 @@ struct home_call {
 	bool (*needs_home)(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs);
 	const char *why;
 	enum ctm_ipc_kind kind;
-	bool by_id;
+	bool by_id, by_name;
 	long (*instead)(struct ctm_process *p, const struct pt_regs *args);
 };
 
@@ -385,7 +386,10 @@ static bool changes_file(const struct home_call *c, struct ctm_process *p, struc
 	{ .probe.symbol_name = name, .needs_home = check, .instead = call }
 #define IPC(name, check, of, id) \
 	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .why = SYSV, \
-	  .kind = CTM_IPC_##of, .by_id = id }
+	  .kind = CTM_IPC_##of, .by_id = id, .by_name = !(id) }
+#define QUEUE(name) \
+	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = is_abroad, .why = QUEUES, \
+	  .by_name = true }
 
 static struct home_call calls[] = {
 	FUNCTION("fifo_open",	is_home_fifo,	"opens a named pipe"),
@@ -413,8 +417,8 @@ static struct home_call calls[] = {
 	ASK("__x64_sys_mmap",	maps_view,	map_guarded),
 	ASK("__x64_sys_setsockopt", uses_option, ask_policy),
 	ASK("__x64_sys_getsockopt", uses_option, ask_policy),
-	CALL("mq_open",		is_abroad,	QUEUES),
-	CALL("mq_unlink",	is_abroad,	QUEUES),
+	QUEUE("mq_open"),
+	QUEUE("mq_unlink"),
 	CALL("exit_group",	leaves_objects,	"ends and leaves System V objects"),
 	IPC("msgget",		is_abroad,		MESSAGES,	false),
 	IPC("msgsnd",		is_abroad,		MESSAGES,	true),
@@ -451,11 +455,21 @@ static long recall_instead(struct ctm_process *p, const struct home_call *c)
 	return ctm_redirect_end(ret);
 }
 
+/* After a change of home, a key or a name would find the object of another machine. */
+static bool names_lost_object(const struct home_call *c, struct ctm_process *p,
+			      struct pt_regs *regs)
+{
+	return c->by_name && ctm_is_rehomed(p->gpid) && (int)arguments(regs)->di != IPC_PRIVATE &&
+	       current->nsproxy->ipc_ns->user_ns == &init_user_ns;
+}
+
 /* Return the process that must come home first, NULL, or the call's error. Runs under RCU. */
 static struct ctm_process *check_call(const struct home_call *c, struct pt_regs *regs)
 {
 	struct ctm_process *p = ctm_process_under(current);
 
+	if (p && names_lost_object(c, p, regs))
+		return ERR_PTR(-ENOTCONN);
 	if (p && c->needs_home(c, p, regs)) {
 		if (!ctm_process_is_home(p))
 			return p;
