@@ -98,9 +98,29 @@ void ctm_capsule_close(struct ctm_capsule *c)
 	c->budget = NULL;
 }
 
+static struct file *open_beside(struct file *freeze, const char *name, int flags)
+{
+	struct path dir = {	/* cgroups are not renamed */
+		.mnt = freeze->f_path.mnt, .dentry = freeze->f_path.dentry->d_parent,
+	};
+
+	return file_open_root(&dir, name, flags, 0);
+}
+
+void ctm_capsule_take(struct file *freeze, pid_t pid)
+{
+	struct file *f = open_beside(freeze, "cgroup.procs", O_WRONLY);
+	char text[16];
+
+	if (IS_ERR(f))
+		return;
+	snprintf(text, sizeof(text), "%d", pid);
+	ctm_cgroup_write(f, text);
+	fput(f);
+}
+
 void ctm_process_bar(struct ctm_process *p, bool bar)
 {
-	struct path dir;
 	struct file *f;
 	loff_t pos = 0;
 	ssize_t n;
@@ -108,9 +128,7 @@ void ctm_process_bar(struct ctm_process *p, bool bar)
 	lockdep_assert_held(&p->op_lock);
 	if (!p->here || bar == !!p->barred[0])
 		return;
-	dir.mnt = p->freeze_file->f_path.mnt;
-	dir.dentry = p->freeze_file->f_path.dentry->d_parent;	/* cgroups are not renamed */
-	f = file_open_root(&dir, "pids.max", O_RDWR, 0);
+	f = open_beside(p->freeze_file, "pids.max", O_RDWR);
 	if (IS_ERR(f))
 		return;
 	if (bar) {

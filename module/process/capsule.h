@@ -69,4 +69,13 @@ u64 ctm_expiry_budget_hits(struct ctm_process *p);
  */
 int ctm_cgroup_write(struct file *f, const char *text);
 
+/**
+ * ctm_capsule_take() - move a process into a capsule's cgroup
+ * @freeze: the capsule's cgroup.freeze
+ * @pid: the process
+ *
+ * Context: a worker.
+ */
+void ctm_capsule_take(struct file *freeze, pid_t pid);
+
 #endif /* CTM_PROCESS_CAPSULE_H */

@@ -11,8 +11,10 @@
  */
 #include <linux/cgroup.h>
 #include <linux/delay.h>
+#include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/mm.h>
+#include <linux/pid_namespace.h>
 #include <linux/sched/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task_stack.h>
@@ -30,6 +32,7 @@
 
 /* Limit on repeating a freeze because a thread stopped where it cannot be dumped. */
 #define SETTLE_TRIES	20
+#define RECAPTURES	8	/* of one process in a row, so that the others get their turn */
 
 static bool is_live(const struct task_struct *t)
 {
@@ -175,6 +178,60 @@ void ctm_hold(struct ctm_process *p, bool hold)
 	mutex_unlock(&p->freeze_lock);
 }
 
+/*
+ * The user can move a task out of a capsule that lies in a delegated cgroup. It is still a
+ * descendant of the keeper, which is pid 1 of the namespace @ns. Runs under RCU.
+ */
+static bool is_stray(struct task_struct *t, struct cgroup *cgrp, const struct pid_namespace *ns)
+{
+	if (!cgrp || !ns || !ns->level || task_under_cgroup_hierarchy(t, cgrp))
+		return false;
+	while (pid_alive(t) && t->tgid > 1) {
+		t = rcu_dereference(t->real_parent);
+		if (t == READ_ONCE(ns->child_reaper))
+			return true;
+	}
+	return false;
+}
+
+static pid_t find_stray(struct ctm_process *p, struct pid_namespace *ns)
+{
+	struct task_struct *t;
+	struct pid *pid;
+	pid_t found = 0;
+	int nr = 0;
+
+	rcu_read_lock();
+	for (; !found && ns->level && (pid = idr_get_next(&ns->idr, &nr)); nr++) {
+		t = pid_task(pid, PIDTYPE_PID);
+		if (t && is_live(t) && is_stray(t, READ_ONCE(p->cgrp), ns))
+			found = t->tgid;
+	}
+	rcu_read_unlock();
+	return found;
+}
+
+void ctm_recapture(struct ctm_process *p)
+{
+	struct pid *leader = NULL;
+	struct file *freeze = NULL;
+	unsigned int i;
+	pid_t stray;
+
+	spin_lock(&p->lock);
+	if (p->here) {
+		leader = get_pid(p->leader);
+		freeze = get_file(p->freeze_file);
+	}
+	spin_unlock(&p->lock);
+	if (!freeze)
+		return;
+	for (i = 0; i < RECAPTURES && (stray = find_stray(p, ns_of_pid(leader))); i++)
+		ctm_capsule_take(freeze, stray);
+	fput(freeze);
+	put_pid(leader);
+}
+
 static void thaw_capsule(struct ctm_process *p)
 {
 	int err;
@@ -281,7 +338,8 @@ static unsigned int kill_all(struct ctm_process *p)
 
 	rcu_read_lock();
 	for_each_process_thread(g, t) {
-		if (!in_capsule(t, p) || t->exit_state)
+		if (t->exit_state ||
+		    (!in_capsule(t, p) && !is_stray(t, p->cgrp, ns_of_pid(p->leader))))
 			continue;
 		left++;
 		if (is_live(t) && !(t->signal->flags & SIGNAL_GROUP_EXIT))

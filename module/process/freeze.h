@@ -55,6 +55,13 @@ void ctm_thaw_around(struct ctm_process *p);
  */
 void ctm_hold(struct ctm_process *p, bool hold);
 /**
+ * ctm_recapture() - move back some of the tasks that the user has moved out of a capsule's cgroup
+ * @p: the process
+ *
+ * Context: may sleep.
+ */
+void ctm_recapture(struct ctm_process *p);
+/**
  * ctm_disown_locks() - clear the robust futex lists before an old copy is killed
  * @p: the process, which lives on elsewhere
  *
