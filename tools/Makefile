@@ -28,13 +28,13 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 image := imagefile imageblocks imagezstd
 # linked into both continuumd and continuumctl
 common := config key deputy deputy_signals deputy_threads descriptors kept_file message reboot tty
-common += call estate io rehome temporary
+common += call claim estate io rehome temporary
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
 continuumd += database record park calls lsm trial
 continuumd += protect
 continuumd += arbiter
-continuumd += rehome adopt temporary
+continuumd += rehome adopt orphans temporary
 commands := up node settings drain status peers ps ps_tree events metrics metrics_text \
 	    top top_data top_view process check run shell whereami restore checkpoint image_info \
 	    blocks blocklist mapreduce trace trace_data report report_data report_svg
@@ -52,7 +52,7 @@ view := service util link mounts relay requests records tasks recall ahead sysv_
 	files ops file_ops locks kept sync sysv_take estate
 
 # continuum-protect: makes the checkpoints of a protected job, and restarts it
-protect := main store store_directory store_blocks piece files save assemble restart
+protect := main store store_directory store_blocks piece files save assemble restart will
 
 # what wordcount and map, which continuumctl starts, have in common
 chunked := chunks workers options frames

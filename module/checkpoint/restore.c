@@ -32,6 +32,7 @@
 #include "process/format.h"
 #include "process/gpid.h"
 #include "process/origin.h"
+#include "process/permit.h"
 #include "process/pids.h"
 #include "process/route.h"
 #include "remote/file.h"
@@ -588,6 +589,8 @@ static int may_start(const struct ctm_restore_batch *o, u64 gpid)
 
 	if (!restore_is_wanted(o))
 		return -EINTR;
+	if (READ_ONCE(p->restarting) && !ctm_permit_allows(p))
+		return -EAGAIN;		/* another node may have adopted it meanwhile */
 	spin_lock(&p->lock);
 	p->forking = false;
 	p->entry |= CTM_ENTRY_RESTORED;

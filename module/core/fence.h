@@ -3,9 +3,9 @@
  * The fencing protocol: a protected process never runs on two nodes at once.
  *
  * The arbiter, etcd, executes transactions in one order and numbers them with revisions. For each
- * node it has either a "beat" or a "fence". The protocol rests on four rules:
+ * node it has either a "beat" or a "fence". The protocol rests on six rules:
  *
- * 1. A node renews its beat by a transaction that fails if the beat is gone or has gone back.
+ * 1. A node renews its beat by a transaction that fails if the beat is gone, new or set back.
  *    It may then run protected processes until its timeout has passed, counted from before the
  *    request. This is its permit, which process/permit.c enforces.
  * 2. Each node watches the next few beats on a ring. If a beat stays the same for its timeout and a
@@ -13,6 +13,14 @@
  * 3. A node whose renewal fails gives up all its copies before it joins again and lifts its fence.
  * 4. A reader relies on a fence for CTM_FENCE_NOTICE from before its request. A node that joins
  *    again therefore waits longer than that before it takes a permit.
+ * 5. A restore of etcd from a backup can lose a fence. After any lapse of the permit, a copy
+ *    therefore stays frozen until it is confirmed: by its home, or at home by a claim.
+ * 6. A restore can also bring back a fence that was lifted. A reader whose renewals have failed or
+ *    paused therefore relies on no fence until all earlier permits have ended. A backup that is
+ *    younger than its last renewal is harmless: the wait of rule 4 is as long as that pause.
+ *
+ * Rules 5 and 6 assume that a restore takes longer than CTM_FENCE_NOTICE, and rule 6 that all nodes
+ * have the same timeout.
  *
  * Clocks need not agree; their rates may differ by a sixth. A request may fail or be executed at
  * any later time. All times are nanoseconds of a local clock.
@@ -29,6 +37,7 @@
 #define CTM_FENCE_NOTICE	(5000 * CTM_FENCE_MS)
 #define CTM_FENCE_QUARANTINE	(CTM_FENCE_NOTICE + CTM_FENCE_NOTICE / 5)
 #define CTM_FENCE_WATCHED	8
+#define CTM_FENCE_MISSED	64
 
 /**
  * struct ctm_permit - a node's right to run protected processes
@@ -36,17 +45,18 @@
  * @deadline: its end
  * @revision: that of the beat which has earned it; 0 if there was none in this term
  * @term: counts how often the node has given up its copies. Each copy has the term of its arrival.
+ * @stint: counts the lapses of the permit. Each copy has the stint in which it was last confirmed.
  * @used: a copy may have run in this term
  */
 struct ctm_permit {
 	u64 timeout, deadline, revision;
-	u32 term;
+	u32 term, stint;
 	bool used;
 };
 
-static inline bool ctm_permit_covers(const struct ctm_permit *p, u32 term, u64 now)
+static inline bool ctm_permit_covers(const struct ctm_permit *p, u32 stint, u64 now)
 {
-	return term == p->term && (!p->timeout || now < p->deadline);
+	return !p->timeout || (stint == p->stint && now < p->deadline);
 }
 
 /* Watchers go by the timeout in the latest beat, so a shorter one applies before it is written. */
@@ -57,8 +67,9 @@ static inline void ctm_permit_set_timeout(struct ctm_permit *p, u64 timeout, u64
 		p->deadline = now + timeout;
 }
 
-static inline void ctm_permit_renew(struct ctm_permit *p, u64 asked, u64 revision)
+static inline void ctm_permit_renew(struct ctm_permit *p, u64 asked, u64 revision, u64 now)
 {
+	p->stint += now >= p->deadline;
 	p->deadline = asked + p->timeout;
 	p->revision = revision;
 	p->used = true;
@@ -95,10 +106,11 @@ struct ctm_beat {
  * enum ctm_fence_op - the transactions. The revision of an absent key is 0.
  * @CTM_FENCE_JOIN: if this node's beat is at @beat.revision and its fence at @fence, write the beat
  *                  and delete the fence. Otherwise return these two revisions.
- * @CTM_FENCE_RENEW: if this node's beat is at @beat.revision or later, write it, and read the beats
- *                   within @reach after it. Also read all fences, unless their list is still at
- *                   revision @listed. Otherwise return as for a JOIN.
- * @CTM_FENCE_OTHER: if the beat of @beat.node is at @beat.revision, replace it by a fence
+ * @CTM_FENCE_RENEW: if this node's beat is at @beat.revision or later, and was not created later,
+ *                   write it, and read the beats within @reach after it. Also read all fences,
+ *                   unless their list is still at revision @listed. Otherwise return as for a JOIN.
+ * @CTM_FENCE_OTHER: if the beat of @beat.node is at @beat.revision and that node has no fence,
+ *                   replace the beat by a fence
  */
 enum ctm_fence_op { CTM_FENCE_JOIN, CTM_FENCE_RENEW, CTM_FENCE_OTHER };
 
@@ -141,7 +153,8 @@ struct ctm_fence_reply {
 /* What the caller must do after a reply, before the next request. */
 #define CTM_FENCE_DO_VOID	(1u << 0)	/* ctm_permit_void() */
 #define CTM_FENCE_DO_RENEW	(1u << 1)	/* ctm_permit_renew() */
-#define CTM_FENCE_DO_LIST	(1u << 2)	/* rely on the list of fences, by rule 4 */
+#define CTM_FENCE_DO_LIST	(1u << 2)	/* the list of fences is up to date */
+#define CTM_FENCE_DO_TRUST	(1u << 3)	/* rely on it, by rules 4 and 6 */
 
 /**
  * struct ctm_fencer - one node's side of the protocol, which has one request at a time
@@ -152,21 +165,28 @@ struct ctm_fence_reply {
  * @reach: how far on the ring the watched beats may be
  * @due: the time of the next JOIN or RENEW
  * @open_at: the end of the wait of rule 4
- * @heard: the time of the last successful RENEW
+ * @trust_at: the end of the wait of rule 6
+ * @heard: the time of the last successful RENEW, or 0
  * @count: the number of @watched
  * @watched: the next beats on the ring, and when each may be fenced
+ * @may_miss: one of @missed is to be tried before the next renewal
+ * @missed_count: the number of @missed
+ * @missed: nodes that etcd may have forgotten; see ctm_fencer_miss()
  */
 struct ctm_fencer {
 	struct ctm_beat own;
 	bool joined;
 	u64 fence, listed;
 	u32 reach;
-	u64 due, open_at, heard;
+	u64 due, open_at, trust_at, heard;
 	unsigned int count;
 	struct ctm_watch {
 		struct ctm_beat beat;
 		u64 due;
 	} watched[CTM_FENCE_WATCHED];
+	bool may_miss;
+	unsigned int missed_count;
+	struct ctm_beat missed[CTM_FENCE_MISSED];
 };
 
 /**
@@ -197,5 +217,16 @@ u64 ctm_fencer_next(struct ctm_fencer *f, u64 now, struct ctm_fence_request *rq)
  */
 unsigned int ctm_fencer_reply(struct ctm_fencer *f, u64 now, const struct ctm_fence_request *rq,
 			      const struct ctm_fence_reply *r);
+
+/**
+ * ctm_fencer_miss() - fence a node later, unless it then has a beat or a fence
+ * @f: the state
+ * @node: its id
+ * @boot: a boot id with which it has had an arbiter
+ *
+ * When etcd has lost data, a dead node may have neither, and nobody would watch it. The protocol
+ * does this for the beats that it has watched. The caller may add the fences that it has listed.
+ */
+void ctm_fencer_miss(struct ctm_fencer *f, u32 node, u64 boot);
 
 #endif /* CTM_CORE_FENCE_H */

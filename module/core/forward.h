@@ -3,9 +3,9 @@
  * Which node is the home of a process that has left the node that issued its GPID.
  *
  * The host of a process chooses its next home, and raises the tenure. There is only one host, so
- * tenures are unique. The exception is a restart, which can overlap with the last act of a host
- * that was fenced. It skips a tenure, and so wins. The node id breaks any remaining tie, so that
- * all nodes agree in whatever order they hear the news.
+ * tenures are unique. The exception is the adoption of a process that has no host any more. That
+ * can overlap with the last act of a host that was fenced. It skips a tenure, and so wins. The node
+ * id breaks any remaining tie, so that all nodes agree in whatever order they hear the news.
  */
 #ifndef CTM_CORE_FORWARD_H
 #define CTM_CORE_FORWARD_H
@@ -50,6 +50,7 @@ static inline u32 ctm_forward_ties(u32 flags)
 	return (flags & CTM_ADOPT_TTY ? CTM_TIE_TERMINAL : 0) |
 	       (flags & CTM_ADOPT_FOREGROUND ? CTM_TIE_CALLER : 0) |
 	       (flags & CTM_ADOPT_FORKED ? CTM_TIE_FAMILY : 0) |
+	       (flags & CTM_ADOPT_USED_LOOPBACK ? CTM_TIE_LOOPBACK : 0) |
 	       (flags & CTM_ADOPT_HOMEFS && flags & CTM_ADOPT_USED_DISK ? CTM_TIE_DISK : 0);
 }
 

@@ -42,6 +42,7 @@ enum ctm_rpc_type {
 	CTM_RPC_HAS		= 45,	/* home -> any: do you have the process or its exit? */
 	CTM_RPC_ADOPTED		= 46,	/* new home -> any: an array of struct ctm_forward */
 	CTM_RPC_ADOPTIONS	= 47,	/* asks for that array, from a __u32 index on */
+	CTM_RPC_SEEK		= 48,	/* any -> any: is there a copy that an heir would double? */
 	CTM_RPC_PROTECT		= 49,	/* host -> home: lifecycle/protect.c */
 	CTM_RPC_BLOCK_HAVE	= 50,	/* block store: see core/bwire.h */
 	CTM_RPC_BLOCK_CHANGE	= 51,

@@ -67,6 +67,7 @@ const struct ctm_rpc_handler ctm_lifecycle_rpcs[] = {
 	{ CTM_RPC_RECLAIM,	sizeof(struct ctm_reclaim_call),	ctm_serve_reclaim },
 	{ CTM_RPC_HAS,		sizeof(__u64),				ctm_serve_has },
 	{ CTM_RPC_ADOPTED,	CTM_RPC_ANY_SIZE,			ctm_serve_adopted },
+	{ CTM_RPC_SEEK,		sizeof(struct ctm_void_call),		ctm_serve_seek },
 	{ CTM_RPC_ADOPTIONS,	sizeof(__u32),				ctm_serve_adoptions },
 	{ CTM_RPC_VOID,		sizeof(struct ctm_void_call),		ctm_serve_void },
 	{ CTM_RPC_EXITED,	sizeof(struct ctm_exit_report),		ctm_serve_exited },

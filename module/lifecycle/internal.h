@@ -126,6 +126,7 @@ void ctm_location_peer_changed(u32 id, enum ctm_peer_state state, u64 boot);
  * Return: 0 or a negative errno.
  */
 int ctm_rehome_call(struct ctm_home *arg);
+int ctm_rehome_seek(const struct ctm_home *arg);
 
 /* Tell a peer that has come alive which processes this node has adopted. */
 void ctm_rehome_peer_changed(u32 id, enum ctm_peer_state state, u64 boot);
@@ -133,6 +134,7 @@ void ctm_rehome_exit(void);
 
 /* The RPC handlers; see ctm_rpc_fn. */
 int ctm_serve_adopted(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
+int ctm_serve_seek(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_adoptions(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_consent(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 int ctm_serve_moved(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);

@@ -53,6 +53,9 @@ int ctm_process_consent(struct ctm_process *p, u32 target, u32 from)
 	struct ctm_home_view v;
 	int err;
 
+	/* An heir asks each node for the process, which must not move meanwhile. */
+	if (target && ctm_process_is_protected(p) && !ctm_permit_valid())
+		return -ENOLINK;
 	spin_lock(&p->lock);
 	v = get_view(p);
 	err = ctm_home_consent(&v, from, target);
@@ -233,13 +236,8 @@ void ctm_process_void(struct ctm_process *p)
 		ctm_process_forget(p);
 }
 
-void ctm_process_void_fenced(struct ctm_process *p)
+static void void_fenced(struct ctm_process *p)
 {
-	/* Only the home restarts a process, so nothing has replaced a copy at home. */
-	if (ctm_process_is_home(p)) {
-		WRITE_ONCE(p->permit_term, ctm_permit_term());
-		return;
-	}
 	if (!ctm_process_discard(p))
 		return;
 	pr_warn("continuum: process %s: the copy here has been killed, because this node was fenced\n",
@@ -384,11 +382,20 @@ static int settle_void(struct ctm_process *p)
 /* During a handoff, home may already know the next epoch although this copy is not outdated. */
 static int settle_claim(struct ctm_process *p)
 {
+	u32 stint = ctm_permit_stint();
 	int err;
 
 	if (!READ_ONCE(p->here))
 		return 0;
+	if (ctm_process_is_protected(p) && READ_ONCE(p->permit_term) != ctm_permit_term()) {
+		if (READ_ONCE(p->under_way) || READ_ONCE(p->arriving))
+			return -EAGAIN;
+		void_fenced(p);
+		return 0;
+	}
 	err = READ_ONCE(p->under_way) ? -EAGAIN : ctm_process_tell_home(p);
+	if (!err || err == -EEXIST)
+		ctm_permit_confirm(p, stint);
 	if (err == -ESTALE && !READ_ONCE(p->under_way))
 		ctm_process_void(p);
 	else if (err == -EEXIST)

@@ -14,8 +14,8 @@
  * @from: the node that asks
  *
  * Context: sleeps until the consent is on disk.
- * Return: 0, -ESRCH if the process has ended, -ESTALE if @from is not its host, or -ENOSPC or
- * -EUCLEAN if the consent cannot be saved.
+ * Return: 0, -ESRCH if the process has ended, -ESTALE if @from is not its host, -ENOLINK if it is
+ * protected and this node has no permit, or -ENOSPC or -EUCLEAN if the consent cannot be saved.
  */
 int ctm_process_consent(struct ctm_process *p, u32 target, u32 from);
 
@@ -50,14 +50,6 @@ void ctm_process_claim(struct ctm_process *p, u32 epoch);
  * Context: sleeps until the tasks have died.
  */
 void ctm_process_void(struct ctm_process *p);
-
-/**
- * ctm_process_void_fenced() - kill a local copy because this node was fenced
- * @p: the process, which is spared if this is its home
- *
- * Context: sleeps until the tasks have died.
- */
-void ctm_process_void_fenced(struct ctm_process *p);
 
 /**
  * ctm_process_lost() - record, at home, an operator's decision that a process's host is lost

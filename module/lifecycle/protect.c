@@ -17,6 +17,7 @@
 #include "lifecycle/protect.h"
 #include "lifecycle/record.h"
 #include "process/format.h"
+#include "process/permit.h"
 #include "process/sysv.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
@@ -222,6 +223,8 @@ static enum ctm_protect_duty duty_of(struct ctm_process *p)
 		return CTM_DUTY_RESTART;
 	if (ctm_process_is_home(p) && !place)
 		return CTM_DUTY_PREPARE;
+	if (ctm_process_is_home(p) && place & CTM_PROTECTION_IN_DIR && ctm_permit_doubts(p))
+		return CTM_DUTY_CLAIM;
 	return READ_ONCE(p->here) ? CTM_DUTY_SAVE : 0;
 }
 
@@ -292,6 +295,14 @@ static int call_on_process(struct ctm_process *p, struct ctm_protect *arg)
 		return take_stream(p, arg);
 	case CTM_PROTECT_GIVE_UP:
 		return give_up(p, &arg->entry.protection);
+	case CTM_PROTECT_STINT:
+		arg->count = ctm_permit_stint();
+		return ctm_permit_valid() ? 0 : -EAGAIN;
+	case CTM_PROTECT_CLAIMED:
+		if (!ctm_process_is_home(p))
+			return -ESTALE;
+		ctm_permit_confirm(p, arg->count);
+		return 0;
 	case CTM_PROTECT_RESTARTED:
 	case CTM_PROTECT_NOTE:
 		ctm_event_process(arg->op == CTM_PROTECT_NOTE ? CTM_NL_EV_PROCESS_PROTECT :

@@ -434,6 +434,8 @@ int ctm_record_call(struct ctm_home *arg, const void *file)
 		return describe_entries(arg);
 	if (arg->op == CTM_HOME_EXAMINE || arg->op == CTM_HOME_TURN || arg->op == CTM_HOME_FORWARD)
 		return ctm_rehome_call(arg);
+	if (arg->op == CTM_HOME_SEEK)
+		return ctm_rehome_seek(arg);
 	if (arg->op == CTM_HOME_ATTACH)
 		return attach(file);
 	if (arg->op == CTM_HOME_PARK || arg->op == CTM_HOME_GIVE_UP)

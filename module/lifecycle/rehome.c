@@ -23,6 +23,7 @@
 #include "process/permit.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
+#include "remote/sock_probe.h"
 
 #define BATCH		(CTM_RPC_MAX / sizeof(struct ctm_forward))
 #define CALL_MS		2000
@@ -56,6 +57,7 @@ static int store(const struct ctm_forward *f, struct ctm_process *p, bool *was_h
 	int ret = 0;
 
 	mutex_lock(&rehome_lock);
+	ctm_sockhook_guard_sends();
 	ctm_forward_get(f->gpid, &known);
 	*was_home = p && known.home == ctm_node_id() && f->home != known.home;
 	if (ctm_forward_wins(f, &known))
@@ -246,7 +248,7 @@ static int turn_to(struct ctm_process *p, const struct ctm_forward *f, struct ct
 		arg->count = CTM_TIE_MOVING;
 		return 0;
 	}
-	arg->count = find_ties(p, arg) & ~(arg->count & CTM_TIE_DISK);
+	arg->count = find_ties(p, arg) & ~(arg->count & CTM_TIES_SOFT);
 	if (arg->count)
 		ret = 0;
 	else if (f->home != ctm_node_id() && !(p->here && ctm_process_is_home(p)))
@@ -255,6 +257,31 @@ static int turn_to(struct ctm_process *p, const struct ctm_forward *f, struct ct
 	if (ret > 0)
 		follow(p, was_home);
 	return min(ret, 0);
+}
+
+int ctm_serve_seek(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	const struct ctm_void_call *c = req;
+	struct ctm_process *p = ctm_process_find(c->gpid);
+	bool has = p && (ctm_process_is_home(p) || READ_ONCE(p->epoch) >= c->epoch);
+
+	ctm_process_put(p);
+	*resp_len = 0;
+	return has ? -EBUSY : 0;
+}
+
+int ctm_rehome_seek(const struct ctm_home *arg)
+{
+	struct ctm_void_call c = { .gpid = arg->gpid, .epoch = arg->count };
+	struct ctm_fence home;
+	size_t none = 0;
+	int err = 0;
+
+	if (copy_from_user(&home, u64_to_user_ptr(arg->entries), sizeof(home)))
+		return -EFAULT;
+	if (arg->serial != home.node && !ctm_node_fenced(arg->serial, 0))
+		err = ctm_rpc(arg->serial, CTM_RPC_SEEK, &c, sizeof(c), NULL, &none, CALL_MS);
+	return err ?: ctm_node_fenced(home.node, home.boot) ? 0 : -EAGAIN;
 }
 
 int ctm_rehome_call(struct ctm_home *arg)

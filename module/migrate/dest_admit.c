@@ -135,7 +135,8 @@ int ctm_dest_register(struct ctm_mig_dst *l)
 		p->protection.uid = le32_to_cpu(l->offer.uid);
 		p->protection.interval_ms = le32_to_cpu(l->offer.protect_ms);
 	}
-	WRITE_ONCE(p->permit_term, ctm_permit_term());
+	if (!READ_ONCE(p->restarting))		/* that has CTM_PROTECT_CLAIMED */
+		ctm_permit_stamp(p);
 	if (!ctm_dest_permitted(l)) {
 		snprintf(l->why, sizeof(l->why),
 			 "%s cannot take protected processes until it renews with the arbiter",

@@ -267,7 +267,8 @@ lost:
 static int handle_head(struct ctm_mig_dst *l)
 {
 	/* The module notes these while the process runs, so HEAD may be more recent. */
-	const u32 noted = CTM_ADOPT_USED_DISK | CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED;
+	const u32 used = CTM_ADOPT_USED_DISK | CTM_ADOPT_USED_LOOPBACK;
+	const u32 noted = used | CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED;
 	const struct ctm_rec *rec = l->buf;
 
 	memcpy(&l->head, rec + 1, sizeof(l->head));
@@ -278,7 +279,7 @@ static int handle_head(struct ctm_mig_dst *l)
 	    l->head.hole == le64_to_cpu(l->begin.hole) &&
 	    l->head.hole_len == le64_to_cpu(l->begin.hole_len)) {
 		spin_lock(&l->p->lock);
-		l->p->flags |= l->head.flags & CTM_ADOPT_USED_DISK;
+		l->p->flags |= l->head.flags & used;
 		spin_unlock(&l->p->lock);
 		l->threads = l->head.threads;
 		l->building = l->head.leader;

@@ -2,9 +2,9 @@
 /*
  * Clears up the protected processes that a fence affects.
  *
- * This file only destroys copies, which is always safe. A copy in limbo is never started, because
- * the other copy may have run and written output. The home restarts the process from its checkpoint
- * once no node can have a copy (lifecycle/location.c).
+ * No step here waits for a process, because that would delay all others. A copy in limbo is never
+ * started, because the other copy may have run and written output. The home restarts the process
+ * from its checkpoint once no node can have a copy (lifecycle/location.c).
  */
 #include <linux/poll.h>
 
@@ -71,6 +71,19 @@ static void resolve_destination(struct ctm_process *p)
 	ctm_dest_put(l);
 }
 
+/* Only a process with a directory can have been adopted; see CTM_DUTY_CLAIM. */
+static void resolve_held(struct ctm_process *p)
+{
+	u32 stint = ctm_permit_stint();
+
+	if (!ctm_process_is_home(p)) {
+		if (is_void(p) || ctm_permit_doubts(p))
+			ctm_process_settle(p, 0);
+	} else if (!(READ_ONCE(p->protection.flags) & CTM_PROTECTION_IN_DIR)) {
+		ctm_permit_confirm(p, stint);
+	}
+}
+
 static bool is_protected(struct ctm_process *p, void *arg)
 {
 	return ctm_process_is_protected(p) && !p->ended;
@@ -93,8 +106,7 @@ static void look(struct work_struct *work)
 		resolve_source(p);
 		resolve_destination(p);
 		if (READ_ONCE(p->here)) {
-			if (is_void(p) && !READ_ONCE(p->under_way) && !READ_ONCE(p->arriving))
-				ctm_process_void_fenced(p);
+			resolve_held(p);
 		} else if (ctm_process_is_home(p) &&
 			   (ask || ctm_node_fenced(p->host, p->host_boot))) {
 			ctm_process_settle(p, 0);

@@ -177,6 +177,8 @@ static void do_ask_home(struct ctm_mig_src *j)
 		snprintf(j->why, sizeof(j->why),
 			 "its home %s cannot write its state database in /var/lib/continuum: %s",
 			 home, err == -ENOSPC ? "the disk is full" : "see continuumd's log there");
+	else if (err == -ENOLINK)
+		snprintf(j->why, sizeof(j->why), "its home %s cannot reach the arbiter", home);
 	else
 		snprintf(j->why, sizeof(j->why), "its home %s does not agree to the move: %s", home,
 			 ctm_error_string(err));

@@ -25,6 +25,7 @@ static char problem[CTM_REASON_MAX], incident[CTM_REASON_MAX];
 
 static struct workqueue_struct *enforcer;
 static struct delayed_work enforce_work;
+static struct work_struct recapture_work;
 
 bool ctm_has_arbiter(void)
 {
@@ -36,24 +37,52 @@ u32 ctm_permit_term(void)
 	return READ_ONCE(permit.term);
 }
 
-static bool covers(u32 term)
+u32 ctm_permit_stint(void)
+{
+	return READ_ONCE(permit.stint);
+}
+
+void ctm_permit_stamp(struct ctm_process *p)
+{
+	spin_lock(&permit_lock);
+	WRITE_ONCE(p->permit_term, permit.term);
+	WRITE_ONCE(p->permit_stint, permit.stint);
+	spin_unlock(&permit_lock);
+}
+
+void ctm_permit_confirm(struct ctm_process *p, u32 stint)
+{
+	spin_lock(&permit_lock);
+	if (stint == permit.stint && (p->permit_term == permit.term || ctm_process_is_home(p))) {
+		WRITE_ONCE(p->permit_term, permit.term);
+		WRITE_ONCE(p->permit_stint, stint);
+	}
+	spin_unlock(&permit_lock);
+}
+
+static bool covers(u32 stint)
 {
 	bool ret;
 
 	spin_lock(&permit_lock);
-	ret = ctm_permit_covers(&permit, term, ktime_get_boottime_ns());
+	ret = ctm_permit_covers(&permit, stint, ktime_get_boottime_ns());
 	spin_unlock(&permit_lock);
 	return ret;
 }
 
 bool ctm_permit_valid(void)
 {
-	return covers(ctm_permit_term());
+	return covers(ctm_permit_stint());
 }
 
 bool ctm_permit_allows(const struct ctm_process *p)
 {
-	return !ctm_process_is_protected(p) || covers(READ_ONCE(p->permit_term));
+	return !ctm_process_is_protected(p) || covers(READ_ONCE(p->permit_stint));
+}
+
+bool ctm_permit_doubts(const struct ctm_process *p)
+{
+	return READ_ONCE(p->here) && ctm_permit_valid() && !ctm_permit_allows(p);
 }
 
 bool ctm_node_fenced(u32 node, u64 boot)
@@ -82,6 +111,22 @@ static bool enforce_on(struct ctm_process *p, void *arg)
 	return true;
 }
 
+static bool is_held(struct ctm_process *p, void *arg)
+{
+	return READ_ONCE(p->here) && READ_ONCE(p->held);
+}
+
+/* Moving a task takes a grace period, so the enforcer does not do it. */
+static void recapture(struct work_struct *work)
+{
+	struct ctm_process **v;
+	unsigned int i, n = ctm_process_collect(is_held, NULL, &v);
+
+	for (i = 0; i < n; i++)
+		ctm_recapture(v[i]);
+	ctm_process_collect_put(v, n);
+}
+
 static void enforce(struct work_struct *work)
 {
 	unsigned int held = 0;
@@ -90,6 +135,8 @@ static void enforce(struct work_struct *work)
 	if (held && !held_count)
 		pr_warn("continuum: no renewal from the arbiter: protected processes are frozen\n");
 	WRITE_ONCE(held_count, held);
+	if (held)
+		schedule_work(&recapture_work);
 	queue_delayed_work(enforcer, &enforce_work, ENFORCE_EVERY);
 }
 
@@ -109,7 +156,7 @@ static int set_fences(const struct ctm_arbiter *a)
 	spin_lock(&permit_lock);
 	swap(fences, list);
 	fence_count = a->count;
-	fences_until = a->asked_ns + CTM_FENCE_NOTICE;
+	fences_until = a->asked_ns ? a->asked_ns + CTM_FENCE_NOTICE : 0;
 	spin_unlock(&permit_lock);
 	kvfree(list);
 	return 0;
@@ -131,7 +178,7 @@ static int change_permit(const struct ctm_arbiter *a, u64 now, bool hosts)
 		strscpy(problem, a->problem, sizeof(problem));
 		return 0;
 	case CTM_ARBITER_RENEW:
-		ctm_permit_renew(&permit, a->asked_ns, a->revision);
+		ctm_permit_renew(&permit, a->asked_ns, a->revision, now);
 		return 0;
 	case CTM_ARBITER_VOID:
 		if (permit.used)
@@ -160,6 +207,7 @@ int ctm_permit_call(struct ctm_arbiter *a)
 		return err;
 	hosts = a->op == CTM_ARBITER_SET && ctm_process_count_here();
 	spin_lock(&permit_lock);
+	now = ktime_get_boottime_ns();		/* no lapse that anyone has seen may be missed */
 	err = change_permit(a, now, hosts);
 	a->timeout_ms = div_u64(permit.timeout, CTM_FENCE_MS);
 	a->left_ms = permit.deadline > now ? div_u64(permit.deadline - now, CTM_FENCE_MS) : 0;
@@ -190,6 +238,7 @@ void ctm_permit_reset(void)
 int ctm_permit_init(void)
 {
 	INIT_DELAYED_WORK(&enforce_work, enforce);
+	INIT_WORK(&recapture_work, recapture);
 	/* The rescuer thread keeps the deadline when memory is short. */
 	enforcer = alloc_workqueue("ctm_permit", WQ_UNBOUND | WQ_HIGHPRI | WQ_MEM_RECLAIM, 1);
 	return enforcer ? 0 : -ENOMEM;
@@ -198,6 +247,7 @@ int ctm_permit_init(void)
 void ctm_permit_exit(void)
 {
 	cancel_delayed_work_sync(&enforce_work);
+	cancel_work_sync(&recapture_work);
 	destroy_workqueue(enforcer);
 	kvfree(fences);
 }

@@ -10,8 +10,18 @@
 /* These queries work in any context that may take a spinlock. */
 bool ctm_has_arbiter(void);
 u32 ctm_permit_term(void);
+u32 ctm_permit_stint(void);
 bool ctm_permit_valid(void);		/* true without an arbiter */
 bool ctm_permit_allows(const struct ctm_process *p);	/* true unless it is protected */
+bool ctm_permit_doubts(const struct ctm_process *p);	/* it waits for ctm_permit_confirm() */
+void ctm_permit_stamp(struct ctm_process *p);		/* a copy arrives */
+
+/**
+ * ctm_permit_confirm() - let a copy run after a lapse of the permit
+ * @p: the process. A guest's copy of an earlier term stays void.
+ * @stint: ctm_permit_stint() from before it was found that nothing has replaced this copy
+ */
+void ctm_permit_confirm(struct ctm_process *p, u32 stint);
 
 /**
  * ctm_node_fenced() - check whether another node is fenced

@@ -131,7 +131,7 @@ static struct ctm_process *alloc_process(u64 gpid, u64 family)
 	p->host = ctm_node_id();
 	ctm_life_start(&p->life, 0, 0);
 	p->state = CTM_STATE_RUNNING;
-	p->permit_term = ctm_permit_term();
+	ctm_permit_stamp(p);
 	spin_lock_init(&p->lock);
 	mutex_init(&p->op_lock);
 	mutex_init(&p->freeze_lock);

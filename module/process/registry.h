@@ -94,6 +94,7 @@ struct ctm_process {
 	bool frozen;			/* by the holder of @op_lock */
 	bool held;			/* frozen for lack of a permit */
 	u32 permit_term;		/* the term in which this copy arrived; see core/fence.h */
+	u32 permit_stint;		/* the stint in which it may run */
 	struct ctm_waits *waits;	/* timeouts.c, under @op_lock; set while frozen */
 	struct mutex op_lock;
 	bool op_wanted;			/* ctm_op_try() has failed: a pre-copy must give way */

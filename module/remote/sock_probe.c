@@ -17,6 +17,9 @@
  *
  * A second probe, at sock_ioctl(), redirects the questions about network interfaces in the same
  * way. They can be asked on any socket, and some never reach the socket's protocol.
+ *
+ * Two more see the addresses that mean "this machine". A process that has used one keeps its home.
+ * For one that has lost its first home they are unreachable, because another machine would answer.
  */
 #include <linux/net.h>
 #include <linux/nsproxy.h>
@@ -24,7 +27,9 @@
 #include <linux/rcupdate.h>
 #include <linux/sched/task_stack.h>
 #include <linux/socket.h>
+#include <linux/un.h>
 #include <linux/unistd.h>
+#include <net/ipv6.h>
 
 #include "base/redirect.h"
 #include "base/strerror.h"
@@ -151,12 +156,92 @@ static int ioctl_pre_handler(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(ioctl_pre_handler);
 
+/* ---- the services of the first home ---- */
+
+#define DNS_PORT	53		/* any machine's resolver gives the same answers */
+
+static bool is_own_ipv4(__be32 address)
+{
+	return !address || ipv4_is_loopback(address);
+}
+
+static bool means_this_machine(const void *name, int len)
+{
+	const struct sockaddr_in6 *in6 = name;
+	const struct sockaddr_in *in = name;
+	const struct sockaddr_un *un = name;
+
+	if (!name || len <= (int)sizeof(sa_family_t))
+		return false;
+	if (un->sun_family == AF_UNIX)
+		return !un->sun_path[0];
+	if (len < (int)sizeof(*in) || in->sin_port == htons(DNS_PORT))
+		return false;
+	if (in->sin_family == AF_INET)
+		return is_own_ipv4(in->sin_addr.s_addr);
+	if (in6->sin6_family != AF_INET6 || len < SIN6_LEN_RFC2133)
+		return false;
+	return ipv6_addr_v4mapped(&in6->sin6_addr) ? is_own_ipv4(in6->sin6_addr.s6_addr32[3]) :
+	       ipv6_addr_any(&in6->sin6_addr) || ipv6_addr_loopback(&in6->sin6_addr);
+}
+
+static int refuse_address(void)
+{
+	return ctm_redirect_end(-ENETUNREACH);
+}
+
+static int check_address(struct pt_regs *regs, const void *name, int len)
+{
+	struct ctm_process *p;
+	bool refuse;
+
+	if (!means_this_machine(name, len) || !in_task() || !current->nsproxy ||
+	    current->nsproxy->net_ns != &init_net)
+		return 0;
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	refuse = p && ctm_is_rehomed(p->gpid);
+	if (p && !refuse) {
+		spin_lock(&p->lock);
+		p->flags |= CTM_ADOPT_USED_LOOPBACK;
+		spin_unlock(&p->lock);
+	}
+	rcu_read_unlock();
+	return refuse && ctm_redirect(regs, refuse_address);
+}
+
+static int connect_pre_handler(struct kprobe *kp, struct pt_regs *regs)
+{
+	return check_address(regs, (const void *)regs->si, regs->dx);
+}
+NOKPROBE_SYMBOL(connect_pre_handler);
+
+static int send_pre_handler(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct msghdr *msg = (const struct msghdr *)regs->si;
+
+	return check_address(regs, msg->msg_name, msg->msg_namelen);
+}
+NOKPROBE_SYMBOL(send_pre_handler);
+
+static struct kprobe *send_probe = &(struct kprobe){
+	.symbol_name = "security_socket_sendmsg", .pre_handler = send_pre_handler,
+};
+
+static bool hooked, guards_sends;
+
+void ctm_sockhook_guard_sends(void)
+{
+	if (hooked && !guards_sends)
+		guards_sends = !ctm_redirects_register(&send_probe, 1);
+}
+
 static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "security_socket_connect",
+			  .pre_handler = connect_pre_handler },
 	&(struct kprobe){ .symbol_name = "__sock_create", .pre_handler = create_pre_handler },
 	&(struct kprobe){ .symbol_name = "sock_ioctl", .pre_handler = ioctl_pre_handler },
 };
-
-static bool hooked;
 
 int ctm_sockhook_init(void)
 {
@@ -171,6 +256,9 @@ int ctm_sockhook_init(void)
 
 void ctm_sockhook_exit(void)
 {
+	if (guards_sends)
+		ctm_redirects_unregister(&send_probe, 1);
 	if (hooked)
 		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+	hooked = false;
 }

@@ -22,4 +22,13 @@ void ctm_sockhook_exit(void);
  */
 bool ctm_sockhook_works(void);
 
+/**
+ * ctm_sockhook_guard_sends() - check the addresses of datagrams too, from now on
+ *
+ * This slows every send on the machine a little, so it waits until a process has a new home.
+ *
+ * Context: sleeps. The caller serialises the calls.
+ */
+void ctm_sockhook_guard_sends(void);
+
 #endif /* CTM_SOCKHOOK_H */

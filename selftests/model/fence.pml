@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A Spin model of the fencing protocol; see module/core/fence.h for its four rules.
+ * A Spin model of the fencing protocol; see module/core/fence.h for its six rules.
  *
  * One protected process moves between its home and a host. The home also watches the host. Time
  * passes in ticks between any two steps, so each node may be paused or cut off for any time. A
  * request may time out and be executed later. The host's daemon restarts, the host reboots, and
- * etcd is restored from a backup that is older than the host's last renewal.
+ * etcd is restored from a backup of its first state. With -DBACKUPS, the backup may be of any age,
+ * and in return no request is late and the host does not restart.
  *
  * Each of these breaks one rule, and the assertion must then fail:
  *   -DFROM_REPLY     the permit is counted from the reply
@@ -15,9 +16,15 @@
  *   -DKEEP_COPIES    a fenced host keeps its copy
  *   -DBLIND_JOIN     a join compares nothing
  *   -DNO_QUARANTINE  a host takes a permit as soon as it has lifted its fence
+ *   -DANY_BEAT       a renewal accepts a beat that was created after the last one
+ *   -DNO_CONFIRM     a copy thaws after a lapse without asking its home
+ *   -DHASTY_TRUST    the home relies on a fence right after a restore
  */
 #ifndef REVISIONS
 #define REVISIONS 6
+#endif
+#ifdef HASTY_TRUST
+#define BACKUPS
 #endif
 #define TIMEOUT	2
 #define NOTICE	1
@@ -25,26 +32,29 @@
 #define JOIN	1
 #define RENEW	2
 
-byte revision = 1, beat = 1, fence;		/* etcd */
-bit restored;
+byte revision = 1, beat = 1, born = 1, fence;	/* etcd */
+byte b_revision = 1, b_beat = 1, b_born = 1, b_fence, young;	/* its backup */
+bit restored, undetected;			/* the host's next renewal succeeds */
 
 byte permit = TIMEOUT, permit_revision = 1;	/* the host's module; timers count down */
-bit copy;
+bit copy, doubt;
 bit joined = 1;					/* the host's daemon */
 byte own = 1, own_fence, quarantine;
 byte asking, since_asked;			/* its request: JOIN or RENEW */
 byte answer, a_beat, a_fence;			/* 1: it has succeeded; 2: it has failed */
 byte late, l_own, l_fence;			/* a request that has timed out */
 
-byte watched, watch_left, fencing, notice;	/* the home */
+byte watched, watch_left, fencing, notice, distrust;	/* the home */
 bit at_home = 1;
 
 #define down(timer)	timer = (timer -> timer - 1 : 0)
 
 #ifdef BLIND_RENEW
 #define may_renew(b)	(!fence)
-#else
+#elif defined(ANY_BEAT)
 #define may_renew(b)	(beat >= b)
+#else
+#define may_renew(b)	(beat >= b && born <= b)
 #endif
 #ifdef BLIND_JOIN
 #define may_join(b, f)	1
@@ -53,10 +63,12 @@ bit at_home = 1;
 #endif
 #define holds(op, b, f)	(op == RENEW && may_renew(b) || op == JOIN && may_join(b, f))
 
-inline write_beat() { revision++; beat = revision; fence = 0 }
+inline write_beat() { revision++; born = (beat -> born : revision); beat = revision; fence = 0 }
 inline end_request() { asking = 0; since_asked = 0; answer = 0; a_beat = 0; a_fence = 0 }
 inline time_out() {
+#ifndef BACKUPS
 	if :: asking && !answer -> late = asking; l_own = own; l_fence = own_fence :: else fi;
+#endif
 	end_request()
 }
 inline start_daemon() {
@@ -66,7 +78,10 @@ inline start_daemon() {
 active proctype cluster()
 {
 end:	do
-	:: d_step { down(permit); down(quarantine); down(since_asked); down(watch_left); down(notice) }
+	:: d_step {
+		down(permit); down(quarantine); down(since_asked); down(watch_left); down(notice);
+		down(young); down(distrust)
+	}
 
 	/* the host */
 	:: d_step { !asking -> asking = (joined -> RENEW : JOIN); since_asked = TIMEOUT }
@@ -94,7 +109,14 @@ end:	do
 		since_asked = TIMEOUT;
 #endif
 		own = a_beat;
-		if :: !quarantine -> permit = since_asked; permit_revision = own :: else fi;
+		if
+		:: !quarantine ->
+#ifndef NO_CONFIRM
+			doubt = doubt || copy && undetected && !permit;
+#endif
+			permit = since_asked; permit_revision = own
+		:: else
+		fi;
 		end_request()
 	}
 	:: d_step {
@@ -105,8 +127,10 @@ end:	do
 		permit = 0; permit_revision = 0; joined = 0; own = a_beat; own_fence = a_fence;
 		end_request()
 	}
+#ifndef BACKUPS
 	:: d_step { start_daemon() }
 	:: d_step { copy = 0; permit = 0; permit_revision = 0; start_daemon() }
+#endif
 
 	/* the home as a watcher; a request to fence may be executed at any later time */
 	:: d_step {
@@ -123,20 +147,36 @@ end:	do
 #ifdef BLIND_FENCE
 		fencing = beat;
 #endif
-		if :: beat && beat == fencing -> revision++; fence = revision; beat = 0 :: else fi;
+		if :: beat && beat == fencing -> revision++; fence = revision; beat = 0; born = 0 :: else fi;
 		fencing = 0
 	}
-	:: d_step { fence -> notice = NOTICE }
+	:: d_step { fence && !distrust -> notice = NOTICE }
 
 	/* the process */
-	:: d_step { at_home && permit && !copy -> at_home = 0; copy = 1 }
+	:: d_step { at_home && permit && !copy -> at_home = 0; copy = 1; doubt = 0 }
+	:: d_step { doubt && !at_home -> doubt = 0 }
 	:: d_step { !at_home && (notice || !copy) -> at_home = 1 }
-	:: d_step { assert(!(at_home && copy && permit)) }
+	:: d_step { assert(!(at_home && copy && permit && !doubt)) }
 
-	/* A restore takes longer than every timer, and ends all requests. */
+	/*
+	 * A restore outlasts the notice, and ends all requests. The home notices it, unless the
+	 * backup is younger than its last renewal. Rule 5 is applied only where it is needed, so
+	 * that it does not hide the lack of another rule.
+	 */
+#ifdef BACKUPS
 	:: d_step {
-		!restored && permit_revision > 1 && !(permit || quarantine || notice) ->
-		restored = 1; revision = 1; beat = 1; fence = 0;
+		!restored && b_revision == 1 ->
+		b_revision = revision; b_beat = beat; b_born = born; b_fence = fence; young = NOTICE
+	}
+#endif
+	:: d_step {
+		!restored && !notice ->
+		restored = 1; revision = b_revision; beat = b_beat; born = b_born; fence = b_fence;
+		undetected = copy && beat >= permit_revision;
+#ifndef HASTY_TRUST
+		distrust = (young -> 0 : TIMEOUT);
+#endif
+		b_revision = 0; b_beat = 0; b_born = 0; b_fence = 0; young = 0;
 		end_request(); late = 0; l_own = 0; l_fence = 0;
 		watched = 0; watch_left = 0; fencing = 0
 	}

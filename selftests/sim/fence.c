@@ -20,11 +20,12 @@
 #define SMALL		6		/* nodes in the runs with faults */
 #define RACK		40
 
+enum flaw { NONE, HASTY, UNCONFIRMED, CREDULOUS };	/* break rule 1, 5 or 6 */
 enum timer { STEP, EXPIRE, TEND, ANSWER };
 
 struct message {
 	u64 number;
-	u32 from;
+	u32 from, era;
 	struct ctm_fence_request rq;
 	struct ctm_fence_reply reply;
 	unsigned int fenced;
@@ -38,17 +39,20 @@ struct node {
 	bool asking;
 	u64 notice_until;
 	u64 beat, fence;		/* the revisions of its keys in etcd */
-	u32 host, term;			/* its process: where it should run, or 0 */
+	u64 old_beat, old_fence;	/* the same in the backup */
+	u32 host, term, stint;		/* its process: where it should run, or 0 */
 	u64 host_boot;
-	u64 stale_boot;			/* a copy here was replaced; it has this boot and term */
-	u32 stale_term;
+	u64 stale_boot;			/* a copy here was replaced; it has this boot and stint */
+	u32 stale_stint;
 };
 
 struct world {
 	struct node *node;
 	u32 *ring, *place;		/* the nodes by position, and the inverse */
 	u64 revision, listed, busy_until, numbers;
-	bool hasty;			/* break rule 1 */
+	u64 old_revision, old_listed, down_until;
+	u32 era;			/* counts the restores, which end all connections */
+	enum flaw flaw;
 	u64 transactions, visited, fences, restarts, this_second, second, peak;
 	u64 crashed_at, recovery_sum, recovery_max;
 };
@@ -85,7 +89,7 @@ static void execute(struct sim *s, struct message *m)
 
 	m->reply = (struct ctm_fence_reply){ .beat = n->beat, .fence = n->fence };
 	m->reply.succeeded = m->rq.op == CTM_FENCE_RENEW ? n->beat >= wanted :
-			     n->beat == wanted && (m->rq.op != CTM_FENCE_JOIN || n->fence == m->rq.fence);
+			     n->beat == wanted && n->fence == (m->rq.op == CTM_FENCE_JOIN ? m->rq.fence : 0);
 	if (!m->reply.succeeded)
 		return;
 	m->reply.revision = ++w->revision;
@@ -115,21 +119,47 @@ static void serve(struct sim *s, const struct message *request)
 	sim_timer(s, ETCD, w->busy_until - s->now + COMMIT, ANSWER, (uintptr_t)m);
 }
 
+static void back_up(struct sim *s)
+{
+	struct world *w = s->owner;
+
+	w->old_revision = w->revision;
+	w->old_listed = w->listed;
+	for (struct node *n = w->node; n < w->node + s->nodes; n++) {
+		n->old_beat = n->beat;
+		n->old_fence = n->fence;
+	}
+}
+
+static void restore(struct sim *s)
+{
+	struct world *w = s->owner;
+
+	w->revision = w->old_revision;
+	w->listed = w->old_listed;
+	for (struct node *n = w->node; n < w->node + s->nodes; n++) {
+		n->beat = n->old_beat;
+		n->fence = n->old_fence;
+	}
+	w->era++;
+	w->down_until = s->now + CTM_FENCE_QUARANTINE;
+}
+
 /* ---- the processes ---- */
 
-static bool may_run(struct sim *s, u32 n, u64 boot, u32 term)
+static bool may_run(struct sim *s, u32 n, u64 boot, u32 stint)
 {
 	struct world *w = s->owner;
 
 	return s->node[n].up && s->node[n].boot == boot &&
-	       ctm_permit_covers(&w->node[n].permit, term, sim_clock(s, n));
+	       ctm_permit_covers(&w->node[n].permit, stint, sim_clock(s, n));
 }
 
 static void check(struct sim *s, u32 n)
 {
 	struct world *w = s->owner;
 
-	if (n != ETCD && may_run(s, n, w->node[n].stale_boot, w->node[n].stale_term))
+	if (n != ETCD && may_run(s, n, w->node[n].stale_boot, w->node[n].stale_stint))
 		sim_violation(s, "two copies of a process run");
 }
 
@@ -139,11 +169,12 @@ static void place(struct sim *s, u32 home)
 	struct world *w = s->owner;
 	u32 n = 1 + rng_below(&s->rng, s->nodes - 1);
 
-	if (!may_run(s, n, s->node[n].boot, w->node[n].permit.term))
+	if (!may_run(s, n, s->node[n].boot, w->node[n].permit.stint))
 		return;
 	w->node[home].host = n;
 	w->node[home].host_boot = s->node[n].boot;
 	w->node[home].term = w->node[n].permit.term;
+	w->node[home].stint = w->node[n].permit.stint;
 }
 
 static bool is_lost(struct sim *s, u32 home)
@@ -167,7 +198,7 @@ static void tend(struct sim *s, u32 home)
 	if (h->host && is_lost(s, home)) {
 		if (s->node[h->host].boot == h->host_boot && old->permit.term == h->term) {
 			old->stale_boot = h->host_boot;
-			old->stale_term = h->term;
+			old->stale_stint = h->stint;
 			check(s, h->host);
 		}
 		h->host = 0;
@@ -175,7 +206,9 @@ static void tend(struct sim *s, u32 home)
 		w->recovery_sum += took;
 		w->recovery_max = took;
 	}
-	if (!h->host || (s->nodes <= SMALL + 1 && may_run(s, h->host, h->host_boot, h->term) &&
+	if (h->host && sim_reaches(s, home, h->host) && old->permit.term == h->term)
+		h->stint = old->permit.stint;		/* the home confirms the copy */
+	if (!h->host || (s->nodes <= SMALL + 1 && may_run(s, h->host, h->host_boot, h->stint) &&
 			 rng_percent(&s->rng, 20)))
 		place(s, home);
 }
@@ -190,6 +223,7 @@ static void step(struct sim *s, u32 id)
 
 	n->last.number = ++w->numbers;
 	n->last.from = id;
+	n->last.era = w->era;
 	n->asking = !wait;
 	if (n->asking)
 		sim_send(s, id, ETCD, &n->last, sizeof(n->last));
@@ -229,19 +263,23 @@ static void on_message(struct sim *s, u32 id, u32 from, const void *buf, size_t 
 	unsigned int todo;
 
 	memcpy(&m, buf, sizeof(m));
-	if (id == ETCD)
+	if (id == ETCD && m.era == w->era && s->now >= w->down_until)
 		serve(s, &m);
 	if (id == ETCD || !n->asking || m.number != n->last.number)
 		return;
 	todo = ctm_fencer_reply(&n->fencer, sim_clock(s, id), &m.rq, &m.reply);
 	if (todo & CTM_FENCE_DO_VOID)
 		ctm_permit_void(&n->permit);
+	if (w->flaw == UNCONFIRMED && n->permit.used && todo & CTM_FENCE_DO_RENEW)
+		n->permit.deadline = ~0ull;
 	if (todo & CTM_FENCE_DO_RENEW)
-		ctm_permit_renew(&n->permit, m.rq.asked + (w->hasty ? TIMEOUT / 2 : 0), m.reply.revision);
+		ctm_permit_renew(&n->permit, m.rq.asked + (w->flaw == HASTY ? TIMEOUT / 2 : 0),
+				 m.reply.revision, sim_clock(s, id));
 	if (todo & CTM_FENCE_DO_LIST) {
 		if (m.reply.listed != m.rq.listed)
 			n->last = m;
-		n->notice_until = m.rq.asked + CTM_FENCE_NOTICE;
+		n->notice_until = todo & CTM_FENCE_DO_TRUST || w->flaw == CREDULOUS ?
+				  m.rq.asked + CTM_FENCE_NOTICE : 0;
 		tend(s, id);
 	}
 	step(s, id);
@@ -319,7 +357,7 @@ static void disturb(struct sim *s)
 	u64 duration = rng_below(&s->rng, 3 * TIMEOUT);
 	struct world *w = s->owner;
 
-	switch (rng_below(&s->rng, 9)) {
+	switch (rng_below(&s->rng, 12)) {
 	case 0:
 		sim_crash(s, n);
 		break;
@@ -341,6 +379,12 @@ static void disturb(struct sim *s)
 	case 6:
 		sim_link(s, ETCD, n, false);
 		break;
+	case 7:
+		back_up(s);
+		break;
+	case 8:
+		restore(s);
+		break;
 	default:
 		sim_heal(s);
 		if (!s->node[n].up)
@@ -355,19 +399,19 @@ static bool all_run(struct sim *s)
 	struct world *w = s->owner;
 
 	for (struct node *h = w->node + 1; h < w->node + s->nodes; h++)
-		if (s->node[h - w->node].up && (!h->host || !may_run(s, h->host, h->host_boot, h->term)))
+		if (s->node[h - w->node].up && (!h->host || !may_run(s, h->host, h->host_boot, h->stint)))
 			return false;
 	return true;
 }
 
 /* Return true if no two copies ran, and all processes run again once the faults are over. */
-static bool survives_faults(u64 seed, bool hasty, u64 *fences)
+static bool survives_faults(u64 seed, enum flaw flaw, u64 *fences)
 {
 	struct sim *s = begin(SMALL, seed);
 	struct world *w = s->owner;
 	bool good;
 
-	w->hasty = hasty;
+	w->flaw = flaw;
 	s->net.loss = 20;
 	s->net.late = 30;
 	s->net.lateness = 3 * TIMEOUT;
@@ -381,7 +425,7 @@ static bool survives_faults(u64 seed, bool hasty, u64 *fences)
 	for (u32 n = 1; n <= SMALL; n++)
 		start_daemon(s, n);
 	good = pass(s, 12 * TIMEOUT) && all_run(s);
-	if (!good && !hasty)
+	if (!good && !flaw)
 		sim_print(s);
 	*fences += w->fences;
 	end(s);
@@ -399,19 +443,52 @@ static void faults(void)
 	u64 fences = 0;
 
 	for (unsigned int i = 0; i < runs; i++)
-		REQUIRE(survives_faults(first_seed() + i, false, &fences));
+		REQUIRE(survives_faults(first_seed() + i, NONE, &fences));
 	ktap_note("%u runs of 100 faults, %llu fences", runs, fences);
 	CHECK(fences > runs);
 }
 
-static void checker(void)
+static bool is_caught(enum flaw flaw)
 {
 	bool caught = false;
 	u64 fences = 0;
 
-	for (unsigned int i = 0; i < 100 && !caught; i++)
-		caught = !survives_faults(first_seed() + i, true, &fences);
-	CHECK(caught);
+	for (unsigned int i = 0; i < 5000 && !caught; i++)
+		caught = !survives_faults(first_seed() + i, flaw, &fences);
+	return caught;
+}
+
+static void checker(void)
+{
+	CHECK(is_caught(HASTY));
+}
+
+/* The host reaches etcd again just after a restore of a backup that lacks its fence. */
+static bool survives_lost_fence(enum flaw flaw)
+{
+	struct sim *s = begin(SMALL, first_seed());
+	struct world *w = s->owner;
+	u32 host;
+	bool good;
+
+	w->flaw = flaw;
+	pass(s, 2 * TIMEOUT);
+	host = w->node[1].host == 1 ? w->node[2].host : w->node[1].host;
+	sim_side(s, host, 1);
+	pass(s, SIM_SEC / 10);
+	back_up(s);
+	pass(s, 2 * TIMEOUT);
+	restore(s);
+	sim_heal(s);
+	good = w->restarts && pass(s, 6 * TIMEOUT) && all_run(s);
+	end(s);
+	return good;
+}
+
+static void backups(void)
+{
+	CHECK(survives_lost_fence(NONE) && !survives_lost_fence(UNCONFIRMED));
+	CHECK(is_caught(CREDULOUS));
 }
 
 static void outage(void)
@@ -459,6 +536,7 @@ int main(int argc, char **argv)
 	static const struct ktap_test tests[] = {
 		{ "fence: never two copies under random faults, and all run again", faults },
 		{ "fence: the checker catches a permit that is too long", checker },
+		{ "fence: a restore of etcd needs both of its rules", backups },
 		{ "fence: an outage of the arbiter fences nobody", outage },
 		{ "fence: a rack of 40 fails", scale },
 	};

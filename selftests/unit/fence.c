@@ -50,14 +50,24 @@ static void permit(void)
 	ctm_permit_set_timeout(&p, 60 * S, 5 * S);
 	CHECK(!ctm_permit_covers(&p, 0, 5 * S));
 	ctm_permit_void(&p);			/* what has never run stays */
-	ctm_permit_renew(&p, 6 * S, 7);
-	CHECK(ctm_permit_covers(&p, 0, 66 * S - 1) && !ctm_permit_covers(&p, 0, 66 * S));
+	ctm_permit_renew(&p, 6 * S, 7, 6 * S);
+	CHECK(!p.term && ctm_permit_covers(&p, 1, 66 * S - 1) && !ctm_permit_covers(&p, 1, 66 * S));
 	ctm_permit_set_timeout(&p, 10 * S, 8 * S);
-	CHECK(!ctm_permit_covers(&p, 0, 18 * S));
+	CHECK(!ctm_permit_covers(&p, 1, 18 * S));
 	ctm_permit_void(&p);
-	CHECK(!p.revision && !ctm_permit_covers(&p, p.term, 9 * S));
-	ctm_permit_renew(&p, 20 * S, 9);
-	CHECK(ctm_permit_covers(&p, p.term, 21 * S) && !ctm_permit_covers(&p, 0, 21 * S));
+	CHECK(p.term == 1 && !p.revision && !ctm_permit_covers(&p, p.stint, 9 * S));
+	ctm_permit_renew(&p, 20 * S, 9, 20 * S);
+	CHECK(ctm_permit_covers(&p, p.stint, 21 * S) && !ctm_permit_covers(&p, 1, 21 * S));
+}
+
+static void lapse(void)
+{
+	struct ctm_permit p = { .timeout = 10 * S, .deadline = 10 * S };
+
+	ctm_permit_renew(&p, 9 * S, 7, 10 * S - 1);
+	CHECK(ctm_permit_covers(&p, 0, 11 * S));
+	ctm_permit_renew(&p, 18 * S, 8, 19 * S);	/* asked in time, but answered too late */
+	CHECK(!p.term && !ctm_permit_covers(&p, 0, 20 * S) && ctm_permit_covers(&p, 1, 20 * S));
 }
 
 static void first_join(void)
@@ -80,7 +90,7 @@ static void rejoin(u64 beat, u64 fence)
 	CHECK(!succeed(0, 0));
 	joined = now;
 	CHECK(next() == CTM_FENCE_RENEW && rq.listed == CTM_FENCE_UNLISTED);
-	while (succeed(0, 0) != BOTH)
+	while (!(succeed(0, 0) & CTM_FENCE_DO_RENEW))
 		REQUIRE(next() == CTM_FENCE_RENEW);
 	CHECK(now == joined + CTM_FENCE_QUARANTINE);
 }
@@ -129,6 +139,72 @@ static void outage(void)
 	CHECK(now == back + 12 * S);
 }
 
+/* Renew until the fences count. Return how long that took. */
+static u64 until_trusted(void)
+{
+	u64 begun;
+
+	next();
+	for (begun = now; !(succeed(0, 0) & CTM_FENCE_DO_TRUST) && now < begun + 99 * S; next())
+		;
+	return now - begun;
+}
+
+static void trust(void)
+{
+	begin(50);
+	CHECK(until_trusted() == 12 * S);
+	now += 6 * S;
+	CHECK(until_trusted() == 0);
+	now += 6 * S + 1;
+	CHECK(until_trusted() == 12 * S);
+	next();
+	fail(20, 0);
+	REQUIRE(next() == CTM_FENCE_JOIN);
+	succeed(0, 0);
+	CHECK(until_trusted() == 12 * S);
+}
+
+static void long_quarantine(void)
+{
+	begin(50);
+	f.own.timeout_ms = 100000;
+	next();
+	fail(0, 60);
+	next();
+	succeed(0, 0);
+	CHECK(f.open_at == now + 60 * S);
+}
+
+/* etcd is empty. Node 2 had a beat, and node 3 a fence. Return the nodes that are fenced. */
+static unsigned int after_rebuild(u64 comes_back)
+{
+	unsigned int nodes = 0;
+	u64 joined;
+
+	begin(50);
+	next();
+	succeed(7, 10000);
+	now += 100 * S;
+	CHECK(next() == CTM_FENCE_RENEW);
+	fail(0, 0);
+	ctm_fencer_miss(&f, 3, 33);
+	next();
+	succeed(0, 0);
+	for (joined = now; next(), now < joined + 60 * S; succeed(comes_back ? ++comes_back : 0, 10000))
+		if (rq.op == CTM_FENCE_OTHER) {
+			CHECK(!rq.beat.revision && now >= joined + 12 * S);
+			nodes = 10 * nodes + rq.beat.node;
+		}
+	return nodes;
+}
+
+static void rebuilt(void)
+{
+	CHECK(after_rebuild(0) == 23);
+	CHECK(after_rebuild(1) == 3);
+}
+
 static const struct ktap_test tests[] = {
 	{ "fence: a permit ends, and a void copy never gets one", permit },
 	{ "fence: a new node has its permit at once", first_join },
@@ -136,5 +212,9 @@ static const struct ktap_test tests[] = {
 	{ "fence: so does a node whose beat has gone back", restored },
 	{ "fence: only a beat that stands still is fenced", watching },
 	{ "fence: the time of an outage does not count", outage },
+	{ "fence: after a lapse, a copy must be confirmed", lapse },
+	{ "fence: fences do not count soon after a start, a pause or a restore", trust },
+	{ "fence: a long timeout has a long quarantine", long_quarantine },
+	{ "fence: dead nodes that etcd has forgotten are fenced", rebuilt },
 };
 KTAP_MAIN(tests)

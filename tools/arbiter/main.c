@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * continuum-arbiter CLUSTER CA CERT KEY URL...: runs the protocol of core/fence.h with etcd, and
+ * continuum-arbiter run CLUSTER CA CERT KEY URL...: runs the protocol of core/fence.h with etcd, and
  * gives the results to the module. After each renewal it also writes the fences, as struct
- * ctm_fence, to standard output.
+ * ctm_fence, to standard output. With "nodes" for "run", it only writes the ids that have a beat.
  *
  * continuumd starts it and takes it along when it ends. It is a program of its own so that neither
  * waits for the other, and so that the daemon's children have neither libcurl nor the TLS key.
@@ -23,8 +23,9 @@
 #include "txn.h"
 
 #define SECOND		(1000 * CTM_FENCE_MS)
-#define ARG_FILES	2
-#define ARG_URLS	5
+#define ARG_CLUSTER	2
+#define ARG_FILES	3
+#define ARG_URLS	6
 
 static int device;
 static struct ctm_fencer fencer;
@@ -101,6 +102,8 @@ static void give_up_copies(const struct ctm_fence_request *rq, const struct ctm_
 	if (rq->op == CTM_FENCE_RENEW)
 		log_warning("arbiter%s", arg.incident + length);
 	tell_module(&arg);
+	for (unsigned int i = 0; rq->op == CTM_FENCE_RENEW && !reply->fence && i < fences.count; i++)
+		ctm_fencer_miss(&fencer, fences.items[i].node, fences.items[i].boot);
 }
 
 /* The pipe does not block. What does not fit comes first the next time. */
@@ -126,12 +129,15 @@ static void act(const struct ctm_fence_request *rq, const struct ctm_fence_reply
 			.op = CTM_ARBITER_RENEW, .asked_ns = rq->asked, .revision = reply->revision });
 	if (todo & CTM_FENCE_DO_LIST) {
 		tell_module(&(struct ctm_arbiter){
-			.op = CTM_ARBITER_FENCES, .asked_ns = rq->asked, .count = fences.count,
-			.fences = (uintptr_t)fences.items });
+			.op = CTM_ARBITER_FENCES, .count = fences.count, .fences = (uintptr_t)fences.items,
+			.asked_ns = todo & CTM_FENCE_DO_TRUST ? rq->asked : 0 });
 		tell_daemon();
 	}
 	if (rq->op == CTM_FENCE_OTHER) {
-		if (reply->succeeded)
+		if (reply->succeeded && !rq->beat.revision)
+			log_warning("arbiter: fenced node %s, which has not joined since etcd lost data",
+				    name_of(rq->beat.node, name));
+		else if (reply->succeeded)
 			log_warning("arbiter: fenced node %s, which has not renewed for %u s",
 				    name_of(rq->beat.node, name), rq->beat.timeout_ms / 1000);
 		return;
@@ -165,6 +171,18 @@ static void transact(const char *cluster, const struct ctm_fence_request *rq)
 		rest(SECOND / 2);
 }
 
+static int list_nodes(const char *cluster, unsigned int timeout_ms)
+{
+	struct json_object *answer = NULL;
+	u32 node;
+
+	while (!answer && !etcd_is_down())
+		answer = etcd_transact(txn_encode_nodes(cluster), timeout_ms / 4);
+	for (size_t i = 0; (node = txn_node_at(answer, i)); i++)
+		fwrite(&node, sizeof(node), 1, stdout);
+	return !answer || fflush(stdout);
+}
+
 int main(int argc, char **argv)
 {
 	struct ctm_arbiter state = { .op = CTM_ARBITER_GET };
@@ -180,6 +198,8 @@ int main(int argc, char **argv)
 	if (!state.timeout_ms ||
 	    !etcd_open(argv + ARG_URLS, (unsigned int)argc - ARG_URLS, state.node, argv + ARG_FILES))
 		return 1;
+	if (!strcmp(argv[1], "nodes"))
+		return list_nodes(argv[ARG_CLUSTER], state.timeout_ms);
 	ctm_fencer_init(&fencer, &(struct ctm_beat){
 		.node = state.node, .timeout_ms = state.timeout_ms, .boot = state.boot,
 		.revision = state.revision });
@@ -188,6 +208,6 @@ int main(int argc, char **argv)
 		if (wait)
 			rest(wait);
 		else
-			transact(argv[1], &rq);
+			transact(argv[ARG_CLUSTER], &rq);
 	}
 }

@@ -5,6 +5,7 @@
  */
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/config.h"
@@ -69,6 +70,13 @@ static struct json_object *compare(struct json_object *key, const char *how, u64
 		      "mod_revision", json_object_new_uint64(revision), NULL);
 }
 
+static struct json_object *created_before(struct json_object *key, u64 revision)
+{
+	return object("key", key, "target", json_object_new_string("CREATE"),
+		      "result", json_object_new_string("LESS"),
+		      "create_revision", json_object_new_uint64(revision), NULL);
+}
+
 static struct json_object *put(struct json_object *key, struct json_object *value)
 {
 	return object("request_put", object("key", key, "value", value, NULL), NULL);
@@ -123,7 +131,8 @@ struct json_object *txn_encode(const char *cluster, u32 self, const struct ctm_f
 
 	cluster_name = cluster;
 	if (rq->op == CTM_FENCE_OTHER) {
-		when = array(compare(BEAT_KEY(b->node), "EQUAL", b->revision), NULL);
+		when = array(compare(BEAT_KEY(b->node), "EQUAL", b->revision),
+			     compare(FENCE_KEY(b->node), "EQUAL", 0), NULL);
 		then = array(put(FENCE_KEY(b->node), bytes("%08x %016llx %08x", b->node, b->boot, self)),
 			     delete(BEAT_KEY(b->node)), touch_list(), NULL);
 		return object("compare", when, "success", then, NULL);
@@ -134,7 +143,8 @@ struct json_object *txn_encode(const char *cluster, u32 self, const struct ctm_f
 		then = rq->fence ? array(put_beat(b), delete(FENCE_KEY(self)), touch_list(), NULL) :
 				   array(put_beat(b), NULL);
 	} else {
-		when = array(compare(BEAT_KEY(self), "GREATER", b->revision - 1), NULL);
+		when = array(compare(BEAT_KEY(self), "GREATER", b->revision - 1),
+			     created_before(BEAT_KEY(self), b->revision + 1), NULL);
 		then = array(put_beat(b), get(LIST_KEY), get_fences_unless(rq->listed),
 			     get_beats(first, last < first ? UINT32_MAX : last), NULL);
 		if (last < first)
@@ -142,6 +152,15 @@ struct json_object *txn_encode(const char *cluster, u32 self, const struct ctm_f
 	}
 	return object("compare", when, "success", then,
 		      "failure", array(get(BEAT_KEY(self)), get(FENCE_KEY(self)), NULL), NULL);
+}
+
+struct json_object *txn_encode_nodes(const char *cluster)
+{
+	struct json_object *all;
+
+	cluster_name = cluster;
+	all = object("key", KEY("beat/"), "range_end", KEY("beat0"), NULL);
+	return object("success", array(object("request_range", all, NULL), NULL), NULL);
 }
 
 /* ---- results; each function accepts NULL and values of the wrong type ---- */
@@ -208,6 +227,7 @@ static void take_fences(struct json_object *range, struct fence_list *fences)
 	for (size_t i = 0; fences->count < CTM_FENCES_MAX && (pair = pair_at(range, i)); i++) {
 		struct ctm_fence *f = &fences->items[fences->count];
 
+		f->revision = number(pair, "mod_revision");
 		if (sscanf(value_of(pair, text), "%8x %16llx %8x", &f->node, &f->boot, &f->by) == 3)
 			fences->count++;
 	}
@@ -238,4 +258,11 @@ bool txn_decode(struct json_object *answer, const struct ctm_fence_request *rq,
 	if (list)
 		take_fences(list, fences);
 	return true;
+}
+
+u32 txn_node_at(struct json_object *answer, size_t index)
+{
+	char text[TEXT_MAX];
+
+	return (u32)strtoul(value_of(pair_at(range_at(answer, 0), index), text), NULL, 16);
 }

@@ -37,4 +37,8 @@ struct json_object *txn_encode(const char *cluster, u32 self, const struct ctm_f
 bool txn_decode(struct json_object *answer, const struct ctm_fence_request *rq,
 		struct ctm_fence_reply *reply, struct fence_list *fences);
 
+/* Make the transaction that reads all beats. Get the node of one of them, or 0 after the last. */
+struct json_object *txn_encode_nodes(const char *cluster);
+u32 txn_node_at(struct json_object *answer, size_t index);
+
 #endif /* ARBITER_TXN_H */

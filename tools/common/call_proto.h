@@ -13,9 +13,9 @@
  *
  * The other calls need CAP_SYS_ADMIN; see rehome.h.  CALL_REHOME has the host find another home for
  * @gpid, with REHOME_* in @offset, and returns a struct ctm_forward.  CALL_GET_ESTATE returns the
- * packed estate of @gpid.  The last three requests are followed by @offset bytes: CALL_PUT_ESTATE
- * by such an estate, and the others by a struct will.  CALL_MAY_ADOPT fails with ENODATA if the
- * node lacks the estate.
+ * packed estate of @gpid, or EALREADY if its hash is @offset.  The last three requests are followed
+ * by @offset bytes: CALL_PUT_ESTATE by such an estate, and the others by a struct will.
+ * CALL_MAY_ADOPT fails with ENODATA if the node lacks the estate.
  */
 #ifndef COMMON_CALL_PROTO_H
 #define COMMON_CALL_PROTO_H

@@ -201,6 +201,23 @@ int estate_pack(const struct config *config, int fd)
 	return fclose(p.out) || failed ? -ENOSPC : 0;
 }
 
+static time_t packed_at;
+
+static int is_newer(const char *path, const struct stat *st, int type, struct FTW *walk)
+{
+	(void)path, (void)walk;
+	return type != FTW_NS && st->st_ctime >= packed_at && st->st_ctime <= time(NULL);
+}
+
+bool estate_has_changed(time_t since)
+{
+	struct stat st;
+
+	packed_at = since;
+	return (!stat("/etc/resolv.conf", &st) && is_newer(NULL, &st, FTW_F, NULL)) ||
+	       nftw("/etc", is_newer, 16, FTW_PHYS);
+}
+
 /* ---- unpacking ---- */
 
 int estate_read(int fd, struct estate *estate)

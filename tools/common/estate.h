@@ -19,6 +19,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <time.h>
 
 #include "config.h"
 #include "view_proto.h"
@@ -44,6 +45,9 @@ struct estate {
 
 /* Write this node's estate to the empty file @fd. Return 0 or -errno. */
 int estate_pack(const struct config *config, int fd);
+
+/* Has anything in /etc changed in the second @since, or later? */
+bool estate_has_changed(time_t since);
 
 /* Read the start of the packed estate @fd. Return 0 or -errno. */
 int estate_read(int fd, struct estate *estate);

@@ -28,12 +28,17 @@
 #include "rehome.h"
 #include "view/mounts.h"
 
-#define FRESH_S		60	/* one copy of an estate serves a whole "drain --retire" */
+#define FRESH_S		1	/* since an estate was last compared */
+#define DRAFT_FRESH_S	10
+#define PACKED_S	600	/* the list of trees is not compared */
 #define ASKED_MAX	16	/* nodes that are asked to adopt one job */
 #define BUSY_TRIES	50
 #define BUSY_US		100000
 
 static struct node self;
+static char log_path[PATH_MAX + CTM_NAME_MAX + 16];	/* of the job whose will is drawn up */
+
+int (*rehome_connect)(uint32_t node) = call_open;
 
 __attribute__((format(printf, 3, 4)))
 static int refuse(int error, char *why, const char *format, ...)
@@ -133,21 +138,38 @@ static int send_will(int stream, enum call_type type, const struct will *will, c
 	return error;
 }
 
-int rehome_deliver(const struct will *will, char why[CTM_REASON_MAX])
+/* -ESTALE: another node has acted first, or the job has ended. */
+static int make_claim(const struct config *config, struct will *will, char *why)
 {
+	int directory = claim_open(config, &will->entry);
+	int error = directory < 0 ? directory : claim_make(directory, &will->claim);
+
+	close(directory);
+	if (error == -EEXIST || error == -ENOENT)
+		return refuse(-ESTALE, why, "another node has taken it over");
+	if (error)
+		return refuse(error, why, "protect_dir: %s", strerror(-error));
+	will->flags &= ~WILL_UNCLAIMED;
+	will_write(OWED_DIR, will);
+	return 0;
+}
+
+int rehome_deliver(const struct config *config, struct will *will, char why[CTM_REASON_MAX])
+{
+	int stream, error = will->flags & WILL_UNCLAIMED ? make_claim(config, will, why) : 0;
+	bool lost = error == -ESTALE;
 	char path[ESTATE_PATH_MAX];
 	struct ctm_forward now;
 	struct will owed;
-	int stream, error = 0;
 
 	continuum_where(will->forward.gpid, &now);
-	if (now.tenure <= will->forward.tenure) {
-		stream = call_open(will->forward.home);
+	if (!error && now.tenure <= will->forward.tenure) {
+		stream = rehome_connect(will->forward.home);
 		error = send_will(stream, CALL_ADOPT, will, why) ?: will_write(WILL_DIR, will);
 		close(stream);
 	}
 	/* A later will may have taken its place. */
-	if (!error && will_read(OWED_DIR, will->forward.gpid, &owed) &&
+	if ((!error || lost) && will_read(OWED_DIR, will->forward.gpid, &owed) &&
 	    owed.forward.tenure == will->forward.tenure)
 		unlink(will_path(OWED_DIR, will->forward.gpid, path));
 	return error;
@@ -162,9 +184,12 @@ static char *copy_path(const struct ctm_forward *f, char path[ESTATE_PATH_MAX])
 	return path;
 }
 
-static int fetch_estate(const struct ctm_forward *f, int fd)
+/* These two return -EALREADY if the copy @had, which may be -1, is still right. */
+static int fetch_estate(const struct ctm_forward *f, int had, int fd)
 {
-	struct call_request request = { .type = CALL_GET_ESTATE, .gpid = f->gpid };
+	struct call_request request = {
+		.type = CALL_GET_ESTATE, .gpid = f->gpid, .offset = had < 0 ? 0 : estate_hash(had),
+	};
 	struct call_reply reply;
 	int stream = call_open(f->home);
 	int error = stream < 0 ? stream : call_ask(stream, &request, &reply);
@@ -175,10 +200,42 @@ static int fetch_estate(const struct ctm_forward *f, int fd)
 	return error;
 }
 
+static int pack_estate(const struct config *config, int had, int fd)
+{
+	struct timespec begun[2] = { { .tv_sec = time(NULL) }, { .tv_sec = time(NULL) } };
+	struct stat st;
+
+	if (!fstat(had, &st) && labs(begun->tv_sec - st.st_mtime) < PACKED_S &&
+	    !estate_has_changed(st.st_mtime))
+		return -EALREADY;
+	return estate_pack(config, fd) ?: futimens(fd, begun) ? -errno : 0;
+}
+
+/* The ctime of a copy is that of the last comparison. */
+static int refresh_estate(const struct config *config, const struct ctm_forward *f,
+			  const char *path)
+{
+	char fresh[] = ESTATE_DIR "/new-XXXXXX";
+	int fd, error, had = open(path, O_RDONLY | O_CLOEXEC);
+
+	mkdir(ESTATE_DIR, 0700);
+	fd = mkostemp(fresh, O_CLOEXEC);
+	error = fd < 0 ? -errno : f->home == self.id ? pack_estate(config, had, fd) :
+						       fetch_estate(f, had, fd);
+	if (error == -EALREADY)
+		error = fchmod(had, 0600) ? -errno : 0;
+	else if (!error && (fsync(fd) || rename(fresh, path)))
+		error = -errno;
+	unlink(fresh);
+	close(fd);
+	close(had);
+	return error;
+}
+
 int rehome_estate(const struct config *config, uint64_t gpid, int max_age)
 {
-	char path[ESTATE_PATH_MAX], fresh[] = ESTATE_DIR "/new-XXXXXX";
 	int fd, error = look_around(NULL);
+	char path[ESTATE_PATH_MAX];
 	struct ctm_forward f;
 	struct stat st;
 
@@ -188,16 +245,8 @@ int rehome_estate(const struct config *config, uint64_t gpid, int max_age)
 	if (f.tenure && f.home == self.id)
 		estate_of_job(gpid, ESTATE_PACKED, path);
 	else if (copy_path(&f, path) && max_age >= 0 &&
-		 (stat(path, &st) || (!f.tenure && labs(time(NULL) - st.st_mtime) > max_age))) {
-		mkdir(ESTATE_DIR, 0700);
-		fd = mkostemp(fresh, O_CLOEXEC);
-		error = fd < 0 ? -errno :
-			f.home == self.id ? estate_pack(config, fd) : fetch_estate(&f, fd);
-		if (!error && (fsync(fd) || rename(fresh, path)))
-			error = -errno;
-		unlink(fresh);
-		close(fd);
-	}
+		 (stat(path, &st) || (!f.tenure && labs(time(NULL) - st.st_ctime) >= max_age)))
+		error = refresh_estate(config, &f, path);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	return fd >= 0 ? fd : error ?: -errno;
 }
@@ -209,14 +258,12 @@ static bool has_prefix(const char *text, const char *prefix)
 	return !strncmp(text, prefix, strlen(prefix));
 }
 
-static int check_path(const struct will *will, const char *how, const char *path, char *why)
+int rehome_check_path(const struct will *will, const char *how, const char *path,
+		      char why[CTM_REASON_MAX])
 {
-	char log[CTM_NAME_MAX + 16];
-
-	snprintf(log, sizeof(log), "/%s.%u", will->forward.issuer, CTM_GPID_SEQ(will->entry.gpid));
 	/* The module judges remote files. */
 	if (path[0] != '/' || has_prefix(path, "/memfd:") || has_prefix(path, "/[home]") ||
-	    estate_has(will->trees, path) || !strcmp(strrchr(path, '/'), log))
+	    estate_has(will->trees, path) || !strcmp(path, log_path))
 		return 0;
 	return refuse(-EBUSY, why, "%s %s, which is not on a shared file system or in local_paths",
 		      how, path);
@@ -226,7 +273,8 @@ static int check_link(const struct will *will, const char *how, int at, const ch
 {
 	char path[PATH_MAX] = "";
 
-	return readlinkat(at, link, path, sizeof(path) - 1) > 0 ? check_path(will, how, path, why) : 0;
+	return readlinkat(at, link, path, sizeof(path) - 1) > 0 ?
+	       rehome_check_path(will, how, path, why) : 0;
 }
 
 static int check_member(const struct will *will, int pid, char *why)
@@ -248,7 +296,7 @@ static int check_member(const struct will *will, int pid, char *why)
 	while (!error && maps && fgets(path, sizeof(path), maps)) {
 		path[strcspn(path, "\n")] = '\0';
 		if (strchr(path, '/'))
-			error = check_path(will, "it maps", strchr(path, '/'), why);
+			error = rehome_check_path(will, "it maps", strchr(path, '/'), why);
 	}
 	if (fds)
 		closedir(fds);
@@ -276,6 +324,17 @@ static bool read_proc(unsigned int pid, const char *file, const char *key, char 
 	return found;
 }
 
+/* The new deputy gets the ids of the first process, and any member can use it. */
+static int check_user(const struct will *will, int pid, char *why)
+{
+	char value[PATH_MAX];
+
+	if (read_proc((unsigned int)pid, "status", "Uid:", value) &&
+	    strtoul(value, NULL, 10) != will->entry.uid)
+		return refuse(-EBUSY, why, "its members belong to several users");
+	return 0;
+}
+
 static int check_members(const struct will *will, unsigned int leader, char *why)
 {
 	char cgroup[PATH_MAX], path[PATH_MAX + 64];
@@ -289,7 +348,8 @@ static int check_members(const struct will *will, unsigned int leader, char *why
 	if (!members)
 		return refuse(-EIO, why, "its members cannot be listed: %s", strerror(errno));
 	while (!error && fscanf(members, "%d", &pid) == 1)
-		error = check_member(will, pid, why);
+		error = check_user(will, pid, why) ?:
+			will->entry.flags & CTM_ADOPT_HOMEFS ? check_member(will, pid, why) : 0;
 	fclose(members);
 	return error;
 }
@@ -344,6 +404,7 @@ static int explain_ties(uint32_t ties, char *why)
 		"it has files, pipes or sockets open there (see continuumctl explain)",
 		"it has used files on its home's own disk, and may use them again (--force disregards this)",
 		"it is migrating, or does not run",
+		"it has used a service on its home's 127.0.0.1 or an abstract socket, and may do so again (--force disregards this)",
 	};
 
 	for (unsigned int i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
@@ -356,7 +417,7 @@ static int check_job(struct will *will, unsigned int flags, char *why)
 {
 	struct ctm_home arg = { .op = CTM_HOME_EXAMINE, .gpid = will->entry.gpid };
 	int device = continuum_open(), error = rehome_call(-1, &arg);
-	uint32_t ties = arg.count & ~CTM_TIE_MOVING & ~(flags & REHOME_FORCE ? CTM_TIE_DISK : 0);
+	uint32_t ties = arg.count & ~CTM_TIE_MOVING & ~(flags & REHOME_FORCE ? CTM_TIES_SOFT : 0);
 	struct ctm_info info = { 0 };
 
 	if (!will->entry.end && will->entry.host == self.id)
@@ -370,8 +431,7 @@ static int check_job(struct will *will, unsigned int flags, char *why)
 		return explain_ties(ties, why);
 	if (read_origin(info.pid, will))
 		will->flags |= WILL_ORIGIN;
-	if (will->entry.flags & CTM_ADOPT_HOMEFS)	/* a path says more than a tie */
-		error = check_members(will, info.pid, why);
+	error = check_members(will, info.pid, why);	/* a path says more than a tie */
 	if (!error && info.home != self.id && has_objects(info.pid))
 		error = refuse(-EBUSY, why, "it has System V objects of its home");
 	return error ?: explain_ties(ties, why);
@@ -382,7 +442,7 @@ static int check_job(struct will *will, unsigned int flags, char *why)
 static int ask_to_adopt(struct will *will, int estate, char *why)
 {
 	struct call_request request = { .type = CALL_PUT_ESTATE };
-	int stream = call_open(will->forward.home);
+	int stream = rehome_connect(will->forward.home);
 	int error = send_will(stream, CALL_MAY_ADOPT, will, why);
 	struct call_reply reply;
 
@@ -410,7 +470,8 @@ static int choose_home(struct will *will, int estate, const struct list *peers, 
 	for (size_t i = 0; i < peers->count && asked < ASKED_MAX; i++) {
 		const struct peer *peer = (struct peer *)peers->items + (gpid + i) % peers->count;
 
-		if (peer->state != CTM_NL_PEER_ALIVE || !peer->accepting || peer->id == self.id ||
+		if (peer->state != CTM_NL_PEER_ALIVE || !peer->accepting ||
+		    (peer->id == self.id && !(will->flags & WILL_ORPHAN)) ||
 		    peer->id == will->former || peer->id == CTM_GPID_NODE(gpid) ||
 		    !strcmp(peer->name, will->forward.issuer))
 			continue;
@@ -457,7 +518,7 @@ static int turn(struct will *will, unsigned int flags, char *why)
 		arg = (struct ctm_home){
 			.op = CTM_HOME_TURN, .gpid = will->forward.gpid,
 			.entries = (uintptr_t)&will->forward,
-			.count = flags & REHOME_FORCE ? CTM_TIE_DISK : 0,
+			.count = flags & REHOME_FORCE ? CTM_TIES_SOFT : 0,
 		};
 		error = describe(will) ?: rehome_call(-1, &arg);
 		if (error || arg.count != CTM_TIE_MOVING || !--tries)
@@ -469,22 +530,50 @@ static int turn(struct will *will, unsigned int flags, char *why)
 	return explain_ties(arg.count, why);
 }
 
-static int carry_out(struct will *will, int estate, unsigned int flags, char *why)
+/* Until the claim is made, the old home or an heir can still take the job. */
+static void plan_claim(struct will *will, const struct claim *last)
 {
+	will->flags |= WILL_UNCLAIMED;
+	will->claim = (struct claim){
+		.number = last->number + 1, .epoch = will->entry.epoch,
+		.restarts = will->entry.protection.restarts, .forward = will->forward,
+	};
+}
+
+static int read_claim(const struct config *config, const struct will *will, struct claim *last,
+		      char *why)
+{
+	int directory = claim_open(config, &will->entry);
+	int error = directory < 0 ? directory : claim_check(directory, will->entry.gpid, last);
+
+	close(directory);
+	if (error == -ESTALE || (!error && last->epoch > will->entry.epoch))
+		return refuse(-ESTALE, why, "its copy on %s is outdated", self.name);
+	return error ? refuse(error, why, "protect_dir on %s: %s", self.name, strerror(-error)) : 0;
+}
+
+static int carry_out(const struct config *config, struct will *will, int estate,
+		     unsigned int flags, char *why)
+{
+	bool claims = !will->entry.end && claim_is_needed(&will->entry);
 	char path[ESTATE_PATH_MAX], said[CTM_REASON_MAX], from[32];
-	int error = turn(will, flags, why);
+	struct claim last;
+	int error = (claims ? read_claim(config, will, &last, why) : 0) ?: turn(will, flags, why);
 
 	if (error)
 		return error;
 	prepare_entry(&will->entry);
+	if (claims)
+		plan_claim(will, &last);
 	will_write(OWED_DIR, will);	/* without it, there is only the one try below */
 	snprintf(from, sizeof(from), "/proc/self/fd/%d", estate);
 	linkat(AT_FDCWD, from, AT_FDCWD, copy_path(&will->forward, path), AT_SYMLINK_FOLLOW);
-	error = rehome_deliver(will, said);
+	error = rehome_deliver(config, will, said);
 	return error ? refuse(error, why, "its new home has not taken it yet: %s", said) : 0;
 }
 
-static int draw_up(const struct config *config, struct will *will, int estate, char *why)
+static int draw_up(const struct config *config, struct will *will, int estate, bool all_trees,
+		   char *why)
 {
 	static struct estate first;
 
@@ -493,10 +582,11 @@ static int draw_up(const struct config *config, struct will *will, int estate, c
 			      strerror(estate < 0 ? -estate : EBADMSG));
 	if (!will->forward.tenure && names_find_name(will->former, will->forward.issuer))
 		return refuse(-ENODATA, why, "the name of its home is unknown");
-	will->forward.tenure++;
+	snprintf(log_path, sizeof(log_path), "%s/%s.%u", first.log_dir, will->forward.issuer,
+		 CTM_GPID_SEQ(will->entry.gpid));
 	will->estate = estate_hash(estate);
 	strcpy(local_paths, config->local_paths);
-	if (will->entry.flags & CTM_ADOPT_HOMEFS && !will->entry.end)
+	if (all_trees || (will->entry.flags & CTM_ADOPT_HOMEFS && !will->entry.end))
 		mounts_in_common(first.trees, sizeof(first.trees), will->trees);
 	return 0;
 }
@@ -514,12 +604,61 @@ int rehome(const struct config *config, uint64_t gpid, unsigned int flags,
 		return refuse(-ESRCH, why, "it has left its host");
 	}
 	estate = rehome_estate(config, gpid, flags & REHOME_FENCED ? -1 : FRESH_S);
-	error = draw_up(config, &will, estate, why) ?: check_job(&will, flags, why) ?:
-		choose_home(&will, estate, &peers, why);
+	error = draw_up(config, &will, estate, false, why);
+	will.forward.tenure++;
+	error = error ?: check_job(&will, flags, why) ?: choose_home(&will, estate, &peers, why);
 	if (!error && !(flags & REHOME_CHECK))
-		error = carry_out(&will, estate, flags, why);
+		error = carry_out(config, &will, estate, flags, why);
 	*forward = will.forward;
 	free(peers.items);
 	close(estate);
 	return error;
+}
+
+/* ---- protected jobs ---- */
+
+int rehome_draft(const struct config *config, uint64_t gpid, struct will *will,
+		 char why[CTM_REASON_MAX])
+{
+	static int max_age = FRESH_S;	/* the job may count on a change just before its start */
+	int estate, error;
+
+	*will = (struct will){ .version = WILL_VERSION };
+	will->former = continuum_where(gpid, &will->forward);
+	if (describe(will))
+		return refuse(-ESRCH, why, "it has left its host");
+	estate = rehome_estate(config, gpid, max_age);
+	max_age = DRAFT_FRESH_S;
+	error = draw_up(config, will, estate, true, why) ?: check_job(will, 0, why);
+	if (!error && (will->entry.uid != will->entry.protection.uid || !(will->flags & WILL_ORIGIN)))
+		error = refuse(-EBUSY, why, "it has changed its user, or is ending");
+	if (error)
+		close(estate);
+	return error ?: estate;
+}
+
+int rehome_orphan(const struct config *config, struct will *will, const struct claim *last,
+		  int estate, char why[CTM_REASON_MAX])
+{
+	struct list peers = { 0 };
+	int error = look_around(&peers);
+	struct peer *own = error ? NULL : reallocarray(peers.items, peers.count + 1, sizeof(*own));
+
+	if (own) {
+		peers.items = own;
+		own += peers.count++;
+		*own = (struct peer){
+			.id = self.id, .state = CTM_NL_PEER_ALIVE, .accepting = self.accepting,
+		};
+		strcpy(own->name, self.name);
+	}
+	error = own ? choose_home(will, estate, &peers, why) : -EAGAIN;
+	free(peers.items);
+	if (error)
+		return error;
+	plan_claim(will, last);
+	/* Without it, a crash after the claim would leave the job to a node that does not know. */
+	error = will_write(OWED_DIR, will);
+	return error ? refuse(error, why, OWED_DIR ": %s", strerror(-error)) :
+		       rehome_deliver(config, will, why);
 }

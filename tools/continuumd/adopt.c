@@ -12,7 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -25,7 +27,7 @@
 #include "view/mounts.h"
 
 #define CALL_S		600
-#define FRESH_S		60
+#define FRESH_S		1
 
 bool rehome_find_owner(struct owner *owner)
 {
@@ -37,6 +39,30 @@ bool rehome_find_owner(struct owner *owner)
 	owner->has_origin = will.flags & WILL_ORIGIN;
 	owner->origin = will.origin;
 	return true;
+}
+
+/* This node would have to restart the job. */
+static void may_protect(const struct config *config, const struct will *will, char *why)
+{
+	struct ctm_arbiter state = { .size = sizeof(state), .op = CTM_ARBITER_GET };
+	struct ctm_entry entry;
+	struct ctm_home arg = {
+		.op = CTM_HOME_DESCRIBE, .gpid = will->entry.gpid, .count = 1,
+		.entries = (uintptr_t)&entry,
+	};
+	int device = continuum_open(), directory;
+
+	if (will->flags & WILL_ORPHAN && (ioctl(device, CTM_IOC_ARBITER, &state) || !state.left_ms))
+		strcpy(why, "it has no permit from the arbiter");
+	if (will->flags & WILL_ORPHAN && (rehome_call(device, &arg) || arg.count))
+		strcpy(why, "it still has an outdated copy");
+	close(device);
+	if (!(will->entry.protection.flags & CTM_PROTECTION_IN_DIR))
+		return;
+	directory = claim_open(config, &will->entry);
+	if (directory < 0)
+		strcpy(why, "it does not have the same protect_dir");
+	close(directory);
 }
 
 static int may_adopt(const struct config *config, const struct will *will, char *why)
@@ -59,6 +85,8 @@ static int may_adopt(const struct config *config, const struct will *will, char 
 		strcpy(why, "it has another log_dir");
 	if (!will->entry.uid && !will->entry.end && !config->allow_root)
 		strcpy(why, "processes of root may not run there (allow_root)");
+	if (will->entry.protection.interval_ms && !will->entry.end)
+		may_protect(config, will, why);
 	return why[0] ? -EXDEV : 0;
 }
 
@@ -80,6 +108,21 @@ static int fetch_log(const struct will *will, int fd, bool *gap)
 	return error;
 }
 
+static int copy_left_log(const struct config *config, const struct will *will, int fd, bool *gap)
+{
+	int directory = claim_open(config, &will->entry), from, error;
+	char name[32];
+	struct stat st;
+
+	snprintf(name, sizeof(name), LEFT_LOG, will->left_epoch);
+	from = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	error = from < 0 || fstat(from, &st) ? -errno : copy_full(fd, from, (uint64_t)st.st_size);
+	*gap = will->flags & WILL_GAP;
+	close(from);
+	close(directory);
+	return error;
+}
+
 /* The host extends the log to the point from which it can write it again. */
 static int take_log(const struct config *config, const struct will *will)
 {
@@ -94,8 +137,12 @@ static int take_log(const struct config *config, const struct will *will)
 	fd = mkostemp(fresh, O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
-	error = fetch_log(will, fd, &gap);
-	if (error && error != -ENOSPC && error != -EDQUOT && will->flags & WILL_LOG) {
+	if (will->flags & WILL_ORPHAN)
+		error = will->flags & WILL_LOG ? copy_left_log(config, will, fd, &gap) : -ENOENT;
+	else
+		error = fetch_log(will, fd, &gap);
+	if (error && error != -ENOSPC && error != -EDQUOT &&
+	    (will->flags & (WILL_LOG | WILL_ORPHAN)) == WILL_LOG) {
 		gap = true;
 		error = ftruncate(fd, 0) ? -errno : 0;
 	}
@@ -201,7 +248,7 @@ int rehome_serve(const struct config *config, int stream, const struct call_requ
 		reply.length = sizeof(forward);
 	} else if (request->type == CALL_GET_ESTATE) {
 		estate = rehome_estate(config, request->gpid, FRESH_S);
-		result = estate < 0 ? estate : 0;
+		result = estate < 0 ? estate : estate_hash(estate) == request->offset ? -EALREADY : 0;
 		reply.length = (__u64)lseek(estate, 0, SEEK_END);
 		lseek(estate, 0, SEEK_SET);
 	} else if (request->type == CALL_PUT_ESTATE) {
@@ -218,4 +265,22 @@ int rehome_serve(const struct config *config, int stream, const struct call_requ
 			       write_full(stream, &forward, reply.length);
 	close(estate);
 	return result;
+}
+
+int rehome_serve_self(const struct config *config)
+{
+	struct call_request request;
+	int ends[2];
+	pid_t pid;
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends))
+		return -errno;
+	pid = fork();
+	close(ends[!!pid]);
+	if (pid)
+		return ends[0];		/* if the fork has failed, the call does */
+	while (read_full(ends[1], &request, sizeof(request)) == sizeof(request) &&
+	       !rehome_serve(config, ends[1], &request))
+		;
+	_exit(0);
 }

@@ -10,9 +10,11 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -53,24 +55,25 @@ static int report(const char *problem)
 		    &(struct ctm_arbiter){ .timeout_ms = settings.arbiter_timeout * 1000 }, problem);
 }
 
-static _Noreturn void become_arbiter(pid_t parent)
+static _Noreturn void become_arbiter(pid_t parent, char *mode, int output)
 {
-	char *argv[CONFIG_ARBITERS_MAX + 6] = {
-		PROGRAM, settings.cluster, settings.arbiter_ca, settings.arbiter_cert, settings.arbiter_key,
+	char *argv[CONFIG_ARBITERS_MAX + 7] = {
+		PROGRAM, mode, settings.cluster, settings.arbiter_ca, settings.arbiter_cert,
+		settings.arbiter_key,
 	};
 	const char *slash = strrchr(settings.keeper, '/');
 	char path[PATH_MAX + sizeof(PROGRAM)];
 	sigset_t none;
 
 	for (unsigned int i = 0; i < settings.arbiter_count; i++)
-		argv[5 + i] = settings.arbiters[i];
+		argv[6 + i] = settings.arbiters[i];
 	snprintf(path, sizeof(path), "%.*s" PROGRAM, slash ? (int)(slash + 1 - settings.keeper) : 0,
 		 settings.keeper);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	setpriority(PRIO_PROCESS, 0, NICE);
 	if (!prctl(PR_SET_PDEATHSIG, SIGKILL) && getppid() == parent && setsid() >= 0 &&
-	    dup2(fences_in, STDOUT_FILENO) >= 0 && !close_range(STDERR_FILENO + 1, ~0U, 0))
+	    dup2(output, STDOUT_FILENO) >= 0 && !close_range(STDERR_FILENO + 1, ~0U, 0))
 		execv(path, argv);
 	log_error("%s: %s", path, strerror(errno));
 	_exit(1);
@@ -82,11 +85,29 @@ static void start(struct timer *timer)
 
 	child = fork();
 	if (!child)
-		become_arbiter(parent);
+		become_arbiter(parent, "run", fences_in);
 	if (child < 0) {
 		child = 0;
 		timer_set(timer, RESTART_MS);
 	}
+}
+
+int arbiter_list_nodes(struct list *nodes)
+{
+	int output = memfd_create("nodes", MFD_CLOEXEC), status = 1;
+	pid_t parent = getpid(), pid = output < 0 ? -1 : fork();
+	ssize_t length;
+
+	if (!pid)
+		become_arbiter(parent, "nodes", output);
+	if (pid > 0)
+		waitpid(pid, &status, 0);
+	length = status ? -1 : lseek(output, 0, SEEK_END);
+	nodes->items = length > 0 ? malloc((size_t)length) : NULL;
+	if (nodes->items && pread(output, nodes->items, (size_t)length, 0) == length)
+		nodes->count = (size_t)length / sizeof(uint32_t);
+	close(output);
+	return nodes->count ? 0 : -EAGAIN;
 }
 
 void arbiter_reaped(pid_t pid)
@@ -115,7 +136,7 @@ static void take_fences(struct source *source, uint32_t events)
 
 	(void)events;
 	for (ssize_t i = 0; i < length / (ssize_t)sizeof(*list); i++)
-		rehome_fenced(list[i].node, list[i].by);
+		rehome_fenced(&list[i]);
 }
 
 static int watch_fences(void)

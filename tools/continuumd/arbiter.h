@@ -8,6 +8,7 @@
 #include <sys/types.h>
 
 #include "common/config.h"
+#include "lib/cluster.h"
 
 /**
  * arbiter_configure() - apply the arbiter's settings, once the node is up and at each reload
@@ -20,6 +21,9 @@
  * Return: 0 or -errno.
  */
 int arbiter_configure(const struct config *config, char *error, size_t room);
+
+/* In a child: ask etcd for the ids, as uint32_t, of all nodes that are not fenced.  0 or -errno. */
+int arbiter_list_nodes(struct list *nodes);
 
 /* A child of the daemon has exited. */
 void arbiter_reaped(pid_t pid);

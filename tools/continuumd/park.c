@@ -23,6 +23,7 @@
 
 #include "common/kept_file.h"
 #include "common/reboot.h"
+#include "common/rehome.h"
 #include "detach.h"
 #include "lib/continuum.h"
 #include "log.h"
@@ -209,6 +210,18 @@ static void restore_files(__u64 gpid, const char *name)
 
 /* ---- at the stop ---- */
 
+/* This node will be fenced, but no survivor may restart the process from an older checkpoint. */
+static bool reserve(int device, __u64 gpid, bool parked)
+{
+	struct ctm_entry entry;
+	struct ctm_home arg = {
+		.op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1, .entries = (uintptr_t)&entry,
+	};
+
+	return !rehome_call(device, &arg) && arg.count &&
+	       (!claim_is_needed(&entry) || !claim_as_home(configuration, &entry, parked));
+}
+
 static void park_one(int device, const struct ctm_info *p)
 {
 	char name[NAME_ROOM], path[PATH_ROOM], mark[PATH_ROOM], reason[CTM_REASON_MAX] = "";
@@ -222,7 +235,7 @@ static void park_one(int device, const struct ctm_info *p)
 	stopped = !continuum_suspend(device, p->gpid, reason);
 	if (stopped)
 		save_files(device, p);
-	if (stopped && run_ctl("checkpoint", name, path, NULL) &&
+	if (stopped && run_ctl("checkpoint", name, path, NULL) && reserve(device, p->gpid, true) &&
 	    !record_act(device, CTM_HOME_PARK, p->gpid)) {
 		log_info("process %s is saved to disk; the next start restores it", name);
 		return;
@@ -232,6 +245,8 @@ static void park_one(int device, const struct ctm_info *p)
 	unlink(mark);
 	unlink(image_path(p->gpid, FILES, path));
 	sync_images();
+	if (stopped)
+		reserve(device, p->gpid, false);
 	if (!suspended)
 		continuum_resume(device, p->gpid, reason);
 }

@@ -53,6 +53,7 @@ static _Noreturn void become_helper(const struct helper *h, pid_t parent)
 	static const char *const duties[] = {
 		[CTM_DUTY_PREPARE] = "prepare", [CTM_DUTY_SAVE] = "save",
 		[CTM_DUTY_RESTART] = "restart", [CTM_DUTY_REMOVE] = "remove",
+		[CTM_DUTY_CLAIM] = "claim",
 	};
 	const char *keeper = protect.config->keeper, *slash = strrchr(keeper, '/');
 	char path[PATH_MAX + sizeof(PROGRAM)], gpid[24], epoch[16];

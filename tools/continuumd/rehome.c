@@ -17,6 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/call.h"
 #include "lib/continuum.h"
 #include "log.h"
 #include "loop.h"
@@ -26,7 +27,9 @@
 #define LOCK_FILE	"/run/continuum/rehome-"
 #define LOOK_MS		10000
 #define ARRIVAL_MS	100
-#define PREPARE_MS	600000
+#define PREPARE_MS	10000
+#define SEARCH_MIN_MS	1000			/* pause between searches for orphans */
+#define SEARCH_MAX_MS	60000
 #define TASK_S		600
 #define TIED_S		10			/* pause before a tied job is examined again */
 #define WILL_KEPT_S	(30 * 24 * 3600)	/* longer than a node stays away */
@@ -57,7 +60,7 @@ static bool start_task(const char *name, uint32_t number, int how)
 }
 
 /* Call @each, unless it is NULL, for the wills in @directory.  Return their number. */
-static unsigned int each_will(const char *directory, void (*each)(const struct will *will, int arg),
+static unsigned int each_will(const char *directory, void (*each)(struct will *will, int arg),
 			      int arg)
 {
 	DIR *list = opendir(directory);
@@ -79,9 +82,10 @@ static unsigned int each_will(const char *directory, void (*each)(const struct w
 
 /* ---- at the start ---- */
 
-static void load_will(const struct will *will, int device)
+static void load_will(struct will *will, int device)
 {
-	rehome_forward(device, &will->forward);
+	if (!(will->flags & WILL_UNCLAIMED))
+		rehome_forward(device, &will->forward);
 }
 
 void rehome_load(int device)
@@ -98,7 +102,7 @@ static bool is_older(int directory, const char *name, time_t seconds)
 	       time(NULL) - st.st_mtime > seconds;
 }
 
-static void expire_will(const struct will *will, int unused)
+static void expire_will(struct will *will, int unused)
 {
 	struct ctm_entry entry;
 	struct ctm_home arg = {
@@ -138,12 +142,12 @@ static void expire_estates(void)
 
 /* ---- wills that are owed ---- */
 
-static void deliver(const struct will *will, int unused)
+static void deliver(struct will *will, int unused)
 {
 	char why[CTM_REASON_MAX];
 
 	(void)unused;
-	rehome_deliver(will, why);
+	rehome_deliver(configuration, will, why);
 }
 
 static void look_at_wills(struct timer *timer)
@@ -157,25 +161,36 @@ static void look_at_wills(struct timer *timer)
 
 /* ---- fences ---- */
 
+/* Each home has its own task, so that one which hangs does not delay the others. */
 static void copy_estates(struct timer *timer)
 {
-	struct ctm_entry *guests;
-	struct ctm_home arg = { .op = CTM_HOME_DESCRIBE, .count = GUESTS_MAX };
+	static struct ctm_entry guests[GUESTS_MAX];
+	static uint32_t homes[GUESTS_MAX];
+	struct ctm_home arg = {
+		.op = CTM_HOME_DESCRIBE, .count = GUESTS_MAX, .entries = (uintptr_t)guests,
+	};
 	struct ctm_forward forward;
-	uint32_t node = node_id(configuration);
 
 	timer_set(timer, PREPARE_MS);
-	if (!start_task("estates", 0, 0))
+	if (rehome_call(-1, &arg))
 		return;
-	guests = calloc(GUESTS_MAX, sizeof(*guests));
-	arg.entries = (uintptr_t)guests;
-	if (!guests || rehome_call(-1, &arg))
-		_exit(0);
 	for (__u32 i = 0; i < arg.count; i++)
-		if (guests[i].family == guests[i].gpid &&
-		    continuum_where(guests[i].gpid, &forward) != node)
-			close(rehome_estate(configuration, guests[i].gpid, PREPARE_MS / 2000));
-	_exit(0);
+		homes[i] = guests[i].family == guests[i].gpid ?
+			   continuum_where(guests[i].gpid, &forward) : 0;
+	for (__u32 i = 0; i < arg.count; i++) {
+		uint32_t home = homes[i];
+		bool in_task = home && start_task("estates", home, LOCK_NB);
+
+		for (__u32 k = i; home && k < arg.count; k++) {
+			if (homes[k] != home)
+				continue;
+			homes[k] = 0;
+			if (in_task)
+				close(rehome_estate(configuration, guests[k].gpid, PREPARE_MS / 2000));
+		}
+		if (in_task)
+			_exit(0);
+	}
 }
 
 void rehome_guest_arrived(void)
@@ -198,53 +213,63 @@ void rehome_prepare(bool on)
 		timer_cancel(&arrival);
 }
 
-/* A fence may mean only that the node cannot reach the arbiter. */
-static bool answers(uint32_t node)
+static bool list_peers(struct list *peers)
 {
 	static struct netlink nl;
-	struct list peers = { 0 };
-	const struct peer *peer;
 
-	if (netlink_open(&nl) || cluster_peers(&nl, &peers))
-		return true;
-	for (peer = peers.items; peer < (const struct peer *)peers.items + peers.count; peer++)
-		if (peer->id == node)
-			return peer->state == CTM_NL_PEER_ALIVE || peer->state == CTM_NL_PEER_SUSPECT;
+	return !netlink_open(&nl) && !cluster_peers(&nl, peers);
+}
+
+static bool answers(const struct list *peers, uint32_t node)
+{
+	const struct peer *peer = peers->items;
+
+	for (size_t i = 0; i < peers->count; i++)
+		if (peer[i].id == node)
+			return peer[i].state == CTM_NL_PEER_ALIVE || peer[i].state == CTM_NL_PEER_SUSPECT;
 	return false;
 }
 
-/* Return false if the job stays with its home.  Say why only once. */
-static bool rescue(uint64_t gpid)
+void rehome_tell_waiting(uint64_t gpid, const char *why)
 {
-	char why[CTM_REASON_MAX], name[CONTINUUM_GPID_MAX], home[CTM_NAME_MAX] = "", mark[64];
-	struct ctm_forward forward;
-	int error = rehome(configuration, gpid, REHOME_FENCED, &forward, why);
+	char name[CONTINUUM_GPID_MAX], mark[64];
 
-	continuum_gpid_print(gpid, name);
 	snprintf(mark, sizeof(mark), LOCK_FILE "told.%llu", (unsigned long long)gpid);
-	if (!error) {
-		names_find_name(forward.home, home);
-		log_info("process %s: its home is fenced; %s is its home now", name, home);
-	} else if (!mknod(mark, S_IFREG | 0600, 0)) {
-		log_warning("process %s waits for its home, which is fenced: %s", name, why);
-	}
-	return !error;
+	if (!mknod(mark, S_IFREG | 0600, 0))
+		log_warning("process %s waits for its home, which is fenced: %s",
+			    continuum_gpid_print(gpid, name), why);
 }
 
-void rehome_fenced(uint32_t node, uint32_t heir)
+/* Return false if the job stays with its home. */
+static bool rescue(uint64_t gpid)
+{
+	char why[CTM_REASON_MAX], name[CONTINUUM_GPID_MAX], home[CTM_NAME_MAX] = "";
+	struct ctm_forward forward;
+
+	if (rehome(configuration, gpid, REHOME_FENCED, &forward, why)) {
+		rehome_tell_waiting(gpid, why);
+		return false;
+	}
+	names_find_name(forward.home, home);
+	log_info("process %s: its home is fenced; %s is its home now",
+		 continuum_gpid_print(gpid, name), home);
+	return true;
+}
+
+/* A fence may mean only that the node cannot reach the arbiter. */
+static void rescue_guests(uint32_t node)
 {
 	static struct ctm_entry guests[GUESTS_MAX];
 	struct ctm_home arg = {
 		.op = CTM_HOME_DESCRIBE, .serial = node, .count = GUESTS_MAX,
 		.entries = (uintptr_t)guests,
 	};
+	struct list peers = { 0 };
 	bool tied = false;
 
-	(void)heir;
-	if (!configuration || node == node_id(configuration) || rehome_call(-1, &arg) ||
-	    !arg.count || !start_task("fenced", node, LOCK_NB))
+	if (rehome_call(-1, &arg) || !arg.count || !start_task("fenced", node, LOCK_NB))
 		return;
-	if (answers(node))
+	if (!list_peers(&peers) || answers(&peers, node))
 		_exit(0);
 	for (__u32 i = 0; i < arg.count; i++)
 		tied |= guests[i].family == guests[i].gpid && !rescue(guests[i].gpid);
@@ -252,9 +277,68 @@ void rehome_fenced(uint32_t node, uint32_t heir)
 	_exit(0);
 }
 
+/* A fence may stand for ever, so the searches become rarer with its age. */
+static bool search_is_due(const struct ctm_fence *fence)
+{
+	static struct search {
+		struct ctm_fence fence;
+		uint64_t first, next;
+	} searches[CTM_FENCES_MAX];
+	struct search *s = searches;
+	uint64_t now = loop_now_ms(), pause;
+
+	while (s < searches + CTM_FENCES_MAX - 1 && s->fence.node && s->fence.node != fence->node)
+		s++;
+	if (memcmp(&s->fence, fence, sizeof(*fence)))
+		*s = (struct search){ .fence = *fence, .first = now };
+	if (now < s->next)
+		return false;
+	pause = SEARCH_MIN_MS + (now - s->first) / 8;
+	s->next = now + (pause < SEARCH_MAX_MS ? pause : SEARCH_MAX_MS);
+	return true;
+}
+
+/* The node that has written the fence searches.  If that is gone, the one with the lowest id does. */
+static bool should_search(const struct list *peers, const struct ctm_fence *fence, uint32_t self)
+{
+	const struct peer *peer = peers->items;
+
+	if (fence->by == self || answers(peers, fence->by))
+		return fence->by == self;
+	for (size_t i = 0; i < peers->count; i++)
+		if (peer[i].state == CTM_NL_PEER_ALIVE && peer[i].id < self)
+			return false;
+	return true;
+}
+
+void rehome_fenced(const struct ctm_fence *fence)
+{
+	struct list peers = { 0 };
+	uint32_t self;
+
+	if (!configuration)
+		return;
+	self = node_id(configuration);
+	if (fence->node == self)
+		return;
+	rescue_guests(fence->node);
+	if (!configuration->protect_dir[0] || !search_is_due(fence) ||
+	    !start_task("orphans", fence->node, LOCK_NB))
+		return;
+	if (list_peers(&peers) && !answers(&peers, fence->node) && should_search(&peers, fence, self))
+		orphans_adopt(configuration, fence, &peers, self);
+	_exit(0);
+}
+
+static int connect_to(uint32_t node)
+{
+	return node == node_id(configuration) ? rehome_serve_self(configuration) : call_open(node);
+}
+
 void rehome_start(const struct config *config)
 {
 	configuration = config;
+	rehome_connect = connect_to;
 	each_will(WILL_DIR, expire_will, 0);
 	expire_estates();
 	look.expired = look_at_wills;

@@ -53,6 +53,9 @@ uint64_t clock_ns(int clock);
 /* Sleep, unless the program is stopping. */
 void rest_ms(uint64_t ms);
 
+/* At home: get the right to run the job; see common/claim.h.  -ESTALE: it has another home. */
+int job_claim(void);
+
 /* The duties.  Each returns the program's exit status. */
 int save_regularly(void);
 int restart(void);

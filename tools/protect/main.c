@@ -12,10 +12,11 @@
 #include <sys/statvfs.h>
 #include <time.h>
 
+#include "common/claim.h"
 #include "continuumd/log.h"
 #include "job.h"
 #include "lib/text.h"
-#include "store.h"
+#include "will.h"
 
 struct job job;
 volatile sig_atomic_t stopping;
@@ -133,8 +134,52 @@ static int prepare(void)
 	return !!job_call(CTM_PROTECT_PLACE);
 }
 
+int job_claim(void)
+{
+	static int64_t claimed = -1;
+	struct ctm_protect arg = { 0 };
+	int error = call(&arg, CTM_PROTECT_STINT);
+
+	if (error)
+		return job_fail(error == -ESRCH ? -ESTALE : error, "its home %s cannot reach the arbiter",
+				job.config.name);
+	if (claimed != arg.count && claim_is_needed(&job.known.entry))
+		error = claim_as_home(&job.config, &job.known.entry, false);
+	if (error == -ESTALE)
+		log_info("process %s: it has got another home", job.name);
+	if (error)
+		return job_fail(error, "protect_dir on %s cannot tell whether it has another home: %s",
+				job.config.name, strerror(-error));
+	claimed = arg.count;
+	return call(&arg, CTM_PROTECT_CLAIMED) ? -ESTALE : 0;
+}
+
+static int claim(void)
+{
+	int error = job_claim();
+
+	if (error && error != -ESTALE)
+		job_tell(CTM_PROTECT_PROBLEM, "it stays held: %s", job.why);
+	return !!error;
+}
+
+/* A copy that was outdated may have been killed here. */
+static bool has_other_home(void)
+{
+	int directory = claim_open(&job.config, &job.known.entry);
+	struct claim last;
+	bool other = directory >= 0 && claim_check(directory, job.gpid, &last) == -ESTALE;
+
+	if (directory >= 0 && !other)
+		will_revoke(directory);
+	close(directory);
+	return other;
+}
+
 static int remove_state(void)
 {
+	if (has_other_home())
+		return 1;
 	if (store_remove_directory()) {
 		log_error("process %s: its checkpoints cannot be removed: %s", job.name, job.why);
 		return 1;
@@ -160,7 +205,7 @@ int main(int argc, char **argv)
 {
 	static const struct { const char *name; int (*run)(void); } duties[] = {
 		{ "prepare", prepare }, { "save", save_regularly }, { "restart", restart },
-		{ "remove", remove_state }, { "refuse", refuse },
+		{ "remove", remove_state }, { "refuse", refuse }, { "claim", claim },
 	};
 	char error[512];
 

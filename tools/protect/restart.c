@@ -18,6 +18,7 @@
 #include "continuumd/log.h"
 #include "job.h"
 #include "lib/cluster.h"
+#include "will.h"
 
 #define PATIENCE_NS	(300 * NS_PER_S)	/* for blocks, and for room on this node */
 #define RETRY_MS	2000
@@ -28,6 +29,7 @@ static struct storage store;
 static struct state state;
 static char path[PATH_MAX];			/* the assembled checkpoint, or "" */
 static int streams[CTM_STREAMS] = { -1, -1, -1 };
+static char journal[64];			/* the copy of the journal, or "" */
 static char notes[8192];			/* what the restore has printed */
 
 static int write_file(void)
@@ -60,6 +62,8 @@ static int assemble(void)
 	error = state_load(&store, &state);
 	if (error)
 		return error == -ENODATA ? error : -EINPROGRESS;
+	if (!faccessat(store.dir, WILL_APPENDS, F_OK, 0))
+		snprintf(journal, sizeof(journal), "/proc/self/fd/%d/" WILL_APPENDS, store.dir);
 	snprintf(path, sizeof(path), STATE_DIR "/%s.restart", job.name);
 	error = write_file();
 	if (error == -ENOSPC && store.dir >= 0) {
@@ -122,7 +126,7 @@ static int restore(void)
 
 	if (!pid) {
 		dup2(said, STDERR_FILENO);
-		_exit(-restore_protected_job(path, streams));
+		_exit(-restore_protected_job(path, journal[0] ? journal : NULL, streams));
 	}
 	if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status)) {
 		close(said);
@@ -158,6 +162,9 @@ static void tell_restart(void)
 		job_tell(CTM_PROTECT_NOTE, "%s; the last whole one is used", state.damage);
 	for (int i = 0; i < NOTES_MAX && (line = strsep(&rest, "\n")) && *line; i++)
 		job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
+	if (journal[0])
+		job_tell(CTM_PROTECT_NOTE,
+			 "files that were not open at the checkpoint may get the appends of its last 0.2 s twice");
 	job_tell(CTM_PROTECT_RESTARTED,
 		 "%s was lost; %s %.1f s of work is repeated (restart %u of %u)",
 		 host, measured ? "up to" : "about", lost > made ? (double)(lost - made) / 1e9 : 0,
@@ -233,6 +240,8 @@ static int try_restart(void)
 	if (error)
 		return job_fail(-EINPROGRESS, "its home cannot save its record: %s",
 				strerror(-error));
+	if (job_claim() == -ESTALE)
+		return -EALREADY;
 	if (known->flags & CTM_PROTECTION_KILLED)
 		return job_fail(-EINVAL, "it had been killed");
 	error = path[0] ? 0 : assemble();
@@ -244,6 +253,9 @@ static int try_restart(void)
 		return job_fail(-EINVAL,
 				"given up after %u restarts, each of which lost its node again (protect_restarts)",
 				job.config.protect_restarts);
+	error = job_claim();
+	if (error)
+		return error == -ESTALE ? -EALREADY : -EINPROGRESS;
 	return take_streams() ?: restore();
 }
 
@@ -265,5 +277,7 @@ int restart(void)
 			return 1;
 	}
 	unlink(lock);
+	if (error == -EALREADY)
+		unlink(path);
 	return error == -EALREADY ? 0 : error ? give_up() : finish();
 }

@@ -27,12 +27,14 @@
 #include "continuumctl/util/output.h"
 #include "files.h"
 #include "job.h"
+#include "will.h"
 
 #define FROZEN_BYTES	(2u << 20)	/* of changed pages that are worth no further round */
 #define ROUNDS_MAX	8
 #define CHAIN_PIECES	100
 #define PIPE_BYTES	(1 << 20)
 #define RETRY_MS	250
+#define LOOK_MS		250
 #define FAILURES_TOLD	3		/* a shell often has a descriptor for just a moment */
 #define PATIENCE_NS	(30 * NS_PER_S)	/* with what usually passes, such as a migration */
 #define PROVEN_NS	(600 * NS_PER_S) /* after this time, the last restart no longer counts */
@@ -52,6 +54,7 @@ static struct {
 } series = { .device = -1, .chain.store = &series.store };
 
 static _Atomic uint64_t progress_ns;	/* of the checkpoint that is being made; else 0 */
+static bool saved_suspended;		/* the job was suspended at its last checkpoint */
 
 static void note_progress(void)
 {
@@ -129,6 +132,8 @@ static int store_stream(int fd, bool whole)
 		if (!error && in_image)
 			error = check_record(&check, rec) ?:
 				files_take(&series.files, &series.chain, rec);
+		if (!error && in_image)
+			will_take(rec);
 		error = error ?: store_record(fd, rec);
 		note_progress();
 	}
@@ -343,6 +348,8 @@ static int ask_home(struct ctm_info *info)
 
 	if (error || info->epoch != job.epoch || !info->pid)
 		return job_fail(-ESRCH, "it has left or ended");
+	if (info->state == CTM_STATE_HELD)
+		return job_fail(-EBUSY, "it is held: its host cannot reach the arbiter, or its home");
 	error = job_call(CTM_PROTECT_GET);
 	if (error == -ETIME || error == -ENOSPC || error == -EUCLEAN)
 		return job_fail(error, "its home %s cannot save its record", info->home_name);
@@ -415,18 +422,24 @@ static int make_checkpoint(void)
 	end.home_ns = job.known.home_ns;
 	end.suspended = info.state == CTM_STATE_SUSPENDED;
 	series.pause_ns = 0;
+	will_begin();
 	error = converge(info.rss, &end) ?: sync_home(&info);
 	if (error)
 		return error;
 	made = end.head.made_ns;
 	checkpoint_fill_head(&end.head, &series.call.result);
 	end.head.made_ns = made;
-	error = chain_end(&series.chain, &end) ?: publish(&end);
-	if (error)
+	error = chain_end(&series.chain, &end);
+	if (!error)
+		will_leave(&series.store);
+	error = error ?: publish(&end);
+	if (error) {
 		end_series();
-	else
-		tell_long_pause();
-	return error;
+		return error;
+	}
+	saved_suspended = end.suspended;
+	tell_long_pause();
+	return 0;
 }
 
 /* ---- the loop ---- */
@@ -443,6 +456,27 @@ static void *watch_progress(void *unused)
 		sleep(10);
 	}
 	return unused;
+}
+
+static void *watch_will(void *unused)
+{
+	for (;; usleep(WILL_WATCH_MS * 1000))
+		will_watch();
+	return unused;
+}
+
+/* A restart must know whether the job is suspended, so a change ends the interval. */
+static void await_change(uint64_t ms)
+{
+	struct ctm_info info;
+
+	for (uint64_t step; ms && !stopping; ms -= step) {
+		if (!continuum_info(job.device, job.gpid, &info) &&
+		    info.state == (saved_suspended ? CTM_STATE_RUNNING : CTM_STATE_SUSPENDED))
+			return;
+		step = ms < LOOK_MS ? ms : LOOK_MS;
+		rest_ms(step);
+	}
 }
 
 static bool usually_passes(int error)
@@ -476,6 +510,7 @@ int save_regularly(void)
 	pthread_t watcher;
 
 	start_thread(&watcher, watch_progress, NULL);
+	start_thread(&watcher, watch_will, NULL);
 	while (!stopping) {
 		uint64_t start = clock_ns(CLOCK_MONOTONIC), wait = interval, took;
 		int error = try_checkpoint();
@@ -492,7 +527,8 @@ int save_regularly(void)
 			wait = (uint64_t)RETRY_MS << (usually_passes(error) && failures > 2 ?
 						      2 : failures);
 		/* Root's work for a user's job takes half of the time at most. */
-		rest_ms(wait > 2 * took ? wait - took : took);
+		rest_ms(took);
+		(error ? rest_ms : await_change)(wait > 2 * took ? wait - 2 * took : 0);
 	}
 	end_series();
 	return 0;

@@ -14,13 +14,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/claim.h"
 #include "continuumctl/util/output.h"
 #include "job.h"
 #include "store.h"
 
 #define NAME_ROOM	64
 #define UNFINISHED	".new"
-#define ENTRY		"entry"		/* the job's struct ctm_entry, for a new home */
 #define QUOTA_STEP	(64u << 20)	/* other jobs of the user write at the same time */
 
 static int failure(const char *what)
@@ -75,9 +75,7 @@ static int open_user_directory(bool create)
 
 static const char *job_directory(char name[NAME_ROOM])
 {
-	snprintf(name, NAME_ROOM, "%08x.%u-%016llx", CTM_GPID_NODE(job.gpid),
-		 CTM_GPID_SEQ(job.gpid), job.known.entry.protection.id);
-	return name;
+	return claim_directory(&job.known.entry, name);
 }
 
 static const char *piece_file(const struct stored *piece, const char *suffix, char name[NAME_ROOM])
@@ -188,32 +186,16 @@ static int directory_may_grow(struct storage *s, uint64_t bytes)
 	return 0;
 }
 
-static int write_entry(struct storage *s)
-{
-	int fd = openat(s->dir, ENTRY UNFINISHED,
-			O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-	int error = 0;
-
-	if (fd < 0)
-		return failure(ENTRY);
-	if (write_full(fd, &job.known.entry, sizeof(job.known.entry)) || fsync(fd) ||
-	    renameat(s->dir, ENTRY UNFINISHED, s->dir, ENTRY))
-		error = failure(ENTRY);
-	close(fd);
-	return error;
-}
-
 static int directory_commit(struct storage *s)
 {
 	char from[NAME_ROOM], to[NAME_ROOM];
-	int error = s->piece.is_base ? write_entry(s) : 0;
 
 	piece_file(&s->piece, UNFINISHED, from);
 	piece_file(&s->piece, "", to);
-	if (!error && (fsync(s->file.fd) || renameat(s->dir, from, s->dir, to) ||
-		       (fsync(s->dir) && errno != EINVAL)))
-		error = failure(to);
-	return error;
+	if (fsync(s->file.fd) || renameat(s->dir, from, s->dir, to) ||
+	    (fsync(s->dir) && errno != EINVAL))
+		return failure(to);
+	return 0;
 }
 
 static void directory_release(struct storage *s)

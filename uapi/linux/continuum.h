@@ -1245,7 +1245,8 @@ struct ctm_pids {
  * - CTM_ADOPT_HOMEFS: on a remote host it sees the home node's files; see struct ctm_homefs.
  * - CTM_ADOPT_LOSS: its home may have lost its changes. If it exits, its status is that of SIGBUS.
  * - CTM_ADOPT_SAVED: it has a checkpoint, so its appends are recorded; see struct ctm_appends.
- * - CTM_ADOPT_USED_DISK, CTM_ADOPT_FOREGROUND, CTM_ADOPT_FORKED: set by the module; see CTM_TIE_*.
+ * - CTM_ADOPT_USED_DISK, CTM_ADOPT_USED_LOOPBACK, CTM_ADOPT_FOREGROUND, CTM_ADOPT_FORKED: set by
+ *   the module; see CTM_TIE_*.
  * - CTM_ADOPT_REHOMED: only from CTM_IOC_LAND: its home is not the node that issued its GPID.
  *
  * The file becomes the keeper's file; see "Keeper and deputy files" below. Closing it ends the
@@ -1268,6 +1269,7 @@ struct ctm_adopt {
 #define CTM_ADOPT_PIN		(1u << 1)
 #define CTM_ADOPT_LINGER	(1u << 2)
 #define CTM_ADOPT_HOMEFS	(1u << 4)
+#define CTM_ADOPT_USED_LOOPBACK	(1u << 6)
 #define CTM_ADOPT_SAVED		(1u << 7)
 #define CTM_ADOPT_USED_DISK	(1u << 8)
 #define CTM_ADOPT_FOREGROUND	(1u << 9)
@@ -1281,7 +1283,7 @@ struct ctm_adopt {
 #define CTM_ADOPT_FLAGS		(CTM_ADOPT_CPU | CTM_ADOPT_PLAIN_XSAVE | CTM_ADOPT_LOSS | \
 				 CTM_ADOPT_USED_DISK | CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED | \
 				 CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | \
-				 CTM_ADOPT_SAVED | CTM_ADOPT_HOMEFS)
+				 CTM_ADOPT_SAVED | CTM_ADOPT_HOMEFS | CTM_ADOPT_USED_LOOPBACK)
 
 /**
  * struct ctm_uts_names - the names that uname(2) reports to a process
@@ -1901,7 +1903,8 @@ struct ctm_entry {
  * @CTM_ARBITER_RENEW: give the node a permit that ends @timeout_ms after @asked_ns, with @revision
  * @CTM_ARBITER_VOID: end the permit. If there was one, kill the protected processes of other homes
  *                    without an exit record, and set @incident.
- * @CTM_ARBITER_FENCES: the @count nodes at @fences were fenced at some time after @asked_ns
+ * @CTM_ARBITER_FENCES: the @count nodes at @fences were fenced at some time after @asked_ns.
+ *                      With @asked_ns 0, the module only counts them.
  */
 enum ctm_arbiter_op {
 	CTM_ARBITER_GET		= 0,
@@ -1916,11 +1919,13 @@ enum ctm_arbiter_op {
  * @node: its id
  * @by: the node that has written the fence
  * @boot: the boot id of @node at its last renewal
+ * @revision: the arbiter's number for the fence
  */
 struct ctm_fence {
 	__u32 node;
 	__u32 by;
 	__u64 boot;
+	__u64 revision;
 };
 
 #define CTM_FENCES_MAX		4096u
@@ -1978,10 +1983,13 @@ struct ctm_arbiter {
  * @CTM_HOME_EXAMINE: set @count to the CTM_TIE_* bits of @gpid, and @serial to 1 if it writes to
  *                    its log from this node
  * @CTM_HOME_TURN: the same, and if @count is then 0, make the process turn to the home in the
- *                 struct ctm_forward at @entries. On input, @count may have CTM_TIE_DISK, which is
- *                 then ignored. The process must be a guest, or have its exit on this node.
+ *                 struct ctm_forward at @entries. On input, @count may have CTM_TIES_SOFT, which
+ *                 are then ignored. The process must be a guest, or have its exit on this node.
  * @CTM_HOME_ADOPT: like CTM_HOME_LOAD while the node is up. CTM_HOME_FORWARD must follow.
  * @CTM_HOME_FORWARD: store the struct ctm_forward of @gpid at @entries, unless it is outdated
+ * @CTM_HOME_SEEK: succeed if the struct ctm_fence at @entries stands, and if the node @serial is
+ *                 fenced too, or is neither the home of @gpid nor has a copy of epoch @count or
+ *                 later. EBUSY means that it has one.
  */
 enum ctm_home_op {
 	CTM_HOME_LOAD		= 1,
@@ -1995,6 +2003,7 @@ enum ctm_home_op {
 	CTM_HOME_TURN		= 22,
 	CTM_HOME_ADOPT		= 23,
 	CTM_HOME_FORWARD	= 24,
+	CTM_HOME_SEEK		= 25,
 };
 
 /* What keeps a process from getting another home. */
@@ -2004,6 +2013,8 @@ enum ctm_home_op {
 #define CTM_TIE_FILES		(1u << 3)	/* it has remote files besides its log */
 #define CTM_TIE_DISK		(1u << 4)	/* it has used files that only its home has */
 #define CTM_TIE_MOVING		(1u << 5)	/* it is migrating, or is not on this node */
+#define CTM_TIE_LOOPBACK	(1u << 6)	/* it has used a service that only its home has */
+#define CTM_TIES_SOFT		(CTM_TIE_DISK | CTM_TIE_LOOPBACK)	/* it may need them again */
 
 /**
  * struct ctm_home - CTM_IOC_HOME: keep the home node's record on disk (continuumd)
@@ -2035,12 +2046,14 @@ struct ctm_home {
  * @CTM_DUTY_SAVE: it runs here: make checkpoints
  * @CTM_DUTY_RESTART: at home: its host is lost; use CTM_RESTORE_RESTART or CTM_PROTECT_GIVE_UP
  * @CTM_DUTY_REMOVE: at home: it has ended; remove its directory, then use CTM_PROTECT_PLACE
+ * @CTM_DUTY_CLAIM: at home: it is held, and another node may have adopted it; see CTM_PROTECT_STINT
  */
 enum ctm_protect_duty {
 	CTM_DUTY_PREPARE	= 1,
 	CTM_DUTY_SAVE		= 2,
 	CTM_DUTY_RESTART	= 3,
 	CTM_DUTY_REMOVE		= 4,
+	CTM_DUTY_CLAIM		= 5,
 };
 
 /**
@@ -2079,6 +2092,10 @@ struct ctm_duty {
  *	entry.protection.problem.
  * @CTM_PROTECT_RESTARTED: Publishes text as the event of a restart.
  * @CTM_PROTECT_NOTE: Publishes text as another event about the protection.
+ * @CTM_PROTECT_STINT: Sets count to a number that changes whenever this node's permit has lapsed.
+ *	EAGAIN if the node has no permit.
+ * @CTM_PROTECT_CLAIMED: Home. The process has had no other home up to now, and may run here for as
+ *	long as CTM_PROTECT_STINT returns count.
  */
 enum ctm_protect_op {
 	CTM_PROTECT_LIST	= 1,
@@ -2091,6 +2108,8 @@ enum ctm_protect_op {
 	CTM_PROTECT_GIVE_UP	= 8,
 	CTM_PROTECT_RESTARTED	= 9,
 	CTM_PROTECT_NOTE	= 10,
+	CTM_PROTECT_STINT	= 11,
+	CTM_PROTECT_CLAIMED	= 12,
 };
 
 /**
@@ -2098,7 +2117,7 @@ enum ctm_protect_op {
  * @size: sizeof(struct ctm_protect)
  * @flags: must be 0
  * @op: enum ctm_protect_op, which says how the other fields are used
- * @count: a number of struct ctm_duty
+ * @count: a number of struct ctm_duty, or a stint
  * @gpid: a protected process; ESRCH for any other
  * @list: user address of an array of struct ctm_duty
  * @node: out, at home: the host that was lost last

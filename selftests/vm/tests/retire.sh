@@ -102,6 +102,26 @@ retire_refuses() {
 	wait
 }
 
+# The first job has used n1's 127.0.0.1, and reaches nothing of another machine afterwards. The
+# second has written to a file that is only named like a log.
+retire_loopback() {
+	local out=$SHARED/loopback.$count local_job named
+
+	local_job=$(as n1 "$ctl" run -d -- bash -c 'try() { for to in tcp/127.0.0.1/9 udp/::1/9; do
+			(: </dev/$to) 2>&1 | grep -cm1 "Network is unreachable"; done; }
+		try >"$0"; until [ -e "$0.go" ]; do sleep 0.2; done; try >"$0.new"
+		python3 -IBc "from socket import *; socket(type=SOCK_DGRAM).sendto(b\"x\", (\"127.0.0.1\", 9))" 2>&1 |
+			grep -c "Network is unreachable" >>"$0.new"
+		ipcmk -Q 2>&1 | grep -c "not connected" >>"$0.new"; exit 7' "$out") &&
+		named=$(as n1 sh -c '"$0" run -d -- sh -c "exec sleep 1000 2>/dev/null" 2>>/local/.start-1-1' "$ctl") &&
+		says "$out" 0 && fails ctl n1 drain --retire >"$work/said" 2>&1 &&
+		grep "^$local_job .*needs this node: it has used a service on its home's 127.0.0.1" "$work/said" &&
+		grep "^$named .*needs this node: it has used files on its home's own disk" "$work/said" &&
+		as n1 "$ctl" kill "$named" && ctl n1 drain --retire --force || { cat "$work/said"; return 1; }
+	touch "$(here "$out.go")" && GPID=$local_job home_status 7 n2 &&
+		[ "$(tr -d '\n' <"$(here "$out.new")")" = 1111 ] || { cat "$(here "$out.new")"; return 1; }
+}
+
 # n1 is gone for good. The new home crashes, and later reboots with the job on it and nowhere to go.
 retire_reboots() {
 	local seen bare
@@ -134,6 +154,7 @@ retire_protected() {
 retire_tests() {
 	add - "retire: a job keeps its log, names and files" retired retire_moves
 	add -     "retire: drain names the jobs that need this node" retired retire_refuses
+	add -     "retire: 127.0.0.1 is never another machine" retired retire_loopback
 	add slow  "retire: the new home crashes and reboots" retired retire_reboots
 	add slow  "retire: the new home restarts a protected job" retired retire_protected
 }

@@ -327,7 +327,7 @@ static void handle_signal(struct batch *b)
 static void keep_journal(struct batch *b)
 {
 	if (b->gpid)
-		saved_appends_keep(b->gpid, b->journal, &b->journal_serial);
+		saved_appends_keep(b->gpid, getuid(), b->journal, &b->journal_serial);
 }
 
 /* The interval counts from the end of a checkpoint, so that a slow one leaves time for work. */

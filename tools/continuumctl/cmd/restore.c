@@ -42,7 +42,7 @@ struct restoring {
 	bool force;
 	enum later_output output;
 	void (*started)(struct deputy *deputy);	/* only for a batch job */
-	const char *journal;		/* likewise: the copy of its journal of appends */
+	const char *journal;		/* the copy of its journal of appends, or NULL */
 	const int *streams;		/* only for the restart of a protected job */
 	int error;			/* of the last ioctl */
 	struct saved_files saved;
@@ -468,11 +468,12 @@ int restore_batch_job(const char *path, const char *journal, enum later_output o
 	return open_and_restore(&r, false);
 }
 
-int restore_protected_job(const char *path, const int streams[CTM_STREAMS])
+int restore_protected_job(const char *path, const char *journal, const int streams[CTM_STREAMS])
 {
 	static struct restoring r = { .device = -1, .log = -1 };
 
 	r.path = path;
+	r.journal = journal;
 	r.streams = streams;
 	return open_and_restore(&r, false) ? r.error ?: -EINVAL : 0;
 }

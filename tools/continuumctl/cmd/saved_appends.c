@@ -83,14 +83,14 @@ static void rewind_to(uint64_t mark, uint32_t uid, uint32_t node, uint64_t gpid)
 	close(device);
 }
 
-void saved_appends_keep(uint64_t gpid, const char *path, uint64_t *serial)
+void saved_appends_keep(uint64_t gpid, uint32_t uid, const char *path, uint64_t *serial)
 {
 	struct journal j = { .bytes = malloc(JOURNAL_ROOM), .serial = *serial };
 	char temporary[PATH_MAX + 8];
 	int fd = -1;
 
 	snprintf(temporary, sizeof(temporary), "%s.new", path);
-	if (j.bytes && !fetch(&j, (struct ctm_appends){ .uid = getuid(), .gpid = gpid }))
+	if (j.bytes && !fetch(&j, (struct ctm_appends){ .uid = uid, .gpid = gpid }))
 		fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd >= 0 && !write_full(fd, j.bytes, j.length) && !fsync(fd) && !rename(temporary, path))
 		*serial = j.serial;

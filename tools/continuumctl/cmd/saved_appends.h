@@ -22,6 +22,6 @@ void saved_appends_undo(const struct saved_files *s, const struct image_head *he
 			enum later_output how, const char *copy);
 
 /* Copy the journal of a process of this node to @path, unless its number is still *@serial. */
-void saved_appends_keep(uint64_t gpid, const char *path, uint64_t *serial);
+void saved_appends_keep(uint64_t gpid, uint32_t uid, const char *path, uint64_t *serial);
 
 #endif /* CONTINUUMCTL_SAVED_APPENDS_H */

@@ -1,0 +1,310 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The will in the job's directory; see will.h.
+ *
+ * A host that is outdated may still write for a moment. So each epoch has its own will and its own
+ * copy of the log, and the latest will counts.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "common/call.h"
+#include "common/io.h"
+#include "common/rehome.h"
+#include "continuumctl/cmd/saved_appends.h"
+#include "job.h"
+#include "will.h"
+
+#define NAME_ROOM	48
+#define LOG_MAX		(1ull << 30)
+
+static struct will will;
+static int estate = -1;
+static char tie[CTM_REASON_MAX];	/* why the present image needs the home, or "" */
+static uint64_t copied;			/* bytes of the log */
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;	/* for the following */
+static struct {
+	int directory;			/* -1: the job leaves no will */
+	uint32_t uid;
+	bool at_home;
+	bool revoked;
+	uint64_t journal_serial;
+} watched = { .directory = -1 };
+
+/* ---- the directory ---- */
+
+static void remove_files(int directory, uint32_t below_epoch, const char *but_estate)
+{
+	DIR *list = fdopendir(openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+	const struct dirent *e;
+	uint32_t epoch;
+
+	while (list && (e = readdir(list)))
+		if ((sscanf(e->d_name, LEFT_WILL, &epoch) == 1 && epoch < below_epoch) ||
+		    (but_estate && sscanf(e->d_name, LEFT_LOG, &epoch) == 1 && epoch < below_epoch) ||
+		    (but_estate && !strncmp(e->d_name, LEFT_ESTATE, strcspn(LEFT_ESTATE, "%")) &&
+		     strcmp(e->d_name, but_estate)))
+			unlinkat(directory, e->d_name, 0);
+	if (list)
+		closedir(list);
+}
+
+void will_revoke(int directory)
+{
+	remove_files(directory, job.epoch + 1, NULL);
+	fsync(directory);
+}
+
+/* The file gets @length bytes from @data or, if that is NULL, from the estate. */
+static int write_file(struct storage *s, const char *name, const void *data, uint64_t length)
+{
+	char fresh[NAME_ROOM];
+	int fd, error = s->kind->may_grow(s, length);
+
+	if (error)
+		return error;
+	snprintf(fresh, sizeof(fresh), "new-%u", job.epoch);
+	fd = openat(s->dir, fresh, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	error = fd < 0 ? -errno : data ? write_full(fd, data, length) : copy_full(fd, estate, length);
+	if (!error && (fsync(fd) || renameat(s->dir, fresh, s->dir, name) ||
+		       (fsync(s->dir) && errno != EINVAL)))
+		error = -errno;
+	if (error)
+		unlinkat(s->dir, fresh, 0);
+	close(fd);
+	return error;
+}
+
+/* ---- the log ---- */
+
+static ssize_t read_own_log(char *to)
+{
+	char path[PATH_MAX + CONTINUUM_GPID_MAX + 16];
+	ssize_t got;
+	int fd;
+
+	snprintf(path, sizeof(path), "%s/%s.%u", job.config.log_dir, will.forward.issuer,
+		 CTM_GPID_SEQ(job.gpid));
+	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	got = fd < 0 ? -1 : pread(fd, to, CALL_LOG_MAX, (off_t)copied);
+	got = got < 0 ? -errno : got;
+	close(fd);
+	will.flags |= access(strcat(path, LOG_GAP_SUFFIX), F_OK) ? 0 : WILL_GAP;
+	return got;
+}
+
+static ssize_t ask_for_log(int stream, char *to)
+{
+	struct call_request request = { .type = CALL_LOG, .gpid = job.gpid, .offset = copied };
+	struct call_reply reply;
+	int error = stream < 0 ? stream : call_ask(stream, &request, &reply);
+
+	if (error)
+		return error;
+	will.flags |= reply.flags & CALL_F_GAP ? WILL_GAP : 0;
+	return reply.length <= CALL_LOG_MAX &&
+	       read_full(stream, to, reply.length) == (ssize_t)reply.length ?
+	       (ssize_t)reply.length : -ECONNRESET;
+}
+
+static int add_to_log(struct storage *s, int fd)
+{
+	int stream = watched.at_home ? -1 : call_open(will.forward.home), error = 0;
+	static char bytes[CALL_LOG_MAX];
+	ssize_t got = CALL_LOG_MAX;
+
+	while (!error && got == CALL_LOG_MAX) {
+		got = watched.at_home ? read_own_log(bytes) : ask_for_log(stream, bytes);
+		error = got < 0 ? (int)got : copied > LOG_MAX ? -EFBIG :
+			s->kind->may_grow(s, (uint64_t)got) ?: write_full(fd, bytes, (size_t)got);
+		copied += error ? 0 : (uint64_t)got;
+	}
+	close(stream);
+	return error ?: fdatasync(fd) ? -errno : 0;
+}
+
+/* The copy is made after the image, so it has at least what the checkpoint counts on. */
+static int copy_log(struct storage *s)
+{
+	static int too_large;
+	char name[NAME_ROOM];
+	struct stat st;
+	int fd, error;
+
+	if (too_large)
+		return too_large;
+	snprintf(name, sizeof(name), LEFT_LOG, job.epoch);
+	fd = openat(s->dir, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return -errno;
+	if (!copied && !fstat(fd, &st))		/* by an earlier helper */
+		copied = (uint64_t)st.st_size;
+	error = lseek(fd, (off_t)copied, SEEK_SET) < 0 ? -errno : add_to_log(s, fd);
+	close(fd);
+	if (error == -EFBIG || error == -EDQUOT) {
+		too_large = error;
+		unlinkat(s->dir, name, 0);
+	}
+	will.flags |= error ? 0 : WILL_LOG;
+	return error == -ENOENT ? 0 : error;
+}
+
+/* ---- one checkpoint ---- */
+
+static void start_watching(void)
+{
+	pthread_mutex_lock(&lock);
+	watched.directory = claim_open(&job.config, &job.known.entry);
+	watched.uid = job.known.entry.uid;
+	watched.at_home = will.forward.home == job.known.entry.host;
+	if (!watched.at_home)
+		unlinkat(watched.directory, WILL_APPENDS, 0);
+	pthread_mutex_unlock(&lock);
+}
+
+void will_begin(void)
+{
+	close(estate);
+	estate = -1;
+	tie[0] = '\0';
+	if (!claim_is_needed(&job.known.entry))
+		return;
+	estate = rehome_draft(&job.config, job.gpid, &will, tie);
+	if (estate >= 0)
+		tie[0] = '\0';
+	if (watched.directory < 0)
+		start_watching();
+}
+
+static void check_path(const char *how, const char *text, uint32_t length)
+{
+	char path[CTM_PATH_MAX + 1];
+
+	snprintf(path, sizeof(path), "%.*s", (int)length, text);
+	if (!tie[0])
+		rehome_check_path(&will, how, path, tie);
+}
+
+static void check_file(const struct ctm_rec_file *file)
+{
+	switch (file->kind) {
+	case CTM_FILE_PATH:
+	case CTM_FILE_REMOVED_DIR:
+		check_path("it has opened", file->path, file->path_len);
+		break;
+	case CTM_FILE_MAPPED:
+		if (will.entry.flags & CTM_ADOPT_HOMEFS)
+			check_path("it maps", file->path, file->path_len);
+		break;
+	case CTM_FILE_HOME:
+	case CTM_FILE_TTY:
+	case CTM_FILE_SOCKET:
+	case CTM_FILE_INET:
+	case CTM_FILE_NETLINK:
+	case CTM_FILE_INOTIFY:
+		strcpy(tie, "it has a socket, a pipe, a terminal or a watch there");
+		break;
+	case CTM_FILE_SEGMENT:
+		strcpy(tie, "it has System V objects of its home");
+		break;
+	}
+}
+
+void will_take(const struct ctm_rec *rec)
+{
+	const struct ctm_rec_task *task = (const void *)(rec + 1);
+
+	if (estate < 0 || tie[0])
+		return;
+	if (rec->type == CTM_REC_FILE) {
+		check_file((const void *)(rec + 1));
+	} else if (rec->type == CTM_REC_SEMAPHORES) {
+		strcpy(tie, "it has System V objects of its home");
+	} else if (rec->type == CTM_REC_TASK && will.entry.flags & CTM_ADOPT_HOMEFS) {
+		check_path("it works in", task->paths, task->cwd_len);
+		check_path("it runs", task->paths + task->cwd_len, task->exe_len);
+	}
+}
+
+/* These ties never end, and the job would run into them again after a restart. */
+static bool has_lasting_tie(void)
+{
+	struct ctm_home arg = { .op = CTM_HOME_EXAMINE, .gpid = job.gpid };
+
+	return !rehome_call(job.device, &arg) && arg.count & (CTM_TIES_SOFT | CTM_TIE_FAMILY);
+}
+
+static void copy_journal(void)
+{
+	char path[64];
+
+	snprintf(path, sizeof(path), "/proc/self/fd/%d/" WILL_APPENDS, watched.directory);
+	if (watched.at_home)
+		saved_appends_keep(job.gpid, watched.uid, path, &watched.journal_serial);
+}
+
+static int write_will(struct storage *s)
+{
+	char name[NAME_ROOM], packed[NAME_ROOM];
+	uint64_t size = (uint64_t)lseek(estate, 0, SEEK_END);
+	int error = copy_log(s);
+
+	lseek(estate, 0, SEEK_SET);
+	snprintf(packed, sizeof(packed), LEFT_ESTATE, (unsigned long long)will.estate);
+	if (!error && faccessat(s->dir, packed, F_OK, 0))
+		error = write_file(s, packed, NULL, size);
+	will.entry.protection.serial = s->piece.serial;
+	will.entry.protection.saved_ns = clock_ns(CLOCK_REALTIME);
+	snprintf(name, sizeof(name), LEFT_WILL, job.epoch);
+	error = error ?: write_file(s, name, &will, sizeof(will));
+	if (!error)
+		remove_files(s->dir, job.epoch, packed);
+	return error;
+}
+
+void will_leave(struct storage *s)
+{
+	static bool told;
+	int error = 0;
+
+	if (estate < 0 && !tie[0])
+		return;
+	if (!tie[0] && has_lasting_tie())
+		strcpy(tie, "it has used its home's own disk or services");
+	if (!tie[0])
+		error = write_will(s);
+	if (error)
+		snprintf(tie, sizeof(tie), "its log and its /etc cannot be copied to protect_dir: %s",
+			 strerror(-error));
+	pthread_mutex_lock(&lock);
+	if (tie[0])
+		will_revoke(s->dir);
+	else
+		copy_journal();
+	watched.revoked = tie[0];
+	pthread_mutex_unlock(&lock);
+	if (tie[0] && !told)
+		job_tell(CTM_PROTECT_NOTE, "it would wait for its home if that failed: %s", tie);
+	told |= !!tie[0];
+}
+
+void will_watch(void)
+{
+	pthread_mutex_lock(&lock);
+	if (watched.directory >= 0 && !watched.revoked) {
+		watched.revoked = has_lasting_tie();
+		if (watched.revoked)
+			will_revoke(watched.directory);
+	}
+	if (watched.directory >= 0)
+		copy_journal();
+	pthread_mutex_unlock(&lock);
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Leaves in the job's directory what a survivor needs to adopt the job; see common/rehome.h.
+ *
+ * This is done only with an arbiter. A failure costs the job its will, and not its checkpoint.
+ */
+#ifndef PROTECT_WILL_H
+#define PROTECT_WILL_H
+
+#include "store.h"
+
+/* Call these before an image, for each of its records, and when its piece is committed. */
+void will_begin(void);
+void will_take(const struct ctm_rec *rec);
+void will_leave(struct storage *s);
+
+/* Keep up with what the job does between checkpoints. Another thread calls this regularly. */
+#define WILL_WATCH_MS	200
+void will_watch(void);
+
+/* Remove the wills of this epoch and earlier ones from a job's directory. */
+void will_revoke(int directory);
+
+/* The copy of the home's journal of appends, in the job's directory. */
+#define WILL_APPENDS	"appends"
+
+#endif /* PROTECT_WILL_H */
