@@ -347,12 +347,23 @@ static bool is_forbidden(int fd, const struct statx *st, const struct node *pare
 	       !fstatfs(fd, &fs) && fs.f_type == PROC_SUPER_MAGIC;
 }
 
-/* Only root can remove such a directory or link, so the host need not ask at each step of a path.
+/*
+ * The host need not ask for these at each step of a path, because a running system cannot replace
+ * them. Root may replace any other name, and then tell the job so.
  */
-static bool is_stable(const struct node *node, const struct node *parent)
+static bool is_stable(const struct node *node, const struct node *parent, const char *name)
 {
-	return server.uid && (S_ISDIR(node->mode) || S_ISLNK(node->mode)) && parent &&
-	       !parent->uid && !(parent->mode & (S_IWGRP | S_IWOTH));
+	static const char *const names[] = {
+		"bin", "etc", "home", "lib", "lib64", "run", "sbin", "tmp", "usr", "var",
+	};
+
+	if (!server.uid || !(S_ISDIR(node->mode) || S_ISLNK(node->mode)) || !parent || !name ||
+	    parent->by_id.key != FUSE_ROOT_ID)
+		return false;
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (!strcmp(name, names[i]))
+			return true;
+	return false;
 }
 
 int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_param *entry)
@@ -394,7 +405,7 @@ int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_
 	note_use(node);
 	*entry = (struct fuse_entry_param){
 		.ino = node->by_id.key,
-		.entry_timeout = is_stable(node, parent) ? STABLE_SECONDS : 0,
+		.entry_timeout = is_stable(node, parent, name) ? STABLE_SECONDS : 0,
 	};
 	convert_stat(&st, &entry->attr);
 	return 0;

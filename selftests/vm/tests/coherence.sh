@@ -55,6 +55,19 @@ assert took < .9, took' "$file" || status=1
 	as n1 pkill -CONT -x continuum-files && poll 60 is_back_home &&
 		as n1 touch "/tmp/coherence.$count/end" && view_ends && return $status
 }
+# Root points a link elsewhere, and tells the job at once. The job has just followed the link.
+test_coherence_relinked() {
+	local dir=/local/relinked.$count
+
+	needs_disks && on n1 sh -c 'mkdir "$0" && cd "$0" && mkdir 1 2 3 4 && ln -s 1 now &&
+		for i in 1 2 3 4; do echo $i >$i/n; done && mkfifo -m 666 to from' "$dir" &&
+		view_job "/tmp/coherence.$count" sh -c 'exec 3<>"$0/to" 4<>"$0/from"; echo ready
+			while read -r i <&3 && [ "$i" != end ]; do read -r n <"$0/now/n"; echo "$n" >&4; done' "$dir" &&
+		says "$OUT" ^ready && move n2 || return
+	[ "$(on n1 sh -c 'cd "$0" && exec 3<>to 4<>from && for i in 1 2 3 4; do ln -sfn $i now &&
+		echo >&3 && read -r n <&4 && printf %s "$n"; done; echo end >&3' "$dir")" = 1234 ] && view_ends
+}
+
 is_back_home() { [ "$(host)" = n1 ]; }
 
 has_no_objects() { [ "$(on n1 cat /proc/sysvipc/shm /proc/sysvipc/sem | grep -c "^ *$1 ")" = 0 ]; }
@@ -106,6 +119,7 @@ test_coherence_explain() {
 }
 
 coherence_tests() {
+	add - "coherence: root replaces a link" test_coherence_relinked
 	add debug      "coherence: System V objects of a job that is killed" test_coherence killed KILL
 	add -          "coherence: System V objects of a job that crashes" test_coherence killed SEGV
 	add debug      "coherence: a move between shmget and shmat" test_coherence created
