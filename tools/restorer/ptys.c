@@ -14,6 +14,7 @@
 #include <asm/termios.h>
 
 #define PIECE	256u		/* this write size fits the most data in the kernel's buffers */
+#define LAST	3584u		/* the kernel's largest buffer; the last one may exceed its limit */
 #define TRIES	500u		/* waits for buffer space, 1 ms each */
 
 /* One pty.  @number is the position of its PTY record, from 1. */
@@ -56,7 +57,7 @@ static void write_all(struct restore *r, int fd, const __u8 *bytes, __u32 len)
 	long n;
 
 	while (len) {
-		n = SYS(write, fd, bytes, len < PIECE ? len : PIECE);
+		n = SYS(write, fd, bytes, len <= LAST ? len : PIECE);
 		if (n == -EAGAIN && tries--) {
 			sys_nap(1000);
 			continue;
