@@ -27,6 +27,7 @@
 #include "migrate/home_exec.h"
 #include "migrate/request.h"
 #include "migrate/source.h"
+#include "process/partial.h"
 #include "process/permit.h"
 #include "process/pids.h"
 #include "process/recall.h"
@@ -88,6 +89,7 @@ static const struct part parts[] = {
 	{ "node",	ctm_node_init,		ctm_node_exit },
 	{ "sighook",	ctm_sighook_init,	ctm_sighook_exit },
 	{ "timeouts",	ctm_timeouts_selftest,	no_exit },
+	{ "partial",	ctm_partial_init,	ctm_partial_exit },
 	{ "usage",	ctm_usage_selftest,	no_exit },
 	{ "locks",	ctm_locks_selftest,	no_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },

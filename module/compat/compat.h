@@ -485,6 +485,23 @@ static inline ssize_t ctm_compat_iter_write(struct file *file, struct iov_iter *
 #define vfs_iter_write ctm_compat_iter_write
 #endif
 
+#include <linux/splice.h>
+
+/* da40448ce4eb "fs: move file_start_write() into direct_splice_actor()" (6.8) */
+static inline long ctm_splice_direct(struct file *in, loff_t *from, struct file *out, loff_t *to,
+				     size_t len)
+{
+	bool locks = LINUX_VERSION_CODE < KERNEL_VERSION(6, 8, 0);
+	long n;
+
+	if (locks)
+		file_start_write(out);
+	n = do_splice_direct(in, from, out, to, len, 0);
+	if (locks)
+		file_end_write(out);
+	return n;
+}
+
 /* "signal: Remove task argument from dequeue_signal()" (6.12) */
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 12, 0)
 #define dequeue_signal(mask, info, type) dequeue_signal(current, mask, info, type)
@@ -531,10 +548,11 @@ static inline int ctm_regset_get(struct task_struct *t, const struct user_regset
 
 /*
  * Since "net: introduce and use custom sockopt socket flag" (6.2), SOL_SOCKET options can be passed
- * to rsock_setsockopt(). Older kernels store them in the proxy's struct sock, where those that the
- * module does not mirror have no effect.
+ * to rsock_setsockopt(). Older kernels store them in the proxy's struct sock, so a job goes home
+ * for those that the module does not mirror.
  */
 #include <linux/net.h>
+#define CTM_SOCK_TAKES_OPTIONS	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 2, 0))
 static inline void ctm_sock_take_options(struct socket *sock)
 {
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 2, 0)
@@ -606,7 +624,7 @@ static inline bool ctm_task_amx(struct task_struct *t)
  * ---- private kernel structures ----
  *
  *   process/sysv.h  the containers of struct kern_ipc_perm  ipc/shm.c, ipc/sem.c
- *   dump/seccomp.c  struct seccomp_filter                   kernel/seccomp.c
+ *   seccomp.h       struct seccomp_filter                   kernel/seccomp.c
  *   dump/inotify.c  the start of struct inotify_inode_mark  fs/notify/inotify/inotify.h
  *   dump/anon_fd.c  the end of struct epitem                fs/eventpoll.c
  *   dump/netlink.c  the start of struct netlink_sock        net/netlink/af_netlink.h

@@ -41,6 +41,7 @@ bool ctm_call_repeats(u64 nr)
 	case 45: case 47: case 299:	/* recvfrom, recvmsg, recvmmsg */
 	case 44: case 46: case 307:	/* sendto, sendmsg, sendmmsg */
 	case 43: case 288:		/* accept, accept4 */
+	case 275:			/* splice */
 	case 65:			/* semop */
 		return true;
 	}

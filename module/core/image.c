@@ -880,9 +880,10 @@ static bool regs_ok(const struct ctm_regs *r)
 
 static bool wait_ok(const struct ctm_land_thread *w)
 {
-	return w->restart <= CTM_RESTART_CALL && w->restart_clock <= 15 &&
+	return w->restart <= CTM_RESTART_PARTIAL && w->restart_clock <= 15 &&
 	       w->deadline_ns >= 0 && (u64)w->deadline_ns < TIME_LIMIT &&
-	       !(w->flags & ~CTM_LAND_WAITMASK) && !w->pad &&
+	       !(w->flags & ~CTM_LAND_WAITMASK) &&
+	       !(w->restart == CTM_RESTART_PARTIAL ? w->done >> 31 : w->done) &&
 	       (w->flags & CTM_LAND_WAITMASK || !w->waitmask);
 }
 

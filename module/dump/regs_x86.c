@@ -30,6 +30,7 @@
 #include "dump/internal.h"
 #include "process/clock.h"
 #include "process/deadline.h"
+#include "process/partial.h"
 #include "process/timeouts.h"
 
 /* ---- migration blockers; called under RCU ---- */
@@ -222,7 +223,17 @@ static int dump_restart_block(struct ctm_dump *c, struct task_struct *t,
 {
 	struct restart_block *rb = &t->restart_block;
 	enum ctm_restart kind = restart_kind(rb);
+	struct ctm_partial call;
 
+	if (ctm_partial_get(t, &call)) {
+		w->regs.orig_ax = call.nr;
+		w->regs.ax = -ERESTARTNOHAND;
+		w->restart = CTM_RESTART_PARTIAL;
+		w->done = call.done;
+		if (call.deadline)
+			set_deadline(w, CLOCK_MONOTONIC, call.deadline, t);
+		return 0;
+	}
 	if (kind == CTM_RESTART_NONE)
 		return ctm_fail(c, -EAGAIN,
 				"thread %.16s waits in a call (%ps) that cannot be restarted: try again",

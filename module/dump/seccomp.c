@@ -14,29 +14,12 @@
 #include <linux/seccomp.h>
 #include <linux/uaccess.h>
 
-#include "compat/compat.h"
+#include "compat/seccomp.h"
 #include "dump/internal.h"
 
-#ifndef CONFIG_SECCOMP_FILTER
-#error "Continuum needs a kernel with CONFIG_SECCOMP_FILTER, as all of Debian are"
-#endif
-
-/* The first members of the kernel's private struct seccomp_filter. See CTM_LAYOUTS_KNOWN. */
-struct filter {
-	refcount_t refs, users;
-	bool log, wait_killable_recv;
-	DECLARE_BITMAP(allow_native, SECCOMP_ARCH_NATIVE_NR);
-#ifdef SECCOMP_ARCH_COMPAT
-	DECLARE_BITMAP(allow_compat, SECCOMP_ARCH_COMPAT_NR);
-#endif
-	const struct filter *prev;
-	const struct bpf_prog *prog;
-	void *notif;
-};
-
-static const struct filter *newest_filter(const struct task_struct *t)
+static const struct ctm_filter *newest_filter(const struct task_struct *t)
 {
-	return (const struct filter *)READ_ONCE(t->seccomp.filter);
+	return (const struct ctm_filter *)READ_ONCE(t->seccomp.filter);
 }
 
 /* Count the filters of @t that it did not inherit from the keeper. */
@@ -56,17 +39,17 @@ static int count_own_filters(struct task_struct *t)
 #define peek(to, from)	(!copy_from_kernel_nofault(to, from, sizeof(*(to))))
 
 /*
- * Check struct filter against what the kernel says about @t elsewhere, without trusting any pointer
+ * Check the layout against what the kernel says about @t elsewhere, without trusting any pointer
  * in it. The chain must have the right length, and each link a classic program. The caller holds
  * the siglock.
  */
 static bool layout_fits(const struct task_struct *t)
 {
 	int n = atomic_read(&t->seccomp.filter_count);
-	const struct filter *at = newest_filter(t);
+	const struct ctm_filter *at = newest_filter(t);
 	struct sock_fprog_kern *orig, prog;
 	struct sock_filter last;
-	struct filter f;
+	struct ctm_filter f;
 
 	if (!at)			/* it is exiting */
 		return true;
@@ -82,7 +65,7 @@ const char *ctm_seccomp_stop(struct task_struct *t)
 {
 	int n = count_own_filters(t);
 	struct sighand_struct *h;
-	const struct filter *f;
+	const struct ctm_filter *f;
 	const char *why = NULL;
 	unsigned long flags;
 
@@ -112,7 +95,7 @@ struct filter_ids {
 	u32 last;
 };
 
-static u32 filter_id(struct filter_ids *known, const struct filter *f)
+static u32 filter_id(struct filter_ids *known, const struct ctm_filter *f)
 {
 	return xa_to_value(xa_load(&known->by_address, (unsigned long)f));
 }
@@ -121,10 +104,10 @@ static u32 filter_id(struct filter_ids *known, const struct filter *f)
  * Copy the oldest filter of @t that has no id yet into @r. Returns its address, which must not be
  * dereferenced, NULL if there is none, or ERR_PTR(-ESRCH).
  */
-static const struct filter *read_next_filter(struct task_struct *t, struct filter_ids *known,
-					     struct ctm_rec_filter *r)
+static const struct ctm_filter *read_next_filter(struct task_struct *t, struct filter_ids *known,
+						 struct ctm_rec_filter *r)
 {
-	const struct filter *f, *next = NULL;
+	const struct ctm_filter *f, *next = NULL;
 	int n = count_own_filters(t);
 	struct sighand_struct *h;
 	unsigned long flags;
@@ -154,7 +137,7 @@ static const struct filter *read_next_filter(struct task_struct *t, struct filte
 static int put_filters(struct ctm_dump *c, struct task_struct *t, struct filter_ids *known)
 {
 	struct ctm_rec_filter *r = c->buf + sizeof(struct ctm_rec);
-	const struct filter *f;
+	const struct ctm_filter *f;
 	int err;
 
 	while (!IS_ERR_OR_NULL(f = read_next_filter(t, known, r))) {

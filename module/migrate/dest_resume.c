@@ -22,6 +22,7 @@
 #include "dump/dump.h"
 #include "migrate/dest_internal.h"
 #include "process/clock.h"
+#include "process/partial.h"
 #include "process/timeouts.h"
 #include "remote/file.h"
 
@@ -247,6 +248,16 @@ static int rewrite_timeout(struct ctm_land_thread *t)
 	return 0;
 }
 
+static long resume_partial(const struct ctm_land_thread *t)
+{
+	struct ctm_partial call = { .nr = t->regs.orig_ax, .done = t->done };
+
+	if (t->deadline_ns)
+		call.deadline = ktime_get_ns() +
+				max(time_left(CLOCK_MONOTONIC, t->deadline_ns), 0ll);
+	return ctm_partial_resume(&call);
+}
+
 static int is_file(const void *want, struct file *f, unsigned int fd)
 {
 	return f == want ? fd + 1 : 0;
@@ -412,9 +423,12 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 	    copy_to_user(u64_to_user_ptr(l->order->index_at), &l->index,
 			 sizeof(l->index)))
 		l->index = 0;
-	if (t->restart != CTM_RESTART_NONE && rewrite_timeout(t))
+	if (t->restart != CTM_RESTART_NONE && t->restart != CTM_RESTART_PARTIAL &&
+	    rewrite_timeout(t))
 		t->restart = CTM_RESTART_NONE;	/* no usable stack: the full timeout restarts */
 	set_regs(&t->regs);
+	if (t->restart == CTM_RESTART_PARTIAL)
+		t->regs.ax = resume_partial(t);
 	set_mask(g, t);
 	/* Only the signal delivery path restarts calls and restores the saved mask. */
 	if ((s64)t->regs.orig_ax >= 0 || g->stops)
@@ -549,7 +563,8 @@ static int read_last_wait(struct last_wait *w, const void __user *arg)
 
 	if (copy_from_user(&w->arg, arg, sizeof(w->arg)))
 		return -EFAULT;
-	return regs_good(&t->regs) && t->restart <= CTM_RESTART_CALL ? read_own_rseq(w) : -EINVAL;
+	return regs_good(&t->regs) && t->restart <= CTM_RESTART_PARTIAL ? read_own_rseq(w) :
+									  -EINVAL;
 }
 
 int ctm_dest_try_pointers(const struct ctm_pointers *arg)

@@ -28,6 +28,7 @@
 #include "process/capsule.h"
 #include "process/format.h"
 #include "process/freeze.h"
+#include "process/partial.h"
 #include "process/timeouts.h"
 
 /* Limit on repeating a freeze because a thread stopped where it cannot be dumped. */
@@ -99,8 +100,8 @@ static int wait_frozen(struct ctm_process *p, struct task_struct *caller, ktime_
 }
 
 /*
- * Restart the system calls that returned EINTR. A signal with a handler still makes them return
- * EINTR. Nothing else accesses the registers of a frozen task.
+ * Restart the system calls that returned EINTR, and go on with those that were cut short. A signal
+ * with a handler still ends them. Nothing else accesses the registers of a frozen task.
  */
 static void hide_interrupts(struct ctm_process *p)
 {
@@ -112,6 +113,7 @@ static void hide_interrupts(struct ctm_process *p)
 		/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
 		if (!in_capsule(t, p) || !is_live(t) || !t->frozen || smp_load_acquire(&t->on_cpu))
 			continue;
+		ctm_partial_catch(t);
 		regs = task_pt_regs(t);
 		if (user_64bit_mode(regs) && (long)regs->ax == -EINTR &&
 		    ctm_call_repeats((u32)regs->orig_ax))

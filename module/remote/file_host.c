@@ -273,10 +273,12 @@ static long rfile_fallocate(struct file *f, int mode, loff_t off, loff_t len)
 static ssize_t rfile_splice_read(struct file *f, loff_t *pos, struct pipe_inode_info *pipe,
 				 size_t len, unsigned int flags)
 {
+	long nr;
+
 	if (*pos < POS_HERE || pipe != current->splice_pipe)
 		return copy_splice_read(f, pos, pipe, len, flags);
-	if (ctm_rnode_of(f)->stream ||
-	    syscall_get_nr(current, task_pt_regs(current)) != __NR_sendfile)
+	nr = syscall_get_nr(current, task_pt_regs(current));
+	if (ctm_rnode_of(f)->stream || (nr != __NR_sendfile && nr != __NR_restart_syscall))
 		return -EINVAL;
 	return ctm_recall_caller("sends a file that stays at home");
 }

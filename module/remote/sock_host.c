@@ -832,6 +832,10 @@ static int rsock_recvmsg(struct socket *sock, struct msghdr *msg, size_t len, in
 		if (ret < piece)
 			break;
 	} while (all && done < len);
+	/* The deputy gets no wakeup that it could tell from the data which is there already. */
+	if (done && done < len && sock->type == SOCK_STREAM && !(sock_oflags(sock) & O_NONBLOCK) &&
+	    (flags & (MSG_PEEK | MSG_WAITALL | MSG_DONTWAIT)) == (MSG_PEEK | MSG_WAITALL))
+		return ctm_recall_caller("waits for data to peek at");
 	return partial_result(sock, done, ret);
 }
 

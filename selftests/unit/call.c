@@ -38,7 +38,7 @@ static void repeated(void)
 {
 	static const int yes[] = { SYS_read, SYS_readv, SYS_write, SYS_writev, SYS_recvfrom,
 		SYS_recvmsg, SYS_recvmmsg, SYS_sendto, SYS_sendmsg, SYS_sendmmsg, SYS_accept,
-		SYS_accept4, SYS_semop };
+		SYS_accept4, SYS_semop, SYS_splice };
 	static const int no[] = { SYS_close, SYS_connect, SYS_open, SYS_openat, SYS_nanosleep,
 		SYS_pause, SYS_wait4, SYS_dup2, SYS_fsync };
 	unsigned int i;

@@ -387,11 +387,11 @@ static void threads(void)
 	TH(wait.regs.orig_ax, 1);	/* in a call, but no restart code */
 	TH(wait.regs.orig_ax, -2);
 	TH(wait.restart, 1);		/* not in a call */
-	TH(wait.restart, 5);
+	TH(wait.restart, 6);
 	TH(wait.flags, 1);
 	TH(wait.flags, 2);
 	TH(wait.waitmask, 1);
-	TH(wait.pad, 1);
+	TH(wait.done, 1);
 	TH(wait.restart_clock, 16);
 	TH(wait.deadline_ns, -1);
 	TH(rseq, 0x400001);

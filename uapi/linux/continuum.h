@@ -1629,6 +1629,8 @@ struct ctm_regs {
  * @CTM_RESTART_POLL: poll; set dx to the remaining milliseconds
  * @CTM_RESTART_FUTEX: futex wait with a relative timeout; rewrite the timeout
  * @CTM_RESTART_CALL: another call with a relative timeout; rewrite the timeout
+ * @CTM_RESTART_PARTIAL: a transfer that was cut short; go on with the rest. The deadline is that
+ *	of its socket, or 0.
  */
 enum ctm_restart {
 	CTM_RESTART_NONE	= 0,
@@ -1636,6 +1638,7 @@ enum ctm_restart {
 	CTM_RESTART_POLL	= 2,
 	CTM_RESTART_FUTEX	= 3,
 	CTM_RESTART_CALL	= 4,
+	CTM_RESTART_PARTIAL	= 5,
 };
 
 /**
@@ -1648,7 +1651,7 @@ enum ctm_restart {
  * @waitmask: with CTM_LAND_WAITMASK: the temporary signal mask of the interrupted call
  *            (sigsuspend, pselect, ...); @sigmask applies again when that call returns
  * @flags: 0 or CTM_LAND_WAITMASK
- * @pad: must be 0
+ * @done: with CTM_RESTART_PARTIAL: bytes that the call has transferred; otherwise 0
  */
 struct ctm_land_thread {
 	struct ctm_regs regs;
@@ -1658,7 +1661,7 @@ struct ctm_land_thread {
 	__s64 deadline_ns;
 	__u64 waitmask;
 	__u32 flags;
-	__u32 pad;
+	__u32 done;
 };
 #define CTM_LAND_WAITMASK	(1u << 0)
 
