@@ -2,13 +2,13 @@
 /*
  * The journal of what a process has appended to files since its checkpoints (CTM_IOC_APPENDS).
  *
- * A checkpoint knows only the files that are open. A restore uses the journal to take back what the
- * process has appended to others. Only the kernel knows where an append lands: a kprobe sees that
- * in generic_write_checks(), under the inode's lock. It is armed with the first checkpoint.
+ * A restore uses the journal to tell what the process has appended from what others have. Only the
+ * kernel knows where an append lands: generic_write_checks() decides that under the inode's lock,
+ * and is redirected (base/redirect.h). The probe is armed with the first checkpoint.
  *
- * The journal is at home, so that it outlives the host. The view's server appends there, and is
- * seen there. A host queues the other entries, and sends them at once. A journal that is not whole
- * loses its marks, so a restore notices.
+ * The journal is at home, so that it outlives the host. The view's server and the deputy append
+ * there, and are seen there. A host sends the other entries, and lets the write go on when home has
+ * its entry or does not answer. A journal that is not whole loses its marks, so a restore notices.
  */
 #include <linux/file.h>
 #include <linux/kprobes.h>
@@ -17,6 +17,7 @@
 #include <linux/uaccess.h>
 #include <linux/uio.h>
 
+#include "base/redirect.h"
 #include "compat/compat.h"
 #include "remote/appends.h"
 #include "remote/homefs.h"
@@ -42,21 +43,26 @@ struct journal {
 	bool outgoing;
 	bool gap;			/* @outgoing: entries have been lost */
 	unsigned int failures;
+	unsigned long retry;		/* after a failure: when to try again */
+	u64 queued, sent;		/* @outgoing: tickets of the last entries */
+	u64 origin;			/* the process of whose checkpoint this one is a copy */
 	u64 serial;			/* changes with the entries */
 	size_t bytes;
 	struct list_head entries;
 };
 
-/* The lock protects the two lists with all that is on them, and @newest. */
+/* The lock protects the two lists with all that is on them, @tickets and @newest. */
 static DEFINE_SPINLOCK(lock);
 static LIST_HEAD(journals);		/* the one that was changed last comes first */
 static LIST_HEAD(appenders);
+static u64 tickets;			/* numbers the entries that a host queues */
 static union {
 	struct ctm_append a;
 	char room[sizeof(struct ctm_append) + PATH_MAX + 8];
 } newest;
 
 static DEFINE_MUTEX(send_lock);		/* keeps the entries in order */
+static DECLARE_WAIT_QUEUE_HEAD(sent_wait);
 static bool armed;			/* see ctm_appends_watch() */
 
 static void send_all(struct work_struct *work);
@@ -128,7 +134,7 @@ static struct journal *find_journal(u64 gpid, u32 uid, bool outgoing, bool creat
 		return NULL;
 	if (!outgoing)
 		drop_ended(uid);
-	*j = (struct journal){ .gpid = gpid, .uid = uid, .outgoing = outgoing };
+	*j = (struct journal){ .gpid = gpid, .uid = uid, .outgoing = outgoing, .sent = tickets };
 	INIT_LIST_HEAD(&j->entries);
 	list_add(&j->link, &journals);
 	return j;
@@ -221,79 +227,139 @@ static struct entry *find_mark(const struct journal *j, u64 mark)
 
 /* ---- the probe ---- */
 
+/* The process for which the current task appends to a file. */
+struct writer {
+	u64 gpid;
+	u32 uid, epoch;
+	bool outgoing;
+};
+
+static bool find_writer(struct file *f, struct writer *w)
+{
+	u32 fsuid = from_kuid(&init_user_ns, current_real_cred()->fsuid);
+	const struct ctm_appender *a;
+	const struct ctm_process *p;
+	bool ret = false;
+
+	rcu_read_lock();
+	p = ctm_process_under(current);
+	if (p ? READ_ONCE(p->flags) & CTM_ADOPT_SAVED && !ctm_fs_view(file_inode(f)->i_sb) :
+		!list_empty(&appenders)) {
+		w->epoch = p ? READ_ONCE(p->epoch) : U32_MAX;
+		spin_lock(&lock);
+		list_for_each_entry(a, &appenders, link)
+			if (!p && a->tgid == task_tgid(current) &&
+			    (a->thread ? a->thread == current :
+					 a->errors != file_user_path(f)->dentry))
+				p = a->p;
+		if (p) {
+			w->gpid = p->gpid;
+			w->uid = READ_ONCE(p->uid);
+			w->outgoing = !ctm_process_is_home(p);
+			/* An entry has some of the data, and the process's owner can read it. */
+			ret = (!w->uid || fsuid == w->uid) &&
+			      (w->outgoing || find_journal(w->gpid, w->uid, false, false));
+		}
+		spin_unlock(&lock);
+	}
+	rcu_read_unlock();
+	return ret;
+}
+
 static u8 sample(const struct iov_iter *from, size_t skip, size_t len, u8 *to)
 {
 	struct iov_iter copy = *from;
 
 	iov_iter_advance(&copy, skip);
-	pagefault_disable();
-	len = copy_from_iter(to, len, &copy) == len ? len : 0;
-	pagefault_enable();
-	return len;
+	return copy_from_iter(to, len, &copy) == len ? len : 0;
 }
 
-static void note_append(const struct ctm_process *p, u32 epoch, struct file *f,
-			const struct iov_iter *from)
+/* Return the ticket of the entry if it has to be sent, otherwise 0. */
+static u64 note_append(const struct writer *w, const struct kiocb *iocb,
+		       const struct iov_iter *from)
 {
-	size_t len = iov_iter_count(from), some = min(len, sizeof(newest.a.head));
-	const struct path *path = file_user_path(f);
-	u32 fsuid = from_kuid(&init_user_ns, current_real_cred()->fsuid);
-	bool outgoing = !ctm_process_is_home(p);
-	struct ctm_append *a = &newest.a;
-	u32 uid = READ_ONCE(p->uid);
-	struct journal *j;
-	const char *name;
-
-	/* The entry has some of the data, and the owner of the process can read it. */
-	if (uid && fsuid != uid)
-		return;
-	j = find_journal(p->gpid, uid, outgoing, outgoing);
-	name = j && !d_unlinked(path->dentry) ? d_path(path, a->path, PATH_MAX) : NULL;
-	if (IS_ERR_OR_NULL(name))
-		return;
-	*a = (struct ctm_append){
-		.ino = d_inode(path->dentry)->i_ino, .pos = i_size_read(file_inode(f)), .len = len,
-		.last_len = len, .epoch = epoch, .path_len = strlen(name),
-		.created = !!(f->f_mode & FMODE_CREATED), .fsuid = fsuid,
+	size_t len = iov_iter_count(from), some = min_t(size_t, len, CTM_APPEND_SAMPLE);
+	const struct path *path = file_user_path(iocb->ki_filp);
+	struct ctm_append entry = {
+		.ino = d_inode(path->dentry)->i_ino, .pos = iocb->ki_pos, .len = len,
+		.last_len = len, .epoch = w->epoch,
+		.flags = (iocb->ki_filp->f_mode & FMODE_CREATED ? CTM_APPEND_CREATED : 0) |
+			 (w->outgoing ? CTM_APPEND_ABROAD : 0),
+		.fsuid = from_kuid(&init_user_ns, current_real_cred()->fsuid),
 	};
-	memmove(a->path, name, a->path_len);
-	memset(a->path + a->path_len, 0, 8);
-	a->head_len = sample(from, 0, some, a->head);
-	a->tail_len = sample(from, len - some, some, a->tail);
-	add_entry(j, a);
-	if (outgoing && !j->failures)
+	struct ctm_append *a = &newest.a;
+	const char *name;
+	struct journal *j;
+	u64 ticket = 0;
+
+	entry.head_len = sample(from, 0, some, entry.head);
+	entry.tail_len = sample(from, len - some, some, entry.tail);
+	spin_lock(&lock);
+	j = find_journal(w->gpid, w->uid, w->outgoing, w->outgoing);
+	name = j && !d_unlinked(path->dentry) ? d_path(path, a->path, PATH_MAX) : NULL;
+	if (!IS_ERR_OR_NULL(name)) {
+		entry.path_len = strlen(name);
+		*a = entry;
+		memmove(a->path, name, a->path_len);
+		memset(a->path + a->path_len, 0, 8);
+		j->queued = ++tickets;
+		ticket = w->outgoing && !j->failures ? j->queued : 0;
+		add_entry(j, a);
+	}
+	spin_unlock(&lock);
+	return ticket;
+}
+
+static bool is_settled(const struct writer *w, u64 ticket)
+{
+	const struct journal *j;
+	bool ret;
+
+	spin_lock(&lock);
+	j = find_journal(w->gpid, w->uid, true, false);
+	ret = !j || j->failures || j->sent >= ticket;
+	spin_unlock(&lock);
+	return ret;
+}
+
+/* If the host crashed between the write and its entry, a restart would repeat the bytes. */
+static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
+{
+	ssize_t (*check)(struct kiocb *iocb, struct iov_iter *from, u64 pass);
+	struct writer w;
+	ssize_t ret;
+	u64 ticket;
+
+	check = (void *)generic_write_checks;
+	OPTIMIZER_HIDE_VAR(check);
+	ret = check(iocb, from, CTM_PASS);
+	ticket = ret > 0 && find_writer(iocb->ki_filp, &w) ? note_append(&w, iocb, from) : 0;
+	if (ticket) {
 		mod_delayed_work(wq, &sender, 0);
+		if (wait_event_killable_timeout(sent_wait, is_settled(&w, ticket),
+						msecs_to_jiffies(2 * CALL_MS)) < 0)
+			ret = -EINTR;
+	}
+	return ctm_redirect_end(ret);
 }
 
 static int on_write(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct kiocb *iocb = (const void *)regs->di;
-	const struct iov_iter *from = (const void *)regs->si;
-	struct file *f = iocb->ki_filp;
-	const struct ctm_appender *a;
-	const struct ctm_process *p;
+	struct writer w;
 
-	if (!(iocb->ki_flags & IOCB_APPEND) || !iov_iter_count(from) || !in_task() ||
-	    !S_ISREG(file_inode(f)->i_mode))
+	if (ctm_passes(regs->dx)) {
+		regs->dx = 0;		/* or the next call might find it there */
 		return 0;
-	rcu_read_lock();
-	p = ctm_process_under(current);
-	if (p ? READ_ONCE(p->flags) & CTM_ADOPT_SAVED && !ctm_fs_view(file_inode(f)->i_sb) :
-		!list_empty(&appenders)) {
-		spin_lock(&lock);
-		if (p)
-			note_append(p, READ_ONCE(p->epoch), f, from);
-		list_for_each_entry(a, &appenders, link)
-			if (a->tgid == task_tgid(current) && a->errors != file_user_path(f)->dentry)
-				note_append(a->p, U32_MAX, f, from);
-		spin_unlock(&lock);
 	}
-	rcu_read_unlock();
-	return 0;
+	return iocb->ki_flags & IOCB_APPEND && in_task() &&
+	       S_ISREG(file_inode(iocb->ki_filp)->i_mode) && find_writer(iocb->ki_filp, &w) &&
+	       ctm_redirect(regs, check_and_note);
 }
 NOKPROBE_SYMBOL(on_write);
 
 static struct kprobe probe = { .symbol_name = "generic_write_checks", .pre_handler = on_write };
+static struct kprobe *probes[] = { &probe };
 
 int ctm_appends_watch(void)
 {
@@ -303,7 +369,7 @@ int ctm_appends_watch(void)
 	mutex_lock(&arm_lock);
 	if (!armed) {
 		probe.addr = NULL;
-		err = register_kprobe(&probe);
+		err = ctm_redirects_register(probes, 1);
 		armed = !err;
 	}
 	mutex_unlock(&arm_lock);
@@ -312,7 +378,7 @@ int ctm_appends_watch(void)
 
 void ctm_appender_begin(struct ctm_appender *a, struct ctm_process *p)
 {
-	struct file *errors = fget(2);
+	struct file *errors = a->thread ? NULL : fget(2);
 
 	spin_lock(&lock);
 	if (!a->p) {
@@ -362,18 +428,23 @@ static int send_queue(u64 gpid, u32 uid)
 	struct journal *j;
 	int err = call ? 0 : -ENOMEM;
 	size_t n = 0;
+	u64 last;
 
 	mutex_lock(&send_lock);
 	spin_lock(&lock);
 	j = find_journal(gpid, uid, true, false);	/* only this function frees it */
 	while (j && !err && (j->bytes || j->gap) && batches--) {
 		n = take_batch(j, call);
+		last = j->bytes ? j->sent : j->queued;
 		spin_unlock(&lock);
 		err = ctm_rpc(ctm_home_of(gpid), CTM_RPC_APPENDS, call, sizeof(*call) + n, NULL,
 			      NULL, CALL_MS);
 		spin_lock(&lock);
 		j->gap |= err;
 		j->failures = err ? j->failures + 1 : 0;
+		j->retry = jiffies + HZ;
+		j->sent = last;
+		wake_up_all(&sent_wait);
 	}
 	if (j && ((!j->bytes && !j->gap) || j->failures > RETRIES))
 		free_journal(j);
@@ -385,21 +456,26 @@ static int send_queue(u64 gpid, u32 uid)
 	return err;
 }
 
+/* Writers wait for their queues, so those whose home does not answer come last. */
 static void send_all(struct work_struct *work)
 {
-	const struct journal *j;
+	const struct journal *j, *next = NULL;
+	bool waits = false;
 	u64 gpid = 0;
 	u32 uid = 0;
 
 	spin_lock(&lock);
 	list_for_each_entry(j, &journals, link)
-		if (j->outgoing) {	/* the last one has waited longest */
-			gpid = j->gpid;
-			uid = j->uid;
-		}
+		if (j->outgoing && (!next || next->failures || !j->failures))
+			next = j;	/* the last one has waited longest */
+	if (next) {
+		gpid = next->gpid;
+		uid = next->uid;
+		waits = next->failures && time_before(jiffies, next->retry);
+	}
 	spin_unlock(&lock);
 	if (gpid)
-		queue_delayed_work(wq, &sender, send_queue(gpid, uid) ? HZ : 0);
+		queue_delayed_work(wq, &sender, waits || send_queue(gpid, uid) ? HZ / 4 : 0);
 }
 
 u64 ctm_appends_mark(struct ctm_process *p)
@@ -494,6 +570,35 @@ static int rewind_journals(const struct ctm_appends_call *call)
 	return j ? 0 : -ENOMEM;
 }
 
+static int note_copy(const struct ctm_appends_call *call)
+{
+	struct journal *j = call->gpid ? find_journal(call->gpid, call->uid, false, true) : NULL;
+
+	if (j)
+		j->origin = call->mark;
+	list_for_each_entry(j, &journals, link)
+		if (j->origin == call->mark && j->uid == call->uid && j->gpid != call->gpid &&
+		    ctm_process_lives(j->gpid, j->uid))
+			return -EBUSY;
+	return 0;
+}
+
+static int find_sharer(const struct ctm_appends_call *call)
+{
+	const struct journal *j;
+	const struct entry *e;
+
+	list_for_each_entry(j, &journals, link) {
+		if (j->uid != call->uid || j->gpid == call->gpid ||
+		    !ctm_process_lives(j->gpid, j->uid))
+			continue;
+		list_for_each_entry(e, &j->entries, link)
+			if (e->a.ino == call->mark && e->a.path_len == call->offset)
+				return -EBUSY;
+	}
+	return 0;
+}
+
 static int serve_appends(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
 {
 	const struct ctm_appends_call *call = req;
@@ -502,7 +607,7 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 	*resp_len = 0;
 	if (len < sizeof(*call))
 		return -EBADMSG;
-	err = call->op == CTM_APPENDS_READ ? 0 : ctm_appends_watch();
+	err = call->op == OP_ADD || call->op == CTM_APPENDS_REWIND ? ctm_appends_watch() : 0;
 	if (err)
 		return err;
 	spin_lock(&lock);
@@ -510,8 +615,14 @@ static int serve_appends(u32 from, const void *req, size_t len, void *resp, size
 		err = add_batch(call, len - sizeof(*call));
 	else if (call->op == CTM_APPENDS_READ)
 		err = read_journals(call, resp, resp_len);
+	else if (!call->mark)
+		err = -EINVAL;
+	else if (call->op == CTM_APPENDS_COPY)
+		err = note_copy(call);
+	else if (call->op == CTM_APPENDS_SHARED)
+		err = find_sharer(call);
 	else
-		err = call->mark ? rewind_journals(call) : -EINVAL;
+		err = rewind_journals(call);
 	spin_unlock(&lock);
 	return err;
 }
@@ -532,7 +643,7 @@ int ctm_appends_ioctl(struct ctm_appends *arg)
 	int err;
 
 	BUILD_BUG_ON(CTM_APPENDS_PIECE != CTM_RPC_MAX);
-	if (arg->op != CTM_APPENDS_READ && arg->op != CTM_APPENDS_REWIND)
+	if (arg->op < CTM_APPENDS_READ || arg->op > CTM_APPENDS_SHARED)
 		return -EINVAL;
 	if (arg->uid != from_kuid(&init_user_ns, current_uid()) && !capable(CAP_SYS_ADMIN))
 		return -EPERM;
@@ -558,7 +669,7 @@ int ctm_appends_init(void)
 void ctm_appends_exit(void)
 {
 	if (armed)
-		unregister_kprobe(&probe);
+		ctm_redirects_unregister(probes, 1);
 	cancel_delayed_work_sync(&sender);
 	destroy_workqueue(wq);
 	while (!list_empty(&journals))

@@ -11,12 +11,14 @@
  * @link: entry in the list of all of them
  * @p: the process
  * @tgid: the server, referenced
+ * @thread: if it is set, only this thread of the server counts
  * @errors: the server's standard error, only for comparison
  */
 struct ctm_appender {
 	struct list_head link;
 	struct ctm_process *p;
 	struct pid *tgid;
+	const struct task_struct *thread;
 	const struct dentry *errors;
 };
 

@@ -21,6 +21,7 @@
 #include <linux/uio.h>
 
 #include "compat/compat.h"
+#include "remote/appends.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 
@@ -343,6 +344,7 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 {
 	struct file *f = op->hf->file;
 	rwf_t flags = (__force rwf_t)op->a & (RWF_APPEND | RWF_DSYNC | RWF_SYNC);
+	struct ctm_appender appender = { .thread = current };
 	loff_t pos, *ppos;
 	s64 n;
 
@@ -353,8 +355,12 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 		flags |= RWF_NOWAIT;
 	ppos = begin_pos(op, &pos);
 	n = op->op == CTM_RW_WRITE ? limit_write(op, pos, len, flags) : len;
+	if (op->op == CTM_RW_WRITE && op->hf->regular && op->rf->p &&
+	    (f->f_flags & O_APPEND || flags & RWF_APPEND))
+		ctm_appender_begin(&appender, op->rf->p);
 	if (n >= 0)
 		n = rw_once(op, sc, data, n, ppos, flags);
+	ctm_appender_end(&appender);
 	end_pos(op, pos, n);
 	return n;
 }

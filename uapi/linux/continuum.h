@@ -951,6 +951,8 @@ struct ctm_increment {
 };
 
 #define CTM_APPEND_SAMPLE	16
+#define CTM_APPEND_CREATED	(1u << 0)	/* the process has created the file */
+#define CTM_APPEND_ABROAD	(1u << 1)	/* a remote host has reported the entry */
 #define CTM_APPENDS_PIECE	(64u << 10)
 #define CTM_APPENDS_MAX		(2u << 20)	/* bytes of one journal; old entries give way */
 
@@ -965,7 +967,7 @@ struct ctm_increment {
  * @path_len: length of @path
  * @head_len: length of @head
  * @tail_len: length of @tail
- * @created: 1 if the process has created the file
+ * @flags: CTM_APPEND_*
  * @prior_len: length of @prior
  * @fsuid: of the writer. Only that user's rights may take the bytes back.
  * @head: the first bytes of the first write
@@ -983,7 +985,7 @@ struct ctm_append {
 	__u16 path_len;
 	__u8 head_len;
 	__u8 tail_len;
-	__u16 created;
+	__u16 flags;
 	__u16 prior_len;
 	__u32 fsuid;
 	__u8 head[CTM_APPEND_SAMPLE];
@@ -999,12 +1001,18 @@ struct ctm_append {
  *	whole journal of the GPID. It fails with ENOENT if there is none.
  * @CTM_APPENDS_REWIND: Drop the entries behind the mark. With a GPID, also put the mark into its
  *	journal, which is created if necessary.
+ * @CTM_APPENDS_COPY: Fail with EBUSY if another process that has not ended was restored from a
+ *	checkpoint of the GPID in the mark. With a GPID, also note that this one is such a copy.
+ * @CTM_APPENDS_SHARED: Fail with EBUSY if the journal of another process that has not ended has
+ *	the file whose inode number is in the mark. The offset is the length of its path.
  *
- * Both skip the journals of processes that have not ended, except for that of the GPID.
+ * The first two skip the journals of processes that have not ended, except for that of the GPID.
  */
 enum ctm_appends_op {
 	CTM_APPENDS_READ	= 1,
 	CTM_APPENDS_REWIND	= 2,
+	CTM_APPENDS_COPY	= 3,
+	CTM_APPENDS_SHARED	= 4,
 };
 
 /**

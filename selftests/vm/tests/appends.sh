@@ -66,7 +66,7 @@ test_appends_two_copies() {
 	local first
 
 	appended_on disk && put_down && bring_back n1 --as-new && first=$GPID && has_lines "$FILE" '1 2' &&
-		bring_back n1 --as-new && ! grep -E 'cut back|is removed' "$work/restore" && put_down &&
+		bring_back n1 --as-new && ! grep -E 'cut back from|is removed' "$work/restore" && put_down &&
 		GPID=$first && put_down && has_lines "$FILE" '1 2'
 }
 
@@ -84,6 +84,53 @@ test_appends_kept() {
 test_appends_forgotten() {
 	appended_on shared && put_down && ctl n1 down && goes_up n1 && all_alive && bring_back n1 &&
 		restore_said 'no node knows what the process has appended' && put_down
+}
+
+# Another program has the job's output open, and goes on appending to it.
+test_appends_live_writer() {
+	ran_on '>>' || return
+	as n1 sh -c 'exec >>"$0"; echo a; until [ -e "$1" ]; do sleep 0.2; done; echo b' "$DIR/out" "$STEP.4" &
+	has_lines "$DIR/out" '1 2 a' && bring_back n1 && ends_with_7 && restore_said 'may be repeated'
+	allow_step 4 && wait && restore_said 'may be repeated' && has_lines "$DIR/out" '1 2 a 2 3 b'
+}
+
+test_appends_open_forgotten() {
+	ran_on '>>' && as n1 sh -c 'echo other >>"$0"' "$DIR/out" && ctl n1 down && goes_up n1 &&
+		all_alive && bring_back n1 && ends_with_7 && restore_said 'out keeps 8 bytes.*may be repeated' &&
+		has_lines "$DIR/out" '1 2 other 2 3'
+}
+
+# The job shares the open file with its caller, so the deputy appends for it.
+test_appends_by_deputy() {
+	local shell
+
+	step_dirs || return
+	as n1 sh -c 'exec >>"$0"; "$@"; exit 0' "$DIR/out" "$ctl" run --protect 1s --to n2 -- \
+		sh -c "$steps" "$STEP" &
+	shell=$!
+	has_lines "$DIR/out" 1 && GPID=$(running_gpid) && is_saved && on n2 pkill -STOP -x continuum-prote &&
+		as n1 sh -c 'echo other >>"$0"' "$DIR/out" && allow_step 2 && has_lines "$DIR/out" '1 other 2' &&
+		lab crash n2 && boots n2 && protect_is "n1 running" && allow_step 3 && wait $shell &&
+		has_lines "$DIR/out" '1 other 2 3'
+}
+
+# The job appends without a pause when its host crashes.
+test_appends_crash() {
+	step_dirs && protected --to n2 -- sh -c 'i=0; until [ -e "$0.2" ]; do
+		i=$((i + 1)); echo $i >>$1; done; exit 7' "$STEP" "$STEP.out" && says "$STEP.out" '^1$' &&
+		is_saved && lab crash n2 && boots n2 && protect_is "n1 running" && allow_step 2 &&
+		ends_with_7 && awk '$0 != NR { print NR ": " $0; exit 1 }' "$(here "$STEP.out")"
+}
+
+# test_output_of_copy NODE: the first copy runs on NODE, and the second must not cut its output.
+test_output_of_copy() {
+	local first
+
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- bash -c "exec >$STEP.out; $steps" "$STEP") &&
+		has_lines "$STEP.out" 1 && keep && put_down && allow_step 2 && bring_back "$1" --as-new &&
+		first=$GPID && has_lines "$STEP.out" '1 2' && bring_back n1 --as-new && allow_step 3 &&
+		ends_with_7 && GPID=$first && ends_with_7 && ! grep 'is cut back from' "$work/restore" &&
+		restore_said 'another copy still runs'
 }
 
 # begin_appending OPTION...: as begin_batch.
@@ -127,6 +174,12 @@ appends_tests() {
 	add -     "appends: no link is followed" test_appends_link
 	add -     "appends: a rewritten file with the same start stays" test_appends_same_start
 	add -     "appends: those of a running copy stay" test_appends_two_copies
+	add -     "appends: a program that has the output open keeps its lines" test_appends_live_writer
+	add -     "appends: an open file stays if the journal is gone" test_appends_open_forgotten
+	add slow  "appends: by the deputy, and the host crashes" test_appends_by_deputy
+	add slow  "appends: the last one before a crash" test_appends_crash
+	add -     "appends: the output of a running copy stays" test_output_of_copy n1
+	add -     "appends: the output of a copy on another node stays" test_output_of_copy n2
 	add -     "appends: --keep-output" test_appends_kept
 	add -     "appends: of a busy job" test_appends_busy
 	add -     "appends: the journal is gone" test_appends_forgotten

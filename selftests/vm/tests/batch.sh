@@ -29,9 +29,14 @@ ran_on() {
 }
 
 test_output_cut() {
-	ran_on "$@" && as n1 sh -c 'echo other >>"$0"' "$DIR/out" && bring_back n1 && ends_with_7 &&
+	ran_on "$@" && as n1 sh -c 'echo other >>"$0"' "$DIR/out" && bring_back n1 && ends_with_7 || return
+	if [ "$1" = '>>' ]; then
+		has_lines "$DIR/out" '1 other 2 3' && restore_said "$DIR/out loses the 2 bytes" &&
+			has_lines "$(sed -n 's/.*its old end is in //p' "$work/restore")" '2 other'
+	else
 		has_lines "$DIR/out" '1 2 3' && restore_said "$DIR/out is cut back from 10 to 2 bytes" &&
-		has_lines "$(sed -n 's/.*the rest is in //p' "$work/restore")" '2 other'
+			has_lines "$(sed -n 's/.*the rest is in //p' "$work/restore")" '2 other'
+	fi
 }
 
 test_output_kept() {

@@ -129,15 +129,21 @@ static void share_offset(struct restoring *r, struct ctm_rec *rec)
 		turn_into_stream(rec, fd);
 }
 
+static bool is_log(const struct restoring *r, const struct ctm_rec_file *f)
+{
+	size_t length = strlen(r->log_dir);
+
+	return f->kind == CTM_FILE_PATH && f->path_len > length &&
+	       !memcmp(f->path, r->log_dir, length) && f->path[length] == '/';
+}
+
 /* The log belongs to the original process. Turn a standard descriptor for it into a stream. */
 static void redirect_log(struct restoring *r, struct ctm_rec *rec)
 {
 	struct ctm_rec_file *f = (void *)(rec + 1);
-	size_t length = strlen(r->log_dir);
 	uint32_t fd = r->first_fd[f->id - 1];
 
-	if (f->kind != CTM_FILE_PATH || fd >= CTM_STREAMS || f->path_len <= length ||
-	    memcmp(f->path, r->log_dir, length) || f->path[length] != '/')
+	if (!is_log(r, f) || fd >= CTM_STREAMS)
 		return;
 	if (!r->detach || r->call.gpid != r->source.reader.head.gpid)
 		saved_files_forget(&r->saved, f->id);
@@ -183,6 +189,8 @@ static int send_records(struct restoring *r)
 		if (rec->type == CTM_REC_FILE) {
 			struct ctm_rec_file *f = (void *)(rec + 1);
 
+			if (is_log(r, f))
+				saved_files_own(&r->saved, f->id);
 			(r->streams ? share_offset : redirect_log)(r, rec);
 			hand_over_log(r, rec);
 			saved_socket_edit(f, (int)r->first_fd[f->id - 1]);
@@ -286,19 +294,27 @@ static int commit_with_pages(struct restoring *r)
 	return status && r->source.reader.why[0] ? bad_file(r, -EIO) : status;
 }
 
-/* A copy must not take away the output of an original that still runs. */
+/* A copy must not take away the output of the original, or of another copy, that still runs. */
 static int cut_output(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
+	bool by_hand = !r->started && !r->streams;
+	const char *rival = NULL;
 	struct ctm_info info;
 
-	if (r->as_new && !r->started && r->output == OUTPUT_CUT &&
-	    !continuum_info(r->device, head->gpid, &info) && info.state != CTM_STATE_ENDED) {
-		fprintf(stderr, "continuumctl: the original still runs, so no output is cut back\n");
+	if (saved_appends_has_copy(head, r->call.gpid, by_hand && r->output == OUTPUT_CUT) && by_hand)
+		rival = "another copy";
+	if (r->as_new && by_hand && !continuum_info(r->device, head->gpid, &info) &&
+	    info.state != CTM_STATE_ENDED)
+		rival = "the original";
+	if (rival && r->output == OUTPUT_CUT) {
+		fprintf(stderr, "continuumctl: %s still runs, so no output is cut back\n", rival);
 		return saved_files_cut(&r->saved, OUTPUT_KEEP) ? RUN_FAILED : DONE;
 	}
 	if (saved_files_cut(&r->saved, r->output))
 		return RUN_FAILED;
+	if (r->streams)
+		saved_appends_doubt(head);
 	saved_appends_undo(&r->saved, head, r->call.gpid, r->output, r->journal);
 	return DONE;
 }
@@ -394,6 +410,15 @@ static int become_owner(const struct restoring *r)
 	return DONE;
 }
 
+/* Standard error may be the process's output, where a message would count as another's append. */
+static void hold_messages(bool hold)
+{
+	static char held[1 << 16];
+
+	fflush(stderr);
+	setvbuf(stderr, hold ? held : NULL, hold ? _IOFBF : _IONBF, sizeof(held));
+}
+
 static int restore(struct restoring *r)
 {
 	struct tty tty;
@@ -417,6 +442,7 @@ static int restore(struct restoring *r)
 	if (error)		/* the image was rejected, and the ioctl reports why */
 		return commit_restore(r) ?: RUN_FAILED;
 	status = cut_output(r) ?: get_log(r);
+	hold_messages(false);
 	if (status)
 		return status;
 	deputy_block_signals();
@@ -448,7 +474,9 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	if (status)
 		return status;
 	error = image_source_open(&r->source, r->path, in_blocks);
+	hold_messages(true);
 	status = error ? bad_file(r, error) : become_owner(r) ?: restore(r);
+	hold_messages(false);
 	image_source_close(&r->source);
 	saved_files_free(&r->saved);
 	free(r->first_fd);

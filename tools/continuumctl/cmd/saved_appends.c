@@ -21,10 +21,12 @@
 
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
+#include "lib/cluster.h"
 #include "lib/text.h"
 #include "saved_appends.h"
 
 #define JOURNAL_ROOM	(16 * CTM_APPENDS_MAX)
+#define QUIET_SECONDS	1
 
 struct journal {
 	char *bytes;			/* JOURNAL_ROOM of them */
@@ -41,7 +43,10 @@ struct appended {
 	int directory, fd;
 	bool has_writer;
 	struct statx st;
-	int64_t made_ns;		/* of the checkpoint */
+	const struct image_head *head;
+	uint64_t gpid;			/* that the process will have */
+	int64_t open_size;		/* from saved_files_size() */
+	bool torn;			/* the file ends inside the process's bytes */
 };
 
 /* ---- the journal ---- */
@@ -71,16 +76,64 @@ static int fetch(struct journal *j, struct ctm_appends call)
 	return error;
 }
 
+/* Return: 0 or -errno */
+static int ask(struct ctm_appends call)
+{
+	int device = continuum_open(), error;
+
+	call.size = sizeof(call);
+	error = ioctl(device, CTM_IOC_APPENDS, &call) ? -errno : 0;
+	close(device);
+	return error;
+}
+
 static void rewind_to(uint64_t mark, uint32_t uid, uint32_t node, uint64_t gpid)
 {
-	struct ctm_appends call = {
-		.size = sizeof(call), .op = CTM_APPENDS_REWIND, .node = node, .uid = uid,
-		.gpid = gpid, .mark = mark,
-	};
-	int device = continuum_open();
+	ask((struct ctm_appends){ .op = CTM_APPENDS_REWIND, .node = node, .uid = uid, .gpid = gpid,
+				  .mark = mark });
+}
 
-	ioctl(device, CTM_IOC_APPENDS, &call);
-	close(device);
+bool saved_appends_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers)
+{
+	struct ctm_appends call = {
+		.op = CTM_APPENDS_COPY, .uid = head->uid, .gpid = gpid, .mark = head->gpid,
+	};
+	bool found = ask(call) == -EBUSY;
+	struct list peers = { 0 };
+	struct netlink nl;
+
+	if (found || !ask_peers || netlink_open(&nl))
+		return found;
+	cluster_peers(&nl, &peers);
+	netlink_close(&nl);
+	call.gpid = 0;
+	for (size_t i = 0; !found && i < peers.count; i++) {
+		const struct peer *p = (struct peer *)peers.items + i;
+
+		call.node = p->id;
+		found = p->state == CTM_NL_PEER_ALIVE && ask(call) == -EBUSY;
+	}
+	free(peers.items);
+	return found;
+}
+
+void saved_appends_doubt(const struct image_head *head)
+{
+	struct journal j = { .bytes = malloc(JOURNAL_ROOM) };
+	const struct ctm_append *a = NULL;
+	size_t at = 0;
+
+	if (j.bytes)
+		fetch(&j, (struct ctm_appends){ .uid = head->uid, .gpid = head->gpid });
+	for (; at < j.length; at += ctm_append_size(a)) {
+		a = (void *)(j.bytes + at);
+		if (a->flags & CTM_APPEND_ABROAD)
+			break;
+	}
+	if (at < j.length)
+		fprintf(stderr,
+			"continuumctl: what the process has appended to shared file systems while its host was cut off, if it was, is unknown and may be repeated\n");
+	free(j.bytes);
 }
 
 void saved_appends_keep(uint64_t gpid, uint32_t uid, const char *path, uint64_t *serial)
@@ -151,6 +204,11 @@ static int compare_entries(const void *one, const void *other)
 
 /* ---- one file ---- */
 
+static bool was_open(const struct appended *f)
+{
+	return f->open_size >= 0;
+}
+
 static void say_left(const struct appended *f, const char *why)
 {
 	fprintf(stderr,
@@ -167,7 +225,7 @@ static bool has_bytes(int fd, uint64_t at, const uint8_t *bytes, size_t length)
 }
 
 /* Return how many bytes of @a the file has. The last write may have been cut short by a kill. */
-static uint64_t length_in_file(const struct appended *f, const struct ctm_append *a)
+static uint64_t length_in_file(struct appended *f, const struct ctm_append *a)
 {
 	uint64_t room = f->st.stx_size - a->pos, before = a->len - a->last_len;
 
@@ -176,6 +234,11 @@ static uint64_t length_in_file(const struct appended *f, const struct ctm_append
 	if (a->len <= room &&
 	    has_bytes(f->fd, a->pos + a->len - a->tail_len, a->tail, a->tail_len))
 		return a->len;
+	/* So may all of them by a crash. Only the process has written this file since. */
+	if (a->len > room && a->pos == (uint64_t)f->open_size && f->count == 1 && room != before) {
+		f->torn = true;
+		return room;
+	}
 	return has_bytes(f->fd, a->pos + before - a->prior_len, a->prior, a->prior_len) ? before : 0;
 }
 
@@ -237,8 +300,45 @@ static bool was_created(const struct appended *f)
 {
 	const struct statx_timestamp *born = &f->st.stx_btime;
 
-	return f->entry[0]->created ||
-	       (f->st.stx_mask & STATX_BTIME && born->tv_sec * 1000000000 + born->tv_nsec > f->made_ns);
+	return !was_open(f) &&
+	       (f->entry[0]->flags & CTM_APPEND_CREATED ||
+		(f->st.stx_mask & STATX_BTIME &&
+		 born->tv_sec * 1000000000 + born->tv_nsec > f->head->made_ns));
+}
+
+static bool has_grown(const struct appended *f)
+{
+	struct stat now;
+
+	return fstat(f->fd, &now) || (uint64_t)now.st_size != f->st.stx_size;
+}
+
+/* A batch job's output is also that of this command and of its scheduler, which say little. */
+static bool is_quiet_output(const struct appended *f)
+{
+	struct stat own, st;
+
+	return !fstat(STDOUT_FILENO, &own) && !fstat(f->fd, &st) && own.st_dev == st.st_dev &&
+	       own.st_ino == st.st_ino && !sleep(QUIET_SECONDS) && !has_grown(f);
+}
+
+/* Return why the file must stay as it is, or NULL. A restarted job's caller has its output open. */
+static const char *find_obstacle(const struct appended *f, uint64_t others, bool alone)
+{
+	struct ctm_appends shared = {
+		.op = CTM_APPENDS_SHARED, .uid = f->head->uid, .gpid = f->gpid,
+		.mark = f->entry[0]->ino, .offset = f->entry[0]->path_len,
+	};
+
+	if (ask(shared) == -EBUSY)	/* its own checkpoints rely on the positions */
+		return "another job with checkpoints appends to it too";
+	if (alone)
+		return NULL;
+	if (has_grown(f) || (f->has_writer && !was_open(f)))
+		return "another program has it open for writing";
+	if (others && !(was_open(f) && is_quiet_output(f)))
+		return "another program appends to it too, and has it open";
+	return NULL;
 }
 
 static void remove_entries(const struct appended *f, uint64_t total, bool alone)
@@ -246,22 +346,17 @@ static void remove_entries(const struct appended *f, uint64_t total, bool alone)
 	uint64_t first = f->entry[0]->pos, others = f->st.stx_size - first - total;
 	char copy[] = SAVED_CUT_COPY;
 	off_t size = (off_t)first;
-	struct stat now;
+	const char *obstacle = find_obstacle(f, others, alone);
 
-	if (!alone && (f->has_writer || fstat(f->fd, &now) ||
-		       (uint64_t)now.st_size != f->st.stx_size)) {
-		say_left(f, "another program has it open for writing");
+	if (obstacle) {
+		say_left(f, obstacle);
 		return;
 	}
-	if (others && !alone) {
-		say_left(f, "another program appends to it too, and has it open");
-		return;
-	}
-	if (others)
-		size = saved_files_set_aside(f->fd, size, copy) ?: close_gaps(f);
+	if (others || f->torn)
+		size = saved_files_set_aside(f->fd, size, copy) ?: f->torn ? size : close_gaps(f);
 	if (size < 0 || ftruncate(f->fd, size))
 		say_left(f, strerror(size < 0 ? (int)-size : errno));
-	else if (others)
+	else if (others || f->torn)
 		fprintf(stderr,
 			"continuumctl: %s loses the %" PRIu64 " bytes that the process has appended since the checkpoint; %" PRIu64 " other bytes stay, and its old end is in %s\n",
 			f->name, total, others, copy);
@@ -363,7 +458,7 @@ static void undo_as_writer(const struct saved_files *s, struct appended *f)
 }
 
 static void undo_all(const struct saved_files *s, struct ctm_append **entry, size_t count,
-		     int64_t made_ns)
+		     const struct image_head *head, uint64_t gpid)
 {
 	void (*before)(int) = signal(SIGIO, SIG_IGN);	/* somebody waits for a lease */
 	static struct appended f;
@@ -372,10 +467,11 @@ static void undo_all(const struct saved_files *s, struct ctm_append **entry, siz
 	for (size_t i = 0, n; i < count; i += n) {
 		for (n = 1; i + n < count && !compare_paths(entry[i], entry[i + n]); n++)
 			;
-		f = (struct appended){ .entry = entry + i, .count = n, .made_ns = made_ns };
+		f = (struct appended){ .entry = entry + i, .count = n, .head = head, .gpid = gpid };
 		memcpy(f.path, entry[i]->path, entry[i]->path_len);
 		text_clean(strcpy(f.name, f.path));
-		if (!saved_files_writes(s, f.path))
+		f.open_size = saved_files_size(s, f.path);
+		if (f.open_size != SAVED_BY_SIZE)
 			undo_as_writer(s, &f);
 	}
 	signal(SIGIO, before);
@@ -400,22 +496,23 @@ static bool undo(const struct saved_files *s, const struct image_head *head, uin
 		count = select_entries(&j, call.mark, entry);
 	}
 	if (count > 0)
-		undo_all(s, entry, (size_t)count, head->made_ns);
+		undo_all(s, entry, (size_t)count, head, gpid);
 	free(j.bytes);
 	free(entry);
 	return count >= 0;
 }
 
-void saved_appends_undo(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
+void saved_appends_undo(struct saved_files *s, const struct image_head *head, uint64_t gpid,
 			enum later_output how, const char *copy)
 {
 	uint32_t old_home = s->mark.home == CTM_GPID_NODE(gpid) ? 0 : s->mark.home;
 
-	if (!s->has_mark)
-		return;
-	if (how == OUTPUT_CUT && !undo(s, head, gpid, old_home, copy) && !s->mark.suspended)
+	if (how == OUTPUT_CUT && s->has_mark && !undo(s, head, gpid, old_home, copy) &&
+	    !s->mark.suspended)
 		fprintf(stderr,
-			"continuumctl: no node knows what the process has appended since the checkpoint; files that were not open then may get that twice\n");
+			"continuumctl: no node knows what the process has appended since the checkpoint; files may get that twice\n");
+	if (how == OUTPUT_CUT)
+		saved_files_tell_rest(s);
 	if (copy)
 		unlink(copy);
 	if (!s->mark.mark)

@@ -18,8 +18,14 @@
  *
  * Whatever cannot be taken back is reported, and the restore goes on.
  */
-void saved_appends_undo(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
+void saved_appends_undo(struct saved_files *s, const struct image_head *head, uint64_t gpid,
 			enum later_output how, const char *copy);
+
+/* Before a restart: warn if the lost host may have made appends that the journal lacks. */
+void saved_appends_doubt(const struct image_head *head);
+
+/* Note that @gpid is restored from @head. Return true if another such copy runs on some node. */
+bool saved_appends_has_copy(const struct image_head *head, uint64_t gpid, bool ask_peers);
 
 /* Copy the journal of a process of this node to @path, unless its number is still *@serial. */
 void saved_appends_keep(uint64_t gpid, uint32_t uid, const char *path, uint64_t *serial);

@@ -31,6 +31,7 @@ struct saved_file {
 	char *name;			/* the path, safe to print */
 	const struct ctm_rec_creds *creds;
 	bool gone, differs;
+	bool own;			/* see saved_files_own() */
 	uint32_t memfd;			/* the FILE that gets the saved contents, or 0 */
 	int fd;				/* while it is compared or filled; otherwise -1 */
 	bool made;			/* @fd is a new file */
@@ -404,21 +405,37 @@ void saved_files_forget(struct saved_files *s, uint32_t id)
 		s->file[id - 1]->rec->u[4] = 0;
 }
 
-bool saved_files_writes(const struct saved_files *s, const char *path)
+void saved_files_own(struct saved_files *s, uint32_t id)
 {
-	for (uint32_t i = 0; i < s->count; i++) {
-		const struct ctm_rec_file *rec = s->file[i] ? s->file[i]->rec : NULL;
-
-		if (rec && rec->kind == CTM_FILE_PATH && rec->oflags & O_ACCMODE &&
-		    !strcmp(rec->path, path))
-			return true;
-	}
-	return false;
+	if (s->file[id - 1])
+		s->file[id - 1]->own = true;
 }
 
 static bool appends(const struct saved_file *f)
 {
 	return f->rec->oflags & O_APPEND;
+}
+
+static bool is_journaled(const struct saved_file *f)
+{
+	return was_written(f->rec) && appends(f) && !f->own;
+}
+
+int64_t saved_files_size(const struct saved_files *s, const char *path)
+{
+	int64_t size = SAVED_NOT_OPEN;
+
+	for (uint32_t i = 0; i < s->count; i++) {
+		const struct saved_file *f = s->file[i];
+
+		if (!f || f->rec->kind != CTM_FILE_PATH || !(f->rec->oflags & O_ACCMODE) ||
+		    strcmp(f->rec->path, path))
+			continue;
+		if (!is_journaled(f))
+			return SAVED_BY_SIZE;
+		size = (int64_t)f->rec->size;
+	}
+	return size;
 }
 
 /* Other files, such as a database, are written in place. Cutting one would damage it. */
@@ -520,7 +537,8 @@ static int cut_output(struct saved_file *f, enum later_output how)
 	struct stat st;
 	int fd, error;
 
-	if (!is_output(f) || how == OUTPUT_KEEP || (how == OUTPUT_OF_OTHERS && appends(f)))
+	if (!is_output(f) || is_journaled(f) || how == OUTPUT_KEEP ||
+	    (how == OUTPUT_OF_OTHERS && appends(f)))
 		return 0;
 	fd = open_file(f, O_PATH, &st);
 	if (fd < 0)
@@ -550,6 +568,36 @@ static int each_written(struct saved_files *s, int (*work)(struct saved_file *, 
 int saved_files_cut(struct saved_files *s, enum later_output how)
 {
 	return each_written(s, check_size, how) ?: each_written(s, cut_output, how);
+}
+
+static int tell_rest(struct saved_file *f, enum later_output how)
+{
+	struct stat st;
+	int fd = open_file(f, O_PATH, &st);
+
+	(void)how;
+	if (fd < 0)
+		return 0;
+	close(fd);
+	if ((uint64_t)st.st_size > f->rec->size)
+		fprintf(stderr,
+			"continuumctl: %s keeps %llu bytes from after the checkpoint, because others may have appended them; the process's output may be repeated\n",
+			f->name, (unsigned long long)st.st_size - f->rec->size);
+	return 0;
+}
+
+void saved_files_tell_rest(struct saved_files *s)
+{
+	const char *last = "";
+
+	for (uint32_t i = 0; i < s->count; i++) {
+		struct saved_file *f = s->file[i];
+
+		if (!f || !is_journaled(f) || !strcmp(f->rec->path, last))
+			continue;
+		last = f->rec->path;
+		as_process(tell_rest, f, OUTPUT_KEEP);
+	}
 }
 
 static int remove_made(struct saved_file *f, enum later_output how)

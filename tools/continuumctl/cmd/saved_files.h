@@ -44,11 +44,23 @@ int saved_files_edit(struct saved_files *s, struct ctm_rec *rec);
 /* The process gets another file instead of FILE @id, so leave that one alone. */
 void saved_files_forget(struct saved_files *s, uint32_t id);
 
-/* Refuse a file that has shrunk. If there is none, cut the later output off, as @how says. */
+/* FILE @id is the process's log, to which nobody else appends. */
+void saved_files_own(struct saved_files *s, uint32_t id);
+
+/*
+ * Refuse a file that has shrunk. If there is none, cut the later output off, as @how says. That
+ * leaves the files to which others may have appended too; see saved_appends.h.
+ */
 int saved_files_cut(struct saved_files *s, enum later_output how);
 
-/* Did the process have @path open for writing at the checkpoint? */
-bool saved_files_writes(const struct saved_files *s, const char *path);
+#define SAVED_NOT_OPEN	(-1)
+#define SAVED_BY_SIZE	(-2)		/* saved_files_cut() has dealt with it */
+
+/* Return the size at the checkpoint of a file that was open for appending, or SAVED_*. */
+int64_t saved_files_size(const struct saved_files *s, const char *path);
+
+/* Report the files that were open for appending, and are still longer than they were. */
+void saved_files_tell_rest(struct saved_files *s);
 
 /* Also removes a file that was created again but not filled. */
 void saved_files_free(struct saved_files *s);
