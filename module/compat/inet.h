@@ -36,6 +36,16 @@ static inline struct sock *ctm_tcp_lookup_peer(const struct sock *sk, bool ipv6)
 	return peer;
 }
 
+/* 48b7ea1d22dd "net: make SO_BUSY_POLL available to all users" (6.4) */
+#define CTM_BUSY_POLL_PRIVILEGED	(LINUX_VERSION_CODE < KERNEL_VERSION(6, 4, 0))
+
+/* "sock: Introduce SO_RCVPRIORITY socket option" (6.14) */
+#ifdef SO_RCVPRIORITY
+#define ctm_sock_rcvpriority(sk)	sock_flag(sk, SOCK_RCVPRIORITY)
+#else
+#define ctm_sock_rcvpriority(sk)	false
+#endif
+
 /* Does a TCP or UDP socket have keys or a policy that no call can read back? */
 static inline bool ctm_sock_has_keys(struct sock *sk)
 {
@@ -53,7 +63,9 @@ static inline bool ctm_sock_has_keys(struct sock *sk)
 	if (rcu_access_pointer(tcp_sk(sk)->ao_info))
 		return true;
 #endif
-	return inet_csk(sk)->icsk_ulp_ops;
+	return inet_csk(sk)->icsk_ulp_ops ||
+	       (sk->sk_state == TCP_LISTEN &&
+		rcu_access_pointer(inet_csk(sk)->icsk_accept_queue.fastopenq.ctx));
 }
 
 #endif /* CTM_COMPAT_INET_H */

@@ -167,7 +167,7 @@ static bool has_plain_options(struct sock *sk)
 {
 	return !(ctm_sock_passes(sk) & CTM_PASSES_OTHER) && READ_ONCE(sk->sk_peek_off) < 0 &&
 	       READ_ONCE(sk->sk_rcvlowat) == 1 && ctm_sock_filter_moves(sk) &&
-	       !sock_flag(sk, SOCK_RCVTSTAMP);
+	       !sock_flag(sk, SOCK_RCVTSTAMP) && !sock_flag(sk, SOCK_URGINLINE);
 }
 
 static bool is_members_only(struct ctm_files *t, const struct ctm_open *o)

@@ -122,24 +122,25 @@ static bool counts_remote(const struct home_call *c, struct ctm_process *p, stru
 	return (u32)arguments(regs)->si == FIONREAD && is_remote_file(arguments(regs)->di, 0);
 }
 
-/* The socket layer answers these options itself, from the proxy of a remote socket. */
-static bool asks_for_peer(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+static bool needs_real_socket(struct pt_regs *regs, bool sets)
 {
 	const struct pt_regs *a = arguments(regs);
-	int name = a->dx;
-	struct file *f;
-	bool ret;
+	struct file *f = (int)a->si == SOL_SOCKET ? fget((unsigned int)a->di) : NULL;
+	bool ret = f && ctm_rsock_lacks_option(f, a->dx, sets);
 
-	if ((int)a->si != SOL_SOCKET || (name != SO_PEERCRED && name != SO_PEERSEC &&
-					 name != SO_PEERGROUPS && name != SO_PEERPIDFD &&
-					 name != SO_PASSCRED))
-		return false;
-	f = fget((unsigned int)a->di);
-	if (!f)
-		return false;
-	ret = ctm_rsock_node(f) && ctm_sock_of(f)->sk_family == AF_UNIX;
-	fput(f);
+	if (f)
+		fput(f);
 	return ret;
+}
+
+static bool gets_option(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return needs_real_socket(regs, false);
+}
+
+static bool sets_option(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return needs_real_socket(regs, true);
 }
 
 /* Any task can get here, even one that is exiting. */
@@ -400,7 +401,8 @@ static struct home_call calls[] = {
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
 	CALL("mmap",		maps_remote,	"maps a file that stays at home"),
 	CALL("ioctl",		counts_remote,	"uses FIONREAD on a file that stays at home"),
-	CALL("getsockopt",	asks_for_peer,	"asks for the credentials of a unix socket"),
+	CALL("getsockopt",	gets_option,	"asks a socket for credentials or a rare option"),
+	CALL("setsockopt",	sets_option,	"sets a rare option of a socket"),
 	FUNCTION("proc_tgid_net_lookup", uses_home_net,	NETWORK),
 	FUNCTION("kernfs_iop_permission", enters_net_devices, NETWORK),
 	FUNCTION("unix_bind",	names_pair,	PAIR),

@@ -205,6 +205,9 @@ struct ctm_rnode *ctm_rsock_node(struct file *f);
 
 /* Is @f a remote socket whose home has not said lately that it has no policy? Does not sleep. */
 bool ctm_rsock_policy_unknown(struct file *f);
+
+/* Is @f a remote socket whose proxy cannot get or, with @sets, set the SOL_SOCKET option @name? */
+bool ctm_rsock_lacks_option(struct file *f, int name, bool sets);
 /**
  * ctm_rsock_ask_policy() - ask home before a call that the host's socket layer answers itself
  * @f: the socket of the call

@@ -898,6 +898,25 @@ static bool is_mirrored_option(int name)
 	       name == SO_SNDTIMEO_NEW || name == SO_SNDBUFFORCE || name == SO_RCVBUFFORCE;
 }
 
+bool ctm_rsock_lacks_option(struct file *f, int name, bool sets)
+{
+	if (!ctm_rsock_node(f) || is_mirrored_option(name))
+		return false;
+	switch (name) {
+	case SO_TYPE: case SO_ERROR: case SO_DOMAIN: case SO_PROTOCOL: case SO_ACCEPTCONN:
+	case SO_PEERNAME: case SO_SNDLOWAT: case SO_INCOMING_NAPI_ID: case SO_DETACH_FILTER:
+		return false;
+	case SO_ATTACH_FILTER:		/* which is also SO_GET_FILTER */
+		return !sets;
+	case SO_BINDTODEVICE: case SO_LOCK_FILTER: case SO_TIMESTAMP_OLD: case SO_TIMESTAMP_NEW:
+	case SO_TIMESTAMPNS_OLD: case SO_TIMESTAMPNS_NEW:
+		return !sets || !CTM_SOCK_TAKES_OPTIONS;
+	case SO_PEERCRED: case SO_PEERSEC: case SO_PEERGROUPS: case SO_PEERPIDFD:
+		return ctm_sock_of(f)->sk_family == AF_UNIX;
+	}
+	return name > 0 && name <= U8_MAX;	/* no kernel has others */
+}
+
 /* The value of SO_ATTACH_FILTER points to the instructions. Home gets those instead. */
 static int attach_filter(struct socket *sock, sockptr_t value, unsigned int len)
 {

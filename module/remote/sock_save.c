@@ -165,6 +165,47 @@ static void add_device(struct ctm_sock_state *s, struct sock *sk)
 	rcu_read_unlock();
 }
 
+/* Only a new socket shows the node's default, which needs no privilege. */
+static void add_busy_poll(struct ctm_sock_state *s, struct sock *sk)
+{
+#ifdef CONFIG_NET_RX_BUSY_POLL
+	int us = READ_ONCE(sk->sk_ll_usec), usual = 0;
+	struct socket *fresh;
+
+	if (us && !sock_create_kern(&init_net, AF_INET, SOCK_DGRAM, 0, &fresh)) {
+		usual = fresh->sk->sk_ll_usec;
+		sock_release(fresh);
+	}
+	add_int(s, SOL_SOCKET, SO_BUSY_POLL, us == usual ? 0 : us);
+	add_int(s, SOL_SOCKET, SO_PREFER_BUSY_POLL, sk->sk_prefer_busy_poll);
+	add_int(s, SOL_SOCKET, SO_BUSY_POLL_BUDGET, sk->sk_busy_poll_budget);
+	if ((CTM_BUSY_POLL_PRIVILEGED && us > usual) || sk->sk_prefer_busy_poll ||
+	    sk->sk_busy_poll_budget)
+		s->caps |= BIT_ULL(CAP_NET_ADMIN);
+#endif
+}
+
+static void add_rare_options(struct ctm_sock_state *s, struct sock *sk)
+{
+	int cpu = READ_ONCE(sk->sk_incoming_cpu), off = 0;
+
+	add_int(s, SOL_SOCKET, SO_DEBUG, sock_flag(sk, SOCK_DBG));
+	if (sock_flag(sk, SOCK_DBG))
+		s->caps |= BIT_ULL(CAP_NET_ADMIN);
+	add_int(s, SOL_SOCKET, SO_RCVMARK, sock_flag(sk, SOCK_RCVMARK));
+	add_int(s, SOL_SOCKET, CTM_SO_RCVPRIORITY, ctm_sock_rcvpriority(sk));
+	add_int(s, SOL_SOCKET, SO_WIFI_STATUS, sock_flag(sk, SOCK_WIFI_STATUS));
+	add_int(s, SOL_SOCKET, SO_NOFCS, sock_flag(sk, SOCK_NOFCS));
+	add_int(s, SOL_SOCKET, SO_SELECT_ERR_QUEUE, sock_flag(sk, SOCK_SELECT_ERR_QUEUE));
+	if (cpu >= 0 && !sk->sk_dport)	/* the kernel sets that of a connection */
+		add_option(s, SOL_SOCKET, SO_INCOMING_CPU, &cpu, sizeof(cpu));
+	if (s->type == SOCK_STREAM && !READ_ONCE(sk->sk_txrehash))
+		add_option(s, SOL_SOCKET, SO_TXREHASH, &off, sizeof(off));
+	if (s->family == AF_INET6 && inet6_sk(sk))
+		add_int(s, IPPROTO_IPV6, IPV6_MTU, inet6_sk(sk)->frag_size);
+	add_busy_poll(s, sk);
+}
+
 static void add_socket_options(struct ctm_sock_state *s, struct sock *sk)
 {
 	struct linger linger = { 1, min_t(unsigned long, sk->sk_lingertime / HZ, INT_MAX) };
@@ -200,6 +241,7 @@ static void add_socket_options(struct ctm_sock_state *s, struct sock *sk)
 	add_timeout(s, SO_RCVTIMEO_NEW, ctm_sock_whole_timeout_us(READ_ONCE(sk->sk_rcvtimeo)));
 	add_timeout(s, SO_SNDTIMEO_NEW, ctm_sock_whole_timeout_us(READ_ONCE(sk->sk_sndtimeo)));
 	add_device(s, sk);
+	add_rare_options(s, sk);
 }
 
 /* ---- TCP ---- */
@@ -484,6 +526,10 @@ static const char *check_inet(struct sock *sk)
 	if (sk->sk_family == AF_INET6 && inet6_sk(sk) &&
 	    memchr_inv(&inet6_sk(sk)->sticky_pktinfo, 0, sizeof(struct in6_pktinfo)))
 		return "a socket with IPV6_PKTINFO";
+	if (sk->sk_family == AF_INET6 && inet6_sk(sk) && READ_ONCE(inet6_sk(sk)->ipv6_ac_list))
+		return "a socket with an anycast address";
+	if (READ_ONCE(sk->sk_reserved_mem) || (sk->sk_type == SOCK_STREAM && tcp_sk(sk)->repair))
+		return "a socket with SO_RESERVE_MEM or TCP_REPAIR";
 	if (ctm_sock_has_keys(sk))
 		return "a socket with keys or a policy in the kernel (TLS, TCP-MD5, IPsec)";
 	if (sk->sk_type == SOCK_DGRAM && READ_ONCE(udp_sk(sk)->pending))
@@ -634,7 +680,7 @@ static void describe_unix(struct ctm_sock_state *s, struct sock *sk)
 	if (s->shared)
 		return;
 	if (ctm_sock_passes(sk) & CTM_PASSES_OTHER || READ_ONCE(sk->sk_rcvlowat) != 1 ||
-	    sock_flag(sk, SOCK_RCVTSTAMP))
+	    sock_flag(sk, SOCK_RCVTSTAMP) || sock_flag(sk, SOCK_URGINLINE))
 		refuse(s, "a unix socket with a rare option, such as SO_PASSSEC or SO_RCVLOWAT");
 	refuse(s, check_unix_queue(sk, s->passcred));
 	if (s->link != CTM_LINK_LISTENS)

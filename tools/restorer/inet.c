@@ -116,7 +116,14 @@ static void option_take(struct restore *r, int fd, const struct ctm_sock_option 
 	if (k->how & CTM_OPT_ALWAYS && !SYS(getsockopt, fd, o->level, o->name, now, &len) &&
 	    !memcmp(now, o->value, o->len))
 		return;
+	/* A privileged program may have had larger buffers than others get. */
+	if (o->level == SOL_SOCKET && (o->name == SO_SNDBUF || o->name == SO_RCVBUF) &&
+	    !SYS(setsockopt, fd, o->level, o->name == SO_SNDBUF ? SO_SNDBUFFORCE : SO_RCVBUFFORCE,
+		 o->value, o->len))
+		return;
 	ret = SYS(setsockopt, fd, o->level, o->name, o->value, o->len);
+	if (ret == -ENOPROTOOPT && k->how & CTM_OPT_NEW)
+		return;
 	/* This may have been the default of the other node, and only affects the speed. */
 	if (o->level != IPPROTO_TCP || o->name != TCP_CONGESTION)
 		restore_must(r, ret, "socket: option %u of level %u", o->name, o->level);

@@ -119,7 +119,31 @@ test_restored_temporary() {
 		bring_back n2 && ends_with_7 && [ "$(on n2 cat "$DIR/out" | xargs)" = '1 2 3' ]
 }
 
+# sockets_rare_options [NODE]: root's job sets the options, on NODE, and is restored.
+sockets_rare_options() {
+	local USER=root program='import os, socket as so, sys, time
+def await_file(name):
+    print("ready", name, flush=True)
+    while not os.path.exists(sys.argv[1] + name): time.sleep(.2)
+# SO_BUSY_POLL, SO_PREFER_BUSY_POLL, SO_INCOMING_CPU, SO_SELECT_ERR_QUEUE, IP_CHECKSUM
+options = (1, 46, 50), (1, 69, 1), (1, 49, 0), (1, 45, 1), (0, 23, 1)
+s = so.socket(so.AF_INET, so.SOCK_DGRAM)
+await_file(".set")
+for option in options: s.setsockopt(*option)
+s.setsockopt(1, 33, 1 << 24)  # SO_RCVBUFFORCE
+await_file("")
+now = [s.getsockopt(*option[:2]) for option in options + ((1, so.SO_RCVBUF),)]
+print("PASS" if now == [option[2] for option in options] + [2 << 24] else now)'
+
+	OUT=$SHARED/rare.$count.out STOP=$SHARED/rare.$count.stop
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec "$@" >"$0" 2>&1' "$OUT" python3 -c "$program" "$STOP") &&
+		says "$OUT" '^ready .set' && { [ -z "${1:-}" ] || move "$1"; } && touch "$(here "$STOP.set")" &&
+		says "$OUT" '^ready $|Error' && keep && put_down && bring_back n1 && stop
+}
+
 saved_sockets_tests() {
+	add - "saved sockets: rare options" sockets_rare_options
+	add - "saved sockets: rare options that are set on a remote host" sockets_rare_options n2
 	add gate,debug "saved sockets: restored" with_sockets sockets_restored n1 restored
 	add debug "saved sockets: the job runs on" with_sockets sockets_run_on
 	add -     "saved sockets: restored on another node" with_sockets sockets_restored n2 elsewhere
