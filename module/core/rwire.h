@@ -160,6 +160,8 @@ struct ctm_rw_welcome {
  *                     is a struct ifreq in both directions. SIOCGIFCONF sends none, and returns
  *                     the size of its list; the list itself comes back as data if there is room.
  * @CTM_RW_SOCK_SAVE: a is an enum ctm_sock_part, b the position in it; returns that part
+ * @CTM_RW_OPEN: takes no handle; the data is the path of a named pipe or of a file that describes
+ *               the network, a is the flags. It blocks, and returns a new handle.
  * @CTM_RW_OP_END: one more than the highest value
  *
  * The socket operations that can block do not do so if MSG_DONTWAIT is set in field a.
@@ -192,6 +194,7 @@ enum ctm_rw_op_code {
 	CTM_RW_REOPEN	 = 25,
 	CTM_RW_SOCK_IFACE,
 	CTM_RW_SOCK_SAVE,
+	CTM_RW_OPEN,
 	CTM_RW_OP_END
 };
 
@@ -546,6 +549,8 @@ static inline int ctm_rw_op_check(const struct ctm_rw_op *o, u32 len)
 	case CTM_RW_REOPEN:
 		return room || data < sizeof(struct ctm_rw_file) + 2 ||
 		       data > sizeof(struct ctm_rw_file) + CTM_RW_PATH_MAX ? -EBADMSG : 0;
+	case CTM_RW_OPEN:
+		return room || data < 2 || data > CTM_RW_PATH_MAX ? -EBADMSG : 0;
 	case CTM_RW_IOCTL:
 		return data > 4096 || room > 4096 ? -EBADMSG : 0;
 	case CTM_RW_SOCK_INFO:

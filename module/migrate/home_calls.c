@@ -447,8 +447,10 @@ static long recall_instead(struct ctm_process *p, const struct home_call *c)
 		return ctm_redirect_end(p ? PTR_ERR(p) : restart_syscall());
 	if (c->instead)
 		ret = c->instead(p, task_pt_regs(current));
+	else if (ctm_process_is_home(p))
+		ret = ctm_recall(p, NULL);
 	else
-		ret = ctm_recall(p, ctm_process_is_home(p) ? NULL : c->why);
+		ret = ctm_open_or_recall(p, c->why);
 	if (ret == -EREMOTE && c->needs_home == leaves_objects) {	/* an exit cannot fail */
 		WRITE_ONCE(p->recall.stranded, true);
 		ret = restart_syscall();

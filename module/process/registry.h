@@ -48,6 +48,7 @@ struct ctm_recall {
 	int failures, refusals;		/* of consecutive requests */
 	unsigned long ended, noted;	/* jiffies of the last request and of @why */
 	const char *why;
+	atomic_t opening;		/* members that wait in remote/file_open.c; no lock */
 };
 
 /* The copy of a protected process that was given up with its host; lifecycle/protect.c. */

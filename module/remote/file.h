@@ -295,4 +295,14 @@ bool ctm_rfiles_beyond_log(struct ctm_process *p, bool *has_log);
  */
 void ctm_rfiles_reconnect(struct ctm_process *p);
 
+/**
+ * ctm_open_or_recall() - like ctm_recall(), but let the deputy open the file if that cannot work
+ * @p: the process of the current task, which is on a remote host
+ * @why: as for ctm_recall()
+ *
+ * Context: a system call that has had no effect yet.
+ * Return: the error with which the call must end.
+ */
+long ctm_open_or_recall(struct ctm_process *p, const char *why);
+
 #endif /* CTM_RFILE_H */

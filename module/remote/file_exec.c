@@ -527,6 +527,9 @@ static enum ctm_hexec dispatch_op(struct ctm_hop *op, const struct ctm_hscratch 
 	case CTM_RW_REOPEN:
 		op->ret = ctm_hop_reopen(op);
 		break;
+	case CTM_RW_OPEN:
+		op->ret = ctm_hop_open(op);
+		break;
 	default:
 		return ctm_hsock_exec(op, sc);
 	}

@@ -118,10 +118,11 @@ static void send_result(struct ctm_conn *conn, const struct ctm_hop *op)
 		ctm_hfile_describe(op->hf, conn, false);
 }
 
-/* Closes the socket that @op created, because the host will never learn its handle. */
+/* Closes the file that @op created, because the host will never learn its handle. */
 static void undo_op(struct ctm_rfiles *rf, const struct ctm_hop *op)
 {
-	if ((op->op == CTM_RW_SOCK_ACCEPT || op->op == CTM_RW_SOCK_CREATE) && op->ret > 0)
+	if ((op->op == CTM_RW_SOCK_ACCEPT || op->op == CTM_RW_SOCK_CREATE ||
+	     op->op == CTM_RW_OPEN) && op->ret > 0)
 		ctm_hfile_close(rf, op->ret);
 }
 
@@ -741,7 +742,7 @@ static int on_op(struct hlink *l, u64 id, u32 frame)
 	mutex_lock(&rf->send);		/* keeps rf->conn from being replaced */
 	spin_lock(&rf->lock);
 	found = op->hf || op->op == CTM_RW_SOCK_CREATE || op->op == CTM_RW_REOPEN ||
-		op->op == CTM_RW_SOCK_IFACE;
+		op->op == CTM_RW_SOCK_IFACE || op->op == CTM_RW_OPEN;
 	gone = READ_ONCE(server->deputy) == CTM_DEPUTY_GONE || READ_ONCE(server->closed) ||
 	       !found ||
 	       (server == rf && rf->p->parent);		/* the family's first process is gone */

@@ -490,6 +490,8 @@ void ctm_hfile_describe(struct ctm_hfile *hf, struct ctm_conn *conn, bool clean)
 /* Returns true if @op changes a regular file in a way that its size would not show. */
 bool ctm_hop_rewrites(const struct ctm_hop *op);
 s64 ctm_hop_reopen(struct ctm_hop *op);
+/* Performs CTM_RW_OPEN in a thread of the deputy, and returns its result. */
+s64 ctm_hop_open(struct ctm_hop *op);
 
 /* homefs_lock.c */
 /**

@@ -128,7 +128,8 @@ static void finish_op(struct ctm_rhost *host, struct ctm_rop *op)
 void ctm_rop_disown(struct ctm_rhost *host, struct ctm_rop *op)
 {
 	bool makes = op->w.op == cpu_to_le32(CTM_RW_SOCK_ACCEPT) ||
-		     op->w.op == cpu_to_le32(CTM_RW_SOCK_CREATE);
+		     op->w.op == cpu_to_le32(CTM_RW_SOCK_CREATE) ||
+		     op->w.op == cpu_to_le32(CTM_RW_OPEN);
 	struct ctm_rop *close = makes && op->ret > 0 ?
 		ctm_rop_new(CTM_RW_CLOSE, op->ret, 0, 0, 0) : NULL;
 
