@@ -29,12 +29,12 @@ def expected():
     return "".join(lines)
 
 
-def await_work(lab, gpid):
+def await_work(lab, home, gpid):
     """Waits until the job has a checkpoint and some output. Returns the number of lines."""
     deadline = time.monotonic() + 120
     while time.monotonic() < deadline:
-        lines = lab.run("n1", CTL, "logs", gpid).stdout.count("\n")
-        job = json.loads(lab.run("n1", CTL, "ps", "-j", gpid).stdout)[0]
+        lines = lab.run(home, CTL, "logs", gpid).stdout.count("\n")
+        job = json.loads(lab.run(home, CTL, "ps", "-j", gpid).stdout)[0]
         if lines >= STEPS // 5 and "checkpoint_age_ms" in job:
             return lines
         time.sleep(0.5)
@@ -53,7 +53,8 @@ def lose_power(lab, say, stamp):
     home, options = ("n2", []) if HAS_ETCD else ("n1", ["--to", "n2"])
     gpid = lab.run(home, CTL, "run", "-d", "--protect", "2s", *options, "--",
                    "python3", "-IBc", JOB, user=USER).stdout.strip()
-    stamp(f"{gpid} has printed {await_work(lab, gpid)} of its {STEPS} lines; n2 now loses power")
+    lines = await_work(lab, home, gpid)
+    stamp(f"{gpid} has printed {lines} of its {STEPS} lines; n2 now loses power")
     subprocess.run(lab.command("crash", "n2"), check=True, stdout=subprocess.DEVNULL)
     if not HAS_ETCD:
         boot(lab)
