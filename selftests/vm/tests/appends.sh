@@ -114,11 +114,16 @@ test_appends_by_deputy() {
 		has_lines "$DIR/out" '1 other 2 3'
 }
 
-# The job appends without a pause when its host crashes.
+# The job appends without a pause when its host crashes. Its entries need a while to reach home.
 test_appends_crash() {
+	local lines
+
 	step_dirs && protected --to n2 -- sh -c 'i=0; until [ -e "$0.2" ]; do
 		i=$((i + 1)); echo $i >>$1; done; exit 7' "$STEP" "$STEP.out" && says "$STEP.out" '^1$' &&
-		is_saved && lab crash n2 && boots n2 && protect_is "n1 running" && allow_step 2 &&
+		is_saved && on n2 pkill -STOP -x continuum-prote && lab net n2 delay 200ms || return
+	lines=$(wc -l <"$(here "$STEP.out")")
+	says "$STEP.out" "^$((lines + 5))\$" && lab crash n2
+	lab net n2 heal && boots n2 && protect_is "n1 running" && allow_step 2 &&
 		ends_with_7 && awk '$0 != NR { print NR ": " $0; exit 1 }' "$(here "$STEP.out")"
 }
 
