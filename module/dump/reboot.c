@@ -94,7 +94,8 @@ static bool is_saved_removed(const struct ctm_explain_ctx *x, struct file *f)
 	    !(f->f_mode & FMODE_READ || (own && inode->i_mode & 0400)))
 		return false;
 	ctm_homefs_users(ctm_homefs_inode(f), &readers, &writers);
-	return f->f_mode & FMODE_WRITE ? !inode->i_nlink && writers == 1 && !readers : !writers;
+	return inode->i_nlink <= (inode->i_sb->s_magic == OVERLAYFS_SUPER_MAGIC) &&
+	       (f->f_mode & FMODE_WRITE ? writers == 1 && !readers : !writers);
 }
 
 static const char *why_lost(struct file *f, const char *path)

@@ -188,8 +188,8 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 	else
 		put = write_data(fd, data, size, offset, info->writepage);
 	close(fd);
-	if (info->writepage && file->node->copied)
-		kept_send(file->node);
+	if (info->writepage)
+		kept_written(file->node);
 	else
 		kept_withdraw(file->node);
 	if (put < 0) {

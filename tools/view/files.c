@@ -401,7 +401,7 @@ void files_synced(uint64_t last)
 	}
 }
 
-void files_sync(void)
+void files_sync(bool node_stops)
 {
 	/* The shutdown writes the other changes. */
 	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0);
@@ -409,7 +409,7 @@ void files_sync(void)
 		struct file *file = container_of(entry, struct file, by_id);
 
 		if (file == file->node->files)
-			kept_send_final(file->node);
+			kept_send_final(file->node, node_stops);
 	}
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);

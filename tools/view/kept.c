@@ -18,6 +18,8 @@
 #include "common/kept_file.h"
 #include "server.h"
 
+#define BACKLOG_MAX	(8u << 20)	/* beyond this, a new copy waits for kept_refresh() */
+
 /* Return the flock(2) lock of the open file, 0 if it has none, or -1 if a range is locked. */
 static int find_lock(int fd)
 {
@@ -48,7 +50,9 @@ static struct kept_file *make_copy(const struct node *node)
 	struct kept_file *copy;
 	int fd, lock;
 
-	if (!file || file->next || (file->record.flags & O_ACCMODE) != O_RDWR || node->waiting ||
+	/* The next server could make the file of a set-user-ID member with another's ids. */
+	if (server.uid != server.owner || !file || file->next ||
+	    (file->record.flags & O_ACCMODE) != O_RDWR || node->waiting ||
 	    now_ms() < node->opened_until || (!node->copied && copies >= CTM_KEPT_FILES) ||
 	    homefs_call(server.table, CTM_HOMEFS_USERS, &users) || users.state)
 		return NULL;
@@ -93,9 +97,17 @@ void kept_send(struct node *node)
 	free(copy);
 }
 
-void kept_send_final(struct node *node)
+void kept_written(struct node *node)
 {
-	struct kept_file *copy = removed_describe(node);
+	if (node->copied && server.link.queued < BACKLOG_MAX)
+		kept_send(node);
+	else
+		kept_withdraw(node);
+}
+
+void kept_send_final(struct node *node, bool node_stops)
+{
+	struct kept_file *copy = node_stops ? removed_describe(node) : NULL;
 
 	if (copy)
 		link_send(&server.link, FRAME_KEPT, node->by_id.key, copy, copy->size);
@@ -181,6 +193,7 @@ int kept_open(struct node *node, int flags)
 	fd = removed ? removed_open(node->kept, flags) : make_again(node->kept);
 	if (fd < 0)
 		return fd;
+	node->locked &= !removed;
 	if (node->fd >= 0)
 		close(node->fd);
 	node->fd = open(fd_path(fd), O_PATH | O_CLOEXEC);

@@ -3,20 +3,24 @@
  * Removed files across an orderly reboot of home: a library that an update has replaced, or the
  * file of tmpfile(3).
  *
- * A server that stops copies each such file into REMOVED_DIR, under a random name that it gives to
- * the relay. The copy gets that name only when it is complete. The next server opens and removes
- * it. Users cannot reach the directory; a server opens it before it takes the user's ids.
+ * When the node stops, a server copies each such file into REMOVED_DIR, under a random name that it
+ * gives to the relay. The copy gets that name only when it is complete. The next server opens and
+ * removes it.
+ *
+ * Users cannot reach the directory; a server opens it before it takes the user's ids.
  * module/dump/reboot.c tells "drain" which files are saved.
  */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/random.h>
 #include <sys/sendfile.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -74,17 +78,35 @@ static bool job_writes(const struct node *node)
 	return false;
 }
 
+static bool is_locked(const struct node *node)
+{
+	struct ctm_homefs get = { .handle = node->files->record.handle };
+
+	if (!node->locked || homefs_call(server.table, CTM_HOMEFS_GET, &get))
+		return node->locked;
+	close(get.fd);
+	return get.state & CTM_HOMEFS_LOCKED;
+}
+
+/* A file of an overlay's lower layer keeps its link, but nobody can change it any more. */
+static bool has_no_name(int fd, const struct stat *st, const char *path)
+{
+	struct statfs fs;
+
+	return !st->st_nlink || (!fstatfs(fd, &fs) && fs.f_type == OVERLAYFS_SUPER_MAGIC &&
+				 st->st_nlink == 1 && access(path, F_OK));
+}
+
 /* A copy is as good as the file if nobody but the job can change it or see the job's changes. */
 static bool can_copy(const struct node *node, const struct stat *st)
 {
 	struct ctm_homefs users = { .handle = node->files->record.handle };
 
-	return S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) && !node->locked &&
+	return S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) && !is_locked(node) &&
 	       pending_count < CTM_KEPT_FILES &&
 	       pending_bytes + (uint64_t)st->st_size <= 2 * CTM_REMOVED_BYTES &&
 	       !homefs_call(server.table, CTM_HOMEFS_USERS, &users) &&
-	       (job_writes(node) ? !users.state && !st->st_nlink :
-				   !(users.state & CTM_HOMEFS_WRITERS));
+	       !(job_writes(node) ? users.state : users.state & CTM_HOMEFS_WRITERS);
 }
 
 static bool find_removed_path(int fd, char path[PATH_MAX])
@@ -105,13 +127,17 @@ static int open_readable(const struct node *node)
 struct kept_file *removed_describe(const struct node *node)
 {
 	struct kept_file *copy = must_alloc(sizeof(*copy) + NAME_SIZE);
-	int fd = open_readable(node);
+	int held = file_fd(node->files), fd = -1;
+	bool unnamed = (fcntl(held, F_GETFL) & O_TMPFILE) == O_TMPFILE;
 	uint64_t random;
 	struct stat st;
 
-	if (fd < 0 || !find_removed_path(fd, copy->path) || fstat(fd, &st) ||
-	    !can_copy(node, &st) || getrandom(&random, sizeof(random), GRND_INSECURE) < 0) {
-		close(fd);
+	if (held >= 0 && find_removed_path(held, copy->path) && !fstat(held, &st) &&
+	    has_no_name(held, &st, copy->path) && can_copy(node, &st) &&
+	    getrandom(&random, sizeof(random), GRND_INSECURE) > 0)
+		fd = open_readable(node);
+	close(held);
+	if (fd < 0) {
 		free(copy);
 		return NULL;
 	}
@@ -121,7 +147,7 @@ struct kept_file *removed_describe(const struct node *node)
 	copy->gid = st.st_gid;
 	copy->times[0] = st.st_atim;
 	copy->times[1] = st.st_mtim;
-	if ((fcntl(fd, F_GETFL) & O_TMPFILE) == O_TMPFILE)
+	if (unnamed)
 		strrchr(copy->path, '/')[1] = '\0';
 	else
 		copy->path[0] = '\0';
@@ -190,11 +216,12 @@ void removed_discard(const struct kept_file *copy)
 }
 
 /* The job may yet give a name to a file of O_TMPFILE, so it is made again in its directory. */
-static int remake_unnamed(const struct kept_file *copy, int saved)
+static int remake_unnamed(int fd, int saved)
 {
-	int fd = copy->path[0] ? open(copy->path, O_TMPFILE | O_RDWR | O_CLOEXEC, S_IRWXU) : -1;
+	struct stat st;
 
-	if (fd >= 0 && copy_contents(fd, saved)) {
+	if (fd >= 0 && !fstat(saved, &st) && copy_contents(fd, saved) &&
+	    !fchown(fd, st.st_uid, (gid_t)-1)) {
 		close(saved);
 		return fd;
 	}
@@ -202,25 +229,34 @@ static int remake_unnamed(const struct kept_file *copy, int saved)
 	return saved;
 }
 
-int removed_open(const struct kept_file *copy, int flags)
+/* Give the file its attributes, and return it opened with @flags. */
+static int finish_copy(const struct kept_file *copy, int fd, int flags)
 {
-	int fsuid = setfsuid(geteuid());
-	int fd = (int)checked(openat(directory, name_of(copy), O_RDWR | O_NOFOLLOW | O_CLOEXEC));
+	int reopened;
 
-	unlinkat(directory, name_of(copy), 0);
-	setfsuid((uid_t)fsuid);
-	if (fd < 0)
-		return fd;
-	fd = remake_unnamed(copy, fd);
 	if (fchown(fd, (uid_t)-1, copy->gid) && errno != EPERM)
 		log_warning("process %s: a removed file has lost its group", server.job);
 	fchmod(fd, copy->mode & ACCESSPERMS);
 	futimens(fd, copy->times);
-	if ((flags & O_ACCMODE) != O_RDWR) {
-		int writable = fd;
+	if ((flags & O_ACCMODE) == O_RDWR)
+		return fd;
+	reopened = (int)checked(open(fd_path(fd), flags | O_CLOEXEC));
+	close(fd);
+	return reopened;
+}
 
-		fd = (int)checked(open(fd_path(writable), flags | O_CLOEXEC));
-		close(writable);
-	}
+/* In a privileged job, only the directory of an unnamed file is used with a member's rights. */
+int removed_open(const struct kept_file *copy, int flags)
+{
+	int unnamed = copy->path[0] ? open(copy->path, O_TMPFILE | O_RDWR | O_CLOEXEC, 0) : -1;
+	int fsuid = setfsuid(geteuid());
+	int fd = (int)checked(openat(directory, name_of(copy), O_RDWR | O_NOFOLLOW | O_CLOEXEC));
+
+	unlinkat(directory, name_of(copy), 0);
+	if (fd >= 0)
+		fd = finish_copy(copy, remake_unnamed(unnamed, fd), flags);
+	else
+		close(unnamed);
+	setfsuid((uid_t)fsuid);
 	return fd;
 }

@@ -302,11 +302,11 @@ static void ignore_frame(const struct frame_head *head, void *data)
 }
 
 /* Tell the relay that its unanswered requests were not executed, and wait until it hangs up. */
-static _Noreturn void stop_serving(void)
+static _Noreturn void stop_serving(bool node_stops)
 {
 	uint64_t until = now_ms() + BYE_MS;
 
-	files_sync();
+	files_sync(node_stops);
 	link_send(&server.link, FRAME_BYE, 0, NULL, 0);
 	for (link_flush(&server.link); server.link.fd >= 0 && now_ms() < until;
 	     link_flush(&server.link)) {
@@ -327,13 +327,13 @@ static void read_news(void)
 
 	if (receive_with_fd(server.news, &message, sizeof(message), &fd) < 0) {
 		/* A new service would start another server for the session's next stream. */
-		stop_serving();
+		stop_serving(false);
 	} else if (message.type == SERVICE_STREAM && fd >= 0) {
 		link_attach(&server.link, fd, server.link.received ? 0 : FRAME_F_FRESH);
 	} else if (message.type == SERVICE_OPENED) {
 		files_opened(message.node);
 	} else if (message.type == SERVICE_STOP) {
-		stop_serving();
+		stop_serving(true);
 	}
 }
 
@@ -390,7 +390,7 @@ static _Noreturn void serve(int signals)
 		if (polls[TABLE].revents || server.link.queued > QUEUED_MAX)
 			exit(0);
 		if (polls[SIGNALS].revents)
-			stop_serving();
+			stop_serving(false);
 		/* The relay must hear of a writer before any reply that could tell of its work. */
 		if (polls[NEWS].revents)
 			read_news();

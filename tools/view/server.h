@@ -210,7 +210,7 @@ void file_set_dirty(struct file *file, bool dirty);
 /* The writes up to the number @last are on disk. */
 void files_synced(uint64_t last);
 /* Write all such data to disk, and give the relay copies of the temporary files. */
-void files_sync(void);
+void files_sync(bool node_stops);
 /* Take over a record of an earlier server. Call files_reopen() after the last. */
 void file_restore(uint64_t id, const struct file_record *record);
 void files_reopen(void);
@@ -258,7 +258,9 @@ void kept_withdraw(struct node *node);
 /* Take over a FRAME_KEPT of an earlier server. */
 void kept_take(uint64_t id, const void *copy, size_t size);
 /* The server stops: send the copy of a temporary file, or the name for that of a removed one. */
-void kept_send_final(struct node *node);
+void kept_send_final(struct node *node, bool node_stops);
+/* The host has written pages of @node back: replace the relay's copy, if it has one. */
+void kept_written(struct node *node);
 /* Open and lock a node that has a copy, or make it again. Gives an fd or -errno. */
 int kept_open(struct node *node, int flags);
 /* Release the earlier server's copy of @node, if there is one. */

@@ -81,16 +81,20 @@ test_reboot_removed_files() {
 	needs_disks || return
 	OUT=$SHARED/removed.$count STOP=$SHARED/removed.$count.stop
 	on n1 sh -c 'mkdir -m 777 "$0" && yes old | head -c 1M >"$0/old"' "$dir" || return
-	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec python3 -c "$@" >"$0" 2>&1' "$OUT" 'import mmap, os, sys, time
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec python3 -c "$@" >"$0" 2>&1' "$OUT" 'import fcntl, mmap, os, sys, time
 stop, home = sys.argv[1:]
 maps = [mmap.mmap(os.open(p, os.O_RDONLY), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)
         for p in ("/usr/bin/yes", home + "/old")]
-unnamed, gone = os.open(home, os.O_TMPFILE | os.O_RDWR), open(home + "/gone", "w+b", 0)
+unnamed, gone = os.open(home, os.O_TMPFILE | os.O_WRONLY), open(home + "/gone", "w+b", 0)
 os.unlink(gone.name)
 print("ready", flush=True)
 n = 0
 while not os.path.exists(stop):
     n += 1
+    if os.path.exists(stop + ".lock"):
+        for how in fcntl.LOCK_EX, fcntl.LOCK_UN: fcntl.flock(gone, how)
+        os.unlink(stop + ".lock")
+        print("unlocked", flush=True)
     for fd in unnamed, gone.fileno(): os.write(fd, b"%d\n" % n)
     time.sleep(.2)
 os.link(f"/proc/self/fd/{unnamed}", "named", dst_dir_fd=os.open(home, os.O_RDONLY))
@@ -99,7 +103,8 @@ assert open(home + "/named", "rb").read() == os.pread(gone.fileno(), 1 << 20, 0)
 assert maps[0][:4] == b"\x7fELF" and maps[1][:] == b"old\n" * (1 << 18)
 print("PASS")' "$STOP" "$dir") && says "$OUT" ^ready &&
 		on n1 sh -c 'cd "$0" && echo new >new && mv new old' "$dir" && ctl n1 drain --check &&
-		on n2 touch /usr/bin/yes && move n2 && ctl n1 drain --check && reboots n1 && move n3 && stop &&
+		on n2 touch /usr/bin/yes && move n2 && as n1 touch "$STOP.lock" && says "$OUT" ^unlocked &&
+		ctl n1 drain --check && reboots n1 && move n3 && stop &&
 		[ -z "$(on n1 ls /var/lib/continuum/removed/files)" ]
 }
 
