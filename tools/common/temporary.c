@@ -16,6 +16,7 @@
 #define SAVED_MAX	256
 #define SAVED_BYTES	(32u << 20)
 #define DEPTH_MAX	32
+#define PLACES_MAX	256
 #define SLACK_S		2	/* the job runs before its mark is made */
 #define PUBLIC		(S_ISVTX | ACCESSPERMS)
 
@@ -23,6 +24,9 @@ struct search {
 	uid_t uid;
 	time_t since;
 	dev_t device;
+	struct { unsigned long long device, inode; } places[PLACES_MAX];
+	unsigned int place_count;
+	bool old;
 	unsigned int count;
 	size_t bytes;
 	void (*each)(const char *path, bool savable, void *data);
@@ -43,12 +47,46 @@ static void report(struct search *s, const struct stat *st, unsigned int depth)
 	s->each(s->path, savable, s->data);
 }
 
-/* Return false if the directory @fd, which is consumed, is empty. Its path is s->path. */
-static bool search_directory(struct search *s, int fd, unsigned int depth)
+static bool is_place(const struct search *s, unsigned long long device, unsigned long long inode)
+{
+	for (unsigned int i = 0; i < s->place_count; i++)
+		if (s->places[i].device == device && s->places[i].inode == inode)
+			return true;
+	return false;
+}
+
+/* Collect the directories in which the user's jobs were started. */
+static void find_places(struct search *s)
+{
+	DIR *marks = opendir(STARTED_DIR);
+	unsigned long long device, inode;
+	struct dirent *e;
+	struct stat st;
+
+	while (marks && s->place_count < PLACES_MAX && (e = readdir(marks))) {
+		char text[64] = "";
+
+		if (fstatat(dirfd(marks), e->d_name, &st, AT_SYMLINK_NOFOLLOW) ||
+		    st.st_uid != s->uid ||
+		    readlinkat(dirfd(marks), e->d_name, text, sizeof(text) - 1) < 0 ||
+		    sscanf(text, "%llu %llu", &device, &inode) != 2 || is_place(s, device, inode))
+			continue;
+		s->places[s->place_count].device = device;
+		s->places[s->place_count++].inode = inode;
+	}
+	if (marks)
+		closedir(marks);
+}
+
+/*
+ * Return false if the directory @fd, which is consumed, is empty. Its path is s->path. With @all,
+ * it lies below a job's starting directory.
+ */
+static bool search_directory(struct search *s, int fd, unsigned int depth, bool all)
 {
 	size_t length = strlen(s->path);
 	DIR *list = fdopendir(fd);
-	bool any = false;
+	bool any = false, inside, recent;
 	struct dirent *e;
 	struct stat st;
 
@@ -63,11 +101,14 @@ static bool search_directory(struct search *s, int fd, unsigned int depth)
 			continue;
 		s->path[length] = '/';
 		strcpy(s->path + length + 1, e->d_name);
+		inside = all || is_place(s, st.st_dev, st.st_ino);
 		if (S_ISDIR(st.st_mode) && depth < DEPTH_MAX &&
 		    search_directory(s, openat(fd, e->d_name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
-				     depth + 1))
+				     depth + 1, inside))
 			continue;
-		if (st.st_ctime >= s->since || (S_ISREG(st.st_mode) && st.st_atime >= s->since))
+		recent = st.st_ctime >= s->since ||
+			 (S_ISREG(st.st_mode) && st.st_atime >= s->since);
+		if (s->old ? inside && !recent : recent)
 			report(s, &st, depth);
 	}
 	s->path[length] = '\0';
@@ -84,26 +125,37 @@ static void search_root(struct search *s, const char *path)
 		return;
 	s->device = st.st_dev;
 	snprintf(s->path, sizeof(s->path), "%s", path);
-	search_directory(s, open(path, O_DIRECTORY | O_CLOEXEC), 0);
+	search_directory(s, open(path, O_DIRECTORY | O_CLOEXEC), 0, false);
+}
+
+static void search_roots(struct search *s)
+{
+	const struct mntent *mount;
+	FILE *table;
+
+	search_root(s, "/tmp");
+	table = setmntent("/proc/self/mounts", "re");
+	while (table && (mount = getmntent(table)))
+		if (!strcmp(mount->mnt_type, "tmpfs") && strcmp(mount->mnt_dir, "/tmp"))
+			search_root(s, mount->mnt_dir);
+	if (table)
+		endmntent(table);
 }
 
 void temporary_each(const struct ctm_entry *job,
 		    void (*each)(const char *path, bool savable, void *data), void *data)
 {
 	struct search s = { .uid = job->uid, .each = each, .data = data };
-	const struct mntent *mount;
 	struct stat mark;
-	FILE *table;
 
-	if (job->end || !(job->flags & CTM_ADOPT_USED_DISK))
+	if (job->end)
 		return;
 	snprintf(s.path, sizeof(s.path), STARTED_DIR "/%llu", job->family);
-	s.since = stat(s.path, &mark) ? 0 : mark.st_mtime - SLACK_S;
-	search_root(&s, "/tmp");
-	table = setmntent("/proc/self/mounts", "re");
-	while (table && (mount = getmntent(table)))
-		if (!strcmp(mount->mnt_type, "tmpfs") && strcmp(mount->mnt_dir, "/tmp"))
-			search_root(&s, mount->mnt_dir);
-	if (table)
-		endmntent(table);
+	s.since = !(job->flags & CTM_ADOPT_USED_DISK) ? LONG_MAX :
+		  lstat(s.path, &mark) ? 0 : mark.st_mtime - SLACK_S;
+	find_places(&s);
+	/* The job's results must not lose their room to older files. */
+	search_roots(&s);
+	s.old = true;
+	search_roots(&s);
 }

@@ -4,7 +4,8 @@
  *
  * Nothing records which of them are the job's. These count: files and empty directories of its user
  * that were changed or read since it started, in /tmp or on a tmpfs that everyone can write. They
- * count only if the job has used its home's disk at all. continuumd saves them when it stops.
+ * count only if the job has used its home's disk at all. So does everything of that user below a
+ * directory there in which a job was started. continuumd saves them when it stops.
  */
 #ifndef COMMON_TEMPORARY_H
 #define COMMON_TEMPORARY_H
@@ -12,7 +13,10 @@
 #include <linux/continuum.h>
 #include <stdbool.h>
 
-/* Each job that has started since the boot has an empty file here, named by its GPID. */
+/*
+ * Each job that has started since the boot has a symbolic link here, named by its GPID. The text of
+ * the link is the device and inode number of the directory in which the job was started.
+ */
 #define STARTED_DIR	"/run/continuum/started"
 
 /**

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
+#include <mntent.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -49,6 +50,7 @@
 #define JOIN_MS		3000	/* a node with an empty disk waits this long for a peer */
 #define JOIN_LOOK_MS	100
 #define REPORTS_MS	500	/* and then this long for the reports of its processes */
+#define DISKS_S		90	/* systemd waits as long for a device */
 #define DRAIN_EXTEND	"EXTEND_TIMEOUT_USEC=15000000"	/* systemd's limit for one drain poll */
 
 static struct {
@@ -563,12 +565,48 @@ static void tell_watchdog(struct timer *timer)
 	timer_set(timer, notify_watchdog_ms());
 }
 
+static bool is_disk_missing(char path[PATH_MAX])
+{
+	FILE *table = setmntent(_PATH_MNTTAB, "re");
+	const struct mntent *m;
+	bool missing = false;
+	struct statx st;
+
+	while (table && !missing && (m = getmntent(table))) {
+		missing = (hasmntopt(m, "nofail") || hasmntopt(m, "bg")) &&
+			  !hasmntopt(m, MNTOPT_NOAUTO) && m->mnt_dir[0] == '/' &&
+			  (statx(AT_FDCWD, m->mnt_dir, AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC, 0, &st) ||
+			   !(st.stx_attributes & STATX_ATTR_MOUNT_ROOT));
+		snprintf(path, PATH_MAX, "%s", m->mnt_dir);
+	}
+	if (table)
+		endmntent(table);
+	return missing;
+}
+
+/* The boot does not wait for a disk with "nofail", but a job's files are opened again only once. */
+static void await_disks(void)
+{
+	char path[PATH_MAX];
+
+	/* Only the first start after a boot waits. */
+	if (!access(STARTED_DIR, F_OK) || access(DATABASE_FILE, F_OK))
+		return;
+	for (unsigned int waited = 0; waited < DISKS_S && is_disk_missing(path); waited++) {
+		if (!waited)
+			log_info("waiting up to %d s for %s to be mounted", DISKS_S, path);
+		notify(DRAIN_EXTEND);
+		sleep(1);
+	}
+}
+
 static int serve(void)
 {
 	bool fresh = access(DATABASE_FILE, F_OK) && access(STATE_DIR "/sequence", F_OK) &&
 		     (daemon_state.config.seed_count || daemon_state.config.discover);
 	char error[512];
 
+	await_disks();
 	loop_room();
 	setenv("RES_OPTIONS", "timeout:1 attempts:1", 0);	/* seeds are retried anyway */
 	if (prepare(error, sizeof(error))) {

@@ -170,7 +170,7 @@ static void follow_up(struct ctm_entry *entry)
 	if (!entry->end)
 		return;
 	unlink(unsure_path(entry->gpid, path));
-	temporary_note_job(entry->gpid, false);
+	temporary_note_end(entry->gpid);
 }
 
 /* Take all changes, also after an error, so that the module does not accumulate them. */
@@ -257,7 +257,7 @@ void record_started(const struct client *client, __u64 gpid, bool detached)
 	};
 
 	memcpy(owner.groups, client->groups, client->group_count * sizeof(gid_t));
-	temporary_note_job(gpid, true);
+	temporary_note_start(gpid, client->peer.uid, client->peer.pid);
 	if (remember_owner(&owner) && detached)
 		record_save();
 }

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "cgroup.h"
@@ -31,7 +32,7 @@ struct store_head {
 	struct owner owner;
 };
 
-static const struct ctm_entry *job;	/* the user's oldest job */
+static const struct ctm_entry *job;	/* the user's oldest job that has used the disk, if any */
 static int store_fd;
 
 static char *mark_path(__u64 gpid, char path[64])
@@ -40,14 +41,24 @@ static char *mark_path(__u64 gpid, char path[64])
 	return path;
 }
 
-void temporary_note_job(__u64 gpid, bool lives)
+void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller)
+{
+	char path[64], directory[64];
+	struct statx st = { 0 };
+
+	snprintf(directory, sizeof(directory), "/proc/%d/cwd", caller);
+	statx(AT_FDCWD, directory, AT_STATX_DONT_SYNC, STATX_INO, &st);
+	snprintf(directory, sizeof(directory), "%llu %llu",
+		 (unsigned long long)makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino);
+	if (!symlink(directory, mark_path(gpid, path)) && lchown(path, uid, (gid_t)-1))
+		log_warning("%s: %s", path, strerror(errno));
+}
+
+void temporary_note_end(__u64 gpid)
 {
 	char path[64];
 
-	if (!lives)
-		unlink(mark_path(gpid, path));
-	else if (mknod(mark_path(gpid, path), S_IFREG | 0644, 0) && !mkdir(STARTED_DIR, 0755))
-		mknod(path, S_IFREG | 0644, 0);
+	unlink(mark_path(gpid, path));
 }
 
 static void read_boot(char boot[40])
@@ -98,8 +109,11 @@ static int by_user_and_age(const void *a, const void *b)
 {
 	const struct ctm_entry *x = a, *y = b;
 
-	return x->uid != y->uid ? (x->uid > y->uid) - (x->uid < y->uid) :
-				  (x->family > y->family) - (x->family < y->family);
+	if (x->uid != y->uid)
+		return x->uid > y->uid ? 1 : -1;
+	if ((x->flags ^ y->flags) & CTM_ADOPT_USED_DISK)
+		return x->flags & CTM_ADOPT_USED_DISK ? -1 : 1;
+	return (x->family > y->family) - (x->family < y->family);
 }
 
 void temporary_save(const struct config *config)
@@ -116,7 +130,7 @@ void temporary_save(const struct config *config)
 		qsort(jobs, arg.count, sizeof(*jobs), by_user_and_age);
 	job = NULL;
 	for (const struct ctm_entry *e = jobs; e < jobs + arg.count; e++) {
-		if (e->end || !(e->flags & CTM_ADOPT_USED_DISK) || (job && job->uid == e->uid))
+		if (e->end || (job && job->uid == e->uid))
 			continue;
 		job = e;
 		save_user();
@@ -151,6 +165,7 @@ void temporary_restore(void)
 	struct dirent *e;
 	char boot[40];
 
+	mkdir(STARTED_DIR, 0755);
 	read_boot(boot);
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);

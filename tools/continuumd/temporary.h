@@ -6,9 +6,11 @@
 #define CONTINUUMD_TEMPORARY_H
 
 #include "common/config.h"
+#include "common/temporary.h"
 
-/* Note that a job has started, or with @lives false that it has ended. */
-void temporary_note_job(__u64 gpid, bool lives);
+/* Note when a job has started, and in which directory. @caller is the process that started it. */
+void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller);
+void temporary_note_end(__u64 gpid);
 
 /* Save the files, once no job can change them.  The database must be open. */
 void temporary_save(const struct config *config);
