@@ -37,6 +37,7 @@ struct kept_file {
 
 /* In @mode: @contents is the name of a copy on home's disk; see view/removed.c. */
 #define KEPT_REMOVED	(1u << 31)
+#define KEPT_SPARE	(1u << 30)	/* that copy is used only if the file is gone */
 
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
 

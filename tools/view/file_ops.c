@@ -187,7 +187,9 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 			server.job, file->node->name ?: "?");
 	else
 		put = write_data(fd, data, size, offset, info->writepage);
-	close(fd);
+	/* NFS reports a full disk or quota only now. */
+	if (close(fd) && put >= 0)
+		put = -errno;
 	if (info->writepage)
 		kept_written(file->node);
 	else
@@ -264,7 +266,8 @@ static void do_copy(fuse_req_t req, fuse_ino_t id, off_t offset, struct fuse_fil
 		size = size < 64 * FRAME_DATA_MAX ? size : 64 * FRAME_DATA_MAX;
 		put = checked(
 			copy_file_range(from, &offset, to, &to_offset, size, (unsigned int)flags));
-		close(to);
+		if (close(to) && put >= 0)
+			put = -errno;
 		if (put < 0) {
 			reply_result(req, put);
 		} else {

@@ -191,19 +191,20 @@ void files_hint(struct node *node, enum page_use use)
 					   .ino = node->by_ino.key };
 }
 
+bool files_is_program(const struct node *node)
+{
+	int fd = file_fd(cached_file(node));
+	char magic[SELFMAG];
+	bool elf = pread(fd, magic, SELFMAG, 0) == SELFMAG && !memcmp(magic, ELFMAG, SELFMAG);
+
+	close(fd);
+	return elf;
+}
+
 /* Is it a system file or a program? The module takes a host's equal copy for these too. */
 static bool is_constant(const struct node *node)
 {
-	char magic[SELFMAG];
-	bool elf;
-	int fd;
-
-	if (!node->uid && !(node->mode & (S_IWGRP | S_IWOTH)))
-		return true;
-	fd = file_fd(cached_file(node));
-	elf = pread(fd, magic, SELFMAG, 0) == SELFMAG && !memcmp(magic, ELFMAG, SELFMAG);
-	close(fd);
-	return elf;
+	return (!node->uid && !(node->mode & (S_IWGRP | S_IWOTH))) || files_is_program(node);
 }
 
 /* The service does not hold up the writers of another user's file. */
@@ -401,15 +402,78 @@ void files_synced(uint64_t last)
 	}
 }
 
-void files_sync(bool node_stops)
+bool files_in_transaction(void)
 {
-	/* The shutdown writes the other changes. */
-	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0);
+	bool any = false;
+
+	for (struct map_entry *entry = NULL; !any && (entry = map_next(&by_id, entry)); ) {
+		struct file *file = container_of(entry, struct file, by_id);
+		struct flock range = { .l_type = F_WRLCK };
+		int fd = file->node->locked ? file_fd(file) : -1;
+
+		any = fd >= 0 && !fcntl(fd, F_OFD_GETLK, &range) && range.l_type != F_UNLCK;
+		close(fd);
+	}
+	return any;
+}
+
+/* Locks that the job has released must not count as lost. */
+static void note_unlocked(struct node *node)
+{
+	struct ctm_homefs get = { .handle = node->files->record.handle };
+
+	if (!node->locked || homefs_call(server.table, CTM_HOMEFS_GET, &get))
+		return;
+	close(get.fd);
+	node_set_locked(node, get.state & CTM_HOMEFS_LOCKED);
+}
+
+/* drain counts only on these, so they come first. */
+static void send_if_read_write(struct node *node)
+{
+	if ((node->files->record.flags & O_ACCMODE) == O_RDWR)
+		kept_send(node);
+}
+
+static void send_if_left(struct node *node)
+{
+	if ((node->files->record.flags & O_ACCMODE) != O_RDWR)
+		kept_send(node);
+}
+
+static void send_removed(struct node *node)
+{
+	kept_send_name(node, false);
+}
+
+static void send_spare(struct node *node)
+{
+	if (!node->copied)
+		kept_send_name(node, true);
+}
+
+static void each_open_node(void (*call)(struct node *node))
+{
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
 
 		if (file == file->node->files)
-			kept_send_final(file->node, node_stops);
+			call(file->node);
+	}
+}
+
+void files_sync(bool node_stops)
+{
+	/* The shutdown writes the other changes. */
+	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0);
+	nodes_follow_renames();
+	each_open_node(note_unlocked);
+	each_open_node(send_if_read_write);
+	each_open_node(send_if_left);
+	link_flush(&server.link);
+	if (node_stops) {
+		each_open_node(send_removed);
+		each_open_node(send_spare);
 	}
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
@@ -474,7 +538,7 @@ static const char *reopen_file(struct file *file)
 		return "its locks ended when its home went down";
 	if (file->record.dirty_boot && file->record.dirty_boot != server.boot)
 		return "data that was written to it may have been lost when its home crashed";
-	return put_again(file, (int)checked(open(fd_path(fd), flags | O_CLOEXEC)));
+	return put_again(file, node_open(file->node, flags));
 }
 
 void files_reopen(void)
@@ -602,39 +666,14 @@ int adopt_begin(const char *request, char reply[PATH_MAX + 1])
 	return (int)strlen(reply);
 }
 
-/* Return the node of the directory that contains @path, with a reference, or NULL. */
-static struct node *enter_parents(char *path)
-{
-	struct node *directory = node_of(FUSE_ROOT_ID);
-	struct fuse_entry_param entry;
-
-	directory->users++;
-	for (char *name = path + 1, *slash; (slash = strchr(name, '/')); name = slash + 1) {
-		int result;
-
-		*slash = '\0';
-		result = node_enter((int)checked(openat(node_fd(directory), name, O_PATH |
-							O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)),
-				    directory, name, &entry);
-		*slash = '/';
-		node_put(directory, 1);
-		if (result)
-			return NULL;
-		directory = node_of(entry.ino);
-	}
-	return directory;
-}
-
 /* The host knows the file by an alias. The next server needs its real name, if it has one. */
 static int enter_aliased(int fd, struct fuse_entry_param *entry)
 {
-	char path[PATH_MAX] = "";
-	struct node *parent = readlink(fd_path(fd), path, sizeof(path) - 1) > 0 && path[0] == '/' &&
-			      is_adopted(path) ? enter_parents(path) : NULL;
-	int result = node_enter((int)checked(open(fd_path(fd), O_PATH | O_CLOEXEC)), parent,
-				parent ? strrchr(path, '/') + 1 : NULL, entry);
+	struct node *named = node_enter_path(fd);
+	int result = node_enter((int)checked(open(fd_path(fd), O_PATH | O_CLOEXEC)), NULL, NULL,
+				entry);
 
-	node_put(parent, 1);
+	node_put(named, 1);
 	return result;
 }
 
@@ -664,7 +703,7 @@ bool adopt_open(struct node *node, struct fuse_file_info *info)
 		return false;
 	last = adopting.handle;
 	if (adopting.locked)
-		node_set_locked(node);
+		node_set_locked(node, true);
 	enter_handle(node, adopting.handle, info, true);
 	return true;
 }

@@ -48,16 +48,19 @@ static struct kept_file *make_copy(const struct node *node)
 	const struct file *file = node->files;
 	struct ctm_homefs users = { .handle = file ? file->record.handle : 0 };
 	struct kept_file *copy;
-	int fd, lock;
+	int fd, readable, lock;
 
 	/* The next server could make the file of a set-user-ID member with another's ids. */
 	if (server.uid != server.owner || !file || file->next ||
-	    (file->record.flags & O_ACCMODE) != O_RDWR || node->waiting ||
-	    now_ms() < node->opened_until || (!node->copied && copies >= CTM_KEPT_FILES) ||
+	    node->waiting || now_ms() < node->opened_until ||
+	    (!node->copied && copies >= CTM_KEPT_FILES) ||
 	    homefs_call(server.table, CTM_HOMEFS_USERS, &users) || users.state)
 		return NULL;
 	fd = file_fd(file);
-	copy = kept_file_save(fd);
+	readable = (file->record.flags & O_ACCMODE) == O_WRONLY ?
+		   open(fd_path(fd), O_RDONLY | O_CLOEXEC) : dup(fd);
+	copy = S_ISREG(node->mode) ? kept_file_save(readable) : NULL;
+	close(readable);
 	lock = copy ? find_lock(fd) : -1;
 	close(fd);
 	if (lock < 0) {
@@ -105,14 +108,14 @@ void kept_written(struct node *node)
 		kept_withdraw(node);
 }
 
-void kept_send_final(struct node *node, bool node_stops)
+void kept_send_name(struct node *node, bool spare)
 {
-	struct kept_file *copy = node_stops ? removed_describe(node) : NULL;
+	struct kept_file *copy = node->named ? NULL : removed_describe(node, spare);
 
-	if (copy)
-		link_send(&server.link, FRAME_KEPT, node->by_id.key, copy, copy->size);
-	else
-		kept_send(node);
+	if (!copy)
+		return;
+	link_send(&server.link, FRAME_KEPT, node->by_id.key, copy, copy->size);
+	node->named = true;
 	free(copy);
 }
 
@@ -146,24 +149,38 @@ static bool repair(int fd, const struct kept_file *copy, const struct stat *st)
 {
 	const ssize_t length = (ssize_t)(copy->size - sizeof(*copy));
 	const struct timespec *was = &copy->times[1];
+	bool done;
 
 	if (st->st_mtim.tv_sec > was->tv_sec ||
 	    (st->st_mtim.tv_sec == was->tv_sec && st->st_mtim.tv_nsec > was->tv_nsec))
 		return false;
-	return pwrite(fd, copy->contents, (size_t)length, 0) == length && !ftruncate(fd, length);
+	fd = open(fd_path(fd), O_WRONLY | O_CLOEXEC);
+	done = pwrite(fd, copy->contents, (size_t)length, 0) == length && !ftruncate(fd, length);
+	close(fd);
+	return done;
+}
+
+static int open_locked(struct node *node, int flags)
+{
+	int fd = node_open(node, flags);
+
+	if (fd < 0 || !node->kept->lock || !flock(fd, (int)node->kept->lock | LOCK_NB))
+		return fd;
+	close(fd);
+	return -ENOLCK;
 }
 
 /* The file is still there. The gap in its lock did no harm, unless someone has changed the file. */
-static int open_survivor(struct node *node)
+static int open_survivor(struct node *node, int flags)
 {
 	const struct kept_file *copy = node->kept;
-	int fd = (int)checked(open(fd_path(node->fd), O_RDWR | O_CLOEXEC));
+	int fd = open_locked(node, flags);
 	struct stat st;
 
 	if (fd < 0)
 		return fd;
-	if (!(copy->lock && flock(fd, (int)copy->lock | LOCK_NB)) && !fstat(fd, &st) &&
-	    (node->files->record.dirty_boot ? repair(fd, copy, &st) :
+	if (!fstat(fd, &st) &&
+	    (node->files->record.dirty_boot && flags & O_ACCMODE ? repair(fd, copy, &st) :
 	     !copy->lock || !memcmp(&st.st_mtim, &copy->times[1], sizeof(st.st_mtim))))
 		return fd;
 	close(fd);
@@ -188,19 +205,26 @@ int kept_open(struct node *node, int flags)
 	struct stat st;
 	int fd;
 
+	if (node->kept->mode & KEPT_SPARE && node_fd(node) >= 0)
+		return node_open(node, flags);
 	if (!removed && node_fd(node) >= 0)
-		return open_survivor(node);
+		return open_survivor(node, flags);
+	if (node->kept->mode & KEPT_SPARE)
+		log_info("process %s: \"%s\" was replaced while its home was down; it keeps the old one",
+			 server.job, node->name ?: "?");
 	fd = removed ? removed_open(node->kept, flags) : make_again(node->kept);
 	if (fd < 0)
 		return fd;
-	node->locked &= !removed;
 	if (node->fd >= 0)
 		close(node->fd);
 	node->fd = open(fd_path(fd), O_PATH | O_CLOEXEC);
 	node_stat(node, &st);
 	link_send(&server.link, FRAME_RENUMBERED, node->by_id.key, &node->by_ino.key,
 		  sizeof(node->by_ino.key))->head.ino = old;
-	return fd;
+	if (removed || flags == O_RDWR)
+		return fd;
+	close(fd);
+	return open_locked(node, flags);
 }
 
 void kept_release(struct node *node)

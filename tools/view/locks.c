@@ -85,7 +85,7 @@ static long try_lock(struct wanted *w, bool test)
 	if (!file || !file->record.handle)
 		return -EIO;
 	if (!test)
-		node_set_locked(file->node);
+		node_set_locked(file->node, true);
 	if (w->owner || test)
 		return lock_range(file->record.handle, w->owner, &w->range,
 				  test ? CTM_HOMEFS_TEST : 0);

@@ -102,6 +102,12 @@ bool nodes_trim(void)
 	return files.count;
 }
 
+void nodes_close_files(void)
+{
+	while (files.oldest)
+		close_node(files.oldest);
+}
+
 /* ---- identity ---- */
 
 static int get_statx(int fd, const char *name, struct statx *st)
@@ -231,11 +237,11 @@ static bool set_name(struct node *node, struct node *parent, const char *name)
 	return true;
 }
 
-void node_set_locked(struct node *node)
+void node_set_locked(struct node *node, bool locked)
 {
-	if (node->locked)
+	if (node->locked == locked)
 		return;
-	node->locked = true;
+	node->locked = locked;
 	report_node(node);
 }
 
@@ -249,22 +255,44 @@ void node_set_mapped(struct node *node, bool mapped)
 
 /* ---- finding a node again ---- */
 
-/* A directory such as /tmp is made anew by each boot. An estate has copies of the files in /etc. */
-static bool is_successor(const struct node *node, const struct statx *st)
+static bool is_in_tmp(const struct node *node)
 {
-	return !node->device && !((node->mode ^ st->stx_mode) & S_IFMT) &&
-	       (S_ISDIR(node->mode) ||
-		(server.adopted && device_of(st) == node_of(FUSE_ROOT_ID)->device));
+	while (node->parent && node->parent->parent)
+		node = node->parent;
+	return node->parent && !strcmp(node->name, "tmp");
+}
+
+/* On a disk, a directory keeps its identity. Another one of the same name must not pass for it. */
+static bool is_lasting(const struct node *node, int fd)
+{
+	struct statfs fs;
+
+	if (server.adopted || is_in_tmp(node) || fstatfs(fd, &fs))
+		return false;
+	return fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
+	       (uint32_t)fs.f_type == BTRFS_SUPER_MAGIC;
+}
+
+/* A directory such as /tmp is made anew by each boot. An estate has copies of the files in /etc. */
+static bool is_successor(const struct node *node, int fd, const struct statx *st)
+{
+	if (node->device || (node->mode ^ st->stx_mode) & S_IFMT)
+		return false;
+	if (S_ISDIR(node->mode))
+		return !is_lasting(node, fd);
+	return server.adopted && device_of(st) == node_of(FUSE_ROOT_ID)->device;
 }
 
 static int open_by_name(struct node *node)
 {
-	int fd = openat(node->parent->fd, node->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	/* O_DIRECTORY triggers an automount. */
+	int fd = openat(node->parent->fd, node->name,
+			O_PATH | O_NOFOLLOW | O_CLOEXEC | (S_ISDIR(node->mode) ? O_DIRECTORY : 0));
 	struct statx st;
 
 	if (fd < 0)
 		return errno == ENOENT || errno == ENOTDIR ? -ESTALE : -errno;
-	if (get_statx(fd, "", &st) || !(is_same(node, &st) || is_successor(node, &st))) {
+	if (get_statx(fd, "", &st) || !(is_same(node, &st) || is_successor(node, fd, &st))) {
 		close(fd);
 		return -ESTALE;
 	}
@@ -273,6 +301,32 @@ static int open_by_name(struct node *node)
 		report_node(node);
 	note_use(node);
 	return 0;
+}
+
+/* A directory above it was made anew while the node was down. The file may be the same. */
+static int open_by_path(struct node *node)
+{
+	char path[PATH_MAX], *start = path + sizeof(path) - 1;
+	struct statx st;
+	int fd;
+
+	*start = '\0';
+	for (const struct node *step = node; step->by_id.key != FUSE_ROOT_ID; step = step->parent) {
+		size_t length = step->parent ? strlen(step->name) : PATH_MAX;
+
+		if (length >= (size_t)(start - path))
+			return -ESTALE;
+		start = (char *)memcpy(start - length, step->name, length) - 1;
+		*start = '/';
+	}
+	fd = open(start, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	if (fd >= 0 && !get_statx(fd, "", &st) && is_same(node, &st)) {
+		node->fd = fd;
+		update_node(node, &st);
+		return 0;
+	}
+	close(fd);
+	return -ESTALE;
 }
 
 int node_fd(struct node *node)
@@ -284,6 +338,8 @@ int node_fd(struct node *node)
 		while (closed->parent && closed->parent->fd < 0)
 			closed = closed->parent;
 		result = closed->parent && depth < DEPTH_MAX ? open_by_name(closed) : -ESTALE;
+		if (result == -ESTALE && closed != node && !node->device)
+			result = open_by_path(node);
 		if (result)
 			return result;
 	}
@@ -291,6 +347,21 @@ int node_fd(struct node *node)
 		return -ESTALE;
 	note_use(node);
 	return node->fd;
+}
+
+int node_open(struct node *node, int flags)
+{
+	int path = node_fd(node);
+	int fd = path < 0 ? path : (int)checked(open(fd_path(path), flags | O_CLOEXEC));
+	struct stat st;
+
+	/* cp(1) writes to a file that it has created without write permission. */
+	if (fd != -EACCES || !server.uid || fstat(path, &st) || st.st_uid != server.uid ||
+	    chmod(fd_path(path), st.st_mode | S_IRUSR | S_IWUSR))
+		return fd;
+	fd = (int)checked(open(fd_path(path), flags | O_CLOEXEC));
+	chmod(fd_path(path), st.st_mode);
+	return fd;
 }
 
 /* ---- attributes ---- */
@@ -419,6 +490,57 @@ void node_renamed(struct node *parent, const char *name)
 
 	if (node && set_name(node, parent, name))
 		report_node(node);
+}
+
+struct node *node_enter_path(int fd)
+{
+	struct node *node = node_of(FUSE_ROOT_ID);
+	char path[PATH_MAX] = "", *rest = path;
+	struct fuse_entry_param entry;
+	struct statx st, found;
+
+	if (readlink(fd_path(fd), path, sizeof(path) - 1) < 0 || path[0] != '/' ||
+	    get_statx(fd, "", &st) || get_statx(AT_FDCWD, path, &found) ||
+	    st.stx_ino != found.stx_ino || device_of(&st) != device_of(&found))
+		return NULL;
+	node->users++;
+	for (const char *name; node && (name = strtok_r(rest, "/", &rest)); ) {
+		int result = node_enter((int)checked(openat(node_fd(node), name,
+							    O_PATH | O_NOFOLLOW | O_CLOEXEC)),
+					node, name, &entry);
+
+		node_put(node, 1);
+		node = result ? NULL : node_of(entry.ino);
+	}
+	return node;
+}
+
+/* This asks no file system, whose server might not answer. */
+static bool has_moved(const struct node *node)
+{
+	char path[PATH_MAX] = "", parent[PATH_MAX] = "";
+	size_t length;
+
+	if (!node || node->fd < 0 || !node->parent || node->parent->fd < 0 ||
+	    readlink(fd_path(node->fd), path, sizeof(path) - 1) < 0 ||
+	    readlink(fd_path(node->parent->fd), parent, sizeof(parent) - 1) < 0)
+		return false;
+	length = strcmp(parent, "/") ? strlen(parent) : 0;
+	return strncmp(path, parent, length) || path[length] != '/' ||
+	       strcmp(path + length + 1, node->name);
+}
+
+void nodes_follow_renames(void)
+{
+	uint64_t *ids = must_alloc((by_id.count + 1) * sizeof(*ids));
+	size_t count = 0;
+
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); )
+		ids[count++] = entry->key;
+	for (size_t i = 0; i < count; i++)
+		if (has_moved(node_of(ids[i])))
+			node_put(node_enter_path(node_of(ids[i])->fd), 1);
+	free(ids);
 }
 
 /* ---- startup ---- */

@@ -54,12 +54,22 @@ static void do_init(void *data, struct fuse_conn_info *conn)
 
 /* ---- names ---- */
 
+/* O_DIRECTORY triggers an automount. Without it, the job would see an empty directory. */
+static int open_name(int directory, const char *name)
+{
+	int fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC | O_DIRECTORY);
+
+	if (fd < 0 && errno == ENOTDIR)
+		fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	return (int)checked(fd);
+}
+
 static int look_up(struct node *directory, const char *name, struct fuse_entry_param *entry)
 {
 	int fd = node_fd(directory);
 
 	if (fd >= 0)
-		fd = (int)checked(openat(fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
+		fd = open_name(fd, name);
 	return node_enter(fd, directory, name, entry);
 }
 
@@ -164,8 +174,10 @@ static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, int
 {
 	int fd = fd_or_reply(req, parent);
 
-	if (fd >= 0)
-		reply_result(req, adopt_unlink(name) ? 0 : checked(unlinkat(fd, name, flags)));
+	if (fd < 0)
+		return;
+	nodes_close_files();
+	reply_result(req, adopt_unlink(name) ? 0 : checked(unlinkat(fd, name, flags)));
 }
 
 static void do_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
@@ -186,6 +198,7 @@ static void do_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_
 
 	if (to < 0)
 		return;
+	nodes_close_files();
 	result = checked(renameat2(from, name, to, new_name, flags));
 	if (!result)
 		node_renamed(node_of(new_parent), new_name);

@@ -13,6 +13,7 @@
 
 #define NODES_MAX	(512u << 10)
 #define FILES_MAX	(128u << 10)
+#define KEPT_MAX	((CTM_KEPT_FILES + 8) * (size_t)FRAME_PAYLOAD_MAX)
 #define RECORD_MAX	(sizeof(struct node_record) + NAME_MAX + 1)
 
 struct record {
@@ -22,6 +23,7 @@ struct record {
 };
 
 static struct map nodes, files, kept;
+static size_t kept_bytes;
 
 static struct record *find_record(const struct map *map, uint64_t id)
 {
@@ -34,13 +36,15 @@ static void drop_record(struct map *map, struct record *record)
 {
 	if (record)
 		map_remove(map, &record->entry);
+	if (record && map == &kept)
+		kept_bytes -= record->size;
 	free(record);
 }
 
 static bool fits(const struct frame_head *head)
 {
 	if (head->type == FRAME_KEPT)
-		return head->size && kept.count < CTM_KEPT_FILES;
+		return head->size && kept.count < COPIES_MAX && kept_bytes + head->size <= KEPT_MAX;
 	if (head->type == FRAME_NODE)
 		return head->size >= sizeof(struct node_record) && head->size <= RECORD_MAX &&
 		       nodes.count < NODES_MAX;
@@ -59,6 +63,7 @@ void records_store(const struct frame_head *head, const void *data)
 		return;
 	record = must_alloc(sizeof(*record) + head->size);
 	record->size = head->size;
+	kept_bytes += map == &kept ? head->size : 0;
 	memcpy(record->data, data, head->size);
 	map_add(map, &record->entry, head->node);
 }

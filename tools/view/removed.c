@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Removed files across an orderly reboot of home: a library that an update has replaced, or the
- * file of tmpfile(3).
+ * file of tmpfile(3). Programs and system files are saved too, because an update may replace them
+ * while the node is down. Such a copy is used only if the file is gone.
  *
  * When the node stops, a server copies each such file into REMOVED_DIR, under a random name that it
  * gives to the relay. The copy gets that name only when it is complete. The next server opens and
@@ -33,14 +34,16 @@
 #define PRIVATE_DIR	STATE_DIR "/removed"
 #define REMOVED_DIR	PRIVATE_DIR "/files"
 #define NAME_SIZE	17		/* 16 hexadecimal digits */
+#define SPARE_MAX	(512u << 20)	/* bytes of a file that may yet be replaced */
 #define UNCLAIMED_S	(7 * 24 * 3600)
 #define DELETED		" (deleted)"
 
 /* A file whose name the relay has, and that is still to be copied. */
 static struct {
 	int fd;
+	bool spare;
 	char name[NAME_SIZE];
-} pending[CTM_KEPT_FILES];
+} pending[COPIES_MAX];
 
 static unsigned int pending_count;
 static uint64_t pending_bytes;
@@ -78,16 +81,6 @@ static bool job_writes(const struct node *node)
 	return false;
 }
 
-static bool is_locked(const struct node *node)
-{
-	struct ctm_homefs get = { .handle = node->files->record.handle };
-
-	if (!node->locked || homefs_call(server.table, CTM_HOMEFS_GET, &get))
-		return node->locked;
-	close(get.fd);
-	return get.state & CTM_HOMEFS_LOCKED;
-}
-
 /* A file of an overlay's lower layer keeps its link, but nobody can change it any more. */
 static bool has_no_name(int fd, const struct stat *st, const char *path)
 {
@@ -102,8 +95,8 @@ static bool can_copy(const struct node *node, const struct stat *st)
 {
 	struct ctm_homefs users = { .handle = node->files->record.handle };
 
-	return S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) && !is_locked(node) &&
-	       pending_count < CTM_KEPT_FILES &&
+	return S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) && !node->locked &&
+	       pending_count < COPIES_MAX - CTM_KEPT_FILES &&
 	       pending_bytes + (uint64_t)st->st_size <= 2 * CTM_REMOVED_BYTES &&
 	       !homefs_call(server.table, CTM_HOMEFS_USERS, &users) &&
 	       !(job_writes(node) ? users.state : users.state & CTM_HOMEFS_WRITERS);
@@ -124,7 +117,20 @@ static int open_readable(const struct node *node)
 	return open(fd_path(node->fd), O_RDONLY | O_CLOEXEC);
 }
 
-struct kept_file *removed_describe(const struct node *node)
+static bool is_wanted(const struct node *node, int fd, bool spare, char path[PATH_MAX],
+		      struct stat *st)
+{
+	if (fd < 0 || fstat(fd, st))
+		return false;
+	if (spare)
+		return S_ISREG(st->st_mode) && st->st_size <= SPARE_MAX && !job_writes(node) &&
+		       readlink(fd_path(fd), path, PATH_MAX - 1) > 0 &&
+		       (!strncmp(path, "/usr/", strlen("/usr/")) || (node->mapped && !node->uid) ||
+			files_is_program(node));
+	return find_removed_path(fd, path) && has_no_name(fd, st, path);
+}
+
+struct kept_file *removed_describe(const struct node *node, bool spare)
 {
 	struct kept_file *copy = must_alloc(sizeof(*copy) + NAME_SIZE);
 	int held = file_fd(node->files), fd = -1;
@@ -132,8 +138,7 @@ struct kept_file *removed_describe(const struct node *node)
 	uint64_t random;
 	struct stat st;
 
-	if (held >= 0 && find_removed_path(held, copy->path) && !fstat(held, &st) &&
-	    has_no_name(held, &st, copy->path) && can_copy(node, &st) &&
+	if (is_wanted(node, held, spare, copy->path, &st) && can_copy(node, &st) &&
 	    getrandom(&random, sizeof(random), GRND_INSECURE) > 0)
 		fd = open_readable(node);
 	close(held);
@@ -142,17 +147,18 @@ struct kept_file *removed_describe(const struct node *node)
 		return NULL;
 	}
 	copy->size = sizeof(*copy) + NAME_SIZE;
-	copy->mode = KEPT_REMOVED | (st.st_mode & ACCESSPERMS) | S_IRUSR |
-		     (job_writes(node) ? S_IWUSR : 0);
+	copy->mode = KEPT_REMOVED | (spare ? KEPT_SPARE : 0) | (st.st_mode & ACCESSPERMS) |
+		     S_IRUSR | (job_writes(node) ? S_IWUSR : 0);
 	copy->gid = st.st_gid;
 	copy->times[0] = st.st_atim;
 	copy->times[1] = st.st_mtim;
-	if (unnamed)
+	if (unnamed && !spare)
 		strrchr(copy->path, '/')[1] = '\0';
 	else
 		copy->path[0] = '\0';
 	snprintf(copy->contents, NAME_SIZE, "%016llx", (unsigned long long)random);
 	strcpy(pending[pending_count].name, copy->contents);
+	pending[pending_count].spare = spare;
 	pending[pending_count++].fd = fd;
 	pending_bytes += (uint64_t)st.st_size;
 	return copy;
@@ -168,15 +174,15 @@ static bool copy_contents(int to, int from)
 	return !put;
 }
 
-/* Half of the free space stays for the node's own records. */
-static bool save(int from, const char *name)
+/* Half of the free space stays for the node's own records. Spare copies leave much more. */
+static bool save(int from, const char *name, bool spare)
 {
 	int fd = openat(directory, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, S_IRWXU);
 	struct statvfs fs;
 	struct stat st;
 	bool done = fd >= 0 && !fstat(from, &st) && !fstatvfs(fd, &fs);
 
-	if (done && (uint64_t)st.st_size > fs.f_bavail * fs.f_frsize / 2) {
+	if (done && (uint64_t)st.st_size > fs.f_bavail * fs.f_frsize / (spare ? 16 : 2)) {
 		errno = ENOSPC;
 		done = false;
 	}
@@ -184,7 +190,7 @@ static bool save(int from, const char *name)
 	       (geteuid() || !fchown(fd, st.st_uid, st.st_gid)) && !fsync(fd) &&
 	       !linkat(AT_FDCWD, fd_path(fd), directory, name, AT_SYMLINK_FOLLOW);
 	if (!done)
-		log_error("process %s: a removed file that it uses cannot be saved in %s: %s",
+		log_error("process %s: a file that it uses cannot be saved in %s: %s",
 			  server.job, REMOVED_DIR, strerror(errno));
 	close(fd);
 	return done;
@@ -196,7 +202,7 @@ void removed_save(void)
 
 	setfsuid(geteuid());
 	for (unsigned int i = 0; i < pending_count; i++)
-		any |= save(pending[i].fd, pending[i].name);
+		any |= save(pending[i].fd, pending[i].name, pending[i].spare);
 	if (any)
 		fsync(directory);
 }
@@ -238,7 +244,7 @@ static int finish_copy(const struct kept_file *copy, int fd, int flags)
 		log_warning("process %s: a removed file has lost its group", server.job);
 	fchmod(fd, copy->mode & ACCESSPERMS);
 	futimens(fd, copy->times);
-	if ((flags & O_ACCMODE) == O_RDWR)
+	if ((flags & O_ACCMODE) == (fcntl(fd, F_GETFL) & O_ACCMODE) && !fcntl(fd, F_SETFL, flags))
 		return fd;
 	reopened = (int)checked(open(fd_path(fd), flags | O_CLOEXEC));
 	close(fd);
@@ -248,7 +254,8 @@ static int finish_copy(const struct kept_file *copy, int fd, int flags)
 /* In a privileged job, only the directory of an unnamed file is used with a member's rights. */
 int removed_open(const struct kept_file *copy, int flags)
 {
-	int unnamed = copy->path[0] ? open(copy->path, O_TMPFILE | O_RDWR | O_CLOEXEC, 0) : -1;
+	int mode = (flags & O_ACCMODE) == O_WRONLY ? O_WRONLY : O_RDWR;
+	int unnamed = copy->path[0] ? open(copy->path, O_TMPFILE | mode | O_CLOEXEC, 0) : -1;
 	int fsuid = setfsuid(geteuid());
 	int fd = (int)checked(openat(directory, name_of(copy), O_RDWR | O_NOFOLLOW | O_CLOEXEC));
 

@@ -32,6 +32,7 @@
 #define NO_GROUP	65534
 #define POLL_MS		500
 #define BYE_MS		10000
+#define UNLOCK_MS	5000	/* a server that stops waits this long for the end of a transaction */
 #define QUEUED_MAX	(128u << 20)
 
 struct server server;
@@ -42,6 +43,7 @@ static bool is_shared;
 static uint32_t opcode;		/* of the request that is being executed */
 static const struct fuse_in_header *request;
 static int wake;		/* an eventfd */
+static uint64_t stop_by;	/* 0 until the node stops */
 static uint32_t kernel_flags;	/* from its FUSE_INIT */
 
 /* ---- credentials ---- */
@@ -327,13 +329,13 @@ static void read_news(void)
 
 	if (receive_with_fd(server.news, &message, sizeof(message), &fd) < 0) {
 		/* A new service would start another server for the session's next stream. */
-		stop_serving(false);
+		stop_serving(stop_by);
 	} else if (message.type == SERVICE_STREAM && fd >= 0) {
 		link_attach(&server.link, fd, server.link.received ? 0 : FRAME_F_FRESH);
 	} else if (message.type == SERVICE_OPENED) {
 		files_opened(message.node);
 	} else if (message.type == SERVICE_STOP) {
-		stop_serving(true);
+		stop_by = now_ms() + UNLOCK_MS;
 	}
 }
 
@@ -362,10 +364,12 @@ static int do_chores(void)
 	} else {
 		watching = true;	/* a file may have been opened since */
 	}
+	if (stop_by && (now >= stop_by || !files_in_transaction()))
+		stop_serving(true);
 	down_since = server.link.fd >= 0 ? 0 : down_since ?: now;
 	if (down_since && now - down_since > home_timeout_ms())
 		exit(0);
-	return wait >= 0 ? wait : watching || trimming || unsynced ? POLL_MS : -1;
+	return wait >= 0 ? wait : watching || trimming || unsynced || stop_by ? POLL_MS : -1;
 }
 
 static _Noreturn void serve(int signals)
@@ -390,7 +394,7 @@ static _Noreturn void serve(int signals)
 		if (polls[TABLE].revents || server.link.queued > QUEUED_MAX)
 			exit(0);
 		if (polls[SIGNALS].revents)
-			stop_serving(false);
+			stop_serving(stop_by);
 		/* The relay must hear of a writer before any reply that could tell of its work. */
 		if (polls[NEWS].revents)
 			read_news();

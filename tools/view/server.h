@@ -59,6 +59,7 @@
  * @waiting: how many of them hold up a process
  * @kept: an earlier server's copy of it, until its file is open again; or NULL
  * @copied: the relay has a copy of it
+ * @named: the relay has the name of its copy on disk
  * @copied_ctime: its change time when that copy was made
  */
 struct node {
@@ -84,7 +85,7 @@ struct node {
 	uint64_t checking_since;
 	unsigned int waiting;
 	struct kept_file *kept;
-	bool copied;
+	bool copied, named;
 	struct timespec copied_ctime;
 };
 
@@ -170,10 +171,18 @@ int node_stat(struct node *node, struct stat *st);
 int node_enter(int fd, struct node *parent, const char *name, struct fuse_entry_param *entry);
 /* If the host knows the file @name in @parent, note that it has this name now. */
 void node_renamed(struct node *parent, const char *name);
+/* Close the files that were only looked up. NFS would rename such a file instead of removing it. */
+void nodes_close_files(void);
+/* Enter each step of the path that @fd has now. Return its node, with a reference, or NULL. */
+struct node *node_enter_path(int fd);
+/* Find the files and directories that others have renamed, so that the next server finds them. */
+void nodes_follow_renames(void);
+/* Open the node's file again, also the user's own if its mode forbids it. Gives an fd or -errno. */
+int node_open(struct node *node, int flags);
 void node_put(struct node *node, uint64_t count);
 /* Call after a change to node->files. */
 void node_files_changed(struct node *node);
-void node_set_locked(struct node *node);
+void node_set_locked(struct node *node, bool locked);
 void node_set_mapped(struct node *node, bool mapped);
 /* Close descriptors that have not been used lately. Return true if more will have to be. */
 bool nodes_trim(void);
@@ -211,6 +220,10 @@ void file_set_dirty(struct file *file, bool dirty);
 void files_synced(uint64_t last);
 /* Write all such data to disk, and give the relay copies of the temporary files. */
 void files_sync(bool node_stops);
+/* Has the job locked a range of some file? A program holds such a lock for a short time. */
+bool files_in_transaction(void);
+/* Is the open file an ELF program or library? */
+bool files_is_program(const struct node *node);
 /* Take over a record of an earlier server. Call files_reopen() after the last. */
 void file_restore(uint64_t id, const struct file_record *record);
 void files_reopen(void);
@@ -257,8 +270,8 @@ void kept_refresh(struct node *node);
 void kept_withdraw(struct node *node);
 /* Take over a FRAME_KEPT of an earlier server. */
 void kept_take(uint64_t id, const void *copy, size_t size);
-/* The server stops: send the copy of a temporary file, or the name for that of a removed one. */
-void kept_send_final(struct node *node, bool node_stops);
+/* The node stops: if removed_describe() takes the file, send the name of its copy. */
+void kept_send_name(struct node *node, bool spare);
 /* The host has written pages of @node back: replace the relay's copy, if it has one. */
 void kept_written(struct node *node);
 /* Open and lock a node that has a copy, or make it again. Gives an fd or -errno. */
@@ -270,8 +283,8 @@ void kept_release(struct node *node);
 
 /* In a server that is still root: open that directory. */
 void removed_init(void);
-/* If @node is a removed file that can be saved, return its description, to be freed. */
-struct kept_file *removed_describe(const struct node *node);
+/* Describe a removed file, or with @spare one that an update may replace. The caller frees this. */
+struct kept_file *removed_describe(const struct node *node, bool spare);
 /* Copy the files that have been described. The server exits afterwards. */
 void removed_save(void);
 /* Open a copy with these open(2) flags, and remove it. Gives an fd or -errno. */

@@ -17,6 +17,7 @@
 
 #define FRAME_DATA_MAX		(1u << 20)
 #define FRAME_PAYLOAD_MAX	(FRAME_DATA_MAX + 8192)
+#define COPIES_MAX		1024	/* FRAME_KEPT records; CTM_KEPT_FILES may have contents */
 
 enum frame_type {
 	FRAME_HELLO	= 1,	/* the first on each stream, from either end */

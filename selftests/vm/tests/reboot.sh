@@ -108,6 +108,58 @@ print("PASS")' "$STOP" "$dir") && says "$OUT" ^ready &&
 		[ -z "$(on n1 ls /var/lib/continuum/removed/files)" ]
 }
 
+# A job works with SQLite, and writes to a read-only file and to one in /tmp. Its directory is renamed
+# before the reboot, and a library that it maps is replaced while the node is down.
+test_reboot_everyday_files() {
+	local dir=/local/everyday.$count
+
+	needs_disks || return
+	OUT=$SHARED/everyday.$count STOP=$SHARED/everyday.$count.stop
+	on n1 sh -c 'mkdir -m 777 "$0" "$0/run" && yes old | head -c 1M >"$0/lib"' "$dir" || return
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec python3 -c "$@" >"$0" 2>&1' "$OUT" 'import mmap, os, sqlite3, sys, time
+stop, top = sys.argv[1:]
+def wait(name):
+    print(name, flush=True)
+    while not os.path.exists(stop + "." + name): time.sleep(.1)
+os.chdir(top + "/run")
+lib = mmap.mmap(os.open("../lib", os.O_RDONLY), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)
+db, names = sqlite3.connect("../db", isolation_level=None), ["copy", "/tmp/" + os.path.basename(top)]
+db.execute("create table t (n)")
+wait("ready")
+files, n = [os.open(names[0], os.O_WRONLY | os.O_CREAT, 0o444)], 0
+db.execute("insert into t values (0)")
+wait("idle")
+files.append(os.open(names[1], os.O_WRONLY | os.O_CREAT, 0o600))
+print("busy", flush=True)
+while not os.path.exists(stop):
+    n += 1
+    db.execute("insert into t values (?)", (n,))
+    for fd in files: os.write(fd, b"%d\n" % n)
+assert list(db.execute("select n from t")) == [(i,) for i in range(n + 1)]
+assert all(open(p).read().split() == [str(i + 1) for i in range(n)] for p in names)
+assert lib[:] == b"old\n" * (1 << 18) and os.getcwd() == top + "/moved"
+print("PASS")' "$STOP" "$dir") && says "$OUT" ^ready && move n2 && as n1 touch "$STOP.ready" &&
+		says "$OUT" ^idle && on n1 sh -c 'cd "$0" && mv run moved && mkdir -m 777 run' "$dir" &&
+		ctl n1 drain --check && as n1 touch "$STOP.idle" && says "$OUT" ^busy || return
+	on n1 sh -c 'p=$(cat /run/continuum/continuumd.pid) && touch /run/nologin && kill "$p" &&
+		while [ -e "/proc/$p" ]; do sleep 0.1; done
+		cd "$0" && echo new >new && mv new lib' "$dir" && reboots n1 && move n3 && stop
+}
+
+# A job in /tmp has not yet read the inputs that were there before it started.
+test_reboot_inputs_in_tmp() {
+	local dir=/tmp/inputs.$count
+
+	needs_disks || return
+	OUT=$SHARED/inputs.$count STOP=$SHARED/inputs.$count.stop
+	as n1 sh -c 'mkdir "$0" && echo one >"$0/a.csv" && echo no >"$0.other"' "$dir" &&
+		poll 30 on n1 sh -c '[ $(($(date +%s) - $(stat -c %Z "$0.other"))) -gt 3 ]' "$dir" || return
+	GPID=$(as n1 sh -c 'cd "$0" && exec "$@"' "$dir" "$ctl" run -d -- sh -c 'exec >"$0" 2>&1; echo ready
+		until [ -e "$1" ]; do sleep 0.5; done
+		[ "$(cat ./*.csv)" = one ] && [ ! -e "$PWD.other" ] && echo PASS' "$OUT" "$STOP") &&
+		says "$OUT" ^ready && move n2 && ctl n1 drain --check && reboots n1 && move n3 && stop
+}
+
 # The job closes its files at once, one of them abroad, and reads them after the reboot.
 test_reboot_closed_files() {
 	local dir=/tmp/closed.$count
@@ -198,6 +250,8 @@ reboot_tests() {
 	add slow "reboot: a mapping on an overlay stays on its host" test_reboot_overlay_mapping
 	add slow "reboot: a file in /tmp is saved with a parked job" test_reboot_tmp_file_parked
 	add slow "reboot: removed and replaced files survive" test_reboot_removed_files
+	add slow "reboot: SQLite, a renamed directory and an update" test_reboot_everyday_files
+	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
