@@ -34,6 +34,7 @@
 /* Limit on repeating a freeze because a thread stopped where it cannot be dumped. */
 #define SETTLE_TRIES	20
 #define RECAPTURES	8	/* of one process in a row, so that the others get their turn */
+#define STRAY_DEPTH	32	/* ancestors that are looked at; a user can nest any number */
 
 static bool is_live(const struct task_struct *t)
 {
@@ -182,18 +183,23 @@ void ctm_hold(struct ctm_process *p, bool hold)
 
 /*
  * The user can move a task out of a capsule that lies in a delegated cgroup. It is still a
- * descendant of the keeper, which is pid 1 of the namespace @ns. Runs under RCU.
+ * descendant of the keeper, which is pid 1 of the namespace @ns. A task that has entered @ns from
+ * outside is no stray, unless it is nested too deeply to tell. Runs under RCU.
  */
-static bool is_stray(struct task_struct *t, struct cgroup *cgrp, const struct pid_namespace *ns)
+static bool is_stray(struct task_struct *t, struct cgroup *cgrp, struct pid_namespace *ns)
 {
+	unsigned int depth;
+
 	if (!cgrp || !ns || !ns->level || task_under_cgroup_hierarchy(t, cgrp))
 		return false;
-	while (pid_alive(t) && t->tgid > 1) {
+	for (depth = 0; depth < STRAY_DEPTH; depth++) {
+		if (!pid_alive(t) || !task_tgid_nr_ns(t, ns))
+			return false;
 		t = rcu_dereference(t->real_parent);
 		if (t == READ_ONCE(ns->child_reaper))
-			return true;
+			break;
 	}
-	return false;
+	return true;
 }
 
 static pid_t find_stray(struct ctm_process *p, struct pid_namespace *ns)
