@@ -113,16 +113,21 @@ int ctm_serve_moved(u32 from, const void *req, size_t len, void *resp, size_t *r
 	const struct ctm_moved_call *c = req;
 	enum ctm_home_news news;
 	struct ctm_process *p;
+	bool unsure;
 
 	*resp_len = 0;
 	p = ctm_record_reported(c->gpid, &c->whose, from);
 	if (IS_ERR(p))
-		return PTR_ERR(p) == -ESRCH ? 0 : PTR_ERR(p);
+		return PTR_ERR(p);
 	news = moved_at_home(p, from, c);
 	if (news == CTM_HOME_DECIDED)
 		ctm_record_sync(p);
+	/* The answer thaws a held copy, and this home may be outdated; see CTM_DUTY_CLAIM. */
+	unsure = READ_ONCE(p->protection.flags) & CTM_PROTECTION_IN_DIR && !ctm_permit_allows(p);
 	ctm_process_put(p);
-	return news == CTM_HOME_STALE ? -ESTALE : 0;
+	if (news == CTM_HOME_STALE)
+		return -ESTALE;
+	return unsure ? -EAGAIN : 0;
 }
 
 /* The old host reports the new one, in case that died before it could report itself. */
@@ -165,13 +170,18 @@ int ctm_process_tell_home(struct ctm_process *p)
 {
 	struct ctm_moved_call c = { .gpid = p->gpid, .boot = ctm_node_boot() };
 	size_t none = 0;
+	int err;
 
 	ctm_record_whose(p, &c.whose);
 	spin_lock(&p->lock);
 	c.epoch = p->epoch;
 	c.hops = p->hops;
 	spin_unlock(&p->lock);
-	return ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_MOVED, &c, sizeof(c), NULL, &none, 4000);
+	err = ctm_rpc(ctm_home_of(p->gpid), CTM_RPC_MOVED, &c, sizeof(c), NULL, &none, 4000);
+	if (err != -ESRCH)
+		return err;
+	/* Home has forgotten it. If it is protected, another copy may have run it to its end. */
+	return ctm_process_is_protected(p) ? -ESTALE : 0;
 }
 
 void ctm_process_settle(struct ctm_process *p, unsigned long delay)

@@ -211,6 +211,13 @@ static int ask_home(struct ctm_process *p, struct ctm_protect *arg)
 
 /* ---- the ioctl ---- */
 
+/* After a lapse of its permit, the home needs a claim to thaw a copy, here or on a host. */
+static bool needs_claim(struct ctm_process *p)
+{
+	return (READ_ONCE(p->here) || READ_ONCE(p->host) != ctm_node_id()) &&
+	       ctm_permit_valid() && !ctm_permit_allows(p);
+}
+
 static enum ctm_protect_duty duty_of(struct ctm_process *p)
 {
 	u32 place = READ_ONCE(p->protection.flags) & PLACES;
@@ -223,7 +230,7 @@ static enum ctm_protect_duty duty_of(struct ctm_process *p)
 		return CTM_DUTY_RESTART;
 	if (ctm_process_is_home(p) && !place)
 		return CTM_DUTY_PREPARE;
-	if (ctm_process_is_home(p) && place & CTM_PROTECTION_IN_DIR && ctm_permit_doubts(p))
+	if (ctm_process_is_home(p) && place & CTM_PROTECTION_IN_DIR && needs_claim(p))
 		return CTM_DUTY_CLAIM;
 	return READ_ONCE(p->here) ? CTM_DUTY_SAVE : 0;
 }
