@@ -56,6 +56,9 @@ void rest_ms(uint64_t ms);
 /* At home: get the right to run the job; see common/claim.h.  -ESTALE: it has another home. */
 int job_claim(void);
 
+/* Has this node had its permit without a lapse since job_claim()? */
+bool job_is_claimed(void);
+
 /* The duties.  Each returns the program's exit status. */
 int save_regularly(void);
 int restart(void);

@@ -134,9 +134,17 @@ static int prepare(void)
 	return !!job_call(CTM_PROTECT_PLACE);
 }
 
+static int64_t claimed = -1;	/* the stint of the last claim */
+
+bool job_is_claimed(void)
+{
+	struct ctm_protect arg = { 0 };
+
+	return !call(&arg, CTM_PROTECT_STINT) && claimed == arg.count;
+}
+
 int job_claim(void)
 {
-	static int64_t claimed = -1;
 	struct ctm_protect arg = { 0 };
 	int error = call(&arg, CTM_PROTECT_STINT);
 

@@ -419,6 +419,15 @@ static void hold_messages(bool hold)
 	setvbuf(stderr, hold ? held : NULL, hold ? _IOFBF : _IONBF, sizeof(held));
 }
 
+/* After a lapse of this node's permit, the files may belong to a copy on a new home. */
+static int check_guard(struct restoring *r)
+{
+	if (saved_files_may_cut())
+		return DONE;
+	r->error = -EAGAIN;
+	return failed(-EAGAIN, "its home has lost touch with the arbiter during the restart");
+}
+
 static int restore(struct restoring *r)
 {
 	struct tty tty;
@@ -431,7 +440,7 @@ static int restore(struct restoring *r)
 	r->device = open_device();
 	if (r->device < 0)
 		return RUN_FAILED;
-	status = begin_restore(r);
+	status = check_guard(r) ?: begin_restore(r);
 	if (status)
 		return status;
 	if (saved_files_decide(&r->saved))
@@ -441,7 +450,8 @@ static int restore(struct restoring *r)
 		return bad_file(r, error);
 	if (error)		/* the image was rejected, and the ioctl reports why */
 		return commit_restore(r) ?: RUN_FAILED;
-	status = cut_output(r) ?: get_log(r);
+	status = cut_output(r);
+	status = check_guard(r) ?: status ?: get_log(r);
 	hold_messages(false);
 	if (status)
 		return status;

@@ -353,7 +353,11 @@ static void remove_entries(const struct appended *f, uint64_t total, bool alone)
 		return;
 	}
 	if (others || f->torn)
-		size = saved_files_set_aside(f->fd, size, copy) ?: f->torn ? size : close_gaps(f);
+		size = saved_files_set_aside(f->fd, size, copy) ?: size;
+	if (!saved_files_may_cut())
+		size = -EAGAIN;
+	if (size >= 0 && others && !f->torn)
+		size = close_gaps(f);
 	if (size < 0 || ftruncate(f->fd, size))
 		say_left(f, strerror(size < 0 ? (int)-size : errno));
 	else if (others || f->torn)
@@ -511,6 +515,8 @@ void saved_appends_undo(struct saved_files *s, const struct image_head *head, ui
 	    !s->mark.suspended)
 		fprintf(stderr,
 			"continuumctl: no node knows what the process has appended since the checkpoint; files may get that twice\n");
+	if (!saved_files_may_cut())	/* the next attempt needs the journal */
+		return;
 	if (how == OUTPUT_CUT)
 		saved_files_tell_rest(s);
 	if (copy)

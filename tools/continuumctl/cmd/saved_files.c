@@ -43,6 +43,8 @@ static char piece[PIECE];
 
 static gid_t own_groups[NGROUPS_MAX];
 static int own_group_count = -1;	/* while the rights are the caller's */
+static const struct ctm_rec_creds *taken_rights;
+static bool (*cut_guard)(void);
 
 /* Make those of the permitted capabilities effective that are in @wanted. */
 static int use_capabilities(uint64_t wanted)
@@ -62,6 +64,7 @@ int saved_files_take_rights(const struct ctm_rec_creds *c)
 {
 	if (geteuid())
 		return 0;
+	taken_rights = c;
 	own_group_count = getgroups(NGROUPS_MAX, own_groups);
 	if (setgroups(c->ngroups, c->groups))
 		return -errno;
@@ -72,6 +75,7 @@ int saved_files_take_rights(const struct ctm_rec_creds *c)
 
 void saved_files_return_rights(void)
 {
+	taken_rights = NULL;
 	if (own_group_count < 0)
 		return;
 	use_capabilities(UINT64_MAX);
@@ -106,6 +110,23 @@ static int as_process(int (*work)(struct saved_file *f, enum later_output how),
 		error = work(f, how);
 	saved_files_return_rights();
 	return error;
+}
+
+void saved_files_set_guard(bool (*guard)(void))
+{
+	cut_guard = guard;
+}
+
+bool saved_files_may_cut(void)
+{
+	const struct ctm_rec_creds *rights = taken_rights;
+	bool may;
+
+	if (!cut_guard)
+		return true;
+	saved_files_return_rights();
+	may = cut_guard();
+	return !(rights && saved_files_take_rights(rights)) && may;
 }
 
 static int refuse(const struct saved_file *f, int error, const char *what)
@@ -525,6 +546,11 @@ static int cut_open_file(const struct saved_file *f, int fd, const struct stat *
 	if (error && appends(f))
 		return refuse(f, error,
 			      "its later output cannot be set aside (see --keep-output)");
+	if (!saved_files_may_cut()) {
+		if (!error)
+			unlink(path);
+		return refuse(f, -EAGAIN, "it is not cut back");
+	}
 	if (ftruncate(fd, (off_t)f->rec->size))
 		return refuse(f, -errno, "it cannot be cut back (see --keep-output)");
 	if (!quiet)

@@ -72,6 +72,12 @@ int saved_files_sync(struct image_place *place);
 int saved_files_take_rights(const struct ctm_rec_creds *c);
 void saved_files_return_rights(void);
 
+/* From now on, output is cut back only while @guard returns true. Once false, it must stay so. */
+void saved_files_set_guard(bool (*guard)(void));
+
+/* Ask the guard, with the caller's own rights. It prints nothing. */
+bool saved_files_may_cut(void);
+
 /* Copy the rest of @from, from @at on, to a new file. @path is SAVED_CUT_COPY. It prints nothing. */
 int saved_files_set_aside(int from, off_t at, char *path);
 
