@@ -24,6 +24,7 @@
 
 #define NAME_ROOM	48
 #define LOG_MAX		(1ull << 30)
+#define LOG_OVERLAP	4096u
 
 static struct will will;
 static int estate = -1;
@@ -85,7 +86,7 @@ static int write_file(struct storage *s, const char *name, const void *data, uin
 
 /* ---- the log ---- */
 
-static ssize_t read_own_log(char *to)
+static ssize_t read_own_log(uint64_t offset, char *to)
 {
 	char path[PATH_MAX + CONTINUUM_GPID_MAX + 16];
 	ssize_t got;
@@ -94,16 +95,16 @@ static ssize_t read_own_log(char *to)
 	snprintf(path, sizeof(path), "%s/%s.%u", job.config.log_dir, will.forward.issuer,
 		 CTM_GPID_SEQ(job.gpid));
 	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	got = fd < 0 ? -1 : pread(fd, to, CALL_LOG_MAX, (off_t)copied);
+	got = fd < 0 ? -1 : pread(fd, to, CALL_LOG_MAX, (off_t)offset);
 	got = got < 0 ? -errno : got;
 	close(fd);
 	will.flags |= access(strcat(path, LOG_GAP_SUFFIX), F_OK) ? 0 : WILL_GAP;
 	return got;
 }
 
-static ssize_t ask_for_log(int stream, char *to)
+static ssize_t ask_for_log(int stream, uint64_t offset, char *to)
 {
-	struct call_request request = { .type = CALL_LOG, .gpid = job.gpid, .offset = copied };
+	struct call_request request = { .type = CALL_LOG, .gpid = job.gpid, .offset = offset };
 	struct call_reply reply;
 	int error = stream < 0 ? stream : call_ask(stream, &request, &reply);
 
@@ -115,14 +116,38 @@ static ssize_t ask_for_log(int stream, char *to)
 	       (ssize_t)reply.length : -ECONNRESET;
 }
 
+static ssize_t read_log(int stream, uint64_t offset, char *to)
+{
+	return watched.at_home ? read_own_log(offset, to) : ask_for_log(stream, offset, to);
+}
+
+/* The owner may have emptied the log. The copy starts again unless the log still has its end. */
+static int check_copy(int stream, int fd, char *bytes)
+{
+	ssize_t length = copied < LOG_OVERLAP ? (ssize_t)copied : LOG_OVERLAP;
+	ssize_t got = length ? read_log(stream, copied - length, bytes) : 0;
+	char end[LOG_OVERLAP];
+
+	if (got < 0)
+		return (int)got;
+	if (got >= length && pread(fd, end, length, (off_t)(copied - length)) == length &&
+	    !memcmp(end, bytes, length))
+		return 0;
+	if (ftruncate(fd, 0) || lseek(fd, 0, SEEK_SET))
+		return -errno;
+	copied = 0;
+	return 0;
+}
+
 static int add_to_log(struct storage *s, int fd)
 {
-	int stream = watched.at_home ? -1 : call_open(will.forward.home), error = 0;
+	int stream = watched.at_home ? -1 : call_open(will.forward.home);
 	static char bytes[CALL_LOG_MAX];
+	int error = check_copy(stream, fd, bytes);
 	ssize_t got = CALL_LOG_MAX;
 
 	while (!error && got == CALL_LOG_MAX) {
-		got = watched.at_home ? read_own_log(bytes) : ask_for_log(stream, bytes);
+		got = read_log(stream, copied, bytes);
 		error = got < 0 ? (int)got : copied > LOG_MAX ? -EFBIG :
 			s->kind->may_grow(s, (uint64_t)got) ?: write_full(fd, bytes, (size_t)got);
 		copied += error ? 0 : (uint64_t)got;
@@ -142,7 +167,7 @@ static int copy_log(struct storage *s)
 	if (too_large)
 		return too_large;
 	snprintf(name, sizeof(name), LEFT_LOG, job.epoch);
-	fd = openat(s->dir, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	fd = openat(s->dir, name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return -errno;
 	if (!copied && !fstat(fd, &st))		/* by an earlier helper */
