@@ -193,6 +193,7 @@ static void finish_terminating(void)
 	char error[256];
 
 	view_stop();
+	protect_finish();
 	if (away)
 		snprintf(error, sizeof(error), "%u of its processes on remote hosts %s on it (continuumctl drain --check)",
 			 away, away == 1 ? "depends" : "depend");
@@ -316,10 +317,11 @@ static void request_stop(struct client *client, unsigned int flags)
 	char error[256];
 	int result = 0;
 
-	if (!(flags & DAEMON_KEEP)) {
+	if (!(flags & DAEMON_KEEP))
 		view_stop();
+	protect_finish();
+	if (!(flags & DAEMON_KEEP))
 		result = node_down(error, sizeof(error));
-	}
 	if (result) {
 		view_configure(&daemon_state.config);
 		client_refuse(client, -result, "%s", error);

@@ -23,6 +23,7 @@
 #define LOOK_MS		500
 #define RETRY_MS	5000
 #define STOP_MS		3000
+#define FINISH_MS	12000	/* a helper that fails gets two more tries */
 #define BRIEF_MAX	8	/* helpers of one user for each duty other than saving */
 
 struct helper {
@@ -165,27 +166,30 @@ static void drop_unlisted(void)
 	}
 }
 
-static void look(struct timer *timer)
+/* Return true if the directory of an ended job may still have to be removed. */
+static bool assign_duties(struct timer *timer)
 {
 	static struct ctm_duty *duties;
 	static __u32 room;
 	struct ctm_protect arg = {
 		.op = CTM_PROTECT_LIST, .list = (uintptr_t)duties, .count = room,
 	};
+	bool removing = false;
 
 	timer_set(timer, LOOK_MS);
 	if (call(&arg))
-		return;
+		return false;
 	if (arg.count > room) {
 		free(duties);
 		duties = calloc(2 * arg.count, sizeof(*duties));
 		room = duties ? 2 * arg.count : 0;
 		timer_set(timer, duties ? 0 : LOOK_MS);
-		return;
+		return true;
 	}
 	for (__u32 i = 0; i < arg.count; i++) {
 		struct helper *h = duties[i].duty ? helper_for(&duties[i]) : NULL;
 
+		removing |= duties[i].duty == CTM_DUTY_REMOVE;
 		if (!h)
 			continue;
 		h->listed = true;
@@ -193,6 +197,12 @@ static void look(struct timer *timer)
 			start_helper(h);
 	}
 	drop_unlisted();
+	return removing;
+}
+
+static void look(struct timer *timer)
+{
+	assign_duties(timer);
 }
 
 void protect_reaped(pid_t pid, int status)
@@ -223,6 +233,23 @@ void protect_start(const struct config *config, const char *config_path)
 	protect.device = open("/dev/continuum", O_RDWR | O_CLOEXEC);
 	protect.timer.expired = look;
 	timer_set(&protect.timer, 0);
+}
+
+void protect_finish(void)
+{
+	uint64_t end = loop_now_ms() + FINISH_MS;
+	int status;
+
+	while (protect.device >= 0 && assign_duties(&protect.timer)) {
+		if (loop_now_ms() >= end) {
+			log_warning("protect_dir still has jobs that have ended; with an arbiter, another node may run them again");
+			return;
+		}
+		usleep(10000);
+		for (struct helper *h = protect.helpers; h; h = h->next)
+			if (h->pid && waitpid(h->pid, &status, WNOHANG) > 0)
+				protect_reaped(h->pid, status);
+	}
 }
 
 void protect_stop(void)

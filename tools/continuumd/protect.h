@@ -12,6 +12,12 @@
 /* Begin, once the daemon serves requests.  Both arguments must stay valid. */
 void protect_start(const struct config *config, const char *config_path);
 
+/*
+ * Wait, for a limited time, until the directories of ended jobs are removed.  A survivor would find
+ * their wills and run them again.  The node must still be up.
+ */
+void protect_finish(void);
+
 /* End all helpers, so that the module can be unloaded.  The next daemon resumes their duties. */
 void protect_stop(void);
 
