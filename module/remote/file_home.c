@@ -461,8 +461,9 @@ static int check_hello(struct hlink *l, const struct ctm_rw_hello *h)
 		return -EPROTO;
 	if (!p || !l->rf)
 		return -ENOENT;
+	/* A new home registers the process before it learns that it is the home. */
 	if (!ctm_process_is_home(p))
-		return -ESRCH;
+		return -EAGAIN;
 	spin_lock(&p->lock);
 	if (p->ended)
 		err = -ESRCH;

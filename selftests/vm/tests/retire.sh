@@ -52,7 +52,8 @@ retired() {
 	needs_disks || return
 	"$@" || status=$?
 	[ $status = 0 ] || for n in "${NODES[@]}"; do
-		LIMIT=10 on "$n" sh -c 'tail -n 6 /var/log/continuum/continuumd.log; dmesg | grep process | tail -n 6'
+		LIMIT=10 on "$n" sh -c 'tail -n 6 /var/log/continuum/continuumd.log; dmesg | grep "continuum: process" | tail -n 6
+			timeout 2 "$0" events -s 0 | tail -n 12' "$ctl"
 	done
 	LIMIT=20 on n1 true || boots n1
 	ctl n1 drain off && on n1 rm -f /etc/retire-mark && return $status
@@ -127,7 +128,7 @@ retire_reboots() {
 	local seen bare
 
 	needs_disks || return
-	retire_job "" --fs host && move n2 && bare=$GPID &&
+	retire_job "" --fs host --to n2 && bare=$GPID &&
 		retire_job && seen=$(retire_sees n1) && move n2 && ctl n1 drain --retire && lab crash n1 &&
 		lab crash n3 && lab boot n3 && WATCH=n2 alive_again n3 || return
 	poll 60 retire_home_is n3 n3 && retire_advances n3 && retire_same n3 "$seen" || return
