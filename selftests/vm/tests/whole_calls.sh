@@ -11,10 +11,10 @@ begin_calls() {
 		says "$OUT" '^ready|Error'
 }
 
-pauses() { as n1 "$ctl" suspend "$GPID" && as n1 "$ctl" resume "$GPID"; }
+calls_pause() { as n1 "$ctl" suspend "$GPID" && as n1 "$ctl" resume "$GPID"; }
 
-test_calls_moved() { begin_calls blocked && pauses && move n2 && pauses && move n1 && move n2 && stop; }
-test_calls_restored() { begin_calls blocked && keep && put_down && bring_back n1 && pauses && stop; }
+test_calls_moved() { begin_calls blocked && calls_pause && move n2 && calls_pause && move n1 && move n2 && stop; }
+test_calls_restored() { begin_calls blocked && keep && put_down && bring_back n1 && calls_pause && stop; }
 test_calls_peek() { begin_calls peeks && move n2 && stop; }
 
 test_calls_outside() {
@@ -24,7 +24,7 @@ test_calls_outside() {
 	as n1 sh -c 'exec <"$0/fifo"; until [ -e "$1" ]; do sleep 0.2; done; wc -c >"$0/count"' \
 		"$DIR" "$STEP.2" &
 	reader=$!
-	begin_calls outside "3>$DIR/fifo" && move n2 && pauses && move n1 && move n2 || status=1
+	begin_calls outside "3>$DIR/fifo" && move n2 && calls_pause && move n1 && move n2 || status=1
 	allow_step 2 && stop && wait $reader && has_lines "$DIR/count" 602400 && return $status
 }
 
@@ -32,17 +32,17 @@ test_calls_busy() {
 	local round
 
 	begin_calls busy || return
-	for round in 1 2 3 4 5 6; do pauses || return; done
+	for round in 1 2 3 4 5 6; do calls_pause || return; done
 	stop
 }
 
 test_calls_handler() {
-	begin_calls handler && move n2 && pauses && as n1 "$ctl" kill -s USR1 "$GPID" && stop
+	begin_calls handler && move n2 && calls_pause && as n1 "$ctl" kill -s USR1 "$GPID" && stop
 }
 
 # The pauses go on until the call has timed out.
 test_calls_timeout() {
-	paused_until_over() { pauses >/dev/null 2>&1; grep -qE 'PASS|FAIL' "$(here "$OUT")"; }
+	paused_until_over() { calls_pause >/dev/null 2>&1; grep -qE 'PASS|FAIL' "$(here "$OUT")"; }
 	begin_calls timeout && poll 60 paused_until_over && stop
 }
 
