@@ -132,7 +132,8 @@ void ctm_process_info(struct ctm_process *p, struct ctm_info *out)
 	if (p->here && READ_ONCE(p->held) && p->state != CTM_STATE_LIMBO)
 		out->state = CTM_STATE_HELD;
 	if (!p->ended && !p->here &&
-	    (p->limbo || p->restarting || (p->unconfirmed && p->entry & CTM_ENTRY_UNSURE)))
+	    (p->limbo || p->restarting ||
+	     (p->unconfirmed && (p->entry & CTM_ENTRY_UNSURE || p->leaving_to))))
 		out->state = CTM_STATE_LIMBO;
 	spin_unlock(&p->lock);
 	if (out->state != CTM_STATE_ENDED && ctm_process_host_gone(p, false))
