@@ -230,13 +230,12 @@ static struct entry *find_mark(const struct journal *j, u64 mark)
 /* The process for which the current task appends to a file. */
 struct writer {
 	u64 gpid;
-	u32 uid, epoch;
+	u32 uid, fsuid, epoch;
 	bool outgoing;
 };
 
 static bool find_writer(struct file *f, struct writer *w)
 {
-	u32 fsuid = from_kuid(&init_user_ns, current_real_cred()->fsuid);
 	const struct ctm_appender *a;
 	const struct ctm_process *p;
 	bool ret = false;
@@ -246,18 +245,23 @@ static bool find_writer(struct file *f, struct writer *w)
 	if (p ? READ_ONCE(p->flags) & CTM_ADOPT_SAVED && !ctm_fs_view(file_inode(f)->i_sb) :
 		!list_empty(&appenders)) {
 		w->epoch = p ? READ_ONCE(p->epoch) : U32_MAX;
+		w->fsuid = from_kuid(&init_user_ns, current_real_cred()->fsuid);
 		spin_lock(&lock);
-		list_for_each_entry(a, &appenders, link)
-			if (!p && a->tgid == task_tgid(current) &&
-			    (a->thread ? a->thread == current :
-					 a->errors != file_user_path(f)->dentry))
-				p = a->p;
+		list_for_each_entry(a, &appenders, link) {
+			if (p || a->tgid != task_tgid(current) ||
+			    (a->thread ? a->thread != current :
+					 a->errors == file_user_path(f)->dentry))
+				continue;
+			p = a->p;
+			if (a->thread)
+				w->fsuid = a->fsuid;
+		}
 		if (p) {
 			w->gpid = p->gpid;
 			w->uid = READ_ONCE(p->uid);
 			w->outgoing = !ctm_process_is_home(p);
 			/* An entry has some of the data, and the process's owner can read it. */
-			ret = (!w->uid || fsuid == w->uid) &&
+			ret = (!w->uid || w->fsuid == w->uid) &&
 			      (w->outgoing || find_journal(w->gpid, w->uid, false, false));
 		}
 		spin_unlock(&lock);
@@ -285,7 +289,7 @@ static u64 note_append(const struct writer *w, const struct kiocb *iocb,
 		.last_len = len, .epoch = w->epoch,
 		.flags = (iocb->ki_filp->f_mode & FMODE_CREATED ? CTM_APPEND_CREATED : 0) |
 			 (w->outgoing ? CTM_APPEND_ABROAD : 0),
-		.fsuid = from_kuid(&init_user_ns, current_real_cred()->fsuid),
+		.fsuid = w->fsuid,
 	};
 	struct ctm_append *a = &newest.a;
 	const char *name;

@@ -12,6 +12,7 @@
  * @p: the process
  * @tgid: the server, referenced
  * @thread: if it is set, only this thread of the server counts
+ * @fsuid: with @thread: that of the member for which it writes
  * @errors: the server's standard error, only for comparison
  */
 struct ctm_appender {
@@ -19,6 +20,7 @@ struct ctm_appender {
 	struct ctm_process *p;
 	struct pid *tgid;
 	const struct task_struct *thread;
+	u32 fsuid;
 	const struct dentry *errors;
 };
 

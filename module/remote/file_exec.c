@@ -344,7 +344,7 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 {
 	struct file *f = op->hf->file;
 	rwf_t flags = (__force rwf_t)op->a & (RWF_APPEND | RWF_DSYNC | RWF_SYNC);
-	struct ctm_appender appender = { .thread = current };
+	struct ctm_appender appender = { .thread = current, .fsuid = le32_to_cpu(op->by.uid) };
 	loff_t pos, *ppos;
 	s64 n;
 
