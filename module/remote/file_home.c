@@ -68,6 +68,16 @@ static void free_op(struct ctm_hop *op)
 }
 
 /* Removes @op from rf->ops and moves it to @free, unless it is running. */
+/* A thread that waits in open(2) returns as if a signal had come. The caller holds rf->lock. */
+static void mark_cancelled(struct ctm_hop *op)
+{
+	op->cancelled = true;
+	if (!op->sleeper)
+		return;
+	set_tsk_thread_flag(op->sleeper, TIF_SIGPENDING);
+	wake_up_process(op->sleeper);
+}
+
 static void forget_op(struct ctm_rfiles *rf, struct ctm_hop *op, struct list_head *free)
 {
 	lockdep_assert_held(&rf->lock);
@@ -76,7 +86,7 @@ static void forget_op(struct ctm_rfiles *rf, struct ctm_hop *op, struct list_hea
 	rf->nfull -= ctm_rw_is_full(op->len);
 	if (op->state == CTM_HOP_RUNNING) {
 		op->dead = true;	/* the serving thread frees it */
-		op->cancelled = true;
+		mark_cancelled(op);
 		return;
 	}
 	if (op->state == CTM_HOP_QUEUED)
@@ -263,7 +273,7 @@ static void cancel_ops(struct ctm_rfiles *rf, u64 id, int err)
 		list_for_each_entry(op, &rf->ops, all) {
 			if ((id && op->id != id) || op->state == CTM_HOP_DONE)
 				continue;
-			op->cancelled = true;
+			mark_cancelled(op);
 			if (op->state == CTM_HOP_RUNNING)
 				continue;
 			if (op->state == CTM_HOP_QUEUED)

@@ -256,6 +256,7 @@ enum ctm_hop_state { CTM_HOP_QUEUED, CTM_HOP_RUNNING, CTM_HOP_PARKED, CTM_HOP_DO
  * @cancelled: finish the operation instead of parking it
  * @dead: removed from rf->ops; the result is no longer wanted
  * @old: arrived on an earlier connection and has not been resent
+ * @sleeper: the serving thread, while it waits for the other end of a named pipe
  * @id: ID assigned by the host
  * @op: enum ctm_rw_op_code
  * @oflags: CTM_RFILE_FLAGS of the file on the host
@@ -275,7 +276,7 @@ enum ctm_hop_state { CTM_HOP_QUEUED, CTM_HOP_RUNNING, CTM_HOP_PARKED, CTM_HOP_DO
  * @sig: signal that the operation raised, or 0
  * @out: bytes of reply data
  *
- * rf->lock protects @link, @all, @state, @cancelled, @dead and @old.
+ * rf->lock protects @link, @all, @state, @cancelled, @dead, @old and @sleeper.
  */
 struct ctm_hop {
 	struct list_head link;
@@ -286,6 +287,7 @@ struct ctm_hop {
 	bool cancelled;
 	bool dead;
 	bool old;
+	struct task_struct *sleeper;
 	u64 id;
 	u32 op, oflags;
 	u64 pos, a, b;
