@@ -105,7 +105,7 @@ static void forget(struct task_struct *t)
 
 static u32 socket_flags(u32 nr, const struct pt_regs *a)
 {
-	if (nr == __NR_sendto || nr == __NR_recvfrom)
+	if (nr == __NR_sendto || nr == __NR_recvfrom || nr == __NR_sendmmsg || nr == __NR_recvmmsg)
 		return a->r10;
 	return nr == __NR_sendmsg || nr == __NR_recvmsg ? a->dx : 0;
 }
@@ -190,8 +190,9 @@ static bool takes_more(struct file *f, u32 done)
 
 	if (S_ISFIFO(inode->i_mode) || S_ISSOCK(inode->i_mode) || S_ISCHR(inode->i_mode))
 		return !(f->f_flags & O_NONBLOCK);
-	return S_ISREG(inode->i_mode) && i_size_read(inode) >= done &&
-	       inode->i_sb->s_magic != SYSFS_MAGIC &&
+	/* Only a file that stores data has pages that can be dirty. */
+	return S_ISREG(inode->i_mode) && inode->i_sb->s_magic != SYSFS_MAGIC &&
+	       (i_size_read(inode) >= done || f->f_mapping->a_ops->dirty_folio) &&
 	       i_size_read(inode) != rlimit(RLIMIT_FSIZE) && f->f_pos != rlimit(RLIMIT_FSIZE);
 }
 
@@ -268,13 +269,14 @@ static noinline_for_stack int wait_ready(struct file *f, __poll_t want, ktime_t 
 }
 
 /* Return 0 when the call can go on, -EAGAIN after its timeout, or -EINTR. */
-static int await_socket(struct file *f, struct ctm_partial *c)
+static int await_socket(struct file *f, struct ctm_partial *c, const struct pt_regs *a)
 {
 	const struct socket *sock = sock_from_file(f);
 	bool out = find_call(c->nr)->out;
 	long timeout;
 
-	if (!sock || f->f_flags & O_NONBLOCK)
+	if (!sock || f->f_flags & O_NONBLOCK ||
+	    socket_flags(c->nr, a) & (MSG_DONTWAIT | MSG_ERRQUEUE))
 		return 0;
 	timeout = out ? sock_sndtimeo(sock->sk, false) : sock_rcvtimeo(sock->sk, false);
 	if (timeout == MAX_SCHEDULE_TIMEOUT)
@@ -299,7 +301,7 @@ static long data_rest(struct file *f, struct ctm_partial *c, const struct pt_reg
 		iov_iter_truncate(&data, goal);
 		iov_iter_advance(&data, c->done);
 		if (sock)
-			n = await_socket(f, c) ?:
+			n = await_socket(f, c, a) ?:
 			    socket_rest(sock, socket_flags(c->nr, a), &data, c->done);
 		else
 			n = file_rest(f, c, a, &data);
@@ -344,7 +346,7 @@ static long files_rest(struct file *f, struct ctm_partial *c, const struct pt_re
 		return -EBADF;
 	if (goal > c->done && file_inode(in) != file_inode(out) &&
 	    !S_ISFIFO(file_inode(out)->i_mode) && takes_more(out, c->done))
-		n = await_socket(out, c) ?:
+		n = await_socket(out, c, a) ?:
 		    splice_rest(in, (loff_t __user *)(copies ? a->si : a->dx), out,
 				(loff_t __user *)(copies ? a->r10 : 0), goal - c->done);
 	fput(other);
@@ -410,7 +412,7 @@ static long complete_call(struct ctm_partial *c, struct pt_regs *regs)
 	if (c->done)
 		n = transfer_rest(f, c, regs, &whole);
 	else if (f)
-		n = await_socket(f, c);
+		n = await_socket(f, c, regs);
 	if (f)
 		fput(f);
 	if (n > 0) {

@@ -235,7 +235,7 @@ static uint64_t length_in_file(struct appended *f, const struct ctm_append *a)
 	    has_bytes(f->fd, a->pos + a->len - a->tail_len, a->tail, a->tail_len))
 		return a->len;
 	/* So may all of them by a crash. Only the process has written this file since. */
-	if (a->len > room && a->pos == (uint64_t)f->open_size && f->count == 1 && room != before) {
+	if (a->len > room && a->pos == (uint64_t)f->open_size && f->count == 1 && room < before) {
 		f->torn = true;
 		return room;
 	}
