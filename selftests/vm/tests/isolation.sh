@@ -87,8 +87,9 @@ gives_up_on_jammed_pipe() {
 
 # jams NODE KIND ARGUMENT: start guest/jam.py, and wait until it is ready. It ends with the server.
 jams() {
+	rm -f "$work/jam"
 	as "$1" "$top/selftests/vm/guest/jam.py" "$fuse/file" "${@:2}" >"$work/jam" 2>&1 &
-	poll 90 grep -q '^ready' "$work/jam" || { cat "$work/jam"; return 1; }
+	poll 90 grep -qs '^ready' "$work/jam" || { cat "$work/jam"; return 1; }
 }
 
 # jammed_directory NODE FS READS: a job leaves for n2 while a directory is locked on NODE. It has a
