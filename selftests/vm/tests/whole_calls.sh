@@ -40,9 +40,10 @@ test_calls_handler() {
 	begin_calls handler && move n2 && calls_pause && as n1 "$ctl" kill -s USR1 "$GPID" && stop
 }
 
+paused_until_over() { calls_pause >/dev/null 2>&1; grep -qE 'PASS|FAIL' "$(here "$OUT")"; }
+
 # The pauses go on until the call has timed out.
 test_calls_timeout() {
-	paused_until_over() { calls_pause >/dev/null 2>&1; grep -qE 'PASS|FAIL' "$(here "$OUT")"; }
 	begin_calls timeout && poll 60 paused_until_over && stop
 }
 
