@@ -41,10 +41,16 @@ lab_dir=${XDG_RUNTIME_DIR:-/tmp}/continuum-lab-$UID/$LAB
 lab_exec=("$top/build/lab/labc" "$lab_dir" exec)
 
 # on NODE COMMAND...: run COMMAND as root. as NODE COMMAND...: run it as $USER. Both give up after
-# $LIMIT seconds. Address randomization is off, for speed; for the programs that continuumd starts,
-# see addresses().
-on() { local n=$1; shift; timeout "${LIMIT:-$((300 * SLOW))}" "${lab_exec[@]}" -F "$n" -- "$@" </dev/null; }
-as() { local n=$1; shift; timeout "${LIMIT:-$((300 * SLOW))}" "${lab_exec[@]}" -F -u "$USER" "$n" -- "$@" </dev/null; }
+# $LIMIT seconds. Address randomization is off, for speed, unless the command starts a job, which
+# would inherit that. For jobs, see addresses().
+on() { exec_on "$1" -- "${@:2}"; }
+as() { exec_on -u "$USER" "$1" -- "${@:2}"; }
+exec_on() {
+	local starts='[[:space:]](run|batch)[[:space:]]|continuum-sh' random_off=(-F)
+
+	[[ -z ${ASLR:-} && ! "$* " =~ $starts ]] || random_off=()
+	timeout "${LIMIT:-$((300 * SLOW))}" "${lab_exec[@]}" "${random_off[@]}" "$@" </dev/null
+}
 ctl() { local n=$1; shift; on "$n" "$ctl" "$@"; }
 
 # ---- the lab ----
