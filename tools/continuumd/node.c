@@ -328,6 +328,7 @@ int node_reload(const struct config *config, char *error, size_t room)
 int node_drain(bool on, bool *done, char *error, size_t room)
 {
 	struct netlink *nl = connect_kernel(error, room);
+	static int64_t until;		/* a daemon drains only once */
 	struct nlmsghdr *request;
 	struct node node;
 	int result;
@@ -349,7 +350,7 @@ int node_drain(bool on, bool *done, char *error, size_t room)
 		result = send_request(nl, request, error, room);
 	}
 	if (done)
-		*done = result || !node.up || !node.load.processes || node.drained;
+		*done = result || !node.up || cluster_drain_is_over(nl, &node, &until);
 	disconnect_kernel(nl);
 	return result;
 }

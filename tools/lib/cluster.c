@@ -6,6 +6,7 @@
 #include <linux/genetlink.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "cluster.h"
 
@@ -196,6 +197,26 @@ int cluster_processes(struct netlink *nl, bool ended, struct list *processes)
 	if (ended)
 		mnl_attr_put(request, CTM_PROCESS_A_ENDED, 0, NULL);
 	return fetch_list(nl, request, take_process, processes);
+}
+
+bool cluster_drain_is_over(struct netlink *nl, const struct node *node, int64_t *until)
+{
+	const int ending_seconds = 15;	/* more than the keeper's GRACE_MS */
+	struct list list = { 0 };
+	const struct ctm_info *p;
+	struct timespec now;
+	bool ending = false;
+
+	if (!node->load.processes || !node->drained)
+		return !node->load.processes;
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	if (!*until)
+		*until = now.tv_sec + ending_seconds;
+	if (now.tv_sec < *until && !cluster_processes(nl, false, &list))
+		for (p = list.items; p < (const struct ctm_info *)list.items + list.count; p++)
+			ending |= p->host == node->id && p->state == CTM_STATE_RUNNING && !p->pid;
+	free(list.items);
+	return !ending;
 }
 
 static int take_store(const struct nlmsghdr *message, void *data)

@@ -139,6 +139,18 @@ int cluster_peers(struct netlink *nl, struct list *peers);
 int cluster_processes(struct netlink *nl, bool ended, struct list *processes);
 
 /**
+ * cluster_drain_is_over() - check whether waiting for a drain is of no more use
+ * @nl: an open netlink socket
+ * @node: this node, as just read
+ * @until: a deadline that this function keeps; 0 before the first call
+ *
+ * A process whose leader has exited cannot migrate, but it ends within seconds.
+ *
+ * Return: true if the node is empty, or if its processes will neither leave nor end soon.
+ */
+bool cluster_drain_is_over(struct netlink *nl, const struct node *node, int64_t *until);
+
+/**
  * cluster_stores() - get the block store statistics of all nodes, including this one
  * @nl: an open netlink socket
  * @stores: receives a list of &struct store

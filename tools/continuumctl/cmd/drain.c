@@ -233,6 +233,7 @@ static int retire(struct netlink *nl, int device, uint32_t node, unsigned int fl
 static int wait_drained(struct netlink *nl)
 {
 	const struct timespec pause = { .tv_nsec = LOOK_MS * 1000000L };
+	int64_t until = 0;
 	struct node node;
 	int error;
 
@@ -245,7 +246,7 @@ static int wait_drained(struct netlink *nl)
 			return fail(-ENETDOWN, "the node went down during the drain");
 		if (strcmp(node.mode, "draining"))
 			return fail(-ECANCELED, "the drain was cancelled");
-	} while (node.load.processes && !node.drained);
+	} while (!cluster_drain_is_over(nl, &node, &until));
 	return DONE;
 }
 
