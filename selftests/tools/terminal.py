@@ -14,6 +14,7 @@ import pathlib
 import pty
 import re
 import select
+import shlex
 import signal
 import struct
 import sys
@@ -196,6 +197,61 @@ def test_input(s):
     s.type("\x04")
     s.wait(PROMPT)
     equal(s.status(), 0)
+
+
+def test_password(s):
+    before = s.settings()
+    script = os.environ.get("BEFORE", "") + (
+        " sleep 1; exec </dev/tty; stty -echo; printf %s: PW >/dev/tty; read a; stty echo;"
+        " echo length ${#a}")
+    for rest in "| cat", "2>&1 | cat", "":
+        s.type("$RUN sh -c %s </dev/null %s\n" % (shlex.quote(script), rest))
+        s.wait("PW:")
+        s.type("secret\n")
+        equal(s.wait(PROMPT), "length 6\r\n" + PROMPT)
+        equal(s.settings(), before)
+
+
+def test_tty_is_read(s):
+    for how in "read a </dev/tty", "read -t 999 a </dev/tty", "read a <&2":
+        s.type("$RUN bash -c 'echo ask; %s; echo got $a' </dev/null | cat\n" % how)
+        s.wait("ask\r\n")
+        s.type("answer\n")
+        s.wait("got answer\r\n")
+        s.wait(PROMPT)
+
+
+def test_tty_beside_pager(s):
+    """The job gets its answer while a pager waits for output, and the pager gets the next keys."""
+    s.type("$RUN sh -c 'sleep 1; echo ask >&2; read a </dev/tty; echo $a; sleep 1; echo; exec yes'"
+           " </dev/null | (stty -icanon -echo </dev/tty; read a; read b; echo got $a;"
+           " read b </dev/tty; stty icanon echo </dev/tty; echo pager $b)\n")
+    s.wait("ask\r\n")
+    s.type("answer\n")
+    s.wait("got answer\r\n")
+    s.type("key\n")
+    s.wait("pager key\r\n")
+    s.wait(PROMPT)
+
+
+def test_pager_at_the_end(s):
+    before = s.settings()
+    s.type("seq 100 | TERM=vt100 LESS= $RUN less\n")
+    s.wait("39\r\n")
+    s.type("G")
+    s.wait("(END)")
+    s.type("q")
+    s.wait(PROMPT)
+    equal(s.settings(), before)
+
+
+def test_keys_of_others(s):
+    for rest in "", "| cat":
+        s.type("$RUN sh -c 'echo go; sleep 2' </dev/null %s\n" % rest)
+        s.wait("go\r\n")
+        s.type("echo typed $((1 + 1))\n")
+        s.wait("typed 2\r\n")
+        s.wait(PROMPT)
 
 
 def test_ctrl_c(s):

@@ -184,7 +184,7 @@ static void test_start_request(void)
 	expect_request(s->nice = 20, -EINVAL);
 	expect_request(s->flags = 1u << 31, -EINVAL);
 	expect_request(s->tty_fds = 1, -EINVAL);
-	expect_request(s->flags = CTM_ADOPT_TTY, -EINVAL);
+	expect_request(s->flags = CTM_ADOPT_TTY, 0);	/* only /dev/tty leads to it */
 	expect_request((s->flags = CTM_ADOPT_TTY, s->tty_fds = 7), 0);
 }
 

@@ -6,6 +6,7 @@
  * (deputy_threads.c) and sending signals (deputy_signals.c).
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -14,10 +15,12 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/signalfd.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/continuum.h"
+#include "lib/text.h"
 #include "deputy.h"
 #include "deputy_signals.h"
 #include "deputy_threads.h"
@@ -27,10 +30,6 @@
 #define BACKGROUND_MS	250	/* how often a background job checks for the foreground */
 #define FAILED		125
 #define CTRL_C		3
-
-static const int passed_on[] = {
-	SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCONT, SIGTSTP,
-};
 
 /* The bytes from @start to @end are waiting to be written. */
 struct buffer {
@@ -45,40 +44,62 @@ struct session {
 	int signals;
 	bool interrupted;	/* Ctrl-C was typed, and only the process has seen it */
 	bool resized;		/* the window size changed since the last migration */
+	bool unwatched;		/* the keeper has yet to get WATCH_READERS */
 	bool ended;		/* the device has hung up, all output was read */
 	bool have_status;
 	int status;		/* wait(2) status */
+	unsigned int killed;	/* members that outlived the leader */
+	char names[NOTE_NAMES_MAX + 1];	/* of those */
 	struct buffer input;	/* from the terminal, for the process */
 	struct buffer output;	/* from the process, for the terminal */
 };
 
-/*
- * A signal that was ignored at startup (under nohup, or in a script's background job) must not
- * reach the process either.
- */
-static bool is_ignored(int sig)
+/* The C library hides two signals, so use the system calls. */
+const struct first_signals *deputy_first_signals(void)
 {
-	struct sigaction action;
+	static struct first_signals first;
+	static bool known;
 
-	return !sigaction(sig, NULL, &action) && action.sa_handler == SIG_IGN;
+	if (known)
+		return &first;
+	known = true;
+	syscall(SYS_rt_sigprocmask, SIG_BLOCK, NULL, &first.blocked, sizeof(first.blocked));
+	for (int sig = 1; sig < NSIG; sig++) {
+		struct { sighandler_t handler; uint64_t flags, restorer, mask; } action;
+
+		if (!syscall(SYS_rt_sigaction, sig, NULL, &action, sizeof(action.mask)) &&
+		    action.handler == SIG_IGN)
+			first.ignored |= SIGNAL_BIT(sig);
+	}
+	return &first;
 }
 
-static void fill_signals(sigset_t *set)
+/* The SIGPIPE or SIGXFSZ of a write names the writer as its sender. */
+bool deputy_signal_is_own(const struct signalfd_siginfo *info)
 {
-	sigemptyset(set);
-	for (size_t i = 0; i < sizeof(passed_on) / sizeof(passed_on[0]); i++)
-		if (!is_ignored(passed_on[i]))
-			sigaddset(set, passed_on[i]);
-	sigaddset(set, SIGWINCH);
+	if (info->ssi_code > 0)
+		return info->ssi_signo == SIGCHLD || info->ssi_signo == SIGXCPU;
+	return info->ssi_code == SI_USER && (pid_t)info->ssi_pid == getpid() &&
+	       (info->ssi_signo == SIGPIPE || info->ssi_signo == SIGXFSZ);
 }
 
+bool deputy_signal_is_terminal(const struct signalfd_siginfo *info)
+{
+	const uint64_t set = SIGNAL_BIT(SIGHUP) | SIGNAL_BIT(SIGINT) | SIGNAL_BIT(SIGQUIT) |
+			     SIGNAL_BIT(SIGTSTP) | SIGNAL_BIT(SIGTTIN) | SIGNAL_BIT(SIGTTOU) |
+			     SIGNAL_BIT(SIGWINCH);
+
+	return info->ssi_code == SI_KERNEL && set & SIGNAL_BIT(info->ssi_signo);
+}
+
+/* A blocked signal is queued even if it is ignored.  The process may have a handler by now. */
 void deputy_block_signals(void)
 {
 	sigset_t set;
 
-	fill_signals(&set);
+	deputy_first_signals();
+	sigfillset(&set);
 	sigprocmask(SIG_BLOCK, &set, NULL);
-	signal(SIGPIPE, SIG_IGN);
 }
 
 int deputy_status(int status)
@@ -103,7 +124,18 @@ static void send_window_size(struct session *s)
 		.value = tty_window(s->tty),
 	};
 
-	ioctl(s->deputy->device, CTM_IOC_TELL, &event);
+	if (s->tty->keys_only)
+		event.value |= WATCH_READERS | (s->tty->was_cooked ? WATCH_MODES : 0);
+	s->unwatched = ioctl(s->deputy->device, CTM_IOC_TELL, &event) && s->tty->keys_only;
+}
+
+/* Hold the terminal only while the process wants input. */
+static void follow_demand(struct tty *tty, enum demand demand)
+{
+	if (demand < tty->demand && tty->raw)
+		tty_restore(tty);
+	tty->demand = demand;
+	tty_take(tty);
 }
 
 static void read_terminal(struct session *s)
@@ -119,7 +151,7 @@ static void read_terminal(struct session *s)
 		s->input.start = 0;
 		s->input.end = (size_t)got;
 		s->interrupted |= s->tty->raw && memchr(s->input.bytes, CTRL_C, (size_t)got);
-	} else if (!got || (errno != EINTR && errno != EAGAIN)) {
+	} else if (!got || (errno != EINTR && errno != EAGAIN && tty_in_foreground(s->tty))) {
 		s->tty->in = -1;	/* hung up; the kernel sends SIGHUP */
 	}
 }
@@ -162,9 +194,20 @@ static void read_output(struct session *s)
 
 static void write_output(struct session *s)
 {
-	ssize_t put = write(s->tty->out, s->output.bytes + s->output.start,
-			    s->output.end - s->output.start);
+	/* With "stty tostop", a write from the background must stop us. */
+	bool stops = !tty_in_foreground(s->tty) &&
+		     !(deputy_first_signals()->blocked & SIGNAL_BIT(SIGTTOU));
+	sigset_t set;
+	ssize_t put;
 
+	sigemptyset(&set);
+	sigaddset(&set, SIGTTOU);
+	if (stops)
+		sigprocmask(SIG_UNBLOCK, &set, NULL);
+	put = write(s->tty->out, s->output.bytes + s->output.start,
+		    s->output.end - s->output.start);
+	if (stops)
+		sigprocmask(SIG_BLOCK, &set, NULL);
 	if (put >= 0)
 		s->output.start += (size_t)put;
 	else if (errno != EAGAIN && errno != EINTR)
@@ -210,6 +253,25 @@ static void stop_self(struct session *s, int sig)
 
 /* ---- events and signals ---- */
 
+static void handle_note(struct session *s, uint64_t note)
+{
+	size_t at = strlen(s->names);
+
+	switch (note >> NOTE_SHIFT) {
+	case NOTE_DEMAND:
+		if (s->tty && s->tty->keys_only)
+			follow_demand(s->tty, (uint8_t)note);
+		return;
+	case NOTE_NAMES:
+		if (at + NOTE_BYTES <= NOTE_NAMES_MAX)
+			memcpy(s->names + at, &note, NOTE_BYTES);
+		return;
+	case NOTE_KILLED:
+		s->killed = (uint32_t)note;
+		return;
+	}
+}
+
 static void handle_event(struct session *s, const struct ctm_event *event)
 {
 	switch (event->type) {
@@ -221,8 +283,11 @@ static void handle_event(struct session *s, const struct ctm_event *event)
 		if (s->deputy->gpid)
 			stop_self(s, (int)event->value);
 		return;
+	case CTM_EV_CONTINUED:
+		handle_note(s, event->value);
+		return;
 	case CTM_EV_MOVED:	/* a size sent during the migration went to the old host */
-		if (s->resized && s->tty)
+		if (s->tty && (s->resized || s->tty->keys_only))
 			send_window_size(s);
 		s->resized = false;
 		return;
@@ -257,17 +322,20 @@ static void handle_signals(struct session *s)
 
 	while (read(s->signals, &info, sizeof(info)) == sizeof(info)) {
 		int sig = (int)info.ssi_signo;
+		bool typed = deputy_signal_is_terminal(&info);
 
 		if (sig == SIGWINCH && s->tty) {
 			s->resized = true;
 			send_window_size(s);
-		} else if (sig == SIGCONT) {
-			resume(s);
-		} else if (sig == SIGTERM && !s->deputy->gpid && info.ssi_pid == 1) {
-			leave(s);
-		} else if (sig != SIGWINCH) {
-			signal_relay_send(sig, info.ssi_code == SI_KERNEL);
+			if (typed)	/* the pty signals the process */
+				continue;
 		}
+		if (sig == SIGCONT)
+			resume(s);
+		else if (sig == SIGTERM && !s->deputy->gpid && info.ssi_pid == 1)
+			leave(s);
+		else if (!deputy_signal_is_own(&info) && !(s->deputy->withheld & SIGNAL_BIT(sig)))
+			signal_relay_send(sig, typed);
 	}
 }
 
@@ -323,7 +391,7 @@ static void device_ready(struct session *s, short events)
 /* No signal reports that a running job has moved to the foreground, so poll for it. */
 static bool watches_foreground(const struct session *s)
 {
-	return s->tty && s->tty->in >= 0 && !s->tty->raw && !s->ended;
+	return s->tty && tty_is_wanted(s->tty) && !s->ended;
 }
 
 static void run_once(struct session *s)
@@ -333,7 +401,7 @@ static void run_once(struct session *s)
 
 	take_typed_ahead(s);
 	choose_polls(s, polls);
-	if (poll(polls, POLLED, watches_foreground(s) ? BACKGROUND_MS : -1) < 0)
+	if (poll(polls, POLLED, watches_foreground(s) || s->unwatched ? BACKGROUND_MS : -1) < 0)
 		return;
 	device = polls[DEVICE].revents;
 	/*
@@ -351,6 +419,8 @@ static void run_once(struct session *s)
 		handle_signals(s);
 	if (watches_foreground(s) && tty_in_foreground(s->tty)) {
 		tty_take(s->tty);
+		send_window_size(s);
+	} else if (s->unwatched && !s->ended && !device) {
 		send_window_size(s);
 	}
 }
@@ -372,6 +442,24 @@ static const char *end_text(unsigned int end)
 	case CTM_END_DESTROYED:	return "it was destroyed";
 	default:		return NULL;
 	}
+}
+
+static void report_killed(struct session *s)
+{
+	const char *path = s->deputy->log;
+	int log;
+
+	if (!s->killed)
+		return;
+	log = path ? open(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
+	text_clean(s->names);
+	if (path && log < 0)		/* standard error is continuumd's log */
+		fprintf(stderr, "%s: ", basename(path));
+	dprintf(log < 0 ? STDERR_FILENO : log,
+		"continuumctl: killed %u process%s that the command left running (%s): wait for %s, or use run --linger\n",
+		s->killed, s->killed == 1 ? "" : "es", s->names, s->killed == 1 ? "it" : "them");
+	if (log >= 0)
+		close(log);
 }
 
 /* Prefer the module's exit record, which also says why the process ended. */
@@ -415,7 +503,7 @@ static int open_signals(void)
 {
 	sigset_t set;
 
-	fill_signals(&set);
+	sigfillset(&set);
 	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
@@ -433,6 +521,8 @@ int deputy_run(struct deputy *deputy)
 	}
 	if (s.tty)
 		tty_take(s.tty);
+	if (s.tty && s.tty->keys_only)
+		send_window_size(&s);
 	while (!s.ended || !is_empty(&s.output))
 		run_once(&s);
 	handle_events(&s);
@@ -440,5 +530,6 @@ int deputy_run(struct deputy *deputy)
 	whole_job = s.tty && s.tty->raw && !s.tty->shared && s.interrupted;
 	if (s.tty)
 		tty_restore(s.tty);
+	report_killed(&s);
 	return reraise_exit_signal(&s, exit_status(&s), whole_job);
 }

@@ -12,6 +12,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define SIGNAL_BIT(sig)	(1ull << ((sig) - 1))
+
+struct signalfd_siginfo;
 struct tty;
 
 /* Parameters of deputy_run(). */
@@ -20,9 +23,25 @@ struct deputy {
 	uint64_t gpid;		/* 0 if detached; signals are then not forwarded */
 	struct tty *tty;	/* NULL: the process has no terminal */
 	bool may_destroy;	/* the caller destroys the process itself, so that is no news */
+	uint64_t withheld;	/* the SIGNAL_BIT() of each signal that is not forwarded */
+	const char *log;	/* the log of a detached process, or NULL */
 };
 
-/* Block the forwarded signals until deputy_run() reads them.  New threads inherit the mask. */
+/* Sets of SIGNAL_BIT(). */
+struct first_signals {
+	uint64_t ignored, blocked;
+};
+
+/* Return what this program has inherited.  The first call must precede any change. */
+const struct first_signals *deputy_first_signals(void);
+
+/* Has the kernel raised this signal for what the calling program itself has done? */
+bool deputy_signal_is_own(const struct signalfd_siginfo *info);
+
+/* Has a terminal sent this signal, to the whole process group? */
+bool deputy_signal_is_terminal(const struct signalfd_siginfo *info);
+
+/* Block all signals until deputy_run() reads them.  New threads inherit the mask. */
 void deputy_block_signals(void);
 
 /* Serve the process until it ends.  Returns an exit status; see deputy_status(). */

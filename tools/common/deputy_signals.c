@@ -33,8 +33,7 @@ static void deliver(int sig, bool job)
 	if (!error || error == -ESRCH)	/* on ESRCH, the exit event is on its way */
 		return;
 	text_clean(reason);
-	fprintf(stderr, "continuumctl: signal %s: %s\n", sigabbrev_np(sig),
-		reason[0] ? reason : strerror(-error));
+	fprintf(stderr, "continuumctl: signal %d: %s\n", sig, reason[0] ? reason : strerror(-error));
 }
 
 static void *run(void *argument)

@@ -98,6 +98,30 @@ struct keeper_msg {
 	struct keeper_place place;
 };
 
+/**
+ * struct keeper_inherited - attributes that an exec would keep; continuumd need not check them
+ * @ignored: bit N - 1: signal N is ignored
+ * @blocked: the signal mask, in the same form
+ * @cpus: the CPU affinity, or all zeroes for every CPU
+ * @timerslack_ns: for PR_SET_TIMERSLACK
+ * @personality: for personality(2)
+ * @policy: the scheduling policy
+ * @priority: the real-time priority
+ * @ioprio: for ioprio_set(2)
+ * @thp_disable: as from PR_GET_THP_DISABLE
+ * @coredump_filter: as in /proc, or -1
+ */
+struct keeper_inherited {
+	__u64 ignored, blocked;
+	__u64 cpus[16];
+	__u64 timerslack_ns;
+	__u32 personality;
+	__s32 policy, priority;
+	__s32 ioprio;
+	__u32 thp_disable;
+	__s32 coredump_filter;
+};
+
 /*
  * A start request: the command to run.
  *
@@ -122,6 +146,7 @@ struct keeper_start {
 	__u32 argc, envc;
 	__u32 bytes;
 	__u32 protect_ms;	/* as in struct ctm_adopt */
+	struct keeper_inherited inherited;
 	struct ctm_origin origin;	/* filled in by continuumd */
 	__u32 groups[KEEPER_GROUPS_MAX];
 	char strings[];

@@ -20,46 +20,28 @@
 #define TERMIOS2_SIZE	44
 #define GET_TERMIOS2	_IOC(_IOC_READ, 'T', 0x2a, TERMIOS2_SIZE)
 
-/* The original settings.  They are global because exit and signal handlers need them. */
+/* The original settings.  They are global because the exit handler needs them. */
 static struct {
-	volatile sig_atomic_t raw;
+	bool raw;
 	int fd;
 	struct termios settings;
 } saved;
 
-/* Async-signal-safe.  Blocking SIGTTOU allows the change from the background. */
+/* The deputy blocks SIGTTOU, so this works from the background too. */
 static void restore_settings(void)
 {
-	sigset_t set, old;
-
-	if (!saved.raw)
-		return;
-	saved.raw = 0;
-	sigemptyset(&set);
-	sigaddset(&set, SIGTTOU);
-	sigprocmask(SIG_BLOCK, &set, &old);
-	tcsetattr(saved.fd, TCSADRAIN, &saved.settings);
-	sigprocmask(SIG_SETMASK, &old, NULL);
-}
-
-static void crashed(int sig)
-{
-	restore_settings();
-	signal(sig, SIG_DFL);
-	raise(sig);
+	if (saved.raw)
+		tcsetattr(saved.fd, TCSADRAIN, &saved.settings);
+	saved.raw = false;
 }
 
 static void guard_exits(void)
 {
-	static const int crashes[] = { SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGXCPU };
 	static bool guarded;
 
-	if (guarded)
-		return;
+	if (!guarded)
+		atexit(restore_settings);
 	guarded = true;
-	atexit(restore_settings);
-	for (size_t i = 0; i < sizeof(crashes) / sizeof(crashes[0]); i++)
-		signal(crashes[i], crashed);
 }
 
 /* Open the terminal again, so that O_NONBLOCK does not affect its other users. */
@@ -73,11 +55,35 @@ static int open_output(int fd)
 	return own < 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 3) : own;
 }
 
+static bool is_ignored(int sig)
+{
+	struct sigaction action;
+
+	return !sigaction(sig, NULL, &action) && action.sa_handler == SIG_IGN;
+}
+
+/*
+ * With all streams redirected, a command may still ask for a password on /dev/tty.  A job with a
+ * terminal cannot be restored without one, so a command in the background or under nohup gets none.
+ */
+static int open_controlling(void)
+{
+	int fd;
+
+	if (is_ignored(SIGHUP) || is_ignored(SIGINT))
+		return -1;
+	fd = open("/dev/tty", O_RDWR | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0 || tcgetpgrp(fd) == getpgrp())
+		return fd;
+	close(fd);
+	return -1;
+}
+
 bool tty_find(struct tty *tty)
 {
 	static const int order[] = { 1, 2, 0 };
-	struct termios now;
 	struct stat st[3];
+	tcflag_t modes;
 
 	memset(tty, 0, sizeof(*tty));
 	tty->in = -1;
@@ -89,31 +95,26 @@ bool tty_find(struct tty *tty)
 		if (st[fd].st_rdev == st[tty->terminal].st_rdev)
 			tty->fds |= 1u << fd;
 	}
-	if (!tty->fds)
-		return false;
 	for (int i = 2; i >= 0; i--)
 		if (tty->fds & 1u << order[i])
 			tty->terminal = order[i];
-	if (tty->fds & 1)
+	tty->out = tty->fds ? open_output(tty->terminal) : open_controlling();
+	if (tty->out < 0)
+		return false;
+	if (!tty->fds)
+		tty->terminal = tty->out;
+	if (tty->fds & 1) {
 		tty->in = STDIN_FILENO;
-	tty->out = open_output(tty->terminal);
-	if (!(tty->fds & 1) && tty->fds & 2 && tcgetpgrp(tty->terminal) >= 0) {
+	} else if (tcgetpgrp(tty->terminal) >= 0) {
 		tty->in = tty->out;
 		tty->keys_only = true;
 	}
 	tty->shared = (tty->fds & 3) != 3;
-	tty->was_raw = tty->fds & 1 && !tcgetattr(tty->terminal, &now) && !(now.c_lflag & (ICANON | ECHO));
-	return tty->out >= 0;
-}
-
-int tty_settings(const struct tty *tty, uint8_t termios[64], uint16_t *rows, uint16_t *cols)
-{
-	uint64_t window = tty_window(tty);
-
-	memset(termios, 0, 64);
-	*rows = (uint16_t)(window >> 16);
-	*cols = (uint16_t)window;
-	return ioctl(tty->terminal, GET_TERMIOS2, termios) ? -errno : 0;
+	ioctl(tty->terminal, GET_TERMIOS2, tty->termios);
+	memcpy(&modes, tty->termios + offsetof(struct termios, c_lflag), sizeof(modes));
+	tty->was_raw = tty->fds & 1 && !(modes & (ICANON | ECHO));
+	tty->was_cooked = modes & ICANON && modes & ECHO;
+	return true;
 }
 
 uint64_t tty_window(const struct tty *tty)
@@ -143,7 +144,8 @@ static void note_newlines(struct tty *tty)
 /* Has another program of the job made the terminal raw?  That program will restore it. */
 static bool is_taken(const struct tty *tty)
 {
-	return tty->shared && !tty->was_raw && !(saved.settings.c_lflag & (ICANON | ECHO));
+	return tty->shared && !tty->was_raw && tty->demand != DEMAND_SURE &&
+	       !(saved.settings.c_lflag & (ICANON | ECHO));
 }
 
 /*
@@ -174,15 +176,20 @@ static void read_typed_ahead(struct tty *tty)
 	}
 }
 
+bool tty_is_wanted(const struct tty *tty)
+{
+	return !tty->raw && tty->in >= 0 && (!tty->keys_only || tty->demand != DEMAND_NONE);
+}
+
 void tty_take(struct tty *tty)
 {
 	struct termios raw;
 
-	if (!tty->raw && tty->in >= 0 && tty_in_foreground(tty) &&
+	if (tty_is_wanted(tty) && tty_in_foreground(tty) &&
 	    !tcgetattr(tty->terminal, &saved.settings) && !is_taken(tty)) {
 		guard_exits();
 		saved.fd = tty->terminal;
-		saved.raw = 1;
+		saved.raw = true;
 		read_typed_ahead(tty);
 		raw = saved.settings;
 		cfmakeraw(&raw);
@@ -192,7 +199,7 @@ void tty_take(struct tty *tty)
 		}
 		tty->raw = !tcsetattr(tty->terminal, TCSADRAIN, &raw);
 		if (!tty->raw)
-			saved.raw = 0;
+			saved.raw = false;
 	}
 	note_newlines(tty);
 }
@@ -202,7 +209,7 @@ void tty_restore(struct tty *tty)
 	/* In the background, the shell owns the terminal and has applied its own settings. */
 	if (tty_in_foreground(tty))
 		restore_settings();
-	saved.raw = 0;
+	saved.raw = false;
 	tty->raw = false;
 	note_newlines(tty);
 }

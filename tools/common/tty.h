@@ -2,8 +2,8 @@
 /*
  * The caller's terminal, as a deputy uses it.
  *
- * A program can have only one.  If it is raw when the program exits or crashes, its settings are
- * restored.  SIGKILL prevents that.
+ * A program can have only one.  If it is raw when the program exits, its settings are restored.
+ * If a signal kills the program, that is left to the shell.
  */
 #ifndef COMMON_TTY_H
 #define COMMON_TTY_H
@@ -13,15 +13,20 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "notes.h"
+
 #define TTY_AHEAD_MAX	4096	/* the size of the kernel's input buffer */
 
 /* Filled in by tty_find(). */
 struct tty {
-	int terminal;		/* one of the descriptors 0 to 2 */
+	int terminal;		/* one of the descriptors 0 to 2, or /dev/tty */
 	int in;			/* descriptor for input, or -1; see tty_find() */
 	int out;		/* private open file, O_NONBLOCK if possible */
 	uint32_t fds;		/* bit n: descriptor n (0 to 2) is the terminal */
-	bool keys_only;		/* standard input is not the terminal */
+	bool keys_only;		/* standard input is not the terminal: @demand decides */
+	enum demand demand;	/* as the keeper has last reported */
+	bool was_cooked;	/* it had echo and line editing, so the pty has them too */
+	uint8_t termios[64];	/* the struct termios2 that it had */
 	bool shared;		/* stdin or stdout is redirected, so others may use it too */
 	bool was_raw;		/* it was raw already, by the caller's choice */
 	bool raw;
@@ -32,11 +37,11 @@ struct tty {
 };
 
 /**
- * tty_find() - find the terminal among descriptors 0 to 2
+ * tty_find() - find the terminal among descriptors 0 to 2, or of a foreground command
  * @tty: filled in
  *
- * Input is relayed if standard input is the terminal.  It is also relayed if only standard output
- * is, because programs such as less read /dev/tty at the end of a pipeline.
+ * Input is relayed if standard input is the terminal.  Otherwise it is relayed only while the
+ * process asks for it, because the keys may be meant for a pager or the shell.
  *
  * In a pipeline, keys such as Ctrl-C still signal the whole job.  The terminal also keeps
  * translating newlines, until the process writes an LF without a CR.
@@ -45,12 +50,13 @@ struct tty {
  */
 bool tty_find(struct tty *tty);
 
-/* Get the struct termios2 and the window size for the process's pty.  Returns 0 or -errno. */
-int tty_settings(const struct tty *tty, uint8_t termios[64], uint16_t *rows, uint16_t *cols);
 uint64_t tty_window(const struct tty *tty);	/* rows << 16 | cols */
 
 /* May this process read input and change the settings? */
 bool tty_in_foreground(const struct tty *tty);
+
+/* Would tty_take() make the terminal raw in the foreground? */
+bool tty_is_wanted(const struct tty *tty);
 
 /* Make the terminal raw, if it supplies input and the job is in the foreground; and undo that. */
 void tty_take(struct tty *tty);

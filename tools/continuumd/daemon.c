@@ -362,12 +362,14 @@ static void request_log(struct client *client)
 /* Runs in a helper. */
 static void start_deputy(struct client *client, struct request *request)
 {
+	const struct config *config = &daemon_state.config;
 	struct daemon_reply reply = { 0 };
 	int result = request->count == 1 && is_deputy_file(request->fds[0]) ? 0 : -EINVAL;
 
 	if (!result)
-		result = client->waiting ? detach_deputy_as(client->waiting, request->fds[0]) :
-			 detach_deputy(client, request->fds[0]);
+		result = client->waiting ?
+			 detach_deputy_as(config, client->waiting, request->fds[0]) :
+			 detach_deputy(config, client, client->head.gpid, request->fds[0]);
 	if (result)
 		client_refuse(client, -result, "cannot start the deputy: %s", strerror(-result));
 	else

@@ -23,6 +23,8 @@
 #include "node.h"
 
 #define DEPUTY_FD	3
+#define LOG_VARIABLE	"CONTINUUM_LOG"	/* tells a deputy the path of its process's log */
+#define LOG_ENTRY_MAX	(PATH_MAX + PROCESS_NAME_MAX + sizeof(LOG_VARIABLE "=/"))
 
 const char *process_name(const struct config *config, __u64 gpid, char name[PROCESS_NAME_MAX])
 {
@@ -173,12 +175,21 @@ static void enter_deputy_session(int device)
 		_exit(125);
 }
 
+static char *log_entry(const struct config *config, __u64 gpid, char entry[LOG_ENTRY_MAX])
+{
+	char name[PROCESS_NAME_MAX];
+
+	snprintf(entry, LOG_ENTRY_MAX, LOG_VARIABLE "=%s/%s", config->log_dir,
+		 process_name(config, gpid, name));
+	return entry;
+}
+
 /* The owner can trace the deputy, so the deputy gets all of the owner's restrictions. */
-static void become_deputy(const struct client *client, int device)
+static void become_deputy(const struct client *client, int device, char *log)
 {
 	const struct ucred *peer = &client->peer;
 	char *const arguments[] = { (char *)"continuumd", (char *)"--deputy", NULL };
-	char *const environment[] = { NULL };
+	char *const environment[] = { log, NULL };
 
 	enter_deputy_session(device);
 	if (confine_limits(&client->origin) || confine_capabilities(&client->origin))
@@ -190,12 +201,13 @@ static void become_deputy(const struct client *client, int device)
 	_exit(125);
 }
 
-int detach_deputy(const struct client *client, int device)
+int detach_deputy(const struct config *config, const struct client *client, __u64 gpid, int device)
 {
+	char entry[LOG_ENTRY_MAX], *log = log_entry(config, gpid, entry);
 	pid_t pid = client->in_helper ? confine_fork(&client->origin) : fork();
 
 	if (!pid)
-		become_deputy(client, device);
+		become_deputy(client, device, log);
 	return pid < 0 ? -errno : 0;
 }
 
@@ -203,11 +215,11 @@ int detach_deputy(const struct client *client, int device)
  * The owner's cgroup has gone with the last boot, so the owner must not trace this deputy.  It
  * changes its uid after the exec, which leaves it undumpable.
  */
-static void become_deputy_again(const struct owner *owner, int device)
+static void become_deputy_again(const struct owner *owner, int device, char *log)
 {
 	char option[32];
 	char *const arguments[] = { (char *)"continuumd", option, NULL };
-	char *const environment[] = { NULL };
+	char *const environment[] = { log, NULL };
 
 	snprintf(option, sizeof(option), "--deputy=%u", owner->uid);
 	enter_deputy_session(device);
@@ -220,19 +232,20 @@ static void become_deputy_again(const struct owner *owner, int device)
 	_exit(125);
 }
 
-int detach_deputy_as(const struct owner *owner, int device)
+int detach_deputy_as(const struct config *config, const struct owner *owner, int device)
 {
+	char entry[LOG_ENTRY_MAX], *log = log_entry(config, owner->gpid, entry);
 	pid_t pid = fork();
 
 	if (!pid)
-		become_deputy_again(owner, device);
+		become_deputy_again(owner, device, log);
 	return pid < 0 ? -errno : 0;
 }
 
 int detach_deputy_again(const struct config *config, const struct owner *owner)
 {
 	int device = deputy_open(owner->gpid, false);
-	int result = device < 0 ? device : detach_deputy_as(owner, device);
+	int result = device < 0 ? device : detach_deputy_as(config, owner, device);
 
 	if (device >= 0)
 		close(device);
@@ -255,7 +268,7 @@ bool is_deputy_file(int fd)
 
 void detach_main(int device, const char *uid)
 {
-	struct deputy deputy = { .device = device };
+	struct deputy deputy = { .device = device, .log = getenv(LOG_VARIABLE) };
 	uid_t id = uid ? (uid_t)strtoul(uid, NULL, 10) : 0;
 
 	if (id && (prctl(PR_SET_DUMPABLE, 0) || setresuid(id, id, id) || prctl(PR_SET_DUMPABLE, 0)))

@@ -50,12 +50,14 @@ void process_log_drop(struct process_log *log);
 
 /**
  * detach_deputy() - start the deputy's program as the process's owner
+ * @config: the configuration
  * @client: the owner
+ * @gpid: the process; it only names the log, which the deputy opens as the owner
  * @device: /dev/continuum, already bound to the process
  *
  * The deputy outlives this daemon.  Return: 0 or -errno.
  */
-int detach_deputy(const struct client *client, int device);
+int detach_deputy(const struct config *config, const struct client *client, __u64 gpid, int device);
 
 /**
  * detach_deputy_again() - start a deputy for a process that has outlived this node's last boot
@@ -67,7 +69,7 @@ int detach_deputy(const struct client *client, int device);
 int detach_deputy_again(const struct config *config, const struct owner *owner);
 
 /* Like detach_deputy_again(), for a @device that is bound already. */
-int detach_deputy_as(const struct owner *owner, int device);
+int detach_deputy_as(const struct config *config, const struct owner *owner, int device);
 
 /* Return /dev/continuum, bound as the process's deputy, or -errno. */
 int deputy_open(__u64 gpid, bool foreground);

@@ -77,7 +77,7 @@ static void start_done(struct start *start, __u64 gpid)
 	if (fd >= 0)
 		record_started(start->client, gpid, start->flags & DAEMON_DETACH);
 	if (start->flags & DAEMON_DETACH && fd >= 0) {
-		int error = detach_deputy(start->client, fd);
+		int error = detach_deputy(start->config, start->client, gpid, fd);
 
 		if (error)
 			log_error("process %s.%u: no deputy: %s", start->config->name,

@@ -60,7 +60,7 @@ int start_request_check(const struct keeper_start *start, size_t length)
 		return -EINVAL;
 	if (start->flags & ~KNOWN_FLAGS || start->tty_fds & ~7u || start->umask & ~0777u)
 		return -EINVAL;
-	if (!(start->flags & CTM_ADOPT_TTY) != !start->tty_fds)
+	if (!(start->flags & CTM_ADOPT_TTY) && start->tty_fds)
 		return -EINVAL;
 	if (start->nice < -20 || start->nice > 19)
 		return -EINVAL;

@@ -6,6 +6,7 @@
 #define KEEPER_KEEPER_H
 
 #include "common/keeper_proto.h"
+#include "common/notes.h"
 #include "restorer/sys.h"
 
 #define RELAY_BYTES	(64u << 10)
@@ -17,8 +18,17 @@ struct relay {
 	__u32 from, to;
 };
 
+/* The time that the other members get after the leader's exit.  Times are CLOCK_MONOTONIC. */
+struct grace {
+	__s64 until;		/* its latest end, or 0 before the leader's exit */
+	__s64 idle_until;	/* its end unless the members make progress */
+	__u64 cpu;		/* their CPU time when they last did */
+	int status;		/* the leader's */
+};
+
 struct keeper {
 	int sigfd;
+	int proc;		/* the capsule's /proc; its path may lead through the view */
 	int master, slave;	/* the pty, or -1 */
 	int code;		/* KEEPER_CODE_FD, or -1 */
 	int view;		/* connection to the relay of its view, or -1 */
@@ -35,6 +45,11 @@ struct keeper {
 	bool again;		/* reused for another child; continuumd knows only the first */
 	bool gone;		/* the device reported a hangup */
 	bool paused;		/* the terminal state was saved, so input is held back */
+	struct grace grace;
+	__u64 watch;		/* WATCH_*, from the deputy */
+	enum demand demand;	/* as last reported */
+	__s64 look_at;		/* when to look for a demand again */
+	__s64 repeat_at;	/* when to report it even without a change, or 0 */
 	struct relay out, in;	/* terminal output and input */
 	struct ctm_tty_state *saved;	/* buffer of RELAY_BYTES */
 };
@@ -79,6 +94,13 @@ bool keeper_confine(struct keeper *k, struct keeper_place *job);
  * Return: 0 or -errno.
  */
 long keeper_write_number(const char *path, long value);
+
+/* Return the number of members, and as many of their names as fit. */
+unsigned int members_name(const struct keeper *k, char names[NOTE_NAMES_MAX]);
+/* Has a member turned off the terminal's echo or line editing?  This is cheap. */
+bool members_changed_modes(const struct keeper *k);
+/* Does a member want input from the terminal?  This looks at each thread. */
+enum demand members_demand(const struct keeper *k);
 
 /* Start a command (run.c), or wait for a process to restore (standby.c).  Both set k->leader. */
 void keeper_run(struct keeper *k);

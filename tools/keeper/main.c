@@ -57,6 +57,7 @@ static void namespaces_enter(struct keeper *k)
 	ret = SYS(mount, "proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, 0);
 	if (ret)
 		keeper_fail(k, -ret, "mount /proc");
+	k->proc = sys_open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	/* A private devpts lets ptys keep their numbers.  If this fails, the node's is used. */
 	SYS(mount, "devpts", "/dev/pts", "devpts", MS_NOSUID | MS_NOEXEC, "gid=5,mode=620,ptmxmode=666,max=1024");
 }

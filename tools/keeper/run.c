@@ -15,6 +15,7 @@
 #include <linux/close_range.h>
 #include <linux/prctl.h>
 
+#define IOPRIO_WHO_PROCESS 1
 #define FDS_MAX		251		/* the memfd and the command's descriptors */
 
 _Static_assert(offsetof(struct keeper_start, strings) == sizeof(struct keeper_start), "strings");
@@ -149,14 +150,33 @@ static void child_fds(struct keeper *k, struct start_request *req)
 
 static void child_signals(struct start_request *req)
 {
-	struct sigaction act = { .sa_handler = SIG_DFL };
-	__u64 none = 0;
-	int sig;
+	const struct keeper_inherited *from = &req->start->inherited;
 
-	for (sig = 1; sig <= 64; sig++)
+	for (int sig = 1; sig <= 64; sig++) {
+		struct sigaction act = {
+			.sa_handler = from->ignored >> (sig - 1) & 1 ? SIG_IGN : SIG_DFL,
+		};
+
 		if (sig != SIGKILL && sig != SIGSTOP)
 			SYS(rt_sigaction, sig, &act, 0, 8);
-	child_must(req, SYS(rt_sigprocmask, SIG_SETMASK, &none, 0, 8), "signal mask");
+	}
+	child_must(req, SYS(rt_sigprocmask, SIG_SETMASK, &from->blocked, 0, 8), "signal mask");
+}
+
+/*
+ * The values are the client's word, so the child must have the user's credentials by now.  What
+ * the user may not set, such as a real-time priority, stays at its default.
+ */
+static void child_inherit(const struct keeper_inherited *from)
+{
+	SYS(personality, from->personality);
+	SYS(sched_setaffinity, 0, sizeof(from->cpus), from->cpus);	/* fails if it is empty */
+	SYS(sched_setscheduler, 0, from->policy, &from->priority);
+	/* Some kernels report a default that follows the nice value. */
+	if (SYS(ioprio_get, IOPRIO_WHO_PROCESS, 0) != from->ioprio)
+		SYS(ioprio_set, IOPRIO_WHO_PROCESS, 0, from->ioprio);
+	sys_prctl(PR_SET_TIMERSLACK, from->timerslack_ns, 0, 0, 0);
+	sys_prctl(PR_SET_THP_DISABLE, from->thp_disable & 1, from->thp_disable & ~1u, 0, 0);
 }
 
 static void child_restrict(struct start_request *req)
@@ -187,6 +207,8 @@ static void child_credentials(struct start_request *req)
 		child_must(req, SYS(prlimit64, 0, i, &s->rlimits[i], 0), "resource limits");
 	child_must(req, SYS(setpriority, 0, 0, s->nice), "nice");
 	SYS(umask, s->umask & 0777);
+	if (s->inherited.coredump_filter >= 0)
+		keeper_write_number("/proc/self/coredump_filter", s->inherited.coredump_filter);
 	child_restrict(req);
 	child_must(req, SYS(setgroups, s->ngroups, s->groups), "groups");
 	child_must(req, SYS(setresgid, s->gid, s->gid, s->gid), "gid");
@@ -205,6 +227,7 @@ static __attribute__((noreturn)) void child_run(struct keeper *k, struct start_r
 	SYS(setpgid, 0, 0);
 	child_fds(k, req);
 	child_credentials(req);
+	child_inherit(&req->start->inherited);
 	child_signals(req);
 	/* EOF means that the adoption failed. */
 	if (SYS(read, req->go[0], &byte, 1) != 1)

@@ -13,6 +13,14 @@
 
 #define TTY_SAVE_MS	3000		/* time allowed for draining pending output */
 #define LAST_REAP_MS	1000
+#define MS		1000000ll	/* in ns */
+#define TICK_MS		100		/* how often members are looked at */
+#define LOOK_SHARE	50		/* looking takes 1/50 of the time, if that is rarer */
+#define LOOK_MAX_MS	1000
+#define REPEAT_MS	5000		/* a note to an unreachable home is lost */
+#define GRACE_MS	10000
+#define GRACE_IDLE_MS	2000
+#define PROGRESS_MS	20		/* CPU time that counts as progress */
 #define W_STOPPED(s)	(((s) & 0xff) == 0x7f)
 #define W_CONTINUED(s)	((s) == 0xffff)
 
@@ -33,6 +41,11 @@ static long send_event(struct keeper *k, __u32 type, __u64 value, __u64 cpu_ns, 
 
 	(void)k;
 	return SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_TELL, &ev);
+}
+
+static void send_note(struct keeper *k, enum note_type type, __u64 argument)
+{
+	send_event(k, CTM_EV_CONTINUED, (__u64)type << NOTE_SHIFT | argument, 0, NULL, 0);
 }
 
 /* ---- terminal relay ------------------------------------------------------------ */
@@ -90,6 +103,30 @@ static long output_drain(struct keeper *k, int ms)
 	}
 }
 
+/*
+ * Tell the deputy whether the job wants input.  This comes before each piece of output, so that
+ * the real terminal has stopped echoing when the prompt for a password appears.
+ */
+static void watch_demand(struct keeper *k)
+{
+	__s64 now = sys_clock_ns(CLOCK_MONOTONIC), rest;
+	enum demand demand = k->demand;
+
+	if (now >= k->look_at) {
+		demand = members_demand(k);
+		rest = (sys_clock_ns(CLOCK_MONOTONIC) - now) * LOOK_SHARE;
+		rest = rest < TICK_MS * MS ? TICK_MS * MS : rest;
+		k->look_at = now + (rest > LOOK_MAX_MS * MS ? LOOK_MAX_MS * MS : rest);
+	} else if (members_changed_modes(k)) {
+		demand = DEMAND_SURE;
+	}
+	if (demand == k->demand && (!k->repeat_at || now < k->repeat_at))
+		return;
+	k->demand = demand;
+	k->repeat_at = demand == DEMAND_NONE ? 0 : now + REPEAT_MS * MS;
+	send_note(k, NOTE_DEMAND, demand);
+}
+
 /* ---- terminal migration --------------------------------------------------------- */
 
 /* The terminal's users are frozen.  On failure, send nothing; the module then gives up. */
@@ -137,6 +174,8 @@ static void handle_event(struct keeper *k, const struct ctm_event *ev)
 	case CTM_EV_WINSIZE:
 		if (k->master >= 0)
 			pty_size(k->master, ev->value >> 16 & 0xffff, ev->value & 0xffff);
+		k->watch = ev->value & (WATCH_READERS | WATCH_MODES);
+		k->repeat_at = 1;
 		break;
 	case CTM_EV_TTY_SAVE:
 		terminal_save(k);
@@ -245,6 +284,57 @@ static void leader_ended(struct keeper *k, int status)
 		exit_capsule(k);
 }
 
+/*
+ * The leader has exited.  A child may still have work, as in "exec > >(sort >file)", so the job
+ * lasts a little longer.  A signal ends it at once: that is also how a migration ends the old copy.
+ */
+static bool grace_begin(struct keeper *k, int status)
+{
+	if (status & 0x7f || k->flags & CTM_ADOPT_LINGER || is_restoring(k))
+		return false;
+	k->grace = (struct grace){
+		.until = sys_clock_ns(CLOCK_MONOTONIC) + GRACE_MS * MS, .status = status,
+	};
+	return true;
+}
+
+static void grace_end(struct keeper *k)
+{
+	k->grace.until = 0;
+	leader_ended(k, k->grace.status);
+}
+
+static void kill_leftovers(struct keeper *k)
+{
+	char names[NOTE_NAMES_MAX];
+	unsigned int count = members_name(k, names);
+
+	SYS(kill, -1, SIGKILL);
+	for (size_t at = 0; at < sizeof(names) && names[at]; at += NOTE_BYTES) {
+		__u64 piece = 0;
+
+		memcpy(&piece, names + at, NOTE_BYTES);
+		send_note(k, NOTE_NAMES, piece);
+	}
+	send_note(k, NOTE_KILLED, count);
+}
+
+static void grace_check(struct keeper *k)
+{
+	__s64 now = sys_clock_ns(CLOCK_MONOTONIC);
+	struct grace *g = &k->grace;
+	__u64 cpu = cpu_total();
+
+	if (!g->idle_until || cpu >= g->cpu + PROGRESS_MS * MS) {
+		g->cpu = cpu;
+		g->idle_until = now + GRACE_IDLE_MS * MS;
+	}
+	if (now < g->until && now < g->idle_until)
+		return;
+	kill_leftovers(k);
+	grace_end(k);
+}
+
 static void leader_changed(struct keeper *k, int status)
 {
 	if (W_CONTINUED(status)) {
@@ -253,7 +343,7 @@ static void leader_changed(struct keeper *k, int status)
 	} else if (W_STOPPED(status)) {
 		if (!is_restoring(k))
 			send_event(k, CTM_EV_STOPPED, status >> 8 & 0xff, 0, NULL, 0);
-	} else {
+	} else if (!grace_begin(k, status)) {
 		leader_ended(k, status);
 	}
 }
@@ -264,8 +354,10 @@ static void reap_children(struct keeper *k)
 	long pid;
 
 	while ((pid = SYS(wait4, -1, &status, WNOHANG | WUNTRACED | WCONTINUED, 0)) > 0)
-		if (pid == k->leader && !k->leader_ended)
+		if (pid == k->leader && !k->leader_ended && !k->grace.until)
 			leader_changed(k, status);
+	if (pid == -ECHILD && k->grace.until)
+		grace_end(k);
 	if (pid == -ECHILD && k->leader_ended)
 		exit_capsule(k);
 }
@@ -295,10 +387,16 @@ static bool is_relaying(const struct keeper *k)
 	return k->master >= 0 && !k->paused && !k->restoring;
 }
 
+static bool is_watching(const struct keeper *k)
+{
+	return k->watch & WATCH_READERS && is_relaying(k) && !k->leader_ended;
+}
+
 void keeper_supervise(struct keeper *k)
 {
 	for (;;) {
 		bool relay = is_relaying(k);
+		bool ticks = k->grace.until || is_watching(k);
 		struct sys_pollfd p[4] = {
 			{ .fd = k->leader_ended ? -1 : KEEPER_DEVICE_FD, .events = POLLPRI },
 			{ .fd = k->sigfd, .events = POLLIN },
@@ -311,13 +409,15 @@ void keeper_supervise(struct keeper *k)
 		p[3].events |= relay_pending(&k->in) ? POLLOUT : 0;
 		p[0].events |= relay && relay_pending(&k->out) ? POLLOUT : 0;
 		p[0].events |= relay && !relay_pending(&k->in) ? POLLIN : 0;
-		SYS(poll, p, 4, -1);
+		SYS(poll, p, 4, ticks ? TICK_MS : -1);
 		if (p[2].revents)
 			drain_daemon_socket(k);
 		if (p[0].revents & POLLPRI)
 			handle_events(k);
 		if (relay && p[3].revents & POLLIN)
 			relay_read(&k->out, k->master, RELAY_BYTES);
+		if (is_watching(k))
+			watch_demand(k);
 		if (k->leader_ended)		/* discard the output of lingering tasks */
 			k->out.from = k->out.to;
 		if (relay && p[0].revents & POLLOUT)
@@ -331,5 +431,7 @@ void keeper_supervise(struct keeper *k)
 			handle_sigchld(k);
 		if (k->gone)
 			exit_capsule(k);
+		if (k->grace.until)
+			grace_check(k);
 	}
 }

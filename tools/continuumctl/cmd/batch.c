@@ -214,7 +214,7 @@ static int gpid_pipe;	/* in the deputy */
 
 static void on_started(struct deputy *deputy)
 {
-	ignore_stop_signals();
+	deputy->withheld |= SIGNAL_BIT(SIGTERM) | SIGNAL_BIT(SIGUSR1);
 	deputy->may_destroy = true;
 	write_full(gpid_pipe, &deputy->gpid, sizeof(deputy->gpid));
 	close(gpid_pipe);
@@ -318,9 +318,9 @@ static void handle_signal(struct batch *b)
 		return;
 	if (info.ssi_signo == SIGUSR1 || info.ssi_signo == SIGTERM)
 		stop_job(b, (int)info.ssi_signo);
-	else if (info.ssi_signo != SIGCHLD && info.ssi_code != SI_KERNEL)
+	else if (!deputy_signal_is_own(&info) && !deputy_signal_is_terminal(&info))
 		kill(b->deputy, (int)info.ssi_signo);	/* a terminal signals the deputy itself */
-	else if (waitpid(b->deputy, &b->deputy_status, WNOHANG) == b->deputy)
+	if (info.ssi_signo == SIGCHLD && waitpid(b->deputy, &b->deputy_status, WNOHANG) > 0)
 		b->deputy = 0;
 }
 
@@ -433,12 +433,13 @@ static int parse_batch(int argc, char **argv, struct batch *b)
 
 static int take_signals(struct batch *b)
 {
-	static const int taken[] = { SIGUSR1, SIGTERM, SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGUSR2 };
+	static const int job_control[] = { SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT };
 	sigset_t set;
 
-	sigemptyset(&set);
-	for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++)
-		sigaddset(&set, taken[i]);
+	deputy_first_signals();
+	sigfillset(&set);
+	for (size_t i = 0; i < sizeof(job_control) / sizeof(job_control[0]); i++)
+		sigdelset(&set, job_control[i]);
 	signal(SIGCHLD, SIG_DFL);
 	sigprocmask(SIG_BLOCK, &set, &b->first_mask);
 	b->signals = signalfd(-1, &set, SFD_CLOEXEC);

@@ -381,6 +381,8 @@ static int finish_restore(struct restoring *r, struct tty *tty)
 	static const int streams[] = { STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO };
 	struct deputy deputy = { .device = r->device, .gpid = r->call.gpid, .tty = tty };
 
+	/* A restored process does not inherit what we ignore, for example under nohup. */
+	deputy.withheld = deputy_first_signals()->ignored;
 	if (r->started)
 		r->started(&deputy);
 	else

@@ -146,12 +146,13 @@ static int report_refusal(const struct daemon_reply *reply)
 /* Return a blocked, pending signal that would terminate this program, or 0. */
 static int pending_fatal_signal(void)
 {
-	static const int ends[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
+	static const int ends[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGALRM };
+	uint64_t harmless = deputy_first_signals()->ignored | deputy_first_signals()->blocked;
 	sigset_t pending;
 
 	sigpending(&pending);
 	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
-		if (sigismember(&pending, ends[i]))
+		if (sigismember(&pending, ends[i]) && !(harmless & SIGNAL_BIT(ends[i])))
 			return ends[i];
 	return 0;
 }

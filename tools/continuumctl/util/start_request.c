@@ -6,20 +6,27 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sched.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/personality.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <linux/continuum.h>
 
+#include "common/deputy.h"
 #include "common/keeper_proto.h"
 #include "common/tty.h"
 #include "start_request.h"
 
 #define SEALS	(F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL)
+#define IOPRIO_WHO_PROCESS	1
 
 extern char **environ;
 
@@ -106,8 +113,9 @@ static int add_descriptors(struct start_request *req, struct keeper_start *start
 		return add_inherited(req, start, 0);
 	start->flags |= CTM_ADOPT_TTY;
 	start->tty_fds = tty->fds;
-	if (tty_settings(tty, start->termios, &start->rows, &start->cols))
-		memset(start->termios, 0, sizeof(start->termios));
+	memcpy(start->termios, tty->termios, sizeof(start->termios));
+	start->rows = (__u16)(tty_window(tty) >> 16);
+	start->cols = (__u16)tty_window(tty);
 	return add_inherited(req, start, tty->fds);
 }
 
@@ -125,6 +133,33 @@ static void add_limits(struct keeper_start *start)
 		start->rlimits[i].cur = limit.rlim_cur;
 		start->rlimits[i].max = limit.rlim_max;
 	}
+}
+
+static void add_attributes(struct keeper_inherited *to)
+{
+	FILE *filter = fopen("/proc/self/coredump_filter", "re");
+	struct sched_param param = { 0 };
+	unsigned int bits;
+	cpu_set_t cpus;
+
+	_Static_assert(sizeof(cpus) == sizeof(to->cpus), "CPU mask");
+
+	to->ignored = deputy_first_signals()->ignored;
+	to->blocked = deputy_first_signals()->blocked;
+	/* The caller may be a job on a host with fewer CPUs than its home. */
+	if (!sched_getaffinity(0, sizeof(cpus), &cpus) &&
+	    CPU_COUNT(&cpus) < sysconf(_SC_NPROCESSORS_ONLN))
+		memcpy(to->cpus, &cpus, sizeof(cpus));
+	to->timerslack_ns = (__u64)syscall(SYS_prctl, PR_GET_TIMERSLACK, 0L, 0L, 0L, 0L);
+	to->personality = (__u32)personality(0xffffffff);
+	to->policy = sched_getscheduler(0);
+	sched_getparam(0, &param);
+	to->priority = param.sched_priority;
+	to->ioprio = (__s32)syscall(SYS_ioprio_get, IOPRIO_WHO_PROCESS, 0);
+	to->thp_disable = (__u32)prctl(PR_GET_THP_DISABLE, 0L, 0L, 0L, 0L);
+	to->coredump_filter = filter && fscanf(filter, "%x", &bits) == 1 ? (__s32)bits : -1;
+	if (filter)
+		fclose(filter);
 }
 
 /* A write cursor into the request's packed strings. */
@@ -205,6 +240,7 @@ int start_request_build(struct start_request *req, const struct run_options *opt
 	start->lease_ms = opts->lease_ms;
 	start->protect_ms = opts->protect_ms;
 	add_limits(start);
+	add_attributes(&start->inherited);
 	result = add_strings(req, start, argv);
 	if (result)
 		goto out;

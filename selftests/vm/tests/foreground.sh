@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# A command under "run" behaves like the plain command: what it inherits, the signals that it gets,
+# the children that it leaves, and its terminal.
+
+# guest/exec_state.py compares each way to start a job with a plain exec.
+like_exec() { as n1 python3 -S "$top/selftests/vm/guest/exec_state.py" "$1" "$ctl" "/tmp/exec.$count"; }
+
+# A child that is still at work may finish. One that stays is killed, and the user is told.
+test_leftovers() {
+	local late=/tmp/late.$count to said
+
+	for to in home n2; do
+		said=$(as n1 "$ctl" run --to $to bash -c 'exec > >(sort >"$0"); seq 20000' "$late.$to" 2>&1) &&
+			[ "$said$(on n1 wc -l "$late.$to")" = "20000 $late.$to" ] ||
+			{ echo "on $to, the output is lost: $said"; return 1; }
+		said=$(as n1 "$ctl" run --to $to sh -c 'sleep 600 & sleep 600 & exit 3' 2>&1)
+		[[ $?$said == 3*"killed 2 processes"*"(sleep)"*--linger* ]] ||
+			{ echo "on $to: \"$said\""; return 1; }
+	done
+	GPID=$(as n1 "$ctl" run -d --to n2 sh -c 'yes >/dev/null &') && as n1 "$ctl" wait "$GPID" &&
+		poll 30 logged 'killed 1 process .*(yes)'
+}
+
+# Such children cannot migrate, so a drain of their host waits for them.
+test_leftovers_drained() {
+	local orphan=$SHARED/orphan.$count status=0
+
+	GPID=$(as n1 "$ctl" run -d --to n2 sh -c '(while kill -0 $$; do :; done 2>/dev/null
+		: >"$0"; exec yes >/dev/null) &' "$orphan") && appears "$orphan" || return
+	ctl n2 drain && ! on n2 pgrep -x yes || status=1
+	ctl n2 drain off && as n1 "$ctl" wait "$GPID" && return $status
+}
+
+# asks_terminal [OPTION...]: the cases of tools/terminal.py in which the input is redirected.
+asks_terminal() {
+	as n1 env SLOW=$((30 * SLOW)) ONLY_RUN=1 \
+		ONLY="password tty_is_read tty_beside_pager pager_at_the_end keys_of_others" \
+		python3 "$top/selftests/tools/terminal.py" "$ctl run $*"
+}
+
+test_password_after_move() {
+	as n1 env SLOW=$((30 * SLOW)) ONLY_RUN=1 ONLY=password \
+		BEFORE="$ctl migrate \$($ctl whereami -j | grep -o 'n1\.[0-9]*' | head -n 1) n2 >/dev/null;" \
+		python3 "$top/selftests/tools/terminal.py" "$ctl run"
+}
+
+foreground_tests() {
+	add -    "foreground: a job inherits what an exec keeps" like_exec inherits
+	add gate "foreground: every signal reaches the job" like_exec signals
+	add -    "foreground: children that outlive the command" test_leftovers
+	add -    "foreground: a drain waits for such children" test_leftovers_drained
+	add slow "foreground: /dev/tty in a pipeline" asks_terminal
+	add slow "foreground: /dev/tty in a pipeline, on another node" asks_terminal --to n2
+	add -    "foreground: /dev/tty after a migration" test_password_after_move
+}
