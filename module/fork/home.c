@@ -22,6 +22,7 @@
 #include "net/peers.h"
 #include "process/gpid.h"
 #include "process/pids.h"
+#include "process/route.h"
 #include "remote/file.h"
 #include "signal/deliver.h"
 
@@ -587,30 +588,6 @@ static int wait_for_child_exit(u64 parent, u64 child)
 		       c.slice_ms + CALL_MS);
 }
 
-bool ctm_fork_await_home(struct ctm_process *p, int *err)
-{
-	u64 now = ktime_get_seconds();
-
-	if (*err != -EHOSTUNREACH && *err != -ETIMEDOUT && *err != -ECONNRESET &&
-	    *err != -ECONNREFUSED && *err != -ENETDOWN) {
-		WRITE_ONCE(p->unanswered_since, 0);
-		clear_bit(CTM_AWAITS_FAMILY, &p->awaits);
-		return false;
-	}
-	if (!READ_ONCE(p->unanswered_since))
-		WRITE_ONCE(p->unanswered_since, now);
-	*err = -EHOSTUNREACH;
-	if (now - READ_ONCE(p->unanswered_since) <= ctm_home_timeout()) {
-		set_bit(CTM_AWAITS_FAMILY, &p->awaits);
-		if (!schedule_timeout_interruptible(msecs_to_jiffies(REMOTE_SLICE_MS)) &&
-		    !signal_pending(current))
-			return true;
-		*err = -ERESTARTSYS;
-	}
-	clear_bit(CTM_AWAITS_FAMILY, &p->awaits);
-	return false;
-}
-
 int ctm_wait_child(struct ctm_wait *arg)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
@@ -624,7 +601,7 @@ int ctm_wait_child(struct ctm_wait *arg)
 		err = take_exit_record(p, arg->gpid, &out);
 		if (err == -EAGAIN && hang)
 			err = wait_for_child_exit(p->gpid, arg->gpid) ?: -EAGAIN;
-		again = ctm_fork_await_home(p, &err);
+		again = ctm_await_home(p, &err);
 		if (err == -EINTR || (err && signal_pending(current)))
 			err = -ERESTARTSYS;
 	} while (err != -ERESTARTSYS && (again || (err == -EAGAIN && hang)));

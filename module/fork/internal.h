@@ -60,15 +60,6 @@ int ctm_fork_close(u64 parent, u64 first, u32 count, unsigned long *made);
  */
 u64 ctm_fork_home_boot(u64 gpid);
 
-/**
- * ctm_fork_await_home() - pause before a request that home has not answered is repeated
- * @p: the process of the current task
- * @err: the request's result. Unless that is an answer, it becomes -EHOSTUNREACH or -ERESTARTSYS.
- *
- * Return: true to repeat the request; false after an answer, a signal or home_timeout.
- */
-bool ctm_fork_await_home(struct ctm_process *p, int *err);
-
 int ctm_fork_home_init(void);
 void ctm_fork_home_exit(void);
 

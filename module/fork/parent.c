@@ -38,6 +38,7 @@
 #include "process/clock.h"
 #include "process/deadline.h"
 #include "process/freeze.h"
+#include "process/route.h"
 #include "process/usage.h"
 #include "remote/file.h"
 #include "sched/load.h"
@@ -1068,7 +1069,7 @@ int ctm_dist_fork(struct ctm_dist_fork *arg, u64 index_at)
 	/* No child exists before RESERVE is answered, so the whole fork can be repeated. */
 	do
 		err = try_fork(p, arg, index_at, &home_err);
-	while (ctm_fork_await_home(p, &home_err));
+	while (ctm_await_home(p, &home_err));
 	if (home_err == -ERESTARTSYS)
 		err = home_err;
 	ctm_process_put(p);

@@ -140,7 +140,7 @@ struct ctm_process {
 	struct ctm_sig_applied *applied;
 	bool signals_closed;		/* @applied is in the COMMIT; apply no more here */
 	unsigned long awaits;		/* CTM_AWAITS_*: what waits for home; atomic bits */
-	u64 unanswered_since;		/* seconds: home is silent to a wait for children; or 0 */
+	u64 unanswered_since;		/* seconds: home is silent to ctm_await_home(); or 0 */
 	bool limbo;			/* a restored copy waits here for its source */
 	struct delayed_work report;	/* resends an unconfirmed exit report */
 	struct delayed_work settle;	/* reconciles its location between home and host */
@@ -201,7 +201,7 @@ struct ctm_process {
 
 #define CTM_EXPIRING	0
 
-enum { CTM_AWAITS_FILES, CTM_AWAITS_TERMINAL, CTM_AWAITS_RELAY, CTM_AWAITS_FAMILY };
+enum { CTM_AWAITS_FILES, CTM_AWAITS_TERMINAL, CTM_AWAITS_RELAY, CTM_AWAITS_REPLY };
 
 /* These lookups return the process with a reference, or NULL. They work in any context. */
 struct ctm_process *ctm_process_find(u64 gpid);

@@ -221,6 +221,30 @@ int ctm_wait(struct ctm_wait *arg)
 	return 0;
 }
 
+bool ctm_await_home(struct ctm_process *p, int *err)
+{
+	u64 now = ktime_get_seconds();
+
+	if (*err != -EHOSTUNREACH && *err != -ETIMEDOUT && *err != -ECONNRESET &&
+	    *err != -ECONNREFUSED && *err != -ENETDOWN) {
+		WRITE_ONCE(p->unanswered_since, 0);
+		clear_bit(CTM_AWAITS_REPLY, &p->awaits);
+		return false;
+	}
+	if (!READ_ONCE(p->unanswered_since))
+		WRITE_ONCE(p->unanswered_since, now);
+	*err = -EHOSTUNREACH;
+	if (now - READ_ONCE(p->unanswered_since) <= ctm_home_timeout()) {
+		set_bit(CTM_AWAITS_REPLY, &p->awaits);
+		if (!schedule_timeout_interruptible(msecs_to_jiffies(WAIT_SLICE_MS)) &&
+		    !signal_pending(current))
+			return true;
+		*err = -ERESTARTSYS;
+	}
+	clear_bit(CTM_AWAITS_REPLY, &p->awaits);
+	return false;
+}
+
 const struct ctm_rpc_handler ctm_process_rpcs[] = {
 	{ CTM_RPC_INFO,		sizeof(struct ctm_route),	serve_info },
 	{ CTM_RPC_WAIT,		sizeof(struct ctm_wait_call),	serve_wait },

@@ -38,6 +38,15 @@ int ctm_route(enum ctm_rpc_type type, void *req, size_t req_len, void *resp, siz
 int ctm_route_pass(enum ctm_rpc_type type, const void *req, size_t req_len, void *resp,
 		   size_t *resp_len, struct ctm_process **p, unsigned int timeout_ms);
 
+/**
+ * ctm_await_home() - pause before a request that home has not answered is repeated
+ * @p: the process of the current task
+ * @err: the request's result. Unless that is an answer, it becomes -EHOSTUNREACH or -ERESTARTSYS.
+ *
+ * Return: true to repeat the request; false after an answer, a signal or home_timeout.
+ */
+bool ctm_await_home(struct ctm_process *p, int *err);
+
 int ctm_info(struct ctm_info *arg);
 int ctm_wait(struct ctm_wait *arg);
 /* The timeout for routed RPCs that are answered at once. */
