@@ -26,6 +26,7 @@
 #define DEPTH_MAX	(PATH_MAX / 2)
 #define STABLE_SECONDS	1.0
 #define PROC_ROOT_INODE	1
+#define FILEID_FUSE	0x81
 #define NEVER_FORGOTTEN	(1ull << 62)
 
 /* Nodes whose descriptor may be closed, least recently used first. */
@@ -110,10 +111,36 @@ void nodes_close_files(void)
 
 /* ---- identity ---- */
 
+/*
+ * NFS has no creation time that would tell a new file from a removed one with the same inode number.
+ * A hash of the file handle stands in. The handles of FUSE do not last.
+ */
+static void invent_birth(int fd, const char *name, struct statx *st)
+{
+	struct {
+		struct file_handle head;
+		unsigned char bytes[MAX_HANDLE_SZ];
+	} handle = { .head.handle_bytes = MAX_HANDLE_SZ };
+	uint32_t hash = 0;
+	int mount;
+
+	if (name_to_handle_at(fd, name, &handle.head, &mount, AT_EMPTY_PATH) ||
+	    handle.head.handle_type == FILEID_FUSE)
+		return;
+	for (unsigned int i = 0; i < handle.head.handle_bytes; i++)
+		hash = (hash ^ handle.bytes[i]) * 16777619;	/* FNV-1a */
+	st->stx_btime = (struct statx_timestamp){ .tv_sec = hash };
+	st->stx_mask |= STATX_BTIME;
+}
+
 static int get_statx(int fd, const char *name, struct statx *st)
 {
-	return statx(fd, name, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW,
-		     STATX_BASIC_STATS | STATX_BTIME | STATX_MNT_ID, st) ? -errno : 0;
+	if (statx(fd, name, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW,
+		  STATX_BASIC_STATS | STATX_BTIME | STATX_MNT_ID, st))
+		return -errno;
+	if (!(st->stx_mask & STATX_BTIME))
+		invent_birth(fd, name, st);
+	return 0;
 }
 
 static int64_t birth_of(const struct statx *st)
