@@ -470,6 +470,12 @@ static inline void security_task_getlsmprop_obj(struct task_struct *p, struct ls
 #define copy_splice_read generic_file_splice_read
 #endif
 
+/*
+ * Since 6.5, FUSE splices from its page cache without going through its read function. The function
+ * fuse_splice_read() came with passthrough, in 6.9.
+ */
+#define CTM_FUSE_SPLICES_CACHE	(LINUX_VERSION_CODE >= KERNEL_VERSION(6, 9, 0))
+
 /* 269aed7014b3 "fs: move file_start_write() into vfs_iter_write()" (6.8) */
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 8, 0)
 static inline ssize_t ctm_compat_iter_write(struct file *file, struct iov_iter *iter,

@@ -9,6 +9,7 @@
  */
 #include <linux/file.h>
 #include <linux/fs_struct.h>
+#include <linux/fsnotify_backend.h>
 #include <linux/kernfs.h>
 #include <linux/mman.h>
 #include <linux/nsproxy.h>
@@ -16,6 +17,7 @@
 #include <linux/sem.h>
 #include <linux/uaccess.h>
 #include <asm/ioctls.h>
+#include <asm/sockios.h>
 #include <net/net_namespace.h>
 
 #include "base/redirect.h"
@@ -29,6 +31,7 @@
 #include "remote/homefs.h"
 #include "remote/sock.h"
 
+#define GUARD_WAIT	(10 * HZ)
 #define SEMOPS_MAX	64		/* a longer semop(2) is not examined, but runs at home */
 
 /**
@@ -120,6 +123,22 @@ static bool maps_remote(const struct home_call *c, struct ctm_process *p, struct
 static bool counts_remote(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	return (u32)arguments(regs)->si == FIONREAD && is_remote_file(arguments(regs)->di, 0);
+}
+
+/* SIGIO and SIGURG are sent where the file is. */
+static bool wants_signals(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct pt_regs *a = arguments(regs);
+	u32 cmd = a->si;
+	bool asks = a->orig_ax == __NR_ioctl ?
+		    cmd == FIOASYNC || cmd == FIOSETOWN || cmd == SIOCSPGRP :
+		    cmd == F_SETOWN || cmd == F_SETOWN_EX || (cmd == F_SETFL && a->dx & FASYNC);
+	struct file *f = asks ? fget((unsigned int)a->di) : NULL;
+	bool ret = f && ctm_rfile_handle(f) && !S_ISREG(file_inode(f)->i_mode);
+
+	if (f)
+		fput(f);
+	return ret;
 }
 
 static bool needs_real_socket(struct pt_regs *regs, bool sets)
@@ -250,6 +269,80 @@ static long map_guarded(struct ctm_process *p, const struct pt_regs *a)
 	return here ? ret : ctm_recall(p, "maps a file that another process may write");
 }
 
+/* The kernel computes FIONREAD from the size that it has cached. */
+static bool counts_view(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return (u32)arguments(regs)->si == FIONREAD &&
+	       is_view_file(arguments(regs)->di, S_IFREG, 0);
+}
+
+static long count_unread(struct ctm_process *p, const struct pt_regs *a)
+{
+	struct file *f = fget((unsigned int)a->di);
+	long ret;
+
+	if (!f)
+		return -EBADF;
+	ret = ctm_fs_view(file_inode(f)->i_sb) ? ctm_homefs_refresh(f) : restart_syscall();
+	if (!ret)
+		ret = put_user(i_size_read(file_inode(f)) - f->f_pos, (int __user *)a->dx);
+	fput(f);
+	return ret;
+}
+
+/* FUSE has a poll function, unlike a disk. Go tries to poll each file that it opens. */
+static bool polls_view(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	unsigned int fd = arguments(regs)->dx;
+
+	return !ctm_process_is_home(p) && is_view_file(fd, S_IFREG, 0);
+}
+
+static long refuse_poll(struct ctm_process *p, const struct pt_regs *a)
+{
+	return -EPERM;
+}
+
+/* The kernel would grant the lease without asking home. */
+static bool takes_lease(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return ctm_fs_view(file_inode((struct file *)regs->si)->i_sb) && (int)regs->dx != F_UNLCK;
+}
+
+/*
+ * The last view guards its files for a moment after the process has come home. fanotify cannot open
+ * a file that has a write lease, and would then deny it to every program.
+ */
+static bool is_guarded(const struct file *f)
+{
+	return READ_ONCE(file_inode(f)->i_fsnotify_mask) & FS_OPEN_PERM;
+}
+
+static bool leases_guarded(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return ctm_process_is_home(p) && (int)regs->dx == F_WRLCK && !in_ia32_syscall() &&
+	       is_guarded((struct file *)regs->si);
+}
+
+static long await_unguarded(struct ctm_process *p, const struct pt_regs *a)
+{
+	unsigned long until = jiffies + GUARD_WAIT;
+	struct file *f = fget((unsigned int)a->di);
+
+	if (!f)
+		return -EBADF;
+	while (is_guarded(f) && !signal_pending(current) && time_before(jiffies, until))
+		schedule_timeout_interruptible(HZ / 50);
+	fput(f);
+	return time_before(jiffies, until) ? restart_syscall() : -EAGAIN;
+}
+
+/* Home knows nothing of the capabilities in a new namespace, and the process could never return. */
+static bool leaves_view(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	return !ctm_process_is_home(p) && has_view(c, p, regs) && !ctm_is_rehomed(p->gpid);
+}
+
 /* The socket layer handles SOL_SOCKET on the host, where home's security modules do not see it. */
 static bool uses_option(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
@@ -375,6 +468,7 @@ static bool changes_file(const struct home_call *c, struct ctm_process *p, struc
 /* ---- the probes ---- */
 
 #define WATCHES		"watches files for changes"
+#define SIGNALS		"asks for signals from a file that stays at home"
 #define QUEUES		"uses a message queue"
 #define PAIR		"uses a name with a socket pair"
 #define SYSV		"uses System V IPC"
@@ -401,6 +495,10 @@ static struct home_call calls[] = {
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
 	CALL("mmap",		maps_remote,	"maps a file that stays at home"),
 	CALL("ioctl",		counts_remote,	"uses FIONREAD on a file that stays at home"),
+	CALL("ioctl",		wants_signals,	SIGNALS),
+	CALL("fcntl",		wants_signals,	SIGNALS),
+	FUNCTION("fcntl_setlease", takes_lease,	"takes a file lease"),
+	FUNCTION("create_user_ns", leaves_view,	"creates a user namespace"),
 	CALL("getsockopt",	gets_option,	"asks a socket for credentials or a rare option"),
 	CALL("setsockopt",	sets_option,	"sets a rare option of a socket"),
 	FUNCTION("proc_tgid_net_lookup", uses_home_net,	NETWORK),
@@ -416,6 +514,9 @@ static struct home_call calls[] = {
 #endif
 	ASK("__x64_sys_getcwd",	works_in_view,	get_cwd),
 	ASK("proc_pid_readlink", reads_link,	read_link),
+	ASK("fcntl_setlease",	leases_guarded,	await_unguarded),
+	ASK("__x64_sys_epoll_ctl", polls_view,	refuse_poll),
+	ASK("__x64_sys_ioctl",	counts_view,	count_unread),
 	ASK("__x64_sys_mmap",	maps_view,	map_guarded),
 	ASK("__x64_sys_setsockopt", uses_option, ask_policy),
 	ASK("__x64_sys_getsockopt", uses_option, ask_policy),
@@ -475,7 +576,7 @@ static struct ctm_process *check_call(const struct home_call *c, struct pt_regs 
 	if (p && names_lost_object(c, p, regs))
 		return ERR_PTR(-ENOTCONN);
 	if (p && c->needs_home(c, p, regs)) {
-		if (!ctm_process_is_home(p))
+		if (!ctm_process_is_home(p) || c->instead)
 			return p;
 		ctm_recall_note(p, c->why);
 	}

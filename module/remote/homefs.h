@@ -3,11 +3,12 @@
  * The module's part of the view: the home node's file tree, as a process on a remote host sees it.
  *
  * The view is a FUSE file system. A relay on the host passes its requests to a file server at home
- * (tools/view/). The module does not interpret them. It provides four things:
+ * (tools/view/). The module does not interpret them. It provides these things:
  *
  *   homefs.c        the authenticated stream between the relay and the server
  *   homefs_table.c  home: the open files, which outlive a server and a host
  *   homefs_lock.c   home: their POSIX locks
+ *   homefs_io.c     host: appends, and other calls that FUSE would get wrong
  *   homefs_mount.c  host: the page cache and the device numbers of the mounted view
  */
 #ifndef CTM_HOMEFS_H
@@ -115,6 +116,15 @@ long ctm_homefs_readlink(int dir, const char __user *link, char __user *to, size
  * Return: false if the mapping could miss changes, so that the process has to go home.
  */
 bool ctm_homefs_may_map(struct file *f);
+
+/**
+ * ctm_homefs_refresh() - get the present size of a file of the view from home
+ * @f: an open regular file
+ *
+ * Context: Sleeps.
+ * Return: 0 or -errno.
+ */
+int ctm_homefs_refresh(struct file *f);
 
 /** ctm_homefs_wake() - tell the listener that CTM_HOMEFS_LOST has news */
 void ctm_homefs_wake(void);

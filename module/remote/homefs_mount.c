@@ -162,7 +162,13 @@ static int register_probes(void)
 		return err;
 	err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
 	if (err)
-		unregister_kretprobe(&getattr_probe);
+		goto err_getattr;
+	err = ctm_homefs_io_init();
+	if (!err)
+		return 0;
+	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+err_getattr:
+	unregister_kretprobe(&getattr_probe);
 	return err;
 }
 
@@ -191,6 +197,7 @@ void ctm_homefs_mount_exit(void)
 		return;
 	unregister_kretprobe(&getattr_probe);
 	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+	ctm_homefs_io_exit();
 	module_put(fuse_module);
 }
 

@@ -69,16 +69,32 @@ static void do_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 		fuse_reply_open(req, info);
 }
 
-/* Return a descriptor for a new file, or -errno. */
+/* Return a descriptor for a file that the host has not found, or -errno. */
 static int create_file(struct node *parent, const char *name, int flags, mode_t mode)
 {
-	int passed = (flags & FLAGS_PASSED & ~O_DIRECTORY) | O_CLOEXEC, fd = node_fd(parent);
+	int passed = (flags & FLAGS_PASSED & ~O_DIRECTORY) | O_CLOEXEC, dir = node_fd(parent), fd;
+	struct stat st;
 
-	if (fd < 0)
-		return fd;
+	if (dir < 0)
+		return dir;
 	if (!strcmp(name, TMPFILE_NAME))
-		return (int)checked(openat(fd, ".", passed | O_TMPFILE | (flags & O_EXCL), mode));
-	return (int)checked(openat(fd, name, passed | O_CREAT | O_EXCL, mode));
+		return (int)checked(openat(dir, ".", passed | O_TMPFILE | (flags & O_EXCL), mode));
+	fd = (int)checked(openat(dir, name, passed | O_CREAT | O_EXCL, mode));
+	if (fd != -EEXIST || flags & O_EXCL)
+		return fd;
+	/*
+	 * Another process has created it since the host looked. The host starts over upon ESTALE, but
+	 * only once, so use that only for what is not a regular file.
+	 */
+	if (!fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) && !S_ISREG(st.st_mode))
+		return -ESTALE;
+	fd = (int)checked(openat(dir, name, passed | O_CREAT | O_NOFOLLOW | O_NONBLOCK, mode));
+	if (fd < 0)
+		return fd == -ELOOP || fd == -EAGAIN || fd == -ENXIO ? -ESTALE : fd;
+	if (!fstat(fd, &st) && S_ISREG(st.st_mode) && !fcntl(fd, F_SETFL, passed))
+		return fd;
+	close(fd);
+	return -ESTALE;
 }
 
 static void do_create(fuse_req_t req, fuse_ino_t id, const char *name, mode_t mode,
@@ -94,9 +110,8 @@ static void do_create(fuse_req_t req, fuse_ino_t id, const char *name, mode_t mo
 	}
 	umask(fuse_req_ctx(req)->umask);
 	fd = create_file(parent, name, info->flags, mode);
-	/* If another process has created it since the host looked, the host starts over. */
 	if (fd < 0) {
-		reply_result(req, fd == -EEXIST && !(info->flags & O_EXCL) ? -ESTALE : fd);
+		reply_result(req, fd);
 		return;
 	}
 	result = node_enter((int)checked(open(fd_path(fd), O_PATH | O_CLOEXEC)),
@@ -170,6 +185,18 @@ static long write_data(int fd, const char *data, size_t size, off_t offset, bool
 	return put < 0 ? put : (long)done;
 }
 
+/* Others may have appended since the host last saw the size, so tell it the new position. */
+static long append_data(fuse_req_t req, int fd, const char *data, size_t size, off_t expected)
+{
+	long put = checked(write(fd, data, size));
+	off_t end = put > 0 ? lseek(fd, 0, SEEK_CUR) : -1;
+
+	if (end > 0 && end != expected + put)
+		link_send(&server.link, FRAME_APPENDED, (uint64_t)fuse_req_ctx(req)->pid, NULL,
+			  0)->head.ino = (uint64_t)end;
+	return put;
+}
+
 static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t size, off_t offset,
 		     struct fuse_file_info *info)
 {
@@ -185,6 +212,8 @@ static void do_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 		log_warning(
 			"process %s: \"%s\" was changed at home while its host was cut off and had it mapped",
 			server.job, file->node->name ?: "?");
+	else if (!info->writepage && info->flags & O_APPEND)
+		put = append_data(req, fd, data, size, offset);
 	else
 		put = write_data(fd, data, size, offset, info->writepage);
 	/* NFS reports a full disk or quota only now. */

@@ -382,6 +382,11 @@ static void handle_frame(const struct frame_head *head, void *data)
 		if (head->size == sizeof(uint64_t))
 			recall_renumber(head, *(const uint64_t *)data);
 		break;
+	case FRAME_APPENDED:
+		homefs_call(relay.device, CTM_HOMEFS_APPENDED,
+			    &(struct ctm_homefs){ .fd = relay.mount, .pid = (int32_t)head->node,
+						  .end = head->ino });
+		break;
 	case FRAME_CHECK:
 		recall_check(head);
 		break;

@@ -43,6 +43,7 @@ enum frame_type {
 	FRAME_UNSYNCED	= 50,	/* @node is the boot that has unwritten changes (sync.c), or 0 */
 	FRAME_RENUMBERED = 51,	/* @node was made again; the payload is its new inode number */
 	FRAME_AHEAD	= 52,	/* struct fuse_direntplus in the directory @node; see ahead.c */
+	FRAME_APPENDED	= 53,	/* the append of the task @node has ended at the offset @ino */
 };
 
 #define FRAME_F_FRESH		(1u << 0)	/* HELLO: the server has seen no frame yet */

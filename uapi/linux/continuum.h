@@ -2260,6 +2260,8 @@ struct ctm_serve {
  *	of it fails with EIDRM. The caller removes it before its next call.
  * @CTM_HOMEFS_CHARGE: Host. Allocates the first end bytes of the memfd fd, and charges them to the
  *	memory cgroup of the process gpid. ESRCH if that does not run here.
+ * @CTM_HOMEFS_APPENDED: Host. Sets the position after the append in which the task pid is waiting
+ *	for the view fd to end. Has no effect if there is no such append.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2280,6 +2282,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_RETURN	= 16,
 	CTM_HOMEFS_LOST		= 17,
 	CTM_HOMEFS_CHARGE	= 18,
+	CTM_HOMEFS_APPENDED	= 19,
 };
 
 #define CTM_HOMEFS_SEMAPHORES	0

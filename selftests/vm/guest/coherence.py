@@ -10,13 +10,14 @@ import shutil
 import signal
 import socket
 import struct
+import subprocess
 import sys
 import threading
 import time
 
 sys.dont_write_bytecode = True
 from ipc import ARGUMENTS, AWAY, GETVAL, HOME, IPC_RMID, OTHER, libc, must, run_test  # noqa: E402
-from ipc import bound  # noqa: E402
+from ipc import bound, error_of  # noqa: E402
 
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
 
@@ -235,6 +236,103 @@ def test_position(job):
         job.move(AWAY)
         job("os.sendfile(out, fd, None, 4)", 4)
         assert (open("out").read(), f.tell()) == ("3456", 7)
+
+
+def test_appends(job):
+    """An append lands in one piece behind those of a program at home, and sets the position."""
+    home = open("log", "ab", 0)
+    job("import resource; f = open('log', 'a+b', 0); plain = os.open('log', os.O_WRONLY)")
+    job.move(AWAY)
+    for i in range(1, 4):
+        home.write(b"home")
+        job("f.write(b'job'), f.tell(), f.read()", (3, 7 * i, b""))
+    home.write(b"home")
+    job("resource.setrlimit(resource.RLIMIT_FSIZE, (30, -1)), f.write(bytes(9))", (None, 5))
+    job("resource.setrlimit(resource.RLIMIT_FSIZE, (-1, -1))")
+    job.is_on(AWAY)
+    home.write(b"home")
+    job("os.pwritev(plain, [b'job'], 0, os.RWF_APPEND)", 3)
+    assert open("log", "rb").read() == b"homejob" * 3 + b"home" + bytes(5) + b"homejob"
+    other = subprocess.Popen(["sh", "-c", "while echo; do :; done"], stdout=home)
+    for call in "os.writev(f.fileno(), [b'abc'] * 900)", "f.write(b'd' * (2 << 20))":
+        job.move(AWAY)
+        job(f"assert {call}")
+    other.kill()
+    other.wait()
+    assert open("log", "rb").read().split()[-2:] == [b"abc" * 900, b"d" * (2 << 20)]
+
+
+def test_grown(job):
+    """Calls that do not go through read(2) see what a program at home has just written."""
+    home = open("file", "wb", 0)
+    home.write(b"old")
+    job("import fcntl, termios; fd = os.open('file', 0); r, w = os.pipe(); os.read(fd, 9)", None)
+    job("out = os.open('out', os.O_WRONLY | os.O_CREAT)")
+    job.move(AWAY)
+    job("os.pread(fd, 9, 0)", b"old")
+    os.pwrite(home.fileno(), b"new1", 0)
+    job("os.sendfile(w, fd, 0, 99), os.read(r, 99)", (4, b"new1"))
+    os.pwrite(home.fileno(), b"NEW12", 0)
+    job("os.splice(fd, w, 99, 0), os.read(r, 99)", (5, b"NEW12"))
+    os.pwrite(home.fileno(), b"3", 5)
+    job("os.copy_file_range(fd, out, 99, 0)", 6)
+    os.pwrite(home.fileno(), b"4", 6)
+    job("fcntl.ioctl(fd, termios.FIONREAD, bytes(4))[0]", 4)
+    job("error_of(select.epoll().register, fd)", "EPERM")
+    job.is_on(AWAY)
+
+
+def test_unwritten(job):
+    """A change through a mapping fills a hole, and does not undo a later utime."""
+    job("import mmap; fd = os.open('file', os.O_RDWR | os.O_CREAT); os.ftruncate(fd, 8192)")
+    job.move(AWAY)
+    job("m = mmap.mmap(fd, 8192); m[5000] = 1")
+    job("os.lseek(fd, 4096, os.SEEK_DATA)", 4096)
+    job("m[0] = 1; os.utime(fd, (7, 7)); m.flush(); m.close(); os.close(fd)")
+    job.is_on(AWAY)
+    assert os.stat("file").st_mtime == 7
+
+
+def test_rare(job):
+    """A lease, a collapsed range and a user namespace work as they do at home."""
+    job("import fcntl, signal; fd = os.open('file', os.O_RDWR | os.O_CREAT, 0)")
+    job("os.write(fd, b'a' * 4096 + b'b' * 4096)", 8192)
+    job.move(AWAY)
+    job("libc.fallocate(fd, 8, ctypes.c_long(0), ctypes.c_long(4096)), os.pread(fd, 1, 0)",
+        (0, b"b"))
+    job.move(AWAY)
+    job("subprocess.run(['unshare', '-Ur', 'head', '-c', '2', 'file'], stdout=-1).stdout", b"bb")
+    job.move(AWAY)
+    job("os.fchmod(fd, 0o600); signal.signal(signal.SIGIO, signal.SIG_IGN)")
+    job("fcntl.fcntl(fd, fcntl.F_SETLEASE, fcntl.F_WRLCK)", 0)
+    error = error_of(os.open, "file", os.O_NONBLOCK)
+    assert error == "EAGAIN", error
+
+
+def test_signals(job):
+    """A connection sends SIGURG and SIGIO."""
+    door = socket.create_server(("127.0.0.1", 0))
+    job("import fcntl, signal")
+    job("assert not signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGURG, signal.SIGIO])")
+    job.move(AWAY)
+    job(f"s = socket.create_connection({door.getsockname()})")
+    job("fcntl.fcntl(s, fcntl.F_SETOWN, os.getpid())", 0)
+    other = door.accept()[0]
+    other.send(b"!", socket.MSG_OOB)
+    job("signal.sigwait([signal.SIGURG]).name", "SIGURG")
+    job("fcntl.fcntl(s, fcntl.F_SETFL, os.O_ASYNC)", 0)
+    other.send(b"data")
+    job("signal.sigwait([signal.SIGIO]).name", "SIGIO")
+
+
+def test_contended(job):
+    """O_CREAT succeeds while a program at home keeps creating and removing the name."""
+    other = subprocess.Popen([sys.executable, "-Sc", "import os\nwhile True:\n"
+                              " os.close(os.open('lock', os.O_CREAT)); os.unlink('lock')"])
+    job.move(AWAY)
+    job("{error_of(lambda: os.close(os.open('lock', os.O_CREAT | 1))) for _ in range(300)}", {None})
+    other.kill()
+    other.wait()
 
 
 def test_unreadable(job):

@@ -7,6 +7,11 @@ test_coherence() {
 	as n1 python3 "$top/selftests/vm/guest/coherence.py" "$1" "$ctl" n2 "${NODES[-1]}" "${@:2}"
 }
 
+test_coherence_on_disk() {
+	needs_disks &&
+		as n1 env TMPDIR=/local python3 "$top/selftests/vm/guest/coherence.py" "$1" "$ctl" n2 n2
+}
+
 test_coherence_privileged() {
 	local dir=/local/coherence.$count
 
@@ -134,6 +139,12 @@ coherence_tests() {
 	add debug,slow "coherence: private mappings and truncate" test_coherence changed
 	add debug      "coherence: the name of a hard link" test_coherence linked
 	add debug      "coherence: a shared position" test_coherence position
+	add gate,smoke,debug "coherence: appends" test_coherence appends
+	add smoke,debug "coherence: a file that grows" test_coherence grown
+	add debug      "coherence: holes and times of a mapped file" test_coherence unwritten
+	add debug      "coherence: rare calls" test_coherence_on_disk rare
+	add debug      "coherence: signals from a connection" test_coherence signals
+	add -          "coherence: a name that comes and goes" test_coherence contended
 	add debug      "coherence: an unreadable program" test_coherence unreadable
 	add debug      "coherence: private files of /proc" test_coherence private
 	add debug      "coherence: deadlocks" test_coherence deadlock

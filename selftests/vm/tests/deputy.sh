@@ -106,6 +106,8 @@ test_stalled_user() {
 
 deputy_tests() {
 	add gate,debug       "security: a sandbox without a network does not get home's" \
+		acts_on_host sandbox -
+	add -                "security: the same, for a job that goes home to make the sandbox" \
 		acts_remotely sandbox -
 	add debug            "security: a set-user-ID program gets no socket from the user's deputy" \
 		with_setuid_copy n2 acts_on_host run-setuid

@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Corrects the calls in which the FUSE client relies on its own copy of a file of the view.
+ *
+ * The client appends at the size that it has cached, in pieces of one request. It also asks the
+ * server about holes and times while it has pages that the server has not seen.
+ */
+#include <linux/file.h>
+#include <linux/fs.h>
+#include <linux/falloc.h>	/* needs the types of fs.h */
+#include <linux/pagemap.h>
+#include <linux/sched/signal.h>
+#include <linux/uio.h>
+
+#include "base/redirect.h"
+#include "compat/compat.h"
+#include "process/recall.h"
+#include "remote/homefs_internal.h"
+
+#define REQUEST_PAGES	256	/* that one FUSE_WRITE can carry */
+
+/* An append in progress. @end is 0 unless the data has landed elsewhere than the client assumes. */
+struct append {
+	struct list_head link;
+	struct task_struct *task;
+	const struct super_block *sb;
+	loff_t end;
+};
+
+static LIST_HEAD(appends);
+static DEFINE_SPINLOCK(appends_lock);
+
+int ctm_homefs_refresh(struct file *f)
+{
+	struct kstat st;
+
+	return vfs_getattr(&f->f_path, &st, STATX_SIZE, AT_STATX_FORCE_SYNC);
+}
+
+int ctm_homefs_appended(struct ctm_homefs *arg)
+{
+	struct file *view = fget_raw(arg->fd);
+	struct append *a;
+
+	if (!view)
+		return -EBADF;
+	spin_lock(&appends_lock);
+	list_for_each_entry(a, &appends, link)
+		if (a->sb == file_inode(view)->i_sb && task_pid_vnr(a->task) == arg->pid)
+			a->end = min_t(u64, arg->end, MAX_LFS_FILESIZE);
+	spin_unlock(&appends_lock);
+	fput(view);
+	return 0;
+}
+
+/* ---- writes ---- */
+
+/* FUSE passes on the flags of the open file, and not RWF_APPEND or RWF_NOAPPEND. */
+static bool overrides_append(const struct kiocb *iocb)
+{
+	return !(iocb->ki_flags & IOCB_APPEND) != !(iocb->ki_filp->f_flags & O_APPEND);
+}
+
+/* Another program could append between the pieces. That is the lesser evil if home is no option. */
+static int avoid_pieces(struct kiocb *iocb, struct iov_iter *from)
+{
+	int err;
+
+	if (iov_iter_npages(from, REQUEST_PAGES + 1) <= REQUEST_PAGES)
+		return 0;
+	err = ctm_recall_caller("appends more at once than one request to its home can carry");
+	if (err != -EREMOTE)
+		return err;
+	pr_warn_ratelimited("continuum: %s cannot go home, so it appends to %pD in pieces\n",
+			    current->comm, iocb->ki_filp);
+	return 0;
+}
+
+static ssize_t append(struct kiocb *iocb, struct iov_iter *from)
+{
+	ssize_t (*write)(struct kiocb *iocb, struct iov_iter *from, u64 pass);
+	struct append a = { .task = current, .sb = file_inode(iocb->ki_filp)->i_sb };
+	ssize_t ret = avoid_pieces(iocb, from);
+
+	if (!ret && rlimit(RLIMIT_FSIZE) != RLIM_INFINITY)
+		ret = ctm_homefs_refresh(iocb->ki_filp);
+	if (ret)
+		return ret;
+	spin_lock(&appends_lock);
+	list_add(&a.link, &appends);
+	spin_unlock(&appends_lock);
+	write = (void *)iocb->ki_filp->f_op->write_iter;
+	ret = write(iocb, from, CTM_PASS);
+	spin_lock(&appends_lock);
+	list_del(&a.link);
+	spin_unlock(&appends_lock);
+	if (ret > 0 && a.end)
+		iocb->ki_pos = a.end;
+	return ret;
+}
+
+static ssize_t write_instead(struct kiocb *iocb, struct iov_iter *from)
+{
+	return ctm_redirect_end(overrides_append(iocb) ?
+				ctm_recall_caller("uses RWF_APPEND or RWF_NOAPPEND") :
+				append(iocb, from));
+}
+
+static int on_write(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct kiocb *iocb = (void *)regs->di;
+
+	if (ctm_passes(regs->dx)) {
+		regs->dx = 0;		/* or the next call might find it there */
+		return 0;
+	}
+	return (iocb->ki_flags & IOCB_APPEND || iocb->ki_filp->f_flags & O_APPEND) &&
+	       ctm_fs_view(file_inode(iocb->ki_filp)->i_sb) && ctm_redirect(regs, write_instead);
+}
+NOKPROBE_SYMBOL(on_write);
+
+/* ---- reads that end at the cached size ---- */
+
+static ssize_t copy_instead(struct file *in, loff_t from, struct file *out, loff_t to, size_t len,
+			    unsigned int flags)
+{
+	ssize_t (*copy)(struct file *in, loff_t from, struct file *out, loff_t to, size_t len,
+			u64 flags) = (void *)vfs_copy_file_range;
+
+	OPTIMIZER_HIDE_VAR(copy);
+	return ctm_redirect_end(ctm_homefs_refresh(in) ?:
+				copy(in, from, out, to, len, CTM_PASS | flags));
+}
+
+static int on_copy(struct kprobe *kp, struct pt_regs *regs)
+{
+	return !ctm_passes(regs->r9) && ctm_fs_view(file_inode((struct file *)regs->di)->i_sb) &&
+	       ctm_redirect(regs, copy_instead);
+}
+NOKPROBE_SYMBOL(on_copy);
+
+static ssize_t splice_instead(struct file *in, loff_t *pos, struct pipe_inode_info *pipe,
+			      size_t len, unsigned int flags)
+{
+	return ctm_redirect_end(copy_splice_read(in, pos, pipe, len, flags));
+}
+
+/* FUSE would hand out its cached pages without checking them, as it does for read(2). */
+static int on_splice(struct kprobe *kp, struct pt_regs *regs)
+{
+	return ctm_fs_view(file_inode((struct file *)regs->di)->i_sb) &&
+	       ctm_redirect(regs, splice_instead);
+}
+NOKPROBE_SYMBOL(on_splice);
+
+/* ---- calls that must come after the changes of a mapping ---- */
+
+static bool has_changed_pages(const struct inode *inode)
+{
+	return ctm_fs_view(inode->i_sb) &&
+	       (mapping_tagged(inode->i_mapping, PAGECACHE_TAG_DIRTY) ||
+		mapping_tagged(inode->i_mapping, PAGECACHE_TAG_WRITEBACK));
+}
+
+/* The server executes requests in order, so it is enough that the writes have been sent. */
+static loff_t seek_instead(struct file *f, loff_t offset, int whence)
+{
+	loff_t (*seek)(struct file *f, loff_t offset, u64 whence) = (void *)f->f_op->llseek;
+
+	return ctm_redirect_end(filemap_write_and_wait(f->f_mapping) ?:
+				seek(f, offset, CTM_PASS | whence));
+}
+
+static int on_seek(struct kprobe *kp, struct pt_regs *regs)
+{
+	int whence = regs->dx;
+
+	return !ctm_passes(regs->dx) && (whence == SEEK_DATA || whence == SEEK_HOLE) &&
+	       has_changed_pages(file_inode((struct file *)regs->di)) &&
+	       ctm_redirect(regs, seek_instead);
+}
+NOKPROBE_SYMBOL(on_seek);
+
+static int setattr_instead(void *idmap, struct dentry *dentry, struct iattr *attr)
+{
+	int (*setattr)(void *idmap, struct dentry *dentry, struct iattr *attr, u64 pass);
+
+	setattr = (void *)d_inode(dentry)->i_op->setattr;
+	return ctm_redirect_end(filemap_write_and_wait(d_inode(dentry)->i_mapping) ?:
+				setattr(idmap, dentry, attr, CTM_PASS));
+}
+
+/* A later writeback would overwrite the modification time. */
+static int on_setattr(struct kprobe *kp, struct pt_regs *regs)
+{
+	if (ctm_passes(regs->cx)) {
+		regs->cx = 0;
+		return 0;
+	}
+	return ((struct iattr *)regs->dx)->ia_valid & ATTR_MTIME_SET &&
+	       has_changed_pages(d_inode((struct dentry *)regs->si)) &&
+	       ctm_redirect(regs, setattr_instead);
+}
+NOKPROBE_SYMBOL(on_setattr);
+
+/* ---- what FUSE does not pass on ---- */
+
+static long recall_instead(void)
+{
+	return ctm_redirect_end(ctm_recall_caller("inserts, collapses or unshares a range"));
+}
+
+static int on_fallocate(struct kprobe *kp, struct pt_regs *regs)
+{
+	const int modes = FALLOC_FL_COLLAPSE_RANGE | FALLOC_FL_INSERT_RANGE |
+			  FALLOC_FL_UNSHARE_RANGE;
+
+	return regs->si & modes && ctm_fs_view(file_inode((struct file *)regs->di)->i_sb) &&
+	       ctm_redirect(regs, recall_instead);
+}
+NOKPROBE_SYMBOL(on_fallocate);
+
+static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "fuse_file_write_iter", .pre_handler = on_write },
+	&(struct kprobe){ .symbol_name = "vfs_copy_file_range", .pre_handler = on_copy },
+	&(struct kprobe){ .symbol_name = "fuse_file_llseek", .pre_handler = on_seek },
+	&(struct kprobe){ .symbol_name = "fuse_setattr", .pre_handler = on_setattr },
+	&(struct kprobe){ .symbol_name = "fuse_file_fallocate", .pre_handler = on_fallocate },
+	&(struct kprobe){ .symbol_name = "fuse_splice_read", .pre_handler = on_splice },
+};
+
+#define PROBES	(ARRAY_SIZE(probes) - !CTM_FUSE_SPLICES_CACHE)
+
+int ctm_homefs_io_init(void)
+{
+	return ctm_redirects_register(probes, PROBES);
+}
+
+void ctm_homefs_io_exit(void)
+{
+	ctm_redirects_unregister(probes, PROBES);
+}
