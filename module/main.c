@@ -37,6 +37,7 @@
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/lock_check.h"
+#include "remote/nfs.h"
 #include "remote/sock_probe.h"
 #include "remote/sock_save.h"
 #include "remote/tty.h"
@@ -49,6 +50,7 @@
 static const struct ctm_rpc_handler *const rpc_tables[] = {
 	ctm_process_rpcs,
 	ctm_appends_rpcs,
+	ctm_nfs_rpcs,
 	ctm_remote_rpcs,
 	ctm_lifecycle_rpcs,
 	ctm_migrate_rpcs,
@@ -80,6 +82,11 @@ struct part {
 	void (*exit)(void);
 };
 
+static int no_init(void)
+{
+	return 0;
+}
+
 static void no_exit(void)
 {
 }
@@ -92,6 +99,7 @@ static const struct part parts[] = {
 	{ "partial",	ctm_partial_init,	ctm_partial_exit },
 	{ "usage",	ctm_usage_selftest,	no_exit },
 	{ "locks",	ctm_locks_selftest,	no_exit },
+	{ "nfs",	no_init,		ctm_nfs_exit },
 	{ "process",	ctm_process_init,	ctm_process_exit },
 	{ "appends",	ctm_appends_init,	ctm_appends_exit },
 	{ "permit",	ctm_permit_init,	ctm_permit_exit },

@@ -44,6 +44,7 @@
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/nfs.h"
 #include "remote/tty.h"
 #include "signal/deliver.h"
 #include "store/index.h"
@@ -162,8 +163,12 @@ static int call_place(struct ctm_file *cf, void *arg)
 static int call_wait(struct ctm_file *cf, void *arg)
 {
 	struct ctm_wait *w = arg;
+	int err = w->flags & CTM_WAIT_CHILD ? ctm_wait_child(w) : ctm_wait(w);
 
-	return w->flags & CTM_WAIT_CHILD ? ctm_wait_child(w) : ctm_wait(w);
+	/* Home has done this when it learned of the end. */
+	if (!err && w->host != ctm_node_id() && ctm_home_of(w->gpid) != ctm_node_id())
+		ctm_nfs_expire();
+	return err;
 }
 
 /* Passes the user address too, because each child's index is written to its copy of @arg. */

@@ -34,6 +34,8 @@ enum ctm_rpc_type {
 	CTM_RPC_SET		= 30,	/* lifecycle/property.c */
 	CTM_RPC_TREE		= 31,	/* lifecycle/members.c */
 	CTM_RPC_APPENDS		= 35,	/* remote/appends.c */
+	CTM_RPC_NFS_LEASE	= 36,	/* host -> home: remote/nfs.c */
+	CTM_RPC_NFS_RECALL	= 37,	/* home -> host */
 	CTM_RPC_RECOVER		= 40,	/* operator's request: resume a copy that is in limbo */
 	CTM_RPC_HELD		= 41,	/* home -> destination: do you hold a copy? */
 	CTM_RPC_VOID		= 42,	/* home -> host: your copy is no longer valid */
@@ -95,6 +97,14 @@ struct ctm_appends_call {
 	__u32 uid;
 };
 static_assert(sizeof(struct ctm_appends_call) == 32, "wire");
+
+/* CTM_RPC_NFS_LEASE and CTM_RPC_NFS_RECALL: the right to append to a file on NFS. */
+struct ctm_nfs_lease_call {
+	__u64 fsid[2];			/* as the server reports them */
+	__u64 ino;
+	__u64 serial;			/* rises with each request; a recall repeats it */
+};
+static_assert(sizeof(struct ctm_nfs_lease_call) == 32, "wire");
 
 /* CTM_RPC_CONSENT: the source asks the home node to allow a migration. */
 struct ctm_consent_call {

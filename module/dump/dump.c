@@ -18,6 +18,7 @@
 #include "process/clock.h"
 #include "process/freeze.h"
 #include "remote/appends.h"
+#include "remote/nfs.h"
 #include "signal/deliver.h"
 
 /* How often a possibly transient obstacle is checked, at least 1 ms apart. */
@@ -304,6 +305,7 @@ static int put_head(struct ctm_dump *c, struct ctm_dump_state *s)
 	/* A forked child consists of the calling thread only. */
 	h.leader = c->fork ? task_pid_nr_ns(c->leader, s->ns) : task_tgid_nr_ns(c->leader, s->ns);
 	h.uid = from_kuid(&init_user_ns, task_uid(c->leader));
+	ctm_nfs_publish();		/* the destination checks its caches when it gets HEAD */
 	ctm_clock_offsets(c->leader, &mono, &boot);
 	s->head_ns = ktime_get_ns();
 	h.mono_ns = s->head_ns + mono;

@@ -8,6 +8,7 @@
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <linux/mm.h>
+#include <linux/pagemap.h>
 #include <linux/pid.h>
 #include <linux/pipe_fs_i.h>
 #include <linux/sched/signal.h>
@@ -251,6 +252,24 @@ static bool keeps_temporary(struct ctm_dump *c, const struct ctm_open *o,
 
 /* ---- the records ---- */
 
+/*
+ * The next node must find the data on the server. The source copy would send it when it ends, over
+ * what the process has written since. An error stays with the open file, for the process to see.
+ */
+static int write_back(struct ctm_dump *c, const struct ctm_open *o)
+{
+	struct file *f = o->file;
+	int err;
+
+	if (!(f->f_mode & FMODE_WRITE) || !S_ISREG(file_inode(f)->i_mode) ||
+	    !ctm_fs_shared(file_inode(f)->i_sb) || !ctm_may_wait_for(file_inode(f)->i_sb))
+		return 0;
+	err = filemap_write_and_wait(f->f_mapping) ?:
+	      filemap_check_wb_err(f->f_mapping, READ_ONCE(f->f_wb_err));
+	return err ? ctm_fail(c, err, "%pD: its data cannot be written to its server: %s", f,
+			      ctm_error_string(err)) : 0;
+}
+
 static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *room)
 {
 	struct ctm_rec_file *r = c->buf + sizeof(struct ctm_rec);
@@ -265,7 +284,7 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *
 			return ctm_fail(c, err, "fd %d: cannot be kept at home: %s", o->fd,
 					ctm_error_string(err));
 	}
-	err = o->held && !o->handle ? ctm_view_export(c, o) : 0;
+	err = write_back(c, o) ?: o->held && !o->handle ? ctm_view_export(c, o) : 0;
 	if (err)
 		return err;
 	fill_common(c, o, r);

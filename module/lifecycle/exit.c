@@ -15,6 +15,7 @@
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
+#include "remote/nfs.h"
 #include "remote/tty.h"
 
 #define EXIT_RECORD_KEPT	(3600 * HZ)
@@ -124,6 +125,8 @@ int ctm_serve_exited(u32 from, const void *req, size_t len, void *resp, size_t *
 	else if (!p->ended && p->here)
 		err = -EAGAIN;		/* the old copy here is not gone yet; retry */
 	spin_unlock(&p->lock);
+	if (!err && !READ_ONCE(p->ended))
+		ctm_nfs_expire();
 	if (!err)
 		ctm_exit_record(p, r, from);
 	if (!err && !ctm_record_is_saved(p))
@@ -202,6 +205,7 @@ static void note_remote_end(struct ctm_process *p, const struct ctm_exit_report 
 
 static void report_end(struct ctm_process *p, const struct ctm_exit_report *r)
 {
+	ctm_nfs_publish();
 	if (ctm_process_is_home(p)) {
 		ctm_exit_record(p, r, ctm_node_id());
 		return;

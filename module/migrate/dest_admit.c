@@ -16,6 +16,7 @@
 #include "process/pids.h"
 #include "remote/appends.h"
 #include "remote/file.h"
+#include "remote/nfs.h"
 #include "remote/sock_probe.h"
 #include "remote/tty.h"
 #include "signal/deliver.h"
@@ -186,6 +187,7 @@ int ctm_dest_accept(struct ctm_conn *c, const struct ctm_ho_id *id, const struct
 	a = kvzalloc(len, GFP_KERNEL_ACCOUNT);
 	if (!bits || !a)
 		goto out;
+	ctm_nfs_expire();
 	err = ctm_idents_check(o->idents, le32_to_cpu(o->ident_bytes), n, bits, why);
 	if (!err && why[0])
 		err = -EXDEV;		/* a required file is missing here */

@@ -24,6 +24,7 @@
 #include "migrate/dest_internal.h"
 #include "migrate/image_buf.h"
 #include "remote/file.h"
+#include "remote/nfs.h"
 #include "signal/deliver.h"
 
 /* A read failed: either the restorer was killed, or the connection broke. */
@@ -283,6 +284,7 @@ static int handle_head(struct ctm_mig_dst *l)
 		spin_unlock(&l->p->lock);
 		l->threads = l->head.threads;
 		l->building = l->head.leader;
+		ctm_nfs_expire();
 		return 0;
 	}
 	ctm_dest_fail(l, EBADMSG, "bad image: HEAD does not match what was offered");

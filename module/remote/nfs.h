@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Keeps a process's files on NFS coherent, although the process uses more than one NFS client.
+ */
+#ifndef CTM_REMOTE_NFS_H
+#define CTM_REMOTE_NFS_H
+
+#include "net/transport.h"
+
+extern const struct ctm_rpc_handler ctm_nfs_rpcs[];
+
+/**
+ * ctm_nfs_publish() - send the changes to closed files to their servers
+ *
+ * close(2) does that, except for changes that are made through a mapping afterwards. Call this
+ * before a process continues on another node, and before another node learns of its end.
+ *
+ * Context: Sleeps for five seconds at most.
+ */
+void ctm_nfs_publish(void);
+
+/**
+ * ctm_nfs_expire() - have this node check all cached names and attributes before it uses them again
+ *
+ * Call this before anything on this node can depend on what a process has done elsewhere.
+ *
+ * Context: Sleeps for five seconds at most.
+ */
+void ctm_nfs_expire(void);
+
+/* Runs after the network has stopped. */
+void ctm_nfs_exit(void);
+
+#endif /* CTM_REMOTE_NFS_H */
