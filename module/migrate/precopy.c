@@ -24,6 +24,14 @@
 #define LAST_TRIES	4	/* to read all pages of a frozen process */
 #define FAILURES_MAX	2	/* attempts with rounds, before one without */
 
+bool ctm_precopy_wanted(struct ctm_mig_src *j)
+{
+	return !j->self && !j->trial && !j->p->freezers &&
+	       !(j->flags & CTM_MIGRATE_STOP_AND_COPY) &&
+	       READ_ONCE(j->p->precopy_failures) < FAILURES_MAX &&
+	       ctm_pc_wanted(&j->pre.pc, ctm_trackable_bytes(&j->cap));
+}
+
 bool ctm_precopy_choose(struct ctm_mig_src *j)
 {
 	struct ctm_precopy *pre = &j->pre;
@@ -32,9 +40,7 @@ bool ctm_precopy_choose(struct ctm_mig_src *j)
 		    ctm_pace_downtime_us(), min(ctm_pace_rate(), j->bandwidth ?: U64_MAX));
 	pre->pc.throttle = j->flags & CTM_MIGRATE_THROTTLE;
 	pre->pc.strict = j->flags & CTM_MIGRATE_STRICT;
-	if (j->self || j->trial || j->p->freezers || j->flags & CTM_MIGRATE_STOP_AND_COPY ||
-	    READ_ONCE(j->p->precopy_failures) >= FAILURES_MAX ||
-	    !ctm_pc_wanted(&pre->pc, ctm_trackable_bytes(&j->cap)))
+	if (!ctm_precopy_wanted(j))
 		return false;
 	j->cap.tracker = ctm_tracker_new(&j->cap);
 	ctm_lanes_begin(j);

@@ -354,6 +354,10 @@ static void do_freeze(struct ctm_mig_src *j)
 		return;
 	if (j->cap.tracker && !restorer_is_ready(j, CTM_HO_SRC_FREEZING))
 		return;
+	if (!j->cap.tracker && j->more && ctm_precopy_wanted(j)) {
+		source_fail(j, -EAGAIN, "it has grown since the OFFER, and now needs pre-copy");
+		return;
+	}
 	err = freeze_for_dump(j);
 	if (err)
 		transfer_failed(j, CTM_HO_SRC_FREEZING, err, "cannot be frozen");

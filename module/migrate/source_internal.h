@@ -287,6 +287,8 @@ void ctm_source_close_side(struct ctm_mig_src *j);
  * Return: true if it does.
  */
 bool ctm_precopy_choose(struct ctm_mig_src *j);
+/* Would ctm_precopy_choose() choose pre-copy if it were called again now? */
+bool ctm_precopy_wanted(struct ctm_mig_src *j);
 
 /**
  * ctm_precopy_converge() - send rounds until the rest is small, then freeze and send the rest

@@ -32,6 +32,20 @@ test_precopy() {
 	stop
 }
 
+# The job is small when its migration begins, and large when the destination has answered.
+test_precopy_grown() {
+	local status=0
+
+	view_job "/tmp/grown.$count" perl -e '$| = 1; print "ready\n";
+		select undef, undef, undef, .02 until -e "grow"; $heap = "x"; $heap x= 12 << 20;
+		select undef, undef, undef, .1 until -e "end"' &&
+		says "$OUT" ^ready && lab net n2 delay 300ms || return
+	as n1 sh -c 'until "$0" ps "$1" | grep -q moving; do :; done; touch "$2/grow"' \
+		"$ctl" "$GPID" "/tmp/grown.$count" &
+	precopy n2 || status=1
+	lab net n2 heal && wait $! && as n1 touch "/tmp/grown.$count/end" && view_ends && return $status
+}
+
 # Five processes share 24 MiB. It is sent once, and is still shared on the destination.
 test_precopy_pool() {
 	local n before
@@ -242,6 +256,7 @@ test_precopy_valve() {
 }
 
 precopy_tests() {
+	add - "pre-copy: a job that grows before it is frozen" test_precopy_grown
 	add gate,smoke,debug "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
 	add debug "pre-copy: shared memory" test_precopy_shared
