@@ -67,7 +67,6 @@ static void free_op(struct ctm_hop *op)
 	kfree(op);
 }
 
-/* Removes @op from rf->ops and moves it to @free, unless it is running. */
 /* A thread that waits in open(2) returns as if a signal had come. The caller holds rf->lock. */
 static void mark_cancelled(struct ctm_hop *op)
 {
@@ -78,6 +77,7 @@ static void mark_cancelled(struct ctm_hop *op)
 	wake_up_process(op->sleeper);
 }
 
+/* Removes @op from rf->ops and moves it to @free, unless it is running. */
 static void forget_op(struct ctm_rfiles *rf, struct ctm_hop *op, struct list_head *free)
 {
 	lockdep_assert_held(&rf->lock);

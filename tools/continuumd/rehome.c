@@ -42,6 +42,7 @@ static bool prepares;
 /* Return true in a child, if no other child has the task @name.@number. */
 static bool start_task(const char *name, uint32_t number, int how)
 {
+	pid_t parent = getpid();
 	char path[64];
 	sigset_t none;
 
@@ -50,7 +51,8 @@ static bool start_task(const char *name, uint32_t number, int how)
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	prctl(PR_SET_NAME, "continuum-home");
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
+		_exit(1);
 	close_range(STDERR_FILENO + 1, ~0U, 0);
 	alarm(TASK_S);
 	snprintf(path, sizeof(path), LOCK_FILE "%s.%u", name, number);

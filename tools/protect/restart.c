@@ -165,7 +165,7 @@ static void tell_restart(void)
 		job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
 	if (journal[0])
 		job_tell(CTM_PROTECT_NOTE,
-			 "files that were not open at the checkpoint may get the appends of its last 0.2 s twice (of arbiter_timeout, if continuumd died first)");
+			 "files may get the appends of its last 0.2 s twice (of arbiter_timeout, if continuumd died first)");
 	job_tell(CTM_PROTECT_RESTARTED,
 		 "%s was lost; %s %.1f s of work is repeated (restart %u of %u)",
 		 host, measured ? "up to" : "about", lost > made ? (double)(lost - made) / 1e9 : 0,

@@ -21,7 +21,6 @@
 #define RACY_NS		20000000 /* two changes within this time can get the same time stamp */
 #define OPENING_MS	1000
 #define MISSED_MS	9000	/* the service no longer holds up an opener after this time */
-#define DELETED		" (deleted)"
 
 static struct map by_id;
 

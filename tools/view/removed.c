@@ -36,7 +36,6 @@
 #define NAME_SIZE	17		/* 16 hexadecimal digits */
 #define SPARE_MAX	(512u << 20)	/* bytes of a file that may yet be replaced */
 #define UNCLAIMED_S	(7 * 24 * 3600)
-#define DELETED		" (deleted)"
 
 /* A file whose name the relay has, and that is still to be copied. */
 static struct {

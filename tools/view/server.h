@@ -146,6 +146,8 @@ extern struct server server;
 /* End the main loop's wait. For other threads. */
 void server_wake(void);
 
+#define DELETED		" (deleted)"	/* ends the path in /proc of a removed file */
+
 /* The path by which a descriptor's file can be named. It lasts until the end of the block. */
 #define fd_path(fd)	format_fd_path(fd, (char[32]){ 0 })
 const char *format_fd_path(int fd, char path[32]);
