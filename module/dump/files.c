@@ -250,6 +250,22 @@ static bool keeps_temporary(struct ctm_dump *c, const struct ctm_open *o,
 	return true;
 }
 
+#define SETTINGS_MAX	(1u << 20)
+
+/* Each node has its own /etc. A library that is just reading a file there must not bind the job. */
+static bool keeps_settings(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r,
+			   const char *name, u64 *room)
+{
+	if (!c->checkpoint || c->increment || o->kind != CTM_FILE_PATH || !S_ISREG(r->mode) ||
+	    !r->u[1] || r->oflags & O_PATH || r->isize > min_t(u64, *room, SETTINGS_MAX) ||
+	    !str_has_prefix(name, "/etc/") || !keeps_contents(c, o->file))
+		return false;
+	r->size = r->isize;
+	r->u[2] = r->mtime_ns;
+	*room -= r->size;
+	return true;
+}
+
 /* ---- the records ---- */
 
 /*
@@ -329,7 +345,7 @@ static int put_file(struct ctm_dump *c, struct ctm_open *o, char *scratch, u64 *
 		   (o->kind == CTM_FILE_MAPPED && r->u[4] == CTM_SAVED_CONTENTS);
 	if (contents && o->kind != CTM_FILE_MAPPED)
 		r->handle = ctm_stage_object(c, o->file, &staged);
-	if (keeps_temporary(c, o, r, name, room))
+	if (keeps_temporary(c, o, r, name, room) || keeps_settings(c, o, r, name, room))
 		r->u[3] = contents = true;
 	err = ctm_put_buf(c, CTM_REC_FILE, sizeof(*r) + r->path_len);
 	if (!err && contents)

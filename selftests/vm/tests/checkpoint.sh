@@ -322,6 +322,18 @@ test_restored_other_program() {
 	as n1 "$ctl" wait "$GPID" && logged '^PASS$'
 }
 
+# The job is reading a file in /etc, of which the other node has its own.
+test_restored_settings() {
+	local file=/etc/settings.$count
+
+	on n1 sh -c 'printf "first\nsecond\n" >"$0"' "$file" && on n2 sh -c 'echo other >"$0"' "$file" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'exec 3<"$0"; read -r one <&3; echo ready
+			until [ -e "$1" ]; do sleep 0.1; done; read -r two <&3; [ "$one $two" = "first second" ]' \
+			"$file" "$SHARED/settings.$count") && poll 60 logged '^ready' || return
+	keep && put_down && bring_back n2 && grep "$file is another file now" "$work/restore" &&
+		touch "$(here "$SHARED/settings.$count")" && as n2 "$ctl" wait "$GPID"
+}
+
 test_image_shown() {
 	start counter && keep || return
 	as n1 "$ctl" image "$IMAGE" >"$work/shown" || return
@@ -428,6 +440,7 @@ test_checkpoint_too_large() {
 }
 
 checkpoint_tests() {
+	add - "restored while it reads a file in /etc" test_restored_settings
 	add -                "restored: counter" test_restored counter
 	add -                "restored: fp" test_restored fp
 	add gate,smoke,debug "restored: threads" test_restored threads

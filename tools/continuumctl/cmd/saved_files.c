@@ -2,9 +2,9 @@
 /*
  * The files of a checkpoint's process at the restore; see saved_files.h.
  *
- * A mapped file that has been replaced or removed becomes a memfd with the saved contents. If it
- * was being written, others may look for it, so it is created again under its name instead. So is
- * a temporary file that was open for writing.
+ * A mapped file, or an open one in /etc, that has been replaced or removed becomes a memfd with the
+ * saved contents. If it was being written, others may look for it, so it is created again under its
+ * name instead. So is a temporary file that was open for writing.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -313,7 +313,7 @@ int saved_files_decide(struct saved_files *s)
 
 		if (!has_contents(f) || !f->differs || f->memfd)
 			continue;
-		if (f->rec->kind == CTM_FILE_PATH && !f->gone)
+		if (f->rec->kind == CTM_FILE_PATH && !f->gone && !was_constant(f))
 			continue;	/* saved_files_cut() looks at it */
 		if (was_constant(f))
 			use_memfd(s, f);
