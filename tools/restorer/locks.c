@@ -24,10 +24,13 @@ void locks_take(struct restore *r, const struct ctm_rec_lock *rec)
 static long lock_set(const struct ctm_rec_lock *l)
 {
 	struct flock range = { .l_type = l->write ? F_WRLCK : F_RDLCK, .l_start = l->start, .l_len = l->len };
+	long ret = l->kind == CTM_LOCK_FLOCK ? -EBADF :
+		   SYS(fcntl, l->fd, l->kind == CTM_LOCK_OFD ? F_OFD_SETLK : F_SETLK, &range);
 
-	if (l->kind == CTM_LOCK_FLOCK)
+	/* 9p turns flock(2) into a lock of the open file, which fcntl(2) would refuse in this mode. */
+	if (ret == -EBADF && l->kind != CTM_LOCK_POSIX && !l->start && !l->len)
 		return SYS(flock, l->fd, (l->write ? LOCK_EX : LOCK_SH) | LOCK_NB);
-	return SYS(fcntl, l->fd, l->kind == CTM_LOCK_OFD ? F_OFD_SETLK : F_SETLK, &range);
+	return ret;
 }
 
 void locks_finish(struct restore *r)
