@@ -501,6 +501,7 @@ static int explain_reboot(u64 gpid, struct ctm_explain_answer *out, size_t *len)
 		err = explain_here(x.p, "", NULL, out, *len);
 	if (!err) {
 		x.len = out->needed;
+		x.reboot = !READ_ONCE(x.p->here);	/* list the temporary files once */
 		err = ctm_explain_home_reboot(&x);
 	}
 	out->needed = x.len;

@@ -39,7 +39,8 @@ static bool note_parents(struct kept_file *copy)
 	struct stat st;
 
 	while (ancestor(copy->path, copy->depth + 1, directory) && !lstat(directory, &st)) {
-		if ((st.st_mode & PUBLIC) == PUBLIC)
+		/* A user's own public directory does not outlast the boot. */
+		if ((st.st_mode & PUBLIC) == PUBLIC && (!st.st_uid || st.st_uid != geteuid()))
 			return true;
 		if (st.st_uid != geteuid() || copy->depth == CTM_KEPT_DEPTH)
 			break;
@@ -77,44 +78,20 @@ struct kept_file *kept_file_save(int fd)
 		return NULL;
 	}
 	copy->size = (uint32_t)(sizeof(*copy) + (size_t)st.st_size);
-	copy->mode = st.st_mode & (S_IFDIR | ACCESSPERMS);
+	copy->mode = st.st_mode & (S_ISDIR(st.st_mode) ? S_IFDIR | ALLPERMS : ACCESSPERMS);
 	copy->gid = st.st_gid;
 	copy->times[0] = st.st_atim;
 	copy->times[1] = st.st_mtim;
 	return copy;
 }
 
-/* Another user may have taken the name of a directory since the boot. */
-static int make_parents(const struct kept_file *copy)
+static int make_file(const struct kept_file *copy, ssize_t length)
 {
-	char directory[PATH_MAX];
-	struct stat st;
-
-	for (unsigned int level = copy->depth; level; level--) {
-		if (!ancestor(copy->path, level, directory))
-			return -EINVAL;
-		if (!mkdir(directory, S_IRWXU))
-			chmod(directory, copy->parents[level - 1]);
-		if (lstat(directory, &st))
-			return -errno;
-		if (!S_ISDIR(st.st_mode) || st.st_uid != geteuid())
-			return -EACCES;
-	}
-	return 0;
-}
-
-int kept_file_restore(const struct kept_file *copy, size_t size)
-{
-	ssize_t length = (ssize_t)(size - sizeof(*copy));
 	int fd, error;
 
-	if (size < sizeof(*copy) || copy->depth > CTM_KEPT_DEPTH || copy->path[PATH_MAX - 1])
-		return -EINVAL;
-	error = make_parents(copy);
-	if (error)
-		return error;
 	if (S_ISDIR(copy->mode))
-		return mkdir(copy->path, S_IRWXU) || chmod(copy->path, copy->mode & ACCESSPERMS) ?
+		return mkdir(copy->path, S_IRWXU) || chmod(copy->path, copy->mode & ALLPERMS) ||
+		       utimensat(AT_FDCWD, copy->path, copy->times, 0) ?
 		       -errno : open(copy->path, O_PATH | O_CLOEXEC);
 	/* Without permissions, others cannot open the file before it is complete and locked. */
 	fd = open(copy->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0);
@@ -130,4 +107,39 @@ int kept_file_restore(const struct kept_file *copy, size_t size)
 	unlink(copy->path);
 	close(fd);
 	return error;
+}
+
+/*
+ * Make the directory @level steps above the file, and all below it. It is writable only meanwhile.
+ * Another user may have taken its name since the boot.
+ */
+static int make_from(const struct kept_file *copy, ssize_t length, unsigned int level)
+{
+	char directory[PATH_MAX];
+	struct stat st;
+	int result;
+
+	if (!level)
+		return make_file(copy, length);
+	if (!ancestor(copy->path, level, directory))
+		return -EINVAL;
+	if (!mkdir(directory, S_IRWXU))
+		chmod(directory, copy->parents[level - 1]);
+	if (lstat(directory, &st))
+		return -errno;
+	if (!S_ISDIR(st.st_mode) || st.st_uid != geteuid())
+		return -EACCES;
+	if ((st.st_mode & S_IRWXU) == S_IRWXU)
+		return make_from(copy, length, level - 1);
+	chmod(directory, st.st_mode | S_IRWXU);
+	result = make_from(copy, length, level - 1);
+	chmod(directory, st.st_mode);
+	return result;
+}
+
+int kept_file_restore(const struct kept_file *copy, size_t size)
+{
+	if (size < sizeof(*copy) || copy->depth > CTM_KEPT_DEPTH || copy->path[PATH_MAX - 1])
+		return -EINVAL;
+	return make_from(copy, (ssize_t)(size - sizeof(*copy)), copy->depth);
 }

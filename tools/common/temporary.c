@@ -34,13 +34,21 @@ struct search {
 	char path[PATH_MAX];
 };
 
+/* The files are saved with their user's rights, though root may be searching now. */
+static bool can_search(const struct search *s, const struct stat *st)
+{
+	return S_ISDIR(st->st_mode) &&
+	       (!s->uid || (st->st_mode & (S_IRUSR | S_IXUSR)) == (S_IRUSR | S_IXUSR));
+}
+
 static void report(struct search *s, const struct stat *st, unsigned int depth)
 {
 	size_t size = S_ISREG(st->st_mode) ? (size_t)st->st_size : 0;
 	bool savable = depth <= CTM_KEPT_DEPTH && s->count < SAVED_MAX &&
 		       size <= KEPT_FILE_MAX - sizeof(struct kept_file) &&
 		       s->bytes + size <= SAVED_BYTES &&
-		       (S_ISDIR(st->st_mode) || (S_ISREG(st->st_mode) && st->st_nlink == 1));
+		       (S_ISDIR(st->st_mode) ? can_search(s, st) :
+					      S_ISREG(st->st_mode) && st->st_nlink == 1);
 
 	s->count += savable;
 	s->bytes += savable ? size : 0;
@@ -102,7 +110,7 @@ static bool search_directory(struct search *s, int fd, unsigned int depth, bool 
 		s->path[length] = '/';
 		strcpy(s->path + length + 1, e->d_name);
 		inside = all || is_place(s, st.st_dev, st.st_ino);
-		if (S_ISDIR(st.st_mode) && depth < DEPTH_MAX &&
+		if (can_search(s, &st) && depth < DEPTH_MAX &&
 		    search_directory(s, openat(fd, e->d_name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
 				     depth + 1, inside))
 			continue;

@@ -67,9 +67,23 @@ static void read_boot(char boot[40])
 	control_read("/proc/sys/kernel/random", "boot_id", boot, 40);
 }
 
+/* The owner may lack the permission to read, but can always take it. */
+static int open_own(const char *path)
+{
+	const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
+	int fd = open(path, flags);
+	struct stat st;
+
+	if (fd >= 0 || errno != EACCES || lstat(path, &st) || chmod(path, st.st_mode | S_IRUSR))
+		return fd;
+	fd = open(path, flags);
+	chmod(path, st.st_mode);
+	return fd;
+}
+
 static void save_file(const char *path, bool savable, void *failed)
 {
-	int fd = savable ? open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK) : -1;
+	int fd = savable ? open_own(path) : -1;
 	struct kept_file *copy = kept_file_save(fd);
 
 	if (!copy || write_full(store_fd, copy, copy->size))

@@ -10,6 +10,7 @@
  * lose something in a reboot. With --retire, it has their hosts find other homes for them.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -120,6 +121,30 @@ static void report_unsaved(const char *path, bool savable, void *data)
 	report_loss(unsaved->p, text);
 }
 
+/* The copy of a temporary file has another inode number. SQLite notices, and stops writing. */
+static unsigned int databases;
+
+static void report_database(const struct ctm_info *p, const char *path)
+{
+	static const char magic[] = "SQLite format 3";
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	char head[sizeof(magic)], text[PATH_MAX + 80];
+
+	if (pread(fd, head, sizeof(head), 0) == sizeof(head) && !memcmp(head, magic, sizeof(head))) {
+		snprintf(text, sizeof(text), "an open SQLite database that a boot removes: %s", path);
+		report_loss(p, text);
+		databases++;
+	}
+	close(fd);
+}
+
+static bool loses_databases(int device, const struct ctm_info *p)
+{
+	databases = 0;
+	reboot_kept_files(device, p, report_database);
+	return databases;
+}
+
 static bool loses_closed_files(const struct ctm_info *p)
 {
 	struct unsaved unsaved = { .p = p };
@@ -140,7 +165,8 @@ int check_reboot(int device, const struct list *list, uint32_t node)
 
 	for (size_t i = 0; i < list->count; i++)
 		if (p[i].home == node && p[i].state != CTM_STATE_ENDED)
-			count += reboot_losses(device, &p[i], report_loss) || loses_closed_files(&p[i]);
+			count += reboot_losses(device, &p[i], report_loss) ||
+				 loses_databases(device, &p[i]) || loses_closed_files(&p[i]);
 	fflush(stdout);
 	if (!count)
 		return DONE;
