@@ -102,7 +102,6 @@ struct keeper_msg {
  * struct keeper_inherited - attributes that an exec would keep; continuumd need not check them
  * @ignored: bit N - 1: signal N is ignored
  * @blocked: the signal mask, in the same form
- * @cpus: the CPU affinity, or all zeroes for every CPU
  * @timerslack_ns: for PR_SET_TIMERSLACK
  * @personality: for personality(2)
  * @policy: the scheduling policy
@@ -110,10 +109,12 @@ struct keeper_msg {
  * @ioprio: for ioprio_set(2)
  * @thp_disable: as from PR_GET_THP_DISABLE
  * @coredump_filter: as in /proc, or -1
+ *
+ * The CPU affinity is left out. The caller's mask names CPUs of one node and one allocation, but
+ * the job would take it along as its own choice.
  */
 struct keeper_inherited {
 	__u64 ignored, blocked;
-	__u64 cpus[16];
 	__u64 timerslack_ns;
 	__u32 personality;
 	__s32 policy, priority;

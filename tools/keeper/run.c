@@ -170,7 +170,6 @@ static void child_signals(struct start_request *req)
 static void child_inherit(const struct keeper_inherited *from)
 {
 	SYS(personality, from->personality);
-	SYS(sched_setaffinity, 0, sizeof(from->cpus), from->cpus);	/* fails if it is empty */
 	SYS(sched_setscheduler, 0, from->policy, &from->priority);
 	/* Some kernels report a default that follows the nice value. */
 	if (SYS(ioprio_get, IOPRIO_WHO_PROCESS, 0) != from->ioprio)

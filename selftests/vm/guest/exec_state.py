@@ -20,7 +20,7 @@ ADDR_NO_RANDOMIZE, UNAME26 = 0x40000, 0x20000
 SYS_IOPRIO_SET, BEST_EFFORT_6 = 251, 2 << 13 | 6
 
 # sed changes none of these attributes, but a shell resets some signals.
-SHOW = ["sed", "-nE", r"/^(Sig(Ign|Blk)|Umask|Cpus_allowed|THP_enabled):|^Max|^[0-9a-f]+$/p;"
+SHOW = ["sed", "-nE", r"/^(Sig(Ign|Blk)|Umask|THP_enabled):|^Max|^[0-9a-f]+$/p;"
         r"/^(policy|prio) /p; $e ionice; ls /proc/self/fd"]
 SHOW += ["/proc/self/" + name for name in
          "status limits sched personality timerslack_ns oom_score_adj coredump_filter".split()]
@@ -80,6 +80,8 @@ def inherits():
     for prefix in [ctl, "run"], [ctl, "run", "-d"], [ctl, "run", "--to", "n2"], [shell], batch:
         got = attributes(prefix)
         assert got == plain, (prefix, set(got) - set(plain), set(plain) - set(got))
+    cpus = subprocess.check_output([ctl, "run", "nproc"], preexec_fn=change_everything)
+    assert int(cpus) == len(os.sched_getaffinity(0)), cpus
 
 
 def passes_signals(prefix, without):

@@ -140,16 +140,9 @@ static void add_attributes(struct keeper_inherited *to)
 	FILE *filter = fopen("/proc/self/coredump_filter", "re");
 	struct sched_param param = { 0 };
 	unsigned int bits;
-	cpu_set_t cpus;
-
-	_Static_assert(sizeof(cpus) == sizeof(to->cpus), "CPU mask");
 
 	to->ignored = deputy_first_signals()->ignored;
 	to->blocked = deputy_first_signals()->blocked;
-	/* The caller may be a job on a host with fewer CPUs than its home. */
-	if (!sched_getaffinity(0, sizeof(cpus), &cpus) &&
-	    CPU_COUNT(&cpus) < sysconf(_SC_NPROCESSORS_ONLN))
-		memcpy(to->cpus, &cpus, sizeof(cpus));
 	to->timerslack_ns = (__u64)syscall(SYS_prctl, PR_GET_TIMERSLACK, 0L, 0L, 0L, 0L);
 	to->personality = (__u32)personality(0xffffffff);
 	to->policy = sched_getscheduler(0);
