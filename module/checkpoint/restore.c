@@ -167,8 +167,10 @@ static const char *check_thread(const struct ctm_image_file *s, const struct ctm
 	bool nicer = t->nice < s->nice;
 	u32 policy = t->policy & ~CTM_SCHED_RESET_ON_FORK;
 
-	if (policy != SCHED_NORMAL && policy != SCHED_BATCH && policy != SCHED_IDLE)
-		return "a real-time priority";
+	if (policy != SCHED_NORMAL && policy != SCHED_BATCH && policy != SCHED_IDLE &&
+	    ((policy != SCHED_FIFO && policy != SCHED_RR) ||
+	     max(t->rt_priority, 1u) > s->rlim[RLIMIT_RTPRIO].rlim_cur))
+		return "a real-time priority above the user's (ulimit -r)";
 	if (nicer && (u64)(MAX_NICE - t->nice + 1) > s->rlim[RLIMIT_NICE].rlim_cur)
 		return "a nice value below the user's";
 	return IOPRIO_PRIO_CLASS(t->ioprio) == IOPRIO_CLASS_RT ? "a real-time I/O priority" : NULL;

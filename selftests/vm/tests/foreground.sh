@@ -32,6 +32,19 @@ test_leftovers_drained() {
 	ctl n2 drain off && as n1 "$ctl" wait "$GPID" && return $status
 }
 
+# with_rtprio SOFT COMMAND...: run COMMAND as the user, who may use real-time priorities up to SOFT.
+with_rtprio() {
+	on n1 prlimit --rtprio="$1:9" setpriv --reuid "$USER" --regid "$(as n1 id -g)" --init-groups \
+		"${@:2}"
+}
+
+test_realtime_restored() {
+	GPID=$(with_rtprio 5 chrt -f 5 "$ctl" run -d sleep 600) && keep && put_down || return
+	with_rtprio 4 "$ctl" restore -d "$IMAGE" 2>&1 | grep 'real-time priority above' &&
+		GPID=$(with_rtprio 5 "$ctl" restore -d "$IMAGE") &&
+		on n1 chrt -p "$(field pid)" | grep 'priority: 5$' && put_down
+}
+
 # asks_terminal [OPTION...]: the cases of tools/terminal.py in which the input is redirected.
 asks_terminal() {
 	as n1 env SLOW=$((30 * SLOW)) ONLY_RUN=1 \
@@ -50,6 +63,7 @@ foreground_tests() {
 	add gate "foreground: every signal reaches the job" like_exec signals
 	add -    "foreground: children that outlive the command" test_leftovers
 	add -    "foreground: a drain waits for such children" test_leftovers_drained
+	add -    "foreground: an inherited real-time priority is restored" test_realtime_restored
 	add slow "foreground: /dev/tty in a pipeline" asks_terminal
 	add slow "foreground: /dev/tty in a pipeline, on another node" asks_terminal --to n2
 	add -    "foreground: /dev/tty after a migration" test_password_after_move
