@@ -87,6 +87,33 @@ bool ctm_process_usage(struct ctm_process *p, u64 *cpu_ns, u64 *rss)
 	return true;
 }
 
+struct task_struct *ctm_process_member(struct ctm_process *p)
+{
+	struct task_struct *t, *found = NULL;
+	struct pid *leader, *pid;
+	int nr;
+
+	spin_lock(&p->lock);
+	leader = p->here ? get_pid(p->leader) : NULL;	/* the pid pins its namespace */
+	spin_unlock(&p->lock);
+	if (!leader)
+		return NULL;
+	rcu_read_lock();
+	idr_for_each_entry(&ns_of_pid(leader)->idr, pid, nr) {
+		t = pid_task(pid, PIDTYPE_PID);
+		if (!t || ctm_process_under(t) != p)
+			continue;
+		found = t;
+		if (!(t->flags & PF_EXITING))
+			break;
+	}
+	if (found)
+		get_task_struct(found);
+	rcu_read_unlock();
+	put_pid(leader);
+	return found;
+}
+
 void ctm_process_brought(struct ctm_process *p)
 {
 	u64 cpu, rss;

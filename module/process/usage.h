@@ -24,6 +24,14 @@ u64 ctm_group_cpu(struct task_struct *leader);
 u64 ctm_task_rss(struct task_struct *t);
 
 /**
+ * ctm_process_member() - find any member of a process; members can outlive the leader
+ * @p: the process
+ *
+ * Return: a reference to a task, which is exiting only if all are; or NULL if none is here.
+ */
+struct task_struct *ctm_process_member(struct ctm_process *p);
+
+/**
  * ctm_process_info() - describe a process from what this node knows
  * @p: the process
  * @out: receives the description

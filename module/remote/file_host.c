@@ -34,6 +34,7 @@
 
 #include "compat/compat.h"
 #include "process/recall.h"
+#include "process/usage.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 
@@ -603,12 +604,13 @@ static int rfile_setattr(struct ctm_idmap *idmap, struct dentry *dentry, struct 
 /* ---- release and operation tables ---- */
 
 /*
- * Returns true if the capsule's first process is exiting, which ends all the others. Home drops the
- * files when it gets the exit record, before it reports the exit. Closing each file as well would
- * be wasted work, and would need a connection even if the process never used a file.
+ * Returns true if the leader is exiting and no other member is left. Home drops the files when it
+ * gets the exit record, before it reports the exit. Closing each file as well would be wasted work,
+ * and would need a connection even if the process never used a file.
  */
 static bool capsule_exiting(const struct ctm_rhost *host)
 {
+	struct task_struct *other;
 	struct ctm_process *p;
 	bool ret;
 
@@ -620,6 +622,11 @@ static bool capsule_exiting(const struct ctm_rhost *host)
 	spin_lock(&p->lock);
 	ret = p->here && p->leader == task_tgid(current) && !(p->flags & CTM_ADOPT_LINGER);
 	spin_unlock(&p->lock);
+	other = ret ? ctm_process_member(p) : NULL;
+	if (other) {
+		ret = other->flags & PF_EXITING;
+		put_task_struct(other);
+	}
 	ctm_process_put(p);
 	return ret;
 }

@@ -22,6 +22,7 @@
 #include "base/redirect.h"
 #include "compat/compat.h"
 #include "core/image.h"
+#include "process/usage.h"
 #include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
 
@@ -415,17 +416,17 @@ int ctm_homefs_state(struct ctm_homefs *arg)
 int ctm_homefs_charge(struct ctm_homefs *arg)
 {
 	struct ctm_process *p = ctm_process_find(arg->gpid);
-	struct task_struct *leader = p ? ctm_process_leader(p) : NULL;
+	struct task_struct *member = p ? ctm_process_member(p) : NULL;
 	struct cgroup_subsys_state *css;
 	struct mem_cgroup *own;
 	struct file *f;
 	int err;
 
 	ctm_process_put(p);
-	if (!leader)
+	if (!member)
 		return -ESRCH;
-	css = task_get_css(leader, memory_cgrp_id);
-	put_task_struct(leader);
+	css = task_get_css(member, memory_cgrp_id);
+	put_task_struct(member);
 	f = fget(arg->fd);
 	own = set_active_memcg(mem_cgroup_from_css(css));
 	err = f ? vfs_fallocate(f, 0, 0, arg->end) : -EBADF;

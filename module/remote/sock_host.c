@@ -40,6 +40,7 @@
 #include "compat/compat.h"
 #include "process/origin.h"
 #include "process/recall.h"
+#include "process/usage.h"
 #include "remote/file_internal.h"
 #include "remote/sock.h"
 #include "remote/sock_save.h"
@@ -129,18 +130,18 @@ static int call_with_arg(struct socket *sock, enum ctm_rw_op_code code, u64 a)
 
 bool ctm_rsock_confined(struct ctm_process *p)
 {
-	struct task_struct *leader = ctm_process_leader(p), *keeper = NULL;
+	struct task_struct *member = ctm_process_member(p), *keeper = NULL;
 	struct pid_namespace *ns;
 	bool ret;
 
-	if (!leader)
+	if (!member)
 		return true;
 	rcu_read_lock();
-	ns = task_active_pid_ns(leader);
+	ns = task_active_pid_ns(member);
 	if (ns)
 		keeper = get_task_struct(ns->child_reaper);
 	rcu_read_unlock();
-	put_task_struct(leader);
+	put_task_struct(member);
 	if (!keeper)
 		return true;
 	ret = !ctm_same_root(current, keeper) || READ_ONCE(p->landlock_used_by_admin) ||

@@ -45,6 +45,25 @@ test_realtime_restored() {
 		on n1 chrt -p "$(field pid)" | grep 'priority: 5$' && put_down
 }
 
+# The command holds the only writing end of a FIFO at home. Its child reads the other end.
+test_leftovers_get_eof() {
+	local late=/tmp/eof.$count said
+
+	as n1 mkfifo "$late.fifo" || return
+	said=$(as n1 bash -c 'exec 5<>"$1.fifo" 3<"$1.fifo" 4>"$1.fifo" 5>&-
+		exec "$0" run --to n2 python3 -S -c "$2" "$1"' "$ctl" "$late" 'import os, sys
+r, w = os.pipe()
+if not os.fork():
+    os.close(4)
+    os.close(w)
+    open(sys.argv[1], "w").write(open(3).read())
+else:
+    os.close(w)
+    os.read(r, 1)
+    os.write(4, b"whole")' 2>&1)
+	[ "$said$(on n1 cat "$late")" = whole ] || { echo "the output is lost: $said"; return 1; }
+}
+
 # asks_terminal [OPTION...]: the cases of tools/terminal.py in which the input is redirected.
 asks_terminal() {
 	as n1 env SLOW=$((30 * SLOW)) ONLY_RUN=1 \
@@ -64,6 +83,7 @@ foreground_tests() {
 	add -    "foreground: children that outlive the command" test_leftovers
 	add -    "foreground: a drain waits for such children" test_leftovers_drained
 	add -    "foreground: an inherited real-time priority is restored" test_realtime_restored
+	add -    "foreground: such a child gets the EOF of a FIFO at home" test_leftovers_get_eof
 	add slow "foreground: /dev/tty in a pipeline" asks_terminal
 	add slow "foreground: /dev/tty in a pipeline, on another node" asks_terminal --to n2
 	add -    "foreground: /dev/tty after a migration" test_password_after_move
