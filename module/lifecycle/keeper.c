@@ -7,14 +7,20 @@
  */
 #include <linux/cgroup.h>
 #include <linux/cred.h>
+#include <linux/fdtable.h>
+#include <linux/file.h>
+#include <linux/magic.h>
 #include <linux/poll.h>
 #include <linux/random.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
+#include <linux/sched/task_stack.h>
 #include <linux/slab.h>
+#include <linux/tty.h>
 #include <linux/uaccess.h>
 
 #include "compat/compat.h"
+#include "core/keeper.h"
 #include "lifecycle/exit.h"
 #include "lifecycle/internal.h"
 #include "lifecycle/keeper.h"
@@ -335,6 +341,54 @@ static int handle_tty_state(struct ctm_keeper *k, struct ctm_event *ev)
 	return 0;
 }
 
+static struct tty_struct *tty_of(const struct file *f)
+{
+	return ((struct tty_file_private *)f->private_data)->tty;
+}
+
+static u64 find_readers(struct files_struct *files, unsigned int argument, struct file *pty)
+{
+	struct file *f;
+	u64 found = 0;
+
+	spin_lock(&files->file_lock);
+	for (unsigned int i = 0; i <= CTM_KEEPER_ARGUMENT; i++) {
+		f = files_lookup_fd_locked(files, i == CTM_KEEPER_ARGUMENT ? argument : i);
+		if (f && f->f_op == pty->f_op && f->f_mode & FMODE_READ && tty_of(f) == tty_of(pty))
+			found |= BIT_ULL(i);
+	}
+	spin_unlock(&files->file_lock);
+	return found;
+}
+
+/* /proc would wait for a task in execve(2), which may be waiting for a user's file system. */
+static int handle_call_of(struct ctm_event *ev)
+{
+	struct file *pty = fget(ev->data);
+	struct task_struct *t = NULL;
+	int err = -ESRCH;
+
+	if (!pty)
+		return -EBADF;
+	rcu_read_lock();
+	if (file_inode(pty)->i_sb->s_magic == DEVPTS_SUPER_MAGIC &&
+	    S_ISCHR(file_inode(pty)->i_mode))
+		t = pid_task(find_vpid(ev->value), PIDTYPE_PID);
+	if (t) {
+		/* A task keeps its stack until after it has given up its descriptor table. */
+		task_lock(t);
+		if (t->files && !(t->flags & (PF_KTHREAD | PF_IO_WORKER)) && !task_is_running(t)) {
+			ev->value = task_pt_regs(t)->orig_ax;
+			ev->cpu_ns = find_readers(t->files, task_pt_regs(t)->di, pty);
+			err = 0;
+		}
+		task_unlock(t);
+	}
+	rcu_read_unlock();
+	fput(pty);
+	return err;
+}
+
 int ctm_keeper_tell(struct ctm_keeper *k, struct ctm_event *ev)
 {
 	switch (ev->type) {
@@ -346,6 +400,8 @@ int ctm_keeper_tell(struct ctm_keeper *k, struct ctm_event *ev)
 		return 0;
 	case CTM_EV_TTY_STATE:
 		return handle_tty_state(k, ev);
+	case CTM_KEEPER_CALL_OF:
+		return handle_call_of(ev);
 	default:
 		return -EINVAL;
 	}

@@ -26,7 +26,7 @@ objects := $(restorer:%=$(obj)/restorer/%.o) $(keeper:%=$(obj)/keeper/%.o)
 headers := $(wildcard $(here)*.h $(top)/tools/restorer/*.h) $(top)/tools/common/keeper_proto.h $(top)/tools/common/view_proto.h \
 	   $(top)/tools/common/bounding_set.h $(top)/tools/common/notes.h \
 	   $(top)/uapi/linux/continuum.h $(top)/module/core/image.h $(top)/module/core/env.h \
-	   $(top)/module/core/sock.h $(top)/module/core/sock_options.h
+	   $(top)/module/core/sock.h $(top)/module/core/sock_options.h $(top)/module/core/keeper.h
 
 all: $(O)/keeper $(O)/launch
 

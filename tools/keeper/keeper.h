@@ -7,6 +7,7 @@
 
 #include "common/keeper_proto.h"
 #include "common/notes.h"
+#include "core/keeper.h"
 #include "restorer/sys.h"
 
 #define RELAY_BYTES	(64u << 10)

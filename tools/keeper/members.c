@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Looks at the job's members through /proc: which of them are left, and which wait for input.
+ * Looks at the job's members: which of them are left, and which wait for input.
+ *
+ * The keeper must never wait for a member. Most files in /proc/PID do that during an exec.
  */
 #include "restorer/str.h"
 #include "keeper.h"
 #include <asm/ioctls.h>
 #include <asm/termbits.h>
 
-#define POLLED_FDS	64	/* a member that polls is searched for the terminal up to here */
-#define OWNER_READS	0400
+#define OUTPUT_FDS	(1ull << 1 | 1ull << 2)
+#define ARGUMENT_FD	(1ull << CTM_KEEPER_ARGUMENT)
 
 /* Reads the numbers in a file of the job's cgroup. */
 struct id_list {
@@ -83,42 +85,20 @@ unsigned int members_name(const struct keeper *k, char names[NOTE_NAMES_MAX])
 	return count;
 }
 
-/* Is @fd of thread @tid the job's terminal, whose path is @pts, and open for reading? */
-static bool is_terminal(const struct keeper *k, int tid, unsigned int fd, const char *pts)
+static enum demand thread_demand(const struct keeper *k, int tid)
 {
-	char path[32], link[32] = "";
-	struct stat st;
+	struct ctm_event call = {
+		.size = sizeof(call), .type = CTM_KEEPER_CALL_OF, .value = tid, .data = k->slave,
+	};
 
-	text_format(path, sizeof(path), "%d/fd/%u", tid, fd);
-	SYS(readlinkat, k->proc, path, link, sizeof(link) - 1);
-	/* In another session, /dev/tty is another terminal. */
-	return (text_equal(link, pts) || (text_equal(link, "/dev/tty") && SYS(getsid, tid) == 1)) &&
-	       !SYS(newfstatat, k->proc, path, &st, AT_SYMLINK_NOFOLLOW) && st.st_mode & OWNER_READS;
-}
-
-static unsigned int parse_number(const char **text, unsigned int base)
-{
-	unsigned int value = 0;
-
-	for (; **text > ' '; ++*text)
-		value = value * base + (**text <= '9' ? **text - '0' : **text - 'a' + 10);
-	return value;
-}
-
-static enum demand thread_demand(const struct keeper *k, int tid, const char *pts)
-{
-	char call[32] = "";	/* "NUMBER 0xARGUMENT ..." or "running" */
-	const char *at = call;
-
-	if (!proc_read(k, tid, "syscall", call, sizeof(call)) || *at < '0' || *at > '9')
+	if (SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_TELL, &call))
 		return DEMAND_NONE;
-	switch (parse_number(&at, 10)) {
+	switch (call.value) {
 	case __NR_read:
 	case __NR_readv:
 	case __NR_preadv2:
 	case __NR_splice:
-		at += strlen(" 0x");
-		return is_terminal(k, tid, parse_number(&at, 16), pts) ? DEMAND_SURE : DEMAND_NONE;
+		return call.cpu_ns & ARGUMENT_FD ? DEMAND_SURE : DEMAND_NONE;
 	case __NR_poll:
 	case __NR_ppoll:
 	case __NR_select:
@@ -127,9 +107,7 @@ static enum demand thread_demand(const struct keeper *k, int tid, const char *pt
 	case __NR_epoll_pwait:
 	case __NR_epoll_pwait2:
 	case __NR_restart_syscall:
-		for (unsigned int fd = 0; fd < POLLED_FDS; fd++)
-			if (fd != 1 && fd != 2 && is_terminal(k, tid, fd, pts))
-				return DEMAND_MAYBE;
+		return call.cpu_ns & ~(OUTPUT_FDS | ARGUMENT_FD) ? DEMAND_MAYBE : DEMAND_NONE;
 	}
 	return DEMAND_NONE;
 }
@@ -145,18 +123,14 @@ bool members_changed_modes(const struct keeper *k)
 enum demand members_demand(const struct keeper *k)
 {
 	enum demand most = DEMAND_NONE, one;
-	unsigned int number = 0;
 	struct id_list list;
-	char pts[32];
 	int tid;
 
 	if (members_changed_modes(k))
 		return DEMAND_SURE;
-	SYS(ioctl, k->master, TIOCGPTN, &number);
-	text_format(pts, sizeof(pts), "/dev/pts/%u", number);
 	ids_open(&list, "cgroup.threads");
 	while (most != DEMAND_SURE && (tid = ids_next(&list)) >= 0) {
-		one = thread_demand(k, tid, pts);
+		one = thread_demand(k, tid);
 		most = one > most ? one : most;
 	}
 	SYS(close, list.fd);
