@@ -11,11 +11,20 @@
  *	sleeps. data is the keeper's descriptor of a pty. cpu_ns gets bit N if the thread's
  *	descriptor N can read that pty. Its top bit stands for the call's first argument instead.
  *	ESRCH if the thread does not sleep.
+ * @CTM_KEEPER_ASK_HOME: EAGAIN if the members should go on waiting for their home. value is the
+ *	time since the leader's exit, in seconds. The call may take a few seconds.
+ * @CTM_KEEPER_KILLED: log that the keeper has killed value members
  */
 enum ctm_keeper_call {
 	CTM_KEEPER_CALL_OF	= 64,
+	CTM_KEEPER_ASK_HOME	= 65,
+	CTM_KEEPER_KILLED	= 66,
 };
 
 #define CTM_KEEPER_ARGUMENT	63	/* that top bit */
+
+/* The keeper gets these in place of a SIGTERM or SIGKILL for a leader that has exited. */
+#define CTM_KEEPER_SIGTERM	SIGUSR1
+#define CTM_KEEPER_SIGKILL	SIGUSR2
 
 #endif /* CTM_CORE_KEEPER_H */

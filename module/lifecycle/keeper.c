@@ -253,7 +253,7 @@ int ctm_serve_event(u32 from, const void *req, size_t len, void *resp, size_t *r
 		ctm_keeper_post(p, c->type, c->value);
 	else if (c->type == CTM_EV_STOPPED || c->type == CTM_EV_CONTINUED)
 		ctm_deputy_post(p, c->type, c->value);
-	else
+	else if (c->type != CTM_KEEPER_ASK_HOME)
 		err = -EBADMSG;
 	ctm_process_put(p);
 	return err;
@@ -270,12 +270,12 @@ int ctm_keeper_winsize(struct ctm_process *p, u64 value)
 	return 0;
 }
 
-static void notify_deputy(struct ctm_process *p, u32 type, u64 value)
+static int notify_deputy(struct ctm_process *p, u32 type, u64 value)
 {
-	if (ctm_process_is_home(p))
-		ctm_deputy_post(p, type, value);
-	else
-		send_event(ctm_home_of(p->gpid), p, type, value);
+	if (!ctm_process_is_home(p))
+		return send_event(ctm_home_of(p->gpid), p, type, value);
+	ctm_deputy_post(p, type, value);
+	return 0;
 }
 
 /* ---- events from the keeper ---- */
@@ -341,6 +341,19 @@ static int handle_tty_state(struct ctm_keeper *k, struct ctm_event *ev)
 	return 0;
 }
 
+/* The members' own connections take longer to notice an outage than an idle member may live. */
+static int handle_ask_home(struct ctm_process *p, u64 waited)
+{
+	bool waits = !ctm_process_is_home(p) && waited <= ctm_home_timeout();
+	int err = waits ? send_event(ctm_home_of(p->gpid), p, CTM_KEEPER_ASK_HOME, 0) : 0;
+
+	spin_lock(&p->lock);
+	if (p->here)
+		assign_bit(CTM_AWAITS_REPLY, &p->awaits, err && err != -ESRCH && err != -ESTALE);
+	spin_unlock(&p->lock);
+	return waits && READ_ONCE(p->awaits) ? -EAGAIN : 0;
+}
+
 static struct tty_struct *tty_of(const struct file *f)
 {
 	return ((struct tty_file_private *)f->private_data)->tty;
@@ -396,12 +409,17 @@ int ctm_keeper_tell(struct ctm_keeper *k, struct ctm_event *ev)
 		return handle_exited(k, ev);
 	case CTM_EV_STOPPED:
 	case CTM_EV_CONTINUED:
-		notify_deputy(k->p, ev->type, ev->value);
-		return 0;
+		return notify_deputy(k->p, ev->type, ev->value);
 	case CTM_EV_TTY_STATE:
 		return handle_tty_state(k, ev);
 	case CTM_KEEPER_CALL_OF:
 		return handle_call_of(ev);
+	case CTM_KEEPER_ASK_HOME:
+		return handle_ask_home(k->p, ev->value);
+	case CTM_KEEPER_KILLED:
+		pr_notice_ratelimited("continuum: process %s: killed %llu that its command left running\n",
+				      ctm_gpid_string(k->p->gpid), ev->value);
+		return 0;
 	default:
 		return -EINVAL;
 	}

@@ -24,6 +24,7 @@
 
 #include "base/quota.h"
 #include "base/trace.h"
+#include "core/keeper.h"
 #include "net/peers.h"
 #include "net/transport.h"
 #include "process/access.h"
@@ -31,6 +32,7 @@
 #include "process/format.h"
 #include "process/freeze.h"
 #include "process/gpid.h"
+#include "process/usage.h"
 #include "signal/deliver.h"
 #include "signal/probe.h"
 
@@ -203,6 +205,28 @@ static void mark_killed(struct ctm_process *p)
 	wake_up_all(&p->wait);
 }
 
+/* The leader has exited. Have the keeper end the other members, which may be waiting for home. */
+static int end_members(struct ctm_process *p, int sig)
+{
+	struct task_struct *member;
+	struct pid *keeper = NULL;
+	int err;
+
+	member = sig == SIGKILL || sig == SIGTERM ? ctm_process_member(p) : NULL;
+	if (!member)
+		return -ESRCH;
+	put_task_struct(member);
+	spin_lock(&p->lock);
+	rcu_read_lock();
+	if (p->here && ns_of_pid(p->leader) != &init_pid_ns)
+		keeper = get_pid(find_pid_ns(1, ns_of_pid(p->leader)));
+	rcu_read_unlock();
+	spin_unlock(&p->lock);
+	err = kill_pid(keeper, sig == SIGKILL ? CTM_KEEPER_SIGKILL : CTM_KEEPER_SIGTERM, 1);
+	put_pid(keeper);
+	return err;
+}
+
 /* The caller holds p->signal_lock. The process is on this node and accepts signals. */
 static enum ctm_sig_outcome deliver_signal(struct ctm_process *p, const struct ctm_sig *s)
 {
@@ -216,6 +240,8 @@ static enum ctm_sig_outcome deliver_signal(struct ctm_process *p, const struct c
 		err = send_info(leader, s->what, &s->info);
 	else if (!err)
 		err = send_plain(leader, s);
+	else if (!leader && allowed && !s->has_info)
+		err = end_members(p, s->what);
 	if (leader)
 		put_task_struct(leader);
 	if (!err)
@@ -476,7 +502,7 @@ static int destroy_process(struct ctm_process *p)
 
 	mark_killed(p);
 	if (!leader)
-		return -ESRCH;
+		return end_members(p, SIGKILL);
 	spin_lock(&p->lock);
 	p->end_why = CTM_END_DESTROYED;
 	spin_unlock(&p->lock);

@@ -23,6 +23,8 @@ struct relay {
 struct grace {
 	__s64 until;		/* its latest end, or 0 before the leader's exit */
 	__s64 idle_until;	/* its end unless the members make progress */
+	__s64 began;
+	__s64 ask_at;		/* when to ask for the home node again */
 	__u64 cpu;		/* their CPU time when they last did */
 	int status;		/* the leader's */
 };

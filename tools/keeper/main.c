@@ -3,7 +3,7 @@
  * Startup of the keeper, PID 1 of a capsule.
  *
  * continuumd runs it as "keeper run|land|zygote"; see keeper_proto.h.  All signals stay blocked,
- * and SIGCHLD is read from a signalfd.
+ * and those that matter are read from a signalfd.
  */
 #include "restorer/str.h"
 #include "keeper.h"
@@ -19,10 +19,11 @@ static struct keeper keeper;
 
 static void open_signalfd(struct keeper *k)
 {
-	__u64 child = 1ull << (SIGCHLD - 1);
+	__u64 set = 1ull << (SIGCHLD - 1) | 1ull << (CTM_KEEPER_SIGTERM - 1) |
+		    1ull << (CTM_KEEPER_SIGKILL - 1);
 	long fd;
 
-	fd = SYS(signalfd4, -1, &child, 8, SFD_CLOEXEC | SFD_NONBLOCK);
+	fd = SYS(signalfd4, -1, &set, 8, SFD_CLOEXEC | SFD_NONBLOCK);
 	if (fd < 0)
 		keeper_fail(k, -fd, "signalfd");
 	k->sigfd = fd;

@@ -10,6 +10,7 @@
 #include "restorer/str.h"
 #include "keeper.h"
 #include <asm/errno.h>
+#include <linux/signalfd.h>
 
 #define TTY_SAVE_MS	3000		/* time allowed for draining pending output */
 #define LAST_REAP_MS	1000
@@ -20,6 +21,7 @@
 #define REPEAT_MS	5000		/* a note to an unreachable home is lost */
 #define GRACE_MS	10000
 #define GRACE_IDLE_MS	2000
+#define ASK_HOME_MS	500
 #define PROGRESS_MS	20		/* CPU time that counts as progress */
 #define W_STOPPED(s)	(((s) & 0xff) == 0x7f)
 #define W_CONTINUED(s)	((s) == 0xffff)
@@ -43,9 +45,9 @@ static long send_event(struct keeper *k, __u32 type, __u64 value, __u64 cpu_ns, 
 	return SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_TELL, &ev);
 }
 
-static void send_note(struct keeper *k, enum note_type type, __u64 argument)
+static long send_note(struct keeper *k, enum note_type type, __u64 argument)
 {
-	send_event(k, CTM_EV_CONTINUED, (__u64)type << NOTE_SHIFT | argument, 0, NULL, 0);
+	return send_event(k, CTM_EV_CONTINUED, (__u64)type << NOTE_SHIFT | argument, 0, NULL, 0);
 }
 
 /* ---- terminal relay ------------------------------------------------------------ */
@@ -290,10 +292,13 @@ static void leader_ended(struct keeper *k, int status)
  */
 static bool grace_begin(struct keeper *k, int status)
 {
+	__s64 now = sys_clock_ns(CLOCK_MONOTONIC);
+
 	if (status & 0x7f || k->flags & CTM_ADOPT_LINGER || is_restoring(k))
 		return false;
 	k->grace = (struct grace){
-		.until = sys_clock_ns(CLOCK_MONOTONIC) + GRACE_MS * MS, .status = status,
+		.began = now, .until = now + GRACE_MS * MS, .ask_at = now + ASK_HOME_MS * MS,
+		.status = status,
 	};
 	return true;
 }
@@ -304,19 +309,45 @@ static void grace_end(struct keeper *k)
 	leader_ended(k, k->grace.status);
 }
 
+/* End the grace time by force.  If home cannot be told, the exit status has to show it. */
 static void kill_leftovers(struct keeper *k)
 {
 	char names[NOTE_NAMES_MAX];
 	unsigned int count = members_name(k, names);
+	long err = 0;
 
 	SYS(kill, -1, SIGKILL);
-	for (size_t at = 0; at < sizeof(names) && names[at]; at += NOTE_BYTES) {
+	if (count)
+		send_event(k, CTM_KEEPER_KILLED, count, 0, NULL, 0);
+	for (size_t at = 0; !err && at < sizeof(names) && names[at]; at += NOTE_BYTES) {
 		__u64 piece = 0;
 
 		memcpy(&piece, names + at, NOTE_BYTES);
-		send_note(k, NOTE_NAMES, piece);
+		err = send_note(k, NOTE_NAMES, piece);
 	}
-	send_note(k, NOTE_KILLED, count);
+	if (count && (err || send_note(k, NOTE_KILLED, count)) && !k->grace.status)
+		k->grace.status = SIGKILL;
+	grace_end(k);
+}
+
+/*
+ * Members that wait for their home are not idle.  After an outage they get the whole time again,
+ * because their connections need a while to recover.
+ */
+static void grace_ask_home(struct keeper *k, __s64 before)
+{
+	struct grace *g = &k->grace;
+	long ret = send_event(k, CTM_KEEPER_ASK_HOME, (before - g->began) / (1000 * MS), 0, NULL, 0);
+	__s64 now = sys_clock_ns(CLOCK_MONOTONIC);
+
+	g->ask_at = now + ASK_HOME_MS * MS;
+	g->until = ret == -EAGAIN ? now + GRACE_MS * MS : g->until + now - before;
+	g->idle_until = ret == -EAGAIN ? g->until : g->idle_until + now - before;
+}
+
+static bool grace_is_over(const struct grace *g, __s64 now)
+{
+	return now >= g->until || now >= g->idle_until;
 }
 
 static void grace_check(struct keeper *k)
@@ -327,12 +358,14 @@ static void grace_check(struct keeper *k)
 
 	if (!g->idle_until || cpu >= g->cpu + PROGRESS_MS * MS) {
 		g->cpu = cpu;
-		g->idle_until = now + GRACE_IDLE_MS * MS;
+		if (g->idle_until < now + GRACE_IDLE_MS * MS)
+			g->idle_until = now + GRACE_IDLE_MS * MS;
 	}
-	if (now < g->until && now < g->idle_until)
+	if (now < g->ask_at && !grace_is_over(g, now))
 		return;
-	kill_leftovers(k);
-	grace_end(k);
+	grace_ask_home(k, now);
+	if (grace_is_over(g, sys_clock_ns(CLOCK_MONOTONIC)))
+		kill_leftovers(k);
 }
 
 static void leader_changed(struct keeper *k, int status)
@@ -362,12 +395,16 @@ static void reap_children(struct keeper *k)
 		exit_capsule(k);
 }
 
-static void handle_sigchld(struct keeper *k)
+static void handle_signals(struct keeper *k)
 {
-	char info[128 * 8];
+	struct signalfd_siginfo info;
 
-	while (SYS(read, k->sigfd, info, sizeof(info)) > 0)
-		;
+	while (SYS(read, k->sigfd, &info, sizeof(info)) > 0) {
+		if (info.ssi_signo == SIGCHLD || !k->grace.until)
+			continue;
+		k->grace.status = info.ssi_signo == CTM_KEEPER_SIGTERM ? SIGTERM : SIGKILL;
+		kill_leftovers(k);
+	}
 	reap_children(k);
 }
 
@@ -428,7 +465,7 @@ void keeper_supervise(struct keeper *k)
 			relay_write(&k->in, k->master);
 		k->gone = p[0].revents & (POLLHUP | POLLERR);
 		if (p[1].revents)
-			handle_sigchld(k);
+			handle_signals(k);
 		if (k->gone)
 			exit_capsule(k);
 		if (k->grace.until)

@@ -64,6 +64,40 @@ else:
 	[ "$said$(on n1 cat "$late")" = whole ] || { echo "the output is lost: $said"; return 1; }
 }
 
+# orphan_waits NAME: start a job on n2. When told, its command exits, and a child writes to home.
+orphan_waits() {
+	GPID=$(as n1 "$ctl" run -d --to n2 python3 -S -c 'import os, signal, sys
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+r, w = os.pipe()
+if not os.fork():
+    os.close(w)
+    os.read(r, 1)
+    open(sys.argv[1], "w").write("whole")
+else:
+    print("ready", flush=True)
+    signal.sigwait([signal.SIGUSR1])
+os._exit(0)' "/tmp/$1.$count") && poll 60 logged ready
+}
+
+has_no_leader() { [ -z "$(field pid n2 | tr -d 0nul)" ]; }
+
+# The children outlast an outage that is longer than their time. A signal or home_timeout ends them.
+leftovers_in_outage() {
+	local kept ended
+
+	orphan_waits kept && kept=$GPID && orphan_waits ended && ended=$GPID &&
+		lab net n1 cut || return
+	for GPID in "$kept" "$ended"; do as n2 "$ctl" kill -s USR1 "$GPID" || return; done
+	poll 60 has_no_leader && poll 60 lines_waits && sees n2 n1 dead 90 &&
+		as n2 "$ctl" kill "$ended" && poll 60 outage_logged 'killed 1 ' >/dev/null || return
+	GPID=$kept lines_waits && lab net n1 heal && all_alive && lines_exits 143 &&
+		GPID=$kept lines_exits 0 && [ "$(on n1 cat "/tmp/kept.$count")" = whole ] || return
+	GPID=$(as n1 "$ctl" run -d --to n2 sh -c 'trap "exit 0" USR1; sleep 600 & echo ready; wait') &&
+		poll 60 logged ready && ctl n2 set home_timeout 2 && lab net n1 cut &&
+		as n2 "$ctl" kill -s USR1 "$GPID" && poll 60 outage_logged 'killed 1 ' >/dev/null &&
+		poll 60 lines_left && lab net n1 heal && all_alive && lines_exits 137
+}
+
 # asks_terminal [OPTION...]: the cases of tools/terminal.py in which the input is redirected.
 asks_terminal() {
 	as n1 env SLOW=$((30 * SLOW)) ONLY_RUN=1 \
@@ -84,6 +118,7 @@ foreground_tests() {
 	add -    "foreground: a drain waits for such children" test_leftovers_drained
 	add -    "foreground: an inherited real-time priority is restored" test_realtime_restored
 	add -    "foreground: such a child gets the EOF of a FIFO at home" test_leftovers_get_eof
+	add -    "foreground: such children wait for an absent home" healed leftovers_in_outage
 	add slow "foreground: /dev/tty in a pipeline" asks_terminal
 	add slow "foreground: /dev/tty in a pipeline, on another node" asks_terminal --to n2
 	add -    "foreground: /dev/tty after a migration" test_password_after_move
