@@ -151,7 +151,7 @@ static bool has_free_writers(const struct ctm_files *t, struct file *f)
 	const struct inode *inode = file_inode(f);
 
 	return t->p->uid && __kuid_val(inode->i_uid) != t->p->uid && inode->i_mode & 0222 &&
-	       !(f->f_mode & FMODE_WRITE) && !ctm_is_constant(f);
+	       !(inode->i_mode & 0002) && !(f->f_mode & FMODE_WRITE) && !ctm_is_constant(f);
 }
 
 void ctm_view_validate(struct ctm_files *t, struct ctm_open *o)

@@ -210,7 +210,8 @@ static bool is_constant(const struct node *node)
 static bool has_free_writers(const struct node *node)
 {
 	return !node->guard || node->unguarded ||
-	       (server.owner && node->uid != server.owner && node->mode & 0222);
+	       (server.owner && node->uid != server.owner && node->mode & 0222 &&
+		!(node->mode & S_IWOTH));
 }
 
 int files_map(struct node *node)

@@ -155,7 +155,8 @@ static int add_guard(struct child *server, uint64_t node, int fd, bool writers_o
 	guard->device = st.st_dev;
 	guard->fd = fd;
 	guard->writers_only = writers_only;
-	guard->limit_ms = writers_only && server->uid && server->uid != st.st_uid ? 0 : GUARD_MS;
+	guard->limit_ms = writers_only && server->uid && server->uid != st.st_uid &&
+			  !(st.st_mode & S_IWOTH) ? 0 : GUARD_MS;
 	map_add(&server->guards, &guard->by_node, node);
 	map_add(&service.guards, &guard->by_inode, st.st_ino);
 	return 0;
