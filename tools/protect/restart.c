@@ -153,6 +153,7 @@ static void tell_restart(void)
 	const struct ctm_protection *known = &job.known.entry.protection;
 	uint64_t made = (uint64_t)state.end.head.made_ns, lost = job.known.silent_ns;
 	uint64_t next = known->saved_ns + known->interval_ms * NS_PER_MS;
+	int64_t booted_ns = (int64_t)(clock_ns(CLOCK_REALTIME) - clock_ns(CLOCK_BOOTTIME));
 	char host[CTM_NAME_MAX] = "its host", *rest = notes, *line;
 	bool measured = lost || known->restarted_ns < next;
 
@@ -163,6 +164,9 @@ static void tell_restart(void)
 		job_tell(CTM_PROTECT_NOTE, "%s; the last whole one is used", state.damage);
 	for (int i = 0; i < NOTES_MAX && (line = strsep(&rest, "\n")) && *line; i++)
 		job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
+	if (state.end.head.made_ns < booted_ns)
+		job_tell(CTM_PROTECT_NOTE,
+			 "its home has rebooted: if the job had closed files in /tmp or on a tmpfs, they may be gone");
 	if (journal[0])
 		job_tell(CTM_PROTECT_NOTE,
 			 "files may get the appends of its last 0.2 s twice (of arbiter_timeout, if continuumd died first)");
