@@ -39,6 +39,18 @@ test_appends_replaced() {
 		has_lines "$FILE" 'a b 2 3'
 }
 
+# test_rotated '>>'|'>' [HOST]: after its checkpoint, the job renames its log and begins a new one.
+test_rotated() {
+	step_dirs && FILE=$DIR/out && GPID=$(as n1 "$ctl" run -d -- sh -c "exec 3$1\$1"'; echo 1 >&3
+		until [ -e "$0.2" ]; do sleep 0.2; done; mv $1 $1.old; exec 3'"$1"'$1; echo 2 >&3; echo 3 >&3
+		until [ -e "$0.3" ]; do sleep 0.2; done; exit 7' "$STEP" "$FILE") && has_lines "$FILE" 1 &&
+		{ [ -z "${2:-}" ] || move "$2"; } && keep && allow_step 2 && has_lines "$FILE" '2 3' &&
+		put_down && allow_step 3 || return
+	! bring_back n1 && restore_said "$FILE has been replaced" && has_lines "$FILE" '2 3' &&
+		as n1 mv "$FILE.old" "$FILE" && bring_back n1 && ends_with_7 && has_lines "$FILE.old" 1 &&
+		has_lines "$FILE" '2 3'
+}
+
 # Root's job appends as another user, whose rights the checkpoint does not have.
 test_appends_other_user() {
 	local user=$USER USER=root
@@ -169,6 +181,9 @@ test_appends_busy() {
 }
 
 appends_tests() {
+	add - "appends: a log that the job has rotated" test_rotated '>>'
+	add - "appends: a log that a guest has rotated" test_rotated '>>' n2
+	add - "appends: output that the job has replaced" test_rotated '>'
 	add debug "appends: taken back" test_appends disk n1
 	add debug "appends: of a guest" test_appends disk n1 n2
 	add debug "appends: of a guest to a shared file, restored on another node" test_appends shared n2 n2

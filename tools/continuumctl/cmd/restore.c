@@ -302,6 +302,7 @@ static int cut_output(struct restoring *r)
 	const char *rival = NULL;
 	struct ctm_info info;
 
+	r->saved.made_ns = head->made_ns;
 	if (saved_appends_has_copy(head, r->call.gpid, by_hand && r->output == OUTPUT_CUT) && by_hand)
 		rival = "another copy";
 	if (r->as_new && by_hand && !continuum_info(r->device, head->gpid, &info) &&
@@ -315,8 +316,8 @@ static int cut_output(struct restoring *r)
 		return RUN_FAILED;
 	if (r->streams)
 		saved_appends_doubt(head);
-	saved_appends_undo(&r->saved, head, r->call.gpid, r->output, r->journal);
-	return DONE;
+	return saved_appends_undo(&r->saved, head, r->call.gpid, r->output, r->journal) ?
+	       RUN_FAILED : DONE;
 }
 
 /* ---- continuumd's part in a detached restore ---- */

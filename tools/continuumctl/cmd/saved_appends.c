@@ -46,6 +46,7 @@ struct appended {
 	const struct image_head *head;
 	uint64_t gpid;			/* that the process will have */
 	int64_t open_size;		/* from saved_files_size() */
+	bool replaced;			/* see was_replaced() */
 	bool torn;			/* the file ends inside the process's bytes */
 };
 
@@ -407,6 +408,22 @@ static bool has_writer(const struct appended *f)
 	return ret;
 }
 
+/*
+ * The process has appended below the size at the checkpoint, so the file was rotated or emptied.
+ * If the process did that, it would do it again, and overwrite the old file with this one.
+ */
+static bool was_replaced(const struct appended *f)
+{
+	for (size_t i = 0; i < f->count; i++) {
+		const struct ctm_append *a = f->entry[i];
+
+		if ((int64_t)a->pos < f->open_size && a->ino == f->st.stx_ino &&
+		    has_bytes(f->fd, a->pos, a->head, a->head_len))
+			return true;
+	}
+	return false;
+}
+
 static void undo_file(struct appended *f)
 {
 	bool changed = false, alone;
@@ -425,7 +442,8 @@ static void undo_file(struct appended *f)
 	alone = !fcntl(f->fd, F_SETLEASE, F_WRLCK);
 	if (!statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS | STATX_BTIME,
 		   &f->st) && S_ISREG(f->st.stx_mode)) {
-		total = verify(f, &changed);
+		f->replaced = was_replaced(f);
+		total = f->replaced ? 0 : verify(f, &changed);
 		if (total)
 			remove_entries(f, total, alone);
 		if (changed)
@@ -461,14 +479,16 @@ static void undo_as_writer(const struct saved_files *s, struct appended *f)
 	saved_files_return_rights();
 }
 
-static void undo_all(const struct saved_files *s, struct ctm_append **entry, size_t count,
-		     const struct image_head *head, uint64_t gpid)
+/* Return 0 or -ESTALE. */
+static int undo_all(const struct saved_files *s, struct ctm_append **entry, size_t count,
+		    const struct image_head *head, uint64_t gpid)
 {
 	void (*before)(int) = signal(SIGIO, SIG_IGN);	/* somebody waits for a lease */
 	static struct appended f;
 
 	qsort(entry, count, sizeof(*entry), compare_entries);
-	for (size_t i = 0, n; i < count; i += n) {
+	f.replaced = false;
+	for (size_t i = 0, n; i < count && !f.replaced; i += n) {
 		for (n = 1; i + n < count && !compare_paths(entry[i], entry[i + n]); n++)
 			;
 		f = (struct appended){ .entry = entry + i, .count = n, .head = head, .gpid = gpid };
@@ -479,16 +499,20 @@ static void undo_all(const struct saved_files *s, struct ctm_append **entry, siz
 			undo_as_writer(s, &f);
 	}
 	signal(SIGIO, before);
+	if (f.replaced)
+		fail(-ESTALE, SAVED_REPLACED, f.name);
+	return f.replaced ? -ESTALE : 0;
 }
 
-/* Return false if no journal has the mark. */
-static bool undo(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
-		 uint32_t old_home, const char *copy)
+/* Return 0, -ESTALE, or -ENOENT if no journal has the mark. */
+static int undo(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
+		uint32_t old_home, const char *copy)
 {
 	struct ctm_append **entry = calloc(JOURNAL_ROOM / sizeof(**entry), sizeof(*entry));
 	struct ctm_appends call = { .uid = head->uid, .gpid = gpid, .mark = s->mark.mark };
 	struct journal j = { .bytes = malloc(JOURNAL_ROOM) };
 	ssize_t count = -1;
+	int error;
 
 	if (entry && j.bytes && call.mark) {
 		if (copy)		/* first, because only it has entries before the mark */
@@ -499,31 +523,33 @@ static bool undo(const struct saved_files *s, const struct image_head *head, uin
 			fetch(&j, call);
 		count = select_entries(&j, call.mark, entry);
 	}
-	if (count > 0)
-		undo_all(s, entry, (size_t)count, head, gpid);
+	error = count < 0 ? -ENOENT : undo_all(s, entry, (size_t)count, head, gpid);
 	free(j.bytes);
 	free(entry);
-	return count >= 0;
+	return error;
 }
 
-void saved_appends_undo(struct saved_files *s, const struct image_head *head, uint64_t gpid,
-			enum later_output how, const char *copy)
+int saved_appends_undo(struct saved_files *s, const struct image_head *head, uint64_t gpid,
+		       enum later_output how, const char *copy)
 {
 	uint32_t old_home = s->mark.home == CTM_GPID_NODE(gpid) ? 0 : s->mark.home;
+	int error = how == OUTPUT_CUT && s->has_mark ? undo(s, head, gpid, old_home, copy) : 0;
 
-	if (how == OUTPUT_CUT && s->has_mark && !undo(s, head, gpid, old_home, copy) &&
-	    !s->mark.suspended)
+	if (error == -ESTALE)
+		return error;
+	if (error && !s->mark.suspended)
 		fprintf(stderr,
 			"continuumctl: no node knows what the process has appended since the checkpoint; files may get that twice\n");
 	if (!saved_files_may_cut())	/* the next attempt needs the journal */
-		return;
+		return 0;
 	if (how == OUTPUT_CUT)
 		saved_files_tell_rest(s);
 	if (copy)
 		unlink(copy);
 	if (!s->mark.mark)
-		return;
+		return 0;
 	if (old_home)
 		rewind_to(s->mark.mark, head->uid, old_home, 0);
 	rewind_to(s->mark.mark, head->uid, 0, gpid);
+	return 0;
 }

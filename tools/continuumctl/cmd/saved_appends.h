@@ -17,9 +17,11 @@
  * @copy: a file from saved_appends_keep() for the case that the journal is gone, or NULL
  *
  * Whatever cannot be taken back is reported, and the restore goes on.
+ *
+ * Return: 0, or -ESTALE if a file that was open has been replaced; that is reported too.
  */
-void saved_appends_undo(struct saved_files *s, const struct image_head *head, uint64_t gpid,
-			enum later_output how, const char *copy);
+int saved_appends_undo(struct saved_files *s, const struct image_head *head, uint64_t gpid,
+		       enum later_output how, const char *copy);
 
 /* Before a restart: warn if the lost host may have made appends that the journal lacks. */
 void saved_appends_doubt(const struct image_head *head);

@@ -30,6 +30,7 @@ struct saved_file {
 	struct ctm_rec_file *rec;	/* its path ends with NUL */
 	char *name;			/* the path, safe to print */
 	const struct ctm_rec_creds *creds;
+	int64_t made_ns;		/* of the checkpoint */
 	bool gone, differs;
 	bool own;			/* see saved_files_own() */
 	uint32_t memfd;			/* the FILE that gets the saved contents, or 0 */
@@ -465,17 +466,38 @@ static bool is_output(const struct saved_file *f)
 	return appends(f) || f->rec->pos >= f->rec->size;
 }
 
+/* A copy that has kept its times is born after its last change, and passes for the original. */
+static bool is_successor(const struct saved_file *f, int fd)
+{
+	struct statx st;
+	int64_t born;
+
+	if (appends(f) || has_contents(f) || !f->rec->size || !f->rec->u[2] ||
+	    statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME, &st) ||
+	    !(st.stx_mask & STATX_BTIME))
+		return false;
+	born = st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec;
+	return born > f->made_ns && born > (int64_t)f->rec->u[2] &&
+	       born <= st.stx_mtime.tv_sec * 1000000000 + st.stx_mtime.tv_nsec;
+}
+
 static int check_size(struct saved_file *f, enum later_output how)
 {
 	struct stat st;
 	int fd = open_file(f, O_PATH, &st);
+	bool replaced;
 
 	/* Root cannot look into a user's FUSE mount. The restorer reports all other errors. */
 	if (fd == -EACCES && !geteuid())
 		fprintf(stderr, "continuumctl: %s: root cannot check its size\n", f->name);
 	if (fd < 0)
 		return 0;
+	replaced = how != OUTPUT_KEEP && is_output(f) && is_successor(f, fd);
 	close(fd);
+	if (replaced && (uint64_t)st.st_size >= f->rec->size) {
+		fail(-ESTALE, SAVED_REPLACED, f->name);
+		return -ESTALE;
+	}
 	if ((uint64_t)st.st_size >= f->rec->size) {
 		if (!is_output(f) && f->rec->u[2] && !has_saved_time(f, &st))
 			say_changed(f);
@@ -593,6 +615,9 @@ static int each_written(struct saved_files *s, int (*work)(struct saved_file *, 
 
 int saved_files_cut(struct saved_files *s, enum later_output how)
 {
+	for (uint32_t i = 0; i < s->count; i++)
+		if (s->file[i])
+			s->file[i]->made_ns = s->made_ns;
 	return each_written(s, check_size, how) ?: each_written(s, cut_output, how);
 }
 

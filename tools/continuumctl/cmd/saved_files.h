@@ -18,6 +18,8 @@ enum later_output {
 };
 
 #define SAVED_CUT_COPY	"/var/tmp/continuum-cut.XXXXXX"
+#define SAVED_REPLACED \
+	"%s has been replaced or emptied since the checkpoint: put the old file back, or go on with this one (--keep-output)"
 
 struct saved_file;
 
@@ -28,6 +30,7 @@ struct saved_files {
 	struct ctm_rec_creds *creds[CTM_CREDS_MAX];
 	uint32_t sets, selected;
 	uint64_t dropped;		/* records that saved_files_edit() has left out */
+	int64_t made_ns;		/* of the checkpoint; set before saved_files_cut() */
 	bool has_mark;
 	struct ctm_rec_mark mark;
 };
