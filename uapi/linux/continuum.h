@@ -1712,8 +1712,10 @@ struct ctm_last_wait {
  * enum ctm_event_type - events sent with CTM_IOC_TELL and received with CTM_IOC_EVENT
  * @CTM_EV_EXITED: keeper to deputy: the leader has exited; value is the wait(2) status
  * @CTM_EV_STOPPED: keeper to deputy: the leader has stopped; value is the stop signal
- * @CTM_EV_CONTINUED: keeper to deputy: the leader has continued
- * @CTM_EV_WINSIZE: deputy to keeper: new window size; value is rows << 16 | cols
+ * @CTM_EV_CONTINUED: keeper to deputy: the leader has continued. A value other than 0 is a note
+ *                    (tools/common/notes.h) instead.
+ * @CTM_EV_WINSIZE: deputy to keeper: new window size; value is rows << 16 | cols. The upper
+ *                  32 bits are for the tools.
  * @CTM_EV_TTY_SAVE: module to keeper: the capsule is frozen for a handoff; drain the pty, then
  *                   send CTM_EV_TTY_STATE
  * @CTM_EV_TTY_STATE: keeper to module: data is a struct ctm_tty_state
