@@ -56,7 +56,8 @@ enum ctm_inet_state {
  * struct ctm_rec_inet - what takes the place of the path in a CTM_FILE_INET
  * @state: enum ctm_inet_state
  * @flags: CTM_INET_*
- * @number: LISTENS: the backlog. WAITS: the position in the listener's queue.
+ * @number: LISTENS: the backlog. WAITS: the position in the listener's queue. PAIR: the SO_RCVBUF
+ *	that the program has set on the other end, or 0.
  * @options: length of @option
  * @name: its own address, which gives its family; all else is 0 if it is not bound
  * @peer: the address of its peer. For a PAIR, that has the family of the other end.

@@ -383,8 +383,25 @@ static enum ctm_inet_state inet_state(const struct ctm_sock_state *s)
 	}
 }
 
-static void fill_inet(const struct ctm_sock_state *s, struct ctm_rec_file *r)
+static bool has_ino(const struct ctm_open *o, const void *arg)
 {
+	return o->sock ? o->sock->ino == *(const u64 *)arg :
+	       o->kind == CTM_FILE_SOCKET && file_inode(o->file)->i_ino == *(const u64 *)arg;
+}
+
+static u32 fixed_rcvbuf(const struct ctm_open *o)
+{
+	u32 value = 0;
+
+	for (u32 i = 0; o && o->sock && i < o->sock->options; i++)
+		if (o->sock->option[i].level == SOL_SOCKET && o->sock->option[i].name == SO_RCVBUF)
+			memcpy(&value, o->sock->option[i].value, sizeof(value));
+	return value & INT_MAX;
+}
+
+static void fill_inet(const struct ctm_files *t, const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	const struct ctm_sock_state *s = o->sock;
 	struct ctm_rec_inet *to = (void *)r->path;
 
 	*to = (struct ctm_rec_inet){
@@ -393,6 +410,8 @@ static void fill_inet(const struct ctm_sock_state *s, struct ctm_rec_file *r)
 	};
 	if (to->state == CTM_INET_LISTENS || to->state == CTM_INET_WAITS)
 		to->number = s->backlog;
+	if (to->state == CTM_INET_PAIR)
+		to->number = fixed_rcvbuf(find_by(t, o, has_ino, &s->peer_ino));
 	if (s->link == CTM_LINK_FAR)
 		to->flags |= CTM_INET_ERROR;
 	memcpy(to->option, s->option, flex_array_size(to, option, s->options));
@@ -403,12 +422,6 @@ static void add_name(struct ctm_rec_file *r, const union ctm_sock_name *name, u3
 {
 	memcpy(r->path + r->path_len, name->path, len);
 	r->path_len += len;
-}
-
-static bool has_ino(const struct ctm_open *o, const void *arg)
-{
-	return o->sock ? o->sock->ino == *(const u64 *)arg :
-	       o->kind == CTM_FILE_SOCKET && file_inode(o->file)->i_ino == *(const u64 *)arg;
 }
 
 static void fill_pair(const struct ctm_files *t, const struct ctm_open *o, struct ctm_rec_file *r)
@@ -452,7 +465,7 @@ void ctm_saved_sock_fill(struct ctm_dump *c, const struct ctm_open *o, struct ct
 	r->u[0] = s->type;
 	r->u[4] = s->shutdown;
 	if (!is_unix(s)) {
-		fill_inet(s, r);
+		fill_inet(&ctm_state(c)->files, o, r);
 		return;
 	}
 	r->u[1] = s->sndbuf;

@@ -217,6 +217,24 @@ static int accept_from(struct restore *r, int listener, struct ctm_inet_name cli
 	restore_fail(r, EBUSY, "connection: other processes connect to its port");
 }
 
+/*
+ * A receiver cannot take back the window that it has offered. If its buffer shrank after the
+ * handshake, it would drop packets, and the sender would back off for up to two minutes.
+ */
+static void receive_buffers_fix(struct restore *r, int fd, int listener,
+				const struct ctm_rec_inet *s)
+{
+	struct ctm_sock_option other = { .level = SOL_SOCKET, .name = SO_RCVBUF,
+					 .len = sizeof(s->number) };
+
+	for (const struct ctm_sock_option *o = s->option; o < s->option + s->options; o++)
+		if (o->level == other.level && o->name == other.name)
+			option_take(r, fd, o);
+	memcpy(other.value, &s->number, sizeof(s->number));
+	if (s->number)
+		option_take(r, listener, &other);
+}
+
 static void connection_make(struct restore *r, struct file_obj *f, const struct ctm_rec_inet *s)
 {
 	bool keeps_names = s->state != CTM_INET_RESET && s->peer.family;
@@ -225,6 +243,8 @@ static void connection_make(struct restore *r, struct file_obj *f, const struct 
 
 	restore_must(r, SYS(listen, listener, STRANGERS_MAX), "connection: listen");
 	fds[0] = end_new(r, keeps_names ? s->name : any);
+	if (s->state == CTM_INET_PAIR)
+		receive_buffers_fix(r, fds[0], listener, s);
 	connect_to(r, fds[0], name_of(r, listener), !(s->flags & CTM_INET_CONNECTING));
 	fds[1] = accept_from(r, listener, name_of(r, fds[0]));
 	SYS(close, listener);
