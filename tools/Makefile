@@ -43,7 +43,6 @@ util := arguments cli output outcome canvas event daemon module signals targets 
 	image_source launch libexec suggest
 commands += logs migrate
 util += arbiter
-util += baseline baseline_peers call
 util += baseline baseline_peers call home_need
 continuumctl := main $(commands:%=cmd/%) $(util:%=util/%)
 

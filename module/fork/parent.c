@@ -71,7 +71,7 @@ struct fork_dest {
 	unsigned long *ident_bits;
 	u64 mono_tx, boot_tx;
 	struct ctm_image_buf *image;	/* only for the local node */
-	struct ctm_fork_batch *land;
+	struct ctm_fork_batch *batch;
 	struct ctm_sink sink;
 	unsigned long heard;		/* jiffies at the last report */
 };
@@ -724,7 +724,7 @@ static bool poll_reports(struct fork_dest *l, unsigned int ms)
 	if (l->err || !l->n || READ_ONCE(l->reported) >= l->n)
 		return false;
 	if (l->local)
-		return l->land;
+		return l->batch;
 	while (ready > 0 && !l->err && l->reported < l->n) {
 		ready = ctm_conn_poll(l->c, ms);
 		ms = 0;
@@ -743,13 +743,13 @@ static void restore_local_children(struct fork_dest *l)
 {
 	if (!l->local || l->err || !l->n)
 		return;
-	l->land = ctm_fork_batch_begin(l->image, l->f->offer, &l->begin, l->f->p->gpid,
-				       ctm_node_id(),
-				       ctm_node_boot(), l->f->index_at, l->list->child, l->n,
-				       local_report, l);
-	if (IS_ERR(l->land)) {
-		dest_failed(l, PTR_ERR(l->land), "out of memory");
-		l->land = NULL;
+	l->batch = ctm_fork_batch_begin(l->image, l->f->offer, &l->begin, l->f->p->gpid,
+					ctm_node_id(),
+					ctm_node_boot(), l->f->index_at, l->list->child, l->n,
+					local_report, l);
+	if (IS_ERR(l->batch)) {
+		dest_failed(l, PTR_ERR(l->batch), "out of memory");
+		l->batch = NULL;
 	}
 }
 
@@ -767,20 +767,20 @@ static void collect_reports(struct dist_fork *f)
 		for (i = 0; i < f->nplaces; i++) {
 			struct fork_dest *l = &f->place[i];
 
-			if (l->land && (READ_ONCE(f->cancel) || !ctm_node_is_up()))
-				ctm_fork_batch_stop(l->land);
-			if (l->land && ctm_fork_batch_over(l->land, POLL_MS)) {
-				ctm_fork_batch_end(l->land);
-				l->land = NULL;
+			if (l->batch && (READ_ONCE(f->cancel) || !ctm_node_is_up()))
+				ctm_fork_batch_stop(l->batch);
+			if (l->batch && ctm_fork_batch_over(l->batch, POLL_MS)) {
+				ctm_fork_batch_end(l->batch);
+				l->batch = NULL;
 			}
 			more += poll_reports(l, POLL_MS);
 		}
 	} while (more && ctm_node_is_up() && !READ_ONCE(f->cancel));
 	for (i = 0; i < f->nplaces; i++)
-		if (f->place[i].land) {
-			ctm_fork_batch_stop(f->place[i].land);
-			ctm_fork_batch_end(f->place[i].land);
-			f->place[i].land = NULL;
+		if (f->place[i].batch) {
+			ctm_fork_batch_stop(f->place[i].batch);
+			ctm_fork_batch_end(f->place[i].batch);
+			f->place[i].batch = NULL;
 		}
 }
 

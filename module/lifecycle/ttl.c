@@ -266,7 +266,7 @@ void ctm_expiry_set_lease(struct ctm_process *p, u32 lease_ms)
 
 int ctm_expiry_init(void)
 {
-	workers = alloc_workqueue("ctm_reaper", WQ_UNBOUND, 0);
+	workers = alloc_workqueue("ctm_ttl", WQ_UNBOUND, 0);
 	if (!workers)
 		return -ENOMEM;
 	ctm_tick_register(CTM_TICK_LEASE, on_tick);

@@ -44,7 +44,7 @@
 static DEFINE_MUTEX(balance_mutex);
 static struct ctm_policy policy;
 static struct ctm_process *leaving;	/* the chosen process, with a reference, or NULL */
-static struct ctm_departure departure;
+static struct ctm_migration_order order;
 static bool started;
 static unsigned int idle;		/* samples of a drain without a migration */
 static bool drained;
@@ -68,7 +68,7 @@ static void start_locked(void)
 	if (!leaving || started)
 		return;
 	started = true;
-	err = ctm_depart(leaving, &departure);
+	err = ctm_migrate_async(leaving, &order);
 	if (err) {
 		ctm_po_done(&policy, ktime_get_ns(), CTM_PO_FAILED);
 		ctm_process_put(leaving);
@@ -106,7 +106,7 @@ static void on_migration_end(struct ctm_process *p, int err, bool refused, const
 	bool cluster;
 
 	mutex_lock(&balance_mutex);
-	cluster = departure.cluster;
+	cluster = order.cluster;
 	if (p == leaving) {
 		ctm_po_done(&policy, ktime_get_ns(),
 			    !err ? CTM_PO_MOVED : refused ? CTM_PO_REFUSED : CTM_PO_FAILED);
@@ -256,7 +256,7 @@ static void choose_migration(const struct ctm_po_load *self)
 			  &m)) {
 		leaving = v.owners[m.process];
 		ctm_process_get(leaving);
-		departure = (struct ctm_departure){
+		order = (struct ctm_migration_order){
 			.target = v.peers[m.peer].id,
 			.cluster = m.cause != CTM_PO_DRAIN,
 			/*

@@ -239,7 +239,7 @@ struct ctm_mig_dst *ctm_dest_wait(struct ctm_land *arg)
 	arg->confinement = l->offer.confinement;
 	arg->rss = le64_to_cpu(l->offer.rss);
 	arg->at_home = ctm_process_is_home(l->p) && arg->confinement.boot == ctm_node_boot();
-	arg->abroad = !ctm_process_is_home(l->p);
+	arg->remote = !ctm_process_is_home(l->p);
 	arg->names = l->offer.names;
 	return l;
 

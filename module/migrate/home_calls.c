@@ -376,7 +376,7 @@ static struct ipc_namespace *borrowed(struct ctm_process *p)
 	return ctm_process_is_home(p) || ns->user_ns != &init_user_ns ? NULL : ns;
 }
 
-static bool is_abroad(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+static bool is_on_host(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
 	return borrowed(p);
 }
@@ -483,7 +483,7 @@ static bool changes_file(const struct home_call *c, struct ctm_process *p, struc
 	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = check, .why = SYSV, \
 	  .kind = CTM_IPC_##of, .by_id = id, .by_name = !(id) }
 #define QUEUE(name) \
-	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = is_abroad, .why = QUEUES, \
+	{ .probe.symbol_name = "__x64_sys_" name, .needs_home = is_on_host, .why = QUEUES, \
 	  .by_name = true }
 
 static struct home_call calls[] = {
@@ -523,10 +523,10 @@ static struct home_call calls[] = {
 	QUEUE("mq_open"),
 	QUEUE("mq_unlink"),
 	CALL("exit_group",	leaves_objects,	"ends and leaves System V objects"),
-	IPC("msgget",		is_abroad,		MESSAGES,	false),
-	IPC("msgsnd",		is_abroad,		MESSAGES,	true),
-	IPC("msgrcv",		is_abroad,		MESSAGES,	true),
-	IPC("msgctl",		is_abroad,		MESSAGES,	true),
+	IPC("msgget",		is_on_host,		MESSAGES,	false),
+	IPC("msgsnd",		is_on_host,		MESSAGES,	true),
+	IPC("msgrcv",		is_on_host,		MESSAGES,	true),
+	IPC("msgctl",		is_on_host,		MESSAGES,	true),
 	IPC("shmget",		lacks_key,		SEGMENTS,	false),
 	IPC("shmat",		lacks_id,		SEGMENTS,	true),
 	IPC("shmctl",		controls_original,	SEGMENTS,	true),

@@ -209,7 +209,7 @@ static int migrate_here(struct ctm_process *p, const char *node, const struct ct
 	}
 }
 
-int ctm_depart(struct ctm_process *p, const struct ctm_departure *d)
+int ctm_migrate_async(struct ctm_process *p, const struct ctm_migration_order *d)
 {
 	struct ctm_caller by = { .flags = CTM_CALLER_ADMIN };
 	struct ctm_mig_src *j;

@@ -28,7 +28,7 @@ int ctm_migrate(struct ctm_migrate *arg);
 int ctm_explain(struct ctm_explain *arg);
 
 /**
- * struct ctm_departure - an asynchronous migration
+ * struct ctm_migration_order - an asynchronous migration
  * @target: node id of the destination
  * @cluster: the cluster decided it, not an operator. It costs one TTL hop, and the destination's
  * load balancer may refuse it.
@@ -38,7 +38,7 @@ int ctm_explain(struct ctm_explain *arg);
  * @ended: called once, in a worker, when the outcome is known or the process is in limbo (err is
  * -EINPROGRESS). refused says that the destination refused; why explains an error. May sleep.
  */
-struct ctm_departure {
+struct ctm_migration_order {
 	u32 target;
 	bool cluster;
 	bool frozen;
@@ -47,14 +47,14 @@ struct ctm_departure {
 };
 
 /**
- * ctm_depart() - start an asynchronous migration
+ * ctm_migrate_async() - start an asynchronous migration
  * @p: the process, which runs here
  * @d: the parameters
  *
  * Return: 0, or a negative errno if nothing was started. -ETIME means that the cluster decided the
  * migration and the TTL has expired; the process is destroyed instead.
  */
-int ctm_depart(struct ctm_process *p, const struct ctm_departure *d);
+int ctm_migrate_async(struct ctm_process *p, const struct ctm_migration_order *d);
 
 /**
  * struct ctm_source_policy - the load balancer's hooks for requests that name no destination

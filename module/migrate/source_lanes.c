@@ -118,7 +118,7 @@ static void free_lane(struct ctm_lane *lane)
 	kvfree(lane);
 }
 
-static int greet(struct ctm_mig_src *j, struct ctm_lane *lane)
+static int send_hello(struct ctm_mig_src *j, struct ctm_lane *lane)
 {
 	struct ctm_ho_lane hello = { .number = cpu_to_le32(j->lanes.n + 1) };
 	struct ctm_pc_tuner *tuner = &j->lanes.tuner;
@@ -155,7 +155,7 @@ static bool open_lane(struct ctm_mig_src *j)
 	lane->all = &j->lanes;
 	lane->lz4 = j->lanes.tuner.may_compress ? ctm_lz4_new() : NULL;
 	lane->conn = ctm_conn_open(j->target.id, CTM_CHANNEL_HANDOFF, CONNECT_MS, NULL);
-	if (IS_ERR(lane->conn) || greet(j, lane)) {
+	if (IS_ERR(lane->conn) || send_hello(j, lane)) {
 		free_lane(lane);
 		return false;
 	}

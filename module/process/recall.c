@@ -125,7 +125,7 @@ int ctm_recall_caller(const char *why)
 
 int ctm_recall_init(void)
 {
-	workers = alloc_workqueue("continuum-recall", WQ_UNBOUND, 0);
+	workers = alloc_workqueue("ctm_recall", WQ_UNBOUND, 0);
 	return workers ? 0 : -ENOMEM;
 }
 

@@ -288,7 +288,7 @@ static u64 note_append(const struct writer *w, const struct kiocb *iocb,
 		.ino = d_inode(path->dentry)->i_ino, .pos = iocb->ki_pos, .len = len,
 		.last_len = len, .epoch = w->epoch,
 		.flags = (iocb->ki_filp->f_mode & FMODE_CREATED ? CTM_APPEND_CREATED : 0) |
-			 (w->outgoing ? CTM_APPEND_ABROAD : 0),
+			 (w->outgoing ? CTM_APPEND_REMOTE : 0),
 		.fsuid = w->fsuid,
 	};
 	struct ctm_append *a = &newest.a;
@@ -666,7 +666,7 @@ int ctm_appends_ioctl(struct ctm_appends *arg)
 
 int ctm_appends_init(void)
 {
-	wq = alloc_workqueue("ctm-appends", WQ_UNBOUND | WQ_HIGHPRI, 1);
+	wq = alloc_workqueue("ctm_appends", WQ_UNBOUND | WQ_HIGHPRI, 1);
 	return wq ? 0 : -ENOMEM;
 }
 

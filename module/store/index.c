@@ -83,7 +83,7 @@ static DEFINE_HASHTABLE(accounts, 8);
 static DEFINE_HASHTABLE(tombstones, 10);
 static LIST_HEAD(tombstone_list);	/* oldest first */
 static unsigned int ntombstones;
-static struct ctm_tally tombs_by_user;
+static struct ctm_tally user_tombstones;
 static u64 boot;			/* the node's boot ID when the blocks were stored */
 static u64 memory_bytes;
 /* Totals of the indexed blocks. */
@@ -340,18 +340,18 @@ static void free_tombstone(struct tombstone *t)
 	hash_del(&t->hash);
 	list_del(&t->all);
 	ntombstones--;
-	--*ctm_tally_of(&tombs_by_user, t->uid);
+	--*ctm_tally_of(&user_tombstones, t->uid);
 	kfree(t);
 }
 
 /* Anyone can drop any name, so evict the oldest tombstone of the user who has the most. */
 static void evict_tombstone(void)
 {
-	unsigned int most = ctm_tally_max(&tombs_by_user);
+	unsigned int most = ctm_tally_max(&user_tombstones);
 	struct tombstone *t;
 
 	list_for_each_entry(t, &tombstone_list, all) {
-		if (*ctm_tally_of(&tombs_by_user, t->uid) == most) {
+		if (*ctm_tally_of(&user_tombstones, t->uid) == most) {
 			free_tombstone(t);
 			return;
 		}
@@ -381,7 +381,7 @@ static void add_tombstone(const u8 *name, u32 kind, u64 who, u32 uid)
 	hash_add(tombstones, &t->hash, tombstone_key(name));
 	list_add_tail(&t->all, &tombstone_list);
 	ntombstones++;
-	++*ctm_tally_of(&tombs_by_user, uid);
+	++*ctm_tally_of(&user_tombstones, uid);
 }
 
 static void del_tombstone(const u8 *name, const struct ctm_owner *o)

@@ -104,9 +104,9 @@ static void test_config(void)
 	char error[256];
 
 	CHECK(!read_text("name = n1\n# nothing\n\nseeds = 10.0.0.2, n3:99 # two\n"
-			 "port=7200\nallow_root = yes\nencrypt = off\nspare_landers = 5", &c, error));
+			 "port=7200\nallow_root = yes\nencrypt = off\nstandby_keepers = 5", &c, error));
 	CHECK(!strcmp(c.name, "n1") && c.port == 7200 && c.allow_root && !c.encrypt);
-	CHECK(c.accept && c.spare_landers == 5 && !strcmp(c.cluster, "continuum"));
+	CHECK(c.accept && c.standby_keepers == 5 && !strcmp(c.cluster, "continuum"));
 	CHECK(c.seed_count == 2 && !strcmp(c.seeds[0], "10.0.0.2") && !strcmp(c.seeds[1], "n3:99"));
 	CHECK(read_text("name = n1\n\nport = 0\n", &c, error) == -EINVAL && strstr(error, ":3: port"));
 	CHECK(read_text("nmae = n1\n", &c, error) == -EINVAL && strstr(error, ":1: unknown key"));
@@ -1022,7 +1022,7 @@ static void test_image_of_tree(void)
 	CHECK(is_member(&d, SAMPLE_ZOMBIE, "42      parent 2, group 2, session 1: ended with 3"));
 	CHECK(is_member(&d, SAMPLE_GRANDCHILD,
 			"43      parent 41, group 43, session 43: 2 threads, /bin/prg"));
-	CHECK(is_member(&d, SAMPLE_GHOST, "46      parent 41, group 46, session 1: the number of a group, session or lost parent"));
+	CHECK(is_member(&d, SAMPLE_HELPER, "46      parent 41, group 46, session 1: the number of a group, session or lost parent"));
 	CHECK(is_json(json_object_array_get_idx(d.members, SAMPLE_GRANDCHILD),
 		      "{\"pid\":43,\"ppid\":41,\"pgid\":43,\"sid\":43,\"kind\":\"live\",\"status\":0,"
 		      "\"threads\":2,\"exe\":\"/bin/prg\",\"areas\":2," TWO_FDS "}"));

@@ -762,7 +762,7 @@ static void tree_entries(void)
 	WRONG(ZOMBIE, pid, 41);			/* duplicate PID */
 	WRONG(ZOMBIE, pid, 43);
 	WRONG(ZOMBIE, pid, 45);
-	WRONG(GHOST, pid, 45);
+	WRONG(HELPER, pid, 45);
 	RIGHT(ZOMBIE, pid, CTM_TID_MAX);
 	WRONG(LEADER, ppid, 41);
 	WRONG(LEADER, ppid, 2);
@@ -772,19 +772,19 @@ static void tree_entries(void)
 	WRONG(CHILD, ppid, 41);			/* its own parent */
 	WRONG(CHILD, ppid, 43);			/* a cycle through its child */
 	WRONG(CHILD, ppid, 45);			/* the parent comes later */
-	WRONG(GHOST, ppid, 42);			/* the parent is a zombie */
-	RIGHT(GHOST, ppid, 45);
+	WRONG(HELPER, ppid, 42);			/* the parent is a zombie */
+	RIGHT(HELPER, ppid, 45);
 	ENTRIES(refused, "the zombie's child", AT(ORPHAN, ppid, 42));
-	ENTRIES(refused, "the ghost's child", AT(GHOST, ppid, 46));
+	ENTRIES(refused, "the helper's child", AT(HELPER, ppid, 46));
 	WRONG(ZOMBIE, ppid, 1);			/* the keeper reaps it */
-	WRONG(GHOST, ppid, 1);
+	WRONG(HELPER, ppid, 1);
 	WRONG(CHILD, sid, 0);
 	WRONG(CHILD, sid, 2);
 	WRONG(LEADER, sid, 41);
 	WRONG(GRANDCHILD, sid, 2);
 	WRONG(GRANDCHILD, sid, 41);
 	WRONG(ORPHAN, sid, 43);
-	WRONG(GHOST, sid, 46);			/* puts the orphan's group in another session */
+	WRONG(HELPER, sid, 46);			/* puts the orphan's group in another session */
 	ENTRIES(passes, "the grandchild has no session of its own", AT(GRANDCHILD, sid, 1));
 	ENTRIES(passes, "nor a group", AT(GRANDCHILD, sid, 1), AT(GRANDCHILD, pgid, 2));
 	WRONG(CHILD, pgid, 0);
@@ -794,13 +794,13 @@ static void tree_entries(void)
 	WRONG(GRANDCHILD, pgid, 1);
 	WRONG(GRANDCHILD, pgid, 2);
 	WRONG(LEADER, pgid, 46);		/* but its group has other members */
-	WRONG(GHOST, pgid, 2);
+	WRONG(HELPER, pgid, 2);
 	RIGHT(CHILD, pgid, 1);
 	RIGHT(CHILD, pgid, 41);
 	RIGHT(CHILD, pgid, 46);
 	ENTRIES(refused, "who leads a session cannot join a group", AT(ZOMBIE, ppid, 41),
-		AT(GRANDCHILD, pgid, 46), AT(GHOST, ppid, 43), AT(GHOST, sid, 43), AT(ORPHAN, pgid, 1));
-	ENTRIES(refused, "a ghost in a group", AT(GHOST, pgid, 2), AT(ORPHAN, pgid, 2));
+		AT(GRANDCHILD, pgid, 46), AT(HELPER, ppid, 43), AT(HELPER, sid, 43), AT(ORPHAN, pgid, 1));
+	ENTRIES(refused, "a helper in a group", AT(HELPER, pgid, 2), AT(ORPHAN, pgid, 2));
 }
 
 /* The zombie leads a session. The orphan was its child in that session. */
@@ -811,19 +811,19 @@ static void tree_sessions(void)
 {
 	fresh_tree();
 	ENTRIES(passes, "a daemon", DAEMON);
-	ENTRIES(passes, "by way of a ghost", DAEMON, AT(ZOMBIE, kind, CTM_TGROUP_HELPER), AT(ZOMBIE, status, 0));
+	ENTRIES(passes, "by way of a helper", DAEMON, AT(ZOMBIE, kind, CTM_TGROUP_HELPER), AT(ZOMBIE, status, 0));
 	ENTRIES(passes, "that a member adopts", DAEMON, AT(ORPHAN, ppid, 2));
 	ENTRIES(refused, "but shares nothing with", DAEMON, AT(ORPHAN, ppid, 2), AT(ORPHAN, shares, CTM_SHARES_FS));
 	ENTRIES(refused, "made by nobody of its session", DAEMON, AT(ORPHAN, via, 0));
 	ENTRIES(refused, "made by one of another", DAEMON, AT(ORPHAN, sid, 1), AT(ORPHAN, pgid, 1));
 	WRONG(ORPHAN, via, SAMPLE_CHILD);	/* does not exit */
 	WRONG(ORPHAN, via, SAMPLE_ORPHAN);
-	WRONG(ORPHAN, via, SAMPLE_GHOST);	/* comes later */
+	WRONG(ORPHAN, via, SAMPLE_HELPER);	/* comes later */
 	WRONG(ORPHAN, via, 0xffff);
-	WRONG(GHOST, via, SAMPLE_ZOMBIE);
+	WRONG(HELPER, via, SAMPLE_ZOMBIE);
 	ENTRIES(passes, "a child from before its parent's setsid", AT(ORPHAN, ppid, 43));
 	ENTRIES(refused, "and its grandparent's", AT(ORPHAN, ppid, 43), AT(CHILD, sid, 41), AT(CHILD, pgid, 41),
-		AT(GHOST, ppid, 2));
+		AT(HELPER, ppid, 2));
 }
 
 static void tree_values(void)
@@ -834,10 +834,10 @@ static void tree_values(void)
 	WRONG(CHILD, kind, CTM_TGROUP_HELPER + 1);
 	WRONG(ZOMBIE, kind, CTM_TGROUP_LIVE);	/* without a thread */
 	WRONG(ZOMBIE, kind, CTM_TGROUP_HELPER);	/* with a status */
-	WRONG(GHOST, kind, CTM_TGROUP_LIVE);
-	RIGHT(GHOST, kind, CTM_TGROUP_ZOMBIE);
+	WRONG(HELPER, kind, CTM_TGROUP_LIVE);
+	RIGHT(HELPER, kind, CTM_TGROUP_ZOMBIE);
 	WRONG(CHILD, status, 1 << 8);		/* it is alive */
-	WRONG(GHOST, status, 9);
+	WRONG(HELPER, status, 9);
 	WRONG(ZOMBIE, status, 1 << 16);
 	WRONG(ZOMBIE, status, 0x309);		/* a code and a signal */
 	WRONG(ZOMBIE, status, 0x8b);		/* with a core file */
@@ -874,7 +874,7 @@ static void tree_values(void)
 	WRONG(CHILD, nthreads, 0);
 	WRONG(CHILD, nthreads, 2);		/* does not match the total */
 	WRONG(ZOMBIE, nthreads, 1);
-	WRONG(GHOST, nthreads, 1);
+	WRONG(HELPER, nthreads, 1);
 	ENTRIES(refused, "threads, though the sum is right", AT(ZOMBIE, nthreads, 1),
 		AT(GRANDCHILD, nthreads, 1));
 	ENTRIES(refused, "the sum is right when it has gone round", AT(CHILD, nthreads, 0x80000001),

@@ -202,13 +202,13 @@ static const char *set_discover(struct config *config, const char *value)
 	return parse_bool(value, &config->discover);
 }
 
-static const char *set_spare_landers(struct config *config, const char *value)
+static const char *set_standby_keepers(struct config *config, const char *value)
 {
 	unsigned long number;
 
 	if (parse_number(value, 64, &number))
 		return "a number, 0 to 64";
-	config->spare_landers = (unsigned int)number;
+	config->standby_keepers = (unsigned int)number;
 	return NULL;
 }
 
@@ -489,7 +489,8 @@ static const struct {
 	{ "watchdog_contention", set_watchdog_contention },
 	{ "drain_seconds", set_drain_seconds },
 	{ "discover", set_discover },
-	{ "spare_landers", set_spare_landers },
+	{ "standby_keepers", set_standby_keepers },
+	{ "spare_landers", set_standby_keepers },	/* its former name */
 	{ "family_budget", set_family_budget },
 	{ "home_timeout", set_home_timeout },
 	{ "max_downtime", set_max_downtime },
@@ -577,7 +578,7 @@ static int set_defaults(struct config *config, char *error, size_t room)
 	config->watchdog = true;
 	config->watchdog_contention = true;
 	config->drain_seconds = 60;
-	config->spare_landers = 2;
+	config->standby_keepers = 2;
 	config->family_budget = 4096;
 	config->home_timeout = 3600;
 	config->arbiter_timeout = 10;

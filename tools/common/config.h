@@ -40,7 +40,7 @@ struct config {
 	bool valve, watchdog, watchdog_contention;
 	unsigned int drain_seconds;	/* time limit for draining at shutdown; 0: do not drain */
 	bool discover;
-	unsigned int spare_landers;
+	unsigned int standby_keepers;
 	unsigned int blocks_node_mib, blocks_owner_mib;	/* 0: use the module parameters */
 	unsigned int home_timeout;	/* seconds that a process here waits for its home */
 	unsigned int max_downtime;	/* milliseconds that migrations from here aim for */

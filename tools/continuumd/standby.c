@@ -179,7 +179,7 @@ static void end_burst(struct timer *timer)
 void standby_configure(const struct config *config)
 {
 	pool.config = config;
-	pool.wanted = config->spare_landers;
+	pool.wanted = config->standby_keepers;
 	pool.timer.expired = retry;
 	pool.over.expired = end_burst;
 	pool_trim();

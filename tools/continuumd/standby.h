@@ -10,7 +10,7 @@
 
 #include "common/config.h"
 
-/* Keep config->spare_landers standby keepers ready.  @config must stay valid. */
+/* Keep config->standby_keepers standby keepers ready.  @config must stay valid. */
 void standby_configure(const struct config *config);
 
 /* Stop the waiting keepers.  Those that have a process keep running. */

@@ -118,15 +118,15 @@ void keeper_standby(struct keeper *k)
 		confine_job(k, &land);
 		clocks_set(k, &land);
 		/* Away from home a process has only the System V objects that it has brought. */
-		ret = land.abroad ? SYS(unshare, CLONE_NEWIPC) : 0;
+		ret = land.remote ? SYS(unshare, CLONE_NEWIPC) : 0;
 		if (ret)
 			keeper_fail(k, -ret, "IPC namespace");
-		if (!land.abroad && land.flags & CTM_ADOPT_REHOMED)
+		if (!land.remote && land.flags & CTM_ADOPT_REHOMED)
 			view_enter_estate(k, &land);
-		if (land.abroad || land.flags & CTM_ADOPT_REHOMED)
+		if (land.remote || land.flags & CTM_ADOPT_REHOMED)
 			names_set(k, &land.names);
 	}
-	if (k->flags & CTM_ADOPT_HOMEFS && land.abroad && k->view < 0)
+	if (k->flags & CTM_ADOPT_HOMEFS && land.remote && k->view < 0)
 		view_enter(k, &land);
 	/* TIOCGPTPEER needs the mount of the master, so this must follow the change of root. */
 	if (k->flags & CTM_ADOPT_TTY)

@@ -67,15 +67,6 @@ enum words_method words_best(void)
 	return has_avx2() ? WORDS_AVX2 : WORDS_C;
 }
 
-const char *words_method_name(enum words_method method)
-{
-	static const char *const names[] = {
-		[WORDS_C] = "C", [WORDS_SCASB] = "scasb", [WORDS_AVX2] = "AVX2",
-	};
-
-	return names[method];
-}
-
 uint64_t words_c(const uint8_t *data, size_t length, uint32_t *in_word, const uint8_t *table)
 {
 	uint32_t in = *in_word;

@@ -84,7 +84,6 @@ enum words_method {
  * Return: the method.
  */
 enum words_method words_best(void);
-const char *words_method_name(enum words_method method);
 
 /**
  * words_count() - count the words in a buffer

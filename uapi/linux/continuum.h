@@ -952,7 +952,7 @@ struct ctm_increment {
 
 #define CTM_APPEND_SAMPLE	16
 #define CTM_APPEND_CREATED	(1u << 0)	/* the process has created the file */
-#define CTM_APPEND_ABROAD	(1u << 1)	/* a remote host has reported the entry */
+#define CTM_APPEND_REMOTE	(1u << 1)	/* a remote host has reported the entry */
 #define CTM_APPENDS_PIECE	(64u << 10)
 #define CTM_APPENDS_MAX		(2u << 20)	/* bytes of one journal; old entries give way */
 
@@ -1323,8 +1323,8 @@ struct ctm_uts_names {
  * @confinement: out: the restrictions that the keeper must apply
  * @rss: out: estimated size of the process's memory, in bytes
  * @at_home: out: 1 if this node is the process's home and has not rebooted since, else 0
- * @abroad: out: 1 if this node is not the process's home, else 0
- * @names: out: with @abroad, the names for a UTS namespace that the keeper must create
+ * @remote: out: 1 if this node is not the process's home, else 0
+ * @names: out: with @remote, the names for a UTS namespace that the keeper must create
  *
  * The call blocks, interruptibly, until this node has accepted a handoff and received its BEGIN.
  * The process is usually still running on the source at that time.
@@ -1352,7 +1352,7 @@ struct ctm_land {
 	struct ctm_confinement confinement;
 	__u64 rss;
 	__u32 at_home;
-	__u32 abroad;
+	__u32 remote;
 	struct ctm_uts_names names;
 };
 

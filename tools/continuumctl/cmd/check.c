@@ -379,15 +379,15 @@ static void check_restorers(const struct machine *m, struct verdict *v)
 	if (access(keeper, X_OK))
 		fail_check(v, "reinstall the package continuum, or set \"keeper\" in continuum.conf",
 			   "%s: %s: this node cannot start or receive processes", keeper, strerror(errno));
-	else if (!m->config.spare_landers)
-		fail_check(v, "set \"spare_landers\" in continuum.conf", "no standby keepers: each incoming process must wait for one");
+	else if (!m->config.standby_keepers)
+		fail_check(v, "set \"standby_keepers\" in continuum.conf", "no standby keepers: each incoming process must wait for one");
 	else if (!m->node.up)
-		pass_check(v, "%u will be kept ready", m->config.spare_landers);
+		pass_check(v, "%u will be kept ready", m->config.standby_keepers);
 	else if (m->node.restorers)
-		pass_check(v, "%u ready, %u wanted", m->node.restorers, m->config.spare_landers);
+		pass_check(v, "%u ready, %u wanted", m->node.restorers, m->config.standby_keepers);
 	else
 		fail_check(v, "retry in a second; if there are still none, see journalctl -u continuumd",
-			   "none ready, %u wanted: this node cannot receive processes now", m->config.spare_landers);
+			   "none ready, %u wanted: this node cannot receive processes now", m->config.standby_keepers);
 }
 
 static bool arbiter_uses_tls(const struct config *config)

@@ -87,7 +87,7 @@ static void take_fd(struct digest *d, const struct ctm_rec_fd *fd)
 static const char *member_kind(uint32_t kind)
 {
 	static const char *const texts[] = {
-		[CTM_TGROUP_LIVE] = "live", [CTM_TGROUP_ZOMBIE] = "zombie", [CTM_TGROUP_HELPER] = "ghost",
+		[CTM_TGROUP_LIVE] = "live", [CTM_TGROUP_ZOMBIE] = "zombie", [CTM_TGROUP_HELPER] = "helper",
 	};
 
 	return kind < COUNT(texts) && texts[kind] ? texts[kind] : "unknown";
@@ -166,7 +166,7 @@ static int fate_text(struct json_object *member, char *text, size_t size)
 	unsigned int status = (unsigned int)number_of(member, "status");
 	uint64_t threads = number_of(member, "threads");
 
-	if (!strcmp(text_of(member, "kind"), "ghost"))
+	if (!strcmp(text_of(member, "kind"), "helper"))
 		return snprintf(text, size, "the number of a group, session or lost parent");
 	if (!strcmp(text_of(member, "kind"), "zombie"))
 		return status & 0x7f ? snprintf(text, size, "ended by signal %u", status & 0x7f) :

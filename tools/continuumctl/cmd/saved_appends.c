@@ -128,7 +128,7 @@ void saved_appends_doubt(const struct image_head *head)
 		fetch(&j, (struct ctm_appends){ .uid = head->uid, .gpid = head->gpid });
 	for (; at < j.length; at += ctm_append_size(a)) {
 		a = (void *)(j.bytes + at);
-		if (a->flags & CTM_APPEND_ABROAD)
+		if (a->flags & CTM_APPEND_REMOTE)
 			break;
 	}
 	if (at < j.length)

@@ -42,7 +42,7 @@ static int parse_own_options(int argc, char **argv, struct run_options *opts)
 }
 
 /* A ticket brings the job that this program belongs to, if any, to its home. */
-static bool is_stuck_abroad(void)
+static bool is_stuck_remotely(void)
 {
 	struct ctm_origin origin = { .size = sizeof(origin) };
 	int fd = continuum_open();
@@ -68,7 +68,7 @@ int command_shell(int argc, char **argv)
 	argv += first - 1;
 	argv[0] = shell && *shell ? shell : (char *)"/bin/sh";
 	/* The node of a calling job that cannot leave it is as good as any. */
-	if (!strcmp(opts.to, "any") && is_stuck_abroad()) {
+	if (!strcmp(opts.to, "any") && is_stuck_remotely()) {
 		execvp(argv[0], argv);
 		fail(-errno, "%s: %s", argv[0], strerror(errno));
 		return RUN_NOT_EXEC;
