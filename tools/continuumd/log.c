@@ -9,6 +9,7 @@
 #include <syslog.h>
 #include <time.h>
 
+#include "lib/text.h"
 #include "log.h"
 
 static int print_head(char *line, size_t room, int priority)
@@ -29,6 +30,7 @@ static void write_line(int priority, const char *format, va_list args)
 	int head = print_head(line, sizeof(line), priority);
 
 	vsnprintf(line + head, sizeof(line) - (size_t)head - 1, format, args);
+	text_clean(line);	/* it may have a user's path */
 	strcat(line, "\n");
 	fputs(line, stderr);
 }

@@ -61,6 +61,10 @@ void keeper_fail(struct keeper *k, int err, const char *fmt, ...)
 	va_end(ap);
 	if (err)
 		text_format(m.text + at, sizeof(m.text) - at, ": %s", text_errno(err));
+	/* The text may have a user's path, and goes to continuumd's log. */
+	for (char *c = m.text; *c; c++)
+		if ((unsigned char)*c < ' ' || *c == 0x7f)
+			*c = '?';
 	if (k->restoring) {
 		text_format(f.reason, sizeof(f.reason), "keeper: %s", m.text);
 		SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_LAND_FAIL, &f);
