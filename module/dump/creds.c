@@ -225,6 +225,38 @@ static void explain_view(struct ctm_explain_ctx *x, const struct cred *cred)
 			 "has capabilities for files, which its home would not honour elsewhere: cannot move");
 }
 
+/* Can a thread open files that the job's user cannot? */
+static bool has_borrowed_rights(const struct ctm_explain_ctx *x)
+{
+	u32 uid = READ_ONCE(x->p->uid), gid = READ_ONCE(x->p->gid);
+	const struct cred *c;
+	struct task_struct *t;
+	bool ret = false;
+
+	rcu_read_lock();
+	for_each_thread(x->leader, t) {
+		c = __task_cred(t);
+		ret |= __kuid_val(c->fsuid) != uid || __kgid_val(c->fsgid) != gid ||
+		       ctm_cap_u64(c->cap_effective) & ctm_cap_u64(CAP_FS_SET);
+	}
+	rcu_read_unlock();
+	return uid ? ret : READ_ONCE(x->p->confinement.flags) & CTM_CONFINEMENT_USER;
+}
+
+/*
+ * A restore opens files by their paths, with the rights of a member. By then the user may have put
+ * any file there, and no source is left to compare it with.
+ */
+static void explain_checkpoint(struct ctm_explain_ctx *x)
+{
+	static const char why[] = "is set-user-ID or set-group-ID: no checkpoint can be made";
+
+	if (x->checkpoint && has_borrowed_rights(x))
+		ctm_stop(x, "%s", why);
+	else if (x->reboot && has_borrowed_rights(x))
+		ctm_note(x, "unsaved", "%s", why);
+}
+
 void ctm_explain_creds(struct ctm_explain_ctx *x)
 {
 	const struct cred *cred = get_task_cred(x->leader);
@@ -239,6 +271,7 @@ void ctm_explain_creds(struct ctm_explain_ctx *x)
 	/* Otherwise a user could carry a privilege, such as that of sudo, to any node. */
 	if (!x->fork && x->by && ctm_owned_by(x->leader, x->by))
 		ctm_stop(x, "has credentials that are not the user's: only root can move it");
+	explain_checkpoint(x);
 	explain_sandbox(x);
 	explain_profile_and_keys(x);
 	put_cred(cred);

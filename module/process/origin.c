@@ -183,6 +183,7 @@ int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
 
 	if (!err && outer) {
 		*confinement = outer->confinement;
+		confinement->flags &= ~CTM_CONFINEMENT_USER;
 		WRITE_ONCE(outer->starts_jobs, true);
 	} else if (!err) {
 		*confinement = (struct ctm_confinement){ .boot = ctm_node_boot() };

@@ -447,6 +447,8 @@ void ctm_process_refresh(struct ctm_process *p)
 	if (!leader)
 		return;
 	spin_lock(&p->lock);
+	if (p->uid)
+		p->confinement.flags |= CTM_CONFINEMENT_USER;
 	p->uid = from_kuid(&init_user_ns, task_uid(leader));
 	p->gid = from_kgid(&init_user_ns, task_cred_xxx(leader, gid));
 	rcu_read_lock();

@@ -534,6 +534,7 @@ struct ctm_target {
  * - "reboot: " for a resource that does not survive a reboot of the home node
  * - "kept: " for the path of a temporary file that is saved across that reboot (only with
  *   CTM_EXPLAIN_REBOOT)
+ * - "unsaved: " for something that prevents only a checkpoint (only with CTM_EXPLAIN_REBOOT)
  * - "note: " for other information
  * - "valve: " for the view of the host's load balancer (only without @node)
  * - "peer: NODE: " for the cost of a migration to that node (only without @node)
@@ -1157,7 +1158,8 @@ struct ctm_limit_level {
  * @boot: boot id of the home node; cgroup ids mean nothing to a later boot
  * @loginuid: the audit login uid, or -1
  * @flags: CTM_CONFINEMENT_MEASURED: @level has been filled in. CTM_CONFINEMENT_EARLIER_BOOT, in
- *         a ticket: @boot is not the present one.
+ *         a ticket: @boot is not the present one. CTM_CONFINEMENT_USER: the process has belonged
+ *         to a user other than root, although a set-user-ID program may have changed that since.
  */
 struct ctm_confinement {
 	struct ctm_limit_level level[CTM_LIMIT_LEVELS];
@@ -1168,6 +1170,7 @@ struct ctm_confinement {
 };
 #define CTM_CONFINEMENT_MEASURED	(1u << 0)
 #define CTM_CONFINEMENT_EARLIER_BOOT	(1u << 1)
+#define CTM_CONFINEMENT_USER		(1u << 2)
 
 /**
  * struct ctm_origin - CTM_IOC_ORIGIN: record the calling thread's restrictions for continuumd

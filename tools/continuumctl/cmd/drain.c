@@ -448,6 +448,8 @@ static bool would_be_left(int device, const struct list *list, const struct ctm_
 		why = "it is pinned";
 	if (!why)
 		return false;
+	if (!retires && report_findings(device, p, "unsaved: ", "left", "would be left: "))
+		return true;
 	if (!retires && !*unsaved && p->state != CTM_STATE_LIMBO && !reboot_losses(device, p, NULL)) {
 		report_process(p, "parked", "would be saved to disk when continuumd stops: ", why);
 		return false;
