@@ -74,6 +74,8 @@ int ctm_feed_read(struct ctm_feed *feed, struct iov_iter *to);
  * @feed: see CTM_RESTORE_PAGES_LAST
  * @due: bytes of page data expected before the next record
  * @locked: bytes of locked memory that the current member claims
+ * @mapped: bytes of all its areas
+ * @data: bytes of those that count against RLIMIT_DATA
  * @makes_files: the image contains a removed file or a file in /dev/shm
  * @loginuid: that of the CREDS record
  * @paths: digests of the paths of the image's files, by id
@@ -108,7 +110,7 @@ struct ctm_image_file {
 	bool pages_last;
 	struct ctm_feed feed;
 	u64 due;
-	u64 locked;
+	u64 locked, mapped, data;
 	bool makes_files;
 	u32 loginuid;
 	struct xarray paths;

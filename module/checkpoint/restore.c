@@ -14,6 +14,7 @@
 #include <linux/file.h>
 #include <linux/ioprio.h>
 #include <linux/mm.h>
+#include <linux/mman.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
@@ -110,7 +111,8 @@ static void *path_digest(const char *path, u32 len)
 static const char *check_task(struct ctm_image_file *s, const struct ctm_rec_task *t)
 {
 	s->exe = path_digest(t->paths + t->cwd_len, t->exe_len);
-	return t->oom_score_adj < s->oom_min ? "an oom_score_adj below the user's minimum" : NULL;
+	return min_t(int, t->oom_score_adj, t->oom_score_adj_min) < s->oom_min ?
+	       "an oom_score_adj below the user's minimum" : NULL;
 }
 
 static const char *check_file(struct ctm_image_file *s, const struct ctm_rec_file *f)
@@ -158,6 +160,12 @@ static const char *check_vma(struct ctm_image_file *s, const struct ctm_rec_vma 
 		s->exe = NULL;
 	if (v->flags & (CTM_VMA_LOCKED | CTM_VMA_LOCKONFAULT))
 		s->locked += v->end - v->start;
+	s->mapped += v->end - v->start;
+	if (v->kind != CTM_VMA_FILE_SHARED && v->prot & PROT_WRITE &&
+	    !(v->flags & CTM_VMA_GROWSDOWN))
+		s->data += v->end - v->start;
+	if (s->mapped > s->rlim[RLIMIT_AS].rlim_max || s->data > s->rlim[RLIMIT_DATA].rlim_max)
+		return "more memory than the user may have (ulimit -v, -d)";
 	return s->locked > s->rlim[RLIMIT_MEMLOCK].rlim_cur ?
 		"more locked memory than the user may have" : NULL;
 }
@@ -191,8 +199,10 @@ static const char *check_privileges(struct ctm_image_file *s, const struct ctm_r
 	case CTM_REC_TREE:
 		return ((const struct ctm_rec_tree *)p)->threads > s->rlim[RLIMIT_NPROC].rlim_cur ?
 			"more processes than the user may have" : NULL;
-	case CTM_REC_NEXT:		/* RLIMIT_MEMLOCK applies to each process separately */
+	case CTM_REC_NEXT:		/* the limits of memory apply to each process separately */
 		s->locked = 0;
+		s->mapped = 0;
+		s->data = 0;
 		return NULL;
 	case CTM_REC_CREDS:
 		s->loginuid = ((const struct ctm_rec_creds *)p)->loginuid;

@@ -305,7 +305,8 @@ struct ctm_rec_task {
 	__u32 stopped;		/* the stop signal if stopped by job control, otherwise 0 */
 	__u32 cwd_len;		/* @paths holds the cwd, then the executable's path, without NULs */
 	__u32 exe_len;
-	__u32 stop_told;	/* the parent has already seen the stop through wait(2) */
+	__u16 stop_told;	/* the parent has already seen the stop through wait(2) */
+	__s16 oom_score_adj_min;	/* the lowest value that it may set */
 	__u32 cwd_removed;	/* number of components at the end of the cwd that were removed */
 	__u32 cwd_mode;		/* permissions of a cwd that was removed */
 	__u64 cwd_ino;		/* inode number of a cwd that is the home's on every node, or 0 */

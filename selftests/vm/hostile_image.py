@@ -101,6 +101,12 @@ def lock_much(image):
     put(area, "I", 32, get(area, "I", 32) | 4)
 
 
+def map_much(image):
+    lock_much(image)
+    for area in image.of(VMA):
+        put(area, "I", 32, get(area, "I", 32) & ~4)
+
+
 def stay_home(image):
     for payload in image.of(FILE):
         if get(payload, "I", 4) == 1:
@@ -208,6 +214,7 @@ HOWS = {
     "oom": lambda i: put(i.of(TASK)[0], "i", 12, -1000),
     "filter": lambda i: put(i.of(CONFINED)[0], "I", 8, 0),
     "locked": lock_much,
+    "large": map_much,
     "handle": stay_home,
     "negative": lambda i: put(i.of(FILE)[0], "q", 16, -1),
     "overlap": lambda i: put(i.of(VMA)[1], "Q", 0, get(i.of(VMA)[0], "Q", 0)),

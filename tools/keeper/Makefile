@@ -21,10 +21,10 @@ ldflags := -nostdlib -static -T $(here)keeper.lds -Wl,--defsym=BASE=$(base),--bu
 
 keeper := start main common confine zygote run exec standby view members supervise
 restorer := entry str pty restore creds task mm files file_data fdtable ptys sig timers usage \
-	    locks seccomp sysv unix pstree removed_dir common early sock inet threads vdso vdso_proxy vdso_stubs view
+	    locks seccomp sysv unix pstree path removed_dir common early sock inet threads vdso vdso_proxy vdso_stubs view
 objects := $(restorer:%=$(obj)/restorer/%.o) $(keeper:%=$(obj)/keeper/%.o)
 headers := $(wildcard $(here)*.h $(top)/tools/restorer/*.h) $(top)/tools/common/keeper_proto.h $(top)/tools/common/view_proto.h \
-	   $(top)/tools/common/bounding_set.h $(top)/tools/common/notes.h \
+	   $(top)/tools/common/bounding_set.h $(top)/tools/common/notes.h $(top)/tools/common/trusted_path.h \
 	   $(top)/uapi/linux/continuum.h $(top)/module/core/image.h $(top)/module/core/env.h \
 	   $(top)/module/core/sock.h $(top)/module/core/sock_options.h $(top)/module/core/keeper.h
 

@@ -186,7 +186,7 @@ static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 	if (from_host)
 		fd = files_open_host(r, rec->path, flags);
 	else
-		fd = sys_open(rec->path, flags);
+		fd = path_open(r, rec->path, flags);
 	restore_must(r, fd, "file %s", rec->path);
 	obj_verify(r, rec, fd);
 	if (rec->kind == CTM_FILE_MAPPED && rec->u[3] &&
@@ -294,10 +294,12 @@ void files_parents_make(char *path)
  */
 static long fifo_open(struct restore *r, const struct ctm_rec_file *rec)
 {
-	long made = SYS(mknodat, AT_FDCWD, rec->path, S_IFIFO | (rec->mode & 0777), 0), place, fd;
+	long made, place, fd;
 	struct stat st;
 	char name[32];
 
+	path_check(r, rec->path);
+	made = SYS(mknodat, AT_FDCWD, rec->path, S_IFIFO | (rec->mode & 0777), 0);
 	if (made == -ENOENT)
 		return made;
 	if (!made)
@@ -699,6 +701,7 @@ void files_watch(struct restore *r, const struct ctm_rec_watch *rec)
 
 	if (f->kind != CTM_FILE_INOTIFY)
 		restore_fail(r, EBADMSG, "file %u: not an inotify", rec->id);
+	path_check(r, rec->path);
 	watch_number(r, f, rec->wd);
 	wd = SYS(inotify_add_watch, f->fd, rec->path, rec->mask | IN_DONT_FOLLOW | IN_MASK_CREATE);
 	if (restore_must(r, wd, "inotify: watch of %s", rec->path) != rec->wd)
@@ -844,14 +847,12 @@ static bool is_own_private(const struct ctm_rec_file *rec)
 /* The restorer is not dumpable, so those files belong to root for now. */
 static long proc_open(struct restore *r, const struct ctm_rec_file *rec)
 {
+	struct open_how how = { .flags = open_flags(rec), .resolve = RESOLVE_NO_SYMLINKS };
 	long fd = sys_open(rec->path, open_flags(rec));
 
 	if (fd != -EACCES || !is_own_private(rec))
 		return fd;
-	creds_raise(r, CAP_DAC_OVERRIDE);
-	fd = sys_open(rec->path, open_flags(rec));
-	creds_lower(r);
-	return fd;
+	return with_cap(r, CAP_DAC_OVERRIDE, SYS(openat2, AT_FDCWD, rec->path, &how, sizeof(how)));
 }
 
 static void proc_try(struct restore *r, struct file_obj *f)

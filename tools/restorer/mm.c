@@ -96,7 +96,7 @@ void mm_exe(struct restore *r)
 	if (path[0] && r->task->paths[r->task->cwd_len + 1] == '/' && r->host >= 0)
 		fd = files_open_host(r, path, O_RDONLY | O_CLOEXEC);
 	else if (path[0])
-		fd = sys_open(path, O_RDONLY | O_CLOEXEC);
+		fd = path_open(r, path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 && path[0] && r->land.flags & CTM_ADOPT_HOMEFS)
 		fd = -1;		/* deleted at home; its mappings were sent as contents */
 	else if (path[0])

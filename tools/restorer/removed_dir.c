@@ -73,8 +73,8 @@ int removed_dir_open(struct restore *r, const char *path, __u32 removed, __u32 m
 			;
 	above = restore_alloc(r, end + 2);
 	memcpy(above, path, end + 1);
-	parent = restore_must(r, sys_open(above, O_PATH | O_DIRECTORY | O_CLOEXEC), "directory %s",
-			      above);
+	parent = restore_must(r, path_open(r, above, O_PATH | O_DIRECTORY | O_CLOEXEC),
+			      "directory %s", above);
 	mask = SYS(umask, 0);
 	fd = levels_make(parent, path + end + 1, mode, oflags & O_PATH);
 	SYS(umask, mask);

@@ -109,7 +109,7 @@ struct restore {
 	__u64 cap_inheritable, cap_bounds;
 	struct ctm_rec_rlimits limits;
 	struct ctm_xfeature xstate[CTM_XFEATURES];	/* this CPU's layout */
-	int oom_adj;		/* /proc/self/oom_score_adj */
+	int oom_adj, oom_min;	/* /proc/self/oom_score_adj, and the lowest that it may be set to */
 	int dump_filter;	/* /proc/self/coredump_filter */
 
 	int exe_fd;		/* the executable, until its FILE record claims it, or -1 */
@@ -232,6 +232,11 @@ void creds_drop(struct restore *r, unsigned int set);	/* for good; each thread c
 #define retry_with_cap(r, cap, call) ({				\
 	long first_ = (call);					\
 	sys_failed(first_) ? with_cap(r, cap, call) : first_; })
+
+/* path.c */
+long path_open(struct restore *r, const char *path, unsigned int flags);	/* or -errno */
+/* Fail if a privileged member is to create or watch @path, and its user could redirect that. */
+void path_check(struct restore *r, const char *path);
 
 /* task.c */
 void task_limits(struct restore *r);	/* read inherited limits; the zygote may do it */

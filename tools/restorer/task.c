@@ -34,6 +34,7 @@ void task_limits(struct restore *r)
 	for (unsigned int i = 0; i < 16; i++)
 		restore_must(r, SYS(prlimit64, 0, i, 0, &r->limits.lim[i]), "limit %u", i);
 	r->oom_adj = proc_number(r, "/proc/self/" OOM_ADJ, 10);
+	r->oom_min = r->oom_adj;
 	r->dump_filter = proc_number(r, "/proc/self/" DUMP_FILTER, 16);
 }
 
@@ -41,7 +42,7 @@ void task_limits(struct restore *r)
  * The files of a non-dumpable process belong to root. In the view, the user controls the root
  * directory, so follow no symbolic link while the capability is raised.
  */
-static void proc_set(struct restore *r, const char *name, long value, unsigned int cap)
+static void proc_set(struct restore *r, const char *name, long value, unsigned int cap, bool raise)
 {
 	struct open_how how = { .flags = O_WRONLY | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS };
 	char path[64], text[24];
@@ -51,7 +52,8 @@ static void proc_set(struct restore *r, const char *name, long value, unsigned i
 	text_format(path, sizeof(path), "/proc/%u/%s", r->pid, name);
 	fd = with_cap(r, CAP_DAC_OVERRIDE, SYS(openat2, AT_FDCWD, path, &how, sizeof(how)));
 	restore_must(r, fd, "%s", path);
-	restore_must(r, retry_with_cap(r, cap, SYS(write, fd, text, n)), "%s: %ld", path, value);
+	restore_must(r, raise ? with_cap(r, cap, SYS(write, fd, text, n)) :
+				retry_with_cap(r, cap, SYS(write, fd, text, n)), "%s: %ld", path, value);
 	SYS(close, fd);
 }
 
@@ -60,21 +62,28 @@ void task_loginuid(struct restore *r, __u32 tid, __u32 uid)
 	char name[32];
 
 	text_format(name, sizeof(name), "task/%u/loginuid", tid);
-	proc_set(r, name, uid, CAP_AUDIT_CONTROL);
+	proc_set(r, name, uid, CAP_AUDIT_CONTROL, false);
 }
 
 void task_dump_filter(struct restore *r, int value)
 {
 	if (value != r->dump_filter)
-		proc_set(r, DUMP_FILTER, value, CAP_SYS_RESOURCE);
+		proc_set(r, DUMP_FILTER, value, CAP_SYS_RESOURCE, false);
 	r->dump_filter = value;			/* members cloned from now on inherit it */
 }
 
-/* Members inherit the leader's value. */
-static void oom_score_adj(struct restore *r, int value)
+/* A privileged write also sets the minimum. Members inherit the leader's values. */
+static void oom_score_adj(struct restore *r, int value, int min)
 {
+	if (min > value)
+		min = value;
+	if (min != r->oom_min) {
+		proc_set(r, OOM_ADJ, min, CAP_SYS_RESOURCE, true);
+		r->oom_adj = min;
+		r->oom_min = min;
+	}
 	if (value != r->oom_adj)
-		proc_set(r, OOM_ADJ, value, CAP_SYS_RESOURCE);
+		proc_set(r, OOM_ADJ, value, CAP_SYS_RESOURCE, false);
 	r->oom_adj = value;
 }
 
@@ -108,7 +117,7 @@ void task_take(struct restore *r, const struct ctm_rec_task *rec)
 		restore_fail(r, EBADMSG, "paths of the process");
 	r->task = restore_keep(r, rec, sizeof(*rec) + rec->cwd_len + rec->exe_len);
 	creds_member(r);
-	oom_score_adj(r, rec->oom_score_adj);
+	oom_score_adj(r, rec->oom_score_adj, rec->oom_score_adj_min);
 	/* The group must exist before a terminal is given to it. */
 	if (!r->tree)
 		restore_must(r, SYS(setpgid, 0, rec->pgid), "process group %u", rec->pgid);
@@ -142,7 +151,10 @@ void task_settle(struct restore *r)
 		path = NULL;
 	} else if (!text_equal(r->cwd, path)) {
 		/* A member that has inherited its directory may have no permission to enter it. */
-		restore_must(r, SYS(chdir, path), "working directory %s", path);
+		long fd = path_open(r, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+		restore_must(r, fd < 0 ? fd : SYS(fchdir, fd), "working directory %s", path);
+		SYS(close, fd);
 	}
 	if (path && path[1] && r->task->cwd_ino)	/* "/" has no cached inode number */
 		cwd_verify(r, path);

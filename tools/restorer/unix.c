@@ -57,6 +57,8 @@ static void name_take(struct restore *r, int fd, const struct unix_name *name, _
 	long ret, before = SYS(umask, mode ? ~mode & 0777 : 0077);
 	int tries = BIND_TRIES;
 
+	if (name->addr.path[0])
+		path_check(r, name->addr.path);
 	if (name->addr.path[0] && is_stale(r, name))
 		SYS(unlink, name->addr.path);
 	while ((ret = SYS(bind, fd, &name->addr, name->len)) == -EADDRINUSE && !name->addr.path[0] && --tries)

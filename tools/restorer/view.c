@@ -16,7 +16,7 @@ long view_open(struct restore *r, const struct ctm_rec_file *rec, unsigned int f
 	reply[length] = 0;
 	if (reply[0] == VIEW_ADOPT_TMPFILE)
 		flags |= __O_TMPFILE | O_DIRECTORY;
-	fd = length > 1 ? SYS(openat, AT_FDCWD, reply + 1, flags, 0) : -EIO;
+	fd = length > 1 ? path_open(r, reply + 1, flags) : -EIO;
 	restore_must(r, fd, "file %s of its home", rec->path);
 	if (reply[0] == VIEW_ADOPT_ALIAS && SYS(unlink, reply + 1) == -EISDIR)
 		SYS(rmdir, reply + 1);

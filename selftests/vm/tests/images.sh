@@ -83,6 +83,26 @@ test_image_owner() {
 		grep -q 'groups' "$work/said" || { cat "$work/said"; return 1; }
 }
 
+# Root treats a checkpoint in the block store like a file of the user who has stored it.
+test_image_block_owner() {
+	local disk=(setpriv --reuid "$USER" --regid nogroup --groups 6)
+
+	USER=root start_after : "${disk[@]}" &&
+		ID=$(on n1 "${disk[@]}" "$ctl" checkpoint --kill "$GPID" --blocks) || return
+	! ctl n1 restore -d --blocks "$ID" 2>"$work/said" && grep 'groups' "$work/said" ||
+		{ cat "$work/said"; return 1; }
+	GPID=$(on n1 "${disk[@]}" "$ctl" restore -d --blocks "$ID") &&
+		ID=$(ctl n1 checkpoint --kill "$GPID" --blocks) &&
+		GPID=$(ctl n1 restore -d --blocks "$ID") && stop && drop_everything
+}
+
+test_image_address_space() {
+	start_after : prlimit --as=$((1 << 30)) && keep && put_down && forge large || return
+	! as n1 prlimit --as=$((1 << 30)) "$ctl" restore -d "$IMAGE" 2>"$work/said" &&
+		grep 'ulimit -v' "$work/said" || { cat "$work/said"; return 1; }
+	GPID=$(as n1 prlimit --as=$((1 << 30)) "$ctl" restore -d "${IMAGE%.large}") && stop
+}
+
 # The program has a sparse file of 1 GiB, and has lowered its limit since.
 test_image_file_size() {
 	local file=/tmp/large.$count limit=$((64 << 20))
@@ -114,6 +134,8 @@ images_tests() {
 	add -    "security: an image cannot forge CPU time" test_image_usage
 	add -    "security: an image cannot drop a group" test_image_groups
 	add -    "security: root restores a file as its owner" test_image_owner
+	add -    "security: root restores blocks as their owner" test_image_block_owner
+	add -    "security: an image obeys the limit of address space" test_image_address_space
 	add -    "security: a restored file obeys the limit of file size" test_image_file_size
 	add gate "security: a user's families share the quota for blocks" test_blocks_user_total
 }

@@ -396,17 +396,34 @@ static int finish_restore(struct restoring *r, struct tty *tty)
 	return deputy_run(&deputy);
 }
 
+/* Without capabilities, root can locate only the blocks that it has stored itself. */
+static bool are_own_blocks(const struct restoring *r)
+{
+	struct ctm_locate block = { 0 };
+	bool own = !continuum_block_parse(r->path, block.name) && !saved_files_use_capabilities(0) &&
+		   !continuum_locate(r->source.fd, &block, NULL, 0);
+
+	saved_files_use_capabilities(UINT64_MAX);
+	return own;
+}
+
 /* The owner of a checkpoint can make it claim any credentials, and root's would be believed. */
 static int become_owner(const struct restoring *r)
 {
 	const struct passwd *user;
-	struct stat st;
+	const struct image_head *head = &r->source.reader.head;
+	struct stat st = { .st_uid = head->uid, .st_gid = (gid_t)-1 };
 	gid_t gid;
 
-	if (geteuid() || r->source.in_blocks || fstat(r->source.fd, &st) || !st.st_uid)
+	if (geteuid() ||
+	    (r->source.in_blocks ? are_own_blocks(r) : fstat(r->source.fd, &st) || !st.st_uid))
 		return DONE;
+	if (!st.st_uid)
+		return failed(-EPERM, "%s: it claims to be root's, but a user has stored it", r->path);
 	user = getpwuid(st.st_uid);
 	gid = user ? user->pw_gid : st.st_gid;
+	if (gid == (gid_t)-1)
+		return failed(-EPERM, "%s: its user %u is unknown here", r->path, st.st_uid);
 	if ((user ? initgroups(user->pw_name, gid) : setgroups(0, NULL)) ||
 	    setresgid(gid, gid, gid) || setresuid(st.st_uid, st.st_uid, st.st_uid))
 		return failed(-errno, "%s: cannot restore it as its owner: %s", r->path, strerror(errno));

@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
+#include "common/trusted_path.h"
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
 #include "lib/text.h"
@@ -47,8 +48,7 @@ static int own_group_count = -1;	/* while the rights are the caller's */
 static const struct ctm_rec_creds *taken_rights;
 static bool (*cut_guard)(void);
 
-/* Make those of the permitted capabilities effective that are in @wanted. */
-static int use_capabilities(uint64_t wanted)
+int saved_files_use_capabilities(uint64_t wanted)
 {
 	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
 	struct __user_cap_data_struct sets[2];
@@ -71,7 +71,8 @@ int saved_files_take_rights(const struct ctm_rec_creds *c)
 		return -errno;
 	setfsgid(c->fsgid);
 	setfsuid(c->fsuid);
-	return (uid_t)setfsuid((uid_t)-1) == c->fsuid ? use_capabilities(c->cap_effective) : -EPERM;
+	return (uid_t)setfsuid((uid_t)-1) == c->fsuid ?
+	       saved_files_use_capabilities(c->cap_effective) : -EPERM;
 }
 
 void saved_files_return_rights(void)
@@ -79,20 +80,31 @@ void saved_files_return_rights(void)
 	taken_rights = NULL;
 	if (own_group_count < 0)
 		return;
-	use_capabilities(UINT64_MAX);
+	saved_files_use_capabilities(UINT64_MAX);
 	setfsuid(0);
 	setfsgid(getegid());
 	setgroups((size_t)own_group_count, own_groups);
 	own_group_count = -1;
 }
 
+/* Return: a descriptor or -errno */
+static int open_path(const struct saved_file *f, int flags, mode_t mode)
+{
+	int fd;
+
+	if (!f->creds->fsuid || f->creds->cap_effective)
+		return (int)trusted_open(f->rec->path, (unsigned int)flags | O_CLOEXEC, mode);
+	fd = open(f->rec->path, flags | O_CLOEXEC, mode);
+	return fd < 0 ? -errno : fd;
+}
+
 /* Return: a descriptor or -errno. Unless @flags has O_PATH, the file is a regular one. */
 static int open_file(const struct saved_file *f, int flags, struct stat *st)
 {
-	int fd = open(f->rec->path, flags | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	int fd = open_path(f, flags & O_PATH ? flags : flags | O_NONBLOCK | O_NOCTTY, 0);
 
 	if (fd < 0)
-		return -errno;
+		return fd;
 	if (!fstat(fd, st) && S_ISREG(st->st_mode))
 		return fd;
 	close(fd);
@@ -288,8 +300,10 @@ static int make_again(struct saved_file *f, enum later_output how)
 {
 	(void)how;
 	make_parents(f->rec->path);
-	f->fd = open(f->rec->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+	f->fd = open_path(f, O_WRONLY | O_CREAT | O_EXCL, S_IRUSR | S_IWUSR);
 	f->made = f->fd >= 0;
+	if (!f->made)
+		errno = -f->fd;
 	if (!f->made || ftruncate(f->fd, (off_t)f->rec->size) ||
 	    fchmod(f->fd, f->rec->mode & ACCESSPERMS))
 		return refuse(f, -errno, "it is gone, and cannot be made again");

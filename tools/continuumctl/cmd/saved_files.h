@@ -84,4 +84,7 @@ bool saved_files_may_cut(void);
 /* Copy the rest of @from, from @at on, to a new file. @path is SAVED_CUT_COPY. It prints nothing. */
 int saved_files_set_aside(int from, off_t at, char *path);
 
+/* Make those of the permitted capabilities effective that are in @wanted. Prints nothing. */
+int saved_files_use_capabilities(uint64_t wanted);
+
 #endif /* CONTINUUMCTL_SAVED_FILES_H */

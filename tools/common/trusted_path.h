@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Opens a path of an image with more rights than those who can change the path.
+ *
+ * An image has paths without symbolic links. A user can replace a part of one by a link before the
+ * restore. So only root's links are followed, such as one that a node has for /home.
+ *
+ * This file needs no libc, because the restorer has none.
+ */
+#ifndef COMMON_TRUSTED_PATH_H
+#define COMMON_TRUSTED_PATH_H
+
+#include <asm/errno.h>
+#include <asm/unistd.h>
+#include <linux/limits.h>
+#include <linux/openat2.h>
+#include <linux/stat.h>
+
+static inline long trusted_call(long nr, long a, const char *path, long c, long d, void *e)
+{
+	register long r10 asm("r10") = d;
+	register void *r8 asm("r8") = e;
+	long ret;
+
+	asm volatile("syscall" : "=a"(ret) : "0"(nr), "D"(a), "S"(path), "d"(c), "r"(r10), "r"(r8)
+		     : "rcx", "r11", "memory");
+	return ret;
+}
+
+/* Return the mode of @path if it belongs to root, or -1. */
+static inline int trusted_mode(const char *path, int flags)
+{
+	struct statx st;
+
+	return trusted_call(__NR_statx, AT_FDCWD, path, flags, STATX_MODE | STATX_UID, &st) ||
+	       st.stx_uid ? -1 : st.stx_mode;
+}
+
+/**
+ * trusted_prefix() - find the longest directory in a path whose meaning only root can change
+ * @path: an absolute path, shorter than PATH_MAX
+ * @prefix: receives that directory, with a slash at its end
+ *
+ * Return: the rest of @path.
+ */
+static inline const char *trusted_prefix(const char *path, char prefix[PATH_MAX])
+{
+	unsigned int length = 1, end;
+	int above;
+
+	prefix[0] = '/';
+	for (;; length = end + 1) {
+		prefix[length] = 0;
+		above = trusted_mode(prefix, 0);
+		if (above < 0 || (above & 0022 && !(above & 01000)))
+			break;
+		for (end = length; path[end] && path[end] != '/'; end++)
+			prefix[end] = path[end];
+		prefix[end] = 0;
+		if (!path[end] || (above & 0022 && trusted_mode(prefix, AT_SYMLINK_NOFOLLOW) < 0))
+			break;
+		prefix[end] = '/';
+	}
+	prefix[length] = 0;
+	return path + length;
+}
+
+/**
+ * trusted_open() - open(2) that follows no symbolic link which a user could have made
+ * @path: an absolute path, shorter than PATH_MAX
+ * @flags: as for openat2(2)
+ * @mode: the same
+ *
+ * Return: a descriptor, -ELOOP for such a link, or another -errno.
+ */
+static inline long trusted_open(const char *path, unsigned int flags, unsigned int mode)
+{
+	struct open_how how = { .flags = flags, .mode = mode, .resolve = RESOLVE_NO_SYMLINKS };
+	long dir, fd = trusted_call(__NR_openat2, AT_FDCWD, path, (long)&how, sizeof(how), 0);
+	char prefix[PATH_MAX];
+
+	if (fd != -ELOOP)
+		return fd;
+	path = trusted_prefix(path, prefix);
+	dir = trusted_call(__NR_openat, AT_FDCWD, prefix, O_PATH | O_CLOEXEC, 0, 0);
+	if (dir < 0)
+		return dir;
+	fd = trusted_call(__NR_openat2, dir, *path ? path : ".", (long)&how, sizeof(how), 0);
+	trusted_call(__NR_close, dir, 0, 0, 0, 0);
+	return fd;
+}
+
+#endif /* COMMON_TRUSTED_PATH_H */
