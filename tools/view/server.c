@@ -20,10 +20,12 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "common/descriptors.h"
 #include "continuumd/cgroup.h"
 #include "lib/continuum.h"
 #include "server.h"
@@ -111,13 +113,46 @@ static void take_credentials(const struct creds_frame *creds, size_t size)
 	}
 }
 
-/* Files in tmpfs count against the memory limit of whoever writes them. */
-static void enter_cgroup(uint64_t id)
+/* Enter a new cgroup below @path. A child stays outside, and removes it after this process. */
+static int enter_below(char path[PATH_MAX])
 {
-	char path[PATH_MAX];
+	struct pollfd end = { .fd = (int)syscall(SYS_pidfd_open, getpid(), 0), .events = POLLIN };
 
-	if (id > 1 && !cgroup_find(id, path))
-		control_write(path, "cgroup.procs", "0");
+	sprintf(path + strlen(path), "/continuum-files-%d", getpid());
+	if (!fork()) {
+		close_all_but(&end.fd, 1);
+		poll(&end, 1, -1);
+		_exit(!!rmdir(path));
+	}
+	close(end.fd);
+	return mkdir(path, 0755) ? -errno : control_write(path, "cgroup.procs", "0");
+}
+
+/*
+ * Files in tmpfs count against the memory limit of whoever writes them. A user can remove a
+ * delegated cgroup, or close it to processes. The limits above it still apply.
+ */
+static int enter_cgroup(const struct ctm_homefs *stream)
+{
+	static struct ctm_entry job;
+	struct ctm_home arg = {
+		.size = sizeof(arg), .op = CTM_HOME_DESCRIBE, .gpid = stream->gpid, .count = 1,
+		.entries = (uintptr_t)&job,
+	};
+	char path[PATH_MAX];
+	int device, error;
+
+	if (stream->cgroup <= 1 ||
+	    (!cgroup_find(stream->cgroup, path) && !control_write(path, "cgroup.procs", "0")))
+		return 0;
+	device = continuum_open();
+	error = ioctl(device, CTM_IOC_HOME, &arg) ? -errno : 0;
+	close(device);
+	for (int i = CTM_LIMIT_LEVELS; i--;)
+		if (job.confinement.level[i].cgroup &&
+		    !cgroup_find(job.confinement.level[i].cgroup, path))
+			return enter_below(path);
+	return error;
 }
 
 /* Audit records name the login uid. A kernel without audit has none. */
@@ -452,10 +487,10 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	is_shared = stream->flags & CTM_HOMEFS_SHARED;
 	mounts_describe(server.mounts, sizeof(server.mounts));
 	removed_init();
-	enter_cgroup(stream->cgroup);
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	result = wake < 0 ? -errno : take_loginuid(stream->type) ?: open_table(stream) ?:
-		 choose_root() ?: become_user(server.uid) ?: nodes_init() ?: start_session();
+	result = wake < 0 ? -errno : enter_cgroup(stream) ?: take_loginuid(stream->type) ?:
+		 open_table(stream) ?: choose_root() ?: become_user(server.uid) ?: nodes_init() ?:
+		 start_session();
 	if (result) {
 		log_error("process %s: its file server cannot start: %s", server.job,
 			  strerror(-result));
