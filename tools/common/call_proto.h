@@ -5,7 +5,8 @@
  * The client sends a struct call_request and receives a struct call_reply with @length bytes of
  * data.  It may then send another request.  The client closes the stream.
  *
- * CALL_LOG returns the log of @gpid from @offset on, up to CALL_LOG_MAX bytes at a time.
+ * CALL_LOG returns the log of @gpid from @offset on, up to CALL_LOG_MAX bytes at a time. A user
+ * can restore a checkpoint under a past GPID, so root names the @owner whose log it wants to copy.
  *
  * CALL_SYNC, for root, writes the node's disks.
  *
@@ -40,6 +41,7 @@ struct call_request {
 	__u32 type;
 	__u64 gpid;
 	__u64 offset;
+	__u64 owner;			/* CALL_LOG: a uid plus 1, or 0 for any */
 };
 
 struct call_reply {

@@ -95,7 +95,9 @@ static int may_adopt(const struct config *config, const struct will *will, char 
 /* Return 0, -ENOENT if the former home has no log, or another -errno. */
 static int fetch_log(const struct will *will, int fd, bool *gap)
 {
-	struct call_request request = { .type = CALL_LOG, .gpid = will->forward.gpid };
+	struct call_request request = {
+		.type = CALL_LOG, .gpid = will->forward.gpid, .owner = will->entry.uid + 1ull,
+	};
 	struct call_reply reply = { .length = 1 };
 	int stream = call_open(will->former), error = stream < 0 ? -EHOSTUNREACH : 0;
 

@@ -66,12 +66,15 @@ static void serve_log(const struct config *config, const struct call_request *re
 	char path[PATH_MAX + CTM_NAME_MAX + 32], name[PROCESS_NAME_MAX];
 	struct call_reply reply = { 0 };
 	ssize_t got = -1;
+	struct stat st;
 	int fd;
 
 	snprintf(path, sizeof(path), "%s/%s", config->log_dir,
 		 process_name(config, request->gpid, name));
 	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
-	if (fd >= 0)
+	if (fd >= 0 && request->owner && (fstat(fd, &st) || st.st_uid != request->owner - 1))
+		errno = ENOENT;
+	else if (fd >= 0)
 		got = pread(fd, buffer, sizeof(buffer), (off_t)request->offset);
 	reply.error = got < 0 ? (__u32)errno : 0;
 	reply.length = got < 0 ? 0 : (__u64)got;

@@ -152,10 +152,19 @@ retire_protected() {
 		retire_ends n1 && retire_logs n1 | lines_whole
 }
 
+# A user has got the GPID of another's log, as by restoring an edited checkpoint.
+retire_foreign_log() {
+	retire_job && retire_ends n1 &&
+		on n1 sh -c 'chown root "$0" && echo secret >"$0"' "/var/log/continuum/$GPID" &&
+		ctl n1 drain --retire && ! retire_home_is n2 n1 || return
+	! on n2 grep -rs secret /var/log/continuum && ! on n3 grep -rs secret /var/log/continuum
+}
+
 retire_tests() {
 	add - "retire: a job keeps its log, names and files" retired retire_moves
 	add -     "retire: drain names the jobs that need this node" retired retire_refuses
 	add -     "retire: 127.0.0.1 is never another machine" retired retire_loopback
+	add -     "retire: the log of another user stays" retired retire_foreign_log
 	add slow  "retire: the new home crashes and reboots" retired retire_reboots
 	add slow  "retire: the new home restarts a protected job" retired retire_protected
 }
