@@ -381,10 +381,9 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 		log_info("process %s is restored", name);
 		return;
 	}
+	/* It stays root's: it may have the memory of a member that its user may not trace. */
 	log_error("process %s is not restored%s.  Its checkpoint is kept: continuumctl restore -d --keep-output %s", name,
 		  parked ? "" : ", because it is not on record as saved", kept);
-	if (parked && chown(kept, info.uid, (gid_t)-1))
-		log_error("%s: %s", kept, strerror(errno));
 	record_act(device, CTM_HOME_GIVE_UP, gpid);
 }
 

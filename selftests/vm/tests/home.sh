@@ -193,7 +193,8 @@ test_home_parks_files() {
 		says "$kept" '^2$' && says "/local/gone.$count" '^2$' && home_stops &&
 		on n1 rm "/local/gone.$count" && reboots n1 || return
 	home_status 125 && home_logged "gone.$count" && home_logged "$GPID is not restored" &&
-		as n1 "$ctl" image "/var/lib/continuum/$GPID.checkpoint" >/dev/null || return
+		ctl n1 image "/var/lib/continuum/$GPID.checkpoint" >/dev/null &&
+		fails as n1 cat "/var/lib/continuum/$GPID.checkpoint" || return
 	GPID=$whole
 	home_finds "n1 running" && USER=root home_ends && on n1 cat "$kept" >"$work/all" &&
 		home_whole "$work/all"
