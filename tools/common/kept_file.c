@@ -49,7 +49,7 @@ static bool note_parents(struct kept_file *copy)
 	return false;
 }
 
-static bool find_temporary_path(int fd, char path[PATH_MAX])
+bool kept_file_path(int fd, char path[PATH_MAX])
 {
 	struct statfs fs;
 	char link[32];
@@ -72,7 +72,7 @@ struct kept_file *kept_file_save(int fd)
 		 sizeof(*copy) + (size_t)st.st_size > KEPT_FILE_MAX)
 		return NULL;
 	copy = calloc(1, sizeof(*copy) + (size_t)st.st_size);
-	if (!copy || !find_temporary_path(fd, copy->path) || !note_parents(copy) ||
+	if (!copy || !kept_file_path(fd, copy->path) || !note_parents(copy) ||
 	    (st.st_size && pread(fd, copy->contents, (size_t)st.st_size, 0) != st.st_size)) {
 		free(copy);
 		return NULL;

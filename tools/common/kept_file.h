@@ -12,6 +12,7 @@
 
 #include <linux/continuum.h>
 #include <limits.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 
@@ -38,8 +39,12 @@ struct kept_file {
 /* In @mode: @contents is the name of a copy on home's disk; see view/removed.c. */
 #define KEPT_REMOVED	(1u << 31)
 #define KEPT_SPARE	(1u << 30)	/* that copy is used only if the file is gone */
+#define KEPT_LOST	(1u << 29)	/* only @path is set: the file could not be saved */
 
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
+
+/* Is @fd in /tmp or on a tmpfs? @path must be zeroed, and receives its path. */
+bool kept_file_path(int fd, char path[PATH_MAX]);
 
 /* Return a copy of @fd, to be freed, or NULL if it is not a small temporary file of ours. */
 struct kept_file *kept_file_save(int fd);

@@ -5,7 +5,8 @@
  * The job survives such a crash, and must not then end as if its work were done. An open file has
  * its own mark in its record, and fails with EIO. All other changes are counted here. The relay
  * knows while there are any, and so does the table, for the server of the next host. A thread
- * writes them to disk when they are old.
+ * writes them to disk when they are old. A temporary file counts for as long as it exists, because
+ * the boot after a crash removes it.
  */
 #include <fcntl.h>
 #include <pthread.h>
@@ -13,8 +14,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/kept_file.h"
 #include "server.h"
 
 #define SYNC_MS		30000	/* the kernel's own default, so that a sync adds little work */
@@ -31,6 +34,7 @@ struct mounts {
 struct change {
 	struct map_entry by_node;
 	uint64_t number;
+	char *path;		/* of a temporary file, for when the host has forgotten the node */
 };
 
 /**
@@ -112,10 +116,33 @@ void sync_note_change(const struct node *node)
 	report();
 }
 
+static bool is_temporary(struct change *change)
+{
+	struct node *node = node_of(change->by_node.key);
+	char path[PATH_MAX] = "";
+	struct stat st;
+	int fd;
+
+	if (!node)
+		return change->path && !lstat(change->path, &st);
+	fd = S_ISREG(node->mode) && !node->copied ? node_fd(node) : -1;
+	if (fd < 0 || fstat(fd, &st) || !st.st_nlink || !kept_file_path(fd, path))
+		return false;
+	free(change->path);
+	change->path = strdup(path);
+	return true;
+}
+
+/* The change has been synced. */
 static void forget_change(struct map_entry *entry)
 {
+	struct change *change = container_of(entry, struct change, by_node);
+
+	if (is_temporary(change))
+		return;
 	map_remove(&unsynced.changes, entry);
-	free(container_of(entry, struct change, by_node));
+	free(change->path);
+	free(change);
 }
 
 void sync_note_fsync(const struct node *node)

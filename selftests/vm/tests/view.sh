@@ -449,6 +449,15 @@ test_view_crash() {
 		touch "$(here "$OUT.go.on")" && view_ends 135
 }
 
+# test_view_crash_synced DIRECTORY STATUS: a sync saves a file on a disk, but not one in /tmp.
+test_view_crash_synced() {
+	needs_disks || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'echo result >"$0"; sync "$0"; echo closed
+		until [ -e "$1" ]; do sleep 0.1; done; ls /' "$1/result.$count" "$SHARED/on.$count") &&
+		poll 60 has_logged closed && lab crash n1 && boots n1 &&
+		touch "$(here "$SHARED/on.$count")" && home_status "$2"
+}
+
 # The job comes home for the exec, which dash makes in a child of vfork(2).
 test_view_set_id() {
 	local copy=/srv/view.$count said
@@ -520,6 +529,8 @@ view_tests() {
 	add debug            "view: exec closes a locked file" test_view_exec_closes
 	add debug            "view: a set-user-ID program" test_view_set_id
 	add slow             "view: home crashes with unwritten data" test_view_crash
+	add slow             "view: a crash takes a synced file in /tmp" test_view_crash_synced /tmp 135
+	add slow             "view: a crash leaves a synced file on disk" test_view_crash_synced /local 0
 	add slow             "view: the load balancer" valve_open test_view_balanced
 	for name in psync mmap; do
 		add slow     "view: fio with $name" test_view_suite fio --name=job --ioengine=$name --rw=randwrite \
