@@ -8,7 +8,8 @@
  * CALL_LOG returns the log of @gpid from @offset on, up to CALL_LOG_MAX bytes at a time. A user
  * can restore a checkpoint under a past GPID, so root names the @owner whose log it wants to copy.
  *
- * CALL_SYNC, for root, writes the node's disks.
+ * CALL_SYNC, for root, writes the node's disks and saves the temporary files of the job @gpid.
+ * After a success, the reason is the path of such a file that cannot be saved, or empty.
  *
  * CALL_CHECKPOINT dumps @gpid.  The data is a struct call_checkpoint and the image.
  *

@@ -33,16 +33,29 @@ static const char *ancestor(const char *path, unsigned int levels, char director
 	return directory;
 }
 
+/* Is this public directory there after a boot? Root must be sure, or a user could take its name. */
+static bool outlasts_boot(const char *directory, const struct stat *st)
+{
+	struct statx more;
+
+	if (geteuid())
+		return st->st_uid != geteuid();
+	return !strcmp(directory, "/tmp") ||
+	       (!statx(AT_FDCWD, directory, AT_SYMLINK_NOFOLLOW, 0, &more) &&
+		more.stx_attributes & STATX_ATTR_MOUNT_ROOT);
+}
+
 static bool note_parents(struct kept_file *copy)
 {
 	char directory[PATH_MAX];
 	struct stat st;
 
 	while (ancestor(copy->path, copy->depth + 1, directory) && !lstat(directory, &st)) {
-		/* A user's own public directory does not outlast the boot. */
-		if ((st.st_mode & PUBLIC) == PUBLIC && (!st.st_uid || st.st_uid != geteuid()))
+		if ((st.st_mode & PUBLIC) == PUBLIC && outlasts_boot(directory, &st))
 			return true;
-		if (st.st_uid != geteuid() || copy->depth == CTM_KEPT_DEPTH)
+		/* Root must not make a file where a user could put a link in its way. */
+		if (st.st_uid != geteuid() || copy->depth == CTM_KEPT_DEPTH ||
+		    (!st.st_uid && st.st_mode & (S_IWGRP | S_IWOTH) && !(st.st_mode & S_ISVTX)))
 			break;
 		copy->parents[copy->depth++] = st.st_mode & ALLPERMS;
 	}

@@ -14,6 +14,7 @@
 
 #include "lib/text.h"
 #include "reboot.h"
+#include "temporary_store.h"
 
 /* Return the number of lines with @prefix, or -1 - that number if some may be missing. */
 static int read_findings(int device, const struct ctm_info *p, const char *prefix,
@@ -59,7 +60,7 @@ void reboot_kept_files(int device, const struct ctm_info *p,
 }
 
 /* sync(2) would also wait for network file systems and for users' FUSE servers. */
-int reboot_sync_disks(void)
+static int sync_disks(void)
 {
 	FILE *mounts = setmntent("/proc/self/mounts", "re");
 	const struct mntent *m;
@@ -80,4 +81,9 @@ int reboot_sync_disks(void)
 	}
 	endmntent(mounts);
 	return error;
+}
+
+int reboot_sync_job(__u64 gpid, char lost[PATH_MAX])
+{
+	return (gpid ? temporary_protect(gpid, lost) : 0) ?: sync_disks();
 }

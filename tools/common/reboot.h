@@ -5,6 +5,7 @@
 #ifndef COMMON_REBOOT_H
 #define COMMON_REBOOT_H
 
+#include <limits.h>
 #include <linux/continuum.h>
 
 /**
@@ -24,7 +25,15 @@ unsigned int reboot_losses(int device, const struct ctm_info *p,
 void reboot_kept_files(int device, const struct ctm_info *p,
 		       void (*each)(const struct ctm_info *p, const char *path));
 
-/* Write the file systems on this node's own disks.  Returns 0 or -errno. */
-int reboot_sync_disks(void);
+/**
+ * reboot_sync_job() - make a job's files at home outlast a crash
+ * @gpid: the job whose temporary files are saved, or 0
+ * @lost: receives the path of a temporary file that cannot be saved, if there is one
+ *
+ * This also writes all file systems on this node's own disks.
+ *
+ * Return: 0 or -errno.
+ */
+int reboot_sync_job(__u64 gpid, char lost[PATH_MAX]);
 
 #endif /* COMMON_REBOOT_H */

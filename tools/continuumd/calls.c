@@ -144,7 +144,10 @@ static _Noreturn void serve_call(const struct config *config, const struct ctm_c
 			if (!(call->flags & CTM_CALL_ADMIN) || rehome_serve(config, STREAM, &request))
 				_exit(0);
 		} else if (request.type == CALL_SYNC) {
-			send_reply(call->flags & CTM_CALL_ADMIN ? -reboot_sync_disks() : EPERM, 0, "");
+			char lost[PATH_MAX] = "";
+
+			send_reply(call->flags & CTM_CALL_ADMIN ?
+				   -reboot_sync_job(request.gpid, lost) : EPERM, 0, lost);
 		} else if (request.type != CALL_CHECKPOINT) {
 			send_reply(EINVAL, 0, "");
 		} else if ((device = continuum_open()) < 0) {

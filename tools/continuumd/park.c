@@ -9,21 +9,20 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/io.h"
 #include "common/kept_file.h"
 #include "common/reboot.h"
 #include "common/rehome.h"
+#include "common/temporary_store.h"
 #include "detach.h"
 #include "lib/continuum.h"
 #include "log.h"
@@ -34,7 +33,6 @@
 #define PARK_DIR	STATE_DIR "/parked"
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
-#define OWNER_SECONDS	20		/* the owner can stop a child that has its ids */
 #define HOME_TRIES	5
 #define NAME_ROOM	PROCESS_NAME_MAX
 #define PATH_ROOM	(NAME_ROOM + 64)
@@ -126,46 +124,27 @@ static int store = -1;	/* the FILES of the process that is being saved or restor
 /* The owners of those processes, up to one with GPID 0.  The worker has no database. */
 static struct owner *owners;
 
-bool park_as_owner(const struct owner *owner, bool (*work)(const char *path), const char *path)
-{
-	pid_t pid = fork();
-	struct pollfd end = { .events = POLLIN };
-	int status;
-
-	if (!pid)
-		_exit(setgroups(owner->group_count, owner->groups) || setgid(owner->gid) ||
-		      setuid(owner->uid) || prctl(PR_SET_DUMPABLE, 0) || !work(path));
-	if (pid < 0)
-		return false;
-	end.fd = (int)syscall(SYS_pidfd_open, pid, 0);
-	if (poll(&end, 1, OWNER_SECONDS * 1000) <= 0)
-		kill(pid, SIGKILL);
-	close(end.fd);
-	return end.revents && waitpid(pid, &status, 0) == pid && !status;
-}
-
-static bool copy_out(const char *path)
+static int copy_out(void *path)
 {
 	struct kept_file *copy = kept_file_save(open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK));
 
-	return copy && write(store, copy, copy->size) == copy->size;
+	return copy ? write_full(store, copy, copy->size) : -EINVAL;
 }
 
 /* Without a reboot, the files are still there. */
-static bool copy_in(const char *unused)
+static int copy_in(void *unused)
 {
-	struct kept_file *copy = malloc(KEPT_FILE_MAX);
-	int fd = 0;
+	char lost[PATH_MAX];
 
 	(void)unused;
-	for (off_t at = 0; copy && (fd >= 0 || fd == -EEXIST); at += copy->size) {
-		ssize_t got = pread(store, copy, KEPT_FILE_MAX, at);
+	return temporary_read(store, 0, NULL, lost) ?: lost[0] ? -ENOENT : 0;
+}
 
-		if (got < (ssize_t)sizeof(*copy) || got < copy->size || !copy->size)
-			return !got;
-		fd = kept_file_restore(copy, copy->size);
-	}
-	return false;
+int park_as_owner(const struct owner *owner, int fd, int (*work)(void *data), void *data)
+{
+	struct user_ids ids = { owner->uid, owner->gid, owner->group_count, owner->groups };
+
+	return temporary_as_user(&ids, fd, work, data);
 }
 
 static const struct owner *owner_of(__u64 gpid)
@@ -183,7 +162,7 @@ static void save_file(const struct ctm_info *p, const char *file)
 
 	if (store < 0)
 		store = open(image_path(p->gpid, FILES, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	if (!park_as_owner(owner_of(p->gpid), copy_out, file) || fsync(store))
+	if (park_as_owner(owner_of(p->gpid), store, copy_out, (void *)file) || fsync(store))
 		log_error("%s cannot be saved with its process", file);
 }
 
@@ -202,7 +181,7 @@ static void restore_files(__u64 gpid, const char *name)
 	char path[PATH_ROOM];
 
 	store = open(image_path(gpid, FILES, path), O_RDONLY | O_CLOEXEC);
-	if (store >= 0 && !(owner_of(gpid) && park_as_owner(owner_of(gpid), copy_in, NULL)))
+	if (store >= 0 && (!owner_of(gpid) || park_as_owner(owner_of(gpid), store, copy_in, NULL)))
 		log_error("process %s: its temporary files cannot be made again", name);
 	unlink(path);
 	close(store);

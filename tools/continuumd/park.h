@@ -34,7 +34,7 @@ bool park_has_image(const struct config *config, __u64 gpid);
 /* Before park_all(): bring processes that have nowhere to go to their homes, in the background. */
 void park_gather(const struct config *config);
 
-/* Run @work in a child that has the ids of @owner, for a limited time.  Returns its result. */
-bool park_as_owner(const struct owner *owner, bool (*work)(const char *path), const char *path);
+/* Call temporary_as_user() with the ids of @owner. */
+int park_as_owner(const struct owner *owner, int fd, int (*work)(void *data), void *data);
 
 #endif /* CONTINUUMD_PARK_H */

@@ -2,7 +2,7 @@
 /*
  * Saves and restores closed temporary files, with the rights of their user.
  *
- * Each user has one file in STORE_DIR: a struct store_head, and a struct kept_file for each file.
+ * Each user has one file in STORE_DIR: a struct store_head, and a store of temporary_store.h.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -14,11 +14,9 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "cgroup.h"
 #include "common/io.h"
-#include "common/kept_file.h"
 #include "common/rehome.h"
-#include "common/temporary.h"
+#include "common/temporary_store.h"
 #include "log.h"
 #include "node.h"
 #include "park.h"
@@ -28,7 +26,7 @@
 #define JOBS_MAX	16384
 
 struct store_head {
-	char boot[40];
+	char boot[BOOT_ID_ROOM];
 	struct owner owner;
 };
 
@@ -59,46 +57,18 @@ void temporary_note_end(__u64 gpid)
 	char path[64];
 
 	unlink(mark_path(gpid, path));
+	temporary_forget(gpid);
 }
 
-static void read_boot(char boot[40])
+static int save_files(void *unused)
 {
-	memset(boot, 0, 40);
-	control_read("/proc/sys/kernel/random", "boot_id", boot, 40);
-}
-
-/* The owner may lack the permission to read, but can always take it. */
-static int open_own(const char *path)
-{
-	const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
-	int fd = open(path, flags);
-	struct stat st;
-
-	if (fd >= 0 || errno != EACCES || lstat(path, &st) || chmod(path, st.st_mode | S_IRUSR))
-		return fd;
-	fd = open(path, flags);
-	chmod(path, st.st_mode);
-	return fd;
-}
-
-static void save_file(const char *path, bool savable, void *failed)
-{
-	int fd = savable ? open_own(path) : -1;
-	struct kept_file *copy = kept_file_save(fd);
-
-	if (!copy || write_full(store_fd, copy, copy->size))
-		*(bool *)failed = true;
-	free(copy);
-	close(fd);
-}
-
-static bool save_files(const char *unused)
-{
-	bool failed = false;
+	char lost[PATH_MAX];
+	int error = temporary_write(job, store_fd, false, SIZE_MAX, lost);
 
 	(void)unused;
-	temporary_each(job, save_file, &failed);
-	return !failed;
+	if (lost[0])
+		log_warning("the temporary file %s cannot be saved", lost);
+	return error ?: lost[0] ? -EFBIG : 0;
 }
 
 static void save_user(void)
@@ -108,12 +78,12 @@ static void save_user(void)
 
 	if (!database_find_owner(job->family, &store.owner))
 		store.owner = (struct owner){ .uid = job->uid, .gid = job->gid };
-	read_boot(store.boot);
+	temporary_boot_id(store.boot);
 	mkdir(STORE_DIR, 0700);
 	snprintf(path, sizeof(path), STORE_DIR "/%u", job->uid);
 	store_fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	if (write_full(store_fd, &store, sizeof(store)) ||
-	    !park_as_owner(&store.owner, save_files, NULL) || fsync(store_fd))
+	    park_as_owner(&store.owner, store_fd, save_files, NULL) || fsync(store_fd))
 		log_warning("not all temporary files of the processes of user %u can be saved",
 			    job->uid);
 	close(store_fd);
@@ -152,24 +122,15 @@ void temporary_save(const struct config *config)
 	free(jobs);
 }
 
-static bool restore_files(const char *unused)
+static int restore_files(void *unused)
 {
-	struct kept_file *copy = malloc(KEPT_FILE_MAX);
-	bool whole = copy;
-	ssize_t got;
+	char lost[PATH_MAX];
+	int error = temporary_read(store_fd, sizeof(struct store_head), NULL, lost);
 
 	(void)unused;
-	for (off_t at = sizeof(struct store_head);
-	     copy && (got = pread(store_fd, copy, KEPT_FILE_MAX, at)); at += copy->size) {
-		int fd;
-
-		if (got < (ssize_t)sizeof(*copy) || got < copy->size || !copy->size)
-			return false;
-		fd = kept_file_restore(copy, copy->size);
-		whole &= fd >= 0 || fd == -EEXIST;
-		close(fd);
-	}
-	return whole;
+	if (lost[0])
+		log_error("the temporary file %s is gone", lost);
+	return error ?: lost[0] ? -ENOENT : 0;
 }
 
 void temporary_restore(void)
@@ -177,15 +138,15 @@ void temporary_restore(void)
 	DIR *list = opendir(STORE_DIR);
 	static struct store_head store;
 	struct dirent *e;
-	char boot[40];
+	char boot[BOOT_ID_ROOM];
 
 	mkdir(STARTED_DIR, 0755);
-	read_boot(boot);
+	temporary_boot_id(boot);
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
 		if (read_full(store_fd, &store, sizeof(store)) == sizeof(store) &&
 		    memcmp(store.boot, boot, sizeof(boot)) &&
-		    !park_as_owner(&store.owner, restore_files, NULL))
+		    park_as_owner(&store.owner, store_fd, restore_files, NULL))
 			log_error("not all temporary files of user %u can be made again",
 				  store.owner.uid);
 		close(store_fd);

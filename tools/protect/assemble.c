@@ -583,3 +583,20 @@ int state_write(struct storage *s, struct state *state, int fd)
 	return error ? job_fail(error, "its checkpoint cannot be assembled: %s",
 				strerror(-error)) : 0;
 }
+
+bool state_has_file(const char *path, bool copied)
+{
+	for (size_t i = 0; i < replay.image.count; i++) {
+		const struct ctm_rec *rec = (const void *)(replay.image.items[i] + 1);
+		const struct ctm_rec_file *file = (const void *)(rec + 1);
+
+		if (rec->type != CTM_REC_FILE ||
+		    (file->kind != CTM_FILE_PATH && file->kind != CTM_FILE_MAPPED) ||
+		    file->path_len != strlen(path) || memcmp(file->path, path, file->path_len))
+			continue;
+		if (!copied || (!file->u[1] && (file->kind == CTM_FILE_MAPPED ?
+						file->u[4] == CTM_SAVED_CONTENTS : file->u[3])))
+			return true;
+	}
+	return false;
+}

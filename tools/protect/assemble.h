@@ -30,4 +30,7 @@ int state_load(struct storage *s, struct state *state);
 /* Write the state that was loaded last to an empty file. */
 int state_write(struct storage *s, struct state *state, int fd);
 
+/* Does that state have @path open or mapped?  With @copied: does it hold a copy for a writer? */
+bool state_has_file(const char *path, bool copied);
+
 #endif /* PROTECT_ASSEMBLE_H */

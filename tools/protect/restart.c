@@ -13,6 +13,7 @@
 #include <time.h>
 
 #include "assemble.h"
+#include "common/temporary_store.h"
 #include "continuumctl/cmd/restore.h"
 #include "continuumctl/util/output.h"
 #include "continuumd/log.h"
@@ -100,6 +101,23 @@ static int take_streams(void)
 	return 0;
 }
 
+/* The restore makes a file again from the checkpoint's own copy, and names one that it misses. */
+static bool is_wanted(const char *file, bool saved)
+{
+	return !state_has_file(file, saved);
+}
+
+static int revive_files(void)
+{
+	char lost[PATH_MAX];
+	int error = temporary_revive(&job.known.entry, is_wanted, lost);
+
+	if (error)
+		return job_fail(-EAGAIN, "its temporary files cannot be made again: %s",
+				strerror(-error));
+	return lost[0] ? job_fail(-EINVAL, "the reboot of its home has removed %s", lost) : 0;
+}
+
 static const char *without_prefix(const char *line)
 {
 	size_t length = strlen(path);
@@ -153,7 +171,6 @@ static void tell_restart(void)
 	const struct ctm_protection *known = &job.known.entry.protection;
 	uint64_t made = (uint64_t)state.end.head.made_ns, lost = job.known.silent_ns;
 	uint64_t next = known->saved_ns + known->interval_ms * NS_PER_MS;
-	int64_t booted_ns = (int64_t)(clock_ns(CLOCK_REALTIME) - clock_ns(CLOCK_BOOTTIME));
 	char host[CTM_NAME_MAX] = "its host", *rest = notes, *line;
 	bool measured = lost || known->restarted_ns < next;
 
@@ -164,9 +181,6 @@ static void tell_restart(void)
 		job_tell(CTM_PROTECT_NOTE, "%s; the last whole one is used", state.damage);
 	for (int i = 0; i < NOTES_MAX && (line = strsep(&rest, "\n")) && *line; i++)
 		job_tell(CTM_PROTECT_NOTE, "%s", without_prefix(line));
-	if (state.end.head.made_ns < booted_ns)
-		job_tell(CTM_PROTECT_NOTE,
-			 "its home has rebooted: if the job had closed files in /tmp or on a tmpfs, they may be gone");
 	if (journal[0])
 		job_tell(CTM_PROTECT_NOTE,
 			 "files may get the appends of its last 0.2 s twice (of arbiter_timeout, if continuumd died first)");
@@ -261,7 +275,7 @@ static int try_restart(void)
 	error = job_claim();
 	if (error)
 		return error == -ESTALE ? -EALREADY : -EINPROGRESS;
-	return take_streams() ?: restore();
+	return revive_files() ?: take_streams() ?: restore();
 }
 
 /* The restore of an earlier helper may outlive its daemon.  It has inherited the lock. */

@@ -366,22 +366,40 @@ static int ask_home(struct ctm_info *info)
 	return 0;
 }
 
+static void tell_unsaved(const char *path)
+{
+	static bool told;
+
+	if (path[0] && !told)
+		job_tell(CTM_PROTECT_NOTE,
+			 "a crash of its home may end it (set TMPDIR to a disk): cannot save %s", path);
+	told |= path[0];
+}
+
 /* The job believes in the files that it has closed, so a crash of its home must not lose them. */
 static int sync_home(const struct ctm_info *info)
 {
-	struct call_request request = { .type = CALL_SYNC };
-	struct call_reply reply;
+	/* A job has no temporary files on a new home. */
+	struct call_request request = {
+		.type = CALL_SYNC, .gpid = CTM_GPID_NODE(job.gpid) == info->home ? job.gpid : 0,
+	};
+	struct call_reply reply = { 0 };
+	char lost[PATH_MAX] = "";
 	int stream, error;
 
 	if (info->home == info->host) {
-		error = reboot_sync_disks();
+		error = reboot_sync_job(request.gpid, lost);
 	} else {
 		stream = call_open(info->home);
 		error = stream < 0 ? stream : call_ask(stream, &request, &reply);
 		close(stream);
+		snprintf(lost, sizeof(lost), "%.*s", (int)sizeof(reply.reason), reply.reason);
 	}
-	return error ? job_fail(error, "its home %s cannot write its disks: %s", info->home_name,
-				strerror(-error)) : 0;
+	if (error)
+		return job_fail(error, "its home %s cannot write its files to disk: %s",
+				info->home_name, strerror(-error));
+	tell_unsaved(lost);
+	return 0;
 }
 
 static int publish(const struct piece_end *end)

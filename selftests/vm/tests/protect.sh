@@ -229,6 +229,40 @@ test_protect_home_crash() {
 		becomes 10 '1 2 3' logged_lines
 }
 
+# The crash takes the files in /tmp. One job works there, and sort has closed its runs there.
+test_protect_temporary_files() {
+	local sorter worker wait='until [ -e "$0.2" ]; do sleep 0.2; done'
+
+	needs_disks || return
+	step_dirs && protected -- sh -c "(seq 30000; echo 1 >&2; $wait; seq 30001 31000) |
+		sort -S 64k -r | md5sum" "$STEP" && becomes 90 1 logged_lines && sorter=$GPID &&
+		protected -- sh -c "cd \$(mktemp -d); echo 2 >f; echo 1; $wait; cat f" "$STEP" &&
+		becomes 60 1 logged_lines && worker=$GPID && is_saved "$sorter" "$worker" &&
+		lab crash n1 && boots n1 && allow_step 2 &&
+		as n1 "$ctl" wait "$worker" && becomes 10 '1 2' logged_lines && GPID=$sorter &&
+		as n1 "$ctl" wait "$sorter" &&
+		becomes 10 "1 $(seq 31000 | LC_ALL=C sort -r | md5sum | xargs)" logged_lines &&
+		becomes 20 '' on n1 ls /var/lib/continuum/protected
+}
+
+# A temporary file is too large to be saved. The job must not go on without it.
+test_protect_large_temporary_file() {
+	needs_disks || return
+	step_dirs && protected -- sh -c "head -c 3M /dev/zero >/tmp/large; $steps" "$STEP" &&
+		becomes 60 1 logged_lines && is_saved && told_event '[a-z]+' 'cannot save /tmp/large' &&
+		lab crash n1 && boots n1 &&
+		poll 60 told_event '[a-z ]+' 'not restarted.*removed /tmp/large' >/dev/null
+}
+
+# Saving the temporary files must not bring a job home that has one of them mapped.
+test_protect_mapped_temporary_file() {
+	step_dirs && protected --to n2 -- python3 -Suc 'import mmap, os, time
+fd = os.open("/tmp/mapped", os.O_RDWR | os.O_CREAT); os.write(fd, b"x")
+m = mmap.mmap(fd, 1); m[0] = 1; print(1); time.sleep(600)' && becomes 60 1 logged_lines &&
+		is_saved && is_saved && on n1 grep -qr /tmp/mapped /var/lib/continuum/protected &&
+		protect_shows "n2 running" && as n1 "$ctl" kill "$GPID" && on n1 rm /tmp/mapped
+}
+
 # A descriptor that no checkpoint can have is named, for as long as it is open.
 test_protect_refusal() {
 	step_dirs && protected -- sh -c "exec 3>$DIR/file; chmod 444 $DIR/file
@@ -284,6 +318,9 @@ protect_tests() {
 	add slow "protect: a damaged increment" test_protect_damage
 	add slow "protect: same rights, and given up after three restarts" test_protect_given_up
 	add slow "protect: the home crashes" test_protect_home_crash
+	add slow "protect: temporary files in a crash" test_protect_temporary_files
+	add slow "protect: a temporary file that is too large" test_protect_large_temporary_file
+	add - "protect: a mapped temporary file" test_protect_mapped_temporary_file
 	add - "protect: a refusal is told" test_protect_refusal
 	add - "protect: quotas" test_protect_quotas
 	add - "protect: a wrong protect_dir" test_protect_bad_directory

@@ -15,12 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/prctl.h>
 #include <time.h>
 
 #include "common/call.h"
 #include "common/reboot.h"
 #include "common/rehome.h"
-#include "common/temporary.h"
+#include "common/temporary_store.h"
+#include "common/trusted_path.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
 
@@ -127,9 +129,14 @@ static unsigned int databases;
 static void report_database(const struct ctm_info *p, const char *path)
 {
 	static const char magic[] = "SQLite format 3";
-	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-	char head[sizeof(magic)], text[PATH_MAX + 80];
+	char head[sizeof(magic)], text[PATH_MAX + 80], name[16];
+	int fd;
 
+	/* Under any other name, this would bring home a job that has the file mapped. */
+	prctl(PR_GET_NAME, name);
+	prctl(PR_SET_NAME, TEMPORARY_COPIER);
+	fd = (int)trusted_open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0);
+	prctl(PR_SET_NAME, name);
 	if (pread(fd, head, sizeof(head), 0) == sizeof(head) && !memcmp(head, magic, sizeof(head))) {
 		snprintf(text, sizeof(text), "an open SQLite database that a boot removes: %s", path);
 		report_loss(p, text);

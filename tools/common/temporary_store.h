@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Copies of the files that temporary.h finds. A store is a file with a struct kept_file for each.
+ *
+ * continuumd writes a store for each user when it stops. A crash leaves no time for that. So each
+ * checkpoint of a protected job also writes a store, as it syncs the home's disks. The restart then
+ * finds these files as it finds those on a disk: as they were at the checkpoint, or a moment later.
+ */
+#ifndef COMMON_TEMPORARY_STORE_H
+#define COMMON_TEMPORARY_STORE_H
+
+#include <limits.h>
+#include <sys/types.h>
+
+#include "temporary.h"
+
+#define BOOT_ID_ROOM		40
+
+/* The name of the task that copies the files. Its real user is root. */
+#define TEMPORARY_COPIER	"continuum-temp"
+
+/* Read the kernel's boot id, padded with zeros. */
+void temporary_boot_id(char boot[BOOT_ID_ROOM]);
+
+struct user_ids {
+	uid_t uid;
+	gid_t gid;
+	size_t group_count;
+	const gid_t *groups;
+};
+
+/**
+ * temporary_as_user() - call a function in a child that has a user's effective ids
+ * @ids: those ids
+ * @fd: the only descriptor above 2 that the child keeps
+ * @work: returns 0 or -errno
+ * @data: passed to @work
+ *
+ * The real user stays root. So the user can neither stop nor trace the child, and the user's
+ * private FUSE mounts turn it away.
+ *
+ * Context: needs root.
+ * Return: the result of @work, -ETIMEDOUT after 20 s, or another -errno.
+ */
+int temporary_as_user(const struct user_ids *ids, int fd, int (*work)(void *data), void *data);
+
+/**
+ * temporary_write() - append a job's temporary files to a store
+ * @job: from CTM_HOME_DESCRIBE
+ * @fd: the store
+ * @running: the job may be using the files, so their permissions must not change
+ * @room: how many bytes of contents may be written
+ * @lost: receives the path of a file that could not be saved, or ""
+ *
+ * Context: needs the effective ids of the job's user.
+ * Return: 0, or -errno if the store cannot be written.
+ */
+int temporary_write(const struct ctm_entry *job, int fd, bool running, size_t room,
+		    char lost[PATH_MAX]);
+
+/**
+ * temporary_read() - make the files of a store again, unless they exist
+ * @fd: the store
+ * @at: offset of its first file
+ * @is_wanted: can exclude a file; @saved is false if the store has only its name. May be NULL.
+ * @lost: receives the path of a file that is still missing, or ""
+ *
+ * Context: needs the effective ids of the files' user.
+ * Return: 0, or -errno if the store cannot be read.
+ */
+int temporary_read(int fd, off_t at, bool (*is_wanted)(const char *path, bool saved),
+		   char lost[PATH_MAX]);
+
+/**
+ * temporary_protect() - bring the store of a protected job up to date
+ * @gpid: a job of this home
+ * @lost: as for temporary_write(), but only the part of the path that every user can see
+ *
+ * Context: needs root. Takes at most 20 s.
+ * Return: 0 or -errno. After an error, the job keeps its earlier store.
+ */
+int temporary_protect(__u64 gpid, char lost[PATH_MAX]);
+
+/**
+ * temporary_revive() - make the files of a protected job again, if this node has rebooted since
+ * @job: its entry
+ * @is_wanted: as for temporary_read()
+ * @lost: as for temporary_read(), but only the part of the path that every user can see
+ *
+ * Context: needs root. Takes at most 20 s.
+ * Return: 0 or -errno.
+ */
+int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *path, bool saved),
+		     char lost[PATH_MAX]);
+
+/* Remove the store of a protected job that has ended. */
+void temporary_forget(__u64 gpid);
+
+#endif /* COMMON_TEMPORARY_STORE_H */
