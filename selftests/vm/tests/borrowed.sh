@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# A user must not get the rights that Continuum or a set-user-ID member has. The helpers are those
+# of checkpoint.sh, home.sh, reboot.sh and security.sh.
+
+# as_set_id MODE COMMAND...: $copy is a copy of sleep on all nodes, of root and with this mode.
+as_set_id() {
+	local copy=/usr/local/bin/borrowed.$count status=0 n
+
+	for n in "${NODES[@]}"; do on "$n" install -m "$1" /usr/bin/sleep "$copy" || return; done
+	"${@:2}" || status=$?
+	for n in "${NODES[@]}"; do on "$n" rm "$copy"; done
+	return $status
+}
+
+runs_copy() { poll 30 on "${1:-n1}" pgrep -x "${copy##*/}" >/dev/null; }
+root_ends() { ctl n1 kill -s KILL "$GPID" && { ctl n1 wait "$GPID" || :; }; }
+
+# A restore would open the user's file with the program's rights, so nobody can save the job.
+borrowed_unsaved() {
+	GPID=$(as n1 "$ctl" run -d --pin -- sh -c 'exec 3>/tmp/held; exec "$0" 600' "$copy") &&
+		runs_copy || return
+	! ctl n1 checkpoint "$GPID" "/tmp/image.$count" 2>"$work/said" && grep 'ID: no checkpoint' "$work/said" &&
+		! ctl n1 drain --check >"$work/said" && grep 'be left.*ID: no checkpoint' "$work/said" ||
+		{ cat "$work/said"; return 1; }
+	root_ends
+}
+
+# Root's job writes into a user's directory. The user redirects the name, and then the directory.
+test_borrowed_link() {
+	local dir=/tmp/users.$count secret=/tmp/secret.$count
+
+	as n1 mkdir "$dir" && on n1 sh -c 'mkdir -m 700 "$0" && echo secret >"$0/out"' "$secret" &&
+		USER=root start_after "exec 3>$dir/out" && USER=root keep && root_ends &&
+		as n1 ln -sf "$secret/out" "$dir/out" && USER=root refused n1 'symbolic links' "$IMAGE" &&
+		as n1 sh -c 'mv "$0" "$0.old" && ln -s "$1" "$0"' "$dir" "$secret" &&
+		USER=root refused n1 'symbolic links' "$IMAGE" &&
+		[ "$(on n1 cat "$secret/out")" = secret ] || return
+	# Root's own link is followed.
+	on n1 sh -c 'rm "$0" "$0.old/out" && : >"$0.old/out" && ln -s "$0.old" "$0"' "$dir" &&
+		GPID=$(ctl n1 restore -d "$IMAGE") && root_ends
+}
+
+# On the destination, the directory of the member's named pipe is a link to one of root's.
+borrowed_fifo() {
+	local dir=/tmp/pipes.$count secret=/tmp/secret.$count
+
+	as n2 mkdir "$dir" && on n1 mkdir -m 700 "$secret" && as n1 ln -s "$secret" "$dir" &&
+		GPID=$(as n1 "$ctl" run -d --fs host --to n2 -- \
+			sh -c 'mkfifo "$1/p"; exec 3<>"$1/p"; exec "$0" 600' "$copy" "$dir") &&
+		runs_copy n2 || return
+	! ctl n1 migrate "$GPID" n1 2>"$work/said" && grep "user's directory" "$work/said" &&
+		[ -z "$(on n1 ls "$secret")" ] || { cat "$work/said"; return 1; }
+	root_ends
+}
+
+test_borrowed_oom_floor() {
+	on n1 choom -n 500 -- setpriv --reuid "$USER" --regid nogroup --clear-groups "$ctl" run --to n2 -- \
+		sh -c 'f=/proc/self/oom_score_adj; echo 600 >$f && echo 500 >$f && ! echo 0 >$f'
+}
+
+test_borrowed_log() {
+	! as n1 "$ctl" run -- $'x\e[2J\nforged line' && home_logged 'x..2J.forged line' &&
+		! home_logged '^forged'
+}
+
+# The user removes the cgroup from which the job was started. The limit above it must still hold.
+test_borrowed_cgroup() {
+	local parent
+
+	limited_cgroup memory.max=100M && parent=$CGROUP && CGROUP=$parent/own &&
+		on n1 mkdir "$CGROUP" "$parent/other" && GPID=$(in_cgroup "$ctl" run -d --to n2 -- \
+			sh -c 'until [ -e "$0" ]; do echo ready; sleep 0.2; done' "/tmp/end.$count") &&
+		poll 60 has_logged ready || return
+	on n1 sh -c 'for p in $(cat "$0/cgroup.procs"); do echo "$p" >"$0/../other/cgroup.procs"; done
+		for i in $(seq 50); do rmdir "$0" && exit; sleep 0.2; done; exit 1' "$CGROUP" &&
+		on n1 pkill -KILL -x continuum-files &&
+		poll 60 on n1 sh -c 'grep -q . "$0"/continuum-files-*/cgroup.procs' "$parent" &&
+		on n1 touch "/tmp/end.$count" && home_status 0 &&
+		poll 30 on n1 rmdir "$parent/other" && CGROUP=$parent leaves_no_cgroup
+}
+
+borrowed_tests() {
+	add gate "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
+	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
+	add -    "security: a restore for root follows no user's link" test_borrowed_link
+	add -    "security: a set-user-ID member makes no name through a link" as_set_id 4755 borrowed_fifo
+	add -    "security: the lowest oom_score_adj travels" test_borrowed_oom_floor
+	add -    "security: a user cannot forge lines of the log" test_borrowed_log
+	add -    "security: a file server stays below the caller's limits" test_borrowed_cgroup
+}
