@@ -151,14 +151,18 @@ test_precopy_watcher() { test_without_rounds watcher; }
 
 # in_rounds NODE: start a slow migration from n2 in the background, asked for on NODE.
 in_rounds() {
-	local before
+	local before mode=warm options=(--bandwidth 512K)
 
-	start heap 16 warm && move n2 || return
+	((${round:-1} == 1)) || mode=hot options=(--bandwidth 2M --throttle)
+	start heap 16 $mode && move n2 || return
 	before=$(counter_of n2 precopy_rounds) free_before=$(available_kib n3)
-	as "$1" env --default-signal=INT "$ctl" migrate --bandwidth 512K "$GPID" n3 >"$work/said" 2>&1 &
+	as "$1" env --default-signal=INT "$ctl" migrate "${options[@]}" "$GPID" n3 >"$work/said" 2>&1 &
 	mover=$!
-	poll 60 rounds_above n2 "$before"
+	poll 120 rounds_above n2 $((before + ${round:-1} - 1))
 }
+
+# in_round N TEST: in_rounds returns when that round has begun.
+in_round() { round=$1 "$2"; }
 
 # gave_up PATTERN: the migration has failed for that reason, and the process runs on.
 gave_up() {
@@ -256,6 +260,8 @@ test_precopy_valve() {
 }
 
 precopy_tests() {
+	local n
+
 	add - "pre-copy: a job that grows before it is frozen" test_precopy_grown
 	add gate,smoke,debug "pre-copy: memory crosses while it runs" test_precopy
 	add debug "pre-copy: a pool of workers" test_precopy_pool
@@ -281,4 +287,9 @@ precopy_tests() {
 	add slow "pre-copy: the destination crashes" test_precopy_crash
 	add slow "pre-copy: the source crashes" test_precopy_source_crash
 	add slow "pre-copy: the network is cut" test_precopy_cut
+	for n in 2 3; do
+		add slow "pre-copy: round $n, the destination crashes" in_round $n test_precopy_crash
+		add slow "pre-copy: round $n, the source crashes" in_round $n test_precopy_source_crash
+		add slow "pre-copy: round $n, the network is cut" in_round $n test_precopy_cut
+	done
 }
