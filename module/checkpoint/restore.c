@@ -844,6 +844,8 @@ static int restore_image(struct restore_ctx *r, struct ctm_image_file *s, struct
 		return -EAGAIN;
 	}
 	err = ctm_origin_validate(&r->offer.confinement, arg->reason) ?: get_streams(r, arg);
+	r->offer.confinement.uid = s->uid;
+	r->offer.confinement.gid = s->gid;
 	return err ?: (s->restart ? restart_process : start_process)(r, s, arg, arg->reason);
 }
 

@@ -632,7 +632,7 @@ struct ctm_ho_offer {
 	struct ctm_forward forward;
 	__u8 idents[];
 };
-static_assert(sizeof(struct ctm_ho_offer) == 656, "wire");
+static_assert(sizeof(struct ctm_ho_offer) == 664, "wire");
 
 /**
  * struct ctm_ho_accept - ACCEPT payload

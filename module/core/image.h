@@ -308,10 +308,19 @@ struct ctm_rec_task {
 	__u16 stop_told;	/* the parent has already seen the stop through wait(2) */
 	__s16 oom_score_adj_min;	/* the lowest value that it may set */
 	__u32 cwd_removed;	/* number of components at the end of the cwd that were removed */
-	__u32 cwd_mode;		/* permissions of a cwd that was removed */
+	union {
+		__u32 cwd_mode;		/* permissions of a cwd that was removed */
+		__u32 cwd_owner;	/* of any other: in a checkpoint its uid plus 1, else 0 */
+	};
 	__u64 cwd_ino;		/* inode number of a cwd that is the home's on every node, or 0 */
 	char paths[];
 };
+
+/*
+ * In the isize of a checkpoint's PATH or MAPPED file that may change, with the uid of its owner. A
+ * boot empties /tmp, and another user can then take the file's name.
+ */
+#define CTM_FILE_OWNED_BY	(1ull << 63)
 
 struct ctm_rec_rlimits {
 	struct { __u64 cur, max; } lim[16];	/* indexed by RLIMIT_* */

@@ -228,7 +228,9 @@ static void explain_view(struct ctm_explain_ctx *x, const struct cred *cred)
 /* Can a thread open files that the job's user cannot? */
 static bool has_borrowed_rights(const struct ctm_explain_ctx *x)
 {
-	u32 uid = READ_ONCE(x->p->uid), gid = READ_ONCE(x->p->gid);
+	const struct ctm_confinement *first = &x->p->confinement;
+	u32 uid = READ_ONCE(first->uid) ?: READ_ONCE(x->p->uid);
+	u32 gid = READ_ONCE(first->uid) ? READ_ONCE(first->gid) : READ_ONCE(x->p->gid);
 	const struct cred *c;
 	struct task_struct *t;
 	bool ret = false;
@@ -240,7 +242,7 @@ static bool has_borrowed_rights(const struct ctm_explain_ctx *x)
 		       ctm_cap_u64(c->cap_effective) & ctm_cap_u64(CAP_FS_SET);
 	}
 	rcu_read_unlock();
-	return uid ? ret : READ_ONCE(x->p->confinement.flags) & CTM_CONFINEMENT_USER;
+	return uid && ret;
 }
 
 /*
@@ -251,6 +253,8 @@ static void explain_checkpoint(struct ctm_explain_ctx *x)
 {
 	static const char why[] = "is set-user-ID or set-group-ID: no checkpoint can be made";
 
+	if (x->leader == x->top && (x->checkpoint || x->reboot))
+		ctm_process_refresh(x->p);
 	if (x->checkpoint && has_borrowed_rights(x))
 		ctm_stop(x, "%s", why);
 	else if (x->reboot && has_borrowed_rights(x))

@@ -63,7 +63,7 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 
 		/* Omit the inode number, which may change after a reboot. */
 		r->mode = o->ident->mode;
-		r->isize = same ? o->ident->isize : 0;
+		r->isize = same ? o->ident->isize : CTM_FILE_OWNED_BY | o->ident->uid;
 		r->u[1] = same ? (u64)o->ident->uid + 1 : 0;
 		r->mtime_ns = same ? o->ident->mtime_ns : 0;
 	} else if (o->ident) {

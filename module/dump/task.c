@@ -232,7 +232,10 @@ static int put_cwd(struct ctm_dump *c, struct ctm_rec_task *r, char *scratch)
 		r->cwd_ino = 0;
 	else if (!r->cwd_ino)
 		r->cwd_ino = ctm_view_ino(&pwd, ctm_process_is_home(c->p));
-	r->cwd_mode = d_inode(pwd.dentry)->i_mode & S_IALLUGO;
+	if (r->cwd_removed)
+		r->cwd_mode = d_inode(pwd.dentry)->i_mode & S_IALLUGO;
+	else
+		r->cwd_owner = c->checkpoint ? __kuid_val(d_inode(pwd.dentry)->i_uid) + 1 : 0;
 	path_put(&pwd);
 	if (IS_ERR(path))
 		return ctm_fail(c, PTR_ERR(path), "its working directory cannot be found: %s",

@@ -183,7 +183,6 @@ int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
 
 	if (!err && outer) {
 		*confinement = outer->confinement;
-		confinement->flags &= ~CTM_CONFINEMENT_USER;
 		WRITE_ONCE(outer->starts_jobs, true);
 	} else if (!err) {
 		*confinement = (struct ctm_confinement){ .boot = ctm_node_boot() };
@@ -192,6 +191,10 @@ int ctm_origin_validate(struct ctm_confinement *confinement, char *why)
 		rcu_read_unlock();
 	}
 	if (!err) {
+		confinement->uid = from_kuid(&init_user_ns, current_euid());
+		confinement->gid = from_kgid(&init_user_ns, current_egid());
+		confinement->flags &= ~CTM_CONFINEMENT_BY_ROOT;
+		confinement->flags |= confinement->uid ? 0 : CTM_CONFINEMENT_BY_ROOT;
 		confinement->loginuid = from_kuid(&init_user_ns, audit_get_loginuid(current));
 		if (confinement->boot != ctm_node_boot())
 			confinement->flags |= CTM_CONFINEMENT_EARLIER_BOOT;

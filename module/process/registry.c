@@ -447,10 +447,13 @@ void ctm_process_refresh(struct ctm_process *p)
 	if (!leader)
 		return;
 	spin_lock(&p->lock);
-	if (p->uid)
-		p->confinement.flags |= CTM_CONFINEMENT_USER;
 	p->uid = from_kuid(&init_user_ns, task_uid(leader));
 	p->gid = from_kgid(&init_user_ns, task_cred_xxx(leader, gid));
+	/* A leader with capabilities may be halfway through dropping root. */
+	if (!p->confinement.uid && cap_isclear(task_cred_xxx(leader, cap_permitted))) {
+		p->confinement.uid = p->uid;
+		p->confinement.gid = p->gid;
+	}
 	rcu_read_lock();
 	get_task_comm(p->comm, leader->group_leader);
 	rcu_read_unlock();

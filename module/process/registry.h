@@ -77,7 +77,7 @@ struct ctm_process {
 	u32 hops;
 	struct ctm_life life;		/* lifecycle/ttl.c */
 	u32 flags;			/* CTM_ADOPT_* */
-	struct ctm_confinement confinement; /* of the task that started it; .flags: @lock */
+	struct ctm_confinement confinement; /* of the task that started it; .uid, .gid: @lock */
 	struct ctm_pid_range pids;	/* set before it first runs here */
 	enum ctm_state state;
 	u32 uid;

@@ -45,6 +45,13 @@ struct call_request {
 	__u64 owner;			/* CALL_LOG: a uid plus 1, or 0 for any */
 };
 
+/* Return the @owner for the log of @job. Root may have started it for any user. */
+static inline __u64 call_log_owner(const struct ctm_entry *job)
+{
+	return job->confinement.flags & CTM_CONFINEMENT_BY_ROOT ? 0 :
+	       (job->confinement.uid ?: job->uid) + 1ull;
+}
+
 struct call_reply {
 	__u32 error;			/* 0 or a positive errno */
 	__u32 flags;

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Opens a path of an image with more rights than those who can change the path.
+ * Opens a path of an image that other users may have changed.
  *
  * An image has paths without symbolic links. A user can replace a part of one by a link before the
- * restore. So only root's links are followed, such as one that a node has for /home.
+ * restore. So only the links of root and of one trusted user are followed, such as one that a node
+ * has for /home.
  *
  * This file needs no libc, because the restorer has none.
  */
@@ -27,23 +28,24 @@ static inline long trusted_call(long nr, long a, const char *path, long c, long 
 	return ret;
 }
 
-/* Return the mode of @path if it belongs to root, or -1. */
-static inline int trusted_mode(const char *path, int flags)
+/* Return the mode of @path if it belongs to root or @uid, or -1. */
+static inline int trusted_mode(const char *path, int flags, unsigned int uid)
 {
 	struct statx st;
 
 	return trusted_call(__NR_statx, AT_FDCWD, path, flags, STATX_MODE | STATX_UID, &st) ||
-	       st.stx_uid ? -1 : st.stx_mode;
+	       (st.stx_uid && st.stx_uid != uid) ? -1 : st.stx_mode;
 }
 
 /**
- * trusted_prefix() - find the longest directory in a path whose meaning only root can change
+ * trusted_prefix() - find the longest start of a path whose meaning others cannot change
  * @path: an absolute path, shorter than PATH_MAX
- * @prefix: receives that directory, with a slash at its end
+ * @uid: the user who is trusted besides root, or 0
+ * @prefix: receives that start: all of @path, or a directory with a slash at its end
  *
  * Return: the rest of @path.
  */
-static inline const char *trusted_prefix(const char *path, char prefix[PATH_MAX])
+static inline const char *trusted_prefix(const char *path, unsigned int uid, char prefix[PATH_MAX])
 {
 	unsigned int length = 1, end;
 	int above;
@@ -51,14 +53,16 @@ static inline const char *trusted_prefix(const char *path, char prefix[PATH_MAX]
 	prefix[0] = '/';
 	for (;; length = end + 1) {
 		prefix[length] = 0;
-		above = trusted_mode(prefix, 0);
+		above = trusted_mode(prefix, 0, uid);
 		if (above < 0 || (above & 0022 && !(above & 01000)))
 			break;
 		for (end = length; path[end] && path[end] != '/'; end++)
 			prefix[end] = path[end];
 		prefix[end] = 0;
-		if (!path[end] || (above & 0022 && trusted_mode(prefix, AT_SYMLINK_NOFOLLOW) < 0))
+		if (above & 0022 && trusted_mode(prefix, AT_SYMLINK_NOFOLLOW, uid) < 0)
 			break;
+		if (!path[end])
+			return path + end;
 		prefix[end] = '/';
 	}
 	prefix[length] = 0;
@@ -66,14 +70,16 @@ static inline const char *trusted_prefix(const char *path, char prefix[PATH_MAX]
 }
 
 /**
- * trusted_open() - open(2) that follows no symbolic link which a user could have made
+ * trusted_open() - open(2) that follows no symbolic link which others could have made
  * @path: an absolute path, shorter than PATH_MAX
+ * @uid: as for trusted_prefix()
  * @flags: as for openat2(2)
  * @mode: the same
  *
  * Return: a descriptor, -ELOOP for such a link, or another -errno.
  */
-static inline long trusted_open(const char *path, unsigned int flags, unsigned int mode)
+static inline long trusted_open(const char *path, unsigned int uid, unsigned int flags,
+				unsigned int mode)
 {
 	struct open_how how = { .flags = flags, .mode = mode, .resolve = RESOLVE_NO_SYMLINKS };
 	long dir, fd = trusted_call(__NR_openat2, AT_FDCWD, path, (long)&how, sizeof(how), 0);
@@ -81,11 +87,13 @@ static inline long trusted_open(const char *path, unsigned int flags, unsigned i
 
 	if (fd != -ELOOP)
 		return fd;
-	path = trusted_prefix(path, prefix);
+	path = trusted_prefix(path, uid, prefix);
+	if (!*path)
+		return trusted_call(__NR_openat, AT_FDCWD, prefix, flags, mode, 0);
 	dir = trusted_call(__NR_openat, AT_FDCWD, prefix, O_PATH | O_CLOEXEC, 0, 0);
 	if (dir < 0)
 		return dir;
-	fd = trusted_call(__NR_openat2, dir, *path ? path : ".", (long)&how, sizeof(how), 0);
+	fd = trusted_call(__NR_openat2, dir, path, (long)&how, sizeof(how), 0);
 	trusted_call(__NR_close, dir, 0, 0, 0, 0);
 	return fd;
 }

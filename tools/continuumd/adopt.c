@@ -85,6 +85,9 @@ static int may_adopt(const struct config *config, const struct will *will, char 
 		strcpy(why, "it has another log_dir");
 	if (!will->entry.uid && !will->entry.end && !config->allow_root)
 		strcpy(why, "processes of root may not run there (allow_root)");
+	/* Its deputy here would have the ids of its leader. */
+	if (will->entry.confinement.uid && will->entry.confinement.uid != will->entry.uid)
+		strcpy(why, "a set-user-ID program has changed its user");
 	if (will->entry.protection.interval_ms && !will->entry.end)
 		may_protect(config, will, why);
 	return why[0] ? -EXDEV : 0;
@@ -96,7 +99,8 @@ static int may_adopt(const struct config *config, const struct will *will, char 
 static int fetch_log(const struct will *will, int fd, bool *gap)
 {
 	struct call_request request = {
-		.type = CALL_LOG, .gpid = will->forward.gpid, .owner = will->entry.uid + 1ull,
+		.type = CALL_LOG, .gpid = will->forward.gpid,
+		.owner = call_log_owner(&will->entry),
 	};
 	struct call_reply reply = { .length = 1 };
 	int stream = call_open(will->former), error = stream < 0 ? -EHOSTUNREACH : 0;

@@ -89,6 +89,7 @@ static int write_file(struct storage *s, const char *name, const void *data, uin
 static ssize_t read_own_log(uint64_t offset, char *to)
 {
 	char path[PATH_MAX + CONTINUUM_GPID_MAX + 16];
+	uint64_t owner = call_log_owner(&job.known.entry);
 	struct stat st;
 	ssize_t got;
 	int fd;
@@ -98,7 +99,7 @@ static ssize_t read_own_log(uint64_t offset, char *to)
 	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	got = fd < 0 ? -1 : pread(fd, to, CALL_LOG_MAX, (off_t)offset);
 	got = got < 0 ? -errno :
-	      fstat(fd, &st) || st.st_uid != job.known.entry.protection.uid ? -ENOENT : got;
+	      owner && (fstat(fd, &st) || st.st_uid != owner - 1) ? -ENOENT : got;
 	close(fd);
 	will.flags |= access(strcat(path, LOG_GAP_SUFFIX), F_OK) ? 0 : WILL_GAP;
 	return got;
@@ -108,7 +109,7 @@ static ssize_t ask_for_log(int stream, uint64_t offset, char *to)
 {
 	struct call_request request = {
 		.type = CALL_LOG, .gpid = job.gpid, .offset = offset,
-		.owner = job.known.entry.protection.uid + 1ull,
+		.owner = call_log_owner(&job.known.entry),
 	};
 	struct call_reply reply;
 	int error = stream < 0 ? stream : call_ask(stream, &request, &reply);

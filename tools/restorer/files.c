@@ -141,7 +141,7 @@ static void obj_verify(struct restore *r, const struct ctm_rec_file *rec, long f
 	mtime = (__s64)(st.st_mtime * NS + st.st_mtime_nsec);
 	if ((rec->mode && (rec->mode ^ st.st_mode) & S_IFMT) ||
 	    (rec->ino && rec->ino != st.st_ino) ||
-	    (rec->isize && rec->isize != (__u64)st.st_size) ||
+	    (rec->isize && !(rec->isize & CTM_FILE_OWNED_BY) && rec->isize != (__u64)st.st_size) ||
 	    (rec->u[1] && st.st_uid && st.st_uid != rec->u[1] - 1) ||
 	    (rec->mtime_ns && rec->mtime_ns != mtime))
 		restore_fail(r, ESTALE, "file %s: another file here", rec->path);
@@ -185,6 +185,8 @@ static long open_path(struct restore *r, const struct ctm_rec_file *rec)
 		return fd;
 	if (from_host)
 		fd = files_open_host(r, rec->path, flags);
+	else if (rec->isize & CTM_FILE_OWNED_BY)
+		fd = path_open_saved(r, rec->path, flags, (__u32)rec->isize);
 	else
 		fd = path_open(r, rec->path, flags);
 	restore_must(r, fd, "file %s", rec->path);
@@ -276,8 +278,10 @@ void files_name_made(struct restore *r, const char *path)
 }
 
 /* A temporary directory may be gone, or may have been on another node. */
-void files_parents_make(char *path)
+void files_parents_make(struct restore *r, char *path)
 {
+	if (path[0])
+		path_check(r, path);
 	for (char *at = path + 1; path[0] && *at; at++) {
 		if (*at != '/')
 			continue;
@@ -359,7 +363,7 @@ static void fifo_await(struct restore *r, struct file_obj *f, struct ctm_rec_fil
 {
 	int early;
 
-	files_parents_make(rec->path);
+	files_parents_make(r, rec->path);
 	pipe_again(r, f, rec);
 	early = f->fd;
 	SYS(close, f->other);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Paths that the restorer uses for root, or for a set-user-ID or set-group-ID member.
+ * Paths that the restorer uses for root, for a set-user-ID or set-group-ID member, or long after
+ * the dump.
  *
  * The job's user may own a directory on the way, and may have put a symbolic link there since the
  * dump. The member's rights must not follow that link.
@@ -10,17 +11,32 @@
 
 static bool is_privileged(const struct restore *r)
 {
+	const struct ctm_confinement *user = &r->land.confinement;
 	const struct ctm_rec_creds *c = r->creds;
 
-	return !c->fsuid || c->fsuid != r->head.uid || c->fsgid != r->sets[0]->rgid ||
-	       c->cap_effective;
+	return !c->fsuid || c->fsuid != user->uid || c->fsgid != user->gid || c->cap_effective;
+}
+
+static long open_trusting(const char *path, __u32 uid, unsigned int flags)
+{
+	return path[0] == '/' && strlen(path) < PATH_MAX ? trusted_open(path, uid, flags, 0) :
+							  -EINVAL;
 }
 
 long path_open(struct restore *r, const char *path, unsigned int flags)
 {
-	if (!is_privileged(r))
-		return sys_open(path, flags);
-	return path[0] == '/' && strlen(path) < PATH_MAX ? trusted_open(path, flags, 0) : -EINVAL;
+	return is_privileged(r) ? open_trusting(path, 0, flags) : sys_open(path, flags);
+}
+
+long path_open_saved(struct restore *r, const char *path, unsigned int flags, __u32 owner)
+{
+	long fd = open_trusting(path, is_privileged(r) ? 0 : r->creds->fsuid, flags);
+	struct stat st;
+
+	if (fd >= 0 && (SYS(fstat, fd, &st) ||
+			(st.st_uid && st.st_uid != owner && st.st_uid != r->creds->fsuid)))
+		restore_fail(r, ESTALE, "%s: it belongs to another user now", path);
+	return fd;
 }
 
 void path_check(struct restore *r, const char *path)
@@ -29,11 +45,10 @@ void path_check(struct restore *r, const char *path)
 	const char *rest = "/";
 
 	/* Root's own programs use these names in the same way. */
-	if (!is_privileged(r) ||
-	    (!r->head.uid && !(r->land.confinement.flags & CTM_CONFINEMENT_USER)))
+	if (!is_privileged(r) || !r->land.confinement.uid)
 		return;
 	if (path[0] == '/' && strlen(path) < PATH_MAX)
-		for (rest = trusted_prefix(path, prefix); *rest && *rest != '/'; rest++)
+		for (rest = trusted_prefix(path, 0, prefix); *rest && *rest != '/'; rest++)
 			;
 	if (*rest)
 		restore_fail(r, EPERM, "%s: a privileged member's name in a user's directory", path);

@@ -235,6 +235,8 @@ void creds_drop(struct restore *r, unsigned int set);	/* for good; each thread c
 
 /* path.c */
 long path_open(struct restore *r, const char *path, unsigned int flags);	/* or -errno */
+/* The same for a checkpoint, whose paths any user may have taken.  @owner had the file then. */
+long path_open_saved(struct restore *r, const char *path, unsigned int flags, __u32 owner);
 /* Fail if a privileged member is to create or watch @path, and its user could redirect that. */
 void path_check(struct restore *r, const char *path);
 
@@ -296,7 +298,7 @@ int files_map(struct restore *r, __u32 id);	/* descriptor of a mappable FILE */
 /* Have home report the writers of that FILE, if it is in the view.  Return false if it cannot. */
 bool files_guard(struct restore *r, __u32 id, bool shared);
 void files_name_made(struct restore *r, const char *path); /* remove @path if the restore fails */
-void files_parents_make(char *path);		/* create its missing directories */
+void files_parents_make(struct restore *r, char *path);		/* create its missing directories */
 void files_pidfds(struct restore *r);		/* call when all members exist */
 void files_proc(struct restore *r);		/* call when all threads of all members exist */
 void files_own(struct restore *r);		/* apply F_SETOWN and O_ASYNC */

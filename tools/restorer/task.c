@@ -151,7 +151,9 @@ void task_settle(struct restore *r)
 		path = NULL;
 	} else if (!text_equal(r->cwd, path)) {
 		/* A member that has inherited its directory may have no permission to enter it. */
-		long fd = path_open(r, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+		const unsigned int flags = O_PATH | O_DIRECTORY | O_CLOEXEC;
+		long fd = r->task->cwd_owner ? path_open_saved(r, path, flags, r->task->cwd_owner - 1) :
+					       path_open(r, path, flags);
 
 		restore_must(r, fd < 0 ? fd : SYS(fchdir, fd), "working directory %s", path);
 		SYS(close, fd);

@@ -85,7 +85,7 @@ int unix_socket(struct restore *r, const struct ctm_rec_file *rec)
 		return fd;
 	name_from(r, rec, &name);
 	if (rec->u[4] & CTM_SOCKET_SAVED)
-		files_parents_make(name.addr.path);
+		files_parents_make(r, name.addr.path);
 	name_take(r, fd, &name, rec->mode);
 	if (rec->size)
 		must(r, SYS(listen, fd, rec->size - 1), &name);

@@ -1158,8 +1158,10 @@ struct ctm_limit_level {
  * @boot: boot id of the home node; cgroup ids mean nothing to a later boot
  * @loginuid: the audit login uid, or -1
  * @flags: CTM_CONFINEMENT_MEASURED: @level has been filled in. CTM_CONFINEMENT_EARLIER_BOOT, in
- *         a ticket: @boot is not the present one. CTM_CONFINEMENT_USER: the process has belonged
- *         to a user other than root, although a set-user-ID program may have changed that since.
+ *         a ticket: @boot is not the present one. CTM_CONFINEMENT_BY_ROOT: the caller was root.
+ * @uid: the first user other than root to whom the process has belonged, or 0. Unlike the uid of
+ *       the process, it does not change when a set-user-ID program changes the leader's.
+ * @gid: the group that it had then
  */
 struct ctm_confinement {
 	struct ctm_limit_level level[CTM_LIMIT_LEVELS];
@@ -1167,10 +1169,12 @@ struct ctm_confinement {
 	__u64 boot;
 	__u32 loginuid;
 	__u32 flags;
+	__u32 uid;
+	__u32 gid;
 };
 #define CTM_CONFINEMENT_MEASURED	(1u << 0)
 #define CTM_CONFINEMENT_EARLIER_BOOT	(1u << 1)
-#define CTM_CONFINEMENT_USER		(1u << 2)
+#define CTM_CONFINEMENT_BY_ROOT		(1u << 2)
 
 /**
  * struct ctm_origin - CTM_IOC_ORIGIN: record the calling thread's restrictions for continuumd

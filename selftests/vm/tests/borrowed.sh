@@ -41,6 +41,34 @@ test_borrowed_link() {
 		GPID=$(ctl n1 restore -d "$IMAGE") && root_ends
 }
 
+# After a boot, another user has taken the name of the job's output, and then of its directory.
+test_borrowed_squatter() {
+	local dir=/tmp/victim.$count other=(setpriv --reuid 4242 --regid 4242 --clear-groups)
+
+	start_after "mkdir -p $dir/in; exec 3>$dir.out; cd $dir/in" && keep && put_down || return
+	on n1 rm "$dir.out" && on n1 "${other[@]}" install -m 666 /dev/null "$dir.out" &&
+		refused n1 "$dir.out: it belongs to another user" "$IMAGE" &&
+		on n1 chown "$USER" "$dir.out" && on n1 mv "$dir" "$dir.own" &&
+		on n1 "${other[@]}" mkdir -pm 777 "$dir/in" &&
+		refused n1 "$dir/in: it belongs to another user" "$IMAGE" &&
+		on n1 rm -r "$dir" && on n1 "${other[@]}" ln -s "$dir.own" "$dir" &&
+		refused n1 'symbolic links' "$IMAGE" &&
+		on n1 rm "$dir" && as n1 ln -s "$dir.own" "$dir" && as n1 mv "$dir.out" "$dir.own" &&
+		as n1 ln -s "$dir.own/${dir##*/}.out" "$dir.out" && bring_back n1 && stop
+}
+
+# The leader becomes another user altogether, as under sudo -u.
+test_borrowed_other_user() {
+	local copy=/usr/local/bin/become.$count status=0
+
+	on n1 install -m 4755 /usr/bin/setpriv "$copy" &&
+		GPID=$(as n1 "$ctl" run -d -- "$copy" --reuid 4242 --regid 4242 --clear-groups sleep 600) &&
+		poll 30 on n1 pgrep -U 4242 -x sleep || status=1
+	on n1 rm "$copy" && [ $status = 0 ] &&
+		! ctl n1 checkpoint "$GPID" "/tmp/image.$count" 2>"$work/said" &&
+		grep 'ID: no checkpoint' "$work/said" && root_ends
+}
+
 # On the destination, the directory of the member's named pipe is a link to one of root's.
 borrowed_fifo() {
 	local dir=/tmp/pipes.$count secret=/tmp/secret.$count
@@ -85,6 +113,8 @@ borrowed_tests() {
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
 	add -    "security: a restore for root follows no user's link" test_borrowed_link
 	add -    "security: a set-user-ID member makes no name through a link" as_set_id 4755 borrowed_fifo
+	add -    "security: a restore takes no file of a third user" test_borrowed_squatter
+	add -    "security: a leader of another user prevents a checkpoint" test_borrowed_other_user
 	add -    "security: the lowest oom_score_adj travels" test_borrowed_oom_floor
 	add -    "security: a user cannot forge lines of the log" test_borrowed_log
 	add -    "security: a file server stays below the caller's limits" test_borrowed_cgroup

@@ -135,7 +135,8 @@ static void report_database(const struct ctm_info *p, const char *path)
 	/* Under any other name, this would bring home a job that has the file mapped. */
 	prctl(PR_GET_NAME, name);
 	prctl(PR_SET_NAME, TEMPORARY_COPIER);
-	fd = (int)trusted_open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0);
+	fd = (int)trusted_open(path, 0, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
+			       0);
 	prctl(PR_SET_NAME, name);
 	if (pread(fd, head, sizeof(head), 0) == sizeof(head) && !memcmp(head, magic, sizeof(head))) {
 		snprintf(text, sizeof(text), "an open SQLite database that a boot removes: %s", path);

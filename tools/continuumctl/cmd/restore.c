@@ -396,7 +396,7 @@ static int finish_restore(struct restoring *r, struct tty *tty)
 	return deputy_run(&deputy);
 }
 
-/* Without capabilities, root can locate only the blocks that it has stored itself. */
+/* Without capabilities, a user can locate only the blocks that the same user has stored. */
 static bool are_own_blocks(const struct restoring *r)
 {
 	struct ctm_locate block = { 0 };
@@ -427,6 +427,8 @@ static int become_owner(const struct restoring *r)
 	if ((user ? initgroups(user->pw_name, gid) : setgroups(0, NULL)) ||
 	    setresgid(gid, gid, gid) || setresuid(st.st_uid, st.st_uid, st.st_uid))
 		return failed(-errno, "%s: cannot restore it as its owner: %s", r->path, strerror(errno));
+	if (r->source.in_blocks && !are_own_blocks(r))
+		return failed(-EPERM, "%s: the user whom it names has not stored it", r->path);
 	return DONE;
 }
 

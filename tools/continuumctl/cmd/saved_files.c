@@ -90,12 +90,20 @@ void saved_files_return_rights(void)
 /* Return: a descriptor or -errno */
 static int open_path(const struct saved_file *f, int flags, mode_t mode)
 {
+	return (int)trusted_open(f->rec->path, f->creds->cap_effective ? 0 : f->creds->fsuid,
+				 (unsigned int)flags | O_CLOEXEC, mode);
+}
+
+/* Open the directory in which the name that follows @slash is. @slash points into the path. */
+static int open_directory(const struct saved_file *f, char *slash)
+{
+	char first = slash[1];
 	int fd;
 
-	if (!f->creds->fsuid || f->creds->cap_effective)
-		return (int)trusted_open(f->rec->path, (unsigned int)flags | O_CLOEXEC, mode);
-	fd = open(f->rec->path, flags | O_CLOEXEC, mode);
-	return fd < 0 ? -errno : fd;
+	slash[1] = '\0';
+	fd = open_path(f, O_PATH | O_DIRECTORY, 0);
+	slash[1] = first;
+	return fd;
 }
 
 /* Return: a descriptor or -errno. Unless @flags has O_PATH, the file is a regular one. */
@@ -288,18 +296,22 @@ static void use_memfd(struct saved_files *s, const struct saved_file *mapped)
 		mapped->name, mapped->gone ? "is gone" : "is another file now");
 }
 
-static void make_parents(char *path)
+static void make_parents(const struct saved_file *f)
 {
-	for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
-		*slash = '\0';
-		mkdir(path, S_IRWXU);
+	for (char *slash = f->rec->path, *end; (end = strchr(slash + 1, '/')); slash = end) {
+		int directory = open_directory(f, slash);
+
+		*end = '\0';
+		mkdirat(directory, slash + 1, S_IRWXU);
+		*end = '/';
+		close(directory);
 	}
 }
 
 static int make_again(struct saved_file *f, enum later_output how)
 {
 	(void)how;
-	make_parents(f->rec->path);
+	make_parents(f);
 	f->fd = open_path(f, O_WRONLY | O_CREAT | O_EXCL, S_IRUSR | S_IWUSR);
 	f->made = f->fd >= 0;
 	if (!f->made)
@@ -667,9 +679,13 @@ void saved_files_tell_rest(struct saved_files *s)
 
 static int remove_made(struct saved_file *f, enum later_output how)
 {
+	char *slash = strrchr(f->rec->path, '/');
+	int directory = open_directory(f, slash), error = unlinkat(directory, slash + 1, 0);
+
 	(void)how;
+	close(directory);
 	close(f->fd);
-	return unlink(f->rec->path);
+	return error;
 }
 
 void saved_files_free(struct saved_files *s)
