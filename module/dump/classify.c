@@ -476,7 +476,10 @@ static struct ctm_open *find_mapped(struct ctm_files *t, const struct file *f)
 	return NULL;
 }
 
-/* Make room for one more entry per mapped file and System V segment. */
+/*
+ * Make room for an entry per System V segment, and for two per mapped file. Each area of a file is
+ * classified by itself, so one may need an entry with @mapped, and another an entry without.
+ */
 static int make_room(struct ctm_files *t)
 {
 	unsigned int i, want = t->n + t->nsegments;
@@ -489,6 +492,7 @@ static int make_room(struct ctm_files *t)
 				(!i || m->areas.a[i].file != m->areas.a[i - 1].file);
 	if (want > MAPPED_MAX)
 		return -EMFILE;
+	want += want - t->n - t->nsegments;
 	o = kvcalloc(want, sizeof(*o), GFP_KERNEL);
 	if (!o)
 		return -ENOMEM;

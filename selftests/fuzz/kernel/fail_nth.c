@@ -2,11 +2,11 @@
 /*
  * Makes each allocation of an operation fail in turn, with /proc/PID/fail-nth.
  *
- *   kernel-fuzz fail-nth CONTINUUMCTL OPERATION TASKS STEP     as root on n1
+ *   kernel-fuzz fail-nth CONTINUUMCTL OPERATION TASKS STEP[,FIRST]     as root on n1
  *
  * fail-nth counts the slab allocations, page allocations and user copies of one task, but several
  * tasks take part in an operation. TASKS selects one kind. Each round sets N for all tasks of that
- * kind, and N grows by STEP until none of them gets that far. The operation may fail or succeed,
+ * kind, and N grows from FIRST by STEP until none gets that far. The operation may fail or succeed,
  * but the job must still answer afterwards, and at the end the operation must work.
  *
  * A new task does not inherit fail-nth, so this does not reach the restorer or kernel threads that
@@ -278,9 +278,10 @@ static void settle_job(const char *node, unsigned int nth)
 int fail_nth_main(char **argv)
 {
 	const struct operation *op = operations;
-	unsigned int nth = 1, step = atoi(argv[3]), failures = 0, misses = 0;
+	unsigned int nth = 1, step = 1, failures = 0, misses = 0;
 	bool worked;
 
+	sscanf(argv[3], "%u,%u", &step, &nth);
 	while (strcmp(op->name, argv[1]))
 		if (++op == operations + ARRAY_SIZE(operations))
 			fail("unknown operation", 0);
