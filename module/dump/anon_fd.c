@@ -316,8 +316,11 @@ int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 	if (o->kind == CTM_FILE_EPOLL)
 		return 0;
 	if (o->kind == CTM_FILE_PIDFD) {
-		r->u[0] = max(pidfd_number(o->file, ctm_state(c)->tree.m[0].leader), 0);
-		return 0;
+		int nr = pidfd_number(o->file, ctm_state(c)->tree.m[0].leader);
+
+		r->u[0] = max(nr, 0);
+		return nr != OUTSIDE ? 0 :
+		       ctm_fail(c, -EAGAIN, "fd %d: its process cannot be found: try again", o->fd);
 	}
 	info = read_fdinfo(o->file);
 	if (IS_ERR(info))

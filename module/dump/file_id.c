@@ -141,6 +141,7 @@ struct ident_list {
 	char *path;			/* scratch buffer of CTM_PATH_MAX bytes */
 	bool homefs;			/* directories come from the home node and may be absent */
 	unsigned long hash_until;	/* 0 for a checkpoint, which has no destination yet */
+	bool no_memory;
 };
 
 static size_t ident_size(u32 path_len)
@@ -177,6 +178,13 @@ static bool is_listed(const struct ident_list *l, const char *path, u32 len)
 }
 
 /* A file that does not fit in the list is later treated as missing on the destination. */
+/* Other errors only leave a file out, but a lack of memory fails the dump. */
+static bool has_failed(struct ident_list *l, int err)
+{
+	l->no_memory |= err == -ENOMEM;
+	return err;
+}
+
 static void list_path(struct ident_list *l, const struct path *path, u32 flags)
 {
 	struct ctm_file_ident *id = l->buf + l->len;
@@ -192,7 +200,7 @@ static void list_path(struct ident_list *l, const struct path *path, u32 flags)
 	if (l->room - l->len < ident_size(len) || is_listed(l, name, len))
 		return;
 	memset(id, 0, ident_size(len));
-	if (identify_file(path, flags & CTM_IDENT_MAPPED ? l->hash_until : 0, id))
+	if (has_failed(l, identify_file(path, flags & CTM_IDENT_MAPPED ? l->hash_until : 0, id)))
 		return;
 	id->flags |= flags & ~CTM_IDENT_MAPPED;
 	id->path_len = len;
@@ -232,7 +240,7 @@ static void list_areas(struct ident_list *l, struct task_struct *t)
 	struct ctm_areas as;
 	unsigned int i;
 
-	if (ctm_areas_get(&as, t))
+	if (has_failed(l, ctm_areas_get(&as, t)))
 		return;
 	exe = ctm_mm_exe_file(as.mm);
 	if (exe) {
@@ -260,7 +268,7 @@ static void list_all(struct ident_list *l, struct ctm_tgroups *tree, bool frozen
 		list_cwd(l, m->leader);
 	ctm_each_tgroup(m, tree)
 		list_areas(l, m->leader);
-	if (!ctm_files_get(&files, tree))
+	if (!has_failed(l, ctm_files_get(&files, tree)))
 		for (i = 0; i < files.n; i++)
 			if (ctm_by_path(files.o[i].file))
 				list_file(l, files.o[i].file, 0);
@@ -287,7 +295,7 @@ ssize_t ctm_idents_collect(const struct ctm_dump *c, void *buf, size_t room, uns
 	kvfree(l.path);
 	ctm_tgroups_put(&tree);
 	*count = l.n;
-	return l.path ? l.len : -ENOMEM;
+	return l.path && !l.no_memory ? l.len : -ENOMEM;
 }
 
 /* ---- checking the list, on the destination ---- */
@@ -399,13 +407,12 @@ const struct ctm_file_ident *ctm_ident_have(struct ctm_dump *c, const struct pat
 
 	if (!c || !c->nidents || ctm_is_removed(path))
 		return NULL;
-	buf = kvmalloc(CTM_PATH_MAX, GFP_KERNEL);
-	if (!buf)
-		return NULL;
+	/* The answer must be the same each time, and NULL would change the image. */
+	buf = kmalloc(CTM_PATH_MAX, GFP_KERNEL | __GFP_NOFAIL);
 	name = ctm_path(path, buf);
 	if (!IS_ERR(name))
 		id = find_ident(c, name);
-	kvfree(buf);
+	kfree(buf);
 	if (id && c->may_retry && id->flags & CTM_IDENT_SHARED_FS &&
 	    id->ino != d_inode(path->dentry)->i_ino) {
 		c->unasked++;		/* the file was replaced after the list was made */

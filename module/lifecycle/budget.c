@@ -83,8 +83,6 @@ void ctm_families_look(void)
 	if (all <= budget && !barred)
 		return;
 	n = ctm_process_collect(is_here, NULL, &v);
-	if (!v)
-		return;
 	sort(v, n, sizeof(*v), cmp_family, NULL);
 	barred = false;
 	for (i = 0; i < n; i = next) {

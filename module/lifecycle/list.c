@@ -46,8 +46,6 @@ int ctm_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *re
 	*resp_len = 0;
 	memcpy(&r, req, sizeof(r));
 	n = ctm_process_collect(is_listed, &r, &v);
-	if (!v)
-		return -ENOMEM;
 	sort(v, n, sizeof(*v), compare_gpids, NULL);
 	for (i = 0; i < n && i < room; i++)
 		ctm_process_info(v[i], (struct ctm_info *)resp + i);
@@ -148,8 +146,6 @@ static int snapshot_own(struct snapshot *s, bool ended)
 	int err = 0;
 
 	n = ctm_process_collect(is_listed, &r, &v);
-	if (!v)
-		return -ENOMEM;
 	for (i = 0; i < n && !err; i++) {
 		ctm_process_info(v[i], &info);
 		err = snapshot_add(s, &info, ctm_node_id());

@@ -245,7 +245,7 @@ static int list_duties(struct ctm_protect *arg)
 	struct ctm_duty __user *to = u64_to_user_ptr(arg->list);
 	struct ctm_process **v;
 	unsigned int i, n = ctm_process_collect(has_duty, NULL, &v);
-	int err = v ? 0 : -ENOMEM;
+	int err = 0;
 
 	for (i = 0; !err && i < min(n, arg->count); i++) {
 		struct ctm_duty d = {

@@ -304,7 +304,7 @@ static int describe_entries(struct ctm_home *arg)
 	struct ctm_entry __user *to = u64_to_user_ptr(arg->entries);
 	struct ctm_process **v;
 	unsigned int i, n = ctm_process_collect(is_asked_for, arg, &v);
-	int err = v ? 0 : -ENOMEM;
+	int err = 0;
 	struct ctm_entry e;
 
 	arg->count = min(arg->count, n);
@@ -339,8 +339,6 @@ static int attach(const void *file)
 	if (READ_ONCE(recorder) != file)
 		return -EBUSY;
 	n = ctm_process_collect(is_recorded, NULL, &v);
-	if (!v)
-		return -ENOMEM;
 	for (i = 0; i < n; i++) {
 		ctm_record_changed(v[i]);
 		if (first && v[i]->state == CTM_STATE_ENDED)

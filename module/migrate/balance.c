@@ -304,8 +304,6 @@ static void update_dirty_rates(void)
 	struct ctm_process **v;
 	unsigned int i, n = ctm_process_collect(may_leave, NULL, &v);
 
-	if (!v)
-		return;
 	for (i = 0; i < n; i++) {
 		ctm_dirty_rate_update(v[i]);
 		cond_resched();

@@ -547,12 +547,12 @@ unsigned int ctm_process_collect(bool (*want)(struct ctm_process *p, void *arg),
 	unsigned int room = 256;
 
 	for (;;) {
-		c.v = kvmalloc_array(room, sizeof(*c.v), GFP_KERNEL);
-		c.room = c.v ? room : 0;
+		c.v = kvmalloc_array(room, sizeof(*c.v), GFP_KERNEL | __GFP_NOFAIL);
+		c.room = room;
 		c.n = 0;
 		c.wanted = 0;
 		ctm_process_each(collect, &c);
-		if (!c.v || c.wanted == c.n)
+		if (c.wanted == c.n)
 			break;
 		room = c.wanted + 64;	/* leave room for entries added meanwhile */
 		ctm_process_collect_put(c.v, c.n);

@@ -359,9 +359,9 @@ void ctm_process_each(bool (*fn)(struct ctm_process *p, void *arg), void *arg);
  * ctm_process_collect() - take references to all entries that match a filter
  * @want: the filter; must not sleep
  * @arg: passed to @want
- * @v: receives the array, or NULL without memory; release it with ctm_process_collect_put()
+ * @v: receives the array; release it with ctm_process_collect_put()
  *
- * Context: may sleep.
+ * Context: may sleep. It waits for memory, because most callers could not try again.
  * Return: the number of entries in the array.
  */
 unsigned int ctm_process_collect(bool (*want)(struct ctm_process *p, void *arg), void *arg,

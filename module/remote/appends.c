@@ -278,8 +278,8 @@ static u8 sample(const struct iov_iter *from, size_t skip, size_t len, u8 *to)
 	return copy_from_iter(to, len, &copy) == len ? len : 0;
 }
 
-/* Return the ticket of the entry if it has to be sent, otherwise 0. */
-static u64 note_append(const struct writer *w, const struct kiocb *iocb,
+/* Return the ticket of the entry if it has to be sent, otherwise 0, or -ENOMEM. */
+static s64 note_append(const struct writer *w, const struct kiocb *iocb,
 		       const struct iov_iter *from)
 {
 	size_t len = iov_iter_count(from), some = min_t(size_t, len, CTM_APPEND_SAMPLE);
@@ -311,7 +311,7 @@ static u64 note_append(const struct writer *w, const struct kiocb *iocb,
 		add_entry(j, a);
 	}
 	spin_unlock(&lock);
-	return ticket;
+	return !j && w->outgoing ? -ENOMEM : (s64)ticket;
 }
 
 static bool is_settled(const struct writer *w, u64 ticket)
@@ -332,13 +332,15 @@ static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
 	ssize_t (*check)(struct kiocb *iocb, struct iov_iter *from, u64 pass);
 	struct writer w;
 	ssize_t ret;
-	u64 ticket;
+	s64 ticket;
 
 	check = (void *)generic_write_checks;
 	OPTIMIZER_HIDE_VAR(check);
 	ret = check(iocb, from, CTM_PASS);
 	ticket = ret > 0 && find_writer(iocb->ki_filp, &w) ? note_append(&w, iocb, from) : 0;
-	if (ticket) {
+	if (ticket < 0) {
+		ret = ticket;
+	} else if (ticket) {
 		mod_delayed_work(wq, &sender, 0);
 		if (wait_event_killable_timeout(sent_wait, is_settled(&w, ticket),
 						msecs_to_jiffies(2 * CALL_MS)) < 0)

@@ -208,9 +208,12 @@ static u32 read_epoch(struct ctm_process *p)
 
 struct ctm_rhost *ctm_rfiles_live(struct ctm_process *p)
 {
-	struct ctm_rfiles *rf = ctm_process_is_home(p) ? NULL : ctm_rfiles_of(p);
+	bool home = ctm_process_is_home(p);
+	struct ctm_rfiles *rf = home ? NULL : ctm_rfiles_of(p);
 	struct ctm_rhost *host = rf ? get_rhost(rf, true) : NULL;
 
+	if (!host && !home)
+		return ERR_PTR(-ENOMEM);
 	if (host && !READ_ONCE(host->live))
 		ctm_rhost_live(host, read_epoch(p), true);	/* first use */
 	if (host && READ_ONCE(host->live) && !READ_ONCE(host->stop))

@@ -532,6 +532,8 @@ static int on_hello(struct hlink *l, const struct ctm_rw_hello *h)
 	if (l->p && l->p->gpid != le64_to_cpu(h->gpid))
 		return -EBADMSG;
 	/* Send no WELCOME: the host would take an error in it as final. */
+	if (l->p && !l->rf)
+		return -ENOMEM;
 	if (l->p && !ctm_conn_charge(l->conn, READ_ONCE(l->p->uid)))
 		return -EDQUOT;
 	err = check_hello(l, h);

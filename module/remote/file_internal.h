@@ -723,8 +723,8 @@ static inline bool ctm_rhost_lost(struct ctm_rhost *host)
  * @p: process of the current task
  *
  * Context: May sleep.
- * Return: The state with a reference. NULL if this node is home, the state is stopped, or memory is
- * short.
+ * Return: The state with a reference. NULL if this node is home or the state is stopped.
+ * ERR_PTR(-ENOMEM) if memory is short.
  */
 struct ctm_rhost *ctm_rfiles_live(struct ctm_process *p);
 struct ctm_rhost *ctm_rhost_new(struct ctm_process *p);

@@ -65,7 +65,9 @@ struct ctm_rw_cred ctm_rw_cred_current(void)
 struct ctm_rop *ctm_rop_new(enum ctm_rw_op_code code, u64 handle, unsigned int oflags,
 			    u32 len, u32 room)
 {
-	struct ctm_rop *op = kzalloc(sizeof(*op), GFP_KERNEL_ACCOUNT);
+	/* Nobody could repeat a CLOSE, and the other end of a pipe would wait for it forever. */
+	gfp_t gfp = GFP_KERNEL_ACCOUNT | (code == CTM_RW_CLOSE ? __GFP_NOFAIL : 0);
+	struct ctm_rop *op = kzalloc(sizeof(*op), gfp);
 
 	if (!op)
 		return NULL;

@@ -149,7 +149,10 @@ static long open_instead(const struct pt_regs *a, u32 nr)
 	struct ctm_rhost *host = p ? ctm_rfiles_live(p) : NULL;
 	long ret = CTM_RW_RECALL;
 
-	if (host && !ctm_is_rehomed(p->gpid) && !ctm_rsock_confined(p)) {
+	if (IS_ERR(host)) {
+		ret = PTR_ERR(host);
+		host = NULL;
+	} else if (host && !ctm_is_rehomed(p->gpid) && !ctm_rsock_confined(p)) {
 		atomic_inc(&p->recall.opening);
 		ret = open_with(host, a, nr == __NR_openat);
 		atomic_dec(&p->recall.opening);

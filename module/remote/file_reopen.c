@@ -189,7 +189,7 @@ static struct file *open_same(const struct ctm_rw_file *was, u64 gpid)
 
 /*
  * ext4 can record the size of an append before its data, so after a crash the last block of a file
- * may end in zeros. Returns the size without them, or -1 if the file cannot be read.
+ * may end in zeros. Returns the size without them, or a negative errno.
  */
 static loff_t size_of_data(struct file *f, const char *path)
 {
@@ -197,7 +197,7 @@ static loff_t size_of_data(struct file *f, const char *path)
 	struct file *in = filp_open(path, O_RDONLY | O_LARGEFILE | O_NONBLOCK | O_NOCTTY, 0);
 	u8 *tail = kmalloc(PAGE_SIZE, GFP_KERNEL);
 	loff_t pos = from;
-	ssize_t n = -1;
+	ssize_t n = tail ? PTR_ERR_OR_ZERO(in) ?: -ESTALE : -ENOMEM;
 
 	if (!IS_ERR(in) && tail && file_inode(in) == file_inode(f))
 		n = kernel_read(in, tail, size - from, &pos);
@@ -206,10 +206,10 @@ static loff_t size_of_data(struct file *f, const char *path)
 	if (!IS_ERR(in))
 		fput(in);
 	kfree(tail);
-	return n < 0 ? -1 : from + n;
+	return n < 0 ? n : from + n;
 }
 
-/* Returns the size from which the file goes on. Sets *@damaged if its end cannot be trusted. */
+/* Returns the size from which the file goes on, or -ENOMEM. Sets *@damaged if its end is unsure. */
 static loff_t check_end(struct file *f, const struct ctm_rw_file *was, bool *damaged)
 {
 	loff_t size = i_size_read(file_inode(f)), data;
@@ -219,6 +219,8 @@ static loff_t check_end(struct file *f, const struct ctm_rw_file *was, bool *dam
 	    !(f->f_mode & FMODE_WRITE))
 		return size;
 	data = size_of_data(f, (const char *)(was + 1));
+	if (data == -ENOMEM)
+		return data;
 	/* The host writes the end of a log again. */
 	if (data >= 0 && data < size && ctm_rw_has(&was->state, CTM_RW_LOG) &&
 	    !vfs_truncate(&f->f_path, data))
@@ -247,6 +249,8 @@ static int install_file(struct ctm_hop *op, const struct ctm_rw_file *was, struc
 	loff_t found = check_end(f, was, &damaged);
 	int err = -ENOMEM;
 
+	if (found < 0)
+		return found;
 	mutex_lock(&reopened_lock);
 	first = find_shared(was, f);
 	hf = ctm_hfile_new(op->rf, first ? first->file : f);

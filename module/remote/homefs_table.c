@@ -312,7 +312,7 @@ static long truncate_instead(const struct path *path, loff_t size)
 	long err = inode_permission(ctm_mnt_idmap(path->mnt), d_inode(path->dentry), MAY_WRITE);
 	struct file *f = err ? NULL : dentry_open(path, O_WRONLY | O_LARGEFILE, current_cred());
 
-	err = truncate(path, size, CTM_PASS);
+	err = f == ERR_PTR(-ENOMEM) ? -ENOMEM : truncate(path, size, CTM_PASS);
 	if (!IS_ERR_OR_NULL(f))
 		fput(f);
 	return ctm_redirect_end(err);

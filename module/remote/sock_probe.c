@@ -58,9 +58,15 @@ static int remote_create(struct net *net, int family, int type, int protocol, st
 {
 	struct ctm_process *p = ctm_process_of_task(current);
 	struct ctm_rhost *host = p ? ctm_rfiles_live(p) : NULL;
-	int err = create_local(net, family, type, protocol, res), remote = CTM_RW_STAY_LOCAL;
-	struct socket *local = err ? NULL : *res;
+	int err, remote = CTM_RW_STAY_LOCAL;
+	struct socket *local;
 
+	if (IS_ERR(host)) {
+		ctm_process_put(p);
+		return ctm_redirect_end(PTR_ERR(host));
+	}
+	err = create_local(net, family, type, protocol, res);
+	local = err ? NULL : *res;
 	if (host && err != -EACCES && err != -EPERM &&
 	    (family != AF_UNIX || (!err && !ctm_rsock_confined(p))))
 		remote = ctm_rsock_create(host, family, type, protocol, res);
@@ -135,9 +141,14 @@ static long remote_ioctl(struct file *f, unsigned int cmd, unsigned long arg)
 {
 	struct ctm_process *p = ctm_process_of_task(current);
 	struct ctm_rhost *host = p ? ctm_rfiles_live(p) : NULL;
-	long ret = host ? ctm_iface_ask(host, cmd, (void __user *)arg) : CTM_RW_STAY_LOCAL;
 	ioctl_fn *local = (void *)f->f_op->unlocked_ioctl;
+	long ret;
 
+	if (IS_ERR(host)) {
+		ctm_process_put(p);
+		return ctm_redirect_end(PTR_ERR(host));
+	}
+	ret = host ? ctm_iface_ask(host, cmd, (void __user *)arg) : CTM_RW_STAY_LOCAL;
 	if (ret == CTM_RW_STAY_LOCAL)
 		ret = local(f, CTM_PASS | cmd, arg);
 	ctm_rhost_put(host);
