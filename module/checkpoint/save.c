@@ -276,7 +276,7 @@ static bool represents_member(struct task_struct *t)
 	bool ret;
 
 	rcu_read_lock();
-	ret = ctm_thread_of(t->group_leader) == t;
+	ret = pid_alive(t) && ctm_thread_of(t->group_leader) == t;
 	rcu_read_unlock();
 	return ret;
 }

@@ -100,8 +100,13 @@ int ctm_put_lockers(struct ctm_dump *c, struct ctm_files *t)
 		return 0;
 	ctm_rfile_locker(c->p, 0, NULL);	/* clear what an aborted attempt left */
 	ctm_each_tgroup(m, t->tree) {
-		if (!err && holds_posix(t, READ_ONCE(m->leader->files)))
-			err = ctm_rfile_locker(c->p, m->e.pid, task_tgid(m->leader));
+		struct pid *tgid;
+
+		if (err || !holds_posix(t, READ_ONCE(m->leader->files)))
+			continue;
+		tgid = get_task_pid(m->leader, PIDTYPE_TGID);
+		err = tgid ? ctm_rfile_locker(c->p, m->e.pid, tgid) : -ESRCH;
+		put_pid(tgid);
 	}
 	return err;
 }

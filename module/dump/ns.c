@@ -16,13 +16,16 @@
 static void check_capsule(struct ctm_explain_ctx *x, struct nsproxy *ns, struct task_struct *keeper)
 {
 	struct nsproxy k;
+	bool apart;
 
 	if (!ctm_ns_of(keeper, &k))
 		return;
+	rcu_read_lock();
+	apart = task_active_pid_ns(x->leader) != task_active_pid_ns(keeper);
+	rcu_read_unlock();
 	if (ns->mnt_ns != k.mnt_ns)
 		ctm_stop(x, "is in a mount namespace of its own: cannot move");
-	if (ns->pid_ns_for_children != k.pid_ns_for_children ||
-	    task_active_pid_ns(x->leader) != task_active_pid_ns(keeper))
+	if (ns->pid_ns_for_children != k.pid_ns_for_children || apart)
 		ctm_stop(x, "is in a PID namespace of its own: cannot move");
 	if (ns->ipc_ns != k.ipc_ns)
 		ctm_stop(x, "is in an IPC namespace of its own: cannot move");
@@ -66,9 +69,10 @@ void ctm_explain_ns(struct ctm_explain_ctx *x)
 		ctm_stop(x, "is in a network namespace of its own: cannot move");
 	/* The keeper is the leader's parent, both after a start and after a restore. */
 	rcu_read_lock();
-	keeper = rcu_dereference(x->top->real_parent);
-	get_task_struct(keeper);
+	keeper = pid_alive(x->top) ? get_task_struct(rcu_dereference(x->top->real_parent)) : NULL;
 	rcu_read_unlock();
+	if (!keeper)
+		return;
 	check_capsule(x, &ns, keeper);
 	put_task_struct(keeper);
 	if (!x->fork)

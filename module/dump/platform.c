@@ -7,7 +7,6 @@
  */
 #include <linux/mm.h>
 #include <linux/sched/signal.h>
-#include <linux/sched/task_stack.h>
 #include <asm/sigcontext.h>
 #include <asm/ucontext.h>
 #include <asm/vdso.h>
@@ -15,6 +14,7 @@
 #include "base/abi.h"
 #include "dump/internal.h"
 #include "process/deadline.h"
+#include "process/freeze.h"
 #include "process/usage.h"
 
 #define SCAN_BYTES	(128u << 10)	/* how much stack a handler may use and still be noticed */
@@ -93,11 +93,14 @@ static const struct frame *find_frame(struct ctm_dump *c, struct task_struct *t,
 static u32 examine_thread(struct ctm_dump *c, struct task_struct *t)
 {
 	const struct mm_struct *mm = ctm_present(c)->areas.mm;
-	u64 sp = task_pt_regs(t)->sp, blocked = t->blocked.sig[0];
+	u64 sp, blocked = t->blocked.sig[0];
+	struct pt_regs regs;
 	const struct frame *f;
 	unsigned int n;
 	u32 flags = 0;
 
+	ctm_task_regs(t, &regs);
+	sp = regs.sp;
 	if (test_tsk_restore_sigmask(t))
 		blocked = t->saved_sigmask.sig[0];
 	for (n = 0; n < FRAMES_MAX && may_handle(t, blocked, NULL); n++) {

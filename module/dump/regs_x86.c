@@ -30,6 +30,7 @@
 #include "dump/internal.h"
 #include "process/clock.h"
 #include "process/deadline.h"
+#include "process/freeze.h"
 #include "process/partial.h"
 #include "process/timeouts.h"
 
@@ -37,9 +38,12 @@
 
 static const char *find_thread_blocker(struct task_struct *t)
 {
+	struct pt_regs regs;
 	unsigned int i;
 
-	if (test_tsk_thread_flag(t, TIF_ADDR32) || !user_64bit_mode(task_pt_regs(t)))
+	if (!ctm_task_regs(t, &regs))
+		return NULL;
+	if (test_tsk_thread_flag(t, TIF_ADDR32) || !user_64bit_mode(&regs))
 		return "is a 32-bit program";
 #ifdef CONFIG_X86_IOPL_IOPERM
 	if (t->thread.io_bitmap || t->thread.iopl_emul)
@@ -78,12 +82,17 @@ void ctm_explain_regs(struct ctm_explain_ctx *x, struct task_struct *t)
 
 int ctm_xstate_get(struct task_struct *t, void **data, u32 *len)
 {
-	const struct user_regset_view *view = task_user_regset_view(t);
+	const struct user_regset_view *view;
 	const struct user_regset *rs = NULL;
 	unsigned int i;
 	void *buf;
 	int n;
 
+	task_lock(t);			/* this reads the kernel stack; see ctm_task_regs() */
+	view = t->files ? task_user_regset_view(t) : NULL;
+	task_unlock(t);
+	if (!view)
+		return -ESRCH;
 	for (i = 0; i < view->n; i++)
 		if (view->regsets[i].core_note_type == NT_X86_XSTATE)
 			rs = &view->regsets[i];
@@ -139,8 +148,9 @@ static int put_xstate(struct ctm_dump *c, struct task_struct *t, u32 tid)
 
 static void copy_regs(struct task_struct *t, bool self, struct ctm_regs *r)
 {
-	const struct pt_regs *p = task_pt_regs(t);
+	struct pt_regs saved, *p = &saved;
 
+	ctm_task_regs(t, p);		/* if it has exited, put_xstate() fails the dump */
 	*r = (struct ctm_regs) {
 		.r15 = p->r15, .r14 = p->r14, .r13 = p->r13, .r12 = p->r12, .bp = p->bp,
 		.bx = p->bx, .r11 = p->r11, .r10 = p->r10, .r9 = p->r9, .r8 = p->r8,

@@ -84,8 +84,11 @@ struct undo_list {
 static bool has_undo(struct task_struct *t)
 {
 	struct undo_list *l = (struct undo_list *)READ_ONCE(t->sysvsem.undo_list);
+	struct list_head *first;
 
-	return l && !list_empty(&l->list_proc);
+	/* A task that exits, or calls unshare(2), frees the list at once. */
+	return l && !copy_from_kernel_nofault(&first, &l->list_proc.next, sizeof(first)) &&
+	       first != &l->list_proc && (void *)READ_ONCE(t->sysvsem.undo_list) == l;
 }
 #endif
 

@@ -62,7 +62,7 @@ static enum clock_type clock_type(clockid_t clock)
 	return CLOCK_OTHER;
 }
 
-static unsigned int count_timers(struct task_struct *t, const char **bad)
+static unsigned int count_timers(struct task_struct *t, bool frozen, const char **bad)
 {
 	struct sighand_struct *h;
 	struct k_itimer *tmr;
@@ -78,7 +78,8 @@ static unsigned int count_timers(struct task_struct *t, const char **bad)
 		switch (clock_type(tmr->it_clock)) {
 		case CLOCK_CPU_THREAD:
 			rcu_read_lock();
-			if (!thread_of(tmr, t))
+			/* timer_delete(2) frees the pid before it takes the timer off the list. */
+			if (frozen && !thread_of(tmr, t))
 				*bad = "a timer on the CPU time of a thread that is gone";
 			rcu_read_unlock();
 			break;
@@ -96,7 +97,7 @@ static unsigned int count_timers(struct task_struct *t, const char **bad)
 void ctm_explain_timers(struct ctm_explain_ctx *x)
 {
 	const char *bad;
-	unsigned int n = count_timers(x->leader, &bad);
+	unsigned int n = count_timers(x->leader, x->frozen, &bad);
 
 	if (bad)
 		ctm_stop(x, "%s: cannot move", bad);
@@ -282,7 +283,7 @@ int ctm_timers_take(struct ctm_dump *c)
 	struct sighand_struct *h;
 	const char *bad;
 	unsigned long flags;
-	unsigned int room = count_timers(c->leader, &bad);
+	unsigned int room = count_timers(c->leader, true, &bad);
 	int err, err2;
 
 	m->timers = kvzalloc(struct_size(m->timers, t, room), GFP_KERNEL);

@@ -100,6 +100,17 @@ static int wait_frozen(struct ctm_process *p, struct task_struct *caller, ktime_
 	}
 }
 
+bool ctm_task_regs(struct task_struct *t, struct pt_regs *regs)
+{
+	bool alive;
+
+	task_lock(t);
+	alive = t->files;
+	*regs = alive ? *task_pt_regs(t) : (struct pt_regs){ };
+	task_unlock(t);
+	return alive;
+}
+
 /*
  * Restart the system calls that returned EINTR, and go on with those that were cut short. A signal
  * with a handler still ends them. Nothing else accesses the registers of a frozen task.
@@ -114,21 +125,26 @@ static void hide_interrupts(struct ctm_process *p)
 		/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
 		if (!in_capsule(t, p) || !is_live(t) || !t->frozen || smp_load_acquire(&t->on_cpu))
 			continue;
-		ctm_partial_catch(t);
-		regs = task_pt_regs(t);
-		if (user_64bit_mode(regs) && (long)regs->ax == -EINTR &&
-		    ctm_call_repeats((u32)regs->orig_ax))
-			regs->ax = -ERESTARTNOHAND;
+		task_lock(t);		/* see ctm_task_regs() */
+		if (t->files) {
+			ctm_partial_catch(t);
+			regs = task_pt_regs(t);
+			if (user_64bit_mode(regs) && (long)regs->ax == -EINTR &&
+			    ctm_call_repeats((u32)regs->orig_ax))
+				regs->ax = -ERESTARTNOHAND;
+		}
+		task_unlock(t);
 	}
 	rcu_read_unlock();
 }
 
 static bool in_vdso(struct task_struct *t)
 {
-	unsigned long ip = task_pt_regs(t)->ip, start = 0, size = 0;
+	unsigned long ip = 0, start = 0, size = 0;
 
 	task_lock(t);
-	if (t->mm && t->mm->context.vdso_image) {
+	if (t->mm && t->mm->context.vdso_image) {	/* so it has its stack too */
+		ip = task_pt_regs(t)->ip;
 		start = (unsigned long)t->mm->context.vdso;
 		size = t->mm->context.vdso_image->size;
 	}

@@ -93,4 +93,16 @@ void ctm_tasks_put(struct task_struct **tasks, unsigned int n);
  */
 const char *ctm_unsettled(struct task_struct *t);
 
+/**
+ * ctm_task_regs() - copy the user registers of a task that may be exiting
+ * @t: the task
+ * @regs: receives the registers that it saved on entering the kernel, or zeros
+ *
+ * SIGKILL ends even a frozen task, and a reference to a task does not keep its kernel stack. The
+ * stack does last until the task has given up its descriptor table, which needs task_lock().
+ *
+ * Return: false if the task has exited.
+ */
+bool ctm_task_regs(struct task_struct *t, struct pt_regs *regs);
+
 #endif /* CTM_PROCESS_FREEZE_H */

@@ -510,8 +510,13 @@ void ctm_partial_catch(struct task_struct *t)
 
 bool ctm_partial_get(struct task_struct *t, struct ctm_partial *call)
 {
+	bool ret;
+
 	*call = state_of(t)->call;
-	return is_pending(t);
+	task_lock(t);			/* see ctm_task_regs() */
+	ret = t->files && is_pending(t);
+	task_unlock(t);
+	return ret;
 }
 
 long ctm_partial_resume(const struct ctm_partial *call)

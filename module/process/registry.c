@@ -455,7 +455,8 @@ void ctm_process_refresh(struct ctm_process *p)
 		p->confinement.gid = p->gid;
 	}
 	rcu_read_lock();
-	get_task_comm(p->comm, leader->group_leader);
+	if (pid_alive(leader))
+		get_task_comm(p->comm, leader->group_leader);
 	rcu_read_unlock();
 	spin_unlock(&p->lock);
 	put_task_struct(leader);

@@ -71,7 +71,10 @@ struct ctm_waits {
 
 /* ---- before the freeze ---- */
 
-/* Return the registers saved at kernel entry, or NULL if @t has exited. The caller holds RCU. */
+/*
+ * Return the registers saved at kernel entry, or NULL if @t is exiting. The caller holds
+ * task_lock(), which such a task needs before it can free its stack.
+ */
 static struct pt_regs *saved_regs(struct task_struct *t)
 {
 	unsigned long stack = (unsigned long)READ_ONCE(t->stack);
@@ -97,7 +100,7 @@ static bool is_sleeper(struct hrtimer *timer)
 
 /*
  * Find the timer that will wake @t on its kernel stack, which ends at @regs. The task may wake at
- * any time, so the caller must confirm the result. The caller holds RCU.
+ * any time, so the caller must confirm the result. Needs task_lock().
  */
 static noinline __no_sanitize_address bool find_sleeper(struct task_struct *t,
 							const struct pt_regs *regs, s64 *expires)
@@ -124,7 +127,7 @@ static noinline __no_sanitize_address bool find_sleeper(struct task_struct *t,
 	return false;
 }
 
-/* Return false if @t is entering or leaving a call and needs another try. The caller holds RCU. */
+/* Return false if @t is entering or leaving a call and needs another try. Needs task_lock(). */
 static bool probe_task(struct task_struct *t, struct wait *w, struct pt_regs *regs)
 {
 	unsigned long *saved = &regs->orig_ax, nr = READ_ONCE(*saved);
@@ -159,11 +162,11 @@ static bool probe_all(struct ctm_waits *ws)
 
 		if (ws->w[i].found)
 			continue;
-		rcu_read_lock();
+		task_lock(ws->tasks[i]);
 		regs = saved_regs(ws->tasks[i]);
 		if (regs)
 			done &= probe_task(ws->tasks[i], &ws->w[i], regs);
-		rcu_read_unlock();
+		task_unlock(ws->tasks[i]);
 	}
 	return done;
 }
@@ -213,7 +216,7 @@ static unsigned long *pt_reg(struct pt_regs *regs, enum ctm_timeout_reg reg)
 	}
 }
 
-/* Identify the interrupted call of @t. @arg receives its timeout argument. The caller holds RCU. */
+/* Identify the interrupted call of @t. @arg receives its timeout argument. Needs task_lock(). */
 static const struct ctm_timeout *find_interrupted_call(struct task_struct *t, struct wait *w,
 						       u64 *arg)
 {
@@ -256,9 +259,9 @@ void ctm_waits_settle(struct ctm_waits *ws)
 	for (i = 0; ws && i < ws->n; i++) {
 		struct wait *w = &ws->w[i];
 
-		rcu_read_lock();
+		task_lock(ws->tasks[i]);
 		to = find_interrupted_call(ws->tasks[i], w, &arg);
-		rcu_read_unlock();
+		task_unlock(ws->tasks[i]);
 		if (to) {
 			ns = requested_timeout(ws->tasks[i], to, arg);
 			latest = ktime_get_ns() + ns;	/* as if the call had just begun */
@@ -311,20 +314,20 @@ static void store_remaining(struct task_struct *t, const struct wait *w)
 	struct pt_regs *regs;
 	u64 reg = 0, sp = 0;
 
-	rcu_read_lock();
+	task_lock(t);
 	regs = saved_regs(t);
 	if (regs) {
 		reg = *pt_reg(regs, w->to->reg);
 		sp = regs->sp;
 	}
-	rcu_read_unlock();
+	task_unlock(t);
 	if (!regs || ctm_timeout_set(t, w->to, &reg, sp, w->deadline - (s64)ktime_get_ns()))
 		return;
-	rcu_read_lock();
+	task_lock(t);
 	regs = saved_regs(t);
 	if (regs)			/* still frozen, or exiting */
 		*pt_reg(regs, w->to->reg) = reg;
-	rcu_read_unlock();
+	task_unlock(t);
 }
 
 void ctm_waits_go_on(struct ctm_waits *ws)
@@ -365,9 +368,9 @@ static void scan_sleeper(struct work_struct *work)
 	/* The task may not have armed its timer yet. */
 	for (tries = 0; tries < SELFTEST_TRIES && !test->found; tries++) {
 		usleep_range(1000, 2000);
-		rcu_read_lock();
+		task_lock(t);
 		test->found = find_sleeper(t, saved_regs(t), &expires) && expires == test->until;
-		rcu_read_unlock();
+		task_unlock(t);
 	}
 	WRITE_ONCE(test->done, true);
 	wake_up_process(t);
