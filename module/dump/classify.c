@@ -291,8 +291,8 @@ static void classify_chr(struct ctm_files *t, struct ctm_open *o)
 	else if (ctm_tty_of(o->file))
 		ctm_stay_home(t, o, "a terminal");
 	else
-		snprintf(o->refused, sizeof(o->refused), "a device (%.40s, %u:%u)",
-			 o->file->f_path.dentry->d_name.name, MAJOR(dev), MINOR(dev));
+		snprintf(o->refused, sizeof(o->refused), "a device (%pD, %u:%u)", o->file,
+			 MAJOR(dev), MINOR(dev));
 }
 
 static void classify_fifo(struct ctm_files *t, struct ctm_open *o)

@@ -168,7 +168,8 @@ static int copy_buffer(struct pipe_inode_info *pipe, unsigned int i, u32 off, vo
 
 	if (!ctm_mutex_lock(&pipe->mutex, LOCK_MS))
 		return -ETIMEDOUT;
-	if (pipe->tail + i == pipe->head) {
+	/* Another process of the user may have opened the pipe through /proc, and drained it. */
+	if (i >= pipe_occupancy(pipe->head, pipe->tail)) {
 		mutex_unlock(&pipe->mutex);
 		return -ENODATA;
 	}

@@ -153,14 +153,16 @@ static int port_copy(struct tty_port *port, u8 *to, size_t room)
 	struct tty_buffer *b;
 	size_t n, have = 0;
 
+	tty_buffer_lock_exclusive(port);	/* TCFLSH frees the buffers */
 	for (b = port->buf.head; b; b = b->next) {
 		n = b->commit - b->read;
 		if (n > room - have)
-			return -E2BIG;
+			break;
 		memcpy(to + have, char_buf_ptr(b, b->read), n);
 		have += n;
 	}
-	return have;
+	tty_buffer_unlock_exclusive(port);
+	return b ? -E2BIG : have;
 }
 
 /*

@@ -259,7 +259,10 @@ void ctm_stage_classify(struct ctm_dump *c, const struct ctm_tgroup *m, struct c
 
 u32 ctm_stage_common_window(struct ctm_dump *c, const struct ctm_area *a)
 {
-	return ctm_space_window(&c->tracker->common, a)->id;
+	const struct ctm_window *w = ctm_space_window(&c->tracker->common, a);
+
+	/* Areas may have merged since the last scan. The validator then refuses the image. */
+	return w ? w->id : U32_MAX;
 }
 
 int ctm_stage_join(struct ctm_dump *c, const struct ctm_area *a)

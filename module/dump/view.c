@@ -165,15 +165,13 @@ void ctm_view_validate(struct ctm_files *t, struct ctm_open *o)
 	}
 	if (has_free_writers(t, o->file)) {
 		snprintf(o->refused, sizeof(o->refused),
-			 "maps %.32s, which another user may change (try chmod a-w)",
-			 o->file->f_path.dentry->d_name.name);
+			 "maps %pD, which another user may change (try chmod a-w)", o->file);
 		return;
 	}
 	o->unsure = has_other_users(t, o) || (o->changes_memory && ctm_open_outside(t, o));
 	if (o->unsure)
 		snprintf(o->refused, sizeof(o->refused),
-			 "maps %.40s, which another process has open, too",
-			 o->file->f_path.dentry->d_name.name);
+			 "maps %pD, which another process has open, too", o->file);
 }
 
 static void refuse(struct ctm_open *o, const char *why)
