@@ -214,6 +214,7 @@ static int fill_remote(struct ctm_dump *c, const struct ctm_open *o, struct ctm_
 		r->peer = CTM_HELD_STREAM(ctm_rfile_handle(o->file), o->fd);
 	if (le32_to_cpu(state.flags) & CTM_RW_WRITABLE) {
 		r->size = le64_to_cpu(state.size);
+		r->isize = CTM_FILE_OWNED_BY | __kuid_val(file_inode(o->file)->i_uid);
 		r->u[4] = CTM_SAVED_WRITTEN;
 	}
 	return 0;

@@ -449,8 +449,8 @@ void ctm_process_refresh(struct ctm_process *p)
 	spin_lock(&p->lock);
 	p->uid = from_kuid(&init_user_ns, task_uid(leader));
 	p->gid = from_kgid(&init_user_ns, task_cred_xxx(leader, gid));
-	/* A leader with capabilities may be halfway through dropping root. */
-	if (!p->confinement.uid && cap_isclear(task_cred_xxx(leader, cap_permitted))) {
+	/* A leader that can change its group may be halfway through dropping root. */
+	if (!p->confinement.uid && !cap_raised(task_cred_xxx(leader, cap_permitted), CAP_SETGID)) {
 		p->confinement.uid = p->uid;
 		p->confinement.gid = p->gid;
 	}

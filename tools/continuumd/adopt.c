@@ -86,7 +86,8 @@ static int may_adopt(const struct config *config, const struct will *will, char 
 	if (!will->entry.uid && !will->entry.end && !config->allow_root)
 		strcpy(why, "processes of root may not run there (allow_root)");
 	/* Its deputy here would have the ids of its leader. */
-	if (will->entry.confinement.uid && will->entry.confinement.uid != will->entry.uid)
+	if (!will->entry.end && will->entry.confinement.uid &&
+	    will->entry.confinement.uid != will->entry.uid)
 		strcpy(why, "a set-user-ID program has changed its user");
 	if (will->entry.protection.interval_ms && !will->entry.end)
 		may_protect(config, will, why);

@@ -45,7 +45,7 @@ void path_check(struct restore *r, const char *path)
 	const char *rest = "/";
 
 	/* Root's own programs use these names in the same way. */
-	if (!is_privileged(r) || !r->land.confinement.uid)
+	if (!is_privileged(r) || (!r->head.uid && !r->land.confinement.uid))
 		return;
 	if (path[0] == '/' && strlen(path) < PATH_MAX)
 		for (rest = trusted_prefix(path, 0, prefix); *rest && *rest != '/'; rest++)
