@@ -256,11 +256,15 @@ test_protect_large_temporary_file() {
 
 # Saving the temporary files must not bring a job home that has one of them mapped.
 test_protect_mapped_temporary_file() {
-	step_dirs && protected --to n2 -- python3 -Suc 'import mmap, os, time
-fd = os.open("/tmp/mapped", os.O_RDWR | os.O_CREAT); os.write(fd, b"x")
-m = mmap.mmap(fd, 1); m[0] = 1; print(1); time.sleep(600)' && becomes 60 1 logged_lines &&
-		is_saved && is_saved && on n1 grep -qr /tmp/mapped /var/lib/continuum/protected &&
-		protect_shows "n2 running" && as n1 "$ctl" kill "$GPID" && on n1 rm /tmp/mapped
+	local file=/tmp/mapped.$count
+
+	step_dirs && protected --to n2 -- python3 -Suc 'import mmap, os, sys, time
+fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT); os.write(fd, b"x")
+m = mmap.mmap(fd, 1); m[0] = 1; print(1); time.sleep(600)' "$file" &&
+		becomes 60 1 logged_lines && is_saved && is_saved &&
+		on n1 grep -qr "$file" /var/lib/continuum/protected &&
+		protect_shows "n2 running" || { ctl n1 ps; told_event '[a-z]+' .; return 1; }
+	as n1 "$ctl" kill "$GPID" && on n1 rm "$file"
 }
 
 # A descriptor that no checkpoint can have is named, for as long as it is open.
