@@ -33,6 +33,7 @@
 #include "process/recall.h"
 #include "process/route.h"
 #include "process/timeouts.h"
+#include "process/times.h"
 #include "remote/appends.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
@@ -104,6 +105,7 @@ static const struct part parts[] = {
 	{ "appends",	ctm_appends_init,	ctm_appends_exit },
 	{ "permit",	ctm_permit_init,	ctm_permit_exit },
 	{ "pids",	ctm_pids_init,		ctm_pids_exit },
+	{ "times",	ctm_times_init,		ctm_times_exit },
 	{ "load",	ctm_load_init,		ctm_load_exit },
 	{ "tick",	ctm_tick_init,		ctm_tick_exit },
 	{ "ttl",	ctm_expiry_init,	ctm_expiry_exit },

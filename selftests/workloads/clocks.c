@@ -15,6 +15,7 @@
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/times.h>
 
 #define SLACK	(5 * SEC)	/* coarse clocks lag, and the nodes' wall clocks differ */
 
@@ -41,6 +42,19 @@ static void verify_clock(clockid_t clock, uint64_t slack)
 	uint64_t before = kernel_ns(clock), now = clock_ns(clock);
 
 	verify_between("clock_gettime", before, now, kernel_ns(clock), slack);
+}
+
+/* times() keeps the distance to CLOCK_MONOTONIC that it had in this thread's first call. */
+static void verify_ticks(void)
+{
+	static __thread uint64_t least, most;
+	uint64_t before = kernel_ns(CLOCK_MONOTONIC);
+	uint64_t ticks = (uint64_t)times(NULL) * (SEC / sysconf(_SC_CLK_TCK));
+	uint64_t after = kernel_ns(CLOCK_MONOTONIC);
+
+	least = least ?: ticks - after;
+	most = most ?: ticks - before;
+	verify_between("times", before + least, ticks, after + most, SEC / 5);
 }
 
 static void verify_newer_functions(void)
@@ -75,6 +89,7 @@ static void verify_all(void)
 	verify_clock(CLOCK_MONOTONIC_COARSE, SLACK);
 	VERIFY(!clock_getres(CLOCK_MONOTONIC, &step) && step.tv_nsec > 0 && step.tv_nsec <= 10000000);
 	VERIFY(!getcpu(&cpu, NULL) && cpu < 4096);
+	verify_ticks();
 	verify_newer_functions();
 }
 
