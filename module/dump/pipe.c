@@ -156,11 +156,21 @@ int ctm_pipe_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 	return 0;
 }
 
+/* Return a value that each read of the pipe changes. The caller holds the pipe's mutex. */
+static u64 read_position(const struct pipe_inode_info *pipe)
+{
+	const struct pipe_buffer *first = &pipe->bufs[pipe->tail & (pipe->ring_size - 1)];
+
+	return (u64)pipe->tail << 32 | (pipe_empty(pipe->head, pipe->tail) ? 0 : first->offset);
+}
+
 /*
- * Copy from buffer @i (counted from the tail), starting at offset @off. Returns the number of
- * bytes, 0 at the end of the buffer, -ENODATA after the last buffer, or another -errno.
+ * Copy from buffer @i (counted from the tail), starting at offset @off. The first call sets
+ * *@position for the others. Returns the number of bytes, 0 at the end of the buffer, -ENODATA
+ * after the last buffer, -EAGAIN if the pipe has been read meanwhile, or another -errno.
  */
-static int copy_buffer(struct pipe_inode_info *pipe, unsigned int i, u32 off, void *to)
+static int copy_buffer(struct pipe_inode_info *pipe, unsigned int i, u32 off, u64 *position,
+		       void *to)
 {
 	struct pipe_buffer *buf;
 	u32 n, at;
@@ -168,10 +178,14 @@ static int copy_buffer(struct pipe_inode_info *pipe, unsigned int i, u32 off, vo
 
 	if (!ctm_mutex_lock(&pipe->mutex, LOCK_MS))
 		return -ETIMEDOUT;
-	/* Another process of the user may have opened the pipe through /proc, and drained it. */
-	if (i >= pipe_occupancy(pipe->head, pipe->tail)) {
+	if (!i && !off)
+		*position = read_position(pipe);
+	/* Another process of the user may have opened the pipe through /proc. */
+	err = *position != read_position(pipe) ? -EAGAIN :
+	      i >= pipe_occupancy(pipe->head, pipe->tail) ? -ENODATA : 0;
+	if (err) {
 		mutex_unlock(&pipe->mutex);
-		return -ENODATA;
+		return err;
 	}
 	buf = &pipe->bufs[(pipe->tail + i) & (pipe->ring_size - 1)];
 	/* Do not wait for a spliced page that its file system has yet to read. */
@@ -189,14 +203,16 @@ int ctm_pipe_data(struct ctm_dump *c, const struct ctm_open *o)
 {
 	struct pipe_inode_info *pipe = file_inode(o->file)->i_pipe;
 	unsigned int i = 0;
-	u64 pos = 0;
+	u64 pos = 0, read_at;
 	u32 off = 0;
 	int n, err;
 
 	for (;;) {
-		n = copy_buffer(pipe, i, off, ctm_filedata_buf(c));
+		n = copy_buffer(pipe, i, off, &read_at, ctm_filedata_buf(c));
 		if (n == -ENODATA)
 			return 0;
+		if (n == -EAGAIN)
+			return ctm_fail(c, n, "fd %d: another process is reading its pipe", o->fd);
 		if (n < 0)
 			return ctm_fail(c, n, "fd %d: its pipe cannot be read", o->fd);
 		if (!n) {
