@@ -177,7 +177,6 @@ static bool is_listed(const struct ident_list *l, const char *path, u32 len)
 	return false;
 }
 
-/* A file that does not fit in the list is later treated as missing on the destination. */
 /* Other errors only leave a file out, but a lack of memory fails the dump. */
 static bool has_failed(struct ident_list *l, int err)
 {
@@ -185,6 +184,7 @@ static bool has_failed(struct ident_list *l, int err)
 	return err;
 }
 
+/* A file that does not fit in the list is later treated as missing on the destination. */
 static void list_path(struct ident_list *l, const struct path *path, u32 flags)
 {
 	struct ctm_file_ident *id = l->buf + l->len;

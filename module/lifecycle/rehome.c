@@ -135,7 +135,7 @@ static int tell_peer(u32 node, struct ctm_forward *v)
 
 static void mark_untold(u32 node)
 {
-	xa_store(&untold, node, xa_mk_value(1), GFP_KERNEL);
+	xa_store(&untold, node, xa_mk_value(1), GFP_KERNEL | __GFP_NOFAIL);
 }
 
 static void announce(struct work_struct *work)
@@ -171,10 +171,11 @@ void ctm_rehome_peer_changed(u32 id, enum ctm_peer_state state, u64 boot)
 static void announce_to_all(void)
 {
 	struct ctm_peer_row *rows;
-	int i, n = ctm_peer_rows(&rows);
+	int i, n;
 
-	if (n < 0)
-		return;
+	while ((n = ctm_peer_rows(&rows)) < 0)	/* no peer may miss the news for lack of memory */
+		if (schedule_timeout_killable(HZ / 10))
+			return;
 	for (i = 0; i < n; i++)
 		mark_untold(rows[i].info.id);
 	kvfree(rows);

@@ -7,9 +7,12 @@
 #include <linux/kthread.h>
 #include <linux/minmax.h>
 #include <linux/module.h>
+#include <linux/sched.h>
 
 #include "compat/compat.h"
 #include "net/link.h"
+
+#define START_TRIES	20
 
 static int run_link(void *arg)
 {
@@ -34,10 +37,13 @@ static int run_link(void *arg)
 
 int ctm_link_thread_start(struct ctm_link *link, const char *name, u32 id)
 {
+	unsigned int tries = START_TRIES;
 	struct task_struct *task;
 
 	__module_get(THIS_MODULE);
-	task = kthread_run(run_link, link, "%s/%x", name, id);
+	do
+		task = kthread_run(run_link, link, "%s/%x", name, id);
+	while (task == ERR_PTR(-ENOMEM) && --tries && !schedule_timeout_killable(HZ / 10));
 	if (IS_ERR(task))
 		module_put(THIS_MODULE);
 	return PTR_ERR_OR_ZERO(task);

@@ -274,6 +274,20 @@ int ctm_freeze(struct ctm_process *p, unsigned int timeout_ms, char *why)
 	return ctm_freeze_but(p, NULL, timeout_ms, why);
 }
 
+/* Without the deadlines of its threads, their timeouts would start again after the freeze. */
+static int begin_freeze(struct ctm_process *p, char *why)
+{
+	int err = ctm_waits_find(p, &p->waits) ?: set_frozen(p, true);
+
+	if (!err)
+		return 0;
+	ctm_waits_settle(p->waits);
+	ctm_waits_free(p->waits);
+	p->waits = NULL;
+	snprintf(why, CTM_REASON_MAX, "cannot freeze it: %s", ctm_error_string(err));
+	return err;
+}
+
 int ctm_freeze_but(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		   char *why)
 {
@@ -291,16 +305,9 @@ int ctm_freeze_but(struct ctm_process *p, struct task_struct *caller, unsigned i
 		return -EBUSY;
 	}
 	for (tries = 1; ; tries++) {
-		p->waits = ctm_waits_find(p);
-		err = set_frozen(p, true);
-		if (err) {
-			ctm_waits_settle(p->waits);
-			ctm_waits_free(p->waits);
-			p->waits = NULL;
-			snprintf(why, CTM_REASON_MAX, "cannot write cgroup.freeze: %s",
-				 ctm_error_string(err));
+		err = begin_freeze(p, why);
+		if (err)
 			return err;
-		}
 		err = wait_frozen(p, caller, deadline, why);
 		if (err)
 			goto err_thaw;
@@ -333,15 +340,11 @@ void ctm_thaw(struct ctm_process *p)
 int ctm_freeze_around(struct ctm_process *p, struct task_struct *caller, unsigned int timeout_ms,
 		      char *why)
 {
-	int err;
+	int err = begin_freeze(p, why);
 
-	p->waits = ctm_waits_find(p);
-	err = set_frozen(p, true);
 	if (err)
-		snprintf(why, CTM_REASON_MAX, "cannot write cgroup.freeze: %s",
-			 ctm_error_string(err));
-	else
-		err = wait_frozen(p, caller, ktime_add_ms(ktime_get(), timeout_ms), why);
+		return err;
+	err = wait_frozen(p, caller, ktime_add_ms(ktime_get(), timeout_ms), why);
 	hide_interrupts(p);
 	ctm_waits_settle(p->waits);
 	if (err)

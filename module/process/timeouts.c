@@ -171,24 +171,26 @@ static bool probe_all(struct ctm_waits *ws)
 	return done;
 }
 
-struct ctm_waits *ctm_waits_find(struct ctm_process *p)
+int ctm_waits_find(struct ctm_process *p, struct ctm_waits **out)
 {
 	struct task_struct **tasks;
 	struct ctm_waits *ws;
 	int i, n = ctm_tasks(p, &tasks);
 
+	*out = NULL;
 	if (n < 0)
-		return NULL;
+		return n == -ESRCH ? 0 : n;
 	ws = kvzalloc(struct_size(ws, w, n), GFP_KERNEL);
 	if (!ws) {
 		ctm_tasks_put(tasks, n);
-		return NULL;
+		return -ENOMEM;
 	}
 	ws->n = n;
 	ws->tasks = tasks;
 	for (i = 1; !probe_all(ws) && i < PROBES; i++)
 		usleep_range(50, 100);
-	return ws;
+	*out = ws;
+	return 0;
 }
 
 /* ---- frozen ---- */

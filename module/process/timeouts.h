@@ -20,11 +20,12 @@ struct task_struct;
 /**
  * ctm_waits_find() - record the deadlines of a process's threads before a freeze
  * @p: the process
+ * @out: receives a list to free with ctm_waits_free(), or NULL if there is no task
  *
  * Context: may sleep.
- * Return: a list to free with ctm_waits_free(), or NULL if there is no memory or no task.
+ * Return: 0 or -ENOMEM.
  */
-struct ctm_waits *ctm_waits_find(struct ctm_process *p);
+int ctm_waits_find(struct ctm_process *p, struct ctm_waits **out);
 
 /**
  * ctm_waits_settle() - determine, after the freeze, which calls were interrupted

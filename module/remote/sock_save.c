@@ -115,7 +115,7 @@ static int add_protocol_options(struct ctm_sock_state *s, struct socket *sock, v
 
 	for (k = ctm_known_options; k < ctm_known_options + ARRAY_SIZE(ctm_known_options); k++) {
 		len = applies(s, k) ? ask_protocol(sock, k->level, k->name, value, scratch) : 0;
-		if (len == -EFAULT)
+		if (len == -EFAULT || len == -ENOMEM)
 			return len;
 		if (len <= 0 || !(k->how & CTM_OPT_ALWAYS || memchr_inv(value, 0, len)))
 			continue;
