@@ -21,6 +21,7 @@
 #include "compat/compat.h"
 #include "dump/internal.h"
 #include "net/transport.h"
+#include "process/clock.h"
 
 #define KIB_PER_PAGE	(PAGE_SIZE / 1024)
 
@@ -119,7 +120,10 @@ int ctm_dump_thread_usage(struct ctm_dump *c, struct task_struct *t, u32 tid)
 		.minor_faults = t->min_flt, .major_faults = t->maj_flt,
 		.blocks_in = task_io_get_inblock(t), .blocks_out = task_io_get_oublock(t),
 	};
+	s64 mono, boot;
 
+	ctm_clock_offsets(t, &mono, &boot);
+	u.started = clamp_t(s64, t->start_boottime + boot, 0, CTM_USAGE_MAX - 1);
 	/* A forked child starts with zero usage. */
 	return c->fork ? 0 : put_usage(c, &u);
 }
@@ -279,6 +283,19 @@ static void set_group_usage(const struct ctm_usage *u)
 		set_prev_cputime(&sig->prev_cputime, u);
 }
 
+/*
+ * Java and psutil recognize a process by field 22 of /proc/PID/stat, and send no signal if that
+ * has changed. The kernel uses the value for nothing else. It adds the reader's offset.
+ */
+static void set_start_time(struct task_struct *t, const struct ctm_usage *u)
+{
+	s64 mono, boot;
+
+	ctm_clock_offsets(t, &mono, &boot);
+	if (u->started)
+		t->start_boottime = u->started - boot;
+}
+
 int ctm_usage_set(const struct ctm_usage *u)
 {
 	struct task_struct *t;
@@ -297,6 +314,7 @@ int ctm_usage_set(const struct ctm_usage *u)
 	rcu_read_unlock();
 	if (!t)
 		return -ESRCH;
+	set_start_time(t, u);
 	err = set_thread_usage(t, u);
 	put_task_struct(t);
 	return err;

@@ -1502,7 +1502,8 @@ struct ctm_land_fail {
  * @major_faults: ru_majflt
  * @blocks_in: ru_inblock
  * @blocks_out: ru_oublock
- * @maxrss_kib: ru_maxrss; 0 for a single thread
+ * @maxrss_kib: for a group: ru_maxrss
+ * @started: for a thread: when it started, in ns of its CLOCK_BOOTTIME, or 0 if that is unknown
  */
 struct ctm_usage {
 	__u32 who;
@@ -1510,7 +1511,10 @@ struct ctm_usage {
 	__u64 runtime, user, system;
 	__u64 told_user, told_system;
 	__u64 switches, preempted, minor_faults, major_faults, blocks_in, blocks_out;
-	__u64 maxrss_kib;
+	union {
+		__u64 maxrss_kib;
+		__u64 started;
+	};
 };
 #define CTM_USAGE_GONE		0u	/* exited threads; told_* cover the whole process */
 #define CTM_USAGE_CHILDREN	1u	/* reaped children and their descendants */
