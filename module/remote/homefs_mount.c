@@ -27,42 +27,6 @@
 #include "remote/homefs_internal.h"
 
 /* Tasks that can wait in stat(2) on views at the same time. */
-#define STATS_MAX	4096
-
-/* ---- device numbers ---- */
-
-/*
- * Programs such as cp, find and tar tell files apart by device and inode number, and compare them
- * with numbers that they read earlier, possibly on another node.
- */
-static int getattr_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
-{
-	const struct path *path = (void *)regs_get_kernel_argument(regs, 1);
-
-	*(unsigned long *)ri->data = regs_get_kernel_argument(regs, 2);
-	return !ctm_fs_view(path->dentry->d_sb);
-}
-
-static int getattr_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
-{
-	struct kstat *st = *(struct kstat **)ri->data;
-	u32 dev = (int)regs_return_value(regs) ? 0 : st->blocks >> CTM_VIEW_DEVICE_SHIFT;
-
-	if (dev) {
-		st->dev = MKDEV(dev >> CTM_VIEW_MINOR_BITS, dev & (BIT(CTM_VIEW_MINOR_BITS) - 1));
-		st->blocks &= BIT_ULL(CTM_VIEW_DEVICE_SHIFT) - 1;
-	}
-	return 0;
-}
-
-static struct kretprobe getattr_probe = {
-	.kp.symbol_name	= "fuse_getattr",
-	.entry_handler	= getattr_begins,
-	.handler	= getattr_ends,
-	.data_size	= sizeof(struct kstat *),
-	.maxactive	= STATS_MAX,
-};
-
 /* ---- redirected functions of FUSE ---- */
 
 /* FUSE cannot carry the pid -1, by which F_GETLK reports the lock of an open file description. */
@@ -157,7 +121,7 @@ static struct module *fuse_module;	/* referenced while PROBED; NULL if FUSE is b
 
 static int register_probes(void)
 {
-	int err = register_kretprobe(&getattr_probe);
+	int err = ctm_homefs_devices_init();
 
 	if (err)
 		return err;
@@ -169,7 +133,7 @@ static int register_probes(void)
 		return 0;
 	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
 err_getattr:
-	unregister_kretprobe(&getattr_probe);
+	ctm_homefs_devices_exit();
 	return err;
 }
 
@@ -196,7 +160,7 @@ void ctm_homefs_mount_exit(void)
 {
 	if (probe_state != PROBED)
 		return;
-	unregister_kretprobe(&getattr_probe);
+	ctm_homefs_devices_exit();
 	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
 	ctm_homefs_io_exit();
 	module_put(fuse_module);

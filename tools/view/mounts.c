@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "mounts.h"
 
@@ -118,6 +119,16 @@ void mounts_in_common(const char *theirs, size_t size, char list[VIEW_TEXT_MAX])
 		list[used++] = '\0';
 	}
 	list[used] = '\0';
+}
+
+bool mounts_device(const char *path, uint64_t *device)
+{
+	struct statx root;
+
+	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, 0, &root))
+		return false;
+	*device = makedev(root.stx_dev_major, root.stx_dev_minor);
+	return true;
 }
 
 bool mounts_cover(const char *list, const char *path)

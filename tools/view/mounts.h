@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "common/view_proto.h"
 
@@ -31,6 +32,9 @@ size_t mounts_describe(char *list, size_t room);
  * @list: receives the entries, up to their newline
  */
 void mounts_in_common(const char *theirs, size_t size, char list[VIEW_TEXT_MAX]);
+
+/* Get the st_dev of a path from a list, without asking its server. Return false if that fails. */
+bool mounts_device(const char *path, uint64_t *device);
 
 /* Could a host hide @path of this node below a mount of its own? @list is from mounts_describe().
  */

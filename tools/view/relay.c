@@ -328,6 +328,29 @@ static void keep_connected(uint64_t now)
 	}
 }
 
+/* A tree that this node provides gets home's device number. The descriptors are never closed. */
+static void take_device(const struct frame_head *head, const char *path)
+{
+	static bool taken[VIEW_TEXT_MAX];
+	struct ctm_homefs pair = { .fd = relay.mount, .end = head->node };
+	const char *entry = offer.text;
+	uint64_t own;
+	int result;
+
+	while (*entry && (strlen(entry) != head->size || memcmp(entry + 1, path, head->size)))
+		entry += strlen(entry) + 1;
+	if (!*entry || taken[entry - offer.text])
+		return;
+	taken[entry - offer.text] = true;
+	if (!mounts_device(entry + 1, &own) || own == head->node)
+		return;
+	pair.start = own;
+	result = homefs_call(relay.device, CTM_HOMEFS_DEVICE, &pair);
+	if (result)
+		log_warning("process %s: %s does not have the device number of its home: %s",
+			    relay.job, entry + 1, strerror(-result));
+}
+
 static void handle_frame(const struct frame_head *head, void *data)
 {
 	static bool begun;	/* the present server has sent FRAME_READY */
@@ -363,6 +386,9 @@ static void handle_frame(const struct frame_head *head, void *data)
 		break;
 	case FRAME_UNSYNCED:
 		relay.unsynced = head->node;
+		break;
+	case FRAME_DEVICE:
+		take_device(head, data);
 		break;
 	case FRAME_AHEAD:
 		ahead_store(head, data);

@@ -272,6 +272,18 @@ static void execute_request(struct fuse_in_header *in, size_t size)
 
 /* ---- frames ---- */
 
+static void send_devices(void)
+{
+	char path[PATH_MAX];
+	uint64_t device;
+
+	for (const char *entry = server.mounts; *entry; entry += strlen(entry) + 1) {
+		snprintf(path, sizeof(path), "%.*s", (int)strcspn(entry + 1, "\n"), entry + 1);
+		if (mounts_device(path, &device))
+			link_send(&server.link, FRAME_DEVICE, device, path, strlen(path) + 1);
+	}
+}
+
 static void begin(const struct frame_head *head)
 {
 	size_t size = 1;
@@ -283,7 +295,9 @@ static void begin(const struct frame_head *head)
 	while (server.mounts[size - 1])
 		size += strlen(server.mounts + size - 1) + 1;
 	link_send(&server.link, FRAME_READY, server.boot, server.mounts, size)->head.flags =
-		server.adopted ? FRAME_F_ADOPTED : 0;
+		server.adopted ? FRAME_F_ADOPTED : lost ? FRAME_F_LOST : 0;
+	if (!server.adopted)
+		send_devices();
 	server.begun = true;
 	sync_inherit(head->flags & FRAME_F_UNSYNCED && !server.adopted);
 }

@@ -44,6 +44,7 @@ enum frame_type {
 	FRAME_RENUMBERED = 51,	/* @node was made again; the payload is its new inode number */
 	FRAME_AHEAD	= 52,	/* struct fuse_direntplus in the directory @node; see ahead.c */
 	FRAME_APPENDED	= 53,	/* the append of the task @node has ended at the offset @ino */
+	FRAME_DEVICE	= 54,	/* a path from the list of FRAME_READY; @node is its st_dev */
 };
 
 #define FRAME_F_FRESH		(1u << 0)	/* HELLO: the server has seen no frame yet */

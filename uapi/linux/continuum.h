@@ -2275,6 +2275,8 @@ struct ctm_serve {
  *	memory cgroup of the process gpid. ESRCH if that does not run here.
  * @CTM_HOMEFS_APPENDED: Host. Sets the position after the append in which the task pid is waiting
  *	for the view fd to end. Has no effect if there is no such append.
+ * @CTM_HOMEFS_DEVICE: Host. For tasks whose root is the view fd, stat(2) reports the host's device
+ *	number start as end. Returns in fd a descriptor; closing it ends that.
  */
 enum ctm_homefs_op {
 	CTM_HOMEFS_LISTEN	= 1,
@@ -2296,6 +2298,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_LOST		= 17,
 	CTM_HOMEFS_CHARGE	= 18,
 	CTM_HOMEFS_APPENDED	= 19,
+	CTM_HOMEFS_DEVICE	= 22,
 };
 
 #define CTM_HOMEFS_SEMAPHORES	0

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The device numbers that stat(2) reports in a view. They are those of the home node.
+ *
+ * Programs such as cp, find and tar tell files apart by device and inode number, and compare them
+ * with numbers that they read earlier, possibly on another node. The file server sends the number
+ * of each of its files. For the file systems that the host provides, the relay registers a pair of
+ * numbers, which is applied when the result is copied to the program.
+ */
+#include <linux/file.h>
+#include <linux/fs_struct.h>
+#include <linux/hashtable.h>
+#include <linux/kprobes.h>
+#include <linux/slab.h>
+
+#include "base/redirect.h"
+#include "compat/compat.h"
+#include "remote/homefs_internal.h"
+
+#define STATS_MAX	4096
+#define FROM_HOME	BIT_ULL(63)	/* in kstat.attributes: the number is final */
+
+/* In the view @sb, the host's device @host has the number @home. */
+struct device_pair {
+	struct hlist_node link;
+	struct rcu_head rcu;
+	const struct super_block *sb;
+	dev_t host, home;
+};
+
+static DEFINE_HASHTABLE(pairs, 8);
+static DEFINE_MUTEX(pairs_lock);	/* for changes of the table, and of @copies_probed */
+static bool copies_probed;
+
+/* ---- files that home serves ---- */
+
+static int getattr_begins(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	const struct path *path = (void *)regs_get_kernel_argument(regs, 1);
+
+	*(unsigned long *)ri->data = regs_get_kernel_argument(regs, 2);
+	return !ctm_fs_view(path->dentry->d_sb);
+}
+
+static int getattr_ends(struct kretprobe_instance *ri, struct pt_regs *regs)
+{
+	struct kstat *st = *(struct kstat **)ri->data;
+	u32 dev = (int)regs_return_value(regs) ? 0 : st->blocks >> CTM_VIEW_DEVICE_SHIFT;
+
+	if (dev) {
+		st->dev = MKDEV(dev >> CTM_VIEW_MINOR_BITS, dev & (BIT(CTM_VIEW_MINOR_BITS) - 1));
+		st->blocks &= BIT_ULL(CTM_VIEW_DEVICE_SHIFT) - 1;
+		st->attributes |= READ_ONCE(copies_probed) ? FROM_HOME : 0;
+	}
+	return 0;
+}
+
+static struct kretprobe getattr_probe = {
+	.kp.symbol_name	= "fuse_getattr",
+	.entry_handler	= getattr_begins,
+	.handler	= getattr_ends,
+	.data_size	= sizeof(struct kstat *),
+	.maxactive	= STATS_MAX,
+};
+
+/* ---- files that the host provides ---- */
+
+static int on_copy(struct kprobe *kp, struct pt_regs *regs)
+{
+	struct kstat *st = (struct kstat *)regs->di;
+	const struct device_pair *pair;
+	const struct super_block *root;
+
+	if (st->attributes & FROM_HOME) {
+		st->attributes &= ~FROM_HOME;
+		return 0;
+	}
+	rcu_read_lock();
+	root = READ_ONCE(current->fs->root.dentry)->d_sb;
+	hash_for_each_possible_rcu(pairs, pair, link, (unsigned long)root) {
+		if (pair->sb == root && pair->host == st->dev) {
+			st->dev = pair->home;
+			break;
+		}
+	}
+	rcu_read_unlock();
+	return 0;
+}
+NOKPROBE_SYMBOL(on_copy);
+
+/* They see every stat(2) on the machine, so they are registered only for the first pair. */
+static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "cp_new_stat", .pre_handler = on_copy },
+	&(struct kprobe){ .symbol_name = "cp_statx", .pre_handler = on_copy },
+};
+
+static void remove_pair(struct device_pair *pair)
+{
+	mutex_lock(&pairs_lock);
+	hash_del_rcu(&pair->link);
+	mutex_unlock(&pairs_lock);
+	kfree_rcu(pair, rcu);
+}
+
+static int release_pair(struct inode *inode, struct file *f)
+{
+	remove_pair(f->private_data);
+	return 0;
+}
+
+static const struct file_operations pair_fops = {
+	.owner		= THIS_MODULE,
+	.release	= release_pair,
+};
+
+static int add_pair(struct device_pair *pair)
+{
+	static int err;
+
+	mutex_lock(&pairs_lock);
+	if (!copies_probed && !err)
+		err = ctm_redirects_register(probes, ARRAY_SIZE(probes));
+	WRITE_ONCE(copies_probed, !err);
+	if (!err)
+		hash_add_rcu(pairs, &pair->link, (unsigned long)pair->sb);
+	mutex_unlock(&pairs_lock);
+	return err;
+}
+
+int ctm_homefs_device(struct ctm_homefs *arg)
+{
+	struct device_pair *pair = kzalloc(sizeof(*pair), GFP_KERNEL);
+	struct file *view = fget_raw(arg->fd);
+	int err = !pair ? -ENOMEM : view && ctm_fs_view(file_inode(view)->i_sb) ? 0 : -EINVAL;
+
+	if (!err) {
+		pair->sb = file_inode(view)->i_sb;
+		pair->host = huge_decode_dev(arg->start);
+		pair->home = huge_decode_dev(arg->end);
+		err = add_pair(pair);
+	}
+	if (view)
+		fput(view);
+	if (err) {
+		kfree(pair);
+		return err;
+	}
+	arg->fd = ctm_homefs_install("[continuum-device]", &pair_fops, pair);
+	if (arg->fd < 0)
+		remove_pair(pair);
+	return min(arg->fd, 0);
+}
+
+int ctm_homefs_devices_init(void)
+{
+	return register_kretprobe(&getattr_probe);
+}
+
+void ctm_homefs_devices_exit(void)
+{
+	unregister_kretprobe(&getattr_probe);
+	if (copies_probed)
+		ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+}
