@@ -252,7 +252,8 @@ void ctm_process_ended(struct ctm_process *p, int status, enum ctm_end end, u64 
 		.epoch = p->epoch,
 	};
 
-	if (end == CTM_END_EXIT && READ_ONCE(p->flags) & CTM_ADOPT_LOSS) {
+	if (end == CTM_END_EXIT &&
+	    READ_ONCE(p->flags) & (CTM_ADOPT_LOSS | (status ? 0 : CTM_ADOPT_FILE_LOSS))) {
 		r.status = SIGBUS;
 		r.end = CTM_END_SIGNAL;
 	}

@@ -303,14 +303,29 @@ static bool is_in_doubt(const struct ctm_rop *op, void *arg)
 				      v->found);
 }
 
+/* The process may never use the file again, and must not then end as if all were well. */
+static void note_loss(struct ctm_rhost *host)
+{
+	struct ctm_process *p = ctm_process_find(host->gpid);
+
+	if (!p)
+		return;
+	spin_lock(&p->lock);
+	p->flags |= CTM_ADOPT_FILE_LOSS;
+	spin_unlock(&p->lock);
+	ctm_process_put(p);
+}
+
 static void resume_file(struct ctm_rhost *host, struct ctm_rkept *k, const struct ctm_rop *op)
 {
 	struct verdict v = { .kept = k, .found = op->ret };
 
 	if (le64_to_cpu(k->file.handle) == host->log.handle ?
 	    !ctm_rlog_resume(host, &k->file.state, v.found, le64_to_cpu(op->state.size)) :
-	    ctm_reopen_has_lost(&k->file.state, v.found))
+	    ctm_reopen_has_lost(&k->file.state, v.found)) {
 		ctm_outage_report(host->gpid, k->path, CTM_OUTAGE_LOST);
+		note_loss(host);
+	}
 	if (ctm_rops_fail(host, is_in_doubt, &v))
 		ctm_outage_report(host->gpid, k->path,
 				  "was in use when its home crashed; the outcome of that call is unknown, so it fails with EIO");
@@ -349,6 +364,8 @@ static int reopen_file(struct ctm_rhost *host, struct ctm_conn *conn, struct ctm
 		k->home = ctm_conn_peer(conn);
 	} else if (!err) {
 		ctm_outage_unopened(host->gpid, k->path, op->ret);
+		if (op->ret == -ENOLCK || ctm_rw_has(&k->file.state, CTM_RW_WRITABLE))
+			note_loss(host);
 		drop_kept(host, k);
 	}
 	ctm_rop_put(op);

@@ -282,6 +282,17 @@ void files_checked(uint64_t id)
 	node_put(node, 1);
 }
 
+/* Locks that the job has released must not count as lost. */
+static void note_unlocked(struct node *node)
+{
+	struct ctm_homefs get = { .handle = node->files->record.handle };
+
+	if (!node->locked || homefs_call(server.table, CTM_HOMEFS_GET, &get))
+		return;
+	close(get.fd);
+	node_set_locked(node, get.state & CTM_HOMEFS_LOCKED);
+}
+
 bool files_poll(void)
 {
 	bool any = false;
@@ -292,6 +303,9 @@ bool files_poll(void)
 		struct stat st;
 		uint16_t flags;
 
+		if (file == node->files && !locks_waiting())
+			note_unlocked(node);
+		any |= node->locked;
 		if (cached_file(node) != file)
 			continue;
 		any = true;
@@ -417,17 +431,6 @@ bool files_in_transaction(void)
 	return any;
 }
 
-/* Locks that the job has released must not count as lost. */
-static void note_unlocked(struct node *node)
-{
-	struct ctm_homefs get = { .handle = node->files->record.handle };
-
-	if (!node->locked || homefs_call(server.table, CTM_HOMEFS_GET, &get))
-		return;
-	close(get.fd);
-	node_set_locked(node, get.state & CTM_HOMEFS_LOCKED);
-}
-
 /* drain counts only on these, so they come first. */
 static void send_if_read_write(struct node *node)
 {
@@ -541,8 +544,10 @@ static const char *reopen_file(struct file *file)
 	return put_again(file, node_open(file->node, flags));
 }
 
-void files_reopen(void)
+bool files_reopen(void)
 {
+	bool harm = false;
+
 	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
 		struct file *file = container_of(entry, struct file, by_id);
 		const char *lost;
@@ -555,6 +560,7 @@ void files_reopen(void)
 			log_warning("process %s: calls on its open file \"%s\" fail with EIO: %s",
 				    server.job, file->node->name ?: "?", lost);
 			file->record.handle = 0;
+			harm |= file->node->locked || file->record.flags & O_ACCMODE;
 		}
 		if (!lost && file->record.dirty_boot)
 			file_set_dirty(file, true);
@@ -563,6 +569,7 @@ void files_reopen(void)
 		update_guard(file->node);
 		kept_refresh(file->node);
 	}
+	return harm;
 }
 
 /* ---- paths ---- */

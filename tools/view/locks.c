@@ -188,6 +188,11 @@ int locks_retry(void)
 	return polling ? (int)(next_retry - now) : -1;
 }
 
+bool locks_waiting(void)
+{
+	return waiting;
+}
+
 void locks_interrupt(uint64_t unique)
 {
 	for (struct wanted *w = waiting; w; w = w->next)

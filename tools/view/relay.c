@@ -243,7 +243,8 @@ static void report_state(void)
 
 	set_property(CTM_SET_WAITING, !relay.ready && requests_stalled(WAITING_MS), &waiting);
 	set_property(CTM_SET_LOSS, relay.lost ? CTM_LOSS_LIKELY :
-		     relay.unsynced && !relay.ready ? CTM_LOSS_UNKNOWN : CTM_LOSS_NONE, &loss);
+		     relay.unsynced && !relay.ready ? CTM_LOSS_UNKNOWN :
+		     relay.file_lost ? CTM_LOSS_FILE : CTM_LOSS_NONE, &loss);
 }
 
 /* ---- the connection ---- */
@@ -380,9 +381,11 @@ static void handle_frame(const struct frame_head *head, void *data)
 			relay.lost = true;
 		}
 		relay.unsynced = 0;
+		relay.file_lost |= !!(head->flags & FRAME_F_LOST);
 		started = true;
 		begun = true;
 		relay.ready = true;
+		report_state();		/* before the keeper of a job that has ended is answered */
 		break;
 	case FRAME_UNSYNCED:
 		relay.unsynced = head->node;

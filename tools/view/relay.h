@@ -43,6 +43,7 @@
  * @said_bye: the last server has ended in order
  * @expired: home has been away for longer than home_timeout
  * @lost: changes to files were lost
+ * @file_lost: an open file has lost data or a lock
  * @heard: when the last frame arrived
  * @unsynced: the boot of home that has unwritten changes of the job, or 0
  */
@@ -53,7 +54,7 @@ struct relay {
 	char job[80];
 	uint32_t uid;
 	bool privileged;
-	bool shared, devices, mounting, ready, has_run, said_bye, expired, lost;
+	bool shared, devices, mounting, ready, has_run, said_bye, expired, lost, file_lost;
 	uint64_t heard, unsynced;
 };
 

@@ -287,11 +287,12 @@ static void send_devices(void)
 static void begin(const struct frame_head *head)
 {
 	size_t size = 1;
+	bool lost;
 
 	server.next_id = head->node;
 	server.devices = head->flags & FRAME_F_DEVICES;
 	nodes_connect();
-	files_reopen();
+	lost = files_reopen();
 	while (server.mounts[size - 1])
 		size += strlen(server.mounts + size - 1) + 1;
 	link_send(&server.link, FRAME_READY, server.boot, server.mounts, size)->head.flags =

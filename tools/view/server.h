@@ -228,7 +228,8 @@ bool files_in_transaction(void);
 bool files_is_program(const struct node *node);
 /* Take over a record of an earlier server. Call files_reopen() after the last. */
 void file_restore(uint64_t id, const struct file_record *record);
-void files_reopen(void);
+/* Return true if the job has lost a file that it has locked or could write. */
+bool files_reopen(void);
 
 /* How the host's cached pages of a node take part in a request. */
 enum page_use {
@@ -325,6 +326,7 @@ long checked(long result);
 
 /* Try the locks that requests wait for again. Return the milliseconds until the next try, or -1. */
 int locks_retry(void);
+bool locks_waiting(void);
 /* End the wait of the request @unique. */
 void locks_interrupt(uint64_t unique);
 

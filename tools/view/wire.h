@@ -58,6 +58,7 @@ enum frame_type {
 #define FRAME_F_FIRST		(1u << 6)	/* OBJECT: clear the segment */
 #define FRAME_F_LAST		(1u << 7)	/* OBJECT: the segment is complete */
 #define FRAME_F_ADOPTED		(1u << 8)	/* READY: the job has lost its first home */
+#define FRAME_F_LOST		(1u << 9)	/* READY: a written or locked file is lost */
 
 /**
  * struct frame_head - the start of each frame

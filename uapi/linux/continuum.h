@@ -631,11 +631,13 @@ enum ctm_property {
  * @CTM_LOSS_NONE: not since the last time
  * @CTM_LOSS_UNKNOWN: home is away with unwritten changes. The process does not migrate meanwhile.
  * @CTM_LOSS_LIKELY: sets CTM_ADOPT_LOSS for good
+ * @CTM_LOSS_FILE: sets CTM_ADOPT_FILE_LOSS for good
  */
 enum ctm_loss {
 	CTM_LOSS_NONE		= 0,
 	CTM_LOSS_UNKNOWN	= 1,
 	CTM_LOSS_LIKELY		= 2,
+	CTM_LOSS_FILE		= 3,
 };
 
 /**
@@ -1259,6 +1261,8 @@ struct ctm_pids {
  * - CTM_ADOPT_LINGER: its DIST_FORK descendants keep running after it has ended.
  * - CTM_ADOPT_HOMEFS: on a remote host it sees the home node's files; see struct ctm_homefs.
  * - CTM_ADOPT_LOSS: its home may have lost its changes. If it exits, its status is that of SIGBUS.
+ * - CTM_ADOPT_FILE_LOSS: an open file has lost data or a lock. The process may not have used the
+ *   file since, so the exit status 0 becomes that of SIGBUS.
  * - CTM_ADOPT_SAVED: it has a checkpoint, so its appends are recorded; see struct ctm_appends.
  * - CTM_ADOPT_USED_DISK, CTM_ADOPT_USED_LOOPBACK, CTM_ADOPT_FOREGROUND, CTM_ADOPT_FORKED: set by
  *   the module; see CTM_TIE_*.
@@ -1295,7 +1299,9 @@ struct ctm_adopt {
 #define CTM_ADOPT_CPU_LEVEL(flags) ((flags) & CTM_ADOPT_CPU ? ((flags) >> 12 & 3) + 1 : 0)
 #define CTM_ADOPT_PLAIN_XSAVE	(1u << 14)
 #define CTM_ADOPT_REHOMED	(1u << 15)
+#define CTM_ADOPT_FILE_LOSS	(1u << 19)
 #define CTM_ADOPT_FLAGS		(CTM_ADOPT_CPU | CTM_ADOPT_PLAIN_XSAVE | CTM_ADOPT_LOSS | \
+				 CTM_ADOPT_FILE_LOSS | \
 				 CTM_ADOPT_USED_DISK | CTM_ADOPT_FOREGROUND | CTM_ADOPT_FORKED | \
 				 CTM_ADOPT_TTY | CTM_ADOPT_PIN | CTM_ADOPT_LINGER | \
 				 CTM_ADOPT_SAVED | CTM_ADOPT_HOMEFS | CTM_ADOPT_USED_LOOPBACK)
