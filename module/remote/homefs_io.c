@@ -8,9 +8,11 @@
 #include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/falloc.h>	/* needs the types of fs.h */
+#include <linux/fs_struct.h>
 #include <linux/pagemap.h>
 #include <linux/sched/signal.h>
 #include <linux/uio.h>
+#include <linux/xattr.h>
 
 #include "base/redirect.h"
 #include "compat/compat.h"
@@ -53,6 +55,30 @@ int ctm_homefs_appended(struct ctm_homefs *arg)
 	return 0;
 }
 
+static bool has_changed_pages(const struct inode *inode)
+{
+	return ctm_fs_view(inode->i_sb) &&
+	       (mapping_tagged(inode->i_mapping, PAGECACHE_TAG_DIRTY) ||
+		mapping_tagged(inode->i_mapping, PAGECACHE_TAG_WRITEBACK));
+}
+
+/* These files have no cache. The client does not look at the changes that a mapping has made. */
+static bool passes_changed_pages(const struct file *f)
+{
+	return has_changed_pages(file_inode(f)) &&
+	       (!(f->f_mode & FMODE_READ) || (f->f_mode & FMODE_WRITE && f->f_flags & O_APPEND));
+}
+
+/* Call FUSE's own @function for a read or a write, after the changes that it would miss. */
+static ssize_t pass_on(void *function, struct kiocb *iocb, struct iov_iter *iter)
+{
+	ssize_t (*call)(struct kiocb *iocb, struct iov_iter *iter, u64 pass) = function;
+	struct file *f = iocb->ki_filp;
+
+	return (passes_changed_pages(f) ? filemap_write_and_wait(f->f_mapping) : 0) ?:
+	       call(iocb, iter, CTM_PASS);
+}
+
 /* ---- writes ---- */
 
 /* FUSE passes on the flags of the open file, and not RWF_APPEND or RWF_NOAPPEND. */
@@ -78,7 +104,6 @@ static int avoid_pieces(struct kiocb *iocb, struct iov_iter *from)
 
 static ssize_t append(struct kiocb *iocb, struct iov_iter *from)
 {
-	ssize_t (*write)(struct kiocb *iocb, struct iov_iter *from, u64 pass);
 	struct append a = { .task = current, .sb = file_inode(iocb->ki_filp)->i_sb };
 	ssize_t ret = avoid_pieces(iocb, from);
 
@@ -89,8 +114,7 @@ static ssize_t append(struct kiocb *iocb, struct iov_iter *from)
 	spin_lock(&appends_lock);
 	list_add(&a.link, &appends);
 	spin_unlock(&appends_lock);
-	write = (void *)iocb->ki_filp->f_op->write_iter;
-	ret = write(iocb, from, CTM_PASS);
+	ret = pass_on(iocb->ki_filp->f_op->write_iter, iocb, from);
 	spin_lock(&appends_lock);
 	list_del(&a.link);
 	spin_unlock(&appends_lock);
@@ -101,21 +125,23 @@ static ssize_t append(struct kiocb *iocb, struct iov_iter *from)
 
 static ssize_t write_instead(struct kiocb *iocb, struct iov_iter *from)
 {
-	return ctm_redirect_end(overrides_append(iocb) ?
-				ctm_recall_caller("uses RWF_APPEND or RWF_NOAPPEND") :
-				append(iocb, from));
+	if (overrides_append(iocb))
+		return ctm_redirect_end(ctm_recall_caller("uses RWF_APPEND or RWF_NOAPPEND"));
+	return ctm_redirect_end(iocb->ki_flags & IOCB_APPEND ? append(iocb, from) :
+				pass_on(iocb->ki_filp->f_op->write_iter, iocb, from));
 }
 
 static int on_write(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct kiocb *iocb = (void *)regs->di;
+	const struct file *f = iocb->ki_filp;
 
 	if (ctm_passes(regs->dx)) {
 		regs->dx = 0;		/* or the next call might find it there */
 		return 0;
 	}
-	return (iocb->ki_flags & IOCB_APPEND || iocb->ki_filp->f_flags & O_APPEND) &&
-	       ctm_fs_view(file_inode(iocb->ki_filp)->i_sb) && ctm_redirect(regs, write_instead);
+	return (iocb->ki_flags & IOCB_APPEND || f->f_flags & O_APPEND || passes_changed_pages(f)) &&
+	       ctm_fs_view(file_inode(f)->i_sb) && ctm_redirect(regs, write_instead);
 }
 NOKPROBE_SYMBOL(on_write);
 
@@ -155,12 +181,21 @@ NOKPROBE_SYMBOL(on_splice);
 
 /* ---- calls that must come after the changes of a mapping ---- */
 
-static bool has_changed_pages(const struct inode *inode)
+static ssize_t read_instead(struct kiocb *iocb, struct iov_iter *to)
 {
-	return ctm_fs_view(inode->i_sb) &&
-	       (mapping_tagged(inode->i_mapping, PAGECACHE_TAG_DIRTY) ||
-		mapping_tagged(inode->i_mapping, PAGECACHE_TAG_WRITEBACK));
+	return ctm_redirect_end(pass_on(iocb->ki_filp->f_op->read_iter, iocb, to));
 }
+
+static int on_read(struct kprobe *kp, struct pt_regs *regs)
+{
+	if (ctm_passes(regs->dx)) {
+		regs->dx = 0;
+		return 0;
+	}
+	return passes_changed_pages(((struct kiocb *)regs->di)->ki_filp) &&
+	       ctm_redirect(regs, read_instead);
+}
+NOKPROBE_SYMBOL(on_read);
 
 /* The server executes requests in order, so it is enough that the writes have been sent. */
 static loff_t seek_instead(struct file *f, loff_t offset, int whence)
@@ -220,7 +255,26 @@ static int on_fallocate(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_fallocate);
 
+static int sync_instead(struct super_block *sb)
+{
+	return ctm_redirect_end(__vfs_getxattr(sb->s_root, d_inode(sb->s_root),
+					       CTM_VIEW_XATTR_SYNC, NULL, 0));
+}
+
+/* sync(2) comes here for every view on the node. Only the caller's own may make it wait. */
+static int on_sync(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct super_block *sb = (void *)regs->di;
+
+	return (int)regs->si && ctm_fs_view(sb) && current->fs &&
+	       READ_ONCE(current->fs->root.dentry) == sb->s_root &&
+	       ctm_redirect(regs, sync_instead);
+}
+NOKPROBE_SYMBOL(on_sync);
+
 static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "fuse_sync_fs", .pre_handler = on_sync },
+	&(struct kprobe){ .symbol_name = "fuse_file_read_iter", .pre_handler = on_read },
 	&(struct kprobe){ .symbol_name = "fuse_file_write_iter", .pre_handler = on_write },
 	&(struct kprobe){ .symbol_name = "vfs_copy_file_range", .pre_handler = on_copy },
 	&(struct kprobe){ .symbol_name = "fuse_file_llseek", .pre_handler = on_seek },

@@ -15,7 +15,6 @@
 
 #include "server.h"
 
-#define BACKGROUND_MAX	16	/* the relay holds these writes of 1 MiB at its own expense */
 #define AHEAD_MAX	8
 
 long checked(long result)
@@ -358,6 +357,8 @@ static void do_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 		reply_value(req, find_path(node_of(id), fd), room);
 	else if (!strcmp(name, CTM_VIEW_XATTR_MAP))
 		reply_value(req, files_map(node_of(id)), room);
+	else if (!strcmp(name, CTM_VIEW_XATTR_SYNC))
+		reply_value(req, sync_now(), room);
 	else
 		reply_value(req, checked(getxattr(fd_path(fd), name, value, sizeof(value))), room);
 }

@@ -136,6 +136,7 @@ bool task_locks_file(uint32_t tid);
 /* Return a hash of the registers with which the task has entered its system call. */
 uint32_t task_call(uint32_t tid);
 bool task_is_killed(uint32_t tid);
+bool task_is_exiting(uint32_t tid);
 /* Get the effective capabilities and the supplementary groups. Return the number of groups. */
 size_t task_rights(uint32_t tid, uint64_t *capabilities, uint32_t groups[CREDS_GROUPS_MAX]);
 

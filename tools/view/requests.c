@@ -39,12 +39,13 @@
  * @since: when it was read
  * @answered: the kernel has had a reply already; this is a write that home must still get
  * @unpaid: the job had no room for it, so it must not make way for more
+ * @held: it is not sent yet; see follows_background()
  */
 struct request {
 	struct map_entry by_unique;
 	struct frame *frame, *creds;
 	uint64_t since;
-	bool answered, unpaid;
+	bool answered, unpaid, held;
 };
 
 /* A name on the way to a mount point. If the kernel found it changed, it would remove the mount. */
@@ -62,7 +63,7 @@ struct barrier {
 };
 
 static struct map pending;
-static size_t unsettled, early_bytes;
+static size_t unsettled, reads, held, early_bytes;
 static struct frame *init, *creds;
 static struct pin *pins;
 static unsigned int pin_count;
@@ -93,6 +94,40 @@ static bool is_background(const struct fuse_in_header *in)
 	return is_writeback(in) || in->opcode == FUSE_RELEASE || in->opcode == FUSE_RELEASEDIR;
 }
 
+/*
+ * The kernel keeps background requests beyond BACKGROUND_MAX to itself, and lets others overtake
+ * them. These must not: a lock or an execve(2) would meet a file that the job has closed, and a
+ * sync would miss writes.
+ */
+static bool follows_background(const struct fuse_in_header *in)
+{
+	return in->opcode == FUSE_OPEN || in->opcode == FUSE_GETLK || in->opcode == FUSE_SETLK ||
+	       in->opcode == FUSE_SETLKW ||
+	       (in->opcode == FUSE_GETXATTR &&
+		!strcmp((const char *)(in + 1) + sizeof(struct fuse_getxattr_in), CTM_VIEW_XATTR_SYNC));
+}
+
+static int compare_requests(const void *a, const void *b)
+{
+	uint64_t first = (*(struct request *const *)a)->by_unique.key;
+	uint64_t second = (*(struct request *const *)b)->by_unique.key;
+
+	return (first > second) - (first < second);
+}
+
+/* Return the pending requests in the kernel's order, ending with NULL. The caller frees the array.
+ */
+static struct request **list_pending(void)
+{
+	struct request **list = must_alloc((pending.count + 1) * sizeof(*list));
+	size_t count = 0;
+
+	for (struct map_entry *entry = NULL; (entry = map_next(&pending, entry)); )
+		list[count++] = container_of(entry, struct request, by_unique);
+	qsort(list, count, sizeof(*list), compare_requests);
+	return list;
+}
+
 /* ---- replies to the kernel ---- */
 
 void requests_deliver(const struct fuse_out_header *out)
@@ -117,6 +152,8 @@ static void answer(uint64_t unique, int error, const void *data, size_t size)
 static void remove_request(struct request *request)
 {
 	unsettled -= is_background(header_of(request));
+	reads -= header_of(request)->opcode == FUSE_READ;
+	held -= request->held;
 	early_bytes -= request->answered ? request->frame->head.size : 0;
 	map_remove(&pending, &request->by_unique);
 	frame_put(request->frame);
@@ -335,9 +372,13 @@ static void forward_interrupt(const struct fuse_in_header *in)
 {
 	struct map_entry *entry =
 		map_find(&pending, ((const struct fuse_interrupt_in *)(in + 1))->unique, NULL);
+	struct request *request = entry ? container_of(entry, struct request, by_unique) : NULL;
 
-	if (entry &&
-	    header_of(container_of(entry, struct request, by_unique))->opcode == FUSE_SETLKW)
+	if (!request || header_of(request)->opcode != FUSE_SETLKW)
+		return;
+	if (request->held)
+		fail_request(request, EINTR);
+	else
 		link_send(&relay.link, FRAME_FUSE, 0, in, in->len);
 }
 
@@ -375,6 +416,17 @@ static struct request *new_request(const struct fuse_in_header *in)
 	return request;
 }
 
+static void send_request(struct request *request)
+{
+	requests_note_running();
+	send_credentials(header_of(request));
+	request->creds = creds;
+	if (creds)
+		creds->users++;
+	request->frame->users++;
+	link_queue(&relay.link, request->frame);
+}
+
 static void take_request(struct fuse_in_header *in)
 {
 	struct request *request;
@@ -400,18 +452,33 @@ static void take_request(struct fuse_in_header *in)
 	request = new_request(in);
 	map_add(&pending, &request->by_unique, in->unique);
 	unsettled += is_background(in);
+	reads += in->opcode == FUSE_READ;
 	if (relay.expired || (!is_background(in) &&
 			      (request->unpaid || relay.link.queued > QUEUED_MAX + early_bytes))) {
 		fail_request(request, EIO);
 		return;
 	}
-	requests_note_running();
-	send_credentials(in);
-	request->creds = creds;
-	if (creds)
-		creds->users++;
-	request->frame->users++;
-	link_queue(&relay.link, request->frame);
+	request->held = follows_background(in);
+	held += request->held;
+	if (!request->held)
+		send_request(request);
+}
+
+/* Call this when /dev/fuse is empty. Readahead counts as background too. */
+static void send_held(void)
+{
+	struct request **list;
+
+	if (!held || unsettled + reads >= BACKGROUND_MAX)
+		return;
+	list = list_pending();
+	for (struct request **request = list; *request; request++) {
+		if ((*request)->held)
+			send_request(*request);
+		(*request)->held = false;
+	}
+	held = 0;
+	free(list);
 }
 
 bool requests_read(void)
@@ -425,6 +492,7 @@ bool requests_read(void)
 			take_request((void *)buffer);
 	if (errno != EAGAIN)
 		return false;
+	send_held();
 	answer_barriers();
 	return true;
 }
@@ -521,27 +589,6 @@ static bool can_repeat(const struct fuse_in_header *in)
 	return true;
 }
 
-static int compare_requests(const void *a, const void *b)
-{
-	uint64_t first = (*(struct request *const *)a)->by_unique.key;
-	uint64_t second = (*(struct request *const *)b)->by_unique.key;
-
-	return (first > second) - (first < second);
-}
-
-/* Return the pending requests in the kernel's order, ending with NULL. The caller frees the array.
- */
-static struct request **list_pending(void)
-{
-	struct request **list = must_alloc((pending.count + 1) * sizeof(*list));
-	size_t count = 0;
-
-	for (struct map_entry *entry = NULL; (entry = map_next(&pending, entry)); )
-		list[count++] = container_of(entry, struct request, by_unique);
-	qsort(list, count, sizeof(*list), compare_requests);
-	return list;
-}
-
 static void repeat_credentials(const struct frame *which)
 {
 	if (which)
@@ -584,7 +631,8 @@ void requests_replay(void)
 	if (relay.has_run && relay_jobs(NULL, NULL) & CTM_HOMEFS_RUNS)
 		link_send(&relay.link, FRAME_RUNS, 0, NULL, 0);
 	for (struct request **request = list; *request; request++)
-		repeat_request(*request);
+		if (!(*request)->held)
+			repeat_request(*request);
 	if (relay.privileged)
 		repeat_credentials(creds);
 	free(list);
@@ -634,6 +682,13 @@ static void confirm_early(struct request *request)
 	early_bytes += request->frame->head.size;
 }
 
+/* A task that has begun to exit takes no signal, so SIGKILL does not show in it. */
+static bool is_doomed(uint32_t tid)
+{
+	return task_is_killed(tid) ||
+	       (task_is_exiting(tid) && (!relay.has_run || relay_abandoned()));
+}
+
 static void watch_request(struct request *request, uint64_t now, bool hurry)
 {
 	const struct fuse_in_header *in = header_of(request);
@@ -644,7 +699,7 @@ static void watch_request(struct request *request, uint64_t now, bool hurry)
 		confirm_early(request);
 	else if (is_background(in) || !in->pid || silent < KILLED_MS)
 		return;
-	else if (task_is_killed(in->pid) && (silent > SILENT_MS || !relay.ready))
+	else if ((silent > SILENT_MS || !relay.ready) && is_doomed(in->pid))
 		fail_request(request, EINTR);
 	else if (silent > OUTSIDER_MS && !task_member(in->pid))
 		fail_request(request, EIO);

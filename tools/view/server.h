@@ -305,6 +305,8 @@ void sync_note_fsync(const struct node *node);
 void sync_inherit(bool certainly);
 /* Start and finish the writing. Return true if this has to be called again after a while. */
 bool sync_continue(void);
+/* Serve sync(2) or syncfs(2) of the job. Return 0. */
+int sync_now(void);
 
 /* ---- sysv_take.c ---- */
 

@@ -255,6 +255,16 @@ static void finish_sync(void)
 	report();
 }
 
+int sync_now(void)
+{
+	sync();
+	if (!unsynced.syncing && server.runs) {
+		unsynced.syncing = unsynced.last;
+		finish_sync();
+	}
+	return 0;
+}
+
 bool sync_continue(void)
 {
 	pthread_t thread;

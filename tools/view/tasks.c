@@ -161,6 +161,11 @@ bool task_is_killed(uint32_t tid)
 	return find_task(tid).state & CTM_HOMEFS_KILLED;
 }
 
+bool task_is_exiting(uint32_t tid)
+{
+	return !(find_task(tid).state & CTM_HOMEFS_RUNS);
+}
+
 size_t task_rights(uint32_t tid, uint64_t *capabilities, uint32_t groups[CREDS_GROUPS_MAX])
 {
 	static char text[16384];

@@ -17,6 +17,7 @@
 
 #define FRAME_DATA_MAX		(1u << 20)
 #define FRAME_PAYLOAD_MAX	(FRAME_DATA_MAX + 8192)
+#define BACKGROUND_MAX		16	/* the relay holds these writes of 1 MiB at its own expense */
 #define COPIES_MAX		1024	/* FRAME_KEPT records; CTM_KEPT_FILES may have contents */
 
 enum frame_type {

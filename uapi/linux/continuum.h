@@ -2410,6 +2410,9 @@ struct ctm_homefs {
  */
 #define CTM_VIEW_XATTR_MAP	"user.continuum.map"
 
+/* Reading this one makes home write its disks, as sync(2) does. The value is empty. */
+#define CTM_VIEW_XATTR_SYNC	"user.continuum.sync"
+
 /* What execve(2) reads from a program that the user may execute but not read. It runs at home. */
 #define CTM_VIEW_UNREADABLE	"\177continuum: unreadable"
 
