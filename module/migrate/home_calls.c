@@ -205,6 +205,19 @@ static long get_cwd(struct ctm_process *p, const struct pt_regs *a)
 	return ctm_homefs_getcwd((char __user *)a->di, a->si);
 }
 
+/* The capsule's own table has the view in place of home's file systems. */
+static bool lists_mounts(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct dentry *root = READ_ONCE(current->fs->root.dentry);
+
+	return ctm_fs_view(root->d_sb) && IS_ROOT(root) && !ctm_is_rehomed(p->gpid);
+}
+
+static long open_mounts(struct ctm_process *p, const struct pt_regs *a)
+{
+	return ctm_open_at_home(p, "reads the mount table");
+}
+
 /* Following the other links needs more privilege than reading them. */
 static bool reads_link(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
 {
@@ -513,6 +526,8 @@ static struct home_call calls[] = {
 	FUNCTION("fcntl_dirnotify", has_view,	WATCHES),
 #endif
 	ASK("__x64_sys_getcwd",	works_in_view,	get_cwd),
+	ASK("mounts_open",	lists_mounts,	open_mounts),
+	ASK("mountinfo_open",	lists_mounts,	open_mounts),
 	ASK("proc_pid_readlink", reads_link,	read_link),
 	ASK("fcntl_setlease",	leases_guarded,	await_unguarded),
 	ASK("__x64_sys_epoll_ctl", polls_view,	refuse_poll),

@@ -305,4 +305,7 @@ void ctm_rfiles_reconnect(struct ctm_process *p);
  */
 long ctm_open_or_recall(struct ctm_process *p, const char *why);
 
+/* The same, but always try the deputy first. */
+long ctm_open_at_home(struct ctm_process *p, const char *why);
+
 #endif /* CTM_RFILE_H */

@@ -5,9 +5,12 @@
  * Such an open usually brings the process home. But a child of vfork(2) shares its parent's memory,
  * so the process cannot migrate before that child has called execve(2). The deputy therefore opens
  * the file for it, and for the other members meanwhile, which may be the pipe's other end.
+ *
+ * The deputy always opens the mount table, because a JVM and many other programs read it at start.
  */
 #include <linux/compat.h>
 #include <linux/file.h>
+#include <linux/magic.h>
 #include <linux/namei.h>
 #include <linux/sched/task_stack.h>
 #include <asm/syscall.h>
@@ -19,12 +22,19 @@
 #include "remote/sock.h"
 
 #define OPEN_FLAGS	(O_ACCMODE | O_NONBLOCK | O_APPEND)
+#define MOUNTS		"/proc/self/mounts"
+#define MOUNTINFO	"/proc/self/mountinfo"
 
 static bool describes_network(const char *path)
 {
 	return (str_has_prefix(path, "/proc/net/") || str_has_prefix(path, "/proc/self/net/") ||
 		str_has_prefix(path, "/sys/class/net/")) && !strstr(path, "..") &&
 	       !strstr(path, "/subsystem") && !strstr(path, "/device");
+}
+
+static bool describes_mounts(const char *path)
+{
+	return !strcmp(path, MOUNTS) || !strcmp(path, MOUNTINFO);
 }
 
 /* ---- home ---- */
@@ -37,7 +47,8 @@ static struct file *open_checked(const struct path *path, const char *name, int 
 	int err;
 
 	if (!S_ISFIFO(inode->i_mode) &&
-	    !(S_ISREG(inode->i_mode) && may == MAY_READ && describes_network(name)))
+	    !(S_ISREG(inode->i_mode) && may == MAY_READ &&
+	      (describes_network(name) || describes_mounts(name))))
 		return ERR_PTR(CTM_RW_RECALL);
 	err = inode_permission(ctm_mnt_idmap(path->mnt), inode, may | MAY_OPEN);
 	if (err == -EACCES)		/* the deputy may lack the member's groups */
@@ -99,6 +110,9 @@ static const char *find_name(int dir, const char __user *given, char *buf)
 		return NULL;
 	if (d_is_special(path.dentry) && !d_unlinked(path.dentry))
 		name = d_path(&path, buf, CTM_RW_PATH_MAX);
+	else if (path.dentry->d_sb->s_magic == PROC_SUPER_MAGIC &&
+		 str_has_prefix(path.dentry->d_name.name, "mount"))
+		name = strcmp(path.dentry->d_name.name, "mounts") ? MOUNTINFO : MOUNTS;
 	path_put(&path);
 	return IS_ERR(name) ? NULL : name;
 }
@@ -162,12 +176,17 @@ static long open_instead(const struct pt_regs *a, u32 nr)
 	return ctm_or_recall(ret);
 }
 
-long ctm_open_or_recall(struct ctm_process *p, const char *why)
+long ctm_open_at_home(struct ctm_process *p, const char *why)
 {
 	long nr = syscall_get_nr(current, task_pt_regs(current)), ret = 0;
 
-	if ((nr == __NR_open || nr == __NR_openat) && !in_compat_syscall() &&
-	    (current->vfork_done || atomic_read(&p->recall.opening)))
+	if ((nr == __NR_open || nr == __NR_openat) && !in_compat_syscall())
 		ret = ctm_partial_divert(open_instead);
 	return ret ?: ctm_recall(p, why);
+}
+
+long ctm_open_or_recall(struct ctm_process *p, const char *why)
+{
+	return current->vfork_done || atomic_read(&p->recall.opening) ?
+	       ctm_open_at_home(p, why) : ctm_recall(p, why);
 }
