@@ -540,6 +540,10 @@ static void map_area(struct ctm_files *t, struct ctm_area *a, struct ctm_open *f
 	} else if (writable && !(id && (id->flags & CTM_IDENT_SHARED_FS || t->checkpoint))) {
 		a->refused =
 			"a shared writable mapping of a file that the destination does not share";
+	} else if (writable && t->homefs && t->at_home && !t->checkpoint && !t->fork &&
+		   !t->c->forced) {
+		a->refused =
+			"a shared writable mapping on a network file system, which other nodes would not see (--force moves it)";
 	} else if (id) {
 		if (!o) {
 			o = ctm_files_add(t, a->file, true);

@@ -23,6 +23,7 @@
 #include "base/redirect.h"
 #include "base/strerror.h"
 #include "compat/compat.h"
+#include "dump/file_id.h"
 #include "migrate/home_calls.h"
 #include "migrate/home_disk.h"
 #include "process/recall.h"
@@ -117,6 +118,19 @@ static bool maps_remote(const struct home_call *c, struct ctm_process *p, struct
 {
 	return !(arguments(regs)->r10 & MAP_ANONYMOUS) &&
 	       is_remote_file(arguments(regs)->r8, FMODE_READ);
+}
+
+/* No network file system keeps such a mapping coherent with those of other nodes. */
+static bool maps_shared_fs(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct pt_regs *a = arguments(regs);
+	struct file *f = (a->r10 & (MAP_SHARED | MAP_ANONYMOUS)) == MAP_SHARED &&
+			 has_view(c, p, regs) ? fget((unsigned int)a->r8) : NULL;
+	bool ret = f && f->f_mode & FMODE_WRITE && ctm_fs_shared(file_inode(f)->i_sb);
+
+	if (f)
+		fput(f);
+	return ret;
 }
 
 /* The kernel computes FIONREAD from the position, which only home knows. */
@@ -507,6 +521,7 @@ static struct home_call calls[] = {
 	CALL("flock",		locks_directory, "locks a directory"),
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
 	CALL("mmap",		maps_remote,	"maps a file that stays at home"),
+	CALL("mmap",		maps_shared_fs,	"maps a file of a network file system for writing"),
 	CALL("ioctl",		counts_remote,	"uses FIONREAD on a file that stays at home"),
 	CALL("ioctl",		wants_signals,	SIGNALS),
 	CALL("fcntl",		wants_signals,	SIGNALS),
