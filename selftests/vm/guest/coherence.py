@@ -293,6 +293,54 @@ def test_unwritten(job):
     assert os.stat("file").st_mtime == 7
 
 
+def test_uncached(job):
+    """Descriptors that bypass the cache agree with the job's own mapping."""
+    job("import mmap; fd = os.open('file', os.O_RDWR | os.O_CREAT); os.ftruncate(fd, 4096)")
+    job.move(AWAY)
+    job("m = mmap.mmap(fd, 4096); w = os.open('file', os.O_WRONLY); a = open('file', 'a+b', 0)")
+    job("m[0] = 1; os.pwrite(w, b'X', 100)")
+    job("m[0], m[100]", (1, ord("X")))
+    job("m[0] = 2")
+    job("os.pread(a.fileno(), 1, 0)", b"\2")
+    job.is_on(AWAY)
+
+
+def test_closed(job):
+    """A lock ends with close, however many other files were closed just before."""
+    job("import fcntl; os.mknod('lock'); other = open('lock')")
+    job.move(AWAY)
+    for _ in range(3):
+        job("files = [open('lock', 'rb', 0) for _ in range(100)]; fcntl.flock(files[-1], 2)")
+        job("[f.close() for f in files] and error_of(fcntl.flock, other, 2 | fcntl.LOCK_NB)")
+        job("fcntl.flock(other, fcntl.LOCK_UN)")
+    job.is_on(AWAY)
+
+
+def test_mounts(job):
+    """The mount table is home's."""
+    ask = "subprocess.run(['sh', '-c', 'mountpoint /local; findmnt -no FSTYPE /local; " \
+          "grep -c \" /local ext4\" /etc/mtab'], stdout=-1).stdout"
+    job.move(AWAY)
+    job(ask, b"/local is a mountpoint\next4\n1\n")
+    job("table = open('/proc/mounts', 'rb', 0); first = table.read(10)")
+    job.is_on(AWAY)
+    job.move(OTHER, HOME)
+    job("b' /local ext4 ' in first + table.read()", True)
+
+
+def test_started(job):
+    """Java and psutil signal a process only if its start time is the one that they remember."""
+    job("import threading, time; child = subprocess.Popen(['cat'], stdin=-1)")
+    job("thread = threading.Thread(target=time.sleep, args=[9999], daemon=True); thread.start()")
+    times = "[open(f'/proc/{p}/task/{p}/stat').read().split()[21] " \
+            "for p in (os.getpid(), child.pid, thread.native_id)]"
+    before = job.value(times)
+    for node in AWAY, HOME:
+        job.move(node)
+        job(times, before)
+    job("child.stdin.close(); child.wait()")
+
+
 def test_rare(job):
     """A lease, a collapsed range and a user namespace work as they do at home."""
     job("import fcntl, signal; fd = os.open('file', os.O_RDWR | os.O_CREAT, 0)")

@@ -110,6 +110,30 @@ def test_removed(job):
     job("[os.pread(f.fileno(), 9, 0) for f in files]", [b"xxxx", b"xxx", b"xx", b"x"])
 
 
+def test_device(job):
+    """The mount has home's device number, through stat and statx."""
+    ask = "os.stat('.').st_dev, int(subprocess.check_output(['stat', '-c', '%d', '.'])), " \
+          "os.stat('/tmp').st_dev"
+    at_home = job.value(ask)
+    for node in AWAY, OTHER:
+        job.move(node)
+        job(ask, at_home)
+
+
+def test_mapped(job):
+    """A job that maps a file for writing comes home, and leaves only by force."""
+    job("import mmap; fd = os.open('file', os.O_RDWR | os.O_CREAT); os.ftruncate(fd, 9)")
+    job.move(AWAY)
+    job("m = mmap.mmap(fd, 9); m[0] = 1")
+    job.is_on(HOME)
+    for command in "explain", "migrate":
+        said = job.ctl(command, job.gpid, AWAY)
+        assert "shared writable mapping on a network file system" in said, said
+    assert "downtime_us" in job.ctl("migrate", "--force", job.gpid, AWAY)
+    job("m[0]", 1)
+    job.is_on(AWAY)
+
+
 def test_reused(job):
     """The server's ext4 gives a new directory the inode number of the one just removed."""
     job.move(AWAY)

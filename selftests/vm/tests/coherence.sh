@@ -142,6 +142,10 @@ coherence_tests() {
 	add gate,smoke,debug "coherence: appends" test_coherence appends
 	add smoke,debug "coherence: a file that grows" test_coherence grown
 	add debug      "coherence: holes and times of a mapped file" test_coherence unwritten
+	add debug      "coherence: a mapping and uncached descriptors" test_coherence uncached
+	add debug      "coherence: a lock after many closes" test_coherence closed
+	add debug      "coherence: the mount table" test_coherence_on_disk mounts
+	add debug      "coherence: start times" test_coherence started
 	add debug      "coherence: rare calls" test_coherence_on_disk rare
 	add debug      "coherence: signals from a connection" test_coherence signals
 	add -          "coherence: a name that comes and goes" test_coherence contended

@@ -458,6 +458,40 @@ test_view_crash_synced() {
 		touch "$(here "$SHARED/on.$count")" && home_status "$2"
 }
 
+# No job uses its file again after the crash. Only the one that has called sync(2) ends with 0.
+test_view_crash_unused() {
+	local file=/local/unused.$count synced written locked shared
+	local wait='echo ready; until [ -e "$0.on" ]; do sleep 0.1; done; ls /'
+	local late='until [ -e "$0.go" ]; do sleep 0.1; done; echo result >&3;'
+
+	needs_disks && as n1 touch "$file".{written,locked,shared} && STOP=$SHARED/unused.$count || return
+	written=$(as n1 "$ctl" run -d --to n2 sh -c 'exec 3>>"$1"; '"$late $wait" "$STOP" "$file.written") &&
+		locked=$(as n1 "$ctl" run -d --to n2 sh -c 'exec 3<"$1"; flock 3; '"$wait" "$STOP" "$file.locked") &&
+		shared=$(as n1 sh -c 'exec 3>"$1"; "$0" run -d --to n2 sh -c "$2" "$3" || exit
+			setsid sleep 1000 >/dev/null 2>&1 &' "$ctl" "$file.shared" "$late $wait" "$STOP") || return
+	GPID=$locked poll 60 has_logged ready || return
+	synced=$(as n1 "$ctl" run -d --to n2 sh -c 'echo result >"$1"; sync; '"$wait" "$STOP" "$file.synced") &&
+		GPID=$synced poll 60 has_logged ready && touch "$(here "$STOP.go")" || return
+	for GPID in "$written" "$shared"; do poll 60 has_logged ready || return; done
+	lab crash n1 && boots n1 && touch "$(here "$STOP.on")" || return
+	for GPID in "$written" "$locked" "$shared"; do home_status 135 || return; done
+	GPID=$synced home_status 0 && [ "$(on n1 cat "$file.synced")" = result ]
+}
+
+# The job's exit closes a locked file, and waits for home. Such a task takes no more signals.
+test_view_killed_in_exit() {
+	local dir=/tmp/view.$count
+
+	view_job "$dir" python3 -c 'import fcntl, os, signal
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+fcntl.lockf(os.open("lock", os.O_RDWR | os.O_CREAT), fcntl.LOCK_EX)
+print("ready", flush=True)
+signal.sigwait([signal.SIGUSR1])
+os._exit(0)' && says "$OUT" ^ready && move n2 && lab net n1 cut || return
+	ctl n2 kill -s USR1 "$GPID" && poll 60 view_waiters 1 && ctl n2 kill -s KILL "$GPID" &&
+		poll 30 lines_left
+}
+
 # The job comes home for the exec, which dash makes in a child of vfork(2).
 test_view_set_id() {
 	local copy=/srv/view.$count said
@@ -531,6 +565,8 @@ view_tests() {
 	add slow             "view: home crashes with unwritten data" test_view_crash
 	add slow             "view: a crash takes a synced file in /tmp" test_view_crash_synced /tmp 135
 	add slow             "view: a crash leaves a synced file on disk" test_view_crash_synced /local 0
+	add slow             "view: a crash takes data and a lock of idle files" healed test_view_crash_unused
+	add -                "view: a job is killed while its exit waits for home" healed test_view_killed_in_exit
 	add slow             "view: the load balancer" valve_open test_view_balanced
 	for name in psync mmap; do
 		add slow     "view: fio with $name" test_view_suite fio --name=job --ioengine=$name --rw=randwrite \
