@@ -28,7 +28,7 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 image := imagefile imageblocks imagezstd
 # linked into both continuumd and continuumctl
 common := config key deputy deputy_signals deputy_threads descriptors kept_file message reboot tty
-common += call claim estate io rehome temporary temporary_store
+common += call claim estate homefs io rehome temporary temporary_store
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
 continuumd += database record park calls lsm trial
@@ -66,7 +66,8 @@ continuumctl-objects := $(continuumctl:%=$(O)/obj/continuumctl/%.o) $(common-obj
 
 view-objects := $(view:%=$(O)/obj/view/%.o) $(O)/obj/continuumd/log.o $(O)/obj/continuumd/cgroup.o \
 		$(O)/obj/common/descriptors.o $(O)/obj/common/message.o $(O)/obj/common/kept_file.o \
-		$(O)/obj/common/estate.o $(O)/obj/common/io.o
+		$(O)/obj/common/estate.o $(O)/obj/common/io.o $(O)/obj/common/homefs.o \
+		$(O)/obj/common/temporary.o
 
 arbiter-objects := $(addprefix $(O)/obj/,arbiter/main.o arbiter/etcd.o arbiter/txn.o core/fence.o \
 		   continuumd/log.o)

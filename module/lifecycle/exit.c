@@ -82,6 +82,8 @@ void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32
 		ctm_record_hurry(p);
 	ctm_term_ended(p);
 	ctm_rfiles_ended(p);
+	if (!(READ_ONCE(p->flags) & CTM_ADOPT_LINGER))
+		ctm_temporary_close(p);
 	ctm_deputy_post(p, CTM_EV_EXITED, (u32)r->status);
 	wake_up_all(&p->wait);
 	if (hook)

@@ -28,6 +28,7 @@
 #include "migrate/home_disk.h"
 #include "process/recall.h"
 #include "process/sysv.h"
+#include "process/temporary.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
 #include "remote/sock.h"
@@ -492,6 +493,32 @@ static bool changes_file(const struct home_call *c, struct ctm_process *p, struc
 	return false;
 }
 
+/* A lookup gets here too, but with a dentry that is not hashed yet. tmpfs has no such lookups. */
+static bool makes_name(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct dentry *name = (const struct dentry *)regs->di;
+
+	if (!d_unhashed(name) || name->d_sb->s_magic == TMPFS_MAGIC)
+		ctm_home_disk_name(p, name, (const struct inode *)regs->si);
+	return false;
+}
+
+static bool renames_file(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	ctm_home_disk_name(p, (const struct dentry *)regs->cx,
+			   d_inode((const struct dentry *)regs->si));
+	return false;
+}
+
+static bool drops_name(const struct home_call *c, struct ctm_process *p, struct pt_regs *regs)
+{
+	const struct inode *inode = (const struct inode *)regs->di;
+
+	if (inode->i_nlink == 1)
+		ctm_temporary_remove(p, inode);
+	return false;
+}
+
 /* ---- the probes ---- */
 
 #define WATCHES		"watches files for changes"
@@ -518,6 +545,9 @@ static struct home_call calls[] = {
 	FUNCTION("security_file_open", opens_file, NULL),
 	FUNCTION("mnt_want_write", changes_mount, NULL),
 	FUNCTION("mnt_want_write_file", changes_file, NULL),
+	FUNCTION("security_d_instantiate", makes_name, NULL),
+	FUNCTION("security_inode_rename", renames_file, NULL),
+	FUNCTION("drop_nlink",	drops_name,	NULL),
 	CALL("flock",		locks_directory, "locks a directory"),
 	CALL("mmap",		maps_uncached,	"maps a file that is open for appending"),
 	CALL("mmap",		maps_remote,	"maps a file that stays at home"),

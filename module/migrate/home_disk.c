@@ -5,6 +5,7 @@
  * copy of /etc. At home, the module does not know local_paths, and goes by the owner and the mode.
  *
  * A process that has changed nothing there can lose nothing when its home crashes (p->synced).
+ * What it writes in a temporary place is lost even after a sync (process/temporary.h).
  */
 #include <linux/fdtable.h>
 #include <linux/fs.h>
@@ -14,6 +15,7 @@
 #include "migrate/home_calls.h"
 #include "migrate/home_disk.h"
 #include "process/format.h"
+#include "process/temporary.h"
 #include "remote/homefs.h"
 
 static bool is_homes(struct ctm_process *p, const struct super_block *sb)
@@ -51,6 +53,31 @@ static bool is_system_file(const struct file *f)
 	return uid_eq(inode->i_uid, GLOBAL_ROOT_UID) && !(inode->i_mode & 0002);
 }
 
+/* Runs under RCU. A probe cannot look /tmp up, so any directory with its mode counts. */
+static bool is_below_public(const struct dentry *d)
+{
+	const struct inode *dir;
+
+	while (!IS_ROOT(d)) {
+		d = READ_ONCE(d->d_parent);
+		dir = d_inode_rcu(d);
+		if (dir && (dir->i_mode & 01777) == 01777)
+			return true;
+	}
+	return false;
+}
+
+void ctm_home_disk_name(struct ctm_process *p, const struct dentry *name, const struct inode *inode)
+{
+	if (!inode || !inode->i_nlink || S_ISSOCK(inode->i_mode) || !ctm_process_is_home(p) ||
+	    !is_homes(p, inode->i_sb) || ctm_is_rehomed(p->gpid))
+		return;
+	rcu_read_lock();
+	if (inode->i_sb->s_magic == TMPFS_MAGIC || is_below_public(name))
+		ctm_temporary_add(p, inode);
+	rcu_read_unlock();
+}
+
 void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 {
 	const struct inode *inode = file_inode(f);
@@ -58,6 +85,8 @@ void ctm_home_disk_open(struct ctm_process *p, const struct file *f)
 	if ((S_ISREG(inode->i_mode) || S_ISDIR(inode->i_mode)) && is_homes(p, inode->i_sb) &&
 	    (f->f_mode & FMODE_WRITE || !is_system_file(f)))
 		note_use(p, f->f_mode & FMODE_WRITE);
+	if (S_ISREG(inode->i_mode) && f->f_mode & FMODE_WRITE)
+		ctm_home_disk_name(p, f->f_path.dentry, inode);
 }
 
 void ctm_home_disk_change(struct ctm_process *p, const struct vfsmount *mnt)
@@ -92,12 +121,13 @@ static bool is_log(const struct heritage *h, struct file *f)
 		sscanf(name, ".start-%u-%u%c", &number, &number, &more) == 2);
 }
 
-static int writes_to_disk(const void *arg, struct file *f, unsigned int fd)
+static int note_inherited(const void *arg, struct file *f, unsigned int fd)
 {
 	const struct heritage *h = arg;
 
-	return f->f_mode & FMODE_WRITE && S_ISREG(file_inode(f)->i_mode) &&
-	       is_homes(h->p, file_inode(f)->i_sb) && !is_log(h, f);
+	if (f->f_mode & FMODE_WRITE && !is_log(h, f))
+		ctm_home_disk_open(h->p, f);
+	return 0;
 }
 
 void ctm_home_disk_exec(struct ctm_process *p)
@@ -107,6 +137,10 @@ void ctm_home_disk_exec(struct ctm_process *p)
 	if (!ctm_process_is_home(p) || !READ_ONCE(p->synced))
 		return;
 	ctm_gpid_text(p->gpid, h.log);
-	if (!ctm_home_calls_caught() || iterate_fd(current->files, 0, writes_to_disk, &h))
-		note_use(p, true);
+	iterate_fd(current->files, 0, note_inherited, &h);
+	if (ctm_home_calls_caught())
+		return;
+	note_use(p, true);
+	if (!ctm_is_rehomed(p->gpid))
+		ctm_temporary_add(p, NULL);
 }

@@ -7,6 +7,7 @@
 
 #include "process/registry.h"
 
+struct dentry;
 struct vfsmount;
 
 /**
@@ -17,6 +18,17 @@ struct vfsmount;
  * Context: a kprobe.
  */
 void ctm_home_disk_open(struct ctm_process *p, const struct file *f);
+
+/**
+ * ctm_home_disk_name() - note that the current task makes, renames or writes a file
+ * @p: its process
+ * @name: the name that the file has or gets
+ * @inode: the file, or NULL
+ *
+ * Context: a kprobe.
+ */
+void ctm_home_disk_name(struct ctm_process *p, const struct dentry *name,
+			const struct inode *inode);
 
 /**
  * ctm_home_disk_change() - note that the current task is about to change a file system

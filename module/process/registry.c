@@ -55,6 +55,7 @@ static void release_process(struct kref *ref)
 	struct ctm_process *p = container_of(ref, struct ctm_process, ref);
 
 	process_ops->free(p);
+	ctm_temporary_close(p);
 	kvfree(p->applied);
 	kfree(p->dirty_sample);
 	kfree_rcu(p, rcu);
@@ -76,6 +77,11 @@ struct ctm_process *ctm_process_find(u64 gpid)
 		p = NULL;
 	rcu_read_unlock();
 	return p;
+}
+
+struct ctm_process *ctm_process_eldest(struct ctm_process *p)
+{
+	return p->family == p->gpid ? p : rhashtable_lookup(&registry, &p->family, by_gpid) ?: p;
 }
 
 bool ctm_process_lives(u64 gpid, u32 uid)
@@ -133,6 +139,7 @@ static struct ctm_process *alloc_process(u64 gpid, u64 family)
 	p->state = CTM_STATE_RUNNING;
 	ctm_permit_stamp(p);
 	spin_lock_init(&p->lock);
+	spin_lock_init(&p->temporaries.lock);
 	mutex_init(&p->op_lock);
 	mutex_init(&p->freeze_lock);
 	mutex_init(&p->fork_lock);
@@ -299,6 +306,8 @@ struct ctm_process *ctm_process_replace(u64 gpid, struct ctm_process *old)
 	err = insert_entry(p);
 	if (err && was)
 		insert_entry(old);		/* without memory, the exit record is lost */
+	else if (was)
+		ctm_temporary_move(p, old);
 	mutex_unlock(&registry_lock);
 	if (was)
 		ctm_process_put(old);
@@ -314,8 +323,10 @@ void ctm_process_put_back(struct ctm_process *p, struct ctm_process *old)
 
 	mutex_lock(&registry_lock);
 	was = remove_entry(p);
-	if (old && list_empty(&old->all))
+	if (old && list_empty(&old->all)) {
+		ctm_temporary_move(old, p);
 		insert_entry(old);		/* without memory, the exit record is lost */
+	}
 	mutex_unlock(&registry_lock);
 	if (was)
 		ctm_process_put(p);

@@ -26,6 +26,7 @@
 #include "core/rpc.h"
 #include "core/ttl.h"
 #include "process/home.h"
+#include "process/temporary.h"
 
 struct cgroup;
 struct ctm_capsule;
@@ -197,6 +198,7 @@ struct ctm_process {
 	bool loss_unknown;		/* on the host: CTM_LOSS_UNKNOWN */
 	bool synced;			/* at home: there are none; no lock */
 	u64 unsynced_by;		/* at home: the table descriptor that has reported them */
+	struct ctm_temporaries temporaries;	/* at home */
 };
 
 #define CTM_EXPIRING	0
@@ -226,6 +228,15 @@ struct ctm_process *ctm_process_under(struct task_struct *t);
 struct ctm_process *ctm_process_in_cgroup(const struct cgroup *cgrp);
 void ctm_process_get(struct ctm_process *p);
 void ctm_process_put(struct ctm_process *p);		/* may sleep */
+
+/**
+ * ctm_process_eldest() - find the first process of a family
+ * @p: any process of the family
+ *
+ * Context: Under RCU. The result has no reference.
+ * Return: that process, or @p if this node has no entry for it.
+ */
+struct ctm_process *ctm_process_eldest(struct ctm_process *p);
 
 /**
  * ctm_process_new() - add a process to the registry

@@ -16,19 +16,21 @@
 #include "compat/compat.h"
 #include "core/image.h"
 #include "process/sysv.h"
+#include "process/temporary.h"
 #include "remote/appends.h"
 #include "remote/file_internal.h"
 #include "remote/homefs_internal.h"
 
 /**
  * struct table - an open table descriptor
- * @p: the process, referenced; NULL if this structure owns @rf
+ * @p: the process; NULL if this structure owns @rf
+ * @member: @p, or one of the children of a fork that share the table; referenced; may be NULL
  * @rf: holds the files
  * @user: number of this descriptor; later ones have higher numbers
  * @appender: the server, which appends for @p
  */
 struct table {
-	struct ctm_process *p;
+	struct ctm_process *p, *member;
 	struct ctm_rfiles *rf;
 	u64 user;
 	struct ctm_appender appender;
@@ -202,6 +204,30 @@ static int mark_unsynced(struct table *t, struct ctm_homefs *arg)
 	return 0;
 }
 
+static int call_temporary(struct table *t, struct ctm_homefs *arg)
+{
+	bool test = arg->flags & CTM_HOMEFS_TEST;
+	struct file *f;
+
+	if (!t->member || ctm_is_rehomed(t->member->gpid))
+		return -ESRCH;
+	if (test && arg->fd == -1) {
+		arg->state = ctm_temporary_test(t->member, NULL);
+		return 0;
+	}
+	f = fget_raw(arg->fd);
+	if (!f)
+		return -EBADF;
+	if (test)
+		arg->state = ctm_temporary_test(t->member, file_inode(f));
+	else if (file_inode(f)->i_nlink)
+		ctm_temporary_add(t->member, file_inode(f));
+	else
+		ctm_temporary_remove(t->member, file_inode(f));
+	fput(f);
+	return 0;
+}
+
 static int call_table(void *data, struct ctm_homefs *arg)
 {
 	struct table *t = data;
@@ -216,6 +242,8 @@ static int call_table(void *data, struct ctm_homefs *arg)
 		return put_file(t, arg);
 	if (arg->op == CTM_HOMEFS_UNSYNCED)
 		return mark_unsynced(t, arg);
+	if (arg->op == CTM_HOMEFS_TEMPORARY)
+		return call_temporary(t, arg);
 	if (arg->op == CTM_HOMEFS_RETURN)
 		return t->p && ctm_ipc_return(t->p, arg->type, arg->handle,
 					      arg->flags & CTM_HOMEFS_TEST) ? 0 : -ENOENT;
@@ -255,7 +283,7 @@ static void free_table(struct table *t)
 		kfree(t->rf);
 	}
 	ctm_appender_end(&t->appender);
-	ctm_process_put(t->p);
+	ctm_process_put(t->member);
 	kfree(t);
 }
 
@@ -280,10 +308,11 @@ int ctm_homefs_table(struct ctm_homefs *arg)
 	if (!t)
 		return -ENOMEM;
 	t->user = atomic64_inc_return(&last_user);
+	t->member = ctm_process_find(arg->gpid);
 	if (arg->flags & CTM_HOMEFS_SHARED) {
 		t->rf = ctm_rfiles_alloc(NULL);
 	} else {
-		t->p = ctm_process_find(arg->gpid);
+		t->p = t->member;
 		if (!t->p || !ctm_process_is_home(t->p)) {
 			free_table(t);
 			return -ESRCH;

@@ -3,6 +3,8 @@
  * Whole reads and writes.
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "io.h"
@@ -52,4 +54,14 @@ int copy_full(int to, int from, uint64_t length)
 		error = read_full(from, buffer, n) == (ssize_t)n ? write_full(to, buffer, n) : -EIO;
 	}
 	return error;
+}
+
+uint64_t read_boot_id(void)
+{
+	int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+	char text[64] = "";
+
+	read_full(fd, text, sizeof(text) - 1);
+	close(fd);
+	return strtoull(text, NULL, 16) << 32 | (uint32_t)strtoull(text + 24, NULL, 16) | 1;
 }

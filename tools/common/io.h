@@ -31,4 +31,7 @@ int write_full(int fd, const void *from, size_t length);
 /* Copy exactly @length bytes between two descriptors. Return 0 or -errno. */
 int copy_full(int to, int from, uint64_t length);
 
+/* Return a number, not 0, that identifies this boot of the machine. */
+uint64_t read_boot_id(void);
+
 #endif /* COMMON_IO_H */

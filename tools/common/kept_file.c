@@ -69,7 +69,8 @@ bool kept_file_path(int fd, char path[PATH_MAX])
 
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
 	return readlink(link, path, PATH_MAX - 1) > 0 && !fstatfs(fd, &fs) &&
-	       (fs.f_type == TMPFS_MAGIC || !strncmp(path, "/tmp/", strlen("/tmp/")));
+	       (fs.f_type == TMPFS_MAGIC || !strcmp(path, "/tmp") ||
+		!strncmp(path, "/tmp/", strlen("/tmp/")));
 }
 
 struct kept_file *kept_file_save(int fd)

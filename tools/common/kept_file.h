@@ -40,10 +40,11 @@ struct kept_file {
 #define KEPT_REMOVED	(1u << 31)
 #define KEPT_SPARE	(1u << 30)	/* that copy is used only if the file is gone */
 #define KEPT_LOST	(1u << 29)	/* only @path is set: the file could not be saved */
+#define KEPT_OWN	(1u << 28)	/* the protected job has made or written it */
 
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
 
-/* Is @fd in /tmp or on a tmpfs? @path must be zeroed, and receives its path. */
+/* Is @fd /tmp, in it, or on a tmpfs? @path must be zeroed, and receives its path. */
 bool kept_file_path(int fd, char path[PATH_MAX]);
 
 /* Return a copy of @fd, to be freed, or NULL if it is not a small temporary file of ours. */

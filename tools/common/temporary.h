@@ -2,16 +2,21 @@
 /*
  * The temporary files that a job may have closed, and that a boot of its home would remove.
  *
- * Nothing records which of them are the job's. These count: files and empty directories of its user
- * that were changed or read since it started, in /tmp or on a tmpfs that everyone can write. They
- * count only if the job has used its home's disk at all. So does everything of that user below a
- * directory there in which a job was started. continuumd saves them when it stops.
+ * The module records those that the job has made or written, its own files. If one of these is
+ * lost, the job must not end as if all were well.
+ *
+ * Nothing records which other files the job needs, so continuumd saves more when it stops: the
+ * files and empty directories of the job's user that were changed or read since it started, in /tmp
+ * or on a tmpfs that everyone can write. They count only if the job has used its home's disk at
+ * all. So does everything of that user below a directory there in which a job was started.
  */
 #ifndef COMMON_TEMPORARY_H
 #define COMMON_TEMPORARY_H
 
 #include <linux/continuum.h>
 #include <stdbool.h>
+#include <stdint.h>
+#include <sys/stat.h>
 
 /*
  * Each job that has started since the boot has a symbolic link here, named by its GPID. The text of
@@ -20,12 +25,40 @@
 #define STARTED_DIR	"/run/continuum/started"
 
 /**
- * temporary_each() - find these files
+ * temporary_each() - find the files to save
  * @job: a job of this home, from CTM_HOME_DESCRIBE
  * @each: is called for each; @savable says whether it is within the limits of kept_file.h
  * @data: passed to @each
  */
 void temporary_each(const struct ctm_entry *job,
 		    void (*each)(const char *path, bool savable, void *data), void *data);
+
+/**
+ * temporary_each_own() - find a job's own files and directories, in /tmp and on each tmpfs
+ * @job: a job of this home, from CTM_HOME_DESCRIBE
+ * @table: its table, from homefs_table()
+ * @each: is called for each, and returns false to end the search
+ * @data: passed to @each
+ *
+ * If the job has had too many, all of its user's files count that were used since it started.
+ */
+void temporary_each_own(const struct ctm_entry *job, int table,
+			bool (*each)(const char *path, const struct stat *st, void *data),
+			void *data);
+
+/* May the job with this table have own files? */
+bool temporary_has_own(int table);
+
+/* Is @fd one of them, or might it be? */
+bool temporary_is_own(int table, int fd);
+
+/* Make @fd one of them, or forget it if it has been removed. */
+void temporary_note_own(int table, int fd);
+
+/* Did all own files of this family come back after the last boot? */
+bool temporary_are_back(__u64 family);
+
+/* Record that they did. */
+void temporary_note_back(__u64 family);
 
 #endif /* COMMON_TEMPORARY_H */

@@ -21,6 +21,7 @@
 
 #include "config.h"
 #include "descriptors.h"
+#include "homefs.h"
 #include "io.h"
 #include "kept_file.h"
 #include "rehome.h"
@@ -31,17 +32,21 @@
 #define STORE_MAX	(34u << 20)
 #define DISK_SHARE	128	/* a store takes at most this part of the free space */
 #define USER_SECONDS	20
+#define HEAD_SIZE	sizeof(uint64_t)
 
-void temporary_boot_id(char boot[BOOT_ID_ROOM])
+/* Return false if the child has not ended in time. */
+static bool await_copier(const struct copier *copier, struct pollfd *end)
 {
-	int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-
-	memset(boot, 0, BOOT_ID_ROOM);
-	read_full(fd, boot, BOOT_ID_ROOM - 1);
-	close(fd);
+	for (unsigned int waited = 0; waited < USER_SECONDS; waited++) {
+		if (copier->waiting)
+			copier->waiting();
+		if (poll(end, 1, 1000) > 0)
+			return true;
+	}
+	return false;
 }
 
-int temporary_as_user(const struct user_ids *ids, int fd, int (*work)(void *data), void *data)
+int temporary_as_user(const struct copier *copier, int (*work)(void *data), void *data)
 {
 	struct pollfd end = { .events = POLLIN };
 	pid_t pid = fork();
@@ -49,16 +54,14 @@ int temporary_as_user(const struct user_ids *ids, int fd, int (*work)(void *data
 
 	if (!pid) {
 		prctl(PR_SET_NAME, TEMPORARY_COPIER);
-		close_all_but(&fd, 1);
-		_exit(setgroups(ids->group_count, ids->groups) || setegid(ids->gid) ||
-		      seteuid(ids->uid) ? EPERM : -work(data));
+		close_all_but((int[]){ copier->store, copier->table }, 2);
+		_exit(setgroups(copier->group_count, copier->groups) || setegid(copier->gid) ||
+		      seteuid(copier->uid) ? EPERM : -work(data));
 	}
 	if (pid < 0)
 		return -errno;
 	end.fd = (int)syscall(SYS_pidfd_open, pid, 0);
-	while (poll(&end, 1, USER_SECONDS * 1000) < 0 && errno == EINTR)
-		;
-	if (!end.revents) {
+	if (!await_copier(copier, &end)) {
 		kill(pid, SIGKILL);
 		poll(&end, 1, 1000);
 		waitpid(pid, NULL, WNOHANG);
@@ -72,8 +75,7 @@ int temporary_as_user(const struct user_ids *ids, int fd, int (*work)(void *data
 /* ---- any store ---- */
 
 struct writer {
-	int fd, error;
-	bool running;
+	int fd, table, error;
 	size_t room;
 	unsigned int lost_count;
 	char *lost;
@@ -98,12 +100,13 @@ static void write_file(const char *path, bool savable, void *data)
 {
 	static struct kept_file name = { .size = sizeof(name), .mode = KEPT_LOST };
 	struct writer *w = data;
-	int fd = savable ? open_own(path, w->running) : -1;
+	int fd = savable ? open_own(path, w->table >= 0) : -1;
 	struct kept_file *copy = kept_file_save(fd);
 	struct stat st;
 
 	if (copy && copy->size <= w->room) {
 		w->room -= copy->size;
+		copy->mode |= temporary_is_own(w->table, fd) ? KEPT_OWN : 0;
 		w->error = w->error ?: write_full(w->fd, copy, copy->size);
 	} else if (!lstat(path, &st) && w->lost_count++ < LOST_MAX) {
 		strcpy(w->lost, path);
@@ -114,17 +117,17 @@ static void write_file(const char *path, bool savable, void *data)
 	close(fd);
 }
 
-int temporary_write(const struct ctm_entry *job, int fd, bool running, size_t room,
+int temporary_write(const struct ctm_entry *job, int fd, int table, size_t room,
 		    char lost[PATH_MAX])
 {
-	struct writer w = { .fd = fd, .running = running, .room = room, .lost = lost };
+	struct writer w = { .fd = fd, .table = table, .room = room, .lost = lost };
 
 	lost[0] = '\0';
 	temporary_each(job, write_file, &w);
 	return w.error;
 }
 
-static bool is_back(const struct kept_file *copy)
+static bool is_back(const struct kept_file *copy, int table)
 {
 	struct stat st;
 	int fd;
@@ -132,12 +135,14 @@ static bool is_back(const struct kept_file *copy)
 	if (copy->mode & KEPT_LOST)
 		return !lstat(copy->path, &st) && st.st_uid == geteuid();
 	fd = kept_file_restore(copy, copy->size);
+	if (fd >= 0 && copy->mode & KEPT_OWN)
+		temporary_note_own(table, fd);
 	close(fd);
 	/* Another user may have taken the name since the boot. */
 	return fd >= 0 || (fd == -EEXIST && !lstat(copy->path, &st) && st.st_uid == geteuid());
 }
 
-int temporary_read(int fd, off_t at, bool (*is_wanted)(const char *path, bool saved),
+int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *path, bool saved),
 		   char lost[PATH_MAX])
 {
 	struct kept_file *copy = malloc(KEPT_FILE_MAX);
@@ -150,7 +155,7 @@ int temporary_read(int fd, off_t at, bool (*is_wanted)(const char *path, bool sa
 		    copy->path[PATH_MAX - 1])
 			error = -EIO;
 		else if ((!is_wanted || is_wanted(copy->path, !(copy->mode & KEPT_LOST))) &&
-			 !is_back(copy))
+			 !is_back(copy, table))
 			strcpy(lost, copy->path);
 	}
 	free(copy);
@@ -162,7 +167,7 @@ int temporary_read(int fd, off_t at, bool (*is_wanted)(const char *path, bool sa
 /* It begins with the boot id. A child with the user's rights works on this, in shared memory. */
 struct work {
 	struct ctm_entry job;
-	int fd;
+	int fd, table;
 	size_t room;
 	bool (*is_wanted)(const char *path, bool saved);
 	char lost[PATH_MAX];
@@ -196,6 +201,21 @@ static void cut_to_public(char *path)
 	}
 }
 
+/* Call @work in a child that has the ids in @copier, the store and the job's table. */
+static int work_as(struct copier *copier, int (*work)(void *data), struct work *w, __u64 gpid)
+{
+	int error;
+
+	w->table = homefs_table(&(struct ctm_homefs){ .gpid = gpid });
+	if (w->table < 0)
+		return w->table;
+	copier->store = w->fd;
+	copier->table = w->table;
+	error = temporary_as_user(copier, work, w);
+	close(w->table);
+	return error;
+}
+
 static int work_end(struct work *w, int error, char lost[PATH_MAX])
 {
 	strcpy(lost, error ? "" : w->lost);
@@ -209,7 +229,7 @@ static int write_files(void *data)
 {
 	struct work *w = data;
 
-	return temporary_write(&w->job, w->fd, true, w->room, w->lost);
+	return temporary_write(&w->job, w->fd, w->table, w->room, w->lost);
 }
 
 /* Another user may have filled /tmp with names. That must not stop the job's checkpoints. */
@@ -221,7 +241,7 @@ static int write_unlisted(struct work *w)
 	};
 
 	strcpy(w->lost, name.path);
-	return lseek(w->fd, BOOT_ID_ROOM, SEEK_SET) < 0 || ftruncate(w->fd, BOOT_ID_ROOM) ? -errno :
+	return lseek(w->fd, HEAD_SIZE, SEEK_SET) < 0 || ftruncate(w->fd, HEAD_SIZE) ? -errno :
 	       write_full(w->fd, &name, sizeof(name));
 }
 
@@ -268,7 +288,7 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 {
 	struct ctm_home arg = { .op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1 };
 	struct work *w = work_new();
-	char boot[BOOT_ID_ROOM];
+	uint64_t boot = read_boot_id();
 	struct statvfs disk;
 	int error;
 
@@ -282,10 +302,9 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 	if (w->room > STORE_MAX)
 		w->room = STORE_MAX;
 	arg.entries = (uintptr_t)&w->job;
-	temporary_boot_id(boot);
-	error = rehome_call(-1, &arg) ?: !arg.count ? -ESRCH : write_full(w->fd, boot, sizeof(boot));
-	error = error ?: temporary_as_user(&(struct user_ids){ .uid = w->job.uid, .gid = w->job.gid },
-					   w->fd, write_files, w);
+	error = rehome_call(-1, &arg) ?: !arg.count ? -ESRCH : write_full(w->fd, &boot, HEAD_SIZE);
+	error = error ?: work_as(&(struct copier){ .uid = w->job.uid, .gid = w->job.gid },
+				 write_files, w, gpid);
 	if (error == -ETIMEDOUT)
 		error = write_unlisted(w);
 	return work_end(w, error ?: is_stored(w) ? 0 : store(w), lost);
@@ -295,16 +314,17 @@ static int read_files(void *data)
 {
 	struct work *w = data;
 
-	return temporary_read(w->fd, BOOT_ID_ROOM, w->is_wanted, w->lost);
+	return temporary_read(w->fd, HEAD_SIZE, w->table, w->is_wanted, w->lost);
 }
 
 int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *path, bool saved),
 		     char lost[PATH_MAX])
 {
 	static gid_t groups[NGROUPS_MAX];
-	char path[80], now[BOOT_ID_ROOM], then[BOOT_ID_ROOM];
+	char path[80];
+	uint64_t boot;
 	const struct passwd *user = getpwuid(job->uid);
-	struct user_ids ids = { job->uid, job->gid, 0, groups };
+	struct copier copier = { .uid = job->uid, .gid = job->gid, .groups = groups };
 	struct work *w = work_new();
 	int count = NGROUPS_MAX;
 
@@ -314,14 +334,13 @@ int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *
 	w->fd = open(store_path(job->gpid, "", path), O_RDONLY | O_CLOEXEC);
 	if (w->fd < 0)
 		return work_end(w, errno == ENOENT ? 0 : -errno, lost);
-	temporary_boot_id(now);
-	if (read_full(w->fd, then, sizeof(then)) != sizeof(then))
+	if (read_full(w->fd, &boot, HEAD_SIZE) != HEAD_SIZE)
 		return work_end(w, -EIO, lost);
-	if (!memcmp(now, then, sizeof(now)))
+	if (boot == read_boot_id())
 		return work_end(w, 0, lost);
 	if (user && getgrouplist(user->pw_name, job->gid, groups, &count) > 0)
-		ids.group_count = (size_t)count;
-	return work_end(w, temporary_as_user(&ids, w->fd, read_files, w), lost);
+		copier.group_count = (size_t)count;
+	return work_end(w, work_as(&copier, read_files, w, job->gpid), lost);
 }
 
 void temporary_forget(__u64 gpid)

@@ -14,25 +14,31 @@
 
 #include "temporary.h"
 
-#define BOOT_ID_ROOM		40
-
 /* The name of the task that copies the files. Its real user is root. */
 #define TEMPORARY_COPIER	"continuum-temp"
 
-/* Read the kernel's boot id, padded with zeros. */
-void temporary_boot_id(char boot[BOOT_ID_ROOM]);
-
-struct user_ids {
+/**
+ * struct copier - a child that works on temporary files
+ * @uid: its effective user
+ * @gid: its effective group
+ * @group_count: the length of @groups
+ * @groups: its supplementary groups
+ * @store: the file that it reads or writes
+ * @table: a job's table from homefs_table(), or -1. The child has no other descriptor above 2.
+ * @waiting: if not NULL, the parent calls it every second
+ */
+struct copier {
 	uid_t uid;
 	gid_t gid;
 	size_t group_count;
 	const gid_t *groups;
+	int store, table;
+	void (*waiting)(void);
 };
 
 /**
  * temporary_as_user() - call a function in a child that has a user's effective ids
- * @ids: those ids
- * @fd: the only descriptor above 2 that the child keeps
+ * @copier: describes the child
  * @work: returns 0 or -errno
  * @data: passed to @work
  *
@@ -42,33 +48,35 @@ struct user_ids {
  * Context: needs root.
  * Return: the result of @work, -ETIMEDOUT after 20 s, or another -errno.
  */
-int temporary_as_user(const struct user_ids *ids, int fd, int (*work)(void *data), void *data);
+int temporary_as_user(const struct copier *copier, int (*work)(void *data), void *data);
 
 /**
  * temporary_write() - append a job's temporary files to a store
  * @job: from CTM_HOME_DESCRIBE
  * @fd: the store
- * @running: the job may be using the files, so their permissions must not change
+ * @table: the job's table if it may be using the files, whose permissions must then not change;
+ *	otherwise -1
  * @room: how many bytes of contents may be written
  * @lost: receives the path of a file that could not be saved, or ""
  *
  * Context: needs the effective ids of the job's user.
  * Return: 0, or -errno if the store cannot be written.
  */
-int temporary_write(const struct ctm_entry *job, int fd, bool running, size_t room,
+int temporary_write(const struct ctm_entry *job, int fd, int table, size_t room,
 		    char lost[PATH_MAX]);
 
 /**
  * temporary_read() - make the files of a store again, unless they exist
  * @fd: the store
  * @at: offset of its first file
+ * @table: that of the job whose own files they become again, or -1
  * @is_wanted: can exclude a file; @saved is false if the store has only its name. May be NULL.
  * @lost: receives the path of a file that is still missing, or ""
  *
  * Context: needs the effective ids of the files' user.
  * Return: 0, or -errno if the store cannot be read.
  */
-int temporary_read(int fd, off_t at, bool (*is_wanted)(const char *path, bool saved),
+int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *path, bool saved),
 		   char lost[PATH_MAX]);
 
 /**

@@ -165,6 +165,7 @@ static void stop_late(struct timer *timer)
 {
 	(void)timer;
 	log_warning("some standby keepers did not exit");
+	temporary_save(&daemon_state.config);
 	loop_stop();
 }
 
@@ -193,6 +194,7 @@ static void finish_terminating(void)
 	char error[256];
 
 	view_stop();
+	temporary_list(&daemon_state.config);
 	protect_finish();
 	if (away)
 		snprintf(error, sizeof(error), "%u of its processes on remote hosts %s on it (continuumctl drain --check)",
@@ -317,12 +319,15 @@ static void request_stop(struct client *client, unsigned int flags)
 	char error[256];
 	int result = 0;
 
-	if (!(flags & DAEMON_KEEP))
+	if (!(flags & DAEMON_KEEP)) {
 		view_stop();
+		temporary_list(&daemon_state.config);
+	}
 	protect_finish();
 	if (!(flags & DAEMON_KEEP))
 		result = node_down(error, sizeof(error));
 	if (result) {
+		temporary_restore(&daemon_state.config);	/* the lists would get out of date */
 		view_configure(&daemon_state.config);
 		client_refuse(client, -result, "%s", error);
 		return;
@@ -618,7 +623,7 @@ static int serve(void)
 		notify_failed(error);
 		return 1;
 	}
-	temporary_restore();
+	temporary_restore(&daemon_state.config);
 	lsm_watch();
 	view_configure(&daemon_state.config);
 	standby_configure(&daemon_state.config);

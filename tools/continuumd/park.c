@@ -23,12 +23,14 @@
 #include "common/reboot.h"
 #include "common/rehome.h"
 #include "common/temporary_store.h"
+#include "database.h"
 #include "detach.h"
 #include "lib/continuum.h"
 #include "log.h"
 #include "node.h"
 #include "park.h"
 #include "record.h"
+#include "temporary.h"
 
 #define PARK_DIR	STATE_DIR "/parked"
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
@@ -137,14 +139,7 @@ static int copy_in(void *unused)
 	char lost[PATH_MAX];
 
 	(void)unused;
-	return temporary_read(store, 0, NULL, lost) ?: lost[0] ? -ENOENT : 0;
-}
-
-int park_as_owner(const struct owner *owner, int fd, int (*work)(void *data), void *data)
-{
-	struct user_ids ids = { owner->uid, owner->gid, owner->group_count, owner->groups };
-
-	return temporary_as_user(&ids, fd, work, data);
+	return temporary_read(store, 0, -1, NULL, lost) ?: lost[0] ? -ENOENT : 0;
 }
 
 static const struct owner *owner_of(__u64 gpid)
@@ -162,7 +157,7 @@ static void save_file(const struct ctm_info *p, const char *file)
 
 	if (store < 0)
 		store = open(image_path(p->gpid, FILES, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	if (park_as_owner(owner_of(p->gpid), store, copy_out, (void *)file) || fsync(store))
+	if (temporary_as_owner(owner_of(p->gpid), store, copy_out, (void *)file) || fsync(store))
 		log_error("%s cannot be saved with its process", file);
 }
 
@@ -181,7 +176,8 @@ static void restore_files(__u64 gpid, const char *name)
 	char path[PATH_ROOM];
 
 	store = open(image_path(gpid, FILES, path), O_RDONLY | O_CLOEXEC);
-	if (store >= 0 && (!owner_of(gpid) || park_as_owner(owner_of(gpid), store, copy_in, NULL)))
+	if (store >= 0 &&
+	    (!owner_of(gpid) || temporary_as_owner(owner_of(gpid), store, copy_in, NULL)))
 		log_error("process %s: its temporary files cannot be made again", name);
 	unlink(path);
 	close(store);
@@ -214,8 +210,8 @@ static void park_one(int device, const struct ctm_info *p)
 	stopped = !continuum_suspend(device, p->gpid, reason);
 	if (stopped)
 		save_files(device, p);
-	if (stopped && run_ctl("checkpoint", name, path, NULL) && reserve(device, p->gpid, true) &&
-	    !record_act(device, CTM_HOME_PARK, p->gpid)) {
+	if (stopped && temporary_list_job(p->gpid) && run_ctl("checkpoint", name, path, NULL) &&
+	    reserve(device, p->gpid, true) && !record_act(device, CTM_HOME_PARK, p->gpid)) {
 		log_info("process %s is saved to disk; the next start restores it", name);
 		return;
 	}
@@ -343,6 +339,7 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 	struct ctm_info info = { 0 };
 	bool parked = !continuum_info(device, gpid, &info) && info.state == CTM_STATE_SUSPENDED && !info.pid;
 	bool suspended = !unlink(image_path(gpid, SUSPENDED, path));
+	bool whole = temporary_unpark(gpid);
 
 	process_name(config, gpid, name);
 	snprintf(kept, sizeof(kept), STATE_DIR "/%s.checkpoint", name);
@@ -353,7 +350,7 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 	if (parked)
 		restore_files(gpid, name);
 	/* The process has not run since, so what its logs have gained is the output of others. */
-	if (parked && run_ctl("restore", "-d", kept, "--keep-output")) {
+	if (parked && whole && run_ctl("restore", "-d", kept, "--keep-output")) {
 		if (suspended)
 			continuum_suspend(device, gpid, reason);
 		unlink(kept);
@@ -362,7 +359,8 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 	}
 	/* It stays root's: it may have the memory of a member that its user may not trace. */
 	log_error("process %s is not restored%s.  Its checkpoint is kept: continuumctl restore -d --keep-output %s", name,
-		  parked ? "" : ", because it is not on record as saved", kept);
+		  !parked ? ", because it is not on record as saved" :
+		  !whole ? ", because the reboot has removed one of its temporary files" : "", kept);
 	record_act(device, CTM_HOME_GIVE_UP, gpid);
 }
 

@@ -10,7 +10,6 @@
 #include <sys/types.h>
 
 #include "common/config.h"
-#include "database.h"
 
 /**
  * park_all() - start to park this node's own detached processes that still run here
@@ -33,8 +32,5 @@ bool park_has_image(const struct config *config, __u64 gpid);
 
 /* Before park_all(): bring processes that have nowhere to go to their homes, in the background. */
 void park_gather(const struct config *config);
-
-/* Call temporary_as_user() with the ids of @owner. */
-int park_as_owner(const struct owner *owner, int fd, int (*work)(void *data), void *data);
 
 #endif /* CONTINUUMD_PARK_H */

@@ -3,6 +3,10 @@
  * Saves and restores closed temporary files, with the rights of their user.
  *
  * Each user has one file in STORE_DIR: a struct store_head, and a store of temporary_store.h.
+ *
+ * Each family that has own files has a list of them in LIST_DIR, because the module forgets them.
+ * The next start looks for each. Only if all are back, it tells the file server so. Whatever goes
+ * wrong in between, the job therefore does not go on as if nothing had happened.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -12,30 +16,51 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "common/homefs.h"
 #include "common/io.h"
 #include "common/rehome.h"
 #include "common/temporary_store.h"
+#include "common/trusted_path.h"
+#include "lib/continuum.h"
 #include "log.h"
 #include "node.h"
+#include "notify.h"
 #include "park.h"
 #include "temporary.h"
 
 #define STORE_DIR	STATE_DIR "/temporary"
+#define LIST_DIR	STATE_DIR "/own-files"
+#define LOST		".lost"		/* suffix of a list whose files have not all come back */
 #define JOBS_MAX	16384
+#define LISTED_MAX	32768
+#define LISTING_S	60		/* for all jobs of one user */
 
 struct store_head {
-	char boot[BOOT_ID_ROOM];
+	uint64_t boot;
 	struct owner owner;
 };
 
+/* A list has the boot id, one of these and a path for each file, and then one with length 0. */
+struct listed {
+	uint32_t uid, length;
+};
+
 static const struct ctm_entry *job;	/* the user's oldest job that has used the disk, if any */
-static int store_fd;
+static int store_fd, table;
+static pid_t daemon_pid;
 
 static char *mark_path(__u64 gpid, char path[64])
 {
 	snprintf(path, 64, STARTED_DIR "/%llu", gpid);
+	return path;
+}
+
+static char *list_path(__u64 family, const char *suffix, char path[80])
+{
+	snprintf(path, 80, LIST_DIR "/%llu%s", family, suffix);
 	return path;
 }
 
@@ -54,16 +79,166 @@ void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller)
 
 void temporary_note_end(__u64 gpid)
 {
-	char path[64];
+	char path[80];
 
 	unlink(mark_path(gpid, path));
+	unlink(list_path(gpid, LOST, path));
 	temporary_forget(gpid);
+}
+
+/* systemd listens only to the daemon itself. */
+static void ask_for_time(void)
+{
+	if (getpid() == daemon_pid)
+		notify("EXTEND_TIMEOUT_USEC=30000000\nWATCHDOG=1");
+}
+
+int temporary_as_owner(const struct owner *owner, int fd, int (*work)(void *data), void *data)
+{
+	const struct copier copier = {
+		owner->uid, owner->gid, owner->group_count, owner->groups, fd, -1, ask_for_time,
+	};
+
+	return temporary_as_user(&copier, work, data);
+}
+
+/* Other users can make a search of /tmp slow, so root has a time limit too. */
+static int work_on_list(int (*work)(void *data), void *data)
+{
+	const struct copier copier = { .store = store_fd, .table = table, .waiting = ask_for_time };
+
+	return temporary_as_user(&copier, work, data);
+}
+
+static int sync_directory(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int error = fd < 0 || fsync(fd) ? -errno : 0;
+
+	close(fd);
+	return error;
+}
+
+static int by_user_and_age(const void *a, const void *b)
+{
+	const struct ctm_entry *x = a, *y = b;
+
+	if (x->uid != y->uid)
+		return x->uid > y->uid ? 1 : -1;
+	if ((x->flags ^ y->flags) & CTM_ADOPT_USED_DISK)
+		return x->flags & CTM_ADOPT_USED_DISK ? -1 : 1;
+	return (x->family > y->family) - (x->family < y->family);
+}
+
+/* Return the living processes of this home, in that order.  The caller frees them. */
+static struct ctm_entry *find_jobs(const struct config *config, size_t *count)
+{
+	struct ctm_entry *jobs = calloc(JOBS_MAX, sizeof(*jobs));
+	struct ctm_home arg = {
+		.op = CTM_HOME_DESCRIBE, .serial = node_id(config), .count = JOBS_MAX,
+		.entries = (uintptr_t)jobs,
+	};
+
+	*count = 0;
+	if (!jobs || rehome_call(-1, &arg))
+		return jobs;
+	for (size_t i = 0; i < arg.count; i++)
+		if (!jobs[i].end)
+			jobs[(*count)++] = jobs[i];
+	qsort(jobs, *count, sizeof(*jobs), by_user_and_age);
+	return jobs;
+}
+
+/* ---- at the stop ---- */
+
+static bool list_file(const char *path, const struct stat *st, void *error)
+{
+	static unsigned int count;
+	const struct listed file = { st->st_uid, (uint32_t)strlen(path) };
+
+	*(int *)error = count++ == LISTED_MAX ? -E2BIG :
+			write_full(store_fd, &file, sizeof(file)) ?:
+			write_full(store_fd, path, file.length);
+	return !*(int *)error;
+}
+
+static int list_files(void *entry)
+{
+	const struct listed end = { 0 };
+	int error = 0;
+
+	temporary_each_own(entry, table, list_file, &error);
+	return error ?: write_full(store_fd, &end, sizeof(end));
+}
+
+/* Without @search, the list gets no end, and so counts as lost after a reboot. */
+static int write_list(struct ctm_entry *entry, bool search)
+{
+	const uint64_t boot = read_boot_id();
+	char path[80];
+	int error;
+
+	mkdir(LIST_DIR, 0700);
+	store_fd = open(list_path(entry->family, "", path),
+			O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	if (store_fd < 0)
+		return -errno;
+	error = write_full(store_fd, &boot, sizeof(boot)) ?:
+		search ? work_on_list(list_files, entry) : -ETIMEDOUT;
+	if (fsync(store_fd))
+		error = -errno;
+	close(store_fd);
+	return sync_directory(LIST_DIR) ?: error;
+}
+
+static bool list_family(struct ctm_entry *entry, bool search)
+{
+	char path[80];
+	int error = 0;
+
+	table = homefs_table(&(struct ctm_homefs){ .gpid = entry->gpid });
+	if (table < 0)
+		error = table;
+	else if (temporary_has_own(table))
+		error = write_list(entry, search);
+	else
+		unlink(list_path(entry->family, "", path));
+	close(table);
+	if (error)
+		log_error("process %s: its temporary files cannot be listed: %s",
+			  continuum_gpid_print(entry->family, path), strerror(-error));
+	return !error;
+}
+
+bool temporary_list_job(__u64 gpid)
+{
+	struct ctm_entry entry;
+	struct ctm_home arg = {
+		.op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1, .entries = (uintptr_t)&entry,
+	};
+
+	return !rehome_call(-1, &arg) && arg.count && list_family(&entry, true);
+}
+
+void temporary_list(const struct config *config)
+{
+	size_t count;
+	struct ctm_entry *jobs = find_jobs(config, &count);
+	time_t until = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		if (!i || jobs[i].uid != jobs[i - 1].uid)
+			until = time(NULL) + LISTING_S;
+		if (!i || jobs[i].family != jobs[i - 1].family)
+			list_family(&jobs[i], time(NULL) < until);
+	}
+	free(jobs);
 }
 
 static int save_files(void *unused)
 {
 	char lost[PATH_MAX];
-	int error = temporary_write(job, store_fd, false, SIZE_MAX, lost);
+	int error = temporary_write(job, store_fd, -1, SIZE_MAX, lost);
 
 	(void)unused;
 	if (lost[0])
@@ -78,54 +253,35 @@ static void save_user(void)
 
 	if (!database_find_owner(job->family, &store.owner))
 		store.owner = (struct owner){ .uid = job->uid, .gid = job->gid };
-	temporary_boot_id(store.boot);
+	store.boot = read_boot_id();
 	mkdir(STORE_DIR, 0700);
 	snprintf(path, sizeof(path), STORE_DIR "/%u", job->uid);
 	store_fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	if (write_full(store_fd, &store, sizeof(store)) ||
-	    park_as_owner(&store.owner, store_fd, save_files, NULL) || fsync(store_fd))
+	    temporary_as_owner(&store.owner, store_fd, save_files, NULL) || fsync(store_fd) ||
+	    sync_directory(STORE_DIR))
 		log_warning("not all temporary files of the processes of user %u can be saved",
 			    job->uid);
 	close(store_fd);
 }
 
-static int by_user_and_age(const void *a, const void *b)
-{
-	const struct ctm_entry *x = a, *y = b;
-
-	if (x->uid != y->uid)
-		return x->uid > y->uid ? 1 : -1;
-	if ((x->flags ^ y->flags) & CTM_ADOPT_USED_DISK)
-		return x->flags & CTM_ADOPT_USED_DISK ? -1 : 1;
-	return (x->family > y->family) - (x->family < y->family);
-}
-
 void temporary_save(const struct config *config)
 {
-	struct ctm_entry *jobs = calloc(JOBS_MAX, sizeof(*jobs));
-	struct ctm_home arg = {
-		.op = CTM_HOME_DESCRIBE, .serial = node_id(config), .count = JOBS_MAX,
-		.entries = (uintptr_t)jobs,
-	};
+	size_t count;
+	struct ctm_entry *jobs = find_jobs(config, &count);
 
-	if (!jobs || rehome_call(-1, &arg))
-		arg.count = 0;
-	if (arg.count)
-		qsort(jobs, arg.count, sizeof(*jobs), by_user_and_age);
-	job = NULL;
-	for (const struct ctm_entry *e = jobs; e < jobs + arg.count; e++) {
-		if (e->end || (job && job->uid == e->uid))
-			continue;
-		job = e;
-		save_user();
-	}
+	for (job = jobs; job < jobs + count; job++)
+		if (job == jobs || job->uid != job[-1].uid)
+			save_user();
 	free(jobs);
 }
+
+/* ---- at the start ---- */
 
 static int restore_files(void *unused)
 {
 	char lost[PATH_MAX];
-	int error = temporary_read(store_fd, sizeof(struct store_head), NULL, lost);
+	int error = temporary_read(store_fd, sizeof(struct store_head), -1, NULL, lost);
 
 	(void)unused;
 	if (lost[0])
@@ -133,20 +289,17 @@ static int restore_files(void *unused)
 	return error ?: lost[0] ? -ENOENT : 0;
 }
 
-void temporary_restore(void)
+static void restore_users(void)
 {
 	DIR *list = opendir(STORE_DIR);
 	static struct store_head store;
 	struct dirent *e;
-	char boot[BOOT_ID_ROOM];
 
-	mkdir(STARTED_DIR, 0755);
-	temporary_boot_id(boot);
 	while (list && (e = readdir(list))) {
 		store_fd = openat(dirfd(list), e->d_name, O_RDONLY | O_CLOEXEC);
 		if (read_full(store_fd, &store, sizeof(store)) == sizeof(store) &&
-		    memcmp(store.boot, boot, sizeof(boot)) &&
-		    park_as_owner(&store.owner, store_fd, restore_files, NULL))
+		    store.boot != read_boot_id() &&
+		    temporary_as_owner(&store.owner, store_fd, restore_files, NULL))
 			log_error("not all temporary files of user %u can be made again",
 				  store.owner.uid);
 		close(store_fd);
@@ -154,4 +307,86 @@ void temporary_restore(void)
 	}
 	if (list)
 		closedir(list);
+}
+
+/* Tell the module of each listed file that exists.  @name is the job's, or NULL without a boot. */
+static int find_listed(void *name)
+{
+	char path[PATH_MAX];
+	struct listed file;
+	struct stat st;
+	int fd, error = 0;
+
+	while (read_full(store_fd, &file, sizeof(file)) == sizeof(file) && file.length < PATH_MAX &&
+	       read_full(store_fd, path, file.length) == file.length) {
+		if (!file.length)
+			return error;
+		path[file.length] = '\0';
+		fd = (int)trusted_open(path, 0, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0);
+		if (!fstat(fd, &st) && st.st_uid == file.uid) {
+			temporary_note_own(table, fd);
+		} else if (name && !error) {
+			log_error("process %s: the reboot has removed %s", (char *)name, path);
+			error = -ENOENT;
+		}
+		close(fd);
+	}
+	return -EIO;
+}
+
+static bool were_lost(__u64 family)
+{
+	char path[80];
+
+	return !access(list_path(family, LOST, path), F_OK);
+}
+
+/* A parked job needs its list until it runs, because the node may crash before that. */
+static void check_list(__u64 family, bool parked)
+{
+	char path[80], lost[80], name[CONTINUUM_GPID_MAX];
+	uint64_t boot = 0;
+	bool booted, whole;
+
+	store_fd = open(list_path(family, "", path), O_RDONLY | O_CLOEXEC);
+	read_full(store_fd, &boot, sizeof(boot));
+	booted = boot != read_boot_id();
+	table = homefs_table(&(struct ctm_homefs){ .gpid = family });
+	continuum_gpid_print(family, name);
+	whole = !work_on_list(find_listed, booted ? name : NULL);
+	if (booted && whole && !were_lost(family))
+		temporary_note_back(family);
+	if (booted && !whole && table >= 0)
+		rename(path, list_path(family, LOST, lost));
+	else if (!parked)
+		unlink(path);
+	close(table);
+	close(store_fd);
+}
+
+void temporary_restore(const struct config *config)
+{
+	DIR *lists = opendir(LIST_DIR);
+	struct dirent *e;
+	char *end;
+
+	daemon_pid = getpid();
+	mkdir(STARTED_DIR, 0755);
+	restore_users();
+	while (lists && (e = readdir(lists))) {
+		__u64 family = strtoull(e->d_name, &end, 10);
+
+		if (!*end)
+			check_list(family, park_has_image(config, family));
+	}
+	if (lists)
+		closedir(lists);
+}
+
+bool temporary_unpark(__u64 gpid)
+{
+	char path[80];
+
+	unlink(list_path(gpid, "", path));
+	return !were_lost(gpid);
 }

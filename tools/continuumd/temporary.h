@@ -7,15 +7,28 @@
 
 #include "common/config.h"
 #include "common/temporary.h"
+#include "database.h"
 
 /* Note when a job has started, and in which directory. @caller is the process that started it. */
 void temporary_note_start(__u64 gpid, uid_t uid, pid_t caller);
 void temporary_note_end(__u64 gpid);
 
+/* Write down which files are each job's own, once the view has stopped.  The node must be up. */
+void temporary_list(const struct config *config);
+
+/* The same for a job that is about to be parked.  Return false if that has failed. */
+bool temporary_list_job(__u64 gpid);
+
 /* Save the files, once no job can change them.  The database must be open. */
 void temporary_save(const struct config *config);
 
 /* Make them again if the machine has rebooted, before any job can look for them. */
-void temporary_restore(void);
+void temporary_restore(const struct config *config);
+
+/* A parked job is about to be restored.  Return false if one of its own files is missing. */
+bool temporary_unpark(__u64 gpid);
+
+/* Call temporary_as_user() with the ids of @owner and the store @fd. */
+int temporary_as_owner(const struct owner *owner, int fd, int (*work)(void *data), void *data);
 
 #endif /* CONTINUUMD_TEMPORARY_H */

@@ -402,6 +402,8 @@ void file_set_dirty(struct file *file, bool dirty)
 		file->written = sync_schedule(file->node);
 	if (dirty == !!file->record.dirty_boot)
 		return;
+	if (dirty)
+		sync_note_written(file->node);
 	file->record.dirty_boot = dirty ? server.boot : 0;
 	report_file(file);
 }
@@ -414,6 +416,18 @@ void files_synced(uint64_t last)
 		if (file->record.handle && file->written <= last)
 			file_set_dirty(file, false);
 	}
+}
+
+bool files_come_back(dev_t device, ino_t inode)
+{
+	for (struct map_entry *entry = NULL; (entry = map_next(&by_id, entry)); ) {
+		const struct node *node = container_of(entry, struct file, by_id)->node;
+
+		for (node = node->copied ? node : NULL; node; node = node->parent)
+			if (node->device == device && node->by_ino.key == inode)
+				return true;
+	}
+	return false;
 }
 
 bool files_in_transaction(void)
@@ -467,8 +481,7 @@ static void each_open_node(void (*call)(struct node *node))
 
 void files_sync(bool node_stops)
 {
-	/* The shutdown writes the other changes. */
-	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0);
+	sync_stop();
 	nodes_follow_renames();
 	each_open_node(note_unlocked);
 	each_open_node(send_if_read_write);

@@ -73,8 +73,11 @@ static struct kept_file *make_copy(const struct node *node)
 
 static void set_copied(struct node *node, bool copied)
 {
+	if (copied == node->copied)
+		return;
 	copies += copied - node->copied;
 	node->copied = copied;
+	sync_note_copies();
 }
 
 void kept_withdraw(struct node *node)
@@ -219,6 +222,8 @@ int kept_open(struct node *node, int flags)
 		close(node->fd);
 	node->fd = open(fd_path(fd), O_PATH | O_CLOEXEC);
 	node_stat(node, &st);
+	if (flags & O_ACCMODE)
+		sync_note_written(node);
 	link_send(&server.link, FRAME_RENUMBERED, node->by_id.key, &node->by_ino.key,
 		  sizeof(node->by_ino.key))->head.ino = old;
 	if (removed || flags == O_RDWR)

@@ -171,12 +171,14 @@ static void do_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t parent, const char
 
 static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, int flags)
 {
-	int fd = fd_or_reply(req, parent);
+	int fd = fd_or_reply(req, parent), held;
 
 	if (fd < 0)
 		return;
 	nodes_close_files();
+	held = sync_begin_removal(fd, name);
 	reply_result(req, adopt_unlink(name) ? 0 : checked(unlinkat(fd, name, flags)));
+	sync_end_removal(held);
 }
 
 static void do_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
@@ -194,13 +196,18 @@ static void do_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_
 {
 	int from = fd_or_reply(req, parent), to = from < 0 ? from : fd_or_reply(req, new_parent);
 	long result;
+	int held;
 
 	if (to < 0)
 		return;
 	nodes_close_files();
+	held = sync_begin_removal(to, new_name);
 	result = checked(renameat2(from, name, to, new_name, flags));
-	if (!result)
+	sync_end_removal(held);
+	if (!result) {
+		sync_note_renamed(to, new_name);
 		node_renamed(node_of(new_parent), new_name);
+	}
 	if (!result && flags & RENAME_EXCHANGE)
 		node_renamed(node_of(parent), name);
 	reply_result(req, result);

@@ -243,7 +243,7 @@ static void report_state(void)
 
 	set_property(CTM_SET_WAITING, !relay.ready && requests_stalled(WAITING_MS), &waiting);
 	set_property(CTM_SET_LOSS, relay.lost ? CTM_LOSS_LIKELY :
-		     relay.unsynced && !relay.ready ? CTM_LOSS_UNKNOWN :
+		     (relay.unsynced || relay.saving) && !relay.ready ? CTM_LOSS_UNKNOWN :
 		     relay.file_lost ? CTM_LOSS_FILE : CTM_LOSS_NONE, &loss);
 }
 
@@ -352,6 +352,21 @@ static void take_device(const struct frame_head *head, const char *path)
 			    relay.job, entry + 1, strerror(-result));
 }
 
+/* A new server has answered. If its machine has booted since, was everything safe? */
+static void judge_boot(const struct frame_head *ready)
+{
+	const char *why = NULL;
+
+	if (relay.unsynced && relay.unsynced != ready->node)
+		why = "its last changes to files, or its temporary files, may have been lost when its home crashed";
+	else if (relay.saving && relay.saving != ready->node && !(ready->flags & FRAME_F_RESTORED))
+		why = "not all of its temporary files have survived the reboot of its home";
+	if (!why)
+		return;
+	log_warning("process %s will end as if by SIGBUS: %s", relay.job, why);
+	relay.lost = true;
+}
+
 static void handle_frame(const struct frame_head *head, void *data)
 {
 	static bool begun;	/* the present server has sent FRAME_READY */
@@ -372,15 +387,11 @@ static void handle_frame(const struct frame_head *head, void *data)
 		if (!started)
 			mounts_in_common(data, head->size, offer.text);
 		/* The job does not need what it has left on its first home. */
-		if (head->flags & FRAME_F_ADOPTED && !adopted)
-			relay.unsynced = 0;
+		if (!(head->flags & FRAME_F_ADOPTED) || adopted)
+			judge_boot(head);
 		adopted = head->flags & FRAME_F_ADOPTED;
-		if (relay.unsynced && relay.unsynced != head->node) {
-			log_warning("process %s will end as if by SIGBUS: its last changes to files may have been lost when its home crashed",
-				    relay.job);
-			relay.lost = true;
-		}
 		relay.unsynced = 0;
+		relay.saving = 0;
 		relay.file_lost |= !!(head->flags & FRAME_F_LOST);
 		started = true;
 		begun = true;
@@ -389,6 +400,7 @@ static void handle_frame(const struct frame_head *head, void *data)
 		break;
 	case FRAME_UNSYNCED:
 		relay.unsynced = head->node;
+		relay.saving = head->ino;
 		break;
 	case FRAME_DEVICE:
 		take_device(head, data);

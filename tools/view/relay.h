@@ -46,6 +46,7 @@
  * @file_lost: an open file has lost data or a lock
  * @heard: when the last frame arrived
  * @unsynced: the boot of home that has unwritten changes of the job, or 0
+ * @saving: the boot of home whose stop has to save temporary files of the job, or 0
  */
 struct relay {
 	struct link link;
@@ -55,7 +56,7 @@ struct relay {
 	uint32_t uid;
 	bool privileged;
 	bool shared, devices, mounting, ready, has_run, said_bye, expired, lost, file_lost;
-	uint64_t heard, unsynced;
+	uint64_t heard, unsynced, saving;
 };
 
 extern struct relay relay;

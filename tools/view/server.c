@@ -26,6 +26,8 @@
 #include <unistd.h>
 
 #include "common/descriptors.h"
+#include "common/io.h"
+#include "common/temporary.h"
 #include "continuumd/cgroup.h"
 #include "lib/continuum.h"
 #include "server.h"
@@ -134,25 +136,16 @@ static int enter_below(char path[PATH_MAX])
  */
 static int enter_cgroup(const struct ctm_homefs *stream)
 {
-	static struct ctm_entry job;
-	struct ctm_home arg = {
-		.size = sizeof(arg), .op = CTM_HOME_DESCRIBE, .gpid = stream->gpid, .count = 1,
-		.entries = (uintptr_t)&job,
-	};
+	const struct ctm_confinement *limits = &server.entry.confinement;
 	char path[PATH_MAX];
-	int device, error;
 
 	if (stream->cgroup <= 1 ||
 	    (!cgroup_find(stream->cgroup, path) && !control_write(path, "cgroup.procs", "0")))
 		return 0;
-	device = continuum_open();
-	error = ioctl(device, CTM_IOC_HOME, &arg) ? -errno : 0;
-	close(device);
 	for (int i = CTM_LIMIT_LEVELS; i--;)
-		if (job.confinement.level[i].cgroup &&
-		    !cgroup_find(job.confinement.level[i].cgroup, path))
+		if (limits->level[i].cgroup && !cgroup_find(limits->level[i].cgroup, path))
 			return enter_below(path);
-	return error;
+	return 0;
 }
 
 /* Audit records name the login uid. A kernel without audit has none. */
@@ -170,16 +163,23 @@ static int take_loginuid(uint32_t uid)
 /* The request has succeeded with this @reply. Open files account for their own data. */
 static void note_changes(const void *reply)
 {
+	const struct fuse_entry_out *entry = reply;
 	const void *argument = request + 1;
 
 	switch (opcode) {
 	case FUSE_CREATE:	/* a sync of the new file writes its name too */
-		sync_note_change(node_of(((const struct fuse_entry_out *)reply)->nodeid));
+		sync_note_written(node_of(entry->nodeid));
+		sync_note_change(node_of(entry->nodeid));
 		return;
 	case FUSE_OPEN:
-		if (((const struct fuse_open_in *)argument)->flags & O_TRUNC)
-			break;
-		return;
+		if (!(((const struct fuse_open_in *)argument)->flags & O_TRUNC))
+			return;
+		sync_note_written(node_of(request->nodeid));
+		break;
+	case FUSE_SETATTR:
+		if (((const struct fuse_setattr_in *)argument)->valid & FATTR_SIZE)
+			sync_note_written(node_of(request->nodeid));
+		break;
 	case FUSE_IOCTL:
 		if (_IOC_DIR(((const struct fuse_ioctl_in *)argument)->cmd) & _IOC_WRITE)
 			break;
@@ -187,8 +187,10 @@ static void note_changes(const void *reply)
 	case FUSE_RENAME: case FUSE_RENAME2:
 		sync_note_change(node_of(((const struct fuse_rename_in *)argument)->newdir));
 		break;
-	case FUSE_MKNOD: case FUSE_MKDIR: case FUSE_SYMLINK: case FUSE_LINK: case FUSE_UNLINK:
-	case FUSE_RMDIR: case FUSE_SETATTR: case FUSE_SETXATTR: case FUSE_REMOVEXATTR:
+	case FUSE_MKNOD: case FUSE_MKDIR: case FUSE_SYMLINK: case FUSE_LINK:
+		sync_note_written(node_of(entry->nodeid));
+		break;
+	case FUSE_UNLINK: case FUSE_RMDIR: case FUSE_SETXATTR: case FUSE_REMOVEXATTR:
 		break;
 	default:
 		return;
@@ -296,7 +298,8 @@ static void begin(const struct frame_head *head)
 	while (server.mounts[size - 1])
 		size += strlen(server.mounts + size - 1) + 1;
 	link_send(&server.link, FRAME_READY, server.boot, server.mounts, size)->head.flags =
-		server.adopted ? FRAME_F_ADOPTED : lost ? FRAME_F_LOST : 0;
+		(server.adopted ? FRAME_F_ADOPTED : lost ? FRAME_F_LOST : 0) |
+		(temporary_are_back(server.entry.family) ? FRAME_F_RESTORED : 0);
 	if (!server.adopted)
 		send_devices();
 	server.begun = true;
@@ -453,25 +456,27 @@ static _Noreturn void serve(int signals)
 	}
 }
 
-static uint64_t read_boot_id(void)
+static int describe_job(void)
 {
-	char text[64] = "";
+	struct ctm_home arg = {
+		.size = sizeof(arg), .op = CTM_HOME_DESCRIBE, .gpid = server.gpid, .count = 1,
+		.entries = (uintptr_t)&server.entry,
+	};
+	int device = continuum_open();
+	int result = device < 0 ? device : ioctl(device, CTM_IOC_HOME, &arg) ? -errno : 0;
 
-	control_read("/proc/sys/kernel/random", "boot_id", text, sizeof(text));
-	return strtoull(text, NULL, 16) << 32 | (uint32_t)strtoull(text + 24, NULL, 16) | 1;
+	close(device);
+	return result;
 }
 
 static int open_table(const struct ctm_homefs *stream)
 {
 	struct ctm_homefs table = { .gpid = stream->gpid,
 				    .flags = is_shared ? CTM_HOMEFS_SHARED : 0 };
-	int device = continuum_open();
-	int result = device < 0 ? device : homefs_call(device, CTM_HOMEFS_TABLE, &table);
 
-	close(device);
-	server.table = table.fd;
+	server.table = homefs_table(&table);
 	server.table_id = table.session;
-	return result;
+	return server.table < 0 ? server.table : 0;
 }
 
 static int choose_root(void)
@@ -503,9 +508,9 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	mounts_describe(server.mounts, sizeof(server.mounts));
 	removed_init();
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	result = wake < 0 ? -errno : enter_cgroup(stream) ?: take_loginuid(stream->type) ?:
-		 open_table(stream) ?: choose_root() ?: become_user(server.uid) ?: nodes_init() ?:
-		 start_session();
+	result = wake < 0 ? -errno : describe_job() ?: enter_cgroup(stream) ?:
+		 take_loginuid(stream->type) ?: open_table(stream) ?: choose_root() ?:
+		 become_user(server.uid) ?: nodes_init() ?: start_session();
 	if (result) {
 		log_error("process %s: its file server cannot start: %s", server.job,
 			  strerror(-result));

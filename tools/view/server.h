@@ -110,6 +110,7 @@ struct file {
  * @link: to the relay
  * @gpid: the job
  * @job: its name in messages
+ * @entry: its entry, as of the start of this server
  * @owner: its user
  * @uid: the same, or 0 if each request has the credentials of its task
  * @table: the module's table of open files
@@ -130,6 +131,7 @@ struct server {
 	struct link link;
 	uint64_t gpid;
 	char job[80];
+	struct ctm_entry entry;
 	uid_t owner, uid;
 	int table;
 	uint64_t table_id, boot;
@@ -222,6 +224,8 @@ void file_set_dirty(struct file *file, bool dirty);
 void files_synced(uint64_t last);
 /* Write all such data to disk, and give the relay copies of the temporary files. */
 void files_sync(bool node_stops);
+/* Does this inode come back after a crash, as a file that the relay has or a directory above it? */
+bool files_come_back(dev_t device, ino_t inode);
 /* Has the job locked a range of some file? A program holds such a lock for a short time. */
 bool files_in_transaction(void);
 /* Is the open file an ELF program or library? */
@@ -300,7 +304,18 @@ void removed_discard(const struct kept_file *copy);
 uint64_t sync_schedule(const struct node *node);
 /* The same for a change that no open file accounts for. @node may be NULL. */
 void sync_note_change(const struct node *node);
-void sync_note_fsync(const struct node *node);
+void sync_note_fsync(struct node *node);
+/* The job has made or written @node, which may be NULL. If it is temporary, it is the job's now. */
+void sync_note_written(struct node *node);
+/* The same for a file that the job has just renamed to @name. */
+void sync_note_renamed(int directory, const char *name);
+/* Call these before and after @name is removed or replaced, the second with the first's result. */
+int sync_begin_removal(int directory, const char *name);
+void sync_end_removal(int held);
+/* The relay has got or lost the copy of a file. */
+void sync_note_copies(void);
+/* The server stops in order. The shutdown will write the changes, and save the temporary files. */
+void sync_stop(void);
 /* Take over the changes that the job has made on earlier nodes, if it has made any. */
 void sync_inherit(bool certainly);
 /* Start and finish the writing. Return true if this has to be called again after a while. */

@@ -5,8 +5,11 @@
  * The job survives such a crash, and must not then end as if its work were done. An open file has
  * its own mark in its record, and fails with EIO. All other changes are counted here. The relay
  * knows while there are any, and so does the table, for the server of the next host. A thread
- * writes them to disk when they are old. A temporary file counts for as long as it exists, because
- * the boot after a crash removes it.
+ * writes them to disk when they are old.
+ *
+ * A temporary file counts for as long as it exists, because the boot after a crash removes it. The
+ * module knows which ones the job has made or written, on whichever node. The same thread finds out
+ * whether any of them is left.
  */
 #include <fcntl.h>
 #include <pthread.h>
@@ -18,10 +21,12 @@
 #include <unistd.h>
 
 #include "common/kept_file.h"
+#include "common/temporary.h"
 #include "server.h"
 
 #define SYNC_MS		30000	/* the kernel's own default, so that a sync adds little work */
 #define MOUNTS_MAX	32
+#define FOUND_MAX	(CTM_KEPT_FILES * (CTM_KEPT_DEPTH + 1) + 1)	/* more than can come back */
 
 /* The mounts to sync: those with these ids, and with @all each one that is on a disk. */
 struct mounts {
@@ -34,7 +39,12 @@ struct mounts {
 struct change {
 	struct map_entry by_node;
 	uint64_t number;
-	char *path;		/* of a temporary file, for when the host has forgotten the node */
+};
+
+/* The job's temporary files and directories. */
+struct temporaries {
+	unsigned int count;
+	struct { dev_t device; ino_t inode; } file[FOUND_MAX];
 };
 
 /**
@@ -48,6 +58,12 @@ struct change {
  * @syncing: @last when the running sync began, or 0
  * @now: its mounts
  * @finished: it has finished
+ * @must_search: the next sync has to look for temporary files
+ * @searching: the running one does
+ * @finding: what it has found so far
+ * @found: the result of the last search
+ * @at_risk: not all of these would come back after a crash
+ * @stopped: the relay has had the last report
  */
 static struct unsynced {
 	struct map changes;
@@ -58,6 +74,9 @@ static struct unsynced {
 	uint64_t syncing;
 	struct mounts now;
 	atomic_bool finished;
+	bool must_search, searching;
+	struct temporaries finding, found;
+	bool at_risk, stopped;
 } unsynced;
 
 static void tell_table(bool dirty)
@@ -69,9 +88,9 @@ static void tell_table(bool dirty)
 
 static void report(void)
 {
-	bool dirty = unsynced.changes.count || unsynced.inherited;
+	bool dirty = unsynced.changes.count || unsynced.inherited || unsynced.at_risk;
 
-	if (dirty == unsynced.reported)
+	if (dirty == unsynced.reported || unsynced.stopped)
 		return;
 	unsynced.reported = dirty;
 	link_send(&server.link, FRAME_UNSYNCED, dirty ? server.boot : 0, NULL, 0);
@@ -113,43 +132,28 @@ void sync_note_change(const struct node *node)
 		map_add(&unsynced.changes, entry, node->by_id.key);
 	}
 	container_of(entry, struct change, by_node)->number = sync_schedule(node);
+	unsynced.must_search = true;
 	report();
 }
 
-static bool is_temporary(struct change *change)
+static bool is_temporary(int fd)
 {
-	struct node *node = node_of(change->by_node.key);
 	char path[PATH_MAX] = "";
-	struct stat st;
-	int fd;
 
-	if (!node)
-		return change->path && !lstat(change->path, &st);
-	fd = S_ISREG(node->mode) && !node->copied ? node_fd(node) : -1;
-	if (fd < 0 || fstat(fd, &st) || !st.st_nlink || !kept_file_path(fd, path))
-		return false;
-	free(change->path);
-	change->path = strdup(path);
-	return true;
+	return fd >= 0 && !server.adopted && kept_file_path(fd, path);
 }
 
-/* The change has been synced. */
 static void forget_change(struct map_entry *entry)
 {
-	struct change *change = container_of(entry, struct change, by_node);
-
-	if (is_temporary(change))
-		return;
 	map_remove(&unsynced.changes, entry);
-	free(change->path);
-	free(change);
+	free(container_of(entry, struct change, by_node));
 }
 
-void sync_note_fsync(const struct node *node)
+void sync_note_fsync(struct node *node)
 {
 	struct map_entry *entry = map_find(&unsynced.changes, node->by_id.key, NULL);
 
-	if (entry)
+	if (entry && !is_temporary(node_fd(node)))
 		forget_change(entry);
 	report();
 }
@@ -159,14 +163,92 @@ void sync_inherit(bool certainly)
 	struct ctm_homefs mark = { .flags = CTM_HOMEFS_TEST };
 
 	if (!unsynced.inherited &&
-	    (certainly || (!homefs_call(server.table, CTM_HOMEFS_UNSYNCED, &mark) && mark.type)))
+	    (certainly || temporary_has_own(server.table) ||
+	     (!homefs_call(server.table, CTM_HOMEFS_UNSYNCED, &mark) && mark.type)))
 		unsynced.inherited = ++unsynced.last;
 	if (unsynced.inherited && server.runs) {
 		tell_table(true);
 		unsynced.next.all = true;
+		unsynced.must_search = true;
 		unsynced.due = now_ms();
 	}
 	report();
+}
+
+void sync_stop(void)
+{
+	bool any = (unsynced.reported || unsynced.found.count) && temporary_has_own(server.table);
+
+	link_send(&server.link, FRAME_UNSYNCED, 0, NULL, 0)->head.ino = any ? server.boot : 0;
+	unsynced.stopped = true;
+}
+
+/* ---- temporary files ---- */
+
+void sync_note_written(struct node *node)
+{
+	int fd = node_fd(node);
+	struct stat st;
+
+	if (!is_temporary(fd) || fstat(fd, &st) || !st.st_nlink)
+		return;
+	temporary_note_own(server.table, fd);
+	if (!node->copied)
+		sync_note_change(node);
+}
+
+/* NFS would rename a file that is held like this, instead of removing it. */
+static int open_temporary(int directory, const char *name)
+{
+	return is_temporary(directory) ? openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) :
+					 -1;
+}
+
+void sync_note_renamed(int directory, const char *name)
+{
+	int fd = open_temporary(directory, name);
+
+	if (fd < 0)
+		return;
+	temporary_note_own(server.table, fd);
+	close(fd);
+}
+
+int sync_begin_removal(int directory, const char *name)
+{
+	return open_temporary(directory, name);
+}
+
+void sync_end_removal(int held)
+{
+	struct stat st;
+
+	if (held < 0)
+		return;
+	if (!fstat(held, &st) && !st.st_nlink)
+		temporary_note_own(server.table, held);
+	close(held);
+}
+
+void sync_note_copies(void)
+{
+	const struct temporaries *found = &unsynced.found;
+
+	unsynced.at_risk = found->count == FOUND_MAX;
+	for (unsigned int i = 0; !unsynced.at_risk && i < found->count; i++)
+		unsynced.at_risk = !files_come_back(found->file[i].device, found->file[i].inode);
+	report();
+}
+
+/* Runs in the thread. */
+static bool note_found(const char *path, const struct stat *st, void *data)
+{
+	struct temporaries *found = data;
+
+	(void)path;
+	found->file[found->count].device = st->st_dev;
+	found->file[found->count++].inode = st->st_ino;
+	return found->count < FOUND_MAX;
 }
 
 /* ---- the thread ---- */
@@ -233,6 +315,9 @@ static void *sync_mounts(void *unused)
 		fclose(table);
 	if (!done || unsynced.now.count)
 		sync();
+	unsynced.finding.count = 0;
+	if (unsynced.searching)
+		temporary_each_own(&server.entry, server.table, note_found, &unsynced.finding);
 	unsynced.finished = true;
 	server_wake();
 	return unused;
@@ -252,7 +337,9 @@ static void finish_sync(void)
 		unsynced.inherited = 0;
 	unsynced.syncing = 0;
 	unsynced.finished = false;
-	report();
+	if (unsynced.searching)
+		unsynced.found = unsynced.finding;
+	sync_note_copies();
 }
 
 int sync_now(void)
@@ -274,11 +361,13 @@ bool sync_continue(void)
 	if (unsynced.syncing || !unsynced.due || now_ms() < unsynced.due || !server.runs)
 		return unsynced.due;
 	unsynced.now = unsynced.next;
+	unsynced.searching = unsynced.must_search;
 	if (pthread_create(&thread, NULL, sync_mounts, NULL))
 		return true;
 	pthread_detach(thread);
 	unsynced.syncing = unsynced.last;
 	unsynced.next = (struct mounts){ 0 };
+	unsynced.must_search = false;
 	unsynced.due = 0;
 	return false;
 }

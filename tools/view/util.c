@@ -53,13 +53,6 @@ uint64_t home_timeout_ms(void)
 	return seconds * 1000ull;
 }
 
-int homefs_call(int fd, enum ctm_homefs_op op, struct ctm_homefs *arg)
-{
-	arg->size = sizeof(*arg);
-	arg->op = op;
-	return ioctl(fd, CTM_IOC_HOMEFS, arg) ? -errno : 0;
-}
-
 int send_with_fd(int socket, const void *data, size_t size, int fd)
 {
 	return message_send(socket, data, size, &fd, fd >= 0, MSG_DONTWAIT);

@@ -14,6 +14,7 @@
 
 #include <linux/continuum.h>
 
+#include "common/homefs.h"
 #include "continuumd/log.h"
 
 #define container_of(pointer, type, member) \
@@ -31,16 +32,6 @@ void *must_alloc(size_t size);
 
 /* The setting home_timeout, in milliseconds. */
 uint64_t home_timeout_ms(void);
-
-/**
- * homefs_call() - issue CTM_IOC_HOMEFS
- * @fd: /dev/continuum, a listener or a table
- * @op: the operation
- * @arg: its other fields; receives the results
- *
- * Return: 0 or -errno.
- */
-int homefs_call(int fd, enum ctm_homefs_op op, struct ctm_homefs *arg);
 
 /* Send a datagram without blocking, with the descriptor @fd unless it is -1. Return 0 or -errno. */
 int send_with_fd(int socket, const void *data, size_t size, int fd);

@@ -41,7 +41,9 @@ enum frame_type {
 				 * @node identifies the boot of its machine
 				 */
 	FRAME_CHECK	= 49,	/* others use @node: the job must not run here with it mapped */
-	FRAME_UNSYNCED	= 50,	/* @node is the boot that has unwritten changes (sync.c), or 0 */
+	FRAME_UNSYNCED	= 50,	/* @node is the boot that has unwritten changes (sync.c), or 0;
+				 * @ino is the boot whose stop has to save temporary files, or 0
+				 */
 	FRAME_RENUMBERED = 51,	/* @node was made again; the payload is its new inode number */
 	FRAME_AHEAD	= 52,	/* struct fuse_direntplus in the directory @node; see ahead.c */
 	FRAME_APPENDED	= 53,	/* the append of the task @node has ended at the offset @ino */
@@ -60,6 +62,7 @@ enum frame_type {
 #define FRAME_F_LAST		(1u << 7)	/* OBJECT: the segment is complete */
 #define FRAME_F_ADOPTED		(1u << 8)	/* READY: the job has lost its first home */
 #define FRAME_F_LOST		(1u << 9)	/* READY: a written or locked file is lost */
+#define FRAME_F_RESTORED	(1u << 10)	/* READY: its temporary files are back */
 
 /**
  * struct frame_head - the start of each frame

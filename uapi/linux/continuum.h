@@ -2281,6 +2281,11 @@ struct ctm_serve {
  *	memory cgroup of the process gpid. ESRCH if that does not run here.
  * @CTM_HOMEFS_APPENDED: Host. Sets the position after the append in which the task pid is waiting
  *	for the view fd to end. Has no effect if there is no such append.
+ * @CTM_HOMEFS_TEMPORARY: On a table. Records that the process's family has made or written the
+ *	temporary file fd, or forgets the file if it has no link. The module does so itself while
+ *	the process runs at home, for each tmpfs and below each directory of mode 1777. With
+ *	CTM_HOMEFS_TEST, it sets CTM_HOMEFS_OWN in state if fd is recorded, or for fd -1 if any
+ *	file is. It also sets CTM_HOMEFS_INCOMPLETE then. ESRCH if this is not the first home.
  * @CTM_HOMEFS_DEVICE: Host. For tasks whose root is the view fd, stat(2) reports the host's device
  *	number start as end. Returns in fd a descriptor; closing it ends that.
  */
@@ -2304,6 +2309,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_LOST		= 17,
 	CTM_HOMEFS_CHARGE	= 18,
 	CTM_HOMEFS_APPENDED	= 19,
+	CTM_HOMEFS_TEMPORARY	= 20,
 	CTM_HOMEFS_DEVICE	= 22,
 };
 
@@ -2370,6 +2376,8 @@ struct ctm_homefs {
 #define CTM_HOMEFS_MAPPED	(1u << 7)
 #define CTM_HOMEFS_MAPPED_SHARED (1u << 8)	/* by a mapping that can change the file */
 #define CTM_HOMEFS_OFD		(1u << 9)	/* the task is in fcntl(F_OFD_*) */
+#define CTM_HOMEFS_OWN		(1u << 10)
+#define CTM_HOMEFS_INCOMPLETE	(1u << 11)	/* there were too many files to record */
 
 /*
  * The module sends this ioctl to an open file of a view. If the argument is 1, the relay answers

@@ -176,6 +176,44 @@ test_reboot_closed_files() {
 		on n1 rm "$dir/big" && ctl n1 drain --check && reboots n1 && stop
 }
 
+# in_tmp NAME NODE BEFORE AFTER: start a job that runs the shell command BEFORE on NODE, in which $2
+# is a free name in /tmp. The job then moves to n3, and runs AFTER once $STOP exists.
+in_tmp() {
+	local out=$SHARED/$1.$count
+
+	GPID=$(as n1 "$ctl" run -d --to "$2" -- sh -c "exec >\$0 2>&1; $3; echo ready
+		until [ -e \$1 ]; do sleep 0.5; done; $4" "$out" "$STOP" "/tmp/$1.$count") &&
+		says "$out" ^ready && move n3
+}
+
+# A file server writes what it has inherited at once, in a second thread.
+servers_rest() { on n1 sh -c '[ "$(pgrep -cx continuum-files)" = "$(pgrep -wcx continuum-files)" ]'; }
+
+# The jobs have made their files on earlier nodes. Home reboots in order, and then crashes. Only the
+# jobs that still had files fail, although their user has others.
+test_reboot_earlier_files() {
+	local lost=() whole=() saved unsaved
+
+	needs_disks || return
+	STOP=$SHARED/earlier.$count.stop
+	in_tmp rebooted n1 'echo a >$2' : && lost+=("$GPID") &&
+		in_tmp unsaved n1 'ln -s a $2' : && unsaved=$GPID &&
+		STOP=$STOP.1 in_tmp saved n1 'mkdir $2; echo a >$2/a' 'grep -q a $2/a' && saved=$GPID &&
+		reboots n1 && touch "$(here "$STOP.1")" && GPID=$saved home_status 0 &&
+		on n1 grep "process $unsaved: .*removed /tmp/unsaved" /var/log/continuum/continuumd.log &&
+		on n3 grep "process $unsaved .*SIGBUS" /var/log/continuum/continuumd.log || return
+	in_tmp renamed n1 'echo a >$2.new; mv $2.new $2' : && lost+=("$GPID") &&
+		in_tmp directory n1 'mkdir $2' : && lost+=("$GPID") &&
+		in_tmp host n2 'echo a >$2' : && lost+=("$GPID") &&
+		in_tmp removed n1 'mkdir $2; echo a >$2/a; rm -r $2' : && whole+=("$GPID") &&
+		in_tmp gone n2 'echo a >$2; rm $2' : && whole+=("$GPID") &&
+		in_tmp reader n1 "cat /tmp/host.$count" : && whole+=("$GPID") &&
+		as n1 touch "/tmp/other.$count" && poll 60 servers_rest &&
+		lab crash n1 && boots n1 && touch "$(here "$STOP")" || return
+	for GPID in "${lost[@]}" "$unsaved"; do home_status 135 || return; done
+	for GPID in "${whole[@]}"; do home_status 0 || return; done
+}
+
 # Permissions that even their owner runs into. An SQLite database would refuse its copy.
 test_reboot_odd_modes() {
 	local dir=/tmp/modes.$count
@@ -276,6 +314,7 @@ reboot_tests() {
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: temporary files with odd permissions, and a database" test_reboot_odd_modes
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
+	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved
 	add slow "reboot: guests with nowhere to go are saved at home" test_reboot_guests

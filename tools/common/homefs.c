@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Calls of CTM_IOC_HOMEFS; see homefs.h.
+ */
+#include <errno.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "homefs.h"
+#include "lib/continuum.h"
+
+int homefs_call(int fd, enum ctm_homefs_op op, struct ctm_homefs *arg)
+{
+	arg->size = sizeof(*arg);
+	arg->op = op;
+	return ioctl(fd, CTM_IOC_HOMEFS, arg) ? -errno : 0;
+}
+
+int homefs_table(struct ctm_homefs *arg)
+{
+	int device = continuum_open();
+	int error = device < 0 ? device : homefs_call(device, CTM_HOMEFS_TABLE, arg);
+
+	close(device);
+	return error ?: arg->fd;
+}
