@@ -3,7 +3,7 @@
  * Names what a process has at home that does not survive a reboot of the home node.
  *
  * Only a file that has a name on a disk can be opened again, and without its locks. The exceptions
- * are a small temporary file that the process has to itself (tools/common/kept_file.h), and a
+ * are a temporary file that the process has to itself (tools/common/kept_file.h), and a
  * removed file that no other process changes (tools/view/removed.c).
  */
 #include <linux/file.h>
@@ -66,6 +66,7 @@ static bool is_plain_text(const char *path)
 	return !*path;
 }
 
+/* Whether the disk has room for a large file is for "drain" to say. */
 static bool is_kept(const struct ctm_explain_ctx *x, struct file *f, const char *path)
 {
 	struct inode *inode = d_inode(file_user_path(f)->dentry);
@@ -73,12 +74,12 @@ static bool is_kept(const struct ctm_explain_ctx *x, struct file *f, const char 
 	kuid_t uid = make_kuid(&init_user_ns, READ_ONCE(x->p->uid));
 	int readers, writers;
 
-	if (!S_ISREG(inode->i_mode) || (f->f_flags & O_ACCMODE) != O_RDWR)
+	if (!S_ISREG(inode->i_mode) || !(f->f_mode & FMODE_READ || inode->i_mode & 0400))
 		return false;
 	ctm_homefs_users(ctm_homefs_inode(f), &readers, &writers);
 	return is_temporary(f, path) && is_plain_text(path) && x->kept < CTM_KEPT_FILES &&
-	       !readers && writers == 1 && inode->i_nlink == 1 && uid_eq(inode->i_uid, uid) &&
-	       !ctm_is_removed(file_user_path(f)) && i_size_read(inode) <= CTM_KEPT_BYTES &&
+	       readers + writers == 1 && inode->i_nlink == 1 && uid_eq(inode->i_uid, uid) &&
+	       !ctm_is_removed(file_user_path(f)) &&
 	       (!ctx || list_empty_careful(&ctx->flc_posix)) && can_remake_parents(f, uid);
 }
 

@@ -14,9 +14,11 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
+#include "io.h"
 #include "kept_file.h"
 
 #define PUBLIC	(S_ISVTX | ACCESSPERMS)		/* the mode of /tmp */
+#define PAGE	4096
 
 /* Cut @levels components off a copy of @path. Return NULL if it has too few. */
 static const char *ancestor(const char *path, unsigned int levels, char directory[PATH_MAX])
@@ -73,33 +75,75 @@ bool kept_file_path(int fd, char path[PATH_MAX])
 		!strncmp(path, "/tmp/", strlen("/tmp/")));
 }
 
-struct kept_file *kept_file_save(int fd)
+bool kept_file_describe(int fd, struct kept_file *copy)
 {
-	struct kept_file *copy;
 	struct stat st;
+	uint64_t size;
 
-	if (fstat(fd, &st) || st.st_uid != geteuid())
-		return NULL;
-	if (S_ISDIR(st.st_mode))
-		st.st_size = 0;
-	else if (!S_ISREG(st.st_mode) || st.st_nlink != 1 ||
-		 sizeof(*copy) + (size_t)st.st_size > KEPT_FILE_MAX)
-		return NULL;
-	copy = calloc(1, sizeof(*copy) + (size_t)st.st_size);
-	if (!copy || !kept_file_path(fd, copy->path) || !note_parents(copy) ||
-	    (st.st_size && pread(fd, copy->contents, (size_t)st.st_size, 0) != st.st_size)) {
-		free(copy);
-		return NULL;
-	}
-	copy->size = (uint32_t)(sizeof(*copy) + (size_t)st.st_size);
+	memset(copy, 0, sizeof(*copy));
+	if (fstat(fd, &st) || st.st_uid != geteuid() ||
+	    !(S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_nlink == 1)) ||
+	    !kept_file_path(fd, copy->path) || !note_parents(copy))
+		return false;
+	size = sizeof(*copy) + (S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size);
+	copy->size = (uint32_t)size;
+	copy->size_high = (uint32_t)(size >> 32);
 	copy->mode = st.st_mode & (S_ISDIR(st.st_mode) ? S_IFDIR | ALLPERMS : ACCESSPERMS);
 	copy->gid = st.st_gid;
 	copy->times[0] = st.st_atim;
 	copy->times[1] = st.st_mtim;
-	return copy;
+	return true;
 }
 
-static int make_file(const struct kept_file *copy, ssize_t length)
+struct kept_file *kept_file_save(int fd)
+{
+	struct kept_file head, *copy;
+	ssize_t length;
+
+	if (!kept_file_describe(fd, &head) || head.size_high || head.size > KEPT_FILE_MAX)
+		return NULL;
+	length = (ssize_t)kept_file_length(&head);
+	copy = malloc(head.size);
+	if (!copy || (length && pread(fd, copy->contents, (size_t)length, 0) != length)) {
+		free(copy);
+		return NULL;
+	}
+	return memcpy(copy, &head, sizeof(head));
+}
+
+/* Pages of zeros become holes, or a sparse file on a tmpfs would take more memory than before. */
+static int write_sparse(int fd, const char *data, size_t length)
+{
+	static const char zeros[PAGE];
+	size_t start = 0;
+	int error = 0;
+
+	for (size_t at = 0; !error && at + PAGE <= length; at += PAGE) {
+		if (memcmp(data + at, zeros, PAGE))
+			continue;
+		error = write_full(fd, data + start, at - start) ?:
+			lseek(fd, PAGE, SEEK_CUR) < 0 ? -errno : 0;
+		start = at + PAGE;
+	}
+	return error ?: write_full(fd, data + start, length - start);
+}
+
+/* The contents come from the descriptor @from, or are in @copy if that is -1. Sets errno. */
+static bool fill_file(int fd, const struct kept_file *copy, int from)
+{
+	static char buffer[32 * PAGE];
+	uint64_t left = kept_file_length(copy);
+	int error = from < 0 ? write_sparse(fd, copy->contents, left) : 0;
+
+	for (size_t n; from >= 0 && left && !error; left -= n) {
+		n = left < sizeof(buffer) ? left : sizeof(buffer);
+		error = read_full(from, buffer, n) == (ssize_t)n ? write_sparse(fd, buffer, n) : -EIO;
+	}
+	errno = -error;
+	return !error && !ftruncate(fd, (off_t)kept_file_length(copy));
+}
+
+static int make_file(const struct kept_file *copy, int from)
 {
 	int fd, error;
 
@@ -111,9 +155,8 @@ static int make_file(const struct kept_file *copy, ssize_t length)
 	fd = open(copy->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0);
 	if (fd < 0)
 		return -errno;
-	errno = ENOSPC;		/* for a short write */
 	if ((!copy->lock || !flock(fd, (int)copy->lock | LOCK_NB)) &&
-	    write(fd, copy->contents, (size_t)length) == length &&
+	    fill_file(fd, copy, from) &&
 	    !fchown(fd, (uid_t)-1, copy->gid) && !fchmod(fd, copy->mode & ACCESSPERMS) &&
 	    !futimens(fd, copy->times))
 		return fd;
@@ -127,14 +170,14 @@ static int make_file(const struct kept_file *copy, ssize_t length)
  * Make the directory @level steps above the file, and all below it. It is writable only meanwhile.
  * Another user may have taken its name since the boot.
  */
-static int make_from(const struct kept_file *copy, ssize_t length, unsigned int level)
+static int make_from(const struct kept_file *copy, int from, unsigned int level)
 {
 	char directory[PATH_MAX];
 	struct stat st;
 	int result;
 
 	if (!level)
-		return make_file(copy, length);
+		return make_file(copy, from);
 	if (!ancestor(copy->path, level, directory))
 		return -EINVAL;
 	if (!mkdir(directory, S_IRWXU))
@@ -144,16 +187,23 @@ static int make_from(const struct kept_file *copy, ssize_t length, unsigned int 
 	if (!S_ISDIR(st.st_mode) || st.st_uid != geteuid())
 		return -EACCES;
 	if ((st.st_mode & S_IRWXU) == S_IRWXU)
-		return make_from(copy, length, level - 1);
+		return make_from(copy, from, level - 1);
 	chmod(directory, st.st_mode | S_IRWXU);
-	result = make_from(copy, length, level - 1);
+	result = make_from(copy, from, level - 1);
 	chmod(directory, st.st_mode);
 	return result;
 }
 
+int kept_file_extract(const struct kept_file *copy, int from)
+{
+	if (copy->depth > CTM_KEPT_DEPTH || copy->path[PATH_MAX - 1])
+		return -EINVAL;
+	return make_from(copy, from, copy->depth);
+}
+
 int kept_file_restore(const struct kept_file *copy, size_t size)
 {
-	if (size < sizeof(*copy) || copy->depth > CTM_KEPT_DEPTH || copy->path[PATH_MAX - 1])
+	if (size < sizeof(*copy) || kept_file_length(copy) != size - sizeof(*copy))
 		return -EINVAL;
-	return make_from(copy, (ssize_t)(size - sizeof(*copy)), copy->depth);
+	return kept_file_extract(copy, -1);
 }

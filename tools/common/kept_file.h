@@ -18,19 +18,21 @@
 
 /**
  * struct kept_file - the copy of a file
- * @size: of this structure with its contents
+ * @size: of this structure with its contents; the lower 32 bits of that
  * @lock: LOCK_SH or LOCK_EX if the restored file gets a flock(2) lock, else 0
  * @mode: its permissions, with S_IFDIR for an empty directory
  * @gid: its group
  * @depth: how many of the directories above it belong to the user
  * @parents: their permissions, from the file upwards
+ * @size_high: the upper 32 bits of the size; 0 unless the copy is on disk
  * @times: of the last access and the last change
  * @path: its path
  * @contents: its bytes
  */
 struct kept_file {
 	uint32_t size, lock, mode, gid, depth;
-	uint16_t parents[CTM_KEPT_DEPTH + 2];
+	uint16_t parents[CTM_KEPT_DEPTH];
+	uint32_t size_high;
 	struct timespec times[2];
 	char path[PATH_MAX];
 	char contents[];
@@ -41,16 +43,29 @@ struct kept_file {
 #define KEPT_SPARE	(1u << 30)	/* that copy is used only if the file is gone */
 #define KEPT_LOST	(1u << 29)	/* only @path is set: the file could not be saved */
 #define KEPT_OWN	(1u << 28)	/* the protected job has made or written it */
+#define KEPT_LARGE	(1u << 27)	/* no contents: continuumd makes the file again */
 
 #define KEPT_FILE_MAX	(sizeof(struct kept_file) + 4 * CTM_KEPT_BYTES)
 
 /* Is @fd /tmp, in it, or on a tmpfs? @path must be zeroed, and receives its path. */
 bool kept_file_path(int fd, char path[PATH_MAX]);
 
+/* The size of the file's contents. */
+static inline uint64_t kept_file_length(const struct kept_file *copy)
+{
+	return ((uint64_t)copy->size_high << 32 | copy->size) - sizeof(*copy);
+}
+
+/* Fill in all of @copy but the contents. Return false if @fd is not a temporary file of ours. */
+bool kept_file_describe(int fd, struct kept_file *copy);
+
 /* Return a copy of @fd, to be freed, or NULL if it is not a small temporary file of ours. */
 struct kept_file *kept_file_save(int fd);
 
 /* Make the file again from a copy of @size bytes. Return a descriptor for it, or -errno. */
 int kept_file_restore(const struct kept_file *copy, size_t size);
+
+/* The same for a copy whose contents are read from the descriptor @from. */
+int kept_file_extract(const struct kept_file *copy, int from);
 
 #endif /* COMMON_KEPT_FILE_H */

@@ -8,15 +8,16 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "config.h"
 #include "homefs.h"
 #include "kept_file.h"
 #include "temporary.h"
 
 #define BACK_DIR	"/run/continuum/back"	/* has an empty file for each family */
-#define SAVED_MAX	256
-#define SAVED_BYTES	(32u << 20)
+#define RESERVE_BYTES	(64u << 20)	/* this and a quarter of the other free space stay free */
 #define DEPTH_MAX	32
 #define PLACES_MAX	256
 #define SLACK_S		2	/* the job runs before its mark is made */
@@ -29,8 +30,7 @@ struct search {
 	struct { unsigned long long device, inode; } places[PLACES_MAX];
 	unsigned int place_count;
 	bool old;
-	unsigned int count;
-	size_t bytes;
+	struct temporary_limits left;
 	void (*each)(const char *path, bool savable, void *data);
 	void *data;
 	char path[PATH_MAX];
@@ -66,6 +66,15 @@ static void each_root(void (*search)(void *data, const char *path), void *data)
 
 /* ---- the files to save ---- */
 
+struct temporary_limits temporary_share(unsigned int users)
+{
+	struct statvfs disk;
+	uint64_t room = statvfs(STATE_DIR, &disk) ? 0 : (uint64_t)disk.f_bavail * disk.f_frsize;
+
+	room = room > RESERVE_BYTES ? (room - RESERVE_BYTES) / 4 * 3 / (users ?: 1) : 0;
+	return (struct temporary_limits){ TEMPORARY_FILES_MAX, room, UINT64_MAX };
+}
+
 /* The files are saved with their user's rights, though root may be searching now. */
 static bool can_search(const struct search *s, const struct stat *st)
 {
@@ -75,15 +84,14 @@ static bool can_search(const struct search *s, const struct stat *st)
 
 static void report(struct search *s, const struct stat *st, unsigned int depth)
 {
-	size_t size = S_ISREG(st->st_mode) ? (size_t)st->st_size : 0;
-	bool savable = depth <= CTM_KEPT_DEPTH && s->count < SAVED_MAX &&
-		       size <= KEPT_FILE_MAX - sizeof(struct kept_file) &&
-		       s->bytes + size <= SAVED_BYTES &&
+	uint64_t size = S_ISREG(st->st_mode) ? (uint64_t)st->st_size : 0;
+	bool savable = depth <= CTM_KEPT_DEPTH && s->left.files && size <= s->left.file_bytes &&
+		       sizeof(struct kept_file) + size <= s->left.bytes &&
 		       (S_ISDIR(st->st_mode) ? can_search(s, st) :
 					      S_ISREG(st->st_mode) && st->st_nlink == 1);
 
-	s->count += savable;
-	s->bytes += savable ? size : 0;
+	s->left.files -= savable;
+	s->left.bytes -= savable ? sizeof(struct kept_file) + size : 0;
 	s->each(s->path, savable, s->data);
 }
 
@@ -168,10 +176,10 @@ static void search_root(void *data, const char *path)
 	search_directory(s, open(path, O_DIRECTORY | O_CLOEXEC), 0, false);
 }
 
-void temporary_each(const struct ctm_entry *job,
+void temporary_each(const struct ctm_entry *job, const struct temporary_limits *limits,
 		    void (*each)(const char *path, bool savable, void *data), void *data)
 {
-	struct search s = { .uid = job->uid, .each = each, .data = data };
+	struct search s = { .uid = job->uid, .left = *limits, .each = each, .data = data };
 
 	if (job->end)
 		return;

@@ -24,13 +24,36 @@
  */
 #define STARTED_DIR	"/run/continuum/started"
 
+#define TEMPORARY_FILES_MAX	16384	/* of one user, in a reboot */
+#define TEMPORARY_OWN_MAX	32768	/* of one job, with all their directories */
+
+/**
+ * struct temporary_limits - how much may be saved
+ * @files: the number of files and empty directories
+ * @bytes: their total size, with a struct kept_file for each
+ * @file_bytes: the size of one file
+ */
+struct temporary_limits {
+	unsigned int files;
+	uint64_t bytes, file_bytes;
+};
+
+/**
+ * temporary_share() - get the limits of one user for a reboot
+ * @users: how many users have jobs whose home this node is
+ *
+ * Return: limits that leave a part of the free space in STATE_DIR, and divide the rest equally.
+ */
+struct temporary_limits temporary_share(unsigned int users);
+
 /**
  * temporary_each() - find the files to save
  * @job: a job of this home, from CTM_HOME_DESCRIBE
- * @each: is called for each; @savable says whether it is within the limits of kept_file.h
+ * @limits: for all of them together
+ * @each: is called for each; @savable says whether it is within @limits and those of kept_file.h
  * @data: passed to @each
  */
-void temporary_each(const struct ctm_entry *job,
+void temporary_each(const struct ctm_entry *job, const struct temporary_limits *limits,
 		    void (*each)(const char *path, bool savable, void *data), void *data);
 
 /**

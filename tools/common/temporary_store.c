@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
@@ -29,19 +30,31 @@
 
 #define PROTECTED_DIR	STATE_DIR "/protected"
 #define LOST_MAX	32	/* names of unsaved files in a store */
-#define STORE_MAX	(34u << 20)
-#define DISK_SHARE	128	/* a store takes at most this part of the free space */
-#define USER_SECONDS	20
+#define STALL_SECONDS	20
+#define SLOW_RATE	(64 << 10)	/* bytes per second; less does not count as progress */
+#define SYNC_BYTES	(16u << 20)	/* so that progress is that of the disk */
+
+/* The store of a protected job is collected in memory at each checkpoint, so it has to be small. */
+#define PROTECTED_FILES	256
+#define PROTECTED_BYTES	(34u << 20)
+#define DISK_SHARE	128	/* it takes at most this part of the free space */
 #define HEAD_SIZE	sizeof(uint64_t)
 
 /* Return false if the child has not ended in time. */
 static bool await_copier(const struct copier *copier, struct pollfd *end)
 {
-	for (unsigned int waited = 0; waited < USER_SECONDS; waited++) {
+	off_t last = lseek(copier->store, 0, SEEK_CUR), now;
+
+	for (unsigned int waited = 0; waited < STALL_SECONDS; waited++) {
 		if (copier->waiting)
 			copier->waiting();
 		if (poll(end, 1, 1000) > 0)
 			return true;
+		now = lseek(copier->store, 0, SEEK_CUR);
+		if (now - last >= STALL_SECONDS * SLOW_RATE) {
+			last = now;
+			waited = 0;
+		}
 	}
 	return false;
 }
@@ -76,7 +89,7 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
 
 struct writer {
 	int fd, table, error;
-	size_t room;
+	uint64_t room, unsynced;
 	unsigned int lost_count;
 	char *lost;
 };
@@ -96,45 +109,80 @@ static int open_own(const char *path, bool running)
 	return fd;
 }
 
+/* This leaves the position of @fd alone. It fails if the file has shrunk, or the disk is full. */
+static bool append_copy(struct writer *w, const struct kept_file *copy, int fd)
+{
+	uint64_t left = kept_file_length(copy);
+	ssize_t put;
+	off_t at = 0;
+
+	if (write_full(w->fd, copy, sizeof(*copy)))
+		return false;
+	for (w->unsynced += sizeof(*copy); left; left -= (uint64_t)put) {
+		put = sendfile(w->fd, fd, &at, left < SYNC_BYTES ? left : SYNC_BYTES);
+		if (put <= 0)
+			return false;
+		w->unsynced += (uint64_t)put;
+		if (w->unsynced < SYNC_BYTES)
+			continue;
+		w->unsynced = 0;
+		if (fdatasync(w->fd))
+			w->error = -errno;
+	}
+	return true;
+}
+
+/* The file may have grown since the search has seen it. */
+static bool save_file(struct writer *w, int fd)
+{
+	off_t start = lseek(w->fd, 0, SEEK_CUR);
+	struct kept_file copy;
+
+	if (!kept_file_describe(fd, &copy) || sizeof(copy) + kept_file_length(&copy) > w->room)
+		return false;
+	w->room -= sizeof(copy) + kept_file_length(&copy);
+	copy.mode |= temporary_is_own(w->table, fd) ? KEPT_OWN : 0;
+	if (append_copy(w, &copy, fd))
+		return true;
+	if (ftruncate(w->fd, start) || lseek(w->fd, start, SEEK_SET) < 0)
+		w->error = -errno;
+	return false;
+}
+
 static void write_file(const char *path, bool savable, void *data)
 {
 	static struct kept_file name = { .size = sizeof(name), .mode = KEPT_LOST };
 	struct writer *w = data;
 	int fd = savable ? open_own(path, w->table >= 0) : -1;
-	struct kept_file *copy = kept_file_save(fd);
 	struct stat st;
 
-	if (copy && copy->size <= w->room) {
-		w->room -= copy->size;
-		copy->mode |= temporary_is_own(w->table, fd) ? KEPT_OWN : 0;
-		w->error = w->error ?: write_full(w->fd, copy, copy->size);
-	} else if (!lstat(path, &st) && w->lost_count++ < LOST_MAX) {
+	if (!save_file(w, fd) && !lstat(path, &st) && w->lost_count++ < LOST_MAX) {
 		strcpy(w->lost, path);
 		strcpy(name.path, path);
 		w->error = w->error ?: write_full(w->fd, &name, sizeof(name));
 	}
-	free(copy);
 	close(fd);
 }
 
-int temporary_write(const struct ctm_entry *job, int fd, int table, size_t room,
-		    char lost[PATH_MAX])
+int temporary_write(const struct ctm_entry *job, int fd, int table,
+		    const struct temporary_limits *limits, char lost[PATH_MAX])
 {
-	struct writer w = { .fd = fd, .table = table, .room = room, .lost = lost };
+	struct writer w = { .fd = fd, .table = table, .room = limits->bytes, .lost = lost };
 
 	lost[0] = '\0';
-	temporary_each(job, write_file, &w);
+	temporary_each(job, limits, write_file, &w);
 	return w.error;
 }
 
-static bool is_back(const struct kept_file *copy, int table)
+/* The position of @store is at the contents. */
+static bool is_back(const struct kept_file *copy, int store, int table)
 {
 	struct stat st;
 	int fd;
 
 	if (copy->mode & KEPT_LOST)
 		return !lstat(copy->path, &st) && st.st_uid == geteuid();
-	fd = kept_file_restore(copy, copy->size);
+	fd = kept_file_extract(copy, store);
 	if (fd >= 0 && copy->mode & KEPT_OWN)
 		temporary_note_own(table, fd);
 	close(fd);
@@ -145,21 +193,22 @@ static bool is_back(const struct kept_file *copy, int table)
 int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *path, bool saved),
 		   char lost[PATH_MAX])
 {
-	struct kept_file *copy = malloc(KEPT_FILE_MAX);
-	int error = copy ? 0 : -ENOMEM;
+	struct kept_file copy;
 	ssize_t got;
 
 	lost[0] = '\0';
-	for (; !error && (got = pread(fd, copy, KEPT_FILE_MAX, at)); at += copy->size) {
-		if (got < (ssize_t)sizeof(*copy) || got < copy->size || !copy->size ||
-		    copy->path[PATH_MAX - 1])
-			error = -EIO;
-		else if ((!is_wanted || is_wanted(copy->path, !(copy->mode & KEPT_LOST))) &&
-			 !is_back(copy, table))
-			strcpy(lost, copy->path);
+	for (; lseek(fd, at, SEEK_SET) >= 0; at += (off_t)(sizeof(copy) + kept_file_length(&copy))) {
+		got = read_full(fd, &copy, sizeof(copy));
+		if (!got)
+			return 0;
+		if (got != sizeof(copy) || kept_file_length(&copy) > INT64_MAX / 2 ||
+		    copy.path[PATH_MAX - 1])
+			break;
+		if ((!is_wanted || is_wanted(copy.path, !(copy.mode & KEPT_LOST))) &&
+		    !is_back(&copy, fd, table))
+			strcpy(lost, copy.path);
 	}
-	free(copy);
-	return error;
+	return -EIO;
 }
 
 /* ---- the store of a protected job ---- */
@@ -168,7 +217,7 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
 struct work {
 	struct ctm_entry job;
 	int fd, table;
-	size_t room;
+	struct temporary_limits limits;
 	bool (*is_wanted)(const char *path, bool saved);
 	char lost[PATH_MAX];
 };
@@ -229,7 +278,7 @@ static int write_files(void *data)
 {
 	struct work *w = data;
 
-	return temporary_write(&w->job, w->fd, w->table, w->room, w->lost);
+	return temporary_write(&w->job, w->fd, w->table, &w->limits, w->lost);
 }
 
 /* Another user may have filled /tmp with names. That must not stop the job's checkpoints. */
@@ -298,9 +347,12 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 	w->fd = memfd_create("temporary", MFD_CLOEXEC);
 	if (w->fd < 0 || statvfs(PROTECTED_DIR, &disk))
 		return work_end(w, -errno, lost);
-	w->room = disk.f_bavail * disk.f_frsize / DISK_SHARE;
-	if (w->room > STORE_MAX)
-		w->room = STORE_MAX;
+	w->limits = (struct temporary_limits){
+		PROTECTED_FILES, disk.f_bavail * disk.f_frsize / DISK_SHARE,
+		KEPT_FILE_MAX - sizeof(struct kept_file),
+	};
+	if (w->limits.bytes > PROTECTED_BYTES)
+		w->limits.bytes = PROTECTED_BYTES;
 	arg.entries = (uintptr_t)&w->job;
 	error = rehome_call(-1, &arg) ?: !arg.count ? -ESRCH : write_full(w->fd, &boot, HEAD_SIZE);
 	error = error ?: work_as(&(struct copier){ .uid = w->job.uid, .gid = w->job.gid },

@@ -46,7 +46,8 @@ struct copier {
  * private FUSE mounts turn it away.
  *
  * Context: needs root.
- * Return: the result of @work, -ETIMEDOUT after 20 s, or another -errno.
+ * Return: the result of @work, -ETIMEDOUT if the position in the store has hardly moved for 20 s,
+ * or another -errno.
  */
 int temporary_as_user(const struct copier *copier, int (*work)(void *data), void *data);
 
@@ -56,14 +57,14 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
  * @fd: the store
  * @table: the job's table if it may be using the files, whose permissions must then not change;
  *	otherwise -1
- * @room: how many bytes of contents may be written
+ * @limits: how much may be written
  * @lost: receives the path of a file that could not be saved, or ""
  *
  * Context: needs the effective ids of the job's user.
  * Return: 0, or -errno if the store cannot be written.
  */
-int temporary_write(const struct ctm_entry *job, int fd, int table, size_t room,
-		    char lost[PATH_MAX]);
+int temporary_write(const struct ctm_entry *job, int fd, int table,
+		    const struct temporary_limits *limits, char lost[PATH_MAX]);
 
 /**
  * temporary_read() - make the files of a store again, unless they exist
@@ -84,7 +85,7 @@ int temporary_read(int fd, off_t at, int table, bool (*is_wanted)(const char *pa
  * @gpid: a job of this home
  * @lost: as for temporary_write(), but only the part of the path that every user can see
  *
- * Context: needs root. Takes at most 20 s.
+ * Context: needs root.
  * Return: 0 or -errno. After an error, the job keeps its earlier store.
  */
 int temporary_protect(__u64 gpid, char lost[PATH_MAX]);
@@ -95,7 +96,7 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX]);
  * @is_wanted: as for temporary_read()
  * @lost: as for temporary_read(), but only the part of the path that every user can see
  *
- * Context: needs root. Takes at most 20 s.
+ * Context: needs root.
  * Return: 0 or -errno.
  */
 int temporary_revive(const struct ctm_entry *job, bool (*is_wanted)(const char *path, bool saved),

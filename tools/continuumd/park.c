@@ -126,11 +126,15 @@ static int store = -1;	/* the FILES of the process that is being saved or restor
 /* The owners of those processes, up to one with GPID 0.  The worker has no database. */
 static struct owner *owners;
 
+/* temporary_save() takes a file that is too large for this. */
 static int copy_out(void *path)
 {
-	struct kept_file *copy = kept_file_save(open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK));
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+	struct kept_file *copy = kept_file_save(fd), large;
 
-	return copy ? write_full(store, copy, copy->size) : -EINVAL;
+	if (!copy)
+		return kept_file_describe(fd, &large) ? 0 : -EINVAL;
+	return write_full(store, copy, copy->size);
 }
 
 /* Without a reboot, the files are still there. */

@@ -35,7 +35,6 @@
 #define LIST_DIR	STATE_DIR "/own-files"
 #define LOST		".lost"		/* suffix of a list whose files have not all come back */
 #define JOBS_MAX	16384
-#define LISTED_MAX	32768
 #define LISTING_S	60		/* for all jobs of one user */
 
 struct store_head {
@@ -156,7 +155,7 @@ static bool list_file(const char *path, const struct stat *st, void *error)
 	static unsigned int count;
 	const struct listed file = { st->st_uid, (uint32_t)strlen(path) };
 
-	*(int *)error = count++ == LISTED_MAX ? -E2BIG :
+	*(int *)error = count++ == TEMPORARY_OWN_MAX ? -E2BIG :
 			write_full(store_fd, &file, sizeof(file)) ?:
 			write_full(store_fd, path, file.length);
 	return !*(int *)error;
@@ -235,18 +234,17 @@ void temporary_list(const struct config *config)
 	free(jobs);
 }
 
-static int save_files(void *unused)
+static int save_files(void *limits)
 {
 	char lost[PATH_MAX];
-	int error = temporary_write(job, store_fd, -1, SIZE_MAX, lost);
+	int error = temporary_write(job, store_fd, -1, limits, lost);
 
-	(void)unused;
 	if (lost[0])
 		log_warning("the temporary file %s cannot be saved", lost);
 	return error ?: lost[0] ? -EFBIG : 0;
 }
 
-static void save_user(void)
+static void save_user(struct temporary_limits *limits)
 {
 	static struct store_head store;
 	char path[64];
@@ -258,8 +256,8 @@ static void save_user(void)
 	snprintf(path, sizeof(path), STORE_DIR "/%u", job->uid);
 	store_fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	if (write_full(store_fd, &store, sizeof(store)) ||
-	    temporary_as_owner(&store.owner, store_fd, save_files, NULL) || fsync(store_fd) ||
-	    sync_directory(STORE_DIR))
+	    temporary_as_owner(&store.owner, store_fd, save_files, limits) ||
+	    fsync(store_fd) || sync_directory(STORE_DIR))
 		log_warning("not all temporary files of the processes of user %u can be saved",
 			    job->uid);
 	close(store_fd);
@@ -269,10 +267,15 @@ void temporary_save(const struct config *config)
 {
 	size_t count;
 	struct ctm_entry *jobs = find_jobs(config, &count);
+	struct temporary_limits share;
+	unsigned int users = 0;
 
+	for (size_t i = 0; i < count; i++)
+		users += !i || jobs[i].uid != jobs[i - 1].uid;
+	share = temporary_share(users);
 	for (job = jobs; job < jobs + count; job++)
 		if (job == jobs || job->uid != job[-1].uid)
-			save_user();
+			save_user(&share);
 	free(jobs);
 }
 

@@ -445,17 +445,14 @@ bool files_in_transaction(void)
 	return any;
 }
 
-/* drain counts only on these, so they come first. */
-static void send_if_read_write(struct node *node)
+static void send_small(struct node *node)
 {
-	if ((node->files->record.flags & O_ACCMODE) == O_RDWR)
-		kept_send(node);
+	kept_send(node, false);
 }
 
-static void send_if_left(struct node *node)
+static void send_any(struct node *node)
 {
-	if ((node->files->record.flags & O_ACCMODE) != O_RDWR)
-		kept_send(node);
+	kept_send(node, true);
 }
 
 static void send_removed(struct node *node)
@@ -484,8 +481,7 @@ void files_sync(bool node_stops)
 	sync_stop();
 	nodes_follow_renames();
 	each_open_node(note_unlocked);
-	each_open_node(send_if_read_write);
-	each_open_node(send_if_left);
+	each_open_node(node_stops ? send_any : send_small);
 	link_flush(&server.link);
 	if (node_stops) {
 		each_open_node(send_removed);

@@ -6,6 +6,9 @@
  * A mapped file has one all the time, because its loss would end the job with SIGBUS, and the
  * server may have no chance to stop in order. The server withdraws a copy before it confirms a
  * change to the file. Pages that the host has changed since are written back to the next server.
+ *
+ * A large file does not fit into the relay. continuumd saves it like a closed one, after the server
+ * has stopped. The relay gets only its description, by which the next server recognizes it.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -42,8 +45,22 @@ static int find_lock(int fd)
 
 static unsigned int copies;
 
+static struct kept_file *describe_large(int fd)
+{
+	struct kept_file *copy = must_alloc(sizeof(*copy));
+
+	if (!kept_file_describe(fd, copy)) {
+		free(copy);
+		return NULL;
+	}
+	copy->size = sizeof(*copy);
+	copy->size_high = 0;
+	copy->mode |= KEPT_LARGE;
+	return copy;
+}
+
 /* Return a copy, to be freed, if the node is a temporary file that only the job uses. */
-static struct kept_file *make_copy(const struct node *node)
+static struct kept_file *make_copy(const struct node *node, bool node_stops)
 {
 	const struct file *file = node->files;
 	struct ctm_homefs users = { .handle = file ? file->record.handle : 0 };
@@ -60,6 +77,8 @@ static struct kept_file *make_copy(const struct node *node)
 	readable = (file->record.flags & O_ACCMODE) == O_WRONLY ?
 		   open(fd_path(fd), O_RDONLY | O_CLOEXEC) : dup(fd);
 	copy = S_ISREG(node->mode) ? kept_file_save(readable) : NULL;
+	if (!copy && S_ISREG(node->mode) && node_stops)
+		copy = describe_large(readable);
 	close(readable);
 	lock = copy ? find_lock(fd) : -1;
 	close(fd);
@@ -88,10 +107,10 @@ void kept_withdraw(struct node *node)
 	set_copied(node, false);
 }
 
-void kept_send(struct node *node)
+void kept_send(struct node *node, bool node_stops)
 {
 	struct stat st;
-	struct kept_file *copy = fstat(node->fd, &st) ? NULL : make_copy(node);
+	struct kept_file *copy = fstat(node->fd, &st) ? NULL : make_copy(node, node_stops);
 
 	if (!copy) {
 		kept_withdraw(node);
@@ -106,7 +125,7 @@ void kept_send(struct node *node)
 void kept_written(struct node *node)
 {
 	if (node->copied && server.link.queued < BACKLOG_MAX)
-		kept_send(node);
+		kept_send(node, false);
 	else
 		kept_withdraw(node);
 }
@@ -130,7 +149,7 @@ void kept_refresh(struct node *node)
 	if (!node->mapped || node->guard != GUARD_ALL || node->unguarded || fstat(node->fd, &st))
 		kept_withdraw(node);
 	else if (!node->copied || memcmp(&st.st_ctim, &node->copied_ctime, sizeof(st.st_ctim)))
-		kept_send(node);
+		kept_send(node, false);
 }
 
 void kept_take(uint64_t id, const void *copy, size_t size)
@@ -138,7 +157,7 @@ void kept_take(uint64_t id, const void *copy, size_t size)
 	struct node *node = node_of(id);
 
 	if (!node || !node->files || node->kept || size < sizeof(struct kept_file) ||
-	    ((const struct kept_file *)copy)->size != size ||
+	    kept_file_length(copy) != size - sizeof(struct kept_file) ||
 	    ((const struct kept_file *)copy)->path[PATH_MAX - 1]) {
 		link_send(&server.link, FRAME_KEPT, id, NULL, 0);
 		return;
@@ -173,30 +192,49 @@ static int open_locked(struct node *node, int flags)
 	return -ENOLCK;
 }
 
+static bool is_unchanged(const struct kept_file *copy, const struct stat *st)
+{
+	return !memcmp(&st->st_mtim, &copy->times[1], sizeof(st->st_mtim));
+}
+
 /* The file is still there. The gap in its lock did no harm, unless someone has changed the file. */
 static int open_survivor(struct node *node, int flags)
 {
 	const struct kept_file *copy = node->kept;
+	bool dirty = node->files->record.dirty_boot && flags & O_ACCMODE;
 	int fd = open_locked(node, flags);
 	struct stat st;
 
 	if (fd < 0)
 		return fd;
-	if (!fstat(fd, &st) &&
-	    (node->files->record.dirty_boot && flags & O_ACCMODE ? repair(fd, copy, &st) :
-	     !copy->lock || !memcmp(&st.st_mtim, &copy->times[1], sizeof(st.st_mtim))))
+	if (!fstat(fd, &st) && (dirty ? !(copy->mode & KEPT_LARGE) && repair(fd, copy, &st) :
+				!copy->lock || is_unchanged(copy, &st)))
 		return fd;
 	close(fd);
 	return -ENOLCK;
+}
+
+/* continuumd sets the time of a file when it has written all of it. */
+static int find_large(const struct kept_file *copy)
+{
+	int fd = (int)checked(open(copy->path, O_PATH | O_NOFOLLOW | O_CLOEXEC));
+	struct stat st;
+
+	if (fd < 0 || (!fstat(fd, &st) && S_ISREG(st.st_mode) && st.st_uid == geteuid() &&
+		       is_unchanged(copy, &st)))
+		return fd;
+	close(fd);
+	return -ESTALE;
 }
 
 static int make_again(const struct kept_file *copy)
 {
 	struct stat st;
 
+	if (copy->mode & KEPT_LARGE)
+		return find_large(copy);
 	/* continuumd does not know that the file is open, and may have made it again already. */
-	if (!lstat(copy->path, &st) && st.st_uid == geteuid() &&
-	    !memcmp(&st.st_mtim, &copy->times[1], sizeof(st.st_mtim)))
+	if (!lstat(copy->path, &st) && st.st_uid == geteuid() && is_unchanged(copy, &st))
 		unlink(copy->path);
 	return kept_file_restore(copy, copy->size);
 }
@@ -226,7 +264,7 @@ int kept_open(struct node *node, int flags)
 		sync_note_written(node);
 	link_send(&server.link, FRAME_RENUMBERED, node->by_id.key, &node->by_ino.key,
 		  sizeof(node->by_ino.key))->head.ino = old;
-	if (removed || flags == O_RDWR)
+	if (removed || (flags == O_RDWR && !(node->kept->mode & KEPT_LARGE)))
 		return fd;
 	close(fd);
 	return open_locked(node, flags);
@@ -234,10 +272,10 @@ int kept_open(struct node *node, int flags)
 
 void kept_release(struct node *node)
 {
-	if (node->kept && node->kept->mode & KEPT_REMOVED) {
+	if (node->kept && node->kept->mode & KEPT_REMOVED)
 		removed_discard(node->kept);
+	if (node->kept && node->kept->mode & (KEPT_REMOVED | KEPT_LARGE))
 		kept_withdraw(node);
-	}
 	free(node->kept);
 	node->kept = NULL;
 }

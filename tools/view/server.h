@@ -270,7 +270,7 @@ bool adopt_unlink(const char *name);
 /* ---- kept.c ---- */
 
 /* Send the relay a copy of the file, if it is a temporary one that only the job uses. */
-void kept_send(struct node *node);
+void kept_send(struct node *node, bool node_stops);
 /* Make sure that the relay has an up-to-date copy if the file is mapped, and none otherwise. */
 void kept_refresh(struct node *node);
 /* The relay's copy of @node, which may be NULL, is out of date. */

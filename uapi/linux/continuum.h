@@ -2391,9 +2391,9 @@ struct ctm_homefs {
 #define CTM_VIEW_HANDLE_LOCKED	(1u << 30)
 
 /*
- * Limits on the temporary files that are saved across an orderly reboot of home: their number for
- * each process, and the directories between a file and /tmp or a similar place. A file counts as
- * safe up to CTM_KEPT_BYTES, and is saved even if it has grown to four times that size.
+ * Limits on the open temporary files that are saved across an orderly reboot of home: their number
+ * for each process, and the directories between a file and /tmp or a similar place. A file of up to
+ * CTM_KEPT_BYTES needs no room on home's disk, even if it grows to four times that size.
  */
 #define CTM_KEPT_FILES		64
 #define CTM_KEPT_DEPTH		8

@@ -167,13 +167,37 @@ test_reboot_closed_files() {
 	needs_disks || return
 	OUT=$SHARED/closed.$count STOP=$SHARED/closed.$count.stop
 	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >"$0" 2>&1; mkdir -p $2/empty; echo one >$2/a
-		trap "echo two >/dev/shm/$3; head -c 2M /dev/zero >$2/big; echo written" USR2; echo ready
+		trap "echo two >/dev/shm/$3; truncate -s 2G $2/big; echo written" USR2; echo ready
 		until [ -e "$1" ]; do sleep 0.5; done
 		[ "$(cat $2/a /dev/shm/$3 | xargs)" = "one two" ] && rm $2/a /dev/shm/$3 && rmdir $2/empty $2 &&
 			echo PASS' "$OUT" "$STOP" "$dir" "closed.$count") && says "$OUT" ^ready && move n2 &&
 		as n1 "$ctl" kill -s USR2 "$GPID" && says "$OUT" ^written || return
 	fails ctl n1 drain --check >"$work/said" && grep "^$GPID .*cannot be saved: $dir/big" "$work/said" &&
 		on n1 rm "$dir/big" && ctl n1 drain --check && reboots n1 && stop
+}
+
+# sort has closed runs of more than 1 MiB in /tmp. Two other jobs have a sparse file, and two large
+# ones open. One of these jobs is parked.
+test_reboot_large_files() {
+	local sorter holder job='exec >"$0" 2>&1; exec 3>$2; seq 400000 >&3; seq 300000 >$2.in
+		truncate -s 40M $2.sparse; exec 4<$2.in; read -r line <&4; echo ready
+		until [ -e "$1" ]; do sleep 0.5; done; seq 400001 400009 >&3
+		seq 400009 | cmp - $2 && [ "$(md5sum <&4)" = "$(seq 2 300000 | md5sum)" ] &&
+			[ "$(stat -c "%s %b" $2.sparse)" = "41943040 0" ] && rm $2 $2.* && echo PASS'
+
+	needs_disks || return
+	OUT=$SHARED/large.$count STOP=$SHARED/large.$count.stop
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec >"$0" 2>&1; export LC_ALL=C; mkdir $2
+		(seq -f %0999g 9000; echo ready >&2; until [ -e "$1" ]; do sleep 0.5; done) |
+			sort -S 3M -T $2 -r | md5sum >$0.sum
+		seq -f %0999g 9000 -1 1 | md5sum | cmp - $0.sum && rmdir $2 && echo PASS' \
+		"$OUT.sort" "$STOP" "/tmp/sort.$count") && sorter=$GPID && says "$OUT.sort" ^ready &&
+		move n2 && on n1 find "/tmp/sort.$count" -size +1100k | grep . &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c "$job" "$OUT.held" "$STOP" "/tmp/held.$count") &&
+		holder=$GPID && says "$OUT.held" ^ready && move n2 &&
+		GPID=$(as n1 "$ctl" run -d --pin -- sh -c "$job" "$OUT" "$STOP" "/tmp/parked.$count") &&
+		says "$OUT" ^ready && ctl n1 drain --check && reboots n1 && home_finds "n1 running" && stop &&
+		GPID=$holder OUT=$OUT.held stop && GPID=$sorter OUT=$OUT.sort stop
 }
 
 # in_tmp NAME NODE BEFORE AFTER: start a job that runs the shell command BEFORE on NODE, in which $2
@@ -314,6 +338,7 @@ reboot_tests() {
 	add slow "reboot: unread inputs in /tmp survive" test_reboot_inputs_in_tmp
 	add slow "reboot: temporary files with odd permissions, and a database" test_reboot_odd_modes
 	add slow "reboot: closed temporary files survive, or are named" test_reboot_closed_files
+	add slow "reboot: large temporary files survive" test_reboot_large_files
 	add slow "reboot: the loss of temporary files from earlier nodes is reported" test_reboot_earlier_files
 	add -    "reboot: files of the host move on" test_reboot_host_files
 	add -    "reboot: drain names what cannot be saved to disk" test_reboot_unsaved

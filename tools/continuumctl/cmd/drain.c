@@ -11,6 +11,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,7 @@
 #include <time.h>
 
 #include "common/call.h"
+#include "common/homefs.h"
 #include "common/reboot.h"
 #include "common/rehome.h"
 #include "common/temporary_store.h"
@@ -106,21 +108,83 @@ static void report_loss(const struct ctm_info *p, const char *what)
 	report_process(p, "lost", "would lose in a reboot: ", what);
 }
 
-struct unsaved {
+/*
+ * The temporary files of one process. It needs those in @needed: its own, and large open ones. The
+ * stop would save those in @saved. Both are trees of tsearch(3).
+ */
+static struct {
 	const struct ctm_info *p;
-	unsigned int count;
-};
+	void *needed, *saved;
+	unsigned int needed_count, unsaved;
+} temporaries;
 
-static void report_unsaved(const char *path, bool savable, void *data)
+static int compare_paths(const void *a, const void *b)
 {
-	struct unsaved *unsaved = data;
+	return strcmp(a, b);
+}
+
+/* @directory ends with a slash, and is equal to each path below it. */
+static int compare_directory(const void *directory, const void *path)
+{
+	return strncmp(directory, path, strlen(directory));
+}
+
+static void add_path(void **tree, const char *path)
+{
+	char *copy = tfind(path, tree, compare_paths) ? NULL : strdup(path);
+
+	if (copy)
+		tsearch(copy, tree, compare_paths);
+}
+
+static void report_unsaved(const char *path)
+{
 	char text[PATH_MAX + 80];
 
-	if (savable || unsaved->count++ >= UNSAVED_SHOWN)
+	if (temporaries.unsaved++ >= UNSAVED_SHOWN)
 		return;
 	snprintf(text, sizeof(text), "a temporary file of its user that cannot be saved: %s", path);
 	text_clean(text);
-	report_loss(unsaved->p, text);
+	report_loss(temporaries.p, text);
+}
+
+static bool note_own(const char *path, const struct stat *st, void *unused)
+{
+	(void)st, (void)unused;
+	add_path(&temporaries.needed, path);
+	return ++temporaries.needed_count < TEMPORARY_OWN_MAX;
+}
+
+static void note_open(const struct ctm_info *p, const char *path)
+{
+	struct stat st;
+
+	(void)p;
+	if (!lstat(path, &st) && st.st_size > CTM_KEPT_BYTES)
+		add_path(&temporaries.needed, path);
+}
+
+static void note_saved(const char *path, bool savable, void *unused)
+{
+	(void)unused;
+	if (savable)
+		add_path(&temporaries.saved, path);
+	else
+		report_unsaved(path);
+}
+
+/* A directory comes back with the files in it. The process may have removed a file meanwhile. */
+static void check_needed(const void *node, VISIT visit, int depth)
+{
+	const char *path = *(char *const *)node;
+	char directory[PATH_MAX + 1];
+	struct stat st;
+
+	(void)depth;
+	snprintf(directory, sizeof(directory), "%s/", path);
+	if ((visit == postorder || visit == leaf) && !tfind(path, &temporaries.saved, compare_paths) &&
+	    !tfind(directory, &temporaries.saved, compare_directory) && !lstat(path, &st))
+		report_unsaved(path);
 }
 
 /* The copy of a temporary file has another inode number. SQLite notices, and stops writing. */
@@ -153,28 +217,64 @@ static bool loses_databases(int device, const struct ctm_info *p)
 	return databases;
 }
 
-static bool loses_closed_files(const struct ctm_info *p)
+static bool loses_temporaries(int device, const struct ctm_info *p,
+			      const struct temporary_limits *limits)
 {
-	struct unsaved unsaved = { .p = p };
 	struct ctm_entry entry;
 	struct ctm_home arg = {
 		.op = CTM_HOME_DESCRIBE, .gpid = p->gpid, .count = 1, .entries = (uintptr_t)&entry,
 	};
+	int table;
 
-	if (p->family == p->gpid && !rehome_call(-1, &arg) && arg.count)
-		temporary_each(&entry, report_unsaved, &unsaved);
-	return unsaved.count;
+	if (p->family != p->gpid || rehome_call(device, &arg) || !arg.count)
+		return false;
+	memset(&temporaries, 0, sizeof(temporaries));
+	temporaries.p = p;
+	table = homefs_table(&(struct ctm_homefs){ .gpid = p->gpid });
+	temporary_each_own(&entry, table, note_own, NULL);
+	close(table);
+	reboot_kept_files(device, p, note_open);
+	temporary_each(&entry, limits, note_saved, NULL);
+	if (!temporaries.unsaved)
+		twalk(temporaries.needed, check_needed);
+	tdestroy(temporaries.needed, free);
+	tdestroy(temporaries.saved, free);
+	return temporaries.unsaved;
+}
+
+static bool lives_at(const struct ctm_info *p, uint32_t home)
+{
+	return p->home == home && p->state != CTM_STATE_ENDED;
+}
+
+static unsigned int count_users(const struct list *list, uint32_t node)
+{
+	const struct ctm_info *p = list->items;
+	unsigned int users = 0;
+
+	for (size_t i = 0, first; i < list->count; i++) {
+		if (!lives_at(&p[i], node))
+			continue;
+		for (first = 0; !lives_at(&p[first], node) || p[first].uid != p[i].uid; first++)
+			;
+		users += first == i;
+	}
+	return users;
 }
 
 int check_reboot(int device, const struct list *list, uint32_t node)
 {
+	struct temporary_limits limits = temporary_share(count_users(list, node));
 	const struct ctm_info *p = list->items;
 	unsigned int count = 0;
 
+	/* Until the stop, the files may grow, and checkpoints may take some of the free space. */
+	limits.bytes -= limits.bytes / 4;
 	for (size_t i = 0; i < list->count; i++)
-		if (p[i].home == node && p[i].state != CTM_STATE_ENDED)
+		if (lives_at(&p[i], node))
 			count += reboot_losses(device, &p[i], report_loss) ||
-				 loses_databases(device, &p[i]) || loses_closed_files(&p[i]);
+				 loses_databases(device, &p[i]) ||
+				 loses_temporaries(device, &p[i], &limits);
 	fflush(stdout);
 	if (!count)
 		return DONE;
