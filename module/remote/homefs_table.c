@@ -28,13 +28,19 @@
  * @rf: holds the files
  * @user: number of this descriptor; later ones have higher numbers
  * @appender: the server, which appends for @p
+ * @link: in @tables
  */
 struct table {
 	struct ctm_process *p, *member;
 	struct ctm_rfiles *rf;
 	u64 user;
 	struct ctm_appender appender;
+	struct list_head link;
 };
+
+/* All table descriptors, for CTM_HOMEFS_BORROW. The lock nests outside each rf->lock. */
+static LIST_HEAD(tables);
+static DEFINE_MUTEX(tables_lock);
 
 /* Finds the entry of @f. Otherwise returns NULL and sets *@handle to an unused handle. */
 static struct ctm_hfile *find_or_number(struct ctm_rfiles *rf, const struct file *f, u64 *handle)
@@ -228,6 +234,59 @@ static int call_temporary(struct table *t, struct ctm_homefs *arg)
 	return 0;
 }
 
+static struct file *get_readable(struct ctm_rfiles *rf, const struct inode *inode)
+{
+	struct file *f = NULL;
+	struct ctm_hfile *hf;
+
+	spin_lock(&rf->lock);
+	list_for_each_entry(hf, &rf->files, link)
+		if (!f && hf->view_inode == inode && hf->file->f_mode & FMODE_READ &&
+		    !(hf->file->f_flags & O_DIRECT))
+			f = get_file(hf->file);
+	spin_unlock(&rf->lock);
+	return f;
+}
+
+/* A guard exists only while a server does, so the tables of the servers have each guarded file. */
+static struct file *find_borrowable(const struct file *path)
+{
+	const struct inode *inode = ctm_homefs_inode(path);
+	struct file *f = NULL;
+	struct table *t;
+	int readers, writers;
+
+	if (!uid_eq(file_inode(path)->i_uid, current_fsuid()) && !capable(CAP_SYS_ADMIN))
+		return ERR_PTR(-EACCES);
+	ctm_homefs_users(inode, &readers, &writers);
+	if (!readers && !writers)
+		return ERR_PTR(-ENOENT);
+	mutex_lock(&tables_lock);
+	list_for_each_entry(t, &tables, link)
+		f = f ?: get_readable(t->rf, inode);
+	mutex_unlock(&tables_lock);
+	return f ?: ERR_PTR(-ENOENT);
+}
+
+static int borrow_file(struct ctm_homefs *arg)
+{
+	struct file *f, *path = fget_raw(arg->fd);
+
+	if (!path)
+		return -EBADF;
+	f = find_borrowable(path);
+	fput(path);
+	if (IS_ERR(f))
+		return PTR_ERR(f);
+	arg->fd = get_unused_fd_flags(O_CLOEXEC);
+	if (arg->fd < 0) {
+		fput(f);
+		return arg->fd;
+	}
+	fd_install(arg->fd, f);
+	return 0;
+}
+
 static int call_table(void *data, struct ctm_homefs *arg)
 {
 	struct table *t = data;
@@ -244,6 +303,8 @@ static int call_table(void *data, struct ctm_homefs *arg)
 		return mark_unsynced(t, arg);
 	if (arg->op == CTM_HOMEFS_TEMPORARY)
 		return call_temporary(t, arg);
+	if (arg->op == CTM_HOMEFS_BORROW)
+		return borrow_file(arg);
 	if (arg->op == CTM_HOMEFS_RETURN)
 		return t->p && ctm_ipc_return(t->p, arg->type, arg->handle,
 					      arg->flags & CTM_HOMEFS_TEST) ? 0 : -ENOENT;
@@ -278,6 +339,9 @@ static __poll_t table_poll(struct file *f, struct poll_table_struct *pt)
 
 static void free_table(struct table *t)
 {
+	mutex_lock(&tables_lock);
+	list_del(&t->link);
+	mutex_unlock(&tables_lock);
 	if (!t->p && t->rf) {
 		ctm_home_drop(t->rf);
 		kfree(t->rf);
@@ -307,6 +371,7 @@ int ctm_homefs_table(struct ctm_homefs *arg)
 
 	if (!t)
 		return -ENOMEM;
+	INIT_LIST_HEAD(&t->link);
 	t->user = atomic64_inc_return(&last_user);
 	t->member = ctm_process_find(arg->gpid);
 	if (arg->flags & CTM_HOMEFS_SHARED) {
@@ -321,6 +386,9 @@ int ctm_homefs_table(struct ctm_homefs *arg)
 	}
 	arg->fd = -ENOMEM;
 	if (t->rf) {
+		mutex_lock(&tables_lock);
+		list_add(&t->link, &tables);
+		mutex_unlock(&tables_lock);
 		arg->session = t->rf->table;
 		arg->fd = ctm_homefs_install("[continuum-files]", &table_fops, t);
 	}

@@ -24,3 +24,12 @@ int homefs_table(struct ctm_homefs *arg)
 	close(device);
 	return error ?: arg->fd;
 }
+
+int homefs_borrow(int table, int path)
+{
+	struct ctm_homefs arg = { .fd = path };
+	int error = path < 0 ? path : homefs_call(table, CTM_HOMEFS_BORROW, &arg);
+
+	close(path);
+	return error ?: arg.fd;
+}

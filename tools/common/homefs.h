@@ -20,4 +20,13 @@ int homefs_call(int fd, enum ctm_homefs_op op, struct ctm_homefs *arg);
 /* Issue CTM_HOMEFS_TABLE, which needs root. Return the table, or -errno. */
 int homefs_table(struct ctm_homefs *arg);
 
+/**
+ * homefs_borrow() - read a file without bringing home a job that has it mapped on another node
+ * @table: any table
+ * @path: an O_PATH descriptor, which is consumed; a negative value is returned as it is
+ *
+ * Return: a descriptor that shares its position with that job, or -errno if no job has one.
+ */
+int homefs_borrow(int table, int path);
+
 #endif /* COMMON_HOMEFS_H */

@@ -66,7 +66,7 @@ int temporary_as_user(const struct copier *copier, int (*work)(void *data), void
 	int status;
 
 	if (!pid) {
-		prctl(PR_SET_NAME, TEMPORARY_COPIER);
+		prctl(PR_SET_NAME, "continuum-temp");
 		close_all_but((int[]){ copier->store, copier->table }, 2);
 		_exit(setgroups(copier->group_count, copier->groups) || setegid(copier->gid) ||
 		      seteuid(copier->uid) ? EPERM : -work(data));
@@ -95,13 +95,15 @@ struct writer {
 };
 
 /* The owner may lack the permission to read, but can always take it. */
-static int open_own(const char *path, bool running)
+static int open_own(const char *path, int table)
 {
 	const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOATIME;
-	int fd = open(path, flags);
+	int fd = table < 0 ? -1 : homefs_borrow(table, open(path, O_PATH | O_NOFOLLOW));
 	struct stat st;
 
-	if (fd >= 0 || errno != EACCES || running || lstat(path, &st) ||
+	if (fd < 0)
+		fd = open(path, flags);
+	if (fd >= 0 || errno != EACCES || table >= 0 || lstat(path, &st) ||
 	    chmod(path, st.st_mode | S_IRUSR))
 		return fd;
 	fd = open(path, flags);
@@ -153,7 +155,7 @@ static void write_file(const char *path, bool savable, void *data)
 {
 	static struct kept_file name = { .size = sizeof(name), .mode = KEPT_LOST };
 	struct writer *w = data;
-	int fd = savable ? open_own(path, w->table >= 0) : -1;
+	int fd = savable ? open_own(path, w->table) : -1;
 	struct stat st;
 
 	if (!save_file(w, fd) && !lstat(path, &st) && w->lost_count++ < LOST_MAX) {

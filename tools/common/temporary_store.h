@@ -14,9 +14,6 @@
 
 #include "temporary.h"
 
-/* The name of the task that copies the files. Its real user is root. */
-#define TEMPORARY_COPIER	"continuum-temp"
-
 /**
  * struct copier - a child that works on temporary files
  * @uid: its effective user

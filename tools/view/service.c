@@ -31,7 +31,6 @@
 #include <unistd.h>
 
 #include "common/descriptors.h"
-#include "common/temporary_store.h"
 #include "continuumd/cgroup.h"
 #include "lib/continuum.h"
 #include "mounts.h"
@@ -206,17 +205,6 @@ static void release_openers(void)
 	}
 }
 
-/* It copies or examines temporary files, and does not need what a job has changed in a mapping. */
-static bool is_copier(pid_t pid)
-{
-	static const char name[] = "Name:\t" TEMPORARY_COPIER "\n";
-	char directory[32], status[512];
-
-	snprintf(directory, sizeof(directory), "/proc/%d", pid);
-	return !control_read(directory, "status", status, sizeof(status)) &&
-	       !strncmp(status, name, strlen(name)) && strstr(status, "\nUid:\t0\t");
-}
-
 static void take_opener(const struct fanotify_event_metadata *event)
 {
 	struct opener *opener = must_alloc(sizeof(*opener));
@@ -229,10 +217,6 @@ static void take_opener(const struct fanotify_event_metadata *event)
 		service.openers, event->fd, event->pid, st.st_dev, st.st_ino, now_ms() + GUARD_MS,
 	};
 	service.openers = opener;
-	if (is_copier(event->pid)) {
-		opener->due = 0;
-		return;
-	}
 	for (struct guard *guard = NULL; (guard = next_guard(st.st_dev, st.st_ino, guard)); ) {
 		struct service_msg message = { .type = SERVICE_OPENED, .node = guard->by_node.key };
 

@@ -2286,6 +2286,9 @@ struct ctm_serve {
  *	the process runs at home, for each tmpfs and below each directory of mode 1777. With
  *	CTM_HOMEFS_TEST, it sets CTM_HOMEFS_OWN in state if fd is recorded, or for fd -1 if any
  *	file is. It also sets CTM_HOMEFS_INCOMPLETE then. ESRCH if this is not the first home.
+ * @CTM_HOMEFS_BORROW: On a table. Returns in fd a descriptor for an open file, in any table, that
+ *	can read the inode of fd. No guard sees that, and it is not another user of the inode. The
+ *	caller must own the inode or have CAP_SYS_ADMIN. ENOENT if there is no such open file.
  * @CTM_HOMEFS_DEVICE: Host. For tasks whose root is the view fd, stat(2) reports the host's device
  *	number start as end. Returns in fd a descriptor; closing it ends that.
  */
@@ -2310,6 +2313,7 @@ enum ctm_homefs_op {
 	CTM_HOMEFS_CHARGE	= 18,
 	CTM_HOMEFS_APPENDED	= 19,
 	CTM_HOMEFS_TEMPORARY	= 20,
+	CTM_HOMEFS_BORROW	= 21,
 	CTM_HOMEFS_DEVICE	= 22,
 };
 

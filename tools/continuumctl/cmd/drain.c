@@ -16,14 +16,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/prctl.h>
 #include <time.h>
 
 #include "common/call.h"
 #include "common/homefs.h"
 #include "common/reboot.h"
 #include "common/rehome.h"
-#include "common/temporary_store.h"
+#include "common/temporary.h"
 #include "common/trusted_path.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
@@ -193,15 +192,14 @@ static unsigned int databases;
 static void report_database(const struct ctm_info *p, const char *path)
 {
 	static const char magic[] = "SQLite format 3";
-	char head[sizeof(magic)], text[PATH_MAX + 80], name[16];
-	int fd;
+	char head[sizeof(magic)], text[PATH_MAX + 80];
+	int table = homefs_table(&(struct ctm_homefs){ .gpid = p->gpid });
+	int fd = homefs_borrow(table, (int)trusted_open(path, 0, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0));
 
-	/* Under any other name, this would bring home a job that has the file mapped. */
-	prctl(PR_GET_NAME, name);
-	prctl(PR_SET_NAME, TEMPORARY_COPIER);
-	fd = (int)trusted_open(path, 0, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
-			       0);
-	prctl(PR_SET_NAME, name);
+	close(table);
+	if (fd < 0)
+		fd = (int)trusted_open(path, 0,
+				       O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0);
 	if (pread(fd, head, sizeof(head), 0) == sizeof(head) && !memcmp(head, magic, sizeof(head))) {
 		snprintf(text, sizeof(text), "an open SQLite database that a boot removes: %s", path);
 		report_loss(p, text);
