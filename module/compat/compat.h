@@ -124,6 +124,11 @@ static inline int ctm_sock_setsockopt(struct socket *sock, int level, int name, 
 #include <linux/filelock.h>
 #endif
 
+#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 3, 0)
+/* bc292ab00f6c "mm: introduce vma->vm_flags wrapper functions" */
+#define vm_flags_init(vma, flags)	((vma)->vm_flags = (flags))
+#endif
+
 #if LINUX_VERSION_CODE < KERNEL_VERSION(6, 5, 0)
 /* ca5e863233e8 "mm/gup: remove vmas parameter from get_user_pages_remote()" */
 #define get_user_pages_remote(mm, start, n, flags, pages, locked) \

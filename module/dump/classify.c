@@ -581,7 +581,8 @@ static bool has_copy(struct ctm_files *t, const struct ctm_area *a)
 	unsigned int unasked;
 	bool ret;
 
-	if (!t->c || !t->at_home)
+	/* A copy would not be on the noexec mount of the original. */
+	if (!t->c || !t->at_home || !(a->vm_flags & VM_MAYEXEC))
 		return false;
 	o = find_mapped(t, a->file);
 	if (o)

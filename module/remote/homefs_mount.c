@@ -11,7 +11,9 @@
 #include <linux/file.h>
 #include <linux/jhash.h>
 #include <linux/memcontrol.h>
+#include <linux/mman.h>
 #include <linux/pagemap.h>
+#include <linux/personality.h>
 #include <linux/pid_namespace.h>
 #include <linux/sched/mm.h>
 #include <linux/sched/signal.h>
@@ -109,7 +111,38 @@ static int on_get_link(struct kprobe *kp, struct pt_regs *regs)
 }
 NOKPROBE_SYMBOL(on_get_link);
 
+/* READ_IMPLIES_EXEC does not apply on a noexec mount. Each ABI has the protection in dx. */
+static bool asks_for_code(const struct vm_area_struct *vma)
+{
+	return vma->vm_flags & VM_EXEC && (!(current->personality & READ_IMPLIES_EXEC) ||
+					   task_pt_regs(current)->dx & PROT_EXEC);
+}
+
+/*
+ * The view is one mount, so this does what do_mmap() would do for a noexec mount of home. The
+ * caller holds mmap_lock, but the relay answers without asking home.
+ */
+static int map_instead(struct file *f, struct vm_area_struct *vma)
+{
+	int (*map)(struct file *f, struct vm_area_struct *vma, u64 pass) = (void *)f->f_op->mmap;
+	long noexec = f->f_op->unlocked_ioctl(f, CTM_VIEW_IOC_NOEXEC, 0);
+
+	if (noexec < 0 || (noexec && asks_for_code(vma)))
+		return ctm_redirect_end(noexec < 0 ? noexec : -EPERM);
+	if (noexec)
+		vm_flags_init(vma, vma->vm_flags & ~(VM_EXEC | VM_MAYEXEC));
+	return ctm_redirect_end(map(f, vma, CTM_PASS));
+}
+
+static int on_map(struct kprobe *kp, struct pt_regs *regs)
+{
+	return !ctm_passes(regs->dx) && ctm_fs_view(file_inode((struct file *)regs->di)->i_sb) &&
+	       ctm_redirect(regs, map_instead);
+}
+NOKPROBE_SYMBOL(on_map);
+
 static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "fuse_file_mmap", .pre_handler = on_map },
 	&(struct kprobe){ .symbol_name = "fuse_get_link", .pre_handler = on_get_link },
 	&(struct kprobe){ .symbol_name = "fuse_file_lock", .pre_handler = on_lock },
 	&(struct kprobe){ .symbol_name = "fuse_permission", .pre_handler = on_permission },
@@ -148,7 +181,7 @@ static bool probe_getattr(const struct super_block *sb)
 			fuse_module = sb->s_type->owner;
 			__module_get(fuse_module);
 		} else {
-			pr_warn("continuum: cannot probe FUSE: files in a view will not have the device numbers of their home\n");
+			pr_warn("continuum: cannot probe FUSE: files in a view will have neither the device numbers nor the noexec mounts of their home\n");
 		}
 	}
 	probed = probe_state == PROBED;

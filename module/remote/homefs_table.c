@@ -10,6 +10,7 @@
 #include <linux/file.h>
 #include <linux/fsnotify_backend.h>
 #include <linux/module.h>
+#include <linux/mount.h>
 #include <linux/slab.h>
 
 #include "base/redirect.h"
@@ -107,6 +108,11 @@ int ctm_homefs_export(struct ctm_process *p, struct file *f, bool exec, bool twi
 	return rf ? add_file(rf, f, 0, exec, twin, handle) : -ENOMEM;
 }
 
+static u32 mount_state(const struct file *f)
+{
+	return f->f_path.mnt->mnt_flags & MNT_NOEXEC ? CTM_HOMEFS_NOEXEC : 0;
+}
+
 static int put_file(struct table *t, struct ctm_homefs *arg)
 {
 	struct file *f = fget(arg->fd);
@@ -115,6 +121,7 @@ static int put_file(struct table *t, struct ctm_homefs *arg)
 	if (!f)
 		return -EBADF;
 	err = add_file(t->rf, f, t->user, arg->flags & CTM_HOMEFS_EXEC, false, &arg->handle);
+	arg->state = mount_state(f);
 	fput(f);
 	return err;
 }
@@ -131,8 +138,9 @@ static int get_descriptor(struct table *t, struct ctm_hfile *hf, struct ctm_home
 	spin_lock(&t->rf->lock);
 	hf->view_user = max(hf->view_user, t->user);
 	spin_unlock(&t->rf->lock);
+	arg->state = mount_state(hf->file);
 	if (ctx && !(list_empty_careful(&ctx->flc_posix) && list_empty_careful(&ctx->flc_flock)))
-		arg->state = CTM_HOMEFS_LOCKED;
+		arg->state |= CTM_HOMEFS_LOCKED;
 	return 0;
 }
 

@@ -27,7 +27,7 @@ static struct map by_id;
 /* The file that the restorer is about to open. */
 static struct {
 	uint64_t handle;
-	bool locked;
+	uint32_t state;
 	dev_t device;
 	ino_t inode;
 	char alias[NAME_MAX + 1];
@@ -339,12 +339,12 @@ static struct file *add_file(uint64_t id, struct node *node, const struct file_r
 	return file;
 }
 
-static void enter_handle(struct node *node, uint64_t handle, struct fuse_file_info *info,
-			 bool adopted)
+static void enter_handle(struct node *node, uint64_t handle, uint32_t state,
+			 struct fuse_file_info *info, bool adopted)
 {
 	const struct file_record record = {
 		.node = node->by_id.key, .handle = handle, .table = server.table_id,
-		.flags = (uint32_t)info->flags,
+		.flags = (uint32_t)info->flags, .noexec = !!(state & CTM_HOMEFS_NOEXEC),
 	};
 	bool first = !cached_file(node);
 	struct file *file = add_file(server.next_id++, node, &record);
@@ -371,7 +371,7 @@ int file_enter(struct node *node, int fd, struct fuse_file_info *info)
 	if (fd >= 0)
 		close(fd);
 	if (!result)
-		enter_handle(node, put.handle, info, false);
+		enter_handle(node, put.handle, put.state, info, false);
 	return result == -ESRCH ? -EIO : result;
 }
 
@@ -664,7 +664,7 @@ int adopt_begin(const char *request, char reply[PATH_MAX + 1])
 	unnamed = !st.st_nlink && (fcntl(get.fd, F_GETFL) & O_TMPFILE) == O_TMPFILE;
 	close(get.fd);
 	adopting.handle = get.handle;
-	adopting.locked = get.state & CTM_HOMEFS_LOCKED;
+	adopting.state = get.state;
 	adopting.device = st.st_dev;
 	adopting.inode = st.st_ino;
 	covered = mounts_cover(server.mounts, path);
@@ -718,9 +718,9 @@ bool adopt_open(struct node *node, struct fuse_file_info *info)
 	    node_fd(node) < 0)
 		return false;
 	last = adopting.handle;
-	if (adopting.locked)
+	if (adopting.state & CTM_HOMEFS_LOCKED)
 		node_set_locked(node, true);
-	enter_handle(node, adopting.handle, info, true);
+	enter_handle(node, adopting.handle, adopting.state, info, true);
 	return true;
 }
 

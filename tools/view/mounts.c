@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
 #include "mounts.h"
@@ -92,12 +93,14 @@ size_t mounts_describe(char *text, size_t room)
 {
 	struct list list = { .text = text, .room = room };
 	char words[sizeof(local_paths)], path[PATH_MAX], *state = NULL;
+	struct statvfs fs;
 
 	add_shared(&list);
 	strcpy(words, local_paths);
 	for (char *word = strtok_r(words, " ", &state); word; word = strtok_r(NULL, " ", &state))
 		if (realpath(word, path))
-			add_entry(&list, VIEW_PATH_LOCAL, path, "");
+			add_entry(&list, VIEW_PATH_LOCAL, path,
+				  !statvfs(path, &fs) && fs.f_flag & ST_NOEXEC ? "noexec" : "");
 	text[list.used] = '\0';
 	return list.used + 1;
 }

@@ -262,6 +262,18 @@ static bool answer_ioctl(const struct fuse_in_header *in)
 	return true;
 }
 
+static bool answer_noexec(const struct fuse_in_header *in)
+{
+	const struct fuse_ioctl_in *arg = (const void *)(in + 1);
+	const struct file_record *file = records_file(arg->fh);
+	const struct fuse_ioctl_out out = { .result = !file || file->noexec };
+
+	if (arg->cmd != CTM_VIEW_IOC_NOEXEC)
+		return false;
+	answer(in->unique, 0, &out, sizeof(out));
+	return true;
+}
+
 static void answer_barriers(void)
 {
 	for (struct barrier **at = &barriers, *barrier; (barrier = *at); ) {
@@ -308,7 +320,7 @@ static bool answer_here(struct fuse_in_header *in)
 	case FUSE_GETATTR:
 		return answer_looked_up(in);
 	case FUSE_IOCTL:
-		return take_barrier(in) || answer_ioctl(in);
+		return take_barrier(in) || answer_noexec(in) || answer_ioctl(in);
 	case FUSE_FLUSH:
 		return answer_flush(in);
 	case FUSE_RELEASE:

@@ -132,7 +132,7 @@ struct node_record {
  * @table: identifies that table
  * @dirty_boot: identifies the boot in whose page cache it has unwritten data, or 0
  * @flags: of open(2)
- * @pad: 0
+ * @noexec: 1 if it was opened on a noexec mount
  */
 struct file_record {
 	uint64_t node;
@@ -140,7 +140,7 @@ struct file_record {
 	uint64_t table;
 	uint64_t dirty_boot;
 	uint32_t flags;
-	uint32_t pad;
+	uint32_t noexec;
 };
 
 #endif /* VIEW_WIRE_H */

@@ -2235,7 +2235,8 @@ struct ctm_serve {
  *	only for the same table. ESRCH if the process is unknown.
  * @CTM_HOMEFS_PUT: On a table. Adds the regular file or directory fd, and returns its handle.
  *	With CTM_HOMEFS_EXEC, nobody can open it for writing while it is in the table. ETXTBSY if
- *	somebody has; EMFILE if the table is full; ESRCH if the process has ended.
+ *	somebody has; EMFILE if the table is full; ESRCH if the process has ended. Here and for GET,
+ *	state has CTM_HOMEFS_NOEXEC if that applies.
  * @CTM_HOMEFS_GET: On a table. Returns in fd a descriptor for handle, and sets CTM_HOMEFS_LOCKED
  *	in state if its inode has locks. With CTM_HOMEFS_PATH it is, if possible, an O_PATH
  *	descriptor on the caller's own mount. EBADF for an unknown handle, here and below.
@@ -2382,6 +2383,7 @@ struct ctm_homefs {
 #define CTM_HOMEFS_OFD		(1u << 9)	/* the task is in fcntl(F_OFD_*) */
 #define CTM_HOMEFS_OWN		(1u << 10)
 #define CTM_HOMEFS_INCOMPLETE	(1u << 11)	/* there were too many files to record */
+#define CTM_HOMEFS_NOEXEC	(1u << 12)	/* the file was opened on a noexec mount */
 
 /*
  * The module sends this ioctl to an open file of a view. If the argument is 1, the relay answers
@@ -2393,6 +2395,9 @@ struct ctm_homefs {
 #define CTM_VIEW_HANDLE_FIRST	(1u << 29)
 #define CTM_VIEW_HANDLE_LAST	((1u << 30) - 1)
 #define CTM_VIEW_HANDLE_LOCKED	(1u << 30)
+
+/* The same, before it maps the file. The result is 1 if home has it on a noexec mount, or 0. */
+#define CTM_VIEW_IOC_NOEXEC	_IO(CTM_IOC_MAGIC, 0x7e)
 
 /*
  * Limits on the open temporary files that are saved across an orderly reboot of home: their number

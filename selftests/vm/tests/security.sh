@@ -251,6 +251,34 @@ test_kill_with_unread_terminal() {
 	return $status
 }
 
+# ---- the mounts of home ----
+
+# The job's second and third rounds are on n2, and back at home.
+runs_no_code() {
+	OUT=$SHARED/noexec.$count STOP=$SHARED/noexec.$count.stop
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec "$@" >"$0" 2>&1' "$OUT" \
+		"$top/selftests/vm/guest/noexec.py" "$STOP" "$dir") && says "$OUT" '^round 0' &&
+		move n2 && step 1 && says "$OUT" '^round 1|Error|^dlopen' && says "$OUT" '^round 1' 1 &&
+		[ "$(host)" = n2 ] && move n1 && step 2 && says "$OUT" '^round 2' && home_status 0
+}
+
+# The image has a library of the mount as code, as a forged one would.
+restores_no_code() {
+	on n1 mount -o remount,exec "$dir" &&
+		start_after "export LD_PRELOAD=$dir/lib.so" && keep && put_down &&
+		on n1 mount -o remount,noexec "$dir" && refused n1 'not permitted' "$IMAGE"
+}
+
+# with_noexec COMMAND...: $dir is a noexec mount of n1, with a program and a library.
+with_noexec() {
+	local dir=/var/tmp/noexec.$count status=0
+
+	on n1 sh -c 'mkdir "$0" && mount -t tmpfs -o noexec none "$0" && cp /bin/true "$0" &&
+		cp /lib/x86_64-linux-gnu/libutil.so.1 "$0/lib.so"' "$dir" || return
+	"$@" || status=1
+	on n1 umount -l "$dir" && return $status
+}
+
 security_tests() {
 	add gate,debug       "security: rseq does not steer the restorer" \
 		test_rseq_in_restorer
@@ -271,4 +299,6 @@ security_tests() {
 		test_lingering_descriptors
 	add -                "security: a stopped deputy does not delay the end of a killed job" \
 		test_kill_with_unread_terminal
+	add debug            "security: noexec holds on another node" with_noexec runs_no_code
+	add -                "security: noexec holds in a restore" with_noexec restores_no_code
 }
