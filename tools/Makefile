@@ -67,7 +67,7 @@ continuumctl-objects := $(continuumctl:%=$(O)/obj/continuumctl/%.o) $(common-obj
 view-objects := $(view:%=$(O)/obj/view/%.o) $(O)/obj/continuumd/log.o $(O)/obj/continuumd/cgroup.o \
 		$(O)/obj/common/descriptors.o $(O)/obj/common/message.o $(O)/obj/common/kept_file.o \
 		$(O)/obj/common/estate.o $(O)/obj/common/io.o $(O)/obj/common/homefs.o \
-		$(O)/obj/common/temporary.o
+		$(O)/obj/common/temporary.o $(O)/obj/continuumd/placement.o
 
 arbiter-objects := $(addprefix $(O)/obj/,arbiter/main.o arbiter/etcd.o arbiter/txn.o core/fence.o \
 		   continuumd/log.o)

@@ -21,6 +21,7 @@
 #include "lib/continuum.h"
 #include "log.h"
 #include "node.h"
+#include "placement.h"
 
 #define DEPUTY_FD	3
 #define LOG_VARIABLE	"CONTINUUM_LOG"	/* tells a deputy the path of its process's log */
@@ -223,6 +224,8 @@ static void become_deputy_again(const struct owner *owner, int device, char *log
 
 	snprintf(option, sizeof(option), "--deputy=%u", owner->uid);
 	enter_deputy_session(device);
+	if (placement_enter(owner->gpid, owner->uid, 0))
+		log_error("a deputy of uid %u runs without the limits of its job", owner->uid);
 	if (setgroups(owner->group_count, owner->groups) || setresgid(owner->gid, owner->gid, owner->gid))
 		_exit(125);
 	if (owner->has_origin &&

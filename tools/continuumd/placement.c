@@ -13,23 +13,33 @@
  *       from-NODE-CGROUP/    a copy of each cgroup with limits above the caller, nested as at home,
  *         ...                so that jobs share here what they share there
  *           cap-NUMBER/      job_memory_max, job_cpu_max, family_budget
+ *           continuum-files-PID/  a file server or a deputy; job_memory_max
  *
  * A controller is enabled only where a limit needs it.  A job without any limit stays in the
  * cgroup that its keeper was started with.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "cgroup.h"
+#include "common/descriptors.h"
+#include "lib/continuum.h"
+#include "log.h"
 #include "placement.h"
 
 #define LIMITED_TREE	"/continuum-limited"
+#define TREE_LOCK	"/run/continuum/limited.lock"
 #define CPU_PERIOD_US	100000u
 #define CPU_LIST_MAX	8192
 
@@ -230,20 +240,27 @@ static bool node_has_limits(const struct config *config)
 	return (config->job_memory_max & config->job_cpu_max & config->user_memory_max) != CTM_UNLIMITED;
 }
 
-static int place_limited(const struct config *config, unsigned int number, const struct keeper_place *job,
-			 char path[PATH_MAX], char *error, size_t room)
+/* File servers and deputies change the tree too. Closing the descriptor unlocks it. */
+static int lock_tree(void)
+{
+	int fd = open(TREE_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+	flock(fd, LOCK_EX);
+	return fd;
+}
+
+/* Make the cgroup @own below the copies of the job's limits. */
+static int make_limited(const struct keeper_place *job, __u64 user_memory_max,
+			const struct level *own, char path[PATH_MAX], char *error, size_t room)
 {
 	struct level levels[CTM_LIMIT_LEVELS + 3] = {
 		{ LIMITED_TREE, CTM_LIMITS_NONE, 0 }, { "", CTM_LIMITS_NONE, 0 },
 	};
 	unsigned int count = 2;
-	struct level *own;
-	int result;
+	int result, lock;
 
-	if (!job->caller.level[0].cgroup && !node_has_limits(config))
-		return 0;
 	sprintf(levels[1].name, "/user-%u", job->uid);
-	levels[1].limits.memory_max = config->user_memory_max;
+	levels[1].limits.memory_max = user_memory_max;
 	for (unsigned int i = 0; i < CTM_LIMIT_LEVELS && job->caller.level[i].cgroup; i++, count++) {
 		const struct ctm_limit_level *from = &job->caller.level[i];
 
@@ -251,18 +268,10 @@ static int place_limited(const struct config *config, unsigned int number, const
 		levels[count].limits = from->limits;
 		levels[count].seed = from->cgroup;
 	}
-	own = &levels[count++];
-	sprintf(own->name, "/cap-%u", number);
-	own->limits = CTM_LIMITS_NONE;
-	own->limits.memory_max = config->job_memory_max;
-	own->limits.cpu_max = config->job_cpu_max;
-	own->limits.pids_max = config->family_budget;
-
-	result = check_size(job->rss, config->job_memory_max, "job_memory_max", error, room) ?:
-		 check_size(job->rss, config->user_memory_max, "user_memory_max", error, room);
-	if (result)
-		return result;
+	levels[count++] = *own;
+	lock = lock_tree();
 	result = make_levels(levels, count, path, error, room);
+	close(lock);
 	if (result && strstr(path, LIMITED_TREE)) {
 		rmdir(path);
 		placement_prune(path);
@@ -270,17 +279,102 @@ static int place_limited(const struct config *config, unsigned int number, const
 	return result;
 }
 
+static int place_limited(const struct config *config, unsigned int number, const struct keeper_place *job,
+			 char path[PATH_MAX], char *error, size_t room)
+{
+	struct level own = { "", CTM_LIMITS_NONE, 0 };
+
+	if (!job->caller.level[0].cgroup && !node_has_limits(config))
+		return 0;
+	sprintf(own.name, "/cap-%u", number);
+	own.limits.memory_max = config->job_memory_max;
+	own.limits.cpu_max = config->job_cpu_max;
+	own.limits.pids_max = config->family_budget;
+	return check_size(job->rss, config->job_memory_max, "job_memory_max", error, room) ?:
+	       check_size(job->rss, config->user_memory_max, "user_memory_max", error, room) ?:
+	       make_limited(job, config->user_memory_max, &own, path, error, room);
+}
+
 void placement_prune(const char *path)
 {
 	size_t mount = strlen(cgroup_mount());
 	char above[PATH_MAX];
+	int lock;
 
 	if (strncmp(path + mount, LIMITED_TREE "/", strlen(LIMITED_TREE "/")))
 		return;
 	strcpy(above, path);
+	lock = lock_tree();
 	do
 		*strrchr(above, '/') = '\0';
 	while (strlen(above) > mount && !rmdir(above));
+	close(lock);
+}
+
+/* ---- processes that write for a job at its home ---- */
+
+/* Enter the new cgroup @path. A child stays outside, and removes it after this process. */
+static int enter_own(const char *path)
+{
+	struct pollfd end = { .fd = (int)syscall(SYS_pidfd_open, getpid(), 0), .events = POLLIN };
+
+	if (!fork()) {
+		prctl(PR_SET_NAME, "continuum-sweep");
+		close_all_but(&end.fd, 1);
+		poll(&end, 1, -1);
+		rmdir(path);
+		placement_prune(path);
+		_exit(0);
+	}
+	close(end.fd);
+	return control_write(path, "cgroup.procs", "0");
+}
+
+static int enter_copy(const struct keeper_place *job, struct level *own)
+{
+	char path[PATH_MAX], error[256], text[64] = "";
+	__u64 user_memory_max = CTM_UNLIMITED;
+	int result;
+
+	control_read("", KEEPER_LIMITS_FILE, text, sizeof(text));
+	if (sscanf(text, "%llu %llu", &own->limits.memory_max, &user_memory_max) != 2 &&
+	    !job->caller.level[0].cgroup)
+		return 0;
+	result = make_limited(job, user_memory_max, own, path, error, sizeof(error));
+	if (result)
+		log_error("%s", error);
+	return result ?: enter_own(path);
+}
+
+/* A user can remove a delegated cgroup, or close it to processes. The limits above it still apply. */
+int placement_enter(__u64 gpid, uid_t uid, __u64 cgroup)
+{
+	struct level own = { "", CTM_LIMITS_NONE, 0 };
+	struct ctm_entry entry = { 0 };
+	struct ctm_home arg = {
+		.size = sizeof(arg), .op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1,
+		.entries = (uintptr_t)&entry,
+	};
+	struct keeper_place job = { .uid = uid };
+	struct ctm_forward forward;
+	char path[PATH_MAX];
+	int device, result;
+
+	if (cgroup > CGROUP_ROOT_ID && !cgroup_find(cgroup, path) &&
+	    !control_write(path, "cgroup.procs", "0"))
+		return 0;
+	device = continuum_open();
+	result = ioctl(device, CTM_IOC_HOME, &arg) ? -errno : 0;
+	close(device);
+	if (result)
+		return result;
+	job.caller = entry.confinement;
+	job.home = continuum_where(gpid, &forward);
+	sprintf(own.name, "/continuum-files-%d", getpid());
+	for (int i = CTM_LIMIT_LEVELS; cgroup && i--;)
+		if (job.caller.level[i].cgroup && !cgroup_find(job.caller.level[i].cgroup, path))
+			return mkdir(strcat(path, own.name), 0755) ? -errno : enter_own(path);
+	return enter_copy(&job, &own);
 }
 
 /* ---- choosing the place ---- */
@@ -314,10 +408,16 @@ int placement_make(const struct config *config, unsigned int number, struct keep
 
 int placement_configure(const struct config *config)
 {
-	int fd;
+	int fd, result;
 
 	if (!node_has_limits(config))
 		return unlink(KEEPER_LIMITS_FILE) && errno != ENOENT ? -errno : 0;
-	fd = open(KEEPER_LIMITS_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-	return fd < 0 ? -errno : close(fd);
+	fd = open(KEEPER_LIMITS_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return -errno;
+	/* For enter_copy(). The fixed width overwrites the old values at once. */
+	result = dprintf(fd, "%20llu %20llu\n", (__u64)config->job_memory_max,
+			 (__u64)config->user_memory_max) < 0 ? -errno : 0;
+	close(fd);
+	return result;
 }

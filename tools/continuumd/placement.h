@@ -5,6 +5,7 @@
 
 #include <limits.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "common/config.h"
 #include "common/keeper_proto.h"
@@ -36,5 +37,18 @@ int placement_make(const struct config *config, unsigned int number, struct keep
  * @path: from placement_make(); that cgroup is gone
  */
 void placement_prune(const char *path);
+
+/**
+ * placement_enter() - put this process under the limits of a job that has its home here
+ * @gpid: the job
+ * @uid: its user
+ * @cgroup: id of its caller's cgroup, or 0 if that belongs to an earlier boot or another home
+ *
+ * Files in tmpfs count against the memory limit of whoever writes them. This may leave a child,
+ * which ends after the caller.
+ *
+ * Return: 0 or -errno.
+ */
+int placement_enter(__u64 gpid, uid_t uid, __u64 cgroup);
 
 #endif /* CONTINUUMD_PLACEMENT_H */

@@ -2,7 +2,7 @@
 /*
  * The file server: its session, its credentials and its main loop.
  *
- * The server has the job's ids, and is in the cgroup of the job's caller. It changes its uid
+ * The server has the job's ids, and is under the limits of the job's caller. It changes its uid
  * without a later exec, so the user can stop or kill it but not trace it.
  */
 #include <errno.h>
@@ -25,10 +25,10 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "common/descriptors.h"
 #include "common/io.h"
 #include "common/temporary.h"
 #include "continuumd/cgroup.h"
+#include "continuumd/placement.h"
 #include "lib/continuum.h"
 #include "server.h"
 #include "service.h"
@@ -113,39 +113,6 @@ static void take_credentials(const struct creds_frame *creds, size_t size)
 			  strerror(errno));
 		exit(1);
 	}
-}
-
-/* Enter a new cgroup below @path. A child stays outside, and removes it after this process. */
-static int enter_below(char path[PATH_MAX])
-{
-	struct pollfd end = { .fd = (int)syscall(SYS_pidfd_open, getpid(), 0), .events = POLLIN };
-
-	sprintf(path + strlen(path), "/continuum-files-%d", getpid());
-	if (!fork()) {
-		close_all_but(&end.fd, 1);
-		poll(&end, 1, -1);
-		_exit(!!rmdir(path));
-	}
-	close(end.fd);
-	return mkdir(path, 0755) ? -errno : control_write(path, "cgroup.procs", "0");
-}
-
-/*
- * Files in tmpfs count against the memory limit of whoever writes them. A user can remove a
- * delegated cgroup, or close it to processes. The limits above it still apply.
- */
-static int enter_cgroup(const struct ctm_homefs *stream)
-{
-	const struct ctm_confinement *limits = &server.entry.confinement;
-	char path[PATH_MAX];
-
-	if (stream->cgroup <= 1 ||
-	    (!cgroup_find(stream->cgroup, path) && !control_write(path, "cgroup.procs", "0")))
-		return 0;
-	for (int i = CTM_LIMIT_LEVELS; i--;)
-		if (limits->level[i].cgroup && !cgroup_find(limits->level[i].cgroup, path))
-			return enter_below(path);
-	return 0;
 }
 
 /* Audit records name the login uid. A kernel without audit has none. */
@@ -508,7 +475,8 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	mounts_describe(server.mounts, sizeof(server.mounts));
 	removed_init();
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	result = wake < 0 ? -errno : describe_job() ?: enter_cgroup(stream) ?:
+	result = wake < 0 ? -errno : describe_job() ?:
+		 placement_enter(stream->gpid, stream->uid, stream->cgroup) ?:
 		 take_loginuid(stream->type) ?: open_table(stream) ?: choose_root() ?:
 		 become_user(server.uid) ?: nodes_init() ?: start_session();
 	if (result) {

@@ -108,6 +108,23 @@ test_borrowed_cgroup() {
 		poll 30 on n1 rmdir "$parent/other" && CGROUP=$parent leaves_no_cgroup
 }
 
+# The caller's cgroup has gone with the reboot. The job then writes to the tmpfs of its home.
+test_borrowed_tmpfs() {
+	local file=/dev/shm/charged.$count copy='/sys/fs/cgroup/continuum-limited/user-*/from-*'
+
+	needs_disks || return
+	OUT=$SHARED/charged.$count STOP=$SHARED/charged.$count.stop
+	limited_cgroup memory.max=100M && GPID=$(in_cgroup "$ctl" run -d --to n2 -- bash -c 'exec >"$0" 2>&1
+		echo ready; until [ -e "$1.go" ]; do sleep 0.2; done
+		head -c 8M /dev/zero >"$2" && echo written; until [ -e "$1" ]; do sleep 0.2; done' \
+		"$OUT" "$STOP" "$file") && says "$OUT" ^ready && reboots n1 && step go &&
+		says "$OUT" ^written || return
+	on n1 sh -c "cd $copy"' && grep -x $((100 << 20)) memory.max && grep "^shmem " memory.stat &&
+		[ "$(sed -n "s/^shmem //p" memory.stat)" -ge $((7 << 20)) ] &&
+		grep continuum-limited "/proc/$(pgrep -f "^continuumd --deputy")/cgroup"' &&
+		on n1 rm "$file" && touch "$(here "$STOP")" && home_status 0 && leaves_no_cgroup
+}
+
 borrowed_tests() {
 	add gate "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -118,4 +135,5 @@ borrowed_tests() {
 	add -    "security: the lowest oom_score_adj travels" test_borrowed_oom_floor
 	add -    "security: a user cannot forge lines of the log" test_borrowed_log
 	add -    "security: a file server stays below the caller's limits" test_borrowed_cgroup
+	add slow "security: tmpfs counts against a job's limits after a reboot" test_borrowed_tmpfs
 }
