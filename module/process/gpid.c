@@ -7,6 +7,7 @@
  */
 #include <linux/fs.h>
 #include <linux/kernel.h>
+#include <linux/moduleparam.h>
 #include <linux/mutex.h>
 #include <linux/workqueue.h>
 
@@ -20,6 +21,9 @@
 static DEFINE_MUTEX(lock);
 static u32 next_seq, limit_seq;		/* [next, limit) is reserved */
 static u32 first_seq;			/* first number issued since module load, or 0 */
+
+module_param(next_seq, uint, 0400);
+MODULE_PARM_DESC(next_seq, "Sequence number of the next GPID, for continuumd (0: none is reserved)");
 
 static int read_first(struct file *f, u32 *first)
 {

@@ -16,7 +16,8 @@
  * descriptor means that the process has already exited.
  *
  * DAEMON_LOG returns a descriptor for appending to the log of this node's process @gpid.
- * The log must belong to the client.  A missing log is created.
+ * The log must belong to the client.  A missing log is created if the GPID has been issued, and
+ * is not on record as that of another user.
  *
  * DAEMON_DEPUTY starts a detached deputy.  The only descriptor is a /dev/continuum that is bound
  * as the deputy of @gpid.

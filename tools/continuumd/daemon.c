@@ -357,7 +357,8 @@ static void request_log(struct client *client)
 				  client->head.gpid);
 
 	if (fd < 0) {
-		client_refuse(client, -fd, "cannot open the log: %s", strerror(-fd));
+		client_refuse(client, -fd, "cannot open the log: %s", fd != -EPERM ? strerror(-fd) :
+			      "it belongs to another user (use --as-new)");
 		return;
 	}
 	client_answer(client, &reply, fd);

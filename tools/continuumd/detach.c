@@ -15,7 +15,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cgroup.h"
 #include "common/deputy.h"
+#include "common/rehome.h"
 #include "confine.h"
 #include "detach.h"
 #include "lib/continuum.h"
@@ -91,17 +93,25 @@ static int log_open_again(const char *path, const struct ucred *peer)
 	return result;
 }
 
-/* Accept only allocated sequence numbers, or a client could create any number of logs. */
-static bool number_is_known(__u32 sequence)
+/* The module knows the next number once it has reserved some; see module/process/gpid.c. */
+static bool number_is_issued(__u32 sequence)
 {
-	FILE *file = fopen(STATE_DIR "/sequence", "re"); /* written by module/process/gpid.c */
-	unsigned int limit = 0;
+	char text[16] = "";
 
-	if (file && fscanf(file, "%u", &limit) != 1)
-		limit = 0;
-	if (file)
-		fclose(file);
-	return sequence && sequence < limit;
+	control_read("/sys/module/continuum/parameters", "next_seq", text, sizeof(text));
+	if (!strtoul(text, NULL, 10))
+		control_read(STATE_DIR, "sequence", text, sizeof(text));
+	return sequence && sequence < strtoul(text, NULL, 10);
+}
+
+static bool is_of_other_user(__u64 gpid, uid_t uid)
+{
+	struct ctm_entry job;
+	struct ctm_home arg = {
+		.op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1, .entries = (uintptr_t)&job,
+	};
+
+	return rehome_call(-1, &arg) || (arg.count && job.uid != uid && job.confinement.uid != uid);
 }
 
 int process_log_open(const struct config *config, const struct ucred *peer, uid_t owner, __u64 gpid)
@@ -111,15 +121,19 @@ int process_log_open(const struct config *config, const struct ucred *peer, uid_
 	struct stat st;
 	int fd;
 
-	if (CTM_GPID_NODE(gpid) == node_id(config) ? !number_is_known(CTM_GPID_SEQ(gpid)) :
+	if (CTM_GPID_NODE(gpid) == node_id(config) ? !number_is_issued(CTM_GPID_SEQ(gpid)) :
 						     peer->uid)
 		return -ESRCH;
 	if (mkdir(config->log_dir, 0755) && errno != EEXIST)
 		return -errno;
 	snprintf(path, sizeof(path), "%s/%s", config->log_dir, process_name(config, gpid, name));
+	if (peer->uid && is_of_other_user(gpid, peer->uid))
+		return access(path, F_OK) ? -EPERM : log_open_again(path, peer);
 	fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	/* Another user created this log first, and must not receive the process's output. */
 	if (fd < 0 && errno == EEXIST && !peer->uid && !lstat(path, &st) && st.st_uid != owner) {
+		/* That user must not get the output, and could make a rename wait forever. */
+		if (st.st_uid)
+			return -EPERM;
 		snprintf(old, sizeof(old), "%s.old", path);
 		if (rename(path, old))
 			return -errno;

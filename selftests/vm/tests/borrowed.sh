@@ -125,6 +125,24 @@ test_borrowed_tmpfs() {
 		on n1 rm "$file" && touch "$(here "$STOP")" && home_status 0 && leaves_no_cgroup
 }
 
+# asks_log USER SEQUENCE ERRNO: continuumd gives that answer to a request for the log on n1.
+asks_log() {
+	local got
+
+	got=$(USER=$1 as n1 "$top/selftests/vm/guest/ask_log.py" "$id" "$2") && [ "$got" = "$3" ] ||
+		{ echo "$1 asks for the log of n1.$2: $got, not $3"; return 1; }
+}
+
+# The victim's job has no log, as if it wrote to a file.
+test_borrowed_next_log() {
+	local id
+
+	id=$(ctl n1 status -j | python3 -c 'import json, sys; print(json.load(sys.stdin)["id"])') &&
+		GPID=$(as n1 "$ctl" run -d -- sleep 1000) && on n1 rm "/var/log/continuum/$GPID" || return
+	asks_log daemon $((${GPID#*.} + 1)) 3 && asks_log daemon "${GPID#*.}" 1 && put_down &&
+		asks_log daemon "${GPID#*.}" 1 && asks_log "$USER" "${GPID#*.}" 0
+}
+
 borrowed_tests() {
 	add gate "security: a set-user-ID member prevents a checkpoint" as_set_id 4755 borrowed_unsaved
 	add -    "security: a set-group-ID member prevents a checkpoint" as_set_id 2755 borrowed_unsaved
@@ -136,4 +154,5 @@ borrowed_tests() {
 	add -    "security: a user cannot forge lines of the log" test_borrowed_log
 	add -    "security: a file server stays below the caller's limits" test_borrowed_cgroup
 	add slow "security: tmpfs counts against a job's limits after a reboot" test_borrowed_tmpfs
+	add -    "security: a user cannot create the log of another's job" test_borrowed_next_log
 }
