@@ -100,15 +100,11 @@ struct heritage {
 	char log[CTM_GPID_TEXT];
 };
 
-/*
- * The log has a temporary name until the first program has started. Only root can give a file
- * either name in log_dir.
- */
+/* Only root can give a file this name in log_dir. */
 static bool is_log(const struct heritage *h, struct file *f)
 {
-	char name[CTM_GPID_TEXT + 1], more;
+	char name[CTM_GPID_TEXT + 1];
 	const struct inode *dir;
-	unsigned int number;
 	bool roots;
 
 	rcu_read_lock();
@@ -116,9 +112,7 @@ static bool is_log(const struct heritage *h, struct file *f)
 	roots = dir && uid_eq(dir->i_uid, GLOBAL_ROOT_UID) && !(dir->i_mode & 0022);
 	rcu_read_unlock();
 	snprintf(name, sizeof(name), "%pD", f);
-	return roots && f->f_flags & O_APPEND &&
-	       (!strcmp(name, h->log) ||
-		sscanf(name, ".start-%u-%u%c", &number, &number, &more) == 2);
+	return roots && f->f_flags & O_APPEND && !strcmp(name, h->log);
 }
 
 static int note_inherited(const void *arg, struct file *f, unsigned int fd)

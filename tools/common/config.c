@@ -12,7 +12,6 @@
 
 #include "config.h"
 
-#define LOG_DIR		"/var/log/continuum"
 
 /* A setter returns NULL on success, or a description of the expected value. */
 typedef const char *(*setter)(struct config *config, const char *value);

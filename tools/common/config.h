@@ -17,6 +17,9 @@
 #define CONFIG_FILE		"/etc/continuum/continuum.conf"
 #define KEEPER_PATH		"/usr/lib/continuum/keeper"	/* installed location */
 #define CONFIG_KEY_FILE		"/etc/continuum/cluster.key"
+#define LOG_DIR			"/var/log/continuum"
+/* A user who can list a directory can keep it locked, with a buffer on a FUSE mount. */
+#define UNLISTED_MODE		0711
 #define STATE_DIR		"/var/lib/continuum"	/* holds the module's sequence numbers */
 #define CONFIG_EVERYONE		UINT32_MAX
 #define CONFIG_PORT		7117

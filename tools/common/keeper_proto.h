@@ -69,6 +69,7 @@ enum keeper_msg_type {
 	KEEPER_MADE	= 8,	/* from the zygote: error, or the pid in gpid */
 	KEEPER_PLACE	= 9,	/* from a keeper: place */
 	KEEPER_PLACED	= 10,	/* reply: error and text, or place and any new cgroup */
+	KEEPER_ADOPTED	= 11,	/* from a keeper: gpid. The exec waits for the same in reply. */
 };
 
 /**

@@ -646,6 +646,15 @@ static int serve(void)
 	return daemon_state.status;
 }
 
+static void make_unlisted(const char *path)
+{
+	struct stat st;
+
+	mkdir(path, UNLISTED_MODE);
+	if (!stat(path, &st) && st.st_mode & S_IROTH)
+		chmod(path, st.st_mode & ~(st.st_gid ? S_IROTH : S_IROTH | S_IRGRP));
+}
+
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
@@ -687,9 +696,12 @@ int main(int argc, char **argv)
 		fprintf(stderr, "continuumd: %s\n", error);
 		return 1;
 	}
-	mkdir(STATE_DIR, 0755);		/* the module reserves sequence numbers there */
-	mkdir(RUN_DIR, 0755);
-	mkdir(daemon_state.config.log_dir, 0755);
+	make_unlisted(STATE_DIR);	/* the module reserves sequence numbers there */
+	make_unlisted(RUN_DIR);
+	if (strcmp(daemon_state.config.log_dir, LOG_DIR))	/* it may have other uses */
+		mkdir(daemon_state.config.log_dir, UNLISTED_MODE);
+	else
+		make_unlisted(LOG_DIR);
 	if (background && notify_daemonize(daemon_state.config.log_dir))
 		return 1;
 	return serve();

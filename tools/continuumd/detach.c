@@ -45,13 +45,12 @@ unsigned long long process_number(const struct config *config, __u64 gpid)
 	return CTM_GPID_NODE(gpid) == node_id(config) ? CTM_GPID_SEQ(gpid) : gpid;
 }
 
-int process_log_create(struct process_log *log, const struct config *config,
-		       const struct ucred *peer)
+int process_log_create(struct process_log *log, const struct config *config)
 {
 	static unsigned int counter;
 	int result;
 
-	if (mkdir(config->log_dir, 0755) && errno != EEXIST)
+	if (mkdir(config->log_dir, UNLISTED_MODE) && errno != EEXIST)
 		return -errno;
 	snprintf(log->path, sizeof(log->path), "%s/.start-%d-%u", config->log_dir, getpid(),
 		 counter++);
@@ -61,21 +60,23 @@ int process_log_create(struct process_log *log, const struct config *config,
 		log->path[0] = '\0';
 		return result;
 	}
-	return fchown(log->fd, peer->uid, peer->gid) ? -errno : 0;
+	return 0;
 }
 
-void process_log_name(struct process_log *log, const struct config *config, __u64 gpid)
+/* A rename waits for the file's lock, which a write holds during its page faults. */
+int process_log_name(struct process_log *log, const struct config *config, __u64 gpid,
+		     const struct ucred *peer)
 {
 	char path[PATH_MAX + CTM_NAME_MAX + 32];
 
 	if (log->fd < 0)
-		return;
+		return 0;
 	snprintf(path, sizeof(path), "%s/%s.%u", config->log_dir, config->name,
 		 CTM_GPID_SEQ(gpid));
 	if (rename(log->path, path))
-		log_error("%s: %s", path, strerror(errno));
-	else
-		log->path[0] = '\0';
+		return -errno;
+	log->path[0] = '\0';
+	return fchown(log->fd, peer->uid, peer->gid) ? -errno : 0;
 }
 
 static int log_open_again(const char *path, const struct ucred *peer)
@@ -124,7 +125,7 @@ int process_log_open(const struct config *config, const struct ucred *peer, uid_
 	if (CTM_GPID_NODE(gpid) == node_id(config) ? !number_is_issued(CTM_GPID_SEQ(gpid)) :
 						     peer->uid)
 		return -ESRCH;
-	if (mkdir(config->log_dir, 0755) && errno != EEXIST)
+	if (mkdir(config->log_dir, UNLISTED_MODE) && errno != EEXIST)
 		return -errno;
 	snprintf(path, sizeof(path), "%s/%s", config->log_dir, process_name(config, gpid, name));
 	if (peer->uid && is_of_other_user(gpid, peer->uid))

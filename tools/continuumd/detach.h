@@ -28,11 +28,11 @@ const char *process_name(const struct config *config, __u64 gpid, char name[PROC
 unsigned long long process_number(const struct config *config, __u64 gpid);
 
 /* Create a log under a temporary name, since the GPID is not yet known.  Returns 0 or -errno. */
-int process_log_create(struct process_log *log, const struct config *config,
-		       const struct ucred *peer);
+int process_log_create(struct process_log *log, const struct config *config);
 
-/* Rename the log after its process. */
-void process_log_name(struct process_log *log, const struct config *config, __u64 gpid);
+/* Name the log and give it to @peer, before its process runs.  Returns 0 or -errno. */
+int process_log_name(struct process_log *log, const struct config *config, __u64 gpid,
+		     const struct ucred *peer);
 
 /**
  * process_log_open() - open a process's log for appending, creating it if necessary

@@ -73,7 +73,6 @@ static void start_done(struct start *start, __u64 gpid)
 		start_fail(start, -fd, DAEMON_STAGE_CONTINUUM, "cannot create a deputy for the process");
 		return;
 	}
-	process_log_name(&start->log, start->config, gpid);
 	if (fd >= 0)
 		record_started(start->client, gpid, start->flags & DAEMON_DETACH);
 	if (start->flags & DAEMON_DETACH && fd >= 0) {
@@ -90,11 +89,27 @@ static void start_done(struct start *start, __u64 gpid)
 		close(fd);
 }
 
+static void name_log(struct start *start, const struct keeper_msg *message)
+{
+	int result = process_log_name(&start->log, start->config, message->gpid, &start->client->peer);
+
+	if (!result) {
+		keeper_send(start->keeper, message, NULL, 0);
+		return;
+	}
+	keeper_kill(start->keeper);
+	start_fail(start, -result, DAEMON_STAGE_CONTINUUM, "cannot give the log file its name and owner");
+}
+
 static void handle_message(struct keeper *keeper, const struct keeper_msg *message)
 {
 	struct start *start = keeper->data;
 
 	switch (message->type) {
+	case KEEPER_ADOPTED:
+		if (start->client)
+			name_log(start, message);
+		return;
 	case KEEPER_STARTED:
 		if (start->client)
 			start_done(start, message->gpid);
@@ -186,7 +201,7 @@ static int launch(struct start *start, struct client *client, const char **what)
 	int result;
 
 	*what = "cannot create the log file";
-	result = log_fds_of(client) ? process_log_create(&start->log, start->config, &client->peer) : 0;
+	result = log_fds_of(client) ? process_log_create(&start->log, start->config) : 0;
 	if (result)
 		return result;
 	*what = "a keeper could not be started";

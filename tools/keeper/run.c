@@ -296,6 +296,17 @@ static void leader_adopt(struct keeper *k, struct start_request *req)
 	k->flags = q.flags;
 }
 
+/* continuumd names the log now, while nothing of the user's can lock it. */
+static void leader_announce(struct keeper *k)
+{
+	struct keeper_msg m;
+	int unused;
+
+	if (!keeper_tell(k, KEEPER_ADOPTED) || keeper_receive(&m, &unused, 1) < 0 ||
+	    m.type != KEEPER_ADOPTED)
+		keeper_fail(k, 0, "continuumd has stopped; try again");
+}
+
 /* Let the child exec, and report its error if that fails. */
 static void leader_await(struct keeper *k, struct start_request *req)
 {
@@ -344,6 +355,7 @@ void keeper_run(struct keeper *k)
 	if (k->slave >= 0)
 		pty_foreground(k->slave, k->leader);
 	leader_adopt(k, &req);
+	leader_announce(k);
 	leader_await(k, &req);
 	if (!keeper_tell(k, KEEPER_STARTED))	/* the client has already seen a failure */
 		sys_exit(1);

@@ -4,6 +4,7 @@
 
     jam.py FUSE_FILE directory PATH     the lock of a directory
     jam.py FUSE_FILE epoll|memfd PID    that of a job's file, once the job is being dumped
+    jam.py FUSE_FILE file PATH          that of a file, as soon as it can be opened
     jam.py STOP job                     be that job
 """
 
@@ -45,12 +46,21 @@ def take_during_dump(pid, fd):
     return libc.syscall(PIDFD_GETFD, process, fd, 0)
 
 
+def open_when_allowed(path):
+    print("ready", flush=True)
+    while not os.access(path, os.W_OK):
+        time.sleep(.01)
+    return os.open(path, os.O_WRONLY | os.O_APPEND)
+
+
 def jam(kind, what):
     page = ctypes.c_void_p(libc.mmap(None, 4096, 3, 2, os.open(sys.argv[1], os.O_RDONLY), 0))
     if kind == "epoll":
         libc.epoll_wait(take_during_dump(int(what), DESCRIPTORS[kind]), page, 1, 0)
     elif kind == "memfd":
         libc.write(take_during_dump(int(what), DESCRIPTORS[kind]), page, 1)
+    elif kind == "file":
+        libc.write(open_when_allowed(what), page, 1)
     elif os.fork():
         libc.syscall(GETDENTS, os.open(what, os.O_RDONLY), page, 4096)
     else:                               # a waiting writer keeps further readers out

@@ -3,31 +3,40 @@
 #
 # stalled_fuse.py DIRECTORY UID REQUEST: mount a FUSE file system with allow_other, as fusermount
 # does for that user. Every name in it is a file of 1 MiB. The server reads requests of the kind
-# REQUEST (lookup, read, fsync or poll) and never answers them, so no signal ends the wait.
+# REQUEST (lookup, open, read, flush, fsync or poll) and never answers them, so no signal ends the
+# wait. With "late-" before REQUEST, it does so only after SIGUSR1, and lets no name be cached.
+# The name "dir" is a directory.
 # It prints "ready PID", and "holds" for each such request. Killing it fails all requests.
 
 import ctypes
 import errno
 import os
+import signal
 import struct
 import sys
 
-LOOKUP, FORGET, GETATTR, OPEN, READ, FSYNC, INIT, INTERRUPT, POLL, BATCH_FORGET = (
-    1, 2, 3, 14, 15, 20, 26, 36, 40, 42)
+LOOKUP, FORGET, GETATTR, OPEN, READ, FSYNC, FLUSH, INIT, INTERRUPT, POLL, BATCH_FORGET = (
+    1, 2, 3, 14, 15, 20, 25, 26, 36, 40, 42)
 where, uid = sys.argv[1], int(sys.argv[2])
-held = {"lookup": LOOKUP, "read": READ, "fsync": FSYNC, "poll": POLL}[sys.argv[3]]
+late, _, kind = sys.argv[3].rpartition("-")
+held = {"lookup": LOOKUP, "open": OPEN, "read": READ, "flush": FLUSH, "fsync": FSYNC,
+        "poll": POLL}[kind]
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
 
 
 def attributes(node):
-    mode = 0o40755 if node == 1 else 0o100666
+    mode = 0o40755 if node != 2 else 0o100777
     return struct.pack("<6Q10I", node, 1 << 20, 0, 0, 0, 0, 0, 0, 0, mode, 1, uid, uid, 0, 4096, 0)
 
 
-def answer(op, node):
+def answer(op, node, name):
     if op == INIT:
         return struct.pack("<4I2HI", 7, 31, 4096, 0, 0, 0, 4096).ljust(64, b"\0")
     if op == LOOKUP:
-        return struct.pack("<4Q2I", 2, 0, 3600, 3600, 0, 0) + attributes(2)
+        node = 3 if name == b"dir\0" else 2
+        return struct.pack("<4Q2I", node, 0, 0 if late else 3600, 3600, 0, 0) + attributes(node)
+    if op == FLUSH and held == FLUSH:   # after ENOSYS, the kernel would not ask again
+        return b""
     if op == GETATTR:
         return struct.pack("<Q2I", 3600, 0, 0) + attributes(node)
     # Without FOPEN_KEEP_CACHE, an open would wait for the page that another process is reading.
@@ -40,10 +49,11 @@ if ctypes.CDLL(None).mount(b"stalled", where.encode(), b"fuse", 6, options.encod
     sys.exit("cannot mount")
 print("ready", os.getpid(), flush=True)
 while True:
-    op, unique, node = struct.unpack_from("<IQQ", os.read(device, 1 << 17), 4)
-    if op == held:
+    request = os.read(device, 1 << 17)
+    op, unique, node = struct.unpack_from("<IQQ", request, 4)
+    if op == held and (not late or signal.SIGUSR1 in signal.sigpending()):
         print("holds", flush=True)
     elif op not in (FORGET, INTERRUPT, BATCH_FORGET):
-        body = answer(op, node)
+        body = answer(op, node, request[40:])
         error, body = (-errno.ENOSYS, b"") if body is None else (0, body)
         os.write(device, struct.pack("<IiQ", 16 + len(body), error, unique) + body)

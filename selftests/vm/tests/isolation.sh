@@ -141,6 +141,35 @@ polls_without_server() {
 		! grep holds "$(here "$server")"
 }
 
+# stalls_now NODE: the server of a "late-" request answers it no longer.
+stalls_now() { on "$1" kill -USR1 "$(awk '/^ready/ { print $2 }' "$(here "$server")")"; }
+
+serves_others() { USER=daemon LIMIT=$((20 * SLOW)) as n1 "$ctl" run -d -- true; }
+
+# The exec of a job waits for the server, while a write of its user locks the job's log.
+locks_new_log() {
+	local logs=/var/log/continuum last starter
+
+	last=$(as n1 "$ctl" run -d -- true) || return
+	as n1 "$ctl" run -d -- "$fuse/program" &
+	starter=$!
+	says "$server" '^holds' || return
+	# Nothing is renamed or removed once the user can reach it.
+	on n1 sh -c 'cd "$0" && ls -l "$1" && ! ls -d .start-*' $logs "n1.$((${last#*.} + 1))" &&
+		jams n1 file "$logs/n1.$((${last#*.} + 1))" && poll 30 holds_two || return
+	fails wait $starter && serves_others
+}
+
+holds_two() { (($(grep -c '^holds' "$(here "$server")") >= 2)); }
+
+test_unlisted_directories() {
+	local dir
+
+	for dir in /var/log/continuum /var/lib/continuum /run/continuum; do
+		says_and_fails 'Permission denied' as n1 ls $dir || return
+	done
+}
+
 # The job is root's, but has become $USER, who can therefore reach its root directory in /proc.
 test_outsider_in_view() {
 	local dir=/var/tmp/outsider.$count root
@@ -371,6 +400,10 @@ isolation_tests() {
 		with_stalled_fuse n1 fsync saves_without_server map-shared
 	add debug      "security: the home's kernel threads do not poll a user's FUSE mount" \
 		with_stalled_fuse n1 poll polls_without_server
+	add debug,slow "security: a locked log does not hold up continuumd" \
+		with_stalled_fuse n1 read locks_new_log
+	add -          "security: a user cannot lock the directories of continuumd" \
+		test_unlisted_directories
 	add -          "security: root's job has only its own capabilities in the view" \
 		test_root_without_capabilities
 	add -          "security: an outsider in root's view has only its own rights" \

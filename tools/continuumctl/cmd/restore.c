@@ -347,9 +347,11 @@ static int get_log(struct restoring *r)
 	const struct image_head *head = &r->source.reader.head;
 	int status = r->detach ? ask_daemon(DAEMON_LOG, r->call.gpid, geteuid() ? 0 : head->uid, NULL, 0,
 					      &r->log) : DONE;
+	struct stat st;
 
 	/* If root restores another user's process, that user must be able to read the log. */
-	if (!status && r->detach && !geteuid() && fchown(r->log, head->uid, head->gid))
+	if (!status && r->detach && !geteuid() && (fstat(r->log, &st) || st.st_uid != head->uid) &&
+	    fchown(r->log, head->uid, head->gid))
 		return failed(-errno, "cannot change the owner of its log: %s", strerror(errno));
 	return status;
 }
