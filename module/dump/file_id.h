@@ -41,4 +41,14 @@ bool ctm_may_wait_for(struct super_block *sb);
  */
 int ctm_lookup(const char *name, struct path *path);
 
+/**
+ * ctm_lookup_in() - like ctm_lookup(), but the path may end at the root of such a mount
+ * @root: stands for "/"
+ * @name: the path, without ".."
+ * @path: receives the result, with a reference
+ *
+ * Return: as for ctm_lookup().
+ */
+int ctm_lookup_in(const struct path *root, const char *name, struct path *path);
+
 #endif /* CTM_DUMP_FILE_ID_H */

@@ -19,6 +19,7 @@
 #include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/origin.h"
 
 #define MOUNTINFO_MAX	(1u << 20)	/* mounts beyond this many bytes are ignored */
 
@@ -26,7 +27,8 @@
 struct walk {
 	struct ctm_dump *c;
 	struct fsnotify_group *group;
-	struct file *mount;		/* root of the mount that was tried last, or NULL */
+	struct path mount;		/* root of the mount that was tried last, or NULL */
+	bool behind_fuse;		/* a mount point lies in a user's FUSE mount */
 	char path[CTM_PATH_MAX];
 	char mountinfo[MOUNTINFO_MAX];
 };
@@ -107,7 +109,7 @@ static int next_watch(struct walk *w, struct ctm_rec_watch *r, dev_t *dev)
  */
 static const char *path_below(struct walk *w, int wd)
 {
-	struct path path = { .mnt = w->mount->f_path.mnt };
+	struct path path = { .mnt = w->mount.mnt };
 	struct fsnotify_mark *mark;
 	const char *name = NULL;
 	int found = wd;
@@ -127,25 +129,29 @@ static const char *path_below(struct walk *w, int wd)
 static bool select_mount(struct walk *w, const char *line, dev_t dev)
 {
 	unsigned int major, minor;
-	struct file *root;
+	struct path root, found;
+	int err;
 
 	BUILD_BUG_ON(sizeof(w->path) <= 4095);
 	if (sscanf(line, "%*u %*u %u:%u %*s %4095s", &major, &minor, w->path) != 3 ||
 	    MKDEV(major, minor) != dev)
 		return false;
 	string_unescape_inplace(w->path, UNESCAPE_OCTAL);
-	root = ctm_open_as(w->c->leader, w->path, O_PATH);
-	if (IS_ERR(root))
+	if (!ctm_root_of(w->c->leader, &root))
 		return false;
-	if (w->mount)
-		fput(w->mount);
-	w->mount = root;
+	err = ctm_lookup_in(&root, w->path, &found);
+	path_put(&root);
+	w->behind_fuse |= err == -EXDEV;
+	if (err)
+		return false;
+	path_put(&w->mount);
+	w->mount = found;
 	return true;
 }
 
 static const char *find_watch_path(struct walk *w, int wd, dev_t dev)
 {
-	const char *line = w->mountinfo, *name = w->mount ? path_below(w, wd) : NULL, *end;
+	const char *line = w->mountinfo, *name = w->mount.mnt ? path_below(w, wd) : NULL, *end;
 
 	for (; !name && (end = strchr(line, '\n')); line = end + 1)
 		if (select_mount(w, line, dev))
@@ -183,8 +189,9 @@ static int put_watch_records(struct walk *w, const struct ctm_open *o)
 		name = find_watch_path(w, watch.wd, dev);
 		if (!name)
 			return ctm_fail(w->c, -EOPNOTSUPP,
-					"fd %d: inotify watches a file whose name is gone or no longer cached: cannot move",
-					o->fd);
+					"fd %d: inotify watches a file %s: cannot move", o->fd,
+					w->behind_fuse ? "of a mount inside a user's FUSE mount" :
+					"whose name is gone or no longer cached");
 		*r = watch;
 		r->path_len = strlen(name);
 		memcpy(r->path, name, r->path_len);
@@ -205,12 +212,12 @@ static int put_watches(struct ctm_dump *c, const struct ctm_open *o)
 		return -ENOMEM;
 	w->c = c;
 	w->group = group_of(o);
-	w->mount = NULL;
+	w->mount = (struct path){};
+	w->behind_fuse = false;
 	err = read_mounts(w);
 	err = err ? ctm_fail(c, err, "its mounts cannot be read: %s", ctm_error_string(err)) :
 	      put_watch_records(w, o);
-	if (w->mount)
-		fput(w->mount);
+	path_put(&w->mount);
 	kvfree(w);
 	return err;
 }

@@ -126,7 +126,7 @@ static int walk(const struct path *root, char *todo, struct path *at)
 		err = step(at, name, !rest, &next);
 		if (err)
 			break;
-		if (is_served_by_user(next.dentry->d_sb)) {
+		if (rest && is_served_by_user(next.dentry->d_sb)) {
 			err = -EXDEV;
 		} else if (!rest || !d_is_symlink(next.dentry)) {
 			replace_path(at, &next);
@@ -140,30 +140,37 @@ static int walk(const struct path *root, char *todo, struct path *at)
 	return err;
 }
 
-int ctm_lookup(const char *name, struct path *path)
+int ctm_lookup_in(const struct path *root, const char *name, struct path *path)
 {
-	struct path root;
-	char *buf;
-	int err;
+	char *buf = kzalloc(PATH_MAX, GFP_KERNEL);
+	int err = !buf ? -ENOMEM : strscpy(buf, name, PATH_MAX) < 0 ? -ENAMETOOLONG : 0;
 
-	/* The usual case: all components are cached, so no file system is asked. */
-	if (!kern_path(name, LOOKUP_CACHED | LOOKUP_NO_MAGICLINKS, path)) {
-		if (!is_served_by_user(path->dentry->d_sb))
-			return 0;
-		path_put(path);
-		return -EXDEV;
-	}
-	buf = kzalloc(PATH_MAX, GFP_KERNEL);
-	err = !buf ? -ENOMEM : strscpy(buf, name, PATH_MAX) < 0 ? -ENAMETOOLONG :
-	      kern_path("/", 0, &root);
 	if (!err) {
-		*path = root;
+		*path = *root;
 		path_get(path);
-		err = walk(&root, buf, path);
+		err = walk(root, buf, path);
 		if (err)
 			path_put(path);
-		path_put(&root);
 	}
 	kfree(buf);
 	return err;
+}
+
+int ctm_lookup(const char *name, struct path *path)
+{
+	struct path root;
+	/* The usual case: all components are cached, so no file system is asked. */
+	int err = kern_path(name, LOOKUP_CACHED | LOOKUP_NO_MAGICLINKS, path);
+
+	if (err) {
+		err = kern_path("/", 0, &root);
+		if (err)
+			return err;
+		err = ctm_lookup_in(&root, name, path);
+		path_put(&root);
+	}
+	if (err || !is_served_by_user(path->dentry->d_sb))
+		return err;
+	path_put(path);
+	return -EXDEV;
 }

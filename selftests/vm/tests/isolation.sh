@@ -162,6 +162,20 @@ locks_new_log() {
 
 holds_two() { (($(grep -c '^holds' "$(here "$server")") >= 2)); }
 
+# The job watches a file system that is mounted inside the user's.
+watches_inner_mount() {
+	on n1 mount -t tmpfs none "$fuse/dir" || return
+	OUT=$SHARED/inner.$count
+	GPID=$(as n1 "$ctl" run -d -- sh -c 'exec python3 -c "$1" "$2" >"$0" 2>&1' "$OUT" 'import ctypes, sys, time
+libc = ctypes.CDLL(None)
+assert libc.inotify_add_watch(libc.inotify_init(), sys.argv[1].encode(), 256) > 0
+print("ready", flush=True)
+time.sleep(1000)' "$fuse/dir") && says "$OUT" ^ready && stalls_now n1 &&
+		LIMIT=$((30 * SLOW)) says_and_fails "inside a user's FUSE" \
+			ctl n1 checkpoint "$GPID" "/tmp/image.$count" &&
+		put_down && ! grep holds "$(here "$server")"
+}
+
 test_unlisted_directories() {
 	local dir
 
@@ -402,6 +416,8 @@ isolation_tests() {
 		with_stalled_fuse n1 poll polls_without_server
 	add debug,slow "security: a locked log does not hold up continuumd" \
 		with_stalled_fuse n1 read locks_new_log
+	add debug      "security: a dump does not look for a watched mount in a user's FUSE mount" \
+		with_stalled_fuse n1 late-lookup watches_inner_mount
 	add -          "security: a user cannot lock the directories of continuumd" \
 		test_unlisted_directories
 	add -          "security: root's job has only its own capabilities in the view" \
