@@ -3,7 +3,8 @@
  * The state database, in SQLite.
  *
  * The daemon locks the file exclusively.  SQLite then needs no shared memory file, and can read
- * the database on a full disk.
+ * the database on a full disk.  The database and its log get their blocks in advance, so that it
+ * can also be written: users can fill the disk, and not every file system reserves blocks for root.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -17,6 +18,7 @@
 #include "database.h"
 
 #define SCHEMA_VERSION	1
+#define RESERVE_BYTES	(16 << 20)
 #define TEXT_OF(x)	#x
 #define TEXT(x)		TEXT_OF(x)
 
@@ -116,6 +118,18 @@ static int prepare_file(void)
 	return -EIO;
 }
 
+/* Each checkpoint truncates the database, but only to a multiple of the chunk size. */
+static void reserve_room(void)
+{
+	int chunk = RESERVE_BYTES, log = open(DATABASE_FILE "-wal", O_WRONLY | O_CLOEXEC);
+	sqlite3_int64 size = 1;
+
+	fallocate(log, FALLOC_FL_KEEP_SIZE, 0, RESERVE_BYTES);
+	close(log);
+	sqlite3_file_control(db.handle, "main", SQLITE_FCNTL_CHUNK_SIZE, &chunk);
+	sqlite3_file_control(db.handle, "main", SQLITE_FCNTL_SIZE_HINT, &size);
+}
+
 int database_open(void)
 {
 	int result;
@@ -131,6 +145,8 @@ int database_open(void)
 		result = check(sqlite3_prepare_v2(db.handle, queries[i], -1, &db.statements[i], NULL));
 	if (result)
 		database_close();
+	else
+		reserve_room();
 	return result;
 }
 

@@ -13,6 +13,7 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "cgroup.h"
@@ -26,6 +27,7 @@
 #include "placement.h"
 
 #define DEPUTY_FD	3
+#define INODES_KEPT	16384
 #define LOG_VARIABLE	"CONTINUUM_LOG"	/* tells a deputy the path of its process's log */
 #define LOG_ENTRY_MAX	(PATH_MAX + PROCESS_NAME_MAX + sizeof(LOG_VARIABLE "=/"))
 
@@ -45,13 +47,25 @@ unsigned long long process_number(const struct config *config, __u64 gpid)
 	return CTM_GPID_NODE(gpid) == node_id(config) ? CTM_GPID_SEQ(gpid) : gpid;
 }
 
-int process_log_create(struct process_log *log, const struct config *config)
+/* Root creates the logs, so no quota of inodes applies, and no file system reserves any for root. */
+static int prepare_log_dir(const struct config *config, const struct ucred *peer)
 {
-	static unsigned int counter;
-	int result;
+	struct statvfs fs;
 
 	if (mkdir(config->log_dir, UNLISTED_MODE) && errno != EEXIST)
 		return -errno;
+	return peer->uid && !statvfs(config->log_dir, &fs) && fs.f_favail < fs.f_files / 32 &&
+	       fs.f_favail < INODES_KEPT ? -ENOSPC : 0;
+}
+
+int process_log_create(struct process_log *log, const struct config *config,
+		       const struct ucred *peer)
+{
+	static unsigned int counter;
+	int result = prepare_log_dir(config, peer);
+
+	if (result)
+		return result;
 	snprintf(log->path, sizeof(log->path), "%s/.start-%d-%u", config->log_dir, getpid(),
 		 counter++);
 	log->fd = open(log->path, O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -120,14 +134,15 @@ int process_log_open(const struct config *config, const struct ucred *peer, uid_
 	char name[PROCESS_NAME_MAX];
 	char path[PATH_MAX + CTM_NAME_MAX + 32], old[sizeof(path) + 4];
 	struct stat st;
-	int fd;
+	int fd, result;
 
 	if (CTM_GPID_NODE(gpid) == node_id(config) ? !number_is_issued(CTM_GPID_SEQ(gpid)) :
 						     peer->uid)
 		return -ESRCH;
-	if (mkdir(config->log_dir, UNLISTED_MODE) && errno != EEXIST)
-		return -errno;
 	snprintf(path, sizeof(path), "%s/%s", config->log_dir, process_name(config, gpid, name));
+	result = prepare_log_dir(config, peer);
+	if (result && access(path, F_OK))
+		return result;
 	if (peer->uid && is_of_other_user(gpid, peer->uid))
 		return access(path, F_OK) ? -EPERM : log_open_again(path, peer);
 	fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

@@ -28,7 +28,8 @@ const char *process_name(const struct config *config, __u64 gpid, char name[PROC
 unsigned long long process_number(const struct config *config, __u64 gpid);
 
 /* Create a log under a temporary name, since the GPID is not yet known.  Returns 0 or -errno. */
-int process_log_create(struct process_log *log, const struct config *config);
+int process_log_create(struct process_log *log, const struct config *config,
+		       const struct ucred *peer);
 
 /* Name the log and give it to @peer, before its process runs.  Returns 0 or -errno. */
 int process_log_name(struct process_log *log, const struct config *config, __u64 gpid,

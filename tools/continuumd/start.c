@@ -201,7 +201,7 @@ static int launch(struct start *start, struct client *client, const char **what)
 	int result;
 
 	*what = "cannot create the log file";
-	result = log_fds_of(client) ? process_log_create(&start->log, start->config) : 0;
+	result = log_fds_of(client) ? process_log_create(&start->log, start->config, &client->peer) : 0;
 	if (result)
 		return result;
 	*what = "a keeper could not be started";

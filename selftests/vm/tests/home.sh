@@ -94,7 +94,7 @@ test_home_full_disk() {
 	local status=0
 
 	home_cycles 'cd /var/lib && cp -a continuum /tmp/state && mount -t tmpfs -o size=1m none continuum &&
-		cp -a /tmp/state/. continuum && rm -r /tmp/state' && home_job || return
+		cp -a --sparse=always /tmp/state/. continuum && rm -r /tmp/state' && home_job || return
 	on n1 sh -c 'cat /dev/zero >/var/lib/continuum/filler' 2>/dev/null
 	fails as n1 "$ctl" migrate "$GPID" n2 >"$work/said" 2>&1 && grep 'the disk is full' "$work/said" &&
 		home_logged 'cannot write .*state.db: the disk is full' && home_finds "n1 running" || status=1

@@ -98,6 +98,40 @@ test_relay_queue() {
 	put_down && on n1 sh -c 'rm "$0".*' "/var/tmp/queue.$count" && return $status
 }
 
+# ---- the disk ----
+
+# leaves_free MIB: fill the disk of n1, with the blocks that ext4 reserves for root.
+leaves_free() {
+	on n1 sh -c 'cd /local && fallocate -l $(($0 + 1))M room && sync && for step in 256M 16M 1M 64K 4K; do
+			while fallocate -l $step "$(mktemp filler.XXXXXX)"; do :; done; done 2>/dev/null
+		[ $0 = 0 ] || rm room' "$1"
+}
+
+# on_full_disk COMMAND...: run COMMAND, and then remove what fills the disk of n1.
+on_full_disk() {
+	local status=0
+
+	needs_disks || return
+	"$@" || { status=1; on n1 tail /var/log/continuum/continuumd.log; }
+	on n1 sh -c 'rm -f /local/room /local/filler.*; find /var/log/continuum -size +50M -delete'
+	return $status
+}
+
+# Each migration needs a commit. Without its own blocks, the database's log could not grow.
+records_on_full_disk() {
+	home_cycles true && home_job && leaves_free 0 && move n2 && move n1 && move n2 && home_ends
+}
+
+test_log_inodes() {
+	local logs=/var/log/continuum status=0
+
+	on n1 sh -c 'mount -t tmpfs -o nr_inodes=128,mode=711 none "$0" && cd "$0" &&
+		touch $(seq $(($(stat -f -c %d .) - 5)))' $logs || return
+	as n1 "$ctl" run -d -- true && as n1 "$ctl" run -d -- true &&
+		{ as n1 "$ctl" run -d -- true; [ $? = 125 ]; } && ctl n1 run -d -- true || status=1
+	on n1 umount -l $logs && return $status
+}
+
 quotas_tests() {
 	add debug "security: a user gets a share of the images and of their memory" \
 		test_image_quotas
@@ -108,4 +142,6 @@ quotas_tests() {
 		with_stalled_fuse n1 read forks_beside_stalled_ones
 	add -     "security: a user gets a share of the guards of mapped files" test_guard_quota
 	add slow  "security: the relay queues only so much for a stopped server" test_relay_queue
+	add slow  "security: the home's record is written on a full disk" on_full_disk records_on_full_disk
+	add -     "security: users' logs leave inodes for root" test_log_inodes
 }
