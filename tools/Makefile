@@ -28,7 +28,7 @@ lib := libcontinuum blocks gpid netlink cluster names address text base64
 image := imagefile imageblocks imagezstd
 # linked into both continuumd and continuumctl
 common := config key deputy deputy_signals deputy_threads descriptors kept_file message reboot tty
-common += call claim estate homefs io rehome temporary temporary_store
+common += call claim estate homefs io rehome stalled_fuse temporary temporary_store
 continuumd := daemon loop log machine node capsule keeper standby client start_request start \
 	      cgroup placement confine detach notify discover announcement view
 continuumd += database record park calls lsm trial

@@ -11,6 +11,8 @@
  * CALL_SYNC, for root, writes the node's disks and saves the temporary files of the job @gpid.
  * After a success, the reason is the path of such a file that cannot be saved, or empty.
  *
+ * CALL_END_FUSE, for root, runs stalled_fuse_end_for() for @gpid.  The reason is its report.
+ *
  * CALL_CHECKPOINT dumps @gpid.  The data is a struct call_checkpoint and the image.
  *
  * The other calls need CAP_SYS_ADMIN; see rehome.h.  CALL_REHOME has the host find another home for
@@ -35,6 +37,7 @@ enum call_type {
 	CALL_PUT_ESTATE	= 10,
 	CALL_MAY_ADOPT	= 11,
 	CALL_ADOPT	= 12,
+	CALL_END_FUSE	= 13,
 };
 
 struct call_request {

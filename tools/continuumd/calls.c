@@ -22,6 +22,7 @@
 
 #include "common/call_proto.h"
 #include "common/reboot.h"
+#include "common/stalled_fuse.h"
 #include "lib/continuum.h"
 #include "calls.h"
 #include "detach.h"
@@ -148,6 +149,11 @@ static _Noreturn void serve_call(const struct config *config, const struct ctm_c
 
 			send_reply(call->flags & CTM_CALL_ADMIN ?
 				   -reboot_sync_job(request.gpid, lost) : EPERM, 0, lost);
+		} else if (request.type == CALL_END_FUSE && call->flags & CTM_CALL_ADMIN) {
+			char report[CTM_REASON_MAX];
+
+			stalled_fuse_end_for(request.gpid, report);
+			send_reply(0, 0, report);
 		} else if (request.type != CALL_CHECKPOINT) {
 			send_reply(EINVAL, 0, "");
 		} else if ((device = continuum_open()) < 0) {

@@ -9,12 +9,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,6 +24,7 @@
 #include "common/kept_file.h"
 #include "common/reboot.h"
 #include "common/rehome.h"
+#include "common/stalled_fuse.h"
 #include "common/temporary_store.h"
 #include "database.h"
 #include "detach.h"
@@ -35,6 +38,7 @@
 #define PARK_DIR	STATE_DIR "/parked"
 #define SUSPENDED	".suspended"	/* suffix of a mark: it was suspended before it was parked */
 #define FILES		".files"	/* suffix: its temporary files, each a struct kept_file */
+#define PATIENCE_MS	20000
 #define HOME_TRIES	5
 #define NAME_ROOM	PROCESS_NAME_MAX
 #define PATH_ROOM	(NAME_ROOM + 64)
@@ -88,18 +92,39 @@ static int start_worker(void)
 	return device;
 }
 
+static bool is_running(void *end)
+{
+	return !poll(end, 1, 0);
+}
+
+/* The job of @uid may have files on that user's FUSE mount, and the jobs of others wait. */
+static bool await_ctl(pid_t pid, uid_t uid)
+{
+	struct pollfd end = { .fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN };
+	char report[CTM_REASON_MAX];
+	int status;
+
+	while (end.fd >= 0 && !poll(&end, 1, PATIENCE_MS)) {
+		stalled_fuse_end(uid, is_running, &end, report);
+		if (report[0])
+			log_warning("%s", report);
+	}
+	close(end.fd);
+	return waitpid(pid, &status, 0) == pid && !status;
+}
+
 /* Run continuumctl, preferably the one that belongs to this program.  It logs its own errors. */
-static bool run_ctl(const char *command, const char *first, const char *second, const char *third)
+static bool run_ctl(uid_t uid, const char *command, const char *first, const char *second,
+		    const char *third)
 {
 	char path[PATH_MAX] = "", *const arguments[] = {
 		(char *)"continuumctl", (char *)command, (char *)first, (char *)second,
 		(char *)third, NULL,
 	};
 	pid_t pid = fork();
-	int status;
 
 	if (pid)
-		return pid > 0 && waitpid(pid, &status, 0) == pid && !status;
+		return pid > 0 && await_ctl(pid, uid);
 	dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDOUT_FILENO);
 	if (readlink("/proc/self/exe", path, sizeof(path) - sizeof("continuumctl")) > 0) {
 		strcpy(strrchr(path, '/') + 1, "continuumctl");
@@ -214,7 +239,8 @@ static void park_one(int device, const struct ctm_info *p)
 	stopped = !continuum_suspend(device, p->gpid, reason);
 	if (stopped)
 		save_files(device, p);
-	if (stopped && temporary_list_job(p->gpid) && run_ctl("checkpoint", name, path, NULL) &&
+	if (stopped && temporary_list_job(p->gpid) &&
+	    run_ctl(p->uid, "checkpoint", name, path, NULL) &&
 	    reserve(device, p->gpid, true) && !record_act(device, CTM_HOME_PARK, p->gpid)) {
 		log_info("process %s is saved to disk; the next start restores it", name);
 		return;
@@ -354,7 +380,7 @@ static void restore_one(const struct config *config, int device, __u64 gpid)
 	if (parked)
 		restore_files(gpid, name);
 	/* The process has not run since, so what its logs have gained is the output of others. */
-	if (parked && whole && run_ctl("restore", "-d", kept, "--keep-output")) {
+	if (parked && whole && run_ctl(info.uid, "restore", "-d", kept, "--keep-output")) {
 		if (suspended)
 			continuum_suspend(device, gpid, reason);
 		unlink(kept);

@@ -176,6 +176,55 @@ time.sleep(1000)' "$fuse/dir") && says "$OUT" ^ready && stalls_now n1 &&
 		put_down && ! grep holds "$(here "$server")"
 }
 
+# root_ends_stuck_job NODE: the job waits there for the answer to an open.
+root_ends_stuck_job() {
+	GPID=$(as n1 "$ctl" run -d --fs host --to "$1" -- cat "$fuse/file") && says "$server" '^holds' &&
+		ctl n1 kill -s KILL "$GPID" 2>&1 | grep "on $1, .* its mount is cut off" &&
+		LIMIT=$((20 * SLOW)) is_killed
+}
+
+# The copy that a migration leaves behind closes its files, and so does the keeper at the start.
+drains_beside_stuck_close() {
+	local stuck status=0
+
+	start_after "exec 3<$fuse/file" && stuck=$GPID && USER=daemon start counter && stalls_now n1 || return
+	LIMIT=$((120 * SLOW)) ctl n1 drain --force || status=$?
+	((status < 124)) && [ "$(host)" != n1 ] && says "$server" '^holds' 1 && status=0 || status=1
+	ctl n1 drain off && USER=daemon stop && GPID=$stuck && ctl n1 kill -s KILL "$GPID" &&
+		LIMIT=$((60 * SLOW)) is_killed && return $status
+}
+
+# The restorer at home opens the job's working directory.
+returns_to_stuck_directory() {
+	local status=0
+
+	start_after "cd $fuse/dir" && move n2 && stalls_now n1 || return
+	LIMIT=$((200 * SLOW)) ctl n1 migrate "$GPID" n1 || status=$?
+	((status < 124)) && says "$server" '^holds' 1 && serves_others && ctl n1 kill -s KILL "$GPID" &&
+		LIMIT=$((60 * SLOW)) is_killed
+}
+
+restores_beside_stuck_restore() {
+	local run_options=(--pin) stuck
+
+	stuck=$(as n1 "$ctl" run -d --pin -- sh -c 'cd "$0" && echo ready && exec sleep 1000' "$fuse/dir") &&
+		GPID=$stuck poll 30 has_logged ready && USER=daemon start counter &&
+		daemon_restarts stalls_now n1 && poll 100 home_logged 'its mount is cut off' && is_restored &&
+		USER=daemon stop
+}
+
+# The user's program keeps /dev/continuum open while it waits for the server.
+down_names_server() {
+	local waiter status=0
+
+	as n3 sh -c 'exec 3<>/dev/continuum; exec cat "$0"' "$fuse/file" &
+	waiter=$!
+	says "$server" '^holds' && says_and_fails 'uid [0-9]+ may not answer .*/abort' ctl n3 down || status=1
+	end_fuse n3
+	wait $waiter
+	ctl n3 down && goes_up n3 && all_alive && return $status
+}
+
 test_unlisted_directories() {
 	local dir
 
@@ -418,6 +467,18 @@ isolation_tests() {
 		with_stalled_fuse n1 read locks_new_log
 	add debug      "security: a dump does not look for a watched mount in a user's FUSE mount" \
 		with_stalled_fuse n1 late-lookup watches_inner_mount
+	add debug,slow "security: root's kill ends a job that waits for its user's FUSE server" \
+		with_stalled_fuse n1 open root_ends_stuck_job n1
+	add slow       "security: root's kill ends such a job on another node" \
+		with_stalled_fuse n2 open root_ends_stuck_job n2
+	add debug,slow "security: a stuck close does not hold up a drain" \
+		with_stalled_fuse n1 late-flush drains_beside_stuck_close
+	add debug,slow "security: a stuck restorer does not hold up a migration" \
+		with_stalled_fuse n1 late-lookup returns_to_stuck_directory
+	add slow       "security: a stuck restore does not hold up other saved jobs" \
+		with_stalled_fuse n1 late-lookup restores_beside_stuck_restore
+	add slow       "security: down names the FUSE server that keeps the module in use" \
+		with_stalled_fuse n3 open down_names_server
 	add -          "security: a user cannot lock the directories of continuumd" \
 		test_unlisted_directories
 	add -          "security: root's job has only its own capabilities in the view" \

@@ -9,7 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/config.h"
 #include "common/deputy.h"
+#include "common/stalled_fuse.h"
 #include "continuumctl/util/call.h"
 #include "continuumctl/util/outcome.h"
 #include "continuumctl/util/output.h"
@@ -17,6 +19,8 @@
 #include "continuumctl/util/targets.h"
 
 #define EXPLAIN_ROOM	65537
+#define END_MS		1000	/* a killed process has usually ended by then */
+#define END_LOOK_MS	20
 #define REPORT_S	10	/* a home that has lost its record learns of a process within this time */
 
 const char *process_cause(int error, const char *reason)
@@ -87,6 +91,45 @@ static void apply_to_target(struct target *t, void *data)
 					    t->reason);
 }
 
+/* Return true if the process is still on a host that answers. */
+static bool outlives_kill(int device, uint64_t gpid, struct ctm_info *info)
+{
+	for (int waited = 0; !continuum_info(device, gpid, info) && info->state != CTM_STATE_ENDED &&
+			     info->state != CTM_STATE_LIMBO; waited += END_LOOK_MS) {
+		if (waited >= END_MS)
+			return true;
+		usleep(END_LOOK_MS * 1000);
+	}
+	return false;
+}
+
+/* SIGKILL does not end a thread that waits for a FUSE server, which its user may run. */
+static void finish_target(struct target *t, void *data)
+{
+	const struct operation *operation = data;
+	struct call_request request = { .type = CALL_END_FUSE, .gpid = t->gpid };
+	char name[CONTINUUM_GPID_MAX], error[512];
+	struct call_reply reply = { 0 };
+	struct config config;
+	struct ctm_info info;
+	bool killed = !t->error;
+	int stream;
+
+	t->error = 0;		/* it has been printed */
+	if (!killed || !outlives_kill(operation->device, t->gpid, &info))
+		return;
+	if (!config_read(CONFIG_FILE, &config, error, sizeof(error)) &&
+	    !strcmp(config.name, info.host_name)) {
+		stalled_fuse_end_for(t->gpid, reply.reason);
+	} else if ((stream = call_open(info.host)) >= 0) {
+		call_ask(stream, &request, &reply);
+		close(stream);
+	}
+	if (reply.reason[0])
+		fprintf(stderr, "continuumctl: %s: on %.63s, %s\n",
+			t->name ?: continuum_gpid_print(t->gpid, name), info.host_name, reply.reason);
+}
+
 /* Try every target. The first failure determines the exit status. */
 static int apply_to_selection(struct operation *operation, const struct selection *selection,
 			      char **names)
@@ -98,6 +141,8 @@ static int apply_to_selection(struct operation *operation, const struct selectio
 	operation->device = status == USAGE || !targets.count ? -1 : open_device();
 	if (operation->device >= 0) {
 		status = targets_each(&targets, apply_to_target, operation);
+		if (operation->sig == SIGKILL && !geteuid())
+			targets_each(&targets, finish_target, operation);
 		close(operation->device);
 	} else if (!status) {
 		status = exit_status_of(operation->device) == DENIED ? DENIED : FAILED;

@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <time.h>
 
+#include "common/stalled_fuse.h"
 #include "ctl.h"
 #include "module.h"
 
@@ -80,6 +81,24 @@ int module_load(const char *path)
 	return path ? load_file(path) : modprobe();
 }
 
+static bool is_in_use(void *unused)
+{
+	(void)unused;
+	return syscall(SYS_delete_module, "continuum", O_NONBLOCK) && errno != ENOENT;
+}
+
+/* Any user can keep the module in use, so this ends nobody's FUSE connection. */
+static int report_in_use(void)
+{
+	char stalled[CTM_REASON_MAX];
+
+	stalled_fuse_end(0, is_in_use, NULL, stalled);
+	if (!is_in_use(NULL))
+		return DONE;
+	return fail(-EBUSY, "the module is still in use: programs have /dev/continuum open (fuser /dev/continuum); the node is down%s%s",
+		    stalled[0] ? "; " : "", stalled);
+}
+
 int module_unload(void)
 {
 	const struct timespec pause = { .tv_nsec = UNLOAD_PAUSE_MS * 1000000L };
@@ -92,6 +111,6 @@ int module_unload(void)
 		nanosleep(&pause, NULL);
 	}
 	if (errno == EAGAIN || errno == EBUSY)
-		return fail(-EBUSY, "the module is still in use: programs have /dev/continuum open (fuser /dev/continuum); the node is down");
+		return report_in_use();
 	return fail(-errno, "the module cannot be unloaded: %s", strerror(errno));
 }
