@@ -157,7 +157,8 @@ locks_new_log() {
 	# Nothing is renamed or removed once the user can reach it.
 	on n1 sh -c 'cd "$0" && ls -l "$1" && ! ls -d .start-*' $logs "n1.$((${last#*.} + 1))" &&
 		jams n1 file "$logs/n1.$((${last#*.} + 1))" && poll 30 holds_two || return
-	fails wait $starter && serves_others
+	wait $starter
+	[ $? = 125 ] && serves_others
 }
 
 holds_two() { (($(grep -c '^holds' "$(here "$server")") >= 2)); }
