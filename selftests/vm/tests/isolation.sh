@@ -156,12 +156,13 @@ locks_new_log() {
 	says "$server" '^holds' || return
 	# Nothing is renamed or removed once the user can reach it.
 	on n1 sh -c 'cd "$0" && ls -l "$1" && ! ls -d .start-*' $logs "n1.$((${last#*.} + 1))" &&
-		jams n1 file "$logs/n1.$((${last#*.} + 1))" && poll 30 holds_two || return
+		jams n1 file "$logs/n1.$((${last#*.} + 1))" && poll 30 jam_writes || return
 	wait $starter
 	[ $? = 125 ] && serves_others
 }
 
-holds_two() { (($(grep -c '^holds' "$(here "$server")") >= 2)); }
+# Its write(2) waits for the page that the exec has asked for.
+jam_writes() { on n1 sh -c 'grep -q "^1 " "/proc/$(pgrep -r D -f "jam[.]py")/syscall"' 2>/dev/null; }
 
 # The job watches a file system that is mounted inside the user's.
 watches_inner_mount() {
