@@ -51,6 +51,16 @@ test_rotated() {
 		has_lines "$FILE" '2 3'
 }
 
+# After its checkpoint, the job replaces one file, removes another, and appends to a third.
+test_other_changes() {
+	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd $1; mkdir in; echo >in/one; echo >same; echo 1 >count
+		until [ -e "$0.2" ]; do sleep 0.2; done
+		echo 2 >new; mv new count; rm -f in/one; echo 2 >>out; exit 7' "$STEP" "$DIR") &&
+		has_lines "$DIR/count" 1 && keep && allow_step 2 && ends_with_7 && bring_back n1 && ends_with_7 &&
+		restore_said "$DIR/count has changed" && restore_said "$DIR/in has changed" &&
+		! restore_said '/(same|out) has changed'
+}
+
 # Root's job appends as another user, whose rights the checkpoint does not have.
 test_appends_other_user() {
 	local user=$USER USER=root
@@ -181,6 +191,7 @@ test_appends_busy() {
 }
 
 appends_tests() {
+	add - "appends: other changes are named" test_other_changes
 	add - "appends: a log that the job has rotated" test_rotated '>>'
 	add - "appends: a log that a guest has rotated" test_rotated '>>' n2
 	add - "appends: output that the job has replaced" test_rotated '>'

@@ -26,6 +26,7 @@
 #include "continuumctl/util/start_request.h"
 #include "restore.h"
 #include "saved_appends.h"
+#include "saved_changes.h"
 #include "saved_sockets.h"
 
 /* Like fail(), but evaluates to RUN_FAILED, since the other statuses belong to the process. */
@@ -312,12 +313,16 @@ static int cut_output(struct restoring *r)
 		fprintf(stderr, "continuumctl: %s still runs, so no output is cut back\n", rival);
 		return saved_files_cut(&r->saved, OUTPUT_KEEP) ? RUN_FAILED : DONE;
 	}
+	if (r->output == OUTPUT_CUT)
+		saved_changes_find(&r->saved, r->path, r->journal);
 	if (saved_files_cut(&r->saved, r->output))
 		return RUN_FAILED;
 	if (r->streams)
 		saved_appends_doubt(head);
-	return saved_appends_undo(&r->saved, head, r->call.gpid, r->output, r->journal) ?
-	       RUN_FAILED : DONE;
+	if (saved_appends_undo(&r->saved, head, r->call.gpid, r->output, r->journal))
+		return RUN_FAILED;
+	saved_changes_tell(&r->saved);
+	return DONE;
 }
 
 /* ---- continuumd's part in a detached restore ---- */

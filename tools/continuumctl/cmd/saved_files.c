@@ -247,6 +247,7 @@ static void compare(struct saved_file *f, const struct ctm_rec_filedata *data)
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec)
 {
 	const void *body = rec + 1;
+	const struct ctm_rec_task *task = body;
 
 	switch (rec->type) {
 	case CTM_REC_CREDS:
@@ -255,6 +256,10 @@ int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec)
 		if (!s->creds[s->sets])
 			return no_memory();
 		memcpy(s->creds[s->sets++], body, rec->len);
+		break;
+	case CTM_REC_TASK:
+		if (!s->cwd[0])
+			snprintf(s->cwd, sizeof(s->cwd), "%.*s", (int)task->cwd_len, task->paths);
 		break;
 	case CTM_REC_MARK:
 		s->has_mark = rec->len == sizeof(s->mark);
@@ -484,6 +489,14 @@ int64_t saved_files_size(const struct saved_files *s, const char *path)
 		size = (int64_t)f->rec->size;
 	}
 	return size;
+}
+
+bool saved_files_has(const struct saved_files *s, const char *path)
+{
+	for (uint32_t i = 0; i < s->count; i++)
+		if (s->file[i] && !strcmp(s->file[i]->rec->path, path))
+			return true;
+	return false;
 }
 
 /* Other files, such as a database, are written in place. Cutting one would damage it. */

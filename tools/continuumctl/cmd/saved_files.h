@@ -31,6 +31,7 @@ struct saved_files {
 	uint32_t sets, selected;
 	uint64_t dropped;		/* records that saved_files_edit() has left out */
 	int64_t made_ns;		/* of the checkpoint; set before saved_files_cut() */
+	char cwd[CTM_PATH_MAX];		/* of the first member */
 	bool has_mark;
 	struct ctm_rec_mark mark;
 };
@@ -61,6 +62,9 @@ int saved_files_cut(struct saved_files *s, enum later_output how);
 
 /* Return the size at the checkpoint of a file that was open for appending, or SAVED_*. */
 int64_t saved_files_size(const struct saved_files *s, const char *path);
+
+/* Did the process have this regular file open or mapped? */
+bool saved_files_has(const struct saved_files *s, const char *path);
 
 /* Report the files that were open for appending, and are still longer than they were. */
 void saved_files_tell_rest(struct saved_files *s);
