@@ -36,7 +36,7 @@ struct ctm_file_ident {
 	__u64 ino;
 	__u64 isize;
 	__s64 mtime_ns;
-	__u64 fsid;		/* of the superblock; with CTM_IDENT_MAPPED, ctm_file_hash() */
+	__u64 fsid;		/* or a hash of the NFS handle; if MAPPED, ctm_file_hash() */
 	__u32 fstype;		/* s_magic */
 	__u32 mode;
 	__u32 flags;		/* CTM_IDENT_* */

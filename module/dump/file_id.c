@@ -17,8 +17,10 @@
 #include <linux/slab.h>
 #include <linux/stat.h>
 #include <linux/statfs.h>
+#include <linux/xxhash.h>
 
 #include "compat/compat.h"
+#include "compat/nfs.h"
 #include "dump/internal.h"
 #include "remote/file.h"
 
@@ -119,6 +121,12 @@ static int identify_file(const struct path *path, unsigned long hash_until,
 	id->uid = from_kuid_munged(&init_user_ns, st.uid);
 	id->fstype = path->dentry->d_sb->s_magic;
 	id->fsid = (u64)(u32)fs.f_fsid.val[1] << 32 | (u32)fs.f_fsid.val[0];
+	/* NFS reports no fsid, and two clients can disagree about size and time. */
+	if (sb->s_magic == NFS_SUPER_MAGIC) {
+		const struct nfs_fh *handle = NFS_FH(d_inode(path->dentry));
+
+		id->fsid = xxh64(handle->data, handle->size, 0) | 1;
+	}
 	if (S_ISDIR(st.mode))
 		id->flags = CTM_IDENT_DIR;
 	else if (ctm_fs_shared(path->dentry->d_sb))
