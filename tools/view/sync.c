@@ -57,6 +57,7 @@ struct temporaries {
  * @next: the mounts for that sync
  * @syncing: @last when the running sync began, or 0
  * @now: its mounts
+ * @thread: runs it
  * @finished: it has finished
  * @must_search: the next sync has to look for temporary files
  * @searching: the running one does
@@ -73,6 +74,7 @@ static struct unsynced {
 	struct mounts next;
 	uint64_t syncing;
 	struct mounts now;
+	pthread_t thread;
 	atomic_bool finished;
 	bool must_search, searching;
 	struct temporaries finding, found;
@@ -240,7 +242,6 @@ void sync_note_copies(void)
 	report();
 }
 
-/* Runs in the thread. */
 static bool note_found(const char *path, const struct stat *st, void *data)
 {
 	struct temporaries *found = data;
@@ -249,6 +250,14 @@ static bool note_found(const char *path, const struct stat *st, void *data)
 	found->file[found->count].device = st->st_dev;
 	found->file[found->count++].inode = st->st_ino;
 	return found->count < FOUND_MAX;
+}
+
+/* May run in the thread. */
+static void search_temporaries(void)
+{
+	unsynced.finding.count = 0;
+	if (unsynced.searching)
+		temporary_each_own(&server.entry, server.table, note_found, &unsynced.finding);
 }
 
 /* ---- the thread ---- */
@@ -315,9 +324,7 @@ static void *sync_mounts(void *unused)
 		fclose(table);
 	if (!done || unsynced.now.count)
 		sync();
-	unsynced.finding.count = 0;
-	if (unsynced.searching)
-		temporary_each_own(&server.entry, server.table, note_found, &unsynced.finding);
+	search_temporaries();
 	unsynced.finished = true;
 	server_wake();
 	return unused;
@@ -342,29 +349,37 @@ static void finish_sync(void)
 	sync_note_copies();
 }
 
+static void join_thread(void)
+{
+	pthread_join(unsynced.thread, NULL);
+	finish_sync();
+}
+
 int sync_now(void)
 {
+	if (unsynced.syncing)
+		join_thread();
 	sync();
-	if (!unsynced.syncing && server.runs) {
-		unsynced.syncing = unsynced.last;
-		finish_sync();
-	}
+	if (!server.runs)
+		return 0;
+	unsynced.syncing = unsynced.last;
+	unsynced.searching = unsynced.must_search;
+	unsynced.must_search = false;
+	search_temporaries();
+	finish_sync();
 	return 0;
 }
 
 bool sync_continue(void)
 {
-	pthread_t thread;
-
 	if (unsynced.finished)
-		finish_sync();
+		join_thread();
 	if (unsynced.syncing || !unsynced.due || now_ms() < unsynced.due || !server.runs)
 		return unsynced.due;
 	unsynced.now = unsynced.next;
 	unsynced.searching = unsynced.must_search;
-	if (pthread_create(&thread, NULL, sync_mounts, NULL))
+	if (pthread_create(&unsynced.thread, NULL, sync_mounts, NULL))
 		return true;
-	pthread_detach(thread);
 	unsynced.syncing = unsynced.last;
 	unsynced.next = (struct mounts){ 0 };
 	unsynced.must_search = false;

@@ -458,6 +458,19 @@ test_view_crash_synced() {
 		touch "$(here "$SHARED/on.$count")" && home_status "$2"
 }
 
+# Nor does sync(2) save it. The server's own first sync is over by then, and has found no such file.
+test_view_crash_all_synced() {
+	local stop=$SHARED/all.$count
+
+	needs_disks || return
+	GPID=$(as n1 "$ctl" run -d --to n2 -- sh -c 'echo ready; until [ -e "$1.go" ]; do sleep 0.1; done
+		echo result >"$0"; sync; echo closed
+		until [ -e "$1.on" ]; do sleep 0.1; done; ls /' "/tmp/result.$count" "$stop") &&
+		poll 60 has_logged ready && poll 60 servers_rest && touch "$(here "$stop.go")" &&
+		poll 60 has_logged closed && lab crash n1 && boots n1 &&
+		touch "$(here "$stop.on")" && home_status 135
+}
+
 # No job uses its file again after the crash. Only the one that has called sync(2) ends with 0.
 test_view_crash_unused() {
 	local file=/local/unused.$count synced written locked shared
@@ -564,6 +577,7 @@ view_tests() {
 	add debug            "view: a set-user-ID program" test_view_set_id
 	add slow             "view: home crashes with unwritten data" test_view_crash
 	add slow             "view: a crash takes a synced file in /tmp" test_view_crash_synced /tmp 135
+	add slow             "view: a crash takes a file in /tmp after sync(2)" test_view_crash_all_synced
 	add slow             "view: a crash leaves a synced file on disk" test_view_crash_synced /local 0
 	add slow             "view: a crash takes data and a lock of idle files" healed test_view_crash_unused
 	add -                "view: a job is killed while its exit waits for home" healed test_view_killed_in_exit
