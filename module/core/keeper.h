@@ -8,7 +8,7 @@
 /**
  * enum ctm_keeper_call - further event types for a keeper's CTM_IOC_TELL
  * @CTM_KEEPER_CALL_OF: value is a thread, and becomes the number of the system call in which it
- *	sleeps. data is the keeper's descriptor of a pty. cpu_ns gets bit N if the thread's
+ *	sleeps. data is the keeper's descriptor of a pty, or -1. cpu_ns gets bit N if the thread's
  *	descriptor N can read that pty. Its top bit stands for the call's first argument instead.
  *	ESRCH if the thread does not sleep.
  * @CTM_KEEPER_ASK_HOME: EAGAIN if the members should go on waiting for their home. value is the

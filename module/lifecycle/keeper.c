@@ -378,27 +378,26 @@ static u64 find_readers(struct files_struct *files, unsigned int argument, struc
 static int handle_call_of(struct ctm_event *ev)
 {
 	struct file *pty = fget(ev->data);
-	struct task_struct *t = NULL;
+	bool is_pty = pty && file_inode(pty)->i_sb->s_magic == DEVPTS_SUPER_MAGIC &&
+		      S_ISCHR(file_inode(pty)->i_mode);
+	struct task_struct *t;
 	int err = -ESRCH;
 
-	if (!pty)
-		return -EBADF;
 	rcu_read_lock();
-	if (file_inode(pty)->i_sb->s_magic == DEVPTS_SUPER_MAGIC &&
-	    S_ISCHR(file_inode(pty)->i_mode))
-		t = pid_task(find_vpid(ev->value), PIDTYPE_PID);
+	t = pid_task(find_vpid(ev->value), PIDTYPE_PID);
 	if (t) {
 		/* A task keeps its stack until after it has given up its descriptor table. */
 		task_lock(t);
 		if (t->files && !(t->flags & (PF_KTHREAD | PF_IO_WORKER)) && !task_is_running(t)) {
 			ev->value = task_pt_regs(t)->orig_ax;
-			ev->cpu_ns = find_readers(t->files, task_pt_regs(t)->di, pty);
+			ev->cpu_ns = is_pty ? find_readers(t->files, task_pt_regs(t)->di, pty) : 0;
 			err = 0;
 		}
 		task_unlock(t);
 	}
 	rcu_read_unlock();
-	fput(pty);
+	if (pty)
+		fput(pty);
 	return err;
 }
 

@@ -100,6 +100,8 @@ long keeper_write_number(const char *path, long value);
 
 /* Return the number of members, and as many of their names as fit. */
 unsigned int members_name(const struct keeper *k, char names[NOTE_NAMES_MAX]);
+/* Does each thread wait only for the clock or for a child? */
+bool members_only_sleep(const struct keeper *k);
 /* Has a member turned off the terminal's echo or line editing?  This is cheap. */
 bool members_changed_modes(const struct keeper *k);
 /* Does a member want input from the terminal?  This looks at each thread. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Looks at the job's members: which of them are left, and which wait for input.
+ * Looks at the job's members: which of them are left, and what they wait for.
  *
  * The keeper must never wait for a member. Most files in /proc/PID do that during an exec.
  */
@@ -85,20 +85,48 @@ unsigned int members_name(const struct keeper *k, char names[NOTE_NAMES_MAX])
 	return count;
 }
 
-static enum demand thread_demand(const struct keeper *k, int tid)
+/* Return the system call in which a thread sleeps, or -1.  See CTM_KEEPER_CALL_OF for @readers. */
+static int thread_call(const struct keeper *k, int tid, __u64 *readers)
 {
 	struct ctm_event call = {
 		.size = sizeof(call), .type = CTM_KEEPER_CALL_OF, .value = tid, .data = k->slave,
 	};
+	long err = SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_TELL, &call);
 
-	if (SYS(ioctl, KEEPER_DEVICE_FD, CTM_IOC_TELL, &call))
-		return DEMAND_NONE;
-	switch (call.value) {
+	*readers = call.cpu_ns;
+	return err ? -1 : (int)call.value;
+}
+
+/* restart_syscall(2) does not count, because it may continue a transfer to home. */
+bool members_only_sleep(const struct keeper *k)
+{
+	struct id_list list;
+	bool sleep = false;
+	__u64 unused;
+	int tid, nr;
+
+	ids_open(&list, "cgroup.threads");
+	while ((tid = ids_next(&list)) >= 0) {
+		nr = thread_call(k, tid, &unused);
+		sleep = nr == __NR_nanosleep || nr == __NR_clock_nanosleep || nr == __NR_wait4 ||
+			nr == __NR_waitid;
+		if (!sleep)
+			break;
+	}
+	SYS(close, list.fd);
+	return sleep;
+}
+
+static enum demand thread_demand(const struct keeper *k, int tid)
+{
+	__u64 readers;
+
+	switch (thread_call(k, tid, &readers)) {
 	case __NR_read:
 	case __NR_readv:
 	case __NR_preadv2:
 	case __NR_splice:
-		return call.cpu_ns & ARGUMENT_FD ? DEMAND_SURE : DEMAND_NONE;
+		return readers & ARGUMENT_FD ? DEMAND_SURE : DEMAND_NONE;
 	case __NR_poll:
 	case __NR_ppoll:
 	case __NR_select:
@@ -107,7 +135,7 @@ static enum demand thread_demand(const struct keeper *k, int tid)
 	case __NR_epoll_pwait:
 	case __NR_epoll_pwait2:
 	case __NR_restart_syscall:
-		return call.cpu_ns & ~(OUTPUT_FDS | ARGUMENT_FD) ? DEMAND_MAYBE : DEMAND_NONE;
+		return readers & ~(OUTPUT_FDS | ARGUMENT_FD) ? DEMAND_MAYBE : DEMAND_NONE;
 	}
 	return DEMAND_NONE;
 }

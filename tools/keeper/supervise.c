@@ -333,13 +333,19 @@ static void kill_leftovers(struct keeper *k)
 /*
  * Members that wait for their home are not idle.  After an outage they get the whole time again,
  * because their connections need a while to recover.
+ *
+ * Members that only sleep would be killed at home too, and a reboot of this node would lose an exit
+ * status that waits for them.  Only the status 0 waits, because it would not survive their kill.
  */
 static void grace_ask_home(struct keeper *k, __s64 before)
 {
 	struct grace *g = &k->grace;
-	long ret = send_event(k, CTM_KEEPER_ASK_HOME, (before - g->began) / (1000 * MS), 0, NULL, 0);
-	__s64 now = sys_clock_ns(CLOCK_MONOTONIC);
+	__s64 now, waited = (before - g->began) / (1000 * MS);
+	long ret = 0;
 
+	if (!g->status || !members_only_sleep(k))
+		ret = send_event(k, CTM_KEEPER_ASK_HOME, waited, 0, NULL, 0);
+	now = sys_clock_ns(CLOCK_MONOTONIC);
 	g->ask_at = now + ASK_HOME_MS * MS;
 	g->until = ret == -EAGAIN ? now + GRACE_MS * MS : g->until + now - before;
 	g->idle_until = ret == -EAGAIN ? g->until : g->idle_until + now - before;

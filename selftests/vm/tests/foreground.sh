@@ -98,6 +98,14 @@ leftovers_in_outage() {
 		poll 60 lines_left && lab net n1 heal && all_alive && lines_exits 137
 }
 
+# An outage does not change the status 0, although the child that is left only sleeps.
+sleeper_in_outage() {
+	GPID=$(as n1 "$ctl" run -d --to n2 sh -c 'trap "exit 0" USR1; sleep 600 & echo ready; wait') &&
+		poll 60 logged ready && lab net n1 cut && as n2 "$ctl" kill -s USR1 "$GPID" &&
+		poll 60 has_no_leader && sees n2 n1 dead 90 && poll 60 lines_waits &&
+		lab net n1 heal && all_alive && lines_exits 0 && poll 30 logged 'killed 1 process'
+}
+
 # asks_terminal [OPTION...]: the cases of tools/terminal.py in which the input is redirected.
 asks_terminal() {
 	as n1 env SLOW=$((30 * SLOW)) ONLY_RUN=1 \
@@ -119,6 +127,7 @@ foreground_tests() {
 	add -    "foreground: an inherited real-time priority is restored" test_realtime_restored
 	add -    "foreground: such a child gets the EOF of a FIFO at home" test_leftovers_get_eof
 	add -    "foreground: such children wait for an absent home" healed leftovers_in_outage
+	add -    "foreground: a sleeping child leaves the status 0 in an outage" healed sleeper_in_outage
 	add slow "foreground: /dev/tty in a pipeline" asks_terminal
 	add slow "foreground: /dev/tty in a pipeline, on another node" asks_terminal --to n2
 	add -    "foreground: /dev/tty after a migration" test_password_after_move
