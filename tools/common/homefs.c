@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Calls of CTM_IOC_HOMEFS; see homefs.h.
+ * Calls of CTM_IOC_HOMEFS and CTM_IOC_HOME; see homefs.h.
  */
 #include <errno.h>
 #include <sys/ioctl.h>
@@ -32,4 +32,24 @@ int homefs_borrow(int table, int path)
 
 	close(path);
 	return error ?: arg.fd;
+}
+
+int rehome_call(int device, struct ctm_home *arg)
+{
+	int fd = device < 0 ? continuum_open() : device, error;
+
+	arg->size = sizeof(*arg);
+	error = fd < 0 ? fd : ioctl(fd, CTM_IOC_HOME, arg) ? -errno : 0;
+	if (device < 0)
+		close(fd);
+	return error;
+}
+
+int home_describe(int device, __u64 gpid, struct ctm_entry *entry)
+{
+	struct ctm_home arg = {
+		.op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1, .entries = (uintptr_t)entry,
+	};
+
+	return rehome_call(device, &arg) ?: arg.count ? 0 : -ESRCH;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Calls of CTM_IOC_HOMEFS.
+ * Calls of CTM_IOC_HOMEFS and CTM_IOC_HOME.
  */
 #ifndef COMMON_HOMEFS_H
 #define COMMON_HOMEFS_H
@@ -28,5 +28,11 @@ int homefs_table(struct ctm_homefs *arg);
  * Return: a descriptor that shares its position with that job, or -errno if no job has one.
  */
 int homefs_borrow(int table, int path);
+
+/* Issue CTM_IOC_HOME on @device, or with -1 on a new file. Return 0 or -errno. */
+int rehome_call(int device, struct ctm_home *arg);
+
+/* Get one job's entry in that way. Return 0, -ESRCH if this node has none, or another -errno. */
+int home_describe(int device, __u64 gpid, struct ctm_entry *entry);
 
 #endif /* COMMON_HOMEFS_H */

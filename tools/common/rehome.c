@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/sem.h>
@@ -49,17 +48,6 @@ static int refuse(int error, char *why, const char *format, ...)
 	vsnprintf(why, CTM_REASON_MAX, format, arguments);
 	va_end(arguments);
 	text_clean(why);
-	return error;
-}
-
-int rehome_call(int device, struct ctm_home *arg)
-{
-	int fd = device < 0 ? continuum_open() : device, error;
-
-	arg->size = sizeof(*arg);
-	error = fd < 0 ? fd : ioctl(fd, CTM_IOC_HOME, arg) ? -errno : 0;
-	if (device < 0)
-		close(fd);
 	return error;
 }
 
@@ -489,12 +477,7 @@ static int choose_home(struct will *will, int estate, const struct list *peers, 
 
 static int describe(struct will *will)
 {
-	struct ctm_home arg = {
-		.op = CTM_HOME_DESCRIBE, .gpid = will->forward.gpid, .count = 1,
-		.entries = (uintptr_t)&will->entry,
-	};
-
-	return rehome_call(-1, &arg) ?: arg.count ? 0 : -ESRCH;
+	return home_describe(-1, will->forward.gpid, &will->entry);
 }
 
 /* An exit that this node holds reaches the new home in the usual way, after the last output. */

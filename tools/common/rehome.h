@@ -19,6 +19,7 @@
 
 #include "claim.h"
 #include "estate.h"
+#include "homefs.h"
 
 #define WILL_DIR	STATE_DIR "/homes"	/* wills that are carried out, named by the GPID */
 #define OWED_DIR	STATE_DIR "/owed"	/* wills that are still to be delivered */
@@ -112,9 +113,6 @@ extern int (*rehome_connect)(uint32_t node);
  * Return: a descriptor or -errno.
  */
 int rehome_estate(const struct config *config, uint64_t gpid, int max_age);
-
-/* Issue CTM_IOC_HOME on @device, or with -1 on a new file. Return 0 or -errno. */
-int rehome_call(int device, struct ctm_home *arg);
 
 /* Tell this node's module of a new home. Return 0 or -errno. */
 int rehome_forward(int device, const struct ctm_forward *forward);

@@ -25,7 +25,6 @@
 #include "homefs.h"
 #include "io.h"
 #include "kept_file.h"
-#include "rehome.h"
 #include "temporary_store.h"
 
 #define PROTECTED_DIR	STATE_DIR "/protected"
@@ -337,7 +336,6 @@ static int store(const struct work *w)
 /* The files are collected in memory, so that the disk is written only if they have changed. */
 int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 {
-	struct ctm_home arg = { .op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1 };
 	struct work *w = work_new();
 	uint64_t boot = read_boot_id();
 	struct statvfs disk;
@@ -355,8 +353,7 @@ int temporary_protect(__u64 gpid, char lost[PATH_MAX])
 	};
 	if (w->limits.bytes > PROTECTED_BYTES)
 		w->limits.bytes = PROTECTED_BYTES;
-	arg.entries = (uintptr_t)&w->job;
-	error = rehome_call(-1, &arg) ?: !arg.count ? -ESRCH : write_full(w->fd, &boot, HEAD_SIZE);
+	error = home_describe(-1, gpid, &w->job) ?: write_full(w->fd, &boot, HEAD_SIZE);
 	error = error ?: work_as(&(struct copier){ .uid = w->job.uid, .gid = w->job.gid },
 				 write_files, w, gpid);
 	if (error == -ETIMEDOUT)

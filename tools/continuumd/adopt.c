@@ -46,15 +46,11 @@ static void may_protect(const struct config *config, const struct will *will, ch
 {
 	struct ctm_arbiter state = { .size = sizeof(state), .op = CTM_ARBITER_GET };
 	struct ctm_entry entry;
-	struct ctm_home arg = {
-		.op = CTM_HOME_DESCRIBE, .gpid = will->entry.gpid, .count = 1,
-		.entries = (uintptr_t)&entry,
-	};
 	int device = continuum_open(), directory;
 
 	if (will->flags & WILL_ORPHAN && (ioctl(device, CTM_IOC_ARBITER, &state) || !state.left_ms))
 		strcpy(why, "it has no permit from the arbiter");
-	if (will->flags & WILL_ORPHAN && (rehome_call(device, &arg) || arg.count))
+	if (will->flags & WILL_ORPHAN && home_describe(device, will->entry.gpid, &entry) != -ESRCH)
 		strcpy(why, "it still has an outdated copy");
 	close(device);
 	if (!(will->entry.protection.flags & CTM_PROTECTION_IN_DIR))

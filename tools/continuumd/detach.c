@@ -18,7 +18,7 @@
 
 #include "cgroup.h"
 #include "common/deputy.h"
-#include "common/rehome.h"
+#include "common/homefs.h"
 #include "confine.h"
 #include "detach.h"
 #include "lib/continuum.h"
@@ -122,11 +122,9 @@ static bool number_is_issued(__u32 sequence)
 static bool is_of_other_user(__u64 gpid, uid_t uid)
 {
 	struct ctm_entry job;
-	struct ctm_home arg = {
-		.op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1, .entries = (uintptr_t)&job,
-	};
+	int error = home_describe(-1, gpid, &job);
 
-	return rehome_call(-1, &arg) || (arg.count && job.uid != uid && job.confinement.uid != uid);
+	return error ? error != -ESRCH : job.uid != uid && job.confinement.uid != uid;
 }
 
 int process_log_open(const struct config *config, const struct ucred *peer, uid_t owner, __u64 gpid)
@@ -251,10 +249,13 @@ static void become_deputy_again(const struct owner *owner, int device, char *log
 	char option[32];
 	char *const arguments[] = { (char *)"continuumd", option, NULL };
 	char *const environment[] = { log, NULL };
+	struct ctm_entry job = { 0 };
+	int error = home_describe(-1, owner->gpid, &job);
 
 	snprintf(option, sizeof(option), "--deputy=%u", owner->uid);
 	enter_deputy_session(device);
-	if (placement_enter(owner->gpid, owner->uid, 0))
+	if ((error && error != -ESRCH) ||
+	    placement_enter(owner->gpid, owner->uid, 0, &job.confinement))
 		log_error("a deputy of uid %u runs without the limits of its job", owner->uid);
 	if (setgroups(owner->group_count, owner->groups) || setresgid(owner->gid, owner->gid, owner->gid))
 		_exit(125);

@@ -218,11 +218,8 @@ static void restore_files(__u64 gpid, const char *name)
 static bool reserve(int device, __u64 gpid, bool parked)
 {
 	struct ctm_entry entry;
-	struct ctm_home arg = {
-		.op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1, .entries = (uintptr_t)&entry,
-	};
 
-	return !rehome_call(device, &arg) && arg.count &&
+	return !home_describe(device, gpid, &entry) &&
 	       (!claim_is_needed(&entry) || !claim_as_home(configuration, &entry, parked));
 }
 

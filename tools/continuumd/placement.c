@@ -26,7 +26,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -347,28 +346,16 @@ static int enter_copy(const struct keeper_place *job, struct level *own)
 }
 
 /* A user can remove a delegated cgroup, or close it to processes. The limits above it still apply. */
-int placement_enter(__u64 gpid, uid_t uid, __u64 cgroup)
+int placement_enter(__u64 gpid, uid_t uid, __u64 cgroup, const struct ctm_confinement *caller)
 {
 	struct level own = { "", CTM_LIMITS_NONE, 0 };
-	struct ctm_entry entry = { 0 };
-	struct ctm_home arg = {
-		.size = sizeof(arg), .op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1,
-		.entries = (uintptr_t)&entry,
-	};
-	struct keeper_place job = { .uid = uid };
+	struct keeper_place job = { .uid = uid, .caller = *caller };
 	struct ctm_forward forward;
 	char path[PATH_MAX];
-	int device, result;
 
 	if (cgroup > CGROUP_ROOT_ID && !cgroup_find(cgroup, path) &&
 	    !control_write(path, "cgroup.procs", "0"))
 		return 0;
-	device = continuum_open();
-	result = ioctl(device, CTM_IOC_HOME, &arg) ? -errno : 0;
-	close(device);
-	if (result)
-		return result;
-	job.caller = entry.confinement;
 	job.home = continuum_where(gpid, &forward);
 	sprintf(own.name, "/continuum-files-%d", getpid());
 	for (int i = CTM_LIMIT_LEVELS; cgroup && i--;)

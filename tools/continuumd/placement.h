@@ -43,12 +43,13 @@ void placement_prune(const char *path);
  * @gpid: the job
  * @uid: its user
  * @cgroup: id of its caller's cgroup, or 0 if that belongs to an earlier boot or another home
+ * @caller: the confinement in its entry
  *
  * Files in tmpfs count against the memory limit of whoever writes them. This may leave a child,
  * which ends after the caller.
  *
  * Return: 0 or -errno.
  */
-int placement_enter(__u64 gpid, uid_t uid, __u64 cgroup);
+int placement_enter(__u64 gpid, uid_t uid, __u64 cgroup, const struct ctm_confinement *caller);
 
 #endif /* CONTINUUMD_PLACEMENT_H */

@@ -106,19 +106,16 @@ static bool is_older(int directory, const char *name, time_t seconds)
 
 static void expire_will(struct will *will, int unused)
 {
+	__u64 gpid = will->forward.gpid;
 	struct ctm_entry entry;
-	struct ctm_home arg = {
-		.op = CTM_HOME_DESCRIBE, .gpid = will->forward.gpid, .count = 1,
-		.entries = (uintptr_t)&entry,
-	};
 	char path[ESTATE_PATH_MAX];
 
 	(void)unused;
-	if (!is_older(AT_FDCWD, will_path(WILL_DIR, arg.gpid, path), WILL_KEPT_S) ||
-	    rehome_call(-1, &arg) || arg.count)
+	if (!is_older(AT_FDCWD, will_path(WILL_DIR, gpid, path), WILL_KEPT_S) ||
+	    home_describe(-1, gpid, &entry) != -ESRCH)
 		return;
 	unlink(path);
-	unlink(estate_of_job(arg.gpid, NULL, path));
+	unlink(estate_of_job(gpid, NULL, path));
 }
 
 /* Mark the estates that adopted jobs have as new, and then remove whatever is old. */

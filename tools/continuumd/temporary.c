@@ -212,11 +212,8 @@ static bool list_family(struct ctm_entry *entry, bool search)
 bool temporary_list_job(__u64 gpid)
 {
 	struct ctm_entry entry;
-	struct ctm_home arg = {
-		.op = CTM_HOME_DESCRIBE, .gpid = gpid, .count = 1, .entries = (uintptr_t)&entry,
-	};
 
-	return !rehome_call(-1, &arg) && arg.count && list_family(&entry, true);
+	return !home_describe(-1, gpid, &entry) && list_family(&entry, true);
 }
 
 void temporary_list(const struct config *config)

@@ -425,15 +425,9 @@ static _Noreturn void serve(int signals)
 
 static int describe_job(void)
 {
-	struct ctm_home arg = {
-		.size = sizeof(arg), .op = CTM_HOME_DESCRIBE, .gpid = server.gpid, .count = 1,
-		.entries = (uintptr_t)&server.entry,
-	};
-	int device = continuum_open();
-	int result = device < 0 ? device : ioctl(device, CTM_IOC_HOME, &arg) ? -errno : 0;
+	int result = home_describe(-1, server.gpid, &server.entry);
 
-	close(device);
-	return result;
+	return result == -ESRCH ? 0 : result;
 }
 
 static int open_table(const struct ctm_homefs *stream)
@@ -476,7 +470,8 @@ void server_main(const struct ctm_homefs *stream, int calls, int news)
 	removed_init();
 	wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	result = wake < 0 ? -errno : describe_job() ?:
-		 placement_enter(stream->gpid, stream->uid, stream->cgroup) ?:
+		 placement_enter(stream->gpid, stream->uid, stream->cgroup,
+				 &server.entry.confinement) ?:
 		 take_loginuid(stream->type) ?: open_table(stream) ?: choose_root() ?:
 		 become_user(server.uid) ?: nodes_init() ?: start_session();
 	if (result) {

@@ -219,12 +219,9 @@ static bool loses_temporaries(int device, const struct ctm_info *p,
 			      const struct temporary_limits *limits)
 {
 	struct ctm_entry entry;
-	struct ctm_home arg = {
-		.op = CTM_HOME_DESCRIBE, .gpid = p->gpid, .count = 1, .entries = (uintptr_t)&entry,
-	};
 	int table;
 
-	if (p->family != p->gpid || rehome_call(device, &arg) || !arg.count)
+	if (p->family != p->gpid || home_describe(device, p->gpid, &entry))
 		return false;
 	memset(&temporaries, 0, sizeof(temporaries));
 	temporaries.p = p;
