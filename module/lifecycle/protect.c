@@ -9,7 +9,6 @@
  * A restart keeps the registry entry, with its deputy and its waiters. The process then arrives
  * like one that returns home; see checkpoint/restore.c.
  */
-#include <linux/file.h>
 #include <linux/uaccess.h>
 
 #include "lifecycle/internal.h"
@@ -275,15 +274,7 @@ static int take_stream(struct ctm_process *p, struct ctm_protect *arg)
 			 ctm_rfiles_stream(p, arg->handle, arg->ino, !arg->fd, arg->home_ns) :
 			 ERR_PTR(-EINVAL);
 
-	if (IS_ERR(f))
-		return PTR_ERR(f);
-	arg->fd = get_unused_fd_flags(O_CLOEXEC);
-	if (arg->fd < 0) {
-		fput(f);
-		return arg->fd;
-	}
-	fd_install(arg->fd, f);
-	return 0;
+	return ctm_give_descriptor(f, &arg->fd);
 }
 
 static int call_on_process(struct ctm_process *p, struct ctm_protect *arg)

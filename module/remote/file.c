@@ -321,6 +321,18 @@ int ctm_rfile_install(struct ctm_process *p, u64 handle, unsigned int oflags, um
 	return fd;
 }
 
+int ctm_give_descriptor(struct file *f, s32 *fd)
+{
+	if (IS_ERR(f))
+		return PTR_ERR(f);
+	*fd = get_unused_fd_flags(O_CLOEXEC);
+	if (*fd < 0)
+		fput(f);
+	else
+		fd_install(*fd, f);
+	return min(*fd, 0);
+}
+
 void ctm_rfiles_here(struct ctm_process *p)
 {
 	struct ctm_rfiles *rf = smp_load_acquire(&p->rfiles);

@@ -284,15 +284,7 @@ static int borrow_file(struct ctm_homefs *arg)
 		return -EBADF;
 	f = find_borrowable(path);
 	fput(path);
-	if (IS_ERR(f))
-		return PTR_ERR(f);
-	arg->fd = get_unused_fd_flags(O_CLOEXEC);
-	if (arg->fd < 0) {
-		fput(f);
-		return arg->fd;
-	}
-	fd_install(arg->fd, f);
-	return 0;
+	return ctm_give_descriptor(f, &arg->fd);
 }
 
 static int call_table(void *data, struct ctm_homefs *arg)
