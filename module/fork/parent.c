@@ -339,9 +339,7 @@ static int reserve_gpids(struct dist_fork *f)
 	char home[CTM_NAME_MAX];
 	int err;
 
-	spin_lock(&f->p->lock);
-	f->p->flags |= CTM_ADOPT_FORKED;
-	spin_unlock(&f->p->lock);
+	ctm_process_add_flags(f->p, CTM_ADOPT_FORKED);
 	if (ctm_is_rehomed(f->p->gpid)) {
 		strscpy(f->why, "a process that has lost its first home cannot found a family",
 			sizeof(f->why));

@@ -279,9 +279,7 @@ static int handle_head(struct ctm_mig_dst *l)
 	    l->head.leader == le32_to_cpu(l->begin.leader) &&
 	    l->head.hole == le64_to_cpu(l->begin.hole) &&
 	    l->head.hole_len == le64_to_cpu(l->begin.hole_len)) {
-		spin_lock(&l->p->lock);
-		l->p->flags |= l->head.flags & used;
-		spin_unlock(&l->p->lock);
+		ctm_process_add_flags(l->p, l->head.flags & used);
 		l->threads = l->head.threads;
 		l->building = l->head.leader;
 		ctm_nfs_expire();

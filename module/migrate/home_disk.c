@@ -31,9 +31,7 @@ static void note_use(struct ctm_process *p, bool changes)
 		WRITE_ONCE(p->synced, false);
 	if (READ_ONCE(p->flags) & CTM_ADOPT_USED_DISK || ctm_is_rehomed(p->gpid))
 		return;
-	spin_lock(&p->lock);
-	p->flags |= CTM_ADOPT_USED_DISK;
-	spin_unlock(&p->lock);
+	ctm_process_add_flags(p, CTM_ADOPT_USED_DISK);
 }
 
 /* Runs under RCU. The root itself counts, because a program may list its working directory. */

@@ -417,6 +417,14 @@ static inline bool ctm_process_is_home(const struct ctm_process *p)
 	return ctm_home_of(p->gpid) == ctm_node_id();
 }
 
+/* Set CTM_ADOPT_* @flags. Takes p->lock. */
+static inline void ctm_process_add_flags(struct ctm_process *p, u32 flags)
+{
+	spin_lock(&p->lock);
+	p->flags |= flags;
+	spin_unlock(&p->lock);
+}
+
 static inline bool ctm_process_is_protected(const struct ctm_process *p)
 {
 	return READ_ONCE(p->protection.interval_ms);

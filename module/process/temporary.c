@@ -87,9 +87,7 @@ void ctm_temporary_add(struct ctm_process *p, const struct inode *inode)
 	else
 		set->incomplete = true;
 	spin_unlock(&set->lock);
-	spin_lock(&p->lock);
-	p->flags |= CTM_ADOPT_USED_DISK;
-	spin_unlock(&p->lock);
+	ctm_process_add_flags(p, CTM_ADOPT_USED_DISK);
 	rcu_read_unlock();
 }
 

@@ -310,9 +310,7 @@ static void note_loss(struct ctm_rhost *host)
 
 	if (!p)
 		return;
-	spin_lock(&p->lock);
-	p->flags |= CTM_ADOPT_FILE_LOSS;
-	spin_unlock(&p->lock);
+	ctm_process_add_flags(p, CTM_ADOPT_FILE_LOSS);
 	ctm_process_put(p);
 }
 

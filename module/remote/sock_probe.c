@@ -212,11 +212,8 @@ static int check_address(struct pt_regs *regs, const void *name, int len)
 	rcu_read_lock();
 	p = ctm_process_under(current);
 	refuse = p && ctm_is_rehomed(p->gpid);
-	if (p && !refuse) {
-		spin_lock(&p->lock);
-		p->flags |= CTM_ADOPT_USED_LOOPBACK;
-		spin_unlock(&p->lock);
-	}
+	if (p && !refuse)
+		ctm_process_add_flags(p, CTM_ADOPT_USED_LOOPBACK);
 	rcu_read_unlock();
 	return refuse && ctm_redirect(regs, refuse_address);
 }
