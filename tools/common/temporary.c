@@ -23,17 +23,26 @@
 #define SLACK_S		2	/* the job runs before its mark is made */
 #define PUBLIC		(S_ISVTX | ACCESSPERMS)
 
+/* A walk through /tmp and each tmpfs whose root has @root_mode. It is at @path, on @device. */
 struct search {
 	uid_t uid;
 	time_t since;
+	mode_t root_mode;
+	bool (*visit)(struct search *s, int directory, const char *name, const struct stat *st,
+		      unsigned int depth, bool all);
+	void *data;
+	bool ended;
 	dev_t device;
+	char path[PATH_MAX];
+	/* for temporary_each() */
 	struct { unsigned long long device, inode; } places[PLACES_MAX];
 	unsigned int place_count;
 	bool old;
 	struct temporary_limits left;
 	void (*each)(const char *path, bool savable, void *data);
-	void *data;
-	char path[PATH_MAX];
+	/* for temporary_each_own() */
+	int table;
+	bool (*each_own)(const char *path, const struct stat *st, void *data);
 };
 
 static time_t start_of(const struct ctm_entry *job)
@@ -50,16 +59,58 @@ static bool is_recent(const struct stat *st, time_t since)
 	return st->st_ctime >= since || (S_ISREG(st->st_mode) && st->st_atime >= since);
 }
 
-static void each_root(void (*search)(void *data, const char *path), void *data)
+/*
+ * Visit the entries of @name in @parent, whose path is s->path. Return true if any visit does.
+ * With @all, the directory lies below a job's starting directory.
+ */
+static bool search_directory(struct search *s, int parent, const char *name, unsigned int depth,
+			     bool all)
+{
+	int flags = O_DIRECTORY | O_CLOEXEC | (depth ? O_NOFOLLOW : 0);
+	DIR *list = depth > DEPTH_MAX ? NULL : fdopendir(openat(parent, name, flags));
+	size_t length = strlen(s->path);
+	bool any = false;
+	struct dirent *e;
+	struct stat st;
+
+	while (list && !s->ended && (e = readdir(list))) {
+		/* A socket is of no use without the program that has bound it. */
+		if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..") ||
+		    length + strlen(e->d_name) + 2 > sizeof(s->path) ||
+		    fstatat(dirfd(list), e->d_name, &st, AT_SYMLINK_NOFOLLOW) ||
+		    st.st_dev != s->device || S_ISSOCK(st.st_mode))
+			continue;
+		s->path[length] = '/';
+		strcpy(s->path + length + 1, e->d_name);
+		any |= s->visit(s, dirfd(list), e->d_name, &st, depth, all);
+	}
+	s->path[length] = '\0';
+	if (list)
+		closedir(list);
+	return any;
+}
+
+static void search_root(struct search *s, const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) || (st.st_mode & s->root_mode) != s->root_mode)
+		return;
+	s->device = st.st_dev;
+	snprintf(s->path, sizeof(s->path), "%s", path);
+	search_directory(s, AT_FDCWD, path, 0, false);
+}
+
+static void search_roots(struct search *s)
 {
 	const struct mntent *mount;
 	FILE *table;
 
-	search(data, "/tmp");
+	search_root(s, "/tmp");
 	table = setmntent("/proc/self/mounts", "re");
 	while (table && (mount = getmntent(table)))
 		if (!strcmp(mount->mnt_type, "tmpfs") && strcmp(mount->mnt_dir, "/tmp"))
-			search(data, mount->mnt_dir);
+			search_root(s, mount->mnt_dir);
 	if (table)
 		endmntent(table);
 }
@@ -126,83 +177,41 @@ static void find_places(struct search *s)
 		closedir(marks);
 }
 
-/*
- * Return false if the directory @fd, which is consumed, has no file of the user. Its path is
- * s->path. With @all, it lies below a job's starting directory.
- */
-static bool search_directory(struct search *s, int fd, unsigned int depth, bool all)
+/* Return true if the entry is the user's. A directory is reported only if it has no such entry. */
+static bool visit_to_save(struct search *s, int directory, const char *name, const struct stat *st,
+			  unsigned int depth, bool all)
 {
-	size_t length = strlen(s->path);
-	DIR *list = fdopendir(fd);
-	bool any = false, inside, recent;
-	struct dirent *e;
-	struct stat st;
+	bool recent = is_recent(st, s->since);
 
-	while (list && (e = readdir(list))) {
-		if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, ".."))
-			continue;
-		/* A socket is of no use without the program that has bound it. */
-		if (length + strlen(e->d_name) + 2 > sizeof(s->path) ||
-		    fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW) || st.st_uid != s->uid ||
-		    st.st_dev != s->device || S_ISSOCK(st.st_mode))
-			continue;
-		any = true;
-		s->path[length] = '/';
-		strcpy(s->path + length + 1, e->d_name);
-		inside = all || is_place(s, st.st_dev, st.st_ino);
-		if (can_search(s, &st) && depth < DEPTH_MAX &&
-		    search_directory(s, openat(fd, e->d_name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
-				     depth + 1, inside))
-			continue;
-		recent = is_recent(&st, s->since);
-		if (s->old ? inside && !recent : recent)
-			report(s, &st, depth);
-	}
-	s->path[length] = '\0';
-	if (list)
-		closedir(list);
-	return any;
-}
-
-static void search_root(void *data, const char *path)
-{
-	struct search *s = data;
-	struct stat st;
-
-	if (stat(path, &st) || (st.st_mode & PUBLIC) != PUBLIC)
-		return;
-	s->device = st.st_dev;
-	snprintf(s->path, sizeof(s->path), "%s", path);
-	search_directory(s, open(path, O_DIRECTORY | O_CLOEXEC), 0, false);
+	if (st->st_uid != s->uid)
+		return false;
+	all = all || is_place(s, st->st_dev, st->st_ino);
+	if (can_search(s, st) && search_directory(s, directory, name, depth + 1, all))
+		return true;
+	if (s->old ? all && !recent : recent)
+		report(s, st, depth);
+	return true;
 }
 
 void temporary_each(const struct ctm_entry *job, const struct temporary_limits *limits,
 		    void (*each)(const char *path, bool savable, void *data), void *data)
 {
-	struct search s = { .uid = job->uid, .left = *limits, .each = each, .data = data };
+	struct search s = {
+		.uid = job->uid, .root_mode = PUBLIC, .visit = visit_to_save, .left = *limits,
+		.each = each, .data = data,
+	};
 
 	if (job->end)
 		return;
 	s.since = job->flags & CTM_ADOPT_USED_DISK ? start_of(job) : LONG_MAX;
 	find_places(&s);
 	/* The job's results must not lose their room to older files. */
-	each_root(search_root, &s);
+	search_roots(&s);
 	s.old = true;
-	each_root(search_root, &s);
+	search_roots(&s);
 }
 
 /* ---- a job's own files ---- */
-
-struct own_search {
-	uid_t uid;
-	time_t since;
-	int table;
-	dev_t device;
-	bool ended;
-	bool (*each)(const char *path, const struct stat *st, void *data);
-	void *data;
-	char path[PATH_MAX];
-};
 
 static uint32_t test_file(int table, int fd)
 {
@@ -227,13 +236,12 @@ void temporary_note_own(int table, int fd)
 }
 
 /* The module also records a file that the job has only opened for writing. */
-static bool is_own(const struct own_search *s, int directory, const char *name,
-		   const struct stat *st)
+static bool is_own(const struct search *s, int directory, const char *name, const struct stat *st)
 {
 	uint32_t state;
 	int fd;
 
-	if (S_ISSOCK(st->st_mode) || !is_recent(st, s->since))
+	if (!is_recent(st, s->since))
 		return false;
 	fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0)
@@ -243,54 +251,25 @@ static bool is_own(const struct own_search *s, int directory, const char *name,
 	return state & CTM_HOMEFS_OWN || (state && st->st_uid == s->uid);
 }
 
-/* The directory @fd is consumed. Its path is s->path. */
-static void search_own(struct own_search *s, int fd, unsigned int depth)
+static bool visit_own(struct search *s, int directory, const char *name, const struct stat *st,
+		      unsigned int depth, bool all)
 {
-	size_t length = strlen(s->path);
-	DIR *list = fdopendir(fd);
-	struct dirent *e;
-	struct stat st;
-
-	while (list && !s->ended && (e = readdir(list))) {
-		if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..") ||
-		    length + strlen(e->d_name) + 2 > sizeof(s->path) ||
-		    fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW) || st.st_dev != s->device)
-			continue;
-		s->path[length] = '/';
-		strcpy(s->path + length + 1, e->d_name);
-		if (is_own(s, fd, e->d_name, &st))
-			s->ended = !s->each(s->path, &st, s->data);
-		if (S_ISDIR(st.st_mode) && depth < DEPTH_MAX)
-			search_own(s, openat(fd, e->d_name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
-				   depth + 1);
-	}
-	s->path[length] = '\0';
-	if (list)
-		closedir(list);
-}
-
-static void search_own_root(void *data, const char *path)
-{
-	struct own_search *s = data;
-	struct stat st;
-
-	if (stat(path, &st))
-		return;
-	s->device = st.st_dev;
-	snprintf(s->path, sizeof(s->path), "%s", path);
-	search_own(s, open(path, O_DIRECTORY | O_CLOEXEC), 0);
+	if (is_own(s, directory, name, st))
+		s->ended = !s->each_own(s->path, st, s->data);
+	return S_ISDIR(st->st_mode) && search_directory(s, directory, name, depth + 1, all);
 }
 
 void temporary_each_own(const struct ctm_entry *job, int table,
 			bool (*each)(const char *path, const struct stat *st, void *data),
 			void *data)
 {
-	struct own_search s = {
-		.uid = job->uid, .since = start_of(job), .table = table, .each = each, .data = data,
+	struct search s = {
+		.uid = job->uid, .since = start_of(job), .visit = visit_own, .table = table,
+		.each_own = each, .data = data,
 	};
 
 	if (temporary_has_own(table))
-		each_root(search_own_root, &s);
+		search_roots(&s);
 }
 
 static char *back_path(__u64 family, char path[64])
