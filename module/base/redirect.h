@@ -17,10 +17,16 @@
  */
 #define CTM_PASS	(0x43544d31ull << 32)
 
-static inline bool ctm_passes(unsigned long reg)
+static inline bool ctm_take_pass(unsigned long *reg)
 {
-	return reg >> 32 == CTM_PASS >> 32;
+	if (*reg >> 32 != CTM_PASS >> 32)
+		return false;
+	*reg = (u32)*reg;
+	return true;
 }
+
+/* Test a field of struct pt_regs for CTM_PASS, and remove that, or the next call might find it. */
+#define ctm_passes(reg)	ctm_take_pass(&(reg))
 
 /**
  * ctm_redirects_register() - register all of some probes, or none

@@ -136,11 +136,8 @@ static int on_write(struct kprobe *kp, struct pt_regs *regs)
 	const struct kiocb *iocb = (void *)regs->di;
 	const struct file *f = iocb->ki_filp;
 
-	if (ctm_passes(regs->dx)) {
-		regs->dx = 0;		/* or the next call might find it there */
-		return 0;
-	}
-	return (iocb->ki_flags & IOCB_APPEND || f->f_flags & O_APPEND || passes_changed_pages(f)) &&
+	return !ctm_passes(regs->dx) &&
+	       (iocb->ki_flags & IOCB_APPEND || f->f_flags & O_APPEND || passes_changed_pages(f)) &&
 	       ctm_fs_view(file_inode(f)->i_sb) && ctm_redirect(regs, write_instead);
 }
 NOKPROBE_SYMBOL(on_write);
@@ -188,11 +185,7 @@ static ssize_t read_instead(struct kiocb *iocb, struct iov_iter *to)
 
 static int on_read(struct kprobe *kp, struct pt_regs *regs)
 {
-	if (ctm_passes(regs->dx)) {
-		regs->dx = 0;
-		return 0;
-	}
-	return passes_changed_pages(((struct kiocb *)regs->di)->ki_filp) &&
+	return !ctm_passes(regs->dx) && passes_changed_pages(((struct kiocb *)regs->di)->ki_filp) &&
 	       ctm_redirect(regs, read_instead);
 }
 NOKPROBE_SYMBOL(on_read);
@@ -228,11 +221,7 @@ static int setattr_instead(void *idmap, struct dentry *dentry, struct iattr *att
 /* A later writeback would overwrite the modification time. */
 static int on_setattr(struct kprobe *kp, struct pt_regs *regs)
 {
-	if (ctm_passes(regs->cx)) {
-		regs->cx = 0;
-		return 0;
-	}
-	return ((struct iattr *)regs->dx)->ia_valid & ATTR_MTIME_SET &&
+	return !ctm_passes(regs->cx) && ((struct iattr *)regs->dx)->ia_valid & ATTR_MTIME_SET &&
 	       has_changed_pages(d_inode((struct dentry *)regs->si)) &&
 	       ctm_redirect(regs, setattr_instead);
 }

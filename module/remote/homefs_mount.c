@@ -136,11 +136,7 @@ static int map_instead(struct file *f, struct vm_area_struct *vma)
 
 static int on_map(struct kprobe *kp, struct pt_regs *regs)
 {
-	if (ctm_passes(regs->dx)) {
-		regs->dx = 0;		/* or the next call might find it there */
-		return 0;
-	}
-	return ctm_fs_view(file_inode((struct file *)regs->di)->i_sb) &&
+	return !ctm_passes(regs->dx) && ctm_fs_view(file_inode((struct file *)regs->di)->i_sb) &&
 	       ctm_redirect(regs, map_instead);
 }
 NOKPROBE_SYMBOL(on_map);

@@ -419,8 +419,9 @@ static int on_truncate(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct inode *inode = d_inode(((const struct path *)regs->di)->dentry);
 
-	return S_ISREG(inode->i_mode) && READ_ONCE(inode->i_fsnotify_mask) & FS_OPEN_PERM &&
-	       !ctm_passes(regs->dx) && ctm_redirect(regs, truncate_instead);
+	return !ctm_passes(regs->dx) && S_ISREG(inode->i_mode) &&
+	       READ_ONCE(inode->i_fsnotify_mask) & FS_OPEN_PERM &&
+	       ctm_redirect(regs, truncate_instead);
 }
 NOKPROBE_SYMBOL(on_truncate);
 

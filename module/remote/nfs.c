@@ -345,11 +345,7 @@ static ssize_t append_instead(struct kiocb *iocb, struct iov_iter *from)
 
 static int on_write(struct kprobe *kp, struct pt_regs *regs)
 {
-	if (ctm_passes(regs->dx)) {
-		regs->dx = 0;		/* or the next call might find it there */
-		return 0;
-	}
-	return ((struct kiocb *)regs->di)->ki_flags & IOCB_APPEND &&
+	return !ctm_passes(regs->dx) && ((struct kiocb *)regs->di)->ki_flags & IOCB_APPEND &&
 	       ctm_redirect(regs, append_instead);
 }
 NOKPROBE_SYMBOL(on_write);
