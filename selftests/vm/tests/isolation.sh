@@ -211,8 +211,9 @@ restores_beside_stuck_restore() {
 
 	stuck=$(as n1 "$ctl" run -d --pin -- sh -c 'cd "$0" && echo ready && exec sleep 1000' "$fuse/dir") &&
 		GPID=$stuck poll 30 has_logged ready && USER=daemon start counter &&
-		daemon_restarts stalls_now n1 && poll 100 home_logged 'its mount is cut off' && is_restored &&
-		USER=daemon stop
+		home_stops && stalls_now n1 && ctl n1 up && all_alive &&
+		poll 100 home_logged 'its mount is cut off' &&
+		poll 60 home_logged "process $GPID is restored" && USER=daemon stop
 }
 
 # The user's program keeps /dev/continuum open while it waits for the server.
