@@ -148,7 +148,19 @@ static long get_run(struct mm_struct *mm, u64 addr, unsigned long n, struct page
 	return got;
 }
 
-void ctm_chunk_get_pages(const struct ctm_chunk *chunk, unsigned long *mask, struct page **pages)
+/* A device writes to a pinned page without a fault, and clear_refs spares only small ones. */
+static void forget_pinned(struct ctm_chunk *chunk, const unsigned long *mask, struct page **pages)
+{
+	DECLARE_BITMAP(pinned, CHUNK_PAGES) = { };
+	unsigned int i;
+
+	for_each_set_bit(i, mask, CHUNK_PAGES)
+		if (folio_maybe_dma_pinned(page_folio(pages[i])))
+			__set_bit(i, pinned);
+	ctm_chunk_forget(chunk, pinned);
+}
+
+void ctm_chunk_get_pages(struct ctm_chunk *chunk, unsigned long *mask, struct page **pages)
 {
 	struct mm_struct *mm = chunk->space->track->notifier.mm;
 	unsigned int i = 0, end;
@@ -167,6 +179,7 @@ void ctm_chunk_get_pages(const struct ctm_chunk *chunk, unsigned long *mask, str
 			bitmap_clear(mask, i, got ? CHUNK_PAGES - i : 1);
 	}
 	mmput_async(mm);
+	forget_pinned(chunk, mask, pages);
 }
 
 /* ---- members ---- */
@@ -467,6 +480,9 @@ static int scan_area(struct ctm_tracker *t, struct ctm_space *space, const struc
 		if (chunk) {
 			ctm_chunk_mask(chunk, a->start, a->end, mask);
 			read_entries(chunk, &table, mask);
+			/* In such an area, a write through /proc/PID/mem takes no fault. */
+			if ((a->vm_flags & (VM_SOFTDIRTY | VM_WRITE)) == VM_SOFTDIRTY)
+				ctm_chunk_forget(chunk, mask);
 			next = chunk->start + CHUNK_BYTES;
 		}
 		ctm_table_unlock(&table);

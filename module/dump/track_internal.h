@@ -196,7 +196,7 @@ struct ctm_space *ctm_track_space(struct ctm_tracker *t, const struct ctm_tgroup
  * @mask: the pages; the bits of those that cannot be read are cleared
  * @pages: receives each page at the index of its bit
  */
-void ctm_chunk_get_pages(const struct ctm_chunk *chunk, unsigned long *mask, struct page **pages);
+void ctm_chunk_get_pages(struct ctm_chunk *chunk, unsigned long *mask, struct page **pages);
 
 /**
  * ctm_chunk_forget() - make the next scan send some pages of a member again
