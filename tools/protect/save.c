@@ -120,8 +120,13 @@ static int store_stream(int fd, bool whole)
 	struct ctm_image_state check = { 0 };
 	bool in_image = false;
 	int error = 0;
+	ssize_t got;
 
-	while (!error && read_full(fd, rec, sizeof(*rec)) == sizeof(*rec)) {
+	while (!error && (got = read_full(fd, rec, sizeof(*rec)))) {
+		if (got != sizeof(*rec)) {
+			error = job_fail(got < 0 ? (int)got : -EIO, "its pages cannot be read back");
+			break;
+		}
 		in_image |= rec->type == CTM_REC_HEAD;
 		check.windows = series.windows;
 		if (in_image && !whole)
