@@ -12,6 +12,7 @@
 #include "process/format.h"
 #include "process/freeze.h"
 #include "process/sysv.h"
+#include "remote/changes.h"
 #include "remote/deputy.h"
 #include "remote/file.h"
 #include "remote/homefs.h"
@@ -82,6 +83,7 @@ void ctm_exit_record(struct ctm_process *p, const struct ctm_exit_report *r, u32
 		ctm_record_hurry(p);
 	ctm_term_ended(p);
 	ctm_rfiles_ended(p);
+	ctm_changes_end(p);
 	if (!(READ_ONCE(p->flags) & CTM_ADOPT_LINGER))
 		ctm_temporary_close(p);
 	ctm_deputy_post(p, CTM_EV_EXITED, (u32)r->status);

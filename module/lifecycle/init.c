@@ -13,6 +13,7 @@
 #include "net/peers.h"
 #include "process/mock.h"
 #include "process/sysv.h"
+#include "remote/changes.h"
 #include "remote/file.h"
 #include "remote/tty.h"
 
@@ -48,6 +49,7 @@ static void detach_keeper(struct ctm_process *p)
 
 static void free_process(struct ctm_process *p)
 {
+	ctm_changes_close(p);
 	ctm_ipc_forget(p);
 	ctm_rfiles_free(p);
 	ctm_term_free(p);

@@ -67,12 +67,17 @@ void ctm_process_put(struct ctm_process *p)
 		kref_put(&p->ref, release_process);
 }
 
+struct ctm_process *ctm_process_peek(u64 gpid)
+{
+	return rhashtable_lookup(&registry, &gpid, by_gpid);
+}
+
 struct ctm_process *ctm_process_find(u64 gpid)
 {
 	struct ctm_process *p;
 
 	rcu_read_lock();
-	p = rhashtable_lookup(&registry, &gpid, by_gpid);
+	p = ctm_process_peek(gpid);
 	if (p && !kref_get_unless_zero(&p->ref))
 		p = NULL;
 	rcu_read_unlock();
@@ -90,7 +95,7 @@ bool ctm_process_lives(u64 gpid, u32 uid)
 	bool ret;
 
 	rcu_read_lock();
-	p = rhashtable_lookup(&registry, &gpid, by_gpid);
+	p = ctm_process_peek(gpid);
 	ret = p && READ_ONCE(p->uid) == uid && READ_ONCE(p->state) != CTM_STATE_ENDED;
 	rcu_read_unlock();
 	return ret;
@@ -140,6 +145,7 @@ static struct ctm_process *alloc_process(u64 gpid, u64 family)
 	ctm_permit_stamp(p);
 	spin_lock_init(&p->lock);
 	spin_lock_init(&p->temporaries.lock);
+	INIT_LIST_HEAD(&p->changes.files);
 	mutex_init(&p->op_lock);
 	mutex_init(&p->freeze_lock);
 	mutex_init(&p->fork_lock);

@@ -60,6 +60,26 @@ struct ctm_lost_copy {
 	u64 silent_ns;			/* see struct ctm_protect */
 };
 
+/**
+ * struct ctm_changes - what this node has put into a process's journal; see remote/changes.c
+ * @files: the files that the process has read or changed
+ * @count: their number
+ * @marks: counts the events after which each change needs a new entry. It needs no lock.
+ * @valid_marks: the value of @marks for which @files is right
+ * @valid_epoch: on a remote host, likewise the epoch
+ * @marked: 1 + the epoch of the last checkpoint on this node. It needs no lock.
+ * @spent: bytes of old contents that have been saved since then
+ * @unlisted: 1 + the size of the largest file that was read and is not in @files
+ * @full: a change is missing from @files and from the journal
+ * @closed: the process has ended
+ */
+struct ctm_changes {
+	struct list_head files;
+	u32 count, marks, valid_marks, valid_epoch, marked, spent;
+	loff_t unlisted;
+	bool full, closed;
+};
+
 /* One process. @lock protects all fields unless noted otherwise. */
 struct ctm_process {
 	struct rhash_head node;
@@ -199,6 +219,7 @@ struct ctm_process {
 	bool synced;			/* at home: there are none; no lock */
 	u64 unsynced_by;		/* at home: the table descriptor that has reported them */
 	struct ctm_temporaries temporaries;	/* at home */
+	struct ctm_changes changes;
 };
 
 #define CTM_EXPIRING	0
@@ -207,6 +228,8 @@ enum { CTM_AWAITS_FILES, CTM_AWAITS_TERMINAL, CTM_AWAITS_RELAY, CTM_AWAITS_REPLY
 
 /* These lookups return the process with a reference, or NULL. They work in any context. */
 struct ctm_process *ctm_process_find(u64 gpid);
+/* The same under RCU, without a reference. */
+struct ctm_process *ctm_process_peek(u64 gpid);
 /* Does this node know such a process of @uid that has not ended? For any context. */
 bool ctm_process_lives(u64 gpid, u32 uid);
 struct ctm_process *ctm_process_of_task(struct task_struct *t);

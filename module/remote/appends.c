@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The journal of what a process has appended to files since its checkpoints (CTM_IOC_APPENDS).
+ * The journal of what a process has done to files since its checkpoints (CTM_IOC_APPENDS).
  *
  * A restore uses the journal to tell what the process has appended from what others have. Only the
  * kernel knows where an append lands: generic_write_checks() decides that under the inode's lock,
- * and is redirected (base/redirect.h). The probe is armed with the first checkpoint.
+ * and is redirected (base/redirect.h). The probe is armed with the first checkpoint. The entries
+ * for all other changes come from remote/changes.c.
  *
  * The journal is at home, so that it outlives the host. The view's server and the deputy append
  * there, and are seen there. A host sends the other entries, and lets the write go on when home has
  * its entry or does not answer. A journal that is not whole loses its marks, so a restore notices.
  */
 #include <linux/file.h>
+#include <linux/hash.h>
 #include <linux/kprobes.h>
 #include <linux/random.h>
 #include <linux/slab.h>
@@ -19,10 +21,16 @@
 
 #include "base/redirect.h"
 #include "compat/compat.h"
+#include "dump/file_id.h"
 #include "remote/appends.h"
+#include "remote/changes.h"
 #include "remote/homefs.h"
 
-#define USER_BYTES	(8u << 20)	/* all journals of a user on this node */
+/* All journals of a user on this node. */
+#define USER_BYTES	max_t(size_t, 2 * CTM_APPENDS_MAX, totalram_pages() / 64 * PAGE_SIZE)
+#define OLD_BYTES	(2u << 20)	/* beyond this, a journal has only MARKS_KEPT marks */
+#define MARKS_KEPT	3		/* the new one, the last good one, and one to fall back to */
+#define APPENDER_BITS	10
 #define USER_ENDED	64		/* journals of a user whose processes have ended */
 #define MERGE_DEPTH	64		/* entries that are searched for one to extend */
 #define CALL_MS		2000
@@ -55,6 +63,7 @@ struct journal {
 static DEFINE_SPINLOCK(lock);
 static LIST_HEAD(journals);		/* the one that was changed last comes first */
 static LIST_HEAD(appenders);
+static unsigned int appenders_by_tgid[1 << APPENDER_BITS];	/* spares most writers the lock */
 static u64 tickets;			/* numbers the entries that a host queues */
 static union {
 	struct ctm_append a;
@@ -147,7 +156,8 @@ static bool merge(struct journal *j, const struct ctm_append *a)
 	struct entry *e;
 
 	list_for_each_entry_reverse(e, &j->entries, link) {
-		if (e->a.mark || a->mark || !depth--)
+		if (e->a.mark || a->mark || a->kind || !depth-- ||
+		    (e->a.kind && e->a.ino == a->ino))
 			return false;
 		if (e->a.ino != a->ino || e->a.path_len != a->path_len ||
 		    memcmp(e->a.path, a->path, a->path_len))
@@ -167,6 +177,20 @@ static bool merge(struct journal *j, const struct ctm_append *a)
 	return false;
 }
 
+static void drop_old_marks(struct journal *j)
+{
+	unsigned int marks = 0;
+	struct entry *e, *next;
+
+	list_for_each_entry(e, &j->entries, link)
+		marks += !!e->a.mark;
+	list_for_each_entry_safe(e, next, &j->entries, link) {
+		if (e->a.mark && (j->bytes <= OLD_BYTES || marks-- <= MARKS_KEPT))
+			break;
+		drop_entry(j, e);
+	}
+}
+
 static void add_entry(struct journal *j, const struct ctm_append *a)
 {
 	size_t size = ctm_append_size(a);
@@ -184,6 +208,10 @@ static void add_entry(struct journal *j, const struct ctm_append *a)
 	unsafe_memcpy(&e->a, a, size, "the path follows");
 	list_add_tail(&e->link, &j->entries);
 	j->bytes += size;
+	if (a->mark)
+		ctm_changes_expire(j->gpid, j->uid);
+	if (a->mark && !j->outgoing)
+		drop_old_marks(j);
 	while (j->bytes > CTM_APPENDS_MAX) {
 		drop_entry(j, list_first_entry(&j->entries, struct entry, link));
 		j->gap = true;
@@ -227,47 +255,119 @@ static struct entry *find_mark(const struct journal *j, u64 mark)
 
 /* ---- the probe ---- */
 
-/* The process for which the current task appends to a file. */
-struct writer {
-	u64 gpid;
-	u32 uid, fsuid, epoch;
-	bool outgoing;
-};
+static unsigned int *appenders_of(const struct pid *tgid)
+{
+	return &appenders_by_tgid[hash_ptr(tgid, APPENDER_BITS)];
+}
 
-static bool find_writer(struct file *f, struct writer *w)
+void ctm_writer_init(struct ctm_writer *w, const struct ctm_process *p)
+{
+	*w = (struct ctm_writer){
+		.gpid = p->gpid, .uid = READ_ONCE(p->uid), .epoch = READ_ONCE(p->epoch),
+		.fsuid = from_kuid(&init_user_ns, current_real_cred()->fsuid),
+		.outgoing = !ctm_process_is_home(p),
+	};
+}
+
+static bool find_served(const struct dentry *file, struct ctm_writer *w)
 {
 	const struct ctm_appender *a;
+
+	list_for_each_entry(a, &appenders, link) {
+		if (a->tgid != task_tgid(current) ||
+		    (a->thread ? a->thread != current : a->errors == file))
+			continue;
+		ctm_writer_init(w, a->p);
+		w->epoch = U32_MAX;
+		if (a->thread)
+			w->fsuid = a->fsuid;
+		return true;
+	}
+	return false;
+}
+
+bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w)
+{
 	const struct ctm_process *p;
-	bool ret = false;
+	bool ret;
 
 	rcu_read_lock();
 	p = ctm_process_under(current);
-	if (p ? READ_ONCE(p->flags) & CTM_ADOPT_SAVED && !ctm_fs_view(file_inode(f)->i_sb) :
-		!list_empty(&appenders)) {
-		w->epoch = p ? READ_ONCE(p->epoch) : U32_MAX;
-		w->fsuid = from_kuid(&init_user_ns, current_real_cred()->fsuid);
+	ret = p ? READ_ONCE(p->flags) & CTM_ADOPT_SAVED && !ctm_fs_view(file->d_sb) :
+		  READ_ONCE(*appenders_of(task_tgid(current)));
+	if (ret) {
+		if (p)
+			ctm_writer_init(w, p);
 		spin_lock(&lock);
-		list_for_each_entry(a, &appenders, link) {
-			if (p || a->tgid != task_tgid(current) ||
-			    (a->thread ? a->thread != current :
-					 a->errors == file_user_path(f)->dentry))
-				continue;
-			p = a->p;
-			if (a->thread)
-				w->fsuid = a->fsuid;
-		}
-		if (p) {
-			w->gpid = p->gpid;
-			w->uid = READ_ONCE(p->uid);
-			w->outgoing = !ctm_process_is_home(p);
-			/* An entry has some of the data, and the process's owner can read it. */
-			ret = (!w->uid || w->fsuid == w->uid) &&
-			      (w->outgoing || find_journal(w->gpid, w->uid, false, false));
-		}
+		/* An entry has some of the data, and the process's owner can read it. */
+		ret = (p || find_served(file, w)) && (!w->uid || w->fsuid == w->uid) &&
+		      (w->outgoing || find_journal(w->gpid, w->uid, false, false));
 		spin_unlock(&lock);
 	}
 	rcu_read_unlock();
 	return ret;
+}
+
+u32 ctm_journal_device(const struct super_block *sb)
+{
+	return ctm_fs_shared(sb) ? 0 : sb->s_dev;
+}
+
+/* The lock is held. */
+static void add_for(struct ctm_writer *w, struct ctm_append *a)
+{
+	struct journal *j = find_journal(w->gpid, w->uid, w->outgoing, w->outgoing);
+
+	if (!j) {
+		w->failed |= w->outgoing;
+		return;
+	}
+	j->queued = ++tickets;
+	w->ticket = w->outgoing && !j->failures ? j->queued : 0;
+	if (!a) {
+		drop_all(j);
+		return;
+	}
+	a->epoch = w->epoch;
+	a->fsuid = w->fsuid;
+	a->flags |= w->outgoing ? CTM_APPEND_REMOTE : 0;
+	memset(a->path + a->path_len, 0, ctm_append_size(a) - sizeof(*a) - a->path_len);
+	add_entry(j, a);
+}
+
+void ctm_journal_add(struct ctm_writer *w, struct ctm_append *a)
+{
+	spin_lock(&lock);
+	add_for(w, a);
+	spin_unlock(&lock);
+	if (w->outgoing)
+		queue_delayed_work(wq, &sender, 1);
+}
+
+static bool is_settled(const struct ctm_writer *w)
+{
+	const struct journal *j;
+	bool ret;
+
+	spin_lock(&lock);
+	j = find_journal(w->gpid, w->uid, true, false);
+	ret = !j || j->failures || j->sent >= w->ticket;
+	spin_unlock(&lock);
+	return ret;
+}
+
+int ctm_journal_wait(struct ctm_writer *w)
+{
+	if (w->failed)
+		return -ENOMEM;
+	if (!w->ticket)
+		return 0;
+	mod_delayed_work(wq, &sender, 0);
+	if (wait_event_killable_timeout(sent_wait, is_settled(w),
+					msecs_to_jiffies(2 * CALL_MS)) < 0)
+		return -EINTR;
+	w->ticket = 0;
+	return 0;
 }
 
 static u8 sample(const struct iov_iter *from, size_t skip, size_t len, u8 *to)
@@ -278,88 +378,64 @@ static u8 sample(const struct iov_iter *from, size_t skip, size_t len, u8 *to)
 	return copy_from_iter(to, len, &copy) == len ? len : 0;
 }
 
-/* Return the ticket of the entry if it has to be sent, otherwise 0, or -ENOMEM. */
-static s64 note_append(const struct writer *w, const struct kiocb *iocb,
-		       const struct iov_iter *from)
+static void note_append(struct ctm_writer *w, const struct kiocb *iocb, const struct iov_iter *from)
 {
 	size_t len = iov_iter_count(from), some = min_t(size_t, len, CTM_APPEND_SAMPLE);
 	const struct path *path = file_user_path(iocb->ki_filp);
 	struct ctm_append entry = {
-		.ino = d_inode(path->dentry)->i_ino, .pos = iocb->ki_pos, .len = len,
-		.last_len = len, .epoch = w->epoch,
-		.flags = (iocb->ki_filp->f_mode & FMODE_CREATED ? CTM_APPEND_CREATED : 0) |
-			 (w->outgoing ? CTM_APPEND_REMOTE : 0),
-		.fsuid = w->fsuid,
+		.ino = d_inode(path->dentry)->i_ino, .dev = ctm_journal_device(path->dentry->d_sb),
+		.pos = iocb->ki_pos, .len = len, .last_len = len,
+		.flags = iocb->ki_filp->f_mode & FMODE_CREATED ? CTM_APPEND_CREATED : 0,
 	};
 	struct ctm_append *a = &newest.a;
 	const char *name;
-	struct journal *j;
-	u64 ticket = 0;
 
 	entry.head_len = sample(from, 0, some, entry.head);
 	entry.tail_len = sample(from, len - some, some, entry.tail);
 	spin_lock(&lock);
-	j = find_journal(w->gpid, w->uid, w->outgoing, w->outgoing);
-	name = j && !d_unlinked(path->dentry) ? d_path(path, a->path, PATH_MAX) : NULL;
+	name = d_unlinked(path->dentry) ? NULL : d_path(path, a->path, PATH_MAX);
 	if (!IS_ERR_OR_NULL(name)) {
 		entry.path_len = strlen(name);
 		*a = entry;
 		memmove(a->path, name, a->path_len);
-		memset(a->path + a->path_len, 0, 8);
-		j->queued = ++tickets;
-		ticket = w->outgoing && !j->failures ? j->queued : 0;
-		add_entry(j, a);
+		add_for(w, a);
 	}
 	spin_unlock(&lock);
-	return !j && w->outgoing ? -ENOMEM : (s64)ticket;
-}
-
-static bool is_settled(const struct writer *w, u64 ticket)
-{
-	const struct journal *j;
-	bool ret;
-
-	spin_lock(&lock);
-	j = find_journal(w->gpid, w->uid, true, false);
-	ret = !j || j->failures || j->sent >= ticket;
-	spin_unlock(&lock);
-	return ret;
 }
 
 /* If the host crashed between the write and its entry, a restart would repeat the bytes. */
 static ssize_t check_and_note(struct kiocb *iocb, struct iov_iter *from)
 {
 	ssize_t (*check)(struct kiocb *iocb, struct iov_iter *from, u64 pass);
-	struct writer w;
+	struct file *f = iocb->ki_filp;
+	struct ctm_writer w;
 	ssize_t ret;
-	s64 ticket;
 
 	check = (void *)generic_write_checks;
 	OPTIMIZER_HIDE_VAR(check);
 	ret = check(iocb, from, CTM_PASS);
-	ticket = ret > 0 && find_writer(iocb->ki_filp, &w) ? note_append(&w, iocb, from) : 0;
-	if (ticket < 0) {
-		ret = ticket;
-	} else if (ticket) {
-		mod_delayed_work(wq, &sender, 0);
-		if (wait_event_killable_timeout(sent_wait, is_settled(&w, ticket),
-						msecs_to_jiffies(2 * CALL_MS)) < 0)
-			ret = -EINTR;
-	}
-	return ctm_redirect_end(ret);
+	if (ret <= 0 || !ctm_writer_find(file_user_path(f)->dentry, &w))
+		return ctm_redirect_end(ret);
+	if (!(iocb->ki_flags & IOCB_APPEND))
+		return ctm_redirect_end(ctm_changes_save(&w, f, iocb->ki_pos, ret, false) ?: ret);
+	note_append(&w, iocb, from);
+	return ctm_redirect_end(ctm_journal_wait(&w) ?: ret);
 }
 
 static int on_write(struct kprobe *kp, struct pt_regs *regs)
 {
 	const struct kiocb *iocb = (const void *)regs->di;
-	struct writer w;
+	const struct dentry *file = file_user_path(iocb->ki_filp)->dentry;
+	struct ctm_writer w;
+	bool found;
 
-	if (ctm_passes(regs->dx)) {
-		regs->dx = 0;		/* or the next call might find it there */
+	if (ctm_passes(regs->dx) || !in_task() || !d_is_reg(file))
 		return 0;
-	}
-	return iocb->ki_flags & IOCB_APPEND && in_task() &&
-	       S_ISREG(file_inode(iocb->ki_filp)->i_mode) && find_writer(iocb->ki_filp, &w) &&
+	found = ctm_writer_find(file, &w);
+	ctm_changes_note_writer(d_inode(file), found ? w.gpid : 0);
+	return found &&
+	       (iocb->ki_flags & IOCB_APPEND ||
+		!ctm_changes_saved(&w, file, iocb->ki_pos, iov_iter_count((void *)regs->si))) &&
 	       ctm_redirect(regs, check_and_note);
 }
 NOKPROBE_SYMBOL(on_write);
@@ -376,6 +452,10 @@ int ctm_appends_watch(void)
 	if (!armed) {
 		probe.addr = NULL;
 		err = ctm_redirects_register(probes, 1);
+		if (!err && ctm_change_calls_init()) {
+			ctm_redirects_unregister(probes, 1);
+			err = -EOPNOTSUPP;
+		}
 		armed = !err;
 	}
 	mutex_unlock(&arm_lock);
@@ -392,6 +472,7 @@ void ctm_appender_begin(struct ctm_appender *a, struct ctm_process *p)
 		a->tgid = get_pid(task_tgid(current));
 		a->errors = errors ? errors->f_path.dentry : NULL;
 		list_add(&a->link, &appenders);
+		++*appenders_of(a->tgid);
 	}
 	spin_unlock(&lock);
 	if (errors)
@@ -404,6 +485,7 @@ void ctm_appender_end(struct ctm_appender *a)
 		return;
 	spin_lock(&lock);
 	list_del(&a->link);
+	--*appenders_of(a->tgid);
 	spin_unlock(&lock);
 	put_pid(a->tgid);
 }
@@ -495,6 +577,7 @@ u64 ctm_appends_mark(struct ctm_process *p)
 		return 0;
 	spin_lock(&p->lock);
 	p->flags |= CTM_ADOPT_SAVED;
+	WRITE_ONCE(p->changes.marked, mark.epoch + 1);
 	spin_unlock(&p->lock);
 	spin_lock(&lock);
 	j = find_journal(p->gpid, uid, outgoing, true);
@@ -517,7 +600,8 @@ static int add_batch(const struct ctm_appends_call *call, size_t len)
 	if (j && call->offset)
 		drop_all(j);
 	for (; len; len -= ctm_append_size(a), a = (const void *)a + ctm_append_size(a)) {
-		if (len < sizeof(*a) || a->path_len >= PATH_MAX || len < ctm_append_size(a))
+		if (len < sizeof(*a) || a->path_len > CTM_APPEND_PATH_MAX ||
+		    len < ctm_append_size(a))
 			return -EBADMSG;
 		j = j ?: find_journal(call->gpid, call->uid, false, a->mark);
 		if (j)
@@ -542,6 +626,8 @@ static int read_journals(const struct ctm_appends_call *call, u64 *serial, size_
 	int err = -ENOENT;
 
 	*serial = 0;
+	if (call->mark)		/* a restore, whose own writes are not another program's */
+		ctm_changes_expire(call->gpid, call->uid);
 	list_for_each_entry(j, &journals, link) {
 		if (!is_selected(j, call))
 			continue;
@@ -599,7 +685,7 @@ static int find_sharer(const struct ctm_appends_call *call)
 		    !ctm_process_lives(j->gpid, j->uid))
 			continue;
 		list_for_each_entry(e, &j->entries, link)
-			if (e->a.ino == call->mark && e->a.path_len == call->offset)
+			if (!e->a.kind && e->a.ino == call->mark && e->a.path_len == call->offset)
 				return -EBUSY;
 	}
 	return 0;
@@ -674,8 +760,10 @@ int ctm_appends_init(void)
 
 void ctm_appends_exit(void)
 {
-	if (armed)
+	if (armed) {
+		ctm_change_calls_exit();
 		ctm_redirects_unregister(probes, 1);
+	}
 	cancel_delayed_work_sync(&sender);
 	destroy_workqueue(wq);
 	while (!list_empty(&journals))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The journal of what a process has appended to files since its checkpoints. */
+/* The journal of what a process has done to files since its checkpoints. */
 #ifndef CTM_APPENDS_H
 #define CTM_APPENDS_H
 
@@ -23,6 +23,52 @@ struct ctm_appender {
 	u32 fsuid;
 	const struct dentry *errors;
 };
+
+/**
+ * struct ctm_writer - the process for which the current task changes a file
+ * @gpid: the process
+ * @uid: its owner
+ * @fsuid: of the member
+ * @epoch: for its entries
+ * @outgoing: this node is not its home
+ * @failed: an entry has found no memory
+ * @ticket: the last entry, if ctm_journal_wait() has to wait for it
+ */
+struct ctm_writer {
+	u64 gpid;
+	u32 uid, fsuid, epoch;
+	bool outgoing, failed;
+	u64 ticket;
+};
+
+void ctm_writer_init(struct ctm_writer *w, const struct ctm_process *p);
+/**
+ * ctm_writer_find() - find the process in whose journal a change by the current task belongs
+ * @file: what is changed, or any other file of that file system
+ * @w: receives the process
+ *
+ * Context: Does not sleep.
+ * Return: False if there is none.
+ */
+bool ctm_writer_find(const struct dentry *file, struct ctm_writer *w);
+/**
+ * ctm_journal_add() - add an entry to a journal
+ * @w: the process
+ * @a: the entry, with room for its padding. NULL stands for one that is missing, and makes the
+ *	journal lose its marks.
+ *
+ * Context: Does not sleep.
+ */
+void ctm_journal_add(struct ctm_writer *w, struct ctm_append *a);
+/**
+ * ctm_journal_wait() - wait until the home has the entries, or does not answer
+ * @w: as for ctm_journal_add()
+ *
+ * Return: 0, -ENOMEM, or -EINTR after a fatal signal.
+ */
+int ctm_journal_wait(struct ctm_writer *w);
+/* Return the value for ctm_append.dev. */
+u32 ctm_journal_device(const struct super_block *sb);
 
 /**
  * ctm_appends_mark() - put a mark into the journal, and keep the journal from now on

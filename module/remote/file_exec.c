@@ -355,8 +355,7 @@ static s64 rw_at(struct ctm_hop *op, const struct ctm_hscratch *sc, u8 *data, u3
 		flags |= RWF_NOWAIT;
 	ppos = begin_pos(op, &pos);
 	n = op->op == CTM_RW_WRITE ? limit_write(op, pos, len, flags) : len;
-	if (op->op == CTM_RW_WRITE && op->hf->regular && op->rf->p &&
-	    (f->f_flags & O_APPEND || flags & RWF_APPEND))
+	if (op->op == CTM_RW_WRITE && op->hf->regular && op->rf->p)
 		ctm_appender_begin(&appender, op->rf->p);
 	if (n >= 0)
 		n = rw_once(op, sc, data, n, ppos, flags);

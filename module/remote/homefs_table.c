@@ -295,7 +295,7 @@ static int call_table(void *data, struct ctm_homefs *arg)
 
 	arg->state = 0;
 	if (t->p && !READ_ONCE(t->appender.p) &&
-	    (arg->op == CTM_HOMEFS_PUT || arg->op == CTM_HOMEFS_GET))
+	    (arg->op == CTM_HOMEFS_PUT || arg->op == CTM_HOMEFS_GET || arg->op == CTM_HOMEFS_SWEEP))
 		ctm_appender_begin(&t->appender, t->p);
 	if (arg->op == CTM_HOMEFS_PUT)
 		return put_file(t, arg);

@@ -229,7 +229,7 @@ static const struct command commands[] = {
 	  "  --blocks ID   restore a checkpoint made with checkpoint --blocks on any node\n"
 	  "  --force       allow an older kernel, or fewer CPUs although threads are bound\n"
 	  "  --as-new      give it a new GPID; this works while the original still runs\n"
-	  "  --keep-output do not cut files back to their size at the checkpoint\n"
+	  "  --keep-output do not put files back as they were at the checkpoint\n"
 	  "  -d, --detach  print the GPID and do not wait; input is /dev/null, and output to\n"
 	  "                a terminal or pipe goes to a log (see \"logs\")\n"
 	  "  -j, --json    with -d, print the GPID as JSON\n"

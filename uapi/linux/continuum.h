@@ -956,27 +956,71 @@ struct ctm_increment {
 #define CTM_APPEND_SAMPLE	16
 #define CTM_APPEND_CREATED	(1u << 0)	/* the process has created the file */
 #define CTM_APPEND_REMOTE	(1u << 1)	/* a remote host has reported the entry */
+#define CTM_APPEND_READ		(1u << 2)	/* the process may have read the file */
+#define CTM_APPEND_WHOLE	(1u << 3)	/* the change concerns all of the file */
 #define CTM_APPENDS_PIECE	(64u << 10)
-#define CTM_APPENDS_MAX		(2u << 20)	/* bytes of one journal; old entries give way */
+#define CTM_APPENDS_MAX		(16u << 20)	/* bytes of one journal; old entries give way */
+#define CTM_APPEND_PATH_MAX	8192
 
 /**
- * struct ctm_append - an entry of a journal: a mark, or bytes that a process has appended to a file
+ * enum ctm_change - the kinds of entries in a journal
+ * @CTM_CHANGE_APPEND: a write with O_APPEND, or a mark
+ * @CTM_CHANGE_CREATE: The path is about to be created, with the type in the mode.
+ * @CTM_CHANGE_LINK: The file is about to get the path as another name.
+ * @CTM_CHANGE_REMOVE: The path is about to be removed. A symbolic link's target follows it.
+ * @CTM_CHANGE_RENAME: The path is about to get the name that follows it.
+ * @CTM_CHANGE_EXCHANGE: The path and the one that follows it are about to be exchanged.
+ * @CTM_CHANGE_ATTRIBUTES: The file's mode or times are about to change.
+ * @CTM_CHANGE_SIZE: The file's contents are about to change, for the first time since the mark.
+ * @CTM_CHANGE_DATA: Its old bytes in a range follow the path. If none follow, they were zeros.
+ * @CTM_CHANGE_LOST: Its old bytes from the position on could not be saved.
+ * @CTM_CHANGE_FOREIGN: Another program has written to a file that has a SIZE entry. It has no path.
+ * @CTM_CHANGE_END: The process has ended. It has only the time.
+ *
+ * An entry precedes its change, so the change may have failed. If an entry has no range, its
+ * position is the size of the file.
+ */
+enum ctm_change {
+	CTM_CHANGE_APPEND,
+	CTM_CHANGE_CREATE,
+	CTM_CHANGE_LINK,
+	CTM_CHANGE_REMOVE,
+	CTM_CHANGE_RENAME,
+	CTM_CHANGE_EXCHANGE,
+	CTM_CHANGE_ATTRIBUTES,
+	CTM_CHANGE_SIZE,
+	CTM_CHANGE_DATA,
+	CTM_CHANGE_LOST,
+	CTM_CHANGE_FOREIGN,
+	CTM_CHANGE_END,
+};
+
+/**
+ * struct ctm_append - an entry of a journal: a mark, or a change that a process has made to a file
  * @mark: the number of a checkpoint, or 0. A mark has no other field but @epoch.
  * @ino: the file's inode number
  * @pos: the offset of the bytes
  * @len: their number
  * @last_len: how many of them the last write had. That write may have failed.
  * @epoch: of the process. An entry with a lower one than a mark belongs before that mark.
- * @path_len: length of @path
+ * @path_len: length of @path, at most CTM_APPEND_PATH_MAX
  * @head_len: length of @head
  * @tail_len: length of @tail
  * @flags: CTM_APPEND_*
+ * @kind: enum ctm_change
  * @prior_len: length of @prior
- * @fsuid: of the writer. Only that user's rights may take the bytes back.
+ * @fsuid: of the writer. Only that user's rights may take the change back.
+ * @dev: the file system's number on its node, or 0 for a shared one
+ * @mode: the file's type and permissions; not for an append
  * @head: the first bytes of the first write
  * @tail: the last bytes of the last write
  * @prior: the last bytes of the write before that, if there is one
- * @path: the file, without a NUL. The next entry begins at a multiple of 8 bytes.
+ * @time_ns: instead of these three, except for an append: the file's mtime
+ * @uid: its owner
+ * @gid: its group
+ * @nlink: the number of its names
+ * @path: the file. Except for an append, a NUL follows, and then whatever @kind says. The next
+ *	entry begins at a multiple of 8 bytes.
  */
 struct ctm_append {
 	__u64 mark;
@@ -988,12 +1032,25 @@ struct ctm_append {
 	__u16 path_len;
 	__u8 head_len;
 	__u8 tail_len;
-	__u16 flags;
+	__u8 flags;
+	__u8 kind;
 	__u16 prior_len;
 	__u32 fsuid;
-	__u8 head[CTM_APPEND_SAMPLE];
-	__u8 tail[CTM_APPEND_SAMPLE];
-	__u8 prior[CTM_APPEND_SAMPLE];
+	__u32 dev;
+	__u32 mode;
+	union {
+		struct {
+			__u8 head[CTM_APPEND_SAMPLE];
+			__u8 tail[CTM_APPEND_SAMPLE];
+			__u8 prior[CTM_APPEND_SAMPLE];
+		};
+		struct {
+			__s64 time_ns;
+			__u32 uid;
+			__u32 gid;
+			__u32 nlink;
+		};
+	};
 	char path[];
 };
 #define ctm_append_size(a)	(sizeof(*(a)) + (((a)->path_len + 7u) & ~7u))
@@ -1019,7 +1076,7 @@ enum ctm_appends_op {
 };
 
 /**
- * struct ctm_appends - CTM_IOC_APPENDS: what processes have appended since their checkpoints
+ * struct ctm_appends - CTM_IOC_APPENDS: how processes have changed files since their checkpoints
  * @size: sizeof(struct ctm_appends)
  * @flags: must be 0
  * @op: enum ctm_appends_op
@@ -1032,7 +1089,7 @@ enum ctm_appends_op {
  * @uid: the owner of the journals; any but the caller's needs CAP_SYS_ADMIN
  * @len: out: number of bytes in @buf; 0 at the end
  *
- * From its first checkpoint on, the home of a process keeps a journal of its writes with O_APPEND.
+ * From its first checkpoint on, the home of a process keeps a journal of its changes to files.
  * The journal is in memory, and outlives the process. A user's older journals give way to newer
  * ones. The call is killable, and waits up to 2 s for another node.
  */

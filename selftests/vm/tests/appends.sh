@@ -46,19 +46,18 @@ test_rotated() {
 		until [ -e "$0.3" ]; do sleep 0.2; done; exit 7' "$STEP" "$FILE") && has_lines "$FILE" 1 &&
 		{ [ -z "${2:-}" ] || move "$2"; } && keep && allow_step 2 && has_lines "$FILE" '2 3' &&
 		put_down && allow_step 3 || return
-	! bring_back n1 && restore_said "$FILE has been replaced" && has_lines "$FILE" '2 3' &&
-		as n1 mv "$FILE.old" "$FILE" && bring_back n1 && ends_with_7 && has_lines "$FILE.old" 1 &&
+	bring_back n1 && ends_with_7 && has_lines "$FILE.old" 1 &&
 		has_lines "$FILE" '2 3'
 }
 
-# After its checkpoint, the job replaces one file, removes another, and appends to a third.
+# After its checkpoint, the job replaces one file and removes another. Then the journal is lost.
 test_other_changes() {
 	step_dirs && GPID=$(as n1 "$ctl" run -d -- sh -c 'cd $1; mkdir in; echo >in/one; echo >same; echo 1 >count
 		until [ -e "$0.2" ]; do sleep 0.2; done
-		echo 2 >new; mv new count; rm -f in/one; echo 2 >>out; exit 7' "$STEP" "$DIR") &&
-		has_lines "$DIR/count" 1 && keep && allow_step 2 && ends_with_7 && bring_back n1 && ends_with_7 &&
-		restore_said "$DIR/count has changed" && restore_said "$DIR/in has changed" &&
-		! restore_said '/(same|out) has changed'
+		echo 2 >new; mv new count; rm -f in/one; exit 7' "$STEP" "$DIR") &&
+		has_lines "$DIR/count" 1 && keep && allow_step 2 && ends_with_7 && ctl n1 down && goes_up n1 &&
+		all_alive && bring_back n1 && ends_with_7 && restore_said "$DIR/count has changed" &&
+		restore_said "$DIR/in has changed" && ! restore_said '/same has changed'
 }
 
 # Root's job appends as another user, whose rights the checkpoint does not have.
@@ -191,7 +190,7 @@ test_appends_busy() {
 }
 
 appends_tests() {
-	add - "appends: other changes are named" test_other_changes
+	add - "appends: other changes are named if the journal is gone" test_other_changes
 	add - "appends: a log that the job has rotated" test_rotated '>>'
 	add - "appends: a log that a guest has rotated" test_rotated '>>' n2
 	add - "appends: output that the job has replaced" test_rotated '>'

@@ -28,6 +28,7 @@
 #include "saved_appends.h"
 #include "saved_changes.h"
 #include "saved_sockets.h"
+#include "saved_undo.h"
 
 /* Like fail(), but evaluates to RUN_FAILED, since the other statuses belong to the process. */
 #define failed(error, ...)	(fail(error, __VA_ARGS__), RUN_FAILED)
@@ -47,6 +48,8 @@ struct restoring {
 	const int *streams;		/* only for the restart of a protected job */
 	int error;			/* of the last ioctl */
 	struct saved_files saved;
+	struct saved_journal changes;
+	bool has_rival;			/* the original or another copy still runs */
 	bool reported;			/* the error has been printed */
 	struct image_source source;
 	void *buffer;
@@ -296,30 +299,71 @@ static int commit_with_pages(struct restoring *r)
 }
 
 /* A copy must not take away the output of the original, or of another copy, that still runs. */
-static int cut_output(struct restoring *r)
+static void look_for_rival(struct restoring *r)
 {
 	const struct image_head *head = &r->source.reader.head;
 	bool by_hand = !r->started && !r->streams;
 	const char *rival = NULL;
 	struct ctm_info info;
 
-	r->saved.made_ns = head->made_ns;
 	if (saved_appends_has_copy(head, r->call.gpid, by_hand && r->output == OUTPUT_CUT) && by_hand)
 		rival = "another copy";
 	if (r->as_new && by_hand && !continuum_info(r->device, head->gpid, &info) &&
 	    info.state != CTM_STATE_ENDED)
 		rival = "the original";
-	if (rival && r->output == OUTPUT_CUT) {
+	r->has_rival = rival && r->output == OUTPUT_CUT;
+	if (r->has_rival)
 		fprintf(stderr, "continuumctl: %s still runs, so no output is cut back\n", rival);
+}
+
+/* The first pass has compared the checkpoint with files that have changed since. */
+static int scan_files_again(struct restoring *r)
+{
+	int more;
+
+	saved_files_free(&r->saved);
+	image_rewind(&r->source.reader);
+	while ((more = image_next(&r->source.reader, r->buffer)) > 0)
+		if (saved_files_scan(&r->saved, r->buffer))
+			return RUN_FAILED;
+	return more ? bad_file(r, more) : DONE;
+}
+
+static int undo_changes(struct restoring *r)
+{
+	struct ctm_forward forward;
+	int changed;
+
+	look_for_rival(r);
+	if (r->has_rival || r->output != OUTPUT_CUT)
+		return DONE;
+	saved_appends_load(&r->changes, &r->saved, &r->source.reader.head, r->call.gpid, r->journal);
+	if (r->changes.count < 0)
+		return DONE;
+	r->saved.ended_ns = r->changes.ended_ns;
+	changed = saved_undo(&r->saved, &r->changes,
+			     r->saved.mark.home == continuum_where(r->call.gpid, &forward));
+	if (changed < 0 || (changed && scan_files_again(r)))
+		return RUN_FAILED;
+	r->saved.ended_ns = r->changes.ended_ns;
+	r->saved.rewinds = true;
+	return DONE;
+}
+
+static int cut_output(struct restoring *r)
+{
+	const struct image_head *head = &r->source.reader.head;
+
+	r->saved.made_ns = head->made_ns;
+	if (r->has_rival)
 		return saved_files_cut(&r->saved, OUTPUT_KEEP) ? RUN_FAILED : DONE;
-	}
-	if (r->output == OUTPUT_CUT)
+	if (r->output == OUTPUT_CUT && !r->saved.rewinds)
 		saved_changes_find(&r->saved, r->path, r->journal);
 	if (saved_files_cut(&r->saved, r->output))
 		return RUN_FAILED;
 	if (r->streams)
 		saved_appends_doubt(head);
-	if (saved_appends_undo(&r->saved, head, r->call.gpid, r->output, r->journal))
+	if (saved_appends_undo(&r->saved, &r->changes, head, r->call.gpid, r->output, r->journal))
 		return RUN_FAILED;
 	saved_changes_tell(&r->saved);
 	return DONE;
@@ -472,14 +516,15 @@ static int restore(struct restoring *r)
 	status = check_guard(r) ?: begin_restore(r);
 	if (status)
 		return status;
-	if (saved_files_decide(&r->saved))
-		return RUN_FAILED;
+	if (undo_changes(r) || saved_files_decide(&r->saved))
+		return check_guard(r) ?: RUN_FAILED;
 	error = send_records(r);
 	if (error && (r->reported || r->source.reader.why[0]))
 		return bad_file(r, error);
 	if (error)		/* the image was rejected, and the ioctl reports why */
 		return commit_restore(r) ?: RUN_FAILED;
 	status = cut_output(r);
+	saved_journal_free(&r->changes);
 	status = check_guard(r) ?: status ?: get_log(r);
 	hold_messages(false);
 	if (status)
@@ -518,6 +563,7 @@ static int open_and_restore(struct restoring *r, bool in_blocks)
 	hold_messages(false);
 	image_source_close(&r->source);
 	saved_files_free(&r->saved);
+	saved_journal_free(&r->changes);
 	free(r->first_fd);
 	free(r->buffer);
 	return status;

@@ -9,15 +9,11 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <linux/magic.h>
-#include <linux/openat2.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
-#include <sys/syscall.h>
 
 #include "continuumctl/util/ctl.h"
 #include "continuumctl/util/output.h"
@@ -25,14 +21,9 @@
 #include "lib/text.h"
 #include "saved_appends.h"
 
-#define JOURNAL_ROOM	(16 * CTM_APPENDS_MAX)
+#define JOURNAL_ROOM	(6 * CTM_APPENDS_MAX)
+#define EXTEND_MIN	(256u << 10)	/* a smaller copy of the journal is replaced whole */
 #define QUIET_SECONDS	1
-
-struct journal {
-	char *bytes;			/* JOURNAL_ROOM of them */
-	size_t length;
-	uint64_t serial;
-};
 
 /* The entries of one file, in the order of their positions. */
 struct appended {
@@ -53,7 +44,7 @@ struct appended {
 /* ---- the journal ---- */
 
 /* Add what @call selects to @j. Return: 0 or -errno */
-static int fetch(struct journal *j, struct ctm_appends call)
+static int fetch(struct saved_journal *j, struct ctm_appends call)
 {
 	int device = continuum_open(), error = 0;
 	size_t start = j->length;
@@ -120,7 +111,7 @@ bool saved_appends_has_copy(const struct image_head *head, uint64_t gpid, bool a
 
 void saved_appends_doubt(const struct image_head *head)
 {
-	struct journal j = { .bytes = malloc(JOURNAL_ROOM) };
+	struct saved_journal j = { .bytes = malloc(JOURNAL_ROOM) };
 	const struct ctm_append *a = NULL;
 	size_t at = 0;
 
@@ -133,60 +124,190 @@ void saved_appends_doubt(const struct image_head *head)
 	}
 	if (at < j.length)
 		fprintf(stderr,
-			"continuumctl: what the process has appended to shared file systems while its host was cut off, if it was, is unknown and may be repeated\n");
+			"continuumctl: what the process has done to shared file systems while its host was cut off, if it was, is unknown and may be repeated\n");
 	free(j.bytes);
+}
+
+/* Return how much of @j the file has already. Mostly the journal only grows. */
+static size_t common_start(int fd, const struct saved_journal *j)
+{
+	char piece[CTM_PAGE];
+	size_t at = 0;
+
+	while (at + sizeof(piece) <= j->length &&
+	       pread(fd, piece, sizeof(piece), (off_t)at) == sizeof(piece) &&
+	       !memcmp(piece, j->bytes + at, sizeof(piece)))
+		at += sizeof(piece);
+	return at;
+}
+
+static bool extend_copy(const char *path, const struct saved_journal *j)
+{
+	int fd = open(path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+	size_t at = fd < 0 ? 0 : common_start(fd, j);
+	struct stat st;
+	bool done = at >= EXTEND_MIN && !fstat(fd, &st) && (size_t)st.st_size <= j->length &&
+		    (size_t)st.st_size - at <= EXTEND_MIN && lseek(fd, (off_t)at, SEEK_SET) >= 0 &&
+		    !write_full(fd, j->bytes + at, j->length - at) && !fdatasync(fd);
+
+	if (fd >= 0)
+		close(fd);
+	return done;
+}
+
+static bool replace_copy(const char *path, const struct saved_journal *j)
+{
+	char temporary[PATH_MAX + 8];
+	bool done;
+	int fd;
+
+	snprintf(temporary, sizeof(temporary), "%s.new", path);
+	fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return false;
+	done = !write_full(fd, j->bytes, j->length) && !fsync(fd) && !rename(temporary, path);
+	close(fd);
+	return done;
 }
 
 void saved_appends_keep(uint64_t gpid, uint32_t uid, const char *path, uint64_t *serial)
 {
-	struct journal j = { .bytes = malloc(JOURNAL_ROOM), .serial = *serial };
-	char temporary[PATH_MAX + 8];
-	int fd = -1;
+	struct saved_journal j = { .bytes = malloc(JOURNAL_ROOM), .serial = *serial };
 
-	snprintf(temporary, sizeof(temporary), "%s.new", path);
-	if (j.bytes && !fetch(&j, (struct ctm_appends){ .uid = uid, .gpid = gpid }))
-		fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (fd >= 0 && !write_full(fd, j.bytes, j.length) && !fsync(fd) && !rename(temporary, path))
+	if (j.bytes && !fetch(&j, (struct ctm_appends){ .uid = uid, .gpid = gpid }) &&
+	    (extend_copy(path, &j) || replace_copy(path, &j)))
 		*serial = j.serial;
-	if (fd >= 0)
-		close(fd);
 	free(j.bytes);
 }
 
-static void load_copy(struct journal *j, const char *path)
+/* Is there a whole and valid entry at @at? */
+static bool has_entry(const struct saved_journal *j, size_t at)
+{
+	const struct ctm_append *a = (const void *)(j->bytes + at);
+	size_t name;
+
+	if (j->length - at < sizeof(*a) || j->length - at < ctm_append_size(a) ||
+	    (a->pos | a->len) >> 63 || a->kind > CTM_CHANGE_END)
+		return false;
+	name = strnlen(a->path, a->path_len);
+	if (name >= PATH_MAX)
+		return false;
+	switch (a->kind) {
+	case CTM_CHANGE_APPEND:
+		return name == a->path_len && (name || a->mark) && a->head_len <= sizeof(a->head) &&
+		       a->tail_len <= sizeof(a->tail) && a->last_len <= a->len &&
+		       a->tail_len <= a->len && a->prior_len <= sizeof(a->prior) &&
+		       a->prior_len <= a->len - a->last_len;
+	case CTM_CHANGE_DATA:
+		return name < a->path_len && a->len <= CTM_PAGE &&
+		       (a->path_len == name + 1 || a->path_len == name + 1 + a->len);
+	case CTM_CHANGE_LOST:
+	case CTM_CHANGE_FOREIGN:
+	case CTM_CHANGE_END:
+		return !a->path_len || name < a->path_len;
+	default:
+		return a->path_len && !a->path[a->path_len - 1] &&
+		       (a->path_len > name + 1 ||
+			(a->kind != CTM_CHANGE_RENAME && a->kind != CTM_CHANGE_EXCHANGE &&
+			 (a->kind != CTM_CHANGE_REMOVE || !S_ISLNK(a->mode))));
+	}
+}
+
+/* A crash may have cut the last entry short. */
+static void load_copy(struct saved_journal *j, const char *path)
 {
 	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	struct stat st;
 	ssize_t got = fd < 0 || fstat(fd, &st) || st.st_uid != geteuid() ? 0 :
-		      read_full(fd, j->bytes, JOURNAL_ROOM);
+		      read_full(fd, j->bytes, CTM_APPENDS_MAX);
+	size_t at = 0;
 
 	j->length = got < 0 ? 0 : (size_t)got;
+	while (has_entry(j, at))
+		at += ctm_append_size((struct ctm_append *)(j->bytes + at));
+	j->length = at;
 	if (fd >= 0)
 		close(fd);
 }
 
-/* Collect the entries behind @mark. Return their number, or -1 if @j lacks the mark. */
-static ssize_t select_entries(const struct journal *j, uint64_t mark, struct ctm_append **to)
+/*
+ * Collect the entries behind @mark, unless @j lacks it. Each journal and each copy of one has a run
+ * of them. An append may be listed twice, but not another change, so then the longest run counts.
+ */
+static void select_entries(struct saved_journal *j, uint64_t mark)
 {
+	ssize_t count = -1, start = 0, best = 0, best_end = 0;
+	bool only_appends = true;
 	struct ctm_append *a;
 	uint32_t epoch = 0;
-	ssize_t count = -1;
 
-	for (size_t at = 0; j->length - at >= sizeof(*a); at += ctm_append_size(a)) {
+	for (size_t at = 0; at < j->length; at += ctm_append_size(a)) {
+		if (!has_entry(j, at))
+			return;
 		a = (void *)(j->bytes + at);
-		if (a->path_len >= PATH_MAX || j->length - at < ctm_append_size(a) ||
-		    a->head_len > sizeof(a->head) || a->tail_len > sizeof(a->tail) ||
-		    (a->pos | a->len) >> 62 || a->last_len > a->len || a->tail_len > a->len ||
-		    a->prior_len > sizeof(a->prior) || a->prior_len > a->len - a->last_len)
-			return -1;
 		if (a->mark == mark) {
 			count = count < 0 ? 0 : count;
+			start = count;
 			epoch = a->epoch;
 		} else if (!a->mark && count >= 0 && a->epoch >= epoch) {
-			to[count++] = a;	/* a former host may have reported late */
+			j->entry[count++] = a;	/* a former host may have reported late */
+			only_appends &= a->kind == CTM_CHANGE_APPEND || a->kind == CTM_CHANGE_END;
+			if (a->kind == CTM_CHANGE_END)
+				j->ended_ns = a->time_ns;
+		}
+		if (count - start >= best_end - best) {
+			best = start;
+			best_end = count;
 		}
 	}
-	return count;
+	j->count = only_appends ? count : best_end - best;
+	if (!only_appends)
+		memmove(j->entry, j->entry + best, (size_t)j->count * sizeof(*j->entry));
+}
+
+static uint32_t old_home_of(const struct saved_files *s, uint64_t gpid)
+{
+	return s->mark.home == CTM_GPID_NODE(gpid) ? 0 : s->mark.home;
+}
+
+void saved_appends_load(struct saved_journal *j, const struct saved_files *s,
+			const struct image_head *head, uint64_t gpid, const char *copy)
+{
+	struct ctm_appends call = { .uid = head->uid, .gpid = gpid, .mark = s->mark.mark };
+
+	*j = (struct saved_journal){ .bytes = malloc(JOURNAL_ROOM), .count = -1 };
+	j->entry = calloc(JOURNAL_ROOM / sizeof(**j->entry), sizeof(*j->entry));
+	if (!j->entry || !j->bytes || !call.mark)
+		return;
+	if (copy)		/* first, because only it has entries before the mark */
+		load_copy(j, copy);
+	fetch(j, call);
+	call.node = old_home_of(s, gpid);
+	if (call.node)
+		fetch(j, call);
+	select_entries(j, call.mark);
+}
+
+struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,
+				      const char *path, size_t length)
+{
+	struct ctm_append *copy = (void *)(j->bytes + j->length);
+
+	if (JOURNAL_ROOM - j->length < sizeof(*a) + length + 16)
+		return NULL;
+	*copy = *a;
+	copy->path_len = (uint16_t)length;
+	memcpy(copy->path, path, length);
+	copy->path[length] = '\0';
+	j->length += ctm_append_size(copy) + 8;
+	return copy;
+}
+
+void saved_journal_free(struct saved_journal *j)
+{
+	free(j->bytes);
+	free(j->entry);
+	*j = (struct saved_journal){ .count = -1 };
 }
 
 static int compare_paths(const struct ctm_append *a, const struct ctm_append *b)
@@ -375,39 +496,6 @@ static void remove_entries(const struct appended *f, uint64_t total, bool alone)
 			f->name, f->st.stx_size, first);
 }
 
-/* The journal's paths have no symbolic links, so one that is there now leads to another file. */
-static int open_directory(struct appended *f)
-{
-	struct open_how how = { .flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS };
-	const char *slash = strrchr(f->path, '/');
-	char path[PATH_MAX];
-
-	f->base = slash ? slash + 1 : f->path;
-	snprintf(path, sizeof(path), "%.*s", (int)(f->base - f->path), f->path);
-	return (int)syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof(how));
-}
-
-static int open_file(const struct appended *f, int flags)
-{
-	return openat(f->directory, f->base, flags | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
-}
-
-/* A reader does not prevent a read lease. NFS and SMB may refuse one for reasons of their own. */
-static bool has_writer(const struct appended *f)
-{
-	int fd = open_file(f, O_RDONLY);
-	struct statfs fs;
-	bool ret;
-
-	if (fd < 0)
-		return false;
-	ret = fcntl(fd, F_SETLEASE, F_RDLCK) && errno == EAGAIN && !fstatfs(fd, &fs) &&
-	      fs.f_type != NFS_SUPER_MAGIC && fs.f_type != CIFS_SUPER_MAGIC &&
-	      fs.f_type != SMB2_SUPER_MAGIC;
-	close(fd);
-	return ret;
-}
-
 /*
  * The process has appended below the size at the checkpoint, so the file was rotated or emptied.
  * If the process did that, it would do it again, and overwrite the old file with this one.
@@ -429,8 +517,9 @@ static void undo_file(struct appended *f)
 	bool changed = false, alone;
 	uint64_t total;
 
-	f->has_writer = f->directory >= 0 && has_writer(f);
-	f->fd = f->directory < 0 ? -1 : open_file(f, O_RDWR);
+	f->has_writer = f->directory >= 0 && saved_files_has_writer(f->directory, f->base);
+	f->fd = f->directory < 0 ? -1 :
+		openat(f->directory, f->base, O_RDWR | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
 	if (f->fd < 0) {
 		if (errno != ENOENT)
 			say_left(f, strerror(errno));
@@ -457,21 +546,21 @@ static void undo_file(struct appended *f)
 /* The members of root's job may be other users, who must not borrow root's rights. */
 static void undo_as_writer(const struct saved_files *s, struct appended *f)
 {
-	uint32_t fsuid = f->entry[0]->fsuid, set = 0;
+	uint32_t fsuid = f->entry[0]->fsuid;
+	int error;
 
 	for (size_t i = 1; i < f->count; i++)
 		if (f->entry[i]->fsuid != fsuid) {
 			say_left(f, "it has appended as several users");
 			return;
 		}
-	while (set < s->sets && s->creds[set]->fsuid != fsuid)
-		set++;
-	if (set == s->sets) {
+	error = saved_files_act_as(s, fsuid);
+	if (error == -ESRCH) {
 		say_left(f, "it has appended as a user that the checkpoint does not have");
-	} else if (saved_files_take_rights(s->creds[set])) {
+	} else if (error) {
 		say_left(f, "cannot act as its user");
 	} else {
-		f->directory = open_directory(f);
+		f->directory = saved_files_open_parent(f->path, &f->base);
 		undo_file(f);
 		if (f->directory >= 0)
 			close(f->directory);
@@ -504,42 +593,19 @@ static int undo_all(const struct saved_files *s, struct ctm_append **entry, size
 	return f.replaced ? -ESTALE : 0;
 }
 
-/* Return 0, -ESTALE, or -ENOENT if no journal has the mark. */
-static int undo(const struct saved_files *s, const struct image_head *head, uint64_t gpid,
-		uint32_t old_home, const char *copy)
+int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
+		       const struct image_head *head, uint64_t gpid, enum later_output how,
+		       const char *copy)
 {
-	struct ctm_append **entry = calloc(JOURNAL_ROOM / sizeof(**entry), sizeof(*entry));
-	struct ctm_appends call = { .uid = head->uid, .gpid = gpid, .mark = s->mark.mark };
-	struct journal j = { .bytes = malloc(JOURNAL_ROOM) };
-	ssize_t count = -1;
-	int error;
-
-	if (entry && j.bytes && call.mark) {
-		if (copy)		/* first, because only it has entries before the mark */
-			load_copy(&j, copy);
-		fetch(&j, call);
-		call.node = old_home;
-		if (old_home)
-			fetch(&j, call);
-		count = select_entries(&j, call.mark, entry);
-	}
-	error = count < 0 ? -ENOENT : undo_all(s, entry, (size_t)count, head, gpid);
-	free(j.bytes);
-	free(entry);
-	return error;
-}
-
-int saved_appends_undo(struct saved_files *s, const struct image_head *head, uint64_t gpid,
-		       enum later_output how, const char *copy)
-{
-	uint32_t old_home = s->mark.home == CTM_GPID_NODE(gpid) ? 0 : s->mark.home;
-	int error = how == OUTPUT_CUT && s->has_mark ? undo(s, head, gpid, old_home, copy) : 0;
+	uint32_t old_home = old_home_of(s, gpid);
+	int error = how != OUTPUT_CUT || !s->has_mark ? 0 : j->count < 0 ? -ENOENT :
+		    undo_all(s, j->entry, (size_t)j->count, head, gpid);
 
 	if (error == -ESTALE)
 		return error;
 	if (error && !s->mark.suspended)
 		fprintf(stderr,
-			"continuumctl: no node knows what the process has appended since the checkpoint; files may get that twice\n");
+			"continuumctl: no node knows what the process has appended or changed since the checkpoint; it may do that twice\n");
 	if (!saved_files_may_cut())	/* the next attempt needs the journal */
 		return 0;
 	if (how == OUTPUT_CUT)

@@ -9,19 +9,54 @@
 #include "saved_files.h"
 
 /**
+ * struct saved_journal - what a process has done since a checkpoint
+ * @bytes: the entries as they were read, and room for more
+ * @length: the bytes that are in use
+ * @serial: see struct ctm_appends
+ * @entry: the entries behind the checkpoint's mark, in order
+ * @count: their number, or -1 if no journal has the mark
+ * @ended_ns: when the process ended, or 0 if that is unknown
+ */
+struct saved_journal {
+	char *bytes;
+	size_t length;
+	uint64_t serial;
+	struct ctm_append **entry;
+	ssize_t count;
+	int64_t ended_ns;
+};
+
+/**
+ * saved_appends_load() - fetch the journal for a restore
+ * @j: receives it; free it with saved_journal_free()
+ * @s: the files of the checkpoint, after the first pass
+ * @head: its header
+ * @gpid: the GPID that the process will have
+ * @copy: a file from saved_appends_keep() for the case that the journal is gone, or NULL
+ */
+void saved_appends_load(struct saved_journal *j, const struct saved_files *s,
+			const struct image_head *head, uint64_t gpid, const char *copy);
+/* Return a copy of @a with another path and a NUL behind that, or NULL. It lasts as long as @j. */
+struct ctm_append *saved_journal_copy(struct saved_journal *j, const struct ctm_append *a,
+				      const char *path, size_t length);
+void saved_journal_free(struct saved_journal *j);
+
+/**
  * saved_appends_undo() - prepare the files and the journal for a restore
  * @s: the files of the checkpoint, after saved_files_cut()
+ * @j: with OUTPUT_CUT: the journal, after saved_undo()
  * @head: its header
  * @gpid: the GPID that the process will have
  * @how: only OUTPUT_CUT changes files
- * @copy: a file from saved_appends_keep() for the case that the journal is gone, or NULL
+ * @copy: as for saved_appends_load(); it is removed
  *
  * Whatever cannot be taken back is reported, and the restore goes on.
  *
  * Return: 0, or -ESTALE if a file that was open has been replaced; that is reported too.
  */
-int saved_appends_undo(struct saved_files *s, const struct image_head *head, uint64_t gpid,
-		       enum later_output how, const char *copy);
+int saved_appends_undo(struct saved_files *s, struct saved_journal *j,
+		       const struct image_head *head, uint64_t gpid, enum later_output how,
+		       const char *copy);
 
 /* Before a restart: warn if the lost host may have made appends that the journal lacks. */
 void saved_appends_doubt(const struct image_head *head);

@@ -11,10 +11,14 @@
 #include <grp.h>
 #include <limits.h>
 #include <linux/capability.h>
+#include <linux/magic.h>
+#include <linux/openat2.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 
 #include "common/trusted_path.h"
@@ -23,7 +27,8 @@
 #include "lib/text.h"
 #include "saved_files.h"
 
-#define CUT_COPY_MAX	(16 << 20)	/* for a file that the process writes again anyway */
+#define LATE_NS		50000000	/* a last write may take that long, */
+#define SKEW_NS		2000000000	/* and the clock of a file server may be ahead */
 #define MEMFD_NAME_MAX	249
 #define PIECE		(128 << 10)	/* the most that a FILEDATA record has */
 
@@ -36,7 +41,9 @@ struct saved_file {
 	bool own;			/* see saved_files_own() */
 	uint32_t memfd;			/* the FILE that gets the saved contents, or 0 */
 	int fd;				/* while it is compared or filled; otherwise -1 */
-	bool made;			/* @fd is a new file */
+	uint64_t compared;		/* bytes from the start */
+	bool made;			/* @fd is a new file, or else @refilled */
+	bool refilled;
 };
 
 static char piece[PIECE];
@@ -85,6 +92,50 @@ void saved_files_return_rights(void)
 	setfsgid(getegid());
 	setgroups((size_t)own_group_count, own_groups);
 	own_group_count = -1;
+}
+
+int saved_files_act_as(const struct saved_files *s, uint32_t fsuid)
+{
+	for (uint32_t set = 0; set < s->sets; set++)
+		if (s->creds[set]->fsuid == fsuid)
+			return saved_files_take_rights(s->creds[set]);
+	return -ESRCH;
+}
+
+int saved_files_open_parent(const char *path, const char **base)
+{
+	struct open_how how = { .flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS };
+	const char *slash = strrchr(path, '/');
+	char parent[PATH_MAX];
+
+	*base = slash ? slash + 1 : path;
+	snprintf(parent, sizeof(parent), "%.*s", (int)(*base - path), path);
+	return (int)syscall(SYS_openat2, AT_FDCWD, parent, &how, sizeof(how));
+}
+
+/* A reader does not prevent a read lease. NFS and SMB may refuse one for reasons of their own. */
+bool saved_files_has_writer(int directory, const char *name)
+{
+	int fd = openat(directory, name, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
+	void (*before)(int);
+	struct statfs fs;
+	bool ret;
+
+	if (fd < 0)
+		return false;
+	before = signal(SIGIO, SIG_IGN);	/* somebody waits for the lease */
+	ret = fcntl(fd, F_SETLEASE, F_RDLCK) && errno == EAGAIN && !fstatfs(fd, &fs) &&
+	      fs.f_type != NFS_SUPER_MAGIC && fs.f_type != CIFS_SUPER_MAGIC &&
+	      fs.f_type != SMB2_SUPER_MAGIC;
+	close(fd);
+	signal(SIGIO, before);
+	return ret;
+}
+
+bool saved_files_is_later(const struct saved_files *s, const struct timespec *t, bool shared)
+{
+	return s->ended_ns &&
+	       t->tv_sec * 1000000000 + t->tv_nsec > s->ended_ns + (shared ? SKEW_NS : LATE_NS);
 }
 
 /* Return: a descriptor or -errno */
@@ -196,10 +247,24 @@ static int open_to_compare(struct saved_file *f, enum later_output how)
 	return 0;
 }
 
+/* The checkpoint leaves zeros out. A constant file is known by its time. */
+static void compare_zeros(struct saved_file *f, uint64_t end)
+{
+	while (f->fd >= 0 && !f->differs && !was_constant(f) && f->compared < end) {
+		ssize_t got = pread(f->fd, piece, end - f->compared < PIECE ? end - f->compared : PIECE,
+				    (off_t)f->compared);
+
+		f->differs = got <= 0 || piece[0] || memcmp(piece, piece + 1, (size_t)got - 1);
+		f->compared += (uint64_t)got;
+	}
+}
+
 static void close_last(struct saved_files *s)
 {
 	struct saved_file *f = s->count ? s->file[s->count - 1] : NULL;
 
+	if (f)
+		compare_zeros(f, f->rec->size);
 	if (f && f->fd >= 0)
 		close(f->fd);
 	if (f)
@@ -239,9 +304,13 @@ static int add_file(struct saved_files *s, const struct ctm_rec_file *rec)
 
 static void compare(struct saved_file *f, const struct ctm_rec_filedata *data)
 {
-	if (has_contents(f) && !f->differs)
+	if (!has_contents(f))
+		return;
+	compare_zeros(f, data->off);
+	if (!f->differs)
 		f->differs = pread(f->fd, piece, data->len, (off_t)data->off) != data->len ||
 			     memcmp(piece, data->data, data->len);
+	f->compared = data->off + data->len;
 }
 
 int saved_files_scan(struct saved_files *s, const struct ctm_rec *rec)
@@ -328,6 +397,34 @@ static int make_again(struct saved_file *f, enum later_output how)
 	return 0;
 }
 
+/* No write tells the journal of a change through a mapping, so the checkpoint's copy is used. */
+static int refill(const struct saved_files *s, struct saved_file *f)
+{
+	char *slash = strrchr(f->rec->path, '/'), copy[] = SAVED_CUT_COPY;
+	int error = saved_files_take_rights(f->creds), directory = error ? -1 : open_directory(f, slash);
+	struct stat st;
+
+	if (directory >= 0 && !saved_files_has_writer(directory, slash + 1))
+		f->fd = open_file(f, O_RDWR, &st);
+	f->made = f->fd >= 0 && !saved_files_is_later(s, &st.st_mtim, false) && saved_files_may_cut();
+	f->refilled = f->made;
+	if (f->made) {
+		bool kept = st.st_size <= SAVED_CUT_COPY_MAX && !saved_files_set_aside(f->fd, 0, copy);
+
+		fprintf(stderr, "continuumctl: %s is put back as it was at the checkpoint%s%s\n", f->name,
+			kept ? "; what it had is in " : "", kept ? copy : "");
+		if (ftruncate(f->fd, 0) || ftruncate(f->fd, (off_t)f->rec->size))
+			error = refuse(f, -errno, "it cannot be put back");
+	} else {
+		close(f->fd);
+		f->fd = -1;
+		say_changed(f);
+	}
+	close(directory);
+	saved_files_return_rights();
+	return error;
+}
+
 static bool is_made(const struct saved_files *s, const char *path)
 {
 	for (uint32_t i = 0; i < s->count; i++)
@@ -349,10 +446,14 @@ int saved_files_decide(struct saved_files *s)
 			continue;	/* saved_files_cut() looks at it */
 		if (was_constant(f))
 			use_memfd(s, f);
-		else if (!f->gone)
-			say_changed(f);
-		else if (!is_made(s, f->rec->path))
+		else if (is_made(s, f->rec->path))
+			continue;
+		else if (f->gone)
 			error = as_process(make_again, f, OUTPUT_KEEP);
+		else if (s->rewinds)
+			error = refill(s, f);
+		else
+			say_changed(f);
 	}
 	return error;
 }
@@ -505,6 +606,27 @@ static bool is_output(const struct saved_file *f)
 	return appends(f) || f->rec->pos >= f->rec->size;
 }
 
+bool saved_files_reads(const struct saved_files *s, const char *path)
+{
+	for (uint32_t i = 0; i < s->count; i++)
+		if (s->file[i] && (s->file[i]->rec->oflags & O_ACCMODE) != O_WRONLY &&
+		    !strcmp(s->file[i]->rec->path, path))
+			return true;
+	return false;
+}
+
+bool saved_files_cuts(const struct saved_files *s, const char *path)
+{
+	for (uint32_t i = 0; i < s->count; i++) {
+		const struct saved_file *f = s->file[i];
+
+		if (f && was_written(f->rec) && is_output(f) && !is_journaled(f) &&
+		    !strcmp(f->rec->path, path))
+			return true;
+	}
+	return false;
+}
+
 /* A copy that has kept its times is born after its last change, and passes for the original. */
 static bool is_successor(const struct saved_file *f, int fd)
 {
@@ -601,7 +723,7 @@ static int cut_open_file(const struct saved_file *f, int fd, const struct stat *
 	char path[] = SAVED_CUT_COPY;
 	/* The process would overwrite only a part of a message that follows its output. */
 	bool quiet = !appends(f) && is_standard_error(st);
-	int error = appends(f) || (uint64_t)st->st_size - f->rec->size <= CUT_COPY_MAX ?
+	int error = appends(f) || (uint64_t)st->st_size - f->rec->size <= SAVED_CUT_COPY_MAX ?
 		    copy_tail(f, path) : -EFBIG;
 
 	if (error && appends(f))
@@ -704,7 +826,7 @@ static int remove_made(struct saved_file *f, enum later_output how)
 void saved_files_free(struct saved_files *s)
 {
 	for (uint32_t i = 0; i < s->count; i++) {
-		if (s->file[i] && s->file[i]->made)
+		if (s->file[i] && s->file[i]->made && !s->file[i]->refilled)
 			as_process(remove_made, s->file[i], OUTPUT_KEEP);
 		free(s->file[i]);
 	}

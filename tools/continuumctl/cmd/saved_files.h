@@ -18,6 +18,7 @@ enum later_output {
 };
 
 #define SAVED_CUT_COPY	"/var/tmp/continuum-cut.XXXXXX"
+#define SAVED_CUT_COPY_MAX	(16 << 20)	/* for a file that the process writes again anyway */
 #define SAVED_REPLACED \
 	"%s has been replaced or emptied since the checkpoint: put the old file back, or go on with this one (--keep-output)"
 
@@ -32,6 +33,8 @@ struct saved_files {
 	uint64_t dropped;		/* records that saved_files_edit() has left out */
 	int64_t made_ns;		/* of the checkpoint; set before saved_files_cut() */
 	char cwd[CTM_PATH_MAX];		/* of the first member */
+	bool rewinds;			/* the journal is known, and later changes are taken back */
+	int64_t ended_ns;		/* as in struct saved_journal */
 	bool has_mark;
 	struct ctm_rec_mark mark;
 };
@@ -66,6 +69,15 @@ int64_t saved_files_size(const struct saved_files *s, const char *path);
 /* Did the process have this regular file open or mapped? */
 bool saved_files_has(const struct saved_files *s, const char *path);
 
+/* Could it read the file that way? */
+bool saved_files_reads(const struct saved_files *s, const char *path);
+
+/* Is the file output that saved_files_cut() cuts back? */
+bool saved_files_cuts(const struct saved_files *s, const char *path);
+
+/* Is a time of a file, which may be on a @shared file system, after the end of the process? */
+bool saved_files_is_later(const struct saved_files *s, const struct timespec *t, bool shared);
+
 /* Report the files that were open for appending, and are still longer than they were. */
 void saved_files_tell_rest(struct saved_files *s);
 
@@ -78,6 +90,17 @@ int saved_files_sync(struct image_place *place);
 /* If the caller is root, use the file system with the rights of @c, until they are returned. */
 int saved_files_take_rights(const struct ctm_rec_creds *c);
 void saved_files_return_rights(void);
+/* The same for the member that has @fsuid. It prints nothing. Without one, it returns -ESRCH. */
+int saved_files_act_as(const struct saved_files *s, uint32_t fsuid);
+
+/*
+ * Open the directory of a path from the journal, and point @base to the last part. Such a path has
+ * no symbolic links, so one that is there now leads to another file. Return a descriptor, or -1.
+ */
+int saved_files_open_parent(const char *path, const char **base);
+
+/* Does some program have the file open for writing? */
+bool saved_files_has_writer(int directory, const char *name);
 
 /* From now on, output is cut back only while @guard returns true. Once false, it must stay so. */
 void saved_files_set_guard(bool (*guard)(void));

@@ -1,0 +1,469 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Catches the system calls that change files, other than writes, for the journal (remote/appends.c).
+ *
+ * A call that takes a path asks for write access to the mount before it takes any lock. That is
+ * redirected (base/redirect.h), and the replacement looks the call's paths up by itself. It has the
+ * caller's rights, so a program that changes a path meanwhile misleads only its own restore.
+ *
+ * A call that takes a descriptor is held up at its entry, and then starts again.
+ */
+#include <linux/file.h>
+#include <linux/fs.h>
+#include <linux/falloc.h>
+#include <linux/fs_struct.h>
+#include <linux/mman.h>
+#include <linux/mount.h>
+#include <linux/namei.h>
+#include <linux/sched/signal.h>
+#include <linux/sched/task_stack.h>
+#include <linux/slab.h>
+#include <linux/uaccess.h>
+
+#include "base/redirect.h"
+#include "compat/compat.h"
+#include "remote/changes.h"
+
+#define NR_FCHMODAT2	452		/* since Linux 6.6 */
+
+struct name {
+	int directory;
+	const char __user *text;
+};
+
+/* What a system call wants. @mode is the type of a new file, and @size that after a truncation. */
+struct request {
+	enum { NOTHING, OPEN, TRUNCATE, MAKE, LINK, REMOVE, RENAME, ATTRIBUTES } op;
+	struct name name, other;
+	unsigned int flags, mode;
+	u64 size;
+};
+
+#define AT(fd, pointer)	{ (int)(fd), (const char __user *)(pointer) }
+#define CWD(pointer)	AT(AT_FDCWD, pointer)
+#define REQUEST(...)	((struct request){ __VA_ARGS__ })
+
+static struct request decode(const struct pt_regs *a)
+{
+	u64 flags = O_CREAT;
+
+	switch (a->orig_ax) {
+	case __NR_open:		return REQUEST(OPEN, CWD(a->di), .flags = a->si);
+	case __NR_creat:	return REQUEST(OPEN, CWD(a->di), .flags = O_CREAT | O_TRUNC);
+	case __NR_openat:	return REQUEST(OPEN, AT(a->di, a->si), .flags = a->dx);
+	case __NR_truncate:	return REQUEST(TRUNCATE, CWD(a->di), .size = a->si);
+	case __NR_mkdir:	return REQUEST(MAKE, CWD(a->di), .mode = S_IFDIR);
+	case __NR_mkdirat:	return REQUEST(MAKE, AT(a->di, a->si), .mode = S_IFDIR);
+	case __NR_mknod:	return REQUEST(MAKE, CWD(a->di), .mode = a->si & S_IFMT);
+	case __NR_mknodat:	return REQUEST(MAKE, AT(a->di, a->si), .mode = a->dx & S_IFMT);
+	case __NR_symlink:	return REQUEST(MAKE, CWD(a->si), .mode = S_IFLNK);
+	case __NR_symlinkat:	return REQUEST(MAKE, AT(a->si, a->dx), .mode = S_IFLNK);
+	case __NR_link:		return REQUEST(LINK, CWD(a->di), CWD(a->si));
+	case __NR_linkat:	return REQUEST(LINK, AT(a->di, a->si), AT(a->dx, a->r10), a->r8);
+	case __NR_unlink:	return REQUEST(REMOVE, CWD(a->di));
+	case __NR_rmdir:	return REQUEST(REMOVE, CWD(a->di), .flags = AT_REMOVEDIR);
+	case __NR_unlinkat:	return REQUEST(REMOVE, AT(a->di, a->si), .flags = a->dx);
+	case __NR_rename:	return REQUEST(RENAME, CWD(a->di), CWD(a->si));
+	case __NR_renameat:	return REQUEST(RENAME, AT(a->di, a->si), AT(a->dx, a->r10));
+	case __NR_renameat2:	return REQUEST(RENAME, AT(a->di, a->si), AT(a->dx, a->r10), a->r8);
+	case __NR_chmod:
+	case __NR_utime:
+	case __NR_utimes:	return REQUEST(ATTRIBUTES, CWD(a->di));
+	case __NR_fchmod:	return REQUEST(ATTRIBUTES, AT(a->di, NULL));
+	case __NR_fchmodat:
+	case __NR_futimesat:	return REQUEST(ATTRIBUTES, AT(a->di, a->si));
+	case NR_FCHMODAT2:
+	case __NR_utimensat:	return REQUEST(ATTRIBUTES, AT(a->di, a->si), .flags = a->r10);
+	case __NR_openat2:	/* the kernel has just read the flags */
+		copy_from_user_nofault(&flags, (const void __user *)a->dx, sizeof(flags));
+		return REQUEST(OPEN, AT(a->di, a->si), .flags = flags);
+	}
+	return REQUEST(NOTHING);
+}
+
+/* ---- names ---- */
+
+static int find_descriptor(int fd, struct path *path)
+{
+	struct file *f = fget_raw(fd);
+
+	if (!f)
+		return -EBADF;
+	*path = f->f_path;
+	path_get(path);
+	fput(f);
+	return 0;
+}
+
+static int find_name(const struct name *name, bool follows, struct path *path)
+{
+	char first = 0;
+
+	if (!name->text || (!get_user(first, name->text) && !first))
+		return find_descriptor(name->directory, path);
+	return user_path_at(name->directory, name->text, follows ? LOOKUP_FOLLOW : 0, path);
+}
+
+/* Make @name independent of its descriptor. @room has 2 * PATH_MAX bytes. */
+static char *spell_name(const struct name *name, char *room)
+{
+	char *text = room + PATH_MAX, *start;
+	long len = strncpy_from_user(text, name->text, PATH_MAX);
+	struct path base;
+
+	if (len <= 0 || len == PATH_MAX)
+		return NULL;
+	while (len > 1 && text[len - 1] == '/')
+		text[--len] = '\0';
+	if (text[0] == '/')
+		return text;
+	if (name->directory == AT_FDCWD)
+		return memcpy(text - 2, "./", 2);
+	if (find_descriptor(name->directory, &base))
+		return NULL;
+	start = d_path(&base, room, PATH_MAX);
+	path_put(&base);
+	text[-1] = '/';
+	return IS_ERR(start) ? NULL : start;
+}
+
+/* Return an entry with the path of a name that the caller may create, NULL, or an ERR_PTR(). */
+static struct ctm_append *describe_missing(const struct name *name)
+{
+	char *room = kvmalloc(2 * PATH_MAX, GFP_KERNEL_ACCOUNT), *text, *last;
+	struct ctm_append *a = room ? NULL : ERR_PTR(-ENOMEM);
+	struct path parent;
+
+	text = room ? spell_name(name, room) : NULL;
+	last = text ? strrchr(text, '/') : NULL;
+	if (last) {
+		*last++ = '\0';
+		if (!kern_path(text[0] ? text : "/", LOOKUP_FOLLOW | LOOKUP_DIRECTORY, &parent)) {
+			if (!inode_permission(ctm_mnt_idmap(parent.mnt), d_inode(parent.dentry),
+					      MAY_WRITE))
+				a = ctm_changes_describe(&parent, CTM_CHANGE_CREATE);
+			path_put(&parent);
+		}
+	}
+	if (!IS_ERR_OR_NULL(a)) {
+		a->path_len = a->path[1] ? a->path_len - 1 : 0;
+		a->path_len += scnprintf(a->path + a->path_len, NAME_MAX + 2, "/%s", last) + 1;
+		a->ino = 0;
+		a->pos = 0;
+	}
+	kvfree(room);
+	return a;
+}
+
+/* Add @a, which may be NULL or an error, and free it. */
+static int add(struct ctm_writer *w, struct ctm_append *a)
+{
+	if (IS_ERR_OR_NULL(a))
+		return PTR_ERR_OR_ZERO(a);
+	ctm_journal_add(w, a);
+	kvfree(a);
+	return 0;
+}
+
+static void add_text(struct ctm_append *a, const char *text)
+{
+	a->path_len += scnprintf(a->path + a->path_len, PATH_MAX, "%s", text) + 1;
+}
+
+static int note_new(struct ctm_writer *w, const struct name *name, unsigned int type)
+{
+	struct ctm_append *a = describe_missing(name);
+
+	if (!IS_ERR_OR_NULL(a))
+		a->mode = type ?: S_IFREG;
+	return add(w, a);
+}
+
+static int note_link(struct ctm_writer *w, const struct path *file, const struct name *name)
+{
+	struct ctm_append *a = describe_missing(name);
+	const struct inode *inode = d_inode(file->dentry);
+
+	if (!IS_ERR_OR_NULL(a)) {
+		a->kind = CTM_CHANGE_LINK;
+		a->ino = inode->i_ino;
+		a->mode = inode->i_mode;
+		a->nlink = inode->i_nlink;
+	}
+	return add(w, a);
+}
+
+/* A failed call must not count as the loss of a file. */
+static bool may_remove(const struct path *path)
+{
+	struct dentry *parent = dget_parent(path->dentry);
+	bool ret = !inode_permission(ctm_mnt_idmap(path->mnt), d_inode(parent), MAY_WRITE);
+
+	dput(parent);
+	return ret;
+}
+
+static int note_removal(struct ctm_writer *w, const struct path *path)
+{
+	DEFINE_DELAYED_CALL(done);
+	struct ctm_append *a;
+	const char *target;
+	int err;
+
+	if (!may_remove(path))
+		return 0;
+	err = d_is_reg(path->dentry) ? ctm_changes_save_path(w, path, 0, true) : 0;
+	if (err)
+		return err;
+	a = ctm_changes_describe(path, CTM_CHANGE_REMOVE);
+	if (!IS_ERR_OR_NULL(a) && d_is_symlink(path->dentry)) {
+		target = vfs_get_link(path->dentry, &done);
+		add_text(a, IS_ERR_OR_NULL(target) ? "" : target);
+		do_delayed_call(&done);
+	}
+	return add(w, a);
+}
+
+/* Return an entry with the new path of a rename, NULL if it will not happen, or an ERR_PTR(). */
+static struct ctm_append *note_target(struct ctm_writer *w, const struct request *r,
+				      const struct path *from)
+{
+	struct ctm_append *to = NULL;
+	struct path path;
+	int err = find_name(&r->other, false, &path);
+
+	if (err)
+		return err == -ENOENT ? describe_missing(&r->other) : NULL;
+	if (!(r->flags & RENAME_NOREPLACE) && d_inode(path.dentry) != d_inode(from->dentry)) {
+		err = r->flags & RENAME_EXCHANGE ? 0 : note_removal(w, &path);
+		to = err ? ERR_PTR(err) : ctm_changes_describe(&path, CTM_CHANGE_RENAME);
+	}
+	path_put(&path);
+	return to;
+}
+
+static int note_rename(struct ctm_writer *w, const struct request *r, const struct path *from)
+{
+	struct ctm_append *to = note_target(w, r, from), *a;
+
+	if (IS_ERR_OR_NULL(to))
+		return PTR_ERR_OR_ZERO(to);
+	a = ctm_changes_describe(from, r->flags & RENAME_EXCHANGE ? CTM_CHANGE_EXCHANGE :
+								   CTM_CHANGE_RENAME);
+	if (!IS_ERR_OR_NULL(a))
+		add_text(a, to->path);
+	kvfree(to);
+	return add(w, a);
+}
+
+static int note_truncation(struct ctm_writer *w, const struct path *path, u64 size)
+{
+	return d_is_reg(path->dentry) &&
+	       !inode_permission(ctm_mnt_idmap(path->mnt), d_inode(path->dentry), MAY_WRITE) ?
+	       ctm_changes_save_path(w, path, size, false) : 0;
+}
+
+static int note_existing(struct ctm_writer *w, const struct request *r, const struct path *path)
+{
+	struct path other;
+
+	switch (r->op) {
+	case OPEN:
+		return r->flags & O_TRUNC ? note_truncation(w, path, 0) : 0;
+	case TRUNCATE:
+		return note_truncation(w, path, r->size);
+	case LINK:
+		if (find_name(&r->other, false, &other))
+			return note_link(w, path, &r->other);
+		path_put(&other);
+		return 0;
+	case REMOVE:
+		return d_is_dir(path->dentry) == !!(r->flags & AT_REMOVEDIR) ?
+		       note_removal(w, path) : 0;
+	case RENAME:
+		return note_rename(w, r, path);
+	case ATTRIBUTES:
+		return d_unlinked(path->dentry) ? 0 :
+		       add(w, ctm_changes_describe(path, CTM_CHANGE_ATTRIBUTES));
+	default:
+		return 0;
+	}
+}
+
+static bool follows_link(const struct request *r)
+{
+	return r->op == OPEN ? !(r->flags & O_NOFOLLOW) :
+	       r->op == LINK ? r->flags & AT_SYMLINK_FOLLOW :
+	       r->op == ATTRIBUTES ? !(r->flags & AT_SYMLINK_NOFOLLOW) : r->op == TRUNCATE;
+}
+
+static int note_request(struct ctm_writer *w, const struct request *r, const struct vfsmount *mnt)
+{
+	struct path path;
+	int err = find_name(&r->name, follows_link(r), &path);
+
+	if (err == -ENOENT && (r->op == MAKE || (r->op == OPEN && r->flags & O_CREAT)))
+		return note_new(w, &r->name, r->mode);
+	if (err)
+		return err == -ENOMEM ? err : 0;
+	if (path.mnt == mnt)
+		err = note_existing(w, r, &path);
+	path_put(&path);
+	return err;
+}
+
+/* overlayfs asks again for its private mounts, and holds locks by then. */
+static bool is_visible(struct vfsmount *mnt)
+{
+	struct path top = { .mnt = mnt, .dentry = mnt->mnt_root }, root;
+	bool ret;
+
+	get_fs_root(current->fs, &root);
+	ret = mnt == root.mnt || path_is_under(&top, &root);
+	path_put(&root);
+	return ret;
+}
+
+static long note_and_want_write(struct vfsmount *mnt)
+{
+	int (*want_write)(struct vfsmount *mnt, u64 pass) = (void *)mnt_want_write;
+	struct request r = decode(task_pt_regs(current));
+	struct ctm_writer w;
+	int err = 0;
+
+	OPTIMIZER_HIDE_VAR(want_write);
+	if (ctm_writer_find(mnt->mnt_root, &w) && is_visible(mnt) && !__mnt_is_readonly(mnt))
+		err = note_request(&w, &r, mnt) ?: ctm_journal_wait(&w);
+	return ctm_redirect_end(err ?: want_write(mnt, CTM_PASS));
+}
+
+static int on_want_write(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct vfsmount *mnt = (const struct vfsmount *)regs->di;
+	struct ctm_writer w;
+	struct request r;
+
+	if (ctm_passes(regs->si) || in_ia32_syscall() ||
+	    current->flags & (PF_KTHREAD | PF_IO_WORKER | PF_EXITING) ||
+	    !ctm_writer_find(mnt->mnt_root, &w) || !ctm_changes_concern(&w, mnt->mnt_sb))
+		return 0;
+	r = decode(task_pt_regs(current));
+	return r.op != NOTHING && (r.op != OPEN || r.flags & (O_CREAT | O_TRUNC)) &&
+	       ctm_redirect(regs, note_and_want_write);
+}
+NOKPROBE_SYMBOL(on_want_write);
+
+/* ---- descriptors ---- */
+
+/* Return the descriptor whose file the call changes, or -1. */
+static int decode_range(const struct pt_regs *a, u64 *pos, u64 *len)
+{
+	*pos = 0;
+	*len = U64_MAX;
+	switch (a->orig_ax) {
+	case __NR_ftruncate:
+		*pos = a->si;
+		return a->di;
+	case __NR_fallocate:
+		*pos = a->dx;
+		if (!(a->si & (FALLOC_FL_COLLAPSE_RANGE | FALLOC_FL_INSERT_RANGE)))
+			*len = (int)a->si & ~FALLOC_FL_KEEP_SIZE ? a->r10 : 0;
+		return a->di;
+	case __NR_copy_file_range:	/* the file system may clone the range, without a write */
+		*len = a->r8;
+		if (a->r10)
+			copy_from_user_nofault(pos, (const void __user *)a->r10, sizeof(*pos));
+		return a->dx;
+	case __NR_ioctl:
+		return (u32)a->si == FICLONE || (u32)a->si == FICLONERANGE ? a->di : -1;
+	case __NR_mmap:
+		*pos = a->r9;
+		*len = PAGE_ALIGN(a->si);
+		return (a->r10 & (MAP_SHARED | MAP_ANONYMOUS)) == MAP_SHARED && a->dx & PROT_WRITE ?
+		       a->r8 : -1;
+	}
+	return -1;
+}
+
+/* Return the file if the range needs entries, or NULL. */
+static struct file *find_unsaved(const struct pt_regs *a, struct ctm_writer *w, u64 *pos, u64 *len)
+{
+	int fd = decode_range(a, pos, len);
+	struct file *f = fd < 0 ? NULL : fget(fd);
+
+	if (!f)
+		return NULL;
+	if (a->orig_ax == __NR_copy_file_range && !a->r10)
+		*pos = READ_ONCE(f->f_pos);
+	if (f->f_mode & FMODE_WRITE && d_is_reg(f->f_path.dentry) &&
+	    (a->orig_ax != __NR_copy_file_range || !(f->f_flags & O_APPEND)) &&
+	    ctm_writer_find(f->f_path.dentry, w) && !ctm_changes_saved(w, f->f_path.dentry, *pos, *len))
+		return f;
+	fput(f);
+	return NULL;
+}
+
+static long save_and_restart(const struct pt_regs *a)
+{
+	struct ctm_writer w;
+	u64 pos, len;
+	struct file *f = find_unsaved(a, &w, &pos, &len);
+	int err = f ? ctm_changes_save(&w, f, pos, len, true) : 0;
+
+	if (f)
+		fput(f);
+	return ctm_redirect_end(err ?: restart_syscall());
+}
+
+static int on_descriptor_call(struct kprobe *kp, struct pt_regs *regs)
+{
+	struct ctm_writer w;
+	u64 pos, len;
+	struct file *f = find_unsaved((const struct pt_regs *)regs->di, &w, &pos, &len);
+
+	if (!f)
+		return 0;
+	fput(f);
+	return ctm_redirect(regs, save_and_restart);
+}
+NOKPROBE_SYMBOL(on_descriptor_call);
+
+/* A file that the process cannot change does not matter. */
+static int on_open(struct kprobe *kp, struct pt_regs *regs)
+{
+	const struct file *f = (const struct file *)regs->di;
+	const struct dentry *file = file_user_path(f)->dentry;
+	struct ctm_writer w;
+
+	if ((f->f_mode & (FMODE_READ | FMODE_CREATED)) == FMODE_READ && !(f->f_flags & O_TRUNC) &&
+	    (f->f_flags & CTM_CHANGES_OPEN) != CTM_CHANGES_OPEN && d_is_reg(file) &&
+	    ctm_writer_find(file, &w) && ctm_changes_concern(&w, file->d_sb) &&
+	    (!w.uid || !uid_eq(d_inode(file)->i_uid, GLOBAL_ROOT_UID) ||
+	     d_inode(file)->i_mode & 0022))
+		ctm_changes_note_reader(&w, d_inode(file));
+	return 0;
+}
+NOKPROBE_SYMBOL(on_open);
+
+#define CALL(name) \
+	&(struct kprobe){ .symbol_name = "__x64_sys_" name, .pre_handler = on_descriptor_call }
+
+static struct kprobe *probes[] = {
+	&(struct kprobe){ .symbol_name = "mnt_want_write", .pre_handler = on_want_write },
+	&(struct kprobe){ .symbol_name = "security_file_open", .pre_handler = on_open },
+	CALL("ftruncate"), CALL("fallocate"), CALL("copy_file_range"), CALL("ioctl"), CALL("mmap"),
+};
+
+int ctm_change_calls_init(void)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(probes); i++)
+		probes[i]->addr = NULL;		/* after a failed attempt */
+	return ctm_redirects_register(probes, ARRAY_SIZE(probes));
+}
+
+void ctm_change_calls_exit(void)
+{
+	ctm_redirects_unregister(probes, ARRAY_SIZE(probes));
+}

@@ -1,0 +1,571 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Saves the old contents of the files that a process changes after a checkpoint.
+ *
+ * This is an undo log (Gray and Reuter, Transaction Processing, section 10.3), with one copy of each
+ * page for each checkpoint. The log is in memory, so it has a budget. A process that has not read
+ * the old contents does not depend on them, so the log also says whether it has.
+ *
+ * Two threads may save the same page. The restore goes backwards, so the earlier entry wins. A page
+ * counts as saved only after home has the entry, so that one has the old bytes.
+ */
+#include <linux/file.h>
+#include <linux/hash.h>
+#include <linux/highmem.h>
+#include <linux/magic.h>
+#include <linux/pagemap.h>
+#include <linux/sched/signal.h>
+#include <linux/shmem_fs.h>
+#include <linux/slab.h>
+
+#include "compat/compat.h"
+#include "dump/file_id.h"
+#include "remote/changes.h"
+
+#define BUDGET		(6u << 20)	/* bytes that are saved after one checkpoint */
+#define ZERO_COST	256		/* of a page of zeros */
+#define SMALL_FILE	(64u << 10)	/* is saved whole: a copy of the journal may lack its end */
+#define LARGE_FILE	(1u << 20)	/* is saved whole only if it has been read */
+#define PIECE		3072		/* an entry with that many bytes fits into a page */
+#define FILES_MAX	65536		/* of a process; a quarter each for small and large reads */
+#define FILTER_BITS	12
+
+/* What is known about one file of one process. */
+struct known {
+	struct rb_node node;
+	struct list_head link;		/* in ctm_changes.files */
+	struct ctm_process *p;
+	u64 ino;
+	dev_t dev;
+	bool read;
+	bool sized;			/* it has a SIZE entry; the rest is valid only then */
+	bool done;			/* it needs no more entries */
+	bool lost_part;			/* it has a LOST entry for a part, without READ */
+	bool foreign;			/* it has a FOREIGN entry */
+	loff_t size;			/* in the SIZE entry */
+	struct xarray saved;		/* the pages that have their DATA entries */
+};
+
+struct file_key {
+	u64 ino;
+	dev_t dev;
+	u64 gpid;			/* 0 matches any */
+};
+
+/* The lock protects the tree and each struct ctm_changes. It nests inside that of the journals. */
+static DEFINE_SPINLOCK(lock);
+static struct rb_root tree = RB_ROOT;
+static unsigned int sized_by_ino[1 << FILTER_BITS];	/* spares most writers the lock */
+
+#define known_of(n)	rb_entry_safe(n, struct known, node)
+#define KEY(inode, id)	(&(struct file_key){ (inode)->i_ino, (inode)->i_sb->s_dev, id })
+
+/* ---- the tree; the lock is held ---- */
+
+static int compare(const void *wanted, const struct rb_node *node)
+{
+	const struct known *k = known_of(node);
+	const struct file_key *key = wanted;
+
+	if (key->ino != k->ino)
+		return key->ino < k->ino ? -1 : 1;
+	if (key->dev != k->dev)
+		return key->dev < k->dev ? -1 : 1;
+	return key->gpid ? (key->gpid > k->p->gpid) - (key->gpid < k->p->gpid) : 0;
+}
+
+static bool is_less(struct rb_node *a, const struct rb_node *b)
+{
+	const struct known *k = known_of(a);
+
+	return compare(&(struct file_key){ k->ino, k->dev, k->p->gpid }, b) < 0;
+}
+
+static unsigned int *filter_of(u64 ino)
+{
+	return &sized_by_ino[hash_64(ino, FILTER_BITS)];
+}
+
+static void forget_entries(struct known *k)
+{
+	*filter_of(k->ino) -= k->sized;
+	k->sized = false;
+	k->done = false;
+	k->foreign = false;
+	xa_destroy(&k->saved);
+}
+
+static void drop_known(struct known *k)
+{
+	forget_entries(k);
+	k->p->changes.count--;
+	rb_erase(&k->node, &tree);
+	list_del(&k->link);
+	kfree(k);
+}
+
+/* A former entry of the same GPID may not have been freed yet. */
+static struct known *find_known(struct ctm_process *p, const struct inode *inode)
+{
+	struct rb_node *node;
+
+	rb_for_each(node, KEY(inode, p->gpid), &tree, compare)
+		if (known_of(node)->p == p)
+			return known_of(node);
+	return NULL;
+}
+
+static struct known *add_known(struct ctm_process *p, const struct inode *inode, u32 limit)
+{
+	struct known *k = find_known(p, inode);
+
+	if (k || p->changes.count >= limit)
+		return k;
+	k = kmalloc(sizeof(*k), GFP_ATOMIC | __GFP_ACCOUNT | __GFP_NOWARN);
+	if (!k)
+		return NULL;
+	*k = (struct known){ .p = p, .ino = inode->i_ino, .dev = inode->i_sb->s_dev };
+	xa_init_flags(&k->saved, XA_FLAGS_ACCOUNT);
+	rb_add(&k->node, &tree, is_less);
+	list_add(&k->link, &p->changes.files);
+	p->changes.count++;
+	return k;
+}
+
+/* A host does not hear of the marks that are made while the process is elsewhere. */
+static bool is_current(const struct ctm_process *p)
+{
+	return p->changes.valid_marks == READ_ONCE(p->changes.marks) &&
+	       (p->changes.valid_epoch == READ_ONCE(p->epoch) || ctm_process_is_home(p));
+}
+
+/* What has been read stays known, because an earlier checkpoint may be restored. */
+static void renew(struct ctm_process *p)
+{
+	struct ctm_changes *c = &p->changes;
+	struct known *k, *next;
+
+	list_for_each_entry_safe(k, next, &c->files, link)
+		if (k->read || k->lost_part)
+			forget_entries(k);
+		else
+			drop_known(k);
+	c->valid_marks = READ_ONCE(c->marks);
+	c->valid_epoch = READ_ONCE(p->epoch);
+	c->spent = 0;
+	c->full = false;
+}
+
+/* Take the lock. Return the process, or NULL if its changes need no entries. */
+static struct ctm_process *lock_process(const struct ctm_writer *w)
+{
+	struct ctm_process *p;
+
+	rcu_read_lock();
+	spin_lock(&lock);
+	p = ctm_process_peek(w->gpid);
+	if (!p || p->changes.closed)
+		return NULL;
+	if (!is_current(p))
+		renew(p);
+	return p->changes.full ? NULL : p;
+}
+
+static void unlock_process(void)
+{
+	spin_unlock(&lock);
+	rcu_read_unlock();
+}
+
+void ctm_changes_expire(u64 gpid, u32 uid)
+{
+	struct ctm_process *p;
+
+	rcu_read_lock();
+	p = ctm_process_peek(gpid);
+	if (p && READ_ONCE(p->uid) == uid)
+		WRITE_ONCE(p->changes.marks, p->changes.marks + 1);
+	rcu_read_unlock();
+}
+
+void ctm_changes_close(struct ctm_process *p)
+{
+	spin_lock(&lock);
+	while (p->changes.count)
+		drop_known(list_first_entry(&p->changes.files, struct known, link));
+	p->changes.closed = true;
+	spin_unlock(&lock);
+}
+
+void ctm_changes_end(struct ctm_process *p)
+{
+	struct ctm_append end = { .kind = CTM_CHANGE_END, .time_ns = ktime_get_real_ns() };
+	struct ctm_writer w;
+
+	ctm_changes_close(p);
+	ctm_writer_init(&w, p);
+	w.epoch = U32_MAX;
+	if (!w.outgoing)
+		ctm_journal_add(&w, &end);
+}
+
+/* ---- readers and other writers ---- */
+
+bool ctm_changes_concern(const struct ctm_writer *w, const struct super_block *sb)
+{
+	return w->outgoing ? ctm_fs_shared(sb) : ctm_fs_holds_files(sb);
+}
+
+static void add_fact(struct ctm_writer *w, const struct inode *inode, enum ctm_change kind)
+{
+	struct ctm_append a = {
+		.kind = kind, .flags = kind == CTM_CHANGE_LOST ? CTM_APPEND_READ : 0,
+		.ino = inode->i_ino, .dev = ctm_journal_device(inode->i_sb),
+	};
+
+	ctm_journal_add(w, &a);
+}
+
+void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode)
+{
+	loff_t size = i_size_read(inode);
+	struct ctm_process *p = lock_process(w);
+	struct known *k = p ? add_known(p, inode, FILES_MAX / (size > LARGE_FILE ? 2 : 4)) : NULL;
+	bool depends = k && k->lost_part;
+
+	if (k) {
+		k->read = true;
+		k->lost_part = false;
+	} else if (p) {
+		p->changes.unlisted = max(p->changes.unlisted, size + 1);
+	}
+	unlock_process();
+	if (depends)
+		add_fact(w, inode, CTM_CHANGE_LOST);
+}
+
+/* Find a process other than @gpid that has changed the file and has not been told yet. */
+static bool find_rival(const struct inode *inode, u64 gpid, struct ctm_writer *w)
+{
+	struct rb_node *node;
+
+	spin_lock(&lock);
+	rb_for_each(node, KEY(inode, 0), &tree, compare) {
+		struct known *k = known_of(node);
+
+		if (k->sized && !k->foreign && k->p->gpid != gpid && is_current(k->p)) {
+			k->foreign = true;
+			ctm_writer_init(w, k->p);
+			break;
+		}
+	}
+	spin_unlock(&lock);
+	return node;
+}
+
+void ctm_changes_note_writer(const struct inode *inode, u64 gpid)
+{
+	struct ctm_writer w;
+
+	while (READ_ONCE(*filter_of(inode->i_ino)) && find_rival(inode, gpid, &w))
+		add_fact(&w, inode, CTM_CHANGE_FOREIGN);
+}
+
+/* ---- saving ---- */
+
+/**
+ * struct saving - one call of save()
+ * @w: the process
+ * @path: the file
+ * @f: it is open there, or NULL
+ * @from: the start of the range to save
+ * @to: its end
+ * @bulk: see ctm_changes_save()
+ * @empties: the call leaves nothing of what the process may have read
+ * @a: the next entry
+ * @read: the process may have read the file
+ * @sized: the file had its SIZE entry before
+ * @size: the size in that entry
+ * @whole: the call affects all of the file
+ * @lost: not all of the range has been saved
+ */
+struct saving {
+	struct ctm_writer *w;
+	const struct path *path;
+	struct file *f;
+	u64 from, to;
+	bool bulk, empties;
+	struct ctm_append *a;
+	bool read, sized;
+	loff_t size;
+	bool whole, lost;
+};
+
+static u64 range_end(u64 pos, u64 len)
+{
+	return pos + min(len, U64_MAX - pos);
+}
+
+bool ctm_changes_saved(const struct ctm_writer *w, const struct dentry *file, u64 pos, u64 len)
+{
+	struct ctm_process *p;
+	struct known *k;
+	u64 end;
+
+	if (d_unlinked(file) || !d_inode(file)->i_nlink || !ctm_changes_concern(w, file->d_sb))
+		return true;
+	p = lock_process(w);
+	k = p ? find_known(p, d_inode(file)) : NULL;
+	if (!k || !k->sized) {
+		unlock_process();
+		return !p;
+	}
+	end = k->done ? 0 : min_t(u64, range_end(pos, len), k->size);
+	while (pos < end && xa_load(&k->saved, pos >> PAGE_SHIFT))
+		pos = (pos & PAGE_MASK) + PAGE_SIZE;
+	unlock_process();
+	return pos >= end;
+}
+
+struct ctm_append *ctm_changes_describe(const struct path *path, enum ctm_change kind)
+{
+	struct ctm_append *a = kvmalloc(sizeof(*a) + CTM_APPEND_PATH_MAX, GFP_KERNEL_ACCOUNT);
+	const char *name;
+	struct kstat st;
+
+	if (!a)
+		return ERR_PTR(-ENOMEM);
+	name = d_path(path, a->path, PATH_MAX);
+	if (IS_ERR(name) || name[0] != '/' ||
+	    vfs_getattr(path, &st, STATX_BASIC_STATS, AT_STATX_DONT_SYNC)) {
+		kvfree(a);
+		return NULL;
+	}
+	memset(a, 0, sizeof(*a));
+	a->path_len = strlen(name) + 1;
+	memmove(a->path, name, a->path_len);
+	a->kind = kind;
+	a->ino = d_inode(path->dentry)->i_ino;
+	a->dev = ctm_journal_device(path->dentry->d_sb);
+	a->pos = st.size;
+	a->mode = st.mode;
+	a->time_ns = timespec64_to_ns(&st.mtime);
+	a->uid = from_kuid(&init_user_ns, st.uid);
+	a->gid = from_kgid(&init_user_ns, st.gid);
+	a->nlink = st.nlink;
+	return a;
+}
+
+/* The owner of the process can read the journal, and must learn nothing from it. */
+static bool may_copy(const struct saving *s)
+{
+	struct inode *inode = d_inode(s->path->dentry);
+
+	return (!s->w->uid || s->a->uid == s->w->uid) && !ctm_fs_users(inode->i_sb) &&
+	       (inode->i_sb->s_magic == TMPFS_MAGIC || inode->i_mapping->a_ops->read_folio) &&
+	       !inode_permission(ctm_mnt_idmap(s->path->mnt), inode, MAY_READ);
+}
+
+static bool must_open(const struct inode *inode)
+{
+	return !ctm_fs_local(inode->i_sb) || IS_ENCRYPTED(inode) || IS_VERITY(inode);
+}
+
+/* A write holds the inode's lock, which read(2) takes too on XFS and NFS. The cache does not. */
+static struct page *get_old_page(const struct saving *s, pgoff_t index)
+{
+	struct address_space *mapping = d_inode(s->path->dentry)->i_mapping;
+	struct page *page;
+
+	if (mapping->host->i_sb->s_magic == TMPFS_MAGIC)
+		return shmem_read_mapping_page(mapping, index);
+	filemap_invalidate_lock_shared(mapping);
+	page = read_mapping_page(mapping, index, s->f);
+	filemap_invalidate_unlock_shared(mapping);
+	return page;
+}
+
+/* Take @cost from the budget, if @room is left in it. Half of it is for files that were read. */
+static bool spend(const struct saving *s, u64 room, u32 cost)
+{
+	struct ctm_process *p = lock_process(s->w);
+	bool ret = p && p->changes.spent + room <= (s->read ? BUDGET : BUDGET / 2);
+
+	if (ret)
+		p->changes.spent += cost;
+	unlock_process();
+	return ret;
+}
+
+static bool save_page(struct saving *s, u64 pos)
+{
+	size_t len = min_t(u64, PAGE_SIZE, s->size - pos), name = strlen(s->a->path) + 1, at = 0;
+	struct page *page = get_old_page(s, pos >> PAGE_SHIFT);
+	struct ctm_append *a = s->a;
+	const char *old;
+	bool zeros;
+
+	if (IS_ERR(page))
+		return false;
+	old = kmap_local_page(page);
+	zeros = !memchr_inv(old, 0, len);
+	if (spend(s, len, zeros ? ZERO_COST : len + ZERO_COST)) {
+		for (a->kind = CTM_CHANGE_DATA; at < len; at += a->len) {
+			a->pos = pos + at;
+			a->len = zeros ? len : min_t(size_t, len - at, PIECE);
+			a->path_len = name + (zeros ? 0 : a->len);
+			memcpy(a->path + name, old + at, a->path_len - name);
+			ctm_journal_add(s->w, a);
+		}
+	}
+	kunmap_local(old);
+	put_page(page);
+	a->path_len = name;
+	return at;
+}
+
+static void save_range(struct saving *s)
+{
+	u64 pos = s->from & PAGE_MASK, len = s->to - s->from;
+	bool fits = may_copy(s) && (s->f || !must_open(d_inode(s->path->dentry))) &&
+		    (!s->bulk || ((s->read || len <= LARGE_FILE) && spend(s, len, 0)));
+
+	for (; pos < s->to; pos += PAGE_SIZE) {
+		if (!ctm_changes_saved(s->w, s->path->dentry, pos, 1) &&
+		    (!fits || fatal_signal_pending(current) || !save_page(s, pos)))
+			break;
+		cond_resched();
+	}
+	s->lost = pos < s->to;
+	if (!s->lost)
+		return;
+	s->a->kind = CTM_CHANGE_LOST;
+	s->a->pos = pos;
+	s->a->len = 0;
+	s->a->flags |= s->whole ? CTM_APPEND_WHOLE : 0;
+	ctm_journal_add(s->w, s->a);
+}
+
+/* Return false if the file needs no entries. */
+static bool begin_saving(struct saving *s)
+{
+	const struct inode *inode = d_inode(s->path->dentry);
+	struct ctm_process *p = lock_process(s->w);
+	const struct known *k = p ? find_known(p, inode) : NULL;
+
+	s->sized = k && k->sized;
+	s->size = s->sized ? k->size : s->a ? s->a->pos : 0;
+	/* Another node would have seen the reads since a checkpoint that was not made here. */
+	s->read |= (k && k->read) || (p && s->size < p->changes.unlisted) ||
+		   (p && ctm_fs_shared(inode->i_sb) &&
+		    READ_ONCE(p->changes.marked) != READ_ONCE(p->epoch) + 1);
+	unlock_process();
+	return p && s->a;
+}
+
+static bool mark_saved(struct known *k, const struct saving *s)
+{
+	u64 pos;
+
+	if (!k->sized) {
+		k->sized = true;
+		k->size = s->size;
+		++*filter_of(k->ino);
+	}
+	k->done |= s->lost || !s->a || (!s->from && s->to >= k->size);
+	k->lost_part |= s->lost && !s->whole && !s->read;
+	k->read &= !s->empties;
+	for (pos = s->from & PAGE_MASK; !k->done && pos < s->to; pos += PAGE_SIZE)
+		if (xa_is_err(xa_store(&k->saved, pos >> PAGE_SHIFT, xa_mk_value(0), GFP_ATOMIC)))
+			return false;
+	return true;
+}
+
+static void end_saving(const struct saving *s)
+{
+	struct ctm_process *p = lock_process(s->w);
+	struct known *k = p ? add_known(p, d_inode(s->path->dentry), FILES_MAX) : NULL;
+	bool full = p && (!k || !mark_saved(k, s));
+
+	if (full)
+		p->changes.full = true;
+	unlock_process();
+	if (full)
+		ctm_journal_add(s->w, NULL);
+}
+
+static int save(struct saving *s)
+{
+	int err;
+
+	s->a = ctm_changes_describe(s->path, CTM_CHANGE_SIZE);
+	if (IS_ERR(s->a))
+		return PTR_ERR(s->a);
+	if (begin_saving(s)) {
+		s->a->flags = s->read ? CTM_APPEND_READ : 0;
+		if (!s->sized)
+			ctm_journal_add(s->w, s->a);
+		s->to = min_t(u64, s->to, s->size);
+		s->whole = s->bulk && !s->from && s->to == s->size;
+		if (s->from >= s->to) {
+			s->from = 0;
+			s->to = 0;
+		} else if (s->size <= SMALL_FILE) {
+			s->from = 0;
+			s->to = s->size;
+		}
+		save_range(s);
+	}
+	err = ctm_journal_wait(s->w);
+	if (!err)
+		end_saving(s);
+	kvfree(s->a);
+	return err;
+}
+
+int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len, bool bulk)
+{
+	struct saving s = {
+		.w = w, .path = file_user_path(f), .f = f, .from = pos, .to = range_end(pos, len),
+		.bulk = bulk, .read = f->f_mode & FMODE_READ,
+	};
+
+	return ctm_changes_saved(w, s.path->dentry, pos, len) ? 0 : save(&s);
+}
+
+/* The next file with this inode number is another one. */
+static void forget_inode(const struct ctm_writer *w, const struct inode *inode)
+{
+	struct ctm_process *p = lock_process(w);
+	struct known *k = p ? find_known(p, inode) : NULL;
+
+	if (k)
+		drop_known(k);
+	unlock_process();
+}
+
+int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos, bool removes)
+{
+	struct inode *inode = d_inode(path->dentry);
+	struct saving s = {
+		.w = w, .path = path, .from = pos, .to = U64_MAX, .bulk = true,
+		.empties = !pos && !removes,
+	};
+	int err = 0;
+
+	if (!ctm_changes_saved(w, path->dentry, pos, U64_MAX)) {
+		if (must_open(inode) && !ctm_fs_users(inode->i_sb) &&
+		    !inode_permission(ctm_mnt_idmap(path->mnt), inode, MAY_READ))
+			s.f = dentry_open(path, CTM_CHANGES_OPEN, current_cred());
+		s.f = IS_ERR(s.f) ? NULL : s.f;
+		err = save(&s);
+	}
+	if (s.f)
+		fput(s.f);
+	/* The file is closed on the way to user space. Until then NFS would only rename it. */
+	if (s.f && removes)
+		return err ?: restart_syscall();
+	if (!err && removes && inode->i_nlink <= 1)
+		forget_inode(w, inode);
+	return err;
+}

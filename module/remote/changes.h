@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Puts into a process's journal what a restore needs to take its changes to files back. */
+#ifndef CTM_CHANGES_H
+#define CTM_CHANGES_H
+
+#include "remote/appends.h"
+
+/* The flags with which the module opens a file to save it. No program has a use for them. */
+#define CTM_CHANGES_OPEN	(O_RDONLY | O_EXCL | O_NOCTTY | O_NONBLOCK | O_NOATIME | O_LARGEFILE)
+
+/* Are changes on this file system put into the journal of @w? */
+bool ctm_changes_concern(const struct ctm_writer *w, const struct super_block *sb);
+
+/**
+ * ctm_changes_describe() - begin an entry
+ * @path: a file or directory
+ * @kind: enum ctm_change
+ *
+ * Context: May sleep. The inode may be locked.
+ * Return: An entry with the attributes, the path and a NUL, with room for PATH_MAX more bytes; free
+ * it with kvfree(). NULL if the file has no path, or an ERR_PTR().
+ */
+struct ctm_append *ctm_changes_describe(const struct path *path, enum ctm_change kind);
+
+/**
+ * ctm_changes_saved() - can a range of a regular file be changed without ctm_changes_save()?
+ * @w: the process
+ * @file: the file
+ * @pos: the start of the range
+ * @len: its length, which may be 0 or reach beyond the end
+ *
+ * Context: Does not sleep.
+ * Return: True if so. That is the case after ctm_changes_save() has succeeded.
+ */
+bool ctm_changes_saved(const struct ctm_writer *w, const struct dentry *file, u64 pos, u64 len);
+/**
+ * ctm_changes_save() - put a file's size and the old bytes of a range into the journal
+ * @w: the process
+ * @f: the open file
+ * @pos: the start of the range
+ * @len: its length
+ * @bulk: the call does not write the range, but cuts it off or maps it
+ *
+ * If the bytes do not fit, the journal says so.
+ *
+ * Context: May sleep. The inode may be locked.
+ * Return: 0, or the -errno with which the change must fail.
+ */
+int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len, bool bulk);
+/*
+ * The same for a file that is about to be cut off at @pos, or to lose a name if @removes. The error
+ * may restart the system call. The inode must not be locked.
+ */
+int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos, bool removes);
+
+/* These do not sleep. @gpid is the process for which the current task writes, or 0. */
+void ctm_changes_note_reader(struct ctm_writer *w, const struct inode *inode);
+void ctm_changes_note_writer(const struct inode *inode, u64 gpid);
+/* After a mark or a restore, the next change to each file needs an entry again. */
+void ctm_changes_expire(u64 gpid, u32 uid);
+/* At home, put the end of @p into its journal. */
+void ctm_changes_end(struct ctm_process *p);
+/* Free what is known about the files of @p, for good. */
+void ctm_changes_close(struct ctm_process *p);
+
+/* The probes of remote/change_calls.c. */
+int ctm_change_calls_init(void);
+void ctm_change_calls_exit(void);
+
+#endif /* CTM_CHANGES_H */

@@ -1,0 +1,245 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0
+"""Changes files in ways that give a wrong result if they are repeated.
+
+changes.py work DIR STEP [CASE...]   five rounds. After the second it makes STEP.1 and waits for
+                                     STEP.2; after the fourth it makes STEP.3 and waits for STEP.4.
+changes.py list DIR                  print the names, modes and contents below DIR
+"""
+import ctypes
+import hashlib
+import mmap
+import os
+import shutil
+import sqlite3
+import subprocess
+import sys
+import time
+
+LARGE = 8 << 20
+
+
+def read(path):
+    with open(path, "rb") as f:
+        return f.read()
+
+
+def write(path, data, mode="wb"):
+    with open(path, mode) as f:
+        f.write(data)
+
+
+# Each case is a generator that does one round at a time. Its names begin with its own.
+
+def replaced():
+    write("replaced", b"0")
+    while True:
+        for _ in range(3):
+            write("replaced.new", b"%d" % (int(read("replaced")) + 1))
+            os.rename("replaced.new", "replaced")
+        yield
+
+
+def rewritten():
+    write("rewritten", b"1")
+    while True:
+        write("rewritten", b"%d" % (int(read("rewritten")) * 7))
+        yield
+
+
+def extended():
+    write("extended", b"")
+    while True:
+        with open("extended", "r+b") as f:
+            f.seek(0, os.SEEK_END)
+            f.write(b"more\n")
+        yield
+
+
+def spool():
+    os.mkdir("spool")
+    for i in range(5):
+        write(f"spool/{i}", b"record %d\n" % i)
+    out = open("spool.out", "wb", 0)
+    while True:
+        name = "spool/" + min(os.listdir("spool"))
+        out.write(read(name))
+        os.unlink(name)
+        yield
+
+
+def published():
+    out = open("published.part", "xb", 0)
+    for i in range(5):
+        out.write(b"%d\n" % i)
+        if i == 3:
+            os.rename("published.part", "published")
+        yield
+
+
+def rotated():
+    for i in range(5):
+        for old, new in (("rotated.2", "rotated.3"), ("rotated.1", "rotated.2")):
+            if os.path.exists(old):
+                os.rename(old, new)
+        if i:
+            write("rotated", b"end\n", "ab")
+            os.rename("rotated", "rotated.1")
+        write("rotated", b"%d\n" % i, "ab")
+        yield
+
+
+def tree():
+    os.mkdir("tree")
+    write("tree/sum", b"0")
+    os.symlink("sum", "tree/link")
+    os.mkfifo("tree/pipe")
+    while True:
+        os.mkdir("tree.new")
+        write("tree.new/sum", read("tree/link") + b"+")
+        os.chmod("tree.new/sum", 0o440)
+        os.symlink("sum", "tree.new/link")
+        os.rename("tree/pipe", "tree.new/pipe")
+        os.rename("tree", "tree.old")
+        os.rename("tree.new", "tree")
+        shutil.rmtree("tree.old")
+        yield
+
+
+def linked():
+    for i in range(5):
+        write("linked.new", b"%d" % i, "xb")
+        os.link("linked.new", f"linked.{i}")
+        os.unlink("linked.new")
+        yield
+
+
+def modes():
+    write("modes", b"")
+    os.chmod("modes", 0o600)
+    os.utime("modes", (0, 0))
+    while True:
+        st = os.stat("modes")
+        os.chmod("modes", (st.st_mode & 0o777) + 1)
+        os.utime("modes", (0, st.st_mtime + 1000))
+        write("modes.times", b"%d\n" % st.st_mtime, "ab")
+        yield
+
+
+def cut():
+    write("cut", bytes(range(256)) * 1000)
+    fd = os.open("cut", os.O_RDWR)
+    while True:
+        size = os.fstat(fd).st_size
+        os.pwrite(fd, hashlib.md5(os.pread(fd, size, 0)).digest(), size // 3)
+        os.ftruncate(fd, size - 5000)
+        yield
+
+
+def large_in_place():
+    write("large_in_place", b"\1" * LARGE)
+    while True:
+        with open("large_in_place", "r+b", 0) as f:
+            for at in range(4000, LARGE, 1 << 20):
+                os.pwrite(f.fileno(), bytes([os.pread(f.fileno(), 1, at)[0] + 1]) * 200, at)
+        yield
+
+
+def shell():
+    while True:
+        subprocess.run("echo x >>shell; sed -i s/x/xy/ shell; cp shell shell.$(wc -c <shell)",
+                       shell=True, check=True)
+        yield
+
+
+def database(name="database", journal="delete"):
+    db = sqlite3.connect(name + ".db", isolation_level=None)
+    db.execute("pragma journal_mode=" + journal)
+    db.execute("create table t(x)")
+    for i in range(5):
+        db.execute("insert into t values(?)", (str(i) * 3000,))
+        if i == 4:
+            write(name, repr(db.execute("select * from t").fetchall()).encode())
+            db.close()
+            os.unlink(name + ".db")
+        yield
+
+
+def mapped():
+    write("mapped", bytes(300000))
+    with open("mapped", "r+b") as f:
+        memory = mmap.mmap(f.fileno(), 0)
+    for i in range(5):
+        memory[0] += 1
+        memory[200000] += i // 2
+        yield
+
+
+def mapped_later():
+    write("mapped_later", bytes(5000))
+    while True:
+        with open("mapped_later", "r+b") as f, mmap.mmap(f.fileno(), 0) as memory:
+            memory[4500] += 1
+        yield
+
+
+def database_wal():
+    return database("database_wal", "wal")
+
+
+def exchanged():
+    write("exchanged.a", b"a")
+    write("exchanged.b", b"b")
+    for i in range(5):
+        if i == 2 and ctypes.CDLL(None).renameat2(-100, b"exchanged.a", -100, b"exchanged.b", 2):
+            sys.exit("RENAME_EXCHANGE has failed")
+        yield
+
+
+def large_unread():
+    for i in range(5):
+        write("large_unread", b"%d" % i * LARGE)
+        write("large_unread.new", b"%d" % i * LARGE)
+        os.rename("large_unread.new", "large_unread.other")
+        yield
+
+
+def large_read():
+    write("large_read", b"\1" * LARGE)
+    while True:
+        write("large_read", bytes([read("large_read")[0] + 1]) * LARGE)
+        yield
+
+
+PORTABLE = [replaced, rewritten, extended, spool, published, rotated, linked, cut, large_in_place,
+            shell]
+WITHOUT_LOCKS = PORTABLE + [tree, modes, database, mapped, mapped_later, exchanged]
+ALL = WITHOUT_LOCKS + [database_wal]
+
+
+def work(step, names):
+    cases = [globals()[name] for name in names or ["ALL"]]
+    rounds = [case() for some in cases for case in (some if isinstance(some, list) else [some])]
+    for i in range(5):
+        for case in rounds:
+            next(case)
+        if i in (1, 3) and step:
+            write(f"{step}.{i}", b"")
+            while not os.path.exists(f"{step}.{i + 1}"):
+                time.sleep(0.2)
+    sys.exit(7)
+
+
+def list_files():
+    for top, directories, files in sorted(os.walk(".")):
+        for path in sorted(os.path.join(top, name) for name in directories + files):
+            what = (os.readlink(path) if os.path.islink(path) else
+                    hashlib.md5(read(path)).hexdigest() if os.path.isfile(path) else "")
+            print(path, oct(os.lstat(path).st_mode), what)
+
+
+os.chdir(sys.argv[2])
+if sys.argv[1] == "list":
+    list_files()
+else:
+    work(sys.argv[3], sys.argv[4:])

@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: GPL-2.0
+#
+# Files that a job replaces, removes or overwrites after its checkpoint. The helpers are those of
+# batch.sh and protect.sh.
+
+changes=$top/selftests/vm/guest/changes.py
+
+# changes_dirs disk|tmp|shared: sets DIR for the job, and makes one for an undisturbed run.
+changes_dirs() {
+	step_dirs || return
+	case $1 in
+	tmp) DIR=/tmp/changes.$count ;;
+	shared) DIR=$SHARED/changes.$count ;;
+	esac
+	as n1 mkdir -p "$DIR" && on n1 install -d -o "$USER" "/local/plain.$count"
+}
+
+reached_step() {
+	poll 120 test -e "$(here "$STEP.$1")" || { echo "no step $1"; as n1 "$ctl" logs "$GPID"; return 1; }
+}
+
+# changed_on PLACE NODE CASE...: the job was saved on NODE after two rounds, and has done two more.
+changed_on() {
+	changes_dirs "$1" && GPID=$(as n1 "$ctl" run -d -- "$changes" work "$DIR" "$STEP" "${@:3}") &&
+		reached_step 1 && { [ "$2" = n1 ] || move "$2"; } && keep && allow_step 2 && reached_step 3
+}
+
+has_plain_result() {
+	as n1 "$changes" work "/local/plain.$count" "" "$@"
+	[ $? = 7 ] && diff <(as n1 "$changes" list "/local/plain.$count") <(as n1 "$changes" list "$DIR") ||
+		{ cat "$work/restore"; return 1; }
+}
+
+changes_end() { ends_with_7 || { cat "$work/restore"; as n1 "$ctl" logs "$GPID"; return 1; }; }
+
+# test_changes PLACE NODE CASE...: it is restored after a kill, and again after its end.
+test_changes() {
+	changed_on "$@" && put_down && allow_step 4 && bring_back n1 && changes_end &&
+		restore_said 'is put back as it was' && bring_back n1 && changes_end &&
+		has_plain_result "${@:3}"
+}
+
+# test_changes_crash PLACE CASE...: the host of a protected job loses power.
+test_changes_crash() {
+	changes_dirs "$1" && protected --to n2 -- "$changes" work "$DIR" "$STEP" "${@:2}" &&
+		reached_step 1 && is_saved && on n2 pkill -STOP -x continuum-prote && allow_step 2 &&
+		reached_step 3 && protect_is "n2 running" && lab crash n2 && allow_step 4 && boots n2 &&
+		: >"$work/restore" && changes_end && has_plain_result "${@:2}"
+}
+
+begin_changing() {
+	as n1 sh -c 'echo $$ >"$0/pid"; exec "$@" 2>>"$0/said"' "$1" \
+		"$ctl" batch --state "$1/state" -- "$changes" work "$1/job" "$STEP" &
+	RUNNER=$!
+}
+
+# The job is killed, and then the node forgets the journal.
+test_changes_batch() {
+	changes_dirs disk && as n1 mkdir "$DIR/job" &&
+		begin_changing "$DIR" && reached_step 1 && signal_batch USR1 && batch_exits 85 &&
+		begin_changing "$DIR" && allow_step 2 && reached_step 3 &&
+		poll 60 as n1 grep -aqs "$STEP.3" "$DIR/state/appends" && signal_batch KILL &&
+		batch_exits 137 && left_running && ctl n1 down && goes_up n1 && all_alive && allow_step 4 &&
+		begin_changing "$DIR" && batch_exits 7 && on n1 cat "$DIR/said" >"$work/restore" &&
+		DIR=$DIR/job has_plain_result
+}
+
+test_changes_large_unread() {
+	changed_on disk n1 large_unread && put_down && allow_step 4 && bring_back n1 && changes_end &&
+		restore_said 'large_unread is not put back.*had not read it' && has_plain_result large_unread
+}
+
+# test_changes_large_read NODE: the refusal comes before any file is changed.
+test_changes_large_read() {
+	changed_on disk "$1" replaced large_read && put_down && allow_step 4 &&
+		refused n1 'large_read cannot be put back.*--keep-output' "$IMAGE" &&
+		has_lines "$DIR/replaced" 12 && bring_back n1 --keep-output && changes_end
+}
+
+add_row() {
+	as n1 python3 -c 'import sqlite3, sys
+with sqlite3.connect(sys.argv[1]) as db:
+    db.execute("insert into t values(1)")
+    print(db.execute("select count(*) from t").fetchone()[0])' "$DIR/database.db"
+}
+
+# test_changes_of_others before|after: another program adds a row, before or after the job's end.
+test_changes_of_others() {
+	changed_on disk n1 database || return
+	if [ "$1" = before ]; then add_row && put_down; else put_down && add_row; fi &&
+		refused n1 'database.db cannot be put back.*another program' "$IMAGE" &&
+		[ "$(add_row)" = 6 ]
+}
+
+# The job can overwrite a file that its user must not read.
+test_changes_secret() {
+	changes_dirs disk && on n1 sh -c 'echo secret-text >"$0"; chmod 622 "$0"' "$DIR/file" &&
+		GPID=$(as n1 "$ctl" run -d -- sh -c 'until [ -e "$0.2" ]; do sleep 0.2; done
+			[ -e "$0.3" ] || echo new >"$1"; exit 7' "$STEP" "$DIR/file") &&
+		keep && allow_step 2 && ends_with_7 && allow_step 3 && bring_back n1 && ends_with_7 &&
+		restore_said 'file is not put back.*lacks its old contents' && has_lines "$DIR/file" new
+}
+
+# The job has removed its lock file, and another program has made one since.
+test_changes_other_lock() {
+	changes_dirs disk && GPID=$(as n1 "$ctl" run -d -- sh -c 'until [ -e "$0.2" ]; do sleep 0.2; done
+			[ -e "$0.3" ] || { : >"$1"; rm "$1"; echo >"$0.1"; }
+			until [ -e "$0.3" ]; do sleep 0.2; done; exit 7' "$STEP" "$DIR/lock") &&
+		keep && allow_step 2 && reached_step 1 && as n1 touch "$DIR/other" &&
+		as n1 mv "$DIR/other" "$DIR/lock" && put_down && allow_step 3 && bring_back n1 &&
+		ends_with_7 && on n1 test -e "$DIR/lock"
+}
+
+changes_tests() {
+	add gate,debug "changes: taken back" test_changes disk n1
+	add debug "changes: in /tmp" test_changes tmp n1
+	add debug "changes: of a guest" test_changes disk n2 WITHOUT_LOCKS
+	add debug "changes: of a guest to shared files" test_changes shared n2 PORTABLE
+	add slow  "changes: the host crashes" test_changes_crash disk PORTABLE tree database
+	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
+	add -     "changes: batch keeps the journal" test_changes_batch
+	add -     "changes: a large file that the job has not read" test_changes_large_unread
+	add -     "changes: a large file that the job has read" test_changes_large_read n1
+	add -     "changes: a large file that a guest has read" test_changes_large_read n2
+	add -     "changes: another program writes meanwhile" test_changes_of_others before
+	add -     "changes: another program writes afterwards" test_changes_of_others after
+	add -     "changes: the journal has nothing that the user cannot read" test_changes_secret
+	add -     "changes: the lock file of another program stays" test_changes_other_lock
+}

@@ -1,0 +1,652 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Takes back changes to files; see saved_undo.h.
+ *
+ * A first pass over the journal finds out what has happened to each file. A second one goes
+ * backwards, and reverses each change. An entry precedes its change, which may have failed, and
+ * other programs have gone on meanwhile. So each step first checks that the name has the inode that
+ * the entry expects.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "continuumctl/util/output.h"
+#include "lib/text.h"
+#include "saved_undo.h"
+
+#define NAMED_MAX	5
+#define GUARD_STEP	256		/* entries between two questions to the guard */
+#define NOT_SIZED	UINT64_MAX
+#define REMOVED		"is removed: the process has made it since the checkpoint"
+#define PUT_BACK	"is put back as it was at the checkpoint"
+#define ADVICE		"; --keep-output goes on with the files as they are"
+
+/* One file, from the checkpoint or its creation until it loses its last name. */
+struct file {
+	struct file *next;
+	uint64_t ino;
+	uint32_t dev, fsuid;
+	uint64_t now;			/* its inode number, which changes if it is made again */
+	const char *first, *last;	/* its paths in the first and the last entry */
+	const char *link;		/* another name that the process has given it */
+	const struct ctm_append *sized;	/* the first SIZE entry */
+	size_t sized_at;		/* the index of that */
+	uint64_t size;			/* from that entry, or NOT_SIZED */
+	uint64_t appended;
+	bool created, removed, renamed;
+	bool read, overwritten;
+	bool lost, lost_whole;		/* see CTM_CHANGE_LOST */
+	bool foreign;			/* another program has written to it */
+	bool touched_later;		/* somebody has changed its attributes since the end */
+	bool left;			/* its contents are not put back */
+	bool remade, gone, changed;	/* by the second pass */
+	char *copy;			/* where its latest contents are set aside, or NULL */
+};
+
+/* What is known about a path. */
+struct name {
+	const char *path;
+	size_t created_at;		/* 1 + the index of a CREATE entry that has no file yet, or 0 */
+	size_t lost_at;			/* 1 + the index at which it lost a file for good, or 0 */
+	bool taken;			/* it has a file of another program */
+};
+
+/* A path, resolved without symbolic links. */
+struct place {
+	int directory;
+	const char *base;
+	bool exists;
+	struct stat st;
+};
+
+struct undo {
+	const struct saved_files *saved;
+	struct saved_journal *journal;
+	struct file **file;		/* of each entry, or NULL */
+	struct file *files, **end;
+	void *by_inode, *by_path;
+	size_t moved_at;		/* 1 + the index of the last rename of a directory */
+	bool acting;			/* with the rights of @fsuid */
+	uint32_t fsuid;
+	bool changed;
+	unsigned int said;
+};
+
+static const char *second_part(const struct ctm_append *a)
+{
+	return a->path + strlen(a->path) + 1;
+}
+
+static const char *printable(const char *path)
+{
+	static char text[PATH_MAX];
+
+	snprintf(text, sizeof(text), "%s", path);
+	text_clean(text);
+	return text;
+}
+
+static int refuse(const char *path, const char *why)
+{
+	fail(-ESTALE, "%s cannot be put back as it was at the checkpoint: %s" ADVICE,
+	     printable(path), why);
+	return -ESTALE;
+}
+
+static void say(struct undo *u, const char *path, const char *what, const char *more)
+{
+	if (u->said++ < NAMED_MAX)
+		fprintf(stderr, "continuumctl: %s %s%s\n", printable(path), what, more);
+}
+
+static void *must(void *memory)
+{
+	if (!memory)
+		exit(fail(-ENOMEM, "%s", strerror(ENOMEM)));
+	return memory;
+}
+
+/* ---- first pass ---- */
+
+static int compare_inodes(const void *one, const void *other)
+{
+	const struct file *a = one, *b = other;
+
+	return a->dev != b->dev ? (a->dev > b->dev) - (a->dev < b->dev) :
+				  (a->ino > b->ino) - (a->ino < b->ino);
+}
+
+static int compare_names(const void *one, const void *other)
+{
+	return strcmp(((const struct name *)one)->path, ((const struct name *)other)->path);
+}
+
+static struct name *name_of(struct undo *u, const char *path)
+{
+	struct name key = { .path = path }, **found = tfind(&key, &u->by_path, compare_names);
+
+	return found ? *found : *(struct name **)must(
+		tsearch(memcpy(must(malloc(sizeof(key))), &key, sizeof(key)), &u->by_path,
+			compare_names));
+}
+
+static struct file *file_of(struct undo *u, const struct ctm_append *a, const char *path)
+{
+	struct file key = {
+		.ino = a->ino, .dev = a->dev, .fsuid = a->fsuid, .now = a->ino, .size = NOT_SIZED,
+		.first = path,
+	};
+	struct file **found = tfind(&key, &u->by_inode, compare_inodes), *f;
+	struct name *name;
+
+	if (found || !path)
+		return found ? *found : NULL;
+	f = memcpy(must(malloc(sizeof(key))), &key, sizeof(key));
+	must(tsearch(f, &u->by_inode, compare_inodes));
+	*u->end = f;
+	u->end = &f->next;
+	name = name_of(u, path);
+	if (a->kind == CTM_CHANGE_LINK) {
+		f->created = !a->nlink;		/* a file of O_TMPFILE gets its first name */
+	} else if (name->created_at > u->moved_at) {
+		f->created = true;
+		u->file[name->created_at - 1] = f;
+	}
+	name->created_at = 0;
+	return f;
+}
+
+static void note_removal(struct undo *u, struct file *f, size_t index)
+{
+	const struct ctm_append *a = u->journal->entry[index];
+	struct name *name = name_of(u, a->path);
+
+	if (f->lost && !name->lost_at)
+		name->lost_at = index + 1;
+	f->removed = a->nlink <= 1 || S_ISDIR(a->mode);
+	if (f->removed)
+		tdelete(f, &u->by_inode, compare_inodes);
+}
+
+static void note_contents(struct file *f, const struct ctm_append *a, size_t index)
+{
+	bool matters;
+
+	if (a->kind == CTM_CHANGE_SIZE && !f->sized) {
+		f->sized = a;
+		f->sized_at = index;
+		f->size = f->created ? 0 : a->pos;
+	}
+	matters = f->sized && a->pos < f->size;
+	f->read |= !!(a->flags & CTM_APPEND_READ);
+	f->overwritten |= matters && a->kind == CTM_CHANGE_DATA;
+	f->lost |= matters && a->kind == CTM_CHANGE_LOST && a->path_len;
+	f->lost_whole |= matters && a->kind == CTM_CHANGE_LOST && a->flags & CTM_APPEND_WHOLE;
+	f->foreign |= f->sized && a->kind == CTM_CHANGE_FOREIGN;
+}
+
+/* Return the path of @a, or NULL. That of an append gets a NUL in a copy. */
+static const char *path_of(struct undo *u, const struct ctm_append *a)
+{
+	struct ctm_append *copy;
+
+	if (a->kind != CTM_CHANGE_APPEND)
+		return a->path_len ? a->path : NULL;
+	copy = must(saved_journal_copy(u->journal, a, a->path, a->path_len));
+	return copy->path;
+}
+
+static void study_entry(struct undo *u, size_t index)
+{
+	const struct ctm_append *a = u->journal->entry[index];
+	const char *path = path_of(u, a);
+	struct file *f;
+
+	if (a->kind == CTM_CHANGE_CREATE) {
+		name_of(u, path)->created_at = index + 1;
+		return;
+	}
+	f = u->file[index] = file_of(u, a, path);
+	if (!f)
+		return;
+	f->last = path ?: f->last;
+	note_contents(f, a, index);
+	if (a->kind == CTM_CHANGE_APPEND) {
+		f->appended += a->len;
+	} else if (a->kind == CTM_CHANGE_LINK) {
+		f->link = path;
+	} else if (a->kind == CTM_CHANGE_REMOVE) {
+		note_removal(u, f, index);
+	} else if (a->kind == CTM_CHANGE_RENAME || a->kind == CTM_CHANGE_EXCHANGE) {
+		f->last = second_part(a);
+		f->renamed = true;
+		name_of(u, f->last)->created_at = 0;
+		if (S_ISDIR(a->mode))
+			u->moved_at = index + 1;
+	}
+}
+
+/* ---- places ---- */
+
+/* The members of root's job may be other users, who must not borrow root's rights. */
+static bool act_as(struct undo *u, uint32_t fsuid)
+{
+	if (!u->acting || u->fsuid != fsuid) {
+		saved_files_return_rights();
+		u->fsuid = fsuid;
+		u->acting = !saved_files_act_as(u->saved, fsuid);
+	}
+	return u->acting;
+}
+
+static struct place find_place(const char *path)
+{
+	struct place p;
+
+	p.directory = saved_files_open_parent(path, &p.base);
+	p.exists = p.directory >= 0 && !fstatat(p.directory, p.base, &p.st, AT_SYMLINK_NOFOLLOW);
+	return p;
+}
+
+static void leave_place(struct place *p)
+{
+	if (p->directory >= 0)
+		close(p->directory);
+}
+
+#define PLACE(name, path) \
+	struct place name __attribute__((cleanup(leave_place))) = find_place(path)
+
+static bool has_file(const struct place *p, const struct file *f)
+{
+	return p->exists && p->st.st_ino == f->now;
+}
+
+static int open_place(const struct place *p, const struct file *f)
+{
+	int fd = openat(p->directory, p->base, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	struct stat st;
+
+	if (fd < 0 || (!fstat(fd, &st) && st.st_ino == f->now))
+		return fd;
+	close(fd);
+	errno = ESTALE;
+	return -1;
+}
+
+/* ---- the decision ---- */
+
+static void look_at_file(struct undo *u, struct file *f)
+{
+	PLACE(p, f->last);
+
+	if (!has_file(&p, f))
+		return;
+	f->touched_later = saved_files_is_later(u->saved, &p.st.st_ctim, !f->dev);
+	f->foreign |= f->touched_later && S_ISREG(p.st.st_mode) &&
+		      saved_files_is_later(u->saved, &p.st.st_mtim, !f->dev);
+	if (!f->sized && S_ISREG(p.st.st_mode) && f->created)
+		f->foreign |= (uint64_t)p.st.st_size > f->appended ||
+			      saved_files_has_writer(p.directory, p.base);
+}
+
+static int decide(struct undo *u, struct file *f)
+{
+	if (!f->removed && act_as(u, f->fsuid))
+		look_at_file(u, f);
+	f->read |= !f->created && saved_files_reads(u->saved, f->first);
+	/* The process's caller may write to its output too. */
+	f->left = f->sized && !f->created && !f->overwritten && !f->lost &&
+		  saved_files_cuts(u->saved, f->first);
+	if (!f->sized || f->left)
+		return 0;
+	if (f->lost && f->read)
+		return refuse(f->first,
+			      "the process has read and changed it, and the old contents did not fit into the journal or are not its user's");
+	if (f->foreign && f->read)
+		return refuse(f->first, "another program has written to it too");
+	f->left = f->foreign || f->lost_whole;
+	if (f->left || f->lost)
+		fprintf(stderr, "continuumctl: %s is not put back, because %s; the process had not read it\n",
+			printable(f->first), f->foreign ? "another program has written to it too" :
+							  "the journal lacks its old contents");
+	return 0;
+}
+
+/* ---- second pass; the functions return 0 or -errno ---- */
+
+static int note_result(struct undo *u, struct file *f, int result)
+{
+	if (result < 0)
+		return -errno;
+	u->changed = true;
+	if (f)
+		f->changed = true;
+	return 0;
+}
+
+/* A newer version is better than none, and the process will replace it again. */
+static bool replaces_lost(struct undo *u, const char *path, size_t index)
+{
+	size_t lost_at = name_of(u, path)->lost_at;
+
+	return lost_at && lost_at <= index;
+}
+
+static int undo_creation(struct undo *u, const struct ctm_append *a, struct file *f, size_t index)
+{
+	PLACE(p, a->path);
+
+	if (!p.exists || (p.st.st_mode ^ a->mode) & S_IFMT || name_of(u, a->path)->taken ||
+	    replaces_lost(u, a->path, index))
+		return 0;
+	if (f ? !has_file(&p, f) || f->foreign :
+		(S_ISREG(a->mode) && p.st.st_size) ||
+		(!S_ISDIR(a->mode) && saved_files_is_later(u->saved, &p.st.st_mtim, !a->dev)))
+		return 0;
+	if (unlinkat(p.directory, p.base, S_ISDIR(a->mode) ? AT_REMOVEDIR : 0))
+		return errno == ENOTEMPTY ? 0 : -errno;
+	if (f)
+		f->gone = true;
+	else
+		say(u, a->path, REMOVED, "");
+	return note_result(u, NULL, 0);
+}
+
+static int undo_link(struct undo *u, const struct ctm_append *a, struct file *f)
+{
+	PLACE(p, a->path);
+
+	if (!p.exists || p.st.st_ino != f->ino || (a->nlink && p.st.st_nlink == 1 && !f->remade))
+		return 0;
+	f->gone = !a->nlink;
+	return note_result(u, NULL, unlinkat(p.directory, p.base, 0));
+}
+
+static void set_time(const struct place *p, const struct ctm_append *a)
+{
+	const struct timespec times[2] = {
+		{ .tv_nsec = UTIME_OMIT }, { a->time_ns / 1000000000, a->time_ns % 1000000000 },
+	};
+
+	utimensat(p->directory, p->base, times, AT_SYMLINK_NOFOLLOW);
+}
+
+/* A regular file gets its mode with its SIZE entry, after its contents. */
+static int make_file(const struct place *p, const struct ctm_append *a)
+{
+	int result = S_ISDIR(a->mode) ? mkdirat(p->directory, p->base, S_IRWXU) :
+		     S_ISLNK(a->mode) ? symlinkat(second_part(a), p->directory, p->base) :
+		     mknodat(p->directory, p->base, (a->mode & S_IFMT) | S_IRUSR | S_IWUSR, 0);
+
+	if (result || (fchownat(p->directory, p->base, a->uid, a->gid, AT_SYMLINK_NOFOLLOW) &&
+		       errno != EPERM))
+		return -1;
+	if (S_ISDIR(a->mode) || S_ISFIFO(a->mode))
+		fchmodat(p->directory, p->base, a->mode & ALLPERMS, AT_SYMLINK_NOFOLLOW);
+	set_time(p, a);
+	return 0;
+}
+
+static bool link_again(const struct place *p, const struct file *f)
+{
+	PLACE(other, f->link ?: "");
+
+	return has_file(&other, f) && !linkat(other.directory, other.base, p->directory, p->base, 0);
+}
+
+/* The restorer binds sockets again by itself. */
+static int undo_removal(struct undo *u, const struct ctm_append *a, struct file *f)
+{
+	PLACE(p, a->path);
+
+	if (has_file(&p, f) || S_ISSOCK(a->mode) || S_ISCHR(a->mode) || S_ISBLK(a->mode))
+		return 0;
+	name_of(u, a->path)->taken = p.exists;
+	if (p.exists || p.directory < 0)
+		return f->created || f->lost ? 0 : p.exists ? -EEXIST : -ENOENT;
+	if (a->nlink > 1 && link_again(&p, f))
+		return note_result(u, f, 0);
+	if (S_ISREG(a->mode) && (f->lost || !f->sized))
+		return 0;
+	if (make_file(&p, a) || fstatat(p.directory, p.base, &p.st, AT_SYMLINK_NOFOLLOW))
+		return -errno;
+	f->now = p.st.st_ino;
+	f->remade = true;
+	f->left = false;
+	return note_result(u, f, 0);
+}
+
+static int undo_rename(struct undo *u, const struct ctm_append *a, struct file *f, size_t index)
+{
+	bool exchange = a->kind == CTM_CHANGE_EXCHANGE;
+	PLACE(from, second_part(a));
+	PLACE(to, a->path);
+
+	if (!has_file(&from, f))	/* another program has taken or replaced it */
+		return has_file(&to, f) || f->created || f->lost ? 0 : -ENOENT;
+	if (f->created && !exchange && replaces_lost(u, second_part(a), index))
+		return 0;
+	if (to.exists && !exchange)
+		return f->created ? note_result(u, NULL, unlinkat(from.directory, from.base, 0)) :
+				    -EEXIST;
+	return note_result(u, f, renameat2(from.directory, from.base, to.directory, to.base,
+					   exchange ? RENAME_EXCHANGE : 0));
+}
+
+static int undo_attributes(struct undo *u, const struct ctm_append *a, struct file *f)
+{
+	PLACE(p, a->path);
+
+	if (!has_file(&p, f) || f->touched_later || S_ISLNK(a->mode))
+		return 0;
+	if ((uint64_t)p.st.st_size == a->pos && !f->foreign)
+		set_time(&p, a);
+	if (p.st.st_mode == a->mode || (f->remade && S_ISREG(a->mode)))
+		return 0;
+	return note_result(u, f, fchmodat(p.directory, p.base, a->mode & ALLPERMS,
+					  AT_SYMLINK_NOFOLLOW));
+}
+
+/* On a shared file system, another node may have written to the file unseen. */
+static void set_aside(struct file *f, int fd, const struct stat *st)
+{
+	char path[] = SAVED_CUT_COPY;
+
+	if (!f->changed && !f->remade && st->st_size && st->st_size <= SAVED_CUT_COPY_MAX &&
+	    !saved_files_set_aside(fd, 0, path))
+		f->copy = strdup(path);
+}
+
+static int undo_data(struct undo *u, const struct ctm_append *a, struct file *f)
+{
+	static const char zeros[CTM_PAGE];
+	const char *old = second_part(a) < a->path + a->path_len ? second_part(a) : zeros;
+	size_t length = a->pos + a->len > f->size ? f->size - a->pos : a->len;
+	char now[CTM_PAGE];
+	int fd, error = 0;
+	PLACE(p, a->path);
+
+	if (!has_file(&p, f))
+		return 0;
+	fd = open_place(&p, f);
+	if (fd < 0)
+		return -errno;
+	if (pread(fd, now, length, (off_t)a->pos) != (ssize_t)length || memcmp(now, old, length)) {
+		set_aside(f, fd, &p.st);
+		errno = ENOSPC;		/* for a short write */
+		error = note_result(u, f, pwrite(fd, old, length, (off_t)a->pos) ==
+					  (ssize_t)length ? 0 : -1);
+	}
+	close(fd);
+	return error;
+}
+
+static int undo_size(struct undo *u, const struct ctm_append *a, struct file *f)
+{
+	int fd, error = 0;
+	PLACE(p, a->path);
+
+	if (!has_file(&p, f))
+		return 0;
+	if ((uint64_t)p.st.st_size != f->size || f->changed) {
+		fd = open_place(&p, f);
+		error = note_result(u, f, fd < 0 ? -1 : ftruncate(fd, (off_t)f->size) ?: fdatasync(fd));
+		close(fd);
+	}
+	if (f->remade)
+		fchmodat(p.directory, p.base, a->mode & ALLPERMS, AT_SYMLINK_NOFOLLOW);
+	set_time(&p, a);
+	return error;
+}
+
+static int undo_entry(struct undo *u, size_t index)
+{
+	const struct ctm_append *a = u->journal->entry[index];
+	struct file *f = u->file[index];
+
+	switch (a->kind) {
+	case CTM_CHANGE_CREATE:
+		return undo_creation(u, a, f, index);
+	case CTM_CHANGE_LINK:
+		return undo_link(u, a, f);
+	case CTM_CHANGE_REMOVE:
+		return undo_removal(u, a, f);
+	case CTM_CHANGE_RENAME:
+	case CTM_CHANGE_EXCHANGE:
+		return undo_rename(u, a, f, index);
+	case CTM_CHANGE_ATTRIBUTES:
+		return undo_attributes(u, a, f);
+	case CTM_CHANGE_DATA:
+		return f->left || !f->sized || a->pos >= f->size ? 0 : undo_data(u, a, f);
+	case CTM_CHANGE_SIZE:
+		return f->left || f->created || a != f->sized ? 0 : undo_size(u, a, f);
+	}
+	return 0;
+}
+
+static int go_backwards(struct undo *u)
+{
+	size_t count = (size_t)u->journal->count;
+
+	for (size_t i = count; i--; ) {
+		const struct ctm_append *a = u->journal->entry[i];
+		int error = 0;
+
+		if (!((count - 1 - i) % GUARD_STEP) && !saved_files_may_cut())
+			return -EAGAIN;
+		if (a->kind == CTM_CHANGE_APPEND || !a->path_len)
+			continue;
+		if (act_as(u, a->fsuid))
+			error = undo_entry(u, i);
+		else if (a->kind != CTM_CHANGE_CREATE && a->kind != CTM_CHANGE_ATTRIBUTES)
+			return refuse(a->path,
+				      "it was changed by a user that the checkpoint does not have");
+		if (error)
+			return refuse(a->path, error == -EEXIST ? "another file has its name" :
+								  strerror(-error));
+	}
+	return 0;
+}
+
+/* ---- afterwards ---- */
+
+static bool exists(struct undo *u, const struct file *f)
+{
+	PLACE(p, act_as(u, f->fsuid) ? f->last : "");
+
+	return p.exists;
+}
+
+static void tell_changes(struct undo *u)
+{
+	for (const struct file *f = u->files; f; f = f->next)
+		if (f->changed && !f->created)
+			say(u, f->first, f->copy ? PUT_BACK "; what it had is in " : PUT_BACK,
+			    f->copy ?: "");
+		else if (f->gone && !f->removed && !exists(u, f))
+			say(u, f->last, REMOVED, "");
+	if (u->said > NAMED_MAX)
+		fprintf(stderr, "continuumctl: %u more files are put back or removed\n",
+			u->said - NAMED_MAX);
+}
+
+/* What was appended after a SIZE entry has been cut off with the rest. */
+static void keep_appends(struct undo *u)
+{
+	struct saved_journal *j = u->journal;
+	ssize_t kept = 0;
+
+	for (size_t i = 0; i < (size_t)j->count; i++) {
+		struct ctm_append *a = j->entry[i];
+		const struct file *f = u->file[i];
+
+		if (a->kind != CTM_CHANGE_APPEND || f->gone || (f->created && f->removed) ||
+		    (f->sized && !f->left && i > f->sized_at))
+			continue;
+		if (f->renamed && f->changed)
+			a = must(saved_journal_copy(j, a, f->first, strlen(f->first)));
+		a->ino = f->now;
+		j->entry[kept++] = a;
+	}
+	j->count = kept;
+}
+
+/* The paths of another node's disk mean other files here. An append is checked by its bytes. */
+static bool drop_others(struct saved_journal *j, bool at_home)
+{
+	bool any = false;
+	ssize_t kept = 0;
+
+	for (ssize_t i = 0; i < j->count; i++) {
+		struct ctm_append *a = j->entry[i];
+
+		if (a->kind == CTM_CHANGE_END || (a->kind && a->dev && !at_home))
+			continue;
+		any |= a->kind != CTM_CHANGE_APPEND;
+		j->entry[kept++] = a;
+	}
+	j->count = kept;
+	return any;
+}
+
+static void keep_file(void *file)
+{
+	(void)file;
+}
+
+int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home)
+{
+	struct undo u = { .saved = s, .journal = j, .end = &u.files };
+	int error = 0;
+
+	if (!drop_others(j, at_home))
+		return 0;
+	u.file = must(calloc((size_t)j->count, sizeof(*u.file)));
+	for (size_t i = 0; i < (size_t)j->count; i++)
+		study_entry(&u, i);
+	for (struct file *f = u.files; f && !error; f = f->next)
+		error = decide(&u, f);
+	error = error ?: go_backwards(&u);
+	if (!error) {
+		tell_changes(&u);
+		keep_appends(&u);
+	}
+	saved_files_return_rights();
+	tdestroy(u.by_inode, keep_file);
+	tdestroy(u.by_path, free);
+	for (struct file *f = u.files, *next; f; f = next) {
+		next = f->next;
+		free(f->copy);
+		free(f);
+	}
+	free(u.file);
+	return error ?: u.changed;
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Takes back what a process has created, removed, renamed or overwritten after its checkpoint, by
+ * the module's journal (CTM_IOC_APPENDS).
+ */
+#ifndef CONTINUUMCTL_SAVED_UNDO_H
+#define CONTINUUMCTL_SAVED_UNDO_H
+
+#include "saved_appends.h"
+
+/**
+ * saved_undo() - put the files back as they were at the checkpoint, except for appends
+ * @s: the files of the checkpoint, after the first pass
+ * @j: from saved_appends_load(), with the mark. Afterwards it has only the appends that are still
+ *	to be taken back, with the names that their files have now.
+ * @at_home: the process had this node's disks
+ *
+ * It refuses if the process has read a file that cannot be put back, because the process would then
+ * work on its own results. After an interruption it can be called again.
+ *
+ * Return: 1 if it has changed a file, otherwise 0, or -errno after printing an error.
+ */
+int saved_undo(const struct saved_files *s, struct saved_journal *j, bool at_home);
+
+#endif /* CONTINUUMCTL_SAVED_UNDO_H */
