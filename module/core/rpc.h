@@ -36,6 +36,7 @@ enum ctm_rpc_type {
 	CTM_RPC_APPENDS		= 35,	/* remote/appends.c */
 	CTM_RPC_NFS_LEASE	= 36,	/* host -> home: remote/nfs.c */
 	CTM_RPC_NFS_RECALL	= 37,	/* home -> host */
+	CTM_RPC_LOCKS		= 38,	/* host -> home: which locks does an open file have? */
 	CTM_RPC_RECOVER		= 40,	/* operator's request: resume a copy that is in limbo */
 	CTM_RPC_HELD		= 41,	/* home -> destination: do you hold a copy? */
 	CTM_RPC_VOID		= 42,	/* home -> host: your copy is no longer valid */
@@ -97,6 +98,16 @@ struct ctm_appends_call {
 	__u32 uid;
 };
 static_assert(sizeof(struct ctm_appends_call) == 32, "wire");
+
+/*
+ * CTM_RPC_LOCKS: the reply is an array of struct ctm_rec_lock. In place of the descriptor, each has
+ * the pid of its member, or 0 if it belongs to the open file.
+ */
+struct ctm_locks_call {
+	__u64 gpid;
+	__u64 handle;
+};
+static_assert(sizeof(struct ctm_locks_call) == 16, "wire");
 
 /* CTM_RPC_NFS_LEASE and CTM_RPC_NFS_RECALL: the right to append to a file on NFS. */
 struct ctm_nfs_lease_call {

@@ -358,6 +358,7 @@ struct ctm_segment {
  * @changes_memory: with @in_memory: one of those mappings can change the file
  * @mapped: the entry is for mappings only, separate from the entry for descriptors
  * @locked: it holds file locks, and therefore stays on the home node
+ * @home_locks: with @relock: the handle under which home has the locks, or 0 if they are here
  * @relock: if not NULL, its locks are acquired again at restore. The static string is the reason
  *	for refusing the migration if that is not possible.
  * @in_memory: it has a mapping that the view serves
@@ -393,6 +394,7 @@ struct ctm_open {
 	bool changes_memory;
 	bool mapped;
 	bool locked;
+	u32 home_locks;
 	const char *relock;
 	bool in_memory;
 	bool apart;

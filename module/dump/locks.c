@@ -11,10 +11,13 @@
 #include <linux/fs.h>
 #include <linux/slab.h>
 
+#include "base/strerror.h"
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "net/transport.h"
 #include "remote/file.h"
 
+#define CALL_MS		2000
 #define LOCKS_MAX	4096u		/* per descriptor */
 
 static bool has_lock_of(struct list_head *list, const void *owner)
@@ -120,27 +123,47 @@ struct held_locks {
 	struct ctm_rec_lock lock[LOCKS_MAX];
 };
 
-static void collect_locks(struct held_locks *to, struct list_head *list, const void *owner,
-			  enum ctm_lock_kind kind)
+static void collect_locks(struct held_locks *to, struct list_head *list, const void *owner)
 {
 	struct file_lock_core *l;
 
-	list_for_each_entry(l, list, flc_list) {
-		const struct file_lock *fl = ctm_lock_of(l);
+	list_for_each_entry(l, list, flc_list)
+		if (l->flc_owner == owner && l->flc_file == to->file && to->n++ < LOCKS_MAX)
+			to->lock[to->n - 1] = ctm_lock_record(l, 0);
+}
 
-		if (l->flc_owner != owner || l->flc_file != to->file || to->n++ >= LOCKS_MAX)
-			continue;
-		to->lock[to->n - 1] = (struct ctm_rec_lock){
-			.kind = kind, .write = l->flc_type == F_WRLCK, .start = fl->fl_start,
-			.len = fl->fl_end == OFFSET_MAX ? 0 : fl->fl_end - fl->fl_start + 1,
-		};
+/* The locks of the open file itself are collected only for its @first descriptor. */
+static void collect_here(struct held_locks *all, const struct ctm_fdent *e, bool first)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(all->file));
+
+	spin_lock(&ctx->flc_lock);
+	collect_locks(all, &ctx->flc_posix, e->of->files);
+	if (first) {
+		collect_locks(all, &ctx->flc_posix, all->file);
+		collect_locks(all, &ctx->flc_flock, all->file);
 	}
+	spin_unlock(&ctx->flc_lock);
+}
+
+static int collect_at_home(struct held_locks *all, const struct ctm_fdent *e, bool first,
+			   struct ctm_locks_call call)
+{
+	size_t len = CTM_RPC_MAX, i;
+	int err = ctm_rpc(ctm_home_of(call.gpid), CTM_RPC_LOCKS, &call, sizeof(call), all->lock,
+			  &len, CALL_MS);
+
+	BUILD_BUG_ON(sizeof(all->lock) < CTM_RPC_MAX);
+	for (i = 0; !err && i < len / sizeof(all->lock[0]); i++)
+		if (all->lock[i].fd ? all->lock[i].fd == e->of->e.pid : first)
+			all->lock[all->n++] = all->lock[i];
+	return err;
 }
 
 int ctm_put_locks(struct ctm_dump *c, const struct ctm_open *o, const struct ctm_fdent *e)
 {
-	struct file_lock_context *ctx = locks_inode_context(file_inode(o->file));
 	struct held_locks *all = kvmalloc(sizeof(*all), GFP_KERNEL);
+	bool first = o->holder == e->of && o->fd == e->fd;
 	unsigned int i;
 	int err = 0;
 
@@ -148,13 +171,14 @@ int ctm_put_locks(struct ctm_dump *c, const struct ctm_open *o, const struct ctm
 		return -ENOMEM;
 	all->file = o->file;
 	all->n = 0;
-	spin_lock(&ctx->flc_lock);
-	collect_locks(all, &ctx->flc_posix, e->of->files, CTM_LOCK_POSIX);
-	if (o->holder == e->of && o->fd == e->fd) {	/* only once per open file */
-		collect_locks(all, &ctx->flc_posix, o->file, CTM_LOCK_OFD);
-		collect_locks(all, &ctx->flc_flock, o->file, CTM_LOCK_FLOCK);
-	}
-	spin_unlock(&ctx->flc_lock);
+	if (o->home_locks)
+		err = collect_at_home(all, e, first,
+				      (struct ctm_locks_call){ c->p->gpid, o->home_locks });
+	else
+		collect_here(all, e, first);
+	if (err)
+		ctm_fail(c, err, "fd %d: its home cannot list its locks: %s", e->fd,
+			 ctm_error_string(err));
 	if (all->n > LOCKS_MAX)
 		err = ctm_fail(c, -EOPNOTSUPP, "fd %d: holds more than %u file locks", e->fd,
 			       LOCKS_MAX);

@@ -217,6 +217,13 @@ static bool classify_at_home(struct ctm_files *t, struct ctm_open *o)
 	return true;
 }
 
+static bool take_home_locks(struct ctm_open *o, long handle)
+{
+	o->relock = "holds a lock on what cannot be opened again";
+	o->home_locks = handle & ~CTM_VIEW_HANDLE_LOCKED;
+	return false;
+}
+
 /* Returns false if a checkpoint is to record the file like any other. */
 static bool classify_on_host(struct ctm_files *t, struct ctm_open *o)
 {
@@ -233,6 +240,8 @@ static bool classify_on_host(struct ctm_files *t, struct ctm_open *o)
 		refuse(o, "a file that its home has lost, or could not write");
 	else if (ctm_file_locked(o->file, t->tree, t->fork) & CTM_HELD_LEASE)
 		refuse(o, "holds a file lease");
+	else if (t->checkpoint && handle > CTM_VIEW_NO_HANDLE_LOCKED)
+		return take_home_locks(o, handle);
 	else if (by_path && handle & CTM_VIEW_HANDLE_LOCKED)
 		refuse(o, "may hold a lock at its home (migrate it home first)");
 	else if (by_path && !t->checkpoint && ctm_is_removed(&o->file->f_path))

@@ -25,6 +25,8 @@
 #include <linux/fs.h>
 #include <linux/magic.h>
 
+#include "compat/compat.h"
+#include "core/image.h"
 #include "net/transport.h"
 #include "process/registry.h"
 
@@ -112,6 +114,8 @@ bool ctm_rfiles_delivered(struct ctm_process *p, unsigned int timeout_ms);
  * Return: 0 or -ENOMEM.
  */
 int ctm_rfile_locker(struct ctm_process *p, u32 pid, struct pid *tgid);
+/* Describe a lock for an image. @fd is copied. */
+struct ctm_rec_lock ctm_lock_record(const struct file_lock_core *l, u32 fd);
 /**
  * ctm_rfiles_leave() - prepare the files for the commit of a migration
  * @p: process that leaves this node

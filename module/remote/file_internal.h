@@ -504,6 +504,8 @@ s64 ctm_hop_open(struct ctm_hop *op);
  * Return: 0, -EAGAIN if another owner holds the lock, or another -errno.
  */
 int ctm_hlock_range(struct ctm_hfile *hf, struct ctm_homefs *arg);
+/* Handle CTM_RPC_LOCKS. */
+int ctm_hlock_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len);
 /**
  * ctm_hlock_drop() - release the process's POSIX locks on a file
  * @hf: file that was removed from the table

@@ -469,5 +469,6 @@ void ctm_hfile_close_all(struct ctm_rfiles *rf)
 
 const struct ctm_rpc_handler ctm_remote_rpcs[] = {
 	{ CTM_RPC_FORK_FILES,	sizeof(u64),	serve_files },
+	{ CTM_RPC_LOCKS,	sizeof(struct ctm_locks_call),	ctm_hlock_serve_list },
 	{ }
 };

@@ -325,6 +325,58 @@ void ctm_rfiles_arrived(struct ctm_process *p, u32 pid, struct pid *tgid)
 	ctm_hsock_arrived(rf, pid, tgid);
 }
 
+/* ---- checkpoints on another node ---- */
+
+struct ctm_rec_lock ctm_lock_record(const struct file_lock_core *l, u32 fd)
+{
+	const struct file_lock *fl = ctm_lock_of(l);
+
+	return (struct ctm_rec_lock){
+		.fd = fd, .write = l->flc_type == F_WRLCK, .start = fl->fl_start,
+		.len = fl->fl_end == OFFSET_MAX ? 0 : fl->fl_end - fl->fl_start + 1,
+		.kind = l->flc_flags & FL_FLOCK ? CTM_LOCK_FLOCK :
+			l->flc_owner == l->flc_file ? CTM_LOCK_OFD : CTM_LOCK_POSIX,
+	};
+}
+
+/* Return the number of locks of @hf, which may be more than @room. */
+static size_t list_locks(struct ctm_hfile *hf, struct ctm_rec_lock *to, size_t room)
+{
+	struct file_lock_context *ctx = locks_inode_context(file_inode(hf->file));
+	struct file_lock_core *l;
+	size_t n = 0;
+
+	if (!ctx)
+		return 0;
+	spin_lock(&ctx->flc_lock);
+	list_for_each_entry(l, &ctx->flc_posix, flc_list)
+		if (l->flc_file == hf->file &&
+		    (l->flc_owner == hf->file || pid_of(hf->rf, l->flc_owner)) && n++ < room)
+			*to++ = ctm_lock_record(l, pid_of(hf->rf, l->flc_owner));
+	list_for_each_entry(l, &ctx->flc_flock, flc_list)
+		if (l->flc_owner == hf->file && n++ < room)
+			*to++ = ctm_lock_record(l, 0);
+	spin_unlock(&ctx->flc_lock);
+	return n;
+}
+
+int ctm_hlock_serve_list(u32 from, const void *req, size_t len, void *resp, size_t *resp_len)
+{
+	const struct ctm_locks_call *call = req;
+	struct ctm_process *p = ctm_process_find(call->gpid);
+	/* Pairs with the release in ctm_rfiles_of(). */
+	struct ctm_rfiles *rf = p && ctm_process_is_home(p) ? smp_load_acquire(&p->rfiles) : NULL;
+	struct ctm_hfile *hf = rf ? ctm_hfile_find(rf, call->handle) : NULL;
+	size_t room = *resp_len / sizeof(struct ctm_rec_lock);
+	size_t n = hf ? list_locks(hf, resp, room) : 0;
+
+	if (hf)
+		ctm_hfile_put(hf);
+	ctm_process_put(p);
+	*resp_len = min(n, room) * sizeof(struct ctm_rec_lock);
+	return !hf ? -ESTALE : n > room ? -E2BIG : 0;
+}
+
 /* ---- requests of the file server ---- */
 
 static int test_lock(struct ctm_hfile *hf, struct file_lock *fl, struct ctm_homefs *arg)

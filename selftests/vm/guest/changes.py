@@ -7,11 +7,13 @@ changes.py work DIR STEP [CASE...]   five rounds. After the second it makes STEP
 changes.py list DIR                  print the names, modes and contents below DIR
 """
 import ctypes
+import fcntl
 import hashlib
 import mmap
 import os
 import shutil
 import sqlite3
+import struct
 import subprocess
 import sys
 import time
@@ -187,6 +189,30 @@ def database_wal():
     return database("database_wal", "wal")
 
 
+def locked():
+    """Another process must find the three kinds of locks, and no others, at the end."""
+    probe = """if True:
+        import fcntl
+        for name, at in (("flock", 0), ("posix", 5), ("posix", 15), ("ofd", 5), ("ofd", 15)):
+            f = open("locked." + name, "r+")
+            try:
+                if name == "flock":
+                    fcntl.flock(f, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                else:
+                    fcntl.lockf(f, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, at)
+                print(name, at, "free")
+            except OSError:
+                print(name, at, "locked")"""
+    files = {name: open("locked." + name, "w+") for name in ("flock", "posix", "ofd")}
+    fcntl.flock(files["flock"], fcntl.LOCK_SH)
+    fcntl.lockf(files["posix"], fcntl.LOCK_EX, 10, 0)
+    fcntl.fcntl(files["ofd"], fcntl.F_OFD_SETLK, struct.pack("hhqqi", fcntl.F_RDLCK, 0, 10, 0, 0))
+    for i in range(5):
+        if i == 4:
+            write("locked", subprocess.check_output([sys.executable, "-c", probe]))
+        yield
+
+
 def exchanged():
     write("exchanged.a", b"a")
     write("exchanged.b", b"b")
@@ -213,8 +239,7 @@ def large_read():
 
 PORTABLE = [replaced, rewritten, extended, spool, published, rotated, linked, cut, large_in_place,
             shell]
-WITHOUT_LOCKS = PORTABLE + [tree, modes, database, mapped, mapped_later, exchanged]
-ALL = WITHOUT_LOCKS + [database_wal]
+ALL = PORTABLE + [tree, modes, database, database_wal, mapped, mapped_later, exchanged, locked]
 
 
 def work(step, names):

@@ -114,9 +114,9 @@ test_changes_other_lock() {
 changes_tests() {
 	add gate,debug "changes: taken back" test_changes disk n1
 	add debug "changes: in /tmp" test_changes tmp n1
-	add debug "changes: of a guest" test_changes disk n2 WITHOUT_LOCKS
+	add debug "changes: of a guest" test_changes disk n2
 	add debug "changes: of a guest to shared files" test_changes shared n2 PORTABLE
-	add slow  "changes: the host crashes" test_changes_crash disk PORTABLE tree database
+	add slow  "changes: the host crashes" test_changes_crash disk
 	add slow  "changes: to shared files, and the host crashes" test_changes_crash shared PORTABLE
 	add -     "changes: batch keeps the journal" test_changes_batch
 	add -     "changes: a large file that the job has not read" test_changes_large_unread
