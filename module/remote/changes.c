@@ -17,6 +17,7 @@
 #include <linux/sched/signal.h>
 #include <linux/shmem_fs.h>
 #include <linux/slab.h>
+#include <linux/workqueue.h>
 
 #include "compat/compat.h"
 #include "dump/file_id.h"
@@ -544,6 +545,27 @@ static void forget_inode(const struct ctm_writer *w, const struct inode *inode)
 	unlock_process();
 }
 
+struct closing {
+	struct work_struct work;
+	struct file *f;
+};
+
+static void close_work(struct work_struct *work)
+{
+	__fput_sync(container_of(work, struct closing, work)->f);
+}
+
+/* NFS only renames a file that is still open. In Linux 6.1, only a kernel thread closes at once. */
+static void close_now(struct file *f)
+{
+	struct closing c = { .f = f };
+
+	INIT_WORK_ONSTACK(&c.work, close_work);
+	schedule_work(&c.work);
+	flush_work(&c.work);
+	destroy_work_on_stack(&c.work);
+}
+
 int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos, bool removes)
 {
 	struct inode *inode = d_inode(path->dentry);
@@ -561,10 +583,7 @@ int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos
 		err = save(&s);
 	}
 	if (s.f)
-		fput(s.f);
-	/* The file is closed on the way to user space. Until then NFS would only rename it. */
-	if (s.f && removes)
-		return err ?: restart_syscall();
+		close_now(s.f);
 	if (!err && removes && inode->i_nlink <= 1)
 		forget_inode(w, inode);
 	return err;

@@ -47,10 +47,7 @@ bool ctm_changes_saved(const struct ctm_writer *w, const struct dentry *file, u6
  * Return: 0, or the -errno with which the change must fail.
  */
 int ctm_changes_save(struct ctm_writer *w, struct file *f, u64 pos, u64 len, bool bulk);
-/*
- * The same for a file that is about to be cut off at @pos, or to lose a name if @removes. The error
- * may restart the system call. The inode must not be locked.
- */
+/* The same for an unlocked file that is about to be cut off at @pos, or to lose a name. */
 int ctm_changes_save_path(struct ctm_writer *w, const struct path *path, u64 pos, bool removes);
 
 /* These do not sleep. @gpid is the process for which the current task writes, or 0. */

@@ -163,7 +163,6 @@ def database(name="database", journal="delete"):
         if i == 4:
             write(name, repr(db.execute("select * from t").fetchall()).encode())
             db.close()
-            os.unlink(name + ".db")
         yield
 
 
@@ -259,6 +258,7 @@ def list_files():
     for top, directories, files in sorted(os.walk(".")):
         for path in sorted(os.path.join(top, name) for name in directories + files):
             what = (os.readlink(path) if os.path.islink(path) else
+                    "" if path.endswith(".db") else     # it has counters; its rows are beside it
                     hashlib.md5(read(path)).hexdigest() if os.path.isfile(path) else "")
             print(path, oct(os.lstat(path).st_mode), what)
 

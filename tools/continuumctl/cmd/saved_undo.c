@@ -76,7 +76,8 @@ struct undo {
 	bool acting;			/* with the rights of @fsuid */
 	uint32_t fsuid;
 	bool changed;
-	unsigned int said;
+	const char *removed[NAMED_MAX];	/* the last names without a struct file */
+	unsigned int removals, said;
 };
 
 static const char *second_part(const struct ctm_append *a)
@@ -356,7 +357,7 @@ static int undo_creation(struct undo *u, const struct ctm_append *a, struct file
 	if (f)
 		f->gone = true;
 	else
-		say(u, a->path, REMOVED, "");
+		u->removed[u->removals++ % NAMED_MAX] = a->path;
 	return note_result(u, NULL, 0);
 }
 
@@ -402,13 +403,27 @@ static bool link_again(const struct place *p, const struct file *f)
 	return has_file(&other, f) && !linkat(other.directory, other.base, p->directory, p->base, 0);
 }
 
+/* A new file may have the inode number of a removed one, but hardly its time too. */
+static bool looks_like(const struct place *p, const struct ctm_append *a)
+{
+	return p->exists && !((p->st.st_mode ^ a->mode) & S_IFMT) &&
+	       (S_ISDIR(a->mode) ||
+		((uint64_t)p->st.st_size == a->pos &&
+		 p->st.st_mtim.tv_sec * 1000000000 + p->st.st_mtim.tv_nsec == a->time_ns));
+}
+
 /* The restorer binds sockets again by itself. */
 static int undo_removal(struct undo *u, const struct ctm_append *a, struct file *f)
 {
 	PLACE(p, a->path);
 
-	if (has_file(&p, f) || S_ISSOCK(a->mode) || S_ISCHR(a->mode) || S_ISBLK(a->mode))
+	if (S_ISSOCK(a->mode) || S_ISCHR(a->mode) || S_ISBLK(a->mode))
 		return 0;
+	/* The removal has failed, or an earlier restore has come this far. */
+	if ((has_file(&p, f) && looks_like(&p, a)) || (!f->created && looks_like(&p, f->sized ?: a))) {
+		f->now = p.st.st_ino;
+		return 0;
+	}
 	name_of(u, a->path)->taken = p.exists;
 	if (p.exists || p.directory < 0)
 		return f->created || f->lost ? 0 : p.exists ? -EEXIST : -ENOENT;
@@ -573,6 +588,8 @@ static void tell_changes(struct undo *u)
 			    f->copy ?: "");
 		else if (f->gone && !f->removed && !exists(u, f))
 			say(u, f->last, REMOVED, "");
+	for (unsigned int i = 0; i < u->removals; i++)
+		say(u, u->removed[i % NAMED_MAX], REMOVED, "");
 	if (u->said > NAMED_MAX)
 		fprintf(stderr, "continuumctl: %u more files are put back or removed\n",
 			u->said - NAMED_MAX);
