@@ -350,7 +350,8 @@ static int check_task(struct ctm_image_state *st, const void *data, u32 len, con
 	if (t->pgid > CTM_TID_MAX || t->umask > 0777 || t->personality & ~0x0ffe00ffu ||
 	    t->oom_score_adj < -1000 || t->oom_score_adj > 1000 || t->dumpable > 2 ||
 	    t->oom_score_adj_min < -1000 || t->oom_score_adj_min > 1000 ||
-	    t->child_subreaper > 1 || t->stop_told > !!t->stopped ||
+	    t->child_subreaper > 1 ||
+	    (t->report && t->report != (t->stopped ? CTM_REPORT_SEEN : CTM_REPORT_CONTINUED)) ||
 	    (t->cwd_removed && t->cwd_mode > 07777))
 		return reject(why, "task: value out of range");
 	if (t->stopped && (t->stopped < 19 || t->stopped > 22))

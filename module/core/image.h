@@ -291,6 +291,9 @@ struct ctm_rec_use_creds {
 	__u32 pad;
 };
 
+#define CTM_REPORT_SEEN		1	/* wait(2) has already reported the stop */
+#define CTM_REPORT_CONTINUED	2	/* wait(2) has yet to report that it was continued */
+
 /*
  * TASK: state of the whole thread group. If the executable's path begins with two slashes, it is
  * the host's own, even if the process has the view of its home's files.
@@ -305,7 +308,7 @@ struct ctm_rec_task {
 	__u32 stopped;		/* the stop signal if stopped by job control, otherwise 0 */
 	__u32 cwd_len;		/* @paths holds the cwd, then the executable's path, without NULs */
 	__u32 exe_len;
-	__u16 stop_told;	/* the parent has already seen the stop through wait(2) */
+	__u16 report;		/* 0 or CTM_REPORT_* */
 	__s16 oom_score_adj_min;	/* the lowest value that it may set */
 	__u32 cwd_removed;	/* number of components at the end of the cwd that were removed */
 	union {

@@ -214,20 +214,14 @@ int ctm_pending_new(struct ctm_dump *c, struct ctm_rec_pending *out, unsigned in
 		    struct ctm_sigwatch *rest);
 
 /**
- * ctm_stop_told() - set what wait() reports to the parent of a stopped task
- * @t: the task
- * @sig: the signal that stopped it, or 0 if the parent has already seen the stop
- */
-void ctm_stop_told(struct task_struct *t, int sig);
-
-/**
- * ctm_nocldstop() - change SA_NOCLDSTOP on behalf of a thread group that cannot run
- * @t: a task of the group
- * @on: the new value
+ * ctm_group_stop() - set the job control state of current's process
+ * @sig: the signal that stops it, or 0 if it was continued and wait(2) has yet to report that
+ * @notify: send SIGCHLD to the parent when all threads have stopped
+ * @told: wait(2) has already reported the stop
  *
- * Return: 0, -EALREADY if it already had that value, or -ESRCH.
+ * Context: all threads are in the last wait. Each must set TIF_SIGPENDING when it leaves.
  */
-int ctm_nocldstop(struct task_struct *t, bool on);
+void ctm_group_stop(int sig, bool notify, bool told);
 
 /**
  * ctm_sock_complete() - handle CTM_IOC_LAND_SOCKET

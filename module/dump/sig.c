@@ -58,33 +58,32 @@ void ctm_unlock_sighand(struct sighand_struct *h, unsigned long *flags)
 	spin_unlock_irqrestore(&h->siglock, *flags);
 }
 
-void ctm_stop_told(struct task_struct *t, int sig)
+/*
+ * A SIGSTOP would come after the other pending signals. The kernel acts on these bits before it
+ * looks at any signal, so the threads can keep their masks and their interrupted calls.
+ */
+void ctm_group_stop(int sig, bool notify, bool told)
 {
+	const unsigned long bits = JOBCTL_STOP_SIGMASK | JOBCTL_STOP_CONSUME;
+	struct signal_struct *s = current->signal;
 	unsigned long flags;
-	struct sighand_struct *h = ctm_lock_sighand(t, &flags);
+	struct sighand_struct *h = ctm_lock_sighand(current, &flags);
+	struct task_struct *t;
 
-	if (!h)
-		return;
-	if (t->signal->flags & SIGNAL_STOP_STOPPED)
-		t->signal->group_exit_code = sig;
-	ctm_unlock_sighand(h, &flags);
-}
-
-int ctm_nocldstop(struct task_struct *t, bool on)
-{
-	unsigned long flags, *sa_flags;
-	struct sighand_struct *h = ctm_lock_sighand(t, &flags);
-	int err = -EALREADY;
-
-	if (!h)
-		return -ESRCH;
-	sa_flags = &h->action[SIGCHLD - 1].sa.sa_flags;
-	if (!(*sa_flags & SA_NOCLDSTOP) == on) {
-		*sa_flags ^= SA_NOCLDSTOP;
-		err = 0;
+	if (s->flags & SIGNAL_GROUP_EXIT)
+		goto out;
+	if (!sig) {
+		signal_set_stop_flags(s, SIGNAL_STOP_CONTINUED);
+		goto out;
 	}
+	signal_set_stop_flags(s, notify ? 0 : SIGNAL_STOP_STOPPED);
+	s->group_exit_code = told ? 0 : sig;
+	s->group_stop_count = notify ? s->nr_threads : 0;
+	for_each_thread(current, t)
+		t->jobctl = (t->jobctl & ~bits) | sig | JOBCTL_STOP_PENDING |
+			    (notify ? JOBCTL_STOP_CONSUME : 0);
+out:
 	ctm_unlock_sighand(h, &flags);
-	return err;
 }
 
 static unsigned int queue_length(const struct sigpending *q)

@@ -276,7 +276,11 @@ int ctm_dump_task(struct ctm_dump *c)
 	r->child_subreaper = sig->is_child_subreaper;
 	r->stopped = c->fork ? 0 : stop_signal(sig);
 	ctm_present(c)->stopped = r->stopped;
-	r->stop_told = r->stopped && !sig->group_exit_code;
+	if (r->stopped)
+		r->report = sig->group_exit_code ? 0 : CTM_REPORT_SEEN;
+	else
+		r->report = !c->fork && sig->flags & SIGNAL_STOP_CONTINUED ?
+			    CTM_REPORT_CONTINUED : 0;
 	return ctm_put_buf(c, CTM_REC_TASK, sizeof(*r) + r->cwd_len + r->exe_len);
 }
 

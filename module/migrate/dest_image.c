@@ -300,7 +300,8 @@ static int handle_task(struct ctm_mig_dst *l)
 	}
 	g->pid = l->building;
 	g->stops = t->stopped;
-	g->stop_told = t->stop_told;
+	g->was_stopped = t->stopped;
+	g->report = t->report;
 	g->dumpable = t->dumpable == 1;
 	mutex_init(&g->remove_lock);
 	mutex_lock(&l->todo.lock);

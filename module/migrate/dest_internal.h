@@ -23,8 +23,8 @@ struct restored_group {
 	struct list_head list;		/* in the restore's groups; todo.lock; fixed after GO */
 	u32 pid;			/* in its capsule */
 	u32 stops;			/* the signal that stopped it, or 0 */
-	bool stop_told;			/* its parent has already seen that stop */
-	bool quiet;			/* SIGCHLD for stopped children is suppressed for now */
+	bool was_stopped;		/* its parent has already got SIGCHLD for that stop */
+	u16 report;			/* CTM_REPORT_* */
 	struct pid *tgid;		/* set when a thread first enters the last wait */
 	bool dumpable;			/* the program is dumpable; its restorer never is */
 	bool queueing;			/* its main thread queues the COMMIT's signals; todo.lock */

@@ -282,14 +282,10 @@ static sigset_t signal_set(u64 bits)
 	return set;
 }
 
-/*
- * A process that must stop blocks all other signals until it has. Afterwards the kernel restores
- * its saved mask and restarts its system call.
- */
-static void set_mask(const struct restored_group *g, const struct ctm_land_thread *t)
+static void set_mask(const struct ctm_land_thread *t)
 {
-	bool waits = t->flags & CTM_LAND_WAITMASK || g->stops;
-	sigset_t mask = signal_set(g->stops ? ~0ull : waits ? t->waitmask : t->sigmask);
+	bool waits = t->flags & CTM_LAND_WAITMASK;
+	sigset_t mask = signal_set(waits ? t->waitmask : t->sigmask);
 
 	if (waits) {
 		current->saved_sigmask = signal_set(t->sigmask);
@@ -372,8 +368,10 @@ static int next_shared_signal(struct ctm_mig_dst *l, struct restored_group *g)
 			return next->signo;
 		kill_pid(g->tgid, next->signo, 1);
 	}
-	if (g->stops)
-		kill_pid(g->tgid, SIGSTOP, 1);
+	/* The leader's parent is a new keeper, which has seen nothing yet. */
+	if (g->stops || g->report)
+		ctm_group_stop(g->stops, !g->was_stopped || !pending_tid_of(l, g),
+			       g->report == CTM_REPORT_SEEN && pending_tid_of(l, g));
 	mutex_lock(&l->todo.lock);
 	end_queueing(l, g);
 	mutex_unlock(&l->todo.lock);
@@ -429,7 +427,7 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 	set_regs(&t->regs);
 	if (t->restart == CTM_RESTART_PARTIAL)
 		t->regs.ax = resume_partial(t);
-	set_mask(g, t);
+	set_mask(t);
 	/* Only the signal delivery path restarts calls and restores the saved mask. */
 	if ((s64)t->regs.orig_ax >= 0 || g->stops)
 		set_thread_flag(TIF_SIGPENDING);
@@ -618,60 +616,34 @@ void ctm_dest_assign_signals(struct ctm_mig_dst *l)
 		for (i = 0; i < n; i++)
 			if (v[i].signo == SIGSTOP && v[i].tid == pending_tid_of(l, g) && !g->stops)
 				g->stops = SIGSTOP;
-		g->queueing = n || g->stops;
+		g->queueing = n || g->stops || g->report;
 		l->queuers += g->queueing;
 	}
 }
 
-/* Wait for the stop. The parent sees it only if it had not before, or is the new keeper. */
-static void await_stop(const struct ctm_mig_dst *l, const struct restored_group *g,
-		       unsigned long until)
+static bool has_stopped(const struct restored_group *g)
 {
-	struct task_struct *t = get_pid_task(g->tgid, PIDTYPE_TGID);
+	struct task_struct *leader, *t;
+	bool all = true;
 
-	if (!t)
-		return;
-	while (!(READ_ONCE(t->signal->flags) & (SIGNAL_STOP_STOPPED | SIGNAL_GROUP_EXIT)) &&
-	       time_before(jiffies, until))
-		usleep_range(100, 500);
-	ctm_stop_told(t, g->stop_told && pending_tid_of(l, g) ? 0 : g->stops);
-	put_task_struct(t);
-}
-
-/* Suppress SIGCHLD for children that stop again. The parents are waiting and cannot do it. */
-static void suppress_sigchld(struct restored_group *g, bool on)
-{
-	struct task_struct *t;
-
-	if (!on && !g->quiet)
-		return;
-	t = get_pid_task(g->tgid, PIDTYPE_TGID);
-	if (!t)
-		return;
-	if (on)
-		g->quiet = ctm_nocldstop(t, true) == 0;
-	else
-		ctm_nocldstop(t, false);
-	put_task_struct(t);
+	rcu_read_lock();
+	leader = pid_task(g->tgid, PIDTYPE_TGID);
+	if (leader && !(READ_ONCE(leader->signal->flags) & SIGNAL_GROUP_EXIT))
+		for_each_thread(leader, t)
+			all &= task_is_stopped(t);
+	rcu_read_unlock();
+	return all;
 }
 
 void ctm_dest_resume(struct ctm_mig_dst *l)
 {
 	unsigned long until = jiffies + msecs_to_jiffies(STOP_MS);
 	struct restored_group *g;
-	bool any = false;
 
-	list_for_each_entry(g, &l->groups, list)
-		any |= g->stops;
-	if (any)
-		list_for_each_entry(g, &l->groups, list)
-			suppress_sigchld(g, true);
 	ctm_dest_set_verdict(l, GO);
 	list_for_each_entry(g, &l->groups, list)
-		if (g->stops)
-			await_stop(l, g, until);
-	list_for_each_entry(g, &l->groups, list)
-		suppress_sigchld(g, false);
+		while (g->stops && !has_stopped(g) && time_before(jiffies, until))
+			usleep_range(100, 500);
 	WRITE_ONCE(l->stopped, true);
 	wake_up_all(&l->wait);
 }

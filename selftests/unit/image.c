@@ -143,7 +143,8 @@ static void process(void)
 	T(stopped, 9);
 	T(stopped, 23);
 	T(pgid, -1);
-	T(stop_told, 1);		/* but it is not stopped */
+	T(report, CTM_REPORT_SEEN);	/* but it is not stopped */
+	T(report, 3);
 	SET(struct ctm_rec_rlimits, CTM_REC_RLIMITS, 0, lim[15].cur, 1);
 #define M(expr, val) SET(struct ctm_rec_mm, CTM_REC_MM, 0, expr, val)
 	M(nauxv, 5);
