@@ -27,6 +27,7 @@ struct restored_group {
 	u16 report;			/* CTM_REPORT_* */
 	struct pid *tgid;		/* set when a thread first enters the last wait */
 	bool dumpable;			/* the program is dumpable; its restorer never is */
+	bool main_left;			/* its main thread has the program's signal mask */
 	bool queueing;			/* its main thread queues the COMMIT's signals; todo.lock */
 	unsigned int queued;		/* position in those signals; main thread only */
 	const void *files;		/* its descriptor table; never dereferenced */

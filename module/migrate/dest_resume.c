@@ -404,6 +404,21 @@ static void update_cached_tid(struct ctm_mig_dst *l)
 		put_user(task_pid_vnr(current), at);
 }
 
+/*
+ * The kernel gives a signal to the main thread if that does not block it, and programs rely on this
+ * to end that thread's wait. But any thread takes a signal that is pending when it unblocks it.
+ */
+static void yield_to_main_thread(void)
+{
+	const sigset_t *pending = &current->signal->shared_pending.signal;
+	const sigset_t *blocked = &current->group_leader->blocked;
+	unsigned long until = jiffies + msecs_to_jiffies(STOP_MS);
+
+	while (READ_ONCE(pending->sig[0]) & ~READ_ONCE(blocked->sig[0]) &&
+	       !signal_pending(current) && time_before(jiffies, until))
+		usleep_range(200, 1000);
+}
+
 static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, struct file *file,
 			    struct last_wait *w)
 {
@@ -427,6 +442,8 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 	set_regs(&t->regs);
 	if (t->restart == CTM_RESTART_PARTIAL)
 		t->regs.ax = resume_partial(t);
+	if (!thread_group_leader(current) && !g->stops)
+		yield_to_main_thread();
 	set_mask(t);
 	/* Only the signal delivery path restarts calls and restores the saved mask. */
 	if ((s64)t->regs.orig_ax >= 0 || g->stops)
@@ -434,11 +451,12 @@ static loff_t resume_thread(struct ctm_mig_dst *l, struct restored_group *g, str
 
 	mutex_lock(&l->todo.lock);
 	all = ++l->gone == l->threads;
+	WRITE_ONCE(g->main_left, true);
 	mutex_unlock(&l->todo.lock);
-	if (all) {
+	if (all)
 		trace_handoff_phase(&l->m.id, CTM_PHASE_RUNNING);
+	if (all || (thread_group_leader(current) && !thread_group_empty(current)))
 		wake_up_all(&l->wait);
-	}
 	return t->regs.ax;
 }
 
@@ -513,7 +531,8 @@ static bool admit_thread(struct ctm_mig_dst *l)
 /* No thread leaves while a main thread still returns to the restorer to queue signals. */
 static bool may_leave(struct ctm_mig_dst *l, struct restored_group *g)
 {
-	return (g->stops || READ_ONCE(l->stopped)) && !READ_ONCE(l->queuers);
+	return (g->stops || READ_ONCE(l->stopped)) && !READ_ONCE(l->queuers) &&
+	       (thread_group_leader(current) || READ_ONCE(g->main_left));
 }
 
 /*
