@@ -9,6 +9,7 @@
  * A struct ctm_pending_mark records the addresses of the queue entries that were copied, so that
  * ctm_pending_new() can find the signals that arrived afterwards.
  */
+#include <linux/bsearch.h>
 #include <linux/sched/signal.h>
 #include <linux/signal.h>
 #include <linux/slab.h>
@@ -22,6 +23,7 @@ struct ctm_pending_mark {
 	unsigned int n, room;		/* of @rec: the dumped signals, in order */
 	struct ctm_rec_pending *rec;
 	unsigned int nseen, seen_room;
+	unsigned int nsorted;		/* of @seen: those of the dump, in order of address */
 	const struct sigqueue **seen;
 	/* Signals pending without a queue entry (allocation failed), per queue. [0] is shared. */
 	unsigned int nqueues;
@@ -140,11 +142,21 @@ void ctm_pending_mark_free(struct ctm_pending_mark *m)
 	kfree(m);
 }
 
+static int by_address(const void *a, const void *b)
+{
+	const struct sigqueue *const *x = a, *const *y = b;
+
+	return (*x > *y) - (*x < *y);
+}
+
+/* A user can queue a great many signals, and interrupts are off. Only few come after the dump. */
 static bool was_copied(const struct ctm_pending_mark *m, const struct sigqueue *e)
 {
 	unsigned int i;
 
-	for (i = 0; i < m->nseen; i++)
+	if (__inline_bsearch(&e, m->seen, m->nsorted, sizeof(*m->seen), by_address))
+		return true;
+	for (i = m->nsorted; i < m->nseen; i++)
 		if (m->seen[i] == e)
 			return true;
 	return false;
@@ -166,7 +178,7 @@ static int gather_queue(struct gather *g, const struct sigpending *q, unsigned i
 
 	list_for_each_entry(e, &q->list, list) {
 		sigdelset(&bare, e->info.si_signo);
-		if (was_copied(m, e))
+		if (g->late && was_copied(m, e))
 			continue;
 		if (m->nseen == m->seen_room || g->n == g->max)
 			return -ENOBUFS;
@@ -231,6 +243,8 @@ int ctm_dump_pending(struct ctm_dump *c)
 	unsigned int i;
 	int err = 0;
 
+	sort(m->seen, m->nseen, sizeof(*m->seen), by_address, NULL);
+	m->nsorted = m->nseen;
 	for (i = 0; !err && i < m->n; i++)
 		err = ctm_put(c, CTM_REC_PENDING, &m->rec[i], sizeof(m->rec[i]));
 	return err;
