@@ -14,6 +14,7 @@
 #include <linux/signal.h>
 #include <linux/slab.h>
 #include <linux/sort.h>
+#include <asm/trapnr.h>
 
 #include "compat/compat.h"
 #include "dump/internal.h"
@@ -169,7 +170,21 @@ struct gather {
 	bool late;			/* after the dump: skip timer signals */
 };
 
-static int gather_queue(struct gather *g, const struct sigpending *q, unsigned int index, u32 tid)
+/*
+ * Is this the signal of a page fault that @t has just taken? Its handler reads the kind of access
+ * from state that only a real fault sets. So it is left out, and the instruction faults again.
+ */
+static bool will_recur(struct task_struct *t, const kernel_siginfo_t *info)
+{
+	return (info->si_signo == SIGSEGV || info->si_signo == SIGBUS) &&
+	       info->si_code > 0 && info->si_code != SI_KERNEL &&
+	       t->thread.trap_nr == X86_TRAP_PF && t->thread.cr2 == (unsigned long)info->si_addr &&
+	       !sigismember(&t->blocked, info->si_signo);
+}
+
+/* Copy the queue of thread @t, or the shared one if that is NULL. */
+static int gather_queue(struct gather *g, struct task_struct *t, const struct sigpending *q,
+			unsigned int index, u32 tid)
 {
 	struct ctm_pending_mark *m = g->m;
 	const struct sigqueue *e;
@@ -184,6 +199,8 @@ static int gather_queue(struct gather *g, const struct sigpending *q, unsigned i
 			return -ENOBUFS;
 		m->seen[m->nseen++] = e;
 		if (g->late && ctm_pending_of_timer(e->info.si_signo, &e->info))
+			continue;
+		if (t && will_recur(t, &e->info))
 			continue;
 		ctm_pending_fill(&g->out[g->n++], tid, e->info.si_signo, &e->info);
 	}
@@ -202,11 +219,11 @@ static int gather_queue(struct gather *g, const struct sigpending *q, unsigned i
 static int gather_all(struct gather *g, struct ctm_tgroup *of, u32 mark, struct pid_namespace *ns)
 {
 	unsigned int i;
-	int err = gather_queue(g, &of->tasks[0]->signal->shared_pending, 0, mark);
+	int err = gather_queue(g, NULL, &of->tasks[0]->signal->shared_pending, 0, mark);
 
 	for (i = 0; !err && i < of->ntasks; i++)
 		if (!(of->tasks[i]->flags & PF_EXITING))	/* as in count_queued() */
-			err = gather_queue(g, &of->tasks[i]->pending, i + 1,
+			err = gather_queue(g, of->tasks[i], &of->tasks[i]->pending, i + 1,
 					   task_pid_nr_ns(of->tasks[i], ns));
 	return err;
 }
