@@ -29,6 +29,7 @@ struct ctm_pending_mark {
 	/* Signals pending without a queue entry (allocation failed), per queue. [0] is shared. */
 	unsigned int nqueues;
 	sigset_t *bare;
+	unsigned long stops;		/* the stop signals in the shared queue */
 };
 
 struct sighand_struct *ctm_lock_sighand(struct task_struct *t, unsigned long *flags)
@@ -237,6 +238,7 @@ int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_dump *c)
 	memset(m->bare, 0, m->nqueues * sizeof(*m->bare));
 	err = gather_all(&g, ctm_present(c), 0, ctm_state(c)->ns);
 	m->n = g.n;
+	m->stops = c->leader->signal->shared_pending.signal.sig[0] & SIG_KERNEL_STOP_MASK;
 	return err;
 }
 
@@ -278,6 +280,15 @@ static bool is_dying(const struct ctm_tgroup *of)
 		    sigismember(&of->tasks[i]->pending.signal, SIGKILL))
 			return true;
 	return false;
+}
+
+/* SIGCONT ends a stop and discards the stop signals, but is usually not queued itself. */
+static bool was_continued(const struct ctm_tgroup *of)
+{
+	const struct signal_struct *sig = of->leader->signal;
+
+	return (of->stopped && !(sig->flags & SIGNAL_STOP_STOPPED)) ||
+	       of->mark->stops & ~sig->shared_pending.signal.sig[0];
 }
 
 /*
@@ -344,8 +355,8 @@ int ctm_pending_new(struct ctm_dump *c, struct ctm_rec_pending *out, unsigned in
 		g.m = m->mark;
 		if (is_dying(m))
 			err = -ESRCH;
-		else if (m->stopped && !(m->leader->signal->flags & SIGNAL_STOP_STOPPED))
-			err = -EAGAIN;	/* continued since the dump; SIGCONT is not queued */
+		else if (was_continued(m))
+			err = -EAGAIN;
 		else
 			err = gather_new(&g, m, s->ns, rest, watched++);
 		ctm_unlock_sighand(h, &flags);
