@@ -117,6 +117,7 @@ union arg {
 	struct ctm_land_file land_file;
 	struct ctm_land_fail land_fail;
 	struct ctm_land_usage land_usage;
+	struct ctm_land_timer land_timer;
 	struct ctm_land_name land_name;
 	struct ctm_land_socket land_socket;
 	struct ctm_event event;
@@ -372,6 +373,11 @@ static int call_land_usage(struct ctm_file *cf, void *arg)
 	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_usage(cf->dst, arg) : -EINVAL;
 }
 
+static int call_land_timer(struct ctm_file *cf, void *arg)
+{
+	return get_role(cf) == ROLE_RESTORE ? ctm_timer_complete(arg) : -EINVAL;
+}
+
 static int call_land_cgroup(struct ctm_file *cf, void *arg)
 {
 	return get_role(cf) == ROLE_RESTORE ? ctm_mig_dst_cgroup(cf->dst, arg) : -EINVAL;
@@ -622,6 +628,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND_FILE,	ctm_land_file,	fd,		call_land_file),
 	CALL(CTM_IOC_LAND_FAIL,	ctm_land_fail,	reason,		call_land_fail),
 	CALL(CTM_IOC_LAND_USAGE, ctm_land_usage, step,		call_land_usage),
+	CALL(CTM_IOC_LAND_TIMER, ctm_land_timer, pad,		call_land_timer),
 	CALL(CTM_IOC_LAND_NAME,	ctm_land_name,	pad,		call_land_name),
 	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket),
 	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event),

@@ -308,7 +308,16 @@ static inline u64 ctm_cap_u64(kernel_cap_t c)
 /* "posix-timers: Embed sigqueue in struct k_itimer" (6.13) */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 13, 0)
 #define ctm_timer_info(tmr)	(&(tmr)->sigq.info)
+
+/* The signal of a timer that has been set or deleted since stays queued, but is never delivered. */
+static inline bool ctm_signal_is_void(const struct sigqueue *q)
+{
+	const struct k_itimer *tmr = container_of(q, struct k_itimer, sigq);
+
+	return q->flags & SIGQUEUE_PREALLOC && tmr->it_signal_seq != tmr->it_sigqueue_seq;
+}
 #else
+#define ctm_signal_is_void(q)	false
 #define ctm_timer_info(tmr)	(&(tmr)->sigq->info)
 #endif
 

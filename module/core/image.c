@@ -845,6 +845,7 @@ static int check_posix_timer(struct ctm_image_state *st, const void *data, u32 l
 	if (t->signo > 64 || t->signo < (t->notify == 1 ? 0 : 1))
 		return reject(why, "timer: invalid signal");
 	if (t->tid < 0 || t->tid > (s32)CTM_TID_MAX || t->overrun < 0 ||
+	    t->flags > (t->clock ? 0 : CTM_TIMER_WALL) ||
 	    t->interval >= TIME_LIMIT || t->value >= TIME_LIMIT)
 		return reject(why, "timer: value out of range");
 	st->next_timer = (s64)t->id + 1;

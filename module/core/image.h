@@ -824,15 +824,21 @@ struct ctm_rec_itimers {
 	struct { __u64 interval, value; } it[3];
 };
 
-/* POSIX_TIMER: one timer_create(2) timer. The restored timer must get the same id. */
+#define CTM_TIMER_WALL	1	/* the value is an absolute time on CLOCK_REALTIME */
+
+/*
+ * POSIX_TIMER: one timer_create(2) timer. The restored timer must get the same id. If it has fired
+ * and its signal is among the PENDING records, the value is the start of its next period.
+ */
 struct ctm_rec_posix_timer {
 	__s32 id;
 	__s32 clock;
-	__s32 notify;		/* SIGEV_* */
+	__u16 notify;		/* SIGEV_* */
+	__u16 flags;		/* 0 or CTM_TIMER_WALL */
 	__s32 signo;
 	__u64 sigval;
 	__s32 tid;		/* SIGEV_THREAD_ID */
-	__s32 overrun;
+	__s32 overrun;		/* of the last signal that was delivered */
 	__u64 interval;		/* ns */
 	__u64 value;		/* ns until expiry; 0 if disarmed */
 };

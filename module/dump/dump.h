@@ -232,6 +232,14 @@ void ctm_group_stop(int sig, bool notify, bool told);
 int ctm_sock_complete(const struct ctm_land_socket *arg);
 
 /**
+ * ctm_timer_complete() - handle CTM_IOC_LAND_TIMER
+ * @arg: the request
+ *
+ * Return: 0, -EINVAL or -EAGAIN.
+ */
+int ctm_timer_complete(const struct ctm_land_timer *arg);
+
+/**
  * ctm_usage_set() - overwrite the resource usage of current's process or of one of its threads
  * @u: the new counters
  *

@@ -917,16 +917,12 @@ void ctm_pending_mark_free(struct ctm_pending_mark *m);
  */
 int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_dump *c);
 /**
- * ctm_pending_overruns() - store the timers' overrun counts in their copied signals
+ * ctm_pending_overrun() - store a timer's overrun count in its copied signal
  * @m: copied signals
- * @t: the member's POSIX timers
- * @n: number of entries in @t
- *
- * The kernel sets si_overrun when a signal is dequeued, but a restored signal is no longer linked
- * to its timer.
+ * @id: the POSIX timer
+ * @overrun: the count, which the kernel sets only when the signal is dequeued
  */
-void ctm_pending_overruns(struct ctm_pending_mark *m, const struct ctm_rec_posix_timer *t,
-			  unsigned int n);
+void ctm_pending_overrun(struct ctm_pending_mark *m, int id, int overrun);
 int ctm_dump_sighand(struct ctm_dump *c);
 int ctm_dump_pending(struct ctm_dump *c);
 

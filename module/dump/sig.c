@@ -201,7 +201,7 @@ static int gather_queue(struct gather *g, struct task_struct *t, const struct si
 		m->seen[m->nseen++] = e;
 		if (g->late && ctm_pending_of_timer(e->info.si_signo, &e->info))
 			continue;
-		if (t && will_recur(t, &e->info))
+		if (ctm_signal_is_void(e) || (t && will_recur(t, &e->info)))
 			continue;
 		ctm_pending_fill(&g->out[g->n++], tid, e->info.si_signo, &e->info);
 	}
@@ -242,18 +242,17 @@ int ctm_pending_take(struct ctm_pending_mark *m, struct ctm_dump *c)
 	return err;
 }
 
-void ctm_pending_overruns(struct ctm_pending_mark *m, const struct ctm_rec_posix_timer *t,
-			  unsigned int n)
+void ctm_pending_overrun(struct ctm_pending_mark *m, int id, int overrun)
 {
-	unsigned int i, k;
+	unsigned int i;
 
 	for (i = 0; i < m->n; i++) {
 		kernel_siginfo_t *info = (void *)m->rec[i].siginfo;
 
-		for (k = 0; info->si_code == SI_TIMER && k < n; k++)
-			if (t[k].id == info->si_tid && t[k].signo == info->si_signo)
-				info->si_overrun = t[k].overrun;
+		if (info->si_code == SI_TIMER && info->si_tid == id)
+			info->si_overrun = overrun;
 	}
+	cond_resched();
 }
 
 int ctm_dump_pending(struct ctm_dump *c)

@@ -10,6 +10,7 @@
  * The times in the records are the time remaining at HEAD.mono_ns.
  */
 #include <linux/alarmtimer.h>
+#include <linux/delay.h>
 #include <linux/hrtimer.h>
 #include <linux/posix-timers.h>
 #include <linux/sched/cputime.h>
@@ -20,13 +21,20 @@
 
 #include "compat/compat.h"
 #include "dump/internal.h"
+#include "process/clock.h"
 
 #define TIMERS_MAX	4096u
+#define READ_TRIES	100
+
+struct timer_copy {
+	struct ctm_rec_posix_timer rec;
+	s32 overrun;			/* of its pending signal */
+};
 
 struct ctm_timer_snap {
 	struct ctm_rec_itimers it;
 	unsigned int n, room;
-	struct ctm_rec_posix_timer t[];
+	struct timer_copy t[];
 };
 
 enum clock_type { CLOCK_HR, CLOCK_CPU_PROCESS, CLOCK_CPU_THREAD, CLOCK_OTHER };
@@ -194,14 +202,15 @@ static u64 hr_left(struct k_itimer *tmr, s32 *missed)
 static u64 cpu_timer_left(struct k_itimer *tmr, s64 now, s32 *missed)
 {
 	s64 expires = tmr->it.cpu.node.expires;
+	bool armed = cpu_timer_queued(&tmr->it.cpu);	/* if overdue, it awaits the next tick */
 
 	if (!expires)
 		return 0;
-	if (tmr->it_interval && !ctm_timer_armed(tmr))
+	if (tmr->it_interval && !armed)
 		return next_period(expires, now, tmr->it_interval, missed);
 	if (expires > now)
 		return expires - now;
-	return ctm_timer_armed(tmr) ? 1 : 0;
+	return armed ? 1 : 0;
 }
 
 /* Return the CPU clock id of thread @tid in the form that any thread of the process can use. */
@@ -227,8 +236,9 @@ static u64 thread_timer_left(const struct ctm_dump *c, struct k_itimer *tmr, s32
 }
 
 static void read_timer(const struct ctm_dump *c, struct k_itimer *tmr, u64 runtime,
-		       struct ctm_rec_posix_timer *r)
+		       struct timer_copy *to)
 {
+	struct ctm_rec_posix_timer *r = &to->rec;
 	s32 missed = 0;
 
 	memset(r, 0, sizeof(*r));
@@ -249,7 +259,14 @@ static void read_timer(const struct ctm_dump *c, struct k_itimer *tmr, u64 runti
 	r->interval = ktime_to_ns(tmr->it_interval);
 	switch (clock_type(tmr->it_clock)) {
 	case CLOCK_HR:
-		r->value = ctm_from_head(c, hr_left(tmr, &missed));
+		r->value = hr_left(tmr, &missed);
+		/* The kernel runs a relative timer on CLOCK_MONOTONIC instead. */
+		if (r->value && tmr->it.real.timer.base->clockid == CLOCK_REALTIME) {
+			r->flags = CTM_TIMER_WALL;
+			r->value += ktime_get_real_ns();
+		} else {
+			r->value = ctm_from_head(c, r->value);
+		}
 		break;
 	case CLOCK_CPU_THREAD:
 		r->value = thread_timer_left(c, tmr, &r->clock, &missed);
@@ -257,9 +274,14 @@ static void read_timer(const struct ctm_dump *c, struct k_itimer *tmr, u64 runti
 	default:
 		r->value = cpu_timer_left(tmr, runtime, &missed);
 	}
-	r->overrun = clamp_t(s64, tmr->it_overrun + missed, 0, S32_MAX);
+	r->overrun = clamp_t(s64, tmr->it_overrun_last, 0, S32_MAX);
+	to->overrun = clamp_t(s64, tmr->it_overrun + missed, 0, S32_MAX);
 }
 
+/*
+ * A timer that fires holds its lock from the end of being armed until its signal is queued. That
+ * lock nests outside the siglock, so return -EBUSY instead of waiting for it.
+ */
 static int read_all_timers(struct ctm_dump *c, struct ctm_timer_snap *snap)
 {
 	struct k_itimer *tmr;
@@ -272,7 +294,10 @@ static int read_all_timers(struct ctm_dump *c, struct ctm_timer_snap *snap)
 	ctm_for_each_timer(tmr, c->leader->signal) {
 		if (snap->n == snap->room)
 			return -ENOBUFS;
+		if (!spin_trylock(&tmr->it_lock))
+			return -EBUSY;
 		read_timer(c, tmr, runtime, &snap->t[snap->n++]);
+		spin_unlock(&tmr->it_lock);
 	}
 	return 0;
 }
@@ -283,31 +308,35 @@ int ctm_timers_take(struct ctm_dump *c)
 	struct sighand_struct *h;
 	const char *bad;
 	unsigned long flags;
-	unsigned int room = count_timers(c->leader, true, &bad);
-	int err, err2;
+	unsigned int i, room = count_timers(c->leader, true, &bad);
+	int err = -EBUSY;
 
 	m->timers = kvzalloc(struct_size(m->timers, t, room), GFP_KERNEL);
 	if (!m->timers)
 		return -ENOMEM;
 	m->timers->room = room;
-	h = ctm_lock_sighand(c->leader, &flags);
-	if (!h)
-		return -ESRCH;
-	err = read_all_timers(c, m->timers);
-	err2 = ctm_pending_take(m->mark, c);
-	ctm_unlock_sighand(h, &flags);
-	if (err || err2)
+	for (i = 0; err == -EBUSY && i < READ_TRIES; i++) {
+		if (i)
+			usleep_range(50, 200);
+		h = ctm_lock_sighand(c->leader, &flags);
+		if (!h)
+			return -ESRCH;
+		err = read_all_timers(c, m->timers) ?: ctm_pending_take(m->mark, c);
+		ctm_unlock_sighand(h, &flags);
+	}
+	if (err)
 		return ctm_fail(c, -EAGAIN,
 				"signals arrive faster than they can be dumped: try again");
-	ctm_pending_overruns(m->mark, m->timers->t, m->timers->n);
+	for (i = 0; i < m->timers->n; i++)
+		ctm_pending_overrun(m->mark, m->timers->t[i].rec.id, m->timers->t[i].overrun);
 	return 0;
 }
 
 static int by_id(const void *a, const void *b)
 {
-	const struct ctm_rec_posix_timer *x = a, *y = b;
+	const struct timer_copy *x = a, *y = b;
 
-	return x->id < y->id ? -1 : x->id > y->id;
+	return x->rec.id < y->rec.id ? -1 : x->rec.id > y->rec.id;
 }
 
 int ctm_dump_timers(struct ctm_dump *c)
@@ -326,6 +355,57 @@ int ctm_dump_timers(struct ctm_dump *c)
 	 */
 	sort(s->t, s->n, sizeof(s->t[0]), by_id, NULL);
 	for (i = 0; !err && i < s->n; i++)
-		err = ctm_put(c, CTM_REC_POSIX_TIMER, &s->t[i], sizeof(s->t[i]));
+		err = ctm_put(c, CTM_REC_POSIX_TIMER, &s->t[i].rec, sizeof(s->t[i].rec));
 	return err ? err : ctm_put(c, CTM_REC_ITIMERS, &s->it, sizeof(s->it));
+}
+
+/* ---- restore ---- */
+
+/* A periodic timer rests from its expiry until its signal is dequeued. Needs it_lock. */
+static int set_next_period(struct k_itimer *tmr, const struct ctm_land_timer *arg, s64 mono,
+			   s64 boot)
+{
+	struct hrtimer *t = &tmr->it.real.timer;
+	s64 due = arg->due;
+
+	if (!ctm_timer_queued(tmr))
+		return -EAGAIN;
+	tmr->it_overrun = arg->overrun;
+	if (clock_type(tmr->it_clock) != CLOCK_HR) {
+		cpu_timer_setexpires(&tmr->it.cpu, due);
+		return 0;
+	}
+	if (t->base->clockid == CLOCK_MONOTONIC)
+		due -= mono;
+	else if (t->base->clockid == CLOCK_BOOTTIME)
+		due -= boot;
+	hrtimer_set_expires(t, max(due, 0ll));
+	return 0;
+}
+
+int ctm_timer_complete(const struct ctm_land_timer *arg)
+{
+	struct sighand_struct *h;
+	struct k_itimer *tmr;
+	unsigned long flags;
+	int err = -EINVAL;
+	s64 mono, boot;
+
+	if (arg->due > S64_MAX || arg->overrun < -1 || arg->last < 0 || arg->pad)
+		return -EINVAL;
+	ctm_clock_offsets(current, &mono, &boot);
+	h = ctm_lock_sighand(current, &flags);
+	ctm_for_each_timer(tmr, current->signal) {
+		if (tmr->it_id != arg->id || clock_type(tmr->it_clock) == CLOCK_OTHER)
+			continue;
+		err = -EAGAIN;
+		if (spin_trylock(&tmr->it_lock)) {
+			tmr->it_overrun_last = arg->last;
+			err = arg->due ? set_next_period(tmr, arg, mono, boot) : 0;
+			spin_unlock(&tmr->it_lock);
+		}
+		break;
+	}
+	ctm_unlock_sighand(h, &flags);
+	return err;
 }

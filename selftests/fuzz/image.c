@@ -740,6 +740,7 @@ static const struct kind {
 	{ CTM_REC_POSIX_TIMER, 14, 0, sizeof(struct ctm_rec_posix_timer), posix_timer, {
 		FIELD(ctm_rec_posix_timer, id, ID, 0), FIELD(ctm_rec_posix_timer, clock, NUMBER, 0),
 		FIELD(ctm_rec_posix_timer, notify, NUMBER, 0), FIELD(ctm_rec_posix_timer, signo, NUMBER, 0),
+		FIELD(ctm_rec_posix_timer, flags, NUMBER, 0),
 		FIELD(ctm_rec_posix_timer, tid, NUMBER, 0), FIELD(ctm_rec_posix_timer, value, NUMBER, 0) } },
 	{ CTM_REC_ITIMERS, 15, ONCE | NEEDED, sizeof(struct ctm_rec_itimers), NULL, {
 		FIELD(ctm_rec_itimers, it[0].interval, NUMBER, 0),

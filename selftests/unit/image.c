@@ -447,6 +447,7 @@ static void threads(void)
 	PT(0, clock, -6);		/* a process CPU clock by PID */
 	OK(struct ctm_rec_posix_timer, CTM_REC_POSIX_TIMER, 0, clock, -48 | 6);	/* of thread 5 */
 	PT(0, notify, 2);
+	PT(0, flags, 2);
 	PT(0, signo, 0);
 	PT(0, signo, 65);
 	PT(1, signo, -1);

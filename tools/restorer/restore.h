@@ -25,6 +25,7 @@
 struct file_obj;
 struct area;
 struct attachment;
+struct posix_timer;
 struct timerfd_arm;
 struct file_owner;
 struct filter;
@@ -141,10 +142,11 @@ struct restore {
 	struct window *windows;	/* indexed by id; see early.c */
 	unsigned int nwindows;
 
-	struct ctm_rec_posix_timer *timers;
+	struct posix_timer *timers;
 	unsigned int ntimers;
-	struct ctm_rec_pending *pending;	/* per-thread signals; each thread queues its own */
+	struct ctm_rec_pending *pending;	/* for threads, or with tid 0 for timers_arm() */
 	unsigned int npending;
+	__u64 timer_signals;			/* signals that timers have in the shared queue */
 
 	struct filter *filters;	/* indexed by id; NULL if there are none */
 	void *bypass_page;	/* seccomp bypass page; see <linux/continuum.h> */
@@ -360,15 +362,14 @@ void ptys_finish(struct restore *r);		/* call when all FILEs and sessions exist 
 void sig_own(struct restore *r);	/* reset all handlers, so SIGHAND can skip defaults */
 void sig_actions(struct restore *r, const struct ctm_rec_sighand *rec);
 void sig_pending(struct restore *r, const struct ctm_rec_pending *rec);
+void sig_queue(struct restore *r, const struct ctm_rec_pending *rec);
 void sig_pending_own(struct restore *r, __u32 tid);	/* called by thread @tid */
 
 /* timers.c */
 void timers_take(struct restore *r, const struct ctm_rec_posix_timer *rec);
 void timers_arm(struct restore *r);
-/* Time left on a timer that had @ns left at the dump: 0 if disarmed, otherwise at least 1. */
-__u64 timers_left(struct restore *r, int clock, __u64 ns);
-/* Likewise, as a value and @flags for timer_settime(2) or timerfd_settime(2). */
-__u64 timers_due(struct restore *r, int clock, __u64 ns, int *flags);
+/* Return true if a timer has sent @signal, and will send it again.  It keeps the pointer. */
+bool timers_claim(struct restore *r, const struct ctm_rec_pending *signal);
 
 /* usage.c */
 void usage_take(struct restore *r, const struct ctm_usage *rec);

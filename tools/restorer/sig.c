@@ -37,22 +37,32 @@ void sig_actions(struct restore *r, const struct ctm_rec_sighand *rec)
 	r->have_sighand = true;
 }
 
+void sig_queue(struct restore *r, const struct ctm_rec_pending *rec)
+{
+	restore_must(r, SYS(rt_sigqueueinfo, r->pid, rec->signo, rec->siginfo),
+		     "pending signal %u", rec->signo);
+}
+
+/* Timers send their signals again. Later ones of the same number wait for that, to stay behind. */
 void sig_pending(struct restore *r, const struct ctm_rec_pending *rec)
 {
+	struct ctm_rec_pending *kept;
+
 	if (rec->signo < 1 || rec->signo > 64 || rec->signo == SIGKILL)
 		restore_fail(r, EBADMSG, "pending signal %u", rec->signo);
 	if (rec->signo == SIGSTOP)	/* cannot be blocked; the module sends it */
 		return;
-	if (rec->tid) {
-		struct ctm_rec_pending *own = restore_grow(r, sizeof(*own));
-
-		if (!r->npending++)
-			r->pending = own;
-		*own = *rec;
-		return;
+	kept = restore_grow(r, sizeof(*kept));
+	if (!r->npending++)
+		r->pending = kept;
+	*kept = *rec;
+	if (timers_claim(r, kept)) {
+		r->timer_signals |= (__u64)!rec->tid << (rec->signo - 1);
+		kept->tid = 0;
+	} else if (!rec->tid && !(r->timer_signals >> (rec->signo - 1) & 1)) {
+		sig_queue(r, rec);
+		kept->tid = ~0u;	/* done */
 	}
-	restore_must(r, SYS(rt_sigqueueinfo, r->pid, rec->signo, rec->siginfo),
-		     "pending signal %u", rec->signo);
 }
 
 /* Only the thread itself may queue a signal that appears to come from tgkill() or the kernel. */

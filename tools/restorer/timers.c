@@ -3,12 +3,17 @@
  * Restores POSIX timers and interval timers.
  *
  * The time since the dump counts towards expiry, except on CPU-time clocks.
+ *
+ * A timer whose signal was pending fires again.  A copy of the signal would not be linked to it, so
+ * the timer would queue a second one instead of counting overruns.
  */
 #include "restore.h"
 #include <asm/errno.h>
 
 #define NS		1000000000ull
 #define ID_TRIES	100000
+#define SI_TIMER	(-2)
+#define SIGEV_NONE	1
 
 /* The kernel's struct sigevent. */
 struct event {
@@ -17,48 +22,78 @@ struct event {
 	__s32 pad[11];
 };
 
-static bool is_cpu_clock(int clock)
-{
-	return clock < 0 || clock == CLOCK_PROCESS_CPUTIME_ID || clock == CLOCK_THREAD_CPUTIME_ID;
-}
+/* The start of a timer's siginfo. */
+struct timer_info {
+	__s32 signo, err, code, pad, id, overrun;
+	__u64 value;
+};
 
-__u64 timers_left(struct restore *r, int clock, __u64 ns)
-{
-	__u64 gone = is_cpu_clock(clock) ? 0 : restore_elapsed(r);
+struct posix_timer {
+	struct ctm_rec_posix_timer rec;
+	const struct ctm_rec_pending *signal;	/* if it is pending */
+};
 
-	if (!ns)
-		return 0;
-	return ns > gone ? ns - gone : 1;
+/* Return what is left of @ns since the dump: 0 if that is 0, otherwise at least 1. */
+static __u64 time_left(struct restore *r, __u64 ns)
+{
+	__u64 gone = restore_elapsed(r);
+
+	return ns > gone ? ns - gone : !!ns;
 }
 
 /*
- * Use an absolute expiry where possible.  If it has already passed, the kernel counts periods from
- * that time and loses none.  This does not work for CLOCK_REALTIME, which can be set.
+ * Return the absolute expiry.  If it has already passed, the kernel counts periods from that time
+ * and loses none.  A relative timer on CLOCK_REALTIME runs on CLOCK_MONOTONIC.
  */
-__u64 timers_due(struct restore *r, int clock, __u64 ns, int *flags)
+static __u64 timer_due(struct restore *r, const struct ctm_rec_posix_timer *t)
 {
-	*flags = 0;
-	if (!ns)
-		return 0;
-	switch (clock) {
+	if (!t->value || t->flags & CTM_TIMER_WALL)
+		return t->value;
+	switch (t->clock) {
+	case CLOCK_REALTIME:
 	case CLOCK_MONOTONIC:
-		*flags = TIMER_ABSTIME;	/* equals TFD_TIMER_ABSTIME */
-		return r->head.mono_ns + ns;
+		return r->head.mono_ns + t->value;
 	case CLOCK_BOOTTIME:
-		*flags = TIMER_ABSTIME;
-		return r->head.boot_ns + ns;
+		return r->head.boot_ns + t->value;
+	case CLOCK_TAI:
+		return t->value - restore_elapsed(r) + sys_clock_ns(CLOCK_TAI);
 	default:
-		return timers_left(r, clock, ns);
+		return sys_clock_ns(t->clock) + t->value;
 	}
 }
 
+/* The module has checked that the ids ascend. */
 void timers_take(struct restore *r, const struct ctm_rec_posix_timer *rec)
 {
-	struct ctm_rec_posix_timer *t = restore_grow(r, sizeof(*rec));
+	struct posix_timer *p = restore_grow(r, sizeof(*p));
 
-	*t = *rec;
+	*p = (struct posix_timer){ .rec = *rec };
 	if (!r->ntimers++)
-		r->timers = t;
+		r->timers = p;
+}
+
+static struct posix_timer *sender_of(struct restore *r, const struct ctm_rec_pending *signal)
+{
+	const struct timer_info *info = (const void *)signal->siginfo;
+
+	for (unsigned int i = 0; info->code == SI_TIMER && i < r->ntimers; i++) {
+		const struct ctm_rec_posix_timer *t = &r->timers[i].rec;
+
+		if (t->id == info->id && t->signo == info->signo && t->sigval == info->value &&
+		    t->notify != SIGEV_NONE)
+			return &r->timers[i];
+	}
+	return NULL;
+}
+
+bool timers_claim(struct restore *r, const struct ctm_rec_pending *signal)
+{
+	struct posix_timer *p = sender_of(r, signal);
+
+	if (!p || p->signal || (__u32)p->rec.tid != signal->tid)
+		return false;
+	p->signal = signal;
+	return true;
 }
 
 static long timer_make(const struct ctm_rec_posix_timer *t, __s32 *id)
@@ -86,26 +121,57 @@ static void timer_make_at(struct restore *r, const struct ctm_rec_posix_timer *t
 	restore_fail(r, EBUSY, "timer %d: cannot get this id", t->id);
 }
 
-/* Find the timer with the lowest id greater than @above. */
-static struct ctm_rec_posix_timer *timer_next(struct restore *r, __s64 above)
+static void timer_set(struct restore *r, int id, int flags, __u64 interval, __u64 value)
 {
-	struct ctm_rec_posix_timer *best = NULL;
+	__u64 v[4] = { interval / NS, interval % NS, value / NS, value % NS };
 
-	for (unsigned int i = 0; i < r->ntimers; i++) {
-		struct ctm_rec_posix_timer *t = &r->timers[i];
+	restore_must(r, SYS(timer_settime, id, flags, v, 0), "timer %d", id);
+}
 
-		if (t->id > above && (!best || t->id < best->id))
-			best = t;
+static void timer_fire_once(struct restore *r, int id)
+{
+	__u64 v[4];
+
+	timer_set(r, id, TIMER_ABSTIME, 0, 1);
+	do
+		restore_must(r, SYS(timer_gettime, id, v), "timer %d", id);
+	while (v[2] | v[3]);
+}
+
+static void timer_start(struct restore *r, const struct posix_timer *p)
+{
+	const struct ctm_rec_posix_timer *t = &p->rec;
+	int flags = t->clock == CLOCK_REALTIME && !(t->flags & CTM_TIMER_WALL) ? 0 : TIMER_ABSTIME;
+	struct ctm_land_timer arg = { .size = sizeof(arg), .id = t->id, .last = t->overrun };
+	__u64 due = timer_due(r, t), value = flags ? due : time_left(r, t->value);
+	/* A relative time cannot lie in the past, so the periods since then need the module too. */
+	bool late = !flags && value == 1 && t->notify != SIGEV_NONE;
+	long ret;
+
+	if (t->interval && due && (p->signal || late)) {
+		const struct timer_info *info = p->signal ? (const void *)p->signal->siginfo : NULL;
+
+		arg.due = due;
+		arg.overrun = info ? info->overrun : -1;
+		value = 1;
+	} else if (p->signal) {
+		timer_fire_once(r, t->id);
 	}
-	return best;
+	if (value)
+		timer_set(r, t->id, flags, t->interval, value);
+	if (!arg.due && !arg.last)
+		return;
+	while ((ret = SYS(ioctl, r->dev, CTM_IOC_LAND_TIMER, &arg)) == -EAGAIN)
+		;
+	restore_must(r, ret, "timer %d: overruns", t->id);
 }
 
 static void itimers_arm(struct restore *r)
 {
 	for (int which = 0; which < 3; which++) {
 		__u64 every = r->itimers->it[which].interval;
-		__u64 left = timers_left(r, which ? CLOCK_PROCESS_CPUTIME_ID : CLOCK_MONOTONIC,
-					 r->itimers->it[which].value);
+		__u64 value = r->itimers->it[which].value;
+		__u64 left = which ? value : time_left(r, value);
 		__u64 us = (left + 999) / 1000;
 		__u64 v[4] = { every / NS, every % NS / 1000, us / 1000000, us % 1000000 };
 
@@ -117,22 +183,23 @@ static void itimers_arm(struct restore *r)
 void timers_arm(struct restore *r)
 {
 	bool choose = r->ntimers && !sys_prctl(PR_TIMER_CREATE_RESTORE_IDS, 1, 0, 0, 0);
-	struct ctm_rec_posix_timer *t;
+	unsigned int i;
 
-	for (t = timer_next(r, -1); t; t = timer_next(r, t->id)) {
-		__u64 due, v[4];
-		int flags;
-
-		timer_make_at(r, t, choose);
-		due = timers_due(r, t->clock, t->value, &flags);
-		v[0] = t->interval / NS;
-		v[1] = t->interval % NS;
-		v[2] = due / NS;
-		v[3] = due % NS;
-		if (due)
-			restore_must(r, SYS(timer_settime, t->id, flags, v, 0), "timer %d", t->id);
-	}
+	for (i = 0; i < r->ntimers; i++)
+		timer_make_at(r, &r->timers[i].rec, choose);
 	if (choose)
 		sys_prctl(PR_TIMER_CREATE_RESTORE_IDS, 0, 0, 0, 0);
+	for (i = 0; i < r->npending; i++) {
+		const struct ctm_rec_pending *signal = &r->pending[i];
+		const struct posix_timer *p = sender_of(r, signal);
+
+		if (p && p->signal == signal)
+			timer_start(r, p);
+		else if (!signal->tid)
+			sig_queue(r, signal);
+	}
+	for (i = 0; i < r->ntimers; i++)
+		if (!r->timers[i].signal)
+			timer_start(r, &r->timers[i]);
 	itimers_arm(r);
 }

@@ -1603,6 +1603,29 @@ struct ctm_land_usage {
 };
 
 /**
+ * struct ctm_land_timer - CTM_IOC_LAND_TIMER: complete a POSIX timer of the caller (restorer)
+ * @size: sizeof(struct ctm_land_timer)
+ * @flags: must be 0
+ * @id: the timer
+ * @last: what timer_getoverrun(2) returns
+ * @due: 0, or the next expiry of a periodic timer whose signal is pending, in ns of its clock.
+ *       For a relative timer on CLOCK_REALTIME that clock is CLOCK_MONOTONIC
+ * @overrun: with @due: the expiries before it, minus one
+ * @pad: must be 0
+ *
+ * EAGAIN means that the timer is firing, or with @due that it has not fired yet.
+ */
+struct ctm_land_timer {
+	__u32 size;
+	__u32 flags;
+	__s32 id;
+	__s32 last;
+	__u64 due;
+	__s32 overrun;
+	__u32 pad;
+};
+
+/**
  * struct ctm_land_name - CTM_IOC_LAND_NAME: register a new FIFO or socket file (restorer)
  * @size: sizeof(struct ctm_land_name)
  * @flags: must be 0
@@ -2539,6 +2562,7 @@ struct ctm_homefs {
 #define CTM_IOC_LAND_NAME	CTM_IOC(0x4c)
 #define CTM_IOC_LAND_CGROUP	CTM_IOC(0x4d)
 #define CTM_IOC_LAND_SOCKET	CTM_IOC(0x54)
+#define CTM_IOC_LAND_TIMER	CTM_IOC(0x56)
 #define CTM_IOC_PIDS		CTM_IOC(0x58)
 #define CTM_IOC_POINTERS	CTM_IOC(0x5e)
 #define CTM_IOC_ARBITER		CTM_IOC(0x64)
