@@ -179,8 +179,10 @@ static s64 time_left(u32 clock, s64 deadline)
 	ctm_clock_offsets(current, &mono, &boot);
 	switch (clock) {
 	case CLOCK_REALTIME:
-	case CLOCK_TAI:
 		now = ktime_get_real_ns();
+		break;
+	case CLOCK_TAI:
+		now = ktime_get_clocktai_ns();
 		break;
 	case CLOCK_BOOTTIME:
 		now = ktime_get_boottime_ns() + boot;
