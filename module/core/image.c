@@ -993,6 +993,8 @@ static int check_xstate(struct ctm_image_state *st, const void *data, u32 len, c
 /* USAGE for GONE and CHILDREN precedes the threads. A thread's own USAGE follows its XSTATE. */
 static bool usage_in_order(const struct ctm_image_state *st, u32 who)
 {
+	if (who & CTM_USAGE_ZOMBIE)
+		return !st->threads_seen && (who & ~CTM_USAGE_ZOMBIE) / 2 <= CTM_TID_MAX;
 	if (who == CTM_USAGE_CHILDREN && st->usage_next == CTM_USAGE_GONE)
 		return !st->threads_seen;
 	return who == st->usage_next && who != NOBODY && !st->xstate_due &&

@@ -240,7 +240,7 @@ int ctm_sock_complete(const struct ctm_land_socket *arg);
 int ctm_timer_complete(const struct ctm_land_timer *arg);
 
 /**
- * ctm_usage_set() - overwrite the resource usage of current's process or of one of its threads
+ * ctm_usage_set() - overwrite the usage of current's process, or of one of its threads or zombies
  * @u: the new counters
  *
  * Context: waits for the thread to sleep. No CPU-time timer may be armed.

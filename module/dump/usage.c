@@ -92,36 +92,60 @@ static void read_children(const struct signal_struct *sig, struct ctm_usage *u)
 	u->maxrss_kib = sig->cmaxrss * KIB_PER_PAGE;
 }
 
-int ctm_dump_usage(struct ctm_dump *c)
+static void add_thread(const struct task_struct *t, struct ctm_usage *u)
 {
-	struct ctm_usage gone = { .who = CTM_USAGE_GONE }, children = { .who = CTM_USAGE_CHILDREN };
-	struct mm_struct *mm = ctm_present(c)->areas.mm;
-	struct sighand_struct *h;
-	unsigned long flags;
-	int err;
+	u->runtime += t->se.sum_exec_runtime;
+	u->user += t->utime;
+	u->system += t->stime;
+	u->switches += t->nvcsw;
+	u->preempted += t->nivcsw;
+	u->minor_faults += t->min_flt;
+	u->major_faults += t->maj_flt;
+	u->blocks_in += task_io_get_inblock(t);
+	u->blocks_out += task_io_get_oublock(t);
+}
 
-	h = ctm_lock_sighand(c->leader, &flags);
+/* Write the totals of @t's process. A zombie has no @mm, and its last thread counts too. */
+static int put_totals(struct ctm_dump *c, struct task_struct *t, struct mm_struct *mm, u32 who)
+{
+	struct ctm_usage gone = { .who = who }, children = { .who = who + CTM_USAGE_CHILDREN };
+	unsigned long flags;
+	struct sighand_struct *h = ctm_lock_sighand(t, &flags);
+
 	if (!h)
 		return -ESRCH;
-	read_exited_threads(c->leader->signal, &gone);
-	read_children(c->leader->signal, &children);
+	read_exited_threads(t->signal, &gone);
+	read_children(t->signal, &children);
 	ctm_unlock_sighand(h, &flags);
-	gone.maxrss_kib = max_t(u64, gone.maxrss_kib, get_mm_hiwater_rss(mm) * KIB_PER_PAGE);
-	err = put_usage(c, &gone);
-	return err ?: put_usage(c, &children);
+	if (mm)
+		gone.maxrss_kib = max_t(u64, gone.maxrss_kib,
+					get_mm_hiwater_rss(mm) * KIB_PER_PAGE);
+	else
+		add_thread(t, &gone);
+	return put_usage(c, &gone) ?: put_usage(c, &children);
+}
+
+int ctm_dump_usage(struct ctm_dump *c)
+{
+	const struct ctm_tgroups *tree = &ctm_state(c)->tree;
+	const struct ctm_tgroup *m = ctm_present(c), *z;
+	int err = put_totals(c, c->leader, m->areas.mm, CTM_USAGE_GONE);
+
+	for (z = tree->m; !err && z < tree->m + tree->n; z++)
+		if (z->e.kind == CTM_TGROUP_ZOMBIE && z->e.ppid == m->e.pid)
+			err = put_totals(c, z->leader, NULL, CTM_USAGE_ZOMBIE + 2 * z->e.pid);
+	return err;
 }
 
 int ctm_dump_thread_usage(struct ctm_dump *c, struct task_struct *t, u32 tid)
 {
 	struct ctm_usage u = {
-		.who = tid, .runtime = t->se.sum_exec_runtime, .user = t->utime, .system = t->stime,
-		.told_user = t->prev_cputime.utime, .told_system = t->prev_cputime.stime,
-		.switches = t->nvcsw, .preempted = t->nivcsw,
-		.minor_faults = t->min_flt, .major_faults = t->maj_flt,
-		.blocks_in = task_io_get_inblock(t), .blocks_out = task_io_get_oublock(t),
+		.who = tid, .told_user = t->prev_cputime.utime,
+		.told_system = t->prev_cputime.stime,
 	};
 	s64 mono, boot;
 
+	add_thread(t, &u);
 	ctm_clock_offsets(t, &mono, &boot);
 	u.started = clamp_t(s64, t->start_boottime + boot, 0, CTM_USAGE_MAX - 1);
 	/* A forked child starts with zero usage. */
@@ -264,23 +288,42 @@ static void set_children(struct signal_struct *sig, const struct ctm_usage *u)
 }
 
 /* Set the totals of exited threads or of reaped children, with the locks that exit uses. */
-static void set_group_usage(const struct ctm_usage *u)
+static int set_group_usage(struct task_struct *t, const struct ctm_usage *u)
 {
-	struct signal_struct *sig = current->signal;
+	bool gone = !(u->who & CTM_USAGE_CHILDREN);
+	struct signal_struct *sig = t->signal;
 	unsigned long flags;
-	struct sighand_struct *h = ctm_lock_sighand(current, &flags);
+	struct sighand_struct *h = ctm_lock_sighand(t, &flags);
 
+	if (!h)
+		return -ESRCH;
 	write_seqlock(&sig->stats_lock);
-	if (u->who == CTM_USAGE_GONE)
+	if (gone)
 		set_exited_threads(sig, u);
 	else
 		set_children(sig, u);
 	write_sequnlock(&sig->stats_lock);
-	if (u->who == CTM_USAGE_GONE)
-		set_group_cputimer(current);
+	if (gone)
+		set_group_cputimer(t);
 	ctm_unlock_sighand(h, &flags);
-	if (u->who == CTM_USAGE_GONE)
+	if (gone)
 		set_prev_cputime(&sig->prev_cputime, u);
+	return 0;
+}
+
+/* What the restorer's child has used does not count. It may still be in its last schedule(). */
+static int set_zombie_usage(struct task_struct *t, const struct ctm_usage *u)
+{
+	static const struct ctm_usage none;
+
+	/* The acquire pairs with finish_task() in the scheduler. */
+	if (READ_ONCE(t->__state) == TASK_DEAD && !smp_load_acquire(&t->on_cpu)) {
+		t->se.sum_exec_runtime = 0;
+		t->utime = 0;
+		t->stime = 0;
+		set_counts(t, &none);
+	}
+	return set_group_usage(t, u);
 }
 
 /*
@@ -298,24 +341,26 @@ static void set_start_time(struct task_struct *t, const struct ctm_usage *u)
 
 int ctm_usage_set(const struct ctm_usage *u)
 {
+	bool zombie = u->who & CTM_USAGE_ZOMBIE;
 	struct task_struct *t;
 	int err;
 
-	if (u->who <= CTM_USAGE_CHILDREN) {
-		set_group_usage(u);
-		return 0;
-	}
+	if (u->who <= CTM_USAGE_CHILDREN)
+		return set_group_usage(current, u);
 	rcu_read_lock();
-	t = pid_task(find_pid_ns(u->who, task_active_pid_ns(current)), PIDTYPE_PID);
-	if (t && t->signal == current->signal)
+	t = pid_task(find_pid_ns(zombie ? (u->who - CTM_USAGE_ZOMBIE) / 2 : u->who,
+				 task_active_pid_ns(current)), PIDTYPE_PID);
+	if (t && (zombie ? t->exit_state && rcu_access_pointer(t->real_parent) == current :
+			   t->signal == current->signal))
 		get_task_struct(t);
 	else
 		t = NULL;
 	rcu_read_unlock();
 	if (!t)
 		return -ESRCH;
-	set_start_time(t, u);
-	err = set_thread_usage(t, u);
+	if (!zombie)
+		set_start_time(t, u);
+	err = zombie ? set_zombie_usage(t, u) : set_thread_usage(t, u);
 	put_task_struct(t);
 	return err;
 }

@@ -509,7 +509,8 @@ static const char *usage(struct seen *s, const void *data, u32 len)
 {
 	const struct ctm_usage *u = data;
 
-	PROMISED(u->who > CTM_USAGE_CHILDREN ? s->threads && u->who == s->tid && !s->xstate_due : !s->threads);
+	PROMISED(u->who > CTM_USAGE_CHILDREN && u->who < CTM_USAGE_ZOMBIE ?
+		 s->threads && u->who == s->tid && !s->xstate_due : !s->threads);
 	PROMISED(u->runtime < CTM_USAGE_MAX && u->user < CTM_USAGE_MAX && u->system < CTM_USAGE_MAX);
 	s->used += u->runtime + u->user + u->system;
 	PROMISED(s->used < CTM_USAGE_MAX && u->told_user + u->told_system < 2 * CTM_USAGE_MAX);

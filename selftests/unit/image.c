@@ -434,6 +434,9 @@ static void threads(void)
 	US(2, who, 40);
 	US(2, who, CTM_USAGE_CHILDREN);
 	US(3, who, 2);
+	US(3, who, CTM_USAGE_ZOMBIE + 2 * 7);	/* after a thread */
+	US(1, who, ~0u);
+	OK(struct ctm_usage, CTM_REC_USAGE, 1, who, CTM_USAGE_ZOMBIE + 2 * 7);
 	US(3, pad, 1);
 	US(0, runtime, CTM_USAGE_MAX);
 	US(0, runtime, CTM_USAGE_MAX - 4000000);	/* the sum is too large */

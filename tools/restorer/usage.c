@@ -8,15 +8,6 @@
 #include "restore.h"
 #include <asm/errno.h>
 
-void usage_take(struct restore *r, const struct ctm_usage *rec)
-{
-	if (rec->who <= CTM_USAGE_CHILDREN)
-		r->usage[rec->who] = *rec;
-	else
-		threads_usage(r, rec);
-	r->have_usage = true;
-}
-
 static void set_counters(struct restore *r, const struct ctm_usage *first, __u32 count, __u32 step)
 {
 	struct ctm_land_usage arg = {
@@ -24,6 +15,17 @@ static void set_counters(struct restore *r, const struct ctm_usage *first, __u32
 	};
 
 	restore_must(r, SYS(ioctl, r->dev, CTM_IOC_LAND_USAGE, &arg), "resource usage");
+}
+
+void usage_take(struct restore *r, const struct ctm_usage *rec)
+{
+	if (rec->who & CTM_USAGE_ZOMBIE)
+		set_counters(r, rec, 1, sizeof(*rec));
+	else if (rec->who <= CTM_USAGE_CHILDREN)
+		r->usage[rec->who] = *rec;
+	else
+		threads_usage(r, rec);
+	r->have_usage = true;
 }
 
 void usage_finish(struct restore *r)

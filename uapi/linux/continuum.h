@@ -1552,7 +1552,7 @@ struct ctm_land_fail {
 
 /**
  * struct ctm_usage - resource usage of one thread, or of a group of threads
- * @who: a tid in the capsule, CTM_USAGE_GONE or CTM_USAGE_CHILDREN
+ * @who: a tid in the capsule, CTM_USAGE_GONE, CTM_USAGE_CHILDREN or CTM_USAGE_ZOMBIE
  * @pad: must be 0
  * @runtime: run time by the scheduler's clock, as the CPU-time clocks report it, in ns
  * @user: user time as sampled by the tick, in ns
@@ -1581,6 +1581,7 @@ struct ctm_usage {
 };
 #define CTM_USAGE_GONE		0u	/* exited threads; told_* cover the whole process */
 #define CTM_USAGE_CHILDREN	1u	/* reaped children and their descendants */
+#define CTM_USAGE_ZOMBIE	(1u << 31)	/* plus twice a child's pid, plus one of the above */
 #define CTM_USAGE_MAX		(1ull << 61)	/* bound for each value and for total CPU time */
 
 /**
