@@ -109,9 +109,13 @@ static int collect_members(struct ctm_tgroups *tree, struct ctm_process *p,
 
 /* ---- order ---- */
 
-static void swap_entries(struct ctm_tgroups *tree, unsigned int to, unsigned int from)
+/* Siblings stay in the order of their pids, which is the one in which wait(2) reports them. */
+static void move_entry(struct ctm_tgroups *tree, unsigned int to, unsigned int from)
 {
-	swap(tree->m[to], tree->m[from]);
+	struct ctm_tgroup m = tree->m[from];
+
+	memmove(&tree->m[to + 1], &tree->m[to], (from - to) * sizeof(m));
+	tree->m[to] = m;
 }
 
 /* Return the pid of the entry that forks @m at restore. */
@@ -131,11 +135,11 @@ static void sort_tree(struct ctm_tgroups *tree)
 				;
 			if (i == tree->n)
 				break;
-			swap_entries(tree, placed++, i);
+			move_entry(tree, placed++, i);
 		}
 		for (i = placed; i < tree->n; i++)
 			if (creator_of(&tree->m[i]) == tree->m[at].e.pid)
-				swap_entries(tree, placed++, i);
+				move_entry(tree, placed++, i);
 	}
 	/* An entry without a parent in the list was reparented during the scan. */
 	tree->unsettled |= placed < tree->n;
