@@ -36,6 +36,18 @@ static u32 parent_of(const struct task_struct *t, struct pid_namespace *ns)
 	return task_tgid_nr_ns(rcu_dereference(t->real_parent), ns);
 }
 
+/* A restored member is a child of its parent's main thread, which exits again if it has ended. */
+static bool ends_with_parent(struct task_struct *leader)
+{
+	struct task_struct *t;
+
+	if (rcu_dereference(leader->real_parent)->group_leader->exit_state)
+		for_each_thread(leader, t)
+			if (t->pdeath_signal)
+				return true;
+	return false;
+}
+
 /* Fill @m from thread group leader @t. Returns false if the process need not be dumped. */
 static bool fill_member(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct ctm_process *p,
 			struct task_struct *t, struct pid_namespace *ns)
@@ -66,6 +78,8 @@ static bool fill_member(struct ctm_tgroups *tree, struct ctm_tgroup *m, struct c
 		tree->unsettled = true;
 	} else if (task_dfl_cgroup(t) != p->cgrp) {
 		m->refused = "has left the control group of its capsule";
+	} else if (ends_with_parent(t)) {
+		m->refused = "has a parent-death signal, and its parent's main thread has ended";
 #ifdef CLONE_AUTOREAP
 	} else if (t->signal->autoreap) {
 		m->refused = "is reaped automatically (CLONE_AUTOREAP)";
