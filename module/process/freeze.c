@@ -58,11 +58,16 @@ static int all_frozen(struct ctm_process *p, struct task_struct *caller, char *w
 
 	rcu_read_lock();
 	for_each_process_thread(g, t) {
-		if (!in_capsule(t, p) || !is_live(t))
+		/* An exiting thread still writes to the memory, to tell pthread_join(). */
+		if (!in_capsule(t, p) || (!is_live(t) && !READ_ONCE(t->mm)))
 			continue;
 		n++;
-		/* The acquire of on_cpu pairs with finish_task() in the scheduler. */
-		if ((t->frozen || t == caller) && !smp_load_acquire(&t->on_cpu))
+		/*
+		 * A parent in vfork(2) counts as frozen until it runs again, and has no result yet.
+		 * The acquire of on_cpu pairs with finish_task() in the scheduler.
+		 */
+		if ((t == caller || (t->frozen && !task_is_running(t))) &&
+		    !smp_load_acquire(&t->on_cpu))
 			continue;
 		snprintf(why, CTM_REASON_MAX,
 			 "thread %d (%.16s) does not stop: it waits for a file system, a device or its deputy",
