@@ -90,6 +90,27 @@ test_stressor() {
 }
 has_worked() { (($(field cpu_ms) >= 2000)); }
 
+# The numbers are clocks.
+test_on_their_way() {
+	local timers=blocked=0,blocked=1,blocked=7,eager=0,eager=1,queue,wall,tick
+
+	start events $timers,faults,stopped,zombies &&
+		move n2 && move n1 && keep && put_down && bring_back n1 && move n2 && stop
+}
+
+# The signal is pending in the image. Which thread resumes first is a race, so run it three times.
+test_main_thread() {
+	local i
+
+	start events main && as n1 "$ctl" suspend "$GPID" && as n1 "$ctl" kill -s USR1 "$GPID" &&
+		keep && put_down || return
+	for i in 1 2 3; do
+		bring_back n1 && stop || return
+	done
+}
+
+test_parent_death() { start events doomed && fails_as_explained "parent-death signal" && stop; }
+
 state_tests() {
 	add gate             "state: removed files, epoll, timerfd, netlink, filters" \
 		exact_abroad mapping,removed,closed,timer,netlink,filter
@@ -104,6 +125,9 @@ state_tests() {
 	add -                "state: a pool of workers in a checkpoint" test_pool_image
 	add debug            "state: a thread of a child moves the job" test_moves_with_others
 	add -                "state: explain asks the destination" test_explain_asks
+	add debug            "state: events on their way" test_on_their_way
+	add -                "state: events for the main thread" test_main_thread
+	add -                "state: events that a restore would cause" test_parent_death
 	add slow             "state: stress-ng timerfd" test_stressor --timerfd 1
 	add slow             "state: stress-ng sockpair" test_stressor --sockpair 1
 }
