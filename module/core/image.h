@@ -503,7 +503,7 @@ struct ctm_rec_file {
 	__u32 kind;
 	__u32 oflags;		/* as F_GETFL, plus O_PATH, O_DIRECTORY */
 	__u32 peer;
-	__u64 pos;
+	__u64 pos;		/* without a position: 1 + the descriptor that SIGIO names, or 0 */
 	__u64 size;
 	__u64 handle;		/* for HOME and PATH; for MEMFD and SEGMENT, 1 + its window, or 0 */
 	__u64 u[5];

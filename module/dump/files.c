@@ -6,6 +6,7 @@
 #include <linux/fcntl.h>
 #include <linux/file.h>
 #include <linux/fs.h>
+#include <linux/fsnotify_backend.h>
 #include <linux/magic.h>
 #include <linux/mm.h>
 #include <linux/pagemap.h>
@@ -13,6 +14,7 @@
 #include <linux/pipe_fs_i.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
+#include <linux/tty.h>
 
 #include "base/strerror.h"
 #include "compat/compat.h"
@@ -35,6 +37,28 @@ static void fill_owner(const struct file *f, struct pid_namespace *ns, struct ct
 	read_unlock_irq(&own->lock);
 }
 
+/* SIGIO names the descriptor through which O_ASYNC was set. Record that number plus 1. */
+static void fill_async(const struct ctm_open *o, struct ctm_rec_file *r)
+{
+	struct file *f = o->file;
+	struct fasync_struct *fa = NULL;
+
+	rcu_read_lock();
+	if (o->kind == CTM_FILE_PIPE_R || o->kind == CTM_FILE_PIPE_W)
+		fa = f->f_mode & FMODE_READ ? READ_ONCE(file_inode(f)->i_pipe->fasync_readers) :
+					      READ_ONCE(file_inode(f)->i_pipe->fasync_writers);
+	else if (o->kind == CTM_FILE_INOTIFY)
+		fa = READ_ONCE(((struct fsnotify_group *)f->private_data)->fsn_fa);
+	else if (o->kind == CTM_FILE_TTY || o->kind == CTM_FILE_PTM || o->kind == CTM_FILE_PTS)
+		fa = READ_ONCE(ctm_tty_of(f)->fasync);
+	else if (sock_from_file(f))
+		fa = READ_ONCE(sock_from_file(f)->wq.fasync_list);
+	for (; fa; fa = READ_ONCE(fa->fa_next))
+		if (READ_ONCE(fa->fa_file) == f)
+			r->pos = fa->fa_fd + 1ull;
+	rcu_read_unlock();
+}
+
 static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
 	const struct file *f = o->file;
@@ -51,6 +75,8 @@ static void fill_common(struct ctm_dump *c, const struct ctm_open *o, struct ctm
 	r->peer = o->kind == CTM_FILE_MEMFD || o->kind == CTM_FILE_PTM || o->kind == CTM_FILE_PTS ?
 		  o->peer : 0;
 	fill_owner(f, ctm_state(c)->ns, r);
+	if (f->f_flags & FASYNC)
+		fill_async(o, r);
 	/* No descriptor exposes the flags of these. overlayfs sets some for its backing files. */
 	if (o->kind == CTM_FILE_MAPPED || d_inode(file_user_path(f)->dentry) != file_inode(f))
 		r->oflags &= O_ACCMODE | O_LARGEFILE;

@@ -28,25 +28,34 @@ void files_fd(struct restore *r, const struct ctm_rec_fd *rec)
 		f->at = rec->fd;
 }
 
-/*
- * Add or change an entry whose descriptor was closed.  The file takes that number for a moment.
- * Errors are reported afterwards, because the number may be that of r->dev.
- */
+long number_borrow(struct number_loan *loan, int fd, int file)
+{
+	loan->fd = fd;
+	loan->flags = SYS(fcntl, fd, F_GETFD);
+	loan->saved = loan->flags < 0 ? -1 : SYS(fcntl, fd, F_DUPFD_CLOEXEC, 0);
+	return loan->flags >= 0 && loan->saved < 0 ? loan->saved : SYS(dup2, file, fd);
+}
+
+void number_return(const struct number_loan *loan)
+{
+	if (loan->flags < 0)
+		SYS(close, loan->fd);
+	if (loan->saved < 0)
+		return;
+	if (SYS(dup3, loan->saved, loan->fd, loan->flags & FD_CLOEXEC ? O_CLOEXEC : 0) < 0)
+		sys_exit(1);
+	SYS(close, loan->saved);
+}
+
+/* Add or change an entry whose descriptor was closed. */
 static long epoll_ctl_as(int epoll, int op, int fd, int file, struct epoll_event *ev)
 {
-	long flags = SYS(fcntl, fd, F_GETFD), ret;
-	long saved = flags < 0 ? -1 : SYS(fcntl, fd, F_DUPFD_CLOEXEC, 0);
+	struct number_loan loan;
+	long ret = number_borrow(&loan, fd, file);
 
-	if (flags >= 0 && saved < 0)
-		return saved;
-	ret = SYS(dup2, file, fd);
 	if (ret >= 0)
-		ret = SYS(epoll_ctl, epoll == fd ? saved : epoll, op, fd, ev);
-	if (saved < 0)
-		return SYS(close, fd) ?: ret;
-	if (SYS(dup3, saved, fd, flags & FD_CLOEXEC ? O_CLOEXEC : 0) < 0)
-		sys_exit(1);
-	SYS(close, saved);
+		ret = SYS(epoll_ctl, epoll == fd ? loan.saved : epoll, op, fd, ev);
+	number_return(&loan);
 	return ret;
 }
 

@@ -27,6 +27,7 @@ struct file_owner {
 	__u32 id;
 	__s32 owner;
 	__u32 oflags;
+	int number;		/* the descriptor that SIGIO names, or -1 */
 };
 
 /* Deferred until all sockets are filled: connect to FILE @to, and @shut down.  0 skips each. */
@@ -251,6 +252,13 @@ void end_claim(struct file_obj *f, struct file_obj *first)
 	first->other_free = 0;
 }
 
+void other_close(struct file_obj *f)
+{
+	SYS(close, f->other);
+	f->other = -1;
+	f->other_free = 0;
+}
+
 /* Open the file behind @fd a second time, through /proc. */
 static void open_again(struct restore *r, struct file_obj *f, int fd, unsigned int oflags)
 {
@@ -366,9 +374,8 @@ static void fifo_await(struct restore *r, struct file_obj *f, struct ctm_rec_fil
 	files_parents_make(r, rec->path);
 	pipe_again(r, f, rec);
 	early = f->fd;
-	SYS(close, f->other);
-	f->other = -1;
-	f->other_free = f->again = 0;
+	other_close(f);
+	f->again = 0;
 	open_again(r, f, early, O_RDONLY | O_NONBLOCK);
 	SYS(close, early);
 }
@@ -532,6 +539,10 @@ void files_sockets(struct restore *r)
 		if (s->shut)
 			restore_must(r, SYS(shutdown, fd, s->shut - 1), "unix socket: shutdown");
 	}
+	/* Later, the program would take the hangup for a new event, by epoll or SIGIO. */
+	for (struct file_obj *f = r->files; f < r->files + r->nfiles; f++)
+		if (f->other_free && f->kind != CTM_FILE_MEMFD)
+			other_close(f);
 }
 
 static long open_tmpfile(const char *dir)
@@ -775,7 +786,9 @@ static void obj_settings(struct restore *r, const struct file_obj *f, const stru
 	if (rec->owner || rec->oflags & FASYNC) {
 		struct file_owner *o = restore_alloc(r, sizeof(*o));
 
-		*o = (struct file_owner){ r->owners, rec->id, rec->owner, rec->oflags };
+		*o = (struct file_owner){ r->owners, rec->id, rec->owner, rec->oflags, -1 };
+		if (rec->kind != CTM_FILE_PATH && rec->kind != CTM_FILE_MEMFD)
+			o->number = rec->pos - 1;
 		r->owners = o;
 	}
 }
@@ -784,12 +797,17 @@ static void set_owner(struct restore *r, const struct file_owner *o)
 {
 	int fd = obj_of(r, o->id)->fd;
 	long ret = o->owner ? SYS(fcntl, fd, F_SETOWN, o->owner) : 0;
+	struct number_loan loan;
 
 	if (ret != -ESRCH)		/* the owner has exited; it got no signals before either */
 		restore_must(r, ret, "file %u: owner", o->id);
-	if (o->oflags & FASYNC)
-		restore_must(r, SYS(fcntl, fd, F_SETFL, o->oflags & FLAGS_SET), "file %u: O_ASYNC",
-			     o->id);
+	if (!(o->oflags & FASYNC))
+		return;
+	ret = number_borrow(&loan, o->number < 0 ? fd : o->number, fd);
+	if (ret >= 0)
+		ret = SYS(fcntl, ret, F_SETFL, o->oflags & FLAGS_SET);
+	number_return(&loan);
+	restore_must(r, ret, "file %u: O_ASYNC", o->id);
 }
 
 void files_own(struct restore *r)

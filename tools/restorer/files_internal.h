@@ -52,9 +52,28 @@ void temp_evict(struct restore *r, int fd);
 int temp_move(struct restore *r, long fd);
 void ends_make(struct restore *r, struct file_obj *f, const int *fds, int end);
 void end_claim(struct file_obj *f, struct file_obj *first);
+void other_close(struct file_obj *f);
 int sndbuf_get(struct restore *r, int fd);
 void sndbuf_set(struct restore *r, int fd, int bytes);
 int socket_named(struct restore *r, __u64 id);
+
+/* A descriptor number that refers to another file for a moment. */
+struct number_loan {
+	int fd;
+	int flags;		/* its F_GETFD, or negative if it was free */
+	int saved;		/* a duplicate of its own file, or negative */
+};
+
+/**
+ * number_borrow() - give a file a certain descriptor number, until number_return()
+ * @loan: receives what number_return() needs, also after a failure
+ * @fd: the number; it may be that of r->dev, so report errors only after number_return()
+ * @file: a descriptor of the file
+ *
+ * Return: @fd or a negative errno.
+ */
+long number_borrow(struct number_loan *loan, int fd, int file);
+void number_return(const struct number_loan *loan);
 
 struct ctm_rec_inet;
 

@@ -440,13 +440,6 @@ static bool drain(const struct file_obj *f)
 	return !SYS(ioctl, f->other, SIOCOUTQNSD, &left) && !left;
 }
 
-static void other_close(struct file_obj *f)
-{
-	SYS(close, f->other);
-	f->other = -1;
-	f->other_free = 0;
-}
-
 static void reset(struct restore *r, struct file_obj *f, __u32 flags)
 {
 	int at_once[2] = { 1, 0 }, error, len = sizeof(error);

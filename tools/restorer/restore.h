@@ -304,7 +304,7 @@ void files_parents_make(struct restore *r, char *path);		/* create its missing d
 void files_pidfds(struct restore *r);		/* call when all members exist */
 void files_proc(struct restore *r);		/* call when all threads of all members exist */
 void files_own(struct restore *r);		/* apply F_SETOWN and O_ASYNC */
-void files_sockets(struct restore *r);		/* connect and shut down the filled sockets */
+void files_sockets(struct restore *r);		/* connect, shut down and hang up what is filled */
 
 /* Return the System V id of a FILE, or -1 if it is not a segment. */
 int files_segment(struct restore *r, __u32 id);
