@@ -120,6 +120,7 @@ union arg {
 	struct ctm_land_timer land_timer;
 	struct ctm_land_name land_name;
 	struct ctm_land_socket land_socket;
+	struct ctm_land_epoll land_epoll;
 	struct ctm_event event;
 	struct ctm_deputy deputy;
 	struct ctm_arbiter arbiter;
@@ -393,6 +394,11 @@ static int call_land_socket(struct ctm_file *cf, void *arg)
 	return get_role(cf) == ROLE_RESTORE ? ctm_sock_complete(arg) : -EINVAL;
 }
 
+static int call_land_epoll(struct ctm_file *cf, void *arg)
+{
+	return get_role(cf) == ROLE_RESTORE ? ctm_epoll_disarm(arg) : -EINVAL;
+}
+
 static int call_event(struct ctm_file *cf, void *arg)
 {
 	struct ctm_keeper *k = get_keeper(cf);
@@ -631,6 +637,7 @@ static const struct call calls[] = {
 	CALL(CTM_IOC_LAND_TIMER, ctm_land_timer, pad,		call_land_timer),
 	CALL(CTM_IOC_LAND_NAME,	ctm_land_name,	pad,		call_land_name),
 	CALL(CTM_IOC_LAND_SOCKET, ctm_land_socket, name,	call_land_socket),
+	CALL(CTM_IOC_LAND_EPOLL, ctm_land_epoll, pad,		call_land_epoll),
 	CALL(CTM_IOC_EVENT,	ctm_event,	cpu_ns,		call_event),
 	CALL(CTM_IOC_TELL,	ctm_event,	cpu_ns,		call_tell),
 	CALL(CTM_IOC_ARBITER,	ctm_arbiter,	incident,	call_arbiter),

@@ -662,6 +662,9 @@ struct ctm_rec_fd {
 	__u32 pad;
 };
 
+/* In events: the file is ready, but that edge has been reported. Such entries come first. */
+#define CTM_EPOLL_SPENT	(1u << 26)
+
 /* EPOLL: an entry. If @fd no longer refers to the watched file, @file is that FILE, otherwise 0. */
 struct ctm_rec_epoll {
 	__u32 id;		/* the epoll FILE */

@@ -5,11 +5,13 @@
  * Their structures are private to the kernel, but /proc/PID/fdinfo shows their state. This file
  * calls each file's show_fdinfo method with its own buffer and parses the text.
  */
+#include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <linux/poll.h>
 #include <linux/seq_file.h>
 #include <linux/slab.h>
+#include <linux/sort.h>
 #include <linux/timekeeping.h>
 #include <linux/timerfd.h>
 
@@ -337,16 +339,17 @@ int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 
 /* ---- epoll ---- */
 
-/* Is this an EPOLLONESHOT entry that has fired and not been rearmed? */
-static bool has_fired(unsigned int events)
-{
-	const unsigned int once = (__force unsigned int)EPOLLONESHOT;
-
-	return events & once && !(events & ~(once | (__force unsigned int)(EPOLLET | EPOLLWAKEUP)));
-}
+/* The start of the kernel's private struct eventpoll. */
+struct eventpoll_start {
+	struct mutex mtx;
+	wait_queue_head_t wq, poll_wait;
+	struct list_head rdllist;
+};
 
 /* The end of the kernel's private struct epitem. is_watched() checks the layout by @file. */
 struct epitem_end {
+	struct list_head rdllink;
+	void *next;
 	struct file *file;
 	int fd;
 	void *pwqlist;
@@ -390,47 +393,89 @@ static bool claim_entry(struct ctm_open *to, const struct ctm_open *epoll,
 }
 
 /* An entry outlives its descriptor if the file is still open under another number or elsewhere. */
-static bool find_watched(struct ctm_dump *c, const struct ctm_open *epoll, struct ctm_rec_epoll *r,
-			 u64 ino)
+static struct ctm_open *find_watched(struct ctm_dump *c, const struct ctm_open *epoll,
+				     struct ctm_rec_epoll *r, u64 ino)
 {
 	struct ctm_files *t = &ctm_state(c)->files;
 	const struct ctm_fdent *e = ctm_files_by_fd(t, ctm_present(c), r->fd);
-	unsigned int i;
+	struct ctm_open *to;
 
 	if (e && claim_entry(&t->o[e->open], epoll, r, ino, true))
-		return true;
+		return &t->o[e->open];
 	cond_resched();
-	for (i = 0; i < t->n && !r->file; i++)
-		if (!t->o[i].mapped && claim_entry(&t->o[i], epoll, r, ino, false))
-			r->file = t->o[i].id;
-	return r->file;
+	for (to = t->o; to < t->o + t->n; to++) {
+		if (!to->mapped && claim_entry(to, epoll, r, ino, false)) {
+			r->file = to->id;
+			return to;
+		}
+	}
+	return NULL;
 }
 
-static int put_epoll_entry(struct ctm_dump *c, const struct ctm_open *o, const char *line,
-			   bool fired)
+/*
+ * Has an entry that is not queued already reported its edge? The restorer then discards one report,
+ * so that must not be a new one: nothing else may reach the file, and it must be ready now. A pipe
+ * that is open for both directions may also become writable, because its data gets packed.
+ */
+static bool is_spent(const struct ctm_open *to, __poll_t events)
 {
-	struct ctm_rec_epoll r = { .id = o->id };
+	bool pipe = to->kind == CTM_FILE_PIPE_R ||
+		    (to->kind == CTM_FILE_PIPE_W && !(to->file->f_mode & FMODE_READ));
+
+	return CTM_LAYOUTS_KNOWN && (events & (EPOLLET | EPOLLONESHOT)) == EPOLLET &&
+	       (to->kind == CTM_FILE_EVENTFD || (pipe && !to->named) ||
+		(to->kind == CTM_FILE_SOCKPAIR && !to->sock)) && vfs_poll(to->file, NULL) & events;
+}
+
+struct epoll_entry {
+	struct ctm_rec_epoll r;
+	long rank;		/* its place in the queue from 1, 0 if it has none, -1 if spent */
+};
+
+static int parse_entry(struct ctm_dump *c, const struct ctm_open *o, const char *line,
+		       struct xarray *ranks, struct epoll_entry *e)
+{
+	const struct ctm_open *to;
 	unsigned long long ino;
 	long long pos;
 
+	e->r.id = o->id;
 	if (sscanf(line, " %u events: %x data: %llx pos:%lli ino:%llx",
-		   &r.fd, &r.events, &r.data, &pos, &ino) != 5)
+		   &e->r.fd, &e->r.events, &e->r.data, &pos, &ino) != 5)
 		return ctm_fail(c, -EIO, "fd %d: its fdinfo cannot be parsed", o->fd);
-	if (has_fired(r.events) != fired)
-		return 0;
-	if (!find_watched(c, o, &r, ino))
+	to = find_watched(c, o, &e->r, ino);
+	if (!to)
 		return ctm_fail(c, -EOPNOTSUPP,
 				"fd %d: epoll watches a file that was fd %u and that only another process has open: cannot move",
-				o->fd, r.fd);
-	return ctm_put(c, CTM_REC_EPOLL, &r, sizeof(r));
+				o->fd, e->r.fd);
+	e->rank = xa_to_value(xa_load(ranks, e->r.fd));
+	e->r.events &= ~CTM_EPOLL_SPENT;
+	if (!e->rank && is_spent(to, (__force __poll_t)e->r.events)) {
+		e->r.events |= CTM_EPOLL_SPENT;
+		e->rank = -1;
+	}
+	return 0;
+}
+
+/* Number the queued entries, by descriptor. While the mutex is held, the queue can only grow. */
+static int rank_queue(const struct eventpoll_start *ep, struct xarray *ranks)
+{
+	const struct list_head *at = &ep->rdllist;
+	unsigned long n = 0;
+	int err = 0;
+
+	while (!err && (at = READ_ONCE(at->next)) != &ep->rdllist)
+		err = xa_err(xa_store(ranks, list_entry(at, struct epitem_end, rdllink)->fd,
+				      xa_mk_value(++n), GFP_KERNEL_ACCOUNT));
+	return err;
 }
 
 /*
  * epoll_wait(2) holds the epoll's mutex while it copies events, and show_fdinfo would wait for that
  * without a deadline. So take the mutex here, and show a copy of the private struct eventpoll that
- * has a free one. The mutex is its first member; see CTM_LAYOUTS_KNOWN.
+ * has a free one. @ranks receives the result of rank_queue().
  */
-static char *read_epoll_info(struct file *f)
+static char *read_epoll_info(struct file *f, struct xarray *ranks)
 {
 	struct mutex *lock = f->private_data, *copy;
 	char *info = ERR_PTR(-ENOMEM);
@@ -442,7 +487,7 @@ static char *read_epoll_info(struct file *f)
 		return ERR_PTR(-ETIMEDOUT);
 	copy = kmemdup(lock, ksize(lock), GFP_KERNEL);
 	stand_in = kzalloc(sizeof(*stand_in), GFP_KERNEL);
-	if (copy && stand_in) {
+	if (copy && stand_in && !rank_queue(f->private_data, ranks)) {
 		mutex_init(copy);
 		stand_in->f_op = f->f_op;
 		stand_in->private_data = copy;
@@ -454,19 +499,79 @@ static char *read_epoll_info(struct file *f)
 	return info;
 }
 
-int ctm_epoll_entries(struct ctm_dump *c, const struct ctm_open *o)
+static int compare_ranks(const void *a, const void *b)
 {
-	char *info = read_epoll_info(o->file);
+	return ((const struct epoll_entry *)a)->rank - ((const struct epoll_entry *)b)->rank;
+}
+
+/* The restorer adds the entries in this order, which queues the ready ones as they are now. */
+static int put_entries(struct ctm_dump *c, const struct ctm_open *o, const char *info,
+		       struct xarray *ranks)
+{
+	struct epoll_entry *all;
 	const char *line;
+	size_t i, n = 0;
 	int err = 0;
 
-	if (IS_ERR(info))
-		return ctm_fail(c, PTR_ERR(info), "fd %d: its state cannot be read", o->fd);
-	/* Fired entries go first: the restorer must fire them while no other entry can report. */
-	for (line = info; !err && (line = value_of(line, "tfd:")); )
-		err = put_epoll_entry(c, o, line, true);
-	for (line = info; !err && (line = value_of(line, "tfd:")); )
-		err = put_epoll_entry(c, o, line, false);
-	kvfree(info);
+	for (line = info; (line = value_of(line, "tfd:")); )
+		n++;
+	all = kvcalloc(n, sizeof(*all), GFP_KERNEL_ACCOUNT);
+	if (!all)
+		return -ENOMEM;
+	for (line = info, i = 0; !err && (line = value_of(line, "tfd:")); i++)
+		err = parse_entry(c, o, line, ranks, &all[i]);
+	sort(all, n, sizeof(*all), compare_ranks, NULL);
+	for (i = 0; !err && i < n; i++)
+		err = ctm_put(c, CTM_REC_EPOLL, &all[i].r, sizeof(all[i].r));
+	kvfree(all);
+	return err;
+}
+
+int ctm_epoll_entries(struct ctm_dump *c, const struct ctm_open *o)
+{
+	struct xarray ranks;
+	char *info;
+	int err;
+
+	xa_init(&ranks);
+	info = read_epoll_info(o->file, &ranks);
+	if (IS_ERR(info)) {
+		err = ctm_fail(c, PTR_ERR(info), "fd %d: its state cannot be read", o->fd);
+	} else {
+		err = put_entries(c, o, info, &ranks);
+		kvfree(info);
+	}
+	xa_destroy(&ranks);
+	return err;
+}
+
+static int disarm_entry(struct file *f, const struct file *epoll, int fd)
+{
+	struct epitem_end *e;
+	int err = -ENOENT;
+
+	spin_lock(&f->f_lock);
+	if (f->f_ep) {
+		hlist_for_each_entry(e, f->f_ep, fllink) {
+			if (e->file != f || e->ep != epoll->private_data || e->fd != fd)
+				continue;
+			e->event.events &= ~(EPOLLERR | EPOLLHUP);
+			err = 0;
+		}
+	}
+	spin_unlock(&f->f_lock);
+	return err;
+}
+
+int ctm_epoll_disarm(const struct ctm_land_epoll *arg)
+{
+	struct file *epoll = fget(arg->epoll), *f = fget(arg->file);
+	int err = !epoll || !f ? -EBADF : arg->pad ? -EINVAL :
+		  CTM_LAYOUTS_KNOWN ? disarm_entry(f, epoll, arg->fd) : -EOPNOTSUPP;
+
+	if (epoll)
+		fput(epoll);
+	if (f)
+		fput(f);
 	return err;
 }

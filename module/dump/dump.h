@@ -232,6 +232,14 @@ void ctm_group_stop(int sig, bool notify, bool told);
 int ctm_sock_complete(const struct ctm_land_socket *arg);
 
 /**
+ * ctm_epoll_disarm() - handle CTM_IOC_LAND_EPOLL
+ * @arg: the request
+ *
+ * Return: 0 or a negative errno.
+ */
+int ctm_epoll_disarm(const struct ctm_land_epoll *arg);
+
+/**
  * ctm_timer_complete() - handle CTM_IOC_LAND_TIMER
  * @arg: the request
  *

@@ -387,12 +387,9 @@ __poll_t ctm_rnode_poll(struct ctm_rnode *n, struct file *f, struct poll_table_s
 	bool good;
 
 	poll_wait(f, &n->wait, pt);
-	/*
-	 * Home cannot be polled during the restore. ctm_rhost_live() wakes the pollers later; the
-	 * restorer, which requests EPOLLMSG, gets an immediate answer.
-	 */
+	/* Home cannot be polled during the restore. ctm_rhost_live() wakes the pollers later. */
 	if (!READ_ONCE(n->host->live))
-		return pt ? poll_requested_events(pt) & EPOLLMSG : 0;
+		return 0;
 	/* Nothing is ready while home is away. The next connection wakes the pollers. */
 	if (READ_ONCE(n->host->away) && !READ_ONCE(n->host->expired))
 		return 0;

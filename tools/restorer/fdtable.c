@@ -47,43 +47,38 @@ void number_return(const struct number_loan *loan)
 	SYS(close, loan->saved);
 }
 
-/* Add or change an entry whose descriptor was closed. */
-static long epoll_ctl_as(int epoll, int op, int fd, int file, struct epoll_event *ev)
+/* Add an entry whose descriptor was closed. */
+static long epoll_add_as(int epoll, int fd, int file, struct epoll_event *ev)
 {
 	struct number_loan loan;
 	long ret = number_borrow(&loan, fd, file);
 
 	if (ret >= 0)
-		ret = SYS(epoll_ctl, epoll == fd ? loan.saved : epoll, op, fd, ev);
+		ret = SYS(epoll_ctl, epoll == fd ? loan.saved : epoll, EPOLL_CTL_ADD, fd, ev);
 	number_return(&loan);
 	return ret;
 }
 
-static void epoll_set(struct restore *r, const struct ctm_rec_epoll *rec, int op, __u32 events)
-{
-	struct epoll_event ev = { .events = events, .data = rec->data };
-	int epoll = obj_of(r, rec->id)->fd;
-	long ret;
-
-	if (rec->file)
-		ret = epoll_ctl_as(epoll, op, rec->fd, obj_of(r, rec->file)->fd, &ev);
-	else
-		ret = SYS(epoll_ctl, epoll, op, rec->fd, &ev);
-	restore_must(r, ret, "epoll: fd %u", rec->fd);
-}
-
 void files_epoll(struct restore *r, const struct ctm_rec_epoll *rec)
 {
-	struct file_obj *f = obj_of(r, rec->id);
-	bool fired = rec->events & EPOLLONESHOT && !(rec->events & ~EPOLL_MODES);
-	struct epoll_event out;
+	const struct file_obj *f = obj_of(r, rec->id);
+	struct epoll_event ev = { .events = rec->events & ~CTM_EPOLL_SPENT, .data = rec->data };
+	bool fired = ev.events & EPOLLONESHOT && !(ev.events & ~EPOLL_MODES);
+	struct ctm_land_epoll e = {
+		.size = sizeof(e), .epoll = f->fd, .fd = rec->fd,
+		.file = rec->file ? obj_of(r, rec->file)->fd : (int)rec->fd,
+	};
+	long ret;
 
 	if (f->kind != CTM_FILE_EPOLL)
 		restore_fail(r, EBADMSG, "file %u: not an epoll", rec->id);
-	epoll_set(r, rec, EPOLL_CTL_ADD, rec->events | (fired ? EPOLLIN | EPOLLOUT | EPOLLMSG : 0));
-	/* A one-shot entry that had fired must stay disarmed.  Only firing disarms it. */
-	if (fired && SYS(epoll_wait, f->fd, &out, 1, 0) != 1)
-		epoll_set(r, rec, EPOLL_CTL_MOD, rec->events);	/* errors would still be reported */
+	ret = rec->file ? epoll_add_as(f->fd, e.fd, e.file, &ev) :
+			  SYS(epoll_ctl, f->fd, EPOLL_CTL_ADD, e.fd, &ev);
+	if (!ret && rec->events & CTM_EPOLL_SPENT)
+		ret = SYS(epoll_wait, f->fd, &ev, 1, 0);
+	else if (!ret && fired)
+		ret = SYS(ioctl, r->dev, CTM_IOC_LAND_EPOLL, &e);
+	restore_must(r, ret, "epoll: fd %u", rec->fd);
 }
 
 static void memfd_seal(struct restore *r, struct file_obj *f)

@@ -1678,6 +1678,29 @@ struct ctm_land_socket {
 };
 #define CTM_LAND_SOCKET_ROOM	(1u << 0)
 
+/**
+ * struct ctm_land_epoll - CTM_IOC_LAND_EPOLL: disarm an entry of an epoll (restorer)
+ * @size: sizeof(struct ctm_land_epoll)
+ * @flags: must be 0
+ * @epoll: the epoll
+ * @file: any descriptor of the watched file
+ * @fd: the number under which the entry was added
+ * @pad: must be 0
+ *
+ * The entry loses EPOLLERR and EPOLLHUP, which epoll_ctl(2) always adds. An EPOLLONESHOT entry
+ * without other events is then like one that has fired.
+ *
+ * The call fails with EBADF, EINVAL, ENOENT (no such entry) or EOPNOTSUPP (an unknown kernel).
+ */
+struct ctm_land_epoll {
+	__u32 size;
+	__u32 flags;
+	__s32 epoll;
+	__s32 file;
+	__s32 fd;
+	__u32 pad;
+};
+
 /*
  * The sixth argument of the restorer's System V calls. Without it, a call on an object whose
  * contents are with a migrated process waits until that process is at home again.
@@ -2563,6 +2586,7 @@ struct ctm_homefs {
 #define CTM_IOC_LAND_NAME	CTM_IOC(0x4c)
 #define CTM_IOC_LAND_CGROUP	CTM_IOC(0x4d)
 #define CTM_IOC_LAND_SOCKET	CTM_IOC(0x54)
+#define CTM_IOC_LAND_EPOLL	CTM_IOC(0x55)
 #define CTM_IOC_LAND_TIMER	CTM_IOC(0x56)
 #define CTM_IOC_PIDS		CTM_IOC(0x58)
 #define CTM_IOC_POINTERS	CTM_IOC(0x5e)
