@@ -121,11 +121,12 @@ bool ctm_pipe_classify(struct ctm_files *t, struct ctm_open *o)
 
 /*
  * Record the pipe's capacity and packet mode. A buffer spliced from a socket may hold more than a
- * page, but the restorer's writes fill one page per buffer, so count pages.
+ * page, but the restorer's writes fill one page per buffer, so count pages. Returns 0,
+ * -ETIMEDOUT, or -EAGAIN if only some buffers are packets.
  */
 static int fill_contents(struct pipe_inode_info *pipe, struct ctm_rec_file *r)
 {
-	unsigned int i, pages = 0;
+	unsigned int i, pages = 0, packets = 0;
 
 	if (!ctm_mutex_lock(&pipe->mutex, LOCK_MS))
 		return -ETIMEDOUT;
@@ -134,16 +135,19 @@ static int fill_contents(struct pipe_inode_info *pipe, struct ctm_rec_file *r)
 			&pipe->bufs[(pipe->tail + i) & (pipe->ring_size - 1)];
 
 		pages += DIV_ROUND_UP(buf->len, PAGE_SIZE);
-		r->u[2] |= !!(buf->flags & PIPE_BUF_FLAG_PACKET);
+		packets += !!(buf->flags & PIPE_BUF_FLAG_PACKET);
 	}
 	r->size = (u64)max(pipe->max_usage, pages) << PAGE_SHIFT;
+	r->u[2] = !!packets;
 	mutex_unlock(&pipe->mutex);
-	return 0;
+	return packets && packets != i ? -EAGAIN : 0;
 }
 
 /* The caller has set o->peer, because it sees both ends. */
 int ctm_pipe_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r)
 {
+	int err = fill_contents(file_inode(o->file)->i_pipe, r);
+
 	r->peer = o->peer;
 	r->u[0] = o->again;
 	if (o->named) {
@@ -151,9 +155,10 @@ int ctm_pipe_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_f
 		r->mode = file_inode(o->file)->i_mode;
 		r->u[1] = from_kuid(&init_user_ns, file_inode(o->file)->i_uid);
 	}
-	if (fill_contents(file_inode(o->file)->i_pipe, r))
-		return ctm_fail(c, -ETIMEDOUT, "fd %d: its pipe stays locked", o->fd);
-	return 0;
+	if (err == -EAGAIN)
+		return ctm_fail(c, err, "fd %d: its pipe mixes packets and other data: try again",
+				o->fd);
+	return err ? ctm_fail(c, err, "fd %d: its pipe stays locked", o->fd) : 0;
 }
 
 /* Return a value that each read of the pipe changes. The caller holds the pipe's mutex. */

@@ -14,7 +14,7 @@ static void data_write(struct restore *r, int fd, const struct ctm_rec_filedata 
 	long flags = restore_must(r, SYS(fcntl, fd, F_GETFL), "file %u: contents", rec->id);
 	__u32 done = 0;
 
-	restore_must(r, SYS(fcntl, fd, F_SETFL, flags | O_NONBLOCK | how), "file %u: contents", rec->id);
+	restore_must(r, SYS(fcntl, fd, F_SETFL, O_NONBLOCK | how), "file %u: contents", rec->id);
 	while (done < rec->len)
 		done += restore_must(r, SYS(write, fd, rec->data + done, rec->len - done),
 				     "file %u: contents", rec->id);
