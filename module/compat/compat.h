@@ -424,8 +424,10 @@ static inline bool ctm_page_shared(struct page *page)
 #define SO_PEERPIDFD		77
 #endif
 
+#include <net/af_unix.h>
+
 #define CTM_PASSES_CRED		1u	/* SO_PASSCRED */
-#define CTM_PASSES_OTHER	2u	/* SO_PASSSEC or SO_PASSPIDFD */
+#define CTM_PASSES_OTHER	2u	/* SO_PASSSEC, SO_PASSPIDFD, SO_INQ, or no SO_PASSRIGHTS */
 
 /* Returns the CTM_PASSES_* flags of a unix socket. Hold its file, or rcu_read_lock(). */
 static inline unsigned int ctm_sock_passes(const struct sock *sk)
@@ -433,6 +435,12 @@ static inline unsigned int ctm_sock_passes(const struct sock *sk)
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 16, 0)
 	/* 0e81cfd971dc "af_unix: Move SOCK_PASS{CRED,PIDFD,SEC} to struct sock" */
 	bool cred = sk->sk_scm_credentials, other = sk->sk_scm_security || sk->sk_scm_pidfd;
+
+	other |= sk->sk_family == AF_UNIX && !sk->sk_scm_rights;
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 17, 0)
+	/* "af_unix: Introduce SO_INQ." */
+	other |= sk->sk_family == AF_UNIX && READ_ONCE(unix_sk(sk)->recvmsg_inq);
+#endif
 #else
 	const struct socket *sock = READ_ONCE(sk->sk_socket);
 	bool cred = sock && test_bit(SOCK_PASSCRED, &sock->flags);

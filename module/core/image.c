@@ -457,7 +457,7 @@ static bool socket_ok(const struct ctm_rec_file *f)
 	bool datagrams = f->u[0] == 2, has_path = len && f->path_len && f->path[0];
 
 	if ((f->u[0] != 1 && !datagrams && f->u[0] != 5) || f->u[1] > 0x7fffffff ||
-	    f->u[2] > 0xffffffff || f->u[3] > 0xffffffff)
+	    (f->u[2] | f->u[3]) >= TIME_LIMIT)
 		return false;
 	if (len > CTM_SOCKET_NAME_MAX || peer_len > CTM_SOCKET_NAME_MAX || (f->size && !len))
 		return false;
@@ -498,7 +498,7 @@ static bool file_kind_ok(const struct ctm_image_state *st, const struct ctm_rec_
 	case CTM_FILE_NETLINK:
 		return !f->path_len && (f->u[0] == 2 || f->u[0] == 3) && f->peer < 32 &&
 		       !((f->u[1] | f->size) >> 31) &&
-		       !((f->u[2] | f->u[3] | f->u[4] | f->handle) >> 32);
+		       (f->u[2] | f->u[3]) < TIME_LIMIT && !((f->u[4] | f->handle) >> 32);
 	case CTM_FILE_EVENTFD:
 		return !f->path_len && f->u[0] != (u64)-1 && f->u[1] <= 1;
 	case CTM_FILE_TIMERFD:

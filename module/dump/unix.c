@@ -309,9 +309,11 @@ static pid_t find_sender(struct ctm_dump *c, struct sock *sk)
 static int fill_pair(struct ctm_dump *c, const struct ctm_open *o, struct sock *sk,
 		     struct ctm_rec_file *r)
 {
-	pid_t sender = ctm_sock_passes(sk) ? find_sender(c, sk) : 0;
+	pid_t sender = find_sender(c, sk);
 	struct sock *peer = ctm_unix_peer(sk);
 
+	if (!ctm_sock_passes(sk))	/* the program may yet ask for credentials, but few do */
+		sender = max(sender, 0);
 	if (sender < 0 || !peer) {
 		if (peer)
 			sock_put(peer);

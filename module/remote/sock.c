@@ -68,16 +68,11 @@ const struct sk_buff *ctm_nth_skb(struct sock *sk, unsigned int nr)
 	return NULL;
 }
 
-u64 ctm_sock_whole_timeout_us(long timeout)
+u64 ctm_sock_timeout_us(long timeout)
 {
 	u64 us = min_t(u64, timeout / HZ, U32_MAX) * USEC_PER_SEC + jiffies_to_usecs(timeout % HZ);
 
 	return timeout == MAX_SCHEDULE_TIMEOUT ? 0 : us ?: 1;
-}
-
-u64 ctm_sock_timeout_us(long timeout)
-{
-	return min_t(u64, ctm_sock_whole_timeout_us(timeout), U32_MAX);
 }
 
 static const int options[] = {

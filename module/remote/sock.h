@@ -79,7 +79,6 @@ u32 ctm_unix_name(struct sock *sk, char *to);
 /* Returns the skb at index @nr of the receive queue, or NULL. The queue's lock is held. */
 const struct sk_buff *ctm_nth_skb(struct sock *sk, unsigned int nr);
 u64 ctm_sock_timeout_us(long timeout);		/* 0 for no timeout */
-u64 ctm_sock_whole_timeout_us(long timeout);	/* the same, not limited to 32 bits */
 
 /* Returns true for the kinds of socket that a remote host can use at home. */
 static inline bool ctm_sock_type_ok(int family, int type, int protocol)

@@ -238,8 +238,8 @@ static void add_socket_options(struct ctm_sock_state *s, struct sock *sk)
 		add_option(s, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
 	if (rate != ~0ul)
 		add_option(s, SOL_SOCKET, SO_MAX_PACING_RATE, &rate, sizeof(rate));
-	add_timeout(s, SO_RCVTIMEO_NEW, ctm_sock_whole_timeout_us(READ_ONCE(sk->sk_rcvtimeo)));
-	add_timeout(s, SO_SNDTIMEO_NEW, ctm_sock_whole_timeout_us(READ_ONCE(sk->sk_sndtimeo)));
+	add_timeout(s, SO_RCVTIMEO_NEW, ctm_sock_timeout_us(READ_ONCE(sk->sk_rcvtimeo)));
+	add_timeout(s, SO_SNDTIMEO_NEW, ctm_sock_timeout_us(READ_ONCE(sk->sk_sndtimeo)));
 	add_device(s, sk);
 	add_rare_options(s, sk);
 }

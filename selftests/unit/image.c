@@ -195,7 +195,7 @@ static void files(void)
 	F(10, ino, CTM_TID_MAX + 1);
 	F(10, isize, CTM_TID_MAX + 1);
 	F(8, u[4], 21);		/* not a whole huge page */
-	F(10, u[2], 1ull << 32);
+	F(10, u[2], 1ull << 62);
 	F(11, id, 0xffffffff);
 	F(0, kind, 0);
 	F(0, kind, CTM_FILE_SOCKET + 1);

@@ -411,14 +411,20 @@ int sndbuf_get(struct restore *r, int fd)
 	return bytes;
 }
 
-/* @bytes is the value that getsockopt(2) reports, which is twice the value set. */
-void sndbuf_set(struct restore *r, int fd, int bytes)
+/*
+ * @bytes is the value that getsockopt(2) reports, which is twice the value set.  Return false if
+ * the program may not have that much on this node.
+ */
+bool sndbuf_set(struct restore *r, int fd, int bytes)
 {
 	int half = bytes / 2;
 
-	if (sndbuf_get(r, fd) != bytes)
-		restore_must(r, SYS(setsockopt, fd, SOL_SOCKET, SO_SNDBUF, &half, sizeof(half)),
-			     "socket pair: SO_SNDBUF");
+	if (sndbuf_get(r, fd) == bytes)
+		return true;
+	restore_must(r, SYS(setsockopt, fd, SOL_SOCKET, SO_SNDBUF, &half, sizeof(half)),
+		     "socket pair: SO_SNDBUF");
+	return sndbuf_get(r, fd) / 2 >= half ||
+	       !SYS(setsockopt, fd, SOL_SOCKET, SO_SNDBUFFORCE, &half, sizeof(half));
 }
 
 static void timeout_set(struct restore *r, int fd, int option, __u64 us)
@@ -434,8 +440,9 @@ static void sock_settings(struct restore *r, const struct file_obj *f, const str
 {
 	bool outside = rec->kind == CTM_FILE_SOCKET && rec->u[4] & CTM_SOCKET_RESET;
 
-	if (rec->u[1])
-		sndbuf_set(r, f->fd, rec->u[1]);
+	if (rec->u[1] && !sndbuf_set(r, f->fd, rec->u[1]))
+		restore_fail(r, ENOBUFS, "unix socket: SO_SNDBUF of %llu (see net.core.wmem_max)",
+			     rec->u[1]);
 	timeout_set(r, f->fd, SO_RCVTIMEO_NEW, rec->u[2]);
 	timeout_set(r, f->fd, SO_SNDTIMEO_NEW, rec->u[3]);
 	if (to || outside || rec->u[4] & CTM_SOCKET_SHUTDOWN) {
@@ -454,7 +461,8 @@ static void pair_note(struct restore *r, const struct ctm_rec_file *rec)
 
 	if (rec->path_len > CTM_SOCKET_NAME_MAX)
 		restore_fail(r, EBADMSG, "file %u: socket name too long", rec->id);
-	if (!rec->path_len && !(rec->u[4] & CTM_SOCKET_PASSCRED) && rec->ino == (__u64)SYS(getpid))
+	if (!rec->path_len && !(rec->u[4] & CTM_SOCKET_PASSCRED) && !rec->isize &&
+	    rec->ino == (__u64)SYS(getpid))
 		return;
 	e = restore_alloc(r, sizeof(*e) + rec->path_len);
 	*e = (struct pair_end){ r->ends, rec->id, rec->ino, rec->isize, !!(rec->u[4] & CTM_SOCKET_PASSCRED),
