@@ -38,7 +38,7 @@
 #include <linux/continuum.h>
 
 #define CTM_IMAGE_MAGIC		0x31474d494d544301ull	/* "\1CTMIMG1" */
-#define CTM_IMAGE_VERSION	4
+#define CTM_IMAGE_VERSION	5
 #define CTM_IMAGE_OLDEST	4	/* readers accept this version and all up to their own */
 #define CTM_PAGE		4096u
 
@@ -527,6 +527,8 @@ struct ctm_rec_file {
  * @len: size of @data, at most 128 KiB; 0 for an empty message
  * @off: file offset; the data of a pipe comes in order instead
  * @data: the contents
+ *
+ * For shared memory, a record at the end of the file has the rest of its last page.
  */
 struct ctm_rec_filedata {
 	__u32 id;

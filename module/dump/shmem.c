@@ -214,6 +214,26 @@ static int put_data(struct ctm_dump *c, const struct ctm_open *o, struct file *f
 	return err;
 }
 
+/* A mapping can use all of the last page, and shmget(2) promises that. read(2) ends earlier. */
+static int put_tail(struct ctm_dump *c, const struct ctm_open *o)
+{
+	struct inode *inode = file_inode(o->file);
+	loff_t size = i_size_read(inode);
+	size_t at = offset_in_page(size), n = PAGE_SIZE - at;
+	struct page *page;
+
+	if (!at || inode->i_sb->s_magic != TMPFS_MAGIC ||
+	    !xa_load(&inode->i_mapping->i_pages, size >> PAGE_SHIFT))
+		return 0;
+	page = shmem_read_mapping_page(inode->i_mapping, size >> PAGE_SHIFT);
+	if (IS_ERR(page))
+		return ctm_fail(c, PTR_ERR(page), "shared memory %s cannot be read",
+				name_of(o->file));
+	memcpy(ctm_filedata_buf(c), page_address(page) + at, n);
+	put_page(page);
+	return memchr_inv(ctm_filedata_buf(c), 0, n) ? ctm_put_filedata(c, o->id, size, n) : 0;
+}
+
 int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from)
 {
 	struct file *f, *own = NULL;
@@ -232,6 +252,8 @@ int ctm_shmem_data(struct ctm_dump *c, const struct ctm_open *o, loff_t from)
 		f = own;
 	}
 	err = put_data(c, o, f, from);
+	if (!err && (o->segment || (o->kind == CTM_FILE_MEMFD && !o->removed)))
+		err = put_tail(c, o);
 	if (own)
 		fput(own);
 	return err;

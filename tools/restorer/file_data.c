@@ -7,6 +7,7 @@
 #include <asm/socket.h>
 
 #define SNDBUF_MOST		(1 << 30)	/* the kernel caps this at its limit */
+#define PAGE_BITS		12
 
 /* Fill a pipe without blocking: no reader exists to make room.  @how has extra O_* flags. */
 static void data_write(struct restore *r, int fd, const struct ctm_rec_filedata *rec, unsigned int how)
@@ -83,12 +84,14 @@ static void datagram_write(struct restore *r, const struct ctm_rec_filedata *rec
 		SYS(close, from);
 }
 
-/* hugetlbfs has no write(2) */
-static void huge_write(struct restore *r, int fd, unsigned int shift, const struct ctm_rec_filedata *rec)
+/* hugetlbfs has no write(2), and elsewhere that would move the end of the file. */
+static void mapped_write(struct restore *r, int fd, unsigned int shift,
+			 const struct ctm_rec_filedata *rec)
 {
 	__u64 mask = (1ull << shift) - 1, skip = rec->off & mask, len = (skip + rec->len + mask) & ~mask;
-	long at = restore_must(r, sys_mmap(0, len, PROT_WRITE, MAP_SHARED, fd, rec->off - skip), NO_HUGE_PAGES);
+	long at = sys_mmap(0, len, PROT_WRITE, MAP_SHARED, fd, rec->off - skip);
 
+	restore_must(r, at, "%s", shift > PAGE_BITS ? NO_HUGE_PAGES : "memfd: its last page");
 	memcpy((char *)at + skip, rec->data, rec->len);
 	SYS(munmap, at, len);
 }
@@ -96,9 +99,12 @@ static void huge_write(struct restore *r, int fd, unsigned int shift, const stru
 static void memfd_write(struct restore *r, const struct file_obj *f, const struct ctm_rec_filedata *rec)
 {
 	int fd = f->other >= 0 ? f->other : f->fd;
+	__u64 rest = -rec->off % CTM_PAGE;
+	struct stat st;
 
-	if (f->huge) {
-		huge_write(r, fd, f->huge, rec);
+	if (f->huge || (rest && rec->len == rest && !SYS(fstat, fd, &st) &&
+			rec->off == (__u64)st.st_size)) {
+		mapped_write(r, fd, f->huge ?: PAGE_BITS, rec);
 		return;
 	}
 	for (__u32 done = 0; done < rec->len; )
