@@ -702,7 +702,10 @@ enum ctm_vma_kind {
 #define CTM_VMA_COMMON		(1u << 16)	/* part of a COMMON range, whose pages it keeps */
 #define CTM_VMA_STAGED		(1u << 17)	/* ANON: its pages are in the window @off */
 
-/* VMA: one memory area. Areas come in ascending order and do not overlap. */
+/*
+ * VMA: one memory area. Areas come in ascending order and do not overlap. With CTM_VMA_CONTENT,
+ * an @off other than 0 is the number of bytes that the file covers, and a memfd gets those.
+ */
 struct ctm_rec_vma {
 	__u64 start, end;
 	__u64 off;		/* file offset in bytes */

@@ -319,7 +319,8 @@ static void refuse_shared(struct ctm_files *t, struct ctm_open *o)
 		[CTM_FILE_PIDFD] = "a pidfd", [CTM_FILE_INOTIFY] = "an inotify",
 	};
 
-	if (t->fork && !o->refused[0] && o->kind < ARRAY_SIZE(what) && what[o->kind])
+	if (t->fork && !o->refused[0] && o->kind < ARRAY_SIZE(what) && what[o->kind] &&
+	    !ctm_shmem_constant(o))
 		snprintf(o->refused, sizeof(o->refused), "%s, which a child elsewhere cannot share",
 			 what[o->kind]);
 }
@@ -515,6 +516,7 @@ static void copy_area(struct ctm_area *a)
 	a->kind = CTM_VMA_FILE_PRIVATE;
 	a->flags |= CTM_VMA_CONTENT;
 	a->isize = i_size_read(file_inode(a->file));
+	a->is_data = !a->has_anon && !is_elf(a->file);
 }
 
 /* The VMA holds one reference to the file, and our copy of the VMA holds another. */

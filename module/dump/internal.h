@@ -60,6 +60,7 @@ struct ctm_area {
 	bool vdso, vvar;
 	u32 id;				/* FILE record id, or 0; set by ctm_files_classify() */
 	u64 isize;			/* file size in bytes, for CTM_VMA_CONTENT */
+	bool is_data;			/* likewise: no program, and no page is changed */
 	const char *refused;		/* why it cannot migrate (static string), or NULL */
 };
 
@@ -240,6 +241,8 @@ u64 ctm_table_lock(struct mm_struct *mm, u64 addr, struct ctm_table *t);
 void ctm_table_unlock(struct ctm_table *t);
 int ctm_next_guard(struct mm_struct *mm, u64 *addr, u64 end, u64 *len);
 int ctm_dump_pages(struct ctm_dump *c);
+/* Return the end of an area's contents. A file mapping has none beyond the end of the file. */
+u64 ctm_area_content_end(const struct ctm_area *a);
 
 /**
  * struct ctm_batch - pages of one area, each referenced
@@ -627,6 +630,7 @@ bool ctm_is_anon_shmem(const struct file *f);	/* created by mmap(2) for MAP_ANON
  */
 bool ctm_shmem_outside(const struct ctm_files *t, struct inode *inode);
 bool ctm_shmem_same(const struct file *a, const struct file *b);	/* same inode? */
+bool ctm_shmem_constant(const struct ctm_open *o);	/* a sealed memfd that is only mapped? */
 /* Each fill function completes a FILE record whose common fields are already set. */
 int ctm_anon_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);
 int ctm_pipe_fill(struct ctm_dump *c, const struct ctm_open *o, struct ctm_rec_file *r);

@@ -310,8 +310,7 @@ static bool is_sent_in_full(const struct ctm_area *a)
 	return a->flags & CTM_VMA_CONTENT;
 }
 
-/* Return the end of an area's contents. A file mapping has none beyond the end of the file. */
-static u64 content_end(const struct ctm_area *a)
+u64 ctm_area_content_end(const struct ctm_area *a)
 {
 	u64 bytes;
 
@@ -346,7 +345,7 @@ static int fill_batch(struct ctm_batch *b, const struct ctm_area *a, u64 *addr, 
 
 int ctm_area_walk(struct ctm_batch *b, const struct ctm_area *a, ctm_batch_fn *fn, void *arg)
 {
-	u64 addr = a->start, end = content_end(a);
+	u64 addr = a->start, end = ctm_area_content_end(a);
 	int err = 0;
 
 	while (!err && addr < end) {

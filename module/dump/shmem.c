@@ -79,6 +79,13 @@ bool ctm_shmem_same(const struct file *a, const struct file *b)
 	return file_inode(a) == file_inode(b);
 }
 
+bool ctm_shmem_constant(const struct ctm_open *o)
+{
+	const unsigned int all = F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE;
+
+	return o->kind == CTM_FILE_MEMFD && !o->removed && !o->fds && !(all & ~seals_of(o->file));
+}
+
 /* Count the members' open files of this inode. *@r receives a readable one, or NULL. */
 static unsigned int count_opens(const struct ctm_files *t, const struct file *f, struct file **r)
 {

@@ -7,6 +7,7 @@
  */
 #include "restore.h"
 #include <asm/errno.h>
+#include <linux/memfd.h>
 #include <linux/prctl.h>
 
 #ifndef MADV_GUARD_INSTALL
@@ -172,6 +173,34 @@ static void area_advise(struct restore *r, const struct ctm_rec_vma *rec, __u32 
 			     "memory at %llx: madvise %d", rec->start, advice);
 }
 
+static void area_advise_all(struct restore *r, const struct ctm_rec_vma *rec)
+{
+	area_advise(r, rec, CTM_VMA_DONTDUMP, MADV_DONTDUMP);
+	area_advise(r, rec, CTM_VMA_DONTFORK, MADV_DONTFORK);
+	area_advise(r, rec, CTM_VMA_WIPEONFORK, MADV_WIPEONFORK);
+	area_advise(r, rec, CTM_VMA_SEQ_READ, MADV_SEQUENTIAL);
+	area_advise(r, rec, CTM_VMA_RAND_READ, MADV_RANDOM);
+	/* Only a hint, which a kernel without huge pages rejects. */
+	if (rec->flags & CTM_VMA_NOHUGEPAGE)
+		SYS(madvise, rec->start, rec->end - rec->start, MADV_NOHUGEPAGE);
+}
+
+/* An area that is filled like anonymous memory, but has to end up as the mapping of a file. */
+struct file_copy {
+	struct file_copy *next;
+	struct ctm_rec_vma rec;
+};
+
+static void copy_note(struct restore *r, const struct ctm_rec_vma *rec)
+{
+	struct file_copy *c = restore_alloc(r, sizeof(*c));
+
+	if (rec->off > rec->end - rec->start)
+		restore_fail(r, EBADMSG, "memory at %llx", rec->start);
+	*c = (struct file_copy){ r->copies, *rec };
+	r->copies = c;
+}
+
 /* Before 6.13 there are no guard regions.  PROT_NONE raises the same signal. */
 static void guard_install(struct restore *r, const struct ctm_rec_vma *rec)
 {
@@ -231,14 +260,9 @@ void mm_vma(struct restore *r, const struct ctm_rec_vma *rec)
 		restore_must(r, sys_mmap(rec->start, rec->end - rec->start, rec->prot, flags, fd,
 					 anon ? 0 : rec->off),
 			     "memory at %llx, file %u", rec->start, rec->id);
-	area_advise(r, rec, CTM_VMA_DONTDUMP, MADV_DONTDUMP);
-	area_advise(r, rec, CTM_VMA_DONTFORK, MADV_DONTFORK);
-	area_advise(r, rec, CTM_VMA_WIPEONFORK, MADV_WIPEONFORK);
-	area_advise(r, rec, CTM_VMA_SEQ_READ, MADV_SEQUENTIAL);
-	area_advise(r, rec, CTM_VMA_RAND_READ, MADV_RANDOM);
-	/* Only a hint, which a kernel without huge pages rejects. */
-	if (rec->flags & CTM_VMA_NOHUGEPAGE)
-		SYS(madvise, rec->start, rec->end - rec->start, MADV_NOHUGEPAGE);
+	area_advise_all(r, rec);
+	if (rec->flags & CTM_VMA_CONTENT && !rec->id && rec->off)
+		copy_note(r, rec);
 	if (rec->flags & CTM_VMA_GUARD)
 		guard_install(r, rec);
 	area_add(r, rec);
@@ -316,6 +340,62 @@ void mm_pages(struct restore *r, const struct ctm_rec_pages *rec)
 	mm_receive(r, at, end, true);
 }
 
+/* ---- copies of mapped files ------------------------------------------------- */
+
+#define COPY_PIECE	(16ull << 20)	/* this much memory is needed twice */
+
+static bool is_zero(__u64 page)
+{
+	const __u64 *word = (const __u64 *)page;
+
+	for (unsigned int i = 0; i < CTM_PAGE / sizeof(*word); i++)
+		if (word[i])
+			return false;
+	return true;
+}
+
+/* Write the memory from @at to @end into @fd, whose start is at @base.  Zeros stay holes. */
+static void copy_write(struct restore *r, int fd, __u64 base, __u64 at, __u64 end)
+{
+	while (at < end) {
+		__u64 to = at;
+
+		while (to < end && !is_zero(to))
+			to += CTM_PAGE;
+		if (to == at)
+			at += CTM_PAGE;
+		else
+			at += restore_must(r, SYS(pwrite64, fd, at, to - at, at - base),
+					   "memory at %llx", at);
+	}
+}
+
+/*
+ * MADV_DONTNEED would clear anonymous memory, so move the contents into a memfd.  The next member
+ * may be copying them meanwhile, and must never see a gap.
+ */
+static void copy_back(struct restore *r, const struct ctm_rec_vma *rec)
+{
+	__u64 at, to, filled = rec->start + rec->off;
+	int fd = restore_must(r, SYS(memfd_create, "copy", MFD_ALLOW_SEALING | MFD_CLOEXEC),
+			      "memory at %llx: memfd", rec->start);
+
+	restore_must(r, SYS(ftruncate, fd, rec->off), "memory at %llx: memfd", rec->start);
+	mm_open(r, rec->start, rec->end);
+	for (at = rec->start; at < rec->end; at = to) {
+		to = at < filled && at + COPY_PIECE < rec->end ? at + COPY_PIECE : rec->end;
+		copy_write(r, fd, rec->start, at, to < filled ? to : filled);
+		restore_must(r, sys_mmap(at, to - at, rec->prot, MAP_PRIVATE | MAP_FIXED |
+					 (rec->flags & CTM_VMA_NORESERVE ? MAP_NORESERVE : 0),
+					 fd, at - rec->start), "memory at %llx", at);
+	}
+	restore_must(r, SYS(fcntl, fd, F_ADD_SEALS,
+			    F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE),
+		     "memory at %llx: seals", rec->start);
+	SYS(close, fd);
+	area_advise_all(r, rec);
+}
+
 /* ---- final protection ------------------------------------------------------- */
 
 /*
@@ -368,6 +448,8 @@ void mm_finish(struct restore *r)
 	common_release(r, TASK_TOP);
 	early_release(r);
 	task_dump_filter(r, r->mm->modes >> CTM_MM_DUMP_SHIFT);
+	for (const struct file_copy *c = r->copies; c; c = c->next)
+		copy_back(r, &c->rec);
 	pkeys_take(r);
 	for (unsigned int i = 0; i < r->nareas; i++)
 		area_close(r, &r->areas[i]);

@@ -135,6 +135,7 @@ struct restore {
 	struct pty_obj *ptys;	/* newest first */
 
 	struct attachment *attachments;	/* System V shared memory; see sysv.c */
+	struct file_copy *copies;	/* mapped files that came by content; see mm.c */
 	struct area *areas;	/* sorted by address */
 	unsigned int nareas;
 	struct ctm_rec_range *commons;	/* common memory that is still unclaimed */
