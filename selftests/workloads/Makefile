@@ -12,11 +12,11 @@ CFLAGS := -std=gnu11 -O2 -g -Wall -Wextra -Wno-unused-result
 CPPFLAGS := -D_GNU_SOURCE -I$(top)/uapi
 
 moved := counter fp threads signals timers calls files pipes sparse memory state steady crew temps tokens dirs bound
-modes := tree:zombies tree:groups tree:daemons tree:stopped,orphan,later,reaper tree:heirs tree:churn tree:threads tree:many=40 tree:ballast=1 \
+modes := channels tree:zombies tree:groups tree:daemons tree:stopped,orphan,later,reaper tree:heirs tree:churn tree:threads tree:many=40 tree:ballast=1 \
 	shares:pipes shares:sockets shares:events shares:offset,memory,proc \
 	rights:queued,nested,relay tables:family,stopped,lock exact:mapping,removed,closed,timer,netlink,filter,pool=8
 RUNS := 20
-programs := $(moved) tree shares bad_input ballast blocks borrower clocks dfork epochs events exact forks greedy heap home hostile huge identity late lines locks mapped odd policy refuse rights rtcount sandbox self socks tables team watches worked
+programs := $(moved) tree shares bad_input ballast blocks borrower channels clocks dfork epochs events exact forks greedy heap home hostile huge identity late lines locks mapped odd policy refuse rights rtcount sandbox self socks tables team watches worked
 static := $(addsuffix .static,$(moved) home dfork socks where)
 
 all: $(addprefix $(out)/,$(programs) $(static) refuse32) examples

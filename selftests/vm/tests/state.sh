@@ -28,6 +28,30 @@ test_exact_as_root() { USER=root; exact_abroad "$1"; }
 
 test_exact_restored() { start exact "$1" && keep && put_down && bring_back n1 && stop; }
 
+# With the host's paths, a mapped file that the destination lacks is copied.
+test_channels() {
+	local run_options=(--fs host)
+
+	start channels fork && move n2 && move n1 && move n2 && stop
+}
+
+test_channels_restored() { TREE=1 start channels && keep && put_down && bring_back n1 && stop; }
+
+# does_not_move PATTERN: the migration to n2 fails for this reason, and the workload is unharmed.
+does_not_move() {
+	fails as n1 "$ctl" migrate "$GPID" n2 2>"$work/said" && grep -E "$1" "$work/said" && stop ||
+		{ echo "not \"$1\": $(cat "$work/said")"; return 1; }
+}
+
+test_channels_refused() {
+	local status=0 limit=/proc/sys/net/core/wmem_max before
+
+	start channels mixed && does_not_move "packets and other data" || { status=1; sweep; }
+	before=$(on n2 cat $limit) && on n2 sh -c "echo 150000 >$limit" || return
+	start channels && does_not_move wmem_max || status=1
+	on n2 sh -c "echo $before >$limit" && return $status
+}
+
 # Six workers share 24 MiB, which is offered, sent and restored once.
 test_pool() {
 	local said
@@ -116,6 +140,9 @@ state_tests() {
 		exact_abroad mapping,removed,closed,timer,netlink,filter
 	add -                "state: the same in a checkpoint" \
 		test_exact_restored mapping,removed,closed,timer,netlink
+	add debug            "state: channels" test_channels
+	add -                "state: channels in a checkpoint" test_channels_restored
+	add -                "state: channels that cannot be copied" test_channels_refused
 	add -                "state: the holder of a flock" travels exact locked
 	add debug            "state: other users, a terminal's owner" test_exact_as_root users,pty
 	add -                "state: a privileged member" test_privileged_member home
