@@ -111,6 +111,18 @@ test_changes_other_lock() {
 		ends_with_7 && on n1 test -e "$DIR/lock"
 }
 
+# On the other node, another program of the user has semaphores with the same id.
+test_changes_other_semaphores() {
+	local make='$| = 1; $id = semget(0, 1, 0600); semop($id, pack("s!3", 0, $ARGV[0], 0)); print "$id\n"' id
+
+	GPID=$(as n1 "$ctl" run -d -- perl -e "$make; sleep" 1) && poll 60 has_logged '^[0-9]' &&
+		id=$(as n1 "$ctl" logs "$GPID") && keep && put_down && on n1 ipcrm -s "$id" &&
+		on n2 sysctl -q kernel.sem_next_id="$id" && [ "$(as n2 perl -e "$make" 5)" = "$id" ] &&
+		refused n2 "ipcrm -s $id" "$IMAGE" &&
+		[ "$(as n2 perl -e 'print semctl($ARGV[0], 0, 12, 0)' "$id")" = 5 ] && on n2 ipcrm -s "$id" &&
+		bring_back n2 && ctl n2 kill -s KILL "$GPID" && ! ctl n2 wait "$GPID" && on n2 ipcrm -s "$id"
+}
+
 changes_tests() {
 	add gate,debug "changes: taken back" test_changes disk n1
 	add debug "changes: in /tmp" test_changes tmp n1
@@ -126,4 +138,5 @@ changes_tests() {
 	add -     "changes: another program writes afterwards" test_changes_of_others after
 	add -     "changes: the journal has nothing that the user cannot read" test_changes_secret
 	add -     "changes: the lock file of another program stays" test_changes_other_lock
+	add -     "changes: the semaphores of another program stay" test_changes_other_semaphores
 }

@@ -14,7 +14,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sem.h>
+#include <sys/shm.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/config.h"
@@ -175,6 +178,40 @@ static void hand_over_log(struct restoring *r, struct ctm_rec *rec)
 		turn_into_stream(rec, fd);
 }
 
+/* Can the process have left System V objects in this kernel? */
+static bool is_same_boot(const struct restoring *r)
+{
+	struct timespec now, up;
+	struct ctm_forward forward;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	clock_gettime(CLOCK_BOOTTIME, &up);
+	return (now.tv_sec - up.tv_sec) <= r->source.reader.head.made_ns / 1000000000 &&
+	       (!r->saved.has_mark || r->saved.mark.home == continuum_where(r->call.gpid, &forward));
+}
+
+/* The restorer would take an object with the same id for the original, and overwrite it. */
+static int check_private_object(struct restoring *r, const struct ctm_rec *rec)
+{
+	const struct ctm_rec_semaphores *set = (const void *)(rec + 1);
+	const struct ctm_rec_file *f = (const void *)(rec + 1);
+	bool semaphores = rec->type == CTM_REC_SEMAPHORES;
+	union { struct semid_ds set; struct shmid_ds segment; } found;
+	int id;
+
+	if (semaphores ? set->key != IPC_PRIVATE :
+	    rec->type != CTM_REC_FILE || f->kind != CTM_FILE_SEGMENT || f->u[1] != IPC_PRIVATE ||
+	    f->u[2] & SHM_DEST)
+		return 0;
+	id = (int)(semaphores ? set->id : f->u[0]);
+	if (is_same_boot(r) || (semaphores ? semctl(id, 0, IPC_STAT, &found.set) :
+					     shmctl(id, IPC_STAT, &found.segment)))
+		return 0;
+	fail(-EEXIST, "another program has the id of its System V %s; if that has ended, run ipcrm -%c %d",
+	     semaphores ? "semaphores" : "shared memory", semaphores ? 's' : 'm', id);
+	return -EEXIST;
+}
+
 /* Return: 0 or -errno. If the kernel rejects a record, the next ioctl reports why. */
 static int send_records(struct restoring *r)
 {
@@ -183,7 +220,7 @@ static int send_records(struct restoring *r)
 
 	image_rewind(&r->source.reader);
 	while ((more = image_next(&r->source.reader, rec)) > 0) {
-		int sends = saved_files_edit(&r->saved, rec);
+		int sends = check_private_object(r, rec) ?: saved_files_edit(&r->saved, rec);
 
 		r->reported = sends < 0;
 		if (sends < 0)
